@@ -207,7 +207,7 @@ func TestBudgets(t *testing.T) {
 const maxComment = 100
 
 // wide are directories whose comments are not wrapped yet. Take one out when its files are.
-var wide = regexp.MustCompile(`^(advice|alerts|cmd|fleet|frontend|gateway|internal/ledger|meta|node|test|transfer|vm|volume)(/|$)`)
+var wide = regexp.MustCompile(`^(fleet|frontend|internal/ledger|meta|node|test|volume)(/|$)`)
 
 func TestCommentsAreNarrow(t *testing.T) {
 	for _, f := range goFiles(t) {

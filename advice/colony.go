@@ -42,7 +42,8 @@ type Colony struct {
 	shared   *shared // set by Evaluate
 }
 
-// shared keeps what each machine's shares are while a colony is evaluated: every rate of every machine asks for them.
+// shared keeps what each machine's shares are while a colony is evaluated: every rate of every
+// machine asks for them.
 type shared struct {
 	by  [][]float64 // by writer; nil until asked for
 	all []float64   // the sum over all writers
@@ -152,7 +153,8 @@ func (c *Colony) usable(stores []int) float64 {
 }
 
 // shares is the part of each byte written by machine w that each machine gets to keep; the sum
-// is perByte. Stores fill in proportion to their size, at most one copy each (rule L3 of package placement).
+// is perByte. Stores fill in proportion to their size, at most one copy each (rule L3 of package
+// placement).
 func (c *Colony) shares(w int) []float64 {
 	if c.shared == nil {
 		return c.sharesOf(w)

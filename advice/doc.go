@@ -1,9 +1,9 @@
 // Package advice says what machines are worth and which colony to build from them: prices,
 // and models of capacity, speed, safety and money, each with its arithmetic.
 //
-// It measures nothing and changes nothing: prices come from an editable table in which every row has its date and
-// source, figures of machines from the runs of package bench, or, where nothing was
-// measured, from assumptions that are marked as such. doc/advice.md explains the models.
+// It measures nothing and changes nothing: prices come from an editable table in which every row
+// has its date and source, figures of machines from the runs of package bench, or, where nothing
+// was measured, from assumptions that are marked as such. doc/advice.md explains the models.
 //
 // Invariants:
 //

@@ -103,9 +103,10 @@ type Search struct {
 }
 
 // Cheapest composes, for each way of storing, the cheapest colony of so many machines of one
-// provider that holds what is wanted, and evaluates it: equal workers large enough together; small workers
-// with one or two honeypots, either a plan with a large disk or a small one with block storage; small
-// workers before a bucket. Ways that no provider can serve are left out. Errors: Invalid.
+// provider that holds what is wanted, and evaluates it: equal workers large enough together; small
+// workers with one or two honeypots, either a plan with a large disk or a small one with block
+// storage; small workers before a bucket. Ways that no provider can serve are left out. Errors:
+// Invalid.
 func Cheapest(t *Table, q Search, s Setting) ([]*Outcome, error) {
 	const op = "advice.Cheapest"
 	if q.Nodes < 1 || q.Nodes > maxFleet {
@@ -238,7 +239,8 @@ func withDisk(m Machine, disk Offer, gb float64) Machine {
 }
 
 // BucketOf is a bucket of which nothing was measured: 100 ms until something comes and 40 MB/s a
-// request, the careful end of what Amazon's performance guide for S3 names (100-200 ms, 85-90 MB/s).
+// request, the careful end of what Amazon's performance guide for S3 names (100-200 ms, 85-90
+// MB/s).
 func BucketOf(o Offer) *Bucket {
 	return &Bucket{Offer: o, Stream: Figure{40, Assumed, "a request"}, Latency: Figure{100, Assumed, "first byte"}}
 }

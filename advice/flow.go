@@ -99,8 +99,9 @@ func (c *Colony) writeDemand(w int) demand {
 }
 
 // readDemand is what a byte read on machine w asks, of data of all writers, or with own of data
-// that w wrote. A reader takes its own copy if it has one, else one of the others, and the quicker a machine's network, the more often
-// it is chosen: replicas are asked in the order in which they have answered so far.
+// that w wrote. A reader takes its own copy if it has one, else one of the others, and the quicker
+// a machine's network, the more often it is chosen: replicas are asked in the order in which they
+// have answered so far.
 func (c *Colony) readDemand(w int, own bool) demand {
 	d := newDemand(len(c.Machines))
 	if c.Way == WayBucket {
@@ -239,7 +240,8 @@ func (c *Colony) writeWindow(w int) Limit {
 	return Limit{What: fmt.Sprintf("%.0f chunks in flight, %.0f ms each, commit included", n, ms), Capacity: n * chunkMB, Demand: ms / 1000, MBps: n * chunkMB / ms * 1000}
 }
 
-// readWindow is the limit by latency of a lone reader: what is read ahead over the time of one piece.
+// readWindow is the limit by latency of a lone reader: what is read ahead over the time of one
+// piece.
 func (c *Colony) readWindow(w int) Limit {
 	m := c.Machines[w]
 	ms, rate := 2*m.RTT.Value, m.Net.Value*tcpEfficiencyOf(m.Net)
@@ -251,7 +253,8 @@ func (c *Colony) readWindow(w int) Limit {
 	return Limit{What: fmt.Sprintf("%.0f MiB read ahead in pieces of 1 MiB, %.0f ms each", n, ms), Capacity: n * pieceMB, Demand: ms / 1000, MBps: n * pieceMB / ms * 1000}
 }
 
-// oneWriter is a lone writer's rate on the median machine; allWriters that of all machines at once, in sum.
+// oneWriter is a lone writer's rate on the median machine; allWriters that of all machines at once,
+// in sum.
 func (c *Colony) oneWriter(sustained bool) Throughput {
 	return c.median(func(w int) Throughput { return c.writer(w, sustained) })
 }
@@ -264,8 +267,9 @@ func (c *Colony) writer(w int, sustained bool) Throughput {
 	return least(limits)
 }
 
-// slowStoreWindow is what a lone writer loses beside a slow store: all its chunks in flight may wait there while the others are
-// idle. Each chunk is paced by the slowest machine of its chain, which is that store or another one.
+// slowStoreWindow is what a lone writer loses beside a slow store: all its chunks in flight may
+// wait there while the others are idle. Each chunk is paced by the slowest machine of its chain,
+// which is that store or another one.
 func (c *Colony) slowStoreWindow(w int) (Limit, bool) {
 	if c.Way == WayBucket {
 		return Limit{}, false
@@ -310,7 +314,8 @@ func (c *Colony) allWriters(sustained bool) Throughput {
 	return least(limits)
 }
 
-// chunkWait is how many milliseconds a chunk waits while nobody works on it: round trips, fsync, commit.
+// chunkWait is how many milliseconds a chunk waits while nobody works on it: round trips, fsync,
+// commit.
 func (c *Colony) chunkWait(w int) float64 {
 	if c.Way == WayBucket {
 		return c.Bucket.Latency.Value + c.commitMS(w)

@@ -21,9 +21,10 @@ var machineColumns = sheet.Columns{
 	Others: []string{"plan", "currency"},
 }
 
-// ReadMachines reads machines with figures that a person knows: a header and rows. Only name must be there; what is missing comes from the plan, else it
-// is assumed. Columns: name, plan, monthly, currency, disk_gb, net_mb_per_s (of data, both
-// directions), disk_write_mb_per_s, disk_read_mb_per_s, fsync_ms, rtt_ms, cpu_speed (of one processor; 1 is cpu.score.1 = 1000),
+// ReadMachines reads machines with figures that a person knows: a header and rows. Only name must
+// be there; what is missing comes from the plan, else it is assumed. Columns: name, plan, monthly,
+// currency, disk_gb, net_mb_per_s (of data, both directions), disk_write_mb_per_s,
+// disk_read_mb_per_s, fsync_ms, rtt_ms, cpu_speed (of one processor; 1 is cpu.score.1 = 1000),
 // processors, memory_gb, cpu_baseline_percent. Errors: Invalid, naming the line.
 func ReadMachines(in io.Reader, t *Table) ([]Machine, error) {
 	var all []Machine

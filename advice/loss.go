@@ -27,7 +27,8 @@ type Hazards struct {
 }
 
 // DefaultHazards: 2 % a year for a VM with its disk is an assumption between the 0.1-0.2 %
-// that providers name for block volumes and the 1-5 % of drives and of people who delete the wrong machine.
+// that providers name for block volumes and the 1-5 % of drives and of people who delete the wrong
+// machine.
 func DefaultHazards() Hazards {
 	return Hazards{LossPerYear: 0.02, OutHours: 10.0 / 60, HandHours: 24, BucketYear: 1e-9}
 }

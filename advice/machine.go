@@ -11,7 +11,8 @@ import (
 // Origin is where a figure comes from.
 type Origin string
 
-// Measured on the machine itself; Offered by the price table; Assumed because nothing better is known.
+// Measured on the machine itself; Offered by the price table; Assumed because nothing better is
+// known.
 const (
 	Measured Origin = "measured"
 	Offered  Origin = "price table"
@@ -204,7 +205,8 @@ func medianOverPairs(runs []*bench.Run, m Machine, names ...string) (value float
 	return 0, ""
 }
 
-// isEnd tells whether a way begins or ends at the machine, which may go by its host's name or by its node.
+// isEnd reports whether a way begins or ends at the machine, which may go by its host's name or by
+// its node.
 func (m Machine) isEnd(p *bench.Peer) bool {
 	return p.From == m.Name || p.To == m.Name || m.Node != "" && (p.FromNode == m.Node || p.ToNode == m.Node)
 }

@@ -39,12 +39,13 @@ func TestBulkRates(t *testing.T) {
 		colony              Colony
 		one, all, read, sum float64
 	}{
-		// Two of three machines get each byte. One writer: its uplink carries every byte once. All: 3 × 100 of disk
-		// for 2 bytes a byte. A reader has 2/3 itself; the third comes over its network, 100 ÷ 1/3, or its disk, 100 ÷ 2/3.
+		// Two of three machines get each byte. One writer: its uplink carries every byte once. All:
+		// 3 × 100 of disk for 2 bytes a byte. A reader has 2/3 itself; the third comes over its
+		// network, 100 ÷ 1/3, or its disk, 100 ÷ 2/3.
 		{"spread over 3, 2 copies", Colony{Machines: evens(3), Way: WaySpread, Copies: 2}, 100, 150, 150, 300},
 		{"spread over 10, 2 copies", Colony{Machines: evens(10), Way: WaySpread, Copies: 2}, 100, 500, 125, 1000},
-		// The honeypot's disk and network take everything, whoever writes. Of readers nine in ten are elsewhere: its
-		// uplink gives 100 to them, its disk 100 to all.
+		// The honeypot's disk and network take everything, whoever writes. Of readers nine in ten
+		// are elsewhere: its uplink gives 100 to them, its disk 100 to all.
 		{"one honeypot of 10", Colony{Machines: evens(10), Way: WayPinned, Copies: 1, Pots: []int{0}}, 100, 100, 100, 100},
 		{"two honeypots of 10", Colony{Machines: evens(10), Way: WayPinned, Copies: 2, Pots: []int{0, 1}}, 100, 100, 100, 200},
 		// The first copy stays, the second goes out once.
@@ -117,7 +118,8 @@ func TestCommitIsTheMajoritysWay(t *testing.T) {
 	const cpuPerCommit = (cpuCommitClient + cpuCommitLeader + cpuCommitVoter) / 1000 // at speed 1000
 	near(t, "shared small files", c.create(small{kb: 4, threads: 1, commits: 2}).PerSecond, 1000/(2*(c.commitMS(2)+cpuPerCommit)))
 	near(t, "small files alone", c.create(small{kb: 4, threads: 1}).PerSecond, 1e6/max(cpuCreateClient, cpuCreateLeader))
-	// 64 KiB to two stores: a round trip, 2 × 65.5 KB over the network, the same once to a disk, an fsync, all of 100 MB/s and a millisecond
+	// 64 KiB to two stores: a round trip, 2 × 65.5 KB over the network, the same once to a disk, an
+	// fsync, all of 100 MB/s and a millisecond
 	const cpuPerFlush = (cpuFlushClient + cpuFlushLeader + cpuFlushVoter) / 1000
 	const cpuPerChunk = (cpuChunkClient + cpuChunkLeader + cpuChunkStore) / 1000
 	near(t, "64 KiB, fsynced", c.create(small{kb: 64, threads: 1, commits: 1}).PerSecond, 1000/(c.commitMS(2)+1+1.311+0.655+500+cpuPerFlush+cpuPerChunk))
@@ -134,8 +136,8 @@ func TestClosedNetworks(t *testing.T) {
 	near(t, "an overwhelming bottleneck", closed(400, []float64{1, 0.1, 0.1}, 1), 1)
 }
 
-// Real runs of four machines in the lab with shaped links (doc/advice.md), on the links, disks and round
-// trips that were measured there: the model must stay within a quarter.
+// Real runs of four machines in the lab with shaped links (doc/advice.md), on the links, disks and
+// round trips that were measured there: the model must stay within a quarter.
 func TestModelBesideTheLab(t *testing.T) {
 	given := func(v float64) Figure { return Figure{v, Given, ""} }
 	lab := func(nets ...float64) []Machine {

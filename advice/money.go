@@ -66,7 +66,8 @@ type Rate struct {
 // Rates convert between currencies. Immutable once read.
 type Rates map[string]Rate
 
-// ReadRates reads a table with the columns currency, usd (what one unit is worth), as_of and source. Errors: Invalid, by line.
+// ReadRates reads a table with the columns currency, usd (what one unit is worth), as_of and
+// source. Errors: Invalid, by line.
 func ReadRates(in io.Reader) (Rates, error) {
 	rates := Rates{}
 	columns := sheet.Columns{Needed: []string{"currency", "usd", "as_of", "source"}, Numbers: []string{"usd"}, Dates: []string{"as_of"}}

@@ -93,8 +93,8 @@ func BuiltinText() (prices, rates []byte) {
 }
 
 // LoadTable is the built-in table with a person's own rows over it: what they say of a provider's
-// plan goes before the built-in row, an empty cell leaves it. A file that does not exist is no error if it may be missing.
-// Errors: NotExist, or Invalid with file and line.
+// plan goes before the built-in row, an empty cell leaves it. A file that does not exist is no
+// error if it may be missing. Errors: NotExist, or Invalid with file and line.
 func LoadTable(pricesFile, ratesFile string, mayBeMissing bool) (*Table, error) {
 	const op = "advice.LoadTable"
 	t, err := Builtin()

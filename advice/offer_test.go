@@ -103,7 +103,8 @@ func TestOwnTableOverTheBuiltin(t *testing.T) {
 	}
 }
 
-// What a person says of a known plan goes before the table; what he leaves out stays as it is there.
+// What a person says of a known plan goes before the table; what he leaves out stays as it is
+// there.
 func TestOwnRowKeepsWhatItDoesNotSay(t *testing.T) {
 	known, err := builtin(t).Find("hetzner/cx23")
 	if err != nil {

@@ -4,7 +4,8 @@ import (
 	"fmt"
 )
 
-// Outcome is what a colony is expected to be: its capacity, speed, safety and price, with the arithmetic.
+// Outcome is what a colony is expected to be: its capacity, speed, safety and price, with the
+// arithmetic.
 type Outcome struct {
 	Title     string     `json:"title"`
 	Way       Way        `json:"placement"`
@@ -71,7 +72,8 @@ type Setting struct {
 	Unit    Unit // in which money is told; the zero value sums in US dollars unless all prices agree
 }
 
-// Evaluate applies all models to a colony. Errors: Invalid for an impossible one, or a currency without a rate.
+// Evaluate applies all models to a colony. Errors: Invalid for an impossible one, or a currency
+// without a rate.
 func Evaluate(title string, c Colony, s Setting) (*Outcome, error) {
 	if err := c.Validate(); err != nil {
 		return nil, err
@@ -97,7 +99,8 @@ func Evaluate(title string, c Colony, s Setting) (*Outcome, error) {
 	return o, nil
 }
 
-// sketch is the part of Evaluate that tells whether a colony is worse than another one. Errors: as there.
+// sketch is the part of Evaluate that reports whether a colony is worse than another one. Errors:
+// as there.
 func sketch(c Colony, s Setting) (*Outcome, error) {
 	if err := c.Validate(); err != nil {
 		return nil, err

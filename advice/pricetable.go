@@ -17,8 +17,8 @@ var priceColumns = sheet.Columns{
 	Others:  []string{"kind", "currency", "traffic_counts", "orderable", "source", "note"},
 }
 
-// ReadOffers reads a price table: a header and rows. Errors: Invalid, naming the line: a negative price, a row without date
-// or source.
+// ReadOffers reads a price table: a header and rows. Errors: Invalid, naming the line: a negative
+// price, a row without date or source.
 func ReadOffers(in io.Reader) ([]Offer, error) {
 	t := &Table{}
 	_, err := t.readOver(in)

@@ -33,8 +33,9 @@ type Proposal struct {
 	Then    *Outcome `json:"then"` // the same as Now for Keep
 }
 
-// Propose looks for the change of a colony that is worth most: more room or safety where there is too little, else less money for the same. usedGB
-// is what its files take, each counted once. Errors: Invalid for machines that make no colony.
+// Propose looks for the change of a colony that is worth most: more room or safety where there is
+// too little, else less money for the same. usedGB is what its files take, each counted once.
+// Errors: Invalid for machines that make no colony.
 func Propose(t *Table, fleet []Machine, usedGB float64, s Setting) (*Proposal, error) {
 	now, err := evaluatePlain(fleet, s)
 	if err != nil {
@@ -113,7 +114,8 @@ func (p *Proposal) take(change Change, machine, plan string, then *Outcome, s Se
 	}
 }
 
-// evaluatePlain looks at machines as a colony uses them that nobody has told otherwise: two copies, spread.
+// evaluatePlain looks at machines as a colony uses them that nobody has told otherwise: two copies,
+// spread.
 func evaluatePlain(fleet []Machine, s Setting) (*Outcome, error) {
 	stores := 0
 	for _, m := range fleet {
@@ -124,7 +126,8 @@ func evaluatePlain(fleet []Machine, s Setting) (*Outcome, error) {
 	return Evaluate("as it is", Colony{Machines: fleet, Way: WaySpread, Copies: max(1, min(2, stores))}, s)
 }
 
-// cheapestPlan is the cheapest machine that can be ordered with so much room and memory, at the provider that most of the fleet is at.
+// cheapestPlan is the cheapest machine that can be ordered with so much room and memory, at the
+// provider that most of the fleet is at.
 func cheapestPlan(t *Table, fleet []Machine, gb, memoryGB float64) (best Offer, ok bool) {
 	count := map[string]int{}
 	for _, m := range fleet {

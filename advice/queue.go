@@ -2,10 +2,11 @@ package advice
 
 import "fmt"
 
-// Where many write at once, chunks meet: while one store is asked by two the next may be idle, because
-// placement is random. That is a closed queueing network: so many chunks go round, each asks the
-// resources for so long. Exact mean value analysis (Reiser and Lavenberg 1980) gives its throughput. A lone writer's
-// chunks pass through a chain of machines at once, not one after the other, so for it the bounds alone hold.
+// Where many write at once, chunks meet: while one store is asked by two the next may be idle,
+// because placement is random. That is a closed queueing network: so many chunks go round, each
+// asks the resources for so long. Exact mean value analysis (Reiser and Lavenberg 1980) gives its
+// throughput. A lone writer's chunks pass through a chain of machines at once, not one after the
+// other, so for it the bounds alone hold.
 
 // mostCustomers bounds the work; beyond it the bounds are reached anyhow.
 const mostCustomers = 500

@@ -180,7 +180,8 @@ func onProcessor(name string) bool {
 	return false
 }
 
-// onFront tells whether no other machine is at least as good for at most the money, and better in one of both.
+// onFront reports whether no other machine is at least as good for at most the money, and better in
+// one of both.
 func onFront(a Ranked, all []Ranked) bool {
 	if a.PerMoney == 0 {
 		return false

@@ -66,7 +66,8 @@ type small struct {
 // processors is what a commit costs those that have to do with it, in ms at Speed 1.
 type processors struct{ client, leader, voter float64 }
 
-// commit is what each commit that f waits for costs: one of a machine that is alone, or of one that is not.
+// commit is what each commit that f waits for costs: one of a machine that is alone, or of one that
+// is not.
 func (f small) commit() processors {
 	if f.commits > 1 {
 		return processors{cpuCommitClient, cpuCommitLeader, cpuCommitVoter}
@@ -74,9 +75,10 @@ func (f small) commit() processors {
 	return processors{cpuFlushClient, cpuFlushLeader, cpuFlushVoter}
 }
 
-// create is create, write, close of small files. A machine that is alone in a directory makes changes there by
-// itself: they cost processor time, and the leader hears of many at once. Where several machines work each file waits for
-// two commits (its name, its content), with fsync for one; beyond 4 KiB also for its data on stable storage.
+// create is create, write, close of small files. A machine that is alone in a directory makes
+// changes there by itself: they cost processor time, and the leader hears of many at once. Where
+// several machines work each file waits for two commits (its name, its content), with fsync for
+// one; beyond 4 KiB also for its data on stable storage.
 func (c *Colony) create(f small) SmallFiles {
 	w := len(c.Machines) - 1 // not the leader, if there is another
 	cpuClient := cpuCreateClient / c.speed(w, f.spent)

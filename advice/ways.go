@@ -107,9 +107,9 @@ type Recommendation struct {
 	Against []string `json:"against"` // a line for each that was not taken
 }
 
-// Recommend takes, among the outcomes that hold what is wanted, survive a loss and are built, the cheapest
-// for the data; of those within a twentieth of that price the one that writes fastest with all machines at work, and of
-// those within a twentieth of that speed the safest.
+// Recommend takes, among the outcomes that hold what is wanted, survive a loss and are built, the
+// cheapest for the data; of those within a twentieth of that price the one that writes fastest with
+// all machines at work, and of those within a twentieth of that speed the safest.
 func Recommend(outcomes []*Outcome, needGB float64) Recommendation {
 	var fit []*Outcome
 	var r Recommendation

@@ -13,13 +13,14 @@ type Without struct {
 	Verdict string `json:"verdict"` // in words, with the figures
 }
 
-// mostWithout is how many machines are looked at singly: those of a larger fleet that give the least for their money.
+// mostWithout is how many machines are looked at singly: those of a larger fleet that give the
+// least for their money.
 const mostWithout = 30
 
-// WithoutEach looks at a fleet without each of its machines in turn, used in the way of best; of more than 30 machines at
-// those with the dearest disks. A machine is
-// to be dropped if without it everything wanted still fits on copies that survive a loss, no rate falls, and a GB gets no dearer. Of
-// fleets of two or less nothing is said. Errors: those of Evaluate.
+// WithoutEach looks at a fleet without each of its machines in turn, used in the way of best; of
+// more than 30 machines at those with the dearest disks. A machine is to be dropped if without it
+// everything wanted still fits on copies that survive a loss, no rate falls, and a GB gets no
+// dearer. Of fleets of two or less nothing is said. Errors: those of Evaluate.
 func WithoutEach(fleet []Machine, best *Outcome, wish Wish, s Setting) ([]Without, error) {
 	if len(fleet) < 3 || best == nil {
 		return nil, nil

@@ -5,7 +5,8 @@ import (
 	"time"
 )
 
-// Day is what a machine did in the last 24 hours, in equal steps, the oldest first. Missing values are -1.
+// Day is what a machine did in the last 24 hours, in equal steps, the oldest first. Missing values
+// are -1.
 type Day struct {
 	Until   time.Time `json:"until"`
 	Step    float64   `json:"step_seconds"`
@@ -15,7 +16,8 @@ type Day struct {
 	Disk    []float64 `json:"disk_bytes_per_second"`    // read and written
 }
 
-// A day begins with short steps, so that there is something to see at once. Each time that the steps are used up, two become one.
+// A day begins with short steps, so that there is something to see at once. Each time that the
+// steps are used up, two become one.
 const (
 	firstStep = 10 * time.Second
 	lastStep  = 320 * time.Second

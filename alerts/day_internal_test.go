@@ -5,7 +5,8 @@ import (
 	"time"
 )
 
-// A machine that works at half of its two processors for 30 hours: the day is whole, evenly spaced, and no longer than a day.
+// A machine that works at half of its two processors for 30 hours: the day is whole, evenly spaced,
+// and no longer than a day.
 func TestDayOfAMachine(t *testing.T) {
 	var r Recorder
 	begin := time.Date(2026, 12, 1, 0, 0, 0, 0, time.UTC)

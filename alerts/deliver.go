@@ -13,8 +13,9 @@ type delivery struct {
 	err          error
 }
 
-// deliver sends what waits on each way that is due, and reports whether there is anything new to keep. It waits for the answers for
-// sendDeadline at most; what takes longer, as mail may, is booked by a later call.
+// deliver sends what waits on each way that is due, and reports whether there is anything new to
+// keep. It waits for the answers for sendDeadline at most; what takes longer, as mail may, is
+// booked by a later call.
 func (w *Watcher) deliver(ctx context.Context, ways Ways) (changed bool) {
 	st, now := w.state, time.Now()
 	if st.Posts == nil {

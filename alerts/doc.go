@@ -1,11 +1,13 @@
-// Package alerts tells a person, without being asked, what needs him: a machine that is gone, a disk that fills, money
-// that runs, a date that he wanted to be reminded of.
+// Package alerts tells a person, without being asked, what needs him: a machine that is gone, a
+// disk that fills, money that runs, a date that he wanted to be reminded of.
 //
-// The metadata leader looks at the colony every ten seconds. What it sees is a Snapshot; Judge, a pure function, says
-// what is wrong in it (Findings); State turns findings into messages, each once; the Watcher keeps the State in a
-// replicated setting, logs the messages and delivers them by the Ways that are set. doc/alerts.md is the page for users.
+// The metadata leader looks at the colony every ten seconds. What it sees is a Snapshot; Judge, a
+// pure function, says what is wrong in it (Findings); State turns findings into messages, each
+// once; the Watcher keeps the State in a replicated setting, logs the messages and delivers them by
+// the Ways that are set. doc/alerts.md is the page for users.
 //
-// Judge is also what `honeyant status` and the dashboard go by; Sum makes their headline of what it finds.
+// Judge is also what `honeyant status` and the dashboard go by; Sum makes their headline of what it
+// finds.
 //
 // Invariants:
 //

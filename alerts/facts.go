@@ -11,7 +11,8 @@ import (
 	"time"
 )
 
-// Facts are what a machine's own node knows of it, for the leader. Counters count since the machine was started.
+// Facts are what a machine's own node knows of it, for the leader. Counters count since the machine
+// was started.
 type Facts struct {
 	Booted     time.Time     `json:"booted"`
 	Since      time.Time     `json:"since"` // it is there since then at the latest

@@ -63,7 +63,8 @@ func parseMail(address string) (letterBox, error) {
 	return b, nil
 }
 
-// sendMail delivers a text; net/smtp refuses to show a password to a server without TLS, unless that is this machine.
+// sendMail delivers a text; net/smtp refuses to show a password to a server without TLS, unless
+// that is this machine.
 func sendMail(ctx context.Context, address, subject, text string) error {
 	b, err := parseMail(address)
 	if err != nil {
@@ -120,7 +121,8 @@ func sendMail(ctx context.Context, address, subject, text string) error {
 // dialTime bounds a connection: who does not take one now may later.
 const dialTime = 30 * time.Second
 
-// helo is the name by which this machine greets. Some servers hang up on one without a dot, such as localhost.
+// helo is the name by which this machine greets. Some servers hang up on one without a dot, such as
+// localhost.
 func (b *letterBox) helo() string {
 	if name, err := os.Hostname(); err == nil && strings.Contains(name, ".") {
 		return name

@@ -24,8 +24,8 @@ type PriceBook struct {
 // booksEvery is how soon a changed price table or a new measurement is noticed.
 const booksEvery = 5 * time.Minute
 
-// LoadPrices is the price table as `honeyant price` shows it on a machine with that node directory; the built-in one if a
-// file of it is at fault.
+// LoadPrices is the price table as `honeyant price` shows it on a machine with that node directory;
+// the built-in one if a file of it is at fault.
 func LoadPrices(dir string) *advice.Table {
 	table, err := advice.LoadTable(filepath.Join(dir, "prices.csv"), filepath.Join(dir, "rates.csv"), true)
 	if err != nil {
@@ -34,7 +34,8 @@ func LoadPrices(dir string) *advice.Table {
 	return table
 }
 
-// Plans tells the plan of each machine: the one that a measurement names (honeyant bench --plan), or that its cloud tells.
+// Plans tells the plan of each machine: the one that a measurement names (honeyant bench --plan),
+// or that its cloud tells.
 func (b *PriceBook) Plans(facts map[honeyant.NodeID]*Facts) (map[honeyant.NodeID]Plan, advice.Rates) {
 	if time.Since(b.read) >= booksEvery || b.table == nil {
 		b.read, b.table = time.Now(), LoadPrices(b.Dir)
@@ -53,7 +54,8 @@ func (b *PriceBook) Plans(facts map[honeyant.NodeID]*Facts) (map[honeyant.NodeID
 	return plans, b.table.Rates
 }
 
-// readRuns finds in the history of measurements which plan each machine was said to have, if there is anything new in it.
+// readRuns finds in the history of measurements which plan each machine was said to have, if there
+// is anything new in it.
 func (b *PriceBook) readRuns(dir string) {
 	var size int64
 	files, _ := os.ReadDir(dir) // none yet: nothing was measured

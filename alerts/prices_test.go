@@ -9,7 +9,8 @@ import (
 	"github.com/honeyant/honeyant/bench/history"
 )
 
-// What a person said when he measured goes before what the cloud tells; what neither names has no price.
+// What a person said when he measured goes before what the cloud tells; what neither names has no
+// price.
 func TestPlansAreRecognised(t *testing.T) {
 	book := alerts.PriceBook{Dir: t.TempDir()}
 	run := *history.Sample()[0]

@@ -56,7 +56,8 @@ func (w *Watcher) publish(s *Snapshot, set *Settings, ways Ways) {
 	w.seen.Store(p)
 }
 
-// Report tells how it stands, with the settings of this moment. Kinds: Unavailable until a new leader has looked.
+// Report tells how it stands, with the settings of this moment. Kinds: Unavailable until a new
+// leader has looked.
 func (w *Watcher) Report(ctx context.Context) (Report, error) {
 	p := w.seen.Load()
 	if p == nil {
@@ -94,7 +95,8 @@ func (w *Watcher) Report(ctx context.Context) (Report, error) {
 	return r, nil
 }
 
-// billFor is the month's bill in the currency of the budget, else in that of a plan; nil if no price is known.
+// billFor is the month's bill in the currency of the budget, else in that of a plan; nil if no
+// price is known.
 func billFor(s *Snapshot, set *Settings) *Bill {
 	currencies := map[string]bool{}
 	for i := range s.Machines {

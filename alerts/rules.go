@@ -12,7 +12,8 @@ import (
 // Level is how much an alert matters.
 type Level string
 
-// Notice is worth knowing, Warning wants something done, Critical means that data or names cannot be reached.
+// Notice is worth knowing, Warning wants something done, Critical means that data or names cannot
+// be reached.
 const (
 	Notice   Level = "notice"
 	Warning  Level = "warning"
@@ -54,8 +55,9 @@ type view struct {
 
 func (v *view) add(f Finding) { v.found = append(v.found, f) }
 
-// Judge is the one judge of health: status, dashboard and alerts show what it finds in a snapshot. Standing tells which alerts stand, by
-// their keys: a limit that was passed counts as passed until the value is well on the other side.
+// Judge is the one judge of health: status, dashboard and alerts show what it finds in a snapshot.
+// Standing tells which alerts stand, by their keys: a limit that was passed counts as passed until
+// the value is well on the other side.
 func Judge(s *Snapshot, set *Settings, standing []string) []Finding {
 	stands := map[string]bool{}
 	for _, key := range standing {
@@ -198,7 +200,8 @@ func (v *view) chunks() {
 	v.add(f)
 }
 
-// voters is about metadata that no machine may lose any more, though none is away (else that alert says it).
+// voters is about metadata that no machine may lose any more, though none is away (else that alert
+// says it).
 func (v *view) voters() {
 	const key = "metadata/spare"
 	for i := range v.Machines {
@@ -242,7 +245,8 @@ func (v *view) backup() {
 	}
 }
 
-// dropOthers ends alerts without a word whose object is gone because a person or the calendar wanted it.
+// dropOthers ends alerts without a word whose object is gone because a person or the calendar
+// wanted it.
 func (v *view) dropOthers(standing []string) {
 	month := v.Now.UTC().Format(monthFormat)
 	for _, key := range standing {

@@ -19,7 +19,8 @@ const (
 	earlyWatched = 6 * time.Hour // a copy of some files is no trend
 )
 
-// fullness says how bad it is with a place: 0 it has room, 1 it will be full soon, 2 it is nearly full, 3 it is full.
+// fullness says how bad it is with a place: 0 it has room, 1 it will be full soon, 2 it is nearly
+// full, 3 it is full.
 func (v *view) fullness(f Fill, on bool) int {
 	limit, share := v.set.disk(), f.share()
 	at, fills := f.full(v.Now)
@@ -74,7 +75,8 @@ func (v *view) room() *Finding {
 	return &f
 }
 
-// disks is about full disks. Stores that fill evenly, as they do where files are spread, are told of as one.
+// disks is about full disks. Stores that fill evenly, as they do where files are spread, are told
+// of as one.
 func (v *view) disks() {
 	const key = "disks/all"
 	whole := v.room()

@@ -16,7 +16,8 @@ type MissingMount struct {
 	Unmounted bool   `json:"unmounted,omitempty"` // by somebody, so it is not tried again
 }
 
-// Losses are the files and directories of which a machine has lost what its programs had written or changed.
+// Losses are the files and directories of which a machine has lost what its programs had written or
+// changed.
 type Losses struct {
 	Count  int    `json:"count"`
 	Newest string `json:"newest"` // its path, as far as it is known
@@ -26,7 +27,8 @@ type Losses struct {
 // missedAfter is how long a mount may be away: a daemon that is started again takes some seconds.
 const missedAfter = 30 * time.Second
 
-// mounts is about a machine's programs that do not reach the colony, or have lost something on the way there.
+// mounts is about a machine's programs that do not reach the colony, or have lost something on the
+// way there.
 func (v *view) mounts(m *Machine) {
 	missing, lost := "mount/"+m.ID.String(), "lost/"+m.ID.String()
 	if m.State != honeyant.NodeUp || m.Facts == nil {

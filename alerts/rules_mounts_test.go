@@ -8,7 +8,8 @@ import (
 	"github.com/honeyant/honeyant/alerts"
 )
 
-// Programs that do not reach the colony, or have lost something on the way, are critical; what is not known stays as it is.
+// Programs that do not reach the colony, or have lost something on the way, are critical; what is
+// not known stays as it is.
 func TestJudgeMounts(t *testing.T) {
 	away := []alerts.MissingMount{{Path: "/srv/colony", Reason: "somebody has unmounted it"}}
 	for _, tc := range []struct {

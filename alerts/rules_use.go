@@ -20,7 +20,8 @@ const (
 	trafficEarly = 0.8
 )
 
-// stolen is about processor time that the host keeps back: what a small VM sees of spent burst credits.
+// stolen is about processor time that the host keeps back: what a small VM sees of spent burst
+// credits.
 func (v *view) stolen(m *Machine) {
 	key := "steal/" + m.ID.String()
 	if m.State != honeyant.NodeUp || m.Facts == nil {
@@ -153,7 +154,8 @@ func minTime(a, b time.Time) time.Time {
 	return b
 }
 
-// budget is about what the machines cost this month: as soon as it can be foreseen, and when it has come.
+// budget is about what the machines cost this month: as soon as it can be foreseen, and when it has
+// come.
 func (v *view) budget() {
 	limit := v.set.Budget
 	if limit.Amount <= 0 {

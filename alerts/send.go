@@ -14,8 +14,8 @@ import (
 	"time"
 )
 
-// sendDeadline bounds one attempt on one way. Mail servers may take minutes to greet and to look at a mail (RFC 5321, 4.5.3.2); who gives up
-// before makes them deliver it twice.
+// sendDeadline bounds one attempt on one way. Mail servers may take minutes to greet and to look at
+// a mail (RFC 5321, 4.5.3.2); who gives up before makes them deliver it twice.
 const (
 	sendDeadline = 10 * time.Second
 	mailDeadline = 10 * time.Minute
@@ -53,7 +53,8 @@ func (p *Post) book(now time.Time, err error) {
 	p.Fault, p.Next = err.Error(), now.Add(min(pause, mostPause))
 }
 
-// send delivers messages on a way, in as many parts as the service wants, and answers how many have arrived.
+// send delivers messages on a way, in as many parts as the service wants, and answers how many have
+// arrived.
 func send(ctx context.Context, way, address string, list []Message) (sent int, err error) {
 	for sent < len(list) {
 		n := firstPart(way, address, list[sent:])
@@ -154,7 +155,8 @@ func ntfyHeader(list []Message) http.Header {
 	return http.Header{"Title": {mime.QEncoding.Encode("utf-8", "Honeyant: "+subject(list))}, "Priority": {priority}, "Content-Type": {"text/plain; charset=utf-8"}}
 }
 
-// request makes one; anything but a success is an error that does not tell the address, which is a password.
+// request makes one; anything but a success is an error that does not tell the address, which is a
+// password.
 func request(ctx context.Context, method, address string, body []byte, header http.Header) error {
 	req, err := http.NewRequestWithContext(ctx, method, address, bytes.NewReader(body))
 	if err != nil {

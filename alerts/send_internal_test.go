@@ -54,7 +54,8 @@ func waitingFor(n int) []Message {
 	return all
 }
 
-// A self-hosted ntfy refuses more than 4,096 bytes; Discord more than 2,000 characters. All messages arrive all the same, in parts.
+// A self-hosted ntfy refuses more than 4,096 bytes; Discord more than 2,000 characters. All
+// messages arrive all the same, in parts.
 func TestServicesWithLimitsGetParts(t *testing.T) {
 	arrived, parts := 0, 0
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

@@ -8,7 +8,8 @@ import (
 	"unicode/utf8"
 )
 
-// How much text the services take in one message. Beyond it ntfy makes a file of it, or refuses; Discord refuses; the others cut it off.
+// How much text the services take in one message. Beyond it ntfy makes a file of it, or refuses;
+// Discord refuses; the others cut it off.
 const (
 	mostNtfy    = 4000 // bytes, of 4,096
 	mostContent = 2000 // characters: Discord

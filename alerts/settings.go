@@ -93,7 +93,8 @@ func place(address string) string {
 // Words lists what Set understands.
 const Words = "budget, disk, idle, traffic, webhook, ntfy, mail and ping"
 
-// Set changes one thing, said as NAME=VALUE; off takes an address or a limit away. Errors: Invalid, in plain words.
+// Set changes one thing, said as NAME=VALUE; off takes an address or a limit away. Errors: Invalid,
+// in plain words.
 func (s *Settings) Set(w *Ways, word string) error {
 	name, value, ok := strings.Cut(word, "=")
 	refuse := func(err error) error { return honeyant.E("alerts.Set", honeyant.Invalid, name, err) }

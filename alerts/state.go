@@ -60,8 +60,8 @@ type letter struct {
 	Left []string `json:"left"`
 }
 
-// State is what has to outlive a leader: which alerts stand, what is still to be delivered, and what was seen of the
-// machines over time. It is for one goroutine.
+// State is what has to outlive a leader: which alerts stand, what is still to be delivered, and
+// what was seen of the machines over time. It is for one goroutine.
 type State struct {
 	Alerts []Alert           `json:"alerts,omitempty"`
 	Ended  []ended           `json:"ended,omitempty"`
@@ -130,7 +130,8 @@ func (st *State) step(now time.Time, found []Finding) []Message {
 	return told
 }
 
-// settle goes on with an alert that stands: what is to be told of it, if anything, and whether it is over.
+// settle goes on with an alert that stands: what is to be told of it, if anything, and whether it
+// is over.
 func (st *State) settle(now time.Time, a *Alert, f *Finding) (event Event, over bool) {
 	switch {
 	case f == nil:
@@ -186,7 +187,8 @@ func (a *Alert) tell(e Event, now time.Time) Message {
 	return m
 }
 
-// patience is how long an alert must be gone before it is over: twice as long for each time that it came back.
+// patience is how long an alert must be gone before it is over: twice as long for each time that it
+// came back.
 func (a *Alert) patience() time.Duration {
 	d := max(a.Quiet, leastQuiet)
 	for range min(a.Again, 10) {

@@ -10,8 +10,8 @@ import (
 	"github.com/honeyant/honeyant"
 )
 
-// play lets the state look every ten seconds; at tells what is found at a time since the beginning. It returns what
-// was told, each with its time.
+// play lets the state look every ten seconds; at tells what is found at a time since the beginning.
+// It returns what was told, each with its time.
 func play(st *State, from, until time.Duration, at func(time.Duration) []Finding) string {
 	begin := time.Date(2026, 12, 1, 0, 0, 0, 0, time.UTC)
 	var told []string
@@ -27,7 +27,8 @@ func play(st *State, from, until time.Duration, at func(time.Duration) []Finding
 	return strings.Join(told, ", ")
 }
 
-// L1: one message when it begins, gets worse, lasts for a day, and is over; what comes and goes is told less and less.
+// L1: one message when it begins, gets worse, lasts for a day, and is over; what comes and goes is
+// told less and less.
 func TestEachIsToldOnce(t *testing.T) {
 	f := Finding{Key: "node/n3", Title: "down", Over: "up", Repeat: 24 * time.Hour}
 	with := func(change func(*Finding)) []Finding {
@@ -115,7 +116,8 @@ func TestANewLeaderGoesOn(t *testing.T) {
 	}
 }
 
-// machine is observed every ten minutes for so long; change sets its counters by the time since the beginning.
+// machine is observed every ten minutes for so long; change sets its counters by the time since the
+// beginning.
 func watch(st *State, set *Settings, from, until time.Duration, change func(m *Machine, d time.Duration)) Machine {
 	begin := time.Date(2026, 12, 1, 0, 0, 0, 0, time.UTC)
 	var m Machine
@@ -129,7 +131,8 @@ func watch(st *State, set *Settings, from, until time.Duration, change func(m *M
 	return m
 }
 
-// What follows from a machine's counters over days: across a restart of the machine, of the daemon, and a new month.
+// What follows from a machine's counters over days: across a restart of the machine, of the daemon,
+// and a new month.
 func TestHabits(t *testing.T) {
 	set, hour := &Settings{}, time.Hour
 	t.Run("idle but for updates", func(t *testing.T) {

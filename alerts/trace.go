@@ -57,7 +57,8 @@ type timed struct {
 	busy, stolen time.Duration
 }
 
-// slope is how much was in use at two moments, half a day to a day ago when there is so much to look back on.
+// slope is how much was in use at two moments, half a day to a day ago when there is so much to
+// look back on.
 type slope struct {
 	A mark `json:"a"`
 	B mark `json:"b"`
@@ -165,7 +166,8 @@ func (t *trace) follow(f *Facts, now time.Time) {
 	}
 }
 
-// stolen is the share of the processor time wanted in the last half minute that the host kept back; 0 while hardly any was.
+// stolen is the share of the processor time wanted in the last half minute that the host kept back;
+// 0 while hardly any was.
 func (t *trace) stolen() float64 {
 	a, b := t.times[0], t.times[1]
 	busy, stolen, wall := b.busy-a.busy, b.stolen-a.stolen, b.at.Sub(a.at)

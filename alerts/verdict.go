@@ -39,7 +39,8 @@ func (e Effect) health() string {
 	return "degraded"
 }
 
-// Verdict is how the colony is, in the same words for `honeyant status`, the dashboard and `honeyant alerts`.
+// Verdict is how the colony is, in the same words for `honeyant status`, the dashboard and
+// `honeyant alerts`.
 type Verdict struct {
 	Health   string // ok, degraded, critical
 	Headline string // are my files safe, and can I work?
@@ -133,7 +134,8 @@ func (f *Finding) Text() string {
 	return strings.Join(slices.DeleteFunc([]string{f.Title, f.Cause, f.Do}, func(s string) bool { return s == "" }), " ")
 }
 
-// Now judges a snapshot of this moment by what the last look knows of the machines, and by the settings of then. What lasts has its beginning.
+// Now judges a snapshot of this moment by what the last look knows of the machines, and by the
+// settings of then. What lasts has its beginning.
 func (w *Watcher) Now(s *Snapshot) []Finding {
 	p := w.seen.Load()
 	if p == nil {

@@ -9,7 +9,8 @@ import (
 	"github.com/honeyant/honeyant/alerts"
 )
 
-// The headline answers whether the files are safe and whether people can work, and what to do follows.
+// The headline answers whether the files are safe and whether people can work, and what to do
+// follows.
 func TestHeadline(t *testing.T) {
 	down := func(s *alerts.Snapshot, which ...int) {
 		for _, i := range which {

@@ -34,7 +34,8 @@ type Options struct {
 	Log  *slog.Logger
 }
 
-// Watcher looks after the colony while this node leads it. Job is to be run; the other methods are safe for concurrent use.
+// Watcher looks after the colony while this node leads it. Job is to be run; the other methods are
+// safe for concurrent use.
 type Watcher struct {
 	o Options
 
@@ -60,7 +61,8 @@ func NewWatcher(o Options) *Watcher {
 const (
 	lookEvery = 10 * time.Second
 	pingEvery = time.Minute
-	// saveEvery is how much of what was seen of the machines a new leader may lack; alerts and messages are kept at once.
+	// saveEvery is how much of what was seen of the machines a new leader may lack; alerts and
+	// messages are kept at once.
 	saveEvery = 10 * time.Minute
 )
 
@@ -119,7 +121,8 @@ func (w *Watcher) log(m *Message) {
 	w.o.Log.Log(context.Background(), level, "alert: "+m.headline(), about...)
 }
 
-// load reads what the last leader left. What cannot be read is begun anew: better told twice than never.
+// load reads what the last leader left. What cannot be read is begun anew: better told twice than
+// never.
 func (w *Watcher) load(ctx context.Context) error {
 	r, err := meta.Do(ctx, w.o.Meta, &meta.GetSetting{Name: settingState})
 	if err != nil {

@@ -25,8 +25,8 @@ const outcomeField = "outcome"
 // status is how the request ended.
 func (a *accessFields) status() int { return a.done.Outcome.Status }
 
-// differs tells whether the status that was sent is not how the request ended. Before anything was
-// sent the outcome is only what the gateway proposes: handle_errors may answer something else.
+// differs reports whether the status that was sent is not how the request ended. Before anything
+// was sent the outcome is only what the gateway proposes: handle_errors may answer something else.
 func (a *accessFields) differs() bool {
 	sent := a.done.Entry.Status
 	return a.status() == serve.StatusClientGone || sent != 0 && sent != a.status()

@@ -23,8 +23,8 @@ import (
 	"github.com/honeyant/honeyant/gateway/trial"
 )
 
-// canaryModule gives a share of the clients to routes that are new, a new origin or another configuration, and takes them back when
-// these fail more often than what follows.
+// canaryModule gives a share of the clients to routes that are new, a new origin or another
+// configuration, and takes them back when these fail more often than what follows.
 type canaryModule struct {
 	Share  float64         `json:"share"`                                                     // of the clients, in percent
 	Routes json.RawMessage `json:"routes" caddy:"namespace=http.handlers inline_key=handler"` // the new ones
@@ -168,7 +168,7 @@ func parseCanary(h httpcaddyfile.Helper) (caddyhttp.MiddlewareHandler, error) {
 	return &canaryModule{Share: percent, Routes: caddyconfig.JSONModuleObject(routes, "handler", "subroute", nil)}, nil
 }
 
-// Validate finds what can not be meant.
+// Validate finds what cannot be meant.
 func (m *canaryModule) Validate() error {
 	if !(m.Share > 0 && m.Share <= 100) {
 		return fmt.Errorf("canary: %g is no share in percent", m.Share)

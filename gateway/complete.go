@@ -10,9 +10,10 @@ import (
 )
 
 // Complete adds to a configuration of Caddy (JSON) what its author need not say, each only
-// where nothing is said: the wrappers of listeners and packet conns and the ledger before every server's routes,
-// completion of content types, a body for errors, our transport for every reverse proxy with Caddy's, an access
-// log that knows how requests ended, and the limits of Caddy's that ours replace.
+// where nothing is said: the wrappers of listeners and packet conns and the ledger before every
+// server's routes, completion of content types, a body for errors, our transport for every reverse
+// proxy with Caddy's, an access log that knows how requests ended, and the limits of Caddy's that
+// ours replace.
 //
 // It is for the gateway's own binary. In other builds of Caddy the same is written by hand.
 func Complete(config []byte) ([]byte, error) {
@@ -87,7 +88,7 @@ func named(v any, key, name string) bool {
 	return ok && m[key] == name
 }
 
-// mentions tells whether a handler stands anywhere in v.
+// mentions reports whether a handler stands anywhere in v.
 func mentions(v any, handler string) bool {
 	switch v := v.(type) {
 	case map[string]any:
@@ -129,8 +130,8 @@ func completeProxies(v any) {
 	}
 }
 
-// completeFiles lets the types of files come from the project's table and their first bytes. It stands right before the file server, since
-// the handler encode goes by the type.
+// completeFiles lets the types of files come from the project's table and their first bytes. It
+// stands right before the file server, since the handler encode goes by the type.
 func completeFiles(v any) {
 	switch v := v.(type) {
 	case map[string]any:

@@ -175,8 +175,8 @@ func (w *typeWriter) WriteHeader(status int) {
 	w.send()
 }
 
-// forget takes the type of a file away, which then gets one as if it had come without. What a directory shows, its index or a list,
-// has no name here: its type is taken for that of the name.
+// forget takes the type of a file away, which then gets one as if it had come without. What a
+// directory shows, its index or a list, has no name here: its type is taken for that of the name.
 func (w *typeWriter) forget() {
 	t := w.Header().Get("Content-Type")
 	if t == "" || w.status != http.StatusOK && w.status != http.StatusPartialContent || strings.HasPrefix(t, "multipart/") {
@@ -188,8 +188,8 @@ func (w *typeWriter) forget() {
 	w.Header().Del("Content-Type")
 }
 
-// redirect writes the place to which Caddy's file server leads, the directory with its slash or the file without, as a URL: names may
-// have ?, # and % in them.
+// redirect writes the place to which Caddy's file server leads, the directory with its slash or the
+// file without, as a URL: names may have ?, # and % in them.
 func (w *typeWriter) redirect() {
 	whole, ok := w.r.Context().Value(caddyhttp.OriginalRequestCtxKey).(http.Request)
 	if !ok || w.status != http.StatusPermanentRedirect {

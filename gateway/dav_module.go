@@ -33,7 +33,8 @@ type davModule struct {
 	log    *slog.Logger
 }
 
-// davPages begins the name under which Caddy's file server finds the directories, to make pages about them.
+// davPages begins the name under which Caddy's file server finds the directories, to make pages
+// about them.
 const davPages = davName + ":"
 
 // What people without a name may do.
@@ -47,7 +48,8 @@ func (m *davModule) CaddyModule() caddy.ModuleInfo {
 	return caddy.ModuleInfo{ID: "http.handlers." + davName, New: func() caddy.Module { return &davModule{shared: m.shared} }}
 }
 
-// Provision takes the directory, with the locks that clients have on it from the configuration before.
+// Provision takes the directory, with the locks that clients have on it from the configuration
+// before.
 func (m *davModule) Provision(ctx caddy.Context) error {
 	m.log = ctx.Slogger()
 	if m.Users == "" {
@@ -79,7 +81,7 @@ func (m *davModule) Provision(ctx caddy.Context) error {
 	return nil
 }
 
-// Validate finds what can not be meant.
+// Validate finds what cannot be meant.
 func (m *davModule) Validate() error {
 	if !filepath.IsAbs(m.Root) {
 		return fmt.Errorf("dav %q: write the whole path of a directory", m.Root)
@@ -116,8 +118,8 @@ func (m *davModule) ServeHTTP(w http.ResponseWriter, r *http.Request, next caddy
 	return err
 }
 
-// login lets those pass who may do what they ask for: whom a handler before this one knows, who says a password, and
-// others as far as the configuration says.
+// login lets those pass who may do what they ask for: whom a handler before this one knows, who
+// says a password, and others as far as the configuration says.
 func (m *davModule) login(w http.ResponseWriter, r *http.Request) error {
 	const who = "http.auth.user.id"
 	known, _ := r.Context().Value(caddy.ReplacerCtxKey).(*caddy.Replacer)
@@ -153,7 +155,8 @@ func (m *davModule) login(w http.ResponseWriter, r *http.Request) error {
 	return caddyhttp.Error(http.StatusUnauthorized, errors.New("no name and password, or wrong ones"))
 }
 
-// private tells whether nobody can read along: the client, or the proxy before us that is trusted, speaks TLS or is on this machine.
+// private reports whether nobody can read along: the client, or the proxy before us that is
+// trusted, speaks TLS or is on this machine.
 func private(r *http.Request) bool {
 	if r.TLS != nil {
 		return true
@@ -165,7 +168,7 @@ func private(r *http.Request) bool {
 	return err == nil && from.Addr().Unmap().IsLoopback()
 }
 
-// looks tells whether a method changes nothing.
+// looks reports whether a method changes nothing.
 func looks(method string) bool {
 	switch method {
 	case http.MethodGet, http.MethodHead, http.MethodOptions, "PROPFIND":
@@ -174,7 +177,8 @@ func looks(method string) bool {
 	return false
 }
 
-// parseDav reads `dav DIRECTORY { users FILE; anonymous read|write }`. Browsers get lists of the directories.
+// parseDav reads `dav DIRECTORY { users FILE; anonymous read|write }`. Browsers get lists of the
+// directories.
 func parseDav(h httpcaddyfile.Helper) ([]httpcaddyfile.ConfigValue, error) {
 	h.Next()
 	var match caddy.ModuleMap

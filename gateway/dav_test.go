@@ -81,7 +81,8 @@ func TestFilesWantAPassword(t *testing.T) {
 	}
 }
 
-// A page that somebody uploads must not act for whoever looks at it, also not as the page of its directory.
+// A page that somebody uploads must not act for whoever looks at it, also not as the page of its
+// directory.
 func TestUploadsGetNoLogin(t *testing.T) {
 	dir, who := files(t)
 	for _, name := range []string{"/index.html", "/noname"} {
@@ -108,7 +109,8 @@ func TestUploadsGetNoLogin(t *testing.T) {
 	}
 }
 
-// Whom another handler knows need not say a password of ours, and paths may begin with what the site has cut off.
+// Whom another handler knows need not say a password of ours, and paths may begin with what the
+// site has cut off.
 func TestFilesBehindAnotherLoginAndBelowAPath(t *testing.T) {
 	dir, _ := files(t)
 	hash := "$2a$04$XEdvXOIxaddjv1AI0OtMQezM4ur2xAppFB37NXaF9Sv3HGWgSltT6" // secret

@@ -9,7 +9,8 @@ import (
 	"testing"
 )
 
-// An origin that refuses an upload answers and closes over what it has not read, which resets the connection under the gateway's hands.
+// An origin that refuses an upload answers and closes over what it has not read, which resets the
+// connection under the gateway's hands.
 func TestAnEarlyRefusalOfTheOriginArrives(t *testing.T) {
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

@@ -37,7 +37,8 @@ func (m *ledgerModule) Provision(ctx caddy.Context) error {
 	return registerMetrics(ctx, m.shared.ledger)
 }
 
-// statusOf knows the errors of Caddy's handlers: a file that is not there is no fault of the gateway.
+// statusOf knows the errors of Caddy's handlers: a file that is not there is no fault of the
+// gateway.
 func statusOf(err error) int {
 	var h caddyhttp.HandlerError
 	if errors.As(err, &h) {

@@ -14,7 +14,8 @@ import (
 	"github.com/honeyant/honeyant/gateway/serve"
 )
 
-// errorTextModule gives errors a body. It stands last among the routes for errors, so that a site's own pages come first.
+// errorTextModule gives errors a body. It stands last among the routes for errors, so that a site's
+// own pages come first.
 type errorTextModule struct{}
 
 // The variables of a request that failed, for a site's own pages: {vars.gateway_request}.

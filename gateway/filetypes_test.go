@@ -7,7 +7,8 @@ import (
 	"testing"
 )
 
-// The types of files are the same on every machine, and GET, HEAD and ranges agree, also where the bytes are not what the name says.
+// The types of files are the same on every machine, and GET, HEAD and ranges agree, also where the
+// bytes are not what the name says.
 func TestTypesOfFiles(t *testing.T) {
 	root := t.TempDir()
 	film := make([]byte, 2000)
@@ -34,7 +35,8 @@ func TestTypesOfFiles(t *testing.T) {
 	}
 }
 
-// Directories whose names have signs of URLs in them open without the last slash, under --root and on the drive.
+// Directories whose names have signs of URLs in them open without the last slash, under --root and
+// on the drive.
 func TestRedirectsKeepNames(t *testing.T) {
 	root := t.TempDir()
 	for _, dir := range []string{"h#y", "q?x=1", "p%41", "日本 ü", "<i>dir&"} {

@@ -13,7 +13,8 @@ import (
 	"github.com/honeyant/honeyant/gateway/ledger"
 )
 
-// finishModule reads an origin's answer to its end although the client has gone, for a cache behind it.
+// finishModule reads an origin's answer to its end although the client has gone, for a cache behind
+// it.
 type finishModule struct {
 	Within caddy.Duration `json:"within,omitempty"` // of the request's begin; default finishWithin
 }

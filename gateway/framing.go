@@ -12,8 +12,8 @@ import (
 	"github.com/honeyant/honeyant/gateway/framing"
 )
 
-// framingModule reads along the requests of HTTP/1, so that `ledger` can refuse those that say in two ways how long
-// their bodies are. It belongs right above TLS:
+// framingModule reads along the requests of HTTP/1, so that `ledger` can refuse those that say in
+// two ways how long their bodies are. It belongs right above TLS:
 //
 //	servers {
 //		listener_wrappers {
@@ -31,8 +31,8 @@ func (m *framingModule) CaddyModule() caddy.ModuleInfo {
 	return caddy.ModuleInfo{ID: "caddy.listeners." + framingName, New: func() caddy.Module { return new(framingModule) }}
 }
 
-// Provision asks the server to tell when requests begin. Handshakes get the time that net/http would give them; the
-// limit client_tls is shorter.
+// Provision asks the server to tell when requests begin. Handshakes get the time that net/http
+// would give them; the limit client_tls is shorter.
 func (m *framingModule) Provision(ctx caddy.Context) error {
 	server, ok := ctx.Value(caddyhttp.ServerCtxKey).(*caddyhttp.Server)
 	if !ok {

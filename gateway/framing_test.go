@@ -79,8 +79,8 @@ func bothFronts(t *testing.T, test func(t *testing.T, secure bool)) {
 
 const contradictory = "POST /both HTTP/1.1\r\nHost: a\r\nContent-Length: 6\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\n"
 
-// Requests on one connection are judged one by one, however their bytes come: what stands in bodies never counts, and one
-// that has two lengths is refused wherever it stands.
+// Requests on one connection are judged one by one, however their bytes come: what stands in bodies
+// never counts, and one that has two lengths is refused wherever it stands.
 func TestEachRequestOfAConnectionIsJudged(t *testing.T) {
 	const text = "POST /hidden HTTP/1.1\r\nHost: a\r\nContent-Length: 1\r\nTransfer-Encoding: chunked\r\n\r\n"
 	sized := fmt.Sprintf("POST /sized HTTP/1.1\r\nHost: a\r\nContent-Length: %d\r\n\r\n%s", len(text), text)
@@ -161,7 +161,8 @@ func TestARefusedFramingIsLogged(t *testing.T) {
 	})
 }
 
-// The connections of HTTP/1 are in the ledger with what TLS agreed on, idle when they are, and gone when they are closed.
+// The connections of HTTP/1 are in the ledger with what TLS agreed on, idle when they are, and gone
+// when they are closed.
 func TestConnectionsThatAreReadAlongAreInTheLedger(t *testing.T) {
 	bothFronts(t, func(t *testing.T, secure bool) {
 		dial := loadFront(t, secure, "\trespond 200\n")
@@ -187,8 +188,9 @@ func TestConnectionsThatAreReadAlongAreInTheLedger(t *testing.T) {
 	})
 }
 
-// With TLS HTTP/2 comes by ALPN only, not by its preface on a connection that agreed on HTTP/1. Without TLS Caddy speaks it
-// to those who begin with it, which reading along does not change. Handlers know of TLS with either.
+// With TLS HTTP/2 comes by ALPN only, not by its preface on a connection that agreed on HTTP/1.
+// Without TLS Caddy speaks it to those who begin with it, which reading along does not change.
+// Handlers know of TLS with either.
 func TestHTTP2OnlyWhereItWasAgreed(t *testing.T) {
 	bothFronts(t, func(t *testing.T, secure bool) {
 		c := loadFront(t, secure, "\trespond 200\n")(t)
@@ -221,8 +223,8 @@ func TestHTTP2OnlyWhereItWasAgreed(t *testing.T) {
 	}
 }
 
-// A handshake that is made before net/http has the connection is bounded like one that net/http makes, and so is the header
-// after it.
+// A handshake that is made before net/http has the connection is bounded like one that net/http
+// makes, and so is the header after it.
 func TestHandshakesThatAreReadAlongAreBounded(t *testing.T) {
 	addr := free(t)
 	config, err := adapt("{\n\tadmin off\n\tpersist_config off\n\tauto_https off\n\tlog {\n\t\toutput discard\n\t}\n\tstorage file_system " + t.TempDir() + "\n\tservers {\n\t\tlistener_wrappers {\n\t\t\thoneyant {\n\t\t\t\tclient_tls 50ms\n\t\t\t\tclient_header 60ms\n\t\t\t}\n\t\t\ttls\n\t\t}\n\t}\n}\n" +
@@ -264,8 +266,8 @@ func TestPlainRequestsAtATLSPortAreAnswered(t *testing.T) {
 	}
 }
 
-// A tunnel passes the end of one side on while the other still sends, also over TLS. Where an access log counts the bytes,
-// Caddy's counter passes on the end of the client's side only.
+// A tunnel passes the end of one side on while the other still sends, also over TLS. Where an
+// access log counts the bytes, Caddy's counter passes on the end of the client's side only.
 func TestATunnelCanBeHalfClosed(t *testing.T) {
 	bothFronts(t, func(t *testing.T, secure bool) {
 		got := make(chan string, 1)

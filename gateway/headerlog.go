@@ -106,7 +106,8 @@ func (w *headerWriter) Write(p []byte) (int, error) {
 	return w.ResponseWriter.Write(p)
 }
 
-// parseHeaderLog reads `log_headers [request] [origin] [response] { sample 1/N; errors; hide NAME... }`.
+// parseHeaderLog reads `log_headers [request] [origin] [response] { sample 1/N; errors; hide
+// NAME... }`.
 func parseHeaderLog(h httpcaddyfile.Helper) (caddyhttp.MiddlewareHandler, error) {
 	h.Next()
 	m := &headerLogModule{}

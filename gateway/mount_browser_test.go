@@ -9,8 +9,8 @@ import (
 	"github.com/honeyant/honeyant/test/browser"
 )
 
-// An application below a path lets a browser log in: its form, its cookie and its redirects lead where they should, whether it knows its
-// public path or not.
+// An application below a path lets a browser log in: its form, its cookie and its redirects lead
+// where they should, whether it knows its public path or not.
 func TestLoginBelowAPathInABrowser(t *testing.T) {
 	for _, knows := range []bool{true, false} {
 		place := "/"

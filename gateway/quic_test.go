@@ -64,8 +64,9 @@ type site3 struct {
 	since       ledger.ID // what the ledger had before
 }
 
-// load3 runs a site with HTTP/3, as one writes it for other builds of Caddy. first are the limits of a connection
-// before its first request, limits those of its requests, each lines of a Caddyfile.
+// load3 runs a site with HTTP/3, as one writes it for other builds of Caddy. first are the limits
+// of a connection before its first request, limits those of its requests, each lines of a
+// Caddyfile.
 func load3(t *testing.T, first, limits, routes string) *site3 {
 	t.Helper()
 	s := &site3{t: t, addr: free(t), certificate: certificate(t), since: book.Last()}
@@ -191,8 +192,8 @@ func TestQUICConnectionsAreInTheLedger(t *testing.T) {
 	}
 }
 
-// The idle limit ends a connection without requests. What its client sends is dropped, but the farewell that the server
-// has for connections that are idle for longer gets through.
+// The idle limit ends a connection without requests. What its client sends is dropped, but the
+// farewell that the server has for connections that are idle for longer gets through.
 func TestQUICConnectionsHaveAnIdleLimit(t *testing.T) {
 	s := load3(t, "", "client_idle 200ms\n\t\tclose 100ms", "\trespond ok")
 	was := book.Counts().Fired[ledger.LimitClientIdle]

@@ -65,7 +65,8 @@ func vectors() []vector {
 	}
 }
 
-// behind starts nginx or HAProxy before an origin, and answers its address. It skips the test if there is none.
+// behind starts nginx or HAProxy before an origin, and answers its address. It skips the test if
+// there is none.
 func behind(t *testing.T, name, origin string) string {
 	t.Helper()
 	if _, err := exec.LookPath(name); err != nil {
@@ -98,9 +99,9 @@ func behind(t *testing.T, name, origin string) string {
 	}
 }
 
-// Whatever the answer, the origin sees at most one request, never the one that is hidden in the body, and none of one that
-// says in two ways how long it is; also over TLS, and if nginx or HAProxy stand between, which may understand differently
-// what the gateway passes on.
+// Whatever the answer, the origin sees at most one request, never the one that is hidden in the
+// body, and none of one that says in two ways how long it is; also over TLS, and if nginx or
+// HAProxy stand between, which may understand differently what the gateway passes on.
 func TestSmugglingAndMalformedRequests(t *testing.T) {
 	for _, front := range []struct {
 		name, between string

@@ -11,8 +11,8 @@ import (
 	"github.com/caddyserver/caddy/v2"
 )
 
-// BenchmarkSmallAnswers passes answers of a hundred bytes over one kept connection: through the gateway, and through plain Caddy, whose
-// own cost is the least that the gateway can have.
+// BenchmarkSmallAnswers passes answers of a hundred bytes over one kept connection: through the
+// gateway, and through plain Caddy, whose own cost is the least that the gateway can have.
 func BenchmarkSmallAnswers(b *testing.B) {
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

@@ -57,8 +57,8 @@ func (m *transportModule) CaddyModule() caddy.ModuleInfo {
 // bytes.
 const maxResponseHeader = 256 << 10
 
-// continueWait is how long an origin may take to ask for the body of a request with `Expect: 100-continue`, or to refuse it. Old ones
-// do neither.
+// continueWait is how long an origin may take to ask for the body of a request with `Expect:
+// 100-continue`, or to refuse it. Old ones do neither.
 const continueWait = time.Second
 
 // maxIdle is how many connections to one origin are kept where none is configured. They are kept

@@ -57,8 +57,8 @@ func TestCompressionPaysOrIsLeft(t *testing.T) {
 	}
 }
 
-// The buffers of pipe and socket take the first bytes at once. After some of the slow rest it must be
-// clear that the link is slow, or a short copy is over before anything was compressed.
+// The buffers of pipe and socket take the first bytes at once. After some of the slow rest it must
+// be clear that the link is slow, or a short copy is over before anything was compressed.
 func TestBuffersDoNotMakeALinkFast(t *testing.T) {
 	var g gauge
 	now := time.Unix(0, 0)

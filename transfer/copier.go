@@ -119,7 +119,7 @@ type look struct {
 }
 
 // Run copies. The report is complete even if there is an error. Errors: Invalid (refused,
-// nothing was changed), Unavailable (a machine can not be reached, or was lost), NoSpace;
+// nothing was changed), Unavailable (a machine cannot be reached, or was lost), NoSpace;
 // Other if paths failed, each of which is in the report.
 func (c *Copier) Run(ctx context.Context) (*Report, error) {
 	start := time.Now()

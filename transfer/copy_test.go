@@ -307,7 +307,7 @@ func TestDryRunChangesNothing(t *testing.T) {
 	}
 }
 
-// What can not be read fails by its own name, the rest is copied.
+// What cannot be read fails by its own name, the rest is copied.
 func TestOneBadNameDoesNotStopTheRest(t *testing.T) {
 	dir := t.TempDir()
 	write(t, dir+"/src/a/good", []byte("good"))

@@ -99,7 +99,7 @@ func validName(name string) bool {
 	return name != "." && name != ".." && !strings.ContainsAny(name, "/\x00")
 }
 
-// validPath tells whether path is one that join makes: elements that stay below the root.
+// validPath reports whether path is one that join makes: elements that stay below the root.
 func validPath(path string) bool {
 	if path == "" {
 		return true
@@ -131,10 +131,10 @@ func split(path string) (dir, name string) {
 	return "", path
 }
 
-// sparse tells whether a file has holes, or is kept in fewer bytes than it has.
+// sparse reports whether a file has holes, or is kept in fewer bytes than it has.
 func (e *Entry) sparse() bool { return e.Kind == File && e.Blocks*512 < e.Size }
 
-// sameContent tells whether what is there already has the content of e, judged as rsync
+// sameContent reports whether what is there already has the content of e, judged as rsync
 // does: kind, size and time of last change, or what a link or device stands for. A target
 // that keeps whole seconds is compared in whole seconds.
 func (e *Entry) sameContent(there *Entry) bool {
@@ -166,7 +166,7 @@ func floorSecond(t int64) int64 {
 	}
 }
 
-// sameMeta tells whether mode, owner, times and attributes are those of e already.
+// sameMeta reports whether mode, owner, times and attributes are those of e already.
 func (e *Entry) sameMeta(there *Entry) bool {
 	if e.UID != there.UID || e.GID != there.GID || !sameTime(e.Mtime, there.Mtime) || len(e.Xattrs) != len(there.Xattrs) {
 		return false
@@ -182,7 +182,7 @@ func (e *Entry) sameMeta(there *Entry) bool {
 	return true
 }
 
-// unchanged tells whether a source file is still as it was when it was listed.
+// unchanged reports whether a source file is still as it was when it was listed.
 func (e *Entry) unchanged(now *Entry) bool {
 	return e.Ino == now.Ino && e.Size == now.Size && e.Mtime == now.Mtime
 }

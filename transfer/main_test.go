@@ -30,7 +30,7 @@ func TestMain(m *testing.M) {
 }
 
 // actSSH is an ssh whose hosts are cases: "peer" has a honeyant, "plain" has none, "down"
-// can not be reached, "dies" is lost after a few files, "motd" greets first.
+// cannot be reached, "dies" is lost after a few files, "motd" greets first.
 func actSSH(args []string) int {
 	at := slices.Index(args, "--")
 	host := args[at+1]

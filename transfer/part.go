@@ -65,8 +65,8 @@ func listEntry(head []byte, i int64, sum uint64) []byte {
 }
 
 // readList is the parts that a list tells for the file of e; ok is false if it is of
-// another file, and how many bytes of the list are sound. A record that is damaged, or of no part of
-// the file, ends it.
+// another file, and how many bytes of the list are sound. A record that is damaged, or of no part
+// of the file, ends it.
 func readList(r io.Reader, e *Entry) (sums map[int64]uint64, keep int64, ok bool) {
 	head := make([]byte, listHeader)
 	if _, err := io.ReadFull(r, head); err != nil || !bytes.Equal(head, listHead(e)) {
@@ -96,7 +96,7 @@ func readPart(f *os.File, off int64, buf []byte) ([]byte, error) {
 	return buf[:n], err
 }
 
-// zero tells whether b has only zero bytes.
+// zero reports whether b has only zero bytes.
 func zero(b []byte) bool {
 	for len(b) >= 8 {
 		if binary.NativeEndian.Uint64(b) != 0 {

@@ -70,7 +70,7 @@ func (p *pipe) Write(b []byte) (int, error) {
 	return n, err
 }
 
-// ended tells whether the other side closed the connection in order.
+// ended reports whether the other side closed the connection in order.
 func (p *pipe) ended() bool { return p.eof.Load() }
 
 func (p *pipe) Close() error {

@@ -21,7 +21,7 @@ type place struct {
 	real   string // the path without symbolic links, for people
 }
 
-// within tells whether p is q or lies below it.
+// within reports whether p is q or lies below it.
 func (p place) within(q place) bool {
 	return p.device == q.device && below(p.path, q.path)
 }
@@ -69,7 +69,7 @@ func mountID(fd int) (int, error) {
 
 // refuseSame refuses to copy src to dst, both paths of this machine, if dst is src or lies
 // in it, by name, symbolic link, bind mount or hard link. Nothing is written. dst need not
-// exist, its directory must. What this can not see (a network file system mounted twice)
+// exist, its directory must. What this cannot see (a network file system mounted twice)
 // the probe finds (probe.go).
 func refuseSame(src, dst string) error {
 	mounts, err := mountinfo.Read()

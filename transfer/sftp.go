@@ -24,7 +24,7 @@ const (
 // sftpEnd is a machine without a honeyant, reached by the SFTP server of its sshd. Holes,
 // attributes, ACLs and nanoseconds do not travel, names of one file become files of their
 // own when it is the source, what is read back crosses the network, and a symbolic link
-// that somebody puts into the target while it is written can not be told.
+// that somebody puts into the target while it is written cannot be told.
 type sftpEnd struct {
 	host   string
 	client *sftp.Client
@@ -50,8 +50,8 @@ func dialSFTP(ctx context.Context, host string, o *Options, t *tally) (end, erro
 	return &sftpEnd{host: host, client: client, ssh: p, tally: t}, nil
 }
 
-// rename puts a file in the place of another one. Servers without OpenSSH's extension cannot do that at once: there the old one
-// goes first, once the new one lies whole beside it.
+// rename puts a file in the place of another one. Servers without OpenSSH's extension cannot do
+// that at once: there the old one goes first, once the new one lies whole beside it.
 func (e *sftpEnd) rename(from, to string) error {
 	if _, ok := e.client.HasExtension("posix-rename@openssh.com"); ok {
 		return e.client.PosixRename(from, to)
@@ -100,7 +100,7 @@ func (e *sftpEnd) fault(what, path string, err error) error {
 	return onHost(e.host, honeyant.E(what, kind, path, cause))
 }
 
-// unsupported tells whether the server does not know what was asked of it.
+// unsupported reports whether the server does not know what was asked of it.
 func unsupported(err error) bool {
 	var status *sftp.StatusError
 	return errors.As(err, &status) && status.FxCode() == sftp.ErrSSHFxOpUnsupported

@@ -138,7 +138,7 @@ func (r *localReader) close(context.Context) (Entry, error) {
 // as data, whose zeros are found when they are written.
 const maxRanges = 1 << 15
 
-// dataRanges asks where a file has data. A file system that can not tell says: everywhere.
+// dataRanges asks where a file has data. A file system that cannot tell says: everywhere.
 func dataRanges(f *os.File, size int64) []span {
 	var all []span
 	for at := int64(0); at < size; {

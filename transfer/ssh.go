@@ -147,7 +147,8 @@ func dialPeer(ctx context.Context, host string, o *Options) (*pipe, error) {
 	if said != "" {
 		err = errors.New(said)
 	}
-	// ssh ends with 255 when it does not get there, and also when the server takes the login and runs no programs.
+	// ssh ends with 255 when it does not get there, and also when the server takes the login and
+	// runs no programs.
 	if (code == 255 || code == -1) && !strings.Contains(said, "request failed on channel") {
 		return nil, honeyant.E("connect to", honeyant.Unavailable, host, err)
 	}

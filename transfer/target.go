@@ -40,7 +40,7 @@ type target interface {
 
 // writer is a target file on its way. Safe for concurrent use but for finish and abandon.
 type writer interface {
-	// claimed is the parts that an earlier run has left; verify tells whether they are sound.
+	// claimed is the parts that an earlier run has left; verify reports whether they are sound.
 	claimed() []int64
 	// write stores part i. Not synced.
 	write(ctx context.Context, i int64, p part) error

@@ -159,7 +159,8 @@ func entryFromStat(name string, st *unix.Stat_t) Entry {
 const pageEntries = 2048
 
 // list is the next entries of a directory behind the name after, in the order of their
-// names, and the name behind which the next page begins, "" after the last. Entries that vanish meanwhile are left out.
+// names, and the name behind which the next page begins, "" after the last. Entries that vanish
+// meanwhile are left out.
 func (t *tree) list(path, after string, brief bool) (entries []Entry, next string, err error) {
 	dir, err := t.open(path, unix.O_RDONLY|unix.O_DIRECTORY, 0)
 	if err != nil {

@@ -1,8 +1,10 @@
-// Package vm rents machines at a provider and gives them back: one narrow interface over the providers' APIs, the script that
-// makes a new machine a member of the colony, the wait until it is one, and what tells that a machine is forgotten.
+// Package vm rents machines at a provider and gives them back: one narrow interface over the
+// providers' APIs, the script that makes a new machine a member of the colony, the wait until it is
+// one, and what tells that a machine is forgotten.
 //
-// It asks nobody and prints nothing, and it knows nothing of what a colony stores: whether a machine may be deleted is for the
-// caller to find out. Credentials are the callers' too, and stay out of errors and files.
+// It asks nobody and prints nothing, and it knows nothing of what a colony stores: whether a
+// machine may be deleted is for the caller to find out. Credentials are the callers' too, and stay
+// out of errors and files.
 //
 // Invariants:
 //

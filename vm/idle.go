@@ -16,14 +16,15 @@ type Sample struct {
 const (
 	// Lookback is as far back as providers remember what processors did.
 	Lookback = 14 * 24 * time.Hour
-	// busyPercent makes an hour one of work. Below it are a system's own doings: an update of packages takes minutes, not an hour.
+	// busyPercent makes an hour one of work. Below it are a system's own doings: an update of
+	// packages takes minutes, not an hour.
 	busyPercent = 10
 	// silence is how long samples may lag behind and still tell how the machine is now.
 	silence = 6 * time.Hour
 )
 
-// IdleFor is how long a machine has done nothing, as far as its processors tell; more if that is as long as anybody remembers.
-// ok is false if it cannot be told.
+// IdleFor is how long a machine has done nothing, as far as its processors tell; more if that is as
+// long as anybody remembers. ok is false if it cannot be told.
 func IdleFor(m VM, samples []Sample, now time.Time) (idle time.Duration, more, ok bool) {
 	if len(samples) == 0 || now.Sub(samples[len(samples)-1].At) > silence {
 		return 0, false, false
@@ -40,7 +41,8 @@ func IdleFor(m VM, samples []Sample, now time.Time) (idle time.Duration, more, o
 	return now.Sub(first), true, true
 }
 
-// Hours of a month. DigitalOcean and Vultr bill by the hour until a month's price is reached, after 672.
+// Hours of a month. DigitalOcean and Vultr bill by the hour until a month's price is reached, after
+// 672.
 const (
 	monthHours = 730
 	fullHours  = 672

@@ -67,7 +67,8 @@ const (
 	settleTime = 15 * time.Second // for finding out what became of an order without an answer
 )
 
-// Make orders machines, all at once, and returns when each can be used or has failed, or ctx ends. Names must be free.
+// Make orders machines, all at once, and returns when each can be used or has failed, or ctx ends.
+// Names must be free.
 func (k *Maker) Make(ctx context.Context, orders []Order) []Made {
 	all := make([]Made, len(orders))
 	k.orders = len(orders)
@@ -136,7 +137,8 @@ func refused(err error) bool {
 	return false
 }
 
-// settle finds out whether an order without an answer was taken [V2]. costs is true as well if nobody can tell.
+// settle finds out whether an order without an answer was taken [V2]. costs is true as well if
+// nobody can tell.
 func (k *Maker) settle(ctx context.Context, o Order, cause error) (got VM, costs bool, err error) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), settleTime) // an interrupt must not hide a machine
 	defer cancel()

@@ -74,7 +74,8 @@ func (p *slowProvider) Open(_ context.Context, _ vm.VM, port uint16) error {
 	return nil
 }
 
-// dial reaches the machine's sshd; before it listens the port is closed, and for a moment it accepts and says nothing.
+// dial reaches the machine's sshd; before it listens the port is closed, and for a moment it
+// accepts and says nothing.
 func dial(began time.Time) func(context.Context, string, string) (net.Conn, error) {
 	return func(_ context.Context, _, address string) (net.Conn, error) {
 		up := time.Since(began) - runsAfter - sshAfter

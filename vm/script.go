@@ -21,8 +21,9 @@ type Joining struct {
 // JoinLog is where a new machine writes how its installation went.
 const JoinLog = "/var/log/honeyant-join.log"
 
-// Script makes a machine do at its first start what a person would do there: let the key log in, and install honeyant and
-// join, unless j is nil. It needs sh and one of curl and python3, which cloud-init brings.
+// Script makes a machine do at its first start what a person would do there: let the key log in,
+// and install honeyant and join, unless j is nil. It needs sh and one of curl and python3, which
+// cloud-init brings.
 func Script(key string, j *Joining) string {
 	script := "#!/bin/sh\n# Written by `honeyant vm create`.\nset -eu\n"
 	if key != "" {
@@ -43,7 +44,8 @@ func Script(key string, j *Joining) string {
 		"\"$program\" " + join + " <<'END_OF_TOKEN'\n" + j.Token + "\nEND_OF_TOKEN\nsystemctl daemon-reload\nsystemctl enable --now honeyant\n"
 }
 
-// Line is a script as one line without special characters, for who puts it into a script of his own.
+// Line is a script as one line without special characters, for who puts it into a script of his
+// own.
 func Line(script string) string {
 	return "echo " + base64.StdEncoding.EncodeToString([]byte(script)) + " | base64 -d | sh"
 }

@@ -14,8 +14,8 @@ import (
 	"github.com/honeyant/honeyant/vm"
 )
 
-// The script runs here as it does on a new machine, with other directories, in place of systemd a note of what it was told, and in
-// place of honeyant one that writes down how it is called.
+// The script runs here as it does on a new machine, with other directories, in place of systemd a
+// note of what it was told, and in place of honeyant one that writes down how it is called.
 func TestScriptInstallsAndJoins(t *testing.T) {
 	const program = "#!/bin/sh\nfor a; do echo \"$a\"; done >\"$ROOT/called\"\ncat >\"$ROOT/secret\"\n"
 	server := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

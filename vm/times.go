@@ -9,7 +9,8 @@ import (
 	"github.com/honeyant/honeyant/config"
 )
 
-// Times remembers how long machines took to come up, so that the next one can be told how long it usually is.
+// Times remembers how long machines took to come up, so that the next one can be told how long it
+// usually is.
 type Times struct {
 	path string
 	// Seconds by provider and step, since the order, the newest last.
@@ -19,7 +20,8 @@ type Times struct {
 // timesKept is how many machines of a provider are remembered.
 const timesKept = 20
 
-// LoadTimes reads what is remembered in a file. What cannot be read is forgotten: it only serves an estimate.
+// LoadTimes reads what is remembered in a file. What cannot be read is forgotten: it only serves an
+// estimate.
 func LoadTimes(path string) *Times {
 	t := &Times{path: path}
 	if raw, err := os.ReadFile(path); err != nil || json.Unmarshal(raw, t) != nil || t.Seconds == nil {

@@ -12,23 +12,27 @@ import (
 	"github.com/honeyant/honeyant/advice"
 )
 
-// Provider is an account at somebody who rents machines. Safe for concurrent use. All methods end with ctx. Errors:
-// Permission for refused credentials, Invalid for a refused request, NotExist, Unavailable for all that may pass, after
-// which Create and Delete may have been done.
+// Provider is an account at somebody who rents machines. Safe for concurrent use. All methods end
+// with ctx. Errors: Permission for refused credentials, Invalid for a refused request, NotExist,
+// Unavailable for all that may pass, after which Create and Delete may have been done.
 type Provider interface {
 	// Name is the provider as `honeyant price` calls it.
 	Name() string
-	// Plans are what can be rented in a region; "" is the account's usual one, or all if it has none.
+	// Plans are what can be rented in a region; "" is the account's usual one, or all if it has
+	// none.
 	Plans(ctx context.Context, region string) ([]Plan, error)
-	// List is every machine of the account, in all regions. With an error, those that could be found.
+	// List is every machine of the account, in all regions. With an error, those that could be
+	// found.
 	List(ctx context.Context) ([]VM, error)
 	// Create orders a machine and returns when the provider has accepted, long before it runs.
 	Create(ctx context.Context, o Order) (VM, error)
 	// Look tells how a machine is now; of a VM that Create or List returned.
 	Look(ctx context.Context, m VM) (VM, error)
-	// Open lets others reach a TCP port of a running machine, where the provider's firewall is closed at first.
+	// Open lets others reach a TCP port of a running machine, where the provider's firewall is
+	// closed at first.
 	Open(ctx context.Context, m VM, port uint16) error
-	// Busy is how busy a machine's processors were since then, in order. Empty if the provider does not know.
+	// Busy is how busy a machine's processors were since then, in order. Empty if the provider does
+	// not know.
 	Busy(ctx context.Context, m VM, since time.Time) ([]Sample, error)
 	// Delete gives a machine back, with its disk. It may go on after the return.
 	Delete(ctx context.Context, m VM) error
@@ -88,7 +92,7 @@ func (m VM) Address() netip.Addr {
 	return netip.Addr{}
 }
 
-// Has tells whether an address is one of the machine's.
+// Has reports whether an address is one of the machine's.
 func (m VM) Has(a netip.Addr) bool {
 	return a.IsValid() && (slices.Contains(m.Public, a.Unmap()) || slices.Contains(m.Private, a.Unmap()))
 }
@@ -103,7 +107,8 @@ func Addresses(texts ...string) (list []netip.Addr) {
 	return list
 }
 
-// UnseenError says that a region may not be looked into. Its machines, if there are any, are in no list.
+// UnseenError says that a region may not be looked into. Its machines, if there are any, are in no
+// list.
 type UnseenError struct {
 	Region string
 	Err    error
@@ -142,7 +147,8 @@ type Order struct {
 // ColonyTag is the tag under which providers keep Order.Colony.
 const ColonyTag = "honeyant-colony"
 
-// PickPlan finds a plan by its ID or short name; "" is the cheapest with a public IPv4 address and room for a node.
+// PickPlan finds a plan by its ID or short name; "" is the cheapest with a public IPv4 address and
+// room for a node.
 func PickPlan(plans []Plan, name string) (Plan, error) {
 	const enough = 0.5 // GB of memory
 	var best *Plan

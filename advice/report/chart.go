@@ -170,7 +170,8 @@ func (s line) key(r chartdraw.Renderer, x, y int, color drawing.Color) {
 	r.SetStrokeDashArray(nil)
 }
 
-// names writes labels beside points, on the side where there is room, each clear of those before it.
+// names writes labels beside points, on the side where there is room, each clear of those before
+// it.
 func (x *xyChart) names(l Look) chartdraw.Renderable {
 	return func(r chartdraw.Renderer, canvas chartdraw.Box, _ chartdraw.Style) {
 		most := 9

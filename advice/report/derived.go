@@ -83,8 +83,8 @@ func ratio(a, b float64) string {
 	return number(a / b)
 }
 
-// waysTable states each way between two machines beside the sender's own disk: from 1 on, another machine's
-// memory is nearer than one's own disk.
+// waysTable states each way between two machines beside the sender's own disk: from 1 on, another
+// machine's memory is nearer than one's own disk.
 func waysTable(runs []*bench.Run, byHost map[string][]*bench.Run) Table {
 	t := Table{Title: "Ways between machines", Header: []string{"from", "to", "MB/s", "× the sender's disk", "round trip, ms", "ssh MB/s", "ssh connect, ms"},
 		Note: "MB/s: 8 streams of TCP, else one, else TLS. To loopback: within the machine, the bound that no way beats."}
@@ -139,8 +139,8 @@ func known(v float64) string {
 	return number(v)
 }
 
-// systemByPlan is a matrix that tells apart what the plan does from what the distribution does: the same
-// bundled work on each combination that was measured.
+// systemByPlan is a matrix that tells apart what the plan does from what the distribution does: the
+// same bundled work on each combination that was measured.
 func systemByPlan(hosts []string, byHost map[string][]*bench.Run, machines map[string]advice.Machine) (Table, bool) {
 	for _, name := range []string{"cpu.score.1", "compile.types", "compile.c"} {
 		var plans, systems []string

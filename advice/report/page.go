@@ -46,8 +46,8 @@ func looks() []struct {
 	}
 }
 
-// page builds HTML. markup is trusted, everything else goes through text; html/template would do this
-// too, but its reflection keeps 5 MB of otherwise unused code in the binary.
+// page builds HTML. markup is trusted, everything else goes through text; html/template would do
+// this too, but its reflection keeps 5 MB of otherwise unused code in the binary.
 type page struct{ b strings.Builder }
 
 type markup string

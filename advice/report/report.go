@@ -54,7 +54,8 @@ type Options struct {
 	Now   time.Time
 }
 
-// Build makes the report of the newest runs of each machine. Errors: of Rank, for a currency without a rate.
+// Build makes the report of the newest runs of each machine. Errors: of Rank, for a currency
+// without a rate.
 func Build(o Options) (*Report, error) {
 	hosts, byHost := newestOf(o.Runs)
 	r := &Report{Title: "What the machines can do", money: o.Unit}

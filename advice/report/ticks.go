@@ -35,7 +35,8 @@ func linearTicks(low, high float64, n int) []chartdraw.Tick {
 	return ticks
 }
 
-// dateTicks covers the time from begin to end in at most n+1 round steps of local time. Values are days since begin.
+// dateTicks covers the time from begin to end in at most n+1 round steps of local time. Values are
+// days since begin.
 func dateTicks(begin, end time.Time, n int) []chartdraw.Tick {
 	n = max(2, min(n, 6)) // a date is wide
 	const day = 24 * time.Hour

@@ -20,7 +20,8 @@ type aspect struct {
 	factor float64
 }
 
-// judged says what a machine is good for, and why, beside what is usual for a small VM; it needs no second machine.
+// judged says what a machine is good for, and why, beside what is usual for a small VM; it needs no
+// second machine.
 func judged(m advice.Machine) (verdict, why string) {
 	usual := advice.Usual()
 	of := func(what, unit string, mine, typical advice.Figure, lowerIsBetter bool) (aspect, bool) {
@@ -89,7 +90,8 @@ func judged(m advice.Machine) (verdict, why string) {
 	return strings.Join(words, ", ") + ".", why
 }
 
-// oneCurrency is the unit in which all amounts of a report are: as asked for, else that of all machines, else dollars.
+// oneCurrency is the unit in which all amounts of a report are: as asked for, else that of all
+// machines, else dollars.
 func oneCurrency(u advice.Unit, machines map[string]advice.Machine) advice.Unit {
 	if u.Currency != "" || u.Month.Amount > 0 {
 		return u

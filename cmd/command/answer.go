@@ -16,7 +16,8 @@ import (
 	"github.com/honeyant/honeyant"
 )
 
-// schema names the shape of what the running command prints as JSON: "honeyant-status/1". Keys are only ever added to it.
+// schema names the shape of what the running command prints as JSON: "honeyant-status/1". Keys are
+// only ever added to it.
 var schema atomic.Pointer[string]
 
 // named lets each command below c set the schema before it runs.
@@ -33,7 +34,8 @@ func named(c *cobra.Command) {
 	}
 }
 
-// PrintJSON prints a value as indented JSON. An object, and each object of a list, begins with its schema.
+// PrintJSON prints a value as indented JSON. An object, and each object of a list, begins with its
+// schema.
 func PrintJSON(w io.Writer, v any) error {
 	text, err := json.Marshal(v)
 	if err != nil {

@@ -7,8 +7,9 @@ import (
 	"unicode/utf8"
 )
 
-// Clean shows what would steer a terminal, such as escape codes, newlines and marks that turn the direction of writing, as
-// \x1b, \n and \u202e. Names of files, machines and plans may hold anything.
+// Clean shows what would steer a terminal, such as escape codes, newlines and marks that turn the
+// direction of writing, as \x1b, \n and \u202e. Names of files, machines and plans may hold
+// anything.
 func Clean(s string) string {
 	if strings.IndexFunc(s, steers) < 0 && utf8.ValidString(s) {
 		return s

@@ -1,5 +1,6 @@
-// Package command is what the programs of Honeyant have in common as command lines: the exit codes, errors that choose one,
-// refusal of wrong usage, the end on a signal, and how results are printed. It knows nothing of what the commands do.
+// Package command is what the programs of Honeyant have in common as command lines: the exit codes,
+// errors that choose one, refusal of wrong usage, the end on a signal, and how results are printed.
+// It knows nothing of what the commands do.
 package command
 
 import (
@@ -31,14 +32,16 @@ type Program struct {
 	Code func(error) int       // the exit code of an error that is neither Silent nor Usage
 }
 
-// Main runs the arguments of this process until they are done, or until SIGINT or SIGTERM ends the context, and exits.
+// Main runs the arguments of this process until they are done, or until SIGINT or SIGTERM ends the
+// context, and exits.
 func (p Program) Main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	context.AfterFunc(ctx, stop) // a second signal ends the process at once
 	os.Exit(p.Run(ctx, os.Args[1:]))
 }
 
-// Compute runs a calculation that does not look at the context, and gives it up when that ends: the process ends then.
+// Compute runs a calculation that does not look at the context, and gives it up when that ends: the
+// process ends then.
 func Compute(ctx context.Context, f func() error) error {
 	done := make(chan error, 1)
 	go func() { done <- f() }()
@@ -107,7 +110,8 @@ type usageError struct{ err error }
 func (e *usageError) Error() string { return e.err.Error() }
 func (e *usageError) Unwrap() error { return e.err }
 
-// asUsage turns the argument checks of all commands into usage errors, and lets groups refuse unknown commands.
+// asUsage turns the argument checks of all commands into usage errors, and lets groups refuse
+// unknown commands.
 func asUsage(c *cobra.Command) {
 	if check := c.Args; check != nil {
 		c.Args = func(cmd *cobra.Command, args []string) error {

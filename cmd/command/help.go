@@ -10,7 +10,8 @@ import (
 	"github.com/honeyant/honeyant/internal/manual"
 )
 
-// Help is a help command in place of cobra's: besides commands it knows the pages of a manual, and finds them by words.
+// Help is a help command in place of cobra's: besides commands it knows the pages of a manual, and
+// finds them by words.
 type Help struct {
 	Program string // as people call it: "honeyant gateway"
 	Long    string

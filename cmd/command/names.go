@@ -28,7 +28,8 @@ var synonyms = map[string][]string{
 	"umount": {"unmount"},
 }
 
-// understand lets c and its commands be called by synonyms that no neighbour has as its name, and finds typing errors.
+// understand lets c and its commands be called by synonyms that no neighbour has as its name, and
+// finds typing errors.
 func understand(c *cobra.Command) {
 	c.SuggestionsMinimumDistance = 2
 	taken := map[string]bool{}

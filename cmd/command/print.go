@@ -11,8 +11,8 @@ import (
 	"golang.org/x/term"
 )
 
-// PrintTable prints rows under a header, plainly. Cells are cleaned; Red is the only colour. Where w is too narrow, the columns named in spare go,
-// the first one first.
+// PrintTable prints rows under a header, plainly. Cells are cleaned; Red is the only colour. Where
+// w is too narrow, the columns named in spare go, the first one first.
 func PrintTable(w io.Writer, header []string, rows [][]string, spare ...string) {
 	clean := make([][]string, len(rows))
 	for i, row := range rows {
@@ -52,5 +52,5 @@ func tableRow(cells []string) table.Row {
 	return row
 }
 
-// IsTerminal tells whether people look at the file.
+// IsTerminal reports whether people look at the file.
 func IsTerminal(f *os.File) bool { return term.IsTerminal(int(f.Fd())) }

@@ -11,7 +11,8 @@ import (
 	"golang.org/x/term"
 )
 
-// Width is how many columns w has: $COLUMNS, or those of a terminal. 0: any number, as in files and pipes.
+// Width is how many columns w has: $COLUMNS, or those of a terminal. 0: any number, as in files and
+// pipes.
 func Width(w io.Writer) int {
 	if n, err := strconv.Atoi(os.Getenv("COLUMNS")); err == nil && n > 0 {
 		return n
@@ -53,7 +54,8 @@ func Paint(w io.Writer, c Colour, s string) string {
 // textWidth is the widest that running text gets: longer lines are hard to read.
 const textWidth = 100
 
-// PrintText prints a text with its lines broken between words at the width of w, the first one after first, all others after as many spaces.
+// PrintText prints a text with its lines broken between words at the width of w, the first one
+// after first, all others after as many spaces.
 func PrintText(w io.Writer, first, s string) {
 	width := min(Width(w), textWidth)
 	indent := strings.Repeat(" ", text.StringWidthWithoutEscSequences(first))
@@ -79,8 +81,8 @@ const gap = 2
 // least is what a cell keeps of its text, at least, to fit a narrow window.
 const least = 12
 
-// fit takes columns away, those named in spare first to last, until a table fits into width, and shortens the widest cells if that does not suffice.
-// It tells which columns went.
+// fit takes columns away, those named in spare first to last, until a table fits into width, and
+// shortens the widest cells if that does not suffice. It tells which columns went.
 func fit(width int, header []string, rows [][]string, spare []string) (h []string, r [][]string, gone []string) {
 	widths := func() (each []int, sum int) {
 		for i := range header {

@@ -1,5 +1,6 @@
-// Command honeyant-gateway is the HTTPS gateway: Caddy with deadlines, a ledger of all that runs, and hand-over without a
-// lost request. One file per subcommand; `honeyant gateway ...` runs it from its own directory.
+// Command honeyant-gateway is the HTTPS gateway: Caddy with deadlines, a ledger of all that runs,
+// and hand-over without a lost request. One file per subcommand; `honeyant gateway ...` runs it
+// from its own directory.
 //
 // Exit codes: 0 done, 1 failed, 2 wrong usage or refused, 3 no gateway runs.
 package main

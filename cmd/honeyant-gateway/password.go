@@ -71,7 +71,8 @@ func warn(path string) error {
 	return err
 }
 
-// newLogin gives name a password: one that is typed, or one that is made. Piped tells that it may come from another program.
+// newLogin gives name a password: one that is typed, or one that is made. Piped tells that it may
+// come from another program.
 func newLogin(path, name string, piped bool) error {
 	if err := users.Valid(name); err != nil {
 		return command.Usage(err)

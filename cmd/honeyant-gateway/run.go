@@ -43,8 +43,9 @@ func (s *sourceFlags) add(c *cobra.Command) {
 	f.BoolVar(&s.Internal, "internal", false, "certificates of an authority made here instead of ACME, for tests and private networks")
 }
 
-// spareHeap is never touched, so it is no memory of the machine's. The collector counts it as live: it lets the heap, which is a few
-// megabytes, grow by so much more before it runs, and one of hundreds, with many connections, hardly more than it would anyway.
+// spareHeap is never touched, so it is no memory of the machine's. The collector counts it as live:
+// it lets the heap, which is a few megabytes, grow by so much more before it runs, and one of
+// hundreds, with many connections, hardly more than it would anyway.
 const spareHeap = 16 << 20
 
 func newRun(o *options) *cobra.Command {
@@ -94,8 +95,8 @@ func newRun(o *options) *cobra.Command {
 	return c
 }
 
-// watchSignals reacts to the signals that do not stop the process, and to the second one that does. It asks over the
-// control socket, as anybody else would.
+// watchSignals reacts to the signals that do not stop the process, and to the second one that does.
+// It asks over the control socket, as anybody else would.
 func watchSignals(ctx context.Context, o *options, log *slog.Logger) (stop func()) {
 	signals := make(chan os.Signal, 4)
 	signal.Notify(signals, unix.SIGHUP, unix.SIGUSR1, unix.SIGUSR2, unix.SIGQUIT)

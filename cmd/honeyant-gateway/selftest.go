@@ -166,7 +166,8 @@ func logged(ctx context.Context, c *control.Client) func(string) string {
 	}
 }
 
-// writeFront makes the certificate of the proxy under test, which its clients do not check: that is not what is tried.
+// writeFront makes the certificate of the proxy under test, which its clients do not check: that is
+// not what is tried.
 func writeFront(path string) error {
 	cert, key, err := selftest.SelfSigned("127.0.0.1")
 	if err != nil {

@@ -141,7 +141,8 @@ func (b *benchOptions) repeat(ctx context.Context, plan *bench.Plan, waits []tim
 }
 
 // pauses are what to wait before each of n measurements within a time: nothing before the
-// first, the others at moments drawn at random, because the neighbours of a machine differ by the hour.
+// first, the others at moments drawn at random, because the neighbours of a machine differ by the
+// hour.
 func pauses(n int, within time.Duration, random func() float64) []time.Duration {
 	moments := make([]time.Duration, max(n, 1))
 	for i := range moments[1:] {

@@ -212,8 +212,8 @@ func showComparison(w io.Writer, a compareAnswer, all bool) {
 // leastStep is from which ratio between neighbours on a chain of sides is spelt out.
 const leastStep = 1.5
 
-// productLine spells out how far the last of three or more sides is from the reference when each is some times
-// better than the one before: "6.0 × 6.0 = 36×". Nothing for other rows.
+// productLine spells out how far the last of three or more sides is from the reference when each is
+// some times better than the one before: "6.0 × 6.0 = 36×". Nothing for other rows.
 func productLine(r history.Row, sides []history.Side) string {
 	var steps []string
 	last, higher := r.Cells[0].Median, r.Better == bench.Higher

@@ -225,7 +225,8 @@ func TestDryRunSaysWhatItWouldCost(t *testing.T) {
 	}
 }
 
-// Wall, user and system time, each with its spread, stand in one line; a way is stated beside the disk (A7, A16).
+// Wall, user and system time, each with its spread, stand in one line; a way is stated beside the
+// disk (A7, A16).
 func TestTableOfARun(t *testing.T) {
 	run := &bench.Run{Results: []bench.Result{
 		{Name: "spawn.hello", Unit: "ms", Median: 1, MAD: 0.1, Samples: []float64{1, 1}, Also: []bench.Also{{Name: "user", Value: 0.5, Unit: "ms"}, {Name: "user_mad", Value: 0.25, Unit: "ms"}, {Name: "sys", Value: 0.3, Unit: "ms"}, {Name: "sys_mad", Value: 0.2, Unit: "ms"}}},
@@ -275,7 +276,8 @@ func TestMomentsToMeasureAgain(t *testing.T) {
 	}
 }
 
-// Of 4 GiB that were asked for all are written where there is room, and the run says so before (A25).
+// Of 4 GiB that were asked for all are written where there is room, and the run says so before
+// (A25).
 func TestFourGigabytesArePlannedWhereThereIsRoom(t *testing.T) {
 	alone(t)
 	dir := t.TempDir()
@@ -297,7 +299,8 @@ func TestFourGigabytesArePlannedWhereThereIsRoom(t *testing.T) {
 	}
 }
 
-// Days may lie between two measurements: what was true of the disk before the first says nothing about the second.
+// Days may lie between two measurements: what was true of the disk before the first says nothing
+// about the second.
 func TestEachMeasurementIsPlannedAnew(t *testing.T) {
 	alone(t)
 	dir := filepath.Join(t.TempDir(), "in")
@@ -319,7 +322,8 @@ func TestEachMeasurementIsPlannedAnew(t *testing.T) {
 	}
 }
 
-// The whole colony is measured in two parts: what could not be kept of the first is told, though the second was.
+// The whole colony is measured in two parts: what could not be kept of the first is told, though
+// the second was.
 func TestRunThatWasNotKeptIsNotForgotten(t *testing.T) {
 	var c colonyRuns
 	for _, line := range []string{`{"kept":{"nodes":["n2"],"error":"no space"}}`, `{"kept":{"nodes":["n1","n2"]}}`} {

@@ -9,9 +9,10 @@ import (
 	"strconv"
 )
 
-// openBrowser opens an address that nobody else may learn in the person's browser; after sudo in that of who said sudo. Everybody on
-// a machine can see the arguments of programs, so the browser gets a file that only this person can read, and that leads there.
-// It lies in the home directory, where browsers in a sandbox find it, and is the caller's to remove.
+// openBrowser opens an address that nobody else may learn in the person's browser; after sudo in
+// that of who said sudo. Everybody on a machine can see the arguments of programs, so the browser
+// gets a file that only this person can read, and that leads there. It lies in the home directory,
+// where browsers in a sandbox find it, and is the caller's to remove.
 func openBrowser(url string) (file string, err error) {
 	who, err := user.Current()
 	words := []string{"xdg-open"}

@@ -95,8 +95,8 @@ func thisHost() string {
 type dashboard struct {
 	ask   func(ctx context.Context, method string, params, result any) error
 	token string // opens the door: in the first address, then in a cookie
-	// place is the directory of the page. Browsers send cookies to all ports of a host, where other users may listen, but only
-	// below the cookie's path, and this one nobody else knows.
+	// place is the directory of the page. Browsers send cookies to all ports of a host, where other
+	// users may listen, but only below the cookie's path, and this one nobody else knows.
 	place string
 }
 
@@ -136,7 +136,8 @@ func (d *dashboard) handler() http.Handler {
 		http.SetCookie(w, &http.Cookie{Name: "honeyant", Value: d.token, Path: "/" + d.place + "/", HttpOnly: true, SameSite: http.SameSiteStrictMode})
 		http.Redirect(w, r, "/"+d.place+"/", http.StatusSeeOther)
 	})
-	// The page itself tells nothing. A browser that comes from a link elsewhere does not show the cookie yet.
+	// The page itself tells nothing. A browser that comes from a link elsewhere does not show the
+	// cookie yet.
 	mux.HandleFunc("GET /"+d.place+"/{$}", func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "text/html; charset=utf-8")
 		fmt.Fprint(w, dashboardPage)
@@ -189,7 +190,7 @@ func (d *dashboard) answer(w http.ResponseWriter, r *http.Request) {
 	reply(http.StatusOK, said)
 }
 
-// local tells whether a Host header names this machine's own address.
+// local reports whether a Host header names this machine's own address.
 func local(host string) bool {
 	if name, _, err := net.SplitHostPort(host); err == nil {
 		host = name
@@ -200,7 +201,8 @@ func local(host string) bool {
 //go:embed dashboard.html
 var dashboardPage string
 
-// inlined is the source that lets the page's own style or script through a Content-Security-Policy, and no other.
+// inlined is the source that lets the page's own style or script through a Content-Security-Policy,
+// and no other.
 func inlined(tag string) string {
 	_, after, _ := strings.Cut(dashboardPage, "<"+tag+">")
 	text, _, _ := strings.Cut(after, "</"+tag+">")

@@ -161,7 +161,8 @@ func wave(n int, top float64) []float64 {
 	return day
 }
 
-// The page shows what the daemon says, texts as texts, and its console is silent. $HONEYANT_REPORT_DIR gets the pictures.
+// The page shows what the daemon says, texts as texts, and its console is silent.
+// $HONEYANT_REPORT_DIR gets the pictures.
 func TestDashboardInABrowser(t *testing.T) {
 	const name = `<img src=x onerror=alert(1)>`
 	now := time.Now()

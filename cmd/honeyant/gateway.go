@@ -12,7 +12,8 @@ import (
 	"github.com/honeyant/honeyant/cmd/command"
 )
 
-// gatewayProgram is a program of its own, so that a fault of the proxy never touches storage and machines that only store do not carry it.
+// gatewayProgram is a program of its own, so that a fault of the proxy never touches storage and
+// machines that only store do not carry it.
 const gatewayProgram = "honeyant-gateway"
 
 func newGateway(o *options) *cobra.Command {

@@ -14,7 +14,8 @@ import (
 //go:embed pages/*.md
 var pages embed.FS
 
-// newHelp finds the gateway's pages as well: who looks for words seldom knows which of the two programs they belong to.
+// newHelp finds the gateway's pages as well: who looks for words seldom knows which of the two
+// programs they belong to.
 func newHelp(o *options) *cobra.Command {
 	return command.Help{
 		Program: "honeyant", JSON: &o.json, Listed: colonyPages, Also: gatewayPages,

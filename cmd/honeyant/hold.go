@@ -30,7 +30,8 @@ func newHold(o *options) *cobra.Command {
 	}
 }
 
-// startHolder starts it outside of what ends with the daemon: under systemd in a unit of its own, else in a session of its own.
+// startHolder starts it outside of what ends with the daemon: under systemd in a unit of its own,
+// else in a session of its own.
 func startHolder(ctx context.Context, dir string) error {
 	self, err := os.Executable()
 	if err != nil {
@@ -58,7 +59,7 @@ func startHolder(ctx context.Context, dir string) error {
 	return nil
 }
 
-// restarts tells whether systemd stops this daemon to start it again, and not for good.
+// restarts reports whether systemd stops this daemon to start it again, and not for good.
 func restarts(ctx context.Context) bool {
 	if os.Getenv("NOTIFY_SOCKET") == "" {
 		return false

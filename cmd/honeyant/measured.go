@@ -9,7 +9,8 @@ import (
 	"github.com/honeyant/honeyant/cmd/command"
 )
 
-// loadHistory reads the history named, or this machine's. Damaged lines are told on stderr and skipped.
+// loadHistory reads the history named, or this machine's. Damaged lines are told on stderr and
+// skipped.
 func loadHistory(o *options, named string) (runs []*bench.Run, dir string, err error) {
 	dir = historyDir(o, named)
 	if named != "" {

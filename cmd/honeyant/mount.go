@@ -65,7 +65,8 @@ systemd unit that needs the colony: Requires= and After=honeyant-mount@srv-colon
 	return c
 }
 
-// pointArg is the absolute path of a mount point. An empty word, as of a variable that is not set, is not the working directory.
+// pointArg is the absolute path of a mount point. An empty word, as of a variable that is not set,
+// is not the working directory.
 func pointArg(word string) (string, error) {
 	if word == "" {
 		return "", command.Usagef("which directory? the word for it is empty")
@@ -76,8 +77,8 @@ func pointArg(word string) (string, error) {
 // askAgain is how often a wait looks.
 const askAgain = 200 * time.Millisecond
 
-// awaitMount returns when path is mounted, or all that is to be if it is empty. It waits for as long as ctx lasts, and says for
-// what.
+// awaitMount returns when path is mounted, or all that is to be if it is empty. It waits for as
+// long as ctx lasts, and says for what.
 func awaitMount(ctx context.Context, daemon *admin.Client, path string) error {
 	said := ""
 	for {

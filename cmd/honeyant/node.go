@@ -103,8 +103,8 @@ func watchDrain(ctx context.Context, o *options, target string) error {
 	return err
 }
 
-// drained waits until a node is proven to hold nothing any more, and says how far it is. It gives up when nothing could be
-// moved for as long as patience; 0: never.
+// drained waits until a node is proven to hold nothing any more, and says how far it is. It gives
+// up when nothing could be moved for as long as patience; 0: never.
 func drained(ctx context.Context, o *options, target string, say io.Writer, patience time.Duration) (node.DrainProgress, error) {
 	last, left, moved := "", uint64(math.MaxUint64), time.Now()
 	for {

@@ -235,7 +235,8 @@ func (p *planOptions) machines(ctx context.Context) ([]advice.Machine, error) {
 	return fleet, nil
 }
 
-// capacities takes the name of each machine and what it gives to the colony from the colony, if it answers.
+// capacities takes the name of each machine and what it gives to the colony from the colony, if it
+// answers.
 func (p *planOptions) capacities(ctx context.Context, fleet []advice.Machine) {
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()

@@ -23,7 +23,8 @@ func (p *planOptions) plain() bool {
 // colonyDeadline bounds how long the colony is asked for its machines.
 const colonyDeadline = 5 * time.Second
 
-// colony is the machines of this colony with what was measured of them and what they cost, and how much its files take. ok is false if none answers.
+// colony is the machines of this colony with what was measured of them and what they cost, and how
+// much its files take. ok is false if none answers.
 func (p *planOptions) colony(ctx context.Context) (fleet []advice.Machine, usedGB float64, ok bool) {
 	ctx, cancel := context.WithTimeout(ctx, colonyDeadline)
 	defer cancel()

@@ -31,7 +31,8 @@ func (p *priceOptions) flags(c *cobra.Command) {
 	c.Flags().StringVar(&p.vm, "vm", "seed2020/lightsail", "the machine of --unit vm-month")
 }
 
-// load reads the table: the files named, or prices.csv and rates.csv in the node's directory if they exist.
+// load reads the table: the files named, or prices.csv and rates.csv in the node's directory if
+// they exist.
 func (p *priceOptions) load(o *options) (*advice.Table, advice.Unit, error) {
 	prices, rates := p.prices, p.rates
 	if prices == "" {

@@ -82,7 +82,8 @@ func printRestored(r *node.RestoreReply, wanted string) {
 	}
 }
 
-// dayEnds is how long after midnight a snapshot still shows what the day before has left: those of a schedule are made then.
+// dayEnds is how long after midnight a snapshot still shows what the day before has left: those of
+// a schedule are made then.
 const dayEnds = 15 * time.Minute
 
 // parseWanted reads PATH@WHEN.

@@ -18,8 +18,8 @@ import (
 	"github.com/honeyant/honeyant/node"
 )
 
-// resting is the exit code by which systemd knows that starting the daemon again does not help: RestartPreventExitStatus= in
-// honeyant.service. Who runs it by hand gets the usual codes.
+// resting is the exit code by which systemd knows that starting the daemon again does not help:
+// RestartPreventExitStatus= in honeyant.service. Who runs it by hand gets the usual codes.
 const resting = 4
 
 // askSystemd bounds the question whether the daemon is about to be started again.

@@ -29,7 +29,8 @@ func newSnapshot(o *options) *cobra.Command {
 // patience is how long a command goes on asking while the colony has no leader.
 const patience = time.Minute
 
-// follow asks again and again how something goes until ask says that it is done, and shows what it says.
+// follow asks again and again how something goes until ask says that it is done, and shows what it
+// says.
 func follow(ctx context.Context, o *options, ask func() (line string, done bool, err error)) error {
 	show := command.IsTerminal(os.Stderr) && !o.json
 	heard := time.Now()

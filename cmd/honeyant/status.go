@@ -161,7 +161,8 @@ func showColony(w io.Writer, s *admin.Status) {
 	}
 }
 
-// showLeases tells what this node may do without asking the leader, and what it has not told it yet.
+// showLeases tells what this node may do without asking the leader, and what it has not told it
+// yet.
 func showLeases(w io.Writer, m *admin.MountStatus) {
 	line(w, "leases", "%d files and directories for this node alone, %d shared; %d recalled so far", m.HeldInodes, m.SharedInodes, m.RecalledInodes)
 	journal := "empty"
@@ -178,7 +179,8 @@ func showLeases(w io.Writer, m *admin.MountStatus) {
 	}
 }
 
-// lateBeat is from how many seconds of silence on a node that counts as up is said to be silent: it should be heard of each second.
+// lateBeat is from how many seconds of silence on a node that counts as up is said to be silent: it
+// should be heard of each second.
 const lateBeat = 3
 
 func showNodes(w io.Writer, nodes []admin.NodeStatus) {

@@ -38,7 +38,8 @@ func startHint(ctx context.Context, o *options) string {
 	return "Start it: honeyant serve"
 }
 
-// install writes what a service manager needs to start this program, unless it is there, and tells it by a command.
+// install writes what a service manager needs to start this program, unless it is there, and tells
+// it by a command.
 func install(ctx context.Context, manager string, there bool, write func(root, program string) error, tell ...string) bool {
 	if there || os.Geteuid() != 0 {
 		return there

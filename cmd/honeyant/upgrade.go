@@ -70,7 +70,8 @@ func upgradeFleet(ctx context.Context, flags *fleetFlags, hosts []string, change
 	return err
 }
 
-// newSeal prepares the mounts of the first version for the restart of its daemon, which leaves the bare directories behind.
+// newSeal prepares the mounts of the first version for the restart of its daemon, which leaves the
+// bare directories behind.
 func newSeal() *cobra.Command {
 	return &cobra.Command{
 		Use: "seal PATH...", Short: "keep programs out of the directory below a mount; honeyant upgrade runs this", Args: cobra.MinimumNArgs(1), Hidden: true,

@@ -76,7 +76,8 @@ func account(ctx context.Context, only string) (vm.Provider, error) {
 	return all[0], nil
 }
 
-// knowsAWS tells whether a person has set AWS up here. Asking the library would ask the network too.
+// knowsAWS reports whether a person has set AWS up here. Asking the library would ask the network
+// too.
 func knowsAWS() bool {
 	for _, name := range []string{"AWS_ACCESS_KEY_ID", "AWS_PROFILE", "AWS_WEB_IDENTITY_TOKEN_FILE", "AWS_CONTAINER_CREDENTIALS_RELATIVE_URI", "AWS_CONTAINER_CREDENTIALS_FULL_URI", "AWS_SHARED_CREDENTIALS_FILE"} {
 		if os.Getenv(name) != "" {
@@ -126,7 +127,8 @@ func doctlToken(text string) string {
 	return values["access-token"]
 }
 
-// rented is every machine of these accounts. What could not be asked is told on stderr; nothing at all is an error.
+// rented is every machine of these accounts. What could not be asked is told on stderr; nothing at
+// all is an error.
 func rented(ctx context.Context, providers []vm.Provider) (all []vm.VM, err error) {
 	var faults []error
 	for _, p := range providers {
@@ -174,9 +176,9 @@ func findColony(ctx context.Context, o *options) (*colony, error) {
 	return c, nil
 }
 
-// nodeOf is the node that runs on a machine: the one with an address of it, or with its name, or the host name that AWS gives.
-// Several machines can have one address, behind address translation or in private networks that know nothing of each other: then
-// the name decides.
+// nodeOf is the node that runs on a machine: the one with an address of it, or with its name, or
+// the host name that AWS gives. Several machines can have one address, behind address translation
+// or in private networks that know nothing of each other: then the name decides.
 func (c *colony) nodeOf(m vm.VM) (admin.NodeStatus, bool) {
 	if c == nil {
 		return admin.NodeStatus{}, false

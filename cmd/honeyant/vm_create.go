@@ -182,7 +182,8 @@ func createVMs(ctx context.Context, o *options, f *createFlags, unit advice.Unit
 	return showMade(o, made, unit, plan)
 }
 
-// meet fills in at which address new machines find this one, and answers the port that nodes listen on.
+// meet fills in at which address new machines find this one, and answers the port that nodes listen
+// on.
 func (f *createFlags) meet(members *colony) (uint16, error) {
 	self, err := members.self()
 	if err != nil {
@@ -214,7 +215,8 @@ func (c *colony) region(node string, there []vm.VM) string {
 	return there[i].Region
 }
 
-// far warns of nodes that new machines in a region may not reach: those with private addresses elsewhere.
+// far warns of nodes that new machines in a region may not reach: those with private addresses
+// elsewhere.
 func (c *colony) far(region string, there []vm.VM) (warning string) {
 	var far []string
 	for _, n := range c.Nodes {
@@ -352,7 +354,8 @@ func joinedSince(o *options, before *colony) func(context.Context, vm.VM) (strin
 	}
 }
 
-// timesFile is where it is remembered how long machines take: in the node's directory, or for a person without one in his cache.
+// timesFile is where it is remembered how long machines take: in the node's directory, or for a
+// person without one in his cache.
 func timesFile(o *options) string {
 	const name = "vm-times.json"
 	if existing(o.dir) != "" {

@@ -145,7 +145,8 @@ func newEnding(ctx context.Context, name string, machines []vm.VM, members *colo
 	return e, nil
 }
 
-// lost names the nodes, but for the one here, that are on none of these machines as far as can be told.
+// lost names the nodes, but for the one here, that are on none of these machines as far as can be
+// told.
 func (c *colony) lost(machines []vm.VM) string {
 	var names []string
 	for _, n := range c.Nodes {
@@ -224,9 +225,10 @@ func (e ending) run(ctx context.Context, o *options) error {
 	return nil
 }
 
-// leave takes the machine out of the colony: first its data, then itself. The colony must be whole before, or it may need the
-// machine yet, and after, when its metadata have their copies elsewhere, too. A machine that is down cannot be emptied, and
-// without it no colony is whole: it is removed at once, which is refused if it has the last copy of something.
+// leave takes the machine out of the colony: first its data, then itself. The colony must be whole
+// before, or it may need the machine yet, and after, when its metadata have their copies elsewhere,
+// too. A machine that is down cannot be emptied, and without it no colony is whole: it is removed
+// at once, which is refused if it has the last copy of something.
 func (e ending) leave(ctx context.Context, o *options) error {
 	if e.left {
 		return e.whole(ctx, o, "")

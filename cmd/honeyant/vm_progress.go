@@ -10,7 +10,8 @@ import (
 	"github.com/honeyant/honeyant/vm"
 )
 
-// making shows people how far new machines are, in words: a line that changes on a terminal, else a line for each step.
+// making shows people how far new machines are, in words: a line that changes on a terminal, else a
+// line for each step.
 type making struct {
 	out      io.Writer
 	live     bool
@@ -26,7 +27,8 @@ type making struct {
 
 const (
 	clearLine = "\r\033[K"
-	// aMinute is what people report of small machines; it serves until there are times of one's own.
+	// aMinute is what people report of small machines; it serves until there are times of one's
+	// own.
 	aMinute = time.Minute
 )
 

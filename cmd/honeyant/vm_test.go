@@ -127,8 +127,8 @@ func TestAFailedVMIsNamed(t *testing.T) {
 	}
 }
 
-// machineAt runs the script of a new machine on this one, as cloud-init would there: with directories of its own, and in place of
-// systemd what starts the daemon.
+// machineAt runs the script of a new machine on this one, as cloud-init would there: with
+// directories of its own, and in place of systemd what starts the daemon.
 func machineAt(t *testing.T, address string) func(i vmtest.Instance) {
 	root := t.TempDir()
 	return func(i vmtest.Instance) {
@@ -184,7 +184,8 @@ func until(t *testing.T, ok func() bool) {
 	}
 }
 
-// One command makes a machine that installs honeyant and joins by itself; another gives it back after the colony has what it held.
+// One command makes a machine that installs honeyant and joins by itself; another gives it back
+// after the colony has what it held.
 func TestAVMJoinsAndLeaves(t *testing.T) {
 	if _, err := exec.LookPath("curl"); err != nil {
 		t.Skip("there is no curl")

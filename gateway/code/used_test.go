@@ -11,7 +11,7 @@ import (
 	"testing"
 )
 
-// Every code of the modules is logged somewhere: help does not explain what can not happen.
+// Every code of the modules is logged somewhere: help does not explain what cannot happen.
 func TestEveryCodeIsUsed(t *testing.T) {
 	names := map[string]bool{}
 	own, err := filepath.Glob("*.go")

@@ -94,7 +94,7 @@ func (s *Storage) Delete(ctx context.Context, key string) error {
 	return s.fault(key, s.client.Remove(ctx, s.path(key)))
 }
 
-// Exists tells whether there is such a key; an error counts as no.
+// Exists reports whether there is such a key; an error counts as no.
 func (s *Storage) Exists(ctx context.Context, key string) bool {
 	_, err := s.client.Stat(ctx, s.path(key))
 	return s.fault(key, err) == nil

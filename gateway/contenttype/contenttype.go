@@ -74,8 +74,9 @@ func IsText(contentType string) bool {
 	return strings.HasPrefix(contentType, "text/") || contentType == "application/json" || contentType == "application/xml"
 }
 
-// Check compares a type for text, as a name says it, with the first bytes of the body: a binary gets the type that its bytes
-// show, and text in another character set than UTF-8 is left to the browser, which looks into the page.
+// Check compares a type for text, as a name says it, with the first bytes of the body: a binary
+// gets the type that its bytes show, and text in another character set than UTF-8 is left to the
+// browser, which looks into the page.
 func Check(contentType string, first []byte, encoding string) (string, Source) {
 	first, ok := plain(first, encoding)
 	if !ok || len(first) == 0 || !IsText(contentType) {
@@ -97,8 +98,8 @@ func Check(contentType string, first []byte, encoding string) (string, Source) {
 	return contentType, FromExt
 }
 
-// isUTF8 reports whether the first bytes of a text are of UTF-8, the last letter perhaps cut off. A page that names another
-// set is not, though these bytes alone would be.
+// isUTF8 reports whether the first bytes of a text are of UTF-8, the last letter perhaps cut off. A
+// page that names another set is not, though these bytes alone would be.
 func isUTF8(first []byte) bool {
 	whole := first
 	for cut := 1; cut < utf8.UTFMax && cut <= len(first); cut++ {
@@ -113,7 +114,8 @@ func isUTF8(first []byte) bool {
 	return utf8.Valid(whole) && (!ok || bytes.HasPrefix(bytes.TrimLeft(said, `"' `), []byte("utf-8")))
 }
 
-// detect is http.DetectContentType with what video recorders make, whose files share their extension with TypeScript.
+// detect is http.DetectContentType with what video recorders make, whose files share their
+// extension with TypeScript.
 func detect(first []byte) string {
 	const packet, sync = 188, 'G'
 	if len(first) > packet && first[0] == sync && first[packet] == sync {

@@ -87,7 +87,8 @@ func (c *Client) ask(ctx context.Context, at Instance, method, path string, quer
 	return c.call(ctx, at, method, path, query, v)
 }
 
-// Statuses asks every process, the current one first. One that does not answer is in the list with that as its state.
+// Statuses asks every process, the current one first. One that does not answer is in the list with
+// that as its state.
 func (c *Client) Statuses(ctx context.Context) ([]Status, error) {
 	instances, err := c.Dir.Instances()
 	if err != nil {
@@ -104,7 +105,8 @@ func (c *Client) Statuses(ctx context.Context) ([]Status, error) {
 	return all, nil
 }
 
-// Entries lists live connections and requests of all processes; query is what ledger.Filter has, by its names in lower case.
+// Entries lists live connections and requests of all processes; query is what ledger.Filter has, by
+// its names in lower case.
 func (c *Client) Entries(ctx context.Context, query url.Values) ([]Row, error) {
 	return c.gather(ctx, "/v1/entries", query)
 }
@@ -130,12 +132,14 @@ func (c *Client) gather(ctx context.Context, path string, query url.Values) ([]R
 	return all, nil
 }
 
-// Entry finds one connection or request, in whichever process it is. The error is ledger.ErrGone if in none.
+// Entry finds one connection or request, in whichever process it is. The error is ledger.ErrGone if
+// in none.
 func (c *Client) Entry(ctx context.Context, id ledger.ID) (Row, error) {
 	return c.each(ctx, http.MethodGet, fmt.Sprintf("/v1/entries/%s", id), nil)
 }
 
-// Kill ends one connection or request, in whichever process it is. The error is ledger.ErrGone if in none.
+// Kill ends one connection or request, in whichever process it is. The error is ledger.ErrGone if
+// in none.
 func (c *Client) Kill(ctx context.Context, id ledger.ID, reason string) (Row, error) {
 	return c.each(ctx, http.MethodPost, fmt.Sprintf("/v1/entries/%s/kill", id), url.Values{"reason": {reason}})
 }
@@ -155,7 +159,8 @@ func (c *Client) each(ctx context.Context, method, path string, query url.Values
 	return Row{}, err
 }
 
-// Stack writes the goroutines of one request (of whichever process), or all of every process if id is 0.
+// Stack writes the goroutines of one request (of whichever process), or all of every process if id
+// is 0.
 func (c *Client) Stack(ctx context.Context, id ledger.ID, w io.Writer) error {
 	instances, err := c.Dir.Instances()
 	if err != nil {

@@ -19,7 +19,8 @@ type Dir string
 
 const current = "current"
 
-// DefaultDir is where the control sockets are if nobody says otherwise: what systemd made for the service, or a directory of the user.
+// DefaultDir is where the control sockets are if nobody says otherwise: what systemd made for the
+// service, or a directory of the user.
 func DefaultDir(getenv func(string) string) Dir {
 	switch {
 	case getenv("HONEYANT_GATEWAY_DIR") != "":
@@ -53,7 +54,8 @@ func (d Dir) Listen(self life.Process) (net.Listener, error) {
 	if err := os.Remove(path); err != nil && !errors.Is(err, os.ErrNotExist) {
 		return nil, err
 	}
-	// Bound inside a directory that nobody else may enter, then restricted, then moved: it is at no moment open to others.
+	// Bound inside a directory that nobody else may enter, then restricted, then moved: it is at no
+	// moment open to others.
 	private, err := os.MkdirTemp(string(d), ".new-")
 	if err != nil {
 		return nil, err
@@ -107,7 +109,8 @@ type Instance struct {
 // ErrNone tells that no gateway runs.
 var ErrNone = errors.New("no gateway runs here")
 
-// Instances lists the processes that are alive, the current one first, and removes sockets that dead ones left. ErrNone if there is none.
+// Instances lists the processes that are alive, the current one first, and removes sockets that
+// dead ones left. ErrNone if there is none.
 func (d Dir) Instances() ([]Instance, error) {
 	entries, err := os.ReadDir(string(d))
 	if err != nil && !errors.Is(err, os.ErrNotExist) {

@@ -10,8 +10,9 @@ import (
 	"github.com/honeyant/honeyant/gateway/ledger"
 )
 
-// Stack dumps what the goroutines of this process do: all of them with everything if id is 0, otherwise those that work
-// for that request. It stops the process for well under a millisecond for each thousand goroutines.
+// Stack dumps what the goroutines of this process do: all of them with everything if id is 0,
+// otherwise those that work for that request. It stops the process for well under a millisecond for
+// each thousand goroutines.
 func Stack(id ledger.ID) (string, error) {
 	var all bytes.Buffer
 	if id == 0 {

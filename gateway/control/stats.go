@@ -29,8 +29,8 @@ func Keys() []string {
 	return []string{"type", "size", "origin", "phase", "route", "code", "status", "client", "proto"}
 }
 
-// Stats groups live and recently ended requests, the groups with most hung ones first. Where hungOnly is
-// set, only hung ones count. The error names a key that does not exist.
+// Stats groups live and recently ended requests, the groups with most hung ones first. Where
+// hungOnly is set, only hung ones count. The error names a key that does not exist.
 func Stats(rows []Row, by []string, hungOnly bool) ([]Group, error) {
 	for _, key := range by {
 		if !slices.Contains(Keys(), key) {

@@ -12,10 +12,11 @@ import (
 type Daemon interface {
 	// Status says what the process is and does.
 	Status() Status
-	// Reload takes a changed configuration into use. If it is bad the one before stays, and the error says the file and the line.
+	// Reload takes a changed configuration into use. If it is bad the one before stays, and the
+	// error says the file and the line.
 	Reload(ctx context.Context) (Reloaded, error)
-	// Upgrade lets another process take over, running the given program ("" is the one that was started). If that
-	// one is not ready in time this one serves on, and the error says why.
+	// Upgrade lets another process take over, running the given program ("" is the one that was
+	// started). If that one is not ready in time this one serves on, and the error says why.
 	Upgrade(ctx context.Context, program string) (life.Process, error)
 }
 

@@ -10,7 +10,8 @@ import (
 	"github.com/honeyant/honeyant/gateway/ledger"
 )
 
-// Why says in one line what an entry waits for, since when, and how long it may: "waiting for origin body, idle 42 s, limit 60 s".
+// Why says in one line what an entry waits for, since when, and how long it may: "waiting for
+// origin body, idle 42 s, limit 60 s".
 func Why(e ledger.Entry) string {
 	if e.Done != nil {
 		text := e.Done.Text
@@ -30,7 +31,8 @@ func Why(e ledger.Entry) string {
 	return line + ", limit " + Seconds(e.Deadline.LimitSeconds)
 }
 
-// Explain tells all that is known of an entry, a line each, the answer to "why does it not go on" first.
+// Explain tells all that is known of an entry, a line each, the answer to "why does it not go on"
+// first.
 func Explain(e ledger.Entry) []string {
 	lines := []string{Why(e)}
 	add := func(format string, args ...any) { lines = append(lines, fmt.Sprintf(format, args...)) }

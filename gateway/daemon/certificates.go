@@ -11,12 +11,13 @@ import (
 	"github.com/caddyserver/caddy/v2/modules/caddytls"
 )
 
-// certificateLimit is how long a process whose sockets were open before it waits for its certificates: its predecessor had them, and
-// they lie in storage. Those that have yet to be issued need a serving process, so it does not wait for ever.
+// certificateLimit is how long a process whose sockets were open before it waits for its
+// certificates: its predecessor had them, and they lie in storage. Those that have yet to be issued
+// need a serving process, so it does not wait for ever.
 const certificateLimit = 3 * time.Second
 
-// awaitCertificates waits until there is a certificate for each of the names. Caddy loads them beside
-// its start, and refuses handshakes until then.
+// awaitCertificates waits until there is a certificate for each of the names. Caddy loads them
+// beside its start, and refuses handshakes until then.
 func awaitCertificates(ctx context.Context, names []string, limit time.Duration) {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
@@ -73,7 +74,8 @@ func sites(config []byte) map[string]site {
 	return parsed.Apps.HTTP.Servers
 }
 
-// hostNames are the hosts that the routes of a configuration name, except on servers for plain HTTP.
+// hostNames are the hosts that the routes of a configuration name, except on servers for plain
+// HTTP.
 func hostNames(config []byte) (names []string) {
 	for _, server := range sites(config) {
 		if slices.ContainsFunc(server.Listen, func(address string) bool { return !strings.HasSuffix(address, ":80") }) {

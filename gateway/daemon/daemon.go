@@ -70,7 +70,8 @@ type Daemon struct {
 
 var _ control.Daemon = (*Daemon)(nil)
 
-// Run serves until the context ends or a successor has taken over, then drains. What it returns is why it could not go on.
+// Run serves until the context ends or a successor has taken over, then drains. What it returns is
+// why it could not go on.
 func Run(ctx context.Context, o Options) error {
 	o = o.withDefaults()
 	self, err := life.Self()
@@ -192,13 +193,15 @@ func (d *Daemon) Reload(ctx context.Context) (control.Reloaded, error) {
 	if err := pause(ctx, d.Announce); err != nil {
 		return control.Reloaded{}, err
 	}
-	// The servers of the old configuration drop a connection whose first request is still to come: let none be in their hands.
+	// The servers of the old configuration drop a connection whose first request is still to come:
+	// let none be in their hands.
 	d.sockets.Pause()
 	d.settle(ctx, freshLimit)
 	closed := d.sockets.Change()
 	done, err := d.load()
 	if err == nil {
-		// Caddy only begins to close the old listeners; until they are, they would take what the new ones should.
+		// Caddy only begins to close the old listeners; until they are, they would take what the
+		// new ones should.
 		limited, cancel := context.WithTimeout(ctx, freshLimit)
 		closed(limited)
 		cancel()
@@ -210,7 +213,8 @@ func (d *Daemon) Reload(ctx context.Context) (control.Reloaded, error) {
 	return done, err
 }
 
-// settle waits until each connection that is younger than the limit has had its first request, so at most for the limit.
+// settle waits until each connection that is younger than the limit has had its first request, so
+// at most for the limit.
 func (d *Daemon) settle(ctx context.Context, limit time.Duration) {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
@@ -219,7 +223,8 @@ func (d *Daemon) settle(ctx context.Context, limit time.Duration) {
 	}
 }
 
-// Check adapts a configuration and looks whether it is complete, without provisioning or starting anything.
+// Check adapts a configuration and looks whether it is complete, without provisioning or starting
+// anything.
 func Check(s Source) error {
 	config, _, err := s.read()
 	if err == nil {
@@ -228,8 +233,9 @@ func Check(s Source) error {
 	return err
 }
 
-// Validate goes further than Check: it lets every module of the configuration set itself up, without listening, and leaves nothing behind. It is
-// for processes that serve nothing, since Caddy's modules share state.
+// Validate goes further than Check: it lets every module of the configuration set itself up,
+// without listening, and leaves nothing behind. It is for processes that serve nothing, since
+// Caddy's modules share state.
 func Validate(s Source) (warnings []string, err error) {
 	register(nil, &gate{}, ledger.New(0)) // before reading: the directives belong to it
 	config, warnings, err := s.read()
@@ -294,8 +300,9 @@ func (d *Daemon) Upgrade(ctx context.Context, program string) (life.Process, err
 	return p, err
 }
 
-// freshLimit is how long a reload and a process that drains wait for the first requests of connections: a handshake and a request
-// from far away, or on a busy machine. New connections wait in the kernel's queue meanwhile.
+// freshLimit is how long a reload and a process that drains wait for the first requests of
+// connections: a handshake and a request from far away, or on a busy machine. New connections wait
+// in the kernel's queue meanwhile.
 const freshLimit = 2 * time.Second
 
 // drain lets what runs end, up to the limit, and closes the rest.

@@ -17,13 +17,15 @@ import (
 // network is the name under which Caddy asks for sockets that are handed on; see listen.go.
 const network = "honeyant"
 
-// tunnelsOutliveReload is how long an upgraded connection (a WebSocket) lives on after a reload at most; the deadline tunnel_idle
-// and the drain limit end it earlier. Caddy itself would cut it at once.
+// tunnelsOutliveReload is how long an upgraded connection (a WebSocket) lives on after a reload at
+// most; the deadline tunnel_idle and the drain limit end it earlier. Caddy itself would cut it at
+// once.
 const tunnelsOutliveReload = 24 * time.Hour
 
-// finish adds to an adapted configuration what makes it the gateway's, each only where the author has said nothing:
-// listening on sockets that are handed on, the gate before all routes, HTTP/1.1 and 2, upgraded connections that
-// outlive a reload, a limit for old configurations, no administration.
+// finish adds to an adapted configuration what makes it the gateway's, each only where the author
+// has said nothing: listening on sockets that are handed on, the gate before all routes, HTTP/1.1
+// and 2, upgraded connections that outlive a reload, a limit for old configurations, no
+// administration.
 func finish(config []byte, drain time.Duration) ([]byte, error) {
 	if string(bytes.TrimSpace(config)) == "null" {
 		config = []byte("{}") // which Caddy takes for the same
@@ -90,7 +92,7 @@ func finishServer(server map[string]any) error {
 		addresses[i] = caddy.JoinNetworkAddress(network, addr.Host, port)
 	}
 	if server["protocols"] == nil && server["listen_protocols"] == nil {
-		// A UDP socket can not be shared with a successor without losing packets of both.
+		// A UDP socket cannot be shared with a successor without losing packets of both.
 		server["protocols"] = []any{"h1", "h2"}
 	}
 	gate := map[string]any{"handle": []any{map[string]any{"handler": gateHandler}}}
@@ -117,8 +119,8 @@ func keepTunnels(v any) {
 	}
 }
 
-// needsAuthority tells if some certificate will come from an authority made here: by request, or because no public one
-// would give a certificate for that name.
+// needsAuthority tells if some certificate will come from an authority made here: by request, or
+// because no public one would give a certificate for that name.
 func needsAuthority(v any) bool {
 	switch v := v.(type) {
 	case map[string]any:
@@ -143,8 +145,9 @@ func needsAuthority(v any) bool {
 	return false
 }
 
-// leaveTrustAlone keeps Caddy from writing the authority made here into the machine's trust store, and from asking for passwords
-// and missing programs in doing so, unless the configuration says that it should.
+// leaveTrustAlone keeps Caddy from writing the authority made here into the machine's trust store,
+// and from asking for passwords and missing programs in doing so, unless the configuration says
+// that it should.
 func leaveTrustAlone(root map[string]any) {
 	within := root
 	for _, key := range []string{"apps", "pki", "certificate_authorities", "local"} {

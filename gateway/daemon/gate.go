@@ -12,8 +12,8 @@ import (
 
 const gateHandler = "honeyant_gate"
 
-// gate stands between the ledger and all routes. It counts the requests that run, and while the process is parting from its
-// connections it tells every one of them with its next response.
+// gate stands between the ledger and all routes. It counts the requests that run, and while the
+// process is parting from its connections it tells every one of them with its next response.
 type gate struct {
 	parting atomic.Int32        // how many reasons there are to part
 	used    func(remote string) // told of each request's connection; nil: nobody wants to know

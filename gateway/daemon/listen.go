@@ -15,7 +15,8 @@ import (
 	"github.com/honeyant/honeyant/gateway/life"
 )
 
-// register makes the network and the gate known to Caddy, once in the life of the process: Caddy has no way back.
+// register makes the network and the gate known to Caddy, once in the life of the process: Caddy
+// has no way back.
 func register(sockets *life.Sockets, g *gate, l *ledger.Ledger) {
 	gateway.Register(gateway.Parts{Ledger: l})
 	caddy.RegisterNetwork(network, func(ctx context.Context, _, host, portRange string, offset uint, config net.ListenConfig) (any, error) {
@@ -26,7 +27,8 @@ func register(sockets *life.Sockets, g *gate, l *ledger.Ledger) {
 		}
 		return sockets.Listen(ctx, net.JoinHostPort(host, strconv.FormatUint(port+uint64(offset), 10)), config)
 	})
-	// Only for those whose configuration asks for HTTP/3: it gets sockets of its own, which are not handed on.
+	// Only for those whose configuration asks for HTTP/3: it gets sockets of its own, which are not
+	// handed on.
 	caddyhttp.RegisterNetworkHTTP3(network, "udp")
 	caddy.RegisterModule(&gateModule{gate: g})
 }

@@ -12,8 +12,8 @@ var quoted = regexp.MustCompile("[\"'`]([^\"'`]{2,})[\"'`]|module name '?([a-z_]
 // named tells that a message has a file and a line already.
 var named = regexp.MustCompile(`:\d+`)
 
-// locate adds the line to errors that have none: a Caddyfile's own errors say file and line, but what a module finds wrong
-// only says what; if the file has it on one line only, that is the line.
+// locate adds the line to errors that have none: a Caddyfile's own errors say file and line, but
+// what a module finds wrong only says what; if the file has it on one line only, that is the line.
 func locate(err error, s Source) error {
 	if err == nil {
 		return nil

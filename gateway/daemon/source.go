@@ -25,7 +25,7 @@ type Source struct {
 	Internal  bool     // certificates of an authority made here, instead of ACME
 }
 
-// Validate finds what can not be meant.
+// Validate finds what cannot be meant.
 func (s Source) Validate() error {
 	flags := len(s.Site) > 0 || s.Root != "" || len(s.To) > 0 || s.Dav != ""
 	switch {

@@ -73,7 +73,8 @@ func TestABodyThatIsTooShortIsNoFile(t *testing.T) {
 	}
 }
 
-// A file system that hangs holds the requests that wait for it; others hear so, and nothing piles up.
+// A file system that hangs holds the requests that wait for it; others hear so, and nothing piles
+// up.
 func TestRequestsThatFindNoPlaceAreAnswered(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := New(t.TempDir())
@@ -131,7 +132,8 @@ func TestLocksAreNotEndless(t *testing.T) {
 	})
 }
 
-// An upload of unknown length that waits for room, and has taken more than is left, is refused; others go on.
+// An upload of unknown length that waits for room, and has taken more than is left, is refused;
+// others go on.
 func TestAFullDiskIsToldSoon(t *testing.T) {
 	root, err := os.OpenRoot(t.TempDir())
 	if err != nil {

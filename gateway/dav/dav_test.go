@@ -363,7 +363,8 @@ func TestTimesAndModesAreKept(t *testing.T) {
 	}
 }
 
-// Others on the machine read a file by its mode: also while it comes, and its copy. What is written anew runs as nobody else.
+// Others on the machine read a file by its mode: also while it comes, and its copy. What is written
+// anew runs as nobody else.
 func TestPrivateFilesStayPrivate(t *testing.T) {
 	s := serve(t)
 	s.write("a", "secret")

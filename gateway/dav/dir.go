@@ -51,7 +51,8 @@ func (f *Failure) Error() string { return f.Err.Error() }
 // Unwrap is the cause.
 func (f *Failure) Unwrap() error { return f.Err }
 
-// open opens the directory for one request: a descriptor that is kept would hold a mount that people want to take away.
+// open opens the directory for one request: a descriptor that is kept would hold a mount that
+// people want to take away.
 func (d *Dir) open() (*os.Root, error) {
 	root, err := os.OpenRoot(d.path)
 	if err != nil {
@@ -68,7 +69,7 @@ func (d *Dir) open() (*os.Root, error) {
 	return root, nil
 }
 
-// still tells whether the colony that was there is there (V4).
+// still reports whether the colony that was there is there (V4).
 func (d *Dir) still(dev uint64) error {
 	was := d.below.Load()
 	if was != nil && was.number == dev {
@@ -91,7 +92,8 @@ func (d *Dir) still(dev uint64) error {
 	return nil
 }
 
-// Look tells whether a colony is mounted at the directory. Its error says why nothing can be read or written there now.
+// Look reports whether a colony is mounted at the directory. Its error says why nothing can be read
+// or written there now.
 func (d *Dir) Look(ctx context.Context) (colony bool, err error) {
 	root, err := d.enter(ctx)
 	if err != nil {
@@ -110,7 +112,8 @@ const (
 	maxRequests = 1000      // at a time: each that a hanging file system holds costs a thread, and each upload a piece of memory
 )
 
-// patience is how long the directory may take to be opened, and a request for one of maxRequests places.
+// patience is how long the directory may take to be opened, and a request for one of maxRequests
+// places.
 const patience = 10 * time.Second
 
 // enter opens the directory for a request, until leave. It says so if nobody answers there.
@@ -150,9 +153,10 @@ func (d *Dir) leave(root *os.Root) {
 	<-d.places
 }
 
-// Serve answers a request whose path begins with prefix, which is no part of the names. page is called to show a directory to
-// a browser; what it reads there has a deadline, too. An error is page's or a *Failure, and nothing was sent then. A response
-// that can not be finished ends with http.ErrAbortHandler.
+// Serve answers a request whose path begins with prefix, which is no part of the names. page is
+// called to show a directory to a browser; what it reads there has a deadline, too. An error is
+// page's or a *Failure, and nothing was sent then. A response that cannot be finished ends with
+// http.ErrAbortHandler.
 func (d *Dir) Serve(w http.ResponseWriter, r *http.Request, prefix string, page func(http.ResponseWriter) error) error {
 	root, err := d.enter(r.Context())
 	if err != nil {

@@ -1,7 +1,7 @@
 // Package dav gives a directory to WebDAV clients: file managers, phones, backup programs.
 //
-// The protocol is that of golang.org/x/net/webdav. Here is what it leaves to others (files, who may see
-// them is the caller's affair) and what it does not do well enough for files that matter.
+// The protocol is that of golang.org/x/net/webdav. Here is what it leaves to others (files, who may
+// see them is the caller's affair) and what it does not do well enough for files that matter.
 //
 // Invariants:
 //
@@ -13,6 +13,6 @@
 //	V6  Whatever waits for files has a deadline, and a directory that does not answer is said to be so.
 //	V7  A page that somebody uploaded can do nothing with the login of who looks at it.
 //
-// Locks live in the process: they outlive a reload of the configuration, not the process. Requests for one
-// Dir see each other's locks; other programs that use the files do not.
+// Locks live in the process: they outlive a reload of the configuration, not the process. Requests
+// for one Dir see each other's locks; other programs that use the files do not.
 package dav

@@ -9,7 +9,8 @@ import (
 	"golang.org/x/net/webdav"
 )
 
-// statuses is what clients are told of the system's errors; of others package webdav has an opinion.
+// statuses is what clients are told of the system's errors; of others package webdav has an
+// opinion.
 var statuses = map[syscall.Errno]int{
 	syscall.ENOSPC:       http.StatusInsufficientStorage,
 	syscall.EDQUOT:       http.StatusInsufficientStorage,
@@ -47,7 +48,8 @@ func failure(err error, otherwise int) error {
 	return &Failure{otherwise, err}
 }
 
-// gone takes what can not be there for what is not there: names below a file, and those that lead out of the directory.
+// gone takes what cannot be there for what is not there: names below a file, and those that lead
+// out of the directory.
 func gone(err error) error {
 	var no syscall.Errno
 	var p *fs.PathError

@@ -17,8 +17,8 @@ import (
 	"golang.org/x/net/webdav"
 )
 
-// locks are those of package webdav under names that are URNs and never used again, also by the next process: a client that
-// missed a restart must not take another's lock for its own.
+// locks are those of package webdav under names that are URNs and never used again, also by the
+// next process: a client that missed a restart must not take another's lock for its own.
 type locks struct {
 	inner  webdav.LockSystem // of NewMemLS: it knows tokens only, and any of several is enough for it
 	prefix string
@@ -62,11 +62,13 @@ func (l *locks) inside(token string) string {
 	return strconv.FormatUint(n, 10)
 }
 
-// turn is how long a request waits for another one that changes the same name. Package webdav would refuse it at once, and clients
-// that make the same directory twice at a time, as rclone does, would go slowly from then on.
+// turn is how long a request waits for another one that changes the same name. Package webdav would
+// refuse it at once, and clients that make the same directory twice at a time, as rclone does,
+// would go slowly from then on.
 const turn = 10 * time.Second
 
-// take waits until no other request changes name, and answers how to let the next one go on; nil if it took too long.
+// take waits until no other request changes name, and answers how to let the next one go on; nil if
+// it took too long.
 func (l *locks) take(ctx context.Context, name string) (done func()) {
 	timer := time.NewTimer(turn)
 	defer timer.Stop()
@@ -107,7 +109,8 @@ func (l *locks) Refresh(now time.Time, token string, duration time.Duration) (we
 	return details, err
 }
 
-// room tells whether a client may have one more lock: he may have as many as are still free, so that others always get some.
+// room reports whether a client may have one more lock: he may have as many as are still free, so
+// that others always get some.
 func (l *locks) room(now time.Time, who string, details webdav.LockDetails) error {
 	if len(details.OwnerXML) > maxOwner {
 		return &Failure{http.StatusRequestEntityTooLarge, fmt.Errorf("a lock's owner may have %d bytes", maxOwner)}
@@ -192,7 +195,8 @@ func (h held) Unlock(now time.Time, token string) error {
 	return err
 }
 
-// Confirm judges one list of an If header (RFC 4918, 10.4), all of whose conditions must be met, and holds the names for the request.
+// Confirm judges one list of an If header (RFC 4918, 10.4), all of whose conditions must be met,
+// and holds the names for the request.
 func (h held) Confirm(now time.Time, name0, name1 string, conditions ...webdav.Condition) (release func(), err error) {
 	var mine []webdav.Condition
 	for _, c := range conditions {
@@ -217,8 +221,8 @@ func (h held) Confirm(now time.Time, name0, name1 string, conditions ...webdav.C
 			return nil, err
 		}
 	}
-	// A client that moves a file that it has locked need not have locked the place where it goes, nor the other way round:
-	// that must only not be another's.
+	// A client that moves a file that it has locked need not have locked the place where it goes,
+	// nor the other way round: that must only not be another's.
 	var parts []func()
 	release = func() {
 		for _, part := range slices.Backward(parts) {

@@ -6,7 +6,8 @@ import (
 	"syscall"
 )
 
-// Pages are the directories alone, for who makes lists of them. A file is only ever sent by Serve, which locks in what browsers run.
+// Pages are the directories alone, for who makes lists of them. A file is only ever sent by Serve,
+// which locks in what browsers run.
 func (d *Dir) Pages() fs.FS { return pages{d} }
 
 type pages struct{ dir *Dir }

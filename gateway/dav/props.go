@@ -16,7 +16,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// attribute is the extended attribute that holds the properties that clients set: a JSON list of property.
+// attribute is the extended attribute that holds the properties that clients set: a JSON list of
+// property.
 const attribute = "user.dav"
 
 // maxAttribute is what Linux lets an extended attribute have.
@@ -57,7 +58,8 @@ func (t *tree) spaceLeft() (*space, error) {
 	return t.space, nil
 }
 
-// DeadProps answers the properties that clients have set, and for directories how much room there is.
+// DeadProps answers the properties that clients have set, and for directories how much room there
+// is.
 func (n *node) DeadProps() (map[xml.Name]webdav.Property, error) {
 	all, err := n.t.stored(n.name)
 	if err != nil || !n.info.IsDir() || n.t.r.Method != "PROPFIND" {
@@ -99,8 +101,9 @@ func (t *tree) stored(name string) (map[xml.Name]webdav.Property, error) {
 
 // attribute answers the attribute of a name, nil if it has none.
 func (t *tree) attribute(name string) ([]byte, error) {
-	// By path and not by descriptor: a listing of a thousand files should not open them. The last name is not followed, and
-	// whoever can plant a symlink further up may see such an attribute of another file, and nothing else.
+	// By path and not by descriptor: a listing of a thousand files should not open them. The last
+	// name is not followed, and whoever can plant a symlink further up may see such an attribute of
+	// another file, and nothing else.
 	value := make([]byte, 256)
 	n, err := unix.Lgetxattr(filepath.Join(t.dir.path, name), attribute, value)
 	if errors.Is(err, unix.ERANGE) {
@@ -171,8 +174,9 @@ func (t *tree) patch(f *os.File, name string, all map[xml.Name]webdav.Property, 
 	return []webdav.Propstat{answer}, nil
 }
 
-// timeOf answers the time that a property gives a file, for those that are no properties here: Windows sets times and
-// attributes of its own after each copy, others set lastmodified in seconds. Zero is one that is taken for done.
+// timeOf answers the time that a property gives a file, for those that are no properties here:
+// Windows sets times and attributes of its own after each copy, others set lastmodified in seconds.
+// Zero is one that is taken for done.
 func timeOf(p webdav.Property) (at time.Time, special bool) {
 	text := strings.TrimSpace(string(p.InnerXML))
 	switch {

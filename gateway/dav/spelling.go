@@ -21,8 +21,9 @@ func (t *tree) settle() {
 	}
 }
 
-// spelled is a name as it is in the directory. Unicode has two ways to write ü or ガ: macOS asks for the one in parts, Linux and
-// Windows mostly write the other one. What is not there in any way stays as the client says it.
+// spelled is a name as it is in the directory. Unicode has two ways to write ü or ガ: macOS asks for
+// the one in parts, Linux and Windows mostly write the other one. What is not there in any way
+// stays as the client says it.
 func (t *tree) spelled(name string) string {
 	if strings.IndexFunc(name, func(r rune) bool { return r >= 0x80 }) < 0 {
 		return name

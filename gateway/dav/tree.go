@@ -22,7 +22,8 @@ import (
 	"github.com/honeyant/honeyant/gateway/ledger"
 )
 
-// tree is the directory as one request sees it. Names are as the request has them; path makes those of root of them.
+// tree is the directory as one request sees it. Names are as the request has them; path makes those
+// of root of them.
 type tree struct {
 	dir  *Dir
 	root *os.Root
@@ -58,8 +59,8 @@ func newTree(d *Dir, root *os.Root, r *http.Request, prefix string) *tree {
 	return t
 }
 
-// work says that from now on the request waits for files, and for nobody else, until it rests. That has a limit; what takes
-// longer takes steps.
+// work says that from now on the request waits for files, and for nobody else, until it rests. That
+// has a limit; what takes longer takes steps.
 func (t *tree) work() {
 	if t.gate != nil {
 		t.gate.Enter()
@@ -87,10 +88,12 @@ func local(name string) string {
 	return "."
 }
 
-// ownPrefix begins the names of files that are being written, and of what is being overwritten. Clients never see them.
+// ownPrefix begins the names of files that are being written, and of what is being overwritten.
+// Clients never see them.
 const ownPrefix = ".honeyant-dav-"
 
-// oldPrefix begins those of what is being overwritten. Should the process be killed then, nothing takes them away.
+// oldPrefix begins those of what is being overwritten. Should the process be killed then, nothing
+// takes them away.
 const oldPrefix = ownPrefix + "old-"
 
 // OwnFiles is a pattern for them.
@@ -145,7 +148,8 @@ func (t *tree) stat(name string) (info, error) {
 	return info{i}, nil
 }
 
-// allowed judges what package webdav does not: conditions, listings without an end, and overwriting a directory by a part of itself.
+// allowed judges what package webdav does not: conditions, listings without an end, and overwriting
+// a directory by a part of itself.
 func (t *tree) allowed() error {
 	if own(t.name) {
 		return &Failure{http.StatusNotFound, fs.ErrNotExist}
@@ -172,7 +176,8 @@ func (t *tree) allowed() error {
 	return t.conditions()
 }
 
-// destination sees to it that the Destination is here and apart from the source, and puts it as package webdav understands it.
+// destination sees to it that the Destination is here and apart from the source, and puts it as
+// package webdav understands it.
 func (t *tree) destination() error {
 	h := t.r.Header
 	if h.Get("Overwrite") == "" {
@@ -209,7 +214,8 @@ func (t *tree) destination() error {
 	return nil
 }
 
-// here reports whether a URL is on this server. Ports do not count: they may be written or implied, and a proxy may map them.
+// here reports whether a URL is on this server. Ports do not count: they may be written or implied,
+// and a proxy may map them.
 func (t *tree) here(to *url.URL) bool {
 	if to.Host == "" {
 		return true
@@ -253,7 +259,8 @@ func (t *tree) conditions() error {
 	return nil
 }
 
-// plainTag is the tag of a file by the one of its compressed response: the handler encode adds the encoding.
+// plainTag is the tag of a file by the one of its compressed response: the handler encode adds the
+// encoding.
 func plainTag(tag string) string {
 	for _, encoding := range []string{"gzip", "zstd", "br"} {
 		if plain, ok := strings.CutSuffix(tag, "-"+encoding+`"`); ok {
@@ -282,7 +289,8 @@ func (t *tree) Mkdir(_ context.Context, name string, perm os.FileMode) error {
 	return t.adopt(name)
 }
 
-// RemoveAll takes a name away with all below it; what MOVE and COPY overwrite only waits aside until they are done.
+// RemoveAll takes a name away with all below it; what MOVE and COPY overwrite only waits aside
+// until they are done.
 func (t *tree) RemoveAll(_ context.Context, name string) error {
 	if err := t.step(); err != nil {
 		return err
@@ -304,7 +312,8 @@ func (t *tree) RemoveAll(_ context.Context, name string) error {
 	return nil
 }
 
-// remove is os.Root's RemoveAll in steps: a large tree takes as long as it takes. Nobody stops it halfway.
+// remove is os.Root's RemoveAll in steps: a large tree takes as long as it takes. Nobody stops it
+// halfway.
 func (t *tree) remove(name string) error {
 	t.step()
 	err := t.root.Remove(name)
@@ -410,7 +419,8 @@ func (n *node) Close() error {
 	return n.f.Close()
 }
 
-// staleAfter is when the file of an upload is one that nobody writes any more: a process that was killed left it.
+// staleAfter is when the file of an upload is one that nobody writes any more: a process that was
+// killed left it.
 const staleAfter = 24 * time.Hour
 
 // stale goes by the time of the last change of any kind: the other one is what a client says.
@@ -422,10 +432,11 @@ func stale(i fs.FileInfo, now time.Time) bool {
 // listPiece is how many names are looked at in one step.
 const listPiece = 1000
 
-// longList is from how many entries on a list of all properties leaves out what clients have set: each file would be asked for it.
+// longList is from how many entries on a list of all properties leaves out what clients have set:
+// each file would be asked for it.
 const longList = 10_000
 
-// Readdir lists a directory, without what clients can not use.
+// Readdir lists a directory, without what clients cannot use.
 func (n *node) Readdir(int) ([]os.FileInfo, error) {
 	if err := n.open(); err != nil {
 		return nil, err
@@ -516,7 +527,7 @@ func (t *tree) get(w http.ResponseWriter, page func(http.ResponseWriter) error) 
 	return nil
 }
 
-// runs tells whether browsers run what has this type.
+// runs reports whether browsers run what has this type.
 func runs(kind string) bool {
 	kind, _, _ = strings.Cut(kind, ";")
 	return strings.HasSuffix(kind, "html") || strings.HasSuffix(kind, "xml")

@@ -18,8 +18,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// pieceSize is what is written at once: a file system that is reached over a network does not like less. Beyond roomy requests
-// at a time uploads get by with smallPiece, or they would fill a small machine.
+// pieceSize is what is written at once: a file system that is reached over a network does not like
+// less. Beyond roomy requests at a time uploads get by with smallPiece, or they would fill a small
+// machine.
 const (
 	pieceSize  = 1 << 20
 	smallPiece = 64 << 10
@@ -32,8 +33,8 @@ func beside(name, prefix string) string {
 	return dir + prefix + strings.ToLower(rand.Text())
 }
 
-// holder is the directory of name. Names with symlinks in them must not be cleaned: what is above a symlink is not above what it
-// leads to.
+// holder is the directory of name. Names with symlinks in them must not be cleaned: what is above a
+// symlink is not above what it leads to.
 func holder(name string) string {
 	dir, _ := path.Split(name)
 	return cmp.Or(dir, ".")
@@ -158,8 +159,9 @@ func (u *upload) ReadFrom(r io.Reader) (total int64, err error) {
 // slowWrite is how long a piece takes that waits for room, and seldom another one.
 const slowWrite = time.Second
 
-// hopeless refuses an upload of unknown length to a colony that is nearly full: there each piece waits for its share of what is left, so
-// that the system's own word comes after minutes. It is over when less is left than the upload has taken already.
+// hopeless refuses an upload of unknown length to a colony that is nearly full: there each piece
+// waits for its share of what is left, so that the system's own word comes after minutes. It is
+// over when less is left than the upload has taken already.
 func (u *upload) hopeless(took time.Duration, total int64) error {
 	if took < slowWrite || u.t.r.ContentLength >= 0 {
 		return nil
@@ -232,7 +234,8 @@ func (u *upload) end() error {
 	return nil
 }
 
-// latestTime is the last second of the year 2200: what is later, or no number, is no time of a file.
+// latestTime is the last second of the year 2200: what is later, or no number, is no time of a
+// file.
 const latestTime = 7_289_654_399
 
 // finish gives the file its name.
@@ -250,7 +253,8 @@ func (u *upload) finish() error {
 	if err := u.f.Sync(); err != nil {
 		return err
 	}
-	// It may have taken an hour: nobody may want it any more, or somebody else has written it meanwhile.
+	// It may have taken an hour: nobody may want it any more, or somebody else has written it
+	// meanwhile.
 	if err := u.t.step(); err != nil {
 		return err
 	}
@@ -275,7 +279,8 @@ func (u *upload) finish() error {
 	return nil
 }
 
-// inherit gives the file owner, mode and attributes of the one that it replaces, and a new one the owner of its directory.
+// inherit gives the file owner, mode and attributes of the one that it replaces, and a new one the
+// owner of its directory.
 func (u *upload) inherit() error {
 	if u.old == nil {
 		return u.t.adopt(u.temp)
@@ -298,7 +303,8 @@ func (u *upload) inherit() error {
 	return copyAttributes(u.f, old)
 }
 
-// adopt gives what was just made to whom the directory belongs: the people who work there otherwise can not use it.
+// adopt gives what was just made to whom the directory belongs: the people who work there otherwise
+// cannot use it.
 func (t *tree) adopt(name string) error {
 	above, err := t.root.Stat(holder(name))
 	if err != nil {

@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// wanted looks into a PROPFIND for what it asks for: what clients have set lies in an attribute of each file, and a colony takes its
-// time to read a hundred thousand of them.
+// wanted looks into a PROPFIND for what it asks for: what clients have set lies in an attribute of
+// each file, and a colony takes its time to read a hundred thousand of them.
 func (t *tree) wanted() error {
 	t.rest()
 	text, err := io.ReadAll(t.r.Body)

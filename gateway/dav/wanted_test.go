@@ -9,7 +9,8 @@ import (
 	"testing"
 )
 
-// What clients have set is in lists that ask for it, and, unless the directory is large, in those that ask for everything.
+// What clients have set is in lists that ask for it, and, unless the directory is large, in those
+// that ask for everything.
 func TestListsHaveWhatIsAskedFor(t *testing.T) {
 	s := serve(t)
 	s.write("marked", "x")

@@ -1,5 +1,5 @@
-// Package errorpage gives errors a body: one sentence on what happened, in the visitor's language, with the log's code and the
-// request's number. Browsers get a page, programs a line of text.
+// Package errorpage gives errors a body: one sentence on what happened, in the visitor's language,
+// with the log's code and the request's number. Browsers get a page, programs a line of text.
 package errorpage
 
 import (

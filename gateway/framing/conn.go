@@ -21,7 +21,8 @@ type Conn struct {
 	known   bool // there is one
 }
 
-// addr is the client's address. It leads to the connection through wrappers that hide its other methods, as Caddy has.
+// addr is the client's address. It leads to the connection through wrappers that hide its other
+// methods, as Caddy has.
 type addr struct {
 	net.Addr
 	conn  *Conn
@@ -104,7 +105,8 @@ func (c *Conn) stop() {
 	c.scanner = scanner{at: lost}
 }
 
-// Of answers the connection that is read along below c, as it is with all its methods; nil if there is none.
+// Of answers the connection that is read along below c, as it is with all its methods; nil if there
+// is none.
 func Of(c net.Conn) net.Conn {
 	if a, ok := c.RemoteAddr().(*addr); ok {
 		return a.whole

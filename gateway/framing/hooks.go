@@ -16,7 +16,8 @@ func WithConn(ctx context.Context, c net.Conn) context.Context {
 	return ctx
 }
 
-// ConnState is for http.Server.ConnState: it tells when a request begins. It must be called once for each change.
+// ConnState is for http.Server.ConnState: it tells when a request begins. It must be called once
+// for each change.
 func ConnState(c net.Conn, s http.ConnState) {
 	a, ok := c.RemoteAddr().(*addr)
 	if !ok {

@@ -10,9 +10,10 @@ import (
 	"github.com/honeyant/honeyant/gateway/ledger"
 )
 
-// WrapListener reads along what inner accepts, above TLS. It makes the handshakes, so as to know which connections are
-// HTTP/1: net/http gives HTTP/2 only to a *tls.Conn, which can not be read along. A handshake has the time given. What
-// is not HTTP/1, or fails, is handed on as it came, and net/http deals with it as ever.
+// WrapListener reads along what inner accepts, above TLS. It makes the handshakes, so as to know
+// which connections are HTTP/1: net/http gives HTTP/2 only to a *tls.Conn, which cannot be read
+// along. A handshake has the time given. What is not HTTP/1, or fails, is handed on as it came, and
+// net/http deals with it as ever.
 //
 // Close ends the handshakes that run; net/http would give their requests no answer.
 func WrapListener(inner net.Listener, handshake time.Duration) net.Listener {

@@ -50,8 +50,8 @@ func dial(t *testing.T, l net.Listener) net.Conn {
 	return c
 }
 
-// What agreed on HTTP/2 comes as it is (F4); of HTTP/1 the bytes come unchanged (F1), and one that begins like HTTP/2 ends.
-// A client that is slow with its handshake holds nobody up.
+// What agreed on HTTP/2 comes as it is (F4); of HTTP/1 the bytes come unchanged (F1), and one that
+// begins like HTTP/2 ends. A client that is slow with its handshake holds nobody up.
 func TestHTTP2IsHandedOnAsItIs(t *testing.T) {
 	l := listen(t, time.Minute)
 	dial(t, l) // says nothing
@@ -154,7 +154,8 @@ func (f *failing) Accept() (net.Conn, error) {
 	return f.Listener.Accept()
 }
 
-// An error of the listener below is told to the server, and the next connection is accepted all the same.
+// An error of the listener below is told to the server, and the next connection is accepted all the
+// same.
 func TestErrorsOfAcceptAreTold(t *testing.T) {
 	inner, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

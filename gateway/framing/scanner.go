@@ -5,7 +5,8 @@ import (
 	"strconv"
 )
 
-// lineMax is how much is kept of a line that comes in several pieces. All that matters stands at its beginning.
+// lineMax is how much is kept of a line that comes in several pieces. All that matters stands at
+// its beginning.
 const lineMax = 4096
 
 // head is what a request's header says of the length of its body.
@@ -15,9 +16,9 @@ type head struct {
 	length int64 // the Content-Length, -1 if there is none or it is not one number
 }
 
-// scanner follows the requests in the bytes of one connection. It takes more than net/http does, since net/http closes
-// the connection where it refuses; but where both go on, both must see the same requests. What it does not understand
-// makes it lost for good.
+// scanner follows the requests in the bytes of one connection. It takes more than net/http does,
+// since net/http closes the connection where it refuses; but where both go on, both must see the
+// same requests. What it does not understand makes it lost for good.
 type scanner struct {
 	at    place
 	skip  uint64 // what is left of a body or a chunk
@@ -43,8 +44,8 @@ const (
 	lost
 )
 
-// write follows the bytes. It answers false if they end the first line of HTTP/2's preface, which only a connection
-// that is to be HTTP/2 begins with.
+// write follows the bytes. It answers false if they end the first line of HTTP/2's preface, which
+// only a connection that is to be HTTP/2 begins with.
 func (s *scanner) write(p []byte) bool {
 	for len(p) > 0 && s.at != lost {
 		if s.at == inBody || s.at == inChunk {
@@ -151,7 +152,8 @@ func is(name []byte, lower string) bool {
 	return len(name) == len(lower) && bytes.EqualFold(name, []byte(lower))
 }
 
-// value takes the value of Content-Length. net/http demands that several are equal, so the last one counts.
+// value takes the value of Content-Length. net/http demands that several are equal, so the last one
+// counts.
 func (s *scanner) value(v []byte) {
 	v = bytes.Trim(v, " \t\r")
 	if len(v) == 0 && !s.cut {

@@ -14,8 +14,9 @@ import (
 	"time"
 )
 
-// asNetHTTP answers what net/http sees in the bytes: the heads of the requests that it takes, with what the raw header has
-// of the two fields. It ends after one that has both, or Transfer-Encoding but is not of HTTP/1.1: the scanner does so too.
+// asNetHTTP answers what net/http sees in the bytes: the heads of the requests that it takes, with
+// what the raw header has of the two fields. It ends after one that has both, or Transfer-Encoding
+// but is not of HTTP/1.1: the scanner does so too.
 func asNetHTTP(data []byte) (heads []head) {
 	b := bytes.NewReader(data)
 	r := bufio.NewReader(b)
@@ -158,7 +159,8 @@ func TestTheScannerFollowsRandomStreams(t *testing.T) {
 	}
 }
 
-// Whatever comes, in whatever pieces: every request that net/http takes is seen by the scanner as it is.
+// Whatever comes, in whatever pieces: every request that net/http takes is seen by the scanner as
+// it is.
 func FuzzScannerAgainstNetHTTP(f *testing.F) {
 	for data := range streams() {
 		f.Add([]byte(data), 1)

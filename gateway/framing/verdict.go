@@ -12,7 +12,8 @@ const (
 	Contradictory                // Content-Length beside Transfer-Encoding, or Transfer-Encoding in HTTP/1.0
 )
 
-// Judge judges the request that a handler has, before its body is read and before its framing is changed.
+// Judge judges the request that a handler has, before its body is read and before its framing is
+// changed.
 func Judge(r *http.Request) Verdict {
 	c, ok := r.Context().Value(connKey{}).(*Conn)
 	if !ok || r.ProtoMajor != 1 {

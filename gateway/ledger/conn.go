@@ -142,7 +142,8 @@ func ConnOf(c net.Conn) *Conn {
 		case interface{ NetConn() net.Conn }:
 			c = w.NetConn()
 		default:
-			// Some wrappers hide all but net.Conn's methods; the address of those that read along leads through.
+			// Some wrappers hide all but net.Conn's methods; the address of those that read along
+			// leads through.
 			a, ok := c.RemoteAddr().(interface{ NetConn() net.Conn })
 			if !ok {
 				return nil
@@ -159,15 +160,15 @@ func (c *Conn) ID() ID { return c.id }
 // Ending is why the gateway or an operator ended the connection, nil if neither did.
 func (c *Conn) Ending() *Ending { return c.ending.Load() }
 
-// SawEOF tells whether the other end closed its sending side. For an origin that ends TLS with
+// SawEOF reports whether the other end closed its sending side. For an origin that ends TLS with
 // close_notify the end of the stream comes before this.
 func (c *Conn) SawEOF() bool { return c.eof.Load() }
 
-// SawNotify tells whether the last that the other end sent looks like TLS's close_notify, as far as
-// that can be seen without the keys.
+// SawNotify reports whether the last that the other end sent looks like TLS's close_notify, as far
+// as that can be seen without the keys.
 func (c *Conn) SawNotify() bool { return c.alert.Load() }
 
-// SawReset tells whether the other end reset the connection.
+// SawReset reports whether the other end reset the connection.
 func (c *Conn) SawReset() bool { return c.reset.Load() }
 
 // move goes to a state whose wait has phase p and the limits l; the caller holds mu.
@@ -221,7 +222,7 @@ func (c *Conn) Done() {
 	}
 }
 
-// isQUIC tells whether it is a QUIC connection.
+// isQUIC reports whether it is a QUIC connection.
 func (c *Conn) isQUIC() bool {
 	_, is := c.Conn.(*flow)
 	return is
@@ -236,7 +237,7 @@ func (c *Conn) shaken() {
 	}
 }
 
-// runs tells whether requests run.
+// runs reports whether requests run.
 func (c *Conn) runs() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -398,7 +399,7 @@ func (c *Conn) ReadFrom(r io.Reader) (int64, error) {
 	return n, err
 }
 
-// sending bounds a write that happens after the handler returned, and tells whether it is one.
+// sending bounds a write that happens after the handler returned, and reports whether it is one.
 func (c *Conn) sending() bool {
 	if c.side != Client {
 		return false

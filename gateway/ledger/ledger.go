@@ -73,7 +73,7 @@ type Filter struct {
 	Idle   time.Duration // without progress for at least so long
 }
 
-// takes tells whether e is chosen. What began or went on while the list was made is younger than
+// takes reports whether e is chosen. What began or went on while the list was made is younger than
 // nothing.
 func (f Filter) takes(e Entry) bool {
 	return (f.Kind == "" || e.Kind == f.Kind) &&

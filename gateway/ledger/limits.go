@@ -175,7 +175,8 @@ func (l *Limits) field(name Name) *time.Duration {
 	return nil
 }
 
-// Set changes the limit called name; d below zero is Never. It tells whether there is such a limit.
+// Set changes the limit called name; d below zero is Never. It reports whether there is such a
+// limit.
 func (l *Limits) Set(name Name, d time.Duration) bool {
 	f := l.field(name)
 	if f == nil {
@@ -209,7 +210,7 @@ func (l Limits) Or(under Limits) Limits {
 	return l
 }
 
-// Validate finds what can not be meant.
+// Validate finds what cannot be meant.
 func (l Limits) Validate() error {
 	for _, i := range LimitTable() {
 		if d := l.Get(i.Name); d > 0 && d < 10*time.Millisecond {
@@ -219,7 +220,8 @@ func (l Limits) Validate() error {
 	return nil
 }
 
-// IsRate tells the limits that end what goes on too slowly, by min_rate, from those that end what stands still.
+// IsRate tells the limits that end what goes on too slowly, by min_rate, from those that end what
+// stands still.
 func (i LimitInfo) IsRate() bool { return strings.HasSuffix(string(i.Name), "_rate") }
 
 // Side says who is waited for: client, origin, or gateway for what concerns both.

@@ -197,7 +197,8 @@ func (r *Req) kill(why *Ending) {
 	}
 }
 
-// Abandon ends the request and its connection: where a system call hangs nobody is left to answer, and only so the client hears.
+// Abandon ends the request and its connection: where a system call hangs nobody is left to answer,
+// and only so the client hears.
 func (r *Req) Abandon(why *Ending) {
 	if c := r.conn(); c != nil {
 		c.kill(why)
@@ -208,7 +209,7 @@ func (r *Req) Abandon(why *Ending) {
 // Ending is why the gateway or an operator ended the request, nil if neither did.
 func (r *Req) Ending() *Ending { return r.ending.Load() }
 
-// Gone tells whether the request was given up by the client: its context ended, and neither
+// Gone reports whether the request was given up by the client: its context ended, and neither
 // the gateway nor an operator did it.
 func (r *Req) Gone() bool { return r.ctx.Err() != nil && r.ending.Load() == nil }
 

@@ -155,13 +155,14 @@ func (g *Gate) slow(waited time.Duration) *Ending {
 	return nil
 }
 
-// drips reports whether bytes come too slowly so far, so that the least rate will end the transfer if it goes on like this.
+// drips reports whether bytes come too slowly so far, so that the least rate will end the transfer
+// if it goes on like this.
 func (g *Gate) drips(now time.Time) bool {
 	waited := g.waited + now.Sub(g.rateBegun)
 	return g.rate != "" && g.least > 0 && g.bytes > 0 && waited > time.Second && float64(g.bytes) < float64(g.least)*waited.Seconds()
 }
 
-// verdict tells whether g is over a limit at now, and which.
+// verdict reports whether g is over a limit at now, and which.
 func (g *Gate) verdict(now time.Time) *Ending {
 	if g.taken != nil {
 		// The system wakes a writer only when a good part of its buffer is free. A slow reader
@@ -372,8 +373,8 @@ func (g *Gate) Stream(limits Limits) {
 	}
 }
 
-// Open makes the gate one of a transfer whose length nobody knows. It may be a feed with a heartbeat now and then, and has no least
-// rate.
+// Open makes the gate one of a transfer whose length nobody knows. It may be a feed with a
+// heartbeat now and then, and has no least rate.
 func (g *Gate) Open() {
 	g.w.mu.Lock()
 	defer g.w.mu.Unlock()

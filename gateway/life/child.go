@@ -14,8 +14,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Child is a program that runs for its parent and never outlives it. Start starts it, and one goroutine waits for it;
-// Done is closed when it has ended.
+// Child is a program that runs for its parent and never outlives it. Start starts it, and one
+// goroutine waits for it; Done is closed when it has ended.
 type Child struct {
 	Process
 	cgroup string // "" if none could be made
@@ -23,9 +23,9 @@ type Child struct {
 	err    error // how it ended, to be read after done
 }
 
-// StartChild starts cmd such that it is killed when this process dies, in a process group of its own and, where this process
-// may make one, in a cgroup of its own, which catches even children that moved to another group.
-// It changes cmd.SysProcAttr.
+// StartChild starts cmd such that it is killed when this process dies, in a process group of its
+// own and, where this process may make one, in a cgroup of its own, which catches even children
+// that moved to another group. It changes cmd.SysProcAttr.
 func StartChild(cmd *exec.Cmd) (*Child, error) {
 	c := &Child{done: make(chan struct{})}
 	attr := &unix.SysProcAttr{Setpgid: true, Pdeathsig: unix.SIGKILL}
@@ -44,7 +44,8 @@ func StartChild(cmd *exec.Cmd) (*Child, error) {
 		attr.UseCgroupFD, attr.CgroupFD = true, int(group.Fd())
 	}
 	started := make(chan error, 1)
-	// The kernel sends the death signal when the *thread* that forked ends, so one thread stays for the child.
+	// The kernel sends the death signal when the *thread* that forked ends, so one thread stays for
+	// the child.
 	go func() {
 		runtime.LockOSThread()
 		defer runtime.UnlockOSThread()
@@ -84,7 +85,8 @@ func (c *Child) Err() error {
 	}
 }
 
-// Stop escalates as Stop(ctx, c.Process, ...) does, and then ends all that is left in the child's cgroup.
+// Stop escalates as Stop(ctx, c.Process, ...) does, and then ends all that is left in the child's
+// cgroup.
 func (c *Child) Stop(ctx context.Context, steps []Step, report func(string)) (Stopped, error) {
 	stopped, err := Stop(ctx, c.Process, steps, report)
 	if c.cgroup != "" {
@@ -119,7 +121,8 @@ func (c *Child) removeCgroup() error {
 	}
 }
 
-// makeCgroup makes a group below this process's own, which works where systemd (Delegate=yes) or root allows it.
+// makeCgroup makes a group below this process's own, which works where systemd (Delegate=yes) or
+// root allows it.
 func makeCgroup() (string, error) {
 	own, err := os.ReadFile("/proc/self/cgroup")
 	if err != nil {

@@ -16,7 +16,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// playParent starts a child that ignores everything that can be ignored, says its number, and waits to be killed.
+// playParent starts a child that ignores everything that can be ignored, says its number, and waits
+// to be killed.
 func playParent() {
 	c, err := StartChild(exec.Command("sh", "-c", "trap '' TERM INT HUP; while :; do sleep 60; done"))
 	if err != nil {

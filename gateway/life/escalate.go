@@ -24,8 +24,8 @@ func DefaultSteps() []Step {
 	return []Step{{unix.SIGTERM, 10 * time.Second}, {unix.SIGINT, 5 * time.Second}, {unix.SIGKILL, killLimit}}
 }
 
-// ParseSteps reads "TERM:10s,INT:5s,KILL": signals by name with or without SIG, each but the last with the time it is
-// given. At most eight steps, none longer than an hour.
+// ParseSteps reads "TERM:10s,INT:5s,KILL": signals by name with or without SIG, each but the last
+// with the time it is given. At most eight steps, none longer than an hour.
 func ParseSteps(text string) ([]Step, error) {
 	const maxSteps, maxLimit = 8, time.Hour
 	parts := strings.Split(text, ",")
@@ -75,9 +75,9 @@ type Stopped struct {
 	Killed []Process     `json:"killed,omitempty"` // of its family, those that did not end with it
 }
 
-// Stop sends the steps' signals one after another until the process has ended, then kills what is left of its
-// family (see Family). report, if not nil, hears each step. The error says that it is still there
-// after the last step, or that it may not be signalled.
+// Stop sends the steps' signals one after another until the process has ended, then kills what is
+// left of its family (see Family). report, if not nil, hears each step. The error says that it is
+// still there after the last step, or that it may not be signalled.
 func Stop(ctx context.Context, p Process, steps []Step, report func(string)) (Stopped, error) {
 	if report == nil {
 		report = func(string) {}

@@ -8,8 +8,9 @@ import (
 	"time"
 )
 
-// held is an open socket. One goroutine accepts from it and gives each connection to whichever listener asks next, so that
-// a connection that was accepted while one configuration gives way to another is not lost with the first.
+// held is an open socket. One goroutine accepts from it and gives each connection to whichever
+// listener asks next, so that a connection that was accepted while one configuration gives way to
+// another is not lost with the first.
 type held struct {
 	sockets   *Sockets
 	key       string
@@ -163,7 +164,8 @@ func (l *listener) Close() error {
 	return err
 }
 
-// Conn is an accepted connection that its Sockets know of. Everything that a *net.TCPConn can do it can.
+// Conn is an accepted connection that its Sockets know of. Everything that a *net.TCPConn can do it
+// can.
 type Conn struct {
 	*net.TCPConn
 	sockets *Sockets

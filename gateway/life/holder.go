@@ -25,7 +25,7 @@ func (h Holder) String() string {
 }
 
 // Holders names the processes that listen on a TCP port, on any address. A socket whose
-// processes can not be seen (another user's, another container's) comes with PID 0.
+// processes cannot be seen (another user's, another container's) comes with PID 0.
 func Holders(port uint16) ([]Holder, error) {
 	sockets := map[uint64]netip.AddrPort{}
 	for _, table := range []string{"/proc/net/tcp", "/proc/net/tcp6"} {
@@ -47,7 +47,8 @@ func Holders(port uint16) ([]Holder, error) {
 	return owners(sockets)
 }
 
-// listening adds the inode and address of each listening socket of a table as in proc_net_tcp.txt of the kernel's documents.
+// listening adds the inode and address of each listening socket of a table as in proc_net_tcp.txt
+// of the kernel's documents.
 func listening(r io.Reader, port uint16, sockets map[uint64]netip.AddrPort) error {
 	const local, state, inode, listen = 1, 3, 9, "0A"
 	lines := bufio.NewScanner(r)
@@ -72,7 +73,8 @@ func listening(r io.Reader, port uint16, sockets map[uint64]netip.AddrPort) erro
 	return lines.Err()
 }
 
-// parseHexAddress reads "0100007F:1F90": groups of four bytes in the machine's order, then the port.
+// parseHexAddress reads "0100007F:1F90": groups of four bytes in the machine's order, then the
+// port.
 func parseHexAddress(text string) (netip.AddrPort, error) {
 	host, port, ok := strings.Cut(text, ":")
 	raw, err := hex.DecodeString(host)

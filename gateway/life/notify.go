@@ -12,9 +12,10 @@ import (
 // notifySocket is where the address of systemd's socket stands after KeepNotify.
 const notifySocket = "HONEYANT_NOTIFY_SOCKET"
 
-// KeepNotify makes this process the one that talks with systemd, and not Caddy within it, which says READY=1 after its first
-// load even if that has failed: systemctl start would succeed. Caddy reads the variable before any code of ours runs, so
-// the process begins anew, with the same number, without it. Call it before anything else is opened. Without systemd nothing happens.
+// KeepNotify makes this process the one that talks with systemd, and not Caddy within it, which
+// says READY=1 after its first load even if that has failed: systemctl start would succeed. Caddy
+// reads the variable before any code of ours runs, so the process begins anew, with the same
+// number, without it. Call it before anything else is opened. Without systemd nothing happens.
 func KeepNotify() error {
 	path := os.Getenv("NOTIFY_SOCKET")
 	if path == "" {
@@ -30,8 +31,8 @@ func KeepNotify() error {
 	return fmt.Errorf("beginning anew without NOTIFY_SOCKET: %w", err)
 }
 
-// Notify tells systemd something, such as "READY=1" or "MAINPID=812" (sd_notify(3)), after KeepNotify. Without systemd nothing
-// happens.
+// Notify tells systemd something, such as "READY=1" or "MAINPID=812" (sd_notify(3)), after
+// KeepNotify. Without systemd nothing happens.
 func Notify(state string) error {
 	path := os.Getenv(notifySocket)
 	if path == "" {

@@ -32,8 +32,9 @@ func Identify(pid int) (Process, error) {
 	return Process{PID: pid, Start: now.start}, nil
 }
 
-// PIDMax is the number below which the kernel gives process numbers before it begins anew (proc_sys_kernel(5)), 0 if it does
-// not say. A number may come again after so many processes, so it alone names nobody.
+// PIDMax is the number below which the kernel gives process numbers before it begins anew
+// (proc_sys_kernel(5)), 0 if it does not say. A number may come again after so many processes, so
+// it alone names nobody.
 func PIDMax() int {
 	text, err := os.ReadFile("/proc/sys/kernel/pid_max")
 	if err != nil {
@@ -66,8 +67,9 @@ func readStat(pid int) (stat, error) {
 	return parseStat(text)
 }
 
-// parseStat reads the line of proc(5). The command's name, in brackets, may itself have brackets and
-// spaces: what follows the last one counts. A process of which only the exit code is left has ended.
+// parseStat reads the line of proc(5). The command's name, in brackets, may itself have brackets
+// and spaces: what follows the last one counts. A process of which only the exit code is left has
+// ended.
 func parseStat(text []byte) (stat, error) {
 	const afterName, fieldState, fieldParent, fieldGroup, fieldStart = 3, 3, 4, 5, 22 // numbered as in proc(5)
 	_, rest, found := cutLast(text, []byte(") "))
@@ -102,7 +104,8 @@ type Handle struct {
 	fd int // -1: the kernel has no pidfd_open(2), which came with Linux 5.3, or a container forbids it
 }
 
-// Hold opens a process that was identified before. ErrGone if it has ended, also if its number belongs to another now.
+// Hold opens a process that was identified before. ErrGone if it has ended, also if its number
+// belongs to another now.
 func (p Process) Hold() (*Handle, error) { return p.hold(unix.PidfdOpen) }
 
 func (p Process) hold(open func(pid, flags int) (int, error)) (*Handle, error) {
@@ -156,8 +159,8 @@ func (h *Handle) Signal(sig unix.Signal) error {
 	return nil
 }
 
-// Wait returns nil when the process has ended, or the context's error. A child of ours counts as ended
-// when it has died, although nobody has collected its exit code yet.
+// Wait returns nil when the process has ended, or the context's error. A child of ours counts as
+// ended when it has died, although nobody has collected its exit code yet.
 func (h *Handle) Wait(ctx context.Context) error {
 	const slice = 100 * time.Millisecond // how late an ended context is noticed at the worst
 	for {
@@ -196,8 +199,8 @@ func (h *Handle) Close() error {
 	return unix.Close(h.fd)
 }
 
-// Family lists the processes that came from p, nearest first, and those of the process group that p leads, although their
-// parents, or p itself, have died. It is a moment's picture.
+// Family lists the processes that came from p, nearest first, and those of the process group that p
+// leads, although their parents, or p itself, have died. It is a moment's picture.
 func Family(p Process) ([]Process, error) {
 	entries, err := os.ReadDir("/proc")
 	if err != nil {

@@ -13,8 +13,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// A number that the kernel really gives to another process, in a namespace of process numbers where the next one
-// can be chosen: the bystander is neither held nor signalled.
+// A number that the kernel really gives to another process, in a namespace of process numbers where
+// the next one can be chosen: the bystander is neither held nor signalled.
 func TestANumberThatIsUsedAgainIsNotSignalled(t *testing.T) {
 	if os.Getuid() != 0 {
 		t.Skip("a namespace of process numbers needs root")

@@ -17,17 +17,19 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// firstPassed is the first descriptor that a parent passes on, by systemd's convention (sd_listen_fds(3)) and os/exec's.
+// firstPassed is the first descriptor that a parent passes on, by systemd's convention
+// (sd_listen_fds(3)) and os/exec's.
 const firstPassed = 3
 
-// socketNames is the variable in which a gateway tells its successor what the passed descriptors are:
-// keys of Listen, separated by spaces, in the order of the descriptors. systemd's own variables name a pid
-// that the parent can not know before the start.
+// socketNames is the variable in which a gateway tells its successor what the passed descriptors
+// are: keys of Listen, separated by spaces, in the order of the descriptors. systemd's own
+// variables name a pid that the parent cannot know before the start.
 const socketNames = "HONEYANT_GATEWAY_SOCKETS"
 
-// Sockets are the listening TCP sockets of this process. Each is opened once, or taken over from the predecessor or
-// from systemd, and every Listen of its address gets a listener of its own on that same socket, so that an
-// old and a new configuration (or process) share one queue. The socket is closed with its last listener.
+// Sockets are the listening TCP sockets of this process. Each is opened once, or taken over from
+// the predecessor or from systemd, and every Listen of its address gets a listener of its own on
+// that same socket, so that an old and a new configuration (or process) share one queue. The socket
+// is closed with its last listener.
 //
 // All methods may be called from several goroutines.
 type Sockets struct {
@@ -46,8 +48,8 @@ type inherited struct {
 	file *os.File
 }
 
-// NewSockets takes over what the environment says was passed: by a predecessor or by systemd. It takes the
-// variables out of the environment, so that no child believes them.
+// NewSockets takes over what the environment says was passed: by a predecessor or by systemd. It
+// takes the variables out of the environment, so that no child believes them.
 func NewSockets() (*Sockets, error) {
 	s := &Sockets{held: map[string]*held{}, live: map[string]*Conn{}}
 	var keys []string
@@ -101,8 +103,8 @@ func takeOver(fd int, key string) (*inherited, error) {
 	return in, ln.Close() // only its address was wanted
 }
 
-// Listen gives a listener on a TCP address such as ":443" or "127.0.0.1:8443", which is the caller's to close.
-// If the port is taken the error names who has it.
+// Listen gives a listener on a TCP address such as ":443" or "127.0.0.1:8443", which is the
+// caller's to close. If the port is taken the error names who has it.
 func (s *Sockets) Listen(ctx context.Context, address string, config net.ListenConfig) (net.Listener, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -142,8 +144,9 @@ func (s *Sockets) open(ctx context.Context, address string, config net.ListenCon
 	return f, nil
 }
 
-// duplicate copies a descriptor without touching its mode, which all copies share: a File that package net makes
-// would turn it to blocking once its Fd is asked for (by os/exec), and then neither accepting nor closing ends in time.
+// duplicate copies a descriptor without touching its mode, which all copies share: a File that
+// package net makes would turn it to blocking once its Fd is asked for (by os/exec), and then
+// neither accepting nor closing ends in time.
 func duplicate(c syscall.Conn, name string) (*os.File, error) {
 	raw, err := c.SyscallConn()
 	if err != nil {
@@ -221,7 +224,8 @@ func (s *Sockets) keys() []string {
 	return keys
 }
 
-// passOn gives the descriptors for a successor and the variable that names them. The files are copies, to be closed by the caller.
+// passOn gives the descriptors for a successor and the variable that names them. The files are
+// copies, to be closed by the caller.
 func (s *Sockets) passOn() (files []*os.File, variable string, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -244,7 +248,8 @@ func closeAll(files []*os.File) error {
 	return errors.Join(errs...)
 }
 
-// Pause lets new connections wait in the kernel's queue until Resume, while one configuration gives way to another.
+// Pause lets new connections wait in the kernel's queue until Resume, while one configuration gives
+// way to another.
 func (s *Sockets) Pause() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -253,9 +258,10 @@ func (s *Sockets) Pause() {
 	}
 }
 
-// Change remembers the listeners that are open. The function it answers waits until those of them are closed whose socket has
-// got another one since, or the context ends, and tells how many are still open: Caddy says that a configuration is changed
-// when it has begun to close the listeners of the one before.
+// Change remembers the listeners that are open. The function it answers waits until those of them
+// are closed whose socket has got another one since, or the context ends, and tells how many are
+// still open: Caddy says that a configuration is changed when it has begun to close the listeners
+// of the one before.
 func (s *Sockets) Change() (settled func(context.Context) int) {
 	before := map[*listener]struct{}{}
 	s.mu.Lock()
@@ -323,7 +329,8 @@ func (s *Sockets) Resume() error {
 	return errors.Join(errs...)
 }
 
-// StopAccepting takes no more connections. Those it has live on; those in the kernel's queue go to whoever shares the socket.
+// StopAccepting takes no more connections. Those it has live on; those in the kernel's queue go to
+// whoever shares the socket.
 func (s *Sockets) StopAccepting() error {
 	s.mu.Lock()
 	var all []*held
@@ -347,10 +354,10 @@ func (s *Sockets) Used(remote string) {
 	}
 }
 
-// Fresh counts the connections that a server has, over which no request has come yet, and that are younger than young; those
-// that are older were opened in advance, as browsers do, and those that wait for the end of a pause are nobody's. A server that
-// is told to end drops the first request of a fresh connection (net/http does), so it is told so only when there are none, or
-// after a limit.
+// Fresh counts the connections that a server has, over which no request has come yet, and that are
+// younger than young; those that are older were opened in advance, as browsers do, and those that
+// wait for the end of a pause are nobody's. A server that is told to end drops the first request of
+// a fresh connection (net/http does), so it is told so only when there are none, or after a limit.
 func (s *Sockets) Fresh(young time.Duration) int {
 	s.mu.Lock()
 	defer s.mu.Unlock()

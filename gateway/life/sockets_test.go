@@ -88,7 +88,8 @@ func TestAWaitingConnectionGoesToTheOtherListener(t *testing.T) {
 	}
 }
 
-// Accept must end when its listener is closed although copies of the socket live on, as must the accepting itself.
+// Accept must end when its listener is closed although copies of the socket live on, as must the
+// accepting itself.
 func TestCloseWakesAccept(t *testing.T) {
 	defer goleak.VerifyNone(t)
 	s, address := newSockets(t), free(t)
@@ -117,7 +118,8 @@ func TestCloseWakesAccept(t *testing.T) {
 	}
 }
 
-// What comes during a pause waits, also if in between nobody listens, and goes to whoever listens then.
+// What comes during a pause waits, also if in between nobody listens, and goes to whoever listens
+// then.
 func TestAPauseLosesNothing(t *testing.T) {
 	defer goleak.VerifyNone(t)
 	s, address := newSockets(t), free(t)
@@ -232,7 +234,8 @@ func TestCovers(t *testing.T) {
 	}
 }
 
-// Five generations of a server hand over to one another while clients ask without a pause: nobody is refused.
+// Five generations of a server hand over to one another while clients ask without a pause: nobody
+// is refused.
 func TestHandOverUnderLoadLosesNothing(t *testing.T) {
 	s, address := newSockets(t), free(t)
 	ln := listen(t, s, address)
@@ -388,7 +391,8 @@ func TestNoSuccessorIsToldWithoutAPredecessor(t *testing.T) {
 	}
 }
 
-// A connection that waits for the end of a pause is in no server's hands: nobody need wait for its first request.
+// A connection that waits for the end of a pause is in no server's hands: nobody need wait for its
+// first request.
 func TestWhatWaitsForTheEndOfAPauseIsNotFresh(t *testing.T) {
 	s, address := newSockets(t), free(t)
 	ln := listen(t, s, address)

@@ -29,9 +29,10 @@ type Successor struct {
 	Environ []string      // nil: this process's
 }
 
-// HandOver starts the successor with the same listening sockets and waits until it says that it serves. While both run,
-// the kernel gives each new connection to one of them. If the successor ends or is not ready in time it is ended with
-// all that it started, the error says why, and this process serves on as if nothing had been.
+// HandOver starts the successor with the same listening sockets and waits until it says that it
+// serves. While both run, the kernel gives each new connection to one of them. If the successor
+// ends or is not ready in time it is ended with all that it started, the error says why, and this
+// process serves on as if nothing had been.
 func (s *Sockets) HandOver(ctx context.Context, next Successor) (Process, error) {
 	files, variable, err := s.passOn()
 	if err != nil {
@@ -51,7 +52,8 @@ func (s *Sockets) HandOver(ctx context.Context, next Successor) (Process, error)
 		environ = os.Environ()
 	}
 	cmd.Env = append(environ, variable, readyFD+"="+strconv.Itoa(firstPassed+len(files)))
-	// A group of its own, so that all it starts can be ended; no death signal, since it is to outlive this process.
+	// A group of its own, so that all it starts can be ended; no death signal, since it is to
+	// outlive this process.
 	cmd.SysProcAttr = &unix.SysProcAttr{Setpgid: true}
 	if err := errors.Join(cmd.Start(), told.Close()); err != nil {
 		return Process{}, fmt.Errorf("starting the successor %s: %w", next.Path, err)
@@ -104,7 +106,8 @@ func HasPredecessor() bool {
 	return ok
 }
 
-// TellReady tells the predecessor, if there is one, that this process serves. hadOne is false if there is none.
+// TellReady tells the predecessor, if there is one, that this process serves. hadOne is false if
+// there is none.
 func TellReady() (hadOne bool, err error) {
 	text, ok := os.LookupEnv(readyFD)
 	if !ok {

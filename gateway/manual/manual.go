@@ -1,5 +1,6 @@
-// Package manual is the gateway's manual, built into the program: `honeyant gateway help` finds pages by their names, by the
-// stable codes of log messages, and by words in English and Japanese, without a network.
+// Package manual is the gateway's manual, built into the program: `honeyant gateway help` finds
+// pages by their names, by the stable codes of log messages, and by words in English and Japanese,
+// without a network.
 package manual
 
 import (
@@ -22,7 +23,8 @@ func Pages() (manual.Manual, error) {
 	return manual.Read(files)
 }
 
-// Codes are pages for the codes, so that they are found by what they mean; they have no words of their own, so that others come first.
+// Codes are pages for the codes, so that they are found by what they mean; they have no words of
+// their own, so that others come first.
 func Codes() manual.Manual {
 	var all manual.Manual
 	for _, e := range code.All() {

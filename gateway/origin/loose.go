@@ -10,7 +10,8 @@ import (
 	"golang.org/x/net/http/httpguts"
 )
 
-// looseConn mends the header of the one response that its connection carries: old devices write lines that net/http refuses.
+// looseConn mends the header of the one response that its connection carries: old devices write
+// lines that net/http refuses.
 type looseConn struct {
 	net.Conn
 	mended bytes.Buffer // read from the connection, but not yet by the transport

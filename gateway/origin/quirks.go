@@ -81,7 +81,7 @@ func (e HeaderEdit) apply(h http.Header) {
 }
 
 // request applies the quirks to a request that is about to be sent. out is a shallow copy of
-// in, whose header must not change. It tells whether there was any.
+// in, whose header must not change. It reports whether there was any.
 func (q *Quirks) request(out, in *http.Request) bool {
 	if q.NoKeepAlive || q.single() {
 		out.Close = true
@@ -113,7 +113,8 @@ func (q *Quirks) response(resp *http.Response) {
 	}
 }
 
-// single tells whether a connection carries one request only, since its bytes are changed on the way.
+// single reports whether a connection carries one request only, since its bytes are changed on the
+// way.
 func (q *Quirks) single() bool { return q.HTTP10 || q.LooseHeader }
 
 // wrap changes what is said on a connection.
@@ -128,7 +129,8 @@ func (q *Quirks) wrap(c net.Conn) net.Conn {
 }
 
 // Configure sets what a transport must know of the quirks. Dials of TLS connections need tls
-// to make the handshake over a connection that dial opened; it is used where the connection carries one request only.
+// to make the handshake over a connection that dial opened; it is used where the connection carries
+// one request only.
 func (q *Quirks) Configure(t *http.Transport, handshake func(context.Context, net.Conn, string) (net.Conn, error)) {
 	if q.NoKeepAlive || q.single() {
 		t.DisableKeepAlives = true

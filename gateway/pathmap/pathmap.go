@@ -28,14 +28,16 @@ type Map struct {
 	public string // host that the client asked, with its port; "": not known
 }
 
-// At is the map for a request to that host, which many applications put into what they say of places.
+// At is the map for a request to that host, which many applications put into what they say of
+// places.
 func (m Map) At(host string) Map {
 	m.public = host
 	return m
 }
 
-// seen answers what of p is below the clients' tree: an application that knows its public path says that one. Only where the
-// origin's tree is the whole origin could it be meant otherwise, and there it hardly is.
+// seen answers what of p is below the clients' tree: an application that knows its public path says
+// that one. Only where the origin's tree is the whole origin could it be meant otherwise, and there
+// it hardly is.
 func (m Map) seen(p string) (rest string, ok bool) {
 	if _, own := below(p, m.To.Path); m.From == "/" || own && m.To.Path != "/" {
 		return "", false
@@ -150,7 +152,8 @@ func (m Map) Location(location string) (mapped string, ok bool) {
 	return text, true
 }
 
-// isPublic reports whether a URL is on the host that the client asked. A proxy before this one may map the port.
+// isPublic reports whether a URL is on the host that the client asked. A proxy before this one may
+// map the port.
 func (m Map) isPublic(u *url.URL) bool {
 	return m.public != "" && strings.EqualFold(u.Hostname(), (&url.URL{Host: m.public}).Hostname())
 }
@@ -208,7 +211,7 @@ func (m Map) Cookie(line string) string {
 	return strings.Join(out, ";")
 }
 
-// Header maps back what a response's header says of paths. It tells whether there was a
+// Header maps back what a response's header says of paths. It reports whether there was a
 // Location that is not of the origin's tree.
 func (m Map) Header(h http.Header) (foreign bool) {
 	for _, name := range []string{"Location", "Content-Location"} {
@@ -244,7 +247,8 @@ var (
 	refresh = regexp.MustCompile(`(?i)^(\s*[0-9.]+\s*[;,]\s*url\s*=\s*["']?)([^"']+)(["']?\s*)$`)
 )
 
-// Destination maps that of a COPY or MOVE to the origin's tree; ok is false if it is not in the clients' tree.
+// Destination maps that of a COPY or MOVE to the origin's tree; ok is false if it is not in the
+// clients' tree.
 func (m Map) Destination(place string) (mapped string, ok bool) {
 	u, err := url.Parse(place)
 	if err != nil || u.Host != "" && !m.isPublic(u) {

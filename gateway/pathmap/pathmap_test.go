@@ -68,7 +68,8 @@ func TestLocation(t *testing.T) {
 	}
 }
 
-// An application below a path may know its public place, by its settings or by what the gateway tells it.
+// An application below a path may know its public place, by its settings or by what the gateway
+// tells it.
 func TestApplicationsThatKnowTheirPlace(t *testing.T) {
 	m := parse(t, "/app/*", "http://10.0.0.7:9001/").At("bees.example:8443")
 	for _, test := range []struct{ in, out string }{

@@ -100,7 +100,8 @@ func playClientReset(ctx context.Context, t *trial) {
 	}
 }
 
-// cancelStream cancels a request over HTTP/2 and waits until the origin is let go; "" if it is in time.
+// cancelStream cancels a request over HTTP/2 and waits until the origin is let go; "" if it is in
+// time.
 func (t *trial) cancelStream(ctx context.Context) string {
 	tr := t.transport(true)
 	defer tr.CloseIdleConnections()

@@ -19,8 +19,8 @@ type ConfigOptions struct {
 	Authority string // file with Origin.Authority
 }
 
-// Config is a configuration for the self-test, in which every limit that the proxy has is set as in Limits, so that
-// proxies are compared at their best and not at their defaults.
+// Config is a configuration for the self-test, in which every limit that the proxy has is set as in
+// Limits, so that proxies are compared at their best and not at their defaults.
 func Config(proxy string, o ConfigOptions) (string, error) {
 	switch proxy {
 	case "honeyant":

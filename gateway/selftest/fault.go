@@ -5,7 +5,8 @@ import (
 	"time"
 )
 
-// Limits are the deadlines that the proxy under test is configured with; each fault must be over within its own and Slack.
+// Limits are the deadlines that the proxy under test is configured with; each fault must be over
+// within its own and Slack.
 type Limits struct {
 	Connect   time.Duration `json:"connect"`    // to an origin
 	TLS       time.Duration `json:"tls"`        // handshake, either side

@@ -53,7 +53,8 @@ func newFullPort(host string, port int) (*fullPort, error) {
 		port = n.Port
 	}
 	p.address = net.JoinHostPort(host, fmt.Sprint(port))
-	// A queue of 0 takes one connection, on some kernels two; whoever comes then gets no answer to its SYN.
+	// A queue of 0 takes one connection, on some kernels two; whoever comes then gets no answer to
+	// its SYN.
 	const most, wait = 8, 150 * time.Millisecond
 	for range most {
 		c, err := net.DialTimeout("tcp", p.address, wait)

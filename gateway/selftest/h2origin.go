@@ -10,8 +10,9 @@ import (
 	"golang.org/x/net/http2/hpack"
 )
 
-// serveH2 speaks HTTP/2 badly: the first request of a token is refused with GOAWAY as not begun, so that it has to be made
-// again; a later one is answered whole and then reset with NO_ERROR, which means "you need not send more" (RFC 9113, 8.1).
+// serveH2 speaks HTTP/2 badly: the first request of a token is refused with GOAWAY as not begun, so
+// that it has to be made again; a later one is answered whole and then reset with NO_ERROR, which
+// means "you need not send more" (RFC 9113, 8.1).
 func (o *Origin) serveH2(c *tls.Conn, tcp *net.TCPConn) {
 	if err := c.HandshakeContext(o.ctx); err != nil || c.ConnectionState().NegotiatedProtocol != http2.NextProtoTLS {
 		return

@@ -5,7 +5,8 @@ import (
 	"strings"
 )
 
-// honeyantConfig sets the gateway's deadlines: those of connections at the listener, those of requests for the site.
+// honeyantConfig sets the gateway's deadlines: those of connections at the listener, those of
+// requests for the site.
 func honeyantConfig(o ConfigOptions) string {
 	l := o.Limits
 	var b strings.Builder

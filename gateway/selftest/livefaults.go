@@ -10,13 +10,15 @@ import (
 // earlyName is the fault whose origin answers before it has read the request's body.
 const earlyName = "early-refusal"
 
-// The feed says something heartbeats times, heartbeat apart: longer in all than a short least-rate limit.
+// The feed says something heartbeats times, heartbeat apart: longer in all than a short least-rate
+// limit.
 const (
 	heartbeat  = 1200 * time.Millisecond
 	heartbeats = 5
 )
 
-// liveFaults look like faults to a proxy that is too strict or in a hurry: what is alive must live, and what is said must be heard.
+// liveFaults look like faults to a proxy that is too strict or in a hurry: what is alive must live,
+// and what is said must be heard.
 func liveFaults() []Fault {
 	const tooLarge = "too large\n"
 	return []Fault{

@@ -34,7 +34,8 @@ func Ports() []string {
 // Prefix is the path under which a proxy must pass requests on, as Prefix/PORT/...
 const Prefix = "/honeyant-selftest"
 
-// Origin is a server that misbehaves as the path of each request says: .../FAULT/TOKEN. It serves from NewOrigin to Close.
+// Origin is a server that misbehaves as the path of each request says: .../FAULT/TOKEN. It serves
+// from NewOrigin to Close.
 type Origin struct {
 	certs     *certificates
 	listeners map[string]net.Listener
@@ -100,8 +101,8 @@ type originConn struct {
 	onConn   int // which request on this connection this is, from 1
 }
 
-// NewOrigin listens on host, an address of this machine that the proxy can reach: on the ports from first on in the order of
-// Ports, or on free ones if first is 0.
+// NewOrigin listens on host, an address of this machine that the proxy can reach: on the ports from
+// first on in the order of Ports, or on free ones if first is 0.
 func NewOrigin(host string, first int) (*Origin, error) {
 	certs, err := newCertificates(host)
 	if err != nil {

@@ -18,8 +18,8 @@ import (
 	"github.com/honeyant/honeyant/gateway/life"
 )
 
-// processFaults are the operating system's doing. They are tried with what the gateway has for them, or with a gateway of their
-// own; another proxy is not asked.
+// processFaults are the operating system's doing. They are tried with what the gateway has for
+// them, or with a gateway of their own; another proxy is not asked.
 func processFaults() []Fault {
 	own := func(play func(context.Context, *trial)) func(context.Context, *trial) {
 		return func(ctx context.Context, t *trial) {
@@ -70,7 +70,8 @@ func playDeafChild(ctx context.Context, t *trial) {
 	t.row.Client = fmt.Sprintf("ended by %s after %s, with %d it had started", stopped.By, stopped.After.Round(time.Millisecond), len(stopped.Killed))
 }
 
-// playOrphan lets a process inherit a listening socket and lose its parent, as happened after a crash.
+// playOrphan lets a process inherit a listening socket and lose its parent, as happened after a
+// crash.
 func playOrphan(ctx context.Context, t *trial) {
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -91,7 +92,8 @@ func playOrphan(ctx context.Context, t *trial) {
 	}
 	var holders []life.Holder
 	until(ctx, time.Second, 5*time.Millisecond, func() bool {
-		// Other faults start processes as well: each has all descriptors between its fork and its exec.
+		// Other faults start processes as well: each has all descriptors between its fork and its
+		// exec.
 		holders, err = life.Holders(at.Port())
 		return err != nil || len(holders) <= 1
 	})
@@ -159,7 +161,7 @@ func serves(ctx context.Context, t *trial, address string, limit time.Duration) 
 	})
 }
 
-// until asks ok again and again, every step, and tells whether it came true before the limit.
+// until asks ok again and again, every step, and reports whether it came true before the limit.
 func until(ctx context.Context, limit, step time.Duration, ok func() bool) bool {
 	for end := time.Now().Add(limit); time.Now().Before(end) && ctx.Err() == nil; {
 		if ok() {

@@ -23,8 +23,8 @@ type Options struct {
 	Report  func(Row)                 // hears each row when it is there, one at a time; may be nil
 }
 
-// Run plays the faults, all at the same time, and gives their rows by number. The error says that nothing could be tried, most
-// likely because the proxy does not pass requests on to the origin.
+// Run plays the faults, all at the same time, and gives their rows by number. The error says that
+// nothing could be tried, most likely because the proxy does not pass requests on to the origin.
 func Run(ctx context.Context, o Options) ([]Row, error) {
 	if err := reach(ctx, o); err != nil {
 		return nil, err

@@ -11,7 +11,8 @@ import (
 	"time"
 )
 
-// SelfSigned makes a certificate for a proxy under test, as DER, with its key as PKCS #8. It is good for a day.
+// SelfSigned makes a certificate for a proxy under test, as DER, with its key as PKCS #8. It is
+// good for a day.
 func SelfSigned(host string) (certificate, key []byte, err error) {
 	private, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {

@@ -50,7 +50,8 @@ func naive(t *testing.T, o *Origin, l Limits) *url.URL {
 	return u
 }
 
-// The self-test must tell a proxy that hangs from one that does not: what is known of a naive one is the expectation.
+// The self-test must tell a proxy that hangs from one that does not: what is known of a naive one
+// is the expectation.
 func TestANaiveProxyFailsWhereItIsKnownTo(t *testing.T) {
 	t.Cleanup(func() { goleak.VerifyNone(t) }) // after the proxy's
 	o, err := NewOrigin("127.0.0.1", 0)

@@ -73,7 +73,7 @@ func isNetwork(err error) bool {
 	return errors.As(err, &n)
 }
 
-// hasBody tells whether the response to the request has a body.
+// hasBody reports whether the response to the request has a body.
 func (x *exchange) hasBody() bool {
 	return !x.writer.head && x.writer.status != http.StatusNotModified && x.writer.status != http.StatusNoContent
 }

@@ -221,7 +221,8 @@ func TestIncompleteIsNeverComplete(t *testing.T) {
 	}
 }
 
-// Without package framing nobody knows whether a request with chunks had a Content-Length besides: its connection is closed.
+// Without package framing nobody knows whether a request with chunks had a Content-Length besides:
+// its connection is closed.
 func TestChunksCloseTheConnectionWhereNobodyReadsAlong(t *testing.T) {
 	f := start(t, false, ok)
 	for framing, closed := range map[string]bool{"Content-Length: 0\r\n\r\n": false, "Transfer-Encoding: chunked\r\n\r\n0\r\n\r\n": true} {

@@ -8,8 +8,9 @@ import (
 	"github.com/honeyant/honeyant/gateway/ledger"
 )
 
-// hearing is how long a client that still uploads is read from after an early answer over HTTP/2 and 3. Without it the stream is reset
-// in the same breath as it ends, and clients that are sending just then, curl among them, lose the answer.
+// hearing is how long a client that still uploads is read from after an early answer over HTTP/2
+// and 3. Without it the stream is reset in the same breath as it ends, and clients that are sending
+// just then, curl among them, lose the answer.
 const hearing = 500 * time.Millisecond
 
 // refused is for an answer that came before the request's body was read.
@@ -22,7 +23,8 @@ func (x *exchange) refused() {
 	}
 }
 
-// Hear sends an answer that is written, and reads on until the client of a stream that still uploads has heard it.
+// Hear sends an answer that is written, and reads on until the client of a stream that still
+// uploads has heard it.
 func Hear(w http.ResponseWriter, body io.Reader) {
 	control := http.NewResponseController(w)
 	if control.Flush() == nil && control.SetReadDeadline(time.Now().Add(hearing)) == nil {

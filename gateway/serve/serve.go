@@ -114,8 +114,8 @@ func (e *Entrance) Serve(w http.ResponseWriter, r *http.Request, next Handler, d
 		next = refuse
 	}
 	if r.ProtoMajor == 1 && (verdict == framing.Contradictory || verdict == framing.Unknown && len(r.TransferEncoding) > 0) {
-		// If there was a Content-Length besides, the connection must be closed (RFC 9112 section 6.1); net/http does
-		// not tell.
+		// If there was a Content-Length besides, the connection must be closed (RFC 9112 section
+		// 6.1); net/http does not tell.
 		w.Header().Set("Connection", "close")
 	}
 	labelled := pprof.WithLabels(ctx, pprof.Labels(ledger.StackLabel, req.ID().String()))
@@ -133,7 +133,8 @@ func (e *Entrance) Serve(w http.ResponseWriter, r *http.Request, next Handler, d
 	return next(x.writer, r)
 }
 
-// refuse answers a request that says in two ways how long its body is: one of them may be meant for somebody else.
+// refuse answers a request that says in two ways how long its body is: one of them may be meant for
+// somebody else.
 func refuse(_ http.ResponseWriter, r *http.Request) error {
 	why := &ledger.Ending{Code: code.ClientFraming, By: "client", Text: "the request has Content-Length beside Transfer-Encoding, or Transfer-Encoding in HTTP/1.0"}
 	ledger.From(r.Context()).Note(func(f *ledger.Facts) { f.Problem = why })
@@ -244,7 +245,7 @@ func (x *exchange) judge(err error, panicked any) (o ledger.Outcome, incomplete 
 	return o, x.writer.sourceErr != nil
 }
 
-// clientGone tells whether the client went away before it had the whole response.
+// clientGone reports whether the client went away before it had the whole response.
 func (x *exchange) clientGone(panicked any, err error) bool {
 	if x.writer.status == StatusClientGone || x.body != nil && x.body.broken.Load() {
 		return true

@@ -133,8 +133,9 @@ func (w *writer) FlushError() error {
 // Flush is FlushError for those who want no error.
 func (w *writer) Flush() { w.FlushError() }
 
-// Hijack hands the connection over with all that it can. Caddy hides what a connection over TLS can beyond net.Conn if it
-// is read along, and half-closed tunnels need CloseWrite. What counts the bytes for the access log is left as it is.
+// Hijack hands the connection over with all that it can. Caddy hides what a connection over TLS can
+// beyond net.Conn if it is read along, and half-closed tunnels need CloseWrite. What counts the
+// bytes for the access log is left as it is.
 func (w *writer) Hijack() (net.Conn, *bufio.ReadWriter, error) {
 	c, rw, err := http.NewResponseController(w.ResponseWriter).Hijack()
 	if err != nil {
@@ -216,7 +217,7 @@ func (w *writer) sendFile(file *os.File, limited *io.LimitedReader) (total int64
 
 type onlyWriter struct{ io.Writer }
 
-// short tells whether less was sent than announced.
+// short reports whether less was sent than announced.
 func (w *writer) short() bool {
 	return w.status == 0 || w.announced > 0 && w.sent < w.announced && w.x.hasBody()
 }

@@ -1,4 +1,5 @@
-// Package trial judges something new by how often it fails, beside what was there before. Standard library only.
+// Package trial judges something new by how often it fails, beside what was there before. Standard
+// library only.
 package trial
 
 import (
@@ -7,7 +8,8 @@ import (
 	"time"
 )
 
-// What is new is over when it had so many errors within the last span, and fails more often than what is old by worse.
+// What is new is over when it had so many errors within the last span, and fails more often than
+// what is old by worse.
 const (
 	errorsAtLeast = 5
 	span          = time.Minute

@@ -112,7 +112,7 @@ func Set(path, name, password string) error {
 	})
 }
 
-// Remove takes name out of the file at path. It tells whether it was there.
+// Remove takes name out of the file at path. It reports whether it was there.
 func Remove(path, name string) (was bool, err error) {
 	err = change(path, func(all []line) []line {
 		rest := without(all, name)

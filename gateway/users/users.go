@@ -1,5 +1,5 @@
-// Package users knows who may log in at the gateway: names and bcrypt hashes in a file, one NAME:HASH a line, as `htpasswd -B`
-// writes them too. A changed file counts from the next login on.
+// Package users knows who may log in at the gateway: names and bcrypt hashes in a file, one
+// NAME:HASH a line, as `htpasswd -B` writes them too. A changed file counts from the next login on.
 package users
 
 import (
@@ -53,11 +53,13 @@ type sum = [sha256.Size]byte
 // try is a wrong password that somebody with a name at an address has said.
 type try struct{ who, said sum }
 
-// remembered is how long a wrong password is known after it was said last. A phone that still has the old one says it again and
-// again: that is one guess, and does not shut out the laptop beside it.
+// remembered is how long a wrong password is known after it was said last. A phone that still has
+// the old one says it again and again: that is one guess, and does not shut out the laptop beside
+// it.
 const remembered = 10 * time.Minute
 
-// guesser is who says a password: somebody with a name at an address, and whoever is at the address.
+// guesser is who says a password: somebody with a name at an address, and whoever is at the
+// address.
 type guesser [2]sum
 
 // Open is for the file at path, which need not be there yet: then nobody may log in.
@@ -68,22 +70,24 @@ func Open(path string) *File {
 // patience bounds how long a login waits for others.
 const patience = 10 * time.Second
 
-// Whoever was wrong maxWrong times in a row waits until each has been forgiven: ten guesses a minute for a name. An address has
-// atAll times as many, or it could keep the machine busy with ever new names. Those who are in the file have their own ten even then:
-// nobody shuts out the others behind the same address.
+// Whoever was wrong maxWrong times in a row waits until each has been forgiven: ten guesses a
+// minute for a name. An address has atAll times as many, or it could keep the machine busy with
+// ever new names. Those who are in the file have their own ten even then: nobody shuts out the
+// others behind the same address.
 const (
 	maxWrong = 10
 	forgiven = 6 * time.Second
 	atAll    = 10
 )
 
-// ErrGuessing answers all passwords, also the right one, after too many wrong ones from the same address.
+// ErrGuessing answers all passwords, also the right one, after too many wrong ones from the same
+// address.
 var ErrGuessing = errors.New("too many wrong passwords; wait a minute")
 
 // stranger is the hash for names that are not there if there are none at all.
 const stranger = "$2a$10$FBG5rfpsd3yu6idz6GWor.IyjtbZgeNcUX5Oma4dUh0rfCG39LYlm"
 
-// Check tells whether the password is that of name. from is the client's address.
+// Check reports whether the password is that of name. from is the client's address.
 func (f *File) Check(ctx context.Context, from netip.Addr, name, password string) (bool, error) {
 	hash, known, err := f.hash(name)
 	if err != nil {
@@ -159,8 +163,8 @@ type memory struct {
 	crowded bool // the address has had its guesses
 }
 
-// recall judges a password by the one that was right last, and by those that were wrong. One that is not right is counted at once: many
-// that come together must not all be tried here.
+// recall judges a password by the one that was right last, and by those that were wrong. One that
+// is not right is counted at once: many that come together must not all be tried here.
 func (f *File) recall(who guesser, name string, said sum) (m memory, err error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -198,7 +202,8 @@ func (f *File) count(who guesser, said sum) {
 	}
 }
 
-// hash answers a user's, from the file as it is now. A name that is not there gets somebody else's, so that it takes as long.
+// hash answers a user's, from the file as it is now. A name that is not there gets somebody else's,
+// so that it takes as long.
 func (f *File) hash(name string) (hash string, known bool, err error) {
 	info, err := os.Stat(f.path)
 	if errors.Is(err, fs.ErrNotExist) {

@@ -141,7 +141,8 @@ func TestNewNamesAreNoWayRound(t *testing.T) {
 	})
 }
 
-// A phone with the old password, and somebody who tries names, leave the others at the same address alone.
+// A phone with the old password, and somebody who tries names, leave the others at the same address
+// alone.
 func TestNobodyShutsOutWhoIsBeside(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "users")
 	if err := os.WriteFile(path, []byte(cheap+strings.Replace(cheap, "anna", "otto", 1)), 0o600); err != nil {

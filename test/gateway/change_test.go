@@ -37,8 +37,9 @@ func startLoad(g *gateway) *load {
 		keepAlive, h2 := i%3 != 0, i%3 == 2
 		method := http.MethodPost
 		if keepAlive && !h2 {
-			// A connection that has been idle for longer than the announcement is closed, perhaps just as a request comes: HTTP/1.1 has no way
-			// around that (RFC 9112, 9.5), and clients repeat requests that may be repeated.
+			// A connection that has been idle for longer than the announcement is closed, perhaps
+			// just as a request comes: HTTP/1.1 has no way around that (RFC 9112, 9.5), and clients
+			// repeat requests that may be repeated.
 			method = http.MethodGet
 		}
 		l.all.Go(func() {
@@ -68,7 +69,8 @@ func (l *load) end(t *testing.T) {
 	}
 }
 
-// 20 reloads, 5 swaps of the program, and a successor that hangs and does not hear TERM: no request fails.
+// 20 reloads, 5 swaps of the program, and a successor that hangs and does not hear TERM: no request
+// fails.
 func TestReloadsAndSwapsUnderLoadLoseNothing(t *testing.T) {
 	g := start(t, fmt.Sprintf(answers, 0), "--announce", "100ms", "--takeover", "10s")
 	reloads, swaps := 20, 5

@@ -59,8 +59,9 @@ func (f *framed) ask(stream uint32) error {
 	return f.WriteHeaders(http2.HeadersFrameParam{StreamID: stream, BlockFragment: f.block, EndStream: true, EndHeaders: true})
 }
 
-// A client that opens streams and resets them at once, by the ten thousand (CVE-2023-44487), is cut off or kept in bounds:
-// others are served meanwhile, no origin sees more than a part, and nothing is left.
+// A client that opens streams and resets them at once, by the ten thousand (CVE-2023-44487), is cut
+// off or kept in bounds: others are served meanwhile, no origin sees more than a part, and nothing
+// is left.
 func TestRapidResetsAreBounded(t *testing.T) {
 	t.Parallel()
 	g := start(t, fmt.Sprintf(answers, 1)+"\n\treverse_proxy "+stalling(t)+" {\n\t\ttransport honeyant {\n\t\t\tquirks {\n\t\t\t\tidle 1s\n\t\t\t}\n\t\t}\n\t}\n\tlog {\n\t\toutput discard\n\t}")
@@ -86,7 +87,8 @@ func TestRapidResetsAreBounded(t *testing.T) {
 	t.Logf("%d streams were opened and reset, %d became requests", sent, s.Counts.Requests)
 }
 
-// A header without an end in one CONTINUATION frame after the other is cut off, and does not gather in memory.
+// A header without an end in one CONTINUATION frame after the other is cut off, and does not gather
+// in memory.
 func TestEndlessContinuationsAreCutOff(t *testing.T) {
 	t.Parallel()
 	g := start(t, fmt.Sprintf(answers, 1))

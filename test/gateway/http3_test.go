@@ -15,8 +15,8 @@ import (
 	"github.com/honeyant/honeyant/gateway/control"
 )
 
-// Requests over HTTP/3 are in the ledger like all others: listed, bounded, killed, and logged as 499 if the client goes away.
-// So is their connection, which is killed as others are.
+// Requests over HTTP/3 are in the ledger like all others: listed, bounded, killed, and logged as
+// 499 if the client goes away. So is their connection, which is killed as others are.
 func TestRequestsOverHTTP3AreInTheLedger(t *testing.T) {
 	t.Parallel()
 	origin := stalling(t)
@@ -25,7 +25,8 @@ func TestRequestsOverHTTP3AreInTheLedger(t *testing.T) {
 	tr := &http3.Transport{TLSClientConfig: insecure()}
 	defer tr.Close()
 	client := &http.Client{Transport: tr, Timeout: 30 * time.Second}
-	// ask asks, and tells how it ended. The header of a stalled response may stay in a buffer of the server's.
+	// ask asks, and tells how it ended. The header of a stalled response may stay in a buffer of
+	// the server's.
 	ask := func(ctx context.Context, path string) <-chan error {
 		ended := make(chan error, 1)
 		go func() {

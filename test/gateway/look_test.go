@@ -17,7 +17,8 @@ import (
 	"github.com/honeyant/honeyant/gateway/ledger"
 )
 
-// stalling is an origin that answers "/stall..." with a part of what it promises, "/flood..." without an end, and all else at once.
+// stalling is an origin that answers "/stall..." with a part of what it promises, "/flood..."
+// without an end, and all else at once.
 func stalling(t *testing.T) string {
 	t.Helper()
 	ln, err := net.Listen("tcp", "127.0.0.1:0")

@@ -1,5 +1,5 @@
-// Package gateway_test runs the gateway's program as its users do: with loads, reloads, swaps and kills. The long
-// runs are those of `make gateway`.
+// Package gateway_test runs the gateway's program as its users do: with loads, reloads, swaps and
+// kills. The long runs are those of `make gateway`.
 package gateway_test
 
 import (
@@ -93,7 +93,8 @@ func startWith(t *testing.T, globals, site string, flags ...string) *gateway {
 	g.config = filepath.Join(g.dir, "Caddyfile")
 	g.write(site)
 	g.client = &control.Client{Dir: control.Dir(filepath.Join(g.dir, "control"))}
-	// The log goes through a pipe to this process, since successors inherit it and outlive the first.
+	// The log goes through a pipe to this process, since successors inherit it and outlive the
+	// first.
 	r, w, err := os.Pipe()
 	if err != nil {
 		t.Fatal(err)
@@ -132,8 +133,8 @@ func (g *gateway) write(site string) {
 	}
 }
 
-// free is an address that nobody listens on. Not one that the kernel picks: it would give the same one to the next
-// connection of anybody, as the own end of it.
+// free is an address that nobody listens on. Not one that the kernel picks: it would give the same
+// one to the next connection of anybody, as the own end of it.
 func free(t *testing.T) string {
 	t.Helper()
 	for range 100 {
@@ -236,7 +237,8 @@ func ask(ctx context.Context, c *http.Client, method, url, want string) error {
 		return err
 	}
 	if method == http.MethodPost {
-		// Over HTTP/1.1 it can not be sent twice. Over HTTP/2 a GOAWAY says which requests were not begun, and a client may repeat those.
+		// Over HTTP/1.1 it cannot be sent twice. Over HTTP/2 a GOAWAY says which requests were not
+		// begun, and a client may repeat those.
 		req.Body, req.ContentLength = io.NopCloser(strings.NewReader("x")), 1
 		req.GetBody = nil
 		if tr, ok := c.Transport.(*http.Transport); ok && tr.ForceAttemptHTTP2 {

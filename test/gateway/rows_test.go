@@ -31,7 +31,8 @@ next:
 	return found
 }
 
-// The access log says of both sides which TLS was agreed, whether it was resumed, and how it was closed.
+// The access log says of both sides which TLS was agreed, whether it was resumed, and how it was
+// closed.
 func TestTheAccessLogSaysHowTLSWentOnBothSides(t *testing.T) {
 	t.Parallel()
 	origin := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -89,7 +90,8 @@ func TestTheAccessLogSaysHowTLSWentOnBothSides(t *testing.T) {
 	}
 }
 
-// The header log shows what was asked, what the origin said and what the client got, with the source of the type and no secrets.
+// The header log shows what was asked, what the origin said and what the client got, with the
+// source of the type and no secrets.
 func TestTheHeaderLogShowsWhatTheClientGot(t *testing.T) {
 	t.Parallel()
 	g := start(t, "\tlog_headers\n\treverse_proxy "+stalling(t))
@@ -115,7 +117,8 @@ func TestTheHeaderLogShowsWhatTheClientGot(t *testing.T) {
 	}
 }
 
-// Every deadline has a counter from the start on, and one that fires is counted under its name and side.
+// Every deadline has a counter from the start on, and one that fires is counted under its name and
+// side.
 func TestEveryDeadlineIsCounted(t *testing.T) {
 	t.Parallel()
 	g := start(t, "\tdeadlines {\n\t\torigin_body_idle 200ms\n\t}\n\treverse_proxy "+stalling(t))
@@ -155,7 +158,8 @@ func TestASignalDumpsAllStacksAndTheProcessGoesOn(t *testing.T) {
 	}
 }
 
-// The command line explains codes and words, says what it was built from, and how far process numbers go.
+// The command line explains codes and words, says what it was built from, and how far process
+// numbers go.
 func TestTheCommandLineExplains(t *testing.T) {
 	t.Parallel()
 	g := &gateway{t: t, client: &control.Client{Dir: control.Dir(t.TempDir())}}

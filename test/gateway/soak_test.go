@@ -145,8 +145,9 @@ var rudes = []rude{
 	}},
 }
 
-// Aborts and stalls of every kind, again and again: after each round connections, descriptors and goroutines are where they
-// were, and memory does not grow from the first third of the time to the last.
+// Aborts and stalls of every kind, again and again: after each round connections, descriptors and
+// goroutines are where they were, and memory does not grow from the first third of the time to the
+// last.
 func TestSoak(t *testing.T) {
 	span, err := time.ParseDuration(os.Getenv(soakVariable))
 	if err != nil {

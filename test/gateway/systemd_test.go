@@ -39,8 +39,8 @@ func TestUnitsAreGood(t *testing.T) {
 	}
 }
 
-// A socket that systemd holds is used, not opened a second time; it goes on to a successor; and once nobody holds it
-// but systemd, a connection waits there until the gateway is back.
+// A socket that systemd holds is used, not opened a second time; it goes on to a successor; and
+// once nobody holds it but systemd, a connection waits there until the gateway is back.
 func TestASocketOfSystemdIsUsed(t *testing.T) {
 	t.Parallel()
 	need(t, "systemd-socket-activate")
@@ -106,7 +106,8 @@ func TestASocketOfSystemdIsUsed(t *testing.T) {
 	serves("after an upgrade")
 }
 
-// systemd hears that the gateway is ready once it serves, and of its end; of one that can not serve it hears nothing.
+// systemd hears that the gateway is ready once it serves, and of its end; of one that cannot serve
+// it hears nothing.
 func TestSystemdHearsWhatIsTrue(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {

@@ -35,8 +35,8 @@ func served(t *testing.T) (g *gateway, host, port string) {
 	return g, host, port
 }
 
-// excused are the cases of h2spec 2.2.1 that Go's HTTP/2, and so plain Caddy, answers otherwise than it wants. All are
-// refused or lawful.
+// excused are the cases of h2spec 2.2.1 that Go's HTTP/2, and so plain Caddy, answers otherwise
+// than it wants. All are refused or lawful.
 var excused = map[string]string{
 	"Sends a large size HEADERS frame that exceeds the SETTINGS_MAX_FRAME_SIZE":                                                              "the server allows 1 MiB, which h2spec does not look at; the request is answered 400",
 	"Sends multiple values of SETTINGS_INITIAL_WINDOW_SIZE":                                                                                  "the connection is closed",
@@ -109,7 +109,8 @@ func TestSslscan(t *testing.T) {
 	}
 }
 
-// testssl finds nothing severe, but for the certificate: one that is made here has no way to be revoked.
+// testssl finds nothing severe, but for the certificate: one that is made here has no way to be
+// revoked.
 func TestTestssl(t *testing.T) {
 	tool(t, "testssl")
 	g, _, _ := served(t)

@@ -126,7 +126,8 @@ func paper() []byte {
 
 const bigSize = 1 << 30
 
-// fill writes the page and what belongs to it; it answers the sum of the big file, and of the others by name.
+// fill writes the page and what belongs to it; it answers the sum of the big file, and of the
+// others by name.
 func fill(t *testing.T, dir string) (big string, sums map[string]string) {
 	t.Helper()
 	random := rand.NewChaCha8([32]byte{7})
@@ -162,8 +163,9 @@ func fill(t *testing.T, dir string) (big string, sums map[string]string) {
 	return hex.EncodeToString(whole.Sum(nil)), sums
 }
 
-// A page on a real volume, through the gateway, in a real browser: every file has the type that the browser should
-// have, a binary is not shown as text, and a download of 1 GiB that is broken off is resumed to the same bytes.
+// A page on a real volume, through the gateway, in a real browser: every file has the type that the
+// browser should have, a binary is not shown as text, and a download of 1 GiB that is broken off is
+// resumed to the same bytes.
 func TestAPageOnAVolumeInABrowser(t *testing.T) {
 	if !long() {
 		t.Skip("part of make gateway: a colony, 1 GiB and a browser take half a minute")

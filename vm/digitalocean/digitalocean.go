@@ -72,7 +72,8 @@ func pages[T any](ask func(o *godo.ListOptions) ([]T, *godo.Response, error)) (a
 	}
 }
 
-// Plans are the sizes that can be had now, in a region or anywhere. The account's usual region is that of its newest droplet.
+// Plans are the sizes that can be had now, in a region or anywhere. The account's usual region is
+// that of its newest droplet.
 func (p *Provider) Plans(ctx context.Context, region string) ([]vm.Plan, error) {
 	if region == "" {
 		all, err := p.List(ctx)
@@ -160,8 +161,8 @@ func machine(d *godo.Droplet) vm.VM {
 	return m
 }
 
-// Create orders a droplet. Without a key of the account's a password would come by mail and have to be changed at the first
-// login, so the key is put there.
+// Create orders a droplet. Without a key of the account's a password would come by mail and have to
+// be changed at the first login, so the key is put there.
 func (p *Provider) Create(ctx context.Context, o vm.Order) (vm.VM, error) {
 	q := &godo.DropletCreateRequest{Name: o.Name, Region: o.Region, Size: o.Plan, Image: godo.DropletCreateImage{Slug: cmp.Or(o.Image, defaultImage)}, UserData: o.Script, Monitoring: true}
 	if o.Colony != "" {
@@ -235,7 +236,8 @@ func (p *Provider) Busy(ctx context.Context, m vm.VM, since time.Time) ([]vm.Sam
 	return samples(answer), nil
 }
 
-// samples makes percentages by the hour of counters, one for each thing that processors do, in seconds since the start.
+// samples makes percentages by the hour of counters, one for each thing that processors do, in
+// seconds since the start.
 func samples(answer *godo.MetricsResponse) (list []vm.Sample) {
 	type count struct{ idle, all float64 }
 	at := map[int64]count{}

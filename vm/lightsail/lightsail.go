@@ -1,5 +1,6 @@
-// Package lightsail rents machines at Amazon Lightsail (vm.Provider). A machine is known by its name, which is unique in its
-// region; a list asks all regions, because it is the machine in the other region that is forgotten.
+// Package lightsail rents machines at Amazon Lightsail (vm.Provider). A machine is known by its
+// name, which is unique in its region; a list asks all regions, because it is the machine in the
+// other region that is forgotten.
 package lightsail
 
 import (
@@ -41,8 +42,8 @@ type Provider struct {
 	region string
 }
 
-// Open finds credentials and the region as all programs for AWS do: in the environment, in ~/.aws, or from the machine's role.
-// Errors: Permission without credentials.
+// Open finds credentials and the region as all programs for AWS do: in the environment, in ~/.aws,
+// or from the machine's role. Errors: Permission without credentials.
 func Open(ctx context.Context) (*Provider, error) {
 	const op = "lightsail.Open"
 	cfg, err := config.LoadDefaultConfig(ctx, config.WithHTTPClient(http.NewBuildableClient().WithTimeout(callTime)))
@@ -188,8 +189,8 @@ func (p *Provider) listRegion(ctx context.Context, region string) (list []vm.VM,
 	return list, err
 }
 
-// closed tells that a region does not know the account, whose credentials are good elsewhere: it never opted in there, so
-// it has no machines there either.
+// closed tells that a region does not know the account, whose credentials are good elsewhere: it
+// never opted in there, so it has no machines there either.
 func closed(err error) bool {
 	return hasCode(err, "UnrecognizedClientException", "InvalidClientTokenId", "OptInRequired")
 }
@@ -249,7 +250,8 @@ func (p *Provider) Create(ctx context.Context, o vm.Order) (vm.VM, error) {
 	}
 	answer, err := p.api.CreateInstances(ctx, &lightsail.CreateInstancesInput{
 		InstanceNames: []string{o.Name}, AvailabilityZone: &inZone, BlueprintId: &image, BundleId: &o.Plan,
-		// Lightsail appends it to a script of its own, so it is no file of cloud-init, and only one line is safe.
+		// Lightsail appends it to a script of its own, so it is no file of cloud-init, and only one
+		// line is safe.
 		UserData: aws.String(vm.Line(o.Script)),
 		Tags:     tags,
 	}, in(region), once)
@@ -277,7 +279,8 @@ func (p *Provider) freeZone(ctx context.Context, region string) (string, error) 
 	return "", honeyant.E("make a machine in", honeyant.Invalid, region, errors.New("no zone of it takes one now: try another region"))
 }
 
-// regions are those of Lightsail, fewer than AWS has: the one that a person has set for AWS need not be among them.
+// regions are those of Lightsail, fewer than AWS has: the one that a person has set for AWS need
+// not be among them.
 func (p *Provider) regions(ctx context.Context) ([]types.Region, error) {
 	ask := func(region string) (*lightsail.GetRegionsOutput, error) {
 		return p.api.GetRegions(ctx, &lightsail.GetRegionsInput{IncludeAvailabilityZones: aws.Bool(true)}, in(region))
@@ -294,7 +297,8 @@ func (p *Provider) regions(ctx context.Context) ([]types.Region, error) {
 	return answer.Regions, nil
 }
 
-// find must come before a call to a region that a person has named: what is none has no address either.
+// find must come before a call to a region that a person has named: what is none has no address
+// either.
 func (p *Provider) find(ctx context.Context, region string) (types.Region, error) {
 	all, err := p.regions(ctx)
 	if err != nil {

@@ -60,7 +60,8 @@ func TestListAsksAllRegionsAndPages(t *testing.T) {
 	}
 }
 
-// An organisation that allows only eu-central-1 answers AccessDenied everywhere else, also where the list of regions is asked for.
+// An organisation that allows only eu-central-1 answers AccessDenied everywhere else, also where
+// the list of regions is asked for.
 func TestOnlyOneRegionIsAllowed(t *testing.T) {
 	s := vmtest.Lightsail(t)
 	t.Setenv("AWS_REGION", "eu-central-1")
@@ -176,7 +177,8 @@ func TestWithoutCredentials(t *testing.T) {
 	}
 }
 
-// What AWS refuses is said so that a person knows what to do, and without the secrets of the request that it repeats.
+// What AWS refuses is said so that a person knows what to do, and without the secrets of the
+// request that it repeats.
 func TestRefusalsAreClear(t *testing.T) {
 	s := vmtest.Lightsail(t)
 	var code, text string

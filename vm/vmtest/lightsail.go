@@ -1,5 +1,5 @@
-// Package vmtest plays providers' APIs for tests: servers that answer in the forms that the providers document, with machines
-// that take their time, pages, and faults on demand.
+// Package vmtest plays providers' APIs for tests: servers that answer in the forms that the
+// providers document, with machines that take their time, pages, and faults on demand.
 package vmtest
 
 import (

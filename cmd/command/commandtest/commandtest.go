@@ -8,8 +8,8 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// Explained fails the test for every command without a short help or, where it can be run as it is, without an example, and for
-// every flag without help, unless it is hidden.
+// Explained fails the test for every command without a short help or, where it can be run as it is,
+// without an example, and for every flag without help, unless it is hidden.
 func Explained(t *testing.T, c *cobra.Command) {
 	t.Helper()
 	if c.Short == "" {

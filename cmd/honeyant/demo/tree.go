@@ -23,8 +23,8 @@ const (
 	maxBytes = 160 << 20
 )
 
-// makeSource fills dir with files as a home directory has them: many small ones, a few large ones. They are the same on
-// every machine, so the demo needs nothing but this program.
+// makeSource fills dir with files as a home directory has them: many small ones, a few large ones.
+// They are the same on every machine, so the demo needs nothing but this program.
 func makeSource(dir string) error {
 	const (
 		folders, each = 20, 30
