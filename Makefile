@@ -13,7 +13,7 @@ PREFIX ?= /usr/local
 TEST ?= $(GO) test
 
 .DEFAULT_GOAL := help
-.PHONY: help build test race race-core crash cluster promises upgrade stored fuse entries posix kernels programs webdav gateway gateway-tools gateway-soak systemd fuzz bench bench-check bench-colony bench-sharing browser lint demo release release-check install ci clean
+.PHONY: help build test race race-core crash cluster promises upgrade stored fuse entries posix kernels programs webdav gateway gateway-tools gateway-soak systemd fuzz bench bench-check bench-colony bench-sharing browser lint demo release release-check install uninstall ci clean
 
 help: ## list the targets
 	@grep -hE '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed 's/:.*## /\t/' | expand -t 12
@@ -148,6 +148,9 @@ install: ## install the programs in bin/ and the systemd units; run make build f
 	install -d $(DESTDIR)/etc/systemd/system
 	for unit in $(UNITS); do sed 's|/usr/local/bin/|$(PREFIX)/bin/|' dist/$$unit > $(DESTDIR)/etc/systemd/system/$$unit; done
 	@echo "Next: honeyant init (or honeyant join ...), then: systemctl daemon-reload; systemctl enable --now honeyant"
+
+uninstall: ## remove what make install installed; keeps /var/lib/honeyant
+	rm -f $(addprefix $(DESTDIR)$(PREFIX)/bin/,honeyant honeyant-gateway) $(addprefix $(DESTDIR)/etc/systemd/system/,$(UNITS))
 
 clean: ## remove what was built
 	rm -rf bin
