@@ -3,39 +3,33 @@ package meta
 import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/meta/acl"
-)
-
-// Extended attributes that mean something to the file system.
-const (
-	xattrAccess  = "system.posix_acl_access"
-	xattrDefault = "system.posix_acl_default"
-	xattrCaps    = "security.capability"
+	"github.com/honeyant/honeyant/meta/record"
 )
 
 // loadACL reads the ACL kept under name, nil if there is none.
 func (t *Tx) loadACL(op string, v honeyant.VolumeID, ino honeyant.Ino, name string) (acl.List, error) {
-	raw, ok := t.get(xattrKey(v, ino, name))
+	raw, ok := t.get(record.XattrKey(v, ino, name))
 	if !ok {
 		return nil, t.err
 	}
 	list, err := acl.Parse(raw)
 	if err != nil {
-		return nil, honeyant.E(op, honeyant.Corrupt, inoString(ino), err)
+		return nil, honeyant.E(op, honeyant.Corrupt, record.InoString(ino), err)
 	}
 	return list, nil
 }
 
 // chmodACL makes an access ACL follow the mode.
 func (t *Tx) chmodACL(op string, v honeyant.VolumeID, i *Inode) error {
-	if i.Marks&markAccessACL == 0 {
+	if i.Marks&record.MarkAccessACL == 0 {
 		return nil
 	}
-	list, err := t.loadACL(op, v, i.Attr.Ino, xattrAccess)
+	list, err := t.loadACL(op, v, i.Attr.Ino, record.XattrAccess)
 	if err != nil || list == nil {
 		return err
 	}
 	list.Chmod(i.Attr.Mode)
-	t.put(xattrKey(v, i.Attr.Ino, xattrAccess), list.Bytes())
+	t.put(record.XattrKey(v, i.Attr.Ino, record.XattrAccess), list.Bytes())
 	return nil
 }
 
@@ -45,9 +39,9 @@ func (o *Make) inheritACL(op string, tx *Tx, dir, i *Inode) error {
 		return nil
 	}
 	var list acl.List
-	if dir.Marks&markDefaultACL != 0 {
+	if dir.Marks&record.MarkDefaultACL != 0 {
 		var err error
-		if list, err = tx.loadACL(op, o.Volume, o.Parent, xattrDefault); err != nil {
+		if list, err = tx.loadACL(op, o.Volume, o.Parent, record.XattrDefault); err != nil {
 			return err
 		}
 	}
@@ -56,13 +50,13 @@ func (o *Make) inheritACL(op string, tx *Tx, dir, i *Inode) error {
 		return nil
 	}
 	if i.Attr.IsDir() {
-		tx.put(xattrKey(o.Volume, i.Attr.Ino, xattrDefault), list.Bytes())
-		i.Marks |= markXattr | markDefaultACL
+		tx.put(record.XattrKey(o.Volume, i.Attr.Ino, record.XattrDefault), list.Bytes())
+		i.Marks |= record.MarkXattr | record.MarkDefaultACL
 	}
 	i.Attr.Mode = list.Create(i.Attr.Mode)
 	if _, all := list.Mode(); !all {
-		tx.put(xattrKey(o.Volume, i.Attr.Ino, xattrAccess), list.Bytes())
-		i.Marks |= markXattr | markAccessACL
+		tx.put(record.XattrKey(o.Volume, i.Attr.Ino, record.XattrAccess), list.Bytes())
+		i.Marks |= record.MarkXattr | record.MarkAccessACL
 	}
 	return nil
 }

@@ -4,10 +4,12 @@ import (
 	"errors"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
 
-// Bootstrap gives an empty cluster its identity, its first volume and that volume's root. Exist if done before.
+// Bootstrap gives an empty cluster its identity, its first volume and that volume's root. Exist if
+// done before.
 type Bootstrap struct {
 	Cluster string
 	UID     uint32 // owner of the root directory
@@ -28,17 +30,17 @@ func (o *Bootstrap) Fields(c *wire.Codec) {
 
 func (o *Bootstrap) eval(tx *Tx) (Reply, error) {
 	const op = "meta.Bootstrap"
-	if tx.count(counterIncarnation) != 0 {
+	if tx.count(record.CounterIncarnation) != 0 {
 		return nil, honeyant.E(op, honeyant.Exist, o.Cluster, nil)
 	}
 	if o.Cluster == "" {
 		return nil, honeyant.E(op, honeyant.Invalid, "", errors.New("no cluster ID"))
 	}
-	tx.setCount(counterIncarnation, 1)
-	tx.setCount(counterInode, uint64(honeyant.RootIno))
-	tx.put(nameKey(tabSetting, SettingCluster), []byte(o.Cluster))
+	tx.setCount(record.CounterIncarnation, 1)
+	tx.setCount(record.CounterInode, uint64(honeyant.RootIno))
+	tx.put(record.NameKey(record.TabSetting, SettingCluster), []byte(o.Cluster))
 	vol := volumeRecord{Name: "main"}
-	tx.store(volumeKey(tabVolume, honeyant.MainVolume, 0), vol.fields)
+	tx.store(record.VolumeKey(record.TabVolume, honeyant.MainVolume, 0), vol.fields)
 	root := Inode{
 		Attr: honeyant.Attr{
 			Ino: honeyant.RootIno, Mode: honeyant.ModeDir | 0o755, Nlink: 2, UID: o.UID, GID: o.GID,
@@ -46,7 +48,7 @@ func (o *Bootstrap) eval(tx *Tx) (Reply, error) {
 		},
 		Parent: honeyant.RootIno,
 	}
-	tx.store(inoKey(tabInode, honeyant.MainVolume, honeyant.RootIno), root.fields)
+	tx.store(record.InoKey(record.TabInode, honeyant.MainVolume, honeyant.RootIno), root.Fields)
 	tx.usage(honeyant.MainVolume, func(u *StatFSReply) { u.Inodes++ })
 	return &Done{}, nil
 }

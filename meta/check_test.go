@@ -10,10 +10,12 @@ import (
 	"github.com/honeyant/honeyant/kv"
 	"github.com/honeyant/honeyant/kv/kvtest"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/check"
 	"github.com/honeyant/honeyant/meta/metatest"
 )
 
-// smallTree has of each kind of record at least one: directories, links, packs, queued data, orphans, attributes, locks.
+// smallTree has of each kind of record at least one: directories, links, packs, queued data,
+// orphans, attributes, locks.
 func smallTree(t *testing.T) kv.DB {
 	db := kvtest.NewMem()
 	b := metatest.NewBare(t, db)
@@ -42,11 +44,12 @@ func smallTree(t *testing.T) kv.DB {
 	return db
 }
 
-// TestCheckFindsEachMissingRecord deletes one record of a volume after the other: each is missed, and a check that goes
-// through the metadata in shares for want of memory finds what one at a time finds.
+// TestCheckFindsEachMissingRecord deletes one record of a volume after the other: each is missed,
+// and a check that goes through the metadata in shares for want of memory finds what one at a time
+// finds.
 func TestCheckFindsEachMissingRecord(t *testing.T) {
 	db := smallTree(t)
-	if faults, err := meta.CheckWithin(t.Context(), db, 3); err != nil || len(faults) > 0 {
+	if faults, err := check.Run(t.Context(), db, 3); err != nil || len(faults) > 0 {
 		t.Fatal(faults, err)
 	}
 	var records []kv.Change
@@ -85,7 +88,7 @@ func TestCheckFindsEachMissingRecord(t *testing.T) {
 
 func checked(t *testing.T, db kv.Reader, items int) []string {
 	t.Helper()
-	faults, err := meta.CheckWithin(t.Context(), db, items)
+	faults, err := check.Run(t.Context(), db, items)
 	if err != nil {
 		t.Fatal(err)
 	}

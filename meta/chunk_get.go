@@ -2,6 +2,7 @@ package meta
 
 import (
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
 
@@ -23,8 +24,8 @@ func (o *GetChunk) Fields(c *wire.Codec) {
 }
 
 func (o *GetChunk) eval(tx *Tx) (Reply, error) {
-	var r chunkRecord
-	if !tx.load(chunkKey(tabChunk, o.Volume, o.Chunk), r.fields) {
+	var r record.Chunk
+	if !tx.load(record.ChunkKey(record.TabChunk, o.Volume, o.Chunk), r.Fields) {
 		return nil, honeyant.E("meta.GetChunk", honeyant.NotExist, o.Chunk.String(), tx.err)
 	}
 	return &ChunkReply{

@@ -4,6 +4,7 @@ import (
 	"errors"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
 
@@ -35,14 +36,14 @@ func (o *ListChunks) Fields(c *wire.Codec) {
 }
 
 func (o *ListChunks) eval(tx *Tx) (Reply, error) {
-	table := byte(tabChunk)
+	table := byte(record.TabChunk)
 	switch {
 	case o.Dead:
-		table = tabDead
+		table = record.TabDead
 	case o.Short:
-		table = tabShort
+		table = record.TabShort
 	case o.Sparse:
-		table = tabSparse
+		table = record.TabSparse
 	}
 	limit := min(uint64(o.Limit), maxListed)
 	if limit == 0 {
@@ -59,9 +60,9 @@ func (o *ListChunks) eval(tx *Tx) (Reply, error) {
 		return true
 	})
 	for i := range r.Chunks {
-		var rec chunkRecord
+		var rec record.Chunk
 		info := &r.Chunks[i]
-		if !tx.load(chunkKey(tabChunk, o.Volume, info.ID), rec.fields) {
+		if !tx.load(record.ChunkKey(record.TabChunk, o.Volume, info.ID), rec.Fields) {
 			return nil, honeyant.E("meta.ListChunks", honeyant.Corrupt, info.ID.String(), errors.New("listed but without a record"))
 		}
 		p, ok := policies[rec.PolicyAt]

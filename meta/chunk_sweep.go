@@ -5,12 +5,13 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/kv"
+	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
 
-// SweepChunks goes through a slice of the chunks in ID order after nodes, stores or policies changed: it takes
-// replicas of removed stores off (but not the last ones, which say where the data were), drops intents for such
-// stores, and sets or takes away the marks of chunks short of copies.
+// SweepChunks goes through a slice of the chunks in ID order after nodes, stores or policies
+// changed: it takes replicas of removed stores off (but not the last ones, which say where the data
+// were), drops intents for such stores, and sets or takes away the marks of chunks short of copies.
 type SweepChunks struct {
 	Volume honeyant.VolumeID
 	After  honeyant.ChunkID
@@ -39,7 +40,7 @@ func (o *SweepChunks) eval(tx *Tx) (Reply, error) {
 	}
 	r := &SweepReply{EOF: true}
 	var ids []honeyant.ChunkID
-	tx.eachChunk(tabChunk, o.Volume, o.After, func(id honeyant.ChunkID) bool {
+	tx.eachChunk(record.TabChunk, o.Volume, o.After, func(id honeyant.ChunkID) bool {
 		if len(ids) == limit {
 			r.EOF = false
 			return false
@@ -52,15 +53,15 @@ func (o *SweepChunks) eval(tx *Tx) (Reply, error) {
 		return !there
 	}
 	for _, id := range ids {
-		k := chunkKey(tabChunk, o.Volume, id)
-		var rec chunkRecord
-		if !tx.load(k, rec.fields) {
+		k := record.ChunkKey(record.TabChunk, o.Volume, id)
+		var rec record.Chunk
+		if !tx.load(k, rec.Fields) {
 			break
 		}
 		before := len(rec.Replicas)
 		if left := slices.DeleteFunc(slices.Clone(rec.Replicas), gone); len(left) < before && (len(left) > 0 || rec.Count == 0) {
 			rec.Replicas = left
-			tx.store(k, rec.fields)
+			tx.store(k, rec.Fields)
 			r.Removed += uint32(before - len(left))
 		}
 		if rec.Count > 0 {
@@ -75,19 +76,19 @@ func (o *SweepChunks) eval(tx *Tx) (Reply, error) {
 
 // intents drops those for removed stores in the range that was swept.
 func (o *SweepChunks) intents(tx *Tx, ids []honeyant.ChunkID, eof bool) {
-	upper := kv.PrefixEnd(volumeKey(tabIntent, o.Volume, 0))
+	upper := kv.PrefixEnd(record.VolumeKey(record.TabIntent, o.Volume, 0))
 	if !eof {
-		upper = kv.PrefixEnd(chunkKey(tabIntent, o.Volume, ids[len(ids)-1]))
+		upper = kv.PrefixEnd(record.ChunkKey(record.TabIntent, o.Volume, ids[len(ids)-1]))
 	}
 	var over []Intent
-	tx.scanIntents(chunkKey(tabIntent, o.Volume, o.After), upper, func(i Intent) bool {
+	tx.scanIntents(record.ChunkKey(record.TabIntent, o.Volume, o.After), upper, func(i Intent) bool {
 		if _, there := tx.storeOf(i.Store); !there {
 			over = append(over, i)
 		}
 		return len(over) < maxSwept
 	})
 	for _, i := range over {
-		tx.del(intentKey(o.Volume, i.Chunk, i.Store))
+		tx.del(record.IntentKey(o.Volume, i.Chunk, i.Store))
 	}
 }
 

@@ -6,20 +6,7 @@ import (
 	"slices"
 
 	"github.com/honeyant/honeyant"
-)
-
-// Names of the counters that Tx.next knows. Numbers start at 1 and are never handed out twice.
-const (
-	counterInode   = "inode" // inode numbers, of all volumes; Bootstrap takes RootIno
-	counterData    = "data"  // data IDs, of all volumes
-	counterSession = "session"
-	counterNode    = "node"
-	counterStore   = "store"
-	counterIntent  = "intent"
-	counterMap     = "map"   // version of the cluster map
-	counterNodes   = "nodes" // not handed out: how many nodes are not removed
-
-	counterIncarnation = "incarnation" // not handed out: 1 from Bootstrap on, higher after forced promotions
+	"github.com/honeyant/honeyant/meta/record"
 )
 
 // next hands out the next number of a counter.
@@ -30,7 +17,7 @@ func (t *Tx) next(counter string) uint64 {
 }
 
 func (t *Tx) count(counter string) uint64 {
-	v, ok := t.get(nameKey(tabCounter, counter))
+	v, ok := t.get(record.NameKey(record.TabCounter, counter))
 	if !ok {
 		return 0
 	}
@@ -42,13 +29,14 @@ func (t *Tx) count(counter string) uint64 {
 }
 
 func (t *Tx) setCount(counter string, n uint64) {
-	t.put(nameKey(tabCounter, counter), binary.BigEndian.AppendUint64(nil, n))
+	t.put(record.NameKey(record.TabCounter, counter), binary.BigEndian.AppendUint64(nil, n))
 }
 
 // nodeCount is the number of nodes that are not removed, at least 1.
-func (t *Tx) nodeCount() int { return int(max(1, t.count(counterNodes))) }
+func (t *Tx) nodeCount() int { return int(max(1, t.count(record.CounterNodes))) }
 
-// usage changes the counts of a volume. They are written when the operation ends, and not kept of what a session holds.
+// usage changes the counts of a volume. They are written when the operation ends, and not kept of
+// what a session holds.
 func (t *Tx) usage(v honeyant.VolumeID, change func(*StatFSReply)) {
 	if t.Shadow {
 		return
@@ -67,7 +55,7 @@ func (t *Tx) counts(v honeyant.VolumeID, change func(*CountsReply)) {
 // usageChange is a volume's usage as one operation sees and changes it.
 type usageChange struct {
 	volume       honeyant.VolumeID
-	record, read usageRecord
+	record, read record.Usage
 }
 
 func (t *Tx) usageOf(v honeyant.VolumeID) *usageChange {
@@ -81,7 +69,7 @@ func (t *Tx) usageOf(v honeyant.VolumeID) *usageChange {
 		u = new(usageChange)
 	}
 	*u = usageChange{volume: v}
-	t.load(volumeKey(tabUsage, v, 0), u.record.fields)
+	t.load(record.VolumeKey(record.TabUsage, v, 0), u.record.Fields)
 	u.read = u.record
 	t.used = append(t.used, u)
 	return u
@@ -90,15 +78,15 @@ func (t *Tx) usageOf(v honeyant.VolumeID) *usageChange {
 // finish writes what was kept back: usage, and chunks that were added but got no extent.
 func (t *Tx) finish() {
 	for _, a := range t.added {
-		var r chunkRecord
-		k := chunkKey(tabChunk, a.volume, a.id)
-		if t.load(k, r.fields) && r.Count == 0 && !t.isDead(a.volume, a.id) {
+		var r record.Chunk
+		k := record.ChunkKey(record.TabChunk, a.volume, a.id)
+		if t.load(k, r.Fields) && r.Count == 0 && !t.isDead(a.volume, a.id) {
 			t.killChunk(a.volume, a.id, &r)
 		}
 	}
 	for _, u := range t.used {
 		if u.record != u.read {
-			t.store(volumeKey(tabUsage, u.volume, 0), u.record.fields)
+			t.store(record.VolumeKey(record.TabUsage, u.volume, 0), u.record.Fields)
 		}
 	}
 }
@@ -109,25 +97,25 @@ type volumeChunk struct {
 	id     honeyant.ChunkID
 }
 
-// policyAt is the policy that the directory carries; 0 and directories that carry none any more lead
-// to the one above, in the end to the default of the volume.
+// policyAt is the policy that the directory carries; 0 and directories that carry none any more
+// lead to the one above, in the end to the default of the volume.
 func (t *Tx) policyAt(v honeyant.VolumeID, ino honeyant.Ino) honeyant.Policy {
 	var p honeyant.Policy
 	for range 64 {
 		if ino == 0 {
 			break
 		}
-		if t.load(inoKey(tabPolicy, v, ino), policyFields(&p)) {
+		if t.load(record.InoKey(record.TabPolicy, v, ino), policyFields(&p)) {
 			return p
 		}
 		var i Inode
-		if !t.peek(inoKey(tabInode, v, ino), i.fields) || i.PolicyAt == ino {
+		if !t.peek(record.InoKey(record.TabInode, v, ino), i.Fields) || i.PolicyAt == ino {
 			break
 		}
 		ino = i.PolicyAt
 	}
 	var vol volumeRecord
-	t.load(volumeKey(tabVolume, v, 0), vol.fields)
+	t.load(record.VolumeKey(record.TabVolume, v, 0), vol.fields)
 	return vol.Policy
 }
 
@@ -142,14 +130,15 @@ func (t *Tx) storeOf(id honeyant.StoreID) (honeyant.Store, bool) {
 		}
 	}
 	var r storeRecord
-	if !t.load(storeKey(id), r.fields) {
+	if !t.load(record.StoreKey(id), r.fields) {
 		r.Store = honeyant.Store{ID: id, State: honeyant.StoreRemoved}
 	}
 	t.stores = append(t.stores, r.Store)
 	return r.Store, r.Store.State != honeyant.StoreRemoved
 }
 
-// spread counts on how many different nodes the replicas that fit lie; those of removed stores do not count.
+// spread counts on how many different nodes the replicas that fit lie; those of removed stores do
+// not count.
 func (t *Tx) spread(replicas []ReplicaInfo, fit func(ReplicaInfo) bool) int {
 	var nodes []honeyant.NodeID
 	for _, r := range replicas {
@@ -164,15 +153,16 @@ func (t *Tx) spread(replicas []ReplicaInfo, fit func(ReplicaInfo) bool) int {
 // sound tells a replica that counts as a copy.
 func sound(r ReplicaInfo) bool { return !r.Bad && !r.Dropping }
 
-// addChunk records a chunk that stores hold, with count 0; refChunk then counts its extents. policyAt is the
-// PolicyAt of the inode. A chunk known with the same sum stays as it is; with another sum it is Corrupt, dead it is Stale.
-// Conflict: fewer nodes hold it than the policy's Floor. Fewer than its copies mark it short (rule 32). From a
-// journal, which nobody can take back, it is Stale only if nobody holds it.
+// addChunk records a chunk that stores hold, with count 0; refChunk then counts its extents.
+// policyAt is the PolicyAt of the inode. A chunk known with the same sum stays as it is; with
+// another sum it is Corrupt, dead it is Stale. Conflict: fewer nodes hold it than the policy's
+// Floor. Fewer than its copies mark it short (rule 32). From a journal, which nobody can take back,
+// it is Stale only if nobody holds it.
 func (t *Tx) addChunk(v honeyant.VolumeID, ref honeyant.ChunkRef, policyAt honeyant.Ino) error {
 	const op = "meta.addChunk"
-	k := chunkKey(tabChunk, v, ref.ID)
-	var old chunkRecord
-	if t.load(k, old.fields) {
+	k := record.ChunkKey(record.TabChunk, v, ref.ID)
+	var old record.Chunk
+	if t.load(k, old.Fields) {
 		if old.Sum != ref.Sum {
 			return honeyant.E(op, honeyant.Corrupt, ref.ID.String(), fmt.Errorf("known with sum %v, now %v", old.Sum, ref.Sum))
 		}
@@ -187,12 +177,12 @@ func (t *Tx) addChunk(v honeyant.VolumeID, ref honeyant.ChunkRef, policyAt honey
 	if ref.ID.IsZero() || ref.Sum.Length == 0 || ref.Sum.Length > honeyant.ChunkSize {
 		return honeyant.E(op, honeyant.Invalid, ref.ID.String(), fmt.Errorf("length %d", ref.Sum.Length))
 	}
-	// Unknown chunks of dead sessions and below the low-water mark may be reclaimed already (rule 10), and
-	// those of another incarnation are none of ours (rule 6).
+	// Unknown chunks of dead sessions and below the low-water mark may be reclaimed already (rule
+	// 10), and those of another incarnation are none of ours (rule 6).
 	if t.Session != 0 && (ref.ID.Session() != t.Session || ref.ID.Incarnation() != t.Incarnation || ref.ID.Counter() < t.LowWater) {
 		return honeyant.E(op, honeyant.Stale, ref.ID.String(), fmt.Errorf("not a chunk that session %d may still commit", t.Session))
 	}
-	rec := chunkRecord{Sum: ref.Sum, PolicyAt: policyAt, Unused: int64(ref.Sum.Length)}
+	rec := record.Chunk{Sum: ref.Sum, PolicyAt: policyAt, Unused: int64(ref.Sum.Length)}
 	for _, r := range ref.Replicas {
 		_, ok := t.storeOf(r.Store)
 		if ok && !slices.ContainsFunc(rec.Replicas, func(o ReplicaInfo) bool { return o.Store == r.Store }) {
@@ -200,7 +190,7 @@ func (t *Tx) addChunk(v honeyant.VolumeID, ref honeyant.ChunkRef, policyAt honey
 		}
 	}
 	if t.Shadow {
-		t.store(k, rec.fields)
+		t.store(k, rec.Fields)
 		return t.err
 	}
 	policy := t.policyAt(v, policyAt)
@@ -213,7 +203,7 @@ func (t *Tx) addChunk(v honeyant.VolumeID, ref honeyant.ChunkRef, policyAt honey
 			return honeyant.E(op, honeyant.Conflict, ref.ID.String(), fmt.Errorf("on %d nodes, needs %d", have, least))
 		}
 	}
-	t.store(k, rec.fields)
+	t.store(k, rec.Fields)
 	t.added = append(t.added, volumeChunk{v, ref.ID})
 	t.usage(v, func(u *StatFSReply) { u.Chunks++; u.ChunkBytes += uint64(ref.Sum.Length) })
 	if have < t.wants(policy, have) {
@@ -229,16 +219,17 @@ func deadChunk(op string, id honeyant.ChunkID) error {
 	return honeyant.E(op, honeyant.Stale, id.String(), fmt.Errorf("the chunk is dead"))
 }
 
-// refChunk changes the number of extents that refer to a chunk. At 0 the chunk is dead and never comes back: Stale. A Shadow knows not
-// all of them and may count too few, so what it takes for dead is so for new files alone (addChunk).
+// refChunk changes the number of extents that refer to a chunk. At 0 the chunk is dead and never
+// comes back: Stale. A Shadow knows not all of them and may count too few, so what it takes for
+// dead is so for new files alone (addChunk).
 func (t *Tx) refChunk(v honeyant.VolumeID, id honeyant.ChunkID, change chunkUse) error {
 	if change == (chunkUse{}) {
 		return nil
 	}
 	const op = "meta.refChunk"
-	k := chunkKey(tabChunk, v, id)
-	var r chunkRecord
-	if !t.load(k, r.fields) {
+	k := record.ChunkKey(record.TabChunk, v, id)
+	var r record.Chunk
+	if !t.load(k, r.Fields) {
 		return honeyant.E(op, honeyant.Stale, id.String(), t.err)
 	}
 	if !t.Shadow && r.Count == 0 && t.isDead(v, id) {
@@ -251,36 +242,36 @@ func (t *Tx) refChunk(v honeyant.VolumeID, id honeyant.ChunkID, change chunkUse)
 	if n < 0 {
 		return honeyant.E(op, honeyant.Internal, id.String(), fmt.Errorf("count %d%+d", r.Count, change.extents))
 	}
-	was := r.sparse()
+	was := r.Sparse()
 	r.Count = uint64(n)
 	r.Unused -= change.bytes
-	t.setSparse(v, id, was, n > 0 && r.sparse())
+	t.setSparse(v, id, was, n > 0 && r.Sparse())
 	if n == 0 {
 		t.killChunk(v, id, &r)
 		return t.err
 	}
-	t.store(k, r.fields)
+	t.store(k, r.Fields)
 	return t.err
 }
 
 // killChunk moves a chunk to the dead list.
-func (t *Tx) killChunk(v honeyant.VolumeID, id honeyant.ChunkID, r *chunkRecord) {
+func (t *Tx) killChunk(v honeyant.VolumeID, id honeyant.ChunkID, r *record.Chunk) {
 	r.Count = 0
-	t.store(chunkKey(tabChunk, v, id), r.fields)
-	t.put(chunkKey(tabDead, v, id), nil)
+	t.store(record.ChunkKey(record.TabChunk, v, id), r.Fields)
+	t.put(record.ChunkKey(record.TabDead, v, id), nil)
 	t.setShort(v, id, false)
 	t.usage(v, func(u *StatFSReply) { u.Chunks--; u.ChunkBytes -= uint64(r.Sum.Length) })
 	t.counts(v, func(c *CountsReply) { c.Dead++ })
 }
 
 func (t *Tx) isDead(v honeyant.VolumeID, id honeyant.ChunkID) bool {
-	_, dead := t.get(chunkKey(tabDead, v, id))
+	_, dead := t.get(record.ChunkKey(record.TabDead, v, id))
 	return dead
 }
 
 // setShort marks a chunk as having fewer copies than its policy wants, or takes the mark away.
 func (t *Tx) setShort(v honeyant.VolumeID, id honeyant.ChunkID, short bool) {
-	k := chunkKey(tabShort, v, id)
+	k := record.ChunkKey(record.TabShort, v, id)
 	_, was := t.get(k)
 	switch {
 	case short && !was:
@@ -293,16 +284,17 @@ func (t *Tx) setShort(v honeyant.VolumeID, id honeyant.ChunkID, short bool) {
 }
 
 // judgeShort sets the short mark by what the record says.
-func (t *Tx) judgeShort(v honeyant.VolumeID, id honeyant.ChunkID, r *chunkRecord) {
+func (t *Tx) judgeShort(v honeyant.VolumeID, id honeyant.ChunkID, r *record.Chunk) {
 	have := t.spread(r.Replicas, sound)
 	t.setShort(v, id, have < t.wants(t.policyAt(v, r.PolicyAt), have))
 }
 
-// chunkRef is a chunk with the replicas to read: those that are sound, else those being dropped, else the bad
-// ones too (the reader's checksum then decides); never those of removed stores. False if the chunk is unknown.
+// chunkRef is a chunk with the replicas to read: those that are sound, else those being dropped,
+// else the bad ones too (the reader's checksum then decides); never those of removed stores. False
+// if the chunk is unknown.
 func (t *Tx) chunkRef(v honeyant.VolumeID, id honeyant.ChunkID) (honeyant.ChunkRef, bool) {
-	var r chunkRecord
-	if !t.load(chunkKey(tabChunk, v, id), r.fields) {
+	var r record.Chunk
+	if !t.load(record.ChunkKey(record.TabChunk, v, id), r.Fields) {
 		return honeyant.ChunkRef{}, false
 	}
 	ref := honeyant.ChunkRef{ID: id, Sum: r.Sum}
@@ -317,4 +309,14 @@ func (t *Tx) chunkRef(v honeyant.VolumeID, id honeyant.ChunkID) (honeyant.ChunkR
 		}
 	}
 	return ref, true
+}
+
+// setSparse keeps the mark of a chunk.
+func (t *Tx) setSparse(v honeyant.VolumeID, id honeyant.ChunkID, was, is bool) {
+	switch k := record.ChunkKey(record.TabSparse, v, id); {
+	case is && !was:
+		t.put(k, nil)
+	case was && !is:
+		t.del(k)
+	}
 }

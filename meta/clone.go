@@ -4,12 +4,14 @@ import (
 	"fmt"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
 
-// Clone lets a range of one file share the extents of another (copy_file_range). The same file
-// may be both if the ranges do not overlap. At most MaxTouched extents a call: Copied may be less than Length.
-// Unsupported: the range begins with inline data, which may not lie where they would go; copy the bytes.
+// Clone lets a range of one file share the extents of another (copy_file_range). The same file may
+// be both if the ranges do not overlap. At most MaxTouched extents a call: Copied may be less than
+// Length. Unsupported: the range begins with inline data, which may not lie where they would go;
+// copy the bytes.
 type Clone struct {
 	Volume    honeyant.VolumeID
 	Src       honeyant.Ino
@@ -55,7 +57,7 @@ func (o *Clone) eval(tx *Tx) (Reply, error) {
 	}
 	found, length := o.collect(tx, src, length)
 	if length == 0 {
-		return nil, honeyant.E(op, honeyant.Unsupported, inoString(o.Src), fmt.Errorf("inline data can only be copied to the start of a file"))
+		return nil, honeyant.E(op, honeyant.Unsupported, record.InoString(o.Src), fmt.Errorf("inline data can only be copied to the start of a file"))
 	}
 	m := tx.fileMap(o.Volume, dst)
 	if over := m.overlapping(o.DstOffset, o.DstOffset+length, cutDirectly+1); len(over) > cutDirectly {
@@ -68,7 +70,7 @@ func (o *Clone) eval(tx *Tx) (Reply, error) {
 		if p.Offset-o.SrcOffset >= length {
 			break
 		}
-		p.trim(p.Offset, o.SrcOffset+length)
+		p.Trim(p.Offset, o.SrcOffset+length)
 		p.Offset += o.DstOffset - o.SrcOffset
 		if err := m.write(op, p, false); err != nil {
 			return nil, err
@@ -89,20 +91,20 @@ func (o *Clone) length(op string, src *Inode) (uint64, error) {
 	length := min(o.Length, src.Attr.Size-min(src.Attr.Size, o.SrcOffset))
 	switch {
 	case o.DstOffset > honeyant.MaxFileSize || length > honeyant.MaxFileSize-o.DstOffset:
-		return 0, honeyant.E(op, honeyant.TooLarge, inoString(o.Dst), nil)
+		return 0, honeyant.E(op, honeyant.TooLarge, record.InoString(o.Dst), nil)
 	case o.Src == o.Dst && o.SrcOffset < o.DstOffset+length && o.DstOffset < o.SrcOffset+length:
-		return 0, honeyant.E(op, honeyant.Invalid, inoString(o.Dst), fmt.Errorf("the ranges overlap"))
+		return 0, honeyant.E(op, honeyant.Invalid, record.InoString(o.Dst), fmt.Errorf("the ranges overlap"))
 	}
 	return length, nil
 }
 
 // collect lists the extents to share, clipped to the range, and how far they reach: as many as
 // one operation may touch, and none after inline data that may not lie where they would go.
-func (o *Clone) collect(tx *Tx, src *Inode, length uint64) ([]placed, uint64) {
-	var found []placed
-	tx.scanVisible(o.Volume, src, o.SrcOffset, o.SrcOffset+length, func(p placed) bool {
-		p.trim(o.SrcOffset, o.SrcOffset+length)
-		if len(found) == cutDirectly || p.Inline != nil && p.end()-o.SrcOffset+o.DstOffset > honeyant.InlineLimit {
+func (o *Clone) collect(tx *Tx, src *Inode, length uint64) ([]record.PlacedExtent, uint64) {
+	var found []record.PlacedExtent
+	tx.scanVisible(o.Volume, src, o.SrcOffset, o.SrcOffset+length, func(p record.PlacedExtent) bool {
+		p.Trim(o.SrcOffset, o.SrcOffset+length)
+		if len(found) == cutDirectly || p.Inline != nil && p.End()-o.SrcOffset+o.DstOffset > honeyant.InlineLimit {
 			length = p.Offset - o.SrcOffset
 			return false
 		}

@@ -2,18 +2,21 @@ package meta
 
 import (
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
 
-// CloneEntries is the leader's own: it makes entries of one directory anew in another, with their attributes and sharing
-// their bytes, as many as one operation may (rule 24). Each file is whole, as of this moment. What is left to do comes in Left.
-// Snapshots are not among the entries of what is none.
+// CloneEntries is the leader's own: it makes entries of one directory anew in another, with their
+// attributes and sharing their bytes, as many as one operation may (rule 24). Each file is whole,
+// as of this moment. What is left to do comes in Left. Snapshots are not among the entries of what
+// is none.
 type CloneEntries struct {
 	Volume honeyant.VolumeID
 	Src    honeyant.Ino
 	Dst    honeyant.Ino
 	After  string // Last of the call before
-	// Name is the only entry to make, if it is set, and As is its name in Dst. If Link is set it is one more name of that inode.
+	// Name is the only entry to make, if it is set, and As is its name in Dst. If Link is set it is
+	// one more name of that inode.
 	Name, As string
 	Link     honeyant.Ino
 }
@@ -52,13 +55,13 @@ func (o *CloneEntries) eval(tx *Tx) (Reply, error) {
 	names, r := []string{o.Name}, &ClonedReply{EOF: true}
 	if o.Name == "" {
 		names = names[:0]
-		from := dentryFrom(o.Volume, o.Src, 0)
+		from := record.DentryFrom(o.Volume, o.Src, 0)
 		if o.After != "" {
-			from = append(dentryKey(o.Volume, o.Src, o.After), 0)
+			from = append(record.DentryKey(o.Volume, o.Src, o.After), 0)
 		}
-		tx.scan(from, inoKey(tabDentry, o.Volume, o.Src+1), func(k, _ []byte) bool {
+		tx.scan(from, record.InoKey(record.TabDentry, o.Volume, o.Src+1), func(k, _ []byte) bool {
 			if r.EOF = len(names) < cloneAtOnce; r.EOF {
-				_, name := splitDentry(k)
+				_, name := record.SplitDentry(k)
 				names = append(names, name)
 			}
 			return r.EOF
@@ -96,7 +99,7 @@ func (o *CloneEntries) clone(op string, tx *Tx, dst *Inode, name string, r *Clon
 	if o.As != "" {
 		name, done.Name = o.As, o.As
 	}
-	if err := checkName(op, name); err != nil {
+	if err := record.CheckName(op, name); err != nil {
 		return err
 	}
 	if _, ok := tx.entry(o.Volume, o.Dst, name); ok {
@@ -112,7 +115,7 @@ func (o *CloneEntries) clone(op string, tx *Tx, dst *Inode, name string, r *Clon
 		}
 		return err
 	}
-	ino := honeyant.Ino(tx.next(counterInode))
+	ino := honeyant.Ino(tx.next(record.CounterInode))
 	i := &Inode{Attr: src.Attr, Data: DataID(ino), Target: src.Target, Marks: src.Marks, PolicyAt: dst.PolicyAt}
 	if o.Dst.InSnapshot() {
 		ino, i.PolicyAt = ino.ForSnapshot(), src.PolicyAt
@@ -147,12 +150,12 @@ func (o *CloneEntries) clone(op string, tx *Tx, dst *Inode, name string, r *Clon
 
 func (t *Tx) cloneXattrs(v honeyant.VolumeID, src *Inode, to honeyant.Ino) {
 	var names []string
-	if src.Marks&markXattr != 0 {
+	if src.Marks&record.MarkXattr != 0 {
 		t.xattrNames(v, src.Attr.Ino, func(name string) bool { names = append(names, name); return true })
 	}
 	for _, name := range names {
-		value, _ := t.get(xattrKey(v, src.Attr.Ino, name))
-		t.put(xattrKey(v, to, name), value)
+		value, _ := t.get(record.XattrKey(v, src.Attr.Ino, name))
+		t.put(record.XattrKey(v, to, name), value)
 	}
 }
 
@@ -162,8 +165,8 @@ type ClonedReply struct {
 	EOF   bool   // there is none after it
 	Made  uint32 // inodes
 	Bytes uint64 // sizes of files
-	// Left are directories, made without what is in them; files with several names, not made; files of so many extents that they
-	// need Follow; and what was asked for by name.
+	// Left are directories, made without what is in them; files with several names, not made; files
+	// of so many extents that they need Follow; and what was asked for by name.
 	Left []Cloned
 }
 

@@ -6,6 +6,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/kv"
+	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
 
@@ -15,7 +16,7 @@ func each[T any](tx *Tx, table byte, fields func(*T) func(*wire.Codec), fn func(
 	tx.scan(prefix, kv.PrefixEnd(prefix), func(k, v []byte) bool {
 		rec := new(T)
 		if err := wire.Unmarshal(v, fields(rec)); err != nil {
-			tx.fail(honeyant.E("meta.each", honeyant.Corrupt, keyString(k), err))
+			tx.fail(honeyant.E("meta.each", honeyant.Corrupt, record.KeyString(k), err))
 			return false
 		}
 		fn(rec)
@@ -24,25 +25,25 @@ func each[T any](tx *Tx, table byte, fields func(*T) func(*wire.Codec), fn func(
 }
 
 func (t *Tx) eachNode(fn func(*nodeRecord)) {
-	each(t, tabNode, func(r *nodeRecord) func(*wire.Codec) { return r.fields }, fn)
+	each(t, record.TabNode, func(r *nodeRecord) func(*wire.Codec) { return r.fields }, fn)
 }
 
 func (t *Tx) eachStore(fn func(*storeRecord)) {
-	each(t, tabStore, func(r *storeRecord) func(*wire.Codec) { return r.fields }, fn)
+	each(t, record.TabStore, func(r *storeRecord) func(*wire.Codec) { return r.fields }, fn)
 }
 
 func (t *Tx) eachToken(fn func(*Token)) {
-	each(t, tabToken, func(r *Token) func(*wire.Codec) { return r.record }, fn)
+	each(t, record.TabToken, func(r *Token) func(*wire.Codec) { return r.record }, fn)
 }
 
 func (t *Tx) node(id honeyant.NodeID) (rec nodeRecord, ok bool) {
-	ok = t.load(nodeKey(id), rec.fields)
+	ok = t.load(record.NodeKey(id), rec.fields)
 	return rec, ok
 }
 
 // volumes lists the volumes.
 func (t *Tx) volumes() (ids []honeyant.VolumeID) {
-	prefix := []byte{tabVolume}
+	prefix := []byte{record.TabVolume}
 	t.scan(prefix, kv.PrefixEnd(prefix), func(k, _ []byte) bool {
 		if len(k) == 5 {
 			ids = append(ids, honeyant.VolumeID(binary.BigEndian.Uint32(k[1:])))
@@ -54,23 +55,24 @@ func (t *Tx) volumes() (ids []honeyant.VolumeID) {
 
 // eachChunk goes through the chunks in table after the given one.
 func (t *Tx) eachChunk(table byte, v honeyant.VolumeID, after honeyant.ChunkID, fn func(honeyant.ChunkID) bool) {
-	lower := chunkKey(table, v, after)
+	lower := record.ChunkKey(table, v, after)
 	if !after.IsZero() {
 		lower = append(lower, 0)
 	}
-	t.scan(lower, kv.PrefixEnd(volumeKey(table, v, 0)), func(k, _ []byte) bool {
+	t.scan(lower, kv.PrefixEnd(record.VolumeKey(table, v, 0)), func(k, _ []byte) bool {
 		return fn(honeyant.ChunkID(k[5:]))
 	})
 }
 
-// lastReplica finds a living chunk whose good replicas all lie on stores of which on answers true. It reads
-// the whole chunk table, which stalls the leader for about a microsecond a chunk: for rare commands only.
+// lastReplica finds a living chunk whose good replicas all lie on stores of which on answers true.
+// It reads the whole chunk table, which stalls the leader for about a microsecond a chunk: for rare
+// commands only.
 func (t *Tx) lastReplica(on func(honeyant.StoreID) bool) (id honeyant.ChunkID, found bool) {
 	for _, v := range t.volumes() {
-		t.scan(volumeKey(tabChunk, v, 0), kv.PrefixEnd(volumeKey(tabChunk, v, 0)), func(k, raw []byte) bool {
-			var r chunkRecord
-			if err := wire.Unmarshal(raw, r.fields); err != nil {
-				t.fail(honeyant.E("meta.lastReplica", honeyant.Corrupt, keyString(k), err))
+		t.scan(record.VolumeKey(record.TabChunk, v, 0), kv.PrefixEnd(record.VolumeKey(record.TabChunk, v, 0)), func(k, raw []byte) bool {
+			var r record.Chunk
+			if err := wire.Unmarshal(raw, r.Fields); err != nil {
+				t.fail(honeyant.E("meta.lastReplica", honeyant.Corrupt, record.KeyString(k), err))
 				return false
 			}
 			here, elsewhere := false, false
@@ -103,16 +105,18 @@ func (t *Tx) homes(p honeyant.Policy, but honeyant.StoreID) int {
 	})))
 }
 
-// holders counts the nodes that can hold a copy by the replicated state, which every leader finds alike.
+// holders counts the nodes that can hold a copy by the replicated state, which every leader finds
+// alike.
 func (t *Tx) holders(p honeyant.Policy) int { return len(p.Holders(t.allStores())) }
 
-// allStores lists the stores, removed ones too. It looks at the state before the operation: none changes stores and counts copies.
+// allStores lists the stores, removed ones too. It looks at the state before the operation: none
+// changes stores and counts copies.
 func (t *Tx) allStores() (all []honeyant.Store) {
-	lower := []byte{tabStore}
+	lower := []byte{record.TabStore}
 	t.fail(t.base.Scan(lower, kv.PrefixEnd(lower), func(k, v []byte) bool {
 		var r storeRecord
 		if err := wire.Unmarshal(v, r.fields); err != nil {
-			t.fail(honeyant.E("meta.allStores", honeyant.Corrupt, keyString(k), err))
+			t.fail(honeyant.E("meta.allStores", honeyant.Corrupt, record.KeyString(k), err))
 			return false
 		}
 		all = append(all, r.Store)
@@ -121,8 +125,8 @@ func (t *Tx) allStores() (all []honeyant.Store) {
 	return all
 }
 
-// wants tells how many copies a chunk should have of which there are so many. Only if there may be too few it matters how
-// many machines can hold one.
+// wants tells how many copies a chunk should have of which there are so many. Only if there may be
+// too few it matters how many machines can hold one.
 func (t *Tx) wants(p honeyant.Policy, have int) int {
 	if have >= p.Asked() {
 		return p.Asked()
@@ -131,9 +135,7 @@ func (t *Tx) wants(p honeyant.Policy, have int) int {
 	return copies
 }
 
-func (r *chunkRecord) find(is func(ReplicaInfo) bool) int { return slices.IndexFunc(r.Replicas, is) }
-
-func (t *Tx) chunkInfo(v honeyant.VolumeID, id honeyant.ChunkID, r *chunkRecord) ChunkInfo {
+func (t *Tx) chunkInfo(v honeyant.VolumeID, id honeyant.ChunkID, r *record.Chunk) ChunkInfo {
 	return ChunkInfo{ID: id, Sum: r.Sum, Count: r.Count, PolicyAt: r.PolicyAt, Policy: t.policyAt(v, r.PolicyAt), Replicas: slices.Clone(r.Replicas)}
 }
 
@@ -153,7 +155,7 @@ func (i *Intent) Fields(c *wire.Codec) {
 
 // intents lists those of one chunk.
 func (t *Tx) intents(v honeyant.VolumeID, id honeyant.ChunkID) (list []Intent) {
-	prefix := chunkKey(tabIntent, v, id)
+	prefix := record.ChunkKey(record.TabIntent, v, id)
 	t.scanIntents(prefix, kv.PrefixEnd(prefix), func(i Intent) bool {
 		list = append(list, i)
 		return true
@@ -165,7 +167,7 @@ func (t *Tx) scanIntents(lower, upper []byte, fn func(Intent) bool) {
 	t.scan(lower, upper, func(k, v []byte) bool {
 		var r intentRecord
 		if err := wire.Unmarshal(v, r.fields); err != nil || len(k) != 25 {
-			t.fail(honeyant.E("meta.scanIntents", honeyant.Corrupt, keyString(k), err))
+			t.fail(honeyant.E("meta.scanIntents", honeyant.Corrupt, record.KeyString(k), err))
 			return false
 		}
 		return fn(Intent{Chunk: honeyant.ChunkID(k[5:21]), Store: honeyant.StoreID(binary.BigEndian.Uint32(k[21:])), Intent: r.Intent})

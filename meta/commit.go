@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
 
@@ -25,11 +26,13 @@ type Commit struct {
 	MinSize  uint64
 	Append   bool
 	KillPriv bool // clear setuid and setgid as write(2) does; file capabilities go in any case
-	// KeepTimes leaves the modification time: it was set after the bytes were written. With At ctime stays, too.
+	// KeepTimes leaves the modification time: it was set after the bytes were written. With At
+	// ctime stays, too.
 	KeepTimes bool
 	// At is when the bytes were written, by the clock of the node that wrote them; zero: now.
 	At honeyant.Time
-	// Written is when the first of them were, for a journal that is to be flushed before they are too old. It is not encoded.
+	// Written is when the first of them were, for a journal that is to be flushed before they are
+	// too old. It is not encoded.
 	Written  time.Time
 	LowWater uint64 // all chunk counters of this session below it are committed or given up (rule 10)
 }
@@ -77,8 +80,8 @@ func (o *Commit) eval(tx *Tx) (Reply, error) {
 		}
 		return &CommitReply{Attr: i.Attr, Offset: base}, nil
 	}
-	if i.Marks&markCaps != 0 { // they go with any write, whoever writes (FUSE_HANDLE_KILLPRIV_V2)
-		tx.removeXattr(o.Volume, i, xattrCaps)
+	if i.Marks&record.MarkCaps != 0 { // they go with any write, whoever writes (FUSE_HANDLE_KILLPRIV_V2)
+		tx.removeXattr(o.Volume, i, record.XattrCaps)
 	}
 	if err := o.write(op, tx, i, base); err != nil {
 		return nil, err
@@ -98,10 +101,11 @@ func (o *Commit) eval(tx *Tx) (Reply, error) {
 	return &CommitReply{Attr: i.Attr, Offset: base}, nil
 }
 
-// check refuses extents that are not what the fields promise, and returns where they end, or MinSize.
+// check refuses extents that are not what the fields promise, and returns where they end, or
+// MinSize.
 func (o *Commit) check(op string, base uint64) (end uint64, err error) {
 	bad := func(kind honeyant.Kind, why string) (uint64, error) {
-		return 0, honeyant.E(op, kind, inoString(o.Ino), fmt.Errorf("%s", why))
+		return 0, honeyant.E(op, kind, record.InoString(o.Ino), fmt.Errorf("%s", why))
 	}
 	if o.MinSize > honeyant.MaxFileSize {
 		return bad(honeyant.TooLarge, "size past the limit")
@@ -144,15 +148,15 @@ func (o *Commit) write(op string, tx *Tx, i *Inode, base uint64) error {
 		}
 	}
 	m := tx.fileMap(o.Volume, i)
-	var run placed
+	var run record.PlacedExtent
 	for n := range o.Extents {
 		e := &o.Extents[n]
-		next := placed{Offset: base + e.Offset, extentRecord: extentRecord{
+		next := record.PlacedExtent{Offset: base + e.Offset, Extent: record.Extent{
 			Length: e.Length, Chunk: e.Chunk, ChunkOffset: e.ChunkOffset, Inline: e.Inline}}
 		if err := o.inChunk(op, tx, e, length); err != nil {
 			return err
 		}
-		if n > 0 && run.end() == next.Offset && run.Inline == nil && run.continues(&next) {
+		if n > 0 && run.End() == next.Offset && run.Inline == nil && run.Continues(&next) {
 			run.Length += next.Length
 			continue
 		}
@@ -199,7 +203,7 @@ func (o *Commit) inChunk(op string, tx *Tx, e *honeyant.Extent, length map[honey
 func (t *Tx) bounded(op string, i *Inode) error {
 	const rest = 64 // keys that the end of the operation may still take
 	if len(t.changes) > MaxTouched-rest || t.size() > MaxOpSize-rest<<10 {
-		return honeyant.E(op, honeyant.OutOfRange, inoString(i.Attr.Ino), fmt.Errorf("touches too many extents; ask for less at a time"))
+		return honeyant.E(op, honeyant.OutOfRange, record.InoString(i.Attr.Ino), fmt.Errorf("touches too many extents; ask for less at a time"))
 	}
 	return nil
 }

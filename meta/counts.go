@@ -21,26 +21,8 @@ func (o *Counts) Fields(c *wire.Codec) {
 }
 
 func (o *Counts) eval(tx *Tx) (Reply, error) {
-	record := tx.usageOf(o.Volume).record
-	reply := record.Counts
-	reply.Chunks = record.StatFS.Chunks
+	usage := tx.usageOf(o.Volume).record
+	reply := usage.Counts
+	reply.Chunks = usage.StatFS.Chunks
 	return &reply, nil
-}
-
-// CountsReply counts.
-type CountsReply struct {
-	Chunks  uint64 // alive
-	Short   uint64 // alive with fewer copies than their policy wants (marked at commit, heal or drop)
-	Dead    uint64 // waiting to be reclaimed
-	Orphans uint64
-	Queued  uint64 // data IDs waiting to be freed
-}
-
-// Fields implements Reply.
-func (r *CountsReply) Fields(c *wire.Codec) {
-	wire.Uint(c, &r.Chunks)
-	wire.Uint(c, &r.Short)
-	wire.Uint(c, &r.Dead)
-	wire.Uint(c, &r.Orphans)
-	wire.Uint(c, &r.Queued)
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/meta/record"
 )
 
 // swapAbove is how many extents an emptied file may have to be freed at once; with more it
@@ -47,9 +48,10 @@ func (t *Tx) cutTail(op string, v honeyant.VolumeID, i *Inode, from uint64) erro
 		t.swapData(v, i)
 		return nil
 	case i.FloorVersion != 0 && from > i.FloorOffset:
-		return honeyant.E(op, honeyant.Conflict, inoString(i.Attr.Ino), fmt.Errorf("an earlier cut is still being freed"))
+		return honeyant.E(op, honeyant.Conflict, record.InoString(i.Attr.Ino), fmt.Errorf("an earlier cut is still being freed"))
 	}
-	// What straddles the offset is cut now, so that stale extents all begin at the floor or past it.
+	// What straddles the offset is cut now, so that stale extents all begin at the floor or past
+	// it.
 	for _, p := range m.overlapping(from, from+1, 1) {
 		if p.Offset < from {
 			m.cutOne(p, from, ^uint64(0))
@@ -62,8 +64,8 @@ func (t *Tx) cutTail(op string, v honeyant.VolumeID, i *Inode, from uint64) erro
 		t.counts(v, func(c *CountsReply) { c.Queued++ })
 	}
 	i.FloorOffset, i.FloorVersion = from, i.Attr.Version
-	q := queued{Ino: i.Attr.Ino, From: from, Version: i.FloorVersion}
-	t.store(dataKey(tabQueue, v, i.Data), q.fields)
+	q := record.Queued{Ino: i.Attr.Ino, From: from, Version: i.FloorVersion}
+	t.store(record.DataKey(record.TabQueue, v, i.Data), q.Fields)
 	return nil
 }
 
@@ -73,14 +75,14 @@ func (t *Tx) unfloor(v honeyant.VolumeID, i *Inode) {
 		return
 	}
 	i.FloorOffset, i.FloorVersion = 0, 0
-	t.del(dataKey(tabQueue, v, i.Data))
+	t.del(record.DataKey(record.TabQueue, v, i.Data))
 	t.counts(v, func(c *CountsReply) { c.Queued-- })
 }
 
 // swapData gives a file a new, empty data ID and queues the old one.
 func (t *Tx) swapData(v honeyant.VolumeID, i *Inode) {
 	if t.queueData(v, i) {
-		i.Data = DataID(t.next(counterInode))
+		i.Data = DataID(t.next(record.CounterInode))
 	}
 	i.Covered, i.Attr.Blocks = 0, 0
 	i.FloorOffset, i.FloorVersion = 0, 0
@@ -95,7 +97,7 @@ func (t *Tx) queueData(v honeyant.VolumeID, i *Inode) bool {
 	if i.FloorVersion == 0 {
 		t.counts(v, func(c *CountsReply) { c.Queued++ })
 	}
-	q := queued{Version: ^uint64(0)}
-	t.store(dataKey(tabQueue, v, i.Data), q.fields)
+	q := record.Queued{Version: ^uint64(0)}
+	t.store(record.DataKey(record.TabQueue, v, i.Data), q.Fields)
 	return true
 }

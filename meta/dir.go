@@ -2,33 +2,22 @@ package meta
 
 import (
 	"fmt"
-	"strings"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/meta/record"
 )
 
-// checkName refuses what can not be the name of a directory entry.
-func checkName(op, name string) error {
-	if len(name) > honeyant.MaxName {
-		return honeyant.E(op, honeyant.NameTooLong, name[:32]+"...", nil)
-	}
-	if name == "" || name == "." || name == ".." || strings.ContainsAny(name, "/\x00") {
-		return honeyant.E(op, honeyant.Invalid, name, fmt.Errorf("not a name"))
-	}
-	return nil
-}
-
 // entry finds a name in a directory.
-func (t *Tx) entry(v honeyant.VolumeID, parent honeyant.Ino, name string) (dentry, bool) {
-	var d dentry
-	ok := t.load(dentryKey(v, parent, name), d.fields)
+func (t *Tx) entry(v honeyant.VolumeID, parent honeyant.Ino, name string) (record.Dentry, bool) {
+	var d record.Dentry
+	ok := t.load(record.DentryKey(v, parent, name), d.Fields)
 	return d, ok
 }
 
 // putEntry makes a name stand for an inode.
 func (t *Tx) putEntry(v honeyant.VolumeID, parent honeyant.Ino, name string, a *honeyant.Attr) {
-	d := dentry{Ino: a.Ino, Type: a.Mode & honeyant.ModeType}
-	t.store(dentryKey(v, parent, name), d.fields)
+	d := record.Dentry{Ino: a.Ino, Type: a.Mode & honeyant.ModeType}
+	t.store(record.DentryKey(v, parent, name), d.Fields)
 }
 
 // child finds a name and loads what it stands for. A name without an inode is Corrupt.
@@ -39,14 +28,14 @@ func (t *Tx) child(op string, v honeyant.VolumeID, parent honeyant.Ino, name str
 	}
 	i := new(Inode)
 	if !t.loadInode(v, d.Ino, i) {
-		return nil, honeyant.E(op, honeyant.Corrupt, name, fmt.Errorf("%s is missing", inoString(d.Ino)))
+		return nil, honeyant.E(op, honeyant.Corrupt, name, fmt.Errorf("%s is missing", record.InoString(d.Ino)))
 	}
 	return i, nil
 }
 
 // named loads a directory and the inode behind one of its names, which are to part.
 func (t *Tx) named(op string, v honeyant.VolumeID, parent honeyant.Ino, name string) (dir, child *Inode, err error) {
-	if err := checkName(op, name); err != nil {
+	if err := record.CheckName(op, name); err != nil {
 		return nil, nil, err
 	}
 	if dir, err = t.directory(op, v, parent); err != nil {
@@ -61,7 +50,7 @@ func (t *Tx) named(op string, v honeyant.VolumeID, parent honeyant.Ino, name str
 // empty tells whether a directory has no entries.
 func (t *Tx) empty(v honeyant.VolumeID, dir honeyant.Ino) bool {
 	none := true
-	t.scan(dentryFrom(v, dir, 0), inoKey(tabDentry, v, dir+1), func(_, _ []byte) bool {
+	t.scan(record.DentryFrom(v, dir, 0), record.InoKey(record.TabDentry, v, dir+1), func(_, _ []byte) bool {
 		none = false
 		return false
 	})
@@ -83,3 +72,6 @@ func (t *Tx) within(op string, v honeyant.VolumeID, dir *Inode, top honeyant.Ino
 	}
 	return true, nil
 }
+
+// NameCookie is the cookie under which a listing shows a name.
+func NameCookie(name string) uint64 { return record.NameHash(name) }

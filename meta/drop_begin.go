@@ -6,11 +6,13 @@ import (
 	"slices"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
 
-// DropBegin commits that a surplus or bad replica goes. Refused with Conflict unless afterwards at least the
-// policy's copies remain in Verified on stores that are up, and nothing else of the chunk is being dropped (rule 12).
+// DropBegin commits that a surplus or bad replica goes. Refused with Conflict unless afterwards at
+// least the policy's copies remain in Verified on stores that are up, and nothing else of the chunk
+// is being dropped (rule 12).
 type DropBegin struct {
 	Volume   honeyant.VolumeID
 	Chunk    honeyant.ChunkID
@@ -33,15 +35,15 @@ func (o *DropBegin) Fields(c *wire.Codec) {
 
 func (o *DropBegin) eval(tx *Tx) (Reply, error) {
 	const op = "meta.DropBegin"
-	k := chunkKey(tabChunk, o.Volume, o.Chunk)
-	var r chunkRecord
-	if !tx.load(k, r.fields) {
+	k := record.ChunkKey(record.TabChunk, o.Volume, o.Chunk)
+	var r record.Chunk
+	if !tx.load(k, r.Fields) {
 		return nil, honeyant.E(op, honeyant.NotExist, o.Chunk.String(), tx.err)
 	}
 	conflict := func(format string, args ...any) (Reply, error) {
 		return nil, honeyant.E(op, honeyant.Conflict, o.Chunk.String(), fmt.Errorf(format, args...))
 	}
-	at := r.find(func(i ReplicaInfo) bool { return i.Replica == o.Replica })
+	at := r.Find(func(i ReplicaInfo) bool { return i.Replica == o.Replica })
 	switch {
 	case at < 0:
 		return nil, honeyant.E(op, honeyant.NotExist, o.Replica.Store.String(), errors.New("no such replica"))
@@ -49,7 +51,7 @@ func (o *DropBegin) eval(tx *Tx) (Reply, error) {
 		return &Done{}, nil
 	case r.Count == 0:
 		return conflict("the chunk is dead: it is reclaimed as a whole")
-	case r.find(func(i ReplicaInfo) bool { return i.Dropping }) >= 0:
+	case r.Find(func(i ReplicaInfo) bool { return i.Dropping }) >= 0:
 		return conflict("another replica is being dropped")
 	}
 	remain := tx.spread(r.Replicas, func(i ReplicaInfo) bool {
@@ -58,15 +60,15 @@ func (o *DropBegin) eval(tx *Tx) (Reply, error) {
 	policy := tx.policyAt(o.Volume, r.PolicyAt)
 	need := tx.wants(policy, remain)
 	if r.Replicas[at].Bad {
-		// A damaged copy may stand in the way of its own replacement: where no other node could take one,
-		// fewer good ones do, but never none.
+		// A damaged copy may stand in the way of its own replacement: where no other node could
+		// take one, fewer good ones do, but never none.
 		need = max(1, min(need, tx.homes(policy, o.Replica.Store)))
 	}
 	if remain < need {
 		return conflict("%d verified copies on stores that are up would remain, needs %d", remain, need)
 	}
 	r.Replicas[at].Dropping = true
-	tx.store(k, r.fields)
+	tx.store(k, r.Fields)
 	tx.judgeShort(o.Volume, o.Chunk, &r)
 	return &Done{}, nil
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
 
@@ -28,12 +29,12 @@ func (o *DropEnd) Fields(c *wire.Codec) {
 }
 
 func (o *DropEnd) eval(tx *Tx) (Reply, error) {
-	k := chunkKey(tabChunk, o.Volume, o.Chunk)
-	var r chunkRecord
-	if !tx.load(k, r.fields) {
+	k := record.ChunkKey(record.TabChunk, o.Volume, o.Chunk)
+	var r record.Chunk
+	if !tx.load(k, r.Fields) {
 		return &Done{}, nil // forgotten as a whole
 	}
-	at := r.find(func(i ReplicaInfo) bool { return i.Replica == o.Replica })
+	at := r.Find(func(i ReplicaInfo) bool { return i.Replica == o.Replica })
 	if at < 0 {
 		return &Done{}, nil // done before
 	}
@@ -41,7 +42,7 @@ func (o *DropEnd) eval(tx *Tx) (Reply, error) {
 		return nil, honeyant.E("meta.DropEnd", honeyant.Conflict, o.Chunk.String(), errors.New("no drop was begun"))
 	}
 	r.Replicas = slices.Delete(r.Replicas, at, at+1)
-	tx.store(k, r.fields)
+	tx.store(k, r.Fields)
 	if r.Count > 0 {
 		tx.judgeShort(o.Volume, o.Chunk, &r)
 	}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
 
@@ -27,78 +28,46 @@ type fileMap struct {
 	inline int64              // of these, inline
 }
 
-// placed is an extent record with its place.
-type placed struct {
-	Offset uint64
-	extentRecord
-}
-
-func (p *placed) end() uint64 { return p.Offset + uint64(p.Length) }
-
 // fileMap opens the extents of a file; its new ones get the version that the inode has next.
 func (t *Tx) fileMap(v honeyant.VolumeID, i *Inode) *fileMap {
 	return &fileMap{tx: t, v: v, ino: i, version: i.Attr.Version + 1}
 }
 
-// visible cuts p back to what counts under a pending cut; false if nothing is left.
-func (i *Inode) visible(p *placed) bool {
-	if i.FloorVersion == 0 || p.Version > i.FloorVersion || p.end() <= i.FloorOffset {
-		return true
-	}
-	if p.Offset >= i.FloorOffset {
-		return false
-	}
-	p.trim(p.Offset, i.FloorOffset)
-	return true
-}
-
-// trim cuts p back to what of it lies in [from, to), which must be something.
-func (p *placed) trim(from, to uint64) {
-	from, to = max(from, p.Offset), min(to, p.end())
-	skip := from - p.Offset
-	if p.Inline != nil {
-		p.Inline = p.Inline[skip : to-p.Offset]
-	} else {
-		p.ChunkOffset += uint32(skip)
-	}
-	p.Offset, p.Length = from, uint32(to-from)
-}
-
-// scanExtents goes through the extent records of a data ID that reach into [from, to),
-// whatever the floor says, in order until fn returns false. fn may keep p but must not change the state.
-func (t *Tx) scanExtents(v honeyant.VolumeID, data DataID, from, to uint64, fn func(p placed) bool) {
+// scanExtents goes through the extent records of a data ID that reach into [from, to), whatever the
+// floor says, in order until fn returns false. fn may keep p but must not change the state.
+func (t *Tx) scanExtents(v honeyant.VolumeID, data DataID, from, to uint64, fn func(p record.PlacedExtent) bool) {
 	more := true
 	emit := func(k, value []byte) bool {
-		p := placed{Offset: binary.BigEndian.Uint64(k[len(k)-8:])}
-		if err := wire.Unmarshal(value, p.fields); err != nil {
-			t.fail(honeyant.E("meta.scanExtents", honeyant.Corrupt, keyString(k), err))
+		p := record.PlacedExtent{Offset: binary.BigEndian.Uint64(k[len(k)-8:])}
+		if err := wire.Unmarshal(value, p.Fields); err != nil {
+			t.fail(honeyant.E("meta.scanExtents", honeyant.Corrupt, record.KeyString(k), err))
 			more = false
 			return false
 		}
-		if p.end() > from {
+		if p.End() > from {
 			more = fn(p)
 		}
 		return more
 	}
 	if from > 0 {
-		t.scanReverse(dataKey(tabExtent, v, data), extentKey(v, data, from), func(k, value []byte) bool {
+		t.scanReverse(record.DataKey(record.TabExtent, v, data), record.ExtentKey(v, data, from), func(k, value []byte) bool {
 			emit(k, value)
 			return false
 		})
 	}
 	if more && t.err == nil {
-		t.scan(extentKey(v, data, from), extentKey(v, data, to), emit)
+		t.scan(record.ExtentKey(v, data, from), record.ExtentKey(v, data, to), emit)
 	}
 }
 
 // scanVisible is scanExtents for what readers see.
-func (t *Tx) scanVisible(v honeyant.VolumeID, i *Inode, from, to uint64, fn func(p placed) bool) {
+func (t *Tx) scanVisible(v honeyant.VolumeID, i *Inode, from, to uint64, fn func(p record.PlacedExtent) bool) {
 	to = min(to, i.Attr.Size)
 	if from >= to || i.Covered == 0 {
 		return
 	}
-	t.scanExtents(v, i.Data, from, to, func(p placed) bool {
-		if !i.visible(&p) || p.end() <= from {
+	t.scanExtents(v, i.Data, from, to, func(p record.PlacedExtent) bool {
+		if !i.Visible(&p) || p.End() <= from {
 			return true
 		}
 		return fn(p)
@@ -106,7 +75,7 @@ func (t *Tx) scanVisible(v honeyant.VolumeID, i *Inode, from, to uint64, fn func
 }
 
 // ref notes that delta more extents refer to a chunk.
-func (m *fileMap) ref(p *placed, delta int64) {
+func (m *fileMap) ref(p *record.PlacedExtent, delta int64) {
 	m.bytes += delta * int64(p.Length)
 	if p.Inline != nil {
 		m.inline += delta * int64(p.Length)
@@ -125,25 +94,25 @@ func (m *fileMap) ref(p *placed, delta int64) {
 }
 
 // put stores an extent that overlaps none.
-func (m *fileMap) put(p *placed) {
-	m.tx.store(extentKey(m.v, m.ino.Data, p.Offset), p.fields)
-	m.top = max(m.top, p.end())
+func (m *fileMap) put(p *record.PlacedExtent) {
+	m.tx.store(record.ExtentKey(m.v, m.ino.Data, p.Offset), p.Fields)
+	m.top = max(m.top, p.End())
 	m.ref(p, 1)
 }
 
 // del removes a stored extent.
-func (m *fileMap) del(p *placed) {
-	m.tx.del(extentKey(m.v, m.ino.Data, p.Offset))
+func (m *fileMap) del(p *record.PlacedExtent) {
+	m.tx.del(record.ExtentKey(m.v, m.ino.Data, p.Offset))
 	m.ref(p, -1)
 }
 
 // overlapping lists at most limit extents that reach into [from, to), stale ones too.
-func (m *fileMap) overlapping(from, to uint64, limit int) []placed {
+func (m *fileMap) overlapping(from, to uint64, limit int) []record.PlacedExtent {
 	if from >= m.top && (m.ino.Covered == 0 || m.ino.FloorVersion == 0 && from >= m.ino.Attr.Size) {
 		return nil // nothing lies past the size but what this operation put there, and stale extents
 	}
-	var found []placed
-	m.tx.scanExtents(m.v, m.ino.Data, from, to, func(p placed) bool {
+	var found []record.PlacedExtent
+	m.tx.scanExtents(m.v, m.ino.Data, from, to, func(p record.PlacedExtent) bool {
 		found = append(found, p)
 		return len(found) < limit
 	})
@@ -155,7 +124,7 @@ func (m *fileMap) overlapping(from, to uint64, limit int) []placed {
 func (m *fileMap) cut(op string, from, to uint64, limit int) error {
 	old := m.overlapping(from, to, limit+1)
 	if len(old) > limit {
-		return honeyant.E(op, honeyant.OutOfRange, inoString(m.ino.Attr.Ino),
+		return honeyant.E(op, honeyant.OutOfRange, record.InoString(m.ino.Attr.Ino),
 			fmt.Errorf("more than %d extents in the range; ask for less at a time", limit))
 	}
 	for n := range old {
@@ -164,29 +133,29 @@ func (m *fileMap) cut(op string, from, to uint64, limit int) error {
 	return nil
 }
 
-func (m *fileMap) cutOne(p placed, from, to uint64) {
+func (m *fileMap) cutOne(p record.PlacedExtent, from, to uint64) {
 	left, right := p, p
-	keepLeft := p.Offset < from && m.ino.visible(&left)
-	keepRight := p.end() > to && m.ino.visible(&right) && right.end() > to
+	keepLeft := p.Offset < from && m.ino.Visible(&left)
+	keepRight := p.End() > to && m.ino.Visible(&right) && right.End() > to
 	if keepLeft && left.Offset == p.Offset { // stored under the same key: put alone is enough
 		m.ref(&p, -1)
 	} else {
 		m.del(&p)
 	}
 	if keepLeft {
-		left.trim(left.Offset, from)
+		left.Trim(left.Offset, from)
 		m.put(&left)
 	}
 	if keepRight {
-		right.trim(to, right.end())
+		right.Trim(to, right.End())
 		m.put(&right)
 	}
 }
 
-// write puts an extent over what there was, and joins it with neighbours that continue it.
-// alone says that no stored extent can continue it: it refers to a chunk that nothing else refers to yet.
-func (m *fileMap) write(op string, p placed, alone bool) error {
-	if err := m.cut(op, p.Offset, p.end(), MaxTouched); err != nil {
+// write puts an extent over what there was, and joins it with neighbours that continue it. alone
+// says that no stored extent can continue it: it refers to a chunk that nothing else refers to yet.
+func (m *fileMap) write(op string, p record.PlacedExtent, alone bool) error {
+	if err := m.cut(op, p.Offset, p.End(), MaxTouched); err != nil {
 		return err
 	}
 	p.Version = m.version
@@ -198,22 +167,22 @@ func (m *fileMap) write(op string, p placed, alone bool) error {
 }
 
 // join takes the extents that p continues, or that continue p, into p.
-func (m *fileMap) join(p *placed) {
-	near := m.overlapping(p.Offset-min(1, p.Offset), p.end()+1, 2)
+func (m *fileMap) join(p *record.PlacedExtent) {
+	near := m.overlapping(p.Offset-min(1, p.Offset), p.End()+1, 2)
 	for n := range near {
 		q := near[n]
 		whole := q.Length
-		if !m.ino.visible(&q) || q.Length != whole {
+		if !m.ino.Visible(&q) || q.Length != whole {
 			continue
 		}
 		switch {
-		case q.end() == p.Offset && q.continues(p):
+		case q.End() == p.Offset && q.Continues(p):
 			m.del(&q)
 			if p.Inline != nil {
 				p.Inline = append(append(make([]byte, 0, len(q.Inline)+len(p.Inline)), q.Inline...), p.Inline...)
 			}
 			p.Offset, p.ChunkOffset, p.Length = q.Offset, q.ChunkOffset, q.Length+p.Length
-		case p.end() == q.Offset && p.continues(&q):
+		case p.End() == q.Offset && p.Continues(&q):
 			m.del(&q)
 			if p.Inline != nil {
 				p.Inline = append(append(make([]byte, 0, len(q.Inline)+len(p.Inline)), p.Inline...), q.Inline...)
@@ -221,14 +190,6 @@ func (m *fileMap) join(p *placed) {
 			p.Length += q.Length
 		}
 	}
-}
-
-// continues tells whether q, which begins where p ends, can be one extent with it.
-func (p *placed) continues(q *placed) bool {
-	if p.Inline != nil || q.Inline != nil {
-		return p.Inline != nil && q.Inline != nil
-	}
-	return p.Chunk == q.Chunk && p.ChunkOffset+p.Length == q.ChunkOffset
 }
 
 // close settles the counts.

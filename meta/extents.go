@@ -4,11 +4,12 @@ import (
 	"fmt"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
 
-// Extents tells what covers [Offset, Offset+Length) of a file, and where the chunks are. The extents
-// are whole: the first and last may reach out of the range.
+// Extents tells what covers [Offset, Offset+Length) of a file, and where the chunks are. The
+// extents are whole: the first and last may reach out of the range.
 type Extents struct {
 	Volume honeyant.VolumeID
 	Ino    honeyant.Ino
@@ -51,7 +52,7 @@ func (t *Tx) extents(v honeyant.VolumeID, i *Inode, offset, length uint64, limit
 	end := offset + min(length, ^uint64(0)-offset)
 	r := &ExtentsReply{Attr: i.Attr, Until: end}
 	seen := map[honeyant.ChunkID]bool{}
-	t.scanVisible(v, i, offset, end, func(p placed) bool {
+	t.scanVisible(v, i, offset, end, func(p record.PlacedExtent) bool {
 		if len(r.Extents) == limit {
 			r.Until = r.Extents[limit-1].End()
 			return false
@@ -68,7 +69,7 @@ func (t *Tx) extents(v honeyant.VolumeID, i *Inode, offset, length uint64, limit
 		seen[e.Chunk] = true
 		ref, ok := t.chunkRef(v, e.Chunk)
 		if !ok {
-			t.fail(honeyant.E("meta.extents", honeyant.Corrupt, e.Chunk.String(), fmt.Errorf("%s uses a chunk that is not known", inoString(i.Attr.Ino))))
+			t.fail(honeyant.E("meta.extents", honeyant.Corrupt, e.Chunk.String(), fmt.Errorf("%s uses a chunk that is not known", record.InoString(i.Attr.Ino))))
 			return nil
 		}
 		r.Chunks = append(r.Chunks, ref)

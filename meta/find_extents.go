@@ -5,12 +5,13 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/kv"
+	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
 
-// FindExtents goes through a slice of all extents of the volume, in order of data ID and offset, and lists those
-// that refer to one of some chunks, whoever they belong to. There is no other way from a chunk to its files: the
-// count in its record is all that is kept (rule 13).
+// FindExtents goes through a slice of all extents of the volume, in order of data ID and offset,
+// and lists those that refer to one of some chunks, whoever they belong to. There is no other way
+// from a chunk to its files: the count in its record is all that is kept (rule 13).
 type FindExtents struct {
 	Volume honeyant.VolumeID
 	From   DataID // where to go on: the first data ID and offset to look at
@@ -49,7 +50,7 @@ func (o *FindExtents) eval(tx *Tx) (Reply, error) {
 		left = maxFindSeen
 	}
 	r := &FoundReply{EOF: true}
-	lower, upper := extentKey(o.Volume, o.From, o.Offset), kv.PrefixEnd(volumeKey(tabExtent, o.Volume, 0))
+	lower, upper := record.ExtentKey(o.Volume, o.From, o.Offset), kv.PrefixEnd(record.VolumeKey(record.TabExtent, o.Volume, 0))
 	tx.scan(lower, upper, func(k, value []byte) bool {
 		data, offset := DataID(binary.BigEndian.Uint64(k[5:])), binary.BigEndian.Uint64(k[13:])
 		if left == 0 {
@@ -57,9 +58,9 @@ func (o *FindExtents) eval(tx *Tx) (Reply, error) {
 			return false
 		}
 		left--
-		var e extentRecord
-		if err := wire.Unmarshal(value, e.fields); err != nil {
-			tx.fail(honeyant.E("meta.FindExtents", honeyant.Corrupt, keyString(k), err))
+		var e record.Extent
+		if err := wire.Unmarshal(value, e.Fields); err != nil {
+			tx.fail(honeyant.E("meta.FindExtents", honeyant.Corrupt, record.KeyString(k), err))
 			return false
 		}
 		if e.Inline == nil && wanted[e.Chunk] {
@@ -70,8 +71,8 @@ func (o *FindExtents) eval(tx *Tx) (Reply, error) {
 	return r, tx.err
 }
 
-// PlacedExtent is an extent with its place in the metadata. Data IDs are never reused, so it names bytes that never
-// change: when something else lies there, these are gone.
+// PlacedExtent is an extent with its place in the metadata. Data IDs are never reused, so it names
+// bytes that never change: when something else lies there, these are gone.
 type PlacedExtent struct {
 	Data        DataID
 	Offset      uint64 // in the file

@@ -6,36 +6,39 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/kv"
+	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
 
-// Flush carries out what a session has answered by itself under exclusive leases, in order (rules 19, 20). Each record
-// is evaluated over those before it. One is refused, and changes nothing, if
+// Flush carries out what a session has answered by itself under exclusive leases, in order (rules
+// 19, 20). Each record is evaluated over those before it. One is refused, and changes nothing, if
 //
 //   - it looks at an inode to which the session has lost the exclusive lease: Stale;
 //   - it fails here, which it can only after such a loss: with its own error;
-//   - it looks at an inode that is not a directory and that a refused one looked at, or would have made: as that one.
+//   - it looks at an inode that is not a directory and that a refused one looked at, or would have
+//     made: as that one.
 //
-// What the accepted records make is held exclusively by the session from then on. TooLarge and nothing done: it is
-// too much for one operation; flush fewer records at a time.
+// What the accepted records make is held exclusively by the session from then on. TooLarge and
+// nothing done: it is too much for one operation; flush fewer records at a time.
 type Flush struct {
 	Volume   honeyant.VolumeID
 	Records  []JournalRecord // at most MaxJournalRecords, of at most MaxJournalBytes
 	LowWater uint64          // as in Commit, whose own says nothing here
 }
 
-// JournalRecord is one change: Make without Open, Link, Unlink, Rmdir, Rename, SetAttr, SetXattr, RemoveXattr, or
-// Commit without Append.
+// JournalRecord is one change: Make without Open, Link, Unlink, Rmdir, Rename, SetAttr, SetXattr,
+// RemoveXattr, or Commit without Append.
 type JournalRecord struct {
 	Now honeyant.Time
 	Ino honeyant.Ino // of Make: the number that its inode has, from ReserveInodes
-	// Closed says that the session has nothing open that loses its last name by this: since it holds that
-	// exclusively nobody has, and it can be deleted at once.
+	// Closed says that the session has nothing open that loses its last name by this: since it
+	// holds that exclusively nobody has, and it can be deleted at once.
 	Closed bool
 	Op     Op
 }
 
-// Bounds of one Flush. It may change more keys than other operations, since its caller can not know how many.
+// Bounds of one Flush. It may change more keys than other operations, since its caller can not know
+// how many.
 const (
 	MaxJournalRecords = 2048
 	MaxJournalBytes   = 512 << 10
@@ -184,13 +187,13 @@ func (f *flushing) note(looked []OpenFile, ino honeyant.Ino, made bool) {
 
 // fresh tells whether an inode may be made under a number.
 func (f *flushing) fresh(ino honeyant.Ino) bool {
-	return ino != 0 && uint64(ino) <= f.tx.count(counterInode) && !f.load(ino, new(Inode))
+	return ino != 0 && uint64(ino) <= f.tx.count(record.CounterInode) && !f.load(ino, new(Inode))
 }
 
 // load reads an inode on nobody's account.
 func (f *flushing) load(ino honeyant.Ino, i *Inode) bool {
-	raw, ok, err := f.base.Get(inoKey(tabInode, f.v, ino))
-	return err == nil && ok && wire.Unmarshal(raw, i.fields) == nil
+	raw, ok, err := f.base.Get(record.InoKey(record.TabInode, f.v, ino))
+	return err == nil && ok && wire.Unmarshal(raw, i.Fields) == nil
 }
 
 // refuse poisons what the record is about.
@@ -275,7 +278,8 @@ func (b *inner) note(err error) {
 
 var _ kv.Reader = (*inner)(nil)
 
-// bornOpen counts what a Flush has made as open: the session may have it open, and says so to nobody (rule 22).
+// bornOpen counts what a Flush has made as open: the session may have it open, and says so to
+// nobody (rule 22).
 type bornOpen struct {
 	OpenTable
 	born map[honeyant.Ino]bool

@@ -4,12 +4,13 @@ import (
 	"slices"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
 
-// Follow is the leader's own: it makes a file like another one, whose extents it shares, from an offset on and as far as one
-// operation may go. Only what differs is changed, so that calls from 0 on catch up with a file that is being written. Whole
-// says that Dst is what Src was at one moment.
+// Follow is the leader's own: it makes a file like another one, whose extents it shares, from an
+// offset on and as far as one operation may go. Only what differs is changed, so that calls from 0
+// on catch up with a file that is being written. Whole says that Dst is what Src was at one moment.
 type Follow struct {
 	Volume  honeyant.VolumeID
 	Src     honeyant.Ino
@@ -58,8 +59,8 @@ const (
 	followSeen   = 50000 // extents looked at likewise
 )
 
-// follow lets dst have the extents that src has from an offset on; next is how far it got, 0 to the end. Then dst has
-// the attributes of src as well. The caller stores the inode.
+// follow lets dst have the extents that src has from an offset on; next is how far it got, 0 to the
+// end. Then dst has the attributes of src as well. The caller stores the inode.
 func (t *Tx) follow(op string, v honeyant.VolumeID, src, dst *Inode, from uint64) (next uint64, err error) {
 	m := t.fileMap(v, dst)
 	at, end := from, from
@@ -68,20 +69,20 @@ func (t *Tx) follow(op string, v honeyant.VolumeID, src, dst *Inode, from uint64
 			next = at
 			break
 		}
-		var want []placed
+		var want []record.PlacedExtent
 		end = ^uint64(0)
-		t.scanVisible(v, src, at, end, func(p placed) bool {
+		t.scanVisible(v, src, at, end, func(p record.PlacedExtent) bool {
 			if len(want) == followRun {
 				end = p.Offset
 				return false
 			}
-			p.trim(at, p.end())
+			p.Trim(at, p.End())
 			want = append(want, p)
 			return true
 		})
 		seen += len(want)
 		have := m.overlapping(at, end, followAtOnce+1)
-		if slices.EqualFunc(want, have, func(p, q placed) bool { return p.same(&q) }) {
+		if slices.EqualFunc(want, have, func(p, q record.PlacedExtent) bool { return p.Same(&q) }) {
 			continue
 		}
 		if len(have) > followAtOnce {
@@ -93,7 +94,7 @@ func (t *Tx) follow(op string, v honeyant.VolumeID, src, dst *Inode, from uint64
 		changed += len(have)
 		for n := range want {
 			if p := &want[n]; p.Offset < end {
-				p.trim(p.Offset, end)
+				p.Trim(p.Offset, end)
 				p.Version = m.version
 				m.put(p)
 				changed++
@@ -110,11 +111,6 @@ func (t *Tx) follow(op string, v honeyant.VolumeID, src, dst *Inode, from uint64
 	}
 	dst.Attr = a
 	return next, t.err
-}
-
-// same tells extents of the same bytes.
-func (p *placed) same(q *placed) bool {
-	return p.Offset == q.Offset && p.Length == q.Length && p.Chunk == q.Chunk && p.ChunkOffset == q.ChunkOffset && slices.Equal(p.Inline, q.Inline)
 }
 
 // FollowReply tells how far it got.

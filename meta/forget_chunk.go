@@ -6,11 +6,12 @@ import (
 	"slices"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
 
-// ForgetChunk removes a dead chunk's record once every replica named is deleted; Conflict if the chunk lives
-// or has other replicas.
+// ForgetChunk removes a dead chunk's record once every replica named is deleted; Conflict if the
+// chunk lives or has other replicas.
 type ForgetChunk struct {
 	Volume  honeyant.VolumeID
 	Chunk   honeyant.ChunkID
@@ -31,9 +32,9 @@ func (o *ForgetChunk) Fields(c *wire.Codec) {
 
 func (o *ForgetChunk) eval(tx *Tx) (Reply, error) {
 	const op = "meta.ForgetChunk"
-	k := chunkKey(tabChunk, o.Volume, o.Chunk)
-	var r chunkRecord
-	if !tx.load(k, r.fields) {
+	k := record.ChunkKey(record.TabChunk, o.Volume, o.Chunk)
+	var r record.Chunk
+	if !tx.load(k, r.Fields) {
 		return &Done{}, nil // done before
 	}
 	if r.Count > 0 || !tx.isDead(o.Volume, o.Chunk) {
@@ -45,9 +46,9 @@ func (o *ForgetChunk) eval(tx *Tx) (Reply, error) {
 		}
 	}
 	tx.del(k)
-	tx.del(chunkKey(tabDead, o.Volume, o.Chunk))
+	tx.del(record.ChunkKey(record.TabDead, o.Volume, o.Chunk))
 	for _, i := range tx.intents(o.Volume, o.Chunk) {
-		tx.del(intentKey(o.Volume, o.Chunk, i.Store))
+		tx.del(record.IntentKey(o.Volume, o.Chunk, i.Store))
 	}
 	tx.counts(o.Volume, func(c *CountsReply) { c.Dead-- })
 	return &Done{}, nil

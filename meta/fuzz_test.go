@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/honeyant/honeyant/kv"
+	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
 
@@ -150,8 +151,8 @@ func FuzzDecodeCommand(f *testing.F) {
 func FuzzRecords(f *testing.F) {
 	records := func() []func(*wire.Codec) {
 		return []func(*wire.Codec){
-			new(Inode).fields, new(dentry).fields, new(extentRecord).fields, new(queued).fields, new(chunkRecord).fields,
-			new(volumeRecord).fields, new(usageRecord).fields, new(sessionRecord).fields, new(slotRecord).fields,
+			new(Inode).Fields, new(record.Dentry).Fields, new(record.Extent).Fields, new(record.Queued).Fields, new(record.Chunk).Fields,
+			new(volumeRecord).fields, new(record.Usage).Fields, new(sessionRecord).fields, new(slotRecord).fields,
 			new(nodeRecord).fields, new(storeRecord).fields, new(intentRecord).fields, new(appliedRecord).fields, new(Token).Fields,
 		}
 	}

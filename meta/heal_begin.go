@@ -4,11 +4,12 @@ import (
 	"errors"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
 
-// HealBegin commits the intent to make one more replica of a chunk (rule 12). Conflict if the chunk is
-// dead, if Store holds or is getting or dropping one, or if an intent for it exists.
+// HealBegin commits the intent to make one more replica of a chunk (rule 12). Conflict if the chunk
+// is dead, if Store holds or is getting or dropping one, or if an intent for it exists.
 type HealBegin struct {
 	Volume honeyant.VolumeID
 	Chunk  honeyant.ChunkID
@@ -32,8 +33,8 @@ func (o *HealBegin) eval(tx *Tx) (Reply, error) {
 	conflict := func(why string) (Reply, error) {
 		return nil, honeyant.E(op, honeyant.Conflict, o.Chunk.String(), errors.New(why))
 	}
-	var r chunkRecord
-	if !tx.load(chunkKey(tabChunk, o.Volume, o.Chunk), r.fields) {
+	var r record.Chunk
+	if !tx.load(record.ChunkKey(record.TabChunk, o.Volume, o.Chunk), r.Fields) {
 		return conflict("unknown chunk")
 	}
 	if r.Count == 0 {
@@ -42,14 +43,14 @@ func (o *HealBegin) eval(tx *Tx) (Reply, error) {
 	if s, ok := tx.storeOf(o.Store); !ok || s.State != honeyant.StoreActive {
 		return conflict("the target takes no new chunks")
 	}
-	if r.find(func(i ReplicaInfo) bool { return i.Store == o.Store }) >= 0 {
+	if r.Find(func(i ReplicaInfo) bool { return i.Store == o.Store }) >= 0 {
 		return conflict("the target holds a replica")
 	}
-	k := intentKey(o.Volume, o.Chunk, o.Store)
+	k := record.IntentKey(o.Volume, o.Chunk, o.Store)
 	if _, ok := tx.get(k); ok {
 		return conflict("a replica is being made there")
 	}
-	i := intentRecord{Intent: tx.next(counterIntent)}
+	i := intentRecord{Intent: tx.next(record.CounterIntent)}
 	tx.store(k, i.fields)
 	return &HealReply{Intent: i.Intent, Chunk: tx.chunkInfo(o.Volume, o.Chunk, &r)}, nil
 }
@@ -74,13 +75,6 @@ type ChunkInfo struct {
 	PolicyAt honeyant.Ino
 	Policy   honeyant.Policy // resolved at reading, not stored
 	Replicas []ReplicaInfo
-}
-
-// ReplicaInfo is one replica with what is being done to it.
-type ReplicaInfo struct {
-	honeyant.Replica
-	Dropping bool // a drop is committed and not yet carried out (rule 5)
-	Bad      bool // a reader or the scrub found it damaged: not to be read, not yet replaced
 }
 
 // Fields encodes or decodes.

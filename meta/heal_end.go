@@ -5,11 +5,12 @@ import (
 	"fmt"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
 
-// HealEnd adds the replica that was made, if the chunk is alive and the intent current; else Stale, and
-// the copy is reclaimed like any unknown one. Generation 0 gives the intent up.
+// HealEnd adds the replica that was made, if the chunk is alive and the intent current; else Stale,
+// and the copy is reclaimed like any unknown one. Generation 0 gives the intent up.
 type HealEnd struct {
 	Volume     honeyant.VolumeID
 	Chunk      honeyant.ChunkID
@@ -36,13 +37,13 @@ func (o *HealEnd) Fields(c *wire.Codec) {
 
 func (o *HealEnd) eval(tx *Tx) (Reply, error) {
 	const op = "meta.HealEnd"
-	ck, ik := chunkKey(tabChunk, o.Volume, o.Chunk), intentKey(o.Volume, o.Chunk, o.Store)
+	ck, ik := record.ChunkKey(record.TabChunk, o.Volume, o.Chunk), record.IntentKey(o.Volume, o.Chunk, o.Store)
 	made := honeyant.Replica{Store: o.Store, Generation: o.Generation}
-	var r chunkRecord
-	known := tx.load(ck, r.fields)
+	var r record.Chunk
+	known := tx.load(ck, r.Fields)
 	var i intentRecord
 	if !tx.load(ik, i.fields) || i.Intent != o.Intent {
-		if tx.err == nil && (o.Generation == 0 || known && r.Count > 0 && r.find(func(i ReplicaInfo) bool { return i.Replica == made && !i.Dropping }) >= 0) {
+		if tx.err == nil && (o.Generation == 0 || known && r.Count > 0 && r.Find(func(i ReplicaInfo) bool { return i.Replica == made && !i.Dropping }) >= 0) {
 			return &Done{}, nil // it was done before
 		}
 		return nil, honeyant.E(op, honeyant.Stale, o.Chunk.String(), errors.New("the intent is not current"))
@@ -62,7 +63,7 @@ func (o *HealEnd) eval(tx *Tx) (Reply, error) {
 	}
 	tx.del(ik)
 	r.Replicas = append(r.Replicas, ReplicaInfo{Replica: made})
-	tx.store(ck, r.fields)
+	tx.store(ck, r.Fields)
 	tx.judgeShort(o.Volume, o.Chunk, &r)
 	return &Done{}, nil
 }

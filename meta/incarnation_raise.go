@@ -4,13 +4,14 @@ import (
 	"errors"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
 
-// RaiseIncarnation begins a new incarnation of the cluster after a forced promotion or a restore, in
-// which acknowledged changes may have been lost: all numbers go on above a gap, so that what was handed out
-// in the lost part never comes again, and all sessions end (rules 4, 6). With another From than the present
-// incarnation it has been done before, and nothing happens.
+// RaiseIncarnation begins a new incarnation of the cluster after a forced promotion or a restore,
+// in which acknowledged changes may have been lost: all numbers go on above a gap, so that what was
+// handed out in the lost part never comes again, and all sessions end (rules 4, 6). With another
+// From than the present incarnation it has been done before, and nothing happens.
 type RaiseIncarnation struct {
 	From uint32
 }
@@ -27,21 +28,21 @@ func (*RaiseIncarnation) newReply() *Done { return new(Done) }
 func (o *RaiseIncarnation) Fields(c *wire.Codec) { wire.Uint(c, &o.From) }
 
 func (o *RaiseIncarnation) eval(tx *Tx) (Reply, error) {
-	present := tx.count(counterIncarnation)
+	present := tx.count(record.CounterIncarnation)
 	if present == 0 {
 		return nil, honeyant.E("meta.RaiseIncarnation", honeyant.Invalid, "", errors.New("the cluster was never founded"))
 	}
 	if present != uint64(o.From) {
 		return &Done{}, nil
 	}
-	tx.setCount(counterIncarnation, present+1)
-	for _, counter := range []string{counterInode, counterData, counterSession, counterIntent} {
+	tx.setCount(record.CounterIncarnation, present+1)
+	for _, counter := range []string{record.CounterInode, record.CounterData, record.CounterSession, record.CounterIntent} {
 		tx.setCount(counter, tx.count(counter)+incarnationGap)
 	}
-	for _, counter := range []string{counterNode, counterStore} {
+	for _, counter := range []string{record.CounterNode, record.CounterStore} {
 		tx.setCount(counter, tx.count(counter)+100)
 	}
-	tx.next(counterMap)
+	tx.next(record.CounterMap)
 	var all []honeyant.SessionID
 	eachSession(tx, func(id honeyant.SessionID, _ *sessionRecord) { all = append(all, id) })
 	for _, id := range all {
@@ -50,11 +51,12 @@ func (o *RaiseIncarnation) eval(tx *Tx) (Reply, error) {
 	return &Done{}, nil
 }
 
-// endSession marks a session dead: it is refused from now on. CloseSession cleans up after it in steps.
+// endSession marks a session dead: it is refused from now on. CloseSession cleans up after it in
+// steps.
 func (t *Tx) endSession(id honeyant.SessionID) {
 	var s sessionRecord
-	if t.load(sessionKey(id), s.fields) && !s.Dead {
+	if t.load(record.SessionKey(id), s.fields) && !s.Dead {
 		s.Dead = true
-		t.store(sessionKey(id), s.fields)
+		t.store(record.SessionKey(id), s.fields)
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/meta/record"
 )
 
 // MaxLinks bounds the link count of an inode, so also the subdirectories of a directory.
@@ -13,7 +14,7 @@ const MaxLinks = 65000
 func (t *Tx) inode(op string, v honeyant.VolumeID, ino honeyant.Ino) (*Inode, error) {
 	i := t.slot()
 	if !t.loadInode(v, ino, i) {
-		return nil, honeyant.E(op, honeyant.Stale, inoString(ino), t.err)
+		return nil, honeyant.E(op, honeyant.Stale, record.InoString(ino), t.err)
 	}
 	return i, nil
 }
@@ -22,7 +23,7 @@ func (t *Tx) inode(op string, v honeyant.VolumeID, ino honeyant.Ino) (*Inode, er
 func (t *Tx) directory(op string, v honeyant.VolumeID, ino honeyant.Ino) (*Inode, error) {
 	i, err := t.inode(op, v, ino)
 	if err == nil && !i.Attr.IsDir() {
-		return nil, honeyant.E(op, honeyant.NotDir, inoString(ino), nil)
+		return nil, honeyant.E(op, honeyant.NotDir, record.InoString(ino), nil)
 	}
 	return i, err
 }
@@ -31,7 +32,7 @@ func (t *Tx) directory(op string, v honeyant.VolumeID, ino honeyant.Ino) (*Inode
 func (t *Tx) liveDirectory(op string, v honeyant.VolumeID, ino honeyant.Ino) (*Inode, error) {
 	i, err := t.directory(op, v, ino)
 	if err == nil && i.Attr.Nlink == 0 {
-		return nil, honeyant.E(op, honeyant.NotExist, inoString(ino), fmt.Errorf("the directory was removed"))
+		return nil, honeyant.E(op, honeyant.NotExist, record.InoString(ino), fmt.Errorf("the directory was removed"))
 	}
 	return i, err
 }
@@ -43,20 +44,20 @@ func (t *Tx) file(op string, v honeyant.VolumeID, ino honeyant.Ino) (*Inode, err
 	case err != nil:
 		return nil, err
 	case i.Attr.IsDir():
-		return nil, honeyant.E(op, honeyant.IsDir, inoString(ino), nil)
+		return nil, honeyant.E(op, honeyant.IsDir, record.InoString(ino), nil)
 	case !i.Attr.IsFile():
-		return nil, honeyant.E(op, honeyant.Invalid, inoString(ino), fmt.Errorf("not a regular file"))
+		return nil, honeyant.E(op, honeyant.Invalid, record.InoString(ino), fmt.Errorf("not a regular file"))
 	}
 	return i, nil
 }
 
-// putInode stores an inode. What changes anything of one ends here, so that here snapshots are kept as they are: only the leader's
-// own operations, which have no session, change them.
+// putInode stores an inode. What changes anything of one ends here, so that here snapshots are kept
+// as they are: only the leader's own operations, which have no session, change them.
 func (t *Tx) putInode(v honeyant.VolumeID, i *Inode) {
 	if i.Attr.Ino.InSnapshot() && (t.Session != 0 || t.Shadow) {
-		t.fail(honeyant.E("meta.putInode", honeyant.ReadOnly, inoString(i.Attr.Ino), fmt.Errorf("it belongs to a snapshot")))
+		t.fail(honeyant.E("meta.putInode", honeyant.ReadOnly, record.InoString(i.Attr.Ino), fmt.Errorf("it belongs to a snapshot")))
 	}
-	t.store(inoKey(tabInode, v, i.Attr.Ino), i.fields)
+	t.store(record.InoKey(record.TabInode, v, i.Attr.Ino), i.Fields)
 	if t.Inodes != nil {
 		t.inodes = append(t.inodes, *i)
 	}
@@ -79,8 +80,8 @@ func (t *Tx) written(i *Inode) {
 	t.changed(i)
 }
 
-// writtenAt is written for what was written at a moment that may be past: what a program saw of the times before the
-// commit stays true.
+// writtenAt is written for what was written at a moment that may be past: what a program saw of the
+// times before the commit stays true.
 func (t *Tx) writtenAt(i *Inode, at honeyant.Time) {
 	if next := i.Attr.Mtime.AfterBy1(); at.Before(next) {
 		at = next
@@ -109,8 +110,9 @@ func (t *Tx) unlinked(v honeyant.VolumeID, i *Inode) {
 	t.putNameless(v, i)
 }
 
-// replaced is unlinked for an inode whose name another one takes. Programs look for that name: one that was told this
-// inode's number a moment ago may be about to open it, so it is an orphan at first (see freshOrphans).
+// replaced is unlinked for an inode whose name another one takes. Programs look for that name: one
+// that was told this inode's number a moment ago may be about to open it, so it is an orphan at
+// first (see freshOrphans).
 func (t *Tx) replaced(v honeyant.VolumeID, i *Inode) {
 	t.loseName(i)
 	t.putNameless(v, i)
@@ -136,13 +138,13 @@ func (t *Tx) putNameless(v honeyant.VolumeID, i *Inode) {
 
 // orphan notes that an inode has no name, until it is adopted or reaped.
 func (t *Tx) orphan(v honeyant.VolumeID, ino honeyant.Ino) {
-	t.put(inoKey(tabOrphan, v, ino), nil)
+	t.put(record.InoKey(record.TabOrphan, v, ino), nil)
 	t.counts(v, func(c *CountsReply) { c.Orphans++ })
 }
 
 // adopt notes that an orphan gets a name.
 func (t *Tx) adopt(v honeyant.VolumeID, ino honeyant.Ino) {
-	t.del(inoKey(tabOrphan, v, ino))
+	t.del(record.InoKey(record.TabOrphan, v, ino))
 	t.counts(v, func(c *CountsReply) { c.Orphans-- })
 }
 
@@ -151,7 +153,7 @@ func (t *Tx) deletable(v honeyant.VolumeID, i *Inode) bool {
 	if i.Marks != 0 || i.PolicyAt == i.Attr.Ino || t.isOpen(v, i.Attr.Ino) {
 		return false
 	}
-	_, locked := t.get(inoKey(tabLocks, v, i.Attr.Ino))
+	_, locked := t.get(record.InoKey(record.TabLocks, v, i.Attr.Ino))
 	return !locked
 }
 
@@ -170,7 +172,7 @@ func (t *Tx) deleteInode(v honeyant.VolumeID, i *Inode) {
 			t.unfloor(v, i)
 		}
 	}
-	t.del(inoKey(tabInode, v, i.Attr.Ino))
+	t.del(record.InoKey(record.TabInode, v, i.Attr.Ino))
 	t.usage(v, func(u *StatFSReply) { u.Inodes-- })
 }
 
@@ -184,8 +186,8 @@ func (t *Tx) killPriv(v honeyant.VolumeID, i *Inode) {
 	if i.Attr.Mode&0o010 != 0 {
 		i.Attr.Mode &^= honeyant.ModeSetgid
 	}
-	if i.Marks&markCaps != 0 {
-		t.removeXattr(v, i, xattrCaps)
+	if i.Marks&record.MarkCaps != 0 {
+		t.removeXattr(v, i, record.XattrCaps)
 	}
 }
 
@@ -206,5 +208,3 @@ func (t *Tx) accept() {
 func (t *Tx) isOpen(v honeyant.VolumeID, ino honeyant.Ino) bool {
 	return t.Opens != nil && t.Opens.IsOpen(v, ino)
 }
-
-func inoString(ino honeyant.Ino) string { return fmt.Sprintf("inode %d", ino) }

@@ -3,11 +3,12 @@ package meta
 import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/kv"
+	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
 
-// ListIntents lists the replicas that are being made, by chunk: a new leader gives up those that nobody works
-// on any more (HealEnd with generation 0).
+// ListIntents lists the replicas that are being made, by chunk: a new leader gives up those that
+// nobody works on any more (HealEnd with generation 0).
 type ListIntents struct {
 	Volume honeyant.VolumeID
 	After  honeyant.ChunkID // chunks up to this one are left out
@@ -31,12 +32,12 @@ func (o *ListIntents) eval(tx *Tx) (Reply, error) {
 	if limit == 0 {
 		limit = 1024
 	}
-	lower := volumeKey(tabIntent, o.Volume, 0)
+	lower := record.VolumeKey(record.TabIntent, o.Volume, 0)
 	if !o.After.IsZero() {
-		lower = kv.PrefixEnd(chunkKey(tabIntent, o.Volume, o.After))
+		lower = kv.PrefixEnd(record.ChunkKey(record.TabIntent, o.Volume, o.After))
 	}
 	r := &IntentsReply{EOF: true}
-	tx.scanIntents(lower, kv.PrefixEnd(volumeKey(tabIntent, o.Volume, 0)), func(i Intent) bool {
+	tx.scanIntents(lower, kv.PrefixEnd(record.VolumeKey(record.TabIntent, o.Volume, 0)), func(i Intent) bool {
 		// All intents of one chunk come in one answer.
 		if n := len(r.Intents); n >= limit && r.Intents[n-1].Chunk != i.Chunk {
 			r.EOF = false

@@ -7,6 +7,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/kv"
+	"github.com/honeyant/honeyant/meta/record"
 )
 
 // ReclaimedFile is an inode that a session says it holds exclusively.
@@ -14,14 +15,15 @@ type ReclaimedFile struct {
 	OpenFile
 	Version uint64 // Attr.Version as of its last flush that was answered, or of the Take; 0: it is not flushed yet; or AnyVersion
 
-	// A Flush that concerns it is under way, of which the session does not know whether it was carried out: then the
-	// inode's version and ctime are these, or it is deleted if Next is 0.
+	// A Flush that concerns it is under way, of which the session does not know whether it was
+	// carried out: then the inode's version and ctime are these, or it is deleted if Next is 0.
 	InFlight  bool
 	Next      uint64
 	NextCtime honeyant.Time
 }
 
-// AnyVersion is for a file of which a session knows nothing by its lease, but has bytes that others must wait for.
+// AnyVersion is for a file of which a session knows nothing by its lease, but has bytes that others
+// must wait for.
 const AnyVersion = ^uint64(0)
 
 // SetInFlight says what the Flush that is under way leaves of the inode.
@@ -31,7 +33,8 @@ func (f *ReclaimedFile) SetInFlight(t *Touched) {
 	}
 }
 
-// leftBy tells whether an inode is as the session left it: nobody else has changed it. there is false if it does not exist.
+// leftBy tells whether an inode is as the session left it: nobody else has changed it. there is
+// false if it does not exist.
 func (f *ReclaimedFile) leftBy(a *honeyant.Attr, there bool) bool {
 	if f.Version == AnyVersion {
 		return true
@@ -53,8 +56,8 @@ type Claim struct {
 	Last  bool // there is no more
 }
 
-// Return gives exclusive leases of a session back, each unless it was taken after stamp. Those that it does not have are
-// left alone.
+// Return gives exclusive leases of a session back, each unless it was taken after stamp. Those that
+// it does not have are left alone.
 func (l *Leader) Return(ctx context.Context, s honeyant.SessionID, stamp uint64, files []OpenFile) error {
 	t, err := l.tenure()
 	if err != nil {
@@ -71,8 +74,8 @@ func (l *Leader) Return(ctx context.Context, s honeyant.SessionID, stamp uint64,
 	return nil
 }
 
-// Reclaim tells what a session holds exclusively, after a change of the epoch or of its term, and answers what of
-// that it has lost. Stale: the epoch is another by now; begin again.
+// Reclaim tells what a session holds exclusively, after a change of the epoch or of its term, and
+// answers what of that it has lost. Stale: the epoch is another by now; begin again.
 func (l *Leader) Reclaim(ctx context.Context, s honeyant.SessionID, c Claim) (lost []OpenFile, err error) {
 	t, err := l.tenure()
 	if err != nil {
@@ -90,7 +93,7 @@ func (l *Leader) Reclaim(ctx context.Context, s honeyant.SessionID, c Claim) (lo
 		tx := newTx(r, Env{})
 		lost = t.leases.reclaim(s, &c, func(f OpenFile) (*honeyant.Attr, bool) {
 			var i Inode
-			ok := tx.load(inoKey(tabInode, f.Volume, f.Ino), i.fields)
+			ok := tx.load(record.InoKey(record.TabInode, f.Volume, f.Ino), i.Fields)
 			return &i.Attr, ok
 		})
 		fault = tx.err

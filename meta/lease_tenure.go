@@ -9,20 +9,23 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/kv"
+	"github.com/honeyant/honeyant/meta/record"
 )
 
-// DoLeased is Do that also tells what the session may remember of the answer, also of a negative one, if the
-// call says Lease. The session must have renewed its leases (RenewLeases) and poll Recalls. A change that would hold its slot for
-// long, because others have to give back first what it concerns, is Busy: it was not done.
+// DoLeased is Do that also tells what the session may remember of the answer, also of a negative
+// one, if the call says Lease. The session must have renewed its leases (RenewLeases) and poll
+// Recalls. A change that would hold its slot for long, because others have to give back first what
+// it concerns, is Busy: it was not done.
 func (l *Leader) DoLeased(ctx context.Context, call Call) (Reply, Grant, error) {
 	call.yields = call.Session != 0 && !call.Retry && !ReadOnly(call.Op)
 	reply, err := l.carryOut(ctx, &call)
 	return reply, call.granted, err
 }
 
-// RenewLeases is Renew for a session that knows of epoch, of which it has forgotten all earlier ones' leases. want
-// says that it has use for leases, otherwise it has forgotten all. The leases may be used for Renewal.LeaseTTL from
-// when the renewal was sent, unless Renewal.LeaseTerm differs from what it was: then they are gone.
+// RenewLeases is Renew for a session that knows of epoch, of which it has forgotten all earlier
+// ones' leases. want says that it has use for leases, otherwise it has forgotten all. The leases
+// may be used for Renewal.LeaseTTL from when the renewal was sent, unless Renewal.LeaseTerm differs
+// from what it was: then they are gone.
 func (l *Leader) RenewLeases(ctx context.Context, s honeyant.SessionID, epoch uint64, want bool) (Renewal, error) {
 	t, err := l.tenure()
 	if err != nil {
@@ -37,16 +40,17 @@ func (l *Leader) RenewLeases(ctx context.Context, s honeyant.SessionID, epoch ui
 	if claimed {
 		t.wakeReaper()
 	}
-	// An answer tells the session that everybody still counts it alive, so it must come from the leader.
+	// An answer tells the session that everybody still counts it alive, so it must come from the
+	// leader.
 	if err := t.verifier.VerifyWithin(ctx, l.o.RenewPatience); err != nil {
 		return Renewal{}, err
 	}
 	return Renewal{Epoch: t.epoch, TTL: l.o.SessionTTL, LeaseTerm: term, LeaseTTL: l.o.LeaseTTL}, nil
 }
 
-// Recalls acknowledges what the session was told to forget, up to ack of its term, and waits until there is
-// more, or at most for hold. Each session has one such call under way at a time; a second one ends the first.
-// Fenced: the session is dead; NotLeader: ask the leader.
+// Recalls acknowledges what the session was told to forget, up to ack of its term, and waits until
+// there is more, or at most for hold. Each session has one such call under way at a time; a second
+// one ends the first. Fenced: the session is dead; NotLeader: ask the leader.
 func (l *Leader) Recalls(ctx context.Context, s honeyant.SessionID, term, ack uint64, hold time.Duration) (Recall, error) {
 	t, err := l.tenure()
 	if err != nil {
@@ -123,8 +127,8 @@ func (t *tenure) watchLeases() {
 // mostParked is how long a change waits in its slot.
 const mostParked = 250 * time.Millisecond
 
-// park waits until what was in an operation's way is over. Before the caller's time is up it is told to ask again, so
-// that it does not take this node for silent.
+// park waits until what was in an operation's way is over. Before the caller's time is up it is
+// told to ask again, so that it does not take this node for silent.
 func (t *tenure) park(ctx context.Context, call *Call, wait []<-chan struct{}) error {
 	limit, kind := time.Duration(math.MaxInt64), honeyant.Unavailable
 	if until, ok := ctx.Deadline(); ok {
@@ -166,8 +170,9 @@ func (t *tenure) await(ctx context.Context, call *Call, g *gate) error {
 	}
 }
 
-// retireLeases ends the leases of sessions that an operation is about to close while they may be alive: once
-// they are not in the list any more, the next leader would not wait for them. undo is for when it fails.
+// retireLeases ends the leases of sessions that an operation is about to close while they may be
+// alive: once they are not in the list any more, the next leader would not wait for them. undo is
+// for when it fails.
 func (t *tenure) retireLeases(ctx context.Context, call *Call) (undo func(), err error) {
 	var retired []honeyant.SessionID
 	undo = func() {
@@ -195,7 +200,8 @@ func (t *tenure) retireLeases(ctx context.Context, call *Call) (undo func(), err
 	return undo, nil
 }
 
-// changed lists inodes whose attributes, entries or extended attributes were changed, and those deleted.
+// changed lists inodes whose attributes, entries or extended attributes were changed, and those
+// deleted.
 type changed struct{ files, gone []OpenFile }
 
 func touchedBy(b *kv.Batch) changed {
@@ -205,7 +211,7 @@ func touchedBy(b *kv.Batch) changed {
 		return changed{}
 	}
 	for _, ch := range b.Changes() {
-		if f, ok := list.note(ch.Key); ok && ch.Delete && ch.Key[0] == tabInode {
+		if f, ok := list.note(ch.Key); ok && ch.Delete && ch.Key[0] == record.TabInode {
 			gone = append(gone, f)
 		}
 	}
@@ -219,7 +225,7 @@ type fileList struct {
 }
 
 func (l *fileList) note(key []byte) (f OpenFile, ok bool) {
-	if len(key) < 13 || key[0] != tabInode && key[0] != tabDentry && key[0] != tabXattr {
+	if len(key) < 13 || key[0] != record.TabInode && key[0] != record.TabDentry && key[0] != record.TabXattr {
 		return f, false
 	}
 	f = OpenFile{honeyant.VolumeID(binary.BigEndian.Uint32(key[1:])), honeyant.Ino(binary.BigEndian.Uint64(key[5:]))}

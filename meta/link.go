@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
 
@@ -13,7 +14,8 @@ type Link struct {
 	Ino    honeyant.Ino
 	Parent honeyant.Ino
 	Name   string
-	// Unnamed says that the inode never had a name (Make.Unnamed), or that it does not matter. From level 2 on.
+	// Unnamed says that the inode never had a name (Make.Unnamed), or that it does not matter. From
+	// level 2 on.
 	Unnamed bool
 }
 
@@ -35,7 +37,7 @@ func (o *Link) Fields(c *wire.Codec) {
 
 func (o *Link) eval(tx *Tx) (Reply, error) {
 	const op = "meta.Link"
-	if err := checkName(op, o.Name); err != nil {
+	if err := record.CheckName(op, o.Name); err != nil {
 		return nil, err
 	}
 	if o.Unnamed && tx.Shadow {
@@ -56,7 +58,7 @@ func (o *Link) eval(tx *Tx) (Reply, error) {
 	case i.Attr.IsDir():
 		return nil, honeyant.E(op, honeyant.NotPermitted, o.Name, fmt.Errorf("a directory has one name"))
 	case i.Attr.Nlink == 0 && !o.Unnamed:
-		return nil, honeyant.E(op, honeyant.NotExist, inoString(o.Ino), fmt.Errorf("it has no name any more"))
+		return nil, honeyant.E(op, honeyant.NotExist, record.InoString(o.Ino), fmt.Errorf("it has no name any more"))
 	case i.Attr.Nlink >= MaxLinks:
 		return nil, honeyant.E(op, honeyant.TooManyLinks, o.Name, nil)
 	}

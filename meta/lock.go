@@ -3,11 +3,13 @@ package meta
 import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/meta/filelock"
+	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
 
-// Lock takes a lock or changes its type; it never waits. POSIX locks (fcntl) belong to (session, Owner)
-// and split and merge by range; flock locks cover the whole file and belong to (session, Owner) too.
+// Lock takes a lock or changes its type; it never waits. POSIX locks (fcntl) belong to (session,
+// Owner) and split and merge by range; flock locks cover the whole file and belong to (session,
+// Owner) too.
 type Lock struct {
 	Volume honeyant.VolumeID
 	Ino    honeyant.Ino
@@ -36,7 +38,7 @@ func (o *Lock) eval(tx *Tx) (Reply, error) {
 		return &LockReply{Conflict: conflict}, err
 	}
 	tx.storeLocks(o.Volume, o.Ino, list)
-	tx.put(heldKey(tx.Session, o.Volume, o.Ino), nil)
+	tx.put(record.HeldKey(tx.Session, o.Volume, o.Ino), nil)
 	return &LockReply{Granted: true}, nil
 }
 

@@ -6,6 +6,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/meta/filelock"
+	"github.com/honeyant/honeyant/meta/record"
 )
 
 // manyLocks are n locks of a session, one owner each if owners, far from the start of the file.
@@ -20,16 +21,16 @@ func manyLocks(s honeyant.SessionID, n int, owners bool) (l Locks) {
 	return l
 }
 
-// An unlock that cuts a lock in two when the inode has as many as it may is refused, and the list stays readable: else
-// nobody could lock, close the session or delete the file any more.
+// An unlock that cuts a lock in two when the inode has as many as it may is refused, and the list
+// stays readable: else nobody could lock, close the session or delete the file any more.
 func TestUnlockDoesNotOutgrowTheList(t *testing.T) {
 	v := newVolume(t)
 	ino := v.mk(1, "f", honeyant.ModeFile)
 	v.edit(func(tx *Tx) {
 		tx.storeLocks(1, ino, manyLocks(9, filelock.Max, false))
-		tx.put(heldKey(9, 1, ino), nil)
+		tx.put(record.HeldKey(9, 1, ino), nil)
 		rec := sessionRecord{}
-		tx.store(sessionKey(9), rec.fields)
+		tx.store(record.SessionKey(9), rec.fields)
 	})
 	lock := func(from, to uint64) FileLock {
 		return FileLock{Kind: LockPosix, Write: true, Owner: 1, Start: 1<<62 + from, End: 1<<62 + to}
@@ -44,7 +45,8 @@ func TestUnlockDoesNotOutgrowTheList(t *testing.T) {
 	}
 }
 
-// A session ends although the lists of locks that its own stand in are, together, more than one operation may change.
+// A session ends although the lists of locks that its own stand in are, together, more than one
+// operation may change.
 func TestCloseSessionBesideLongLockLists(t *testing.T) {
 	const files, others = 30, 2000
 	v := newVolume(t)
@@ -53,13 +55,13 @@ func TestCloseSessionBesideLongLockLists(t *testing.T) {
 		v.edit(func(tx *Tx) {
 			own := FileLock{Kind: LockPosix, Session: 9, Owner: 1, End: 1}
 			tx.storeLocks(1, ino, append(Locks{own}, manyLocks(8, others, true)...))
-			tx.put(heldKey(9, 1, ino), nil)
-			tx.put(heldKey(8, 1, ino), nil)
+			tx.put(record.HeldKey(9, 1, ino), nil)
+			tx.put(record.HeldKey(8, 1, ino), nil)
 		})
 	}
 	for _, s := range []honeyant.SessionID{8, 9} {
 		rec := sessionRecord{}
-		v.edit(func(tx *Tx) { tx.store(sessionKey(s), rec.fields) })
+		v.edit(func(tx *Tx) { tx.store(record.SessionKey(s), rec.fields) })
 	}
 	steps := 0
 	for there := true; there; steps++ {
@@ -68,7 +70,7 @@ func TestCloseSessionBesideLongLockLists(t *testing.T) {
 		}
 		v.do(&CloseSession{Session: 9})
 		tx := newTx(v.db, Env{})
-		there = tx.load(sessionKey(9), new(sessionRecord).fields)
+		there = tx.load(record.SessionKey(9), new(sessionRecord).fields)
 	}
 	if steps < 2 {
 		t.Fatal("the lists fit one step: the test proves nothing")

@@ -4,31 +4,21 @@ import (
 	"slices"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/meta/filelock"
-	"github.com/honeyant/honeyant/rpc/wire"
+	"github.com/honeyant/honeyant/meta/record"
 )
-
-// lockFields is the record of an inode's locks.
-func lockFields(l *Locks) func(*wire.Codec) {
-	return func(c *wire.Codec) {
-		version(c, "lock list")
-		wire.Slice(c, (*[]FileLock)(l), filelock.Max, func(c *wire.Codec, f *FileLock) { f.Fields(c) })
-		c.Keep(new(string)) // locks that have changed are written anew
-	}
-}
 
 func (t *Tx) loadLocks(v honeyant.VolumeID, ino honeyant.Ino) Locks {
 	var l Locks
-	t.load(inoKey(tabLocks, v, ino), lockFields(&l))
+	t.load(record.InoKey(record.TabLocks, v, ino), record.LockFields(&l))
 	return l
 }
 
 func (t *Tx) storeLocks(v honeyant.VolumeID, ino honeyant.Ino, l Locks) {
 	if len(l) == 0 {
-		t.del(inoKey(tabLocks, v, ino))
+		t.del(record.InoKey(record.TabLocks, v, ino))
 		return
 	}
-	t.store(inoKey(tabLocks, v, ino), lockFields(&l))
+	t.store(record.InoKey(record.TabLocks, v, ino), record.LockFields(&l))
 }
 
 // dropLocks takes all locks of a session on an inode away, for a session that is over.
@@ -37,5 +27,5 @@ func (t *Tx) dropLocks(s honeyant.SessionID, v honeyant.VolumeID, ino honeyant.I
 	if l.Holds(s) {
 		t.storeLocks(v, ino, slices.DeleteFunc(l, func(h FileLock) bool { return h.Session == s }))
 	}
-	t.del(heldKey(s, v, ino))
+	t.del(record.HeldKey(s, v, ino))
 }

@@ -2,6 +2,7 @@ package meta
 
 import (
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
 
@@ -46,5 +47,5 @@ func (o *Lookup) eval(tx *Tx) (Reply, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &EntryReply{Attr: i.Attr, Bare: i.Marks&markXattr == 0}, nil
+	return &EntryReply{Attr: i.Attr, Bare: i.Marks&record.MarkXattr == 0}, nil
 }

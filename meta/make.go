@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
 
@@ -22,8 +23,8 @@ type Make struct {
 	Target    string // of a symlink
 	Exclusive bool   // an existing name is Exist; otherwise an existing regular file is answered, with Existed
 	Open      bool   // also register an open, as Open does
-	// Unnamed makes a file that has no name (O_TMPFILE), with Open: it lives until it is closed, or as long as others if Link gives
-	// it one. From level 2 on; before, Name is missed.
+	// Unnamed makes a file that has no name (O_TMPFILE), with Open: it lives until it is closed, or
+	// as long as others if Link gives it one. From level 2 on; before, Name is missed.
 	Unnamed bool
 }
 
@@ -110,7 +111,7 @@ func (o *Make) check(op string) error {
 	case o.Unnamed && (o.Name != "" || !o.Open || o.Mode&honeyant.ModeType != honeyant.ModeFile):
 		return honeyant.E(op, honeyant.Invalid, o.Name, fmt.Errorf("only an open file can be without a name"))
 	case !o.Unnamed:
-		if err := checkName(op, o.Name); err != nil {
+		if err := record.CheckName(op, o.Name); err != nil {
 			return err
 		}
 	}
@@ -153,7 +154,7 @@ func (o *Make) existing(op string, tx *Tx) (Reply, error) {
 func (o *Make) inode(tx *Tx, dir *Inode) *Inode {
 	ino := tx.NewIno
 	if ino == 0 {
-		ino = honeyant.Ino(tx.next(counterInode))
+		ino = honeyant.Ino(tx.next(record.CounterInode))
 	}
 	if o.Parent.InSnapshot() || o.Parent == honeyant.RootIno && o.Name == honeyant.SnapshotDir {
 		ino = ino.ForSnapshot()
@@ -198,8 +199,8 @@ func (r *EntryReply) Fields(c *wire.Codec) {
 	optionalAttr(c, &r.Dir)
 }
 
-// bareMode says beside the bits of a mode that an inode is bare, without extended attributes. Older nodes hand it on to the kernel, which
-// takes no notice of it.
+// bareMode says beside the bits of a mode that an inode is bare, without extended attributes. Older
+// nodes hand it on to the kernel, which takes no notice of it.
 const bareMode = 1 << 16
 
 // attrBare is attributes with bareMode.

@@ -9,6 +9,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/kv"
 	"github.com/honeyant/honeyant/kv/kvtest"
+	"github.com/honeyant/honeyant/meta/record"
 )
 
 // volume is a founded volume, changed through Eval and through the records directly.
@@ -73,9 +74,9 @@ func TestEqualCookies(t *testing.T) {
 	v := newVolume(t)
 	ino := v.mk(1, "real", honeyant.ModeFile)
 	v.edit(func(tx *Tx) {
-		d := dentry{Ino: ino, Type: honeyant.ModeFile}
+		d := record.Dentry{Ino: ino, Type: honeyant.ModeFile}
 		for _, name := range []string{"a", "ab", "b", "c"} {
-			tx.store(append(dentryFrom(1, 1, 77), name...), d.fields)
+			tx.store(append(record.DentryFrom(1, 1, 77), name...), d.Fields)
 		}
 	})
 	var seen []string

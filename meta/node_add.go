@@ -5,10 +5,12 @@ import (
 	"errors"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
 
-// AddNode takes a new node in and tells its ID. With Token the token is used up by one in the same step.
+// AddNode takes a new node in and tells its ID. With Token the token is used up by one in the same
+// step.
 type AddNode struct {
 	Name      string
 	Address   string // host:port
@@ -53,11 +55,11 @@ func (o *AddNode) eval(tx *Tx) (Reply, error) {
 		}
 	}
 	rec := nodeRecord{PublicKey: o.PublicKey, Node: honeyant.Node{
-		ID: honeyant.NodeID(tx.next(counterNode)), Name: o.Name, Address: o.Address, Zone: o.Zone, State: honeyant.NodeUp,
+		ID: honeyant.NodeID(tx.next(record.CounterNode)), Name: o.Name, Address: o.Address, Zone: o.Zone, State: honeyant.NodeUp,
 	}}
-	tx.store(nodeKey(rec.Node.ID), rec.fields)
-	tx.setCount(counterNodes, tx.count(counterNodes)+1)
-	tx.next(counterMap)
+	tx.store(record.NodeKey(rec.Node.ID), rec.fields)
+	tx.setCount(record.CounterNodes, tx.count(record.CounterNodes)+1)
+	tx.next(record.CounterMap)
 	return &NodeReply{Node: rec.Node}, nil
 }
 

@@ -2,6 +2,7 @@ package meta
 
 import (
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
 
@@ -20,9 +21,9 @@ func (o *ListNodes) Fields(c *wire.Codec) {
 
 func (o *ListNodes) eval(tx *Tx) (Reply, error) {
 	m := honeyant.Map{
-		Version: tx.count(counterMap), Incarnation: uint32(tx.count(counterIncarnation)), Epoch: tx.Epoch,
+		Version: tx.count(record.CounterMap), Incarnation: uint32(tx.count(record.CounterIncarnation)), Epoch: tx.Epoch,
 	}
-	cluster, _ := tx.get(nameKey(tabSetting, SettingCluster))
+	cluster, _ := tx.get(record.NameKey(record.TabSetting, SettingCluster))
 	m.Cluster = string(cluster)
 	level, err := tx.level()
 	if err != nil {
@@ -34,7 +35,8 @@ func (o *ListNodes) eval(tx *Tx) (Reply, error) {
 	return &MapReply{Map: m}, nil
 }
 
-// MapReply is the map as committed: removed nodes and stores included, states and capacities, but no use or liveness.
+// MapReply is the map as committed: removed nodes and stores included, states and capacities, but
+// no use or liveness.
 type MapReply struct {
 	Map honeyant.Map
 }

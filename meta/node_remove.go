@@ -5,12 +5,13 @@ import (
 	"slices"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
 
-// RemoveNode locks a node out for ever: its sessions die, its stores are removed with all replicas they
-// hold (which makes chunks short, and heal starts). Refused with Conflict, unless Force, while a chunk has
-// its last replica there.
+// RemoveNode locks a node out for ever: its sessions die, its stores are removed with all replicas
+// they hold (which makes chunks short, and heal starts). Refused with Conflict, unless Force, while
+// a chunk has its last replica there.
 type RemoveNode struct {
 	ID    honeyant.NodeID
 	Force bool
@@ -52,7 +53,7 @@ func (o *RemoveNode) eval(tx *Tx) (Reply, error) {
 	}
 	for i := range gone {
 		gone[i].Store.State = honeyant.StoreRemoved
-		tx.store(storeKey(gone[i].Store.ID), gone[i].fields)
+		tx.store(record.StoreKey(gone[i].Store.ID), gone[i].fields)
 	}
 	var over []honeyant.SessionID
 	eachSession(tx, func(id honeyant.SessionID, s *sessionRecord) {
@@ -64,8 +65,8 @@ func (o *RemoveNode) eval(tx *Tx) (Reply, error) {
 		tx.endSession(id)
 	}
 	rec.Node.State, rec.Node.Role = honeyant.NodeRemoved, honeyant.RoleNone
-	tx.store(nodeKey(o.ID), rec.fields)
-	tx.setCount(counterNodes, max(1, tx.count(counterNodes))-1)
-	tx.next(counterMap)
+	tx.store(record.NodeKey(o.ID), rec.fields)
+	tx.setCount(record.CounterNodes, max(1, tx.count(record.CounterNodes))-1)
+	tx.next(record.CounterMap)
 	return &Done{}, nil
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
 
@@ -53,8 +54,8 @@ func (o *UpdateNode) eval(tx *Tx) (Reply, error) {
 		rec.Node.Role = o.Node.Role
 	}
 	if rec.Node != was {
-		tx.store(nodeKey(rec.Node.ID), rec.fields)
-		tx.next(counterMap)
+		tx.store(record.NodeKey(rec.Node.ID), rec.fields)
+		tx.next(record.CounterMap)
 	}
 	return &NodeReply{Node: rec.Node}, nil
 }

@@ -7,11 +7,14 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/kv"
+	"github.com/honeyant/honeyant/meta/record"
 )
 
-// freshOrphans is the leader's memory of one epoch: orphans whose names were just given to others, which Reap leaves alone. A program
-// that looks a name up is told an inode's number, and opens, stats or changes that with its next request. It finds the inode, as on a local
-// disk, also if another one has taken the name in between. What an earlier leader has left is fresh at first. Safe for concurrent use.
+// freshOrphans is the leader's memory of one epoch: orphans whose names were just given to others,
+// which Reap leaves alone. A program that looks a name up is told an inode's number, and opens,
+// stats or changes that with its next request. It finds the inode, as on a local disk, also if
+// another one has taken the name in between. What an earlier leader has left is fresh at first.
+// Safe for concurrent use.
 type freshOrphans struct {
 	mu          sync.Mutex // guards all below
 	now, before map[OpenFile]struct{}
@@ -60,7 +63,7 @@ func (o *freshOrphans) turn() (ripe bool) {
 
 // orphans lists those that there are, as far as they are counted as fresh.
 func orphans(r kv.Reader) (files []OpenFile, err error) {
-	prefix := []byte{tabOrphan}
+	prefix := []byte{record.TabOrphan}
 	err = r.Scan(prefix, kv.PrefixEnd(prefix), func(k, _ []byte) bool {
 		if len(k) == 13 {
 			files = append(files, OpenFile{honeyant.VolumeID(binary.BigEndian.Uint32(k[1:])), honeyant.Ino(binary.BigEndian.Uint64(k[5:]))})

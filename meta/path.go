@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
 
@@ -37,14 +38,14 @@ func (o *Path) eval(tx *Tx) (Reply, error) {
 		return &PathReply{Orphan: true}, nil
 	}
 	if !i.Attr.IsDir() {
-		return nil, honeyant.E(op, honeyant.Unsupported, inoString(o.Ino), fmt.Errorf("only directories know their path"))
+		return nil, honeyant.E(op, honeyant.Unsupported, record.InoString(o.Ino), fmt.Errorf("only directories know their path"))
 	}
 	var names []string
 	size := 0
 	for i.Attr.Ino != honeyant.RootIno {
 		names = append(names, i.Name)
 		if size += len(i.Name) + 1; size > maxPath {
-			return nil, honeyant.E(op, honeyant.NameTooLong, inoString(o.Ino), nil)
+			return nil, honeyant.E(op, honeyant.NameTooLong, record.InoString(o.Ino), nil)
 		}
 		if i, err = tx.directory(op, o.Volume, i.Parent); err != nil {
 			return nil, err

@@ -2,6 +2,7 @@ package meta
 
 import (
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
 
@@ -41,11 +42,11 @@ func (t *Tx) policyDir(v honeyant.VolumeID, at honeyant.Ino) honeyant.Ino {
 		if at == 0 {
 			break
 		}
-		if _, ok := t.get(inoKey(tabPolicy, v, at)); ok {
+		if _, ok := t.get(record.InoKey(record.TabPolicy, v, at)); ok {
 			return at
 		}
 		var i Inode
-		if !t.load(inoKey(tabInode, v, at), i.fields) || i.PolicyAt == at {
+		if !t.load(record.InoKey(record.TabInode, v, at), i.Fields) || i.PolicyAt == at {
 			break
 		}
 		at = i.PolicyAt

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
 
@@ -44,14 +45,14 @@ func (o *SetPolicy) eval(tx *Tx) (Reply, error) {
 	}
 	if o.Ino == 0 {
 		var vol volumeRecord
-		if !tx.load(volumeKey(tabVolume, o.Volume, 0), vol.fields) {
+		if !tx.load(record.VolumeKey(record.TabVolume, o.Volume, 0), vol.fields) {
 			return nil, honeyant.E(op, honeyant.NotExist, "volume", tx.err)
 		}
 		vol.Policy = o.Policy
 		if o.Remove {
 			vol.Policy = honeyant.Policy{}
 		}
-		tx.store(volumeKey(tabVolume, o.Volume, 0), vol.fields)
+		tx.store(record.VolumeKey(record.TabVolume, o.Volume, 0), vol.fields)
 		tx.queueRetag(o.Volume, o.Ino)
 		return &Done{}, nil
 	}
@@ -59,7 +60,7 @@ func (o *SetPolicy) eval(tx *Tx) (Reply, error) {
 	if err != nil {
 		return nil, err
 	}
-	k := inoKey(tabPolicy, o.Volume, o.Ino)
+	k := record.InoKey(record.TabPolicy, o.Volume, o.Ino)
 	if o.Remove {
 		tx.del(k)
 		dir.PolicyAt = 0

@@ -4,12 +4,14 @@ import (
 	"fmt"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
 
 // Punch makes a byte range read as zero and frees what covered it (FALLOC_FL_PUNCH_HOLE,
-// FALLOC_FL_ZERO_RANGE). It never shrinks; without KeepSize it may extend the file. OutOfRange and nothing done:
-// too many extents in the range, ask for less at a time. Conflict: an earlier cut is still being freed, try again.
+// FALLOC_FL_ZERO_RANGE). It never shrinks; without KeepSize it may extend the file. OutOfRange and
+// nothing done: too many extents in the range, ask for less at a time. Conflict: an earlier cut is
+// still being freed, try again.
 type Punch struct {
 	Volume   honeyant.VolumeID
 	Ino      honeyant.Ino
@@ -68,9 +70,9 @@ func (o *Punch) eval(tx *Tx) (Reply, error) {
 func rangeEnd(op string, ino honeyant.Ino, offset, length uint64) (uint64, error) {
 	switch {
 	case length == 0:
-		return 0, honeyant.E(op, honeyant.Invalid, inoString(ino), fmt.Errorf("empty range"))
+		return 0, honeyant.E(op, honeyant.Invalid, record.InoString(ino), fmt.Errorf("empty range"))
 	case offset > honeyant.MaxFileSize || length > honeyant.MaxFileSize-offset:
-		return 0, honeyant.E(op, honeyant.TooLarge, inoString(ino), nil)
+		return 0, honeyant.E(op, honeyant.TooLarge, record.InoString(ino), nil)
 	}
 	return offset + length, nil
 }

@@ -4,11 +4,12 @@ import (
 	"fmt"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
 
-// ReadDir lists entries after (Cookie, After) in cookie order, without "." and "..". An entry that is
-// there during the whole listing is seen exactly once, whatever comes and goes (rule 27).
+// ReadDir lists entries after (Cookie, After) in cookie order, without "." and "..". An entry that
+// is there during the whole listing is seen exactly once, whatever comes and goes (rule 27).
 type ReadDir struct {
 	Volume honeyant.VolumeID
 	Dir    honeyant.Ino
@@ -44,27 +45,27 @@ func (o *ReadDir) eval(tx *Tx) (Reply, error) {
 	if limit == 0 || limit > maxDirEntries {
 		limit = maxDirEntries
 	}
-	from := dentryFrom(o.Volume, o.Dir, o.Cookie)
+	from := record.DentryFrom(o.Volume, o.Dir, o.Cookie)
 	switch {
 	case o.Cookie>>63 != 0:
 		return &ReadDirReply{EOF: true, Plus: o.Plus, Data: o.Data && o.Plus}, nil
 	case o.After != "":
 		from = append(append(from, o.After...), 0)
 	case o.Cookie != 0:
-		from = dentryFrom(o.Volume, o.Dir, o.Cookie+1)
+		from = record.DentryFrom(o.Volume, o.Dir, o.Cookie+1)
 	}
 	reply := &ReadDirReply{EOF: true, Plus: o.Plus, Data: o.Data && o.Plus}
-	tx.scan(from, inoKey(tabDentry, o.Volume, o.Dir+1), func(k, value []byte) bool {
+	tx.scan(from, record.InoKey(record.TabDentry, o.Volume, o.Dir+1), func(k, value []byte) bool {
 		if len(reply.Entries) == limit {
 			reply.EOF = false
 			return false
 		}
-		var d dentry
-		if err := wire.Unmarshal(value, d.fields); err != nil {
-			tx.fail(honeyant.E(op, honeyant.Corrupt, keyString(k), err))
+		var d record.Dentry
+		if err := wire.Unmarshal(value, d.Fields); err != nil {
+			tx.fail(honeyant.E(op, honeyant.Corrupt, record.KeyString(k), err))
 			return false
 		}
-		hash, name := splitDentry(k)
+		hash, name := record.SplitDentry(k)
 		reply.Entries = append(reply.Entries, DirEntry{Name: name, Ino: d.Ino, Type: d.Type, Cookie: hash})
 		return true
 	})
@@ -74,10 +75,10 @@ func (o *ReadDir) eval(tx *Tx) (Reply, error) {
 		for n := range reply.Entries {
 			var i Inode
 			e := &reply.Entries[n]
-			if !tx.load(inoKey(tabInode, o.Volume, e.Ino), i.fields) {
-				return nil, honeyant.E(op, honeyant.Corrupt, e.Name, fmt.Errorf("%s is missing", inoString(e.Ino)))
+			if !tx.load(record.InoKey(record.TabInode, o.Volume, e.Ino), i.Fields) {
+				return nil, honeyant.E(op, honeyant.Corrupt, e.Name, fmt.Errorf("%s is missing", record.InoString(e.Ino)))
 			}
-			e.Attr, e.Bare = i.Attr, i.Marks&markXattr == 0
+			e.Attr, e.Bare = i.Attr, i.Marks&record.MarkXattr == 0
 			if reply.Data && left > 0 {
 				left -= tx.smallFile(o.Volume, &i, e, chunks)
 			}
@@ -86,8 +87,8 @@ func (o *ReadDir) eval(tx *Tx) (Reply, error) {
 	return reply, nil
 }
 
-// smallFile tells with an entry what the file holds, if it is small, and how large the answer became by it. chunks are those
-// known already: files that were written together share some.
+// smallFile tells with an entry what the file holds, if it is small, and how large the answer
+// became by it. chunks are those known already: files that were written together share some.
 func (t *Tx) smallFile(v honeyant.VolumeID, i *Inode, e *DirEntry, chunks map[honeyant.ChunkID]honeyant.ChunkRef) (size int) {
 	if !i.Attr.IsFile() || i.Attr.Size > SmallFile {
 		return 0
@@ -111,8 +112,8 @@ func (t *Tx) onlyExtent(v honeyant.VolumeID, i *Inode, chunks map[honeyant.Chunk
 	if i.Covered == 0 || i.FloorVersion != 0 {
 		return nil
 	}
-	p := placed{}
-	if !t.load(extentKey(v, i.Data, 0), p.fields) || uint64(p.Length) < i.Attr.Size {
+	p := record.PlacedExtent{}
+	if !t.load(record.ExtentKey(v, i.Data, 0), p.Fields) || uint64(p.Length) < i.Attr.Size {
 		return nil
 	}
 	r := &ExtentsReply{Attr: i.Attr, Until: ^uint64(0), Extents: []honeyant.Extent{{Length: p.Length, Chunk: p.Chunk, ChunkOffset: p.ChunkOffset, Inline: p.Inline}}}

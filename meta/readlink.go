@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
 
@@ -31,7 +32,7 @@ func (o *ReadLink) eval(tx *Tx) (Reply, error) {
 		return nil, err
 	}
 	if !i.Attr.IsSymlink() {
-		return nil, honeyant.E(op, honeyant.Invalid, inoString(o.Ino), fmt.Errorf("not a symbolic link"))
+		return nil, honeyant.E(op, honeyant.Invalid, record.InoString(o.Ino), fmt.Errorf("not a symbolic link"))
 	}
 	return &ReadLinkReply{Target: i.Target}, nil
 }

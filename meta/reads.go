@@ -5,21 +5,23 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/kv"
+	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/meta/rounds"
 )
 
-// read evaluates a read over the applied state on the caller's goroutine, while the quorum is asked whether
-// this node leads (rule 39). Both may overlap, and the read may even come first:
+// read evaluates a read over the applied state on the caller's goroutine, while the quorum is asked
+// whether this node leads (rule 39). Both may overlap, and the read may even come first:
 //
 //   - Everything acknowledged by this tenure before the call began was applied here before it was
 //     acknowledged (M2), so the read sees it.
-//   - Everything acknowledged by an earlier leader stands in the log before this tenure's epoch-open, which
-//     was applied before the tenure began to serve.
-//   - A later leader acknowledged nothing before the call began: it would have needed the votes of a
-//     quorum, and one of those voters also belongs to the quorum that confirmed, in a round begun after the
-//     call, that this node leads.
+//   - Everything acknowledged by an earlier leader stands in the log before this tenure's
+//     epoch-open, which was applied before the tenure began to serve.
+//   - A later leader acknowledged nothing before the call began: it would have needed the votes of
+//     a quorum, and one of those voters also belongs to the quorum that confirmed, in a round begun
+//     after the call, that this node leads.
 //
-// What matters is therefore only that the round begins after the call does, and that the answer waits for it.
+// What matters is therefore only that the round begins after the call does, and that the answer
+// waits for it.
 func (t *tenure) read(ctx context.Context, call *Call) (Reply, error) {
 	switch op := call.Op.(type) {
 	case *Release:
@@ -41,7 +43,8 @@ func (t *tenure) read(ctx context.Context, call *Call) (Reply, error) {
 	}
 }
 
-// answerRead gives an answer when it is certain that this node led, and nobody remembers what it shows to be over.
+// answerRead gives an answer when it is certain that this node led, and nobody remembers what it
+// shows to be over.
 func (t *tenure) answerRead(ctx context.Context, call *Call, round *rounds.Round, ev *evaluated, g *gate) (Reply, error) {
 	if e := t.verifier.Await(ctx, round); e != nil {
 		return nil, e
@@ -52,8 +55,9 @@ func (t *tenure) answerRead(ctx context.Context, call *Call, round *rounds.Round
 	return ev.reply, ev.err
 }
 
-// evaluateApplied evaluates a read over the applied state, and registers the opens and leases that it asks for. The
-// answer waits for the gate; or the read has to be evaluated again after what it has to wait for.
+// evaluateApplied evaluates a read over the applied state, and registers the opens and leases that
+// it asks for. The answer waits for the gate; or the read has to be evaluated again after what it
+// has to wait for.
 func (t *tenure) evaluateApplied(call *Call) (ev *evaluated, g *gate, wait []<-chan struct{}) {
 	ev = &evaluated{}
 	e := t.l.state.consistent(func(r kv.Reader) {
@@ -67,9 +71,9 @@ func (t *tenure) evaluateApplied(call *Call) (ev *evaluated, g *gate, wait []<-c
 	return ev, g, wait
 }
 
-// open registers the open before it makes sure that no evaluated Reap has deleted the inode; a Reap does it
-// the other way round, under the lock. If one has, the answer has to come from the evaluation goroutine,
-// and waits for the Reap to be applied.
+// open registers the open before it makes sure that no evaluated Reap has deleted the inode; a Reap
+// does it the other way round, under the lock. If one has, the answer has to come from the
+// evaluation goroutine, and waits for the Reap to be applied.
 func (t *tenure) open(ctx context.Context, call *Call, op *Open) (Reply, error) {
 	round := t.verifier.Join()
 	reply, g, gone, err := t.openApplied(ctx, call, op)
@@ -88,7 +92,8 @@ func (t *tenure) open(ctx context.Context, call *Call, op *Open) (Reply, error) 
 	return reply, err
 }
 
-// openApplied evaluates an open over the applied state; gone says that a Reap has deleted the inode since.
+// openApplied evaluates an open over the applied state; gone says that a Reap has deleted the inode
+// since.
 func (t *tenure) openApplied(ctx context.Context, call *Call, op *Open) (reply Reply, g *gate, gone bool, err error) {
 	for {
 		t.reaping.RLock()
@@ -96,7 +101,7 @@ func (t *tenure) openApplied(ctx context.Context, call *Call, op *Open) (reply R
 		reply, err := ev.reply, ev.err
 		if err == nil && len(wait) == 0 {
 			var there bool
-			_, there, err = t.overlay.Get(inoKey(tabInode, op.Volume, op.Ino))
+			_, there, err = t.overlay.Get(record.InoKey(record.TabInode, op.Volume, op.Ino))
 			gone = !there
 		}
 		if gone || err != nil {
@@ -112,8 +117,8 @@ func (t *tenure) openApplied(ctx context.Context, call *Call, op *Open) (reply R
 	}
 }
 
-// overMeanwhile tells whether a session whose opens have just been registered is over. It may have ended between the
-// moment it was heard and the registration, which then nobody would take back.
+// overMeanwhile tells whether a session whose opens have just been registered is over. It may have
+// ended between the moment it was heard and the registration, which then nobody would take back.
 func (t *tenure) overMeanwhile(s honeyant.SessionID) bool {
 	if s == 0 || t.sessions.get(s) != nil {
 		return false
@@ -131,7 +136,7 @@ func (t *tenure) release(call *Call, op *Release) (Reply, error) {
 
 // releasedOrphan wakes the reaper if the file was only waiting for its last user.
 func (t *tenure) releasedOrphan(f OpenFile) {
-	if _, orphan, err := t.overlay.Get(inoKey(tabOrphan, f.Volume, f.Ino)); orphan && err == nil {
+	if _, orphan, err := t.overlay.Get(record.InoKey(record.TabOrphan, f.Volume, f.Ino)); orphan && err == nil {
 		t.wakeReaper()
 	}
 }

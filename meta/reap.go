@@ -7,6 +7,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/kv"
+	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
 
@@ -55,7 +56,7 @@ type reaper struct {
 
 // list gathers at most limit keys of a volume's table, with their values.
 func (r *reaper) list(table byte, limit int, want func(id uint64) bool) (ids []uint64, values [][]byte) {
-	from := volumeKey(table, r.v, 0)
+	from := record.VolumeKey(table, r.v, 0)
 	r.tx.scan(from, kv.PrefixEnd(from), func(k, value []byte) bool {
 		if id := binary.BigEndian.Uint64(k[len(from):]); want(id) {
 			ids, values = append(ids, id), append(values, bytes.Clone(value))
@@ -67,7 +68,7 @@ func (r *reaper) list(table byte, limit int, want func(id uint64) bool) (ids []u
 
 // orphans deletes orphans that nobody has open; their data are queued.
 func (r *reaper) orphans() {
-	inos, _ := r.list(tabOrphan, r.left/(4+swapAbove)+1, func(ino uint64) bool {
+	inos, _ := r.list(record.TabOrphan, r.left/(4+swapAbove)+1, func(ino uint64) bool {
 		return !(r.tx.Fresh != nil && r.tx.Fresh(r.v, honeyant.Ino(ino))) && !r.tx.isOpen(r.v, honeyant.Ino(ino))
 	})
 	for _, ino := range inos {
@@ -81,25 +82,25 @@ func (r *reaper) orphans() {
 func (r *reaper) orphan(ino honeyant.Ino) {
 	tx := r.tx
 	var i Inode
-	if !tx.load(inoKey(tabInode, r.v, ino), i.fields) {
-		tx.fail(honeyant.E("meta.Reap", honeyant.Corrupt, inoString(ino), nil))
+	if !tx.load(record.InoKey(record.TabInode, r.v, ino), i.Fields) {
+		tx.fail(honeyant.E("meta.Reap", honeyant.Corrupt, record.InoString(ino), nil))
 		return
 	}
-	if i.Marks&markXattr != 0 && !r.xattrs(ino) {
+	if i.Marks&record.MarkXattr != 0 && !r.xattrs(ino) {
 		return
 	}
 	if locks := tx.loadLocks(r.v, ino); len(locks) > 0 {
 		for n := range locks {
-			tx.del(heldKey(locks[n].Session, r.v, ino))
+			tx.del(record.HeldKey(locks[n].Session, r.v, ino))
 		}
 		tx.storeLocks(r.v, ino, nil)
 		r.left -= len(locks)
 	}
 	if i.Attr.IsDir() {
-		tx.del(inoKey(tabPolicy, r.v, ino))
+		tx.del(record.InoKey(record.TabPolicy, r.v, ino))
 	}
 	tx.deleteInode(r.v, &i)
-	tx.del(inoKey(tabOrphan, r.v, ino))
+	tx.del(record.InoKey(record.TabOrphan, r.v, ino))
 	tx.counts(r.v, func(c *CountsReply) { c.Orphans-- })
 	r.reply.Orphans++
 	r.left -= 4 + swapAbove
@@ -117,7 +118,7 @@ func (r *reaper) xattrs(ino honeyant.Ino) bool {
 		return !more
 	})
 	for _, name := range names {
-		r.tx.del(xattrKey(r.v, ino, name))
+		r.tx.del(record.XattrKey(r.v, ino, name))
 	}
 	r.left -= len(names)
 	return !more
@@ -128,14 +129,14 @@ func (r *reaper) queue() error {
 	if r.left <= 0 {
 		return nil
 	}
-	datas, values := r.list(tabQueue, r.left, func(uint64) bool { return true })
+	datas, values := r.list(record.TabQueue, r.left, func(uint64) bool { return true })
 	for n, data := range datas {
 		if r.left <= 0 {
 			return nil
 		}
-		var q queued
-		if err := wire.Unmarshal(values[n], q.fields); err != nil {
-			return honeyant.E("meta.Reap", honeyant.Corrupt, keyString(dataKey(tabQueue, r.v, DataID(data))), err)
+		var q record.Queued
+		if err := wire.Unmarshal(values[n], q.Fields); err != nil {
+			return honeyant.E("meta.Reap", honeyant.Corrupt, record.KeyString(record.DataKey(record.TabQueue, r.v, DataID(data))), err)
 		}
 		if err := r.free(DataID(data), &q); err != nil {
 			return err
@@ -145,16 +146,16 @@ func (r *reaper) queue() error {
 }
 
 // free frees a slice of one queued data ID, and forgets it when nothing is left.
-func (r *reaper) free(data DataID, q *queued) error {
+func (r *reaper) free(data DataID, q *record.Queued) error {
 	tx := r.tx
 	i := &Inode{Data: data}
-	if q.Ino != 0 && !tx.load(inoKey(tabInode, r.v, q.Ino), i.fields) {
-		return honeyant.E("meta.Reap", honeyant.Corrupt, inoString(q.Ino), fmt.Errorf("a cut is queued, but there is no inode"))
+	if q.Ino != 0 && !tx.load(record.InoKey(record.TabInode, r.v, q.Ino), i.Fields) {
+		return honeyant.E("meta.Reap", honeyant.Corrupt, record.InoString(q.Ino), fmt.Errorf("a cut is queued, but there is no inode"))
 	}
 	m := tx.fileMap(r.v, i)
 	seen, next := 0, ^uint64(0)
-	var dead []placed
-	tx.scanExtents(r.v, data, q.From, ^uint64(0), func(p placed) bool {
+	var dead []record.PlacedExtent
+	tx.scanExtents(r.v, data, q.From, ^uint64(0), func(p record.PlacedExtent) bool {
 		if len(dead) >= r.left || seen == maxReapSeen {
 			next = p.Offset
 			return false
@@ -173,14 +174,14 @@ func (r *reaper) free(data DataID, q *queued) error {
 	}
 	r.left -= len(dead) + 1
 	r.reply.Extents += uint32(len(dead))
-	k := dataKey(tabQueue, r.v, data)
+	k := record.DataKey(record.TabQueue, r.v, data)
 	if next == ^uint64(0) {
 		tx.del(k)
 		tx.counts(r.v, func(c *CountsReply) { c.Queued-- })
 		i.FloorOffset, i.FloorVersion = 0, 0
 	} else {
 		q.From = next
-		tx.store(k, q.fields)
+		tx.store(k, q.Fields)
 		r.left = 0
 	}
 	if q.Ino != 0 {

@@ -2,17 +2,9 @@ package meta
 
 import (
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
-
-// version writes or checks the version that a record begins with.
-func version(c *wire.Codec, record string) {
-	v := uint8(1)
-	wire.Uint(c, &v)
-	if v != 1 {
-		c.Failf("%s record version %d", record, v)
-	}
-}
 
 // volumeRecord is a volume.
 type volumeRecord struct {
@@ -23,24 +15,9 @@ type volumeRecord struct {
 }
 
 func (r *volumeRecord) fields(c *wire.Codec) {
-	version(c, "volume")
+	record.Version(c, "volume")
 	c.String(&r.Name, 255)
 	wire.Policy(c, &r.Policy)
-	c.Keep(&r.rest)
-}
-
-// usageRecord counts what a volume holds; each change of it is in the batch of its cause.
-type usageRecord struct {
-	StatFS StatFSReply
-	Counts CountsReply // without Chunks, which StatFS has
-
-	rest string // see wire.Codec.Keep
-}
-
-func (r *usageRecord) fields(c *wire.Codec) {
-	version(c, "usage")
-	r.StatFS.Fields(c)
-	r.Counts.Fields(c)
 	c.Keep(&r.rest)
 }
 
@@ -54,7 +31,7 @@ type sessionRecord struct {
 }
 
 func (r *sessionRecord) fields(c *wire.Codec) {
-	version(c, "session")
+	record.Version(c, "session")
 	wire.Uint(c, &r.Node)
 	c.String(&r.Name, 300)
 	c.Bool(&r.Dead)
@@ -75,7 +52,7 @@ type slotRecord struct {
 }
 
 func (r *slotRecord) fields(c *wire.Codec) {
-	version(c, "slot")
+	record.Version(c, "slot")
 	wire.Uint(c, &r.Seq)
 	wire.Uint(c, &r.Code)
 	c.Bool(&r.Failed)
@@ -95,13 +72,14 @@ type nodeRecord struct {
 }
 
 func (r *nodeRecord) fields(c *wire.Codec) {
-	version(c, "node")
+	record.Version(c, "node")
 	wire.Node(c, &r.Node)
 	c.Bytes(&r.PublicKey, 4096)
 	c.Keep(&r.rest)
 }
 
-// storeRecord is a store. Removed ones stay while chunks name them, and after that too: they are few.
+// storeRecord is a store. Removed ones stay while chunks name them, and after that too: they are
+// few.
 type storeRecord struct {
 	Store honeyant.Store
 	Key   string
@@ -110,7 +88,7 @@ type storeRecord struct {
 }
 
 func (r *storeRecord) fields(c *wire.Codec) {
-	version(c, "store")
+	record.Version(c, "store")
 	wire.Store(c, &r.Store)
 	c.String(&r.Key, 64)
 	c.Keep(&r.rest)
@@ -124,7 +102,7 @@ type intentRecord struct {
 }
 
 func (r *intentRecord) fields(c *wire.Codec) {
-	version(c, "intent")
+	record.Version(c, "intent")
 	wire.Uint(c, &r.Intent)
 	c.Keep(&r.rest)
 }
@@ -140,7 +118,7 @@ type appliedRecord struct {
 }
 
 func (r *appliedRecord) fields(c *wire.Codec) {
-	version(c, "applied")
+	record.Version(c, "applied")
 	wire.Uint(c, &r.Index)
 	wire.Uint(c, &r.Term)
 	wire.Uint(c, &r.Epoch)

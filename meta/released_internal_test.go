@@ -13,11 +13,12 @@ import (
 	"testing"
 
 	"github.com/honeyant/honeyant/kv/pebblekv"
+	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
 
-// What the first release has stored is written back by this program, at level 1, byte for byte: the first release may read it
-// again. The directory is that of test/upgrade.
+// What the first release has stored is written back by this program, at level 1, byte for byte: the
+// first release may read it again. The directory is that of test/upgrade.
 func TestRecordsOfTheFirstRelease(t *testing.T) {
 	db, err := pebblekv.Open(releasedDatabase(t), pebblekv.Options{Log: slog.New(slog.DiscardHandler)})
 	if err != nil {
@@ -28,45 +29,45 @@ func TestRecordsOfTheFirstRelease(t *testing.T) {
 	err = db.Scan([]byte{0}, []byte{0xff}, func(key, value []byte) bool {
 		var fields func(*wire.Codec)
 		switch key[0] {
-		case tabInode:
-			fields = new(Inode).fields
-		case tabDentry:
-			fields = new(dentry).fields
-		case tabExtent:
-			fields = new(extentRecord).fields
-		case tabChunk:
-			fields = new(chunkRecord).fields
-		case tabVolume:
+		case record.TabInode:
+			fields = new(Inode).Fields
+		case record.TabDentry:
+			fields = new(record.Dentry).Fields
+		case record.TabExtent:
+			fields = new(record.Extent).Fields
+		case record.TabChunk:
+			fields = new(record.Chunk).Fields
+		case record.TabVolume:
 			fields = new(volumeRecord).fields
-		case tabUsage:
-			fields = new(usageRecord).fields
-		case tabSession:
+		case record.TabUsage:
+			fields = new(record.Usage).Fields
+		case record.TabSession:
 			fields = new(sessionRecord).fields
-		case tabSlot:
+		case record.TabSlot:
 			fields = new(slotRecord).fields
-		case tabNode:
+		case record.TabNode:
 			fields = new(nodeRecord).fields
-		case tabStore:
+		case record.TabStore:
 			fields = new(storeRecord).fields
-		case tabToken:
+		case record.TabToken:
 			fields = new(Token).record
-		case tabApplied:
+		case record.TabApplied:
 			fields = new(appliedRecord).fields
 		default:
 			return true
 		}
 		seen[key[0]]++
 		if err := wire.Unmarshal(value, fields); err != nil {
-			t.Errorf("%s: %v", keyString(key), err)
+			t.Errorf("%s: %v", record.KeyString(key), err)
 		} else if again := wire.First.Marshal(fields); !bytes.Equal(again, value) {
-			t.Errorf("%s was % x, and would be written as % x", keyString(key), value, again)
+			t.Errorf("%s was % x, and would be written as % x", record.KeyString(key), value, again)
 		}
 		return true
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, table := range []byte{tabInode, tabDentry, tabExtent, tabChunk, tabVolume, tabUsage, tabNode, tabStore, tabToken, tabApplied} {
+	for _, table := range []byte{record.TabInode, record.TabDentry, record.TabExtent, record.TabChunk, record.TabVolume, record.TabUsage, record.TabNode, record.TabStore, record.TabToken, record.TabApplied} {
 		if seen[table] == 0 {
 			t.Errorf("there is no record of table %q", table)
 		}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
 
@@ -16,8 +17,8 @@ type Rename struct {
 	NewName   string
 	NoReplace bool // RENAME_NOREPLACE: an existing new name is Exist
 	Exchange  bool // RENAME_EXCHANGE: both must exist and swap places
-	// Both at once are RENAME_WHITEOUT: the old name then stands for a character device 0/0, by which overlayfs knows what was
-	// deleted. A leader that does not know it answers Invalid.
+	// Both at once are RENAME_WHITEOUT: the old name then stands for a character device 0/0, by
+	// which overlayfs knows what was deleted. A leader that does not know it answers Invalid.
 }
 
 // Whiteout tells whether it is RENAME_WHITEOUT.
@@ -68,7 +69,7 @@ func (o *Rename) eval(tx *Tx) (Reply, error) {
 		tx.replaced(o.Volume, m.target)
 		reply.Other = m.target.Attr
 	}
-	tx.del(dentryKey(o.Volume, o.OldParent, o.OldName))
+	tx.del(record.DentryKey(o.Volume, o.OldParent, o.OldName))
 	m.move(tx, o.Volume, m.source, m.oldDir, m.newDir, o.NewName)
 	if o.Whiteout() {
 		o.leaveWhiteout(tx, m)
@@ -89,7 +90,7 @@ func (o *Rename) load(op string, tx *Tx) (*renaming, error) {
 		return nil, ErrNotHeld // a journal must not promise what an older leader refuses
 	}
 	for _, name := range []string{o.OldName, o.NewName} {
-		if err := checkName(op, name); err != nil {
+		if err := record.CheckName(op, name); err != nil {
 			return nil, err
 		}
 	}
@@ -108,7 +109,7 @@ func (o *Rename) load(op string, tx *Tx) (*renaming, error) {
 		return nil, err
 	}
 	if m.newDir.Attr.Nlink == 0 {
-		return nil, honeyant.E(op, honeyant.NotExist, inoString(o.NewParent), fmt.Errorf("the directory was removed"))
+		return nil, honeyant.E(op, honeyant.NotExist, record.InoString(o.NewParent), fmt.Errorf("the directory was removed"))
 	}
 	if _, ok := tx.entry(o.Volume, o.NewParent, o.NewName); ok {
 		if m.target, err = tx.child(op, o.Volume, o.NewParent, o.NewName); err != nil {

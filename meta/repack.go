@@ -4,16 +4,19 @@ import (
 	"fmt"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
 
-// Repack is the leader's own: it makes extents of sparse chunks refer to a new chunk, which stores hold already and
-// which has the same bytes (rule 13). Each extent is compared and swapped by itself: one that is not as Moves say any more,
-// since its file was written, cut, deleted or given another policy meanwhile, stays as it is. Files do not change by
-// it: neither their versions nor what they read, and no lease stands against it. What somebody remembers of the old
-// chunk stays right until that is deleted, and is asked for again then (rule 25).
+// Repack is the leader's own: it makes extents of sparse chunks refer to a new chunk, which stores
+// hold already and which has the same bytes (rule 13). Each extent is compared and swapped by
+// itself: one that is not as Moves say any more, since its file was written, cut, deleted or given
+// another policy meanwhile, stays as it is. Files do not change by it: neither their versions nor
+// what they read, and no lease stands against it. What somebody remembers of the old chunk stays
+// right until that is deleted, and is asked for again then (rule 25).
 //
-// The old chunk dies when its last extent has gone. If no extent could be moved, the new one is dead from the start.
+// The old chunk dies when its last extent has gone. If no extent could be moved, the new one is
+// dead from the start.
 type Repack struct {
 	Volume   honeyant.VolumeID
 	Chunk    honeyant.ChunkRef // the new one
@@ -27,7 +30,8 @@ type Move struct {
 	To uint32
 }
 
-// MaxMoves bounds the extents of one Repack: each changes one key, and perhaps one of its old chunk.
+// MaxMoves bounds the extents of one Repack: each changes one key, and perhaps one of its old
+// chunk.
 const MaxMoves = 1024
 
 // Code implements Op.
@@ -101,20 +105,20 @@ func (o *Repack) eval(tx *Tx) (Reply, error) {
 
 // samePolicy tells whether a chunk's policy is still that of a directory.
 func (t *Tx) samePolicy(v honeyant.VolumeID, id honeyant.ChunkID, policyAt honeyant.Ino) bool {
-	var r chunkRecord
-	return t.load(chunkKey(tabChunk, v, id), r.fields) && r.Count > 0 && r.PolicyAt == policyAt
+	var r record.Chunk
+	return t.load(record.ChunkKey(record.TabChunk, v, id), r.Fields) && r.Count > 0 && r.PolicyAt == policyAt
 }
 
-// swap lets one extent refer to the new chunk, if it is as it was found. Its commit version stays: a pending cut
-// counts by it.
+// swap lets one extent refer to the new chunk, if it is as it was found. Its commit version stays:
+// a pending cut counts by it.
 func (o *Repack) swap(tx *Tx, m *Move) bool {
-	k := extentKey(o.Volume, m.Data, m.Offset)
-	var e extentRecord
-	if !tx.load(k, e.fields) || e.Inline != nil || e.Chunk != m.Chunk || e.ChunkOffset != m.ChunkOffset || e.Length != m.Length {
+	k := record.ExtentKey(o.Volume, m.Data, m.Offset)
+	var e record.Extent
+	if !tx.load(k, e.Fields) || e.Inline != nil || e.Chunk != m.Chunk || e.ChunkOffset != m.ChunkOffset || e.Length != m.Length {
 		return false
 	}
 	e.Chunk, e.ChunkOffset = o.Chunk.ID, m.To
-	tx.store(k, e.fields)
+	tx.store(k, e.Fields)
 	return true
 }
 

@@ -2,10 +2,12 @@ package meta
 
 import (
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
 
-// ReportBad marks a replica as damaged. Never the last good one is deleted for it: heal replaces it first.
+// ReportBad marks a replica as damaged. Never the last good one is deleted for it: heal replaces it
+// first.
 type ReportBad struct {
 	Volume  honeyant.VolumeID
 	Chunk   honeyant.ChunkID
@@ -27,17 +29,17 @@ func (o *ReportBad) Fields(c *wire.Codec) {
 }
 
 func (o *ReportBad) eval(tx *Tx) (Reply, error) {
-	k := chunkKey(tabChunk, o.Volume, o.Chunk)
-	var r chunkRecord
-	if !tx.load(k, r.fields) {
+	k := record.ChunkKey(record.TabChunk, o.Volume, o.Chunk)
+	var r record.Chunk
+	if !tx.load(k, r.Fields) {
 		return &Done{}, nil
 	}
-	at := r.find(func(i ReplicaInfo) bool { return i.Replica == o.Replica })
+	at := r.Find(func(i ReplicaInfo) bool { return i.Replica == o.Replica })
 	if at < 0 || r.Replicas[at].Bad == !o.Good {
 		return &Done{}, nil // it is gone, or said before
 	}
 	r.Replicas[at].Bad = !o.Good
-	tx.store(k, r.fields)
+	tx.store(k, r.Fields)
 	if r.Count > 0 {
 		tx.judgeShort(o.Volume, o.Chunk, &r)
 	}

@@ -4,11 +4,12 @@ import (
 	"fmt"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
 
-// ReserveInodes sets inode numbers aside for the asking session, of which it may give each to one inode that it
-// makes under an exclusive lease. Numbers that are not used are lost.
+// ReserveInodes sets inode numbers aside for the asking session, of which it may give each to one
+// inode that it makes under an exclusive lease. Numbers that are not used are lost.
 type ReserveInodes struct {
 	Count uint32 // at most MaxReserve
 }
@@ -28,8 +29,8 @@ func (o *ReserveInodes) eval(tx *Tx) (Reply, error) {
 	if o.Count == 0 || o.Count > MaxReserve {
 		return nil, honeyant.E("meta.ReserveInodes", honeyant.Invalid, "", fmt.Errorf("%d numbers", o.Count))
 	}
-	last := tx.count(counterInode)
-	tx.setCount(counterInode, last+uint64(o.Count))
+	last := tx.count(record.CounterInode)
+	tx.setCount(record.CounterInode, last+uint64(o.Count))
 	return &ReservedReply{First: honeyant.Ino(last + 1)}, nil
 }
 

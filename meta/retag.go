@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
 
@@ -56,7 +57,7 @@ func (o *Retag) eval(tx *Tx) (Reply, error) {
 	if len(w.stack) > 0 {
 		reply.Next = wire.Marshal(w.fields)
 		if len(reply.Next) > maxRetagCursor {
-			return nil, honeyant.E(op, honeyant.Loop, inoString(o.Ino), fmt.Errorf("directories nested too deep"))
+			return nil, honeyant.E(op, honeyant.Loop, record.InoString(o.Ino), fmt.Errorf("directories nested too deep"))
 		}
 	}
 	tx.retagged(o.Volume, o.Ino, o.After, reply.Next)
@@ -96,9 +97,9 @@ func (w *retagging) step(op string) error {
 	w.left--
 	level := &w.stack[len(w.stack)-1]
 	var i Inode
-	if !w.tx.load(inoKey(tabInode, w.op.Volume, level.Ino), i.fields) {
+	if !w.tx.load(record.InoKey(record.TabInode, w.op.Volume, level.Ino), i.Fields) {
 		if len(w.stack) == 1 {
-			return honeyant.E(op, honeyant.Stale, inoString(level.Ino), w.tx.err)
+			return honeyant.E(op, honeyant.Stale, record.InoString(level.Ino), w.tx.err)
 		}
 		w.pop() // it went meanwhile
 		return nil
@@ -121,15 +122,15 @@ func (w *retagging) pop() { w.stack = w.stack[:len(w.stack)-1] }
 func (w *retagging) directory(level *retagLevel, dir *Inode) {
 	var below []honeyant.Ino
 	cookie := uint64(0)
-	w.tx.scan(dentryFrom(w.op.Volume, level.Ino, level.Next+1), inoKey(tabDentry, w.op.Volume, level.Ino+1), func(k, value []byte) bool {
-		hash, _ := splitDentry(k)
+	w.tx.scan(record.DentryFrom(w.op.Volume, level.Ino, level.Next+1), record.InoKey(record.TabDentry, w.op.Volume, level.Ino+1), func(k, value []byte) bool {
+		hash, _ := record.SplitDentry(k)
 		if cookie != 0 && hash != cookie {
 			return false
 		}
 		cookie = hash
-		var d dentry
-		if err := wire.Unmarshal(value, d.fields); err != nil {
-			w.tx.fail(honeyant.E("meta.Retag", honeyant.Corrupt, keyString(k), err))
+		var d record.Dentry
+		if err := wire.Unmarshal(value, d.Fields); err != nil {
+			w.tx.fail(honeyant.E("meta.Retag", honeyant.Corrupt, record.KeyString(k), err))
 		}
 		below = append(below, d.Ino)
 		return true
@@ -141,7 +142,7 @@ func (w *retagging) directory(level *retagLevel, dir *Inode) {
 	level.Next = cookie
 	for _, ino := range below {
 		var i Inode
-		if !w.tx.load(inoKey(tabInode, w.op.Volume, ino), i.fields) {
+		if !w.tx.load(record.InoKey(record.TabInode, w.op.Volume, ino), i.Fields) {
 			continue
 		}
 		w.left--
@@ -163,7 +164,7 @@ func (w *retagging) directory(level *retagLevel, dir *Inode) {
 func (w *retagging) file(level *retagLevel, i *Inode) error {
 	var chunks []honeyant.ChunkID
 	done := true
-	w.tx.scanExtents(w.op.Volume, i.Data, level.Next, ^uint64(0), func(p placed) bool {
+	w.tx.scanExtents(w.op.Volume, i.Data, level.Next, ^uint64(0), func(p record.PlacedExtent) bool {
 		if len(chunks) >= max(w.left, 1) {
 			level.Next, done = p.Offset, false
 			return false
@@ -175,14 +176,14 @@ func (w *retagging) file(level *retagLevel, i *Inode) error {
 	})
 	for _, id := range chunks {
 		w.left--
-		k := chunkKey(tabChunk, w.op.Volume, id)
-		var r chunkRecord
-		if !w.tx.load(k, r.fields) {
+		k := record.ChunkKey(record.TabChunk, w.op.Volume, id)
+		var r record.Chunk
+		if !w.tx.load(k, r.Fields) {
 			continue
 		}
 		if r.PolicyAt != i.PolicyAt {
 			r.PolicyAt = i.PolicyAt
-			w.tx.store(k, r.fields)
+			w.tx.store(k, r.Fields)
 			w.changed++
 		}
 		w.tx.judgeShort(w.op.Volume, id, &r) // the policy itself may have changed

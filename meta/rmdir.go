@@ -2,6 +2,7 @@ package meta
 
 import (
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
 
@@ -36,7 +37,7 @@ func (o *Rmdir) eval(tx *Tx) (Reply, error) {
 	if !tx.empty(o.Volume, i.Attr.Ino) {
 		return nil, honeyant.E(op, honeyant.NotEmpty, o.Name, nil)
 	}
-	tx.del(dentryKey(o.Volume, o.Parent, o.Name))
+	tx.del(record.DentryKey(o.Volume, o.Parent, o.Name))
 	tx.unlinked(o.Volume, i)
 	dir.Attr.Nlink--
 	tx.dirChanged(dir)

@@ -5,6 +5,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/kv"
+	"github.com/honeyant/honeyant/meta/record"
 )
 
 // run evaluates one call, on the evaluation goroutine.
@@ -93,8 +94,8 @@ type evaluated struct {
 	err     error
 }
 
-// answer gives an answer that changes nothing. Together with changes it rides on their batch, whose commit
-// proves that this node led; alone its caller has to make sure.
+// answer gives an answer that changes nothing. Together with changes it rides on their batch, whose
+// commit proves that this node led; alone its caller has to make sure.
 func (t *tenure) answer(p *pending, reply Reply, err error, g *gate) {
 	if t.cur.batch.Len() > 0 {
 		t.cur.waiters = append(t.cur.waiters, waiter{p: p, reply: reply, err: err, gate: g})
@@ -103,8 +104,9 @@ func (t *tenure) answer(p *pending, reply Reply, err error, g *gate) {
 	p.done <- outcome{reply: reply, err: err, unsure: true, after: t.last, gate: g}
 }
 
-// repeated deals with a seq that the slot knows (M4): the last one gets the stored answer when its batch is
-// applied, lower ones are refused. Higher ones run: errors that changed nothing may have taken numbers.
+// repeated deals with a seq that the slot knows (M4): the last one gets the stored answer when its
+// batch is applied, lower ones are refused. Higher ones run: errors that changed nothing may have
+// taken numbers.
 func (t *tenure) repeated(p *pending, s *session) bool {
 	call := p.call
 	sl := s.slots[call.Slot]
@@ -134,8 +136,8 @@ func (t *tenure) repeated(p *pending, s *session) bool {
 	return true
 }
 
-// evaluateCall runs the operation over the overlay. A lock that a suspect session holds is taken from it by
-// ending that session (rule 18).
+// evaluateCall runs the operation over the overlay. A lock that a suspect session holds is taken
+// from it by ending that session (rule 18).
 func (t *tenure) evaluateCall(call *Call, s *session) *evaluated {
 	for range 16 { // as many sessions may hold parts of one range
 		ev := &evaluated{tx: newTx(t.view, t.env(call, s))}
@@ -167,7 +169,8 @@ func (t *tenure) env(call *Call, s *session) Env {
 	return env
 }
 
-// endSuspect closes a session that has been silent for too long, or is dead with its locks not cleaned up.
+// endSuspect closes a session that has been silent for too long, or is dead with its locks not
+// cleaned up.
 func (t *tenure) endSuspect(id honeyant.SessionID) bool {
 	s := t.sessions.get(id)
 	if s != nil && !s.closing && (t.sessions.silence(s) <= t.l.o.SessionTTL || t.stalled()) {
@@ -194,12 +197,12 @@ func (t *tenure) keep(s *session, call *Call, rec *slotRecord, ev *evaluated) {
 		s.lowWater = max(s.lowWater, flush.LowWater)
 	}
 	rec.LowWater = s.lowWater
-	ev.changes.Put(slotKey(s.id, call.Slot), ev.tx.Level.Marshal(rec.fields))
+	ev.changes.Put(record.SlotKey(s.id, call.Slot), ev.tx.Level.Marshal(rec.fields))
 	s.slots[call.Slot] = &slot{record: *rec}
 }
 
-// join adds the changes of one call, which g stands for, to the present batch, and notes what the leader's memory has
-// to learn.
+// join adds the changes of one call, which g stands for, to the present batch, and notes what the
+// leader's memory has to learn.
 func (t *tenure) join(call *Call, ev *evaluated, g *gate) {
 	t.leases.accepted()
 	f := t.cur
@@ -242,14 +245,15 @@ func (t *tenure) learn(op Op, reply Reply, f *flight) {
 	}
 }
 
-// feedsReaper tells whether the changes leave something to delete, but for so many orphans whose turn comes later.
+// feedsReaper tells whether the changes leave something to delete, but for so many orphans whose
+// turn comes later.
 func feedsReaper(b *kv.Batch, fresh int) bool {
 	orphans := 0
 	for _, ch := range b.Changes() {
-		if !ch.Delete && (ch.Key[0] == tabQueue || ch.Key[0] == tabRetag) {
+		if !ch.Delete && (ch.Key[0] == record.TabQueue || ch.Key[0] == record.TabRetag) {
 			return true
 		}
-		if !ch.Delete && ch.Key[0] == tabOrphan {
+		if !ch.Delete && ch.Key[0] == record.TabOrphan {
 			orphans++
 		}
 	}

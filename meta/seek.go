@@ -2,6 +2,7 @@ package meta
 
 import (
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
 
@@ -32,17 +33,17 @@ func (o *Seek) eval(tx *Tx) (Reply, error) {
 	if err != nil {
 		return nil, err
 	}
-	none := honeyant.E(op, honeyant.NoDevice, inoString(o.Ino), nil)
+	none := honeyant.E(op, honeyant.NoDevice, record.InoString(o.Ino), nil)
 	if o.Offset >= i.Attr.Size {
 		return nil, none
 	}
 	at, found := o.Offset, o.Hole
-	tx.scanVisible(o.Volume, i, o.Offset, i.Attr.Size, func(p placed) bool {
+	tx.scanVisible(o.Volume, i, o.Offset, i.Attr.Size, func(p record.PlacedExtent) bool {
 		if o.Hole {
 			if p.Offset > at {
 				return false
 			}
-			at = p.end()
+			at = p.End()
 			return at < i.Attr.Size
 		}
 		at, found = max(at, p.Offset), true

@@ -2,6 +2,7 @@ package meta
 
 import (
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
 
@@ -19,7 +20,7 @@ func (o *ListSessions) Fields(c *wire.Codec) {
 }
 
 func (o *ListSessions) eval(tx *Tx) (Reply, error) {
-	r := &SessionsReply{Next: honeyant.SessionID(tx.count(counterSession) + 1)}
+	r := &SessionsReply{Next: honeyant.SessionID(tx.count(record.CounterSession) + 1)}
 	eachSession(tx, func(id honeyant.SessionID, rec *sessionRecord) {
 		r.Sessions = append(r.Sessions, SessionInfo{ID: id, Node: rec.Node, Name: rec.Name, Dead: rec.Dead})
 	})
@@ -48,8 +49,8 @@ func (s *SessionInfo) Fields(c *wire.Codec) {
 	wire.Uint(c, &s.LowWater)
 }
 
-// SessionsReply is a list of sessions. A session that is not listed, or is Dead, and whose number is below
-// Next, is over for ever: its late commits are refused (rule 10).
+// SessionsReply is a list of sessions. A session that is not listed, or is Dead, and whose number
+// is below Next, is over for ever: its late commits are refused (rule 10).
 type SessionsReply struct {
 	Sessions []SessionInfo
 	Next     honeyant.SessionID // the number that the next session will have

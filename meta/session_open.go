@@ -4,6 +4,7 @@ import (
 	"errors"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
 
@@ -30,9 +31,9 @@ func (o *OpenSession) eval(tx *Tx) (Reply, error) {
 			return nil, honeyant.E("meta.OpenSession", honeyant.NotPermitted, o.Node.String(), errors.New("not a member"))
 		}
 	}
-	id := honeyant.SessionID(tx.next(counterSession))
+	id := honeyant.SessionID(tx.next(record.CounterSession))
 	rec := sessionRecord{Node: o.Node, Name: o.Name}
-	tx.store(sessionKey(id), rec.fields)
+	tx.store(record.SessionKey(id), rec.fields)
 	return &SessionReply{Session: id, Incarnation: tx.Incarnation, Epoch: tx.Epoch}, nil
 }
 

@@ -4,11 +4,13 @@ import (
 	"fmt"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
 
-// SetAttr changes the attributes that Valid names. A smaller size cuts: bytes past it read as
-// zero if the file grows again (rule 24). Conflict: an earlier large cut is still being freed, try again.
+// SetAttr changes the attributes that Valid names. A smaller size cuts: bytes past it read as zero
+// if the file grows again (rule 24). Conflict: an earlier large cut is still being freed, try
+// again.
 type SetAttr struct {
 	Volume honeyant.VolumeID
 	Ino    honeyant.Ino
@@ -81,21 +83,21 @@ func (o *SetAttr) eval(tx *Tx) (Reply, error) {
 
 func (o *SetAttr) check(op string, i *Inode) error {
 	if o.Valid&SetMode != 0 && i.Attr.IsSymlink() {
-		return honeyant.E(op, honeyant.Unsupported, inoString(o.Ino), fmt.Errorf("a symbolic link has no mode"))
+		return honeyant.E(op, honeyant.Unsupported, record.InoString(o.Ino), fmt.Errorf("a symbolic link has no mode"))
 	}
 	if o.Valid&SetAtime != 0 && o.Atime.Nsec > maxNsec || o.Valid&SetMtime != 0 && o.Mtime.Nsec > maxNsec {
-		return honeyant.E(op, honeyant.Invalid, inoString(o.Ino), fmt.Errorf("nanoseconds out of range"))
+		return honeyant.E(op, honeyant.Invalid, record.InoString(o.Ino), fmt.Errorf("nanoseconds out of range"))
 	}
 	if o.Valid&SetSize == 0 {
 		return nil
 	}
 	switch {
 	case i.Attr.IsDir():
-		return honeyant.E(op, honeyant.IsDir, inoString(o.Ino), nil)
+		return honeyant.E(op, honeyant.IsDir, record.InoString(o.Ino), nil)
 	case !i.Attr.IsFile():
-		return honeyant.E(op, honeyant.Invalid, inoString(o.Ino), fmt.Errorf("not a regular file"))
+		return honeyant.E(op, honeyant.Invalid, record.InoString(o.Ino), fmt.Errorf("not a regular file"))
 	case o.Size > honeyant.MaxFileSize:
-		return honeyant.E(op, honeyant.TooLarge, inoString(o.Ino), nil)
+		return honeyant.E(op, honeyant.TooLarge, record.InoString(o.Ino), nil)
 	}
 	return nil
 }

@@ -1,6 +1,7 @@
 package meta
 
 import (
+	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
 
@@ -20,12 +21,12 @@ func (o *GetSetting) Fields(c *wire.Codec) {
 }
 
 func (o *GetSetting) eval(tx *Tx) (Reply, error) {
-	v, _ := tx.get(nameKey(tabSetting, o.Name))
+	v, _ := tx.get(record.NameKey(record.TabSetting, o.Name))
 	return &SettingReply{Value: v}, nil
 }
 
 // SettingKey is the key of a named value in the database, for who watches what is applied.
-func SettingKey(name string) []byte { return nameKey(tabSetting, name) }
+func SettingKey(name string) []byte { return record.NameKey(record.TabSetting, name) }
 
 // SettingReply is a value.
 type SettingReply struct {

@@ -6,6 +6,7 @@ import (
 	"strconv"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
 
@@ -42,7 +43,7 @@ func (o *PutSetting) eval(tx *Tx) (Reply, error) {
 	if err := o.checkLevel(tx); err != nil {
 		return nil, err
 	}
-	k := nameKey(tabSetting, o.Name)
+	k := record.NameKey(record.TabSetting, o.Name)
 	old, was := tx.get(k)
 	if o.Compare && !bytes.Equal(old, o.Expect) {
 		return nil, honeyant.E(op, honeyant.Conflict, o.Name, nil)
@@ -76,7 +77,7 @@ func (o *PutSetting) checkLevel(tx *Tx) error {
 // FeatureLevel is the highest level of formats that this program reads (rule 34).
 const FeatureLevel = uint32(wire.Newest)
 
-var levelKey = nameKey(tabSetting, SettingFeatureLevel)
+var levelKey = record.NameKey(record.TabSetting, SettingFeatureLevel)
 
 // level is that of the colony's formats, as committed.
 func (t *Tx) level() (wire.Level, error) {

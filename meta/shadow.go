@@ -9,16 +9,18 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/kv"
+	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
 
-// ErrNotHeld says that an operation looks at something that a Shadow does not hold: the leader has to be asked.
+// ErrNotHeld says that an operation looks at something that a Shadow does not hold: the leader has
+// to be asked.
 var ErrNotHeld = errors.New("meta: not all that the operation looks at is leased exclusively")
 
-// Shadow is the part of the state that a session holds exclusive leases on, with its own changes that have not
-// reached the leader yet. Operations are evaluated over it by the same code as at the leader, so that a
-// Flush of them comes out the same there. What it does not hold it does not guess: ErrNotHeld. Not safe
-// for concurrent use.
+// Shadow is the part of the state that a session holds exclusive leases on, with its own changes
+// that have not reached the leader yet. Operations are evaluated over it by the same code as at the
+// leader, so that a Flush of them comes out the same there. What it does not hold it does not
+// guess: ErrNotHeld. Not safe for concurrent use.
 type Shadow struct {
 	v     honeyant.VolumeID
 	open  func(honeyant.Ino) bool // has the session the inode open
@@ -76,8 +78,8 @@ func (t *Touched) Fields(c *wire.Codec) {
 // recordCost is about what a record takes besides its key and value, in bytes.
 const recordCost = 96
 
-// NewShadow makes a Shadow that holds nothing. open tells whether the session has an inode open, spare hands out
-// numbers that ReserveInodes gave to this session.
+// NewShadow makes a Shadow that holds nothing. open tells whether the session has an inode open,
+// spare hands out numbers that ReserveInodes gave to this session.
 func NewShadow(v honeyant.VolumeID, open func(honeyant.Ino) bool, spare func() uint64) *Shadow {
 	s := &Shadow{v: v, open: open, spare: spare}
 	s.Clear()
@@ -107,8 +109,8 @@ func (s *Shadow) IsDir(ino honeyant.Ino) bool {
 	return h != nil && h.dir
 }
 
-// Leave says that an inode is about to be given back: from now on only Commit may look at it. False if it is
-// not held.
+// Leave says that an inode is about to be given back: from now on only Commit may look at it. False
+// if it is not held.
 func (s *Shadow) Leave(ino honeyant.Ino) bool {
 	h := s.held[ino]
 	if h != nil {
@@ -165,7 +167,8 @@ func (s *Shadow) Attr(ino honeyant.Ino) (honeyant.Attr, bool) {
 	return i.Attr, ok
 }
 
-// Turn tells when the lease on an inode was granted, and when an operation changed it last; zero if it is not held.
+// Turn tells when the lease on an inode was granted, and when an operation changed it last; zero if
+// it is not held.
 func (s *Shadow) Turn(ino honeyant.Ino) (granted, changed time.Time) {
 	if h := s.held[ino]; h != nil {
 		return h.taken, h.changed
@@ -194,8 +197,8 @@ func (s *Shadow) inode(ino honeyant.Ino) (i Inode, ok bool) {
 	if have := s.fresh[ino]; have != nil {
 		return *have, true
 	}
-	raw, ok, err := s.over.Get(inoKey(tabInode, s.v, ino))
-	if !ok || err != nil || wire.Unmarshal(raw, i.fields) != nil {
+	raw, ok, err := s.over.Get(record.InoKey(record.TabInode, s.v, ino))
+	if !ok || err != nil || wire.Unmarshal(raw, i.Fields) != nil {
 		return i, false
 	}
 	kept := i
@@ -211,15 +214,15 @@ func (s *Shadow) keep(i *Inode) {
 	s.fresh[i.Attr.Ino] = i
 }
 
-// Child is what a name in a held directory stands for, and its type, such as honeyant.ModeDir; ok false if the directory is not held
-// or there is no such name.
+// Child is what a name in a held directory stands for, and its type, such as honeyant.ModeDir; ok
+// false if the directory is not held or there is no such name.
 func (s *Shadow) Child(dir honeyant.Ino, name string) (ino honeyant.Ino, kind uint32, ok bool) {
 	if s.held[dir] == nil {
 		return 0, 0, false
 	}
-	raw, ok, err := s.over.Get(dentryKey(s.v, dir, name))
-	var d dentry
-	if !ok || err != nil || wire.Unmarshal(raw, d.fields) != nil {
+	raw, ok, err := s.over.Get(record.DentryKey(s.v, dir, name))
+	var d record.Dentry
+	if !ok || err != nil || wire.Unmarshal(raw, d.Fields) != nil {
 		return 0, 0, false
 	}
 	return d.Ino, d.Type, true
@@ -233,18 +236,20 @@ func (s *Shadow) Until(dir honeyant.Ino) uint64 {
 	return 0
 }
 
-// Knows tells whether a directory is held and known as far as a name, so that Child says if it is there.
+// Knows tells whether a directory is held and known as far as a name, so that Child says if it is
+// there.
 func (s *Shadow) Knows(dir honeyant.Ino, name string) bool {
-	return nameHash(name) < s.Until(dir)
+	return record.NameHash(name) < s.Until(dir)
 }
 
-// Ahead is about how many names of a held directory have to be told until this one is known; whole, until all are.
+// Ahead is about how many names of a held directory have to be told until this one is known; whole,
+// until all are.
 func (s *Shadow) Ahead(dir honeyant.Ino, name string) (names, whole uint64) {
 	h := s.held[dir]
 	if h == nil || h.until == AllNames {
 		return 0, 0
 	}
-	if hash := nameHash(name); hash >= h.until {
+	if hash := record.NameHash(name); hash >= h.until {
 		names = (hash-h.until)/max(h.gap, 1) + 1
 	}
 	return names, (1<<63-h.until)/max(h.gap, 1) + 1
@@ -263,9 +268,9 @@ func (s *Shadow) Children(dir honeyant.Ino, fn func(ino honeyant.Ino, dir bool))
 	if h := s.held[dir]; h == nil || !h.dir {
 		return
 	}
-	s.scanOwn(dentryFrom(s.v, dir, 0), inoKey(tabDentry, s.v, dir+1), func(_, value []byte) {
-		var d dentry
-		if wire.Unmarshal(value, d.fields) == nil && s.held[d.Ino] != nil {
+	s.scanOwn(record.DentryFrom(s.v, dir, 0), record.InoKey(record.TabDentry, s.v, dir+1), func(_, value []byte) {
+		var d record.Dentry
+		if wire.Unmarshal(value, d.Fields) == nil && s.held[d.Ino] != nil {
 			fn(d.Ino, s.held[d.Ino].dir)
 		}
 	})
@@ -280,13 +285,13 @@ type Subdir struct {
 // followMost is how many names of a directory are looked at to find the next one in their order.
 const followMost = 512
 
-// Following finds the directories next to a name in a held directory, in the order of a listing and, if it is not too large, in the
-// order of names; zero if there is none, or none is known.
+// Following finds the directories next to a name in a held directory, in the order of a listing
+// and, if it is not too large, in the order of names; zero if there is none, or none is known.
 func (s *Shadow) Following(dir honeyant.Ino, name string) (listed, named Subdir) {
 	if h := s.held[dir]; h == nil || !h.dir {
 		return Subdir{}, Subdir{}
 	}
-	end, at := inoKey(tabDentry, s.v, dir+1), dentryKey(s.v, dir, name)
+	end, at := record.InoKey(record.TabDentry, s.v, dir+1), record.DentryKey(s.v, dir, name)
 	s.scanWhile(at, end, func(key, value []byte) bool {
 		if d, ok := subdir(key, value); ok && d.Name != name {
 			listed = d
@@ -294,7 +299,7 @@ func (s *Shadow) Following(dir honeyant.Ino, name string) (listed, named Subdir)
 		return listed.Ino == 0
 	})
 	seen := 0
-	s.scanWhile(dentryFrom(s.v, dir, 0), end, func(key, value []byte) bool {
+	s.scanWhile(record.DentryFrom(s.v, dir, 0), end, func(key, value []byte) bool {
 		if d, ok := subdir(key, value); ok && d.Name > name && (named.Ino == 0 || d.Name < named.Name) {
 			named = d
 		}
@@ -308,16 +313,17 @@ func (s *Shadow) Following(dir honeyant.Ino, name string) (listed, named Subdir)
 }
 
 func subdir(key, value []byte) (d Subdir, ok bool) {
-	var e dentry
-	if wire.Unmarshal(value, e.fields) != nil || e.Type != honeyant.ModeDir {
+	var e record.Dentry
+	if wire.Unmarshal(value, e.Fields) != nil || e.Type != honeyant.ModeDir {
 		return Subdir{}, false
 	}
-	_, name := splitDentry(key)
+	_, name := record.SplitDentry(key)
 	return Subdir{name, e.Ino}, true
 }
 
-// Take takes in what a Take granted, but for inodes that are held already, of which the Shadow may know more. It
-// tells which are new. Of a directory that is held it takes in the names that follow those it knows.
+// Take takes in what a Take granted, but for inodes that are held already, of which the Shadow may
+// know more. It tells which are new. Of a directory that is held it takes in the names that follow
+// those it knows.
 func (s *Shadow) Take(r *TakeReply) (fresh []honeyant.Ino, err error) {
 	if r.From != 0 && len(r.Held) > 0 && s.held[r.Held[0]] == nil {
 		return nil, nil // it was given back meanwhile
@@ -337,7 +343,7 @@ func (s *Shadow) Take(r *TakeReply) (fresh []honeyant.Ino, err error) {
 		}
 		i, ok := s.inode(ino)
 		if !ok {
-			return fresh, honeyant.E("meta.Take", honeyant.Corrupt, inoString(ino), errors.New("granted without its record"))
+			return fresh, honeyant.E("meta.Take", honeyant.Corrupt, record.InoString(ino), errors.New("granted without its record"))
 		}
 		h := &shadowed{data: i.Data, dir: i.Attr.IsDir(), version: i.Attr.Version, ctime: i.Attr.Ctime, deleted: i.Attr.Nlink == 0}
 		if n == 0 {
@@ -354,40 +360,41 @@ func (s *Shadow) Take(r *TakeReply) (fresh []honeyant.Ino, err error) {
 	return fresh, nil
 }
 
-// merged is a record of an answer. Of a chunk that is known already the lesser count stays: some uses may be gone here that the leader
-// counts, or the other way round, and a file that is given a dead chunk is lost.
+// merged is a record of an answer. Of a chunk that is known already the lesser count stays: some
+// uses may be gone here that the leader counts, or the other way round, and a file that is given a
+// dead chunk is lost.
 func (s *Shadow) merged(rec RawRecord) []byte {
-	if rec.Key[0] != tabChunk {
+	if rec.Key[0] != record.TabChunk {
 		return rec.Value
 	}
-	var had, told chunkRecord
+	var had, told record.Chunk
 	old, ok, err := s.over.Get(rec.Key)
-	if !ok || err != nil || wire.Unmarshal(old, had.fields) != nil || wire.Unmarshal(rec.Value, told.fields) != nil || told.Count <= had.Count {
+	if !ok || err != nil || wire.Unmarshal(old, had.Fields) != nil || wire.Unmarshal(rec.Value, told.Fields) != nil || told.Count <= had.Count {
 		return rec.Value
 	}
 	told.Count = had.Count
-	return wire.Newest.Marshal(told.fields) // it stays in this process
+	return wire.Newest.Marshal(told.Fields) // it stays in this process
 }
 
-// knows tells whether a record of an answer is about something that is known already, and maybe better, or is a name behind some
-// that are not known.
+// knows tells whether a record of an answer is about something that is known already, and maybe
+// better, or is a name behind some that are not known.
 func (s *Shadow) knows(r *TakeReply, key []byte) bool {
 	owner, ok := s.ownerOf(key)
 	if !ok {
 		return false
 	}
 	h := s.held[owner]
-	if h == nil || key[0] != tabDentry {
+	if h == nil || key[0] != record.TabDentry {
 		return h != nil
 	}
-	hash, _ := splitDentry(key)
+	hash, _ := record.SplitDentry(key)
 	return hash < h.until || r.From > h.until
 }
 
 // ownerOf is the inode whose record a key is, ok false for extents and chunks, which have others.
 func (s *Shadow) ownerOf(key []byte) (ino honeyant.Ino, ok bool) {
 	switch key[0] {
-	case tabInode, tabDentry, tabXattr:
+	case record.TabInode, record.TabDentry, record.TabXattr:
 		return honeyant.Ino(binary.BigEndian.Uint64(key[5:])), true
 	}
 	return 0, false
@@ -400,10 +407,10 @@ func (s *Shadow) Drop(ino honeyant.Ino) {
 		return
 	}
 	s.DropExtents(ino)
-	s.remove(inoKey(tabInode, s.v, ino))
-	s.removeAll(inoKey(tabXattr, s.v, ino), inoKey(tabXattr, s.v, ino+1))
+	s.remove(record.InoKey(record.TabInode, s.v, ino))
+	s.removeAll(record.InoKey(record.TabXattr, s.v, ino), record.InoKey(record.TabXattr, s.v, ino+1))
 	if h.dir {
-		s.removeAll(dentryFrom(s.v, ino, 0), inoKey(tabDentry, s.v, ino+1))
+		s.removeAll(record.DentryFrom(s.v, ino, 0), record.InoKey(record.TabDentry, s.v, ino+1))
 	}
 	delete(s.held, ino)
 }
@@ -415,49 +422,50 @@ func (s *Shadow) DropExtents(ino honeyant.Ino) {
 		return
 	}
 	if _, known := s.data[h.data]; known {
-		lower, upper := extentKey(s.v, h.data, 0), extentKey(s.v, h.data+1, 0)
+		lower, upper := record.ExtentKey(s.v, h.data, 0), record.ExtentKey(s.v, h.data+1, 0)
 		s.scanOwn(lower, upper, func(_, value []byte) { s.unuse(value) })
 		s.removeAll(lower, upper)
 		delete(s.data, h.data)
 	}
 }
 
-// unuse counts an extent that is let go of no more as a use of its chunk: others may remove the file now.
+// unuse counts an extent that is let go of no more as a use of its chunk: others may remove the
+// file now.
 func (s *Shadow) unuse(extent []byte) {
-	var e extentRecord
-	var r chunkRecord
-	if wire.Unmarshal(extent, e.fields) != nil || e.Inline != nil {
+	var e record.Extent
+	var r record.Chunk
+	if wire.Unmarshal(extent, e.Fields) != nil || e.Inline != nil {
 		return
 	}
-	key := chunkKey(tabChunk, s.v, e.Chunk)
+	key := record.ChunkKey(record.TabChunk, s.v, e.Chunk)
 	raw, ok, err := s.over.Get(key)
-	if !ok || err != nil || wire.Unmarshal(raw, r.fields) != nil || r.Count == 0 {
+	if !ok || err != nil || wire.Unmarshal(raw, r.Fields) != nil || r.Count == 0 {
 		return
 	}
 	if r.Count--; r.Count == 0 {
-		s.put(chunkKey(tabDead, s.v, e.Chunk), nil)
+		s.put(record.ChunkKey(record.TabDead, s.v, e.Chunk), nil)
 	}
-	s.put(key, wire.Newest.Marshal(r.fields))
+	s.put(key, wire.Newest.Marshal(r.Fields))
 }
 
 // Sweep forgets chunks that no extent names any more.
 func (s *Shadow) Sweep() {
 	named := map[honeyant.ChunkID]bool{}
-	s.each(volumeKey(tabExtent, s.v, 0), func(_, value []byte) {
-		var e extentRecord
-		if wire.Unmarshal(value, e.fields) == nil && e.Inline == nil {
+	s.each(record.VolumeKey(record.TabExtent, s.v, 0), func(_, value []byte) {
+		var e record.Extent
+		if wire.Unmarshal(value, e.Fields) == nil && e.Inline == nil {
 			named[e.Chunk] = true
 		}
 	})
 	var gone [][]byte
-	s.each(volumeKey(tabChunk, s.v, 0), func(key, _ []byte) {
+	s.each(record.VolumeKey(record.TabChunk, s.v, 0), func(key, _ []byte) {
 		if !named[honeyant.ChunkID(key[5:])] {
 			gone = append(gone, append([]byte(nil), key...))
 		}
 	})
 	for _, key := range gone {
 		s.remove(key)
-		s.remove(chunkKey(tabDead, s.v, honeyant.ChunkID(key[5:])))
+		s.remove(record.ChunkKey(record.TabDead, s.v, honeyant.ChunkID(key[5:])))
 	}
 }
 
@@ -479,8 +487,8 @@ func (s *Shadow) scanWhile(lower, upper []byte, fn func(key, value []byte) bool)
 	}
 }
 
-// Do evaluates an operation, and lays what it changes over what is held. Errors are the operation's own, or
-// ErrNotHeld; then nothing has changed.
+// Do evaluates an operation, and lays what it changes over what is held. Errors are the operation's
+// own, or ErrNotHeld; then nothing has changed.
 func (s *Shadow) Do(l Local) (Reply, []Touched, error) {
 	tx := s.tx.begin(s.over, Env{Now: l.Now, NewIno: l.Ino, Level: wire.Newest, Shadow: true, Opens: shadowOpens{s}, Inodes: s.known})
 	reply, changes, err := evaluate(tx, l.Op)
@@ -532,7 +540,8 @@ func (s *Shadow) known(v honeyant.VolumeID, ino honeyant.Ino) (Inode, bool) {
 	return s.inode(ino)
 }
 
-// apply lays changes over what is held, and notes in list which inodes they concern; inodes are those that were changed, decoded.
+// apply lays changes over what is held, and notes in list which inodes they concern; inodes are
+// those that were changed, decoded.
 func (s *Shadow) apply(changes *kv.Batch, inodes []Inode, list []Touched) []Touched {
 	note := func(ino honeyant.Ino) {
 		for n := range list {
@@ -545,7 +554,7 @@ func (s *Shadow) apply(changes *kv.Batch, inodes []Inode, list []Touched) []Touc
 	}
 	for _, ch := range changes.Changes() {
 		switch ch.Key[0] {
-		case tabInode:
+		case record.TabInode:
 			ino := honeyant.Ino(binary.BigEndian.Uint64(ch.Key[5:]))
 			note(ino)
 			if ch.Delete {
@@ -553,10 +562,10 @@ func (s *Shadow) apply(changes *kv.Batch, inodes []Inode, list []Touched) []Touc
 			} else {
 				s.putInode(ino, ch, inodes)
 			}
-		case tabDentry, tabXattr:
+		case record.TabDentry, record.TabXattr:
 			note(honeyant.Ino(binary.BigEndian.Uint64(ch.Key[5:])))
 			s.change(ch)
-		case tabExtent, tabChunk, tabDead:
+		case record.TabExtent, record.TabChunk, record.TabDead:
 			s.change(ch)
 		} // all other tables are the leader's business
 	}
@@ -616,7 +625,7 @@ func (s *Shadow) remove(key []byte) {
 
 // stale forgets what was decoded of a record that changes.
 func (s *Shadow) stale(key []byte) {
-	if key[0] == tabInode {
+	if key[0] == record.TabInode {
 		delete(s.fresh, honeyant.Ino(binary.BigEndian.Uint64(key[5:])))
 	}
 }
@@ -637,8 +646,8 @@ func (s *Shadow) removeAll(lower, upper []byte) {
 	}
 }
 
-// shadowOpens answers which inodes are open. One whose extents are not known counts as open when its last name goes:
-// it becomes an orphan here, for which they are not looked at.
+// shadowOpens answers which inodes are open. One whose extents are not known counts as open when
+// its last name goes: it becomes an orphan here, for which they are not looked at.
 type shadowOpens struct{ s *Shadow }
 
 // IsOpen implements OpenTable.
@@ -658,12 +667,13 @@ func (shadowOpens) Add(honeyant.SessionID, honeyant.VolumeID, honeyant.Ino) {}
 // Remove implements OpenTable.
 func (shadowOpens) Remove(honeyant.SessionID, honeyant.VolumeID, honeyant.Ino) {}
 
-// shadowBase is what lies under the records of a Shadow: it tells what there is not from what is not known.
+// shadowBase is what lies under the records of a Shadow: it tells what there is not from what is
+// not known.
 type shadowBase struct{ s *Shadow }
 
 // Get implements kv.Reader.
 func (b shadowBase) Get(key []byte) ([]byte, bool, error) {
-	if key[0] == tabCounter && string(key[1:]) == counterInode {
+	if key[0] == record.TabCounter && string(key[1:]) == record.CounterInode {
 		return binary.BigEndian.AppendUint64(nil, b.s.spare()-1), true, nil
 	}
 	return nil, false, b.known(key)
@@ -674,7 +684,7 @@ func (b shadowBase) known(key []byte) error {
 		return nil
 	}
 	switch key[0] {
-	case tabInode, tabDentry, tabXattr:
+	case record.TabInode, record.TabDentry, record.TabXattr:
 		if len(key) < 13 {
 			return ErrNotHeld
 		}
@@ -682,22 +692,22 @@ func (b shadowBase) known(key []byte) error {
 		if h == nil {
 			return ErrNotHeld
 		}
-		if key[0] == tabDentry && h.until != AllNames {
+		if key[0] == record.TabDentry && h.until != AllNames {
 			if len(key) < 21 {
 				return ErrNotHeld
 			}
-			if hash, _ := splitDentry(key); hash >= h.until {
+			if hash, _ := record.SplitDentry(key); hash >= h.until {
 				return ErrNotHeld
 			}
 		}
-	case tabExtent:
+	case record.TabExtent:
 		if len(key) < 13 {
 			return ErrNotHeld
 		}
 		if _, ok := b.s.data[DataID(binary.BigEndian.Uint64(key[5:]))]; !ok {
 			return ErrNotHeld
 		}
-	case tabPolicy, tabVolume, tabNode, tabStore:
+	case record.TabPolicy, record.TabVolume, record.TabNode, record.TabStore:
 		return ErrNotHeld
 	}
 	return nil
@@ -715,7 +725,7 @@ func (b shadowBase) ScanReverse(lower, _ []byte, _ func(key, value []byte) bool)
 
 // allKnown is known for all records of an inode from lower on: of a directory, all its names.
 func (b shadowBase) allKnown(lower []byte) error {
-	if err := b.known(lower); err != nil || b.s.own || lower[0] != tabDentry {
+	if err := b.known(lower); err != nil || b.s.own || lower[0] != record.TabDentry {
 		return err
 	}
 	if b.s.Until(honeyant.Ino(binary.BigEndian.Uint64(lower[5:]))) != AllNames {

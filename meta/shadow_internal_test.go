@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/meta/record"
 )
 
 // everyLease grants what is asked for.
@@ -15,8 +16,9 @@ type everyLease struct{}
 func (everyLease) Holds(OpenFile) bool               { return true }
 func (everyLease) MayTake(OpenFile, bool, bool) bool { return true }
 
-// What a Shadow knows of a directory told in parts: names of the parts it has are there or not there, all others are up to the
-// leader; and an answer that comes late, or without those before it, changes nothing of what is known.
+// What a Shadow knows of a directory told in parts: names of the parts it has are there or not
+// there, all others are up to the leader; and an answer that comes late, or without those before
+// it, changes nothing of what is known.
 func TestShadowOfADirectoryInParts(t *testing.T) {
 	v := newVolume(t)
 	dir := v.mk(honeyant.RootIno, "d", honeyant.ModeDir)
@@ -28,7 +30,7 @@ func TestShadowOfADirectoryInParts(t *testing.T) {
 		names = append(names, name)
 	}
 	slices.SortFunc(names, func(a, b string) int {
-		if nameHash(a) < nameHash(b) {
+		if record.NameHash(a) < record.NameHash(b) {
 			return -1
 		}
 		return 1
@@ -131,14 +133,15 @@ func TestShadowByUse(t *testing.T) {
 	}
 }
 
-// Files that were written together share a chunk, of which the leader counts fewer uses than a Shadow while those of a journal are on
-// their way. What it tells of the chunk with another file must not make the Shadow take it for dead: then nobody could remove, replace or
-// write to the files that use it.
+// Files that were written together share a chunk, of which the leader counts fewer uses than a
+// Shadow while those of a journal are on their way. What it tells of the chunk with another file
+// must not make the Shadow take it for dead: then nobody could remove, replace or write to the
+// files that use it.
 func TestShadowOfASharedChunk(t *testing.T) {
 	v := newVolume(t)
 	v.edit(func(tx *Tx) {
 		r := storeRecord{Store: honeyant.Store{ID: 1, Node: 1}}
-		tx.store(storeKey(1), r.fields)
+		tx.store(record.StoreKey(1), r.fields)
 	})
 	dir := v.mk(honeyant.RootIno, "d", honeyant.ModeDir)
 	ref := honeyant.ChunkRef{ID: honeyant.NewChunkID(0, 9, 1), Sum: honeyant.ChunkSum{Length: 3000}, Replicas: []honeyant.Replica{{Store: 1, Generation: 1}}}
@@ -179,8 +182,8 @@ func TestShadowOfASharedChunk(t *testing.T) {
 	do(&Unlink{Volume: 1, Parent: dir, Name: "b"})
 	do(&Unlink{Volume: 1, Parent: dir, Name: "c"})
 
-	// What may be dead takes no new file, which the leader would refuse: because all that used it was removed here, or because it was
-	// given back, and others may have removed it.
+	// What may be dead takes no new file, which the leader would refuse: because all that used it
+	// was removed here, or because it was given back, and others may have removed it.
 	take(files["late"])
 	dead := func(when string) {
 		t.Helper()

@@ -7,6 +7,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/kv"
+	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
 
@@ -49,12 +50,12 @@ func (r *slotRecord) answer(op Op) (Reply, error) {
 
 // eachSlot goes through the slots of a session that were used.
 func eachSlot(tx *Tx, id honeyant.SessionID, fn func(n uint32, rec *slotRecord)) {
-	first := slotKey(id, 0)
+	first := record.SlotKey(id, 0)
 	prefix := first[:len(first)-4]
 	tx.scan(prefix, kv.PrefixEnd(prefix), func(k, v []byte) bool {
 		rec := new(slotRecord)
 		if err := wire.Unmarshal(v, rec.fields); err != nil {
-			tx.fail(honeyant.E("meta.eachSlot", honeyant.Corrupt, keyString(k), err))
+			tx.fail(honeyant.E("meta.eachSlot", honeyant.Corrupt, record.KeyString(k), err))
 			return false
 		}
 		fn(binary.BigEndian.Uint32(k[len(prefix):]), rec)
@@ -64,11 +65,11 @@ func eachSlot(tx *Tx, id honeyant.SessionID, fn func(n uint32, rec *slotRecord))
 
 // eachSession goes through all session records.
 func eachSession(tx *Tx, fn func(id honeyant.SessionID, rec *sessionRecord)) {
-	prefix := []byte{tabSession}
+	prefix := []byte{record.TabSession}
 	tx.scan(prefix, kv.PrefixEnd(prefix), func(k, v []byte) bool {
 		rec := new(sessionRecord)
 		if err := wire.Unmarshal(v, rec.fields); err != nil || len(k) != 9 {
-			tx.fail(honeyant.E("meta.eachSession", honeyant.Corrupt, keyString(k), err))
+			tx.fail(honeyant.E("meta.eachSession", honeyant.Corrupt, record.KeyString(k), err))
 			return false
 		}
 		fn(honeyant.SessionID(binary.BigEndian.Uint64(k[1:])), rec)

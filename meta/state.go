@@ -9,6 +9,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/kv"
+	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
 
@@ -16,14 +17,14 @@ import (
 type StateOptions struct {
 	// Reopen opens the database in a directory that Restore was given. Needed only for Restore.
 	Reopen func(dir string) (kv.DB, error)
-	// Applied, if set, is called after each command that took effect, on the goroutine of Apply and with
-	// the changes of a batch; it must be quick and must not keep its argument.
+	// Applied, if set, is called after each command that took effect, on the goroutine of Apply and
+	// with the changes of a batch; it must be quick and must not keep its argument.
 	Applied func(*kv.Batch)
 }
 
-// State is what every replica runs: a database and how far the log has been applied to it. It applies
-// bytes and knows nothing of operations. Apply, Restore, Checkpoint and Close come from one goroutine at a
-// time; everything else is safe for concurrent use.
+// State is what every replica runs: a database and how far the log has been applied to it. It
+// applies bytes and knows nothing of operations. Apply, Restore, Checkpoint and Close come from one
+// goroutine at a time; everything else is safe for concurrent use.
 type State struct {
 	o       StateOptions
 	db      atomic.Pointer[openDB]
@@ -36,7 +37,7 @@ type State struct {
 // EpochOpened is what Apply answers for an epoch-open that took effect.
 type EpochOpened struct{ Epoch uint64 }
 
-var appliedKey = []byte{tabApplied}
+var appliedKey = []byte{record.TabApplied}
 
 // OpenState takes db over; Close closes it.
 func OpenState(db kv.DB, options ...StateOptions) (*State, error) {
@@ -73,8 +74,8 @@ func (s *State) adopt(db kv.DB) error {
 	return nil
 }
 
-// AppliedIndex is the log index up to which everything has been applied. After a crash it may be lower
-// than it was, together with all effects (M3).
+// AppliedIndex is the log index up to which everything has been applied. After a crash it may be
+// lower than it was, together with all effects (M3).
 func (s *State) AppliedIndex() (uint64, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -88,10 +89,12 @@ func (s *State) Epoch() uint64 {
 	return s.applied.Epoch
 }
 
-// Level is that of the colony's formats, as far as the log has been applied: records are written as it has them.
+// Level is that of the colony's formats, as far as the log has been applied: records are written as
+// it has them.
 func (s *State) Level() wire.Level { return wire.Level(s.level.Load()) }
 
-// appliedIn is the seq of the last batch of an epoch that has been applied; if a later epoch has begun, all have.
+// appliedIn is the seq of the last batch of an epoch that has been applied; if a later epoch has
+// begun, all have.
 func (s *State) appliedIn(epoch uint64) uint64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -102,8 +105,9 @@ func (s *State) appliedIn(epoch uint64) uint64 {
 }
 
 // Apply carries out one log entry. The result is EpochOpened, nil for a batch that took effect, or
-// honeyant.Superseded for one that did not: it was not exactly (epoch in force, last seq + 1), or the entry
-// was applied before. An error means that this replica can not go on (rule 9): stop its metadata role.
+// honeyant.Superseded for one that did not: it was not exactly (epoch in force, last seq + 1), or
+// the entry was applied before. An error means that this replica can not go on (rule 9): stop its
+// metadata role.
 func (s *State) Apply(index, term uint64, cmd []byte) (result any, err error) {
 	const op = "meta.Apply"
 	s.mu.Lock()
@@ -176,8 +180,8 @@ func (s *State) Checkpoint(dir string) error {
 	return errors.Join(d.db.Checkpoint(dir), d.release())
 }
 
-// Restore puts the database in dir, a checkpoint, in the place of the present one, which is closed when the
-// last reader has left it.
+// Restore puts the database in dir, a checkpoint, in the place of the present one, which is closed
+// when the last reader has left it.
 func (s *State) Restore(dir string) error {
 	const op = "meta.Restore"
 	if s.o.Reopen == nil {
@@ -203,11 +207,13 @@ func (s *State) Close() error {
 	return nil
 }
 
-// View reads the applied state, on leaders and followers alike: committed, but on a follower perhaps old,
-// and each call for itself. Safe for concurrent use, also across Restore; Unavailable after Close.
+// View reads the applied state, on leaders and followers alike: committed, but on a follower
+// perhaps old, and each call for itself. Safe for concurrent use, also across Restore; Unavailable
+// after Close.
 func (s *State) View() kv.Reader { return stateView{s} }
 
-// consistent runs read over the state of one moment. Nothing is applied meanwhile, so be quick, and do not nest.
+// consistent runs read over the state of one moment. Nothing is applied meanwhile, so be quick, and
+// do not nest.
 func (s *State) consistent(read func(kv.Reader)) error {
 	d, err := s.acquire()
 	if err != nil {
@@ -220,8 +226,8 @@ func (s *State) consistent(read func(kv.Reader)) error {
 	return nil
 }
 
-// Query evaluates a read-only operation over the applied state of this replica, for status on followers:
-// what it answers is committed but may be old.
+// Query evaluates a read-only operation over the applied state of this replica, for status on
+// followers: what it answers is committed but may be old.
 func (s *State) Query(op Op) (reply Reply, err error) {
 	if !ReadOnly(op) {
 		return nil, honeyant.E("meta.Query", honeyant.Invalid, op.Code().String(), errors.New("it changes something"))

@@ -24,21 +24,3 @@ func (o *StatFS) eval(tx *Tx) (Reply, error) {
 	reply := tx.usageOf(o.Volume).record.StatFS
 	return &reply, nil
 }
-
-// StatFSReply counts.
-type StatFSReply struct {
-	Inodes      uint64
-	Bytes       uint64 // logical bytes of files, holes left out
-	InlineBytes uint64 // of these, kept with the metadata
-	Chunks      uint64
-	ChunkBytes  uint64 // bytes of chunks, one copy counted
-}
-
-// Fields implements Reply.
-func (r *StatFSReply) Fields(c *wire.Codec) {
-	wire.Uint(c, &r.Inodes)
-	wire.Uint(c, &r.Bytes)
-	wire.Uint(c, &r.InlineBytes)
-	wire.Uint(c, &r.Chunks)
-	wire.Uint(c, &r.ChunkBytes)
-}

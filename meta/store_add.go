@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
 
@@ -49,10 +50,10 @@ func (o *AddStore) eval(tx *Tx) (Reply, error) {
 		return &StoreReply{Store: known.Store}, nil
 	}
 	rec := storeRecord{Key: o.Key, Store: honeyant.Store{
-		ID: honeyant.StoreID(tx.next(counterStore)), Node: o.Node, State: honeyant.StoreActive, Capacity: o.Capacity,
+		ID: honeyant.StoreID(tx.next(record.CounterStore)), Node: o.Node, State: honeyant.StoreActive, Capacity: o.Capacity,
 	}}
-	tx.store(storeKey(rec.Store.ID), rec.fields)
-	tx.next(counterMap)
+	tx.store(record.StoreKey(rec.Store.ID), rec.fields)
+	tx.next(record.CounterMap)
 	return &StoreReply{Store: rec.Store}, nil
 }
 

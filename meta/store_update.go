@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
 
@@ -30,7 +31,7 @@ func (o *UpdateStore) Fields(c *wire.Codec) {
 func (o *UpdateStore) eval(tx *Tx) (Reply, error) {
 	const op = "meta.UpdateStore"
 	var rec storeRecord
-	if !tx.load(storeKey(o.ID), rec.fields) {
+	if !tx.load(record.StoreKey(o.ID), rec.fields) {
 		return nil, honeyant.E(op, honeyant.NotExist, o.ID.String(), tx.err)
 	}
 	was := rec.Store
@@ -55,8 +56,8 @@ func (o *UpdateStore) eval(tx *Tx) (Reply, error) {
 		rec.Store.Capacity = o.Capacity
 	}
 	if rec.Store != was {
-		tx.store(storeKey(o.ID), rec.fields)
-		tx.next(counterMap)
+		tx.store(record.StoreKey(o.ID), rec.fields)
+		tx.next(record.CounterMap)
 	}
 	return &StoreReply{Store: rec.Store}, nil
 }

@@ -5,12 +5,14 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/meta/filelock"
+	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
 
-// SwapLocks replaces all locks that the session has on an inode. Not granted, and nothing changes, if one of them can not be beside
-// those of another session. With Delegation it stands for whatever locks the session then grants to its owners by itself, until it
-// swaps them for those that there are.
+// SwapLocks replaces all locks that the session has on an inode. Not granted, and nothing changes,
+// if one of them can not be beside those of another session. With Delegation it stands for whatever
+// locks the session then grants to its owners by itself, until it swaps them for those that there
+// are.
 type SwapLocks struct {
 	Volume honeyant.VolumeID
 	Ino    honeyant.Ino
@@ -60,9 +62,9 @@ func (o *SwapLocks) eval(tx *Tx) (Reply, error) {
 	}
 	switch {
 	case len(o.Locks) > 0:
-		tx.put(heldKey(tx.Session, o.Volume, o.Ino), nil)
+		tx.put(record.HeldKey(tx.Session, o.Volume, o.Ino), nil)
 	case had:
-		tx.del(heldKey(tx.Session, o.Volume, o.Ino))
+		tx.del(record.HeldKey(tx.Session, o.Volume, o.Ino))
 	}
 	return &LockReply{Granted: true}, nil
 }

@@ -6,19 +6,23 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/kv"
+	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
 
-// Take asks for the exclusive lease on an inode, and answers with the records that it covers, so that the session
-// can evaluate operations by itself (Shadow). It is never waited for: what somebody else has a lease on, has open
-// or is changing is not granted. A session that has the lease already gets the records as they are here, without
-// what it has not flushed. Only a call with Lease is granted anything.
+// Take asks for the exclusive lease on an inode, and answers with the records that it covers, so
+// that the session can evaluate operations by itself (Shadow). It is never waited for: what
+// somebody else has a lease on, has open or is changing is not granted. A session that has the
+// lease already gets the records as they are here, without what it has not flushed. Only a call
+// with Lease is granted anything.
 //
-// With Children the leases on the directory's files, symlinks and special files come along, as far as each has one
-// name, no extended attributes, and nobody has a lease on it or has it open. They bring no extents.
+// With Children the leases on the directory's files, symlinks and special files come along, as far
+// as each has one name, no extended attributes, and nobody has a lease on it or has it open. They
+// bring no extents.
 //
-// With Names a directory is told in parts, in the order of a listing: this one begins at From (a cookie) and has at most so many
-// names. Without, a directory with more names than one answer holds is not granted.
+// With Names a directory is told in parts, in the order of a listing: this one begins at From (a
+// cookie) and has at most so many names. Without, a directory with more names than one answer holds
+// is not granted.
 type Take struct {
 	Volume   honeyant.VolumeID
 	Ino      honeyant.Ino
@@ -61,8 +65,8 @@ func (o *Take) eval(tx *Tx) (Reply, error) {
 		return &TakeReply{}, nil
 	}
 	t := taking{tx: tx, v: o.Volume, reply: TakeReply{Granted: true, Complete: true, Held: []honeyant.Ino{o.Ino}, From: o.From, Until: AllNames}}
-	t.add(inoKey(tabInode, o.Volume, o.Ino))
-	t.addAll(inoKey(tabXattr, o.Volume, o.Ino))
+	t.add(record.InoKey(record.TabInode, o.Volume, o.Ino))
+	t.addAll(record.InoKey(record.TabXattr, o.Volume, o.Ino))
 	switch {
 	case i.Attr.IsDir():
 		children := t.names(o.Ino, o.From, int(o.Names))
@@ -94,7 +98,7 @@ type taking struct {
 func (t *taking) full() bool { return t.over || t.bytes > maxTakeBytes }
 
 func (t *taking) put(key, value []byte) {
-	t.reply.Records = append(t.reply.Records, RawRecord{bytes.Clone(key), bytes.Clone(value)})
+	t.reply.Records = append(t.reply.Records, RawRecord{Key: bytes.Clone(key), Value: bytes.Clone(value)})
 	t.bytes += len(key) + len(value)
 }
 
@@ -111,23 +115,23 @@ func (t *taking) addAll(prefix []byte) {
 	})
 }
 
-// names adds a directory's entries from a cookie on, and lists those that may come along. page bounds them, if it is not 0:
-// the rest is told another time. Names of equal cookies stay together.
+// names adds a directory's entries from a cookie on, and lists those that may come along. page
+// bounds them, if it is not 0: the rest is told another time. Names of equal cookies stay together.
 func (t *taking) names(dir honeyant.Ino, from uint64, page int) (children []honeyant.Ino) {
 	type entry struct {
 		RawRecord
 		hash uint64
-		dentry
+		record.Dentry
 	}
 	var list []entry
 	size := t.bytes
-	t.tx.scan(dentryFrom(t.v, dir, from), inoKey(tabDentry, t.v, dir+1), func(k, value []byte) bool {
-		e := entry{RawRecord: RawRecord{bytes.Clone(k), bytes.Clone(value)}}
-		if err := wire.Unmarshal(value, e.dentry.fields); err != nil {
-			t.tx.fail(honeyant.E("meta.Take", honeyant.Corrupt, keyString(k), err))
+	t.tx.scan(record.DentryFrom(t.v, dir, from), record.InoKey(record.TabDentry, t.v, dir+1), func(k, value []byte) bool {
+		e := entry{RawRecord: RawRecord{Key: bytes.Clone(k), Value: bytes.Clone(value)}}
+		if err := wire.Unmarshal(value, e.Dentry.Fields); err != nil {
+			t.tx.fail(honeyant.E("meta.Take", honeyant.Corrupt, record.KeyString(k), err))
 			return false
 		}
-		e.hash, _ = splitDentry(k)
+		e.hash, _ = record.SplitDentry(k)
 		size += len(k) + len(value)
 		if len(list) == maxTakeNames || size > maxTakeBytes || page > 0 && len(list) >= page {
 			t.reply.Until = e.hash
@@ -159,14 +163,14 @@ func (t *taking) children(list []honeyant.Ino) {
 		if !t.tx.mayTake(f, &Inode{}, true) { // as most are when the rest of a directory is asked for
 			continue
 		}
-		k := inoKey(tabInode, t.v, ino)
+		k := record.InoKey(record.TabInode, t.v, ino)
 		value, ok := t.tx.get(k)
 		if !ok || t.bytes+len(k)+len(value) > maxTakeBytes {
 			return
 		}
 		var i Inode
-		if err := wire.Unmarshal(value, i.fields); err != nil {
-			t.tx.fail(honeyant.E("meta.Take", honeyant.Corrupt, keyString(k), err))
+		if err := wire.Unmarshal(value, i.Fields); err != nil {
+			t.tx.fail(honeyant.E("meta.Take", honeyant.Corrupt, record.KeyString(k), err))
 			return
 		}
 		if i.Attr.Nlink == 1 && i.Marks == 0 && i.FloorVersion == 0 && t.tx.mayTake(f, &i, true) {
@@ -178,20 +182,20 @@ func (t *taking) children(list []honeyant.Ino) {
 
 // extents adds those of a file with their chunks, if they are few.
 func (t *taking) extents(data DataID) {
-	prefix := dataKey(tabExtent, t.v, data)
+	prefix := record.DataKey(record.TabExtent, t.v, data)
 	var found []RawRecord
 	chunks := map[honeyant.ChunkID]bool{}
 	size := 0
 	t.tx.scan(prefix, kv.PrefixEnd(prefix), func(k, value []byte) bool {
-		var e extentRecord
-		if err := wire.Unmarshal(value, e.fields); err != nil {
-			t.tx.fail(honeyant.E("meta.Take", honeyant.Corrupt, keyString(k), err))
+		var e record.Extent
+		if err := wire.Unmarshal(value, e.Fields); err != nil {
+			t.tx.fail(honeyant.E("meta.Take", honeyant.Corrupt, record.KeyString(k), err))
 			return false
 		}
 		if e.Inline == nil {
 			chunks[e.Chunk] = true
 		}
-		found = append(found, RawRecord{bytes.Clone(k), bytes.Clone(value)})
+		found = append(found, RawRecord{Key: bytes.Clone(k), Value: bytes.Clone(value)})
 		size += len(k) + len(value)
 		return len(found) <= maxTakeExtents
 	})
@@ -202,7 +206,7 @@ func (t *taking) extents(data DataID) {
 	t.reply.Records = append(t.reply.Records, found...)
 	t.bytes += size
 	for id := range chunks {
-		t.add(chunkKey(tabChunk, t.v, id))
+		t.add(record.ChunkKey(record.TabChunk, t.v, id))
 	}
 }
 
@@ -221,19 +225,11 @@ type TakeReply struct {
 func (r *TakeReply) gap() uint64 {
 	names := uint64(0)
 	for n := range r.Records {
-		if r.Records[n].Key[0] == tabDentry {
+		if r.Records[n].Key[0] == record.TabDentry {
 			names++
 		}
 	}
 	return (min(r.Until, 1<<63) - r.From) / max(names, 1)
-}
-
-// AllNames is a cookie greater than that of any name.
-const AllNames = 1<<64 - 1
-
-// RawRecord is a record of the metadata as it is stored; see doc/format/meta.md.
-type RawRecord struct {
-	Key, Value []byte
 }
 
 // Fields implements Reply.
@@ -274,7 +270,7 @@ func (r *TakeReply) Deny(denied []honeyant.Ino) {
 		}
 	}
 	for _, rec := range r.Records {
-		if rec.Key[0] != tabInode || !gone[honeyant.Ino(binary.BigEndian.Uint64(rec.Key[5:]))] {
+		if rec.Key[0] != record.TabInode || !gone[honeyant.Ino(binary.BigEndian.Uint64(rec.Key[5:]))] {
 			records = append(records, rec)
 		}
 	}

@@ -9,12 +9,14 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/kv"
+	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/meta/rounds"
 )
 
-// tenure is one epoch at its leader. One goroutine (evaluate) runs operations one after another over the
-// overlay and gathers their changes into flights; another (land) waits until flights are applied, in order,
-// and gives the answers. When a flight fails, the tenure ends and everything in it is dropped.
+// tenure is one epoch at its leader. One goroutine (evaluate) runs operations one after another
+// over the overlay and gathers their changes into flights; another (land) waits until flights are
+// applied, in order, and gives the answers. When a flight fails, the tenure ends and everything in
+// it is dropped.
 type tenure struct {
 	l        *Leader
 	epoch    uint64
@@ -26,8 +28,8 @@ type tenure struct {
 	fresh    freshOrphans
 	leases   *leaseTable
 	verifier *rounds.Verifier
-	// reaping is held whole while a Reap is evaluated and laid on the overlay, and shared while an open is
-	// registered and checked: whichever comes second sees the other.
+	// reaping is held whole while a Reap is evaluated and laid on the overlay, and shared while an
+	// open is registered and checked: whichever comes second sees the other.
 	reaping sync.RWMutex
 
 	requests chan *pending           // bounded: more wait in Do, each with its deadline
@@ -67,8 +69,8 @@ func (p *pending) giveUp() {
 type outcome struct {
 	reply Reply
 	err   error
-	// unsure: nothing was proposed after the call was evaluated, so the caller must check that this node
-	// still led then, and wait for what it has seen.
+	// unsure: nothing was proposed after the call was evaluated, so the caller must check that this
+	// node still led then, and wait for what it has seen.
 	unsure bool
 	after  *flight
 	gate   *gate // to wait for, may be nil
@@ -109,7 +111,7 @@ func newTenure(ctx context.Context, l *Leader, epoch uint64) (*tenure, error) {
 	}
 	t.sessions = sessions
 	start := newTx(l.state.View(), Env{})
-	t.incarnation.Store(uint32(start.count(counterIncarnation)))
+	t.incarnation.Store(uint32(start.count(record.CounterIncarnation)))
 	if start.err != nil {
 		return nil, start.err
 	}
@@ -197,8 +199,8 @@ func (t *tenure) put(ctx context.Context, p *pending) (outcome, error) {
 	}
 }
 
-// finish makes sure of an outcome that no later batch vouches for, and waits until nobody remembers what it
-// shows to be over.
+// finish makes sure of an outcome that no later batch vouches for, and waits until nobody remembers
+// what it shows to be over.
 func (t *tenure) finish(ctx context.Context, call *Call, out outcome) (Reply, error) {
 	if err := t.sure(ctx, call, out); err != nil {
 		return nil, err
@@ -239,8 +241,8 @@ func (t *tenure) over(call *Call) error {
 	return honeyant.E("meta.Do", honeyant.NotLeader, call.Op.Code().String(), errLeadershipLost)
 }
 
-// fenced refuses a session that is not in the table. A deposed leader does not know the newest sessions, so
-// it must make sure that it leads before it says so.
+// fenced refuses a session that is not in the table. A deposed leader does not know the newest
+// sessions, so it must make sure that it leads before it says so.
 func (t *tenure) fenced(ctx context.Context, s honeyant.SessionID) (Reply, error) {
 	if err := t.verifier.Verify(ctx); err != nil {
 		return nil, err
@@ -255,9 +257,9 @@ func errFenced(s honeyant.SessionID) error {
 	return honeyant.E("meta.Do", honeyant.Fenced, fmt.Sprintf("session %d", s), nil)
 }
 
-// evaluate is the evaluation goroutine. A batch leaves when nothing more waits to join it and a flight is
-// free, so that one op on an idle leader goes at once, and under load a batch is what arrived while the
-// ones before it were being synced.
+// evaluate is the evaluation goroutine. A batch leaves when nothing more waits to join it and a
+// flight is free, so that one op on an idle leader goes at once, and under load a batch is what
+// arrived while the ones before it were being synced.
 func (t *tenure) evaluate() {
 	defer close(t.flying)
 	for t.ctx.Err() == nil {
@@ -297,8 +299,8 @@ func (t *tenure) propose() {
 	t.cur = t.newFlight(f.seq + 1)
 }
 
-// land waits for flights in order. After a failure it still waits for the rest, whose outcome no longer
-// matters: their callers have been told that the leadership is lost.
+// land waits for flights in order. After a failure it still waits for the rest, whose outcome no
+// longer matters: their callers have been told that the leadership is lost.
 func (t *tenure) land() {
 	for f := range t.flying {
 		result, err := f.wait()

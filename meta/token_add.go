@@ -4,6 +4,7 @@ import (
 	"errors"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
 
@@ -34,12 +35,12 @@ func (o *AddToken) eval(tx *Tx) (Reply, error) {
 		}
 	})
 	for _, hash := range expired {
-		tx.del(nameKey(tabToken, string(hash)))
+		tx.del(record.NameKey(record.TabToken, string(hash)))
 	}
 	if t.Made == (honeyant.Time{}) {
 		t.Made = tx.Now
 	}
-	tx.store(nameKey(tabToken, string(t.Hash)), t.record)
+	tx.store(record.NameKey(record.TabToken, string(t.Hash)), t.record)
 	return &Done{}, nil
 }
 
@@ -52,7 +53,7 @@ func (t *Token) expired(now honeyant.Time) bool {
 func (t *Tx) useToken(hash []byte) error {
 	const op = "meta.useToken"
 	var k Token
-	if len(hash) != 32 || !t.load(nameKey(tabToken, string(hash)), k.record) {
+	if len(hash) != 32 || !t.load(record.NameKey(record.TabToken, string(hash)), k.record) {
 		return honeyant.E(op, honeyant.NotPermitted, "", errors.New("unknown, used up or revoked token"))
 	}
 	if k.expired(t.Now) {
@@ -62,9 +63,9 @@ func (t *Tx) useToken(hash []byte) error {
 		return nil
 	}
 	if k.Left--; k.Left == 0 {
-		t.del(nameKey(tabToken, string(hash)))
+		t.del(record.NameKey(record.TabToken, string(hash)))
 	} else {
-		t.store(nameKey(tabToken, string(hash)), k.record)
+		t.store(record.NameKey(record.TabToken, string(hash)), k.record)
 	}
 	return nil
 }

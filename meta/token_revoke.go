@@ -4,6 +4,7 @@ import (
 	"bytes"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
 
@@ -35,7 +36,7 @@ func (o *RevokeToken) eval(tx *Tx) (Reply, error) {
 		return nil, honeyant.E("meta.RevokeToken", honeyant.NotExist, o.Name, nil)
 	}
 	for _, hash := range found {
-		tx.del(nameKey(tabToken, string(hash)))
+		tx.del(record.NameKey(record.TabToken, string(hash)))
 	}
 	return &Done{}, nil
 }

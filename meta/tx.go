@@ -5,6 +5,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/kv"
+	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
 
@@ -17,7 +18,8 @@ type Env struct {
 	Session     honeyant.SessionID
 	Incarnation uint32
 	Epoch       uint64
-	// Level is that of the formats: records are written as it has them, and rules that came with a later one do not hold yet.
+	// Level is that of the formats: records are written as it has them, and rules that came with a
+	// later one do not hold yet.
 	Level    wire.Level
 	LowWater uint64 // of the session: it has given up chunks with lower counters (rule 10)
 	// StoreUp tells whether the store answers at present; nil: all do.
@@ -33,8 +35,8 @@ type Env struct {
 	Inodes func(v honeyant.VolumeID, ino honeyant.Ino) (i Inode, ok bool)
 	// Shadow: the state is what a session holds, and knows nothing of policies and stores.
 	Shadow bool
-	// Journal: a session has answered the operation under exclusive leases, so that new chunks with fewer copies
-	// than the policy asks for are not refused, but healed.
+	// Journal: a session has answered the operation under exclusive leases, so that new chunks with
+	// fewer copies than the policy asks for are not refused, but healed.
 	Journal bool
 	// Leases is what the leader knows of exclusive leases; nil: there are none.
 	Leases LeaseView
@@ -46,7 +48,8 @@ type Env struct {
 type LeaseView interface {
 	// Holds tells whether the session has the exclusive lease on the inode.
 	Holds(f OpenFile) bool
-	// MayTake tells whether it could get one. It holds on a child of what it asks for only if nobody has it open.
+	// MayTake tells whether it could get one. It holds on a child of what it asks for only if
+	// nobody has it open.
 	MayTake(f OpenFile, dir, child bool) bool
 }
 
@@ -96,7 +99,8 @@ const manyChanges = 16
 // newTx starts an operation over base.
 func newTx(base kv.Reader, env Env) *Tx { return &Tx{Env: env, base: base} }
 
-// begin is newTx in the memory of an operation that is over. Of that nothing is in use any more but keys and values, its reply, and copies.
+// begin is newTx in the memory of an operation that is over. Of that nothing is in use any more but
+// keys and values, its reply, and copies.
 func (t *Tx) begin(base kv.Reader, env Env) *Tx {
 	if cap(t.changes) > 4*manyChanges || cap(t.read.files) > 4*manyChanges || len(t.slots) > 4*manyChanges { // a large one
 		*t = Tx{}
@@ -190,7 +194,7 @@ func (t *Tx) load(key []byte, fields func(*wire.Codec)) bool {
 		return false
 	}
 	if err := wire.Unmarshal(v, fields); err != nil {
-		t.fail(honeyant.E("meta.load", honeyant.Corrupt, keyString(key), err))
+		t.fail(honeyant.E("meta.load", honeyant.Corrupt, record.KeyString(key), err))
 		return false
 	}
 	return true
@@ -198,7 +202,7 @@ func (t *Tx) load(key []byte, fields func(*wire.Codec)) bool {
 
 // loadInode is load for an inode.
 func (t *Tx) loadInode(v honeyant.VolumeID, ino honeyant.Ino, i *Inode) bool {
-	t.key = appendInoKey(t.key[:0], tabInode, v, ino)
+	t.key = record.AppendInoKey(t.key[:0], record.TabInode, v, ino)
 	if t.Inodes != nil && t.own(t.key) < 0 {
 		if have, ok := t.Inodes(v, ino); ok {
 			t.read.note(t.key)
@@ -206,7 +210,7 @@ func (t *Tx) loadInode(v honeyant.VolumeID, ino honeyant.Ino, i *Inode) bool {
 			return true
 		}
 	}
-	return t.load(t.key, i.fields)
+	return t.load(t.key, i.Fields)
 }
 
 // put sets key. It keeps both slices.

@@ -2,6 +2,7 @@ package meta
 
 import (
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
 
@@ -34,7 +35,7 @@ func (o *Unlink) eval(tx *Tx) (Reply, error) {
 	if i.Attr.IsDir() {
 		return nil, honeyant.E(op, honeyant.IsDir, o.Name, nil)
 	}
-	tx.del(dentryKey(o.Volume, o.Parent, o.Name))
+	tx.del(record.DentryKey(o.Volume, o.Parent, o.Name))
 	tx.unlinked(o.Volume, i)
 	tx.dirChanged(dir)
 	tx.putInode(o.Volume, dir)

@@ -2,11 +2,12 @@ package meta
 
 import (
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
 
-// Unlock gives back the range of one owner's locks; what is not locked is not an error. NoLocks: it would cut a lock
-// in two, and the inode has as many as it may.
+// Unlock gives back the range of one owner's locks; what is not locked is not an error. NoLocks: it
+// would cut a lock in two, and the inode has as many as it may.
 type Unlock struct {
 	Volume honeyant.VolumeID
 	Ino    honeyant.Ino
@@ -33,7 +34,7 @@ func (o *Unlock) eval(tx *Tx) (Reply, error) {
 	}
 	tx.storeLocks(o.Volume, o.Ino, list)
 	if !list.Holds(tx.Session) {
-		tx.del(heldKey(tx.Session, o.Volume, o.Ino))
+		tx.del(record.HeldKey(tx.Session, o.Volume, o.Ino))
 	}
 	return &Done{}, nil
 }

@@ -7,10 +7,11 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/kv"
+	"github.com/honeyant/honeyant/meta/record"
 )
 
-// watchSessions closes sessions that have been silent for too long, and cleans up after those that ended
-// with more than one step can drop.
+// watchSessions closes sessions that have been silent for too long, and cleans up after those that
+// ended with more than one step can drop.
 func (t *tenure) watchSessions() {
 	tick := time.NewTicker(t.tickEvery())
 	defer tick.Stop()
@@ -38,8 +39,8 @@ func (t *tenure) watchSessions() {
 
 func (t *tenure) tickEvery() time.Duration { return min(time.Second, t.l.o.SessionTTL/4) }
 
-// stalled tells whether this process has stood still: then what sessions said meanwhile may be unread, and
-// their silence says nothing about them.
+// stalled tells whether this process has stood still: then what sessions said meanwhile may be
+// unread, and their silence says nothing about them.
 func (t *tenure) stalled() bool {
 	return time.Since(t.sessions.born)-time.Duration(t.ticked.Load()) > 3*t.tickEvery()
 }
@@ -90,7 +91,7 @@ func (t *tenure) reap() {
 
 func (t *tenure) reapAll() error {
 	var volumes []honeyant.VolumeID
-	prefix := []byte{tabVolume}
+	prefix := []byte{record.TabVolume}
 	err := t.l.state.View().Scan(prefix, kv.PrefixEnd(prefix), func(k, _ []byte) bool {
 		if len(k) == 5 {
 			volumes = append(volumes, honeyant.VolumeID(binary.BigEndian.Uint32(k[1:])))
@@ -110,8 +111,9 @@ func (t *tenure) reapAll() error {
 	return err
 }
 
-// retagAll moves policies down that were set and are not yet everywhere below. A tree that can not be gone
-// through is given up: its chunks keep the policy they have, and setting the policy again tries again.
+// retagAll moves policies down that were set and are not yet everywhere below. A tree that can not
+// be gone through is given up: its chunks keep the policy they have, and setting the policy again
+// tries again.
 func (t *tenure) retagAll() error {
 	for t.ctx.Err() == nil {
 		job, ok, err := nextRetag(newTx(t.l.state.View(), Env{}))

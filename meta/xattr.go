@@ -6,13 +6,15 @@ import (
 	"strings"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/meta/record"
 )
 
 // maxXattrNames bounds the bytes that an inode's attribute names take in listxattr(2), each
 // with its closing NUL.
 const maxXattrNames = 64 << 10
 
-// CheckXattrName refuses what is no name, and namespaces that are not kept. Kinds: OutOfRange, Invalid, Unsupported.
+// CheckXattrName refuses what is no name, and namespaces that are not kept. Kinds: OutOfRange,
+// Invalid, Unsupported.
 func CheckXattrName(op, name string) error {
 	if len(name) > honeyant.MaxName {
 		return honeyant.E(op, honeyant.OutOfRange, name[:32]+"...", nil)
@@ -20,7 +22,7 @@ func CheckXattrName(op, name string) error {
 	if strings.ContainsRune(name, 0) {
 		return honeyant.E(op, honeyant.Invalid, name, nil)
 	}
-	if name == xattrAccess || name == xattrDefault {
+	if name == record.XattrAccess || name == record.XattrDefault {
 		return nil
 	}
 	for _, space := range []string{"user.", "trusted.", "security."} {
@@ -45,29 +47,16 @@ func xattrWritable(op, name string, i *Inode) error {
 	return nil
 }
 
-// xattrMark is the mark of an attribute that has one.
-func xattrMark(name string) inodeMark {
-	switch name {
-	case xattrAccess:
-		return markAccessACL
-	case xattrDefault:
-		return markDefaultACL
-	case xattrCaps:
-		return markCaps
-	}
-	return 0
-}
-
 // xattrNames goes through an inode's attribute names in order.
 func (t *Tx) xattrNames(v honeyant.VolumeID, ino honeyant.Ino, fn func(name string) bool) {
-	from := xattrKey(v, ino, "")
-	t.scan(from, inoKey(tabXattr, v, ino+1), func(k, _ []byte) bool { return fn(string(k[len(from):])) })
+	from := record.XattrKey(v, ino, "")
+	t.scan(from, record.InoKey(record.TabXattr, v, ino+1), func(k, _ []byte) bool { return fn(string(k[len(from):])) })
 }
 
 // setXattr stores a value that has passed all checks.
 func (t *Tx) setXattr(op string, v honeyant.VolumeID, i *Inode, name string, value []byte) error {
-	k := xattrKey(v, i.Attr.Ino, name)
-	if _, had := t.get(k); !had && i.Marks&markXattr != 0 {
+	k := record.XattrKey(v, i.Attr.Ino, name)
+	if _, had := t.get(k); !had && i.Marks&record.MarkXattr != 0 {
 		total := len(name) + 1
 		t.xattrNames(v, i.Attr.Ino, func(n string) bool { total += len(n) + 1; return true })
 		if total > maxXattrNames {
@@ -75,22 +64,22 @@ func (t *Tx) setXattr(op string, v honeyant.VolumeID, i *Inode, name string, val
 		}
 	}
 	t.put(k, bytes.Clone(value))
-	i.Marks |= markXattr | xattrMark(name)
+	i.Marks |= record.MarkXattr | record.XattrMark(name)
 	return nil
 }
 
 // removeXattr removes an attribute, if it is there.
 func (t *Tx) removeXattr(v honeyant.VolumeID, i *Inode, name string) bool {
-	k := xattrKey(v, i.Attr.Ino, name)
+	k := record.XattrKey(v, i.Attr.Ino, name)
 	if _, ok := t.get(k); !ok {
 		return false
 	}
 	t.del(k)
-	i.Marks &^= xattrMark(name)
+	i.Marks &^= record.XattrMark(name)
 	left := false
 	t.xattrNames(v, i.Attr.Ino, func(string) bool { left = true; return false })
 	if !left {
-		i.Marks &^= markXattr
+		i.Marks &^= record.MarkXattr
 	}
 	return true
 }

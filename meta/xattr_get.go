@@ -2,6 +2,7 @@ package meta
 
 import (
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
 
@@ -33,8 +34,8 @@ func (o *GetXattr) eval(tx *Tx) (Reply, error) {
 	if err != nil {
 		return nil, err
 	}
-	if i.Marks&markXattr != 0 {
-		if value, ok := tx.get(xattrKey(o.Volume, o.Ino, o.Name)); ok {
+	if i.Marks&record.MarkXattr != 0 {
+		if value, ok := tx.get(record.XattrKey(o.Volume, o.Ino, o.Name)); ok {
 			return &XattrReply{Value: value}, nil
 		}
 	}

@@ -2,6 +2,7 @@ package meta
 
 import (
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
 
@@ -28,7 +29,7 @@ func (o *ListXattr) eval(tx *Tx) (Reply, error) {
 		return nil, err
 	}
 	reply := &XattrListReply{}
-	if i.Marks&markXattr != 0 {
+	if i.Marks&record.MarkXattr != 0 {
 		tx.xattrNames(o.Volume, o.Ino, func(name string) bool {
 			reply.Names = append(reply.Names, name)
 			return true

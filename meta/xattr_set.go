@@ -5,6 +5,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/meta/acl"
+	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
 
@@ -55,7 +56,7 @@ func (o *SetXattr) eval(tx *Tx) (Reply, error) {
 		return nil, err
 	}
 	if o.Create || o.Replace {
-		_, had := tx.get(xattrKey(o.Volume, o.Ino, o.Name))
+		_, had := tx.get(record.XattrKey(o.Volume, o.Ino, o.Name))
 		if had && o.Create {
 			return nil, honeyant.E(op, honeyant.Exist, o.Name, nil)
 		}
@@ -64,7 +65,7 @@ func (o *SetXattr) eval(tx *Tx) (Reply, error) {
 		}
 	}
 	switch o.Name {
-	case xattrAccess, xattrDefault:
+	case record.XattrAccess, record.XattrDefault:
 		err = o.setACL(op, tx, i)
 	default:
 		err = tx.setXattr(op, o.Volume, i, o.Name, o.Value)
@@ -84,7 +85,7 @@ func (o *SetXattr) setACL(op string, tx *Tx, i *Inode) error {
 		return honeyant.E(op, honeyant.Invalid, o.Name, err)
 	}
 	keep := list != nil
-	if o.Name == xattrDefault {
+	if o.Name == record.XattrDefault {
 		if keep && !i.Attr.IsDir() {
 			return honeyant.E(op, honeyant.Permission, o.Name, fmt.Errorf("only directories have a default ACL"))
 		}

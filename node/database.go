@@ -17,6 +17,7 @@ import (
 	"github.com/honeyant/honeyant/kv"
 	"github.com/honeyant/honeyant/kv/pebblekv"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/check"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
 
@@ -58,8 +59,8 @@ func openDatabase(fs vfs.FS, dir string, pools config.Pools, log *slog.Logger) (
 // featureLevel is the highest level of formats that this program knows (rule 34).
 const featureLevel = meta.FeatureLevel
 
-// understood refuses metadata of a level that this program does not know: as a follower it would copy them well, but it
-// could become their leader (rule 34).
+// understood refuses metadata of a level that this program does not know: as a follower it would
+// copy them well, but it could become their leader (rule 34).
 func (d *database) understood() error {
 	reply, err := d.Query(&meta.ListNodes{})
 	if err != nil {
@@ -80,7 +81,8 @@ func known(where string, l wire.Level) error {
 }
 
 // Apply implements consensus.StateMachine. What the leader says of its mirror is durable in the
-// state itself on return: a person who promotes this node is shown it before the log is read (rule 3).
+// state itself on return: a person who promotes this node is shown it before the log is read (rule
+// 3).
 func (d *database) Apply(index, term uint64, cmd []byte) (any, error) {
 	d.mirrorSaid = false
 	result, err := d.State.Apply(index, term, cmd)
@@ -102,8 +104,8 @@ func (d *database) watch(b *kv.Batch) {
 // checkBytes is what meta.Check takes for an inode and a chunk, about.
 const checkBytes = 200
 
-// Check copies the state aside (by hard links) and checks the copy, so that nothing waits. It takes about memory bytes.
-// Conflict: a check is under way.
+// Check copies the state aside (by hard links) and checks the copy, so that nothing waits. It takes
+// about memory bytes. Conflict: a check is under way.
 func (d *database) Check(ctx context.Context, memory int64) ([]meta.Fault, error) {
 	if !d.checking.TryLock() {
 		return nil, honeyant.E("node.check", honeyant.Conflict, "metadata", errors.New("another fsck is at work; wait until it is through"))
@@ -121,7 +123,7 @@ func (d *database) Check(ctx context.Context, memory int64) ([]meta.Fault, error
 	if err != nil {
 		return nil, err
 	}
-	faults, err := meta.CheckWithin(ctx, db, int(memory/checkBytes))
+	faults, err := check.Run(ctx, db, int(memory/checkBytes))
 	return faults, errors.Join(err, db.Close())
 }
 

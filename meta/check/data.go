@@ -1,23 +1,24 @@
-package meta
+package check
 
 import (
 	"encoding/binary"
 	"fmt"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
 
 func (c *checker) scanQueue() {
-	c.table(tabQueue, 8, func(rest, value []byte) {
-		id := DataID(binary.BigEndian.Uint64(rest))
+	c.table(record.TabQueue, 8, func(rest, value []byte) {
+		id := record.DataID(binary.BigEndian.Uint64(rest))
 		if !c.ownsData(id) {
 			return
 		}
 		object := fmt.Sprintf("queued data %d", id)
 		c.usage.Counts.Queued++
-		var q queued
-		if !c.decode(object, value, q.fields) {
+		var q record.Queued
+		if !c.decode(object, value, q.Fields) {
 			return
 		}
 		n := c.data[id]
@@ -28,9 +29,9 @@ func (c *checker) scanQueue() {
 		n.queue, n.queued = q, true
 		switch {
 		case q.Ino == 0 && n.owner != 0:
-			c.fault(object, "%s still uses it", inoString(n.owner))
+			c.fault(object, "%s still uses it", record.InoString(n.owner))
 		case q.Ino != n.owner:
-			c.fault(object, "is a cut of %s, which does not use it", inoString(q.Ino))
+			c.fault(object, "is a cut of %s, which does not use it", record.InoString(q.Ino))
 		case q.Ino != 0 && (n.floor != q.Version || n.floorBefore > q.From):
 			c.fault(object, "the floor is %d at version %d, the cut %d at %d", n.floorBefore, n.floor, q.From, q.Version)
 		}
@@ -38,10 +39,10 @@ func (c *checker) scanQueue() {
 }
 
 func (c *checker) scanChunks() {
-	c.table(tabChunk, 16, func(rest, value []byte) {
+	c.table(record.TabChunk, 16, func(rest, value []byte) {
 		id := honeyant.ChunkID(rest[:16])
-		var r chunkRecord
-		if c.ownsChunk(id) && c.decode("chunk "+id.String(), value, r.fields) {
+		var r record.Chunk
+		if c.ownsChunk(id) && c.decode("chunk "+id.String(), value, r.Fields) {
 			c.chunks[id] = &checkedChunk{count: r.Count, length: r.Sum.Length, unused: r.Unused}
 		}
 	})
@@ -53,7 +54,7 @@ func (c *checker) scanChunks() {
 			}
 		})
 	}
-	listed(tabDead, func(object string, n *checkedChunk) {
+	listed(record.TabDead, func(object string, n *checkedChunk) {
 		c.usage.Counts.Dead++
 		if n == nil {
 			c.fault(object, "is dead, but missing")
@@ -61,13 +62,13 @@ func (c *checker) scanChunks() {
 			n.dead = true
 		}
 	})
-	listed(tabShort, func(object string, n *checkedChunk) {
+	listed(record.TabShort, func(object string, n *checkedChunk) {
 		c.usage.Counts.Short++
 		if n == nil || n.dead {
 			c.fault(object, "is marked short, but dead or missing")
 		}
 	})
-	listed(tabSparse, func(object string, n *checkedChunk) {
+	listed(record.TabSparse, func(object string, n *checkedChunk) {
 		if n == nil || n.dead {
 			c.fault(object, "is marked sparse, but dead or missing")
 		} else {
@@ -77,13 +78,13 @@ func (c *checker) scanChunks() {
 }
 
 func (c *checker) scanExtents() {
-	var data DataID
+	var data record.DataID
 	before := uint64(0)
-	c.table(tabExtent, 16, func(rest, value []byte) {
-		at := DataID(binary.BigEndian.Uint64(rest))
-		p := placed{Offset: binary.BigEndian.Uint64(rest[8:])}
+	c.table(record.TabExtent, 16, func(rest, value []byte) {
+		at := record.DataID(binary.BigEndian.Uint64(rest))
+		p := record.PlacedExtent{Offset: binary.BigEndian.Uint64(rest[8:])}
 		object := func() string { return fmt.Sprintf("extent of data %d at %d", at, p.Offset) }
-		err := wire.Unmarshal(value, p.fields)
+		err := wire.Unmarshal(value, p.Fields)
 		if c.ownsData(at) {
 			switch {
 			case err != nil:
@@ -95,7 +96,7 @@ func (c *checker) scanExtents() {
 		if err != nil {
 			return
 		}
-		data, before = at, p.end()
+		data, before = at, p.End()
 		if p.Inline == nil && c.ownsChunk(p.Chunk) {
 			c.reference(object, &p)
 		}
@@ -106,7 +107,7 @@ func (c *checker) scanExtents() {
 }
 
 // reference looks at an extent from the side of its chunk.
-func (c *checker) reference(object func() string, p *placed) {
+func (c *checker) reference(object func() string, p *record.PlacedExtent) {
 	n := c.chunks[p.Chunk]
 	if n == nil {
 		c.fault(object(), "chunk %s is missing", p.Chunk)
@@ -120,11 +121,11 @@ func (c *checker) reference(object func() string, p *placed) {
 }
 
 // extent looks at an extent from the side of its file.
-func (c *checker) extent(object func() string, data DataID, p *placed) {
+func (c *checker) extent(object func() string, data record.DataID, p *record.PlacedExtent) {
 	c.usage.StatFS.Bytes += uint64(p.Length)
 	if p.Inline != nil {
 		c.usage.StatFS.InlineBytes += uint64(p.Length)
-		if !p.Chunk.IsZero() || len(p.Inline) != int(p.Length) || p.end() > honeyant.InlineLimit {
+		if !p.Chunk.IsZero() || len(p.Inline) != int(p.Length) || p.End() > honeyant.InlineLimit {
 			c.fault(object(), "bad inline data of %d bytes", p.Length)
 		}
 	}
@@ -136,11 +137,11 @@ func (c *checker) extent(object func() string, data DataID, p *placed) {
 		return
 	}
 	n.sum += uint64(p.Length)
-	stale := n.floor != 0 && p.Version <= n.floor && p.end() > n.floorBefore
+	stale := n.floor != 0 && p.Version <= n.floor && p.End() > n.floorBefore
 	if stale && (!n.queued || p.Offset < n.queue.From) {
 		c.fault(object(), "is cut off, but not queued to be freed")
 	}
-	if !stale && p.end() > n.size {
+	if !stale && p.End() > n.size {
 		c.fault(object(), "reaches past the size %d", n.size)
 	}
 }
@@ -151,17 +152,17 @@ func (c *checker) compareData() {
 			continue
 		}
 		if n.sum != n.covered {
-			c.fault(inoString(n.owner), "%d bytes in extents, the inode says %d", n.sum, n.covered)
+			c.fault(record.InoString(n.owner), "%d bytes in extents, the inode says %d", n.sum, n.covered)
 		}
 		if n.floor != 0 && !n.queued {
-			c.fault(inoString(n.owner), "a cut is pending, but not queued")
+			c.fault(record.InoString(n.owner), "a cut is pending, but not queued")
 		}
 	}
 }
 
 func (c *checker) compareInodes() {
 	for ino, n := range c.inodes {
-		object := inoString(ino)
+		object := record.InoString(ino)
 		isDir := n.mode&honeyant.ModeType == honeyant.ModeDir
 		want := n.names
 		if isDir {
@@ -190,25 +191,26 @@ func (c *checker) compareInodes() {
 		return
 	}
 	if root := c.inodes[honeyant.RootIno]; root == nil || root.mode&honeyant.ModeType != honeyant.ModeDir || root.parent != honeyant.RootIno {
-		c.fault(inoString(honeyant.RootIno), "the root is missing or damaged")
+		c.fault(record.InoString(honeyant.RootIno), "the root is missing or damaged")
 	}
 }
 
-// reachesRoot finds directories that hang in a ring. It climbs until it meets a directory with a lower number: when each
-// of those can do the same, all reach the root, which has the lowest. In a ring one has the lowest, and comes back to itself.
+// reachesRoot finds directories that hang in a ring. It climbs until it meets a directory with a
+// lower number: when each of those can do the same, all reach the root, which has the lowest. In a
+// ring one has the lowest, and comes back to itself.
 func (c *checker) reachesRoot(ino honeyant.Ino, n *checkedInode) {
 	at := n.parent
 	for range 1 << 16 {
 		if at < ino || ino == honeyant.RootIno {
 			return
 		}
-		var up Inode
-		if at == ino || !c.tx.loadInode(c.v, at, &up) {
+		var up record.Inode
+		if at == ino || !c.db.load(record.InoKey(record.TabInode, c.v, at), up.Fields) {
 			break
 		}
 		at = up.Parent
 	}
-	c.fault(inoString(ino), "its parents do not lead to the root")
+	c.fault(record.InoString(ino), "its parents do not lead to the root")
 }
 
 func (c *checker) compareChunks() {
@@ -224,8 +226,8 @@ func (c *checker) compareChunks() {
 		if unused := int64(n.length) - n.used; n.count > 0 && n.unused > unused {
 			c.fault(object, "%d bytes unused, the record says %d", unused, n.unused)
 		}
-		said := chunkRecord{Sum: honeyant.ChunkSum{Length: n.length}, Count: n.count, Unused: n.unused}
-		if n.sparse != said.sparse() {
+		said := record.Chunk{Sum: honeyant.ChunkSum{Length: n.length}, Count: n.count, Unused: n.unused}
+		if n.sparse != said.Sparse() {
 			c.fault(object, "%d of %d bytes unused, marked sparse: %v", n.unused, n.length, n.sparse)
 		}
 		if !n.dead {
@@ -236,8 +238,8 @@ func (c *checker) compareChunks() {
 }
 
 func (c *checker) compareUsage() {
-	var said usageRecord
-	c.tx.load(volumeKey(tabUsage, c.v, 0), said.fields)
+	var said record.Usage
+	c.db.load(record.VolumeKey(record.TabUsage, c.v, 0), said.Fields)
 	said.Counts.Chunks = 0
 	if said != c.usage {
 		c.fault("usage", "says %+v, counted %+v", said, c.usage)

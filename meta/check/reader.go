@@ -1,0 +1,31 @@
+package check
+
+import (
+	"cmp"
+
+	"github.com/honeyant/honeyant/kv"
+	"github.com/honeyant/honeyant/rpc/wire"
+)
+
+// reader keeps the first error of the database, so that the checks need not test each read.
+type reader struct {
+	kv.Reader
+	err error
+}
+
+func (r *reader) get(key []byte) ([]byte, bool) {
+	value, ok, err := r.Get(key)
+	r.err = cmp.Or(r.err, err)
+	return value, ok && err == nil
+}
+
+// load reports whether a record exists and decodes. The scan of its table reports a damaged one.
+func (r *reader) load(key []byte, fields func(*wire.Codec)) bool {
+	value, ok := r.get(key)
+	return ok && wire.Unmarshal(value, fields) == nil
+}
+
+func (r *reader) scan(lower, upper []byte, fn func(key, value []byte) bool) {
+	err := r.Scan(lower, upper, fn)
+	r.err = cmp.Or(r.err, err)
+}

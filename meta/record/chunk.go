@@ -1,0 +1,54 @@
+package record
+
+import (
+	"slices"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/rpc/wire"
+)
+
+// Chunk is a chunk: ChunkInfo without what is derived.
+type Chunk struct {
+	Sum      honeyant.ChunkSum
+	Count    uint64
+	PolicyAt honeyant.Ino
+	Replicas []ReplicaInfo
+	Unused   int64 // the chunk's length less those of all extents that refer to it: below 0 when clones share it
+
+	rest string // see wire.Codec.Keep
+}
+
+// Fields encodes or decodes.
+func (r *Chunk) Fields(c *wire.Codec) {
+	wire.Sum(c, &r.Sum)
+	wire.Uint(c, &r.Count)
+	wire.Uint(c, &r.PolicyAt)
+	wire.Slice(c, &r.Replicas, 64, func(c *wire.Codec, i *ReplicaInfo) {
+		wire.Replica(c, &i.Replica)
+		c.Bool(&i.Dropping)
+		c.Bool(&i.Bad)
+	})
+	if c.More() { // in the first records it was not there: then it counts from 0
+		wire.Int(c, &r.Unused)
+	}
+	c.Keep(&r.rest)
+}
+
+// ReplicaInfo is one replica with what is being done to it.
+type ReplicaInfo struct {
+	honeyant.Replica
+	Dropping bool // a drop is committed and not yet carried out (rule 5)
+	Bad      bool // a reader or the scrub found it damaged: not to be read, not yet replaced
+}
+
+func (r *Chunk) Find(is func(ReplicaInfo) bool) int { return slices.IndexFunc(r.Replicas, is) }
+
+// sparseLeast is how many bytes of a chunk must be unused, besides more than half of it, for it to
+// be sparse: less is not worth a new chunk.
+const sparseLeast = 16 << 10
+
+// Sparse tells whether extents use less than half of a living chunk, and so whether it deserves to
+// be rewritten. It is a statistic: what extents of several files share counts once for each.
+func (r *Chunk) Sparse() bool {
+	return r.Count > 0 && r.Unused >= sparseLeast && 2*r.Unused > int64(r.Sum.Length)
+}

@@ -1,0 +1,97 @@
+package record
+
+import (
+	"fmt"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/meta/filelock"
+	"github.com/honeyant/honeyant/rpc/wire"
+)
+
+// DataID names the extents of a file's content. An inode that is emptied or replaced gets
+// a new one, and the old one is freed in slices (rule 24). Never reused.
+type DataID uint64
+
+// Inode is the record of an inode. Each record begins with its version, so that fields
+// can be added (feature level, rule 34).
+type Inode struct {
+	Attr     honeyant.Attr
+	Data     DataID       // of regular files
+	Parent   honeyant.Ino // of directories; the root is its own
+	PolicyAt honeyant.Ino // directory whose policy holds, 0: the volume's default
+	Target   string       // of symlinks
+	Name     string       // of directories: the one name they have in Parent
+	Marks    Marks        // what else there is about the inode
+	Covered  uint64       // bytes that extents cover, those of a pending cut too
+
+	// After a cut to a smaller size whose extents are not freed yet: bytes of extents of
+	// commit version <= FloorVersion count only below FloorOffset. FloorVersion 0: no cut pending.
+	FloorOffset  uint64
+	FloorVersion uint64
+
+	rest string // see wire.Codec.Keep
+}
+
+// Fields encodes or decodes.
+func (i *Inode) Fields(c *wire.Codec) {
+	version := uint8(1)
+	wire.Uint(c, &version)
+	if version != 1 {
+		c.Failf("inode record version %d", version)
+		return
+	}
+	wire.Attr(c, &i.Attr)
+	wire.Uint(c, &i.Data)
+	wire.Uint(c, &i.Parent)
+	wire.Uint(c, &i.PolicyAt)
+	c.String(&i.Target, honeyant.MaxSymlink)
+	c.String(&i.Name, honeyant.MaxName)
+	wire.Uint(c, &i.Marks)
+	wire.Uint(c, &i.Covered)
+	wire.Uint(c, &i.FloorOffset)
+	wire.Uint(c, &i.FloorVersion)
+	c.Keep(&i.rest)
+}
+
+// Marks spares reads of tables that have nothing about an inode.
+type Marks uint8
+
+// The marks. Each is set while the inode has such a thing.
+const (
+	MarkXattr      Marks = 1 << iota // extended attributes of any kind, ACLs too
+	MarkAccessACL                    // system.posix_acl_access
+	MarkDefaultACL                   // system.posix_acl_default
+	MarkCaps                         // security.capability
+)
+
+// Extended attributes that mean something to the file system.
+const (
+	XattrAccess  = "system.posix_acl_access"
+	XattrDefault = "system.posix_acl_default"
+	XattrCaps    = "security.capability"
+)
+
+// XattrMark is the mark of an attribute that has one.
+func XattrMark(name string) Marks {
+	switch name {
+	case XattrAccess:
+		return MarkAccessACL
+	case XattrDefault:
+		return MarkDefaultACL
+	case XattrCaps:
+		return MarkCaps
+	}
+	return 0
+}
+
+// LockFields is the record of an inode's locks.
+func LockFields(l *filelock.List) func(*wire.Codec) {
+	return func(c *wire.Codec) {
+		Version(c, "lock list")
+		wire.Slice(c, (*[]filelock.Lock)(l), filelock.Max, func(c *wire.Codec, f *filelock.Lock) { f.Fields(c) })
+		c.Keep(new(string)) // locks that have changed are written anew
+	}
+}
+
+// InoString names an inode in messages.
+func InoString(ino honeyant.Ino) string { return fmt.Sprintf("inode %d", ino) }

@@ -1,0 +1,159 @@
+package record
+
+import (
+	"encoding/binary"
+	"fmt"
+
+	"github.com/dchest/siphash"
+
+	"github.com/honeyant/honeyant"
+)
+
+// Tables: the first byte of every key. The truth about keys and records is
+// doc/format/meta.md. Tables of a volume have its ID next.
+const (
+	TabInode   = 'i' // volume, ino -> Inode
+	TabDentry  = 'd' // volume, parent, hash, name -> dentry
+	TabExtent  = 'e' // volume, data ID, offset -> Extent
+	TabXattr   = 'x' // volume, ino, name -> value
+	TabLocks   = 'l' // volume, ino -> lock list
+	TabOrphan  = 'o' // volume, ino -> empty
+	TabQueue   = 'q' // volume, data ID -> queued: data to be freed in slices
+	TabPolicy  = 'p' // volume, ino -> Policy
+	TabChunk   = 'c' // volume, chunk ID -> Chunk
+	TabDead    = 'D' // volume, chunk ID -> empty: count is 0, not yet reclaimed
+	TabShort   = 'w' // volume, chunk ID -> empty: fewer copies than wanted
+	TabSparse  = 'W' // volume, chunk ID -> empty: extents use less than half of it
+	TabIntent  = 'h' // volume, chunk ID, store -> intent: a replica being made
+	TabRetag   = 'R' // volume, ino -> cursor of Retag: a policy to be moved down from there
+	TabVolume  = 'v' // volume -> volumeRecord
+	TabUsage   = 'u' // volume -> StatFSReply as record
+	TabSession = 's' // session -> sessionRecord
+	TabSlot    = 'S' // session, slot -> slotRecord
+	TabHeld    = 'L' // session, volume, ino -> empty: the session has locks there
+	TabNode    = 'n' // node -> nodeRecord
+	TabStore   = 'r' // store -> storeRecord
+	TabToken   = 'k' // hash -> Token
+	TabSetting = 'z' // name -> value
+	TabCounter = 'a' // name -> next number
+	TabApplied = 'A' // -> appliedRecord: index, epoch, seq (M1, M3)
+)
+
+// NewKey begins a key of a table, with room for size more bytes.
+func NewKey(table byte, size int) []byte {
+	return append(make([]byte, 0, 1+size), table)
+}
+
+// VolumeKey begins a key of a table of a volume, with room for more bytes.
+func VolumeKey(table byte, v honeyant.VolumeID, more int) []byte {
+	return binary.BigEndian.AppendUint32(NewKey(table, 4+more), uint32(v))
+}
+
+// AppendInoKey is InoKey in dst.
+func AppendInoKey(dst []byte, table byte, v honeyant.VolumeID, ino honeyant.Ino) []byte {
+	return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint32(append(dst, table), uint32(v)), uint64(ino))
+}
+
+// InoKey serves inode, locks, orphan and policy.
+func InoKey(table byte, v honeyant.VolumeID, ino honeyant.Ino) []byte {
+	return binary.BigEndian.AppendUint64(VolumeKey(table, v, 8), uint64(ino))
+}
+
+// DataKey is the key of queued data, or the prefix of the extents of a data ID.
+func DataKey(table byte, v honeyant.VolumeID, data DataID) []byte {
+	return binary.BigEndian.AppendUint64(VolumeKey(table, v, 16), uint64(data))
+}
+
+// ExtentKey is the key of the extent that begins at offset.
+func ExtentKey(v honeyant.VolumeID, data DataID, offset uint64) []byte {
+	return binary.BigEndian.AppendUint64(DataKey(TabExtent, v, data), offset)
+}
+
+// DentryKey is the key of a name in a directory.
+func DentryKey(v honeyant.VolumeID, parent honeyant.Ino, name string) []byte {
+	k := binary.BigEndian.AppendUint64(InoKey(TabDentry, v, parent), NameHash(name))
+	return append(k, name...)
+}
+
+// DentryFrom is the least key of the parent's entries with at least that hash.
+func DentryFrom(v honeyant.VolumeID, parent honeyant.Ino, hash uint64) []byte {
+	return binary.BigEndian.AppendUint64(InoKey(TabDentry, v, parent), hash)
+}
+
+// SplitDentry reads hash and name out of a dentry key.
+func SplitDentry(k []byte) (hash uint64, name string) {
+	return binary.BigEndian.Uint64(k[13:21]), string(k[21:])
+}
+
+// XattrKey is the key of an extended attribute.
+func XattrKey(v honeyant.VolumeID, ino honeyant.Ino, name string) []byte {
+	return append(InoKey(TabXattr, v, ino), name...)
+}
+
+// ChunkKey serves chunk, dead, short and sparse.
+func ChunkKey(table byte, v honeyant.VolumeID, id honeyant.ChunkID) []byte {
+	return append(VolumeKey(table, v, 16), id[:]...)
+}
+
+// IntentKey is the key of a replica that is being made.
+func IntentKey(v honeyant.VolumeID, id honeyant.ChunkID, s honeyant.StoreID) []byte {
+	return binary.BigEndian.AppendUint32(ChunkKey(TabIntent, v, id), uint32(s))
+}
+
+// SessionKey is the key of a session.
+func SessionKey(s honeyant.SessionID) []byte {
+	return binary.BigEndian.AppendUint64(NewKey(TabSession, 8), uint64(s))
+}
+
+// SlotKey is the key of the last reply in a session's slot.
+func SlotKey(s honeyant.SessionID, slot uint32) []byte {
+	return binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint64(NewKey(TabSlot, 12), uint64(s)), slot)
+}
+
+// HeldKey is the key that marks a session as having locks on an inode.
+func HeldKey(s honeyant.SessionID, v honeyant.VolumeID, ino honeyant.Ino) []byte {
+	k := binary.BigEndian.AppendUint64(NewKey(TabHeld, 20), uint64(s))
+	return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint32(k, uint32(v)), uint64(ino))
+}
+
+// NodeKey is the key of a node.
+func NodeKey(n honeyant.NodeID) []byte {
+	return binary.BigEndian.AppendUint32(NewKey(TabNode, 4), uint32(n))
+}
+
+// StoreKey is the key of a store.
+func StoreKey(s honeyant.StoreID) []byte {
+	return binary.BigEndian.AppendUint32(NewKey(TabStore, 4), uint32(s))
+}
+
+// NameKey is the key of a setting or a counter.
+func NameKey(table byte, name string) []byte { return append(NewKey(table, len(name)), name...) }
+
+// NameHash is the readdir cookie of a name: SipHash-2-4 with a fixed key, cut to 63 bits so that it
+// is a valid off_t, and never 0 ("from the start"), 1 or 2 (front ends: after "." and "..").
+func NameHash(name string) uint64 {
+	h := siphash.Hash(0x686f6e6579616e74, 0x6469722d68617368, []byte(name)) >> 1
+	return max(h, 3)
+}
+
+// KeyString shows a key to people.
+func KeyString(k []byte) string {
+	if len(k) == 0 {
+		return "(empty key)"
+	}
+	return fmt.Sprintf("%c:%x", k[0], k[1:])
+}
+
+// Names of the counters that Tx.next knows. Numbers start at 1 and are never handed out twice.
+const (
+	CounterInode   = "inode" // inode numbers, of all volumes; Bootstrap takes RootIno
+	CounterData    = "data"  // data IDs, of all volumes
+	CounterSession = "session"
+	CounterNode    = "node"
+	CounterStore   = "store"
+	CounterIntent  = "intent"
+	CounterMap     = "map"   // version of the cluster map
+	CounterNodes   = "nodes" // not handed out: how many nodes are not removed
+
+	CounterIncarnation = "incarnation" // not handed out: 1 from Bootstrap on, higher after forced promotions
+)
