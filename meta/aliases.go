@@ -1,7 +1,9 @@
 package meta
 
 import (
+	"github.com/honeyant/honeyant/meta/lease"
 	"github.com/honeyant/honeyant/meta/record"
+	"github.com/honeyant/honeyant/meta/shadow"
 )
 
 // Types of the packages below that appear in operations and replies.
@@ -12,7 +14,22 @@ type (
 	RawRecord   = record.Raw
 	StatFSReply = record.StatFS
 	CountsReply = record.Counts
+	Touched     = record.Touched
+
+	Subdir = shadow.Subdir
+
+	OpenFile      = lease.OpenFile
+	Grant         = lease.Grant
+	Recall        = lease.Recall
+	Claim         = lease.Claim
+	ReclaimedFile = lease.ReclaimedFile
+	Holder        = lease.Holder
+	Wanted        = lease.Wanted
+	LeaseStatus   = lease.Status
 )
 
 // AllNames is a cookie greater than that of any name.
 const AllNames = record.AllNames
+
+// AnyVersion claims a file whose version the session does not know.
+const AnyVersion = lease.AnyVersion

@@ -9,12 +9,18 @@
 // across versions, but it has no clock, no I/O and no goroutines: time and liveness come
 // in through Tx.
 //
-// Parts: Op and Tx (op.go, tx.go), keys (keys.go) and records (records.go), one file per
-// operation, State (what every replica runs), Leader (evaluation and group commit).
-// meta/remote carries operations from a session to the leader; meta/metatest holds the
-// reference model.
+// This package has Op and Tx, one file per operation, State (what every replica runs) and Leader
+// (evaluation and group commit). Below it:
 //
-// Lock order: pending.mu, tenure.reaping, State.apply, leaseTable.mu, State.mu. The
+//	record  keys and records as they are stored
+//	lease   leases, opens, and the barriers at which replies wait
+//	shadow  the records that a session holds and changes locally
+//	check   compares the metadata with themselves
+//
+// Above it, remote carries operations from a session to the leader, and metatest has the reference
+// model.
+//
+// Lock order: pending.mu, leadership.reaping, State.apply, lease.Table.mu, State.mu. The
 // tables of sessions and opens have locks of their own, under which nothing else is taken.
 //
 // Invariants (numbers of doc/invariants.md in brackets):

@@ -181,7 +181,7 @@ func (f *flushing) note(looked []OpenFile, ino honeyant.Ino, made bool) {
 	}
 	if made {
 		f.born[ino] = true
-		f.tx.born = append(f.tx.born, OpenFile{f.v, ino})
+		f.tx.born = append(f.tx.born, OpenFile{Volume: f.v, Ino: ino})
 	}
 }
 

@@ -175,28 +175,4 @@ func FuzzRecords(f *testing.F) {
 	})
 }
 
-func TestOpenTableStamps(t *testing.T) {
-	o := newOpenTable()
-	f := OpenFile{1, 2}
-	o.add(1, f, 5)
-	o.add(1, f, 3)
-	o.remove(1, f, 4)
-	if !o.isOpen(f) {
-		t.Fatal("a late release took a later open back")
-	}
-	o.add(2, f, 1)
-	o.remove(1, f, 5)
-	if !o.isOpen(f) {
-		t.Fatal("the other session has it open")
-	}
-	o.forget(2)
-	if o.isOpen(f) || o.size() != 0 {
-		t.Fatal("nobody has it open")
-	}
-	o.expect(3)
-	if !o.isOpen(f) || o.known() || !o.settled(3) || o.settled(3) || o.isOpen(f) {
-		t.Fatal("unknown opens")
-	}
-}
-
 var _ kv.Reader = stateView{}

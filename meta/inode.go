@@ -117,7 +117,7 @@ func (t *Tx) replaced(v honeyant.VolumeID, i *Inode) {
 	t.loseName(i)
 	t.putNameless(v, i)
 	if i.Attr.Nlink == 0 {
-		t.fresh = append(t.fresh, OpenFile{v, i.Attr.Ino})
+		t.fresh = append(t.fresh, OpenFile{Volume: v, Ino: i.Attr.Ino})
 	}
 }
 
@@ -193,7 +193,7 @@ func (t *Tx) killPriv(v honeyant.VolumeID, i *Inode) {
 
 // opened registers an open of the asking session, when the operation is accepted.
 func (t *Tx) opened(v honeyant.VolumeID, ino honeyant.Ino) {
-	t.opens = append(t.opens, OpenFile{v, ino})
+	t.opens = append(t.opens, OpenFile{Volume: v, Ino: ino})
 }
 
 // accept registers what the operation has opened.

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/meta/lease"
 )
 
 // LeaderOptions configure a Leader. Zero values mean the defaults.
@@ -18,26 +19,32 @@ type LeaderOptions struct {
 	Now func() time.Time
 	// StoreUp tells whether a store answers at present; nil: all do.
 	StoreUp func(honeyant.StoreID) bool
-	// Full tells whether the disk of the metadata has no room but for deletes (rule 9); nil: it always has.
+	// Full tells whether the disk of the metadata has no room but for deletes (rule 9); nil: it
+	// always has.
 	Full func() bool
-	// SessionTTL is after how long a silence a session is suspect: what it holds may be taken by a real
-	// conflict (rules 17, 18). Default 4 s.
+	// SessionTTL is after how long a silence a session is suspect: what it holds may be taken by a
+	// real conflict (rules 17, 18). Default 4 s.
 	SessionTTL time.Duration
 	// DeadAfter is after how long a silence a session is closed in any case. Default 10 min.
 	DeadAfter time.Duration
-	// MaxBatch is from which size on a batch takes no more operations, in bytes. Default 256 KiB (rule 24).
+	// MaxBatch is from which size on a batch takes no more operations, in bytes. Default 256 KiB
+	// (rule 24).
 	MaxBatch int
 	// MaxInFlight is how many batches may be proposed and not yet applied. Default 4.
 	MaxInFlight int
-	// LeaseTTL is for how long a session may use shared leases after a renewal that was answered. Default 1 s.
+	// LeaseTTL is for how long a session may use shared leases after a renewal that was answered.
+	// Default 1 s.
 	LeaseTTL time.Duration
-	// RenewPatience is for how long a renewal may wait for others to share its question to the quorum; 0: not at all.
-	// Sessions renew four times in a LeaseTTL: it should be well below a quarter.
+	// RenewPatience is for how long a renewal may wait for others to share its question to the
+	// quorum; 0: not at all. Sessions renew four times in a LeaseTTL: it should be well below a
+	// quarter.
 	RenewPatience time.Duration
-	// MaxLeases bounds the shared and exclusive leases of all sessions, about 130 bytes each. Default 64 Ki.
+	// MaxLeases bounds the shared and exclusive leases of all sessions, about 130 bytes each.
+	// Default 64 Ki.
 	MaxLeases int
-	// RecallLimit is for how long somebody waits for an exclusive lease before the leases of the session that does
-	// not give it back are ended. Default 2.5 times honeyant.StorePatience: it has to store its bytes first.
+	// RecallLimit is for how long somebody waits for an exclusive lease before the leases of the
+	// session that does not give it back are ended. Default 2.5 times honeyant.StorePatience: it
+	// has to store its bytes first.
 	RecallLimit time.Duration
 	// Log takes one line per leadership gained or lost and session taken; nil: none.
 	Log *slog.Logger
@@ -77,9 +84,9 @@ func (o LeaderOptions) withDefaults() LeaderOptions {
 	return o
 }
 
-// Leader carries out operations while its node leads. It lives as long as the node; each leadership, and
-// each new start after a failed proposal, is a tenure of its own with nothing left of the one before.
-// Safe for concurrent use.
+// Leader carries out operations while its node leads. It lives as long as the node; each
+// leadership, and each new start after a failed proposal, is a leadership of its own with nothing
+// left of the one before. Safe for concurrent use.
 type Leader struct {
 	state    *State
 	proposer Proposer
@@ -87,8 +94,8 @@ type Leader struct {
 
 	retags atomic.Uint64
 
-	mu  sync.Mutex // guards cur
-	cur *tenure    // nil: not leading
+	mu  sync.Mutex  // guards cur
+	cur *leadership // nil: not leading
 }
 
 // NewLeader makes a Leader over the state of its node. It starts nothing.
@@ -100,36 +107,38 @@ func NewLeader(state *State, p Proposer, o LeaderOptions) *Leader {
 type Call struct {
 	// Session is who asks; 0: an administrator or the cluster itself, whose changes are idempotent.
 	Session honeyant.SessionID
-	// Slot and Seq name the change within the session: a slot carries one change at a time, each with a
-	// higher Seq than the one before. Reads need neither.
+	// Slot and Seq name the change within the session: a slot carries one change at a time, each
+	// with a higher Seq than the one before. Reads need neither.
 	Slot uint32
 	Seq  uint64
-	// Retry says that the change may have been sent before. Its answer is then kept even if it is an error.
+	// Retry says that the change may have been sent before. Its answer is then kept even if it is
+	// an error.
 	Retry bool
-	// Stamp orders what a session says about its opens: Open, Release, Make with Open, Reassert, ReleaseOpens.
+	// Stamp orders what a session says about its opens: Open, Release, Make with Open, Reassert,
+	// ReleaseOpens.
 	Stamp uint64
 	// Lease asks for shared leases on the inodes that the answer speaks of; see DoLeased.
 	Lease bool
-	// Cover lists inodes that the session does not answer for from memory until it knows the outcome of this
-	// change, so that its own leases on them need not be recalled. All others that the change touches are.
+	// Cover lists inodes that the session does not answer for from memory until it knows the
+	// outcome of this change, so that its own leases on them need not be recalled. All others that
+	// the change touches are.
 	Cover []OpenFile
 	Op    Op
 
-	granted Grant
-	yields  bool // it may be answered Busy
-	turn    *turn
-	waiting *waitingCall
+	leases lease.Call
+	yields bool // it may be answered Busy
 }
 
-// Do carries out a call. The op is read until Do returns. An answer means that it is applied on a quorum's stable storage; what a read
-// answers includes everything that was acknowledged to anybody before Do began. Kinds besides the
-// operation's own: NotLeader (whether it was done is unknown: ask the leader, same slot and seq, Retry),
-// Unavailable (ctx ended, likewise unknown), Fenced (the session is dead), Stale (an old seq).
-func (l *Leader) Do(ctx context.Context, call Call) (Reply, error) { return l.carryOut(ctx, &call) }
+// Do carries out a call. The op is read until Do returns. An answer means that it is applied on a
+// quorum's stable storage; what a read answers includes everything that was acknowledged to anybody
+// before Do began. Kinds besides the operation's own: NotLeader (whether it was done is unknown:
+// ask the leader, same slot and seq, Retry), Unavailable (ctx ended, likewise unknown), Fenced (the
+// session is dead), Stale (an old seq).
+func (l *Leader) Do(ctx context.Context, call Call) (Reply, error) { return l.serve(ctx, &call) }
 
-func (l *Leader) carryOut(ctx context.Context, call *Call) (Reply, error) {
-	defer call.goesOn()
-	t, err := l.tenure()
+func (l *Leader) serve(ctx context.Context, call *Call) (Reply, error) {
+	defer call.leases.StopWaiting()
+	t, err := l.leadership()
 	if err != nil {
 		return nil, err
 	}
@@ -165,7 +174,7 @@ type direct struct{ l *Leader }
 
 func (d direct) Do(ctx context.Context, op Op) (Reply, error) { return d.l.Do(ctx, Call{Op: op}) }
 
-func (l *Leader) tenure() (*tenure, error) {
+func (l *Leader) leadership() (*leadership, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.cur == nil {
@@ -174,22 +183,22 @@ func (l *Leader) tenure() (*tenure, error) {
 	return l.cur, nil
 }
 
-// Retags counts the changed policies that this leader has moved down their trees: with each, what chunks want
-// may have changed.
+// Retags counts the changed policies that this leader has moved down their trees: with each, what
+// chunks want may have changed.
 func (l *Leader) Retags() uint64 { return l.retags.Load() }
 
 // Epoch is the epoch under which this node serves, ok false if it does not lead.
 func (l *Leader) Epoch() (epoch uint64, ok bool) {
-	t, err := l.tenure()
+	t, err := l.leadership()
 	if err != nil {
 		return 0, false
 	}
 	return t.epoch, true
 }
 
-// Lead serves until ctx ends, which it must when the node stops leading. term is for the log.
-// When a proposal fails, everything not applied is dropped, its callers get NotLeader, and a new epoch is
-// opened (rule 1). Returns the cause of ctx's end. At most one Lead at a time.
+// Lead serves until ctx ends, which it must when the node stops leading. term is for the log. When
+// a proposal fails, everything not applied is dropped, its callers get NotLeader, and a new epoch
+// is opened (rule 1). Returns the cause of ctx's end. At most one Lead at a time.
 func (l *Leader) Lead(ctx context.Context, term uint64) error {
 	pause := firstPause
 	for ctx.Err() == nil {
@@ -224,7 +233,7 @@ func (l *Leader) leadOnce(ctx context.Context, term uint64) (served bool, err er
 	if !ok {
 		return false, fmt.Errorf("epoch-open: %v", result)
 	}
-	t, err := newTenure(ctx, l, opened.Epoch)
+	t, err := newLeadership(ctx, l, opened.Epoch)
 	if err != nil {
 		return false, err
 	}
@@ -243,8 +252,8 @@ func (l *Leader) leadOnce(ctx context.Context, term uint64) (served bool, err er
 type Renewal struct {
 	Epoch uint64        // a new one: say what you have open (Reassert)
 	TTL   time.Duration // after a longer silence the session is suspect
-	// LeaseTerm is of the session's shared leases, another one whenever those it had are gone; 0: it has none
-	// and gets none. They may be used for LeaseTTL from when the renewal was sent.
+	// LeaseTerm is of the session's shared leases, another one whenever those it had are gone; 0:
+	// it has none and gets none. They may be used for LeaseTTL from when the renewal was sent.
 	LeaseTerm uint64
 	LeaseTTL  time.Duration
 }
@@ -254,13 +263,13 @@ func (l *Leader) Renew(ctx context.Context, s honeyant.SessionID) (Renewal, erro
 	return l.RenewLeases(ctx, s, 0, false)
 }
 
-// Reassert tells what a session has open, after a change of the epoch, in as many calls as it likes; last
-// marks the last one. Only when all sessions have done so, or are dead, are orphans deleted (rule 22).
-// term is that of the session's leases when it began: what it had open under leases of earlier terms is among it.
-// Stale: the epoch is another by now; begin again.
+// Reassert tells what a session has open, after a change of the epoch, in as many calls as it
+// likes; last marks the last one. Only when all sessions have done so, or are dead, are orphans
+// deleted (rule 22). term is that of the session's leases when it began: what it had open under
+// leases of earlier terms is among it. Stale: the epoch is another by now; begin again.
 func (l *Leader) Reassert(s honeyant.SessionID, as Reasserted, open []OpenFile, last bool) error {
 	const op = "meta.Reassert"
-	t, err := l.tenure()
+	t, err := l.leadership()
 	if err != nil {
 		return err
 	}
@@ -280,17 +289,17 @@ type Reasserted struct {
 	Stamp uint64
 }
 
-func (t *tenure) reassert(s honeyant.SessionID, as Reasserted, open []OpenFile, last bool) error {
+func (t *leadership) reassert(s honeyant.SessionID, as Reasserted, open []OpenFile, last bool) error {
 	for _, f := range open {
-		t.opens.add(s, f, as.Stamp)
+		t.opens.Add(s, f, as.Stamp)
 	}
-	if t.overMeanwhile(s) {
+	if t.sessionEnded(s) {
 		return errFenced(s)
 	}
 	if !last {
 		return nil
 	}
-	known, back := t.opens.settled(s), t.opens.returned(s, as.Term)
+	known, back := t.opens.Reasserted(s), t.opens.Revived(s, as.Term)
 	if known || back {
 		t.wakeReaper()
 	}
@@ -299,7 +308,7 @@ func (t *tenure) reassert(s honeyant.SessionID, as Reasserted, open []OpenFile, 
 
 // ReleaseOpens takes registrations of a session back, each unless it is newer than its stamp.
 func (l *Leader) ReleaseOpens(s honeyant.SessionID, files []ReleasedFile) error {
-	t, err := l.tenure()
+	t, err := l.leadership()
 	if err != nil {
 		return err
 	}
@@ -307,7 +316,7 @@ func (l *Leader) ReleaseOpens(s honeyant.SessionID, files []ReleasedFile) error 
 		return nil // all its registrations are gone
 	}
 	for _, f := range files {
-		t.opens.remove(s, f.OpenFile, f.Stamp)
+		t.opens.Remove(s, f.OpenFile, f.Stamp)
 		t.releasedOrphan(f.OpenFile)
 	}
 	return nil
@@ -321,8 +330,8 @@ type ReleasedFile struct {
 
 // OpensKnown tells whether all live sessions have said what they have open in this epoch.
 func (l *Leader) OpensKnown() bool {
-	t, err := l.tenure()
-	return err == nil && t.opens.known()
+	t, err := l.leadership()
+	return err == nil && t.opens.Known()
 }
 
 // SessionStatus is a live session as the leader sees it.
@@ -336,7 +345,7 @@ type SessionStatus struct {
 
 // Sessions lists the live sessions, nil if this node does not lead.
 func (l *Leader) Sessions() []SessionStatus {
-	t, err := l.tenure()
+	t, err := l.leadership()
 	if err != nil {
 		return nil
 	}
@@ -350,11 +359,11 @@ func (l *Leader) Sessions() []SessionStatus {
 
 // Opens is how many inodes are known to be open.
 func (l *Leader) Opens() int {
-	t, err := l.tenure()
+	t, err := l.leadership()
 	if err != nil {
 		return 0
 	}
-	return t.opens.size()
+	return t.opens.Len()
 }
 
 var errLeadershipLost = errors.New("leadership lost")

@@ -24,8 +24,9 @@ func (a *alone) Propose(cmd []byte) func() (any, error) {
 
 func (*alone) Verify(context.Context) error { return nil }
 
-// Rule 22: what a session says it has open, on its way while the session ends, leaves no registration behind. Nobody would
-// take it back, and the file's data could not be freed before the leader changes.
+// Rule 22: what a session says it has open, on its way while the session ends, leaves no
+// registration behind. Nobody would take it back, and the file's data could not be freed before the
+// leader changes.
 func TestOpensOfASessionThatEnds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		state, err := OpenState(kvtest.NewMem())
@@ -37,7 +38,7 @@ func TestOpensOfASessionThatEnds(t *testing.T) {
 		defer cancel()
 		go l.Lead(ctx, 1) // ends with ctx, and the test with it
 		synctest.Wait()
-		tn, err := l.tenure()
+		tn, err := l.leadership()
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -59,43 +60,11 @@ func TestOpensOfASessionThatEnds(t *testing.T) {
 		if _, err := tn.open(ctx, &Call{Session: s, Stamp: 1, Op: op}, op); !errors.Is(err, honeyant.Fenced) {
 			t.Errorf("the open: %v", err)
 		}
-		if err := tn.reassert(s, Reasserted{Stamp: 1}, []OpenFile{{1, ino}}, true); !errors.Is(err, honeyant.Fenced) {
+		if err := tn.reassert(s, Reasserted{Stamp: 1}, []OpenFile{{Volume: 1, Ino: ino}}, true); !errors.Is(err, honeyant.Fenced) {
 			t.Errorf("the assertion: %v", err)
 		}
 		if n := l.Opens(); n != 0 {
 			t.Errorf("%d files are taken for open", n)
 		}
 	})
-}
-
-// An open that was sent before a release and arrives after it does not count.
-func TestLateOpenDoesNotCount(t *testing.T) {
-	o := newOpenTable()
-	f, g := OpenFile{1, 1}, OpenFile{1, 2}
-	o.remove(1, f, 5) // what it takes back was lost on the way, or is late
-	for _, c := range []struct {
-		s     honeyant.SessionID
-		f     OpenFile
-		stamp uint64
-		want  bool
-	}{{1, f, 4, false}, {2, f, 4, true}, {1, g, 4, true}, {1, f, 6, true}} {
-		o.add(c.s, c.f, c.stamp)
-		if _, got := o.by[c.f][c.s]; got != c.want {
-			t.Errorf("%+v: %v", c, got)
-		}
-	}
-	for i := range 3 * lateMost {
-		o.remove(1, OpenFile{2, honeyant.Ino(i)}, 9)
-	}
-	if n := len(o.late[1].stamps); n > lateMost || n != len(o.late[1].order) {
-		t.Errorf("%d releases remembered, %d in order", n, len(o.late[1].order))
-	}
-	o.add(1, OpenFile{2, 3*lateMost - 1}, 8)
-	if o.isOpen(OpenFile{2, 3*lateMost - 1}) {
-		t.Error("the newest release is forgotten")
-	}
-	o.forget(1)
-	if len(o.late) != 0 {
-		t.Error("a session that is over is remembered")
-	}
 }

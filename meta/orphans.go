@@ -23,7 +23,7 @@ type freshOrphans struct {
 // An orphan is fresh for one orphanTurn at least, and for two at most.
 const (
 	orphanTurn = time.Second
-	mostFresh  = 1 << 16 // of one turn; more may go at once
+	maxFresh   = 1 << 16 // of one turn; more may go at once
 )
 
 func (o *freshOrphans) note(files []OpenFile) {
@@ -36,7 +36,7 @@ func (o *freshOrphans) note(files []OpenFile) {
 		o.now = map[OpenFile]struct{}{}
 	}
 	for _, f := range files {
-		if len(o.now) < mostFresh {
+		if len(o.now) < maxFresh {
 			o.now[f] = struct{}{}
 		}
 	}
@@ -46,7 +46,7 @@ func (o *freshOrphans) note(files []OpenFile) {
 func (o *freshOrphans) has(v honeyant.VolumeID, ino honeyant.Ino) bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	f := OpenFile{v, ino}
+	f := OpenFile{Volume: v, Ino: ino}
 	_, now := o.now[f]
 	_, before := o.before[f]
 	return now || before
@@ -66,9 +66,9 @@ func orphans(r kv.Reader) (files []OpenFile, err error) {
 	prefix := []byte{record.TabOrphan}
 	err = r.Scan(prefix, kv.PrefixEnd(prefix), func(k, _ []byte) bool {
 		if len(k) == 13 {
-			files = append(files, OpenFile{honeyant.VolumeID(binary.BigEndian.Uint32(k[1:])), honeyant.Ino(binary.BigEndian.Uint64(k[5:]))})
+			files = append(files, OpenFile{Volume: honeyant.VolumeID(binary.BigEndian.Uint32(k[1:])), Ino: honeyant.Ino(binary.BigEndian.Uint64(k[5:]))})
 		}
-		return len(files) < mostFresh
+		return len(files) < maxFresh
 	})
 	return files, err
 }

@@ -5,19 +5,20 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/kv"
+	"github.com/honeyant/honeyant/meta/lease"
 	"github.com/honeyant/honeyant/meta/record"
 )
 
 // run evaluates one call, on the evaluation goroutine.
-func (t *tenure) run(p *pending) {
+func (t *leadership) run(p *pending) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.gone || p.ctx.Err() != nil {
 		return // its caller has gone, and nothing was done
 	}
 	call := p.call
-	t.leases.evaluating(call)
-	defer t.leases.evaluated()
+	t.leases.BeginChange(call.leaseCall())
+	defer t.leases.EndChange()
 	var s *session
 	if call.Session != 0 && !ReadOnly(call.Op) {
 		s = t.sessions.get(call.Session)
@@ -38,24 +39,24 @@ func (t *tenure) run(p *pending) {
 		t.reaping.Lock()
 		defer t.reaping.Unlock()
 	case *Flush: // what a session holds that comes from an earlier epoch, or was out of touch, is known when it has said so
-		if c := t.leases.unclaimed(call.Session); c != nil {
+		if c := t.leases.Unclaimed(call.Session); c != nil {
 			p.done <- outcome{wait: []<-chan struct{}{c}}
 			return
 		}
 	}
-	for t.carryOut(p, s) {
+	for t.tryEvaluate(p, s) {
 	}
 }
 
-// carryOut evaluates a call and concludes it; again says that this has to be done once more.
-func (t *tenure) carryOut(p *pending, s *session) (again bool) {
+// tryEvaluate evaluates a call and concludes it; again says that this has to be done once more.
+func (t *leadership) tryEvaluate(p *pending, s *session) (again bool) {
 	call := p.call
 	ev := t.evaluateCall(call, s)
 	if (ev.err != nil || ev.changes.Len() == 0) && (s == nil || !call.Retry) {
-		if g, wait := t.leases.after(call, ev); len(wait) > 0 {
-			p.done <- outcome{wait: wait}
+		if d := t.leases.Unchanged(call.leaseCall(), ev.access(call.Op)); len(d.Wait) > 0 {
+			p.done <- outcome{wait: d.Wait}
 		} else {
-			t.answer(p, ev.reply, ev.err, g)
+			t.answer(p, ev.reply, ev.err, d.Barrier)
 		}
 		return false
 	}
@@ -70,19 +71,19 @@ func (t *tenure) carryOut(p *pending, s *session) (again bool) {
 	if ev.changes == nil {
 		ev.changes = &kv.Batch{}
 	}
-	g, wait, again := t.leases.change(t.cur.seq, call, ev)
-	if again {
+	d := t.leases.Change(t.cur.seq, call.leaseCall(), ev.access(call.Op))
+	if d.Retry {
 		return true
 	}
-	if len(wait) > 0 {
-		p.done <- outcome{wait: wait}
+	if len(d.Wait) > 0 {
+		p.done <- outcome{wait: d.Wait}
 		return false
 	}
 	if rec != nil {
 		t.keep(s, call, rec, ev)
 	}
-	t.join(call, ev, g)
-	t.cur.waiters = append(t.cur.waiters, waiter{p: p, reply: ev.reply, err: ev.err, gate: g})
+	t.join(call, ev, d.Barrier)
+	t.cur.waiters = append(t.cur.waiters, waiter{p: p, reply: ev.reply, err: ev.err, barrier: d.Barrier})
 	return false
 }
 
@@ -96,18 +97,18 @@ type evaluated struct {
 
 // answer gives an answer that changes nothing. Together with changes it rides on their batch, whose
 // commit proves that this node led; alone its caller has to make sure.
-func (t *tenure) answer(p *pending, reply Reply, err error, g *gate) {
+func (t *leadership) answer(p *pending, reply Reply, err error, b *lease.Barrier) {
 	if t.cur.batch.Len() > 0 {
-		t.cur.waiters = append(t.cur.waiters, waiter{p: p, reply: reply, err: err, gate: g})
+		t.cur.waiters = append(t.cur.waiters, waiter{p: p, reply: reply, err: err, barrier: b})
 		return
 	}
-	p.done <- outcome{reply: reply, err: err, unsure: true, after: t.last, gate: g}
+	p.done <- outcome{reply: reply, err: err, unconfirmed: true, after: t.last, barrier: b}
 }
 
 // repeated deals with a seq that the slot knows (M4): the last one gets the stored answer when its
 // batch is applied, lower ones are refused. Higher ones run: errors that changed nothing may have
 // taken numbers.
-func (t *tenure) repeated(p *pending, s *session) bool {
+func (t *leadership) repeated(p *pending, s *session) bool {
 	call := p.call
 	sl := s.slots[call.Slot]
 	if sl == nil || call.Seq > sl.record.Seq {
@@ -121,24 +122,24 @@ func (t *tenure) repeated(p *pending, s *session) bool {
 	if mk, ok := call.Op.(*Make); ok && mk.Open && err == nil {
 		// The registration of the first try may have been lost with the leader's memory.
 		if entry, ok := reply.(*EntryReply); ok {
-			t.opens.add(s.id, OpenFile{mk.Volume, entry.Attr.Ino}, call.Stamp)
+			t.opens.Add(s.id, OpenFile{Volume: mk.Volume, Ino: entry.Attr.Ino}, call.Stamp)
 		}
 	}
-	g := sl.gate
-	if _, flush := call.Op.(*Flush); g == nil && !flush { // of an earlier epoch, whose leases may be in use
-		g = t.leases.afterGrace()
+	b := sl.barrier
+	if _, flush := call.Op.(*Flush); b == nil && !flush { // of an earlier epoch, whose leases may be in use
+		b = t.leases.AfterGrace()
 	}
-	if sl.flight == t.cur {
-		t.cur.waiters = append(t.cur.waiters, waiter{p: p, reply: reply, err: err, gate: g})
+	if sl.proposal == t.cur {
+		t.cur.waiters = append(t.cur.waiters, waiter{p: p, reply: reply, err: err, barrier: b})
 		return true
 	}
-	t.answer(p, reply, err, g)
+	t.answer(p, reply, err, b)
 	return true
 }
 
 // evaluateCall runs the operation over the overlay. A lock that a suspect session holds is taken
 // from it by ending that session (rule 18).
-func (t *tenure) evaluateCall(call *Call, s *session) *evaluated {
+func (t *leadership) evaluateCall(call *Call, s *session) *evaluated {
 	for range 16 { // as many sessions may hold parts of one range
 		ev := &evaluated{tx: newTx(t.view, t.env(call, s))}
 		ev.reply, ev.changes, ev.err = evaluate(ev.tx, call.Op)
@@ -150,10 +151,10 @@ func (t *tenure) evaluateCall(call *Call, s *session) *evaluated {
 	return &evaluated{tx: newTx(t.view, Env{}), err: honeyant.E("meta.Do", honeyant.Conflict, call.Op.Code().String(), nil)}
 }
 
-func (t *tenure) env(call *Call, s *session) Env {
+func (t *leadership) env(call *Call, s *session) Env {
 	env := Env{
 		Now: honeyant.TimeOf(t.l.o.Now()), Session: call.Session, Epoch: t.epoch, Level: t.l.state.Level(),
-		StoreUp: t.l.o.StoreUp, Opens: stamped{t.opens, call.Stamp, t.leases},
+		StoreUp: t.l.o.StoreUp, Opens: leaderOpens{t.leases, call.Stamp},
 		Incarnation: t.incarnation.Load(),
 	}
 	switch call.Op.(type) {
@@ -161,7 +162,7 @@ func (t *tenure) env(call *Call, s *session) Env {
 		env.Fresh = t.fresh.has
 	case *Take, *Flush:
 		env.Full = t.l.o.Full()
-		env.Leases = &leaseView{t: t.leases, id: call.Session, may: call.Lease && call.Session != 0}
+		env.Leases = t.leases.View(call.leaseCall())
 	}
 	if s != nil {
 		env.LowWater = s.lowWater
@@ -171,7 +172,7 @@ func (t *tenure) env(call *Call, s *session) Env {
 
 // endSuspect closes a session that has been silent for too long, or is dead with its locks not
 // cleaned up.
-func (t *tenure) endSuspect(id honeyant.SessionID) bool {
+func (t *leadership) endSuspect(id honeyant.SessionID) bool {
 	s := t.sessions.get(id)
 	if s != nil && !s.closing && (t.sessions.silence(s) <= t.l.o.SessionTTL || t.stalled()) {
 		return false
@@ -182,14 +183,14 @@ func (t *tenure) endSuspect(id honeyant.SessionID) bool {
 	if ev.err != nil || ev.changes.Len() == 0 {
 		return false
 	}
-	g, _, _ := t.leases.change(t.cur.seq, end, ev)
+	d := t.leases.Change(t.cur.seq, end.leaseCall(), ev.access(end.Op))
 	t.l.o.Log.Warn("a silent session held what another wants: it is closed", "session", id)
-	t.join(end, ev, g)
+	t.join(end, ev, d.Barrier)
 	return true
 }
 
 // keep stores the answer of a change with it (M4).
-func (t *tenure) keep(s *session, call *Call, rec *slotRecord, ev *evaluated) {
+func (t *leadership) keep(s *session, call *Call, rec *slotRecord, ev *evaluated) {
 	if commit, ok := call.Op.(*Commit); ok && !rec.Failed {
 		s.lowWater = max(s.lowWater, commit.LowWater)
 	}
@@ -201,17 +202,17 @@ func (t *tenure) keep(s *session, call *Call, rec *slotRecord, ev *evaluated) {
 	s.slots[call.Slot] = &slot{record: *rec}
 }
 
-// join adds the changes of one call, which g stands for, to the present batch, and notes what the
+// join adds the changes of one call, which b stands for, to the present batch, and notes what the
 // leader's memory has to learn.
-func (t *tenure) join(call *Call, ev *evaluated, g *gate) {
-	t.leases.accepted()
+func (t *leadership) join(call *Call, ev *evaluated, b *lease.Barrier) {
+	t.leases.Accepted()
 	f := t.cur
 	f.batch.Append(ev.changes)
 	t.overlay.Apply(f.seq, ev.changes)
 	t.view.learn(ev.changes)
-	f.gates = append(f.gates, g)
+	f.barriers = append(f.barriers, b)
 	if s := t.sessions.get(call.Session); s != nil && s.slots[call.Slot] != nil {
-		s.slots[call.Slot].flight, s.slots[call.Slot].gate = f, g
+		s.slots[call.Slot].proposal, s.slots[call.Slot].barrier = f, b
 	}
 	t.fresh.note(ev.tx.fresh)
 	if feedsReaper(ev.changes, len(ev.tx.fresh)) {
@@ -220,8 +221,8 @@ func (t *tenure) join(call *Call, ev *evaluated, g *gate) {
 	t.learn(call.Op, ev.reply, f)
 }
 
-// learn keeps the tables of the tenure in step with what operations change.
-func (t *tenure) learn(op Op, reply Reply, f *flight) {
+// learn keeps the tables of the leadership in step with what operations change.
+func (t *leadership) learn(op Op, reply Reply, f *proposal) {
 	switch op := op.(type) {
 	case *OpenSession:
 		if r, ok := reply.(*SessionReply); ok {
@@ -261,14 +262,14 @@ func feedsReaper(b *kv.Batch, fresh int) bool {
 }
 
 // close refuses a session's changes from now on, and forgets it when that is applied.
-func (t *tenure) close(id honeyant.SessionID, f *flight) {
+func (t *leadership) close(id honeyant.SessionID, f *proposal) {
 	if s := t.sessions.get(id); s != nil {
 		s.closing = true
 	}
 	f.effects = append(f.effects, func() {
 		t.sessions.remove(id)
-		t.opens.forget(id)
-		t.leases.finish(id)
+		t.opens.Forget(id)
+		t.leases.EndSession(id)
 		t.wakeReaper()
 		select {
 		case t.dead <- id: // what was left of it is cleaned up

@@ -65,7 +65,7 @@ func (t *Tx) heldBy(id honeyant.SessionID, limit int) (files []OpenFile, more bo
 	prefix := record.HeldKey(id, 0, 0)[:9]
 	t.scan(prefix, kv.PrefixEnd(prefix), func(k, _ []byte) bool {
 		if more = len(files) == limit; !more {
-			files = append(files, OpenFile{honeyant.VolumeID(binary.BigEndian.Uint32(k[9:])), honeyant.Ino(binary.BigEndian.Uint64(k[13:]))})
+			files = append(files, OpenFile{Volume: honeyant.VolumeID(binary.BigEndian.Uint32(k[9:])), Ino: honeyant.Ino(binary.BigEndian.Uint64(k[13:]))})
 		}
 		return !more
 	})

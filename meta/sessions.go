@@ -7,10 +7,12 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/kv"
+	"github.com/honeyant/honeyant/meta/lease"
 )
 
-// sessionTable is the leader's memory of one epoch: the live sessions and when each was last heard of, by the
-// monotonic clock of this machine (rules 17, 18). Every session starts with a full TTL. Safe for concurrent use.
+// sessionTable is the leader's memory of one epoch: the live sessions and when each was last heard
+// of, by the monotonic clock of this machine (rules 17, 18). Every session starts with a full TTL.
+// Safe for concurrent use.
 type sessionTable struct {
 	born time.Time
 	mu   sync.RWMutex // guards all
@@ -34,9 +36,9 @@ type session struct {
 
 // slot is the newest change of a slot as evaluated.
 type slot struct {
-	record slotRecord
-	flight *flight // carries it; nil if applied before this epoch
-	gate   *gate   // its answers wait for; nil as well
+	record   slotRecord
+	proposal *proposal      // carries it; nil if applied before this epoch
+	barrier  *lease.Barrier // its answers wait for; nil as well
 }
 
 // loadSessions reads the live sessions and those that are dead but not cleaned up.
@@ -105,8 +107,8 @@ func (t *sessionTable) hear(id honeyant.SessionID) *session {
 	return s
 }
 
-// unknownAfter is how long a session that was just opened may say nothing: it renews itself at once, so after that nobody knows of it.
-// Whoever asked did not get the answer, and asked again.
+// unknownAfter is how long a session that was just opened may say nothing: it renews itself at
+// once, so after that nobody knows of it. Whoever asked did not get the answer, and asked again.
 const unknownAfter = 30 * time.Second
 
 // dead tells whether a session has been silent for so long that it is over.
@@ -122,8 +124,8 @@ func (t *sessionTable) silence(s *session) time.Duration {
 	return time.Since(t.born) - time.Duration(s.heard.Load())
 }
 
-// pardon takes all sessions as heard of now.
-func (t *sessionTable) pardon() {
+// resetTimeouts takes all sessions as heard of now.
+func (t *sessionTable) resetTimeouts() {
 	for _, s := range t.list() {
 		s.heard.Store(int64(time.Since(t.born)))
 	}

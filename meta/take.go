@@ -61,7 +61,7 @@ func (o *Take) eval(tx *Tx) (Reply, error) {
 		return nil, err
 	}
 	// A pending cut goes on changing the inode, and an orphan has records of its own.
-	if i.FloorVersion != 0 || i.Attr.Nlink == 0 || !tx.mayTake(OpenFile{o.Volume, o.Ino}, i, false) {
+	if i.FloorVersion != 0 || i.Attr.Nlink == 0 || !tx.mayTake(OpenFile{Volume: o.Volume, Ino: o.Ino}, i, false) {
 		return &TakeReply{}, nil
 	}
 	t := taking{tx: tx, v: o.Volume, reply: TakeReply{Granted: true, Complete: true, Held: []honeyant.Ino{o.Ino}, From: o.From, Until: AllNames}}
@@ -159,7 +159,7 @@ func (t *taking) names(dir honeyant.Ino, from uint64, page int) (children []hone
 // children adds what is in a directory as long as there is room.
 func (t *taking) children(list []honeyant.Ino) {
 	for _, ino := range list {
-		f := OpenFile{t.v, ino}
+		f := OpenFile{Volume: t.v, Ino: ino}
 		if !t.tx.mayTake(f, &Inode{}, true) { // as most are when the rest of a directory is asked for
 			continue
 		}
@@ -219,17 +219,6 @@ type TakeReply struct {
 
 	// A directory: of its names, those with cookies in [From, Until) are among the records.
 	From, Until uint64
-}
-
-// gap is how far the names are from each other, in cookies.
-func (r *TakeReply) gap() uint64 {
-	names := uint64(0)
-	for n := range r.Records {
-		if r.Records[n].Key[0] == record.TabDentry {
-			names++
-		}
-	}
-	return (min(r.Until, 1<<63) - r.From) / max(names, 1)
 }
 
 // Fields implements Reply.

@@ -82,11 +82,7 @@ type Tx struct {
 	born  []OpenFile // Flush: inodes made, which the session holds from then on
 	needs []OpenFile // Flush: inodes whose exclusive leases the accepted records rest on
 
-	kept
-}
-
-// kept is what a Tx that is begun again keeps in memory for the next operation.
-type kept struct {
+	// Memory that begin reuses for the next operation.
 	slots []*Inode // of inode
 	taken int
 	key   []byte      // of loadInode
@@ -107,7 +103,7 @@ func (t *Tx) begin(base kv.Reader, env Env) *Tx {
 	}
 	*t = Tx{
 		Env: env, base: base, changes: t.changes[:0], inodes: t.inodes[:0], read: fileList{files: t.read.files[:0]}, used: t.used[:0], added: t.added[:0],
-		kept: kept{slots: t.slots, key: t.key},
+		slots: t.slots, key: t.key,
 	}
 	return t
 }

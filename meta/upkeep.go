@@ -12,7 +12,7 @@ import (
 
 // watchSessions closes sessions that have been silent for too long, and cleans up after those that
 // ended with more than one step can drop.
-func (t *tenure) watchSessions() {
+func (t *leadership) watchSessions() {
 	tick := time.NewTicker(t.tickEvery())
 	defer tick.Stop()
 	for {
@@ -24,7 +24,7 @@ func (t *tenure) watchSessions() {
 		case <-tick.C:
 			if t.stalled() {
 				t.l.o.Log.Warn("this leader stood still: sessions get a full TTL", "ttl", t.l.o.SessionTTL)
-				t.sessions.pardon()
+				t.sessions.resetTimeouts()
 			}
 			t.ticked.Store(int64(time.Since(t.sessions.born)))
 			for _, s := range t.sessions.list() {
@@ -37,22 +37,22 @@ func (t *tenure) watchSessions() {
 	}
 }
 
-func (t *tenure) tickEvery() time.Duration { return min(time.Second, t.l.o.SessionTTL/4) }
+func (t *leadership) tickEvery() time.Duration { return min(time.Second, t.l.o.SessionTTL/4) }
 
 // stalled tells whether this process has stood still: then what sessions said meanwhile may be
 // unread, and their silence says nothing about them.
-func (t *tenure) stalled() bool {
+func (t *leadership) stalled() bool {
 	return time.Since(t.sessions.born)-time.Duration(t.ticked.Load()) > 3*t.tickEvery()
 }
 
-// closeSession can only fail when the tenure ends; the next one finds the session again.
-func (t *tenure) closeSession(id honeyant.SessionID) {
+// closeSession can only fail when the leadership ends; the next one finds the session again.
+func (t *leadership) closeSession(id honeyant.SessionID) {
 	if _, err := t.do(t.ctx, &Call{Op: &CloseSession{Session: id}}); err != nil && t.ctx.Err() == nil {
 		t.l.o.Log.Error("session can not be closed", "session", id, "err", err)
 	}
 }
 
-func (t *tenure) wakeReaper() {
+func (t *leadership) wakeReaper() {
 	select {
 	case t.reaper <- struct{}{}:
 	default:
@@ -63,7 +63,7 @@ func (t *tenure) wakeReaper() {
 const reapSlice = 500
 
 // reap deletes orphans and frees queued data while there are any, and moves policies down.
-func (t *tenure) reap() {
+func (t *leadership) reap() {
 	tick := time.NewTicker(30 * time.Second) // in case a step failed
 	defer tick.Stop()
 	turn := time.NewTicker(orphanTurn)
@@ -89,7 +89,7 @@ func (t *tenure) reap() {
 	}
 }
 
-func (t *tenure) reapAll() error {
+func (t *leadership) reapAll() error {
 	var volumes []honeyant.VolumeID
 	prefix := []byte{record.TabVolume}
 	err := t.l.state.View().Scan(prefix, kv.PrefixEnd(prefix), func(k, _ []byte) bool {
@@ -114,7 +114,7 @@ func (t *tenure) reapAll() error {
 // retagAll moves policies down that were set and are not yet everywhere below. A tree that can not
 // be gone through is given up: its chunks keep the policy they have, and setting the policy again
 // tries again.
-func (t *tenure) retagAll() error {
+func (t *leadership) retagAll() error {
 	for t.ctx.Err() == nil {
 		job, ok, err := nextRetag(newTx(t.l.state.View(), Env{}))
 		if err != nil || !ok {

@@ -95,3 +95,21 @@ func LockFields(l *filelock.List) func(*wire.Codec) {
 
 // InoString names an inode in messages.
 func InoString(ino honeyant.Ino) string { return fmt.Sprintf("inode %d", ino) }
+
+// Touched is an inode that an operation looked at, with the version that it left.
+type Touched struct {
+	Ino     honeyant.Ino
+	Version uint64 // 0: the inode is gone
+	Ctime   honeyant.Time
+	Deleted bool // it has no name any more, or is gone
+	Changed bool
+}
+
+// Fields encodes or decodes.
+func (t *Touched) Fields(c *wire.Codec) {
+	wire.Uint(c, &t.Ino)
+	wire.Uint(c, &t.Version)
+	wire.Time(c, &t.Ctime)
+	c.Bool(&t.Deleted)
+	c.Bool(&t.Changed)
+}

@@ -1,26 +1,26 @@
-package meta
+package lease
 
 import "github.com/honeyant/honeyant"
 
-// lateOpens remembers what sessions have released lately, so that an open that was sent before and arrives after it (its
-// caller gave up) does not count for ever. Guarded by openTable.mu.
-type lateOpens map[honeyant.SessionID]*releasedLately
+// lateOpens remembers what sessions have released lately, so that an open that was sent before and
+// arrives after it (its caller gave up) does not count for ever. Guarded by Opens.mu.
+type lateOpens map[honeyant.SessionID]*recentReleases
 
-// releasedLately is one session's: the newest releases, each with its stamp.
-type releasedLately struct {
+// recentReleases is one session's: the newest releases, each with its stamp.
+type recentReleases struct {
 	stamps map[OpenFile]uint64
 	order  []OpenFile // a ring: the oldest one is at next
 	next   int
 }
 
-// lateMost bounds the releases remembered of a session.
-const lateMost = 1024
+// maxRecentReleases bounds the releases remembered of a session.
+const maxRecentReleases = 1024
 
 // released notes a release.
 func (l lateOpens) released(s honeyant.SessionID, f OpenFile, stamp uint64) {
 	r := l[s]
 	if r == nil {
-		r = &releasedLately{stamps: map[OpenFile]uint64{}}
+		r = &recentReleases{stamps: map[OpenFile]uint64{}}
 		l[s] = r
 	}
 	if old, ok := r.stamps[f]; ok {
@@ -28,13 +28,13 @@ func (l lateOpens) released(s honeyant.SessionID, f OpenFile, stamp uint64) {
 		return
 	}
 	r.stamps[f] = stamp
-	if len(r.order) < lateMost {
+	if len(r.order) < maxRecentReleases {
 		r.order = append(r.order, f)
 		return
 	}
 	delete(r.stamps, r.order[r.next])
 	r.order[r.next] = f
-	r.next = (r.next + 1) % lateMost
+	r.next = (r.next + 1) % maxRecentReleases
 }
 
 // late tells whether an open is older than a release of the same file.

@@ -1,4 +1,4 @@
-package meta
+package lease
 
 import (
 	"slices"
@@ -6,53 +6,50 @@ import (
 	"github.com/honeyant/honeyant"
 )
 
-// A session that holds a lease on an inode may have it open without having said so: it says so before it acknowledges
-// the recall, and when it comes back after its leases ended by its silence (Reassert). So whoever deletes an inode
-// asks here first (rule 22).
-type unsaidOpens struct {
+// A session that holds a lease on an inode may have it open without having said so: it says so
+// before it acknowledges the recall, and when it comes back after its leases ended by its silence
+// (Reassert). So whoever deletes an inode asks here first (rule 22).
+type implicitOpens struct {
 	reaping bool                  // a Reap is being evaluated
 	asker   honeyant.SessionID    // of the change that is being evaluated
 	cover   []OpenFile            // the asker vouches for not having these open unsaid
 	closed  []OpenFile            // may be deleted by it: nobody gets a lease on these until it is evaluated
 	kept    []OpenFile            // are kept by leases, if it is accepted
 	wanted  map[OpenFile]struct{} // deletion waits for the last lease; there are no new ones
-
-	// over tells whether a session has ended, wake is called when a wanted inode has no lease any more. Both are called
-	// with the table's lock held.
-	over func(honeyant.SessionID) bool
-	wake func()
 }
 
-// evaluating begins the evaluation of a change, accepted is called when it is to be carried out, and evaluated ends it;
-// what it deletes is known by then (change).
-func (t *leaseTable) evaluating(call *Call) {
+// BeginChange begins the evaluation of a change. Until EndChange nobody gets a lease on an inode
+// that IsOpen reported as closed.
+func (t *Table) BeginChange(call *Call) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.unsaid.asker, t.unsaid.cover, t.unsaid.reaping = call.Session, call.Cover, call.Op.Code() == CodeReap
+	t.implicit.asker, t.implicit.cover, t.implicit.reaping = call.Session, call.Cover, call.Kind == Reap
 }
 
-func (t *leaseTable) accepted() {
+// Accepted notes that the change will be proposed.
+func (t *Table) Accepted() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	for _, f := range t.unsaid.kept {
-		t.unsaid.wanted[f] = struct{}{}
+	for _, f := range t.implicit.kept {
+		t.implicit.wanted[f] = struct{}{}
 	}
 }
 
-func (t *leaseTable) evaluated() {
+// EndChange ends what BeginChange began.
+func (t *Table) EndChange() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	u := &t.unsaid
+	u := &t.implicit
 	u.asker, u.cover, u.reaping, u.closed, u.kept = 0, nil, false, nil, nil
 }
 
-// mayBeOpen tells whether a session holds a lease on an inode, but for the one that asks and vouches for it. If not,
-// nobody gets one before evaluated. An orphan is recalled, for nothing else would end its leases. Of the evaluation
-// goroutine.
-func (t *leaseTable) mayBeOpen(f OpenFile) bool {
+// mayBeOpen tells whether a session holds a lease on an inode, but for the one that asks and
+// vouches for it. If not, nobody gets one before evaluated. An orphan is recalled, for nothing else
+// would end its leases. Of the evaluation goroutine.
+func (t *Table) mayBeOpen(f OpenFile) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	u, open := &t.unsaid, false
+	u, open := &t.implicit, false
 	if e := t.inodes[f]; e != nil {
 		for i := range e.holders {
 			h := &e.holders[i]
@@ -78,23 +75,23 @@ func (t *leaseTable) mayBeOpen(f OpenFile) bool {
 }
 
 // closedFor tells whether nobody may get a lease on an inode for now. t.mu is held.
-func (t *leaseTable) closedFor(f OpenFile) bool {
-	_, wanted := t.unsaid.wanted[f]
-	return wanted || slices.Contains(t.unsaid.closed, f)
+func (t *Table) closedFor(f OpenFile) bool {
+	_, wanted := t.implicit.wanted[f]
+	return wanted || slices.Contains(t.implicit.closed, f)
 }
 
 // noHolder is called when an inode has lost a lease of either kind. t.mu is held.
-func (t *leaseTable) noHolder(f OpenFile) {
-	if _, ok := t.unsaid.wanted[f]; !ok {
+func (t *Table) noHolder(f OpenFile) {
+	if _, ok := t.implicit.wanted[f]; !ok {
 		return
 	}
 	if e := t.inodes[f]; e == nil || len(e.holders) == 0 && e.owner == nil {
-		t.unsaid.wake()
+		t.o.Reap()
 	}
 }
 
-// handOver tells what a session may have open whose term is over. t.mu is held.
-func (t *leaseTable) handOver(s *leaseSession) {
+// keepOpens tells what a session may have open whose term is over. t.mu is held.
+func (t *Table) keepOpens(s *session) {
 	if len(s.files) == 0 {
 		return
 	}
@@ -105,16 +102,17 @@ func (t *leaseTable) handOver(s *leaseSession) {
 	t.lapse(s.id, s.term, files)
 }
 
-// lapse keeps what a session may have open by leases that have ended without its doing, all of terms up to this one.
-func (t *leaseTable) lapse(id honeyant.SessionID, term uint64, files []OpenFile) {
+// lapse keeps what a session may have open by leases that have ended without its doing, all of
+// terms up to this one.
+func (t *Table) lapse(id honeyant.SessionID, term uint64, files []OpenFile) {
 	t.opens.lapse(id, term, files)
-	if t.unsaid.over(id) {
-		t.opens.forget(id)
+	if t.o.Ended(id) {
+		t.opens.Forget(id)
 	}
 }
 
-// lapsedOpens is what sessions may have open that were silent for too long, each until it says what it has. Guarded by
-// openTable.mu.
+// lapsedOpens is what sessions may have open that were silent for too long, each until it says what
+// it has. Guarded by Opens.mu.
 type lapsedOpens map[honeyant.SessionID]*lapsedSession
 
 type lapsedSession struct {
@@ -135,7 +133,7 @@ func (l lapsedOpens) elsewhere(id honeyant.SessionID, f OpenFile) bool {
 }
 
 // lapse notes that a session may have files open, by leases of a term that is over.
-func (t *openTable) lapse(id honeyant.SessionID, term uint64, files []OpenFile) {
+func (t *Opens) lapse(id honeyant.SessionID, term uint64, files []OpenFile) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	s := t.lapsed[id]
@@ -149,9 +147,9 @@ func (t *openTable) lapse(id honeyant.SessionID, term uint64, files []OpenFile) 
 	}
 }
 
-// returned notes that a session has said all that it has open since before its leases of term began, and tells whether
-// anything was held up by its silence.
-func (t *openTable) returned(id honeyant.SessionID, term uint64) bool {
+// Revived notes that a session has said all that it has open since before its leases of term began,
+// and tells whether anything was held up by its silence.
+func (t *Opens) Revived(id honeyant.SessionID, term uint64) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	s := t.lapsed[id]
@@ -162,5 +160,9 @@ func (t *openTable) returned(id honeyant.SessionID, term uint64) bool {
 	return true
 }
 
-// sessionOver tells whether a session has ended.
-func (t *tenure) sessionOver(id honeyant.SessionID) bool { return t.sessions.get(id) == nil }
+// IsOpen reports whether any session may have an inode open. Only the evaluation goroutine calls
+// it. A session registers its opens before it gives up a lease, so registrations are checked last;
+// they are also checked first, to spare the recall of a file that stays anyway.
+func (t *Table) IsOpen(f OpenFile) bool {
+	return t.opens.isOpen(f) || t.owned(f) || t.mayBeOpen(f) || t.opens.isOpen(f)
+}

@@ -2,14 +2,12 @@ package meta
 
 import (
 	"context"
-	"encoding/binary"
 	"errors"
 	"math"
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/kv"
-	"github.com/honeyant/honeyant/meta/record"
+	"github.com/honeyant/honeyant/meta/lease"
 )
 
 // DoLeased is Do that also tells what the session may remember of the answer, also of a negative
@@ -18,8 +16,8 @@ import (
 // it concerns, is Busy: it was not done.
 func (l *Leader) DoLeased(ctx context.Context, call Call) (Reply, Grant, error) {
 	call.yields = call.Session != 0 && !call.Retry && !ReadOnly(call.Op)
-	reply, err := l.carryOut(ctx, &call)
-	return reply, call.granted, err
+	reply, err := l.serve(ctx, &call)
+	return reply, call.leases.Granted, err
 }
 
 // RenewLeases is Renew for a session that knows of epoch, of which it has forgotten all earlier
@@ -27,7 +25,7 @@ func (l *Leader) DoLeased(ctx context.Context, call Call) (Reply, Grant, error) 
 // may be used for Renewal.LeaseTTL from when the renewal was sent, unless Renewal.LeaseTerm differs
 // from what it was: then they are gone.
 func (l *Leader) RenewLeases(ctx context.Context, s honeyant.SessionID, epoch uint64, want bool) (Renewal, error) {
-	t, err := l.tenure()
+	t, err := l.leadership()
 	if err != nil {
 		return Renewal{}, err
 	}
@@ -36,7 +34,7 @@ func (l *Leader) RenewLeases(ctx context.Context, s honeyant.SessionID, epoch ui
 		_, err := t.fenced(ctx, s)
 		return Renewal{}, err
 	}
-	term, claimed := t.leases.renew(s, epoch, want)
+	term, claimed := t.leases.Renew(s, epoch, want)
 	if claimed {
 		t.wakeReaper()
 	}
@@ -52,7 +50,7 @@ func (l *Leader) RenewLeases(ctx context.Context, s honeyant.SessionID, epoch ui
 // there is more, or at most for hold. Each session has one such call under way at a time; a second
 // one ends the first. Fenced: the session is dead; NotLeader: ask the leader.
 func (l *Leader) Recalls(ctx context.Context, s honeyant.SessionID, term, ack uint64, hold time.Duration) (Recall, error) {
-	t, err := l.tenure()
+	t, err := l.leadership()
 	if err != nil {
 		return Recall{}, err
 	}
@@ -60,7 +58,7 @@ func (l *Leader) Recalls(ctx context.Context, s honeyant.SessionID, term, ack ui
 		_, err := t.fenced(ctx, s)
 		return Recall{}, err
 	}
-	r, more := t.leases.poll(s, term, ack)
+	r, more := t.leases.Poll(s, term, ack)
 	if more == nil {
 		return r, nil
 	}
@@ -69,7 +67,7 @@ func (l *Leader) Recalls(ctx context.Context, s honeyant.SessionID, term, ack ui
 	select {
 	case any := <-more:
 		if any {
-			r, _ = t.leases.poll(s, term, ack)
+			r, _ = t.leases.Poll(s, term, ack)
 		}
 		return r, nil
 	case <-timer.C:
@@ -81,61 +79,18 @@ func (l *Leader) Recalls(ctx context.Context, s honeyant.SessionID, term, ack ui
 	}
 }
 
-// LeaseStatus counts leases at the leader.
-type LeaseStatus struct {
-	Sessions int    // with leases
-	Held     int    // leases
-	Recalled uint64 // recalls made in this epoch
-	Grace    bool   // answers still wait for leases of earlier epochs to end
-
-	Exclusive         int    // exclusive ones among those held
-	ExclusiveRecalled uint64 // recalls of such made in this epoch
-	Taken             uint64 // such taken from sessions that did not give them back
-}
-
-// Leases tells of the leases of this epoch; zero if this node does not lead.
-func (l *Leader) Leases() LeaseStatus {
-	t, err := l.tenure()
-	if err != nil {
-		return LeaseStatus{}
-	}
-	t.leases.mu.Lock()
-	defer t.leases.mu.Unlock()
-	return LeaseStatus{
-		Sessions: len(t.leases.sessions), Held: t.leases.held, Recalled: t.leases.recalled, Grace: t.leases.grace,
-		Exclusive: t.leases.x.held, ExclusiveRecalled: t.leases.x.recalled, Taken: t.leases.x.taken,
-	}
-}
-
-// watchLeases ends leases of sessions that are silent, and the grace.
-func (t *tenure) watchLeases() {
-	timer := time.NewTimer(0)
-	defer timer.Stop()
-	for {
-		select {
-		case <-t.ctx.Done():
-			return
-		case <-timer.C:
-		case <-t.leases.wake:
-		}
-		if again := t.leases.expire(); again > 0 {
-			timer.Reset(again)
-		}
-	}
-}
-
-// mostParked is how long a change waits in its slot.
-const mostParked = 250 * time.Millisecond
+// maxParked is how long a change waits in its slot.
+const maxParked = 250 * time.Millisecond
 
 // park waits until what was in an operation's way is over. Before the caller's time is up it is
 // told to ask again, so that it does not take this node for silent.
-func (t *tenure) park(ctx context.Context, call *Call, wait []<-chan struct{}) error {
+func (t *leadership) park(ctx context.Context, call *Call, wait []<-chan struct{}) error {
 	limit, kind := time.Duration(math.MaxInt64), honeyant.Unavailable
 	if until, ok := ctx.Deadline(); ok {
 		limit = time.Until(until) * 4 / 5
 	}
 	if call.yields {
-		limit, kind = min(limit, mostParked), honeyant.Busy
+		limit, kind = min(limit, maxParked), honeyant.Busy
 	}
 	late := time.NewTimer(limit)
 	defer late.Stop()
@@ -147,7 +102,7 @@ func (t *tenure) park(ctx context.Context, call *Call, wait []<-chan struct{}) e
 		case <-ctx.Done():
 			return t.gaveUp(ctx, call)
 		case <-t.ctx.Done():
-			return t.over(call)
+			return t.lost(call)
 		}
 	}
 	return nil
@@ -155,29 +110,29 @@ func (t *tenure) park(ctx context.Context, call *Call, wait []<-chan struct{}) e
 
 var errParked = errors.New("another session's lease on what it concerns is not given back yet; ask again")
 
-// await waits for a gate; nil is none.
-func (t *tenure) await(ctx context.Context, call *Call, g *gate) error {
-	if g == nil {
+// await waits for a barrier; nil is none.
+func (t *leadership) await(ctx context.Context, call *Call, b *lease.Barrier) error {
+	if b == nil {
 		return nil
 	}
 	select {
-	case <-g.done:
+	case <-b.Done():
 		return nil
 	case <-ctx.Done():
 		return t.gaveUp(ctx, call)
 	case <-t.ctx.Done():
-		return t.over(call)
+		return t.lost(call)
 	}
 }
 
 // retireLeases ends the leases of sessions that an operation is about to close while they may be
 // alive: once they are not in the list any more, the next leader would not wait for them. undo is
 // for when it fails.
-func (t *tenure) retireLeases(ctx context.Context, call *Call) (undo func(), err error) {
+func (t *leadership) retireLeases(ctx context.Context, call *Call) (undo func(), err error) {
 	var retired []honeyant.SessionID
 	undo = func() {
 		for _, id := range retired {
-			t.leases.restore(id)
+			t.leases.Restore(id)
 		}
 	}
 	for _, s := range t.sessions.list() {
@@ -185,7 +140,7 @@ func (t *tenure) retireLeases(ctx context.Context, call *Call) (undo func(), err
 			continue
 		}
 		retired = append(retired, s.id)
-		ended := t.leases.retire(s.id)
+		ended := t.leases.Retire(s.id)
 		if ended == nil {
 			continue
 		}
@@ -194,60 +149,35 @@ func (t *tenure) retireLeases(ctx context.Context, call *Call) (undo func(), err
 		case <-ctx.Done():
 			return undo, t.gaveUp(ctx, call)
 		case <-t.ctx.Done():
-			return undo, t.over(call)
+			return undo, t.lost(call)
 		}
 	}
 	return undo, nil
 }
 
-// changed lists inodes whose attributes, entries or extended attributes were changed, and those
-// deleted.
-type changed struct{ files, gone []OpenFile }
-
-func touchedBy(b *kv.Batch) changed {
-	var list fileList
-	var gone []OpenFile
-	if b == nil {
-		return changed{}
+// Leases counts the leases of this epoch; zero if this node does not lead.
+func (l *Leader) Leases() LeaseStatus {
+	t, err := l.leadership()
+	if err != nil {
+		return LeaseStatus{}
 	}
-	for _, ch := range b.Changes() {
-		if f, ok := list.note(ch.Key); ok && ch.Delete && ch.Key[0] == record.TabInode {
-			gone = append(gone, f)
-		}
-	}
-	return changed{list.files, gone}
+	return t.leases.Status()
 }
 
-// fileList gathers the inodes that keys speak of, each once.
-type fileList struct {
-	files []OpenFile
-	seen  map[OpenFile]struct{} // made when there are many
+// Holders lists the leases on an inode without recalling them; nil if this node does not lead.
+func (l *Leader) Holders(f OpenFile) []Holder {
+	t, err := l.leadership()
+	if err != nil {
+		return nil
+	}
+	return t.leases.Holders(f)
 }
 
-func (l *fileList) note(key []byte) (f OpenFile, ok bool) {
-	if len(key) < 13 || key[0] != record.TabInode && key[0] != record.TabDentry && key[0] != record.TabXattr {
-		return f, false
+// Wanted lists the leases that a call waits for; nil if this node does not lead.
+func (l *Leader) Wanted() []Wanted {
+	t, err := l.leadership()
+	if err != nil {
+		return nil
 	}
-	f = OpenFile{honeyant.VolumeID(binary.BigEndian.Uint32(key[1:])), honeyant.Ino(binary.BigEndian.Uint64(key[5:]))}
-	if l.seen == nil {
-		for i := range l.files {
-			if l.files[i] == f {
-				return f, true
-			}
-		}
-		if len(l.files) >= manyChanges {
-			l.seen = make(map[OpenFile]struct{}, 4*manyChanges)
-			for _, f := range l.files {
-				l.seen[f] = struct{}{}
-			}
-		}
-	}
-	if l.seen != nil {
-		if _, ok := l.seen[f]; ok {
-			return f, true
-		}
-		l.seen[f] = struct{}{}
-	}
-	l.files = append(l.files, f)
-	return f, true
+	return t.leases.Wanted()
 }

@@ -1,0 +1,95 @@
+package meta
+
+import (
+	"encoding/binary"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/meta/lease"
+	"github.com/honeyant/honeyant/meta/record"
+)
+
+// leaseCall returns the call as the lease table sees it.
+func (c *Call) leaseCall() *lease.Call {
+	l := &c.leases
+	l.Session, l.Stamp, l.Lease, l.Cover = c.Session, c.Stamp, c.Lease, c.Cover
+	switch c.Op.(type) {
+	case *Flush:
+		l.Kind = lease.Flush
+	case *Reap:
+		l.Kind = lease.Reap
+	case *OpenSession, *CloseSession:
+		l.Kind = lease.Session
+	}
+	return l
+}
+
+// access lists the inodes that the evaluation of op read, changed and opened.
+func (ev *evaluated) access(op Op) lease.Access {
+	a := lease.Access{Read: ev.tx.read.files, Created: ev.tx.born}
+	if op.Code() == CodeFlush {
+		a.Read = ev.tx.needs
+	}
+	if ev.err != nil {
+		return a
+	}
+	var changed fileList
+	for _, ch := range ev.changes.Changes() {
+		if f, ok := changed.note(ch.Key); ok && ch.Delete && ch.Key[0] == record.TabInode {
+			a.Deleted = append(a.Deleted, f)
+		}
+	}
+	a.Changed, a.Opened = changed.files, ev.tx.opens
+	return a
+}
+
+// fileList gathers the inodes that keys speak of, each once.
+type fileList struct {
+	files []OpenFile
+	seen  map[OpenFile]struct{} // made when there are many
+}
+
+func (l *fileList) note(key []byte) (f OpenFile, ok bool) {
+	if len(key) < 13 || key[0] != record.TabInode && key[0] != record.TabDentry && key[0] != record.TabXattr {
+		return f, false
+	}
+	f = OpenFile{Volume: honeyant.VolumeID(binary.BigEndian.Uint32(key[1:])), Ino: honeyant.Ino(binary.BigEndian.Uint64(key[5:]))}
+	if l.seen == nil {
+		for i := range l.files {
+			if l.files[i] == f {
+				return f, true
+			}
+		}
+		if len(l.files) >= manyChanges {
+			l.seen = make(map[OpenFile]struct{}, 4*manyChanges)
+			for _, f := range l.files {
+				l.seen[f] = struct{}{}
+			}
+		}
+	}
+	if l.seen != nil {
+		if _, ok := l.seen[f]; ok {
+			return f, true
+		}
+		l.seen[f] = struct{}{}
+	}
+	l.files = append(l.files, f)
+	return f, true
+}
+
+// leaderOpens is the OpenTable of one call at the leader.
+type leaderOpens struct {
+	leases *lease.Table
+	stamp  uint64
+}
+
+func (o leaderOpens) IsOpen(v honeyant.VolumeID, ino honeyant.Ino) bool {
+	return o.leases.IsOpen(OpenFile{Volume: v, Ino: ino})
+}
+
+func (o leaderOpens) Add(s honeyant.SessionID, v honeyant.VolumeID, ino honeyant.Ino) {
+	o.leases.Opens().Add(s, OpenFile{Volume: v, Ino: ino}, o.stamp)
+}
+
+func (o leaderOpens) Remove(s honeyant.SessionID, v honeyant.VolumeID, ino honeyant.Ino) {
+	o.leases.Opens().Remove(s, OpenFile{Volume: v, Ino: ino}, o.stamp)
+}

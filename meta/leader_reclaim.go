@@ -1,0 +1,60 @@
+package meta
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/kv"
+	"github.com/honeyant/honeyant/meta/record"
+)
+
+// Return gives exclusive leases of a session back, each unless it was taken after stamp. Those that
+// it does not have are left alone.
+func (l *Leader) Return(ctx context.Context, s honeyant.SessionID, stamp uint64, files []OpenFile) error {
+	t, err := l.leadership()
+	if err != nil {
+		return err
+	}
+	if t.sessions.hear(s) == nil {
+		_, err := t.fenced(ctx, s)
+		return err
+	}
+	t.leases.Return(s, stamp, files)
+	for _, f := range files {
+		t.releasedOrphan(f)
+	}
+	return nil
+}
+
+// Reclaim tells what a session holds exclusively, after a change of the epoch or of its term, and
+// answers what of that it has lost. Stale: the epoch is another by now; begin again.
+func (l *Leader) Reclaim(ctx context.Context, s honeyant.SessionID, c Claim) (lost []OpenFile, err error) {
+	t, err := l.leadership()
+	if err != nil {
+		return nil, err
+	}
+	if t.sessions.hear(s) == nil {
+		_, err := t.fenced(ctx, s)
+		return nil, err
+	}
+	if t.epoch != c.Epoch {
+		return nil, honeyant.E("meta.Reclaim", honeyant.Stale, "", fmt.Errorf("epoch is %d, not %d", t.epoch, c.Epoch))
+	}
+	var fault error
+	e := l.state.consistent(func(r kv.Reader) {
+		tx := newTx(r, Env{})
+		lost = t.leases.Reclaim(s, &c, func(f OpenFile) (*honeyant.Attr, bool) {
+			var i Inode
+			ok := tx.load(record.InoKey(record.TabInode, f.Volume, f.Ino), i.Fields)
+			return &i.Attr, ok
+		})
+		fault = tx.err
+	})
+	if err := errors.Join(e, fault); err != nil {
+		return nil, err
+	}
+	// What a leader says that is none any more is worth nothing.
+	return lost, t.verifier.Verify(ctx)
+}

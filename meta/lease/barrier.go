@@ -1,0 +1,134 @@
+package lease
+
+import (
+	"slices"
+
+	"github.com/honeyant/honeyant"
+)
+
+// Barrier delays a reply until changes are complete. The table's lock guards all but done.
+type Barrier struct {
+	seq        uint64 // of the proposal that carries the change
+	need       int    // conditions left
+	done       chan struct{}
+	touched    []OpenFile // what the change changes
+	gone       []OpenFile // of these, what it deletes
+	dependents []*Barrier
+	session    honeyant.SessionID // wants leases on what it changes; 0: none
+	flush      honeyant.SessionID // a Flush of this one
+	grant      Grant              // valid when done
+}
+
+// Done is closed when the reply may be sent.
+func (b *Barrier) Done() <-chan struct{} { return b.done }
+
+// Grant returns the leases that come with the reply. It is valid after Done.
+func (b *Barrier) Grant() Grant { return b.grant }
+
+func (b *Barrier) after(dep *Barrier) {
+	if dep != b {
+		b.need++
+		dep.dependents = append(dep.dependents, b)
+	}
+}
+
+// register makes b the newest change of what it touches, and recalls the leases that it concerns.
+func (t *Table) register(b *Barrier, call *Call, read []OpenFile) {
+	for _, f := range read {
+		if e := t.inodes[f]; e != nil && len(e.barriers) > 0 {
+			b.after(e.barriers[len(e.barriers)-1])
+		}
+	}
+	for _, f := range b.touched {
+		e := t.inodes[f]
+		if e == nil {
+			e = &leasedInode{}
+			t.inodes[f] = e
+		} else if len(e.barriers) > 0 {
+			b.after(e.barriers[len(e.barriers)-1])
+		}
+		e.barriers = append(e.barriers, b)
+	}
+	for _, f := range b.touched {
+		e := t.inodes[f]
+		for i := range e.holders {
+			if h := &e.holders[i]; h.recall != 0 || h.s.id != call.Session || !slices.Contains(call.Cover, f) {
+				t.recall(f, h, b)
+			}
+		}
+	}
+}
+
+// AfterGrace makes an answer wait for the end of the grace; nil: it is over.
+func (t *Table) AfterGrace() *Barrier {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if !t.grace {
+		return nil
+	}
+	b := &Barrier{need: 1, done: make(chan struct{})}
+	t.inGrace = append(t.inGrace, b)
+	return b
+}
+
+func (t *Table) afterApplied(applied uint64, read []OpenFile) *Barrier {
+	b := &Barrier{}
+	for _, f := range read {
+		e := t.inodes[f]
+		if e == nil {
+			continue
+		}
+		for i := len(e.barriers) - 1; i >= 0; i-- {
+			if e.barriers[i].seq <= applied {
+				b.after(e.barriers[i])
+				break
+			}
+		}
+	}
+	if b.need == 0 {
+		return nil
+	}
+	b.done = make(chan struct{})
+	return b
+}
+
+// Applied says that the state shows the changes.
+func (t *Table) Applied(barriers []*Barrier) {
+	if len(barriers) == 0 {
+		return
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.release(barriers)
+}
+
+// release takes one condition off each barrier, and completes those that have none left.
+func (t *Table) release(barriers []*Barrier) {
+	for len(barriers) > 0 {
+		b := barriers[len(barriers)-1]
+		barriers = barriers[:len(barriers)-1]
+		if b.need--; b.need > 0 {
+			continue
+		}
+		for _, f := range b.touched {
+			e := t.inodes[f]
+			if e.barriers[0] != b {
+				panic("meta: changes of an inode complete out of order")
+			}
+			e.barriers[0] = nil
+			e.barriers = e.barriers[1:]
+		}
+		if b.session != 0 {
+			b.grant = t.grantAll(b.session, b.touched)
+		}
+		t.forget(b.gone)
+		for _, f := range b.touched {
+			t.prune(f)
+		}
+		close(b.done)
+		if len(b.dependents) > 0 { // a copy, since barriers may be somebody's list
+			barriers = append(slices.Clone(barriers), b.dependents...)
+			b.dependents = nil
+		}
+	}
+}

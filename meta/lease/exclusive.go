@@ -1,0 +1,246 @@
+package lease
+
+import (
+	"slices"
+	"time"
+
+	"github.com/honeyant/honeyant"
+)
+
+// exclusives is what a Table knows of exclusive leases. Unlike shared ones they outlive the term of
+// their session's leases: while it has none they are suspect, and the first who wants one gets it
+// (rule 18). Guarded by the table's lock.
+type exclusives struct {
+	sessions  map[honeyant.SessionID]map[OpenFile]*exclusive
+	held      int
+	wanted    map[*exclusive]struct{} // recalled because somebody waits
+	queues    map[OpenFile][]*turn
+	claims    map[honeyant.SessionID]chan struct{} // sessions that may hold what they have not said yet; closed when they have
+	lapsed    map[honeyant.SessionID]chan struct{} // sessions whose term was over while they held something: likewise
+	closed    map[honeyant.SessionID]bool          // sessions that have ended
+	graceOver chan struct{}                        // closed when the grace is over
+
+	recalled uint64 // recalls made, for status
+	revoked  uint64 // leases taken from a session that did not give them back
+}
+
+// exclusive is one exclusive lease.
+type exclusive struct {
+	id             honeyant.SessionID
+	file           OpenFile
+	stamp          uint64         // newest of the session's when it got it: an older Return does not mean it
+	recalled       bool           // the session was asked to give it back
+	since          time.Time      // when somebody began to want it; zero: nobody does
+	via            honeyant.Ino   // a directory through which somebody came to it; 0: none
+	seq            uint64         // of the recall in the session's queue; 0: it is not there
+	ended          chan struct{}  // closed when it is over
+	waiters        []*waitingCall // for its end, but for those that want it themselves
+	versionUnknown bool           // claimed with AnyVersion: it yields to the claim of somebody who can tell the version
+	reclaimed      bool           // its session has claimed it, and has not said yet that there is no more
+}
+
+func newExclusives(old []honeyant.SessionID) exclusives {
+	x := exclusives{
+		sessions: map[honeyant.SessionID]map[OpenFile]*exclusive{}, wanted: map[*exclusive]struct{}{},
+		queues: map[OpenFile][]*turn{}, claims: map[honeyant.SessionID]chan struct{}{}, closed: map[honeyant.SessionID]bool{},
+		lapsed:    map[honeyant.SessionID]chan struct{}{},
+		graceOver: make(chan struct{}),
+	}
+	for _, id := range old {
+		x.claims[id] = make(chan struct{})
+	}
+	return x
+}
+
+// recallExclusive asks for an exclusive lease back, and tells whether it still lasts. wanted says
+// that another session, or nobody's, waits for it. One whose session is out of touch ends at once.
+func (t *Table) recallExclusive(x *exclusive, wanted bool) (lasts bool) {
+	s := t.sessions[x.id]
+	if s != nil && t.lapsed(s) {
+		t.drop(s)
+		s = nil
+	}
+	if !t.owns(x) {
+		return false
+	}
+	if s == nil {
+		t.endExclusive(x, wanted)
+		return false
+	}
+	if wanted && x.since.IsZero() {
+		x.since = time.Now()
+		t.x.wanted[x] = struct{}{}
+		t.wakeExpiry()
+	}
+	if !x.recalled {
+		x.recalled = true
+		t.x.recalled++
+		s.seq++
+		x.seq = s.seq
+		s.queue = append(s.queue, recallItem{seq: s.seq, file: x.file, exclusive: true})
+		s.notify(true)
+	}
+	return true
+}
+
+// owns tells whether the lease still lasts.
+func (t *Table) owns(x *exclusive) bool {
+	e := t.inodes[x.file]
+	return e != nil && e.owner == x
+}
+
+// grantExclusive gives a session the exclusive lease on an inode that nobody else has any lease on.
+func (t *Table) grantExclusive(id honeyant.SessionID, f OpenFile, stamp uint64) {
+	e := t.inodes[f]
+	if e == nil {
+		e = &leasedInode{}
+		t.inodes[f] = e
+	}
+	if e.owner != nil {
+		e.owner.stamp, e.owner.versionUnknown = max(e.owner.stamp, stamp), false
+		return
+	}
+	x := &exclusive{id: id, file: f, stamp: stamp, ended: make(chan struct{})}
+	e.owner = x
+	if t.x.sessions[id] == nil {
+		t.x.sessions[id] = map[OpenFile]*exclusive{}
+	}
+	t.x.sessions[id][f] = x
+	t.x.held++
+	t.held++
+	if s := t.sessions[id]; s != nil { // it covers what a shared one does
+		if i := slices.IndexFunc(e.holders, func(h sharedLease) bool { return h.s == s && h.recall == 0 }); i >= 0 {
+			t.remove(s, f)
+		}
+	}
+}
+
+// endExclusive ends an exclusive lease. taken says that its session has not given it back, and has
+// lost it to somebody.
+func (t *Table) endExclusive(x *exclusive, taken bool) {
+	t.inodes[x.file].owner = nil
+	delete(t.x.sessions[x.id], x.file)
+	if len(t.x.sessions[x.id]) == 0 {
+		delete(t.x.sessions, x.id)
+	}
+	t.x.held--
+	t.held--
+	if s := t.sessions[x.id]; s != nil && x.seq != 0 && len(s.queue) > 0 && x.seq >= s.queue[0].seq {
+		s.queue[x.seq-s.queue[0].seq].void = true
+	}
+	if taken {
+		t.lapse(x.id, t.terms, []OpenFile{x.file})
+		t.x.revoked++
+		t.logHolder("an exclusive lease is taken from a session that does not give it back", x)
+	}
+	delete(t.x.wanted, x)
+	close(x.ended)
+	t.prune(x.file)
+	t.noHolder(x.file)
+}
+
+// mayHold tells whether a session may get exclusive leases now.
+func (t *Table) mayHold(id honeyant.SessionID) bool {
+	s := t.sessions[id]
+	return s != nil && !s.dismissed && !t.retired[id] && !t.x.closed[id] && !t.lapsed(s) && len(s.queue) <= maxRecallQueue
+}
+
+// mayTake tells whether a session may get the exclusive lease on an inode now.
+func (t *Table) mayTake(id honeyant.SessionID, f OpenFile, dir, child bool) bool {
+	if t.grace || !t.mayHold(id) {
+		return false
+	}
+	s := t.sessions[id]
+	if e := t.inodes[f]; e != nil {
+		if e.owner != nil {
+			return e.owner.id == id && !e.owner.recalled && !child
+		}
+		for i := range e.holders {
+			if e.holders[i].s != s || e.holders[i].recall != 0 {
+				return false
+			}
+		}
+		if len(e.barriers) > 0 {
+			return false
+		}
+	}
+	if t.held >= t.o.Max {
+		return false
+	}
+	switch {
+	case child:
+		return !t.opens.isOpen(f)
+	case !dir:
+		return !t.opens.elsewhere(id, f)
+	}
+	return true
+}
+
+// View is the table from the view of one call.
+type View struct {
+	t    *Table
+	call *Call
+	dir  bool // what it asks for is a directory
+	// shared are files of that directory which it could have if others forgot them.
+	shared []OpenFile
+}
+
+// View returns the table as one evaluation of a call sees it.
+func (t *Table) View(call *Call) *View { return &View{t: t, call: call} }
+
+// Holds implements meta.LeaseView.
+func (v *View) Holds(f OpenFile) bool {
+	v.t.mu.Lock()
+	defer v.t.mu.Unlock()
+	return v.t.x.sessions[v.call.Session][f] != nil
+}
+
+// MayTake implements meta.LeaseView.
+func (v *View) MayTake(f OpenFile, dir, child bool) bool {
+	if !child {
+		v.dir = dir
+	}
+	v.t.mu.Lock()
+	defer v.t.mu.Unlock()
+	if v.call.Lease && v.t.mayTake(v.call.Session, f, dir, child) {
+		return true
+	}
+	if v.call.Lease && child && v.t.sharedByOthers(v.call.Session, f) {
+		v.shared = append(v.shared, f)
+	}
+	return false
+}
+
+// owned tells whether a session holds the inode exclusively, or may hold it and has not said so
+// yet: nobody registers such a one as open. An orphan waits for the end of the lease, which is not
+// recalled: whoever holds it gives it back with the last close.
+func (t *Table) owned(f OpenFile) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	e := t.inodes[f]
+	held := e != nil && e.owner != nil
+	if held && t.implicit.reaping {
+		t.implicit.wanted[f] = struct{}{}
+	}
+	return held || len(t.x.claims) > 0
+}
+
+// Return ends leases of a session, each unless it got it after stamp.
+func (t *Table) Return(id honeyant.SessionID, stamp uint64, files []OpenFile) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, f := range files {
+		if x := t.x.sessions[id][f]; x != nil && x.stamp <= stamp {
+			t.endExclusive(x, false)
+		}
+	}
+}
+
+// disown ends those of a session's exclusive leases that fit.
+func (t *Table) disown(id honeyant.SessionID, fit func(*exclusive) bool) {
+	for _, x := range t.x.sessions[id] {
+		if fit(x) && t.owns(x) {
+			t.endExclusive(x, false)
+		}
+	}
+}

@@ -1,0 +1,114 @@
+package shadow
+
+import (
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/meta/record"
+	"github.com/honeyant/honeyant/rpc/wire"
+)
+
+// Child is what a name in a held directory stands for, and its type, such as honeyant.ModeDir; ok
+// false if the directory is not held or there is no such name.
+func (s *State) Child(dir honeyant.Ino, name string) (ino honeyant.Ino, kind uint32, ok bool) {
+	if s.held[dir] == nil {
+		return 0, 0, false
+	}
+	raw, ok, err := s.records.Get(record.DentryKey(s.v, dir, name))
+	var d record.Dentry
+	if !ok || err != nil || wire.Unmarshal(raw, d.Fields) != nil {
+		return 0, 0, false
+	}
+	return d.Ino, d.Type, true
+}
+
+// Until is the cookie below which all names of a held directory are known; 0 if it is not held.
+func (s *State) Until(dir honeyant.Ino) uint64 {
+	if h := s.held[dir]; h != nil {
+		return h.until
+	}
+	return 0
+}
+
+// Knows tells whether a directory is held and known as far as a name, so that Child says if it is
+// there.
+func (s *State) Knows(dir honeyant.Ino, name string) bool {
+	return record.NameHash(name) < s.Until(dir)
+}
+
+// Ahead is about how many names of a held directory have to be told until this one is known; whole,
+// until all are.
+func (s *State) Ahead(dir honeyant.Ino, name string) (names, whole uint64) {
+	h := s.held[dir]
+	if h == nil || h.until == record.AllNames {
+		return 0, 0
+	}
+	if hash := record.NameHash(name); hash >= h.until {
+		names = (hash-h.until)/max(h.gap, 1) + 1
+	}
+	return names, (1<<63-h.until)/max(h.gap, 1) + 1
+}
+
+// Names is about how many names a held directory has; record.AllNames if that is not known.
+func (s *State) Names(dir honeyant.Ino) uint64 {
+	if h := s.held[dir]; h != nil && h.gap > 0 {
+		return 1 << 63 / h.gap
+	}
+	return record.AllNames
+}
+
+// Children calls fn for the known entries of a held directory that are held, too.
+func (s *State) Children(dir honeyant.Ino, fn func(ino honeyant.Ino, dir bool)) {
+	if h := s.held[dir]; h == nil || !h.dir {
+		return
+	}
+	s.scanOwn(record.DentryFrom(s.v, dir, 0), record.InoKey(record.TabDentry, s.v, dir+1), func(_, value []byte) {
+		var d record.Dentry
+		if wire.Unmarshal(value, d.Fields) == nil && s.held[d.Ino] != nil {
+			fn(d.Ino, s.held[d.Ino].dir)
+		}
+	})
+}
+
+// A Subdir is a directory in another one.
+type Subdir struct {
+	Name string
+	Ino  honeyant.Ino
+}
+
+// maxFollow is how many names of a directory are looked at to find the next one in their order.
+const maxFollow = 512
+
+// Following finds the directories next to a name in a held directory, in the order of a listing
+// and, if it is not too large, in the order of names; zero if there is none, or none is known.
+func (s *State) Following(dir honeyant.Ino, name string) (listed, named Subdir) {
+	if h := s.held[dir]; h == nil || !h.dir {
+		return Subdir{}, Subdir{}
+	}
+	end, at := record.InoKey(record.TabDentry, s.v, dir+1), record.DentryKey(s.v, dir, name)
+	s.scanWhile(at, end, func(key, value []byte) bool {
+		if d, ok := subdir(key, value); ok && d.Name != name {
+			listed = d
+		}
+		return listed.Ino == 0
+	})
+	seen := 0
+	s.scanWhile(record.DentryFrom(s.v, dir, 0), end, func(key, value []byte) bool {
+		if d, ok := subdir(key, value); ok && d.Name > name && (named.Ino == 0 || d.Name < named.Name) {
+			named = d
+		}
+		seen++
+		return seen <= maxFollow
+	})
+	if seen > maxFollow {
+		named = Subdir{}
+	}
+	return listed, named
+}
+
+func subdir(key, value []byte) (d Subdir, ok bool) {
+	var e record.Dentry
+	if wire.Unmarshal(value, e.Fields) != nil || e.Type != honeyant.ModeDir {
+		return Subdir{}, false
+	}
+	_, name := record.SplitDentry(key)
+	return Subdir{name, e.Ino}, true
+}

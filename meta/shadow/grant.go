@@ -1,0 +1,183 @@
+package shadow
+
+import (
+	"encoding/binary"
+	"errors"
+	"time"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/kv"
+	"github.com/honeyant/honeyant/meta/record"
+	"github.com/honeyant/honeyant/rpc/wire"
+)
+
+// Grant is the records that come with exclusive leases; see meta.TakeReply.
+type Grant struct {
+	Records     []record.Raw
+	Held        []honeyant.Ino
+	Complete    bool
+	From, Until uint64
+}
+
+// gap is how far the names are from each other, in cookies.
+func (r *Grant) gap() uint64 {
+	names := uint64(0)
+	for n := range r.Records {
+		if r.Records[n].Key[0] == record.TabDentry {
+			names++
+		}
+	}
+	return (min(r.Until, 1<<63) - r.From) / max(names, 1)
+}
+
+// Install takes in what a Take granted, but for inodes that are held already, of which the State
+// may know more. It tells which are new. Of a directory that is held it takes in the names that
+// follow those it knows.
+func (s *State) Install(r *Grant) (fresh []honeyant.Ino, err error) {
+	if r.From != 0 && len(r.Held) > 0 && s.held[r.Held[0]] == nil {
+		return nil, nil // it was given back meanwhile
+	}
+	now := time.Now()
+	for _, rec := range r.Records {
+		if !s.knows(r, rec.Key) {
+			s.put(rec.Key, s.merged(rec))
+		}
+	}
+	for n, ino := range r.Held {
+		if h := s.held[ino]; h != nil {
+			if n == 0 && r.From <= h.until {
+				h.gap, h.until = r.gap(), max(h.until, r.Until)
+			}
+			continue
+		}
+		i, ok := s.inode(ino)
+		if !ok {
+			return fresh, honeyant.E("meta.Take", honeyant.Corrupt, record.InoString(ino), errors.New("granted without its record"))
+		}
+		h := &heldInode{data: i.Data, dir: i.Attr.IsDir(), version: i.Attr.Version, ctime: i.Attr.Ctime, deleted: i.Attr.Nlink == 0}
+		if n == 0 {
+			h.gap, h.until = r.gap(), r.Until
+		}
+		s.use(h)
+		h.taken, h.changed = now, now
+		s.held[ino] = h
+		fresh = append(fresh, ino)
+		if i.Attr.IsFile() && (i.Covered == 0 || n == 0 && r.Complete) {
+			s.data[i.Data] = struct{}{}
+		}
+	}
+	return fresh, nil
+}
+
+// merged is a record of an answer. Of a chunk that is known already the lesser count stays: some
+// uses may be gone here that the leader counts, or the other way round, and a file that is given a
+// dead chunk is lost.
+func (s *State) merged(rec record.Raw) []byte {
+	if rec.Key[0] != record.TabChunk {
+		return rec.Value
+	}
+	var had, told record.Chunk
+	old, ok, err := s.records.Get(rec.Key)
+	if !ok || err != nil || wire.Unmarshal(old, had.Fields) != nil || wire.Unmarshal(rec.Value, told.Fields) != nil || told.Count <= had.Count {
+		return rec.Value
+	}
+	told.Count = had.Count
+	return wire.Newest.Marshal(told.Fields) // it stays in this process
+}
+
+// knows tells whether a record of an answer is about something that is known already, and maybe
+// better, or is a name behind some that are not known.
+func (s *State) knows(r *Grant, key []byte) bool {
+	owner, ok := s.ownerOf(key)
+	if !ok {
+		return false
+	}
+	h := s.held[owner]
+	if h == nil || key[0] != record.TabDentry {
+		return h != nil
+	}
+	hash, _ := record.SplitDentry(key)
+	return hash < h.until || r.From > h.until
+}
+
+// ownerOf is the inode whose record a key is, ok false for extents and chunks, which have others.
+func (s *State) ownerOf(key []byte) (ino honeyant.Ino, ok bool) {
+	switch key[0] {
+	case record.TabInode, record.TabDentry, record.TabXattr:
+		return honeyant.Ino(binary.BigEndian.Uint64(key[5:])), true
+	}
+	return 0, false
+}
+
+// Drop lets go of an inode.
+func (s *State) Drop(ino honeyant.Ino) {
+	h := s.held[ino]
+	if h == nil {
+		return
+	}
+	s.DropExtents(ino)
+	s.remove(record.InoKey(record.TabInode, s.v, ino))
+	s.removeAll(record.InoKey(record.TabXattr, s.v, ino), record.InoKey(record.TabXattr, s.v, ino+1))
+	if h.dir {
+		s.removeAll(record.DentryFrom(s.v, ino, 0), record.InoKey(record.TabDentry, s.v, ino+1))
+	}
+	delete(s.held, ino)
+}
+
+// DropExtents forgets the extents of a file, so that reading it is up to the leader.
+func (s *State) DropExtents(ino honeyant.Ino) {
+	h := s.held[ino]
+	if h == nil || h.data == 0 {
+		return
+	}
+	if _, known := s.data[h.data]; known {
+		lower, upper := record.ExtentKey(s.v, h.data, 0), record.ExtentKey(s.v, h.data+1, 0)
+		s.scanOwn(lower, upper, func(_, value []byte) { s.unrefChunk(value) })
+		s.removeAll(lower, upper)
+		delete(s.data, h.data)
+	}
+}
+
+// unrefChunk counts an extent that is let go of no more as a use of its chunk: others may remove
+// the file now.
+func (s *State) unrefChunk(extent []byte) {
+	var e record.Extent
+	var r record.Chunk
+	if wire.Unmarshal(extent, e.Fields) != nil || e.Inline != nil {
+		return
+	}
+	key := record.ChunkKey(record.TabChunk, s.v, e.Chunk)
+	raw, ok, err := s.records.Get(key)
+	if !ok || err != nil || wire.Unmarshal(raw, r.Fields) != nil || r.Count == 0 {
+		return
+	}
+	if r.Count--; r.Count == 0 {
+		s.put(record.ChunkKey(record.TabDead, s.v, e.Chunk), nil)
+	}
+	s.put(key, wire.Newest.Marshal(r.Fields))
+}
+
+// Sweep forgets chunks that no extent names any more.
+func (s *State) Sweep() {
+	named := map[honeyant.ChunkID]bool{}
+	s.each(record.VolumeKey(record.TabExtent, s.v, 0), func(_, value []byte) {
+		var e record.Extent
+		if wire.Unmarshal(value, e.Fields) == nil && e.Inline == nil {
+			named[e.Chunk] = true
+		}
+	})
+	var gone [][]byte
+	s.each(record.VolumeKey(record.TabChunk, s.v, 0), func(key, _ []byte) {
+		if !named[honeyant.ChunkID(key[5:])] {
+			gone = append(gone, append([]byte(nil), key...))
+		}
+	})
+	for _, key := range gone {
+		s.remove(key)
+		s.remove(record.ChunkKey(record.TabDead, s.v, honeyant.ChunkID(key[5:])))
+	}
+}
+
+func (s *State) each(prefix []byte, fn func(key, value []byte)) {
+	s.scanOwn(prefix, kv.PrefixEnd(prefix), fn)
+}
