@@ -148,7 +148,7 @@ func (m *Maker) Make(ctx context.Context, smaller bool) (*Kept, error) {
 func (m *Maker) make(life context.Context, p *worker.Pace, smaller bool) (*Kept, error) {
 	const op = "backup.Make"
 	if !m.turn.TryLock() {
-		return nil, honeyant.E(op, honeyant.Conflict, "", errors.New("a backup is being made; wait until it is through"))
+		return nil, honeyant.E(op, honeyant.Conflict, "", errors.New("a backup is running; wait until it ends"))
 	}
 	defer m.turn.Unlock()
 	ctx, cancel := context.WithTimeout(life, m.o.Deadline)

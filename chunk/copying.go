@@ -62,7 +62,7 @@ func (s *Store) markCopied(seg *segment, sector uint32, state []byte) error {
 	at := int64(sector) * sectorSize
 	both := make([]byte, sectorSize, metaSize)
 	if n, err := readFull(seg.file, both, at); err != nil || n < sectorSize {
-		both, at = both[:0], at+sectorSize // what can not be read is not made worse
+		both, at = both[:0], at+sectorSize // what cannot be read is not made worse
 	}
 	both = append(both, state...)
 	_, err := seg.file.WriteAt(both, at)

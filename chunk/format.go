@@ -122,7 +122,7 @@ const (
 	unfinished status = iota // never committed
 	live
 	dead
-	suspect // its state can not be read: counts as alive, gives no bytes
+	suspect // its state cannot be read: counts as alive, gives no bytes
 )
 
 // record is header and state of a chunk's record. A value once made is not changed.

@@ -74,7 +74,7 @@ func (s *Store) loadSegment(number uint64, hasSidecar bool, doubles map[honeyant
 	first := make([]byte, sectorSize)
 	n, err := readFull(f, first, 0)
 	if err != nil {
-		s.log.Error("segment header can not be read", "segment", name, "error", err)
+		s.log.Error("segment header cannot be read", "segment", name, "error", err)
 	}
 	header, ok := decodeSegmentHeader(first[:n])
 	var hint sidecar
@@ -136,7 +136,7 @@ func (s *Store) recover(seg *segment, future bool, doubles map[honeyant.ChunkID]
 	s.adopt(seg, found, future, doubles)
 	if found.holes {
 		// What the disk does not show now may be there tomorrow: keep the file as it is [8].
-		s.log.Error("segment can not be read whole: it is neither cut nor removed", "segment", segmentName(seg.number))
+		s.log.Error("segment cannot be read whole: it is neither cut nor removed", "segment", segmentName(seg.number))
 		s.mu.Lock()
 		seg.broken = true
 		s.mu.Unlock()
@@ -218,7 +218,7 @@ func (s *Store) adopt(seg *segment, found *scanned, future bool, doubles map[hon
 			body = sectorsFor(r.sum.Length)
 			s.enroll(seg, r.id, r.gen, doubles)
 		case suspect:
-			s.log.Error("record whose state can not be read", "chunk", r.id.String(), "segment", segmentName(seg.number))
+			s.log.Error("record whose state cannot be read", "chunk", r.id.String(), "segment", segmentName(seg.number))
 			body = r.sectors - metaSectors
 			s.enroll(seg, r.id, r.gen, doubles)
 		}

@@ -147,7 +147,7 @@ func (s *Store) Stat(id honeyant.ChunkID, gen honeyant.Generation) (Info, error)
 	}
 	defer seg.release()
 	if rec.status == suspect {
-		return Info{}, corrupt(op, id.String(), "the record's state can not be read")
+		return Info{}, corrupt(op, id.String(), "the record's state cannot be read")
 	}
 	return Info{ID: id, Generation: rec.gen, Sum: rec.sum}, nil
 }
@@ -164,7 +164,7 @@ func (s *Store) ReadAt(id honeyant.ChunkID, gen honeyant.Generation, p []byte, o
 	}
 	defer seg.release()
 	if rec.status == suspect {
-		return 0, corrupt(op, id.String(), "the record's state can not be read")
+		return 0, corrupt(op, id.String(), "the record's state cannot be read")
 	}
 	if off >= rec.sum.Length {
 		return 0, io.EOF
@@ -284,7 +284,7 @@ func (s *Store) ReadFrames(id honeyant.ChunkID, gen honeyant.Generation, first u
 	}
 	defer seg.release()
 	if rec.status == suspect {
-		return FrameRange{}, corrupt(op, id.String(), "the record's state can not be read")
+		return FrameRange{}, corrupt(op, id.String(), "the record's state cannot be read")
 	}
 	r := FrameRange{Generation: rec.gen, Sum: rec.sum}
 	if uint64(first) >= uint64(len(rec.crcs)) {
@@ -332,7 +332,7 @@ func (s *Store) Verify(ctx context.Context, id honeyant.ChunkID, gen honeyant.Ge
 	// The state in memory must not vouch for the one on disk.
 	_ = seg.file.DropCache(int64(sectorOf(rec.gen))*sectorSize, int64(rec.sectors)*sectorSize) // a hint
 	if fresh := seg.read(rec.gen); fresh.status != live || fresh.id != id {
-		return honeyant.ChunkSum{}, s.readError(op, id, gen, rec, errors.New("the record's state can not be read"))
+		return honeyant.ChunkSum{}, s.readError(op, id, gen, rec, errors.New("the record's state cannot be read"))
 	}
 	if err := s.verify(ctx, op, seg, rec); err != nil {
 		if honeyant.KindOf(err) == honeyant.Interrupted {

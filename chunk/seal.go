@@ -181,7 +181,7 @@ func (s *Store) writeSidecar(seg *segment, found *scanned, erased int) error {
 	s.mu.Unlock()
 	for _, r := range found.records {
 		if r.status == suspect {
-			return nil // a sidecar would hide that its state can not be read
+			return nil // a sidecar would hide that its state cannot be read
 		}
 		if r.status == live {
 			x.entries = append(x.entries, sidecarRecord{r.id, sectorOf(r.gen), r.sectors, r.sum})

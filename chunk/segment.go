@@ -30,7 +30,7 @@ type segment struct {
 	live      int    // records in the index
 	writers   int    // places given out and not finished
 	active    bool   // new places come from it
-	broken    bool   // a write or sync failed, or parts can not be read: neither appended to, cut, sealed nor unlinked
+	broken    bool   // a write or sync failed, or parts cannot be read: neither appended to, cut, sealed nor unlinked
 	sealed    bool   // cut to its end, never appended to again
 	sidecar   bool   // an .idx file may be there
 	retiring  bool   // a goroutine seals or unlinks it
@@ -119,7 +119,7 @@ func (s *Store) reserveBlocks(f disk.File, off, n int64) error {
 	err := f.Reserve(off, n)
 	if errors.Is(err, honeyant.Unsupported) {
 		s.noReserve.Store(true)
-		s.log.Warn("the file system can not reserve space: a full disk shows only while writing")
+		s.log.Warn("the file system cannot reserve space: a full disk shows only while writing")
 		return nil
 	}
 	return err

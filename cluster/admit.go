@@ -110,7 +110,7 @@ func told(err error) error {
 	case honeyant.Corrupt, honeyant.Invalid:
 		return honeyant.E(opJoin, honeyant.Invalid, "request", errors.New("it is not one that this version understands"))
 	}
-	return honeyant.E(opJoin, honeyant.Unavailable, "", errors.New("the cluster can not let anybody in just now: try again, and if it stays so look into a member's log"))
+	return honeyant.E(opJoin, honeyant.Unavailable, "", errors.New("the cluster cannot let anybody in just now: try again, and if it stays so look into a member's log"))
 }
 
 // opJoin marks what the leader says of a request for the one who made it.

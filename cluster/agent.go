@@ -274,7 +274,7 @@ func (a *Agent) keepLoop() {
 			}
 		}
 		if err := SaveMap(a.o.MapFile, a.Map()); err != nil {
-			a.o.Log.Error("map not kept; trying again", "file", a.o.MapFile, "error", err)
+			a.o.Log.Error("cannot save the cluster map; retrying", "file", a.o.MapFile, "error", err)
 			if pause(a.ctx, 10*a.o.Every) {
 				notify(a.dirty)
 			}

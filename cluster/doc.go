@@ -22,7 +22,7 @@
 //	    cluster in which everybody is stale can start. [33]
 //	C4  Maps are ordered by (incarnation, epoch, version); a node never goes back. [4]
 //	C5  Silence is counted on the leader's monotonic clock, from what it received; a new
-//	    leader gives every node a full grace. A leader that can not prove its leadership
+//	    leader gives every node a full grace. A leader that cannot prove its leadership
 //	    answers no heartbeat. No wall clock decides who is in or up.
 //	C6  Down is never committed; out and back are. Losing a map loses nothing.
 //	C7  The same key always gets the same node ID: every step of a join can be repeated.

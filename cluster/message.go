@@ -146,7 +146,7 @@ func (r *beatReply) age() time.Duration {
 
 // joinRequest asks for membership.
 type joinRequest struct {
-	Secret []byte // of the token: who knows only its hash, as every member does, can not join with it
+	Secret []byte // of the token: who knows only its hash, as every member does, cannot join with it
 	CSR    []byte // DER
 	Member Member
 }

@@ -22,7 +22,7 @@ func TestJoinTellsStrangersNothing(t *testing.T) {
 		{"no leader", &honeyant.Error{Op: "cluster.Ask", Kind: honeyant.Unavailable, Node: 7, Err: errors.New(secret)}, honeyant.Unavailable, "try again"},
 		{"a broken disk", fmt.Errorf("open %s: input/output error", secret), honeyant.Unavailable, "try again"},
 		{"a conflict elsewhere", honeyant.E("meta.PutSetting", honeyant.Conflict, secret, nil), honeyant.Unavailable, "try again"},
-		{"the authority can not be read", honeyant.E("cluster.LoadCA", honeyant.NotExist, secret, nil), honeyant.Unavailable, "try again"},
+		{"the authority cannot be read", honeyant.E("cluster.LoadCA", honeyant.NotExist, secret, nil), honeyant.Unavailable, "try again"},
 		{"garbage", honeyant.E("wire.Unmarshal", honeyant.Corrupt, secret, nil), honeyant.Invalid, "understands"},
 		{"a bad token", honeyant.E(opJoin, honeyant.Permission, "mine", errors.New("unknown token")), honeyant.Permission, "unknown token"},
 		{"a taken address", rpc.DecodeError(rpc.EncodeError(honeyant.E(opJoin, honeyant.Conflict, "mine", errors.New("answers at that address"))), 7), honeyant.Conflict, "answers at that address"},

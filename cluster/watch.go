@@ -223,7 +223,7 @@ func (t *Tracker) spread() {
 		if m == nil {
 			continue
 		}
-		t.pushMap(m, farewell, farewellWait) // while its connections live; then it can not be told
+		t.pushMap(m, farewell, farewellWait) // while its connections live; then it cannot be told
 		if local != nil {
 			local(m)
 		}

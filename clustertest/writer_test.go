@@ -27,7 +27,7 @@ type writer struct {
 	largest int  // bytes
 	pause   int  // ms at most, between two operations
 	life    int  // of the node
-	cut     bool // its node can not reach all others: operations may fail, with an errno in time
+	cut     bool // its node cannot reach all others: operations may fail, with an errno in time
 
 	mu      sync.Mutex // guards all below
 	present map[string][]byte

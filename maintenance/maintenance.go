@@ -101,7 +101,7 @@ type State struct {
 	Pending      uint64 // copies to be made, those of Stuck too
 	PendingBytes int64
 	ETA          time.Duration
-	Stuck        string                     // why some can not be made, or what a drain waits for
+	Stuck        string                     // why some cannot be made, or what a drain waits for
 	Draining     map[honeyant.NodeID]uint64 // replicas still on draining stores
 	Inventory    InventoryState
 	Packs        PackState

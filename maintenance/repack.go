@@ -57,7 +57,7 @@ type PackState struct {
 	SparseBytes uint64 // of these chunks, used by no extent: one copy counted
 	Rewritten   uint64 // chunks rewritten under this leader
 	Freed       uint64 // bytes of them that nothing used: one copy counted
-	Stuck       string // why some can not be rewritten
+	Stuck       string // why some cannot be rewritten
 }
 
 // step looks at what is sparse, and rewrites some of what has been so for SparseDelay.

@@ -26,7 +26,7 @@ func (b *bare) holds(ino honeyant.Ino) []honeyant.Extent {
 	return b.ok(&meta.Extents{Volume: 1, Ino: ino, Length: honeyant.MaxFileSize}).(*meta.ExtentsReply).Extents
 }
 
-// like tells whether a clone has the attributes that programs see of the original.
+// like reports whether a clone has the attributes that programs see of the original.
 func like(a, c honeyant.Attr) bool {
 	c.Ino, c.Nlink, c.Version = a.Ino, a.Nlink, a.Version
 	return a == c
@@ -135,7 +135,8 @@ func (b *bare) readOnly(snapshots, top honeyant.Ino) {
 	b.sound()
 }
 
-// A large directory comes in slices, each entry once, whether their number or their size is too much for one.
+// A large directory comes in slices, each entry once, whether their number or their size is too
+// much for one.
 func TestCloneEntriesInSlices(t *testing.T) {
 	for _, size := range []int{0, 1500} {
 		b, _ := newBare(t, 1)
@@ -165,7 +166,8 @@ func TestCloneEntriesInSlices(t *testing.T) {
 	}
 }
 
-// A file of many extents that is changed all the while is followed until the copy is what it was at one moment.
+// A file of many extents that is changed all the while is followed until the copy is what it was at
+// one moment.
 func TestFollow(t *testing.T) {
 	for seed := range uint64(30) {
 		rng := rand.New(rand.NewPCG(seed, 1))

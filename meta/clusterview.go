@@ -95,7 +95,7 @@ func (t *Tx) lastReplica(on func(honeyant.StoreID) bool) (id honeyant.ChunkID, f
 	return id, found
 }
 
-// up tells whether a store answers.
+// up reports whether a store answers.
 func (t *Tx) up(s honeyant.StoreID) bool { return t.StoreUp == nil || t.StoreUp(s) }
 
 // homes counts the nodes that could take a copy in another store than this one.

@@ -8,7 +8,8 @@ import (
 	"github.com/honeyant/honeyant/rpc/wire"
 )
 
-// Commands are what the replicated log carries: a version, a kind, and for a batch its place and changes.
+// Commands are what the replicated log carries: a version, a kind, and for a batch its place and
+// changes.
 const commandVersion = 1
 
 type commandKind uint8

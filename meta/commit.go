@@ -17,7 +17,7 @@ import (
 //
 // OutOfRange and nothing done: the extents replace so many old ones that it is too much for one
 // operation (commit a part of them, or a part of one, at a time), or inline bytes would end past
-// InlineLimit, which an Append can not know before (put them into a chunk).
+// InlineLimit, which an Append cannot know before (put them into a chunk).
 type Commit struct {
 	Volume   honeyant.VolumeID
 	Ino      honeyant.Ino

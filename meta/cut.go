@@ -23,7 +23,7 @@ func (t *Tx) setSize(op string, v honeyant.VolumeID, i *Inode, size uint64) erro
 }
 
 // cutTail frees all from an offset on: at once if it is little, else by a floor or a new data
-// ID in O(1) and Reap after it. Conflict: an earlier cut is still pending and both can not be
+// ID in O(1) and Reap after it. Conflict: an earlier cut is still pending and both cannot be
 // said by one floor; it works again when Reap has run.
 func (t *Tx) cutTail(op string, v honeyant.VolumeID, i *Inode, from uint64) error {
 	if i.Covered == 0 {

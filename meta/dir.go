@@ -47,7 +47,7 @@ func (t *Tx) named(op string, v honeyant.VolumeID, parent honeyant.Ino, name str
 	return dir, child, nil
 }
 
-// empty tells whether a directory has no entries.
+// empty reports whether a directory has no entries.
 func (t *Tx) empty(v honeyant.VolumeID, dir honeyant.Ino) bool {
 	none := true
 	t.scan(record.DentryFrom(v, dir, 0), record.InoKey(record.TabDentry, v, dir+1), func(_, _ []byte) bool {
@@ -57,7 +57,7 @@ func (t *Tx) empty(v honeyant.VolumeID, dir honeyant.Ino) bool {
 	return none
 }
 
-// within tells whether dir is top or lies below it.
+// within reports whether dir is top or lies below it.
 func (t *Tx) within(op string, v honeyant.VolumeID, dir *Inode, top honeyant.Ino) (bool, error) {
 	at := dir
 	for at.Attr.Ino != top {

@@ -43,7 +43,7 @@
 //	    What lost its name to another inode stays for a moment in any case (freshOrphans).
 //	M10 An extent that a pending cut hides counts only below the inode's floor; whoever reads
 //	    extents goes through scanVisible (doc/format/extents.md). [24]
-//	M11 What can not be done within M5 and is the caller's to divide fails with OutOfRange and
+//	M11 What cannot be done within M5 and is the caller's to divide fails with OutOfRange and
 //	    changes nothing; the caller asks for less at a time. [24]
 //	M12 An answer leaves only when nobody remembers anything, under a lease, that a change which it shows has made
 //	    wrong. [15, 17]

@@ -9,9 +9,9 @@ import (
 	"github.com/honeyant/honeyant/kv/pebblekv"
 )
 
-// TestAMillionEntries: a directory of a million names on a real disk is listed page by page while names go and come
-// between the pages. A name that is there all the time comes exactly once, none comes twice, and one that is gone before
-// its page does not come (rule 27).
+// TestAMillionEntries: a directory of a million names on a real disk is listed page by page while
+// names go and come between the pages. A name that is there all the time comes exactly once, none
+// comes twice, and one that is gone before its page does not come (rule 27).
 func TestAMillionEntries(t *testing.T) {
 	names := 1_000_000
 	if testing.Short() {

@@ -16,8 +16,9 @@ import (
 	"github.com/honeyant/honeyant/meta/metatest"
 )
 
-// M1, M4, rules 1 and 23: while leaderships change and proposals are refused, lost and repeated at random, every
-// change that is tried until its outcome is known takes effect exactly once, and all replicas end up equal.
+// M1, M4, rules 1 and 23: while leaderships change and proposals are refused, lost and repeated at
+// random, every change that is tried until its outcome is known takes effect exactly once, and all
+// replicas end up equal.
 func TestExactlyOnceOverRandomFaults(t *testing.T) {
 	seed := uint64(time.Now().UnixNano())
 	t.Logf("seed %d", seed)

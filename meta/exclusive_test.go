@@ -123,8 +123,8 @@ func inoOf(t *testing.T, l *meta.Leader, name string) honeyant.Ino {
 	return mustDo(t, l.Direct(), lookup(name)).Attr.Ino
 }
 
-// What a session holds, others see only after it was given back: their reads and changes wait aside, also an
-// administrator's, and all else goes on.
+// What a session holds, others see only after it was given back: their reads and changes wait
+// aside, also an administrator's, and all else goes on.
 func TestOthersWaitForExclusiveLeases(t *testing.T) {
 	leaseRig(t, meta.LeaderOptions{}, func(t *testing.T, _ *metatest.Replicas, l *meta.Leader, _ func()) {
 		d, e := makeDir(t, l, "d"), makeDir(t, l, "e")
@@ -182,7 +182,8 @@ func TestOthersWaitForExclusiveLeases(t *testing.T) {
 	})
 }
 
-// Sessions that want the same inode get it one after the other, in the order in which they asked, and whoever only looks at it comes before them.
+// Sessions that want the same inode get it one after the other, in the order in which they asked,
+// and whoever only looks at it comes before them.
 func TestTakesInTurn(t *testing.T) {
 	leaseRig(t, meta.LeaderOptions{}, func(t *testing.T, _ *metatest.Replicas, l *meta.Leader, _ func()) {
 		d := makeDir(t, l, "d")
@@ -214,7 +215,8 @@ func TestTakesInTurn(t *testing.T) {
 	})
 }
 
-// What others remember of an inode or change is waited for; while another has it open an exclusive lease is refused.
+// What others remember of an inode or change is waited for; while another has it open an exclusive
+// lease is refused.
 func TestTakeIsRefused(t *testing.T) {
 	leaseRig(t, meta.LeaderOptions{}, func(t *testing.T, r *metatest.Replicas, l *meta.Leader, _ func()) {
 		f := inoOf(t, l, "f")
@@ -261,7 +263,8 @@ func TestTakeIsRefused(t *testing.T) {
 	})
 }
 
-// Children come along if nobody has them open. What others remember of them is recalled, of all at once.
+// Children come along if nobody has them open. What others remember of them is recalled, of all at
+// once.
 func TestTakeChildren(t *testing.T) {
 	leaseRig(t, meta.LeaderOptions{}, func(t *testing.T, _ *metatest.Replicas, l *meta.Leader, _ func()) {
 		d := makeDir(t, l, "d")
@@ -303,7 +306,8 @@ func TestTakeChildren(t *testing.T) {
 	})
 }
 
-// holderOfTwo is a session that holds two directories and may make ten inodes, the first of which is ino.
+// holderOfTwo is a session that holds two directories and may make ten inodes, the first of which
+// is ino.
 func holderOfTwo(t *testing.T, l *meta.Leader) (a *leaser, d, e, ino honeyant.Ino) {
 	t.Helper()
 	d, e = makeDir(t, l, "d"), makeDir(t, l, "e")
@@ -313,8 +317,8 @@ func holderOfTwo(t *testing.T, l *meta.Leader) (a *leaser, d, e, ino honeyant.In
 	return a, d, e, a.reserve(10)
 }
 
-// A session that does not give back what somebody waits for keeps it for the limit, and then until nobody can think
-// that it still uses its leases: it can not renew them.
+// A session that does not give back what somebody waits for keeps it for the limit, and then until
+// nobody can think that it still uses its leases: it cannot renew them.
 func TestTakenByForce(t *testing.T) {
 	leaseRig(t, meta.LeaderOptions{RecallLimit: 5 * time.Second}, func(t *testing.T, _ *metatest.Replicas, l *meta.Leader, _ func()) {
 		a, d, e, ino := holderOfTwo(t, l)
@@ -356,8 +360,8 @@ func TestTakenByForce(t *testing.T) {
 	})
 }
 
-// Rule 18: a session that is out of touch is suspect. What somebody wants is taken at once, the rest is still its own
-// when it comes back, also what it has in its journal.
+// Rule 18: a session that is out of touch is suspect. What somebody wants is taken at once, the
+// rest is still its own when it comes back, also what it has in its journal.
 func TestSuspects(t *testing.T) {
 	leaseRig(t, meta.LeaderOptions{}, func(t *testing.T, _ *metatest.Replicas, l *meta.Leader, _ func()) {
 		a, d, e, ino := holderOfTwo(t, l)
@@ -397,8 +401,8 @@ func TestSuspects(t *testing.T) {
 	})
 }
 
-// The asking session's other operations are evaluated under its own lease. What they change it has to give back before,
-// unless it says that it knows.
+// The asking session's other operations are evaluated under its own lease. What they change it has
+// to give back before, unless it says that it knows.
 func TestOwnOperationsOnOwnLeases(t *testing.T) {
 	leaseRig(t, meta.LeaderOptions{}, func(t *testing.T, _ *metatest.Replicas, l *meta.Leader, _ func()) {
 		d := makeDir(t, l, "d")
@@ -428,8 +432,8 @@ func TestOwnOperationsOnOwnLeases(t *testing.T) {
 	})
 }
 
-// Rule 14: crossing operations of sessions that hold what the other needs come to an end, and flushes go through
-// while they wait.
+// Rule 14: crossing operations of sessions that hold what the other needs come to an end, and
+// flushes go through while they wait.
 func TestCrossingOperations(t *testing.T) {
 	leaseRig(t, meta.LeaderOptions{}, func(t *testing.T, _ *metatest.Replicas, l *meta.Leader, _ func()) {
 		d, e := makeDir(t, l, "d"), makeDir(t, l, "e")
@@ -459,8 +463,8 @@ func TestCrossingOperations(t *testing.T) {
 	})
 }
 
-// Rule 17: before a new leader knows who holds what it evaluates nothing that looks at an inode. A flush waits until
-// its session has said what it holds; then the session is served as before.
+// Rule 17: before a new leader knows who holds what it evaluates nothing that looks at an inode. A
+// flush waits until its session has said what it holds; then the session is served as before.
 func TestGraceKeepsExclusiveLeases(t *testing.T) {
 	leaseRig(t, meta.LeaderOptions{}, func(t *testing.T, r *metatest.Replicas, l *meta.Leader, stop func()) {
 		d := makeDir(t, l, "d")
@@ -538,7 +542,8 @@ func TestLateClaim(t *testing.T) {
 	})
 }
 
-// What a session does not claim when it says all that it holds is recalled: the answer by which it got it may be lost.
+// What a session does not claim when it says all that it holds is recalled: the answer by which it
+// got it may be lost.
 func TestUnclaimedLeasesAreRecalled(t *testing.T) {
 	leaseRig(t, meta.LeaderOptions{}, func(t *testing.T, _ *metatest.Replicas, l *meta.Leader, _ func()) {
 		d, e := makeDir(t, l, "d"), makeDir(t, l, "e")
@@ -559,7 +564,8 @@ func TestUnclaimedLeasesAreRecalled(t *testing.T) {
 	})
 }
 
-// Who has only bytes on their way to a file, and knows nothing of it, does not keep it from the one who took it meanwhile.
+// Who has only bytes on their way to a file, and knows nothing of it, does not keep it from the one
+// who took it meanwhile.
 func TestVagueClaimYields(t *testing.T) {
 	for _, vagueFirst := range []bool{true, false} {
 		leaseRig(t, meta.LeaderOptions{}, func(t *testing.T, r *metatest.Replicas, l *meta.Leader, stop func()) {
@@ -597,8 +603,9 @@ func TestVagueClaimYields(t *testing.T) {
 	}
 }
 
-// A session that misses one leader altogether has lost what others have changed under that one, whatever the next leader knows
-// of it; what was not changed, or by its own flush of which it has no answer, it keeps.
+// A session that misses one leader altogether has lost what others have changed under that one,
+// whatever the next leader knows of it; what was not changed, or by its own flush of which it has
+// no answer, it keeps.
 func TestClaimAfterAMissedEpoch(t *testing.T) {
 	leaseRig(t, meta.LeaderOptions{}, func(t *testing.T, r *metatest.Replicas, l *meta.Leader, stop func()) {
 		d, e, g := makeDir(t, l, "d"), makeDir(t, l, "e"), makeDir(t, l, "g")
@@ -639,7 +646,8 @@ func TestClaimAfterAMissedEpoch(t *testing.T) {
 	})
 }
 
-// Rule 22: what is held counts as open. It is deleted when it is given back and nobody else has it open.
+// Rule 22: what is held counts as open. It is deleted when it is given back and nobody else has it
+// open.
 func TestHeldFilesOutliveTheirNames(t *testing.T) {
 	leaseRig(t, meta.LeaderOptions{}, func(t *testing.T, _ *metatest.Replicas, l *meta.Leader, _ func()) {
 		d := makeDir(t, l, "d")
@@ -675,8 +683,8 @@ func TestLateReturn(t *testing.T) {
 	})
 }
 
-// A directory is told in parts when the session asks so: each begins where the last one ended, and all together are all names.
-// A whole one that is too large for an answer is not granted.
+// A directory is told in parts when the session asks so: each begins where the last one ended, and
+// all together are all names. A whole one that is too large for an answer is not granted.
 func TestTakeTellsADirectoryInParts(t *testing.T) {
 	leaseRig(t, meta.LeaderOptions{}, func(t *testing.T, _ *metatest.Replicas, l *meta.Leader, _ func()) {
 		const files = 5000

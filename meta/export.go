@@ -42,7 +42,7 @@ func (h *Holdings) Count(key, value []byte) {
 	}
 }
 
-// exported tells whether a key belongs into a backup. Left out are: how far the log is applied,
+// exported reports whether a key belongs into a backup. Left out are: how far the log is applied,
 // which is of that log; tokens and secret settings, the authority's key among them, since stores
 // hold no secrets (rule 33); replies to sessions, which all end with a restore.
 func exported(key []byte) bool {

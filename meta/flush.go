@@ -37,7 +37,7 @@ type JournalRecord struct {
 	Op     Op
 }
 
-// Bounds of one Flush. It may change more keys than other operations, since its caller can not know
+// Bounds of one Flush. It may change more keys than other operations, since its caller cannot know
 // how many.
 const (
 	MaxJournalRecords = 2048
@@ -185,7 +185,7 @@ func (f *flushing) note(looked []OpenFile, ino honeyant.Ino, made bool) {
 	}
 }
 
-// fresh tells whether an inode may be made under a number.
+// fresh reports whether an inode may be made under a number.
 func (f *flushing) fresh(ino honeyant.Ino) bool {
 	return ino != 0 && uint64(ino) <= f.tx.count(record.CounterInode) && !f.load(ino, new(Inode))
 }
@@ -215,7 +215,7 @@ func (f *flushing) poison(ino honeyant.Ino, why honeyant.Kind) {
 	}
 }
 
-// allowed tells whether a session may answer the operation by itself.
+// allowed reports whether a session may answer the operation by itself.
 func (f *flushing) allowed(op Op) bool {
 	switch o := op.(type) {
 	case *Make:

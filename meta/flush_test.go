@@ -10,8 +10,8 @@ import (
 	"github.com/honeyant/honeyant/meta/metatest"
 )
 
-// Journal records are done in order, each over those before it; what depends on a refused one is refused, and
-// nothing else. The answer is kept.
+// Journal records are done in order, each over those before it; what depends on a refused one is
+// refused, and nothing else. The answer is kept.
 func TestFlush(t *testing.T) {
 	leaseRig(t, meta.LeaderOptions{}, func(t *testing.T, _ *metatest.Replicas, l *meta.Leader, _ func()) {
 		d := makeDir(t, l, "d")
@@ -75,7 +75,8 @@ func TestFlush(t *testing.T) {
 	})
 }
 
-// Data under a lease are accepted although the policy wants more copies by now; without any they are refused.
+// Data under a lease are accepted although the policy wants more copies by now; without any they
+// are refused.
 func TestFlushTakesWhatIsShort(t *testing.T) {
 	leaseRig(t, meta.LeaderOptions{}, func(t *testing.T, _ *metatest.Replicas, l *meta.Leader, _ func()) {
 		hash := make([]byte, 32)

@@ -9,7 +9,8 @@ import (
 	"github.com/honeyant/honeyant/meta/metatest"
 )
 
-// Rule 9: below the metadata's disk reserve everything gets NoSpace but what deletes, and what ends.
+// Rule 9: below the metadata's disk reserve everything gets NoSpace but what deletes, and what
+// ends.
 func TestFullDiskTakesOnlyDeletes(t *testing.T) {
 	var full atomic.Bool
 	r := metatest.NewReplicas(t)

@@ -5,7 +5,7 @@ import (
 	"github.com/honeyant/honeyant/rpc/wire"
 )
 
-// GetLock tells whether Lock would be granted (F_GETLK).
+// GetLock reports whether Lock would be granted (F_GETLK).
 type GetLock struct {
 	Volume honeyant.VolumeID
 	Ino    honeyant.Ino

@@ -195,7 +195,8 @@ func TestBadCopyInTheWay(t *testing.T) {
 	b.ok(&meta.DropBegin{Volume: 1, Chunk: id, Replica: rep(2, 1), Verified: []honeyant.Replica{rep(1, 1)}})
 }
 
-// Rules 10, 12, 25: a dead chunk stays dead, takes no copy, and is forgotten only when all its replicas are deleted.
+// Rules 10, 12, 25: a dead chunk stays dead, takes no copy, and is forgotten only when all its
+// replicas are deleted.
 func TestDeadChunks(t *testing.T) {
 	b, ino := newBare(t, 3)
 	id, c := b.write(ino, 1, rep(1, 1), rep(2, 1))

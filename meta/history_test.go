@@ -12,8 +12,8 @@ import (
 	"github.com/honeyant/honeyant/meta/metatest"
 )
 
-// TestHistoryOverLeaders runs a random history through a leader that changes every 60
-// operations: what was answered stays, opens are re-asserted, and all replicas end equal. [1, 22, 23]
+// TestHistoryOverLeaders runs a random history through a leader that changes every 60 operations:
+// what was answered stays, opens are re-asserted, and all replicas end equal. [1, 22, 23]
 func TestHistoryOverLeaders(t *testing.T) {
 	seed := rand.Uint64()
 	r := metatest.NewReplicas(t)

@@ -70,7 +70,7 @@ func (t *Tx) changed(i *Inode) {
 }
 
 // written notes a change of content. The modification time always moves forward, so that a
-// client that compares it can not miss the change. [16]
+// client that compares it cannot miss the change. [16]
 func (t *Tx) written(i *Inode) {
 	if next := i.Attr.Mtime.AfterBy1(); t.Now.Before(next) {
 		i.Attr.Mtime = next
@@ -148,7 +148,7 @@ func (t *Tx) adopt(v honeyant.VolumeID, ino honeyant.Ino) {
 	t.counts(v, func(c *CountsReply) { c.Orphans-- })
 }
 
-// deletable tells whether nothing but the inode and its data is there, and nobody has it open.
+// deletable reports whether nothing but the inode and its data is there, and nobody has it open.
 func (t *Tx) deletable(v honeyant.VolumeID, i *Inode) bool {
 	if i.Marks != 0 || i.PolicyAt == i.Attr.Ino || t.isOpen(v, i.Attr.Ino) {
 		return false

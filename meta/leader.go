@@ -17,9 +17,9 @@ import (
 type LeaderOptions struct {
 	// Now is the clock that operations are stamped with; default time.Now.
 	Now func() time.Time
-	// StoreUp tells whether a store answers at present; nil: all do.
+	// StoreUp reports whether a store answers at present; nil: all do.
 	StoreUp func(honeyant.StoreID) bool
-	// Full tells whether the disk of the metadata has no room but for deletes (rule 9); nil: it
+	// Full reports whether the disk of the metadata has no room but for deletes (rule 9); nil: it
 	// always has.
 	Full func() bool
 	// SessionTTL is after how long a silence a session is suspect: what it holds may be taken by a
@@ -328,7 +328,7 @@ type ReleasedFile struct {
 	Stamp uint64
 }
 
-// OpensKnown tells whether all live sessions have said what they have open in this epoch.
+// OpensKnown reports whether all live sessions have said what they have open in this epoch.
 func (l *Leader) OpensKnown() bool {
 	t, err := l.leadership()
 	return err == nil && t.opens.Known()

@@ -108,7 +108,7 @@ func (t *leadership) park(ctx context.Context, call *Call, wait []<-chan struct{
 	return nil
 }
 
-var errParked = errors.New("another session's lease on what it concerns is not given back yet; ask again")
+var errParked = errors.New("another session holds the lease; retry")
 
 // await waits for a barrier; nil is none.
 func (t *leadership) await(ctx context.Context, call *Call, b *lease.Barrier) error {

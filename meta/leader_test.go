@@ -87,7 +87,7 @@ func slotAnswersOnce(t *testing.T) {
 	wantKind(t, err, honeyant.Stale)
 	_, err = l2.Do(t.Context(), meta.Call{Session: s, Slot: 64, Seq: 6, Op: mkdir("b")})
 	wantKind(t, err, honeyant.Invalid)
-	// An error that a retry got is kept, so that a stray first try can not run later.
+	// An error that a retry got is kept, so that a stray first try cannot run later.
 	_, err = l2.Do(t.Context(), meta.Call{Session: s, Slot: 3, Seq: 8, Retry: true, Op: unlink("no")})
 	wantKind(t, err, honeyant.NotExist)
 	if _, err = l2.Do(t.Context(), meta.Call{Session: s, Slot: 4, Seq: 1, Op: create("no")}); err != nil {
@@ -132,8 +132,8 @@ func TestRetryDuringFirstTry(t *testing.T) {
 	}
 }
 
-// Rule 1: after a refused or lost proposal nothing evaluated on top of it takes effect, and the leader goes on
-// in a new epoch.
+// Rule 1: after a refused or lost proposal nothing evaluated on top of it takes effect, and the
+// leader goes on in a new epoch.
 func TestFailedProposalDropsOverlay(t *testing.T) {
 	for name, f := range map[string]metatest.Fate{"refuse": metatest.Refuse, "lose": metatest.Lose} {
 		t.Run(name, func(t *testing.T) {
@@ -167,7 +167,8 @@ func failedProposalDropsOverlay(t *testing.T, f metatest.Fate) {
 	wantKind(t, err, honeyant.Exist)
 }
 
-// Rule 1: a batch that is in the log twice takes effect once, and batches of an older epoch not at all.
+// Rule 1: a batch that is in the log twice takes effect once, and batches of an older epoch not at
+// all.
 func TestSupersededBatches(t *testing.T) {
 	r := metatest.NewReplicas(t)
 	l, stop := r.Lead(t, 0, meta.LeaderOptions{})
@@ -193,7 +194,8 @@ func TestSupersededBatches(t *testing.T) {
 	}
 }
 
-// M2, rule 39: a read is not answered by a node that turns out not to lead, and does not see what is not applied.
+// M2, rule 39: a read is not answered by a node that turns out not to lead, and does not see what
+// is not applied.
 func TestReadsAreVerified(t *testing.T) {
 	r := metatest.NewReplicas(t)
 	l, _ := r.Lead(t, 0, meta.LeaderOptions{})

@@ -22,8 +22,8 @@ func sitStill(d time.Duration, all ...*leaser) {
 	}
 }
 
-// Whoever keeps others waiting for a lease can be told from outside, while it goes on and when it ends; and asking who
-// holds what recalls nothing.
+// Whoever keeps others waiting for a lease can be told from outside, while it goes on and when it
+// ends; and asking who holds what recalls nothing.
 func TestWhoKeepsOthersWaiting(t *testing.T) {
 	var log bytes.Buffer
 	o := meta.LeaderOptions{Log: slog.New(slog.NewTextHandler(&log, nil)), RecallLimit: 5 * time.Second}

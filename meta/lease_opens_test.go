@@ -35,7 +35,8 @@ func fileOf(t *testing.T, l *meta.Leader, name string) meta.OpenFile {
 	return meta.OpenFile{Volume: honeyant.MainVolume, Ino: mustDo(t, l.Direct(), lookup(name)).Attr.Ino}
 }
 
-// What a session may have open under a lease is not deleted before the session has said that it has not (rule 22).
+// What a session may have open under a lease is not deleted before the session has said that it has
+// not (rule 22).
 func TestLeaseStandsForOpen(t *testing.T) {
 	leaseRig(t, meta.LeaderOptions{}, func(t *testing.T, _ *metatest.Replicas, l *meta.Leader, _ func()) {
 		a, b := newLeaser(t, l), newLeaser(t, l)
@@ -84,7 +85,8 @@ func TestLeaseStandsForOpen(t *testing.T) {
 	})
 }
 
-// Who deletes a file vouches for itself by Cover; its lease on what it does not cover counts like anybody's.
+// Who deletes a file vouches for itself by Cover; its lease on what it does not cover counts like
+// anybody's.
 func TestOwnLeaseStandsForOpen(t *testing.T) {
 	leaseRig(t, meta.LeaderOptions{}, func(t *testing.T, _ *metatest.Replicas, l *meta.Leader, _ func()) {
 		a := newLeaser(t, l)
@@ -114,8 +116,8 @@ func TestOwnLeaseStandsForOpen(t *testing.T) {
 	})
 }
 
-// A session whose leases end by its silence keeps what it may have open until it has said what it has, of which what
-// it began to say under leases that have ended as well does not count.
+// A session whose leases end by its silence keeps what it may have open until it has said what it
+// has, of which what it began to say under leases that have ended as well does not count.
 func TestLapsedLeaseStandsForOpen(t *testing.T) {
 	for _, end := range []string{"says nothing open", "says open", "closed", "says late"} {
 		t.Run(end, func(t *testing.T) {
@@ -199,8 +201,9 @@ func TestLeaseOnOrphanEnds(t *testing.T) {
 	})
 }
 
-// A session that is closed while it may still use its leases, as a machine that was killed and is back at once, keeps its
-// orphans only until it can not use them any more, whatever stands for its opens.
+// A session that is closed while it may still use its leases, as a machine that was killed and is
+// back at once, keeps its orphans only until it cannot use them any more, whatever stands for its
+// opens.
 func TestOrphanOfClosedSessionGoesWithItsLeases(t *testing.T) {
 	for name, open := range map[string]func(*leaser) (ino honeyant.Ino){
 		"owned": func(a *leaser) honeyant.Ino {

@@ -42,7 +42,7 @@ func (s *leaser) renew() {
 	}
 }
 
-// read asks with a lease and tells whether everything was granted.
+// read asks with a lease and reports whether everything was granted.
 func (s *leaser) read(op meta.Op) (granted bool, err error) {
 	_, g, err := s.l.DoLeased(s.t.Context(), meta.Call{Session: s.id, Lease: true, Op: op})
 	return g.Term != 0 && g.Term == s.term && len(g.Except) == 0, err
@@ -112,8 +112,8 @@ func leaseRig(t *testing.T, o meta.LeaderOptions, run func(t *testing.T, r *meta
 	})
 }
 
-// M12: a change is told only after those who remember what it changed have forgotten it; a read meanwhile that shows
-// it waits as well and gets no lease; one of something else does not wait.
+// M12: a change is told only after those who remember what it changed have forgotten it; a read
+// meanwhile that shows it waits as well and gets no lease; one of something else does not wait.
 func TestChangeWaitsForRecalls(t *testing.T) {
 	leaseRig(t, meta.LeaderOptions{}, func(t *testing.T, _ *metatest.Replicas, l *meta.Leader, _ func()) {
 		a, b, c := newLeaser(t, l), newLeaser(t, l), newLeaser(t, l)
@@ -147,7 +147,8 @@ func TestChangeWaitsForRecalls(t *testing.T) {
 	})
 }
 
-// A change that depends on one that is not complete is not complete either, whatever it changes itself.
+// A change that depends on one that is not complete is not complete either, whatever it changes
+// itself.
 func TestCompletionIsTransitive(t *testing.T) {
 	leaseRig(t, meta.LeaderOptions{}, func(t *testing.T, _ *metatest.Replicas, l *meta.Leader, _ func()) {
 		a, b, c := newLeaser(t, l), newLeaser(t, l), newLeaser(t, l)
@@ -205,8 +206,9 @@ func TestOwnChanges(t *testing.T) {
 	})
 }
 
-// A session that says nothing holds a change up for one and a half TTL after it was last heard of, one that goes on
-// renewing as long as it does not acknowledge; its later term knows nothing of the earlier one.
+// A session that says nothing holds a change up for one and a half TTL after it was last heard of,
+// one that goes on renewing as long as it does not acknowledge; its later term knows nothing of the
+// earlier one.
 func TestSilentLeaser(t *testing.T) {
 	leaseRig(t, meta.LeaderOptions{}, func(t *testing.T, _ *metatest.Replicas, l *meta.Leader, _ func()) {
 		a, b := newLeaser(t, l), newLeaser(t, l)
@@ -233,8 +235,8 @@ func TestSilentLeaser(t *testing.T) {
 	})
 }
 
-// A new leader knows no leases: it answers when every live session has said that it knows of the epoch, or after
-// one and a half TTL.
+// A new leader knows no leases: it answers when every live session has said that it knows of the
+// epoch, or after one and a half TTL.
 func TestGrace(t *testing.T) {
 	for _, all := range []bool{false, true} {
 		leaseRig(t, meta.LeaderOptions{}, func(t *testing.T, r *metatest.Replicas, l *meta.Leader, stop func()) {
@@ -309,7 +311,8 @@ func TestLeasesAreBounded(t *testing.T) {
 	})
 }
 
-// A read that was evaluated before a change was applied registers its lease in time for the change's recall.
+// A read that was evaluated before a change was applied registers its lease in time for the
+// change's recall.
 func TestLeaseBeforeChangeIsApplied(t *testing.T) {
 	leaseRig(t, meta.LeaderOptions{}, func(t *testing.T, r *metatest.Replicas, l *meta.Leader, _ func()) {
 		a, b := newLeaser(t, l), newLeaser(t, l)

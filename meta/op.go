@@ -65,7 +65,8 @@ func EncodeOpAt(l wire.Level, op Op) []byte {
 	})
 }
 
-// DecodeOp reads what EncodeOpAt wrote, fields that are not known here left out; unknown codes are Unsupported.
+// DecodeOp reads what EncodeOpAt wrote, fields that are not known here left out; unknown codes are
+// Unsupported.
 func DecodeOp(raw []byte) (Op, error) {
 	c := wire.NewDecoder(raw)
 	var code Code
@@ -85,7 +86,7 @@ func DecodeOp(raw []byte) (Op, error) {
 // NewReply makes an empty reply for op, to decode into.
 func NewReply(op Op) Reply { return replies[op.Code()]() }
 
-// ReadOnly tells whether the op never changes anything: it takes no slot and needs no batch.
+// ReadOnly reports whether the op never changes anything: it takes no slot and needs no batch.
 func ReadOnly(op Op) bool { return op.Code() >= firstRead }
 
 // Done is the reply of operations that only succeed or fail.

@@ -42,7 +42,7 @@ func (o *freshOrphans) note(files []OpenFile) {
 	}
 }
 
-// has tells whether an orphan is to stay for now.
+// has reports whether an orphan is to stay for now.
 func (o *freshOrphans) has(v honeyant.VolumeID, ino honeyant.Ino) bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -52,7 +52,7 @@ func (o *freshOrphans) has(v honeyant.VolumeID, ino honeyant.Ino) bool {
 	return now || before
 }
 
-// turn begins the next turn, and tells whether there may be orphans that are not fresh any more.
+// turn begins the next turn, and reports whether there may be orphans that are not fresh any more.
 func (o *freshOrphans) turn() (ripe bool) {
 	o.mu.Lock()
 	defer o.mu.Unlock()

@@ -81,7 +81,7 @@ func (o *SetPolicy) eval(tx *Tx) (Reply, error) {
 	return &Done{}, nil
 }
 
-// check refuses what can not be kept to.
+// check refuses what cannot be kept to.
 func (o *SetPolicy) check(op string) error {
 	p := &o.Policy
 	switch {

@@ -119,7 +119,7 @@ func (t *leadership) openApplied(ctx context.Context, call *Call, op *Open) (rep
 	}
 }
 
-// sessionEnded tells whether a session whose opens have just been registered is over. It may have
+// sessionEnded reports whether a session whose opens have just been registered is over. It may have
 // ended between the moment it was heard and the registration, which then nobody would take back.
 func (t *leadership) sessionEnded(s honeyant.SessionID) bool {
 	if s == 0 || t.sessions.get(s) != nil {

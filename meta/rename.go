@@ -21,10 +21,10 @@ type Rename struct {
 	// which overlayfs knows what was deleted. A leader that does not know it answers Invalid.
 }
 
-// Whiteout tells whether it is RENAME_WHITEOUT.
+// Whiteout reports whether it is RENAME_WHITEOUT.
 func (o *Rename) Whiteout() bool { return o.NoReplace && o.Exchange }
 
-// exchange tells whether it is RENAME_EXCHANGE.
+// exchange reports whether it is RENAME_EXCHANGE.
 func (o *Rename) exchange() bool { return o.Exchange && !o.NoReplace }
 
 // Code implements Op.
@@ -136,7 +136,7 @@ func (o *Rename) structure(op string, tx *Tx, m *renaming) error {
 			return err
 		}
 		if in {
-			return honeyant.E(op, honeyant.Invalid, o.NewName, fmt.Errorf("a directory can not move into itself"))
+			return honeyant.E(op, honeyant.Invalid, o.NewName, fmt.Errorf("a directory cannot move into itself"))
 		}
 	}
 	if m.target != nil && m.target.Attr.IsDir() {
@@ -145,7 +145,7 @@ func (o *Rename) structure(op string, tx *Tx, m *renaming) error {
 			return err
 		}
 		if in && o.exchange() {
-			return honeyant.E(op, honeyant.Invalid, o.NewName, fmt.Errorf("a directory can not move into itself"))
+			return honeyant.E(op, honeyant.Invalid, o.NewName, fmt.Errorf("a directory cannot move into itself"))
 		}
 		if in {
 			return honeyant.E(op, honeyant.NotEmpty, o.NewName, nil)
@@ -166,7 +166,7 @@ func (o *Rename) structure(op string, tx *Tx, m *renaming) error {
 	return nil
 }
 
-// replaceable refuses targets that the source can not take the place of.
+// replaceable refuses targets that the source cannot take the place of.
 func (o *Rename) replaceable(op string, tx *Tx, m *renaming) error {
 	isDir := m.source.Attr.IsDir()
 	switch {

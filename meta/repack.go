@@ -103,7 +103,7 @@ func (o *Repack) eval(tx *Tx) (Reply, error) {
 	return r, tx.err
 }
 
-// samePolicy tells whether a chunk's policy is still that of a directory.
+// samePolicy reports whether a chunk's policy is still that of a directory.
 func (t *Tx) samePolicy(v honeyant.VolumeID, id honeyant.ChunkID, policyAt honeyant.Ino) bool {
 	var r record.Chunk
 	return t.load(record.ChunkKey(record.TabChunk, v, id), r.Fields) && r.Count > 0 && r.PolicyAt == policyAt

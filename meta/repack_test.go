@@ -42,7 +42,8 @@ func (b *bare) find(id honeyant.ChunkID) []meta.PlacedExtent {
 	return b.ok(&meta.FindExtents{Volume: 1, Chunks: []honeyant.ChunkID{id}}).(*meta.FoundReply).Found
 }
 
-// What of a pack is deleted, overwritten or cut counts as unused; more than half of it, and the pack is listed.
+// What of a pack is deleted, overwritten or cut counts as unused; more than half of it, and the
+// pack is listed.
 func TestPacksBecomeSparse(t *testing.T) {
 	b, _ := newBare(t, 2)
 	ref, inos := b.pack(1, "a", "b", "c", "d", "e")

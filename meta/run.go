@@ -184,7 +184,7 @@ func (t *leadership) endSuspect(id honeyant.SessionID) bool {
 		return false
 	}
 	d := t.leases.Change(t.cur.seq, end.leaseCall(), ev.access(end.Op))
-	t.l.o.Log.Warn("a silent session held what another wants: it is closed", "session", id)
+	t.l.o.Log.Warn("closed a silent session that held a lock another one wants", "session", id)
 	t.join(end, ev, d.Barrier)
 	return true
 }
@@ -246,7 +246,7 @@ func (t *leadership) learn(op Op, reply Reply, f *proposal) {
 	}
 }
 
-// feedsReaper tells whether the changes leave something to delete, but for so many orphans whose
+// feedsReaper reports whether the changes leave something to delete, but for so many orphans whose
 // turn comes later.
 func feedsReaper(b *kv.Batch, fresh int) bool {
 	orphans := 0

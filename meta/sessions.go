@@ -111,7 +111,7 @@ func (t *sessionTable) hear(id honeyant.SessionID) *session {
 // once, so after that nobody knows of it. Whoever asked did not get the answer, and asked again.
 const unknownAfter = 30 * time.Second
 
-// dead tells whether a session has been silent for so long that it is over.
+// dead reports whether a session has been silent for so long that it is over.
 func (t *sessionTable) dead(s *session, after time.Duration) bool {
 	if s.fresh.Load() {
 		after = min(after, unknownAfter)

@@ -106,7 +106,7 @@ func (s *State) appliedIn(epoch uint64) uint64 {
 
 // Apply carries out one log entry. The result is EpochOpened, nil for a batch that took effect, or
 // honeyant.Superseded for one that did not: it was not exactly (epoch in force, last seq + 1), or
-// the entry was applied before. An error means that this replica can not go on (rule 9): stop its
+// the entry was applied before. An error means that this replica cannot go on (rule 9): stop its
 // metadata role.
 func (s *State) Apply(index, term uint64, cmd []byte) (result any, err error) {
 	const op = "meta.Apply"

@@ -10,7 +10,7 @@ import (
 )
 
 // SwapLocks replaces all locks that the session has on an inode. Not granted, and nothing changes,
-// if one of them can not be beside those of another session. With Delegation it stands for whatever
+// if one of them cannot be beside those of another session. With Delegation it stands for whatever
 // locks the session then grants to its owners by itself, until it swaps them for those that there
 // are.
 type SwapLocks struct {

@@ -44,7 +44,7 @@ func (o *AddToken) eval(tx *Tx) (Reply, error) {
 	return &Done{}, nil
 }
 
-// expired tells whether nobody may join with it any more; a zero Expires never comes.
+// expired reports whether nobody may join with it any more; a zero Expires never comes.
 func (t *Token) expired(now honeyant.Time) bool {
 	return t.Expires != (honeyant.Time{}) && !now.Before(t.Expires)
 }

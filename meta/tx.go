@@ -22,7 +22,7 @@ type Env struct {
 	// later one do not hold yet.
 	Level    wire.Level
 	LowWater uint64 // of the session: it has given up chunks with lower counters (rule 10)
-	// StoreUp tells whether the store answers at present; nil: all do.
+	// StoreUp reports whether the store answers at present; nil: all do.
 	StoreUp func(honeyant.StoreID) bool
 	// Opens counts the registrations of an inode; nil: none are open.
 	Opens OpenTable
@@ -46,9 +46,9 @@ type Env struct {
 
 // LeaseView tells of exclusive leases from the view of the asking session.
 type LeaseView interface {
-	// Holds tells whether the session has the exclusive lease on the inode.
+	// Holds reports whether the session has the exclusive lease on the inode.
 	Holds(f OpenFile) bool
-	// MayTake tells whether it could get one. It holds on a child of what it asks for only if
+	// MayTake reports whether it could get one. It holds on a child of what it asks for only if
 	// nobody has it open.
 	MayTake(f OpenFile, dir, child bool) bool
 }

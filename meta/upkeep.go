@@ -23,7 +23,7 @@ func (t *leadership) watchSessions() {
 			t.closeSession(id)
 		case <-tick.C:
 			if t.stalled() {
-				t.l.o.Log.Warn("this leader stood still: sessions get a full TTL", "ttl", t.l.o.SessionTTL)
+				t.l.o.Log.Warn("leader was paused; session timeouts are reset", "ttl", t.l.o.SessionTTL)
 				t.sessions.resetTimeouts()
 			}
 			t.ticked.Store(int64(time.Since(t.sessions.born)))
@@ -39,7 +39,7 @@ func (t *leadership) watchSessions() {
 
 func (t *leadership) tickEvery() time.Duration { return min(time.Second, t.l.o.SessionTTL/4) }
 
-// stalled tells whether this process has stood still: then what sessions said meanwhile may be
+// stalled reports whether this process has stood still: then what sessions said meanwhile may be
 // unread, and their silence says nothing about them.
 func (t *leadership) stalled() bool {
 	return time.Since(t.sessions.born)-time.Duration(t.ticked.Load()) > 3*t.tickEvery()
@@ -48,7 +48,7 @@ func (t *leadership) stalled() bool {
 // closeSession can only fail when the leadership ends; the next one finds the session again.
 func (t *leadership) closeSession(id honeyant.SessionID) {
 	if _, err := t.do(t.ctx, &Call{Op: &CloseSession{Session: id}}); err != nil && t.ctx.Err() == nil {
-		t.l.o.Log.Error("session can not be closed", "session", id, "err", err)
+		t.l.o.Log.Error("session cannot be closed", "session", id, "error", err)
 	}
 }
 
@@ -81,10 +81,10 @@ func (t *leadership) reap() {
 		case <-tick.C:
 		}
 		if err := t.reapAll(); err != nil && t.ctx.Err() == nil && !errors.Is(err, honeyant.Unsupported) {
-			t.l.o.Log.Error("deleted data can not be freed", "err", err)
+			t.l.o.Log.Error("deleted data cannot be freed", "error", err)
 		}
 		if err := t.retagAll(); err != nil && t.ctx.Err() == nil {
-			t.l.o.Log.Error("policies can not be moved down", "err", err)
+			t.l.o.Log.Error("cannot apply policies to their trees", "error", err)
 		}
 	}
 }
@@ -111,7 +111,7 @@ func (t *leadership) reapAll() error {
 	return err
 }
 
-// retagAll moves policies down that were set and are not yet everywhere below. A tree that can not
+// retagAll moves policies down that were set and are not yet everywhere below. A tree that cannot
 // be gone through is given up: its chunks keep the policy they have, and setting the policy again
 // tries again.
 func (t *leadership) retagAll() error {
@@ -128,7 +128,7 @@ func (t *leadership) retagAll() error {
 			if t.ctx.Err() != nil || errors.Is(err, honeyant.NotLeader) || errors.Is(err, honeyant.Unavailable) {
 				return err
 			}
-			t.l.o.Log.Error("a policy can not be moved down", "inode", job.Ino, "err", err)
+			t.l.o.Log.Error("cannot apply a policy to its tree", "inode", job.Ino, "error", err)
 			if _, err := t.do(t.ctx, &Call{Op: &Retag{Volume: job.Volume, Ino: job.Ino, After: job.After, GiveUp: true}}); err != nil {
 				return err
 			}

@@ -14,7 +14,8 @@ func lockOp(ino honeyant.Ino, owner uint64) *meta.Lock {
 	return &meta.Lock{Volume: honeyant.MainVolume, Ino: ino, Lock: meta.FileLock{Kind: meta.LockPosix, Write: true, Owner: owner, End: 1<<63 - 1}}
 }
 
-// Rule 18: past the TTL a session is suspect; a real conflict ends it, and nothing else does for 10 min.
+// Rule 18: past the TTL a session is suspect; a real conflict ends it, and nothing else does for 10
+// min.
 func TestSuspectSessionLosesItsLock(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := metatest.NewReplicas(t)
@@ -82,8 +83,8 @@ func orphans(t *testing.T, l *meta.Leader) uint64 {
 	return mustDo(t, l.Direct(), &meta.Counts{Volume: honeyant.MainVolume}).Orphans
 }
 
-// Rule 22: an unlinked file that is open lives until its last user releases it, also across a change of the
-// leader, and nothing is deleted before all sessions have said what they have open.
+// Rule 22: an unlinked file that is open lives until its last user releases it, also across a
+// change of the leader, and nothing is deleted before all sessions have said what they have open.
 func TestOrphansOutliveTheLeader(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := metatest.NewReplicas(t)

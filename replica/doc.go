@@ -16,7 +16,7 @@
 //	    Patience for a store that works but does not end. A node found silent is avoided for a while.
 //	P5  A node holds at most a few frames of each stream, and takes a bounded number of streams;
 //	    streams that forward never wait for those that forward as far as they do, so chains
-//	    crossing between nodes can not stand still.
+//	    crossing between nodes cannot stand still.
 //	P6  A store obeys no command of a lower incarnation than it has seen [4].
 //	P7  A replica is reported as bad only on proof (its bytes fail their checksum), never
 //	    because it could not be reached [12].

@@ -175,7 +175,7 @@ func (k *Keeper) target(ctx context.Context, w *Wanted, f *found) (string, error
 	case err != nil:
 		return "", err
 	case to == "/" && w.Replace:
-		return "", honeyant.E("", honeyant.Invalid, "/", errors.New("the whole volume can not be replaced: restore what is in it one by one, or all of it with --to into a new directory"))
+		return "", honeyant.E("", honeyant.Invalid, "/", errors.New("the whole volume cannot be replaced: restore what is in it one by one, or all of it with --to into a new directory"))
 	case w.Replace:
 		return to, nil
 	case w.To != "":

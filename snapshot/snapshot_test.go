@@ -388,7 +388,7 @@ func TestRestoreKeepsWhatIsThere(t *testing.T) {
 			"no such snapshot": {snapshot.Wanted{Path: "d/large", Name: "none"}, "there is no snapshot none; these have it: " + got2(t, r)},
 			"too old":          {snapshot.Wanted{Path: "d/large", Before: r.now().Add(-100 * time.Hour)}, "there is no snapshot of it from before"},
 			"never there":      {snapshot.Wanted{Path: "nothing", Name: "old"}, "there is no snapshot that has it"},
-			"the root":         {snapshot.Wanted{Path: "/", Name: "all", Replace: true}, "can not be replaced"},
+			"the root":         {snapshot.Wanted{Path: "/", Name: "all", Replace: true}, "cannot be replaced"},
 		} {
 			if _, err := r.restore(c.w); err == nil || !strings.Contains(err.Error(), c.says) {
 				t.Errorf("%s: %v, want %q", name, err, c.says)

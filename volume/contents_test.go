@@ -363,7 +363,7 @@ func openAndUnlink(t *testing.T, v *volume.Volume, dir honeyant.Ino, rng *rand.R
 				time.Sleep(time.Duration(rng.ExpFloat64() * float64(2*time.Second)))
 				p := make([]byte, 6000)
 				if n, err := f.ReadAt(bg, p, 0); err != nil {
-					t.Errorf("an open file can not be read: %v", err)
+					t.Errorf("an open file cannot be read: %v", err)
 				} else if !bytes.Equal(p[:n], bytes.Repeat([]byte(name), n)) {
 					t.Error("other bytes")
 				}

@@ -58,7 +58,8 @@ func (v *Volume) admitWrite(ctx context.Context, in *inode, off, n int64) (done 
 	if off+n <= honeyant.InlineLimit {
 		return nothing, nil // it goes with the metadata
 	}
-	// The policy says which stores count, and how many copies. Without an answer, what is known has to do.
+	// The policy says which stores count, and how many copies. Without an answer, what is known has
+	// to do.
 	if _, known := v.knownPolicy(in); !known || v.credit.scarce() {
 		short, cancel := context.WithTimeout(ctx, creditPolicyWait)
 		_, _ = v.policyOf(short, in)

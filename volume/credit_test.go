@@ -250,8 +250,8 @@ func TestFullMetadataAreToldAtTheCall(t *testing.T) {
 	})
 }
 
-// The first write to a directory whose policy names a full store is refused, however much room others have: later there
-// would be no place for it, and the program is gone.
+// The first write to a directory whose policy names a full store is refused, however much room
+// others have: later there would be no place for it, and the program is gone.
 func TestFullStoreOfAPolicyIsToldAtOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := volumetest.NewCluster(t, 3, 1<<30)

@@ -57,8 +57,8 @@ type Options struct {
 	// own. Its owner opens a new session and hands it to Reset. Calls made in between wait for
 	// that until their deadline. Close waits for it as long as its context allows.
 	OnFenced func(dead Meta)
-	// Ledger lets the next process go on with what this one has written and changed and not stored; nil:
-	// that ends with it.
+	// Ledger lets the next process go on with what this one has written and changed and not stored;
+	// nil: that ends with it.
 	Ledger *ledger.Ledger
 	Arena  *buffers.Arena // of WriteMemory bytes; what is in it the next process writes by Restore
 	// OnLocks is told which locks programs have on a file whenever that changes, before they know;

@@ -11,9 +11,10 @@ import (
 	"github.com/honeyant/honeyant/volume/losses"
 )
 
-// Restore does what an earlier process had acknowledged to programs and not stored: changes of names and attributes, which Options.Ledger
-// has, are known to the leader when it returns, and bytes, which left has, are written again. It is to be called before programs are. What
-// cannot be restored is lost, see LostWrites and TellLost.
+// Restore does what an earlier process had acknowledged to programs and not stored: changes of
+// names and attributes, which Options.Ledger has, are known to the leader when it returns, and
+// bytes, which left has, are written again. It is to be called before programs are. What cannot be
+// restored is lost, see LostWrites and TellLost.
 func (v *Volume) Restore(ctx context.Context, left *buffers.Left) error {
 	if err := v.state.Flush(ctx); err != nil {
 		return v.fault(ctx, "volume.Restore", "", err)
@@ -66,7 +67,8 @@ func (f *File) restore(ctx context.Context, run *buffers.Run) error {
 	return nil
 }
 
-// TellLost tells those who have a file open that something of it is lost, which an earlier process had acknowledged.
+// TellLost tells those who have a file open that something of it is lost, which an earlier process
+// had acknowledged.
 func (v *Volume) TellLost(ino honeyant.Ino) {
 	in := v.hold(ino)
 	defer in.release()
@@ -76,7 +78,8 @@ func (v *Volume) TellLost(ino honeyant.Ino) {
 	in.recordLoss(losses.Loss{Err: honeyant.E("volume.Restore", honeyant.Unavailable, in.object(), honeyant.Fenced)})
 }
 
-// Done reports whether an earlier process has carried out a program's call (localstate.RequestKey), and which inode that made, 0 for none.
+// Done reports whether an earlier process has carried out a program's call (localstate.RequestKey),
+// and which inode that made, 0 for none.
 func (v *Volume) Done(request uint64) (made honeyant.Ino, ok bool) { return v.state.Done(request) }
 
 // RequestKey is localstate's.

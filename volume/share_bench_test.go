@@ -14,8 +14,9 @@ import (
 	"github.com/honeyant/honeyant/volume/volumetest"
 )
 
-// What several machines do in one place, each as fast as it can, with all that a kernel asks for. A commit takes a millisecond, as on a
-// quorum's disks. Told are all things done a second, and requests to the leader for each.
+// What several machines do in one place, each as fast as it can, with all that a kernel asks for. A
+// commit takes a millisecond, as on a quorum's disks. Told are all things done a second, and
+// requests to the leader for each.
 func BenchmarkTogether(b *testing.B) {
 	for _, work := range []struct {
 		name string

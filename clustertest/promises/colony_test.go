@@ -173,7 +173,7 @@ func (r *colony) who(nth int) honeyant.NodeID { ids := r.up(); return ids[nth%le
 
 func (r *colony) mkdir(name string) {
 	if err := (clustertest.Files{Host: r.c.Host(r.who(0))}).Mkdir(context.Background(), name); err != nil {
-		r.c.TB.Fatalf("a directory can not be made: %v", err)
+		r.c.TB.Fatalf("a directory cannot be made: %v", err)
 	}
 	r.dirs = append(r.dirs, name)
 }
@@ -421,7 +421,7 @@ func (r *colony) retire(id honeyant.NodeID) {
 	}
 	ask := func(command string, params, result any) error { return r.c.Leader().Command(command, params, result) }
 	if err := ask("node.drain", node.DrainRequest{Node: id.String()}, nil); err != nil && !strings.Contains(err.Error(), "no store") {
-		r.say("%v can not be drained: %v", id, err)
+		r.say("%v cannot be drained: %v", id, err)
 		return
 	}
 	var p node.DrainProgress
@@ -441,7 +441,7 @@ func (r *colony) retire(id honeyant.NodeID) {
 	if err != nil {
 		r.say("%v stays: %v, %v", id, p, err)
 		if err := ask("node.drain", node.DrainRequest{Node: id.String(), Undo: true}, nil); err != nil {
-			r.say("%v can not be taken back: %v", id, err)
+			r.say("%v cannot be taken back: %v", id, err)
 		}
 		return
 	}
@@ -506,7 +506,7 @@ func (r *colony) look(when string, from ...honeyant.NodeID) {
 	for i, dir := range r.dirs {
 		names, err := reader(i).List(ctx, dir)
 		if err != nil {
-			r.witness.breaks("names can not be read "+when, "%s on %v: %v", dir, reader(i).Host.ID, err)
+			r.witness.breaks("names cannot be read "+when, "%s on %v: %v", dir, reader(i).Host.ID, err)
 			panic(over{})
 		}
 		for _, name := range names {
@@ -527,7 +527,7 @@ func (r *colony) look(when string, from ...honeyant.NodeID) {
 		switch {
 		case errors.Is(err, honeyant.NotExist):
 		case err != nil:
-			r.witness.breaks("acknowledged bytes can not be read "+when, "%s on %v: %v", name, reader(i).Host.ID, err)
+			r.witness.breaks("acknowledged bytes cannot be read "+when, "%s on %v: %v", name, reader(i).Host.ID, err)
 			panic(over{})
 		default:
 			found[name] = append([]byte{}, data...)

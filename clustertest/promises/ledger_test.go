@@ -24,7 +24,7 @@ type ledger struct {
 	moves []move
 	calm  time.Time // nothing has disturbed the colony since
 	busy  bool      // programs write faster than the stores take it
-	risky time.Time // until then machines are away whose loss nobody called safe: what can not be stored for long is given up
+	risky time.Time // until then machines are away whose loss nobody called safe: what cannot be stored for long is given up
 }
 
 // record is what may be under a name.

@@ -112,7 +112,7 @@ func (r *colony) try(t trial) bool {
 	asked := r.who(t.Who)
 	var s admin.Status
 	if err := r.c.Host(asked).Command("status", nil, &s); err != nil {
-		r.witness.breaks("status can not be read", "%v", err)
+		r.witness.breaks("status cannot be read", "%v", err)
 		return false
 	}
 	r.say("status on %v: %s, may lose %d; %s", asked, s.Health, s.CanLose, strings.Join(s.Summary, " "))
@@ -165,7 +165,7 @@ func (r *colony) lose(t trial, victims []honeyant.NodeID) {
 	}
 	r.look(when, r.up()...)
 	if err := r.serve(20_000); err != nil {
-		r.witness.breaks("programs can not write "+when, "%v", err)
+		r.witness.breaks("programs cannot write "+when, "%v", err)
 		panic(over{})
 	}
 	r.say("the others serve on")
@@ -285,7 +285,7 @@ func (r *colony) hurts() string {
 	for i, name := range r.ledger.paths() {
 		id := up[i%len(up)]
 		if _, err := (clustertest.Files{Host: r.c.Host(id)}).Get(ctx, name); err != nil && !errors.Is(err, honeyant.NotExist) {
-			return fmt.Sprintf("%v can not read %s: %v", id, name, err)
+			return fmt.Sprintf("%v cannot read %s: %v", id, name, err)
 		}
 	}
 	if err := r.serve(honeyant.ChunkSize); err != nil { // a store with less room than that is as good as full

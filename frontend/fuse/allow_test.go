@@ -11,8 +11,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// TestSetuidAndDevices: programs that run as their owner, and device files, work on a mount that allows them, as in a root directory for
-// chroot(2), and on no other.
+// TestSetuidAndDevices: programs that run as their owner, and device files, work on a mount that
+// allows them, as in a root directory for chroot(2), and on no other.
 func TestSetuidAndDevices(t *testing.T) {
 	id, err := exec.LookPath("id")
 	if err != nil {

@@ -9,7 +9,7 @@ import (
 
 // GetAttr is stat(2).
 func (fs *FS) GetAttr(cancel <-chan struct{}, in *gofuse.GetAttrIn, out *gofuse.AttrOut) gofuse.Status {
-	since := fs.kept.begin()
+	since := fs.cache.begin()
 	c := fs.begin(cancel, &in.InHeader)
 	defer c.done()
 	c.looks()
@@ -18,7 +18,7 @@ func (fs *FS) GetAttr(cancel <-chan struct{}, in *gofuse.GetAttrIn, out *gofuse.
 		return status(c.told(err))
 	}
 	fs.fill(&a, &out.Attr)
-	out.SetTimeout(fs.keepAttr(&a, asker{since: since, thread: in.Pid}))
+	out.SetTimeout(fs.keepAttr(&a, requester{since: since, thread: in.Pid}))
 	return gofuse.OK
 }
 
@@ -43,8 +43,8 @@ func (fs *FS) SetAttr(cancel <-chan struct{}, in *gofuse.SetAttrIn, out *gofuse.
 	c := fs.begin(cancel, &in.InHeader)
 	defer c.done()
 	if ino := honeyant.Ino(in.NodeId); in.Valid&gofuse.FATTR_SIZE != 0 {
-		fs.kept.writes(ino)
-		defer fs.kept.wrote(ino)
+		fs.cache.beginWrite(ino)
+		defer fs.cache.endWrite(ino)
 	}
 	a, err := fs.volume.SetAttr(c.ctx, setAttrOp(&in.SetAttrInCommon))
 	if err != nil {

@@ -12,7 +12,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// TestLargestAttribute: it goes with its name through the smallest requests, those of a machine with many CPUs and little memory.
+// TestLargestAttribute: it goes with its name through the smallest requests, those of a machine
+// with many CPUs and little memory.
 func TestLargestAttribute(t *testing.T) {
 	d := serve(t, 1, fmt.Sprintf("%s=%d", inflightEnv, runtime.NumCPU()*512<<10))
 	path := filepath.Join(d.paths[0], "f")

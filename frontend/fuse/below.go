@@ -14,10 +14,11 @@ import (
 // The namespace in which all processes are seen; its number is fixed (linux/proc_ns.h).
 const initialPIDNamespace = "pid:[4026531836]"
 
-// mountsBelow tells whether, in the mount namespace of any process, something is mounted on a directory or file of
-// the file system with this device number, or an overlayfs has layers there: it knows them by name for as long as it is mounted, and
-// answers ESTALE from when one has expired. layered says that an overlayfs has been seen to use the file system. What can not be found out counts as
-// yes: another PID namespace than the machine's does not show all processes.
+// mountsBelow reports whether, in the mount namespace of any process, something is mounted on a
+// directory or file of the file system with this device number, or an overlayfs has layers there:
+// it knows them by name for as long as it is mounted, and answers ESTALE from when one has expired.
+// layered says that an overlayfs has been seen to use the file system. What cannot be found out
+// counts as yes: another PID namespace than the machine's does not show all processes.
 func mountsBelow(minor uint32, layered bool) bool {
 	if ns, err := os.Readlink("/proc/self/ns/pid"); err != nil || ns != initialPIDNamespace {
 		return true
@@ -54,7 +55,8 @@ func mountsBelow(minor uint32, layered bool) bool {
 	return len(seen) == 0 || len(layers) > 0 && (layered || anyBelow(layers, points))
 }
 
-// processes lists the numbers of all processes. Nothing below their directories is read: that is most of what filepath.Glob costs here.
+// processes lists the numbers of all processes. Nothing below their directories is read: that is
+// most of what filepath.Glob costs here.
 func processes() ([]string, error) {
 	proc, err := os.Open("/proc")
 	if err != nil {
@@ -65,7 +67,7 @@ func processes() ([]string, error) {
 	return slices.DeleteFunc(all, func(name string) bool { return name[0] < '0' || name[0] > '9' }), err
 }
 
-// coversPartOf tells whether one of the mounts lies on one of the device.
+// coversPartOf reports whether one of the mounts lies on one of the device.
 func coversPartOf(all []mountinfo.Mount, minor uint32) bool {
 	ours := map[int]bool{}
 	for _, m := range all {
@@ -87,7 +89,8 @@ func layersOf(m mountinfo.Mount) (dirs []string) {
 	return slices.DeleteFunc(dirs, func(dir string) bool { return dir == "" }) // "::" is before layers with data alone
 }
 
-// anyBelow tells whether one of the directories is at or below one of the points, or may be: nobody knows where one began that is relative.
+// anyBelow reports whether one of the directories is at or below one of the points, or may be:
+// nobody knows where one began that is relative.
 func anyBelow(dirs, points []string) bool {
 	return slices.ContainsFunc(dirs, func(dir string) bool {
 		return !filepath.IsAbs(dir) || slices.ContainsFunc(points, func(point string) bool {

@@ -6,7 +6,8 @@ import (
 	"github.com/honeyant/honeyant/internal/mountinfo"
 )
 
-// An overlayfs with a layer on the mount is found by what it says of itself; a relative directory may be one.
+// An overlayfs with a layer on the mount is found by what it says of itself; a relative directory
+// may be one.
 func TestLayersBelow(t *testing.T) {
 	points := []string{"/srv/colony"}
 	for options, want := range map[string]bool{
@@ -24,7 +25,8 @@ func TestLayersBelow(t *testing.T) {
 	}
 }
 
-// What every recall costs that takes names from the kernel; it grows with the processes of the machine.
+// What every recall costs that takes names from the kernel; it grows with the processes of the
+// machine.
 func BenchmarkMountsBelow(b *testing.B) {
 	for b.Loop() {
 		mountsBelow(1<<20-1, false)

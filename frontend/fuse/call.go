@@ -122,7 +122,7 @@ func (fs *FS) Sweep() {
 	}
 }
 
-// dying tells whether SIGKILL is on its way to the thread, or it is gone.
+// dying reports whether SIGKILL is on its way to the thread, or it is gone.
 func dying(thread uint32) bool {
 	raw, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", thread))
 	if err != nil {

@@ -27,9 +27,10 @@ import (
 
 const (
 	serveEnv = "HONEYANT_FUSE_SERVE"
-	// Mounts are as users have them, with leases, a journal, and a kernel that keeps names and attributes. These are for tests that want
-	// something else, given to serve or to a whole run: every request reaches the daemon (uncached), and every operation the
-	// leader (noLeases); one volume at all paths; Options.Calm.
+	// Mounts are as users have them, with leases, a journal, and a kernel that keeps names and
+	// attributes. These are for tests that want something else, given to serve or to a whole run:
+	// every request reaches the daemon (uncached), and every operation the leader (noLeases); one
+	// volume at all paths; Options.Calm.
 	uncachedEnv = "HONEYANT_FUSE_UNCACHED"
 	noLeasesEnv = "HONEYANT_FUSE_NO_LEASES"
 	oneEnv      = "HONEYANT_FUSE_ONE_VOLUME"
@@ -68,7 +69,7 @@ func TestServe(t *testing.T) {
 	calm, _ := time.ParseDuration(os.Getenv(calmEnv))   // unset: the default
 	inflight, _ := strconv.Atoi(os.Getenv(inflightEnv)) // likewise
 	allow := fuse.Allow{SetUID: os.Getenv(allowEnv) != "", Devices: os.Getenv(allowEnv) != ""}
-	var away atomic.Bool // the second volume can not reach the leader
+	var away atomic.Bool // the second volume cannot reach the leader
 	var v *volume.Volume
 	for _, path := range strings.Split(paths, ":") {
 		change := func(o *volume.Options) { o.Deadline = 5 * time.Second; o.Log = log }

@@ -9,9 +9,10 @@ import (
 	"github.com/honeyant/honeyant/meta"
 )
 
-// lockWaits finds processes of this mount that wait for each other's POSIX locks: the one that would close the cycle gets EDEADLK, as on a
-// local disk. As there it is looked for when a wait begins, and along one lock in the way of each. Cycles over several mounts are not seen:
-// the kernel makes up owners for each mount, so that those of others are never found here.
+// lockWaits finds processes of this mount that wait for each other's POSIX locks: the one that
+// would close the cycle gets EDEADLK, as on a local disk. As there it is looked for when a wait
+// begins, and along one lock in the way of each. Cycles over several mounts are not seen: the
+// kernel makes up owners for each mount, so that those of others are never found here.
 type lockWaits struct {
 	mu sync.Mutex             // guards what follows
 	of map[uint64]waitingLock // by who waits
@@ -26,10 +27,11 @@ type waitingLock struct {
 // mostWaits is how long a cycle may be that is found.
 const mostWaits = 32
 
-// inTheWay finds a lock that another one can not be beside, as Volume.GetLock does.
+// inTheWay finds a lock that another one cannot be beside, as Volume.GetLock does.
 type inTheWay func(context.Context, honeyant.Ino, meta.FileLock) (granted bool, other meta.FileLock, err error)
 
-// begin notes that a lock is waited for, until over is called. Deadlock: its owner would wait for itself.
+// begin notes that a lock is waited for, until over is called. Deadlock: its owner would wait for
+// itself.
 func (w *lockWaits) begin(ctx context.Context, want waitingLock, find inTheWay) (over func(), err error) {
 	me := want.lock.Owner
 	w.mu.Lock()

@@ -15,16 +15,16 @@ import (
 	"github.com/honeyant/honeyant/volume"
 )
 
-// device is an open /dev/fuse that a mount is served over, for what go-fuse can not say: FUSE_NOTIFY_INC_EPOCH.
-// All its writes are whole messages.
+// device is an open /dev/fuse that a mount is served over, for what go-fuse cannot say:
+// FUSE_NOTIFY_INC_EPOCH. All its writes are whole messages.
 type device struct {
 	fd     int
 	mu     sync.RWMutex // held while a message is written
 	closed bool         // guarded by mu
 }
 
-// mountDevice mounts at path, a directory, as go-fuse does for root, and gives the connection to serve. It does not look at
-// path: a guard answers nobody.
+// mountDevice mounts at path, a directory, as go-fuse does for root, and gives the connection to
+// serve. It does not look at path: a guard answers nobody.
 func mountDevice(path string, o *gofuse.MountOptions, allow Allow) (fd int, err error) {
 	fd, err = unix.Open("/dev/fuse", unix.O_RDWR|unix.O_CLOEXEC, 0)
 	if err != nil {
@@ -124,8 +124,8 @@ func (d *device) expireInode(ino uint64, off, length int64) (known bool, err err
 	return true, err
 }
 
-// keep lets the kernel keep attributes, and names if it can be told to forget them. stop takes it all back, and forget is
-// called when the kernel keeps nothing any more.
+// keep lets the kernel keep attributes, and names if it can be told to forget them. stop takes it
+// all back, and forget is called when the kernel keeps nothing any more.
 func (fs *FS) keep(fd int, path string, forget func(), log *slog.Logger) (stop func(), err error) {
 	minor, err := deviceOf(path)
 	if err != nil {
@@ -136,29 +136,29 @@ func (fs *FS) keep(fd int, path string, forget func(), log *slog.Logger) (stop f
 		return nil, err
 	}
 	d := &device{fd: dup}
-	k := fs.kept
+	k := fs.cache
 	k.kernel = d
 	k.below = func() bool { return mountsBelow(minor, fs.layered.Load()) }
 	// A connection that was taken over may have mounts below, which expiring names would take off.
 	if k.epochs = fs.relisted.on && k.below() && atLeast(linux(), nameEpochs); !k.epochs {
 		if err := d.expireNames(); err != nil { // EINVAL before Linux 6.16
-			log.Info("fuse: the kernel keeps attributes, but no names: it can not be told to forget them (Linux 6.16)", "error", err)
+			log.Info("fuse: the kernel keeps attributes, but no names: it cannot be told to forget them (Linux 6.16)", "error", err)
 		} else {
 			k.epochs = true
 		}
 	}
-	k.tellable.Store(true)
+	k.canNotify.Store(true)
 	k.attrsOn.Store(atLeast(linux(), oldestLinux)) // an older one takes a late answer for newer than a notice (F8)
-	k.look()
+	k.checkSubmounts()
 	return func() {
-		k.drop(context.Background(), nil, volume.ByOthers) // programs may be inside still
+		k.invalidate(context.Background(), nil, volume.ChangedRemotely) // programs may be inside still
 		forget()
 		k.off()
 		if k.turn() { // else the kernel hangs in it
 			if !k.storing() { // likewise; none begins any more
 				d.close()
 			}
-			<-k.tells
+			<-k.notifying
 		}
 	}, nil
 }

@@ -25,10 +25,10 @@ func (fs *FS) OpenDir(cancel <-chan struct{}, in *gofuse.OpenIn, out *gofuse.Ope
 	if err != nil {
 		return status(err)
 	}
-	kept := fs.kept.list(d.Ino(), func() time.Duration { return fs.volume.InodeLease(d.Ino()) })
+	kept := fs.cache.list(d.Ino(), func() time.Duration { return fs.volume.InodeLease(d.Ino()) })
 	if kept {
 		out.OpenFlags = gofuse.FOPEN_CACHE_DIR
-		if !fs.relisted.first(d.Ino()) && !fs.kept.stale(d.Ino()) { // else it drops what it has
+		if !fs.relisted.first(d.Ino()) && !fs.cache.stale(d.Ino()) { // else it drops what it has
 			out.OpenFlags |= gofuse.FOPEN_KEEP_CACHE
 		}
 	}
@@ -41,7 +41,7 @@ func (fs *FS) OpenDir(cancel <-chan struct{}, in *gofuse.OpenIn, out *gofuse.Ope
 func (fs *FS) ReleaseDir(in *gofuse.ReleaseIn) {
 	fs.count(in.Opcode)
 	if d, ok := fs.dirs.take(in.Fh); ok {
-		fs.kept.arrived(listing{d.open.Ino(), in.Fh})
+		fs.cache.arrived(listing{d.open.Ino(), in.Fh})
 		d.open.Close()
 		fs.notes.delete(noteDir, in.Fh)
 	}
@@ -64,10 +64,11 @@ func (fs *FS) ReadDir(cancel <-chan struct{}, in *gofuse.ReadIn, out *gofuse.Dir
 	return status
 }
 
-// ReadDirPlus lists names, and with them what is remembered of what they stand for, so that the kernel need not look it up.
+// ReadDirPlus lists names, and with them what is remembered of what they stand for, so that the
+// kernel need not look it up.
 func (fs *FS) ReadDirPlus(cancel <-chan struct{}, in *gofuse.ReadIn, out *gofuse.DirEntryList) gofuse.Status {
 	var all []listed
-	rich := fs.kept.namesOn.Load()
+	rich := fs.cache.namesOn.Load()
 	d, status := fs.list(cancel, in, func(e gofuse.DirEntry) bool {
 		entry := out.AddDirLookupEntry(e) // node ID 0: "look it up yourself"
 		if entry != nil && e.Off > afterDotDot && rich {
@@ -90,15 +91,15 @@ type listed struct {
 
 // enrich adds what is remembered, and good for a while, to an answer.
 func (fs *FS) enrich(dir honeyant.Ino, in *gofuse.ReadIn, all []listed) {
-	since := fs.kept.begin()
-	names := fs.kept.entries(listing{dir, in.Fh}, since, func() time.Duration { return fs.volume.InodeLease(dir) })
+	since := fs.cache.begin()
+	names := fs.cache.entries(listing{dir, in.Fh}, since, func() time.Duration { return fs.volume.InodeLease(dir) })
 	if names == 0 {
 		return
 	}
-	fs.kept.brought(dir, names)
+	fs.cache.brought(dir, names)
 	for _, e := range all {
 		a, left := fs.volume.EntryLease(dir, e.name, e.ino)
-		left = fs.kept.attr(e.ino, asker{since: since, thread: in.Pid, finds: true}, func() time.Duration { return left })
+		left = fs.cache.attr(e.ino, requester{since: since, thread: in.Pid, finds: true}, func() time.Duration { return left })
 		if left > 0 {
 			fs.names.tell(e.ino, dir, e.name)
 			fs.entry(&a, e.out)
@@ -116,7 +117,7 @@ func (fs *FS) list(cancel <-chan struct{}, in *gofuse.ReadIn, add func(gofuse.Di
 	if !ok {
 		return nil, fs.noHandle()
 	}
-	fs.kept.arrived(listing{d.open.Ino(), in.Fh})
+	fs.cache.arrived(listing{d.open.Ino(), in.Fh})
 	if in.Offset < afterDot && !add(gofuse.DirEntry{Name: ".", Mode: honeyant.ModeDir, Ino: uint64(d.open.Ino()), Off: afterDot}) {
 		return d, gofuse.OK
 	}
@@ -146,7 +147,7 @@ func (fs *FS) list(cancel <-chan struct{}, in *gofuse.ReadIn, add func(gofuse.Di
 	})
 	d.places.told(at)
 	if d.kept {
-		fs.kept.relist(d.open.Ino(), func() time.Duration { return fs.volume.InodeLease(d.open.Ino()) })
+		fs.cache.relist(d.open.Ino(), func() time.Duration { return fs.volume.InodeLease(d.open.Ino()) })
 	}
 	return d, status(err)
 }

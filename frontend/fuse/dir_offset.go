@@ -2,12 +2,14 @@ package fuse
 
 import "sync"
 
-// Offsets of a listing have to fit into 31 bits, or programs of 32 bits find directories empty (EOVERFLOW). A cookie, by which the volume goes
-// on, has 63. Its first 28 make a group, in which entries are counted: an offset is the group and how many of it have been told.
+// Offsets of a listing have to fit into 31 bits, or programs of 32 bits find directories empty
+// (EOVERFLOW). A cookie, by which the volume goes on, has 63. Its first 28 make a group, in which
+// entries are counted: an offset is the group and how many of it have been told.
 //
-// Offsets mean the same in each open directory, since the kernel may keep a listing and go on with it in another one. Only where a group has
-// several entries, some tens in a directory of 100,000, and one that was told is deleted, they would skip another. So an open
-// directory remembers the cookies of those.
+// Offsets mean the same in each open directory, since the kernel may keep a listing and go on with
+// it in another one. Only where a group has several entries, some tens in a directory of 100,000,
+// and one that was told is deleted, they would skip another. So an open directory remembers the
+// cookies of those.
 const (
 	rankBits   = 3
 	ranks      = 1<<rankBits - 1
@@ -47,7 +49,8 @@ type places struct {
 	tied map[uint64]uint64 // cookies by offset, of groups with several entries
 }
 
-// from finds where to go on after an offset: after the cookie, and after so many entries of the place's group.
+// from finds where to go on after an offset: after the cookie, and after so many entries of the
+// place's group.
 func (p *places) from(offset uint64) (at place, cookie, skip uint64) {
 	at = place{offset: offset}
 	p.mu.Lock()

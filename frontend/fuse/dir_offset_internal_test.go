@@ -59,8 +59,8 @@ func listFrom(t *testing.T, fs *FS, fh, offset uint64, room int) (all []told) {
 	return all
 }
 
-// Offsets fit into 31 bits. Entries that share one's bits are nevertheless told once each, wherever the program goes on, and if what
-// was told is deleted.
+// Offsets fit into 31 bits. Entries that share one's bits are nevertheless told once each, wherever
+// the program goes on, and if what was told is deleted.
 func TestOffsetsOfListings(t *testing.T) {
 	fs, _ := newDirect(t)
 	names := sameGroup(t)

@@ -11,21 +11,24 @@ import (
 	"github.com/honeyant/honeyant/volume"
 )
 
-// Programs that only write a file, or append to it, hand their bytes over as they are (FOPEN_DIRECT_IO): through the page cache they would
-// be copied once more, into pages that the next open drops anyway, and the kernel would ask for security.capability
-// before the first write. Of its own pages the kernel writes back and drops those that are written over before it sends a write. A program
-// that reads the file meanwhile may bring them back as they were, so they are dropped again before the write is answered (F11).
+// Programs that only write a file, or append to it, hand their bytes over as they are
+// (FOPEN_DIRECT_IO): through the page cache they would be copied once more, into pages that the
+// next open drops anyway, and the kernel would ask for security.capability before the first write.
+// Of its own pages the kernel writes back and drops those that are written over before it sends a
+// write. A program that reads the file meanwhile may bring them back as they were, so they are
+// dropped again before the write is answered (F11).
 //
-// Only a kernel that offers FUSE_DIRECT_IO_ALLOW_MMAP (Linux 6.6) does so. An older one keeps a page that was changed through a
-// mapping, and writes the whole of it back later, over what was written past it. There only appends are direct, whose offsets must be
-// the leader's (F4), and the pages are written back and dropped from here before the write is carried out, too.
+// Only a kernel that offers FUSE_DIRECT_IO_ALLOW_MMAP (Linux 6.6) does so. An older one keeps a
+// page that was changed through a mapping, and writes the whole of it back later, over what was
+// written past it. There only appends are direct, whose offsets must be the leader's (F4), and the
+// pages are written back and dropped from here before the write is carried out, too.
 
 // handle is an open file that the kernel has.
 type handle struct {
 	*volume.File
-	number uint64 // the kernel's, Fh
-	direct bool   // it is written past the page cache
-	eager  bool   // the kernel sends no FLUSH
+	number  uint64 // the kernel's, Fh
+	direct  bool   // it is written past the page cache
+	noFlush bool   // the kernel sends no FLUSH
 
 	request uint64 // that opened it
 
@@ -33,7 +36,8 @@ type handle struct {
 	owners []uint64   // of POSIX locks that were asked for, which Release gives back (lock.go)
 }
 
-// readers counts open files that the kernel may read pages through, by inode: a mapping keeps its file open.
+// readers counts open files that the kernel may read pages through, by inode: a mapping keeps its
+// file open.
 type readers struct {
 	mu sync.Mutex // guards what follows
 	of map[honeyant.Ino]int
@@ -67,7 +71,8 @@ func (fs *FS) offered(capabilities uint64) {
 	fs.dropsPages = capabilities&gofuse.CAP_DIRECT_IO_ALLOW_MMAP != 0
 }
 
-// pageNotices tells a kernel that keeps its pages to drop them, where nothing else is there to tell it anything.
+// pageNotices tells a kernel that keeps its pages to drop them, where nothing else is there to tell
+// it anything.
 type pageNotices struct {
 	kernel // the rest is for who keeps names and attributes
 	server *gofuse.Server
@@ -91,28 +96,30 @@ func (n pageNotices) expirePages(ino uint64, off, length int64) error {
 	return nil
 }
 
-// direct tells whether a file that is being opened is written past the page cache.
+// direct reports whether a file that is being opened is written past the page cache.
 func (fs *FS) direct(f volume.OpenFlags) bool {
-	return f.Append || f.Write && !f.Read && fs.dropsPages && fs.kept.attrsOn.Load() // else the kernel can be told of no pages
+	return f.Append || f.Write && !f.Read && fs.dropsPages && fs.cache.attrsOn.Load() // else the kernel can be told of no pages
 }
 
-// writesPast makes a kernel that keeps its pages write back and drop those that are about to be written past.
-func (fs *FS) writesPast(h *handle, in *gofuse.WriteIn, end bool) {
+// beforeDirectWrite makes a kernel that keeps its pages write back and drop those that are about to
+// be written past.
+func (fs *FS) beforeDirectWrite(h *handle, in *gofuse.WriteIn, end bool) {
 	if !fs.dropsPages {
 		fs.dropPages(h, in, end)
 	}
 }
 
-// wrotePast makes the kernel forget what it has of bytes that were just written past its pages, and mode bits that this took away.
-func (fs *FS) wrotePast(h *handle, in *gofuse.WriteIn, end bool, privileged bool) {
-	if privileged && fs.kept.tellable.Load() {
-		_, _ = fs.kept.expireAttrs(in.NodeId) // fails with the connection
+// afterDirectWrite makes the kernel forget what it has of bytes that were just written past its
+// pages, and mode bits that this took away.
+func (fs *FS) afterDirectWrite(h *handle, in *gofuse.WriteIn, end bool, privileged bool) {
+	if privileged && fs.cache.canNotify.Load() {
+		_, _ = fs.cache.expireAttrs(in.NodeId) // fails with the connection
 	}
 	fs.dropPages(h, in, end)
 }
 
 func (fs *FS) dropPages(h *handle, in *gofuse.WriteIn, end bool) {
-	if !fs.kept.tellable.Load() || !fs.readers.any(h.Ino()) {
+	if !fs.cache.canNotify.Load() || !fs.readers.any(h.Ino()) {
 		return
 	}
 	length := int64(in.Size)
@@ -121,10 +128,10 @@ func (fs *FS) dropPages(h *handle, in *gofuse.WriteIn, end bool) {
 	}
 	done := make(chan struct{})
 	go func() { // never here, as in read
-		_ = fs.kept.expirePages(in.NodeId, int64(in.Offset), length)
+		_ = fs.cache.expirePages(in.NodeId, int64(in.Offset), length)
 		close(done)
 	}()
-	late := time.NewTimer(tellDeadline)
+	late := time.NewTimer(notifyDeadline)
 	defer late.Stop()
 	select {
 	case <-done:

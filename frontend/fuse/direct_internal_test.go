@@ -19,7 +19,7 @@ func newDirect(t *testing.T) (*FS, *fakeKernel) {
 	v, _ := c.OpenLeased(t, nil)
 	fs, k := New(v, Options{}), &fakeKernel{}
 	t.Cleanup(fs.OnUnmount)
-	fs.kept = newFake(k)
+	fs.cache = newFake(k)
 	fs.offered(gofuse.CAP_DIRECT_IO_ALLOW_MMAP)
 	return fs, k
 }
@@ -45,8 +45,8 @@ func open(t *testing.T, fs *FS, ino uint64, flags uint32) gofuse.OpenOut {
 	return out
 }
 
-// A kernel that would write an old page over what was written past it (before Linux 6.6) writes past its pages only to append, and has them
-// dropped before as well.
+// A kernel that would write an old page over what was written past it (before Linux 6.6) writes
+// past its pages only to append, and has them dropped before as well.
 func TestOlderKernelsKeepWhatIsWritten(t *testing.T) {
 	fs, k := newDirect(t)
 	fs.offered(0)
@@ -70,7 +70,8 @@ func TestOlderKernelsKeepWhatIsWritten(t *testing.T) {
 	}
 }
 
-// What is written past the kernel's pages is dropped from them before the write is answered, while somebody may read them.
+// What is written past the kernel's pages is dropped from them before the write is answered, while
+// somebody may read them.
 func TestPagesGoWithWritesPastThem(t *testing.T) {
 	fs, k := newDirect(t)
 	file := create(t, fs, "f", syscall.O_WRONLY)
@@ -104,15 +105,15 @@ func TestPagesGoWithWritesPastThem(t *testing.T) {
 	if !slices.Contains(k.attrs, file.NodeId) {
 		t.Error("the kernel is not told that setuid is gone")
 	}
-	fs.kept.off() // nothing is given any more, but what is open stays as it is
+	fs.cache.off() // nothing is given any more, but what is open stays as it is
 	write(file.Fh, 0, 0, 0, [2]int64{0, 5000})
 	fs.Release(nil, &gofuse.ReleaseIn{Fh: reader.Fh})
 	fs.Release(nil, &gofuse.ReleaseIn{Fh: both.Fh})
 	write(file.Fh, 0, 0, 0)
 }
 
-// A file that is made to be written needs no FLUSH: what is written is seen by all who open it, and POSIX locks
-// end with it.
+// A file that is made to be written needs no FLUSH: what is written is seen by all who open it, and
+// POSIX locks end with it.
 func TestNewFilesAreClosedWithoutFlush(t *testing.T) {
 	fs, _ := newDirect(t)
 	if out := create(t, fs, "both", syscall.O_RDWR|syscall.O_EXCL); out.OpenFlags&gofuse.FOPEN_NOFLUSH != 0 {
@@ -188,7 +189,8 @@ func TestReadersCloseWithoutFlush(t *testing.T) {
 		t.Error("a reader is closed with FLUSH")
 	}
 
-	// A lock that is held through another descriptor goes with each that is opened now: POSIX wants it so.
+	// A lock that is held through another descriptor goes with each that is opened now: POSIX wants
+	// it so.
 	writer, _ := open(syscall.O_RDWR)
 	if s := lock(writer, me, syscall.F_WRLCK); s != gofuse.OK {
 		t.Fatal(s)

@@ -3,9 +3,10 @@
 //
 // FS is a gofuse.RawFileSystem and knows no transport, so that gofuse.NewProtocolServer can drive
 // it over another one (FUSE over io_uring) as well. It keeps nothing per inode: a node ID is an
-// inode number (or stands in for one for a moment: moved.go), and only open files and directories and the requests under way have an entry in a
-// small table. Permissions and ACLs are enforced by the kernel (default_permissions, POSIX_ACL)
-// from the attributes and ACLs that it has, or asks for.
+// inode number (or stands in for one for a moment: moved.go), and only open files and directories
+// and the requests under way have an entry in a small table. Permissions and ACLs are enforced by
+// the kernel (default_permissions, POSIX_ACL) from the attributes and ACLs that it has, or asks
+// for.
 //
 // Invariants (numbers of doc/invariants.md in brackets):
 //
@@ -39,9 +40,9 @@
 //	    in the file before it (direct.go).
 //	F12 What a kernel can do is what it offers in INIT, never what this program was built with.
 //
-// What the kernel does on its own and this package can not change: reads do not update atime;
+// What the kernel does on its own and this package cannot change: reads do not update atime;
 // sync(2) and syncfs(2) do not reach a FUSE file system (what is written is committed by flush
-// interval, fsync and close); flock and open file description locks of a closed file are given back a moment after
-// close returns (RELEASE); O_APPEND set later by fcntl(F_SETFL) appends at the end as this
-// node knows it; a descriptor of a removed directory is ESTALE.
+// interval, fsync and close); flock and open file description locks of a closed file are given back
+// a moment after close returns (RELEASE); O_APPEND set later by fcntl(F_SETFL) appends at the end
+// as this node knows it; a descriptor of a removed directory is ESTALE.
 package fuse

@@ -11,7 +11,8 @@ import (
 )
 
 // errnos is the one place where kinds become errnos. Kinds that must not reach a program
-// (NotLeader, Superseded, Fenced, Busy) are EIO: whoever let them through has said enough in the log.
+// (NotLeader, Superseded, Fenced, Busy) are EIO: whoever let them through has said enough in the
+// log.
 var errnos = [...]syscall.Errno{
 	honeyant.Other:        syscall.EIO,
 	honeyant.NotExist:     syscall.ENOENT,

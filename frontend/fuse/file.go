@@ -26,10 +26,11 @@ func openFlags(flags uint32) volume.OpenFlags {
 	}
 }
 
-// openOut hands a file to the kernel; eager says that no FLUSH is wanted. An append file bypasses the page cache, because the
-// kernel's idea of the end may be old (F4). Pages are kept if the file is as it was at the last open.
+// openOut hands a file to the kernel; eager says that no FLUSH is wanted. An append file bypasses
+// the page cache, because the kernel's idea of the end may be old (F4). Pages are kept if the file
+// is as it was at the last open.
 func (fs *FS) openOut(c *call, f *volume.File, eager bool, out *gofuse.OpenOut) {
-	h := &handle{File: f, direct: fs.direct(f.Flags()), eager: eager, request: c.number()}
+	h := &handle{File: f, direct: fs.direct(f.Flags()), noFlush: eager, request: c.number()}
 	fs.admit(h)
 	h.number = fs.files.add(h)
 	fs.noteFile(h)
@@ -45,7 +46,7 @@ func (fs *FS) answerOpen(h *handle, out *gofuse.OpenOut) {
 	if h.direct {
 		out.OpenFlags |= gofuse.FOPEN_DIRECT_IO
 	}
-	if h.eager {
+	if h.noFlush {
 		out.OpenFlags |= gofuse.FOPEN_NOFLUSH
 	}
 }
@@ -56,9 +57,9 @@ func (fs *FS) admit(h *handle) {
 		fs.readers.begin(h.Ino())
 	}
 	if h.Flags().Write {
-		fs.kept.writes(h.Ino())
+		fs.cache.beginWrite(h.Ino())
 	} else {
-		fs.kept.bar(h.Ino())
+		fs.cache.blockStores(h.Ino())
 	}
 }
 
@@ -126,7 +127,7 @@ func (fs *FS) Create(cancel <-chan struct{}, in *gofuse.CreateIn, name string, o
 		Mode:  in.Mode&^honeyant.ModeType | honeyant.ModeFile,
 		Umask: in.Umask, UID: in.Uid, GID: in.Gid,
 	}
-	since := fs.kept.begin()
+	since := fs.cache.begin()
 	exclusive := in.Flags&syscall.O_EXCL != 0
 	a, f, err := fs.volume.Create(c.ctx, n, openFlags(in.Flags), exclusive)
 	if err != nil {
@@ -185,22 +186,22 @@ func (fs *FS) read(c *call, f *volume.File, p []byte, off int64) (n int, err err
 	if len(p) > storedReads || f.Flags().Append || f.Flags().Direct {
 		return f.ReadAt(c.ctx, p, off)
 	}
-	since, ino := fs.kept.begin(), f.Ino()
-	if !fs.kept.mayStore(ino, func() time.Duration { return fs.volume.InodeLease(ino) }) {
+	since, ino := fs.cache.begin(), f.Ino()
+	if !fs.cache.mayStore(ino, func() time.Duration { return fs.volume.InodeLease(ino) }) {
 		return f.ReadAt(c.ctx, p, off)
 	}
-	wide := fs.kept.buffer()
+	wide := fs.cache.buffer()
 	if wide == nil {
 		return f.ReadAt(c.ctx, p, off)
 	}
 	n, at, more, err := f.ReadAround(c.ctx, p, off, wide)
 	if err != nil || more == 0 {
-		fs.kept.free <- wide
+		fs.cache.free <- wide
 		return n, err
 	}
 	go func() { // never here: the kernel waits for answers that this thread may have to give
-		fs.kept.store(ino, since, at, wide[:more], off, off+int64(len(p)))
-		fs.kept.free <- wide
+		fs.cache.store(ino, since, at, wide[:more], off, off+int64(len(p)))
+		fs.cache.free <- wide
 	}()
 	return n, nil
 }
@@ -219,12 +220,12 @@ func (fs *FS) Write(cancel <-chan struct{}, in *gofuse.WriteIn, data []byte) (ui
 	}
 	kill, cached := in.WriteFlags&gofuse.WRITE_KILL_SUIDGID != 0, in.WriteFlags&gofuse.WRITE_CACHE != 0
 	if f.direct && !cached {
-		fs.writesPast(f, in, end)
+		fs.beforeDirectWrite(f, in, end)
 	}
 	privileged := kill && f.direct && f.Mode()&(honeyant.ModeSetuid|honeyant.ModeSetgid) != 0
 	n, err := f.WriteAt(c.ctx, data, int64(in.Offset), volume.WriteFlags{Append: end, At: !end, KillPriv: kill, Cached: cached})
 	if f.direct && !cached {
-		fs.wrotePast(f, in, end, privileged)
+		fs.afterDirectWrite(f, in, end, privileged)
 	}
 	if n > 0 {
 		return uint32(n), gofuse.OK
@@ -275,7 +276,7 @@ func (fs *FS) Release(cancel <-chan struct{}, in *gofuse.ReleaseIn) {
 		defer fs.readers.end(f.Ino())
 	}
 	if f.Flags().Write {
-		defer fs.kept.wrote(f.Ino())
+		defer fs.cache.endWrite(f.Ino())
 	}
 	fs.giveBackLocks(c, f)
 	var owner uint64
@@ -323,7 +324,7 @@ func (fs *FS) Lseek(cancel <-chan struct{}, in *gofuse.LseekIn, out *gofuse.Lsee
 	return gofuse.OK
 }
 
-// CopyFileRange shares extents; what it can not do the kernel copies through the page cache.
+// CopyFileRange shares extents; what it cannot do the kernel copies through the page cache.
 func (fs *FS) CopyFileRange(cancel <-chan struct{}, in *gofuse.CopyFileRangeIn) (uint32, gofuse.Status) {
 	c := fs.begin(cancel, &in.InHeader)
 	defer c.done()

@@ -20,13 +20,15 @@ type Options struct {
 	// Deadline bounds how long Close waits for what is under way; default 30 s. Requests are
 	// bounded by the volume's own deadline.
 	Deadline time.Duration
-	// KernelCache lets the kernel keep attributes, and names, for as long as the volume's leases last, if it can be
-	// told to forget them: root's connection, and for names Linux 6.16 and nothing mounted below. See decision 0006.
+	// KernelCache lets the kernel keep attributes, and names, for as long as the volume's leases
+	// last, if it can be told to forget them: root's connection, and for names Linux 6.16 and
+	// nothing mounted below. See decision 0006.
 	KernelCache bool
-	// Unnamed tells whether files can be made without a name (O_TMPFILE), which all members must know; default: never.
+	// Unnamed reports whether files can be made without a name (O_TMPFILE), which all members must
+	// know; default: never.
 	Unnamed func() bool
-	// Calm is how long the kernel keeps nothing of what has just changed, since taking it back costs more than it
-	// saves; default 500 ms, negative: none.
+	// Calm is how long the kernel keeps nothing of what has just changed, since taking it back
+	// costs more than it saves; default 500 ms, negative: none.
 	Calm time.Duration
 	Log  *slog.Logger // default: discards
 }
@@ -49,7 +51,7 @@ type FS struct {
 
 	counts  [opCount]atomic.Uint64
 	outage  outage
-	kept    *kept
+	cache   *kernelCache
 	pages   pages
 	names   *names
 	readers readers
@@ -86,7 +88,7 @@ func New(v *volume.Volume, o Options) *FS {
 		volume:        v,
 		options:       o,
 		calls:         make(map[*call]struct{}),
-		kept:          newKept(o.Calm),
+		cache:         newKernelCache(o.Calm),
 		names:         newNames(),
 	}
 	fs.root, fs.stopAll = context.WithCancel(context.Background())
@@ -100,8 +102,8 @@ func (fs *FS) String() string { return "honeyant" }
 func (fs *FS) Init(server *gofuse.Server) {
 	fs.offered(server.KernelSettings().Flags64())
 	if !fs.dropsPages && !fs.options.KernelCache { // else keep does it
-		fs.kept.kernel = pageNotices{server: server}
-		fs.kept.tellable.Store(true)
+		fs.cache.kernel = pageNotices{server: server}
+		fs.cache.canNotify.Store(true)
 	}
 }
 

@@ -15,13 +15,14 @@ import (
 	"github.com/honeyant/honeyant/internal/mountinfo"
 )
 
-// A guarded mount point is the volume or an error, never the bare directory: who read that would take an empty directory
-// for an empty volume (rsync --delete), and what is written there is on one disk and hidden by the next mount. Two things
-// see to it until Unmount:
+// A guarded mount point is the volume or an error, never the bare directory: who read that would
+// take an empty directory for an empty volume (rsync --delete), and what is written there is on one
+// disk and hidden by the next mount. Two things see to it until Unmount:
 //
-//   - Below the volume lies a FUSE mount without a daemon. When the volume is taken off, every call gets ENOTCONN.
-//   - The bare directory is immutable (ioctl_iflags(2)): after a restart of the machine nobody makes anything there before
-//     the daemon is up. A mark tells Unmount that the flag is ours.
+//   - Below the volume lies a FUSE mount without a daemon. When the volume is taken off, every call
+//     gets ENOTCONN.
+//   - The bare directory is immutable (ioctl_iflags(2)): after a restart of the machine nobody
+//     makes anything there before the daemon is up. A mark tells Unmount that the flag is ours.
 
 // guardSource is what mount(8) shows as the source of the mount below a guarded volume.
 const guardSource = "honeyant-guard"
@@ -32,8 +33,9 @@ const guardMark = "trusted.honeyant.mountpoint"
 // immutable is FS_IMMUTABLE_FL of linux/fs.h.
 const immutable = 0x10
 
-// Guard keeps everybody, root included, out of the bare directory at path until Unmount. A volume is mounted over it as over
-// any directory. Errors are those of NewMount; Exist if a volume is mounted there.
+// Guard keeps everybody, root included, out of the bare directory at path until Unmount. A volume
+// is mounted over it as over any directory. Errors are those of NewMount; Exist if a volume is
+// mounted there.
 func Guard(ctx context.Context, path string, log *slog.Logger) error {
 	o := MountOptions{Guard: true, Force: true, Log: log}
 	o.setDefaults()
@@ -45,8 +47,8 @@ func Guard(ctx context.Context, path string, log *slog.Logger) error {
 	return err
 }
 
-// Seal makes the bare directory below the volume at path immutable until Unmount, where the daemon that has mounted it did not: the
-// next one may take its time.
+// Seal makes the bare directory below the volume at path immutable until Unmount, where the daemon
+// that has mounted it did not: the next one may take its time.
 func Seal(path string) error {
 	path, err := pointOf(path)
 	if err != nil {
@@ -60,7 +62,7 @@ func Seal(path string) error {
 	return seize(dir)
 }
 
-// unguard gives the bare directory back as it was, and tells whether it was guarded.
+// unguard gives the bare directory back as it was, and reports whether it was guarded.
 func unguard(ctx context.Context, path string) (guarded bool, err error) {
 	e, mounted, err := topmost(path)
 	if err != nil {
@@ -79,8 +81,8 @@ func unguard(ctx context.Context, path string) (guarded bool, err error) {
 	return guarded || seized, err
 }
 
-// prepare makes path ready to be mounted over: dead mounts go, what must not be hidden is refused, and the guard is as o
-// wants it; fresh says that there was none before.
+// prepare makes path ready to be mounted over: dead mounts go, what must not be hidden is refused,
+// and the guard is as o wants it; fresh says that there was none before.
 func prepare(ctx context.Context, path string, o MountOptions) (fresh bool, err error) {
 	if err := clearDead(ctx, path, o.Guard, o.Log); err != nil {
 		return false, err
@@ -157,7 +159,8 @@ func beneath(path string) (*os.File, error) {
 	return nil, honeyant.E(op, kindOfOS(err), path, err)
 }
 
-// seize makes a bare directory immutable and marks it as ours. One that was immutable already stays as it is.
+// seize makes a bare directory immutable and marks it as ours. One that was immutable already stays
+// as it is.
 func seize(dir *os.File) error {
 	fd := int(dir.Fd())
 	flags, err := unix.IoctlGetUint32(fd, unix.FS_IOC_GETFLAGS)
@@ -173,7 +176,7 @@ func seize(dir *os.File) error {
 	return nil
 }
 
-// release undoes seize, and tells whether there was anything to undo.
+// release undoes seize, and reports whether there was anything to undo.
 func release(dir *os.File) (seized bool, err error) {
 	fd := int(dir.Fd())
 	if _, err := unix.Fgetxattr(fd, guardMark, nil); err != nil {
@@ -196,7 +199,8 @@ func setFlags(fd int, flags uint32) error {
 	return unix.IoctlSetPointerInt(fd, unix.FS_IOC_SETFLAGS, int(flags))
 }
 
-// Beneath names up to most of what lies hidden below a mount: it was written there before the mount point was guarded.
+// Beneath names up to most of what lies hidden below a mount: it was written there before the mount
+// point was guarded.
 func Beneath(path string, most int) []string {
 	path, err := canonical(path)
 	if err != nil {
@@ -207,7 +211,7 @@ func Beneath(path string, most int) []string {
 		return nil
 	}
 	defer dir.Close()
-	names, _ := dir.Readdirnames(most) // what can not be read can not be told of
+	names, _ := dir.Readdirnames(most) // what cannot be read cannot be told of
 	slices.Sort(names)
 	return names
 }

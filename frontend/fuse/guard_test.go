@@ -43,8 +43,8 @@ func flagsOf(t *testing.T, dir string) uint32 {
 	return flags
 }
 
-// A guarded mount point is the volume or an error: while no daemon serves it, after a restart of the machine, and with old
-// files below it. Unmount gives the directory back as it was.
+// A guarded mount point is the volume or an error: while no daemon serves it, after a restart of
+// the machine, and with old files below it. Unmount gives the directory back as it was.
 func TestGuardedMountPoint(t *testing.T) {
 	needFuse(t)
 	cluster := volumetest.NewCluster(t, 1, 1<<30)
@@ -192,7 +192,8 @@ func TestGuardKeepsOthersFlags(t *testing.T) {
 	}
 }
 
-// The first version leaves the bare directory open when its daemon ends: before that it is sealed, and Unmount opens it again.
+// The first version leaves the bare directory open when its daemon ends: before that it is sealed,
+// and Unmount opens it again.
 func TestSealBelowAMount(t *testing.T) {
 	needFuse(t)
 	volume := volumetest.NewCluster(t, 1, 1<<30).Open(t, nil)

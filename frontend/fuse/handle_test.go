@@ -10,8 +10,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// TestHandlesOutliveTheMount: a file handle is good at another mount of the volume, whose kernel has never heard of the inode, wherever
-// the file is now, and until it is deleted.
+// TestHandlesOutliveTheMount: a file handle is good at another mount of the volume, whose kernel
+// has never heard of the inode, wherever the file is now, and until it is deleted.
 func TestHandlesOutliveTheMount(t *testing.T) {
 	d := serve(t, 2, one)
 	there, err := unix.Open(d.paths[1], unix.O_RDONLY|unix.O_DIRECTORY, 0)

@@ -13,7 +13,8 @@ const (
 	nameEpochs = "6.16"
 )
 
-// OldKernel says what there is to know about a kernel that is older than those that mounts are made for; empty: it is not.
+// OldKernel says what there is to know about a kernel that is older than those that mounts are made
+// for; empty: it is not.
 func OldKernel() string {
 	if release := linux(); !atLeast(release, oldestLinux) {
 		return fmt.Sprintf("Linux %s is older than %s, the oldest that mounts are made for: they work, but the kernel keeps no attributes, and nobody tests it", release, oldestLinux)
@@ -30,7 +31,8 @@ func linux() string {
 	return unix.ByteSliceToString(u.Release[:])
 }
 
-// atLeast compares the first two numbers of a release with those of a version; a release that has none is as old as can be.
+// atLeast compares the first two numbers of a release with those of a version; a release that has
+// none is as old as can be.
 func atLeast(release, version string) bool {
 	var have, want struct{ major, minor int }
 	if _, err := fmt.Sscanf(release, "%d.%d", &have.major, &have.minor); err != nil {

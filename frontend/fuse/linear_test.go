@@ -10,8 +10,9 @@ import (
 	"github.com/honeyant/honeyant/volume/volumetest"
 )
 
-// TestMountsAreLinearizable: programs on three nodes, each alone for a while now and then, see names, attributes and bytes as if all had been
-// done one after the other, whatever kernels, leases and journals keep, while the quorum fails for a moment at times.
+// TestMountsAreLinearizable: programs on three nodes, each alone for a while now and then, see
+// names, attributes and bytes as if all had been done one after the other, whatever kernels, leases
+// and journals keep, while the quorum fails for a moment at times.
 func TestMountsAreLinearizable(t *testing.T) {
 	d := serve(t, 3)
 	seed := rand.Uint64()

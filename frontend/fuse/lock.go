@@ -69,7 +69,7 @@ func (fs *FS) setLock(c *call, in *gofuse.LkIn, wait bool) gofuse.Status {
 	}
 	if h, ok := fs.files.get(in.Fh); ok {
 		fs.lockedBy(h, in.Owner)
-		if h.eager {
+		if h.noFlush {
 			fs.lockable.add(ino)
 		}
 	}
@@ -85,9 +85,10 @@ func (fs *FS) setLock(c *call, in *gofuse.LkIn, wait bool) gofuse.Status {
 	return status(fs.volume.SetLock(c.ctx, ino, lock, true))
 }
 
-// The owner of a POSIX lock is a process, which gives its locks back with the FLUSH of each close, or an open file (F_OFD_SETLK), for which
-// the kernel sends nothing but RELEASE. Nothing else tells the two apart. So a handle knows who has locked through it, and has not
-// closed it since: whoever is left at RELEASE has had no FLUSH.
+// The owner of a POSIX lock is a process, which gives its locks back with the FLUSH of each close,
+// or an open file (F_OFD_SETLK), for which the kernel sends nothing but RELEASE. Nothing else tells
+// the two apart. So a handle knows who has locked through it, and has not closed it since: whoever
+// is left at RELEASE has had no FLUSH.
 
 // lockedBy notes who asks for a POSIX lock through the file.
 func (fs *FS) lockedBy(h *handle, owner uint64) {
@@ -122,9 +123,9 @@ func (fs *FS) giveBackLocks(c *call, h *handle) {
 	}
 }
 
-// lockable remembers files that were locked through a descriptor without FLUSH: whoever locked one is likely to do so
-// again, and the next descriptors get FLUSH, so that closing them gives their locks back. It is a guess that costs a request,
-// and is forgotten now and then.
+// lockable remembers files that were locked through a descriptor without FLUSH: whoever locked one
+// is likely to do so again, and the next descriptors get FLUSH, so that closing them gives their
+// locks back. It is a guess that costs a request, and is forgotten now and then.
 type lockable struct {
 	mu   sync.Mutex // guards what follows
 	inos map[honeyant.Ino]struct{}

@@ -34,7 +34,8 @@ type MountOptions struct {
 	MaxInflight int
 	// Transport is how requests come; default auto.
 	Transport Transport
-	// Outlive lets the mount go on under the next daemon, if the machine can and Transport is not io_uring; nil: it ends with this one.
+	// Outlive lets the mount go on under the next daemon, if the machine can and Transport is not
+	// io_uring; nil: it ends with this one.
 	Outlive *Outlive
 	Allow   Allow
 	Debug   bool // log each request
@@ -66,7 +67,8 @@ func (o *MountOptions) setDefaults() {
 //   - ATOMIC_O_TRUNC: open(O_TRUNC) is one request.
 //   - SETXATTR_EXT: says when setting an ACL must clear setgid.
 //   - DIRECT_IO_ALLOW_MMAP: O_APPEND files, which are opened FOPEN_DIRECT_IO, can be mapped shared.
-//   - EXPORT_SUPPORT: file handles (name_to_handle_at) are good after the kernel has forgotten the inode: it looks up "." and ".." of it.
+//   - EXPORT_SUPPORT: file handles (name_to_handle_at) are good after the kernel has forgotten the
+//     inode: it looks up "." and ".." of it.
 //   - ASYNC_DIO: O_DIRECT reads and writes of several requests at once.
 const capabilities = gofuse.CAP_DONT_MASK | gofuse.CAP_HANDLE_KILLPRIV_V2 | gofuse.CAP_ATOMIC_O_TRUNC |
 	gofuse.CAP_SETXATTR_EXT | gofuse.CAP_DIRECT_IO_ALLOW_MMAP | gofuse.CAP_EXPORT_SUPPORT | gofuse.CAP_ASYNC_DIO
@@ -187,7 +189,7 @@ func connect(fs *FS, path string, o MountOptions) (c *Connection, stop func(), e
 	if fs.options.KernelCache { // before the first request, which may be answered before Connect returns
 		o.plus = atLeast(linux(), nameEpochs)
 		var through func(context.Context) context.Context
-		through, forget = fs.volume.Keep(fs.kept.drop)
+		through, forget = fs.volume.Keep(fs.cache.invalidate)
 		fs.root = through(fs.root)
 	}
 	with := ConnectOptions{Transport: o.Transport, Allow: o.Allow, Notices: fs.options.KernelCache, Offered: fs.offered, Gone: fs.interruptAll, Outlive: o.Outlive, Log: o.Log}
@@ -224,9 +226,9 @@ func (m *Mount) serve() {
 			select {
 			case <-tick.C:
 				m.fs.Sweep()
-				m.fs.kept.prune()
+				m.fs.cache.prune()
 				if n%lookEvery == 0 {
-					m.fs.kept.look()
+					m.fs.cache.checkSubmounts()
 				}
 			case <-stop:
 				return
@@ -249,7 +251,7 @@ func (m *Mount) settle(o MountOptions) error {
 	bdi := fmt.Sprintf("/sys/class/bdi/0:%d/read_ahead_kb", m.minor)
 	if err := os.WriteFile(bdi, []byte(strconv.Itoa(o.ReadAheadKB)), 0); err != nil {
 		// Only slower: 128 KiB reads. Containers often have /sys read-only.
-		m.log.Warn("fuse: can not set read-ahead", "file", bdi, "error", err)
+		m.log.Warn("fuse: cannot set read-ahead", "file", bdi, "error", err)
 	}
 	return nil
 }
@@ -260,7 +262,8 @@ func (m *Mount) Transport() Transport { return m.server.Transport }
 // Path is where it is mounted.
 func (m *Mount) Path() string { return m.path }
 
-// Mounted tells whether it is in the mount table: umount(8) takes it off while programs, or other mount namespaces, may still use it.
+// Mounted reports whether it is in the mount table: umount(8) takes it off while programs, or other
+// mount namespaces, may still use it.
 func (m *Mount) Mounted() bool {
 	all, err := mountinfo.Read()
 	return err != nil || slices.ContainsFunc(all, func(e mountinfo.Mount) bool { return e.Point == m.path && ours(e) && e.Minor == m.minor })
@@ -313,8 +316,9 @@ func (m *Mount) end() error {
 	return flushed
 }
 
-// elsewhere is how long after it was unmounted a connection ends by itself, if no other mount namespace has a copy of the
-// mount, as those have that were made by unshare(2), or ip netns exec, where propagation is private.
+// elsewhere is how long after it was unmounted a connection ends by itself, if no other mount
+// namespace has a copy of the mount, as those have that were made by unshare(2), or ip netns exec,
+// where propagation is private.
 const elsewhere = time.Second
 
 func (m *Mount) waitFor(ctx context.Context, d time.Duration) error {
@@ -335,7 +339,7 @@ func (m *Mount) detach(ctx context.Context) error {
 	if umount(ctx, m.path, 0) == nil {
 		return nil
 	}
-	// Busy, or no answer. MNT_FORCE aborts the connection, so that this can not hang.
+	// Busy, or no answer. MNT_FORCE aborts the connection, so that this cannot hang.
 	if umount(ctx, m.path, unix.MNT_FORCE|unix.MNT_DETACH) == nil && os.Geteuid() == 0 {
 		return nil
 	}
@@ -362,10 +366,10 @@ func clearDead(ctx context.Context, path string, guarded bool, log *slog.Logger)
 		switch {
 		case errors.Is(err, unix.ENOTCONN):
 			if e.Source != guardSource {
-				log.Warn("fuse: taking away what a dead daemon left mounted", "path", path)
+				log.Warn("fuse: removing the stale mount of a dead daemon", "path", path)
 			}
 			if err := umount(ctx, path, unix.MNT_DETACH); err != nil {
-				return honeyant.E("fuse.Mount", kindOfOS(err), path, fmt.Errorf("a dead mount can not be taken away: %w", err))
+				return honeyant.E("fuse.Mount", kindOfOS(err), path, fmt.Errorf("a dead mount cannot be taken away: %w", err))
 			}
 		case errors.Is(err, context.DeadlineExceeded):
 			return honeyant.E("fuse.Mount", honeyant.Exist, path, fmt.Errorf("a volume is mounted here and its daemon does not answer; end it or run: honeyant umount %s", path))

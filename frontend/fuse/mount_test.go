@@ -554,7 +554,8 @@ func increment(path string, n int) error {
 	return nil
 }
 
-// O_APPEND can be set and taken away while a file is open: each write goes where the flag of that moment says.
+// O_APPEND can be set and taken away while a file is open: each write goes where the flag of that
+// moment says.
 func TestAppendFlagChangesWhileOpen(t *testing.T) {
 	name := filepath.Join(serve(t, 1).paths[0], "f")
 	set := func(f *os.File, flags int) {

@@ -12,8 +12,8 @@ import (
 	"github.com/honeyant/honeyant/meta"
 )
 
-// An inode that the kernel knows under another name is answered with a stand-in until the kernel asks about it, unless that kernel has
-// moved it itself, or there are several names.
+// An inode that the kernel knows under another name is answered with a stand-in until the kernel
+// asks about it, unless that kernel has moved it itself, or there are several names.
 func TestStandInForWhatOthersHaveMoved(t *testing.T) {
 	fs, k := newDirect(t)
 	root := gofuse.InHeader{NodeId: uint64(honeyant.RootIno)}
@@ -49,7 +49,8 @@ func TestStandInForWhatOthersHaveMoved(t *testing.T) {
 		t.Errorf("then the name is answered with node %#x", got)
 	}
 
-	// What is deleted by a name that is answered with a stand-in: the kernel knows the inode itself, too.
+	// What is deleted by a name that is answered with a stand-in: the kernel knows the inode
+	// itself, too.
 	gone := create(t, fs, "gone", syscall.O_WRONLY).NodeId
 	moved.OldName, moved.NewName = "gone", "away"
 	if err := fs.volume.Rename(t.Context(), moved); err != nil {

@@ -10,7 +10,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// TestOneWorkerTakesAJob: programs on two nodes claim jobs by renaming them to the same name, and only one of them is told that it has got it.
+// TestOneWorkerTakesAJob: programs on two nodes claim jobs by renaming them to the same name, and
+// only one of them is told that it has got it.
 func TestOneWorkerTakesAJob(t *testing.T) {
 	d := serve(t, 2)
 	const jobs = 200

@@ -31,7 +31,7 @@ func (fs *FS) Lookup(cancel <-chan struct{}, h *gofuse.InHeader, name string, ou
 	if name == "." || name == ".." {
 		return fs.byNumber(c, parent, name, out)
 	}
-	since := fs.kept.begin()
+	since := fs.cache.begin()
 	a, err := fs.volume.Lookup(c.ctx, parent, name)
 	if err != nil {
 		if d := keptNothing(err, func() time.Duration { return fs.keepName(parent, name, 0, since) }); d > 0 {
@@ -41,17 +41,18 @@ func (fs *FS) Lookup(cancel <-chan struct{}, h *gofuse.InHeader, name string, ou
 		}
 		return status(c.told(err))
 	}
-	fs.kept.searched(parent)
+	fs.cache.searched(parent)
 	if fs.names.moved(&a, parent, name) {
 		fs.standInFor(&a, out)
 		return gofuse.OK
 	}
 	fs.entry(&a, out)
-	fs.keepEntry(out, &a, parent, name, since, asker{since: since, thread: h.Pid})
+	fs.keepEntry(out, &a, parent, name, since, requester{since: since, thread: h.Pid})
 	return gofuse.OK
 }
 
-// byNumber finds an inode, or the directory of one, for a program that has a file handle of it (open_by_handle_at).
+// byNumber finds an inode, or the directory of one, for a program that has a file handle of it
+// (open_by_handle_at).
 func (fs *FS) byNumber(c *call, ino honeyant.Ino, name string, out *gofuse.EntryOut) gofuse.Status {
 	find := func() (honeyant.Attr, error) { return fs.volume.Lookup(c.ctx, ino, name) }
 	if name == "." { // files have none
@@ -65,29 +66,34 @@ func (fs *FS) byNumber(c *call, ino honeyant.Ino, name string, out *gofuse.Entry
 	return gofuse.OK
 }
 
-// keepName tells how long the kernel may take it for certain that a name stands for ino, 0: for nothing.
+// keepName tells how long the kernel may take it for certain that a name stands for ino, 0: for
+// nothing.
 func (fs *FS) keepName(parent honeyant.Ino, name string, ino honeyant.Ino, since uint64) time.Duration {
-	return fs.kept.name(parent, since, func() time.Duration { return fs.volume.NameLease(parent, name, ino) })
+	return fs.cache.name(parent, since, func() time.Duration { return fs.volume.NameLease(parent, name, ino) })
 }
 
 // keepAttr is keepName for attributes.
-func (fs *FS) keepAttr(a *honeyant.Attr, from asker) time.Duration {
-	return fs.kept.attr(a.Ino, from, func() time.Duration { return fs.volume.AttrLease(a) })
+func (fs *FS) keepAttr(a *honeyant.Attr, from requester) time.Duration {
+	return fs.cache.attr(a.Ino, from, func() time.Duration { return fs.volume.AttrLease(a) })
 }
 
-// keepEntry tells how long the kernel may keep a name that was found in a directory by a request that began at since, and the attributes of what
-// it stands for. If it may keep names, but not this one, it forgets the inode with its last close: attributes would only have to be taken back.
-func (fs *FS) keepEntry(out *gofuse.EntryOut, a *honeyant.Attr, dir honeyant.Ino, name string, since uint64, from asker) {
+// keepEntry tells how long the kernel may keep a name that was found in a directory by a request
+// that began at since, and the attributes of what it stands for. If it may keep names, but not this
+// one, it forgets the inode with its last close: attributes would only have to be taken back.
+func (fs *FS) keepEntry(out *gofuse.EntryOut, a *honeyant.Attr, dir honeyant.Ino, name string, since uint64, from requester) {
 	left := fs.keepName(dir, name, a.Ino, since)
 	out.SetEntryTimeout(left)
-	if from.finds = true; left > 0 || !fs.kept.namesOn.Load() {
+	if from.finds = true; left > 0 || !fs.cache.namesOn.Load() {
 		out.SetAttrTimeout(fs.keepAttr(a, from))
 	}
 }
 
-// maker is a thread that has just made an inode. Its making has dropped what was told before, itself included; but what
-// comes after it either finds other attributes, or is dropped from now on.
-func (fs *FS) maker(thread uint32) asker { return asker{since: fs.kept.begin(), thread: thread} }
+// maker is a thread that has just made an inode. Its making has dropped what was told before,
+// itself included; but what comes after it either finds other attributes, or is dropped from now
+// on.
+func (fs *FS) maker(thread uint32) requester {
+	return requester{since: fs.cache.begin(), thread: thread}
+}
 
 // keptNothing tells how long the kernel may take it for certain that there is no such name.
 func keptNothing(err error, keep func() time.Duration) time.Duration {
@@ -126,7 +132,7 @@ func (fs *FS) make(cancel <-chan struct{}, h *gofuse.InHeader, n volume.NewNode,
 		return fs.madeBefore(c, ino, out)
 	}
 	n.Parent, n.UID, n.GID = honeyant.Ino(h.NodeId), h.Uid, h.Gid
-	since := fs.kept.begin()
+	since := fs.cache.begin()
 	a, err := fs.volume.Make(c.ctx, n)
 	if err != nil {
 		return status(err)
@@ -195,7 +201,8 @@ func (fs *FS) Rmdir(cancel <-chan struct{}, h *gofuse.InHeader, name string) gof
 	return status(fs.volume.Rmdir(c.ctx, honeyant.Ino(h.NodeId), name))
 }
 
-// Rename moves a name. Of the flags only RENAME_NOREPLACE and RENAME_WHITEOUT could come together, which nobody needs.
+// Rename moves a name. Of the flags only RENAME_NOREPLACE and RENAME_WHITEOUT could come together,
+// which nobody needs.
 func (fs *FS) Rename(cancel <-chan struct{}, in *gofuse.RenameIn, oldName, newName string) gofuse.Status {
 	c := fs.begin(cancel, &in.InHeader)
 	defer c.done()

@@ -16,8 +16,9 @@ import (
 	"github.com/honeyant/honeyant/volume"
 )
 
-// What the kernel knows of a mount beside inode numbers are the numbers of open files and directories. The ledger has them, so that the next
-// daemon can open the same again (doc/format/ledger.md).
+// What the kernel knows of a mount beside inode numbers are the numbers of open files and
+// directories. The ledger has them, so that the next daemon can open the same again
+// (doc/format/ledger.md).
 
 // Kinds of notes in the ledger.
 const (
@@ -101,7 +102,7 @@ func (fs *FS) noteFile(h *handle) {
 		bit uint32
 	}{
 		{f.Read, fileRead}, {f.Write, fileWrite}, {f.Append, fileAppend}, {f.Sync, fileSync}, {f.Direct, fileDirect},
-		{h.direct, filePast}, {h.eager, fileEager}, {unnamed, fileUnnamed},
+		{h.direct, filePast}, {h.noFlush, fileEager}, {unnamed, fileUnnamed},
 	} {
 		if b.set {
 			n.flags |= b.bit
@@ -117,7 +118,8 @@ func (fs *FS) noteDir(number uint64, ino honeyant.Ino) {
 // atOnce is how many files are opened again at the same time.
 const atOnce = 32
 
-// takeOver opens what the kernel has open. Files and directories that are gone are Stale from now on; other errors leave it undone.
+// takeOver opens what the kernel has open. Files and directories that are gone are Stale from now
+// on; other errors leave it undone.
 func (fs *FS) takeOver(ctx context.Context) error {
 	var group errgroup.Group
 	group.SetLimit(atOnce)
@@ -151,7 +153,7 @@ func (fs *FS) reopenFile(ctx context.Context, number uint64, value []byte) error
 	if has(fileUnnamed) {
 		fs.unnamed.Store(n.ino, nil)
 	}
-	h := &handle{File: f, direct: has(filePast), eager: has(fileEager), owners: n.owners, request: n.request}
+	h := &handle{File: f, direct: has(filePast), noFlush: has(fileEager), owners: n.owners, request: n.request}
 	fs.admit(h)
 	h.number = number
 	fs.files.put(number, h)
@@ -181,7 +183,8 @@ func vanished(err error) bool {
 	return errors.Is(err, honeyant.NotExist) || errors.Is(err, honeyant.Stale)
 }
 
-// noHandle is the answer to who speaks of something that is not open here: after the daemon has changed it may have gone meanwhile.
+// noHandle is the answer to who speaks of something that is not open here: after the daemon has
+// changed it may have gone meanwhile.
 func (fs *FS) noHandle() gofuse.Status {
 	if fs.relisted.on {
 		return gofuse.Status(syscall.ESTALE)
@@ -189,8 +192,8 @@ func (fs *FS) noHandle() gofuse.Status {
 	return gofuse.EBADF
 }
 
-// relisted are the directories that were opened since this process took a mount over: of others the kernel may keep listings that an
-// earlier one had given it.
+// relisted are the directories that were opened since this process took a mount over: of others the
+// kernel may keep listings that an earlier one had given it.
 type relisted struct {
 	on bool // it was taken over
 
@@ -198,7 +201,7 @@ type relisted struct {
 	dirs map[honeyant.Ino]struct{}
 }
 
-// first tells whether the kernel may have a listing that nobody vouches for.
+// first reports whether the kernel may have a listing that nobody vouches for.
 func (r *relisted) first(ino honeyant.Ino) bool {
 	if !r.on {
 		return false
@@ -208,7 +211,7 @@ func (r *relisted) first(ino honeyant.Ino) bool {
 	if _, known := r.dirs[ino]; known {
 		return false
 	}
-	if r.dirs == nil || len(r.dirs) >= keptMost {
+	if r.dirs == nil || len(r.dirs) >= maxCached {
 		r.dirs = map[honeyant.Ino]struct{}{}
 	}
 	r.dirs[ino] = struct{}{}

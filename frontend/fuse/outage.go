@@ -8,16 +8,18 @@ import (
 	"github.com/honeyant/honeyant"
 )
 
-// outage remembers which threads were just told that the cluster is out of reach. The kernel takes an error as the answer
-// to a name that it knows for a reason to look the name up again, so one stat(2) would wait for the deadline two or three
-// times: what a thread looks at right after such an answer gets only what memory knows. Safe for concurrent use.
+// outage remembers which threads were just told that the cluster is out of reach. The kernel takes
+// an error as the answer to a name that it knows for a reason to look the name up again, so one
+// stat(2) would wait for the deadline two or three times: what a thread looks at right after such
+// an answer gets only what memory knows. Safe for concurrent use.
 type outage struct {
 	mu   sync.Mutex // guards told
 	told map[uint32]time.Time
 }
 
 const (
-	// sameWait is within how long after such an answer a request counts as part of the same system call.
+	// sameWait is within how long after such an answer a request counts as part of the same system
+	// call.
 	sameWait = 100 * time.Millisecond
 	maxTold  = 1024
 )
@@ -38,7 +40,7 @@ func (o *outage) tell(thread uint32, err error) {
 	o.told[thread] = time.Now()
 }
 
-// waited tells whether the thread has just waited in vain.
+// waited reports whether the thread has just waited in vain.
 func (o *outage) waited(thread uint32) bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -50,7 +52,8 @@ func (o *outage) waited(thread uint32) bool {
 	return ok
 }
 
-// looks makes the call one that only looks, and so does not wait again if its program has just waited in vain.
+// looks makes the call one that only looks, and so does not wait again if its program has just
+// waited in vain.
 func (c *call) looks() {
 	if c.fs.outage.waited(c.thread) {
 		ctx, end := context.WithDeadline(c.ctx, time.Now())

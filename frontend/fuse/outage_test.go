@@ -12,7 +12,8 @@ import (
 	"github.com/honeyant/honeyant/volume/volumetest"
 )
 
-// A system call for which the kernel asks three times waits for an unreachable cluster once; the next one waits again.
+// A system call for which the kernel asks three times waits for an unreachable cluster once; the
+// next one waits again.
 func TestOneWaitForACallThatAsksAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const deadline = 6 * time.Second

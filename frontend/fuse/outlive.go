@@ -15,13 +15,15 @@ import (
 	"github.com/honeyant/honeyant/rpc/wire"
 )
 
-// A connection ends, and everybody on the mount gets ENOTCONN, when nobody has its descriptor any more. So a mount outlives its daemon if
-// another process keeps the descriptor until the next daemon comes: calls wait meanwhile. What the kernel has open is in the ledger; inode
-// numbers are the colony's, and need no memory.
+// A connection ends, and everybody on the mount gets ENOTCONN, when nobody has its descriptor any
+// more. So a mount outlives its daemon if another process keeps the descriptor until the next
+// daemon comes: calls wait meanwhile. What the kernel has open is in the ledger; inode numbers are
+// the colony's, and need no memory.
 //
-// Requests that the dead daemon had taken and not answered are sent again when the next one asks for it, which Linux can since 6.9. Over
-// io_uring it cannot: an entry whose thread ends with a request in it keeps that for as long as the connection lasts
-// (fuse_uring_send_in_task in fs/fuse/dev_uring.c), and its program waits for ever. So these connections use /dev/fuse.
+// Requests that the dead daemon had taken and not answered are sent again when the next one asks
+// for it, which Linux can since 6.9. Over io_uring it cannot: an entry whose thread ends with a
+// request in it keeps that for as long as the connection lasts (fuse_uring_send_in_task in
+// fs/fuse/dev_uring.c), and its program waits for ever. So these connections use /dev/fuse.
 
 // resends is the first Linux that sends requests again.
 const resends = "6.9"
@@ -33,7 +35,8 @@ type Outlive struct {
 	Hold func(path string, connection uint32, fd int) error
 }
 
-// CanOutlive tells why a mount of this process cannot outlive it; nil: it can, if somebody holds it.
+// CanOutlive tells why a mount of this process cannot outlive it; nil: it can, if somebody holds
+// it.
 func CanOutlive() error {
 	if !atLeast(linux(), resends) {
 		return fmt.Errorf("the kernel is Linux %s, and only %s sends requests again", linux(), resends)
@@ -91,7 +94,8 @@ type Held struct {
 	note       mountNote
 }
 
-// FindHeld tells of a mount whose connection was held. The descriptor is the Held's unless this fails.
+// FindHeld tells of a mount whose connection was held. The descriptor is the Held's unless this
+// fails.
 func FindHeld(l *ledger.Ledger, connection uint32, fd int) (*Held, error) {
 	h := &Held{connection: connection, fd: fd}
 	for _, value := range l.All(noteMount, connection) {
@@ -118,14 +122,15 @@ func (h *Held) Open(l *ledger.Ledger) (all []honeyant.Ino) {
 	return all
 }
 
-// Mounted tells whether it is still where it was.
+// Mounted reports whether it is still where it was.
 func (h *Held) Mounted() bool {
 	e, mounted, err := topmost(h.Path)
 	return err == nil && mounted && ours(e) && e.Minor == h.connection
 }
 
-// Resume goes on with a mount. When it returns, all is open that was, and requests are answered; opened is called between the two.
-// After an error the mount is as it was, to be resumed again or dropped.
+// Resume goes on with a mount. When it returns, all is open that was, and requests are answered;
+// opened is called between the two. After an error the mount is as it was, to be resumed again or
+// dropped.
 func Resume(ctx context.Context, fs *FS, h *Held, o MountOptions, opened func()) (*Mount, error) {
 	const op = "fuse.Resume"
 	o.setDefaults()
@@ -168,7 +173,7 @@ func (fs *FS) keepAgain(fd int, path string, log *slog.Logger) (stop func(), err
 	if !fs.options.KernelCache {
 		return func() {}, nil
 	}
-	through, forget := fs.volume.Keep(fs.kept.drop)
+	through, forget := fs.volume.Keep(fs.cache.invalidate)
 	fs.root = through(fs.root)
 	if stop, err = fs.keep(fd, path, forget, log); err != nil {
 		forget()
@@ -176,9 +181,10 @@ func (fs *FS) keepAgain(fd int, path string, log *slog.Logger) (stop func(), err
 	return stop, err
 }
 
-// Leave stops answering, so that another daemon can go on: what was asked for by then is answered, but for waits for locks, which are
-// asked for again. The kernel has forgotten what it was let keep. Nothing is unmounted. An error says that some was left unanswered, or that
-// nobody holds the mount.
+// Leave stops answering, so that another daemon can go on: what was asked for by then is answered,
+// but for waits for locks, which are asked for again. The kernel has forgotten what it was let
+// keep. Nothing is unmounted. An error says that some was left unanswered, or that nobody holds the
+// mount.
 func (m *Mount) Leave(ctx context.Context) error {
 	if m.server.leave == nil {
 		return honeyant.E("fuse.Leave", honeyant.Unsupported, m.path, errors.New("nobody holds its connection"))
@@ -194,5 +200,5 @@ func (m *Mount) Leave(ctx context.Context) error {
 	return err
 }
 
-// CanLeave tells whether somebody holds the connection.
+// CanLeave reports whether somebody holds the connection.
 func (m *Mount) CanLeave() bool { return m.server.leave != nil }

@@ -11,8 +11,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// TestUpperDirectoryOfOverlay: overlayfs, as Docker and Podman use it, keeps changed files on a mount, and what was deleted stays
-// deleted when it is mounted again.
+// TestUpperDirectoryOfOverlay: overlayfs, as Docker and Podman use it, keeps changed files on a
+// mount, and what was deleted stays deleted when it is mounted again.
 func TestUpperDirectoryOfOverlay(t *testing.T) {
 	if raw, err := os.ReadFile("/proc/filesystems"); err != nil || !strings.Contains(string(raw), "\toverlay\n") {
 		t.Skip("this kernel has no overlayfs")

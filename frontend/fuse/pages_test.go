@@ -17,7 +17,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// A file that is opened again unchanged is read from the kernel's pages; what was closed anywhere is seen by the next open.
+// A file that is opened again unchanged is read from the kernel's pages; what was closed anywhere
+// is seen by the next open.
 func TestPagesAreKept(t *testing.T) {
 	for _, mode := range []struct {
 		name string
@@ -84,8 +85,8 @@ func TestPagesAreKept(t *testing.T) {
 	}
 }
 
-// Many read single pages of a file, through all mounts, while it is rewritten, cut and lengthened through one or the other: whoever opens
-// it sees what was closed before.
+// Many read single pages of a file, through all mounts, while it is rewritten, cut and lengthened
+// through one or the other: whoever opens it sees what was closed before.
 func TestPagesAreNeverOld(t *testing.T) {
 	for _, mode := range []struct {
 		name string
@@ -188,8 +189,9 @@ func TestPagesAreNeverOld(t *testing.T) {
 	}
 }
 
-// TestWritesPastThePages writes a file through descriptors that only write, or append, while others read it through theirs,
-// on the same machine, at all times: what a write has answered is what the next read sees.
+// TestWritesPastThePages writes a file through descriptors that only write, or append, while others
+// read it through theirs, on the same machine, at all times: what a write has answered is what the
+// next read sees.
 func TestWritesPastThePages(t *testing.T) {
 	for _, mode := range []struct {
 		name  string

@@ -10,8 +10,9 @@ import (
 	"github.com/honeyant/honeyant/volume"
 )
 
-// The kernel sends requests again that a daemon had taken when it died. It may have carried them out: of each change the volume's journal knows
-// the request, and each open file its own, so that nothing is made or opened twice.
+// The kernel sends requests again that a daemon had taken when it died. It may have carried them
+// out: of each change the volume's journal knows the request, and each open file its own, so that
+// nothing is made or opened twice.
 
 // sentAgain is FUSE_UNIQUE_RESEND in a request's number.
 const sentAgain = 1 << 63
@@ -24,7 +25,8 @@ func (c *call) number() uint64 {
 	return uint64(c.fs.notes.of)<<48 + c.unique&^sentAgain
 }
 
-// doneBefore reports whether an earlier daemon has carried the request out, and which inode that made, 0 for none.
+// doneBefore reports whether an earlier daemon has carried the request out, and which inode that
+// made, 0 for none.
 func (c *call) doneBefore() (made honeyant.Ino, ok bool) {
 	if c.unique&sentAgain == 0 || c.fs.notes == nil {
 		return 0, false
@@ -58,7 +60,8 @@ func (fs *FS) openedBefore(c *call, out *gofuse.OpenOut) (h *handle, ok bool) {
 	return h, true
 }
 
-// appendedBefore reports whether an append is in the file already, where the kernel has seen its end.
+// appendedBefore reports whether an append is in the file already, where the kernel has seen its
+// end.
 func (c *call) appendedBefore(h *handle, data []byte, off int64) bool {
 	if c.unique&sentAgain == 0 {
 		return false

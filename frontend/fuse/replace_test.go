@@ -10,8 +10,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Who opens, looks at or changes a name that another program of the same machine replaces finds the old file or the new one. If it is
-// removed and made again, the name may be missing in between, and nothing else.
+// Who opens, looks at or changes a name that another program of the same machine replaces finds the
+// old file or the new one. If it is removed and made again, the name may be missing in between, and
+// nothing else.
 func TestReplacedNamesAreThere(t *testing.T) {
 	replace := map[string]func(name, next string) error{
 		"rename": func(name, next string) error {

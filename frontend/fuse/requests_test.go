@@ -25,7 +25,8 @@ type step struct {
 	run  func() error
 }
 
-// steps are on a directory prepared by prepare, and leave it as it was but for "large2"; fd is a file of 8 KiB in it.
+// steps are on a directory prepared by prepare, and leave it as it was but for "large2"; fd is a
+// file of 8 KiB in it.
 func steps(dir string, fd int) []step {
 	at := func(name string) string { return filepath.Join(dir, name) }
 	readAll := func(name string) error { _, err := os.ReadFile(at(name)); return err }
@@ -83,7 +84,8 @@ func steps(dir string, fd int) []step {
 	}
 }
 
-// largest is what one READ or WRITE carries at most, in bytes: over io_uring the memory for requests is shared out among the CPUs.
+// largest is what one READ or WRITE carries at most, in bytes: over io_uring the memory for
+// requests is shared out among the CPUs.
 func largest() int {
 	if transport() == fuse.TransportURing {
 		return 64 << 10
@@ -122,8 +124,8 @@ func settled(all map[string]int) (total int, text string) {
 	return total, strings.Join(parts, ", ")
 }
 
-// TestRequestsPerOperation counts what the kernel asks for, all of which reaches the volume, and fails if it
-// becomes more.
+// TestRequestsPerOperation counts what the kernel asks for, all of which reaches the volume, and
+// fails if it becomes more.
 func TestRequestsPerOperation(t *testing.T) {
 	for _, mode := range []struct {
 		name string

@@ -16,11 +16,12 @@ import (
 	"github.com/honeyant/honeyant/internal/turn"
 )
 
-// server answers the requests of a connection over /dev/fuse that outlives it: it can stop taking requests, and leave those that it has
-// not answered to the next one, which has the kernel send them again (FUSE_NOTIFY_RESEND). go-fuse's reads its own INIT, and ends with
-// the connection only.
+// server answers the requests of a connection over /dev/fuse that outlives it: it can stop taking
+// requests, and leave those that it has not answered to the next one, which has the kernel send
+// them again (FUSE_NOTIFY_RESEND). go-fuse's reads its own INIT, and ends with the connection only.
 //
-// Answering where the request was read spares waking another thread, so each goroutine that has read one sees to it that another reads.
+// Answering where the request was read spares waking another thread, so each goroutine that has
+// read one sees to it that another reads.
 type server struct {
 	fd       int
 	maxWrite int
@@ -83,8 +84,9 @@ func newServer(fd int, fs gofuse.RawFileSystem, with *gofuse.MountOptions, gone 
 // largeRequest is what the kernel wants to see room for.
 func largeRequest(maxWrite int) int { return maxWrite + 4096 }
 
-// large is room for requests with data. If a page of it is not there when the kernel copies a request, and the process is being killed, the
-// program gets EIO, so all of them are made at once, and the same few are used again and again.
+// large is room for requests with data. If a page of it is not there when the kernel copies a
+// request, and the process is being killed, the program gets EIO, so all of them are made at once,
+// and the same few are used again and again.
 type large struct {
 	size int
 	room turn.Turn
@@ -117,7 +119,7 @@ func (l *large) end() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, b := range l.free {
-		_ = unix.Munmap(b) // can not fail: it is what Mmap gave
+		_ = unix.Munmap(b) // cannot fail: it is what Mmap gave
 	}
 	l.free = nil
 }
@@ -163,7 +165,8 @@ func (s *server) resend() error {
 	return s.write(unsafe.Slice((*byte)(unsafe.Pointer(&h)), h.length))
 }
 
-// serve returns when the connection has ended and all requests have been answered, or when it is left.
+// serve returns when the connection has ended and all requests have been answered, or when it is
+// left.
 func (s *server) serve() {
 	s.waiting.Add(1)
 	s.loops.Go(s.loop)
@@ -183,9 +186,10 @@ func (s *server) serve() {
 
 func (s *server) end() { s.endOnce.Do(func() { close(s.over) }) }
 
-// leave stops taking requests, and returns when all that were taken have been answered, but for those that wait for locks: from then
-// on nothing is answered. If ctx ends before that the rest stays unanswered, too, and is told. The descriptor stays open, with threads
-// that read it: the process has to end before another one goes on.
+// leave stops taking requests, and returns when all that were taken have been answered, but for
+// those that wait for locks: from then on nothing is answered. If ctx ends before that the rest
+// stays unanswered, too, and is told. The descriptor stays open, with threads that read it: the
+// process has to end before another one goes on.
 func (s *server) leave(ctx context.Context) error {
 	s.mu.Lock()
 	s.leaving = true
@@ -262,7 +266,8 @@ func (s *server) begin(op uint32) bool {
 	return true
 }
 
-// next reads a request. One without much data is moved out of the way of those with more; large is else to be given back.
+// next reads a request. One without much data is moved out of the way of those with more; large is
+// else to be given back.
 func (s *server) next(w *worker) (request, large []byte, err error) {
 	if large, err = s.large.take(); err != nil {
 		return nil, nil, err
@@ -311,7 +316,8 @@ func (s *server) answer(w *worker, op uint32, request []byte) {
 	if s.mute {
 		return
 	}
-	// ENOENT: its program was killed, or an INTERRUPT came too late; ENODEV: the connection has ended.
+	// ENOENT: its program was killed, or an INTERRUPT came too late; ENODEV: the connection has
+	// ended.
 	if err := s.write((*out)[:n]); err != nil && err != unix.ENOENT && err != unix.ENODEV {
 		s.log.Warn("fuse: an answer does not reach the kernel", "opcode", op, "error", err)
 	}

@@ -16,7 +16,8 @@ import (
 	"github.com/honeyant/honeyant/volume/volumetest"
 )
 
-// snapshotOf makes a snapshot "one" of all that there is, in the process of the daemon, and tells its state.
+// snapshotOf makes a snapshot "one" of all that there is, in the process of the daemon, and tells
+// its state.
 func snapshotOf(t *testing.T, c *volumetest.Cluster) string {
 	var g worker.Group
 	defer g.Close()
@@ -39,8 +40,8 @@ func snapshotOf(t *testing.T, c *volumetest.Cluster) string {
 	}
 }
 
-// A person who has deleted everything finds it again below .snapshots, where programs can not harm it, nor come upon it by
-// going through the mount.
+// A person who has deleted everything finds it again below .snapshots, where programs cannot harm
+// it, nor come upon it by going through the mount.
 func TestSnapshotsOnMount(t *testing.T) {
 	d := serve(t, 2)
 	one, two := d.paths[0], d.paths[1]

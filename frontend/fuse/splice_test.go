@@ -25,7 +25,8 @@ func (l *lockedBuffer) Write(p []byte) (int, error) {
 	return l.b.Write(p)
 }
 
-// TestLargeReadsLogNothing: go-fuse tried to splice each answer and logged a line for each MiB read.
+// TestLargeReadsLogNothing: go-fuse tried to splice each answer and logged a line for each MiB
+// read.
 func TestLargeReadsLogNothing(t *testing.T) {
 	needFuse(t)
 	cluster := volumetest.NewCluster(t, 1, 1<<30)
@@ -41,7 +42,8 @@ func TestLargeReadsLogNothing(t *testing.T) {
 	lines.mu.Unlock()
 	path := filepath.Join(m.Path(), "f")
 	data := bytes.Repeat([]byte("honey"), 2<<20)
-	// Not by package os: it would ask the kernel to poll the file, which waits for this very process without letting it go on.
+	// Not by package os: it would ask the kernel to poll the file, which waits for this very
+	// process without letting it go on.
 	fd, err := unix.Open(path, unix.O_CREAT|unix.O_RDWR, 0o644)
 	if err != nil {
 		t.Fatal(err)

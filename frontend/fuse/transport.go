@@ -21,7 +21,8 @@ type Transport string
 const (
 	// TransportAuto takes io_uring where the machine has it, and else the device.
 	TransportAuto Transport = "auto"
-	// TransportURing is FUSE over io_uring: Linux 6.14, root, and a switch of the kernel that is turned on if it is off.
+	// TransportURing is FUSE over io_uring: Linux 6.14, root, and a switch of the kernel that is
+	// turned on if it is off.
 	TransportURing Transport = "uring"
 	// TransportDev is /dev/fuse.
 	TransportDev Transport = "dev"
@@ -49,7 +50,8 @@ func ParseTransport(name string) (Transport, error) {
 	return "", honeyant.E("fuse.ParseTransport", honeyant.Invalid, name, errors.New("want auto, uring or dev"))
 }
 
-// Allow is what programs may do on a mount besides reading and writing files. Only root can allow it.
+// Allow is what programs may do on a mount besides reading and writing files. Only root can allow
+// it.
 type Allow struct {
 	SetUID  bool `json:"suid,omitempty"` // setuid, setgid and file capabilities count
 	Devices bool `json:"dev,omitempty"`  // device files can be opened
@@ -71,12 +73,14 @@ type ConnectOptions struct {
 	Allow     Allow
 	// Notices makes root's connection one that can be written to, for notices to the kernel.
 	Notices bool
-	// Offered is told over io_uring what the kernel can do, before the first request; go-fuse's server tells Init.
+	// Offered is told over io_uring what the kernel can do, before the first request; go-fuse's
+	// server tells Init.
 	Offered func(capabilities uint64)
-	// Gone is called when the connection has ended and requests may still be under way; only over io_uring, where
-	// nobody else would end them early.
+	// Gone is called when the connection has ended and requests may still be under way; only over
+	// io_uring, where nobody else would end them early.
 	Gone func()
-	// Outlive, if set, makes the connection one that goes on under the next daemon, if the machine can: over /dev/fuse.
+	// Outlive, if set, makes the connection one that goes on under the next daemon, if the machine
+	// can: over /dev/fuse.
 	Outlive *Outlive
 	Log     *slog.Logger
 }
@@ -89,11 +93,12 @@ type Connection struct {
 	leave     func(context.Context) error // see Mount.Leave; nil: nobody holds it
 }
 
-// Serve answers requests until the connection has ended and all have been answered, then calls OnUnmount.
+// Serve answers requests until the connection has ended and all have been answered, then calls
+// OnUnmount.
 func (c *Connection) Serve() { c.serve() }
 
-// Connect mounts fs at path over the transport asked for. with.MaxInflightRequestBytes bounds the memory for requests
-// under way. Errors are the kernel's.
+// Connect mounts fs at path over the transport asked for. with.MaxInflightRequestBytes bounds the
+// memory for requests under way. Errors are the kernel's.
 func Connect(fs gofuse.RawFileSystem, path string, with *gofuse.MountOptions, o ConnectOptions) (*Connection, error) {
 	layout, why := rings(with, o.Transport, o.Log)
 	switch {
@@ -149,7 +154,8 @@ func connectRings(fs gofuse.RawFileSystem, path string, with gofuse.MountOptions
 	return &Connection{Transport: TransportURing, device: fd, serve: server.Serve}, nil
 }
 
-// rings tells how to cut the memory for FUSE over io_uring, or why there will be none. It turns the kernel's switch on.
+// rings tells how to cut the memory for FUSE over io_uring, or why there will be none. It turns the
+// kernel's switch on.
 func rings(with *gofuse.MountOptions, t Transport, log *slog.Logger) (uring.Layout, error) {
 	if t == TransportDev {
 		return uring.Layout{}, errors.New("it was asked for")

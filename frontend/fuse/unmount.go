@@ -24,10 +24,11 @@ const umountDeadline = 5 * time.Second
 // connections is where the kernel lets FUSE connections be aborted.
 const connections = "/sys/fs/fuse/connections"
 
-// Unmount takes away what is mounted at path, whatever state its daemon is in: the normal
-// way if nothing is open below it, else lazily (open files keep working), and if its daemon does
-// not answer or the kernel hangs, by aborting the connection, so that calls that hang return. A guard goes with it, and the
-// directory is as it was before the first mount. NotExist: nothing of Honeyant is there.
+// Unmount takes away what is mounted at path, whatever state its daemon is in: the normal way if
+// nothing is open below it, else lazily (open files keep working), and if its daemon does not
+// answer or the kernel hangs, by aborting the connection, so that calls that hang return. A guard
+// goes with it, and the directory is as it was before the first mount. NotExist: nothing of
+// Honeyant is there.
 func Unmount(ctx context.Context, path string) error {
 	path, err := canonical(path)
 	if err != nil {
@@ -61,7 +62,7 @@ func takeOff(ctx context.Context, path string, connection uint32) error {
 		}
 	}
 	if errors.Is(err, context.DeadlineExceeded) {
-		// MNT_FORCE aborts the connection before anything else, so that this can not hang.
+		// MNT_FORCE aborts the connection before anything else, so that this cannot hang.
 		err = umount(ctx, path, unix.MNT_FORCE|unix.MNT_DETACH)
 	}
 	if errors.Is(err, context.DeadlineExceeded) {

@@ -1,8 +1,9 @@
-// Package ledger keeps small notes in memory that outlives the process: whoever has its file descriptor finds them as they were when
-// the process was killed, whatever moment that was. The next daemon learns from them what the kernel knows of its mounts.
+// Package ledger keeps small notes in memory that outlives the process: whoever has its file
+// descriptor finds them as they were when the process was killed, whatever moment that was. The
+// next daemon learns from them what the kernel knows of its mounts.
 //
-// The memory has two halves. Notes are appended to one; when that has grown, those that count are copied to the other, which
-// takes its place (doc/format/ledger.md).
+// The memory has two halves. Notes are appended to one; when that has grown, those that count are
+// copied to the other, which takes its place (doc/format/ledger.md).
 package ledger
 
 import (
@@ -262,7 +263,8 @@ func (l *Ledger) tidy() {
 	_ = unix.Fallocate(int(l.file.Fd()), unix.FALLOC_FL_PUNCH_HOLE|unix.FALLOC_FL_KEEP_SIZE, int64(start(old)), half)
 }
 
-// All gives the notes of a kind that belong to something, in the order in which they were made. The values are copies.
+// All gives the notes of a kind that belong to something, in the order in which they were made. The
+// values are copies.
 func (l *Ledger) All(kind uint16, of uint32) iter.Seq2[uint64, []byte] {
 	return func(yield func(uint64, []byte) bool) {
 		if l == nil {

@@ -41,10 +41,10 @@ func (m *Mutex) Lock() {
 // Unlock gives it back.
 func (m *Mutex) Unlock() { m.m.Unlock() }
 
-// LetOthers is for who takes the mutex again and again in the background, and does not have it: it
+// Yield is for who takes the mutex again and again in the background, and does not have it: it
 // returns when nobody waits for it, or after a moment. Without it those who wait would seldom be
 // the first to see that it is free.
-func (m *Mutex) LetOthers() {
+func (m *Mutex) Yield() {
 	for range yields {
 		for range tries / yields {
 			if m.waiting.Load() == 0 {
@@ -55,5 +55,5 @@ func (m *Mutex) LetOthers() {
 	}
 }
 
-// yields is how often LetOthers gives its processor away.
+// yields is how often Yield gives its processor away.
 const yields = 10

@@ -34,7 +34,7 @@ func TestMutex(t *testing.T) {
 
 // Who takes it again and again lets those have it who wait, and is not kept for ever by one who
 // comes again and again, too.
-func TestLetOthers(t *testing.T) {
+func TestYield(t *testing.T) {
 	var m Mutex
 	var done, ready atomic.Bool
 	got := make(chan int, 1)
@@ -54,7 +54,7 @@ func TestLetOthers(t *testing.T) {
 	}
 	const times = 200
 	for range times {
-		m.LetOthers()
+		m.Yield()
 		m.Lock()
 		for m.waiting.Load() == 0 {
 			runtime.Gosched()

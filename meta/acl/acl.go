@@ -1,5 +1,5 @@
-// Package acl is POSIX access control lists (acl(5)) as values: their binary form, and how they and the mode bits of an inode
-// follow one another. Package meta keeps them.
+// Package acl is POSIX access control lists (acl(5)) as values: their binary form, and how they and
+// the mode bits of an inode follow one another. Package meta keeps them.
 package acl
 
 import (

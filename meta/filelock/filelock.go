@@ -1,6 +1,6 @@
-// Package filelock is the locks that programs have on one inode, as a value: which may be beside one another, and how those of
-// one owner split and join. Who keeps the list, and whose turn it is, is left to others: package meta for a colony, package
-// volume/locks for the programs of a machine.
+// Package filelock is the locks that programs have on one inode, as a value: which may be beside
+// one another, and how those of one owner split and join. Who keeps the list, and whose turn it is,
+// is left to others: package meta for a colony, package volume/locks for the programs of a machine.
 package filelock
 
 import (
@@ -76,11 +76,11 @@ func (l *Lock) Same(o *Lock) bool {
 	return l.Kind == o.Kind && l.Session == o.Session && l.Owner == o.Owner
 }
 
-// Overlaps tells whether they have bytes in common.
+// Overlaps reports whether they have bytes in common.
 func (l *Lock) Overlaps(o *Lock) bool { return l.Start <= o.End && o.Start <= l.End }
 
-// Lock takes a lock for a session, or changes its type; not granted, with one lock that stands in the way, if another owner holds
-// one that it can not be beside. NoLocks: there are too many.
+// Lock takes a lock for a session, or changes its type; not granted, with one lock that stands in
+// the way, if another owner holds one that it cannot be beside. NoLocks: there are too many.
 func (l *List) Lock(s honeyant.SessionID, want Lock) (conflict Lock, granted bool, err error) {
 	const op = "meta.Lock"
 	if want, err = want.normal(op, s); err != nil {
@@ -99,8 +99,8 @@ func (l *List) Lock(s honeyant.SessionID, want Lock) (conflict Lock, granted boo
 	return Lock{}, true, nil
 }
 
-// Unlock gives back the range of an owner's locks; changed tells whether there was any. NoLocks, and nothing is done: it would cut
-// a lock in two, and there are as many as there may be.
+// Unlock gives back the range of an owner's locks; changed reports whether there was any. NoLocks,
+// and nothing is done: it would cut a lock in two, and there are as many as there may be.
 func (l *List) Unlock(s honeyant.SessionID, give Lock) (changed bool, err error) {
 	const op = "meta.Unlock"
 	if give, err = give.normal(op, s); err != nil {
@@ -115,7 +115,8 @@ func (l *List) Unlock(s honeyant.SessionID, give Lock) (changed bool, err error)
 	return changed, nil
 }
 
-// Weaken makes read locks of an owner's write locks where a read lock was asked for, but it is not known whether it was granted.
+// Weaken makes read locks of an owner's write locks where a read lock was asked for, but it is not
+// known whether it was granted.
 func (l *List) Weaken(s honeyant.SessionID, asked Lock) {
 	asked, err := asked.normal("meta.Lock", s)
 	if err != nil || asked.Write {
@@ -130,7 +131,7 @@ func (l *List) Weaken(s honeyant.SessionID, asked Lock) {
 	}
 }
 
-// Conflict finds a lock that a session's can not be beside (F_GETLK).
+// Conflict finds a lock that a session's cannot be beside (F_GETLK).
 func (l List) Conflict(s honeyant.SessionID, want Lock) (Lock, bool, error) {
 	want, err := want.normal("meta.GetLock", s)
 	if err != nil {
@@ -140,7 +141,7 @@ func (l List) Conflict(s honeyant.SessionID, want Lock) (Lock, bool, error) {
 	return c, ok, nil
 }
 
-// conflict finds a lock of another owner that want can not be beside.
+// conflict finds a lock of another owner that want cannot be beside.
 func (l List) conflict(want *Lock) (Lock, bool) {
 	for n := range l {
 		if h := &l[n]; h.Kind == want.Kind && !h.Same(want) && h.Overlaps(want) && (h.Write || want.Write) {
@@ -196,7 +197,7 @@ func (l List) sort() {
 	})
 }
 
-// Holds tells whether a session has any lock in the list.
+// Holds reports whether a session has any lock in the list.
 func (l List) Holds(s honeyant.SessionID) bool {
 	return slices.ContainsFunc(l, func(h Lock) bool { return h.Session == s })
 }

@@ -188,7 +188,7 @@ func (t *Table) conflicts(call *Call, lists ...[]OpenFile) (wait []<-chan struct
 
 // ownConflicts lists what a session has to give back before a change of its own is evaluated again:
 // what that changes and the session holds exclusively, without having said that it knows
-// (Call.Cover). It can not be carried out before: to give a file back the session commits its
+// (Call.Cover). It cannot be carried out before: to give a file back the session commits its
 // bytes, and that would wait for the change.
 func (t *Table) ownConflicts(call *Call, touched []OpenFile) (wait []<-chan struct{}) {
 	for _, f := range touched {

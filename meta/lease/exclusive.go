@@ -52,7 +52,7 @@ func newExclusives(old []honeyant.SessionID) exclusives {
 	return x
 }
 
-// recallExclusive asks for an exclusive lease back, and tells whether it still lasts. wanted says
+// recallExclusive asks for an exclusive lease back, and reports whether it still lasts. wanted says
 // that another session, or nobody's, waits for it. One whose session is out of touch ends at once.
 func (t *Table) recallExclusive(x *exclusive, wanted bool) (lasts bool) {
 	s := t.sessions[x.id]
@@ -83,7 +83,7 @@ func (t *Table) recallExclusive(x *exclusive, wanted bool) (lasts bool) {
 	return true
 }
 
-// owns tells whether the lease still lasts.
+// owns reports whether the lease still lasts.
 func (t *Table) owns(x *exclusive) bool {
 	e := t.inodes[x.file]
 	return e != nil && e.owner == x
@@ -131,7 +131,7 @@ func (t *Table) endExclusive(x *exclusive, taken bool) {
 	if taken {
 		t.lapse(x.id, t.terms, []OpenFile{x.file})
 		t.x.revoked++
-		t.logHolder("an exclusive lease is taken from a session that does not give it back", x)
+		t.logHolder("revoked an exclusive lease that was not returned", x)
 	}
 	delete(t.x.wanted, x)
 	close(x.ended)
@@ -139,13 +139,13 @@ func (t *Table) endExclusive(x *exclusive, taken bool) {
 	t.noHolder(x.file)
 }
 
-// mayHold tells whether a session may get exclusive leases now.
+// mayHold reports whether a session may get exclusive leases now.
 func (t *Table) mayHold(id honeyant.SessionID) bool {
 	s := t.sessions[id]
 	return s != nil && !s.dismissed && !t.retired[id] && !t.x.closed[id] && !t.lapsed(s) && len(s.queue) <= maxRecallQueue
 }
 
-// mayTake tells whether a session may get the exclusive lease on an inode now.
+// mayTake reports whether a session may get the exclusive lease on an inode now.
 func (t *Table) mayTake(id honeyant.SessionID, f OpenFile, dir, child bool) bool {
 	if t.grace || !t.mayHold(id) {
 		return false
@@ -211,7 +211,7 @@ func (v *View) MayTake(f OpenFile, dir, child bool) bool {
 	return false
 }
 
-// owned tells whether a session holds the inode exclusively, or may hold it and has not said so
+// owned reports whether a session holds the inode exclusively, or may hold it and has not said so
 // yet: nobody registers such a one as open. An orphan waits for the end of the lease, which is not
 // recalled: whoever holds it gives it back with the last close.
 func (t *Table) owned(f OpenFile) bool {

@@ -43,7 +43,7 @@ func (t *Table) EndChange() {
 	u.asker, u.cover, u.reaping, u.closed, u.kept = 0, nil, false, nil, nil
 }
 
-// mayBeOpen tells whether a session holds a lease on an inode, but for the one that asks and
+// mayBeOpen reports whether a session holds a lease on an inode, but for the one that asks and
 // vouches for it. If not, nobody gets one before evaluated. An orphan is recalled, for nothing else
 // would end its leases. Of the evaluation goroutine.
 func (t *Table) mayBeOpen(f OpenFile) bool {
@@ -74,7 +74,7 @@ func (t *Table) mayBeOpen(f OpenFile) bool {
 	return open
 }
 
-// closedFor tells whether nobody may get a lease on an inode for now. t.mu is held.
+// closedFor reports whether nobody may get a lease on an inode for now. t.mu is held.
 func (t *Table) closedFor(f OpenFile) bool {
 	_, wanted := t.implicit.wanted[f]
 	return wanted || slices.Contains(t.implicit.closed, f)
@@ -122,7 +122,7 @@ type lapsedSession struct {
 
 func (l lapsedOpens) has(f OpenFile) bool { return l.elsewhere(0, f) }
 
-// elsewhere tells whether one but id may have it open.
+// elsewhere reports whether one but id may have it open.
 func (l lapsedOpens) elsewhere(id honeyant.SessionID, f OpenFile) bool {
 	for of, s := range l {
 		if _, ok := s.files[f]; ok && of != id {
@@ -148,7 +148,7 @@ func (t *Opens) lapse(id honeyant.SessionID, term uint64, files []OpenFile) {
 }
 
 // Revived notes that a session has said all that it has open since before its leases of term began,
-// and tells whether anything was held up by its silence.
+// and reports whether anything was held up by its silence.
 func (t *Opens) Revived(id honeyant.SessionID, term uint64) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -37,7 +37,7 @@ func (l lateOpens) released(s honeyant.SessionID, f OpenFile, stamp uint64) {
 	r.next = (r.next + 1) % maxRecentReleases
 }
 
-// late tells whether an open is older than a release of the same file.
+// late reports whether an open is older than a release of the same file.
 func (l lateOpens) late(s honeyant.SessionID, f OpenFile, stamp uint64) bool {
 	r := l[s]
 	return r != nil && r.stamps[f] > stamp

@@ -39,7 +39,7 @@ func (t *Opens) isOpen(f OpenFile) bool {
 	return len(t.unknown) > 0 || len(t.by[f]) > 0 || t.lapsed.has(f)
 }
 
-// elsewhere tells whether another session has the inode open, or may have it and has not said so
+// elsewhere reports whether another session has the inode open, or may have it and has not said so
 // yet.
 func (t *Opens) elsewhere(s honeyant.SessionID, f OpenFile) bool {
 	t.mu.Lock()
@@ -49,7 +49,7 @@ func (t *Opens) elsewhere(s honeyant.SessionID, f OpenFile) bool {
 	return others > 1 || others == 1 && !silent || t.registeredElsewhere(s, f)
 }
 
-// registeredElsewhere tells whether another session has said that it has the inode open.
+// registeredElsewhere reports whether another session has said that it has the inode open.
 func (t *Opens) registeredElsewhere(s honeyant.SessionID, f OpenFile) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -58,7 +58,7 @@ func (t *Opens) registeredElsewhere(s honeyant.SessionID, f OpenFile) bool {
 	return len(by) > 1 || len(by) == 1 && !own || t.lapsed.elsewhere(s, f)
 }
 
-// Known tells whether every live session has said what it has open.
+// Known reports whether every live session has said what it has open.
 func (t *Opens) Known() bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -71,7 +71,7 @@ func (t *Opens) expect(s honeyant.SessionID) {
 	t.unknown[s] = struct{}{}
 }
 
-// Reasserted notes that all opens of the session are known, and tells whether now all sessions'
+// Reasserted notes that all opens of the session are known, and reports whether now all sessions'
 // are.
 func (t *Opens) Reasserted(s honeyant.SessionID) bool {
 	t.mu.Lock()

@@ -112,8 +112,8 @@ func (t *Table) recallShared(id honeyant.SessionID, files []OpenFile) (wait []<-
 	return []<-chan struct{}{b.done}
 }
 
-// sharedByOthers tells whether nothing but what others remember keeps a session from the exclusive
-// lease on a directory's file.
+// sharedByOthers reports whether nothing but what others remember keeps a session from the
+// exclusive lease on a directory's file.
 func (t *Table) sharedByOthers(id honeyant.SessionID, f OpenFile) bool {
 	e := t.inodes[f]
 	return e != nil && e.owner == nil && t.mayHold(id) && !t.opens.isOpen(f) &&

@@ -30,7 +30,7 @@ func (f *ReclaimedFile) SetInFlight(t *record.Touched) {
 	}
 }
 
-// leftBy tells whether an inode is as the session left it: nobody else has changed it. there is
+// leftBy reports whether an inode is as the session left it: nobody else has changed it. there is
 // false if it does not exist.
 func (f *ReclaimedFile) leftBy(a *honeyant.Attr, there bool) bool {
 	if f.Version == AnyVersion {
@@ -105,7 +105,7 @@ func (t *Table) Unclaimed(id honeyant.SessionID) <-chan struct{} {
 	return nil
 }
 
-// claimed notes that a session has said what it holds, and tells whether now all have.
+// claimed notes that a session has said what it holds, and reports whether now all have.
 func (t *Table) claimed(id honeyant.SessionID) (all bool) {
 	c := t.x.claims[id]
 	if c == nil {
@@ -136,7 +136,7 @@ func (t *Table) revived(id honeyant.SessionID) {
 	}
 }
 
-// untouched tells whether an inode that is as its former holder left it is free.
+// untouched reports whether an inode that is as its former holder left it is free.
 func (t *Table) untouched(id honeyant.SessionID, f OpenFile, e *leasedInode) bool {
 	if e != nil && (len(e.barriers) > 0 || slices.ContainsFunc(e.holders, func(h sharedLease) bool { return h.s.id != id || h.recall != 0 })) {
 		return false

@@ -59,7 +59,7 @@ func (t *Table) Renew(id honeyant.SessionID, epoch uint64, want bool) (term uint
 	return s.term, claimed
 }
 
-// lapsed tells whether a session has been silent for so long that its leases can not be in use any
+// lapsed reports whether a session has been silent for so long that its leases cannot be in use any
 // more.
 func (t *Table) lapsed(s *session) bool { return time.Since(s.renewed) >= t.life() }
 
@@ -167,7 +167,7 @@ func (t *Table) wakeExpiry() {
 	}
 }
 
-// EndSession ends everything that a closed session holds, as soon as it can not use it any more.
+// EndSession ends everything that a closed session holds, as soon as it cannot use it any more.
 func (t *Table) EndSession(id honeyant.SessionID) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -197,7 +197,7 @@ func (t *Table) suspect(id honeyant.SessionID) {
 	}
 }
 
-// dismiss ends the terms of sessions that do not give back what somebody waits for: they can not
+// dismiss ends the terms of sessions that do not give back what somebody waits for: they cannot
 // renew them any more, and when they have lapsed nothing is used under them. It tells when to come
 // again; 0: there is nothing to wait for.
 func (t *Table) dismiss() (again time.Duration) {
@@ -209,7 +209,7 @@ func (t *Table) dismiss() (again time.Duration) {
 		left := t.o.RecallLimit - time.Since(x.since)
 		if left <= 0 {
 			s.dismissed = true
-			t.logHolder("a session does not give an exclusive lease back: its leases are not renewed", x)
+			t.logHolder("a session ignores a recall; its leases will not be renewed", x)
 		} else if again == 0 || left < again {
 			again = left
 		}

@@ -96,7 +96,7 @@ func TestCutIsLazyAndExact(t *testing.T) {
 		t.Fatalf("%d extents after writing past the floor", n)
 	}
 	sound(t, b)
-	refused(t, b, size(ino, 3300), honeyant.Conflict) // two floors can not be said
+	refused(t, b, size(ino, 3300), honeyant.Conflict) // two floors cannot be said
 	do(t, b, size(ino, 50))                           // below the floor one is enough
 	if n := extents(t, b, ino); n != 17 {
 		t.Fatalf("%d extents after the second cut", n)
@@ -160,7 +160,8 @@ func TestOrphanLivesWhileOpen(t *testing.T) {
 	sound(t, b)
 }
 
-// TestCloneShares: clones share chunks, survive the original, and stop where one operation ends [13].
+// TestCloneShares: clones share chunks, survive the original, and stop where one operation ends
+// [13].
 func TestCloneShares(t *testing.T) {
 	b := metatest.NewBare(t, nil)
 	src := mk(t, b, honeyant.RootIno, "src", honeyant.ModeFile|0o644)

@@ -73,8 +73,8 @@ func FuzzEval(f *testing.F) {
 	})
 }
 
-// TestDamage: Check notices when any single pair of a volume's tables is lost. (It tries one in three. One
-// extended attribute of several is counted nowhere, so their table is left out.)
+// TestDamage: Check notices when any single pair of a volume's tables is lost. (It tries one in
+// three. One extended attribute of several is counted nowhere, so their table is left out.)
 func TestDamage(t *testing.T) {
 	b := metatest.NewBare(t, nil)
 	seed := rand.Uint64()

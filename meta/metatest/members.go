@@ -18,7 +18,8 @@ func OK(t testing.TB, d meta.Doer, op meta.Op) meta.Reply {
 	return reply
 }
 
-// Found begins a cluster of that name with n nodes, each with a store of so many bytes, of the same numbers.
+// Found begins a cluster of that name with n nodes, each with a store of so many bytes, of the same
+// numbers.
 func Found(t testing.TB, d meta.Doer, name string, n int, capacity int64) {
 	t.Helper()
 	OK(t, d, &meta.Bootstrap{Cluster: name})
@@ -34,8 +35,8 @@ func Found(t testing.TB, d meta.Doer, name string, n int, capacity int64) {
 	}
 }
 
-// MapUp is the map that replica 0 has applied, with all nodes that are not removed up and all stores empty; nil if it
-// can not be read.
+// MapUp is the map that replica 0 has applied, with all nodes that are not removed up and all
+// stores empty; nil if it cannot be read.
 func (r *Replicas) MapUp() *honeyant.Map {
 	reply, err := r.States[0].Query(&meta.ListNodes{})
 	if err != nil {

@@ -283,7 +283,7 @@ func (m *model) remove(parent honeyant.Ino, name string, dir bool, got *meta.Rem
 	}
 }
 
-// below tells whether ino is top or under it.
+// below reports whether ino is top or under it.
 func (m *model) below(ino, top honeyant.Ino) bool {
 	for ino != top {
 		if ino == honeyant.RootIno {

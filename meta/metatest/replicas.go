@@ -164,7 +164,8 @@ func (r *Replicas) run() {
 	}
 }
 
-// Append puts one entry into the log and applies it to all states; the leader's comes last, so that it never knows more than a quorum.
+// Append puts one entry into the log and applies it to all states; the leader's comes last, so that
+// it never knows more than a quorum.
 func (r *Replicas) Append(cmd []byte) (result any, err error) {
 	r.mu.Lock()
 	r.log = append(r.log, cmd)
@@ -217,7 +218,8 @@ func (r *Replicas) Lead(t testing.TB, i int, o meta.LeaderOptions) (*meta.Leader
 	return l, stop
 }
 
-// SetFate says what happens to proposals from now on; nil: all are committed. It is called under a lock.
+// SetFate says what happens to proposals from now on; nil: all are committed. It is called under a
+// lock.
 func (r *Replicas) SetFate(f func(cmd []byte) Fate) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

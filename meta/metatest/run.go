@@ -125,7 +125,7 @@ func (h *history) sizes(op meta.Op) string {
 }
 
 // refused tells an answer that the documentation allows instead of doing it: a cut while one is
-// pending, more extents than one operation may touch, inline data that can not be shared.
+// pending, more extents than one operation may touch, inline data that cannot be shared.
 func (h *history) refused(op meta.Op, err error) bool {
 	kind := honeyant.KindOf(err)
 	switch o := op.(type) {

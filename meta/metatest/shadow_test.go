@@ -11,7 +11,8 @@ import (
 	"github.com/honeyant/honeyant/meta/metatest"
 )
 
-// shadowed is a volume of which a session evaluates what it can over a Shadow, and flushes it later.
+// shadowed is a volume of which a session evaluates what it can over a Shadow, and flushes it
+// later.
 type shadowed struct {
 	*metatest.Bare
 	rng     *rand.Rand
@@ -209,7 +210,8 @@ func (s *shadowed) flush() error {
 	return all
 }
 
-// What a session evaluates over its shadow is what the leader makes of the journal, and what the model expects.
+// What a session evaluates over its shadow is what the leader makes of the journal, and what the
+// model expects.
 func TestShadowIsTheLeader(t *testing.T) {
 	seeds := []uint64{1, 2, 3, 4}
 	for range 8 {

@@ -47,8 +47,8 @@ func (r *Chunk) Find(is func(ReplicaInfo) bool) int { return slices.IndexFunc(r.
 // be sparse: less is not worth a new chunk.
 const sparseLeast = 16 << 10
 
-// Sparse tells whether extents use less than half of a living chunk, and so whether it deserves to
-// be rewritten. It is a statistic: what extents of several files share counts once for each.
+// Sparse reports whether extents use less than half of a living chunk, and so whether it deserves
+// to be rewritten. It is a statistic: what extents of several files share counts once for each.
 func (r *Chunk) Sparse() bool {
 	return r.Count > 0 && r.Unused >= sparseLeast && 2*r.Unused > int64(r.Sum.Length)
 }

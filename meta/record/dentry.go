@@ -23,7 +23,7 @@ func (d *Dentry) Fields(c *wire.Codec) {
 	c.Keep(&d.rest)
 }
 
-// CheckName refuses what can not be the name of a directory entry.
+// CheckName refuses what cannot be the name of a directory entry.
 func CheckName(op, name string) error {
 	if len(name) > honeyant.MaxName {
 		return honeyant.E(op, honeyant.NameTooLong, name[:32]+"...", nil)

@@ -61,7 +61,7 @@ func (p *PlacedExtent) Trim(from, to uint64) {
 	p.Offset, p.Length = from, uint32(to-from)
 }
 
-// Continues tells whether q, which begins where p ends, can be one extent with it.
+// Continues reports whether q, which begins where p ends, can be one extent with it.
 func (p *PlacedExtent) Continues(q *PlacedExtent) bool {
 	if p.Inline != nil || q.Inline != nil {
 		return p.Inline != nil && q.Inline != nil

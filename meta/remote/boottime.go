@@ -9,10 +9,11 @@ import (
 
 var systemBoot = bootClock{clocks: goClocks, ask: askBootTime}
 
-// bootClock tells CLOCK_BOOTTIME, which goes on while the machine sleeps, without a system call for most questions: there is
-// one for each answer that a lease covers, and Go reads only the other two clocks without one. When the kernel adds the time of
-// a sleep to CLOCK_BOOTTIME it adds it to CLOCK_REALTIME, too, and not to CLOCK_MONOTONIC. As long as these two agree, and for
-// a moment only, the last answer plus CLOCK_MONOTONIC is right. Safe for concurrent use.
+// bootClock tells CLOCK_BOOTTIME, which goes on while the machine sleeps, without a system call for
+// most questions: there is one for each answer that a lease covers, and Go reads only the other two
+// clocks without one. When the kernel adds the time of a sleep to CLOCK_BOOTTIME it adds it to
+// CLOCK_REALTIME, too, and not to CLOCK_MONOTONIC. As long as these two agree, and for a moment
+// only, the last answer plus CLOCK_MONOTONIC is right. Safe for concurrent use.
 //
 // Source: timekeeping_inject_sleeptime64 in kernel/time/timekeeping.c of Linux.
 type bootClock struct {

@@ -23,7 +23,8 @@ func (h *hands) clock() *bootClock {
 	}}
 }
 
-// The time that a machine slept counts at once, whatever else happens to its clocks; and the kernel is seldom asked.
+// The time that a machine slept counts at once, whatever else happens to its clocks; and the kernel
+// is seldom asked.
 func TestBootTimeCountsSleep(t *testing.T) {
 	h := &hands{wall: 1e9 * time.Second, mono: 50 * time.Second, boot: 80 * time.Second}
 	c := h.clock()

@@ -22,7 +22,8 @@ type Options struct {
 	Local func() (l *meta.Leader, ok bool)
 	// Leader tells who leads, as far as this node knows; may be nil.
 	Leader func() (node honeyant.NodeID, ok bool)
-	// Candidates lists the nodes that may lead, usually the voters; asked in turn when nothing better is known.
+	// Candidates lists the nodes that may lead, usually the voters; asked in turn when nothing
+	// better is known.
 	Candidates func() []honeyant.NodeID
 
 	Node     honeyant.NodeID // this node, as the session's owner
@@ -30,8 +31,8 @@ type Options struct {
 	Deadline time.Duration   // "meta-call": the longest a call without a deadline of its own takes; default 30 s
 	Attempt  time.Duration   // "meta-attempt": the longest one node is waited for before the next is asked; default 3 s
 	Log      *slog.Logger    // default: nothing is logged
-	// Clock is a clock that goes on while the machine sleeps, by which leases are counted besides Go's, which does not
-	// (rule 15); default: the kernel's CLOCK_BOOTTIME.
+	// Clock is a clock that goes on while the machine sleeps, by which leases are counted besides
+	// Go's, which does not (rule 15); default: the kernel's CLOCK_BOOTTIME.
 	Clock func() time.Duration
 	// OnFenced is called once, on a goroutine of its own, when the session turns out to be dead.
 	OnFenced func()
@@ -78,8 +79,8 @@ const (
 	muteAfter  = 500 * time.Millisecond // a call that failed after so long met silence, not a refusal
 )
 
-// A question is one call to whatever node leads: directly, or encoded.
-type question struct {
+// A rpcCall is one call to whatever node leads: directly, or encoded.
+type rpcCall struct {
 	method rpc.Method
 	direct func(ctx context.Context, l *meta.Leader) error
 	encode func() []byte
@@ -99,8 +100,9 @@ func (c *client) withDeadline(ctx context.Context) (context.Context, context.Can
 	return context.WithTimeoutCause(ctx, c.o.Deadline, fmt.Errorf("meta-call: no outcome within %v", c.o.Deadline))
 }
 
-// ask asks until there is an outcome or ctx ends. The errors NotLeader and Unavailable are not outcomes.
-func (c *client) ask(ctx context.Context, q *question) error {
+// ask asks until there is an outcome or ctx ends. The errors NotLeader and Unavailable are not
+// outcomes.
+func (c *client) ask(ctx context.Context, q *rpcCall) error {
 	pause := firstPause
 	var last error
 	tried := 0
@@ -142,7 +144,7 @@ func ended(ctx context.Context, last error) error {
 }
 
 // attempt asks one node.
-func (c *client) attempt(ctx context.Context, q *question) error {
+func (c *client) attempt(ctx context.Context, q *rpcCall) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, c.o.Attempt, fmt.Errorf("meta-attempt: no answer within %v", c.o.Attempt))
 	defer cancel()
 	if c.o.Local != nil {
@@ -168,7 +170,7 @@ func (c *client) attempt(ctx context.Context, q *question) error {
 			c.also.forget(node, silence)
 		}
 		if errors.Is(err, honeyant.Invalid) || errors.Is(err, honeyant.Corrupt) {
-			return err // it can not be sent
+			return err // it cannot be sent
 		}
 		return unavailable(err)
 	}
@@ -234,7 +236,7 @@ func (c *client) pick() (honeyant.NodeID, bool) {
 	return all[at], true
 }
 
-// muted tells whether a node was silent a short while ago; c.mu is held.
+// muted reports whether a node was silent a short while ago; c.mu is held.
 func (c *client) muted(id honeyant.NodeID) bool {
 	since, ok := c.mute[id]
 	return ok && time.Since(since) < c.o.Attempt
@@ -283,7 +285,7 @@ func (c *client) doLeased(ctx context.Context, call *meta.Call) (reply meta.Repl
 func (c *client) doWatched(ctx context.Context, call *meta.Call, failed func()) (reply meta.Reply, grant meta.Grant, err error) {
 	var op []byte
 	change := !meta.ReadOnly(call.Op)
-	q := question{
+	q := rpcCall{
 		method: methodDo,
 		direct: func(ctx context.Context, l *meta.Leader) (err error) {
 			reply, grant, err = l.DoLeased(ctx, *call)
@@ -315,8 +317,8 @@ func (c *client) doWatched(ctx context.Context, call *meta.Call, failed func()) 
 	return reply, grant, nil
 }
 
-// Admin carries out operations without a session: for nodes, stores, tokens, settings and healing, whose
-// changes may be repeated without harm. Safe for concurrent use.
+// Admin carries out operations without a session: for nodes, stores, tokens, settings and healing,
+// whose changes may be repeated without harm. Safe for concurrent use.
 type Admin struct{ c *client }
 
 // NewAdmin makes an Admin; it connects when it is asked.

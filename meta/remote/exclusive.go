@@ -16,18 +16,20 @@ import (
 // ExclusiveHandler is who keeps what a session holds exclusively.
 type ExclusiveHandler = meta.ExclusiveHandler
 
-// exclusives is what the session knows of its exclusive leases. They outlive an era of the shared ones: in each new
-// one everything held is claimed again. Safe for concurrent use.
+// exclusives is what the session knows of its exclusive leases. They outlive an era of the shared
+// ones: in each new one everything held is claimed again. Safe for concurrent use.
 type exclusives struct {
 	claimed atomic.Uint64 // era in which everything was claimed; 0: none
 	lost    atomic.Uint64 // how often something was lost
-	// doubtful is since when the leader may count leases as held here of which nobody here knows, in nanoseconds since the session was born;
-	// 0: it does not. When everything is claimed again it recalls them.
+	// doubtful is since when the leader may count leases as held here of which nobody here knows,
+	// in nanoseconds since the session was born; 0: it does not. When everything is claimed again
+	// it recalls them.
 	doubtful atomic.Int64
 
 	mu      sync.Mutex // guards all below; leases.mu is taken under it, never the other way round
 	handler *meta.ExclusiveHandler
-	// What is recalled or returned while a Take or a claim is under way is taken out of its answer, which may be older.
+	// What is recalled or returned while a Take or a claim is under way is taken out of its answer,
+	// which may be older.
 	asking int
 	moment uint64
 	gone   map[meta.OpenFile]uint64 // at which moment
@@ -40,21 +42,22 @@ func (s *Session) WatchExclusive(h meta.ExclusiveHandler) {
 	s.exclusives.handler = &h
 }
 
-// ExclusiveEra tells whether exclusive leases may be used at this moment: the session's leases are in force, and
-// everything held was claimed in this era. n changes only when some were lost.
+// ExclusiveEra reports whether exclusive leases may be used at this moment: the session's leases
+// are in force, and everything held was claimed in this era. n changes only when some were lost.
 func (s *Session) ExclusiveEra() (n uint64, ok bool) {
 	era, ok := s.Era()
 	return s.exclusives.lost.Load(), ok && s.exclusives.claimed.Load() == era
 }
 
-// Return gives exclusive leases back. What was done under them must have been flushed: the answers be there.
+// Return gives exclusive leases back. What was done under them must have been flushed: the answers
+// be there.
 func (s *Session) Return(ctx context.Context, files []meta.OpenFile) error {
 	if err := s.dead(); err != nil {
 		return err
 	}
 	ctx, cancel := s.c.withDeadline(ctx)
 	defer cancel()
-	if err := s.sayOpen(ctx, files); err != nil { // the leases stood for that
+	if err := s.reportOpens(ctx, files); err != nil { // the leases stood for that
 		return err
 	}
 	s.exclusives.goes(files)
@@ -62,12 +65,12 @@ func (s *Session) Return(ctx context.Context, files []meta.OpenFile) error {
 	for len(files) > 0 {
 		r := returnRequest{session: s.id, stamp: stamp, files: files[:min(len(files), maxOpens)]}
 		files = files[len(r.files):]
-		err := s.control.ask(ctx, &question{
+		err := s.control.ask(ctx, &rpcCall{
 			method: methodReturn,
 			direct: func(ctx context.Context, l *meta.Leader) error { return l.Return(ctx, r.session, r.stamp, r.files) },
 			encode: func() []byte { return s.o.marshal(r.fields) },
 		})
-		if s.judge(err) != nil {
+		if s.noteFenced(err) != nil {
 			return err
 		}
 	}
@@ -99,7 +102,7 @@ func (x *exclusives) goes(files []meta.OpenFile) {
 }
 
 // take carries out a Take.
-func (s *Session) take(ctx context.Context, op *meta.Take, t *terms) (reply meta.Reply, err error) {
+func (s *Session) take(ctx context.Context, op *meta.Take, t *callOptions) (reply meta.Reply, err error) {
 	x := &s.exclusives
 	h, began := x.begin()
 	era, ok := s.ExclusiveEra()
@@ -146,22 +149,22 @@ func (x *exclusives) begin() (h *meta.ExclusiveHandler, moment uint64) {
 	return x.handler, x.moment
 }
 
-// holds tells whether what was granted is of the present era.
+// holds reports whether what was granted is of the present era.
 func (l *leases) holds(g *meta.Grant) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return g.Term != 0 && l.epoch == g.Epoch && l.term == g.Term
 }
 
-// claims tells whether there is somebody who holds leases exclusively.
+// claims reports whether there is somebody who holds leases exclusively.
 func (s *Session) claims() bool {
 	s.exclusives.mu.Lock()
 	defer s.exclusives.mu.Unlock()
 	return s.exclusives.handler != nil
 }
 
-// unclaimed tells whether what is held has to be claimed: the era is a new one, or the leader may count what is not held. What it was
-// asked for has reached it by then, or never will.
+// unclaimed reports whether what is held has to be claimed: the era is a new one, or the leader may
+// count what is not held. What it was asked for has reached it by then, or never will.
 func (s *Session) unclaimed() bool {
 	s.leases.mu.Lock()
 	era := s.leases.era
@@ -219,9 +222,10 @@ func (s *Session) claim() {
 	s.kick()
 }
 
-// stillHeld leaves out what was given back since the moment began, and what is held otherwise now than was said: if the answer to
-// a claim does not arrive, it is made again, and the leader may have heard more of such a file after the first time. If it was
-// lost nevertheless, it refuses that.
+// stillHeld leaves out what was given back since the moment began, and what is held otherwise now
+// than was said: if the answer to a claim does not arrive, it is made again, and the leader may
+// have heard more of such a file after the first time. If it was lost nevertheless, it refuses
+// that.
 func (x *exclusives) stillHeld(lost []meta.OpenFile, began uint64, said, now []meta.ReclaimedFile) []meta.OpenFile {
 	as := map[meta.OpenFile]meta.ReclaimedFile{}
 	for _, f := range said {
@@ -240,7 +244,7 @@ func (s *Session) reclaim(r *reclaimRequest) (lost []meta.OpenFile, err error) {
 	ttl := max(time.Duration(s.ttl.Load()), time.Second)
 	ctx, cancel := context.WithTimeoutCause(s.ctx, ttl, errors.New("reclaim: no answer within a TTL"))
 	defer cancel()
-	err = s.control.ask(ctx, &question{
+	err = s.control.ask(ctx, &rpcCall{
 		method: methodReclaim,
 		direct: func(ctx context.Context, l *meta.Leader) (err error) {
 			lost, err = l.Reclaim(ctx, r.session, meta.Claim{Epoch: r.epoch, Stamp: r.stamp, Files: r.files, Last: r.last})
@@ -251,7 +255,7 @@ func (s *Session) reclaim(r *reclaimRequest) (lost []meta.OpenFile, err error) {
 			return wire.Receive(body, func(c *wire.Codec) { wire.Slice(c, &lost, maxOpens, openFile) })
 		},
 	})
-	return lost, s.judge(err)
+	return lost, s.noteFenced(err)
 }
 
 // loseAll tells that a dead session holds nothing any more.

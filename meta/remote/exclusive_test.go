@@ -24,7 +24,8 @@ type jotterOp struct {
 	value uint64
 }
 
-// jotterModel has the inode numbers that a name stands for in the two directories, or the register's value.
+// jotterModel has the inode numbers that a name stands for in the two directories, or the
+// register's value.
 var jotterModel = porcupine.Model{
 	Partition: func(all []porcupine.Operation) (parts [][]porcupine.Operation) {
 		by := map[string][]porcupine.Operation{}
@@ -211,7 +212,8 @@ func (r *jotters) end() (local, asked, refused int64, lost int) {
 	return local, asked, refused, lost
 }
 
-// trouble cuts one of the three roads of so many ways to make trouble; the others make another node lead.
+// trouble cuts one of the three roads of so many ways to make trouble; the others make another node
+// lead.
 func (r *jotters) trouble(ways int, longest time.Duration) func(*rand.Rand) {
 	return func(rng *rand.Rand) {
 		n := rng.IntN(ways)
@@ -237,8 +239,9 @@ func (r *jotters) change(rng *rand.Rand) {
 	}
 }
 
-// What three sessions do under exclusive leases, at the leader, and through changes of the leader, is linearizable as
-// long as nobody is out of touch for longer than leases last, and nothing of it is lost.
+// What three sessions do under exclusive leases, at the leader, and through changes of the leader,
+// is linearizable as long as nobody is out of touch for longer than leases last, and nothing of it
+// is lost.
 func TestExclusiveLeasesAreLinearizable(t *testing.T) {
 	for range 4 {
 		seed := rand.Uint64()
@@ -261,8 +264,8 @@ func TestExclusiveLeasesAreLinearizable(t *testing.T) {
 	}
 }
 
-// Sessions that are cut off for longer lose what others wanted meanwhile, and only that; everybody goes on, and the
-// metadata are sound.
+// Sessions that are cut off for longer lose what others wanted meanwhile, and only that; everybody
+// goes on, and the metadata are sound.
 func TestLongCuts(t *testing.T) {
 	for range 4 {
 		seed := rand.Uint64()

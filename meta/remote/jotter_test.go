@@ -14,8 +14,8 @@ import (
 	"github.com/honeyant/honeyant/meta/remote"
 )
 
-// jotter is the least that a client with exclusive leases has to be: what it holds it changes itself, and tells the
-// leader later. Everything else it gives all back for and asks the leader.
+// jotter is the least that a client with exclusive leases has to be: what it holds it changes
+// itself, and tells the leader later. Everything else it gives all back for and asks the leader.
 type jotter struct {
 	t   *testing.T
 	s   *remote.Session
@@ -231,7 +231,7 @@ func (j *jotter) here(op meta.Op) (meta.Reply, error, bool) {
 	return r, err, true
 }
 
-// take asks now and then for the leases that an operation needs, and tells whether it got any.
+// take asks now and then for the leases that an operation needs, and reports whether it got any.
 func (j *jotter) take(op meta.Op) bool {
 	j.mu.Lock()
 	lucky, direct, empty := j.rng.IntN(3) > 0, j.direct > 0, j.end-j.next < 2

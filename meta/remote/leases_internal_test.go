@@ -7,10 +7,11 @@ import (
 	"github.com/honeyant/honeyant/meta"
 )
 
-// A session that gets no leases, since it does not give back what somebody waits for, is in one era all that time: each new
-// one had it say what it holds, and renew at once, thousands of times a second.
+// A session that gets no leases, since it does not give back what somebody waits for, is in one era
+// all that time: each new one had it say what it holds, and renew at once, thousands of times a
+// second.
 func TestNoLeasesAreOneEra(t *testing.T) {
-	now := moment{at: time.Now()}
+	now := instant{at: time.Now()}
 	l := leases{epoch: 1, declared: 1}
 	renewed := func(term uint64) uint64 {
 		l.renewed(&meta.Renewal{Epoch: 1, LeaseTerm: term, LeaseTTL: time.Second}, now, now, true)

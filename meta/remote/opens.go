@@ -6,8 +6,8 @@ import (
 	"github.com/honeyant/honeyant/meta"
 )
 
-// openFiles is what the session has open. Releases are gathered and sent now and then: until then, opening
-// the file again needs none. Safe for concurrent use.
+// openFiles is what the session has open. Releases are gathered and sent now and then: until then,
+// opening the file again needs none. Safe for concurrent use.
 type openFiles struct {
 	mu       sync.Mutex // guards all below
 	stamp    uint64

@@ -13,8 +13,9 @@ import (
 	"github.com/honeyant/honeyant/rpc/wire"
 )
 
-// A session can go on in another process, so that its locks and what it has open outlive the one that had it. Numbers that must not come
-// twice (of changes, stamps and chunks) begin anew in each process, above those of all before: its generation is in their upper bits.
+// A session can go on in another process, so that its locks and what it has open outlive the one
+// that had it. Numbers that must not come twice (of changes, stamps and chunks) begin anew in each
+// process, above those of all before: its generation is in their upper bits.
 
 // Saved is what the next process needs to go on with a session.
 type Saved struct {
@@ -34,7 +35,8 @@ const (
 	chunkBits = 32 // chunks of one process; a ChunkID has 48 bits for them all
 )
 
-// Saved tells how to go on with the session when this process is gone; ok false: too many have had it.
+// Saved tells how to go on with the session when this process is gone; ok false: too many have had
+// it.
 func (s *Session) Saved() (saved Saved, ok bool) {
 	return Saved{ID: s.id, Incarnation: s.incarnation, Generation: s.generation + 1}, s.generation < math.MaxUint16
 }
@@ -42,9 +44,10 @@ func (s *Session) Saved() (saved Saved, ok bool) {
 // FirstChunk is the number below which all chunks are those of earlier processes.
 func (s *Session) FirstChunk() uint64 { return uint64(s.generation) << chunkBits }
 
-// Resume goes on with a session whose process has ended, and whose leases have. open is what it has open; it counts as open until
-// Settled. flush is the Flush that was under way, nil if there was none: the first one of this process is the same, and asked for under
-// that number. Fenced: the session is over.
+// Resume goes on with a session whose process has ended, and whose leases have. open is what it has
+// open; it counts as open until Settled. flush is the Flush that was under way, nil if there was
+// none: the first one of this process is the same, and asked for under that number. Fenced: the
+// session is over.
 func Resume(ctx context.Context, o Options, from Saved, open []meta.OpenFile, flush *Sent) (*Session, error) {
 	o = o.withDefaults()
 	c := &client{o: o}
@@ -88,13 +91,13 @@ func Resume(ctx context.Context, o Options, from Saved, open []meta.OpenFile, fl
 // watchWithin is how soon somebody who has use for leases calls Watch.
 const watchWithin = 5 * time.Second
 
-// meet learns the leader's epoch. It asks for leases of an unknown one, which changes none that the leader counts: the journal of the earlier
-// process rests on them.
+// meet learns the leader's epoch. It asks for leases of an unknown one, which changes none that the
+// leader counts: the journal of the earlier process rests on them.
 func (s *Session) meet() {
 	ctx, cancel := context.WithTimeoutCause(s.ctx, s.o.Attempt, errors.New("renewal: no answer"))
 	defer cancel()
 	var r meta.Renewal
-	err := s.control.ask(ctx, &question{
+	err := s.control.ask(ctx, &rpcCall{
 		method: methodRenew,
 		direct: func(ctx context.Context, l *meta.Leader) (err error) {
 			r, err = l.RenewLeases(ctx, s.id, 0, true)
@@ -108,7 +111,7 @@ func (s *Session) meet() {
 			return wire.Receive(body, func(c *wire.Codec) { renewalFields(c, &r) })
 		},
 	})
-	if s.judge(err) != nil {
+	if s.noteFenced(err) != nil {
 		return
 	}
 	s.ttl.Store(int64(max(r.TTL, 100*time.Millisecond)))
@@ -134,7 +137,8 @@ func (s *Session) takeOver(ctx context.Context) error {
 		case <-time.After(firstPause):
 		}
 	}
-	// A change that changes nothing, in each slot: what comes after it with a lower number is refused.
+	// A change that changes nothing, in each slot: what comes after it with a lower number is
+	// refused.
 	nothing := &meta.Unlock{Volume: honeyant.MainVolume, Ino: honeyant.RootIno, Lock: meta.FileLock{Kind: meta.LockPosix, End: filelock.MaxEnd}}
 	faults := make([]error, meta.MaxSlots)
 	var all sync.WaitGroup
@@ -147,10 +151,11 @@ func (s *Session) takeOver(ctx context.Context) error {
 		all.Go(func() { _, faults[slot] = s.c.do(ctx, call) })
 	}
 	all.Wait()
-	return s.judge(errors.Join(faults...))
+	return s.noteFenced(errors.Join(faults...))
 }
 
-// repeated is the number of the Flush that an earlier process had under way, for the first one of this; its slot is taken.
+// repeated is the number of the Flush that an earlier process had under way, for the first one of
+// this; its slot is taken.
 func (s *Session) repeated(op meta.Op) (slot uint32, seq uint64, ok bool) {
 	if _, flush := op.(*meta.Flush); !flush {
 		return 0, 0, false
@@ -170,8 +175,8 @@ func (s *Session) Settled() {
 	s.inherited = nil
 }
 
-// Leave ends this process's part in the session: the leader knows all that is open and locked, and no lease is in use. The session lives on
-// for as long as the leader has patience with its silence.
+// Leave ends this process's part in the session: the leader knows all that is open and locked, and
+// no lease is in use. The session lives on for as long as the leader has patience with its silence.
 func (s *Session) Leave(ctx context.Context) error {
 	s.mu.Lock()
 	was := s.closed
@@ -187,8 +192,8 @@ func (s *Session) Leave(ctx context.Context) error {
 		saying := s.opens.list()
 		err = s.reassertWithin(ctx, saying)
 		saying.end(err == nil)
-		s.sayReleased(time.Duration(s.ttl.Load()))
-		s.giveLeasesBack()
+		s.reportReleases(time.Duration(s.ttl.Load()))
+		s.returnAllLeases()
 	}
 	s.end(errors.New("the session is left to another process"))
 	s.work.Wait()

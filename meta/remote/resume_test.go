@@ -11,8 +11,8 @@ import (
 	"github.com/honeyant/honeyant/meta/remote"
 )
 
-// A session that goes on in another process keeps its locks and what it has open, also while the leader changes; what the first process had
-// sent and arrives late is refused.
+// A session that goes on in another process keeps its locks and what it has open, also while the
+// leader changes; what the first process had sent and arrives late is refused.
 func TestSessionGoesOnInAnotherProcess(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := founded(t)
@@ -28,7 +28,7 @@ func TestSessionGoesOnInAnotherProcess(t *testing.T) {
 		must(t, first, &meta.Lock{Volume: 1, Ino: gone, Lock: lock})
 		saved, ok := first.Saved()
 		if !ok {
-			t.Fatal("the first process can not be followed")
+			t.Fatal("the first process cannot be followed")
 		}
 		if err := first.Leave(t.Context()); err != nil {
 			t.Fatal(err)

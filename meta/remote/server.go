@@ -31,7 +31,8 @@ func (o *ServerOptions) marshal(fields func(*wire.Codec)) []byte {
 	return o.Level().Marshal(fields)
 }
 
-// NewServer answers ProtoMeta. A node that does not lead answers NotLeader and who does, if it knows.
+// NewServer answers ProtoMeta. A node that does not lead answers NotLeader and who does, if it
+// knows.
 func NewServer(o ServerOptions) rpc.Handler {
 	if o.Deadline <= 0 {
 		o.Deadline = 30 * time.Second

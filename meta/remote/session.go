@@ -13,8 +13,8 @@ import (
 	"github.com/honeyant/honeyant/rpc/wire"
 )
 
-// Session is one client of the metadata leader, alive until Close or until the leader declares it dead. It
-// implements meta.Doer. Safe for concurrent use.
+// Session is one client of the metadata leader, alive until Close or until the leader declares it
+// dead. It implements meta.Doer. Safe for concurrent use.
 type Session struct {
 	c           *client // for operations
 	control     *client // for all else: an operation that waits for others says nothing about the node
@@ -51,7 +51,8 @@ type Session struct {
 	work   sync.WaitGroup // goroutines
 }
 
-// Open begins a session. It ends, unless closed, when the leader has not heard of it for long enough.
+// Open begins a session. It ends, unless closed, when the leader has not heard of it for long
+// enough.
 func Open(ctx context.Context, o Options) (*Session, error) {
 	o = o.withDefaults()
 	c := &client{o: o}
@@ -88,7 +89,7 @@ func (s *Session) Incarnation() uint32 { return s.incarnation }
 // Epoch is the leadership epoch that the session last heard of.
 func (s *Session) Epoch() uint64 { return s.epoch.Load() }
 
-// Fenced tells whether the leader has declared the session dead.
+// Fenced reports whether the leader has declared the session dead.
 func (s *Session) Fenced() bool { return s.fenced.Load() }
 
 // Silence is how long ago the newest renewal was sent that has been answered.
@@ -99,14 +100,15 @@ func (s *Session) Silence() time.Duration {
 // Status counts what the session has under way and open.
 func (s *Session) Status() (slotsBusy, openFiles int) { return s.slots.used(), s.opens.len() }
 
-// Do implements meta.Doer. Errors besides the operation's own: Unavailable (the deadline passed) and
-// Interrupted (ctx was cancelled), both of which leave open whether it was or will be done; Fenced. The op is
-// not read any more when Do has returned. A Lock whose outcome stays open should be followed by an Unlock.
+// Do implements meta.Doer. Errors besides the operation's own: Unavailable (the deadline passed)
+// and Interrupted (ctx was cancelled), both of which leave open whether it was or will be done;
+// Fenced. The op is not read any more when Do has returned. A Lock whose outcome stays open should
+// be followed by an Unlock.
 func (s *Session) Do(ctx context.Context, op meta.Op) (meta.Reply, error) {
-	return s.carryOut(ctx, op, &terms{})
+	return s.call(ctx, op, &callOptions{})
 }
 
-func (s *Session) carryOut(ctx context.Context, op meta.Op, t *terms) (meta.Reply, error) {
+func (s *Session) call(ctx context.Context, op meta.Op, t *callOptions) (meta.Reply, error) {
 	if err := s.dead(); err != nil {
 		return nil, err
 	}
@@ -134,7 +136,7 @@ func (s *Session) carryOut(ctx context.Context, op meta.Op, t *terms) (meta.Repl
 			reply, err = s.change(ctx, op, t)
 		}
 	}
-	return reply, s.judge(err)
+	return reply, s.noteFenced(err)
 }
 
 // dead is the error of a session that is over.
@@ -148,16 +150,16 @@ func (s *Session) dead() error {
 	return nil
 }
 
-// judge takes note if the session is dead.
-func (s *Session) judge(err error) error {
+// noteFenced takes note if the session is dead.
+func (s *Session) noteFenced(err error) error {
 	if errors.Is(err, honeyant.Fenced) {
 		s.fence()
 	}
 	return err
 }
 
-// fence notes that the leader has declared the session dead. A renewal that was under way while Close ended
-// the session is told so too: that is no death, and nobody is told of it.
+// fence notes that the leader has declared the session dead. A renewal that was under way while
+// Close ended the session is told so too: that is no death, and nobody is told of it.
 func (s *Session) fence() {
 	s.mu.Lock()
 	closing := s.closed
@@ -174,11 +176,11 @@ func (s *Session) fence() {
 	}
 }
 
-// change carries out a change. While others have to give back first what it concerns it is Busy and has no slot, so that it keeps
-// nobody from doing something else.
-func (s *Session) change(ctx context.Context, op meta.Op, t *terms) (meta.Reply, error) {
+// change carries out a change. While others have to give back first what it concerns it is Busy and
+// has no slot, so that it keeps nobody from doing something else.
+func (s *Session) change(ctx context.Context, op meta.Op, t *callOptions) (meta.Reply, error) {
 	if mayDelete(op) { // Cover says of these that they are not open here, or that the leader knows
-		if err := s.sayOpen(ctx, t.want.Cover); err != nil {
+		if err := s.reportOpens(ctx, t.want.Cover); err != nil {
 			return nil, err
 		}
 	}
@@ -190,7 +192,7 @@ func (s *Session) change(ctx context.Context, op meta.Op, t *terms) (meta.Reply,
 }
 
 // inSlot asks for a change once; busy is the answer of the last time, if there was one.
-func (s *Session) inSlot(ctx context.Context, op meta.Op, t *terms, busy error) (meta.Reply, error) {
+func (s *Session) inSlot(ctx context.Context, op meta.Op, t *callOptions, busy error) (meta.Reply, error) {
 	slot, seq, ok := s.repeated(op)
 	again := ok
 	if !again {
@@ -234,7 +236,7 @@ func (s *Session) inSlot(ctx context.Context, op meta.Op, t *terms, busy error) 
 	return reply, err
 }
 
-// mayDelete tells whether the change may delete inodes.
+// mayDelete reports whether the change may delete inodes.
 func mayDelete(op meta.Op) bool {
 	switch op.(type) {
 	case *meta.Make, *meta.Link, *meta.SetAttr, *meta.SetXattr, *meta.RemoveXattr, *meta.Commit:
@@ -243,13 +245,13 @@ func mayDelete(op meta.Op) bool {
 	return true
 }
 
-// unknown tells whether the error leaves open if the change was done.
+// unknown reports whether the error leaves open if the change was done.
 func unknown(err error) bool {
 	return errors.Is(err, honeyant.Unavailable) || errors.Is(err, honeyant.Interrupted)
 }
 
-// resolve goes on asking for the outcome of a change whose caller has gone (W1). It works on a copy of the
-// operation: the caller has its own back.
+// resolve goes on asking for the outcome of a change whose caller has gone (W1). It works on a copy
+// of the operation: the caller has its own back.
 func (s *Session) resolve(call *meta.Call, settled func(), cause error) {
 	op, err := meta.DecodeOp(meta.EncodeOpAt(wire.Newest, call.Op))
 	if err != nil {
@@ -263,10 +265,10 @@ func (s *Session) resolve(call *meta.Call, settled func(), cause error) {
 	if s.closed {
 		return
 	}
-	s.o.Log.Warn("outcome of a metadata change is open", "op", op.Code(), "cause", cause)
+	s.o.Log.Warn("outcome of a metadata change is unknown; retrying", "op", op.Code(), "cause", cause)
 	s.work.Go(func() {
 		reply, err := s.c.do(s.ctx, &again)
-		if s.judge(err); s.ctx.Err() != nil {
+		if s.noteFenced(err); s.ctx.Err() != nil {
 			return
 		}
 		if e, ok := reply.(*meta.EntryReply); ok && err == nil {
@@ -290,7 +292,7 @@ func (s *Session) keepAlive() {
 		select {
 		case releasing <- struct{}{}: // aside: leases must be renewed meanwhile
 			s.work.Go(func() {
-				s.sayReleased(ttl)
+				s.reportReleases(ttl)
 				<-releasing
 			})
 		default:
@@ -327,7 +329,8 @@ func (s *Session) keepAlive() {
 	}
 }
 
-// renewEvery is how often to renew: four times in a TTL of the session, and of its leases if it wants any.
+// renewEvery is how often to renew: four times in a TTL of the session, and of its leases if it
+// wants any.
 func (s *Session) renewEvery(ttl time.Duration) time.Duration {
 	if _, want := s.leases.wanted(); want {
 		if lease := time.Duration(s.leaseTTL.Load()); lease > 0 {
@@ -337,23 +340,23 @@ func (s *Session) renewEvery(ttl time.Duration) time.Duration {
 	return ttl / 4
 }
 
-// renew says that the session is alive. What fails is tried again at the next turn; again says that this should
-// be at once.
+// renew says that the session is alive. What fails is tried again at the next turn; again says that
+// this should be at once.
 func (s *Session) renew(ttl time.Duration) (again bool) {
 	ctx, cancel := context.WithTimeoutCause(s.ctx, ttl, errors.New("renewal: no answer within a TTL"))
 	defer cancel()
 	var r meta.Renewal
-	sent, at := time.Since(s.born), s.o.moment()
+	sent, at := time.Since(s.born), s.o.now()
 	epoch, want := s.leases.wanted()
-	err := s.control.ask(ctx, &question{
+	err := s.control.ask(ctx, &rpcCall{
 		method: methodRenew,
 		direct: func(ctx context.Context, l *meta.Leader) (err error) {
-			sent, at = time.Since(s.born), s.o.moment()
+			sent, at = time.Since(s.born), s.o.now()
 			r, err = l.RenewLeases(ctx, s.id, epoch, want)
 			return err
 		},
 		encode: func() []byte {
-			sent, at = time.Since(s.born), s.o.moment()
+			sent, at = time.Since(s.born), s.o.now()
 			q := renewRequest{session: s.id, epoch: epoch, want: want}
 			return s.o.marshal(q.fields)
 		},
@@ -361,18 +364,18 @@ func (s *Session) renew(ttl time.Duration) (again bool) {
 			return wire.Receive(body, func(c *wire.Codec) { renewalFields(c, &r) })
 		},
 	})
-	if s.judge(err) != nil {
+	if s.noteFenced(err) != nil {
 		return false
 	}
 	s.heard.Store(int64(sent))
 	s.ttl.Store(int64(max(r.TTL, 100*time.Millisecond)))
 	s.leaseTTL.Store(int64(r.LeaseTTL))
 	s.epoch.Store(r.Epoch) // only a leader that the quorum confirmed answers, so it never goes back
-	return s.leases.renewed(&r, at, s.o.moment(), s.claims())
+	return s.leases.renewed(&r, at, s.o.now(), s.claims())
 }
 
-// sayReleased tells the leader what is no longer open.
-func (s *Session) sayReleased(ttl time.Duration) {
+// reportReleases tells the leader what is no longer open.
+func (s *Session) reportReleases(ttl time.Duration) {
 	ctx, cancel := context.WithTimeoutCause(s.ctx, ttl, errors.New("release: no answer within a TTL"))
 	defer cancel()
 	for {
@@ -380,7 +383,7 @@ func (s *Session) sayReleased(ttl time.Duration) {
 		if len(list) == 0 {
 			return
 		}
-		err := s.control.ask(ctx, &question{
+		err := s.control.ask(ctx, &rpcCall{
 			method: methodRelease,
 			direct: func(_ context.Context, l *meta.Leader) error { return l.ReleaseOpens(s.id, list) },
 			encode: func() []byte {
@@ -388,17 +391,18 @@ func (s *Session) sayReleased(ttl time.Duration) {
 				return s.o.marshal(r.fields)
 			},
 		})
-		if s.judge(err) != nil {
+		if s.noteFenced(err) != nil {
 			s.opens.keepReleased(list)
 			return
 		}
 	}
 }
 
-// assert says to the leader of a new epoch what is open (W2). What fails is tried again at the next turn.
+// assert says to the leader of a new epoch what is open (W2). What fails is tried again at the next
+// turn.
 func (s *Session) assert(epoch, term uint64) {
-	// Opens that began under the old leader may have been answered by it: they must be in the list. Those
-	// that begin from now on are answered, and so registered, by the new one.
+	// Opens that began under the old leader may have been answered by it: they must be in the list.
+	// Those that begin from now on are answered, and so registered, by the new one.
 	before := s.opens.before()
 	done := make(chan struct{})
 	go func() { before.Wait(); close(done) }() // ends with their deadlines
@@ -417,8 +421,8 @@ func (s *Session) assert(epoch, term uint64) {
 	}
 }
 
-// Close ends the session at the leader, if it can be reached before ctx or "meta-call" ends, and here in any
-// case. Its locks are given back. Twice is harmless.
+// Close ends the session at the leader, if it can be reached before ctx or "meta-call" ends, and
+// here in any case. Its locks are given back. Twice is harmless.
 func (s *Session) Close(ctx context.Context) error {
 	s.mu.Lock()
 	was := s.closed
@@ -428,7 +432,7 @@ func (s *Session) Close(ctx context.Context) error {
 	if !was && !s.fenced.Load() {
 		ctx, cancel := s.c.withDeadline(ctx)
 		defer cancel()
-		s.giveLeasesBack()
+		s.returnAllLeases()
 		_, err = s.c.do(ctx, &meta.Call{Op: &meta.CloseSession{Session: s.id}})
 	}
 	s.end(errors.New("the session is closed"))
@@ -436,5 +440,6 @@ func (s *Session) Close(ctx context.Context) error {
 	return err
 }
 
-// Reopen begins a new session with the same options, usually after this one was Fenced. This one is not closed.
+// Reopen begins a new session with the same options, usually after this one was Fenced. This one is
+// not closed.
 func (s *Session) Reopen(ctx context.Context) (*Session, error) { return Open(ctx, s.o) }

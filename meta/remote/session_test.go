@@ -176,8 +176,8 @@ func TestLostAnswersChangeNothingTwice(t *testing.T) {
 	})
 }
 
-// W5, W1: with nobody to answer a call ends at its deadline; its slot is resolved when somebody is back, and the
-// file it made is not left registered as open.
+// W5, W1: with nobody to answer a call ends at its deadline; its slot is resolved when somebody is
+// back, and the file it made is not left registered as open.
 func TestDeadlineAndResolution(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := founded(t)

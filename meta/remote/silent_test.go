@@ -19,8 +19,8 @@ func firstIsSilent(node honeyant.NodeID, _ rpc.Method, after bool) error {
 	return honeyant.E("test", honeyant.Unavailable, node.String(), errors.New("silence"))
 }
 
-// TestSilentLeaderIsAskedOnce: while the others still name a leader that has fallen silent, it is not asked
-// again and again, which would cost a silence each time.
+// TestSilentLeaderIsAskedOnce: while the others still name a leader that has fallen silent, it is
+// not asked again and again, which would cost a silence each time.
 func TestSilentLeaderIsAskedOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := founded(t)
@@ -40,7 +40,8 @@ func TestSilentLeaderIsAskedOnce(t *testing.T) {
 	})
 }
 
-// TestSilenceIsKnownToAll: an operation does not ask a leader whose silence the renewals have met already.
+// TestSilenceIsKnownToAll: an operation does not ask a leader whose silence the renewals have met
+// already.
 func TestSilenceIsKnownToAll(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := founded(t)

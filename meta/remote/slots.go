@@ -7,9 +7,10 @@ import (
 	"github.com/honeyant/honeyant/meta"
 )
 
-// slotTable hands out the session's slots, the lowest free one first, so that few are ever used. It hands out none
-// while a slot is left: a change whose caller has gone must not be done after one that was asked for later (W7).
-// Changes that were Busy get three quarters of the slots at most, so that others find one.
+// slotTable hands out the session's slots, the lowest free one first, so that few are ever used. It
+// hands out none while a slot is left: a change whose caller has gone must not be done after one
+// that was asked for later (W7). Changes that were Busy get three quarters of the slots at most, so
+// that others find one.
 type slotTable struct {
 	free    chan struct{} // one token a free slot
 	again   chan struct{} // one token a change that was Busy and has a slot
@@ -28,8 +29,8 @@ func newSlotTable() *slotTable {
 	return t
 }
 
-// take waits for a free slot and gives it the next number. again says that it is for a change that was Busy: next is to be called
-// after it.
+// take waits for a free slot and gives it the next number. again says that it is for a change that
+// was Busy: next is to be called after it.
 func (t *slotTable) take(ctx context.Context, over <-chan struct{}, again bool) (slot uint32, seq uint64, ok bool) {
 	if again {
 		select {

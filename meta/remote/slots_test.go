@@ -33,7 +33,8 @@ func hold(t *testing.T, s *remote.Session, ino honeyant.Ino, slow time.Duration)
 	}
 }
 
-// Rule 23: changes that wait for a file of another session leave the way free for others, however many they are.
+// Rule 23: changes that wait for a file of another session leave the way free for others, however
+// many they are.
 func TestWaitingChangesLeaveSlots(t *testing.T) {
 	const slow = 20 * time.Second
 	synctest.Test(t, func(t *testing.T) {

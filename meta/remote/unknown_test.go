@@ -12,8 +12,9 @@ import (
 	"github.com/honeyant/honeyant/rpc"
 )
 
-// If the answer to the opening of a session is lost, the client opens another one. The first is nobody's: it must not keep deleted files
-// from going, as a session does that has not said yet what it has open.
+// If the answer to the opening of a session is lost, the client opens another one. The first is
+// nobody's: it must not keep deleted files from going, as a session does that has not said yet what
+// it has open.
 func TestSessionThatNobodyKnowsOfEnds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := founded(t)

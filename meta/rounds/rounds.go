@@ -1,5 +1,6 @@
-// Package rounds lets many calls share one question to the quorum: whether this node still leads (rule 39). It guarantees that the question a call
-// takes part in is asked after the call began, and leaves it to the caller what that is worth.
+// Package rounds lets many calls share one question to the quorum: whether this node still leads
+// (rule 39). It guarantees that the question a call takes part in is asked after the call began,
+// and leaves it to the caller what that is worth.
 package rounds
 
 import (
@@ -11,7 +12,8 @@ import (
 	"github.com/honeyant/honeyant"
 )
 
-// Verifier asks the quorum whether this node leads, once for all that wait meanwhile. Safe for concurrent use.
+// Verifier asks the quorum whether this node leads, once for all that wait meanwhile. Safe for
+// concurrent use.
 type Verifier struct {
 	ctx    context.Context // of the tenure
 	ask    func(context.Context) error
@@ -23,8 +25,8 @@ type Verifier struct {
 	next    *Round // gathers calls until a round may begin
 }
 
-// New makes a Verifier that ends with ctx, after which every answer is NotLeader. ask returns nil if a quorum has confirmed, since it was
-// called, that this node leads.
+// New makes a Verifier that ends with ctx, after which every answer is NotLeader. ask returns nil
+// if a quorum has confirmed, since it was called, that this node leads.
 func New(ctx context.Context, ask func(context.Context) error) *Verifier {
 	return &Verifier{ctx: ctx, ask: ask}
 }
@@ -37,7 +39,8 @@ type Round struct {
 	err  error
 }
 
-// maxRounds is how many rounds may overlap: with one alone a call would wait for one and a half on average.
+// maxRounds is how many rounds may overlap: with one alone a call would wait for one and a half on
+// average.
 const maxRounds = 2
 
 // Join takes part in a round that begins after the call.
@@ -57,7 +60,8 @@ func (v *Verifier) gathering() *Round {
 	return v.next
 }
 
-// begin asks for r now, unless that was done, or as many rounds run as may: then it follows them. The caller has v.mu.
+// begin asks for r now, unless that was done, or as many rounds run as may: then it follows them.
+// The caller has v.mu.
 func (v *Verifier) begin(r *Round) {
 	if v.next != r || v.running >= maxRounds || v.over || v.ctx.Err() != nil {
 		return
@@ -112,8 +116,9 @@ func (v *Verifier) Await(ctx context.Context, r *Round) error {
 // Verify is Join and Await.
 func (v *Verifier) Verify(ctx context.Context) error { return v.Await(ctx, v.Join()) }
 
-// VerifyWithin is Verify for calls that are in no hurry: they take part in the next round that another call begins, and begin one themselves
-// only after patience. An idle colony pays for each round.
+// VerifyWithin is Verify for calls that are in no hurry: they take part in the next round that
+// another call begins, and begin one themselves only after patience. An idle colony pays for each
+// round.
 func (v *Verifier) VerifyWithin(ctx context.Context, patience time.Duration) error {
 	if patience <= 0 {
 		return v.Verify(ctx)

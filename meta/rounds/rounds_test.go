@@ -26,7 +26,8 @@ func (q *quorum) ask(context.Context) error {
 	return nil
 }
 
-// TestCallsInNoHurryShareARound has calls come at 0, 30 and 60 ms that can wait for 100 ms: one question serves them.
+// TestCallsInNoHurryShareARound has calls come at 0, 30 and 60 ms that can wait for 100 ms: one
+// question serves them.
 func TestCallsInNoHurryShareARound(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		q := &quorum{born: time.Now()}

@@ -28,7 +28,7 @@ func (s *State) Until(dir honeyant.Ino) uint64 {
 	return 0
 }
 
-// Knows tells whether a directory is held and known as far as a name, so that Child says if it is
+// Knows reports whether a directory is held and known as far as a name, so that Child says if it is
 // there.
 func (s *State) Knows(dir honeyant.Ino, name string) bool {
 	return record.NameHash(name) < s.Until(dir)

@@ -85,7 +85,7 @@ func (s *State) merged(rec record.Raw) []byte {
 	return wire.Newest.Marshal(told.Fields) // it stays in this process
 }
 
-// knows tells whether a record of an answer is about something that is known already, and maybe
+// knows reports whether a record of an answer is about something that is known already, and maybe
 // better, or is a name behind some that are not known.
 func (s *State) knows(r *Grant, key []byte) bool {
 	owner, ok := s.ownerOf(key)

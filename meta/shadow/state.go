@@ -18,7 +18,7 @@ import (
 
 // ErrNotHeld says that an operation looks at something that a State does not hold: the leader has
 // to be asked.
-var ErrNotHeld = errors.New("meta: not all that the operation looks at is leased exclusively")
+var ErrNotHeld = errors.New("meta: the operation needs a record that no exclusive lease covers")
 
 // State is the records of one volume that a session holds. Not safe for concurrent use.
 type State struct {
@@ -52,7 +52,7 @@ type heldInode struct {
 // recordCost is about what a record takes besides its key and value, in bytes.
 const recordCost = 96
 
-// New makes a State that holds nothing. open tells whether the session has an inode open,
+// New makes a State that holds nothing. open reports whether the session has an inode open,
 // spare hands out numbers that ReserveInodes gave to this session.
 func New(v honeyant.VolumeID, open func(honeyant.Ino) bool, spare func() uint64) *State {
 	s := &State{v: v, open: open, spare: spare}
@@ -68,16 +68,16 @@ func (s *State) Clear() {
 	s.bytes = 0
 }
 
-// Holds tells whether an inode is held and not leaving.
+// Holds reports whether an inode is held and not leaving.
 func (s *State) Holds(ino honeyant.Ino) bool {
 	h := s.held[ino]
 	return h != nil && !h.returning
 }
 
-// Has tells whether an inode is held, leaving or not.
+// Has reports whether an inode is held, leaving or not.
 func (s *State) Has(ino honeyant.Ino) bool { return s.held[ino] != nil }
 
-// IsDir tells whether an inode is a directory that is held, leaving or not.
+// IsDir reports whether an inode is a directory that is held, leaving or not.
 func (s *State) IsDir(ino honeyant.Ino) bool {
 	h := s.held[ino]
 	return h != nil && h.dir
@@ -198,6 +198,6 @@ func (s *State) scanWhile(lower, upper []byte, fn func(key, value []byte) bool) 
 	s.own = true
 	defer func() { s.own = false }()
 	if err := s.records.Scan(lower, upper, fn); err != nil {
-		panic("meta: a shadow can not be read: " + err.Error())
+		panic("meta: a shadow cannot be read: " + err.Error())
 	}
 }

@@ -1,6 +1,7 @@
-// Fuseceiling mounts a file system that lives in memory, over /dev/fuse or over io_uring, on the transports that Honeyant uses.
-// There is nothing behind it: no disk, no network, no locks to speak of. What a program can do on it is what FUSE
-// allows on this machine, the ceiling for any file system in user space.
+// Fuseceiling mounts a file system that lives in memory, over /dev/fuse or over io_uring, on the
+// transports that Honeyant uses. There is nothing behind it: no disk, no network, no locks to speak
+// of. What a program can do on it is what FUSE allows on this machine, the ceiling for any file
+// system in user space.
 //
 //	fuseceiling -transport uring /mnt/x &
 //	...

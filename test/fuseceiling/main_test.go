@@ -21,8 +21,8 @@ import (
 // serveEnv makes TestServe mount, "transport:path".
 const serveEnv = "FUSECEILING_SERVE"
 
-// TestServe is no test: the process that runs it serves the mount of the other, because a mount must not be used from
-// the process that serves it.
+// TestServe is no test: the process that runs it serves the mount of the other, because a mount
+// must not be used from the process that serves it.
 func TestServe(t *testing.T) {
 	transport, path, ok := strings.Cut(os.Getenv(serveEnv), ":")
 	if !ok {

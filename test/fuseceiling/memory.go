@@ -8,8 +8,8 @@ import (
 	gofuse "github.com/hanwen/go-fuse/v2/fuse"
 )
 
-// memory is a file system that keeps everything in memory and forgets it when it ends. It takes no locks but one, counts
-// nothing, asks nobody: what is measured on it is FUSE.
+// memory is a file system that keeps everything in memory and forgets it when it ends. It takes no
+// locks but one, counts nothing, asks nobody: what is measured on it is FUSE.
 type memory struct {
 	gofuse.RawFileSystem // ENOSYS for the rest: the kernel asks once and never again
 

@@ -37,8 +37,8 @@ func (c *colony) settled(ask *machine, limit time.Duration) {
 	})
 }
 
-// TestDockerComes: somebody installs Docker, so that each machine has the same private address on a bridge of its
-// own, and restarts the machines one by one. All stay where they were.
+// TestDockerComes: somebody installs Docker, so that each machine has the same private address on a
+// bridge of its own, and restarts the machines one by one. All stay where they were.
 func TestDockerComes(t *testing.T) {
 	c := newColony(t, plan{found: true})
 	for i := range c.machines {
@@ -55,7 +55,8 @@ func TestDockerComes(t *testing.T) {
 	c.healthy(c.machines[0], 60*time.Second)
 }
 
-// TestAddressChanges: a machine gets another address while it runs, as from DHCP. The colony finds it there.
+// TestAddressChanges: a machine gets another address while it runs, as from DHCP. The colony finds
+// it there.
 func TestAddressChanges(t *testing.T) {
 	c := newColony(t, plan{found: true})
 	m := c.machines[2]

@@ -86,9 +86,9 @@ func cutDuring(t *testing.T, c *colony, victim *machine, how string, on *machine
 	return w
 }
 
-// cutOff demands that calls on a machine that is cut off end with an errno in time, and that
-// its daemon says what is wrong. One after the other: the kernel lets no call look for a new name in a directory
-// while another one makes a file there, and that one waits.
+// cutOff demands that calls on a machine that is cut off end with an errno in time, and that its
+// daemon says what is wrong. One after the other: the kernel lets no call look for a new name in a
+// directory while another one makes a file there, and that one waits.
 func cutOff(t *testing.T, m *machine, path string) {
 	for name, call := range map[string]func() error{
 		"stat":   func() error { _, err := os.Stat(path); return err },
@@ -173,7 +173,7 @@ func cutClient(t *testing.T, c *colony, m *machine) {
 	}
 }
 
-// mounted tells whether something is mounted at path. It does not touch the file system there.
+// mounted reports whether something is mounted at path. It does not touch the file system there.
 func mounted(path string) bool {
 	var here, above unix.Stat_t
 	if err := unix.Stat(path, &here); err != nil {

@@ -18,8 +18,9 @@ import (
 // entriesEnv says how many names the large directory has; make entries sets a million.
 const entriesEnv = "HONEYANT_ENTRIES"
 
-// TestManyEntries: a directory of very many names, made on one machine, is listed whole on another while a third removes
-// and makes names in it; single names are found; it is removed; and no daemon outgrows its memory by it.
+// TestManyEntries: a directory of very many names, made on one machine, is listed whole on another
+// while a third removes and makes names in it; single names are found; it is removed; and no daemon
+// outgrows its memory by it.
 func TestManyEntries(t *testing.T) {
 	count := 20_000
 	if s := os.Getenv(entriesEnv); s != "" {

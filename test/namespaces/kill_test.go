@@ -84,7 +84,8 @@ func (c *colony) inodes(ask *machine) uint64 {
 	return list[0].Inodes
 }
 
-// flushed waits until a machine has told the leader all that it changed, which a flush interval allows it to put off.
+// flushed waits until a machine has told the leader all that it changed, which a flush interval
+// allows it to put off.
 func (c *colony) flushed(m *machine) {
 	c.until(5*time.Second, "the journal of "+m.name+" to be flushed", func() bool {
 		s, err := m.status()
@@ -110,7 +111,7 @@ func killWithOrphan(t *testing.T, c *colony, client *machine) {
 	check(t, os.Remove(path))
 	var b [100]byte
 	if _, err := f.ReadAt(b[:], 1<<20); err != nil {
-		t.Errorf("an unlinked file that is open can not be read: %v", err)
+		t.Errorf("an unlinked file that is open cannot be read: %v", err)
 	}
 	c.flushed(client) // else the machine takes its news of the removal with it
 	if now := c.inodes(c.machines[0]); now != before+1 {
@@ -125,7 +126,8 @@ func killWithOrphan(t *testing.T, c *colony, client *machine) {
 	t.Logf("the orphan of a killed client went %s after its restart", took.Round(100*time.Millisecond))
 }
 
-// killAll kills everything at once: what was fsynced, or closed a second before, is there afterwards.
+// killAll kills everything at once: what was fsynced, or closed a second before, is there
+// afterwards.
 func killAll(t *testing.T, c *colony) *traffic {
 	w := tree(c.machines[0], "all", 60, 70_000)
 	c.flushed(c.machines[0])

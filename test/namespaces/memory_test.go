@@ -13,7 +13,8 @@ import (
 	"time"
 )
 
-// memoryGroup is a cgroup, of version 1 or 2, in which something is killed beyond a limit, page cache included.
+// memoryGroup is a cgroup, of version 1 or 2, in which something is killed beyond a limit, page
+// cache included.
 type memoryGroup string
 
 func newMemoryGroup(name string, limit int64) (g memoryGroup, err error) {

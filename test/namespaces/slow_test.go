@@ -13,9 +13,10 @@ import (
 	"github.com/honeyant/honeyant/config"
 )
 
-// TestSlowLink: a machine with much memory behind a slow link copies a large file into the colony. cp succeeds, others see the file grow
-// meanwhile, and whoever saves a small file there does not wait for the large one. All is four times as fast as 5 Mbit/s with the default
-// deadline, which takes two minutes.
+// TestSlowLink: a machine with much memory behind a slow link copies a large file into the colony.
+// cp succeeds, others see the file grow meanwhile, and whoever saves a small file there does not
+// wait for the large one. All is four times as fast as 5 Mbit/s with the default deadline, which
+// takes two minutes.
 func TestSlowLink(t *testing.T) {
 	if _, err := exec.LookPath("tc"); err != nil {
 		t.Skip("needs the program tc")

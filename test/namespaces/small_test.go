@@ -14,8 +14,9 @@ import (
 	"time"
 )
 
-// TestSmallMachine: a machine of 512 MiB stores, votes, mounts, publishes a site from the mount, and its user unpacks, copies, clones and
-// writes a file larger than its memory, all at once. Nothing is killed, and everything is as it should be.
+// TestSmallMachine: a machine of 512 MiB stores, votes, mounts, publishes a site from the mount,
+// and its user unpacks, copies, clones and writes a file larger than its memory, all at once.
+// Nothing is killed, and everything is as it should be.
 func TestSmallMachine(t *testing.T) {
 	if _, err := exec.LookPath("git"); err != nil {
 		t.Skip("needs the program git")

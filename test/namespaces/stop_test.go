@@ -7,8 +7,9 @@ import (
 	"time"
 )
 
-// TestStopAll: all machines are told to stop in the same moment, as when a provider shuts a rack down, just after programs have closed
-// files without fsync. All daemons end soon, and afterwards everything is there.
+// TestStopAll: all machines are told to stop in the same moment, as when a provider shuts a rack
+// down, just after programs have closed files without fsync. All daemons end soon, and afterwards
+// everything is there.
 func TestStopAll(t *testing.T) {
 	c := newColony(t, plan{mounts: 1})
 	for round := range 2 {

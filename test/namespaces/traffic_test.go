@@ -93,7 +93,7 @@ func (w *traffic) timed(what string, call func() error) bool {
 	return err == nil
 }
 
-// write tells whether the file was acknowledged.
+// write reports whether the file was acknowledged.
 func (w *traffic) write(name string, data []byte) bool {
 	var f *os.File
 	if !w.timed("create "+name, func() (err error) {

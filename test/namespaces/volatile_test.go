@@ -205,7 +205,8 @@ func (m *machine) black() {
 	}
 }
 
-// relight mounts the disk of a black machine again, which replays its journal, and starts the daemon.
+// relight mounts the disk of a black machine again, which replays its journal, and starts the
+// daemon.
 func (m *machine) relight(v *volatile) {
 	m.c.t.Helper()
 	v.power()

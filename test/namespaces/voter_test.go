@@ -5,8 +5,9 @@ import (
 	"time"
 )
 
-// TestReplacedVoter: of four machines three vote; when one of them is out, the fourth takes its place, so that the colony
-// survives the death of another one while the first is still away. The first does not vote again when it is back.
+// TestReplacedVoter: of four machines three vote; when one of them is out, the fourth takes its
+// place, so that the colony survives the death of another one while the first is still away. The
+// first does not vote again when it is back.
 func TestReplacedVoter(t *testing.T) {
 	c := newColony(t, plan{machines: 4, settings: quick})
 	voters := c.voting(c.machines[0])
@@ -31,7 +32,8 @@ func TestReplacedVoter(t *testing.T) {
 	})
 	t.Logf("%s votes in place of %s %s after its death", spare.name, victim.name, took.Round(100*time.Millisecond))
 	w.unharmed(t)
-	// Two of four have died now, one after the other; without the replacement this would be two of three voters.
+	// Two of four have died now, one after the other; without the replacement this would be two of
+	// three voters.
 	c.until(90*time.Second, "the heal", func() bool {
 		s, err := spare.status()
 		return err == nil && s.Chunks.UnderReplicated == 0 && s.Heal.Pending == 0

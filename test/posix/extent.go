@@ -301,8 +301,9 @@ func mmapCases() []testCase {
 	}
 }
 
-// besideMap writes and syncs bytes at an offset of a file, through a descriptor for writing alone, while its page has a change of a mapping
-// that has not reached the file yet. Neither may undo the other.
+// besideMap writes and syncs bytes at an offset of a file, through a descriptor for writing alone,
+// while its page has a change of a mapping that has not reached the file yet. Neither may undo the
+// other.
 func besideMap(c *check, name string, size, at, flags int) {
 	const text = "written"
 	fd := c.letters(name, size)

@@ -183,7 +183,8 @@ func (c *check) thread(fn func()) {
 	run = func() {
 		runtime.LockOSThread() // never unlocked: the runtime ends the thread
 		if unix.Gettid() == unix.Getpid() {
-			// It can not end the main one, which would keep the changed state, a second file table among it, for ever.
+			// It cannot end the main one, which would keep the changed state, a second file table
+			// among it, for ever.
 			go run() // on another one, since this one is taken
 			<-done
 			runtime.UnlockOSThread()

@@ -24,7 +24,8 @@ import (
 
 // Options of a run. The zero value runs everything.
 type Options struct {
-	// OtherDir is a directory of another file system, for EXDEV; without it those checks are left out.
+	// OtherDir is a directory of another file system, for EXDEV; without it those checks are left
+	// out.
 	OtherDir string
 	// Differs names cases or steps that are known to behave otherwise here, with the reason:
 	// they are run, and logged instead of failing. Keys are "call/case".

@@ -265,7 +265,8 @@ func aclCases() []testCase {
 	}
 }
 
-// capabilitiesFall writes to a program that has capabilities, as root, which keeps setuid but not these.
+// capabilitiesFall writes to a program that has capabilities, as root, which keeps setuid but not
+// these.
 func capabilitiesFall(c *check) {
 	const name = "security.capability"
 	caps := make([]byte, 20) // struct vfs_cap_data, revision 2

@@ -1,9 +1,10 @@
-// Sharing measures what machines do in one tree: it is given their mounts of the same directory, all on this machine, and prints
-// operations a second, as JSON with -json. Any file system will do.
+// Sharing measures what machines do in one tree: it is given their mounts of the same directory,
+// all on this machine, and prints operations a second, as JSON with -json. Any file system will do.
 //
 //	test/on-colony.sh sh -c 'bin/sharing $COLONY/m1 $COLONY/m2 $COLONY/m3'
 //
-// Rows that say "alone" are the measure for those below them. After each row what must hold is checked: no line, file or count is lost.
+// Rows that say "alone" are the measure for those below them. After each row what must hold is
+// checked: no line, file or count is lost.
 package main
 
 import (
@@ -104,7 +105,8 @@ func newBench(mounts []string, name string) *bench {
 
 func (b *bench) end() { check(os.RemoveAll(b.mounts[0])) }
 
-// measure does something on each of the first n mounts at once, again and again, and tells how often on each.
+// measure does something on each of the first n mounts at once, again and again, and tells how
+// often on each.
 func (b *bench) measure(n, each int, do func(mount, i int)) []int {
 	done := make([]int, n)
 	before, began := daemonTime(), time.Now()
@@ -129,7 +131,8 @@ func sum(list []int) (n int) {
 	return n
 }
 
-// fill makes files in a directory of the first mount. With seen the second one lists them, as ls -l does.
+// fill makes files in a directory of the first mount. With seen the second one lists them, as ls -l
+// does.
 func (b *bench) fill(dir string, n int, seen bool) {
 	check(os.MkdirAll(filepath.Join(b.mounts[0], dir), 0o755))
 	for i := range n {
@@ -264,7 +267,8 @@ func number(f *os.File) int {
 	return n
 }
 
-// pages reads 8 KiB here and there in a file of 64 MiB that was read before; each so manieth is a write.
+// pages reads 8 KiB here and there in a file of 64 MiB that was read before; each so manieth is a
+// write.
 func (b *bench) pages(write int) int {
 	const size, page = 64 << 20, 8 << 10
 	path := filepath.Join(b.mounts[0], "table")

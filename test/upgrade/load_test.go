@@ -19,8 +19,8 @@ import (
 	"github.com/honeyant/honeyant/volume/fileapi"
 )
 
-// load is programs at work on all machines while these are upgraded: one on each writes files, and one raises a counter that
-// all share under a lock.
+// load is programs at work on all machines while these are upgraded: one on each writes files, and
+// one raises a counter that all share under a lock.
 type load struct {
 	t    *testing.T
 	ctx  context.Context
@@ -50,7 +50,8 @@ func (l *load) end() {
 	l.wg.Wait()
 }
 
-// again repeats what may fail while a daemon is restarted, until it is acknowledged; false: the load ends.
+// again repeats what may fail while a daemon is restarted, until it is acknowledged; false: the
+// load ends.
 func (l *load) again(do func() error) bool {
 	for do() != nil {
 		select {
@@ -99,8 +100,8 @@ func (l *load) write(c *fileapi.Client, who string, random *rand.Rand) {
 
 const counterPath, lockPath = "/counter", "/counter.lock"
 
-// add raises this machine's number in the counter by one again and again. Only this program does, so the number is never
-// anything but what was acknowledged, or what is being written.
+// add raises this machine's number in the counter by one again and again. Only this program does,
+// so the number is never anything but what was acknowledged, or what is being written.
 func (l *load) add(c *fileapi.Client, who string) {
 	for last := 0; ; last++ {
 		next := last + 1

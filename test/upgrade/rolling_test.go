@@ -11,8 +11,9 @@ import (
 	"github.com/honeyant/honeyant/admin"
 )
 
-// Machines of the first release are upgraded one by one, go back, and are upgraded again, while programs work on all of them.
-// The leader is always the last, so each version leads machines of the other. Then the colony's formats follow.
+// Machines of the first release are upgraded one by one, go back, and are upgraded again, while
+// programs work on all of them. The leader is always the last, so each version leads machines of
+// the other. Then the colony's formats follow.
 func TestRollingUpgrade(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it takes minutes: make upgrade")
@@ -68,7 +69,8 @@ func (m *machine) usesAll() {
 	})
 }
 
-// roll replaces the program of each machine, that of the leader last, and calls begun with the first one.
+// roll replaces the program of each machine, that of the leader last, and calls begun with the
+// first one.
 func roll(t *testing.T, machines []*machine, program string, begun func(*machine)) (first *machine) {
 	t.Helper()
 	leader := machines[0].whole(len(machines)).Leader
@@ -95,7 +97,8 @@ func roll(t *testing.T, machines []*machine, program string, begun func(*machine
 	return order[0]
 }
 
-// The released program is started where the formats are newer, and joins there: it has to say what to do.
+// The released program is started where the formats are newer, and joins there: it has to say what
+// to do.
 func TestOldProgramIsRefused(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it builds two programs: make upgrade")

@@ -27,7 +27,8 @@ import (
 	"github.com/honeyant/honeyant/volume/fileapi"
 )
 
-// storedFiles are what each stored directory holds, by their sizes: none, inline, in a pack, in a chunk, in several.
+// storedFiles are what each stored directory holds, by their sizes: none, inline, in a pack, in a
+// chunk, in several.
 var storedFiles = map[string]int{"/empty": 0, "/inline": 100, "/some/where/deep/packed": 20_000, "/some/chunk": 700_000, "/chunks": 9 << 20}
 
 // contentOf is the same at all times, and takes little room in an archive.
@@ -36,8 +37,8 @@ func contentOf(path string, size int) []byte {
 	return bytes.Repeat(line[:], size/len(line)+1)[:size]
 }
 
-// TestStoredDirectories opens what released programs have stored: identity, map, metadata with a snapshot of a tree, raft log
-// and its snapshot, a store, and in it a backup of the metadata.
+// TestStoredDirectories opens what released programs have stored: identity, map, metadata with a
+// snapshot of a tree, raft log and its snapshot, a store, and in it a backup of the metadata.
 func TestStoredDirectories(t *testing.T) {
 	archives, err := filepath.Glob("testdata/stored-*.tar.gz")
 	if err != nil || len(archives) == 0 {
@@ -142,7 +143,8 @@ func TestMakeStored(t *testing.T) {
 	pack(t, m.dir, "testdata/stored-"+name+".tar.gz")
 }
 
-// growLog replaces a small file again and again until the raft log is so long that a snapshot takes its place.
+// growLog replaces a small file again and again until the raft log is so long that a snapshot takes
+// its place.
 func growLog(t *testing.T, m *machine, files *fileapi.Client) {
 	t.Helper()
 	content := bytes.Repeat([]byte{'x'}, 4000)

@@ -93,7 +93,7 @@ func (b *Backlog) changed(done int64) {
 	}
 }
 
-// Late tells whether something is too old. It costs next to nothing.
+// Late reports whether something is too old. It costs next to nothing.
 func (b *Backlog) Late() bool {
 	late := b.late.Load()
 	return late != never && int64(time.Since(b.born)) > late

@@ -14,8 +14,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Arena is memory for a Pool's buffers that outlives the process: whoever has its file finds what they hold, and of which file each is
-// (doc/format/ledger.md). Each class has room for as many buffers as the pool may hand out, of which only those in use take memory.
+// Arena is memory for a Pool's buffers that outlives the process: whoever has its file finds what
+// they hold, and of which file each is (doc/format/ledger.md). Each class has room for as many
+// buffers as the pool may hand out, of which only those in use take memory.
 type Arena struct {
 	file  *os.File
 	mem   []byte
@@ -31,7 +32,8 @@ const (
 	spareOf     = 2 // buffers of a class beyond the limit, while one takes the place of another
 )
 
-// head says what a buffer holds. The process may be killed between any two changes: ino is set last and cleared first.
+// head says what a buffer holds. The process may be killed between any two changes: ino is set last
+// and cleared first.
 type head struct {
 	ino, off atomic.Uint64
 	n        atomic.Uint64 // bytes from the start of the buffer

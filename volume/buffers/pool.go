@@ -76,7 +76,8 @@ func New(limit int64) *Pool {
 	return p
 }
 
-// Share makes a pool whose buffers are in an arena of the same limit. To be called before any is handed out.
+// Share makes a pool whose buffers are in an arena of the same limit. To be called before any is
+// handed out.
 func (p *Pool) Share(a *Arena) { p.arena = a }
 
 // Try is a buffer of the class (or of the top class, if that is smaller), nil if that would go
@@ -200,7 +201,7 @@ func (p *Pool) Put(b *Buffer) {
 	p.serve()
 }
 
-// Waiting tells whether somebody waits.
+// Waiting reports whether somebody waits.
 func (p *Pool) Waiting() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -22,7 +22,7 @@ func (r *Run) End() int64 { return r.Off + int64(r.N) }
 // Bytes are what was written, not copied.
 func (r *Run) Bytes() []byte { return r.Buf.B[:r.N] }
 
-// Full tells whether its buffer has no room left.
+// Full reports whether its buffer has no room left.
 func (r *Run) Full() bool { return r.N == len(r.Buf.B) }
 
 // Runs are dirty ranges, ascending and not overlapping. Not safe for concurrent use.

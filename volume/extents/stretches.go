@@ -45,7 +45,7 @@ func Stretches(r *meta.ReadDirReply, most int64) (all []Stretch) {
 	return all
 }
 
-// near tells whether it costs less to load what lies between two parts than to ask twice.
+// near reports whether it costs less to load what lies between two parts than to ask twice.
 func (p Stretch) near(o Stretch) bool {
 	return o.From <= p.To+honeyant.FrameSize && p.From <= o.To+honeyant.FrameSize
 }

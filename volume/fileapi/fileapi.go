@@ -52,7 +52,7 @@ type Page struct {
 	Cookie  uint64 `json:"cookie"` // for the next page; 0 at the end
 }
 
-// LockAnswer tells whether a lock was granted.
+// LockAnswer reports whether a lock was granted.
 type LockAnswer struct {
 	Granted bool `json:"granted"`
 }
@@ -103,7 +103,7 @@ func (c *Client) List(ctx context.Context, path string, cookie uint64, limit int
 }
 
 // Read opens length bytes from offset of a file; version is the one expected, 0 any. The reader
-// ends with io.ErrUnexpectedEOF if the file can not be read to there.
+// ends with io.ErrUnexpectedEOF if the file cannot be read to there.
 func (c *Client) Read(ctx context.Context, path string, version uint64, offset, length int64) (io.ReadCloser, error) {
 	q := url.Values{"path": {path}, "version": {strconv.FormatUint(version, 10)}, "offset": {strconv.FormatInt(offset, 10)}, "length": {strconv.FormatInt(length, 10)}}
 	ctx, cancel := context.WithCancel(ctx)

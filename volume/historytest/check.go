@@ -29,7 +29,7 @@ func Check(t testing.TB, model porcupine.Model, ops []porcupine.Operation) {
 	if result == porcupine.Ok {
 		return
 	}
-	t.Errorf("is the history linearizable? %v; the longest order that explains answers ends with, and can not go on with:", result)
+	t.Errorf("is the history linearizable? %v; the longest order that explains answers ends with, and cannot go on with:", result)
 	parts := [][]porcupine.Operation{ops}
 	if model.Partition != nil {
 		parts = model.Partition(ops)

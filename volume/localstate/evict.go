@@ -54,7 +54,7 @@ func (st *State) evictExtents(s *session.Session) {
 			}
 		}
 		st.mu.Unlock()
-		st.mu.LetOthers()
+		st.mu.Yield()
 		st.mu.Lock()
 	}
 }
@@ -62,7 +62,7 @@ func (st *State) evictExtents(s *session.Session) {
 // evictInodes lets go of up to half of the inodes, if what is held is still much, and returns them.
 func (st *State) evictInodes(s *session.Session) (gone []honeyant.Ino) {
 	for some := range slices.Chunk(st.idle(s), lockBatch) {
-		st.mu.LetOthers()
+		st.mu.Yield()
 		gone = append(gone, st.cache.handOver(func() []honeyant.Ino { return st.evictIdle(s, some) })...)
 	}
 	return gone

@@ -164,7 +164,7 @@ func (st *State) acknowledge(s *session.Session, batch []*record, reply *meta.Fl
 	}
 	var deleted []honeyant.Ino
 	for some := range slices.Chunk(batch, lockBatch) {
-		st.mu.LetOthers()
+		st.mu.Yield()
 		deleted = append(deleted, st.cache.handOver(func() []honeyant.Ino { return st.dropDeleted(s, some) })...)
 	}
 	if len(lost) > 0 {

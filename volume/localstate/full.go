@@ -15,7 +15,7 @@ const fullPause = 5 * time.Second
 var errMetadataFull = errors.New("the disk of the metadata is full: only deletes are possible")
 
 // metadataFullFor tells the changes that are the leader's to refuse, since it has no room for
-// metadata: what is answered here it can not refuse any more. Bytes that write(2) has taken are
+// metadata: what is answered here it cannot refuse any more. Bytes that write(2) has taken are
 // committed all the same. st.mu is held.
 func (st *State) metadataFullFor(op meta.Op) bool {
 	if st.fullUntil.IsZero() || !meta.Grows(op) {

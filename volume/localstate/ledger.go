@@ -11,9 +11,10 @@ import (
 	"github.com/honeyant/honeyant/volume/session"
 )
 
-// The journal is also in a ledger, so that it outlives the process: the next one, which goes on with the session, tells the leader what
-// this one had not told. A Flush under way has a note with its number, under which it is asked for once more: it is
-// carried out once, whether the leader had heard of it or not.
+// The journal is also in a ledger, so that it outlives the process: the next one, which goes on
+// with the session, tells the leader what this one had not told. A Flush under way has a note with
+// its number, under which it is asked for once more: it is carried out once, whether the leader had
+// heard of it or not.
 
 // Kinds of notes (doc/format/ledger.md).
 const (
@@ -64,7 +65,8 @@ func (n *notes) setNumber(kind uint16, id, value uint64) {
 	n.set(kind, id, func(c *wire.Codec) { wire.Uint(c, &value) })
 }
 
-// record notes a record before anybody knows that it was made; request is the program's call that made it.
+// record notes a record before anybody knows that it was made; request is the program's call that
+// made it.
 func (n *notes) record(r *record, base map[honeyant.Ino]uint64, request uint64) {
 	if n.ledger == nil {
 		return
@@ -96,7 +98,8 @@ func (n *notes) settle(r *record) {
 	}
 }
 
-// acknowledge notes that the leader has carried out all records up to one: what follows says so in many steps.
+// acknowledge notes that the leader has carried out all records up to one: what follows says so in
+// many steps.
 func (n *notes) acknowledge(batch []*record) {
 	if n.ledger == nil {
 		return
@@ -190,8 +193,8 @@ func (n *notes) read() (l left, err error) {
 	return l, nil
 }
 
-// resume takes over the journal that an earlier process had under the same session, to be flushed at once. The notes stay as they are but
-// for what was acknowledged. st.mu is held.
+// resume takes over the journal that an earlier process had under the same session, to be flushed
+// at once. The notes stay as they are but for what was acknowledged. st.mu is held.
 func (st *State) resume(s *session.Session, l left) {
 	j := &st.journal
 	st.base, j.made, j.done = l.base, l.done, l.done
@@ -233,7 +236,8 @@ func (st *State) resume(s *session.Session, l left) {
 	st.wakeFlusher()
 }
 
-// Flushing tells under which number the Flush was asked for that an earlier process had under way; ok false: there was none.
+// Flushing tells under which number the Flush was asked for that an earlier process had under way;
+// ok false: there was none.
 func Flushing(l *ledger.Ledger) (slot uint32, seq uint64, ok bool) {
 	n := notes{ledger: l}
 	left, err := n.read()

@@ -148,7 +148,7 @@ func (st *State) Adopt(s *session.Session) {
 	st.mu.Lock()
 	l, err := st.journal.notes.read()
 	if err != nil {
-		st.o.Log.Error("changes of the last daemon cannot be read: they are lost", "err", err)
+		st.o.Log.Error("changes of the last daemon cannot be read: they are lost", "error", err)
 	}
 	st.journal.notes.ledger = nil
 	st.clear()
@@ -279,7 +279,7 @@ func (st *State) read(ctx context.Context, s *session.Session, asked meta.Op) (m
 }
 
 // Yield lets others have the lock first, for who takes it again and again.
-func (st *State) Yield() { st.mu.LetOthers() }
+func (st *State) Yield() { st.mu.Yield() }
 
 // Backlog is how late the changes are that the leader does not know yet.
 func (st *State) Backlog() *backlog.Backlog { return st.journal.backlog }

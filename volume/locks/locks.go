@@ -32,9 +32,9 @@ type Options struct {
 	Volume honeyant.VolumeID
 	// Live is the present session; it may wait for one.
 	Live func(ctx context.Context) (Session, error)
-	// Exclusive tells whether an inode is held exclusively, and not about to be given back.
+	// Exclusive reports whether an inode is held exclusively, and not about to be given back.
 	Exclusive func(ino honeyant.Ino) bool
-	// Held tells whether an inode's exclusive lease is not given back yet.
+	// Held reports whether an inode's exclusive lease is not given back yet.
 	Held func(ino honeyant.Ino) bool
 	// Commit commits what was written to a file.
 	Commit func(ctx context.Context, ino honeyant.Ino) error
@@ -47,23 +47,23 @@ type Options struct {
 	Log      *slog.Logger
 }
 
-var errTaken = errors.New("somebody else was granted what was locked here")
+var errTaken = errors.New("another session was granted a lock that is held here")
 
 const (
-	mostLent   = 1024        // delegations: with more, locks are asked for one by one
-	checkEvery = time.Second // how often it is looked whether the leader has yet to be told
-	atOnce     = 16          // inodes of which it is told at the same time
+	maxDelegations  = 1024        // delegations: with more, locks are asked for one by one
+	checkEvery      = time.Second // how often it is looked whether the leader has yet to be told
+	parallelReturns = 16          // inodes of which it is told at the same time
 )
 
 // Table is the locks of a volume's programs. Safe for concurrent use.
 type Table struct {
 	o Options
 
-	mu    sync.Mutex // guards what follows
-	files map[honeyant.Ino]*file
-	lent  int
-	never bool // the leader is older and knows no delegation
-	watch bool // watch runs
+	mu          sync.Mutex // guards what follows
+	files       map[honeyant.Ino]*file
+	delegations int
+	unsupported bool // the leader is older and knows no delegation
+	watch       bool // watch runs
 }
 
 // file is an inode with locks, or with a delegation.
@@ -73,10 +73,10 @@ type file struct {
 	turn  turn.Turn // whoever asks for or changes its locks
 
 	// Changed with turn and Table.mu held, so either suffices to look.
-	session Session
-	list    meta.Locks // as the programs have them; what the leader has if it is neither lent nor unsure
-	lent    bool       // the leader has the delegation
-	unsure  bool       // an answer is missing: the leader may have the delegation, or locks that are not in list
+	session   Session
+	list      meta.Locks // as the programs have them; what the leader has if it is neither lent nor unsure
+	delegated bool       // the leader has the delegation
+	unsure    bool       // an answer is missing: the leader may have the delegation, or locks that are not in list
 }
 
 // New makes a Table without locks.
@@ -92,7 +92,7 @@ func (t *Table) Lock(ctx context.Context, ino honeyant.Ino, want meta.FileLock) 
 		return false, err
 	}
 	defer t.leave(f)
-	if err = t.settle(ctx, f, true); err == nil && !f.lent {
+	if err = t.settle(ctx, f, true); err == nil && !f.delegated {
 		r, e := meta.Do(ctx, f.session, &meta.Lock{Volume: t.o.Volume, Ino: ino, Lock: want})
 		if e == nil && !r.Granted {
 			return false, nil
@@ -102,7 +102,7 @@ func (t *Table) Lock(ctx context.Context, ino honeyant.Ino, want meta.FileLock) 
 	t.change(f, func() {
 		if err != nil {
 			f.list.Weaken(f.session.ID(), want)
-			t.doubt(f)
+			t.markUnsure(f)
 			return
 		}
 		_, granted, err = f.list.Lock(f.session.ID(), want)
@@ -110,7 +110,7 @@ func (t *Table) Lock(ctx context.Context, ino honeyant.Ino, want meta.FileLock) 
 	return granted, err
 }
 
-// Unlock gives the owner's locks in a range back. If the leader can not be told now it is told
+// Unlock gives the owner's locks in a range back. If the leader cannot be told now it is told
 // later, which is an error all the same.
 func (t *Table) Unlock(ctx context.Context, ino honeyant.Ino, give meta.FileLock) error {
 	f, err := t.enter(ctx, ino)
@@ -121,18 +121,18 @@ func (t *Table) Unlock(ctx context.Context, ino honeyant.Ino, give meta.FileLock
 	changed := false
 	t.change(f, func() { changed, err = f.list.Unlock(f.session.ID(), give) })
 	switch {
-	case err != nil || !f.unsure && (f.lent || !changed):
+	case err != nil || !f.unsure && (f.delegated || !changed):
 		return err
 	case f.unsure:
 		return t.swap(ctx, f, false)
 	}
 	if _, err = meta.Do(ctx, f.session, &meta.Unlock{Volume: t.o.Volume, Ino: ino, Lock: give}); err != nil {
-		t.change(f, func() { t.doubt(f) })
+		t.change(f, func() { t.markUnsure(f) })
 	}
 	return err
 }
 
-// Get tells whether a lock would be granted, and if not, one that stands in the way; known false:
+// Get reports whether a lock would be granted, and if not, one that stands in the way; known false:
 // the leader has to be asked.
 func (t *Table) Get(ctx context.Context, ino honeyant.Ino, want meta.FileLock) (r meta.LockReply, known bool, err error) {
 	f, err := t.enter(ctx, ino)
@@ -140,7 +140,7 @@ func (t *Table) Get(ctx context.Context, ino honeyant.Ino, want meta.FileLock) (
 		return r, false, err
 	}
 	defer t.leave(f)
-	if err := t.settle(ctx, f, false); err != nil || !f.lent {
+	if err := t.settle(ctx, f, false); err != nil || !f.delegated {
 		return r, false, err
 	}
 	conflict, there, err := f.list.Conflict(f.session.ID(), want)
@@ -148,14 +148,14 @@ func (t *Table) Get(ctx context.Context, ino honeyant.Ino, want meta.FileLock) (
 }
 
 // Return tells the leader which locks there are on those of the inodes of which it has a delegation
-// instead, after it has committed what was written under them. What can not be told now is told
+// instead, after it has committed what was written under them. What cannot be told now is told
 // later.
 func (t *Table) Return(ctx context.Context, inos []honeyant.Ino) {
 	var group errgroup.Group
-	group.SetLimit(atOnce)
+	group.SetLimit(parallelReturns)
 	for _, ino := range inos {
 		if t.has(ino) {
-			group.Go(func() error { return t.giveBack(ctx, ino) })
+			group.Go(func() error { return t.returnOne(ctx, ino) })
 		}
 	}
 	if err := group.Wait(); err != nil {
@@ -163,18 +163,18 @@ func (t *Table) Return(ctx context.Context, inos []honeyant.Ino) {
 	}
 }
 
-// Any tells whether Return has something to tell the leader of any of the inodes.
+// Any reports whether Return has something to tell the leader of any of the inodes.
 func (t *Table) Any(inos []honeyant.Ino) bool { return slices.ContainsFunc(inos, t.has) }
 
 // ReturnAll is Return for all inodes.
 func (t *Table) ReturnAll(ctx context.Context) {
 	t.mu.Lock()
-	inos := t.untold()
+	inos := t.unreported()
 	t.mu.Unlock()
 	t.Return(ctx, inos)
 }
 
-func (t *Table) giveBack(ctx context.Context, ino honeyant.Ino) error {
+func (t *Table) returnOne(ctx context.Context, ino honeyant.Ino) error {
 	ctx, cancel := context.WithTimeout(ctx, t.o.Deadline)
 	defer cancel()
 	f, err := t.enter(ctx, ino)
@@ -182,7 +182,7 @@ func (t *Table) giveBack(ctx context.Context, ino honeyant.Ino) error {
 		return err
 	}
 	defer t.leave(f)
-	if !f.lent && !f.unsure {
+	if !f.delegated && !f.unsure {
 		return nil
 	}
 	if err := t.o.Commit(ctx, ino); err != nil {
@@ -191,28 +191,28 @@ func (t *Table) giveBack(ctx context.Context, ino honeyant.Ino) error {
 	return t.swap(ctx, f, false)
 }
 
-// has tells whether the leader has something else than the locks that there are on an inode, or may
-// have.
+// has reports whether the leader has something else than the locks that there are on an inode, or
+// may have.
 func (t *Table) has(ino honeyant.Ino) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	f := t.files[ino]
-	return f != nil && (f.lent || f.unsure)
+	return f != nil && (f.delegated || f.unsure)
 }
 
-// untold lists the inodes of which has is true. With t.mu held.
-func (t *Table) untold() (inos []honeyant.Ino) {
+// unreported lists the inodes of which has is true. With t.mu held.
+func (t *Table) unreported() (inos []honeyant.Ino) {
 	for ino, f := range t.files {
-		if f.lent || f.unsure {
+		if f.delegated || f.unsure {
 			inos = append(inos, ino)
 		}
 	}
 	return inos
 }
 
-// keepTelling tells the leader of the locks on files that are not held any more, if it could not be
-// told when they were given back. It ends when there is nothing left to tell, now or later.
-func (t *Table) keepTelling(ctx context.Context) {
+// retryReports tells the leader of the locks on files that are not held any more, if it could not
+// be told when they were given back. It ends when there is nothing left to tell, now or later.
+func (t *Table) retryReports(ctx context.Context) {
 	tick := time.NewTicker(checkEvery)
 	defer tick.Stop()
 	for {
@@ -222,7 +222,7 @@ func (t *Table) keepTelling(ctx context.Context) {
 		case <-tick.C:
 		}
 		t.mu.Lock()
-		inos := t.untold()
+		inos := t.unreported()
 		t.watch = len(inos) > 0
 		t.mu.Unlock()
 		if len(inos) == 0 {
@@ -243,10 +243,10 @@ func (t *Table) Abandon(s Session) (lost map[honeyant.Ino]bool) {
 		}
 		if len(f.list) > 0 {
 			lost[ino] = true
-			t.tell(ino, nil)
+			t.notify(ino, nil)
 		}
 		if f.users == 0 { // who uses it finds out
-			t.lend(f, false)
+			t.setDelegated(f, false)
 			delete(t.files, ino)
 		}
 	}
@@ -275,7 +275,7 @@ func (t *Table) enter(ctx context.Context, ino honeyant.Ino) (*file, error) {
 	}
 	if f.session != s {
 		t.change(f, func() {
-			t.lend(f, false)
+			t.setDelegated(f, false)
 			f.session, f.list, f.unsure = s, nil, false
 		})
 	}
@@ -291,7 +291,7 @@ func (t *Table) leave(f *file) {
 func (t *Table) forget(f *file) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if f.users--; f.users == 0 && len(f.list) == 0 && !f.lent && !f.unsure {
+	if f.users--; f.users == 0 && len(f.list) == 0 && !f.delegated && !f.unsure {
 		delete(t.files, f.ino)
 	}
 }
@@ -302,11 +302,11 @@ func (t *Table) change(f *file, do func()) {
 	defer t.mu.Unlock()
 	had := len(f.list)
 	if do(); had+len(f.list) > 0 {
-		t.tell(f.ino, f.list)
+		t.notify(f.ino, f.list)
 	}
 }
 
-func (t *Table) tell(ino honeyant.Ino, list meta.Locks) {
+func (t *Table) notify(ino honeyant.Ino, list meta.Locks) {
 	if t.o.Changed != nil {
 		t.o.Changed(ino, list)
 	}
@@ -321,7 +321,7 @@ func (t *Table) Resume(ctx context.Context, ino honeyant.Ino, list meta.Locks) (
 	}
 	defer t.leave(f)
 	if slices.ContainsFunc(list, func(l meta.FileLock) bool { return l.Session != f.session.ID() }) {
-		t.tell(ino, nil)
+		t.notify(ino, nil)
 		return false, nil
 	}
 	t.change(f, func() { f.list = list })
@@ -332,17 +332,17 @@ func (t *Table) Resume(ctx context.Context, ino honeyant.Ino, list meta.Locks) (
 // had: with a delegation if the inode is held exclusively, and either there is one or a lock is to
 // be taken.
 func (t *Table) settle(ctx context.Context, f *file, taking bool) error {
-	lend := (f.lent || taking && t.mayLend()) && t.o.Exclusive(f.ino)
-	if lend == f.lent && !f.unsure {
+	lend := (f.delegated || taking && t.mayDelegate()) && t.o.Exclusive(f.ino)
+	if lend == f.delegated && !f.unsure {
 		return nil
 	}
 	return t.swap(ctx, f, lend)
 }
 
-func (t *Table) mayLend() bool {
+func (t *Table) mayDelegate() bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return !t.never && t.lent < mostLent
+	return !t.unsupported && t.delegations < maxDelegations
 }
 
 // swap lets the leader have the delegation, or the locks that there are.
@@ -351,10 +351,10 @@ func (t *Table) swap(ctx context.Context, f *file, lend bool) error {
 	if lend {
 		list = meta.Delegation()
 	}
-	t.change(f, func() { t.doubt(f) })
+	t.change(f, func() { t.markUnsure(f) })
 	r, err := meta.Do(ctx, f.session, &meta.SwapLocks{Volume: t.o.Volume, Ino: f.ino, Locks: list})
 	if honeyant.KindOf(err) == honeyant.Unsupported {
-		t.change(f, func() { f.unsure, t.never = false, true })
+		t.change(f, func() { f.unsure, t.unsupported = false, true })
 		return nil
 	}
 	if err != nil {
@@ -362,7 +362,7 @@ func (t *Table) swap(ctx context.Context, f *file, lend bool) error {
 	}
 	t.change(f, func() {
 		f.unsure = was && !r.Granted
-		t.lend(f, lend && r.Granted)
+		t.setDelegated(f, lend && r.Granted)
 		if !r.Granted && !lend {
 			f.list, err = nil, honeyant.E("locks.Return", honeyant.Internal, "", errTaken)
 		}
@@ -370,23 +370,23 @@ func (t *Table) swap(ctx context.Context, f *file, lend bool) error {
 	return err
 }
 
-// lend notes whether the leader has a delegation. With t.mu held.
-func (t *Table) lend(f *file, lent bool) {
+// setDelegated notes whether the leader has a delegation. With t.mu held.
+func (t *Table) setDelegated(f *file, lent bool) {
 	switch {
-	case lent && !f.lent:
-		t.lent++
-	case !lent && f.lent:
-		t.lent--
+	case lent && !f.delegated:
+		t.delegations++
+	case !lent && f.delegated:
+		t.delegations--
 	}
-	f.lent = lent
+	f.delegated = lent
 }
 
-// doubt notes that the leader may have something else than what is known here, until it was told.
-// With t.mu held.
-func (t *Table) doubt(f *file) {
+// markUnsure notes that the leader may have something else than what is known here, until it was
+// told. With t.mu held.
+func (t *Table) markUnsure(f *file) {
 	f.unsure = true
 	if !t.watch {
 		t.watch = true
-		t.o.Start(t.keepTelling)
+		t.o.Start(t.retryReports)
 	}
 }

@@ -48,7 +48,7 @@ type Mark struct{ number atomic.Uint64 }
 // most bounds the inodes in a Table, some 200 bytes each.
 const most = 8192
 
-var errBeyond = errors.New("more was lost here than is remembered, maybe of this file, too")
+var errBeyond = errors.New("too many losses to track; this file may have lost data")
 
 // Now sets the mark of a descriptor that is being opened.
 func (t *Table) Now(m *Mark) { m.number.Store(t.count.Load()) }

@@ -48,7 +48,7 @@ func (w *Window) Step(off int64, n int, most int64) (from, to int64) {
 	return from, w.until
 }
 
-// GoesOn tells whether a read at off goes on sequentially.
+// GoesOn reports whether a read at off goes on sequentially.
 func (w *Window) GoesOn(off int64) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()

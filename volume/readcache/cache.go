@@ -180,14 +180,14 @@ func (c *Cache) release(e *Entry) {
 	}
 }
 
-// Has tells whether the frame at an offset of a chunk is there, or on its way.
+// Has reports whether the frame at an offset of a chunk is there, or on its way.
 func (c *Cache) Has(chunk honeyant.ChunkID, off int) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.frames[frameKey{chunk, off / honeyant.FrameSize}] != nil
 }
 
-// Miss notes that a small part of a chunk is wanted that is not there, and tells whether another
+// Miss notes that a small part of a chunk is wanted that is not there, and reports whether another
 // one near it was a moment ago; if so [from, to) is what lies around.
 func (c *Cache) Miss(chunk honeyant.ChunkID, off int) (from, to int, again bool) {
 	c.mu.Lock()

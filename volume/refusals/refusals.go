@@ -26,13 +26,13 @@ type refusal struct {
 	wait  time.Duration
 }
 
-// Over tells whether an inode's lease was not refused lately.
+// Over reports whether an inode's lease was not refused lately.
 func (t *Table) Over(ino honeyant.Ino) bool {
 	r, ok := t.by[ino]
 	return !ok || time.Now().After(r.until)
 }
 
-// Again tells whether an inode's lease would have been of use before, and notes that it would be
+// Again reports whether an inode's lease would have been of use before, and notes that it would be
 // now.
 func (t *Table) Again(ino honeyant.Ino) bool {
 	_, before := t.by[ino]

@@ -10,7 +10,7 @@ import (
 )
 
 // ErrDeadline is why a call ends that has waited for others for too long.
-var ErrDeadline = errors.New("nobody answered before the deadline of volume calls")
+var ErrDeadline = errors.New("the colony did not answer within call_deadline")
 
 // Within bounds ctx by the deadline of calls.
 func Within(ctx context.Context, deadline time.Duration) (context.Context, context.CancelFunc) {

@@ -89,8 +89,8 @@ func (c *Client) Drop(name string) error {
 	return err
 }
 
-// Serve says that what is held is served: nobody is in a hurry. outlive says that the mounts can also go on if this daemon is killed, and
-// does not Leave.
+// Serve says that what is held is served: nobody is in a hurry. outlive says that the mounts can
+// also go on if this daemon is killed, and does not Leave.
 func (c *Client) Serve(outlive bool) error {
 	_, err := c.ask(message{Do: doServe, Outlive: outlive}, nil, nil)
 	return err

@@ -1,9 +1,10 @@
-// Package holder is a small process that keeps the connections of mounts open while their daemon is away, so that programs wait instead
-// of getting ENOTCONN. It knows nothing of what it holds. If no daemon serves within Patience after the last one has gone, it ends the
-// connections: nobody waits for ever.
+// Package holder is a small process that keeps the connections of mounts open while their daemon is
+// away, so that programs wait instead of getting ENOTCONN. It knows nothing of what it holds. If no
+// daemon serves within Patience after the last one has gone, it ends the connections: nobody waits
+// for ever.
 //
-// The daemon talks to it over a socket in its directory (doc/format/ledger.md). The holder of an older program serves a newer daemon, and
-// ends when there is nothing left to hold.
+// The daemon talks to it over a socket in its directory (doc/format/ledger.md). The holder of an
+// older program serves a newer daemon, and ends when there is nothing left to hold.
 package holder
 
 import (
@@ -80,7 +81,8 @@ type custody struct {
 	since    time.Time // when nobody served any more; zero: somebody does
 }
 
-// Serve holds what the daemon of dir hands over, until there is nothing to hold and no daemon, or ctx ends.
+// Serve holds what the daemon of dir hands over, until there is nothing to hold and no daemon, or
+// ctx ends.
 func Serve(ctx context.Context, dir string, o Options) error {
 	if o.Patience == 0 {
 		o.Patience = Patience
@@ -239,7 +241,7 @@ func (c *custody) letGo() {
 	}
 }
 
-// connected tells whether a connection's file system is still there.
+// connected reports whether a connection's file system is still there.
 func connected(f *os.File) bool {
 	p := []unix.PollFd{{Fd: int32(f.Fd())}}
 	for {

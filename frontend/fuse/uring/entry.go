@@ -97,7 +97,7 @@ func (a arena) entries(q *queue, n, payload int) []*entry {
 
 func (a arena) free() {
 	if a != nil {
-		_ = unix.Munmap(a) // can not fail: it is what Mmap gave
+		_ = unix.Munmap(a) // cannot fail: it is what Mmap gave
 	}
 }
 

@@ -256,7 +256,7 @@ func (l *lane) close() {
 func (l *lane) rouse() {
 	one := [8]byte{1, 1, 1, 1, 1, 1, 1} // more than none, in either order of bytes
 	if _, err := unix.Write(l.wake, one[:]); err != nil && err != unix.EAGAIN {
-		l.server.log.Error("fuse: a thread of the rings can not be woken", "cpu", l.cpu, "error", err)
+		l.server.log.Error("fuse: a thread of the rings cannot be woken", "cpu", l.cpu, "error", err)
 	}
 }
 

@@ -34,7 +34,7 @@ func (s *Server) answer(e *entry) {
 	fixed := int(h.Length) - inHeaderSize - size // the operation's own part
 	switch {
 	case size > len(e.payload) || fixed < 0 || fixed > len(e.headers.opIn):
-		s.log.Error("fuse: a request makes no sense", "opcode", h.Opcode, "length", h.Length, "payload", size)
+		s.log.Error("fuse: malformed request", "opcode", h.Opcode, "length", h.Length, "payload", size)
 		status = gofuse.EIO
 	case h.Opcode == opSetLkW:
 		if leave := e.queue.waitForLock(); leave != nil {

@@ -166,7 +166,7 @@ func (r *ring) refused() error {
 
 func (r *ring) close() {
 	if r.slots != nil {
-		_ = unix.Munmap(r.slots) // can not fail: it is what Mmap gave
+		_ = unix.Munmap(r.slots) // cannot fail: it is what Mmap gave
 	}
 	if r.rings != nil {
 		_ = unix.Munmap(r.rings)

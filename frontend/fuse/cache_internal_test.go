@@ -75,12 +75,12 @@ func (f *fakeKernel) told() (names, attrs int) {
 	return f.names, len(f.attrs)
 }
 
-func newFake(f *fakeKernel) *kept {
-	k := newKept(calmFor)
+func newFake(f *fakeKernel) *kernelCache {
+	k := newKernelCache(calmFor)
 	k.kernel = f
 	k.namesOn.Store(true)
 	k.attrsOn.Store(true)
-	k.tellable.Store(true)
+	k.canNotify.Store(true)
 	k.epochs = true
 	return k
 }
@@ -92,18 +92,18 @@ func TestKeptGives(t *testing.T) {
 		f := &fakeKernel{}
 		k := newFake(f)
 		since := k.begin()
-		if d := k.name(1, since, good); d != keptFor {
-			t.Errorf("timeout %v, want %v", d, keptFor)
+		if d := k.name(1, since, good); d != maxTimeout {
+			t.Errorf("timeout %v, want %v", d, maxTimeout)
 		}
-		if d := k.name(1, since, func() time.Duration { return keptLeast / 2 }); d != 0 {
+		if d := k.name(1, since, func() time.Duration { return minTimeout / 2 }); d != 0 {
 			t.Errorf("timeout %v at the end of a lease", d)
 		}
-		k.attr(2, asker{since: since}, good)
-		k.drop(t.Context(), []honeyant.Ino{3}, volume.ByOthers)
+		k.attr(2, requester{since: since}, good)
+		k.invalidate(t.Context(), []honeyant.Ino{3}, volume.ChangedRemotely)
 		if names, attrs := f.told(); names != 0 || attrs != 0 {
 			t.Errorf("told %d and %d of what it does not keep", names, attrs)
 		}
-		k.drop(t.Context(), []honeyant.Ino{1}, volume.ByOthers)
+		k.invalidate(t.Context(), []honeyant.Ino{1}, volume.ChangedRemotely)
 		if names, attrs := f.told(); names != 1 || attrs != 0 {
 			t.Errorf("told %d and %d, want names alone", names, attrs)
 		}
@@ -117,16 +117,16 @@ func TestKeptGives(t *testing.T) {
 		if d := k.name(1, since, good); d != 0 {
 			t.Errorf("timeout %v for a late answer from before it was dropped", d)
 		}
-		if d := k.name(1, k.begin(), good); d != keptFor {
-			t.Errorf("timeout %v, want %v again", d, keptFor)
+		if d := k.name(1, k.begin(), good); d != maxTimeout {
+			t.Errorf("timeout %v, want %v again", d, maxTimeout)
 		}
-		k.asked(9)
-		k.drop(t.Context(), nil, volume.ByOthers)
+		k.noteACL(9)
+		k.invalidate(t.Context(), nil, volume.ChangedRemotely)
 		if names, attrs := f.told(); names != 2 || attrs != 2 {
 			t.Errorf("told %d and %d, want all: 2 and 2", names, attrs)
 		}
-		k.attr(5, asker{since: k.begin()}, good)
-		time.Sleep(keptFor + keptSlack + time.Second)
+		k.attr(5, requester{since: k.begin()}, good)
+		time.Sleep(maxTimeout + timeoutSlack + time.Second)
 		k.prune()
 		if n := len(k.attrs.of); n != 0 {
 			t.Errorf("%d of what ran out long ago", n)
@@ -134,7 +134,8 @@ func TestKeptGives(t *testing.T) {
 	})
 }
 
-// TestKeptWithoutTheKernelsHelp checks that a drop then lasts until the timeouts have run out, and nothing is given any more.
+// TestKeptWithoutTheKernelsHelp checks that a drop then lasts until the timeouts have run out, and
+// nothing is given any more.
 func TestKeptWithoutTheKernelsHelp(t *testing.T) {
 	for name, f := range map[string]*fakeKernel{"hangs": {}, "fails": {err: errors.New("no")}} {
 		t.Run(name, func(t *testing.T) {
@@ -149,24 +150,25 @@ func TestKeptWithoutTheKernelsHelp(t *testing.T) {
 				var both sync.WaitGroup
 				for range 2 { // the second one finds the table empty
 					both.Go(func() {
-						k.drop(t.Context(), []honeyant.Ino{1}, volume.ByOthers)
-						if took := time.Since(start); took < keptFor {
-							t.Errorf("dropped after %v, before the timeout of %v", took, keptFor)
-						} else if took > keptFor+tellDeadline {
+						k.invalidate(t.Context(), []honeyant.Ino{1}, volume.ChangedRemotely)
+						if took := time.Since(start); took < maxTimeout {
+							t.Errorf("dropped after %v, before the timeout of %v", took, maxTimeout)
+						} else if took > maxTimeout+notifyDeadline {
 							t.Errorf("dropped after %v", took)
 						}
 					})
 				}
 				both.Wait()
 				if d := k.name(7, k.begin(), good); d != 0 {
-					t.Errorf("timeout %v by a kernel that can not be told", d)
+					t.Errorf("timeout %v by a kernel that cannot be told", d)
 				}
 			})
 		})
 	}
 }
 
-// TestKeptOwnChanges checks that the kernel is told of its own changes only if the answer to another thread may be on its way.
+// TestKeptOwnChanges checks that the kernel is told of its own changes only if the answer to
+// another thread may be on its way.
 func TestKeptOwnChanges(t *testing.T) {
 	for _, c := range []struct {
 		name    string
@@ -179,7 +181,7 @@ func TestKeptOwnChanges(t *testing.T) {
 		{"another thread", []uint32{8}, 7, 0, 1},
 		{"two threads", []uint32{8, 7}, 7, 0, 1},
 		{"unknown threads", []uint32{0}, 0, 0, 1},
-		{"another thread, long ago", []uint32{8}, 7, takenIn, 0},
+		{"another thread, long ago", []uint32{8}, 7, replyDelay, 0},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -188,73 +190,74 @@ func TestKeptOwnChanges(t *testing.T) {
 				since := k.begin()
 				k.name(1, since, good)
 				for _, thread := range c.givenTo {
-					if d := k.attr(1, asker{since: since, thread: thread}, good); d != keptFor {
-						t.Errorf("timeout %v, want %v", d, keptFor)
+					if d := k.attr(1, requester{since: since, thread: thread}, good); d != maxTimeout {
+						t.Errorf("timeout %v, want %v", d, maxTimeout)
 					}
 				}
 				time.Sleep(c.later)
 				from := &call{thread: c.changer, fs: &FS{calls: map[*call]struct{}{}}}
 				from.Begin(t.Context())
-				k.drop(from, []honeyant.Ino{1}, volume.ByOwn)
+				k.invalidate(from, []honeyant.Ino{1}, volume.ChangedLocally)
 				if names, attrs := f.told(); names != 0 || attrs != c.told {
 					t.Errorf("told %d and %d, want 0 and %d", names, attrs, c.told)
 				}
-				if d := k.attr(1, asker{since: since, thread: c.changer}, good); d != 0 {
+				if d := k.attr(1, requester{since: since, thread: c.changer}, good); d != 0 {
 					t.Errorf("timeout %v for attributes from before the change", d)
 				}
-				if d := k.attr(1, asker{since: k.begin(), thread: c.changer}, good); d != keptFor {
-					t.Errorf("timeout %v of attributes after the change, want %v", d, keptFor)
+				if d := k.attr(1, requester{since: k.begin(), thread: c.changer}, good); d != maxTimeout {
+					t.Errorf("timeout %v of attributes after the change, want %v", d, maxTimeout)
 				}
-				if d := k.name(1, since, good); d != keptFor {
-					t.Errorf("timeout %v for a name, want %v", d, keptFor)
+				if d := k.name(1, since, good); d != maxTimeout {
+					t.Errorf("timeout %v for a name, want %v", d, maxTimeout)
 				}
 			})
 		})
 	}
 }
 
-// TestKeptAnswerOnItsWay checks that an inode that the kernel does not know yet is asked for again until no answer can be
-// on its way any more.
+// TestKeptAnswerOnItsWay checks that an inode that the kernel does not know yet is asked for again
+// until no answer can be on its way any more.
 func TestKeptAnswerOnItsWay(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := &fakeKernel{unknown: []uint64{7, 8}}
 		k := newFake(f)
 		start := time.Now()
-		k.attr(7, asker{since: k.begin(), finds: true}, good)
-		k.attr(8, asker{since: k.begin(), finds: true}, good)
+		k.attr(7, requester{since: k.begin(), finds: true}, good)
+		k.attr(8, requester{since: k.begin(), finds: true}, good)
 		time.AfterFunc(100*time.Millisecond, func() {
 			f.mu.Lock()
 			defer f.mu.Unlock()
 			f.unknown = nil
 		})
-		k.drop(t.Context(), []honeyant.Ino{7}, volume.ByOthers)
-		if took := time.Since(start); took < 100*time.Millisecond || took > 100*time.Millisecond+2*takenRetry {
+		k.invalidate(t.Context(), []honeyant.Ino{7}, volume.ChangedRemotely)
+		if took := time.Since(start); took < 100*time.Millisecond || took > 100*time.Millisecond+2*replyRetry {
 			t.Errorf("dropped after %v, want when the kernel had made the inode", took)
 		}
 		f.mu.Lock()
 		f.unknown = []uint64{8, 9}
 		f.mu.Unlock()
-		k.drop(t.Context(), []honeyant.Ino{8}, volume.ByOthers)
-		if took := time.Since(start); took != takenIn {
-			t.Errorf("dropped after %v, want %v: no answer can be on its way any more", took, takenIn)
+		k.invalidate(t.Context(), []honeyant.Ino{8}, volume.ChangedRemotely)
+		if took := time.Since(start); took != replyDelay {
+			t.Errorf("dropped after %v, want %v: no answer can be on its way any more", took, replyDelay)
 		}
-		k.attr(9, asker{since: k.begin()}, good) // stat of an open file: no inode is made of that
+		k.attr(9, requester{since: k.begin()}, good) // stat of an open file: no inode is made of that
 		start = time.Now()
-		k.drop(t.Context(), []honeyant.Ino{9}, volume.ByOthers)
+		k.invalidate(t.Context(), []honeyant.Ino{9}, volume.ChangedRemotely)
 		if took := time.Since(start); took != 0 {
 			t.Errorf("dropped after %v, though the kernel has let go of the file", took)
 		}
-		k.attr(8, asker{since: k.begin(), finds: true}, good)
+		k.attr(8, requester{since: k.begin(), finds: true}, good)
 		time.Sleep(calmFor)
 		start = time.Now()
-		k.drop(t.Context(), []honeyant.Ino{8}, volume.ByOthers)
+		k.invalidate(t.Context(), []honeyant.Ino{8}, volume.ChangedRemotely)
 		if took := time.Since(start); took != 0 {
 			t.Errorf("dropping what was given long ago took %v", took)
 		}
 	})
 }
 
-// TestKeptBelowMounts checks that names run out, and are not expired, while something is mounted below.
+// TestKeptBelowMounts checks that names run out, and are not expired, while something is mounted
+// below.
 func TestKeptBelowMounts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := &fakeKernel{}
@@ -263,28 +266,29 @@ func TestKeptBelowMounts(t *testing.T) {
 		k.below = func() bool { return below }
 		start := time.Now()
 		k.name(1, k.begin(), good)
-		k.drop(t.Context(), []honeyant.Ino{1}, volume.ByOthers)
+		k.invalidate(t.Context(), []honeyant.Ino{1}, volume.ChangedRemotely)
 		if names, _ := f.told(); names != 0 {
 			t.Error("names were expired")
 		}
-		if took := time.Since(start); took != keptFor {
-			t.Errorf("dropped after %v, want %v", took, keptFor)
+		if took := time.Since(start); took != maxTimeout {
+			t.Errorf("dropped after %v, want %v", took, maxTimeout)
 		}
 		if d := k.name(2, k.begin(), good); d != 0 {
 			t.Errorf("timeout %v while something is mounted below", d)
 		}
-		if d := k.attr(2, asker{since: k.begin()}, good); d != keptFor {
-			t.Errorf("timeout %v of attributes, want %v", d, keptFor)
+		if d := k.attr(2, requester{since: k.begin()}, good); d != maxTimeout {
+			t.Errorf("timeout %v of attributes, want %v", d, maxTimeout)
 		}
 		below = false
-		k.look()
-		if d := k.name(2, k.begin(), good); d != keptFor {
+		k.checkSubmounts()
+		if d := k.name(2, k.begin(), good); d != maxTimeout {
 			t.Errorf("timeout %v when nothing is mounted below any more", d)
 		}
 	})
 }
 
-// TestCoversPartOf reads mountinfo of a mount in a mount, beside it, and of a bind mount of a part elsewhere.
+// TestCoversPartOf reads mountinfo of a mount in a mount, beside it, and of a bind mount of a part
+// elsewhere.
 func TestCoversPartOf(t *testing.T) {
 	const root = "22 1 254:0 / / rw - ext4 /dev/vda rw\n30 22 0:51 / /mnt/colony rw - fuse.honeyant honeyant rw\n"
 	for _, c := range []struct {
@@ -306,10 +310,11 @@ func TestCoversPartOf(t *testing.T) {
 	}
 }
 
-// What the volume lets go of for room may be kept again at once; what others want may not for a moment.
+// What the volume lets go of for room may be kept again at once; what others want may not for a
+// moment.
 func TestRoomIsNotCalm(t *testing.T) {
-	for _, why := range []volume.Cause{volume.ForRoom, volume.ByOthers} {
-		k := newKept(time.Hour)
+	for _, why := range []volume.Cause{volume.Evicted, volume.ChangedRemotely} {
+		k := newKernelCache(time.Hour)
 		k.kernel, k.epochs = &fakeKernel{}, true
 		k.namesOn.Store(true)
 		k.attrsOn.Store(true)
@@ -317,8 +322,8 @@ func TestRoomIsNotCalm(t *testing.T) {
 		if k.name(7, k.begin(), lease) == 0 {
 			t.Fatal("nothing is kept")
 		}
-		k.drop(t.Context(), []honeyant.Ino{7}, why)
-		if again := k.name(7, k.begin(), lease) > 0; again != (why == volume.ForRoom) {
+		k.invalidate(t.Context(), []honeyant.Ino{7}, why)
+		if again := k.name(7, k.begin(), lease) > 0; again != (why == volume.Evicted) {
 			t.Errorf("cause %d: kept again %v", why, again)
 		}
 	}

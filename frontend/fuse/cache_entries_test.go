@@ -7,7 +7,8 @@ import (
 	"time"
 )
 
-// TestListingsBringNames walks a tree now and then, names and attributes: each walk asks for listings, not for names.
+// TestListingsBringNames walks a tree now and then, names and attributes: each walk asks for
+// listings, not for names.
 func TestListingsBringNames(t *testing.T) {
 	d := serve(t, 1)
 	prepare(t, d.paths[0])

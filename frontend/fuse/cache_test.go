@@ -174,7 +174,8 @@ func keptTime() time.Duration {
 // calm waits until what was just made is kept.
 func calm() { <-time.After(700 * time.Millisecond) }
 
-// TestKeptSurvivesCrossingRenames moves names between two directories on two mounts, in both directions, while both look.
+// TestKeptSurvivesCrossingRenames moves names between two directories on two mounts, in both
+// directions, while both look.
 func TestKeptSurvivesCrossingRenames(t *testing.T) {
 	d := serve(t, 2, notCalm)
 	for _, dir := range []string{"x", "y"} {
@@ -222,8 +223,8 @@ func TestKeptSurvivesCrossingRenames(t *testing.T) {
 	t.Log(d.ask("kept"))
 }
 
-// TestKeptBelowOtherMounts changes what the kernel keeps of directories below which others have mounted something: when names
-// are expired the kernel would take that off.
+// TestKeptBelowOtherMounts changes what the kernel keeps of directories below which others have
+// mounted something: when names are expired the kernel would take that off.
 func TestKeptBelowOtherMounts(t *testing.T) {
 	for _, mode := range []struct {
 		name string
@@ -254,7 +255,8 @@ func TestKeptBelowOtherMounts(t *testing.T) {
 	}
 }
 
-// TestKeptEndsWithTheLease cuts a node off: what it keeps is not used any more when a change elsewhere is done.
+// TestKeptEndsWithTheLease cuts a node off: what it keeps is not used any more when a change
+// elsewhere is done.
 func TestKeptEndsWithTheLease(t *testing.T) {
 	d := serve(t, 2, notCalm)
 	a, b := d.paths[0], d.paths[1]
@@ -341,8 +343,9 @@ func TestKeptUnmount(t *testing.T) {
 	within(t, 10*time.Second, "the other one", work.Wait)
 }
 
-// TestKeptUnderWay changes through one mount while others walk through the second one, so that answers are on their way when
-// they are taken back; what the first has done is seen by the next call on the second.
+// TestKeptUnderWay changes through one mount while others walk through the second one, so that
+// answers are on their way when they are taken back; what the first has done is seen by the next
+// call on the second.
 func TestKeptUnderWay(t *testing.T) {
 	d := serve(t, 2, notCalm)
 	a, b := d.paths[0], d.paths[1]

@@ -35,16 +35,16 @@ func TestStoresAreOfWholePagesThatNobodyWaitsFor(t *testing.T) {
 				k := newFake(f)
 				since := k.begin()
 				if c.drop {
-					k.drop(t.Context(), []honeyant.Ino{7}, volume.ByOthers)
+					k.invalidate(t.Context(), []honeyant.Ino{7}, volume.ChangedRemotely)
 				}
 				if c.open {
-					k.bar(7)
+					k.blockStores(7)
 				}
 				if c.write {
-					k.writes(7)
+					k.beginWrite(7)
 				}
 				if c.was {
-					k.wrote(7)
+					k.endWrite(7)
 				}
 				k.store(7, since, c.off, make([]byte, c.size), c.skip, c.upto)
 				if !slices.Equal(f.stored, c.want) {
@@ -61,14 +61,14 @@ func TestStoresAreOfWholePagesThatNobodyWaitsFor(t *testing.T) {
 	}
 }
 
-// Who opens a file, writes it, or takes the lease away waits for pages that are on their way to the kernel. If that takes too long they
-// are taken back when they are there.
+// Who opens a file, writes it, or takes the lease away waits for pages that are on their way to the
+// kernel. If that takes too long they are taken back when they are there.
 func TestStoresAreWaitedFor(t *testing.T) {
-	for name, wait := range map[string]func(*kept){
-		"open":  func(k *kept) { k.bar(7) },
-		"write": func(k *kept) { k.writes(7) },
-		"drop":  func(k *kept) { k.drop(t.Context(), []honeyant.Ino{7}, volume.ByOthers) },
-		"all":   func(k *kept) { k.drop(t.Context(), nil, volume.ByOthers) },
+	for name, wait := range map[string]func(*kernelCache){
+		"open":  func(k *kernelCache) { k.blockStores(7) },
+		"write": func(k *kernelCache) { k.beginWrite(7) },
+		"drop":  func(k *kernelCache) { k.invalidate(t.Context(), []honeyant.Ino{7}, volume.ChangedRemotely) },
+		"all":   func(k *kernelCache) { k.invalidate(t.Context(), nil, volume.ChangedRemotely) },
 	} {
 		for _, took := range []time.Duration{time.Second, time.Minute} {
 			t.Run(name+" "+took.String(), func(t *testing.T) {
@@ -85,16 +85,16 @@ func TestStoresAreWaitedFor(t *testing.T) {
 					start := time.Now()
 					time.AfterFunc(took, func() { close(f.hang) })
 					wait(k)
-					if waited, want := time.Since(start), min(took, tellDeadline); waited != want {
+					if waited, want := time.Since(start), min(took, notifyDeadline); waited != want {
 						t.Errorf("waited %v, want %v", waited, want)
 					}
 					time.Sleep(2 * time.Minute)
 					synctest.Wait()
-					if late := took > tellDeadline; late != slices.Equal(f.unstored, [][2]int64{{0, 8192}}) || !late && f.unstored != nil {
+					if late := took > notifyDeadline; late != slices.Equal(f.unstored, [][2]int64{{0, 8192}}) || !late && f.unstored != nil {
 						t.Errorf("taken back: %v", f.unstored)
 					}
 					if k.storing() {
-						t.Errorf("still under way: %v", k.under)
+						t.Errorf("still under way: %v", k.inFlight)
 					}
 				})
 			})
