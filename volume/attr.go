@@ -118,7 +118,7 @@ func (in *inode) keepDirty(op *meta.SetAttr) bool {
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	clearing := in.killPriv
-	for _, w := range in.writebacks {
+	for _, w := range in.queue.list {
 		if w.state != uploading {
 			return false
 		}
@@ -130,7 +130,7 @@ func (in *inode) keepDirty(op *meta.SetAttr) bool {
 	if op.Valid&(meta.SetMtime|meta.SetMtimeNow) == 0 {
 		return true
 	}
-	for _, w := range in.writebacks {
+	for _, w := range in.queue.list {
 		w.keepTimes = true
 		w.runs.KeepTimes()
 	}

@@ -53,7 +53,7 @@ type inode struct {
 	deferred   bool  // closed with dirty bytes, which keep the inode
 	streamEnd  int64 // where the last full run ended that was sent at once, -1: none
 
-	writebacks []*writeback // what is on its way, in order
+	queue writebackQueue
 }
 
 // hold finds or makes the state and keeps it until release.
@@ -63,6 +63,7 @@ func (v *Volume) hold(ino honeyant.Ino) *inode {
 	in := v.inodes[ino]
 	if in == nil {
 		in = &inode{v: v, ino: ino, write: turn.New(1), reg: turn.New(1), streamEnd: -1}
+		in.queue = writebackQueue{steps: &v.steps, mu: &in.mu}
 		v.inodes[ino] = in
 	}
 	in.refs++
@@ -140,7 +141,7 @@ func (in *inode) learn(a honeyant.Attr, sent time.Time) {
 func (in *inode) unflushed() (end uint64, any bool) {
 	end = uint64(in.dirty.End())
 	any = len(in.dirty) > 0
-	for _, w := range in.writebacks {
+	for _, w := range in.queue.list {
 		end = max(end, uint64(w.runs.End()))
 		any = true
 	}
@@ -149,7 +150,7 @@ func (in *inode) unflushed() (end uint64, any bool) {
 
 // commitUnderway reports whether the outcome of a commit is open. in.mu is held.
 func (in *inode) commitUnderway() bool {
-	return slices.ContainsFunc(in.writebacks, func(w *writeback) bool { return w.state == committing })
+	return slices.ContainsFunc(in.queue.list, func(w *writeback) bool { return w.state == committing })
 }
 
 // size is the size as this node sees it. in.mu is held.
@@ -169,7 +170,7 @@ func (in *inode) merged(a honeyant.Attr) honeyant.Attr {
 		in.touch(&a)
 	}
 	pending, killPriv := in.dirtyBytes, in.killPriv
-	for _, w := range in.writebacks {
+	for _, w := range in.queue.list {
 		pending += w.bytes
 		killPriv = killPriv || w.killPriv
 	}
@@ -198,7 +199,7 @@ func (in *inode) touch(a *honeyant.Attr) {
 // timesKept reports whether committing what is not committed leaves the times as they are. in.mu is
 // held.
 func (in *inode) timesKept() bool {
-	for _, w := range in.writebacks {
+	for _, w := range in.queue.list {
 		if !w.keepTimes {
 			return false
 		}

@@ -68,7 +68,7 @@ func (f *File) around(off int64, n int) span {
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	want := span{off, min(off+int64(n), int64(in.attr.Size))}
-	if off < 0 || want.from >= want.to || len(in.dirty) > 0 || len(in.writebacks) > 0 || !in.fresh() || in.ext.KnownFrom(off) < want.to || f.ahead.GoesOn(off) {
+	if off < 0 || want.from >= want.to || len(in.dirty) > 0 || len(in.queue.list) > 0 || !in.fresh() || in.ext.KnownFrom(off) < want.to || f.ahead.GoesOn(off) {
 		return span{}
 	}
 	var one [2]extents.Part
@@ -157,8 +157,8 @@ func (in *inode) plan(p []byte, off int64, pieces []extents.Piece, asked bool) (
 	var one [4]span
 	gaps := append(one[:0], span{off, off + int64(len(p))})
 	gaps = copyOver(in.dirty, p, off, gaps)
-	for i := len(in.writebacks) - 1; i >= 0; i-- { // later ones lie over earlier ones
-		gaps = copyOver(in.writebacks[i].runs, p, off, gaps)
+	for i := len(in.queue.list) - 1; i >= 0; i-- { // later ones lie over earlier ones
+		gaps = copyOver(in.queue.list[i].runs, p, off, gaps)
 	}
 	if len(gaps) == 0 {
 		return len(p), pieces, span{}

@@ -30,6 +30,7 @@ type Volume struct {
 	cache   *readcache.Cache
 	state   *localstate.State
 	locks   *locks.Table
+	steps   writebackSteps
 	uploads turn.Turn
 	packer  *packer
 	packs   *buffers.Spare // for packing small runs into one chunk; besides the pool, so that a writeback never waits for a writer
@@ -87,6 +88,9 @@ func New(o Options) (*Volume, error) {
 	v.pool.Pace(o.Deadline / 4)
 	v.packs = buffers.NewSpare(maxPacking, v.packMax)
 	v.copies = buffers.NewSpare(maxCopies, copyStep)
+	v.steps = writebackSteps{
+		upload: v.dispatch, commit: commitBatch, lose: (*writeback).lose, release: (*writeback).release, start: v.start,
+	}
 	v.packer = &packer{v: v}
 	v.flusher.wake, v.flusher.uploading = make(chan struct{}, 1), backlog.New(localstate.MostLate*o.FlushInterval)
 	v.ctx, v.cancel = context.WithCancelCause(context.Background())

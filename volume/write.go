@@ -106,7 +106,7 @@ func (f *File) waitForBacklog(ctx context.Context, n int64) error {
 func (in *inode) unstored() (n int64) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
-	for _, w := range in.writebacks {
+	for _, w := range in.queue.list {
 		n += w.bytes
 	}
 	return n + in.dirtyBytes

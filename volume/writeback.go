@@ -2,7 +2,6 @@ package volume
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"time"
 
@@ -13,8 +12,7 @@ import (
 	"github.com/honeyant/honeyant/volume/session"
 )
 
-// writeback is written bytes on their way to stable storage. Those of a file are uploaded side by
-// side and committed in the order in which they were started (V3).
+// writeback is written bytes on their way to stable storage.
 type writeback struct {
 	in        *inode
 	parent    honeyant.Ino // of a file that was just made
@@ -62,11 +60,8 @@ func (in *inode) startWriteback() *writeback {
 		in.v.flusher.uploading.Set(&w.item, w.since, w.bytes)
 		w.keepTimes, w.at = in.timesSet, in.lastWrite
 		in.dirty, in.dirtyBytes, in.killPriv, in.timesSet = nil, 0, false, false
-		in.writebacks = append(in.writebacks, w)
 		in.retain()
-		if !in.v.dispatch(w) {
-			w.state = uploaded
-			in.loseUncommitted(losses.Loss{Err: honeyant.E("volume.Flush", honeyant.Unavailable, "", errClosed)})
+		if !in.queue.add(w) {
 			in.release()
 		}
 		if in.deferred { // the writeback keeps the inode now
@@ -74,10 +69,10 @@ func (in *inode) startWriteback() *writeback {
 			in.release()
 		}
 	}
-	if len(in.writebacks) == 0 {
+	if len(in.queue.list) == 0 {
 		return nil
 	}
-	return in.writebacks[len(in.writebacks)-1]
+	return in.queue.list[len(in.queue.list)-1]
 }
 
 // flush commits what is dirty at the time of the call. A lost writeback is not its error:
@@ -112,7 +107,7 @@ func (w *writeback) lost() bool {
 	return w.err != nil && !w.in.orphaned
 }
 
-// Ended reports whether the writeback is committed or lost.
+// ended reports whether the writeback is committed or lost.
 func (w *writeback) ended() bool {
 	select {
 	case <-w.done:
@@ -126,85 +121,25 @@ func (w *writeback) ended() bool {
 // writeback's hold on the inode.
 func (w *writeback) uploadDone(ctx context.Context, err error) {
 	in := w.in
-	in.mu.Lock()
-	w.state = uploaded
-	if w.err == nil && err != nil {
-		w.err = in.v.fault(ctx, "volume.Flush", fmt.Sprintf("inode %d", in.ino), err)
+	if err != nil {
+		err = in.v.fault(ctx, "volume.Flush", in.object(), err)
 	}
-	in.mu.Unlock()
-	in.commitUploaded()
+	in.queue.uploadDone(w, err, in.release)
 }
 
-// commitUploaded commits writebacks from the front for as long as they are uploaded. Commits that
-// the leader has to make do not hold up the caller, who may have uploaded other files. It takes
-// over the caller's hold on the inode.
-func (in *inode) commitUploaded() {
-	for {
-		batch := in.nextBatch()
-		if batch == nil {
-			in.release()
-			return
-		}
-		c := in.commitOf(batch)
-		held := c.apply()
-		if held && c.err == nil {
-			in.committed(batch, c)
-			continue
-		}
-		rest := func() {
-			c.finish(held)
-			in.committed(batch, c)
-			in.commitUploaded()
-		}
-		if !in.v.start(rest) {
-			rest()
-		}
-		return
+// commitBatch is writebackSteps.commit: locally if the file is held, else at the leader.
+func commitBatch(batch []*writeback) (rest func()) {
+	in := batch[0].in
+	c := in.commitOf(batch)
+	held := c.apply()
+	if held && c.err == nil {
+		in.committed(batch, c)
+		return nil
 	}
-}
-
-// nextBatch takes the writebacks from the front that can be committed in one operation; nil: there
-// are none, or others are being committed. What was lost before its turn came ends here.
-func (in *inode) nextBatch() []*writeback {
-	in.mu.Lock()
-	defer in.mu.Unlock()
-	for len(in.writebacks) > 0 && in.writebacks[0].state == uploaded {
-		first := in.writebacks[0]
-		switch {
-		case first.err == nil:
-			batch := slices.Clone(in.writebacks[:in.together()])
-			for _, w := range batch {
-				w.state = committing
-			}
-			return batch
-		case first.told:
-			in.complete(1)
-		default:
-			in.loseUncommitted(losses.Loss{Err: first.err})
-		}
+	return func() {
+		c.finish(held)
+		in.committed(batch, c)
 	}
-	return nil
-}
-
-// together is how many writebacks from the front can be committed in one operation: uploaded, of
-// one session, ascending without overlap, and not too many. in.mu is held.
-func (in *inode) together() int {
-	n, extents, chunks := 0, 0, 0
-	first := in.writebacks[0]
-	for _, w := range in.writebacks {
-		if w.state != uploaded || w.err != nil {
-			break
-		}
-		if n > 0 && (w.keepTimes != first.keepTimes || w.session != first.session || w.runs[0].Off < in.writebacks[n-1].runs.End()) {
-			break
-		}
-		extents, chunks = extents+len(w.extents), chunks+len(w.chunks)
-		if n > 0 && (extents > maxCommitExtents || chunks > maxCommitChunks) {
-			break
-		}
-		n++
-	}
-	return n
 }
 
 const (
@@ -249,39 +184,37 @@ func (in *inode) learnCommit(batch []*writeback, c *commit) (changes bool) {
 		in.v.noteStored(w.bytes)
 		in.v.stats.chunksWritten.Add(uint64(len(w.chunks)))
 	}
-	in.complete(len(batch))
+	in.queue.complete(len(batch))
 	after := in.merged(in.attr)
 	after.Version = before.Version // nobody is told of it
 	return !known || after != before
 }
 
-// complete gives back the buffers of the first n writebacks and wakes who waits for them. in.mu is
-// held.
-func (in *inode) complete(n int) {
-	for _, w := range in.writebacks[:n] {
-		if !w.doubt { // else its counters stay pending (V7)
-			for _, c := range w.chunks {
-				w.session.Settle(c.ID)
-			}
+// release is writebackSteps.release.
+func (w *writeback) release() {
+	v := w.in.v
+	if !w.doubt { // else its counters stay pending (V7)
+		for _, c := range w.chunks {
+			w.session.Settle(c.ID)
 		}
-		in.v.stats.inWriteback.Add(-w.bytes)
-		in.v.flusher.uploading.Done(&w.item)
-		if len(w.chunks) > 0 {
-			in.v.pool.Returned(w.memory, time.Since(w.began))
-		}
-		for _, r := range w.runs {
-			in.v.pool.Put(r.Buf)
-		}
-		close(w.done)
 	}
-	in.writebacks = slices.Delete(in.writebacks, 0, n)
+	v.stats.inWriteback.Add(-w.bytes)
+	v.flusher.uploading.Done(&w.item)
+	if len(w.chunks) > 0 {
+		v.pool.Returned(w.memory, time.Since(w.began))
+	}
+	for _, r := range w.runs {
+		v.pool.Put(r.Buf)
+	}
 }
 
-// loseUncommitted loses all bytes of the inode that are not committed, besides what l says.
-// Writebacks that are still uploaded stay in line, marked, until their upload ends: it reads from
-// their buffers. Those that are being committed get the outcome of that. in.mu is held.
+// lose is writebackSteps.lose.
+func (w *writeback) lose() { w.in.loseUncommitted(losses.Loss{Err: w.err}) }
+
+// loseUncommitted loses all uncommitted bytes of the inode, besides what l says. It records the
+// loss before any waiter wakes. in.mu is held.
 func (in *inode) loseUncommitted(l losses.Loss) {
-	doomed := slices.DeleteFunc(slices.Clone(in.writebacks), func(w *writeback) bool { return w.state == committing })
+	doomed := slices.DeleteFunc(slices.Clone(in.queue.list), func(w *writeback) bool { return w.state == committing })
 	l.Bytes += in.dirtyBytes
 	for _, w := range doomed {
 		if !w.told {
@@ -298,17 +231,9 @@ func (in *inode) loseUncommitted(l losses.Loss) {
 	}
 	in.dropDirty()
 	for _, w := range doomed {
-		if w.err == nil {
-			w.err = l.Err
-		}
-		w.told = true
 		in.v.flusher.uploading.Done(&w.item) // nobody waits for what is lost
 	}
-	n := 0
-	for n < len(in.writebacks) && in.writebacks[n].state == uploaded {
-		n++
-	}
-	in.complete(n)
+	in.queue.fail(l.Err)
 }
 
 // dropDirty forgets what is dirty. in.mu is held.
@@ -325,7 +250,7 @@ func (in *inode) loseSession(l losses.Loss, locked bool) {
 		in.locks = 0
 	}
 	doomed := len(in.dirty) > 0 || l.Bytes > 0 || l.Changes > 0
-	for _, w := range in.writebacks {
+	for _, w := range in.queue.list {
 		doomed = doomed || w.state != committing && !w.told
 	}
 	switch {

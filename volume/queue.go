@@ -1,0 +1,140 @@
+package volume
+
+import (
+	"cmp"
+	"slices"
+	"sync"
+
+	"github.com/honeyant/honeyant"
+)
+
+// writebackSteps are what a writebackQueue has done to its writebacks. All but commit and start are
+// called with the queue's lock held.
+type writebackSteps struct {
+	// upload begins to store the bytes, and reports whether it could. It ends in uploadDone.
+	upload func(*writeback) bool
+	// commit makes the metadata refer to a batch, and then calls complete or fail. If that takes a
+	// request to the leader, it returns the remaining work.
+	commit func([]*writeback) (rest func())
+	// lose reports that a writeback has failed, and then calls fail.
+	lose func(*writeback)
+	// release frees the buffers of a writeback that is committed or lost.
+	release func(*writeback)
+	// start runs a function in the background, and reports whether it could.
+	start func(func()) bool
+}
+
+// writebackQueue orders the writebacks of one file. They are uploaded in parallel and committed in
+// the order in which they were added, so the committed bytes are always a prefix of the written
+// ones (V3).
+type writebackQueue struct {
+	steps *writebackSteps
+	mu    *sync.Mutex // the file's; guards list and the state of its writebacks
+	list  []*writeback
+}
+
+// add starts a writeback, and reports whether it could. If not, it is lost. q.mu is held.
+func (q *writebackQueue) add(w *writeback) bool {
+	q.list = append(q.list, w)
+	if q.steps.upload(w) {
+		return true
+	}
+	w.state, w.err = uploaded, honeyant.E("volume.Flush", honeyant.Unavailable, "", errClosed)
+	q.steps.lose(w)
+	return false
+}
+
+// uploadDone notes the result of an upload, commits what is ready, and then calls done.
+func (q *writebackQueue) uploadDone(w *writeback, err error, done func()) {
+	q.mu.Lock()
+	w.state = uploaded
+	if w.err == nil {
+		w.err = err
+	}
+	q.mu.Unlock()
+	q.commitUploaded(done)
+}
+
+// commitUploaded commits writebacks from the front while they are uploaded. Requests to the leader
+// run in the background, because the caller may have uploaded other files too.
+func (q *writebackQueue) commitUploaded(done func()) {
+	for batch := q.nextBatch(); batch != nil; batch = q.nextBatch() {
+		rest := q.steps.commit(batch)
+		if rest == nil {
+			continue
+		}
+		if q.steps.start(func() { rest(); q.commitUploaded(done) }) {
+			return
+		}
+		rest()
+	}
+	done()
+}
+
+// nextBatch takes the writebacks from the front that can be committed in one operation; nil: there
+// are none, or others are being committed. What was lost before its turn came ends here.
+func (q *writebackQueue) nextBatch() []*writeback {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	for len(q.list) > 0 && q.list[0].state == uploaded {
+		first := q.list[0]
+		switch {
+		case first.err == nil:
+			batch := slices.Clone(q.list[:q.together()])
+			for _, w := range batch {
+				w.state = committing
+			}
+			return batch
+		case first.told:
+			q.complete(1)
+		default:
+			q.steps.lose(first)
+		}
+	}
+	return nil
+}
+
+// together is how many writebacks from the front can be committed in one operation: uploaded, of
+// one session, ascending without overlap, and not too many. q.mu is held.
+func (q *writebackQueue) together() int {
+	n, extents, chunks := 0, 0, 0
+	first := q.list[0]
+	for _, w := range q.list {
+		if w.state != uploaded || w.err != nil {
+			break
+		}
+		if n > 0 && (w.keepTimes != first.keepTimes || w.session != first.session || w.runs[0].Off < q.list[n-1].runs.End()) {
+			break
+		}
+		extents, chunks = extents+len(w.extents), chunks+len(w.chunks)
+		if n > 0 && (extents > maxCommitExtents || chunks > maxCommitChunks) {
+			break
+		}
+		n++
+	}
+	return n
+}
+
+// complete releases the first n writebacks and wakes their waiters. q.mu is held.
+func (q *writebackQueue) complete(n int) {
+	for _, w := range q.list[:n] {
+		q.steps.release(w)
+		close(w.done)
+	}
+	q.list = slices.Delete(q.list, 0, n)
+}
+
+// fail loses all writebacks but those being committed. One that is still uploading stays in the
+// queue until its upload ends, which reads its buffers. q.mu is held.
+func (q *writebackQueue) fail(err error) {
+	for _, w := range q.list {
+		if w.state != committing {
+			w.err, w.told = cmp.Or(w.err, err), true
+		}
+	}
+	n := 0
+	for n < len(q.list) && q.list[n].state == uploaded {
+		n++
+	}
+	q.complete(n)
+}
