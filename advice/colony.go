@@ -66,10 +66,10 @@ func (c *Colony) Validate() error {
 		say("no such placement: %q", c.Way)
 	}
 	if stores := len(c.stores()); c.Way != WayBucket && c.parts() > stores {
-		say("%d copies or parts want as many machines that store, and there are %d", c.parts(), stores)
+		say("%d copies or parts need as many machines with storage, but there are %d", c.parts(), stores)
 	}
 	if c.K < 0 || c.M < 0 || c.K == 0 && c.M > 0 || c.K > 0 && c.M == 0 {
-		say("an erasure code wants k and m of at least 1")
+		say("an erasure code needs k and m of at least 1")
 	}
 	if c.K == 0 && c.Copies < 1 && c.Way != WayBucket {
 		say("at least one copy is needed")
@@ -80,7 +80,7 @@ func (c *Colony) Validate() error {
 	for _, m := range c.Machines {
 		for name, f := range map[string]Figure{"disk": m.DiskGB, "net": m.Net, "disk writing": m.DiskWrite, "disk reading": m.DiskRead, "fsync": m.Fsync, "round trip": m.RTT, "processors": m.Cores} {
 			if f.Value < 0 || math.IsNaN(f.Value) || math.IsInf(f.Value, 0) || f.Value == 0 && name != "disk" && name != "fsync" && name != "round trip" {
-				say("%s: %s of %g is no figure", m.Name, name, f.Value)
+				say("%s: %s cannot be %g", m.Name, name, f.Value)
 			}
 		}
 	}

@@ -155,7 +155,7 @@ func Cheapest(t *Table, q Search, s Setting) ([]*Outcome, error) {
 		}
 	}
 	if len(all) == 0 {
-		return nil, honeyant.E(op, honeyant.Invalid, "", fmt.Errorf("no plan of the table gives %.0f GB on %d machines; more machines, or a table of your own (honeyant price --export)", q.Wish.GB, q.Nodes))
+		return nil, honeyant.E(op, honeyant.Invalid, "", fmt.Errorf("no plan of the table gives %.0f GB on %d machines; use more machines or your own prices (honeyant price --export)", q.Wish.GB, q.Nodes))
 	}
 	return all, nil
 }

@@ -164,9 +164,9 @@ func (t *Table) Find(name string) (Offer, error) {
 		return Offer{}, honeyant.E(op, honeyant.Invalid, name, fmt.Errorf("say which: %s", names(plain)))
 	}
 	if len(like) > 0 {
-		return Offer{}, honeyant.E(op, honeyant.Invalid, name, fmt.Errorf("no such plan; like it: %s", names(like)))
+		return Offer{}, honeyant.E(op, honeyant.Invalid, name, fmt.Errorf("no such plan; similar plans: %s", names(like)))
 	}
-	return Offer{}, honeyant.E(op, honeyant.Invalid, name, errors.New("no such plan; honeyant price lists them, and takes a table of your own"))
+	return Offer{}, honeyant.E(op, honeyant.Invalid, name, errors.New("no such plan; honeyant price lists them, and --prices adds your own"))
 }
 
 func names(offers []Offer) string {

@@ -259,7 +259,7 @@ func (o *Outcome) money(c *Colony, s Setting) error {
 		sum += same.Amount
 	}
 	if len(o.Unpriced) > 0 || len(prices) == 0 {
-		o.say("no price is known for %v: no money is reckoned; name plans with --plan or in your table", o.Unpriced)
+		o.say("no price is known for %v, so costs are omitted; name plans with --plan or in your table", o.Unpriced)
 		return nil
 	}
 	total, err := s.Unit.Of(Money{sum, currency})

@@ -51,7 +51,7 @@ func Propose(t *Table, fleet []Machine, usedGB float64, s Setting) (*Proposal, e
 			}
 			p.take(AddOne, "", o.Name(), then, s)
 		}
-		p.Why = "With fewer than three machines nothing goes on by itself when one dies."
+		p.Why = "Automatic failover needs at least three machines."
 		if full {
 			p.Why = fmt.Sprintf("%.0f of %.0f GB are in use.", usedGB, now.UsableGB)
 		}
@@ -93,13 +93,13 @@ func Propose(t *Table, fleet []Machine, usedGB float64, s Setting) (*Proposal, e
 	}
 	switch p.Change {
 	case Drop:
-		p.Why = "Everything still fits on the others, and as many of them may die."
+		p.Why = "The data fits on the other machines, with the same fault tolerance."
 	case Swap:
 		p.Why = "The new one holds as much, and costs less."
 	default:
-		p.Why = "No change saves money without a loss of room or safety."
+		p.Why = "No change saves money without reducing capacity or safety."
 		if now.Monthly == nil {
-			p.Why = "Whether a change saves money is not known: some machines have no price (honeyant alerts plan)."
+			p.Why = "Cannot estimate savings: some machines have no price (honeyant alerts plan)."
 		}
 	}
 	return p, nil

@@ -83,10 +83,10 @@ func Ways(machines []Machine, wish Wish, s Setting) ([]*Outcome, error) {
 		return nil, honeyant.E("advice.Ways", honeyant.Invalid, "", errors.New("no machines are left"))
 	}
 	if wish.Copies > len(machines) {
-		return nil, honeyant.E("advice.Ways", honeyant.Invalid, "", fmt.Errorf("%d copies want as many machines, and there are %d", wish.Copies, len(machines)))
+		return nil, honeyant.E("advice.Ways", honeyant.Invalid, "", fmt.Errorf("%d copies need as many machines, but there are %d", wish.Copies, len(machines)))
 	}
 	if n := wish.K + wish.M; n > len(machines) {
-		return nil, honeyant.E("advice.Ways", honeyant.Invalid, "", fmt.Errorf("%d+%d wants %d machines, and there are %d", wish.K, wish.M, n, len(machines)))
+		return nil, honeyant.E("advice.Ways", honeyant.Invalid, "", fmt.Errorf("%d+%d needs %d machines, but there are %d", wish.K, wish.M, n, len(machines)))
 	}
 	var all []*Outcome
 	for _, w := range waysOf(machines, wish) {

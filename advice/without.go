@@ -49,7 +49,7 @@ func WithoutEach(fleet []Machine, best *Outcome, wish Wish, s Setting) ([]Withou
 			}
 		}
 		if o == nil {
-			all = append(all, Without{m.Name, false, "keep: without it this way is impossible"})
+			all = append(all, Without{m.Name, false, "keep: this layout needs it"})
 			continue
 		}
 		all = append(all, judgeWithout(m, best, o, wish))

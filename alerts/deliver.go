@@ -113,7 +113,7 @@ func (w *Watcher) Test(ctx context.Context) (map[string]string, error) {
 	ctx, cancel := context.WithTimeout(ctx, testDeadline)
 	defer cancel()
 	m := Message{At: time.Now(), Event: Begins, Key: "test", Level: Notice, Title: "This is a test.", Since: time.Now(),
-		Cause: "Somebody said: honeyant alerts test", Do: "Nothing. You will hear from your colony here when it needs you."}
+		Cause: "Sent by: honeyant alerts test", Do: "Nothing. You will hear from your colony here when it needs you."}
 	results := map[string]string{}
 	var mu sync.Mutex // guards results
 	var sent sync.WaitGroup

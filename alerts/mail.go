@@ -30,7 +30,7 @@ type letterBox struct {
 
 // parseMail reads smtp://user:password@mail.example.org:587/?to=me@example.org, and from=ADDRESS if it is not the user.
 func parseMail(address string) (letterBox, error) {
-	const example = "say smtp://USER:PASSWORD@mail.example.org:587/?to=me@example.org"
+	const example = "use smtp://USER:PASSWORD@mail.example.org:587/?to=me@example.org"
 	u, err := url.Parse(address)
 	if err != nil || u.Scheme != "smtp" && u.Scheme != "smtps" || u.Hostname() == "" {
 		return letterBox{}, errors.New(example)
@@ -56,7 +56,7 @@ func parseMail(address string) (letterBox, error) {
 	for _, a := range []*string{&b.from, &b.to} {
 		parsed, err := mail.ParseAddress(*a)
 		if err != nil {
-			return letterBox{}, fmt.Errorf("%q is no mail address; %s", *a, example)
+			return letterBox{}, fmt.Errorf("%q is not a mail address; %s", *a, example)
 		}
 		*a = parsed.Address
 	}

@@ -22,9 +22,9 @@ func (v *view) outage() {
 	f := Finding{Key: "outage", Level: Critical, Effect: Stopped, Since: o.Since}
 	defer func() { v.add(f) }()
 	if o.Missed <= 0 {
-		f.Title = "Nobody leads the colony at the moment."
-		f.Cause = "Enough machines answer: they choose a leader within seconds."
-		f.Do = "Wait a moment. If it stays so, honeyant doctor on each machine tells what stands between them."
+		f.Title = "The colony has no leader at the moment."
+		f.Cause = "Enough machines are up to elect one within seconds."
+		f.Do = "Wait a moment. If this persists, run honeyant doctor on each machine to check the connections."
 		if o.Reason != "" {
 			f.Cause += " (" + o.Reason + ")"
 		}
@@ -39,16 +39,16 @@ func (v *view) outage() {
 	if o.Missed < len(o.Keepers) {
 		back = fmt.Sprintf("%d of %s %s", o.Missed, and(o.Keepers), plural(uint64(o.Missed), "is", "are"))
 	}
-	f.Cause = fmt.Sprintf("The colony needs more than half of the machines that keep its metadata. It goes on by itself as soon as %s back.", back)
+	f.Cause = fmt.Sprintf("The colony needs more than half of the machines that keep its metadata. It resumes automatically as soon as %s back.", back)
 	start := "Start " + strings.Join(o.Keepers, " or ")
 	if o.Missed > 1 {
 		start = "Start " + and(o.Keepers)
 	}
-	f.Do = start + ", in the provider's console if need be. If the machine runs, say on it: systemctl start honeyant"
+	f.Do = start + ", using the provider's console if needed. If the machine is on, run there: systemctl start honeyant"
 	if len(o.Heirs) > 0 {
-		f.Do += fmt.Sprintf(". Only if %s gone for good, say on %s: systemctl stop honeyant && honeyant node promote && systemctl start honeyant",
+		f.Do += fmt.Sprintf(". Only if %s gone for good, run on %s: systemctl stop honeyant && honeyant node promote && systemctl start honeyant",
 			plural(uint64(len(o.Keepers)), "it is", "they are"), o.Heirs[0])
 	} else {
-		f.Do += ". Only if they are gone for good, as no machine that is left has the names: honeyant backup restore"
+		f.Do += ". No remaining machine has the metadata. Only if the others are gone for good, run: honeyant backup restore"
 	}
 }

@@ -61,7 +61,7 @@ func (w *Watcher) publish(s *Snapshot, set *Settings, ways Ways) {
 func (w *Watcher) Report(ctx context.Context) (Report, error) {
 	p := w.seen.Load()
 	if p == nil {
-		return Report{}, honeyant.E("alerts.Report", honeyant.Unavailable, "", errors.New("the leader has just changed and has not looked yet; try again in a few seconds"))
+		return Report{}, honeyant.E("alerts.Report", honeyant.Unavailable, "", errors.New("the new leader has not checked the colony yet; try again in a few seconds"))
 	}
 	set, ways, err := w.Settings(ctx)
 	if err != nil {

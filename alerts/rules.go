@@ -97,13 +97,14 @@ func (v *view) away(m *Machine) {
 	}
 	f := Finding{Key: "node/" + m.ID.String(), Level: Warning, Stage: 1, Repeat: day, Over: m.called() + " is up again.", Effect: Weaker, Away: m.called(),
 		Title: m.called() + " is down.",
-		Cause: "Nothing is heard of it: the machine, its honeyant daemon or the network between is at fault.",
-		Do:    fmt.Sprintf("Start the machine, or look at it in its provider's console; on it, honeyant doctor tells more. If it is gone for good: honeyant node remove %s", m.ID)}
+		Cause: "The machine, its honeyant daemon or the network has failed.",
+		Do: fmt.Sprintf("Start the machine, or check it in the provider's console. If it is on, run honeyant doctor "+
+			"there. If it is gone for good: honeyant node remove %s", m.ID)}
 	copied := v.Chunks.Lost == 0 && slices.ContainsFunc(v.Machines, func(o Machine) bool { return o.ID != m.ID && len(o.Stores) > 0 })
 	switch {
 	case len(m.Stores) == 0:
 	case !copied:
-		f.Cause += " Files of which only it has a copy cannot be read until it is back."
+		f.Cause += " Files stored only there cannot be read until it is back."
 	case m.Spared > 0:
 		f.Cause += fmt.Sprintf(" Files are read from the other copies. If it is not back in %s, new copies are made on the other machines.", span(m.Spared))
 	default:
@@ -112,7 +113,7 @@ func (v *view) away(m *Machine) {
 	if m.State == honeyant.NodeOut {
 		f.Stage = 2
 		if len(m.Stores) > 0 && copied {
-			f.Cause = "It has been silent for too long, so what it held is copied again from the other machines to where there is room. If it comes back, nothing is lost by that."
+			f.Cause = "Its copies are being recreated on machines with free space. It can still come back safely."
 		}
 	}
 	if v.Voters.MayLose == 0 && len(v.Machines) > 1 {
@@ -125,16 +126,16 @@ func (v *view) away(m *Machine) {
 func (v *view) silent(m *Machine) {
 	if m.State == honeyant.NodeUp && m.Silent > 0 {
 		v.add(Finding{Key: "silent/" + m.ID.String(), Level: Warning, Shown: true, Effect: Weaker,
-			Title: fmt.Sprintf("%s has been silent for %s.", m.called(), span(m.Silent)), Cause: "It counts as down if that goes on."})
+			Title: fmt.Sprintf("%s has been silent for %s.", m.called(), span(m.Silent)), Cause: "It will be marked as down if this continues."})
 	}
 }
 
 // lastVoter says what it means that the metadata may lose nobody more.
 func lastVoter(machines int) string {
 	if machines == 2 {
-		return "The metadata (names, and where the data are) are on the other machine only."
+		return "The metadata (file names and data locations) is on the other machine only."
 	}
-	return "If one more of the machines that keep the metadata dies, no name can be read or changed until it is back."
+	return "If another machine that keeps the metadata fails, no file can be opened or changed until it is back."
 }
 
 // failing is about disks with I/O errors.
@@ -143,7 +144,7 @@ func (v *view) failing(m *Machine) {
 		if s.State == honeyant.StoreFailing {
 			v.add(Finding{Key: "failing/" + s.ID.String() + "/" + m.ID.String(), Level: Warning, Repeat: day, Effect: Weaker, Over: fmt.Sprintf("Store %s on %s is in use again.", s.ID, m.called()),
 				Title: fmt.Sprintf("The disk of store %s on %s fails.", s.ID, m.called()),
-				Cause: "It answered with I/O errors. It takes nothing new, and what it holds is copied to other machines.",
+				Cause: "It returned I/O errors. It accepts no new data, and its data is being copied to other machines.",
 				Do:    fmt.Sprintf("Replace the disk or the machine: honeyant node drain %s, then honeyant node remove %s", m.ID, m.ID)})
 		}
 		if s.State == honeyant.StoreDraining {
@@ -174,7 +175,7 @@ func (v *view) chunks() {
 			Cause: fmt.Sprintf("All copies of %s are on machines that are not up.", count(v.Chunks.Lost, "chunk")),
 			Do:    "Start " + strings.Join(away, ", ") + "; honeyant why FILE tells where the copies of a file are."}
 		if len(away) == 0 {
-			f.Cause, f.Do = fmt.Sprintf("All copies of %s are damaged or gone.", count(v.Chunks.Lost, "chunk")), "See what is at stake: honeyant fsck, and honeyant why FILE"
+			f.Cause, f.Do = fmt.Sprintf("All copies of %s are damaged or gone.", count(v.Chunks.Lost, "chunk")), "Find the affected files: honeyant fsck, and honeyant why FILE"
 		}
 		v.add(f)
 	}
@@ -183,7 +184,7 @@ func (v *view) chunks() {
 		return
 	}
 	f := Finding{Key: short, Level: Warning, Hold: 30 * time.Second, Repeat: day, Over: "Every file has its copies again.", Effect: Weaker,
-		Title: "Some files have fewer copies than wanted.", Do: "Nothing, if it goes on: honeyant status tells how far it is."}
+		Title: "Some files have fewer copies than wanted.", Do: "No action is needed. honeyant status shows the progress."}
 	f.Shown = !healing && !v.standing(short)
 	which := fmt.Sprintf("It concerns %s.", count(v.Chunks.Short, "chunk"))
 	switch {
@@ -193,7 +194,7 @@ func (v *view) chunks() {
 	case v.Chunks.ETA > 0:
 		f.Cause = fmt.Sprintf("%s They are being copied again, which takes about %s.", which, span(v.Chunks.ETA))
 	case f.Shown:
-		f.Cause, f.Do = which+" New copies are made if the machine that has the others stays away.", ""
+		f.Cause, f.Do = which+" New copies are made if the missing machine does not return.", ""
 	default:
 		f.Cause = which + " They are being copied again."
 	}
@@ -210,17 +211,17 @@ func (v *view) voters() {
 			return
 		}
 	}
-	f := Finding{Key: key, Level: Warning, Hold: 30 * time.Second, Repeat: day, Over: "The metadata have a spare machine again."}
+	f := Finding{Key: key, Level: Warning, Hold: 30 * time.Second, Repeat: day, Over: "The metadata has a spare machine again."}
 	if v.standing(key) {
 		f.Effect = Weaker
 	}
 	switch {
 	case len(v.Machines) == 2 && v.Voters.Alone != "":
-		f.Effect, f.Title, f.Cause = Weaker, "The metadata are on one machine only.", v.Voters.Alone
-		f.Do = "If it stays so, look at the log of the second machine: journalctl -u honeyant"
+		f.Effect, f.Title, f.Cause = Weaker, "The metadata is on one machine only.", v.Voters.Alone
+		f.Do = "If this persists, check the log of the second machine: journalctl -u honeyant"
 	case len(v.Machines) > 2 && v.Voters.MayLose == 0:
-		f.Title, f.Cause = "The metadata have no spare machine.", lastVoter(len(v.Machines))
-		f.Do = "honeyant node ls shows who keeps them (voter); look at the log there: journalctl -u honeyant"
+		f.Title, f.Cause = "The metadata has no spare machine.", lastVoter(len(v.Machines))
+		f.Do = "Find the voters with honeyant node ls, and check their logs: journalctl -u honeyant"
 	case v.Voters.Mirror != "":
 		f = Finding{Key: "metadata/mirror", Level: Notice, Shown: true, Title: v.Voters.Mirror}
 	default:
@@ -232,12 +233,12 @@ func (v *view) voters() {
 // backup is about the copies of the metadata in the stores.
 func (v *view) backup() {
 	if v.Backup.Alarm != "" {
-		v.add(Finding{Key: "backup/shrunk", Level: Warning, Effect: Weaker, Repeat: day, Over: "The metadata are backed up again.",
-			Title: "The metadata were not backed up.", Cause: v.Backup.Alarm, Do: "If you deleted that much yourself: honeyant backup now --accept-smaller"})
+		v.add(Finding{Key: "backup/shrunk", Level: Warning, Effect: Weaker, Repeat: day, Over: "The metadata is backed up again.",
+			Title: "The metadata was not backed up.", Cause: v.Backup.Alarm, Do: "If you deleted that much yourself: honeyant backup now --accept-smaller"})
 	}
 	if v.Backup.Late != "" {
-		f := Finding{Key: "backup/late", Level: Warning, Effect: Weaker, Repeat: day, Over: "The metadata are backed up again.",
-			Title: "The metadata have no backup yet.", Cause: v.Backup.Late, Do: "Try it by hand and read what it says: honeyant backup now"}
+		f := Finding{Key: "backup/late", Level: Warning, Effect: Weaker, Repeat: day, Over: "The metadata is backed up again.",
+			Title: "The metadata has no backup yet.", Cause: v.Backup.Late, Do: "Run a backup to see the error: honeyant backup now"}
 		if !v.Backup.Made.IsZero() {
 			f.Title = fmt.Sprintf("The newest backup of the metadata is %s old.", span(v.Now.Sub(v.Backup.Made)))
 		}

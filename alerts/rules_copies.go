@@ -34,6 +34,6 @@ func (v *view) copies() {
 func (v *view) snapshots() {
 	if v.Kept != "" {
 		v.add(Finding{Key: "snapshot/late", Level: Warning, Hold: time.Hour, Repeat: day, Effect: Weaker, Over: "Scheduled snapshots are made again.",
-			Title: "A scheduled snapshot could not be made.", Cause: fmt.Sprintf("It is tried again. The reason: %s.", v.Kept), Do: "honeyant snapshot ls shows which one, and those that there are."})
+			Title: "A scheduled snapshot could not be made.", Cause: fmt.Sprintf("It will be retried. The reason: %s.", v.Kept), Do: "See honeyant snapshot ls for details."})
 	}
 }

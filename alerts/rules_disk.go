@@ -62,7 +62,7 @@ func (v *view) room() *Finding {
 	case !r.Known:
 		return nil
 	case r.Capacity == 0 || r.Open == 0:
-		f.Title, f.Cause = "No machine takes new files now.", "Only what fits into the metadata is kept, 4 KiB a file."
+		f.Title, f.Cause = "No machine takes new files now.", "Only files of up to 4 KiB can be stored."
 		f.Do = "Start the machines that store, or let one more share its disk: honeyant token create"
 	case r.Available == 0:
 		f.Title, f.Cause = "The colony is full.", "Programs get \"No space left on device\"."
@@ -148,7 +148,7 @@ func (v *view) disk(m *Machine) {
 		return // it is the store that fills it, and that leaves the metadata their room
 	}
 	r := v.full(key, "the disk of "+m.called(), f, stage)
-	r.Do = "See what fills it, on that machine: du -xh / | sort -h | tail. Without room there, the colony takes no changes."
+	r.Do = "Find large files on that machine: du -xh / | sort -h | tail. If this disk fills up, the colony cannot accept changes."
 	v.add(r)
 }
 

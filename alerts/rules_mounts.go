@@ -41,7 +41,7 @@ func (v *view) mounts(m *Machine) {
 	}
 	if all := m.Facts.Missing; len(all) > 0 {
 		var paths, reasons []string
-		again := fmt.Sprintf("It is tried again until it is there; if it is not wanted any more, say on that machine: honeyant umount %s", all[0].Path)
+		again := fmt.Sprintf("The daemon keeps retrying. If you no longer need the mount, run on that machine: honeyant umount %s", all[0].Path)
 		for _, one := range all {
 			paths = append(paths, one.Path)
 			reasons = append(reasons, fmt.Sprintf("%s: %s.", one.Path, one.Reason))
@@ -57,6 +57,6 @@ func (v *view) mounts(m *Machine) {
 		v.add(Finding{Key: lost, Level: Critical, Stage: bits.Len(uint(l.Count)), Effect: Lost, // told again when it has doubled
 			Title: fmt.Sprintf("Data that programs had written on %s are lost.", m.called()),
 			Cause: fmt.Sprintf("It concerns %s, the newest is %s: %s.", count(uint64(l.Count), "file"), l.Newest, l.Reason),
-			Do:    "See what is missing there (on that machine: honeyant status), and write it again. This is said for a day."})
+			Do:    "Run honeyant status on that machine to see what is missing, and write it again. This alert lasts a day."})
 	}
 }

@@ -55,12 +55,12 @@ func TestJudge(t *testing.T) {
 			says:   "n2 (bob) is down."},
 		{name: "down, and nobody to spare", want: "node/n2 1, steal/n2 keep, idle/n2 keep, store/n2 keep, disk/n2 keep, metadata/spare keep",
 			change: func(s *snapshot, _ *settings) { s.Machines[1].State, s.Voters.MayLose = honeyant.NodeDown, 0 },
-			says:   "If one more of the machines that keep the metadata dies"},
+			says:   "If another machine that keeps the metadata fails"},
 		{name: "down, and only it stores", want: "node/n2 1, steal/n2 keep, idle/n2 keep, store/n2 keep, disk/n2 keep, metadata/spare keep",
 			change: func(s *snapshot, _ *settings) {
 				s.Machines[1].State, s.Machines[0].Stores, s.Machines[2].Stores = honeyant.NodeDown, nil, nil
 			},
-			says: "only it has a copy cannot be read until it is back"},
+			says: "stored only there cannot be read until it is back"},
 		{name: "out, and its chunks are copied", want: "node/n2 2, steal/n2 keep, idle/n2 keep, store/n2 keep, disk/n2 keep, chunks/short 0, metadata/spare keep",
 			change: func(s *snapshot, _ *settings) {
 				s.Machines[1].State, s.Chunks.Short, s.Chunks.ETA = honeyant.NodeOut, 500, 12*time.Minute
@@ -125,7 +125,7 @@ func TestJudge(t *testing.T) {
 		}},
 		{name: "one large copy is no trend", change: func(s *snapshot, _ *settings) { s.Machines[0].Habits.Disk = filled(60, 30, time.Hour) }},
 
-		{name: "throttled", want: "steal/n1 0", change: func(s *snapshot, _ *settings) { s.Machines[0].Habits.Stolen = 0.6 }, says: "keeps back 60 % of the processor time"},
+		{name: "throttled", want: "steal/n1 0", change: func(s *snapshot, _ *settings) { s.Machines[0].Habits.Stolen = 0.6 }, says: "withholds 60 % of the processor time"},
 		{name: "a noisy neighbour", change: func(s *snapshot, _ *settings) { s.Machines[0].Habits.Stolen = 0.12 }},
 		{name: "still throttled", standing: []string{"steal/n1"}, want: "steal/n1 0", change: func(s *snapshot, _ *settings) { s.Machines[0].Habits.Stolen = 0.12 }},
 

@@ -33,10 +33,10 @@ func (v *view) stolen(m *Machine) {
 		return
 	}
 	f := Finding{Key: key, Level: Warning, Hold: 20 * time.Second, Quiet: 10 * time.Minute, Repeat: day,
-		Over:  fmt.Sprintf("%s has its processors for itself again.", m.called()),
+		Over:  fmt.Sprintf("%s is no longer throttled.", m.called()),
 		Title: fmt.Sprintf("The processors of %s are throttled.", m.called()),
-		Cause: fmt.Sprintf("Its host keeps back %s of the processor time that it wants. With a plan that lives on burst credits that means: they are spent.", percent(share)),
-		Do:    "See what works there (top) and let it rest until there are credits again, or rent a machine without such a limit: honeyant price"}
+		Cause: fmt.Sprintf("The host withholds %s of the processor time it needs. On a burstable plan, this means its credits are spent.", percent(share)),
+		Do:    "Find the load with top and reduce it until credits recover, or choose a plan without this limit: honeyant price"}
 	v.add(f)
 }
 
@@ -65,7 +65,7 @@ func (v *view) idle(m *Machine) {
 	}
 	v.add(Finding{Key: key, Level: Notice, Repeat: 7 * day, Over: m.called() + " is in use again.",
 		Title: fmt.Sprintf("%s has been idle for %s%s", m.called(), span(m.Habits.Idle), cost),
-		Cause: fmt.Sprintf("Hardly any program worked there, it sent next to nothing, and it stores only %s.", spaceText(holds)),
+		Cause: fmt.Sprintf("It had almost no load or traffic, and it stores only %s.", spaceText(holds)),
 		Do:    fmt.Sprintf("If it was forgotten: honeyant node drain %s && honeyant node remove %s, then delete it at its provider. If it is meant to wait: honeyant alerts set idle=off", m.ID, m.ID)})
 }
 
@@ -85,8 +85,8 @@ func (v *view) traffic(m *Machine) {
 	}
 	f := Finding{Key: "traffic/" + m.ID.String() + "/" + v.Now.UTC().Format(monthFormat), Level: Warning, Stage: 1, Repeat: 7 * day,
 		Title: fmt.Sprintf("%s has %s %s this month: %s of %s.", m.called(), how, bytesText(sent), percent(float64(sent)/float64(limit)), whose),
-		Cause: fmt.Sprintf("%s are free; each byte beyond may cost money. What goes to the colony's other machines counts here, though some providers give that for nothing.", bytesText(limit)),
-		Do:    "See what sends so much (honeyant gateway ps, iftop). Another limit: honeyant alerts set traffic=2TB"}
+		Cause: fmt.Sprintf("%s are included; more may be billed. This count includes traffic within the colony, which some providers do not charge for.", bytesText(limit)),
+		Do:    "Find the source (honeyant gateway ps, iftop), or raise the limit: honeyant alerts set traffic=2TB"}
 	if sent > limit {
 		f.Stage = 2
 	}
@@ -169,7 +169,7 @@ func (v *view) budget() {
 	f := Finding{Key: "budget/" + v.Now.UTC().Format(monthFormat), Level: Warning, Stage: 1, Repeat: 7 * day, Over: "The machines stay within the month's budget again.",
 		Title: fmt.Sprintf("The machines cost %s a month: more than the budget of %s.", b.Monthly, limit),
 		Cause: fmt.Sprintf("Each month: %s. This one has cost %s so far", strings.Join(firstOf(b.Each), ", "), b.Spent),
-		Do:    fmt.Sprintf("Give a machine up (honeyant plan says which), or allow more: honeyant alerts set budget=%.0f%s", math.Ceil(most), limit.Currency)}
+		Do:    fmt.Sprintf("Drop a machine (honeyant plan suggests which), or raise the budget: honeyant alerts set budget=%.0f%s", math.Ceil(most), limit.Currency)}
 	if b.Monthly.Amount <= limit.Amount {
 		f.Title = fmt.Sprintf("This month's machines will cost %s: more than the budget of %s.", b.Expected, limit)
 	}

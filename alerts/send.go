@@ -160,7 +160,7 @@ func ntfyHeader(list []Message) http.Header {
 func request(ctx context.Context, method, address string, body []byte, header http.Header) error {
 	req, err := http.NewRequestWithContext(ctx, method, address, bytes.NewReader(body))
 	if err != nil {
-		return errors.New("the address cannot be read")
+		return errors.New("the address is invalid")
 	}
 	req.Header = header
 	req.Header.Set("User-Agent", "honeyant")
@@ -186,7 +186,7 @@ func request(ctx context.Context, method, address string, body []byte, header ht
 	case 2:
 		return nil
 	case 3:
-		return fmt.Errorf("%s answered %s: the message has to go to another address, set that one", req.URL.Host, resp.Status)
+		return fmt.Errorf("%s answered %s: redirects are not followed; set the new address", req.URL.Host, resp.Status)
 	}
 	return fmt.Errorf("%s answered %s: %s", req.URL.Host, resp.Status, strings.Join(strings.Fields(string(said)), " "))
 }

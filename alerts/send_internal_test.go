@@ -128,7 +128,7 @@ func TestWhatDoesNotArriveIsAnError(t *testing.T) {
 		w.WriteHeader(answer)
 		fmt.Fprintln(w, "no_team")
 	}))
-	for status, want := range map[int]string{http.StatusNotFound: "404 Not Found: no_team", http.StatusMovedPermanently: "has to go to another address"} {
+	for status, want := range map[int]string{http.StatusNotFound: "404 Not Found: no_team", http.StatusMovedPermanently: "redirects are not followed"} {
 		answer = status
 		_, err := send(t.Context(), "webhook", s.URL+"/secret", someMessages())
 		if err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "secret") {

@@ -99,10 +99,10 @@ func (s *Settings) Set(w *Ways, word string) error {
 	name, value, ok := strings.Cut(word, "=")
 	refuse := func(err error) error { return honeyant.E("alerts.Set", honeyant.Invalid, name, err) }
 	if !ok {
-		return honeyant.E("alerts.Set", honeyant.Invalid, word, errors.New("say NAME=VALUE, such as budget=3000JPY"))
+		return honeyant.E("alerts.Set", honeyant.Invalid, word, errors.New("expected NAME=VALUE, such as budget=3000JPY"))
 	}
 	if value == "" { // a shell variable that was never set looks like this
-		return refuse(fmt.Errorf("there is no value; to switch it off, say %s=off", name))
+		return refuse(fmt.Errorf("the value is empty; to switch it off, use %s=off", name))
 	}
 	off := value == "off"
 	var err error
@@ -122,7 +122,7 @@ func (s *Settings) Set(w *Ways, word string) error {
 		if !off {
 			s.Idle, err = config.ParseDuration(value)
 			if err == nil && s.Idle < time.Hour {
-				err = errors.New("less than an hour is no idleness; say idle=3d, or idle=off")
+				err = errors.New("the minimum is one hour; use idle=3d or idle=off, for example")
 			}
 		}
 	case "traffic":
@@ -133,7 +133,7 @@ func (s *Settings) Set(w *Ways, word string) error {
 	case "webhook":
 		w.Webhook, err = parseWeb(value, off)
 		if host := place(w.Webhook); err == nil && (host == "ntfy.sh" || strings.HasPrefix(host, "ntfy.")) {
-			err = fmt.Errorf("that is an address of ntfy, which shows text, not JSON: say ntfy=%s", value)
+			err = fmt.Errorf("this is an ntfy address; use ntfy=%s", value)
 		}
 	case "ntfy":
 		w.Ntfy, err = parseWeb(value, off)
@@ -160,7 +160,7 @@ func parseWeb(text string, off bool) (string, error) {
 	}
 	u, err := url.Parse(text)
 	if err != nil || u.Host == "" || u.Scheme != "https" && u.Scheme != "http" {
-		return "", errors.New("say an address that begins with https://")
+		return "", errors.New("the address must begin with https://")
 	}
 	return text, nil
 }
@@ -172,7 +172,7 @@ func parsePercent(text string) (float64, error) {
 		v /= 100
 	}
 	if err != nil || !(v >= 0.1 && v <= 0.99) {
-		return 0, errors.New("say a share from 10% to 99%")
+		return 0, errors.New("expected a percentage from 10% to 99%")
 	}
 	return v, nil
 }
@@ -184,7 +184,7 @@ func ParseMoney(text string) (advice.Money, error) {
 		return advice.Money{}, err
 	}
 	if err != nil || !(amount > 0 && amount < 1e12) || code == "" {
-		return advice.Money{}, errors.New("say an amount and its currency, such as 3000JPY or 5.49EUR")
+		return advice.Money{}, errors.New("expected an amount and its currency, such as 3000JPY or 5.49EUR")
 	}
 	return advice.Money{Amount: amount, Currency: code}, nil
 }
@@ -205,12 +205,12 @@ func (s *Settings) idle() time.Duration {
 
 // Limits tells in words from when on something is told.
 func (s *Settings) Limits() []string {
-	idle, traffic := "idle machines are not told of", "traffic as the plans include"
+	idle, traffic := "no alerts for idle machines", "traffic as the plans include"
 	if s.idle() > 0 {
 		idle = "machines idle for " + span(s.idle())
 	}
 	if s.Traffic > 0 {
-		traffic = "traffic of " + bytesText(s.Traffic) + " a machine and month"
+		traffic = "traffic of " + bytesText(s.Traffic) + " per machine and month"
 	}
 	return []string{"disks " + percent(s.disk()) + " full", idle, traffic}
 }
@@ -249,11 +249,11 @@ func (s *Settings) Remind(at time.Time, text string, now time.Time) (Reminder, e
 	text = strings.Join(strings.FieldsFunc(text, func(r rune) bool { return unicode.IsSpace(r) || unicode.IsControl(r) }), " ")
 	switch {
 	case text == "" || len(text) > longestText:
-		return Reminder{}, honeyant.E(op, honeyant.Invalid, "", fmt.Errorf("say what to remind of, in 1 to %d letters", longestText))
+		return Reminder{}, honeyant.E(op, honeyant.Invalid, "", fmt.Errorf("the reminder must have 1 to %d characters", longestText))
 	case !at.After(now):
 		return Reminder{}, honeyant.E(op, honeyant.Invalid, at.Format(minuteFormat), errors.New("that has passed"))
 	case len(s.Reminders) >= mostReminders:
-		return Reminder{}, honeyant.E(op, honeyant.TooLarge, "", fmt.Errorf("%d reminders are the most; honeyant alerts forget NUMBER takes one away", mostReminders))
+		return Reminder{}, honeyant.E(op, honeyant.TooLarge, "", fmt.Errorf("the limit is %d reminders; remove one with honeyant alerts rm NUMBER", mostReminders))
 	}
 	s.LastID++
 	r := Reminder{ID: s.LastID, At: at, Text: text, Made: now}

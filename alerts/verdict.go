@@ -104,7 +104,7 @@ func meaning(e Effect, checked bool) string {
 		if checked {
 			return "All files are there, and you can go on working."
 		}
-		return "You can go on working. It is being checked whether every file has a copy on the other machines."
+		return "You can go on working. The colony is checking that every file has a copy on the other machines."
 	case Full:
 		return "All files are there, but nothing new can be written."
 	case Unmounted:
@@ -122,7 +122,7 @@ func (s Spare) text() string {
 	case !s.Counted:
 		return "All is well. The copies are still being counted, so it is not known yet whether a machine can be spared."
 	case s.Machines == 0:
-		return "All works, but no machine can be spared: if one fails, files are out of reach or lost."
+		return "Everything works, but no machine can be spared: if one fails, files are unavailable or lost."
 	case s.Machines == 1:
 		return "All is well. Any one machine can fail, and all files are still there."
 	}

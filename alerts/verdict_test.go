@@ -28,12 +28,12 @@ func TestHeadline(t *testing.T) {
 		says      string // anywhere below
 	}{
 		{name: "at rest", spare: 1, checked: true, health: "ok", want: "All is well. Any one machine can fail, and all files are still there."},
-		{name: "nobody to spare", checked: true, health: "ok", want: "All works, but no machine can be spared: if one fails, files are out of reach or lost."},
+		{name: "nobody to spare", checked: true, health: "ok", want: "Everything works, but no machine can be spared: if one fails, files are unavailable or lost."},
 		{name: "not counted yet", uncounted: true, health: "ok", want: "All is well. The copies are still being counted, so it is not known yet whether a machine can be spared."},
 		{name: "one of three is down", checked: true, health: "degraded", change: func(s *alerts.Snapshot) { down(s, 2) },
 			want: "n3 (eve) is down. All files are there, and you can go on working.", says: "If it is not back in 9 min, new copies are made"},
 		{name: "one of three has just gone", health: "degraded", change: func(s *alerts.Snapshot) { down(s, 2) },
-			want: "n3 (eve) is down. You can go on working. It is being checked whether every file has a copy on the other machines.", says: "Start the machine"},
+			want: "n3 (eve) is down. You can go on working. The colony is checking that every file has a copy on the other machines.", says: "Start the machine"},
 		{name: "two machines are down, and a leader is left", checked: true, health: "degraded", change: func(s *alerts.Snapshot) { down(s, 1, 2) },
 			want: "n2 (bob) and n3 (eve) are down. All files are there, and you can go on working."},
 		{name: "files are out of reach", checked: true, health: "critical", change: func(s *alerts.Snapshot) { down(s, 1, 2); s.Chunks.Lost = 7 },
@@ -47,7 +47,7 @@ func TestHeadline(t *testing.T) {
 		}, want: "n2 (bob) and n3 (eve) do not answer since 11:59:00. No file can be opened or changed now. What was stored is kept on the disks.",
 			says: "as soon as 1 of n2 (bob) and n3 (eve) is back. Start n2 (bob) or n3 (eve)"},
 		{name: "a leader is being chosen", health: "critical", change: func(s *alerts.Snapshot) { s.Outage = &alerts.Outage{} },
-			want: "Nobody leads the colony at the moment. No file can be opened or changed now. What was stored is kept on the disks.", says: "within seconds"},
+			want: "The colony has no leader at the moment. No file can be opened or changed now. What was stored is kept on the disks.", says: "within seconds"},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			s := colony()

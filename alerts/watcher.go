@@ -131,7 +131,7 @@ func (w *Watcher) load(ctx context.Context) error {
 	st := &State{}
 	if len(r.Value) > 0 {
 		if err := json.Unmarshal(r.Value, st); err != nil {
-			w.o.Log.Error("what the alerts remember cannot be read; they begin anew", "error", err)
+			w.o.Log.Error("cannot read the saved alert state; resetting it", "error", err)
 			st = &State{}
 		}
 	}
@@ -222,7 +222,7 @@ func (w *Watcher) Change(ctx context.Context, change func(*Settings, *Ways) erro
 			return honeyant.E("alerts.Change", honeyant.Internal, s.name, err)
 		}
 		if len(raw) > meta.MaxSetting {
-			return honeyant.E("alerts.Change", honeyant.TooLarge, s.name, errors.New("that is more than the colony keeps; take reminders away first"))
+			return honeyant.E("alerts.Change", honeyant.TooLarge, s.name, errors.New("the alert settings are too large; remove some reminders first"))
 		}
 		if _, err := meta.Do(ctx, w.o.Meta, &meta.PutSetting{Name: s.name, Value: raw}); err != nil {
 			return err

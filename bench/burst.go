@@ -97,7 +97,7 @@ func (s *session) decay(ctx context.Context, name string, params map[string]stri
 	if c.dropped {
 		r.Also = append(r.Also, Also{"until_plateau", r.Series[c.from].Seconds / 60, "min"})
 	} else {
-		r.Notes = append(r.Notes, "no drop within "+s.BurstFor.String()+": either nothing is rationed here, or the credits last longer")
+		r.Notes = append(r.Notes, "no drop within "+s.BurstFor.String()+": either there is no burst limit, or the credits last longer")
 	}
 	s.keep(r)
 	return nil
@@ -115,7 +115,7 @@ func (s *session) refill(ctx context.Context, params map[string]string, work fun
 		return nil
 	}
 	if steady, _ := spent.Value("steady"); steady != 0 {
-		s.skip(Skip{Name: name, Reason: "no credits were spent, so that none can come back"})
+		s.skip(Skip{Name: name, Reason: "no credits were spent, so recovery cannot be measured"})
 		return nil
 	}
 	peak, _ := spent.Value("peak")

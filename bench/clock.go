@@ -24,7 +24,7 @@ func (s *session) clock() {
 	s.derive(name, math.Abs(ppm(int64(t.Freq))), func(r *Result) {
 		r.Also = []Also{{"signed", ppm(int64(t.Freq)), "ppm"}, {"synchronised", boolean(t.Status&unix.STA_UNSYNC == 0), "yes=1"}, {"estimated_error", float64(t.Esterror) / 1e3, "ms"}}
 		if t.Status&unix.STA_UNSYNC != 0 {
-			r.Notes = []string{"nothing synchronises the clock here (no NTP): it goes as it goes, and 0 says nothing"}
+			r.Notes = []string{"the clock is not synchronised (no NTP), so its drift is unknown"}
 		}
 	})
 }

@@ -104,7 +104,7 @@ func (s *session) kernelCalls(ctx context.Context) error {
 			return one.quantile(.999) / 1e3, nil
 		},
 		finish: func(r *Result) {
-			r.Notes = append(r.Notes, "the samples are short, so the figure of all of them together stands under latency")
+			r.Notes = append(r.Notes, "the samples are short; see latency for the combined figure")
 		}})
 	return err
 }

@@ -141,7 +141,7 @@ func (t *testFile) params() map[string]string {
 
 func (t *testFile) note(r *Result) {
 	if !t.direct {
-		r.Notes = append(r.Notes, "this file system takes no O_DIRECT: the kernel's cache is part of the figure")
+		r.Notes = append(r.Notes, "this file system does not support O_DIRECT, so the figure includes the page cache")
 	}
 	if t.filled < t.size && r.Name != "disk.write.seq" {
 		r.Notes = append(r.Notes, fmt.Sprintf("within the %d MiB that could be written in time", t.filled>>20))

@@ -51,7 +51,7 @@ func nameServer(path string) (string, error) {
 			return net.JoinHostPort(f[1], "53"), nil
 		}
 	}
-	return "", errors.New("no name server stands in " + path)
+	return "", errors.New("no name server is listed in " + path)
 }
 
 // askRoot asks a server for the name servers of the root zone, which every resolver knows,

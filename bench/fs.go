@@ -72,12 +72,12 @@ func (s *session) fsBig(ctx context.Context, w *Workspace) error {
 	}
 	defer f.Close()
 	cached := func(r *Result) {
-		r.Notes = append(r.Notes, "the kernel was asked to forget the file; caches beyond it (a server's, the colony's) may still have it")
+		r.Notes = append(r.Notes, "the page cache was dropped, but a server or the colony may still cache the file")
 	}
 	buf := make([]byte, stride)
 	if _, err := s.measure(ctx, "fs.read.seq", probe{length: s.pace.disk, params: params, crowded: true, finish: cached, sample: func(ctx context.Context, d time.Duration) (float64, error) {
 		if err := unix.Fadvise(int(f.Fd()), 0, 0, unix.FADV_DONTNEED); err != nil {
-			return 0, fmt.Errorf("the kernel does not forget the file: %w", err)
+			return 0, fmt.Errorf("cannot drop the file from the page cache: %w", err)
 		}
 		if _, err := f.Seek(0, io.SeekStart); err != nil {
 			return 0, err

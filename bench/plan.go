@@ -154,7 +154,7 @@ func (p *Plan) fitDisk() error {
 		return honeyant.E(op, honeyant.KindOfSystem(err), p.Directory, err)
 	}
 	if err := syscall.Access(p.Directory, 2); err != nil {
-		return honeyant.E(op, honeyant.KindOfSystem(err), p.Directory, fmt.Errorf("nothing can be written there; choose another: --in DIR"))
+		return honeyant.E(op, honeyant.KindOfSystem(err), p.Directory, fmt.Errorf("the directory is not writable; choose another: --in DIR"))
 	}
 	p.FreeBytes = int64(fs.Bavail) * fs.Bsize
 	if !slices.ContainsFunc(p.Groups, func(g string) bool { return g == "disk" || g == "fs" || g == "burst" }) {

@@ -215,7 +215,7 @@ func Decode(in io.Reader) (*Run, error) {
 	const op = "bench.Decode"
 	var r Run
 	if err := json.NewDecoder(in).Decode(&r); err != nil {
-		return nil, honeyant.E(op, honeyant.Corrupt, "", fmt.Errorf("this is no result of honeyant bench: %w", err))
+		return nil, honeyant.E(op, honeyant.Corrupt, "", fmt.Errorf("this is not a result of honeyant bench: %w", err))
 	}
 	if err := r.Validate(); err != nil {
 		return nil, err
@@ -235,7 +235,7 @@ func (r *Run) Validate() error {
 			return honeyant.E(op, honeyant.Corrupt, r.ID, fmt.Errorf("result %d lacks its name, unit or direction", i+1))
 		}
 		if !finite(one.Median) || !finite(one.MAD) || one.MAD < 0 {
-			return honeyant.E(op, honeyant.Corrupt, r.ID, fmt.Errorf("%s: the figure is no number", one.Name))
+			return honeyant.E(op, honeyant.Corrupt, r.ID, fmt.Errorf("%s: the figure is not a number", one.Name))
 		}
 	}
 	return nil

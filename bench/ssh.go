@@ -175,7 +175,7 @@ func (t *sshTarget) try(ctx context.Context) error {
 	case wait.Err() != nil:
 		return fmt.Errorf("%s did not answer within %s", t.name, sshWait)
 	case strings.Contains(said, "Permission denied"):
-		return fmt.Errorf("%s does not let us in without a password; put a key there: ssh-copy-id %s", t.name, t.name)
+		return fmt.Errorf("%s requires a password; install a key: ssh-copy-id %s", t.name, t.name)
 	case strings.Contains(said, "Host key verification failed"):
 		return fmt.Errorf("%s is not known yet; connect once by hand: ssh %s", t.name, t.name)
 	case strings.Contains(said, "Connection refused"):
@@ -234,7 +234,7 @@ func pourInto(in io.WriteCloser, out io.Reader, data []byte, d time.Duration) (f
 		return 0, err
 	}
 	if line, err := lines.ReadString('\n'); err != nil || line != "done\n" {
-		return 0, errors.Join(errors.New("the other end did not say that it has everything"), err)
+		return 0, errors.Join(errors.New("the other end did not confirm the transfer"), err)
 	}
 	return float64(n) / 1e6 / time.Since(began).Seconds(), nil
 }

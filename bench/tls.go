@@ -201,7 +201,7 @@ func (s *session) proxy(ctx context.Context, server, client *tls.Config) error {
 		},
 		finish: func(r *Result) {
 			r.Also = append(r.Also, Also{"p99", r.Latency.P99, "ms"})
-			r.Notes = append(r.Notes, "the load is made on the same processors, so a gateway of its own does more")
+			r.Notes = append(r.Notes, "the load generator shares these processors, so a dedicated gateway is faster")
 		}})
 	return err
 }

@@ -80,7 +80,7 @@ func (m *canaryModule) ServeHTTP(w http.ResponseWriter, r *http.Request, next ca
 	failed := true
 	defer func() {
 		if m.judge.New(failed && !gone(r)) {
-			m.log.Warn("the canary fails more often than what was there before; nobody gets it until the next reload", "code", string(code.CanaryBack), "errors", m.judge.String())
+			m.log.Warn("canary disabled until the next reload: its error rate is higher than the baseline", "code", string(code.CanaryBack), "errors", m.judge.String())
 		}
 	}()
 	err := m.routes.ServeHTTP(seen, r, next)
@@ -171,10 +171,10 @@ func parseCanary(h httpcaddyfile.Helper) (caddyhttp.MiddlewareHandler, error) {
 // Validate finds what cannot be meant.
 func (m *canaryModule) Validate() error {
 	if !(m.Share > 0 && m.Share <= 100) {
-		return fmt.Errorf("canary: %g is no share in percent", m.Share)
+		return fmt.Errorf("canary: %g is not a valid percentage", m.Share)
 	}
 	if m.routes == nil {
-		return errors.New("canary: say what is new")
+		return errors.New("canary: the block is empty; add the directives to try")
 	}
 	return nil
 }

@@ -19,7 +19,7 @@ import (
 func Complete(config []byte) ([]byte, error) {
 	var root map[string]any
 	if err := json.Unmarshal(config, &root); err != nil {
-		return nil, fmt.Errorf("the configuration is no JSON object: %w", err)
+		return nil, fmt.Errorf("the configuration is not a JSON object: %w", err)
 	}
 	apps, _ := root["apps"].(map[string]any)
 	app, _ := apps["http"].(map[string]any)
@@ -27,7 +27,7 @@ func Complete(config []byte) ([]byte, error) {
 	for name, v := range servers {
 		server, ok := v.(map[string]any)
 		if !ok {
-			return nil, fmt.Errorf("server %s of the configuration is no object", name)
+			return nil, fmt.Errorf("server %s of the configuration is not an object", name)
 		}
 		completeServer(server)
 	}

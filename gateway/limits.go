@@ -83,7 +83,7 @@ func (d *Deadlines) set(name, value string) error {
 	}
 	if name == rateAfter {
 		if v <= 0 {
-			return fmt.Errorf("%s can not be off; switch off %s", rateAfter, minRate)
+			return fmt.Errorf("%s cannot be off; switch off %s", rateAfter, minRate)
 		}
 		d.RateAfter = v
 		return nil

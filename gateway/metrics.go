@@ -20,10 +20,10 @@ func newCollector(l *ledger.Ledger) *collector {
 	return &collector{
 		ledger:      l,
 		timeouts:    prometheus.NewDesc("gw_timeouts_total", "Deadlines that fired, by name.", []string{"phase", "side"}, nil),
-		ended:       prometheus.NewDesc("gw_requests_total", "Requests that ended, by the code of how; code is empty for a plain end.", []string{"code"}, nil),
-		requests:    prometheus.NewDesc("gw_requests_running", "Requests that run now.", nil, nil),
-		connections: prometheus.NewDesc("gw_connections", "Connections that are open now.", []string{"side"}, nil),
-		phases:      prometheus.NewDesc("gw_requests_in_phase", "Requests that run now, by what they wait for.", []string{"phase"}, nil),
+		ended:       prometheus.NewDesc("gw_requests_total", "Finished requests by log code; the code is empty for a normal end.", []string{"code"}, nil),
+		requests:    prometheus.NewDesc("gw_requests_running", "Active requests.", nil, nil),
+		connections: prometheus.NewDesc("gw_connections", "Open connections.", []string{"side"}, nil),
+		phases:      prometheus.NewDesc("gw_requests_in_phase", "Active requests by phase.", []string{"phase"}, nil),
 	}
 }
 

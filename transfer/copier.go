@@ -238,10 +238,10 @@ func (c *Copier) plan(ctx context.Context, text string, target Location, there l
 	}
 	j.existed, j.marked = there.exists, there.mark != ""
 	if there.exists && there.entry.Kind == Dir && root.Kind != Dir {
-		return j, refusal("%s is a directory, %s is none", j.to, location)
+		return j, refusal("%s is a directory, but %s is not", j.to, location)
 	}
 	if there.exists && there.entry.Kind != Dir && root.Kind == Dir {
-		return j, refusal("%s is a directory, %s is none", location, j.to)
+		return j, refusal("%s is a directory, but %s is not", location, j.to)
 	}
 	if location.Host == "" && target.Host == "" {
 		if err := refuseSame(location.Path, j.to.Path); err != nil {

@@ -45,7 +45,7 @@ func fatal(err error) bool {
 // onHost gives an error that came from another machine without the words of the wire.
 func onHost(host string, err error) error {
 	if errors.Is(err, honeyant.Unavailable) {
-		return honeyant.E("", honeyant.Unavailable, host, fmt.Errorf("the machine is lost: %w", err))
+		return honeyant.E("", honeyant.Unavailable, host, fmt.Errorf("lost the connection to the machine: %w", err))
 	}
 	var e *honeyant.Error
 	if errors.As(err, &e) {

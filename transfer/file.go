@@ -46,7 +46,7 @@ func (j *job) copyName(ctx context.Context, n *name) error {
 func (j *job) copyContent(ctx context.Context, n *name) error {
 	e, t := &n.entry, &j.c.tally
 	if n.there != nil && n.there.Kind == Dir {
-		return honeyant.E("replace", honeyant.IsDir, j.to.String(), fmt.Errorf("a %s can not replace a directory", e.Kind))
+		return honeyant.E("replace", honeyant.IsDir, j.to.String(), fmt.Errorf("a %s cannot replace a directory", e.Kind))
 	}
 	if n.there != nil && e.sameContent(n.there) {
 		return j.keep(ctx, n)
@@ -98,7 +98,7 @@ func (j *job) keep(ctx context.Context, n *name) error {
 	return err
 }
 
-var errChanged = honeyant.E("copy", honeyant.Stale, "", errors.New("it changed while it was copied: copy again when nobody writes it"))
+var errChanged = honeyant.E("copy", honeyant.Stale, "", errors.New("it changed while it was copied; retry when it is not being written"))
 
 // copySmall copies a file of one part, or finds that it has become larger.
 func (j *job) copySmall(ctx context.Context, n *name) ([]string, error) {
@@ -225,7 +225,7 @@ func (f *fileCopy) run(ctx context.Context) error {
 			return err
 		}
 		if len(todo) > 0 && round == rewrites {
-			return honeyant.E("verify", honeyant.Corrupt, f.j.to.String(), fmt.Errorf("%d parts read back other than they were written: look at the disk of the target", len(todo)))
+			return honeyant.E("verify", honeyant.Corrupt, f.j.to.String(), fmt.Errorf("%d parts failed verification; check the target's disk", len(todo)))
 		}
 	}
 }

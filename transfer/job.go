@@ -117,7 +117,7 @@ func (j *job) survey(ctx context.Context) (err error) {
 		return pages(func(after string) ([]Entry, string, error) { return j.src.list(ctx, dir, after, true) }, func(e *Entry) error {
 			switch {
 			case e.Name == probe:
-				return refusal("%s lies in %s: the copy would copy itself", j.to, j.from)
+				return refusal("%s is inside %s: cannot copy a directory into itself", j.to, j.from)
 			case ours(e.Name):
 				return nil
 			case e.Kind == Dir:
@@ -428,7 +428,7 @@ func (j *job) copyLinks(ctx context.Context) error {
 		g.Go(func() error {
 			defer j.done(ctx, l.dir)
 			if l.first.path == "" {
-				return j.failed(l.path, errors.New("another name of the same file, which was not copied"))
+				return j.failed(l.path, errors.New("hard link to a file that was not copied"))
 			}
 			if !j.c.o.DryRun {
 				if err := j.dst.link(ctx, j.dstPath(l.path), l.first.path); err != nil {

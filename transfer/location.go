@@ -29,11 +29,11 @@ func ParseLocation(text string) (Location, error) {
 	case text == "":
 		return Location{}, refusal("an empty path")
 	case strings.ContainsRune(text, 0):
-		return Location{}, refusal("%q: a path has no zero bytes", text)
+		return Location{}, refusal("%q: a path cannot contain NUL bytes", text)
 	case !ok:
 		return Location{Path: text}, nil
 	case host == "" || strings.HasPrefix(host, "-") || strings.ContainsAny(host, " \t\n'\"\\$`;&|<>(){}*?!~#"):
-		return Location{}, refusal("%q: %q is no host name (write ./%s for a local file of that name)", text, host, text)
+		return Location{}, refusal("%q: %q is not a host name (write ./%s for a local file of that name)", text, host, text)
 	case path == "":
 		path = "."
 	}

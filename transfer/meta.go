@@ -12,8 +12,8 @@ import (
 
 // Notes are what could not be kept, without the content being wrong.
 const (
-	noteOwner = "owner not kept: only root may give files away"
-	noteXattr = "extended attribute not kept: the target does not take it: "
+	noteOwner = "owner not kept: only root may change owners"
+	noteXattr = "extended attribute not kept: the target does not support it: "
 	noteMode  = "set-user-ID and set-group-ID bits dropped: the owner could not be kept"
 )
 

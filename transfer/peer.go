@@ -271,7 +271,7 @@ func (c *codec) part(m *message) (part, error) {
 	}
 	p := part{b, m.Sum}
 	if int64(len(b)) != m.Length || sumOf(b) != m.Sum {
-		return p, honeyant.E("copy", honeyant.Corrupt, "", errors.New("a part changed on its way"))
+		return p, honeyant.E("copy", honeyant.Corrupt, "", errors.New("a part was corrupted in transit"))
 	}
 	return p, nil
 }

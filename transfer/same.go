@@ -109,7 +109,7 @@ func refuseSame(src, dst string) error {
 			return refusal("%s and %s are the same directory (both are %s)", src, dst, p.real)
 		}
 		if dp.within(p) {
-			return refusal("%s lies in %s: the copy would copy itself", dst, src)
+			return refusal("%s is inside %s: cannot copy a directory into itself", dst, src)
 		}
 	}
 	return refuseOver(src, sp, dp)
@@ -127,7 +127,7 @@ func refuseOver(src string, sp, dp place) error {
 	}
 	first, _, _ := strings.Cut(rest, "/")
 	if _, err := os.Lstat(filepath.Join(src, first)); err == nil {
-		return refusal("%s lies in the target, and its own %q would be written over it", src, first)
+		return refusal("%s is inside the target, and its own %q would overwrite it", src, first)
 	}
 	return nil
 }

@@ -33,7 +33,7 @@ func (t *sftpTarget) mkdir(ctx context.Context, p string) (bool, error) {
 	full := t.full(p)
 	if info, err := t.e.client.Lstat(full); err == nil {
 		if !info.IsDir() {
-			return false, honeyant.E("make", honeyant.NotDir, full, errors.New("a directory can not replace what is there"))
+			return false, honeyant.E("make", honeyant.NotDir, full, errors.New("a directory cannot replace a file"))
 		}
 		return true, nil
 	}
@@ -61,7 +61,7 @@ func (t *sftpTarget) put(ctx context.Context, p string, e *Entry, data part) ([]
 		}
 	}
 	if err == nil && len(bad) > 0 {
-		err = honeyant.E("verify", honeyant.Corrupt, t.full(p), errors.New("what is there is not what was written"))
+		err = honeyant.E("verify", honeyant.Corrupt, t.full(p), errors.New("verification failed: the target differs from what was written"))
 	}
 	if err != nil {
 		w.f.Close()
@@ -98,7 +98,7 @@ func (t *sftpTarget) begin(ctx context.Context, p string, e *Entry, flag int) (*
 
 func (t *sftpTarget) special(ctx context.Context, p string, e *Entry) ([]string, error) {
 	if e.Kind != Symlink {
-		return nil, honeyant.E("make", honeyant.Unsupported, t.full(p), errors.New("SFTP can not make devices, fifos and sockets"))
+		return nil, honeyant.E("make", honeyant.Unsupported, t.full(p), errors.New("SFTP cannot make devices, fifos and sockets"))
 	}
 	beside := t.beside(p)
 	_ = t.e.client.Remove(beside) // of an earlier run

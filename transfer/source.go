@@ -62,7 +62,7 @@ func (s *localSource) openFile(path string) (*os.File, Entry, error) {
 	}
 	e, err := fileEntry(f)
 	if err == nil && e.Kind != File {
-		err = honeyant.E("open", honeyant.Stale, s.tree.full(path), errors.New("it is a file no more"))
+		err = honeyant.E("open", honeyant.Stale, s.tree.full(path), errors.New("it is no longer a regular file"))
 	}
 	if err != nil {
 		f.Close()

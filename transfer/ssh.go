@@ -169,7 +169,7 @@ func awaitHello(r io.Reader) ([]byte, error) {
 			return nil, err
 		}
 	}
-	return nil, errors.New("it prints much, but no hello")
+	return nil, errors.New("the remote shell printed too much before the handshake")
 }
 
 // dialHost connects to a machine: to a honeyant there, or by SFTP if there is none.

@@ -130,7 +130,7 @@ func (t *localTarget) mkdir(ctx context.Context, path string) (existed bool, err
 	err = unix.Fstatat(int(dir.Fd()), name, &st, unix.AT_SYMLINK_NOFOLLOW)
 	switch {
 	case err == nil && st.Mode&unix.S_IFMT != unix.S_IFDIR:
-		return false, honeyant.E("make", honeyant.NotDir, t.tree.full(path), errors.New("a directory can not replace what is there"))
+		return false, honeyant.E("make", honeyant.NotDir, t.tree.full(path), errors.New("a directory cannot replace a file"))
 	case err == nil:
 		return true, nil
 	case !errors.Is(err, unix.ENOENT):
@@ -156,7 +156,7 @@ func (t *localTarget) beside(dir *os.File, name, path string) (*os.File, error) 
 		f := os.NewFile(uintptr(fd), path)
 		if err := unix.Flock(fd, unix.LOCK_EX|unix.LOCK_NB); errors.Is(err, unix.EWOULDBLOCK) {
 			f.Close()
-			return nil, honeyant.E("create", honeyant.Conflict, path, errors.New("another copy writes it just now"))
+			return nil, honeyant.E("create", honeyant.Conflict, path, errors.New("another copy is writing this file"))
 		}
 		var st, at unix.Stat_t
 		if err := unix.Fstat(fd, &st); err != nil {
@@ -174,7 +174,7 @@ func (t *localTarget) beside(dir *os.File, name, path string) (*os.File, error) 
 			}
 		}
 	}
-	return nil, honeyant.E("create", honeyant.Conflict, path, errors.New("somebody keeps replacing the file in which it is built"))
+	return nil, honeyant.E("create", honeyant.Conflict, path, errors.New("another process keeps replacing the temporary file"))
 }
 
 func retryInterrupted(call func() (int, error)) (int, error) {
@@ -192,7 +192,7 @@ func (t *localTarget) put(ctx context.Context, path string, e *Entry, p part) ([
 	}
 	full := t.tree.full(path)
 	if sumOf(p.data) != p.sum {
-		return nil, honeyant.E("write", honeyant.Corrupt, full, errors.New("the content changed on its way"))
+		return nil, honeyant.E("write", honeyant.Corrupt, full, errors.New("the content was corrupted in transit"))
 	}
 	dir, name, err := t.tree.parent(path)
 	if err != nil {
@@ -246,7 +246,7 @@ func (t *localTarget) fill(f *os.File, full string, e *Entry, p part) ([]string,
 		return notes, fault("sync", full, err)
 	}
 	if t.verify && !sound(f, 0, len(p.data), p.sum) {
-		return notes, honeyant.E("verify", honeyant.Corrupt, full, errors.New("what is on the disk is not what was written"))
+		return notes, honeyant.E("verify", honeyant.Corrupt, full, errors.New("verification failed: the data on disk differs from what was written"))
 	}
 	return notes, nil
 }
@@ -417,7 +417,7 @@ func (t *localTarget) sweep(dir *os.File, path string) {
 			}
 		}
 		if err := unix.Unlinkat(int(dir.Fd()), name, 0); err != nil && !errors.Is(err, unix.ENOENT) {
-			t.log.Warn("can not remove what an earlier copy left", "name", name, "dir", t.tree.full(path), "error", err)
+			t.log.Warn("cannot remove the temporary files of an earlier copy", "name", name, "dir", t.tree.full(path), "error", err)
 		}
 	}
 }

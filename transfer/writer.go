@@ -96,7 +96,7 @@ func (w *localWriter) write(ctx context.Context, i int64, p part) error {
 		return err
 	}
 	if i < 0 || i >= partsOf(w.size) || len(p.data) != partLen(w.size, i) || sumOf(p.data) != p.sum {
-		return honeyant.E("write", honeyant.Corrupt, w.full, errors.New("the content changed on its way"))
+		return honeyant.E("write", honeyant.Corrupt, w.full, errors.New("the content was corrupted in transit"))
 	}
 	w.mu.Lock()
 	again := w.written[i]

@@ -156,9 +156,9 @@ func (k *Maker) settle(ctx context.Context, o Order, cause error) (got VM, costs
 	case err == nil:
 		return got, true, nil
 	case whole:
-		return got, false, fmt.Errorf("%w; it seems not to have been made, but look at `honeyant vm ls` in a minute", cause)
+		return got, false, fmt.Errorf("%w; the machine was probably not created, but check `honeyant vm ls` in a minute", cause)
 	}
-	return got, true, fmt.Errorf("%w; whether the machine was made cannot be told now", cause)
+	return got, true, fmt.Errorf("%w; cannot tell whether the machine was created", cause)
 }
 
 // run waits until the machine runs and can be reached.
@@ -223,7 +223,7 @@ func (k *Maker) greeting(ctx context.Context, address string) error {
 	defer context.AfterFunc(ctx, func() { conn.Close() })()
 	line, err := bufio.NewReaderSize(conn, 256).ReadSlice('\n')
 	if !strings.HasPrefix(string(line), "SSH-") {
-		return fmt.Errorf("no greeting of SSH: %w", errors.Join(err, ctx.Err()))
+		return fmt.Errorf("no SSH banner: %w", errors.Join(err, ctx.Err()))
 	}
 	return nil
 }

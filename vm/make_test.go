@@ -125,7 +125,7 @@ func TestMakeNeverHidesAMachine(t *testing.T) {
 		}, false, time.Hour, false, "no such plan"},
 		{"the answer is lost, and it was made", func(string) (bool, error) { return true, lost }, false, time.Hour, true, ""},
 		{"the order is lost", func(string) (bool, error) { return false, lost }, false, time.Hour, false, "connection reset"},
-		{"nobody can tell", func(string) (bool, error) { return false, lost }, true, time.Hour, true, "cannot be told"},
+		{"nobody can tell", func(string) (bool, error) { return false, lost }, true, time.Hour, true, "cannot tell"},
 		{"it does not run in time", nil, false, 10 * time.Second, true, "too slow"},
 		{"ssh does not answer in time", nil, false, 30 * time.Second, true, "ssh does not answer"},
 	} {

@@ -95,7 +95,7 @@ func pairChart(s bench.Spec, unit string, names []string, newest map[[2]string]f
 		good = "Stronger is slower."
 	}
 	return Chart{ID: "pairs-" + dashed(s.Name), Title: upper(s.Title) + " between machines, " + unit, Table: t,
-		Note: good + " Rows send, columns receive; the slowest way is " + worst + ".",
+		Note: good + " Rows send, columns receive; the slowest link is " + worst + ".",
 		Alt:  fmt.Sprintf("Heat map of %s between %d machines, from %s to %s %s.", s.Title, len(names), number(low), number(high), unit),
 		draw: func(l Look, title string) ([]byte, error) {
 			return heatMap(l, title, values, names, names, s.Better == bench.Lower)
@@ -185,8 +185,8 @@ func latencyChart(name string, who []string, results []*bench.Result) Chart {
 		}
 	}
 	chart.xTicks = logTicksBetween(low, high)
-	return Chart{ID: "latency-" + dashed(name), Title: upper(spec.Title) + ": how long how many took", Table: t,
-		Note: "Further left is faster; a long way to the right at the top is what people notice. Logarithmic.",
+	return Chart{ID: "latency-" + dashed(name), Title: upper(spec.Title) + ": latency distribution", Table: t,
+		Note: "Further left is faster. A long tail at the top right means noticeable delays. Logarithmic scale.",
 		Alt:  fmt.Sprintf("Distribution of %s: median %s to %s %s over %d lines.", spec.Title, number(minOf(results)), number(maxOf(results)), unit, len(results)), draw: chart.render}
 }
 

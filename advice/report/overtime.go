@@ -70,6 +70,6 @@ func timeChart(name string, hosts []string, byHost map[string][]*bench.Run) (Cha
 	}
 	chart.yTicks = linearTicks(0, max(most, 120), 6)
 	chart.xTicks = func(n int) []chartdraw.Tick { return dateTicks(begin, end, n) }
-	return Chart{ID: "time-" + dashed(name), Title: t.Title, Table: t, Note: "Each machine beside its own median: 100 is usual.",
-		Alt: fmt.Sprintf("%s of %s over %s days, each beside its own median.", upper(spec.Title), plural(len(t.Rows), "machine"), number(days)), draw: chart.render}, true
+	return Chart{ID: "time-" + dashed(name), Title: t.Title, Table: t, Note: "Each machine relative to its own median, which is 100.",
+		Alt: fmt.Sprintf("%s of %s over %s days, each relative to its own median.", upper(spec.Title), plural(len(t.Rows), "machine"), number(days)), draw: chart.render}, true
 }

@@ -287,7 +287,7 @@ func (r *Report) missing() []string {
 	}
 	var all []string
 	for _, m := range []struct{ prefix, words string }{
-		{"pairs-", "the ways between machines: honeyant bench net --all-pairs"},
+		{"pairs-", "the links between machines: honeyant bench net --all-pairs"},
 		{"latency-", "latency distributions: honeyant bench disk"},
 		{"burst-", "what remains after the credits are spent: honeyant bench burst"},
 		{"rank-", "a second machine to compare with"},
@@ -338,7 +338,7 @@ func rankingCharts(k advice.Ranking, unit advice.Unit) ([]Chart, []string, error
 		}
 	}
 	if len(k.Without) > 0 {
-		table.Note += " Not ranked, for want of measurements: " + strings.Join(k.Without, ", ") + "."
+		table.Note += " Not ranked, because measurements are missing: " + strings.Join(k.Without, ", ") + "."
 	}
 	what := "score"
 	if k.Priced {

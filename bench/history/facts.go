@@ -156,7 +156,7 @@ func axisOf(facts []Fact, asked Axis, force bool) (Axis, error) {
 	tried := Axes()
 	if asked != "" {
 		if !slices.Contains(tried, asked) {
-			return "", honeyant.E(op, honeyant.Invalid, string(asked), errors.New("known are time, machine, os and plan"))
+			return "", honeyant.E(op, honeyant.Invalid, string(asked), errors.New("use time, machine, os or plan"))
 		}
 		tried = []Axis{asked}
 	}
@@ -182,9 +182,9 @@ func axisOf(facts []Fact, asked Axis, force bool) (Axis, error) {
 				besides = append(besides, f.Name+" ("+strings.Join(orUnknown(f.Values), " / ")+")")
 			}
 		}
-		return "", honeyant.E(op, honeyant.Conflict, "", fmt.Errorf("unlike in several respects, so nobody could tell what a difference comes from: %s; --force compares all the same", strings.Join(besides, ", ")))
+		return "", honeyant.E(op, honeyant.Conflict, "", fmt.Errorf("the runs differ in several respects, so the cause of a change would be unclear: %s; --force compares them anyway", strings.Join(besides, ", ")))
 	}
-	return "", honeyant.E(op, honeyant.Conflict, "", fmt.Errorf("by %s only, yet these differ too: %s; --force compares all the same", asked, strings.Join(besides, ", ")))
+	return "", honeyant.E(op, honeyant.Conflict, "", fmt.Errorf("by %s only, but these differ too: %s; --force compares them anyway", asked, strings.Join(besides, ", ")))
 }
 
 func orUnknown(values []string) []string {

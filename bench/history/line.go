@@ -45,7 +45,7 @@ func ParseLine(line []byte) (*bench.Run, error) {
 		if bytes.HasPrefix(head, []byte(family)) && len(head) < len(magic)+4 {
 			return nil, honeyant.E(op, honeyant.Unsupported, "", fmt.Errorf("the line is of form %q, this version reads %s", head, magic))
 		}
-		return nil, honeyant.E(op, honeyant.Corrupt, "", errors.New("this is no line of a history"))
+		return nil, honeyant.E(op, honeyant.Corrupt, "", errors.New("invalid history line"))
 	}
 	sum, body, _ := bytes.Cut(rest, []byte(" "))
 	want, err := strconv.ParseUint(string(sum), 16, 32)

@@ -116,7 +116,7 @@ func trimTail(f *os.File) (int64, error) {
 	}
 	torn := bytes.Trim(head, "\x00") // lengths may reach the disk before bytes do
 	if !strings.HasPrefix(family, string(torn)) {
-		return 0, honeyant.E("", honeyant.Corrupt, "", errors.New("this file is no history of honeyant"))
+		return 0, honeyant.E("", honeyant.Corrupt, "", errors.New("this file is not a honeyant history"))
 	}
 	end, buf := size, make([]byte, 64<<10)
 	for end > 0 {

@@ -123,7 +123,7 @@ func causes(run *bench.Run, now *bench.Result, earlier []*bench.Run, past []*ben
 		all = append(all, fmt.Sprintf("profile %s, before %s: a short run may live on saved-up credits", run.Profile, last.Profile))
 	}
 	if len(all) == 0 {
-		all = append(all, "nothing that is known changed: perhaps credits (run the burst group), or the neighbours on the host")
+		all = append(all, "no known change; possible causes are burst credits (run the burst group) or other guests on the host")
 	}
 	return all
 }

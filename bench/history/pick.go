@@ -54,7 +54,7 @@ func Pick(runs []*bench.Run, word string) (Side, error) {
 	case len(of) == 0 && len(byID) == 1:
 		return Side{Label: word, Runs: byID}, nil
 	case len(of) == 0 && len(byID) > 1:
-		return Side{}, honeyant.E(op, honeyant.Invalid, word, fmt.Errorf("%d runs begin so: give more of the ID", len(byID)))
+		return Side{}, honeyant.E(op, honeyant.Invalid, word, fmt.Errorf("%d runs match: give more of the ID", len(byID)))
 	case len(of) == 0:
 		return Side{}, honeyant.E(op, honeyant.NotExist, word, fmt.Errorf("no run or machine of that name in the history%s", known(runs)))
 	}

@@ -4,7 +4,9 @@ import (
 	"encoding/json"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/honeyant/honeyant"
@@ -94,7 +96,36 @@ func TestTablesFitTheWindow(t *testing.T) {
 			t.Errorf("%d columns: %s", n, line)
 		}
 	}
-	if !strings.Contains(out.String(), "$6.00") || !strings.Contains(out.String(), "Not shown in so narrow a window: source.") || !strings.Contains(out.String(), "…") {
+	if !strings.Contains(out.String(), "$6.00") || !strings.Contains(out.String(), "Widen the window to see: source.") || !strings.Contains(out.String(), "…") {
 		t.Error(out.String())
+	}
+}
+
+func TestHelpFitsTheWindow(t *testing.T) {
+	got := reflow("One two\nthree four five six.\n\nCodes:\n  0  seven eight nine ten\n  1  short", 20)
+	if want := "One two three four\nfive six.\n\nCodes:\n  0  seven eight\n     nine ten\n  1  short\n"; got != want {
+		t.Errorf("got\n%s\nwant\n%s", got, want)
+	}
+}
+
+func TestEveryTableFitsTheWindow(t *testing.T) {
+	t.Setenv("COLUMNS", "50")
+	var out strings.Builder
+	PrintTable(&out, slices.Repeat([]string{"a\x1b[2J heading"}, 9), [][]string{slices.Repeat([]string{strings.Repeat("x", 30)}, 9)})
+	for line := range strings.SplitSeq(out.String(), "\n") {
+		if columns(line) > 50 || strings.Contains(line, "\x1b") {
+			t.Errorf("%q", line)
+		}
+	}
+}
+
+func TestCtrlCEndsAPrompt(t *testing.T) {
+	_, err := Input(func() (string, error) {
+		err := syscall.Kill(os.Getpid(), syscall.SIGINT)
+		<-t.Context().Done()
+		return "", err
+	})
+	if err == nil || err.Error() != "interrupted" {
+		t.Errorf("got %v", err)
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"syscall"
 
 	"github.com/spf13/cobra"
+	"golang.org/x/term"
 
 	"github.com/honeyant/honeyant/internal/version"
 )
@@ -53,6 +54,22 @@ func Compute(ctx context.Context, f func() error) error {
 	}
 }
 
+// Input runs a read of standard input and gives it up at the first Ctrl-C. It restores the
+// terminal, whose echo may be off for a password.
+func Input[T any](read func() (T, error)) (T, error) {
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	defer stop()
+	state, _ := term.GetState(syscall.Stdin) // nil without a terminal
+	var value, none T
+	if err := Compute(ctx, func() (err error) { value, err = read(); return err }); err != nil {
+		if state != nil && ctx.Err() != nil {
+			err = errors.Join(err, term.Restore(syscall.Stdin, state))
+		}
+		return none, err
+	}
+	return value, nil
+}
+
 // Run runs one line of arguments, prints its error on standard error, and answers the exit code.
 func (p Program) Run(ctx context.Context, args []string) int {
 	err := p.execute(ctx, args)
@@ -72,6 +89,7 @@ func (p Program) execute(ctx context.Context, args []string) error {
 	root.Version = version.Text()
 	root.SetVersionTemplate(line(p.Name))
 	root.SetFlagErrorFunc(flagError)
+	root.SetHelpFunc(printHelp)
 	root.AddCommand(newTree(root))
 	understand(root)
 	named(root)

@@ -24,7 +24,7 @@ type Help struct {
 // Command makes the command.
 func (h Help) Command() *cobra.Command {
 	return &cobra.Command{
-		Use: "help [COMMAND | PAGE | CODE | WORDS]", Short: "Show a command, a manual page or a log code; search by words (English, 日本語)",
+		Use: "help [COMMAND | PAGE | CODE | WORDS]", Short: "Show or search the manual (English, 日本語)",
 		Long: h.Long, Example: h.Example,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			all, err := h.Listed()
@@ -56,7 +56,7 @@ func (h Help) list(root *cobra.Command, all manual.Manual) error {
 	if err := root.Help(); err != nil {
 		return err
 	}
-	fmt.Printf("\nPages of the manual (%s help PAGE, or any words):\n", h.Program)
+	fmt.Printf("\nManual pages (%s help PAGE, or search by any words):\n", h.Program)
 	for _, p := range all {
 		fmt.Printf("  %-13s %s\n", p.Name, p.Title)
 	}
@@ -79,13 +79,13 @@ func (h Help) show(all manual.Manual, words string) error {
 		return PrintJSON(os.Stdout, hits)
 	}
 	if len(hits) == 0 {
-		fmt.Fprintf(os.Stderr, "Nothing is found for %q; %s help lists commands and pages.\n", words, h.Program)
+		fmt.Fprintf(os.Stderr, "No results for %q; %s help lists commands and pages.\n", words, h.Program)
 		return Silent(Failed)
 	}
 	for _, hit := range hits {
 		fmt.Printf("%-13s %s\n", hit.Page.Name, hit.Page.Title)
 		if hit.Line != "" {
-			fmt.Printf("              %s\n", hit.Line)
+			PrintText(os.Stdout, "              ", hit.Line)
 		}
 	}
 	fmt.Printf("\n%s help %s shows the first.\n", h.Program, hits[0].Page.Name)

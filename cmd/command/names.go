@@ -15,17 +15,23 @@ import (
 
 // synonyms are the words that people know from other programs, by the word that a command has here.
 var synonyms = map[string][]string{
-	"ls":     {"list"},
-	"show":   {"get", "info"},
-	"rm":     {"remove", "delete"},
-	"remove": {"rm", "delete"},
-	"delete": {"rm", "remove"},
-	"revoke": {"rm", "remove", "delete"},
-	"forget": {"rm", "remove", "delete"},
-	"create": {"add", "new"},
-	"remind": {"add"},
-	"get":    {"show"},
-	"umount": {"unmount"},
+	"ls":      {"list"},
+	"show":    {"get", "info"},
+	"rm":      {"remove", "delete"},
+	"remove":  {"rm", "delete"},
+	"delete":  {"rm", "remove"},
+	"revoke":  {"rm", "remove", "delete"},
+	"forget":  {"rm", "remove", "delete"},
+	"create":  {"add", "new"},
+	"remind":  {"add"},
+	"get":     {"show"},
+	"label":   {"set"},
+	"unset":   {"rm"},
+	"clear":   {"rm"},
+	"history": {"ls"},
+	"ps":      {"ls"},
+	"now":     {"add", "create"},
+	"umount":  {"unmount"},
 }
 
 // understand lets c and its commands be called by synonyms that no neighbour has as its name, and

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/jedib0t/go-pretty/v6/table"
@@ -20,6 +21,10 @@ func PrintTable(w io.Writer, header []string, rows [][]string, spare ...string) 
 		for k, cell := range row {
 			clean[i][k] = cleanCell(cell)
 		}
+	}
+	header = slices.Clone(header)
+	for i, name := range header {
+		header[i] = Clean(name) // may be the name of a machine or file
 	}
 	var gone []string
 	if width := Width(w); width > 0 {
@@ -40,7 +45,7 @@ func PrintTable(w io.Writer, header []string, rows [][]string, spare ...string) 
 		fmt.Fprintln(w, strings.TrimRight(line, " "))
 	}
 	if len(gone) > 0 {
-		PrintText(w, "", "Not shown in so narrow a window: "+strings.Join(gone, ", ")+".")
+		PrintText(w, "", "Widen the window to see: "+strings.Join(gone, ", ")+".")
 	}
 }
 

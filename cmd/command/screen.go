@@ -5,7 +5,6 @@ import (
 	"os"
 	"slices"
 	"strconv"
-	"strings"
 
 	"github.com/jedib0t/go-pretty/v6/text"
 	"golang.org/x/term"
@@ -57,22 +56,7 @@ const textWidth = 100
 // PrintText prints a text with its lines broken between words at the width of w, the first one
 // after first, all others after as many spaces.
 func PrintText(w io.Writer, first, s string) {
-	width := min(Width(w), textWidth)
-	indent := strings.Repeat(" ", text.StringWidthWithoutEscSequences(first))
-	line := first
-	empty := true
-	for _, word := range strings.Fields(Clean(s)) {
-		if !empty && width > 0 && text.StringWidthWithoutEscSequences(line)+1+text.StringWidthWithoutEscSequences(word) > width {
-			io.WriteString(w, strings.TrimRight(line, " ")+"\n")
-			line, empty = indent, true
-		}
-		if !empty {
-			line += " "
-		}
-		line += word
-		empty = false
-	}
-	io.WriteString(w, strings.TrimRight(line, " ")+"\n")
+	io.WriteString(w, fill(first, Clean(s), min(Width(w), textWidth)))
 }
 
 // gap is what stands between two columns.
@@ -86,48 +70,68 @@ const least = 12
 func fit(width int, header []string, rows [][]string, spare []string) (h []string, r [][]string, gone []string) {
 	widths := func() (each []int, sum int) {
 		for i := range header {
-			most := text.StringWidthWithoutEscSequences(header[i])
+			most := columns(header[i])
 			for _, row := range rows {
 				if i < len(row) {
-					most = max(most, text.StringWidthWithoutEscSequences(row[i]))
+					most = max(most, columns(row[i]))
 				}
 			}
 			each, sum = append(each, most), sum+most+gap
 		}
 		return each, sum - gap
 	}
+	drop := func(i int) {
+		if header[i] != "" {
+			gone = append(gone, header[i])
+		}
+		header = slices.Delete(slices.Clone(header), i, i+1)
+		rows = slices.Clone(rows)
+		for k, row := range rows {
+			if i < len(row) {
+				rows[k] = slices.Delete(slices.Clone(row), i, i+1)
+			}
+		}
+	}
 	for _, name := range spare {
 		if _, sum := widths(); sum <= width {
 			return header, rows, gone
 		}
-		i := slices.Index(header, name)
-		if i < 0 {
-			continue
+		if i := slices.Index(header, name); i >= 0 {
+			drop(i)
 		}
-		header = slices.Delete(slices.Clone(header), i, i+1)
-		cut := make([][]string, len(rows))
-		for k, row := range rows {
-			cut[k] = row
-			if i < len(row) {
-				cut[k] = slices.Delete(slices.Clone(row), i, i+1)
-			}
+	}
+	// Cells are shortened below, but not to nothing: drop columns from the right until that can
+	// fit.
+	for len(header) > 2 {
+		each, _ := widths()
+		need := -gap
+		for i, n := range each {
+			need += max(min(n, least), columns(header[i])) + gap
 		}
-		rows, gone = cut, append(gone, name)
+		if need <= width {
+			break
+		}
+		drop(len(header) - 1)
 	}
 	for range header {
 		each, sum := widths()
 		if sum <= width {
 			break
 		}
-		widest := slices.Index(each, slices.Max(each))
-		room := max(least, each[widest]-(sum-width), text.StringWidthWithoutEscSequences(header[widest]))
+		widest := 0 // the column that can give up most
+		for i := range each {
+			if each[i]-max(least, columns(header[i])) > each[widest]-max(least, columns(header[widest])) {
+				widest = i
+			}
+		}
+		room := max(least, each[widest]-(sum-width), columns(header[widest]))
 		if room >= each[widest] {
 			break
 		}
 		cut := make([][]string, len(rows))
 		for k, row := range rows {
 			cut[k] = slices.Clone(row)
-			if widest < len(row) && text.StringWidthWithoutEscSequences(row[widest]) > room {
+			if widest < len(row) && columns(row[widest]) > room {
 				cut[k][widest] = text.Trim(row[widest], room-1) + "…"
 			}
 		}

@@ -11,11 +11,11 @@ import (
 const mostSecret = 64 << 10
 
 // SecretHelp says in help texts how to keep a secret out of the list of processes.
-const SecretHelp = "- reads it from standard input, @FILE from a file, env:NAME from the environment: other users see command lines in ps"
+const SecretHelp = "- reads the value from standard input, @FILE from a file and env:NAME from the environment. This keeps it out of the process list"
 
 // Secret reads a value that may be given as -, @FILE or env:NAME.
 func Secret(value string) (string, error) {
-	from, err := io.Reader(nil), error(nil)
+	var from io.Reader
 	if name, ok := strings.CutPrefix(value, "env:"); ok {
 		text := strings.TrimSpace(os.Getenv(name))
 		if text == "" {
@@ -36,12 +36,23 @@ func Secret(value string) (string, error) {
 	default:
 		return value, nil
 	}
-	line, err := bufio.NewReader(io.LimitReader(from, mostSecret)).ReadString('\n')
-	if err != nil && err != io.EOF {
+	line, err := ReadLine(from)
+	if err != nil {
 		return "", err
 	}
 	if line = strings.TrimSpace(line); line == "" {
-		return "", Usagef("there is nothing in %s", value)
+		return "", Usagef("%s is empty", value)
 	}
 	return line, nil
+}
+
+// ReadLine reads a line that someone types or pipes in, until Ctrl-C. The newline may be missing.
+func ReadLine(from io.Reader) (string, error) {
+	return Input(func() (string, error) {
+		line, err := bufio.NewReader(io.LimitReader(from, mostSecret)).ReadString('\n')
+		if err == io.EOF {
+			err = nil
+		}
+		return line, err
+	})
 }

@@ -28,6 +28,6 @@ func NewVersion(program, called string, asJSON *bool) *cobra.Command {
 			return nil
 		},
 	}
-	c.Flags().BoolVarP(&verbose, "verbose", "v", false, "the commit, how it was built, and all modules in it")
+	c.Flags().BoolVarP(&verbose, "verbose", "v", false, "also print the commit, build settings and modules")
 	return c
 }

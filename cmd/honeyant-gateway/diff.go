@@ -42,14 +42,16 @@ func newDiff(o *options) *cobra.Command {
 	var origin, method string
 	var all bool
 	c := &cobra.Command{
-		Use: "diff URL", Short: "Compare the origin's headers with those that clients get", Args: cobra.ExactArgs(1),
-		Long: "Asks the gateway for the URL, finds out of its ledger which origin answered, and asks that one for the same. Where the configuration maps\n" +
-			"paths, give the origin's own URL with --origin. Certificates are not checked. Exit code 1 if the status differs.",
+		Use: "diff URL", Short: "Compare origin headers with what clients receive", Args: cobra.ExactArgs(1),
+		Long: "Requests the URL from the gateway and then directly from the origin that served it. If the " +
+			"configuration maps paths, pass the origin's URL with --origin. Certificates are not " +
+			"checked.\n\n" +
+			"Exits with 1 if the status differs.",
 		Example: "  honeyant gateway diff https://example.org/COPYRIGHT\n  honeyant gateway diff https://example.org/x --origin http://10.0.0.7:8080/y",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			u, err := url.Parse(args[0])
 			if err != nil || u.Host == "" {
-				return command.Usagef("%q is no URL; write https://example.org/x", args[0])
+				return command.Usagef("%q is not a URL; write https://example.org/x", args[0])
 			}
 			ctx, cancel := context.WithTimeout(cmd.Context(), time.Minute)
 			defer cancel()
@@ -69,9 +71,9 @@ func newDiff(o *options) *cobra.Command {
 				Headers: compare(direct.Header, client.Header)}, all)
 		},
 	}
-	c.Flags().StringVar(&origin, "origin", "", "the origin's URL for the same")
+	c.Flags().StringVar(&origin, "origin", "", "URL of the same resource at the origin")
 	c.Flags().StringVar(&method, "method", http.MethodGet, "GET or HEAD")
-	c.Flags().BoolVar(&all, "all", false, "also the headers that are the same")
+	c.Flags().BoolVar(&all, "all", false, "also show identical headers")
 	return c
 }
 
@@ -102,7 +104,7 @@ func originOf(ctx context.Context, c *control.Client, u *url.URL, given string) 
 	if given != "" {
 		target, err := url.Parse(given)
 		if err != nil || target.Host == "" {
-			return nil, command.Usagef("--origin %q is no URL", given)
+			return nil, command.Usagef("--origin %q is not a URL", given)
 		}
 		return target, nil
 	}
@@ -125,7 +127,7 @@ func originOf(ctx context.Context, c *control.Client, u *url.URL, given string) 
 		}
 	}
 	if newest.Origin == "" {
-		return nil, errors.New("no origin answered this: the gateway made the response itself (a file, or a fixed answer); --origin URL names one to compare with")
+		return nil, errors.New("the gateway served this response itself; use --origin URL to compare it with an origin")
 	}
 	target := *u
 	target.Scheme, target.Host = "http", newest.Origin

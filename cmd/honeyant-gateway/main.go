@@ -39,7 +39,12 @@ func newRoot() *cobra.Command {
 	root := &cobra.Command{
 		Use:   "honeyant-gateway",
 		Short: "Serve sites and applications over HTTPS",
-		Long:  "The HTTPS gateway of Honeyant: Caddy with a deadline for every wait, a list of all that runs, and\nreload, restart and upgrade without a lost request. `honeyant gateway ...` is the same program.\n\nStart with: honeyant gateway run --site example.org --root /www\n       or:  honeyant gateway run --site files.example.org --dav /srv/colony --user anna\n       or:  honeyant gateway run --site example.org --to http://127.0.0.1:8080",
+		Long: "Honeyant's HTTPS gateway is Caddy with a deadline for every wait and a list of all active " +
+			"requests. Reloads and upgrades lose no requests.\n\n" +
+			"To get started:\n" +
+			"  honeyant gateway run --site example.org --root /www\n" +
+			"  honeyant gateway run --site example.org --dav /srv/colony --user anna\n" +
+			"  honeyant gateway run --site example.org --to http://127.0.0.1:8080",
 	}
 	if os.Getenv("HONEYANT_GATEWAY_AS") != "" { // as the user called it
 		root.Annotations = map[string]string{cobra.CommandDisplayNameAnnotation: os.Getenv("HONEYANT_GATEWAY_AS")}

@@ -116,13 +116,13 @@ func typed(name string) (string, error) {
 		return "", nil
 	}
 	fmt.Fprintf(os.Stderr, "New password for %s (Enter makes one): ", name)
-	first, err := term.ReadPassword(int(os.Stdin.Fd()))
+	first, err := command.Input(func() ([]byte, error) { return term.ReadPassword(int(os.Stdin.Fd())) })
 	fmt.Fprintln(os.Stderr)
 	if err != nil || len(first) == 0 {
 		return "", err
 	}
 	fmt.Fprint(os.Stderr, "Once more: ")
-	second, err := term.ReadPassword(int(os.Stdin.Fd()))
+	second, err := command.Input(func() ([]byte, error) { return term.ReadPassword(int(os.Stdin.Fd())) })
 	fmt.Fprintln(os.Stderr)
 	if err == nil && string(first) != string(second) {
 		err = errors.New("the two are not the same")

@@ -23,7 +23,7 @@ func newPs(o *options) *cobra.Command {
 	var connections, all bool
 	c := &cobra.Command{
 		Use: "ps", Short: "List active requests with phase, wait and deadline", Args: cobra.NoArgs,
-		Long:    "Lists the running requests of all gateway processes, also of those that drain. `why ID` says more of one.",
+		Long:    "Lists the active requests of all gateway processes, including draining ones. `why ID` explains one request.",
 		Example: "  honeyant gateway ps --sort idle\n  honeyant gateway ps --phase origin-read --older 30s\n  honeyant gateway ps --connections --side origin --json",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			compare, ok := orders()[sort]
@@ -42,7 +42,7 @@ func newPs(o *options) *cobra.Command {
 			}
 			for flag, text := range map[string]string{"older": filter.older, "idle": filter.idle} {
 				if d, err := time.ParseDuration(text); text != "" && (err != nil || d < 0) {
-					return command.Usagef("--%s %s is no time; write 30s", flag, text)
+					return command.Usagef("--%s %s is not a time; write 30s", flag, text)
 				}
 			}
 			if !all {
@@ -56,13 +56,13 @@ func newPs(o *options) *cobra.Command {
 	}
 	f := c.Flags()
 	f.StringVar(&sort, "sort", "age", "by "+strings.Join(orderNames(), ", "))
-	f.StringVar(&filter.phase, "phase", "", "only in this phase: "+phaseNames())
-	f.StringVar(&filter.origin, "origin", "", "only with this origin")
-	f.StringVar(&filter.route, "route", "", "only of this route")
-	f.StringVar(&filter.side, "side", "", "only of this side: client or origin (with --connections)")
-	f.StringVar(&filter.older, "older", "", "only what is at least so old, such as 30s")
-	f.StringVar(&filter.idle, "idle", "", "only what made no progress for so long")
-	f.BoolVar(&connections, "connections", false, "connections instead of requests")
+	f.StringVar(&filter.phase, "phase", "", "filter by phase: "+phaseNames())
+	f.StringVar(&filter.origin, "origin", "", "filter by origin")
+	f.StringVar(&filter.route, "route", "", "filter by route")
+	f.StringVar(&filter.side, "side", "", "filter by side: client or origin (with --connections)")
+	f.StringVar(&filter.older, "older", "", "minimum age, such as 30s")
+	f.StringVar(&filter.idle, "idle", "", "minimum time without progress")
+	f.BoolVar(&connections, "connections", false, "list connections instead of requests")
 	f.BoolVar(&all, "all", false, "both")
 	return c
 }
@@ -96,7 +96,8 @@ func showRows(ctx context.Context, o *options, query url.Values, compare func(a,
 		lines = append(lines, []string{r.ID.String(), control.Seconds(r.AgeSeconds), string(r.Phase), control.Seconds(r.IdleSeconds), limit, left,
 			control.Bytes(r.InBytes), control.Bytes(r.OutBytes), r.Client, r.Origin, r.Route, pid, what})
 	}
-	command.PrintTable(os.Stdout, []string{"id", "age", "phase", "idle", "limit", "left", "in", "out", "client", "origin", "route", "pid", "what"}, lines)
+	command.PrintTable(os.Stdout, []string{"id", "age", "phase", "idle", "limit", "left", "in", "out", "client", "origin", "route", "pid", "what"}, lines,
+		"pid", "route", "client", "origin", "in", "limit")
 	return nil
 }
 

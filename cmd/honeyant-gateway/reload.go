@@ -22,8 +22,10 @@ func newReload(o *options) *cobra.Command {
 	var check bool
 	c := &cobra.Command{
 		Use: "reload", Short: "Reload the configuration, or check it", Args: cobra.NoArgs,
-		Long: "The running gateway reads its configuration again. If it is bad the one before goes on, and the error says the file\n" +
-			"and the line. Connections, downloads and WebSockets live on.\nWith --check nothing is changed: the configuration (of the running gateway, or the one given) is set up in a process of its own.",
+		Long: "Makes the running gateway read its configuration again. Connections, downloads and " +
+			"WebSockets stay open. If the new configuration is invalid, the old one stays active and the " +
+			"error names the file and line.\n\n" +
+			"--check validates the configuration in a separate process and changes nothing.",
 		Example: "  honeyant gateway reload --check && honeyant gateway reload\n  honeyant gateway reload --check --config Caddyfile.new",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if check {
@@ -49,7 +51,7 @@ func newReload(o *options) *cobra.Command {
 		},
 	}
 	source.add(c)
-	c.Flags().BoolVar(&check, "check", false, "only say whether it is good")
+	c.Flags().BoolVar(&check, "check", false, "validate the configuration without applying it")
 	return c
 }
 
@@ -92,9 +94,10 @@ func checkConfig(ctx context.Context, o *options, s daemon.Source) error {
 func newUpgrade(o *options) *cobra.Command {
 	var program string
 	c := &cobra.Command{
-		Use: "upgrade", Aliases: []string{"restart"}, Short: "Replace the running process by the program on disk, without a lost request", Args: cobra.NoArgs,
-		Long: "The running gateway starts the program again (a newer one, if it was replaced) with the same listening sockets. When that one\n" +
-			"serves, the old one ends what it has begun, up to its --drain limit. If the new one ends or is not ready in time, it is\nended, KILL included, and the old one goes on.",
+		Use: "upgrade", Aliases: []string{"restart"}, Short: "Switch to a new binary without losing requests", Args: cobra.NoArgs,
+		Long: "Starts the binary on disk with the same listening sockets. Once it is ready, the old " +
+			"process finishes its requests, up to its --drain limit. If the new process exits or is not " +
+			"ready in time, it is killed and the old one keeps serving.",
 		Example: "  install -m 755 honeyant-gateway.new /usr/local/bin/honeyant-gateway && honeyant gateway upgrade",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			ctx, cancel := context.WithTimeout(cmd.Context(), changeLimit)

@@ -64,7 +64,7 @@ func runSelftest(ctx context.Context, o *options, flags selftestFlags) (err erro
 	host, port, splitErr := net.SplitHostPort(flags.origin)
 	first, portErr := strconv.ParseUint(port, 10, 16)
 	if splitErr != nil || portErr != nil || net.ParseIP(host) == nil {
-		return command.Usagef("--origin %s is no address; write 127.0.0.1:9100", flags.origin)
+		return command.Usagef("--origin %s is not an address; write 127.0.0.1:9100", flags.origin)
 	}
 	origin, err := selftest.NewOrigin(host, int(first))
 	if err != nil {
@@ -95,7 +95,7 @@ func runSelftest(ctx context.Context, o *options, flags selftestFlags) (err erro
 	if flags.against != "" {
 		opts.Front, err = url.Parse(flags.against)
 		if err != nil || opts.Front.Host == "" {
-			return command.Usagef("--against %s is no address; write https://example.org", flags.against)
+			return command.Usagef("--against %s is not an address; write https://example.org", flags.against)
 		}
 	} else {
 		own, startErr := startOwn(ctx, dir, opts.Program, flags, config)
@@ -132,7 +132,8 @@ func showSelftest(o *options, rows []selftest.Row) error {
 			return err
 		}
 	} else {
-		command.PrintTable(os.Stdout, []string{"#", "fault", "verdict", "s / limit", "code", "client saw", "origin saw", "note"}, lines)
+		command.PrintTable(os.Stdout, []string{"#", "fault", "verdict", "s / limit", "code", "client saw", "origin saw", "note"}, lines,
+			"origin saw", "client saw", "s / limit", "code", "note")
 		fmt.Printf("\n%d of %d survived.\n", len(rows)-bad-skippedIn(rows), len(rows)-skippedIn(rows))
 	}
 	if bad > 0 {
@@ -253,7 +254,7 @@ func (g *ownGateway) await(ctx context.Context) error {
 			text, err := os.ReadFile(g.log.Name())
 			return errors.Join(fmt.Errorf("the gateway ended: %w\n%s", g.child.Err(), lastLines(string(text), 5)), err)
 		case <-ctx.Done():
-			return fmt.Errorf("the gateway did not serve within %s", limit)
+			return fmt.Errorf("the gateway did not start within %s", limit)
 		case <-time.After(50 * time.Millisecond):
 		}
 	}

@@ -34,8 +34,8 @@ func newStatus(o *options) *cobra.Command {
 				rows = append(rows, []string{fmt.Sprint(s.PID), s.State, control.Seconds(time.Since(s.Started).Seconds()), s.Version, s.Config,
 					strings.Join(s.Addresses, " "), fmt.Sprint(s.Counts.Connections), fmt.Sprint(s.Counts.Running), fmt.Sprint(s.Counts.Requests)})
 			}
-			command.PrintTable(os.Stdout, []string{"pid", "state", "up", "version", "config", "listens on", "connections", "running", "requests"}, rows)
-			fmt.Printf("Process numbers begin anew at %d here (kernel.pid_max); the gateway tells processes apart by their start as well.\n", life.PIDMax())
+			command.PrintTable(os.Stdout, []string{"pid", "state", "up", "version", "config", "listens on", "connections", "running", "requests"}, rows, "version", "config", "requests", "connections")
+			fmt.Printf("PIDs wrap at %d here (kernel.pid_max), so the gateway also identifies processes by start time.\n", life.PIDMax())
 			return nil
 		},
 	}
@@ -43,7 +43,7 @@ func newStatus(o *options) *cobra.Command {
 
 func newMetrics(o *options) *cobra.Command {
 	return &cobra.Command{
-		Use: "metrics", Short: "Print metrics in the format of Prometheus", Args: cobra.NoArgs,
+		Use: "metrics", Short: "Print metrics in Prometheus format", Args: cobra.NoArgs,
 		Example: "  honeyant gateway metrics | grep timeouts",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return o.client().Metrics(cmd.Context(), os.Stdout)

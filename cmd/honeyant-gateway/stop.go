@@ -16,9 +16,10 @@ import (
 func newStop(o *options) *cobra.Command {
 	var escalate string
 	c := &cobra.Command{
-		Use: "stop", Short: "Stop every gateway process of this directory", Args: cobra.NoArgs,
-		Long: "Asks each process to drain and end (TERM), then to end at once (INT), then ends it (KILL), with all it started. A process is\n" +
-			"known by its number and the moment of its start and signalled through a pidfd: no other one can be hit.",
+		Use: "stop", Short: "Stop all gateway processes", Args: cobra.NoArgs,
+		Long: "Sends TERM (drain and exit), then INT (exit now), then KILL to each gateway process in the " +
+			"control directory and to its children. Processes are identified by PID and start time, so a " +
+			"reused PID is never signalled.",
 		Example: "  honeyant gateway stop\n  honeyant gateway stop --escalate TERM:10s,INT:5s,KILL",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			steps, err := life.ParseSteps(escalate)
@@ -59,6 +60,6 @@ func newStop(o *options) *cobra.Command {
 	steps := life.DefaultSteps()
 	defaults := fmt.Sprintf("%s:%s,%s:%s,%s", life.SignalName(unix.SIGTERM), ledger.Defaults().Drain+3*time.Second,
 		life.SignalName(unix.SIGINT), steps[1].Limit, life.SignalName(unix.SIGKILL))
-	c.Flags().StringVar(&escalate, "escalate", defaults, "signals, and how long each may take")
+	c.Flags().StringVar(&escalate, "escalate", defaults, "signals to send, and how long to wait after each")
 	return c
 }

@@ -15,7 +15,7 @@ import (
 func parseID(text string) (ledger.ID, error) {
 	id, err := ledger.ParseID(text)
 	if err != nil {
-		return 0, command.Usagef("%q is no number of a request; honeyant gateway ps lists them", text)
+		return 0, command.Usagef("%q is not a request number; honeyant gateway ps lists them", text)
 	}
 	return id, nil
 }
@@ -23,7 +23,7 @@ func parseID(text string) (ledger.ID, error) {
 func newWhy(o *options) *cobra.Command {
 	return &cobra.Command{
 		Use: "why ID", Short: "Explain what a request or connection waits for", Args: cobra.ExactArgs(1),
-		Long:    "Says what it waits for, since when, how long it may, and what ends it then. Also of requests that ended a while ago.",
+		Long:    "Shows what a request is waiting for, for how long, and which limit will end it. Also works for recently finished requests.",
 		Example: "  honeyant gateway why 1042",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			id, err := parseID(args[0])
@@ -85,7 +85,7 @@ func newKill(o *options) *cobra.Command {
 func newStack(o *options) *cobra.Command {
 	return &cobra.Command{
 		Use: "stack [ID]", Short: "Print the goroutines of a request, or all", Args: cobra.MaximumNArgs(1),
-		Long:    "A picture of the program's insides for those who look for a fault in it, without a debugger and without stopping anything.",
+		Long:    "Prints stack traces for debugging. The gateway keeps running.",
 		Example: "  honeyant gateway stack 1042\n  honeyant gateway stack > all.txt",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			var id ledger.ID
@@ -113,7 +113,9 @@ func newStats(o *options) *cobra.Command {
 	var hung bool
 	c := &cobra.Command{
 		Use: "stats", Short: "Summarise running and recent requests", Args: cobra.NoArgs,
-		Long:    "Groups the running requests and those that ended last, and counts in each group how many hung: ended by a deadline, or running\nwithout progress for ten seconds. Keys: " + strings.Join(control.Keys(), ", ") + ".",
+		Long: "Groups active and recent requests and counts the hung ones. A request is hung if a deadline " +
+			"ended it or it has made no progress for ten seconds.\n\n" +
+			"Keys: " + strings.Join(control.Keys(), ", ") + ".",
 		Example: "  honeyant gateway stats --by type\n  honeyant gateway stats --hung --by type,size,origin",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			live, err := o.client().Entries(cmd.Context(), nil)
@@ -141,6 +143,6 @@ func newStats(o *options) *cobra.Command {
 		},
 	}
 	c.Flags().StringSliceVar(&by, "by", []string{"type"}, "keys to group by")
-	c.Flags().BoolVar(&hung, "hung", false, "only those that hung")
+	c.Flags().BoolVar(&hung, "hung", false, "count hung requests only")
 	return c
 }

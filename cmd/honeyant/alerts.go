@@ -26,11 +26,14 @@ func newAlerts(o *options) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "alerts",
 		Short: "Show alerts, and choose where they are sent",
-		Long: "Lists what needs you now, what you were told of late, and where messages go. The colony looks at itself every ten\n" +
-			"seconds, and tells within a minute when a machine is down, a disk is nearly full or fails, files lack copies, the\n" +
-			"metadata have no spare machine or no backup, processors are throttled, a machine stands idle, or money or traffic\n" +
-			"pass your limit: once when it begins, once when it is over, and again after a day. Without an address it\n" +
-			"only writes them into the log of the leading machine (journalctl -u honeyant).",
+		Long: "Lists active alerts, recent messages and channels. The colony checks itself every ten " +
+			"seconds and alerts you within a minute when:\n" +
+			"  - a machine is down, idle or throttled\n" +
+			"  - a disk is failing or nearly full\n" +
+			"  - files lack copies, or the metadata lacks a spare machine or a backup\n" +
+			"  - cost or traffic exceeds your limit\n\n" +
+			"You get a message when a problem starts, after a day, and when it ends. Without a channel, " +
+			"alerts go only to the leader's log (journalctl -u honeyant).",
 		Example: "  honeyant alerts\n  honeyant alerts set ntfy=new                                       # messages on your phone\n" +
 			"  honeyant alerts set webhook=https://hooks.slack.com/services/...   # Slack, Discord, Mattermost, your own\n" +
 			"  honeyant alerts test\n  honeyant alerts plan all=lightsail/nano && honeyant alerts set budget=3000JPY\n  honeyant alerts remind 2027-01-10 \"tax filing\"",
@@ -50,7 +53,7 @@ func newAlerts(o *options) *cobra.Command {
 			}
 			showHealth(os.Stdout, &s)
 			if told != nil {
-				return fmt.Errorf("what was told before, and where messages go, is not known now: %w", told)
+				return fmt.Errorf("alert history and channels are unavailable: %w", told)
 			}
 			showAlerts(os.Stdout, &r)
 			return nil
@@ -76,18 +79,18 @@ func changeAlerts(ctx context.Context, o *options, change node.AlertChange) erro
 func alertsSet(o *options) *cobra.Command {
 	return &cobra.Command{
 		Use: "set NAME=VALUE...", Short: "Set channels and limits", Args: cobra.MinimumNArgs(1),
-		Long: "Where they go, each as often as you like to change it; off takes it away:\n" +
-			"  ntfy=new       a new topic of https://ntfy.sh (free, with an app for phones); or the URL of one that you have\n" +
-			"  webhook=URL    gets JSON by POST: Slack, Discord, Mattermost, or a program of yours (doc/alerts.md has the format)\n" +
-			"  mail=URL       smtp://USER:PASSWORD@mail.example.org:587/?to=me@example.org\n" +
-			"  ping=URL       is called each minute: healthchecks.io and the like tell you when that ends, since a colony that is\n" +
-			"                 down as a whole can tell nobody\n" +
-			"From when on:\n" +
-			"  budget=3000JPY what all machines may cost in a month (default: no budget; see honeyant alerts plan)\n" +
-			"  disk=90%       how full a disk may be (default 90%)\n" +
-			"  idle=3d        how long a machine may do nothing (default 3d)\n" +
-			"  traffic=1TB    what a machine may send in a month (default: what its plan includes)\n" +
-			"The addresses are passwords: the colony keeps them, and neither shows nor backs them up. In place of one,\n" + command.SecretHelp + ".",
+		Long: "Channels (NAME=off removes one):\n" +
+			"  ntfy=new        create a topic on https://ntfy.sh, or give your topic's URL\n" +
+			"  webhook=URL     POST JSON to Slack, Discord, Teams, Mattermost or your program\n" +
+			"  mail=URL        smtp://USER:PASSWORD@mail.example.org:587/?to=me@example.org\n" +
+			"  ping=URL        called every minute, so that a service such as healthchecks.io can tell " +
+			"you when the whole colony is down\n\n" +
+			"Limits:\n" +
+			"  budget=3000JPY  monthly cost of all machines (default: none; see alerts plan)\n" +
+			"  disk=90%        disk usage (default 90%)\n" +
+			"  idle=3d         idle time of a machine (default 3d)\n" +
+			"  traffic=1TB     monthly traffic per machine (default: the plan's allowance)\n\n" +
+			"Channel URLs are secrets: they are never shown or backed up. In place of a URL, " + command.SecretHelp + ".",
 		Example: "  honeyant alerts set ntfy=new budget=3000JPY disk=85%\n  honeyant alerts set webhook=off\n  honeyant alerts set mail=@/root/mail-address",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			topic := ""
@@ -108,7 +111,9 @@ func alertsSet(o *options) *cobra.Command {
 			if err := changeAlerts(cmd.Context(), o, node.AlertChange{Set: args}); err != nil || topic == "" {
 				return err
 			}
-			fmt.Fprintf(os.Stderr, "\nSubscribe to the topic %s in the ntfy app, or open https://ntfy.sh/%s\nIt is not shown again. Who knows it can read along. Does it arrive? honeyant alerts test\n", topic, topic)
+			fmt.Fprintf(os.Stderr, "\nSubscribe to the topic %s in the ntfy app, or open https://ntfy.sh/%s\n"+
+				"It is shown only once. Anyone who knows it can read your alerts.\n"+
+				"To check delivery, run: honeyant alerts test\n", topic, topic)
 			return nil
 		},
 	}
@@ -117,7 +122,7 @@ func alertsSet(o *options) *cobra.Command {
 func alertsTest(o *options) *cobra.Command {
 	return &cobra.Command{
 		Use: "test", Short: "Send a test message to every channel", Args: cobra.NoArgs,
-		Long:    "Exit code 1 if it did not arrive on one of them, 2 if none is set.",
+		Long:    "Exits with 1 if delivery fails on any channel, and with 2 if no channel is set.",
 		Example: "  honeyant alerts test",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			results := map[string]string{}
@@ -125,7 +130,7 @@ func alertsTest(o *options) *cobra.Command {
 				return err
 			}
 			if len(results) == 0 {
-				return command.Usagef("there is nowhere to send it; say where first, such as: honeyant alerts set ntfy=new")
+				return command.Usagef("no channel is set; add one first, such as: honeyant alerts set ntfy=new")
 			}
 			failed := false
 			for _, fault := range results {
@@ -155,8 +160,9 @@ func alertsTest(o *options) *cobra.Command {
 func alertsPlan(o *options) *cobra.Command {
 	return &cobra.Command{
 		Use: "plan MACHINE=PLAN...", Short: "Set what machines cost", Args: cobra.MinimumNArgs(1),
-		Long: "PLAN is a plan of honeyant price, or a price a month. MACHINE is a machine of honeyant node ls, or all for those of\n" +
-			"which nothing else is said. The plans of some clouds are recognised by themselves, and those of honeyant bench --plan.",
+		Long: "PLAN is a plan from `honeyant price` or a monthly price. MACHINE is a name from `honeyant " +
+			"node ls`, or all to set the default. Plans are detected automatically on some clouds, or " +
+			"taken from `honeyant bench --plan`.",
 		Example: "  honeyant alerts plan all=lightsail/nano\n  honeyant alerts plan n2=5.49EUR n3=off",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			table, _, err := (&priceOptions{unit: "money"}).load(o)
@@ -167,7 +173,7 @@ func alertsPlan(o *options) *cobra.Command {
 			for _, word := range args {
 				name, plan, ok := strings.Cut(word, "=")
 				if !ok || name == "" || plan == "" {
-					return command.Usagef("say MACHINE=PLAN, such as all=lightsail/nano, not %q", word)
+					return command.Usagef("expected MACHINE=PLAN, such as all=lightsail/nano, not %q", word)
 				}
 				if change.Plans[name], err = planNamed(table, plan); err != nil {
 					return err
@@ -198,15 +204,15 @@ func planNamed(table *advice.Table, text string) (alerts.Plan, error) {
 		return alerts.Plan{}, err
 	}
 	if offer.Kind != advice.KindVM {
-		return alerts.Plan{}, command.Usagef("%s is no machine; honeyant price --kind vm lists them", offer.Name())
+		return alerts.Plan{}, command.Usagef("%s is not a machine; honeyant price --kind vm lists them", offer.Name())
 	}
 	return alerts.PlanOf(offer), nil
 }
 
 func alertsRemind(o *options) *cobra.Command {
 	return &cobra.Command{
-		Use: "remind DATE TEXT", Short: "Add a reminder of a date", Args: cobra.MinimumNArgs(2),
-		Long:    "DATE is 2027-01-10 (at nine in the morning) or \"2027-01-10 15:30\", by the clock of this machine.",
+		Use: "remind DATE TEXT", Short: "Add a reminder", Args: cobra.MinimumNArgs(2),
+		Long:    "DATE is 2027-01-10 (meaning 09:00) or \"2027-01-10 15:30\", in this machine's time zone.",
 		Example: "  honeyant alerts remind 2027-01-10 \"tax filing\"\n  honeyant alerts remind \"2027-03-01 18:00\" \"the domain example.org runs out\"",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			at, err := parseDate(args[0])
@@ -237,7 +243,7 @@ func parseDate(text string) (time.Time, error) {
 	if len(day) == len(time.DateOnly) {
 		return parseDate(day)
 	}
-	return time.Time{}, command.Usagef("%q is no date: write 2027-01-10 or \"2027-01-10 15:30\"", text)
+	return time.Time{}, command.Usagef("%q is not a date: write 2027-01-10 or \"2027-01-10 15:30\"", text)
 }
 
 func alertsForget(o *options) *cobra.Command {
@@ -247,7 +253,7 @@ func alertsForget(o *options) *cobra.Command {
 		RunE: func(cmd *cobra.Command, args []string) error {
 			id, err := strconv.Atoi(args[0])
 			if err != nil || id <= 0 {
-				return command.Usagef("%q is no number of a reminder; honeyant alerts lists them", args[0])
+				return command.Usagef("%q is not a reminder number; honeyant alerts lists them", args[0])
 			}
 			return changeAlerts(cmd.Context(), o, node.AlertChange{Forget: id})
 		},
@@ -259,7 +265,7 @@ func showAlerts(w io.Writer, r *alerts.Report) {
 	for _, a := range r.Alerts {
 		if !a.Gone.IsZero() {
 			fmt.Fprintln(w)
-			command.PrintText(w, "- ", fmt.Sprintf("Gone since %s, and over if it stays so: %s", a.Gone.Local().Format("15:04:05"), a.Title))
+			command.PrintText(w, "- ", fmt.Sprintf("Clear since %s, waiting to confirm: %s", a.Gone.Local().Format("15:04:05"), a.Title))
 		}
 	}
 	if len(r.Told) > 0 {
@@ -291,7 +297,7 @@ func showAlertSettings(w io.Writer, r *alerts.Report) {
 		fmt.Fprintf(w, "%-8s to %s: %s\n", way.Name, way.To, state)
 	}
 	if !tells {
-		fmt.Fprintln(w, "Nobody hears of this but the log. Say where messages go: honeyant alerts set ntfy=new   (for phones; or webhook=, mail=)")
+		fmt.Fprintln(w, "Alerts go only to the log. Add a channel: honeyant alerts set ntfy=new (or webhook=, mail=)")
 	}
 	s, b := &r.Settings, r.Bill
 	switch {

@@ -36,7 +36,7 @@ func TestAlertsText(t *testing.T) {
 	}
 	shows(`
 
-- Gone since 19:17:00, and over if it stays so: n3 (eve) is down.
+- Clear since 19:17:00, waiting to confirm: n3 (eve) is down.
 
 told at           event   what
 2026-12-18 18:17  begins  n3 (eve) is down.
@@ -45,13 +45,13 @@ webhook  to hooks.example.org: FAILS since 18 December 18:17: hooks.example.org 
 ping     to hc-ping.com: delivered last on 18 December 18:17
 cost     ¥1,500 a month; ¥800 so far this month, ¥1,400 at its end; budget ¥3,000
          the price of n3 (eve) is unknown: honeyant alerts plan all=PLAN
-limits   disks 90 % full, idle machines are not told of, traffic as the plans include
+limits   disks 90 % full, no alerts for idle machines, traffic as the plans include
 reminder 2 on 2027-01-18 18:17: tax filing
 `)
 	r = &alerts.Report{Settings: alerts.Settings{Budget: yen(3000)}}
 	shows(`
 
-Nobody hears of this but the log. Say where messages go: honeyant alerts set ntfy=new   (for phones; or webhook=, mail=)
+Alerts go only to the log. Add a channel: honeyant alerts set ntfy=new (or webhook=, mail=)
 budget   ¥3,000, but no machine's price is known: honeyant alerts plan all=PLAN (honeyant price lists them)
 limits   disks 90 % full, machines idle for 3 days, traffic as the plans include
 `)

@@ -17,7 +17,9 @@ import (
 
 func newBackup(o *options) *cobra.Command {
 	c := &cobra.Command{Use: "backup", Short: "Manage backups of the metadata",
-		Long: "Every hour (backup_every in honeyant.toml) the leading machine writes a copy of the metadata (names, attributes,\nwhere data are) into the stores of up to five machines, and reads it back. `honeyant status` shows the newest one.\nFile data are not in it: their copies are in the stores themselves."}
+		Long: "Every hour (backup_every in honeyant.toml) the leader writes a copy of the metadata to up " +
+			"to five machines and verifies it. `honeyant status` shows the newest backup.\n\n" +
+			"A backup holds names, attributes and data locations. It does not hold file data."}
 	c.AddCommand(backupNow(o), backupList(o), backupFind(o), backupRestore(o))
 	return c
 }
@@ -35,11 +37,11 @@ func backupNow(o *options) *cobra.Command {
 			if o.json {
 				return command.PrintJSON(os.Stdout, made)
 			}
-			fmt.Printf("Backup %d holds %d files and directories in %s, whole on %d stores, read back.\n", made.Number, made.Inodes, bytesText(made.Bytes), made.Copies)
+			fmt.Printf("Backup %d holds %d files and directories in %s, verified on %d stores.\n", made.Number, made.Inodes, bytesText(made.Bytes), made.Copies)
 			return nil
 		},
 	}
-	c.Flags().BoolVar(&req.AcceptSmaller, "accept-smaller", false, "although the metadata hold much less than the newest backup")
+	c.Flags().BoolVar(&req.AcceptSmaller, "accept-smaller", false, "back up even if the metadata is much smaller than the newest backup")
 	return c
 }
 
@@ -69,13 +71,14 @@ func backupList(o *options) *cobra.Command {
 // backupName tells backups apart over the lives of a colony.
 func backupName(incarnation, number uint32) string { return fmt.Sprintf("%d.%d", incarnation, number) }
 
-const storesHelp = "STORE is the directory of a store, such as /var/lib/honeyant/store, also one brought from another machine.\nThe stores of the node in --dir are searched too. The daemon that uses them must be stopped.\n"
+const storesHelp = "\nSTORE is a store directory, such as /var/lib/honeyant/store, and may come from another " +
+	"machine. The stores of the node in --dir are searched too. Stop the daemon first.\n"
 
 func backupFind(o *options) *cobra.Command {
 	var only bool
 	c := &cobra.Command{
 		Use: "find [STORE...]", Short: "Find and verify backups in stores, without a colony", Args: cobra.ArbitraryArgs,
-		Long:    "Looks through all chunks of the stores for backups of the metadata, reads each one whole and compares it with\nits checksum. Nothing but the stores is needed.\n" + storesHelp + "Exit code 1 if no whole backup is found.",
+		Long:    "Searches the stores for metadata backups and verifies their checksums.\n" + storesHelp + "\nExits with 1 if no complete backup is found.",
 		Example: "  systemctl stop honeyant\n  honeyant backup find\n  honeyant backup find --only /mnt/rescued/store",
 		RunE: func(_ *cobra.Command, args []string) error {
 			s := node.Search{Dir: o.dir, Stores: args}
@@ -97,7 +100,7 @@ func backupFind(o *options) *cobra.Command {
 			return err
 		},
 	}
-	c.Flags().BoolVar(&only, "only", false, "search the named stores alone, not those of --dir")
+	c.Flags().BoolVar(&only, "only", false, "search only the named stores, not those of --dir")
 	return c
 }
 
@@ -107,7 +110,7 @@ func findBackups(s node.Search) ([]admin.BackupFound, error) {
 		if info, err := os.Stat(path); err != nil {
 			return nil, command.Usage(err)
 		} else if !info.IsDir() {
-			return nil, command.Usagef("%s is no directory; name that of a store, such as DIR/store", path)
+			return nil, command.Usagef("%s is not a directory; name a store, such as DIR/store", path)
 		}
 	}
 	found, err := node.FindBackups(s)
@@ -121,7 +124,7 @@ func verified(f admin.BackupFound) bool { return f.Verified }
 
 func showFound(found []admin.BackupFound) {
 	if len(found) == 0 {
-		fmt.Println("No backup of the metadata is in these stores.")
+		fmt.Println("These stores contain no metadata backup.")
 		return
 	}
 	rows := make([][]string, 0, len(found))
@@ -143,8 +146,14 @@ func backupRestore(o *options) *cobra.Command {
 	var yes bool
 	c := &cobra.Command{
 		Use: "restore [STORE...]", Short: "Restore the metadata after every voter has lost it", Args: cobra.ArbitraryArgs,
-		Long: "For a colony whose metadata are gone on all voters, or damaged. Run it on a machine of the colony with its daemon\nstopped: it takes the newest whole backup, becomes the only voter, and the others join its metadata when they start.\n" + storesHelp +
-			"\nWhat was changed after the backup is lost: new files are gone, and of files that were overwritten or deleted since the old names\ncome back, without what was reclaimed meanwhile. The metadata that were here are kept beside, under names with .lost-.\nRun it on one that was a voter or learner when the backup was made: the key of the colony's authority, without which no\nnew machine can join, is in the backup sealed for these alone.",
+		Long: "Use this when the metadata is lost or damaged on all voters. Run it on one machine of the " +
+			"colony. That machine restores the newest complete backup and becomes the only voter. The " +
+			"others rejoin when they start.\n" + storesHelp +
+			"\nChanges made after the backup are lost. New files disappear. Files overwritten or deleted " +
+			"since then reappear, without any data that was already reclaimed. The previous metadata is " +
+			"kept under names containing .lost-.\n\n" +
+			"Choose a machine that was a voter or learner at the time of the backup. Only those can " +
+			"decrypt the colony's CA key, which is needed to add machines.",
 		Example: "  systemctl stop honeyant\n  honeyant backup restore\n  systemctl start honeyant",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			s := node.Search{Dir: o.dir, Stores: args}
@@ -154,9 +163,11 @@ func backupRestore(o *options) *cobra.Command {
 			}
 			newest := slices.IndexFunc(found, verified)
 			if newest < 0 {
-				return errors.New("no whole backup was found; `honeyant backup find` tells what is there, and STORE names further stores")
+				return errors.New("no complete backup was found; run `honeyant backup find`, or name more stores")
 			}
-			plan := fmt.Sprintf("The metadata of this machine will be those of %s: %d files and directories.\nWhat was changed since then IS LOST. This machine will be the only voter; the daemons of all others must be stopped until it runs again.",
+			plan := fmt.Sprintf("This restores the metadata of %s: %d files and directories.\n"+
+				"Everything changed since then IS LOST. This machine becomes the only voter.\n"+
+				"Keep all other daemons stopped until this one runs again.",
 				found[newest].Made.Format("2006-01-02 15:04 MST"), found[newest].Inodes)
 			if err := confirm(plan, yes); err != nil {
 				return err
@@ -168,7 +179,7 @@ func backupRestore(o *options) *cobra.Command {
 			if o.json {
 				return command.PrintJSON(os.Stdout, done)
 			}
-			fmt.Printf("The metadata of backup %s are here: %d files and directories.\n%s\n", backupName(done.Incarnation, done.Number), done.Inodes, startHint(cmd.Context(), o))
+			fmt.Printf("Restored backup %s: %d files and directories.\n%s\n", backupName(done.Incarnation, done.Number), done.Inodes, startHint(cmd.Context(), o))
 			return nil
 		},
 	}

@@ -45,17 +45,16 @@ func newBench(o *options) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "bench [GROUP...] [HOST]",
 		Short: "Measure machines and the links between them",
-		Long: `Measures in groups: ` + strings.Join(bench.Groups(), ", ") + `. Without a group
-it takes those that need no other machine. Nothing has to be installed and nothing is left
-behind; the result goes into the history, which on a machine of a colony is the colony's:
-every node keeps it. doc/measuring.md says how each figure comes about.
-
-ssh measures the way to HOST; without HOST, to a private sshd on this machine.
---all-pairs and --to measure net and ssh between the nodes of the colony; --all-nodes runs
-the groups on every node. Both together do the whole colony.
-
-Exit codes: 0 measured, 1 failed or stopped, 2 wrong usage, no space, or a program is missing
-(nothing was measured), 3 nobody answered.`,
+		Long: `Measures in groups: ` + strings.Join(bench.Groups(), ", ") + ". By default it runs the groups that need no second machine. It installs nothing and cleans " +
+			"up after itself. Results go into the history, which all machines of a colony share. " +
+			"doc/measuring.md describes each method.\n\n" +
+			"ssh measures the link to HOST, or to a temporary local sshd. --all-pairs and --to measure " +
+			"net and ssh between nodes. --all-nodes runs the groups on every node.\n\n" +
+			"Exit codes:\n" +
+			"  0  measured\n" +
+			"  1  failed or interrupted\n" +
+			"  2  wrong usage, no space or a missing program; nothing was measured\n" +
+			"  3  a machine is unreachable",
 		Example: `  honeyant bench
   honeyant bench disk --size 4G --in /srv
   honeyant bench --profile full --dry-run --cost-gb 0.09 --cost-million-ops 0.2
@@ -70,21 +69,21 @@ Exit codes: 0 measured, 1 failed or stopped, 2 wrong usage, no space, or a progr
 	}
 	f := c.Flags()
 	f.StringVar(&b.run.Profile, "profile", bench.Quick, "quick (under a minute) or full (half an hour)")
-	f.StringVar(&b.run.Dir, "in", ".", "directory whose disk, or mount whose file system, is measured")
+	f.StringVar(&b.run.Dir, "in", ".", "directory on the disk or mount to measure")
 	f.StringVar(&b.size, "size", "", "size of the test file, such as 4G; at most a quarter of the free space is used")
-	f.StringSliceVar(&b.run.Only, "only", nil, "only these measurements of the groups, such as disk.fsync")
-	f.BoolVar(&b.run.Gentle, "gentle", false, "for a machine in use: low priority and long pauses")
-	f.BoolVar(&b.dryRun, "dry-run", false, "only say what would be done and what it would cost")
-	command.DurationVar(f, &b.run.BurstFor, "for", 15*time.Minute, "length of burst, for the processors and again for the disk")
-	f.IntVar(&b.again, "again", 1, "how many times to measure: now, and then at moments drawn at random")
-	command.DurationVar(f, &b.within, "within", 72*time.Hour, "the time in which --again measures")
-	f.StringVar(&b.run.Plan, "plan", "", "name of the machine's plan in the price table, if the cloud does not tell")
-	f.StringVar(&b.run.Region, "region", "", "region of the machine, if the cloud does not tell")
+	f.StringSliceVar(&b.run.Only, "only", nil, "run only these measurements, such as disk.fsync")
+	f.BoolVar(&b.run.Gentle, "gentle", false, "use low priority and long pauses, for a machine in service")
+	f.BoolVar(&b.dryRun, "dry-run", false, "show the steps and their cost without measuring")
+	command.DurationVar(f, &b.run.BurstFor, "for", 15*time.Minute, "duration of each burst test (CPU and disk)")
+	f.IntVar(&b.again, "again", 1, "number of runs: one now, the rest at random times")
+	command.DurationVar(f, &b.within, "within", 72*time.Hour, "period over which --again spreads its runs")
+	f.StringVar(&b.run.Plan, "plan", "", "the machine's plan in the price table, if it is not detected")
+	f.StringVar(&b.run.Region, "region", "", "the machine's region, if it is not detected")
 	f.BoolVar(&b.noCloud, "no-metadata", false, "do not ask the cloud's metadata service for the plan")
-	f.Float64Var(&b.tariff.PerGBOut, "cost-gb", 0, "price of a GB that leaves the machine, for --dry-run")
+	f.Float64Var(&b.tariff.PerGBOut, "cost-gb", 0, "price per GB of outbound traffic, for --dry-run")
 	f.Float64Var(&b.tariff.PerMillionOps, "cost-million-ops", 0, "price of a million disk operations, for --dry-run")
 	f.StringVar(&b.history, "history", "", "directory of the history (default: bench/ in the node's directory, or ~/.local/state/honeyant/bench)")
-	f.BoolVar(&b.noHistory, "no-history", false, "do not keep the result")
+	f.BoolVar(&b.noHistory, "no-history", false, "do not save the result")
 	b.colony.flags(f)
 	return c
 }
@@ -194,11 +193,11 @@ func (b *benchOptions) arguments(args []string) error {
 	}
 	switch {
 	case b.again < 1 || b.again > 1000 || b.within < time.Minute:
-		return command.Usagef("--again is between 1 and 1000, --within at least a minute")
+		return command.Usagef("--again must be between 1 and 1000, and --within at least a minute")
 	case b.again > 1 && b.json:
 		return command.Usagef("--again prints a table for each run; with --json measure once and let cron repeat it")
 	case b.again > 1 && b.colony.wanted():
-		return command.Usagef("--again measures this machine; let cron repeat what is measured in the colony")
+		return command.Usagef("--again works on this machine only; use cron to repeat colony measurements")
 	}
 	b.run.Version, b.run.Metadata = version.Text(), !b.noCloud
 	return nil
@@ -290,7 +289,7 @@ func (b *benchOptions) show(runs []*bench.Run, kept error) error {
 		return err
 	}
 	if kept != nil {
-		return fmt.Errorf("the result was not kept: %w", kept)
+		return fmt.Errorf("cannot save the result: %w", kept)
 	}
 	for _, run := range runs {
 		if run.Stopped != "" {

@@ -28,16 +28,16 @@ type colonyOptions struct {
 }
 
 func (c *colonyOptions) flags(f *pflag.FlagSet) {
-	f.BoolVar(&c.allPairs, "all-pairs", false, "measure the way between every two nodes of the colony, both directions")
-	f.BoolVar(&c.allNodes, "all-nodes", false, "measure the groups on every node of the colony, one after the other")
-	f.StringSliceVar(&c.to, "to", nil, "measure the way from this node to these, by name or ID")
+	f.BoolVar(&c.allPairs, "all-pairs", false, "measure every link between nodes, in both directions")
+	f.BoolVar(&c.allNodes, "all-nodes", false, "run the groups on every node, one at a time")
+	f.StringSliceVar(&c.to, "to", nil, "measure the links from this node to these, by name or ID")
 }
 
 func (c *colonyOptions) wanted() bool { return c.allPairs || c.allNodes || len(c.to) > 0 }
 
 func (c *colonyOptions) validate(groups []string) error {
 	if len(c.to) > 0 && (c.allPairs || c.allNodes) {
-		return command.Usagef("--to measures from this node only: leave --all-pairs and --all-nodes away")
+		return command.Usagef("--to cannot be combined with --all-pairs or --all-nodes")
 	}
 	for _, g := range groups {
 		switch {

@@ -19,10 +19,16 @@ func newBenchCompare(o *options) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "compare A B ...",
 		Short: "Compare measurements",
-		Long: "Compares runs with the first one: medians, the change with its 95 % interval, and a verdict in words. A side is\n" +
-			"a machine (its last run), machine~2 (the last but two), machine@2026-11-20, machine@all (all its runs), the\n" +
-			"beginning of a run's ID, or a file that honeyant bench --json wrote. One machine alone is compared with its\n" +
-			"earlier runs, outliers explained. Sides that differ in more than one respect are refused with exit code 2.",
+		Long: "Compares each argument with the first one. Prints medians, the change with its 95 % " +
+			"confidence interval, and a verdict. An argument can be:\n" +
+			"  machine             its latest run\n" +
+			"  machine~2           two runs before the latest\n" +
+			"  machine@2026-11-20  its run on that day\n" +
+			"  machine@all         all its runs\n" +
+			"  ID                  a run ID, or a prefix of one\n" +
+			"  FILE                the output of honeyant bench --json\n\n" +
+			"A single machine is compared with its own earlier runs. Exits with 2 if the runs differ in " +
+			"more than one respect.",
 		Example: "  honeyant bench compare web1~1 web1\n  honeyant bench compare web1                     # was today an exception?\n  honeyant bench compare a b c --by os\n  honeyant bench compare before.json after.json\n  honeyant bench compare --sample ubuntu16 ubuntu18 amazonlinux",
 		Args:    cobra.MinimumNArgs(1),
 		RunE: func(_ *cobra.Command, args []string) error {
@@ -57,10 +63,10 @@ func newBenchCompare(o *options) *cobra.Command {
 		},
 	}
 	f := c.Flags()
-	f.StringVar(&by, "by", "", "in what respect they are meant to differ: time, machine, os or plan (default: found out)")
-	f.BoolVar(&force, "force", false, "compare unlike things all the same")
-	f.BoolVar(&all, "all", false, "list equal and unproven rows too when there are many")
-	f.BoolVar(&sample, "sample", false, "the sample figures of 2020")
+	f.StringVar(&by, "by", "", "intended difference: time, machine, os or plan (default: detected)")
+	f.BoolVar(&force, "force", false, "compare runs even if they differ in several respects")
+	f.BoolVar(&all, "all", false, "also list rows without a significant difference")
+	f.BoolVar(&sample, "sample", false, "use the sample figures of 2020")
 	f.StringVar(&dir, "history", "", "history of measurements (default: this machine's)")
 	return c
 }
@@ -159,7 +165,7 @@ func showComparison(w io.Writer, a compareAnswer, all bool) {
 	command.PrintTable(w, header, rows)
 	by := "by " + string(a.By)
 	if a.Forced {
-		by = "by force, though unlike: whatever differs above may be the cause"
+		by = "forced comparison: any of the differences above may be the cause"
 	}
 	fmt.Fprintf(w, "\nCompared %s. ≠ differs.\n\n", by)
 	quiet := 0

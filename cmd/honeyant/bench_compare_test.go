@@ -135,7 +135,7 @@ func TestForcedComparisonMarksWhatDiffers(t *testing.T) {
 	}
 	args = append(args, "--force")
 	text, code := output(t, args...)
-	for _, want := range []string{"≠ distribution", "by force, though unlike", "was not idle"} {
+	for _, want := range []string{"≠ distribution", "forced comparison", "was not idle"} {
 		if code != command.Done || !strings.Contains(text, want) || strings.Contains(text, "\x1b") {
 			t.Errorf("exit code %d, lacks %q, or has colours: %q", code, want, text)
 		}

@@ -35,8 +35,8 @@ func newBenchHistory(o *options) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "history",
 		Short: "List earlier runs",
-		Long: "Lists what was measured, oldest first. On a machine of a colony these are the runs of all its nodes: each keeps\n" +
-			"them all, and what was kept is never changed or removed. `honeyant bench compare` takes the IDs.",
+		Long: "Lists runs, oldest first. In a colony this includes the runs of all nodes. Runs are never " +
+			"changed or removed. Pass their IDs to `honeyant bench compare`.",
 		Example: "  honeyant bench history\n  honeyant bench history --machine web1 --json",
 		Args:    cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
@@ -54,7 +54,7 @@ func newBenchHistory(o *options) *cobra.Command {
 				return command.PrintJSON(os.Stdout, rows)
 			}
 			if len(rows) == 0 {
-				fmt.Printf("Nothing is kept in %s yet: honeyant bench\n", from)
+				fmt.Printf("No runs in %s yet. Run: honeyant bench\n", from)
 				return nil
 			}
 			showHistory(rows)

@@ -55,9 +55,9 @@ func (b *benchOptions) printPlan(p *bench.Plan) error {
 		fmt.Printf("Left out of %s: %s is not installed (%s).\n", n.Group, n.Program, n.Why)
 	}
 	if b.tariff == (bench.Tariff{}) {
-		fmt.Println("Cost: say what is metered with --cost-gb and --cost-million-ops; most small machines meter neither.")
+		fmt.Println("Cost: set --cost-gb and --cost-million-ops if your provider charges for them.")
 	} else {
-		fmt.Printf("Cost: at most %.4f at %g a GB out and %g a million disk operations (estimates are from above).\n", p.Cost(b.tariff), b.tariff.PerGBOut, b.tariff.PerMillionOps)
+		fmt.Printf("Cost: at most %.4f, at %g per outbound GB and %g per million disk operations.\n", p.Cost(b.tariff), b.tariff.PerGBOut, b.tariff.PerMillionOps)
 	}
 	fmt.Println("Nothing was measured or written.")
 	return nil

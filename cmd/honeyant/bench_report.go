@@ -34,20 +34,20 @@ func newBenchReport(o *options) *cobra.Command {
 		Use:     "report",
 		Aliases: []string{"verdict"},
 		Short:   "Write a report of all measurements",
-		Long: "Writes one self-contained HTML page (it asks the network for nothing and can be sent by mail) and prints its tables.\n" +
-			"With --charts each picture is also written as SVG and PNG. Before anything is measured it shows the sample of 2020.",
+		Long: "Writes a self-contained HTML page and prints its tables. --charts also saves each chart as " +
+			"SVG and PNG. If nothing has been measured, the report shows sample figures from 2020.",
 		Example: "  honeyant bench report                       # honeyant-report.html and tables\n  honeyant bench report -o - > page.html\n  honeyant bench report --markdown -o '' > report.md\n  honeyant bench report --charts pictures --dark",
 		Args:    cobra.NoArgs,
 		RunE:    func(*cobra.Command, []string) error { return r.run(os.Stdout) },
 	}
 	r.price.flags(c)
 	f := c.Flags()
-	f.StringVarP(&r.out, "output", "o", "honeyant-report.html", "file of the page; - prints it, '' leaves it out")
-	f.StringVar(&r.charts, "charts", "", "directory for the pictures, each as SVG and PNG")
-	f.BoolVar(&r.dark, "dark", false, "draw the pictures of --charts on a dark ground")
-	f.IntVar(&r.width, "width", report.WideWidth, "width of the pictures of --charts in pixels")
+	f.StringVarP(&r.out, "output", "o", "honeyant-report.html", "output file; - for standard output, '' for no page")
+	f.StringVar(&r.charts, "charts", "", "directory for SVG and PNG charts")
+	f.BoolVar(&r.dark, "dark", false, "draw --charts on a dark background")
+	f.IntVar(&r.width, "width", report.WideWidth, "width of --charts in pixels")
 	f.BoolVar(&r.markdown, "markdown", false, "print the tables as Markdown")
-	f.BoolVar(&r.sample, "sample", false, "the sample figures of 2020")
+	f.BoolVar(&r.sample, "sample", false, "use the sample figures of 2020")
 	f.StringVar(&r.dir, "history", "", "history of measurements (default: this machine's)")
 	return c
 }
@@ -63,7 +63,7 @@ type reportAnswer struct {
 
 func (r *reportOptions) run(w io.Writer) error {
 	if r.width < 200 || r.width > 4000 {
-		return command.Usagef("--width is between 200 and 4000 pixels")
+		return command.Usagef("--width must be between 200 and 4000 pixels")
 	}
 	table, unit, err := r.price.load(r.options)
 	if err != nil {

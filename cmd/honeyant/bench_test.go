@@ -65,12 +65,12 @@ func TestBadInputOfBenchIsOneLine(t *testing.T) {
 		{"a size that is none", []string{"bench", "disk", "--size", "big"}, command.Refused, "big"},
 		{"a negative cost", []string{"bench", "--dry-run", "--cost-gb", "-1"}, command.Refused, "a price cannot be negative"},
 		{"a short burst", []string{"bench", "burst", "--for", "1s"}, command.Refused, "1s is too short for burst"},
-		{"never", []string{"bench", "--again", "0"}, command.Refused, "--again is between 1 and 1000"},
+		{"never", []string{"bench", "--again", "0"}, command.Refused, "--again must be between 1 and 1000"},
 		{"no daemon", []string{"bench", "--all-pairs"}, command.Unreachable, "honeyant serve"},
 		{"an unreachable host", []string{"bench", "ssh", "127.0.0.78", "--no-metadata"}, command.Unreachable, "127.0.0.78"},
 		{"two hosts", []string{"bench", "ssh", "a", "b"}, command.Refused, "one host at a time"},
 		{"old schema", []string{"bench", "compare", old, old}, command.Refused, `schema "honeyant-bench/0" is not known here (this program reads honeyant-bench/1)`},
-		{"no result at all", []string{"bench", "compare", broken, broken}, command.Refused, "this is no result of honeyant bench"},
+		{"no result at all", []string{"bench", "compare", broken, broken}, command.Refused, "this is not a result of honeyant bench"},
 		{"a negative price", []string{"price", "--prices", negative}, command.Refused, "monthly is negative: -5"},
 		{"an unknown unit", []string{"price", "--unit", "taxi"}, command.Refused, "taxi"},
 		{"a negative amount of data", []string{"plan", "--gb", "-3"}, command.Refused, "cannot be negative"},
@@ -182,7 +182,7 @@ func TestLittleRoomMakesTheFileSmaller(t *testing.T) {
 
 func TestHistoryIsListed(t *testing.T) {
 	dir := alone(t)
-	if out, code := output(t, "bench", "history"); code != command.Done || !strings.Contains(out, "Nothing is kept") {
+	if out, code := output(t, "bench", "history"); code != command.Done || !strings.Contains(out, "No runs in") {
 		t.Errorf("exit code %d: %s", code, out)
 	}
 	where := filepath.Join(dir, "h")

@@ -30,13 +30,18 @@ type cpFlags struct {
 func newCp(o *options) *cobra.Command {
 	f := &cpFlags{}
 	c := &cobra.Command{
-		Use: "cp SOURCE... TARGET", Short: "Copy trees between directories and machines, verified and resumable",
-		Long: "Copies files and directories in parallel and keeps modes, owners, times, ACLs, extended attributes, hard links,\n" +
-			"holes, links and devices. HOST:PATH is a path of another machine, reached by ssh. Every file is built beside its\n" +
-			"name, synced, read back and compared, and only then renamed. Give the same command again to go on after an\n" +
-			"interruption: what is there and sound is not copied again.\n\n" +
-			"If TARGET is a directory the copy is put into it, otherwise it is TARGET (-T: always). doc/copying.md says more.\n" +
-			"Exit codes: 0 done, 1 something was not copied, 2 refused before anything was changed, 3 a machine cannot be reached.",
+		Use: "cp SOURCE... TARGET", Short: "Copy files between machines, verified and resumable",
+		Long: "Copies files and directories in parallel. Preserves modes, owners, times, ACLs, extended " +
+			"attributes, hard links, holes, symlinks and devices. HOST:PATH is a remote path, reached " +
+			"over ssh.\n\n" +
+			"Each file is written under a temporary name, synced, verified and then renamed. Repeat the " +
+			"command to resume after an interruption. If TARGET is a directory, the copy goes inside it, " +
+			"unless you pass -T.\n\n" +
+			"Exit codes:\n" +
+			"  0  done\n" +
+			"  1  some files were not copied\n" +
+			"  2  refused; nothing was changed\n" +
+			"  3  a machine is unreachable",
 		Example: "  honeyant cp -r ~/photos /srv/colony\n  honeyant cp -r oldserver:/var/www /srv/colony/www\n  honeyant cp -rn . backup@vm2:project",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if f.serve {
@@ -44,25 +49,25 @@ func newCp(o *options) *cobra.Command {
 				return transfer.Serve(cmd.Context(), os.Stdin, os.Stdout, 5*time.Minute, log)
 			}
 			if len(args) < 2 {
-				return command.Usagef("name what to copy and where to\n  %s", cmd.UseLine())
+				return command.Usagef("a source and a target are required\n  %s", cmd.UseLine())
 			}
 			return f.run(cmd.Context(), o, args)
 		},
 	}
 	flags := c.Flags()
-	flags.BoolVarP(&f.o.Recursive, "recursive", "r", false, "copy directories and what is in them")
-	flags.BoolVarP(&f.archive, "archive", "a", false, "the same as -r: everything is always kept")
-	flags.BoolVarP(&f.o.Exact, "no-target-directory", "T", false, "TARGET is the copy itself, also if it is a directory")
-	flags.BoolVarP(&f.o.DryRun, "dry-run", "n", false, "change nothing, tell how much would be copied")
+	flags.BoolVarP(&f.o.Recursive, "recursive", "r", false, "copy directories recursively")
+	flags.BoolVarP(&f.archive, "archive", "a", false, "same as -r; attributes are always preserved")
+	flags.BoolVarP(&f.o.Exact, "no-target-directory", "T", false, "treat TARGET as the copy itself, even if it is a directory")
+	flags.BoolVarP(&f.o.DryRun, "dry-run", "n", false, "show how much would be copied, and change nothing")
 	flags.BoolVar(&f.verify, "verify", true, "read back what was written and compare")
 	flags.StringVar(&f.comp, "compress", "auto", "between machines: auto (when it is faster), zstd, off")
-	flags.IntVarP(&f.o.Jobs, "jobs", "j", 0, "files or parts at once (default by the number of cores)")
-	flags.IntVar(&f.o.Connections, "connections", 1, "ssh connections to a machine; more help over long ways")
+	flags.IntVarP(&f.o.Jobs, "jobs", "j", 0, "files or parts to copy in parallel (default: by number of cores)")
+	flags.IntVar(&f.o.Connections, "connections", 1, "ssh connections per machine; more help on high-latency links")
 	flags.StringVarP(&f.ssh, "ssh", "e", "ssh", "the ssh command with its options")
-	flags.StringVar(&f.o.Remote, "remote", "honeyant", "the honeyant command of the other machine")
-	flags.BoolVar(&f.o.SFTP, "sftp", false, "use SFTP even if the other machine has a honeyant")
-	flags.BoolVar(&f.strict, "strict", false, "fail (exit code 1) if an owner or attribute could not be kept")
-	flags.BoolVarP(&f.quiet, "quiet", "q", false, "say nothing but errors")
+	flags.StringVar(&f.o.Remote, "remote", "honeyant", "path of honeyant on the remote machine")
+	flags.BoolVar(&f.o.SFTP, "sftp", false, "use SFTP even if the remote machine has honeyant")
+	flags.BoolVar(&f.strict, "strict", false, "exit with 1 if an owner or attribute cannot be preserved")
+	flags.BoolVarP(&f.quiet, "quiet", "q", false, "print errors only")
 	flags.BoolVar(&f.serve, "serve", false, "")
 	_ = flags.MarkHidden("serve") // it is there: defined above
 	return c
@@ -96,7 +101,7 @@ func (f *cpFlags) run(ctx context.Context, o *options, args []string) error {
 	case err == nil && f.strict && len(r.Notes) > 0:
 		return command.Silent(command.Failed)
 	case err != nil && ctx.Err() != nil:
-		return fmt.Errorf("stopped; give the same command again to go on")
+		return fmt.Errorf("interrupted; run the same command again to resume")
 	}
 	return err
 }

@@ -28,8 +28,9 @@ func newDashboard(o *options) *cobra.Command {
 	var open bool
 	c := &cobra.Command{
 		Use: "dashboard", Short: "Open a status page in a browser", Args: cobra.NoArgs,
-		Long: "Serves a page that shows what honeyant status, alerts, worker ls and snapshot ls tell, and keeps itself up to date, until ctrl-C.\n" +
-			"It changes nothing. Only who has the printed address sees it, and only on this machine: ssh -L brings it to another one.",
+		Long: "Serves a live, read-only page with status, alerts, jobs and snapshots until you press " +
+			"Ctrl-C. The page needs the token in the printed address and listens on this machine only. " +
+			"Use ssh -L to reach it from elsewhere.",
 		Example: "  honeyant dashboard\n  honeyant dashboard --open\n  ssh -t -L 7270:127.0.0.1:7270 root@203.0.113.5 honeyant dashboard    # from your own machine; then open the printed address there",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			ln, err := listenHere(listen)
@@ -46,7 +47,7 @@ func newDashboard(o *options) *cobra.Command {
 				err = command.PrintJSON(os.Stdout, map[string]string{"url": url})
 			} else {
 				_, port, _ := net.SplitHostPort(ln.Addr().String())
-				fmt.Printf("Open %s\nTo use it from your own machine, say there first: ssh -L %s:%s %s\nCtrl-C ends it.\n", url, port, ln.Addr(), thisHost())
+				fmt.Printf("Open %s\nFrom another machine, first run: ssh -L %s:%s %s\nPress Ctrl-C to stop.\n", url, port, ln.Addr(), thisHost())
 			}
 			if err != nil {
 				return err
@@ -61,7 +62,7 @@ func newDashboard(o *options) *cobra.Command {
 			return d.serve(cmd.Context(), ln)
 		},
 	}
-	c.Flags().StringVar(&listen, "listen", "127.0.0.1:7270", "address of this machine's own, 127.0.0.1 or [::1], and a port (0: any that is free)")
+	c.Flags().StringVar(&listen, "listen", "127.0.0.1:7270", "loopback address and port (port 0: any free port)")
 	c.Flags().BoolVar(&open, "open", false, "open the page in this machine's browser")
 	return c
 }
@@ -73,7 +74,7 @@ func listenHere(address string) (net.Listener, error) {
 		return nil, command.Usagef("--listen: %v", err)
 	}
 	if !at.IP.IsLoopback() {
-		return nil, command.Usagef("--listen %s: others could connect there, and the page is for this machine alone; use 127.0.0.1:%d, and from elsewhere ssh -L %[2]d:127.0.0.1:%[2]d %s", address, at.Port, thisHost())
+		return nil, command.Usagef("--listen %s: the dashboard listens on loopback only; use 127.0.0.1:%d, and from elsewhere ssh -L %[2]d:127.0.0.1:%[2]d %s", address, at.Port, thisHost())
 	}
 	ln, err := net.ListenTCP("tcp", at)
 	if err != nil {
@@ -177,7 +178,7 @@ func (d *dashboard) answer(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if !slices.Contains(shown, method) {
-		fail(http.StatusNotFound, errors.New("there is no such thing to see"))
+		fail(http.StatusNotFound, errors.New("page not found"))
 		return
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), answerDeadline)

@@ -16,12 +16,15 @@ import (
 func newDemo(o *options) *cobra.Command {
 	opts := demo.Options{}
 	c := &cobra.Command{
-		Use: "demo", Short: "Show a colony of three on this machine, with failures", Args: cobra.NoArgs,
-		Long:    "Builds a colony of three daemons on 127.0.0.x, copies files in through one mount, compares them\nthrough another, kills a node and then the leader in the middle of copies, and counts what was lost.\nEverything it makes is taken away again. Exit code 0 only if all held.",
+		Use: "demo", Short: "Run a three-node demo on this machine, with failures", Args: cobra.NoArgs,
+		Long: "Starts three daemons on 127.0.0.x, copies files in through one mount and verifies them " +
+			"through another. It kills a node and then the leader during copies, counts lost bytes, and " +
+			"cleans up.\n\n" +
+			"Exits with 0 only if every check passed.",
 		Example: "  honeyant demo\n  honeyant demo --from /etc --keep",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if opts.Nodes < 3 {
-				return command.Usagef("--nodes: the demo needs 3 or more, since with fewer nothing serves on after a death")
+				return command.Usagef("--nodes: the demo needs 3 or more to survive a failure")
 			}
 			program, err := os.Executable()
 			if err != nil {
@@ -32,7 +35,7 @@ func newDemo(o *options) *cobra.Command {
 			began := time.Now()
 			res, err := demo.Run(cmd.Context(), opts)
 			if errors.Is(err, context.Canceled) {
-				return errors.New("interrupted; everything the demo had made is taken away")
+				return errors.New("interrupted; the demo has cleaned up")
 			}
 			if err != nil {
 				return err
@@ -46,7 +49,7 @@ func newDemo(o *options) *cobra.Command {
 					fmt.Sprintf("%.1f s", res.HealSeconds), fmt.Sprint(res.LostBytes), fmt.Sprint(res.Errors), durationText(time.Since(began))}})
 			}
 			if err == nil && !res.OK {
-				fmt.Fprintln(os.Stderr, "Something did not hold; run again with --keep and look into the logs.")
+				fmt.Fprintln(os.Stderr, "A check failed. Run again with --keep and read the logs.")
 				return command.Silent(command.Failed)
 			}
 			return err
@@ -54,6 +57,6 @@ func newDemo(o *options) *cobra.Command {
 	}
 	c.Flags().IntVar(&opts.Nodes, "nodes", 3, "how many nodes")
 	c.Flags().StringVar(&opts.From, "from", "", "directory to copy in (default: files that the demo makes)")
-	c.Flags().BoolVar(&opts.Keep, "keep", false, "leave the directories and logs")
+	c.Flags().BoolVar(&opts.Keep, "keep", false, "keep the directories and logs")
 	return c
 }

@@ -13,8 +13,9 @@ import (
 func newDoctor(o *options) *cobra.Command {
 	pkg := ""
 	c := &cobra.Command{
-		Use: "doctor", Short: "Check this machine, and print how to install what it lacks", Args: cobra.NoArgs,
-		Long:    "Looks at FUSE and the way that file calls take, the port, the clock, disk, memory and the other machines.\nExit code 1 if something keeps the colony from working here.",
+		Use: "doctor", Short: "Check this machine and suggest fixes", Args: cobra.NoArgs,
+		Long: "Checks FUSE, the port, the clock, disk, memory and connections to the other machines.\n\n" +
+			"Exits with 1 if a problem prevents the colony from working here.",
 		Example: "  honeyant doctor\n  honeyant doctor --pkg cc",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if pkg != "" {

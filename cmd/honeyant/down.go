@@ -13,17 +13,17 @@ func newDown(o *options) *cobra.Command {
 	var flags fleetFlags
 	var yes, force bool
 	c := &cobra.Command{
-		Use: "down USER@HOST...", Short: "Take machines out of the colony over ssh, and honeyant off them", Args: cobra.MinimumNArgs(1),
-		Long: `Copies what a machine holds onto the others and proves it, removes it from the colony, and takes away the program, the service,
-the port in the firewall and the node's directory. Run it again if it was interrupted.
-
---force does without the colony, for the last machine or one that the others have removed already: what only this machine has is
-lost then.`,
+		Use: "down USER@HOST...", Short: "Remove machines and uninstall honeyant over ssh", Args: cobra.MinimumNArgs(1),
+		Long: "Moves a machine's data to the others, verifies it, and removes the machine from the colony. " +
+			"Then deletes the program, the service, the firewall rule and the node directory. Repeat the " +
+			"command to resume after an interruption.\n\n" +
+			"Use --force for the last machine, or for one that was already removed. Data stored only on " +
+			"that machine is lost.",
 		Example: "  honeyant down root@10.0.0.3",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			plan := fmt.Sprintf("Will be taken out of their colony, and have no honeyant after that: %s", strings.Join(args, ", "))
+			plan := fmt.Sprintf("These machines will leave their colony, and honeyant will be uninstalled: %s", strings.Join(args, ", "))
 			if force {
-				plan += "\nWith --force: what only they have is LOST."
+				plan += "\nWith --force, data stored only on them is LOST."
 			}
 			if err := confirm(plan, yes); err != nil {
 				return err
@@ -36,7 +36,7 @@ lost then.`,
 		},
 	}
 	c.Flags().BoolVar(&yes, "yes", false, "do not ask")
-	c.Flags().BoolVar(&force, "force", false, "even if the colony ends with them, or cannot be asked")
+	c.Flags().BoolVar(&force, "force", false, "proceed even if the colony is unreachable or these are its last machines")
 	flags.add(c.Flags())
 	return c
 }

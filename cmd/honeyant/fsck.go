@@ -15,15 +15,15 @@ func newFsck(o *options) *cobra.Command {
 	confirmed, yes := false, false
 	c := &cobra.Command{
 		Use: "fsck", Short: "Compare the metadata with what is on the disks", Args: cobra.NoArgs,
-		Long: "Checks the metadata, then asks every store what it holds and compares. It changes nothing:\n" +
-			"\n" +
-			"  missing   a copy that should be there is not; it is made again by itself\n" +
-			"  unknown   no file refers to a copy; it is set aside for a day, then deleted\n" +
-			"\n" +
-			"Copies without a file that were made before a promotion or a restore of the metadata are kept: a machine that comes back may\n" +
-			"still know their files. --confirm-incarnation lets them go.\n" +
-			"\n" +
-			"Exit code  0  all is well      1  something is missing or damaged      3  a store did not answer",
+		Long: "Checks the metadata and compares it with every store. Changes nothing.\n\n" +
+			"  missing   an expected copy is absent; it is recreated automatically\n" +
+			"  unknown   no file uses this copy; it is quarantined for a day, then deleted\n\n" +
+			"Unknown copies from before a promotion or metadata restore are kept, because a returning " +
+			"machine may still know their files. --confirm-incarnation releases them.\n\n" +
+			"Exit codes:\n" +
+			"  0  no problems\n" +
+			"  1  data is missing or damaged\n" +
+			"  3  a store did not answer",
 		Example: "  honeyant fsck\n  honeyant fsck --confirm-incarnation",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if confirmed {
@@ -46,13 +46,14 @@ func newFsck(o *options) *cobra.Command {
 			return nil
 		},
 	}
-	c.Flags().BoolVar(&confirmed, "confirm-incarnation", false, "let go the replicas from before the last promotion or restore that no file refers to")
+	c.Flags().BoolVar(&confirmed, "confirm-incarnation", false, "release unused replicas from before the last promotion or restore")
 	c.Flags().BoolVar(&yes, "yes", false, "do not ask")
 	return c
 }
 
 func confirmIncarnation(ctx context.Context, o *options, yes bool) error {
-	err := confirm("Replicas that no file refers to and that were made before the last promotion or restore go into quarantine,\nand are deleted a day later. What a lost node had acknowledged and nobody else has is gone for good then.", yes)
+	err := confirm("Unused replicas from before the last promotion or restore will be quarantined\n"+
+		"and deleted a day later. Files that only a lost node knew cannot be recovered then.", yes)
 	if err != nil {
 		return err
 	}
@@ -87,7 +88,7 @@ func fsckVerdict(r *admin.FsckReport) (text string, code int) {
 	case r.Bad():
 		return "", command.Failed
 	case len(r.StoresSkipped) > 0:
-		return "What was reached is well. Whether the other stores hold what they should is unknown: start their machines, and say this again.", command.Unreachable
+		return "The reachable stores are fine. Start the other machines and run this again to check theirs.", command.Unreachable
 	}
 	return "All is well.", command.Done
 }
@@ -95,13 +96,13 @@ func fsckVerdict(r *admin.FsckReport) (text string, code int) {
 func newScrub(o *options) *cobra.Command {
 	return &cobra.Command{
 		Use: "scrub", Short: "Read and verify every copy now", Args: cobra.NoArgs,
-		Long:    "Starts a scrub of all stores at once instead of waiting for the next one; worker ls shows how far it is.\nDamaged copies are replaced from good ones.",
+		Long:    "Starts a scrub of all stores now. Damaged copies are replaced from good ones. `honeyant worker ls` shows the progress.",
 		Example: "  honeyant scrub && honeyant worker ls",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if err := o.client().Call(cmd.Context(), "scrub", nil, nil); err != nil {
 				return err
 			}
-			return o.done("The scrub has begun; honeyant worker ls shows how far it is.")
+			return o.done("Scrub started; honeyant worker ls shows the progress.")
 		},
 	}
 }

@@ -16,7 +16,7 @@ func TestFsckVerdict(t *testing.T) {
 		text string
 	}{
 		{admin.FsckReport{}, command.Done, "All is well."},
-		{admin.FsckReport{StoresSkipped: []string{"s2 on n2 is not up"}}, command.Unreachable, "What was reached is well."},
+		{admin.FsckReport{StoresSkipped: []string{"s2 on n2 is not up"}}, command.Unreachable, "The reachable stores are fine."},
 		{admin.FsckReport{StoresSkipped: []string{"s2 on n2 is not up"}, Missing: 1}, command.Failed, ""},
 		{admin.FsckReport{Faults: []string{"volume 1: ..."}}, command.Failed, ""},
 	} {

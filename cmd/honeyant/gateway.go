@@ -18,8 +18,8 @@ const gatewayProgram = "honeyant-gateway"
 
 func newGateway(o *options) *cobra.Command {
 	return &cobra.Command{
-		Use: "gateway ...", Short: "Run the HTTPS gateway (a program of its own)", DisableFlagParsing: true,
-		Long:    "Runs " + gatewayProgram + ", which lies in the same directory as this program.",
+		Use: "gateway ...", Short: "Run the HTTPS gateway", DisableFlagParsing: true,
+		Long:    "Runs " + gatewayProgram + ", which must be in the same directory as this program.",
 		Example: "  honeyant gateway run --site example.org --root /www\n  honeyant gateway ps",
 		RunE: func(_ *cobra.Command, args []string) error {
 			self, err := os.Executable()
@@ -28,7 +28,7 @@ func newGateway(o *options) *cobra.Command {
 			}
 			path := filepath.Join(filepath.Dir(self), gatewayProgram)
 			if _, err := os.Stat(path); errors.Is(err, os.ErrNotExist) {
-				return command.Usagef("%s is not there: install the package %s, or say `make build` in the source", path, gatewayProgram)
+				return command.Usagef("%s is missing: install the package %s, or run `make build` in the source tree", path, gatewayProgram)
 			}
 			if o.json { // said before the word gateway
 				args = append([]string{"--json"}, args...)

@@ -19,7 +19,8 @@ var pages embed.FS
 func newHelp(o *options) *cobra.Command {
 	return command.Help{
 		Program: "honeyant", JSON: &o.json, Listed: colonyPages, Also: gatewayPages,
-		Long:    "Without an argument lists commands and pages. Needs no network and no daemon. The gateway's pages and log codes are found too.",
+		Long: "Lists commands and pages when run without an argument. Also searches the gateway's pages " +
+			"and log codes. Works offline and without a daemon.",
 		Example: "  honeyant help node drain\n  honeyant help full\n  honeyant help 'no space left on device'\n  honeyant help 遅い\n  honeyant help GW2104",
 	}.Command()
 }

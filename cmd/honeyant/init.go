@@ -24,8 +24,9 @@ type placeFlags struct {
 func (p *placeFlags) add(c *cobra.Command) {
 	f := c.Flags()
 	f.StringVar(&p.name, "name", "", "name of this machine (default: its host name)")
-	f.StringVar(&p.listen, "listen", "", "address to listen on (default 0.0.0.0:7268: all, IPv6 as well)")
-	f.StringVar(&p.advertise, "advertise", "", "address at which the others reach this machine (default: that of the default route, or of the way to the colony; of join also: seen, the one from which the colony sees it come)")
+	f.StringVar(&p.listen, "listen", "", "address to listen on (default 0.0.0.0:7268: all IPv4 and IPv6 addresses)")
+	f.StringVar(&p.advertise, "advertise", "", "address that other machines connect to (default: detected from the route); with join, "+
+		"\"seen\" uses the address that the colony sees")
 	f.StringVar(&p.zone, "zone", "", "zone of this machine: copies go to different zones first")
 	f.StringVar(&p.capacity, "capacity", "", "how much of the disk to share, such as 20GiB (default: all but a reserve; 0: only mount)")
 	f.StringVar(&p.memory, "memory", "", "memory cap, such as 96MiB (default: 20 % of RAM, at least 96 MiB)")
@@ -53,9 +54,9 @@ func (p *placeFlags) place(dir string) (node.Place, error) {
 func newInit(o *options) *cobra.Command {
 	var flags placeFlags
 	c := &cobra.Command{
-		Use: "init", Short: "Begin a colony with this machine", Args: cobra.NoArgs,
-		Long: "Makes the first machine of a colony, and prints the line with which the next one joins. The line works for a day;\n" +
-			"honeyant token create prints another one.",
+		Use: "init", Short: "Create a colony on this machine", Args: cobra.NoArgs,
+		Long: "Creates a colony and prints the command that joins the next machine. That command is valid " +
+			"for a day; `honeyant token create` prints a new one.",
 		Example: "  honeyant init --capacity 20GiB\n  honeyant serve        # or, where systemd runs: systemctl enable --now honeyant",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			place, err := flags.place(o.dir)
@@ -83,15 +84,15 @@ func newJoin(o *options) *cobra.Command {
 	var token string
 	c := &cobra.Command{
 		Use: "join HOST:PORT", Short: "Add this machine to a colony", Args: cobra.ExactArgs(1),
-		Long: "Joins the colony that a machine at HOST:PORT belongs to. honeyant token create, run on any machine of the colony, prints\n" +
-			"the whole line. The token also proves that the colony is the right one.",
+		Long: "Joins the colony of the machine at HOST:PORT. Run `honeyant token create` on any member to " +
+			"get the full command. The token also authenticates the colony.",
 		Example: "  honeyant join 10.0.0.1:7268 --token hat1-...\n  honeyant serve        # or, where systemd runs: systemctl enable --now honeyant",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if token == "" {
-				return command.Usagef("say --token; `honeyant token create` on a machine of the colony prints one")
+				return command.Usagef("--token is required; run `honeyant token create` on a machine of the colony")
 			}
 			if token == "-" {
-				text, err := io.ReadAll(io.LimitReader(os.Stdin, 4096))
+				text, err := command.Input(func() ([]byte, error) { return io.ReadAll(io.LimitReader(os.Stdin, 4096)) })
 				if err != nil {
 					return err
 				}
@@ -118,7 +119,7 @@ func newJoin(o *options) *cobra.Command {
 			return nil
 		},
 	}
-	c.Flags().StringVar(&token, "token", "", "token from the colony; - reads it from standard input, where nobody sees it (ps shows everybody what is typed here)")
+	c.Flags().StringVar(&token, "token", "", "join token; - reads it from standard input, which keeps it out of the process list")
 	flags.add(c)
 	return c
 }

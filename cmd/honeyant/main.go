@@ -46,7 +46,11 @@ func newRoot() *cobra.Command {
 	root := &cobra.Command{
 		Use:   "honeyant",
 		Short: "Join a handful of machines into one shared disk",
-		Long:  "Honeyant turns a handful of machines into one colony: every machine shares its disk with\nevery other, all of them mount one POSIX file system, and nothing is lost when one dies.\n\nStart with: honeyant demo (everything on this machine), or honeyant init (the real thing).",
+		Long: "Honeyant joins a few machines into a colony. Each shares its disk, all mount one POSIX file " +
+			"system, and files survive the loss of a machine.\n\n" +
+			"To get started:\n" +
+			"  honeyant demo   try it on this machine\n" +
+			"  honeyant init   create a real colony",
 	}
 	dir := os.Getenv("HONEYANT_DIR")
 	if dir == "" {
@@ -58,7 +62,7 @@ func newRoot() *cobra.Command {
 	bench.AddCommand(newBenchReport(o), newBenchCompare(o), newBenchHistory(o))
 	command.AddGroups(root,
 		command.Group{Title: "Begin", Commands: []*cobra.Command{newDemo(o), newUp(o), newDoctor(o), newInit(o), newJoin(o), newServe(o), newMount(o), newUmount(o)}},
-		command.Group{Title: "See how it is", Commands: []*cobra.Command{newStatus(o), newDashboard(o), newAlerts(o), newWhy(o), newFsck(o), newScrub(o)}},
+		command.Group{Title: "Monitor", Commands: []*cobra.Command{newStatus(o), newDashboard(o), newAlerts(o), newWhy(o), newFsck(o), newScrub(o)}},
 		command.Group{Title: "Files", Commands: []*cobra.Command{newCp(o), newSnapshot(o), newRestore(o), newPolicy(o), newGateway(o)}},
 		command.Group{Title: "Machines", Commands: []*cobra.Command{newNode(o), newUpgrade(o), newDown(o), newToken(o), newStore(o), newVolume(o), newWorker(o), newBackup(o)}},
 		command.Group{Title: "Measure and pay", Commands: []*cobra.Command{bench, newPrice(o), newPlan(o), newVM(o)}},

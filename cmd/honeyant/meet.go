@@ -13,8 +13,8 @@ import (
 func nodeMeet(o *options) *cobra.Command {
 	return &cobra.Command{
 		Use: "meet HOST[:PORT]", Short: "Tell this machine the new address of another one", Args: cobra.ExactArgs(1),
-		Long: "Machines find each other again by themselves as long as one of them is where it was. When all got new addresses\n" +
-			"at the same time, name one machine to each of the others; they tell each other the rest.",
+		Long: "Machines find each other automatically as long as one keeps its address. If all addresses " +
+			"changed at once, run this on each machine with the address of one member.",
 		Example: "  honeyant node meet 10.0.0.7",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			var met node.MeetReply
@@ -24,7 +24,7 @@ func nodeMeet(o *options) *cobra.Command {
 			if o.json {
 				return command.PrintJSON(os.Stdout, met)
 			}
-			fmt.Printf("%s (%s) is there, and knows now where this machine is.\n", met.Node, met.Name)
+			fmt.Printf("Reached %s (%s). It now knows this machine's address.\n", met.Node, met.Name)
 			return nil
 		},
 	}

@@ -24,16 +24,16 @@ func newMount(o *options) *cobra.Command {
 	var allow fuse.Allow
 	c := &cobra.Command{
 		Use: "mount [VOLUME] PATH", Short: "Mount the colony's files at a directory", Args: cobra.MaximumNArgs(2),
-		Long: `The daemon mounts the volume (default: main), makes the directory if only that is missing, and mounts again when it
-restarts, until ` + "`honeyant umount`" + `. Programs wait while it restarts. While it is away for good they get errors at PATH, and cannot
-write to the disk below.
-
-With --wait nothing new is mounted: the command ends when PATH, or everything that is to be mounted, is there. For a
-systemd unit that needs the colony: Requires= and After=honeyant-mount@srv-colony.service, for /srv/colony.`,
+		Long: "Mounts a volume (default: main), creating the last directory of PATH if needed. The daemon " +
+			"restores the mount after each restart, until " + "`honeyant umount`" + ". Programs wait during a restart. While the daemon is stopped they get errors and cannot " +
+			"write to the disk underneath.\n\n" +
+			"--wait mounts nothing: it returns once PATH, or every configured mount, is ready. To make a " +
+			"systemd unit wait for /srv/colony, set Requires= and After= to " +
+			"honeyant-mount@srv-colony.service.",
 		Example: "  honeyant mount /srv/colony\n  honeyant mount --fuse-transport dev /srv/colony\n  honeyant mount --wait /srv/colony && start-the-program",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 0 && !wait {
-				return command.Usagef("which directory? honeyant mount PATH")
+				return command.Usagef("a directory is required: honeyant mount PATH")
 			}
 			volume, path := "main", ""
 			if len(args) == 2 {
@@ -49,7 +49,7 @@ systemd unit that needs the colony: Requires= and After=honeyant-mount@srv-colon
 				return awaitMount(cmd.Context(), o.client(), path)
 			}
 			if _, err := fuse.ParseTransport(transport); err != nil {
-				return command.Usagef("--fuse-transport: %q is no transport: say auto, uring or dev", transport)
+				return command.Usagef("--fuse-transport: %q is not a transport; use auto, uring or dev", transport)
 			}
 			if text := fuse.OldKernel(); text != "" {
 				fmt.Fprintln(os.Stderr, "WARNING: "+text)
@@ -57,11 +57,12 @@ systemd unit that needs the colony: Requires= and After=honeyant-mount@srv-colon
 			return o.client().Call(cmd.Context(), "mount", node.MountRequest{Volume: volume, Path: path, Once: once, FUSETransport: transport, Allow: allow}, nil)
 		},
 	}
-	c.Flags().StringVar(&transport, "fuse-transport", "", "how file calls reach the daemon: dev (/dev/fuse), uring (io_uring, Linux 6.14: quicker, but ends with\nthe daemon), or auto (default: fuse_transport in honeyant.toml, which is auto)")
-	c.Flags().BoolVar(&once, "once", false, "do not mount it again when the daemon restarts, nor keep programs out until then")
-	c.Flags().BoolVar(&allow.SetUID, "suid", false, "let setuid programs run as their owner, for directories that chroot enters; only where all members are trusted")
-	c.Flags().BoolVar(&allow.Devices, "dev", false, "let programs open device files, likewise")
-	c.Flags().BoolVar(&wait, "wait", false, "only wait until it is mounted, also while the daemon is not there yet")
+	c.Flags().StringVar(&transport, "fuse-transport", "", "dev (/dev/fuse), uring (io_uring, Linux 6.14; faster, but does not survive a daemon "+
+		"restart) or auto (default: fuse_transport in honeyant.toml)")
+	c.Flags().BoolVar(&once, "once", false, "do not restore or guard the mount after the daemon stops")
+	c.Flags().BoolVar(&allow.SetUID, "suid", false, "honour setuid bits, for chroots; use only if all members are trusted")
+	c.Flags().BoolVar(&allow.Devices, "dev", false, "allow device files; use only if all members are trusted")
+	c.Flags().BoolVar(&wait, "wait", false, "wait until the mount is ready, even if the daemon has not started")
 	return c
 }
 
@@ -69,7 +70,7 @@ systemd unit that needs the colony: Requires= and After=honeyant-mount@srv-colon
 // is not the working directory.
 func pointArg(word string) (string, error) {
 	if word == "" {
-		return "", command.Usagef("which directory? the word for it is empty")
+		return "", command.Usagef("the directory name is empty")
 	}
 	return filepath.Abs(word)
 }
@@ -97,7 +98,7 @@ func awaitMount(ctx context.Context, daemon *admin.Client, path string) error {
 		case path == "" || slices.Contains(s.Mounted, path):
 			return nil
 		default:
-			return command.Usagef("nobody has asked for a mount at %s: honeyant mount %s", path, path)
+			return command.Usagef("no mount is configured at %s; run: honeyant mount %s", path, path)
 		}
 		if why != said {
 			fmt.Fprintln(os.Stderr, "waiting:", why)
@@ -113,9 +114,9 @@ func awaitMount(ctx context.Context, daemon *admin.Client, path string) error {
 
 func newUmount(o *options) *cobra.Command {
 	return &cobra.Command{
-		Use: "umount PATH", Short: "Unmount a directory for good", Args: cobra.ExactArgs(1),
-		Long: `Writes out what the mount holds, unmounts it for good, and leaves the directory as it was before the mount. Programs that
-still have files open there keep working on what they have until they close it. Works without the daemon too.`,
+		Use: "umount PATH", Short: "Unmount a directory permanently", Args: cobra.ExactArgs(1),
+		Long: "Flushes pending writes, unmounts the directory and forgets the mount. Programs can use " +
+			"their open files until they close them. Also works without the daemon.",
 		Example: "  honeyant umount /srv/colony",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			path, err := pointArg(args[0])
@@ -128,7 +129,7 @@ still have files open there keep working on what they have until they close it. 
 			}
 			remembered, forget := node.ForgetMount(o.dir, path)
 			if err := fuse.Unmount(cmd.Context(), path); err != nil && !(remembered && errors.Is(err, honeyant.NotExist)) {
-				return fmt.Errorf("no daemon answers, and unmounting it without one did not work either: %w", err)
+				return fmt.Errorf("the daemon does not answer, and unmounting directly failed: %w", err)
 			}
 			if forget != nil {
 				fmt.Fprintln(os.Stderr, "honeyant: unmounted, but the daemon will mount it again when it starts:", honeyant.Plain(forget))

@@ -65,8 +65,9 @@ func nodeDrain(o *options) *cobra.Command {
 	var yes, undo, noWait bool
 	c := &cobra.Command{
 		Use: "drain NODE", Short: "Move all data off a machine", Args: cobra.ExactArgs(1),
-		Long: "Copies everything that the machine holds to the others, reads the copies back, and only then deletes it there. At the end it\n" +
-			"says whether the machine may go. The work goes on if you interrupt the command; --undo ends it.",
+		Long: "Copies the machine's data to the others, verifies the copies, and then deletes the " +
+			"originals. Reports whether the machine can be removed. The drain continues if you interrupt " +
+			"the command; --undo cancels it.",
 		Example: "  honeyant node drain n3\n  honeyant node drain n3 --undo",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if !undo {
@@ -85,8 +86,8 @@ func nodeDrain(o *options) *cobra.Command {
 		},
 	}
 	c.Flags().BoolVar(&yes, "yes", false, "do not ask")
-	c.Flags().BoolVar(&undo, "undo", false, "take new data again")
-	c.Flags().BoolVar(&noWait, "no-wait", false, "return at once; node show tells how far it is")
+	c.Flags().BoolVar(&undo, "undo", false, "cancel the drain and accept new data again")
+	c.Flags().BoolVar(&noWait, "no-wait", false, "return immediately; node show reports the progress")
 	return c
 }
 
@@ -123,11 +124,12 @@ func drained(ctx context.Context, o *options, target string, say io.Writer, pati
 			left, moved = p.Left, time.Now()
 		}
 		if patience > 0 && time.Since(moved) > patience {
-			return p, fmt.Errorf("%s holds what cannot be moved. Let another machine join, make room, or keep fewer copies (honeyant policy set PATH copies=1), and say this again. To use it again: honeyant node drain %s --undo", target, target)
+			return p, fmt.Errorf("%s holds data that cannot be moved. Add a machine, free space, or keep fewer copies "+
+				"(honeyant policy set PATH copies=1), then retry. To cancel: honeyant node drain %s --undo", target, target)
 		}
 		select {
 		case <-ctx.Done():
-			return p, fmt.Errorf("no longer waiting; the drain goes on (honeyant node drain %s --undo stops it)", target)
+			return p, fmt.Errorf("stopped waiting; the drain continues (honeyant node drain %s --undo cancels it)", target)
 		case <-time.After(time.Second):
 		}
 	}
@@ -136,12 +138,12 @@ func drained(ctx context.Context, o *options, target string, say io.Writer, pati
 func nodeRemove(o *options) *cobra.Command {
 	var yes, force bool
 	c := &cobra.Command{
-		Use: "remove NODE", Short: "Remove a machine from the colony for good", Args: cobra.ExactArgs(1),
-		Long: "The others refuse the machine from now on, and make new copies of what it held. Drain it first. A machine that has the last\n" +
-			"copy of something is removed with --force only, and that is then lost.",
+		Use: "remove NODE", Short: "Remove a machine from the colony permanently", Args: cobra.ExactArgs(1),
+		Long: "Locks the machine out and recreates its copies elsewhere. Drain it first. Removing a " +
+			"machine that holds the last copy of any data requires --force and loses that data.",
 		Example: "  honeyant node drain n3 && honeyant node remove n3",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			plan := fmt.Sprintf("%s will be locked out for ever. Its certificate will never be accepted again.", args[0])
+			plan := fmt.Sprintf("%s will be locked out permanently. Its certificate will never be accepted again.", args[0])
 			if force {
 				plan += "\nWith --force: chunks whose only copy is there are LOST."
 			}
@@ -152,7 +154,7 @@ func nodeRemove(o *options) *cobra.Command {
 		},
 	}
 	c.Flags().BoolVar(&yes, "yes", false, "do not ask")
-	c.Flags().BoolVar(&force, "force", false, "even if it holds the last copy of something")
+	c.Flags().BoolVar(&force, "force", false, "remove it even if it holds the last copy of some data")
 	return c
 }
 
@@ -160,12 +162,12 @@ func nodeLabel(o *options) *cobra.Command {
 	var name, zone string
 	c := &cobra.Command{
 		Use: "label NODE", Short: "Set a machine's name or zone", Args: cobra.ExactArgs(1),
-		Long: "Machines of one zone may fail together: they stand in one house, or at one provider. The copies of a file go to\n" +
-			"different zones first.",
+		Long: "A zone is a group of machines that may fail together, such as those in one building or at " +
+			"one provider. Copies of a file go to different zones first.",
 		Example: "  honeyant node label n2 --name attic --zone home",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if name == "" && zone == "" {
-				return command.Usagef("say --name or --zone")
+				return command.Usagef("--name or --zone is required")
 			}
 			if err := o.client().Call(cmd.Context(), "node.label", node.LabelRequest{Node: args[0], Name: name, Zone: zone}, nil); err != nil {
 				return err
@@ -189,10 +191,11 @@ func stopFirst(err error) error {
 func nodePromote(o *options) *cobra.Command {
 	var yes bool
 	c := &cobra.Command{
-		Use: "promote", Short: "Bring the colony up again when most machines are lost for good", Args: cobra.NoArgs,
-		Long: "For a colony that has lost half or more of the machines that keep its metadata: above all the second of two. Run it on\n" +
-			"a machine that is left, with its daemon stopped. What the lost machines alone knew is lost, and they are refused if they\n" +
-			"come back with their old files.",
+		Use: "promote", Short: "Recover the colony after losing most of its voters", Args: cobra.NoArgs,
+		Long: "Use this when half or more of the machines that keep the metadata are permanently lost, for " +
+			"example one of two. Run it on a surviving machine with its daemon stopped.\n\n" +
+			"Changes known only to the lost machines are lost. Those machines are refused if they return " +
+			"with their old state.",
 		Example: "  systemctl stop honeyant\n  honeyant node promote\n  systemctl start honeyant",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			facts, err := node.InspectPromotion(o.dir, node.Parts{})

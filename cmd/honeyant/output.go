@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bufio"
 	"fmt"
 	"os"
 	"strings"
@@ -49,10 +48,10 @@ func confirm(plan string, yes bool) error {
 		return nil
 	}
 	if !command.IsTerminal(os.Stdin) {
-		return command.Usagef("not done: add --yes to go ahead without being asked")
+		return command.Usagef("nothing was changed; add --yes to confirm")
 	}
 	fmt.Fprint(os.Stderr, "Go ahead? [y/N] ")
-	line, err := bufio.NewReader(os.Stdin).ReadString('\n')
+	line, err := command.ReadLine(os.Stdin)
 	if answer := strings.ToLower(strings.TrimSpace(line)); err != nil || answer != "y" && answer != "yes" {
 		return command.Usagef("not done")
 	}

@@ -39,12 +39,12 @@ func newPlan(o *options) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "plan",
 		Short: "Recommend which machines to buy, keep or drop",
-		Long: "Without a flag it looks at this colony and proposes one change: keep all machines, give one up, replace one or add\n" +
-			"one, with what that saves and what the death of a machine would then cost. --explain adds the tables.\n" +
-			"With flags, and where no colony answers, it compares all ways to use machines: how much fits, how fast it is, what it\n" +
-			"survives and costs. The machines are those that were measured, or --fleet; with --gb and --nodes alone the\n" +
-			"cheapest of the price table. What was not measured is assumed and listed.\n" +
-			"Exit code 2 for an impossible plan or a bad table.",
+		Long: "Without flags, proposes one change to this colony: keep, drop, replace or add a machine. " +
+			"Shows the monthly saving and the effect of a machine failure. --explain adds the tables.\n\n" +
+			"With flags, or without a colony, compares layouts by capacity, speed, fault tolerance and " +
+			"cost. It uses the measured machines or --fleet. With only --gb and --nodes, it picks the " +
+			"cheapest plans. Assumed figures are listed.\n\n" +
+			"Exits with 2 for an impossible plan or an invalid table.",
 		Example: "  honeyant plan                                     # what to do with this colony\n" +
 			"  honeyant plan --gb 200 --nodes 10                 # equal workers or one honeypot: both totals\n" +
 			"  honeyant plan --fleet 3xlightsail/nano --add 3×lightsail/nano\n" +
@@ -57,22 +57,22 @@ func newPlan(o *options) *cobra.Command {
 	}
 	p.price.flags(c)
 	f := c.Flags()
-	command.GigabytesVar(f, &p.gb, "gb", "files that must fit: GB, or a size such as 2TB")
+	command.GigabytesVar(f, &p.gb, "gb", "amount of data to store, in GB or with a unit (2TB)")
 	f.IntVar(&p.nodes, "nodes", 0, "how many machines")
 	f.StringVar(&p.plan, "plan", "", "plan of the machines for --nodes, such as lightsail/nano")
 	f.StringVar(&p.fleet, "fleet", "", "machines by plan, such as 3×lightsail/nano,lightsail/large")
-	f.StringVar(&p.given, "machines", "", "machines with figures of your own (CSV; doc/advice.md lists the columns)")
-	f.StringVar(&p.provider, "provider", "", "look only at this provider's plans")
+	f.StringVar(&p.given, "machines", "", "CSV file of your machines (doc/advice.md lists the columns)")
+	f.StringVar(&p.provider, "provider", "", "consider only this provider's plans")
 	f.IntVar(&p.copies, "copies", 0, "full copies of each file (default 2)")
-	f.StringVar(&p.ec, "ec", "", "look at an erasure code too, such as 4+2 (not built yet)")
-	f.StringVar(&p.bucket, "bucket", "", "look at this bucket too, such as backblaze/b2 (not built yet)")
+	f.StringVar(&p.ec, "ec", "", "also estimate an erasure code, such as 4+2 (not built yet)")
+	f.StringVar(&p.bucket, "bucket", "", "also estimate a bucket, such as backblaze/b2 (not built yet)")
 	f.StringArrayVar(&p.add, "add", nil, "what if: more machines, such as 3×lightsail/nano")
 	f.StringArrayVar(&p.remove, "remove", nil, "what if: without these machines, by name")
 	f.StringArrayVar(&p.replace, "replace", nil, "what if: NAMES=PLANS, such as n1,n2,n3=lightsail/large")
-	f.StringVar(&p.vmLoss, "vm-loss", "2%", "chance that a machine and its disk are lost for good within a year")
+	f.StringVar(&p.vmLoss, "vm-loss", "2%", "yearly probability of losing a machine and its disk")
 	f.StringVar(&p.history, "history", "", "history of measurements (default: this machine's)")
-	f.BoolVar(&p.sample, "sample", false, "with the sample figures of 2020")
-	f.BoolVar(&p.explain, "explain", false, "also the tables, and the arithmetic of every way")
+	f.BoolVar(&p.sample, "sample", false, "use the sample figures of 2020")
+	f.BoolVar(&p.explain, "explain", false, "show the tables and calculations")
 	return c
 }
 
@@ -159,11 +159,11 @@ func (p *planOptions) prepare() error {
 	case p.gb < 0 || p.nodes < 0 || p.copies < 0:
 		return command.Usagef("--gb, --nodes and --copies cannot be negative")
 	case p.nodes > 0 && p.gb == 0 && p.plan == "" && p.fleet == "":
-		return command.Usagef("%d machines of which plan (--plan), or for how much data (--gb)?", p.nodes)
+		return command.Usagef("--nodes %d needs --plan or --gb", p.nodes)
 	case p.nodes > 0 && (p.fleet != "" || p.given != ""), p.fleet != "" && p.given != "":
-		return command.Usagef("only one of --fleet, --machines and --nodes says which machines there are")
+		return command.Usagef("use only one of --fleet, --machines and --nodes")
 	case p.nodes == 0 && p.plan != "":
-		return command.Usagef("how many of %s? Say --nodes, or --fleet 3×%s", p.plan, p.plan)
+		return command.Usagef("how many of %s? Use --nodes, or --fleet 3×%s", p.plan, p.plan)
 	}
 	p.wish = advice.Wish{GB: p.gb, Copies: p.copies}
 	if p.ec != "" {
@@ -171,7 +171,7 @@ func (p *planOptions) prepare() error {
 		p.wish.K, _ = strconv.Atoi(k)
 		p.wish.M, _ = strconv.Atoi(m)
 		if !ok || p.wish.K < 1 || p.wish.M < 1 {
-			return command.Usagef("--ec is written 4+2, not %q", p.ec)
+			return command.Usagef("--ec must look like 4+2, not %q", p.ec)
 		}
 	}
 	if p.bucket != "" {
@@ -180,7 +180,7 @@ func (p *planOptions) prepare() error {
 			return err
 		}
 		if offer.Kind != advice.KindBucket {
-			return command.Usagef("%s is no bucket; honeyant price --kind bucket lists some", offer.Name())
+			return command.Usagef("%s is not a bucket; honeyant price --kind bucket lists some", offer.Name())
 		}
 		p.wish.Bucket = advice.BucketOf(offer)
 	}
@@ -195,7 +195,7 @@ func parseShare(text string) (float64, error) {
 		v /= 100
 	}
 	if err != nil || !(v >= 0 && v < 1) {
-		return 0, fmt.Errorf("%q is no share: write 2%% or 0.02", text)
+		return 0, fmt.Errorf("%q is not a probability: write 2%% or 0.02", text)
 	}
 	return v, nil
 }

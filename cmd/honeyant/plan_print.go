@@ -82,7 +82,7 @@ func (p *planOptions) showWays(w io.Writer, ways []*advice.Outcome, r advice.Rec
 			fmt.Sprint(o.Risk.Tolerates), advice.Probability(o.Risk.EitherYear)})
 	}
 	command.PrintTable(w, []string{"way", "a month", "a GB", "keeps", "GB fit", "write MB/s", "read MB/s", "files/s", "survives", "loss a year"}, rows, "loss a year", "files/s", "a GB", "keeps", "read MB/s")
-	fmt.Fprintln(w, "MB/s: one machine alone / all at work. files/s: of 4 KiB, one machine alone in a directory / several in it. survives: so many lost machines at once.")
+	fmt.Fprintln(w, "MB/s: one machine / all machines. files/s: 4 KiB files, private / shared directory. survives: simultaneous machine failures.")
 	p.showCredits(w, ways)
 	for _, o := range ways {
 		if o.NotBuilt != "" {
@@ -115,7 +115,9 @@ func (p *planOptions) showWays(w io.Writer, ways []*advice.Outcome, r advice.Rec
 	if len(ways) > 0 && len(ways[0].Assumed) > 0 {
 		fmt.Fprintf(w, "\nAssumed, because nothing was measured (honeyant bench does it): %s.\n", strings.Join(ways[0].Assumed, "; "))
 	}
-	fmt.Fprintf(w, "Assumed: a machine is lost for good with %.2g %% a year. What hits all at once (provider, region, a wrong command) is not in these chances: keep a backup elsewhere.\n", 100*p.setting.Hazards.LossPerYear)
+	fmt.Fprintf(w, "Assumed: each machine has a %.2g %% chance of permanent failure per year. This excludes "+
+		"events that hit all machines (provider, region, a wrong command), so keep a backup "+
+		"elsewhere.\n", 100*p.setting.Hazards.LossPerYear)
 }
 
 // sameMade tells that all ways use the same machines.

@@ -16,15 +16,15 @@ import (
 
 func newPolicy(o *options) *cobra.Command {
 	c := &cobra.Command{Use: "policy", Short: "Set how many copies a directory has, and where",
-		Long: "Each file has copies on different machines: two, unless a policy says otherwise. A policy belongs to a directory and holds\n" +
-			"for everything below it that has none of its own."}
+		Long: "By default each file is stored on two machines. A policy changes that for a directory and " +
+			"everything below it that has no policy of its own."}
 	c.AddCommand(policyGet(o), policySet(o), policyRemove(o))
 	return c
 }
 
 func policyGet(o *options) *cobra.Command {
 	return &cobra.Command{
-		Use: "get PATH", Short: "Show the policy that holds at a path", Args: cobra.ExactArgs(1),
+		Use: "get PATH", Short: "Show the policy that applies to a path", Args: cobra.ExactArgs(1),
 		Example: "  honeyant policy get /srv/colony/photos",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			path, err := filepath.Abs(args[0])
@@ -66,13 +66,15 @@ func (o *options) showPolicy(p *admin.PolicyStatus) error {
 func policySet(o *options) *cobra.Command {
 	return &cobra.Command{
 		Use: "set PATH KEY=VALUE...", Short: "Change the policy of a directory", Args: cobra.MinimumNArgs(2),
-		Long: "  copies=2           full copies on different machines, 1 to 8, or auto. There are never more than machines that store\n" +
-			"  min_copies=1       so many must be written before a program goes on, or auto\n" +
-			"  placement=spread   on all machines, in different zones first\n" +
-			"  placement=local    the first copy on the machine that writes\n" +
-			"  placement=pinned:s1,s2   only on these stores (honeyant store ls)\n" +
-			"\n" +
-			"What is not named stays as it is. New files follow at once; what is there already is moved in the background.",
+		Long: "Settings:\n" +
+			"  copies=2                full copies on different machines: 1 to 8, or auto; limited by " +
+			"the number of machines with a store\n" +
+			"  min_copies=1            copies required for a write to succeed, or auto\n" +
+			"  placement=spread        use all machines, different zones first\n" +
+			"  placement=local         put the first copy on the machine that writes\n" +
+			"  placement=pinned:s1,s2  use only these stores (honeyant store ls)\n\n" +
+			"Other settings stay unchanged. New files follow the policy at once. Existing data is moved " +
+			"in the background.",
 		Example: "  honeyant policy set /srv/colony/photos copies=3\n  honeyant policy set /srv/colony placement=pinned:s1,s2",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			path, err := filepath.Abs(args[0])
@@ -97,7 +99,7 @@ func policySet(o *options) *cobra.Command {
 
 func policyRemove(o *options) *cobra.Command {
 	return &cobra.Command{
-		Use: "rm PATH", Short: "Remove a directory's policy, so that its parent's holds", Args: cobra.ExactArgs(1),
+		Use: "rm PATH", Short: "Remove a directory's policy and inherit its parent's", Args: cobra.ExactArgs(1),
 		Example: "  honeyant policy rm /srv/colony/photos",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			path, err := filepath.Abs(args[0])

@@ -24,11 +24,11 @@ type priceOptions struct {
 }
 
 func (p *priceOptions) flags(c *cobra.Command) {
-	c.Flags().StringVar(&p.prices, "prices", "", "price table of your own (CSV); its rows go over the built-in ones")
-	c.Flags().StringVar(&p.rates, "rates", "", "currency rates of your own (CSV)")
+	c.Flags().StringVar(&p.prices, "prices", "", "CSV file of prices that override the built-in ones")
+	c.Flags().StringVar(&p.rates, "rates", "", "CSV file of exchange rates")
 	c.Flags().StringVar(&p.currency, "currency", "", "print money in this currency (USD, EUR, JPY ...)")
-	c.Flags().StringVar(&p.unit, "unit", "money", "money, or vm-month: how many months of the machine --vm that is")
-	c.Flags().StringVar(&p.vm, "vm", "seed2020/lightsail", "the machine of --unit vm-month")
+	c.Flags().StringVar(&p.unit, "unit", "money", "money, or vm-month to express costs in months of the --vm plan")
+	c.Flags().StringVar(&p.vm, "vm", "seed2020/lightsail", "reference plan for --unit vm-month")
 }
 
 // load reads the table: the files named, or prices.csv and rates.csv in the node's directory if
@@ -62,11 +62,11 @@ func (p *priceOptions) load(o *options) (*advice.Table, advice.Unit, error) {
 			return nil, unit, err
 		}
 		if vm.Monthly.Amount <= 0 {
-			return nil, unit, command.Usagef("%s costs nothing: it is no unit", vm.Name())
+			return nil, unit, command.Usagef("%s is free, so it cannot be the unit", vm.Name())
 		}
 		unit.Month = vm.Monthly
 	default:
-		return nil, unit, command.Usagef("--unit is money or vm-month, not %q", p.unit)
+		return nil, unit, command.Usagef("--unit must be money or vm-month, not %q", p.unit)
 	}
 	return table, unit, nil
 }
@@ -93,11 +93,13 @@ func newPrice(o *options) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "price [WORD]",
 		Short: "List prices of machines, disks and buckets",
-		Long: "Lists the price table: built in, old by nature, and yours to edit. Rows of a file given with --prices, or of\n" +
-			"prices.csv in the node's directory, replace built-in rows of the same provider and plan and add others.\n" +
-			"An empty cell keeps the built-in value. Files of any spreadsheet are read. --rates takes the columns currency,\n" +
-			"usd (what one unit is worth in US dollars), as_of and source.\n" +
-			"WORD keeps the rows that contain it. Exit code 2 for a table that cannot be read.",
+		Long: "Lists the price table. WORD filters the rows. Built-in prices may be out of date.\n\n" +
+			"To use your own, pass --prices or put prices.csv in the node directory. Rows with the same " +
+			"provider and plan replace built-in rows; other rows are added. An empty cell keeps the " +
+			"built-in value. CSV from any spreadsheet works.\n\n" +
+			"--rates takes the columns currency, usd (the value of one unit in US dollars), as_of and " +
+			"source.\n\n" +
+			"Exits with 2 if a table cannot be read.",
 		Example: "  honeyant price --sort gb\n  honeyant price lightsail --currency JPY\n  honeyant price --unit vm-month\n  honeyant price --export > prices.csv      # edit it, then: honeyant price --prices prices.csv\n  honeyant price --sort score               # by what was measured\n  honeyant price --old                      # which prices to look up again",
 		Args:    cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -133,10 +135,10 @@ func newPrice(o *options) *cobra.Command {
 		},
 	}
 	p.flags(c)
-	c.Flags().StringVar(&sortBy, "sort", "price", "price, gb (price of a GB), memory (price of a GB of memory), score (measured speed per money), name")
+	c.Flags().StringVar(&sortBy, "sort", "price", "sort by price, gb (price per GB), memory (price per GB of memory), score (speed for the price) or name")
 	c.Flags().StringVar(&kind, "kind", "all", "vm, block, bucket or all")
 	c.Flags().StringVar(&history, "history", "", "history of measurements (default: bench in the node's directory)")
-	c.Flags().BoolVar(&old, "old", false, "only prices that are older than half a year: look them up again")
+	c.Flags().BoolVar(&old, "old", false, "list only prices older than half a year")
 	c.Flags().BoolVar(&export, "export", false, "print the built-in table as a file to edit")
 	return c
 }
@@ -216,7 +218,7 @@ func sortPrices(rows []priceRow, by string) error {
 	}
 	key, ok := keys[by]
 	if !ok {
-		return command.Usagef("--sort is price, gb, memory, score or name, not %q", by)
+		return command.Usagef("--sort must be price, gb, memory, score or name, not %q", by)
 	}
 	slices.SortStableFunc(rows, func(a, b priceRow) int {
 		switch x, y := key(a), key(b); {
@@ -285,5 +287,5 @@ func showPrices(w io.Writer, rows []priceRow, months bool, unit advice.Unit) {
 			}
 		}
 	}
-	fmt.Fprintln(w, "† not orderable now. Before tax; as old as the date says: check before you buy.")
+	fmt.Fprintln(w, "† not orderable now. Prices exclude tax and may have changed.")
 }

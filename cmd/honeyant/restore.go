@@ -22,10 +22,16 @@ func newRestore(o *options) *cobra.Command {
 	var yes bool
 	c := &cobra.Command{
 		Use: "restore PATH@WHEN", Short: "Restore a file or directory from a snapshot", Args: cobra.ExactArgs(1),
-		Long: "PATH need not exist any more. WHEN is the name of a snapshot, yesterday, a date (2026-12-17: as it was at the end of that day),\n" +
-			"a time (2026-12-17T15:00), how long ago (2h, 3d), or latest. It takes the newest snapshot from before then that has PATH.\n" +
-			"Nothing is overwritten: what is there stays, and the old state comes beside it as PATH@SNAPSHOT, or where --to says. With --yes\n" +
-			"it takes the place of what is there in one step, and a snapshot of what was there is kept.",
+		Long: "Restores PATH from the newest snapshot before WHEN that contains it. PATH may have been " +
+			"deleted. WHEN can be:\n" +
+			"  NAME              a snapshot\n" +
+			"  latest            the newest snapshot\n" +
+			"  yesterday         the end of yesterday\n" +
+			"  2026-12-17        the end of that day\n" +
+			"  2026-12-17T15:00  that time\n" +
+			"  2h, 3d            that long ago\n\n" +
+			"If PATH exists, the old version is written to PATH@SNAPSHOT or to --to. With --yes it " +
+			"replaces PATH atomically, and the replaced version is kept in a snapshot.",
 		Example: "  honeyant restore /srv/colony/photos@yesterday\n  honeyant restore report.odt@2h --yes\n  honeyant restore photos/2026@daily-2026-12-18 --to /srv/colony/rescued",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			w, err := parseWanted(args[0], time.Now())
@@ -61,8 +67,8 @@ func newRestore(o *options) *cobra.Command {
 			return nil
 		},
 	}
-	c.Flags().StringVar(&to, "to", "", "where it goes: a new name, or a directory")
-	c.Flags().BoolVar(&yes, "yes", false, "replace what is there; a snapshot of that is made")
+	c.Flags().StringVar(&to, "to", "", "destination: a new name or a directory")
+	c.Flags().BoolVar(&yes, "yes", false, "replace the current version after taking a snapshot of it")
 	return c
 }
 
@@ -76,9 +82,9 @@ func printRestored(r *node.RestoreReply, wanted string) {
 	}
 	switch {
 	case r.Before != "":
-		fmt.Printf("What was there before is in snapshot %s.\n", r.Before)
+		fmt.Printf("The replaced version is in snapshot %s.\n", r.Before)
 	case at == wanted+"@"+r.Snapshot:
-		fmt.Printf("What is there now was left alone; to replace it: honeyant restore %s@%s --yes\n", wanted, r.Snapshot)
+		fmt.Printf("The current version is unchanged. To replace it: honeyant restore %s@%s --yes\n", wanted, r.Snapshot)
 	}
 }
 
@@ -90,7 +96,7 @@ const dayEnds = 15 * time.Minute
 func parseWanted(text string, now time.Time) (w snapshot.Wanted, err error) {
 	at := strings.LastIndexByte(text, '@')
 	if at < 0 || at == len(text)-1 {
-		return w, command.Usagef("as of when? honeyant restore %s@yesterday, or @2h, @2026-12-17, or the name of a snapshot (honeyant snapshot ls)", strings.TrimSuffix(text, "@"))
+		return w, command.Usagef("a time is required: honeyant restore %s@yesterday, or @2h, @2026-12-17, or a snapshot name (honeyant snapshot ls)", strings.TrimSuffix(text, "@"))
 	}
 	if w.Path, err = filepath.Abs(text[:at]); err != nil {
 		return w, err

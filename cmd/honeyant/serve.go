@@ -29,7 +29,11 @@ func newServe(o *options) *cobra.Command {
 	var level string
 	c := &cobra.Command{
 		Use: "serve", Short: "Run the daemon of this machine", Args: cobra.NoArgs,
-		Long:    "Serves this machine's stores, metadata and mounts until it gets SIGTERM or SIGINT; then it writes out\nwhat the mounts hold, and ends. Where the colony was mounted, programs get errors until it runs again.\n\nAfter SIGHUP, or `systemctl restart honeyant`, programs wait for the next daemon instead, for up to a\nminute, and go on with their open files and locks (as root, on Linux 6.9 or newer, not over io_uring).",
+		Long: "Serves this machine's stores, metadata and mounts. On SIGTERM or SIGINT it flushes pending " +
+			"writes and exits. Programs then get errors on the mounts until it runs again.\n\n" +
+			"After SIGHUP or `systemctl restart honeyant`, programs wait up to a minute for the new " +
+			"daemon and keep their open files and locks. This needs root and Linux 6.9 or newer, and " +
+			"does not work over io_uring.",
 		Example: "  honeyant serve --dir /var/lib/honeyant",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			var l slog.Level
@@ -47,7 +51,7 @@ func newServe(o *options) *cobra.Command {
 			return err
 		},
 	}
-	c.Flags().StringVar(&level, "log", "info", "least level that is logged: debug, info, warn, error")
+	c.Flags().StringVar(&level, "log", "info", "minimum log level: debug, info, warn or error")
 	return c
 }
 

@@ -20,7 +20,9 @@ import (
 
 func newSnapshot(o *options) *cobra.Command {
 	c := &cobra.Command{Use: "snapshot", Short: "Manage snapshots",
-		Long:    "A snapshot keeps a directory tree as it is now. It costs next to no space until files change or are deleted, and lies,\nread-only, in .snapshots/NAME of the colony's root (which listings leave out; cd goes there). honeyant restore brings things back.",
+		Long: "A snapshot is a read-only copy of a directory tree. It takes almost no space until files " +
+			"change. Find it in .snapshots/NAME at the colony's root, which is hidden from listings, or " +
+			"use `honeyant restore`.",
 		Example: "  honeyant snapshot schedule /srv/colony daily keep=7\n  honeyant snapshot create /srv/colony/photos\n  honeyant snapshot ls\n  honeyant snapshot ls /srv/colony/photos/cat.jpg\n  honeyant restore /srv/colony/photos@yesterday"}
 	c.AddCommand(snapshotCreate(o), snapshotList(o), snapshotRemove(o), snapshotSchedule(o))
 	return c
@@ -52,7 +54,7 @@ func follow(ctx context.Context, o *options, ask func() (line string, done bool,
 		}
 		select {
 		case <-ctx.Done():
-			return errors.New("no longer waiting; it goes on in the background (honeyant worker ls)")
+			return errors.New("stopped waiting; the job continues in the background (honeyant worker ls)")
 		case <-time.After(200 * time.Millisecond):
 		}
 	}
@@ -62,7 +64,9 @@ func snapshotCreate(o *options) *cobra.Command {
 	var name string
 	c := &cobra.Command{
 		Use: "create PATH", Short: "Create a snapshot of a directory or file", Args: cobra.ExactArgs(1),
-		Long:    "Each file is kept as it is at one moment while the snapshot is made; what was closed or synced before is in it.\nExit code 2 if there is a snapshot of that name.",
+		Long: "Captures each file at one moment during the snapshot. Data that was closed or synced " +
+			"earlier is included.\n\n" +
+			"Exits with 2 if the name is taken.",
 		Example: "  honeyant snapshot create /srv/colony/photos\n  honeyant snapshot create /srv/colony --name before-upgrade",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			path, err := filepath.Abs(args[0])
@@ -99,7 +103,7 @@ func snapshotCreate(o *options) *cobra.Command {
 			return nil
 		},
 	}
-	c.Flags().StringVar(&name, "name", "", "its name (default: after the tree and the time)")
+	c.Flags().StringVar(&name, "name", "", "snapshot name (default: from the path and time)")
 	return c
 }
 
@@ -113,15 +117,15 @@ func countText(n uint64) string {
 
 func printMixed(files []string) {
 	if len(files) > 0 {
-		fmt.Printf("Written so fast that they may hold bytes of several moments: %s\n", command.Clean(strings.Join(files, ", ")))
+		fmt.Printf("These files kept changing and may be inconsistent: %s\n", command.Clean(strings.Join(files, ", ")))
 	}
 }
 
 func snapshotList(o *options) *cobra.Command {
 	return &cobra.Command{
 		Use: "ls [PATH]", Short: "List snapshots, or the versions of a file, oldest first", Args: cobra.MaximumNArgs(1),
-		Long: "The size is that of all files in it; what has not changed since takes no space of its own.\n" +
-			"With a PATH: what each snapshot has there. It need not exist any more.",
+		Long: "The size counts all files in a snapshot, although unchanged files take no extra space. With " +
+			"PATH, lists the versions of that path, even if it was deleted.",
 		Example: "  honeyant snapshot ls\n  honeyant snapshot ls /srv/colony/report.odt",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) > 0 {
@@ -198,10 +202,10 @@ func snapshotRemove(o *options) *cobra.Command {
 	var yes bool
 	c := &cobra.Command{
 		Use: "rm NAME...", Short: "Delete snapshots", Args: cobra.MinimumNArgs(1),
-		Long:    "What only they hold cannot be restored any more; its space comes back within some minutes.",
+		Long:    "Versions kept only in these snapshots can no longer be restored. Their space is freed within minutes.",
 		Example: "  honeyant snapshot rm before-upgrade",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := confirm("What only "+strings.Join(args, ", ")+" holds will be gone for good.", yes); err != nil {
+			if err := confirm("Versions kept only in "+command.Clean(strings.Join(args, ", "))+" will be lost.", yes); err != nil {
 				return err
 			}
 			for _, name := range args {
@@ -218,8 +222,10 @@ func snapshotRemove(o *options) *cobra.Command {
 
 func snapshotSchedule(o *options) *cobra.Command {
 	return &cobra.Command{
-		Use: "schedule [PATH hourly|daily|weekly|monthly [keep=N] | PATH [daily...] off]", Short: "Set how often snapshots are made and how many are kept", Args: cobra.ArbitraryArgs,
-		Long:    "Without arguments it lists the schedules. keep= says how many stay, or for how long (7, 7d, 4w); unless it is said, 24 hourly,\n7 daily, 4 weekly and 12 monthly ones. A tree may have several schedules. With off no more are made, and those that there are stay.",
+		Use: "schedule [PATH hourly|daily|weekly|monthly [keep=N] | PATH [daily...] off]", Short: "Schedule snapshots and set how many to keep", Args: cobra.ArbitraryArgs,
+		Long: "Lists the schedules when run without arguments. keep= takes a count or a duration (7, 7d, " +
+			"4w). The defaults are 24 hourly, 7 daily, 4 weekly and 12 monthly snapshots. A directory " +
+			"can have several schedules. off removes a schedule and keeps its snapshots.",
 		Example: "  honeyant snapshot schedule /srv/colony daily keep=7\n  honeyant snapshot schedule /srv/colony/db hourly keep=2d\n  honeyant snapshot schedule /srv/colony/db off\n  honeyant snapshot schedule",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 0 {

@@ -21,15 +21,14 @@ func newStatus(o *options) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "status",
 		Short: "Show whether the files are safe, and what to do",
-		Long: "Begins with the answer: are the files safe, and can you work? Then comes what is the matter, the worst first, each with\n" +
-			"what to do. The machines, the space and this machine's mounts follow.\n" +
-			"\n" +
-			"  leases    files and directories that this machine answers for by itself\n" +
-			"  journal   changes that it has not told the leader yet\n" +
-			"\n" +
-			"Exit code  0  the colony is ok or degraded\n" +
-			"           1  it is critical: files cannot be read or written\n" +
-			"           3  the daemon of this machine does not answer",
+		Long: "Shows whether your files are safe and usable. Then lists problems, worst first, with what " +
+			"to do about each. Machines, space and local mounts follow.\n\n" +
+			"  leases    files and directories that this machine serves locally\n" +
+			"  journal   local changes not yet sent to the leader\n\n" +
+			"Exit codes:\n" +
+			"  0  the colony is ok or degraded\n" +
+			"  1  critical: files cannot be read or written\n" +
+			"  3  this machine's daemon does not answer",
 		Example: "  honeyant status\n  honeyant status --watch\n  honeyant status --json | jq .health",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -39,7 +38,7 @@ func newStatus(o *options) *cobra.Command {
 			return printStatus(cmd.Context(), o, os.Stdout)
 		},
 	}
-	c.Flags().BoolVar(&watch, "watch", false, "print again every two seconds")
+	c.Flags().BoolVar(&watch, "watch", false, "refresh every two seconds")
 	return c
 }
 
@@ -70,7 +69,7 @@ func showStatus(w io.Writer, s *admin.Status) {
 	showNodes(w, s.Nodes)
 	fmt.Fprintln(w)
 	if s.Leader == "" { // what only a leader knows would read as if all were gone
-		fmt.Fprintf(w, "space   %s used of %s, when a leader was last heard\n", bytesText(s.Bytes.Used), bytesText(s.Bytes.Capacity))
+		fmt.Fprintf(w, "space   %s used of %s (last known)\n", bytesText(s.Bytes.Used), bytesText(s.Bytes.Capacity))
 	} else {
 		showColony(w, s)
 	}
@@ -145,16 +144,16 @@ func showColony(w io.Writer, s *admin.Status) {
 	}
 	line(w, "chunks", "%d, %d short of copies, %d unreadable now", s.Chunks.Total, s.Chunks.UnderReplicated, s.Chunks.Lost)
 	if c := &s.Chunks; c.Sparse+c.Rewritten > 0 {
-		line(w, "", "%d mostly unused, %s to win by rewriting them; %d rewritten under this leader, %s won",
+		line(w, "", "%d sparse, %s reclaimable by compaction; %d compacted under this leader, %s freed",
 			c.Sparse, bytesText(c.Unused), c.Rewritten, bytesText(c.Freed))
 		if c.Stuck != "" {
-			line(w, "", "they cannot be rewritten now: %s", c.Stuck)
+			line(w, "", "compaction is blocked: %s", c.Stuck)
 		}
 	}
 	if b := s.Backup; b != nil {
-		line(w, "backup", "of the metadata %s ago, whole on %d stores, %s", durationText(seconds(b.AgeSeconds)), b.Copies, bytesText(b.Bytes))
+		line(w, "backup", "metadata saved %s ago on %d stores, %s", durationText(seconds(b.AgeSeconds)), b.Copies, bytesText(b.Bytes))
 	} else {
-		line(w, "backup", "none of the metadata yet")
+		line(w, "backup", "no metadata backup yet")
 	}
 	if n := &s.Snapshots; n.Count > 0 {
 		line(w, "kept", "%d snapshots of %s, the newest %s old (honeyant snapshot ls)", n.Count, countText(n.Inodes), durationText(time.Since(n.Newest)))
@@ -167,7 +166,7 @@ func showLeases(w io.Writer, m *admin.MountStatus) {
 	line(w, "leases", "%d files and directories for this node alone, %d shared; %d recalled so far", m.HeldInodes, m.SharedInodes, m.RecalledInodes)
 	journal := "empty"
 	if m.JournalRecords > 0 {
-		journal = fmt.Sprintf("%d changes (%s) that the leader does not know yet, the oldest %s old",
+		journal = fmt.Sprintf("%d changes (%s) not yet sent to the leader, the oldest %s old",
 			m.JournalRecords, bytesText(m.JournalBytes), durationText(seconds(m.JournalAgeSeconds)))
 	}
 	if m.SlowestFlush > 0 {
@@ -175,7 +174,7 @@ func showLeases(w io.Writer, m *admin.MountStatus) {
 	}
 	line(w, "journal", "%s", journal)
 	if m.LostChanges > 0 {
-		line(w, "", "%d changes of this node were lost to others while it was cut off, or could not be committed; its log says which", m.LostChanges)
+		line(w, "", "%d local changes were lost to conflicts during a disconnection or could not be committed; see the log", m.LostChanges)
 	}
 }
 

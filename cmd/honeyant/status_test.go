@@ -41,7 +41,7 @@ n2    bob   10.0.0.2:7268  up     voter     5.0 GiB  15 GiB     20 GiB
 
 space   5.0 GiB used, 15 GiB available of 20 GiB
 chunks  1280, 0 short of copies, 0 unreadable now
-backup  of the metadata 10m0s ago, whole on 2 stores, 1.0 MiB
+backup  metadata saved 10m0s ago on 2 stores, 1.0 MiB
 mount   main at /srv/colony over io_uring: 3 files open, 0 B unwritten, 0 B read ahead
 mount   main at /mnt over /dev/fuse: 0 files open, 0 B unwritten, 0 B read ahead
 leases  5 files and directories for this node alone, 120 shared; 0 recalled so far
@@ -65,11 +65,11 @@ n2    bob   10.0.0.2:7268  up, silent for 3s  voter     5.0 GiB  15 GiB     20 G
 
 space   5.0 GiB used, 15 GiB available of 20 GiB
 chunks  1280, 0 short of copies, 0 unreadable now
-backup  of the metadata 10m0s ago, whole on 2 stores, 1.0 MiB
+backup  metadata saved 10m0s ago on 2 stores, 1.0 MiB
 mount   main at /srv/colony over io_uring: 3 files open, 0 B unwritten, 0 B read ahead
 leases  5 files and directories for this node alone, 120 shared; 7 recalled so far
-journal 12 changes (3.2 KiB) that the leader does not know yet, the oldest 1.2s old; slowest flush so far 149ms
-        2 changes of this node were lost to others while it was cut off, or could not be committed; its log says which
+journal 12 changes (3.2 KiB) not yet sent to the leader, the oldest 1.2s old; slowest flush so far 149ms
+        2 local changes were lost to conflicts during a disconnection or could not be committed; see the log
 memory  90 MiB resident, cap 96 MiB
 `)
 }

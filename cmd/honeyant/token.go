@@ -34,7 +34,7 @@ func tokenCreate(o *options) *cobra.Command {
 			return printJoin(o, join)
 		},
 	}
-	command.DurationVar(c.Flags(), &ttl, "ttl", 24*time.Hour, "how long it may be used")
+	command.DurationVar(c.Flags(), &ttl, "ttl", 24*time.Hour, "how long the token is valid")
 	c.Flags().Uint32Var(&uses, "uses", 0, "how many machines may join with it (0: any number)")
 	return c
 }
@@ -80,7 +80,7 @@ func tokenList(o *options) *cobra.Command {
 func tokenRevoke(o *options) *cobra.Command {
 	return &cobra.Command{
 		Use: "revoke TOKEN", Short: "Revoke a token", Args: cobra.ExactArgs(1),
-		Long:    "TOKEN is the whole token or its first characters as `token ls` shows them. Machines that\njoined with it stay.",
+		Long:    "TOKEN is the full token or the prefix shown by `token ls`. Machines that already joined with it remain members.",
 		Example: "  honeyant token revoke hat1-abcd",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return o.client().Call(cmd.Context(), "token.revoke", map[string]string{"token": args[0]}, nil)

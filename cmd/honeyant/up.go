@@ -21,7 +21,7 @@ type fleetFlags struct {
 
 func (f *fleetFlags) add(s *pflag.FlagSet) {
 	s.StringVarP(&f.ssh, "ssh", "e", "ssh", "the ssh command with its options")
-	s.StringSliceVar(&f.programs, "program", nil, "a honeyant for machines with another processor than this one (default: honeyant-linux-arm64 or\nhoneyant-linux-amd64 beside this program)")
+	s.StringSliceVar(&f.programs, "program", nil, "honeyant binary for machines of another architecture (default: honeyant-linux-arm64 or honeyant-linux-amd64 next to this program)")
 }
 
 // options are those of the fleet; what happens is said on standard error.
@@ -50,14 +50,15 @@ func newUp(o *options) *cobra.Command {
 	var flags fleetFlags
 	var plan fleet.Plan
 	c := &cobra.Command{
-		Use: "up USER@HOST...", Short: "Make machines one colony over ssh, or add some to it", Args: cobra.MinimumNArgs(1),
-		Long: `Looks at all machines, copies this program there, installs the service, opens the port in ufw or firewalld, begins a colony
-on the first machine or finds the one in which some are already, lets the others join, and mounts it on all.
-
-Run it again after a failure, or with more machines: it does what is missing and leaves the rest alone. New machines join the colony of
-those that you name, else that of this machine, else they begin one. If a machine cannot be used, nothing is changed anywhere.
-
-It uses ssh with your configuration, keys and jump hosts. The user there is root, or may use sudo without a password.`,
+		Use: "up USER@HOST...", Short: "Create or extend a colony over ssh", Args: cobra.MinimumNArgs(1),
+		Long: "Checks each machine, installs honeyant and its service, opens the port in ufw or firewalld, " +
+			"joins the machines and mounts the colony. If any machine fails the check, nothing is " +
+			"changed.\n\n" +
+			"Run it again after a failure or with more machines: it only does what is missing. New " +
+			"machines join the colony of the other named machines, or else this machine's colony. If " +
+			"there is none, they form a new one.\n\n" +
+			"It uses your ssh configuration, keys and jump hosts. The remote user must be root or have " +
+			"passwordless sudo.",
 		Example: "  honeyant up root@10.0.0.1 root@10.0.0.2 root@10.0.0.3\n  honeyant up --dry-run anna@one anna@two\n  honeyant up --capacity 20GiB --mount /mnt/all one two three",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			for flag, size := range map[string]string{"--capacity": plan.Capacity, "--memory": plan.Memory} {
@@ -88,10 +89,10 @@ It uses ssh with your configuration, keys and jump hosts. The user there is root
 			return nil
 		},
 	}
-	c.Flags().StringVar(&plan.Mount, "mount", "/srv/colony", "where the colony is mounted on each machine; empty: nowhere")
+	c.Flags().StringVar(&plan.Mount, "mount", "/srv/colony", "mount point on each machine; empty for no mount")
 	c.Flags().StringVar(&plan.Capacity, "capacity", "", "how much of its disk each new machine shares, such as 20GiB (default: all but a reserve)")
 	c.Flags().StringVar(&plan.Memory, "memory", "", "memory cap of each new machine, such as 96MiB (default: 20 % of RAM, at least 96 MiB)")
-	c.Flags().BoolVarP(&plan.DryRun, "dry-run", "n", false, "look at the machines and tell what would be done")
+	c.Flags().BoolVarP(&plan.DryRun, "dry-run", "n", false, "check the machines and show what would be done")
 	flags.add(c.Flags())
 	return c
 }

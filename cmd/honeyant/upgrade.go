@@ -19,26 +19,24 @@ func newUpgrade(o *options) *cobra.Command {
 	var flags fleetFlags
 	back := false
 	c := &cobra.Command{
-		Use: "upgrade [USER@HOST...]", Short: "Bring machines to this version one by one, or tell how far that is",
-		Long: `With machines: copies this program to them over ssh, as ` + "`honeyant up`" + ` does, and restarts their daemons one after the other,
-each only when the colony has all its copies and can do without it. A machine that does not come up with the new version gets
-the old one again, and the rest are left as they are. --back lets all run the version from before.
-
-Old and new versions serve one colony meanwhile. The formats of the new version are held back until you say --finish; from then on
-no machine can go back.
-
-Without machines: tells how far an upgrade is that you do by hand, on any machine of the colony. There the new formats are used a minute
-after the last machine runs the new version, unless you say --hold before.`,
+		Use: "upgrade [USER@HOST...]", Short: "Upgrade machines one by one, or show the progress",
+		Long: "With machines as arguments, copies this program to them over ssh, as " + "`honeyant up`" + " does, and restarts one daemon at a time. It waits until the colony can spare each machine. " +
+			"If a machine fails to start, it is rolled back and the upgrade stops. --back restores the " +
+			"previous version on all of them.\n\n" +
+			"Old and new versions can run together. New data formats stay disabled until you run " +
+			"--finish. After that, no machine can be rolled back.\n\n" +
+			"Without arguments, shows the progress of a manual upgrade. In a manual upgrade, new formats " +
+			"are enabled a minute after the last machine is upgraded, unless you run --hold first.",
 		Example: "  honeyant upgrade root@10.0.0.1 root@10.0.0.2 root@10.0.0.3\n  honeyant upgrade --back root@10.0.0.1 root@10.0.0.2 root@10.0.0.3\n  honeyant upgrade --finish root@10.0.0.1\n  honeyant upgrade --hold\n  honeyant upgrade",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if req.Hold && req.Finish || back && req.Finish {
-				return command.Usagef("say only one of --hold, --finish and --back")
+				return command.Usagef("use only one of --hold, --finish and --back")
 			}
 			if len(args) > 0 {
 				return upgradeFleet(cmd.Context(), &flags, args, fleet.Change{Back: back, Finish: req.Finish})
 			}
 			if back {
-				return command.Usagef("name the machines that shall go back: honeyant upgrade --back USER@HOST...")
+				return command.Usagef("name the machines to roll back: honeyant upgrade --back USER@HOST...")
 			}
 			var r commands.UpgradeReply
 			if err := o.client().Call(cmd.Context(), "upgrade", req, &r); err != nil {
@@ -51,9 +49,9 @@ after the last machine runs the new version, unless you say --hold before.`,
 			return nil
 		},
 	}
-	c.Flags().BoolVar(&req.Hold, "hold", false, "do not use new formats yet, so that each machine can go back to its old version")
-	c.Flags().BoolVar(&req.Finish, "finish", false, "use new formats as soon as all machines know them")
-	c.Flags().BoolVar(&back, "back", false, "let the machines run the version from before their last upgrade")
+	c.Flags().BoolVar(&req.Hold, "hold", false, "keep new formats disabled, so that machines can be rolled back")
+	c.Flags().BoolVar(&req.Finish, "finish", false, "enable new formats once all machines support them")
+	c.Flags().BoolVar(&back, "back", false, "roll the machines back to their previous version")
 	flags.add(c.Flags())
 	return c
 }

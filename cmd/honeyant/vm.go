@@ -26,20 +26,21 @@ import (
 func newVM(o *options) *cobra.Command {
 	c := &cobra.Command{
 		Use: "vm", Short: "Rent machines at a provider",
-		Long: "Speaks to Amazon Lightsail and DigitalOcean, with the credentials that their own programs use:\n" +
-			"AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, AWS_PROFILE or ~/.aws; DIGITALOCEAN_ACCESS_TOKEN or the file of doctl.\n" +
-			"They are kept nowhere else.",
+		Long: "Manages machines at Amazon Lightsail and DigitalOcean. It uses your existing credentials " +
+			"and does not store them:\n" +
+			"  Lightsail     AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, AWS_PROFILE, ~/.aws\n" +
+			"  DigitalOcean  DIGITALOCEAN_ACCESS_TOKEN, or doctl's configuration",
 	}
 	c.AddCommand(vmList(o), vmPlans(o), vmCreate(o), vmDelete(o))
 	return c
 }
 
-const noAccount = "there are no credentials of a provider here: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY (Lightsail), or DIGITALOCEAN_ACCESS_TOKEN"
+const noAccount = "no credentials found: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY (Lightsail), or DIGITALOCEAN_ACCESS_TOKEN"
 
 // accounts opens the provider named, or all for which there are credentials.
 func accounts(ctx context.Context, only string) (all []vm.Provider, err error) {
 	if !slices.Contains([]string{"", "lightsail", "digitalocean"}, only) {
-		return nil, command.Usagef("--provider is lightsail or digitalocean, not %q", only)
+		return nil, command.Usagef("--provider must be lightsail or digitalocean, not %q", only)
 	}
 	if only == "lightsail" || only == "" && knowsAWS() {
 		p, err := lightsail.Open(ctx)
@@ -71,7 +72,7 @@ func account(ctx context.Context, only string) (vm.Provider, error) {
 		return nil, err
 	}
 	if len(all) > 1 {
-		return nil, command.Usagef("say --provider %s or %s: there are credentials for both", all[0].Name(), all[1].Name())
+		return nil, command.Usagef("choose --provider %s or %s: there are credentials for both", all[0].Name(), all[1].Name())
 	}
 	return all[0], nil
 }
@@ -142,7 +143,7 @@ func rented(ctx context.Context, providers []vm.Provider) (all []vm.VM, err erro
 		if len(all) == 0 {
 			return nil, err
 		}
-		fmt.Fprintln(os.Stderr, "honeyant: the list is not whole:", honeyant.Plain(err))
+		fmt.Fprintln(os.Stderr, "honeyant: the list is incomplete:", honeyant.Plain(err))
 	}
 	return all, nil
 }
@@ -199,11 +200,11 @@ func (c *colony) nodeOf(m vm.VM) (admin.NodeStatus, bool) {
 // self is the node of this machine.
 func (c *colony) self() (admin.NodeStatus, error) {
 	if c == nil {
-		return admin.NodeStatus{}, command.Usagef("this machine is in no colony that another could join: run this on one that is, or first honeyant init and honeyant serve")
+		return admin.NodeStatus{}, command.Usagef("this machine is not in a colony; run this on a member, or run honeyant init and honeyant serve first")
 	}
 	i := slices.IndexFunc(c.Nodes, func(n admin.NodeStatus) bool { return n.ID == c.Self })
 	if i < 0 || c.Leader == "" {
-		return admin.NodeStatus{}, honeyant.E("vm", honeyant.Unavailable, "", errors.New("the colony lets nobody join just now: see honeyant status"))
+		return admin.NodeStatus{}, honeyant.E("vm", honeyant.Unavailable, "", errors.New("the colony cannot accept new machines now; see honeyant status"))
 	}
 	return c.Nodes[i], nil
 }
@@ -213,7 +214,7 @@ func vmPlans(o *options) *cobra.Command {
 	var money priceOptions
 	c := &cobra.Command{
 		Use: "plans", Short: "List a provider's plans and prices", Args: cobra.NoArgs,
-		Long:    "Asks the provider itself; `honeyant price` compares providers by a table that is older.",
+		Long:    "Fetches current plans from the provider. `honeyant price` compares providers using a built-in table.",
 		Example: "  honeyant vm plans --provider lightsail --region eu-central-1\n  honeyant vm plans --currency JPY",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			_, unit, err := money.load(o)

@@ -40,11 +40,12 @@ type createFlags struct {
 func vmCreate(o *options) *cobra.Command {
 	var f createFlags
 	c := &cobra.Command{
-		Use: "create", Short: "Rent machines that join by themselves", Args: cobra.NoArgs,
-		Long: "Shows the price, asks, and waits until one can log in; with --join until the machine is in the colony.\n" +
-			"A new machine takes honeyant from the daemon of this one, over the colony's port, checks it, and joins with a\n" +
-			"token for itself alone. So it must be able to reach the machines of the colony at the addresses that `honeyant\n" +
-			"node ls` shows. Exit code 1 if something went wrong; what is left running is said then.",
+		Use: "create", Short: "Rent machines, and optionally join them to the colony", Args: cobra.NoArgs,
+		Long: "Shows the price, asks for confirmation, and waits until ssh is ready. With --join, waits " +
+			"until the machine is in the colony.\n\n" +
+			"A new machine downloads honeyant from this daemon, verifies it and joins with a single-use " +
+			"token. It must be able to reach the addresses in `honeyant node ls`.\n\n" +
+			"On failure, lists any machines left running and exits with 1.",
 		Example: "  honeyant vm create --join\n  honeyant vm create --provider lightsail --plan nano --region eu-central-1 --count 3 --join\n  honeyant vm create --name test --yes",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			_, unit, err := f.money.load(o)
@@ -59,15 +60,15 @@ func vmCreate(o *options) *cobra.Command {
 	s.StringVar(&f.plan, "plan", "", "plan, as honeyant vm plans lists them (default: the cheapest with a public IPv4 address)")
 	s.StringVar(&f.region, "region", "", "region, such as eu-central-1 or fra1 (default: the account's usual one)")
 	s.StringVar(&f.image, "image", "", "image, as the provider calls it (default: Ubuntu 24.04)")
-	s.StringVar(&f.name, "name", "", "name; of several machines the beginning (default: ant-1, ant-2 ...)")
+	s.StringVar(&f.name, "name", "", "machine name, or a prefix for several (default: ant-1, ant-2 ...)")
 	s.IntVar(&f.count, "count", 1, "how many machines")
 	s.BoolVar(&f.join, "join", false, "make them members of this colony")
 	s.StringVar(&f.address, "address", "", "HOST:PORT at which new machines find the colony (default: this machine)")
-	s.StringVar(&f.program, "program", "", "URL from which they take honeyant instead (its checksum must be that of the program here, or --sha256)")
+	s.StringVar(&f.program, "program", "", "URL to download honeyant from; must match this program's checksum or --sha256")
 	s.StringVar(&f.sum, "sha256", "", "checksum of the file at --program")
 	s.StringVar(&f.zone, "zone", "", "zone of the machines: copies go to different zones first")
 	s.StringVar(&f.capacity, "capacity", "", "how much of their disks to share, such as 15GiB (default: all but a reserve)")
-	s.StringVar(&f.key, "ssh-key", "", "file of the public key that may log in (default: the first of ~/.ssh/id_*.pub)")
+	s.StringVar(&f.key, "ssh-key", "", "ssh public key file (default: the first of ~/.ssh/id_*.pub)")
 	s.Uint16Var(&f.sshPort, "ssh-port", 22, "port of ssh in the image")
 	command.DurationVar(s, &f.wait, "wait", 10*time.Minute, "how long to wait for them")
 	s.BoolVar(&f.yes, "yes", false, "do not ask")
@@ -77,7 +78,7 @@ func vmCreate(o *options) *cobra.Command {
 
 func (f *createFlags) check() error {
 	if f.count < 1 || f.count > 20 {
-		return command.Usagef("--count is 1 to 20, not %d", f.count)
+		return command.Usagef("--count must be 1 to 20, not %d", f.count)
 	}
 	if f.wait <= 0 {
 		return command.Usagef("--wait must be more than 0")
@@ -132,7 +133,7 @@ func createVMs(ctx context.Context, o *options, f *createFlags, unit advice.Unit
 		return err
 	}
 	if f.region = cmp.Or(f.region, plan.Region); f.region == "" {
-		return command.Usagef("say --region, such as fra1 or nyc3")
+		return command.Usagef("--region is required, such as fra1 or nyc3")
 	}
 	warning := ""
 	if f.join {
@@ -177,7 +178,7 @@ func createVMs(ctx context.Context, o *options, f *createFlags, unit advice.Unit
 		times.Add(made[i])
 	}
 	if err := times.Save(); err != nil {
-		fmt.Fprintln(os.Stderr, "honeyant: the next estimate will not know of this:", err)
+		fmt.Fprintln(os.Stderr, "honeyant: cannot save timings for the next estimate:", err)
 	}
 	return showMade(o, made, unit, plan)
 }
@@ -197,10 +198,10 @@ func (f *createFlags) meet(members *colony) (uint16, error) {
 	}
 	host, _, err := net.SplitHostPort(f.address)
 	if err != nil {
-		return 0, command.Usagef("--address: say HOST:PORT, not %q", f.address)
+		return 0, command.Usagef("--address must be HOST:PORT, not %q", f.address)
 	}
 	if ip, err := netip.ParseAddr(host); err == nil && (ip.IsLoopback() || ip.IsUnspecified()) {
-		return 0, command.Usagef("this colony is at %s, which no other machine can reach: give this one an address that others can, as advertise in its honeyant.toml, and restart it", f.address)
+		return 0, command.Usagef("this colony is at %s, which no other machine can reach; set advertise in honeyant.toml to a reachable address and restart", f.address)
 	}
 	port, err := strconv.ParseUint(config.DefaultPort, 10, 16)
 	return uint16(port), err
@@ -227,7 +228,8 @@ func (c *colony) far(region string, there []vm.VM) (warning string) {
 	if len(far) == 0 {
 		return ""
 	}
-	return "\nThe colony knows these machines by private addresses: " + strings.Join(far, ", ") + ".\nA new one works with them only in the same private network. If it will not be in it, first give each of them, in its\nhoneyant.toml, a line such as advertise = \"203.0.113.5:" + config.DefaultPort + "\" with an address that the world can reach, and restart it."
+	return "\nThe colony knows these machines by private addresses: " + strings.Join(far, ", ") + ".\nA new machine can reach them only from the same private network. Otherwise, add\n" +
+		"a line to each honeyant.toml, such as advertise = \"203.0.113.5:" + config.DefaultPort + "\" with a public address, and restart."
 }
 
 // private tells addresses that mean something else, or nothing, in other networks.
@@ -244,7 +246,7 @@ func (f *createFlags) names(there []vm.VM, members *colony) (names []string, err
 	}
 	if f.name != "" && f.count == 1 {
 		if taken(f.name) {
-			return nil, command.Usagef("there is a machine %s already: say another --name", f.name)
+			return nil, command.Usagef("a machine named %s already exists; choose another --name", f.name)
 		}
 		return []string{f.name}, nil
 	}
@@ -268,7 +270,7 @@ func (f *createFlags) describe(provider string, plan vm.Plan, names []string, pr
 	text := fmt.Sprintf("%s at %s %s: %s, plan %s (%g vCPU, %g GB of memory, %g GB of disk).\nThat costs %s a month, before tax, from now until you delete it.",
 		what, provider, f.region, strings.Join(names, ", "), plan.Name, plan.VCPU, plan.MemoryGB, plan.DiskGB, price)
 	if f.join {
-		text += fmt.Sprintf("\nIt joins the colony at %s; port %s of it will be open to the world, where only members get in.%s", f.address, config.DefaultPort, warning)
+		text += fmt.Sprintf("\nIt joins the colony at %s. Its port %s will be public, but accepts members only.%s", f.address, config.DefaultPort, warning)
 	}
 	return text
 }
@@ -282,7 +284,7 @@ func (f *createFlags) orders(ctx context.Context, o *options, names []string, li
 			return nil, err
 		}
 		if offer.Arch != "amd64" && f.sum == "" {
-			return nil, command.Usagef("this machine's program is for %s, which the new one cannot run: say --program and --sha256 of one for amd64", offer.Arch)
+			return nil, command.Usagef("this binary is for %s, which the new machine cannot run; pass an amd64 binary with --program and --sha256", offer.Arch)
 		}
 	}
 	var orders []vm.Order
@@ -327,11 +329,11 @@ func publicKey(file string) (string, error) {
 		}
 		line, _, _ := strings.Cut(strings.TrimSpace(string(raw)), "\n")
 		if words := strings.Fields(line); len(words) < 2 || strings.HasPrefix(line, "-----") {
-			return "", command.Usagef("%s is no public key: say the file that ends in .pub", name)
+			return "", command.Usagef("%s is not a public key; use the file that ends in .pub", name)
 		}
 		return line, nil
 	}
-	fmt.Fprintln(os.Stderr, "honeyant: there is no public key in ~/.ssh, so only the provider's own ways lead into the machine; ssh-keygen makes one")
+	fmt.Fprintln(os.Stderr, "honeyant: no public key in ~/.ssh, so you can log in only through the provider; ssh-keygen creates one")
 	return "", nil
 }
 

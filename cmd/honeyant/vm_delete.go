@@ -34,9 +34,9 @@ func vmDelete(o *options) *cobra.Command {
 	var wait time.Duration
 	c := &cobra.Command{
 		Use: "delete NAME...", Short: "Drain machines and return them to the provider", Args: cobra.MinimumNArgs(1),
-		Long: "A machine of the colony is drained first: every chunk is copied onto others and read back there. Only when\n" +
-			"that is proven, and the colony is whole, is it locked out and deleted at the provider, with its disk. If not,\n" +
-			"nothing is deleted, and there is no flag that would. One of another colony is refused.",
+		Long: "Drains each member and verifies the new copies. Once the colony is healthy, removes the " +
+			"machine and deletes it and its disk at the provider. Otherwise nothing is deleted, and no " +
+			"flag overrides this. Members of other colonies are refused.",
 		Example: "  honeyant vm delete ant-3\n  honeyant vm delete test-1 test-2 --yes",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			ctx := cmd.Context()
@@ -50,7 +50,7 @@ func vmDelete(o *options) *cobra.Command {
 			}
 			members, err := findColony(ctx, o)
 			if err != nil {
-				return fmt.Errorf("whether the machine holds data of the colony cannot be told, so nothing is deleted: %w", err)
+				return fmt.Errorf("cannot tell whether the machine holds colony data, so nothing is deleted: %w", err)
 			}
 			var ends []ending
 			plan := ""
@@ -64,7 +64,7 @@ func vmDelete(o *options) *cobra.Command {
 				ends = append(ends, e)
 				plan += e.String() + "\n"
 			}
-			if err := confirm(plan+"What was on their disks cannot be had back.", yes); err != nil {
+			if err := confirm(plan+"Their disks cannot be recovered.", yes); err != nil {
 				return err
 			}
 			for _, e := range ends {
@@ -76,7 +76,7 @@ func vmDelete(o *options) *cobra.Command {
 		},
 	}
 	c.Flags().StringVar(&provider, "provider", "", "only lightsail or digitalocean")
-	command.DurationVar(c.Flags(), &wait, "wait", time.Minute, "how long the colony may be stuck, or not whole, before this gives up")
+	command.DurationVar(c.Flags(), &wait, "wait", time.Minute, "how long to wait for a stalled or degraded colony")
 	c.Flags().BoolVar(&yes, "yes", false, "do not ask")
 	return c
 }
@@ -103,17 +103,18 @@ func newEnding(ctx context.Context, name string, machines []vm.VM, members *colo
 	}
 	switch {
 	case len(found) == 0:
-		return ending{}, command.Usagef("you rent no machine %s; honeyant vm ls lists them", name)
+		return ending{}, command.Usagef("no rented machine is named %s; honeyant vm ls lists them", name)
 	case len(found) > 1:
 		var all []string
 		for _, m := range found {
 			all = append(all, fmt.Sprintf("%s/%s (ID %s)", m.Region, m.Name, m.ID))
 		}
-		return ending{}, command.Usagef("%d machines are called %s: say which: %s", len(found), name, strings.Join(all, ", "))
+		return ending{}, command.Usagef("%d machines are called %s; choose one: %s", len(found), name, strings.Join(all, ", "))
 	}
 	e := ending{vm: found[0], blind: members == nil}
 	if of := e.vm.Colony; of != "" && (members == nil || members.Cluster != of) {
-		return ending{}, command.Usagef("%s was made for another colony (%.8s), and may hold the last copy of something: delete it on a machine of that one, or, if that is gone for good, on the provider's page", e.vm.Name, of)
+		return ending{}, command.Usagef("%s was made for another colony (%.8s) and may hold the last copy of some data; delete it "+
+			"from that colony, or in the provider's console if the colony is gone", e.vm.Name, of)
 	}
 	port := config.DefaultPort
 	n, ok := members.nodeOf(e.vm)
@@ -128,7 +129,8 @@ func newEnding(ctx context.Context, name string, machines []vm.VM, members *colo
 		switch {
 		case !ok: // no node, or closed to this machine: what the colony knows has to do
 		case members == nil || cluster != members.Cluster:
-			return ending{}, command.Usagef("%s is %s of another colony (%.8s), and may hold the last copy of something: give it up there, or stop honeyant on it first", e.vm.Name, id, cluster)
+			return ending{}, command.Usagef("%s is %s of another colony (%.8s) and may hold the last copy of some data; remove it from "+
+				"that colony, or stop honeyant on it first", e.vm.Name, id, cluster)
 		case slices.ContainsFunc(members.Nodes, func(n admin.NodeStatus) bool { return n.ID == id.String() }):
 			e.node, e.down = id.String(), false
 		default:
@@ -136,7 +138,7 @@ func newEnding(ctx context.Context, name string, machines []vm.VM, members *colo
 		}
 	}
 	if members != nil && e.node == members.Self && e.node != "" {
-		return ending{}, command.Usagef("%s is the machine on which you are: run this on another one of the colony", e.vm.Name)
+		return ending{}, command.Usagef("%s is this machine; run the command on another member", e.vm.Name)
 	}
 	e.left = e.left || e.node == "" && e.vm.Colony != ""
 	if members != nil && e.node == "" && !e.left {
@@ -185,25 +187,26 @@ func (e ending) String() string {
 	what := fmt.Sprintf("%s (%s %s, %s old, about %s so far)", e.vm.Name, e.vm.Provider, e.vm.Region, daysText(time.Since(e.vm.Created)), e.soFar())
 	switch {
 	case e.blind:
-		return what + " will be deleted. This machine is in no colony: if yours may have data there, run this on one that is."
+		return what + " will be deleted. This machine is in no colony; if that one may hold colony data, run this on a member instead."
 	case e.node == "" && e.lost != "":
 		return what + " will be deleted. It seems not to be in the colony; be sure that it is not " + e.lost + "."
 	case e.node == "":
 		return what + " is not in the colony: it will be deleted."
 	}
 	if e.down {
-		return fmt.Sprintf("%s is %s of the colony, and down: it will be locked out unless it has the last copy of something, and deleted when the others have made its copies anew.", what, e.node)
+		return fmt.Sprintf("%s is %s of the colony, and down. Unless it holds the last copy of some data, it will be "+
+			"removed, and deleted once its copies are recreated.", what, e.node)
 	}
-	return fmt.Sprintf("%s is %s of the colony: its data will be copied onto the others; when that is proven it is locked out and deleted.", what, e.node)
+	return fmt.Sprintf("%s is %s of the colony. Its data will be moved and verified, then it will be removed and deleted.", what, e.node)
 }
 
 // run drains, removes and deletes, and stops at the first of these that is not done.
 func (e ending) run(ctx context.Context, o *options) error {
 	if err := e.leave(ctx, o); err != nil {
-		return fmt.Errorf("%s is not deleted, and goes on costing: %w", e.vm.Name, err)
+		return fmt.Errorf("%s is not deleted and is still billed: %w", e.vm.Name, err)
 	}
 	if err := e.provider.Delete(ctx, e.vm); err != nil && !errors.Is(err, honeyant.NotExist) {
-		return fmt.Errorf("%s may be there still, and cost; try again: %w", e.vm.Name, err)
+		return fmt.Errorf("%s may still exist and be billed; try again: %w", e.vm.Name, err)
 	}
 	wait, cancel := context.WithTimeout(ctx, goneTime)
 	defer cancel()
@@ -214,7 +217,7 @@ func (e ending) run(ctx context.Context, o *options) error {
 		}
 		select {
 		case <-wait.Done():
-			return fmt.Errorf("%s has taken the order to delete %s, but still lists it: look at honeyant vm ls", e.vm.Provider, e.vm.Name)
+			return fmt.Errorf("%s accepted the request to delete %s but still lists it; check honeyant vm ls", e.vm.Provider, e.vm.Name)
 		case <-time.After(time.Second):
 		}
 	}
@@ -280,12 +283,12 @@ func (e ending) whole(ctx context.Context, o *options, without string) error {
 			return true, err
 		}
 		if !s.Heal.Current {
-			return true, command.Usagef("the colony still looks whether every chunk has its copies. Say this again in a while")
+			return true, command.Usagef("the colony is still counting its copies. Try again later")
 		}
 		if s.Health == "ok" && !slices.ContainsFunc(s.Nodes, func(n admin.NodeStatus) bool { return n.ID == without }) {
 			return false, nil
 		}
-		return true, command.Usagef("the colony is not whole. %s Say this again when `honeyant status` finds nothing wrong", strings.Join(s.Summary, " "))
+		return true, command.Usagef("the colony is degraded. %s Try again when `honeyant status` shows no problems", strings.Join(s.Summary, " "))
 	})
 }
 

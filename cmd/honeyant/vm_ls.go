@@ -25,10 +25,11 @@ func vmList(o *options) *cobra.Command {
 	var idle time.Duration
 	var money priceOptions
 	c := &cobra.Command{
-		Use: "ls", Short: "List rented machines, their cost and those that are idle", Args: cobra.NoArgs,
-		Long: "Lists the machines of your accounts in all regions, what they have cost so far (about: age times price), and\n" +
-			"whether they are in this colony. One is idle while its processors are below 10 % in every hour: a machine\n" +
-			"that only stores or answers little looks the same, so look before you delete. Stopped ones cost as much.",
+		Use: "ls", Short: "List rented machines with cost and idle time", Args: cobra.NoArgs,
+		Long: "Lists your machines in all regions, their estimated cost so far, and whether they are in " +
+			"this colony. Stopped machines are still billed.\n\n" +
+			"A machine counts as idle if its CPU usage stays below 10 % every hour. A quiet storage " +
+			"machine looks the same, so check before deleting it.",
 		Example: "  honeyant vm ls\n  honeyant vm ls --currency JPY\n  honeyant vm ls --unit vm-month --idle 72h",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			_, unit, err := money.load(o)
@@ -45,7 +46,7 @@ func vmList(o *options) *cobra.Command {
 			}
 			members, err := findColony(cmd.Context(), o)
 			if err != nil {
-				fmt.Fprintln(os.Stderr, "honeyant: which of them are in the colony cannot be told now:", honeyant.Plain(err))
+				fmt.Fprintln(os.Stderr, "honeyant: cannot check colony membership:", honeyant.Plain(err))
 			}
 			v := vmView{unit: unit, colony: members, lost: err != nil, idle: idle, now: time.Now()}
 			rows, err := v.rows(cmd.Context(), providers, machines)
@@ -59,7 +60,7 @@ func vmList(o *options) *cobra.Command {
 		},
 	}
 	c.Flags().StringVar(&provider, "provider", "", "only lightsail or digitalocean")
-	command.DurationVar(c.Flags(), &idle, "idle", 24*time.Hour, "flag machines that did nothing for this long")
+	command.DurationVar(c.Flags(), &idle, "idle", 24*time.Hour, "flag machines that have been idle this long")
 	money.flags(c)
 	return c
 }
@@ -187,7 +188,7 @@ func moneyText(m advice.Money) string {
 
 func (v *vmView) show(w io.Writer, rows []vmRow) error {
 	if len(rows) == 0 {
-		fmt.Fprintln(w, "You rent no machine there.")
+		fmt.Fprintln(w, "No rented machines found.")
 		return nil
 	}
 	var lines [][]string
@@ -215,7 +216,7 @@ func (v *vmView) show(w io.Writer, rows []vmRow) error {
 	command.PrintTable(w, []string{"name", "where", "plan", "address", "state", "node", "age", "a month", "so far", ""}, lines, "address", "node", "age", "so far")
 	fmt.Fprintf(w, "\nTogether %s a month, before tax.\n", total)
 	if len(forgotten) > 0 {
-		fmt.Fprintf(w, "%s of it for machines that do nothing. If nobody needs them: honeyant vm delete %s\n", waste, strings.Join(forgotten, " "))
+		fmt.Fprintf(w, "%s of that is for idle machines. To delete them: honeyant vm delete %s\n", waste, strings.Join(forgotten, " "))
 	}
 	return nil
 }

@@ -15,7 +15,8 @@ import (
 func newWhy(o *options) *cobra.Command {
 	return &cobra.Command{
 		Use: "why PATH", Short: "Show where a file's copies are and who uses it", Args: cobra.ExactArgs(1),
-		Long:    "Says where a file's copies are, which nodes have it to themselves or remember it, and who keeps others\nwaiting for it. Asking changes nothing and waits for none of them.",
+		Long: "Shows where a file's copies are, which nodes hold leases on it, and which node is blocking " +
+			"others. Changes nothing and does not wait for those nodes.",
 		Example: "  honeyant why /srv/colony/film.mkv",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			path, err := filepath.Abs(args[0])

@@ -45,14 +45,13 @@ func newWorker(o *options) *cobra.Command {
 		})
 	}
 	c.AddCommand(&cobra.Command{
-		Use: "pace NAME SHARE", Short: "Set how much of the time a job may work", Args: cobra.ExactArgs(2),
-		Long: `Sets how much of the time a job may work, from 1% to 100%: it rests for the remainder, so that programs do not feel it.
-Holds until another machine leads.`,
+		Use: "pace NAME SHARE", Short: "Limit the share of time a job may run", Args: cobra.ExactArgs(2),
+		Long:    "Limits a job to between 1% and 100% of the time, to reduce its effect on programs. The limit lasts until the leader changes.",
 		Example: "  honeyant worker pace balance 100%",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			share, err := strconv.ParseFloat(strings.TrimSuffix(args[1], "%"), 64)
 			if err != nil {
-				return honeyant.E("honeyant worker pace", honeyant.Invalid, args[1], errors.New("say a share of the time, such as 50%"))
+				return honeyant.E("honeyant worker pace", honeyant.Invalid, args[1], errors.New("expected a percentage, such as 50%"))
 			}
 			return o.client().Call(cmd.Context(), "worker.pace", node.WorkerRequest{Name: args[0], Percent: share}, nil)
 		},

@@ -16,10 +16,10 @@ func colonyCodes() []Entry {
 	return []Entry{
 		{ColonyDown, "error", "The daemon of the colony does not answer on its socket.", "Is `honeyant serve` running on this machine, and may the gateway's user open the socket?", src},
 		{ColonySlow, "error", "The daemon did not answer a file request in time.", "`honeyant status` tells whether the colony is healthy.", src},
-		{ColonyError, "warn", "The daemon answered a file request with an error.", "The message has it; `honeyant why PATH` tells where the file's copies are.", src},
+		{ColonyError, "warn", "The daemon answered a file request with an error.", "See the log message; `honeyant why PATH` shows where the file's copies are.", src},
 		{FileRead, "warn", "A file could not be read in time; the response was cut off visibly.", "`deadlines file_read` is the limit of one read; is the disk or the colony slow?", "gateway"},
-		{FileWrite, "warn", "A file did not take an upload in time; what was there before is still there.", "`deadlines file_write` is the limit of one write; is the disk or the colony slow?", "gateway"},
-		{StorageLocked, "info", "A certificate's lock is held by another gateway; waiting for it.", "Nothing to do: locks run out by themselves if their holder dies.", src},
-		{StorageStolen, "warn", "A lock on the certificate storage ran out because it was not renewed, and another gateway took it.", "This machine was stopped or cut off for longer than the lock's time.", src},
+		{FileWrite, "warn", "Writing an upload timed out. The previous file is unchanged.", "`deadlines file_write` is the limit of one write; is the disk or the colony slow?", "gateway"},
+		{StorageLocked, "info", "A certificate's lock is held by another gateway; waiting for it.", "Nothing to do: locks expire if their holder dies.", src},
+		{StorageStolen, "warn", "A certificate storage lock expired, and another gateway took it.", "This machine was stopped or cut off for longer than the lock's time.", src},
 	}
 }

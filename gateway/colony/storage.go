@@ -193,7 +193,7 @@ func (s *Storage) renew(ctx context.Context, r *renewal, name, owner string) {
 		}
 		granted, err := s.client.Lock(ctx, s.lockPath(name), owner, lockTTL)
 		if err == nil && !granted {
-			s.log.Warn("a lock ran out and was taken by another gateway", "code", string(code.StorageStolen), "name", name)
+			s.log.Warn("lock expired and was taken by another gateway", "code", string(code.StorageStolen), "name", name)
 			return
 		}
 	}

@@ -72,7 +72,7 @@ func (s *server) entries(w http.ResponseWriter, r *http.Request) {
 		if text := q.Get(key); text != "" {
 			d, err := time.ParseDuration(text)
 			if err != nil || d < 0 {
-				answer(w, nil, fmt.Errorf("%s=%q is no time; write 30s", key, text))
+				answer(w, nil, fmt.Errorf("%s=%q is not a time; write 30s", key, text))
 				return
 			}
 			*to = d
@@ -88,7 +88,7 @@ func (s *server) recent(w http.ResponseWriter, _ *http.Request) {
 func (s *server) entry(w http.ResponseWriter, r *http.Request) {
 	id, err := ledger.ParseID(r.PathValue("id"))
 	if err != nil {
-		answer(w, nil, fmt.Errorf("%q is no number of a request", r.PathValue("id")))
+		answer(w, nil, fmt.Errorf("%q is not a request number", r.PathValue("id")))
 		return
 	}
 	e, err := s.ledger.Get(id)
@@ -98,7 +98,7 @@ func (s *server) entry(w http.ResponseWriter, r *http.Request) {
 func (s *server) kill(w http.ResponseWriter, r *http.Request) {
 	id, err := ledger.ParseID(r.PathValue("id"))
 	if err != nil {
-		answer(w, nil, fmt.Errorf("%q is no number of a request", r.PathValue("id")))
+		answer(w, nil, fmt.Errorf("%q is not a request number", r.PathValue("id")))
 		return
 	}
 	e, err := s.ledger.Kill(id, r.URL.Query().Get("reason"))
@@ -110,7 +110,7 @@ func (s *server) stack(w http.ResponseWriter, r *http.Request) {
 	if text := r.URL.Query().Get("id"); text != "" {
 		parsed, err := ledger.ParseID(text)
 		if err != nil {
-			answer(w, nil, fmt.Errorf("%q is no number of a request", text))
+			answer(w, nil, fmt.Errorf("%q is not a request number", text))
 			return
 		}
 		if _, err := s.ledger.Get(parsed); err != nil {

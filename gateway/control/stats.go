@@ -34,7 +34,7 @@ func Keys() []string {
 func Stats(rows []Row, by []string, hungOnly bool) ([]Group, error) {
 	for _, key := range by {
 		if !slices.Contains(Keys(), key) {
-			return nil, fmt.Errorf("stats can not group by %q; it can by %s", key, strings.Join(Keys(), ", "))
+			return nil, fmt.Errorf("stats cannot group by %q; use %s", key, strings.Join(Keys(), ", "))
 		}
 	}
 	groups := map[string]*Group{}

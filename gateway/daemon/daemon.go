@@ -181,11 +181,11 @@ func (d *Daemon) Reload(ctx context.Context) (control.Reloaded, error) {
 	d.changing.Lock()
 	defer d.changing.Unlock()
 	if d.Status().State != control.Serving {
-		return control.Reloaded{}, errors.New("this process is draining; it takes no configuration any more")
+		return control.Reloaded{}, errors.New("this process is draining and cannot reload")
 	}
 	if err := Check(d.Source); err != nil { // what is already known to be bad need not trouble any connection
 		err = locate(err, d.Source)
-		d.Log.Error("configuration refused, the one before goes on", "code", code.ConfigRefused, "config", d.Source.Name(), "error", err.Error())
+		d.Log.Error("configuration refused; keeping the previous one", "code", code.ConfigRefused, "config", d.Source.Name(), "error", err.Error())
 		return control.Reloaded{}, err
 	}
 	back := d.gate.part()

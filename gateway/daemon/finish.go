@@ -36,7 +36,7 @@ func finish(config []byte, drain time.Duration) ([]byte, error) {
 	}
 	var root map[string]any
 	if err := json.Unmarshal(config, &root); err != nil {
-		return nil, fmt.Errorf("the configuration is no JSON object: %w", err)
+		return nil, fmt.Errorf("the configuration is not a JSON object: %w", err)
 	}
 	if root == nil {
 		root = map[string]any{}
@@ -52,7 +52,7 @@ func finish(config []byte, drain time.Duration) ([]byte, error) {
 		for name, v := range servers {
 			server, ok := v.(map[string]any)
 			if !ok {
-				return nil, fmt.Errorf("server %s of the configuration is no object", name)
+				return nil, fmt.Errorf("server %s of the configuration is not an object", name)
 			}
 			if err := finishServer(server); err != nil {
 				return nil, fmt.Errorf("server %s: %w", name, err)

@@ -119,7 +119,7 @@ func LimitTable() []LimitInfo {
 		{LimitFileWrite, code.FileWrite, "one write to a file, or its end"},
 		{LimitTotal, code.ClientTotal, "a whole request"},
 		{LimitClose, code.ClientClose, "after the last byte of a connection that is not kept alive"},
-		{LimitDrain, code.Drain, "at reload and stop, until what still runs is ended"},
+		{LimitDrain, code.Drain, "wait for active requests at reload and stop"},
 	}
 }
 

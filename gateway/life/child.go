@@ -98,7 +98,7 @@ func (c *Child) Stop(ctx context.Context, steps []Step, report func(string)) (St
 	select {
 	case <-c.done:
 	case <-time.After(killLimit):
-		return stopped, fmt.Errorf("pid %d was killed and is not collected after %s: something it started keeps its output open", c.PID, killLimit)
+		return stopped, fmt.Errorf("pid %d was killed but not reaped after %s: a child keeps its output open", c.PID, killLimit)
 	}
 	return stopped, c.removeCgroup()
 }

@@ -30,25 +30,25 @@ func ParseSteps(text string) ([]Step, error) {
 	const maxSteps, maxLimit = 8, time.Hour
 	parts := strings.Split(text, ",")
 	if len(parts) > maxSteps {
-		return nil, fmt.Errorf("%d steps; at most %d make sense", len(parts), maxSteps)
+		return nil, fmt.Errorf("%d steps; at most %d are allowed", len(parts), maxSteps)
 	}
 	var steps []Step
 	for i, part := range parts {
 		name, limit, timed := strings.Cut(strings.TrimSpace(part), ":")
 		sig := signalNumber(name)
 		if sig == 0 {
-			return nil, fmt.Errorf("%q is no signal; write TERM:10s,INT:5s,KILL", name)
+			return nil, fmt.Errorf("%q is not a signal; write TERM:10s,INT:5s,KILL", name)
 		}
 		s := Step{Signal: sig, Limit: killLimit}
 		switch {
 		case timed:
 			d, err := time.ParseDuration(limit)
 			if err != nil || d <= 0 || d > maxLimit {
-				return nil, fmt.Errorf("%q is no time between 0 and %s; write %s:10s", limit, maxLimit, name)
+				return nil, fmt.Errorf("%q is not a time between 0 and %s; write %s:10s", limit, maxLimit, name)
 			}
 			s.Limit = d
 		case i < len(parts)-1:
-			return nil, fmt.Errorf("how long may %s take? Write %s:10s; only the last step goes without", name, name)
+			return nil, fmt.Errorf("%s needs a timeout, such as %s:10s; only the last step may omit it", name, name)
 		}
 		steps = append(steps, s)
 	}
@@ -115,7 +115,7 @@ func Stop(ctx context.Context, p Process, steps []Step, report func(string)) (St
 					return stopped, err
 				}
 			}
-			return stopped, fmt.Errorf("pid %d has ended, but what it had started keeps starting more: %v", p.PID, family)
+			return stopped, fmt.Errorf("pid %d has exited, but its children keep starting new processes: %v", p.PID, family)
 		}
 		if ctx.Err() != nil {
 			return Stopped{}, ctx.Err()
@@ -139,7 +139,7 @@ func killAll(family []Process, report func(string)) []Process {
 		}
 		if err := h.Signal(unix.SIGKILL); err == nil {
 			killed = append(killed, p)
-			report(fmt.Sprintf("KILL to pid %d, which it had started", p.PID))
+			report(fmt.Sprintf("KILL to child pid %d", p.PID))
 			ctx, cancel := context.WithTimeout(context.Background(), killLimit)
 			_ = h.Wait(ctx) // one that outlasts KILL can not be helped from here
 			cancel()

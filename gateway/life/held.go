@@ -31,7 +31,7 @@ func (s *Sockets) hold(key string, f *os.File) (*held, error) {
 	}
 	tcp, ok := ln.(*net.TCPListener)
 	if !ok {
-		return nil, errors.Join(errors.New("the passed socket is no TCP socket"), ln.Close())
+		return nil, errors.Join(errors.New("the passed socket is not a TCP socket"), ln.Close())
 	}
 	h := &held{sockets: s, key: key, file: f, acceptor: tcp, conns: make(chan *Conn), abandon: make(chan struct{}), ended: make(chan struct{}),
 		listeners: map[*listener]struct{}{}}

@@ -116,7 +116,7 @@ func owners(sockets map[uint64]netip.AddrPort) ([]Holder, error) {
 	}
 	for inode, addr := range sockets {
 		if !seen[inode] {
-			found = append(found, Holder{Command: "a process that can not be seen from here; ask as root: ss -ltnp", Address: addr})
+			found = append(found, Holder{Command: "a process not visible to this user; run as root: ss -ltnp", Address: addr})
 		}
 	}
 	return found, nil

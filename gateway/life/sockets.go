@@ -60,7 +60,7 @@ func NewSockets() (*Sockets, error) {
 	} else if pid, err := strconv.Atoi(os.Getenv("LISTEN_PID")); err == nil && pid == os.Getpid() {
 		count, err = strconv.Atoi(os.Getenv("LISTEN_FDS"))
 		if err != nil || count < 0 || count > 1024 {
-			return nil, fmt.Errorf("LISTEN_FDS=%q is no number of sockets", os.Getenv("LISTEN_FDS"))
+			return nil, fmt.Errorf("LISTEN_FDS=%q is not a number of sockets", os.Getenv("LISTEN_FDS"))
 		}
 		keys = make([]string, count)
 	}
@@ -186,7 +186,7 @@ func nameHolder(err error, address string) error {
 	}
 	holders, findErr := Holders(uint16(port))
 	if findErr != nil || len(holders) == 0 {
-		return fmt.Errorf("%w; who has it could not be found out, ask as root: ss -ltnp", err)
+		return fmt.Errorf("%w; cannot find the process that holds the port; run as root: ss -ltnp", err)
 	}
 	names := make([]string, len(holders))
 	for i, h := range holders {

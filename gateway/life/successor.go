@@ -71,7 +71,7 @@ func (s *Sockets) HandOver(ctx context.Context, next Successor) (Process, error)
 		_, stopErr := Stop(context.WithoutCancel(ctx), p, next.Steps, nil)
 		err = errors.Join(err, stopErr)
 	}
-	return Process{}, fmt.Errorf("the successor %s does not take over, this process serves on: %w", next.Path, err)
+	return Process{}, fmt.Errorf("the successor %s failed to take over, so this process keeps serving: %w", next.Path, err)
 }
 
 func awaitReady(ctx context.Context, ready *os.File, ended <-chan error, limit time.Duration) error {
@@ -96,7 +96,7 @@ func awaitReady(ctx context.Context, ready *os.File, ended <-chan error, limit t
 	case err := <-ended:
 		return fmt.Errorf("it ended: %v (its log says why)", err)
 	case <-time.After(time.Second):
-		return errors.New("it closed the line to its predecessor without being ready")
+		return errors.New("it closed the readiness pipe before it was ready")
 	}
 }
 

@@ -100,7 +100,7 @@ func (a *attempt) readFailed(err error, conn *ledger.Conn) error {
 		return err // the client went away: the context's error
 	}
 	if why == nil {
-		why = &ledger.Ending{Code: code.OriginTruncated, By: "origin", Text: "the origin's response ended before its end: " + err.Error()}
+		why = &ledger.Ending{Code: code.OriginTruncated, By: "origin", Text: "the origin's response was truncated: " + err.Error()}
 		switch {
 		case conn != nil && conn.SawReset():
 			why = &ledger.Ending{Code: code.OriginReset, By: "origin", Text: "the origin reset the connection in the middle of its response"}

@@ -73,9 +73,9 @@ func classify(err error, conn *ledger.Conn, connected bool) *ledger.Ending {
 	case errors.As(err, &dns):
 		return say(code.OriginName, "the origin's name was not found: "+dns.Error())
 	case errors.As(err, &bad), errors.As(err, &name), errors.As(err, &unknown), errors.As(err, &invalid):
-		return say(code.OriginCert, "the origin's certificate is not good: "+err.Error())
+		return say(code.OriginCert, "the origin's certificate is invalid: "+err.Error())
 	case errors.As(err, &record):
-		return say(code.OriginTLS, "the origin does not speak TLS as it should: "+err.Error())
+		return say(code.OriginTLS, "the origin sent invalid TLS: "+err.Error())
 	case errors.As(err, &network) && network.Op == "remote error", strings.Contains(err.Error(), "tls: server selected unsupported protocol version"):
 		// crypto/tls has no type for the alerts that come over TCP.
 		return say(code.OriginAlert, "the origin and the gateway did not agree on TLS: "+err.Error())

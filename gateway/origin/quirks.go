@@ -48,7 +48,7 @@ const (
 func ParseEdit(op, name, match, value string) (HeaderEdit, error) {
 	e := HeaderEdit{Op: EditOp(op), Name: name, Value: value}
 	if name == "" {
-		return e, fmt.Errorf("%s: say which header field", op)
+		return e, fmt.Errorf("%s: a header name is required", op)
 	}
 	switch e.Op {
 	case Drop, Set:

@@ -216,7 +216,7 @@ func (a *attempt) gotInterim(status int, h textHeader) error {
 		}
 		return nil
 	}
-	why := &ledger.Ending{Code: code.OriginInterim, By: "origin", Text: "the origin sent more interim responses than a request may have"}
+	why := &ledger.Ending{Code: code.OriginInterim, By: "origin", Text: "the origin sent too many interim responses"}
 	a.end(why)
 	return why
 }

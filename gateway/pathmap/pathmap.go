@@ -59,7 +59,7 @@ func Parse(from, to string) (Map, error) {
 	case u.Scheme != "http" && u.Scheme != "https" || u.Host == "":
 		return Map{}, fmt.Errorf("%q: write the origin as https://host/y/*", to)
 	case u.User != nil || u.RawQuery != "" || u.Fragment != "":
-		return Map{}, errors.New("the origin's side has only scheme, host and path")
+		return Map{}, errors.New("the origin URL may contain only a scheme, host and path")
 	}
 	u.Path, u.RawPath = withSlash(path.Clean("/"+u.Path)), ""
 	return Map{From: withSlash(path.Clean(from)), To: *u}, nil

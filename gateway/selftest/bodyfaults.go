@@ -36,7 +36,7 @@ func bodyFaults() []Fault {
 		{Number: 3, Name: "stalls", Title: "Content-Length too big, then stall", Want: "aborted at the idle limit", port: portPlain, limit: idleLimit, held: true,
 			script: func(c *originConn, _ *http.Request) bool { c.say(okThousand + "some bytes"); c.hold(); return false },
 			play:   get("", aborted)},
-		{Number: 4, Name: "drip", Title: "one byte a second of a thousand", Want: "aborted at the least rate", port: portPlain, limit: rateLimit, held: true,
+		{Number: 4, Name: "drip", Title: "one byte a second of a thousand", Want: "aborted at the minimum rate", port: portPlain, limit: rateLimit, held: true,
 			script: func(c *originConn, _ *http.Request) bool {
 				c.say(okThousand)
 				c.trickle(".", drip)
@@ -54,7 +54,7 @@ func bodyFaults() []Fault {
 		{Number: 6, Name: "fin-in-chunk", Title: "FIN in a chunk", Want: "aborted at once", port: portPlain, limit: atOnce,
 			script: func(c *originConn, _ *http.Request) bool { c.say(okChunked + "64\r\nten bytes."); return false },
 			play:   get("", aborted)},
-		{Number: 15, Name: "bad-chunk", Title: "chunk size that is no number", Want: "502, or aborted at once", port: portPlain, limit: atOnce,
+		{Number: 15, Name: "bad-chunk", Title: "invalid chunk size", Want: "502, or aborted at once", port: portPlain, limit: atOnce,
 			script: func(c *originConn, _ *http.Request) bool {
 				c.say(okChunked + "5\r\nhello\r\nZZ\r\nhello\r\n0\r\n\r\n")
 				return false
@@ -72,7 +72,7 @@ func bodyFaults() []Fault {
 			})},
 		{Number: 17, Name: "body-where-none", Title: "204, 304 and HEAD with a body", Want: "the next answers are not disturbed", port: portPlain, limit: atOnce,
 			script: bodyWhereNone, play: playBodyWhereNone},
-		{Number: 18, Name: "broken-gzip", Title: "gzip that is none", Want: "passed as it is, or aborted", port: portPlain, limit: atOnce,
+		{Number: 18, Name: "broken-gzip", Title: "invalid gzip body", Want: "passed as it is, or aborted", port: portPlain, limit: atOnce,
 			script: func(c *originConn, _ *http.Request) bool {
 				c.say("HTTP/1.1 200 OK\r\nContent-Type: text/plain\r\nContent-Encoding: gzip\r\nContent-Length: 8\r\n\r\n\x1f\x8b\x08\x00oops")
 				return true

@@ -30,7 +30,7 @@ func clientFaults() []Fault {
 				return answerPlainly(c, req)
 			},
 			play: playHalfClose},
-		{Number: 22, Name: "zero-window", Title: "client reads no more", Want: "cut, and the origin cancelled, at the idle limit", port: portPlain, limit: rateLimit, held: true,
+		{Number: 22, Name: "zero-window", Title: "client stops reading", Want: "cut, and the origin cancelled, at the idle limit", port: portPlain, limit: rateLimit, held: true,
 			script: flood, play: playZeroWindow},
 		{Number: 23, Name: "slow-hello", Title: "client's TLS hello in drips", Want: "cut at the handshake limit", limit: handshakeLimit, play: playSlowHello},
 	}

@@ -63,7 +63,7 @@ func newFullPort(host string, port int) (*fullPort, error) {
 		}
 		p.fill = append(p.fill, c)
 	}
-	return nil, errors.Join(errors.New("the queue of a listening socket can not be filled on this machine"), p.close())
+	return nil, errors.Join(errors.New("the queue of a listening socket cannot be filled on this machine"), p.close())
 }
 
 func (p *fullPort) close() error {

@@ -24,7 +24,7 @@ func processFaults() []Fault {
 	own := func(play func(context.Context, *trial)) func(context.Context, *trial) {
 		return func(ctx context.Context, t *trial) {
 			if t.program == "" {
-				t.skip("only with a gateway of this program's own")
+				t.skip("applies to this gateway only")
 				return
 			}
 			play(ctx, t)
@@ -35,7 +35,7 @@ func processFaults() []Fault {
 		{Number: 24, Name: "deaf-child", Title: "child that ignores TERM", Want: "ended by KILL, with its children", limit: generous, play: own(playDeafChild)},
 		{Number: 25, Name: "orphan-holds-port", Title: "port held by a dead parent's child", Want: "named, ended, port free", limit: generous, play: own(playOrphan)},
 		{Number: 26, Name: "log-full", Title: "the log's disk is full", Want: "serves on", limit: generous, play: own(playLogFull)},
-		{Number: 27, Name: "no-descriptors", Title: "no more file descriptors", Want: "serves on when there are some again", limit: generous, play: own(playNoDescriptors)},
+		{Number: 27, Name: "no-descriptors", Title: "no more file descriptors", Want: "recovers when descriptors are free", limit: generous, play: own(playNoDescriptors)},
 		{Number: 28, Name: "clock-jump", Title: "the clock jumps", Want: "no deadline fires early or late", limit: atOnce, play: func(_ context.Context, t *trial) {
 			t.skip("would set this machine's clock; deadlines count the monotonic clock, which does not jump")
 		}},

@@ -34,7 +34,7 @@ func tlsFaults() []Fault {
 				return false
 			},
 			play: get("", whole(plainBody))},
-		{Number: 10, Name: "mute", Title: "accepts TCP, never shakes hands", Want: "502 or 504 at the handshake limit", port: portMute, limit: handshakeLimit, play: get("", refused)},
+		{Number: 10, Name: "mute", Title: "accepts TCP, no TLS handshake", Want: "502 or 504 at the handshake limit", port: portMute, limit: handshakeLimit, play: get("", refused)},
 		{Number: 11, Name: "full", Title: "full queue", Want: "502 or 504 at the connect limit", port: portFull, limit: connectLimit, play: get("", refused)},
 		{Number: 29, Name: "bad-certificate", Title: "certificate expired and for another name", Want: "502 at once", port: portExpired, limit: atOnce, play: get("", refused)},
 		{Number: 30, Name: "h2-goaway", Title: "HTTP/2 GOAWAY, and a reset with NO_ERROR", Want: "complete: tried again", port: portH2, limit: atOnce, play: get("", whole(plainBody))},
@@ -77,7 +77,7 @@ func headFaults() []Fault {
 					t.wrong("neither the response nor an error")
 				}
 			})},
-		{Number: 19, Name: "closed-on-reuse", Title: "kept-alive connection closed as it is used again", Want: "complete: tried again", port: portPlain, limit: atOnce,
+		{Number: 19, Name: "closed-on-reuse", Title: "keep-alive connection closed on reuse", Want: "complete: tried again", port: portPlain, limit: atOnce,
 			script: func(c *originConn, req *http.Request) bool {
 				if c.onConn > 1 {
 					return false

@@ -136,7 +136,7 @@ func (e *Entrance) Serve(w http.ResponseWriter, r *http.Request, next Handler, d
 // refuse answers a request that says in two ways how long its body is: one of them may be meant for
 // somebody else.
 func refuse(_ http.ResponseWriter, r *http.Request) error {
-	why := &ledger.Ending{Code: code.ClientFraming, By: "client", Text: "the request has Content-Length beside Transfer-Encoding, or Transfer-Encoding in HTTP/1.0"}
+	why := &ledger.Ending{Code: code.ClientFraming, By: "client", Text: "the request has both Content-Length and Transfer-Encoding, or Transfer-Encoding in HTTP/1.0"}
 	ledger.From(r.Context()).Note(func(f *ledger.Facts) { f.Problem = why })
 	return &Failure{Status: http.StatusBadRequest, Err: why}
 }

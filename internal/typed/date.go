@@ -37,7 +37,7 @@ var months = map[string]time.Month{
 // Date reads a day, a month or a year as people and spreadsheets write them, and returns it as
 // 2026-11-20, 2026-11 or 2026.
 func Date(text string, order Order) (string, error) {
-	wrong := fmt.Errorf("%q is no date; write it like 2026-11-20 or 2026-11", text)
+	wrong := fmt.Errorf("%q is not a date; write it like 2026-11-20 or 2026-11", text)
 	s := Fold(text)
 	if day, clock, ok := strings.Cut(s, " "); ok && strings.Contains(clock, ":") { // a spreadsheet's midnight
 		s = day

@@ -21,7 +21,7 @@ func TestWhatAMachineMissesIsCritical(t *testing.T) {
 	judgeHere(&s, 1)
 	want := []string{
 		"Data that programs had written on n2 (bob) are lost. It concerns 1 file, the newest is /photos/a.jpg: no space left. " +
-			"See what is missing there (on that machine: honeyant status), and write it again. This is said for a day.",
+			"Run honeyant status on that machine to see what is missing, and write it again. This alert lasts a day.",
 		"/srv/colony is not mounted on n2 (bob). /srv/colony: somebody has unmounted it. " +
 			"On that machine: honeyant mount /srv/colony, or, if it is not wanted any more, honeyant umount /srv/colony",
 		"/srv/colony is not mounted on n1.",

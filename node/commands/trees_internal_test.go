@@ -115,8 +115,8 @@ func TestOutageNamesTheSilent(t *testing.T) {
 		want  []string
 		not   string
 	}{
-		"two of three voters":  {machines("up vs", "up vs", "up vs"), []honeyant.NodeID{1}, []string{"n2 and n3 do not answer since 2026-05-04 12:03.", "1 of n2 and n3 is back", "say on n1: systemctl stop honeyant && honeyant node promote"}, ""},
-		"the first of two":     {machines("up vs", "up ls"), []honeyant.NodeID{2}, []string{"n1 does not answer", "as soon as n1 is back", "say on n2: systemctl stop honeyant && honeyant node promote"}, ""},
+		"two of three voters":  {machines("up vs", "up vs", "up vs"), []honeyant.NodeID{1}, []string{"n2 and n3 do not answer since 2026-05-04 12:03.", "1 of n2 and n3 is back", "run on n1: systemctl stop honeyant && honeyant node promote"}, ""},
+		"the first of two":     {machines("up vs", "up ls"), []honeyant.NodeID{2}, []string{"n1 does not answer", "as soon as n1 is back", "run on n2: systemctl stop honeyant && honeyant node promote"}, ""},
 		"all that have names":  {machines("up vs", "up s"), []honeyant.NodeID{2}, []string{"honeyant backup restore"}, "promote"},
 		"an election":          {machines("up vs", "up vs", "up vs"), []honeyant.NodeID{1, 2}, []string{"within seconds"}, "promote"},
 		"three of five voters": {machines("up v", "up v", "up v", "up v", "up v"), []honeyant.NodeID{1, 2}, []string{"1 of n3, n4 and n5 is back"}, ""},

@@ -31,7 +31,8 @@ func honeyant(t *testing.T, node string, args ...string) (out, said string, code
 	return a.String(), b.String(), cmd.ProcessState.ExitCode()
 }
 
-// Every ordered pair is measured by net and by ssh, and what was measured is in every node's history.
+// Every ordered pair is measured by net and by ssh, and what was measured is in every node's
+// history.
 func TestColonyMeasuresEveryPair(t *testing.T) {
 	colony(t)
 	out, said, code := honeyant(t, "n1", "bench", "--all-pairs", "--json")
@@ -121,7 +122,7 @@ func TestColonyRefusesInOneLine(t *testing.T) {
 		{[]string{"burst", "--all-nodes"}, 2, "one machine at a time"},
 		{[]string{"disk", "--all-pairs"}, 2, "only net and ssh"},
 		{[]string{"ssh", "--all-nodes"}, 2, "ssh --all-pairs"},
-		{[]string{"--to", "n2", "--all-pairs"}, 2, "--to measures from this node only"},
+		{[]string{"--to", "n2", "--all-pairs"}, 2, "--to cannot be combined"},
 	} {
 		out, said, code := honeyant(t, "n1", append([]string{"bench"}, c.args...)...)
 		if code != c.code || !strings.Contains(said, c.says) || strings.Count(strings.TrimSpace(said), "\n") != 0 || out != "" {

@@ -34,7 +34,7 @@ func TestHeal(t *testing.T) {
 	c.sub("out", func(t *testing.T) {
 		victim.kill()
 		c.until(20*time.Second, "status to say that it is out", func() bool { return c.state(first, victim) == "out" })
-		first.says("what it held is copied again from the other machines")
+		first.says("copies are being recreated")
 		took := c.until(60*time.Second, "the heal", func() bool {
 			s, err := first.status()
 			return err == nil && s.Chunks.UnderReplicated == 0 && s.Heal.Pending == 0

@@ -93,7 +93,7 @@ func (p *Provider) Plans(ctx context.Context, region string) ([]vm.Plan, error) 
 		regions = append(regions, s.Regions...)
 	}
 	if slices.Sort(regions); region != "" && !slices.Contains(regions, region) {
-		return nil, honeyant.E("find the region", honeyant.Invalid, region, fmt.Errorf("no region of DigitalOcean, which has %s", strings.Join(slices.Compact(regions), ", ")))
+		return nil, honeyant.E("find the region", honeyant.Invalid, region, fmt.Errorf("unknown region; DigitalOcean has %s", strings.Join(slices.Compact(regions), ", ")))
 	}
 	var plans []vm.Plan
 	for _, s := range sizes {
@@ -300,7 +300,7 @@ func fault(what, object string, err error) error {
 		text += ". Check DIGITALOCEAN_ACCESS_TOKEN, or run `doctl auth init`."
 	case http.StatusForbidden:
 		kind = honeyant.Permission
-		text += ". Perhaps the token may only read."
+		text += ". The token may be read-only."
 	case http.StatusBadRequest, http.StatusConflict, http.StatusUnprocessableEntity:
 		kind = honeyant.Invalid
 	}

@@ -276,7 +276,7 @@ func (p *Provider) freeZone(ctx context.Context, region string) (string, error) 
 			return aws.ToString(z.ZoneName), nil
 		}
 	}
-	return "", honeyant.E("make a machine in", honeyant.Invalid, region, errors.New("no zone of it takes one now: try another region"))
+	return "", honeyant.E("make a machine in", honeyant.Invalid, region, errors.New("no zone is available now: try another region"))
 }
 
 // regions are those of Lightsail, fewer than AWS has: the one that a person has set for AWS need
@@ -311,7 +311,7 @@ func (p *Provider) find(ctx context.Context, region string) (types.Region, error
 		}
 		names = append(names, string(r.Name))
 	}
-	return types.Region{}, honeyant.E("find the region", honeyant.Invalid, region, fmt.Errorf("no region of Lightsail, which has %s", strings.Join(names, ", ")))
+	return types.Region{}, honeyant.E("find the region", honeyant.Invalid, region, fmt.Errorf("unknown region; Lightsail has %s", strings.Join(names, ", ")))
 }
 
 // Look asks for one instance.

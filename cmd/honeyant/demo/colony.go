@@ -191,7 +191,7 @@ func wait(ctx context.Context, limit time.Duration, what string, ready func() bo
 		select {
 		case <-ctx.Done():
 			if errors.Is(ctx.Err(), context.DeadlineExceeded) {
-				return fmt.Errorf("waited %s in vain for %s", limit, what)
+				return fmt.Errorf("timed out after %s waiting for %s", limit, what)
 			}
 			return ctx.Err()
 		case <-tick.C:

@@ -47,7 +47,7 @@ type run struct {
 // Run tells the whole story. Whatever happens, daemons are stopped and mounts taken away.
 func Run(ctx context.Context, o Options) (Result, error) {
 	if o.Nodes < 3 {
-		return Result{}, errors.New("the demo needs 3 nodes or more: with fewer nothing serves on after a death")
+		return Result{}, errors.New("the demo needs 3 nodes or more to survive a failure")
 	}
 	dir, err := os.MkdirTemp("", "honeyant-demo-")
 	if err != nil {
@@ -55,7 +55,7 @@ func Run(ctx context.Context, o Options) (Result, error) {
 	}
 	fuse, why := canMount()
 	if !fuse {
-		o.Show.Say("No mounts here: %s. The same is done through the volume without the kernel.", why)
+		o.Show.Say("Cannot mount here: %s. Using the API instead.", why)
 	}
 	c, err := newColony(o.Program, dir, o.Nodes, fuse)
 	if err != nil {
@@ -123,7 +123,7 @@ func (r *run) build(ctx context.Context) error {
 		some = " (a part of it; it has more)"
 	}
 	r.Show.Say("Source: %s: %d files, %.1f MB%s", from, len(files), float64(bytes)/1e6, some)
-	r.Show.Step("Building a colony of %d: each node a process with an address and a directory of its own", r.Nodes)
+	r.Show.Step("Building a colony of %d, with one process, address and directory per node", r.Nodes)
 	first := r.nodes[0]
 	place := func(d *daemon) []string {
 		return []string{"--listen", d.address, "--advertise", d.address, "--name", d.name, "--capacity", "3GiB", "--memory", "96MiB"}
@@ -335,7 +335,7 @@ func (r *run) compare(ctx context.Context, files []source, via *daemon) (lost in
 			r.res.LostFiles++
 			r.res.LostBytes += f.size
 			if err == nil {
-				err = errors.New("other bytes than went in")
+				err = errors.New("the content differs from what was written")
 			}
 			r.Show.Note("%s: %v", f.rel, err)
 		}

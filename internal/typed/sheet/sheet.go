@@ -171,7 +171,7 @@ func (t *table) name(names []string, columns Columns) error {
 			continue
 		}
 		if _, twice := t.at[name]; twice {
-			return fmt.Errorf("the column %s is there twice", name)
+			return fmt.Errorf("the column %s appears twice", name)
 		}
 		if all := columns.all(); !slices.Contains(all, name) {
 			if near := typed.Nearest(name, all); near != "" {

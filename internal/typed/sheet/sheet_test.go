@@ -71,12 +71,12 @@ func TestBadTables(t *testing.T) {
 		"name,disc_gb\n":                      "line 1: invalid: there is no column disc_gb; did you mean disk_gb?",
 		"name,colour\n":                       "there is no column colour; there are name",
 		"price\n":                             "lacks the column name",
-		"name,price,price\n":                  "is there twice",
+		"name,price,price\n":                  "appears twice",
 		"name;price\na;2.500\n":               "line 2: invalid: \"2.500\" can mean 2500 or 2.5",
 		"name,price\na,1,99\n":                "3 fields, the header has 2",
 		"name,price\n\n# x\na,much\n":         "line 4: invalid: price must be a number",
 		"name,since\na,3/4/2026\n":            "3 April or 4 March",
-		"name\x00\x01\x02\x00,":               "no text file",
+		"name\x00\x01\x02\x00,":               "not a text file",
 		strings.Repeat("x", sheet.MaxBytes+1): "16 MiB at most",
 	} {
 		if got, err := read(text); err == nil || !strings.Contains(err.Error(), words) || !errors.Is(err, honeyant.Invalid) && !errors.Is(err, honeyant.TooLarge) {

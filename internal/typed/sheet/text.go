@@ -23,7 +23,7 @@ func Text(data []byte) ([]byte, error) {
 		return utf.UTF16(utf.LittleEndian, utf.IgnoreBOM).NewDecoder().Bytes(data)
 	}
 	if bytes.IndexByte(data, 0) >= 0 {
-		return nil, errors.New("this is no text file; save it as CSV or JSON")
+		return nil, errors.New("this is not a text file; save it as CSV or JSON")
 	}
 	if utf8.Valid(data) {
 		return data, nil
