@@ -27,6 +27,8 @@ type kernelCache struct {
 	epochs bool        // names can be expired at all
 	below  func() bool // reports whether anything is mounted below, which expiring names would take off
 
+	threads threadProgress
+
 	namesOn, attrsOn atomic.Bool
 	canNotify        atomic.Bool // kernel is there; it stays when nothing is given any more
 
@@ -54,8 +56,8 @@ type timeouts struct {
 // timeout tells when the kernel was last let keep something, and until when.
 type timeout struct {
 	made, ends time.Time
-	by         uint32    // thread that the answers of the last half second went to, 0: several, or not known
-	found      time.Time // when it was last part of an answer that the kernel makes an inode of
+	by         uint32 // thread that the answers of the last half second went to, 0: several, or not known
+	found      entryReplies
 }
 
 // kernel is what a transport can tell the kernel. Each call returns when it is done, and may hang
@@ -162,7 +164,7 @@ func (k *kernelCache) grant(on *atomic.Bool, p *timeouts, ino honeyant.Ino, from
 	}
 	next := timeout{made: now, ends: now.Add(left), by: from.thread, found: had.found}
 	if from.finds {
-		next.found = now
+		next.found = k.threads.add(had.found, entryReply{now, from.thread})
 	}
 	if ok && had.by != next.by && now.Sub(had.made) < replyDelay {
 		next.by = 0
@@ -337,14 +339,15 @@ func (k *kernelCache) expire(inos []honeyant.Ino) bool {
 	unknown := attrs[:0]
 	for _, a := range attrs {
 		k.invalidations.Add(1)
+		processed := k.threads.processed(a.found[0]) && k.threads.processed(a.found[1])
 		known, err := k.expireAttrs(uint64(a.ino))
 		ok = ok && err == nil
-		if !known && err == nil {
+		if !known && !processed && err == nil {
 			unknown = append(unknown, a)
 		}
 	}
 	for _, a := range unknown {
-		ok = k.awaitInode(a.ino, a.found.Add(replyDelay)) && ok
+		ok = k.awaitInode(a.ino, a.found) && ok
 	}
 	return ok
 }
@@ -364,7 +367,7 @@ func (k *kernelCache) forgetNames() bool {
 // givenAttr is an inode whose attributes the kernel was let keep.
 type givenAttr struct {
 	ino   honeyant.Ino
-	found time.Time // see promise
+	found entryReplies
 }
 
 // take takes out of the tables what is to be dropped; late are those directories of which names are
@@ -413,18 +416,17 @@ func (k *kernelCache) take(inos []honeyant.Ino) (names bool, attrs []givenAttr, 
 	return names, attrs, lists, arriving
 }
 
-// awaitInode makes the kernel forget attributes of an inode that it did not know when it was told
-// first: an answer that it makes one of may be on its way until then.
-func (k *kernelCache) awaitInode(ino honeyant.Ino, until time.Time) bool {
+// awaitInode invalidates an inode that the kernel did not know at first, because a reply about it
+// may still be on its way.
+func (k *kernelCache) awaitInode(ino honeyant.Ino, found entryReplies) bool {
 	for {
-		left := time.Until(until)
-		if left <= 0 {
-			return true
-		}
-		time.Sleep(min(left, replyRetry))
-		if known, err := k.expireAttrs(uint64(ino)); known || err != nil {
+		processed := !slices.ContainsFunc(found[:], func(r entryReply) bool {
+			return !k.threads.processed(r) && !threadIsIdle(r.thread)
+		})
+		if known, err := k.expireAttrs(uint64(ino)); known || processed || err != nil {
 			return err == nil
 		}
+		time.Sleep(replyRetry)
 	}
 }
 

@@ -256,6 +256,26 @@ func TestKeptAnswerOnItsWay(t *testing.T) {
 	})
 }
 
+// The next request of a thread shows that the kernel has processed the replies to it, but not those
+// to other threads. A request from the background shows nothing.
+func TestInvalidationWaitsForEachThread(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var p threadProgress
+		const getattr, release = 3, 18
+		found := p.add(p.add(entryReplies{}, entryReply{time.Now(), 1}), entryReply{time.Now(), 2})
+		time.Sleep(time.Millisecond)
+		p.note(2, getattr)
+		p.note(1, release)
+		if !p.processed(found[0]) || p.processed(found[1]) {
+			t.Errorf("thread 2 went on and thread 1 did not: %+v", found)
+		}
+		p.note(1, getattr)
+		if !p.processed(found[1]) {
+			t.Error("thread 1 went on")
+		}
+	})
+}
+
 // TestKeptBelowMounts checks that names run out, and are not expired, while something is mounted
 // below.
 func TestKeptBelowMounts(t *testing.T) {

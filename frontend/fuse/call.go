@@ -32,6 +32,7 @@ type call struct {
 // program that is being killed is let go early, by Sweep.
 func (fs *FS) begin(cancel <-chan struct{}, h *gofuse.InHeader) *call {
 	fs.count(h.Opcode)
+	fs.cache.threads.note(h.Pid, h.Opcode)
 	fs.names.asked(h.NodeId)
 	fs.under.Add(1)
 	c := &call{fs: fs, cancel: cancel, thread: h.Pid, unique: h.Unique}

@@ -1,0 +1,82 @@
+package fuse
+
+import (
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"sync"
+	"syscall"
+	"time"
+)
+
+// threadProgress records when each thread of a program last began a request that it waits for. A
+// thread makes one such request at a time, so the kernel has processed all earlier replies to it.
+type threadProgress [256]struct {
+	mu     sync.Mutex
+	thread uint32
+	began  time.Time
+}
+
+// note is called when a request begins. It ignores those that the kernel may send in the
+// background.
+func (p *threadProgress) note(thread, opcode uint32) {
+	if opcode >= opCount {
+		return
+	}
+	switch opNames[opcode] {
+	case "", "READ", "WRITE", "RELEASE", "RELEASEDIR":
+		return
+	}
+	slot := &p[thread%uint32(len(p))]
+	slot.mu.Lock()
+	defer slot.mu.Unlock()
+	slot.thread, slot.began = thread, time.Now()
+}
+
+// entryReply is a reply from which the kernel may make an inode.
+type entryReply struct {
+	sent   time.Time
+	thread uint32 // 0: unknown, or several
+}
+
+// processed reports whether the kernel has processed a reply.
+func (p *threadProgress) processed(r entryReply) bool {
+	slot := &p[r.thread%uint32(len(p))]
+	slot.mu.Lock()
+	defer slot.mu.Unlock()
+	return r.thread != 0 && slot.thread == r.thread && slot.began.After(r.sent) || time.Since(r.sent) >= replyDelay
+}
+
+// entryReplies are the replies about one inode that may be unprocessed, the newest first.
+type entryReplies [2]entryReply
+
+// add returns the replies to wait for when next follows earlier ones.
+func (p *threadProgress) add(earlier entryReplies, next entryReply) entryReplies {
+	all := entryReplies{next}
+	for _, r := range earlier {
+		switch {
+		case r.sent.IsZero() || r.thread == next.thread || p.processed(r):
+		case all[1].sent.IsZero():
+			all[1] = r
+		default:
+			all[1].thread = 0
+		}
+	}
+	return all
+}
+
+// threadIsIdle reports whether a thread has ended, or sleeps in a system call that looks up no
+// path. Either way it has processed all replies.
+func threadIsIdle(thread uint32) bool {
+	if thread == 0 {
+		return false
+	}
+	raw, err := os.ReadFile(fmt.Sprintf("/proc/%d/wchan", thread))
+	if err != nil {
+		return syscall.Kill(int(thread), 0) == syscall.ESRCH
+	}
+	return slices.ContainsFunc([]string{"futex", "poll", "nanosleep", "do_wait", "pipe_read"}, func(sleep string) bool {
+		return strings.Contains(string(raw), sleep)
+	})
+}
