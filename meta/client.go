@@ -14,6 +14,9 @@ type Want struct {
 	// Took is called with the answer of a Take that granted something, before Do returns and before
 	// any recall of what it grants. It must not wait for calls of the session.
 	Took func(*TakeReply)
+	// Recalled accepts a grant of the inode that a Take names even if its recall arrived first. The
+	// caller then still has to return the lease, and may use it until it does.
+	Recalled bool
 }
 
 // ExclusiveHandler is who keeps what a session holds exclusively. None of its functions may wait

@@ -146,7 +146,11 @@ func (t *leadership) releasedOrphan(f OpenFile) {
 // take carries out a Take.
 func (t *leadership) take(ctx context.Context, call *Call, op *Take) (Reply, error) {
 	round := t.verifier.Join()
-	t.leases.Enqueue(call.leaseCall(), OpenFile{Volume: op.Volume, Ino: op.Ino})
+	t.leases.Enqueue(call.leaseCall(), lease.Request{
+		File: OpenFile{Volume: op.Volume, Ino: op.Ino},
+		Open: op.Open && t.l.state.Level() >= 2,
+		Held: op.Held,
+	})
 	defer t.leases.Dequeue(call.leaseCall())
 	for {
 		wait := t.leases.AwaitTurn(call.leaseCall())
@@ -177,5 +181,6 @@ func (t *leadership) grant(call *Call, ev *evaluated) lease.Decision {
 	}
 	d, denied := t.leases.Take(view, applied, a, r.Held)
 	r.Deny(denied)
+	r.Open = r.Granted && view.Contended()
 	return d
 }

@@ -11,10 +11,10 @@ import (
 )
 
 // Take asks for the exclusive lease on an inode, and answers with the records that it covers, so
-// that the session can evaluate operations by itself (Shadow). It is never waited for: what
-// somebody else has a lease on, has open or is changing is not granted. A session that has the
-// lease already gets the records as they are here, without what it has not flushed. Only a call
-// with Lease is granted anything.
+// that the session can evaluate operations by itself (Shadow). It waits for its turn, and for the
+// recall of other leases. A file that others have open is not granted without Open. A session that
+// has the lease already gets the records as they are here, without what it has not flushed. Only a
+// call with Lease is granted anything.
 //
 // With Children the leases on the directory's files, symlinks and special files come along, as far
 // as each has one name, no extended attributes, and nobody has a lease on it or has it open. They
@@ -29,6 +29,11 @@ type Take struct {
 	Children bool
 	From     uint64
 	Names    uint32
+	// Open asks for a file even if other sessions have it open. From level 2 on.
+	Open bool
+	// Held asks for more entries of a directory that the session holds, even if it is recalled. The
+	// session uses the reply only if it still holds the directory. From level 2 on.
+	Held bool
 }
 
 // Bounds of what one Take grants.
@@ -52,6 +57,10 @@ func (o *Take) Fields(c *wire.Codec) {
 	if c.More() { // older sessions ask for whole directories
 		wire.Uint(c, &o.From)
 		wire.Uint(c, &o.Names)
+	}
+	if c.Since(2) {
+		c.Bool(&o.Open)
+		c.Bool(&o.Held)
 	}
 }
 
@@ -219,6 +228,8 @@ type TakeReply struct {
 
 	// A directory: of its names, those with cookies in [From, Until) are among the records.
 	From, Until uint64
+
+	Open bool // other sessions may have the file open
 }
 
 // Fields implements Reply.
@@ -236,6 +247,9 @@ func (r *TakeReply) Fields(c *wire.Codec) {
 	case c.Decoding() || !whole || c.Since(wire.Longer): // so that fields can follow
 		wire.Uint(c, &r.From)
 		wire.Uint(c, &r.Until)
+	}
+	if c.Since(2) {
+		c.Bool(&r.Open)
 	}
 }
 

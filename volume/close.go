@@ -6,7 +6,7 @@ import "time"
 // before its lease was recalled, which commits them. Few bytes, which go with the inode, are
 // committed to the journal all the same. The inode is then kept until its bytes are on their way.
 func (in *inode) mayDeferCommit() bool {
-	if !in.v.state.Holds(in.ino) {
+	if !in.v.state.Private(in.ino) {
 		return false
 	}
 	if in.v.reportsEarly() {
@@ -59,4 +59,4 @@ func (f *File) Resumed(without bool) { f.eager.Store(without) }
 
 // private reports whether nobody else sees what is written before it was asked for, and there is
 // room for it.
-func (in *inode) private() bool { return in.v.state.Holds(in.ino) && !in.v.reportsEarly() }
+func (in *inode) private() bool { return in.v.state.Private(in.ino) && !in.v.reportsEarly() }

@@ -78,8 +78,11 @@ func (v *Volume) tryLock(ctx context.Context, ino honeyant.Ino, lock meta.FileLo
 	if err != nil {
 		return false, err
 	}
-	v.state.TakeLocked(ctx, s, ino)
-	return v.locks.Lock(ctx, ino, lock)
+	v.state.BeforeLock(ctx, s, ino)
+	if granted, err = v.locks.Lock(ctx, ino, lock); !granted {
+		v.state.AfterLock(ino)
+	}
+	return granted, err
 }
 
 // Unlock commits the file's dirty bytes, unless nobody else can see them, and gives the owner's
@@ -91,6 +94,7 @@ func (v *Volume) Unlock(ctx context.Context, ino honeyant.Ino, lock meta.FileLoc
 }
 
 func (v *Volume) unlock(ctx context.Context, name string, in *inode, lock meta.FileLock) error {
+	defer v.state.AfterLock(in.ino)
 	flushed := in.flushShared(ctx)
 	ctx, cancel := v.within(ctx)
 	defer cancel()
@@ -105,7 +109,7 @@ func (v *Volume) unlock(ctx context.Context, name string, in *inode, lock meta.F
 
 // flushShared is flush for what others may see before a lease on it was recalled.
 func (in *inode) flushShared(ctx context.Context) error {
-	if in.v.state.Holds(in.ino) {
+	if in.v.state.Private(in.ino) {
 		return nil
 	}
 	return in.flush(ctx)

@@ -40,13 +40,11 @@ func (v *Volume) policyOf(ctx context.Context, in *inode) (honeyant.Policy, erro
 	} else if parent != 0 {
 		at = parent
 	}
-	if at != in.ino {
-		v.mu.Lock()
-		have = v.policies[at]
-		v.mu.Unlock()
-		if time.Now().Before(have.until) {
-			return have.policy, nil
-		}
+	v.mu.Lock()
+	have = v.policies[at]
+	v.mu.Unlock()
+	if time.Now().Before(have.until) {
+		return have.policy, nil
 	}
 	r, err := meta.Do(ctx, doer{v}, &meta.GetPolicy{Volume: v.o.Volume, Ino: at})
 	if err != nil && at != in.ino && (honeyant.KindOf(err) == honeyant.NotExist || honeyant.KindOf(err) == honeyant.Stale) {
@@ -59,14 +57,12 @@ func (v *Volume) policyOf(ctx context.Context, in *inode) (honeyant.Policy, erro
 	in.mu.Lock()
 	in.policy = have
 	in.mu.Unlock()
-	if at != in.ino {
-		v.mu.Lock()
-		if len(v.policies) >= maxPolicies {
-			clear(v.policies)
-		}
-		v.policies[at] = have
-		v.mu.Unlock()
+	v.mu.Lock()
+	if len(v.policies) >= maxPolicies {
+		clear(v.policies)
 	}
+	v.policies[at] = have
+	v.mu.Unlock()
 	return r.Policy, nil
 }
 
@@ -80,6 +76,7 @@ func (v *Volume) forgetPolicies(in *inode) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	delete(v.policies, parent)
+	delete(v.policies, in.ino)
 	if held {
 		delete(v.policies, at)
 	}

@@ -222,6 +222,9 @@ func (in *inode) writeBackFull(off int64) {
 // ownEnd is the end of a file to which nobody else can append; ok false: somebody may. in.write is
 // held.
 func (in *inode) ownEnd(ctx context.Context) (end int64, ok bool) {
+	if !in.v.state.Private(in.ino) {
+		return 0, false
+	}
 	for range 2 {
 		in.mu.Lock()
 		end, ok = in.size(), in.known && in.v.state.HoldsAt(in.ino, in.attr.Version)

@@ -81,15 +81,14 @@ func (in *inode) flush(ctx context.Context) error {
 	in.mu.Lock()
 	w := in.startWriteback()
 	in.mu.Unlock()
-	if w == nil {
-		return nil
+	if w != nil {
+		select {
+		case <-w.done:
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		}
 	}
-	select {
-	case <-w.done:
-		return nil
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	}
+	return in.v.state.FlushShared(ctx, in.ino)
 }
 
 // sync is flush that also waits until the leader knows: bytes and attributes are on stable storage.

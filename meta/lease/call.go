@@ -130,10 +130,12 @@ func (t *Table) Take(v *View, applied uint64, a Access, wanted []honeyant.Ino) (
 	d.Barrier = t.afterApplied(applied, a.Read)
 	granted := map[OpenFile]bool{}
 	for n, ino := range wanted {
-		f := OpenFile{call.turn.file.Volume, ino}
+		f := OpenFile{call.turn.File.Volume, ino}
 		switch {
-		case t.mayTake(call.Session, f, v.dir, n > 0):
-			t.grantExclusive(call.Session, f, call.Stamp)
+		case t.mayTake(call, f, v.dir, n > 0):
+			if n > 0 || !call.turn.Held { // else a Return on its way stays valid
+				t.grantExclusive(call.Session, f, call.Stamp)
+			}
 			granted[f] = true
 		case n == 0:
 			return d, wanted

@@ -146,14 +146,16 @@ func (t *Table) mayHold(id honeyant.SessionID) bool {
 }
 
 // mayTake reports whether a session may get the exclusive lease on an inode now.
-func (t *Table) mayTake(id honeyant.SessionID, f OpenFile, dir, child bool) bool {
+func (t *Table) mayTake(call *Call, f OpenFile, dir, child bool) bool {
+	id := call.Session
 	if t.grace || !t.mayHold(id) {
 		return false
 	}
 	s := t.sessions[id]
 	if e := t.inodes[f]; e != nil {
 		if e.owner != nil {
-			return e.owner.id == id && !e.owner.recalled && !child
+			// During its turn the holder of a recalled directory may need more of its entries.
+			return e.owner.id == id && (!e.owner.recalled || call.turn.Held) && !child
 		}
 		for i := range e.holders {
 			if e.holders[i].s != s || e.holders[i].recall != 0 {
@@ -164,13 +166,13 @@ func (t *Table) mayTake(id honeyant.SessionID, f OpenFile, dir, child bool) bool
 			return false
 		}
 	}
-	if t.held >= t.o.Max {
+	if t.held >= t.o.Max || call.turn.Held && !child {
 		return false
 	}
 	switch {
 	case child:
 		return !t.opens.isOpen(f)
-	case !dir:
+	case !dir && !call.turn.Open:
 		return !t.opens.elsewhere(id, f)
 	}
 	return true
@@ -202,7 +204,7 @@ func (v *View) MayTake(f OpenFile, dir, child bool) bool {
 	}
 	v.t.mu.Lock()
 	defer v.t.mu.Unlock()
-	if v.call.Lease && v.t.mayTake(v.call.Session, f, dir, child) {
+	if v.call.Lease && v.t.mayTake(v.call, f, dir, child) {
 		return true
 	}
 	if v.call.Lease && child && v.t.sharedByOthers(v.call.Session, f) {
@@ -243,4 +245,9 @@ func (t *Table) disown(id honeyant.SessionID, fit func(*exclusive) bool) {
 			t.endExclusive(x, false)
 		}
 	}
+}
+
+// Contended reports whether other sessions may have the file open that the call queued for.
+func (v *View) Contended() bool {
+	return !v.dir && v.t.opens.elsewhere(v.call.Session, v.call.turn.File)
 }

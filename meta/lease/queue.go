@@ -12,19 +12,27 @@ import (
 // directory take turns in it, each with many changes at the speed of one that is alone, and one
 // flush at the end.
 
+// Request is what a call queues for.
+type Request struct {
+	File OpenFile
+	Open bool // even if other sessions have it open
+	Held bool // it is a directory that the session holds; only more entries are wanted
+}
+
 // turn is a session's place in the line for an inode.
 type turn struct {
-	file   OpenFile
+	Request
 	first  chan struct{} // closed when nobody is before it
 	former *exclusive    // was recalled for it
 	shared bool          // shared leases on the directory's files were recalled for it
 }
 
 // Enqueue puts a call in the queue for the exclusive lease on an inode, until Dequeue.
-func (t *Table) Enqueue(call *Call, f OpenFile) {
+func (t *Table) Enqueue(call *Call, r Request) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	next := &turn{file: f, first: make(chan struct{})}
+	f := r.File
+	next := &turn{Request: r, first: make(chan struct{})}
 	line := append(t.x.queues[f], next)
 	t.x.queues[f] = line
 	if len(line) == 1 {
@@ -37,15 +45,16 @@ func (t *Table) Enqueue(call *Call, f OpenFile) {
 func (t *Table) Dequeue(call *Call) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	line := t.x.queues[call.turn.file]
-	at := slices.Index(line, call.turn)
-	if line = slices.Delete(line, at, at+1); len(line) == 0 {
-		delete(t.x.queues, call.turn.file)
+	over := call.turn
+	queue := t.x.queues[over.File]
+	at := slices.Index(queue, over)
+	if queue = slices.Delete(queue, at, at+1); len(queue) == 0 {
+		delete(t.x.queues, over.File)
 		return
 	}
-	t.x.queues[call.turn.file] = line
+	t.x.queues[over.File] = queue
 	if at == 0 {
-		close(line[0].first)
+		close(queue[0].first)
 	}
 }
 
@@ -54,13 +63,15 @@ func (t *Table) Dequeue(call *Call) {
 func (t *Table) AwaitTurn(call *Call) (wait []<-chan struct{}) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	f := call.turn.file
+	f := call.turn.File
 	switch {
+	case t.x.sessions[call.Session][f] != nil || call.turn.Held:
+		return nil // those ahead wait for this session to commit, which may wait for this call
 	case t.x.queues[f][0] != call.turn:
 		return []<-chan struct{}{call.turn.first}
 	case t.grace:
 		return []<-chan struct{}{t.x.graceOver}
-	case !call.Lease || !t.mayHold(call.Session) || t.opens.elsewhere(call.Session, f):
+	case !call.Lease || !t.mayHold(call.Session) || !call.turn.Open && t.opens.elsewhere(call.Session, f):
 		return nil
 	}
 	if e := t.inodes[f]; e != nil && e.owner != nil {

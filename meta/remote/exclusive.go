@@ -30,9 +30,10 @@ type exclusives struct {
 	handler *meta.ExclusiveHandler
 	// What is recalled or returned while a Take or a claim is under way is taken out of its answer,
 	// which may be older.
-	asking int
-	moment uint64
-	gone   map[meta.OpenFile]uint64 // at which moment
+	asking   int
+	moment   uint64
+	gone     map[meta.OpenFile]uint64 // at which moment
+	returned map[meta.OpenFile]uint64 // the same without recalls
 }
 
 // WatchExclusive makes exclusive leases possible. To be called once, before Watch.
@@ -60,7 +61,7 @@ func (s *Session) Return(ctx context.Context, files []meta.OpenFile) error {
 	if err := s.reportOpens(ctx, files); err != nil { // the leases stood for that
 		return err
 	}
-	s.exclusives.goes(files)
+	s.exclusives.noteGone(files, true)
 	stamp := s.opens.next()
 	for len(files) > 0 {
 		r := returnRequest{session: s.id, stamp: stamp, files: files[:min(len(files), maxOpens)]}
@@ -80,7 +81,7 @@ func (s *Session) Return(ctx context.Context, files []meta.OpenFile) error {
 // recalledNow passes a recall on.
 func (s *Session) recalledNow(files []meta.OpenFile) {
 	x := &s.exclusives
-	x.goes(files)
+	x.noteGone(files, false)
 	x.mu.Lock()
 	h := x.handler
 	x.mu.Unlock()
@@ -89,14 +90,17 @@ func (s *Session) recalledNow(files []meta.OpenFile) {
 	}
 }
 
-// goes notes that leases are given back, or are to be.
-func (x *exclusives) goes(files []meta.OpenFile) {
+// noteGone notes that leases are given back, or are to be.
+func (x *exclusives) noteGone(files []meta.OpenFile, returned bool) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	x.moment++
 	if x.asking > 0 {
 		for _, f := range files {
 			x.gone[f] = x.moment
+			if returned {
+				x.returned[f] = x.moment
+			}
 		}
 	}
 }
@@ -114,7 +118,11 @@ func (s *Session) take(ctx context.Context, op *meta.Take, t *callOptions) (repl
 		if now, still := s.ExclusiveEra(); s.leases.holds(&t.grant) && still && now == era {
 			var denied []honeyant.Ino
 			for _, ino := range r.Held {
-				if x.gone[meta.OpenFile{Volume: op.Volume, Ino: ino}] > began {
+				gone := x.gone
+				if ino == op.Ino && t.want.Recalled {
+					gone = x.returned
+				}
+				if gone[meta.OpenFile{Volume: op.Volume, Ino: ino}] > began {
 					denied = append(denied, ino)
 				}
 			}
@@ -144,7 +152,7 @@ func (x *exclusives) begin() (h *meta.ExclusiveHandler, moment uint64) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	if x.asking++; x.asking == 1 {
-		x.gone = map[meta.OpenFile]uint64{}
+		x.gone, x.returned = map[meta.OpenFile]uint64{}, map[meta.OpenFile]uint64{}
 	}
 	return x.handler, x.moment
 }

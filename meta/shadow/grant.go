@@ -17,6 +17,7 @@ type Grant struct {
 	Held        []honeyant.Ino
 	Complete    bool
 	From, Until uint64
+	Open        bool
 }
 
 // gap is how far the names are from each other, in cookies.
@@ -56,7 +57,7 @@ func (s *State) Install(r *Grant) (fresh []honeyant.Ino, err error) {
 		}
 		h := &heldInode{data: i.Data, dir: i.Attr.IsDir(), version: i.Attr.Version, ctime: i.Attr.Ctime, deleted: i.Attr.Nlink == 0}
 		if n == 0 {
-			h.gap, h.until = r.gap(), r.Until
+			h.gap, h.until, h.shared = r.gap(), r.Until, r.Open
 		}
 		s.use(h)
 		h.taken, h.changed = now, now

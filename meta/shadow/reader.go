@@ -28,7 +28,7 @@ func (s *State) IsOpen(_ honeyant.VolumeID, ino honeyant.Ino) bool {
 			return true
 		}
 	}
-	return s.open(ino)
+	return s.Shared(ino) || s.open(ino)
 }
 
 // base is what lies under the records of a State: it tells what there is not from what is

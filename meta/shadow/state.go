@@ -47,6 +47,7 @@ type heldInode struct {
 	version   uint64    // Attr.Version now
 	ctime     honeyant.Time
 	deleted   bool // has no name
+	shared    bool // other sessions may have it open
 }
 
 // recordCost is about what a record takes besides its key and value, in bytes.
@@ -148,6 +149,19 @@ func (s *State) Turn(ino honeyant.Ino) (granted, changed time.Time) {
 		return h.taken, h.changed
 	}
 	return time.Time{}, time.Time{}
+}
+
+// Touch counts a use of a held inode as a change, for Turn.
+func (s *State) Touch(ino honeyant.Ino) {
+	if h := s.held[ino]; h != nil {
+		h.changed = time.Now()
+	}
+}
+
+// Shared reports whether other sessions may have a held file open.
+func (s *State) Shared(ino honeyant.Ino) bool {
+	h := s.held[ino]
+	return h != nil && h.shared
 }
 
 // PolicyAt is the directory whose policy holds for a held inode, 0 for the default of the volume.

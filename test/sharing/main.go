@@ -16,6 +16,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"runtime"
 	"strconv"
 	"strings"
 	"sync"
@@ -60,6 +61,7 @@ var rows = []row{
 }
 
 func main() {
+	runtime.LockOSThread() // as on real machines, a thread that waits for one mount has not just used another
 	log.SetFlags(0)
 	flag.Parse()
 	if flag.NArg() < 2 {
@@ -113,6 +115,7 @@ func (b *bench) measure(n, each int, do func(mount, i int)) []int {
 	var all sync.WaitGroup
 	for m := range n {
 		all.Go(func() {
+			runtime.LockOSThread()
 			for done[m] < each && time.Since(began) < *limit {
 				do(m, done[m])
 				done[m]++

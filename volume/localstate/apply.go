@@ -35,7 +35,7 @@ func (st *State) Apply(ctx context.Context, s *session.Session, op meta.Op) (r m
 }
 
 // maxTakes bounds the leases that are asked for to do one operation.
-const maxTakes = 4
+const maxTakes = 6
 
 // takeAndApply asks for the leases that an operation misses, and does it then; done false: it is
 // not worth them, or did not get them.
@@ -54,11 +54,12 @@ func (st *State) takeAndApply(ctx context.Context, s *session.Session, op meta.O
 }
 
 // endChange is called when the leader has answered what prepareChange was called for.
-func (st *State) endChange(inos []honeyant.Ino) {
+func (st *State) endChange(op meta.Op, inos []honeyant.Ino) {
 	if len(inos) > 0 {
 		st.mu.Lock()
 		defer st.mu.Unlock()
 		st.clearReturning(inos)
+		st.turns.noteChange(op)
 	}
 }
 
@@ -107,6 +108,7 @@ func (st *State) evaluate(s *session.Session, op meta.Op, request uint64) (r met
 	}
 	if err == nil && !meta.ReadOnly(op) {
 		st.append(s, l, touched, request)
+		st.turns.noteChange(op)
 		if _, commit := op.(*meta.Commit); !commit && st.cache.watched() { // of commits the file tells
 			changed = touched
 		}

@@ -17,12 +17,30 @@ func (st *State) leasesValid(s *session.Session) bool {
 	return ok
 }
 
-// Holds reports whether an inode is held exclusively, so that closing need not commit and nobody
-// else has it open.
+// Holds reports whether an inode is held exclusively.
 func (st *State) Holds(ino honeyant.Ino) bool {
 	st.mu.Lock()
 	defer st.mu.Unlock()
 	return st.owner != nil && st.shadow.Holds(ino) && st.leasesValid(st.owner)
+}
+
+// Private reports whether a file is held and nobody else has it open, so that close, unlock and
+// append need not commit.
+func (st *State) Private(ino honeyant.Ino) bool {
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	return st.owner != nil && st.shadow.Holds(ino) && !st.shadow.Shared(ino) && st.leasesValid(st.owner)
+}
+
+// FlushShared is Flush if the journal has changes of a file that others may have open.
+func (st *State) FlushShared(ctx context.Context, ino honeyant.Ino) error {
+	st.mu.Lock()
+	needed := st.shadow.Shared(ino) && st.journal.pending[ino] > 0
+	st.mu.Unlock()
+	if !needed {
+		return nil
+	}
+	return st.Flush(ctx)
 }
 
 // HoldsAt reports whether an inode is held exclusively, and is still what it was at a Version.

@@ -138,7 +138,7 @@ func (st *State) allClosed(touched []meta.Touched) bool {
 		if !t.Changed {
 			continue
 		}
-		if a, ok := st.shadow.Attr(t.Ino); (t.Version == 0 || ok && a.Nlink == 0) && st.files.IsOpen(t.Ino) {
+		if a, ok := st.shadow.Attr(t.Ino); (t.Version == 0 || ok && a.Nlink == 0) && (st.files.IsOpen(t.Ino) || st.shadow.Shared(t.Ino)) {
 			return false
 		}
 	}

@@ -129,7 +129,7 @@ func New(o Options) *State {
 // clear forgets what is held exclusively, and the journal. st.mu is held, or st is new.
 func (st *State) clear() {
 	st.shadow = meta.NewShadow(st.o.Volume, st.files.IsOpen, st.inodes.take)
-	st.refused = refusals.Table{}
+	st.refused, st.turns = refusals.Table{}, newTurns()
 	st.returning, st.unreturned = map[honeyant.Ino]int{}, map[honeyant.Ino]int{}
 	st.writebacks = map[honeyant.Ino]func() bool{}
 	st.unused = unusedLeases{inos: map[honeyant.Ino]struct{}{}}
@@ -220,7 +220,7 @@ func (st *State) change(ctx context.Context, s *session.Session, op meta.Op) (me
 		return st.cache.change(ctx, s, op, nil)
 	}
 	inos, err := st.prepareChange(ctx, s, op)
-	defer st.endChange(inos)
+	defer st.endChange(op, inos)
 	if err != nil {
 		return nil, err
 	}

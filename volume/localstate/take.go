@@ -3,6 +3,7 @@ package localstate
 import (
 	"context"
 	"slices"
+	"time"
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/meta"
@@ -144,11 +145,14 @@ func (st *State) take(ctx context.Context, s *session.Session, l missingLease) b
 	if l.withFiles {
 		names = min(names, takeChildren)
 	}
-	if st.awaitReturned(ctx, l.ino) != nil {
+	st.mu.Lock()
+	open, held := st.turns.locking(l.ino), st.shadow.Holds(l.ino) && st.shadow.IsDir(l.ino)
+	st.mu.Unlock()
+	since, err := st.awaitReturned(ctx, l.ino)
+	if err != nil {
 		return false
 	}
-	since := st.cache.generation()
-	r, _, err := s.Leases.DoLeased(ctx, &meta.Take{Volume: st.o.Volume, Ino: l.ino, Children: l.withFiles, From: l.from, Names: uint32(names)}, meta.Want{})
+	r, _, err := s.Leases.DoLeased(ctx, &meta.Take{Volume: st.o.Volume, Ino: l.ino, Children: l.withFiles, From: l.from, Names: uint32(names), Open: open, Held: held}, meta.Want{Recalled: true})
 	take, ok := r.(*meta.TakeReply)
 	if err != nil || !ok {
 		st.noteAnswer(l.ino, false)
@@ -157,11 +161,14 @@ func (st *State) take(ctx context.Context, s *session.Session, l missingLease) b
 	granted := slices.Clone(take.Held)
 	got := take.Granted && st.cache.ifUnchanged(s, take.Held, since, func(but []honeyant.Ino) bool {
 		take.Deny(but) // the leader gives them again, one by one
-		return st.install(s, take)
+		return (!held || st.shadow.Holds(l.ino)) && st.install(s, take)
 	})
 	st.mu.Lock()
 	st.noteUnused(s, granted)
 	st.mu.Unlock()
+	if held && !st.Holds(l.ino) {
+		return true // its turn ended, which is no refusal: look again
+	}
 	st.noteAnswer(l.ino, got)
 	if got {
 		st.stats.taken.Add(uint64(len(take.Held)))
@@ -194,7 +201,7 @@ func (st *State) missingForLookup(s *session.Session, lookup *meta.Lookup) (l mi
 	st.mu.Lock()
 	defer st.mu.Unlock()
 	dir := lookup.Parent
-	if !st.leasesValid(s) || s.Unsettled.Load() != 0 || st.journal.pending[dir] == 0 || !st.shadow.Holds(dir) {
+	if !st.leasesValid(s) || s.Unsettled.Load() != 0 || st.journal.pending[dir] == 0 && !st.turns.busy(dir) || !st.shadow.Holds(dir) {
 		return missingLease{}, false
 	}
 	if !st.shadow.Knows(dir, lookup.Name) {
@@ -238,16 +245,16 @@ func (st *State) missingForOp(s *session.Session, op meta.Op) (l missingLease, o
 		return missingLease{}, false
 	}
 	_, making := op.(*meta.Make)
-	// A single commit is not worth a request.
-	if commit, ok := op.(*meta.Commit); ok && !st.shadow.Has(commit.Ino) && !st.refused.Again(commit.Ino) {
+	// A single commit is not worth a request, and a return waits for commits.
+	if commit, ok := op.(*meta.Commit); ok && !st.shadow.Has(commit.Ino) && (st.returning[commit.Ino] > 0 || st.taking[commit.Ino] != nil || !st.refused.Again(commit.Ino)) {
 		return missingLease{}, false
 	}
-	for _, n := range namedBy(op) {
-		if !st.shadow.Has(n.ino) {
+	for i, n := range namedBy(op) {
+		if !st.shadow.Has(n.ino) || n.name != "" && !st.shadow.Holds(n.ino) {
 			if st.isRare(n.ino) {
 				return missingLease{}, false
 			}
-			return missingLease{ino: n.ino, withFiles: n.name != "" && !making}, st.mayTake(n.ino)
+			return missingLease{ino: n.ino, withFiles: removes(op, i)}, st.mayTake(n.ino)
 		}
 		if n.name == "" {
 			continue
@@ -269,16 +276,6 @@ func (st *State) missingForOp(s *session.Session, op meta.Op) (l missingLease, o
 		return st.childLease(n.ino, n.name, child)
 	}
 	return missingLease{}, false
-}
-
-// TakeLocked asks for the lease on a file that is locked more than once.
-func (st *State) TakeLocked(ctx context.Context, s *session.Session, ino honeyant.Ino) {
-	st.mu.Lock()
-	wanted := st.leasesValid(s) && s.Unsettled.Load() == 0 && !st.shadow.Has(ino) && st.refused.Again(ino) && st.mayTake(ino)
-	st.mu.Unlock()
-	if wanted {
-		st.takeMissing(ctx, s, missingLease{ino: ino})
-	}
 }
 
 // mayTake reports whether an inode's lease was not refused lately. st.mu is held.
@@ -306,6 +303,11 @@ func (st *State) install(s *session.Session, r *meta.TakeReply) bool {
 	if err != nil {
 		st.o.Log.Error("cannot use a lease that was granted", "error", err)
 		return false
+	}
+	st.turns.granted = time.Now()
+	if u, ok := st.turns.locked[r.Held[0]]; ok { // waiting for the turn was no pause
+		u.at = st.turns.granted
+		st.turns.locked[r.Held[0]] = u
 	}
 	further := st.shadow.Until(r.Held[0]) > known
 	for _, ino := range fresh {

@@ -16,42 +16,106 @@ import (
 type turns struct {
 	// contested are inodes that others wanted lately, and when they were last changed here.
 	contested map[honeyant.Ino]time.Time
+	// recalled are leases that others wait for, and since when.
+	recalled map[honeyant.Ino]time.Time
+	// locked are files whose locks were used lately.
+	locked map[honeyant.Ino]lockUse
+	// withFiles are contested directories whose files were needed in the last turn.
+	withFiles map[honeyant.Ino]bool
+	granted   time.Time     // when the last lease was
 	handOver  time.Duration // the time it took lately, on average
 }
 
+// lockUse is the last time that a file was locked or unlocked.
+type lockUse struct {
+	at      time.Time
+	run     int  // locks in a row without a pause of rareChange
+	holding bool // the last call took a lock
+}
+
+// lockRun is after how many locks in a row a file is taken even if others have it open.
+const lockRun = 3
+
+// locking reports whether programs lock a file again and again.
+func (t *turns) locking(ino honeyant.Ino) bool {
+	u := t.locked[ino]
+	return u.run >= lockRun && time.Since(u.at) < rareChange
+}
+
 const (
-	turnLeast = 5 * time.Millisecond
-	turnMost  = 50 * time.Millisecond
-	turnParts = 4 // hand-overs in a turn
+	turnLeast = 20 * time.Millisecond
+	turnMost  = 80 * time.Millisecond
+	turnParts = 8 // hand-overs in a turn
 	// turnIdle is how long after its last change a lease is returned before its turn is over, at
 	// least; half a hand-over if that is more.
-	turnIdle = 2 * time.Millisecond
+	turnIdle = 4 * time.Millisecond
 	// rareChange is how long after the last change another one is left to the leader: taking the
 	// lease from others would cost more.
-	rareChange = 100 * time.Millisecond
+	rareChange = 250 * time.Millisecond
 	// maxContested bounds turns.contested.
 	maxContested = 1024
 )
+
+func newTurns() turns {
+	return turns{
+		contested: map[honeyant.Ino]time.Time{}, recalled: map[honeyant.Ino]time.Time{},
+		locked: map[honeyant.Ino]lockUse{}, withFiles: map[honeyant.Ino]bool{},
+	}
+}
+
+// noteChange notes a change by this volume of what others use too.
+func (t *turns) noteChange(op meta.Op) {
+	if len(t.contested) == 0 {
+		return
+	}
+	for i, n := range namedBy(op) {
+		if _, ok := t.contested[n.ino]; ok {
+			t.contested[n.ino] = time.Now()
+			t.withFiles[n.ino] = removes(op, i) || i > 0 && t.withFiles[n.ino]
+		}
+	}
+}
+
+// busy reports whether this volume is changing an inode that others use too.
+func (t *turns) busy(ino honeyant.Ino) bool { return time.Since(t.contested[ino]) < rareChange }
+
+// removes reports whether an operation removes the i-th of its names. The files next to that one
+// are likely to follow.
+func removes(op meta.Op, i int) bool {
+	switch op.(type) {
+	case *meta.Unlink, *meta.Rmdir, *meta.Rename:
+		return i == 0
+	}
+	return false
+}
 
 // noteHandOver notes how long it took to return leases.
 func (t *turns) noteHandOver(took time.Duration) { t.handOver += (took - t.handOver) / 8 }
 
 // note remembers an inode that others want.
 func (t *turns) note(ino honeyant.Ino, changed time.Time) {
-	if t.contested == nil || len(t.contested) >= maxContested {
-		t.contested = map[honeyant.Ino]time.Time{}
+	if len(t.contested) >= maxContested {
+		clear(t.contested)
+		clear(t.withFiles)
 	}
-	t.contested[ino] = changed
+	if !changed.Before(t.contested[ino]) {
+		t.contested[ino] = changed
+	}
 }
 
 // recalled returns leases that others want, each when its turn is over.
 func (st *State) recalled(s *session.Session, files []meta.OpenFile) {
+	st.mu.Lock()
+	for _, f := range files {
+		st.turns.recalled[f.Ino] = time.Now()
+	}
+	st.mu.Unlock()
 	busy := st.returnIdle(s, files)
 	if len(busy) == 0 {
 		return
 	}
 	started := st.o.Start(func() {
-		for len(busy) > 0 && wait.For(st.o.Context, turnIdle/2) == nil {
+		for len(busy) > 0 && wait.For(st.o.Context, turnIdle/4) == nil {
 			busy = st.returnIdle(s, busy)
 		}
 	})
@@ -60,27 +124,94 @@ func (st *State) recalled(s *session.Session, files []meta.OpenFile) {
 	}
 }
 
-// returnIdle returns those leases whose turn is over, and tells which are still in use.
+// returnIdle returns those recalled leases whose turn is over, and lists the others.
 func (st *State) returnIdle(s *session.Session, files []meta.OpenFile) (busy []meta.OpenFile) {
 	var idle []meta.OpenFile
-	now := time.Now()
 	st.mu.Lock()
-	turn := min(max(turnParts*st.turns.handOver, turnLeast), turnMost)
-	pause := max(st.turns.handOver/2, turnIdle)
 	for _, f := range files {
-		granted, changed := st.shadow.Turn(f.Ino)
-		if now.Sub(granted) < turn && now.Sub(changed) < pause {
+		switch since, recalled := st.turns.recalled[f.Ino]; {
+		case !recalled: // returned meanwhile
+		case time.Since(since) < turnMost && st.inTurn(f.Ino):
 			busy = append(busy, f)
-			continue
+		default:
+			idle = append(idle, f)
+			_, changed := st.shadow.Turn(f.Ino)
+			st.turns.note(f.Ino, changed)
+			delete(st.turns.recalled, f.Ino)
 		}
-		idle = append(idle, f)
-		st.turns.note(f.Ino, changed)
 	}
 	st.mu.Unlock()
 	if len(idle) > 0 {
 		st.startReturn(s, idle)
 	}
 	return busy
+}
+
+// inTurn reports whether a recalled lease is still in use. st.mu is held.
+func (st *State) inTurn(ino honeyant.Ino) bool {
+	granted, changed := st.shadow.Turn(ino)
+	if st.shadow.Holds(ino) && st.turns.locking(ino) && st.turns.locked[ino].holding {
+		return true // the next holder could only wait for the lock
+	}
+	if st.taking[ino] != nil && !st.shadow.Has(ino) {
+		return true // the grant is being installed
+	}
+	if time.Since(granted) >= turnMost {
+		return false
+	}
+	// A rename needs several leases. Keeping the lower ones while asking for the others lets one of
+	// two machines get all.
+	for other := range st.taking {
+		if other >= ino {
+			return true
+		}
+	}
+	turn := min(max(turnParts*st.turns.handOver, turnLeast), turnMost)
+	pause := max(st.turns.handOver/2, turnIdle)
+	sinceGrant := time.Since(st.turns.granted)
+	return sinceGrant < turn && min(time.Since(changed), sinceGrant) < pause
+}
+
+// BeforeLock takes the lease on a file that is locked more than once, so that locks are granted
+// locally.
+func (st *State) BeforeLock(ctx context.Context, s *session.Session, ino honeyant.Ino) {
+	st.mu.Lock()
+	u := st.turns.locked[ino]
+	if time.Since(u.at) >= rareChange {
+		u.run = 0
+	}
+	if len(st.turns.locked) >= maxContested {
+		clear(st.turns.locked)
+	}
+	st.turns.locked[ino] = lockUse{at: time.Now(), run: u.run + 1, holding: true}
+	wanted := st.leasesValid(s) && s.Unsettled.Load() == 0 && !st.shadow.Holds(ino) &&
+		(st.refused.Again(ino) || st.turns.locking(ino)) && (st.mayTake(ino) || u.run+1 == lockRun)
+	st.mu.Unlock()
+	if wanted {
+		st.takeMissing(ctx, s, missingLease{ino: ino})
+	}
+}
+
+// AfterLock is called when a lock was released or refused, which is when a turn ends best.
+func (st *State) AfterLock(ino honeyant.Ino) {
+	st.mu.Lock()
+	if u, ok := st.turns.locked[ino]; ok {
+		st.turns.locked[ino] = lockUse{at: time.Now(), run: u.run}
+	}
+	st.shadow.Touch(ino)
+	s := st.owner
+	granted, _ := st.shadow.Turn(ino)
+	// The others may have closed the file by now; the next grant will tell.
+	stale := st.shadow.Shared(ino) && st.shadow.Holds(ino) && time.Since(granted) > st.o.FlushInterval
+	_, recalled := st.turns.recalled[ino]
+	st.mu.Unlock()
+	switch files := []meta.OpenFile{{Volume: st.o.Volume, Ino: ino}}; {
+	case s == nil:
+	case recalled:
+		st.returnIdle(s, files)
+	case stale:
+		st.startReturn(s, files)
+	}
 }
 
 // isRare reports whether others use an inode as well, and it has not been changed here for a while.
@@ -104,29 +235,38 @@ func (st *State) missingInTurn(s *session.Session, op meta.Op) (l missingLease, 
 		return missingLease{}, false
 	}
 	for _, n := range namedBy(op) {
-		last, contested := st.turns.contested[n.ino]
-		if contested && time.Since(last) < rareChange && !st.shadow.Has(n.ino) && st.mayTake(n.ino) {
-			return missingLease{ino: n.ino}, true
+		child, _, _ := st.shadow.Child(n.ino, n.name)
+		if dir := st.cache.inodes[n.ino]; child == 0 && dir != nil {
+			child = dir.entries[n.name].ino
+		}
+		switch {
+		case st.turns.busy(n.ino) && !st.shadow.Holds(n.ino) && st.mayTake(n.ino):
+			return missingLease{ino: n.ino, withFiles: st.turns.withFiles[n.ino]}, true
+		case (st.turns.busy(child) || st.turns.locking(child)) && !st.shadow.Holds(child) && st.mayTake(child):
+			return missingLease{ino: child, withFiles: st.turns.withFiles[child]}, true
 		}
 	}
 	return missingLease{}, false
 }
 
-// awaitReturned waits until an inode's lease is not being returned: one that was asked for before
-// is void.
-func (st *State) awaitReturned(ctx context.Context, ino honeyant.Ino) error {
+// awaitReturned waits until an inode's lease is not being returned, since a grant before that is
+// void. It gives up after turnMost: the return may be waiting for the caller, who holds the file's
+// write lock.
+func (st *State) awaitReturned(ctx context.Context, ino honeyant.Ino) (generation uint64, err error) {
+	ctx, cancel := context.WithTimeout(ctx, turnMost)
+	defer cancel()
 	for {
 		st.mu.Lock()
-		returning := st.returning[ino] > 0
+		returning, generation := st.returning[ino] > 0, st.cache.gen
 		changed := st.journal.whenChanged(returning)
 		st.mu.Unlock()
 		if !returning {
-			return nil
+			return generation, nil
 		}
 		select {
 		case <-changed:
 		case <-ctx.Done():
-			return context.Cause(ctx)
+			return 0, context.Cause(ctx)
 		}
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/kv/kvtest"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/rpc/wire"
 	"github.com/honeyant/honeyant/volume"
 )
 
@@ -101,6 +102,7 @@ func (c *Cluster) found(tb testing.TB) {
 			tb.Fatal(err)
 		}
 	}
+	must(tb, c.Leader.Direct(), meta.RaiseLevel(wire.Newest).(*meta.PutSetting))
 	hash := sha256.Sum256([]byte("token"))
 	token := meta.Token{Hash: hash[:], Name: "token", Expires: honeyant.TimeOf(time.Now().Add(1000 * time.Hour)), Left: 1000}
 	must(tb, c.Leader.Direct(), &meta.AddToken{Token: token})

@@ -8,6 +8,7 @@ import (
 
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/remote"
+	"github.com/honeyant/honeyant/rpc/wire"
 	"github.com/honeyant/honeyant/volume"
 )
 
@@ -27,6 +28,7 @@ func (c *Cluster) NewLeased(tb testing.TB, change func(*remote.Options)) *Leased
 	tb.Helper()
 	o := remote.Options{
 		Local: func() (*meta.Leader, bool) { return c.Leader, true }, Node: 1, Name: tb.Name(),
+		Level: func() wire.Level { return wire.Newest },
 		Clock: func() time.Duration { return 0 }, // fake time alone counts
 	}
 	if change != nil {

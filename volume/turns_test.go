@@ -1,0 +1,98 @@
+package volume_test
+
+import (
+	"encoding/binary"
+	"errors"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/volume"
+	"github.com/honeyant/honeyant/volume/volumetest"
+)
+
+// Machines that keep a file open and lock it again and again take turns: few locks reach the
+// leader, each machine gets its share, and no count is lost.
+func TestLocksInTurns(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := volumetest.NewCluster(t, 3, 1<<30)
+		var counts [3]int64
+		var asked atomic.Int64
+		var group sync.WaitGroup
+		var v *volume.Volume
+		c.SlowCommits(time.Millisecond)
+		start := time.Now().Add(time.Second)
+		end := start.Add(2 * time.Second)
+		for n := range counts {
+			own, s := c.OpenLeased(t, nil)
+			if v = own; n == 0 {
+				closeFile(t, create(t, v, "count"))
+			}
+			f := open(t, own, "count", readWrite)
+			group.Go(func() {
+				time.Sleep(time.Until(start))
+				for time.Now().Before(end) {
+					began := time.Now()
+					countOn(t, own, f)
+					if took := time.Since(began); took > 300*time.Millisecond {
+						t.Errorf("machine %d waited %v", n, took)
+					}
+					counts[n]++
+					time.Sleep(100 * time.Microsecond)
+				}
+				closeFile(t, f)
+				asked.Add(lockCalls(s))
+			})
+		}
+		group.Wait()
+		all := counts[0] + counts[1] + counts[2]
+		f := open(t, v, "count", readWrite)
+		defer closeFile(t, f)
+		if n := int64(binary.BigEndian.Uint64(readAll(t, f))); n != all || slices.Min(counts[:]) < all/5 || asked.Load() > all/3 {
+			t.Errorf("counted to %d in %v steps, with %d lock requests", n, counts, asked.Load())
+		}
+	})
+}
+
+// A turn takes no promise from a file that is open elsewhere.
+func TestTurnInAFileThatIsOpenElsewhere(t *testing.T) {
+	for name, last := range map[string]func(a *volume.Volume, cut *atomic.Bool) error{
+		"what was unlocked survives a crash": func(_ *volume.Volume, cut *atomic.Bool) error { cut.Store(true); return nil },
+		"it outlives its name": func(a *volume.Volume, _ *atomic.Bool) error {
+			return errors.Join(a.Unlink(bg, honeyant.RootIno, "count"), a.Sync(bg))
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c := volumetest.NewCluster(t, 2, 1<<30)
+				a, cut := wire(t, c)
+				defer cut.Store(false)
+				b, _ := c.OpenLeased(t, nil)
+				closeFile(t, create(t, a, "count"))
+				f, g := open(t, a, "count", readWrite), open(t, b, "count", readWrite)
+				closeFile(t, create(t, a, "one")) // two changes, to hold the directory again
+				closeFile(t, create(t, a, "two"))
+				for range 10 {
+					countOn(t, a, f)
+				}
+				if h := c.Leader.Holders(meta.OpenFile{Volume: honeyant.MainVolume, Ino: f.Ino()}); len(h) != 1 || !h[0].Exclusive {
+					t.Fatalf("leases: %+v", h)
+				}
+				closeFile(t, f)
+				if err := last(a, cut); err != nil {
+					t.Fatal(err)
+				}
+				time.Sleep(5 * time.Second)
+				if got := readAll(t, g); len(got) != 8 || binary.BigEndian.Uint64(got) != 10 {
+					t.Errorf("the file has %x", got)
+				}
+				closeFile(t, g)
+			})
+		})
+	}
+}
