@@ -74,7 +74,7 @@ func TestWhoKeepsOthersWaiting(t *testing.T) {
 			t.Error(w)
 		}
 	})
-	for _, text := range []string{"its leases are not renewed", "is taken from a session"} {
+	for _, text := range []string{"its leases will not be renewed", "revoked an exclusive lease"} {
 		_, line, _ := strings.Cut(log.String(), text)
 		if line, _, _ = strings.Cut(line, "\n"); !strings.Contains(line, " node=n1 ") || !strings.Contains(line, " waited=") {
 			t.Errorf("%q does not name the node: %q", text, line)
