@@ -1,6 +1,7 @@
 package meta
 
 import (
+	"errors"
 	"fmt"
 	"time"
 
@@ -35,6 +36,28 @@ type Commit struct {
 	// too old. It is not encoded.
 	Written  time.Time
 	LowWater uint64 // all chunk counters of this session below it are committed or given up (rule 10)
+	// Expect makes the commit conditional, from level 2 on. Exist and nothing done: the file differs.
+	Expect Content
+}
+
+// Content identifies the content of a file: each write changes its mtime.
+type Content struct {
+	Known bool // false: any content
+	Size  uint64
+	Mtime honeyant.Time // zero: any
+}
+
+// After returns the same kind of condition for the content that a commit has left.
+func (c Content) After(a *honeyant.Attr) Content {
+	c.Size = a.Size
+	if c.Mtime != (honeyant.Time{}) {
+		c.Mtime = a.Mtime
+	}
+	return c
+}
+
+func (c Content) matches(a *honeyant.Attr) bool {
+	return !c.Known || c.Size == a.Size && (c.Mtime == honeyant.Time{} || c.Mtime == a.Mtime)
 }
 
 // Code implements Op.
@@ -54,6 +77,11 @@ func (o *Commit) Fields(c *wire.Codec) {
 	wire.Uint(c, &o.LowWater)
 	c.Bool(&o.KeepTimes)
 	wire.Time(c, &o.At)
+	if c.Since(2) {
+		c.Bool(&o.Expect.Known)
+		wire.Uint(c, &o.Expect.Size)
+		wire.Time(c, &o.Expect.Mtime)
+	}
 }
 
 func (o *Commit) eval(tx *Tx) (Reply, error) {
@@ -61,6 +89,9 @@ func (o *Commit) eval(tx *Tx) (Reply, error) {
 	i, err := tx.file(op, o.Volume, o.Ino)
 	if err != nil {
 		return nil, err
+	}
+	if !tx.Journal && !o.Expect.matches(&i.Attr) { // a journal is checked by its leases
+		return nil, honeyant.E(op, honeyant.Exist, record.InoString(o.Ino), errors.New("another machine changed the file while this one was cut off"))
 	}
 	base := uint64(0)
 	if o.Append {

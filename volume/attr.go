@@ -134,6 +134,7 @@ func (in *inode) keepDirty(op *meta.SetAttr) bool {
 		w.keepTimes = true
 		w.runs.KeepTimes()
 	}
+	in.expected.Mtime = honeyant.Time{}
 	in.timesSet = len(in.dirty) > 0
 	in.dirty.KeepTimes()
 	return true

@@ -27,7 +27,8 @@ type commit struct {
 
 	sent   time.Time // when op was asked for
 	space  wait.Backoff
-	second bool // chunks that were dead have been replaced
+	expect meta.Content // of the file before the next part
+	second bool         // chunks that were dead have been replaced
 	reply  *meta.CommitReply
 	err    error
 	doubt  bool // it failed, but the leader may still carry it out
@@ -37,7 +38,7 @@ type commit struct {
 func (in *inode) commitOf(batch []*writeback) *commit {
 	first := batch[0]
 	c := &commit{
-		in: in, name: "volume.Flush", parent: in.v.ctx, began: first.began, s: first.session,
+		in: in, name: "volume.Flush", parent: in.v.ctx, began: first.began, s: first.session, expect: in.expectedBy(batch),
 		upload: func(ctx context.Context) (*meta.Commit, error) {
 			for _, w := range batch {
 				if err := w.uploadAgain(ctx); err != nil {
@@ -71,6 +72,12 @@ func (c *commit) set(op *meta.Commit) {
 	c.op, c.todo, c.sent, c.space = op, []*meta.Commit{op}, time.Now(), wait.Backoff(20*time.Millisecond)
 }
 
+// next returns the next part.
+func (c *commit) next() *meta.Commit {
+	c.todo[0].Expect = c.expect
+	return c.todo[0]
+}
+
 // within bounds one try. A commit that has waited long for its turn gets some time all the same.
 func (c *commit) within() (context.Context, func()) {
 	deadline := c.in.v.o.Deadline
@@ -83,7 +90,7 @@ func (c *commit) within() (context.Context, func()) {
 func (c *commit) apply() (held bool) {
 	ctx, cancel := c.within()
 	defer cancel()
-	r, held, err := c.in.v.state.Apply(ctx, c.s, c.todo[0])
+	r, held, err := c.in.v.state.Apply(ctx, c.s, c.next())
 	if held {
 		c.note(r, err)
 	}
@@ -113,7 +120,7 @@ func (c *commit) request(ctx context.Context) {
 		c.err = honeyant.Fenced
 		return
 	}
-	op := c.todo[0]
+	op := c.next()
 	op.LowWater = c.s.Chunks.LowWater()
 	c.note(c.in.v.state.Request(ctx, c.s, op))
 	c.doubt = session.OutcomeUnknown(c.err)
@@ -130,6 +137,7 @@ func (c *commit) note(r meta.Reply, err error) {
 	}
 	if c.err = err; err == nil {
 		c.reply, c.todo = reply, c.todo[1:]
+		c.expect = c.expect.After(&reply.Attr)
 	}
 }
 
@@ -211,7 +219,7 @@ func (c *commit) failure() error {
 	if c.err == nil {
 		return nil
 	}
-	if honeyant.KindOf(c.err) == honeyant.Conflict {
+	if kind := honeyant.KindOf(c.err); kind == honeyant.Conflict || kind == honeyant.Exist {
 		return honeyant.E(c.name, honeyant.Unavailable, c.in.object(), c.err)
 	}
 	return c.in.v.fault(c.parent, c.name, c.in.object(), c.err)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/turn"
+	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/volume/dirty"
 	"github.com/honeyant/honeyant/volume/extents"
 	"github.com/honeyant/honeyant/volume/losses"
@@ -44,14 +45,16 @@ type inode struct {
 	locks      int              // how often a lock was asked for since the inode was opened
 
 	// What was written and is not on its way yet.
-	dirty      dirty.Runs
-	dirtyBytes int64
-	dirtySince time.Time
-	lastWrite  honeyant.Time
-	killPriv   bool
-	timesSet   bool  // the times were set after all that is dirty was written
-	deferred   bool  // closed with dirty bytes, which keep the inode
-	streamEnd  int64 // where the last full run ended that was sent at once, -1: none
+	dirty       dirty.Runs
+	dirtyBytes  int64
+	dirtyLeased bool         // under an exclusive lease
+	expected    meta.Content // see expect.go
+	dirtySince  time.Time
+	lastWrite   honeyant.Time
+	killPriv    bool
+	timesSet    bool  // the times were set after all that is dirty was written
+	deferred    bool  // closed with dirty bytes, which keep the inode
+	streamEnd   int64 // where the last full run ended that was sent at once, -1: none
 
 	queue writebackQueue
 }

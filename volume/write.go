@@ -202,9 +202,11 @@ func (in *inode) waitBuffer(ctx context.Context, class int) (*buffers.Buffer, er
 // grow counts new dirty bytes. in.mu is held.
 func (in *inode) grow(grown int, killPriv bool) {
 	if in.dirtyBytes == 0 {
+		in.dirtyLeased = false
 		in.dirtySince = time.Now()
 		in.v.flusher.noticeDirty()
 	}
+	in.noteLeasedWrite()
 	in.dirtyBytes += int64(grown)
 	in.v.stats.dirty.Add(int64(grown))
 	in.killPriv = in.killPriv || killPriv

@@ -19,6 +19,7 @@ type writeback struct {
 	runs      dirty.Runs   // never changed
 	bytes     int64
 	killPriv  bool
+	leased    bool          // written under an exclusive lease
 	keepTimes bool          // the times were set after these bytes were written
 	at        honeyant.Time // of the last write
 	since     time.Time     // when the first was
@@ -58,7 +59,7 @@ func (in *inode) startWriteback() *writeback {
 		in.v.stats.dirty.Add(-w.bytes)
 		in.v.stats.inWriteback.Add(w.bytes)
 		in.v.flusher.uploading.Set(&w.item, w.since, w.bytes)
-		w.keepTimes, w.at = in.timesSet, in.lastWrite
+		w.keepTimes, w.at, w.leased = in.timesSet, in.lastWrite, in.dirtyLeased
 		in.dirty, in.dirtyBytes, in.killPriv, in.timesSet = nil, 0, false, false
 		in.retain()
 		if !in.queue.add(w) {
@@ -178,6 +179,7 @@ func (in *inode) learnCommit(batch []*writeback, c *commit) (changes bool) {
 		in.attr.Version++
 	}
 	in.learn(c.reply.Attr, c.sent)
+	in.expected = in.expected.After(&c.reply.Attr)
 	for _, w := range batch {
 		in.v.stats.written.Add(uint64(w.bytes))
 		in.v.noteStored(w.bytes)

@@ -32,6 +32,14 @@ func (st *State) Private(ino honeyant.Ino) bool {
 	return st.owner != nil && st.shadow.Holds(ino) && !st.shadow.Shared(ino) && st.leasesValid(st.owner)
 }
 
+// PrivateAttr is Private with the file's attributes.
+func (st *State) PrivateAttr(ino honeyant.Ino) (honeyant.Attr, bool) {
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	a, held := st.attr(ino)
+	return a, held && !st.shadow.Shared(ino)
+}
+
 // FlushShared is Flush if the journal has changes of a file that others may have open.
 func (st *State) FlushShared(ctx context.Context, ino honeyant.Ino) error {
 	st.mu.Lock()
