@@ -25,13 +25,14 @@ import (
 // by any number of processes.
 type archive struct {
 	dir  string
+	kept func(*bench.Run)
 	node func(honeyant.NodeID) (pair.Node, error)
 }
 
 var _ pair.Archive = (*archive)(nil)
 
 func (n *Node) archive() *archive {
-	return &archive{dir: filepath.Join(n.path, "bench"), node: func(id honeyant.NodeID) (pair.Node, error) {
+	return &archive{dir: filepath.Join(n.path, "bench"), kept: n.noteLinks, node: func(id honeyant.NodeID) (pair.Node, error) {
 		if m := n.agent.Map(); m != nil {
 			if one, ok := m.Node(id); ok {
 				return pair.Node{ID: one.ID, Name: one.Name, Dial: n.benchDial(one)}, nil
@@ -55,6 +56,9 @@ func (a *archive) keep(ctx context.Context, run *bench.Run) error {
 	ctx, cancel := context.WithTimeout(ctx, keepWait)
 	defer cancel()
 	_, err := history.Add(ctx, a.dir, run)
+	if err == nil {
+		a.kept(run)
+	}
 	return err
 }
 

@@ -104,7 +104,7 @@ func (m *mounts) useLocked(ctx context.Context) (*volume.Volume, error) {
 		return nil, errors.Join(err, session.Close(ctx))
 	}
 	v, err = volume.New(volume.Options{
-		Meta: session, Chunks: m.n.chunks, Map: m.n.agent.Map, Node: m.n.identity.Self(),
+		Meta: session, Chunks: m.n.chunks, Map: m.n.agent.Map, Node: m.n.identity.Self(), Links: m.n.links.rates,
 		WriteMemory: m.n.pools.Write, ReadMemory: m.n.pools.ReadAhead, NameMemory: m.n.pools.Names, JournalMemory: m.n.pools.Journal,
 		FlushInterval: m.n.cfg.FlushInterval, Deadline: m.n.cfg.CallDeadline,
 		OnFenced: m.renew, Ledger: m.outliving.ledger.Load(), Arena: m.outliving.arena, OnLocks: m.noteLocks, Log: m.n.log,
@@ -185,8 +185,8 @@ func (m *mounts) renew(volume.Meta) {
 	}
 }
 
-// add mounts at path, and makes the directory if only that is missing. Kinds: Exist if it is mounted there already, Invalid,
-// Unavailable.
+// add mounts at path, and makes the directory if only that is missing. Kinds: Exist if it is
+// mounted there already, Invalid, Unavailable.
 func (m *mounts) add(ctx context.Context, req MountRequest) error {
 	const op = "node.Mount"
 	if req.Volume != "" && req.Volume != "main" {
@@ -257,7 +257,7 @@ func (m *mounts) incarnation() uint32 {
 	return 0
 }
 
-// inside tells whether path lies at or below dir.
+// inside reports whether path lies at or below dir.
 func inside(path, dir string) bool {
 	rel, err := filepath.Rel(dir, path)
 	return err == nil && rel != ".." && !strings.HasPrefix(rel, "../")
@@ -338,7 +338,8 @@ func (m *mounts) locate(path string) (rel string, err error) {
 	return strings.TrimPrefix(path[len(best):], "/"), nil
 }
 
-// write writes out what the mounts hold; more says that the node is stopping and that it has not written all by the end of ctx.
+// write writes out what the mounts hold; more says that the node is stopping and that it has not
+// written all by the end of ctx.
 func (m *mounts) write(ctx context.Context) (more bool) {
 	m.mu.Lock()
 	v := m.volume
@@ -362,7 +363,8 @@ func (m *mounts) write(ctx context.Context) (more bool) {
 	}
 }
 
-// shut keeps anything from being opened any more, until opening is given back, and hands over what is open; again: it was before.
+// shut keeps anything from being opened any more, until opening is given back, and hands over what
+// is open; again: it was before.
 func (m *mounts) shut() (v *volume.Volume, session *remote.Session, list []*mounted, again bool) {
 	m.opening <- struct{}{} // whoever holds it has a deadline
 	m.mu.Lock()
@@ -392,8 +394,8 @@ func (m *mounts) close(ctx context.Context) error {
 	if v != nil && len(list) > 0 {
 		faults = append(faults, v.Sync(ctx)) // what programs wrote until then
 	}
-	// What is left is only polite: without it the leader finds out by itself. When all machines stop at once
-	// there is none to tell.
+	// What is left is only polite: without it the leader finds out by itself. When all machines
+	// stop at once there is none to tell.
 	ctx, cancel := context.WithTimeout(ctx, partingDeadline)
 	defer cancel()
 	if m.files != nil {

@@ -29,10 +29,11 @@ type Options struct {
 	Parts Parts
 	// Quiet leaves out mounts and the command socket: for Init, which only needs the metadata.
 	Quiet bool
-	// Daemon says that the process is there for this node alone: its memory limit is the node's (rule 37).
+	// Daemon says that the process is there for this node alone: its memory limit is the node's
+	// (rule 37).
 	Daemon bool
-	// Hold starts the process that holds the mounts of the node in dir while no daemon runs (frontend/fuse/holder); nil: mounts end with
-	// the node.
+	// Hold starts the process that holds the mounts of the node in dir while no daemon runs
+	// (frontend/fuse/holder); nil: mounts end with the node.
 	Hold func(ctx context.Context, dir string) error
 }
 
@@ -48,6 +49,8 @@ type Node struct {
 	began    time.Time
 	cloud    atomic.Pointer[bench.Host] // as the cloud tells it; nil until it was asked
 	day      atomic.Pointer[[]byte]     // alerts.Day as JSON; nil until something was seen
+
+	links links // measured from this node
 
 	address atomic.Pointer[string] // host:port where the others reach this node
 	book    *cluster.AddressBook   // where this node reaches the others
@@ -126,7 +129,8 @@ func Open(ctx context.Context, path string, o Options) (n *Node, err error) {
 	}()
 	limit := func(context.Context) error {
 		if o.Daemon {
-			// The pools bound what is held; the limit makes the collector work before the cap is reached.
+			// The pools bound what is held; the limit makes the collector work before the cap is
+			// reached.
 			limit := n.cfg.MemoryBytes()
 			if o.Hold != nil {
 				limit -= n.pools.Write // outside of the heap (volume/buffers.Arena)
@@ -216,8 +220,8 @@ func (n *Node) openNetwork(context.Context) (err error) {
 	return nil
 }
 
-// joined tells whether openMembership is done. Consensus runs before that, and its goroutines ask for parts that
-// are not there yet.
+// joined reports whether openMembership is done. Consensus runs before that, and its goroutines ask
+// for parts that are not there yet.
 func (n *Node) joined() bool {
 	select {
 	case <-n.leadership.ready:
@@ -258,7 +262,8 @@ func (n *Node) openMetadata(context.Context) (err error) {
 	return err
 }
 
-// lateProposer, lateDoer and lateCaller stand in for parts that are opened later than those that need them.
+// lateProposer, lateDoer and lateCaller stand in for parts that are opened later than those that
+// need them.
 type lateProposer struct{ n *Node }
 
 func (p lateProposer) Propose(cmd []byte) func() (any, error) { return p.n.quorum.Propose(cmd) }

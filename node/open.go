@@ -24,7 +24,7 @@ var (
 	errRemoved = errors.New("this machine was removed from the colony; to use it again, empty its directory and join as a new one")
 )
 
-// Lasting tells whether an error of Open or Fault stays until a person does what it says.
+// Lasting reports whether an error of Open or Fault stays until a person does what it says.
 func Lasting(err error) bool { return errors.Is(err, errAlone) || errors.Is(err, errRemoved) }
 
 const (
@@ -62,7 +62,8 @@ func (n *Node) openMembership(context.Context) (err error) {
 	return nil
 }
 
-// streamBytes is what a stream holds at one end of a store: in the network's buffers, and in the disk's.
+// streamBytes is what a stream holds at one end of a store: in the network's buffers, and in the
+// disk's.
 const streamBytes = 256 << 10
 
 // streams is how many streams the pool has room for, half of it at each end (rule 37).
@@ -90,6 +91,7 @@ func (n *Node) serveProtocols(context.Context) error {
 		replica.NewServer(n.chunks).Serve(ctx, n.net.Listen(rpc.ProtoChunk))
 	})
 	n.start(n.serveMeasuring)
+	n.start(n.loadLinks)
 	n.agent.Start()
 	return nil
 }
@@ -277,8 +279,8 @@ func (n *Node) monitorFault(ctx context.Context) {
 // harmless.
 func (n *Node) Close() error { return n.end(n.mounts.close) }
 
-// Leave is Close for a daemon that another one is about to follow: the process has to end after it. Programs on mounts that are held wait for the
-// next one, and go on.
+// Leave is Close for a daemon that another one is about to follow: the process has to end after it.
+// Programs on mounts that are held wait for the next one, and go on.
 func (n *Node) Leave() error { return n.end(n.mounts.leave) }
 
 // end takes the node down, its mounts by way of unmount.

@@ -14,6 +14,7 @@ type Options struct {
 	Exclude []honeyant.StoreID // not these: they hold a copy, or failed just now
 	Beside  []honeyant.StoreID // stores with other copies: zones without one come first
 	Size    int64              // bytes that must fit
+	Links   Links              // may be nil
 	Rand    func() uint64      // default: math/rand/v2
 }
 
@@ -22,7 +23,7 @@ type candidate struct {
 	node   honeyant.NodeID
 	zone   int // index in the list of zones
 	stores []honeyant.Store
-	weight float64 // bytes available in them
+	weight float64 // bytes available in them, less behind a slow link
 }
 
 // Choose picks up to want stores for a chunk. Fewer than want is not an error as long as
@@ -37,6 +38,7 @@ func Choose(m *honeyant.Map, p honeyant.Policy, want int, o Options) ([]honeyant
 		return nil, honeyant.E("placement.Choose", honeyant.NoSpace, p.Placement.String(),
 			fmt.Errorf("no active store on a node that is up has %d bytes for one of %d copies", o.Size, want))
 	}
+	o.Links.discount(all, len(zones), want)
 	var chosen []candidate
 	if p.Placement == honeyant.PlaceLocal {
 		if i := indexOf(all, o.Local); i >= 0 {
@@ -142,7 +144,11 @@ func draw(all []candidate, n int, random func() uint64) []candidate {
 
 // pick chooses one of the node's stores, weighted by what it has available.
 func (c *candidate) pick(random func() uint64) honeyant.StoreID {
-	mark := c.weight * unit(random)
+	mark := 0.0
+	for _, s := range c.stores {
+		mark += float64(s.Available)
+	}
+	mark *= unit(random)
 	for _, s := range c.stores {
 		if mark -= float64(s.Available); mark < 0 {
 			return s.ID

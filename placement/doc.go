@@ -12,4 +12,5 @@
 //	    whenever L2 allows, as the first.
 //	L5  Copies go to different zones first: no zone gets a second one while another with room for the
 //	    chunk has none. L3 then holds among the zones, and within each.
+//	L6  Nodes behind links measured as slow get less than L3 says, but only while they can catch up.
 package placement

@@ -9,6 +9,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/ledger"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/placement"
 	"github.com/honeyant/honeyant/volume/buffers"
 	"github.com/honeyant/honeyant/volume/session"
 )
@@ -38,8 +39,9 @@ type Options struct {
 	Volume honeyant.VolumeID // default honeyant.MainVolume
 	Meta   Meta
 	Chunks Chunks
-	Map    func() *honeyant.Map // the cluster as this node knows it; may answer nil at first
-	Node   honeyant.NodeID      // this node, 0 if it has no store; for placement near the writer
+	Map    func() *honeyant.Map   // the cluster as this node knows it; may answer nil at first
+	Node   honeyant.NodeID        // this node, 0 if it has no store; for placement near the writer
+	Links  func() placement.Links // measured from this node; may be nil
 
 	WriteMemory   int64         // bytes written and not yet committed; default 8 MiB
 	ReadMemory    int64         // bytes read ahead; default 8 MiB

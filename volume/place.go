@@ -132,6 +132,9 @@ func (v *Volume) storeOnce(ctx context.Context, policy honeyant.Policy, id honey
 	}
 	keep := policy.On(m)
 	o := placement.Options{Local: v.o.Node, Size: int64(len(data))}
+	if v.o.Links != nil {
+		o.Links = v.o.Links()
+	}
 	targets, err := placement.Choose(m, policy, keep.Copies, o)
 	// What was taken in while there was room for all copies is kept with those that fit now.
 	least := max(policy.Floor(len(keep.Holders)), min(keep.Least, len(targets)))
