@@ -11,7 +11,8 @@ import (
 )
 
 const (
-	maxFleet    = 200
+	maxFleet    = 800
+	maxSearched = 200   // where every plan of the table is tried
 	largestDisk = 16000 // GB: what providers rent as one block device at most
 )
 
@@ -109,8 +110,8 @@ type Search struct {
 // Invalid.
 func Cheapest(t *Table, q Search, s Setting) ([]*Outcome, error) {
 	const op = "advice.Cheapest"
-	if q.Nodes < 1 || q.Nodes > maxFleet {
-		return nil, honeyant.E(op, honeyant.Invalid, "", fmt.Errorf("between 1 and %d machines", maxFleet))
+	if q.Nodes < 1 || q.Nodes > maxSearched {
+		return nil, honeyant.E(op, honeyant.Invalid, "", fmt.Errorf("between 1 and %d machines", maxSearched))
 	}
 	if q.Wish.GB <= 0 {
 		return nil, honeyant.E(op, honeyant.Invalid, "", errors.New("how many GB must fit?"))

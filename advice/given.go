@@ -79,6 +79,9 @@ func ReadMachines(in io.Reader, t *Table) ([]Machine, error) {
 				return fmt.Errorf("%s: %w", name, err)
 			}
 		}
+		if len(all) == maxFleet {
+			return fmt.Errorf("a plan takes at most %d machines", maxFleet)
+		}
 		all = append(all, m)
 		return nil
 	})

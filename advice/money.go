@@ -66,6 +66,9 @@ type Rate struct {
 // Rates convert between currencies. Immutable once read.
 type Rates map[string]Rate
 
+// mostUSD is more than a unit of any currency is worth: a higher rate is upside down.
+const mostUSD = 4
+
 // ReadRates reads a table with the columns currency, usd (what one unit is worth), as_of and
 // source. Errors: Invalid, by line.
 func ReadRates(in io.Reader) (Rates, error) {
@@ -86,6 +89,12 @@ func ReadRates(in io.Reader) (Rates, error) {
 		code := strings.ToUpper(row.Text("currency"))
 		if code == "" || asOf == "" || row.Text("source") == "" {
 			return errors.New("a rate needs its currency, date and source")
+		}
+		if len(code) != 3 || strings.Trim(code, "ABCDEFGHIJKLMNOPQRSTUVWXYZ") != "" {
+			return fmt.Errorf("currency must be a three-letter code such as EUR, not %q", row.Text("currency"))
+		}
+		if v > mostUSD && code[0] != 'X' { // X: metals and the like
+			return fmt.Errorf("usd is the value of one %s in dollars; for %g %[1]s per dollar, write %.4[3]g", code, v, 1/v)
 		}
 		rates[code] = Rate{code, v, asOf, row.Text("source")}
 		return nil

@@ -167,3 +167,12 @@ func FuzzReadOffers(f *testing.F) {
 		}
 	})
 }
+
+func TestRatesThatCannotBeMeant(t *testing.T) {
+	for row, want := range map[string]string{"JPY,125": "write 0.008", "Euro,1.1": "three-letter"} {
+		_, err := advice.ReadRates(strings.NewReader("currency,usd,as_of,source\n" + row + ",2026-12,bank\n"))
+		if err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: %v", row, err)
+		}
+	}
+}

@@ -72,7 +72,7 @@ func Propose(t *Table, fleet []Machine, usedGB float64, s Setting) (*Proposal, e
 		return nil
 	}
 	for i, m := range fleet {
-		if i == mostWithout {
+		if i == singly(len(fleet)) {
 			break
 		}
 		rest := slices.Delete(slices.Clone(fleet), i, i+1)

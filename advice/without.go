@@ -17,6 +17,10 @@ type Without struct {
 // least for their money.
 const mostWithout = 30
 
+// singly is mostWithout, or fewer for hundreds of machines: each look costs the square of the
+// fleet.
+func singly(machines int) int { return min(mostWithout, max(1, 100*mostWithout/machines)) }
+
 // WithoutEach looks at a fleet without each of its machines in turn, used in the way of best; of
 // more than 30 machines at those with the dearest disks. A machine is to be dropped if without it
 // everything wanted still fits on copies that survive a loss, no rate falls, and a GB gets no
@@ -31,7 +35,7 @@ func WithoutEach(fleet []Machine, best *Outcome, wish Wish, s Setting) ([]Withou
 	}
 	if len(fleet) > mostWithout {
 		slices.SortStableFunc(order, func(a, b int) int { return cmp.Compare(fleet[b].pricePerGB(s.Rates), fleet[a].pricePerGB(s.Rates)) })
-		order = order[:mostWithout]
+		order = order[:singly(len(fleet))]
 		slices.Sort(order)
 	}
 	var all []Without

@@ -52,3 +52,17 @@ func (v *view) outage() {
 		f.Do += ". No remaining machine has the metadata. Only if the others are gone for good, run: honeyant backup restore"
 	}
 }
+
+// pastOutage reports an outage once it is over, since nobody can send alerts during one. It shows
+// as a state that no leader saved in time.
+func (st *State) pastOutage(now time.Time) []Message {
+	const slack = time.Minute // for an election, and for clocks that differ
+	due := st.Saved.Add(saveEvery)
+	if st.Saved.IsZero() || now.Sub(due) < slack {
+		return nil
+	}
+	return []Message{{At: now, Event: Begins, Key: "outage/past", Level: Notice, Since: due,
+		Title: fmt.Sprintf("The colony is back after at least %s without checks.", span(now.Sub(due))),
+		Cause: "Too few of its machines were up to elect a leader, or the alerts job was paused.",
+		Do:    "To be told during an outage, use an outside monitor: honeyant alerts set ping=URL"}}
+}

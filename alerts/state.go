@@ -3,6 +3,8 @@ package alerts
 import (
 	"slices"
 	"time"
+
+	"github.com/honeyant/honeyant/internal/typed"
 )
 
 // Event is why a message is sent.
@@ -69,6 +71,7 @@ type State struct {
 	Out    []letter          `json:"out,omitempty"`
 	Posts  map[string]*Post  `json:"posts,omitempty"`    // by the names of ways
 	Traces map[string]*trace `json:"machines,omitempty"` // by node ID
+	Saved  time.Time         `json:"saved,omitzero"`     // by a leader, at least each saveEvery
 
 	pending map[string]time.Time // since when it is found, by keys of what was not told yet; in memory only
 }
@@ -180,9 +183,9 @@ func (a *Alert) take(f *Finding) {
 
 func (a *Alert) tell(e Event, now time.Time) Message {
 	a.Told = now
-	m := Message{At: now, Event: e, Key: a.Key, Level: a.Level, Title: a.Title, Cause: a.Cause, Do: a.Do, Since: a.Since}
+	m := Message{At: now, Event: e, Key: a.Key, Level: a.Level, Title: typed.Clean(a.Title), Cause: typed.Clean(a.Cause), Do: typed.Clean(a.Do), Since: a.Since}
 	if e == Over {
-		m.Title, m.Cause, m.Do, m.Until = a.Over, "", "", a.Gone
+		m.Title, m.Cause, m.Do, m.Until = typed.Clean(a.Over), "", "", a.Gone
 	}
 	return m
 }

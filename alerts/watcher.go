@@ -42,7 +42,6 @@ type Watcher struct {
 	// Of the job's own goroutine.
 	state *State // nil: to be read
 	raw   []byte // of the state, as it is in the metadata
-	saved time.Time
 	ping  Post
 	ways  *Ways           // of the last step; nil: this is the first
 	busy  map[string]bool // ways on which something is going out
@@ -90,8 +89,10 @@ func (w *Watcher) step(ctx context.Context) error {
 	st, before := w.state, w.state.standing()
 	st.observe(snap, set)
 	told := st.step(snap.Now, Judge(snap, set, before))
+	told = append(told, st.pastOutage(snap.Now)...)
 	st.post(told, ways.names())
-	if len(told) > 0 || !slices.Equal(before, st.standing()) || snap.Now.Sub(w.saved) >= saveEvery {
+	if len(told) > 0 || !slices.Equal(before, st.standing()) || snap.Now.Sub(st.Saved) >= saveEvery {
+		st.Saved = snap.Now
 		if err := w.save(ctx); err != nil {
 			return err
 		}
@@ -138,7 +139,7 @@ func (w *Watcher) load(ctx context.Context) error {
 	for i := range st.Alerts {
 		st.Alerts[i].Gone = time.Time{} // the last leader may have found it again since it wrote that
 	}
-	w.state, w.raw, w.saved = st, r.Value, time.Now()
+	w.state, w.raw = st, r.Value
 	return nil
 }
 
@@ -153,14 +154,13 @@ func (w *Watcher) save(ctx context.Context) error {
 			continue
 		}
 		if bytes.Equal(raw, w.raw) {
-			w.saved = time.Now()
 			return nil
 		}
 		if _, err := meta.Do(ctx, w.o.Meta, &meta.PutSetting{Name: settingState, Value: raw, Compare: true, Expect: w.raw}); err != nil {
 			w.state = nil
 			return err
 		}
-		w.raw, w.saved = raw, time.Now()
+		w.raw = raw
 		return nil
 	}
 }

@@ -174,6 +174,9 @@ func (h *Host) readVirtualisation() {
 			break
 		}
 	}
+	if strings.HasPrefix(readLine("/sys/hypervisor/uuid"), "ec2") { // AWS on Xen, whose firmware says Xen
+		h.Cloud = "aws"
+	}
 	h.Virtualisation = "none"
 	switch kind := readLine("/sys/hypervisor/type"); {
 	case kind != "":
@@ -188,7 +191,7 @@ func (h *Host) readVirtualisation() {
 		readLine("/sys/devices/system/clocksource/clocksource0/current_clocksource") == "kvm-clock":
 		h.Virtualisation = "kvm"
 	case slices.Contains(h.Flags, "hypervisor"):
-		h.Virtualisation = "yes, of unknown kind"
+		h.Virtualisation = someHypervisor
 	}
 	for _, sign := range []struct{ path, kind string }{{"/.dockerenv", "docker"}, {"/run/.containerenv", "podman"}, {"/proc/vz", "openvz"}, {"/dev/lxd", "lxd"}} {
 		if _, err := os.Stat(sign.path); err == nil {
@@ -289,4 +292,12 @@ func deviceType(number, device string) (kind, model string) {
 		return "ssd", model
 	}
 	return "", model
+}
+
+// someHypervisor is stored in histories, and runs are compared by it.
+const someHypervisor = "yes, of unknown kind"
+
+// Platform is Virtualisation in words that can stand alone.
+func (h *Host) Platform() string {
+	return strings.NewReplacer(someHypervisor, "virtual machine", "none", "bare metal").Replace(h.Virtualisation)
 }

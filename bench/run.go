@@ -121,7 +121,7 @@ func (r *Run) judge() {
 		}
 	}
 	if tainted > 0 {
-		r.Why = append(r.Why, fmt.Sprintf("%d of %d results were disturbed; see their notes", tainted, len(r.Results)))
+		r.Why = append(r.Why, fmt.Sprintf("%d of %d results were disturbed", tainted, len(r.Results)))
 	}
 	r.Tainted = len(r.Why) > 0
 }

@@ -103,11 +103,7 @@ func (t *sshTarget) dial(ctx context.Context, cipher string) (*ssh.Client, error
 		return nil, err
 	}
 	conn.SetDeadline(time.Now().Add(sshWait))
-	name := addr
-	if v.alias != "" {
-		name = net.JoinHostPort(v.alias, v.port)
-	}
-	c, channels, requests, err := ssh.NewClientConn(conn, name, config)
+	c, channels, requests, err := ssh.NewClientConn(conn, v.knownAs(), config)
 	if err != nil {
 		conn.Close()
 		return nil, err
@@ -152,8 +148,23 @@ func (v *settings) clientConfig() (config *ssh.ClientConfig, done func(), err er
 		return nil, done, errors.New("no key without a passphrase and no agent: our own client cannot log in")
 	}
 	config = &ssh.ClientConfig{User: v.user, Auth: []ssh.AuthMethod{ssh.PublicKeys(signers...)}, HostKeyCallback: check, Timeout: sshWait}
-	config.HostKeyAlgorithms = knownAlgorithms(check, net.JoinHostPort(v.host, v.port))
+	config.HostKeyAlgorithms = knownAlgorithms(check, v.knownAs())
 	return config, done, nil
+}
+
+// knownAs is the address to look up in known_hosts. OpenSSH looks an alias up without its port.
+func (v *settings) knownAs() string {
+	if v.alias != "" {
+		return net.JoinHostPort(v.alias, "22")
+	}
+	return net.JoinHostPort(v.host, v.port)
+}
+
+// isAuthority reports whether a key's line in known_hosts marks it as a certificate authority.
+func isAuthority(k knownhosts.KnownKey) bool {
+	text, _ := os.ReadFile(k.Filename) // it was read a moment ago
+	lines := strings.Split(string(text), "\n")
+	return k.Line <= len(lines) && strings.HasPrefix(strings.TrimSpace(lines[k.Line-1]), "@cert-authority")
 }
 
 // knownAlgorithms lists the kinds of key by which a host is known, so that it does not
@@ -164,6 +175,9 @@ func knownAlgorithms(check ssh.HostKeyCallback, addr string) (list []string) {
 		return nil
 	}
 	for _, k := range fault.Want {
+		if isAuthority(k) {
+			return nil // the default prefers certificates, of any kind of key
+		}
 		if k.Key.Type() == ssh.KeyAlgoRSA {
 			list = append(list, ssh.KeyAlgoRSASHA512, ssh.KeyAlgoRSASHA256)
 		}

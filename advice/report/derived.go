@@ -86,7 +86,7 @@ func ratio(a, b float64) string {
 // waysTable states each way between two machines beside the sender's own disk: from 1 on, another
 // machine's memory is nearer than one's own disk.
 func waysTable(runs []*bench.Run, byHost map[string][]*bench.Run) Table {
-	t := Table{Title: "Ways between machines", Header: []string{"from", "to", "MB/s", "× the sender's disk", "round trip, ms", "ssh MB/s", "ssh connect, ms"},
+	t := Table{Title: "Links between machines", Header: []string{"from", "to", "MB/s", "× the sender's disk", "round trip, ms", "ssh MB/s", "ssh connect, ms"},
 		Note: "MB/s over 8 TCP streams, or else one stream or TLS. Loopback is the upper bound for any link."}
 	type way struct{ from, to string }
 	var order []way

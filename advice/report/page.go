@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/typed"
 )
 
 //go:embed page.css
@@ -54,7 +55,7 @@ type markup string
 
 func (p *page) add(m markup) { p.b.WriteString(string(m)) }
 
-func (p *page) text(s string) { p.b.WriteString(html.EscapeString(s)) }
+func (p *page) text(s string) { p.b.WriteString(html.EscapeString(typed.Clean(s))) }
 
 // tag is an element with text in it; nothing if the text is empty.
 func (p *page) tag(open markup, s string, end markup) {

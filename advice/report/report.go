@@ -186,7 +186,11 @@ func card(runs []*bench.Run, m advice.Machine, o Options) (Card, error) {
 	if h.MemoryBytes > 0 {
 		c.Made = join(", ", c.Made, fmt.Sprintf("%.1f GiB", float64(h.MemoryBytes)/(1<<30)))
 	}
-	c.Made = join(", ", h.CPU, c.Made, first(h.Disk.Type, h.Disk.FileSystem), h.Virtualisation)
+	disk := first(h.Disk.Type, h.Disk.FileSystem)
+	if disk != "" {
+		disk += " disk"
+	}
+	c.Made = join(", ", h.CPU, c.Made, disk, h.Platform())
 	if m.Monthly != nil {
 		price, err := o.Unit.Of(*m.Monthly)
 		if err != nil {
@@ -203,7 +207,7 @@ func card(runs []*bench.Run, m advice.Machine, o Options) (Card, error) {
 		if len(r.Samples) > 1 && r.MAD > unsteady*r.Median {
 			f.Spread = "±" + number(r.MAD)
 		}
-		if v, ok := r.Value(g.also); ok && g.also != "" {
+		if v, ok := r.Value(g.also); ok && g.also != "" && v < r.Median {
 			f.Spread = join(", ", f.Spread, "worst 5 s "+number(v))
 		}
 		if g.also == "p99" && r.Latency != nil {
@@ -219,6 +223,11 @@ func card(runs []*bench.Run, m advice.Machine, o Options) (Card, error) {
 	for _, x := range history.Outliers(last, o.Runs) {
 		c.Bad = true
 		c.Notes = append(c.Notes, "Unusual: "+x.String())
+	}
+	for _, note := range last.Remarks() {
+		if strings.Contains(note, "generator-bound") || strings.HasPrefix(note, "break-even") {
+			c.Notes = append(c.Notes, note)
+		}
 	}
 	if h.Containerised {
 		c.Notes = append(c.Notes, "In a container: its limits may not be the machine's")
@@ -291,7 +300,7 @@ func (r *Report) missing() []string {
 		{"latency-", "latency distributions: honeyant bench disk"},
 		{"burst-", "what remains after the credits are spent: honeyant bench burst"},
 		{"rank-", "a second machine to compare with"},
-		{"value-", "speed for the money: honeyant bench with --plan, or a price table of your own"},
+		{"value-", "speed for the money: needs two machines with a price (honeyant alerts plan)"},
 	} {
 		if !has(m.prefix) {
 			all = append(all, m.words)

@@ -182,7 +182,7 @@ func wellFormed(t *testing.T, id string, svg []byte) {
 
 func TestVerdictsGiveReasons(t *testing.T) {
 	alone := build(t, invented()[:1])
-	if len(alone.Verdicts) != 1 || !strings.Contains(alone.Verdicts[0], "fine for files, slow for builds. A processor has 480 points, where 1,000 are usual.") || !strings.Contains(strings.Join(alone.Missing, "\n"), "a second machine") {
+	if len(alone.Verdicts) != 1 || !strings.Contains(alone.Verdicts[0], "fine for files, slow for builds. A processor has 480 points; 1,000 is typical for a small VM.") || !strings.Contains(strings.Join(alone.Missing, "\n"), "a second machine") {
 		t.Errorf("a machine alone: %v, missing %v", alone.Verdicts, alone.Missing)
 	}
 	all := strings.Join(build(t, history.Sample()).Verdicts, "\n")
@@ -317,7 +317,7 @@ func TestDerivedTables(t *testing.T) {
 		return report.Table{Rows: [][]string{make([]string, 9)}}
 	}
 	sample, rich := build(t, history.Sample()), build(t, invented())
-	ways := find(sample, "Ways between")
+	ways := find(sample, "Links between")
 	if got := fmt.Sprint(ways.Rows); got != "[[ubuntu16 ubuntu18  0.714  50 1,000] [ubuntu18 amazonlinux  1.43  100 ]]" {
 		t.Errorf("links beside disks of 70 MB/s: %s", got)
 	}
@@ -329,7 +329,7 @@ func TestDerivedTables(t *testing.T) {
 		own[0].Results = append(own[0].Results, one)
 	}
 	together := ""
-	for _, row := range find(build(t, own), "Ways between").Rows {
+	for _, row := range find(build(t, own), "Links between").Rows {
 		together += strings.Join(row, "|") + "\n"
 	}
 	if !strings.Contains(together, own[0].Host.Name+"|loopback|4,200|") || !strings.Contains(together, "|0.02|420|") || strings.Count(together, "\n") < 3 {

@@ -16,7 +16,7 @@ const (
 
 // aspect is one figure beside the usual one.
 type aspect struct {
-	what   string // "it writes 42 MB/s, where 70 are usual"
+	what   string // "it writes 42 MB/s; 70 is typical for a small VM"
 	factor float64
 }
 
@@ -28,7 +28,7 @@ func judged(m advice.Machine) (verdict, why string) {
 		if mine.Origin != advice.Measured || mine.Value <= 0 {
 			return aspect{}, false
 		}
-		a := aspect{fmt.Sprintf("%s %s%s, where %s are usual", what, number(mine.Value), unit, number(typical.Value)), mine.Value / typical.Value}
+		a := aspect{fmt.Sprintf("%s %s%s; %s is typical for a small VM", what, number(mine.Value), unit, number(typical.Value)), mine.Value / typical.Value}
 		if lowerIsBetter {
 			a.factor = 1 / a.factor
 		}

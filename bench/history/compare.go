@@ -174,6 +174,9 @@ func (c *Comparison) row(key string, groups []map[string][]*bench.Result, force 
 		if i > 0 {
 			others++
 			judge(&cell, row, samplesOf(base), samples)
+			if slices.ContainsFunc(slices.Concat(base, results), func(r *bench.Result) bool { return r.Tainted }) {
+				withhold(&cell)
+			}
 		}
 		row.Cells = append(row.Cells, cell)
 		if reference := row.Cells[0].Median; reference > 0 {

@@ -42,16 +42,21 @@ const (
 	outlierRuns   = 3
 )
 
-// Outliers finds the figures of run that are far from the earlier runs of the same machine
-// among all, and says what else was different: another processor behind the same plan, time
-// stolen by the host, other programs, a paced run, a newer kernel.
-func Outliers(run *bench.Run, all []*bench.Run) []Outlier {
-	var earlier []*bench.Run
+// Earlier returns the runs that the machine of run made before it.
+func Earlier(run *bench.Run, all []*bench.Run) (earlier []*bench.Run) {
 	for _, r := range all {
 		if r.ID != run.ID && r.Began.Before(run.Began) && sameMachine(r.Host, run.Host) {
 			earlier = append(earlier, r)
 		}
 	}
+	return earlier
+}
+
+// Outliers finds the figures of run that are far from the earlier runs of the same machine
+// among all, and says what else was different: another processor behind the same plan, time
+// stolen by the host, other programs, a paced run, a newer kernel.
+func Outliers(run *bench.Run, all []*bench.Run) []Outlier {
+	earlier := Earlier(run, all)
 	before := byKey(earlier)
 	var found []Outlier
 	for i := range run.Results {
@@ -79,6 +84,9 @@ func Outliers(run *bench.Run, all []*bench.Run) []Outlier {
 }
 
 func sameMachine(a, b bench.Host) bool {
+	if a.Node != "" && b.Node != "" && a.Node != b.Node {
+		return false // clones share their machine-id
+	}
 	if a.Machine != "" && b.Machine != "" {
 		return a.Machine == b.Machine
 	}

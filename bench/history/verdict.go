@@ -52,6 +52,14 @@ func judge(cell *Cell, row Row, base, samples []float64) {
 	}
 }
 
+// withhold takes back a verdict on figures that other programs may have caused.
+func withhold(cell *Cell) {
+	if cell.Sense == SenseBetter || cell.Sense == SenseWorse {
+		size, _, _ := strings.Cut(cell.Verdict, ",")
+		cell.Sense, cell.Verdict = SenseOpen, size+", not proven: not idle"
+	}
+}
+
 // judgePoints does the same for figures that may be zero: by difference.
 func judgePoints(cell *Cell, row Row, base, samples []float64) {
 	i, ok := Difference(base, samples)

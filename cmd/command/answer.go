@@ -94,7 +94,11 @@ func (p Program) complain(args []string, err error) {
 		args = args[:end]
 	}
 	if !slices.Contains(args, "--json") && !slices.Contains(args, "--json=true") {
-		fmt.Fprintln(os.Stderr, p.Name+":", cleanLines(honeyant.Plain(err)))
+		text := honeyant.Plain(err)
+		for _, arg := range args { // a newline in a name is not one of the message
+			text = strings.ReplaceAll(text, arg, Clean(arg))
+		}
+		fmt.Fprintln(os.Stderr, p.Name+":", cleanLines(text))
 		return
 	}
 	f := failure{Schema: "honeyant-error/1", Error: honeyant.Plain(err), Code: p.ExitCode(err)}

@@ -1,39 +1,36 @@
 package command
 
 import (
-	"strconv"
+	"fmt"
+	"io"
+	"slices"
 	"strings"
-	"unicode"
-	"unicode/utf8"
+
+	"github.com/honeyant/honeyant/internal/typed"
 )
 
-// Clean shows what would steer a terminal, such as escape codes, newlines and marks that turn the
-// direction of writing, as \x1b, \n and \u202e. Names of files, machines and plans may hold
-// anything.
-func Clean(s string) string {
-	if strings.IndexFunc(s, steers) < 0 && utf8.ValidString(s) {
-		return s
-	}
-	var b strings.Builder
-	for i, r := range s {
-		switch {
-		case r == utf8.RuneError && s[i] != "\uFFFD"[0]:
-			b.WriteString(`\x` + strconv.FormatUint(uint64(s[i]), 16))
-		case steers(r):
-			quoted := strconv.QuoteRuneToASCII(r)
-			b.WriteString(quoted[1 : len(quoted)-1])
-		default:
-			b.WriteRune(r)
+// Clean escapes what would steer a terminal: escape codes, newlines and direction marks.
+func Clean(s string) string { return typed.Clean(s) }
+
+// Printf prints whole lines of prose. String arguments are cleaned, and lines are wrapped to the
+// window.
+func Printf(w io.Writer, format string, args ...any) {
+	for line := range strings.Lines(fmt.Sprintf(format, cleanAll(args)...)) {
+		if width := Width(w); width > 0 {
+			line = wrap(strings.TrimSuffix(line, "\n"), width)
 		}
+		io.WriteString(w, line)
 	}
-	return b.String()
 }
 
-// joiner holds the parts of some emoji together.
-const joiner = '\u200d'
-
-func steers(r rune) bool {
-	return unicode.In(r, unicode.Cc, unicode.Cf, unicode.Zl, unicode.Zp) && r != joiner
+func cleanAll(args []any) []any {
+	args = slices.Clone(args)
+	for i, arg := range args {
+		if s, ok := arg.(string); ok {
+			args[i] = Clean(s)
+		}
+	}
+	return args
 }
 
 // cleanLines is Clean for a text of several lines.

@@ -27,3 +27,12 @@ func TestNamesDoNotSteerTheTerminal(t *testing.T) {
 		t.Errorf("%q, want %q", out.String(), want)
 	}
 }
+
+func TestPrintfCleansArgumentsAndWraps(t *testing.T) {
+	t.Setenv("COLUMNS", "20")
+	var out strings.Builder
+	command.Printf(&out, "  %s is in snapshot %d\n", "a\nb\x1b", 7)
+	if want := "  a\\nb\\x1b is in\n  snapshot 7\n"; out.String() != want {
+		t.Errorf("%q", &out)
+	}
+}

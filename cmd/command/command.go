@@ -134,7 +134,10 @@ func asUsage(c *cobra.Command) {
 	if check := c.Args; check != nil {
 		c.Args = func(cmd *cobra.Command, args []string) error {
 			if err := check(cmd, args); err != nil {
-				return Usagef("%s\n  %s", err, cmd.UseLine())
+				if cmd.HasSubCommands() && len(args) > 0 {
+					return unknownCommand(cmd, args[0])
+				}
+				return Usagef("%s\n  %s", strings.ReplaceAll(err.Error(), "arg(s)", "argument(s)"), cmd.UseLine())
 			}
 			return nil
 		}
@@ -146,13 +149,17 @@ func asUsage(c *cobra.Command) {
 		c.Args = cobra.ArbitraryArgs
 		c.RunE = func(cmd *cobra.Command, args []string) error {
 			if len(args) > 0 {
-				hint := ""
-				if like := cmd.SuggestionsFor(args[0]); len(like) > 0 {
-					hint = fmt.Sprintf(" (did you mean %s?)", strings.Join(like, " or "))
-				}
-				return Usagef("unknown command %q%s; see: %s --help", args[0], hint, cmd.CommandPath())
+				return unknownCommand(cmd, args[0])
 			}
 			return cmd.Help()
 		}
 	}
+}
+
+func unknownCommand(parent *cobra.Command, name string) error {
+	hint := ""
+	if like := parent.SuggestionsFor(name); len(like) > 0 {
+		hint = fmt.Sprintf(" (did you mean %s?)", strings.Join(like, " or "))
+	}
+	return Usagef("unknown command %q%s; see: %s --help", name, hint, parent.CommandPath())
 }

@@ -15,7 +15,7 @@ import (
 
 // synonyms are the words that people know from other programs, by the word that a command has here.
 var synonyms = map[string][]string{
-	"ls":      {"list"},
+	"ls":      {"list", "show"},
 	"show":    {"get", "info"},
 	"rm":      {"remove", "delete"},
 	"remove":  {"rm", "delete"},
@@ -26,8 +26,7 @@ var synonyms = map[string][]string{
 	"remind":  {"add"},
 	"get":     {"show"},
 	"label":   {"set"},
-	"unset":   {"rm"},
-	"clear":   {"rm"},
+	"pace":    {"set"},
 	"history": {"ls"},
 	"ps":      {"ls"},
 	"now":     {"add", "create"},
@@ -41,6 +40,9 @@ func understand(c *cobra.Command) {
 	taken := map[string]bool{}
 	for _, sub := range c.Commands() {
 		taken[sub.Name()] = true
+		for _, alias := range sub.Aliases {
+			taken[alias] = true
+		}
 	}
 	for _, sub := range c.Commands() {
 		for _, word := range synonyms[sub.Name()] {

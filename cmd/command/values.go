@@ -50,3 +50,11 @@ func (g *gigabytes) Set(text string) error {
 	}
 	return err
 }
+
+// NumberVar defines a flag for a number with a decimal point or comma.
+func NumberVar(f *pflag.FlagSet, to *float64, name, usage string) {
+	f.Func(name, usage, func(text string) (err error) {
+		*to, err = typed.Number(text, typed.Point)
+		return err
+	})
+}

@@ -8,11 +8,11 @@ import (
 	"os"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/honeyant/honeyant/cmd/command"
+	"github.com/honeyant/honeyant/config"
 	"github.com/honeyant/honeyant/gateway/control"
 	"github.com/honeyant/honeyant/gateway/ledger"
 )
@@ -31,8 +31,7 @@ func newPs(o *options) *cobra.Command {
 				return command.Usagef("--sort %s: one of %s", sort, strings.Join(orderNames(), ", "))
 			}
 			query := url.Values{}
-			for key, value := range map[string]string{"phase": filter.phase, "origin": filter.origin, "route": filter.route, "side": filter.side,
-				"older": filter.older, "idle": filter.idle} {
+			for key, value := range map[string]string{"phase": filter.phase, "origin": filter.origin, "route": filter.route, "side": filter.side} {
 				if value != "" {
 					query.Set(key, value)
 				}
@@ -41,9 +40,14 @@ func newPs(o *options) *cobra.Command {
 				return command.Usagef("--phase %s: one of %s", filter.phase, phaseNames())
 			}
 			for flag, text := range map[string]string{"older": filter.older, "idle": filter.idle} {
-				if d, err := time.ParseDuration(text); text != "" && (err != nil || d < 0) {
+				if text == "" {
+					continue
+				}
+				d, err := config.ParseDuration(text)
+				if err != nil || d < 0 {
 					return command.Usagef("--%s %s is not a time; write 30s", flag, text)
 				}
+				query.Set(flag, d.String())
 			}
 			if !all {
 				query.Set("kind", string(ledger.Request))

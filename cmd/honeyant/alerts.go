@@ -59,7 +59,8 @@ func newAlerts(o *options) *cobra.Command {
 			return nil
 		},
 	}
-	c.AddCommand(alertsSet(o), alertsTest(o), alertsPlan(o), alertsRemind(o), alertsForget(o))
+	ls := &cobra.Command{Use: "ls", Aliases: []string{"show"}, Short: "List alerts and channels", Example: "  honeyant alerts ls", Args: c.Args, RunE: c.RunE}
+	c.AddCommand(ls, alertsSet(o), alertsTest(o), alertsPlan(o), alertsRemind(o), alertsForget(o))
 	return c
 }
 
@@ -177,6 +178,9 @@ func alertsPlan(o *options) *cobra.Command {
 				}
 				if change.Plans[name], err = planNamed(table, plan); err != nil {
 					return err
+				}
+				if price := change.Plans[name].Monthly; price.Currency != "" && !o.json {
+					command.Printf(os.Stderr, "%s: read as %s a month\n", name, price)
 				}
 			}
 			return changeAlerts(cmd.Context(), o, change)
@@ -297,7 +301,7 @@ func showAlertSettings(w io.Writer, r *alerts.Report) {
 		fmt.Fprintf(w, "%-8s to %s: %s\n", way.Name, way.To, state)
 	}
 	if !tells {
-		fmt.Fprintln(w, "Alerts go only to the log. Add a channel: honeyant alerts set ntfy=new (or webhook=, mail=)")
+		command.PrintText(w, "", "Alerts go only to the log. Add a channel: honeyant alerts set ntfy=new (or webhook=, mail=)")
 	}
 	s, b := &r.Settings, r.Bill
 	switch {

@@ -1,9 +1,11 @@
 package main
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -15,7 +17,7 @@ import (
 
 func newBenchCompare(o *options) *cobra.Command {
 	var by, dir string
-	var force, all, sample bool
+	var force, all, sample, matrix bool
 	c := &cobra.Command{
 		Use:   "compare A B ...",
 		Short: "Compare measurements",
@@ -29,24 +31,40 @@ func newBenchCompare(o *options) *cobra.Command {
 			"  FILE                the output of honeyant bench --json\n\n" +
 			"A single machine is compared with its own earlier runs. Exits with 2 if the runs differ in " +
 			"more than one respect.",
-		Example: "  honeyant bench compare web1~1 web1\n  honeyant bench compare web1                     # was today an exception?\n  honeyant bench compare a b c --by os\n  honeyant bench compare before.json after.json\n  honeyant bench compare --sample ubuntu16 ubuntu18 amazonlinux",
-		Args:    cobra.MinimumNArgs(1),
-		RunE: func(_ *cobra.Command, args []string) error {
+		Example: "  honeyant bench compare web1~1 web1\n  honeyant bench compare web1                     # was today an exception?\n  honeyant bench compare a b c --by os\n  honeyant bench compare --matrix\n  honeyant bench compare before.json after.json\n  honeyant bench compare --sample ubuntu16 ubuntu18 amazonlinux",
+		Args: func(cmd *cobra.Command, args []string) error {
+			if matrix {
+				return nil
+			}
+			return cobra.MinimumNArgs(1)(cmd, args)
+		},
+		RunE: interruptible(func(ctx context.Context, args []string) error {
 			runs, err := runsFor(o, dir, sample, args)
 			if err != nil {
 				return err
 			}
+			named := runs
+			if dir == "" && !sample && len(runs) > 0 {
+				named = asInColony(ctx, o, runs, nil)
+			}
 			sides := make([]history.Side, 0, len(args))
 			for _, word := range args {
-				s, err := history.Pick(runs, word)
+				s, err := history.Pick(named, word)
+				if err != nil {
+					s, err = history.Pick(runs, word) // by host name
+				}
 				if err != nil {
 					return asRefused(err)
 				}
 				sides = append(sides, s)
 			}
+			if matrix {
+				return showMatrices(o, os.Stdout, sides, named)
+			}
 			if len(sides) == 1 {
 				return exceptions(o, os.Stdout, sides[0], runs)
 			}
+			labelApart(sides, args)
 			c, err := history.Compare(sides, history.Options{By: history.Axis(by), Force: force})
 			if err != nil {
 				return asRefused(err)
@@ -60,9 +78,10 @@ func newBenchCompare(o *options) *cobra.Command {
 			}
 			showComparison(os.Stdout, a, all)
 			return nil
-		},
+		}),
 	}
 	f := c.Flags()
+	f.BoolVar(&matrix, "matrix", false, "tabulate each measurement by operating system and plan (default: of all machines)")
 	f.StringVar(&by, "by", "", "intended difference: time, machine, os or plan (default: detected)")
 	f.BoolVar(&force, "force", false, "compare runs even if they differ in several respects")
 	f.BoolVar(&all, "all", false, "also list rows without a significant difference")
@@ -76,13 +95,56 @@ func runsFor(o *options, dir string, sample bool, words []string) ([]*bench.Run,
 	if sample {
 		return history.Sample(), nil
 	}
-	for _, w := range words {
-		if !history.IsFile(w) {
-			runs, _, err := loadHistory(o, dir)
-			return runs, err
+	if len(words) > 0 && !slices.ContainsFunc(words, func(w string) bool { return !history.IsFile(w) }) {
+		return nil, nil
+	}
+	runs, _, err := loadHistory(o, dir)
+	return runs, err
+}
+
+// labelApart labels sides by their arguments if two files come from hosts of the same name.
+func labelApart(sides []history.Side, args []string) {
+	count := map[string]int{}
+	for _, s := range sides {
+		count[s.Label]++
+	}
+	for i := range sides {
+		if count[sides[i].Label] > 1 {
+			sides[i].Label = args[i]
 		}
 	}
-	return nil, nil
+}
+
+// showMatrices prints the runs of sides, or all runs if there are no sides.
+func showMatrices(o *options, w io.Writer, sides []history.Side, runs []*bench.Run) error {
+	if len(sides) > 0 {
+		runs = nil
+		for _, s := range sides {
+			runs = append(runs, s.Runs...)
+		}
+		history.SortByTime(runs)
+	}
+	all := history.Matrices(history.Apart(runs))
+	if len(all) == 0 {
+		return command.Usagef("a matrix needs runs on two systems or plans; honeyant bench --plan NAME records the plan")
+	}
+	if o.json {
+		return command.PrintJSON(w, map[string]any{"matrices": all})
+	}
+	for _, m := range all {
+		command.PrintText(w, "", fmt.Sprintf("%s (%s, %s is better). %s", m.Title, m.Unit, m.Better, m.Note))
+		var rows [][]string
+		for i, system := range m.Systems {
+			row := []string{system}
+			for _, cell := range m.Cells[i] {
+				row = append(row, cellText(cell))
+			}
+			rows = append(rows, row)
+		}
+		command.PrintTable(w, append([]string{"system"}, m.Plans...), rows)
+		fmt.Fprintln(w)
+	}
+	return nil
 }
 
 type compareAnswer struct {
@@ -109,24 +171,19 @@ func outliersOf(s history.Side, runs []*bench.Run) []outlierOf {
 // exceptions compares the last run of one side with all earlier ones of its machine.
 func exceptions(o *options, w io.Writer, s history.Side, runs []*bench.Run) error {
 	last := s.Runs[len(s.Runs)-1]
-	earlier := 0
-	for _, r := range runs {
-		if r.Host.Name == last.Host.Name && r.Began.Before(last.Began) {
-			earlier++
-		}
-	}
+	earlier := len(history.Earlier(last, runs))
 	found := outliersOf(history.Side{Runs: []*bench.Run{last}}, runs)
 	if o.json {
 		return command.PrintJSON(w, map[string]any{"run": last.ID, "earlier_runs": earlier, "outliers": found})
 	}
 	switch {
 	case earlier < 3:
-		fmt.Fprintf(w, "Run %s of %s has %d before it; three are needed to know what is usual.\n", last.ID, last.Host.Name, earlier)
+		fmt.Fprintf(w, "Run %s of %s has %d before it; three are needed to know what is usual.\n", last.ID, command.Clean(last.Host.Name), earlier)
 	case len(found) == 0:
-		fmt.Fprintf(w, "Run %s of %s is like the %d before it.\n", last.ID, last.Host.Name, earlier)
+		fmt.Fprintf(w, "Run %s of %s is like the %d before it.\n", last.ID, command.Clean(last.Host.Name), earlier)
 	}
 	for _, x := range found {
-		fmt.Fprintln(w, x.Text)
+		command.PrintText(w, "", x.Text)
 	}
 	return nil
 }
@@ -136,7 +193,7 @@ const manyRows = 30
 
 func showComparison(w io.Writer, a compareAnswer, all bool) {
 	mark := func(s string) string { return s }
-	if f, ok := w.(*os.File); ok && command.IsTerminal(f) && os.Getenv("NO_COLOR") == "" {
+	if command.Colours(w) {
 		mark = command.Red
 	}
 	header := []string{""}
@@ -168,6 +225,9 @@ func showComparison(w io.Writer, a compareAnswer, all bool) {
 		by = "forced comparison: any of the differences above may be the cause"
 	}
 	fmt.Fprintf(w, "\nCompared %s. ≠ differs.\n\n", by)
+	for _, n := range a.Notes {
+		command.PrintText(w, "note: ", n)
+	}
 	quiet := 0
 	var hidden []string
 	rows = rows[:0]
@@ -195,23 +255,20 @@ func showComparison(w io.Writer, a compareAnswer, all bool) {
 	command.PrintTable(w, header, rows)
 	for _, r := range a.Rows {
 		if line := productLine(r, a.Sides); line != "" {
-			fmt.Fprintln(w, line)
+			command.PrintText(w, "", line)
 		}
 	}
 	if quiet > 0 {
 		fmt.Fprintf(w, "\n%d more rows are equal or not proven to differ (--all shows them).\n", quiet)
 	}
 	for _, h := range hidden {
-		fmt.Fprintln(w, "hidden:", h)
-	}
-	for _, n := range a.Notes {
-		fmt.Fprintln(w, "note:", n)
+		command.PrintText(w, "hidden: ", h)
 	}
 	for _, x := range a.Outliers {
-		fmt.Fprintf(w, "outlier in %s: %s\n", x.Run, x.Text)
+		command.PrintText(w, "outlier ", "in "+x.Run+": "+x.Text)
 	}
 	for _, l := range a.LeftOut {
-		fmt.Fprintf(w, "not compared: %s: %s\n", l.Key, l.Reason)
+		command.PrintText(w, "not compared: ", l.Key+": "+l.Reason)
 	}
 }
 

@@ -2,8 +2,10 @@ package main
 
 import (
 	"encoding/json"
+	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strconv"
 	"strings"
 	"testing"
@@ -11,6 +13,9 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/honeyant/honeyant/admin"
+	"github.com/honeyant/honeyant/advice"
+	"github.com/honeyant/honeyant/alerts"
 	"github.com/honeyant/honeyant/bench"
 	"github.com/honeyant/honeyant/bench/history"
 	"github.com/honeyant/honeyant/cmd/command"
@@ -187,5 +192,61 @@ func TestComparisonHasRatiosToTheReference(t *testing.T) {
 				t.Errorf("%s, side %d: %+v", r.Key, i, c)
 			}
 		}
+	}
+}
+
+func TestMatrixOfSystemAndPlan(t *testing.T) {
+	alone(t)
+	text, code := output(t, "bench", "compare", "--sample", "--matrix")
+	if code != command.Done || !regexp.MustCompile(`system +azure +lightsail`).MatchString(text) || !regexp.MustCompile(`ubuntu 18.04 +108.9`).MatchString(text) {
+		t.Errorf("exit code %d:\n%s", code, text)
+	}
+	if _, code := output(t, "bench", "compare", "--matrix"); code != command.Refused {
+		t.Errorf("without runs: exit code %d", code)
+	}
+}
+
+func zstdRun(day int, node string, rate float64) *bench.Run {
+	return &bench.Run{ID: node + strconv.Itoa(day), Began: time.Unix(int64(day)*86400, 0), Host: bench.Host{Name: "vm", Node: node}, Results: []bench.Result{
+		{Name: "codec.zstd1.text", Group: "codec", Unit: "MB/s", Better: bench.Higher, Median: rate, Samples: []float64{rate - 2, rate - 1, rate, rate + 1, rate + 2}}}}
+}
+
+func TestARunExplainsItself(t *testing.T) {
+	past := []*bench.Run{zstdRun(1, "n1", 300), zstdRun(2, "n1", 310), zstdRun(3, "n1", 290), zstdRun(3, "n2", 90)}
+	run := zstdRun(4, "n1", 90)
+	run.Results[0].Notes = []string{"generator-bound"}
+	var out strings.Builder
+	printRemarks(&out, run, past)
+	for _, want := range []string{"generator-bound", "slower than 90 MB/s (zstd1)", "0.3× the median of 3 earlier runs"} {
+		if !strings.Contains(out.String(), want) {
+			t.Errorf("lacks %q:\n%s", want, &out)
+		}
+	}
+}
+
+func TestBusyMachinesGetNoVerdict(t *testing.T) {
+	a, b := zstdRun(1, "n1", 300), zstdRun(2, "n1", 90)
+	b.Results[0].Tainted = true
+	sides := []history.Side{{Label: "vm", Runs: []*bench.Run{a}}, {Label: "vm", Runs: []*bench.Run{b}}}
+	labelApart(sides, []string{"a.json", "b.json"})
+	c, err := history.Compare(sides, history.Options{})
+	if err != nil || c.Rows[0].Cells[1].Sense != history.SenseOpen || c.Sides[1].Label != "b.json" {
+		t.Errorf("%+v, %v", c, err)
+	}
+}
+
+func TestRunsGetTheColonysNamesAndPrices(t *testing.T) {
+	table, err := advice.Builtin()
+	if err != nil {
+		t.Fatal(err)
+	}
+	runs := withColonyNames([]*bench.Run{zstdRun(1, "n1", 9), zstdRun(1, "n2", 9)}, []admin.NodeStatus{{ID: "n1", Name: "ada"}, {ID: "n2", Name: "bob"}},
+		map[string]alerts.Plan{"n1": {Name: "lightsail/nano"}, "n2": {Monthly: advice.Money{Amount: 3.2, Currency: "EUR"}}}, table)
+	var got string
+	for _, m := range advice.FromRuns(table, runs) {
+		got += fmt.Sprint(m.Name, m.Monthly, " ")
+	}
+	if got != "ada$5.00 bob€3.20 " {
+		t.Error(got)
 	}
 }

@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"io"
 	"math"
 	"os"
 	"strconv"
@@ -9,6 +10,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant/bench"
+	"github.com/honeyant/honeyant/bench/history"
 	"github.com/honeyant/honeyant/bench/pair"
 	"github.com/honeyant/honeyant/cmd/command"
 )
@@ -70,11 +72,13 @@ func (b *benchOptions) print(runs []*bench.Run) error {
 		}
 		return command.PrintJSON(os.Stdout, runs)
 	}
+	past, _, _ := history.Load(b.historyDir()) // without a history nothing is unusual
 	for i, run := range runs {
 		if i > 0 {
 			fmt.Println()
 		}
 		printRun(run)
+		printRemarks(os.Stdout, run, past)
 	}
 	return nil
 }
@@ -85,13 +89,13 @@ func printRun(run *bench.Run) {
 	if h.Plan != "" {
 		where = h.Plan + ", " + where
 	}
-	fmt.Printf("%s: %s, %d processors, %s, %s, kernel %s, %s\n", h.Name, where, h.Cores, bytesText(h.MemoryBytes), h.OS, h.Kernel, h.Virtualisation)
+	command.PrintText(os.Stdout, "", fmt.Sprintf("%s: %s, %d processors, %s, %s, kernel %s, %s", h.Name, where, h.Cores, bytesText(h.MemoryBytes), h.OS, h.Kernel, h.Platform()))
 	rows := [][]string{}
 	for i := range run.Results {
 		rows = append(rows, resultRow(run, &run.Results[i]))
 	}
 	if len(rows) > 0 {
-		command.PrintTable(os.Stdout, []string{"what", "figure", "unit", "±", "p99", "besides", ""}, rows)
+		command.PrintTable(os.Stdout, []string{"what", "figure", "unit", "±", "p99", "besides", ""}, rows, "besides", "p99")
 	}
 	reasons := map[string][]string{}
 	var order []string
@@ -106,13 +110,24 @@ func printRun(run *bench.Run) {
 		reasons[k.Reason] = append(reasons[k.Reason], name)
 	}
 	for _, reason := range order {
-		fmt.Printf("left out: %s: %s\n", strings.Join(reasons[reason], ", "), reason)
+		command.PrintText(os.Stdout, "", fmt.Sprintf("left out: %s: %s", strings.Join(reasons[reason], ", "), reason))
 	}
 	if s := run.Spent; s != nil {
-		fmt.Printf("Spent: %s written to disks, %s read from them, %s sent by this machine.\n", bytesText(s.WriteBytes), bytesText(s.ReadBytes), bytesText(s.NetSentBytes))
+		command.PrintText(os.Stdout, "", fmt.Sprintf("Spent: %s written to disks, %s read from them, %s sent by this machine.", bytesText(s.WriteBytes), bytesText(s.ReadBytes), bytesText(s.NetSentBytes)))
 	}
 	if run.Tainted {
-		fmt.Printf("Not idle (results marked * may be too low): %s.\n", strings.Join(run.Why, "; "))
+		command.PrintText(os.Stdout, "", fmt.Sprintf("Not idle (results marked * may be too low): %s.", strings.Join(run.Why, "; ")))
+	}
+}
+
+// printRemarks prints what the figures alone do not show: their caveats, when compression pays, and
+// which are far from the machine's earlier runs.
+func printRemarks(w io.Writer, run *bench.Run, past []*bench.Run) {
+	for _, note := range run.Remarks() {
+		command.PrintText(w, "note: ", note)
+	}
+	for _, o := range history.Outliers(run, past) {
+		command.PrintText(w, "unusual: ", o.String())
 	}
 }
 

@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"context"
 	"fmt"
 	"io"
 	"os"
@@ -38,7 +39,7 @@ func newBenchReport(o *options) *cobra.Command {
 			"SVG and PNG. If nothing has been measured, the report shows sample figures from 2020.",
 		Example: "  honeyant bench report                       # honeyant-report.html and tables\n  honeyant bench report -o - > page.html\n  honeyant bench report --markdown -o '' > report.md\n  honeyant bench report --charts pictures --dark",
 		Args:    cobra.NoArgs,
-		RunE:    func(*cobra.Command, []string) error { return r.run(os.Stdout) },
+		RunE:    interruptible(func(ctx context.Context, _ []string) error { return r.run(ctx, os.Stdout) }),
 	}
 	r.price.flags(c)
 	f := c.Flags()
@@ -61,7 +62,7 @@ type reportAnswer struct {
 	Runs     []*bench.Run     `json:"runs"`
 }
 
-func (r *reportOptions) run(w io.Writer) error {
+func (r *reportOptions) run(ctx context.Context, w io.Writer) error {
 	if r.width < 200 || r.width > 4000 {
 		return command.Usagef("--width must be between 200 and 4000 pixels")
 	}
@@ -72,6 +73,9 @@ func (r *reportOptions) run(w io.Writer) error {
 	runs, _, err := loadOrSample(r.options, r.dir, r.sample)
 	if err != nil {
 		return err
+	}
+	if r.dir == "" && !r.sample {
+		runs = asInColony(ctx, r.options, runs, table)
 	}
 	made, err := report.Build(report.Options{Runs: runs, Table: table, Unit: unit, Now: time.Now()})
 	if err != nil {
@@ -108,10 +112,10 @@ func (r *reportOptions) run(w io.Writer) error {
 	}
 	showReport(w, made)
 	if a.Page != "" {
-		fmt.Fprintf(w, "\nThe page is %s.\n", a.Page)
+		command.Printf(w, "\nThe page is %s.\n", a.Page)
 	}
 	if r.charts != "" {
-		fmt.Fprintf(w, "%d pictures are in %s.\n", len(a.Pictures), r.charts)
+		command.Printf(w, "%d pictures are in %s.\n", len(a.Pictures), r.charts)
 	}
 	return nil
 }
@@ -160,24 +164,24 @@ func replaceFile(name string, content []byte) error {
 }
 
 func showReport(w io.Writer, r *report.Report) {
-	fmt.Fprintf(w, "%s\n%s\n", r.Title, r.Subtitle)
+	command.Printf(w, "%s\n%s\n", r.Title, r.Subtitle)
 	for _, v := range r.Verdicts {
-		fmt.Fprintln(w, " ", v)
+		command.Printf(w, "  %s\n", v)
 	}
 	for _, t := range r.AllTables() {
-		fmt.Fprintf(w, "\n%s\n", t.Title)
+		command.Printf(w, "\n%s\n", t.Title)
 		command.PrintTable(w, t.Header, t.Rows)
 		if t.Note != "" {
-			fmt.Fprintln(w, t.Note)
+			command.Printf(w, "%s\n", t.Note)
 		}
 	}
+	fmt.Fprintln(w)
 	for _, c := range r.Cards {
 		for _, n := range c.Notes {
-			fmt.Fprintf(w, "\n%s: %s", c.Name, n)
+			command.Printf(w, "%s: %s\n", c.Name, n)
 		}
 	}
 	for _, m := range r.Missing {
-		fmt.Fprintf(w, "\nNot measured yet: %s", m)
+		command.Printf(w, "Not measured yet: %s\n", m)
 	}
-	fmt.Fprintln(w)
 }

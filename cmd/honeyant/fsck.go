@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"fmt"
 	"os"
 
 	"github.com/spf13/cobra"
@@ -64,21 +63,21 @@ func confirmIncarnation(ctx context.Context, o *options, yes bool) error {
 	if o.json {
 		return command.PrintJSON(os.Stdout, map[string]uint32{"incarnation": incarnation})
 	}
-	fmt.Printf("Confirmed for what was made before incarnation %d.\n", incarnation)
+	command.Printf(os.Stdout, "Confirmed for what was made before incarnation %d.\n", incarnation)
 	return nil
 }
 
 func showFsck(r *admin.FsckReport) {
-	fmt.Printf("%d inodes, %d chunks, %d replicas (%s)\n", r.Inodes, r.Chunks, r.Replicas, bytesText(int64(r.ReplicaBytes)))
+	command.Printf(os.Stdout, "%d inodes, %d chunks, %d replicas (%s)\n", r.Inodes, r.Chunks, r.Replicas, bytesText(int64(r.ReplicaBytes)))
 	for _, f := range r.Faults {
-		fmt.Println("fault:", f)
+		command.Printf(os.Stdout, "fault: %s\n", f)
 	}
-	fmt.Printf("missing replicas %d, unknown replicas %d (%d in quarantine)\n", r.Missing, r.Unknown, r.Quarantined)
+	command.Printf(os.Stdout, "missing replicas %d, unknown replicas %d (%d in quarantine)\n", r.Missing, r.Unknown, r.Quarantined)
 	for _, s := range r.StoresSkipped {
-		fmt.Println("not reached:", s)
+		command.Printf(os.Stdout, "not reached: %s\n", s)
 	}
 	if text, _ := fsckVerdict(r); text != "" {
-		fmt.Println(text)
+		command.Printf(os.Stdout, "%s\n", text)
 	}
 }
 

@@ -1,9 +1,17 @@
 package main
 
 import (
+	"cmp"
+	"context"
 	"fmt"
 	"os"
+	"slices"
 
+	"github.com/spf13/cobra"
+
+	"github.com/honeyant/honeyant/admin"
+	"github.com/honeyant/honeyant/advice"
+	"github.com/honeyant/honeyant/alerts"
 	"github.com/honeyant/honeyant/bench"
 	"github.com/honeyant/honeyant/bench/history"
 	"github.com/honeyant/honeyant/cmd/command"
@@ -34,4 +42,47 @@ func loadOrSample(o *options, named string, sample bool) (runs []*bench.Run, fro
 		fmt.Fprintf(os.Stderr, "honeyant: nothing is measured yet in %s (honeyant bench does it): the sample figures of 2020 are shown\n", from)
 	}
 	return history.Sample(), "the sample figures of 2020", nil
+}
+
+// interruptible makes a command of a calculation that ends at the first Ctrl-C.
+func interruptible(run func(ctx context.Context, args []string) error) func(*cobra.Command, []string) error {
+	return func(cmd *cobra.Command, args []string) error {
+		return command.Compute(cmd.Context(), func() error { return run(cmd.Context(), args) })
+	}
+}
+
+// asInColony is withColonyNames for this machine's colony. Without one the runs stay as they are.
+func asInColony(ctx context.Context, o *options, runs []*bench.Run, table *advice.Table) []*bench.Run {
+	ctx, cancel := context.WithTimeout(ctx, colonyDeadline)
+	defer cancel()
+	var s admin.Status
+	if o.client().Call(ctx, "status", nil, &s) != nil {
+		return runs
+	}
+	var set alerts.Report
+	if table != nil {
+		_ = o.client().Call(ctx, "alerts.ls", nil, &set) // without it, the runs name their plans
+	}
+	return withColonyNames(runs, s.Nodes, set.Plans, table)
+}
+
+// withColonyNames returns runs under the names and plans that the colony has for their machines. A
+// price that was set without a plan is added to table.
+func withColonyNames(runs []*bench.Run, nodes []admin.NodeStatus, plans map[string]alerts.Plan, table *advice.Table) []*bench.Run {
+	runs = slices.Clone(runs)
+	for _, n := range nodes {
+		plan, priced := plans[n.ID]
+		if priced && plan.Name == "" {
+			own := advice.Offer{Provider: "own", Plan: n.ID, Kind: advice.KindVM, Monthly: plan.Monthly, Source: "honeyant alerts plan"}
+			table.Offers, plan.Name = append(table.Offers, own), own.Name()
+		}
+		for i, r := range runs {
+			if r.Host.Node == n.ID {
+				named := *r
+				named.Host.Name, named.Host.Plan = cmp.Or(n.Name, r.Host.Name), cmp.Or(plan.Name, r.Host.Plan)
+				runs[i] = &named
+			}
+		}
+	}
+	return history.Apart(runs)
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/advice"
 	"github.com/honeyant/honeyant/cmd/command"
+	"github.com/honeyant/honeyant/internal/typed"
 )
 
 // planOptions are the flags of honeyant plan.
@@ -46,7 +47,7 @@ func newPlan(o *options) *cobra.Command {
 			"cheapest plans. Assumed figures are listed.\n\n" +
 			"Exits with 2 for an impossible plan or an invalid table.",
 		Example: "  honeyant plan                                     # what to do with this colony\n" +
-			"  honeyant plan --gb 200 --nodes 10                 # equal workers or one honeypot: both totals\n" +
+			"  honeyant plan --gb 200 --nodes 10                 # compare layouts for 200 GB\n" +
 			"  honeyant plan --fleet 3xlightsail/nano --add 3×lightsail/nano\n" +
 			"  honeyant plan --replace n1,n2,n3=lightsail/large  # three by one\n" +
 			"  honeyant plan --remove n2 --explain --currency JPY",
@@ -190,7 +191,7 @@ func (p *planOptions) prepare() error {
 // parseShare reads 2% or 0.02.
 func parseShare(text string) (float64, error) {
 	number, isPercent := strings.CutSuffix(strings.TrimSpace(text), "%")
-	v, err := strconv.ParseFloat(strings.TrimSpace(number), 64)
+	v, err := typed.Number(number, typed.Point)
 	if isPercent {
 		v /= 100
 	}
@@ -222,6 +223,12 @@ func (p *planOptions) machines(ctx context.Context) ([]advice.Machine, error) {
 			return nil, command.Usagef("%s: %w", p.given, err)
 		}
 		return fleet, nil
+	}
+	if p.history == "" && !p.sample {
+		if fleet, _, ok := p.colony(ctx); ok {
+			p.from = "this colony"
+			return fleet, nil
+		}
 	}
 	runs, from, err := loadOrSample(p.options, p.history, p.sample)
 	if err != nil {

@@ -68,8 +68,8 @@ func colonyFleet(table *advice.Table, s *admin.Status, plans map[string]alerts.P
 // showProposal says in ten lines what to do.
 func showProposal(w io.Writer, r *advice.Proposal, fleet []advice.Machine) {
 	do := map[advice.Change]string{
-		advice.Keep: "Keep the machines as they are.", advice.Drop: fmt.Sprintf("Give %s up.", r.Machine),
-		advice.Swap: fmt.Sprintf("Replace %s by %s.", r.Machine, r.Plan), advice.AddOne: fmt.Sprintf("Add a machine: %s.", r.Plan),
+		advice.Keep: "Keep the machines as they are.", advice.Drop: fmt.Sprintf("Drop %s.", r.Machine),
+		advice.Swap: fmt.Sprintf("Replace %s with %s.", r.Machine, r.Plan), advice.AddOne: fmt.Sprintf("Add a machine: %s.", r.Plan),
 	}[r.Change]
 	command.PrintText(w, "", do+" "+r.Why)
 	fmt.Fprintln(w)
@@ -80,6 +80,10 @@ func showProposal(w io.Writer, r *advice.Proposal, fleet []advice.Machine) {
 			price = m.Monthly.String()
 		}
 		each = append(each, fmt.Sprintf("%s %s", m.Name, price))
+	}
+	const mostListed = 6
+	if len(each) > mostListed {
+		each = append(each[:mostListed], fmt.Sprintf("and %d more", len(each)-mostListed))
 	}
 	line(w, "now", "%s", strings.Join(each, ", "))
 	if r.Now.Monthly != nil {
@@ -111,7 +115,7 @@ func showProposal(w io.Writer, r *advice.Proposal, fleet []advice.Machine) {
 	case advice.Swap, advice.AddOne:
 		command.PrintText(w, "", "To do it: honeyant vm create --join, or honeyant token create for a machine that you rent yourself")
 	}
-	command.PrintText(w, "", "The tables behind it: honeyant plan --explain. Better figures: honeyant bench --all-nodes")
+	command.PrintText(w, "", "Details: honeyant plan --explain. Better figures: honeyant bench --all-nodes")
 }
 
 // deathText says what the loss of one machine would cost.

@@ -10,20 +10,20 @@ import (
 )
 
 func (p *planOptions) show(w io.Writer, a *planAnswer) {
-	fmt.Fprintf(w, "Machines: %s\n", a.Machines)
+	command.Printf(w, "Machines: %s\n", a.Machines)
 	showFleet(w, a.Fleet)
 	fmt.Fprintln(w)
 	p.showWays(w, a.Outcomes, a.Advice)
 	if len(a.Without) > 0 {
 		fmt.Fprintln(w, "\nWithout each of the machines, used in the same way:")
 		for _, m := range a.Without {
-			fmt.Fprintf(w, "  %s: %s\n", m.Machine, m.Verdict)
+			command.Printf(w, "  %s: %s\n", m.Machine, m.Verdict)
 		}
 	}
 	if a.WhatIf == "" {
 		return
 	}
-	fmt.Fprintf(w, "\n%s\nWhat if: %s\n\n", strings.Repeat("─", 60), a.WhatIf)
+	command.Printf(w, "\n%s\nWhat if: %s\n\n", strings.Repeat("─", 60), a.WhatIf)
 	showFleet(w, a.WhatFleet)
 	fmt.Fprintln(w)
 	p.showWays(w, a.WhatWays, *a.WhatAdvice)
@@ -82,40 +82,40 @@ func (p *planOptions) showWays(w io.Writer, ways []*advice.Outcome, r advice.Rec
 			fmt.Sprint(o.Risk.Tolerates), advice.Probability(o.Risk.EitherYear)})
 	}
 	command.PrintTable(w, []string{"way", "a month", "a GB", "keeps", "GB fit", "write MB/s", "read MB/s", "files/s", "survives", "loss a year"}, rows, "loss a year", "files/s", "a GB", "keeps", "read MB/s")
-	fmt.Fprintln(w, "MB/s: one machine / all machines. files/s: 4 KiB files, private / shared directory. survives: simultaneous machine failures.")
+	command.Printf(w, "MB/s: one machine / all machines. files/s: 4 KiB files, private / shared directory. survives: simultaneous machine failures.\n")
 	p.showCredits(w, ways)
 	for _, o := range ways {
 		if o.NotBuilt != "" {
-			fmt.Fprintf(w, "‡ %s: %s\n", o.Title, o.NotBuilt)
+			command.Printf(w, "‡ %s: %s\n", o.Title, o.NotBuilt)
 		}
 	}
 	if !sameMade(ways) { // the same for all says nothing new
 		fmt.Fprintln(w)
 		for _, o := range ways {
-			fmt.Fprintf(w, "%s: %s\n", o.Title, strings.Join(o.Made, ", "))
+			command.Printf(w, "%s: %s\n", o.Title, strings.Join(o.Made, ", "))
 		}
 	}
 	fmt.Fprintln(w)
 	if r.Best == nil {
-		fmt.Fprintln(w, "Recommended: none.", r.Why)
+		command.Printf(w, "Recommended: none. %s\n", r.Why)
 	} else {
-		fmt.Fprintf(w, "Recommended: %s. %s\n", r.Title, r.Why)
+		command.Printf(w, "Recommended: %s. %s\n", r.Title, r.Why)
 	}
 	for _, line := range r.Against {
-		fmt.Fprintln(w, "  not", line)
+		command.Printf(w, "  not %s\n", line)
 	}
 	for _, o := range ways {
 		if o == r.Best || p.explain || r.Best == nil && o == ways[0] {
-			fmt.Fprintf(w, "\nArithmetic of %s:\n", o.Title)
+			command.Printf(w, "\nArithmetic of %s:\n", o.Title)
 			for _, s := range o.Steps {
-				fmt.Fprintln(w, "  "+s)
+				command.Printf(w, "  %s\n", s)
 			}
 		}
 	}
 	if len(ways) > 0 && len(ways[0].Assumed) > 0 {
-		fmt.Fprintf(w, "\nAssumed, because nothing was measured (honeyant bench does it): %s.\n", strings.Join(ways[0].Assumed, "; "))
+		command.Printf(w, "\nAssumed, because nothing was measured (honeyant bench does it): %s.\n", strings.Join(ways[0].Assumed, "; "))
 	}
-	fmt.Fprintf(w, "Assumed: each machine has a %.2g %% chance of permanent failure per year. This excludes "+
+	command.Printf(w, "Assumed: each machine has a %.2g %% chance of permanent failure per year. This excludes "+
 		"events that hit all machines (provider, region, a wrong command), so keep a backup "+
 		"elsewhere.\n", 100*p.setting.Hazards.LossPerYear)
 }
@@ -134,7 +134,7 @@ func sameMade(ways []*advice.Outcome) bool {
 func (p *planOptions) showCredits(w io.Writer, ways []*advice.Outcome) {
 	for _, o := range ways {
 		if s := o.Spent; s.Applies && (s.WriteMBps < 0.9*o.Write.MBps || s.CreateFiles < 0.9*o.Create.Alone.PerSecond) {
-			fmt.Fprintf(w, "%s, after the processors' credits are spent: one writer %.0f MB/s, one reader %.0f MB/s, %.0f files of 4 KiB a second\n",
+			command.Printf(w, "%s, after the processors' credits are spent: one writer %.0f MB/s, one reader %.0f MB/s, %.0f files of 4 KiB a second\n",
 				o.Title, s.WriteMBps, s.ReadMBps, s.CreateFiles)
 		}
 	}
@@ -146,7 +146,6 @@ func showDifference(w io.Writer, a *planAnswer) {
 	if was == nil || is == nil {
 		return
 	}
-	fmt.Fprintf(w, "\nFrom %s on %d machines to %s on %d: ", was.Title, was.Machines, is.Title, is.Machines)
 	var words []string
 	if was.Monthly != nil && is.Monthly != nil && was.Monthly.Currency == is.Monthly.Currency {
 		words = append(words, fmt.Sprintf("%s → %s a month", was.Monthly, is.Monthly))
@@ -154,5 +153,5 @@ func showDifference(w io.Writer, a *planAnswer) {
 	words = append(words, fmt.Sprintf("%.0f → %.0f GB fit", was.UsableGB, is.UsableGB),
 		fmt.Sprintf("%.0f → %.0f MB/s written in sum", was.WriteAll.MBps, is.WriteAll.MBps),
 		fmt.Sprintf("loss within a year %s → %s", advice.Probability(was.Risk.EitherYear), advice.Probability(is.Risk.EitherYear)))
-	fmt.Fprintln(w, strings.Join(words, ", ")+".")
+	command.Printf(w, "\nFrom %s on %d machines to %s on %d: %s.\n", was.Title, was.Machines, is.Title, is.Machines, strings.Join(words, ", "))
 }

@@ -56,9 +56,9 @@ func (o *options) showPolicy(p *admin.PolicyStatus) error {
 	if len(p.Stores) > 0 {
 		placement += ":" + strings.Join(p.Stores, ",")
 	}
-	fmt.Printf("copies=%s min_copies=%d placement=%s, set at %s\n", copies, p.MinCopies, placement, p.From)
+	command.Printf(os.Stdout, "copies=%s min_copies=%d placement=%s, set at %s\n", copies, p.MinCopies, placement, p.From)
 	for _, note := range p.Notes {
-		fmt.Println(note)
+		command.Printf(os.Stdout, "%s\n", note)
 	}
 	return nil
 }

@@ -108,6 +108,13 @@ func newPrice(o *options) *cobra.Command {
 				_, err := os.Stdout.Write(prices)
 				return err
 			}
+			kind = strings.ToLower(kind)
+			if kind == "disk" {
+				kind = "block"
+			}
+			if !slices.Contains([]string{"vm", "block", "bucket", "all"}, kind) {
+				return command.Usagef("--kind must be vm, block, bucket or all, not %q", kind)
+			}
 			var table *advice.Table
 			var unit advice.Unit
 			if err := command.Compute(cmd.Context(), func() (err error) { table, unit, err = p.load(o); return err }); err != nil {
@@ -122,8 +129,12 @@ func newPrice(o *options) *cobra.Command {
 				return err
 			}
 			rows = slices.DeleteFunc(rows, func(r priceRow) bool {
-				return old && !stale(r.AsOf, time.Now()) || kind != "all" && !strings.EqualFold(string(r.Kind), kind) || len(args) > 0 && !strings.Contains(strings.ToLower(r.Name()), strings.ToLower(args[0]))
+				return old && !stale(r.AsOf, time.Now()) || kind != "all" && string(r.Kind) != kind || len(args) > 0 && !strings.Contains(strings.ToLower(r.Name()), strings.ToLower(args[0]))
 			})
+			if sortBy == "score" && !slices.ContainsFunc(rows, func(r priceRow) bool { return r.Score > 0 }) {
+				fmt.Fprintln(os.Stderr, "honeyant: no plan has a score yet (honeyant bench --plan NAME); sorting by price")
+				sortBy = "price"
+			}
 			if err := sortPrices(rows, sortBy); err != nil {
 				return err
 			}
@@ -222,6 +233,10 @@ func sortPrices(rows []priceRow, by string) error {
 	}
 	slices.SortStableFunc(rows, func(a, b priceRow) int {
 		switch x, y := key(a), key(b); {
+		case by == "price" && a.ByTheGB() && !b.ByTheGB(): // the price of a GB is no monthly bill
+			return 1
+		case by == "price" && b.ByTheGB() && !a.ByTheGB():
+			return -1
 		case x < y:
 			return -1
 		case x > y:
@@ -265,6 +280,9 @@ func showPrices(w io.Writer, rows []priceRow, months bool, unit advice.Unit) {
 		if !r.Orderable {
 			price += " †"
 		}
+		if strings.Contains(r.Note, "plus ") || strings.Contains(r.Note, "least charge") {
+			price += " +"
+		}
 		line := []string{r.Name(), string(r.Kind), number(r.VCPU), number(r.MemoryGB), disk, price, amount(r.PerGB)}
 		if scored {
 			line = append(line, number(float64(int(r.Score))), number(r.ScorePer))
@@ -287,5 +305,5 @@ func showPrices(w io.Writer, rows []priceRow, months bool, unit advice.Unit) {
 			}
 		}
 	}
-	fmt.Fprintln(w, "† not orderable now. Prices exclude tax and may have changed.")
+	command.PrintText(w, "", "† not orderable now. + extra or minimum charges: honeyant price PLAN shows them. Prices exclude tax and may have changed.")
 }

@@ -76,15 +76,15 @@ func printRestored(r *node.RestoreReply, wanted string) {
 	at, when := filepath.Join(r.Root, r.Path), r.Began.Local().Format("2006-01-02 15:04")
 	what := fmt.Sprintf("%s, %s", countText(r.Files), bytesText(int64(r.Bytes)))
 	if at == wanted {
-		fmt.Printf("%s is as it was %s (snapshot %s): %s.\n", at, when, r.Snapshot, what)
+		command.Printf(os.Stdout, "%s is as it was %s (snapshot %s): %s.\n", at, when, r.Snapshot, what)
 	} else {
-		fmt.Printf("%s as it was %s (snapshot %s) is in %s: %s.\n", wanted, when, r.Snapshot, at, what)
+		command.Printf(os.Stdout, "%s as it was %s (snapshot %s) is in %s: %s.\n", wanted, when, r.Snapshot, at, what)
 	}
 	switch {
 	case r.Before != "":
-		fmt.Printf("The replaced version is in snapshot %s.\n", r.Before)
+		command.Printf(os.Stdout, "The replaced version is in snapshot %s.\n", r.Before)
 	case at == wanted+"@"+r.Snapshot:
-		fmt.Printf("The current version is unchanged. To replace it: honeyant restore %s@%s --yes\n", wanted, r.Snapshot)
+		command.Printf(os.Stdout, "The current version is unchanged. To replace it:\n  honeyant restore %s@%s --yes\n", wanted, r.Snapshot)
 	}
 }
 

@@ -43,9 +43,9 @@ func newWhy(o *options) *cobra.Command {
 const whyRows = 20
 
 func showWhy(r *admin.WhyReport) {
-	fmt.Printf("%s: %s, inode %d, %s\n", command.Clean(r.Path), r.Type, r.Ino, bytesText(int64(r.SizeBytes)))
+	command.Printf(os.Stdout, "%s: %s, inode %d, %s\n", command.Clean(r.Path), r.Type, r.Ino, bytesText(int64(r.SizeBytes)))
 	for _, s := range r.Sentences {
-		fmt.Println(" ", command.Clean(s))
+		command.Printf(os.Stdout, "  %s\n", s)
 	}
 	rows := [][]string{}
 	for i, c := range r.Chunks {
@@ -65,6 +65,6 @@ func showWhy(r *admin.WhyReport) {
 		command.PrintTable(os.Stdout, []string{"chunk", "size", "store", "node", "copy is"}, rows)
 	}
 	if len(r.Chunks) > whyRows {
-		fmt.Printf("... and %d more chunks (--json lists all)\n", len(r.Chunks)-whyRows)
+		command.Printf(os.Stdout, "... and %d more chunks (--json lists all)\n", len(r.Chunks)-whyRows)
 	}
 }

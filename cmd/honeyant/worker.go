@@ -3,7 +3,6 @@ package main
 import (
 	"errors"
 	"os"
-	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -11,6 +10,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/cmd/command"
+	"github.com/honeyant/honeyant/internal/typed"
 	"github.com/honeyant/honeyant/node"
 )
 
@@ -49,7 +49,7 @@ func newWorker(o *options) *cobra.Command {
 		Long:    "Limits a job to between 1% and 100% of the time, to reduce its effect on programs. The limit lasts until the leader changes.",
 		Example: "  honeyant worker pace balance 100%",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			share, err := strconv.ParseFloat(strings.TrimSuffix(args[1], "%"), 64)
+			share, err := typed.Number(strings.TrimSuffix(args[1], "%"), typed.Point)
 			if err != nil {
 				return honeyant.E("honeyant worker pace", honeyant.Invalid, args[1], errors.New("expected a percentage, such as 50%"))
 			}

@@ -195,8 +195,10 @@ func TestStorage(t *testing.T) {
 	if i, err := b.Stat(ctx, "certificates"); err != nil || i.IsTerminal {
 		t.Errorf("stat of a directory: %+v, %v", i, err)
 	}
-	if err := a.Delete(ctx, "certificates"); err != nil {
-		t.Fatal(err)
+	for range 2 { // a missing key is not an error
+		if err := a.Delete(ctx, "certificates"); err != nil {
+			t.Fatal(err)
+		}
 	}
 	if _, err := b.Load(ctx, keys[0]); !errors.Is(err, fs.ErrNotExist) || b.Exists(ctx, keys[0]) || !b.Exists(ctx, keys[2]) {
 		t.Errorf("after delete: %v", err)

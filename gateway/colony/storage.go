@@ -91,7 +91,11 @@ func (s *Storage) load(ctx context.Context, key string) ([]byte, error) {
 
 // Delete removes a key and all below it.
 func (s *Storage) Delete(ctx context.Context, key string) error {
-	return s.fault(key, s.client.Remove(ctx, s.path(key)))
+	err := s.fault(key, s.client.Remove(ctx, s.path(key)))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil // as certmagic requires
+	}
+	return err
 }
 
 // Exists reports whether there is such a key; an error counts as no.

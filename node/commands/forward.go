@@ -39,7 +39,7 @@ func (n *Node) toLeader(name string, method admin.Method) admin.Method {
 		}
 		leader := n.LeaderNow()
 		if leader == 0 || leader == n.Identity.Self() {
-			return nil, honeyant.E("node.Command", honeyant.Unavailable, name, errors.New("the colony has no metadata leader now; a quorum of its voters must be up"))
+			return nil, honeyant.E("node.Command", honeyant.Unavailable, "", errors.New("the colony has no metadata leader now; a quorum of its voters must be up"))
 		}
 		req := n.Level().Marshal((&forwarded{name: name, params: params}).fields)
 		answer, err := n.Control.Call(ctx, leader, MethodAdmin, req)

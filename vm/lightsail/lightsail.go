@@ -248,8 +248,12 @@ func (p *Provider) Create(ctx context.Context, o vm.Order) (vm.VM, error) {
 	if o.Colony != "" {
 		tags = []types.Tag{{Key: aws.String(vm.ColonyTag), Value: &o.Colony}}
 	}
+	addresses := types.IpAddressTypeDualstack
+	if strings.Contains(o.Plan, "_ipv6_") {
+		addresses = types.IpAddressTypeIpv6
+	}
 	answer, err := p.api.CreateInstances(ctx, &lightsail.CreateInstancesInput{
-		InstanceNames: []string{o.Name}, AvailabilityZone: &inZone, BlueprintId: &image, BundleId: &o.Plan,
+		InstanceNames: []string{o.Name}, AvailabilityZone: &inZone, BlueprintId: &image, BundleId: &o.Plan, IpAddressType: addresses,
 		// Lightsail appends it to a script of its own, so it is no file of cloud-init, and only one
 		// line is safe.
 		UserData: aws.String(vm.Line(o.Script)),
