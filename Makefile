@@ -100,6 +100,10 @@ gateway-soak: ## aborts and stalls of every kind for SOAK: nothing may stay behi
 webdav: build ## the colony as a network drive: litmus, rclone, restic, cadaver and davfs2 (needs root, /dev/fuse; apt-get install litmus rclone restic cadaver davfs2)
 	test/on-colony.sh test/webdav/run.sh
 
+.PHONY: doors
+doors: build ## S3 and SFTP clients against a colony (needs root, /dev/fuse; apt-get install awscli rclone restic s3cmd sshfs)
+	test/on-colony.sh test/doors/clients.sh
+
 programs: build ## git, go build, npm ci, tar and SQLite on the mounts of a colony, beside a local disk (needs root and /dev/fuse)
 	test/on-colony.sh test/programs/run.sh
 

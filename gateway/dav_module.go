@@ -7,7 +7,6 @@ import (
 	"log/slog"
 	"net/http"
 	"net/netip"
-	"os"
 	"path/filepath"
 	"strings"
 
@@ -18,6 +17,7 @@ import (
 	"github.com/caddyserver/caddy/v2/modules/caddyhttp/fileserver"
 
 	"github.com/honeyant/honeyant/gateway/dav"
+	"github.com/honeyant/honeyant/gateway/served"
 	"github.com/honeyant/honeyant/gateway/users"
 )
 
@@ -52,11 +52,9 @@ func (m *davModule) CaddyModule() caddy.ModuleInfo {
 // before.
 func (m *davModule) Provision(ctx caddy.Context) error {
 	m.log = ctx.Slogger()
-	if m.Users == "" {
-		m.Users = users.DefaultFile(os.Geteuid(), os.Getenv)
-	}
+	m.Users = usersFile(m.Users)
 	m.users = users.Open(m.Users)
-	m.dir = m.shared.davDir(m.Root)
+	m.dir = m.shared.checkedDir(ctx, m.Root)
 	ctx.FileSystems().Register(davPages+m.Root, m.dir.Pages())
 	names, err := users.Names(m.Users)
 	if err != nil {
@@ -71,12 +69,6 @@ func (m *davModule) Provision(ctx caddy.Context) error {
 	}
 	for _, fault := range faults {
 		m.log.Warn(fault)
-	}
-	switch colony, err := m.dir.Look(ctx); {
-	case err != nil:
-		m.log.Error("clients will hear errors; under systemd the unit must allow writing, see: honeyant gateway help drive", "root", m.Root, "error", err.Error())
-	case !colony:
-		m.log.Warn("no colony is mounted here; the files are this machine's only", "root", m.Root)
 	}
 	return nil
 }
@@ -121,12 +113,8 @@ func (m *davModule) ServeHTTP(w http.ResponseWriter, r *http.Request, next caddy
 // login lets those pass who may do what they ask for: whom a handler before this one knows, who
 // says a password, and others as far as the configuration says.
 func (m *davModule) login(w http.ResponseWriter, r *http.Request) error {
-	const who = "http.auth.user.id"
-	known, _ := r.Context().Value(caddy.ReplacerCtxKey).(*caddy.Replacer)
-	if known != nil {
-		if name, ok := known.GetString(who); ok && name != "" {
-			return nil
-		}
+	if userOf(r) != "" {
+		return nil
 	}
 	name, password, said := r.BasicAuth()
 	switch {
@@ -145,9 +133,7 @@ func (m *davModule) login(w http.ResponseWriter, r *http.Request) error {
 			return caddyhttp.Error(http.StatusServiceUnavailable, err)
 		}
 		if ok {
-			if known != nil {
-				known.Set(who, name)
-			}
+			setUser(r, name)
 			return nil
 		}
 	}
@@ -214,7 +200,7 @@ func parseDav(h httpcaddyfile.Helper) ([]httpcaddyfile.ConfigValue, error) {
 	if err := m.Validate(); err != nil {
 		return nil, h.Err(err.Error())
 	}
-	pages := &fileserver.FileServer{FileSystem: davPages + m.Root, Root: ".", Browse: &fileserver.Browse{}, Hide: []string{dav.OwnFiles}}
+	pages := &fileserver.FileServer{FileSystem: davPages + m.Root, Root: ".", Browse: &fileserver.Browse{}, Hide: []string{dav.OwnFiles, served.Uploads, served.Trash}}
 	sub := &caddyhttp.Subroute{Routes: caddyhttp.RouteList{{HandlersRaw: []json.RawMessage{
 		caddyconfig.JSONModuleObject(m, "handler", davName, nil),
 		caddyconfig.JSONModuleObject(pages, "handler", "file_server", nil),

@@ -25,6 +25,8 @@ func Register(p Parts) {
 		&contentTypeModule{},
 		&mountModule{},
 		&davModule{shared: shared},
+		&s3Module{shared: shared},
+		&sftpModule{shared: shared},
 		&headerLogModule{},
 		errorTextModule{},
 		&canaryModule{},
@@ -55,6 +57,9 @@ func Register(p Parts) {
 	}
 	httpcaddyfile.RegisterDirective("mount", parseMount)
 	httpcaddyfile.RegisterDirectiveOrder("mount", httpcaddyfile.Before, "abort")
+	httpcaddyfile.RegisterGlobalOption("sftp", parseSFTP)
+	httpcaddyfile.RegisterDirective("s3", parseS3)
+	httpcaddyfile.RegisterDirectiveOrder("s3", httpcaddyfile.Before, "reverse_proxy")
 	httpcaddyfile.RegisterDirective("dav", parseDav)
 	httpcaddyfile.RegisterDirectiveOrder("dav", httpcaddyfile.Before, "file_server")
 }
@@ -70,6 +75,7 @@ const (
 	contentTypeName = "honeyant_content_type"
 	mountName       = "honeyant_mount"
 	davName         = "honeyant_dav"
+	s3Name          = "honeyant_s3"
 	headerLogName   = "honeyant_header_log"
 	errorTextName   = "honeyant_error_text"
 	canaryName      = "honeyant_canary"

@@ -7,6 +7,8 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/caddyserver/caddy/v2"
+
 	"github.com/honeyant/honeyant/gateway/code"
 	"github.com/honeyant/honeyant/gateway/dav"
 	"github.com/honeyant/honeyant/gateway/ledger"
@@ -17,12 +19,14 @@ type shared struct {
 	ledger *ledger.Ledger
 	log    atomic.Pointer[slog.Logger] // of the newest configuration
 
+	servers *caddy.UsagePool // see keep
+
 	mu   sync.Mutex          // guards dirs
 	dirs map[string]*dav.Dir // by path: their locks outlive a configuration
 }
 
 func newShared(p Parts) *shared {
-	s := &shared{ledger: p.Ledger, dirs: map[string]*dav.Dir{}}
+	s := &shared{ledger: p.Ledger, servers: caddy.NewUsagePool(), dirs: map[string]*dav.Dir{}}
 	s.log.Store(slog.New(slog.DiscardHandler))
 	p.Ledger.Observe(ledger.Observer{Fired: s.fired})
 	return s

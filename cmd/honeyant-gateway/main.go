@@ -52,7 +52,7 @@ func newRoot() *cobra.Command {
 	root.PersistentFlags().StringVar(&o.control, "control", string(control.DefaultDir(os.Getenv)), "directory of the control sockets ($HONEYANT_GATEWAY_DIR)")
 	root.PersistentFlags().BoolVar(&o.json, "json", false, "print JSON")
 	root.AddCommand(
-		newRun(o), newPassword(o), newReload(o), newUpgrade(o), newStop(o), newStatus(o),
+		newRun(o), newPassword(o), newKey(o), newReload(o), newUpgrade(o), newStop(o), newStatus(o),
 		newPs(o), newWhy(o), newKill(o), newStack(o), newStats(o), newMetrics(o), newDiff(o), newSelftest(o),
 		command.NewVersion("honeyant-gateway", "honeyant gateway", &o.json),
 	)

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -128,40 +127,4 @@ func typed(name string) (string, error) {
 		err = errors.New("the two are not the same")
 	}
 	return string(first), err
-}
-
-// invite sees to it that those of --user can log in.
-func (s *sourceFlags) invite() error {
-	if s.Dav == "" {
-		if len(s.user) > 0 {
-			return command.Usagef("--user is for --dav")
-		}
-		return nil
-	}
-	path := usersFile(s.Users)
-	if err := warn(path); err != nil {
-		return err
-	}
-	names, err := users.Names(path)
-	if err != nil {
-		return err
-	}
-	for _, name := range s.user {
-		if !slices.Contains(names, name) {
-			if err := newLogin(path, name, false); err != nil {
-				return err
-			}
-		}
-	}
-	if len(names)+len(s.user) == 0 && s.Anonymous != "write" {
-		return command.Usagef("nobody could log in: say --user NAME")
-	}
-	for _, site := range s.Site {
-		if strings.HasPrefix(site, ":") || strings.HasPrefix(site, "http://") {
-			fmt.Fprintf(os.Stderr, "%s is plain HTTP: only this machine can log in there. With a host name, and --internal on a private network, it is HTTPS.\n", site)
-		} else if command.IsTerminal(os.Stderr) {
-			fmt.Fprintf(os.Stderr, "The files open at https://%s  (macOS: Connect to Server; Windows: Map network drive; more: honeyant gateway help drive)\n", site)
-		}
-	}
-	return nil
 }

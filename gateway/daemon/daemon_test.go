@@ -110,7 +110,7 @@ func TestSourcesThatCanNotBeMeant(t *testing.T) {
 		"no directory": {Source{Site: []string{"a"}, Root: file}, "no directory"},
 		"missing":      {Source{Site: []string{"a"}, Root: filepath.Join(dir, "x")}, "no such file"},
 		"two kinds":    {Source{Site: []string{"a"}, Root: dir, Dav: dir}, "say one of --root"},
-		"no drive":     {Source{Site: []string{"a"}, Root: dir, Anonymous: "read"}, "are for --dav"},
+		"no drive":     {Source{Site: []string{"a"}, Root: dir, Anonymous: "read"}, "is for --dav"},
 		"a drive":      {Source{Site: []string{"a"}, Dav: dir, Anonymous: "read"}, ""},
 		"good":         {Source{Site: []string{"a"}, Root: dir}, ""},
 		"good too":     {Source{Site: []string{"a"}, To: []string{"http://b:1", "https://c/"}}, ""},

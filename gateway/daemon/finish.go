@@ -60,6 +60,7 @@ func finish(config []byte, drain time.Duration) ([]byte, error) {
 		}
 	}
 	keepTunnels(root)
+	finishSFTP(root)
 	if needsAuthority(root) {
 		leaveTrustAlone(root)
 	}

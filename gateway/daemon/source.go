@@ -23,24 +23,27 @@ type Source struct {
 	Users     string   // its file of names and hashes; "" the default
 	Anonymous string   // what those may do there who do not log in: read, write, "" nothing
 	Internal  bool     // certificates of an authority made here, instead of ACME
+
+	S3         string // a directory of buckets
+	SFTP       string // a directory for SFTP clients
+	SFTPListen string // its address; "" the default
 }
 
 // Validate finds what cannot be meant.
 func (s Source) Validate() error {
-	flags := len(s.Site) > 0 || s.Root != "" || len(s.To) > 0 || s.Dav != ""
+	flags := len(s.Site) > 0 || s.Root != "" || len(s.To) > 0 || s.Dav+s.S3+s.SFTP != ""
 	switch {
 	case s.File == "" && !flags:
-		return errors.New("say what to serve: --config FILE, or --site NAME with --root DIRECTORY, --dav DIRECTORY or --to ORIGIN")
+		return errors.New("say what to serve: --config FILE, --sftp DIRECTORY, or --site NAME with --root DIRECTORY, --dav DIRECTORY, --s3 DIRECTORY or --to ORIGIN")
 	case s.File != "" && flags:
-		return errors.New("--config and --site, --root, --dav, --to exclude one another: put them all into the file")
+		return errors.New("--config and --site, --root, --dav, --s3, --sftp, --to exclude one another: put them all into the file")
 	case s.File != "":
 		return nil
+	case len(s.Site) == 0 && s.kinds() == 0: // SFTP alone
 	case len(s.Site) == 0:
 		return errors.New("say for which name: --site example.org (or --site :8080 for plain HTTP on that port)")
 	case s.kinds() != 1:
-		return errors.New("say one of --root DIRECTORY, --dav DIRECTORY and --to ORIGIN")
-	case s.Dav == "" && (s.Users != "" || s.Anonymous != ""):
-		return errors.New("--user, --users and --anonymous are for --dav")
+		return errors.New("say one of --root DIRECTORY, --dav or --s3 DIRECTORY, and --to ORIGIN")
 	}
 	for _, to := range s.To {
 		u, err := url.Parse(to)
@@ -51,12 +54,12 @@ func (s Source) Validate() error {
 			return fmt.Errorf("--to %q has a path; use --config with `mount` for maps of paths", to)
 		}
 	}
-	return errors.Join(directory("--root", s.Root), directory("--dav", s.Dav))
+	return errors.Join(directory("--root", s.Root), s.validateDoors())
 }
 
 // kinds counts what is to be served.
 func (s Source) kinds() (n int) {
-	for _, said := range []bool{s.Root != "", s.Dav != "", len(s.To) > 0} {
+	for _, said := range []bool{s.Root != "", s.Dav+s.S3 != "", len(s.To) > 0} {
 		if said {
 			n++
 		}
@@ -91,7 +94,22 @@ func (s Source) Text() ([]byte, error) {
 	if s.File != "" {
 		return os.ReadFile(s.File)
 	}
+	for _, dir := range []*string{&s.Root, &s.Dav, &s.S3, &s.SFTP} {
+		if *dir == "" {
+			continue
+		}
+		var err error
+		if *dir, err = filepath.Abs(*dir); err != nil {
+			return nil, err
+		}
+	}
 	var b strings.Builder
+	if s.SFTP != "" {
+		b.WriteString("{\n" + s.door("sftp", s.SFTP, option("listen", s.SFTPListen)) + "}\n")
+	}
+	if len(s.Site) == 0 {
+		return []byte(b.String()), nil
+	}
 	for i, site := range s.Site {
 		if i > 0 {
 			b.WriteString(", ")
@@ -102,21 +120,11 @@ func (s Source) Text() ([]byte, error) {
 	if s.Internal {
 		b.WriteString("\ttls internal\n")
 	}
-	root, err := filepath.Abs(s.Root + s.Dav)
-	if err != nil {
-		return nil, err
-	}
 	switch {
 	case s.Root != "":
-		fmt.Fprintf(&b, "\troot * %s\n\tencode\n\tfile_server\n", quote(root))
-	case s.Dav != "":
-		fmt.Fprintf(&b, "\tdav %s {\n", quote(root))
-		for _, line := range [][2]string{{"users", s.Users}, {"anonymous", s.Anonymous}} {
-			if line[1] != "" {
-				fmt.Fprintf(&b, "\t\t%s %s\n", line[0], quote(line[1]))
-			}
-		}
-		b.WriteString("\t}\n")
+		fmt.Fprintf(&b, "\troot * %s\n\tencode\n\tfile_server\n", quote(s.Root))
+	case s.Dav+s.S3 != "":
+		b.WriteString(s.siteDoors())
 	default:
 		b.WriteString("\treverse_proxy")
 		for _, to := range s.To {

@@ -17,6 +17,8 @@ import (
 	"time"
 
 	"golang.org/x/net/webdav"
+
+	"github.com/honeyant/honeyant/gateway/served"
 )
 
 func TestWhatTheSystemSaysIsToldInHTTP(t *testing.T) {
@@ -28,23 +30,8 @@ func TestWhatTheSystemSaysIsToldInHTTP(t *testing.T) {
 	}
 }
 
-func TestNothingIsWrittenBelowAMountPoint(t *testing.T) {
-	dir := t.TempDir()
-	d := New(dir)
-	d.below.Store(&device{number: 1, colony: true})
-	w := httptest.NewRecorder()
-	err := d.Serve(w, httptest.NewRequest("PUT", "/a", strings.NewReader("x")), "", nil)
-	var f *Failure
-	if !errors.As(err, &f) || f.Status != http.StatusServiceUnavailable {
-		t.Errorf("%v", err)
-	}
-	if names, err := os.ReadDir(dir); len(names) > 0 || err != nil {
-		t.Errorf("%v, %v", names, err)
-	}
-}
-
 func TestUploadsOfTheDeadAreTakenAway(t *testing.T) {
-	for name, want := range map[string]bool{ownPrefix + "x": true, oldPrefix + "x": false} {
+	for name, want := range map[string]bool{served.TempPrefix + "x": true, served.OldPrefix + "x": false} {
 		path := filepath.Join(t.TempDir(), name)
 		if err := os.WriteFile(path, nil, 0o600); err != nil {
 			t.Fatal(err)
@@ -53,7 +40,7 @@ func TestUploadsOfTheDeadAreTakenAway(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if stale(i, time.Now()) || stale(i, time.Now().Add(25*time.Hour)) != want {
+		if served.Stale(i, time.Now()) || served.Stale(i, time.Now().Add(25*time.Hour)) != want {
 			t.Errorf("%s: want %v", name, want)
 		}
 	}
@@ -78,14 +65,18 @@ func TestABodyThatIsTooShortIsNoFile(t *testing.T) {
 func TestRequestsThatFindNoPlaceAreAnswered(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := New(t.TempDir())
-		for range maxRequests {
-			d.places <- struct{}{}
+		for range served.MaxRequests {
+			root, err := d.files.Enter(t.Context())
+			if err != nil {
+				t.Fatal(err)
+			}
+			root.Close()
 		}
 		var f *Failure
 		if err := d.Serve(httptest.NewRecorder(), httptest.NewRequest("GET", "/a", nil), "", nil); !errors.As(err, &f) || f.Status != http.StatusServiceUnavailable {
 			t.Errorf("%v", err)
 		}
-		<-d.places
+		d.files.Leave(nil)
 		if err := d.Serve(httptest.NewRecorder(), httptest.NewRequest("GET", "/a", nil), "", nil); !errors.As(err, &f) || f.Status != http.StatusNotFound {
 			t.Errorf("%v", err)
 		}

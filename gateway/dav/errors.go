@@ -7,6 +7,8 @@ import (
 	"syscall"
 
 	"golang.org/x/net/webdav"
+
+	"github.com/honeyant/honeyant/gateway/served"
 )
 
 // statuses is what clients are told of the system's errors; of others package webdav has an
@@ -51,9 +53,7 @@ func failure(err error, otherwise int) error {
 // gone takes what cannot be there for what is not there: names below a file, and those that lead
 // out of the directory.
 func gone(err error) error {
-	var no syscall.Errno
-	var p *fs.PathError
-	if errors.Is(err, syscall.ENOTDIR) || errors.Is(err, syscall.ELOOP) || errors.As(err, &p) && !errors.As(err, &no) {
+	if served.Missing(err) && !errors.Is(err, fs.ErrNotExist) {
 		return &fs.PathError{Op: "open", Err: fs.ErrNotExist}
 	}
 	return err

@@ -15,6 +15,8 @@ import (
 	"time"
 
 	"golang.org/x/net/webdav"
+
+	"github.com/honeyant/honeyant/gateway/served"
 )
 
 // locks are those of package webdav under names that are URNs and never used again, also by the
@@ -152,7 +154,7 @@ type held struct {
 
 // Create locks a name: for a client, or, without an end, for the time of the request.
 func (h held) Create(now time.Time, details webdav.LockDetails) (string, error) {
-	done := h.take(h.t.r.Context(), local(details.Root))
+	done := h.take(h.t.r.Context(), served.Local(details.Root))
 	if done == nil {
 		return "", webdav.ErrLocked
 	}
@@ -202,7 +204,7 @@ func (h held) Confirm(now time.Time, name0, name1 string, conditions ...webdav.C
 	for _, c := range conditions {
 		switch {
 		case c.ETag != "":
-			i, err := h.t.stat(local(cmp.Or(name0, name1)))
+			i, err := h.t.stat(served.Local(cmp.Or(name0, name1)))
 			if (err == nil && i.etag() == c.ETag) == c.Not {
 				return nil, webdav.ErrConfirmationFailed
 			}

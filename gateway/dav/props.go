@@ -105,10 +105,10 @@ func (t *tree) attribute(name string) ([]byte, error) {
 	// name is not followed, and whoever can plant a symlink further up may see such an attribute of
 	// another file, and nothing else.
 	value := make([]byte, 256)
-	n, err := unix.Lgetxattr(filepath.Join(t.dir.path, name), attribute, value)
+	n, err := unix.Lgetxattr(filepath.Join(t.root.Name(), name), attribute, value)
 	if errors.Is(err, unix.ERANGE) {
 		value = make([]byte, maxAttribute)
-		n, err = unix.Lgetxattr(filepath.Join(t.dir.path, name), attribute, value)
+		n, err = unix.Lgetxattr(filepath.Join(t.root.Name(), name), attribute, value)
 	}
 	if errors.Is(err, unix.ENODATA) || errors.Is(err, unix.ENOTSUP) || errors.Is(err, unix.ENOENT) {
 		return nil, nil

@@ -19,7 +19,7 @@ import (
 	"golang.org/x/net/webdav"
 
 	"github.com/honeyant/honeyant/gateway/contenttype"
-	"github.com/honeyant/honeyant/gateway/ledger"
+	"github.com/honeyant/honeyant/gateway/served"
 )
 
 // tree is the directory as one request sees it. Names are as the request has them; path makes those
@@ -29,7 +29,7 @@ type tree struct {
 	root *os.Root
 	r    *http.Request
 	name string // that the request is for
-	gate *ledger.Gate
+	served.Work
 
 	prefix string // of the paths in the request
 
@@ -47,61 +47,11 @@ type tree struct {
 }
 
 func newTree(d *Dir, root *os.Root, r *http.Request, prefix string) *tree {
-	t := &tree{dir: d, root: root, r: r, prefix: prefix, name: local(strings.TrimPrefix(r.URL.Path, prefix))}
-	if req := ledger.From(r.Context()); req != nil {
-		phase := ledger.FileWrite
-		switch r.Method {
-		case http.MethodGet, http.MethodHead, "PROPFIND":
-			phase = ledger.FileRead
-		}
-		t.gate = req.Gate(phase, req.Abandon)
-	}
-	return t
+	return &tree{dir: d, root: root, r: r, Work: d.files.Work(r), prefix: prefix, name: served.Local(strings.TrimPrefix(r.URL.Path, prefix))}
 }
 
-// work says that from now on the request waits for files, and for nobody else, until it rests. That
-// has a limit; what takes longer takes steps.
-func (t *tree) work() {
-	if t.gate != nil {
-		t.gate.Enter()
-	}
-}
-
-func (t *tree) rest() {
-	if t.gate != nil {
-		t.gate.Leave(0)
-	}
-}
-
-// step says that the work goes on. Its error is why it should not.
-func (t *tree) step() error {
-	t.rest()
-	t.work()
-	return context.Cause(t.r.Context())
-}
-
-// local is a request's name as the root knows it.
-func local(name string) string {
-	if name = strings.TrimPrefix(path.Clean("/"+name), "/"); name != "" {
-		return name
-	}
-	return "."
-}
-
-// ownPrefix begins the names of files that are being written, and of what is being overwritten.
-// Clients never see them.
-const ownPrefix = ".honeyant-dav-"
-
-// oldPrefix begins those of what is being overwritten. Should the process be killed then, nothing
-// takes them away.
-const oldPrefix = ownPrefix + "old-"
-
-// OwnFiles is a pattern for them.
-const OwnFiles = ownPrefix + "*"
-
-func own(name string) bool {
-	return slices.ContainsFunc(strings.Split(name, "/"), func(part string) bool { return strings.HasPrefix(part, ownPrefix) })
-}
+// OwnFiles is a pattern for the files that are being written or overwritten.
+const OwnFiles = served.TempPrefix + "*"
 
 // info is what is known of a name.
 type info struct{ fs.FileInfo }
@@ -124,7 +74,7 @@ func (i info) ContentType(context.Context) (string, error) {
 
 // Stat tells what a name is. Only files and directories exist here; symlinks are followed.
 func (t *tree) Stat(_ context.Context, name string) (os.FileInfo, error) {
-	i, err := t.stat(local(name))
+	i, err := t.stat(served.Local(name))
 	if err != nil {
 		return nil, err
 	}
@@ -135,7 +85,7 @@ func (t *tree) stat(name string) (info, error) {
 	if i, ok := t.seen[name]; ok {
 		return i, nil
 	}
-	if own(name) {
+	if served.Own(name) {
 		return info{}, fs.ErrNotExist
 	}
 	i, err := t.root.Stat(name)
@@ -151,7 +101,7 @@ func (t *tree) stat(name string) (info, error) {
 // allowed judges what package webdav does not: conditions, listings without an end, and overwriting
 // a directory by a part of itself.
 func (t *tree) allowed() error {
-	if own(t.name) {
+	if served.Own(t.name) {
 		return &Failure{http.StatusNotFound, fs.ErrNotExist}
 	}
 	switch t.r.Method {
@@ -194,9 +144,9 @@ func (t *tree) destination() error {
 	if !t.here(to) || !ok || !strings.HasPrefix(name, "/") {
 		return &Failure{http.StatusBadGateway, fmt.Errorf("%s is not in the directory that is served here", to)}
 	}
-	dst := t.spelled(local(name))
-	if own(dst) {
-		return &Failure{http.StatusForbidden, fmt.Errorf("names that begin with %s are the gateway's own", ownPrefix)}
+	dst := t.spelled(served.Local(name))
+	if served.Own(dst) {
+		return &Failure{http.StatusForbidden, fmt.Errorf("%s is a name of the gateway's own", dst)}
 	}
 	src, err := t.stat(t.name)
 	if err != nil {
@@ -272,8 +222,8 @@ func plainTag(tag string) string {
 
 // Mkdir makes a directory.
 func (t *tree) Mkdir(_ context.Context, name string, perm os.FileMode) error {
-	name = local(name)
-	if err := t.step(); err != nil {
+	name = served.Local(name)
+	if err := t.Step(); err != nil {
 		return err
 	}
 	if err := t.root.Mkdir(name, perm); err != nil {
@@ -286,25 +236,25 @@ func (t *tree) Mkdir(_ context.Context, name string, perm os.FileMode) error {
 		}
 		t.made = made
 	}
-	return t.adopt(name)
+	return served.Adopt(t.root, name)
 }
 
 // RemoveAll takes a name away with all below it; what MOVE and COPY overwrite only waits aside
 // until they are done.
 func (t *tree) RemoveAll(_ context.Context, name string) error {
-	if err := t.step(); err != nil {
+	if err := t.Step(); err != nil {
 		return err
 	}
-	name = local(name)
+	name = served.Local(name)
 	if t.r.Method == http.MethodDelete {
-		return t.remove(name)
+		return t.Work.RemoveAll(t.root, name)
 	}
 	from, err := t.root.Lstat(t.name)
 	to, err2 := t.root.Lstat(name)
 	if err == nil && err2 == nil && !from.IsDir() && !to.IsDir() {
 		return nil // it is replaced in one step
 	}
-	aside := beside(name, oldPrefix)
+	aside := served.Beside(name, served.OldPrefix)
 	if err := t.root.Rename(name, aside); err != nil {
 		return err
 	}
@@ -312,56 +262,24 @@ func (t *tree) RemoveAll(_ context.Context, name string) error {
 	return nil
 }
 
-// remove is os.Root's RemoveAll in steps: a large tree takes as long as it takes. Nobody stops it
-// halfway.
-func (t *tree) remove(name string) error {
-	t.step()
-	err := t.root.Remove(name)
-	if errors.Is(err, syscall.ENOTEMPTY) {
-		var names []string
-		if names, err = t.names(name); err != nil {
-			return err
-		}
-		for _, below := range names {
-			if err := t.remove(name + "/" + below); err != nil {
-				return err
-			}
-		}
-		err = t.root.Remove(name)
-	}
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil
-	}
-	return err
-}
-
-func (t *tree) names(dir string) ([]string, error) {
-	f, err := t.root.Open(dir)
-	if err != nil {
-		return nil, err
-	}
-	defer f.Close()
-	return f.Readdirnames(-1)
-}
-
 // Rename moves a name.
 func (t *tree) Rename(_ context.Context, from, to string) error {
-	if err := t.step(); err != nil {
+	if err := t.Step(); err != nil {
 		return err
 	}
-	return t.root.Rename(local(from), local(to))
+	return t.root.Rename(served.Local(from), served.Local(to))
 }
 
 // end says how the request went, and lets what was overwritten go, or come back (V3).
 func (t *tree) end(a *answer) error {
 	if a.status == 0 {
 		if t.aside != "" {
-			t.remove(t.aside) // the client has its answer; what can not be removed is seen by the mount
+			t.Work.RemoveAll(t.root, t.aside) // the client has its answer; what can not be removed is seen by the mount
 		}
 		return nil
 	}
 	if t.aside != "" {
-		if err := errors.Join(t.remove(t.over), t.root.Rename(t.aside, t.over)); err != nil {
+		if err := errors.Join(t.Work.RemoveAll(t.root, t.over), t.root.Rename(t.aside, t.over)); err != nil {
 			a.err = errors.Join(a.err, fmt.Errorf("what was to be overwritten is in %s: %w", t.aside, err))
 		}
 	}
@@ -373,7 +291,7 @@ func (t *tree) end(a *answer) error {
 
 // OpenFile opens a name to look at it, or, if flag says so, for another content.
 func (t *tree) OpenFile(_ context.Context, name string, flag int, perm os.FileMode) (webdav.File, error) {
-	name = local(name)
+	name = served.Local(name)
 	if flag&os.O_CREATE != 0 {
 		return t.create(name, perm)
 	}
@@ -419,16 +337,6 @@ func (n *node) Close() error {
 	return n.f.Close()
 }
 
-// staleAfter is when the file of an upload is one that nobody writes any more: a process that was
-// killed left it.
-const staleAfter = 24 * time.Hour
-
-// stale goes by the time of the last change of any kind: the other one is what a client says.
-func stale(i fs.FileInfo, now time.Time) bool {
-	changed := time.Unix(i.Sys().(*syscall.Stat_t).Ctim.Unix())
-	return i.Mode().IsRegular() && !strings.HasPrefix(i.Name(), oldPrefix) && now.Sub(changed) > staleAfter
-}
-
 // listPiece is how many names are looked at in one step.
 const listPiece = 1000
 
@@ -448,15 +356,15 @@ func (n *node) Readdir(int) ([]os.FileInfo, error) {
 		if err == io.EOF {
 			break
 		}
-		if err := cmp.Or(err, n.t.step()); err != nil {
+		if err := cmp.Or(err, n.t.Step()); err != nil {
 			return nil, err
 		}
 	}
 	seen, shown := make(map[string]info, len(all)), all[:0]
 	for _, i := range all {
 		name := path.Join(n.name, i.Name())
-		if strings.HasPrefix(i.Name(), ownPrefix) {
-			if stale(i, time.Now()) {
+		if served.Own(i.Name()) {
+			if served.Stale(i, time.Now()) {
 				n.t.root.Remove(name) // if it stays, the next listing tries again
 			}
 			continue
@@ -522,7 +430,7 @@ func (t *tree) get(w http.ResponseWriter, page func(http.ResponseWriter) error) 
 		h.Set("Content-Security-Policy", "sandbox") // somebody's upload gets nobody's login
 	}
 	h.Set("Cross-Origin-Resource-Policy", "same-site") // a browser that is logged in shows and runs nothing of here in others' pages
-	t.rest()
+	t.Pause()
 	http.ServeContent(w, t.r, "", i.ModTime(), struct{ io.ReadSeeker }{f})
 	return nil
 }

@@ -10,9 +10,9 @@ import (
 // wanted looks into a PROPFIND for what it asks for: what clients have set lies in an attribute of
 // each file, and a colony takes its time to read a hundred thousand of them.
 func (t *tree) wanted() error {
-	t.rest()
+	t.Pause()
 	text, err := io.ReadAll(t.r.Body)
-	t.work()
+	t.Resume()
 	if err != nil {
 		return &Failure{0, err}
 	}

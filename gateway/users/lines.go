@@ -19,6 +19,7 @@ import (
 // line is one of the file; those without a name, such as comments, stay as they are.
 type line struct {
 	text, name, hash string
+	key              Key // of a line that has one instead of a name
 }
 
 // fault says why nobody can log in by this line; empty if somebody can.
@@ -36,7 +37,14 @@ func (l *line) fault() string {
 	return fmt.Sprintf("%s cannot log in: %s; make it by htpasswd -B, or by honeyant gateway password %s", l.name, kind, l.name)
 }
 
+// maxFile has room for 100,000 users.
+const maxFile = 8 << 20
+
 func read(path string) ([]line, error) {
+	info, err := os.Stat(path)
+	if err == nil && info.Size() > maxFile {
+		return nil, fmt.Errorf("%s is larger than %d MiB; is it the users file?", path, maxFile>>20)
+	}
 	data, err := os.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
@@ -52,6 +60,9 @@ func read(path string) ([]line, error) {
 		l := line{text: strings.TrimRight(text, "\r\n")}
 		if name, hash, ok := strings.Cut(l.text, ":"); ok && !strings.HasPrefix(strings.TrimSpace(name), "#") {
 			l.name, l.hash = strings.TrimSpace(name), strings.TrimSpace(hash)
+			if key, ok := parseKey(l.name, l.hash); ok {
+				l = line{text: l.text, key: key}
+			}
 		}
 		all = append(all, l)
 	}
@@ -112,10 +123,10 @@ func Set(path, name, password string) error {
 	})
 }
 
-// Remove takes name out of the file at path. It reports whether it was there.
+// Remove takes name and its keys out of the file at path. It reports whether it was there.
 func Remove(path, name string) (was bool, err error) {
 	err = change(path, func(all []line) []line {
-		rest := without(all, name)
+		rest := slices.DeleteFunc(without(all, name), func(l line) bool { return l.key.ID != "" && l.key.User == name })
 		was = len(rest) < len(all)
 		return rest
 	})

@@ -42,6 +42,7 @@ type File struct {
 	size   int64
 	time   time.Time
 	hashes map[string]string
+	keys   map[string][]Key  // by ID; users may share a key of SSH
 	good   map[string]sum    // by name: what was right last, since clients say it with each request
 	wrong  map[sum]time.Time // until when wrong passwords of a guesser count
 	tried  map[try]time.Time // until when a wrong password is remembered
@@ -148,8 +149,8 @@ func (f *File) pretend(ctx context.Context) {
 // network is what one guesser has: an address of IPv4, 64 bits of IPv6.
 func network(from netip.Addr) string {
 	if from = from.Unmap(); from.Is6() {
-		if net, err := from.Prefix(64); err == nil {
-			return net.String()
+		if prefix, err := from.Prefix(64); err == nil {
+			return prefix.String()
 		}
 	}
 	return from.String()
@@ -205,28 +206,10 @@ func (f *File) count(who guesser, said sum) {
 // hash answers a user's, from the file as it is now. A name that is not there gets somebody else's,
 // so that it takes as long.
 func (f *File) hash(name string) (hash string, known bool, err error) {
-	info, err := os.Stat(f.path)
-	if errors.Is(err, fs.ErrNotExist) {
-		return stranger, false, nil
-	}
-	if err != nil {
-		return "", false, err
-	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if f.hashes == nil || info.Size() != f.size || !info.ModTime().Equal(f.time) {
-		all, err := read(f.path)
-		if err != nil {
-			return "", false, err
-		}
-		hashes := map[string]string{}
-		for _, l := range all {
-			if l.name != "" && l.fault() == "" { // others let nobody in, and would answer at once
-				hashes[l.name] = l.hash
-			}
-		}
-		f.hashes, f.size, f.time = hashes, info.Size(), info.ModTime()
-		clear(f.good)
+	if err := f.refresh(); err != nil {
+		return "", false, err
 	}
 	if hash, known = f.hashes[name]; known {
 		return hash, true, nil
@@ -235,6 +218,44 @@ func (f *File) hash(name string) (hash string, known bool, err error) {
 		return hash, false, nil
 	}
 	return stranger, false, nil
+}
+
+// refresh reads the file if it has changed. The caller holds mu.
+func (f *File) refresh() error {
+	info, err := os.Stat(f.path)
+	if errors.Is(err, fs.ErrNotExist) {
+		f.hashes, f.keys = nil, nil
+		clear(f.good)
+		return nil
+	}
+	if err != nil || f.hashes != nil && info.Size() == f.size && info.ModTime().Equal(f.time) {
+		return err
+	}
+	all, err := read(f.path)
+	if err != nil {
+		return err
+	}
+	f.hashes, f.keys, f.size, f.time = map[string]string{}, map[string][]Key{}, info.Size(), info.ModTime()
+	for _, l := range all {
+		if l.name != "" && l.fault() == "" { // others let nobody in, and would answer at once
+			f.hashes[l.name] = l.hash
+		}
+		if l.key.ID != "" {
+			f.keys[l.key.ID] = append(f.keys[l.key.ID], l.key)
+		}
+	}
+	clear(f.good)
+	return nil
+}
+
+// Unchanged returns a function that reports whether name's password is still what it is now.
+// Sessions that last long ask it.
+func (f *File) Unchanged(name string) func() bool {
+	was, wasKnown, _ := f.hash(name)
+	return func() bool {
+		now, known, err := f.hash(name)
+		return err == nil && known == wasKnown && (!known || now == was)
+	}
 }
 
 // Made answers a password that nobody can guess and everybody can type.

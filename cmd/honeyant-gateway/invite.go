@@ -1,0 +1,66 @@
+package main
+
+import (
+	"cmp"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/honeyant/honeyant/cmd/command"
+	"github.com/honeyant/honeyant/gateway/life"
+	"github.com/honeyant/honeyant/gateway/users"
+)
+
+// invite gives those of --user the passwords and keys that they lack.
+func (s *sourceFlags) invite() error {
+	if s.Dav+s.S3+s.SFTP == "" {
+		if len(s.user) > 0 {
+			return command.Usagef("--user is for --dav, --s3 and --sftp")
+		}
+		return nil
+	}
+	if life.HasPredecessor() { // an upgrade must not bring back who was removed since the start
+		return nil
+	}
+	path := usersFile(s.Users)
+	names, err := users.Names(path)
+	keys, keysErr := users.Keys(path)
+	if err := cmp.Or(err, keysErr, warn(path)); err != nil {
+		return err
+	}
+	if len(names)+len(keys)+len(s.user) == 0 && s.Anonymous != "write" {
+		return command.Usagef("nobody could log in: say --user NAME")
+	}
+	for _, name := range s.user {
+		lacks := func(kind string) bool {
+			return !slices.ContainsFunc(keys, func(k users.Key) bool { return k.User == name && k.Kind == kind })
+		}
+		if (s.Dav != "" || s.SFTP != "" && lacks(users.SSH)) && !slices.Contains(names, name) {
+			if err := newLogin(path, name, false); err != nil {
+				return err
+			}
+		}
+		if s.S3 != "" && lacks(users.S3) {
+			key, err := users.AddS3Key(path, name)
+			if err != nil {
+				return err
+			}
+			fmt.Fprintf(os.Stderr, "The S3 key of %s (another one: honeyant gateway key %[1]s):\n%s", name, environment(key))
+		}
+	}
+	if s.Dav != "" {
+		s.announceDrive()
+	}
+	return nil
+}
+
+func (s *sourceFlags) announceDrive() {
+	for _, site := range s.Site {
+		if strings.HasPrefix(site, ":") || strings.HasPrefix(site, "http://") {
+			fmt.Fprintf(os.Stderr, "%s is plain HTTP: only this machine can log in there. With a host name, and --internal on a private network, it is HTTPS.\n", site)
+		} else if command.IsTerminal(os.Stderr) {
+			fmt.Fprintf(os.Stderr, "The files open at https://%s  (macOS: Connect to Server; Windows: Map network drive; more: honeyant gateway help drive)\n", site)
+		}
+	}
+}

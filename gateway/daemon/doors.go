@@ -1,0 +1,57 @@
+package daemon
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/honeyant/honeyant/gateway"
+)
+
+// validateDoors checks the flags of the drive, S3 and SFTP.
+func (s Source) validateDoors() error {
+	switch {
+	case s.Dav+s.S3+s.SFTP == "" && s.Users != "":
+		return errors.New("--user and --users are for --dav, --s3 and --sftp")
+	case s.Dav == "" && s.Anonymous != "":
+		return errors.New("--anonymous is for --dav")
+	case s.SFTP == "" && s.SFTPListen != "":
+		return errors.New("--sftp-listen is for --sftp")
+	}
+	return errors.Join(directory("--dav", s.Dav), directory("--s3", s.S3), directory("--sftp", s.SFTP))
+}
+
+// door returns a directive with a directory and options, or "" without a directory.
+func (s Source) door(name, dir string, options ...string) string {
+	if dir == "" {
+		return ""
+	}
+	return fmt.Sprintf("\t%s %s {\n%s%s\t}\n", name, quote(dir), option("users", s.Users), strings.Join(options, ""))
+}
+
+// option returns a line of a directive's block, or "" if its first value is empty.
+func option(name, first string, more ...string) string {
+	if first == "" {
+		return ""
+	}
+	for _, value := range append([]string{first}, more...) {
+		name += " " + quote(value)
+	}
+	return "\t\t" + name + "\n"
+}
+
+// siteDoors returns the directives of S3 and the drive, which can share a site.
+func (s Source) siteDoors() string {
+	if s.Dav == "" {
+		return s.door("s3", s.S3)
+	}
+	return s.door("s3", s.S3, "\t\tpass_unsigned\n") + s.door("dav", s.Dav, option("anonymous", s.Anonymous))
+}
+
+// finishSFTP lets SFTP listen on a socket that is handed on in an upgrade.
+func finishSFTP(root map[string]any) {
+	app := object(object(root, "apps"), gateway.SFTPApp)
+	if address, ok := app["listen"].(string); ok && !strings.Contains(address, "/") {
+		app["listen"] = network + "/" + address
+	}
+}

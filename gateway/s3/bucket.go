@@ -1,0 +1,163 @@
+package s3
+
+import (
+	"errors"
+	"io"
+	"io/fs"
+	"net/http"
+	"os"
+	"path"
+	"strings"
+	"syscall"
+
+	"github.com/rclone/gofakes3"
+
+	"github.com/honeyant/honeyant/gateway/served"
+)
+
+func isBucket(name string) bool { return name != "" && name[0] != '.' && checkKey(name) == nil }
+
+func (c *call) openBucket(name string) (*os.Root, error) {
+	if isBucket(name) {
+		info, err := c.top.Stat(name)
+		if err == nil && info.IsDir() {
+			return c.top.OpenRoot(name)
+		}
+		if err != nil && !served.Missing(err) {
+			return nil, err
+		}
+	}
+	return nil, refuse(gofakes3.ErrNoSuchBucket, "There is no bucket %q.", name)
+}
+
+func (c *call) owner() *gofakes3.UserInfo {
+	return &gofakes3.UserInfo{ID: c.login.User, DisplayName: c.login.User}
+}
+
+func (c *call) listBuckets() error {
+	const maxBuckets = 10_000
+	limit, err := c.number("max-buckets", maxBuckets, maxBuckets)
+	if err != nil {
+		return err
+	}
+	c.root = c.top
+	l := &listing{call: c, prefix: c.query.Get("prefix"), delimiter: "/", after: c.query.Get("continuation-token"), limit: limit, onlyPrefixes: true}
+	if err := l.run(); err != nil {
+		return err
+	}
+	result := gofakes3.Storage{Xmlns: namespace, Owner: c.owner(), Prefix: l.prefix, ContinuationToken: l.next}
+	for _, p := range l.prefixes {
+		name := strings.TrimSuffix(p.Prefix, "/")
+		info, err := c.top.Stat(name)
+		if err != nil && !served.Missing(err) {
+			return err
+		}
+		if err == nil && isBucket(name) && !strings.Contains(name, "/") {
+			result.Buckets = append(result.Buckets, gofakes3.BucketInfo{Name: name, CreationDate: modified(info)})
+		}
+	}
+	return c.reply("ListAllMyBucketsResult", result)
+}
+
+// createBucket succeeds if the bucket exists, as in the region us-east-1.
+func (c *call) createBucket() error {
+	root, err := c.openBucket(c.bucket)
+	if err == nil {
+		root.Close()
+		return c.done(http.StatusOK)
+	}
+	if gofakes3.ValidateBucketName(c.bucket) != nil {
+		return refuse(gofakes3.ErrInvalidBucketName, "A bucket's name has 3 to 63 lower-case letters, digits, dots and hyphens.")
+	}
+	if err := served.MkdirAll(c.top, c.bucket, nil); err != nil {
+		return err
+	}
+	c.w.Header().Set("Location", "/"+c.bucket)
+	return c.done(http.StatusOK)
+}
+
+func (c *call) deleteBucket() error {
+	err := c.eachEmptyDir(c.bucket, func(string) error { return nil }) // a refusal changes nothing
+	if err == nil {
+		err = c.root.RemoveAll(served.Uploads)
+	}
+	if err == nil {
+		err = c.eachEmptyDir(c.bucket, func(name string) error { return served.Rmdir(c.top, name) })
+	}
+	if errors.Is(err, syscall.ENOTEMPTY) {
+		return refuse(gofakes3.ErrBucketNotEmpty, "The bucket has files. If no list shows them, look on a mount.")
+	}
+	if err != nil {
+		return err
+	}
+	if err := served.SyncDir(c.top, "."); err != nil {
+		return err
+	}
+	return c.done(http.StatusNoContent)
+}
+
+// eachEmptyDir visits a tree from the bottom up, and fails with ENOTEMPTY at the first file.
+func (c *call) eachEmptyDir(name string, visit func(string) error) error {
+	dir, err := served.OpenDir(c.top, name)
+	if err != nil {
+		return err
+	}
+	defer dir.Close()
+	for err == nil {
+		var entries []fs.DirEntry
+		entries, err = dir.ReadDir(1)
+		switch {
+		case err == io.EOF:
+			return errors.Join(visit(name), c.Step())
+		case err != nil, entries[0].Name() == served.Uploads:
+		case entries[0].IsDir():
+			err = c.eachEmptyDir(path.Join(name, entries[0].Name()), visit)
+		default:
+			err = syscall.ENOTEMPTY
+		}
+	}
+	return err
+}
+
+// unset are the errors by which S3 says that a bucket does not use a feature.
+var unset = map[string]gofakes3.ErrorCode{
+	"cors":              gofakes3.ErrNoSuchCORSConfiguration,
+	"encryption":        gofakes3.ErrServerSideEncryptionConfigurationNotFound,
+	"lifecycle":         gofakes3.ErrNoSuchLifecycleConfiguration,
+	"object-lock":       gofakes3.ErrObjectLockConfigurationNotFound,
+	"ownershipControls": gofakes3.ErrOwnershipControlsNotFound,
+	"policy":            gofakes3.ErrNoSuchBucketPolicy,
+	"publicAccessBlock": gofakes3.ErrNoSuchPublicAccessBlockConfiguration,
+	"tagging":           gofakes3.ErrNoSuchTagSet,
+	"website":           gofakes3.ErrNoSuchWebsiteConfiguration,
+}
+
+// unconfigured answers questions about features that are always off, and refuses the rest.
+func (c *call) unconfigured(op string) error {
+	if strings.HasPrefix(op, "GET object") {
+		o, err := openObject(c.root, c.key)
+		if err != nil {
+			return err
+		}
+		o.Close()
+	}
+	switch op {
+	case "GET bucket location":
+		return c.reply("LocationConstraint", gofakes3.GetBucketLocation{Xmlns: namespace})
+	case "GET bucket versioning":
+		return c.reply("VersioningConfiguration", struct{}{})
+	case "GET bucket requestPayment":
+		return c.reply("RequestPaymentConfiguration", struct{ Payer string }{"BucketOwner"})
+	case "GET object tagging":
+		return c.reply("Tagging", struct{ TagSet string }{})
+	case "GET bucket acl", "GET object acl":
+		return c.reply("AccessControlPolicy", struct {
+			Owner             *gofakes3.UserInfo
+			AccessControlList string
+		}{Owner: c.owner()})
+	}
+	if code, ok := unset[strings.TrimPrefix(op, "GET bucket ")]; ok {
+		return refuse(code, "The bucket has no such configuration.")
+	}
+	return refuse(gofakes3.ErrNotImplemented, "%q is not supported; see: honeyant gateway help s3", op)
+}

@@ -1,0 +1,105 @@
+package s3
+
+import (
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/rclone/gofakes3"
+)
+
+const copySource = "X-Amz-Copy-Source"
+
+// openSource opens the object to copy from, if it meets the request's conditions.
+func (c *call) openSource() (*object, error) {
+	source, version, _ := strings.Cut(c.r.Header.Get(copySource), "?versionId=")
+	source, err := url.PathUnescape(source)
+	if err != nil || version != "" && version != "null" {
+		return nil, refuse(gofakes3.ErrInvalidArgument, "Write the source as BUCKET/KEY, URL-encoded and without a version.")
+	}
+	bucket, key, _ := strings.Cut(strings.TrimPrefix(source, "/"), "/")
+	if err := checkKey(key); err != nil {
+		return nil, err
+	}
+	root, err := c.openBucket(bucket)
+	if err != nil {
+		return nil, err
+	}
+	defer root.Close()
+	o, err := openObject(root, key)
+	if err != nil {
+		return nil, err
+	}
+	// same judges by the ETag or else by the time, if the request gives either.
+	same := func(etagHeader, timeHeader string) (is, asked bool) {
+		if etags := c.r.Header.Get(copySource + etagHeader); etags != "" {
+			return matches(etags, o.ETag), true
+		}
+		since, err := http.ParseTime(c.r.Header.Get(copySource + timeHeader))
+		return err == nil && !modified(o.info).After(since), err == nil
+	}
+	wanted, asked := same("-If-Match", "-If-Unmodified-Since")
+	unwanted, _ := same("-If-None-Match", "-If-Modified-Since")
+	if asked && !wanted || unwanted {
+		o.Close()
+		return nil, errCondition
+	}
+	return o, nil
+}
+
+// copyFrom appends size bytes of o to f.
+func (c *call) copyFrom(f *os.File, o *object, size int64) error {
+	n, err := c.Copy(f, o.File, size)
+	if err != nil {
+		return err
+	}
+	now, err := o.Stat()
+	if err == nil && (n != size || size > 0 && opaqueETag(now) != opaqueETag(o.info)) {
+		return refuse(gofakes3.ErrSlowDown, "The source changed while it was copied; try again.")
+	}
+	return err
+}
+
+func (c *call) copyObject(headers map[string]string) error {
+	o, err := c.openSource()
+	if err != nil {
+		return err
+	}
+	defer o.Close()
+	r := record{ETag: o.ETag, Headers: o.Headers, Checksums: o.Checksums}
+	if c.r.Header.Get("X-Amz-Metadata-Directive") == "REPLACE" {
+		r.Headers = headers
+	}
+	if err := c.store(&r, func(f *os.File) error { return c.copyFrom(f, o, o.Size) }); err != nil {
+		return err
+	}
+	return c.copied("CopyObjectResult", r)
+}
+
+func (c *call) copied(element string, r record) error {
+	return c.reply(element, gofakes3.CopyObjectResult{ETag: r.ETag, LastModified: gofakes3.NewContentTime(time.Unix(r.Time/1e9, 0))})
+}
+
+// copyPart writes the range that the request names to f.
+func (c *call) copyPart(f *os.File) error {
+	o, err := c.openSource()
+	if err != nil {
+		return err
+	}
+	defer o.Close()
+	first, last := int64(0), o.Size-1
+	if text := c.r.Header.Get(copySource + "-Range"); text != "" {
+		_, err := fmt.Sscanf(text+"\n", "bytes=%d-%d\n", &first, &last)
+		if err != nil || first < 0 || first > last || last >= o.Size {
+			return refuse(gofakes3.ErrInvalidArgument, "Write the range as bytes=FIRST-LAST, within the source's %d bytes.", o.Size)
+		}
+	}
+	if _, err := o.Seek(first, io.SeekStart); err != nil {
+		return err
+	}
+	return c.copyFrom(f, o, last-first+1)
+}

@@ -1,0 +1,106 @@
+package s3
+
+import (
+	"errors"
+	"net/http"
+	"path"
+	"strings"
+	"syscall"
+
+	"github.com/rclone/gofakes3"
+
+	"github.com/honeyant/honeyant/gateway/served"
+)
+
+func (c *call) deleteObject() error {
+	if err := c.remove(gofakes3.ObjectID{Key: c.key, ETag: c.r.Header.Get("If-Match")}); err != nil {
+		return err
+	}
+	if err := c.syncNearest(c.prune(path.Dir(c.key))); err != nil {
+		return err
+	}
+	return c.done(http.StatusNoContent)
+}
+
+func (c *call) deleteObjects() error {
+	var request gofakes3.DeleteRequest
+	if err := c.decode(&request); err != nil {
+		return err
+	}
+	if len(request.Objects) > maxPage {
+		return refuse(gofakes3.ErrMalformedXML, "A request may delete %d keys.", maxPage)
+	}
+	var result gofakes3.MultiDeleteResult
+	dirs := map[string]bool{}
+	for _, o := range request.Objects {
+		if err := c.remove(o); err != nil {
+			f := explain(err)
+			result.Error = append(result.Error, gofakes3.ErrorResult{Key: o.Key, Code: f.code, Message: f.message})
+			continue
+		}
+		dirs[path.Dir(o.Key)] = true
+		if !request.Quiet {
+			result.Deleted = append(result.Deleted, gofakes3.ObjectID{Key: o.Key, VersionID: o.VersionID})
+		}
+	}
+	for dir := range dirs {
+		if err := errors.Join(c.syncNearest(c.prune(dir)), c.Step()); err != nil {
+			return err
+		}
+	}
+	return c.reply("DeleteResult", result)
+}
+
+// remove deletes a key if it exists. A directory is left to prune.
+func (c *call) remove(o gofakes3.ObjectID) error {
+	if err := errors.Join(checkKey(o.Key), c.Step()); err != nil {
+		return err
+	}
+	if o.VersionID != "" && o.VersionID != "null" || o.Size != nil || o.LastModifiedTime != "" {
+		return refuse(gofakes3.ErrNotImplemented, "A deletion takes only a key and an ETag.")
+	}
+	return c.ifUnchanged(o.Key, o.ETag, func() error {
+		name, folder := strings.CutSuffix(o.Key, "/")
+		info, err := c.root.Lstat(name)
+		switch {
+		case err != nil, info.IsDir() != folder:
+		case folder:
+			err = c.mark(name, record{Implied: true})
+		default:
+			err = c.root.Remove(name)
+		}
+		if served.Missing(err) || errors.Is(err, syscall.ESTALE) {
+			return nil
+		}
+		return err
+	})
+}
+
+// prune removes name and its parents while they are empty and implied, and returns the first that
+// stays. Directories that people made stay: they may have an owner or a policy.
+func (c *call) prune(name string) string {
+	for name != "." && c.implied(name) && served.Rmdir(c.root, name) == nil {
+		name = path.Dir(name)
+	}
+	return name
+}
+
+func (c *call) implied(name string) bool {
+	dir, err := openDirectory(c.root, name)
+	if err != nil {
+		return false
+	}
+	defer dir.Close()
+	return dir.Implied
+}
+
+// syncNearest syncs a directory, or its nearest parent if another request has pruned it.
+func (c *call) syncNearest(name string) error {
+	for {
+		err := served.SyncDir(c.root, name)
+		if name == "." || !pruned(err) && !served.Missing(err) {
+			return err
+		}
+		name = path.Dir(name)
+	}
+}

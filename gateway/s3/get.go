@@ -1,0 +1,180 @@
+package s3
+
+import (
+	"io"
+	"io/fs"
+	"maps"
+	"net/http"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/rclone/gofakes3"
+	"golang.org/x/sys/unix"
+
+	"github.com/honeyant/honeyant/gateway/contenttype"
+	"github.com/honeyant/honeyant/gateway/served"
+)
+
+// checkKey refuses keys that cannot be paths. Cleaning them would make two keys one file.
+func checkKey(key string) error {
+	name := strings.TrimSuffix(key, "/")
+	if !fs.ValidPath(name) || name == "." || strings.ContainsRune(name, 0) || served.Own(name) {
+		return refuse(gofakes3.ErrInvalidArgument, `A key is a path in UTF-8. No part of it may be empty, ".", ".." or a name of the gateway's own.`)
+	}
+	for part := range strings.SplitSeq(name, "/") {
+		if len(part) > unix.NAME_MAX || len(key) > gofakes3.KeySizeLimit {
+			return refuse(gofakes3.ErrKeyTooLong, "A key may have 1,024 bytes, and 255 between two slashes.")
+		}
+	}
+	return nil
+}
+
+// object is an open file, or a directory if its key ends with a slash.
+type object struct {
+	*os.File
+	record
+	info fs.FileInfo
+}
+
+func openObject(root *os.Root, key string) (*object, error) {
+	name, folder := strings.CutSuffix(key, "/")
+	info, err := root.Stat(name)
+	if err == nil && (folder && !info.IsDir() || !folder && !info.Mode().IsRegular()) {
+		return nil, errNoKey
+	}
+	var f *os.File
+	if err == nil {
+		f, err = root.Open(name)
+	}
+	if served.Missing(err) {
+		return nil, errNoKey
+	}
+	if err != nil {
+		return nil, err
+	}
+	o, err := describe(f)
+	if err == nil && o.Implied {
+		o.Close()
+		return nil, errNoKey
+	}
+	return o, err
+}
+
+// describe makes an object of f, or closes f.
+func describe(f *os.File) (*object, error) {
+	info, err := f.Stat()
+	o := &object{File: f, info: info}
+	if err == nil {
+		o.record, err = readRecord(f, "", info)
+	}
+	if err != nil {
+		o.Close()
+		return nil, err
+	}
+	return o, nil
+}
+
+// matches reports whether a list of ETags names etag. Clients may leave the quotes out.
+func matches(list, etag string) bool {
+	return slices.ContainsFunc(strings.Split(list, ","), func(tag string) bool {
+		tag = strings.Trim(tag, `" `)
+		return tag == "*" || tag == strings.Trim(etag, `"`)
+	})
+}
+
+func (c *call) getObject() error {
+	o, err := openObject(c.root, c.key)
+	if err != nil {
+		return err
+	}
+	defer o.Close()
+	if c.query.Has("partNumber") && c.query.Get("partNumber") != "1" {
+		return &failure{http.StatusRequestedRangeNotSatisfiable, "InvalidPartNumber", "A finished object has one part; use Range."}
+	}
+	for _, name := range []string{"If-Match", "If-None-Match"} {
+		if matches(c.r.Header.Get(name), o.ETag) {
+			c.r.Header.Set(name, o.ETag) // net/http insists on the quotes
+		}
+	}
+	w := &content{ResponseWriter: c.w, header: c.objectHeaders(o)}
+	// With this header ServeContent would leave the length out.
+	w.encoding = w.header["Content-Encoding"]
+	w.header.Del("Content-Encoding")
+	c.Pause()
+	http.ServeContent(w, c.r, "", o.info.ModTime(), io.NewSectionReader(o, 0, o.Size))
+	return w.err
+}
+
+func (c *call) objectHeaders(o *object) http.Header {
+	h := http.Header{"Etag": {o.ETag}, "Content-Type": {contenttype.Default}, "X-Content-Type-Options": {"nosniff"}}
+	if kind, ok := contenttype.ByName(c.key, ""); ok {
+		h.Set("Content-Type", kind)
+	}
+	for name, value := range o.Headers {
+		if strings.HasPrefix(name, metaPrefix) {
+			h[strings.ToLower(name)] = []string{value} // boto passes the spelling on
+		}
+	}
+	for _, name := range contentHeaders {
+		for _, value := range []string{o.Headers[name], c.query.Get("response-" + strings.ToLower(name))} {
+			if value != "" {
+				h.Set(name, value)
+			}
+		}
+	}
+	if c.r.Header.Get("X-Amz-Checksum-Mode") == "ENABLED" {
+		o.setChecksums(h)
+	}
+	// An uploaded page must not run with the drive's login. Browsers show no PDF in a sandbox.
+	if h.Get("Content-Type") != "application/pdf" {
+		h.Set("Content-Security-Policy", "sandbox")
+	}
+	return h
+}
+
+func (r record) setChecksums(h http.Header) {
+	for name, value := range r.Checksums {
+		if checksums[name] != nil {
+			h.Set(name, value)
+		}
+	}
+}
+
+// content holds back the errors of http.ServeContent, which S3 tells in XML.
+type content struct {
+	http.ResponseWriter
+	header   http.Header
+	encoding []string
+	err      error
+}
+
+func (w *content) Header() http.Header { return w.header }
+
+func (w *content) WriteHeader(status int) {
+	switch status {
+	case http.StatusPreconditionFailed:
+		w.err = errCondition
+	case http.StatusRequestedRangeNotSatisfiable:
+		w.err = refuse(gofakes3.ErrInvalidRange, "The range is not within the object.")
+	default:
+		if status != http.StatusOK { // clients would compare them with the body
+			maps.DeleteFunc(w.header, func(name string, _ []string) bool { return checksums[name] != nil })
+		}
+		if w.encoding != nil {
+			w.header["Content-Encoding"] = w.encoding
+		}
+		maps.Copy(w.ResponseWriter.Header(), w.header)
+		w.ResponseWriter.WriteHeader(status)
+	}
+}
+
+func (w *content) Write(p []byte) (int, error) {
+	if w.err != nil {
+		return 0, w.err
+	}
+	return w.ResponseWriter.Write(p)
+}
+
+// ReadFrom lets the gateway's writer do the reading, under the deadline file_read.
+func (w *content) ReadFrom(r io.Reader) (int64, error) { return io.Copy(w.ResponseWriter, r) }

@@ -1,0 +1,237 @@
+package s3
+
+import (
+	"errors"
+	"hash/crc32"
+	"io"
+	"io/fs"
+	"net/http"
+	"os"
+	"path"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/rclone/gofakes3"
+
+	"github.com/honeyant/honeyant/gateway/served"
+)
+
+func (c *call) putObject() error {
+	headers, err := storedHeaders(c.r.Header)
+	if err != nil {
+		return err
+	}
+	if c.r.Header.Get(copySource) != "" {
+		return c.copyObject(headers)
+	}
+	r := record{Headers: headers}
+	if err := c.store(&r, func(f *os.File) error { return c.receive(f, &r) }); err != nil {
+		return err
+	}
+	return c.stored(r)
+}
+
+func (c *call) stored(r record) error {
+	c.w.Header().Set("ETag", r.ETag)
+	r.setChecksums(c.w.Header())
+	return c.done(http.StatusOK)
+}
+
+// receive writes the verified body to f, and its sums to r.
+func (c *call) receive(f *os.File, r *record) error {
+	body, err := c.payload()
+	if err != nil {
+		return err
+	}
+	if err := served.CheckRoom(f, body.size); err != nil {
+		return err
+	}
+	if _, err := c.Receive(both{f, body}, body, body.size); err != nil {
+		return err
+	}
+	err = body.verify()
+	r.ETag, r.Checksums = body.etag(), body.verified
+	return err
+}
+
+// both computes the sums while the file system works: MD5 takes about as long as the write.
+type both struct{ file, sums io.Writer }
+
+func (b both) Write(p []byte) (int, error) {
+	done := make(chan struct{})
+	go func() {
+		b.sums.Write(p)
+		close(done)
+	}()
+	defer func() { <-done }()
+	return b.file.Write(p)
+}
+
+// store makes the object of the request from what fill writes. It appears whole and synced, or not
+// at all.
+func (c *call) store(r *record, fill func(*os.File) error) (err error) {
+	if err := c.ifUnchanged(c.key, c.r.Header.Get("If-Match"), c.checkAbsent); err != nil {
+		return err // before the body is sent
+	}
+	name, folder := strings.CutSuffix(c.key, "/")
+	old, err := c.root.Lstat(name)
+	switch {
+	case err != nil && !errors.Is(err, fs.ErrNotExist):
+		return err
+	case err == nil && old.IsDir() != folder:
+		return errNameTaken
+	case err != nil || !old.Mode().IsRegular():
+		old = nil
+	}
+	temp := served.Beside(c.key, served.TempPrefix)
+	defer func() {
+		if err != nil || folder {
+			c.root.Remove(temp) // if it stays, a list removes it tomorrow
+			c.prune(path.Dir(temp))
+		}
+	}()
+	f, err := c.createTemp(temp, old)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	if err := fill(f); err != nil {
+		return err
+	}
+	if err := served.Inherit(c.root, f, temp, name, old); err != nil {
+		return err
+	}
+	if err := c.seal(f, temp, r); err != nil {
+		return err
+	}
+	switch {
+	case folder && r.Size > 0:
+		err = refuse(gofakes3.ErrInvalidArgument, "A key that ends with a slash is a directory, and cannot have content.")
+	case folder:
+		err = c.mark(name, record{Folder: true, Headers: r.Headers})
+	default:
+		err = c.ifUnchanged(c.key, c.r.Header.Get("If-Match"), func() error { return c.publish(temp) })
+	}
+	if err != nil {
+		return err
+	}
+	return c.syncNearest(path.Dir(temp))
+}
+
+// createTemp makes a file and its directories, again if a deletion prunes them in between.
+func (c *call) createTemp(temp string, old fs.FileInfo) (f *os.File, err error) {
+	perm := fs.FileMode(0o666)
+	if old != nil {
+		perm = old.Mode().Perm()
+	}
+	const tries = 20
+	for range tries {
+		f, err = c.root.OpenFile(temp, os.O_WRONLY|os.O_CREATE|os.O_EXCL, perm)
+		if !pruned(err) {
+			return f, err
+		}
+		err = served.MkdirAll(c.root, path.Dir(temp), func(name string) error { return c.mark(name, record{Implied: true}) })
+		if err != nil && !pruned(err) {
+			return nil, err
+		}
+	}
+	return nil, refuse(gofakes3.ErrSlowDown, "The key's directory keeps vanishing; try again.")
+}
+
+// pruned reports whether err says that a directory is gone. A colony says ESTALE of an open one.
+func pruned(err error) bool { return errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ESTALE) }
+
+// mark gives a directory a record.
+func (c *call) mark(name string, r record) error {
+	dir, err := served.OpenDir(c.root, name)
+	if err != nil {
+		return err
+	}
+	defer dir.Close()
+	return r.write(dir)
+}
+
+// seal gives a written file its record and syncs it.
+func (c *call) seal(f *os.File, name string, r *record) error {
+	// A time that was set stays. That of the last write moves when a colony commits the bytes.
+	if err := c.root.Chtimes(name, time.Time{}, time.Now()); err != nil {
+		return err
+	}
+	info, err := f.Stat()
+	if err != nil {
+		return err
+	}
+	r.Size, r.Time = info.Size(), info.ModTime().UnixNano()
+	if r.ETag == "" {
+		r.ETag = opaqueETag(info)
+	}
+	if err := r.write(f); err != nil {
+		return err
+	}
+	if err := f.Sync(); err != nil {
+		return err
+	}
+	return c.Step() // a client that gave up may have written a newer object since
+}
+
+func (c *call) checkAbsent() error {
+	switch c.r.Header.Get("If-None-Match") {
+	case "":
+		return nil
+	case "*":
+		o, err := openObject(c.root, c.key)
+		if err != nil {
+			return nil // publish decides
+		}
+		o.Close()
+		return errCondition
+	}
+	return refuse(gofakes3.ErrNotImplemented, "A write takes only If-None-Match: *.")
+}
+
+func (c *call) publish(temp string) error {
+	if c.r.Header.Get("If-None-Match") == "" {
+		return c.root.Rename(temp, c.key)
+	}
+	err := served.RenameNew(c.root, temp, c.key)
+	if errors.Is(err, fs.ErrExist) {
+		return errCondition
+	}
+	return err
+}
+
+// ifUnchanged calls change if the key has one of the ETags, or none is given. The mutex keeps other
+// writes of this gateway out, the file's lock conditional writes of other gateways.
+func (c *call) ifUnchanged(key, etags string, change func() error) error {
+	mu := &c.commits[crc32.ChecksumIEEE([]byte(key))%uint32(len(c.commits))]
+	mu.Lock()
+	defer mu.Unlock()
+	if etags == "" {
+		return change()
+	}
+	o, err := openObject(c.root, key)
+	if err != nil {
+		return err
+	}
+	defer o.Close()
+	if !matches(etags, o.ETag) {
+		return errCondition
+	}
+	unlock, err := served.TryLock(o.File)
+	if errors.Is(err, syscall.EWOULDBLOCK) {
+		return errConflict
+	}
+	if err != nil {
+		return err
+	}
+	defer unlock()
+	now, err := c.root.Stat(key)
+	if err != nil {
+		return err
+	}
+	if opaqueETag(now) != opaqueETag(o.info) {
+		return errCondition
+	}
+	return change()
+}

@@ -1,0 +1,246 @@
+// Package s3 serves a directory to S3 clients: each directory in it is a bucket, each file an
+// object. doc/s3.md has the promises and limits.
+//
+// Request signatures, messages and error codes come from github.com/rclone/gofakes3. Its handlers
+// are not used: they keep uploads in memory, skip trailers, and know only MD5 sums as ETags.
+// All state is in files, so that any gateway of a colony can answer any request.
+package s3
+
+import (
+	"bytes"
+	"io"
+	"net/http"
+	"net/url"
+	"os"
+	"slices"
+	"strings"
+	"sync"
+
+	xml "github.com/minio/xxml"
+	"github.com/rclone/gofakes3"
+	"github.com/rclone/gofakes3/signature"
+
+	"github.com/honeyant/honeyant/gateway/served"
+	"github.com/honeyant/honeyant/gateway/users"
+)
+
+const (
+	namespace = "http://s3.amazonaws.com/doc/2006-03-01/"
+	maxXML    = 4 << 20 // 10,000 parts with checksums fit
+	maxPage   = 1000    // entries of a list
+)
+
+// Server answers S3 requests. Made by New; safe for concurrent use.
+type Server struct {
+	dir     *served.Dir
+	users   *users.File
+	sorter  *sorter
+	commits [64]sync.Mutex // by a hash of the key: held from a condition's check to the change
+}
+
+// New returns a server of dir for those who have a key in who.
+func New(dir *served.Dir, who *users.File) *Server {
+	return &Server{dir: dir, users: who, sorter: newSorter()}
+}
+
+// Signed reports whether a request carries a signature of S3, valid or not.
+func Signed(r *http.Request) bool {
+	query := r.URL.Query()
+	return strings.HasPrefix(r.Header.Get("Authorization"), "AWS") || query.Has("X-Amz-Signature") || query.Has("AWSAccessKeyId")
+}
+
+// call is one request.
+type call struct {
+	*Server
+	served.Work
+	w     http.ResponseWriter
+	r     *http.Request
+	query url.Values
+	login users.Key
+
+	bucket, key string
+	top, root   *os.Root // the served directory, the bucket
+	started     bool     // the status was sent before the result was known
+}
+
+// Serve answers a request, also if it fails. For the log it returns who signed it, and the error if
+// that was not the client's fault.
+func (s *Server) Serve(w http.ResponseWriter, r *http.Request) (user string, err error) {
+	c := &call{Server: s, Work: s.dir.Work(r), w: w, r: r.Clone(r.Context()), query: r.URL.Query()}
+	c.bucket, c.key, _ = strings.Cut(strings.TrimPrefix(r.URL.Path, "/"), "/")
+	if err = c.serve(); err == nil {
+		return c.login.User, nil
+	}
+	f := explain(err)
+	c.send(f.status, "Error", gofakes3.ErrorResponse{Code: f.code, Message: f.message})
+	if f.status < http.StatusInternalServerError || f.status == http.StatusNotImplemented {
+		err = nil
+	}
+	return c.login.User, err
+}
+
+func (c *call) serve() (err error) {
+	if err := c.authenticate(); err != nil {
+		return err
+	}
+	if err := c.checkFeatures(); err != nil {
+		return err
+	}
+	if c.top, err = c.dir.Enter(c.r.Context()); err != nil {
+		return unavailable(err)
+	}
+	defer c.dir.Leave(c.top)
+	c.Resume()
+	defer c.Pause()
+	op := c.operation()
+	switch op {
+	case "GET /":
+		return c.listBuckets()
+	case "PUT bucket":
+		return c.createBucket()
+	}
+	if c.root, err = c.openBucket(c.bucket); err != nil {
+		return err
+	}
+	defer c.root.Close()
+	if c.key != "" {
+		if err := checkKey(c.key); err != nil {
+			return err
+		}
+	}
+	if handle := operations[op]; handle != nil {
+		return handle(c)
+	}
+	return c.unconfigured(op)
+}
+
+var operations = map[string]func(*call) error{
+	"HEAD bucket":                    func(c *call) error { return c.done(http.StatusOK) },
+	"GET bucket":                     (*call).listObjects,
+	"GET bucket versions":            (*call).listVersions,
+	"DELETE bucket":                  (*call).deleteBucket,
+	"POST bucket delete":             (*call).deleteObjects,
+	"GET bucket uploads":             (*call).listUploads,
+	"GET object":                     (*call).getObject,
+	"HEAD object":                    (*call).getObject,
+	"GET object partNumber":          (*call).getObject,
+	"HEAD object partNumber":         (*call).getObject,
+	"PUT object":                     (*call).putObject,
+	"DELETE object":                  (*call).deleteObject,
+	"POST object uploads":            (*call).createUpload,
+	"PUT object partNumber uploadId": (*call).putPart,
+	"GET object uploadId":            (*call).listParts,
+	"POST object uploadId":           (*call).completeUpload,
+	"DELETE object uploadId":         (*call).abortUpload,
+}
+
+// parameters do not select an operation. Any other name does, so that an unknown "PUT ?feature"
+// never overwrites an object.
+var parameters = strings.Fields(`bucket-region continuation-token delimiter encoding-type fetch-owner key-marker
+	list-type marker max-buckets max-keys max-parts max-uploads part-number-marker prefix start-after
+	upload-id-marker version-id-marker`)
+
+// operation names the request by its method, target and subresources.
+func (c *call) operation() string {
+	words := []string{c.r.Method, "object"}
+	if c.bucket == "" {
+		words[1] = "/"
+	} else if c.key == "" {
+		words[1] = "bucket"
+	}
+	for name := range c.query {
+		switch {
+		case slices.Contains(parameters, name), name == "versionId" && c.query.Get(name) == "null":
+		case strings.HasPrefix(strings.ToLower(name), "x-"), strings.HasPrefix(name, "response-"):
+		default:
+			words = append(words, name)
+		}
+	}
+	slices.Sort(words[2:])
+	return strings.Join(words, " ")
+}
+
+func (c *call) authenticate() (err error) {
+	if c.query.Has("AWSAccessKeyId") || strings.HasPrefix(c.r.Header.Get("Authorization"), "AWS ") {
+		// Clients look for these words, and change to version 4.
+		return refuse(gofakes3.ErrInvalidRequest, "The authorization mechanism you have provided is not supported. Please use AWS4-HMAC-SHA256.")
+	}
+	var key users.Key
+	code := signature.V4SignVerifyWithLookup(c.r, func(id string) (string, bool) {
+		key, err = c.users.S3Key(id)
+		return key.Secret, key.Secret != ""
+	})
+	if err != nil {
+		return err
+	}
+	if code != signature.ErrNone {
+		e := signature.GetAPIError(code)
+		return &failure{e.HTTPStatusCode, gofakes3.ErrorCode(e.Code), e.Description}
+	}
+	c.login = key
+	// Presigned URLs carry headers in the query. A checksum there may be that of an empty body.
+	for name, values := range c.query {
+		name = http.CanonicalHeaderKey(name)
+		if strings.HasPrefix(name, "X-Amz-") && !strings.HasPrefix(name, checksumPrefix) {
+			c.r.Header[name] = values
+		}
+	}
+	return nil
+}
+
+// checkFeatures refuses headers that would mislead the client if they were ignored.
+func (c *call) checkFeatures() error {
+	for name, values := range c.r.Header {
+		for _, feature := range []string{"Server-Side-Encryption", "Object-Lock-", "Bucket-Object-Lock-", "Write-Offset-", "If-Match-"} {
+			if strings.HasPrefix(name, "X-Amz-"+feature) && !strings.EqualFold(values[0], "false") {
+				return refuse(gofakes3.ErrNotImplemented, "%s is not supported.", name)
+			}
+		}
+	}
+	return nil
+}
+
+// decode reads the request's verified XML.
+func (c *call) decode(v any) error {
+	body, err := c.payload()
+	if err != nil {
+		return err
+	}
+	var text bytes.Buffer
+	if _, err := c.Receive(io.MultiWriter(&text, body), http.MaxBytesReader(nil, io.NopCloser(body), maxXML), body.size); err != nil {
+		return err
+	}
+	if err := body.verify(); err != nil {
+		return err
+	}
+	if err := xml.Unmarshal(text.Bytes(), v); err != nil {
+		return refuse(gofakes3.ErrMalformedXML, "%v", err)
+	}
+	return nil
+}
+
+func (c *call) start(status int) {
+	if !c.started {
+		c.started = true
+		c.w.Header().Set("Content-Type", "application/xml")
+		c.w.WriteHeader(status)
+		io.WriteString(c.w, xml.Header)
+	}
+}
+
+func (c *call) send(status int, element string, v any) {
+	c.Pause()
+	c.start(status)
+	xml.NewEncoder(c.w).EncodeElement(v, xml.StartElement{Name: xml.Name{Local: element}}) // fails if the client is gone
+}
+
+func (c *call) reply(element string, v any) error {
+	c.send(http.StatusOK, element, v)
+	return nil
+}
+
+func (c *call) done(status int) error {
+	c.w.Header().Set("Content-Length", "0")
+	c.w.WriteHeader(status)
+	return nil
+}

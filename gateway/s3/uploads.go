@@ -1,0 +1,108 @@
+package s3
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/rclone/gofakes3"
+
+	"github.com/honeyant/honeyant/gateway/served"
+)
+
+// liveUploads returns the IDs of the bucket's uploads, oldest first, and removes expired ones.
+func (c *call) liveUploads() ([]string, error) {
+	ids, err := served.Names(c.root, served.Uploads)
+	oldest := time.Now().Add(-uploadLife)
+	young := fmt.Sprintf("%016x", oldest.UnixNano())
+	return slices.DeleteFunc(ids, func(id string) bool {
+		if id > young {
+			return false
+		}
+		info, err := c.root.Lstat(uploadDir(id))
+		return err == nil && info.ModTime().Before(oldest) && c.removeUpload(uploadDir(id)) == nil
+	}), unlessGone(err)
+}
+
+func (c *call) listUploads() error {
+	limit, err := c.number("max-uploads", maxPage, maxPage)
+	if err != nil {
+		return err
+	}
+	ids, err := c.liveUploads()
+	if err != nil {
+		return err
+	}
+	result := gofakes3.ListMultipartUploadsResult{
+		Bucket: c.bucket, Prefix: c.query.Get("prefix"), Delimiter: c.query.Get("delimiter"), MaxUploads: int64(limit),
+		KeyMarker: c.query.Get("key-marker"), UploadIDMarker: gofakes3.UploadID(c.query.Get("upload-id-marker")),
+	}
+	type item = gofakes3.ListMultipartUploadItem
+	order := func(a, b item) int { return cmp.Or(cmp.Compare(a.Key, b.Key), cmp.Compare(a.UploadID, b.UploadID)) }
+	marker := item{Key: result.KeyMarker, UploadID: cmp.Or(result.UploadIDMarker, beyond)}
+	var all []item
+	for _, id := range ids {
+		m, err := c.readManifest(id)
+		if err == errNoUpload {
+			continue
+		}
+		if err := cmp.Or(err, c.Step()); err != nil {
+			return err
+		}
+		u := item{Key: m.Key, UploadID: gofakes3.UploadID(id), Initiated: gofakes3.NewContentTime(m.Began)}
+		if common := commonPrefix(m.Key, result.Prefix, result.Delimiter); common != "" {
+			u = item{Key: common}
+		}
+		if strings.HasPrefix(u.Key, result.Prefix) && order(u, marker) > 0 {
+			all = append(all, u)
+		}
+	}
+	slices.SortFunc(all, order)
+	all = slices.Compact(all)
+	result.IsTruncated = len(all) > limit
+	for _, u := range all[:min(limit, len(all))] {
+		result.NextKeyMarker, result.NextUploadIDMarker = u.Key, u.UploadID
+		if u.UploadID == "" {
+			result.CommonPrefixes = append(result.CommonPrefixes, gofakes3.CommonPrefix{Prefix: u.Key})
+		} else {
+			result.Uploads = append(result.Uploads, u)
+		}
+	}
+	return c.reply("ListMultipartUploadsResult", result)
+}
+
+func (c *call) listParts() error {
+	dir, _, err := c.upload()
+	limit, limitErr := c.number("max-parts", maxPage, maxPage)
+	marker, markerErr := c.number("part-number-marker", 0, maxParts)
+	if err := cmp.Or(err, limitErr, markerErr); err != nil {
+		return err
+	}
+	names, err := served.Names(c.root, dir)
+	if err != nil {
+		return err
+	}
+	result := gofakes3.ListMultipartUploadPartsResult{
+		Bucket: c.bucket, Key: c.key, UploadID: gofakes3.UploadID(c.query.Get("uploadId")), PartNumberMarker: marker, MaxParts: int64(limit),
+	}
+	for _, name := range names {
+		number, err := strconv.Atoi(name)
+		if err != nil || number <= marker {
+			continue
+		}
+		if result.IsTruncated = len(result.Parts) == limit; result.IsTruncated {
+			break
+		}
+		o, err := openObject(c.root, partName(dir, number))
+		if err != nil {
+			return err
+		}
+		o.Close()
+		result.NextPartNumberMarker = number
+		result.Parts = append(result.Parts, gofakes3.ListMultipartUploadPartItem{PartNumber: number, LastModified: modified(o.info), ETag: o.ETag, Size: o.Size})
+	}
+	return c.reply("ListPartsResult", result)
+}

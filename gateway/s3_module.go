@@ -1,0 +1,75 @@
+package gateway
+
+import (
+	"fmt"
+	"log/slog"
+	"net/http"
+	"path/filepath"
+
+	"github.com/caddyserver/caddy/v2"
+	"github.com/caddyserver/caddy/v2/caddyconfig/httpcaddyfile"
+	"github.com/caddyserver/caddy/v2/modules/caddyhttp"
+
+	"github.com/honeyant/honeyant/gateway/s3"
+	"github.com/honeyant/honeyant/gateway/users"
+)
+
+// s3Module serves the directories in Root as buckets.
+type s3Module struct {
+	Root         string `json:"root"`
+	Users        string `json:"users,omitempty"`         // users.DefaultFile
+	PassUnsigned bool   `json:"pass_unsigned,omitempty"` // leave requests without a signature to the next handler
+
+	shared *shared
+	server *s3.Server
+	log    *slog.Logger
+}
+
+// CaddyModule is Caddy's.
+func (m *s3Module) CaddyModule() caddy.ModuleInfo {
+	return caddy.ModuleInfo{ID: "http.handlers." + s3Name, New: func() caddy.Module { return &s3Module{shared: m.shared} }}
+}
+
+// Provision makes the server.
+func (m *s3Module) Provision(ctx caddy.Context) error {
+	if !filepath.IsAbs(m.Root) {
+		return fmt.Errorf("s3 %q: write the whole path of a directory", m.Root)
+	}
+	m.log = ctx.Slogger()
+	m.server = s3.New(m.shared.checkedDir(ctx, m.Root).Files(), users.Open(usersFile(m.Users)))
+	return nil
+}
+
+// ServeHTTP answers a request of S3.
+func (m *s3Module) ServeHTTP(w http.ResponseWriter, r *http.Request, next caddyhttp.Handler) error {
+	if m.PassUnsigned && !s3.Signed(r) {
+		return next.ServeHTTP(w, r)
+	}
+	user, err := m.server.Serve(w, r)
+	setUser(r, user)
+	if err != nil && r.Context().Err() == nil {
+		m.log.Error("S3 request failed", "method", r.Method, "path", r.URL.Path, "user", user, "error", err.Error())
+	}
+	return nil
+}
+
+// parseS3 reads `s3 DIRECTORY { users FILE; pass_unsigned }`.
+func parseS3(h httpcaddyfile.Helper) ([]httpcaddyfile.ConfigValue, error) {
+	h.Next()
+	m := &s3Module{}
+	if !h.AllArgs(&m.Root) {
+		return nil, h.Err("write: s3 /srv/colony")
+	}
+	for h.NextBlock(0) {
+		switch name := h.Val(); {
+		case name == "users" && h.AllArgs(&m.Users):
+		case name == "pass_unsigned" && h.AllArgs():
+			m.PassUnsigned = true
+		default:
+			return nil, h.Errf("cannot use %q: s3 takes `users FILE` and `pass_unsigned`", name)
+		}
+	}
+	return h.NewRoute(nil, m), nil
+}
+
+var _ caddy.Provisioner = (*s3Module)(nil)

@@ -1,0 +1,135 @@
+// Package served has what WebDAV, S3, SFTP and the drive's page share: a directory that is served
+// only while its colony is mounted, files that appear whole, and names that clients never see.
+package served
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"sync/atomic"
+	"syscall"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/honeyant/honeyant/internal/mountinfo"
+)
+
+const (
+	// MaxRequests may work in a directory at a time. Each costs a thread if the file system hangs.
+	MaxRequests = 1000
+
+	enterDeadline = 10 * time.Second // to find a place and open the directory
+	colonyType    = "fuse.honeyant"  // in mountinfo
+)
+
+// Dir is a directory that is served. Made by New; safe for concurrent use.
+type Dir struct {
+	path   string
+	below  atomic.Pointer[device] // what the directory was on when it was last served
+	places chan struct{}
+}
+
+type device struct {
+	number uint64 // st_dev
+	colony bool
+}
+
+// New returns the directory at path. Nothing is opened yet.
+func New(path string) *Dir { return &Dir{path: path, places: make(chan struct{}, MaxRequests)} }
+
+// Open opens the directory without a deadline. Keep it for one request only: an open descriptor
+// prevents an unmount.
+func (d *Dir) Open() (*os.Root, error) {
+	root, err := os.OpenRoot(d.path)
+	if err != nil {
+		return nil, err
+	}
+	info, err := root.Stat(".")
+	if err == nil {
+		err = d.checkMounted(uint64(info.Sys().(*syscall.Stat_t).Dev))
+	}
+	if err != nil {
+		root.Close()
+		return nil, err
+	}
+	return root, nil
+}
+
+// checkMounted fails if a colony was mounted and is gone: files would land below its mount point.
+func (d *Dir) checkMounted(dev uint64) error {
+	was := d.below.Load()
+	if was != nil && was.number == dev {
+		return nil
+	}
+	mounts, err := mountinfo.Read()
+	if err != nil {
+		return err
+	}
+	now := &device{number: dev}
+	for _, m := range mounts {
+		if m.Major == unix.Major(dev) && m.Minor == unix.Minor(dev) && m.Type == colonyType {
+			now.colony = true
+		}
+	}
+	if was != nil && was.colony && !now.colony {
+		return fmt.Errorf("the colony is not mounted at %s any more; mount it with: honeyant mount %s", d.path, d.path)
+	}
+	d.below.Store(now)
+	return nil
+}
+
+// Look reports whether a colony is mounted at the directory. The error says why it cannot be
+// written now.
+func (d *Dir) Look(ctx context.Context) (colony bool, err error) {
+	root, err := d.Enter(ctx)
+	if err != nil {
+		return false, err
+	}
+	defer d.Leave(root)
+	if err := unix.Access(d.path, unix.W_OK); err != nil {
+		return false, fmt.Errorf("this process cannot write to %s: %w", d.path, err)
+	}
+	return d.below.Load().colony, nil
+}
+
+// Enter opens the directory for one request, until Leave. An error means "try again later".
+func (d *Dir) Enter(ctx context.Context) (*os.Root, error) {
+	ctx, cancel := context.WithTimeout(ctx, enterDeadline)
+	defer cancel()
+	select {
+	case d.places <- struct{}{}:
+	case <-ctx.Done():
+		return nil, fmt.Errorf("%d requests for %s wait already", MaxRequests, d.path)
+	}
+	type answer struct {
+		root *os.Root
+		err  error
+	}
+	opened := make(chan answer, 1)
+	go func() {
+		root, err := d.Open()
+		opened <- answer{root, err}
+	}()
+	select {
+	case a := <-opened:
+		if a.err != nil {
+			d.Leave(nil)
+		}
+		return a.root, a.err
+	case <-ctx.Done():
+		go func() { d.Leave((<-opened).root) }() // a system call that hangs keeps its place
+		return nil, fmt.Errorf("%s does not answer: %w", d.path, context.Cause(ctx))
+	}
+}
+
+// Leave ends what Enter began.
+func (d *Dir) Leave(root *os.Root) {
+	if root != nil {
+		root.Close()
+	}
+	<-d.places
+}
+
+// Requests returns how many have entered and not left.
+func (d *Dir) Requests() int { return len(d.places) }

@@ -1,0 +1,136 @@
+package sftp
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"slices"
+	"syscall"
+
+	"github.com/pkg/sftp"
+
+	"github.com/honeyant/honeyant/gateway/served"
+)
+
+// file is an open file or directory.
+type file struct {
+	f       *os.File
+	s       *session
+	handle  string
+	parent  *os.File // of a new file, until its name is synced
+	appends bool
+	dirty   bool
+	failed  error // of a sync; the system tells it only once
+}
+
+func (s *session) Fileread(r *sftp.Request) (io.ReaderAt, error)  { return s.OpenFile(r) }
+func (s *session) Filewrite(r *sftp.Request) (io.WriterAt, error) { return s.OpenFile(r) }
+
+func (s *session) OpenFile(r *sftp.Request) (sftp.WriterAtReaderAt, error) {
+	p, flags := r.Pflags(), os.O_RDONLY
+	for flag, set := range map[int]bool{
+		os.O_RDWR: p.Write && p.Read, os.O_WRONLY: p.Write && !p.Read, os.O_APPEND: p.Append,
+		os.O_CREATE: p.Creat, os.O_TRUNC: p.Trunc, os.O_EXCL: p.Excl,
+	} {
+		if set {
+			flags |= flag
+		}
+	}
+	return s.open(r.Filepath, flags)
+}
+
+// open opens a file for a new handle.
+func (s *session) open(name string, flags int) (*file, error) {
+	if s.handles.Load() >= maxHandles {
+		return nil, fmt.Errorf("a session may have %d open files", maxHandles)
+	}
+	f := &file{s: s, appends: flags&os.O_APPEND != 0, dirty: flags&(os.O_CREATE|os.O_TRUNC) != 0}
+	err := s.at(name, func(root *os.Root, name string) (err error) {
+		var isNew bool
+		if f.f, isNew, err = openPlain(root, name, flags, s.mode(0o666)); err != nil || !isNew {
+			return err
+		}
+		if err = served.Adopt(root, name); err == nil {
+			f.parent, err = served.OpenDir(root, served.Parent(name))
+		}
+		if err != nil {
+			f.f.Close()
+		}
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	s.opened = f
+	s.handles.Add(1)
+	return f, nil
+}
+
+// openPlain opens only files and directories: a pipe would hang, a device lead outside. It refuses
+// to change a setuid or setgid program, which would keep that bit if root writes to it.
+func openPlain(root *os.Root, name string, flags int, mode fs.FileMode) (f *os.File, isNew bool, err error) {
+	info, err := root.Stat(name)
+	isNew = errors.Is(err, fs.ErrNotExist)
+	if err != nil && !isNew {
+		return nil, false, err
+	}
+	if err == nil && !info.IsDir() && (!info.Mode().IsRegular() || flags != os.O_RDONLY && info.Mode()&(fs.ModeSetuid|fs.ModeSetgid) != 0) {
+		return nil, false, syscall.EPERM
+	}
+	f, err = root.OpenFile(name, flags|syscall.O_NONBLOCK, mode)
+	return f, isNew, err
+}
+
+func (f *file) ReadAt(p []byte, at int64) (int, error) {
+	if f.s.kind() != typeRead { // the library goes by the handle, whatever the request is
+		return 0, syscall.EBADF
+	}
+	n, err := f.f.ReadAt(p, at)
+	return n, plain(err)
+}
+
+func (f *file) WriteAt(p []byte, at int64) (n int, err error) {
+	if f.s.kind() != typeWrite {
+		return 0, syscall.EBADF
+	}
+	f.dirty = true
+	if f.appends {
+		n, err = f.f.Write(p)
+	} else {
+		n, err = f.f.WriteAt(p, at)
+	}
+	return n, plain(err)
+}
+
+// ListAt returns the next entries; the library asks for them in order.
+func (f *file) ListAt(list []fs.FileInfo, _ int64) (int, error) {
+	for {
+		some, err := f.f.Readdir(len(list))
+		some = slices.DeleteFunc(some, func(i fs.FileInfo) bool { return served.Own(i.Name()) })
+		if len(some) > 0 || err != nil {
+			return copy(list, some), plain(err)
+		}
+	}
+}
+
+func (f *file) sync() error {
+	err := f.f.Sync()
+	if f.parent != nil {
+		err = cmp.Or(err, f.parent.Sync(), f.parent.Close())
+	}
+	f.parent, f.dirty, f.failed = nil, false, cmp.Or(f.failed, plain(err))
+	return f.failed
+}
+
+// Close syncs what was written: few clients ask for that, and all take a close for success.
+func (f *file) Close() error {
+	if f.dirty || f.parent != nil {
+		f.sync()
+	}
+	delete(f.s.files, f.handle)
+	f.s.handles.Add(-1)
+	return cmp.Or(f.failed, plain(f.f.Close()))
+}

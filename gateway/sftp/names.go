@@ -1,0 +1,184 @@
+package sftp
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io"
+	"io/fs"
+	"os"
+	"path"
+	"slices"
+	"strings"
+	"syscall"
+
+	"github.com/pkg/sftp"
+	"golang.org/x/sys/unix"
+
+	"github.com/honeyant/honeyant/gateway/served"
+)
+
+// at calls do with the served directory and a client's path in it.
+func (s *session) at(name string, do func(root *os.Root, name string) error) error {
+	if served.Own(name) {
+		return syscall.ENOENT
+	}
+	root, err := s.dir.Enter(context.Background())
+	if err != nil {
+		s.log.Error("SFTP cannot reach its directory", "error", err.Error())
+		return errors.New("the files cannot be reached; try again later")
+	}
+	defer s.dir.Leave(root)
+	return plain(do(root, served.Local(name)))
+}
+
+// plain returns an error without the machine's paths.
+func plain(err error) error {
+	if served.Missing(err) {
+		return syscall.ENOENT
+	}
+	if no, ok := errors.AsType[syscall.Errno](err); ok {
+		return no
+	}
+	return err
+}
+
+// one is the answer to a stat.
+type one struct{ fs.FileInfo }
+
+func (o one) ListAt(list []fs.FileInfo, _ int64) (int, error) {
+	list[0] = o.FileInfo
+	return 1, io.EOF
+}
+
+func (s *session) Filelist(r *sftp.Request) (sftp.ListerAt, error) {
+	switch {
+	case r.Method == "List":
+		return s.open(r.Filepath, syscall.O_DIRECTORY)
+	case s.kind() == typeFstat:
+		info, err := s.file().f.Stat()
+		return one{info}, plain(err)
+	}
+	return ask(s, r.Filepath, func(root *os.Root, name string) (one, error) {
+		info, err := root.Stat(name)
+		return one{info}, err
+	})
+}
+
+func (s *session) Lstat(r *sftp.Request) (sftp.ListerAt, error) {
+	info, err := ask(s, r.Filepath, (*os.Root).Lstat)
+	return one{info}, err
+}
+
+func (s *session) Readlink(name string) (string, error) { return ask(s, name, (*os.Root).Readlink) }
+
+// ask is at for calls with a result.
+func ask[T any](s *session, name string, do func(*os.Root, string) (T, error)) (result T, err error) {
+	err = s.at(name, func(root *os.Root, name string) (err error) {
+		result, err = do(root, name)
+		return err
+	})
+	return result, err
+}
+
+func (s *session) StatVFS(*sftp.Request) (*sftp.StatVFS, error) {
+	dir, err := ask(s, "/", served.OpenDir)
+	if err != nil {
+		return nil, err
+	}
+	defer dir.Close()
+	var v unix.Statfs_t
+	err = served.Call("statfs", "/", func() error { return unix.Fstatfs(int(dir.Fd()), &v) })
+	return &sftp.StatVFS{
+		Bsize: uint64(v.Bsize), Frsize: uint64(v.Frsize), Blocks: v.Blocks, Bfree: v.Bfree, Bavail: v.Bavail,
+		Files: v.Files, Ffree: v.Ffree, Favail: v.Ffree, Namemax: uint64(v.Namelen),
+	}, plain(err)
+}
+
+func (s *session) PosixRename(r *sftp.Request) error { return s.Filecmd(r) }
+
+func (s *session) Filecmd(r *sftp.Request) error {
+	switch {
+	case s.kind() == typeFsetstat:
+		s.file().dirty = true
+		return plain(setAttributes(s.file().f, r))
+	case served.Own(r.Target):
+		return syscall.EPERM
+	}
+	return s.at(r.Filepath, func(root *os.Root, name string) error {
+		switch r.Method {
+		case "Setstat":
+			return setAttributesAt(root, name, r)
+		case "Rmdir":
+			return served.Rmdir(root, name)
+		case "Remove":
+			return root.Remove(name)
+		}
+		made, err := s.makeName(root, name, r)
+		if err != nil {
+			return err
+		}
+		return served.SyncDir(root, served.Parent(made)) // uploads end with a rename
+	})
+}
+
+// makeName runs a request that makes a name, and returns that.
+func (s *session) makeName(root *os.Root, name string, r *sftp.Request) (made string, err error) {
+	made = served.Local(r.Target)
+	switch r.Method {
+	case "Rename":
+		return made, served.RenameNew(root, name, made)
+	case "PosixRename":
+		return made, root.Rename(name, made)
+	case "Link":
+		return made, root.Link(name, made)
+	case "Mkdir":
+		made, err = name, root.Mkdir(name, s.mode(0o777))
+	case "Symlink":
+		// Web servers and programs on mounts follow links anywhere. One with ".." that stays inside
+		// now may lead out after a rename.
+		if path.IsAbs(r.Filepath) || slices.Contains(strings.Split(r.Filepath, "/"), "..") {
+			return "", syscall.EPERM
+		}
+		err = root.Symlink(r.Filepath, made)
+	default:
+		err = sftp.ErrSSHFxOpUnsupported
+	}
+	if err != nil {
+		return "", err
+	}
+	return made, served.Adopt(root, made)
+}
+
+func setAttributesAt(root *os.Root, name string, r *sftp.Request) error {
+	flags := os.O_RDONLY
+	if r.AttrFlags().Size {
+		flags = os.O_WRONLY
+	}
+	f, _, err := openPlain(root, name, flags, 0)
+	if err != nil {
+		return err
+	}
+	return cmp.Or(setAttributes(f, r), f.Close())
+}
+
+// setAttributes ignores owners, since users have none here, and never changes the special bits.
+func setAttributes(f *os.File, r *sftp.Request) error {
+	a, has := r.Attributes(), r.AttrFlags()
+	if a == nil {
+		return sftp.ErrSSHFxBadMessage
+	}
+	info, err := f.Stat()
+	if err == nil && has.Size {
+		err = f.Truncate(int64(a.Size))
+	}
+	if err == nil && has.Permissions {
+		err = f.Chmod(info.Mode()&^fs.ModePerm | a.FileMode().Perm())
+	}
+	if err == nil && has.Acmodtime {
+		err = served.Call("utimes", f.Name(), func() error {
+			return unix.Futimes(int(f.Fd()), []unix.Timeval{{Sec: int64(a.Atime)}, {Sec: int64(a.Mtime)}})
+		})
+	}
+	return err
+}

@@ -1,0 +1,135 @@
+package gateway
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"net"
+	"path/filepath"
+
+	"github.com/caddyserver/caddy/v2"
+	"github.com/caddyserver/caddy/v2/caddyconfig"
+	"github.com/caddyserver/caddy/v2/caddyconfig/caddyfile"
+	"github.com/caddyserver/caddy/v2/caddyconfig/httpcaddyfile"
+	"github.com/caddyserver/certmagic"
+	"golang.org/x/crypto/ssh"
+
+	"github.com/honeyant/honeyant/gateway/ledger"
+	"github.com/honeyant/honeyant/gateway/sftp"
+	"github.com/honeyant/honeyant/gateway/users"
+)
+
+// SFTPApp is the name of the SFTP server among Caddy's apps.
+const SFTPApp = "honeyant_sftp"
+
+// hostKeyName is where the host key is in Caddy's storage, beside the certificates.
+const hostKeyName = "sftp/host_key"
+
+// sftpConfig identifies a server: its sessions outlive a reload that leaves this as it is.
+type sftpConfig struct {
+	Listen string `json:"listen"`
+	Root   string `json:"root"`
+	Users  string `json:"users,omitempty"` // users.DefaultFile
+}
+
+// sftpModule serves a directory over SFTP.
+type sftpModule struct {
+	sftpConfig
+
+	shared   *shared
+	ctx      caddy.Context
+	address  caddy.NetworkAddress
+	listener net.Listener
+}
+
+// CaddyModule is Caddy's.
+func (m *sftpModule) CaddyModule() caddy.ModuleInfo {
+	return caddy.ModuleInfo{ID: SFTPApp, New: func() caddy.Module { return &sftpModule{shared: m.shared} }}
+}
+
+// Provision checks the configuration.
+func (m *sftpModule) Provision(ctx caddy.Context) (err error) {
+	m.ctx = ctx
+	m.address, err = caddy.ParseNetworkAddress(m.Listen)
+	if err != nil || m.address.StartPort == 0 || m.address.PortRangeSize() != 1 {
+		return errors.New("sftp: listen on one port, such as :2022 or 10.0.0.1:2022")
+	}
+	if !filepath.IsAbs(m.Root) {
+		return fmt.Errorf("sftp %q: write the whole path of a directory", m.Root)
+	}
+	return nil
+}
+
+// Start listens.
+func (m *sftpModule) Start() error {
+	socket, err := m.address.Listen(m.ctx, 0, net.ListenConfig{})
+	if err != nil {
+		return err
+	}
+	var ok bool
+	if m.listener, ok = socket.(net.Listener); !ok {
+		return errors.Join(errors.New("SFTP needs a TCP address"), socket.(io.Closer).Close())
+	}
+	server, err := keep(m.shared, m.sftpConfig, func() (*sftp.Server, error) {
+		key, err := hostKey(m.ctx, m.ctx.Storage())
+		if err != nil {
+			return nil, fmt.Errorf("%s in %v: %w", hostKeyName, m.ctx.Storage(), err)
+		}
+		log := m.ctx.Slogger()
+		log.Info("SFTP serves", "address", m.listener.Addr().String(), "root", m.Root, "host_key", ssh.FingerprintSHA256(key.PublicKey()))
+		return sftp.New(m.shared.checkedDir(m.ctx, m.Root).Files(), users.Open(usersFile(m.Users)), key, log), nil
+	})
+	if err != nil {
+		return errors.Join(err, m.listener.Close())
+	}
+	go server.Serve(m.listener)
+	return nil
+}
+
+// Stop ends the sessions too, unless the next configuration has the same server.
+func (m *sftpModule) Stop() error {
+	_, err := m.shared.servers.Delete(m.sftpConfig)
+	return errors.Join(err, m.listener.Close())
+}
+
+// hostKey loads the key or makes it. Gateways that share their storage share the key.
+func hostKey(ctx context.Context, storage certmagic.Storage) (ssh.Signer, error) {
+	ctx, cancel := context.WithTimeout(ctx, ledger.Defaults().FileRead)
+	defer cancel()
+	if err := storage.Lock(ctx, hostKeyName); err != nil {
+		return nil, err
+	}
+	defer storage.Unlock(ctx, hostKeyName)
+	text, err := storage.Load(ctx, hostKeyName)
+	if errors.Is(err, fs.ErrNotExist) {
+		if text, err = sftp.NewHostKey(); err == nil {
+			err = storage.Store(ctx, hostKeyName, text)
+		}
+	}
+	if err != nil {
+		return nil, err
+	}
+	return ssh.ParsePrivateKey(text)
+}
+
+// parseSFTP reads the global option `sftp DIRECTORY { listen ADDRESS; users FILE }`.
+func parseSFTP(d *caddyfile.Dispenser, earlier any) (any, error) {
+	d.Next()
+	c := sftpConfig{Listen: ":2022"}
+	if earlier != nil || !d.AllArgs(&c.Root) {
+		return nil, d.Err("write once: sftp /srv/colony")
+	}
+	for d.NextBlock(0) {
+		switch name := d.Val(); {
+		case name == "users" && d.AllArgs(&c.Users):
+		case name == "listen" && d.AllArgs(&c.Listen):
+		default:
+			return nil, d.Errf("cannot use %q: sftp takes `listen ADDRESS` and `users FILE`", name)
+		}
+	}
+	return httpcaddyfile.App{Name: SFTPApp, Value: caddyconfig.JSON(c, nil)}, nil
+}
+
+var _ caddy.App = (*sftpModule)(nil)

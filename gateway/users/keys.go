@@ -1,0 +1,112 @@
+package users
+
+import (
+	"bytes"
+	"crypto/rand"
+	"errors"
+	"slices"
+	"strings"
+
+	"golang.org/x/crypto/ssh"
+)
+
+// The kinds of keys. Their lines are "NAME s3:ID:SECRET" and "NAME ssh:PUBLIC KEY". No user's name
+// has a space, so htpasswd and older gateways leave these lines alone.
+const (
+	S3  = "s3"
+	SSH = "ssh"
+)
+
+// Key lets a user in without a password.
+type Key struct {
+	User   string `json:"user"`
+	Kind   string `json:"kind"`
+	ID     string `json:"id"`               // the access key, or the fingerprint
+	Secret string `json:"secret,omitempty"` // S3's signatures cannot be checked with a hash of it
+}
+
+func parseKey(name, value string) (Key, bool) {
+	user, kind, _ := strings.Cut(name, " ")
+	switch kind {
+	case S3:
+		id, secret, _ := strings.Cut(value, ":")
+		return Key{user, kind, id, secret}, id != "" && secret != ""
+	case SSH:
+		public, _, options, _, err := ssh.ParseAuthorizedKey([]byte(value))
+		if err == nil && len(options) == 0 {
+			return Key{User: user, Kind: kind, ID: ssh.FingerprintSHA256(public)}, true
+		}
+	}
+	return Key{}, false
+}
+
+// AddS3Key makes a key for name in the file at path.
+func AddS3Key(path, name string) (Key, error) {
+	return addKey(path, name, S3, "HA"+rand.Text()[:18]+":"+strings.ToLower(rand.Text() + rand.Text())[:40])
+}
+
+// AddSSHKey lets name log in with a public key, given as in id_ed25519.pub.
+func AddSSHKey(path, name string, text []byte) (Key, error) {
+	public, _, options, rest, err := ssh.ParseAuthorizedKey(text)
+	_, certificate := public.(*ssh.Certificate)
+	if err != nil || certificate || len(options) > 0 || len(bytes.TrimSpace(rest)) > 0 {
+		return Key{}, errors.New("give one public key without options, such as the file ~/.ssh/id_ed25519.pub")
+	}
+	return addKey(path, name, SSH, strings.TrimSpace(string(ssh.MarshalAuthorizedKey(public))))
+}
+
+func addKey(path, name, kind, value string) (Key, error) {
+	if err := Valid(name); err != nil {
+		return Key{}, err
+	}
+	key, _ := parseKey(name+" "+kind, value)
+	return key, change(path, func(all []line) []line {
+		all = slices.DeleteFunc(all, func(l line) bool { return l.key == key })
+		return append(all, line{text: name + " " + kind + ":" + value})
+	})
+}
+
+// RemoveKey removes a key of name, and reports whether it was there.
+func RemoveKey(path, name, id string) (was bool, err error) {
+	err = change(path, func(all []line) []line {
+		rest := slices.DeleteFunc(all, func(l line) bool { return id != "" && l.key.User == name && l.key.ID == id })
+		was = len(rest) < len(all)
+		return rest
+	})
+	return was, err
+}
+
+// Keys lists the keys in the file at path, without their secrets.
+func Keys(path string) ([]Key, error) {
+	all, err := read(path)
+	keys := []Key{}
+	for _, l := range all {
+		if l.key.ID != "" {
+			l.key.Secret = ""
+			keys = append(keys, l.key)
+		}
+	}
+	return keys, err
+}
+
+// S3Key returns the key with an ID, or the zero Key.
+func (f *File) S3Key(id string) (Key, error) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if err := f.refresh(); err != nil {
+		return Key{}, err
+	}
+	for _, key := range f.keys[id] {
+		if key.Kind == S3 {
+			return key, nil
+		}
+	}
+	return Key{}, nil
+}
+
+// HasSSHKey reports whether name may log in with the key that has this fingerprint.
+func (f *File) HasSSHKey(name, fingerprint string) bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.refresh() == nil && slices.Contains(f.keys[fingerprint], Key{User: name, Kind: SSH, ID: fingerprint})
+}
