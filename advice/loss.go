@@ -66,6 +66,9 @@ func (c *Colony) risk(h Hazards) (Risk, []string) {
 	hit := c.hitShare(len(stores), t+1)
 	r.DataYear = lossWithin(chain{n: len(stores), tolerates: t, die: rate, heal: 1 / r.HealHours, hit: hit}, hoursOfYear)
 	say("%s, each lost with %.2g %% a year, %d at once survivable: %s of losing something within a year", count(len(stores), "store"), 100*h.LossPerYear, t, Probability(r.DataYear))
+	if odds := float64(len(stores)) / setsOf(len(stores), t+1); odds < 1 && c.Way == WaySpread {
+		say("new copies go to about %d fixed sets of stores: %d that die together lose something with odds of %s. Healing and rebalancing add sets, so the figure above assumes all of them", len(stores), t+1, Probability(odds))
+	}
 	r.EitherYear = 1 - (1-r.DataYear)*(1-r.NamesYear)
 	if len(c.Machines) == 1 { // one event takes both
 		r.EitherYear = max(r.DataYear, r.NamesYear)
@@ -107,14 +110,20 @@ func (c *Colony) healRate(stores []int) float64 {
 // chunk: with many chunks and few machines it is 1.
 func (c *Colony) hitShare(stores, lost int) float64 {
 	chunks := c.StoredGB * 1000 / chunkMB
-	ways := 1.0
-	for i := range lost {
-		ways *= float64(stores-i) / float64(i+1)
-	}
+	ways := setsOf(stores, lost)
 	if ways <= 1 {
 		return 1
 	}
 	return -math.Expm1(chunks * math.Log1p(-1/ways))
+}
+
+// setsOf is the number of ways to choose k of n.
+func setsOf(n, k int) float64 {
+	ways := 1.0
+	for i := range k {
+		ways *= float64(n-i) / float64(i+1)
+	}
+	return ways
 }
 
 // chain is a birth-death process: k of n stores are lost; k grows at rate (n-k)·die and falls

@@ -93,52 +93,39 @@ func candidates(m *honeyant.Map, p honeyant.Policy, o *Options) ([]candidate, zo
 	return all, in
 }
 
-// draw picks n of all, each with a probability of n times its share of the weight, those
-// that would pass 1 for certain [L3]. It reorders all.
-func draw(all []candidate, n int, random func() uint64) []candidate {
-	if n <= 0 {
-		return nil
-	}
+// draw picks n of all, each with a probability of n times its share of the weight, those that would
+// pass 1 for certain [L3].
+//
+// It samples systematically: n marks at equal distances on the line of all weights, the first at
+// the fraction start of that distance. The order on the line is fixed, so there are at most
+// len(all) different results [L7].
+func draw(all []candidate, n int, start float64) (chosen []candidate) {
 	if n >= len(all) {
-		shuffle(all, random)
 		return all
 	}
-	shuffle(all, random)
-	slices.SortStableFunc(all, func(a, b candidate) int { // the certain ones come first
-		switch {
-		case a.weight > b.weight:
-			return -1
-		case a.weight < b.weight:
-			return 1
-		}
-		return 0
-	})
 	total := 0.0
 	for _, c := range all {
 		total += c.weight
 	}
-	var chosen []candidate
-	for n > 0 && all[0].weight*float64(n) >= total {
-		chosen = append(chosen, all[0])
-		total -= all[0].weight
-		all, n = all[1:], n-1
+	for ; n > 0; n-- {
+		i := slices.IndexFunc(all, func(c candidate) bool { return c.weight*float64(n) >= total })
+		if i < 0 {
+			break // no weight is as long as the distance, so none is hit twice
+		}
+		chosen = append(chosen, all[i])
+		total -= all[i].weight
+		all = slices.Delete(all, i, i+1)
 	}
-	if n > 0 {
-		// Systematic sampling: n marks at equal distances on the line of all weights in random
-		// order. No weight is longer than the distance, so none is hit twice.
-		shuffle(all, random)
-		step := total / float64(n)
-		mark, at := step*unit(random), 0.0
-		for _, c := range all {
-			at += c.weight
-			if n > 0 && mark < at {
-				chosen = append(chosen, c)
-				mark += step
-				n--
-			}
+	step := total / float64(max(n, 1))
+	mark, at := step*start, 0.0
+	for _, c := range all {
+		at += c.weight
+		if n > 0 && mark < at {
+			chosen = append(chosen, c)
+			mark += step
+			n--
 		}
 	}
-	shuffle(chosen, random)
 	return chosen
 }
 

@@ -253,3 +253,29 @@ func TestZonesComeFirst(t *testing.T) {
 		}
 	})
 }
+
+// L7: while 24 nodes fill, few of their 276 pairs come to share a chunk.
+func TestCopysetsAreFew(t *testing.T) {
+	for _, zones := range [][]string{{""}, {"a", "b"}, {"a", "b", "c"}} {
+		m := cluster(slices.Repeat([]int64{10_000}, 24)...)
+		for i := range m.Nodes {
+			m.Nodes[i].Zone = zones[i%len(zones)]
+		}
+		random := rand.New(rand.NewPCG(1, 2))
+		pairs := map[[2]honeyant.StoreID]bool{}
+		for range 20_000 {
+			ids, err := placement.Choose(m, honeyant.Policy{}, 2, placement.Options{Rand: random.Uint64})
+			if err != nil || len(ids) != 2 {
+				t.Fatal(ids, err)
+			}
+			pairs[[2]honeyant.StoreID{slices.Min(ids), slices.Max(ids)}] = true
+			for _, id := range ids {
+				m.Stores[id/10-1].Available--
+			}
+		}
+		t.Logf("zones %q: %d pairs", zones, len(pairs))
+		if len(pairs) > 276/4 {
+			t.Errorf("zones %q: %d pairs share chunks", zones, len(pairs))
+		}
+	}
+}

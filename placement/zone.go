@@ -26,8 +26,11 @@ func (z *zones) find(n honeyant.Node) int {
 
 // draw picks n of all: as evenly over the zones as they have nodes [L5], and within that by weight.
 func (z zones) draw(all []candidate, n int, random func() uint64) (chosen []candidate) {
+	start := unit(random) // the same in all zones, which pairs their nodes [L7]
 	if len(z) == 1 || n >= len(all) {
-		return draw(all, n, random)
+		chosen = draw(all, n, start)
+		shuffle(chosen, random)
+		return chosen
 	}
 	members := make([][]candidate, len(z))
 	for _, c := range all {
@@ -57,13 +60,13 @@ func (z zones) draw(all []candidate, n int, random func() uint64) (chosen []cand
 		if len(open) == 0 {
 			break
 		}
-		for _, c := range draw(open, min(n, len(open)), random) {
+		for _, c := range draw(open, min(n, len(open)), unit(random)) {
 			quota[c.zone]++
 			n--
 		}
 	}
 	for i := range z {
-		chosen = append(chosen, draw(members[i], quota[i], random)...)
+		chosen = append(chosen, draw(members[i], quota[i], start)...)
 	}
 	shuffle(chosen, random)
 	return chosen
