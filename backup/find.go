@@ -24,6 +24,7 @@ type Found struct {
 	Missing int // parts that are in none of the stores
 
 	parts map[int][]place
+	base  *Found // of a differential backup, if it is in the stores
 }
 
 type place struct {
@@ -66,10 +67,26 @@ func Find(stores []Store) []*Found {
 		}
 		found = append(found, f)
 	}
+	for _, f := range found {
+		if f.Base != 0 {
+			f.findBase(found)
+		}
+	}
 	slices.SortFunc(found, func(a, b *Found) int {
 		return cmp.Or(cmp.Compare(b.Holds.Incarnation, a.Holds.Incarnation), cmp.Compare(b.Number, a.Number))
 	})
 	return found
+}
+
+// findBase counts what is missing of the base as missing of f.
+func (f *Found) findBase(all []*Found) {
+	i := slices.IndexFunc(all, func(b *Found) bool { return b.Base == 0 && b.Number == f.Base && b.Digest == f.BaseDigest })
+	if i < 0 {
+		f.Missing++
+		return
+	}
+	f.base = all[i]
+	f.Missing += f.base.Missing
 }
 
 // manifest is the first that can be read, nil if none can.
@@ -91,7 +108,13 @@ func (f *Found) manifest() *Manifest {
 // when it was made. Kinds: Corrupt, NotExist (parts are missing), those of each.
 func (f *Found) Read(each func(key, value []byte) error) error {
 	const op = "backup.Read"
-	return f.Manifest.read(func(part int, p []byte) error {
+	var base source
+	if f.base != nil {
+		base = f.base.Read
+	} else if f.Base != 0 {
+		return honeyant.E(op, honeyant.NotExist, fmt.Sprintf("backup %d", f.Number), fmt.Errorf("it needs backup %d, which is in none of these stores", f.Base))
+	}
+	return f.Manifest.read(base, func(part int, p []byte) error {
 		var faults []error
 		for _, at := range f.parts[part] {
 			if at.info.Sum != f.Parts[part-1] {

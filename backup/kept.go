@@ -3,6 +3,7 @@ package backup
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/honeyant/honeyant"
@@ -20,6 +21,7 @@ type Kept struct {
 	Length uint64    // bytes in the stores, one copy counted
 	Holds  meta.Holdings
 	Refs   []honeyant.ChunkRef // the manifest, then the parts
+	Base   uint32              // see Manifest
 }
 
 func (k *Kept) fields(c *wire.Codec) {
@@ -33,6 +35,10 @@ func (k *Kept) fields(c *wire.Codec) {
 	}
 	wire.Uint(c, &k.Holds.Incarnation)
 	wire.Slice(c, &k.Refs, maxParts+1, wire.ChunkRef)
+}
+
+func (k *Kept) isBaseOf(other Kept) bool {
+	return other.Base != 0 && other.Base == k.Number && other.Holds.Incarnation == k.Holds.Incarnation
 }
 
 // Copies is on how many stores all of it is.
@@ -62,15 +68,23 @@ type List struct {
 }
 
 func (l *List) fields(c *wire.Codec) {
-	version := uint8(1)
+	version := versionFull
+	if slices.ContainsFunc(l.Kept, func(k Kept) bool { return k.Base != 0 }) {
+		version = versionDifferential
+	}
 	wire.Uint(c, &version)
-	if version != 1 {
+	if version != versionFull && version != versionDifferential {
 		c.Failf("list of backups version %d", version)
 		return
 	}
 	wire.Uint(c, &l.Last)
 	c.String(&l.Alarm, 1000)
-	wire.Slice(c, &l.Kept, 100, func(c *wire.Codec, k *Kept) { k.fields(c) })
+	wire.Slice(c, &l.Kept, 100, func(c *wire.Codec, k *Kept) {
+		k.fields(c)
+		if version == versionDifferential {
+			wire.Uint(c, &k.Base)
+		}
+	})
 }
 
 // Newest is the newest backup, nil if there is none.
@@ -150,6 +164,8 @@ func thin(all []Kept) (stay, gone []Kept) {
 			stay = append(stay, k)
 		case first:
 			days = append(days, day)
+			stay = append(stay, k)
+		case slices.ContainsFunc(stay, k.isBaseOf):
 			stay = append(stay, k)
 		default:
 			gone = append(gone, k)

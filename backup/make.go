@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"sync"
 	"time"
 
@@ -164,6 +165,9 @@ func (m *Maker) make(life context.Context, p *worker.Pace, smaller bool) (*Kept,
 	if err != nil {
 		return nil, honeyant.E(op, honeyant.Other, "", err)
 	}
+	if p != nil { // one that a person asks for is a full one
+		w.chooseBase(list)
+	}
 	alarm := ""
 	err = m.o.Copy(func(db kv.Reader) error {
 		holds, err := meta.Export(db, func(_, _ []byte) error { return ctx.Err() })
@@ -203,10 +207,16 @@ func (m *Maker) take(w *writer, list *List) (unnamed []honeyant.ChunkRef, err er
 	stay, gone := thin(append([]Kept{w.kept}, list.Kept...))
 	list.Kept, list.Alarm = stay, ""
 	err = list.save(w.ctx, m.o.Meta)
-	for errors.Is(err, honeyant.TooLarge) && len(list.Kept) > 1 { // rather fewer backups than none
+	for errors.Is(err, honeyant.TooLarge) { // rather fewer backups than none
 		last := len(list.Kept) - 1
+		for last > 0 && slices.ContainsFunc(list.Kept, list.Kept[last].isBaseOf) {
+			last--
+		}
+		if last == 0 {
+			break
+		}
 		gone = append(gone, list.Kept[last])
-		list.Kept = list.Kept[:last]
+		list.Kept = slices.Delete(list.Kept, last, last+1)
 		err = list.save(w.ctx, m.o.Meta)
 	}
 	switch {

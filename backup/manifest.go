@@ -28,22 +28,31 @@ func partOf(id honeyant.ChunkID) int      { return int(id.Counter() & maxParts) 
 
 // Manifest describes a backup.
 type Manifest struct {
-	Number  uint32
-	Made    time.Time // by the clock of the leader that made it; to the second
-	Length  uint64    // bytes of all parts together
-	Digest  [32]byte  // SHA-256 of all parts together
-	Holds   meta.Holdings
-	Parts   []honeyant.ChunkSum // in order
-	version uint8
+	Number uint32
+	Made   time.Time // by the clock of the leader that made it; to the second
+	Length uint64    // bytes of all parts together
+	Digest [32]byte  // SHA-256 of all parts together
+	Holds  meta.Holdings
+	Parts  []honeyant.ChunkSum // in order
+
+	Base       uint32 // number of the full backup that this one differs from; 0: it is a full one
+	BaseDigest [32]byte
 }
 
-const manifestVersion = 1
+// Versions of a manifest and of the list. The second is written only for differential backups.
+const (
+	versionFull         uint8 = 1
+	versionDifferential uint8 = 2
+)
 
 func (m *Manifest) fields(c *wire.Codec) {
-	m.version = manifestVersion
-	wire.Uint(c, &m.version)
-	if m.version != manifestVersion {
-		c.Failf("manifest version %d", m.version)
+	version := versionFull
+	if m.Base != 0 {
+		version = versionDifferential
+	}
+	wire.Uint(c, &version)
+	if version != versionFull && version != versionDifferential {
+		c.Failf("manifest version %d", version)
 		return
 	}
 	made := m.Made.Unix()
@@ -58,6 +67,10 @@ func (m *Manifest) fields(c *wire.Codec) {
 	}
 	wire.Uint(c, &m.Holds.Incarnation)
 	wire.Slice(c, &m.Parts, maxParts, wire.Sum)
+	if version == versionDifferential {
+		wire.Uint(c, &m.Base)
+		c.Fixed(m.BaseDigest[:])
+	}
 }
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)

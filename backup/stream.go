@@ -231,15 +231,28 @@ func (r *partReader) Read(p []byte) (int, error) {
 	return n, nil
 }
 
-// read reads a whole backup and compares it with its manifest. Errors: Corrupt, those of load and
-// each.
-func (m *Manifest) read(load func(part int, p []byte) error, each func(key, value []byte) error) error {
+// read hands out the state that a backup holds, and compares it with the manifest. base is nil for
+// a full backup. Errors: Corrupt, those of base, load and each.
+func (m *Manifest) read(base source, load func(part int, p []byte) error, each func(key, value []byte) error) error {
 	r := newPartReader(m, load)
-	got, err := unpack(r, each)
+	pairs := func(each func(key, value []byte) error) error {
+		_, err := unpack(r, each)
+		return err
+	}
+	if base != nil {
+		pairs = patched(base, pairs)
+	}
+	got := meta.Holdings{Cluster: m.Holds.Cluster, Incarnation: m.Holds.Incarnation, Applied: m.Holds.Applied}
+	err := pairs(func(key, value []byte) error {
+		got.Count(key, value)
+		if each == nil {
+			return nil
+		}
+		return each(key, value)
+	})
 	if err != nil {
 		return err
 	}
-	got.Cluster, got.Incarnation, got.Applied = m.Holds.Cluster, m.Holds.Incarnation, m.Holds.Applied
 	if r.next != len(m.Parts) || len(r.left) > 0 || [32]byte(r.digest.Sum(nil)) != m.Digest || got != m.Holds {
 		return honeyant.E("backup.read", honeyant.Corrupt, fmt.Sprintf("backup %d", m.Number), fmt.Errorf("it holds %+v, and its manifest says %+v", got, m.Holds))
 	}

@@ -17,20 +17,30 @@ type writer struct {
 	ctx      context.Context
 	pace     *worker.Pace // nil: at once
 	stores   []honeyant.StoreID
-	least    int // copies of each chunk
+	least    int    // copies of each chunk
+	base     source // of a differential backup; nil: it is a full one
 	manifest Manifest
 	kept     Kept // Refs without the manifest until the end
 }
 
 // write writes the parts, and when all of them are on stable storage the manifest (B1).
 func (w *writer) write(db kv.Reader) error {
-	w.manifest = Manifest{Number: w.kept.Number, Made: w.kept.Made, Holds: w.kept.Holds}
+	w.manifest.Number, w.manifest.Base = w.kept.Number, w.kept.Base
+	w.manifest.Made, w.manifest.Holds = w.kept.Made, w.kept.Holds
 	p, err := newPacker(w.m.o.PartSize, w.part)
 	if err != nil {
 		return err
 	}
 	defer p.stop()
-	holds, err := meta.Export(db, p.add)
+	var holds meta.Holdings
+	pairs := func(each func(key, value []byte) error) (err error) {
+		holds, err = meta.Export(db, each)
+		return err
+	}
+	if w.base != nil {
+		pairs = difference(w.base, pairs)
+	}
+	err = pairs(p.add)
 	if err == nil {
 		err = p.finish()
 	}
@@ -106,19 +116,25 @@ func (w *writer) verify() error {
 			}
 		}
 	}
-	first := w.kept.Refs[0]
-	raw := make([]byte, first.Sum.Length)
-	if err := w.m.o.Chunks.Read(w.ctx, first, raw, 0); err != nil {
-		return err
-	}
-	m, err := decodeManifest(raw)
+	_, pairs, err := w.open(&w.kept, w.base)
 	if err != nil {
 		return err
 	}
-	return m.read(func(part int, p []byte) error {
-		if part >= len(w.kept.Refs) {
-			return honeyant.E(op, honeyant.Corrupt, "", fmt.Errorf("no part %d", part))
+	return pairs(nil)
+}
+
+// open reads the manifest of a backup from the stores.
+func (w *writer) open(k *Kept, base source) (*Manifest, source, error) {
+	load := func(part int, p []byte) error {
+		if part >= len(k.Refs) {
+			return honeyant.E("backup.verify", honeyant.Corrupt, "", fmt.Errorf("no part %d", part))
 		}
-		return w.m.o.Chunks.Read(w.ctx, w.kept.Refs[part], p, 0)
-	}, nil)
+		return w.m.o.Chunks.Read(w.ctx, k.Refs[part], p, 0)
+	}
+	raw := make([]byte, k.Refs[0].Sum.Length)
+	if err := load(0, raw); err != nil {
+		return nil, nil, err
+	}
+	m, err := decodeManifest(raw)
+	return m, func(each func(key, value []byte) error) error { return m.read(base, load, each) }, err
 }
