@@ -65,6 +65,7 @@ type Tracker struct {
 	confirmed time.Time  // the last moment at which this node certainly led
 	nodes     map[honeyant.NodeID]*heard
 	usage     map[honeyant.StoreID]StoreUsage
+	resized   map[honeyant.StoreID]sizeChange
 	published *honeyant.Map       // nil until the member list was read in this epoch
 	local     func(*honeyant.Map) // this node's own agent takes a published map by it
 	farewell  []honeyant.NodeID   // removed since the last spread: told once, then locked out
@@ -83,6 +84,8 @@ type heard struct {
 	pushed mapMark // the newest map it is known to have
 	// outdated: the program there is too old, and was refused.
 	outdated bool
+	sized    time.Time // when it was last told sizes
+	rotation int       // see sizesFor
 }
 
 // NewTracker starts a tracker that does not lead yet. Close it.
@@ -95,7 +98,7 @@ func NewTracker(o TrackerOptions) *Tracker {
 	if o.Log == nil {
 		o.Log = slog.New(slog.DiscardHandler)
 	}
-	t := &Tracker{o: o, wake: make(chan struct{}, 1), push: make(chan struct{}, 1)}
+	t := &Tracker{o: o, resized: map[honeyant.StoreID]sizeChange{}, wake: make(chan struct{}, 1), push: make(chan struct{}, 1)}
 	t.ctx, t.cancel = context.WithCancel(context.Background())
 	t.wg.Go(t.watch)
 	t.wg.Go(t.spread)
@@ -215,7 +218,7 @@ func (t *Tracker) hear(node honeyant.NodeID, b *beat) (*beatReply, error) {
 	} // the first release tells nobody of such an error: it learns who leads, so that its commands get the reason from there
 	r := &beatReply{Leading: true, Leader: t.o.Self, AgeMilli: uint64(age / time.Millisecond)}
 	if b.Known == markOf(m) {
-		r.Sizes = m.Stores
+		r.Sizes = t.sizesFor(node, m, now)
 	} else {
 		r.Map = m
 	}

@@ -169,6 +169,7 @@ func (t *Tracker) measure(s *honeyant.Store) meta.Op {
 		return nil
 	}
 	s.Used, s.Available = u.Used, u.Available
+	t.noteSize(s)
 	if u.Failing && s.State != honeyant.StoreFailing {
 		s.State = honeyant.StoreFailing
 		return &meta.UpdateStore{ID: s.ID, State: honeyant.StoreFailing}

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math/rand/v2"
 	"net/http"
 	"path/filepath"
 	"slices"
@@ -130,16 +131,18 @@ const (
 	fetchEvery = time.Hour
 )
 
+// fetchFrom is how many nodes are asked each time. Every node keeps all runs, so a few are enough.
+const fetchFrom = 3
+
 // fetchHistory fetches what others have and this node lacks, now and then.
 func (n *Node) fetchHistory(ctx context.Context) {
 	for wait := firstFetch; ; wait = fetchEvery {
 		if bench.Pause(ctx, wait) != nil {
 			return
 		}
-		for _, other := range n.otherNodes() {
-			if other.State != honeyant.NodeUp {
-				continue
-			}
+		up := slices.DeleteFunc(n.otherNodes(), func(o honeyant.Node) bool { return o.State != honeyant.NodeUp })
+		rand.Shuffle(len(up), func(i, j int) { up[i], up[j] = up[j], up[i] })
+		for _, other := range up[:min(len(up), fetchFrom)] {
 			one, cancel := context.WithTimeout(ctx, spreadWait)
 			fetched, err := n.archive().Fetch(one, other.ID)
 			cancel()
