@@ -273,7 +273,7 @@ func TestGrace(t *testing.T) {
 	}
 }
 
-// Over the cap the session gives its leases up one by one, and goes on getting others.
+// Over the cap the session gives its leases up, and goes on getting others.
 func TestLeasesAreBounded(t *testing.T) {
 	leaseRig(t, meta.LeaderOptions{MaxLeases: 20}, func(t *testing.T, _ *metatest.Replicas, l *meta.Leader, _ func()) {
 		a, b := newLeaser(t, l), newLeaser(t, l)

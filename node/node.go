@@ -253,6 +253,7 @@ func (n *Node) openMetadata(context.Context) (err error) {
 	})
 	n.leader = meta.NewLeader(n.database.State, lateProposer{n}, meta.LeaderOptions{
 		StoreUp: n.storeUp, Full: n.metadataFull, RenewPatience: renewPatience, Log: n.log,
+		MaxLeases: int(n.pools.Names / 48), // 64 Ki with the least memory
 	})
 	n.quorum, err = consensus.Open(consensus.Options{
 		Dir: n.dir.Raft(), Self: n.identity.Self(), Network: n.net, Resolve: n.resolve, FSM: n.database, FS: n.parts.FS, Log: n.log,

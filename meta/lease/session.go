@@ -13,7 +13,8 @@ type session struct {
 	id      honeyant.SessionID
 	term    uint64
 	renewed time.Time
-	files   map[OpenFile]struct{}
+	files   map[OpenFile]uint64 // its shared leases, with the number of their last grant
+	grants  uint64
 	seq     uint64        // of the newest recall
 	queue   []recallItem  // not acknowledged, seqs without gaps
 	ready   chan bool     // true when there is something to recall, false when the poll is over; nil: nobody polls
@@ -51,7 +52,7 @@ func (t *Table) Renew(id honeyant.SessionID, epoch uint64, want bool) (term uint
 	}
 	if s == nil {
 		t.terms++ // from the epoch on, so that no term comes again under another epoch
-		s = &session{id: id, term: t.terms, files: map[OpenFile]struct{}{}, ended: make(chan struct{})}
+		s = &session{id: id, term: t.terms, files: map[OpenFile]uint64{}, ended: make(chan struct{})}
 		t.sessions[id] = s
 		t.wakeExpiry()
 	}

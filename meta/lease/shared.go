@@ -1,6 +1,7 @@
 package lease
 
 import (
+	"maps"
 	"slices"
 
 	"github.com/honeyant/honeyant"
@@ -46,6 +47,8 @@ func (t *Table) grantOne(s *session, f OpenFile) bool {
 		}
 		for i := range e.holders {
 			if e.holders[i].s == s {
+				s.grants++
+				s.files[f] = s.grants
 				return e.holders[i].recall == 0
 			}
 		}
@@ -59,30 +62,37 @@ func (t *Table) grantOne(s *session, f OpenFile) bool {
 	if t.held >= 2*t.o.Max {
 		return false
 	}
-	if len(s.files) >= t.share() {
-		t.evictOne(s)
+	if len(s.files)-len(s.queue) >= t.share() {
+		t.evict(s)
 	}
 	if e == nil {
 		e = &leasedInode{}
 		t.inodes[f] = e
 	}
 	e.holders = append(e.holders, sharedLease{s: s})
-	s.files[f] = struct{}{}
+	s.grants++
+	s.files[f] = s.grants
 	t.held++
 	return true
 }
 
-// share is how many leases one session may have.
-func (t *Table) share() int { return max(t.o.Max/max(len(t.sessions), 1), 1) }
+// share is how many shared leases one session may have. Half of the table is left to exclusive
+// ones.
+func (t *Table) share() int { return max(t.o.Max/2/max(len(t.sessions), 1), 1) }
 
-// evictOne recalls one lease of the session, whichever comes first.
-func (t *Table) evictOne(s *session) {
-	for f := range s.files {
+// evict recalls, in one message, the eighth of a session's leases that was granted longest ago. Its
+// cache has mostly dropped those already.
+func (t *Table) evict(s *session) {
+	ages := slices.Sorted(maps.Values(s.files))
+	newest := ages[min(len(s.queue)+min(len(ages)/8, maxRecalls-1), len(ages)-1)]
+	for f, age := range s.files {
+		if age > newest {
+			continue
+		}
 		e := t.inodes[f]
 		for i := range e.holders {
-			if h := &e.holders[i]; h.s == s && h.recall == 0 {
+			if h := &e.holders[i]; h.s == s {
 				t.recall(f, h, nil)
-				return
 			}
 		}
 	}

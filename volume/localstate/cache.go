@@ -114,13 +114,21 @@ func (n *cache) forget(files []meta.OpenFile) {
 	n.mu.Lock()
 	n.recalls.Add(uint64(len(files)))
 	n.gen++
+	cached := 0
 	for _, f := range files {
+		if n.inodes[f.Ino] != nil {
+			cached++
+		}
 		n.recalled[genSlot(f.Ino)] = n.gen
 		n.drop(f.Ino)
 	}
 	n.mu.Unlock()
+	why := ChangedRemotely
+	if cached < len(files)/2 { // the leader makes room in its table
+		why = Evicted
+	}
 	if n.watchers.Load() != nil {
-		n.invalidate(inodesOfRecall(files), ChangedRemotely)
+		n.invalidate(inodesOfRecall(files), why)
 	}
 }
 
