@@ -276,11 +276,13 @@ func (b *bench) pages(write int) int {
 	const size, page = 64 << 20, 8 << 10
 	path := filepath.Join(b.mounts[0], "table")
 	check(os.WriteFile(path, make([]byte, size), 0o644))
-	_, err := os.ReadFile(path)
-	check(err)
 	f, err := os.OpenFile(path, os.O_RDWR, 0)
 	check(err)
 	p := make([]byte, page)
+	_, err = f.WriteAt(p, 0) // as in a database that has run for a while
+	check(errors.Join(err, f.Sync()))
+	_, err = f.ReadAt(make([]byte, size), 0)
+	check(err)
 	n := sum(b.measure(1, 1<<30, func(_, i int) {
 		at := int64(i) * 7919 % (size / page) * page
 		if write > 0 && i%write == 0 {

@@ -16,6 +16,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/ledger"
 	"github.com/honeyant/honeyant/internal/spin"
+	"github.com/honeyant/honeyant/internal/turn"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/remote"
 	"github.com/honeyant/honeyant/volume/backlog"
@@ -84,6 +85,9 @@ type State struct {
 	shadow *meta.Shadow     // what is held under them
 	inodes reservedInodes   // for what is made here
 
+	walk      treeWalk
+	treePages turn.Turn
+
 	refused  refusals.Table
 	taking   map[honeyant.Ino]chan struct{} // leases being asked for; closed when that is over
 	removals removalOrder                   // to ask for what is removed next
@@ -118,7 +122,8 @@ type counters struct {
 func New(o Options) *State {
 	st := &State{
 		o: o, files: o.Files, mu: new(spin.Mutex), wake: make(chan struct{}, 1), taking: map[honeyant.Ino]chan struct{}{},
-		journal: journal{backlog: backlog.New(MostLate * o.FlushInterval)},
+		treePages: turn.New(treePagesAtOnce),
+		journal:   journal{backlog: backlog.New(MostLate * o.FlushInterval)},
 	}
 	st.cache = newCache(o.CacheMemory, st)
 	st.clear()
@@ -262,8 +267,9 @@ func (st *State) read(ctx context.Context, s *session.Session, asked meta.Op) (m
 	n.misses.Add(1)
 	op := n.withAttributes(asked)
 	for again := false; ; again = true {
-		since := n.generation()
+		since, began := n.generation(), time.Now()
 		r, held, err := s.Leases.DoLeased(ctx, op, meta.Want{})
+		st.noteMiss(s, op, began)
 		n.learn(s, op, r, err, held, since)
 		n.noteAttributes(asked, op, r, err)
 		if err != nil {

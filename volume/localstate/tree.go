@@ -1,0 +1,115 @@
+package localstate
+
+import (
+	"context"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/volume/session"
+)
+
+// treeWalk notices a program that walks a tree over a slow link. Fetching directory after directory
+// would cost several round trips each, so the tree is fetched level by level, all directories of a
+// level at once. Guarded by State.mu.
+type treeWalk struct {
+	slow            int          // replies in a row that took longer than slowReply
+	last            time.Time    // of the last one
+	top             honeyant.Ino // the first directory listed in this walk; 0: none
+	names, contents bool         // are being fetched, or have been
+	running         int
+}
+
+const (
+	// slowReply is more than a round trip within a region. There prefetching gains little, and
+	// would recall other machines' leases for nothing.
+	slowReply       = 15 * time.Millisecond
+	slowReplies     = 3
+	treePagesAtOnce = 16 // of up to 512 KiB each
+	maxTreePages    = 64 // requests of one prefetch
+)
+
+// noteMiss is called when the leader has answered a read. It starts a prefetch of names at the
+// second listing of a walk, and one of contents at the first file.
+func (st *State) noteMiss(s *session.Session, op meta.Op, began time.Time) {
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	w := &st.walk
+	w.slow++
+	if time.Since(began) < slowReply {
+		w.slow = 0
+	}
+	list, listing := op.(*meta.ReadDir)
+	exhausted := listing && w.names && w.running == 0
+	if w.slow == 0 || exhausted || began.Sub(w.last) > prefetchPause {
+		w.top, w.names, w.contents = 0, false, false
+	}
+	w.last = time.Now()
+	reading := op.Code() == meta.CodeOpen || op.Code() == meta.CodeExtents
+	switch {
+	case listing && w.top == 0:
+		w.top = list.Dir
+	case w.top == 0 || w.slow < slowReplies || w.running > 1:
+	case reading && !w.contents, listing && list.Dir != w.top && !w.names:
+		w.names, w.contents = true, reading
+		top := w.top
+		if st.o.Start(func() { st.prefetchTree(s, top, reading) }) {
+			w.running++
+		}
+	}
+}
+
+// prefetchTree fetches as much of a tree as fits into half of the cache.
+func (st *State) prefetchTree(s *session.Session, top honeyant.Ino, contents bool) {
+	var group sync.WaitGroup
+	var pages, entries atomic.Int64
+	var fetch func(op meta.ReadDir)
+	fetch = func(op meta.ReadDir) {
+		if pages.Add(1) > maxTreePages || entries.Load()*entryCost > st.cache.max/2 {
+			return
+		}
+		page := st.fetchTreePage(s, &op)
+		if page == nil {
+			return
+		}
+		entries.Add(int64(len(page.Entries)))
+		for n, e := range page.Entries {
+			if e.Type == honeyant.ModeDir && e.Ino.InSnapshot() == top.InSnapshot() {
+				below := op
+				below.Dir, below.Cookie, below.After = e.Ino, 0, ""
+				group.Go(func() { fetch(below) })
+			}
+			if n == len(page.Entries)-1 && !page.EOF {
+				rest := op
+				rest.Cookie, rest.After = e.Cookie, e.Name
+				group.Go(func() { fetch(rest) })
+			}
+		}
+	}
+	fetch(meta.ReadDir{Volume: st.o.Volume, Dir: top, Plus: true, Data: contents, Limit: max(st.cache.dataLimit(), minPage)})
+	group.Wait()
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	st.walk.running--
+}
+
+// fetchTreePage caches one page. After an error it returns nil, and the program asks for itself.
+func (st *State) fetchTreePage(s *session.Session, op *meta.ReadDir) *meta.ReadDirReply {
+	ctx, cancel := context.WithTimeout(st.o.Context, pageTimeout)
+	defer cancel()
+	if st.treePages.Take(ctx) != nil {
+		return nil
+	}
+	defer st.treePages.Give()
+	since := st.cache.generation()
+	r, held, err := s.Leases.DoLeased(ctx, op, meta.Want{})
+	page, ok := r.(*meta.ReadDirReply)
+	if err != nil || !ok {
+		return nil
+	}
+	st.cache.learn(s, op, page, nil, held, since)
+	st.files.PageCached(page)
+	return page
+}
