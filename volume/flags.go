@@ -40,6 +40,9 @@ type WriteFlags struct {
 	// Append says that O_APPEND was set since the File was opened (fcntl), At that it was taken
 	// away: the bytes go to the end, or to their offset.
 	Append, At bool
+	// Through identifies the write-through cache that has the bytes too, for File.Epoch; nil: none.
+	// It must be comparable.
+	Through any
 }
 
 // Bits of Allocate's mode, those of fallocate(2) on Linux.

@@ -34,6 +34,7 @@ type inode struct {
 	checked   time.Time // when the request was sent whose answer confirmed attr
 	forgotten time.Time // what was asked before confirms nothing
 	ext       extents.Cache
+	epoch     contentEpoch
 	policy    policyAt
 	parent    honeyant.Ino // directory it was created in here, for its policy; 0: not known
 	name      string       // under which it was
@@ -228,6 +229,7 @@ func (v *Volume) seen(a honeyant.Attr) honeyant.Attr {
 // woken who wait for it. in.mu is held.
 func (in *inode) recordLoss(l losses.Loss) {
 	l.Ino, l.Dir, l.Name = in.ino, in.parent, in.name
+	in.epoch.number++
 	in.v.recordLoss(l)
 }
 

@@ -192,5 +192,8 @@ func (in *inode) granted() {
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	in.checked, in.forgotten = time.Time{}, time.Now()
+	if in.commitUnderway() { // it could hide the last holder's change, see Epoch
+		in.epoch.number++
+	}
 	in.locks++ // again: the session that was asked first may have died since, and its locks with it
 }

@@ -59,7 +59,7 @@ func (f *File) WriteAt(ctx context.Context, p []byte, off int64, w WriteFlags) (
 		}
 		off = end
 	}
-	n, err := in.buffer(ctx, p, off, w.KillPriv)
+	n, err := in.buffer(ctx, p, off, w)
 	f.v.state.InvalidateWritten(ctx, in.ino, w.Cached)
 	if err != nil && n == 0 {
 		return 0, f.v.fault(ctx, "volume.Write", f.object(), err)
@@ -125,10 +125,11 @@ func (in *inode) lockWriter(ctx context.Context) error {
 }
 
 // buffer takes p in as dirty bytes and tells how many it took. in.write is held.
-func (in *inode) buffer(ctx context.Context, p []byte, off int64, killPriv bool) (int, error) {
-	pool := in.v.pool
+func (in *inode) buffer(ctx context.Context, p []byte, off int64, w WriteFlags) (int, error) {
+	pool, killPriv := in.v.pool, w.KillPriv
 	in.mu.Lock()
 	defer in.mu.Unlock()
+	in.epoch.noteWrite(w.Through)
 	in.lastWrite = honeyant.TimeOf(time.Now())
 	if in.timesSet { // by a program, after the bytes that are dirty were written
 		in.startWriteback()

@@ -179,6 +179,7 @@ func (in *inode) learnCommit(batch []*writeback, c *commit) (changes bool) {
 		in.attr.Version++
 	}
 	in.learn(c.reply.Attr, c.sent)
+	in.epoch.noteCommit(c.reply.Attr.Version)
 	in.expected = in.expected.After(&c.reply.Attr)
 	for _, w := range batch {
 		in.v.stats.written.Add(uint64(w.bytes))

@@ -13,12 +13,16 @@ func (fs *FS) GetAttr(cancel <-chan struct{}, in *gofuse.GetAttrIn, out *gofuse.
 	c := fs.begin(cancel, &in.InHeader)
 	defer c.done()
 	c.looks()
+	before := fs.epoch(in)
 	a, err := fs.volume.GetAttr(c.ctx, honeyant.Ino(in.NodeId))
 	if err != nil {
 		return status(c.told(err))
 	}
+	out.SetTimeout(0)
+	if before == 0 || !fs.written.keep(&a, before, fs.epoch(in)) {
+		out.SetTimeout(fs.keepAttr(&a, requester{since: since, thread: in.Pid}))
+	}
 	fs.fill(&a, &out.Attr)
-	out.SetTimeout(fs.keepAttr(&a, requester{since: since, thread: in.Pid}))
 	return gofuse.OK
 }
 

@@ -223,7 +223,15 @@ func (fs *FS) Write(cancel <-chan struct{}, in *gofuse.WriteIn, data []byte) (ui
 		fs.beforeDirectWrite(f, in, end)
 	}
 	privileged := kill && f.direct && f.Mode()&(honeyant.ModeSetuid|honeyant.ModeSetgid) != 0
-	n, err := f.WriteAt(c.ctx, data, int64(in.Offset), volume.WriteFlags{Append: end, At: !end, KillPriv: kill, Cached: cached})
+	flags := volume.WriteFlags{Append: end, At: !end, KillPriv: kill, Cached: cached}
+	if !f.direct && !end && in.Flags&syscall.O_DIRECT == 0 && f.Flags().Read {
+		flags.Through = fs
+		fs.written.wrote(f.Ino())
+	}
+	n, err := f.WriteAt(c.ctx, data, int64(in.Offset), flags)
+	if n < len(data) { // the pages have bytes that the file has not
+		fs.written.forget(f.Ino())
+	}
 	if f.direct && !cached {
 		fs.afterDirectWrite(f, in, end, privileged)
 	}
@@ -276,6 +284,7 @@ func (fs *FS) Release(cancel <-chan struct{}, in *gofuse.ReleaseIn) {
 		defer fs.readers.end(f.Ino())
 	}
 	if f.Flags().Write {
+		fs.written.forget(f.Ino())
 		defer fs.cache.endWrite(f.Ino())
 	}
 	fs.giveBackLocks(c, f)

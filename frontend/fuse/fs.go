@@ -53,6 +53,7 @@ type FS struct {
 	outage  outage
 	cache   *kernelCache
 	pages   pages
+	written writtenPages
 	names   *names
 	readers readers
 

@@ -267,3 +267,61 @@ func TestWritesPastThePages(t *testing.T) {
 		})
 	}
 }
+
+// A program's own writes leave the file's pages in the cache. stat still shows them, and what
+// another mount writes is still read.
+func TestOwnWritesKeepPages(t *testing.T) {
+	for name, env := range map[string][]string{"two nodes": nil, "one node": {one}} {
+		t.Run(name, func(t *testing.T) {
+			d := serve(t, 2, env...)
+			const page, pages = 8 << 10, 256
+			check := func(_ int, err error) {
+				t.Helper()
+				if err != nil {
+					t.Fatal(err)
+				}
+			}
+			var files [2]*os.File
+			for n := range files {
+				f, err := os.OpenFile(filepath.Join(d.paths[n], "table"), os.O_RDWR|os.O_CREATE, 0o644)
+				check(0, err)
+				defer f.Close()
+				files[n] = f
+			}
+			want, got := make([]byte, page*pages), make([]byte, page*pages)
+			check(files[0].Write(want))
+			step := func(by, n int) {
+				t.Helper()
+				at := want[n*page:][:page]
+				at[0]++
+				check(files[by].WriteAt(at, int64(n*page)))
+				if by == 1 || n%4 == 0 {
+					check(0, files[by].Sync())
+				}
+				check(files[0].WriteAt(want[:page], 0))
+				check(files[0].ReadAt(got, 0))
+				if !bytes.Equal(got, want) {
+					t.Fatalf("old bytes after mount %d wrote page %d", by, n)
+				}
+			}
+			step(0, 4)
+			step(0, 8)
+			if all := d.requests(func() {
+				for n := range 20 {
+					step(0, n)
+				}
+			}); all["READ"] >= 20 {
+				t.Errorf("20 writes between reads: %v", all)
+			}
+			for n := 1; n < 10; n++ {
+				began := time.Now()
+				step(0, n)
+				if info, err := files[0].Stat(); err != nil || info.ModTime().Before(began) {
+					t.Errorf("stat after a write at %v: %v, %v", began, info, err)
+				}
+				step(0, n)
+				step(1, 100+n)
+			}
+		})
+	}
+}

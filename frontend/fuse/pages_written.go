@@ -1,0 +1,83 @@
+package fuse
+
+import (
+	"sync"
+
+	gofuse "github.com/hanwen/go-fuse/v2/fuse"
+
+	"github.com/honeyant/honeyant"
+)
+
+// Before read(2) the kernel revalidates attributes, and drops all pages of the file if the mtime
+// has changed, even by its own write. A database would lose its cache at each write.
+//
+// That GETATTR names an open file, which those for stat(2) never do (fuse_update_attributes and
+// fuse_getattr in fs/fuse/dir.c). So while all changes went through the kernel's pages, it is
+// answered with the mtime of the last time. Such a reply has no timeout, so stat asks again and
+// gets the true one.
+
+// writtenPages tracks the open files that are written through the page cache.
+type writtenPages struct {
+	mu    sync.Mutex // guards files
+	files map[honeyant.Ino]*writtenFile
+}
+
+type writtenFile struct {
+	epoch uint64 // of volume.File, when mtime was true; 0: none
+	mtime honeyant.Time
+	reads uint64 // revalidations since the last write
+}
+
+// revalidationCost is about how many bytes are fetched again in the time of one GETATTR. When a
+// file rests, it is cheaper at some point to drop its pages once.
+const revalidationCost = 4 << 10
+
+func (w *writtenPages) wrote(ino honeyant.Ino) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if f := w.files[ino]; f != nil {
+		f.reads = 0
+		return
+	}
+	if w.files == nil {
+		w.files = map[honeyant.Ino]*writtenFile{}
+	}
+	w.files[ino] = &writtenFile{}
+}
+
+// forget lets the next revalidation see the true mtime.
+func (w *writtenPages) forget(ino honeyant.Ino) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	delete(w.files, ino)
+}
+
+// keep puts an earlier mtime into a if the pages are still good, and reports whether it did. before
+// and after are the file's epochs around the fetch of a.
+func (w *writtenPages) keep(a *honeyant.Attr, before, after uint64) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	f := w.files[a.Ino]
+	if f == nil {
+		return false
+	}
+	f.reads++
+	if after == 0 || after != f.epoch || f.reads > a.Size/revalidationCost || a.Mtime == f.mtime {
+		f.epoch, f.mtime = before, a.Mtime
+		return false
+	}
+	a.Mtime = f.mtime
+	return true
+}
+
+// epoch is that of the open file which a GETATTR names, 0 if it names none.
+func (fs *FS) epoch(in *gofuse.GetAttrIn) uint64 {
+	if in.Flags()&gofuse.FUSE_GETATTR_FH == 0 {
+		return 0
+	}
+	h, ok := fs.files.get(in.Fh())
+	if !ok {
+		return 0
+	}
+	return h.Epoch(fs)
+}
