@@ -1,0 +1,88 @@
+package nfs
+
+import (
+	"math/rand/v2"
+	"slices"
+	"testing"
+
+	v4 "github.com/buildbarn/go-xdr/pkg/protocols/nfsv4"
+
+	"github.com/honeyant/honeyant/meta/acl"
+)
+
+func TestClientsStayInTheirExports(t *testing.T) {
+	run(t, func(r *rig, c *testClient) {
+		for _, dir := range []string{"a", "a/rw", "a/rw/sub", "a/ro", "private"} {
+			r.ok(r.fs.Mkdir(dir))
+			r.ok(r.fs.Chmod(dir, 0o777))
+		}
+		r.put("a/ro/f", "x", 0o666)
+		earlier := c.handle("private")
+		r.export(&Export{Path: "/a/rw"}, &Export{Path: "/a/ro", ReadOnly: true})
+		c.do(errStale, earlier)
+		c.at("private", errNoEnt)
+		c.at("a/rw/..", errBadName)
+		c.at("a/rw/sub", errROFS, parentOp, parentOp, mkdirOp("d"))
+		c.at("a/ro", errROFS, createOp("new", 1))
+		c.at("a/ro", errROFS, removeOp("f"))
+		for _, o := range []op{openOp(shareWrite, 0), writeOp(anonymousID, 0, nil), setAttrOp(v4.FATTR4_SIZE, 0, 0)} {
+			c.at("a/ro/f", errROFS, o)
+		}
+		c.at("a/ro/f", errXDev, saveOp, c.handle("a/rw"), &v4.NfsArgop4_OP_LINK{Oplink: v4.Link4args{Newname: "f"}})
+
+		sub := c.handle("a/rw/sub")
+		r.ok(r.fs.Rename("a/rw/sub", "private/sub"))
+		c.do(errNoEnt, sub, parentOp)
+		sub.Opputfh.Object[handleSigned-1]++
+		c.do(errStale, sub)
+
+		for _, from := range []string{"127.0.1.2:700", "127.0.0.2:1024"} {
+			_, err := r.dial(from).Write([]byte{0})
+			is(r, "refused: "+from, err != nil, true)
+		}
+	})
+}
+
+func TestPermissions(t *testing.T) {
+	run(t, func(r *rig, c *testClient) {
+		r.ok(r.fs.Mkdir("tmp"))
+		r.ok(r.fs.Chmod("tmp", 0o1777))
+		r.put("tmp/secret", "x", 0o660)
+		r.put("tmp/setuid", "x", 0o4777)
+		r.export(&Export{Path: "/"})
+		for _, o := range []op{openOp(shareRead, 0), readOp(bypassID), writeOp(anonymousID, 0, nil), setAttrOp(v4.FATTR4_SIZE, 0, 0)} {
+			c.at("tmp/secret", errAccess, o)
+		}
+		r.connect("b").at("tmp/secret", errAccess, reopenOp())
+		c.at("tmp/secret", errPerm, setAttrOp(v4.FATTR4_MODE, 0o666))
+		c.at("tmp/secret", errPerm, setAttrOp(v4.FATTR4_ACL, 0))
+		c.at("tmp", errPerm, removeOp("secret"))
+		c.at("", errAccess, mkdirOp("d"))
+		id := last[stateID](c.at("tmp", 0, createOp("mine", 1)))
+		is(r, "the owner", r.stat("tmp/mine").UID, nobody)
+		c.at("tmp/secret", errBadStateID, readOp(id))
+		c.at("tmp/mine", errPerm, setAttrOp(v4.FATTR4_OWNER, 1, '0'<<24))
+		c.at("tmp/setuid", 0, writeOp(anonymousID, v4.FILE_SYNC4, []byte("y")))
+		is(r, "the mode after a write", r.stat("tmp/setuid").Mode&0o7777, 0o777)
+	})
+}
+
+func TestACLsSurviveTheRoundTrip(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 2))
+	for range 2000 {
+		var list acl.List
+		for _, p := range []principal{fileOwner, {acl.User, 1}, {acl.User, 2}, fileGroup, {acl.Group, 1}, {acl.Mask, acl.NoID}, everyone} {
+			list = append(list, acl.Entry{Tag: p.tag, ID: p.id, Perm: uint16(random.IntN(8))})
+		}
+		aces := toACEs(list, 0, true)
+		back := fromACEs(aces)
+		same := slices.Equal(toACEs(back, 0, true), aces)
+		for i := range uint32(4 * 3 * 8) {
+			u, want := user{uid: i % 4, gid: i / 4 % 3}, uint16(i/12)
+			same = same && u.allowedBy(list, 2, want) == u.allowedBy(back, 2, want)
+		}
+		if !same {
+			t.Fatalf("%v came back as %v", list, back)
+		}
+	}
+}

@@ -1,0 +1,150 @@
+package nfs
+
+import (
+	"context"
+	"time"
+
+	"github.com/buildbarn/go-xdr/pkg/protocols/nfsv4"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/wait"
+)
+
+// expiry is how long a silent client keeps its state.
+const expiry = leaseTime * 3 / 2
+
+// client is one boot of a client machine. Server.mu guards it.
+type client struct {
+	id        uint64
+	name      uint64 // hash of what it calls itself: the same on all nodes and after restarts
+	boot      [8]byte
+	conn      *conn // over which it was last heard
+	heard     time.Time
+	born      time.Time
+	calls     int // in flight
+	confirmed bool
+	dropped   bool
+
+	sessions    int
+	createSeq   uint32 // of the last CREATE_SESSION
+	createReply *nfsv4.CreateSession4resok
+
+	states  map[stateKey]*state
+	revoked int // delegations that it has not freed yet
+
+	reclaimed   bool               // it has sent RECLAIM_COMPLETE
+	recorded    holdings           // what its recovery record says
+	lockSession honeyant.SessionID // of the volume when it took its locks
+}
+
+func (c *compound) exchangeID() error {
+	var args nfsv4.ExchangeId4args
+	c.in.value(&args)
+	if _, none := args.EiaStateProtect.(*nfsv4.StateProtect4A_SP4_NONE); !none || args.EiaFlags&nfsv4.EXCHGID4_FLAG_CONFIRMED_R != 0 {
+		return errInval // state protection needs Kerberos
+	}
+	s := c.s
+	name, boot := s.hash('c', args.EiaClientowner.CoOwnerid), args.EiaClientowner.CoVerifier
+	update := args.EiaFlags&nfsv4.EXCHGID4_FLAG_UPD_CONFIRMED_REC_A != 0
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	var cl *client
+	for _, other := range s.clients {
+		if other.name == name && other.confirmed {
+			cl = other
+		} else if other.name == name {
+			delete(s.clients, other.id)
+		}
+	}
+	flags := uint32(nfsv4.EXCHGID4_FLAG_USE_NON_PNFS)
+	switch {
+	case cl != nil && cl.boot == boot:
+		flags |= nfsv4.EXCHGID4_FLAG_CONFIRMED_R
+	case update && cl == nil:
+		return errNoEnt
+	case update:
+		return errNotSame
+	case cl != nil && len(cl.states) > 0 && cl.conn.peer.Addr() != c.conn.peer.Addr():
+		s.warn("NFS: two clients have the same host name; give each its own", "first", cl.conn.peer.Addr(), "refused", c.conn.peer.Addr())
+		return errClIDInUse
+	case s.full("clients", len(s.clients), memoryPerClient):
+		return errNoSpc
+	default:
+		cl = &client{id: random(), name: name, boot: boot, conn: c.conn, heard: time.Now(), born: time.Now(), states: map[stateKey]*state{}}
+		s.clients[cl.id] = cl
+	}
+	// One scope lets clients reclaim at any node. Different owners keep them from trunking.
+	return c.out.value(&nfsv4.ExchangeId4resok{
+		EirClientid: cl.id, EirSequenceid: cl.createSeq + 1, EirFlags: flags, EirStateProtect: &nfsv4.StateProtect4R_SP4_NONE{},
+		EirServerOwner: nfsv4.ServerOwner4{SoMajorId: []byte(s.o.Cluster + " " + s.o.Node.String() + " " + c.conn.listener)},
+		EirServerScope: []byte(s.o.Cluster),
+	})
+}
+
+func (c *compound) destroyClientID() error {
+	id := c.in.uint64()
+	c.s.mu.Lock()
+	cl := c.s.clients[id]
+	busy := cl != nil && cl.sessions > 0
+	c.s.mu.Unlock()
+	switch {
+	case cl == nil:
+		return errStaleClientID
+	case busy:
+		return errClientIDBusy
+	}
+	c.s.dropClient(cl)
+	return nil
+}
+
+func (s *Server) clientsWhere(match func(*client) bool) (list []*client) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, cl := range s.clients {
+		if match(cl) {
+			list = append(list, cl)
+		}
+	}
+	return list
+}
+
+// dropClient ends a client with all that it holds, and reports whether it could. The record goes
+// first: a client must not reclaim a lock that another may have had in between.
+func (s *Server) dropClient(cl *client) bool {
+	s.mu.Lock()
+	recorded := cl.recorded != 0 && !cl.dropped
+	s.mu.Unlock()
+	if recorded {
+		ctx, cancel := context.WithTimeout(context.Background(), cleanupDeadline)
+		defer cancel()
+		if err := s.forget(ctx, cl.name); err != nil && s.ctx.Err() == nil {
+			return false
+		}
+	}
+	var gone []*state
+	s.mu.Lock()
+	cl.dropped = true
+	delete(s.clients, cl.id)
+	for id, se := range s.sessions {
+		if se.client == cl {
+			delete(s.sessions, id)
+		}
+	}
+	for _, st := range cl.states {
+		gone = append(gone, s.detach(st)...)
+	}
+	s.mu.Unlock()
+	s.release(gone)
+	return true
+}
+
+func (s *Server) expireClients() {
+	silent := func(cl *client) bool { return cl.calls == 0 && time.Since(cl.heard) > expiry }
+	for wait.For(s.ctx, leaseTime/12) == nil {
+		for _, cl := range s.clientsWhere(silent) {
+			if s.ctx.Err() != nil || !s.dropClient(cl) {
+				break
+			}
+		}
+	}
+}

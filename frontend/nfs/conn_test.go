@@ -1,0 +1,104 @@
+package nfs
+
+import (
+	"bytes"
+	"crypto/ed25519"
+	"crypto/rand"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/binary"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	v4 "github.com/buildbarn/go-xdr/pkg/protocols/nfsv4"
+)
+
+func TestTLS(t *testing.T) {
+	run(t, func(r *rig, plain *testClient) {
+		public, key, _ := ed25519.GenerateKey(nil)
+		cert := &x509.Certificate{DNSNames: []string{"localhost"}, NotAfter: time.Now().Add(time.Hour)}
+		der, err := x509.CreateCertificate(rand.Reader, cert, cert, public, key)
+		r.ok(err)
+		cert, _ = x509.ParseCertificate(der)
+		roots := x509.NewCertPool()
+		roots.AddCert(cert)
+		r.export(&Export{Path: "/", TLS: &tls.Config{Certificates: []tls.Certificate{{Certificate: [][]byte{der}, PrivateKey: key}}}})
+
+		conn := r.dial("127.0.0.2:701")
+		var probe encoder
+		probe.words(1, rpcCall, rpcVersion, 100003, 4, procNull, authTLS, 0, authNone, 0)
+		writeRecord(conn, probe)
+		reply, _ := readRecord(conn)
+		is(r, "the verifier", string(reply[20:28]), "STARTTLS")
+		secure := tls.Client(conn, &tls.Config{RootCAs: roots, ServerName: "localhost", NextProtos: []string{"sunrpc"}})
+		r.ok(secure.Handshake())
+		is(r, "protocol", secure.ConnectionState().NegotiatedProtocol, "sunrpc")
+		root := r.over(secure).hello("b", 1).handle("")
+		plain.at("", errAccess)
+		plain.do(errStale, root)
+	})
+}
+
+func TestRecords(t *testing.T) {
+	run(t, func(r *rig, c *testClient) {
+		call := c.encode(0, c.sequence()).b
+		c.conn.Write(append([]byte{0, 0, 0, 5}, call[:5]...))
+		writeRecord(c.conn, encoder{call[5:]})
+		is(r, "a call in two fragments", binary.BigEndian.Uint32(<-c.replies), 0)
+		began := time.Now()
+		c.conn.Write([]byte("GET "))
+		_, open := <-c.replies
+		is(r, "closed at once", !open && time.Since(began) == 0, true)
+	})
+}
+
+func (r *rig) allMemoryIsBack() {
+	synctest.Wait()
+	is(r, "all memory is back", r.s.requests.TryAcquire(minMemory/2) && r.s.replies.TryAcquire(minMemory/2), true)
+}
+
+func TestStalledClientHoldsNobodyUp(t *testing.T) {
+	run(t, func(r *rig, c *testClient) {
+		r.put("f", string(make([]byte, maxIO)), 0o644)
+		f, stalled := c.handle("f"), r.dial("127.0.0.2:701")
+		for slot := uint32(1); slot < maxSlots; slot++ {
+			sequence := &v4.NfsArgop4_OP_SEQUENCE{Opsequence: v4.Sequence4args{SaSessionid: c.session, SaSequenceid: 1, SaSlotid: slot}}
+			writeRecord(stalled, c.encode(0, sequence, f, readOp(anonymousID)))
+		}
+		time.Sleep(time.Second)
+		began := time.Now()
+		is(r, "bytes", len(last[v4.Read4resok](c.do(0, f, readOp(anonymousID))).Data), maxIO)
+		is(r, "at once", time.Since(began) < time.Second, true)
+		time.Sleep(recordDeadline)
+		r.allMemoryIsBack()
+	})
+}
+
+// FuzzOperations sends bytes, and their first parts, as operations on a directory and an open file.
+func FuzzOperations(f *testing.F) {
+	for _, o := range []op{createOp("g", 1), mkdirOp("d"), lockOp(currentID, 0, false), readDirOp(0, 999), getAttrOp(allAttrs.without(writeOnlyAttrs)),
+		writeOp(currentID, 0, []byte("x")), readOp(currentID), exchange("b", 1), setAttrOp(v4.FATTR4_ACL, 1, 0, 3, 7, 1, '5'<<24)} {
+		var b bytes.Buffer
+		o.WriteTo(&b)
+		f.Add(b.Bytes())
+	}
+	for number := range byte(len(operations) + 1) {
+		f.Add(append([]byte{0, 0, 0, number}, make([]byte, 80)...))
+	}
+	f.Fuzz(func(t *testing.T, p []byte) {
+		run(t, func(r *rig, c *testClient) {
+			for n := len(p); n > 0; n = min(n-4, n*3/4) {
+				for _, before := range []op{saveOp, createOp("f", 1)} {
+					e := c.encode(3, c.sequence(), &v4.NfsArgop4_OP_PUTROOTFH{}, before, saveOp)
+					e.fixed(p[:n])
+					writeRecord(c.conn, e)
+					is(r, "a reply", len(<-c.replies) > 0, true)
+				}
+			}
+			r.allMemoryIsBack()
+			r.s.Close()
+			is(r, "open files", r.s.v.Stats().OpenFiles, 0)
+		})
+	})
+}

@@ -1,0 +1,22 @@
+// Package nfs serves a volume over NFS 4.1 (RFC 8881) and 4.2 (RFC 7862), with extended attributes
+// (RFC 8276) and TLS (RFC 9289). doc/nfs.md says what clients can rely on.
+//
+// The way of a call: conn.serve reads a record, conn.answer checks the RPC header, and compound.run
+// carries out the operations. Each operation is a method of compound that decodes its arguments,
+// calls the volume and appends its result.
+//
+// Invariants:
+//
+//	N1  A reply calls bytes stable only after File.Fsync, and only if the write verifier has not
+//	    changed since they were taken in.
+//	N2  The write verifier changes whenever bytes that were taken in may be lost.
+//	N3  Changes of names and attributes are on stable storage before the reply, unless the export
+//	    has LazyNames.
+//	N4  A file handle is accepted only if a server of this colony made it for an export that
+//	    admits the connection.
+//	N5  A delegation is recalled when the volume's lease on the file ends.
+//	N6  Requests and replies in flight stay within Options.Memory. All tables have a limit.
+//
+// Server.mu guards all clients, sessions and states. It is never held across a call that waits.
+// state.locking is taken before it.
+package nfs
