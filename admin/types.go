@@ -21,6 +21,7 @@ type Status struct {
 	Balance   BalanceStatus  `json:"balance"`
 	Waits     []LeaseWait    `json:"lease_waits,omitempty"`    // of the whole colony, the longest first
 	Mounts    []MountStatus  `json:"mounts"`                   // of this node
+	Exports   []ExportStatus `json:"exports,omitempty"`        // of this node
 	Missing   []MissingMount `json:"missing_mounts,omitempty"` // of this node
 	Lost      []LostWrite    `json:"lost_writes,omitempty"`    // of this node, in the last day, the newest first
 	Memory    MemoryStatus   `json:"memory"`                   // of this node

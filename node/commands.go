@@ -15,7 +15,7 @@ func (n *Node) newCommands() *commands.Node {
 	return &commands.Node{
 		Dir: n.path, Log: n.log, Began: n.began, Config: n.cfg, Identity: n.identity,
 		Tracker: n.tracker, Quorum: n.quorum, Roll: n.roll, Leader: n.leader, State: n.database, Meta: n.doer,
-		Leading: n.leadership, Mounts: mountsFor{n.mounts},
+		Leading: n.leadership, Mounts: mountsFor{n.mounts}, Exports: n.exports.List,
 		LeaderNow: n.leaderNow, Level: n.level, Address: n.ownAddress, Facts: n.facts, Memory: n.memoryStatus,
 	}
 }
@@ -27,6 +27,9 @@ func (n *Node) methods() admin.Methods {
 	all["mount"] = admin.Typed(n.mountCommand)
 	all["umount"] = admin.Typed(n.umountCommand)
 	all["mounts"] = admin.Typed(n.mountsCommand)
+	all["export"] = admin.Typed(n.exports.Add)
+	all["export.ls"] = admin.Typed(n.exports.List)
+	all["export.rm"] = admin.Typed(n.exports.Remove)
 	all["node.meet"] = admin.Typed(n.meetCommand)
 	all["days"] = admin.Typed(n.days)
 	all["program"] = admin.Typed((&program{n: n}).offer)

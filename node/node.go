@@ -19,6 +19,7 @@ import (
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/remote"
 	"github.com/honeyant/honeyant/node/commands"
+	"github.com/honeyant/honeyant/node/exports"
 	"github.com/honeyant/honeyant/replica"
 	"github.com/honeyant/honeyant/rpc"
 )
@@ -75,6 +76,7 @@ type Node struct {
 	leadership *leadership
 	commands   *commands.Node
 	mounts     *mounts
+	exports    *exports.Table
 	socket     *admin.Server
 	fault      faultBox
 }
@@ -146,7 +148,7 @@ func Open(ctx context.Context, path string, o Options) (n *Node, err error) {
 		}
 		return nil
 	}
-	for _, step := range []func(context.Context) error{n.openDir, limit, guard, n.openAddress, n.openNetwork, n.openMetadata, n.openMembership, n.raise, n.serveProtocols, n.found} {
+	for _, step := range []func(context.Context) error{n.openDir, n.openExports, limit, guard, n.openAddress, n.openNetwork, n.openMetadata, n.openMembership, n.raise, n.serveProtocols, n.found} {
 		if err := step(ctx); err != nil {
 			return nil, err
 		}
@@ -161,6 +163,7 @@ func Open(ctx context.Context, path string, o Options) (n *Node, err error) {
 		return nil, err
 	}
 	n.start(n.mounts.restore)
+	n.start(n.exports.Restore)
 	n.start(n.fetchHistory)
 	n.start(n.monitorAddress)
 	n.start(n.monitorDay)

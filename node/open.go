@@ -296,6 +296,9 @@ func (n *Node) end(unmount func(context.Context) error) error {
 	if n.socket != nil {
 		keep("command socket", n.socket.Close())
 	}
+	if n.exports != nil {
+		n.exports.Close()
+	}
 	keep("mounts", unmount(ctx))
 	n.part(ctx)
 	if n.quorum != nil && n.quorum.IsLeader() {

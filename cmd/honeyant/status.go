@@ -80,6 +80,7 @@ func showStatus(w io.Writer, s *admin.Status) {
 	if len(s.Mounts) > 0 {
 		showLeases(w, &s.Mounts[0]) // the same for all: they share the node's session
 	}
+	showExports(w, s.Exports)
 	line(w, "memory", "%s resident, cap %s", bytesText(s.Memory.RSSBytes), bytesText(s.Memory.CapBytes))
 }
 

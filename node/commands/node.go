@@ -54,6 +54,7 @@ type Node struct {
 	Level     func() wire.Level
 	Address   func() string       // where the others reach this node
 	Facts     func() alerts.Facts // what is known of the machine
+	Exports   func(context.Context, admin.None) ([]admin.ExportStatus, error)
 	Memory    func() admin.MemoryStatus
 }
 

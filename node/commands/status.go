@@ -26,6 +26,7 @@ func (n *Node) status(ctx context.Context, _ admin.None) (admin.Status, error) {
 	s.Self = n.Identity.Self().String()
 	s.Missing = n.Mounts.Missing()
 	s.Mounts = n.Mounts.Status()
+	s.Exports, _ = n.Exports(ctx, admin.None{}) // `export ls` reports the error
 	s.Lost = n.lostWrites(ctx, shownLosses)
 	judgeHere(&s, len(n.recentLosses()))
 	s.Memory = n.Memory()

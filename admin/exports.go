@@ -1,0 +1,32 @@
+package admin
+
+// Export is a directory that a node offers over NFS or SMB.
+type Export struct {
+	Protocol string   `json:"protocol"` // nfs or smb
+	Path     string   `json:"path"`     // on a mount of the node
+	To       []string `json:"to"`       // the networks of its clients
+	ReadOnly bool     `json:"read_only"`
+	Public   bool     `json:"public,omitempty"` // To may have addresses that are not private
+	// Name is what clients mount: the path in the volume for NFS, the name of the share for SMB.
+	Name string `json:"name"`
+
+	Listen       string `json:"listen,omitempty"`
+	NoRootSquash bool   `json:"no_root_squash,omitempty"`
+	AnyPort      bool   `json:"any_port,omitempty"`
+	LazyNames    bool   `json:"lazy_names,omitempty"`
+	DelegateAll  bool   `json:"delegate_all,omitempty"`
+	TLSCert      string `json:"tls_cert,omitempty"`
+	TLSKey       string `json:"tls_key,omitempty"`
+
+	SMBConfig string `json:"smb_config,omitempty"` // the file that has its section
+}
+
+// ExportStatus is an export and how it is reached.
+type ExportStatus struct {
+	Export
+	Linux   string   `json:"linux,omitempty"` // the command that mounts it
+	MacOS   string   `json:"macos,omitempty"`
+	Windows string   `json:"windows,omitempty"`
+	Clients []string `json:"clients,omitempty"` // addresses of NFS clients
+	Problem string   `json:"problem,omitempty"` // why it is not served
+}

@@ -1,0 +1,91 @@
+// Package samba writes the sections of smb.conf with which Samba serves directories of a mount.
+package samba
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"github.com/honeyant/honeyant/config"
+)
+
+// DefaultConfig is where the sections go unless the user names a file.
+const DefaultConfig = "/etc/samba/honeyant.conf"
+
+const (
+	header  = "# Written by `honeyant export --smb`, which replaces all of this file.\n"
+	maxName = 80 // characters that Windows allows
+)
+
+// Share is one section.
+type Share struct {
+	Name, Path string
+	To         []string // networks in CIDR notation
+	ReadOnly   bool
+}
+
+// literal reports whether Samba reads text as it stands. smb.conf has no way to escape.
+func literal(text string) bool {
+	return text != "" && utf8.ValidString(text) && !strings.ContainsFunc(text, unicode.IsControl) &&
+		!strings.ContainsAny(text, `%"\`) && !strings.Contains(text, "  ") && text == strings.TrimSpace(text)
+}
+
+// SameName reports whether Samba takes two names for one. It ignores case and spaces.
+func SameName(a, b string) bool {
+	return strings.EqualFold(strings.ReplaceAll(a, " ", ""), strings.ReplaceAll(b, " ", ""))
+}
+
+// Check returns why the share cannot be written down.
+func (s Share) Check() error {
+	if !literal(s.Path) {
+		return errors.New(`smb.conf cannot hold a path with %, ", \, control characters, or doubled or trailing spaces; rename the directory`)
+	}
+	reserved := slices.ContainsFunc([]string{"global", "globals", "homes", "printers", "print$", "ipc$"}, func(r string) bool { return SameName(r, s.Name) })
+	if reserved || !literal(s.Name) || strings.ContainsAny(s.Name, `/[]:|<>+=;,*?`) || utf8.RuneCountInString(s.Name) > maxName {
+		return fmt.Errorf("%q cannot be the name of a share; choose another with --name", s.Name)
+	}
+	return nil
+}
+
+const section = `
+[%s]
+  path = %s
+  hosts allow = %s
+  read only = %t
+  guest ok = no
+  # Other machines change these files, and Samba is not told: clients must not cache them.
+  oplocks = no
+  level2 oplocks = no
+  # Pass byte-range locks and flushes on to the colony.
+  posix locking = yes
+  strict sync = yes
+  # Keep the metadata of macOS and iOS in extended attributes.
+  vfs objects = fruit streams_xattr
+`
+
+// Write replaces the file with these shares. It refuses a file that somebody else wrote.
+func Write(file string, shares []Share) error {
+	old, err := os.ReadFile(file)
+	if err != nil && !errors.Is(err, os.ErrNotExist) {
+		return err
+	}
+	if len(old) > 0 && !strings.HasPrefix(string(old), header) {
+		return fmt.Errorf("%s was not written by honeyant; move it away or name another file with --smb-config", file)
+	}
+	text := []byte(header)
+	for _, s := range shares {
+		if err := s.Check(); err != nil {
+			return err
+		}
+		text = fmt.Appendf(text, section, s.Name, s.Path, strings.Join(s.To, " "), s.ReadOnly)
+	}
+	if err := os.MkdirAll(filepath.Dir(file), 0o755); err != nil {
+		return err
+	}
+	return config.WriteFile(file, text, 0o644)
+}

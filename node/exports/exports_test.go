@@ -1,0 +1,133 @@
+package exports
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"net"
+	"os"
+	"os/exec"
+	"strings"
+	"testing"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/admin"
+	"github.com/honeyant/honeyant/frontend/nfs"
+	"github.com/honeyant/honeyant/volume"
+	"github.com/honeyant/honeyant/volume/volumetest"
+)
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// newTable returns the exports of a node whose mount is /m, with the directories a and b.
+func newTable(t *testing.T) (*Table, volumetest.FS) {
+	colony := volumetest.NewCluster(t, 1, 1<<30)
+	v := colony.Open(t, nil)
+	fs := volumetest.OverVolume(v)
+	must(t, errors.Join(fs.Mkdir("a"), fs.Mkdir("b"), fs.Symlink("a", "link")))
+	table := Open(Options{
+		Dir: t.TempDir(), Log: slog.New(slog.DiscardHandler), Address: func() string { return "127.0.0.1:7268" },
+		Locate: func(path string) (string, error) { return strings.TrimPrefix(path, "/m/"), nil },
+		Volume: func(context.Context) (*volume.Volume, error) { return v, nil },
+		Server: func(ctx context.Context, v *volume.Volume) (*nfs.Server, error) {
+			return nfs.New(ctx, nfs.Options{Volume: v, Settings: colony.Leader.Direct()})
+		},
+	})
+	t.Cleanup(table.Close)
+	return table, fs
+}
+
+func listen(t *testing.T, address string) net.Listener {
+	t.Helper()
+	l, err := net.Listen("tcp", address)
+	must(t, err)
+	t.Cleanup(func() { l.Close() })
+	return l
+}
+
+func TestExportComesBackUntilRemoved(t *testing.T) {
+	table, fs := newTable(t)
+	l := listen(t, "127.0.20.49:0")
+	l.Close()
+	e := admin.Export{Protocol: NFS, Path: "/m/a", To: []string{"127.0.0.1/24"}, Listen: l.Addr().String()}
+	for _, e.ReadOnly = range []bool{false, true} {
+		_, err := table.Add(t.Context(), e)
+		must(t, err)
+	}
+	table.Close()
+	table = Open(table.o)
+	defer table.Close()
+	table.Restore(t.Context())
+	list, _ := table.List(t.Context(), admin.None{})
+	if len(list) != 1 || !list[0].ReadOnly || list[0].Problem != "" || !strings.Contains(list[0].Linux, " 127.0.20.49:/a ") {
+		t.Fatalf("%+v", list)
+	}
+	must(t, fs.Rename("b", "a"))
+	if list, _ = table.List(t.Context(), admin.None{}); !strings.Contains(list[0].Problem, "replaced") {
+		t.Errorf("%+v", list)
+	}
+	_, err := table.Remove(t.Context(), e)
+	must(t, err)
+	listen(t, e.Listen)
+	if left := Open(table.o).entries; len(left) > 0 {
+		t.Errorf("%+v", left)
+	}
+}
+
+func TestBadExportsAreRefused(t *testing.T) {
+	table, _ := newTable(t)
+	taken, foreign := listen(t, "127.0.0.1:0").Addr().String(), t.TempDir()+"/smb.conf"
+	must(t, os.WriteFile(foreign, []byte("[global]\n"), 0o644))
+	for _, c := range []struct{ protocol, path, to, listen, want string }{
+		{NFS, "a", "", taken, "say who"},
+		{NFS, "a", "laptop", taken, "want an address"},
+		{NFS, "a", "10.0.0.0/7", taken, "--public"},
+		{NFS, "a", "::/0", taken, "--public"},
+		{NFS, "a", "127.0.0.1", "2049", "want an address and a port"},
+		{NFS, "a", "127.0.0.1", taken, "in use"},
+		{NFS, "link", "127.0.0.1", taken, "no such directory"},
+		{SMB, "a\nguest ok = yes", "", "", "cannot hold"},
+		{SMB, "%U", "", "", "cannot hold"},
+		{SMB, "Glo bal", "", "", "--name"},
+		{SMB, "a", "", "", "not written by honeyant"},
+	} {
+		_, err := table.Add(t.Context(), admin.Export{Protocol: c.protocol, Path: "/m/" + c.path, To: strings.Fields(c.to), Listen: c.listen, SMBConfig: foreign})
+		if !errors.Is(err, honeyant.Invalid) || !strings.Contains(honeyant.Plain(err), c.want) {
+			t.Errorf("%+v: %v", c, err)
+		}
+	}
+	if len(table.entries) > 0 || table.server != nil {
+		t.Errorf("left behind: %+v, %v", table.entries, table.server != nil)
+	}
+}
+
+func TestSectionsFollowTheList(t *testing.T) {
+	table, _ := newTable(t)
+	file := t.TempDir() + "/honeyant.conf"
+	add := func(path, name string) error {
+		_, err := table.Add(t.Context(), admin.Export{Protocol: SMB, Path: path, Name: name, SMBConfig: file})
+		return err
+	}
+	must(t, errors.Join(add("/m/a", ""), add("/m/b", "写真")))
+	if add("/m/b", "A") == nil {
+		t.Error("two shares have one name")
+	}
+	_, err := table.Remove(t.Context(), admin.Export{Path: "/m/a"})
+	must(t, err)
+	if text, _ := os.ReadFile(file); strings.Contains(string(text), "[a]") || !strings.Contains(string(text), "[写真]\n  path = /m/b\n") {
+		t.Errorf("%s", text)
+	}
+}
+
+func TestQuote(t *testing.T) {
+	for _, text := range []string{"/写真", "it's $HOME", "[::1]:/*", "a\n"} {
+		if out, err := exec.Command("sh", "-c", "printf %s "+Quote(text)).Output(); string(out) != text {
+			t.Errorf("%q became %q, %v", text, out, err)
+		}
+	}
+}

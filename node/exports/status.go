@@ -1,0 +1,81 @@
+package exports
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net/netip"
+	"net/url"
+	"regexp"
+	"strings"
+	"time"
+
+	"github.com/honeyant/honeyant/admin"
+)
+
+// lookDeadline bounds checking that the exported directories are still at their paths.
+const lookDeadline = time.Second
+
+// List returns the exports in the order in which they were made.
+func (t *Table) List(ctx context.Context, _ admin.None) ([]admin.ExportStatus, error) {
+	ctx, cancel := context.WithTimeout(ctx, lookDeadline)
+	defer cancel()
+	t.mu.Lock()
+	entries, server, v := t.entries, t.server, t.volume
+	t.mu.Unlock()
+	list := []admin.ExportStatus{}
+	for _, e := range entries {
+		s := t.describe(&e)
+		if e.served != nil {
+			s.Clients = server.Clients(e.served)
+			if root, err := findDir(ctx, v, e.Name); missing(err) || err == nil && root != e.Root {
+				s.Problem = "the exported directory was moved, removed or replaced; export the path again"
+			}
+		} else if e.Protocol == NFS {
+			s.Problem = "not served yet: " + cmp.Or(e.problem, "waiting for the colony")
+		}
+		list = append(list, s)
+	}
+	return list, t.unreadable
+}
+
+// describe adds the commands with which clients reach an export.
+func (t *Table) describe(e *entry) admin.ExportStatus {
+	s := admin.ExportStatus{Export: e.Export}
+	at, _ := netip.ParseAddrPort(e.Listen) // SMB has none
+	a, known := at.Addr(), true
+	if !a.IsValid() || a.IsUnspecified() {
+		a, known = t.addressFor(e)
+	}
+	host := a.String()
+	if !known {
+		host = "THIS-MACHINE"
+	} else if a.Is6() {
+		host = "[" + host + "]"
+	}
+	if e.Protocol == SMB {
+		s.Windows, s.MacOS = `\\`+host+`\`+e.Name, "smb://"+host+"/"+url.PathEscape(e.Name)
+		return s
+	}
+	options, source := "", Quote(host+":"+e.Name)
+	if at.Port() != nfsPort {
+		options = fmt.Sprint(",port=", at.Port())
+	}
+	if e.TLSCert != "" {
+		options += ",xprtsec=tls"
+	} else {
+		s.MacOS = fmt.Sprintf("sudo mount -t nfs -o vers=4.1,resvport,nfc,rsize=1048576,wsize=1048576%s %s ~/colony", options, source)
+	}
+	s.Linux = fmt.Sprintf("sudo mount -t nfs4 -o vers=4.2%s %s /mnt", options, source)
+	return s
+}
+
+var plainWord = regexp.MustCompile(`^[\pL\pN_./:-]+$`)
+
+// Quote makes text one word for a shell.
+func Quote(text string) string {
+	if plainWord.MatchString(text) {
+		return text
+	}
+	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
+}
