@@ -42,7 +42,7 @@ func TestLeasesAreHeldWhereTheyAreCounted(t *testing.T) {
 				var volumes []*volume.Volume
 				var roads []*rpctest.Road
 				for i := range 3 {
-					v, _, r := openOverRoad(t, c, [2]uint64{seed, uint64(i)}, func(o *volume.Options) {
+					v, _, r := openOverBoundedRoad(t, c, [2]uint64{seed, uint64(i)}, 6*time.Millisecond, 20, func(o *volume.Options) {
 						o.TakeNames = 40 * i // 0: as many as fit
 						o.JournalMemory = 300_000
 					})
