@@ -46,7 +46,7 @@ func (c *compound) delegate(f *openFile) bool {
 	}
 	d := &delegation{attr: a, unused: make(chan struct{}), returned: make(chan struct{})}
 	d.stopUse = sync.OnceFunc(func() { close(d.unused) })
-	st := &state{id: stateID{Seqid: 1}, kind: delegationState, access: shareRead, delegation: d}
+	st := &state{kind: delegationState, access: shareRead, delegation: d}
 	if !c.addDelegation(st, f) {
 		return false
 	}
@@ -72,6 +72,7 @@ func (c *compound) addDelegation(st *state, f *openFile) bool {
 		slices.ContainsFunc(s.files[c.cur.ino], inTheWay) || c.attach(st, f) != nil {
 		return false
 	}
+	st.id.Seqid = 1
 	s.delegations[st] = struct{}{}
 	s.delegated.Add(1)
 	if !s.watching {

@@ -83,6 +83,9 @@ func (c *compound) locker(write bool) (*state, error) {
 	}
 	for _, st := range c.s.files[open.ino] {
 		if st.open == open && st.owner == owner {
+			if len(st.locks) == 0 { // Linux uses an owner's name again while it still frees the old ID
+				c.client.assignID(st)
+			}
 			return st, nil
 		}
 	}

@@ -102,12 +102,19 @@ func (c *compound) attach(st *state, f *openFile) error {
 	if s.full("open files", s.states, memoryPerState) {
 		return errNoSpc
 	}
-	rand.Read(st.id.Other[:])
 	st.client, st.root, st.ino, st.file = c.client, c.cur.root(), c.cur.ino, f.retain()
-	c.client.states[st.id.Other] = st
+	c.client.assignID(st)
 	s.files[st.ino] = append(s.files[st.ino], st)
 	s.states++
 	return nil
+}
+
+// assignID gives a state a new ID. s.mu is held.
+func (cl *client) assignID(st *state) {
+	delete(cl.states, st.id.Other)
+	rand.Read(st.id.Other[:])
+	st.id.Seqid = 0
+	cl.states[st.id.Other] = st
 }
 
 // detach removes a state and those that depend on it. Pass them to release. s.mu is held.
@@ -217,8 +224,9 @@ func (c *compound) freeStateID() (err error) {
 	switch st := c.client.states[id.Other]; {
 	case st == nil:
 		err = errBadStateID
-	case st.kind == lockState && len(st.locks) == 0:
+	case st.kind == lockState && len(st.locks) == 0 && st.locking.TryLock(): // else a lock is on its way
 		gone = c.s.detach(st)
+		st.locking.Unlock()
 	case st.kind == delegationState && st.revoked:
 		delete(c.client.states, id.Other)
 		c.client.revoked--

@@ -77,6 +77,18 @@ func TestLocksAreThoseOfTheVolume(t *testing.T) {
 	})
 }
 
+// Linux sends FREE_STATEID in the background, so the owner's next LOCK can overtake it.
+func TestLateFreeTakesNoLockAway(t *testing.T) {
+	run(t, func(r *rig, c *testClient) {
+		open := last[stateID](c.at("", 0, createOp("f", 1)))
+		unlock := &v4.NfsArgop4_OP_LOCKU{Oplocku: v4.Locku4args{Locktype: v4.WRITE_LT, LockStateid: currentID, Length: 10}}
+		old := last[stateID](c.at("f", 0, lockOp(open, 0, false), unlock))
+		next := last[stateID](c.at("f", 0, lockOp(open, 0, false), unlock))
+		c.do(errBadStateID, &v4.NfsArgop4_OP_FREE_STATEID{OpfreeStateid: v4.FreeStateid4args{FsaStateid: old}})
+		c.at("f", 0, readOp(next))
+	})
+}
+
 func TestLocksEndAndCannotBeReclaimed(t *testing.T) {
 	for name, end := range map[string]func(*rig, *testClient){
 		"silence":        func(r *rig, c *testClient) { time.Sleep(2 * leaseTime); c.do(errBadSession) },
