@@ -13,7 +13,7 @@ PREFIX ?= /usr/local
 TEST ?= $(GO) test
 
 .DEFAULT_GOAL := help
-.PHONY: help build test race race-core crash cluster promises upgrade stored fuse entries posix kernels programs webdav gateway gateway-tools gateway-soak systemd fuzz bench bench-check bench-colony bench-sharing browser lint demo release release-check install uninstall ci clean
+.PHONY: help build test race race-core crash cluster promises upgrade stored fuse kills entries posix kernels programs webdav gateway gateway-tools gateway-soak systemd fuzz bench bench-check bench-colony bench-sharing browser lint demo release release-check install uninstall ci clean
 
 help: ## list the targets
 	@grep -hE '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed 's/:.*## /\t/' | expand -t 12
@@ -63,6 +63,10 @@ fuse: build ## everything that needs a real mount (needs root and /dev/fuse)
 	$(TEST) -count=1 -timeout 15m ./frontend/fuse/... ./test/...
 	$(TEST) -count=1 -run Mounts ./node
 	test ! -e /sys/module/fuse/parameters/enable_uring || HONEYANT_FUSE_TRANSPORT=uring $(TEST) -count=1 -timeout 15m ./frontend/fuse
+
+KILLS ?= 100
+kills: ## kill the daemon KILLS times under PostgreSQL, an editor and a long copy (needs root, /dev/fuse; apt-get install postgresql)
+	HONEYANT_KILLS=$(KILLS) HONEYANT_POSTGRES=yes $(TEST) -count=1 -v -timeout 1h -run MountsOutliveKills ./node
 
 ENTRIES ?= 100000
 entries: build ## a directory of ENTRIES names in a colony of three, listed while it changes (needs root)

@@ -55,7 +55,7 @@ func Look(ctx context.Context, dir string) []Finding {
 	return append([]Finding{
 		checkSystem(distro, fuse.OldKernel()),
 		checkFUSE(distro),
-		checkTransport(uring.Look(), os.Geteuid() == 0, fuse.CanOutlive() == nil, fuse.Transport(cfg.FUSETransport), now.status.Mounts),
+		checkTransport(uring.Look(), os.Geteuid() == 0, true, fuse.Transport(cfg.FUSETransport), now.status.Mounts),
 		checkUser(),
 		checkPort(cfg.Listen, now),
 		checkDisk(dir),

@@ -93,8 +93,7 @@ func (m *mounts) useLocked(ctx context.Context) (*volume.Volume, error) {
 	}
 	m.keep()
 	session, err := m.resumeSession(ctx)
-	resumed := session != nil
-	if !resumed && err == nil {
+	if session == nil && err == nil {
 		session, err = m.newSession(ctx)
 	}
 	if err != nil {
@@ -112,7 +111,7 @@ func (m *mounts) useLocked(ctx context.Context) (*volume.Volume, error) {
 	if err != nil {
 		return nil, errors.Join(err, session.Close(ctx))
 	}
-	if err := m.resumeVolume(ctx, v, resumed); err != nil {
+	if err := m.resumeVolume(ctx, v); err != nil {
 		return nil, errors.Join(err, v.Leave(ctx), session.Leave(ctx), m.outliving.dropArena())
 	}
 	m.mu.Lock()
@@ -231,6 +230,7 @@ func (m *mounts) add(ctx context.Context, req MountRequest) error {
 	} else {
 		mount, err = fuse.NewMount(ctx, fs, path, with)
 	}
+	m.resumed()
 	if err != nil {
 		if made && !wanted {
 			_ = os.Remove(path) // it only is in nobody's way

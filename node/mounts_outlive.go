@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"sync"
 	"sync/atomic"
@@ -32,14 +33,16 @@ const (
 const (
 	ledgerName = "ledger"
 	bytesName  = "bytes"
+	requestsOf = "requests:" // followed by the path of a mount
 )
 
-// outliving is what lets the mounts of this daemon go on under the next one: a process that holds their connections, and a ledger of what
-// is open and locked.
+// outliving is what lets the mounts of this daemon go on under the next one: a process that holds
+// their connections, and a ledger of what is open and locked.
 type outliving struct {
 	begin  func(context.Context, string) error // starts a holder; nil: nothing outlives this daemon
 	ledger atomic.Pointer[ledger.Ledger]
-	// expected is another daemon. Threads of this one may still take requests, so it must not begin before this process has ended.
+	// expected is another daemon. Threads of this one may still take requests, so it must not begin
+	// before this process has ended.
 	expected atomic.Bool
 
 	mu     sync.Mutex // guards what follows
@@ -47,11 +50,13 @@ type outliving struct {
 	arena  *buffers.Arena        // what programs have written and nobody has stored yet
 	bytes  *buffers.Left         // that of the earlier daemon, until it is stored
 	left   map[string]*fuse.Held // by path: not resumed yet
-	// leasesEnd is from when on nothing is in use any more that the earlier daemon was told under leases.
+	// leasesEnd is from when on nothing is in use any more that the earlier daemon was told under
+	// leases.
 	leasesEnd time.Time
 
-	lost     map[honeyant.Ino]bool // inodes whose locks are gone with the earlier daemon's session
-	releases []func()              // of inodes that were locked
+	unreadable bool                  // the earlier daemon left written bytes in an unknown format
+	lost       map[honeyant.Ino]bool // inodes whose locks are gone with the earlier daemon's session
+	releases   []func()              // of inodes that were locked
 }
 
 // sessionNote is what it takes to go on with the session.
@@ -85,10 +90,13 @@ func (m *mounts) findLeft() {
 	if !found.Orderly {
 		o.leasesEnd = time.Now().Add(leasesLast - found.Away)
 	}
+	requests := map[string]*os.File{}
 	for _, h := range found.Held {
+		requests[h.Name] = h.File
 		switch h.Name {
 		case bytesName:
-			if o.bytes, err = buffers.Read(h.File); err != nil {
+			if o.bytes, err = buffers.Read(h.File); err != nil && !found.Orderly {
+				o.unreadable = true
 				m.n.log.Warn("what programs had written and nobody had stored is lost", "error", err)
 			}
 		case ledgerName:
@@ -100,10 +108,10 @@ func (m *mounts) findLeft() {
 		}
 	}
 	for _, h := range found.Held {
-		if h.Name == ledgerName || h.Name == bytesName {
+		if h.Connection == 0 {
 			continue
 		}
-		if err := o.find(h); err != nil {
+		if err := o.find(h, requests[requestsOf+h.Name]); err != nil {
 			m.n.log.Warn("a mount of the last daemon cannot be taken over: its programs have to open their files again", "path", h.Name, "error", err)
 		}
 	}
@@ -117,26 +125,33 @@ func (o *outliving) dropBut(wanted func(path string) bool) error {
 	for path, h := range o.left {
 		if !wanted(path) {
 			delete(o.left, path)
-			faults = append(faults, h.Drop(), o.holder.Drop(path))
+			faults = append(faults, h.Drop(), o.release(path))
 		}
 	}
 	return errors.Join(faults...)
 }
 
 // find takes note of a mount that was held, or ends it. o.mu is held.
-func (o *outliving) find(h holder.Held) error {
+func (o *outliving) find(h holder.Held, requests *os.File) error {
 	fd, err := unix.FcntlInt(h.File.Fd(), unix.F_DUPFD_CLOEXEC, 0)
 	if err := errors.Join(err, h.File.Close()); err != nil {
 		return err
 	}
-	if l := o.ledger.Load(); l != nil {
-		left, err := fuse.FindHeld(l, h.Connection, fd)
-		if err == nil && left.Mounted() {
-			o.left[left.Path] = left
-			return nil
-		}
+	left, err := fuse.FindHeld(o.ledger.Load(), h.Connection, fd, requests)
+	if err == nil {
+		o.left[left.Path] = left
+		return nil
 	}
-	return errors.Join(errors.New("it is not as it was left"), fuse.Abort(h.Connection), unix.Close(fd), o.holder.Drop(h.Name))
+	_ = requests.Close()      // it may be nil
+	if holder.Connected(fd) { // otherwise its number may belong to another mount by now
+		err = errors.Join(err, fuse.Abort(h.Connection))
+	}
+	return errors.Join(err, unix.Close(fd), o.release(h.Name))
+}
+
+// release makes the holder close a mount's descriptors. o.mu is held.
+func (o *outliving) release(path string) error {
+	return errors.Join(o.holder.Drop(path), o.holder.Drop(requestsOf+path))
 }
 
 // isLeft tells whether an earlier daemon has left a mount at path that is not resumed yet.
@@ -168,13 +183,21 @@ func (m *mounts) outlive(ctx context.Context) *fuse.Outlive {
 	if l == nil {
 		return nil
 	}
-	return &fuse.Outlive{Ledger: l, Hold: func(path string, connection uint32, fd int) error { return o.hold(ctx, m.n.path, path, connection, fd) }}
+	return &fuse.Outlive{Ledger: l, Plug: o.plug, Hold: func(path string, connection uint32, fd int, requests *os.File) error {
+		return o.hold(ctx, m.n.path, path, connection, fd, requests)
+	}}
+}
+
+func (o *outliving) plug(path string, cpus []int, depth int) error {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.holder.Plug(path, cpus, depth)
 }
 
 // keep makes what the volume needs to outlive the daemon, if mounts can. opening is held.
 func (m *mounts) keep() {
 	o := &m.outliving
-	if o.begin == nil || os.Geteuid() != 0 || fuse.CanOutlive() != nil {
+	if o.begin == nil || os.Geteuid() != 0 {
 		return
 	}
 	l, err := o.ledger.Load(), error(nil)
@@ -194,17 +217,21 @@ func (m *mounts) keep() {
 }
 
 // hold hands a connection over, to a new holder if there is none that answers.
-func (o *outliving) hold(ctx context.Context, dir, path string, connection uint32, fd int) error {
+func (o *outliving) hold(ctx context.Context, dir, path string, connection uint32, fd int, requests *os.File) error {
 	fd, err := unix.FcntlInt(uintptr(fd), unix.F_DUPFD_CLOEXEC, 0)
 	if err != nil {
 		return err
 	}
 	f := os.NewFile(uintptr(fd), path)
 	defer f.Close()
+	handOver := func(c *holder.Client) error {
+		return errors.Join(c.Hold(ledgerName, 0, o.ledger.Load().File()), c.Hold(bytesName, 0, o.arena.File()),
+			c.Hold(requestsOf+path, 0, requests), c.Hold(path, connection, f))
+	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if o.holder != nil {
-		if err = o.holder.Hold(path, connection, f); err == nil {
+		if err = handOver(o.holder); err == nil {
 			return nil
 		}
 		_ = o.holder.Close() // it does not answer
@@ -214,7 +241,7 @@ func (o *outliving) hold(ctx context.Context, dir, path string, connection uint3
 	if err != nil {
 		return err
 	}
-	err = errors.Join(client.Hold(ledgerName, 0, o.ledger.Load().File()), client.Hold(bytesName, 0, o.arena.File()), client.Hold(path, connection, f), client.Serve(true))
+	err = errors.Join(handOver(client), client.Serve(true))
 	if err != nil {
 		return errors.Join(err, client.Close())
 	}
@@ -250,10 +277,12 @@ func (m *mounts) noteLocks(ino honeyant.Ino, list meta.Locks) {
 	}
 }
 
-// leasesLast is longer than leases do without a renewal, and than the kernel keeps what was told under them.
+// leasesLast is longer than leases do without a renewal, and than the kernel keeps what was told
+// under them.
 const leasesLast = 2 * time.Second
 
-// resumeSession goes on with the session of the earlier daemon; nil without an error: there is none, or it is over.
+// resumeSession goes on with the session of the earlier daemon; nil without an error: there is
+// none, or it is over.
 func (m *mounts) resumeSession(ctx context.Context) (*remote.Session, error) {
 	o := &m.outliving
 	o.mu.Lock()
@@ -284,7 +313,7 @@ func (m *mounts) resumeSession(ctx context.Context) (*remote.Session, error) {
 	if slot, seq, ok := volume.Flushing(l); ok {
 		flush = &remote.Sent{Slot: slot, Seq: seq}
 	}
-	session, err := remote.Resume(ctx, m.sessionOptions(), saved, m.opened(), flush)
+	session, err := remote.Resume(ctx, m.sessionOptions(), saved, m.opened(), flush, volume.Unanswered(l)...)
 	if errors.Is(err, honeyant.Fenced) {
 		m.n.log.Warn("the session of the last daemon is over: locks of programs are lost", "session", uint64(saved.ID))
 		return nil, nil
@@ -309,24 +338,22 @@ func (m *mounts) opened() (all []meta.OpenFile) {
 	return all
 }
 
-// resumeVolume restores what the earlier daemon had acknowledged to programs and not stored, and the locks that they have, before anybody can
-// ask for others.
-func (m *mounts) resumeVolume(ctx context.Context, v *volume.Volume, resumed bool) error {
+// resumeVolume restores what the earlier daemon had acknowledged to programs and not stored, and
+// the locks that they have, before anybody can ask for others.
+func (m *mounts) resumeVolume(ctx context.Context, v *volume.Volume) error {
+	open := map[honeyant.Ino]bool{}
+	for _, f := range m.opened() {
+		open[f.Ino] = true
+	}
 	o := &m.outliving
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.lost = map[honeyant.Ino]bool{}
-	if o.bytes != nil {
-		if resumed {
-			if err := errors.Join(v.Restore(ctx, o.bytes), v.Sync(ctx)); honeyant.KindOf(err) == honeyant.Unavailable {
-				return err
-			} else if err != nil {
-				m.n.log.Error("some of what programs had written is lost", "error", err)
-			}
-		}
-		for _, run := range o.bytes.Runs {
-			o.lost[honeyant.Ino(run.Ino)] = !resumed
-		}
+	if o.unreadable {
+		maps.Copy(o.lost, open)
+	}
+	if err := v.Restore(ctx, o.bytes); err != nil {
+		return err
 	}
 	for _, l := range v.LostWrites() {
 		o.lost[l.Ino] = true
@@ -335,6 +362,9 @@ func (m *mounts) resumeVolume(ctx context.Context, v *volume.Volume, resumed boo
 		var list meta.Locks
 		if err := wire.Receive(value, lockNote(&list)); err != nil {
 			return err
+		}
+		if !open[honeyant.Ino(ino)] { // its mount has ended
+			list = nil
 		}
 		granted, release, err := v.ResumeLocks(ctx, honeyant.Ino(ino), list)
 		o.releases = append(o.releases, release)
@@ -376,8 +406,9 @@ func (m *mounts) closeBytes() {
 	m.outliving.bytes = nil
 }
 
-// resumeMount goes on with a mount that was left. Unavailable: it stays so, until the colony answers or the holder's patience is over. After
-// other errors it is ended, and can be mounted anew.
+// resumeMount goes on with a mount that was left. Unavailable: it stays so, until the colony
+// answers or the holder's patience is over. After other errors it is ended, and can be mounted
+// anew.
 func (m *mounts) resumeMount(ctx context.Context, v *volume.Volume, fs *fuse.FS, h *fuse.Held, with fuse.MountOptions) (*fuse.Mount, error) {
 	o := &m.outliving
 	began := time.Now()
@@ -405,7 +436,6 @@ func (m *mounts) resumeMount(ctx context.Context, v *volume.Volume, fs *fuse.FS,
 	} else {
 		m.n.log.Info("a mount goes on", "path", h.Path, "took", time.Since(began))
 	}
-	m.resumed()
 	return mount, err
 }
 
@@ -432,7 +462,8 @@ func (m *mounts) resumed() {
 	}
 }
 
-// leave ends this process's part in the mounts, so that the next daemon goes on with them. What nobody holds is unmounted, as close does.
+// leave ends this process's part in the mounts, so that the next daemon goes on with them. What
+// nobody holds is unmounted, as close does.
 func (m *mounts) leave(ctx context.Context) error {
 	o := &m.outliving
 	o.mu.Lock()
@@ -450,7 +481,7 @@ func (m *mounts) leave(ctx context.Context) error {
 	if v == nil {
 		return o.expectNext(client) // none was resumed yet
 	}
-	faults := []error{v.Sync(ctx)} // most of it while programs go on
+	faults := []error{v.Drain(ctx)} // most of it while programs go on
 	var stay []*mounted
 	for _, one := range list {
 		if one.fuse.CanLeave() {

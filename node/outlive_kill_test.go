@@ -16,12 +16,20 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/honeyant/honeyant/config"
 )
 
-// killsEnv is how often the daemon is killed; default some times.
-const killsEnv = "HONEYANT_KILLS"
+// kills is how often a test ends the daemon.
+func kills() int {
+	if n, err := strconv.Atoi(os.Getenv("HONEYANT_KILLS")); err == nil {
+		return n
+	}
+	return 3
+}
 
-// job is something that goes on while the daemon is killed, until over; then check looks at what it has left.
+// job is something that goes on while the daemon is killed, until over; then check looks at what it
+// has left.
 type job struct {
 	name  string
 	run   func(dir string, over <-chan struct{}) error
@@ -48,17 +56,17 @@ func open(path string, flags int) (*os.File, error) {
 
 // copies writes one large file, as cp does, and never syncs.
 func copies() job {
-	const block = 1 << 20
+	const block = 200_000 // so that writes straddle buffers
 	sum, size := sha256.New(), 0
 	r := rand.NewChaCha8([32]byte{1})
 	return job{"a copy", func(dir string, over <-chan struct{}) (err error) {
-		f, err := open(filepath.Join(dir, "large"), unix.O_CREAT|unix.O_WRONLY)
+		f, err := open(filepath.Join(dir, "large"), unix.O_CREAT|unix.O_WRONLY|unix.O_APPEND)
 		if err != nil {
 			return err
 		}
 		defer func() { err = errors.Join(err, f.Close()) }()
 		p := make([]byte, block)
-		for !isOver(over) {
+		for pace := time.Tick(20 * time.Millisecond); !isOver(over); <-pace {
 			if _, err := r.Read(p); err != nil {
 				return err
 			}
@@ -67,7 +75,6 @@ func copies() job {
 			}
 			sum.Write(p)
 			size += block
-			time.Sleep(20 * time.Millisecond)
 		}
 		return nil
 	}, func(dir string) error {
@@ -96,9 +103,6 @@ func logs() job {
 		for ; !isOver(over); n++ {
 			if _, err := fmt.Fprintf(f, "line %d\n", n); err != nil {
 				return err
-			}
-			if n%100 == 0 {
-				time.Sleep(time.Millisecond)
 			}
 		}
 		return nil
@@ -160,54 +164,148 @@ func files() job {
 	}}
 }
 
-// A daemon that is killed takes nothing from its programs, however often and whenever that is: they wait, none gets an error, and all that
-// they have written is there, synced or not.
-func TestMountsOutliveKills(t *testing.T) {
-	p := newProcess(t)
-	kills := 4
-	if n, err := strconv.Atoi(os.Getenv(killsEnv)); err == nil {
-		kills = n
+// editor keeps a file open, overwrites and truncates it at random, and reads it back.
+func editor() job {
+	var want []byte
+	check := func(dir string) error {
+		if got, err := os.ReadFile(dir + "/text"); !bytes.Equal(got, want) {
+			return fmt.Errorf("its %d bytes differ from the %d that were written: %v", len(got), len(want), err)
+		}
+		return nil
 	}
-	u := p.use()
+	return job{"an editor", func(dir string, over <-chan struct{}) error {
+		f, err := open(dir+"/text", unix.O_CREAT|unix.O_RDWR)
+		for pace, n := time.Tick(2*time.Millisecond), 0; err == nil && !isOver(over); n++ {
+			<-pace
+			switch at := rand.IntN(len(want) + 1); rand.IntN(100) {
+			case 0:
+				want, err = want[:at], f.Truncate(int64(at))
+			case 1:
+				err = f.Sync()
+			case 2, 3:
+				err = check(dir)
+			default:
+				p := bytes.Repeat([]byte{byte(n)}, 1+rand.IntN(30000))
+				want = append(want, p[copy(want[at:], p):]...)
+				_, err = f.WriteAt(p, int64(at))
+			}
+		}
+		return errors.Join(err, f.Close())
+	}, check}
+}
+
+// sharedLog appends from two machines in turn, so that the leader places each line.
+func sharedLog(t *testing.T, dirs ...string) job {
+	var want bytes.Buffer
+	var all []*os.File
+	for _, dir := range dirs {
+		f, err := open(dir+"/shared", unix.O_CREAT|unix.O_WRONLY|unix.O_APPEND)
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { f.Close() })
+		all = append(all, f)
+	}
+	return job{"a shared log", func(_ string, over <-chan struct{}) (err error) {
+		for n := 0; err == nil && !isOver(over); n++ {
+			_, err = fmt.Fprintln(io.MultiWriter(all[n%len(all)], &want), n)
+		}
+		return err
+	}, func(dir string) error {
+		if got, err := os.ReadFile(dir + "/shared"); !bytes.Equal(got, want.Bytes()) {
+			return fmt.Errorf("its %d bytes differ from the %d that were written: %v", len(got), want.Len(), err)
+		}
+		return nil
+	}}
+}
+
+// work starts jobs on the mount. The result stops them and checks their files through a mount.
+func (p *process) work(jobs ...job) (finish func(dir string)) {
 	over := make(chan struct{})
-	stop := sync.OnceFunc(func() { close(over) })
 	var running sync.WaitGroup
-	all := []job{copies(), logs(), files()}
-	for _, one := range all {
+	stop := sync.OnceFunc(func() { close(over); running.Wait() })
+	for _, one := range jobs {
 		running.Go(func() {
 			if err := one.run(p.path, over); err != nil {
-				t.Errorf("%s: %v", one.name, err)
+				p.t.Errorf("%s: %v", one.name, err)
 			}
 		})
 	}
-	t.Cleanup(running.Wait)
-	t.Cleanup(stop)
-	for n := range kills {
-		time.Sleep(time.Duration(rand.IntN(1500)) * time.Millisecond)
+	p.t.Cleanup(stop)
+	return func(dir string) {
+		stop()
+		for _, one := range jobs {
+			if err := one.check(dir); err != nil {
+				p.t.Errorf("%s: %v", one.name, err)
+			}
+		}
+	}
+}
+
+// Programs wait while the daemon is killed, even during its recovery. None gets an error, and
+// another machine finds all they wrote, synced or not. `make kills` adds PostgreSQL.
+func TestMountsOutliveKills(t *testing.T) {
+	all := newProcesses(t, 3, func(*config.Config) {})
+	p, other := all[0], all[1].path
+	u, release := p.use(), p.waitForLock()
+	jobs := []job{copies(), logs(), files(), editor(), sharedLog(t, p.path, other)}
+	if os.Getenv("HONEYANT_POSTGRES") != "" {
+		jobs = append(jobs, bank(t, p.path))
+	}
+	finish := p.work(jobs...)
+	for n := range kills() {
+		<-time.After(rand.N(1500 * time.Millisecond))
 		u.write(fmt.Sprintln("before kill", n))
+		if n%5 == 2 {
+			p.killTwice(leasesLast + rand.N(300*time.Millisecond))
+		}
 		p.end(syscall.SIGKILL)
 		p.start()
 		if t.Failed() {
 			t.Fatalf("after kill %d", n+1)
 		}
 	}
-	stop()
-	running.Wait()
-	for _, one := range all {
-		if err := one.check(p.path); err != nil {
-			t.Errorf("%s: %v", one.name, err)
-		}
+	u.check("the kills")
+	release()
+	finish(other)
+}
+
+// Over io_uring the kernel does not let a mount survive a kill. Programs get an error and do not
+// hang, their acknowledged bytes are stored, their locks end, and the mount comes back.
+func TestMountsOverRingsEndWithAKill(t *testing.T) {
+	p := overTransport(t, "uring")
+	u := p.use()
+	failed := make(chan error)
+	const callers = 16
+	fd := int(u.dir.Fd())
+	for range callers {
+		go func() {
+			var err error
+			for err == nil {
+				err = unix.Fstatfs(fd, new(unix.Statfs_t))
+			}
+			failed <- err
+		}()
 	}
-	names, err := os.ReadDir(p.path)
-	if err != nil || len(names) != 4 {
-		t.Errorf("the root has %v, %v", names, err)
+	for range 100 {
+		u.write("not synced\n")
 	}
-	for _, name := range []string{"large", "files"} {
-		if err := os.RemoveAll(filepath.Join(p.path, name)); err != nil {
-			t.Error(err)
-		}
+	p.end(syscall.SIGKILL)
+	p.start()
+	errs := map[error]int{}
+	for range callers {
+		errs[<-failed]++
 	}
-	if err := os.Rename(filepath.Join(p.path, "lines"), filepath.Join(p.path, "old")); err != nil {
-		t.Error(err)
+	t.Log(errs) // ECANCELED is the kernel's own doing, at the moment of the kill
+	f, err := open(p.path+"/log", unix.O_RDWR)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer f.Close()
+	if got, err := io.ReadAll(f); string(got) != u.written.String() {
+		t.Errorf("%d of %d bytes are there: %v", len(got), u.written.Len(), err)
+	}
+	if err := unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB); err != nil {
+		t.Errorf("the lock of the ended mount: %v", err)
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"os/exec"
 	"os/signal"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -18,11 +19,15 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/honeyant/honeyant/admin"
+	"github.com/honeyant/honeyant/config"
 	"github.com/honeyant/honeyant/frontend/fuse"
 	"github.com/honeyant/honeyant/frontend/fuse/holder"
+	"github.com/honeyant/honeyant/frontend/fuse/uring"
 )
 
-// daemonEnv has the directory of the node that a process of TestDaemon serves, holderEnv that of a holder's.
+// daemonEnv has the directory of the node that a process of TestDaemon serves, holderEnv that of a
+// holder's.
 const (
 	daemonEnv = "HONEYANT_TEST_DAEMON"
 	holderEnv = "HONEYANT_TEST_HOLDER"
@@ -69,15 +74,15 @@ func TestHolder(t *testing.T) {
 	if dir == "" {
 		t.Skip("run by other tests")
 	}
-	if err := holder.Serve(t.Context(), dir, holder.Options{Abort: fuse.Abort, Patience: testPatience, Log: slog.New(slog.NewTextHandler(os.Stderr, nil))}); err != nil {
+	if err := holder.Serve(t.Context(), dir, holder.Options{Abort: fuse.Abort, Plug: fuse.Plug, Patience: testPatience, Log: slog.New(slog.NewTextHandler(os.Stderr, nil))}); err != nil {
 		t.Fatal(err)
 	}
 }
 
 const testPatience = 20 * time.Second
 
-// process is a daemon with a mount in a process of its own. The next one waits already: the test has files open on the mount, which a
-// fork of it closes, and that waits for a daemon.
+// process is a daemon with a mount in a process of its own. The next one waits already: the test
+// has files open on the mount, which a fork of it closes, and that waits for a daemon.
 type process struct {
 	t    *testing.T
 	dir  string
@@ -92,16 +97,42 @@ type waiting struct {
 	out *bufio.Scanner
 }
 
-func newProcess(t *testing.T) *process {
+// newProcesses starts a colony of n daemons.
+func newProcesses(t *testing.T, n int, configure func(*config.Config)) (all []*process) {
 	t.Helper()
 	needMounts(t)
-	if err := fuse.CanOutlive(); err != nil {
-		t.Skip(err)
+	var join admin.Join
+	for i := range n {
+		place := Place{Dir: t.TempDir(), Name: fmt.Sprint("m", i), Listen: freePort(t, "127.0.0.1"), Capacity: 8 << 30, Memory: 96 << 20}
+		var err error
+		if i == 0 {
+			join, err = Init(t.Context(), place)
+		} else {
+			_, err = Join(t.Context(), place, join)
+		}
+		c, err2 := config.Load(place.Dir)
+		if err := errors.Join(err, err2); err != nil {
+			t.Fatal(err)
+		}
+		configure(c)
+		if err := config.Write(place.Dir, c); err != nil {
+			t.Fatal(err)
+		}
+		all = append(all, newProcess(t, place.Dir))
 	}
-	dir := t.TempDir()
-	if _, err := Init(t.Context(), Place{Dir: dir, Listen: freePort(t, "127.0.0.1"), Capacity: 8 << 30}); err != nil {
-		t.Fatal(err)
+	return all
+}
+
+// overTransport starts a colony of one, or skips the test if the kernel lacks the transport.
+func overTransport(t *testing.T, transport string) *process {
+	if s := uring.Look(); transport == "uring" && (!s.Kernel || s.Rings != nil) {
+		t.Skip("no FUSE over io_uring")
 	}
+	return newProcesses(t, 1, func(c *config.Config) { c.FUSETransport = transport })[0]
+}
+
+func newProcess(t *testing.T, dir string) *process {
+	t.Helper()
 	p := &process{t: t, dir: dir, path: filepath.Join(t.TempDir(), "colony")}
 	if err := os.Mkdir(p.path, 0o755); err != nil {
 		t.Fatal(err)
@@ -160,6 +191,20 @@ func (p *process) start() {
 		}
 	}()
 	p.prepare()
+}
+
+// killTwice kills the daemon, and its successor a while after that has started.
+func (p *process) killTwice(after time.Duration) {
+	p.t.Helper()
+	doomed := p.next
+	p.prepare()
+	p.end(syscall.SIGKILL)
+	p.cmd = doomed.cmd
+	if _, err := fmt.Fprintln(doomed.in, "go"); err != nil {
+		p.t.Fatal(err)
+	}
+	<-time.After(after)
+	p.end(syscall.SIGKILL)
 }
 
 func (p *process) end(how syscall.Signal) {
@@ -226,7 +271,7 @@ func (u *use) check(after string) {
 	if n, err := u.deleted.ReadAt(raw, 0); string(raw[:n]) != "still there" {
 		t.Fatalf("after %s the deleted file says %q, %v", after, raw[:n], err)
 	}
-	if names, err := u.dir.Readdirnames(0); err != nil || len(names) != 1 {
+	if names, err := u.dir.Readdirnames(0); err != nil || !slices.Contains(names, "log") || slices.Contains(names, "deleted") {
 		t.Fatalf("after %s the open directory has %v, %v", after, names, err)
 	}
 	if _, err := u.dir.Seek(0, 0); err != nil {
@@ -242,13 +287,39 @@ func (u *use) check(after string) {
 	}
 }
 
-// A daemon that leaves its mounts to the next one takes nothing from its programs: they wait, and go on.
+// A daemon that leaves its mounts to the next one takes nothing from its programs: they wait, and
+// go on.
 func TestMountsOutliveARestart(t *testing.T) {
-	p := newProcess(t)
-	u := p.use()
+	for _, transport := range []string{"dev", "uring"} {
+		t.Run(transport, func(t *testing.T) { outliveRestarts(t, overTransport(t, transport)) })
+	}
+}
+
+// waitForLock starts a program that waits for a lock. The result releases the lock and checks that
+// the program gets it.
+func (p *process) waitForLock() (release func()) {
+	f, err := open(p.path+"/wanted", unix.O_CREAT|unix.O_RDWR)
+	if err != nil {
+		p.t.Fatal(err)
+	}
+	p.t.Cleanup(func() { f.Close() })
+	waiter := exec.Command("flock", f.Name(), "test", "-e", p.path+"/released")
+	if err := errors.Join(unix.Flock(int(f.Fd()), unix.LOCK_EX), waiter.Start()); err != nil {
+		p.t.Fatal(err)
+	}
+	return func() {
+		if err := errors.Join(os.Mkdir(p.path+"/released", 0o755), unix.Flock(int(f.Fd()), unix.LOCK_UN), waiter.Wait()); err != nil {
+			p.t.Errorf("the program that waited for a lock: %v", err)
+		}
+	}
+}
+
+func outliveRestarts(t *testing.T, p *process) {
+	u, release := p.use(), p.waitForLock()
+	finish := p.work(copies(), logs(), files(), editor())
 	u.write("first\n")
 	u.check("the start")
-	for n := range 3 {
+	for n := range kills() {
 		write := make(chan error, 1)
 		p.end(syscall.SIGHUP)
 		go func() { // while nobody serves
@@ -267,6 +338,8 @@ func TestMountsOutliveARestart(t *testing.T) {
 		u.written.WriteString("meanwhile\n")
 		u.check(fmt.Sprint("restart ", n+1))
 	}
+	release()
+	finish(p.path)
 	p.end(syscall.SIGTERM) // for good
 	if _, err := u.file.WriteString("x"); !errors.Is(err, unix.ENOTCONN) {
 		t.Errorf("without a daemon to come a write is %v", err)

@@ -80,6 +80,8 @@ func (v *Volume) SetAttr(ctx context.Context, op *meta.SetAttr) (honeyant.Attr, 
 		return honeyant.Attr{}, v.fault(ctx, name, in.object(), err)
 	}
 	defer in.write.Give()
+	in.markSettingAttr(true)
+	defer in.markSettingAttr(false)
 	var cut int64
 	if with.Valid&meta.SetSize != 0 {
 		in.mu.Lock()

@@ -57,7 +57,8 @@ type inode struct {
 	deferred    bool  // closed with dirty bytes, which keep the inode
 	streamEnd   int64 // where the last full run ended that was sent at once, -1: none
 
-	queue writebackQueue
+	queue       writebackQueue
+	settingAttr bool // see noteContent
 }
 
 // hold finds or makes the state and keeps it until release.

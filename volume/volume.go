@@ -100,6 +100,7 @@ func New(o Options) (*Volume, error) {
 		FlushInterval: o.FlushInterval, Deadline: o.Deadline, SpaceWait: o.SpaceWait, Ledger: o.Ledger, Log: o.Log,
 	})
 	v.locks = v.newLocks()
+	v.inheritLosses()
 	v.state.Adopt(v.link.Current())
 	v.start(v.runFlusher)
 	v.start(v.state.Run)
@@ -131,7 +132,7 @@ func (v *Volume) Close(ctx context.Context) error {
 
 // Leave is Close for a session that goes on: what is open and locked stays so.
 func (v *Volume) Leave(ctx context.Context) error {
-	err := v.Sync(ctx)
+	err := v.Drain(ctx)
 	if err == nil {
 		v.locks.ReturnAll(ctx)
 	}
@@ -165,6 +166,24 @@ func (v *Volume) end(ctx context.Context, err error) error {
 // its Files tell it as well; so is, once, what was lost since the last Sync if nobody was told of
 // it.
 func (v *Volume) Sync(ctx context.Context) error {
+	first, err := v.drain(ctx)
+	if err != nil {
+		return err
+	}
+	if told := v.losses.TellAny(&v.synced); first == nil {
+		first = told
+	}
+	return first
+}
+
+// Drain is Sync that leaves it to the files to report their losses.
+func (v *Volume) Drain(ctx context.Context) error {
+	_, err := v.drain(ctx)
+	return err
+}
+
+// drain waits until all is stored or lost, and returns the first loss of written bytes.
+func (v *Volume) drain(ctx context.Context) (first, err error) {
 	var last []*writeback
 	for _, in := range v.allInodes() {
 		in.mu.Lock()
@@ -173,7 +192,6 @@ func (v *Volume) Sync(ctx context.Context) error {
 		}
 		in.mu.Unlock()
 	}
-	var first error
 	for _, f := range last {
 		select {
 		case <-f.done:
@@ -181,16 +199,13 @@ func (v *Volume) Sync(ctx context.Context) error {
 				first = f.err
 			}
 		case <-ctx.Done():
-			return v.fault(ctx, "volume.Sync", "", context.Cause(ctx))
+			return nil, v.fault(ctx, "volume.Sync", "", context.Cause(ctx))
 		}
 	}
 	if err := v.state.Flush(ctx); err != nil {
-		return v.fault(ctx, "volume.Sync", "", err)
+		return nil, v.fault(ctx, "volume.Sync", "", err)
 	}
-	if told := v.losses.TellAny(&v.synced); first == nil {
-		first = told
-	}
-	return first
+	return first, nil
 }
 
 // Publish makes an inode and what this volume did to it known to the leader, for those who ask the

@@ -58,6 +58,7 @@ func (f *File) WriteAt(ctx context.Context, p []byte, off int64, w WriteFlags) (
 			return len(p), nil
 		}
 		off = end
+		f.v.state.Appending(ctx, off)
 	}
 	n, err := in.buffer(ctx, p, off, w)
 	f.v.state.InvalidateWritten(ctx, in.ino, w.Cached)
@@ -151,6 +152,9 @@ func (in *inode) buffer(ctx context.Context, p []byte, off int64, w WriteFlags) 
 				copy(b.B, r.Bytes())
 				b.Begin(uint64(in.ino), r.Off)
 				b.Filled(r.N)
+				if in.killPriv || killPriv {
+					b.KillPriv()
+				}
 				pool.Put(r.Buf)
 				r.Buf = b
 				continue
@@ -206,6 +210,7 @@ func (in *inode) grow(grown int, killPriv bool) {
 		in.dirtyLeased = false
 		in.dirtySince = time.Now()
 		in.v.flusher.noticeDirty()
+		in.noteContent()
 	}
 	in.noteLeasedWrite()
 	in.dirtyBytes += int64(grown)

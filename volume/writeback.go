@@ -130,6 +130,9 @@ func (w *writeback) uploadDone(ctx context.Context, err error) {
 // commitBatch is writebackSteps.commit: locally if the file is held, else at the leader.
 func commitBatch(batch []*writeback) (rest func()) {
 	in := batch[0].in
+	in.mu.Lock()
+	in.noteContent()
+	in.mu.Unlock()
 	c := in.commitOf(batch)
 	held := c.apply()
 	if held && c.err == nil {
@@ -187,6 +190,7 @@ func (in *inode) learnCommit(batch []*writeback, c *commit) (changes bool) {
 		in.v.stats.chunksWritten.Add(uint64(len(w.chunks)))
 	}
 	in.queue.complete(len(batch))
+	in.noteContent()
 	after := in.merged(in.attr)
 	after.Version = before.Version // nobody is told of it
 	return !known || after != before
@@ -236,6 +240,7 @@ func (in *inode) loseUncommitted(l losses.Loss) {
 		in.v.flusher.uploading.Done(&w.item) // nobody waits for what is lost
 	}
 	in.queue.fail(l.Err)
+	in.noteContent()
 }
 
 // dropDirty forgets what is dirty. in.mu is held.

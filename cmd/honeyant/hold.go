@@ -25,7 +25,7 @@ func newHold(o *options) *cobra.Command {
 		Long:    fmt.Sprintf("Holds the connections of the mounts, so that programs wait instead of getting errors while the daemon restarts. If none\nserves for %v they get errors, as without this process.", holder.Patience),
 		Example: "  honeyant hold --dir /var/lib/honeyant",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return holder.Serve(cmd.Context(), o.dir, holder.Options{Abort: fuse.Abort, Log: slog.New(slog.NewTextHandler(os.Stderr, nil))})
+			return holder.Serve(cmd.Context(), o.dir, holder.Options{Abort: fuse.Abort, Plug: fuse.Plug, Log: slog.New(slog.NewTextHandler(os.Stderr, nil))})
 		},
 	}
 }

@@ -215,8 +215,12 @@ func (fs *FS) Write(cancel <-chan struct{}, in *gofuse.WriteIn, data []byte) (ui
 		return 0, fs.noHandle()
 	}
 	end := in.Flags&syscall.O_APPEND != 0 // as it is now: fcntl(2) may have changed it
-	if end && c.appendedBefore(f, data, int64(in.Offset)) {
-		return uint32(len(data)), gofuse.OK
+	done := 0                             // by an earlier daemon
+	if end && c.inherited() {
+		var err error
+		if done, err = f.Appended(c.ctx, c.number(), data); err != nil {
+			return 0, status(err)
+		}
 	}
 	kill, cached := in.WriteFlags&gofuse.WRITE_KILL_SUIDGID != 0, in.WriteFlags&gofuse.WRITE_CACHE != 0
 	if f.direct && !cached {
@@ -228,15 +232,15 @@ func (fs *FS) Write(cancel <-chan struct{}, in *gofuse.WriteIn, data []byte) (ui
 		flags.Through = fs
 		fs.written.wrote(f.Ino())
 	}
-	n, err := f.WriteAt(c.ctx, data, int64(in.Offset), flags)
-	if n < len(data) { // the pages have bytes that the file has not
+	n, err := f.WriteAt(c.ctx, data[done:], int64(in.Offset), flags)
+	if done+n < len(data) { // the pages have bytes that the file has not
 		fs.written.forget(f.Ino())
 	}
 	if f.direct && !cached {
 		fs.afterDirectWrite(f, in, end, privileged)
 	}
-	if n > 0 {
-		return uint32(n), gofuse.OK
+	if n > 0 || err == nil {
+		return uint32(done + n), gofuse.OK
 	}
 	return 0, status(err)
 }

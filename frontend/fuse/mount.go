@@ -34,8 +34,7 @@ type MountOptions struct {
 	MaxInflight int
 	// Transport is how requests come; default auto.
 	Transport Transport
-	// Outlive lets the mount go on under the next daemon, if the machine can and Transport is not
-	// io_uring; nil: it ends with this one.
+	// Outlive lets a mount made by root continue under the next daemon; nil: it ends with this one.
 	Outlive *Outlive
 	Allow   Allow
 	Debug   bool // log each request
@@ -193,7 +192,7 @@ func connect(fs *FS, path string, o MountOptions) (c *Connection, stop func(), e
 		fs.root = through(fs.root)
 	}
 	with := ConnectOptions{Transport: o.Transport, Allow: o.Allow, Notices: fs.options.KernelCache, Offered: fs.offered, Gone: fs.interruptAll, Outlive: o.Outlive, Log: o.Log}
-	if o.Outlive != nil && o.Transport != TransportURing && os.Geteuid() == 0 && CanOutlive() == nil {
+	if o.Outlive != nil && os.Geteuid() == 0 {
 		c, err = connectHeld(fs, path, *ServerOptions(o), with)
 	} else {
 		c, err = Connect(fs, path, ServerOptions(o), with)

@@ -9,8 +9,10 @@ import (
 
 	gofuse "github.com/hanwen/go-fuse/v2/fuse"
 	"golang.org/x/sync/errgroup"
+	"golang.org/x/sys/unix"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/frontend/fuse/uring"
 	"github.com/honeyant/honeyant/internal/ledger"
 	"github.com/honeyant/honeyant/rpc/wire"
 	"github.com/honeyant/honeyant/volume"
@@ -22,9 +24,10 @@ import (
 
 // Kinds of notes in the ledger.
 const (
-	noteMount = 1 // ID 0: mountNote
-	noteFile  = 2 // by file handle: fileNote
-	noteDir   = 3 // by file handle: the inode
+	noteMount  = 1 // ID 0: mountNote
+	noteFile   = 2 // by file handle: fileNote
+	noteDir    = 3 // by file handle: the inode
+	noteParked = 4 // ID 0, empty: every ring entry holds a request for the next daemon
 )
 
 // mountNote is what was settled with the kernel when it was mounted.
@@ -33,7 +36,10 @@ type mountNote struct {
 	init         []byte // the request
 	capabilities uint64 // of the answer
 	maxWrite     uint32
-	generation   uint32 // of all inodes: the kernel gives up those that it is told another one of
+	generation   uint32       // of all inodes: the kernel gives up those that it is told another one of
+	salt         uint64       // odd; added to request numbers, which start anew on each mount
+	rings        uring.Layout // zero over /dev/fuse
+	address      uint64       // of the ring entries
 }
 
 func (n *mountNote) fields(c *wire.Codec) {
@@ -42,6 +48,12 @@ func (n *mountNote) fields(c *wire.Codec) {
 	wire.Uint(c, &n.capabilities)
 	wire.Uint(c, &n.maxWrite)
 	wire.Uint(c, &n.generation)
+	wire.Uint(c, &n.salt)
+	wire.Int(c, &n.rings.Payload)
+	wire.Int(c, &n.rings.Depth)
+	wire.Int(c, &n.rings.Possible)
+	wire.Slice(c, &n.rings.Online, 1<<16, wire.Int[int])
+	wire.Uint(c, &n.address)
 }
 
 // fileNote is an open file.
@@ -73,8 +85,10 @@ const (
 
 // notes are those of one mount; nil: nobody goes on with it.
 type notes struct {
-	ledger *ledger.Ledger
-	of     uint32 // the connection's number
+	ledger    *ledger.Ledger
+	of        uint32 // the connection's number
+	salt      uint64
+	inherited map[uint64]bool // requests that an earlier daemon read and did not answer
 }
 
 func (n *notes) set(kind uint16, id uint64, fields func(*wire.Codec)) {
@@ -121,6 +135,14 @@ const atOnce = 32
 // takeOver opens what the kernel has open. Files and directories that are gone are Stale from now
 // on; other errors leave it undone.
 func (fs *FS) takeOver(ctx context.Context) error {
+	// The kernel may still name handles that the ledger has forgotten, as in an inherited RELEASE.
+	// New numbers start above all of them: no daemon opens more than one file a microsecond.
+	var now unix.Timespec
+	if err := unix.ClockGettime(unix.CLOCK_BOOTTIME, &now); err != nil {
+		return err
+	}
+	fs.files.skip(uint64(now.Nano() / 1000))
+	fs.dirs.skip(uint64(now.Nano() / 1000))
 	var group errgroup.Group
 	group.SetLimit(atOnce)
 	for number, value := range fs.notes.ledger.All(noteFile, fs.notes.of) {
@@ -142,7 +164,6 @@ func (fs *FS) reopenFile(ctx context.Context, number uint64, value []byte) error
 		Read: has(fileRead), Write: has(fileWrite), Append: has(fileAppend), Sync: has(fileSync), Direct: has(fileDirect),
 	})
 	if vanished(err) {
-		fs.files.skip(number)
 		fs.notes.delete(noteFile, number)
 		return nil
 	}
@@ -168,7 +189,6 @@ func (fs *FS) reopenDir(ctx context.Context, number uint64, value []byte) error 
 	}
 	d, err := fs.volume.OpenDir(ctx, ino)
 	if vanished(err) {
-		fs.dirs.skip(number)
 		fs.notes.delete(noteDir, number)
 		return nil
 	}

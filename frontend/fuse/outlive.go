@@ -5,167 +5,249 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"math/rand/v2"
+	"os"
 	"unsafe"
 
 	gofuse "github.com/hanwen/go-fuse/v2/fuse"
 	"golang.org/x/sys/unix"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/frontend/fuse/inbox"
+	"github.com/honeyant/honeyant/frontend/fuse/uring"
 	"github.com/honeyant/honeyant/internal/ledger"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
 
-// A connection ends, and everybody on the mount gets ENOTCONN, when nobody has its descriptor any
-// more. So a mount outlives its daemon if another process keeps the descriptor until the next
-// daemon comes: calls wait meanwhile. What the kernel has open is in the ledger; inode numbers are
-// the colony's, and need no memory.
-//
-// Requests that the dead daemon had taken and not answered are sent again when the next one asks
-// for it, which Linux can since 6.9. Over io_uring it cannot: an entry whose thread ends with a
-// request in it keeps that for as long as the connection lasts (fuse_uring_send_in_task in
-// fs/fuse/dev_uring.c), and its program waits for ever. So these connections use /dev/fuse.
+// A connection ends with its last descriptor, and programs on the mount get ENOTCONN. So another
+// process holds the descriptor until the next daemon comes, and calls wait meanwhile. The ledger
+// records the open files. Unanswered requests are in shared memory: an inbox over /dev/fuse, the
+// ring entries over io_uring (decision 0030).
 
-// resends is the first Linux that sends requests again.
-const resends = "6.9"
-
-// Outlive is what a mount needs to go on under the next daemon.
+// Outlive is what a mount needs to continue under the next daemon.
 type Outlive struct {
 	Ledger *ledger.Ledger
-	// Hold hands a connection over to who keeps it open. The descriptor is the caller's.
-	Hold func(path string, connection uint32, fd int) error
+	// Hold gives the holder a connection and the memory of its requests. The caller keeps both.
+	Hold func(path string, connection uint32, fd int, requests *os.File) error
+	// Plug makes the holder call Plug.
+	Plug func(path string, cpus []int, depth int) error
 }
 
-// CanOutlive tells why a mount of this process cannot outlive it; nil: it can, if somebody holds
-// it.
-func CanOutlive() error {
-	if !atLeast(linux(), resends) {
-		return fmt.Errorf("the kernel is Linux %s, and only %s sends requests again", linux(), resends)
-	}
-	return nil
+// Plug fills the ring entries of the mount at path with harmless requests; see uring.Server.Leave.
+func Plug(path string, cpus []int, depth int) {
+	uring.Plug(cpus, depth, func() { _, _ = unix.Lgetxattr(path, aliveXattr, nil) }) // any answer will do
 }
 
-// connectHeld mounts at path over a connection that is held.
+// connectHeld mounts at path and gives the connection to the holder.
 func connectHeld(fs *FS, path string, with gofuse.MountOptions, o ConnectOptions) (*Connection, error) {
+	note := mountNote{path: path, generation: fs.options.Incarnation, salt: rand.Uint64() | 1}
+	if o.Transport == TransportURing {
+		layout, err := rings(&with, o.Transport, o.Log)
+		if err != nil {
+			return nil, err
+		}
+		note.rings, with.MaxWrite = layout, layout.Payload
+	}
+	note.maxWrite = uint32(with.MaxWrite)
 	fd, err := mountDevice(path, &with, o.Allow)
 	if err != nil {
 		return nil, err
 	}
-	s := newServer(fd, fs, &with, o.Gone, o.Log)
-	c, err := holdNew(fs, path, s, o)
+	minor, err := deviceOf(path)
 	if err != nil {
 		return nil, errors.Join(err, unix.Unmount(path, unix.MNT_DETACH), unix.Close(fd))
 	}
-	return c, nil
-}
-
-func holdNew(fs *FS, path string, s *server, o ConnectOptions) (*Connection, error) {
-	init, err := s.greet()
+	o.Outlive.Ledger.Drop(minor) // an earlier mount may have had this number
+	fs.notes = &notes{ledger: o.Outlive.Ledger, of: minor, salt: note.salt}
+	open := openDevice
+	if o.Transport == TransportURing {
+		open = openRings
+	}
+	c, requests, err := open(fs, fd, &with, &note, o)
 	if err != nil {
-		return nil, err
+		return nil, errors.Join(err, unix.Unmount(path, unix.MNT_DETACH))
 	}
-	offered := (*gofuse.InitIn)(unsafe.Pointer(&init[0])).Flags64()
-	o.Offered(offered)
-	minor, err := deviceOf(path)
-	if err != nil {
-		return nil, err
-	}
-	c := &Connection{Transport: TransportDev, device: s.fd, serve: s.serve}
-	if offered&gofuse.CAP_HAS_RESEND == 0 {
-		return c, nil
-	}
-	note := mountNote{path: path, init: init, capabilities: s.settled, maxWrite: uint32(s.maxWrite), generation: fs.options.Incarnation}
-	fs.notes = &notes{ledger: o.Outlive.Ledger, of: minor}
 	fs.notes.set(noteMount, 0, note.fields)
-	if err := o.Outlive.Hold(path, minor, s.fd); err != nil {
+	if err := o.Outlive.Hold(path, minor, fd, requests); err != nil {
 		o.Log.Warn("fuse: the mount will end with the daemon", "path", path, "error", err)
-		o.Outlive.Ledger.Drop(minor)
-		fs.notes = nil
-		return c, nil
+		c.leave = nil
 	}
-	c.leave = s.leave
 	return c, nil
 }
 
-// A Held mount is one that an earlier daemon has left, or died with.
+// openDevice answers INIT over /dev/fuse and completes note. It owns fd.
+func openDevice(fs *FS, fd int, with *gofuse.MountOptions, note *mountNote, o ConnectOptions) (*Connection, *os.File, error) {
+	box, err := inbox.New(largeRequest(with.MaxWrite))
+	if err != nil {
+		return nil, nil, errors.Join(err, unix.Close(fd))
+	}
+	s := newServer(fd, fs, with, box, o.Log)
+	if note.init, err = s.greet(); err != nil {
+		return nil, nil, errors.Join(err, box.Close(), unix.Close(fd))
+	}
+	note.capabilities = s.settled
+	fs.offered(note.offered())
+	return &Connection{Transport: TransportDev, device: fd, serve: s.serve, leave: s.leave}, box.File(), nil
+}
+
+// openRings is openDevice for io_uring.
+func openRings(fs *FS, fd int, with *gofuse.MountOptions, note *mountNote, o ConnectOptions) (*Connection, *os.File, error) {
+	s, err := uring.New(uring.Options{FD: fd, FS: fs, Protocol: with, Layout: note.rings, Shared: true, Offered: o.Offered, Gone: o.Gone, Log: o.Log})
+	if err != nil {
+		return nil, nil, err
+	}
+	note.init, note.capabilities = s.Negotiated()
+	note.address = uint64(s.Memory().Address)
+	return heldRings(fs, fd, s, note.path, o.Outlive), s.Memory().File, nil
+}
+
+func heldRings(fs *FS, fd int, s *uring.Server, path string, o *Outlive) *Connection {
+	ended, left := make(chan struct{}), make(chan struct{})
+	serve := func() {
+		go func() { s.Serve(); close(ended) }() // after Leave it lasts until the process exits
+		select {
+		case <-ended:
+		case <-left:
+		}
+	}
+	leave := func(ctx context.Context) error {
+		defer close(left)
+		err := s.Leave(ctx, func(cpus []int, depth int) error { return o.Plug(path, cpus, depth) })
+		if err == nil {
+			fs.notes.set(noteParked, 0, func(*wire.Codec) {})
+		}
+		return err
+	}
+	return &Connection{Transport: TransportURing, device: fd, serve: serve, leave: leave}
+}
+
+// offered returns the capabilities that the kernel offered.
+func (n *mountNote) offered() uint64 {
+	var in gofuse.InitIn // older kernels send less
+	copy(unsafe.Slice((*byte)(unsafe.Pointer(&in)), unsafe.Sizeof(in)), n.init)
+	return in.Flags64()
+}
+
+// A Held mount is one that an earlier daemon left behind.
 type Held struct {
 	Path       string
 	connection uint32
 	fd         int
+	requests   *os.File
 	note       mountNote
 }
 
-// FindHeld tells of a mount whose connection was held. The descriptor is the Held's unless this
-// fails.
-func FindHeld(l *ledger.Ledger, connection uint32, fd int) (*Held, error) {
-	h := &Held{connection: connection, fd: fd}
-	for _, value := range l.All(noteMount, connection) {
-		if err := wire.Receive(value, h.note.fields); err != nil {
-			return nil, err
-		}
-		h.Path = h.note.path
-		return h, nil
+// FindHeld looks up a held connection in the ledger. On success the Held owns fd and requests.
+func FindHeld(l *ledger.Ledger, connection uint32, fd int, requests *os.File) (*Held, error) {
+	h := &Held{connection: connection, fd: fd, requests: requests}
+	value, ok := l.Get(ledger.Key{Kind: noteMount, Of: connection})
+	if !ok || requests == nil {
+		return nil, errors.New("the last daemon left no record of it")
 	}
-	return nil, errors.New("the ledger does not know it")
+	if err := wire.Receive(value, h.note.fields); err != nil {
+		return nil, err
+	}
+	if _, parked := l.Get(ledger.Key{Kind: noteParked, Of: connection}); h.overRings() && !parked {
+		return nil, errors.New(`a mount over io_uring cannot survive a crash of the daemon; fuse_transport = "auto" can`)
+	}
+	h.Path = h.note.path
+	if e, mounted, err := topmost(h.Path); err != nil || !mounted || !ours(e) || e.Minor != connection {
+		return nil, errors.Join(errors.New("it is no longer mounted there"), err)
+	}
+	return h, nil
 }
 
-// Drop ends the connection: programs get ENOTCONN, as without anybody who holds it.
-func (h *Held) Drop() error { return errors.Join(Abort(h.connection), unix.Close(h.fd)) }
+func (h *Held) overRings() bool { return h.note.rings.Depth > 0 }
 
-// Open lists the inodes that programs have open there.
+// Drop ends the connection. Its programs get ENOTCONN.
+func (h *Held) Drop() error {
+	_ = h.requests.Close() // a failed Resume may have closed it
+	return errors.Join(Abort(h.connection), unix.Close(h.fd))
+}
+
+// Open lists the inodes that programs have open on the mount.
 func (h *Held) Open(l *ledger.Ledger) (all []honeyant.Ino) {
 	for _, value := range l.All(noteFile, h.connection) {
 		var n fileNote
-		if wire.Receive(value, n.fields) == nil { // Resume tells if not
+		if wire.Receive(value, n.fields) == nil { // Resume reports the error
 			all = append(all, n.ino)
 		}
 	}
 	return all
 }
 
-// Mounted reports whether it is still where it was.
-func (h *Held) Mounted() bool {
-	e, mounted, err := topmost(h.Path)
-	return err == nil && mounted && ours(e) && e.Minor == h.connection
-}
-
-// Resume goes on with a mount. When it returns, all is open that was, and requests are answered;
-// opened is called between the two. After an error the mount is as it was, to be resumed again or
-// dropped.
+// Resume reopens a mount's files, calls opened, and starts to answer requests. After an Unavailable
+// error it may be called again; after any other the mount must be dropped.
 func Resume(ctx context.Context, fs *FS, h *Held, o MountOptions, opened func()) (*Mount, error) {
 	const op = "fuse.Resume"
 	o.setDefaults()
 	o.plus = h.note.capabilities&gofuse.CAP_READDIRPLUS != 0
 	with := ServerOptions(o)
 	with.MaxWrite = int(h.note.maxWrite)
-	with.ExtraCapabilities &= h.note.capabilities
+	with.ExtraCapabilities = (with.ExtraCapabilities | gofuse.CAP_OVER_IO_URING) & h.note.capabilities
 	with.DisabledCapabilities |= ^h.note.capabilities
-	s := newServer(h.fd, fs, with, fs.interruptAll, o.Log)
+	s := newServer(h.fd, fs, with, nil, o.Log)
 	if _, err := s.meet(h.note.init); err != nil {
 		return nil, honeyant.E(op, honeyant.Unsupported, h.Path, err)
 	}
 	if s.settled != h.note.capabilities {
-		return nil, honeyant.E(op, honeyant.Unsupported, h.Path, fmt.Errorf("the kernel counts on capabilities %x, of which this program has %x", h.note.capabilities, s.settled))
+		return nil, honeyant.E(op, honeyant.Unsupported, h.Path, fmt.Errorf("the kernel expects capabilities %x, and this version has %x", h.note.capabilities, s.settled))
 	}
-	fs.offered((*gofuse.InitIn)(unsafe.Pointer(&h.note.init[0])).Flags64())
+	fs.offered(h.note.offered())
 	fs.options.Incarnation = h.note.generation
-	fs.notes, fs.relisted.on = &notes{ledger: o.Outlive.Ledger, of: h.connection}, true
+	fs.notes, fs.relisted.on = &notes{ledger: o.Outlive.Ledger, of: h.connection, salt: h.note.salt}, true
 	if err := fs.takeOver(ctx); err != nil {
 		fs.stop()
 		return nil, honeyant.E(op, honeyant.KindOf(err), h.Path, err)
 	}
 	opened()
 	stop, err := fs.keepAgain(h.fd, h.Path, o.Log)
-	if err == nil {
-		err = s.resend()
-	}
 	if err != nil {
 		fs.stop()
 		return nil, honeyant.E(op, honeyant.Unavailable, h.Path, err)
 	}
-	c := &Connection{Transport: TransportDev, device: h.fd, serve: s.serve, leave: s.leave}
+	var c *Connection
+	if h.overRings() {
+		c, err = h.resumeRings(fs, with, o)
+	} else {
+		c, err = h.resumeDevice(fs, s)
+	}
+	if err != nil {
+		stop()
+		fs.stop()
+		return nil, honeyant.E(op, honeyant.Unsupported, h.Path, err)
+	}
 	m := &Mount{path: h.Path, minor: h.connection, fs: fs, server: c, log: o.Log, done: make(chan struct{}), stopKeeping: stop}
 	go m.serve()
 	return m, nil
+}
+
+func (h *Held) resumeDevice(fs *FS, s *server) (c *Connection, err error) {
+	defer h.requests.Close()
+	if s.inbox, err = inbox.Open(h.requests, largeRequest(int(h.note.maxWrite))); err != nil {
+		return nil, err
+	}
+	if s.inherited, err = s.inbox.Unanswered(h.fd); err != nil {
+		return nil, errors.Join(err, s.inbox.Close())
+	}
+	fs.notes.inherited = map[uint64]bool{}
+	for _, r := range s.inherited {
+		fs.notes.inherited[r.Unique] = true
+	}
+	return &Connection{Transport: TransportDev, device: h.fd, serve: s.serve, leave: s.leave}, nil
+}
+
+func (h *Held) resumeRings(fs *FS, with *gofuse.MountOptions, o MountOptions) (*Connection, error) {
+	fs.notes.delete(noteParked, 0)
+	s, err := uring.New(uring.Options{
+		FD: h.fd, FS: fs, Protocol: with, Layout: h.note.rings, Gone: fs.interruptAll, Log: o.Log,
+		Resume: &uring.Memory{File: h.requests, Address: uintptr(h.note.address)}, Init: h.note.init,
+	})
+	if err != nil {
+		h.fd = -1 // New has closed it
+		return nil, err
+	}
+	return heldRings(fs, h.fd, s, h.Path, o.Outlive), nil
 }
 
 // keepAgain lets the kernel keep names and attributes as connect does.
@@ -181,10 +263,9 @@ func (fs *FS) keepAgain(fd int, path string, log *slog.Logger) (stop func(), err
 	return stop, err
 }
 
-// Leave stops answering, so that another daemon can go on: what was asked for by then is answered,
-// but for waits for locks, which are asked for again. The kernel has forgotten what it was let
-// keep. Nothing is unmounted. An error says that some was left unanswered, or that nobody holds the
-// mount.
+// Leave finishes the requests in progress, except waits for locks, and stops serving so that
+// another daemon can continue. It invalidates the kernel's caches and unmounts nothing. It fails if
+// requests remain in progress or no holder has the connection.
 func (m *Mount) Leave(ctx context.Context) error {
 	if m.server.leave == nil {
 		return honeyant.E("fuse.Leave", honeyant.Unsupported, m.path, errors.New("nobody holds its connection"))
@@ -200,5 +281,5 @@ func (m *Mount) Leave(ctx context.Context) error {
 	return err
 }
 
-// CanLeave reports whether somebody holds the connection.
+// CanLeave reports whether the holder has the connection.
 func (m *Mount) CanLeave() bool { return m.server.leave != nil }

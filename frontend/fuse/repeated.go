@@ -1,34 +1,29 @@
 package fuse
 
 import (
-	"bytes"
-	"errors"
-
 	gofuse "github.com/hanwen/go-fuse/v2/fuse"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/volume"
 )
 
-// The kernel sends requests again that a daemon had taken when it died. It may have carried them
-// out: of each change the volume's journal knows the request, and each open file its own, so that
-// nothing is made or opened twice.
+// The daemon that died may already have carried out an inherited request. The ledger records the
+// request behind each change and each open file, so that nothing is done twice.
 
-// sentAgain is FUSE_UNIQUE_RESEND in a request's number.
-const sentAgain = 1 << 63
+// inherited reports whether an earlier daemon had read the request.
+func (c *call) inherited() bool { return c.fs.notes != nil && c.fs.notes.inherited[c.unique] }
 
 // number names the request among those of all mounts of a volume; 0: nobody asks for it.
 func (c *call) number() uint64 {
 	if c.fs.notes == nil {
 		return 0
 	}
-	return uint64(c.fs.notes.of)<<48 + c.unique&^sentAgain
+	return c.fs.notes.salt + c.unique
 }
 
 // doneBefore reports whether an earlier daemon has carried the request out, and which inode that
 // made, 0 for none.
 func (c *call) doneBefore() (made honeyant.Ino, ok bool) {
-	if c.unique&sentAgain == 0 || c.fs.notes == nil {
+	if !c.inherited() {
 		return 0, false
 	}
 	return c.fs.volume.Done(c.number())
@@ -46,7 +41,7 @@ func (fs *FS) madeBefore(c *call, ino honeyant.Ino, out *gofuse.EntryOut) gofuse
 
 // openedBefore finds the file that the request has opened then.
 func (fs *FS) openedBefore(c *call, out *gofuse.OpenOut) (h *handle, ok bool) {
-	if c.unique&sentAgain == 0 || fs.notes == nil {
+	if !c.inherited() {
 		return nil, false
 	}
 	number, ok := fs.openedBy.Load(c.number())
@@ -58,19 +53,4 @@ func (fs *FS) openedBefore(c *call, out *gofuse.OpenOut) (h *handle, ok bool) {
 	}
 	fs.answerOpen(h, out)
 	return h, true
-}
-
-// appendedBefore reports whether an append is in the file already, where the kernel has seen its
-// end.
-func (c *call) appendedBefore(h *handle, data []byte, off int64) bool {
-	if c.unique&sentAgain == 0 {
-		return false
-	}
-	f, err := c.fs.volume.Open(c.ctx, h.Ino(), volume.OpenFlags{Read: true}) // h may be there for writing alone
-	if err != nil {
-		return false
-	}
-	there := make([]byte, len(data))
-	n, err := f.ReadAt(c.ctx, there, off)
-	return errors.Join(err, f.Release(c.ctx, 0)) == nil && bytes.Equal(there[:n], data)
 }

@@ -13,27 +13,29 @@ import (
 	gofuse "github.com/hanwen/go-fuse/v2/fuse"
 	"golang.org/x/sys/unix"
 
+	"github.com/honeyant/honeyant/frontend/fuse/inbox"
 	"github.com/honeyant/honeyant/internal/turn"
 )
 
-// server answers the requests of a connection over /dev/fuse that outlives it: it can stop taking
-// requests, and leave those that it has not answered to the next one, which has the kernel send
-// them again (FUSE_NOTIFY_RESEND). go-fuse's reads its own INIT, and ends with the connection only.
+// server answers the requests of a /dev/fuse connection that outlives it. It reads them into an
+// inbox, where the next server finds the unanswered ones. go-fuse's server cannot be used: it reads
+// INIT itself and stops only with the connection.
 //
-// Answering where the request was read spares waking another thread, so each goroutine that has
-// read one sees to it that another reads.
+// Each goroutine answers the request it has read, which saves waking another thread. It first makes
+// sure that another goroutine is reading.
 type server struct {
 	fd       int
-	maxWrite int
 	settled  uint64 // capabilities
 	protocol *gofuse.ProtocolServer
 	fs       gofuse.RawFileSystem
 	gone     func()
 	log      *slog.Logger
 
-	large   large
-	answers [answerSizes]sync.Pool
-	waiting atomic.Int32 // goroutines that read
+	inbox     *inbox.Inbox
+	inherited []inbox.Request
+	room      turn.Turn // bounds the large buffers in use
+	answers   [answerSizes]sync.Pool
+	waiting   atomic.Int32 // goroutines that read
 
 	over     chan struct{} // closed when the connection has ended, or is left
 	endOnce  sync.Once
@@ -46,16 +48,14 @@ type server struct {
 }
 
 const (
-	mostReaders  = 2       // goroutines that wait for requests
-	smallRequest = 8 << 10 // room for what comes without data
+	mostReaders  = 2  // goroutines that wait for requests
+	mostLarge    = 64 // leaves room in the inbox for inherited requests
 	inHeaderSize = int(unsafe.Sizeof(gofuse.InHeader{}))
 	outHeader    = int(unsafe.Sizeof(gofuse.OutHeader{}))
 
 	answerSizes = 8 // each twice the one before, up to the largest READ
 	smallAnswer = 8 << 10
 	answerHead  = 128 // room for what comes before the data
-
-	notifyResend = 7
 )
 
 // Opcodes that the server has to know.
@@ -71,9 +71,9 @@ const (
 	opReadDirPlus = 44
 )
 
-func newServer(fd int, fs gofuse.RawFileSystem, with *gofuse.MountOptions, gone func(), log *slog.Logger) *server {
-	room := max(mostReaders, with.MaxInflightRequestBytes/largeRequest(with.MaxWrite))
-	s := &server{fd: fd, maxWrite: with.MaxWrite, protocol: gofuse.NewProtocolServer(fs, with), fs: fs, gone: gone, log: log, over: make(chan struct{}), large: large{size: largeRequest(with.MaxWrite), room: turn.New(room)}}
+func newServer(fd int, fs *FS, with *gofuse.MountOptions, box *inbox.Inbox, log *slog.Logger) *server {
+	room := min(mostLarge, max(mostReaders, with.MaxInflightRequestBytes/largeRequest(with.MaxWrite)))
+	s := &server{fd: fd, protocol: gofuse.NewProtocolServer(fs, with), fs: fs, gone: fs.interruptAll, log: log, over: make(chan struct{}), inbox: box, room: turn.New(room)}
 	for i := range s.answers {
 		size := smallAnswer<<i + answerHead
 		s.answers[i].New = func() any { b := make([]byte, size); return &b }
@@ -84,53 +84,10 @@ func newServer(fd int, fs gofuse.RawFileSystem, with *gofuse.MountOptions, gone 
 // largeRequest is what the kernel wants to see room for.
 func largeRequest(maxWrite int) int { return maxWrite + 4096 }
 
-// large is room for requests with data. If a page of it is not there when the kernel copies a
-// request, and the process is being killed, the program gets EIO, so all of them are made at once,
-// and the same few are used again and again.
-type large struct {
-	size int
-	room turn.Turn
-
-	mu   sync.Mutex // guards free
-	free [][]byte
-}
-
-func (l *large) take() ([]byte, error) {
-	_ = l.room.Take(context.Background()) // until a request is answered
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if n := len(l.free); n > 0 {
-		b := l.free[n-1]
-		l.free = l.free[:n-1]
-		return b, nil
-	}
-	return unix.Mmap(-1, 0, l.size, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_PRIVATE|unix.MAP_ANONYMOUS|unix.MAP_POPULATE)
-}
-
-func (l *large) give(b []byte) {
-	l.mu.Lock()
-	l.free = append(l.free, b)
-	l.mu.Unlock()
-	l.room.Give()
-}
-
-// end gives the memory back when nobody reads any more.
-func (l *large) end() {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	for _, b := range l.free {
-		_ = unix.Munmap(b) // cannot fail: it is what Mmap gave
-	}
-	l.free = nil
-}
-
 // greet answers INIT, the first request of a connection, and gives it for who goes on.
 func (s *server) greet() (init []byte, err error) {
-	buffer, err := s.large.take()
-	if err != nil {
-		return nil, err
-	}
-	defer s.large.give(buffer)
+	buffer := s.inbox.Large.Get()
+	defer s.inbox.Large.Put(buffer)
 	n, err := s.read(buffer)
 	if err != nil {
 		return nil, err
@@ -159,15 +116,12 @@ func (s *server) meet(init []byte) (answer []byte, err error) {
 	return out[:n], nil
 }
 
-// resend makes the kernel send again what was read and not answered, before anything else.
-func (s *server) resend() error {
-	h := notifyHeader{length: uint32(unsafe.Sizeof(notifyHeader{})), code: notifyResend}
-	return s.write(unsafe.Slice((*byte)(unsafe.Pointer(&h)), h.length))
-}
-
 // serve returns when the connection has ended and all requests have been answered, or when it is
 // left.
 func (s *server) serve() {
+	for _, r := range s.inherited {
+		s.loops.Go(func() { s.answerInherited(r) })
+	}
 	s.waiting.Add(1)
 	s.loops.Go(s.loop)
 	<-s.over
@@ -179,10 +133,18 @@ func (s *server) serve() {
 	}
 	s.gone()
 	s.loops.Wait()
-	s.large.end()
+	_ = s.inbox.Close() // only memory
 	s.fs.OnUnmount()
 	_ = unix.Close(s.fd) // nothing is buffered
 }
+
+func (s *server) answerInherited(r inbox.Request) {
+	if op := opcodeOf(r.Data); s.begin(op) && s.answer(new(worker), op, r.Data) {
+		r.Pool.Put(r.Data)
+	}
+}
+
+func opcodeOf(request []byte) uint32 { return (*gofuse.InHeader)(unsafe.Pointer(&request[0])).Opcode }
 
 func (s *server) end() { s.endOnce.Do(func() { close(s.over) }) }
 
@@ -211,13 +173,13 @@ func (s *server) leave(ctx context.Context) error {
 
 // worker is what a goroutine of the server uses again for each request.
 type worker struct {
-	small []byte
+	small []byte // nil if the inbox has none left
 	in    [1][]byte
 	out   [1][]byte
 }
 
 func (s *server) loop() {
-	w := worker{small: make([]byte, smallRequest)}
+	w := worker{small: s.inbox.Small.Get()}
 	for {
 		request, large, err := s.next(&w)
 		if err == unix.ENODEV {
@@ -231,7 +193,7 @@ func (s *server) loop() {
 			s.end()
 			return
 		}
-		op := (*gofuse.InHeader)(unsafe.Pointer(&request[0])).Opcode
+		op := opcodeOf(request)
 		if !s.begin(op) {
 			return
 		}
@@ -239,18 +201,25 @@ func (s *server) loop() {
 			s.waiting.Add(1)
 			s.loops.Go(s.loop)
 		}
-		s.answer(&w, op, request)
-		if op != opSetLkW {
-			s.requests.Done()
+		if !s.answer(&w, op, request) {
+			return // the request stays in its buffer
 		}
 		if large != nil {
-			s.large.give(large)
+			s.putLarge(large)
 		}
 		if s.waiting.Add(1) > mostReaders {
 			s.waiting.Add(-1)
+			if w.small != nil {
+				s.inbox.Small.Put(w.small)
+			}
 			return
 		}
 	}
+}
+
+func (s *server) putLarge(b []byte) {
+	s.inbox.Large.Put(b)
+	s.room.Give()
 }
 
 // begin counts a request; false: it is left to the next server.
@@ -269,13 +238,14 @@ func (s *server) begin(op uint32) bool {
 // next reads a request. One without much data is moved out of the way of those with more; large is
 // else to be given back.
 func (s *server) next(w *worker) (request, large []byte, err error) {
-	if large, err = s.large.take(); err != nil {
-		return nil, nil, err
+	_ = s.room.Take(context.Background()) // until a request is answered
+	if large = s.inbox.Large.Get(); large == nil {
+		return nil, nil, errors.New("all request buffers are in use")
 	}
 	n, err := s.read(large)
 	if err != nil || n <= len(w.small) {
 		request = w.small[:copy(w.small, large[:n])]
-		s.large.give(large)
+		s.putLarge(large)
 		return request, nil, err
 	}
 	return large[:n], large, nil
@@ -292,8 +262,11 @@ func (s *server) read(buffer []byte) (int, error) {
 	}
 }
 
-// answer carries a request out.
-func (s *server) answer(w *worker, op uint32, request []byte) {
+// answer carries out a request that begin has counted; false: it is left to the next server.
+func (s *server) answer(w *worker, op uint32, request []byte) bool {
+	if op != opSetLkW {
+		defer s.requests.Done()
+	}
 	class := 0
 	for size := asksFor(op, request); class < answerSizes-1 && smallAnswer<<class < size; {
 		class++
@@ -309,18 +282,19 @@ func (s *server) answer(w *worker, op uint32, request []byte) {
 		*(*gofuse.OutHeader)(unsafe.Pointer(&(*out)[0])) = gofuse.OutHeader{Length: uint32(n), Status: -int32(status), Unique: h.Unique}
 	}
 	if n == 0 {
-		return // FORGET, and INTERRUPT of a request under way
+		return true // FORGET, and INTERRUPT of a request under way
 	}
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	if s.mute {
-		return
+		return false
 	}
 	// ENOENT: its program was killed, or an INTERRUPT came too late; ENODEV: the connection has
 	// ended.
 	if err := s.write((*out)[:n]); err != nil && err != unix.ENOENT && err != unix.ENODEV {
 		s.log.Warn("fuse: an answer does not reach the kernel", "opcode", op, "error", err)
 	}
+	return true
 }
 
 // asksFor is how many bytes a request wants to be answered, 0: few.

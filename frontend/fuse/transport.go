@@ -79,8 +79,7 @@ type ConnectOptions struct {
 	// Gone is called when the connection has ended and requests may still be under way; only over
 	// io_uring, where nobody else would end them early.
 	Gone func()
-	// Outlive, if set, makes the connection one that goes on under the next daemon, if the machine
-	// can: over /dev/fuse.
+	// Outlive, if set, lets the connection continue under the next daemon.
 	Outlive *Outlive
 	Log     *slog.Logger
 }

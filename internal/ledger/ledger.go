@@ -263,6 +263,24 @@ func (l *Ledger) tidy() {
 	_ = unix.Fallocate(int(l.file.Fd()), unix.FALLOC_FL_PUNCH_HOLE|unix.FALLOC_FL_KEEP_SIZE, int64(start(old)), half)
 }
 
+// Get returns a copy of a note's value.
+func (l *Ledger) Get(key Key) (value []byte, ok bool) {
+	if l == nil {
+		return nil, false
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	p, ok := l.at[key]
+	if !ok {
+		return nil, false
+	}
+	return l.value(p), true
+}
+
+func (l *Ledger) value(p place) []byte {
+	return slices.Clone(l.mem[p.off+noteHeader:][:binary.LittleEndian.Uint32(l.mem[p.off:])])
+}
+
 // All gives the notes of a kind that belong to something, in the order in which they were made. The
 // values are copies.
 func (l *Ledger) All(kind uint16, of uint32) iter.Seq2[uint64, []byte] {
@@ -279,8 +297,7 @@ func (l *Ledger) All(kind uint16, of uint32) iter.Seq2[uint64, []byte] {
 		l.mu.Lock()
 		for key, p := range l.at {
 			if key.Kind == kind && key.Of == of {
-				n := int(binary.LittleEndian.Uint32(l.mem[p.off:]))
-				all = append(all, found{key.ID, p.off, slices.Clone(l.mem[p.off+noteHeader : p.off+noteHeader+n])})
+				all = append(all, found{key.ID, p.off, l.value(p)})
 			}
 		}
 		l.mu.Unlock()

@@ -30,6 +30,15 @@ type Sent struct {
 	Seq  uint64
 }
 
+// Unanswered is a change that an earlier process had sent.
+type Unanswered struct {
+	Sent
+	// Probe is an operation of the same code that always fails. Sent under the change's number, it
+	// gets the change's stored answer, or else keeps the change from ever running.
+	Probe   meta.Op
+	Outcome func(meta.Reply, error)
+}
+
 const (
 	seqBits   = 40 // changes of a slot, and stamps, of one process
 	chunkBits = 32 // chunks of one process; a ChunkID has 48 bits for them all
@@ -48,7 +57,7 @@ func (s *Session) FirstChunk() uint64 { return uint64(s.generation) << chunkBits
 // open; it counts as open until Settled. flush is the Flush that was under way, nil if there was
 // none: the first one of this process is the same, and asked for under that number. Fenced: the
 // session is over.
-func Resume(ctx context.Context, o Options, from Saved, open []meta.OpenFile, flush *Sent) (*Session, error) {
+func Resume(ctx context.Context, o Options, from Saved, open []meta.OpenFile, flush *Sent, sent ...Unanswered) (*Session, error) {
 	o = o.withDefaults()
 	c := &client{o: o}
 	s := &Session{
@@ -71,7 +80,7 @@ func Resume(ctx context.Context, o Options, from Saved, open []meta.OpenFile, fl
 	}
 	ctx, cancel := c.withDeadline(ctx)
 	defer cancel()
-	if err := s.takeOver(ctx); err != nil {
+	if err := s.takeOver(ctx, sent); err != nil {
 		s.end(err)
 		return nil, err
 	}
@@ -122,7 +131,7 @@ func (s *Session) meet() {
 }
 
 // takeOver makes the leader refuse what the earlier process may have sent and is still on its way.
-func (s *Session) takeOver(ctx context.Context) error {
+func (s *Session) takeOver(ctx context.Context, sent []Unanswered) error {
 	for {
 		s.meet()
 		if err := s.dead(); err != nil {
@@ -136,6 +145,13 @@ func (s *Session) takeOver(ctx context.Context) error {
 			return ended(ctx, errors.New("no leader answers"))
 		case <-time.After(firstPause):
 		}
+	}
+	for _, u := range sent {
+		r, err := s.c.do(ctx, &meta.Call{Session: s.id, Slot: u.Slot, Seq: u.Seq, Retry: true, Op: u.Probe})
+		if unknown(err) {
+			return err
+		}
+		u.Outcome(r, err)
 	}
 	// A change that changes nothing, in each slot: what comes after it with a lower number is
 	// refused.

@@ -17,6 +17,7 @@ type slotTable struct {
 	mu      sync.Mutex    // guards below
 	busy    [meta.MaxSlots]bool
 	seq     [meta.MaxSlots]uint64
+	last    int                 // the slot that was taken last
 	left    map[uint32]struct{} // busy without a caller
 	settled chan struct{}       // closed when left becomes empty; nil if nobody waits for that
 }
@@ -72,9 +73,9 @@ func (t *slotTable) take(ctx context.Context, over <-chan struct{}, again bool) 
 			return 0, 0, false
 		}
 	}
-	for i := range t.busy {
-		if !t.busy[i] {
-			t.busy[i] = true
+	for n := range t.busy { // in rotation, so that an answer stays at the leader for Resume
+		if i := (t.last + 1 + n) % len(t.busy); !t.busy[i] {
+			t.busy[i], t.last = true, i
 			t.seq[i]++
 			return uint32(i), t.seq[i], true
 		}

@@ -52,7 +52,9 @@ func (n *cache) change(ctx context.Context, s *session.Session, op meta.Op, more
 	for _, ino := range inos {
 		w.Cover = append(w.Cover, meta.OpenFile{Volume: n.state.o.Volume, Ino: ino})
 	}
+	answered := n.state.trackChange(ctx, op, &w)
 	r, held, err := s.Leases.DoLeased(ctx, op, w)
+	answered(r, err)
 	if held.Open {
 		return r, err
 	}

@@ -45,6 +45,7 @@ func (st *State) Run() {
 		s, batch, wait := st.due()
 		switch {
 		case len(batch) > 0:
+			st.retake(s)
 			st.send(s, batch)
 			continue
 		case s != nil && st.refill(s):

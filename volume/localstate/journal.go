@@ -31,6 +31,9 @@ type journal struct {
 	resend  int                  // of them, that an earlier process had sent: the first Flush of this
 	notes   notes
 
+	inherited bool            // the records are those of an earlier process, and none was sent yet
+	revoked   []meta.OpenFile // leases that they need and that were lost meanwhile
+
 	made     uint64        // records so far
 	done     uint64        // of these, acknowledged or lost
 	wanted   uint64        // somebody waits for this one
@@ -121,6 +124,7 @@ func (st *State) append(s *session.Session, l meta.Local, touched []meta.Touched
 		r.bytes += int64(len(op.Target))
 	}
 	st.journal.notes.record(r, st.base, request)
+	st.requests.add(requestNote{Request: request, Value: uint64(r.rec.Ino)})
 	st.journal.records = append(st.journal.records, r)
 	st.journal.bytes += r.bytes
 	older := len(st.journal.records) == 1 || r.at.Before(st.journal.oldest)

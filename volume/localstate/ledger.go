@@ -18,10 +18,11 @@ import (
 
 // Kinds of notes (doc/format/ledger.md).
 const (
-	noteRecord = 18 // by number in the journal: recordNote
-	noteBase   = 19 // by inode that records rest on: its Version at the leader
-	noteFlush  = 20 // ID 0: flushNote
-	noteDone   = 21 // ID 0: the number of the last record that is acknowledged
+	noteRecord  = 18 // by number in the journal: recordNote
+	noteBase    = 19 // by inode that records rest on: its Version at the leader
+	noteFlush   = 20 // ID 0: flushNote
+	noteDone    = 21 // ID 0: the number of the last record that is acknowledged
+	noteRequest = 22 // IDs in a ring: requestNote
 )
 
 // notes are the journal's in the ledger; without one it ends with the process. Guarded by State.mu.
@@ -145,17 +146,16 @@ func number(value []byte) (n uint64) {
 
 // left is the journal of an earlier process.
 type left struct {
-	done     uint64 // the last record that was acknowledged
-	old      []uint64
-	records  []*record // after that
-	requests map[uint64]honeyant.Ino
-	base     map[honeyant.Ino]uint64
-	flush    flushNote
+	done    uint64 // the last record that was acknowledged
+	old     []uint64
+	records []*record // after that
+	base    map[honeyant.Ino]uint64
+	flush   flushNote
 }
 
 // read takes in what an earlier process has left.
 func (n *notes) read() (l left, err error) {
-	l.base, l.requests = map[honeyant.Ino]uint64{}, map[uint64]honeyant.Ino{}
+	l.base = map[honeyant.Ino]uint64{}
 	for _, value := range n.ledger.All(noteDone, 0) {
 		l.done = number(value)
 	}
@@ -171,9 +171,6 @@ func (n *notes) read() (l left, err error) {
 		var note recordNote
 		if err := wire.Receive(value, note.fields); err != nil {
 			return l, err
-		}
-		if note.Request != 0 {
-			l.requests[note.Request] = max(l.requests[note.Request], note.Ino) // it may have changed more than it made
 		}
 		if seq > l.done {
 			l.records = append(l.records, &record{rec: note.JournalRecord, seq: seq, at: time.Now(), bytes: recordCost + int64(len(value)), touched: note.Touched})
@@ -228,7 +225,7 @@ func (st *State) resume(s *session.Session, l left) {
 	if len(j.records) == 0 {
 		return
 	}
-	j.wanted = j.made
+	j.wanted, j.inherited = j.made, true
 	j.setOldest(j.records[0].at)
 	j.sent = int(l.flush.Records)
 	j.resend = j.sent

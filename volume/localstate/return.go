@@ -200,6 +200,11 @@ func (st *State) leasesToReassert(s *session.Session) (files []meta.ReclaimedFil
 func (st *State) lostLeases(s *session.Session, files []meta.OpenFile) {
 	if len(files) > 0 {
 		st.o.Log.Warn("exclusive leases were lost while the leader was out of reach", "inodes", len(files))
+		st.mu.Lock()
+		if st.journal.inherited {
+			st.journal.revoked = append(st.journal.revoked, files...)
+		}
+		st.mu.Unlock()
 		st.startReturn(s, files)
 	}
 }

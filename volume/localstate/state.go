@@ -106,7 +106,7 @@ type State struct {
 	journal   journal
 	fullUntil time.Time // until then the leader is asked for changes that need room for metadata
 
-	requests map[uint64]honeyant.Ino // calls of programs that an earlier process had carried out, see Done
+	requests requests
 
 	wake  chan struct{} // holds 1
 	stats counters
@@ -125,6 +125,7 @@ func New(o Options) *State {
 		treePages: turn.New(treePagesAtOnce),
 		journal:   journal{backlog: backlog.New(MostLate * o.FlushInterval)},
 	}
+	st.requests.load(o.Ledger)
 	st.cache = newCache(o.CacheMemory, st)
 	st.clear()
 	st.journal.notes.ledger = o.Ledger // what is in it, Adopt takes over
@@ -169,7 +170,6 @@ func (st *State) Adopt(s *session.Session) {
 	} else {
 		st.journal.notes.clear()
 	}
-	st.requests = l.requests
 	st.mu.Unlock()
 	if len(l.records) > 0 {
 		st.tellLost(l.records, errOver)

@@ -25,8 +25,11 @@ type Loss struct {
 }
 
 // Table is what was lost, by inode. The zero Table is empty. Safe for concurrent use; it calls
-// nobody while it is locked.
+// only OnUntold while it is locked.
 type Table struct {
+	// OnUntold, if set, learns whether an inode has a loss that no program was told of.
+	OnUntold func(ino honeyant.Ino, untold bool)
+
 	count atomic.Uint64 // of losses so far
 
 	mu     sync.Mutex // guards what follows
@@ -74,12 +77,20 @@ func (t *Table) Add(l Loss) {
 	}
 	e.number = t.count.Load() + 1
 	t.of[l.Ino] = t.order.PushFront(e)
+	t.notify(l.Ino, true)
 	if t.order.Len() > most {
 		oldest := t.order.Remove(t.order.Back()).(*entry)
 		t.beyond = oldest.number
 		delete(t.of, oldest.Ino)
+		t.notify(oldest.Ino, false)
 	}
 	t.count.Store(e.number)
+}
+
+func (t *Table) notify(ino honeyant.Ino, untold bool) {
+	if t.OnUntold != nil {
+		t.OnUntold(ino, untold)
+	}
 }
 
 // Tell returns why an inode has lost something since the mark, once.
@@ -125,6 +136,7 @@ func (t *Table) tell(ino honeyant.Ino, m *Mark, unknown, seen bool) error {
 	if at := t.of[ino]; at != nil {
 		if e := at.Value.(*entry); e.number > was || unknown && !e.told {
 			e.told = e.told || seen
+			t.notify(ino, !e.told)
 			return e.Err
 		}
 		return nil

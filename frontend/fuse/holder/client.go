@@ -96,6 +96,12 @@ func (c *Client) Serve(outlive bool) error {
 	return err
 }
 
+// Plug makes the holder call Options.Plug.
+func (c *Client) Plug(path string, cpus []int, depth int) error {
+	_, err := c.ask(message{Do: doPlug, Name: path, CPUs: cpus, Depth: depth}, nil, nil)
+	return err
+}
+
 // Leave says that this daemon ends, and that another one is about to come.
 func (c *Client) Leave() error {
 	_, err := c.ask(message{Do: doLeave}, nil, nil)

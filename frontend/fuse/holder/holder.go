@@ -35,6 +35,8 @@ type message struct {
 	AwayMS     int64  `json:"away_ms,omitempty"`    // for how long nobody has served
 	Left       bool   `json:"left,omitempty"`       // the last daemon has said that it leaves
 	Outlive    bool   `json:"outlive,omitempty"`    // the mounts can go on if this daemon is killed
+	CPUs       []int  `json:"cpus,omitempty"`       // of plug
+	Depth      int    `json:"depth,omitempty"`
 	Error      string `json:"error,omitempty"`
 }
 
@@ -44,6 +46,7 @@ const (
 	doHold  = "hold"  // the descriptor that comes along
 	doDrop  = "drop"  // let go of one
 	doServe = "serve" // somebody serves
+	doPlug  = "plug"  // fill the ring entries of a mount
 	doLeave = "leave" // another daemon is about to come
 	doEnd   = "end"   // nothing is to be held any more
 	isHeld  = "held"
@@ -60,6 +63,8 @@ const (
 type Options struct {
 	// Abort ends a mount's connection; it is still open.
 	Abort func(connection uint32) error
+	// Plug sends depth requests to a mount from each CPU, without waiting for the answers.
+	Plug func(path string, cpus []int, depth int)
 	// Patience is for tests; default Patience.
 	Patience time.Duration
 	Log      *slog.Logger
@@ -201,6 +206,8 @@ func (c *custody) take(e event) {
 		c.drop(e.Name)
 	case doServe:
 		c.since, c.outlive = time.Time{}, e.Outlive
+	case doPlug:
+		c.o.Plug(e.Name, e.CPUs, e.Depth)
 	case doLeave:
 		c.expected = true
 	case doEnd:
@@ -232,7 +239,7 @@ func (c *custody) drop(name string) {
 // letGo ends the connections, also if a daemon that does not get on has them, too.
 func (c *custody) letGo() {
 	for name, h := range c.held {
-		if h.connection != 0 && connected(h.file) { // else the number may be another one's by now
+		if h.connection != 0 && Connected(int(h.file.Fd())) { // else the number may be another one's by now
 			if err := c.o.Abort(h.connection); err != nil {
 				c.o.Log.Warn("a mount could not be ended", "mount", name, "error", err)
 			}
@@ -241,9 +248,9 @@ func (c *custody) letGo() {
 	}
 }
 
-// connected reports whether a connection's file system is still there.
-func connected(f *os.File) bool {
-	p := []unix.PollFd{{Fd: int32(f.Fd())}}
+// Connected reports whether a connection's file system is still there.
+func Connected(fd int) bool {
+	p := []unix.PollFd{{Fd: int32(fd)}}
 	for {
 		n, err := unix.Poll(p, 0)
 		if err != unix.EINTR {

@@ -1,6 +1,7 @@
 package uring
 
 import (
+	"bytes"
 	"errors"
 	"time"
 	"unsafe"
@@ -19,6 +20,10 @@ func (s *Server) readBuffer() []byte {
 
 // init answers INIT, the first request of a connection.
 func (s *Server) init(buffer []byte) error {
+	if s.resumed {
+		s.evaluate(s.initRequest) // the kernel has had its answer
+		return nil
+	}
 	n, err := s.read(buffer)
 	if err != nil {
 		return err
@@ -31,7 +36,17 @@ func (s *Server) init(buffer []byte) error {
 		return ErrNotOffered
 	}
 	s.offered(in.Flags64())
-	return s.reply(buffer[:n])
+	s.initRequest = bytes.Clone(buffer[:n])
+	answer := s.evaluate(buffer[:n])
+	if len(answer) > outHeaderSize {
+		s.capabilities = (*gofuse.InitOut)(unsafe.Pointer(&answer[outHeaderSize])).Flags64()
+	}
+	return s.write(answer)
+}
+
+// Negotiated returns the INIT request of a new connection, and the capabilities in the answer.
+func (s *Server) Negotiated() (init []byte, capabilities uint64) {
+	return s.initRequest, s.capabilities
 }
 
 // read takes one request. ENODEV: the connection has ended.
@@ -45,8 +60,8 @@ func (s *Server) read(buffer []byte) (int, error) {
 	}
 }
 
-// reply answers one request that came over the device.
-func (s *Server) reply(request []byte) error {
+// evaluate returns the answer to a request that came over the device.
+func (s *Server) evaluate(request []byte) []byte {
 	out := make([]byte, outHeaderSize+s.layout.Payload)
 	h := *(*gofuse.InHeader)(unsafe.Pointer(&request[0]))
 	n, status := s.protocol.HandleRequest([][]byte{request}, [][]byte{out})
@@ -54,11 +69,15 @@ func (s *Server) reply(request []byte) error {
 		n = outHeaderSize
 		*(*gofuse.OutHeader)(unsafe.Pointer(&out[0])) = gofuse.OutHeader{Length: uint32(n), Status: -int32(status), Unique: h.Unique}
 	}
-	if n == 0 {
+	return out[:n]
+}
+
+func (s *Server) write(answer []byte) error {
+	if len(answer) == 0 {
 		return nil
 	}
 	for {
-		if _, err := unix.Write(s.fd, out[:n]); err != unix.EINTR {
+		if _, err := unix.Write(s.fd, answer); err != unix.EINTR {
 			return err
 		}
 	}
@@ -93,7 +112,7 @@ func (s *Server) listen() {
 			request := append([]byte(nil), buffer[:n]...)
 			go func() {
 				defer s.threads.Done()
-				if err := s.reply(request); err != nil && err != unix.ENOENT && err != unix.ENODEV {
+				if err := s.write(s.evaluate(request)); err != nil && err != unix.ENOENT && err != unix.ENODEV {
 					s.log.Warn("fuse: an answer does not reach the kernel", "error", err)
 				}
 			}()

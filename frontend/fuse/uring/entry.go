@@ -1,7 +1,6 @@
 package uring
 
 import (
-	"fmt"
 	"os"
 	"unsafe"
 
@@ -55,6 +54,7 @@ type entry struct {
 	headers *headers
 	payload []byte
 	iov     [2]unix.Iovec // read by the kernel when the entry is registered
+	parked  bool          // its request is left to the next process
 
 	// Of the request under way, kept from one to the next: what a call is given would else be made
 	// for each.
@@ -67,17 +67,8 @@ type entry struct {
 // a large request takes a page or none.
 type arena []byte
 
-func newArena(entries, payload int) (arena, error) {
-	size := entries*headerRoom + os.Getpagesize()
-	size = size&^(os.Getpagesize()-1) + entries*payload
-	m, err := unix.Mmap(-1, 0, size, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_PRIVATE|unix.MAP_ANONYMOUS|unix.MAP_NORESERVE)
-	if err != nil {
-		return nil, fmt.Errorf("%d bytes for requests: %w", size, err)
-	}
-	// A huge page would make 2 MiB resident for each byte that is touched. Refused without support
-	// for them: as well.
-	_ = unix.Madvise(m, unix.MADV_NOHUGEPAGE)
-	return m, nil
+func arenaSize(entries, payload int) int {
+	return (entries*headerRoom+os.Getpagesize())&^(os.Getpagesize()-1) + entries*payload
 }
 
 // entries cuts the arena.
@@ -95,12 +86,6 @@ func (a arena) entries(q *queue, n, payload int) []*entry {
 	return all
 }
 
-func (a arena) free() {
-	if a != nil {
-		_ = unix.Munmap(a) // cannot fail: it is what Mmap gave
-	}
-}
-
 // register gives an entry to the kernel, by way of r.
 func (e *entry) register(r *ring, userData uint64) error {
 	return e.send(r, cmdRegister, userData)
@@ -108,6 +93,10 @@ func (e *entry) register(r *ring, userData uint64) error {
 
 // commit answers the request in e and makes r's thread the one that gets the next.
 func (e *entry) commit(r *ring, userData uint64) error {
+	if e.parked {
+		e.queue.server.parked.Add(1)
+		return nil
+	}
 	return e.send(r, cmdCommitAndFetch, userData)
 }
 

@@ -79,7 +79,9 @@ func (l *lane) open(registered chan<- error) {
 
 func (l *lane) register() error {
 	for i, e := range l.entries {
-		if err := e.register(l.ring, uint64(i)); err != nil {
+		if l.server.inherited(e) {
+			l.server.help(apart{l, e, e.opcode()})
+		} else if err := e.register(l.ring, uint64(i)); err != nil {
 			return err
 		}
 	}
@@ -137,6 +139,8 @@ func (l *lane) lead(turn uint64) (lost bool, err error) {
 				}
 			case c.res < 0:
 				l.server.ended(c.res)
+			case l.server.leaving.Load():
+				l.server.parked.Add(1)
 			default:
 				e := l.entries[c.userData]
 				op := e.opcode()

@@ -6,7 +6,6 @@ import "sync/atomic"
 type queue struct {
 	server *Server
 	id     uint16 // the CPU's number
-	arena  arena
 	depth  int
 
 	waiting atomic.Int32 // entries that wait for a lock

@@ -38,8 +38,13 @@ func (s *Server) answer(e *entry) {
 		status = gofuse.EIO
 	case h.Opcode == opSetLkW:
 		if leave := e.queue.waitForLock(); leave != nil {
+			request := *e.headers
 			n, status = s.handle(e, h.Opcode, fixed, size)
 			leave()
+			if s.cancelled.Load() { // by Leave; asking again for a lock that was granted is harmless
+				*e.headers, e.parked = request, true
+				return
+			}
 		} else {
 			status = gofuse.Status(unix.ENOLCK)
 		}

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+	"unsafe"
 
 	gofuse "github.com/hanwen/go-fuse/v2/fuse"
 	"golang.org/x/sys/unix"
@@ -25,6 +26,12 @@ type Options struct {
 	// Protocol is what to negotiate; MaxWrite must be Layout.Payload, in the mount's max_read too.
 	Protocol *gofuse.MountOptions
 	Layout   Layout
+	// Shared puts the entries in shared memory, which Leave needs.
+	Shared bool
+	// Resume continues a connection that another process has left; Init is its INIT request. The
+	// server owns the file.
+	Resume *Memory
+	Init   []byte
 	// Offered is told, if set, what the kernel can do (CAP_ bits), before the first request.
 	Offered func(capabilities uint64)
 	// Gone is called, if set, when the connection has ended, so that requests under way can be
@@ -47,6 +54,15 @@ type Server struct {
 	onGone   func()
 	offered  func(capabilities uint64)
 	log      *slog.Logger
+
+	mem          []byte // of all entries
+	shared       Memory
+	resumed      bool
+	initRequest  []byte
+	capabilities uint64
+	leaving      atomic.Bool // new requests are parked
+	cancelled    atomic.Bool // so are waits for locks
+	parked       atomic.Int32
 
 	threads sync.WaitGroup // goroutines of this server
 	leads   atomic.Int32
@@ -73,7 +89,7 @@ func New(o Options) (*Server, error) {
 		helpers:  helpers{work: make(chan apart)},
 		protocol: gofuse.NewProtocolServer(o.FS, &protocol),
 	}
-	if err := s.open(); err != nil {
+	if err := s.open(&o); err != nil {
 		close(s.gone)
 		s.threads.Wait()
 		s.free()
@@ -83,20 +99,26 @@ func New(o Options) (*Server, error) {
 }
 
 // open makes a lane for each CPU that runs; the first serves those that do not, too.
-func (s *Server) open() error {
-	entries := map[int][]*entry{}
+func (s *Server) open(o *Options) (err error) {
+	size := 0
+	for _, depth := range s.layout.depths() {
+		size += arenaSize(depth, s.layout.Payload)
+	}
+	if s.mem, s.shared, err = mapEntries(size, o); err != nil {
+		return err
+	}
+	s.resumed, s.initRequest = o.Resume != nil, o.Init
+	entries, rest := map[int][]*entry{}, arena(s.mem)
 	for cpu, depth := range s.layout.depths() {
 		q := &queue{server: s, id: uint16(cpu), depth: depth}
-		var err error
-		if q.arena, err = newArena(depth, s.layout.Payload); err != nil {
-			return err
-		}
+		own := rest[:arenaSize(depth, s.layout.Payload)]
+		rest = rest[len(own):]
 		s.queues = append(s.queues, q)
 		by := s.layout.Online[0]
 		if slices.Contains(s.layout.Online, cpu) {
 			by = cpu
 		}
-		entries[by] = append(entries[by], q.arena.entries(q, depth, s.layout.Payload)...)
+		entries[by] = append(entries[by], own.entries(q, depth, s.layout.Payload)...)
 	}
 	for _, cpu := range s.layout.Online {
 		for i, e := range entries[cpu] {
@@ -153,8 +175,11 @@ func (s *Server) Threads() int { return int(s.leads.Load()) }
 func (s *Server) now() time.Duration { return time.Since(s.began) }
 
 func (s *Server) free() {
-	for _, q := range s.queues {
-		q.arena.free()
+	if s.mem != nil {
+		_ = unix.MunmapPtr(unsafe.Pointer(&s.mem[0]), uintptr(len(s.mem))) // cannot fail
+	}
+	if s.shared.File != nil {
+		_ = s.shared.File.Close() // only memory
 	}
 	for _, l := range s.lanes {
 		l.free()
