@@ -1,9 +1,8 @@
-// Package admin is how people and scripts talk to a daemon: a small JSON API over a Unix
-// socket beside the node's files, its client, and the shapes of what is said.
+// Package admin is the daemon's JSON API on a Unix socket in the node's directory: server, client
+// and types.
 //
-// A call is a POST of a JSON value to /v1/<method>; the answer is a JSON value, or an
-// error with the Kind's number, so that errors.Is works at the caller. What the methods do
-// is the node's affair: it hands in a table of them.
+// A call is a POST of JSON to /v1/<method>. The reply is JSON, or an error that carries its Kind so
+// that errors.Is works at the caller. The node supplies the methods.
 //
 // Invariants:
 //
@@ -29,7 +28,7 @@ const CallDeadline = 2 * time.Minute
 // Method answers one call. Params is the JSON the caller sent, possibly empty.
 type Method func(ctx context.Context, params json.RawMessage) (any, error)
 
-// Methods is the table of what a daemon answers.
+// Methods maps names to methods.
 type Methods map[string]Method
 
 // Typed makes a Method of a function over structures. Unknown keys in params are refused.

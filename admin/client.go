@@ -80,9 +80,9 @@ func (c *Client) unanswered(ctx context.Context, err error) error {
 	case errors.Is(ctx.Err(), context.Canceled):
 		return interrupted{}
 	case errors.Is(ctx.Err(), context.DeadlineExceeded):
-		err = fmt.Errorf("the daemon at %s does not answer: it is stopped, or the machine has no time for it", c.socket)
+		err = fmt.Errorf("the daemon at %s does not answer: it is suspended, or the machine is overloaded", c.socket)
 	case errors.Is(err, os.ErrPermission):
-		return &honeyant.Error{Kind: honeyant.Permission, Err: fmt.Errorf("%s may not be used by this user: permission denied; run it with sudo", c.socket)}
+		return &honeyant.Error{Kind: honeyant.Permission, Err: fmt.Errorf("cannot use %s: permission denied; run it with sudo", c.socket)}
 	case errors.As(err, &dial) && dial.Op == "dial":
 		err = fmt.Errorf("no daemon answers at %s; start it with: honeyant serve", c.socket)
 	default:
@@ -99,10 +99,10 @@ func (interrupted) Error() string { return "interrupted" }
 // Is matches context.Canceled.
 func (interrupted) Is(target error) bool { return target == context.Canceled }
 
-// pingDeadline is for how long a daemon may say nothing at all.
+// pingDeadline bounds Ping.
 const pingDeadline = 5 * time.Second
 
-// Ping returns soon: Unavailable if no daemon answers, or it hangs.
+// Ping returns Unavailable if no daemon answers promptly.
 func (c *Client) Ping(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, pingDeadline)
 	defer cancel()

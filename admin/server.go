@@ -34,8 +34,8 @@ type Server struct {
 	done chan struct{}
 }
 
-// Route is something else that the socket serves over HTTP: a pattern of http.ServeMux, such as
-// "GET /metrics".
+// Route is an additional HTTP handler on the socket, with an http.ServeMux pattern such as "GET
+// /metrics".
 type Route struct {
 	Pattern string
 	Serve   http.HandlerFunc
@@ -65,7 +65,7 @@ func Listen(dir string, methods Methods, log *slog.Logger, routes ...Route) (*Se
 	return s, nil
 }
 
-// Close gives running calls a second, then ends them. Twice is harmless.
+// Close gives running calls a second, then cancels them. It may be called twice.
 func (s *Server) Close() error {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()

@@ -10,9 +10,8 @@ import (
 	"github.com/honeyant/honeyant"
 )
 
-// Stream sends params to a Route of the socket ("/bench") that answers with JSON values,
-// one a line, for as long as it works, and calls each with every line. It ends with ctx,
-// which also ends the work at the daemon. Errors as of Call.
+// Stream posts params to a Route such as "/bench" and calls each for every line of JSON in the
+// reply. Cancelling ctx also stops the daemon's work. Errors are those of Call.
 func (c *Client) Stream(ctx context.Context, path string, params any, each func(line []byte) error) error {
 	body, err := json.Marshal(params)
 	if err != nil {

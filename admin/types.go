@@ -28,7 +28,7 @@ type Status struct {
 	UptimeSec float64        `json:"uptime_seconds"`
 }
 
-// Finding is one thing that is the matter, or worth knowing.
+// Finding is a problem or a note about the colony's health.
 type Finding struct {
 	Key    string    `json:"key"`              // the same as long as it is the same trouble
 	Level  string    `json:"level"`            // notice, warning, critical
@@ -73,7 +73,7 @@ type BackupStatus struct {
 	Copies      int       `json:"copies"` // stores that hold all of it
 }
 
-// SnapshotState is what snapshots there are.
+// SnapshotState summarises the snapshots.
 type SnapshotState struct {
 	Count  int       `json:"count"`
 	Inodes uint64    `json:"inodes"` // files and directories in all of them
@@ -116,13 +116,13 @@ type ByteStatus struct {
 	Available int64 `json:"available"`
 }
 
-// BalanceStatus tells what is being moved to emptier machines.
+// BalanceStatus is the progress of moving data to emptier machines.
 type BalanceStatus struct {
 	Bytes      int64   `json:"bytes"`       // that are still to be moved
 	ETASeconds float64 `json:"eta_seconds"` // 0: not known yet
 }
 
-// HealStatus tells what is being re-created.
+// HealStatus is the progress of re-creating copies.
 type HealStatus struct {
 	Pending    uint64  `json:"pending"`
 	ETASeconds float64 `json:"eta_seconds"`
@@ -141,8 +141,7 @@ type MountStatus struct {
 	Inodes         int    `json:"inodes"`
 	DirtyBytes     int64  `json:"dirty_bytes"`
 	ReadCacheBytes int64  `json:"read_cache_bytes"`
-	// Names and attributes that this node may change by itself, and what it has not told the leader
-	// yet.
+	// Leases held by this node, and its unflushed changes.
 	HeldInodes        int     `json:"held_inodes"`   // exclusive leases
 	SharedInodes      int     `json:"shared_inodes"` // shared leases: what it remembers, and others may too
 	RecalledInodes    uint64  `json:"recalled_inodes"`
@@ -154,7 +153,7 @@ type MountStatus struct {
 	Hidden            int     `json:"hidden_files,omitempty"` // that lie below the mount, written while it was away
 }
 
-// MissingMount is a mount of this node that is to be there and is not.
+// MissingMount is a configured mount that is not mounted.
 type MissingMount struct {
 	Path      string    `json:"path"`
 	Since     time.Time `json:"since"`
@@ -162,8 +161,7 @@ type MissingMount struct {
 	Unmounted bool      `json:"unmounted,omitempty"` // by somebody, so it is not tried again
 }
 
-// LostWrite is what a file or directory has lost of what programs of this node had written or
-// changed.
+// LostWrite describes writes or changes from this node that a file or directory has lost.
 type LostWrite struct {
 	Path    string    `json:"path"` // in the volume, as far as it is known
 	At      time.Time `json:"at"`
@@ -172,13 +170,13 @@ type LostWrite struct {
 	Reason  string    `json:"reason"`
 }
 
-// MountsStatus is what this node knows of its mounts without asking anybody.
+// MountsStatus is the local state of this node's mounts.
 type MountsStatus struct {
 	Mounted []string       `json:"mounted"`
 	Missing []MissingMount `json:"missing"`
 }
 
-// MemoryStatus says who holds the daemon's bytes.
+// MemoryStatus is the daemon's memory use by pool.
 type MemoryStatus struct {
 	CapBytes  int64            `json:"cap_bytes"`
 	RSSBytes  int64            `json:"rss_bytes"`
@@ -207,19 +205,19 @@ type VolumeStatus struct {
 	ChunkBytes  uint64 `json:"chunk_bytes"`
 }
 
-// Join is how a machine comes in: `honeyant join ADDRESS --token TOKEN`.
+// Join holds the arguments of `honeyant join ADDRESS --token TOKEN`.
 type Join struct {
 	Address string `json:"address"`
 	Token   string `json:"token"`
 }
 
-// ProgramRequest asks a node to give its program to machines that are to join, for a while.
+// ProgramRequest asks a node to serve its binary to joining machines for a limited time.
 type ProgramRequest struct {
 	Seconds float64 `json:"seconds"`
 }
 
-// ProgramOffer is where such a machine finds it. The node's certificate proves nothing to a
-// stranger: the checksum does.
+// ProgramOffer locates the binary. A joining machine cannot verify the node's certificate, so it
+// must verify the checksum.
 type ProgramOffer struct {
 	Address string `json:"address"` // host:port of the node
 	Path    string `json:"path"`    // of the URL; nobody can guess it
@@ -267,9 +265,9 @@ type WhyReport struct {
 	Policy    string     `json:"policy"`
 	Chunks    []WhyChunk `json:"chunks"`
 	Sentences []string   `json:"sentences"`
-	// Leases lists which nodes may answer for it from memory, or change it by themselves.
+	// Leases lists the nodes that hold a shared or exclusive lease on it.
 	Leases []LeaseHolder `json:"leases"`
-	// Waits lists those that somebody waits for, on the directories above too.
+	// Waits lists pending recalls on it and its parent directories.
 	Waits []LeaseWait `json:"lease_waits,omitempty"`
 }
 
@@ -335,7 +333,7 @@ type FsckReport struct {
 	StoresSkipped []string `json:"stores_not_reached,omitempty"`
 }
 
-// Bad reports whether something is wrong in what was looked at.
+// Bad reports whether the check found a fault.
 func (r *FsckReport) Bad() bool { return len(r.Faults) > 0 || r.Missing > 0 }
 
 // PutRequest writes a piece of a file without a mount, making its directories.
@@ -351,7 +349,7 @@ type SumRequest struct {
 	Path string `json:"path"`
 }
 
-// SumReply is what a file holds.
+// SumReply is a file's checksum and size.
 type SumReply struct {
 	SHA256 []byte `json:"sha256"`
 	Bytes  int64  `json:"bytes"`

@@ -26,12 +26,11 @@ func (c *Config) Address() string {
 	return c.withListenPort(v.likeliest(nil))
 }
 
-// KeepAddress is Address for a node that starts or runs. What nobody configured is written down, so
-// that it is not guessed anew: a machine gets bridges and further addresses meanwhile. An address
-// that was lost counts again when it comes back, as after a start before the network was there.
-// known is the node's address in the last map, for a directory that keeps none yet; peers are
-// those of others, towards whom a new address is looked for. The address is good even with an
-// error, which tells that it could not be kept.
+// KeepAddress is Address for a running node. It saves a detected address, so that later bridges or
+// extra addresses do not change the choice. A saved address that returns, as when the network
+// starts late, is used again. known is the node's address in the last map, used if none is saved. A
+// new address is chosen by the route to peers. An error means only that the returned address could
+// not be saved.
 func (c *Config) KeepAddress(known string, peers []string) (string, error) {
 	return c.keepAddress(readView(), known, peers)
 }
@@ -62,8 +61,8 @@ func (c *Config) keepAddress(v view, known string, peers []string) (string, erro
 	return c.withListenPort(ip), c.writeAddresses(append(kept, ip))
 }
 
-// JoinAddress is KeepAddress for a machine that joins the colony of peer (host:port): whatever
-// was kept before, the address is one of the network that leads there.
+// JoinAddress is KeepAddress for a machine that joins through peer (host:port). It ignores saved
+// addresses and uses the route to peer.
 func (c *Config) JoinAddress(ctx context.Context, peer string) (string, error) {
 	if a, asked := c.askedAddress(); asked {
 		return a, nil
@@ -127,7 +126,7 @@ func (c *Config) writeAddresses(list []netip.Addr) error {
 // resolveWait bounds a question to the resolver that only makes a guess or a warning better.
 const resolveWait = 3 * time.Second
 
-// resolve gives the addresses of the host of a host:port, none if it has none.
+// resolve returns the addresses of the host of a host:port, none if it has none.
 func resolve(ctx context.Context, hostPort string) []netip.Addr {
 	host, _, err := net.SplitHostPort(hostPort)
 	if err != nil {
@@ -148,17 +147,17 @@ func resolve(ctx context.Context, hostPort string) []netip.Addr {
 	return list
 }
 
-// AddressDoubts tells, in sentences for people, why others may not reach this node at its address.
+// AddressDoubts returns warnings about why other nodes may not reach this one.
 func (c *Config) AddressDoubts(ctx context.Context) []string { return c.addressDoubts(ctx, readView()) }
 
 func (c *Config) addressDoubts(ctx context.Context, v view) (doubts []string) {
 	listen, port, _ := net.SplitHostPort(c.Listen)
 	on, err := netip.ParseAddr(listen)
 	if err == nil && on.IsLoopback() || listen == "localhost" {
-		doubts = append(doubts, "It listens on "+c.Listen+" only, where no other machine can reach it: say --listen 0.0.0.0:"+port+" unless the whole colony is on this machine.")
+		doubts = append(doubts, "It listens on "+c.Listen+" only, where no other machine can reach it: use --listen 0.0.0.0:"+port+" unless the whole colony is on this machine.")
 	}
 	if _, asked := c.askedAddress(); !asked && v.likeliest(nil).IsLoopback() {
-		doubts = append(doubts, "No address was found at which others reach this machine: say it with --advertise HOST:PORT.")
+		doubts = append(doubts, "No address was found at which others reach this machine: set one with --advertise HOST:PORT.")
 	}
 	if c.Advertise == "" {
 		return doubts
@@ -175,8 +174,8 @@ func (c *Config) addressDoubts(ctx context.Context, v view) (doubts []string) {
 	return append(doubts, "This machine has no address "+list[0].String()+" (--advertise "+c.Advertise+"): the others reach it only if a router passes that port on to it.")
 }
 
-// ParseAddress makes host:port of what people type for one: a host or an address without a port,
-// an IPv6 address with or without brackets, or a URL. Errors: Invalid, with what to type.
+// ParseAddress normalises user input to host:port. It accepts a host with or without a port, an
+// IPv6 address with or without brackets, or a URL. Errors: Invalid.
 func ParseAddress(text, port string) (string, error) {
 	at := strings.TrimSpace(text)
 	if _, rest, ok := strings.Cut(at, "://"); ok {

@@ -85,7 +85,7 @@ func OpenDir(path string) (*Dir, error) {
 	return d, nil
 }
 
-// asRoot adds what helps most who is refused.
+// asRoot adds a hint about sudo to a permission error.
 func asRoot(err error) error {
 	if errors.Is(err, os.ErrPermission) && os.Geteuid() != 0 {
 		return fmt.Errorf("%w; run it with sudo", err)
@@ -122,7 +122,7 @@ func holder(f *os.File) string {
 	return fmt.Sprintf(": process %d", pid)
 }
 
-// Close gives the directory free. Twice is harmless.
+// Close unlocks the directory. It may be called twice.
 func (d *Dir) Close() error {
 	d.once.Do(func() { d.fault = d.lock.Close() })
 	return d.fault
@@ -145,7 +145,7 @@ func RefuseFUSE(path string) error {
 			return honeyant.E(op, kindOf(err), p, asRoot(err))
 		}
 		if int64(st.Type) == fuseMagic {
-			return honeyant.E(op, honeyant.Unsupported, path, errors.New("it lies inside a FUSE mount, which could be our own; choose a directory on a local disk"))
+			return honeyant.E(op, honeyant.Unsupported, path, errors.New("it is inside a FUSE mount, which could be Honeyant's own; choose a directory on a local disk"))
 		}
 		return nil
 	}

@@ -1,5 +1,4 @@
-// Package config is what one machine is told: its directory, its one commented TOML file,
-// its memory table.
+// Package config defines a node's directory, its TOML configuration file and its memory pools.
 //
 // The file is <dir>/honeyant.toml. Every key has a default, so an absent file is a complete
 // configuration. Load and Validate name every fault at once, each with its line, its key and

@@ -24,7 +24,7 @@ const maxFile = 1 << 20
 func Load(dir string) (*Config, error) {
 	path := Layout(dir).ConfigFile()
 	if info, err := os.Stat(path); err == nil && info.Size() > maxFile {
-		return nil, honeyant.E("config.Load", honeyant.TooLarge, path, fmt.Errorf("it has %d bytes, and a configuration may have %d KiB at most", info.Size(), maxFile>>10))
+		return nil, honeyant.E("config.Load", honeyant.TooLarge, path, fmt.Errorf("the file has %d bytes; the limit is %d KiB", info.Size(), maxFile>>10))
 	}
 	raw, err := os.ReadFile(path)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -122,13 +122,13 @@ func table[T any](key string, known []field[T], v any, found *findings) []T {
 		for _, e := range v {
 			row, ok := e.(map[string]any)
 			if !ok {
-				found.faults.add(key, "want [[%s]] with keys under it, not %v", key, e)
+				found.faults.add(key, "expected [[%s]] with keys under it, not %v", key, e)
 				return nil
 			}
 			rows = append(rows, row)
 		}
 	default:
-		found.faults.add(key, "want [[%s]] with keys under it, in double brackets", key)
+		found.faults.add(key, "expected [[%s]] with keys under it, in double brackets", key)
 		return nil
 	}
 	out := make([]T, len(rows))
@@ -138,8 +138,8 @@ func table[T any](key string, known []field[T], v any, found *findings) []T {
 	return out
 }
 
-// linesOf finds the line of each key for messages. It knows the way in which people write
-// this file; what it misses is reported without a line.
+// linesOf maps keys to line numbers for messages. It handles the usual layouts; other keys are
+// reported without a line.
 func linesOf(source string) map[string]int {
 	at, count, prefix := map[string]int{}, map[string]int{}, ""
 	line := 0

@@ -12,7 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// view is what the kernel tells of this machine's addresses. Asking it sends nothing.
+// view is the kernel's list of addresses and routes. Reading it sends no packets.
 type view struct {
 	links  []link
 	ways   []way                       // default routes, the preferred one first
@@ -96,9 +96,8 @@ func sourceToward(ip netip.Addr) netip.Addr {
 // moment ago.
 func failed(err error) bool { return err != nil && !errors.Is(err, netlink.ErrDumpInterrupted) }
 
-// likeliest is the address at which other machines probably reach this one: the one from which it
-// reaches one of them, or that of the default route, or without one the best of the interfaces that
-// lead outside; else that of the machine itself.
+// likeliest guesses this machine's address. It tries the route to a peer, the default route, the
+// best external interface, and finally loopback.
 func (v view) likeliest(others []netip.Addr) netip.Addr {
 	for _, ip := range others {
 		if from := v.toward(ip); v.reaches(from) && from != ip {
@@ -134,7 +133,7 @@ func (v view) likeliest(others []netip.Addr) netip.Addr {
 	return best
 }
 
-// usable reports whether an address can be another machine's way here at all.
+// usable reports whether another machine could reach an address.
 func usable(ip netip.Addr) bool { return ip.IsValid() && ip.IsGlobalUnicast() }
 
 // own is the link's address for others, the first of the best kind.

@@ -25,7 +25,7 @@ func (c *Config) MemoryBytes() int64 {
 	return max(MinMemory, machineMemory()/5)
 }
 
-// machineMemory is the RAM that this process may have at all, 0 if it cannot be told.
+// machineMemory returns the RAM available to this process, or 0 if unknown.
 func machineMemory() int64 {
 	var info unix.Sysinfo_t
 	if err := unix.Sysinfo(&info); err != nil {
@@ -86,7 +86,7 @@ type Pools struct {
 	Journal        int64 // what the mounts hold exclusively, with their changes
 }
 
-// What grows with the cap, up to limits above which more does not make anything faster.
+// Upper limits of the pools that grow with the cap. More would not be faster.
 const (
 	chunkBytes   = 4 * mib
 	mostFUSE     = 64 * mib

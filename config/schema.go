@@ -16,21 +16,21 @@ type field[T any] struct {
 // fields lists the keys of the file in the order in which Write shows them.
 func fields() []field[Config] {
 	return []field[Config]{
-		text("name", "Name of this machine, for people. Default: its host name.", func(c *Config) *string { return &c.Name }),
-		text("listen", "The one port that others connect to.", func(c *Config) *string { return &c.Listen }),
-		text("advertise", "Address at which the others reach this machine, if it is not the one it listens on\n(behind NAT, or with several networks). Default: found out at init\nor join, and kept in the file \"address\" as long as the machine has it.", func(c *Config) *string { return &c.Advertise }),
-		text("zone", "Machines that fail together (one host, rack or data centre) have the same zone:\ncopies go to different zones first.", func(c *Config) *string { return &c.Zone }),
+		text("name", "This machine's display name. Default: its host name.", func(c *Config) *string { return &c.Name }),
+		text("listen", "The address and port on which the daemon listens for other machines.", func(c *Config) *string { return &c.Listen }),
+		text("advertise", "The address that other machines connect to. Set it behind NAT or with several networks.\nDefault: detected by init or join, and kept in the file \"address\" while the machine has it.", func(c *Config) *string { return &c.Advertise }),
+		text("zone", "Give machines that fail together (one host, rack or data centre) the same zone.\nCopies go to different zones where possible.", func(c *Config) *string { return &c.Zone }),
 		size("memory", "Memory cap of the daemon. \"auto\": 20 % of the machine's RAM, at least 96MiB.", func(c *Config) *Size { return &c.Memory }),
 		size("metadata_reserve", "Disk space that stores leave free for metadata. \"auto\": 5 % of the disk, at least 512MiB.", func(c *Config) *Size { return &c.MetadataReserve }),
-		duration("down_after", "A machine silent for so long is down: reads and writes go round it. Counted by the\nleading machine: keep it the same on all.", func(c *Config) *time.Duration { return &c.DownAfter }),
-		duration("out_after", "After so long what it held is copied elsewhere. Keep it the same on all machines.", func(c *Config) *time.Duration { return &c.OutAfter }),
-		duration("backup_every", "So often the leading machine backs the metadata up into the stores. Keep it the same on\nall machines.", func(c *Config) *time.Duration { return &c.BackupEvery }),
-		duration("flush_interval", "Written data that no fsync asked for are safe after so long.", func(c *Config) *time.Duration { return &c.FlushInterval }),
-		duration("call_deadline", "A program that waits for a cluster out of reach gets an error after so long.", func(c *Config) *time.Duration { return &c.CallDeadline }),
-		flag("kernel_cache", "Let the kernel keep attributes (and names: Linux 6.16, root) under leases: stat on a warm\ntree needs no request. See doc/semantics.md.", func(c *Config) *bool { return &c.KernelCache }),
-		text("fuse_transport", "How file calls reach the daemon: \"dev\" (/dev/fuse), \"uring\" (io_uring, Linux 6.14: quicker with small files, but\neach restart of the daemon takes programs their open files), or \"auto\": io_uring only where mounts end with the\ndaemon anyway. `honeyant doctor` tells.", func(c *Config) *string { return &c.FUSETransport }),
-		text("metrics", "Where Prometheus may ask for metrics, such as \"10.0.0.1:9168\"; they are at /metrics there. Everybody who reaches\nthe address can read them. Empty: only on the command socket.", func(c *Config) *string { return &c.Metrics }),
-		text("log", "Least level that is logged: debug, info, warn or error.", func(c *Config) *string { return &c.LogLevel }),
+		duration("down_after", "A machine that is silent for this long is down: reads and writes avoid it.\nThe leader's value applies, so keep it the same on all machines.", func(c *Config) *time.Duration { return &c.DownAfter }),
+		duration("out_after", "After this much silence, a machine's data is re-created elsewhere.\nKeep it the same on all machines.", func(c *Config) *time.Duration { return &c.OutAfter }),
+		duration("backup_every", "How often the leader backs up the metadata into the stores.\nKeep it the same on all machines.", func(c *Config) *time.Duration { return &c.BackupEvery }),
+		duration("flush_interval", "Writes without fsync become durable within this time.", func(c *Config) *time.Duration { return &c.FlushInterval }),
+		duration("call_deadline", "A file call fails with EIO if the colony does not answer within this time.", func(c *Config) *time.Duration { return &c.CallDeadline }),
+		flag("kernel_cache", "Let the kernel cache attributes, and names from Linux 6.16 on, so that a repeated stat\nneeds no request. Needs root. See doc/semantics.md.", func(c *Config) *bool { return &c.KernelCache }),
+		text("fuse_transport", "How file calls reach the daemon: \"dev\" (/dev/fuse) or \"uring\" (io_uring, Linux 6.14).\nio_uring is faster with small files, but programs lose their open files if the daemon crashes.\n\"auto\" uses io_uring only for mounts made with --once. `honeyant doctor` shows the choice.", func(c *Config) *string { return &c.FUSETransport }),
+		text("metrics", "Serve Prometheus metrics at /metrics on this address, such as \"10.0.0.1:9168\". Anyone who\ncan reach it can read them. Empty: only on the command socket.", func(c *Config) *string { return &c.Metrics }),
+		text("log", "The lowest level that is logged: debug, info, warn or error.", func(c *Config) *string { return &c.LogLevel }),
 	}
 }
 
@@ -57,8 +57,8 @@ func mountFields() []field[Mount] {
 }
 
 const (
-	storesComment = "Directories of this machine that hold file data, one [[stores]] each; \"stores = []\" for\nnone. A path is relative to this file's directory. capacity is what the cluster may use\nthere at most; \"auto\": all that the disk has but a reserve; \"0\": nothing, and what is there is\nmoved to others."
-	mountsComment = "Volumes that the daemon mounts at start, one [[mounts]] each. With suid = true setuid programs\nrun as their owner, with dev = true device files can be opened: for directories that chroot(2) enters."
+	storesComment = "One [[stores]] table for each directory that holds file data; \"stores = []\" for none.\npath may be relative to the node's directory. capacity limits the space used: \"auto\" is the\nwhole disk except a reserve, and \"0\" moves the store's data to other stores."
+	mountsComment = "One [[mounts]] table for each volume to mount at start. suid = true honours setuid bits,\nand dev = true allows device files; a chroot needs both."
 )
 
 // capacity is a size of which 0 is none, as for --capacity.
@@ -88,7 +88,7 @@ func text[T any](key, comment string, at func(*T) *string) field[T] {
 		set: func(c *T, v any) error {
 			s, ok := v.(string)
 			if !ok {
-				return fmt.Errorf("want a text in quotes, not %v", v)
+				return fmt.Errorf("expected a quoted string, not %v", v)
 			}
 			*at(c) = s
 			return nil
@@ -105,7 +105,7 @@ func size[T any](key, comment string, at func(*T) *Size) field[T] {
 			switch v := v.(type) {
 			case int64:
 				if v < 0 {
-					return fmt.Errorf("%d bytes are less than none", v)
+					return fmt.Errorf("a size cannot be negative: %d", v)
 				}
 				*at(c) = Size(v)
 				return nil
@@ -119,7 +119,7 @@ func size[T any](key, comment string, at func(*T) *Size) field[T] {
 					return nil
 				}
 			}
-			return fmt.Errorf(`%q is no size: say "auto", "20GiB", "500MB" or a number of bytes`, fmt.Sprint(v))
+			return fmt.Errorf(`%q is not a size: use "auto", "20GiB", "500MB" or a number of bytes`, fmt.Sprint(v))
 		},
 		text: func(c *T) string {
 			if *at(c) == 0 {
@@ -141,7 +141,7 @@ func duration[T any](key, comment string, at func(*T) *time.Duration) field[T] {
 					return nil
 				}
 			}
-			return fmt.Errorf(`%q is no time: say it with its unit, such as "10s", "5m" or "2d"`, fmt.Sprint(v))
+			return fmt.Errorf(`%q is not a duration: use a unit, as in "10s", "5m" or "2d"`, fmt.Sprint(v))
 		},
 		text: func(c *T) string { return quote(DurationText(*at(c))) },
 	}
@@ -154,7 +154,7 @@ func flag[T any](key, comment string, at func(*T) *bool) field[T] {
 		set: func(c *T, v any) error {
 			b, ok := v.(bool)
 			if !ok {
-				return fmt.Errorf("want true or false, not %v", v)
+				return fmt.Errorf("expected true or false, not %v", v)
 			}
 			*at(c) = b
 			return nil

@@ -42,7 +42,7 @@ func ParseSize(s string) (int64, error) {
 	}
 	f, err := typed.Number(text, typed.Point)
 	if err != nil || strings.Contains(text, "e") || f < 0 {
-		return 0, honeyant.E(op, honeyant.Invalid, s, errors.New(`say a size such as "20GiB", "500MB" or a number of bytes`))
+		return 0, honeyant.E(op, honeyant.Invalid, s, errors.New(`use a size such as "20GiB", "500MB" or a number of bytes`))
 	}
 	if f *= float64(scale); f >= math.MaxInt64 {
 		return 0, honeyant.E(op, honeyant.Invalid, s, errors.New("the size is too large"))
@@ -71,7 +71,7 @@ func ParseDuration(s string) (time.Duration, error) {
 	return d, nil
 }
 
-// DurationText is the shortest way to say d.
+// DurationText formats d as briefly as possible.
 func DurationText(d time.Duration) string {
 	if d >= 24*time.Hour && d%(24*time.Hour) == 0 {
 		return fmt.Sprintf("%dd", d/(24*time.Hour))

@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// Write puts c into <dir>/honeyant.toml as Format has it; see WriteFile for what is promised.
+// Write atomically writes Format(c) to <dir>/honeyant.toml.
 func Write(dir string, c *Config) error {
 	c = c.Clone()
 	c.Dir = dir
@@ -15,8 +15,8 @@ func Write(dir string, c *Config) error {
 	return WriteFile(Layout(dir).ConfigFile(), []byte(Format(c)), 0o644)
 }
 
-// Format is the commented file. What is as by default is written as a comment, so that a
-// later version's better default counts. Parse reads it back as the same configuration.
+// Format returns the commented file. Default values are commented out, so that a later version's
+// defaults apply. Parse reads the result back as the same configuration.
 func Format(c *Config) string {
 	var b strings.Builder
 	b.WriteString("# Configuration of one Honeyant machine. The daemon reads it at start (honeyant serve).\n" +

@@ -1,6 +1,5 @@
-// Package doctor looks at a machine before anything runs on it, and says what is missing and how to
-// get it: /dev/fuse, the port, disk, memory, clock, tools, and whether the daemon answers. It
-// changes nothing.
+// Package doctor checks a machine and says how to fix what is missing: /dev/fuse, the port, disk,
+// memory, clock, tools and the daemon. It changes nothing.
 package doctor
 
 import (
@@ -31,7 +30,7 @@ const (
 	Bad  Level = "BAD"
 )
 
-// Finding is one thing that was looked at.
+// Finding is the result of one check.
 type Finding struct {
 	Subject string `json:"subject"`
 	Level   Level  `json:"level"`
@@ -44,7 +43,7 @@ const (
 	minDisk   = 2 << 30   // bytes free below which a store makes no sense
 )
 
-// Look looks at this machine and at the node directory, which need not exist yet.
+// Look checks this machine and the node directory, which need not exist yet.
 func Look(ctx context.Context, dir string) []Finding {
 	distro := thisDistribution()
 	cfg, err := config.Load(dir)
@@ -55,7 +54,7 @@ func Look(ctx context.Context, dir string) []Finding {
 	return append([]Finding{
 		checkSystem(distro, fuse.OldKernel()),
 		checkFUSE(distro),
-		checkTransport(uring.Look(), os.Geteuid() == 0, true, fuse.Transport(cfg.FUSETransport), now.status.Mounts),
+		checkTransport(uring.Look(), os.Geteuid() == 0, fuse.Transport(cfg.FUSETransport), now.status.Mounts),
 		checkUser(),
 		checkPort(cfg.Listen, now),
 		checkDisk(dir),
@@ -66,11 +65,11 @@ func Look(ctx context.Context, dir string) []Finding {
 	}, checkMounts(&now.status)...)
 }
 
-// checkSystem names the system; old is what there is to say about its kernel.
+// checkSystem describes the system. old is a warning about its kernel, if any.
 func checkSystem(d distribution, old string) Finding {
 	f := Finding{Subject: "system", Level: Good, Text: fmt.Sprintf("%s, kernel %s", d.name, kernelRelease())}
 	if old != "" {
-		f.Level, f.Text, f.Mend = Note, f.Text+"; "+old, "a newer kernel; a machine that only keeps a store needs none"
+		f.Level, f.Text, f.Mend = Note, f.Text+"; "+old, "install a newer kernel, unless this machine only stores data"
 	}
 	return f
 }
@@ -93,18 +92,17 @@ func checkFUSE(d distribution) Finding {
 	case os.IsNotExist(err):
 		f.Level, f.Text, f.Mend = Bad, "there is no /dev/fuse, so nothing can be mounted (a store works without)", "modprobe fuse   (in a container: run it with --device /dev/fuse --cap-add SYS_ADMIN)"
 	case os.IsPermission(err):
-		f.Level, f.Text, f.Mend = Bad, "/dev/fuse may not be opened by this user", "run the daemon as root, or: "+d.packageLine("fuse3")
+		f.Level, f.Text, f.Mend = Bad, "this user cannot open /dev/fuse", "run the daemon as root, or: "+d.packageLine("fuse3")
 	default:
 		f.Level, f.Text, f.Mend = Bad, "/dev/fuse: "+err.Error(), "modprobe fuse"
 	}
 	return f
 }
 
-// requestLimits has files that say after how many seconds the kernel takes a daemon for dead that
-// has not answered; 0, or no such file: never.
+// requestLimits has the kernel's FUSE request timeouts, in seconds. 0 or a missing file means none.
 const requestLimits = "/proc/sys/fs/fuse"
 
-// checkRequests warns of a limit for requests: a program that waits for a lock is one.
+// checkRequests warns about a request timeout, which a wait for a lock would trigger.
 func checkRequests(f Finding, dir string) Finding {
 	for _, name := range []string{"default_request_timeout", "max_request_timeout"} {
 		raw, err := os.ReadFile(filepath.Join(dir, name))
@@ -116,26 +114,19 @@ func checkRequests(f Finding, dir string) Finding {
 	return f
 }
 
-// checkTransport tells how file calls reach the daemon: as the configuration wants it and the
-// machine can, and at the mounts that are there. outlive says that mounts over /dev/fuse go on when
-// the daemon restarts. Unless io_uring is insisted on, all else concerns speed.
-func checkTransport(s uring.State, root, outlive bool, want fuse.Transport, mounts []admin.MountStatus) Finding {
+// checkTransport describes the FUSE transport of new and existing mounts. Only a configured
+// io_uring that is unavailable is a fault.
+func checkTransport(s uring.State, root bool, want fuse.Transport, mounts []admin.MountStatus) Finding {
 	f := transportOfNew(s, root)
 	switch {
-	case root && outlive && want != fuse.TransportURing:
-		f.Text = "file calls come over /dev/fuse, so programs keep their open files when the daemon restarts"
+	case want != fuse.TransportURing:
+		f.Text = "file calls come over /dev/fuse, so programs keep their open files when a daemon that runs as root restarts or crashes"
 		f.Mend = ""
 		if f.Level == Good {
-			f.Mend = `fuse_transport = "uring" makes small files quicker, but each restart of the daemon takes programs their open files`
+			f.Mend = `fuse_transport = "uring" makes small files quicker, but programs lose their open files if the daemon crashes`
 		}
 		f.Level = Good
-	case want == fuse.TransportDev:
-		f.Text, f.Mend = "file calls come over /dev/fuse, as fuse_transport in honeyant.toml says", ""
-		if f.Level == Good {
-			f.Mend = `fuse_transport = "auto" takes io_uring, which makes small files quicker`
-		}
-		f.Level = Good
-	case want == fuse.TransportURing && f.Level != Good:
+	case f.Level != Good:
 		f.Text = strings.Replace(f.Text, "file calls come over /dev/fuse", `nothing can be mounted, since fuse_transport in honeyant.toml is "uring"`, 1)
 		if !s.Kernel || s.Rings != nil {
 			f.Level = Bad
@@ -150,7 +141,7 @@ func checkTransport(s uring.State, root, outlive bool, want fuse.Transport, moun
 	return f
 }
 
-// transportOfNew tells how file calls of a new mount come if the machine decides; Good is io_uring.
+// transportOfNew describes the best transport that the machine supports. Good means io_uring.
 func transportOfNew(s uring.State, root bool) Finding {
 	f := Finding{Subject: "transport", Level: Note}
 	switch {
@@ -175,7 +166,7 @@ func checkUser() Finding {
 	if os.Geteuid() == 0 {
 		return Finding{Subject: "user", Level: Good, Text: "root"}
 	}
-	return Finding{Subject: "user", Level: Note, Text: "not root: mounts for all users and read-ahead tuning need root", Mend: "run the daemon by its systemd unit (make install)"}
+	return Finding{Subject: "user", Level: Note, Text: "not root: mounts for all users and read-ahead tuning need root", Mend: "run with sudo, or start the daemon as a service"}
 }
 
 func checkPort(listen string, now daemonNow) Finding {
@@ -186,11 +177,11 @@ func checkPort(listen string, now daemonNow) Finding {
 	}
 	ln, err := net.Listen("tcp", listen)
 	if err != nil && now.hidden() {
-		f.Level, f.Text, f.Mend = Note, listen+" is in use, as a rule by this node's daemon", "sudo honeyant doctor"
+		f.Level, f.Text, f.Mend = Note, listen+" is in use, probably by this node's daemon", "sudo honeyant doctor"
 		return f
 	}
 	if err != nil {
-		f.Level, f.Text, f.Mend = Bad, fmt.Sprintf("%s cannot be listened on: %v", listen, err), "ss -ltnp   shows who has it; or choose another: --listen"
+		f.Level, f.Text, f.Mend = Bad, fmt.Sprintf("cannot listen on %s: %v", listen, err), "ss -ltnp   shows the process that uses it; or choose another port with --listen"
 		return f
 	}
 	ln.Close()
@@ -218,7 +209,7 @@ func checkDisk(dir string) Finding {
 	f := Finding{Subject: "disk", Level: Good, Text: fmt.Sprintf("%.1f GiB free for %s", float64(free)/(1<<30), dir)}
 	switch {
 	case int64(st.Type) == 0x65735546:
-		f.Level, f.Text, f.Mend = Bad, dir+" lies in a FUSE mount; a node must not live in the file system it serves", "choose another --dir"
+		f.Level, f.Text, f.Mend = Bad, dir+" is inside a FUSE mount; a node needs a directory on a local disk", "choose another --dir"
 	case free < minDisk:
 		f.Level, f.Mend = Note, "little room for a store: free some, or join with --capacity 0 to mount only"
 	}
@@ -252,13 +243,13 @@ func checkClock() Finding {
 	return f
 }
 
-// daemonNow is what the daemon of a directory says, or why it says nothing.
+// daemonNow is the daemon's status, or the error from asking for it.
 type daemonNow struct {
 	status admin.Status
 	err    error
 }
 
-// hidden reports whether this user may not ask the daemon, or know whether there is one.
+// hidden reports whether this user lacks permission to ask the daemon.
 func (d *daemonNow) hidden() bool { return errors.Is(d.err, honeyant.Permission) }
 
 func askDaemon(ctx context.Context, dir string) (now daemonNow) {

@@ -28,7 +28,7 @@ func TestDoctorTellsTheTransport(t *testing.T) {
 		"on, seen by any": {uring.State{Kernel: true, Switch: true}, false, Good, "over io_uring", ""},
 	} {
 		t.Run(name, func(t *testing.T) {
-			f := checkTransport(c.state, c.root, false, fuse.TransportAuto, nil)
+			f := transportOfNew(c.state, c.root)
 			if f.Level != c.level || !strings.Contains(f.Text, c.says) || !strings.Contains(f.Mend, c.mend) || c.mend == "" && f.Mend != "" {
 				t.Errorf("got %+v", f)
 			}
@@ -41,32 +41,28 @@ func TestDoctorKnowsTheConfiguredTransport(t *testing.T) {
 	old, able := uring.State{}, uring.State{Kernel: true, Switch: true}
 	mounts := []admin.MountStatus{{Path: "/a", Transport: "uring"}, {Path: "/b", Transport: "dev"}}
 	for name, c := range map[string]struct {
-		state   uring.State
-		root    bool
-		want    fuse.Transport
-		mounts  []admin.MountStatus
-		level   Level
-		text    string
-		mend    string
-		outlive bool
+		state  uring.State
+		root   bool
+		want   fuse.Transport
+		mounts []admin.MountStatus
+		level  Level
+		text   string
+		mend   string
 	}{
-		"dev where io_uring is": {able, true, fuse.TransportDev, nil, Good, "file calls come over /dev/fuse, as fuse_transport in honeyant.toml says",
-			`fuse_transport = "auto" takes io_uring, which makes small files quicker`, false},
-		"dev on an old kernel": {old, true, fuse.TransportDev, nil, Good, "file calls come over /dev/fuse, as fuse_transport in honeyant.toml says", "", false},
 		"uring on an old kernel": {old, true, fuse.TransportURing, nil, Bad,
 			`nothing can be mounted, since fuse_transport in honeyant.toml is "uring": this kernel has no FUSE over io_uring (Linux 6.14 with CONFIG_FUSE_IO_URING), which makes small files quicker`,
-			`fuse_transport = "auto" takes /dev/fuse then`, false},
-		"uring": {able, true, fuse.TransportURing, nil, Good, "file calls come over io_uring", "", true},
+			`fuse_transport = "auto" takes /dev/fuse then`},
+		"uring": {able, true, fuse.TransportURing, nil, Good, "file calls come over io_uring", ""},
 		"uring that is off, as a user": {uring.State{Kernel: true}, false, fuse.TransportURing, nil, Note,
 			`nothing can be mounted, since fuse_transport in honeyant.toml is "uring", unless the daemon runs as root: FUSE over io_uring is off`,
-			"run the daemon as root; it turns " + uring.Parameter + " on", false},
-		"mounted": {able, true, fuse.TransportAuto, mounts, Good, "file calls come over io_uring; /a is mounted over io_uring; /b is mounted over /dev/fuse", "", false},
-		"mounts outlive the daemon": {able, true, fuse.TransportAuto, nil, Good, "file calls come over /dev/fuse, so programs keep their open files when the daemon restarts",
-			`fuse_transport = "uring" makes small files quicker, but each restart of the daemon takes programs their open files`, true},
-		"they do without io_uring, too": {old, true, fuse.TransportDev, nil, Good, "file calls come over /dev/fuse, so programs keep their open files when the daemon restarts", "", true},
+			"run the daemon as root; it turns " + uring.Parameter + " on"},
+		"mounted": {able, true, fuse.TransportURing, mounts, Good, "file calls come over io_uring; /a is mounted over io_uring; /b is mounted over /dev/fuse", ""},
+		"mounts outlive the daemon": {able, true, fuse.TransportAuto, nil, Good, "file calls come over /dev/fuse, so programs keep their open files when a daemon that runs as root restarts or crashes",
+			`fuse_transport = "uring" makes small files quicker, but programs lose their open files if the daemon crashes`},
+		"they do without io_uring, too": {old, true, fuse.TransportDev, nil, Good, "file calls come over /dev/fuse, so programs keep their open files when a daemon that runs as root restarts or crashes", ""},
 	} {
 		t.Run(name, func(t *testing.T) {
-			if f := checkTransport(c.state, c.root, c.outlive, c.want, c.mounts); f != (Finding{Subject: "transport", Level: c.level, Text: c.text, Mend: c.mend}) {
+			if f := checkTransport(c.state, c.root, c.want, c.mounts); f != (Finding{Subject: "transport", Level: c.level, Text: c.text, Mend: c.mend}) {
 				t.Errorf("got %+v", f)
 			}
 		})

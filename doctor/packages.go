@@ -32,8 +32,7 @@ func installers() []installer {
 	}
 }
 
-// packageNames tells for each thing that people miss what its package is called. dnf
-// stands for yum too.
+// packageNames maps each tool to its package, by installer. dnf also covers yum.
 func packageNames() map[string]map[string]string {
 	same := func(name string) map[string]string {
 		return map[string]string{"apt": name, "dnf": name, "apk": name, "zypper": name, "pacman": name}
@@ -150,13 +149,12 @@ func PackageLine(thing string) (string, error) {
 			known = append(known, k)
 		}
 		slices.Sort(known)
-		return "", honeyant.E("doctor.PackageLine", honeyant.Invalid, thing, errors.New("not known here; known are "+strings.Join(known, ", ")))
+		return "", honeyant.E("doctor.PackageLine", honeyant.Invalid, thing, errors.New("unknown tool; choose from "+strings.Join(known, ", ")))
 	}
 	return thisDistribution().packageLine(name), nil
 }
 
-// checkTools tells which of the programs that some measurements want are not there. None
-// is needed for the colony itself.
+// checkTools lists missing programs that some measurements use. The colony needs none of them.
 func checkTools(d distribution) Finding {
 	var lacking []string
 	for _, tool := range []struct{ thing, program string }{{"go", "go"}, {"cc", "cc"}, {"ssh", "ssh"}} {
@@ -165,8 +163,8 @@ func checkTools(d distribution) Finding {
 		}
 	}
 	if len(lacking) == 0 {
-		return Finding{Subject: "tools", Level: Good, Text: "everything that honeyant bench can use is there"}
+		return Finding{Subject: "tools", Level: Good, Text: "all tools that honeyant bench can use are installed"}
 	}
 	return Finding{Subject: "tools", Level: Note, Mend: d.packageLine(lacking...),
-		Text: "not installed: " + strings.Join(lacking, ", ") + "; only some measurements of honeyant bench want them"}
+		Text: "not installed: " + strings.Join(lacking, ", ") + "; only some measurements of honeyant bench need them"}
 }

@@ -1,3 +1,4 @@
-// Package fleet works on several machines over the system's ssh: Up makes them one colony, Upgrade brings them to another version
-// one by one while they serve, and Down takes one out. It can be run again at any time, and finishes what is missing.
+// Package fleet manages machines over the system's ssh. Up joins them into a colony, Upgrade
+// upgrades them one by one while they serve, and Down removes them. Each can be repeated to finish
+// an interrupted run.
 package fleet

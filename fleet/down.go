@@ -18,9 +18,9 @@ const (
 	stuckTime = 2 * time.Minute // for which a drain may move nothing
 )
 
-// Down takes machines out of their colony, one after the other: copies what they hold onto others, removes them, and takes honeyant and
-// all that Up has made away. With force it does the last also where the colony cannot be asked, or ends with this machine: what
-// only the machine has is lost then.
+// Down drains each machine, removes it from its colony, and uninstalls everything that Up
+// installed. With force it uninstalls even if the colony is unreachable or this is its last
+// machine; data stored only there is lost.
 func Down(ctx context.Context, o Options, force bool) error {
 	f, err := newFleet(o)
 	if err != nil {
@@ -53,10 +53,10 @@ func (f *fleet) down(ctx context.Context, h *host, force bool) error {
 		return err
 	}
 	if name, ok := strings.CutPrefix(strings.TrimSpace(said), "package "); ok {
-		f.say(h, "is as it was before, but for the package %s: remove it as you have installed it", name)
+		f.say(h, "uninstalled, except for the package %s: remove that with your package manager", name)
 		return nil
 	}
-	f.say(h, "is as it was before honeyant")
+	f.say(h, "honeyant is uninstalled")
 	return nil
 }
 
@@ -68,14 +68,14 @@ func (f *fleet) leave(ctx context.Context, h *host, force bool) error {
 	}
 	if err != nil {
 		if force {
-			f.say(h, "is taken out without the colony: %s", honeyant.Plain(err))
+			f.say(h, "uninstalling without the colony's consent: %s", honeyant.Plain(err))
 			return nil
 		}
-		return fmt.Errorf("the colony cannot be asked from there: %w\nIf it is removed from the colony already, or the colony is given up: honeyant down --force", err)
+		return fmt.Errorf("cannot reach the colony from there: %w\nIf the machine is already removed, or you are ending the colony, use honeyant down --force", err)
 	}
 	if len(s.Nodes) == 1 {
 		if !force {
-			return honeyant.E("fleet", honeyant.NotPermitted, "", errors.New("it is the last machine of the colony, whose files end with it. Copy them out (honeyant help copying), then: honeyant down --force"))
+			return honeyant.E("fleet", honeyant.NotPermitted, "", errors.New("it is the last machine of the colony, so all files would be lost. Copy them out (honeyant help copying), then run honeyant down --force"))
 		}
 		return f.unmount(ctx, h, &s)
 	}
@@ -113,14 +113,14 @@ func (f *fleet) unmount(ctx context.Context, h *host, s *admin.Status) error {
 	return nil
 }
 
-// drain copies what a machine holds onto the others, and waits until nothing has to be copied any more.
+// drain moves a machine's data to the others and waits until that is complete.
 func (f *fleet) drain(ctx context.Context, h *host, node string) error {
 	var show struct{ Stores []admin.StoreStatus }
 	if err := h.ask(ctx, &show, call{words: []string{"present", "node", "show", node, "--json"}}); err != nil {
 		return err
 	}
 	if len(show.Stores) > 0 {
-		f.say(h, "what it holds is copied onto the others")
+		f.say(h, "copying its data to the other machines")
 		if err := f.watchDrain(ctx, h, node); err != nil {
 			_, _ = h.do(context.WithoutCancel(ctx), call{words: []string{"present", "node", "drain", node, "--undo"}}) // else it stays empty, which costs nothing but room
 			return fmt.Errorf("%w\nIt stays in the colony as it was", err)
@@ -128,7 +128,7 @@ func (f *fleet) drain(ctx context.Context, h *host, node string) error {
 	}
 	for _, store := range show.Stores {
 		if store.Path != "" && !strings.HasPrefix(store.Path, nodeDir) {
-			f.say(h, "%s is left to you: it is empty of files, and can be deleted", store.Path)
+			f.say(h, "%s was left in place; it holds no file data and can be deleted", store.Path)
 		}
 	}
 	return h.until(ctx, wholeTime, func() error {
@@ -137,22 +137,22 @@ func (f *fleet) drain(ctx context.Context, h *host, node string) error {
 		case err != nil:
 			return err
 		case !s.Heal.Current:
-			return errors.New("the colony still looks whether every chunk has its copies; say the same again in a while")
+			return errors.New("the colony is still verifying the copies; run the command again in a while")
 		case s.Health != "ok":
-			return fmt.Errorf("the colony may need this machine yet. %s", strings.Join(s.Summary, " "))
+			return fmt.Errorf("the colony may still need this machine. %s", strings.Join(s.Summary, " "))
 		}
 		return nil
 	})
 }
 
-// watchDrain says how far a drain is, and gives up when nothing moves.
+// watchDrain reports a drain's progress, and gives up when it stalls.
 func (f *fleet) watchDrain(ctx context.Context, h *host, node string) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	var last atomic.Value
 	last.Store("")
 	stuck := time.AfterFunc(stuckTime, func() {
-		cancel(fmt.Errorf("nothing more can be moved away from it. Let another machine join, make room, or keep fewer copies (honeyant policy set PATH copies=1). It said: %s", last.Load()))
+		cancel(fmt.Errorf("the drain has stalled. Add a machine, make room, or keep fewer copies (honeyant policy set PATH copies=1). Last progress: %s", last.Load()))
 	})
 	defer stuck.Stop()
 	_, err := h.do(ctx, call{words: []string{"present", "node", "drain", node, "--yes"}, limit: drainTime, each: func(line string) {

@@ -17,8 +17,9 @@ import (
 	"github.com/honeyant/honeyant/admin"
 )
 
-// This test program is also what the tests need around the fleet: the ssh that is found in PATH, and the honeyant that is copied to
-// the machines. A machine is a directory; the scripts really run, with their paths below it.
+// This test program is also what the tests need around the fleet: the ssh that is found in PATH,
+// and the honeyant that is copied to the machines. A machine is a directory; the scripts really
+// run, with their paths below it.
 const (
 	actEnv  = "FLEET_TEST_ACT"
 	rootEnv = "FLEET_TEST_ROOT" // has a directory for each machine
@@ -87,7 +88,8 @@ func (m fakeMachine) write(path, text string) {
 
 func (m fakeMachine) has(path string) bool { _, err := os.Stat(m.at(path)); return err == nil }
 
-// member is a file that says in which colony the machine is; cert is one that tells the scripts that it is in one.
+// member is a file that says in which colony the machine is; cert is one that tells the scripts
+// that it is in one.
 const (
 	member    = "var/lib/honeyant/colony"
 	cert      = "var/lib/honeyant/identity/node.crt"

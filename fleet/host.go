@@ -16,14 +16,15 @@ import (
 	"github.com/honeyant/honeyant/dist"
 )
 
-// Options are what all work on a fleet needs.
+// Options are common to Up, Upgrade and Down.
 type Options struct {
 	Hosts    []string // user@host, as ssh knows them
 	SSH      []string // the command and its options; empty: ssh
 	Program  string   // this program
 	Programs []string // further ones, for other processors
 	Here     bool     // this machine may be in a colony itself
-	// Say is told what happens, host "" being the whole fleet. The text may come from a machine: it may hold anything.
+	// Say receives progress messages; host "" means the whole fleet. The text may come from a
+	// remote machine and is untrusted.
 	Say func(host, text string)
 }
 
@@ -67,7 +68,7 @@ func newFleet(o Options) (*fleet, error) {
 	seen := map[string]bool{}
 	for _, name := range o.Hosts {
 		if name == "" || strings.HasPrefix(name, "-") || strings.ContainsAny(name, " \t\n") {
-			return nil, honeyant.E(op, honeyant.Invalid, name, errors.New("it is no machine: write user@host, or a name of your ssh configuration"))
+			return nil, honeyant.E(op, honeyant.Invalid, name, errors.New("not a machine name: use user@host, or a name from your ssh configuration"))
 		}
 		if seen[name] {
 			return nil, honeyant.E(op, honeyant.Invalid, name, errors.New("it is named twice"))
@@ -99,8 +100,8 @@ func (f *fleet) say(h *host, format string, args ...any) {
 	f.o.Say(name, fmt.Sprintf(format, args...))
 }
 
-// look finds out how all machines are, one after the other: ssh may ask a person for a password. Errors: one of them cannot be
-// worked on.
+// look inspects the machines one at a time, since ssh may prompt for a password. It fails if any is
+// unusable.
 func (f *fleet) look(ctx context.Context) error {
 	same := map[string]*host{}
 	for _, h := range f.hosts {
@@ -120,13 +121,13 @@ func (f *fleet) look(ctx context.Context) error {
 	return f.refused()
 }
 
-// refused is the error of a fleet in which one machine cannot be worked on; nothing was changed.
+// refused returns the error for an unusable machine, before anything was changed.
 func (f *fleet) refused() error {
 	bad := f.failed()
 	if len(bad) == 0 {
 		return nil
 	}
-	return honeyant.E("fleet", honeyant.NotPermitted, "", fmt.Errorf("nothing was changed, because of %s. Mend that, or leave the machine out", strings.Join(bad, ", ")))
+	return honeyant.E("fleet", honeyant.NotPermitted, "", fmt.Errorf("nothing was changed, because of %s. Fix the problem, or leave the machine out", strings.Join(bad, ", ")))
 }
 
 // failed says what went wrong on each machine, and names them.
@@ -165,7 +166,7 @@ func (h *host) look(ctx context.Context) error {
 	return nil
 }
 
-// each works on all machines at the same time that have not failed, and keeps their errors.
+// each runs in parallel on all machines that have not failed, and records their errors.
 func (f *fleet) each(work func(*host) error) {
 	var all sync.WaitGroup
 	for _, h := range f.hosts {
@@ -176,7 +177,7 @@ func (f *fleet) each(work func(*host) error) {
 	all.Wait()
 }
 
-// stage copies the program for the machine there, beside the one that may run.
+// stage copies the right program to a machine, next to any installed one.
 func (f *fleet) stage(ctx context.Context, h *host) error {
 	p := f.programs[h.arch]
 	if p == nil {
@@ -191,7 +192,7 @@ func (f *fleet) stage(ctx context.Context, h *host) error {
 	return err
 }
 
-// service installs what starts honeyant on that machine.
+// service installs the service on a machine.
 func (h *host) service(ctx context.Context) error {
 	const usual = "/usr/local/bin/honeyant"
 	files := map[string]string{}
@@ -212,19 +213,19 @@ func (h *host) service(ctx context.Context) error {
 	return nil
 }
 
-// status is what honeyant there says of the colony.
+// status runs `honeyant status` on a machine.
 func (h *host) status(ctx context.Context) (s admin.Status, err error) {
 	err = h.ask(ctx, &s, call{words: []string{"present", "status", "--json"}, limit: 30 * time.Second})
 	h.node = s.Self
 	return s, err
 }
 
-// final is an error that does not go away by asking again.
+// final is an error that a retry cannot cure.
 type final struct{ error }
 
 func (f final) Unwrap() error { return f.error }
 
-// until asks again and again until there is no error, or a final one.
+// until retries until success or a final error.
 func (h *host) until(ctx context.Context, limit time.Duration, ask func() error) error {
 	late := time.After(limit)
 	for {
@@ -260,7 +261,7 @@ func (h *host) start(ctx context.Context, how string) (s admin.Status, err error
 	return s, fmt.Errorf("honeyant does not start: %w", err)
 }
 
-// unlessItRests makes the error of a daemon final that has ended for good.
+// unlessItRests makes an error final if the daemon has exited and will not restart.
 func (h *host) unlessItRests(ctx context.Context, err error) error {
 	if err == nil {
 		return nil
@@ -271,5 +272,5 @@ func (h *host) unlessItRests(ctx context.Context, err error) error {
 	return err
 }
 
-// startTime is for how long a daemon may be silent at its start: after a crash it reads much.
+// startTime bounds a daemon's start, which may scan its disks after a crash.
 const startTime = 3 * time.Minute

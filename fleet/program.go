@@ -27,14 +27,14 @@ type program struct {
 	err        error
 }
 
-// processors are the kinds for which there are programs, by the words of ELF and of uname.
+// processors lists the supported architectures with their ELF and uname names.
 var processors = []struct {
 	arch    string
 	machine elf.Machine
 	uname   string
 }{{"amd64", elf.EM_X86_64, "x86_64"}, {"arm64", elf.EM_AARCH64, "aarch64"}}
 
-// archOf is the kind of processor that uname -m names, or its word itself.
+// archOf converts the output of uname -m to an architecture. Unknown names are returned unchanged.
 func archOf(uname string) string {
 	for _, p := range processors {
 		if p.uname == uname {
@@ -44,7 +44,8 @@ func archOf(uname string) string {
 	return uname
 }
 
-// readPrograms finds a program for each kind of processor: this one, those that are named, and honeyant-linux-ARCH beside this one.
+// readPrograms finds a program for each kind of processor: this one, those that are named, and
+// honeyant-linux-ARCH beside this one.
 func readPrograms(own string, named []string) (map[string]*program, error) {
 	all := map[string]*program{}
 	for _, path := range append([]string{own}, named...) {
@@ -75,7 +76,7 @@ func archOfFile(path string) (string, error) {
 	f, err := elf.Open(path)
 	var bad *elf.FormatError
 	if errors.As(err, &bad) {
-		return "", errors.New("it is no program for Linux")
+		return "", errors.New("it is not a Linux program")
 	}
 	if err != nil {
 		return "", err
@@ -86,7 +87,7 @@ func archOfFile(path string) (string, error) {
 			return p.arch, nil
 		}
 	}
-	return "", fmt.Errorf("it is a program for %s, for which there is no honeyant", f.Machine)
+	return "", fmt.Errorf("it is a program for %s, which honeyant does not support", f.Machine)
 }
 
 func newProgram(path string) (*program, error) {
@@ -102,7 +103,7 @@ func newProgram(path string) (*program, error) {
 	return &program{path: path, sum: hex.EncodeToString(h.Sum(nil))}, nil
 }
 
-// bytes is the program as it travels.
+// bytes returns the program as it is sent.
 func (p *program) bytes() ([]byte, error) {
 	p.once.Do(func() {
 		raw, err := os.ReadFile(p.path)

@@ -30,7 +30,7 @@ const (
 //go:embed machine.sh
 var script string
 
-// answers stands before what the script prints: a login may print, too.
+// answers marks the start of the script's output, since a login may print too.
 const answers = "honeyant-answers\n"
 
 // asRoot runs its arguments by sh as root.
@@ -41,7 +41,7 @@ done
 echo "$(id -un) is not root there, and cannot use sudo without a password: log in as root, or allow it in /etc/sudoers" >&2
 exit 1`
 
-// ssh starts the system's ssh, so that the configuration, agents and jump hosts of people work.
+// ssh runs the system's ssh, so that the user's configuration, agent and jump hosts work.
 type ssh struct {
 	command []string
 	sockets string // a directory: all commands of a machine share one connection
@@ -78,7 +78,7 @@ func (s *ssh) close(hosts []*host) {
 	_ = os.RemoveAll(s.sockets) // a connection that is left ends by itself
 }
 
-// call is something that a machine is asked to do.
+// call is one remote command.
 type call struct {
 	words []string  // a function of the script with its arguments; everybody there can see them
 	input io.Reader // what must not be seen, and what is long
@@ -86,7 +86,7 @@ type call struct {
 	each  func(line string) // is told of each line of the answer when it comes; nil: nobody is
 }
 
-// lineWriter hands on each line behind the one that begins an answer.
+// lineWriter passes on the lines after the answers marker.
 type lineWriter struct {
 	each  func(string)
 	begun bool
@@ -108,7 +108,7 @@ func (w *lineWriter) Write(b []byte) (int, error) {
 	}
 }
 
-// exitError is a command that failed on the machine; its text is what it said.
+// exitError is a failed remote command; its text is the command's output.
 type exitError struct {
 	code int
 	said string
@@ -116,7 +116,8 @@ type exitError struct {
 
 func (e *exitError) Error() string { return e.said }
 
-// do runs a call on a machine and answers what it printed. Errors: Unavailable if one cannot log in there; exitError.
+// do runs a call on a machine and returns its output. Errors: Unavailable if the login fails;
+// exitError.
 func (h *host) do(ctx context.Context, c call) (string, error) {
 	if c.limit == 0 {
 		c.limit = stepTime
@@ -150,7 +151,7 @@ func (h *host) do(ctx context.Context, c call) (string, error) {
 	case err == nil && begun:
 		return answer, nil
 	case errors.As(err, &exit) && exit.ExitCode() == noLogin:
-		return "", honeyant.E("fleet.do", honeyant.Unavailable, "", fmt.Errorf("one cannot log in: %s. Try: ssh %s", lastLine(errs.String()), h.name))
+		return "", honeyant.E("fleet.do", honeyant.Unavailable, "", fmt.Errorf("cannot log in: %s. Try: ssh %s", lastLine(errs.String()), h.name))
 	case errors.As(err, &exit):
 		return answer, &exitError{exit.ExitCode(), strings.TrimPrefix(strings.TrimSpace(errs.String()), "honeyant: ")}
 	case err == nil:
@@ -167,12 +168,12 @@ func (h *host) ask(ctx context.Context, to any, c call) error {
 		return err
 	}
 	if bad := json.Unmarshal([]byte(answer), to); bad != nil {
-		return errors.Join(err, fmt.Errorf("the machine answers %.80q, which is no answer of honeyant", answer))
+		return errors.Join(err, fmt.Errorf("unexpected output from the machine: %.80q", answer))
 	}
 	return nil
 }
 
-// quote makes one word of sh of any text.
+// quote escapes any text as one shell word.
 func quote(s string) string { return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'" }
 
 func lastLine(s string) string {

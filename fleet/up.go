@@ -15,7 +15,7 @@ import (
 	"github.com/honeyant/honeyant/config"
 )
 
-// Plan is what Up makes of the machines.
+// Plan holds the options of Up.
 type Plan struct {
 	Mount    string // where the colony is to be seen on all of them; "": nowhere
 	Capacity string // how much of its disk each shares, as `honeyant init --capacity` takes it
@@ -31,8 +31,8 @@ const (
 	unanswered = 3 // and when it may answer later
 )
 
-// Up makes the machines one colony, or adds those that are in none to the colony of the others, and shows it at plan.Mount on all.
-// What is there already stays as it is. It answers the colony's state at the end. Errors: NotPermitted if nothing was changed.
+// Up joins the machines into a new or existing colony, mounts it at plan.Mount on each, and returns
+// its status. It skips steps that are already done. Errors: NotPermitted if nothing was changed.
 func Up(ctx context.Context, o Options, plan Plan) (s admin.Status, err error) {
 	f, err := newFleet(o)
 	if err != nil {
@@ -62,7 +62,7 @@ func Up(ctx context.Context, o Options, plan Plan) (s admin.Status, err error) {
 		}
 		if first.err != nil {
 			f.failed()
-			return s, fmt.Errorf("there is no colony yet, since %s could not begin it. Mend that and say the same again", first.name)
+			return s, fmt.Errorf("%s could not create the colony. Fix the problem and run the command again", first.name)
 		}
 	}
 	f.join(ctx, first, plan)
@@ -71,15 +71,16 @@ func Up(ctx context.Context, o Options, plan Plan) (s admin.Status, err error) {
 	}
 	s, err = f.whole(ctx, first)
 	if ctx.Err() != nil {
-		return s, errors.New("interrupted; say the same again to go on")
+		return s, errors.New("interrupted; run the command again to resume")
 	}
 	if bad := f.failed(); len(bad) > 0 {
-		return s, fmt.Errorf("%d of %d machines are ready. Mend what is said of %s, and say the same again: it goes on there", len(f.hosts)-len(bad), len(f.hosts), strings.Join(bad, ", "))
+		return s, fmt.Errorf("%d of %d machines are ready. Fix the problem on %s, and run the command again to resume", len(f.hosts)-len(bad), len(f.hosts), strings.Join(bad, ", "))
 	}
 	return s, err
 }
 
-// colony starts what is installed but not running, and finds the machine to which the others are added; nil: there is no colony yet.
+// colony starts installed daemons and returns a member for the others to join, or nil if there is
+// no colony yet.
 func (f *fleet) colony(ctx context.Context) (first *host, err error) {
 	cluster := ""
 	for _, h := range f.hosts {
@@ -111,7 +112,8 @@ func (f *fleet) colony(ctx context.Context) (first *host, err error) {
 	return first, errors.Join(f.refused(), err)
 }
 
-// here is this machine if it is in a colony: who names none of its machines means that one.
+// here returns this machine if it is in a colony. That colony is the default when no member is
+// named.
 func (f *fleet) here(ctx context.Context) (*host, error) {
 	h := &host{name: "this machine"}
 	err := h.look(ctx)
@@ -122,13 +124,13 @@ func (f *fleet) here(ctx context.Context) (*host, error) {
 		_, err = h.status(ctx)
 	}
 	if err != nil {
-		return nil, honeyant.E("fleet", honeyant.NotPermitted, "", fmt.Errorf("this machine may be in a colony, which cannot be asked whether the others shall join it: %w\nNothing was changed. Name a machine of the colony as well, or begin another one from a machine that is in none", err))
+		return nil, honeyant.E("fleet", honeyant.NotPermitted, "", fmt.Errorf("this machine may be in a colony, but its daemon cannot be asked: %w\nNothing was changed. Also name a machine of that colony, or create a new one from a machine that is in none", err))
 	}
 	f.say(nil, "They join the colony of this machine.")
 	return h, nil
 }
 
-// examine copies the program to a machine that is in no colony, and lets it look there for what is missing.
+// examine copies the program to a new machine and runs `honeyant doctor` there.
 func (f *fleet) examine(ctx context.Context, h *host) error {
 	if h.member {
 		return nil
@@ -157,7 +159,7 @@ func (f *fleet) examine(ctx context.Context, h *host) error {
 	return nil
 }
 
-// unstage takes programs away that were copied and are not wanted, also from where something else has failed.
+// unstage deletes staged programs that are not needed, even on machines that failed.
 func (f *fleet) unstage(ctx context.Context) {
 	for _, h := range f.hosts {
 		if h.staged {
@@ -168,7 +170,7 @@ func (f *fleet) unstage(ctx context.Context) {
 	}
 }
 
-// tell says what would be done.
+// tell prints the plan of a dry run.
 func (f *fleet) tell(first *host, plan Plan) {
 	begin := first == nil
 	for _, h := range f.hosts {
@@ -187,7 +189,7 @@ func (f *fleet) tell(first *host, plan Plan) {
 	}
 }
 
-// install puts the program that was copied in its place, installs what starts it, and opens its port.
+// install moves the staged program into place, installs the service and opens the port.
 func (f *fleet) install(ctx context.Context, h *host) error {
 	if h.staged {
 		if _, err := h.do(ctx, call{words: []string{"install"}}); err != nil {
@@ -206,7 +208,7 @@ func (f *fleet) install(ctx context.Context, h *host) error {
 	return err
 }
 
-// place is what init and join are told about a machine.
+// place returns the flags of init and join for a machine.
 func (f *fleet) place(h *host, plan Plan) (args []string) {
 	if plan.Capacity != "" {
 		args = append(args, "--capacity", plan.Capacity)
@@ -222,7 +224,7 @@ func (f *fleet) place(h *host, plan Plan) (args []string) {
 	return args
 }
 
-// found begins a colony.
+// found creates a colony.
 func (f *fleet) found(ctx context.Context, h *host, plan Plan) error {
 	f.say(h, "begins the colony")
 	if _, err := h.do(ctx, call{words: append([]string{"present", "init", "--json"}, f.place(h, plan)...)}); err != nil {
@@ -245,7 +247,7 @@ func (f *fleet) join(ctx context.Context, first *host, plan Plan) {
 	})
 	for _, h := range missing {
 		if err != nil {
-			h.err = fmt.Errorf("%s gives no token to join with: %w", first.name, err)
+			h.err = fmt.Errorf("cannot get a join token from %s: %w", first.name, err)
 			continue
 		}
 		f.say(h, "joins")
@@ -259,7 +261,7 @@ func (f *fleet) join(ctx context.Context, first *host, plan Plan) {
 	}
 }
 
-// unreached says what to do where nobody answered at an address.
+// unreached returns advice for an address that did not answer.
 func unreached(err error, address string, of *host) string {
 	if exit := new(exitError); !errors.As(err, &exit) || exit.code != unanswered {
 		return ""
@@ -268,7 +270,7 @@ func unreached(err error, address string, of *host) string {
 	return fmt.Sprintf("\nThe address is that of %s: open port %s/tcp there, also in the rules of the cloud provider", of.name, cmp.Or(port, config.DefaultPort))
 }
 
-// mount shows the colony at a directory, unless it is there.
+// mount mounts the colony unless it is already mounted.
 func (f *fleet) mount(ctx context.Context, h *host, path string) error {
 	s, err := h.status(ctx)
 	if err != nil {
@@ -288,7 +290,7 @@ func (f *fleet) mount(ctx context.Context, h *host, path string) error {
 		return err
 	})
 	if err == nil {
-		f.say(h, "has the colony at %s", path)
+		f.say(h, "the colony is mounted at %s", path)
 	}
 	return err
 }
@@ -301,7 +303,7 @@ func (f *fleet) whole(ctx context.Context, first *host) (s admin.Status, err err
 		}
 		for _, n := range s.Nodes {
 			if n.State != "up" || !n.LastHeartbeatOK {
-				return fmt.Errorf("%s (%s) is not seen by the others. Open port %s to it, also in the rules of the cloud provider", n.ID, n.Name, n.Address)
+				return fmt.Errorf("the others cannot reach %s (%s). Open port %s to it, also in the cloud provider's firewall", n.ID, n.Name, n.Address)
 			}
 		}
 		if s.Leader == "" || s.Health == "critical" {

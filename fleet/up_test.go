@@ -68,7 +68,8 @@ func options(t *testing.T, machines []fakeMachine) Options {
 	return o
 }
 
-// files are all below a directory with what changes when they are written; what is said to the machines is no file of theirs.
+// files are all below a directory with what changes when they are written; what is said to the
+// machines is no file of theirs.
 func files(t *testing.T, root string) map[string]string {
 	t.Helper()
 	all := map[string]string{}

@@ -13,21 +13,22 @@ import (
 	"github.com/honeyant/honeyant/admin"
 )
 
-// Change is what Upgrade does.
+// Change holds the options of Upgrade.
 type Change struct {
 	Back   bool // to the program that ran before the last upgrade
 	Finish bool // use the new formats at the end; then there is no way back
 }
 
-// wholeTime is how long one waits until the colony can do without another machine: copies may have to be made first.
+// wholeTime bounds the wait until the colony can spare a machine, which may include healing.
 const wholeTime = 15 * time.Minute
 
 // levelOfFirst is the level of formats of programs that do not know of levels.
 const levelOfFirst = "1"
 
-// Upgrade brings the machines to this program, or back, one after the other: the next one only when the colony has all that it should. One
-// that does not come up with the new program gets the old one again, and the others are left as they are. The
-// new formats are held back until somebody says that they may be used. It answers what `honeyant upgrade` says then. Errors: NotPermitted if nothing was changed.
+// Upgrade installs this program, or the previous one, on one machine at a time, and only while the
+// colony is healthy. If a machine fails to start, it gets its old program back and the upgrade
+// stops. New formats are held back until Finish. It returns the final output of `honeyant upgrade`.
+// Errors: NotPermitted if nothing was changed.
 func Upgrade(ctx context.Context, o Options, change Change) (string, error) {
 	f, err := newFleet(o)
 	if err != nil {
@@ -63,7 +64,7 @@ func Upgrade(ctx context.Context, o Options, change Change) (string, error) {
 			f.unstage(context.WithoutCancel(ctx))
 			rest := ""
 			if len(left) > 0 {
-				rest = "\nLeft as they were: " + names(left) + ". Say the same again to go on"
+				rest = "\nLeft as they were: " + names(left) + ". Run the command again to resume"
 			}
 			return "", fmt.Errorf("%s: %w%s", one.name, err, rest)
 		}
@@ -98,8 +99,8 @@ type formats struct {
 	Waits       []struct{ Node string }
 }
 
-// formats asks which formats the colony uses, and may say what shall become of them. It answers how it was before that; known is false
-// if the program there knows nothing of them.
+// formats queries the colony's format level, optionally holding or releasing it, and returns the
+// earlier state. known is false if the remote program predates levels.
 func (h *host) formats(ctx context.Context, flag string) (before formats, known bool) {
 	ask := func(r *formats, words ...string) error {
 		return h.until(ctx, joinTime, func() error {
@@ -118,7 +119,7 @@ func (h *host) formats(ctx context.Context, flag string) (before formats, known 
 	return before, known && err == nil
 }
 
-// prepare copies the new program to a machine, or looks whether the old one can be used again.
+// prepare stages the new program on a machine, or checks that it can roll back.
 func (f *fleet) prepare(ctx context.Context, h *host, change Change) error {
 	if change.Back {
 		switch h.before {
@@ -151,7 +152,8 @@ func (h *host) level(ctx context.Context) string {
 	return levelOfFirst
 }
 
-// next is the machine to go on with: that of the leader last, since each change of the leader makes all wait for a moment.
+// next returns the next machine to upgrade. The leader is last, since each election pauses all
+// machines.
 func (f *fleet) next(ctx context.Context, left []*host) *host {
 	s, err := left[0].status(ctx)
 	if err != nil || s.Leader != s.Self || len(left) == 1 {
@@ -160,7 +162,7 @@ func (f *fleet) next(ctx context.Context, left []*host) *host {
 	return left[1]
 }
 
-// replace lets a machine run another program.
+// replace switches a machine to another program.
 func (f *fleet) replace(ctx context.Context, h *host, back bool) error {
 	before, err := f.awaitWhole(ctx, h)
 	if err != nil {
@@ -203,7 +205,7 @@ func (f *fleet) exchange(ctx context.Context, h *host, now *admin.Status) error 
 		if known {
 			break
 		}
-		// When the first version ends, programs would write into the bare directory, on this machine's own disk.
+		// When version 0.1.0 stops, programs would write to the local disk under the mount point.
 		if _, err := h.do(ctx, call{words: []string{"staged", "seal", m.Path}}); err != nil {
 			f.say(h, "programs may write below %s while the daemon restarts: %s", m.Path, honeyant.Plain(err))
 		}
@@ -213,13 +215,13 @@ func (f *fleet) exchange(ctx context.Context, h *host, now *admin.Status) error 
 	}
 	h.staged = false
 	if h.owner != "" {
-		f.say(h, "the program belongs to the package %s, which does not know of the new version: install its new package as well when you can", h.owner)
+		f.say(h, "the program belongs to the package %s; install the new version of that package when you can", h.owner)
 		return nil
 	}
 	return h.service(ctx)
 }
 
-// restart restarts the daemon, and waits until the machine has all that it had and the colony is whole.
+// restart restarts the daemon, and waits until its mounts are back and the colony is healthy.
 func (f *fleet) restart(ctx context.Context, h *host, before admin.Status) error {
 	began := time.Now()
 	if _, err := h.do(ctx, call{words: []string{"start", "restart"}}); err != nil {
@@ -245,7 +247,8 @@ func (f *fleet) restart(ctx context.Context, h *host, before admin.Status) error
 	return err
 }
 
-// remountTime is how long after its start a daemon may know nothing of a mount. Later it is one that was wanted once.
+// remountTime is how long a new daemon may take to list a mount. One that is still unlisted was
+// made with --once.
 const remountTime = 15 * time.Second
 
 // unmounted says which of the mounts from before is still missing.
@@ -264,7 +267,7 @@ func unmounted(s *admin.Status, before []admin.MountStatus) error {
 	return nil
 }
 
-// awaitWhole waits until the colony has all that it should, so that it can do without a machine for a moment.
+// awaitWhole waits until the colony is healthy enough to spare a machine.
 func (f *fleet) awaitWhole(ctx context.Context, h *host) (s admin.Status, err error) {
 	said := ""
 	err = h.until(ctx, wholeTime, func() error {
@@ -281,7 +284,7 @@ func (f *fleet) awaitWhole(ctx context.Context, h *host) (s admin.Status, err er
 	return s, err
 }
 
-// lacks says why a colony cannot do without a machine now.
+// lacks returns the reason why the colony cannot spare a machine now.
 func lacks(s *admin.Status) error {
 	for _, n := range s.Nodes {
 		if n.State != "up" || !n.LastHeartbeatOK {
@@ -290,7 +293,7 @@ func lacks(s *admin.Status) error {
 	}
 	switch {
 	case s.Leader == "":
-		return errors.New("no machine leads the metadata")
+		return errors.New("the colony has no metadata leader")
 	case s.Chunks.UnderReplicated+s.Chunks.Lost > 0:
 		return fmt.Errorf("%d chunks have too few copies", s.Chunks.UnderReplicated+s.Chunks.Lost)
 	case len(s.Nodes) > 2 && s.CanLose < 1:

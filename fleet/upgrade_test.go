@@ -62,7 +62,8 @@ func TestUpgrade(t *testing.T) {
 		o.Say(host, text)
 	}
 
-	// One that does not start with the new version goes on with the old one, and the leader behind it is left alone.
+	// One that does not start with the new version goes on with the old one, and the leader behind
+	// it is left alone.
 	machines[2].write("fails/serve-new", "a fault of the new version")
 	_, err := Upgrade(t.Context(), now, Change{})
 	if err == nil || !strings.Contains(err.Error(), "three: it runs the old version again") || !strings.Contains(err.Error(), "Left as they were: one") {
@@ -130,7 +131,8 @@ func TestDown(t *testing.T) {
 	}
 }
 
-// Without a service manager a person may have started the daemon; its files must not go while it runs.
+// Without a service manager a person may have started the daemon; its files must not go while it
+// runs.
 func TestDaemonStartedByHandIsFound(t *testing.T) {
 	_, machines := newMachines(t, "one")
 	o := options(t, machines)

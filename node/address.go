@@ -7,7 +7,7 @@ import (
 	"github.com/honeyant/honeyant/cluster"
 )
 
-// addressLook is the time between two looks at whether this machine still has its address.
+// addressLook is the interval for checking that this machine still has its address.
 const addressLook = 10 * time.Second
 
 // openAddress finds out where the others reach this node.
@@ -27,13 +27,13 @@ func (n *Node) openAddress(context.Context) error {
 	}
 	address, err := n.cfg.KeepAddress(self.Address, peers)
 	if err != nil {
-		n.log.Warn("the address of this node could not be kept; the next start finds it out anew", "address", address, "error", err)
+		n.log.Warn("cannot save this node's address; the next start will detect it again", "address", address, "error", err)
 	}
 	n.address.Store(&address)
 	return nil
 }
 
-// monitorAddress follows the machine to another address, as DHCP gives it.
+// monitorAddress follows changes of the machine's address, for example by DHCP.
 func (n *Node) monitorAddress(ctx context.Context) {
 	tick := time.NewTicker(addressLook)
 	defer tick.Stop()
@@ -49,7 +49,7 @@ func (n *Node) monitorAddress(ctx context.Context) {
 			continue
 		}
 		if now := *n.address.Load(); now != was {
-			n.log.Warn("this machine has another address", "was", was, "is", now)
+			n.log.Warn("this machine's address has changed", "was", was, "is", now)
 			n.agent.Move(now)
 		}
 	}

@@ -23,7 +23,8 @@ func freePort(t *testing.T, host string) string {
 	return net.JoinHostPort(host, port)
 }
 
-// The line that init prints names an address that can be joined, also before the first map is there.
+// The line that init prints names an address that can be joined, also before the first map is
+// there.
 func TestInitNamesItsAddress(t *testing.T) {
 	for range 3 {
 		join, err := Init(t.Context(), Place{Dir: t.TempDir(), Listen: freePort(t, "0.0.0.0"), Capacity: 64 << 20})

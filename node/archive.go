@@ -39,7 +39,7 @@ func (n *Node) archive() *archive {
 				return pair.Node{ID: one.ID, Name: one.Name, Dial: n.benchDial(one)}, nil
 			}
 		}
-		return pair.Node{}, honeyant.E("node.History", honeyant.NotExist, id.String(), errors.New("no such node here yet"))
+		return pair.Node{}, honeyant.E("node.History", honeyant.NotExist, id.String(), errors.New("this node does not know that node yet"))
 	}}
 }
 
@@ -63,7 +63,7 @@ func (a *archive) keep(ctx context.Context, run *bench.Run) error {
 	return err
 }
 
-// Fetch takes over what another node has.
+// Fetch copies the runs that another node has.
 func (a *archive) Fetch(ctx context.Context, from honeyant.NodeID) (int, error) {
 	other, err := a.node(from)
 	if err != nil {
@@ -77,7 +77,7 @@ func (a *archive) Fetch(ctx context.Context, from honeyant.NodeID) (int, error) 
 	return fetched, err
 }
 
-// Kept tells where runs have been kept.
+// Kept lists the nodes that have stored a run.
 type Kept struct {
 	Nodes  []string `json:"nodes"`            // names of those that have them all now
 	Missed []string `json:"missed,omitempty"` // those that will fetch them when they can, with the reason
@@ -134,7 +134,7 @@ const (
 // fetchFrom is how many nodes are asked each time. Every node keeps all runs, so a few are enough.
 const fetchFrom = 3
 
-// fetchHistory fetches what others have and this node lacks, now and then.
+// fetchHistory periodically fetches the runs that this node lacks.
 func (n *Node) fetchHistory(ctx context.Context) {
 	for wait := firstFetch; ; wait = fetchEvery {
 		if bench.Pause(ctx, wait) != nil {
@@ -147,9 +147,9 @@ func (n *Node) fetchHistory(ctx context.Context) {
 			fetched, err := n.archive().Fetch(one, other.ID)
 			cancel()
 			if err != nil {
-				n.log.Debug("the history of measurements could not be fetched", "from", other.Name, "error", err)
+				n.log.Debug("cannot fetch the history of measurements", "from", other.Name, "error", err)
 			} else if fetched > 0 {
-				n.log.Info("measurements fetched that this node had missed", "from", other.Name, "runs", fetched)
+				n.log.Info("fetched missed measurements", "from", other.Name, "runs", fetched)
 			}
 		}
 	}

@@ -12,15 +12,15 @@ import (
 	"github.com/honeyant/honeyant/admin"
 )
 
-// How long a daemon that starts waits before it counts as started.
+// Limits on how long a starting daemon waits before it reports that it is ready.
 const (
 	colonyPatience = time.Minute      // for its mounts while the colony cannot be reached, as when all machines start at once
 	mountPatience  = 10 * time.Second // for a mount that fails for another reason, and for a leader where nothing is to be mounted
 	awaitPace      = 20 * time.Millisecond
 )
 
-// AwaitReady waits until everything is mounted that is to be, so that programs find the colony, and until a leader is known. It
-// gives up when waiting does not help, or for too long. tell gets a sentence whenever there is something new to say.
+// AwaitReady waits until a leader is known and all configured mounts are up. It gives up at a
+// deadline, or when waiting cannot help. It calls tell whenever the state changes.
 func (n *Node) AwaitReady(ctx context.Context, tell func(string)) {
 	awaitReady(ctx, n.Failed(), n.mounts.awaited, func() bool { return n.leaderNow() != 0 }, tell)
 }
@@ -43,7 +43,7 @@ func awaitReady(ctx context.Context, failed <-chan struct{}, awaited func() (pat
 			return
 		}
 		if time.Since(began) >= patience {
-			tell("Started, but " + lacks + "; honeyant status tells more")
+			tell("Started, but " + lacks + "; see honeyant status")
 			return
 		}
 		if text != said {
@@ -60,7 +60,7 @@ func awaitReady(ctx context.Context, failed <-chan struct{}, awaited func() (pat
 	}
 }
 
-// awaited lists what is being mounted, and tells whether it is the colony that cannot be reached.
+// awaited lists what is being mounted, and reports whether it is the colony that cannot be reached.
 func (m *mounts) awaited() (paths []string, unreachable bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

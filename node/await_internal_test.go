@@ -22,12 +22,12 @@ func TestAwaitReady(t *testing.T) {
 		last   string
 	}{
 		{name: "nothing to mount", took: 0, last: "Serving"},
-		{name: "nothing to mount, and no leader", back: time.Hour, took: mountPatience, last: "Started, but no metadata leader answers yet; honeyant status tells more"},
+		{name: "nothing to mount, and no leader", back: time.Hour, took: mountPatience, last: "Started, but no metadata leader answers yet; see honeyant status"},
 		{name: "the others start later", wanted: map[string]*wantedMount{"/a": {fault: unreachable}}, back: 40 * time.Second, took: 40 * time.Second, last: "Serving"},
 		{name: "no quorum", wanted: map[string]*wantedMount{"/a": {fault: unreachable}, "/b": {taken: true}}, back: time.Hour, took: colonyPatience,
-			last: "Started, but not mounted yet: /a; honeyant status tells more"},
+			last: "Started, but not mounted yet: /a; see honeyant status"},
 		{name: "no directory", wanted: map[string]*wantedMount{"/a": {fault: errors.New("no directory")}}, back: time.Hour, took: mountPatience,
-			last: "Started, but not mounted yet: /a; honeyant status tells more"},
+			last: "Started, but not mounted yet: /a; see honeyant status"},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

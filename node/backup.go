@@ -13,18 +13,19 @@ import (
 	"github.com/honeyant/honeyant/meta"
 )
 
-// newBackups makes what backs the metadata up while this node leads.
+// newBackups creates the leader's metadata backup job.
 func (n *Node) newBackups() *backup.Maker {
 	return backup.NewMaker(backup.Options{
 		Meta: n.leader.Direct(), Chunks: n.chunks, Map: n.tracker.Map, Copy: n.database.aside, Before: n.sealAuthority, Every: n.cfg.BackupEvery, Log: n.log,
 	})
 }
 
-// sealAuthority puts the authority's key into the state once more for each voter and learner, sealed with the key of
-// that node: so it is in the backups, and a restore on one of them has it (rule 33). A backup without it is better than none.
+// sealAuthority stores a copy of the authority's key for each voter and learner, encrypted with
+// that node's key, so that a restore there can recover it (rule 33). A failure does not stop the
+// backup.
 func (n *Node) sealAuthority(ctx context.Context) {
 	if err := n.sealForAll(ctx); err != nil {
-		n.log.Warn("the backup of the metadata lacks the authority's key: after a restore from it no machine can join", "error", err)
+		n.log.Warn("the metadata backup lacks the authority's key; after restoring it, no machine could join", "error", err)
 	}
 }
 
@@ -67,7 +68,8 @@ const (
 	asideMemtable = 256 << 10
 )
 
-// aside copies the state aside (by hard links), so that nothing waits, and lets use read the copy. For one at a time.
+// aside passes a hard-linked checkpoint of the state to use, so that nothing blocks. It must not be
+// called concurrently.
 func (d *database) aside(use func(kv.Reader) error) error {
 	path := filepath.Join(d.dir, "db-backup") // left over from a crash, OpenHome removes it
 	if err := d.o.FS.RemoveAll(path); err != nil {

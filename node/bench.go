@@ -26,8 +26,8 @@ import (
 	"github.com/honeyant/honeyant/rpc"
 )
 
-// benchRoute is where the command socket measures the colony: a BenchRequest in, lines of
-// BenchLine out, for as long as the caller listens.
+// benchRoute is the socket's route for measuring the colony. It takes a BenchRequest and streams
+// BenchLines.
 const benchRoute = "POST /bench"
 
 // BenchRequest asks for measurements in the colony. One of AllPairs, AllNodes and To.
@@ -39,7 +39,7 @@ type BenchRequest struct {
 	Work     pair.Work `json:"work"`
 }
 
-// BenchLine is a step, a finished run, what could not be measured, or the error that ended it all.
+// BenchLine is a progress step, a finished run, a skipped measurement or a final error.
 type BenchLine struct {
 	Step  *pair.Step    `json:"step,omitempty"`
 	Run   *bench.Run    `json:"run,omitempty"`
@@ -59,7 +59,7 @@ func (n *Node) serveMeasuring(ctx context.Context) {
 		return net.Listen("tcp", net.JoinHostPort(host, "0"))
 	}})
 	if err := s.Serve(ctx, n.net.Listen(rpc.ProtoBench)); err != nil && ctx.Err() == nil {
-		n.log.Warn("measurements by other nodes are not answered any more", "error", err)
+		n.log.Warn("stopped serving measurements for other nodes", "error", err)
 	}
 }
 
@@ -76,7 +76,7 @@ func (n *Node) lendSSH(ctx context.Context) (bench.Login, func() error, error) {
 	return s.Login(), s.Close, nil
 }
 
-// benchPairs measures the way from this node to others, one after the other.
+// benchPairs measures the links from this node to others, one at a time.
 func (n *Node) benchPairs(ctx context.Context, to []honeyant.NodeID, w pair.Work, tell func(pair.Step)) (*bench.Run, error) {
 	run := bench.NewRun(ctx, n.benchOptions(w))
 	m := n.agent.Map()
@@ -86,7 +86,7 @@ func (n *Node) benchPairs(ctx context.Context, to []honeyant.NodeID, w pair.Work
 			other, ok = m.Node(id)
 		}
 		if !ok {
-			return nil, honeyant.E("node.Bench", honeyant.NotExist, id.String(), errors.New("no such node here yet"))
+			return nil, honeyant.E("node.Bench", honeyant.NotExist, id.String(), errors.New("this node does not know that node yet"))
 		}
 		results, skipped, err := pair.Measure(ctx, pair.Way{
 			Peer:    bench.Peer{From: n.cfg.Name, FromNode: n.identity.Self().String(), To: other.Name, ToNode: id.String()},
@@ -116,8 +116,8 @@ func (n *Node) benchOptions(w pair.Work) bench.Options {
 // childGrace is how long the measuring child may take to clean up before it is killed.
 const childGrace = 15 * time.Second
 
-// benchGroups measures this machine in a process of its own: the daemon's memory limit and
-// collector must not take part, nor a mistake there end the daemon.
+// benchGroups measures this machine in a child process, so that the daemon's memory limit and
+// garbage collector do not affect the result and a crash does not end the daemon.
 func (n *Node) benchGroups(ctx context.Context, w pair.Work, tell func(pair.Step)) (*bench.Run, error) {
 	const op = "node.Bench"
 	program, err := os.Executable()
@@ -203,7 +203,8 @@ func (n *Node) serveBench(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// benchColony lets one node after the other measure. Nodes that cannot are told as Skip.
+// benchColony runs measurements on one node at a time. Nodes that cannot take part are reported as
+// Skip.
 func (n *Node) benchColony(ctx context.Context, req BenchRequest, tell func(BenchLine)) error {
 	m := n.agent.Map()
 	if m == nil {
@@ -261,7 +262,7 @@ func (n *Node) benchColony(ctx context.Context, req BenchRequest, tell func(Benc
 	return nil
 }
 
-// benchOn lets one node measure itself, or the way to others.
+// benchOn makes one node measure itself or its links.
 func (n *Node) benchOn(ctx context.Context, one honeyant.Node, to []honeyant.NodeID, req BenchRequest, tell func(pair.Step)) (*bench.Run, error) {
 	at := pair.Node{ID: one.ID, Name: one.Name, Dial: n.benchDial(one)}
 	if req.AllNodes {

@@ -9,8 +9,8 @@ import (
 	"github.com/honeyant/honeyant/volume"
 )
 
-// newCommands gives commands the parts of the node that they work on. Agent and Control follow when they
-// are open.
+// newCommands gives commands the parts of the node that they work on. Agent and Control follow when
+// they are open.
 func (n *Node) newCommands() *commands.Node {
 	return &commands.Node{
 		Dir: n.path, Log: n.log, Began: n.began, Config: n.cfg, Identity: n.identity,
@@ -20,8 +20,8 @@ func (n *Node) newCommands() *commands.Node {
 	}
 }
 
-// methods are the commands of the socket: those of package commands, and those about parts of this node
-// that nothing else sees.
+// methods returns the socket's commands: those of package commands, and those that need this
+// package's internals.
 func (n *Node) methods() admin.Methods {
 	all := n.commands.Local()
 	all["mount"] = admin.Typed(n.mountCommand)
@@ -44,7 +44,7 @@ func (n *Node) umountCommand(ctx context.Context, req MountRequest) (admin.None,
 	return admin.None{}, n.mounts.remove(ctx, req.Path)
 }
 
-// facts are what is known of the machine.
+// facts returns the machine's facts for the alerts.
 func (n *Node) facts() alerts.Facts {
 	f := n.parts.Facts(n.path)
 	if at := n.cloud.Load(); at != nil {

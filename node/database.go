@@ -21,8 +21,8 @@ import (
 	"github.com/honeyant/honeyant/rpc/wire"
 )
 
-// database is where the metadata state lives on this node's disk: a pebblekv.Home, in which a
-// snapshot from the leader takes the place of what was there.
+// database is the metadata state on this node's disk: a pebblekv.Home that a snapshot from the
+// leader can replace.
 //
 // It implements consensus.StateMachine over meta.State.
 type database struct {
@@ -59,8 +59,8 @@ func openDatabase(fs vfs.FS, dir string, pools config.Pools, log *slog.Logger) (
 // featureLevel is the highest level of formats that this program knows (rule 34).
 const featureLevel = meta.FeatureLevel
 
-// understood refuses metadata of a level that this program does not know: as a follower it would
-// copy them well, but it could become their leader (rule 34).
+// understood rejects metadata of an unknown format level. This node could follow them, but might be
+// elected leader (rule 34).
 func (d *database) understood() error {
 	reply, err := d.Query(&meta.ListNodes{})
 	if err != nil {
@@ -77,12 +77,11 @@ func known(where string, l wire.Level) error {
 	if l <= wire.Newest {
 		return nil
 	}
-	return honeyant.E("node.Open", honeyant.Unsupported, where, fmt.Errorf("the colony uses formats of level %d and this honeyant knows them up to %d: install a newer one, as the other machines have", l, wire.Newest))
+	return honeyant.E("node.Open", honeyant.Unsupported, where, fmt.Errorf("the colony uses format level %d, and this honeyant supports up to %d: install a newer one, as on the other machines", l, wire.Newest))
 }
 
-// Apply implements consensus.StateMachine. What the leader says of its mirror is durable in the
-// state itself on return: a person who promotes this node is shown it before the log is read (rule
-// 3).
+// Apply implements consensus.StateMachine. The mirror's status is durable in the state on return,
+// because promotion shows it before the log is replayed (rule 3).
 func (d *database) Apply(index, term uint64, cmd []byte) (any, error) {
 	d.mirrorSaid = false
 	result, err := d.State.Apply(index, term, cmd)
@@ -101,14 +100,14 @@ func (d *database) watch(b *kv.Batch) {
 	}
 }
 
-// checkBytes is what meta.Check takes for an inode and a chunk, about.
+// checkBytes is the approximate memory that the check needs per inode and chunk.
 const checkBytes = 200
 
 // Check copies the state aside (by hard links) and checks the copy, so that nothing waits. It takes
 // about memory bytes. Conflict: a check is under way.
 func (d *database) Check(ctx context.Context, memory int64) ([]meta.Fault, error) {
 	if !d.checking.TryLock() {
-		return nil, honeyant.E("node.check", honeyant.Conflict, "metadata", errors.New("another fsck is at work; wait until it is through"))
+		return nil, honeyant.E("node.check", honeyant.Conflict, "metadata", errors.New("another fsck is running; wait until it finishes"))
 	}
 	defer d.checking.Unlock()
 	path := filepath.Join(d.dir, "db-check") // left over from a crash, OpenHome removes it

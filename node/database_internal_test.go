@@ -17,7 +17,8 @@ import (
 	"github.com/honeyant/honeyant/meta"
 )
 
-// Of two checks at once, whose copies would lie in one place, the second is refused. One with little memory finds what others find.
+// Of two checks at once, whose copies would lie in one place, the second is refused. One with
+// little memory finds what others find.
 func TestChecksGoOneByOne(t *testing.T) {
 	home, err := pebbleHome(t)
 	if err != nil {

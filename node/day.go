@@ -21,14 +21,14 @@ const methodDay = cluster.MethodFree + 4
 const (
 	// dayFile keeps the last day over a restart.
 	dayFile = "day.json"
-	// dayDeadline bounds how long the machines are waited for that are asked for it.
+	// dayDeadline bounds the wait for the other machines' answers.
 	dayDeadline = 3 * time.Second
-	// dayEvery is how often the machine is looked at, daySaved how often what was seen is kept.
+	// dayEvery is the sampling interval, and daySaved the interval for saving the samples.
 	dayEvery = 10 * time.Second
 	daySaved = 10 * time.Minute
 )
 
-// monitorDay follows the machine.
+// monitorDay samples the machine's usage.
 func (n *Node) monitorDay(ctx context.Context) {
 	var r alerts.Recorder
 	if text, err := os.ReadFile(n.marker(dayFile)); err == nil {
@@ -46,7 +46,7 @@ func (n *Node) monitorDay(ctx context.Context) {
 				err = config.WriteFile(n.marker(dayFile), text, 0o600)
 			}
 			if err != nil {
-				n.log.Debug("what the machine did today could not be kept", "error", err)
+				n.log.Debug("cannot save today's usage samples", "error", err)
 			}
 		}
 		select {
@@ -64,7 +64,7 @@ func (n *Node) serveDay(context.Context, honeyant.NodeID, rpc.Method, []byte) ([
 	return []byte("{}"), nil
 }
 
-// days tells what all machines that answer did in the last day, by their IDs.
+// days returns the last day's usage of each machine that answers, by ID.
 func (n *Node) days(ctx context.Context, _ admin.None) (map[string]alerts.Day, error) {
 	ctx, cancel := context.WithTimeout(ctx, dayDeadline)
 	defer cancel()

@@ -1,9 +1,8 @@
-// Package node builds one machine's part of a colony out of all the other packages, opens
-// it, runs it and closes it. It is the only package that sees everything: what packages of
-// one layer need of each other is joined here and nowhere else.
+// Package node assembles, runs and closes one machine's part of a colony. It is the only package
+// that connects packages of the same layer.
 //
-// A node is a directory with an identity, a configuration, one or more stores, and perhaps
-// metadata; while Open, it is a port, a command socket, and mounts.
+// On disk a node is a directory with an identity, a configuration, stores and perhaps metadata. An
+// open node also has a port, a command socket and mounts.
 //
 // Invariants:
 //

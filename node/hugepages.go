@@ -8,22 +8,24 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// hugeFrom is the memory cap from which on the heap gets huge pages: below, each MiB counts more than a page fault.
-// hugeMost is more of a heap than is ever used at once, as a rule.
+// hugeFrom is the smallest memory cap at which the heap gets huge pages; below it, memory matters
+// more than page faults. hugeMost exceeds the usual peak heap.
 const (
 	hugeFrom = 192 << 20
 	hugeMost = 512 << 20
 )
 
-// hugeHeap lets the kernel back the heap with huge pages, as far as it grows under a memory cap: one page fault instead of 512, which
-// on a virtual machine may cost 20 µs each. Go does not ask for them itself, but it keeps the addresses of what it frees; so this much is
-// allocated once, never touched, advised and freed. Where the kernel has no huge pages nothing happens.
+// hugeHeap lets the kernel back the heap with huge pages, as far as it grows under a memory cap:
+// one page fault instead of 512, which on a virtual machine may cost 20 µs each. Go does not ask
+// for them itself, but it keeps the addresses of what it frees; so this much is allocated once,
+// never touched, advised and freed. Where the kernel has no huge pages nothing happens.
 func hugeHeap(limit int64) {
 	if limit < hugeFrom {
 		return
 	}
 	size := min(limit*3/4, hugeMost) // the rest is for what is not in the heap
-	// What make gives is zeroed, and so all of it resident, if any of these addresses were in use before. A Builder's room is not.
+	// make would zero reused addresses and so make them resident. A Builder's capacity is not
+	// zeroed.
 	var room strings.Builder
 	room.Grow(int(size))
 	room.WriteByte(0)

@@ -31,7 +31,8 @@ func flagsOf(t *testing.T, address uintptr) string {
 	return ""
 }
 
-// What the heap gets after hugeHeap lies where the kernel may use huge pages, and costs nothing until it is used.
+// What the heap gets after hugeHeap lies where the kernel may use huge pages, and costs nothing
+// until it is used.
 func TestHugeHeap(t *testing.T) {
 	if _, err := os.Stat("/sys/kernel/mm/transparent_hugepage"); err != nil {
 		t.Skip("no huge pages here:", err)
@@ -48,8 +49,8 @@ func TestHugeHeap(t *testing.T) {
 	runtime.KeepAlive(b)
 }
 
-// Advised is not touched, even where the heap has been used before: Go zeroes what make gives out of such addresses, which once made
-// 512 MiB resident.
+// Advised is not touched, even where the heap has been used before: Go zeroes what make gives out
+// of such addresses, which once made 512 MiB resident.
 func TestHugeHeapAfterUse(t *testing.T) {
 	if _, err := os.Stat("/sys/kernel/mm/transparent_hugepage"); err != nil {
 		t.Skip("no huge pages here:", err)

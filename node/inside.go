@@ -9,7 +9,7 @@ import (
 	"github.com/honeyant/honeyant/volume"
 )
 
-// What the command socket and the mounts give to other processes, for those in this one.
+// In-process equivalents of the command socket and the mounts.
 
 // Self is this node's ID.
 func (n *Node) Self() honeyant.NodeID { return n.identity.Self() }
@@ -17,7 +17,7 @@ func (n *Node) Self() honeyant.NodeID { return n.identity.Self() }
 // Map is the newest map of the colony that this node knows, nil before the first. Never change it.
 func (n *Node) Map() *honeyant.Map { return n.agent.Map() }
 
-// Leads tells whether this node leads the metadata, as far as it knows.
+// Leads reports whether this node leads the metadata, as far as it knows.
 func (n *Node) Leads() bool {
 	_, ok := n.leader.Epoch()
 	return ok

@@ -14,9 +14,8 @@ import (
 	"github.com/honeyant/honeyant/snapshot"
 )
 
-// leadership is what runs only while this node leads the metadata: evaluation of operations,
-// the tracker of nodes, the maintenance jobs and the choice of voters. begin and end are
-// called by consensus, one at a time.
+// leadership holds the parts that run only on the leader: operation evaluation, the node tracker,
+// maintenance jobs and voter selection. Consensus calls begin and end, never concurrently.
 type leadership struct {
 	n     *Node
 	ready chan struct{} // closed when all parts of the node are there
@@ -86,7 +85,7 @@ func (l *leadership) monitorEpoch(ctx context.Context) {
 			present = epoch
 			l.n.tracker.Lead(epoch)
 			if err := l.employ(ctx); err != nil {
-				l.n.log.Error("the leader's background jobs could not start", "error", err)
+				l.n.log.Error("cannot start the leader's background jobs", "error", err)
 			}
 		}
 		select {
@@ -140,21 +139,21 @@ func (l *leadership) Jobs() (*maintenance.Service, bool) {
 	return l.service, l.service != nil
 }
 
-// Backups makes backups of the metadata if this node leads.
+// Backups returns the backup job if this node leads.
 func (l *leadership) Backups() (*backup.Maker, bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.backup, l.backup != nil
 }
 
-// Snapshots keeps them if this node leads.
+// Snapshots returns the snapshot keeper if this node leads.
 func (l *leadership) Snapshots() (*snapshot.Keeper, bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.keeper, l.keeper != nil
 }
 
-// MapChanged lets the jobs look again.
+// MapChanged wakes the jobs after a change of the map.
 func (l *leadership) MapChanged() {
 	if s, ok := l.Jobs(); ok {
 		s.MapChanged()

@@ -10,7 +10,7 @@ import (
 	"github.com/honeyant/honeyant/admin"
 )
 
-// memoryStatus says who holds the daemon's bytes.
+// memoryStatus returns the daemon's memory use by pool.
 func (n *Node) memoryStatus() admin.MemoryStatus {
 	var ms runtime.MemStats
 	runtime.ReadMemStats(&ms)

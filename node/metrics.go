@@ -14,8 +14,7 @@ import (
 	"github.com/honeyant/honeyant/frontend/fuse"
 )
 
-// metricsRoute is where the command socket tells figures in the text format of Prometheus:
-// curl --unix-socket honeyant.sock http://x/metrics
+// metricsRoute is the socket's route for Prometheus metrics.
 const metricsRoute = "GET /metrics"
 
 func (n *Node) serveMetrics(w http.ResponseWriter, _ *http.Request) {
@@ -24,7 +23,7 @@ func (n *Node) serveMetrics(w http.ResponseWriter, _ *http.Request) {
 	metrics.WriteProcessMetrics(w)
 }
 
-// writeMetrics writes what this node knows by itself; what only the leader knows, only on it.
+// writeMetrics writes this node's metrics, and on the leader also the colony's.
 func (n *Node) writeMetrics(w io.Writer) {
 	gauge := func(name string, v uint64) { metrics.WriteGaugeUint64(w, name, v) }
 	n.storeMetrics(gauge)
@@ -82,7 +81,7 @@ func flag(is bool) uint64 {
 	return 0
 }
 
-// storeMetrics tells the sizes of this node's stores.
+// storeMetrics writes the sizes of this node's stores.
 func (n *Node) storeMetrics(gauge func(string, uint64)) {
 	list := n.stores.usage()
 	for _, one := range list {
@@ -99,7 +98,7 @@ func (n *Node) storeMetrics(gauge func(string, uint64)) {
 	}
 }
 
-// mountMetrics tells what the mounts of this node hold and did.
+// mountMetrics writes the counters of this node's mounts.
 func (n *Node) mountMetrics(w io.Writer, gauge func(string, uint64)) {
 	n.mounts.mu.Lock()
 	v, list, missing := n.mounts.volume, maps.Clone(n.mounts.list), len(n.mounts.wanted)
@@ -139,7 +138,8 @@ func (n *Node) mountMetrics(w io.Writer, gauge func(string, uint64)) {
 	fuseMetrics(w, list)
 }
 
-// fuseMetrics tells what the kernel asks for and keeps at each mount; the samples of a name have to stand together.
+// fuseMetrics writes each mount's request and cache counters. The samples of one metric must be
+// adjacent.
 func fuseMetrics(w io.Writer, list map[string]*mounted) {
 	paths := slices.Sorted(maps.Keys(list))
 	for _, path := range paths {
@@ -161,7 +161,7 @@ func fuseMetrics(w io.Writer, list map[string]*mounted) {
 	}
 }
 
-// leaseMetrics tells of the leader's table of leases.
+// leaseMetrics writes the counters of the leader's lease table.
 func (n *Node) leaseMetrics(w io.Writer, gauge func(string, uint64)) {
 	st, longest := n.leader.Leases(), time.Duration(0)
 	wanted := n.leader.Wanted()

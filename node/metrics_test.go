@@ -69,8 +69,8 @@ func scrape(t *testing.T, dir string) map[string]float64 {
 	return seen
 }
 
-// The command socket answers GET /metrics in the text format of Prometheus: leases and the journal of the node's volume, and the
-// table of leases at the leader.
+// The command socket answers GET /metrics in the text format of Prometheus: leases and the journal
+// of the node's volume, and the table of leases at the leader.
 func TestMetricsOnTheSocket(t *testing.T) {
 	n, dir := founded(t)
 	v, err := n.Volume(t.Context())

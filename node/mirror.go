@@ -7,8 +7,8 @@ import (
 	"github.com/honeyant/honeyant/meta"
 )
 
-// settingMirror tells, in the metadata themselves, whether the mirror of a colony of two had
-// everything when that was last heard (rule 3). A person who promotes the mirror reads it.
+// settingMirror records whether the mirror of a two-node colony was in sync (rule 3). Promotion
+// shows it to the operator.
 const (
 	settingMirror = "mirror"
 	mirrorInSync  = "in-sync"
@@ -21,13 +21,13 @@ func (n *Node) mirrorChanged(inSync bool) {
 	value := mirrorSolo
 	if inSync {
 		value = mirrorInSync
-		n.log.Info("the mirror has everything that was acknowledged")
+		n.log.Info("the mirror is in sync")
 	} else {
-		n.log.Warn("the mirror is silent; this node goes on alone")
+		n.log.Warn("the mirror does not answer; continuing without it")
 	}
 	ctx, cancel := context.WithTimeout(n.ctx, 10*time.Second)
 	defer cancel()
 	if _, err := meta.Do(ctx, n.leader.Direct(), &meta.PutSetting{Name: settingMirror, Value: []byte(value)}); err != nil {
-		n.log.Warn("the state of the mirror could not be committed", "error", err)
+		n.log.Warn("cannot commit the mirror's state", "error", err)
 	}
 }

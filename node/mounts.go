@@ -52,7 +52,8 @@ type mounts struct {
 	outliving outliving
 }
 
-// enter waits until nothing is being opened or closed; give opening back. Kind: Unavailable.
+// enter waits until nothing is being opened or closed. The caller must release opening. Kind:
+// Unavailable.
 func (m *mounts) enter(ctx context.Context) error {
 	if err := m.opening.Take(ctx); err != nil {
 		return honeyant.E("node.mounts", honeyant.Unavailable, "", err)
@@ -72,7 +73,7 @@ type mounted struct {
 	beneath int // how much lay below it when it was mounted
 }
 
-// use answers the volume, opening it on first use. Kinds: Unavailable while no leader is found.
+// use returns the volume, opening it on first use. Kinds: Unavailable while no leader is found.
 func (m *mounts) use(ctx context.Context) (*volume.Volume, error) {
 	if err := m.enter(ctx); err != nil {
 		return nil, err
@@ -129,9 +130,8 @@ func (m *mounts) sessionOptions() remote.Options {
 	return m.n.sessionOptions("mounts of " + m.n.cfg.Name)
 }
 
-// endEarlier closes the sessions that earlier daemons of this node left behind when they were
-// killed: one daemon at a time has the node's directory, so they are gone. What they had open or
-// locked is free at once instead of after the leader's patience with silence.
+// endEarlier closes the sessions of this node's killed daemons, which frees their opens and locks
+// without waiting for a timeout. The directory lock guarantees that they are gone.
 func (m *mounts) endEarlier(ctx context.Context, own honeyant.SessionID) error {
 	list, err := meta.Do(ctx, m.n.doer, &meta.ListSessions{})
 	if err != nil {
@@ -150,7 +150,7 @@ func (m *mounts) endEarlier(ctx context.Context, own honeyant.SessionID) error {
 
 // renew replaces a session that died: this node was silent for too long.
 func (m *mounts) renew(volume.Meta) {
-	m.n.log.Warn("this node's session died; what was written and not synced is lost and reported to its programs as EIO")
+	m.n.log.Warn("this node's session expired; unsynced writes are lost, and their programs get EIO")
 	for {
 		ctx, cancel := context.WithTimeout(m.n.ctx, mountDeadline)
 		session, err := m.newSession(ctx)
@@ -175,7 +175,7 @@ func (m *mounts) renew(volume.Meta) {
 			m.n.log.Info("a new session is open", "session", session.ID())
 			return
 		}
-		m.n.log.Warn("no new session yet", "error", err)
+		m.n.log.Warn("cannot open a new session; retrying", "error", err)
 		select {
 		case <-m.n.ctx.Done():
 			return
@@ -192,7 +192,7 @@ func (m *mounts) add(ctx context.Context, req MountRequest) error {
 		return honeyant.E(op, honeyant.NotExist, req.Volume, errors.New("no such volume; `honeyant volume ls` lists them"))
 	}
 	if !filepath.IsAbs(req.Path) {
-		return honeyant.E(op, honeyant.Invalid, req.Path, errors.New("want an absolute path"))
+		return honeyant.E(op, honeyant.Invalid, req.Path, errors.New("the path must be absolute"))
 	}
 	transport, err := fuse.ParseTransport(cmp.Or(req.FUSETransport, m.n.cfg.FUSETransport))
 	if err != nil {
@@ -210,7 +210,7 @@ func (m *mounts) add(ctx context.Context, req MountRequest) error {
 		return honeyant.E(op, honeyant.Exist, path, errors.New("it is mounted there already"))
 	}
 	if inside(m.n.path, path) {
-		return honeyant.E(op, honeyant.Invalid, path, fmt.Errorf("the node's own directory %s lies below it; a node must not live in the file system it serves", m.n.path))
+		return honeyant.E(op, honeyant.Invalid, path, fmt.Errorf("the mount would hide the node's own directory %s; choose another mount point", m.n.path))
 	}
 	v, err := m.useLocked(ctx)
 	if err != nil {
@@ -269,7 +269,7 @@ func (m *mounts) find(path string) *mounted {
 	return m.list[path]
 }
 
-// remove unmounts path; a mount that is not ours, but a Honeyant one, goes too.
+// remove unmounts path, even if another Honeyant daemon mounted it.
 func (m *mounts) remove(ctx context.Context, path string) error {
 	ctx, cancel := context.WithTimeout(ctx, mountDeadline)
 	defer cancel()
@@ -299,7 +299,7 @@ func (m *mounts) remove(ctx context.Context, path string) error {
 	return errors.Join(append(faults, err, m.remember())...)
 }
 
-// status is what `status` tells of the mounts.
+// status describes the mounts for `honeyant status`.
 func (m *mounts) status() []admin.MountStatus {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -333,20 +333,20 @@ func (m *mounts) locate(path string) (rel string, err error) {
 		}
 	}
 	if best == "" {
-		return "", honeyant.E("node.locate", honeyant.Invalid, path, fmt.Errorf("it lies in no mount of this node; `honeyant status` lists them"))
+		return "", honeyant.E("node.locate", honeyant.Invalid, path, fmt.Errorf("not inside a mount of this node; `honeyant status` lists them"))
 	}
 	return strings.TrimPrefix(path[len(best):], "/"), nil
 }
 
-// write writes out what the mounts hold; more says that the node is stopping and that it has not
-// written all by the end of ctx.
+// write flushes the mounts. more reports that the node is stopping and had not finished when ctx
+// ended.
 func (m *mounts) write(ctx context.Context) (more bool) {
 	m.mu.Lock()
 	v := m.volume
 	m.mu.Unlock()
 	if v != nil {
 		if err := v.Sync(ctx); err != nil {
-			m.n.log.Warn("not all is written, and another node stops", "error", err)
+			m.n.log.Warn("cannot flush all writes before another node stops", "error", err)
 		}
 	}
 	m.mu.Lock()
@@ -363,8 +363,8 @@ func (m *mounts) write(ctx context.Context) (more bool) {
 	}
 }
 
-// shut keeps anything from being opened any more, until opening is given back, and hands over what
-// is open; again: it was before.
+// shut prevents new opens and returns everything that is open. again reports a repeated call. The
+// caller must release opening.
 func (m *mounts) shut() (v *volume.Volume, session *remote.Session, list []*mounted, again bool) {
 	m.opening <- struct{}{} // whoever holds it has a deadline
 	m.mu.Lock()
@@ -376,7 +376,7 @@ func (m *mounts) shut() (v *volume.Volume, session *remote.Session, list []*moun
 	return v, session, list, again
 }
 
-// close takes all mounts away, then ends the session.
+// close unmounts everything, then ends the session.
 func (m *mounts) close(ctx context.Context) error {
 	v, session, list, again := m.shut()
 	defer m.opening.Give()
@@ -394,8 +394,8 @@ func (m *mounts) close(ctx context.Context) error {
 	if v != nil && len(list) > 0 {
 		faults = append(faults, v.Sync(ctx)) // what programs wrote until then
 	}
-	// What is left is only polite: without it the leader finds out by itself. When all machines
-	// stop at once there is none to tell.
+	// The rest is optional: the leader would time the session out. If all machines stop together
+	// there is no leader to tell.
 	ctx, cancel := context.WithTimeout(ctx, partingDeadline)
 	defer cancel()
 	if m.files != nil {
@@ -406,7 +406,7 @@ func (m *mounts) close(ctx context.Context) error {
 	}
 	if session != nil {
 		if err := session.Close(ctx); err != nil {
-			m.n.log.Info("nobody was there to be told that this node's session ends", "error", err)
+			m.n.log.Info("cannot close this node's session at the leader", "error", err)
 		}
 	}
 	faults = append(faults, m.outliving.end())

@@ -11,8 +11,8 @@ import (
 	"github.com/honeyant/honeyant/internal/turn"
 )
 
-// The list of mounts that come back keeps those that are not back yet: a daemon that ends, or is killed, while the colony
-// cannot be reached has mounted some of them only.
+// The list of mounts that come back keeps those that are not back yet: a daemon that ends, or is
+// killed, while the colony cannot be reached has mounted some of them only.
 func TestMountsNotYetBackAreRemembered(t *testing.T) {
 	dir := t.TempDir()
 	file := filepath.Join(dir, mountsFile)

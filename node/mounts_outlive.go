@@ -29,20 +29,20 @@ const (
 	noteLocks   = 17 // by inode: the locks that programs have
 )
 
-// Names under which the holder has what belongs to no mount; those have their paths.
+// Names of descriptors at the holder. A mount's connection is named by its path.
 const (
 	ledgerName = "ledger"
 	bytesName  = "bytes"
 	requestsOf = "requests:" // followed by the path of a mount
 )
 
-// outliving is what lets the mounts of this daemon go on under the next one: a process that holds
-// their connections, and a ledger of what is open and locked.
+// outliving lets this daemon's mounts continue under the next one. It manages the holder process,
+// the ledger and the shared write buffers.
 type outliving struct {
 	begin  func(context.Context, string) error // starts a holder; nil: nothing outlives this daemon
 	ledger atomic.Pointer[ledger.Ledger]
-	// expected is another daemon. Threads of this one may still take requests, so it must not begin
-	// before this process has ended.
+	// expected is set when another daemon will follow. That one must not start before this process
+	// has exited, because threads here may still read requests.
 	expected atomic.Bool
 
 	mu     sync.Mutex // guards what follows
@@ -50,8 +50,7 @@ type outliving struct {
 	arena  *buffers.Arena        // what programs have written and nobody has stored yet
 	bytes  *buffers.Left         // that of the earlier daemon, until it is stored
 	left   map[string]*fuse.Held // by path: not resumed yet
-	// leasesEnd is from when on nothing is in use any more that the earlier daemon was told under
-	// leases.
+	// leasesEnd is when the earlier daemon's leases and kernel cache timeouts have all expired.
 	leasesEnd time.Time
 
 	unreadable bool                  // the earlier daemon left written bytes in an unknown format
@@ -59,7 +58,7 @@ type outliving struct {
 	releases   []func()              // of inodes that were locked
 }
 
-// sessionNote is what it takes to go on with the session.
+// sessionNote encodes the state needed to resume the session.
 func sessionNote(s *remote.Saved) func(*wire.Codec) {
 	return func(c *wire.Codec) {
 		wire.Uint(c, &s.ID)
@@ -97,12 +96,12 @@ func (m *mounts) findLeft() {
 		case bytesName:
 			if o.bytes, err = buffers.Read(h.File); err != nil && !found.Orderly {
 				o.unreadable = true
-				m.n.log.Warn("what programs had written and nobody had stored is lost", "error", err)
+				m.n.log.Warn("cannot read the last daemon's write buffers; unsynced writes are lost", "error", err)
 			}
 		case ledgerName:
 			l, err := ledger.Open(h.File)
 			if err != nil {
-				m.n.log.Warn("what programs have open on the mounts cannot be taken over", "error", err)
+				m.n.log.Warn("cannot read the last daemon's ledger of open files", "error", err)
 			}
 			o.ledger.Store(l)
 		}
@@ -112,12 +111,12 @@ func (m *mounts) findLeft() {
 			continue
 		}
 		if err := o.find(h, requests[requestsOf+h.Name]); err != nil {
-			m.n.log.Warn("a mount of the last daemon cannot be taken over: its programs have to open their files again", "path", h.Name, "error", err)
+			m.n.log.Warn("cannot resume a mount; its programs must reopen their files", "path", h.Name, "error", err)
 		}
 	}
 }
 
-// dropBut ends the mounts that were left and that nobody wants.
+// dropBut ends the inherited mounts that are no longer configured.
 func (o *outliving) dropBut(wanted func(path string) bool) error {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -131,7 +130,7 @@ func (o *outliving) dropBut(wanted func(path string) bool) error {
 	return errors.Join(faults...)
 }
 
-// find takes note of a mount that was held, or ends it. o.mu is held.
+// find registers a held mount, or ends it if it cannot be resumed. o.mu is held.
 func (o *outliving) find(h holder.Held, requests *os.File) error {
 	fd, err := unix.FcntlInt(h.File.Fd(), unix.F_DUPFD_CLOEXEC, 0)
 	if err := errors.Join(err, h.File.Close()); err != nil {
@@ -154,14 +153,14 @@ func (o *outliving) release(path string) error {
 	return errors.Join(o.holder.Drop(path), o.holder.Drop(requestsOf+path))
 }
 
-// isLeft tells whether an earlier daemon has left a mount at path that is not resumed yet.
+// isLeft reports whether an earlier daemon has left a mount at path that is not resumed yet.
 func (o *outliving) isLeft(path string) bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	return o.left[path] != nil
 }
 
-// taken gives a mount that was left to its caller.
+// taken removes and returns the inherited mount at path, or nil.
 func (o *outliving) taken(path string) *fuse.Held {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -194,7 +193,8 @@ func (o *outliving) plug(path string, cpus []int, depth int) error {
 	return o.holder.Plug(path, cpus, depth)
 }
 
-// keep makes what the volume needs to outlive the daemon, if mounts can. opening is held.
+// keep creates the ledger and shared write buffers if mounts can outlive the daemon. opening is
+// held.
 func (m *mounts) keep() {
 	o := &m.outliving
 	if o.begin == nil || os.Geteuid() != 0 {
@@ -216,7 +216,7 @@ func (m *mounts) keep() {
 	o.ledger.Store(l)
 }
 
-// hold hands a connection over, to a new holder if there is none that answers.
+// hold gives a connection to the holder, and starts one if none answers.
 func (o *outliving) hold(ctx context.Context, dir, path string, connection uint32, fd int, requests *os.File) error {
 	fd, err := unix.FcntlInt(uintptr(fd), unix.F_DUPFD_CLOEXEC, 0)
 	if err != nil {
@@ -277,12 +277,11 @@ func (m *mounts) noteLocks(ino honeyant.Ino, list meta.Locks) {
 	}
 }
 
-// leasesLast is longer than leases do without a renewal, and than the kernel keeps what was told
-// under them.
+// leasesLast exceeds both the lease TTL and the kernel's cache timeouts.
 const leasesLast = 2 * time.Second
 
-// resumeSession goes on with the session of the earlier daemon; nil without an error: there is
-// none, or it is over.
+// resumeSession resumes the earlier daemon's session. It returns nil, nil if there is none or it
+// has expired.
 func (m *mounts) resumeSession(ctx context.Context) (*remote.Session, error) {
 	o := &m.outliving
 	o.mu.Lock()
@@ -315,7 +314,7 @@ func (m *mounts) resumeSession(ctx context.Context) (*remote.Session, error) {
 	}
 	session, err := remote.Resume(ctx, m.sessionOptions(), saved, m.opened(), flush, volume.Unanswered(l)...)
 	if errors.Is(err, honeyant.Fenced) {
-		m.n.log.Warn("the session of the last daemon is over: locks of programs are lost", "session", uint64(saved.ID))
+		m.n.log.Warn("the last daemon's session has expired; its locks are lost", "session", uint64(saved.ID))
 		return nil, nil
 	}
 	return session, err
@@ -338,8 +337,8 @@ func (m *mounts) opened() (all []meta.OpenFile) {
 	return all
 }
 
-// resumeVolume restores what the earlier daemon had acknowledged to programs and not stored, and
-// the locks that they have, before anybody can ask for others.
+// resumeVolume restores the earlier daemon's unstored changes and its locks, before any request is
+// served.
 func (m *mounts) resumeVolume(ctx context.Context, v *volume.Volume) error {
 	open := map[honeyant.Ino]bool{}
 	for _, f := range m.opened() {
@@ -387,7 +386,7 @@ func (m *mounts) resumeVolume(ctx context.Context, v *volume.Volume) error {
 	return nil
 }
 
-// dropArena lets go of the memory of a volume that has ended.
+// dropArena frees the write buffers of a closed volume.
 func (o *outliving) dropArena() error {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -398,17 +397,16 @@ func (o *outliving) dropArena() error {
 	return a.Close()
 }
 
-// closeBytes lets go of what is stored by now. o.mu is held.
+// closeBytes frees the earlier daemon's write buffers. o.mu is held.
 func (m *mounts) closeBytes() {
 	if err := m.outliving.bytes.Close(); err != nil {
-		m.n.log.Warn("memory of the last daemon stays in use", "error", err)
+		m.n.log.Warn("cannot free the last daemon's write buffers", "error", err)
 	}
 	m.outliving.bytes = nil
 }
 
-// resumeMount goes on with a mount that was left. Unavailable: it stays so, until the colony
-// answers or the holder's patience is over. After other errors it is ended, and can be mounted
-// anew.
+// resumeMount resumes an inherited mount. After Unavailable it stays held for another try. After
+// any other error it is ended and can be mounted again.
 func (m *mounts) resumeMount(ctx context.Context, v *volume.Volume, fs *fuse.FS, h *fuse.Held, with fuse.MountOptions) (*fuse.Mount, error) {
 	o := &m.outliving
 	began := time.Now()
@@ -426,7 +424,7 @@ func (m *mounts) resumeMount(ctx context.Context, v *volume.Volume, fs *fuse.FS,
 		return nil, err
 	}
 	if err != nil {
-		err = errors.Join(fmt.Errorf("programs have to open their files again: %w", err), h.Drop())
+		err = errors.Join(fmt.Errorf("programs must reopen their files: %w", err), h.Drop())
 		for _, ino := range h.Open(with.Outlive.Ledger) {
 			_, release, fault := v.ResumeLocks(ctx, ino, nil) // they end with the mount
 			release()
@@ -434,12 +432,12 @@ func (m *mounts) resumeMount(ctx context.Context, v *volume.Volume, fs *fuse.FS,
 			err = errors.Join(err, fault)
 		}
 	} else {
-		m.n.log.Info("a mount goes on", "path", h.Path, "took", time.Since(began))
+		m.n.log.Info("resumed a mount", "path", h.Path, "took", time.Since(began))
 	}
 	return mount, err
 }
 
-// resumed ends the taking over when no mount is left to be resumed.
+// resumed completes the takeover once no inherited mount remains.
 func (m *mounts) resumed() {
 	o := &m.outliving
 	o.mu.Lock()
@@ -462,8 +460,7 @@ func (m *mounts) resumed() {
 	}
 }
 
-// leave ends this process's part in the mounts, so that the next daemon goes on with them. What
-// nobody holds is unmounted, as close does.
+// leave hands the held mounts to the next daemon and unmounts the others.
 func (m *mounts) leave(ctx context.Context) error {
 	o := &m.outliving
 	o.mu.Lock()
@@ -509,14 +506,14 @@ func (m *mounts) leave(ctx context.Context) error {
 	return nil
 }
 
-// expectNext tells the holder that another daemon is about to come.
+// expectNext tells the holder that another daemon will follow.
 func (o *outliving) expectNext(client *holder.Client) error {
 	err := client.Leave()
 	o.expected.Store(err == nil)
 	return err
 }
 
-// end lets nobody hold anything any more: all is unmounted.
+// end stops the holder after everything is unmounted.
 func (o *outliving) end() error {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -528,7 +525,7 @@ func (o *outliving) end() error {
 	return client.End()
 }
 
-// leaveDeadline bounds the answers to what programs had asked for.
+// leaveDeadline bounds finishing the requests in progress.
 const leaveDeadline = 10 * time.Second
 
 func (one *mounted) leave(ctx context.Context) error {

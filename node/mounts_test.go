@@ -107,7 +107,8 @@ func (p *point) restart(meanwhile func() error) {
 	p.t.Cleanup(func() { next.Close() })
 }
 
-// A mount that is to be there comes back, whatever the matter is, and nobody writes below it meanwhile.
+// A mount that is to be there comes back, whatever the matter is, and nobody writes below it
+// meanwhile.
 func TestMountsComeBack(t *testing.T) {
 	p := newPoint(t)
 	unguard := func() error { return fuse.Unmount(t.Context(), p.path) }
@@ -118,7 +119,7 @@ func TestMountsComeBack(t *testing.T) {
 		return errors.Join(unguard(), makeFile(filepath.Join(p.path, "stray")))
 	})
 	p.back("a restart with a file below")
-	if s := p.status(); s.Mounts[0].Hidden != 1 || !strings.Contains(strings.Join(s.Summary, "\n"), "Below "+p.path+" lie hidden files (1)") {
+	if s := p.status(); s.Mounts[0].Hidden != 1 || !strings.Contains(strings.Join(s.Summary, "\n"), "The mount at "+p.path+" hides files (1)") {
 		t.Errorf("the file below is not told of: %+v, %q", s.Mounts, s.Summary)
 	}
 
@@ -139,7 +140,8 @@ func TestMountsComeBack(t *testing.T) {
 	p.back("the directory")
 }
 
-// A mount that was taken off is missing until somebody mounts it again or gives it up; one that the kernel has ended comes back.
+// A mount that was taken off is missing until somebody mounts it again or gives it up; one that the
+// kernel has ended comes back.
 func TestMountsTakenOff(t *testing.T) {
 	p := newPoint(t)
 	use := func() {

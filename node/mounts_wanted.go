@@ -20,7 +20,7 @@ import (
 // mountsFile remembers the mounts over restarts of the daemon.
 const mountsFile = "mounts.json"
 
-// Between two attempts to bring mounts back: it begins with the first and doubles up to the longest.
+// The pause between attempts to mount doubles from firstPause to longestPause.
 const (
 	firstPause   = 100 * time.Millisecond
 	longestPause = 5 * time.Second
@@ -34,7 +34,7 @@ type rememberedMount struct {
 	fuse.Allow
 }
 
-// wantedMount is a mount that is to be there and is not.
+// wantedMount is a configured mount that is missing.
 type wantedMount struct {
 	rememberedMount
 	first bool      // it only stands in the configuration and was never there: it must not hide anything
@@ -53,7 +53,7 @@ func (w *wantedMount) reason() string {
 	return honeyant.Plain(w.fault)
 }
 
-// expect finds out what is to be mounted, and guards the directories, so that nobody takes them for the colony until then.
+// expect loads the configured mounts and guards their directories until they are mounted.
 func (m *mounts) expect(ctx context.Context) {
 	m.findLeft()
 	m.recallWanted()
@@ -66,19 +66,19 @@ func (m *mounts) expect(ctx context.Context) {
 	wanted := maps.Clone(m.wanted)
 	m.mu.Unlock()
 	if err := m.outliving.dropBut(func(path string) bool { return wanted[path] != nil }); err != nil {
-		m.n.log.Warn("a mount of the last daemon could not be ended", "error", err)
+		m.n.log.Warn("cannot end a mount of the last daemon", "error", err)
 	}
 	for path, w := range wanted {
 		if w.first || m.outliving.isLeft(path) {
 			continue
 		}
 		if err := fuse.Guard(ctx, path, m.n.log); err != nil && !errors.Is(err, honeyant.NotExist) {
-			m.n.log.Warn("programs may reach the bare directory until the colony is mounted there", "path", path, "error", err)
+			m.n.log.Warn("cannot guard the mount point; programs may write to the local disk until it is mounted", "path", path, "error", err)
 		}
 	}
 }
 
-// want tells whether path is to be mounted, and whether it was before.
+// want reports whether path is to be mounted, and whether it was before.
 func (m *mounts) want(path string) (wanted, before bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -86,13 +86,13 @@ func (m *mounts) want(path string) (wanted, before bool) {
 	return w != nil, w != nil && !w.first
 }
 
-// stillWanted tells whether nobody has mounted or unmounted path since it was missed.
+// stillWanted reports whether nobody has mounted or unmounted path since it was missed.
 func (m *mounts) stillWanted(path string) bool {
 	wanted, _ := m.want(path)
 	return wanted
 }
 
-// restore mounts what is to be there, and goes on for as long as the daemon runs, whatever the matter is.
+// restore mounts the missing mounts, retrying for as long as the daemon runs.
 func (m *mounts) restore(ctx context.Context) {
 	pause := firstPause
 	for {
@@ -111,7 +111,7 @@ func (m *mounts) restore(ctx context.Context) {
 	}
 }
 
-// bringBack tries once to mount what is missing, and tells whether some of it still is.
+// bringBack tries each missing mount once, and reports whether any is still missing.
 func (m *mounts) bringBack(ctx context.Context) (missing bool) {
 	m.mu.Lock()
 	wanted := maps.Clone(m.wanted)
@@ -127,7 +127,7 @@ func (m *mounts) bringBack(ctx context.Context) (missing bool) {
 	return missing
 }
 
-// failed notes why a mount is not there, and tells whether it still is to be.
+// failed records why a mount failed, and reports whether it is still wanted.
 func (m *mounts) failed(path string, err error) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -136,7 +136,7 @@ func (m *mounts) failed(path string, err error) bool {
 		return false
 	}
 	if w.fault == nil || honeyant.Plain(w.fault) != honeyant.Plain(err) {
-		m.n.log.Warn("not mounted, and tried again", "path", path, "error", err)
+		m.n.log.Warn("cannot mount; retrying", "path", path, "error", err)
 	}
 	w.fault = err
 	return true
@@ -153,8 +153,8 @@ func (m *mounts) watch(path string, one *mounted) {
 	}
 }
 
-// look notices what was taken off by umount(8): as long as a program has a file open there, or another mount namespace has a
-// copy, the connection does not end.
+// look detects mounts removed by umount(8). Their connection lasts while a file is open or another
+// mount namespace has a copy.
 func (m *mounts) look() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -166,7 +166,7 @@ func (m *mounts) look() {
 	}
 }
 
-// miss is called, with mu held, when a mount is not there any more: taken off by somebody, or its connection was broken.
+// miss records that a mount was unmounted or lost its connection. mu is held.
 func (m *mounts) miss(path string, one *mounted, taken bool) {
 	delete(m.list, path)
 	if one.once || m.closed {
@@ -175,7 +175,7 @@ func (m *mounts) miss(path string, one *mounted, taken bool) {
 	w := &wantedMount{rememberedMount: rememberedMount{one.volume, path, one.asked, one.allow}, taken: taken, since: time.Now()}
 	m.wanted[path] = w
 	if taken {
-		m.n.log.Warn("somebody has unmounted the colony; `honeyant mount` brings it back, `honeyant umount` gives it up for good", "path", path)
+		m.n.log.Warn("the colony was unmounted; run `honeyant mount` to restore it, or `honeyant umount` to remove it permanently", "path", path)
 		return
 	}
 	m.n.log.Warn("the kernel has ended a mount; mounting it again", "path", path)
@@ -185,7 +185,7 @@ func (m *mounts) miss(path string, one *mounted, taken bool) {
 	}
 }
 
-// remember writes the list of mounts that come back after a restart: those that are there, and those that are to be.
+// remember saves the present and wanted mounts for the next start.
 func (m *mounts) remember() error {
 	m.recallWanted()
 	m.mu.Lock()
@@ -229,8 +229,8 @@ func readMounts(dir string) (list []rememberedMount, err error) {
 	return list, err
 }
 
-// ForgetMount is for who unmounts path for good while no daemon runs in dir: the next one does not bring it back. It tells
-// whether the mount was remembered.
+// ForgetMount removes path from the saved mounts while no daemon runs in dir. It reports whether
+// the mount was saved.
 func ForgetMount(dir, path string) (remembered bool, err error) {
 	if _, err := os.Stat(filepath.Join(dir, mountsFile)); err != nil {
 		return false, nil // nor may the directory be made
@@ -251,13 +251,13 @@ func ForgetMount(dir, path string) (remembered bool, err error) {
 	return true, writeMounts(dir, left)
 }
 
-// recallWanted reads, once and before anything is remembered anew, what was mounted before.
+// recallWanted loads the saved mounts, once and before they are overwritten.
 func (m *mounts) recallWanted() {
 	m.recall.Do(func() {
 		wanted := map[string]*wantedMount{}
 		list, err := readMounts(m.n.path)
 		if err != nil {
-			m.n.log.Warn("the list of mounts cannot be read; mount again by hand", "file", mountsFile, "error", err)
+			m.n.log.Warn("cannot read the saved mounts; run honeyant mount again", "file", mountsFile, "error", err)
 		}
 		for _, r := range list {
 			wanted[r.Path] = &wantedMount{rememberedMount: r, since: time.Now()}
@@ -268,7 +268,7 @@ func (m *mounts) recallWanted() {
 	})
 }
 
-// missing lists the mounts that are to be there and are not.
+// missing lists the wanted mounts that are not mounted.
 func (m *mounts) missing() []admin.MissingMount {
 	m.look()
 	m.mu.Lock()
@@ -281,14 +281,14 @@ func (m *mounts) missing() []admin.MissingMount {
 	return list
 }
 
-// mostBeneath is up to how many files below a mount are counted.
+// mostBeneath caps the count of files hidden under a mount.
 const mostBeneath = 1000
 
-// tellBeneath logs what lies hidden below a mount, and counts it.
+// tellBeneath logs and counts the files hidden under a mount.
 func (m *mounts) tellBeneath(path string) int {
 	names := fuse.Beneath(path, mostBeneath)
 	if len(names) > 0 {
-		m.n.log.Warn("files lie hidden below the mount: programs wrote them while it was away", "path", path, "count", len(names), "first", names[0], "see", commands.SeeBeneath(path))
+		m.n.log.Warn("the mount hides files that programs wrote while it was absent", "path", path, "count", len(names), "first", names[0], "see", commands.SeeBeneath(path))
 	}
 	return len(names)
 }

@@ -5,7 +5,7 @@ import (
 	"github.com/honeyant/honeyant/node/commands"
 )
 
-// What commands take and answer, under its names of version 0.1.0; see package commands.
+// Aliases from version 0.1.0 for the types of package commands.
 type (
 	AlertChange     = commands.AlertChange
 	BackupRequest   = commands.BackupRequest

@@ -30,8 +30,8 @@ type Options struct {
 	Parts Parts
 	// Quiet leaves out mounts and the command socket: for Init, which only needs the metadata.
 	Quiet bool
-	// Daemon says that the process is there for this node alone: its memory limit is the node's
-	// (rule 37).
+	// Daemon means that the process runs only this node, and takes the node's memory limit (rule
+	// 37).
 	Daemon bool
 	// Hold starts the process that holds the mounts of the node in dir while no daemon runs
 	// (frontend/fuse/holder); nil: mounts end with the node.
@@ -101,18 +101,18 @@ func (b *faultBox) set(err error) {
 	})
 }
 
-// Failed is closed when the node cannot go on; Fault then tells why, and Close is due.
+// Failed is closed after a fatal error. Fault then returns it, and the caller must call Close.
 func (n *Node) Failed() <-chan struct{} { return n.fault.failed }
 
-// Fault is why the node cannot go on, nil if it can.
+// Fault returns the node's fatal error, or nil.
 func (n *Node) Fault() error {
 	n.fault.mu.Lock()
 	defer n.fault.mu.Unlock()
 	return n.fault.err
 }
 
-// Open brings the node in dir up. When it returns, the node takes part in the colony as far
-// as that can be reached; mounts come back in the background.
+// Open starts the node in dir. On return it takes part in the colony, if that is reachable. Mounts
+// return in the background.
 func Open(ctx context.Context, path string, o Options) (n *Node, err error) {
 	if o.Log == nil {
 		o.Log = slog.New(slog.DiscardHandler)
@@ -186,7 +186,7 @@ func (n *Node) start(f func(ctx context.Context)) {
 	}()
 }
 
-// openDir locks the directory and reads what it says.
+// openDir locks the directory and reads its files.
 func (n *Node) openDir(context.Context) (err error) {
 	if n.dir, err = config.OpenDir(n.path); err != nil {
 		return err

@@ -9,7 +9,7 @@ import (
 // NotifyReady tells systemd that the daemon serves.
 func NotifyReady() { Notify("READY=1") }
 
-// Notify tells systemd how the daemon is, by assignments of sd_notify(3), and whether there is a systemd to tell.
+// Notify sends sd_notify(3) assignments to systemd, and reports whether systemd is listening.
 func Notify(assignments ...string) bool {
 	path := os.Getenv("NOTIFY_SOCKET")
 	if path == "" {

@@ -18,13 +18,13 @@ import (
 	"github.com/honeyant/honeyant/rpc/wire"
 )
 
-// These do not pass by starting the daemon again.
+// Restarting the daemon does not cure these errors.
 var (
 	errAlone   = errors.New("this machine is in no colony yet: run honeyant init, or honeyant join ... with the line that `honeyant token create` prints on a machine of the colony")
 	errRemoved = errors.New("this machine was removed from the colony; to use it again, empty its directory and join as a new one")
 )
 
-// Lasting reports whether an error of Open or Fault stays until a person does what it says.
+// Lasting reports whether an error from Open or Fault needs an operator.
 func Lasting(err error) bool { return errors.Is(err, errAlone) || errors.Is(err, errRemoved) }
 
 const (
@@ -62,8 +62,7 @@ func (n *Node) openMembership(context.Context) (err error) {
 	return nil
 }
 
-// streamBytes is what a stream holds at one end of a store: in the network's buffers, and in the
-// disk's.
+// streamBytes is the network and disk buffer memory of one end of a stream.
 const streamBytes = 256 << 10
 
 // streams is how many streams the pool has room for, half of it at each end (rule 37).
@@ -96,7 +95,7 @@ func (n *Node) serveProtocols(context.Context) error {
 	return nil
 }
 
-// found gives a new cluster its birth, on its first node; repeated after a crash in between.
+// found initialises a new cluster on its first node. It can be repeated after a crash.
 func (n *Node) found(ctx context.Context) error {
 	if !n.identity.Founding() {
 		return nil
@@ -143,7 +142,7 @@ func (n *Node) localLeader() (*meta.Leader, bool) {
 	return n.leader, ok
 }
 
-// consensusLeader is whom consensus believes to lead, 0 for nobody.
+// consensusLeader returns the leader according to consensus, or 0.
 func (n *Node) consensusLeader() honeyant.NodeID {
 	id, ok := n.quorum.Leader()
 	if !ok {
@@ -152,7 +151,7 @@ func (n *Node) consensusLeader() honeyant.NodeID {
 	return id
 }
 
-// leaderNow is who leads as far as this node knows, 0 for nobody.
+// leaderNow returns the leader as far as this node knows, or 0.
 func (n *Node) leaderNow() honeyant.NodeID {
 	if id := n.consensusLeader(); id != 0 {
 		return id
@@ -165,7 +164,7 @@ func (n *Node) leaderHint() (honeyant.NodeID, bool) {
 	return id, id != 0
 }
 
-// voters lists who may lead.
+// voters lists the nodes that may lead.
 func (n *Node) voters() (list []honeyant.NodeID) {
 	m := n.agent.Map()
 	if m == nil {
@@ -179,7 +178,7 @@ func (n *Node) voters() (list []honeyant.NodeID) {
 	return list
 }
 
-// storeUp tells the leader whether a store answers at present.
+// storeUp reports whether a store answers at present.
 func (n *Node) storeUp(id honeyant.StoreID) bool {
 	m := n.tracker.Map()
 	return m == nil || m.StoreUp(id)
@@ -192,26 +191,26 @@ func (n *Node) lastMap() *honeyant.Map {
 	return n.agent.Map()
 }
 
-// report is what this node's heartbeats carry.
+// report builds this node's heartbeat.
 func (n *Node) report() cluster.Report {
 	applied, _ := n.database.AppliedIndex()
 	return cluster.Report{Version: version.Text(), Feature: featureLevel, Level: n.level(), Applied: applied, MemTotal: memoryTotal(), MemUsed: residentBytes(),
 		UptimeSecs: uint64(time.Since(n.began).Seconds()), Stores: n.stores.usage()}
 }
 
-// level is that of the formats that this node writes.
+// level returns the format level that this node writes.
 func (n *Node) level() wire.Level { return n.agent.Level() }
 
 // mapChanged follows the map: removed nodes are cut off, stores follow the incarnation.
 func (n *Node) mapChanged(_, now *honeyant.Map) {
 	n.net.Recheck()
 	if mine := n.quorum.Incarnation(); mine != 0 && uint64(now.Incarnation) > mine {
-		// Whoever keeps metadata of the new incarnation knows of it before the map does.
+		// A node with metadata of the new incarnation knows it before the map does.
 		n.superseded(now.Incarnation)
 		return
 	}
 	if err := n.stores.raise(now.Incarnation); err != nil {
-		n.log.Error("a store could not note the cluster's incarnation", "error", err)
+		n.log.Error("cannot record the incarnation in a store", "error", err)
 	}
 	if self, ok := now.Node(n.identity.Self()); ok && self.State == honeyant.NodeRemoved {
 		n.fault.set(honeyant.E("node.Run", honeyant.Permission, self.ID.String(), errRemoved))
@@ -220,22 +219,22 @@ func (n *Node) mapChanged(_, now *honeyant.Map) {
 	n.leadership.MapChanged()
 }
 
-// reportBad tells the leader of a replica that failed its checksum.
+// reportBad tells the leader about a replica that failed its checksum.
 func (n *Node) reportBad(id honeyant.ChunkID, r honeyant.Replica) {
-	n.log.Warn("a damaged replica was read; another copy was used", "chunk", id, "store", r.Store)
+	n.log.Warn("found a damaged replica; read another copy", "chunk", id, "store", r.Store)
 	n.start(func(ctx context.Context) {
 		ctx, cancel := context.WithTimeout(ctx, closeDeadline)
 		defer cancel()
 		_, err := meta.Do(ctx, n.doer, &meta.ReportBad{Volume: honeyant.MainVolume, Chunk: id, Replica: r})
 		if err != nil && !errors.Is(err, honeyant.NotExist) && !errors.Is(err, honeyant.Stale) {
-			n.log.Warn("a damaged replica could not be reported; the scrub will find it", "chunk", id, "error", err)
+			n.log.Warn("cannot report a damaged replica; the next scrub will find it", "chunk", id, "error", err)
 		}
 	})
 }
 
 // halted is called when this node's metadata role cannot go on (rule 9).
 func (n *Node) halted(err error) {
-	n.fault.set(fmt.Errorf("this node's metadata cannot go on: %w", err))
+	n.fault.set(fmt.Errorf("this node's metadata role has stopped: %w", err))
 }
 
 // metadataSuperseded is consensus.Events.OnSuperseded.
@@ -244,7 +243,7 @@ func (n *Node) metadataSuperseded(incarnation uint64) { n.superseded(uint32(inca
 // superseded is called when the cluster has a newer incarnation than this node knows (rule 4).
 func (n *Node) superseded(incarnation uint32) {
 	if err := config.WriteFile(n.marker(supersededFile), []byte(fmt.Sprintln(incarnation)), 0o600); err != nil {
-		n.log.Error("could not note that this node's metadata are superseded", "error", err)
+		n.log.Error("cannot record that this node's metadata is superseded", "error", err)
 	}
 	n.fault.set(honeyant.E("node.Run", honeyant.Stale, "", fmt.Errorf("the colony was promoted to incarnation %d without this node; its old metadata must not be used", incarnation)))
 }
@@ -266,7 +265,7 @@ func (n *Node) monitorStores(ctx context.Context) {
 	}
 }
 
-// monitorFault lets a node that cannot go on stop answering at once.
+// monitorFault stops the node's services after a fatal error.
 func (n *Node) monitorFault(ctx context.Context) {
 	select {
 	case <-ctx.Done():
@@ -275,15 +274,14 @@ func (n *Node) monitorFault(ctx context.Context) {
 	}
 }
 
-// Close takes the node down: mounts are written out and unmounted, the rest follows. Twice is
-// harmless.
+// Close flushes and unmounts the mounts, then stops the node. It may be called twice.
 func (n *Node) Close() error { return n.end(n.mounts.close) }
 
-// Leave is Close for a daemon that another one is about to follow: the process has to end after it.
-// Programs on mounts that are held wait for the next one, and go on.
+// Leave is Close for a restart: programs on held mounts wait for the next daemon. The process must
+// exit afterwards.
 func (n *Node) Leave() error { return n.end(n.mounts.leave) }
 
-// end takes the node down, its mounts by way of unmount.
+// end stops the node, using unmount for its mounts.
 func (n *Node) end(unmount func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(context.Background(), closeDeadline)
 	defer cancel()

@@ -74,12 +74,10 @@ func TestHolder(t *testing.T) {
 	if dir == "" {
 		t.Skip("run by other tests")
 	}
-	if err := holder.Serve(t.Context(), dir, holder.Options{Abort: fuse.Abort, Plug: fuse.Plug, Patience: testPatience, Log: slog.New(slog.NewTextHandler(os.Stderr, nil))}); err != nil {
+	if err := holder.Serve(t.Context(), dir, holder.Options{Abort: fuse.Abort, Plug: fuse.Plug, Log: slog.New(slog.NewTextHandler(os.Stderr, nil))}); err != nil {
 		t.Fatal(err)
 	}
 }
-
-const testPatience = 20 * time.Second
 
 // process is a daemon with a mount in a process of its own. The next one waits already: the test
 // has files open on the mount, which a fork of it closes, and that waits for a daemon.

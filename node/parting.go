@@ -11,12 +11,12 @@ import (
 	"github.com/honeyant/honeyant/rpc/wire"
 )
 
-// methodParting tells that a node is about to stop. Many are often stopped together: whoever went first would take the quorum and the
-// stores away that others need to write out what they hold. So each has all others write that first, and only then goes.
+// methodParting announces that a node is stopping. When many stop together, the first would take
+// away the quorum and stores that the others need to flush. So each asks the others to flush first.
 const methodParting = cluster.MethodFree + 1
 
-// partingTurn bounds one question. A node that goes on running is waited for that long at most, one that stops as well until it has written
-// all, or until closeDeadline.
+// partingTurn bounds one call. A node that keeps running gets one turn; one that is also stopping
+// gets more, up to closeDeadline.
 const partingTurn = 2 * time.Second
 
 // partingReply is what a node says to one that is about to stop.
@@ -34,7 +34,7 @@ func (n *Node) serveParting(ctx context.Context, _ honeyant.NodeID, _ rpc.Method
 	return n.level().Marshal(r.fields), nil
 }
 
-// part lets others write while this node is still there.
+// part asks the other nodes to flush before this one stops.
 func (n *Node) part(ctx context.Context) {
 	if !n.joined() || n.Fault() != nil {
 		return

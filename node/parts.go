@@ -19,8 +19,8 @@ import (
 	"github.com/honeyant/honeyant/rpc"
 )
 
-// Parts are what a node stands on besides its directory of configuration and identity. Nil
-// ones are the real thing; package clustertest brings networks and disks in memory.
+// Parts are a node's replaceable dependencies. Nil means the real one; package clustertest supplies
+// in-memory networks and disks.
 type Parts struct {
 	// Listen opens the node's one port.
 	Listen func(c *config.Config, id *cluster.Identity, o rpc.Options) (Network, error)
@@ -30,7 +30,7 @@ type Parts struct {
 	Disk func(path string) (disk.FS, error)
 	// FS is where the metadata and their log are.
 	FS vfs.FS
-	// Facts are what is known of the machine with the node's directory, Cloud what its provider tells of it.
+	// Facts describes the machine that has the node's directory. Cloud returns its provider's data.
 	Facts func(dir string) alerts.Facts
 	Cloud func(ctx context.Context) bench.Host
 }
@@ -38,7 +38,7 @@ type Parts struct {
 // Network is the node's one port.
 type Network interface {
 	rpc.Network
-	// Recheck closes the connections to nodes that are no members any more.
+	// Recheck closes the connections to nodes that are no longer members.
 	Recheck()
 	Close() error
 }
@@ -68,7 +68,7 @@ func (p Parts) withDefaults() Parts {
 func listenTLS(c *config.Config, id *cluster.Identity, o rpc.Options) (Network, error) {
 	ln, err := net.Listen("tcp", c.Listen)
 	if err != nil {
-		return nil, honeyant.E("node.Open", honeyant.Conflict, c.Listen, fmt.Errorf("%w; `honeyant doctor` tells more", err))
+		return nil, honeyant.E("node.Open", honeyant.Conflict, c.Listen, fmt.Errorf("%w; run `honeyant doctor` for details", err))
 	}
 	return rpc.NewTLS(ln, id, o), nil
 }

@@ -16,7 +16,7 @@ import (
 	"github.com/honeyant/honeyant/rpc"
 )
 
-// methodPeers tells a node where this one is, and asks where the others are: peersCall as JSON, both ways.
+// methodPeers exchanges node addresses. Request and reply are a peersCall in JSON.
 const methodPeers = cluster.MethodFree + 3
 
 const (
@@ -33,8 +33,8 @@ type peersCall struct {
 	Reached bool              `json:"reached,omitempty"` // the answer
 }
 
-// finder is the node's port. It reaches the others also where the map does not have them, and notes
-// from where they come.
+// finder wraps the node's port. It also dials addresses that the map lacks, and records where
+// connections come from.
 type finder struct {
 	Network
 	n *Node
@@ -78,8 +78,7 @@ func (n *Node) see(peer honeyant.NodeID, from net.Addr) {
 	}
 }
 
-// seekPeers finds the others again when the map is wrong for too many: whoever can be reached is asked
-// where the rest are.
+// seekPeers asks the reachable nodes for addresses when too many in the map are wrong.
 func (n *Node) seekPeers(ctx context.Context) {
 	tick := time.NewTicker(seekEvery)
 	defer tick.Stop()
@@ -91,7 +90,7 @@ func (n *Node) seekPeers(ctx context.Context) {
 		case <-tick.C:
 		}
 		if err := n.book.Save(); err != nil {
-			n.log.Warn("the addresses of the others could not be kept", "error", err)
+			n.log.Warn("cannot save the other nodes' addresses", "error", err)
 		}
 		alone := n.agent.Fresh() != nil
 		if !alone && (!n.book.Lost(n.agent.Map()) || time.Since(last) < seekSeldom) {
@@ -123,11 +122,11 @@ func (n *Node) askAround(ctx context.Context, alone bool) {
 		}
 	}
 	if err := g.Wait(); err != nil {
-		n.log.Debug("not all others were asked where the rest are", "error", err)
+		n.log.Debug("cannot ask all nodes for addresses", "error", err)
 	}
 }
 
-// tellPeer tells a node where this one is, and learns where it reaches others.
+// tellPeer exchanges addresses with one node.
 func (n *Node) tellPeer(ctx context.Context, id honeyant.NodeID) error {
 	answer, err := n.callPeer(ctx, id, peersCall{Address: n.ownAddress(), Peers: n.knownPeers()})
 	if err != nil {
@@ -182,7 +181,7 @@ func (n *Node) hearPeers(list map[string]string) {
 	}
 }
 
-// dialExactly fails if another than the node answers at an address, or nobody.
+// dialExactly fails unless the given node answers at the address.
 func (n *Node) dialExactly(ctx context.Context, id honeyant.NodeID, address string) error {
 	conn, err := n.net.(*finder).Network.Dial(ctx, address, id, rpc.ProtoControl)
 	if err != nil {
@@ -191,8 +190,8 @@ func (n *Node) dialExactly(ctx context.Context, id honeyant.NodeID, address stri
 	return conn.Close()
 }
 
-// reaches is cluster.TrackerOptions.Reaches. At an address of its own this node would always answer
-// itself, also where nobody else reaches it: another one has to look.
+// reaches is cluster.TrackerOptions.Reaches. This node can always reach itself, so it asks another
+// node to check its own address.
 func (n *Node) reaches(ctx context.Context, id honeyant.NodeID, address string) error {
 	if id != n.identity.Self() {
 		return n.dialExactly(ctx, id, address)
@@ -232,7 +231,7 @@ func (n *Node) meet(ctx context.Context, address string) (honeyant.NodeID, error
 	id := conn.Peer()
 	conn.Close()
 	if id == n.identity.Self() {
-		return id, honeyant.E("node.Meet", honeyant.Invalid, address, errors.New("this machine itself answers there: say the address of another one of the colony"))
+		return id, honeyant.E("node.Meet", honeyant.Invalid, address, errors.New("that is this machine itself; give the address of another machine of the colony"))
 	}
 	n.book.Answered(id, address)
 	for {
@@ -253,13 +252,13 @@ type MeetRequest struct {
 	Address string `json:"address"`
 }
 
-// MeetReply is who answered.
+// MeetReply names the node that answered.
 type MeetReply struct {
 	Node string `json:"node"`
 	Name string `json:"name"`
 }
 
-// meetCommand lets a person bring machines together that do not find each other.
+// meetCommand implements `honeyant node meet`.
 func (n *Node) meetCommand(ctx context.Context, req MeetRequest) (MeetReply, error) {
 	address, err := config.ParseAddress(req.Address, config.DefaultPort)
 	if err != nil {

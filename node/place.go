@@ -17,7 +17,7 @@ import (
 	"github.com/honeyant/honeyant/config"
 )
 
-// Place is what init and join are told about this machine. Empty means the default.
+// Place holds the options of init and join. Empty fields mean the default.
 type Place struct {
 	Dir       string
 	Name      string
@@ -30,8 +30,8 @@ type Place struct {
 	Parts     Parts
 }
 
-// SeenAddress as Place.Advertise of a machine that joins is the address from which the colony sees it come: behind the
-// address translation of a provider no machine knows its own.
+// SeenAddress, as Place.Advertise of a joining machine, means its source address as the colony sees
+// it. A machine behind NAT does not know that address.
 const SeenAddress = "seen"
 
 // configure makes the configuration of a new node, or adds to the one that is there already.
@@ -52,7 +52,7 @@ func (p *Place) configure() (*config.Config, error) {
 		}
 	}
 	if p.Advertise == SeenAddress {
-		return nil, honeyant.E("node.Init", honeyant.Invalid, p.Advertise, errors.New("nobody sees the first machine come: say its address, such as --advertise 10.0.0.1:7268"))
+		return nil, honeyant.E("node.Init", honeyant.Invalid, p.Advertise, errors.New("the first machine needs an explicit address, such as --advertise 10.0.0.1:7268"))
 	}
 	if p.Advertise != "" {
 		_, port, _ := net.SplitHostPort(c.Listen)
@@ -97,8 +97,8 @@ func (p *Place) prepare() (*config.Config, error) {
 // joinDeadline bounds a join, which waits for the other machine.
 const joinDeadline = time.Minute
 
-// Init begins a colony in p.Dir and answers how the next machine joins. Interrupted at any
-// step it can be repeated. Kinds: Exist if the directory belongs to a colony, Invalid.
+// Init creates a colony in p.Dir and returns the address and token for joining it. It can be
+// repeated after an interruption. Kinds: Exist if the directory belongs to a colony, Invalid.
 func Init(ctx context.Context, p Place) (admin.Join, error) {
 	if _, err := p.prepare(); err != nil {
 		return admin.Join{}, err
@@ -182,13 +182,13 @@ const (
 
 func (n *Node) marker(name string) string { return filepath.Join(n.path, name) }
 
-// setAside moves metadata that must not be used any more out of the way (rule 4). What the
-// stores hold stays: chunk IDs and generations keep it apart.
+// setAside moves superseded metadata out of the way (rule 4). The stores stay: chunk IDs and
+// generations prevent mix-ups.
 func (n *Node) setAside() error {
 	if _, err := os.Stat(n.marker(supersededFile)); err != nil {
 		return nil
 	}
-	// A promotion of this node that was not through is over with what it promoted.
+	// This also cancels an unfinished promotion of this node.
 	if err := os.Remove(n.marker(promotedFile)); err != nil && !errors.Is(err, os.ErrNotExist) {
 		return honeyant.E("node.Open", honeyant.Internal, promotedFile, err)
 	}
@@ -201,7 +201,7 @@ func (n *Node) setAside() error {
 	if err := syncDir(n.parts.FS, n.path); err != nil {
 		return honeyant.E("node.Open", honeyant.Internal, n.path, err)
 	}
-	n.log.Warn("the metadata of this node were superseded by a promotion elsewhere; they are kept aside", "suffix", suffix)
+	n.log.Warn("another node was promoted; moved this node's superseded metadata aside", "suffix", suffix)
 	if err := os.Remove(n.marker(supersededFile)); err != nil {
 		return honeyant.E("node.Open", honeyant.Internal, n.path, err)
 	}

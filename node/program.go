@@ -25,8 +25,8 @@ const (
 	programSend = 30 * time.Minute // for one machine to take it
 )
 
-// program gives this node's own program to machines that are to join and have none yet. The port speaks HTTP only while an
-// offer stands, and answers only who knows the path: what a stranger could cost is a handshake.
+// program serves this node's binary to joining machines. The port speaks HTTP only during an offer,
+// and only for a secret path, so a stranger costs at most a handshake.
 type program struct {
 	n *Node
 
@@ -37,7 +37,7 @@ type program struct {
 	serving bool
 }
 
-// offer opens the door for a while, or keeps it open for longer.
+// offer starts or extends an offer.
 func (p *program) offer(_ context.Context, req admin.ProgramRequest) (admin.ProgramOffer, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -77,7 +77,7 @@ func (p *program) serve(ctx context.Context) {
 	n := p.n
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET "+p.path, func(w http.ResponseWriter, r *http.Request) {
-		n.log.Info("a machine takes the program", "from", r.RemoteAddr)
+		n.log.Info("a machine is downloading the program", "from", r.RemoteAddr)
 		http.ServeFile(w, r, programFile)
 	})
 	server := &http.Server{Handler: mux, ReadHeaderTimeout: 10 * time.Second, WriteTimeout: programSend, MaxHeaderBytes: 8 << 10,
@@ -104,7 +104,7 @@ func (p *program) serve(ctx context.Context) {
 	}
 }
 
-// plainListener is a listener of the node's port as package net knows them.
+// plainListener adapts a listener of the node's port to net.Listener.
 type plainListener struct {
 	rpc.Listener
 	at string

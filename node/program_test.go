@@ -15,7 +15,8 @@ import (
 	"github.com/honeyant/honeyant/config"
 )
 
-// A machine that has no program yet gets this node's by a path that nobody can guess, and only after somebody asked for that.
+// A machine that has no program yet gets this node's by a path that nobody can guess, and only
+// after somebody asked for that.
 func TestProgramForMachinesThatJoin(t *testing.T) {
 	n, dir := founded(t)
 	stranger := &http.Client{Transport: &http.Transport{DisableKeepAlives: true, TLSClientConfig: &tls.Config{InsecureSkipVerify: true, NextProtos: []string{"http/1.1"}}}}

@@ -18,7 +18,7 @@ import (
 	"github.com/honeyant/honeyant/meta"
 )
 
-// Promotion is what is known before a node is made the only voter by force.
+// Promotion describes a node that is about to be forced to be the only voter.
 type Promotion struct {
 	Node        honeyant.NodeID
 	Role        honeyant.Role
@@ -28,7 +28,7 @@ type Promotion struct {
 	MirrorKnown bool
 }
 
-// Plan is what will happen, for the person who must decide.
+// Plan describes the consequences for the operator.
 func (p *Promotion) Plan() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "This machine, %s, will be the only metadata voter of the colony.\n", p.Node)
@@ -37,16 +37,16 @@ func (p *Promotion) Plan() string {
 	}
 	switch {
 	case p.MirrorKnown && p.InSync:
-		b.WriteString("When last heard, this machine had all names that were acknowledged; files of which only the other one has a copy cannot be read without it. If the other one has served on alone since (its status then said degraded), what it acknowledged in that time WILL BE LOST.")
+		b.WriteString("At the last contact, this machine had all acknowledged metadata. Files stored only on the other machine will be unreadable. If that machine has served alone since then (its status said degraded), those changes WILL BE LOST.")
 	case p.MirrorKnown:
-		b.WriteString("WARNING: the other machine had gone on without this one (status said degraded). What was acknowledged since then WILL BE LOST.")
+		b.WriteString("WARNING: the other machine continued without this one (status said degraded). All changes since then WILL BE LOST.")
 	default:
-		b.WriteString("What a quorum acknowledged without this machine WILL BE LOST.")
+		b.WriteString("Changes that a quorum acknowledged without this machine WILL BE LOST.")
 	}
 	return b.String()
 }
 
-// InspectPromotion reads what there is to know in a node directory whose daemon is stopped.
+// InspectPromotion examines a node directory. Its daemon must be stopped.
 func InspectPromotion(path string, parts Parts) (*Promotion, error) {
 	dir, err := config.OpenDir(path)
 	if err != nil {
@@ -84,10 +84,11 @@ func InspectPromotion(path string, parts Parts) (*Promotion, error) {
 	return p, p.readMirror(dir, parts)
 }
 
-// noState is for looking at a log without what it is applied to.
+// noState allows opening a log without a state machine.
 type noState struct{ consensus.StateMachine }
 
-// readMirror looks up what the leader last committed about its mirror, and the incarnation of the state.
+// readMirror looks up what the leader last committed about its mirror, and the incarnation of the
+// state.
 func (p *Promotion) readMirror(dir *config.Dir, parts Parts) error {
 	db, err := openDatabase(parts.FS, dir.Meta(), config.PoolsFor(0), slog.New(slog.DiscardHandler))
 	if err != nil {
@@ -125,8 +126,8 @@ func Promote(path string, parts Parts) error {
 	}
 	defer dir.Close()
 	log := slog.New(slog.DiscardHandler)
-	// The marker comes first: from now on the node raises the incarnation before it serves. One that is there
-	// already keeps its number: that promotion was interrupted.
+	// The marker comes first: from now on the node raises the incarnation before it serves. One
+	// that is there already keeps its number: that promotion was interrupted.
 	to, err := promotedTo(path)
 	if err == nil && to == 0 {
 		to = p.Incarnation + 1
@@ -145,12 +146,12 @@ func Promote(path string, parts Parts) error {
 
 func dirMarker(path, name string) string { return (&Node{path: path}).marker(name) }
 
-// markPromoted lets the node raise the incarnation to so much before it serves; durable on return.
+// markPromoted durably records the incarnation that the node must reach before it serves.
 func markPromoted(path string, to uint32) error {
 	return config.WriteFile(dirMarker(path, promotedFile), []byte(strconv.FormatUint(uint64(to), 10)+"\n"), 0o600)
 }
 
-// promotedTo is the incarnation that a promotion which is not through began, 0 if there is none.
+// promotedTo returns the incarnation of an unfinished promotion, or 0.
 func promotedTo(path string) (uint32, error) {
 	text, err := os.ReadFile(dirMarker(path, promotedFile))
 	if errors.Is(err, os.ErrNotExist) {
@@ -166,8 +167,8 @@ func promotedTo(path string) (uint32, error) {
 	return uint32(to), nil
 }
 
-// raise begins a new incarnation in the metadata if this node was promoted, before anybody is served (rule 4).
-// The log is of that incarnation since the promotion itself.
+// raise begins a new incarnation in the metadata if this node was promoted, before anybody is
+// served (rule 4). The log is of that incarnation since the promotion itself.
 func (n *Node) raise(ctx context.Context) error {
 	to, err := promotedTo(n.path)
 	if err != nil || to == 0 {

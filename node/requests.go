@@ -12,7 +12,7 @@ type MountRequest struct {
 	fuse.Allow
 }
 
-// JoinReply tells who the machine is now.
+// JoinReply is the new node's identity.
 type JoinReply struct {
 	Node    string `json:"node"`
 	Cluster string `json:"cluster"`

@@ -10,8 +10,8 @@ import (
 	"github.com/honeyant/honeyant/disk"
 )
 
-// reserved is the disk of a store that lies on the same file system as the metadata: it never sees the
-// bytes that are kept for these (rule 9), whatever capacity the store was given.
+// reserved wraps the disk of a store that shares a file system with the metadata. It hides the
+// metadata reserve (rule 9), whatever the store's capacity.
 type reserved struct {
 	disk.FS
 	cfg *config.Config
@@ -24,7 +24,8 @@ func (r reserved) Space() (disk.Space, error) {
 	return disk.Space{Total: s.Total - kept, Free: max(0, s.Free-kept)}, err
 }
 
-// sameDisk tells whether two directories are on one file system; not if one of them cannot be seen.
+// sameDisk reports whether two directories are on one file system; not if one of them cannot be
+// seen.
 func sameDisk(a, b string) bool {
 	x, okA := deviceOf(a)
 	y, okB := deviceOf(b)
@@ -44,20 +45,21 @@ func deviceOf(path string) (uint64, bool) {
 }
 
 const (
-	// fullPart is how much of the reserve is left when changes are refused. The stores leave the whole of it
-	// to the metadata, which grow into it; the last part is for deletes, for the raft log and for snapshots.
+	// fullPart is how much of the reserve is left when changes are refused. The stores leave the
+	// whole of it to the metadata, which grow into it; the last part is for deletes, for the raft
+	// log and for snapshots.
 	fullPart = 4
 	fullLook = time.Second // between two looks at the disk
 )
 
-// diskWatch remembers what was last seen of the disk of the metadata.
+// diskWatch caches the last check of the metadata disk.
 type diskWatch struct {
 	mu     sync.Mutex // guards the rest
 	looked time.Time
 	full   bool
 }
 
-// metadataFull tells the leader that the metadata's own disk reserve is used up (rule 9).
+// metadataFull reports whether the metadata reserve is used up (rule 9).
 func (n *Node) metadataFull() bool {
 	d := &n.leadership.full
 	d.mu.Lock()
@@ -68,7 +70,7 @@ func (n *Node) metadataFull() bool {
 		use, err := n.parts.FS.GetDiskUsage(n.dir.Meta())
 		d.full = err == nil && int64(use.AvailBytes) < n.cfg.MetadataReserveOf(int64(use.TotalBytes))/fullPart
 		if d.full && !was {
-			n.log.Error("the disk of the metadata is full: only deletes are possible", "available_bytes", use.AvailBytes)
+			n.log.Error("the metadata disk is full; only deletes are accepted", "available_bytes", use.AvailBytes)
 		}
 	}
 	return d.full

@@ -20,7 +20,7 @@ import (
 	"github.com/honeyant/honeyant/meta"
 )
 
-// Search is where backups are looked for.
+// Search lists the places to search for backups.
 type Search struct {
 	Dir    string   // of a node whose daemon is stopped; "": only Stores
 	Stores []string // directories of stores besides that node's own
@@ -34,7 +34,8 @@ type opened struct {
 	highest uint32 // incarnation that any of the stores or backups knows
 }
 
-// open opens all stores and looks through them. Kinds: Conflict (a daemon uses one), Invalid, those of the disk.
+// open opens all stores and looks through them. Kinds: Conflict (a daemon uses one), Invalid, those
+// of the disk.
 func (s *Search) open(own []config.Store) (*opened, error) {
 	o := &opened{}
 	paths := s.Stores
@@ -42,7 +43,7 @@ func (s *Search) open(own []config.Store) (*opened, error) {
 		paths = append(paths, c.Path)
 	}
 	if len(paths) == 0 {
-		return nil, honeyant.E("node.FindBackups", honeyant.Invalid, s.Dir, errors.New("no store to look into: name directories of stores, such as DIR/store"))
+		return nil, honeyant.E("node.FindBackups", honeyant.Invalid, s.Dir, errors.New("no store to search; name store directories, such as DIR/store"))
 	}
 	var from []backup.Store
 	for _, path := range paths {
@@ -73,7 +74,7 @@ func (o *opened) close() error {
 	return errors.Join(faults...)
 }
 
-// newest is the newest backup that is whole.
+// newest returns the newest complete backup.
 func (o *opened) newest() (*backup.Found, error) {
 	for _, f := range o.found {
 		if f.Missing == 0 {
@@ -87,7 +88,8 @@ func (o *opened) newest() (*backup.Found, error) {
 	return nil, honeyant.E("node.FindBackups", honeyant.NotExist, "", errors.New(why))
 }
 
-// FindBackups looks for backups of the metadata in stores alone, and reads each one that is whole, newest first.
+// FindBackups looks for backups of the metadata in stores alone, and reads each one that is whole,
+// newest first.
 func FindBackups(s Search) ([]admin.BackupFound, error) {
 	s.Parts = s.Parts.withDefaults()
 	var own []config.Store
@@ -127,11 +129,11 @@ func backupFound(f *backup.Found) admin.BackupFound {
 		Inodes: f.Holds.Inodes, Chunks: f.Holds.Chunks, Bytes: int64(f.Length), Parts: len(f.Parts), Missing: f.Missing}
 }
 
-// Restore gives a node whose metadata are lost those of the newest whole backup in its own stores and in
-// s.Stores, and makes it the only voter of a new incarnation, as Promote does (rules 4, 6). The daemon must be stopped.
-// What the node had of metadata is kept beside, under names with ".lost-". Interrupted, it can be repeated; nothing is
-// changed before the backup has been read whole. Kinds: NotExist (no whole backup), Invalid (it is of another
-// cluster), Corrupt, Conflict (the daemon runs).
+// Restore loads the newest complete backup from the node's own stores and s.Stores, and makes the
+// node the only voter of a new incarnation, like Promote (rules 4, 6). The daemon must be stopped.
+// Existing metadata is kept under names with ".lost-". Nothing changes until the whole backup has
+// been read, and an interrupted Restore can be repeated. Kinds: NotExist (no complete backup),
+// Invalid (another cluster's), Corrupt, Conflict (the daemon is running).
 func Restore(s Search) (admin.BackupFound, error) {
 	s.Parts = s.Parts.withDefaults()
 	r := &restoring{parts: s.Parts, stamp: ".lost-" + time.Now().UTC().Format("20060102-150405.000")}
@@ -172,13 +174,13 @@ type restoring struct {
 	stamp string
 }
 
-// run restores in steps each of which is durable before the next one begins, since a start or a repetition in between
-// goes by what it finds: the copy of the backup beside, whole; the marker; the old log aside, and then the old state, so
-// that no log is ever there without its state; the copy in its place; the new log, made beside by consensus.Restore.
+// run restores in durable steps, so that a start or retry can continue from any of them. It unpacks
+// the backup, writes the marker, moves the old log and then the old state aside (a log never exists
+// without its state), moves the new state into place, and installs the log from consensus.Restore.
 func (r *restoring) run(path string, from *backup.Found, highest uint32) error {
 	const op = "node.Restore"
 	if from.Holds.Cluster != r.id.Cluster() {
-		return honeyant.E(op, honeyant.Invalid, path, fmt.Errorf("the backup is of cluster %s, and this machine is of %s", from.Holds.Cluster, r.id.Cluster()))
+		return honeyant.E(op, honeyant.Invalid, path, fmt.Errorf("the backup belongs to cluster %s, and this machine to %s", from.Holds.Cluster, r.id.Cluster()))
 	}
 	log := slog.New(slog.DiscardHandler)
 	fresh := r.dir.Meta() + ".restoring"
@@ -218,7 +220,7 @@ func (r *restoring) run(path string, from *backup.Found, highest uint32) error {
 	return errors.Join(err, db.Flush(), db.Close())
 }
 
-// rename gives a directory another name; durable on return.
+// rename durably renames a directory.
 func (r *restoring) rename(from, to string) error {
 	err := r.parts.FS.Rename(from, to)
 	if err == nil {
@@ -230,8 +232,8 @@ func (r *restoring) rename(from, to string) error {
 	return nil
 }
 
-// whole hands out what a backup holds, and then the secret settings: those that can still be read here, or else the
-// authority's key as the backup has it sealed for this node, if it has.
+// whole yields the backup's records and then the secret settings. Those come from the old metadata
+// if it is readable, or else from the authority's key that the backup has sealed for this node.
 func (r *restoring) whole(from *backup.Found) func(func(key, value []byte) error) error {
 	return func(put func(key, value []byte) error) error {
 		secrets := r.secrets()
@@ -253,7 +255,8 @@ func (r *restoring) whole(from *backup.Found) func(func(key, value []byte) error
 	}
 }
 
-// secrets are the settings that no backup has, from the metadata that were here, if these can be read; else nil.
+// secrets are the settings that no backup has, from the metadata that were here, if these can be
+// read; else nil.
 func (r *restoring) secrets() (pairs [][2][]byte) {
 	for _, path := range r.kept() {
 		_, db, err := pebblekv.OpenHome(path, pebblekv.Options{FS: r.parts.FS, Log: slog.New(slog.DiscardHandler)})
@@ -293,7 +296,7 @@ func (r *restoring) kept() []string {
 // fillBatch is how many bytes go into the database at once.
 const fillBatch = 512 << 10
 
-// fill makes a database in dir of what read hands out; durable on return.
+// fill durably creates a database in dir from the records of read.
 func fill(dir string, o pebblekv.Options, read func(func(key, value []byte) error) error) error {
 	_, db, err := pebblekv.OpenHome(dir, o)
 	if err != nil {

@@ -7,20 +7,22 @@ import (
 	"time"
 )
 
-// scrapeDeadline bounds one scrape; Prometheus itself gives up after 10 s, unless it is told otherwise.
+// scrapeDeadline bounds one scrape; Prometheus itself gives up after 10 s, unless it is told
+// otherwise.
 const scrapeDeadline = 10 * time.Second
 
-// serveScrapes answers Prometheus over HTTP at the address that the configuration names. Metrics name mounts and machines, and change nothing.
+// serveScrapes answers Prometheus over HTTP at the address that the configuration names. Metrics
+// name mounts and machines, and change nothing.
 func (n *Node) serveScrapes(ctx context.Context) {
 	ln, err := new(net.ListenConfig).Listen(ctx, "tcp", n.cfg.Metrics)
 	if err != nil {
-		n.log.Error("metrics cannot be scraped: change the key metrics in honeyant.toml, and restart the daemon", "address", n.cfg.Metrics, "error", err)
+		n.log.Error("cannot serve metrics; change the key metrics in honeyant.toml and restart the daemon", "address", n.cfg.Metrics, "error", err)
 		return
 	}
 	mux := http.NewServeMux()
 	mux.HandleFunc(metricsRoute, n.serveMetrics)
 	s := &http.Server{Handler: mux, ReadTimeout: scrapeDeadline, WriteTimeout: scrapeDeadline, IdleTimeout: 5 * time.Minute}
 	defer context.AfterFunc(ctx, func() { s.Close() })()
-	n.log.Info("metrics can be scraped", "url", "http://"+ln.Addr().String()+"/metrics")
+	n.log.Info("serving metrics", "url", "http://"+ln.Addr().String()+"/metrics")
 	_ = s.Serve(ln) // ends with ctx
 }

@@ -45,13 +45,13 @@ func openStores(cfg *config.Config, open func(path string) (disk.FS, error), str
 				continue
 			}
 			c.Capacity = honeyant.NoShare
-			log.Info("a store shares nothing any more: what it holds is copied to others", "path", c.Path)
+			log.Info("a store has capacity 0; moving its data to other stores", "path", c.Path)
 		}
 		if sameDisk(cfg.Dir, c.Path) {
 			fs = reserved{fs, cfg}
 		}
 		store, err := chunk.Open(fs, chunk.Options{Capacity: int64(c.Capacity), Streams: max(2, streams/len(cfg.Stores)), Log: log, OnFailing: func(err error) {
-			log.Error("a store had an I/O error; it takes no more data and is emptied onto others", "path", c.Path, "error", err)
+			log.Error("a store had an I/O error; moving its data to other stores", "path", c.Path, "error", err)
 		}})
 		if err != nil {
 			return nil, errors.Join(fmt.Errorf("store %s: %w", c.Path, err), s.close())
@@ -95,7 +95,7 @@ func (s *stores) raise(incarnation uint32) error {
 	return errors.Join(faults...)
 }
 
-// usage is what the heartbeats carry.
+// usage returns the stores' figures for the heartbeat.
 func (s *stores) usage() []cluster.StoreUsage {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -123,11 +123,12 @@ func (s *stores) close() error {
 	return errors.Join(faults...)
 }
 
-// stockDeadline bounds how long a node that has just started tries to be compared; then the next regular inventory finds what is missing.
+// stockDeadline bounds the request for an inventory at start. After it, the next regular inventory
+// does the job.
 const stockDeadline = time.Minute
 
-// askForStock has the stores of this node compared at once: a disk may come back older than it was, and what it lacks counts
-// as a copy until somebody looks.
+// askForStock requests an inventory of this node's stores. A disk may have been rolled back, and
+// its missing replicas count as copies until then.
 func (n *Node) askForStock(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, stockDeadline)
 	defer cancel()

@@ -14,7 +14,7 @@ import (
 // voterStep bounds one change of the membership.
 const voterStep = 30 * time.Second
 
-// voterController remembers between steps of the voters job what consensus.NextStep needs to know.
+// voterController keeps the input of consensus.NextStep between steps.
 type voterController struct {
 	n       *Node
 	shape   string // members and roles when last looked at
@@ -22,7 +22,7 @@ type voterController struct {
 	mirror  honeyant.NodeID
 }
 
-// step is the job that keeps the quorum as the colony wants it (rules 3, 31): one change at a time.
+// step makes at most one change to the set of voters (rules 3, 31).
 func (a *voterController) step(ctx context.Context, p *worker.Pace) (bool, error) {
 	n := a.n
 	if err := n.commitRoles(ctx); err != nil {
@@ -49,7 +49,8 @@ func (a *voterController) step(ctx context.Context, p *worker.Pace) (bool, error
 	}
 	defer n.roll.Give()
 	if next.Kind == consensus.StepAddLearner || next.Kind == consensus.StepPromote {
-		// The map may be a moment old. A removed node is locked out: as a voter it would take the quorum with it.
+		// The map may be a moment old. A removed node is locked out: as a voter it would take the
+		// quorum with it.
 		committed, err := meta.Do(ctx, n.leader.Direct(), &meta.ListNodes{})
 		if err != nil {
 			return false, err
@@ -58,7 +59,7 @@ func (a *voterController) step(ctx context.Context, p *worker.Pace) (bool, error
 			return false, nil
 		}
 	}
-	n.log.Info("the metadata quorum changes", "step", next.Kind, "node", next.Node, "why", next.Why)
+	n.log.Info("changing the metadata voters", "step", next.Kind, "node", next.Node, "why", next.Why)
 	ctx, cancel := context.WithTimeout(ctx, voterStep)
 	defer cancel()
 	do := map[consensus.StepKind]func(context.Context, honeyant.NodeID) error{
@@ -106,7 +107,7 @@ func shapeOf(members []consensus.Member) string {
 	return s
 }
 
-// commitRoles writes down in the member list who votes, as consensus knows it.
+// commitRoles copies the voters from consensus into the member list.
 func (n *Node) commitRoles(ctx context.Context) error {
 	m := n.tracker.Map()
 	members, err := n.quorum.Members()

@@ -20,15 +20,14 @@ import (
 // MethodFacts asks a node for what it knows of its machine: alerts.Facts as JSON.
 const MethodFacts = cluster.MethodFree + 2
 
-// factsDeadline bounds how long the leader waits for them; a node that is late has told nothing
-// this time.
+// factsDeadline bounds the leader's wait for facts. Late nodes are skipped for this round.
 const factsDeadline = 3 * time.Second
 
 func (n *Node) NewWatcher() *alerts.Watcher {
 	return alerts.NewWatcher(alerts.Options{Meta: n.Leader.Direct(), Look: (&alertSource{n: n, prices: alerts.PriceBook{Dir: n.Dir}}).look, Log: n.Log})
 }
 
-// facts are what this node knows of its machine, and of what programs on it miss.
+// facts returns this machine's facts, including missing mounts and lost writes.
 func (n *Node) facts(ctx context.Context) alerts.Facts {
 	f := n.Facts()
 	n.mountFacts(ctx, &f)
@@ -80,7 +79,7 @@ func (l *alertSource) gather(ctx context.Context, m *honeyant.Map) map[honeyant.
 				err = json.Unmarshal(answer, f)
 			}
 			if err != nil {
-				l.n.Log.Debug("a machine does not tell how it is", "node", one.ID, "error", err) // an older one does not know the question
+				l.n.Log.Debug("cannot get a machine's health facts", "node", one.ID, "error", err) // an older one does not know the question
 				return
 			}
 			mu.Lock()
@@ -92,7 +91,7 @@ func (l *alertSource) gather(ctx context.Context, m *honeyant.Map) map[honeyant.
 	return all
 }
 
-// backupFacts tells how the backups stand, for the alerts.
+// backupFacts returns how the backups stand, for the alerts.
 func (n *Node) backupFacts() (b alerts.Backup) {
 	list, err := backup.Load(context.Background(), applied{n.State})
 	if err != nil {
@@ -115,7 +114,7 @@ func (n *Node) backupFacts() (b alerts.Backup) {
 
 // The commands about alerts; all run on the leader.
 
-// AlertChange changes what is told, and where.
+// AlertChange changes the alert settings.
 type AlertChange struct {
 	Set    []string               `json:"set,omitempty"`   // NAME=VALUE; alerts.Words lists the names
 	Plans  map[string]alerts.Plan `json:"plans,omitempty"` // by node, its ID or name, or alerts.AllNodes

@@ -44,8 +44,7 @@ func (n *Node) listBackups(ctx context.Context, _ admin.None) ([]admin.BackupSta
 	return all, nil
 }
 
-// backupLate is how many times the usual interval the newest backup may be old, if the last attempt
-// failed, before people hear of it.
+// backupLate is the age, in backup intervals, at which failing backups raise an alert.
 const backupLate = 2
 
 // newestBackup is the newest that this node's state knows, nil if there is none.

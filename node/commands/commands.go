@@ -101,7 +101,7 @@ func (n *Node) drainProgress(ctx context.Context, req Target) (DrainProgress, er
 	}
 	for _, s := range committed.Map.Stores {
 		if s.Node == one.ID && s.State == honeyant.StoreActive {
-			return p, honeyant.E("node.Drain", honeyant.Conflict, one.ID.String(), errors.New("it is not being drained (any more)"))
+			return p, honeyant.E("node.Drain", honeyant.Conflict, one.ID.String(), errors.New("it is not being drained"))
 		}
 	}
 	jobs, ok := n.Leading.Jobs()
@@ -133,11 +133,11 @@ func (n *Node) removeNode(ctx context.Context, req RemoveRequest) (admin.None, e
 	}
 	if one.ID == n.Identity.Self() {
 		if s := n.Quorum.Stats(); s.MayLose == 0 {
-			return admin.None{}, honeyant.E("node.Remove", honeyant.Conflict, one.ID.String(), errors.New("the colony would have no metadata without it, or too few machines that keep them: let others join or start those that are down first (to give the whole colony up, stop the daemons and delete their directories)"))
+			return admin.None{}, honeyant.E("node.Remove", honeyant.Conflict, one.ID.String(), errors.New("too few metadata voters would remain; first add machines or start those that are down (to end the whole colony, stop the daemons and delete their directories)"))
 		}
 		// The leader cannot lock itself out: another one has to do it.
 		if err := n.Quorum.TransferLeadership(ctx); err != nil {
-			return admin.None{}, honeyant.E("node.Remove", honeyant.Conflict, one.ID.String(), fmt.Errorf("it leads the metadata and could not hand that over: %w", err))
+			return admin.None{}, honeyant.E("node.Remove", honeyant.Conflict, one.ID.String(), fmt.Errorf("it is the leader and cannot transfer leadership: %w", err))
 		}
 		return admin.None{}, honeyant.E("node.Remove", honeyant.Unavailable, one.ID.String(), errors.New("it led the metadata and has handed that over; run the command again"))
 	}
@@ -179,7 +179,7 @@ func (n *Node) labelNode(ctx context.Context, req LabelRequest) (admin.None, err
 	}
 	for _, r := range n.Tracker.Reports() {
 		if r.Node == one.ID && req.Zone != "" && r.Zone != "" && r.Zone != req.Zone {
-			return admin.None{}, honeyant.E("node.Label", honeyant.Conflict, one.ID.String(), fmt.Errorf("its configuration says zone %q, which wins: change it in honeyant.toml there and restart the daemon", r.Zone))
+			return admin.None{}, honeyant.E("node.Label", honeyant.Conflict, one.ID.String(), fmt.Errorf("its honeyant.toml sets zone %q; change it there and restart the daemon", r.Zone))
 		}
 	}
 	var set meta.NodeMask
@@ -238,10 +238,9 @@ func (n *Node) revokeToken(ctx context.Context, req struct {
 	return admin.None{}, err
 }
 
-// mayLock reports whether a node can be locked out at once. Without it the voters that answer must
-// be a majority of the present configuration: with fewer they could not even commit that the node
-// votes no more (rule 31). Those that were locked out before do not count, though they may have
-// answered a moment ago.
+// mayLock checks that a node can be locked out now. The other reachable voters must be a majority
+// of the current configuration, or they could not commit its removal (rule 31). Voters that are
+// already locked out do not count.
 func mayLock(members []consensus.Member, committed *honeyant.Map, id honeyant.NodeID) error {
 	voters, rest, votes := 0, 0, false
 	for _, one := range members {
@@ -257,7 +256,7 @@ func mayLock(members []consensus.Member, committed *honeyant.Map, id honeyant.No
 	}
 	if votes && rest <= voters/2 {
 		return honeyant.E("node.Remove", honeyant.Conflict, id.String(),
-			fmt.Errorf("it keeps the metadata, and of the %d machines that do only %d others answer: without it the colony would stand still. Start those that are down, or remove them first", voters, rest))
+			fmt.Errorf("removing this voter would lose the quorum: of %d voters only %d others answer. Start those that are down, or remove them first", voters, rest))
 	}
 	return nil
 }

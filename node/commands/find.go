@@ -9,10 +9,9 @@ import (
 	"github.com/honeyant/honeyant"
 )
 
-// FindNode finds the node that a person means by an ID or a name. What may mean two nodes means
-// none, since the command may be a removal: two machines of one image have one host name, and a
-// machine named n3 may be the second that joined. A number alone is always an ID, so that each node
-// can be named.
+// FindNode finds a node by ID or name. An ambiguous name is an error, since the command may be a
+// removal: cloned machines share a host name, and a machine named n3 may have ID n2. A bare number
+// is always an ID.
 func FindNode(nodes []honeyant.Node, text string) (honeyant.Node, error) {
 	_, notNumber := strconv.ParseUint(text, 10, 32)
 	id, notID := honeyant.ParseNodeID(text)
@@ -35,14 +34,14 @@ func FindNode(nodes []honeyant.Node, text string) (honeyant.Node, error) {
 	case 1:
 		return found[0], nil
 	}
-	return honeyant.Node{}, honeyant.E("node.Command", honeyant.Conflict, text, fmt.Errorf("%d nodes go by that: say the number alone, such as %d for %s at %s; `honeyant node ls` lists them", len(found), found[0].ID, found[0].Name, found[0].Address))
+	return honeyant.Node{}, honeyant.E("node.Command", honeyant.Conflict, text, fmt.Errorf("%d nodes match; use the number alone, such as %d for %s at %s; `honeyant node ls` lists them", len(found), found[0].ID, found[0].Name, found[0].Address))
 }
 
-// nameFault says why a node cannot be given a name that others go by already.
+// nameFault rejects a name that is already in use.
 func nameFault(nodes []honeyant.Node, self honeyant.NodeID, name string) error {
 	for _, one := range nodes {
 		if name != "" && one.ID != self && one.State != honeyant.NodeRemoved && (one.Name == name || one.ID.String() == name) {
-			return honeyant.E("node.Label", honeyant.Exist, name, fmt.Errorf("%s at %s goes by that already", one.ID, one.Address))
+			return honeyant.E("node.Label", honeyant.Exist, name, fmt.Errorf("%s at %s already has that name", one.ID, one.Address))
 		}
 	}
 	return nil

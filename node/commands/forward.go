@@ -12,7 +12,7 @@ import (
 	"github.com/honeyant/honeyant/rpc/wire"
 )
 
-// MethodAdmin carries a command that only the leader can answer to it.
+// MethodAdmin forwards a command to the leader.
 const MethodAdmin = cluster.MethodFree
 
 // maxForward bounds a forwarded command and its answer, in bytes.
@@ -28,7 +28,7 @@ func (f *forwarded) fields(c *wire.Codec) {
 	c.Bytes(&f.params, maxForward)
 }
 
-// toLeader makes a local method of one that only the leader can answer.
+// toLeader wraps a leader's method so that any node can serve it.
 func (n *Node) toLeader(name string, method admin.Method) admin.Method {
 	return func(ctx context.Context, params json.RawMessage) (any, error) {
 		if _, leading := n.Leader.Epoch(); leading {
@@ -71,7 +71,7 @@ func (n *Node) ServeForwarded() rpc.Handler {
 		}
 		answer, err := json.Marshal(result)
 		if err == nil && len(answer) > maxForward {
-			err = honeyant.E("node.Command", honeyant.TooBig, f.name, errors.New("the answer is too long to be passed on; run the command on the leader"))
+			err = honeyant.E("node.Command", honeyant.TooBig, f.name, errors.New("the answer is too large to forward; run the command on the leader"))
 		}
 		return answer, err
 	}

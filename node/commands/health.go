@@ -26,7 +26,7 @@ type picture struct {
 	now    *alerts.Snapshot
 }
 
-// look takes a picture. What machines tell of themselves is not in it.
+// look builds a picture, without the facts that machines report themselves.
 func (n *Node) look(ctx context.Context) (*picture, error) {
 	p := &picture{m: n.Tracker.Map()}
 	if p.m == nil {
@@ -89,7 +89,7 @@ func (n *Node) machineFacts(m *honeyant.Map, one honeyant.Node, silent time.Dura
 	return a
 }
 
-// measure reckons up the room, each file counted once.
+// measure adds up the space, counting each file once.
 func (p *picture) measure(t *tree) {
 	p.room.Capacity, p.room.Available = placement.Room(p.m, t.policy)
 	p.room.Available = max(0, p.room.Available-placement.Margin(p.m, p.room.Capacity)) // as df
@@ -107,7 +107,7 @@ func (p *picture) roomFor(t *tree) alerts.Room {
 		Uneven: len(t.Open) >= t.Copies && left < all/nearlyFull}
 }
 
-// judge has the colony judged as the alerts do it.
+// judge evaluates the colony's health with the alert rules.
 func (n *Node) judge(p *picture) alerts.Verdict {
 	w, err := n.watcher()
 	if err != nil { // it has just begun to lead
@@ -167,7 +167,7 @@ func judgeHere(s *admin.Status, lost int) {
 	}
 	for _, m := range s.Mounts {
 		if m.Hidden > 0 {
-			here.Hidden = append(here.Hidden, fmt.Sprintf("Below %s lie hidden files (%d): programs wrote them on this machine's own disk while it was not mounted. To see them: %s",
+			here.Hidden = append(here.Hidden, fmt.Sprintf("The mount at %s hides files (%d) that programs wrote to the local disk while it was absent. To see them: %s",
 				m.Path, m.Hidden, SeeBeneath(m.Path)))
 		}
 	}
@@ -175,8 +175,8 @@ func judgeHere(s *admin.Status, lost int) {
 	tell(s, alerts.Sum(here.Judge(told(s)), spare))
 }
 
-// mirrorText says how well a colony of two is mirrored; "" with one or more than two members. holds
-// reports whether a machine has the data of all files, too.
+// mirrorText describes the mirror of a two-node colony, and is empty otherwise. holds reports
+// whether a machine also has all file data.
 func (n *Node) mirrorText(members int, holds func(honeyant.NodeID) bool) (text string, degraded bool) {
 	if members != 2 {
 		return "", false

@@ -15,15 +15,14 @@ import (
 )
 
 const (
-	// patience is from when on `status` speaks of somebody who waits for a lease: the next moment
-	// it is back, as a rule.
+	// patience is the shortest wait for a lease that `status` reports.
 	patience = time.Second
 	// maxWaits is how many of them `status` lists.
 	maxWaits = 3
 	// maxPages is how much of a directory is searched for the name of one.
 	maxPages = 16
-	// silent is from when on it is said that a session has not been heard of: it says that it is
-	// there several times a second.
+	// silent is the shortest silence of a session that is reported. Sessions renew several times a
+	// second.
 	silent = time.Second
 )
 
@@ -43,7 +42,7 @@ func (n *Node) leaseHolders(_ context.Context, q admin.LeaseQuery) ([]admin.Leas
 	return list, nil
 }
 
-// holderNames tells which node a session is on.
+// holderNames maps sessions to their nodes.
 func (n *Node) holderNames() func(meta.Holder) admin.LeaseHolder {
 	sessions, m := map[honeyant.SessionID]meta.SessionStatus{}, n.Tracker.Map()
 	for _, s := range n.Leader.Sessions() {
@@ -61,8 +60,7 @@ func (n *Node) holderNames() func(meta.Holder) admin.LeaseHolder {
 	}
 }
 
-// leaseWaits lists the leases that somebody has waited for too long, the longest first. Of the
-// leader.
+// leaseWaits lists the overdue recalls, the longest first. It runs on the leader.
 func (n *Node) leaseWaits(ctx context.Context) (list []admin.LeaseWait) {
 	name := n.holderNames()
 	wanted := n.Leader.Wanted()
@@ -76,8 +74,8 @@ func (n *Node) leaseWaits(ctx context.Context) (list []admin.LeaseWait) {
 	return list
 }
 
-// wantedPath is where in the volume an inode is that somebody waits for; empty: it is not known.
-// Only directories know where they are, so files are looked for where somebody came to them.
+// wantedPath returns the path of a recalled inode, or "". Only directories know their parent, so a
+// file is searched in the directory where it was looked up.
 func (n *Node) wantedPath(ctx context.Context, w meta.Wanted) string {
 	state := applied{n.State}
 	if r, err := meta.Do(ctx, state, &meta.Path{Volume: w.File.Volume, Ino: w.File.Ino}); err == nil {
@@ -121,18 +119,18 @@ func leaseSentences(list []admin.LeaseHolder, self string) (out []string) {
 		who := nodeText(l.Node, l.Name)
 		switch {
 		case l.Exclusive && l.Node == self:
-			out = append(out, "This machine is alone with it, and changes it without asking.")
+			out = append(out, "This machine holds an exclusive lease on it.")
 		case l.Exclusive:
-			out = append(out, who+" is alone with it, and changes it without asking: the last second may be missing here.")
+			out = append(out, who+" holds an exclusive lease on it, so its last second of changes may not be shown.")
 		default:
 			sharing = append(sharing, who)
 		}
 	}
 	switch last := len(sharing) - 1; {
 	case last == 0:
-		out = append(out, sharing[0]+" answers for it from memory.")
+		out = append(out, sharing[0]+" has it cached under a shared lease.")
 	case last > 0:
-		out = append(out, strings.Join(sharing[:last], ", ")+" and "+sharing[last]+" answer for it from memory.")
+		out = append(out, strings.Join(sharing[:last], ", ")+" and "+sharing[last]+" have it cached under shared leases.")
 	}
 	return out
 }

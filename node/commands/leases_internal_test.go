@@ -14,10 +14,10 @@ func TestLeaseSentences(t *testing.T) {
 	}
 	for want, list := range map[string][]admin.LeaseHolder{
 		"": nil,
-		"This machine is alone with it, and changes it without asking.":                                  {holder("n1", "ada", true)},
-		"n2 (bob) is alone with it, and changes it without asking: the last second may be missing here.": {holder("n2", "bob", true)},
-		"n2 (bob) answers for it from memory.":                                                           {holder("n2", "bob", false)},
-		"n1 (ada), n2 and n3 (eve) answer for it from memory.":                                           {holder("n1", "ada", false), holder("n2", "n2", false), holder("n3", "eve", false)},
+		"This machine holds an exclusive lease on it.":                                             {holder("n1", "ada", true)},
+		"n2 (bob) holds an exclusive lease on it, so its last second of changes may not be shown.": {holder("n2", "bob", true)},
+		"n2 (bob) has it cached under a shared lease.":                                             {holder("n2", "bob", false)},
+		"n1 (ada), n2 and n3 (eve) have it cached under shared leases.":                            {holder("n1", "ada", false), holder("n2", "n2", false), holder("n3", "eve", false)},
 	} {
 		if got := strings.Join(leaseSentences(list, "n1"), " "); got != want {
 			t.Errorf("got  %q\nwant %q", got, want)

@@ -16,13 +16,13 @@ import (
 )
 
 const (
-	// lossAge is for how long a loss is told of.
+	// lossAge is how long a loss is reported.
 	lossAge = 24 * time.Hour
 	// shownLosses is how many of them `status` lists.
 	shownLosses = 3
 )
 
-// lostWrites lists what was lost of late, the newest first.
+// lostWrites lists recent losses, the newest first.
 func (n *Node) lostWrites(ctx context.Context, most int) (list []admin.LostWrite) {
 	ctx, cancel := context.WithTimeout(ctx, leaderDeadline)
 	defer cancel()
@@ -48,7 +48,7 @@ func (n *Node) recentLosses() []volume.Loss {
 	return all
 }
 
-// LossPath is where a loss was, as far as it is known: a file that was lost as a whole has no path.
+// LossPath returns the path of a loss, if known. A file that was lost entirely has none.
 func (n *Node) LossPath(ctx context.Context, l volume.Loss) string {
 	name := l.Name
 	at := l.Dir
@@ -64,7 +64,7 @@ func (n *Node) LossPath(ctx context.Context, l volume.Loss) string {
 	return name
 }
 
-// mountFacts adds to a machine's facts what its programs miss.
+// mountFacts adds missing mounts and lost writes to a machine's facts.
 func (n *Node) mountFacts(ctx context.Context, f *alerts.Facts) {
 	for _, m := range n.Mounts.Missing() {
 		f.Missing = append(f.Missing, alerts.MissingMount{Path: m.Path, Reason: m.Reason, Unmounted: m.Unmounted})

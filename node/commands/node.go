@@ -1,9 +1,8 @@
-// Package commands answers what people ask a node: the methods of its command socket, and the ones
-// that other nodes pass on to the leader. Package node opens the parts that they work on and serves
-// them.
+// Package commands implements the methods of a node's command socket, including those forwarded to
+// the leader. Package node opens their dependencies and serves them.
 //
-// A new command is a method of Node in the file of its subject, a line in Local or Leader, and
-// types for what it takes and answers, here or in package admin.
+// To add a command, write a method of Node, list it in Local or Leader, and define its request and
+// reply types here or in package admin.
 package commands
 
 import (
@@ -29,8 +28,7 @@ import (
 	"github.com/honeyant/honeyant/volume"
 )
 
-// Node is the parts of a node that commands work on. All must be there before the first command
-// comes.
+// Node holds the dependencies of the commands. All must be set before the first call.
 type Node struct {
 	Dir      string
 	Log      *slog.Logger
@@ -62,19 +60,19 @@ type Node struct {
 type State interface {
 	Query(op meta.Op) (meta.Reply, error)
 	View() kv.Reader
-	// Check looks for contradictions in a copy, with about so many bytes of memory.
+	// Check verifies a copy of the state within a memory budget in bytes.
 	Check(ctx context.Context, memory int64) ([]meta.Fault, error)
 	// PolicyChanges counts the changes of policies.
 	PolicyChanges() uint64
 }
 
-// Leading is what runs only while this node leads the metadata.
+// Leading gives access to the parts that run only on the leader.
 type Leading interface {
 	Jobs() (*maintenance.Service, bool)
 	Backups() (*backup.Maker, bool)
 	Snapshots() (*snapshot.Keeper, bool)
 	Watcher() (*alerts.Watcher, bool)
-	// MapChanged lets the jobs look again.
+	// MapChanged wakes the jobs after a change of the map.
 	MapChanged()
 }
 
@@ -84,7 +82,7 @@ type Mounts interface {
 	// then.
 	Use(ctx context.Context) (*volume.Volume, error)
 	Current() *volume.Volume
-	// Locate returns where below the root of the volume a path of this machine is.
+	// Locate converts a local path to a path from the volume's root.
 	Locate(path string) (rel string, err error)
 	Missing() []admin.MissingMount
 	Status() []admin.MountStatus

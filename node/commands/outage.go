@@ -12,7 +12,7 @@ import (
 	"github.com/honeyant/honeyant/placement"
 )
 
-// pollDeadline bounds how long the others are asked whether they are there.
+// pollDeadline bounds the check of which nodes are reachable.
 const pollDeadline = 2 * time.Second
 
 // outage is what a node knows while no leader answers.
@@ -48,7 +48,7 @@ func (n *Node) aloneStatus(ctx context.Context, cause error) admin.Status {
 	return s
 }
 
-// poll asks all others whether they are there. Whoever answers anything is.
+// poll checks which nodes are reachable. Any answer counts.
 func (n *Node) poll(ctx context.Context, m *honeyant.Map) map[honeyant.NodeID]bool {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), pollDeadline)
 	defer cancel()
@@ -74,7 +74,7 @@ func (n *Node) poll(ctx context.Context, m *honeyant.Map) map[honeyant.NodeID]bo
 	return there
 }
 
-// facts are what there is to say of it.
+// facts describes the outage for the alert rules.
 func (o *outage) facts(cause error) *alerts.Outage {
 	a := &alerts.Outage{Since: o.since, Reason: honeyant.Plain(cause)}
 	if o.m == nil {

@@ -12,7 +12,7 @@ import (
 	"github.com/honeyant/honeyant/volume"
 )
 
-// find walks from the root of the volume to a path. The leader knows what is there, too, then.
+// find resolves a path from the volume's root, and makes sure that the leader knows it.
 func (n *Node) find(ctx context.Context, at PathRequest) (*volume.Volume, honeyant.Attr, error) {
 	rel := at.Path
 	if !at.InVolume {
@@ -64,7 +64,7 @@ func (n *Node) getPolicy(ctx context.Context, req PathRequest) (admin.PolicyStat
 	return s, nil
 }
 
-// policyStatus tells what a policy comes to on the present machines.
+// policyStatus describes a policy's effect on the present machines.
 func (n *Node) policyStatus(path string, p honeyant.Policy) admin.PolicyStatus {
 	m := n.Agent.Map()
 	t := tree{path: path, policy: p, Keeping: p.On(m)}
@@ -81,8 +81,7 @@ func (n *Node) policyStatus(path string, p honeyant.Policy) admin.PolicyStatus {
 	return s
 }
 
-// SetPolicy changes what the request names of the policy that holds at its path, and answers what
-// comes of it.
+// SetPolicy changes the given keys of the policy at a path, and returns the result.
 func (n *Node) SetPolicy(ctx context.Context, req PolicyRequest) (admin.PolicyStatus, error) {
 	const op = "node.SetPolicy"
 	none := admin.PolicyStatus{}
@@ -91,10 +90,10 @@ func (n *Node) SetPolicy(ctx context.Context, req PolicyRequest) (admin.PolicySt
 		return none, err
 	}
 	if !attr.IsDir() {
-		return none, honeyant.E(op, honeyant.NotDir, req.Path, errors.New("policies belong to directories"))
+		return none, honeyant.E(op, honeyant.NotDir, req.Path, errors.New("a policy can be set only on a directory"))
 	}
 	if attr.Ino.InSnapshot() {
-		return none, honeyant.E(op, honeyant.ReadOnly, req.Path, errors.New("a snapshot is kept as what it is of"))
+		return none, honeyant.E(op, honeyant.ReadOnly, req.Path, errors.New("a snapshot has no policy of its own; set it on the original directory"))
 	}
 	if len(req.Set) > 0 {
 		now, err := meta.Do(ctx, n.Meta, &meta.GetPolicy{Volume: honeyant.MainVolume, Ino: attr.Ino})
@@ -111,8 +110,7 @@ func (n *Node) SetPolicy(ctx context.Context, req PolicyRequest) (admin.PolicySt
 			return none, honeyant.E(op, honeyant.Invalid, id.String(), errors.New("no such store; `honeyant store ls` lists them"))
 		}
 	}
-	// The leader moves it down the tree, and then what is there already over the stores, in the
-	// background.
+	// In the background, the leader propagates it down the tree and then migrates existing data.
 	if _, err = meta.Do(ctx, n.Meta, &meta.SetPolicy{Volume: honeyant.MainVolume, Ino: attr.Ino, Remove: req.Remove, Policy: req.Policy}); err != nil {
 		return none, err
 	}

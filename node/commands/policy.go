@@ -17,7 +17,7 @@ func ParsePolicy(words []string) (honeyant.Policy, error) {
 	return ChangePolicy(honeyant.Policy{}, words)
 }
 
-// ChangePolicy is ParsePolicy over a policy of which stays what the words do not name.
+// ChangePolicy is ParsePolicy starting from an existing policy.
 func ChangePolicy(p honeyant.Policy, words []string) (honeyant.Policy, error) {
 	var faults []string
 	seen := map[string]bool{}
@@ -40,14 +40,14 @@ func ChangePolicy(p honeyant.Policy, words []string) (honeyant.Policy, error) {
 		case "placement":
 			err = parsePlacement(value, &p)
 		default:
-			err = fmt.Errorf("unknown; known are copies, min_copies, placement")
+			err = fmt.Errorf("unknown key; use copies, min_copies or placement")
 		}
 		if err != nil {
 			faults = append(faults, fmt.Sprintf("%s: %v", key, err))
 		}
 	}
 	if p.Copies > 0 && p.MinCopies > p.Copies {
-		faults = append(faults, fmt.Sprintf("min_copies: %d is more than copies=%d; say both, or min_copies=auto", p.MinCopies, p.Copies))
+		faults = append(faults, fmt.Sprintf("min_copies: %d is more than copies=%d; set both, or min_copies=auto", p.MinCopies, p.Copies))
 	}
 	if len(faults) > 0 {
 		return p, honeyant.E("node.ParsePolicy", honeyant.Invalid, "", fmt.Errorf("%s", strings.Join(faults, "; ")))
@@ -79,7 +79,7 @@ func parsePlacement(value string, p *honeyant.Policy) error {
 		for _, s := range strings.Split(list, ",") {
 			id, err := honeyant.ParseStoreID(s)
 			if err != nil {
-				return fmt.Errorf("%q is no store; `honeyant store ls` lists them", s)
+				return fmt.Errorf("%q is not a store; `honeyant store ls` lists them", s)
 			}
 			p.Pinned = append(p.Pinned, id)
 		}

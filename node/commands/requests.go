@@ -26,8 +26,8 @@ type DrainRequest struct {
 	Undo bool   `json:"undo,omitempty"`
 }
 
-// DrainProgress tells how far a drain is. Done comes with the proof: metadata list no replica
-// there any more, and every chunk's other replicas were read back before each drop.
+// DrainProgress is the state of a drain. Done means that the metadata lists no replica on the node,
+// and that the other replicas were read back before each drop.
 type DrainProgress struct {
 	Node     string `json:"node"`
 	Left     uint64 `json:"replicas_left"`

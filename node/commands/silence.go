@@ -10,9 +10,8 @@ import (
 // attentive is how long a machine may be silent and still be counted on: three heartbeats.
 const attentive = 3 * time.Second
 
-// heard is the map without those machines that have fallen silent but are not called down yet, and
-// those that a new leader has not heard: nobody can promise anything on their behalf. silent tells
-// for how long those are that were lost lately.
+// heard returns the map without the machines that are silent but not yet down, or that a new leader
+// has not heard from. silent gives the duration for those lost recently.
 func (n *Node) heard(m *honeyant.Map) (seen *honeyant.Map, silent map[honeyant.NodeID]time.Duration) {
 	silent = map[honeyant.NodeID]time.Duration{}
 	own := *m

@@ -30,14 +30,14 @@ type RestoreReply struct {
 	Root string `json:"root"`
 }
 
-// ScheduleRequest adds a schedule, or with Remove ends those of the tree, or only the one that is
-// made so often.
+// ScheduleRequest adds a schedule. With Remove it removes the tree's schedules, or only the one
+// with the given interval.
 type ScheduleRequest struct {
 	snapshot.Schedule
 	Remove bool `json:"remove,omitempty"`
 }
 
-// RestoredRequest asks how a restore goes.
+// RestoredRequest asks for the progress of a restore.
 type RestoredRequest struct {
 	ID string `json:"id"`
 }
@@ -75,7 +75,7 @@ func (n *Node) beginSnapshot(ctx context.Context, req SnapshotRequest) (snapshot
 	}
 	for _, w := range g.List() {
 		if w.Name == snapshot.JobName && w.State == worker.Paused {
-			return snapshot.Snapshot{}, honeyant.E("", honeyant.Conflict, "", errors.New("the job that makes snapshots is paused; let it go on with: honeyant worker resume "+w.Name))
+			return snapshot.Snapshot{}, honeyant.E("", honeyant.Conflict, "", errors.New("the snapshot job is paused; run: honeyant worker resume "+w.Name))
 		}
 	}
 	return k.Create(ctx, req.Path, req.Name)
@@ -129,15 +129,14 @@ func (n *Node) keeper() (*snapshot.Keeper, *worker.Group, error) {
 	return k, s.Workers(), nil
 }
 
-// within tells which mount a path lies in, and where in it. What it names need not be there.
+// within splits a path into its mount and the rest. The path need not exist.
 func (n *Node) within(abs string) (root, rel string, err error) {
 	abs = path.Clean(abs)
 	rel, err = n.Mounts.Locate(abs)
 	return strings.TrimSuffix(strings.TrimSuffix(abs, rel), "/"), rel, err
 }
 
-// mountedAt lets an error of the leader name a path as it is here, where the volume is mounted at
-// root.
+// mountedAt rewrites the path in a leader's error for the local mount at root.
 func mountedAt(root string, err error) error {
 	var e *honeyant.Error
 	if !errors.As(err, &e) || !strings.HasPrefix(e.Object, "/") {

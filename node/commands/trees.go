@@ -11,7 +11,7 @@ import (
 	"github.com/honeyant/honeyant/meta"
 )
 
-// tree is what has one policy, and what that comes to on the present machines.
+// tree is a directory tree with one policy, and that policy's effect.
 type tree struct {
 	path   string // of its top, below the root of the volume; "/": everything without a policy of its own
 	others bool   // other trees have other policies
@@ -65,8 +65,8 @@ func (t *tree) files() string {
 	return "all files"
 }
 
-// warning says what is less than people may expect of the copies, empty if there are two or more
-// and as many as were asked for. short: a person asked for more.
+// warning is empty if the tree has at least two copies and as many as requested. short reports that
+// more were requested explicitly.
 func (t *tree) warning(m *honeyant.Map) (text string, short bool) {
 	short = t.policy.Copies != 0 && t.Copies < t.Asked
 	asked := ""
@@ -96,8 +96,8 @@ func roomy(m *honeyant.Map, p honeyant.Policy) int {
 	return len(p.On(&own).Open)
 }
 
-// spare is how many machines may die at once, whichever, so that what is written now can be read,
-// and more be written.
+// spare returns how many machines may fail together while new data stays readable and writes
+// continue.
 func (t *tree) spare() int {
 	if len(t.Holders) == 0 {
 		return math.MaxInt // nothing is written there, whoever dies
@@ -109,13 +109,13 @@ func (t *tree) spare() int {
 	return spare
 }
 
-// full tells that too few machines have room for new files of the tree.
+// full warns that too few machines have room for the tree's new files.
 func (t *tree) full() bool { return t.roomy < t.policy.Floor(len(t.Holders)) }
 
-// fullAlone tells that the tree is full while others are not.
+// fullAlone warns that this tree is full although others are not.
 func fullAlone(trees []tree, i int) bool { return trees[i].full() && !trees[0].full() }
 
-// copied is what maintenance knows of the copies there are.
+// copied summarises the existing copies.
 type copied struct {
 	counted bool // all chunks were looked at since this node leads and a policy last changed
 	whole   bool // and since a machine or a store last changed its state, and have the copies that they should
@@ -123,7 +123,7 @@ type copied struct {
 	away    int  // machines that may have had copies when they were counted, and are silent now
 }
 
-// copies is what is known of them; short is how many chunks the metadata mark as having too few.
+// copies returns that summary. short counts the chunks marked as having too few.
 func (n *Node) copies(jobs *maintenance.State, m *honeyant.Map, short uint64) copied {
 	current := jobs.Current(m)
 	c := copied{counted: jobs.Scanned && jobs.Policies == n.PolicyChanges(), fewest: math.MaxInt}
@@ -145,8 +145,7 @@ func (n *Node) copies(jobs *maintenance.State, m *honeyant.Map, short uint64) co
 // PolicyChanges counts the changes after which chunks may want other copies.
 func (n *Node) PolicyChanges() uint64 { return n.Leader.Retags() + n.State.PolicyChanges() }
 
-// mayLose is how many machines may die at once, whichever, so that the others serve on with
-// everything.
+// mayLose returns how many machines may fail together while all data stays available.
 func mayLose(m *honeyant.Map, trees []tree, copied *copied) int {
 	voters, up := 0, 0
 	for _, one := range m.Nodes {
@@ -177,7 +176,7 @@ func holdsAll(trees []tree, copied *copied, id honeyant.NodeID) bool {
 	})
 }
 
-// nearlyFull is the part of all room that should be left, or somebody should do something.
+// nearlyFull is the share of free space below which an operator should act.
 const nearlyFull = 20
 
 // place names the store on the only machine that can hold a copy.

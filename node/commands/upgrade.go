@@ -11,13 +11,13 @@ import (
 	"github.com/honeyant/honeyant/meta"
 )
 
-// UpgradeRequest may hold the colony's formats back, or let them follow its programs.
+// UpgradeRequest holds back or releases new formats.
 type UpgradeRequest struct {
 	Hold   bool `json:"hold,omitempty"`
 	Finish bool `json:"finish,omitempty"`
 }
 
-// UpgradeReply tells which versions run, and which formats the colony uses.
+// UpgradeReply lists the running versions and the format level in use.
 type UpgradeReply struct {
 	Level     uint32           `json:"level"` // in force
 	Next      uint32           `json:"next"`  // what all machines know
@@ -26,7 +26,7 @@ type UpgradeReply struct {
 	Waits     []UpgradeWaiting `json:"waits"`
 }
 
-// UpgradeWaiting is a machine that knows less than others.
+// UpgradeWaiting is a machine that does not support the next level yet.
 type UpgradeWaiting struct {
 	Node    string `json:"node"`
 	Name    string `json:"name"`
@@ -40,7 +40,7 @@ func (w *UpgradeWaiting) String() string {
 	return fmt.Sprintf("%s (%s), which runs %s", w.Node, w.Name, w.Version)
 }
 
-// Text says what the colony does and what a person may do.
+// Text describes the state and the possible next steps.
 func (r *UpgradeReply) Text() string {
 	var waits []string
 	for n := range r.Waits {

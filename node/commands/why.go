@@ -20,8 +20,7 @@ const (
 	// publishDeadline bounds how long `why` waits until the leader knows what this node has
 	// changed.
 	publishDeadline = 2 * time.Second
-	// newsDeadline bounds how long it waits for a name that another node may have made and not told
-	// yet.
+	// newsDeadline bounds the wait for a name that another node may not have flushed yet.
 	newsDeadline = 1500 * time.Millisecond
 )
 
@@ -40,8 +39,8 @@ func (n *Node) whyFile(ctx context.Context, req PathRequest) (admin.WhyReport, e
 	return n.explain(ctx, "/", req.Path)
 }
 
-// explain asks nobody to give a lease back: the question must not change what it is about, nor wait
-// for a node that hangs. root is where the volume is mounted.
+// explain recalls no lease, so that it neither changes what it examines nor waits for a stuck node.
+// root is the mount point.
 func (n *Node) explain(ctx context.Context, root, rel string) (admin.WhyReport, error) {
 	told := n.publish(ctx, honeyant.RootIno)
 	trail, err := n.seek(ctx, rel)
@@ -85,13 +84,12 @@ func (n *Node) explain(ctx context.Context, root, rel string) (admin.WhyReport, 
 		r.Sentences = append(r.Sentences, waitSentence(w, root))
 	}
 	if !told {
-		r.Sentences = append(r.Sentences, "What this machine has changed lately could not be told to the leader in time, and is missing here.")
+		r.Sentences = append(r.Sentences, "This machine's latest changes did not reach the leader in time and are not shown.")
 	}
 	return r, nil
 }
 
-// publish lets the leader know what this node did to an inode, and all names that it has changed;
-// false: it does not know in time.
+// publish flushes an inode's data and the journal, and reports whether that finished in time.
 func (n *Node) publish(ctx context.Context, ino honeyant.Ino) bool {
 	ctx, cancel := context.WithTimeout(ctx, publishDeadline)
 	defer cancel()
@@ -119,7 +117,7 @@ func (n *Node) seek(ctx context.Context, rel string) ([]step, error) {
 			return nil, honeyant.E("node.Why", honeyant.NotExist, rel, nil)
 		}
 		if time.Now().After(end) {
-			return nil, honeyant.E("node.Why", honeyant.NotExist, rel, fmt.Errorf("the leader knows no such name; %s is alone with the directory and has not told of it", who))
+			return nil, honeyant.E("node.Why", honeyant.NotExist, rel, fmt.Errorf("the leader knows no such name; %s holds the directory and may have unflushed changes", who))
 		}
 		select {
 		case <-ctx.Done():
@@ -128,7 +126,7 @@ func (n *Node) seek(ctx context.Context, rel string) ([]step, error) {
 	}
 }
 
-// walkAtLeader is seek as of now. On an error it tells how far it came.
+// walkAtLeader is seek without waiting. On an error it returns the steps so far.
 func (n *Node) walkAtLeader(ctx context.Context, rel string) ([]step, error) {
 	attr, err := n.attrAtLeader(ctx, honeyant.RootIno)
 	trail := []step{{attr, "/"}}
@@ -165,8 +163,8 @@ func (n *Node) attrAtLeader(ctx context.Context, ino honeyant.Ino) (honeyant.Att
 	return r.Attr, nil
 }
 
-// atLeader reads what the leader has applied, and recalls no lease: what a node has changed and not
-// told yet is missing.
+// atLeader reads the leader's applied state without recalling leases, so it misses unflushed
+// changes.
 type atLeader struct{ n *Node }
 
 // Do implements meta.Doer, within leaderDeadline.

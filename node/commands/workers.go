@@ -51,7 +51,7 @@ func (n *Node) resumeWorker(_ context.Context, req WorkerRequest) (admin.None, e
 
 func (n *Node) paceWorker(_ context.Context, req WorkerRequest) (admin.None, error) {
 	if !(req.Percent >= 1 && req.Percent <= 100) {
-		return admin.None{}, honeyant.E("node.Worker", honeyant.Invalid, req.Name, errors.New("the share of the time is between 1% and 100%"))
+		return admin.None{}, honeyant.E("node.Worker", honeyant.Invalid, req.Name, errors.New("the pace must be between 1% and 100%"))
 	}
 	return n.steer(req.Name, func(g *worker.Group, name string) error { return g.SetPace(name, 100/req.Percent-1) })
 }
@@ -75,7 +75,7 @@ func (n *Node) scrubNow(ctx context.Context, _ admin.None) (admin.None, error) {
 	return admin.None{}, s.ScrubNow(ctx)
 }
 
-// takeStock lets the stores be compared with the metadata soon.
+// takeStock schedules an inventory of the stores.
 func (n *Node) takeStock(context.Context, admin.None) (admin.None, error) {
 	s, err := n.service()
 	if err != nil {
@@ -84,8 +84,8 @@ func (n *Node) takeStock(context.Context, admin.None) (admin.None, error) {
 	return admin.None{}, s.TakeStock()
 }
 
-// confirmIncarnation lets go what a person has looked at: replicas made before the last promotion
-// or restore that no file refers to.
+// confirmIncarnation allows deleting unreferenced replicas from before the last promotion or
+// restore.
 func (n *Node) confirmIncarnation(ctx context.Context, _ admin.None) (uint32, error) {
 	s, err := n.service()
 	if err != nil {

@@ -17,7 +17,8 @@ import (
 	"time"
 )
 
-// container is a machine whose first process is systemd. It sees this one's files; what it changes goes away with it.
+// container is a machine whose first process is systemd. It sees this one's files; what it changes
+// goes away with it.
 type container struct {
 	t    *testing.T
 	root string
@@ -36,8 +37,8 @@ func boot(t *testing.T) *container {
 	return bootIn(t, []string{"--private-network", "--boot"}, func(root string) { run(t, "make", "-C", filepath.Join("..", ".."), "install", "DESTDIR="+root) })
 }
 
-// bootIn starts a container over files that prepare has changed: what says its network, and --boot for systemd. Without that it has an
-// sshd instead, and no service manager.
+// bootIn starts a container over files that prepare has changed: what says its network, and --boot
+// for systemd. Without that it has an sshd instead, and no service manager.
 func bootIn(t *testing.T, what []string, prepare func(root string)) *container {
 	t.Helper()
 	if os.Getenv("HONEYANT_SYSTEMD") == "" {

@@ -101,8 +101,8 @@ func (c *container) status() (s admin.Status) {
 	return s
 }
 
-// load is work on the colony's mount of one machine: files that are made, synced and read again, and one that stays open. It writes down
-// what was synced, and each error with its time.
+// load is work on the colony's mount of one machine: files that are made, synced and read again,
+// and one that stays open. It writes down what was synced, and each error with its time.
 const load = `name=$(uname -n) n=0
 exec 9>>/srv/colony/$name.log
 while [ ! -e /run/stop-work ]; do
@@ -154,8 +154,9 @@ func laterProgram(t *testing.T) string {
 	return program
 }
 
-// TestFleet: three machines with nothing but an sshd become a colony by one line, are upgraded and go back while programs work on all of
-// them and notice nothing, and are as they were at the end. One of them has no service manager.
+// TestFleet: three machines with nothing but an sshd become a colony by one line, are upgraded and
+// go back while programs work on all of them and notice nothing, and are as they were at the end.
+// One of them has no service manager.
 func TestFleet(t *testing.T) {
 	if os.Getenv("HONEYANT_SYSTEMD") == "" {
 		t.Skip("boots systemd in containers: run make systemd")
@@ -221,8 +222,8 @@ func TestFleet(t *testing.T) {
 	f.machines[0].isBare()
 }
 
-// TestFleetOfTheFirstRelease: machines that were set up by hand with version 0.1.0 are upgraded while programs work on them. Only those
-// on the machine that is being restarted get errors.
+// TestFleetOfTheFirstRelease: machines that were set up by hand with version 0.1.0 are upgraded
+// while programs work on them. Only those on the machine that is being restarted get errors.
 func TestFleetOfTheFirstRelease(t *testing.T) {
 	if os.Getenv("HONEYANT_SYSTEMD") == "" {
 		t.Skip("boots systemd in containers: run make systemd")

@@ -10,7 +10,8 @@ import (
 	"github.com/honeyant/honeyant/vm"
 )
 
-// machineJoins: the script that `honeyant vm create` gives a new machine, as cloud-init runs it there, beside a colony of one.
+// machineJoins: the script that `honeyant vm create` gives a new machine, as cloud-init runs it
+// there, beside a colony of one.
 func machineJoins(c *container) {
 	const first, port = "/srv/first", "7300"
 	at := "127.0.0.1:" + port

@@ -86,7 +86,8 @@ func gatewayLives(c *container) {
 	}
 }
 
-// keepAsking asks the gateway again and again until stop, which tells how often and how often the answer was another than want.
+// keepAsking asks the gateway again and again until stop, which tells how often and how often the
+// answer was another than want.
 func (c *container) keepAsking(want string) (stop func() (asked, failed int)) {
 	over, done := make(chan struct{}), make(chan struct{})
 	asked, failed := 0, 0
@@ -122,8 +123,8 @@ func socketHolds(c *container) {
 	c.do("systemctl", "stop", socketUnit, gatewayUnit)
 }
 
-// nodeLives: a node that is in no colony rests; one that is in one is killed, restarted and stopped, always comes back with its
-// mount, and nobody writes below that meanwhile.
+// nodeLives: a node that is in no colony rests; one that is in one is killed, restarted and
+// stopped, always comes back with its mount, and nobody writes below that meanwhile.
 func nodeLives(c *container) {
 	c.try("systemctl", "start", nodeUnit) // fails
 	c.rests("honeyant init")
@@ -138,7 +139,8 @@ func nodeLives(c *container) {
 	took := c.until(20*time.Second, "the mount after kill -9", func() bool { return read("file") == "kept\n" })
 	c.t.Logf("a killed node had its mount again after %s", took.Round(10*time.Millisecond))
 
-	// A program that goes on writing does not keep the mount away, and what it has written is in the colony.
+	// A program that goes on writing does not keep the mount away, and what it has written is in
+	// the colony.
 	c.do("systemd-run", "--unit=writer", "sh", "-c", "while :; do date >>/mnt/colony/log-$(date +%s%N); done 2>/dev/null")
 	// One that has a file open and locked goes on, too, and no other gets the lock.
 	c.do("systemd-run", "--unit=keeper", "sh", "-ec", "exec 3>/mnt/colony/open; flock 3; while :; do date >&3; sleep .1; done")
@@ -182,7 +184,8 @@ func nodeLives(c *container) {
 	c.do("systemctl", "stop", nodeUnit)
 }
 
-// rests checks that the node's unit has ended with a word that says what to do, and is not started again.
+// rests checks that the node's unit has ended with a word that says what to do, and is not started
+// again.
 func (c *container) rests(says string) {
 	c.t.Helper()
 	c.until(60*time.Second, "the unit to rest", func() bool { return c.property(nodeUnit, "ActiveState") == "failed" })
