@@ -2,24 +2,22 @@
 """How far the plan's model is from real runs: Honeyant on four machines of the lab (n1-n3 store, n4 only mounts) with
 shaped links, beside what `honeyant plan --machines` says of the same links, disks and round trips.
 
-Copy it beside labcore.py with systems/honeyant.py; needs iperf3 and root.
+Needs root, iperf3, bin/honeyant and, unless --own is 0, the blkio controller of cgroup v1.
 
     model.py [--rates 200,800] [--out model.json]      links of 200 and then 800 Mbit/s in both directions
 """
 import argparse, hashlib, json, os, shutil, subprocess, sys, threading, time
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), 'systems'))
-import labcore
-from labcore import NODES, STORAGE, IP, BR, sh
-from honeyant import Honeyant, PROGRAM
+from machines import NODES, STORAGE, IP, Machines, drop_caches, isolate, sh
+from systems import Honeyant
 
 MB = 1e6
 
 
 def shape(rates):
     for n in NODES:
-        for ns, dev in ((n, 'eth0'), (BR, 'p' + n)):
-            sh('tc -n %s qdisc add dev %s root handle 1: htb default 1' % (ns, dev))
-            sh('tc -n %s class add dev %s parent 1: classid 1:1 htb rate %dmbit ceil %dmbit burst 64k cburst 64k quantum 60000' % (ns, dev, rates[n], rates[n]))
+        for ns, dev in (('-n ' + n, 'eth0'), ('', n)):
+            sh('tc %s qdisc add dev %s root handle 1: htb default 1' % (ns, dev))
+            sh('tc %s class add dev %s parent 1: classid 1:1 htb rate %dmbit ceil %dmbit burst 64k cburst 64k quantum 60000' % (ns, dev, rates[n], rates[n]))
 
 
 def tcp_rate(a, b):
@@ -138,11 +136,7 @@ def small(d, name, files, size=4096, sync=False):
 
 
 def cpu_seconds(s):
-    total = {}
-    for g in s.groups():
-        n = g.split('.')[0]
-        total[n] = total.get(n, 0) + int(open('%s/%s/cpuacct.usage' % (s.cg, g)).read()) / 1e9
-    return total
+    return {n: s.m.usage(n)[0] for n in NODES}
 
 
 def bursts(n=300):
@@ -201,7 +195,7 @@ def small_files(s, machines, rounds, rows, run, full):
     for k in range(rounds):
         def probe():
             speed = cpu_speed(quiet, full)
-            w = machines({n: fsync_ms(s.disk(n)) for n in STORAGE}, rtt_ms('n4', 'n1'), speed)
+            w = machines({n: fsync_ms(s.m.disk(n)) for n in STORAGE}, rtt_ms('n4', 'n1'), speed)
             rates = w['equal workers']['small_files_written']
             return {k: min(rates[k]['per_second'], 2000 * speed / LAB_CPU_MS[k]) for k in LAB_CPU_MS}
 
@@ -214,7 +208,7 @@ def small_files(s, machines, rounds, rows, run, full):
 
         before = probe()
         for what, key, files, size, sync in SMALL:
-            d = '%s/%s-%d' % (s.mp('n4'), key, k)
+            d = '%s/%s-%d' % (s.m.mount_point('n4'), key, k)
             os.mkdir(d)
             c = cpu_seconds(s)
             o = Others(s)
@@ -225,7 +219,7 @@ def small_files(s, machines, rounds, rows, run, full):
             after = probe()
             measured('files of ' + what, before[key], files, v, c, after[key], o)
             before = after
-        d = {n: '%s/shared-%d' % (s.mp(n), k) for n in NODES}
+        d = {n: '%s/shared-%d' % (s.m.mount_point(n), k) for n in NODES}
         os.mkdir(d['n4'])
         c = cpu_seconds(s)
         rates, o = {}, Others(s)
@@ -241,10 +235,10 @@ def disk_limited(s, node, mb_per_s):
     rate (0: as it can)."""
     group = '/sys/fs/cgroup/blkio/fslab-' + node
     os.makedirs(group, exist_ok=True)
-    device = os.stat(s.disk(node)).st_dev
+    device = os.stat(s.m.disk(node)).st_dev
     with open(group + '/blkio.throttle.read_bps_device', 'w') as f:
         f.write('%d:%d %d' % (os.major(device), os.minor(device), mb_per_s * MB))
-    for pid in s.pids(node):
+    for pid in s.m.pids(node):
         with open(group + '/cgroup.procs', 'w') as f:
             f.write(str(pid))
     return group + '/cgroup.procs'
@@ -255,22 +249,22 @@ def own_copies(s, way, path, rounds, rows, run):
     a disk that is as quick as n2's was just before and after."""
     for limit in (0, 200, 80):
         for k in range(rounds):
-            s.umount('n2')
-            s.mount('n2')
+            s.restart_client('n2')
             group = disk_limited(s, 'n2', limit)
-            disk = disk_read(s.disk('n2'), group)
-            labcore.drop_caches()
+            disk = disk_read(s.m.disk('n2'), group)
+            drop_caches()
             o, c, mine = Others(s), cpu_seconds(s), time.process_time()
             v = read(path)
             o, after, mine = o.percent(), cpu_seconds(s), time.process_time() - mine
-            disk = (disk + disk_read(s.disk('n2'), group)) / 2
+            disk = (disk + disk_read(s.m.disk('n2'), group)) / 2
             gb = os.path.getsize(path) / 1e9
             model = way(disk)
             row = {'others_pct': o, 'run': run, 'round': k, 'what': 'first copy at home: n2 alone reads its own, disk of ' + (str(limit) if limit else 'any') + ' MB/s', 'unit': 'MB/s', 'model': round(model, 1), 'measured': round(v, 1),
                    'ratio': round(model / v, 2), 'disk': round(disk), 'cpu_s_per_gb_or_1000_files': round((sum(after.values()) - sum(c.values()) + mine) / gb, 2)}
             rows.append(row)
             print(json.dumps(row), flush=True)
-    disk_limited(s, 'n2', 0)
+    if rounds:
+        disk_limited(s, 'n2', 0)
 
 
 def medians(rows):
@@ -287,17 +281,15 @@ def medians(rows):
 
 
 def one_run(name, rates, speed, mib, bulk, own_rounds, small_rounds):
-    labcore.net_up('raw')
-    shape(rates)
-    labcore.disks_up()
-    s = Honeyant()
     rows = []
-    try:
+    with Machines() as m:
+        shape(rates)
+        s = Honeyant(m)
         net = {n: tcp_rate(n, 'n1' if n != 'n1' else 'n2') for n in NODES}
         rtt = rtt_ms('n4', 'n1')
-        disks = {n: disk_rates(s.disk(n)) for n in STORAGE}
-        fsync = {n: fsync_ms(s.disk(n)) for n in STORAGE}
-        csv = s.run + '/machines.csv'
+        disks = {n: disk_rates(s.m.disk(n)) for n in STORAGE}
+        fsync = {n: fsync_ms(s.m.disk(n)) for n in STORAGE}
+        csv = m.home + '/machines.csv'
 
         def machines(fsync, rtt, speed):
             """what the plan says of machines that were measured so"""
@@ -306,7 +298,7 @@ def one_run(name, rates, speed, mib, bulk, own_rounds, small_rounds):
                 for n in NODES:
                     w, r = disks.get(n, (1000, 1000))
                     f.write('%s,%s,%.2f,%.0f,%.0f,%.3f,%.3f,%.2f,2,0.5\n' % (n, 6 if n in STORAGE else 0, net[n], w, r, fsync.get(n, 0.1), rtt, speed))
-            out = subprocess.run([PROGRAM, 'plan', '--machines', csv, '--json'], capture_output=True, text=True, check=True).stdout
+            out = subprocess.run([Honeyant.programs[0], 'plan', '--machines', csv, '--json'], capture_output=True, text=True, check=True).stdout
             print(open(csv).read(), flush=True)
             return {w['title']: w for w in json.loads(out)['ways']}
 
@@ -323,12 +315,8 @@ def one_run(name, rates, speed, mib, bulk, own_rounds, small_rounds):
             rows.append(row)
             print(json.dumps(row), flush=True)
 
-        def again(n):
-            s.umount(n)
-            s.mount(n)
-
         def room():
-            v = os.statvfs(s.mp('n4'))
+            v = os.statvfs(s.m.mount_point('n4'))
             return v.f_bavail * v.f_frsize
 
         def emptied(d, before):
@@ -343,7 +331,7 @@ def one_run(name, rates, speed, mib, bulk, own_rounds, small_rounds):
         for way, policy in () if not bulk else (('equal workers', None), ('one honeypot', 'copies=1 placement=pinned:s1'), ('equal workers, first copy at home', 'copies=2 placement=local')):
             w = ways[way]
             alone = {x['machine']: x for x in w['each_alone']}
-            d = {n: '%s/%s' % (s.mp(n), way.replace(' ', '-').replace(',', '')) for n in NODES}
+            d = {n: '%s/%s' % (s.m.mount_point(n), way.replace(' ', '-').replace(',', '')) for n in NODES}
             os.mkdir(d['n4'])
             if policy:
                 s.cli('n4', 'policy', 'set', d['n4'], *policy.split())
@@ -357,7 +345,7 @@ def one_run(name, rates, speed, mib, bulk, own_rounds, small_rounds):
             measured(way + ': all four write', w['write_all']['mb_per_s'], v, moved=2 * gb, before=c)
             home = way.endswith('home')
             for n in NODES:
-                again(n)
+                s.restart_client(n)
             if home:
                 def own(disk):
                     disks['n2'] = (disks['n2'][0], disk)
@@ -373,10 +361,6 @@ def one_run(name, rates, speed, mib, bulk, own_rounds, small_rounds):
             emptied(d['n4'], empty)
         if small_rounds:
             small_files(s, machines, small_rounds, rows, name, speed)
-    finally:
-        s.stop()
-        labcore.disks_down()
-        labcore.net_down()
     return rows
 
 
@@ -390,6 +374,7 @@ def main():
     p.add_argument('--small', type=int, default=3, help='rounds of small files')
     p.add_argument('--out', default='model.json')
     a = p.parse_args()
+    isolate()
     rows = []
     for r in a.rates.split(','):
         rates = {n: int(r.split('/')[0]) for n in NODES}

@@ -1,0 +1,217 @@
+#!/usr/bin/env python3
+"""Runs the same workloads on Honeyant and its peers, and prints the tables of doc/benchmarks.md."""
+import argparse
+import json
+import os
+import re
+import shutil
+import subprocess
+import sys
+import threading
+import time
+from pathlib import Path
+
+import systems
+from machines import BIN, NODES, STORAGE, Failed, Machines, drop_caches, isolate, sh, until
+
+# (workload of ./load, starts with empty caches, row)
+SMALL = [
+    ('create', False, 'create, write 4 KiB, close: 1 thread, /s'),
+    ('create8', False, 'the same, 8 threads, /s'),
+    ('stat', True, 'cold listing with stat, files/s'),
+    ('read', True, 'cold open, read, close of 4 KiB files, /s'),
+    ('remove', False, 'remove, /s'),
+    ('untar', False, '`tar x` of Go sources, files/s'),
+]
+LARGE = [
+    ('write', False, 'sequential write and fsync, MB/s'),
+    ('scan', True, 'cold sequential read, MB/s'),
+    ('randread', True, 'random 4 KiB reads in 256 MiB, starting cold, /s'),
+    ('randwrite', False, 'random 4 KiB writes, fsync every 32, /s'),
+    ('visible', False, 'new file visible on another mount, median ms'),
+    ('stale', False, 'old content read after a rewrite, %'),
+]
+# rows of ../sharing
+SHARING = {
+    'unlink alone': 'remove files that only this machine has seen',
+    'unlink seen': 'remove files that the other has listed',
+    'create alone': 'create, one machine alone',
+    'create two': 'create in one directory, both together',
+    'append two': 'append to one file, both together',
+    'move two': 'rename between two directories, both together',
+    'count two': 'count in one file under an fcntl lock, in turns',
+}
+# row: (what happens, to the metadata node or to another)
+FAULTS = {
+    'storage processes killed': (Machines.kill, False),
+    'storage machine cut off silently': (Machines.cut, False),
+    'machine with the metadata killed': (Machines.kill, True),
+}
+TITLES = {'speed': 'on n4', 'sharing': 'n4 and n1 in one tree, operations/s', 'faults': 'longest wait of a writer'}
+
+
+def figure(text):
+    value = float(text)
+    return f'{value:,.0f}' if value >= 10 else f'{value:.2g}'
+
+
+def report(table, row, measure):
+    """Sends one cell to the parent process."""
+    try:
+        cell = {'text': measure()}
+    except Failed as error:
+        cell = {'text': 'failed', 'note': ' '.join(re.sub(r'/run/\S+/mount/', '', str(error)).split())}
+    print(json.dumps(cell | {'table': table, 'row': row}), flush=True)
+
+
+def load(m, args, workload, seconds):
+    return sh([BIN / 'labload', '-files', args.files, '-mib', args.mib, '-limit', f'{seconds}s', '-sources', args.sources,
+               workload, m.mount_point('n4'), m.mount_point('n1')], timeout=seconds + args.patience)
+
+
+def start(kind, m, args):
+    system = kind(m)
+    try:
+        system.start()
+        system.mount('n4')
+        until('the first write', lambda: load(m, args, 'ready', 1))
+    except Failed:
+        print(sh(f'tail -n 8 {m.home}/*.log; true'), file=sys.stderr)
+        raise
+    return system
+
+
+def speed(system, m, args):
+    memory = []
+
+    def measure(workload, cold):
+        if cold:
+            system.restart_client('n4')
+            if not args.warm:
+                sh(['sync', '-f', *map(m.disk, NODES)])
+                drop_caches()
+            sh(['stat', '-f', m.mount_point('n4')])
+        result = load(m, args, workload, args.seconds * (2 if workload == 'write' else 1))
+        memory.append(sum(m.usage(node)[1] for node in NODES))
+        return figure(result)
+    for workload, cold, row in SMALL + (LARGE if system.shared else []):
+        report('speed', row, lambda: measure(workload, cold))
+    if system.shared and memory:
+        report('speed', 'memory of all processes, highest after any row, MiB', lambda: figure(max(memory) / 2**20))
+
+
+def sharing(m, args):
+    for name, row in SHARING.items():
+        command = [BIN / 'sharing', '-json', '-only', f'^{name}$', '-files', args.files // 5, '-limit', f'{args.seconds / 3}s',
+                   m.mount_point('n4'), m.mount_point('n1')]
+        report('sharing', row, lambda: figure(json.loads(sh(command, timeout=3 * args.patience))[name]))
+
+
+def fault(kind, args, action, metadata):
+    with Machines() as m:
+        leader = start(kind, m, args).metadata_node()
+        victim = leader if metadata else next(node for node in reversed(STORAGE) if node != leader)
+        timer = threading.Timer(1, action, (m, victim))
+        timer.start()
+        try:
+            return figure(load(m, args, 'stall', 4)) + ' s'
+        finally:
+            timer.join()
+
+
+def child(args):
+    """Measures one system in namespaces of its own."""
+    isolate()
+    kind = systems.ALL[args.child]
+    if args.tables == ['faults']:
+        for row, how in FAULTS.items():
+            report('faults', row, lambda: fault(kind, args, *how))
+        return
+    with Machines() as m:
+        system = start(kind, m, args)
+        if kind.shared:
+            system.mount('n1')
+        if 'speed' in args.tables:
+            speed(system, m, args)
+        if 'sharing' in args.tables and kind.shared:
+            sharing(m, args)
+
+
+def collect(args):
+    """Returns the cells by table, row and system, and whether every system ran."""
+    cells, began = {}, time.monotonic()
+
+    def launch(name, tables):
+        return name, subprocess.Popen([sys.executable, '-B', *sys.argv, '--child', name, '--tables', ','.join(tables)], stdout=subprocess.PIPE)
+
+    def finish(name, process):
+        with process:
+            for cell in map(json.loads, process.stdout):
+                cells.setdefault(cell['table'], {}).setdefault(cell['row'], {})[name] = cell
+                print(f'{time.monotonic() - began:4.0f} s  {name}: {cell["row"]}: {cell["text"]}', cell.get('note', ''), file=sys.stderr)
+        return process.returncode == 0
+    alone = [table for table in args.tables if table != 'faults']
+    ran = [finish(*launch(name, alone)) for name in args.systems if alone]
+    if 'faults' in args.tables:  # mostly waiting for timeouts, so all systems run at once
+        running = [launch(name, ['faults']) for name in args.systems if systems.ALL[name].shared]
+        ran += [finish(*one) for one in running]
+    return cells, all(ran)
+
+
+def print_tables(cells, args):
+    cpu = re.search(r'model name\s*: (.*)', Path('/proc/cpuinfo').read_text())
+    kinds = [systems.ALL[name] for name in args.systems]
+    print(f'{time.strftime("%Y-%m-%d")}; {os.cpu_count()} x {cpu[1] if cpu else os.uname().machine}, Linux {os.uname().release};',
+          ', '.join(f'{kind.name} {kind(None).version()}' for kind in kinds if kind.shared) + '.')
+    print(f'Each row stops after {args.files:,} files, {args.mib:,} MiB or {args.seconds:g} s.' + ' Caches were NOT dropped.' * args.warm)
+    for table, rows in cells.items():
+        names = [name for name in args.systems if any(name in row for row in rows.values())]
+        print(f'\n| {TITLES[table]} |', ' | '.join(systems.ALL[name].name for name in names), '|\n' + '|---' * (len(names) + 1) + '|')
+        for title, row in rows.items():
+            print(f'| {title} |', ' | '.join(row[name]['text'] if name in row else '' for name in names), '|')
+        notes = [f'* {systems.ALL[name].name}, {title}: {cell["note"]}' for title, row in rows.items() for name, cell in row.items() if 'note' in cell]
+        if notes:
+            print('', *notes, sep='\n')
+
+
+def some_of(known):
+    def parse(text):
+        if not set(text.split(',')) <= set(known):
+            raise argparse.ArgumentTypeError('choose from ' + ','.join(known))
+        return text.split(',')
+    return parse
+
+
+def main():
+    p = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.ArgumentDefaultsHelpFormatter)
+    p.add_argument('--systems', type=some_of(systems.ALL), default='honeyant,moosefs,glusterfs,seaweedfs,ext4,ceiling', help=', '.join(systems.ALL))
+    p.add_argument('--tables', type=some_of(TITLES), default=','.join(TITLES), help='the tables to measure')
+    p.add_argument('--files', type=int, default=5000, help='small files per row; a fifth of it for sharing')
+    p.add_argument('--mib', type=int, default=1024, help='size of the large file')
+    p.add_argument('--seconds', type=float, default=3, help='time per row; twice this for the large write, a third for sharing')
+    p.add_argument('--patience', type=float, default=15, help='seconds beyond that until a row counts as stuck')
+    p.add_argument('--warm', action='store_true', help="leave this machine's page cache alone, to try the driver")
+    p.add_argument('--child', help=argparse.SUPPRESS)
+    args = p.parse_args()
+    if args.files < 50 or not 1 <= args.mib <= 4096 or min(args.seconds, args.patience) <= 0:
+        p.error('use at least 50 files, 1 to 4096 MiB, and times above 0')
+    if os.geteuid():
+        p.error('namespaces and mounts need root; run it with sudo')
+    needs = [(['ip', 'ss', 'mkfs.ext4'], 'apt-get install iproute2 e2fsprogs'), (['go', BIN / 'labload', BIN / 'sharing'], 'make bench-peers')]
+    for programs, install in needs + [(systems.ALL[name].programs, systems.ALL[name].install) for name in args.systems]:
+        for program in programs:
+            if not shutil.which(program):
+                p.error(f'{program} is missing: {install}')
+    args.sources = sh('go env GOROOT').strip() + '/src/'
+    if args.child:
+        return child(args)
+    cells, complete = collect(args)
+    print_tables(cells, args)
+    return 0 if complete else 1
+
+
+if __name__ == '__main__':
+    try:
+        sys.exit(main())
+    except (Failed, KeyboardInterrupt) as error:
+        sys.exit(f'lab: {str(error) or "interrupted"}')

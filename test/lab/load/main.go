@@ -1,0 +1,281 @@
+// Load runs one workload of the lab on any file system and prints its figure. Later workloads use
+// the files of earlier ones, and verify what they read.
+//
+//	labload [flags] WORKLOAD MOUNT OTHER-MOUNT
+package main
+
+import (
+	"archive/tar"
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"flag"
+	"fmt"
+	"io"
+	"io/fs"
+	"log"
+	"math"
+	"math/rand/v2"
+	"os"
+	"os/exec"
+	"os/signal"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"time"
+)
+
+var (
+	files   = flag.Int("files", 5000, "stop after this many small files")
+	mib     = flag.Int("mib", 1024, "size of the large file")
+	limit   = flag.Duration("limit", 3*time.Second, "stop after this time")
+	sources = flag.String("sources", "", "directory of Go files for untar")
+)
+
+const (
+	page   = 4 << 10
+	block  = 1 << 20
+	perDir = 100
+	rounds = 50 // of visible and stale
+)
+
+var workloads = map[string]func() float64{
+	"ready":     func() float64 { put("ready", noise, true); return 1 },
+	"create":    func() float64 { return create("small", 1) },
+	"create8":   func() float64 { return create("parallel", 8) },
+	"stat":      func() float64 { return walk(func(path string) { must(os.Lstat(path)) }) },
+	"read":      func() float64 { return walk(func(path string) { same(get(path, page), noise[:page]) }) },
+	"remove":    func() float64 { return walk(func(path string) { check(os.Remove(path)) }) },
+	"untar":     untar,
+	"write":     write,
+	"scan":      scan,
+	"randread":  func() float64 { return random(os.O_RDONLY) },
+	"randwrite": func() float64 { return random(os.O_RDWR) },
+	"visible":   visible,
+	"stale":     stale,
+	"stall":     stall,
+}
+
+// noise is incompressible, and the same in every run.
+var noise = make([]byte, block)
+
+func main() {
+	log.SetFlags(0)
+	flag.Parse()
+	run := workloads[flag.Arg(0)]
+	if run == nil || flag.NArg() != 3 {
+		log.Fatal("usage: labload [flags] WORKLOAD MOUNT OTHER-MOUNT")
+	}
+	signal.Ignore(syscall.SIGURG) // Go's preemption signal would interrupt FUSE requests
+	must(rand.NewChaCha8([32]byte{}).Read(noise))
+	check(os.Chdir(flag.Arg(1)))
+	fmt.Println(run())
+}
+
+func check(err error) {
+	if err != nil {
+		log.Fatal(err)
+	}
+}
+
+func must[T any](v T, err error) T {
+	check(err)
+	return v
+}
+
+func same(got, want []byte) {
+	if !bytes.Equal(got, want) {
+		log.Fatal("read wrong bytes")
+	}
+}
+
+// open avoids the poll request that os.OpenFile would cause.
+func open(path string, flags int) *os.File {
+	for {
+		if fd, err := syscall.Open(path, flags, 0o644); err != syscall.EINTR {
+			check(os.NewSyscallError("open "+path, err))
+			return os.NewFile(uintptr(fd), path)
+		}
+	}
+}
+
+func put(path string, data []byte, durable bool) {
+	f := open(path, os.O_CREATE|os.O_WRONLY|os.O_TRUNC)
+	must(f.Write(data))
+	if durable {
+		check(f.Sync())
+	}
+	check(f.Close())
+}
+
+func get(path string, size int) []byte {
+	f, p := open(path, os.O_RDONLY), make([]byte, size)
+	defer f.Close()
+	n, err := f.ReadAt(p, 0)
+	if err != io.EOF {
+		check(err)
+	}
+	return p[:n]
+}
+
+// repeat calls step up to n times within the time limit, and returns how often it did.
+func repeat(n int, step func(i int)) (done int) {
+	for began := time.Now(); done < n && time.Since(began) < *limit; done++ {
+		step(done)
+	}
+	return done
+}
+
+func rate(n int, since time.Time) float64 { return float64(n) / time.Since(since).Seconds() }
+
+func create(root string, threads int) float64 {
+	check(os.Mkdir(root, 0o755))
+	var done atomic.Int64
+	var all sync.WaitGroup
+	began := time.Now()
+	for thread := range threads {
+		all.Go(func() {
+			repeat(*files/threads, func(i int) {
+				dir := fmt.Sprintf("%s/%d-%d", root, thread, i/perDir)
+				if i%perDir == 0 {
+					check(os.Mkdir(dir, 0o755))
+				}
+				put(fmt.Sprint(dir, "/", i), noise[:page], false)
+				done.Add(1)
+			})
+		})
+	}
+	all.Wait()
+	return rate(int(done.Load()), began)
+}
+
+// walk lists the directories of create and visits their files.
+func walk(visit func(path string)) float64 {
+	began, n := time.Now(), 0
+	dirs := must(os.ReadDir("small"))
+	repeat(len(dirs), func(i int) {
+		dir := "small/" + dirs[i].Name()
+		for _, e := range must(os.ReadDir(dir)) {
+			visit(dir + "/" + e.Name())
+			n++
+		}
+	})
+	return rate(n, began)
+}
+
+// untar feeds tar through a pipe, so that the archive can end at the time limit.
+func untar() float64 {
+	var entries [][]byte
+	check(fs.WalkDir(os.DirFS(*sources), ".", func(path string, d fs.DirEntry, err error) error {
+		if err != nil || !d.Type().IsRegular() || !strings.HasSuffix(path, ".go") || len(entries) == *files {
+			return err
+		}
+		var b bytes.Buffer
+		w, data := tar.NewWriter(&b), must(os.ReadFile(filepath.Join(*sources, path)))
+		check(w.WriteHeader(&tar.Header{Name: "src/" + path, Mode: 0o644, Size: int64(len(data)), ModTime: time.Unix(1e9, 0)}))
+		must(w.Write(data))
+		check(w.Flush())
+		entries = append(entries, b.Bytes())
+		return nil
+	}))
+	c := exec.Command("tar", "xf", "-")
+	c.Stderr = os.Stderr
+	in, began := must(c.StdinPipe()), time.Now()
+	check(c.Start())
+	n := repeat(len(entries), func(i int) { must(in.Write(entries[i])) })
+	check(errors.Join(tar.NewWriter(in).Close(), in.Close(), c.Wait()))
+	return rate(n, began)
+}
+
+// numbered returns block i of the large file. It is valid until the next call.
+func numbered(i int) []byte {
+	binary.LittleEndian.PutUint64(noise, uint64(i))
+	return noise
+}
+
+func write() float64 {
+	began, f := time.Now(), open("large", os.O_CREATE|os.O_WRONLY)
+	n := repeat(*mib, func(i int) { must(f.Write(numbered(i))) })
+	check(errors.Join(f.Sync(), f.Close()))
+	return rate(n*block, began) / 1e6
+}
+
+func scan() float64 {
+	began, f, p := time.Now(), open("large", os.O_RDONLY), make([]byte, block)
+	n := repeat(int(must(f.Stat()).Size()/block), func(i int) {
+		must(f.ReadAt(p, int64(i)*block))
+		same(p, numbered(i))
+	})
+	return rate(n*block, began) / 1e6
+}
+
+func random(access int) float64 {
+	f, p, r := open("large", access), make([]byte, page), rand.New(rand.NewPCG(1, 2))
+	pages, began := max(1, int(min(must(f.Stat()).Size(), 256*block)/page)), time.Now()
+	n := repeat(math.MaxInt, func(i int) {
+		at := r.IntN(pages) * page
+		want := numbered(at / block)[at%block:][:page]
+		if access == os.O_RDONLY {
+			must(f.ReadAt(p, int64(at)))
+			same(p, want)
+			return
+		}
+		must(f.WriteAt(want, int64(at)))
+		if i%32 == 31 {
+			check(f.Sync())
+		}
+	})
+	check(f.Close())
+	return rate(n, began)
+}
+
+func other(path string) string { return filepath.Join(flag.Arg(2), path) }
+
+func visible() float64 {
+	var ms []float64
+	repeat(rounds, func(i int) {
+		name := fmt.Sprint("new", i)
+		put(name, noise[:page], false)
+		began := time.Now()
+		for time.Since(began) < *limit {
+			if s, err := os.Stat(other(name)); err == nil && s.Size() == page {
+				break
+			}
+		}
+		ms = append(ms, time.Since(began).Seconds()*1000)
+	})
+	slices.Sort(ms)
+	return ms[len(ms)/2]
+}
+
+func stale() float64 {
+	old := 0
+	n := repeat(rounds, func(i int) {
+		name := fmt.Sprint("rewritten", i)
+		put(name, numbered(0)[:page], false)
+		_, _ = os.ReadFile(other(name)) // fills the cache, if it is visible yet
+		put(name, numbered(1)[:page], false)
+		if got, _ := os.ReadFile(other(name)); !bytes.Equal(got, noise[:page]) {
+			old++
+		}
+	})
+	return 100 * float64(old) / float64(n)
+}
+
+// stall writes and syncs ten files a second, which spread over all servers. It returns the longest
+// time for one, in seconds.
+func stall() (longest float64) {
+	const size = 256 << 10
+	pace := time.Tick(100 * time.Millisecond)
+	n := repeat(math.MaxInt, func(i int) {
+		<-pace
+		began := time.Now()
+		put(fmt.Sprint("steady", i), numbered(i)[:size], true)
+		longest = max(longest, time.Since(began).Seconds())
+	})
+	same(get(fmt.Sprint("steady", n-1), size), numbered(n - 1)[:size])
+	return longest
+}
