@@ -13,7 +13,7 @@ PREFIX ?= /usr/local
 TEST ?= $(GO) test
 
 .DEFAULT_GOAL := help
-.PHONY: help build test race race-core crash cluster promises upgrade stored fuse kills entries posix kernels programs webdav gateway gateway-tools gateway-soak systemd fuzz bench bench-check bench-colony bench-sharing browser lint demo release release-check install uninstall ci clean
+.PHONY: help build test race race-core crash cluster promises upgrade stored fuse kills entries posix kernels programs webdav gateway gateway-tools gateway-soak systemd fuzz bench bench-check bench-colony bench-sharing bench-peers docs browser lint demo release release-check install uninstall ci clean
 
 help: ## list the targets
 	@grep -hE '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed 's/:.*## /\t/' | expand -t 12
@@ -23,7 +23,7 @@ build: bin/honeyant bin/honeyant-gateway ## both programs in bin/, static
 # The compiler knows what has changed: always ask it.
 .PHONY: bin/honeyant bin/honeyant-gateway
 bin/honeyant bin/honeyant-gateway:
-	@echo "Building $@ (the first time downloads modules and takes some minutes)"
+	@echo "Building $@ (the first time downloads modules and takes some minutes)" >&2
 	@$(GO) build -ldflags '$(LDFLAGS)' -o $@ ./cmd/$(@F)
 
 demo: bin/honeyant ## a colony of three on this machine: copy files in, kill nodes, prove that nothing is lost
@@ -132,6 +132,15 @@ bench-colony: build ## measure a colony of three on this machine, all pairs, and
 bench-sharing: build ## what two and three machines do in one tree, in a colony on this machine (needs root and /dev/fuse)
 	$(GO) build -o bin/sharing ./test/sharing
 	test/on-colony.sh sh -c 'bin/sharing $$COLONY/m1 $$COLONY/m2 $$COLONY/m3'
+
+LAB ?=
+bench-peers: bin/honeyant ## the tables of doc/benchmarks.md, with MooseFS, GlusterFS and SeaweedFS (needs root; see test/lab/README.md)
+	$(GO) build -o bin/ ./test/sharing ./test/fuseceiling
+	$(GO) build -o bin/labload ./test/lab/load
+	python3 -B test/lab/lab.py $(LAB)
+
+docs: ## generate the reference pages in doc/ from the help texts and config/schema.go
+	HONEYANT_DOCS=write $(TEST) -count=1 -run GeneratedPage ./config ./cmd/honeyant ./cmd/honeyant-gateway
 
 lint: ## gofmt, vet, staticcheck
 	@test -z "$$(gofmt -l $$(git ls-files '*.go'))" || { echo 'not gofmt-ed:'; gofmt -l $$(git ls-files '*.go'); exit 1; }

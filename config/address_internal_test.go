@@ -122,7 +122,7 @@ func TestParseAddress(t *testing.T) {
 		if got != want || (err == nil) != (want != "") {
 			t.Errorf("%q: %q, %v", text, got, err)
 		}
-		if err != nil && !strings.Contains(err.Error(), "say ") {
+		if err != nil && !strings.Contains(err.Error(), "use ") {
 			t.Errorf("%q: %v does not tell what to type", text, err)
 		}
 	}
