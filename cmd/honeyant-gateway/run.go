@@ -7,7 +7,6 @@ import (
 	"log/slog"
 	"os"
 	"os/signal"
-	"runtime"
 	"strings"
 	"time"
 
@@ -46,11 +45,6 @@ func (s *sourceFlags) add(c *cobra.Command) {
 	f.BoolVar(&s.Internal, "internal", false, "certificates of an authority made here instead of ACME, for tests and private networks")
 }
 
-// spareHeap is never touched, so it is no memory of the machine's. The collector counts it as live:
-// it lets the heap, which is a few megabytes, grow by so much more before it runs, and one of
-// hundreds, with many connections, hardly more than it would anyway.
-const spareHeap = 16 << 20
-
 func newRun(o *options) *cobra.Command {
 	var source sourceFlags
 	opts := daemon.Options{}
@@ -82,8 +76,6 @@ func newRun(o *options) *cobra.Command {
 					fmt.Println("Open " + strings.Join(addresses, " or "))
 				}
 			}
-			spare := make([]byte, spareHeap)
-			defer runtime.KeepAlive(spare)
 			ctx, cancel := signal.NotifyContext(context.WithoutCancel(cmd.Context()), os.Interrupt, unix.SIGTERM)
 			defer cancel()
 			stopSignals := watchSignals(ctx, o, log)

@@ -74,6 +74,7 @@ var _ control.Daemon = (*Daemon)(nil)
 // why it could not go on.
 func Run(ctx context.Context, o Options) error {
 	o = o.withDefaults()
+	paceGC(ctx)
 	self, err := life.Self()
 	if err != nil {
 		return err

@@ -32,6 +32,8 @@ type Conn struct {
 	peer   string
 
 	calls calls
+	raw   syscall.RawConn // of a client; may be nil
+	more  atomic.Bool     // see More
 
 	in, out atomic.Int64
 	ending  atomic.Pointer[Ending]
@@ -94,6 +96,7 @@ func DescribeTLS(s *tls.ConnectionState) TLS {
 // limits given, afterwards those of its last request's route.
 func (l *Ledger) WrapClient(c net.Conn, limits Limits) *Conn {
 	w := l.newConn(c, Client, limits)
+	w.raw = rawOf(c)
 	w.gate = w.watch.gate(ClientHeader, &w.limits, w.calls.kill)
 	w.gate.Enter()
 	l.enter(w.id, w)
@@ -368,7 +371,7 @@ func (c *Conn) received(p []byte) {
 // Write counts; what is left to send after a request was handled has the client's send limit.
 func (c *Conn) Write(p []byte) (int, error) {
 	bounded := c.sending()
-	n, err := c.Conn.Write(p)
+	n, err := c.send(p)
 	c.out.Add(int64(n))
 	c.watch.note(n)
 	c.noteError(err)
@@ -445,16 +448,9 @@ func (c *Conn) CloseWrite() error {
 // acked answers how many bytes the other end has taken so far, ok false if the system does not
 // say.
 func (c *Conn) acked() (n int64, ok bool) {
-	sys, is := c.Conn.(syscall.Conn)
-	if !is {
-		return 0, false
-	}
-	raw, err := sys.SyscallConn()
-	if err != nil {
-		return 0, false
-	}
-	queued := 0
-	if raw.Control(func(fd uintptr) { queued, err = unix.IoctlGetInt(int(fd), unix.SIOCOUTQ) }) != nil || err != nil {
+	var queued int
+	var err error
+	if c.raw == nil || c.raw.Control(func(fd uintptr) { queued, err = unix.IoctlGetInt(int(fd), unix.SIOCOUTQ) }) != nil || err != nil {
 		return 0, false
 	}
 	return c.out.Load() - int64(queued), true

@@ -32,6 +32,7 @@ type writer struct {
 	piece int
 	head  bool // a HEAD request: no body is sent
 
+	flushed     bool // the handler wants its bytes sent without delay
 	status      int
 	sent        int64
 	announced   int64 // Content-Length, -1 unknown
@@ -82,7 +83,7 @@ func (w *writer) Write(p []byte) (total int, err error) {
 	for {
 		part := p[:min(len(p), w.piece)]
 		w.gate.Enter()
-		n, err := w.ResponseWriter.Write(part)
+		n, err := w.write(part)
 		w.gate.Leave(n)
 		w.wrote(n)
 		total += n
@@ -93,6 +94,15 @@ func (w *writer) Write(p []byte) (total int, err error) {
 			return total, nil
 		}
 	}
+}
+
+// write lets the kernel gather the pieces of a body of known length, except the last.
+func (w *writer) write(p []byte) (int, error) {
+	if c := w.x.conn; c != nil && !w.x.multi && !w.flushed && !w.head && w.sent+int64(len(p)) < w.announced {
+		c.More(true)
+		defer c.More(false)
+	}
+	return w.ResponseWriter.Write(p)
 }
 
 func (w *writer) wrote(n int) {
@@ -121,6 +131,7 @@ func (w *writer) failed(err error) error {
 
 // FlushError sends what is buffered.
 func (w *writer) FlushError() error {
+	w.flushed = true
 	w.gate.Enter()
 	err := http.NewResponseController(w.ResponseWriter).Flush()
 	w.gate.Leave(0)
