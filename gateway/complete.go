@@ -65,10 +65,7 @@ func completeServer(server map[string]any) {
 			server[name] = int64(d)
 		}
 	}
-	own := []any{map[string]any{"handler": ledgerName}}
-	if !mentions(server["routes"], contentTypeName) {
-		own = append(own, map[string]any{"handler": contentTypeName})
-	}
+	own := []any{map[string]any{"handler": ledgerName}, map[string]any{"handler": contentTypeName, "fallback": true}}
 	routes, _ := server["routes"].([]any)
 	server["routes"] = append([]any{map[string]any{"handle": own}}, routes...)
 	errorRoutes, ok := server["errors"].(map[string]any)
@@ -86,24 +83,6 @@ func completeServer(server map[string]any) {
 func named(v any, key, name string) bool {
 	m, ok := v.(map[string]any)
 	return ok && m[key] == name
-}
-
-// mentions reports whether a handler stands anywhere in v.
-func mentions(v any, handler string) bool {
-	switch v := v.(type) {
-	case map[string]any:
-		if v["handler"] == handler {
-			return true
-		}
-		for _, inner := range v {
-			if mentions(inner, handler) {
-				return true
-			}
-		}
-	case []any:
-		return slices.ContainsFunc(v, func(inner any) bool { return mentions(inner, handler) })
-	}
-	return false
 }
 
 // completeProxies gives the proxies our transport; it has every setting of Caddy's.
@@ -137,9 +116,19 @@ func completeFiles(v any) {
 	case map[string]any:
 		if handlers, ok := v["handle"].([]any); ok {
 			at := slices.IndexFunc(handlers, func(h any) bool { return named(h, "handler", "file_server") })
-			if at >= 0 && !slices.ContainsFunc(handlers[:at], func(h any) bool { return named(h, "handler", contentTypeName) }) {
-				v["handle"] = slices.Insert(handlers, at, any(map[string]any{"handler": contentTypeName, "files": true}))
+			lacks := func(name string) bool {
+				return at >= 0 && !slices.ContainsFunc(handlers, func(h any) bool { return named(h, "handler", name) })
 			}
+			var add []any
+			if lacks(filesName) && lacks(davName) { // the drive finds names itself
+				server := handlers[at].(map[string]any)
+				add = append(add, map[string]any{"handler": filesName, "fs": server["fs"], "root": server["root"],
+					"index_names": server["index_names"], "precompressed": server["precompressed"]})
+			}
+			if lacks(contentTypeName) {
+				add = append(add, map[string]any{"handler": contentTypeName, "files": true})
+			}
+			v["handle"] = slices.Insert(handlers, max(at, 0), add...)
 		}
 		for _, inner := range v {
 			completeFiles(inner)

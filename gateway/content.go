@@ -1,9 +1,11 @@
 package gateway
 
 import (
+	"context"
 	"errors"
 	"io"
 	"log/slog"
+	"maps"
 	"net/http"
 	"net/url"
 	"strings"
@@ -21,9 +23,10 @@ import (
 // for them. HEAD and ranges get the same as GET: if it takes the first bytes to tell, they are
 // asked for.
 type contentTypeModule struct {
-	Off     bool `json:"off,omitempty"`
-	NoProbe bool `json:"no_probe,omitempty"` // never ask for the first bytes by a request of its own
-	Files   bool `json:"files,omitempty"`    // next is Caddy's file server: its types are the machine's, and look at names alone
+	Off      bool `json:"off,omitempty"`
+	NoProbe  bool `json:"no_probe,omitempty"` // never ask for the first bytes by a request of its own
+	Files    bool `json:"files,omitempty"`    // next is Caddy's file server: its types are the machine's, and look at names alone
+	Fallback bool `json:"fallback,omitempty"` // yields to a content_type of the request's route
 
 	log *slog.Logger
 }
@@ -41,13 +44,17 @@ func (m *contentTypeModule) CaddyModule() caddy.ModuleInfo {
 
 // ServeHTTP completes the response of next.
 func (m *contentTypeModule) ServeHTTP(w http.ResponseWriter, r *http.Request, next caddyhttp.Handler) error {
+	if !m.Fallback && !m.Files {
+		caddyhttp.SetVar(r.Context(), varOwnTypes, true)
+	}
 	if m.Off {
 		return next.ServeHTTP(w, r)
 	}
-	tw := &typeWriter{ResponseWriterWrapper: caddyhttp.ResponseWriterWrapper{ResponseWriter: w}, r: r, path: r.URL.Path, log: m.log,
+	tw := &typeWriter{ResponseWriterWrapper: caddyhttp.ResponseWriterWrapper{ResponseWriter: w}, r: r, path: r.URL.Path, log: m.log, fallback: m.Fallback,
 		files: m.Files && w.Header().Get("Content-Type") == ""}
 	if !m.NoProbe && (r.Method == http.MethodHead || r.Header.Get("Range") != "") && r.Header.Get(probeHeader) == "" {
-		probe := r.Clone(r.Context())
+		taken, _ := r.Context().Value(routeGroups).(map[string]struct{})
+		probe := r.Clone(context.WithValue(r.Context(), routeGroups, maps.Clone(taken)))
 		tw.probe = func() []byte { return firstBytes(probe, next) }
 	}
 	err := next.ServeHTTP(tw, r)
@@ -56,6 +63,13 @@ func (m *contentTypeModule) ServeHTTP(w http.ResponseWriter, r *http.Request, ne
 	}
 	return err
 }
+
+// varOwnTypes is set for requests whose route has a content_type directive.
+const varOwnTypes = "honeyant_own_types"
+
+// routeGroups is where Caddy notes the handle blocks that a request has entered. It enters each
+// group once, so a probe needs its own copy.
+const routeGroups = caddy.CtxKey("route_group")
 
 // probeHeader marks the request for the first bytes, so that it makes none itself.
 const probeHeader = "X-Honeyant-Probe"
@@ -119,11 +133,12 @@ func (p *probeWriter) Write(b []byte) (int, error) {
 // typeWriter holds the header back until the type is known.
 type typeWriter struct {
 	caddyhttp.ResponseWriterWrapper
-	r     *http.Request
-	path  string
-	log   *slog.Logger
-	files bool          // a type that is there says only what the machine thinks of the name
-	probe func() []byte // nil: the body itself shows its first bytes
+	r        *http.Request
+	path     string
+	log      *slog.Logger
+	files    bool // a type that is there says only what the machine thinks of the name
+	fallback bool
+	probe    func() []byte // nil: the body itself shows its first bytes
 
 	named  string // the type for text that the name says; the bytes must agree
 	status int    // held back, 0 if none
@@ -149,6 +164,7 @@ func (w *typeWriter) WriteHeader(status int) {
 	switch {
 	case h.Get("Content-Type") != "":
 		w.note(contenttype.FromOrigin)
+	case w.fallback && caddyhttp.GetVar(w.r.Context(), varOwnTypes) != nil:
 	case status == http.StatusSwitchingProtocols, status == http.StatusNoContent, status == http.StatusNotModified, h.Get("Content-Length") == "0":
 		w.note(contenttype.FromNothing)
 	default:

@@ -38,6 +38,10 @@ func (e *jsonEncoder) Clone() zapcore.Encoder {
 
 // EncodeEntry is zap's.
 func (e *jsonEncoder) EncodeEntry(entry zapcore.Entry, fields []zapcore.Field) (*buffer.Buffer, error) {
+	switch entry.Message {
+	case "admin endpoint disabled", "HTTP/2 skipped because it requires TLS":
+		return buffer.NewPool().Get(), nil // warnings about the gateway's own defaults
+	}
 	return e.JSONEncoder.EncodeEntry(entry, withOutcome(fields))
 }
 

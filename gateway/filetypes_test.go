@@ -1,10 +1,14 @@
 package gateway_test
 
 import (
+	"errors"
+	"io"
+	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 )
 
 // The types of files are the same on every machine, and GET, HEAD and ranges agree, also where the
@@ -61,5 +65,45 @@ func TestRedirectsKeepNames(t *testing.T) {
 	}
 	if resp := get(t, "GET", "http://"+addr+"//h%23y"); !strings.HasPrefix(resp.Header.Get("Location"), "/h") {
 		t.Errorf("leads to another host: %q", resp.Header.Get("Location"))
+	}
+}
+
+func TestTypesAgreeInEveryHandleBlock(t *testing.T) {
+	o := newOrigin(t, func(w http.ResponseWriter, r *http.Request) {
+		noType(w, []byte("%PDF-1.4\n"+strings.Repeat(" ", 900)), r)
+	})
+	addr := load(t, "ADDR {\nhandle /off/* {\ncontent_type off\nreverse_proxy "+o.URL+"\n}\nhandle_path /on/* {\nreverse_proxy "+o.URL+"\n}\n}\n")
+	for _, ask := range [][]string{{"GET"}, {"HEAD"}, {"GET", "Range", "bytes=600-700"}} {
+		if got := get(t, ask[0], "http://"+addr+"/on/x", ask[1:]...).Header.Get("Content-Type"); got != "application/pdf" {
+			t.Errorf("%v: %q", ask, got)
+		}
+	}
+	if h := get(t, "HEAD", "http://"+addr+"/off/x").Header; h.Get("Content-Type") != "" {
+		t.Errorf("content_type off: %v", h)
+	}
+}
+
+func TestOnlyFreshPrecompressedFilesAreServed(t *testing.T) {
+	root, now := t.TempDir(), time.Unix(1_700_000_000, 500)
+	for name, at := range map[string]time.Time{"index.html": now, "index.html.br": now.Add(-time.Minute), "index.html.gz": now.Truncate(time.Second)} {
+		path := filepath.Join(root, name)
+		if err := errors.Join(os.WriteFile(path, []byte(name), 0o600), os.Chtimes(path, at, at)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	addr := load(t, "ADDR {\nroot "+root+"\nfile_server {\nprecompressed br gzip\n}\n}\n")
+	for _, path := range []string{"/", "/index.html"} {
+		for accepted, want := range map[string]string{"br": "index.html", "gzip;q=0.5, br": "index.html.gz"} {
+			if got, _ := io.ReadAll(get(t, "GET", "http://"+addr+path, "Accept-Encoding", accepted).Body); string(got) != want {
+				t.Errorf("%s with %s: %q", path, accepted, got)
+			}
+		}
+	}
+}
+
+func TestAnErrorInAMountNamesItsLine(t *testing.T) {
+	_, err := adapt(":1 {\nmount /a/* http://localhost:2/* {\nnonsense\n}\n}\n")
+	if err == nil || !strings.Contains(err.Error(), "Caddyfile:3") {
+		t.Error(err)
 	}
 }

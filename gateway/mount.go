@@ -64,6 +64,9 @@ func (m *mountModule) ServeHTTP(w http.ResponseWriter, r *http.Request, next cad
 		}
 		r.Header.Set("Destination", mapped)
 	}
+	if conditions := r.Header.Get("If"); conditions != "" {
+		r.Header.Set("If", paths.If(conditions))
+	}
 	if req := ledger.From(r.Context()); req != nil {
 		req.SetRoute("mount "+m.From, req.Limits())
 	}
@@ -81,8 +84,8 @@ type mountWriter struct {
 
 // WriteHeader maps and sends the header.
 func (w *mountWriter) WriteHeader(status int) {
-	if !w.done && status >= 200 {
-		w.done = true
+	if !w.done {
+		w.done = status >= 200 // early hints have links too
 		was := w.Header().Get("Location")
 		foreign := w.paths.Header(w.Header())
 		switch {
@@ -125,22 +128,12 @@ func parseMount(h httpcaddyfile.Helper) ([]httpcaddyfile.ConfigValue, error) {
 		return tokens
 	}
 	// The lines of the block keep their own numbers; what is added stands around them.
-	tokens := say(0, "reverse_proxy", paths.To.Scheme+"://"+paths.To.Host, "{")
-	last := word.Line
-	var block []caddyfile.Token
+	tokens := say(-1, "reverse_proxy", paths.To.Scheme+"://"+paths.To.Host, "{")
+	tokens = append(tokens, say(0, "header_up", "Host", paths.To.Host)...)
 	for h.NextBlock(0) {
-		block = append(block, h.NextSegment()...)
+		tokens = append(tokens, h.NextSegment()...)
 	}
-	for i := range block {
-		block[i].Line++
-		last = max(last, block[i].Line)
-	}
-	tokens = append(tokens, say(1, "header_up", "Host", paths.To.Host)...)
-	for i := range block {
-		block[i].Line++
-	}
-	tokens = append(tokens, block...)
-	tokens = append(tokens, say(last-word.Line+3, "}")...)
+	tokens = append(tokens, say(max(h.Line()-word.Line, 0)+1, "}")...)
 	proxy := new(reverseproxy.Handler)
 	if err := proxy.UnmarshalCaddyfile(caddyfile.NewDispenser(tokens)); err != nil {
 		return nil, err

@@ -23,6 +23,7 @@ func Register(p Parts) {
 		&ledgerModule{shared: shared},
 		&deadlinesModule{},
 		&contentTypeModule{},
+		&filesModule{},
 		&mountModule{},
 		&davModule{shared: shared},
 		&s3Module{shared: shared},

@@ -51,11 +51,12 @@ func newRoot() *cobra.Command {
 	}
 	root.PersistentFlags().StringVar(&o.control, "control", string(control.DefaultDir(os.Getenv)), "directory of the control sockets ($HONEYANT_GATEWAY_DIR)")
 	root.PersistentFlags().BoolVar(&o.json, "json", false, "print JSON")
-	root.AddCommand(
-		newRun(o), newPassword(o), newKey(o), newReload(o), newUpgrade(o), newStop(o), newStatus(o),
-		newPs(o), newWhy(o), newKill(o), newStack(o), newStats(o), newMetrics(o), newDiff(o), newSelftest(o),
-		command.NewVersion("honeyant-gateway", "honeyant gateway", &o.json),
+	command.AddGroups(root,
+		command.Group{Title: "Serve", Commands: []*cobra.Command{newRun(o), newReload(o), newUpgrade(o), newStop(o)}},
+		command.Group{Title: "Users", Commands: []*cobra.Command{newPassword(o), newKey(o)}},
+		command.Group{Title: "Inspect", Commands: []*cobra.Command{newStatus(o), newPs(o), newWhy(o), newKill(o), newStack(o), newStats(o), newMetrics(o), newDiff(o), newSelftest(o)}},
 	)
+	root.AddCommand(command.NewVersion("honeyant-gateway", "honeyant gateway", &o.json))
 	root.SetHelpCommand(newHelp(o))
 	return root
 }

@@ -100,20 +100,20 @@ func TestSourcesThatCanNotBeMeant(t *testing.T) {
 		source Source
 		want   string
 	}{
-		"nothing":      {Source{}, "say what to serve"},
-		"both":         {Source{File: "x", Root: dir}, "exclude"},
-		"no site":      {Source{Root: dir}, "for which name"},
-		"no content":   {Source{Site: []string{"a"}}, "say one of --root"},
-		"both of them": {Source{Site: []string{"a"}, Root: dir, To: []string{"http://b"}}, "say one of --root"},
-		"no origin":    {Source{Site: []string{"a"}, To: []string{"b:80"}}, "no origin"},
-		"a path":       {Source{Site: []string{"a"}, To: []string{"http://b/c"}}, "has a path"},
-		"no directory": {Source{Site: []string{"a"}, Root: file}, "no directory"},
-		"missing":      {Source{Site: []string{"a"}, Root: filepath.Join(dir, "x")}, "no such file"},
-		"two kinds":    {Source{Site: []string{"a"}, Root: dir, Dav: dir}, "say one of --root"},
-		"no drive":     {Source{Site: []string{"a"}, Root: dir, Anonymous: "read"}, "is for --dav"},
-		"a drive":      {Source{Site: []string{"a"}, Dav: dir, Anonymous: "read"}, ""},
-		"good":         {Source{Site: []string{"a"}, Root: dir}, ""},
-		"good too":     {Source{Site: []string{"a"}, To: []string{"http://b:1", "https://c/"}}, ""},
+		"nothing":         {Source{}, "choose what to serve"},
+		"both":            {Source{File: "x", Root: dir}, "exclude"},
+		"no site":         {Source{Root: dir}, "site name"},
+		"no content":      {Source{Site: []string{"a"}}, "one of --root"},
+		"both of them":    {Source{Site: []string{"a"}, Root: dir, To: []string{"http://b"}}, "one of --root"},
+		"not an origin":   {Source{Site: []string{"a"}, To: []string{"b:80"}}, "not an origin"},
+		"a path":          {Source{Site: []string{"a"}, To: []string{"http://b/c"}}, "has a path"},
+		"not a directory": {Source{Site: []string{"a"}, Root: file}, "not a directory"},
+		"missing":         {Source{Site: []string{"a"}, Root: filepath.Join(dir, "x")}, "no such file"},
+		"two kinds":       {Source{Site: []string{"a"}, Root: dir, Dav: dir}, "one of --root"},
+		"no drive":        {Source{Site: []string{"a"}, Root: dir, Anonymous: "read"}, "is for --dav"},
+		"a drive":         {Source{Site: []string{"a"}, Dav: dir, Anonymous: "read"}, ""},
+		"good":            {Source{Site: []string{"a"}, Root: dir}, ""},
+		"good too":        {Source{Site: []string{"a"}, To: []string{"http://b:1", "https://c/"}}, ""},
 	} {
 		err := c.source.Validate()
 		if (err == nil) != (c.want == "") || err != nil && !strings.Contains(err.Error(), c.want) {

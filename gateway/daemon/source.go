@@ -34,21 +34,21 @@ func (s Source) Validate() error {
 	flags := len(s.Site) > 0 || s.Root != "" || len(s.To) > 0 || s.Dav+s.S3+s.SFTP != ""
 	switch {
 	case s.File == "" && !flags:
-		return errors.New("say what to serve: --config FILE, --sftp DIRECTORY, or --site NAME with --root DIRECTORY, --dav DIRECTORY, --s3 DIRECTORY or --to ORIGIN")
+		return errors.New("choose what to serve: --config FILE, --sftp DIRECTORY, or --site NAME with --root DIRECTORY, --dav DIRECTORY, --s3 DIRECTORY or --to ORIGIN")
 	case s.File != "" && flags:
 		return errors.New("--config and --site, --root, --dav, --s3, --sftp, --to exclude one another: put them all into the file")
 	case s.File != "":
 		return nil
 	case len(s.Site) == 0 && s.kinds() == 0: // SFTP alone
 	case len(s.Site) == 0:
-		return errors.New("say for which name: --site example.org (or --site :8080 for plain HTTP on that port)")
+		return errors.New("a site name is required: --site example.org (or --site :8080 for plain HTTP on that port)")
 	case s.kinds() != 1:
-		return errors.New("say one of --root DIRECTORY, --dav or --s3 DIRECTORY, and --to ORIGIN")
+		return errors.New("use exactly one of --root DIRECTORY, --dav or --s3 DIRECTORY, and --to ORIGIN")
 	}
 	for _, to := range s.To {
 		u, err := url.Parse(to)
 		if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
-			return fmt.Errorf("--to %q is no origin; write http://host:port or https://host", to)
+			return fmt.Errorf("--to %q is not an origin; write http://host:port or https://host", to)
 		}
 		if u.Path != "" && u.Path != "/" {
 			return fmt.Errorf("--to %q has a path; use --config with `mount` for maps of paths", to)
@@ -76,7 +76,7 @@ func directory(flag, path string) error {
 		return fmt.Errorf("%s: %w", flag, err)
 	}
 	if !info.IsDir() {
-		return fmt.Errorf("%s %s is no directory", flag, path)
+		return fmt.Errorf("%s %s is not a directory", flag, path)
 	}
 	return nil
 }
@@ -89,9 +89,15 @@ func (s Source) Name() string {
 	return "command line"
 }
 
+// maxConfig has room for thousands of sites. Caddy takes minutes to adapt much more.
+const maxConfig = 2 << 20
+
 // Text is the configuration as its author would have written it.
 func (s Source) Text() ([]byte, error) {
 	if s.File != "" {
+		if info, err := os.Stat(s.File); err == nil && info.Size() > maxConfig {
+			return nil, fmt.Errorf("%s is larger than %d MiB, the limit for a configuration", s.File, maxConfig>>20)
+		}
 		return os.ReadFile(s.File)
 	}
 	for _, dir := range []*string{&s.Root, &s.Dav, &s.S3, &s.SFTP} {
@@ -122,7 +128,7 @@ func (s Source) Text() ([]byte, error) {
 	}
 	switch {
 	case s.Root != "":
-		fmt.Fprintf(&b, "\troot * %s\n\tencode\n\tfile_server\n", quote(s.Root))
+		fmt.Fprintf(&b, "\troot * %s\n\tencode\n\tfile_server {\n\t\thide .git .hg .svn .env .env.* .htpasswd\n\t}\n", quote(s.Root))
 	case s.Dav+s.S3 != "":
 		b.WriteString(s.siteDoors())
 	default:

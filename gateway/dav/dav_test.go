@@ -426,6 +426,16 @@ func TestWhatBrowsersRunIsLockedIn(t *testing.T) {
 
 const lockBody = `<lockinfo xmlns="DAV:"><lockscope><exclusive/></lockscope><locktype><write/></locktype><owner>x</owner></lockinfo>`
 
+func TestAFolderWithALockedFileCanBeRenamed(t *testing.T) {
+	s := serve(t)
+	s.want(http.StatusCreated, "MKCOL", "/d", "")
+	s.want(http.StatusCreated, "MKCOL", "/other", "")
+	_, _, h := s.do("LOCK", "/d/a", lockBody)
+	token := "(" + h.Get("Lock-Token") + ")"
+	s.want(http.StatusPreconditionFailed, "MOVE", "/other/", "", "If", token, "Destination", s.URL+"/e/")
+	s.want(http.StatusCreated, "MOVE", "/d/", "", "If", token, "Destination", s.URL+"/e/")
+}
+
 func TestLocks(t *testing.T) {
 	s := serve(t)
 	s.write("a", "1")

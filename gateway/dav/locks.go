@@ -32,8 +32,9 @@ type locks struct {
 
 // lease is how long a lock lasts without its client, and whose it is.
 type lease struct {
-	end time.Time
-	who string
+	end  time.Time
+	who  string
+	root string
 }
 
 // Locks cost memory until they run out.
@@ -106,7 +107,7 @@ func (l *locks) Refresh(now time.Time, token string, duration time.Duration) (we
 	if err == nil {
 		l.mu.Lock()
 		defer l.mu.Unlock()
-		l.ends[token] = lease{now.Add(duration), l.ends[token].who}
+		l.ends[token] = lease{now.Add(duration), l.ends[token].who, l.ends[token].root}
 	}
 	return details, err
 }
@@ -175,7 +176,7 @@ func (h held) Create(now time.Time, details webdav.LockDetails) (string, error) 
 		done()
 		h.mu.Lock()
 		defer h.mu.Unlock()
-		h.ends[token] = lease{now.Add(details.Duration), client(h.t.r)}
+		h.ends[token] = lease{now.Add(details.Duration), client(h.t.r), served.Local(details.Root)}
 	} else {
 		h.done[h.outside(token)] = done
 	}
@@ -231,7 +232,7 @@ func (h held) Confirm(now time.Time, name0, name1 string, conditions ...webdav.C
 			part()
 		}
 	}
-	confirmed := false
+	confirmed := h.below(now, name0, mine)
 	for _, name := range names {
 		if part, err := h.inner.Confirm(now, name, "", mine...); err == nil {
 			parts, confirmed = append(parts, part), true
@@ -249,6 +250,17 @@ func (h held) Confirm(now time.Time, name0, name1 string, conditions ...webdav.C
 		return nil, webdav.ErrConfirmationFailed
 	}
 	return release, nil
+}
+
+// below reports whether one of the tokens locks a file inside dir. macOS sends these when it
+// renames a folder with open files.
+func (l *locks) below(now time.Time, dir string, tokens []webdav.Condition) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return slices.ContainsFunc(tokens, func(c webdav.Condition) bool {
+		one := l.ends[c.Token]
+		return one.end.After(now) && strings.HasPrefix(one.root, served.Local(dir)+"/")
+	})
 }
 
 // limitLock lets no lock live longer than longestLock without its client.

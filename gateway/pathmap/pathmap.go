@@ -125,7 +125,7 @@ func (m Map) Location(location string) (mapped string, ok bool) {
 	}
 	switch {
 	case u.Host != "":
-		if u.Scheme != "" && u.Scheme != "http" && u.Scheme != "https" || !sameHost(u, &m.To) && !m.isPublic(u) {
+		if u.Scheme != "" && u.Scheme != "http" && u.Scheme != "https" || !sameHost(u, &m.To) && (!m.isPublic(u) || m.otherPort(u)) {
 			return location, false
 		}
 	case u.Scheme != "":
@@ -156,6 +156,11 @@ func (m Map) Location(location string) (mapped string, ok bool) {
 // map the port.
 func (m Map) isPublic(u *url.URL) bool {
 	return m.public != "" && strings.EqualFold(u.Hostname(), (&url.URL{Host: m.public}).Hostname())
+}
+
+// otherPort reports whether a URL names the port of another service, such as a login server.
+func (m Map) otherPort(u *url.URL) bool {
+	return !standard(u) && u.Port() != m.To.Port() && u.Port() != (&url.URL{Host: m.public}).Port()
 }
 
 func withRoot(p string) string {
@@ -256,4 +261,14 @@ func (m Map) Destination(place string) (mapped string, ok bool) {
 	}
 	p, raw, ok := m.Request(u.Path, u.RawPath)
 	return (&url.URL{Scheme: m.To.Scheme, Host: m.To.Host, Path: p, RawPath: raw}).String(), ok
+}
+
+// If maps the resources in WebDAV's If header to the origin's tree. Lock tokens stay.
+func (m Map) If(conditions string) string {
+	return links.ReplaceAllStringFunc(conditions, func(tag string) string {
+		if mapped, ok := m.Destination(tag[1 : len(tag)-1]); ok {
+			return "<" + mapped + ">"
+		}
+		return tag
+	})
 }

@@ -1,0 +1,117 @@
+package gateway
+
+import (
+	"cmp"
+	"errors"
+	"io/fs"
+	"maps"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/caddyserver/caddy/v2"
+	"github.com/caddyserver/caddy/v2/modules/caddyhttp"
+	"golang.org/x/text/unicode/norm"
+)
+
+const filesName = "honeyant_files"
+
+// filesModule stands before Caddy's file server and leads it to the right file: the name in the
+// Unicode form that exists, and no precompressed copy of an older version. Its settings repeat
+// those of the file server.
+type filesModule struct {
+	FS            string         `json:"fs,omitempty"`
+	Root          string         `json:"root,omitempty"`
+	IndexNames    []string       `json:"index_names,omitempty"`
+	Precompressed map[string]any `json:"precompressed,omitempty"`
+
+	systems caddy.FileSystems
+}
+
+// suffixes are those of precompressed files, by encoding.
+var suffixes = map[string]string{"gzip": ".gz", "br": ".br", "zstd": ".zst"}
+
+// CaddyModule implements caddy.Module.
+func (m *filesModule) CaddyModule() caddy.ModuleInfo {
+	return caddy.ModuleInfo{ID: "http.handlers." + filesName, New: func() caddy.Module { return new(filesModule) }}
+}
+
+// Provision applies the file server's defaults.
+func (m *filesModule) Provision(ctx caddy.Context) error {
+	m.systems, m.FS, m.Root = ctx.FileSystems(), cmp.Or(m.FS, "{http.vars.fs}"), cmp.Or(m.Root, "{http.vars.root}")
+	if m.IndexNames == nil {
+		m.IndexNames = []string{"index.html", "index.txt"}
+	}
+	return nil
+}
+
+// ServeHTTP corrects the path and the accepted encodings.
+func (m *filesModule) ServeHTTP(w http.ResponseWriter, r *http.Request, next caddyhttp.Handler) error {
+	repl := r.Context().Value(caddy.ReplacerCtxKey).(*caddy.Replacer)
+	files, ok := m.systems.Get(repl.ReplaceAll(m.FS, ""))
+	if !ok {
+		return next.ServeHTTP(w, r)
+	}
+	stat := func(path string) (fs.FileInfo, error) {
+		return fs.Stat(files, strings.TrimSuffix(caddyhttp.SanitizedPathJoin(repl.ReplaceAll(m.Root, "."), path), "/"))
+	}
+	if path := storedForm(stat, r.URL.Path); path != r.URL.Path {
+		// A redirect, so that rules which guard the stored name also apply to this request.
+		if whole, ok := r.Context().Value(caddyhttp.OriginalRequestCtxKey).(http.Request); ok {
+			if prefix, ok := strings.CutSuffix(whole.URL.Path, r.URL.Path); ok {
+				to := url.URL{Path: "/" + strings.TrimLeft(prefix+path, "/"), RawQuery: whole.URL.RawQuery}
+				http.Redirect(w, r, to.String(), http.StatusTemporaryRedirect)
+				return nil
+			}
+		}
+	}
+	if accepted := r.Header.Get("Accept-Encoding"); accepted != "" && len(m.Precompressed) > 0 {
+		r = r.WithContext(r.Context())
+		r.Header = maps.Clone(r.Header)
+		r.Header.Set("Accept-Encoding", m.fresh(stat, r.URL.Path, accepted))
+	}
+	return next.ServeHTTP(w, r)
+}
+
+type statFunc func(path string) (fs.FileInfo, error)
+
+// storedForm returns the composed or decomposed form of path if only that exists.
+func storedForm(stat statFunc, path string) string {
+	composed, decomposed := norm.NFC.String(path), norm.NFD.String(path)
+	if composed != decomposed {
+		for _, form := range []string{path, composed, decomposed} {
+			if _, err := stat(form); !errors.Is(err, fs.ErrNotExist) {
+				return form
+			}
+		}
+	}
+	return path
+}
+
+// fresh removes the encodings whose precompressed copy is older than the file.
+func (m *filesModule) fresh(stat statFunc, path, accepted string) string {
+	file, err := stat(path)
+	if err != nil {
+		return accepted
+	}
+	for _, index := range m.IndexNames {
+		if !file.IsDir() {
+			break
+		}
+		if info, err := stat(path + "/" + index); err == nil {
+			file, path = info, path+"/"+index
+		}
+	}
+	return strings.Join(slices.DeleteFunc(strings.Split(accepted, ","), func(item string) bool {
+		name, _, _ := strings.Cut(item, ";")
+		suffix, known := suffixes[strings.ToLower(strings.TrimSpace(name))]
+		if !known {
+			return false
+		}
+		packed, err := stat(strings.TrimSuffix(path, "/") + suffix)
+		// Some compressors copy the file's time without its fraction.
+		return err == nil && packed.ModTime().Before(file.ModTime()) && !packed.ModTime().Equal(file.ModTime().Truncate(time.Second))
+	}), ",")
+}
