@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"encoding/pem"
@@ -34,13 +35,15 @@ type selftestFlags struct {
 func newSelftest(o *options) *cobra.Command {
 	var flags selftestFlags
 	c := &cobra.Command{
-		Use: "selftest", Short: "Test the gateway, or any proxy, with 33 faults", Args: cobra.NoArgs,
-		Long: "Plays an origin and clients that stall, drip, reset, lie and never close, and says for each of 33 faults what client and origin saw,\n" +
-			"what was logged, and whether it was over within its limit. Without --against a gateway of its own is started with short deadlines.\n" +
-			"With --against the proxy there is tried as it is configured: it must pass " + selftest.Prefix + "/PORT/* to the origin's six ports, which\n" +
-			"--origin fixes; --print-config shows how (honeyant, caddy, nginx, haproxy).\nExit code 1 if a fault was not survived.",
+		Use: "selftest", Short: "Test the gateway, or any proxy, with common faults", Args: cobra.NoArgs,
+		Long: "Plays broken origins, bad clients and ordinary applications through a proxy, and reports " +
+			"whether each case ended correctly and in time. By default it starts its own gateway with short deadlines.\n\n" +
+			"To test a running proxy, combine --against with --print-config. Add the printed routes to " +
+			"the proxy and reload it; the test starts as soon as they work. Cases whose route is missing are skipped.\n\n" +
+			"Exits with 1 if any case fails.",
 		Example: "  honeyant gateway selftest\n  honeyant gateway selftest --only 2,3,22\n" +
-			"  honeyant gateway selftest --origin 127.0.0.1:9100 --print-config honeyant\n  honeyant gateway selftest --origin 127.0.0.1:9100 --against https://example.org --full",
+			"  honeyant gateway selftest --print-config haproxy --start 'haproxy -f {}'\n" +
+			"  honeyant gateway selftest --print-config nginx --against https://localhost",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			for _, n := range flags.only {
 				if n < 1 || n > len(selftest.Faults()) {
@@ -51,12 +54,12 @@ func newSelftest(o *options) *cobra.Command {
 		},
 	}
 	f := c.Flags()
-	f.StringVar(&flags.against, "against", "", "where the proxy to be tried serves, such as https://example.org")
-	f.StringVar(&flags.origin, "origin", "127.0.0.1:0", "address of the misbehaving origin; its six ports follow one another, 0: free ones")
-	f.StringVar(&flags.print, "print-config", "", "print a configuration for "+strings.Join(selftest.Proxies(), ", ")+" and wait, playing the origin, until interrupted")
-	f.StringVar(&flags.start, "start", "", "with --print-config: instead of waiting, start the proxy by this shell line, in which {} is the file, and try it")
-	f.BoolVar(&flags.full, "full", false, "expect the default deadlines (up to 60 s) instead of short ones")
-	f.IntSliceVar(&flags.only, "only", nil, "only the faults of these numbers")
+	f.StringVar(&flags.against, "against", "", "URL of the proxy to test, such as https://example.org")
+	f.StringVar(&flags.origin, "origin", "127.0.0.1:0", "address and first of six ports for the test origin (0: any free ports)")
+	f.StringVar(&flags.print, "print-config", "", "print a configuration for "+strings.Join(selftest.Proxies(), ", ")+" and keep the origin running")
+	f.StringVar(&flags.start, "start", "", "with --print-config: shell command that starts the proxy; {} is the configuration file")
+	f.BoolVar(&flags.full, "full", false, "expect the default deadlines (up to 75 s) instead of short ones")
+	f.IntSliceVar(&flags.only, "only", nil, "run only these cases, by number")
 	return c
 }
 
@@ -85,10 +88,21 @@ func runSelftest(ctx context.Context, o *options, flags selftestFlags) (err erro
 	if err := errors.Join(os.WriteFile(config.Authority, origin.Authority(), 0o644), writeFront(config.Cert)); err != nil {
 		return err
 	}
-	if flags.print != "" && flags.start == "" {
-		return printConfig(ctx, flags.print, config)
-	}
 	opts := selftest.Options{Origin: origin, Limits: limits, Only: flags.only, Code: logged(ctx, o.client())}
+	if flags.print != "" && flags.start == "" {
+		text, err := selftest.Config(flags.print, config)
+		if err != nil {
+			return command.Usagef("--print-config: %v", err)
+		}
+		if flags.against == "" {
+			fmt.Print(text)
+			fmt.Fprintln(os.Stderr, "The origin runs until you press Ctrl-C.")
+			<-ctx.Done()
+			return nil
+		}
+		opts.Wait = 15 * time.Minute
+		fmt.Fprintln(os.Stderr, text+"Add these routes to the proxy and reload it within 15 minutes.")
+	}
 	if opts.Program, err = os.Executable(); err != nil {
 		return err
 	}
@@ -109,7 +123,7 @@ func runSelftest(ctx context.Context, o *options, flags selftestFlags) (err erro
 		}
 	}
 	if !o.json {
-		fmt.Fprintf(os.Stderr, "%d faults at once, at most %s each ...\n", len(selftest.Faults()), limits.Idle+limits.RateAfter+2*limits.Slack)
+		fmt.Fprintf(os.Stderr, "Playing %d faults at once ...\n", cmp.Or(len(flags.only), len(selftest.Faults())))
 	}
 	rows, err := selftest.Run(ctx, opts)
 	if err != nil {
@@ -176,17 +190,6 @@ func writeFront(path string) error {
 	}
 	text := append(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: cert}), pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: key})...)
 	return os.WriteFile(path, text, 0o600)
-}
-
-func printConfig(ctx context.Context, kind string, config selftest.ConfigOptions) error {
-	text, err := selftest.Config(kind, config)
-	if err != nil {
-		return command.Usagef("--print-config: %v", err)
-	}
-	fmt.Print(text)
-	fmt.Fprintln(os.Stderr, "The origin plays along until this is interrupted (ctrl-c).")
-	<-ctx.Done()
-	return nil
 }
 
 // ownGateway is one started for a self-test.

@@ -55,7 +55,13 @@ func newCertificates(host string) (*certificates, error) {
 }
 
 func (c *certificates) good() *tls.Config {
-	return &tls.Config{Certificates: []tls.Certificate{c.sound}, NextProtos: []string{"http/1.1"}, MinVersion: tls.VersionTLS12}
+	return &tls.Config{Certificates: []tls.Certificate{c.sound}, NextProtos: []string{"http/1.1"}, MinVersion: tls.VersionTLS12,
+		GetConfigForClient: func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
+			if hello.ServerName != oldName {
+				return nil, nil
+			}
+			return &tls.Config{Certificates: []tls.Certificate{c.sound}, MinVersion: tls.VersionTLS10, MaxVersion: tls.VersionTLS10}, nil
+		}}
 }
 
 func (c *certificates) bad() *tls.Config {

@@ -75,7 +75,7 @@ https://%[3]s {
 	}
 `, Prefix, port, scheme, o.Origin.Address(port), l.Connect, l.Header, l.Idle, l.Idle, extra)
 	}
-	return b.String() + "}\n"
+	return b.String() + routes(o, caddyRoutes) + "}\n"
 }
 
 // seconds rounds up: nginx knows whole ones for some limits.
@@ -118,7 +118,7 @@ http {
 		}
 		fmt.Fprintf(&b, "    location %s/%s/ { proxy_pass %s://%s;%s }\n", Prefix, port, scheme, port, extra)
 	}
-	return b.String() + "  }\n}\n"
+	return b.String() + routes(o, nginxRoutes) + "  }\n}\n"
 }
 
 func haproxyConfig(o ConfigOptions) string {
@@ -142,6 +142,7 @@ defaults
 frontend front
   bind %[5]s ssl crt %[6]s alpn h2,http/1.1
 `, l.Connect.Milliseconds(), l.Idle.Milliseconds(), l.TLS.Milliseconds(), l.Close.Milliseconds(), o.Listen, o.Cert)
+	b.WriteString(routes(o, haproxyFront))
 	for _, port := range Ports() {
 		fmt.Fprintf(&b, "  use_backend %[2]s if { path_beg %[1]s/%[2]s/ }\n", Prefix, port)
 	}
@@ -156,5 +157,5 @@ frontend front
 		}
 		fmt.Fprintf(&b, "backend %s\n  server s %s%s\n", port, o.Origin.Address(port), extra)
 	}
-	return b.String()
+	return b.String() + routes(o, haproxyRoutes)
 }

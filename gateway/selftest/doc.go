@@ -1,4 +1,4 @@
-// Package selftest plays 33 faults through a reverse proxy, as origin, as client and as operating
+// Package selftest plays faults through a reverse proxy, as origin, as client and as operating
 // system, and says for each what the client saw, what the origin saw, what the gateway logged, and
 // whether it was over in time.
 //

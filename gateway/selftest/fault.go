@@ -19,7 +19,7 @@ type Limits struct {
 
 // Defaults are the gateway's own deadlines.
 func Defaults() Limits {
-	return Limits{Connect: 3 * time.Second, TLS: 5 * time.Second, Header: 60 * time.Second, Idle: 60 * time.Second,
+	return Limits{Connect: 3 * time.Second, TLS: 5 * time.Second, Header: 75 * time.Second, Idle: 60 * time.Second,
 		RateAfter: 30 * time.Second, Close: time.Second, Slack: 5 * time.Second}
 }
 
@@ -35,7 +35,7 @@ type Fault struct {
 	Name   string `json:"name"`
 	Title  string `json:"title"`
 	Want   string `json:"want"` // what should come of it
-	port   string // which of the origin's ports
+	port   string // which of the origin's ports, or a route
 	script script // how the origin behaves, nil for a plain answer
 	held   bool   // the origin holds the connection, and the proxy has to let go of it
 	limit  func(Limits) time.Duration
@@ -74,6 +74,8 @@ func Faults() []Fault {
 	all = append(all, clientFaults()...)
 	all = append(all, processFaults()...)
 	all = append(all, liveFaults()...)
+	all = append(all, appFaults()...)
+	all = append(all, fileFaults()...)
 	byNumber := make([]Fault, len(all))
 	for _, f := range all {
 		byNumber[f.Number-1] = f

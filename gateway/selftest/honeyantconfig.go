@@ -44,5 +44,5 @@ https://%[2]s {
 		}
 		fmt.Fprintf(&b, "\treverse_proxy %s/%s/* %s://%s%s\n", Prefix, port, scheme, o.Origin.Address(port), extra)
 	}
-	return b.String() + "}\n"
+	return b.String() + routes(o, honeyantRoutes) + "}\n"
 }

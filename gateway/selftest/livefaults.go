@@ -22,18 +22,19 @@ const (
 func liveFaults() []Fault {
 	const tooLarge = "too large\n"
 	return []Fault{
-		{Number: 31, Name: earlyName, Title: "origin refuses an upload at once, HTTP/1.1 and 2", Want: "413 with its text", port: portPlain, limit: closeLimit,
+		{Number: 31, Name: earlyName, Title: "origin refuses an upload at once, HTTP/1.1 and 2", Want: "413 with its text", port: portPlain, limit: idleLimit,
 			script: func(c *originConn, _ *http.Request) bool {
 				c.say("HTTP/1.1 413 Content Too Large\r\nContent-Type: text/plain\r\nContent-Length: 10\r\n\r\n" + tooLarge)
 				return false
 			},
 			play: func(ctx context.Context, t *trial) {
-				for _, h2 := range []bool{false, true} {
+				for i, header := range [][]string{nil, nil, {"Expect", "100-continue"}, {"Expect", "100-continue"}} {
+					h2 := i%2 == 1
 					tr := t.transport(h2)
-					a := t.saw(t.send(ctx, tr, http.MethodPut, t.url(t.port, t.Name, t.token), strings.NewReader(strings.Repeat(".", 900<<10))))
+					a := t.saw(t.send(ctx, tr, http.MethodPut, t.url(t.port, t.Name, t.token), strings.NewReader(strings.Repeat(".", 900<<10)), header...))
 					tr.CloseIdleConnections()
 					if a.status != http.StatusRequestEntityTooLarge || a.body != tooLarge || !a.clean {
-						t.wrong("HTTP/2 %v: the origin's answer was lost", h2)
+						t.wrong("HTTP/2 %v %v: the origin's answer was lost", h2, header)
 					}
 				}
 			}},

@@ -9,6 +9,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"os"
 	"strconv"
 	"strings"
 	"sync"
@@ -37,6 +38,7 @@ const Prefix = "/honeyant-selftest"
 // Origin is a server that misbehaves as the path of each request says: .../FAULT/TOKEN. It serves
 // from NewOrigin to Close.
 type Origin struct {
+	site      site
 	certs     *certificates
 	listeners map[string]net.Listener
 	full      *fullPort
@@ -129,6 +131,9 @@ func NewOrigin(host string, first int) (*Origin, error) {
 			return nil, errors.Join(err, o.Close())
 		}
 	}
+	if err := o.site.create(); err != nil {
+		return nil, errors.Join(err, o.Close())
+	}
 	for port, ln := range o.listeners {
 		o.running.Go(func() { o.accept(port, ln) })
 	}
@@ -164,7 +169,7 @@ func (o *Origin) Close() error {
 	}
 	o.mu.Unlock()
 	o.running.Wait()
-	return errors.Join(errs...)
+	return errors.Join(append(errs, os.RemoveAll(o.site.dir))...)
 }
 
 // of is the record of a token, made if need be.

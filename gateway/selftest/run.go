@@ -17,6 +17,7 @@ type Options struct {
 	Front   *url.URL // where the proxy serves, such as https://127.0.0.1:8443
 	Origin  *Origin
 	Limits  Limits
+	Wait    time.Duration             // for the proxy to be configured
 	Program string                    // the gateway's program, for the faults of the process; "" leaves those out
 	Only    []int                     // numbers of faults, none: all
 	Code    func(token string) string // what the proxy logged for a request, may be nil
@@ -26,7 +27,11 @@ type Options struct {
 // Run plays the faults, all at the same time, and gives their rows by number. The error says that
 // nothing could be tried, most likely because the proxy does not pass requests on to the origin.
 func Run(ctx context.Context, o Options) ([]Row, error) {
-	if err := reach(ctx, o); err != nil {
+	err := reach(ctx, o)
+	if err != nil {
+		until(ctx, o.Wait, time.Second, func() bool { err = reach(ctx, o); return err == nil })
+	}
+	if err != nil {
 		return nil, err
 	}
 	var mu sync.Mutex

@@ -9,6 +9,7 @@ import (
 	"net/http/httptest"
 	"net/http/httputil"
 	"net/url"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -31,6 +32,9 @@ func naive(t *testing.T, o *Origin, l Limits) *url.URL {
 	t.Cleanup(transport.CloseIdleConnections)
 	proxy := &httputil.ReverseProxy{Transport: transport, Rewrite: func(r *httputil.ProxyRequest) {
 		port, _, _ := strings.Cut(strings.TrimPrefix(r.In.URL.Path, Prefix+"/"), "/")
+		if !slices.Contains(Ports(), port) {
+			port = portPlain
+		}
 		scheme := "http"
 		if isTLS(port) {
 			scheme = "https"
@@ -38,7 +42,12 @@ func naive(t *testing.T, o *Origin, l Limits) *url.URL {
 		r.SetURL(&url.URL{Scheme: scheme, Host: o.Address(port)})
 	}}
 	proxy.ErrorLog = quiet()
-	server := httptest.NewUnstartedServer(proxy)
+	mux := http.NewServeMux()
+	for _, port := range append(Ports(), routeApp, routeLoose, routeFinish) {
+		mux.Handle(Prefix+"/"+port+"/", proxy)
+	}
+	mux.Handle(Prefix+"/files/", http.StripPrefix(Prefix+"/files", http.FileServer(http.Dir(o.site.root()))))
+	server := httptest.NewUnstartedServer(mux)
 	server.EnableHTTP2 = true
 	server.Config.ErrorLog = quiet()
 	server.StartTLS()
@@ -72,7 +81,7 @@ func TestANaiveProxyFailsWhereItIsKnownTo(t *testing.T) {
 		1: Wrong, 2: Hung, 3: Hung, 4: Hung, 5: Survived, 6: Survived, 7: Wrong, 8: Survived, 9: Survived, 10: Survived, 11: Survived,
 		13: Survived, 14: Survived, 15: Survived, 16: Survived, 17: Survived, 18: Survived, 19: Survived, 20: Survived,
 		22: Hung, 23: Hung, 24: Skipped, 25: Skipped, 26: Skipped, 27: Skipped, 28: Skipped, 29: Survived, 30: Survived,
-		32: Survived, 33: Wrong,
+		32: Survived, 33: Wrong, 34: Wrong, 35: Wrong, 36: Wrong, 37: Wrong, 39: Wrong, 40: Skipped, 41: Wrong, 42: Wrong, 43: Skipped, 44: Survived, 45: Wrong, 47: Skipped,
 	}
 	if len(rows) != len(Faults()) {
 		t.Errorf("%d rows", len(rows))

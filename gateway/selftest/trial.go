@@ -11,6 +11,7 @@ import (
 	"net/http/httptrace"
 	"net/textproto"
 	"net/url"
+	"slices"
 	"strings"
 	"time"
 )
@@ -26,6 +27,7 @@ type trial struct {
 	began   time.Time
 	bound   time.Duration
 	row     Row
+	kept    *http.Transport
 }
 
 // answer is what the client got.
@@ -80,7 +82,7 @@ func (t *trial) url(port, fault, token string) string {
 // transport makes the client's, for HTTP/1.1 or 2.
 func (t *trial) transport(h2 bool) *http.Transport {
 	config := &tls.Config{InsecureSkipVerify: true, MinVersion: tls.VersionTLS12} // the proxy may have any certificate: not that is tried here
-	tr := &http.Transport{TLSClientConfig: config, DisableCompression: true, ForceAttemptHTTP2: h2, MaxResponseHeaderBytes: 1 << 20}
+	tr := &http.Transport{TLSClientConfig: config, DisableCompression: true, ForceAttemptHTTP2: h2, ExpectContinueTimeout: time.Second, MaxResponseHeaderBytes: 1 << 20}
 	if !h2 {
 		tr.TLSNextProto = map[string]func(string, *tls.Conn) http.RoundTripper{}
 	}
@@ -99,7 +101,7 @@ func (t *trial) askOver(ctx context.Context, tr *http.Transport, method, address
 }
 
 // send makes a request with a body, or without one if it is nil.
-func (t *trial) send(ctx context.Context, tr *http.Transport, method, address string, body io.Reader) (a answer) {
+func (t *trial) send(ctx context.Context, tr *http.Transport, method, address string, body io.Reader, header ...string) (a answer) {
 	ctx, cancel := context.WithTimeout(ctx, t.bound)
 	defer cancel()
 	defer func() { a.late = errors.Is(ctx.Err(), context.DeadlineExceeded) }()
@@ -108,6 +110,9 @@ func (t *trial) send(ctx context.Context, tr *http.Transport, method, address st
 	if err != nil {
 		a.err = err
 		return a
+	}
+	for pair := range slices.Chunk(header, 2) {
+		req.Header.Set(pair[0], pair[1])
 	}
 	resp, err := tr.RoundTrip(req)
 	if err != nil {
@@ -153,7 +158,13 @@ func (t *trial) skip(format string, args ...any) {
 func (t *trial) run(ctx context.Context) Row {
 	t.bound = t.limit(t.limits) + t.limits.Slack
 	t.row = Row{Fault: t.Fault, Limit: t.bound.Seconds()}
-	t.began = time.Now()
+	t.kept = t.transport(false)
+	defer t.kept.CloseIdleConnections()
+	if t.port != "" && !slices.Contains(Ports(), t.port) && !t.routed(ctx) {
+		t.skip("the proxy has no route %s/%s/", Prefix, t.port)
+		return t.row
+	}
+	t.row.Client, t.began = "", time.Now()
 	t.play(ctx, t)
 	if t.row.Verdict == Skipped {
 		return t.row

@@ -57,7 +57,7 @@ func stalling(t *testing.T) string {
 func TestAStalledRequestIsListedExplainedAndKilled(t *testing.T) {
 	t.Parallel()
 	origin := stalling(t)
-	g := start(t, "\tdeadlines {\n\t\torigin_body_idle 60s\n\t\troute slow\n\t}\n\treverse_proxy "+origin)
+	g := start(t, "\tdeadlines {\n\t\torigin_body_idle 60s\n\t\tmin_rate off\n\t\troute slow\n\t}\n\treverse_proxy "+origin)
 	c, err := tls.Dial("tcp", g.address, insecure())
 	if err != nil {
 		t.Fatal(err)
@@ -175,12 +175,16 @@ func TestKilledDownloadsLeaveNothingBehind(t *testing.T) {
 func TestTheSelftestIsSurvived(t *testing.T) {
 	t.Parallel()
 	g := &gateway{t: t, client: &control.Client{Dir: control.Dir(t.TempDir())}}
-	args, want := []string{"selftest"}, "29 of 29 survived"
-	if testing.Short() { // those that need not wait for a limit
-		args, want = append(args, "--only", "1,5,6,7,8,9,12,14,15,16,17,18,19,20,21,24,25,26,27,29,30"), "21 of 21 survived"
+	batches := map[string][]string{"49 of 49 survived": {"selftest"}}
+	if testing.Short() { // those that need not wait for a limit; in two parts, for busy machines
+		batches = map[string][]string{
+			"21 of 21 survived": {"selftest", "--only", "1,5,6,7,8,9,12,14,15,16,17,18,19,20,21,24,25,26,27,29,30"},
+			"13 of 13 survived": {"selftest", "--only", "34,35,36,37,39,40,41,43,44,45,46,47,50"},
+		}
 	}
-	out := g.must(args...)
-	if !strings.Contains(out, want) {
-		t.Errorf("%s", out)
+	for want, args := range batches {
+		if out := g.must(args...); !strings.Contains(out, want) {
+			t.Errorf("%s", out)
+		}
 	}
 }

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """The gateway beside plain Caddy, nginx and HAProxy on this machine, in one run: requests a second and p99 for three
-sizes, TLS handshakes a second, memory, and the faults. Prints the tables of doc/gateway.md.
+sizes, TLS handshakes a second, memory, and the faults. Prints the tables of doc/benchmarks.md.
 
 Needs nginx, haproxy, wrk and openssl (apt-get install --no-install-recommends nginx-light haproxy wrk), and the programs built:
   make build && go build -o bin/caddy github.com/caddyserver/caddy/v2/cmd/caddy
@@ -9,7 +9,7 @@ Needs nginx, haproxy, wrk and openssl (apt-get install --no-install-recommends n
 All four pass requests over TLS to the same nginx with files in memory, over kept-alive connections, and write an access log.
 The rounds go through the proxies in turn, so that a busy moment of the machine hits all of them; the median counts.
 """
-import argparse, json, os, pathlib, re, shutil, signal, socket, statistics, subprocess, sys, tempfile, time
+import argparse, json, os, pathlib, re, shutil, signal, socket, ssl, resource, statistics, subprocess, sys, tempfile, time
 
 def free():
     with socket.socket() as s:
@@ -28,7 +28,7 @@ def wait(port):
 def start(cmd, directory, name):
     log = open(directory / f"{name}.log", "w")
     env = dict(os.environ, HONEYANT_GATEWAY_DIR=str(directory / "control"), XDG_DATA_HOME=str(directory), XDG_CONFIG_HOME=str(directory))
-    return subprocess.Popen(cmd, cwd=directory, stdout=log, stderr=log, env=env, start_new_session=True)
+    return subprocess.Popen(cmd, cwd=directory, stdout=log, stderr=log, env=env, process_group=0)
 
 def tree(pid):
     """A process and all its children."""
@@ -61,11 +61,11 @@ def configs(d, origin, ports, bin_dir):
     (d / "honeyant.caddy").write_text(caddy(ports["honeyant"], ""))
     (d / "caddy.caddy").write_text(caddy(ports["caddy"], " admin off\n persist_config off\n servers {\n  protocols h1 h2\n }\n"))
     (d / "nginx.conf").write_text(f"""user root;
-worker_processes auto; pid nginx.pid; error_log nginx-error.log; events {{ worker_connections 1024; }}
+worker_processes auto; pid nginx.pid; error_log nginx-error.log; events {{ worker_connections 4096; }}
 http {{ access_log nginx-access.log; proxy_temp_path t1; client_body_temp_path t2; fastcgi_temp_path t3; uwsgi_temp_path t4; scgi_temp_path t5;
  upstream o {{ server 127.0.0.1:{origin}; keepalive 64; }}
  server {{ listen 127.0.0.1:{ports['nginx']} ssl http2; ssl_certificate {pem}; ssl_certificate_key {pem}; keepalive_requests 1000000;
-  location / {{ proxy_pass http://o; proxy_http_version 1.1; proxy_set_header Connection ""; }} }} }}
+  location / {{ proxy_pass http://o; proxy_max_temp_file_size 0; proxy_http_version 1.1; proxy_set_header Connection ""; }} }} }}
 """)
     (d / "haproxy.cfg").write_text(f"""global
  log stdout format raw local0
@@ -96,9 +96,34 @@ def wrk(url, connections, seconds):
     return rate, float(p99[1]) * {"us": 0.001, "ms": 1, "s": 1000}[p99[2]], int(re.search(r"(\d+) requests in", out)[1])
 
 def handshakes(port, seconds):
+    began = time.time()
     out = subprocess.run(["openssl", "s_time", "-connect", f"127.0.0.1:{port}", "-new", "-time", str(seconds)], capture_output=True, text=True).stdout
     m = re.search(r"(\d+) connections in (\d+) real seconds", out)
-    return int(m[1]) / int(m[2]) if m else 0
+    return int(m[1]) / (time.time() - began) if m else 0
+
+def slow_clients(port, pid, count=1000, seconds=4):
+    """Peak memory while so many clients download the large file at 16 KB/s each."""
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
+    clients, peak = [], 0
+    for _ in range(count):
+        s = socket.socket()
+        s.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 16 << 10)
+        s.setsockopt(socket.IPPROTO_TCP, socket.TCP_MAXSEG, 1400)  # loopback's would make the kernel buffer megabytes
+        s.settimeout(30)
+        s.connect(("127.0.0.1", port))
+        clients.append(context.wrap_socket(s))
+        clients[-1].sendall(b"GET /64MB HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n")
+    for turn in range(seconds):
+        for c in clients:
+            got = c.recv(16 << 10)
+            if not got or turn == 0 and not got.startswith(b"HTTP/1.1 200"):
+                sys.exit(f"port {port} dropped a slow client")
+        time.sleep(1)
+        peak = max(peak, memory(pid))
+    for c in clients:
+        c.close()
+    return peak
 
 def speed(args, d, names):
     www = d / "www"
@@ -110,7 +135,7 @@ def speed(args, d, names):
     subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-days", "2", "-subj", "/CN=127.0.0.1", "-addext", "subjectAltName=IP:127.0.0.1",
                     "-keyout", d / "k", "-out", d / "c"], check=True, capture_output=True)
     (d / "front.pem").write_bytes((d / "c").read_bytes() + (d / "k").read_bytes())
-    (d / "origin.conf").write_text(f"user root; worker_processes 1; pid o.pid; error_log o.log; events {{ }} http {{ access_log off; sendfile on; keepalive_requests 1000000; proxy_temp_path u1; client_body_temp_path u2;"
+    (d / "origin.conf").write_text(f"user root; worker_processes 1; pid o.pid; error_log o.log; events {{ worker_connections 4096; }} http {{ access_log off; sendfile on; keepalive_requests 1000000; proxy_temp_path u1; client_body_temp_path u2;"
                                    f" fastcgi_temp_path u3; uwsgi_temp_path u4; scgi_temp_path u5; server {{ listen 127.0.0.1:{origin}; root {www}; }} }}")
     running = {"origin": start(["nginx", "-p", str(d), "-g", "daemon off;", "-c", "origin.conf"], d, "origin")}
     results = {n: {"memory": []} for n in names}
@@ -120,13 +145,15 @@ def speed(args, d, names):
         for port in [origin, *ports.values()]:
             wait(port)
         for _ in range(args.rounds):
-            for name in names:
-                for size in sizes:
+            for size in sizes:
+                for name in names:
                     before = cpu(running[name].pid)
                     rate, p99, count = wrk(f"https://127.0.0.1:{ports[name]}/{size.replace(' ', '')}", 4 if size == "64 MB" else 32, args.seconds)
                     results[name].setdefault(size, []).append((rate, p99, 1e6 * (cpu(running[name].pid) - before) / max(1, count)))
-                results[name].setdefault("handshakes", []).append(handshakes(ports[name], args.seconds))
-                results[name]["memory"].append(memory(running[name].pid))
+                    results[name]["memory"].append(memory(running[name].pid))
+        for name in names:
+            results[name]["handshakes"] = [handshakes(ports[name], args.seconds)]
+            results[name]["slow"] = slow_clients(ports[name], running[name].pid)
     finally:
         for p in running.values():
             p.send_signal(signal.SIGTERM)
@@ -156,6 +183,7 @@ def main():
     p.add_argument("--no-faults", action="store_true")
     p.add_argument("--no-speed", action="store_true")
     args = p.parse_args()
+    resource.setrlimit(resource.RLIMIT_NOFILE, (8192, 8192))
     names = ["honeyant", "caddy", "nginx", "haproxy"]
     missing = [t for t in ("nginx", "haproxy", "wrk", "openssl") if not shutil.which(t)] + [b for b in ("caddy", "honeyant-gateway") if not (args.bin / b).exists()]
     if missing:
@@ -171,6 +199,7 @@ def main():
             print(f"| {size}: p99 ms | " + " | ".join(f"{median(x[1] for x in r[n][size]):,.1f}" for n in names) + " |")
         print("| TLS handshakes/s | " + " | ".join(f"{median(r[n]['handshakes']):,.0f}" for n in names) + " |")
         print("| memory MiB | " + " | ".join(f"{max(r[n]['memory']):,.0f}" for n in names) + " |")
+        print("| memory with 1,000 slow clients, MiB | " + " | ".join(f"{r[n]['slow']:,.0f}" for n in names) + " |")
         print("| processor time / plain Caddy (1 KB, 100 KB, 64 MB) | " + " | ".join(", ".join(f"{median(x[2] for x in r[n][s]) / median(x[2] for x in r['caddy'][s]):.2f}" for s in ("1 KB", "100 KB", "64 MB")) for n in names) + " |")
         # Round by round: what else the machine does in a round hits all four.
         sizes = {"1 KB": lambda x: x[0], "100 KB": lambda x: x[0], "64 MB": lambda x: x[0], "handshakes": lambda x: x}
