@@ -43,8 +43,11 @@ func (fs *FS) Lookup(cancel <-chan struct{}, h *gofuse.InHeader, name string, ou
 	}
 	fs.cache.searched(parent)
 	if fs.names.moved(&a, parent, name) {
-		fs.standInFor(&a, out)
-		return gofuse.OK
+		if !isOpening(h.Pid) {
+			fs.standInFor(&a, out)
+			return gofuse.OK
+		}
+		fs.names.tell(a.Ino, parent, name)
 	}
 	fs.entry(&a, out)
 	fs.keepEntry(out, &a, parent, name, since, requester{since: since, thread: h.Pid})
