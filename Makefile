@@ -13,7 +13,7 @@ PREFIX ?= /usr/local
 TEST ?= $(GO) test
 
 .DEFAULT_GOAL := help
-.PHONY: help build test race race-core crash cluster promises upgrade stored fuse kills entries posix kernels programs webdav gateway gateway-tools gateway-soak systemd fuzz bench bench-check bench-colony bench-sharing bench-peers docs browser lint demo release release-check install uninstall ci clean
+.PHONY: help build test race race-core crash cluster promises upgrade stored fuse kills entries posix kernels nfs programs webdav gateway gateway-tools gateway-soak systemd fuzz bench bench-check bench-colony bench-sharing bench-peers docs browser lint demo release release-check install uninstall ci clean
 
 help: ## list the targets
 	@grep -hE '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed 's/:.*## /\t/' | expand -t 12
@@ -83,6 +83,12 @@ kernels: build ## the same with one node on older Linux: KERNELS, SUITES="OPS CA
 	$(GO) test -c -o bin/posix.test ./test/posix
 	$(GO) test -c -o bin/fsx.test ./test/fsx
 	for k in $(KERNELS); do LIMIT=3600 test/kernels/boot.sh $$k 'test/kernels/suites.sh $(SUITES)' || exit 1; done
+
+NFS ?= -test.skip Speed
+nfs: build ## exports with the NFS client of Linux 6.1 and smbclient; NFS=-test.short for less, NFS='-test.run Speed' for figures (needs what kernels needs)
+	$(GO) test -c -o bin/ ./test/posix ./test/fsx ./test/nfs
+	test -d bin/kernels/6.1 || CACHE= test/kernels/boot.sh 6.1 true
+	HONEYANT_NFS=yes unshare --net --pid --kill-child --mount-proc bin/nfs.test -test.v -test.timeout 45m $(NFS)
 
 gateway: ## the gateway at length: 20 reloads, 5 swaps, 1,000 killed downloads, all faults
 	HONEYANT_GATEWAY_LONG=yes $(TEST) -count=1 -v -timeout 15m ./gateway/... ./test/gateway/...

@@ -4,6 +4,7 @@
 # The kernel is Debian's build for user-mode-linux, a process that sees the files of this machine and has /tmp to itself. It has one
 # processor and is some ten times slower. Needs root on x86-64, apt-get, mkfs.ext4, ip and insmod (e2fsprogs iproute2 kmod). The kernel is fetched once, into
 # CACHE (default: bin/kernels), from the mirror DEBIAN. LIMIT is how many seconds it may run (default: 900), MEMORY what it has.
+# DEVICES is one more argument for the kernel, such as a network device.
 # Some sandboxes let no kernel run as a process: with OPTIONAL=yes that is no failure.
 set -euo pipefail
 version=$1 command=$2
@@ -61,7 +62,7 @@ sleep 10
 END
 chmod +x "$work/init"
 timeout "${LIMIT:-900}" "$home/usr/bin/linux.uml" mem="${MEMORY:-2G}" ubd0="$work/disk" root=/dev/root rootfstype=hostfs rootflags=/ rw \
-  init="$work/init" quiet con=null con0=fd:0,fd:1 </dev/null 2>/dev/null || true # its own status says nothing
+  init="$work/init" ${DEVICES:+"$DEVICES"} quiet con=null con0=fd:0,fd:1 </dev/null 2>/dev/null || true # its own status says nothing
 if [ ! -e "$work/begun" ]; then
   echo "boot.sh: Linux $version does not start here" >&2
   [ "${OPTIONAL:-}" = yes ] && exit 0 || exit 1

@@ -9,7 +9,7 @@ import (
 
 // TestPosix runs the suite on the directory HONEYANT_POSIX_DIR, or on the local disk, which
 // proves the suite itself. HONEYANT_POSIX_ONLY takes the beginning of case names, and
-// HONEYANT_POSIX_MOUNT says that the directory is on a Honeyant mount.
+// HONEYANT_POSIX_MOUNT says that the directory is on a Honeyant mount, or with "nfs" on an export.
 func TestPosix(t *testing.T) {
 	dir := os.Getenv("HONEYANT_POSIX_DIR")
 	if dir == "" {
@@ -21,7 +21,9 @@ func TestPosix(t *testing.T) {
 		}
 	}
 	o := posix.Options{OtherDir: otherDir(), Only: os.Getenv("HONEYANT_POSIX_ONLY")}
-	if os.Getenv("HONEYANT_POSIX_MOUNT") != "" {
+	if mount := os.Getenv("HONEYANT_POSIX_MOUNT"); mount == "nfs" {
+		o.Differs = posix.OverNFS()
+	} else if mount != "" {
 		o.Differs = posix.OnHoneyant()
 	}
 	posix.Run(t, dir, o)

@@ -1,0 +1,200 @@
+package nfs
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"net/rpc"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/honeyant/honeyant/internal/wait"
+)
+
+// The addresses exist only in the test's namespace.
+const (
+	serverIP = "10.79.0.1"
+	clientIP = "10.79.0.2"
+	agentAt  = serverIP + ":7000"
+
+	patience = 2 * time.Minute
+)
+
+func TestMain(m *testing.M) {
+	if os.Getenv("HONEYANT_NFS") == "agent" {
+		if err := runAgent(); err != nil {
+			fmt.Println(err)
+		}
+		return
+	}
+	os.Exit(m.Run())
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func equal(t *testing.T, what, got, want string) {
+	t.Helper()
+	if got != want {
+		t.Errorf("%s: got %q, want %q", what, got, want)
+	}
+}
+
+func eventually(t *testing.T, what string, ok func() bool) {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	defer cancel()
+	for !ok() {
+		if wait.For(ctx, 50*time.Millisecond) != nil {
+			t.Fatalf("waited in vain: %s", what)
+		}
+	}
+}
+
+func need(t *testing.T, programs ...string) {
+	t.Helper()
+	for _, p := range programs {
+		if _, err := exec.LookPath(p); err != nil {
+			t.Skipf("%s is not installed", p)
+		}
+	}
+}
+
+func long(t *testing.T) {
+	if testing.Short() {
+		t.Skip("not in the short form")
+	}
+}
+
+// process runs in the background until its test ends.
+type process struct {
+	*exec.Cmd
+	ended chan struct{}
+}
+
+func start(t *testing.T, log string, args ...string) *process {
+	t.Helper()
+	out, err := os.OpenFile(log, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
+	must(t, err)
+	defer out.Close()
+	p := &process{exec.Command(args[0], args[1:]...), make(chan struct{})}
+	p.Stdout, p.Stderr, p.SysProcAttr = out, out, &syscall.SysProcAttr{Setpgid: true}
+	must(t, p.Start())
+	go func() {
+		p.Wait()
+		close(p.ended)
+	}()
+	t.Cleanup(func() {
+		defer p.stop(syscall.SIGTERM)
+		if text, _ := os.ReadFile(log); t.Failed() && os.Remove(log) == nil {
+			t.Logf("%s ends with:\n%s", log, text[max(0, len(text)-1500):])
+		}
+	})
+	return p
+}
+
+func (p *process) stop(signal syscall.Signal) {
+	p.Process.Signal(signal)
+	select {
+	case <-p.ended:
+	case <-time.After(30 * time.Second):
+		p.Process.Kill()
+	}
+}
+
+// lab is a colony of three, mounted at m1, m2 and m3 in dir. Node 1 exports all of it.
+type lab struct {
+	t           *testing.T
+	dir, bin    string
+	daemons     [4]*process
+	host, guest *machine
+}
+
+func newLab(t *testing.T) *lab {
+	if os.Getenv("HONEYANT_NFS") == "" {
+		t.Skip("run by make nfs")
+	}
+	self, err := os.Executable()
+	must(t, err)
+	dir, err := os.MkdirTemp("", "honeyant-nfs-")
+	must(t, err)
+	l := &lab{t: t, dir: dir, bin: filepath.Dir(self), host: localMachine(t, dir)}
+	t.Setenv("PATH", l.bin+":"+os.Getenv("PATH"))
+	t.Cleanup(func() {
+		l.host.try("for i in 1 2 3; do honeyant umount m$i --dir n$i; done; ip link del tap0; rm -rf --one-file-system %s", dir)
+	})
+	l.host.sh(t, "chmod 755 .; ip link set lo up; ip tuntap add tap0 mode tap; ip addr add %s/24 dev tap0; ip link set tap0 up", serverIP)
+	begin := "honeyant init"
+	for i := 1; i <= 3; i++ {
+		out := l.host.sh(t, "%s --dir n%d --listen 127.0.9.%[2]d:7268 --name n%[2]d --capacity 4GiB --memory ${HONEYANT_MEMORY:-96MiB} 2>/dev/null", begin, i)
+		if i == 1 {
+			begin = out
+		}
+		l.serve(t, i)
+		l.host.sh(t, "honeyant mount m%d --dir n%[1]d", i)
+	}
+	eventually(t, "three voters", func() bool {
+		out, _ := l.host.try("honeyant node ls --json --dir n1")
+		return strings.Count(out, `"voter": true`) == 3
+	})
+	l.export(t, 1, "m1 --no-root-squash")
+	return l
+}
+
+func (l *lab) serve(t *testing.T, i int) {
+	dir := fmt.Sprint(l.dir, "/n", i)
+	l.daemons[i] = start(l.t, dir+".log", "honeyant", "serve", "--dir", dir)
+	l.host.sh(t, "timeout 120 honeyant mount --wait --dir %s", dir)
+}
+
+func (l *lab) export(t *testing.T, node int, args string) string {
+	t.Helper()
+	return l.host.sh(t, "honeyant export --dir n%d --to %s %s", node, clientIP, args)
+}
+
+// boot starts Linux and mounts the colony at its /tmp/nfs.
+func (l *lab) boot() *lab {
+	t := l.t
+	ln, err := net.Listen("tcp", agentAt)
+	must(t, err)
+	defer ln.Close()
+	script := `ip addr add ` + clientIP + `/24 dev vec0 && ip link set vec0 up && mkdir /tmp/lib &&
+		ln -s "$PWD"/bin/kernels/6.1/usr/lib/uml/modules /tmp/lib/modules && modprobe -d /tmp nfsv4 &&
+		HONEYANT_NFS=agent bin/nfs.test`
+	kernel := start(t, l.dir+"/kernel.log", "env", "-u", "CACHE", "LIMIT=3000", "MEMORY=1G", "DEVICES=vec0:transport=tap,ifname=tap0,depth=128,gro=1",
+		"test/kernels/boot.sh", "6.1", script)
+	go func() {
+		<-kernel.ended
+		ln.Close()
+	}()
+	c, err := ln.Accept()
+	if log, _ := os.ReadFile(l.dir + "/kernel.log"); os.Getenv("OPTIONAL") == "yes" && strings.Contains(string(log), "does not start here") {
+		t.Skip("no kernel can run as a process here")
+	}
+	must(t, err)
+	l.guest = &machine{rpc.NewClient(c), "/tmp"}
+	t.Cleanup(func() {
+		if t.Failed() {
+			t.Log(l.guest.try("dmesg | tail"))
+		}
+		c.Close()
+		kernel.stop(0) // it powers off by itself
+	})
+	l.mount(t, "/", "nfs", "vers=4.2")
+	return l
+}
+
+func (l *lab) mount(t *testing.T, export, at, options string) {
+	t.Helper()
+	l.guest.sh(t, "mkdir -p %s; mount -i -t nfs4 -o %s,addr=%s,clientaddr=%s %[3]s:%[5]s %[1]s", at, options, serverIP, clientIP, export)
+	t.Cleanup(func() { l.guest.try("timeout -s KILL 5 umount -i %s", at) })
+}
