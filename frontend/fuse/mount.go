@@ -40,7 +40,7 @@ type MountOptions struct {
 	Debug   bool // log each request
 	Log     *slog.Logger
 
-	plus bool // listings bring names and attributes (keep_entries.go); a kernel that does not keep them asks again nevertheless
+	plus bool // listings bring names and attributes (cache_entries.go); a kernel that does not keep them asks again nevertheless
 }
 
 func (o *MountOptions) setDefaults() {

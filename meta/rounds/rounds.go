@@ -15,7 +15,7 @@ import (
 // Verifier asks the quorum whether this node leads, once for all that wait meanwhile. Safe for
 // concurrent use.
 type Verifier struct {
-	ctx    context.Context // of the tenure
+	ctx    context.Context // of the leadership
 	ask    func(context.Context) error
 	rounds sync.WaitGroup
 

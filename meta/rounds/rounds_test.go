@@ -73,12 +73,12 @@ func TestACallInAHurryTakesTheOthersAlong(t *testing.T) {
 	})
 }
 
-// TestTheEndOfATenureEndsPatience ends the tenure while a call waits.
-func TestTheEndOfATenureEndsPatience(t *testing.T) {
+// TestTheEndOfALeadershipEndsPatience ends the leadership while a call waits.
+func TestTheEndOfALeadershipEndsPatience(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		q := &quorum{born: time.Now()}
-		tenure, end := context.WithCancel(t.Context())
-		v := rounds.New(tenure, q.ask)
+		leadership, end := context.WithCancel(t.Context())
+		v := rounds.New(leadership, q.ask)
 		time.AfterFunc(10*time.Millisecond, end)
 		if err := v.VerifyWithin(t.Context(), time.Second); honeyant.KindOf(err) != honeyant.NotLeader {
 			t.Fatalf("got %v, want NotLeader", err)
