@@ -110,9 +110,20 @@ gateway-soak: ## aborts and stalls of every kind for SOAK: nothing may stay behi
 webdav: build ## the colony as a network drive: litmus, rclone, restic, cadaver and davfs2 (needs root, /dev/fuse; apt-get install litmus rclone restic cadaver davfs2)
 	test/on-colony.sh test/webdav/run.sh
 
-.PHONY: doors
-doors: build ## S3 and SFTP clients against a colony (needs root, /dev/fuse; apt-get install awscli rclone restic s3cmd sshfs)
+.PHONY: xterm xterm-check
+xterm: ## rebuild the terminal's copy of xterm.js (needs npm)
+	gateway/terminal/xterm/build.sh
+
+xterm-check: ## compare that copy with npm's (needs npm)
+	gateway/terminal/xterm/build.sh --check
+
+.PHONY: doors doors-speed
+doors: build ## S3 and SFTP clients and a browser against a colony (needs root, /dev/fuse; apt-get install awscli rclone restic s3cmd sshfs chromium)
+	$(GO) test -c -o bin/doors.test ./test/doors
 	test/on-colony.sh test/doors/clients.sh
+
+doors-speed: build ## S3 beside versitygw, SFTP beside OpenSSH (needs root, /dev/fuse, rclone, versitygw, sshd)
+	test/on-colony.sh test/doors/speed.sh
 
 programs: build ## git, go build, npm ci, tar and SQLite on the mounts of a colony, beside a local disk (needs root and /dev/fuse)
 	test/on-colony.sh test/programs/run.sh
@@ -129,8 +140,8 @@ bench: ## benchmarks of the hot paths
 bench-check: ## honeyant bench against fio, sysbench, openssl and iperf3, on a quiet machine
 	HONEYANT_BENCH_CHECK=yes $(TEST) -count=1 -v -timeout 40m -run AgainstOtherTools ./test/bench
 
-browser: ## the report and the dashboard in headless Chromium, light and dark, phone and desk; a login through the gateway
-	$(TEST) -count=1 -v -run InABrowser ./advice/report ./cmd/honeyant ./gateway
+browser: ## the report, dashboard, drive and terminal in headless Chromium, light and dark, phone and desk; a login through the gateway
+	$(TEST) -count=1 -v -p 1 -run InABrowser ./advice/report ./cmd/honeyant ./gateway ./gateway/drive ./gateway/terminal
 
 bench-colony: build ## measure a colony of three on this machine, all pairs, and look for the runs on every node (needs root and /dev/fuse)
 	test/on-colony.sh $(TEST) -count=1 -v -timeout 30m -run 'Colony' ./test/bench

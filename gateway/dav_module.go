@@ -17,7 +17,9 @@ import (
 	"github.com/caddyserver/caddy/v2/modules/caddyhttp/fileserver"
 
 	"github.com/honeyant/honeyant/gateway/dav"
+	"github.com/honeyant/honeyant/gateway/drive"
 	"github.com/honeyant/honeyant/gateway/served"
+	"github.com/honeyant/honeyant/gateway/terminal"
 	"github.com/honeyant/honeyant/gateway/users"
 )
 
@@ -27,10 +29,15 @@ type davModule struct {
 	Users     string `json:"users,omitempty"`     // file of names and hashes; users.DefaultFile
 	Anonymous string `json:"anonymous,omitempty"` // what who does not log in may do: read, write, or "" nothing
 
-	shared *shared
-	dir    *dav.Dir
-	users  *users.File
-	log    *slog.Logger
+	Dashboard string          `json:"dashboard,omitempty"` // the daemon's socket, or off; DefaultSocket
+	Terminal  *terminalConfig `json:"terminal,omitempty"`
+
+	shared    *shared
+	dir       *dav.Dir
+	users     *users.File
+	log       *slog.Logger
+	dashboard *drive.Dashboard // nil if off
+	terminal  *terminal.Server // nil if off
 }
 
 // davPages begins the name under which Caddy's file server finds the directories, to make pages
@@ -70,13 +77,19 @@ func (m *davModule) Provision(ctx caddy.Context) error {
 	for _, fault := range faults {
 		m.log.Warn(fault)
 	}
-	return nil
+	return m.provisionDashboard()
 }
 
 // Validate finds what cannot be meant.
 func (m *davModule) Validate() error {
 	if !filepath.IsAbs(m.Root) {
 		return fmt.Errorf("dav %q: write the whole path of a directory", m.Root)
+	}
+	if m.Dashboard != "" && m.Dashboard != dashboardOff && !filepath.IsAbs(m.Dashboard) {
+		return fmt.Errorf("dashboard %q: write off, or the whole path of the daemon's socket", m.Dashboard)
+	}
+	if m.Dashboard == dashboardOff && m.Terminal != nil {
+		return errors.New("the terminal is part of the dashboard, which is off")
 	}
 	switch m.Anonymous {
 	case "", anonymousRead, anonymousWrite:
@@ -85,10 +98,14 @@ func (m *davModule) Validate() error {
 	return fmt.Errorf("anonymous %q: write read or write, or leave it out", m.Anonymous)
 }
 
-// ServeHTTP answers a request; pages about directories are next's.
+// ServeHTTP answers a request; lists of directories for scripts are next's.
 func (m *davModule) ServeHTTP(w http.ResponseWriter, r *http.Request, next caddyhttp.Handler) error {
 	if err := m.login(w, r); err != nil {
 		return err
+	}
+	if m.isDashboard(r) {
+		m.serveDashboard(w, r)
+		return nil
 	}
 	asked, prefix := r, ""
 	if whole, ok := r.Context().Value(caddyhttp.OriginalRequestCtxKey).(http.Request); ok && whole.URL != nil {
@@ -99,7 +116,21 @@ func (m *davModule) ServeHTTP(w http.ResponseWriter, r *http.Request, next caddy
 			asked.URL.Path, asked.URL.RawPath = whole.URL.Path, whole.URL.RawPath
 		}
 	}
-	err := m.dir.Serve(w, asked, prefix, func(w http.ResponseWriter) error { return next.ServeHTTP(w, r) })
+	var err error
+	if name := userOf(r); drive.IsCall(r) {
+		err = drive.Serve(w, r, m.dir, drive.Visit{
+			User: name, Prefix: prefix, Writable: name != "" || m.Anonymous == anonymousWrite, Dashboard: name != "" && m.dashboard != nil,
+		})
+	} else {
+		err = m.dir.Serve(w, asked, prefix, func(w http.ResponseWriter) error {
+			w.Header().Add("Vary", "Accept")
+			if !drive.WantsPage(r) {
+				return next.ServeHTTP(w, r)
+			}
+			drive.ServePage(w, r)
+			return nil
+		})
+	}
 	var f *dav.Failure
 	switch {
 	case errors.As(err, &f) && f.Status == 0:
@@ -118,7 +149,7 @@ func (m *davModule) login(w http.ResponseWriter, r *http.Request) error {
 	}
 	name, password, said := r.BasicAuth()
 	switch {
-	case !said && (m.Anonymous == anonymousWrite || m.Anonymous == anonymousRead && looks(r.Method)):
+	case !said && !m.isDashboard(r) && (m.Anonymous == anonymousWrite || m.Anonymous == anonymousRead && looks(r.Method)):
 		return nil
 	case !private(r):
 		return caddyhttp.Error(http.StatusForbidden, errors.New("passwords are taken over HTTPS only: others can read them on the way"))
@@ -163,8 +194,8 @@ func looks(method string) bool {
 	return false
 }
 
-// parseDav reads `dav DIRECTORY { users FILE; anonymous read|write }`. Browsers get lists of the
-// directories.
+// parseDav reads `dav DIRECTORY { users FILE; anonymous read|write; dashboard SOCKET|off;
+// terminal ACCOUNT {...} }`.
 func parseDav(h httpcaddyfile.Helper) ([]httpcaddyfile.ConfigValue, error) {
 	h.Next()
 	var match caddy.ModuleMap
@@ -193,8 +224,15 @@ func parseDav(h httpcaddyfile.Helper) ([]httpcaddyfile.ConfigValue, error) {
 			m.Users = value
 		case "anonymous":
 			m.Anonymous = value
+		case "dashboard":
+			m.Dashboard = value
+		case "terminal":
+			m.Terminal = &terminalConfig{Account: value}
+			if err := m.Terminal.parse(h.Dispenser); err != nil {
+				return nil, err
+			}
 		default:
-			return nil, h.Errf("dav takes users and anonymous, not %q", name)
+			return nil, h.Errf("dav takes users, anonymous, dashboard and terminal, not %q", name)
 		}
 	}
 	if err := m.Validate(); err != nil {

@@ -14,6 +14,7 @@ import (
 
 // invite gives those of --user the passwords and keys that they lack.
 func (s *sourceFlags) invite() error {
+	s.user = slices.Compact(slices.Sorted(slices.Values(slices.Concat(s.user, s.Admins))))
 	if s.Dav+s.S3+s.SFTP == "" {
 		if len(s.user) > 0 {
 			return command.Usagef("--user is for --dav, --s3 and --sftp")

@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/honeyant/honeyant/cmd/command"
+	"github.com/honeyant/honeyant/gateway"
 	"github.com/honeyant/honeyant/gateway/code"
 	"github.com/honeyant/honeyant/gateway/control"
 	"github.com/honeyant/honeyant/gateway/daemon"
@@ -42,6 +43,9 @@ func (s *sourceFlags) add(c *cobra.Command) {
 	f.StringSliceVar(&s.user, "user", nil, "who may log in there; a name without a password or key gets one now; may be repeated")
 	f.StringVar(&s.Users, "users", "", "file of names and password hashes (default "+usersFile("")+")")
 	f.StringVar(&s.Anonymous, "anonymous", "", "what people may do there without a password: read or write (default nothing)")
+	f.StringVar(&s.Dashboard, "dashboard", "", "the daemon's socket for the drive's /.dashboard/, or off (default "+gateway.DefaultSocket+")")
+	f.StringVar(&s.Terminal, "terminal", "", "add a terminal to the dashboard, with the shell of this system user")
+	f.StringSliceVar(&s.Admins, "admin", nil, "like --user, and may open the terminal")
 	f.BoolVar(&s.Internal, "internal", false, "certificates of an authority made here instead of ACME, for tests and private networks")
 }
 

@@ -3,17 +3,13 @@ package main
 import (
 	"context"
 	"crypto/rand"
-	"crypto/sha256"
 	"crypto/subtle"
-	_ "embed"
-	"encoding/base64"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"net"
 	"net/http"
 	"os"
-	"slices"
 	"strings"
 	"time"
 
@@ -21,6 +17,8 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/cmd/command"
+	"github.com/honeyant/honeyant/internal/dashboard"
+	"github.com/honeyant/honeyant/internal/webpage"
 )
 
 func newDashboard(o *options) *cobra.Command {
@@ -41,7 +39,7 @@ func newDashboard(o *options) *cobra.Command {
 			if err := o.client().Ping(cmd.Context()); err != nil {
 				return err
 			}
-			d := &dashboard{ask: o.client().Call, token: rand.Text(), place: rand.Text()}
+			d := &dashboardServer{ask: o.client().Call, token: rand.Text(), place: rand.Text()}
 			url := fmt.Sprintf("http://%s/?token=%s", ln.Addr(), d.token)
 			if o.json {
 				err = command.PrintJSON(os.Stdout, map[string]string{"url": url})
@@ -92,8 +90,8 @@ func thisHost() string {
 	return name
 }
 
-// dashboard serves the page, and to the page what the daemon says.
-type dashboard struct {
+// dashboardServer serves the page, and to the page what the daemon says.
+type dashboardServer struct {
 	ask   func(ctx context.Context, method string, params, result any) error
 	token string // opens the door: in the first address, then in a cookie
 	// place is the directory of the page. Browsers send cookies to all ports of a host, where other
@@ -101,15 +99,9 @@ type dashboard struct {
 	place string
 }
 
-// answerDeadline ends a question to the daemon; without a leader it needs 3 s.
-const answerDeadline = 5 * time.Second
-
-// shown are the methods of the daemon that the page may ask for; none changes anything.
-var shown = []string{"status", "worker.ls", "snapshot.ls", "alerts.ls", "days"}
-
 // serve serves until ctx ends, and then waits for requests that still run, a second at most.
-func (d *dashboard) serve(ctx context.Context, ln net.Listener) error {
-	s := &http.Server{Handler: d.handler(), ReadTimeout: answerDeadline, WriteTimeout: 2 * answerDeadline, IdleTimeout: time.Minute,
+func (d *dashboardServer) serve(ctx context.Context, ln net.Listener) error {
+	s := &http.Server{Handler: d.handler(), ReadTimeout: dashboard.Deadline, WriteTimeout: 2 * dashboard.Deadline, IdleTimeout: time.Minute,
 		BaseContext: func(net.Listener) context.Context { return ctx }}
 	done := make(chan error, 1)
 	go func() { done <- s.Serve(ln) }()
@@ -127,7 +119,7 @@ func (d *dashboard) serve(ctx context.Context, ln net.Listener) error {
 	return nil
 }
 
-func (d *dashboard) handler() http.Handler {
+func (d *dashboardServer) handler() http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /{$}", func(w http.ResponseWriter, r *http.Request) {
 		if !d.knows(r.FormValue("token")) {
@@ -141,11 +133,11 @@ func (d *dashboard) handler() http.Handler {
 	// cookie yet.
 	mux.HandleFunc("GET /"+d.place+"/{$}", func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "text/html; charset=utf-8")
-		fmt.Fprint(w, dashboardPage)
+		fmt.Fprint(w, dashboard.Page)
 	})
 	mux.HandleFunc("GET /"+d.place+"/{method}", d.answer)
 	policy := fmt.Sprintf("default-src 'none'; connect-src 'self'; img-src data:; style-src %s; script-src %s; base-uri 'none'; form-action 'none'; frame-ancestors 'none'",
-		inlined("style"), inlined("script"))
+		webpage.Hashes(dashboard.Page, "style"), webpage.Hashes(dashboard.Page, "script"))
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		h := w.Header()
 		h.Set("Content-Security-Policy", policy)
@@ -160,12 +152,12 @@ func (d *dashboard) handler() http.Handler {
 	})
 }
 
-func (d *dashboard) knows(token string) bool {
+func (d *dashboardServer) knows(token string) bool {
 	return subtle.ConstantTimeCompare([]byte(token), []byte(d.token)) == 1
 }
 
 // answer passes on what the daemon says, as --json prints it, or {"error": "..."}.
-func (d *dashboard) answer(w http.ResponseWriter, r *http.Request) {
+func (d *dashboardServer) answer(w http.ResponseWriter, r *http.Request) {
 	reply := func(code int, v any) {
 		w.Header().Set("Content-Type", "application/json")
 		w.WriteHeader(code)
@@ -177,11 +169,11 @@ func (d *dashboard) answer(w http.ResponseWriter, r *http.Request) {
 		fail(http.StatusForbidden, errors.New("open the address that honeyant dashboard prints"))
 		return
 	}
-	if !slices.Contains(shown, method) {
+	if !dashboard.Shows(method) {
 		fail(http.StatusNotFound, errors.New("page not found"))
 		return
 	}
-	ctx, cancel := context.WithTimeout(r.Context(), answerDeadline)
+	ctx, cancel := context.WithTimeout(r.Context(), dashboard.Deadline)
 	defer cancel()
 	var said json.RawMessage
 	if err := d.ask(ctx, method, nil, &said); err != nil {
@@ -197,16 +189,4 @@ func local(host string) bool {
 		host = name
 	}
 	return host == "localhost" || net.ParseIP(strings.Trim(host, "[]")).IsLoopback()
-}
-
-//go:embed dashboard.html
-var dashboardPage string
-
-// inlined is the source that lets the page's own style or script through a Content-Security-Policy,
-// and no other.
-func inlined(tag string) string {
-	_, after, _ := strings.Cut(dashboardPage, "<"+tag+">")
-	text, _, _ := strings.Cut(after, "</"+tag+">")
-	sum := sha256.Sum256([]byte(text))
-	return "'sha256-" + base64.StdEncoding.EncodeToString(sum[:]) + "'"
 }

@@ -27,8 +27,8 @@ import (
 )
 
 // board is a dashboard over a daemon that answers what it is told to.
-func board(answers map[string]any) *dashboard {
-	return &dashboard{token: "SECRET", place: "PLACE", ask: func(_ context.Context, method string, _, result any) error {
+func board(answers map[string]any) *dashboardServer {
+	return &dashboardServer{token: "SECRET", place: "PLACE", ask: func(_ context.Context, method string, _, result any) error {
 		answer, ok := answers[method]
 		if !ok {
 			return &honeyant.Error{Kind: honeyant.Unavailable, Err: errors.New("no daemon answers")}
@@ -114,7 +114,7 @@ func TestDashboardEnds(t *testing.T) {
 		t.Fatal(err)
 	}
 	asked := make(chan struct{})
-	d := &dashboard{token: "SECRET", place: "PLACE", ask: func(ctx context.Context, _ string, _, _ any) error {
+	d := &dashboardServer{token: "SECRET", place: "PLACE", ask: func(ctx context.Context, _ string, _, _ any) error {
 		close(asked)
 		<-ctx.Done()
 		return ctx.Err()

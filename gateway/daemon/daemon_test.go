@@ -110,7 +110,7 @@ func TestSourcesThatCanNotBeMeant(t *testing.T) {
 		"not a directory": {Source{Site: []string{"a"}, Root: file}, "not a directory"},
 		"missing":         {Source{Site: []string{"a"}, Root: filepath.Join(dir, "x")}, "no such file"},
 		"two kinds":       {Source{Site: []string{"a"}, Root: dir, Dav: dir}, "one of --root"},
-		"no drive":        {Source{Site: []string{"a"}, Root: dir, Anonymous: "read"}, "is for --dav"},
+		"no drive":        {Source{Site: []string{"a"}, Root: dir, Anonymous: "read"}, "are for --dav"},
 		"a drive":         {Source{Site: []string{"a"}, Dav: dir, Anonymous: "read"}, ""},
 		"good":            {Source{Site: []string{"a"}, Root: dir}, ""},
 		"good too":        {Source{Site: []string{"a"}, To: []string{"http://b:1", "https://c/"}}, ""},

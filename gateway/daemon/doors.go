@@ -3,6 +3,7 @@ package daemon
 import (
 	"errors"
 	"fmt"
+	"os/user"
 	"strings"
 
 	"github.com/honeyant/honeyant/gateway"
@@ -13,10 +14,17 @@ func (s Source) validateDoors() error {
 	switch {
 	case s.Dav+s.S3+s.SFTP == "" && s.Users != "":
 		return errors.New("--user and --users are for --dav, --s3 and --sftp")
-	case s.Dav == "" && s.Anonymous != "":
-		return errors.New("--anonymous is for --dav")
+	case s.Dav == "" && s.Anonymous+s.Dashboard+s.Terminal != "":
+		return errors.New("--anonymous, --dashboard and --terminal are for --dav")
+	case (s.Terminal == "") != (len(s.Admins) == 0):
+		return errors.New("give --terminal SYSTEM-USER together with --admin NAME")
 	case s.SFTP == "" && s.SFTPListen != "":
 		return errors.New("--sftp-listen is for --sftp")
+	}
+	if s.Terminal != "" {
+		if _, err := user.Lookup(s.Terminal); err != nil {
+			return fmt.Errorf("--terminal: this machine has no user %q; name one, such as root", s.Terminal)
+		}
 	}
 	return errors.Join(directory("--dav", s.Dav), directory("--s3", s.S3), directory("--sftp", s.SFTP))
 }
@@ -45,7 +53,11 @@ func (s Source) siteDoors() string {
 	if s.Dav == "" {
 		return s.door("s3", s.S3)
 	}
-	return s.door("s3", s.S3, "\t\tpass_unsigned\n") + s.door("dav", s.Dav, option("anonymous", s.Anonymous))
+	terminal := ""
+	if len(s.Admins) > 0 {
+		terminal = fmt.Sprintf("\t\tterminal %s {\n\t%s\t\t}\n", quote(s.Terminal), option("admins", s.Admins[0], s.Admins[1:]...))
+	}
+	return s.door("s3", s.S3, "\t\tpass_unsigned\n") + s.door("dav", s.Dav, option("anonymous", s.Anonymous), option("dashboard", s.Dashboard), terminal)
 }
 
 // finishSFTP lets SFTP listen on a socket that is handed on in an upgrade.

@@ -27,6 +27,10 @@ type Source struct {
 	S3         string // a directory of buckets
 	SFTP       string // a directory for SFTP clients
 	SFTPListen string // its address; "" the default
+
+	Dashboard string   // the daemon's socket for the drive's dashboard, or off; "" the default
+	Terminal  string   // the system user of the dashboard's terminal; "" for none
+	Admins    []string // who may open it
 }
 
 // Validate finds what cannot be meant.
@@ -37,6 +41,8 @@ func (s Source) Validate() error {
 		return errors.New("choose what to serve: --config FILE, --sftp DIRECTORY, or --site NAME with --root DIRECTORY, --dav DIRECTORY, --s3 DIRECTORY or --to ORIGIN")
 	case s.File != "" && flags:
 		return errors.New("--config and --site, --root, --dav, --s3, --sftp, --to exclude one another: put them all into the file")
+	case s.File != "" && s.SFTPListen+s.Dashboard+s.Terminal != "":
+		return errors.New("with --config, the settings of SFTP, dashboard and terminal belong in the file")
 	case s.File != "":
 		return nil
 	case len(s.Site) == 0 && s.kinds() == 0: // SFTP alone

@@ -58,3 +58,17 @@ func gone(err error) error {
 	}
 	return err
 }
+
+// Explain returns an error of work on files as a *Failure.
+func Explain(err error) error {
+	if broken, ok := err.(served.BodyError); ok {
+		return &Failure{0, broken.Unwrap()}
+	}
+	switch {
+	case errors.Is(err, fs.ErrExist):
+		return failure(err, http.StatusPreconditionFailed)
+	case served.Missing(err):
+		return failure(err, http.StatusNotFound)
+	}
+	return failure(err, http.StatusInternalServerError)
+}

@@ -278,3 +278,21 @@ func limitLock(r *http.Request) {
 }
 
 var _ webdav.LockSystem = held{}
+
+// Hold locks a name and all below it for a change that is not made by WebDAV. It fails if a client
+// has a lock there.
+func (d *Dir) Hold(ctx context.Context, name string) (release func(), err error) {
+	done := d.locks.take(ctx, name)
+	if done == nil {
+		return nil, &Failure{http.StatusLocked, webdav.ErrLocked}
+	}
+	token, err := d.locks.inner.Create(time.Now(), webdav.LockDetails{Root: name, Duration: -1})
+	if err != nil {
+		done()
+		return nil, &Failure{http.StatusLocked, err}
+	}
+	return func() {
+		d.locks.inner.Unlock(time.Now(), token)
+		done()
+	}, nil
+}

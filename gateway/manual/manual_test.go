@@ -21,6 +21,7 @@ func TestWordsLeadToTheirPage(t *testing.T) {
 		"再起動": "restart", "upgrade": "restart", "address already in use": "restart", "ポートが使われている": "restart", "kill": "looking",
 		"self-signed": "origins", "old device": "origins", "protocol version": "origins", "long poll": "origins", "自己署名": "origins", "GW2211": "GW2211",
 		"selftest": "selftest", "自己診断": "selftest", "certificate": "tls", "証明書": "tls", "reload": "config", "設定": "config", "Location": "mount", "GW2104": "GW2104",
+		"bucket": "s3", "sshfs": "sftp", "ゴミ箱": "browser", "shell": "terminal",
 		"smuggling": "smuggling", "webdav": "drive", "Finder": "drive", "ネットワークドライブ": "drive", "リクエストが拒否される": "smuggling",
 	} {
 		hits := all.Search(query)

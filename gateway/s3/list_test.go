@@ -2,9 +2,13 @@ package s3
 
 import (
 	"fmt"
+	"os"
 	"slices"
+	"strconv"
 	"strings"
+	"syscall"
 	"testing"
+	"time"
 
 	sdk "github.com/aws/aws-sdk-go-v2/service/s3"
 	"pgregory.net/rapid"
@@ -76,4 +80,34 @@ func TestPagesShareAScanAndNewListsDoNot(t *testing.T) {
 	s.same(fmt.Sprint(len(sorter.windows)), "2")
 	s.write("2299x", "")
 	s.same(s.list("", "/", "2298", 500), "2299 2299x")
+}
+
+// HONEYANT_ENTRIES=1000000 go test -v -run ManyEntries ./gateway/s3
+func TestManyEntriesInBoundedMemory(t *testing.T) {
+	n, err := strconv.Atoi(os.Getenv("HONEYANT_ENTRIES"))
+	if err != nil {
+		t.Skip("set HONEYANT_ENTRIES")
+	}
+	s := serve(t)
+	name := func(i int) string { return fmt.Sprintf("object-%09d", i) }
+	for i := range n {
+		must(0, syscall.Mknod(s.path(name(i)), syscall.S_IFREG|0o644, 0))
+	}
+	var before, after syscall.Rusage
+	syscall.Getrusage(syscall.RUSAGE_SELF, &before)
+	began, seen := time.Now(), 0
+	for pages := sdk.NewListObjectsV2Paginator(s, &sdk.ListObjectsV2Input{Bucket: bucket, Delimiter: new("/")}); pages.HasMorePages(); {
+		for _, o := range must(pages.NextPage(t.Context())).Contents {
+			if *o.Key != name(seen) {
+				t.Fatalf("key %d is %s", seen, *o.Key)
+			}
+			seen++
+		}
+	}
+	syscall.Getrusage(syscall.RUSAGE_SELF, &after)
+	cpu := time.Duration(after.Utime.Nano() + after.Stime.Nano() - before.Utime.Nano() - before.Stime.Nano())
+	t.Logf("%d keys in %v; with the client %v of processor time, at most %d MiB resident", seen, time.Since(began), cpu, after.Maxrss>>10)
+	if seen != n || after.Maxrss>>10 > 128 {
+		t.Errorf("want %d keys within 128 MiB", n)
+	}
 }

@@ -4,6 +4,7 @@ package browser
 import (
 	"os"
 	"os/exec"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -12,17 +13,7 @@ import (
 // its console said. It skips the test in short runs, and where there is no browser.
 func Open(t testing.TB, url string, flags ...string) (dom string, console []string) {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("starts a browser: make browser")
-	}
-	if _, err := exec.LookPath("chromium"); err != nil {
-		t.Skip("chromium is not installed: honeyant doctor --pkg chromium, or apt-get install chromium")
-	}
-	profile := t.TempDir()
-	args := append([]string{"--headless=new", "--no-sandbox", "--disable-gpu", "--no-first-run", "--disable-dev-shm-usage", "--disable-background-networking", "--hide-scrollbars",
-		"--enable-logging=stderr", "--user-data-dir=" + profile, "--virtual-time-budget=15000"}, flags...)
-	cmd := exec.CommandContext(t.Context(), "chromium", append(args, url)...)
-	cmd.Env = append(os.Environ(), "HOME="+profile)
+	cmd := chromium(t, slices.Concat([]string{"--virtual-time-budget=15000"}, flags, []string{url})...)
 	var out, said strings.Builder
 	cmd.Stdout, cmd.Stderr = &out, &said
 	if err := cmd.Run(); err != nil {
@@ -34,4 +25,21 @@ func Open(t testing.TB, url string, flags ...string) (dom string, console []stri
 		}
 	}
 	return out.String(), console
+}
+
+// chromium returns the command for a browser with a new profile, or skips the test.
+func chromium(t testing.TB, flags ...string) *exec.Cmd {
+	t.Helper()
+	if testing.Short() {
+		t.Skip("starts a browser: make browser")
+	}
+	if _, err := exec.LookPath("chromium"); err != nil {
+		t.Skip("chromium is not installed: honeyant doctor --pkg chromium, or apt-get install chromium")
+	}
+	profile := t.TempDir()
+	args := append([]string{"--headless=new", "--no-sandbox", "--disable-gpu", "--no-first-run", "--disable-dev-shm-usage", "--disable-background-networking", "--hide-scrollbars",
+		"--enable-logging=stderr", "--user-data-dir=" + profile}, flags...)
+	cmd := exec.CommandContext(t.Context(), "chromium", args...)
+	cmd.Env = append(os.Environ(), "HOME="+profile)
+	return cmd
 }

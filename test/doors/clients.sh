@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # What S3 and SFTP clients do with a colony; `make doors` runs it. Results are read on another node.
-# Needs: aws rclone restic s3cmd sftp scp sshfs git curl.
+# Needs: aws rclone restic s3cmd sftp scp sshfs git curl chromium.
 . "$(dirname "$0")/common.sh"
 aws() { command aws --endpoint-url "$url" --ca-bundle "$ca" "$@"; }
 s3cmd() { command s3cmd -q --host="127.0.0.1:$port" --host-bucket="127.0.0.1:$port" --ca-certs="$ca" --access_key="$AWS_ACCESS_KEY_ID" --secret_key="$AWS_SECRET_ACCESS_KEY" "$@"; }
@@ -23,7 +23,7 @@ test ! -e "$elsewhere/pot/aws"
 aws s3 sync --only-show-errors --page-size 7 s3://pot/moved back
 diff -r tree back
 curl -sf --cacert "$ca" "$(aws s3 presign s3://pot/moved/big)" | cmp - tree/big
-curl -sf --cacert "$ca" -u anna:secret "$url/pot/moved/big" | cmp - tree/big
+curl -sf --cacert "$ca" -u "anna:$password" "$url/pot/moved/big" | cmp - tree/big
 
 say "s3cmd"
 s3cmd sync tree/ s3://pot/s3cmd/
@@ -35,7 +35,7 @@ test ! -e "$elsewhere/pot/s3cmd"
 
 say "rclone, by S3 and SFTP"
 rclone config create s3 s3 provider=Other endpoint="$url" access_key_id="$AWS_ACCESS_KEY_ID" secret_access_key="$AWS_SECRET_ACCESS_KEY" upload_cutoff=10M >/dev/null
-rclone config create sftp sftp host=127.0.0.1 port="$sftp_port" user=anna pass=secret shell_type=none --obscure >/dev/null
+rclone config create sftp sftp host=127.0.0.1 port="$sftp_port" user=anna pass="$password" shell_type=none --obscure >/dev/null
 for remote in s3 sftp; do
   rclone sync tree "$remote:pot/$remote"
   diff -r tree "$elsewhere/pot/$remote"
@@ -67,6 +67,9 @@ gw reload >/dev/null
 (cd sshfs/doc && git init -q && git add . && git -c user.name=test -c user.email=test@example.org commit -qm all && git gc -q)
 umount sshfs
 git -C "$elsewhere/doc" fsck --no-progress
+
+say "a browser"
+HONEYANT_DRIVE=127.0.0.1:$port "$top/bin/doors.test" -test.v
 
 say "the gateway is killed during uploads"
 upload=(--bucket pot --key parts --output text)

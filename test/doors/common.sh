@@ -35,7 +35,9 @@ start() {
 mkdir "$files" control
 ssh-keygen -q -t ed25519 -N '' -f id
 gw key anna --ssh id.pub --users users >/dev/null
-echo secret | gw password anna --users users
+export HONEYANT_DRIVE_PASSWORD=$(head -c 15 /dev/urandom | base32) # it opens a shell
+password=$HONEYANT_DRIVE_PASSWORD
+echo "$password" | gw password anna --users users
 eval "$(gw key anna --users users)"
 cat >Caddyfile <<END
 {
@@ -52,6 +54,10 @@ $url, $plain {
 		pass_unsigned
 	}
 	dav $files {
+		dashboard $COLONY/n1/honeyant.sock
+		terminal $(id -un) {
+			admins anna
+		}
 		users $work/users
 	}
 }

@@ -1,0 +1,88 @@
+package gateway
+
+import (
+	"cmp"
+	"fmt"
+	"net/http"
+	"strings"
+	"time"
+
+	"github.com/caddyserver/caddy/v2"
+	"github.com/caddyserver/caddy/v2/caddyconfig/caddyfile"
+	"github.com/caddyserver/caddy/v2/modules/caddyhttp"
+
+	"github.com/honeyant/honeyant/gateway/drive"
+	"github.com/honeyant/honeyant/gateway/terminal"
+)
+
+const dashboardOff = "off"
+
+// terminalConfig switches the dashboard's terminal on.
+type terminalConfig struct {
+	Account string         `json:"account"` // of the system
+	Admins  []string       `json:"admins"`  // of the drive
+	Idle    caddy.Duration `json:"idle,omitempty"`
+}
+
+// parse reads the rest of `terminal ACCOUNT { admins NAME...; idle TIME }`.
+func (c *terminalConfig) parse(d *caddyfile.Dispenser) error {
+	for nesting := d.Nesting(); d.NextBlock(nesting); {
+		switch name, values := d.Val(), d.RemainingArgs(); name {
+		case "admins":
+			c.Admins = append(c.Admins, values...)
+		case "idle":
+			idle, err := caddy.ParseDuration(strings.Join(values, " "))
+			if err != nil || idle <= 0 {
+				return d.Err("idle: write a time such as 30m")
+			}
+			c.Idle = caddy.Duration(idle)
+		default:
+			return d.Errf("terminal takes admins and idle, not %q", name)
+		}
+	}
+	return nil
+}
+
+// terminalKey identifies a terminal: its sessions outlive a reload that leaves this as it is.
+func (m *davModule) terminalKey() string { return fmt.Sprintf("%q %#v", m.Users, *m.Terminal) }
+
+func (m *davModule) provisionDashboard() (err error) {
+	if m.Dashboard == dashboardOff {
+		return nil
+	}
+	m.dashboard = drive.NewDashboard(cmp.Or(m.Dashboard, DefaultSocket))
+	if c := m.Terminal; c != nil {
+		m.terminal, err = keep(m.shared, m.terminalKey(), func() (*terminal.Server, error) {
+			return terminal.New(terminal.Options{Account: c.Account, Admins: c.Admins, Idle: time.Duration(c.Idle), Users: m.users, Log: m.log})
+		})
+	}
+	return err
+}
+
+// Cleanup ends the terminal's sessions, unless the next configuration has the same terminal.
+func (m *davModule) Cleanup() (err error) {
+	if m.terminal != nil {
+		_, err = m.shared.servers.Delete(m.terminalKey())
+	}
+	return err
+}
+
+func (m *davModule) isDashboard(r *http.Request) bool {
+	return m.dashboard != nil && strings.HasPrefix(r.URL.Path+"/", drive.DashboardPath+"/")
+}
+
+// serveDashboard answers somebody who has logged in.
+func (m *davModule) serveDashboard(w http.ResponseWriter, r *http.Request) {
+	trusted, _ := caddyhttp.GetVar(r.Context(), caddyhttp.TrustedProxyVarKey).(bool)
+	secure := r.TLS != nil || trusted && r.Header.Get("X-Forwarded-Proto") == "https"
+	switch {
+	case r.URL.Path != drive.DashboardPath+"/terminal":
+		m.dashboard.Serve(w, r, secure && m.terminal.Admits(userOf(r)))
+	case secure:
+		m.terminal.Serve(w, r, userOf(r))
+	default:
+		http.Error(w, "The terminal works over HTTPS only.", http.StatusForbidden)
+	}
+}
+
+var _ caddy.CleanerUpper = (*davModule)(nil)

@@ -1,0 +1,117 @@
+// Package drive is the drive as browsers see it: a page for files, and the dashboard. The page
+// downloads, renames and makes folders by WebDAV. What WebDAV lacks it asks for with ?drive=NAME:
+// quick lists, uploads that can be resumed, and a trash. The caller checks the login.
+package drive
+
+import (
+	_ "embed"
+	"errors"
+	"net/http"
+	"net/url"
+	"os"
+	"strings"
+	"sync"
+
+	"github.com/honeyant/honeyant/gateway/dav"
+	"github.com/honeyant/honeyant/gateway/served"
+	"github.com/honeyant/honeyant/internal/webpage"
+)
+
+var (
+	//go:embed page.html
+	pageHTML string
+	//go:embed page.css
+	pageCSS string
+	//go:embed words.js
+	wordsJS string
+	//go:embed upload.js
+	uploadJS string
+	//go:embed page.js
+	pageJS string
+)
+
+var page = sync.OnceValue(func() http.Handler {
+	return webpage.Handler(strings.NewReplacer("/*style*/", pageCSS, "/*script*/", wordsJS+uploadJS+pageJS).Replace(pageHTML))
+})
+
+// ServePage sends the page, which is the same for all directories.
+func ServePage(w http.ResponseWriter, r *http.Request) { page().ServeHTTP(w, r) }
+
+// WantsPage reports whether a request for a directory comes from a browser's window.
+func WantsPage(r *http.Request) bool { return strings.Contains(r.Header.Get("Accept"), "text/html") }
+
+// IsCall reports whether a request is one for Serve.
+func IsCall(r *http.Request) bool { return r.URL.Query().Has("drive") }
+
+// Visit is what the page is told of its visitor.
+type Visit struct {
+	User      string `json:"user"`
+	Prefix    string `json:"prefix"` // of the drive's addresses; not part of the request's path
+	Writable  bool   `json:"writable"`
+	Dashboard bool   `json:"dashboard"`
+}
+
+// call is one request of the page.
+type call struct {
+	Visit
+	served.Work
+	dir   *dav.Dir
+	root  *os.Root
+	w     http.ResponseWriter
+	r     *http.Request
+	query url.Values
+	name  string
+}
+
+// calls are POST unless those who may only read may make them.
+var calls = map[string]func(*call) error{
+	"GET list":     (*call).list,
+	"POST login":   (*call).done, // makes the browser ask for a password
+	"POST folder":  (*call).makeFolders,
+	"POST upload":  (*call).upload,
+	"POST cancel":  (*call).cancelUpload,
+	"POST delete":  (*call).delete,
+	"POST trash":   (*call).listTrash,
+	"POST restore": (*call).restore,
+	"POST purge":   (*call).purge,
+}
+
+func refuse(status int, why string) error { return &dav.Failure{Status: status, Err: errors.New(why)} }
+
+// Serve answers a call of the page. An error is a *dav.Failure, and nothing was sent then.
+func Serve(w http.ResponseWriter, r *http.Request, dir *dav.Dir, v Visit) (err error) {
+	c := &call{Visit: v, Work: dir.Files().Work(r), dir: dir, w: w, r: r, query: r.URL.Query(), name: served.Local(r.URL.Path)}
+	handle := calls[r.Method+" "+c.query.Get("drive")]
+	switch {
+	case handle == nil, served.Own(c.name):
+		return refuse(http.StatusNotFound, "the drive has no such call or name")
+	case r.Method == http.MethodPost && (!v.Writable || r.Header.Get("X-Drive") == ""):
+		// Browsers add the login to a form of another site too, but that cannot set a header.
+		return refuse(http.StatusForbidden, "a change needs a login and the header X-Drive")
+	}
+	if c.root, err = dir.Files().Enter(r.Context()); err != nil {
+		return &dav.Failure{Status: http.StatusServiceUnavailable, Err: err}
+	}
+	defer dir.Files().Leave(c.root)
+	c.Resume()
+	defer c.Pause()
+	if err := handle(c); err != nil {
+		return dav.Explain(err)
+	}
+	return nil
+}
+
+func (c *call) reply(v any) error {
+	c.Pause()
+	webpage.JSON(c.w, http.StatusOK, v)
+	return nil
+}
+
+func (c *call) done() error { return c.reply(struct{}{}) }
+
+func (c *call) makeFolders() error {
+	if err := served.MkdirAll(c.root, c.name, nil); err != nil {
+		return err
+	}
+	return c.done()
+}

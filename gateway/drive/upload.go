@@ -1,0 +1,127 @@
+package drive
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"net/http"
+	"os"
+	"path"
+	"time"
+
+	"github.com/honeyant/honeyant/gateway/dav"
+	"github.com/honeyant/honeyant/gateway/served"
+)
+
+// progress answers each piece of an upload. The bytes before Offset need not be sent again.
+type progress struct {
+	Offset int64 `json:"offset"`
+	Done   bool  `json:"done"`
+}
+
+// partial returns the file that collects an upload. The same user finds it again with the same
+// file, after a restart of the browser or the gateway, or through another gateway.
+func (c *call) partial() string {
+	id := sha256.Sum256(fmt.Appendf(nil, "%q", []string{c.User, path.Base(c.name), c.query.Get("size"), c.query.Get("time"), c.query.Get("sample")}))
+	return path.Join(path.Dir(c.name), served.TempPrefix+hex.EncodeToString(id[:16]))
+}
+
+// upload appends the body if the query's offset is where the upload stands, and gives the file its
+// name when it is whole. With another offset it only tells the right one.
+func (c *call) upload() error {
+	var size, offset, millis int64
+	_, err := fmt.Sscanln(c.query.Get("size")+" "+c.query.Get("offset")+" "+c.query.Get("time"), &size, &offset, &millis)
+	if err != nil || offset < 0 || size < offset || c.r.ContentLength < 0 || c.r.ContentLength > size-offset {
+		return refuse(http.StatusBadRequest, "an upload needs size, offset and time, and a body within the size")
+	}
+	old, err := c.root.Lstat(c.name)
+	perm := fs.FileMode(0o666)
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		old, err = nil, served.MkdirAll(c.root, path.Dir(c.name), nil)
+	case err != nil:
+	case !old.Mode().IsRegular():
+		return refuse(http.StatusConflict, "a folder or link has this name")
+	case !c.query.Has("replace"):
+		return fs.ErrExist
+	default:
+		perm = old.Mode().Perm() | 0o200
+	}
+	if err != nil {
+		return err
+	}
+	f, err := c.root.OpenFile(c.partial(), os.O_WRONLY|os.O_CREATE, perm)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	unlock, err := served.TryLock(f)
+	if err != nil { // a request whose connection broke may still wait for its body
+		return &dav.Failure{Status: http.StatusServiceUnavailable, Err: err}
+	}
+	defer unlock()
+	at, err := c.appendBody(f, offset, size)
+	if err == nil && at == size {
+		err = c.finish(f, old, time.UnixMilli(millis))
+	} else if err == nil {
+		err = f.Sync()
+	}
+	if err != nil {
+		return err
+	}
+	return c.reply(progress{at, at == size})
+}
+
+// appendBody returns the size of f afterwards.
+func (c *call) appendBody(f *os.File, offset, size int64) (int64, error) {
+	info, err := f.Stat()
+	if err != nil {
+		return 0, err
+	}
+	named, err := c.root.Lstat(c.partial())
+	if err != nil || !os.SameFile(info, named) {
+		return 0, refuse(http.StatusServiceUnavailable, "another request has just ended this upload")
+	}
+	at, err := f.Seek(0, io.SeekEnd)
+	if err != nil || at != offset {
+		return at, err
+	}
+	if err := served.CheckRoom(f, size-at); err != nil {
+		return 0, err
+	}
+	n, err := c.Receive(f, c.r.Body, c.r.ContentLength)
+	return at + n, err
+}
+
+// finish gives the file its name. One that it replaces goes to the trash.
+func (c *call) finish(f *os.File, old fs.FileInfo, mtime time.Time) error {
+	temp := c.partial()
+	if err := cmp.Or(served.Inherit(c.root, f, temp, c.name, old), c.root.Chtimes(temp, time.Time{}, mtime), f.Sync()); err != nil {
+		return err
+	}
+	release, err := c.dir.Hold(c.r.Context(), c.name)
+	if err != nil {
+		return err
+	}
+	defer release()
+	if old == nil {
+		err = served.RenameNew(c.root, temp, c.name)
+	} else if _, err = c.toTrash(c.root.Link); err == nil { // a link, so that the name is never missing
+		err = c.root.Rename(temp, c.name)
+	}
+	if err != nil {
+		return err
+	}
+	return served.SyncDir(c.root, path.Dir(c.name))
+}
+
+func (c *call) cancelUpload() error {
+	if err := c.root.Remove(c.partial()); err != nil && !served.Missing(err) {
+		return err
+	}
+	return c.done()
+}

@@ -1,0 +1,80 @@
+"use strict";
+
+const languages = ["en", "de", "ja"];
+
+// Each text in the order of the languages. Numbers are HTTP statuses, and % is a value.
+const words = {
+  files: ["Files", "Dateien", "ファイル"],
+  trash: ["Trash", "Papierkorb", "ゴミ箱"],
+  dashboard: ["Dashboard", "Übersicht", "ダッシュボード"],
+  login: ["Log in", "Anmelden", "ログイン"],
+  language: ["Language", "Sprache", "言語"],
+  upload: ["Upload", "Hochladen", "アップロード"],
+  folder: ["New folder", "Neuer Ordner", "新しいフォルダ"],
+  download: ["Download", "Herunterladen", "ダウンロード"],
+  rename: ["Rename", "Umbenennen", "名前を変更"],
+  remove: ["Delete", "Löschen", "削除"],
+  restore: ["Restore", "Wiederherstellen", "元に戻す"],
+  purge: ["Delete forever", "Endgültig löschen", "完全に削除"],
+  filter: ["Filter by name", "Nach Namen filtern", "名前で絞り込む"],
+  all: ["Select all", "Alle auswählen", "すべて選択"],
+  name: ["Name", "Name", "名前"],
+  size: ["Size", "Größe", "サイズ"],
+  time: ["Date", "Datum", "日時"],
+  ok: ["OK", "OK", "OK"],
+  cancel: ["Cancel", "Abbrechen", "キャンセル"],
+  close: ["Close", "Schließen", "閉じる"],
+  previous: ["Previous", "Zurück", "前へ"],
+  next: ["Next", "Weiter", "次へ"],
+  undo: ["Undo", "Rückgängig", "取り消す"],
+  replace: ["Replace", "Ersetzen", "置き換える"],
+  replaceAll: ["Replace all", "Alle ersetzen", "すべて置き換える"],
+  skip: ["Skip", "Überspringen", "スキップ"],
+  skipAll: ["Skip all", "Alle überspringen", "すべてスキップ"],
+  exists: [
+    "“%” exists. If you replace it, the old file goes to the trash.",
+    "„%“ gibt es schon. Beim Ersetzen kommt die alte Datei in den Papierkorb.",
+    "「%」はすでにあります。置き換えると、古いファイルはゴミ箱に移動します。",
+  ],
+  loading: ["Loading…", "Wird geladen…", "読み込み中…"],
+  count: ["Items: %", "Einträge: %", "% 件"],
+  empty: ["This folder is empty. Drop files here to upload them.", "Der Ordner ist leer. Zum Hochladen Dateien hierher ziehen.", "空のフォルダです。ファイルをドロップするとアップロードできます。"],
+  kept: ["Items: %. They are kept for 30 days.", "Einträge: %. Sie bleiben 30 Tage erhalten.", "% 件。30 日間保管されます。"],
+  more: ["Only % items are shown. Use the filter to find others.", "Nur % Einträge werden gezeigt. Der Filter findet weitere.", "% 件のみ表示しています。ほかは絞り込みで探せます。"],
+  removed: ["Moved to the trash: %", "In den Papierkorb verschoben: %", "ゴミ箱に移動しました: %"],
+  sure: ["Delete the selection (%) forever?", "Auswahl (%) endgültig löschen?", "選択した % 件を完全に削除しますか?"],
+  noRoom: ["There is no room for the trash. Delete “%” forever?", "Kein Platz für den Papierkorb. „%“ endgültig löschen?", "ゴミ箱に移す容量がありません。「%」を完全に削除しますか?"],
+  uploaded: ["Uploaded: %", "Hochgeladen: %", "アップロードしました: % 件"],
+  waiting: ["No connection. The upload will continue by itself.", "Keine Verbindung. Das Hochladen geht von selbst weiter.", "接続が切れました。アップロードは自動的に再開します。"],
+  noPreview: ["This file has no preview. Download it to open it.", "Für diese Datei gibt es keine Vorschau. Zum Öffnen herunterladen.", "プレビューできません。ダウンロードして開いてください。"],
+  cut: ["Download the file to see the rest.", "Für den Rest die Datei herunterladen.", "続きはダウンロードしてください。"],
+  keys: [
+    "↑ ↓ move · Enter open · Space select · F2 rename · Del delete · Backspace up · U upload · N new folder · / filter",
+    "↑ ↓ bewegen · Enter öffnen · Leertaste auswählen · F2 umbenennen · Entf löschen · Rücktaste nach oben · U hochladen · N neuer Ordner · / filtern",
+    "↑ ↓ 移動 · Enter 開く · Space 選択 · F2 名前を変更 · Del 削除 · Backspace 上へ · U アップロード · N 新しいフォルダ · / 絞り込み",
+  ],
+  unreadable: ["The file cannot be read, or has changed. Choose it again.", "Die Datei ist nicht lesbar oder wurde geändert. Bitte neu auswählen.", "ファイルを読めないか、変更されました。選び直してください。"],
+  failed: ["The server does not answer. Try again later.", "Der Server antwortet nicht. Bitte später erneut versuchen.", "サーバーが応答しません。あとでやり直してください。"],
+  400: ["Use a name without “/”, of at most 255 bytes.", "Bitte einen Namen ohne „/“ mit höchstens 255 Bytes wählen.", "名前は「/」を含まない 255 バイト以内にしてください。"],
+  401: ["Log in first.", "Bitte zuerst anmelden.", "ログインしてください。"],
+  403: ["This is not allowed.", "Das ist nicht erlaubt.", "許可されていません。"],
+  404: ["It is no longer there.", "Das ist nicht mehr vorhanden.", "見つかりません。"],
+  412: ["The name is taken. Choose another.", "Der Name ist vergeben. Bitte einen anderen wählen.", "その名前は使われています。別の名前にしてください。"],
+  423: ["A program has locked it. Close it there first.", "Ein Programm sperrt die Datei. Bitte dort schließen.", "ほかのプログラムがロックしています。先に閉じてください。"],
+  507: ["The drive is full. Empty the trash or delete files.", "Der Speicher ist voll. Papierkorb leeren oder Dateien löschen.", "空き容量がありません。ゴミ箱を空にするか、ファイルを削除してください。"],
+};
+words[405] = words[409] = words[412];
+
+// Browsers that block cookies throw at the mention of localStorage.
+const settings = (() => { try { return localStorage; } catch { return {}; } })();
+let language = [settings.language, ...navigator.languages.map((l) => l.slice(0, 2)), "en"].find((l) => languages.includes(l));
+
+const say = (key, value = "") => (words[key] ?? words.failed)[languages.indexOf(language)].replace("%", () => value.toLocaleString(language));
+
+// Control and direction marks could make "txt.exe" look like "exe.txt".
+const visible = (name) => name.replace(/[\p{Cc}\p{Bidi_Control}]/gu, "\ufffd");
+
+function bytes(n) {
+  const unit = Math.min(5, Math.floor(Math.log10(Math.max(n, 1)) / 3));
+  return `${(n / 1000 ** unit).toLocaleString(language, { maximumFractionDigits: 1 })} ${["B", "kB", "MB", "GB", "TB", "PB"][unit]}`;
+}
