@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/wait"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/rpc"
 	"github.com/honeyant/honeyant/rpc/wire"
@@ -79,7 +80,7 @@ const (
 	muteAfter  = 500 * time.Millisecond // a call that failed after so long met silence, not a refusal
 )
 
-// A rpcCall is one call to whatever node leads: directly, or encoded.
+// An rpcCall is one call to whatever node leads: directly, or encoded.
 type rpcCall struct {
 	method rpc.Method
 	direct func(ctx context.Context, l *meta.Leader) error
@@ -90,6 +91,8 @@ type rpcCall struct {
 	failed func()
 	// patient: the answer may take long, so that its absence says nothing about the node.
 	patient bool
+	// urgent: it has to reach a new leader within the grace period, or the session may lose changes.
+	urgent bool
 }
 
 // withDeadline gives ctx the default deadline if it has none.
@@ -154,9 +157,12 @@ func (c *client) attempt(ctx context.Context, q *rpcCall) error {
 			}
 		}
 	}
-	node, ok := c.pick()
+	node, ok := c.pick(q.urgent)
 	if !ok {
 		return honeyant.E("remote.Do", honeyant.Unavailable, "", errors.New("no node is known that could lead"))
+	}
+	if q.urgent {
+		defer c.hurry(ctx, node, cancel)()
 	}
 	began := time.Now()
 	raw, err := c.o.Caller.Call(ctx, node, q.method, q.encode())
@@ -197,6 +203,40 @@ func (c *client) attempt(ctx context.Context, q *rpcCall) error {
 	return q.decode(a.body)
 }
 
+// hurryEvery is how often an urgent call checks whether it waits for the right node.
+const hurryEvery = muteAfter / 2
+
+// hurry abandons a call when this node hears of another leader, which happens before the old one's
+// silence is noticed. A node that was silent a moment ago gets only a short try.
+func (c *client) hurry(ctx context.Context, node honeyant.NodeID, abandon func()) (stop func() bool) {
+	c.mu.Lock()
+	muted := c.muted(node)
+	c.mu.Unlock()
+	before := c.hint()
+	return time.AfterFunc(hurryEvery, func() {
+		defer abandon()
+		for !muted {
+			if now := c.hint(); now != 0 && now != before && now != node {
+				c.follow(node, now)
+				return
+			}
+			if wait.For(ctx, hurryEvery) != nil {
+				return
+			}
+		}
+	}).Stop
+}
+
+// hint is who leads as far as this node knows, 0 if it does not.
+func (c *client) hint() honeyant.NodeID {
+	if c.o.Leader != nil {
+		if id, ok := c.o.Leader(); ok {
+			return id
+		}
+	}
+	return 0
+}
+
 // unavailable is a failed call as such: whatever the network says, its outcome is unknown.
 func unavailable(err error) error {
 	if errors.Is(err, honeyant.Unavailable) {
@@ -207,10 +247,10 @@ func unavailable(err error) error {
 
 // pick chooses whom to ask. A node that has just been silent is not asked while there is another:
 // others name it as the leader until they have noticed, too.
-func (c *client) pick() (honeyant.NodeID, bool) {
+func (c *client) pick(evenMuted bool) (honeyant.NodeID, bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.last != 0 && !c.muted(c.last) {
+	if c.last != 0 && (evenMuted || !c.muted(c.last)) {
 		return c.last, true
 	}
 	turn := c.turn

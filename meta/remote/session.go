@@ -349,7 +349,7 @@ func (s *Session) renew(ttl time.Duration) (again bool) {
 	sent, at := time.Since(s.born), s.o.now()
 	epoch, want := s.leases.wanted()
 	err := s.control.ask(ctx, &rpcCall{
-		method: methodRenew,
+		method: methodRenew, urgent: true,
 		direct: func(ctx context.Context, l *meta.Leader) (err error) {
 			sent, at = time.Since(s.born), s.o.now()
 			r, err = l.RenewLeases(ctx, s.id, epoch, want)
