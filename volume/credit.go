@@ -1,6 +1,7 @@
 package volume
 
 import (
+	"cmp"
 	"context"
 	"sync"
 	"sync/atomic"
@@ -61,9 +62,7 @@ func (v *Volume) admitWrite(ctx context.Context, in *inode, off, n int64) (done 
 	// The policy says which stores count, and how many copies. Without an answer, what is known has
 	// to do.
 	if _, known := v.knownPolicy(in); !known || v.credit.scarce() {
-		short, cancel := context.WithTimeout(ctx, creditPolicyWait)
-		_, _ = v.policyOf(short, in)
-		cancel()
+		v.refreshPolicy(ctx, in)
 	}
 	for deadline := time.Now().Add(v.o.Deadline); ; {
 		ok, full := v.reserve(in, n)
@@ -76,6 +75,18 @@ func (v *Volume) admitWrite(ctx context.Context, in *inode, off, n int64) (done 
 		if err := wait.For(ctx, creditPoll); err != nil {
 			return nothing, v.fault(ctx, "volume.Write", in.object(), err)
 		}
+		v.refreshPolicy(ctx, in) // a newer one may allow other stores
+	}
+}
+
+// refreshPolicy asks for an inode's policy if the known one is old, and does not wait long.
+func (v *Volume) refreshPolicy(ctx context.Context, in *inode) {
+	ctx, cancel := context.WithTimeout(ctx, creditPolicyWait)
+	defer cancel()
+	if p, err := v.policyOf(ctx, in); err == nil {
+		in.mu.Lock()
+		defer in.mu.Unlock()
+		in.policy.policy, in.policy.until = p, cmp.Or(in.policy.until, time.Now())
 	}
 }
 
@@ -199,5 +210,6 @@ func (v *Volume) fits(ctx context.Context, in *inode, n int64) bool {
 		if time.Since(began) >= v.o.SpaceWait || wait.For(ctx, creditPoll) != nil {
 			return false
 		}
+		v.refreshPolicy(ctx, in)
 	}
 }

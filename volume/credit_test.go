@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -276,5 +277,32 @@ func TestFullStoreOfAPolicyIsToldAtOnce(t *testing.T) {
 		_, err = f.WriteAt(bg, pattern(1<<20, 1), 0, volume.WriteFlags{})
 		kindIs(t, err, honeyant.NoSpace)
 		closeFile(t, f)
+	})
+}
+
+// A write is not refused because of a policy that was replaced long ago.
+func TestOldPolicyRefusesNoWrite(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := volumetest.NewCluster(t, 3, 1<<30)
+		var full atomic.Bool
+		v, _ := c.OpenLeased(t, func(o *volume.Options) {
+			o.Map = func() *honeyant.Map {
+				m := c.Map()
+				if full.Load() {
+					m.Stores[0].Available = 0
+				}
+				return m
+			}
+		})
+		for n, p := range []honeyant.Policy{{Placement: honeyant.PlacePinned, Pinned: []honeyant.StoreID{1}}, {Copies: 2}} {
+			if _, err := c.Leader.Direct().Do(bg, &meta.SetPolicy{Volume: honeyant.MainVolume, Ino: honeyant.RootIno, Policy: p}); err != nil {
+				t.Fatal(err)
+			}
+			time.Sleep(time.Minute)
+			if err := saveSynced(v, honeyant.RootIno, fmt.Sprint(n), pattern(20_000, n), false); err != nil {
+				t.Fatal(err)
+			}
+			full.Store(true)
+		}
 	})
 }
