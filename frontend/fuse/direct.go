@@ -69,6 +69,7 @@ func (r *readers) any(ino honeyant.Ino) bool {
 // offered takes in what the kernel can do, before the first request.
 func (fs *FS) offered(capabilities uint64) {
 	fs.dropsPages = capabilities&gofuse.CAP_DIRECT_IO_ALLOW_MMAP != 0
+	fs.asksKillPriv = capabilities&gofuse.CAP_HANDLE_KILLPRIV_V2 != 0
 }
 
 // pageNotices tells a kernel that keeps its pages to drop them, where nothing else is there to tell

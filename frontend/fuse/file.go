@@ -83,7 +83,7 @@ func (fs *FS) Open(cancel <-chan struct{}, in *gofuse.OpenIn, out *gofuse.OpenOu
 	if err != nil {
 		return status(err)
 	}
-	if in.Flags&syscall.O_TRUNC != 0 && in.Mode&gofuse.OPEN_KILL_SUIDGID != 0 {
+	if in.Flags&syscall.O_TRUNC != 0 && (in.Mode&gofuse.OPEN_KILL_SUIDGID != 0 || !fs.asksKillPriv && in.Uid != 0) {
 		if err := fs.killPriv(c, ino); err != nil {
 			_ = f.Release(c.ctx, 0) // nothing was written; the open's own error counts
 			return status(err)

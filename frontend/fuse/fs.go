@@ -57,7 +57,8 @@ type FS struct {
 	names   *names
 	readers readers
 
-	dropsPages bool // the kernel drops its pages where a file is written past them (direct.go); set before the first request
+	asksKillPriv bool // the kernel says when O_TRUNC clears setuid and setgid (Linux 5.11)
+	dropsPages   bool // the kernel drops its pages where a file is written past them (direct.go); set before the first request
 
 	unnamed sync.Map    // inodes that were made here without a name and have none yet, by honeyant.Ino
 	layered atomic.Bool // an overlayfs has been seen to use it (below.go)
