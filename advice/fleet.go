@@ -181,11 +181,11 @@ func byProvider(t *Table, only string) [][]Offer {
 }
 
 // compositions are all colonies of one provider's offers that are worth a look.
-func (q Search) compositions(offers []Offer) []titled {
-	var all []titled
+func (q Search) compositions(offers []Offer) []layout {
+	var all []layout
 	add := func(title string, c Colony) {
 		c.StoredGB = q.Wish.GB
-		all = append(all, titled{title, c})
+		all = append(all, layout{title, c})
 	}
 	copies := q.Wish.copies(q.Nodes)
 	for _, worker := range offers {

@@ -309,7 +309,7 @@ func (c *Colony) allWriters(sustained bool) Throughput {
 	}
 	limits := c.bound(sum, sustained)
 	if len(c.Machines) > 1 {
-		limits = meeting(limits, int(inFlight), chunkMB, wait)
+		limits = withContention(limits, int(inFlight), chunkMB, wait)
 	}
 	return least(limits)
 }
@@ -352,7 +352,7 @@ func (c *Colony) allReaders(own, sustained bool) Throughput {
 	}
 	limits := c.bound(sum, sustained)
 	if len(c.Machines) > 1 {
-		limits = meeting(limits, int(pieces), pieceMB, wait)
+		limits = withContention(limits, int(pieces), pieceMB, wait)
 	}
 	return least(limits)
 }

@@ -44,7 +44,7 @@ type Offer struct {
 // Name is how the command line calls it: provider/plan.
 func (o Offer) Name() string { return o.Provider + "/" + o.Plan }
 
-// ByTheGB tells that Monthly is the price of one GB.
+// ByTheGB reports whether Monthly is the price of one GB.
 func (o Offer) ByTheGB() bool { return o.Kind != KindVM && o.DiskGB == 0 }
 
 // PerGB is the price of one GB of disk a month; ok is false for a VM without a disk.

@@ -34,9 +34,9 @@ func closed(n int, demands []float64, z float64) float64 {
 	return rate
 }
 
-// meeting adds to the limits of all machines at work what is lost by chunks that meet: pieces of mb
-// each, n of them under way, each with z seconds of waiting that is nobody's work.
-func meeting(limits []Limit, n int, mb, z float64) []Limit {
+// withContention adds to the limits of all machines at work what is lost by chunks that meet:
+// pieces of mb each, n of them under way, each with z seconds of waiting that is nobody's work.
+func withContention(limits []Limit, n int, mb, z float64) []Limit {
 	demands := make([]float64, len(limits))
 	for i, l := range limits {
 		demands[i] = mb / l.MBps

@@ -24,14 +24,14 @@ func (w Wish) copies(machines int) int {
 	return min(2, max(1, machines))
 }
 
-// titled is a colony under the name that people know it by.
-type titled struct {
+// layout is a colony under the name that people know it by.
+type layout struct {
 	title  string
 	colony Colony
 }
 
 // waysOf are the ways to use given machines.
-func waysOf(machines []Machine, wish Wish) []titled {
+func waysOf(machines []Machine, wish Wish) []layout {
 	copies := wish.copies(len(machines))
 	base := Colony{Machines: machines, Copies: copies, StoredGB: wish.GB}
 	with := func(change func(*Colony)) Colony {
@@ -44,7 +44,7 @@ func waysOf(machines []Machine, wish Wish) []titled {
 		fat[i] = i
 	}
 	slices.SortStableFunc(fat, func(a, b int) int { return cmp.Compare(machines[b].DiskGB.Value, machines[a].DiskGB.Value) })
-	ways := []titled{
+	ways := []layout{
 		{"equal workers", with(func(c *Colony) { c.Way = WaySpread })},
 		{"equal workers, first copy at home", with(func(c *Colony) { c.Way = WayLocal })},
 	}
@@ -52,16 +52,16 @@ func waysOf(machines []Machine, wish Wish) []titled {
 		ways = ways[:1]
 	}
 	if len(machines) > 1 {
-		ways = append(ways, titled{"one honeypot", with(func(c *Colony) { c.Way, c.Copies, c.Pots = WayPinned, 1, fat[:1] })})
+		ways = append(ways, layout{"one honeypot", with(func(c *Colony) { c.Way, c.Copies, c.Pots = WayPinned, 1, fat[:1] })})
 	}
 	if len(machines) > 2 {
-		ways = append(ways, titled{"two honeypots", with(func(c *Colony) { c.Way, c.Copies, c.Pots = WayPinned, 2, fat[:2] })})
+		ways = append(ways, layout{"two honeypots", with(func(c *Colony) { c.Way, c.Copies, c.Pots = WayPinned, 2, fat[:2] })})
 	}
 	if wish.K > 0 || wish.M > 0 {
-		ways = append(ways, titled{fmt.Sprintf("equal workers, %d+%d", wish.K, wish.M), with(func(c *Colony) { c.Way, c.Copies, c.K, c.M = WaySpread, 0, wish.K, wish.M })})
+		ways = append(ways, layout{fmt.Sprintf("equal workers, %d+%d", wish.K, wish.M), with(func(c *Colony) { c.Way, c.Copies, c.K, c.M = WaySpread, 0, wish.K, wish.M })})
 	}
 	if wish.Bucket != nil {
-		ways = append(ways, titled{"a bucket behind", with(func(c *Colony) {
+		ways = append(ways, layout{"a bucket behind", with(func(c *Colony) {
 			c.Way, c.Copies, c.Bucket = WayBucket, 0, wish.Bucket
 			if c.StoredGB == 0 {
 				c.StoredGB = 0.8 * base.usableSpread()

@@ -19,8 +19,8 @@ import (
 	"time"
 )
 
-// letterBox is where mail goes, and by which server.
-type letterBox struct {
+// mailbox is where mail goes, and by which server.
+type mailbox struct {
 	host, port string
 	secret     bool   // TLS from the first byte (RFC 8314); else it begins when the server offers it
 	user       string // empty: the server wants no login
@@ -29,13 +29,13 @@ type letterBox struct {
 }
 
 // parseMail reads smtp://user:password@mail.example.org:587/?to=me@example.org, and from=ADDRESS if it is not the user.
-func parseMail(address string) (letterBox, error) {
+func parseMail(address string) (mailbox, error) {
 	const example = "use smtp://USER:PASSWORD@mail.example.org:587/?to=me@example.org"
 	u, err := url.Parse(address)
 	if err != nil || u.Scheme != "smtp" && u.Scheme != "smtps" || u.Hostname() == "" {
-		return letterBox{}, errors.New(example)
+		return mailbox{}, errors.New(example)
 	}
-	b := letterBox{host: u.Hostname(), port: u.Port(), from: u.Query().Get("from"), to: u.Query().Get("to")}
+	b := mailbox{host: u.Hostname(), port: u.Port(), from: u.Query().Get("from"), to: u.Query().Get("to")}
 	if b.port == "" {
 		b.port = "587"
 		if u.Scheme == "smtps" {
@@ -56,7 +56,7 @@ func parseMail(address string) (letterBox, error) {
 	for _, a := range []*string{&b.from, &b.to} {
 		parsed, err := mail.ParseAddress(*a)
 		if err != nil {
-			return letterBox{}, fmt.Errorf("%q is not a mail address; %s", *a, example)
+			return mailbox{}, fmt.Errorf("%q is not a mail address; %s", *a, example)
 		}
 		*a = parsed.Address
 	}
@@ -123,7 +123,7 @@ const dialTime = 30 * time.Second
 
 // helo is the name by which this machine greets. Some servers hang up on one without a dot, such as
 // localhost.
-func (b *letterBox) helo() string {
+func (b *mailbox) helo() string {
 	if name, err := os.Hostname(); err == nil && strings.Contains(name, ".") {
 		return name
 	}
@@ -131,7 +131,7 @@ func (b *letterBox) helo() string {
 }
 
 // auth is the way to log in that the server offers. Microsoft 365 knows no PLAIN.
-func (b *letterBox) auth(c *smtp.Client) smtp.Auth {
+func (b *mailbox) auth(c *smtp.Client) smtp.Auth {
 	_, offered := c.Extension("AUTH")
 	ways := strings.Fields(strings.ToUpper(offered))
 	if !slices.Contains(ways, "PLAIN") && slices.Contains(ways, "LOGIN") {
@@ -141,7 +141,7 @@ func (b *letterBox) auth(c *smtp.Client) smtp.Auth {
 }
 
 // login is AUTH LOGIN: the server asks for the name, then for the password.
-type login struct{ box *letterBox }
+type login struct{ box *mailbox }
 
 // Start implements smtp.Auth. Like PLAIN it shows the password only under TLS, or to this machine.
 func (l *login) Start(server *smtp.ServerInfo) (string, []byte, error) {

@@ -56,7 +56,7 @@ func (w *Watcher) publish(s *Snapshot, set *Settings, ways Ways) {
 	w.seen.Store(p)
 }
 
-// Report tells how it stands, with the settings of this moment. Kinds: Unavailable until a new
+// Report reports how it stands, with the settings of this moment. Kinds: Unavailable until a new
 // leader has looked.
 func (w *Watcher) Report(ctx context.Context) (Report, error) {
 	p := w.seen.Load()

@@ -56,8 +56,8 @@ type view struct {
 func (v *view) add(f Finding) { v.found = append(v.found, f) }
 
 // Judge is the one judge of health: status, dashboard and alerts show what it finds in a snapshot.
-// Standing tells which alerts stand, by their keys: a limit that was passed counts as passed until
-// the value is well on the other side.
+// Standing reports which alerts stand, by their keys: a limit that was passed counts as passed
+// until the value is well on the other side.
 func Judge(s *Snapshot, set *Settings, standing []string) []Finding {
 	stands := map[string]bool{}
 	for _, key := range standing {
@@ -95,8 +95,8 @@ func (v *view) away(m *Machine) {
 	if m.State != honeyant.NodeDown && m.State != honeyant.NodeOut {
 		return
 	}
-	f := Finding{Key: "node/" + m.ID.String(), Level: Warning, Stage: 1, Repeat: day, Over: m.called() + " is up again.", Effect: Weaker, Away: m.called(),
-		Title: m.called() + " is down.",
+	f := Finding{Key: "node/" + m.ID.String(), Level: Warning, Stage: 1, Repeat: day, Over: m.displayName() + " is up again.", Effect: Weaker, Away: m.displayName(),
+		Title: m.displayName() + " is down.",
 		Cause: "The machine, its honeyant daemon or the network has failed.",
 		Do: fmt.Sprintf("Start the machine, or check it in the provider's console. If it is on, run honeyant doctor "+
 			"there. If it is gone for good: honeyant node remove %s", m.ID)}
@@ -126,7 +126,7 @@ func (v *view) away(m *Machine) {
 func (v *view) silent(m *Machine) {
 	if m.State == honeyant.NodeUp && m.Silent > 0 {
 		v.add(Finding{Key: "silent/" + m.ID.String(), Level: Warning, Shown: true, Effect: Weaker,
-			Title: fmt.Sprintf("%s has been silent for %s.", m.called(), span(m.Silent)), Cause: "It will be marked as down if this continues."})
+			Title: fmt.Sprintf("%s has been silent for %s.", m.displayName(), span(m.Silent)), Cause: "It will be marked as down if this continues."})
 	}
 }
 
@@ -142,13 +142,13 @@ func lastVoter(machines int) string {
 func (v *view) failing(m *Machine) {
 	for _, s := range m.Stores {
 		if s.State == honeyant.StoreFailing {
-			v.add(Finding{Key: "failing/" + s.ID.String() + "/" + m.ID.String(), Level: Warning, Repeat: day, Effect: Weaker, Over: fmt.Sprintf("Store %s on %s is in use again.", s.ID, m.called()),
-				Title: fmt.Sprintf("The disk of store %s on %s fails.", s.ID, m.called()),
+			v.add(Finding{Key: "failing/" + s.ID.String() + "/" + m.ID.String(), Level: Warning, Repeat: day, Effect: Weaker, Over: fmt.Sprintf("Store %s on %s is in use again.", s.ID, m.displayName()),
+				Title: fmt.Sprintf("The disk of store %s on %s fails.", s.ID, m.displayName()),
 				Cause: "It returned I/O errors. It accepts no new data, and its data is being copied to other machines.",
 				Do:    fmt.Sprintf("Replace the disk or the machine: honeyant node drain %s, then honeyant node remove %s", m.ID, m.ID)})
 		}
 		if s.State == honeyant.StoreDraining {
-			v.add(Finding{Key: "drain/" + s.ID.String(), Level: Notice, Shown: true, Title: fmt.Sprintf("Store %s on %s is being emptied.", s.ID, m.called())})
+			v.add(Finding{Key: "drain/" + s.ID.String(), Level: Notice, Shown: true, Title: fmt.Sprintf("Store %s on %s is being emptied.", s.ID, m.displayName())})
 		}
 	}
 }
@@ -165,7 +165,7 @@ func (v *view) chunks() {
 	healing := true // not while a machine may still come back: it is told of already
 	for i := range v.Machines {
 		if m := &v.Machines[i]; m.State != honeyant.NodeUp && len(m.Stores) > 0 {
-			away = append(away, m.called())
+			away = append(away, m.displayName())
 			healing = healing && m.State == honeyant.NodeOut
 		}
 	}

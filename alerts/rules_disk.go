@@ -104,13 +104,13 @@ func (v *view) disks() {
 		if whole != nil && v.standing(own) {
 			v.add(Finding{Key: own, Keep: true})
 		} else if stage := v.fullness(m.Habits.Store, v.standing(own)); stage > 0 && whole == nil && uneven(m) {
-			f := v.full(own, "the store of "+m.called(), m.Habits.Store, stage)
+			f := v.full(own, "the store of "+m.displayName(), m.Habits.Store, stage)
 			f.Do = moreRoom
 			v.add(f)
 			continue
 		}
 		worst = max(worst, m.Habits.Store.share())
-		each = append(each, fmt.Sprintf("%s %s", m.called(), percent(m.Habits.Store.share())))
+		each = append(each, fmt.Sprintf("%s %s", m.displayName(), percent(m.Habits.Store.share())))
 	}
 	if whole != nil {
 		v.add(*whole)
@@ -147,7 +147,7 @@ func (v *view) disk(m *Machine) {
 	if stage == 0 || stores && !v.standing(key) {
 		return // it is the store that fills it, and that leaves the metadata their room
 	}
-	r := v.full(key, "the disk of "+m.called(), f, stage)
+	r := v.full(key, "the disk of "+m.displayName(), f, stage)
 	r.Do = "Find large files on that machine: du -xh / | sort -h | tail. If this disk fills up, the colony cannot accept changes."
 	v.add(r)
 }

@@ -33,8 +33,8 @@ func (v *view) stolen(m *Machine) {
 		return
 	}
 	f := Finding{Key: key, Level: Warning, Hold: 20 * time.Second, Quiet: 10 * time.Minute, Repeat: day,
-		Over:  fmt.Sprintf("%s is no longer throttled.", m.called()),
-		Title: fmt.Sprintf("The processors of %s are throttled.", m.called()),
+		Over:  fmt.Sprintf("%s is no longer throttled.", m.displayName()),
+		Title: fmt.Sprintf("The processors of %s are throttled.", m.displayName()),
 		Cause: fmt.Sprintf("The host withholds %s of the processor time it needs. On a burstable plan, this means its credits are spent.", percent(share)),
 		Do:    "Find the load with top and reduce it until credits recover, or choose a plan without this limit: honeyant price"}
 	v.add(f)
@@ -63,8 +63,8 @@ func (v *view) idle(m *Machine) {
 		c := advice.Money{Amount: p.Monthly.Amount * float64(m.Habits.Idle) / float64(until.Sub(from)), Currency: p.Monthly.Currency}
 		cost = fmt.Sprintf(", and has cost %s meanwhile.", c)
 	}
-	v.add(Finding{Key: key, Level: Notice, Repeat: 7 * day, Over: m.called() + " is in use again.",
-		Title: fmt.Sprintf("%s has been idle for %s%s", m.called(), span(m.Habits.Idle), cost),
+	v.add(Finding{Key: key, Level: Notice, Repeat: 7 * day, Over: m.displayName() + " is in use again.",
+		Title: fmt.Sprintf("%s has been idle for %s%s", m.displayName(), span(m.Habits.Idle), cost),
 		Cause: fmt.Sprintf("It had almost no load or traffic, and it stores only %s.", spaceText(holds)),
 		Do:    fmt.Sprintf("If it was forgotten: honeyant node drain %s && honeyant node remove %s, then delete it at its provider. If it is meant to wait: honeyant alerts set idle=off", m.ID, m.ID)})
 }
@@ -84,7 +84,7 @@ func (v *view) traffic(m *Machine) {
 		return
 	}
 	f := Finding{Key: "traffic/" + m.ID.String() + "/" + v.Now.UTC().Format(monthFormat), Level: Warning, Stage: 1, Repeat: 7 * day,
-		Title: fmt.Sprintf("%s has %s %s this month: %s of %s.", m.called(), how, bytesText(sent), percent(float64(sent)/float64(limit)), whose),
+		Title: fmt.Sprintf("%s has %s %s this month: %s of %s.", m.displayName(), how, bytesText(sent), percent(float64(sent)/float64(limit)), whose),
 		Cause: fmt.Sprintf("%s are included; more may be billed. This count includes traffic within the colony, which some providers do not charge for.", bytesText(limit)),
 		Do:    "Find the source (honeyant gateway ps, iftop), or raise the limit: honeyant alerts set traffic=2TB"}
 	if sent > limit {
@@ -137,7 +137,7 @@ func BillOf(s *Snapshot, set *Settings, currency string) Bill {
 	}
 	for i := range s.Machines {
 		m := &s.Machines[i]
-		charge(m.called(), set.plan(m), m.Habits.Since, until)
+		charge(m.displayName(), set.plan(m), m.Habits.Since, until)
 	}
 	for _, f := range s.Former {
 		if f.Until.After(from) {

@@ -35,8 +35,8 @@ type Machine struct {
 	Habits Habits // filled in by State.observe
 }
 
-// called is how messages name a machine.
-func (m *Machine) called() string {
+// displayName is how messages name a machine.
+func (m *Machine) displayName() string {
 	if m.Name == "" || m.Name == m.ID.String() {
 		return m.ID.String()
 	}
@@ -65,7 +65,7 @@ type Former struct {
 	From, Until time.Time
 }
 
-// Chunks tells how the chunks are copied.
+// Chunks reports how the chunks are copied.
 type Chunks struct {
 	Known bool // they were counted under this leader
 	Short uint64
@@ -95,14 +95,14 @@ type Tree struct {
 	Short   bool   // a person asked for more
 }
 
-// Voters tells how the metadata are kept.
+// Voters reports how the metadata are kept.
 type Voters struct {
 	MayLose int    // how many of those who keep them may die now
 	Alone   string // for a colony of two: why they are on one machine only; a sentence
 	Mirror  string // for a colony of two: what the second machine has; a sentence
 }
 
-// Backup tells how the backups of the metadata stand.
+// Backup reports how the backups of the metadata stand.
 type Backup struct {
 	Alarm string    // why the newest state was not backed up; a sentence
 	Made  time.Time // the newest; zero: none

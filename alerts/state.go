@@ -56,8 +56,8 @@ type ended struct {
 	Again int       `json:"relapses"`
 }
 
-// letter is a message and the ways on which it has still to go out.
-type letter struct {
+// queuedMessage is a message and the ways on which it has still to go out.
+type queuedMessage struct {
 	Message
 	Left []string `json:"left"`
 }
@@ -68,7 +68,7 @@ type State struct {
 	Alerts []Alert           `json:"alerts,omitempty"`
 	Ended  []ended           `json:"ended,omitempty"`
 	Told   []Message         `json:"told,omitempty"` // the last ones, newest last
-	Out    []letter          `json:"out,omitempty"`
+	Out    []queuedMessage   `json:"out,omitempty"`
 	Posts  map[string]*Post  `json:"posts,omitempty"`    // by the names of ways
 	Traces map[string]*trace `json:"machines,omitempty"` // by node ID
 	Saved  time.Time         `json:"saved,omitzero"`     // by a leader, at least each saveEvery
@@ -141,7 +141,7 @@ func (st *State) settle(now time.Time, a *Alert, f *Finding) (event Event, over 
 		if a.Gone.IsZero() {
 			a.Gone = now
 		}
-		if now.Sub(a.Gone) < a.patience() {
+		if now.Sub(a.Gone) < a.quietPeriod() {
 			return "", false
 		}
 		st.Ended = append(slices.DeleteFunc(st.Ended, func(e ended) bool { return e.Key == a.Key || now.Sub(e.At) > relapse }), ended{a.Key, now, a.Again})
@@ -190,9 +190,9 @@ func (a *Alert) tell(e Event, now time.Time) Message {
 	return m
 }
 
-// patience is how long an alert must be gone before it is over: twice as long for each time that it
-// came back.
-func (a *Alert) patience() time.Duration {
+// quietPeriod is how long an alert must be gone before it is over: twice as long for each time that
+// it came back.
+func (a *Alert) quietPeriod() time.Duration {
 	d := max(a.Quiet, leastQuiet)
 	for range min(a.Again, 10) {
 		d *= 2
@@ -207,7 +207,7 @@ func (st *State) post(told []Message, ways []string) {
 			st.Told = slices.Delete(st.Told, 0, len(st.Told)-mostTold)
 		}
 		if len(ways) > 0 {
-			st.Out = append(st.Out, letter{m, slices.Clone(ways)})
+			st.Out = append(st.Out, queuedMessage{m, slices.Clone(ways)})
 		}
 	}
 	if len(st.Out) > mostOut {
@@ -233,9 +233,9 @@ func (st *State) delivered(way string, sent []Message) {
 			l.Left = slices.DeleteFunc(l.Left, func(w string) bool { return w == way })
 		}
 	}
-	st.Out = slices.DeleteFunc(st.Out, func(l letter) bool { return len(l.Left) == 0 })
+	st.Out = slices.DeleteFunc(st.Out, func(l queuedMessage) bool { return len(l.Left) == 0 })
 }
 
-func (l *letter) same(m Message) bool {
+func (l *queuedMessage) same(m Message) bool {
 	return l.Key == m.Key && l.Event == m.Event && l.At.Equal(m.At)
 }

@@ -113,7 +113,7 @@ func (st *State) observe(s *Snapshot, set *Settings) {
 		if m.Facts == nil && !m.Plan.known() {
 			m.Plan = t.Plan // a machine that is down costs the same
 		}
-		t.Name, t.Plan = m.called(), set.plan(m)
+		t.Name, t.Plan = m.displayName(), set.plan(m)
 		if now := s.Now.UTC().Format(monthFormat); t.Month != now {
 			t.Month, t.Sent, t.Received = now, 0, 0
 		}
@@ -192,7 +192,7 @@ func (t *trace) fill(place string, used, free int64, now time.Time) Fill {
 	return f
 }
 
-// fills tells how full the fullest store of a machine is, and the disk of its metadata.
+// fills reports how full the fullest store of a machine is, and the disk of its metadata.
 func (t *trace) fills(m *Machine, now time.Time) (store, disk Fill) {
 	for _, s := range m.Stores {
 		if s.State != honeyant.StoreActive {

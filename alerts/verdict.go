@@ -47,7 +47,7 @@ type Verdict struct {
 	Findings []Finding
 }
 
-// Spare tells how many machines may fail at once without harm.
+// Spare reports how many machines may fail at once without harm.
 type Spare struct {
 	Machines int
 	Counted  bool // all copies were looked at since the leader or a policy changed; else Machines is not known

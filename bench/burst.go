@@ -9,7 +9,7 @@ import (
 )
 
 // burst runs the processors, then the disk, at full speed until their credits are spent,
-// and tells what is left then.
+// and reports what is left then.
 func (s *session) burst(ctx context.Context) error {
 	n := threads()
 	ops := make([]func() float64, n)
@@ -60,7 +60,7 @@ const burstSample = 10 * time.Second
 func (s *session) decay(ctx context.Context, name string, params map[string]string, sample func(context.Context, time.Duration) (float64, error)) error {
 	s.tell(Event{Name: name})
 	spec, _ := Lookup(name)
-	r := Result{Name: name, Group: spec.Group, Unit: spec.Unit, Better: spec.Better, Params: params, Before: glance()}
+	r := Result{Name: name, Group: spec.Group, Unit: spec.Unit, Better: spec.Better, Params: params, Before: quickState()}
 	every := min(burstSample, s.BurstFor/12)
 	from, began := readTicks(), time.Now()
 	var rates []float64
@@ -89,7 +89,7 @@ func (s *session) decay(ctx context.Context, name string, params map[string]stri
 		r.Samples = append(r.Samples, 100*v/c.peak)
 	}
 	r.summarise()
-	r.During, r.After, r.Seconds = readTicks().since(from), glance(), time.Since(began).Seconds()
+	r.During, r.After, r.Seconds = readTicks().since(from), quickState(), time.Since(began).Seconds()
 	// The host's time is what is measured here, so that steal is no disturbance.
 	r.Why = During{OthersPct: r.During.OthersPct}.taint()
 	r.Tainted = len(r.Why) > 0
@@ -103,7 +103,7 @@ func (s *session) decay(ctx context.Context, name string, params map[string]stri
 	return nil
 }
 
-// refill tells what a rest gives back once the credits are spent.
+// refill reports what a rest gives back once the credits are spent.
 func (s *session) refill(ctx context.Context, params map[string]string, work func(context.Context, time.Duration) (float64, error)) error {
 	const name = "burst.refill"
 	if !s.wanted(name) {
@@ -126,7 +126,7 @@ func (s *session) refill(ctx context.Context, params map[string]string, work fun
 		return err
 	}
 	spec, _ := Lookup(name)
-	r := Result{Name: name, Group: spec.Group, Unit: spec.Unit, Better: spec.Better, Params: params, Before: glance()}
+	r := Result{Name: name, Group: spec.Group, Unit: spec.Unit, Better: spec.Better, Params: params, Before: quickState()}
 	from, began := readTicks(), time.Now()
 	v, err := work(ctx, min(burstSample, s.BurstFor/12))
 	if err := errors.Join(err, ctx.Err()); err != nil {
@@ -134,7 +134,7 @@ func (s *session) refill(ctx context.Context, params map[string]string, work fun
 	}
 	r.Samples = []float64{100 * v / peak}
 	r.summarise()
-	r.During, r.After, r.Seconds = readTicks().since(from), glance(), time.Since(began).Seconds()
+	r.During, r.After, r.Seconds = readTicks().since(from), quickState(), time.Since(began).Seconds()
 	r.Why = During{OthersPct: r.During.OthersPct}.taint()
 	r.Tainted = len(r.Why) > 0
 	r.Also = []Also{{"rest", rest.Minutes(), "min"}, {"above_plateau", 100 * (v - plateau) / peak, "%"}}

@@ -10,7 +10,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// clock tells how this machine keeps time: adjtimex(2).
+// clock reports how this machine keeps time: adjtimex(2).
 func (s *session) clock() {
 	const name = "cpu.clock"
 	if !s.wanted(name) {
@@ -35,7 +35,7 @@ func ppm(freq int64) float64 { return float64(freq) / 65536 }
 // latestBoot is after how many seconds a start of sshd is no part of booting any more.
 const latestBoot = 900
 
-// boot tells how long this machine took from the start of its kernel to its sshd.
+// boot reports how long this machine took from the start of its kernel to its sshd.
 func (s *session) boot() {
 	const name = "spawn.boot"
 	if !s.wanted(name) {

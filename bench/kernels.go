@@ -41,8 +41,8 @@ func sortKernel() (func() float64, error) {
 	}, nil
 }
 
-// parcel is the document of the JSON kernel.
-type parcel struct {
+// jsonDocument is the document of the JSON kernel.
+type jsonDocument struct {
 	ID    uint64            `json:"id"`
 	Name  string            `json:"name"`
 	Sizes []int             `json:"sizes"`
@@ -52,9 +52,9 @@ type parcel struct {
 
 func jsonKernel() (func() float64, error) {
 	words := bytes.Fields(corpus(16 << 10))
-	var doc []parcel
+	var doc []jsonDocument
 	for i := range 100 {
-		p := parcel{ID: uint64(i) << 32, Name: string(words[i]), Tags: map[string]string{}, Price: float64(i) * 1.17}
+		p := jsonDocument{ID: uint64(i) << 32, Name: string(words[i]), Tags: map[string]string{}, Price: float64(i) * 1.17}
 		for j := range 8 {
 			p.Sizes = append(p.Sizes, i*j*977)
 		}
@@ -68,7 +68,7 @@ func jsonKernel() (func() float64, error) {
 		if err != nil {
 			return err
 		}
-		var back []parcel
+		var back []jsonDocument
 		return json.Unmarshal(text, &back)
 	}
 	return func() float64 {

@@ -13,7 +13,7 @@ import (
 // version; a change of meaning gets a new number.
 const Schema = "honeyant-bench/1"
 
-// Better tells which way a unit is good.
+// Better reports which way a unit is good.
 type Better string
 
 // The two ways.

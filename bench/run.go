@@ -218,7 +218,7 @@ func (s *session) sample(ctx context.Context, r *Result, p probe) error {
 			p.warmed()
 		}
 	}
-	r.Before = glance()
+	r.Before = quickState()
 	from := readTicks()
 	for range s.pace.repeats {
 		at := time.Now()
@@ -239,7 +239,7 @@ func (s *session) sample(ctx context.Context, r *Result, p probe) error {
 			}
 		}
 	}
-	r.During, r.After = readTicks().since(from), glance()
+	r.During, r.After = readTicks().since(from), quickState()
 	r.summarise()
 	r.Latency = p.lat.latency(p.unit)
 	r.Seconds = time.Since(began).Seconds()
@@ -264,7 +264,7 @@ func (s *session) derive(name string, value float64, finish func(r *Result)) {
 	if !ok || !finite(value) || !s.wanted(name) {
 		return
 	}
-	now := glance()
+	now := quickState()
 	r := Result{Name: name, Group: spec.Group, Unit: spec.Unit, Better: spec.Better, Samples: []float64{value}, Before: now, After: now}
 	r.summarise()
 	if finish != nil {

@@ -39,7 +39,7 @@ func (s *session) sshTo(ctx context.Context, target *sshTarget, peer *Peer) erro
 	} {
 		params := target.params("cipher", c.cipher)
 		if _, err := s.measure(ctx, "ssh.system."+c.name, probe{length: s.pace.net, params: params, peer: peer, crowded: true, finish: sourceOf(random), sample: func(ctx context.Context, d time.Duration) (float64, error) {
-			return target.pour(ctx, random, d, "-c", c.cipher, "-o", "Compression=no")
+			return target.sendFor(ctx, random, d, "-c", c.cipher, "-o", "Compression=no")
 		}}); err != nil {
 			return err
 		}
@@ -55,7 +55,7 @@ func (s *session) sshTo(ctx context.Context, target *sshTarget, peer *Peer) erro
 	}{{"ssh.compressed.random", "yes", random}, {"ssh.compressed.text", "yes", text}, {"ssh.plain.text", "no", text}} {
 		params := target.params("cipher", "aes128-gcm@openssh.com", "compression", c.compress)
 		if _, err := s.measure(ctx, c.name, probe{length: s.pace.net, params: params, peer: peer, crowded: true, finish: sourceOf(c.data), sample: func(ctx context.Context, d time.Duration) (float64, error) {
-			return target.pour(ctx, c.data, d, "-c", "aes128-gcm@openssh.com", "-o", "Compression="+c.compress)
+			return target.sendFor(ctx, c.data, d, "-c", "aes128-gcm@openssh.com", "-o", "Compression="+c.compress)
 		}}); err != nil {
 			return err
 		}
@@ -185,9 +185,9 @@ func (t *sshTarget) try(ctx context.Context) error {
 	return fmt.Errorf("ssh %s: %s", t.name, strings.TrimSpace(lines[len(lines)-1]))
 }
 
-// pour sends data for d through the system's ssh and returns MB/s, without the time that
+// sendFor sends data for d through the system's ssh and returns MB/s, without the time that
 // connecting takes.
-func (t *sshTarget) pour(ctx context.Context, data []byte, d time.Duration, extra ...string) (float64, error) {
+func (t *sshTarget) sendFor(ctx context.Context, data []byte, d time.Duration, extra ...string) (float64, error) {
 	ctx, cancel := context.WithTimeout(ctx, 2*sshWait+4*d)
 	defer cancel()
 	cmd := t.command(ctx, receiver, extra...)
@@ -204,7 +204,7 @@ func (t *sshTarget) pour(ctx context.Context, data []byte, d time.Duration, extr
 	if err := cmd.Start(); err != nil {
 		return 0, err
 	}
-	v, err := pourInto(in, out, data, d)
+	v, err := sendInto(in, out, data, d)
 	if err != nil {
 		cancel()
 	}
@@ -214,8 +214,8 @@ func (t *sshTarget) pour(ctx context.Context, data []byte, d time.Duration, extr
 	return v, nil
 }
 
-// pourInto waits for the receiver, sends for d, and waits until all has arrived.
-func pourInto(in io.WriteCloser, out io.Reader, data []byte, d time.Duration) (float64, error) {
+// sendInto waits for the receiver, sends for d, and waits until all has arrived.
+func sendInto(in io.WriteCloser, out io.Reader, data []byte, d time.Duration) (float64, error) {
 	lines := bufio.NewReader(out)
 	if line, err := lines.ReadString('\n'); err != nil || line != "ready\n" {
 		return 0, errors.Join(fmt.Errorf("the other end said %q instead of ready", line), err, in.Close())

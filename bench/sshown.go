@@ -220,5 +220,5 @@ func (t *sshTarget) pourOwn(ctx context.Context, data []byte, d time.Duration, c
 	if err := session.Start(receiver); err != nil {
 		return 0, err
 	}
-	return pourInto(in, out, data, d)
+	return sendInto(in, out, data, d)
 }

@@ -62,7 +62,7 @@ func ownSeconds() float64 {
 
 func seconds(t syscall.Timeval) float64 { return float64(t.Sec) + float64(t.Usec)/1e6 }
 
-// since tells what happened between from and t.
+// since reports what happened between from and t.
 func (t ticks) since(from ticks) During {
 	total := t.total - from.total
 	if total <= 0 {
@@ -75,8 +75,8 @@ func (t ticks) since(from ticks) During {
 	return During{OwnPct: pct(own), StealPct: pct(steal), IOWaitPct: pct(t.iowait - from.iowait), OthersPct: pct(total - idle - steal - own)}
 }
 
-// glance is the cheap part of a State.
-func glance() State {
+// quickState is the cheap part of a State.
+func quickState() State {
 	s := State{Time: time.Now().UTC(), MemFree: memInfo("MemAvailable")}
 	if text, err := os.ReadFile("/proc/loadavg"); err == nil {
 		fmt.Sscanf(string(text), "%g", &s.Load1)
@@ -92,7 +92,7 @@ func watch(ctx context.Context, d time.Duration) State {
 	case <-time.After(d):
 	}
 	to := readTicks().since(from)
-	s := glance()
+	s := quickState()
 	s.BusyPct, s.StealPct, s.IOWaitPct = to.OthersPct, to.StealPct, to.IOWaitPct
 	passed := time.Since(began)
 	for name, ms := range diskTimes() {

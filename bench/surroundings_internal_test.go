@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// dnsServer answers every question over UDP with one name server, and returns its address.
+// dnsServer returns every question over UDP with one name server, and returns its address.
 func dnsServer(t *testing.T) string {
 	t.Helper()
 	conn, err := net.ListenPacket("udp", "127.0.0.1:0")

@@ -59,13 +59,13 @@ func NewRun(ctx context.Context, o Options) *Run {
 	}
 	host.Node = o.Node
 	now := time.Now()
-	state := glance()
+	state := quickState()
 	return &Run{Schema: Schema, ID: newID(now), Began: now.UTC(), Ended: now.UTC(), Profile: o.Profile, Groups: o.Groups, Gentle: o.Gentle,
 		Tool: toolOf(o), Host: host, Before: state, After: state, Results: []Result{}}
 }
 
 // Close notes the end of a run made by NewRun, and whether its results were disturbed.
 func (r *Run) Close() {
-	r.Ended, r.After, r.Why = time.Now().UTC(), glance(), nil
+	r.Ended, r.After, r.Why = time.Now().UTC(), quickState(), nil
 	r.judge()
 }

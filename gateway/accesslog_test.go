@@ -12,7 +12,7 @@ import (
 	"github.com/caddyserver/caddy/v2"
 )
 
-// logged answers the first line of an access log.
+// logged returns the first line of an access log.
 func logged(t *testing.T, file string) map[string]any {
 	t.Helper()
 	for end := time.Now().Add(5 * time.Second); time.Now().Before(end); wait(5 * time.Millisecond) {

@@ -34,7 +34,7 @@ type canaryModule struct {
 	log    *slog.Logger
 }
 
-// CaddyModule is Caddy's.
+// CaddyModule implements caddy.Module.
 func (m *canaryModule) CaddyModule() caddy.ModuleInfo {
 	return caddy.ModuleInfo{ID: "http.handlers." + canaryName, New: func() caddy.Module { return new(canaryModule) }}
 }

@@ -77,7 +77,7 @@ type fsModule struct {
 	opened    *fileapi.Client
 }
 
-// CaddyModule is Caddy's.
+// CaddyModule implements caddy.Module.
 func (m *fsModule) CaddyModule() caddy.ModuleInfo {
 	return caddy.ModuleInfo{ID: "caddy.fs.honeyant", New: func() caddy.Module { return new(fsModule) }}
 }
@@ -88,7 +88,7 @@ func (m *fsModule) Open(name string) (fs.File, error) {
 	return f, unavailable(err)
 }
 
-// Stat tells what a name is.
+// Stat reports what a name is.
 func (m *fsModule) Stat(name string) (fs.FileInfo, error) {
 	i, err := m.StatFS.Stat(name)
 	return i, unavailable(err)
@@ -128,7 +128,7 @@ type storageModule struct {
 // DefaultStorage is the directory for certificates where none is configured.
 const DefaultStorage = "/.honeyant/gateway"
 
-// CaddyModule is Caddy's.
+// CaddyModule implements caddy.Module.
 func (m *storageModule) CaddyModule() caddy.ModuleInfo {
 	return caddy.ModuleInfo{ID: "caddy.storage.honeyant", New: func() caddy.Module { return new(storageModule) }}
 }

@@ -37,7 +37,7 @@ func (m *contentTypeModule) Provision(ctx caddy.Context) error {
 	return nil
 }
 
-// CaddyModule is Caddy's.
+// CaddyModule implements caddy.Module.
 func (m *contentTypeModule) CaddyModule() caddy.ModuleInfo {
 	return caddy.ModuleInfo{ID: "http.handlers." + contentTypeName, New: func() caddy.Module { return new(contentTypeModule) }}
 }

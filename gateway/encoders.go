@@ -26,17 +26,17 @@ type jsonEncoder struct {
 	logging.JSONEncoder
 }
 
-// CaddyModule is Caddy's.
+// CaddyModule implements caddy.Module.
 func (e *jsonEncoder) CaddyModule() caddy.ModuleInfo {
 	return caddy.ModuleInfo{ID: "caddy.logging.encoders." + encoderJSON, New: func() caddy.Module { return new(jsonEncoder) }}
 }
 
-// Clone is zap's.
+// Clone implements zapcore.Encoder.
 func (e *jsonEncoder) Clone() zapcore.Encoder {
 	return &jsonEncoder{logging.JSONEncoder{Encoder: e.JSONEncoder.Encoder.Clone()}}
 }
 
-// EncodeEntry is zap's.
+// EncodeEntry implements zapcore.Encoder.
 func (e *jsonEncoder) EncodeEntry(entry zapcore.Entry, fields []zapcore.Field) (*buffer.Buffer, error) {
 	switch entry.Message {
 	case "admin endpoint disabled", "HTTP/2 skipped because it requires TLS":
@@ -58,7 +58,7 @@ type clfEncoder struct {
 	request             *caddyhttp.LoggableHTTPRequest
 }
 
-// AddObject is zap's: the request comes this way.
+// AddObject implements zapcore.Encoder: the request comes this way.
 func (e *clfEncoder) AddObject(key string, o zapcore.ObjectMarshaler) error {
 	if r, ok := o.(caddyhttp.LoggableHTTPRequest); ok {
 		e.request = &r
@@ -66,7 +66,7 @@ func (e *clfEncoder) AddObject(key string, o zapcore.ObjectMarshaler) error {
 	return e.JSONEncoder.AddObject(key, o)
 }
 
-// CaddyModule is Caddy's.
+// CaddyModule implements caddy.Module.
 func (e *clfEncoder) CaddyModule() caddy.ModuleInfo {
 	return caddy.ModuleInfo{ID: "caddy.logging.encoders." + encoderCLF, New: func() caddy.Module { return new(clfEncoder) }}
 }
@@ -87,7 +87,7 @@ func (e *clfEncoder) UnmarshalCaddyfile(d *caddyfile.Dispenser) error {
 	return nil
 }
 
-// Clone is zap's.
+// Clone implements zapcore.Encoder.
 func (e *clfEncoder) Clone() zapcore.Encoder {
 	return &clfEncoder{e.Combined, e.Plain, logging.JSONEncoder{Encoder: e.JSONEncoder.Encoder.Clone()}, e.request}
 }

@@ -25,7 +25,7 @@ type ledgerModule struct {
 	entrance *serve.Entrance
 }
 
-// CaddyModule is Caddy's.
+// CaddyModule implements caddy.Module.
 func (m *ledgerModule) CaddyModule() caddy.ModuleInfo {
 	return caddy.ModuleInfo{ID: "http.handlers." + ledgerName, New: func() caddy.Module { return &ledgerModule{shared: m.shared} }}
 }
@@ -101,7 +101,7 @@ type deadlinesModule struct {
 	Deadlines Deadlines `json:"deadlines,omitzero"`
 }
 
-// CaddyModule is Caddy's.
+// CaddyModule implements caddy.Module.
 func (m *deadlinesModule) CaddyModule() caddy.ModuleInfo {
 	return caddy.ModuleInfo{ID: "http.handlers." + deadlinesName, New: func() caddy.Module { return new(deadlinesModule) }}
 }

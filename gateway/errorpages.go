@@ -24,7 +24,7 @@ const (
 	varCode    = "gateway_code"    // of the log
 )
 
-// CaddyModule is Caddy's.
+// CaddyModule implements caddy.Module.
 func (errorTextModule) CaddyModule() caddy.ModuleInfo {
 	return caddy.ModuleInfo{ID: "http.handlers." + errorTextName, New: func() caddy.Module { return new(errorTextModule) }}
 }

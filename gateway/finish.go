@@ -22,7 +22,7 @@ type finishModule struct {
 // finishWithin is for origins that never end.
 const finishWithin = 5 * time.Minute
 
-// CaddyModule is Caddy's.
+// CaddyModule implements caddy.Module.
 func (m *finishModule) CaddyModule() caddy.ModuleInfo {
 	return caddy.ModuleInfo{ID: "http.handlers." + finishName, New: func() caddy.Module { return new(finishModule) }}
 }

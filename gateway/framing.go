@@ -26,7 +26,7 @@ type framingModule struct {
 	handshake time.Duration
 }
 
-// CaddyModule is Caddy's.
+// CaddyModule implements caddy.Module.
 func (m *framingModule) CaddyModule() caddy.ModuleInfo {
 	return caddy.ModuleInfo{ID: "caddy.listeners." + framingName, New: func() caddy.Module { return new(framingModule) }}
 }

@@ -28,7 +28,7 @@ type headerLogModule struct {
 	log *slog.Logger
 }
 
-// CaddyModule is Caddy's.
+// CaddyModule implements caddy.Module.
 func (m *headerLogModule) CaddyModule() caddy.ModuleInfo {
 	return caddy.ModuleInfo{ID: "http.handlers." + headerLogName, New: func() caddy.Module { return new(headerLogModule) }}
 }

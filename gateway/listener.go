@@ -30,7 +30,7 @@ type listenerModule struct {
 	limits ledger.Limits
 }
 
-// CaddyModule is Caddy's.
+// CaddyModule implements caddy.Module.
 func (m *listenerModule) CaddyModule() caddy.ModuleInfo {
 	return caddy.ModuleInfo{ID: "caddy.listeners." + listenerName, New: func() caddy.Module { return &listenerModule{shared: m.shared} }}
 }

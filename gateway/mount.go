@@ -29,7 +29,7 @@ type mountModule struct {
 	log   *slog.Logger
 }
 
-// CaddyModule is Caddy's.
+// CaddyModule implements caddy.Module.
 func (m *mountModule) CaddyModule() caddy.ModuleInfo {
 	return caddy.ModuleInfo{ID: "http.handlers." + mountName, New: func() caddy.Module { return new(mountModule) }}
 }

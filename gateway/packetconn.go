@@ -31,7 +31,7 @@ type packetConnModule struct {
 	shared *shared
 }
 
-// CaddyModule is Caddy's.
+// CaddyModule implements caddy.Module.
 func (m *packetConnModule) CaddyModule() caddy.ModuleInfo {
 	return caddy.ModuleInfo{ID: "caddy.packetconns." + listenerName, New: func() caddy.Module { return &packetConnModule{shared: m.shared} }}
 }

@@ -32,7 +32,7 @@ func newShared(p Parts) *shared {
 	return s
 }
 
-// davDir answers the directory at path as it is served.
+// davDir returns the directory at path as it is served.
 func (s *shared) davDir(path string) *dav.Dir {
 	path = filepath.Clean(path)
 	s.mu.Lock()

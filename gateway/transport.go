@@ -48,7 +48,7 @@ type HeaderEdit struct {
 	Value string `json:"value,omitempty"`
 }
 
-// CaddyModule is Caddy's.
+// CaddyModule implements caddy.Module.
 func (m *transportModule) CaddyModule() caddy.ModuleInfo {
 	return caddy.ModuleInfo{ID: "http.reverse_proxy.transport." + transportName, New: func() caddy.Module { return &transportModule{shared: m.shared} }}
 }

@@ -98,11 +98,13 @@ func (p *pipe) RemoteAddr() net.Addr { return pipeAddr{} }
 func (p *pipe) SetDeadline(t time.Time) error {
 	return errors.Join(p.SetReadDeadline(t), p.SetWriteDeadline(t))
 }
-func (p *pipe) SetReadDeadline(t time.Time) error  { return able(p.in.SetReadDeadline(t)) }
-func (p *pipe) SetWriteDeadline(t time.Time) error { return able(p.out.SetWriteDeadline(t)) }
+func (p *pipe) SetReadDeadline(t time.Time) error { return ignoreNoDeadline(p.in.SetReadDeadline(t)) }
+func (p *pipe) SetWriteDeadline(t time.Time) error {
+	return ignoreNoDeadline(p.out.SetWriteDeadline(t))
+}
 
-// able passes over files that know no deadlines.
-func able(err error) error {
+// ignoreNoDeadline passes over files that know no deadlines.
+func ignoreNoDeadline(err error) error {
 	if errors.Is(err, os.ErrNoDeadline) {
 		return nil
 	}

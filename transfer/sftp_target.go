@@ -43,8 +43,8 @@ func (t *sftpTarget) mkdir(ctx context.Context, p string) (bool, error) {
 	return false, nil
 }
 
-// beside is the path at which the content of p is built.
-func (t *sftpTarget) beside(p string) string {
+// tempFor is the path at which the content of p is built.
+func (t *sftpTarget) tempFor(p string) string {
 	dir, name := split(p)
 	return t.full(join(dir, besideOf(name)))
 }
@@ -87,7 +87,7 @@ func (t *sftpTarget) begin(ctx context.Context, p string, e *Entry, flag int) (*
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
-	w := &sftpWriter{t: t, path: p, beside: t.beside(p), size: e.Size, head: listHead(e), sums: map[int64]uint64{}}
+	w := &sftpWriter{t: t, path: p, beside: t.tempFor(p), size: e.Size, head: listHead(e), sums: map[int64]uint64{}}
 	f, err := t.e.client.OpenFile(w.beside, os.O_RDWR|os.O_CREATE|flag)
 	if err != nil {
 		return nil, t.e.fault("create", t.full(p), err)
@@ -100,7 +100,7 @@ func (t *sftpTarget) special(ctx context.Context, p string, e *Entry) ([]string,
 	if e.Kind != Symlink {
 		return nil, honeyant.E("make", honeyant.Unsupported, t.full(p), errors.New("SFTP cannot make devices, fifos and sockets"))
 	}
-	beside := t.beside(p)
+	beside := t.tempFor(p)
 	_ = t.e.client.Remove(beside) // of an earlier run
 	if err := t.e.client.Symlink(e.Target, beside); err != nil {
 		return nil, t.e.fault("make", t.full(p), err)
@@ -109,7 +109,7 @@ func (t *sftpTarget) special(ctx context.Context, p string, e *Entry) ([]string,
 }
 
 func (t *sftpTarget) link(ctx context.Context, p, first string) error {
-	beside := t.beside(p)
+	beside := t.tempFor(p)
 	_ = t.e.client.Remove(beside) // of an earlier run
 	if err := t.e.client.Link(t.full(first), beside); err != nil {
 		return t.e.fault("link", t.full(p), err)

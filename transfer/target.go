@@ -143,9 +143,9 @@ func (t *localTarget) mkdir(ctx context.Context, path string) (existed bool, err
 	return false, nil
 }
 
-// beside opens the file in which the content of name is built, and locks it against
+// tempFor opens the file in which the content of name is built, and locks it against
 // another copy to the same name. What is there and not ours is removed first.
-func (t *localTarget) beside(dir *os.File, name, path string) (*os.File, error) {
+func (t *localTarget) tempFor(dir *os.File, name, path string) (*os.File, error) {
 	for range 3 {
 		fd, err := retryInterrupted(func() (int, error) {
 			return unix.Openat(int(dir.Fd()), name, unix.O_RDWR|unix.O_CREAT|unix.O_NOFOLLOW|unix.O_NONBLOCK|unix.O_CLOEXEC, 0o600)
@@ -200,7 +200,7 @@ func (t *localTarget) put(ctx context.Context, path string, e *Entry, p part) ([
 	}
 	defer dir.Close()
 	beside := besideOf(name)
-	f, err := t.beside(dir, beside, full)
+	f, err := t.tempFor(dir, beside, full)
 	if err != nil {
 		return nil, err
 	}
@@ -245,15 +245,15 @@ func (t *localTarget) fill(f *os.File, full string, e *Entry, p part) ([]string,
 	if err := f.Sync(); err != nil {
 		return notes, fault("sync", full, err)
 	}
-	if t.verify && !sound(f, 0, len(p.data), p.sum) {
+	if t.verify && !verifyRange(f, 0, len(p.data), p.sum) {
 		return notes, honeyant.E("verify", honeyant.Corrupt, full, errors.New("verification failed: the data on disk differs from what was written"))
 	}
 	return notes, nil
 }
 
-// sound reads a range from the disk, not from the page cache where that can be told apart,
+// verifyRange reads a range from the disk, not from the page cache where that can be told apart,
 // and compares its checksum.
-func sound(f *os.File, off int64, n int, sum uint64) bool {
+func verifyRange(f *os.File, off int64, n int, sum uint64) bool {
 	_ = unix.Fadvise(int(f.Fd()), off, int64(n), unix.FADV_DONTNEED) // a wish
 	b, err := readPart(f, off, make([]byte, n))
 	return err == nil && len(b) == n && sumOf(b) == sum

@@ -54,10 +54,10 @@ func (t *localTarget) create(ctx context.Context, path string, e *Entry) (writer
 // begin opens the file and its list, and takes over what fits the source file.
 func (w *localWriter) begin(e *Entry) error {
 	var err error
-	if w.file, err = w.t.beside(w.dir, w.beside, w.full); err != nil {
+	if w.file, err = w.t.tempFor(w.dir, w.beside, w.full); err != nil {
 		return err
 	}
-	if w.list, err = w.t.beside(w.dir, listOf(w.beside), w.full); err != nil {
+	if w.list, err = w.t.tempFor(w.dir, listOf(w.beside), w.full); err != nil {
 		return err
 	}
 	sums, keep, ok := readList(w.list, e)
@@ -134,7 +134,7 @@ func (w *localWriter) verify(ctx context.Context, from, to int64) (bad []int64, 
 		w.mu.Lock()
 		sum, ok := w.sums[i]
 		w.mu.Unlock()
-		if !ok || sound(w.file, i*partSize, partLen(w.size, i), sum) {
+		if !ok || verifyRange(w.file, i*partSize, partLen(w.size, i), sum) {
 			continue
 		}
 		bad = append(bad, i)

@@ -163,8 +163,8 @@ func newest(runs []*bench.Run, name string) (*bench.Result, *bench.Run) {
 	return nil, nil
 }
 
-// glance lists what a card shows, if it was measured.
-func glance() []struct{ label, name, also string } {
+// cardFigures lists what a card shows, if it was measured.
+func cardFigures() []struct{ label, name, also string } {
 	return []struct{ label, name, also string }{
 		{"One processor", "cpu.score.1", ""}, {"All processors", "cpu.score.all", ""}, {"Memory copy", "mem.copy.1", ""},
 		{"Disk, writing", "disk.write.seq", "min5s"}, {"Disk, reading", "disk.read.seq", ""}, {"Random reads", "disk.read.4k.q32", ""}, {"fsync", "disk.fsync", "p99"},
@@ -198,7 +198,7 @@ func card(runs []*bench.Run, m advice.Machine, o Options) (Card, error) {
 		}
 		c.Price = price.String() + " a month"
 	}
-	for _, g := range glance() {
+	for _, g := range cardFigures() {
 		r, _ := newest(runs, g.name)
 		if r == nil {
 			continue
@@ -215,7 +215,7 @@ func card(runs []*bench.Run, m advice.Machine, o Options) (Card, error) {
 		}
 		c.Figures = append(c.Figures, f)
 	}
-	c.Verdict, c.Why = judged(m)
+	c.Verdict, c.Why = machineVerdict(m)
 	if last.Tainted {
 		c.Bad = true
 		c.Notes = append(c.Notes, "Not idle: "+strings.Join(last.Why, "; "))

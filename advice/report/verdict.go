@@ -20,9 +20,9 @@ type aspect struct {
 	factor float64
 }
 
-// judged says what a machine is good for, and why, beside what is usual for a small VM; it needs no
-// second machine.
-func judged(m advice.Machine) (verdict, why string) {
+// machineVerdict says what a machine is good for, and why, beside what is usual for a small VM; it needs
+// no second machine.
+func machineVerdict(m advice.Machine) (verdict, why string) {
 	usual := advice.Usual()
 	of := func(what, unit string, mine, typical advice.Figure, lowerIsBetter bool) (aspect, bool) {
 		if mine.Origin != advice.Measured || mine.Value <= 0 {

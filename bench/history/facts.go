@@ -37,7 +37,7 @@ const (
 	aspectWay     aspect = "way"
 )
 
-// may tells what may differ along an axis.
+// may reports what may differ along an axis.
 func (a Axis) may(what aspect) bool {
 	switch a {
 	case ByMachine:

@@ -101,7 +101,7 @@ func percent(ratio float64) string {
 	return fmt.Sprintf("%+.0f %%", 100*(ratio-1))
 }
 
-// hiddenTimes tells what a wall-clock time alone does not show: the processor time below it, and
+// hiddenTimes reports what a wall-clock time alone does not show: the processor time below it, and
 // the waiting that is in neither. On several processors user and system time may exceed the wall
 // time; then nothing is said of waiting.
 func hiddenTimes(base, results []*bench.Result, reference bool) []string {

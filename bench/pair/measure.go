@@ -285,7 +285,7 @@ func (m *measuring) streams(ctx context.Context, prefix string, connect func(con
 		before := retransmits(conns)
 		if err := m.take(ctx, bench.Trial{Name: name, Length: m.length, Warm: m.warm, Params: map[string]string{"streams": strconv.Itoa(n)},
 			Sample: func(ctx context.Context, d time.Duration, _ func(time.Duration)) (float64, error) {
-				return m.pour(ctx, conns, d)
+				return m.sendFor(ctx, conns, d)
 			},
 			Finish: func(r *bench.Result) {
 				m.source.Finish(r)
@@ -300,8 +300,8 @@ func (m *measuring) streams(ctx context.Context, prefix string, connect func(con
 	return nil
 }
 
-// pour sends over all connections at once and adds up what the other end counted.
-func (m *measuring) pour(ctx context.Context, conns []net.Conn, d time.Duration) (float64, error) {
+// sendFor sends over all connections at once and adds up what the other end counted.
+func (m *measuring) sendFor(ctx context.Context, conns []net.Conn, d time.Duration) (float64, error) {
 	rates, faults := make([]float64, len(conns)), make([]error, len(conns))
 	var wg sync.WaitGroup
 	for i, conn := range conns {

@@ -75,7 +75,7 @@ type answer struct {
 	IDs     []string      `json:"ids,omitempty"`   // opHistory
 }
 
-// Step tells how far a measurement is.
+// Step reports how far a measurement is.
 type Step struct {
 	Node   string        `json:"node"` // where it runs
 	Text   string        `json:"text"` // what is being done

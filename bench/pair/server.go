@@ -67,7 +67,7 @@ const maxStreams = 16
 // tokenSize is the length of what a connection without TLS has to show, in bytes.
 const tokenSize = 16
 
-// Serve answers the connections of l until ctx ends, and waits for them.
+// Serve returns the connections of l until ctx ends, and waits for them.
 func (s *Server) Serve(ctx context.Context, l rpc.Listener) error {
 	stop := context.AfterFunc(ctx, func() { l.Close() })
 	defer stop()
@@ -237,7 +237,7 @@ func (s *Server) ssh(ctx context.Context, conn net.Conn) error {
 	return errors.Join(err, stop())
 }
 
-// archive answers what is asked about the history.
+// archive returns what is asked about the history.
 func (s *Server) archive(ctx context.Context, conn net.Conn, peer honeyant.NodeID, q request) error {
 	var a answer
 	var err error

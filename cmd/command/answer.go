@@ -88,8 +88,8 @@ type failure struct {
 	Code   int    `json:"exit_code"`
 }
 
-// complain prints an error: as people read it, or as JSON in one line if that was asked for.
-func (p Program) complain(args []string, err error) {
+// printError prints an error: as people read it, or as JSON in one line if that was asked for.
+func (p Program) printError(args []string, err error) {
 	if end := slices.Index(args, "--"); end >= 0 {
 		args = args[:end]
 	}

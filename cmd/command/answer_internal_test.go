@@ -56,7 +56,7 @@ func TestErrorsAreJSON(t *testing.T) {
 	}
 	defer file.Close()
 	os.Stderr = file
-	newProgram(nil).complain([]string{"status", "--json"}, honeyant.E("x", honeyant.NotExist, "n9", nil))
+	newProgram(nil).printError([]string{"status", "--json"}, honeyant.E("x", honeyant.NotExist, "n9", nil))
 	text, err := os.ReadFile(file.Name())
 	if err != nil {
 		t.Fatal(err)

@@ -77,7 +77,7 @@ func (p Program) Run(ctx context.Context, args []string) int {
 		return Done
 	}
 	if !errors.As(err, new(*silentError)) {
-		p.complain(args, err)
+		p.printError(args, err)
 	}
 	return p.ExitCode(err)
 }
@@ -91,7 +91,7 @@ func (p Program) execute(ctx context.Context, args []string) error {
 	root.SetFlagErrorFunc(flagError)
 	root.SetHelpFunc(printHelp)
 	root.AddCommand(newTree(root))
-	understand(root)
+	addSynonyms(root)
 	named(root)
 	asUsage(root)
 	root.SetArgs(args)

@@ -33,9 +33,9 @@ var synonyms = map[string][]string{
 	"umount":  {"unmount"},
 }
 
-// understand lets c and its commands be called by synonyms that no neighbour has as its name, and
+// addSynonyms lets c and its commands be called by synonyms that no neighbour has as its name, and
 // finds typing errors.
-func understand(c *cobra.Command) {
+func addSynonyms(c *cobra.Command) {
 	c.SuggestionsMinimumDistance = 2
 	taken := map[string]bool{}
 	for _, sub := range c.Commands() {
@@ -51,7 +51,7 @@ func understand(c *cobra.Command) {
 				sub.Aliases = append(sub.Aliases, word)
 			}
 		}
-		understand(sub)
+		addSynonyms(sub)
 	}
 }
 

@@ -137,7 +137,7 @@ func createVMs(ctx context.Context, o *options, f *createFlags, unit advice.Unit
 	}
 	warning := ""
 	if f.join {
-		warning = members.far(f.region, there)
+		warning = members.privateAddressWarning(f.region, there)
 	}
 	names, err := f.names(there, members)
 	if err != nil {
@@ -163,7 +163,7 @@ func createVMs(ctx context.Context, o *options, f *createFlags, unit advice.Unit
 		return err
 	}
 	times := vm.LoadTimes(timesFile(o))
-	show := &making{out: os.Stderr, live: command.IsTerminal(os.Stderr), names: names, times: times, provider: provider.Name(), join: f.join, began: time.Now(), last: map[string]vm.Step{}}
+	show := &createProgress{out: os.Stderr, live: command.IsTerminal(os.Stderr), names: names, times: times, provider: provider.Name(), join: f.join, began: time.Now(), last: map[string]vm.Step{}}
 	maker := &vm.Maker{Provider: provider, Dial: new(net.Dialer).DialContext, SSHPort: f.sshPort, OpenPort: port, Step: show.step}
 	if f.join {
 		maker.Joined = joinedSince(o, members)
@@ -216,9 +216,9 @@ func (c *colony) region(node string, there []vm.VM) string {
 	return there[i].Region
 }
 
-// far warns of nodes that new machines in a region may not reach: those with private addresses
-// elsewhere.
-func (c *colony) far(region string, there []vm.VM) (warning string) {
+// privateAddressWarning warns of nodes that new machines in a region may not reach: those with
+// private addresses elsewhere.
+func (c *colony) privateAddressWarning(region string, there []vm.VM) (warning string) {
 	var far []string
 	for _, n := range c.Nodes {
 		if at := c.region(n.ID, there); slices.ContainsFunc(c.at[n.ID], private) && (at == "" || !strings.HasPrefix(region, at)) {

@@ -52,7 +52,7 @@ func vmDelete(o *options) *cobra.Command {
 			if err != nil {
 				return fmt.Errorf("cannot tell whether the machine holds colony data, so nothing is deleted: %w", err)
 			}
-			var ends []ending
+			var ends []deletion
 			plan := ""
 			for _, name := range args {
 				e, err := newEnding(ctx, name, machines, members)
@@ -81,8 +81,8 @@ func vmDelete(o *options) *cobra.Command {
 	return c
 }
 
-// ending is a machine that is to be given back.
-type ending struct {
+// deletion is a machine that is to be given back.
+type deletion struct {
 	vm       vm.VM
 	node     string // of this colony; "": none
 	down     bool   // that node is
@@ -94,7 +94,7 @@ type ending struct {
 }
 
 // newEnding finds a machine by name or ID, and whether it is a node, which it is also asked itself.
-func newEnding(ctx context.Context, name string, machines []vm.VM, members *colony) (ending, error) {
+func newEnding(ctx context.Context, name string, machines []vm.VM, members *colony) (deletion, error) {
 	var found []vm.VM
 	for _, m := range machines {
 		if m.Name == name || m.ID == name || m.Region+"/"+m.Name == name {
@@ -103,17 +103,17 @@ func newEnding(ctx context.Context, name string, machines []vm.VM, members *colo
 	}
 	switch {
 	case len(found) == 0:
-		return ending{}, command.Usagef("no rented machine is named %s; honeyant vm ls lists them", name)
+		return deletion{}, command.Usagef("no rented machine is named %s; honeyant vm ls lists them", name)
 	case len(found) > 1:
 		var all []string
 		for _, m := range found {
 			all = append(all, fmt.Sprintf("%s/%s (ID %s)", m.Region, m.Name, m.ID))
 		}
-		return ending{}, command.Usagef("%d machines are called %s; choose one: %s", len(found), name, strings.Join(all, ", "))
+		return deletion{}, command.Usagef("%d machines are called %s; choose one: %s", len(found), name, strings.Join(all, ", "))
 	}
-	e := ending{vm: found[0], blind: members == nil}
+	e := deletion{vm: found[0], blind: members == nil}
 	if of := e.vm.Colony; of != "" && (members == nil || members.Cluster != of) {
-		return ending{}, command.Usagef("%s was made for another colony (%.8s) and may hold the last copy of some data; delete it "+
+		return deletion{}, command.Usagef("%s was made for another colony (%.8s) and may hold the last copy of some data; delete it "+
 			"from that colony, or in the provider's console if the colony is gone", e.vm.Name, of)
 	}
 	port := config.DefaultPort
@@ -125,11 +125,11 @@ func newEnding(ctx context.Context, name string, machines []vm.VM, members *colo
 		}
 	}
 	if e.vm.State == vm.Running {
-		cluster, id, ok := who(ctx, e.vm, port)
+		cluster, id, ok := identify(ctx, e.vm, port)
 		switch {
 		case !ok: // no node, or closed to this machine: what the colony knows has to do
 		case members == nil || cluster != members.Cluster:
-			return ending{}, command.Usagef("%s is %s of another colony (%.8s) and may hold the last copy of some data; remove it from "+
+			return deletion{}, command.Usagef("%s is %s of another colony (%.8s) and may hold the last copy of some data; remove it from "+
 				"that colony, or stop honeyant on it first", e.vm.Name, id, cluster)
 		case slices.ContainsFunc(members.Nodes, func(n admin.NodeStatus) bool { return n.ID == id.String() }):
 			e.node, e.down = id.String(), false
@@ -138,7 +138,7 @@ func newEnding(ctx context.Context, name string, machines []vm.VM, members *colo
 		}
 	}
 	if members != nil && e.node == members.Self && e.node != "" {
-		return ending{}, command.Usagef("%s is this machine; run the command on another member", e.vm.Name)
+		return deletion{}, command.Usagef("%s is this machine; run the command on another member", e.vm.Name)
 	}
 	e.left = e.left || e.node == "" && e.vm.Colony != ""
 	if members != nil && e.node == "" && !e.left {
@@ -160,8 +160,8 @@ func (c *colony) lost(machines []vm.VM) string {
 	return strings.Join(names, ", ")
 }
 
-// who asks a machine at all its addresses which node it is.
-func who(ctx context.Context, m vm.VM, port string) (cluster string, node honeyant.NodeID, ok bool) {
+// identify asks a machine at all its addresses which node it is.
+func identify(ctx context.Context, m vm.VM, port string) (cluster string, node honeyant.NodeID, ok bool) {
 	ctx, cancel := context.WithTimeout(ctx, whoTime)
 	defer cancel()
 	var mu sync.Mutex // guards what is answered
@@ -180,10 +180,10 @@ func who(ctx context.Context, m vm.VM, port string) (cluster string, node honeya
 	return cluster, node, ok
 }
 
-func (e ending) soFar() advice.Money { return cents(vm.SoFar(e.vm, time.Now())) }
+func (e deletion) soFar() advice.Money { return cents(vm.SoFar(e.vm, time.Now())) }
 
 // String is what will happen.
-func (e ending) String() string {
+func (e deletion) String() string {
 	what := fmt.Sprintf("%s (%s %s, %s old, about %s so far)", e.vm.Name, e.vm.Provider, e.vm.Region, daysText(time.Since(e.vm.Created)), e.soFar())
 	switch {
 	case e.blind:
@@ -201,7 +201,7 @@ func (e ending) String() string {
 }
 
 // run drains, removes and deletes, and stops at the first of these that is not done.
-func (e ending) run(ctx context.Context, o *options) error {
+func (e deletion) run(ctx context.Context, o *options) error {
 	if err := e.leave(ctx, o); err != nil {
 		return fmt.Errorf("%s is not deleted and is still billed: %w", e.vm.Name, err)
 	}
@@ -232,7 +232,7 @@ func (e ending) run(ctx context.Context, o *options) error {
 // before, or it may need the machine yet, and after, when its metadata have their copies elsewhere,
 // too. A machine that is down cannot be emptied, and without it no colony is whole: it is removed
 // at once, which is refused if it has the last copy of something.
-func (e ending) leave(ctx context.Context, o *options) error {
+func (e deletion) leave(ctx context.Context, o *options) error {
 	if e.left {
 		return e.whole(ctx, o, "")
 	}
@@ -276,7 +276,7 @@ func (e ending) leave(ctx context.Context, o *options) error {
 }
 
 // whole waits until the colony has all that it should, without a node if one is named.
-func (e ending) whole(ctx context.Context, o *options, without string) error {
+func (e deletion) whole(ctx context.Context, o *options, without string) error {
 	return e.until(ctx, func() (again bool, err error) {
 		var s admin.Status
 		if err := o.client().Call(ctx, "status", nil, &s); err != nil {
@@ -293,7 +293,7 @@ func (e ending) whole(ctx context.Context, o *options, without string) error {
 }
 
 // until asks again for as long as a person wants to wait.
-func (e ending) until(ctx context.Context, ask func() (again bool, err error)) error {
+func (e deletion) until(ctx context.Context, ask func() (again bool, err error)) error {
 	late := time.After(e.wait)
 	for {
 		again, err := ask()

@@ -10,9 +10,9 @@ import (
 	"github.com/honeyant/honeyant/vm"
 )
 
-// making shows people how far new machines are, in words: a line that changes on a terminal, else a
-// line for each step.
-type making struct {
+// createProgress shows people how far new machines are, in words: a line that changes on a
+// terminal, else a line for each step.
+type createProgress struct {
 	out      io.Writer
 	live     bool
 	names    []string
@@ -33,7 +33,7 @@ const (
 )
 
 // start shows the first line, and keeps it up to date until stop is called.
-func (p *making) start() (stop func()) {
+func (p *createProgress) start() (stop func()) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if !p.live {
@@ -61,7 +61,7 @@ func (p *making) start() (stop func()) {
 }
 
 // step notes a step of a machine.
-func (p *making) step(m vm.Made, s vm.Step) {
+func (p *createProgress) step(m vm.Made, s vm.Step) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.last[m.VM.Name] = s
@@ -71,7 +71,7 @@ func (p *making) step(m vm.Made, s vm.Step) {
 }
 
 // line is how far all are: "ant-1: starting, 12 s so far, usually 40 s".
-func (p *making) line(so time.Duration) string {
+func (p *createProgress) line(so time.Duration) string {
 	states := map[string][]string{}
 	for _, name := range p.names {
 		state := "starting"

@@ -356,7 +356,7 @@ func TestNodesAreFoundOnTheirMachines(t *testing.T) {
 
 func TestProgressIsInWords(t *testing.T) {
 	times := vm.LoadTimes(t.TempDir() + "/none")
-	p := &making{names: []string{"ant-1"}, times: times, provider: "lightsail", last: map[string]vm.Step{}}
+	p := &createProgress{names: []string{"ant-1"}, times: times, provider: "lightsail", last: map[string]vm.Step{}}
 	if got, want := p.line(12*time.Second), "ant-1: starting, 12 s so far, usually 60 s"; got != want {
 		t.Errorf("%q, want %q", got, want)
 	}
@@ -396,7 +396,7 @@ func TestNewVMsAreNearTheColony(t *testing.T) {
 		{"public", "us-east-1", "us-east-1", "", nodes("203.0.113.1", "198.51.100.7")},
 	} {
 		region := cmp.Or(c.region, c.nodes.region("n1", there))
-		if got := c.nodes.far(region, there); region != c.chosen || (got == "") != (c.warns == "") || !strings.Contains(got, c.warns+".") && got != "" {
+		if got := c.nodes.privateAddressWarning(region, there); region != c.chosen || (got == "") != (c.warns == "") || !strings.Contains(got, c.warns+".") && got != "" {
 			t.Errorf("%s: region %q, warning %q", c.name, region, got)
 		}
 	}

@@ -24,7 +24,7 @@ type Entry struct {
 	Source  string `json:"source"`  // the package that logs it
 }
 
-// All answers every code, in order.
+// All returns every code, in order.
 func All() []Entry {
 	var all []Entry
 	for _, part := range [][]Entry{clientCodes(), originCodes(), contentCodes(), configCodes(), colonyCodes(), lifeCodes(), controlCodes()} {
@@ -34,7 +34,7 @@ func All() []Entry {
 	return all
 }
 
-// Find answers the entry of id, which may be in lower case.
+// Find returns the entry of id, which may be in lower case.
 func Find(id string) (Entry, bool) {
 	for _, e := range All() {
 		if strings.EqualFold(string(e.ID), id) {

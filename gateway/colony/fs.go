@@ -32,7 +32,7 @@ func (f *FS) Open(name string) (fs.File, error) {
 	return &file{fs: f, path: f.path(name), info: info}, nil
 }
 
-// Stat tells what a name is.
+// Stat reports what a name is.
 func (f *FS) Stat(name string) (fs.FileInfo, error) { return f.stat("stat", name) }
 
 func (f *FS) path(name string) string { return path.Join("/", f.Root, path.Clean("/"+name)) }
@@ -169,7 +169,7 @@ func (d *dir) Read([]byte) (int, error) {
 // pageSize is how many entries are asked for at once.
 const pageSize = 1000
 
-// ReadDir answers the next n entries, all that are left if n is not positive. A symlink is
+// ReadDir returns the next n entries, all that are left if n is not positive. A symlink is
 // shown as what it leads to.
 func (d *dir) ReadDir(n int) ([]fs.DirEntry, error) {
 	var out []fs.DirEntry

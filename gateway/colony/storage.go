@@ -104,7 +104,7 @@ func (s *Storage) Exists(ctx context.Context, key string) bool {
 	return s.fault(key, err) == nil
 }
 
-// List answers the keys below a prefix.
+// List returns the keys below a prefix.
 func (s *Storage) List(ctx context.Context, prefix string, recursive bool) ([]string, error) {
 	var keys []string
 	for cookie := uint64(0); ; {
@@ -132,7 +132,7 @@ func (s *Storage) List(ctx context.Context, prefix string, recursive bool) ([]st
 	}
 }
 
-// Stat tells what is known of a key.
+// Stat reports what is known of a key.
 func (s *Storage) Stat(ctx context.Context, key string) (certmagic.KeyInfo, error) {
 	stat, err := s.client.Stat(ctx, s.path(key))
 	if err != nil {

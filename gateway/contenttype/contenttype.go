@@ -40,7 +40,7 @@ const Default = "application/octet-stream"
 // SniffBytes is how many of the first bytes are looked at.
 const SniffBytes = 512
 
-// ByName answers the type for the extension of a path, or of the file name in a
+// ByName returns the type for the extension of a path, or of the file name in a
 // Content-Disposition if that has one; ok is false if it is not known.
 func ByName(urlPath, disposition string) (contentType string, ok bool) {
 	if disposition != "" {
@@ -136,7 +136,7 @@ func plain(first []byte, encoding string) (_ []byte, ok bool) {
 	return nil, false
 }
 
-// BySniff answers the type that the first bytes of a body show; ok is false if they show none.
+// BySniff returns the type that the first bytes of a body show; ok is false if they show none.
 // encoding is the Content-Encoding; of the compressed ones only gzip is looked into.
 func BySniff(first []byte, encoding string) (contentType string, ok bool) {
 	first, ok = plain(first, encoding)
@@ -162,7 +162,7 @@ func BySniff(first []byte, encoding string) (contentType string, ok bool) {
 	return t, true
 }
 
-// unzip answers what the beginning of a gzip stream holds, up to SniffBytes.
+// unzip returns what the beginning of a gzip stream holds, up to SniffBytes.
 func unzip(first []byte) []byte {
 	z, err := gzip.NewReader(bytes.NewReader(first))
 	if err != nil {

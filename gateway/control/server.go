@@ -11,7 +11,7 @@ import (
 	"github.com/honeyant/honeyant/gateway/ledger"
 )
 
-// Handler answers what comes over the control socket. metrics serves /metrics and may be nil.
+// Handler returns what comes over the control socket. metrics serves /metrics and may be nil.
 func Handler(l *ledger.Ledger, d Daemon, metrics http.Handler) http.Handler {
 	s := &server{l, d}
 	mux := http.NewServeMux()

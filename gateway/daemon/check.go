@@ -10,9 +10,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// harmless changes a configuration so that setting it up writes to dir only: its log files and its
-// certificates stay as they are. The places of the logs are looked at instead.
-func harmless(config []byte, dir string) ([]byte, error) {
+// redirectWrites changes a configuration so that setting it up writes to dir only: its log files
+// and its certificates stay as they are. The places of the logs are looked at instead.
+func redirectWrites(config []byte, dir string) ([]byte, error) {
 	var root map[string]any
 	if err := json.Unmarshal(config, &root); err != nil {
 		return nil, err

@@ -22,7 +22,7 @@ func TestACheckWritesNothing(t *testing.T) {
 	if left, err := os.ReadDir(dir); len(left) != 0 || err != nil {
 		t.Errorf("left: %v, %v", left, err)
 	}
-	if _, err := harmless([]byte(`{"logging":{"logs":{"a":{"writer":{"output":"file","filename":"`+file+`/a.log"}}}}}`), dir); err == nil || !strings.Contains(err.Error(), file+"/a.log") {
+	if _, err := redirectWrites([]byte(`{"logging":{"logs":{"a":{"writer":{"output":"file","filename":"`+file+`/a.log"}}}}}`), dir); err == nil || !strings.Contains(err.Error(), file+"/a.log") {
 		t.Errorf("a log that cannot be written: %v", err)
 	}
 }

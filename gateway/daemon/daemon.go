@@ -177,7 +177,7 @@ func (d *Daemon) load() (control.Reloaded, error) {
 	return control.Reloaded{Config: d.Source.Name(), Changed: true, Took: time.Since(began), Warnings: warnings}, nil
 }
 
-// Reload is control.Daemon's.
+// Reload implements control.Daemon.
 func (d *Daemon) Reload(ctx context.Context) (control.Reloaded, error) {
 	d.changing.Lock()
 	defer d.changing.Unlock()
@@ -252,7 +252,7 @@ func Validate(s Source) (warnings []string, err error) {
 		return warnings, err
 	}
 	defer os.RemoveAll(dir)
-	if config, err = harmless(config, dir); err != nil {
+	if config, err = redirectWrites(config, dir); err != nil {
 		return warnings, locate(err, s)
 	}
 	var parsed *caddy.Config
@@ -272,7 +272,7 @@ func pause(ctx context.Context, d time.Duration) error {
 	}
 }
 
-// Upgrade is control.Daemon's.
+// Upgrade implements control.Daemon.
 func (d *Daemon) Upgrade(ctx context.Context, program string) (life.Process, error) {
 	d.changing.Lock()
 	defer d.changing.Unlock()
@@ -332,7 +332,7 @@ func (d *Daemon) drain() error {
 	return err
 }
 
-// Status is control.Daemon's.
+// Status implements control.Daemon.
 func (d *Daemon) Status() control.Status {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -120,8 +120,8 @@ func keepTunnels(v any) {
 	}
 }
 
-// needsAuthority tells if some certificate will come from an authority made here: by request, or
-// because no public one would give a certificate for that name.
+// needsAuthority reports whether some certificate will come from an authority made here: by
+// request, or because no public one would give a certificate for that name.
 func needsAuthority(v any) bool {
 	switch v := v.(type) {
 	case map[string]any:

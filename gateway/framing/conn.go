@@ -105,7 +105,7 @@ func (c *Conn) stop() {
 	c.scanner = scanner{at: lost}
 }
 
-// Of answers the connection that is read along below c, as it is with all its methods; nil if there
+// Of returns the connection that is read along below c, as it is with all its methods; nil if there
 // is none.
 func Of(c net.Conn) net.Conn {
 	if a, ok := c.RemoteAddr().(*addr); ok {

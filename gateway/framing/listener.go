@@ -37,7 +37,7 @@ type accepted struct {
 	err  error
 }
 
-// Accept answers the next connection that is ready.
+// Accept returns the next connection that is ready.
 func (l *listener) Accept() (net.Conn, error) {
 	l.start.Do(func() { go l.run() })
 	select {

@@ -14,7 +14,7 @@ import (
 	"time"
 )
 
-// asNetHTTP answers what net/http sees in the bytes: the heads of the requests that it takes, with
+// asNetHTTP returns what net/http sees in the bytes: the heads of the requests that it takes, with
 // what the raw header has of the two fields. It ends after one that has both, or Transfer-Encoding
 // but is not of HTTP/1.1: the scanner does so too.
 func asNetHTTP(data []byte) (heads []head) {
@@ -49,7 +49,7 @@ func asNetHTTP(data []byte) (heads []head) {
 	}
 }
 
-// scanned answers what the scanner sees if the bytes come in pieces of a size.
+// scanned returns what the scanner sees if the bytes come in pieces of a size.
 func scanned(data []byte, size int) []head {
 	s := scanner{}
 	for piece := range slices.Chunk(data, size) {

@@ -16,7 +16,7 @@ import (
 	"strings"
 )
 
-// Redact answers a copy of a header with secrets replaced; more names fields to hide besides
+// Redact returns a copy of a header with secrets replaced; more names fields to hide besides
 // the known ones.
 func Redact(header map[string][]string, more []string) map[string][]string {
 	out := make(map[string][]string, len(header))

@@ -231,8 +231,8 @@ func (c *Conn) isQUIC() bool {
 	return is
 }
 
-// shaken says that the handshake of a QUIC connection is over.
-func (c *Conn) shaken() {
+// handshakeDone says that the handshake of a QUIC connection is over.
+func (c *Conn) handshakeDone() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.state == stateTLS {
@@ -254,7 +254,7 @@ func (c *Conn) passed(in, out int) {
 	c.watch.note(in + out)
 }
 
-// closeLimit answers the limit close, which a connection that is cut off must have.
+// closeLimit returns the limit close, which a connection that is cut off must have.
 func (c *Conn) closeLimit() time.Duration {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -298,7 +298,7 @@ func (c *Conn) Use(id ID) {
 	c.watch.setPhase(Active)
 }
 
-// Agreed answers what TLS agreed on; ask is called for it the first time.
+// Agreed returns what TLS agreed on; ask is called for it the first time.
 func (c *Conn) Agreed(ask func() tls.ConnectionState) TLS {
 	c.mu.Lock()
 	t := c.tls
@@ -314,7 +314,7 @@ func (c *Conn) Agreed(ask func() tls.ConnectionState) TLS {
 	return t
 }
 
-// Served answers how many requests an origin's connection has had.
+// Served returns how many requests an origin's connection has had.
 func (c *Conn) Served() uint64 {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -327,7 +327,7 @@ func (c *Conn) Read(p []byte) (int, error) {
 	if n > 0 {
 		c.in.Add(int64(n))
 		c.watch.note(n)
-		c.alert.Store(farewell(p[:n]))
+		c.alert.Store(isCloseNotify(p[:n]))
 		if c.side == Client {
 			c.received(p[:n])
 		}
@@ -445,7 +445,7 @@ func (c *Conn) CloseWrite() error {
 	return c.Conn.Close()
 }
 
-// acked answers how many bytes the other end has taken so far, ok false if the system does not
+// acked returns how many bytes the other end has taken so far, ok false if the system does not
 // say.
 func (c *Conn) acked() (n int64, ok bool) {
 	var queued int
@@ -559,7 +559,7 @@ func (l *Ledger) killRequest(id ID, why *Ending) {
 }
 
 // KillAll ends all requests, and the connections of clients, for a stop whose time is over.
-// It answers how many requests there were.
+// It returns how many requests there were.
 func (l *Ledger) KillAll(reason string) int {
 	why := endingOf(code.Drain, "gateway", reason)
 	requests := l.requests()

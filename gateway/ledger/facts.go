@@ -35,7 +35,7 @@ func (r *Req) Note(f func(*Facts)) {
 	f(&r.facts)
 }
 
-// Facts answers a copy.
+// Facts returns a copy.
 func (r *Req) Facts() Facts {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -84,7 +84,7 @@ func (f Filter) takes(e Entry) bool {
 		(f.Older == 0 || e.AgeSeconds >= f.Older.Seconds()) && (f.Idle == 0 || e.IdleSeconds >= f.Idle.Seconds())
 }
 
-// List answers what lives now and passes the filter, oldest first.
+// List returns what lives now and passes the filter, oldest first.
 func (l *Ledger) List(f Filter) []Entry {
 	l.mu.Lock()
 	rows := make([]row, 0, len(l.live))
@@ -154,7 +154,7 @@ type Counts struct {
 	Ended       map[string]uint64 `json:"requests_ended_by_code"` // "" a plain end
 }
 
-// Counts answers the sums.
+// Counts returns the sums.
 func (l *Ledger) Counts() Counts {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -175,7 +175,7 @@ func (l *Ledger) Counts() Counts {
 	return c
 }
 
-// newID answers the next ID.
+// newID returns the next ID.
 func (l *Ledger) newID() ID { return ID(l.next.Add(1)) }
 
 // enter puts a row in.

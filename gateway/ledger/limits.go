@@ -123,7 +123,7 @@ func LimitTable() []LimitInfo {
 	}
 }
 
-// Describe answers the row of a name.
+// Describe returns the row of a name.
 func Describe(name Name) LimitInfo {
 	for _, i := range LimitTable() {
 		if i.Name == name {
@@ -186,7 +186,7 @@ func (l *Limits) Set(name Name, d time.Duration) bool {
 	return true
 }
 
-// Get answers the limit called name, 0 if there is no such limit.
+// Get returns the limit called name, 0 if there is no such limit.
 func (l Limits) Get(name Name) time.Duration {
 	if f := l.field(name); f != nil {
 		return *f

@@ -126,7 +126,7 @@ func (l *Ledger) QUICConn(local, peer *net.UDPAddr, shaken bool) *Conn {
 	return nil
 }
 
-// of answers the connection of an address, which is proven if the handshake is over. If it is not
+// of returns the connection of an address, which is proven if the handshake is over. If it is not
 // known it may be entered.
 func (q *QUIC) of(peer *net.UDPAddr, shaken, enter bool) *Conn {
 	q.mu.Lock()
@@ -140,7 +140,7 @@ func (q *QUIC) of(peer *net.UDPAddr, shaken, enter bool) *Conn {
 	}
 	if shaken {
 		q.prove(f)
-		f.conn.shaken()
+		f.conn.handshakeDone()
 	}
 	return f.conn
 }
@@ -213,12 +213,12 @@ func (q *QUIC) sender(p []byte, from *net.UDPAddr, peer netip.AddrPort) (f, crow
 		q.move(f, peer)
 	}
 	if f.proven && !h.long {
-		f.conn.shaken()
+		f.conn.handshakeDone()
 	}
 	return f, crowded
 }
 
-// newest answers the newest connection from an address, one that lives before those that were
+// newest returns the newest connection from an address, one that lives before those that were
 // ended; nil if there is none.
 func (q *QUIC) newest(peer netip.AddrPort) *flow {
 	flows := q.peers[peer]

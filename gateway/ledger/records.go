@@ -19,8 +19,8 @@ const (
 // type, and the tag (RFC 8446 section 5.2).
 const alertRecord = 2 + 1 + 16
 
-// farewell reports whether p is one record that is an alert, or has the length of one.
-func farewell(p []byte) bool {
+// isCloseNotify reports whether p is one record that is an alert, or has the length of one.
+func isCloseNotify(p []byte) bool {
 	return len(p) >= 5 && (p[0] == recordAlert || p[0] == recordApplication && len(p) == 5+alertRecord && p[3] == 0 && p[4] == alertRecord)
 }
 

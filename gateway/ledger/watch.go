@@ -155,9 +155,9 @@ func (g *Gate) slow(waited time.Duration) *Ending {
 	return nil
 }
 
-// drips reports whether bytes come too slowly so far, so that the least rate will end the transfer
-// if it goes on like this.
-func (g *Gate) drips(now time.Time) bool {
+// belowMinRate reports whether bytes come too slowly so far, so that the least rate will end the
+// transfer if it goes on like this.
+func (g *Gate) belowMinRate(now time.Time) bool {
 	waited := g.waited + now.Sub(g.rateBegun)
 	return g.rate != "" && g.least > 0 && g.bytes > 0 && waited > time.Second && float64(g.bytes) < float64(g.least)*waited.Seconds()
 }
@@ -283,7 +283,7 @@ func (w *watch) fill(e *Entry, now time.Time) {
 			e.Phase, e.PhaseSeconds = g.phase, now.Sub(g.begun).Seconds()
 		}
 		name, limit, at := g.idle, g.limit, g.begun.Add(g.limit)
-		if g.drips(now) {
+		if g.belowMinRate(now) {
 			if due := g.rateBegun.Add(g.span - g.waited); limit <= 0 || due.Before(at) {
 				name, limit, at = g.rate, g.span, due
 			}

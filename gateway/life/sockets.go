@@ -79,7 +79,7 @@ func NewSockets() (*Sockets, error) {
 	return s, nil
 }
 
-// Passed answers how many sockets were passed that nobody has asked for yet.
+// Passed returns how many sockets were passed that nobody has asked for yet.
 func (s *Sockets) Passed() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -160,8 +160,8 @@ func duplicate(c syscall.Conn, name string) (*os.File, error) {
 	return os.NewFile(uintptr(copied), name), nil
 }
 
-// covers tells if a socket bound to have serves what was asked for: the same port, and the same
-// address unless any was asked for.
+// covers reports whether a socket bound to have serves what was asked for: the same port, and the
+// same address unless any was asked for.
 func covers(have netip.AddrPort, asked string) bool {
 	host, port, err := net.SplitHostPort(asked)
 	if err != nil || port != strconv.Itoa(int(have.Port())) {

@@ -100,7 +100,7 @@ func awaitReady(ctx context.Context, ready *os.File, ended <-chan error, limit t
 	}
 }
 
-// HasPredecessor tells if this process was started by HandOver.
+// HasPredecessor reports whether this process was started by HandOver.
 func HasPredecessor() bool {
 	_, ok := os.LookupEnv(readyFD)
 	return ok

@@ -49,7 +49,7 @@ func (c *looseConn) header() error {
 			if end < 0 {
 				break
 			}
-			text, interim := mend(raw[:end])
+			text, interim := repairHeader(raw[:end])
 			c.mended.WriteString(text)
 			if raw = raw[end:]; !interim {
 				c.mended.Write(raw)
@@ -86,8 +86,8 @@ func headerEnd(p []byte) int {
 // statusLine is one as devices write it: "http/1.1 200 OK", "HTTP/1.1 200OK", "ICY 200 OK".
 var statusLine = regexp.MustCompile(`^(?i:HTTP/1(\.[01])?|ICY) +([1-9][0-9][0-9])(.*)$`)
 
-// mend writes a header as net/http takes it, and drops the lines that say nothing.
-func mend(header []byte) (text string, interim bool) {
+// repairHeader writes a header as net/http takes it, and drops the lines that say nothing.
+func repairHeader(header []byte) (text string, interim bool) {
 	var out []string
 	coded := false
 	for i, line := range strings.Split(strings.TrimRight(string(header), "\r\n"), "\n") {

@@ -142,7 +142,7 @@ func (c untraced) Value(key any) any {
 	return v
 }
 
-// traced answers a context whose trace is the attempt's. net/http composes traces by reflection,
+// traced returns a context whose trace is the attempt's. net/http composes traces by reflection,
 // for each request; Caddy's only wants interim responses, so that one is called by hand.
 func (a *attempt) traced(ctx context.Context) context.Context {
 	o := httptrace.ContextClientTrace(ctx)

@@ -35,7 +35,7 @@ func (m Map) At(host string) Map {
 	return m
 }
 
-// seen answers what of p is below the clients' tree: an application that knows its public path says
+// seen returns what of p is below the clients' tree: an application that knows its public path says
 // that one. Only where the origin's tree is the whole origin could it be meant otherwise, and there
 // it hardly is.
 func (m Map) seen(p string) (rest string, ok bool) {
@@ -72,7 +72,7 @@ func withSlash(p string) string {
 	return p + "/"
 }
 
-// Request answers the origin's path for a client's, as in url.URL's Path and RawPath; ok is
+// Request returns the origin's path for a client's, as in url.URL's Path and RawPath; ok is
 // false if it is not below From (M1).
 func (m Map) Request(p, raw string) (outPath, outRaw string, ok bool) {
 	rest, ok := below(p, m.From)
@@ -89,7 +89,7 @@ func (m Map) Request(p, raw string) (outPath, outRaw string, ok bool) {
 	return outPath, outRaw, true
 }
 
-// below answers what of p is below the tree, with dots resolved.
+// below returns what of p is below the tree, with dots resolved.
 func below(p, tree string) (rest string, ok bool) {
 	if !strings.HasPrefix(p, "/") {
 		return "", false

@@ -69,7 +69,7 @@ func headFaults() []Fault {
 			play: get("", refused)},
 		{Number: 14, Name: "long-header", Title: "header of 32 KB", Want: "complete, or 502", port: portPlain, limit: atOnce,
 			script: func(c *originConn, _ *http.Request) bool {
-				c.say("HTTP/1.1 200 OK\r\nContent-Type: text/plain\r\nX-Long: " + string(make0(longValue)) + "\r\nContent-Length: 12\r\n\r\n" + plainBody)
+				c.say("HTTP/1.1 200 OK\r\nContent-Type: text/plain\r\nX-Long: " + string(filler(longValue)) + "\r\nContent-Length: 12\r\n\r\n" + plainBody)
 				return true
 			},
 			play: get("", func(t *trial, a answer) {
@@ -88,7 +88,7 @@ func headFaults() []Fault {
 	}
 }
 
-func make0(n int) []byte {
+func filler(n int) []byte {
 	b := make([]byte, n)
 	for i := range b {
 		b[i] = 'a'

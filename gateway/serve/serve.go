@@ -83,7 +83,7 @@ func WithConn(ctx context.Context, c net.Conn) context.Context {
 	return ctx
 }
 
-// ConnOf answers the ledger's connection of a request's context, nil if it has none.
+// ConnOf returns the ledger's connection of a request's context, nil if it has none.
 func ConnOf(ctx context.Context) *ledger.Conn {
 	c, _ := ctx.Value(connKey{}).(*ledger.Conn)
 	return c
@@ -190,7 +190,7 @@ func (x *exchange) finish(err error, panicked any) error {
 	return err
 }
 
-// judge tells how the request ended, and whether its response must be aborted although the
+// judge reports how the request ended, and whether its response must be aborted although the
 // handler thinks that it is done.
 func (x *exchange) judge(err error, panicked any) (o ledger.Outcome, incomplete bool) {
 	started := x.writer.status != 0

@@ -160,7 +160,7 @@ func (w *writer) Hijack() (net.Conn, *bufio.ReadWriter, error) {
 	return c, rw, nil
 }
 
-// buffer answers a piece, from those that were given back if there is one.
+// buffer returns a piece, from those that were given back if there is one.
 func (e *Entrance) buffer() *[]byte {
 	if b, ok := e.pieces.Get().(*[]byte); ok {
 		return b

@@ -11,7 +11,7 @@ import (
 // direction of writing, as \x1b, \n and \u202e. Names of files, machines and plans may hold
 // anything.
 func Clean(s string) string {
-	if strings.IndexFunc(s, steers) < 0 && utf8.ValidString(s) {
+	if strings.IndexFunc(s, isControl) < 0 && utf8.ValidString(s) {
 		return s
 	}
 	var b strings.Builder
@@ -19,7 +19,7 @@ func Clean(s string) string {
 		switch {
 		case r == utf8.RuneError && s[i] != "\uFFFD"[0]:
 			b.WriteString(`\x` + strconv.FormatUint(uint64(s[i]), 16))
-		case steers(r):
+		case isControl(r):
 			quoted := strconv.QuoteRuneToASCII(r)
 			b.WriteString(quoted[1 : len(quoted)-1])
 		default:
@@ -32,6 +32,6 @@ func Clean(s string) string {
 // joiner holds the parts of some emoji together.
 const joiner = '\u200d'
 
-func steers(r rune) bool {
+func isControl(r rune) bool {
 	return unicode.In(r, unicode.Cc, unicode.Cf, unicode.Zl, unicode.Zp) && r != joiner
 }

@@ -189,8 +189,8 @@ func (p *Provider) listRegion(ctx context.Context, region string) (list []vm.VM,
 	return list, err
 }
 
-// closed tells that a region does not know the account, whose credentials are good elsewhere: it
-// never opted in there, so it has no machines there either.
+// closed reports whether a region does not know the account, whose credentials are good elsewhere:
+// it never opted in there, so it has no machines there either.
 func closed(err error) bool {
 	return hasCode(err, "UnrecognizedClientException", "InvalidClientTokenId", "OptInRequired")
 }

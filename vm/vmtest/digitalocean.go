@@ -179,7 +179,7 @@ func (s *Server) newKey(_ http.ResponseWriter, r *http.Request) (int, any) {
 	return http.StatusCreated, s.key
 }
 
-// dropletCPU answers counters of seconds by mode, a sample each half hour.
+// dropletCPU returns counters of seconds by mode, a sample each half hour.
 func (s *Server) dropletCPU(_ http.ResponseWriter, r *http.Request) (int, any) {
 	id, _ := strconv.Atoi(r.URL.Query().Get("host_id"))
 	i := s.list[id-firstDroplet]

@@ -110,7 +110,7 @@ func Read(in io.Reader, columns Columns, fn func(*Row) error) error {
 	if len(t.rows) > MaxRows {
 		return honeyant.E(op, honeyant.TooLarge, "", fmt.Errorf("a table may have %d rows at most", MaxRows))
 	}
-	mark, order := t.customs(columns)
+	mark, order := t.detectLocale(columns)
 	for i, cells := range t.rows {
 		if err := t.fits(cells); err != nil {
 			return refuse(t.lines[i], err)
@@ -224,9 +224,9 @@ func (t *table) fits(cells []string) error {
 	return nil
 }
 
-// customs finds out how the file writes numbers and dates. Where no cell shows it, commas between
-// cells go with points in numbers, as in every program that writes such files.
-func (t *table) customs(columns Columns) (mark typed.Mark, order typed.Order) {
+// detectLocale finds out how the file writes numbers and dates. Where no cell shows it, commas
+// between cells go with points in numbers, as in every program that writes such files.
+func (t *table) detectLocale(columns Columns) (mark typed.Mark, order typed.Order) {
 	marks, orders := map[typed.Mark]int{}, map[typed.Order]int{}
 	for _, cells := range t.rows {
 		for _, name := range columns.Numbers {
