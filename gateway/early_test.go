@@ -7,6 +7,7 @@ import (
 	"net"
 	"net/http"
 	"testing"
+	"time"
 )
 
 // An origin that refuses an upload answers and closes over what it has not read, which resets the
@@ -49,5 +50,24 @@ func TestAnEarlyRefusalOfTheOriginArrives(t *testing.T) {
 	}
 	if lost > 0 {
 		t.Errorf("%d of %d answers were lost", lost, tries)
+	}
+}
+
+// The kernel gathers the pieces of a long body, but must not keep them while the origin pauses.
+func TestBytesArriveWhileTheOriginPauses(t *testing.T) {
+	o := newOrigin(t, func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Content-Length", "100000")
+		w.Write(make([]byte, 20000))
+		http.NewResponseController(w).Flush()
+		<-r.Context().Done()
+	})
+	client := http.Client{Timeout: 20 * time.Second}
+	resp, err := client.Get("http://" + load(t, "ADDR {\nreverse_proxy "+o.URL+"\n}\n"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer resp.Body.Close()
+	if _, err := io.CopyN(io.Discard, resp.Body, 12000); err != nil { // net/http may buffer the rest
+		t.Error(err)
 	}
 }

@@ -12,7 +12,7 @@ import (
 // short requests, and too seldom for one that holds the buffers of a thousand downloads.
 const (
 	headroom       = 24 << 20 // garbage between two collections
-	leastGCPercent = 25
+	leastGCPercent = 20
 	mostGCPercent  = 400
 )
 
