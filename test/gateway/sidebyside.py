@@ -171,7 +171,8 @@ def faults(args, names):
         cmd = [str(args.bin / "honeyant-gateway"), "selftest", "--json"]
         if name != "honeyant":
             cmd += ["--print-config", name, "--start", start_lines[name]]
-        out = subprocess.run(cmd, capture_output=True, text=True).stdout
+        done = subprocess.run(cmd, capture_output=True, text=True)
+        out = done.stdout or sys.exit(f"{name}: {done.stderr}")
         results[name] = {r["number"]: r for r in json.loads(out)}
     return results
 
@@ -183,7 +184,7 @@ def main():
     p.add_argument("--no-faults", action="store_true")
     p.add_argument("--no-speed", action="store_true")
     args = p.parse_args()
-    resource.setrlimit(resource.RLIMIT_NOFILE, (8192, 8192))
+    resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
     names = ["honeyant", "caddy", "nginx", "haproxy"]
     missing = [t for t in ("nginx", "haproxy", "wrk", "openssl") if not shutil.which(t)] + [b for b in ("caddy", "honeyant-gateway") if not (args.bin / b).exists()]
     if missing:
