@@ -3,7 +3,7 @@
 # $COLONY/m1, m2 and m3; everything is taken away afterwards. Needs root and /dev/fuse.
 set -euo pipefail
 bin=$(cd "$(dirname "$0")/.." && pwd)/bin/honeyant
-COLONY=$(mktemp -d /tmp/honeyant-colony-XXXXXX)
+COLONY=$(mktemp -dt honeyant-colony-XXXXXX)
 chmod 755 "$COLONY" # the suite changes users
 export COLONY
 pids=()

@@ -80,6 +80,8 @@ signed --limit-rate 2M -T tree/big "$plain/pot/kept" || true &
 limit=16000 sftp 'put tree/big broken' 2>/dev/null || true &
 await test -s "$files/broken"
 await sh -c "test -s $files/pot/.honeyant-dav-*"
+piece() { curl -sf -u "anna:$password" -H 'X-Drive: 1' -d "$2" "$plain/pieces?drive=upload&size=8&time=0&offset=$1" >/dev/null; }
+piece 0 honey
 kill -9 "$gateway"
 wait 2>/dev/null
 start
@@ -93,10 +95,13 @@ gw upgrade >/dev/null
 wait "$client"
 cmp tree/big "$elsewhere/during"
 
-say "the uploads go on, and their node is killed after the last answer"
+say "the uploads go on"
 aws s3api complete-multipart-upload "${upload[@]}" --multipart-upload "Parts=[{PartNumber=1,ETag=$etag}]" >/dev/null
 sftp 'reput tree/big broken'
 signed -T tree/big "$plain/pot/new/last"
+piece 5 ant
+say "their node is killed"
 kill -9 "${DAEMONS%% *}"
+[ "$(cat "$elsewhere/pieces")" = honeyant ]
 for name in pot/parts broken pot/new/last; do cmp tree/big "$elsewhere/$name"; done
 say "all passed"

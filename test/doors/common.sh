@@ -2,7 +2,7 @@
 # Sourced by scripts that test/on-colony.sh runs.
 set -Eeuo pipefail
 top=$(cd "$(dirname "$0")/../.." && pwd)
-work=$(mktemp -d /tmp/honeyant-doors-XXXXXX)
+work=$(mktemp -dt honeyant-doors-XXXXXX)
 port=$((12000 + RANDOM % 7000))
 url=https://127.0.0.1:$port plain=http://127.0.0.1:$((port + 1)) sftp_port=$((port + 2))
 files=$COLONY/m1/files elsewhere=$COLONY/m2/files

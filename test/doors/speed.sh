@@ -4,11 +4,11 @@
 # Needs: rclone versitygw sftp sshd.
 . "$(dirname "$0")/common.sh"
 mkdir -p local/pot other/pot "$files/pot" small control2 /run/sshd
-head -c 256M /dev/urandom >big
+head -c 128M /dev/urandom >big
 head -c 8000K /dev/urandom | split -b 16K - small/
 
 sed -e "s|$files|$work/local|; s|:$sftp_port|:$((port + 4))|; s|^$url.*|http://127.0.0.1:$((port + 3)) {|" Caddyfile >Caddyfile2
-"$top/bin/honeyant-gateway" --control "$work/control2" run --config Caddyfile2 2>log2 &
+"$top/bin/honeyant-gateway" --control "$work/control2" run --config Caddyfile2 >log2 2>&1 &
 declare -A pids=([colony]="$gateway $DAEMONS" [local]=$!) ports=([colony]=$((port + 1)) [local]=$((port + 3)) [other]=$((port + 5)))
 versitygw --access "$AWS_ACCESS_KEY_ID" --secret "$AWS_SECRET_ACCESS_KEY" --port "127.0.0.1:$((port + 5))" posix other >log3 2>&1 &
 pids[other]=$!
@@ -19,7 +19,7 @@ for server in local other; do await curl -s "http://127.0.0.1:${ports[$server]}"
 
 s3() {
   rclone -q --s3-provider Other --s3-endpoint "http://127.0.0.1:${ports[$server]}" --s3-access-key-id "$AWS_ACCESS_KEY_ID" --s3-secret-access-key "$AWS_SECRET_ACCESS_KEY" \
-    --s3-no-check-bucket --s3-no-head --s3-disable-checksum --ignore-checksum --use-server-modtime --transfers 8 "$@"
+    --s3-no-check-bucket --s3-no-head --s3-disable-checksum --ignore-checksum --use-server-modtime --s3-upload-cutoff 16M --transfers 8 "$@"
 }
 batch() {
   local user=anna
@@ -33,7 +33,7 @@ measure() {
     "${@:2}" >/dev/null
     local took=$(($(date +%s%3N) - began))
     sleep 0.1 # sshd counts a child when it has ended
-    echo "$took $((10 * ($(ticks) - before)))" >>"result $1, $server"
+    echo "$took $((10 * ($(ticks) - before)))" | tee -a "result $1, $server" | sed "s/^/$1, $server, ms: /" >&2
     rm -rf back
   done
 }
