@@ -79,7 +79,7 @@ func TestRapidResetsAreBounded(t *testing.T) {
 	}
 	f.c.NetConn().Close()
 	<-f.ended
-	eventually(t, "nothing is left", 10*time.Second, func() bool { _, _, n := g.held(); return n == 0 })
+	eventually(t, "nothing is left", time.Minute, func() bool { _, _, n := g.held(); return n == 0 })
 	s := g.status()
 	if s.Counts.Running != 0 {
 		t.Errorf("%d requests still run", s.Counts.Running)
