@@ -12,7 +12,7 @@ import time
 from pathlib import Path
 
 import systems
-from machines import BIN, NODES, STORAGE, Failed, Machines, drop_caches, isolate, sh, until
+from machines import BIN, NODES, STORAGE, Failed, Machines, Stuck, drop_caches, isolate, sh, until
 
 # (workload of ./load, starts with empty caches, row)
 SMALL = [
@@ -74,7 +74,7 @@ def start(kind, m, args):
     try:
         system.start()
         system.mount('n4')
-        until('the first write', lambda: load(m, args, 'ready', 1))
+        until('the first write', lambda: load(m, args, 'ready', 30))
     except Failed:
         print(sh(f'tail -n 8 {m.home}/*.log; true'), file=sys.stderr)
         raise
@@ -115,6 +115,8 @@ def fault(kind, args, action, metadata):
         timer.start()
         try:
             return figure(load(m, args, 'stall', 4)) + ' s'
+        except Stuck:
+            return f'more than {args.patience:g} s'
         finally:
             timer.join()
 
@@ -133,7 +135,7 @@ def child(args):
             system.mount('n1')
         if 'speed' in args.tables:
             speed(system, m, args)
-        if 'sharing' in args.tables and kind.shared:
+        if 'sharing' in args.tables and kind.shared and kind.sharing:
             sharing(m, args)
 
 

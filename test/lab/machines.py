@@ -15,7 +15,11 @@ BIN = Path(__file__).resolve().parents[2] / 'bin'
 
 
 class Failed(Exception):
-    """A program failed or ran out of time."""
+    """A program failed."""
+
+
+class Stuck(Failed):
+    """A program ran out of time."""
 
 
 def sh(command, timeout=120):
@@ -27,7 +31,7 @@ def sh(command, timeout=120):
         out, errors = child.communicate(timeout=timeout)
     except subprocess.TimeoutExpired:
         child.kill()  # not awaited: on a stuck mount it ends only with that mount's daemon
-        raise Failed(f'no answer within {timeout:g} s') from None
+        raise Stuck(f'no answer within {timeout:g} s') from None
     if child.returncode:
         raise Failed((errors or out).strip()[-300:] or f'{command}: exit code {child.returncode}')
     return out

@@ -13,6 +13,7 @@ class System:
     version_flag = '--version'
     install = ''      # how to get them
     shared = True     # it runs on several machines
+    sharing = True    # it can run the rows of test/sharing
 
     def __init__(self, machines):
         self.m = machines
@@ -118,8 +119,7 @@ class MooseFS(System):
 
     def mount(self, node):
         super().mount(node)
-        size = ['df', '-BG', '--output=size', self.m.mount_point(node)]
-        until('all three disks', lambda: int(re.search(r'\d+', sh(size))[0]) > 16)
+        until('all three disks', lambda: shutil.disk_usage(self.m.mount_point(node)).total > 16 << 30)
 
 
 class MooseFSSync(MooseFS):
@@ -157,6 +157,7 @@ class GlusterFS(System):
 class SeaweedFS(System):
     name, programs, version_flag = 'SeaweedFS', ['weed'], 'version'
     install = 'put weed on the PATH, for example from the conda-forge package seaweedfs'
+    sharing = False  # the rows need a new directory to be visible on the other mount at once
 
     def start(self):
         def server(node, role, *flags):

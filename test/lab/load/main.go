@@ -43,7 +43,7 @@ const (
 )
 
 var workloads = map[string]func() float64{
-	"ready":     func() float64 { put("ready", noise, true); return 1 },
+	"ready":     ready,
 	"create":    func() float64 { return create("small", 1) },
 	"create8":   func() float64 { return create("parallel", 8) },
 	"stat":      func() float64 { return walk(func(path string) { must(os.Lstat(path)) }) },
@@ -130,6 +130,11 @@ func repeat(n int, step func(i int)) (done int) {
 }
 
 func rate(n int, since time.Time) float64 { return float64(n) / time.Since(since).Seconds() }
+
+// ready warms a new cluster up. SeaweedFS pauses for seconds after its first file.
+func ready() float64 {
+	return float64(repeat(10, func(i int) { put(fmt.Sprint("ready", i), noise[:16*page], true) }))
+}
 
 func create(root string, threads int) float64 {
 	check(os.Mkdir(root, 0o755))
