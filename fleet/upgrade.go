@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -198,17 +199,8 @@ func (f *fleet) replace(ctx context.Context, h *host, back bool) error {
 // exchange puts the new program and its unit in place, and keeps the old ones.
 func (f *fleet) exchange(ctx context.Context, h *host, now *admin.Status) error {
 	_, known := h.formats(ctx, "")
-	if _, err := h.do(ctx, call{words: []string{"keep", h.level(ctx)}}); err != nil {
+	if _, err := h.do(ctx, call{words: []string{"keep", h.level(ctx), strconv.FormatBool(!known)}}); err != nil {
 		return err
-	}
-	for _, m := range now.Mounts {
-		if known {
-			break
-		}
-		// When version 0.1.0 stops, programs would write to the local disk under the mount point.
-		if _, err := h.do(ctx, call{words: []string{"staged", "seal", m.Path}}); err != nil {
-			f.say(h, "programs may write below %s while the daemon restarts: %s", m.Path, honeyant.Plain(err))
-		}
 	}
 	if _, err := h.do(ctx, call{words: []string{"install"}}); err != nil {
 		return err
@@ -216,9 +208,19 @@ func (f *fleet) exchange(ctx context.Context, h *host, now *admin.Status) error 
 	h.staged = false
 	if h.owner != "" {
 		f.say(h, "the program belongs to the package %s; install the new version of that package when you can", h.owner)
+	} else if err := h.service(ctx); err != nil {
+		return err
+	}
+	if known {
 		return nil
 	}
-	return h.service(ctx)
+	// Version 0.1.0 unmounts when it stops. This comes last, because programs wait from here on.
+	for _, m := range now.Mounts {
+		if _, err := h.do(ctx, call{words: []string{"present", "seal", m.Path}}); err != nil {
+			f.say(h, "programs may see the empty directory under %s while the daemon restarts: %s", m.Path, honeyant.Plain(err))
+		}
+	}
+	return nil
 }
 
 // restart restarts the daemon, and waits until its mounts are back and the colony is healthy.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"os"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -34,6 +35,7 @@ const (
 	ledgerName = "ledger"
 	bytesName  = "bytes"
 	requestsOf = "requests:" // followed by the path of a mount
+	coverOf    = "cover:"    // likewise; see CoverMount
 )
 
 // outliving lets this daemon's mounts continue under the next one. It manages the holder process,
@@ -136,6 +138,10 @@ func (o *outliving) find(h holder.Held, requests *os.File) error {
 	if err := errors.Join(err, h.File.Close()); err != nil {
 		return err
 	}
+	if path, ok := strings.CutPrefix(h.Name, coverOf); ok {
+		o.left[path] = fuse.Covered(path, h.Connection, fd)
+		return nil
+	}
 	left, err := fuse.FindHeld(o.ledger.Load(), h.Connection, fd, requests)
 	if err == nil {
 		o.left[left.Path] = left
@@ -150,7 +156,7 @@ func (o *outliving) find(h holder.Held, requests *os.File) error {
 
 // release makes the holder close a mount's descriptors. o.mu is held.
 func (o *outliving) release(path string) error {
-	return errors.Join(o.holder.Drop(path), o.holder.Drop(requestsOf+path))
+	return errors.Join(o.holder.Drop(path), o.holder.Drop(requestsOf+path), o.holder.Drop(coverOf+path))
 }
 
 // isLeft reports whether an earlier daemon has left a mount at path that is not resumed yet.
@@ -226,7 +232,7 @@ func (o *outliving) hold(ctx context.Context, dir, path string, connection uint3
 	defer f.Close()
 	handOver := func(c *holder.Client) error {
 		return errors.Join(c.Hold(ledgerName, 0, o.ledger.Load().File()), c.Hold(bytesName, 0, o.arena.File()),
-			c.Hold(requestsOf+path, 0, requests), c.Hold(path, connection, f))
+			c.Drop(coverOf+path), c.Hold(requestsOf+path, 0, requests), c.Hold(path, connection, f))
 	}
 	o.mu.Lock()
 	defer o.mu.Unlock()

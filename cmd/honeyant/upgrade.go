@@ -10,7 +10,7 @@ import (
 
 	"github.com/honeyant/honeyant/cmd/command"
 	"github.com/honeyant/honeyant/fleet"
-	"github.com/honeyant/honeyant/frontend/fuse"
+	"github.com/honeyant/honeyant/node"
 	"github.com/honeyant/honeyant/node/commands"
 )
 
@@ -68,19 +68,24 @@ func upgradeFleet(ctx context.Context, flags *fleetFlags, hosts []string, change
 	return err
 }
 
-// newSeal prepares the mounts of the first version for the restart of its daemon, which leaves the
-// bare directories behind.
-func newSeal() *cobra.Command {
-	return &cobra.Command{
-		Use: "seal PATH...", Short: "keep programs out of the directory below a mount; honeyant upgrade runs this", Args: cobra.MinimumNArgs(1), Hidden: true,
+// newSeal bridges an upgrade from, or a rollback to, version 0.1.0, whose mounts end with it.
+func newSeal(o *options) *cobra.Command {
+	release := false
+	c := &cobra.Command{
+		Use: "seal [PATH...]", Short: "Make programs wait for the next daemon; honeyant upgrade runs this", Hidden: true,
 		Example: "  honeyant seal /srv/colony",
-		RunE: func(_ *cobra.Command, args []string) error {
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if release {
+				return node.ReleaseMounts(o.dir)
+			}
 			for _, path := range args {
-				if err := fuse.Seal(path); err != nil {
+				if err := node.CoverMount(cmd.Context(), o.dir, path, startHolder); err != nil {
 					return err
 				}
 			}
 			return nil
 		},
 	}
+	c.Flags().BoolVar(&release, "release", false, "end the mounts that wait for a daemon")
+	return c
 }

@@ -40,7 +40,8 @@ type MountOptions struct {
 	Debug   bool // log each request
 	Log     *slog.Logger
 
-	plus bool // listings bring names and attributes (cache_entries.go); a kernel that does not keep them asks again nevertheless
+	cover *Held // the connection, if it is mounted already
+	plus  bool  // listings bring names and attributes (cache_entries.go); a kernel that does not keep them asks again nevertheless
 }
 
 func (o *MountOptions) setDefaults() {
@@ -191,7 +192,7 @@ func connect(fs *FS, path string, o MountOptions) (c *Connection, stop func(), e
 		through, forget = fs.volume.Keep(fs.cache.invalidate)
 		fs.root = through(fs.root)
 	}
-	with := ConnectOptions{Transport: o.Transport, Allow: o.Allow, Notices: fs.options.KernelCache, Offered: fs.offered, Gone: fs.interruptAll, Outlive: o.Outlive, Log: o.Log}
+	with := ConnectOptions{Transport: o.Transport, Allow: o.Allow, Notices: fs.options.KernelCache, Offered: fs.offered, Gone: fs.interruptAll, Outlive: o.Outlive, Log: o.Log, cover: o.cover}
 	if o.Outlive != nil && os.Geteuid() == 0 {
 		c, err = connectHeld(fs, path, *ServerOptions(o), with)
 	} else {

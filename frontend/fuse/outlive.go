@@ -49,7 +49,7 @@ func connectHeld(fs *FS, path string, with gofuse.MountOptions, o ConnectOptions
 		note.rings, with.MaxWrite = layout, layout.Payload
 	}
 	note.maxWrite = uint32(with.MaxWrite)
-	fd, err := mountDevice(path, &with, o.Allow)
+	fd, err := o.device(path, &with)
 	if err != nil {
 		return nil, err
 	}
@@ -135,6 +135,7 @@ type Held struct {
 	fd         int
 	requests   *os.File
 	note       mountNote
+	cover      bool // made by Cover: it has no notes and no requests
 }
 
 // FindHeld looks up a held connection in the ledger. On success the Held owns fd and requests.
@@ -181,6 +182,9 @@ func (h *Held) Open(l *ledger.Ledger) (all []honeyant.Ino) {
 func Resume(ctx context.Context, fs *FS, h *Held, o MountOptions, opened func()) (*Mount, error) {
 	const op = "fuse.Resume"
 	o.setDefaults()
+	if h.cover {
+		return serveCover(fs, h, o)
+	}
 	o.plus = h.note.capabilities&gofuse.CAP_READDIRPLUS != 0
 	with := ServerOptions(o)
 	with.MaxWrite = int(h.note.maxWrite)

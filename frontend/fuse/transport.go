@@ -82,6 +82,8 @@ type ConnectOptions struct {
 	// Outlive, if set, lets the connection continue under the next daemon.
 	Outlive *Outlive
 	Log     *slog.Logger
+
+	cover *Held
 }
 
 // Connection is a mounted file system that Serve has to be called for.

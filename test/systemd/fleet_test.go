@@ -222,8 +222,8 @@ func TestFleet(t *testing.T) {
 	f.machines[0].isBare()
 }
 
-// TestFleetOfTheFirstRelease: machines that were set up by hand with version 0.1.0 are upgraded
-// while programs work on them. Only those on the machine that is being restarted get errors.
+// TestFleetOfTheFirstRelease upgrades machines from version 0.1.0 under load. Only a file that was
+// open on the restarting machine gets an error. A rollback brings the mount back.
 func TestFleetOfTheFirstRelease(t *testing.T) {
 	if os.Getenv("HONEYANT_SYSTEMD") == "" {
 		t.Skip("boots systemd in containers: run make systemd")
@@ -262,11 +262,19 @@ func TestFleetOfTheFirstRelease(t *testing.T) {
 		for _, line := range errors {
 			var at int64
 			fmt.Sscan(line, &at)
-			if away := time.Unix(at, 0).Sub(began); away.Abs() > 20*time.Second {
+			if away := time.Unix(at, 0).Sub(began); away.Abs() > 20*time.Second || !strings.Contains(line, "open file") {
 				t.Errorf("box%d: %s from its own restart a program got an error: %s", i+1, away, line)
 			}
 		}
 	}
+	for _, args := range [][]string{{"upgrade", "--back"}, {"upgrade"}} {
+		if _, err := f.say(program, append(args, f.hosts[2])...); err != nil {
+			t.Fatal(err)
+		}
+		f.machines[2].do("cat", "/srv/colony/box1-1")
+	}
+	f.machines[1].do("sh", "-c", "exec 9</srv/colony/box1-1 && systemctl restart honeyant 9<&- && cat <&9")
+	f.machines[1].do("sh", "-c", "honeyant umount /srv/colony && rmdir /srv/colony")
 	if out, err := f.say(program, "upgrade", "--finish", f.hosts[0]); err != nil || !strings.Contains(out, "uses all formats") && !strings.Contains(out, "are used in") {
 		t.Errorf("%s, %v", out, err)
 	}
