@@ -61,4 +61,8 @@ func TestJoinOverIPv6(t *testing.T) {
 	if one, _, err := n.commands.Find("six"); err != nil || one.Address != other {
 		t.Errorf("the colony knows %+v, %v", one, err)
 	}
+	again, err := Join(t.Context(), Place{Dir: t.TempDir(), Name: "six", Listen: other, Capacity: 64 << 20}, join)
+	if err != nil || len(again.Earlier) != 1 || again.Earlier[0] != "n2" {
+		t.Errorf("joining again without its directory: %+v, %v; want n2 to be named", again, err)
+	}
 }

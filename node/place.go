@@ -171,7 +171,18 @@ func Join(ctx context.Context, p Place, join admin.Join) (JoinReply, error) {
 	if err := cluster.SaveDoor(layout.PeersFile(), peer); err != nil {
 		return JoinReply{}, err
 	}
-	return JoinReply{Node: id.Self().String(), Cluster: id.Cluster()}, nil
+	return JoinReply{Node: id.Self().String(), Cluster: id.Cluster(), Earlier: sameAddress(first, id.Self())}, nil
+}
+
+// sameAddress lists the other members that have a node's address.
+func sameAddress(m *honeyant.Map, id honeyant.NodeID) (others []string) {
+	self, ok := m.Node(id)
+	for _, n := range m.Nodes {
+		if ok && n.ID != id && n.State != honeyant.NodeRemoved && n.Address == self.Address {
+			others = append(others, n.ID.String())
+		}
+	}
+	return others
 }
 
 // Marker files in the node's directory.

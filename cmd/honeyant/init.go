@@ -109,6 +109,9 @@ func newJoin(o *options) *cobra.Command {
 			if err != nil {
 				return err
 			}
+			for _, id := range joined.Earlier {
+				fmt.Fprintf(os.Stderr, "WARNING: %s has the same address and will stay down. If its directory is gone for good, run: honeyant node remove %[1]s\n", id)
+			}
 			if flags.advertise != node.SeenAddress {
 				warnAddress(cmd.Context(), o.dir)
 			}

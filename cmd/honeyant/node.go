@@ -143,14 +143,20 @@ func nodeRemove(o *options) *cobra.Command {
 			"machine that holds the last copy of any data requires --force and loses that data.",
 		Example: "  honeyant node drain n3 && honeyant node remove n3",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			plan := fmt.Sprintf("%s will be locked out permanently. Its certificate will never be accepted again.", args[0])
+			plan := fmt.Sprintf("Removing %s locks it out permanently: its certificate is never accepted again.", args[0])
 			if force {
 				plan += "\nWith --force: chunks whose only copy is there are LOST."
 			}
-			if err := confirm(plan, yes); err != nil {
-				return err
+			if !yes { // otherwise announce nothing that the leader may still refuse
+				if err := confirm(plan, false); err != nil {
+					return err
+				}
 			}
-			return o.client().Call(cmd.Context(), "node.remove", node.RemoveRequest{Node: args[0], Force: force}, nil)
+			err := o.client().Call(cmd.Context(), "node.remove", node.RemoveRequest{Node: args[0], Force: force}, nil)
+			if err == nil {
+				fmt.Fprintf(os.Stderr, "%s is locked out permanently.\n", args[0])
+			}
+			return err
 		},
 	}
 	c.Flags().BoolVar(&yes, "yes", false, "do not ask")
