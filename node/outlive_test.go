@@ -289,8 +289,9 @@ func (u *use) check(after string) {
 // go on.
 func TestMountsOutliveARestart(t *testing.T) {
 	for _, transport := range []string{"dev", "uring"} {
-		t.Run(transport, func(t *testing.T) { outliveRestarts(t, overTransport(t, transport)) })
+		t.Run(transport, func(t *testing.T) { outliveRestarts(t, overTransport(t, transport), syscall.SIGHUP) })
 	}
+	t.Run("killed", func(t *testing.T) { outliveRestarts(t, overTransport(t, "dev"), syscall.SIGKILL) })
 }
 
 // waitForLock starts a program that waits for a lock. The result releases the lock and checks that
@@ -312,14 +313,14 @@ func (p *process) waitForLock() (release func()) {
 	}
 }
 
-func outliveRestarts(t *testing.T, p *process) {
+func outliveRestarts(t *testing.T, p *process, how syscall.Signal) {
 	u, release := p.use(), p.waitForLock()
 	finish := p.work(copies(), logs(), files(), editor())
 	u.write("first\n")
 	u.check("the start")
 	for n := range kills() {
 		write := make(chan error, 1)
-		p.end(syscall.SIGHUP)
+		p.end(how)
 		go func() { // while nobody serves
 			_, err := u.file.WriteString("meanwhile\n")
 			write <- err

@@ -11,11 +11,13 @@ import (
 	"slices"
 	"strings"
 	"syscall"
+	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/honeyant/honeyant/frontend/fuse"
 	"github.com/honeyant/honeyant/frontend/fuse/holder"
+	"github.com/honeyant/honeyant/internal/wait"
 )
 
 // newHold is the process that keeps mounts open while the daemon restarts. The daemon starts it.
@@ -68,9 +70,14 @@ func restarts(ctx context.Context) bool {
 	if err != nil {
 		return false
 	}
-	out, err := exec.CommandContext(ctx, "systemctl", "list-jobs", "--no-legend", "--no-pager", "--full").Output()
-	if err != nil {
-		return false
+	var out []byte
+	for { // systemd sends SIGTERM to the whole unit, which may hit this child too
+		if out, err = exec.CommandContext(ctx, "systemctl", "list-jobs", "--no-legend", "--no-pager", "--full").Output(); err == nil {
+			break
+		}
+		if wait.For(ctx, 20*time.Millisecond) != nil {
+			return true // if this is wrong, programs only get their error a minute later
+		}
 	}
 	for line := range strings.Lines(string(out)) { // 123 honeyant.service restart running
 		if f := strings.Fields(line); slices.Contains(f, unit) && (slices.Contains(f, "restart") || slices.Contains(f, "try-restart")) {

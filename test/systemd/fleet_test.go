@@ -132,7 +132,7 @@ func (f *fleet) rest() (errors [][]string) {
 		c.until(time.Minute, "the work to end", func() bool { _, err := c.try("test", "-e", "/run/work-ended"); return err == nil })
 		synced := strings.Fields(c.do("cat", "/run/synced"))
 		other := f.machines[(i+1)%len(f.machines)]
-		got := other.do("sh", "-c", fmt.Sprintf("cd /srv/colony && for n in %s; do cat box%d-$n; done", strings.Join(synced, " "), i+1))
+		got := other.do("sh", "-c", fmt.Sprintf("cd /srv/colony && for n in %s; do echo box%d-$n; done | xargs cat", strings.Join(synced, " "), i+1))
 		if want := strings.Join(synced, "\n") + "\n"; got != want {
 			f.t.Errorf("of %d files that box%d has synced another machine reads %q", len(synced), i+1, got)
 		}

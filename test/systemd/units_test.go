@@ -148,7 +148,7 @@ func nodeLives(c *container) {
 	for range 3 {
 		c.do("systemctl", "restart", nodeUnit)
 		if out, err := c.try("flock", "--nonblock", "/mnt/colony/open", "true"); err == nil {
-			c.t.Fatalf("after a restart another program gets the lock: %s", out)
+			c.t.Fatalf("after a restart another program gets the lock: %s%s", out, c.do("journalctl", "--no-pager", "-n", "60", "-u", "honeyant*", "-u", "keeper"))
 		}
 		if got := read("file"); got != "kept\n" { // at once: the unit counts as started when it is mounted
 			c.t.Fatalf("after a restart the mount says %q", got)
