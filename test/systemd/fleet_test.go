@@ -127,8 +127,10 @@ func (f *fleet) work() {
 // rest ends the work, reads all that was synced on another machine, and answers the errors of each.
 func (f *fleet) rest() (errors [][]string) {
 	f.t.Helper()
-	for i, c := range f.machines {
+	for _, c := range f.machines {
 		c.do("touch", "/run/stop-work")
+	}
+	for i, c := range f.machines {
 		c.until(time.Minute, "the work to end", func() bool { _, err := c.try("test", "-e", "/run/work-ended"); return err == nil })
 		synced := strings.Fields(c.do("cat", "/run/synced"))
 		other := f.machines[(i+1)%len(f.machines)]
