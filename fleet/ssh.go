@@ -84,6 +84,7 @@ type call struct {
 	input io.Reader // what must not be seen, and what is long
 	limit time.Duration
 	each  func(line string) // is told of each line of the answer when it comes; nil: nobody is
+	again bool              // this is the second try
 }
 
 // lineWriter passes on the lines after the answers marker.
@@ -150,6 +151,9 @@ func (h *host) do(ctx context.Context, c call) (string, error) {
 		return "", honeyant.E("fleet.do", honeyant.Unavailable, "", fmt.Errorf("it did not finish %s within %s", c.words[0], c.limit))
 	case err == nil && begun:
 		return answer, nil
+	case !begun && !c.again && c.input == nil && strings.Contains(errs.String(), "connect to new control master"):
+		c.again = true // ssh gave up on its own background process, before it ran anything
+		return h.do(ctx, c)
 	case errors.As(err, &exit) && exit.ExitCode() == noLogin:
 		return "", honeyant.E("fleet.do", honeyant.Unavailable, "", fmt.Errorf("cannot log in: %s. Try: ssh %s", lastLine(errs.String()), h.name))
 	case errors.As(err, &exit):

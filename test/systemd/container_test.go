@@ -93,6 +93,10 @@ func bootIn(t *testing.T, what []string, prepare func(root string)) *container {
 		if c.init, _ = strconv.Atoi(string(bytes.TrimSpace(raw))); c.init == 0 {
 			return false
 		}
+		own, _ := os.Readlink("/proc/self/ns/pid")
+		if its, err := os.Readlink(fmt.Sprintf("/proc/%d/ns/pid", c.init)); err != nil || its == own {
+			return false // still the first child: commands would run on this machine
+		}
 		if !slices.Contains(what, "--boot") {
 			_, err := c.try("pgrep", "-x", "sshd")
 			return err == nil
