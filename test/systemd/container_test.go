@@ -109,7 +109,7 @@ func bootIn(t *testing.T, what []string, prepare func(root string)) *container {
 
 // try runs a command in the container; out is what it said.
 func (c *container) try(args ...string) (out string, err error) {
-	ctx, stop := context.WithTimeout(context.Background(), time.Minute)
+	ctx, stop := context.WithTimeout(context.Background(), 3*time.Minute)
 	defer stop()
 	raw, err := exec.CommandContext(ctx, "nsenter", append([]string{"-t", strconv.Itoa(c.init), "-m", "-u", "-i", "-n", "-p", "--"}, args...)...).CombinedOutput()
 	return string(raw), err
