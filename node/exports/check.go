@@ -67,15 +67,15 @@ func (t *Table) addressFor(e *entry) (netip.Addr, bool) {
 			candidates = append(candidates, p)
 		}
 	}
-	candidates = slices.DeleteFunc(candidates, func(p netip.Prefix) bool { return !e.Public && !private(single(p.Addr())) })
-	i := slices.IndexFunc(candidates, func(p netip.Prefix) bool { return slices.ContainsFunc(to, p.Overlaps) })
-	if i < 0 {
-		i = slices.IndexFunc(candidates, func(p netip.Prefix) bool { return !p.Addr().IsLoopback() })
-	}
-	if i < 0 {
+	remote := slices.ContainsFunc(to, func(p netip.Prefix) bool { return !p.Addr().IsLoopback() })
+	candidates = slices.DeleteFunc(candidates, func(p netip.Prefix) bool {
+		return remote && p.Addr().IsLoopback() || !e.Public && !private(single(p.Addr()))
+	})
+	if len(candidates) == 0 {
 		return netip.Addr{}, false
 	}
-	return candidates[i].Addr(), true
+	i := slices.IndexFunc(candidates, func(p netip.Prefix) bool { return slices.ContainsFunc(to, p.Overlaps) })
+	return candidates[max(i, 0)].Addr(), true
 }
 
 // listenAddress fills in what --listen leaves out.
