@@ -1,61 +1,58 @@
 package nfs
 
 import (
-	"crypto/rand"
-	"errors"
 	"fmt"
-	"io"
 	"net"
 	"os"
 	"slices"
 	"strconv"
+	"strings"
 	"testing"
 	"time"
 )
 
-const (
-	smallFiles = 500
-	bigMiB     = 256
-	rounds     = 5
-)
+const rounds = 5
 
 var phases = []string{"create/s", "stat+read/s", "unlink/s", "write MiB/s", "read MiB/s"}
 
-// Measure returns the rate of each phase in a directory. Each begins with the client's cache empty.
-func (*Agent) Measure(dir string, rates *[]float64) (err error) {
-	data := make([]byte, 1<<20)
-	rand.Read(data)
-	name := func(i int) string { return fmt.Sprint(dir, "/", i) }
-	phase := func(n int, step func(i int) error) {
-		err = errors.Join(err, os.WriteFile("/proc/sys/vm/drop_caches", []byte("3"), 0))
+func (l *lab) measure(t *testing.T, dir string) (rates []float64) {
+	for text := range strings.FieldsSeq(l.guest.sh(t, "python3 -S %s/../test/nfs/speed.py %s", l.bin, dir)) {
+		rate, err := strconv.ParseFloat(text, 64)
+		must(t, err)
+		rates = append(rates, rate)
+	}
+	return rates
+}
+
+// smbRates returns the MiB/s of smbclient's put and get, and the small files that it puts per second.
+func (l *lab) smbRates(t *testing.T, client string) (rates [3]float64) {
+	for i, command := range []string{"put big", "get big /dev/null", "prompt; lcd small; mput *"} {
 		began := time.Now()
-		for i := 0; i < n && err == nil; i++ {
-			err = step(i)
-		}
-		*rates = append(*rates, float64(n)/time.Since(began).Seconds())
+		l.host.sh(t, "%s -c '%s'", client, command)
+		rates[i] = 256 / time.Since(began).Seconds()
 	}
-	phase(smallFiles, func(i int) error { return os.WriteFile(name(i), data[:4000], 0o644) })
-	phase(smallFiles, func(i int) error {
-		_, err := os.ReadFile(name(i))
-		return err
-	})
-	phase(smallFiles, func(i int) error { return os.Remove(name(i)) })
-	f, failed := os.Create(name(0))
-	if failed != nil {
-		return failed
-	}
-	phase(bigMiB, func(i int) error {
-		if _, err := f.Write(data); err != nil || i < bigMiB-1 {
-			return err
+	l.host.sh(t, "%s -c 'del *'; sync", client)
+	return rates
+}
+
+// TestSpeedOfSMB prints the figures of doc/smb.md.
+func TestSpeedOfSMB(t *testing.T) {
+	l := newLab(t)
+	client := l.samba(t, "colony")
+	l.host.sh(t, `mkdir local small; sed 's|m2/colony|local|; s|^.colony.|[local]|' shares.conf >>smb.conf
+		head -c 256M /dev/urandom >big; head -c 1024000 big | split -b 4000 - small/`)
+	var results [2][3][]float64
+	for range rounds {
+		for i, share := range []string{"local", "colony"} {
+			for j, rate := range l.smbRates(t, strings.TrimSuffix(client, "colony")+share) {
+				results[i][j] = append(results[i][j], rate)
+			}
 		}
-		return f.Sync()
-	})
-	f.Seek(0, io.SeekStart)
-	phase(bigMiB, func(int) error {
-		_, err := io.ReadFull(f, data)
-		return err
-	})
-	return errors.Join(err, f.Close(), os.Remove(name(0)))
+	}
+	for j, phase := range []string{"write MiB/s", "read MiB/s", "create/s"} {
+		t.Logf("%-12s local %.0f, colony %.0f", phase, median(results[0][j]), median(results[1][j]))
+	}
+	t.Logf("processor s of the daemons for a round: %.1f", l.processorSeconds(t, l.daemons[1:])/rounds)
 }
 
 const ganeshaConfig = `NFS_CORE_PARAM { Protocols = 4; NFS_Port = 2060; Enable_NLM = false; Enable_RQUOTA = false; Enable_UDP = false; }
@@ -72,7 +69,7 @@ func listening(address string) func() bool {
 
 // ganesha mounts a local directory that nfs-ganesha serves.
 func (l *lab) ganesha(t *testing.T) *process {
-	need(t, "ganesha.nfsd")
+	need(t, "ganesha.nfsd", "python3")
 	l.host.sh(t, "mkdir local recovery")
 	must(t, os.WriteFile(l.dir+"/ganesha.conf", fmt.Appendf(nil, ganeshaConfig, l.dir), 0o644))
 	p := start(t, l.dir+"/ganesha.log", "ganesha.nfsd", "-F", "-L", "STDERR", "-f", l.dir+"/ganesha.conf", "-p", l.dir+"/ganesha.pid")
@@ -106,9 +103,8 @@ func TestSpeed(t *testing.T) {
 	for range rounds {
 		for i := range servers {
 			s := &servers[i]
-			var rates []float64
 			before := l.processorSeconds(t, s.processes)
-			must(t, l.guest.Call("Agent.Measure", "/tmp/"+s.dir, &rates))
+			rates := l.measure(t, s.dir)
 			t.Logf("%s %.0f", s.dir, rates)
 			for j, value := range append(rates, l.processorSeconds(t, s.processes)-before) {
 				s.results[j] = append(s.results[j], value)
@@ -122,6 +118,7 @@ func TestSpeed(t *testing.T) {
 		}
 		t.Log(line)
 	}
+	t.Log(l.guest.sh(t, "%s", `awk '/fstype nfs/ { printf "\n%s, ms a call:", $5 } /^[ \t]*[A-Z]+:/ && $2 > 500 { printf " %s %.2f", $1, $8 / $2 }' /proc/self/mountstats`))
 	for _, p := range []*process{ganesha, l.daemons[1], l.daemons[2]} {
 		t.Log(p.Args[0], l.host.sh(t, "grep -E 'VmHWM|RssFile' /proc/%d/status | xargs", p.Process.Pid))
 	}
