@@ -71,6 +71,9 @@ func TestOneFileThroughAllDoors(t *testing.T) {
 		{"s3", l.host, s3 + "-T data " + bucket + "$f", s3 + "-o got " + bucket + "$f",
 			s3 + `-X PUT -H "x-amz-copy-source: /all/$f" ` + bucket + "$to; " + s3 + "-X DELETE " + bucket + "$f"},
 	}
+	page := doors[4] // the browser's page reads and renames as WebDAV does
+	page.name, page.write = "page", dav+`-H 'X-Drive: 1' --data-binary @data "`+bucket+`$f?drive=upload&size=1500000&offset=0&time=1000&replace=yes"`
+	doors = append(doors, page)
 	name, want := "first", ""
 	readAll := func(after string) {
 		for _, d := range doors {

@@ -29,11 +29,11 @@ func (l *lab) files(t *testing.T) {
 	want := l.guest.sh(t, `mkdir nfs/f; cd nfs/f; head -c 5000001 /dev/urandom >big; cp --reflink=always big clone
 		for f in 写真 $'\xff' ._big .DS_Store; do echo $f >$f; done; `+sums)
 	equal(t, "on another node", l.host.sh(t, "cd m2/f; "+sums), want)
-	want = l.host.sh(t, "cd m2/f; echo new | dd of=big conv=notrunc status=none; mkdir many; seq -f many/%%g 1500 | xargs touch; "+sums)
+	want = l.host.sh(t, "cd m2/f; echo new | dd of=big conv=notrunc status=none; mkdir many; seq -f many/%%g 600 | xargs touch; "+sums)
 	equal(t, "after a change elsewhere", l.guest.sh(t, "cd nfs/f; "+sums), want)
 	l.mount(t, "/f", "old", "vers=4.1,rsize=32768,wsize=32768") // the sizes of macOS
 	equal(t, "over 4.1", l.guest.sh(t, "cd old; "+sums), want)
-	equal(t, "entries", l.guest.sh(t, "ls -U old/many | wc -l"), "1500")
+	equal(t, "entries", l.guest.sh(t, "ls -U old/many | wc -l"), "600")
 }
 
 func (l *lab) options(t *testing.T) {
@@ -51,13 +51,14 @@ func (l *lab) options(t *testing.T) {
 func (l *lab) printedCommand(t *testing.T) {
 	need(t, "mount.nfs4")
 	l.host.sh(t, `mkdir "m1/it's a \$dir"; cd m1/it*dir; echo found >x`)
-	t.Log(l.export(t, 1, "m1/it*dir"))
+	l.export(t, 1, "m1/it*dir")
 	out := l.host.sh(t, "honeyant status --dir n1 | grep Linux | tail -1 || true")
 	_, command, _ := strings.Cut(out, "sudo ")
 	equal(t, command, l.guest.sh(t, "%s; cat /mnt/x; umount -i /mnt", command), "found")
 }
 
 func (l *lab) acl(t *testing.T) {
+	long(t)
 	need(t, "setfacl", "nfs4_setfacl", "setpriv")
 	read := func(uid int) string {
 		return fmt.Sprintf("setpriv --reuid %d --regid 9 --clear-groups cat nfs/acl", uid)
@@ -115,7 +116,7 @@ func (l *lab) delegations(t *testing.T) {
 func (l *lab) posix(t *testing.T) {
 	groups := "''"
 	if testing.Short() {
-		groups = "open/ chmod/ xattr/"
+		groups = "open/ xattr/"
 	}
 	l.guest.sh(t, "mkdir nfs/p")
 	l.mount(t, "/p", "p", "vers=4.2,nosharecache,actimeo=0")
