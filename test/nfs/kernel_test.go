@@ -116,7 +116,7 @@ func (l *lab) delegations(t *testing.T) {
 func (l *lab) posix(t *testing.T) {
 	groups := "''"
 	if testing.Short() {
-		groups = "open/ xattr/"
+		groups = "open/ xattr/ utimens/who mmap/"
 	}
 	l.guest.sh(t, "mkdir nfs/p")
 	l.mount(t, "/p", "p", "vers=4.2,nosharecache,actimeo=0")
