@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"os"
 	"path/filepath"
@@ -13,6 +14,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
+	"github.com/honeyant/honeyant/alerts"
 	"github.com/honeyant/honeyant/frontend/fuse"
 )
 
@@ -169,7 +171,8 @@ func TestMountsTakenOff(t *testing.T) {
 	if len(s.Mounts) != 0 || len(s.Missing) != 1 || !s.Missing[0].Unmounted || s.Health != "critical" || !strings.Contains(s.Summary[0], p.path+" is not mounted on ") {
 		t.Errorf("after umount(8): %+v, missing %+v, %s %q", s.Mounts, s.Missing, s.Health, s.Summary)
 	}
-	if f := p.n.facts(); len(f.Missing) != 1 || f.Missing[0].Path != p.path {
+	var f alerts.Facts
+	if raw, err := p.n.commands.ServeFacts(t.Context(), 0, 0, nil); err != nil || json.Unmarshal(raw, &f) != nil || len(f.Missing) != 1 || f.Missing[0].Path != p.path {
 		t.Errorf("the leader is told %+v", f.Missing)
 	}
 	if err := p.command("mount"); err != nil {
