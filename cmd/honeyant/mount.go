@@ -58,7 +58,7 @@ func newMount(o *options) *cobra.Command {
 		},
 	}
 	c.Flags().StringVar(&transport, "fuse-transport", "", "dev (/dev/fuse), uring (io_uring, Linux 6.14; faster, but does not survive a daemon "+
-		"restart) or auto (default: fuse_transport in honeyant.toml)")
+		"crash) or auto (default: fuse_transport in honeyant.toml)")
 	c.Flags().BoolVar(&once, "once", false, "do not restore or guard the mount after the daemon stops")
 	c.Flags().BoolVar(&allow.SetUID, "suid", false, "honour setuid bits, for chroots; use only if all members are trusted")
 	c.Flags().BoolVar(&allow.Devices, "dev", false, "allow device files; use only if all members are trusted")

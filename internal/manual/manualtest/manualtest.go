@@ -18,7 +18,7 @@ func Current(t *testing.T, path, source, text string) {
 		}
 	}
 	if got, _ := os.ReadFile(path); string(got) != text {
-		t.Skipf("%s does not match %s; run: make docs", path, source)
+		t.Errorf("%s does not match %s; run: make docs", path, source)
 	}
 }
 
