@@ -206,14 +206,8 @@ func TestBudgets(t *testing.T) {
 // maxComment is the width of a comment on lines of its own, with tabs of 4 columns.
 const maxComment = 100
 
-// wide are directories whose comments are not wrapped yet. Take one out when its files are.
-var wide = regexp.MustCompile(`^(fleet|frontend|internal/ledger|meta|node|test|volume)(/|$)`)
-
 func TestCommentsAreNarrow(t *testing.T) {
 	for _, f := range goFiles(t) {
-		if wide.MatchString(f.dir) && f.dir != "node/commands" && f.dir != "frontend/fuse/uring" {
-			continue
-		}
 		for _, g := range f.ast.Comments {
 			for _, c := range g.List {
 				at := f.fset.Position(c.Pos())

@@ -36,7 +36,8 @@ type Commit struct {
 	// too old. It is not encoded.
 	Written  time.Time
 	LowWater uint64 // all chunk counters of this session below it are committed or given up (rule 10)
-	// Expect makes the commit conditional, from level 2 on. Exist and nothing done: the file differs.
+	// Expect makes the commit conditional, from level 2 on. Exist and nothing done: the file
+	// differs.
 	Expect Content
 }
 

@@ -20,8 +20,8 @@ type aspect struct {
 	factor float64
 }
 
-// machineVerdict says what a machine is good for, and why, beside what is usual for a small VM; it needs
-// no second machine.
+// machineVerdict says what a machine is good for, and why, beside what is usual for a small VM; it
+// needs no second machine.
 func machineVerdict(m advice.Machine) (verdict, why string) {
 	usual := advice.Usual()
 	of := func(what, unit string, mine, typical advice.Figure, lowerIsBetter bool) (aspect, bool) {

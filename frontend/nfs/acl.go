@@ -212,7 +212,8 @@ func fromACEs(aces []ace) (list acl.List) {
 		}
 	}
 	if len(list) > len(specialNames) {
-		// Linux ignores an ACL whose mask is empty, and would give named users the rights of others.
+		// Linux ignores an ACL whose mask is empty, and would give named users the rights of
+		// others.
 		list = append(list, acl.Entry{Tag: acl.Mask, ID: acl.NoID, Perm: cmp.Or(mask, rightsOf(aces, everyone))})
 	}
 	slices.SortFunc(list, func(a, b acl.Entry) int { return cmp.Or(cmp.Compare(a.Tag, b.Tag), cmp.Compare(a.ID, b.ID)) })

@@ -91,7 +91,8 @@ type rpcCall struct {
 	failed func()
 	// patient: the answer may take long, so that its absence says nothing about the node.
 	patient bool
-	// urgent: it has to reach a new leader within the grace period, or the session may lose changes.
+	// urgent: it has to reach a new leader within the grace period, or the session may lose
+	// changes.
 	urgent bool
 }
 

@@ -200,8 +200,8 @@ func round(t *testing.T, c check, dir string, r *ratios) {
 	}
 }
 
-// between is the pause between two turns: a disk that has credits, or a cache to empty, gives whoever comes first
-// more than whoever comes at once after that.
+// between is the pause between two turns: a disk that has credits, or a cache to empty, gives
+// whoever comes first more than whoever comes at once after that.
 const between = time.Second
 
 func rest(ctx context.Context) {

@@ -9,8 +9,9 @@ import (
 	"testing"
 )
 
-// Open runs the browser without a window on an address, for 15 s of the page's own time, and returns the page as it became and what
-// its console said. It skips the test in short runs, and where there is no browser.
+// Open runs the browser without a window on an address, for 15 s of the page's own time, and
+// returns the page as it became and what its console said. It skips the test in short runs, and
+// where there is no browser.
 func Open(t testing.TB, url string, flags ...string) (dom string, console []string) {
 	t.Helper()
 	cmd := chromium(t, slices.Concat([]string{"--virtual-time-budget=15000"}, flags, []string{url})...)

@@ -24,7 +24,8 @@ func (l *lab) measure(t *testing.T, dir string) (rates []float64) {
 	return rates
 }
 
-// smbRates returns the MiB/s of smbclient's put and get, and the small files that it puts per second.
+// smbRates returns the MiB/s of smbclient's put and get, and the small files that it puts per
+// second.
 func (l *lab) smbRates(t *testing.T, client string) (rates [3]float64) {
 	for i, command := range []string{"put big", "get big /dev/null", "prompt; lcd small; mput *"} {
 		began := time.Now()
