@@ -279,6 +279,11 @@ func (a *Agent) onPush(_ context.Context, peer honeyant.NodeID, _ rpc.Method, re
 		return nil, honeyant.E("cluster.Push", honeyant.Permission, peer.String(), errors.New("a map that is not its own"))
 	}
 	a.adopt(m)
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if now := a.current.Load(); now != nil && now.Leader == peer { // the heartbeat may still be waiting for the last leader
+		a.leader = peer
+	}
 	return nil, nil
 }
 

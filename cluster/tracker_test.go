@@ -617,3 +617,17 @@ func TestRandomFaultsConverge(t *testing.T) {
 		}
 	})
 }
+
+// A node knows a new leader from its map, while its own heartbeat still waits for the old one.
+func TestPushedMapNamesTheLeader(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newColony(t, 3)
+		wait(3100 * time.Millisecond)
+		c.s.lead(2)
+		c.nodes[2].tracker.Lead(2)
+		wait(100 * time.Millisecond)
+		if got := c.nodes[3].agent.Leader(); got != 2 {
+			t.Errorf("node 3 takes %v for the leader", got)
+		}
+	})
+}

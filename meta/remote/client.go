@@ -221,6 +221,7 @@ func (c *client) hurry(ctx context.Context, node honeyant.NodeID, abandon func()
 				c.follow(node, now)
 				return
 			}
+			before = 0 // a hint that differed from the start counts from the second check on
 			if wait.For(ctx, hurryEvery) != nil {
 				return
 			}
