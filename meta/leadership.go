@@ -326,6 +326,7 @@ func (t *leadership) awaitApplied() {
 		for _, w := range f.waiters {
 			w.p.done <- outcome{reply: w.reply, err: w.err, barrier: w.barrier}
 		}
+		f.batch, f.waiters, f.barriers, f.effects, f.wait = kv.Batch{}, nil, nil, nil, nil // slots keep f
 		t.applied <- struct{}{}
 	}
 }

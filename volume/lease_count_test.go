@@ -154,3 +154,22 @@ func TestManyFilesLeaveNoLeases(t *testing.T) {
 		countLeases(t, c, v)
 	})
 }
+
+// A directory that grows past the memory for held records is returned.
+func TestGrowingDirectoryIsEvicted(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := volumetest.NewCluster(t, 1, 1<<30)
+		v, _ := c.OpenLeased(t, func(o *volume.Options) { o.JournalMemory = 100_000 })
+		d := mkdir(t, v, honeyant.RootIno, "d")
+		for n := range 2000 {
+			save(t, v, d, fmt.Sprint(n), nil)
+		}
+		time.Sleep(10 * time.Second)
+		if h := c.Leader.Holders(meta.OpenFile{Volume: honeyant.MainVolume, Ino: d}); len(h) > 0 && h[0].Exclusive {
+			t.Errorf("it is still held: %+v", v.Stats().Journal)
+		}
+		if n := list(t, v, d); n != 2000 {
+			t.Errorf("%d names", n)
+		}
+	})
+}

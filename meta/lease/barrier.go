@@ -125,6 +125,7 @@ func (t *Table) release(barriers []*Barrier) {
 		for _, f := range b.touched {
 			t.prune(f)
 		}
+		b.touched, b.gone = nil, nil // slots keep b
 		close(b.done)
 		if len(b.dependents) > 0 { // a copy, since barriers may be somebody's list
 			barriers = append(slices.Clone(barriers), b.dependents...)

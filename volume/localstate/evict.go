@@ -2,12 +2,20 @@ package localstate
 
 import (
 	"slices"
+	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/volume/session"
 )
 
 const (
+	// maxOverBudget is how many times Options.Memory a directory may take while a program fills it.
+	// Without its lease each new file costs a commit.
+	maxOverBudget = 4
+	// restingOverBudget is the same once nothing has changed for restTime.
+	restingOverBudget = 2
+	restTime          = 2 * time.Second
 	// maxHeld bounds the inodes held exclusively.
 	maxHeld = 12 << 10
 	// lockBatch is how many inodes are let go of in one hold of the lock: programs' changes wait
@@ -25,6 +33,7 @@ func (st *State) evict(s *session.Session) {
 		return
 	}
 	st.evictExtents(s)
+	defer st.evictDirectories(s, maxOverBudget)
 	gone := st.evictInodes(s)
 	if len(gone) == 0 {
 		return
@@ -95,4 +104,22 @@ func (st *State) evictIdle(s *session.Session, inos []honeyant.Ino) (gone []hone
 		}
 	}
 	return gone
+}
+
+// evictDirectories returns all directories if so many times Options.Memory is still held.
+// evictInodes spares one that has just grown, however large it is.
+func (st *State) evictDirectories(s *session.Session, times int64) {
+	var dirs []meta.OpenFile
+	st.mu.Lock()
+	if s != nil && st.owner == s && st.shadow.Bytes() > times*st.o.Memory {
+		st.shadow.Inodes(func(ino honeyant.Ino) {
+			if st.shadow.IsDir(ino) && st.shadow.Holds(ino) {
+				dirs = append(dirs, meta.OpenFile{Volume: st.o.Volume, Ino: ino})
+			}
+		})
+	}
+	st.mu.Unlock()
+	if len(dirs) > 0 {
+		st.startReturn(s, dirs)
+	}
 }

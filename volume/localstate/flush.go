@@ -55,6 +55,9 @@ func (st *State) Run() {
 		select {
 		case <-st.wake:
 		case <-timer.C:
+			if wait == restTime {
+				st.evictDirectories(s, restingOverBudget)
+			}
 		case <-st.o.Context.Done():
 			return
 		}
@@ -70,6 +73,9 @@ func (st *State) due() (s *session.Session, batch []*record, wait time.Duration)
 	st.mu.Lock()
 	defer st.mu.Unlock()
 	if st.owner == nil || len(st.journal.records) == 0 {
+		if st.shadow.Bytes() > restingOverBudget*st.o.Memory {
+			return st.owner, nil, restTime
+		}
 		return st.owner, nil, time.Hour
 	}
 	if age, limit := time.Since(st.journal.oldest), maxRecordAge(st.o.FlushInterval); st.journal.wanted <= st.journal.done && st.journal.bytes < st.flushFrom() && age < limit {
