@@ -9,7 +9,7 @@ func (in *inode) mayDeferCommit() bool {
 	if !in.v.state.Private(in.ino) {
 		return false
 	}
-	if in.v.reportsEarly() {
+	if in.reportsEarly() {
 		return false // what does not fit is an error of close
 	}
 	in.v.flusher.relieve(in.v)
@@ -36,9 +36,9 @@ const reportEarlyTime = time.Minute
 
 // reportsEarly reports whether bytes may find no place, so that programs are to be told before they
 // have gone.
-func (v *Volume) reportsEarly() bool {
-	last := v.stats.lastLost.Load()
-	return v.credit.scarce() || last != 0 && time.Since(time.Unix(0, last)) < reportEarlyTime
+func (in *inode) reportsEarly() bool {
+	last := in.v.stats.lastLost.Load()
+	return in.scarce.Load() || in.v.credit.scarce() || last != 0 && time.Since(time.Unix(0, last)) < reportEarlyTime
 }
 
 // WithoutFlush reports whether the File's descriptors may be closed without Flush: the file was
@@ -59,4 +59,4 @@ func (f *File) Resumed(without bool) { f.eager.Store(without) }
 
 // private reports whether nobody else sees what is written before it was asked for, and there is
 // room for it.
-func (in *inode) private() bool { return in.v.state.Private(in.ino) && !in.v.reportsEarly() }
+func (in *inode) private() bool { return in.v.state.Private(in.ino) && !in.reportsEarly() }

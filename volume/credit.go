@@ -3,6 +3,7 @@ package volume
 import (
 	"cmp"
 	"context"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -99,6 +100,7 @@ func (v *Volume) reserve(in *inode, n int64) (ok bool, full time.Time) {
 	defer r.mu.Unlock()
 	now := time.Now()
 	v.refresh(policy, now)
+	in.scarce.Store(r.scarce())
 	if !r.known || r.share >= r.leastRefused {
 		r.shortSince = time.Time{}
 	}
@@ -148,12 +150,26 @@ func (v *Volume) refresh(policy honeyant.Policy, now time.Time) {
 	total, free := placement.Room(m, policy)
 	r.free = free - placement.Margin(m, total)
 	r.share = max(0, r.free) / int64(max(1, members(m)))
-	r.low.Store(r.share < scarceFactor*v.o.WriteMemory)
+	// Other policies fill pinned stores too, and have more credit if they have more stores.
+	competed := slices.ContainsFunc(m.Stores, func(s honeyant.Store) bool { return s.Available > 0 && !policy.Uses(s.ID) })
+	r.low.Store(r.share < scarceFactor*v.o.WriteMemory || competed && r.free < scarcePinned)
 }
 
 // scarceFactor times Options.WriteMemory of credit is little: what is closed is stored then before
 // close returns.
 const scarceFactor = 2
+
+// scarcePinned is about what other machines can write before the map shows it.
+const scarcePinned = 1 << 30
+
+// shortOfRoom is scarce for the policy of an inode.
+func (v *Volume) shortOfRoom(ctx context.Context, in *inode) bool {
+	policy, _ := v.policyOf(ctx, in) // the upload reports the error
+	v.credit.mu.Lock()
+	defer v.credit.mu.Unlock()
+	v.refresh(policy, time.Now())
+	return v.credit.scarce()
+}
 
 // scarce reports whether there is so little room that errors should not come late.
 func (r *spaceCredit) scarce() bool { return r.low.Load() }

@@ -306,3 +306,23 @@ func TestOldPolicyRefusesNoWrite(t *testing.T) {
 		}
 	})
 }
+
+// Small files that are closed together are not packed into a chunk that no store can take.
+func TestSmallFilesWithoutStores(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := volumetest.NewCluster(t, 1, 1<<30)
+		v, _ := c.OpenLeased(t, func(o *volume.Options) {
+			o.Map = func() *honeyant.Map { m := c.Map(); m.Stores = nil; return m }
+		})
+		var inos []honeyant.Ino
+		for n := range 20 {
+			inos = append(inos, save(t, v, honeyant.RootIno, fmt.Sprint(n), pattern(1000, n)))
+		}
+		time.Sleep(time.Minute)
+		for n, ino := range inos {
+			if !bytes.Equal(load(t, v, ino), pattern(1000, n)) {
+				t.Fatalf("file %d is lost", n)
+			}
+		}
+	})
+}

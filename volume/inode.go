@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/honeyant/honeyant"
@@ -25,6 +26,8 @@ type inode struct {
 
 	refs  int // calls, Files and writebacks that use it; guarded by Volume.mu
 	opens int // Files; guarded by Volume.mu
+
+	scarce atomic.Bool // its policy had little room at the last write
 
 	mu sync.Mutex // guards what follows
 

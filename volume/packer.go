@@ -113,7 +113,7 @@ func (p *packer) process(batch []*writeback, alone bool) {
 			if !v.start(w.run) {
 				w.run()
 			}
-		case w.inline() && (w.bytes < minPacked || v.credit.scarce() || alone && v.flusher.quiet()):
+		case w.inline() && (w.bytes < minPacked || alone && v.flusher.quiet() || v.shortOfRoom(ctx, w.in)):
 			w.putInline()
 			w.uploadDone(ctx, nil)
 		default:
@@ -141,6 +141,12 @@ func (p *packer) process(batch []*writeback, alone bool) {
 			}
 		}
 		for _, w := range k.files {
+			if honeyant.KindOf(err) == honeyant.NoSpace && w.inline() { // it was admitted for the metadata
+				w.extents = nil
+				w.putInline()
+				w.uploadDone(ctx, nil)
+				continue
+			}
 			w.uploadDone(ctx, err)
 			v.state.Yield()
 		}
