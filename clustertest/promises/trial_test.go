@@ -291,6 +291,10 @@ func (r *colony) hurts() string {
 	if err := r.serve(honeyant.ChunkSize); err != nil { // a store with less room than that is as good as full
 		return err.Error()
 	}
+	var s admin.Status
+	if r.c.Host(up[0]).Command("status", nil, &s) == nil && s.Bytes.Available < honeyant.ChunkSize {
+		return "no room is left"
+	}
 	return ""
 }
 
