@@ -1,6 +1,7 @@
 package meta_test
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -731,5 +732,21 @@ func TestTakeTellsADirectoryInParts(t *testing.T) {
 		if len(names) != files || len(held) != files {
 			t.Fatalf("%d names and %d files of %d", len(names), len(held), files)
 		}
+	})
+}
+
+// A change that is put off again and again ends at its deadline, after few tries.
+func TestParkedChangeReachesItsDeadline(t *testing.T) {
+	leaseRig(t, meta.LeaderOptions{}, func(t *testing.T, _ *metatest.Replicas, l *meta.Leader, _ func()) {
+		a, b := newLeaser(t, l), newLeaser(t, l)
+		a.mustTake(honeyant.RootIno)
+		ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
+		defer cancel()
+		for seq := range uint64(10) {
+			if _, _, err := l.DoLeased(ctx, meta.Call{Session: b.id, Seq: seq + 1, Op: create("f")}); errors.Is(err, honeyant.Unavailable) {
+				return
+			}
+		}
+		t.Error("it is still put off")
 	})
 }

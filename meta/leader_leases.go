@@ -87,7 +87,7 @@ const maxParked = 250 * time.Millisecond
 func (t *leadership) park(ctx context.Context, call *Call, wait []<-chan struct{}) error {
 	limit, kind := time.Duration(math.MaxInt64), honeyant.Unavailable
 	if until, ok := ctx.Deadline(); ok {
-		limit = time.Until(until) * 4 / 5
+		limit = max(time.Until(until)*4/5, time.Millisecond) // else the caller spins up to its deadline
 	}
 	if call.yields {
 		limit, kind = min(limit, maxParked), honeyant.Busy
