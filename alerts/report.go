@@ -114,3 +114,11 @@ func billFor(s *Snapshot, set *Settings) *Bill {
 	b := BillOf(s, set, currency)
 	return &b
 }
+
+// Standing returns the active alerts as of the last check.
+func (w *Watcher) Standing() []Alert {
+	if p := w.seen.Load(); p != nil {
+		return p.alerts
+	}
+	return nil
+}
