@@ -74,10 +74,11 @@ func TestAStalledRequestIsListedExplainedAndKilled(t *testing.T) {
 	if most := time.Since(began).Seconds(); e.AgeSeconds < 0 || e.AgeSeconds > most || most-time.Since(e.Started).Seconds() > 1 {
 		t.Errorf("age %.1f s since %s, asked %.1f s ago", e.AgeSeconds, e.Started, most)
 	}
-	if e.Path != "/stall/x.pdf" || e.Origin != origin || e.Route != "slow" || e.Deadline == nil || e.Deadline.LimitSeconds != 60 || e.Status != 200 {
+	if e.Path != "/stall/x.pdf" || e.Origin != origin || e.Route != "slow" || e.Deadline == nil || e.Deadline.LimitSeconds != 60 && e.Deadline.Name != "origin_body_rate" || e.Status != 200 {
 		t.Errorf("%+v", e)
 	}
-	if out := g.must("why", e.ID.String()); !strings.HasPrefix(out, "waiting for origin body, idle ") || !strings.Contains(out, ", limit 60 s\n") {
+	if out := g.must("why", e.ID.String()); !strings.HasPrefix(out, "waiting for origin body, idle ") ||
+		!strings.Contains(out, ", limit 60 s\n") && !strings.Contains(out, "faster: origin_body_rate") { // after a second, the rate will end it first
 		t.Errorf("why: %s", out)
 	}
 	if out := g.must("stack", e.ID.String()); !strings.Contains(out, "reverseproxy") && !strings.Contains(out, "gateway/") {
