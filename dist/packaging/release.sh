@@ -26,6 +26,9 @@ texts() {
   "$run" completion zsh >"$to/zsh/_$1"
   cp LICENSE README.md CHANGELOG.md "$to/doc"
   "$work/tools/packaging" licences "$run" "$to/doc/licences.txt"
+  if [ "$1" = honeyant-gateway ]; then
+    { printf '\nxterm.js\n\n'; cat gateway/terminal/xterm/LICENSE; } >>"$to/doc/licences.txt"
+  fi
 }
 
 # fill FILE NAME DESCRIPTION RESTART ARCH KIND: a template of this directory.
