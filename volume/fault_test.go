@@ -427,7 +427,10 @@ func TestLowWaterMark(t *testing.T) {
 		})
 	}
 	wg.Wait()
-	if last.Load() < 70 {
+	f := create(t, v, "last") // a slow writer above may have held the mark back to the end
+	write(t, f, pattern(10_000, 0), 0)
+	closeFile(t, f)
+	if last.Load() < 80 {
 		t.Fatalf("low water %d after 80 chunks", last.Load())
 	}
 }
