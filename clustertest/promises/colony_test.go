@@ -299,11 +299,11 @@ func (r *colony) write(s step) {
 		err = f.Remove(ctx, name)
 		r.ledger.told(id, name, nil, false, err)
 	}
-	if err == nil && s.Sync == synced {
+	if err == nil && (s.Sync == synced || s.Sync == fsynced && s.Change == replace) { // a rename needs its own fsync
 		if err = f.Sync(ctx); err == nil {
 			r.ledger.stored(id, "")
 		}
-	} else if err == nil && (s.Sync == fsynced && s.Change <= replace || s.Sync == watched) {
+	} else if err == nil && (s.Sync == fsynced && s.Change < replace || s.Sync == watched) {
 		r.ledger.stored(id, name)
 	}
 	r.say("%v: %s %s, %d bytes, %s%s", id, [...]string{"create", "append to", "replace", "rename", "remove"}[s.Change], name, s.Size,
