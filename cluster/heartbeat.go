@@ -69,6 +69,9 @@ func (a *Agent) beatOnce() (leader honeyant.NodeID, ok bool) {
 				return id, true
 			}
 			id = reply.Leader
+			if _, known := a.Map().Node(id); !known && reply.Map != nil && reply.Map.Cluster == a.o.Identity.Cluster() {
+				a.adopt(reply.Map) // the leader joined while this node was away
+			}
 		}
 	}
 	if b.Refresh {
@@ -266,6 +269,9 @@ func (a *Agent) onBeat(_ context.Context, peer honeyant.NodeID, _ rpc.Method, re
 		}
 	}
 	hint := &beatReply{Leader: a.Leader()}
+	if m := a.Map(); markOf(m) != b.Known {
+		hint.Map = m
+	}
 	return a.Level().Marshal(hint.fields), nil
 }
 

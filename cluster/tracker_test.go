@@ -631,3 +631,21 @@ func TestPushedMapNamesTheLeader(t *testing.T) {
 		}
 	})
 }
+
+// A node that comes back finds a leader that joined while it was away.
+func TestLeaderThatIsNotInTheOldMap(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newColony(t, 3)
+		wait(3 * time.Second)
+		old := *c.nodes[1].agent.Map()
+		old.Nodes = old.Nodes[:2]
+		c.nodes[1].stop()
+		c.s.lead(3)
+		c.nodes[3].tracker.Lead(2)
+		wait(time.Minute)
+		c.nodes[1].mapFile = filepath.Join(t.TempDir(), "map")
+		c.boot(1, &old)
+		wait(5 * time.Second)
+		c.want(3, 1, honeyant.NodeUp)
+	})
+}
