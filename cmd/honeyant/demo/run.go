@@ -245,6 +245,9 @@ func (r *run) watchHeal(ctx context.Context, dead *daemon) error {
 	return nil
 }
 
+// electionTimeout bounds the wait for a new leader.
+const electionTimeout = time.Minute
+
 // killLeader kills the metadata leader while another node copies.
 func (r *run) killLeader(ctx context.Context) error {
 	rest := r.files[len(r.files)*3/4:]
@@ -258,7 +261,17 @@ func (r *run) killLeader(ctx context.Context) error {
 	}
 	r.Show.Step("Copying the last %d through %s, and killing the leader, %s (kill -9), in the middle", len(rest), via.name, leader.name)
 	r.copyIn(ctx, rest, via, leader.kill)
-	r.Show.Done("the copy went on under leader %s; longest wait for one file %.1f s", r.leader(ctx), r.res.StallSeconds)
+	// A copy under a lease can end before the election does.
+	var next string
+	err := wait(ctx, electionTimeout, "a new leader", func() bool {
+		next = r.leader(ctx)
+		return next != "" && next != leader.name
+	})
+	if err != nil {
+		return err
+	}
+	r.Show.Done("the copy went on, and %s leads now; longest wait for one file %.1f s",
+		next, r.res.StallSeconds)
 	return nil
 }
 
