@@ -38,10 +38,14 @@ test: ## fast unit and model tests
 race: ## the same under the race detector (needs a C compiler)
 	CGO_ENABLED=1 $(TEST) -race -short -timeout $(PATIENCE) $(TESTFLAGS) $(PACKAGES)
 
+# These take minutes under the race detector. `make test` and `make race` run them.
+BULK_TESTS := ^Test(Suite|LargeDirectory|ManyFiles|SmallFiles|Walk|SlowLinks|ClosedBytes|LeasesAreHeld|$\
+  LocksHoldNo|WhatIsSynced|AttrsAreKept|RenameReplaces|AcceptedWrites|LetGoOf|NumbersDoNot|ChangesSurvive)
+
 # The packages whose goroutines share state, for CI.
 race-core: PACKAGES = ./rpc/... ./internal/... ./meta ./meta/remote ./cluster ./replica ./volume ./maintenance ./chunk ./gateway/ledger ./gateway/serve ./gateway/origin ./gateway/life
 race-core:
-	CGO_ENABLED=1 $(TEST) -race -short -timeout $(PATIENCE) $(TESTFLAGS) $(PACKAGES)
+	CGO_ENABLED=1 $(TEST) -race -short -skip '$(BULK_TESTS)' -timeout $(PATIENCE) $(TESTFLAGS) $(PACKAGES)
 
 crash: ## power cuts: drop what was not synced, reopen, check; many seeds
 	$(TEST) -run 'Crash|Power|Recover' ./...
