@@ -1,0 +1,71 @@
+package bucket
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"os"
+	"strings"
+
+	"github.com/aws/aws-sdk-go-v2/config"
+
+	"github.com/honeyant/honeyant"
+)
+
+// Credentials sign requests. The zero value sends them unsigned, for public buckets. Printing or
+// logging them shows no key; JSON does.
+type Credentials struct {
+	AccessKey    string `json:"access_key,omitempty"`
+	SecretKey    string `json:"secret_key,omitempty"`
+	SessionToken string `json:"session_token,omitempty"`
+}
+
+const hidden = "(credentials)"
+
+// Format implements fmt.Formatter.
+func (Credentials) Format(f fmt.State, _ rune) { io.WriteString(f, hidden) }
+
+// LogValue implements slog.LogValuer.
+func (Credentials) LogValue() slog.Value { return slog.StringValue(hidden) }
+
+// Profile is what the user's environment says about S3. Any field may be empty.
+type Profile struct {
+	Credentials      Credentials
+	Endpoint, Region string
+}
+
+// LoadProfile reads the AWS_* variables, then ~/.aws/credentials and ~/.aws/config. A profile named
+// here overrides the keys in the variables. It never uses the network: a machine's own role would
+// not work on the other machines of a colony. Kinds: Invalid.
+func LoadProfile(ctx context.Context, name string) (Profile, error) {
+	fail := func(err error) (Profile, error) {
+		return Profile{}, honeyant.E("bucket.LoadProfile", honeyant.Invalid, "", err)
+	}
+	env := func(key string) string { return strings.TrimSpace(os.Getenv(key)) }
+	named := cmp.Or(name, env("AWS_PROFILE"))
+	file, err := config.LoadSharedConfigProfile(ctx, cmp.Or(named, "default"), func(o *config.LoadSharedConfigOptions) {
+		o.CredentialsFiles = []string{cmp.Or(env("AWS_SHARED_CREDENTIALS_FILE"), config.DefaultSharedCredentialsFilename())}
+		o.ConfigFiles = []string{cmp.Or(env("AWS_CONFIG_FILE"), config.DefaultSharedConfigFilename())}
+	})
+	switch absent := errors.As(err, new(config.SharedConfigProfileNotExistError)); {
+	case absent && named != "":
+		return fail(fmt.Errorf("there is no profile %q in ~/.aws/credentials or ~/.aws/config", named))
+	case !absent && err != nil:
+		return fail(err)
+	}
+	p := Profile{
+		Credentials: Credentials{env("AWS_ACCESS_KEY_ID"), env("AWS_SECRET_ACCESS_KEY"), env("AWS_SESSION_TOKEN")},
+		Endpoint:    cmp.Or(env("AWS_ENDPOINT_URL_S3"), env("AWS_ENDPOINT_URL"), file.BaseEndpoint),
+		Region:      cmp.Or(env("AWS_REGION"), env("AWS_DEFAULT_REGION"), file.Region),
+	}
+	if name != "" || p.Credentials == (Credentials{}) {
+		p.Credentials = Credentials{file.Credentials.AccessKeyID, file.Credentials.SecretAccessKey, file.Credentials.SessionToken}
+	}
+	if (p.Credentials.AccessKey == "") != (p.Credentials.SecretKey == "") {
+		return fail(errors.New("set both AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY"))
+	}
+	return p, nil
+}
