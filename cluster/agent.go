@@ -54,6 +54,7 @@ type Agent struct {
 	dirty   chan struct{} // 1: the map has changed, for the disk
 
 	current atomic.Pointer[honeyant.Map]
+	vault   atomic.Pointer[Vault]
 	address atomic.Pointer[string] // where this node is reached now
 	unread  sync.Map               // nodes whose heartbeats could not be read
 	refresh atomic.Bool            // the next heartbeat asks the leader to look at the members
@@ -78,7 +79,7 @@ func NewAgent(o AgentOptions) (*Agent, error) {
 	a := &Agent{o: o, wake: make(chan struct{}, 1), changed: make(chan struct{}, 1), dirty: make(chan struct{}, 1)}
 	a.ctx, a.cancel = context.WithCancel(context.Background())
 	a.address.Store(&o.Self.Address)
-	a.methods = Methods{MethodBeat: a.onBeat, MethodMap: a.onPush, MethodJoin: a.onJoin, MethodRenew: a.onRenew}
+	a.methods = Methods{MethodBeat: a.onBeat, MethodMap: a.onPush, MethodJoin: a.onJoin, MethodRenew: a.onRenew, MethodVault: a.onVault}
 	for m, h := range o.Methods {
 		if m < MethodFree || h == nil {
 			return nil, honeyant.E(op, honeyant.Invalid, fmt.Sprintf("method %d", m), errors.New("methods of others begin at MethodFree"))

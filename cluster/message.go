@@ -15,6 +15,7 @@ const (
 	MethodMap                         // leader to node: a newer map
 	MethodJoin                        // member to leader: a machine that joins there
 	MethodRenew                       // node to leader: another certificate for the same node
+	MethodVault                       // node to leader: the key of the Vault
 
 	MethodFree rpc.Method = 64
 )
