@@ -56,6 +56,8 @@ type Attr struct {
 	Ctime  Time
 	// Version grows by one with each committed change of the inode's data or attributes.
 	Version uint64
+	// Quota is the innermost directory quota that counts the inode; 0: none.
+	Quota QuotaID
 }
 
 // IsDir tells a directory.

@@ -23,6 +23,9 @@ const MainVolume VolumeID = 1
 // SessionID names one client of the metadata leader. Never reused; 48 bits are used.
 type SessionID uint64
 
+// QuotaID names a directory quota. Never reused.
+type QuotaID uint32
+
 // Ino is an inode number of a volume. Never reused.
 type Ino uint64
 
@@ -32,6 +35,10 @@ const RootIno Ino = 1
 // SnapshotDir is the directory in a volume's root that holds its snapshots. Listings of the root
 // leave it out.
 const SnapshotDir = ".snapshots"
+
+// TrashDir is the directory in a volume's root that shows deleted files. Like a snapshot it is
+// read-only (InSnapshot), and listings of the root leave it out.
+const TrashDir = ".trash"
 
 // ofSnapshot is a bit in the numbers of inodes that belong to snapshots, so that all know them
 // without asking. The counter of inodes never gets there, and programs that keep numbers as

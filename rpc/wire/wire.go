@@ -296,7 +296,11 @@ func Attr(c *Codec, a *honeyant.Attr) {
 	Uint(c, &a.Nlink)
 	Uint(c, &a.UID)
 	Uint(c, &a.GID)
-	Uint(c, &a.Rdev)
+	// Attributes are nested in messages and cannot grow. Quotas exist only from level 2 on.
+	both := uint64(a.Quota)<<32 | uint64(a.Rdev)
+	if Uint(c, &both); c.decoding {
+		a.Quota, a.Rdev = honeyant.QuotaID(both>>32), uint32(both)
+	}
 	Uint(c, &a.Size)
 	Uint(c, &a.Blocks)
 	Time(c, &a.Atime)
