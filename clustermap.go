@@ -93,6 +93,9 @@ type Store struct {
 	Available int64 // what new chunks may still take, reserve kept
 }
 
+// IsBucket reports whether the store is a bucket, which every node accesses directly.
+func (s *Store) IsBucket() bool { return s.Node.IsBucket() }
+
 // NoShare is the capacity that says that a store takes part in nothing (no chunk of full size
 // fits). What it has is moved elsewhere.
 const NoShare = 1 << 20
@@ -119,10 +122,13 @@ type Map struct {
 	Stores       []Store
 }
 
-// Node finds a node.
+// Node finds a node. That of a bucket is always up, in a zone of its own.
 func (m *Map) Node(id NodeID) (Node, bool) {
 	if m == nil {
 		return Node{}, false
+	}
+	if id.IsBucket() {
+		return Node{ID: id, Zone: "\x00" + StoreID(id&^bucketBit).String(), State: NodeUp}, true
 	}
 	i := slices.IndexFunc(m.Nodes, func(n Node) bool { return n.ID == id })
 	if i < 0 {
@@ -141,6 +147,25 @@ func (m *Map) Store(id StoreID) (Store, bool) {
 		return Store{}, false
 	}
 	return m.Stores[i], true
+}
+
+// IsBucket reports whether a store is a bucket that has not been removed.
+func (m *Map) IsBucket(id StoreID) bool {
+	s, _ := m.Store(id)
+	return s.IsBucket() && s.State != StoreRemoved
+}
+
+// Buckets lists the stores for which IsBucket holds.
+func (m *Map) Buckets() (all []StoreID) {
+	if m == nil {
+		return nil
+	}
+	for _, s := range m.Stores {
+		if s.IsBucket() && s.State != StoreRemoved {
+			all = append(all, s.ID)
+		}
+	}
+	return all
 }
 
 // StoreUp reports whether reads may go to the store: it is not removed and its node is up.

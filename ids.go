@@ -11,8 +11,18 @@ import (
 // NodeID names a machine of the cluster. The leader hands them out from 1 on and never twice.
 type NodeID uint32
 
-// StoreID names a store (a chunk directory on a node's disk). Never reused.
+// StoreID names a store (a chunk directory on a node's disk, or a bucket). Never reused.
 type StoreID uint32
+
+// bucketBit marks the node IDs that stand for buckets.
+const bucketBit NodeID = 1 << 31
+
+// BucketNode returns the Store.Node of a bucket. A bucket fails independently of all machines, so
+// it counts as a node for placement, although it is not in Map.Nodes.
+func BucketNode(s StoreID) NodeID { return bucketBit | NodeID(s) }
+
+// IsBucket reports whether n stands for a bucket.
+func (n NodeID) IsBucket() bool { return n&bucketBit != 0 }
 
 // VolumeID names a volume. The first one, called "main", is MainVolume.
 type VolumeID uint32
@@ -103,7 +113,13 @@ func ParseChunkID(s string) (ChunkID, error) {
 	return id, nil
 }
 
-func (n NodeID) String() string  { return "n" + strconv.FormatUint(uint64(n), 10) }
+func (n NodeID) String() string {
+	if n.IsBucket() {
+		return "bucket"
+	}
+	return "n" + strconv.FormatUint(uint64(n), 10)
+}
+
 func (s StoreID) String() string { return "s" + strconv.FormatUint(uint64(s), 10) }
 
 // ParseNodeID reads "n3" or "3".

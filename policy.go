@@ -1,6 +1,9 @@
 package honeyant
 
-import "slices"
+import (
+	"slices"
+	"time"
+)
 
 // PlacementKind is how stores are chosen for new chunks.
 type PlacementKind uint8
@@ -23,6 +26,10 @@ type Policy struct {
 	MinCopies uint8 // 0 = auto: 1 on one or two machines that store, else 2 as long as two can take them (rule 32)
 	Placement PlacementKind
 	Pinned    []StoreID // for PlacePinned
+
+	Bucket StoreID       `json:",omitempty"` // holds one of the copies; 0: none
+	Tier   StoreID       `json:",omitempty"` // a bucket that holds the only copy of cold chunks; 0: none
+	After  time.Duration `json:",omitempty"` // without a read, until a chunk is cold
 }
 
 // autoCopies is what a policy asks for that names no number.
@@ -62,9 +69,25 @@ func (p Policy) Floor(machines int) int {
 	return least
 }
 
-// Uses reports whether the policy lets a store hold copies.
+// Uses reports whether the policy lets a machine's store hold copies.
 func (p Policy) Uses(id StoreID) bool {
 	return p.Placement != PlacePinned || slices.Contains(p.Pinned, id)
+}
+
+// Allows is Uses for any store. A bucket costs money, so a policy must name it.
+func (p Policy) Allows(s *Store) bool {
+	if s.IsBucket() {
+		return p.Bucket == s.ID || slices.Contains(p.Pinned, s.ID)
+	}
+	return p.Uses(s.ID)
+}
+
+// Cold returns the policy for cold chunks.
+func (p Policy) Cold() Policy {
+	if p.Tier == 0 {
+		return p
+	}
+	return Policy{Copies: 1, Placement: PlacePinned, Pinned: []StoreID{p.Tier}}
 }
 
 // Holders are the machines that can hold a copy: those with a store that the policy uses and that
@@ -77,7 +100,7 @@ func (p Policy) Holders(stores []Store) []NodeID {
 // nodes are the machines of the stores that the policy uses and that fit.
 func (p Policy) nodes(stores []Store, fit func(*Store) bool) (nodes []NodeID) {
 	for i := range stores {
-		if s := &stores[i]; p.Uses(s.ID) && fit(s) && !slices.Contains(nodes, s.Node) {
+		if s := &stores[i]; p.Allows(s) && fit(s) && !slices.Contains(nodes, s.Node) {
 			nodes = append(nodes, s.Node)
 		}
 	}
@@ -111,5 +134,6 @@ func (p Policy) On(m *Map) Keeping {
 
 // Equal reports whether two policies say the same.
 func (p Policy) Equal(q Policy) bool {
-	return p.Copies == q.Copies && p.MinCopies == q.MinCopies && p.Placement == q.Placement && slices.Equal(p.Pinned, q.Pinned)
+	return p.Copies == q.Copies && p.MinCopies == q.MinCopies && p.Placement == q.Placement && slices.Equal(p.Pinned, q.Pinned) &&
+		p.Bucket == q.Bucket && p.Tier == q.Tier && p.After == q.After
 }

@@ -45,4 +45,7 @@ func (r *ChunkReply) Fields(c *wire.Codec) {
 	r.Chunk.Fields(c)
 	c.Bool(&r.Dead)
 	wire.Slice(c, &r.Intents, 1<<10, func(c *wire.Codec, i *Intent) { i.Fields(c) })
+	if c.Since(2) {
+		r.Chunk.Tiering.Fields(c)
+	}
 }

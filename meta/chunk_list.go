@@ -70,7 +70,7 @@ func (o *ListChunks) eval(tx *Tx) (Reply, error) {
 			p = tx.policyAt(o.Volume, rec.PolicyAt)
 			policies[rec.PolicyAt] = p
 		}
-		*info = ChunkInfo{ID: info.ID, Sum: rec.Sum, Count: rec.Count, PolicyAt: rec.PolicyAt, Policy: p, Replicas: rec.Replicas}
+		*info = ChunkInfo{ID: info.ID, Sum: rec.Sum, Count: rec.Count, PolicyAt: rec.PolicyAt, Policy: p, Replicas: rec.Replicas, Tiering: rec.Tiering}
 		r.Unused += uint64(max(0, rec.Unused))
 	}
 	return r, nil
@@ -94,5 +94,8 @@ func (r *ChunksReply) Fields(c *wire.Codec) {
 	wire.Uint(c, &r.Nodes)
 	if c.More() {
 		wire.Uint(c, &r.Unused)
+	}
+	if c.Since(2) {
+		wire.Extend(c, r.Chunks, func(c *wire.Codec, i *ChunkInfo) { i.Tiering.Fields(c) })
 	}
 }

@@ -286,7 +286,7 @@ func (t *Tx) setShort(v honeyant.VolumeID, id honeyant.ChunkID, short bool) {
 // judgeShort sets the short mark by what the record says.
 func (t *Tx) judgeShort(v honeyant.VolumeID, id honeyant.ChunkID, r *record.Chunk) {
 	have := t.spread(r.Replicas, sound)
-	t.setShort(v, id, have < t.wants(t.policyAt(v, r.PolicyAt), have))
+	t.setShort(v, id, have < t.wants(t.chunkPolicy(v, r), have))
 }
 
 // chunkRef is a chunk with the replicas to read: those that are sound, else those being dropped,

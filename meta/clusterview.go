@@ -136,7 +136,7 @@ func (t *Tx) wants(p honeyant.Policy, have int) int {
 }
 
 func (t *Tx) chunkInfo(v honeyant.VolumeID, id honeyant.ChunkID, r *record.Chunk) ChunkInfo {
-	return ChunkInfo{ID: id, Sum: r.Sum, Count: r.Count, PolicyAt: r.PolicyAt, Policy: t.policyAt(v, r.PolicyAt), Replicas: slices.Clone(r.Replicas)}
+	return ChunkInfo{ID: id, Sum: r.Sum, Count: r.Count, PolicyAt: r.PolicyAt, Policy: t.policyAt(v, r.PolicyAt), Replicas: slices.Clone(r.Replicas), Tiering: r.Tiering}
 }
 
 // Intent is a replica that is being made (rule 12).

@@ -54,6 +54,8 @@ const (
 	CodeBootstrap
 	CodeSweepChunks // takes replicas of removed stores off, marks what is short of copies, in slices
 	CodeRaiseIncarnation
+	CodeAddBucket
+	CodeMarkChunks
 )
 
 const firstRead Code = 128

@@ -57,7 +57,7 @@ func (o *DropBegin) eval(tx *Tx) (Reply, error) {
 	remain := tx.spread(r.Replicas, func(i ReplicaInfo) bool {
 		return i.Replica != o.Replica && sound(i) && slices.Contains(o.Verified, i.Replica) && tx.up(i.Store)
 	})
-	policy := tx.policyAt(o.Volume, r.PolicyAt)
+	policy := tx.chunkPolicy(o.Volume, &r)
 	need := tx.wants(policy, remain)
 	if r.Replicas[at].Bad {
 		// A damaged copy may stand in the way of its own replacement: where no other node could

@@ -65,16 +65,20 @@ type HealReply struct {
 func (r *HealReply) Fields(c *wire.Codec) {
 	wire.Uint(c, &r.Intent)
 	r.Chunk.Fields(c)
+	if c.Since(2) {
+		r.Chunk.Tiering.Fields(c)
+	}
 }
 
 // ChunkInfo is a chunk as metadata know it.
 type ChunkInfo struct {
-	ID       honeyant.ChunkID
-	Sum      honeyant.ChunkSum
-	Count    uint64 // extents that refer to it
-	PolicyAt honeyant.Ino
-	Policy   honeyant.Policy // resolved at reading, not stored
-	Replicas []ReplicaInfo
+	ID             honeyant.ChunkID
+	Sum            honeyant.ChunkSum
+	Count          uint64 // extents that refer to it
+	PolicyAt       honeyant.Ino
+	Policy         honeyant.Policy // resolved at reading, not stored
+	Replicas       []ReplicaInfo
+	record.Tiering // encoded at the end of each reply
 }
 
 // Fields encodes or decodes.

@@ -19,6 +19,9 @@ type RaiseIncarnation struct {
 // incarnationGap is more than any counter moves between a change and its loss.
 const incarnationGap = 1 << 24
 
+// memberGap is the same for the IDs of nodes and stores.
+const memberGap = 100
+
 // Code implements Op.
 func (*RaiseIncarnation) Code() Code { return CodeRaiseIncarnation }
 
@@ -40,7 +43,7 @@ func (o *RaiseIncarnation) eval(tx *Tx) (Reply, error) {
 		tx.setCount(counter, tx.count(counter)+incarnationGap)
 	}
 	for _, counter := range []string{record.CounterNode, record.CounterStore} {
-		tx.setCount(counter, tx.count(counter)+100)
+		tx.setCount(counter, tx.count(counter)+memberGap)
 	}
 	tx.next(record.CounterMap)
 	var all []honeyant.SessionID

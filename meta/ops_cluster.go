@@ -11,6 +11,8 @@ func clusterOps() []entry {
 		of(func() *RemoveNode { return new(RemoveNode) }),
 		of(func() *ListNodes { return new(ListNodes) }),
 		of(func() *AddStore { return new(AddStore) }),
+		of(func() *AddBucket { return new(AddBucket) }),
+		of(func() *MarkChunks { return new(MarkChunks) }),
 		of(func() *UpdateStore { return new(UpdateStore) }),
 		of(func() *AddToken { return new(AddToken) }),
 		of(func() *RevokeToken { return new(RevokeToken) }),

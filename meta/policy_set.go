@@ -43,6 +43,9 @@ func (o *SetPolicy) eval(tx *Tx) (Reply, error) {
 	if err := o.check(op); err != nil {
 		return nil, err
 	}
+	if err := tx.checkBuckets(&o.Policy); err != nil {
+		return nil, err
+	}
 	if o.Ino == 0 {
 		var vol volumeRecord
 		if !tx.load(record.VolumeKey(record.TabVolume, o.Volume, 0), vol.fields) {

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"net/http"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
@@ -33,6 +34,8 @@ type Parts struct {
 	// Facts describes the machine that has the node's directory. Cloud returns its provider's data.
 	Facts func(dir string) alerts.Facts
 	Cloud func(ctx context.Context) bench.Host
+	// Buckets carries the requests to buckets.
+	Buckets http.RoundTripper
 }
 
 // Network is the node's one port.

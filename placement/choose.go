@@ -40,12 +40,18 @@ func Choose(m *honeyant.Map, p honeyant.Policy, want int, o Options) ([]honeyant
 	}
 	o.Links.discount(all, len(zones), want)
 	var chosen []candidate
-	if p.Placement == honeyant.PlaceLocal {
-		if i := indexOf(all, o.Local); i >= 0 {
+	take := func(node honeyant.NodeID) {
+		if i := indexOf(all, node); i >= 0 && len(chosen) < want {
 			chosen = append(chosen, all[i])
 			zones[all[i].zone].copies++
 			all = slices.Delete(all, i, i+1)
 		}
+	}
+	if p.Bucket != 0 {
+		take(honeyant.BucketNode(p.Bucket))
+	}
+	if p.Placement == honeyant.PlaceLocal {
+		take(o.Local)
 	}
 	chosen = append(chosen, zones.draw(all, want-len(chosen), o.Rand)...)
 	if i := indexOf(chosen, o.Local); i > 0 {
@@ -79,7 +85,7 @@ func candidates(m *honeyant.Map, p honeyant.Policy, o *Options) ([]candidate, zo
 		switch {
 		case !s.Takes() || !ok || n.State != honeyant.NodeUp:
 		case s.Available <= 0 || s.Available < o.Size || slices.Contains(o.Exclude, s.ID):
-		case !p.Uses(s.ID):
+		case !p.Allows(&s):
 		default:
 			i := slices.IndexFunc(all, func(c candidate) bool { return c.node == s.Node })
 			if i < 0 {

@@ -27,7 +27,7 @@ func Room(m *honeyant.Map, p honeyant.Policy) (total, available int64) {
 	capacity, free := map[honeyant.NodeID]int64{}, map[honeyant.NodeID]int64{}
 	for _, s := range m.Stores {
 		n, ok := m.Node(s.Node)
-		if !ok || !s.Takes() || !p.Uses(s.ID) || s.Capacity <= 0 || n.State != honeyant.NodeUp && n.State != honeyant.NodeDown {
+		if !ok || !s.Takes() || !p.Allows(&s) || s.Capacity <= 0 || n.State != honeyant.NodeUp && n.State != honeyant.NodeDown {
 			continue
 		}
 		capacity[s.Node] += s.Capacity

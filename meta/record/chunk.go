@@ -14,6 +14,7 @@ type Chunk struct {
 	PolicyAt honeyant.Ino
 	Replicas []ReplicaInfo
 	Unused   int64 // the chunk's length less those of all extents that refer to it: below 0 when clones share it
+	Tiering
 
 	rest string // see wire.Codec.Keep
 }
@@ -31,7 +32,30 @@ func (r *Chunk) Fields(c *wire.Codec) {
 	if c.More() { // in the first records it was not there: then it counts from 0
 		wire.Int(c, &r.Unused)
 	}
+	if (c.Decoding() || r.Tiering != Tiering{} || r.rest != "") && c.Since(2) { // most have none
+		r.Tiering.Fields(c)
+	}
 	c.Keep(&r.rest)
+}
+
+// Tiering is the state of a chunk whose policy has a tier.
+type Tiering struct {
+	LastRead int64 // Unix seconds; 0: not recorded yet
+	Cold     bool
+}
+
+// Fields encodes or decodes.
+func (t *Tiering) Fields(c *wire.Codec) {
+	wire.Int(c, &t.LastRead)
+	c.Bool(&t.Cold)
+}
+
+// Apply returns what a directory's policy means for the chunk.
+func (t *Tiering) Apply(p honeyant.Policy) honeyant.Policy {
+	if t.Cold {
+		return p.Cold()
+	}
+	return p
 }
 
 // ReplicaInfo is one replica with what is being done to it.

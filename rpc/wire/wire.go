@@ -369,10 +369,26 @@ func Map(c *Codec, m *honeyant.Map) {
 	Slice(c, &m.Stores, 100000, Store)
 }
 
+// withBuckets is a flag in a policy's placement: three more fields follow. A policy stands inside
+// other structures, where Since cannot be used; only level 2 has buckets to name.
+const withBuckets honeyant.PlacementKind = 1 << 6
+
 // Policy is a honeyant.Policy.
 func Policy(c *Codec, p *honeyant.Policy) {
 	Uint(c, &p.Copies)
 	Uint(c, &p.MinCopies)
-	Uint(c, &p.Placement)
+	placement := p.Placement
+	if p.Bucket != 0 || p.Tier != 0 || p.After != 0 {
+		placement |= withBuckets
+	}
+	Uint(c, &placement)
+	if c.Decoding() {
+		p.Placement, p.Bucket, p.Tier, p.After = placement&^withBuckets, 0, 0, 0
+	}
+	if placement&withBuckets != 0 {
+		Uint(c, &p.Bucket)
+		Uint(c, &p.Tier)
+		Int(c, &p.After)
+	}
 	Slice(c, &p.Pinned, 1000, func(c *Codec, s *honeyant.StoreID) { Uint(c, s) })
 }

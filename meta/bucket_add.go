@@ -1,0 +1,65 @@
+package meta
+
+import (
+	"errors"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/meta/record"
+	"github.com/honeyant/honeyant/rpc/wire"
+)
+
+// AddBucket adds a store that belongs to no machine, and returns its ID.
+type AddBucket struct {
+	Key string // random, kept in the bucket, so that a retry gets the same ID
+}
+
+// bucketCapacity stands for no limit.
+const bucketCapacity = 1 << 50
+
+var errBucketLevel = errors.New("buckets need a newer format; upgrade all machines first (honeyant upgrade)")
+
+// Code implements Op.
+func (*AddBucket) Code() Code { return CodeAddBucket }
+
+func (*AddBucket) newReply() *StoreReply { return new(StoreReply) }
+
+// Fields implements Op.
+func (o *AddBucket) Fields(c *wire.Codec) { c.String(&o.Key, 64) }
+
+func (o *AddBucket) eval(tx *Tx) (Reply, error) {
+	if tx.Level < 2 {
+		return nil, honeyant.E("meta.AddBucket", honeyant.Unsupported, "", errBucketLevel)
+	}
+	rec := storeRecord{Key: o.Key}
+	tx.eachStore(func(s *storeRecord) {
+		if s.Key == o.Key && s.Store.IsBucket() && s.Store.State != honeyant.StoreRemoved {
+			rec = *s
+		}
+	})
+	if rec.Store.ID == 0 {
+		id := honeyant.StoreID(tx.next(record.CounterStore))
+		rec.Store = honeyant.Store{ID: id, Node: honeyant.BucketNode(id), State: honeyant.StoreActive, Capacity: bucketCapacity, Available: bucketCapacity}
+		tx.store(record.StoreKey(id), rec.fields)
+		tx.next(record.CounterMap)
+	}
+	return &StoreReply{Store: rec.Store}, nil
+}
+
+// checkBuckets refuses a policy whose bucket or tier cannot work.
+func (t *Tx) checkBuckets(p *honeyant.Policy) error {
+	refuse := func(why string) error { return honeyant.E("meta.SetPolicy", honeyant.Invalid, "", errors.New(why)) }
+	for _, id := range []honeyant.StoreID{p.Bucket, p.Tier} {
+		if s, ok := t.storeOf(id); id != 0 && !(ok && s.IsBucket()) {
+			return refuse(id.String() + " is not a bucket; add one with honeyant store add s3://BUCKET")
+		}
+	}
+	switch {
+	case p.After < 0, p.After != 0 && p.Tier == 0:
+		return refuse("after needs tier=BUCKET")
+	case p.Bucket != 0 && p.Copies == 1:
+		return refuse("bucket needs copies=2 or more; to keep the only copy there, use bucket=off placement=pinned:BUCKET")
+	case p.Bucket != 0 && p.Tier != 0 && p.Bucket != p.Tier:
+		return refuse("bucket and tier must name the same bucket")
+	}
+	return nil
+}
