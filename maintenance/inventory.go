@@ -34,6 +34,7 @@ type InventoryState struct {
 	Replicas    uint64
 	Bytes       uint64
 	Missing     uint64   // listed, but not in the store: reported as bad, and replaced
+	Bad         uint64   // found missing or damaged earlier, and not replaced yet
 	Unknown     uint64   // in a store, but not listed and not of a running write
 	Quarantined uint64   // of these, waiting to be deleted
 	Skipped     []string // stores that did not answer
@@ -98,6 +99,9 @@ func (v *inventory) take(ctx context.Context, m *honeyant.Map, p *worker.Pace) (
 				want[r.Store] = e
 			}
 			e.sums[chunk.BucketOf(c.ID)] ^= chunk.InventoryHash(c.ID, r.Generation)
+			if r.Bad && !r.Dropping && c.Count > 0 {
+				state.Bad++
+			}
 			e.replicas++
 			e.bytes += uint64(c.Sum.Length)
 		}

@@ -123,7 +123,7 @@ func (n *Node) fsck(ctx context.Context, _ admin.None) (admin.FsckReport, error)
 	if err != nil {
 		return report, err
 	}
-	report.Replicas, report.ReplicaBytes, report.Missing = stock.Replicas, stock.Bytes, stock.Missing
+	report.Replicas, report.ReplicaBytes, report.Missing = stock.Replicas, stock.Bytes, stock.Missing+stock.Bad
 	report.Unknown, report.Quarantined, report.StoresSkipped = stock.Unknown, stock.Quarantined, stock.Skipped
 	if stock.Refused != "" {
 		report.Faults = append(report.Faults, stock.Refused)

@@ -111,15 +111,16 @@ func TestCorruption(t *testing.T) {
 		check(t, damage(bad, m, -recordHeader*sectorBytes, recordHeader*sectorBytes))
 		m.launch()
 		m.back()
-		r, code := ask.fsck()
-		if r.OK || code != 1 || r.Missing != 1 {
-			t.Errorf("fsck does not tell that a copy is gone: exit %d, %+v", code, r)
+		for range 2 { // the second run finds the copy marked as bad already
+			if r, code := ask.fsck(); r.OK || code != 1 || r.Missing != 1 {
+				t.Errorf("fsck does not tell that a copy is gone: exit %d, %+v", code, r)
+			}
 		}
 		reads(m, "gone")
 		for _, worker := range []string{"heal", "scrub"} {
 			ask.ok("worker", "resume", worker)
 		}
 		t.Logf("replaced after %s", c.replaced("gone", bad, ask).Round(100*time.Millisecond))
-		c.until(60*time.Second, "fsck to say that all is well", func() bool { r, _ = ask.fsck(); return r.OK })
+		c.until(60*time.Second, "fsck to say that all is well", func() bool { r, _ := ask.fsck(); return r.OK })
 	})
 }
