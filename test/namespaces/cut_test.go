@@ -110,7 +110,7 @@ func cutOff(t *testing.T, m *machine, path string) {
 	if err != nil || s.Health != "critical" {
 		t.Errorf("status on %s, which is cut off, says %q, %v", m.name, s.Health, err)
 	}
-	m.says("no file can be opened or changed")
+	m.says("No file can be opened or changed")
 }
 
 // goesOn demands that a machine works again without being touched.

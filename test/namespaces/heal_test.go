@@ -140,7 +140,7 @@ func TestTwoMachines(t *testing.T) {
 		if !errors.As(err, &errno) || time.Since(began) > 10*time.Second {
 			t.Errorf("a call without a quorum answers %v after %s", err, time.Since(began))
 		}
-		two.says("no file can be opened or changed")
+		two.says("No file can be opened or changed")
 		two.stop()
 		r := two.ok("node", "promote", "--yes")
 		t.Logf("promote says: %s%s", r.out, r.errs)

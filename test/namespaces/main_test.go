@@ -71,7 +71,8 @@ func missing() string {
 func prefix() string { return fmt.Sprintf("hns%d", os.Getpid()) }
 
 // sweep takes away what was made below $1 and the namespaces whose names begin with $2-. It
-// ends only processes that were written down below $1 and still have it in their arguments.
+// ends only processes that have $1 in their arguments: the daemons that were written down there,
+// and the mount holders that these started.
 const sweep = `
 dir=$1 prefix=$2
 for round in 1 2 3; do
@@ -79,6 +80,9 @@ for round in 1 2 3; do
     { tr '\0' ' ' </proc/$pid/cmdline | grep -qF "$dir/" && kill -9 $pid; } 2>/dev/null
   done
   sleep 0.1
+done
+for proc in $(grep -lszx hold /proc/[0-9]*/cmdline); do
+  { tr '\0' ' ' <$proc | grep -q " $dir/.* hold $" && kill -9 $(echo $proc | cut -d/ -f3); } 2>/dev/null
 done
 loops=$(losetup -l -n -O NAME,BACK-FILE | awk -v d="$dir/" 'index($2, d) == 1 { print $1 }')
 awk -v d="$dir/" 'index($2, d) == 1 { print $2 }' /proc/mounts | sort -r | while read at; do
