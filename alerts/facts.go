@@ -30,8 +30,8 @@ type Facts struct {
 	Cloud      string        `json:"cloud,omitempty"` // as the firmware and the cloud tell
 	Plan       string        `json:"plan,omitempty"`
 
-	Missing []MissingMount `json:"missing_mounts,omitempty"`
-	Lost    *Losses        `json:"lost_writes,omitempty"` // of the last day
+	Missing *[]MissingMount `json:"missing_mounts,omitempty"` // a pointer keeps Facts comparable
+	Lost    *Losses         `json:"lost_writes,omitempty"`    // of the last day
 }
 
 // ReadFacts reads them from the kernel; what cannot be read stays empty.

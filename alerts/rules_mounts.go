@@ -16,6 +16,17 @@ type MissingMount struct {
 	Unmounted bool   `json:"unmounted,omitempty"` // by somebody, so it is not tried again
 }
 
+// MissingMounts lists the machine's missing mounts.
+func (f *Facts) MissingMounts() []MissingMount {
+	if f.Missing == nil {
+		return nil
+	}
+	return *f.Missing
+}
+
+// AddMissingMount records a missing mount.
+func (f *Facts) AddMissingMount(m MissingMount) { f.Missing = new(append(f.MissingMounts(), m)) }
+
 // Losses are the files and directories of which a machine has lost what its programs had written or
 // changed.
 type Losses struct {
@@ -39,7 +50,7 @@ func (v *view) mounts(m *Machine) {
 		}
 		return
 	}
-	if all := m.Facts.Missing; len(all) > 0 {
+	if all := m.Facts.MissingMounts(); len(all) > 0 {
 		var paths, reasons []string
 		again := fmt.Sprintf("The daemon keeps retrying. If you no longer need the mount, run on that machine: honeyant umount %s", all[0].Path)
 		for _, one := range all {

@@ -20,7 +20,7 @@ func TestJudgeMounts(t *testing.T) {
 		want     alerts.Finding
 	}{
 		{name: "all is there", change: func(*alerts.Machine) {}},
-		{name: "a mount is missing", change: func(m *alerts.Machine) { m.Facts.Missing = away }, key: "mount/n2",
+		{name: "a mount is missing", change: func(m *alerts.Machine) { m.Facts.Missing = &away }, key: "mount/n2",
 			want: alerts.Finding{Level: alerts.Critical, Title: "/srv/colony is not mounted on n2 (bob).", Cause: "/srv/colony: somebody has unmounted it.", Do: "honeyant umount /srv/colony"}},
 		{name: "writes are lost", change: func(m *alerts.Machine) {
 			m.Facts.Lost = &alerts.Losses{Count: 5, Newest: "/photos/a.jpg", Reason: "no space left"}

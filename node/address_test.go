@@ -62,7 +62,7 @@ func TestJoinOverIPv6(t *testing.T) {
 		t.Errorf("the colony knows %+v, %v", one, err)
 	}
 	again, err := Join(t.Context(), Place{Dir: t.TempDir(), Name: "six", Listen: other, Capacity: 64 << 20}, join)
-	if err != nil || len(again.Earlier) != 1 || again.Earlier[0] != "n2" {
+	if err != nil || again.Earlier != "n2" {
 		t.Errorf("joining again without its directory: %+v, %v; want n2 to be named", again, err)
 	}
 }

@@ -172,8 +172,8 @@ func TestMountsTakenOff(t *testing.T) {
 		t.Errorf("after umount(8): %+v, missing %+v, %s %q", s.Mounts, s.Missing, s.Health, s.Summary)
 	}
 	var f alerts.Facts
-	if raw, err := p.n.commands.ServeFacts(t.Context(), 0, 0, nil); err != nil || json.Unmarshal(raw, &f) != nil || len(f.Missing) != 1 || f.Missing[0].Path != p.path {
-		t.Errorf("the leader is told %+v", f.Missing)
+	if raw, err := p.n.commands.ServeFacts(t.Context(), 0, 0, nil); err != nil || json.Unmarshal(raw, &f) != nil || len(f.MissingMounts()) != 1 || f.MissingMounts()[0].Path != p.path {
+		t.Errorf("the leader is told %+v", f.MissingMounts())
 	}
 	if err := p.command("mount"); err != nil {
 		t.Errorf("mounted again while a program still uses the old mount: %v", err)

@@ -174,15 +174,15 @@ func Join(ctx context.Context, p Place, join admin.Join) (JoinReply, error) {
 	return JoinReply{Node: id.Self().String(), Cluster: id.Cluster(), Earlier: sameAddress(first, id.Self())}, nil
 }
 
-// sameAddress lists the other members that have a node's address.
-func sameAddress(m *honeyant.Map, id honeyant.NodeID) (others []string) {
+// sameAddress returns the newest other member that has a node's address.
+func sameAddress(m *honeyant.Map, id honeyant.NodeID) (other string) {
 	self, ok := m.Node(id)
 	for _, n := range m.Nodes {
 		if ok && n.ID != id && n.State != honeyant.NodeRemoved && n.Address == self.Address {
-			others = append(others, n.ID.String())
+			other = n.ID.String()
 		}
 	}
-	return others
+	return other
 }
 
 // Marker files in the node's directory.

@@ -1,10 +1,12 @@
 package volume
 
+import "github.com/honeyant/honeyant/volume/session"
+
 // Names of version 0.1.0, for programs that use them.
 type (
 	Keeper = InvalidateFunc
-	Leaser = MetaSession
-	Holder = MetaSession
+	Leaser = session.SharedLeases
+	Holder = session.ExclusiveLeases
 )
 
 const (

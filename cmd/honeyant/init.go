@@ -109,7 +109,7 @@ func newJoin(o *options) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			for _, id := range joined.Earlier {
+			if id := joined.Earlier; id != "" {
 				fmt.Fprintf(os.Stderr, "WARNING: %s has the same address and will stay down. If its directory is gone for good, run: honeyant node remove %[1]s\n", id)
 			}
 			if flags.advertise != node.SeenAddress {

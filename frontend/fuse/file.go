@@ -148,7 +148,7 @@ func (fs *FS) Create(cancel <-chan struct{}, in *gofuse.CreateIn, name string, o
 func (fs *FS) Tmpfile(cancel <-chan struct{}, in *gofuse.CreateIn, out *gofuse.CreateOut) gofuse.Status {
 	c := fs.begin(cancel, &in.InHeader)
 	defer c.done()
-	if !fs.options.Unnamed() {
+	if fs.tmpfile == nil || !fs.tmpfile() {
 		return gofuse.Status(syscall.EOPNOTSUPP) // ENOSYS would be for ever
 	}
 	n := volume.NewNode{

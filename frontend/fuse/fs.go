@@ -24,9 +24,6 @@ type Options struct {
 	// last, if it can be told to forget them: root's connection, and for names Linux 6.16 and
 	// nothing mounted below. See decision 0006.
 	KernelCache bool
-	// Unnamed reports whether files can be made without a name (O_TMPFILE), which all members must
-	// know; default: never.
-	Unnamed func() bool
 	// Calm is how long the kernel keeps nothing of what has just changed, since taking it back
 	// costs more than it saves; default 500 ms, negative: none.
 	Calm time.Duration
@@ -39,6 +36,7 @@ type FS struct {
 
 	volume  *volume.Volume
 	options Options
+	tmpfile func() bool     // see EnableTmpfile
 	root    context.Context // parent of all requests; ends in stop
 	stopAll context.CancelFunc
 
@@ -79,9 +77,6 @@ func New(v *volume.Volume, o Options) *FS {
 	if o.Calm == 0 {
 		o.Calm = calmFor
 	}
-	if o.Unnamed == nil {
-		o.Unnamed = func() bool { return false }
-	}
 	if o.Log == nil {
 		o.Log = slog.New(slog.DiscardHandler)
 	}
@@ -96,6 +91,10 @@ func New(v *volume.Volume, o Options) *FS {
 	fs.root, fs.stopAll = context.WithCancel(context.Background())
 	return fs
 }
+
+// EnableTmpfile allows O_TMPFILE while supported reports that all members know files without a
+// name. Call it before mounting.
+func (fs *FS) EnableTmpfile(supported func() bool) { fs.tmpfile = supported }
 
 // String names the file system.
 func (fs *FS) String() string { return "honeyant" }

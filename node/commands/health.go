@@ -153,7 +153,7 @@ func judgeHere(s *admin.Status, lost int) {
 		here.Machine.Name = s.Nodes[i].Name
 	}
 	for _, m := range s.Missing {
-		here.Machine.Facts.Missing = append(here.Machine.Facts.Missing, alerts.MissingMount{Path: m.Path, Reason: m.Reason, Unmounted: m.Unmounted})
+		here.Machine.Facts.AddMissingMount(alerts.MissingMount{Path: m.Path, Reason: m.Reason, Unmounted: m.Unmounted})
 	}
 	if len(s.Lost) > 0 {
 		here.Machine.Facts.Lost = &alerts.Losses{Count: lost, Newest: s.Lost[0].Path, Reason: s.Lost[0].Reason}

@@ -67,7 +67,7 @@ func (n *Node) LossPath(ctx context.Context, l volume.Loss) string {
 // mountFacts adds missing mounts and lost writes to a machine's facts.
 func (n *Node) mountFacts(ctx context.Context, f *alerts.Facts) {
 	for _, m := range n.Mounts.Missing() {
-		f.Missing = append(f.Missing, alerts.MissingMount{Path: m.Path, Reason: m.Reason, Unmounted: m.Unmounted})
+		f.AddMissingMount(alerts.MissingMount{Path: m.Path, Reason: m.Reason, Unmounted: m.Unmounted})
 	}
 	if newest := n.lostWrites(ctx, 1); len(newest) > 0 {
 		f.Lost = &alerts.Losses{Count: len(n.recentLosses()), Newest: newest[0].Path, Reason: newest[0].Reason}

@@ -23,33 +23,40 @@ type Meta interface {
 	Incarnation() uint32
 }
 
-// Leased is a Meta that holds leases: shared ones, under which a volume caches names and
-// attributes, and exclusive ones, under which it makes changes itself and tells the leader later.
-// See remote.Session.
-type Leased interface {
+// SharedLeases is a Meta that holds shared leases, under which a volume caches names and
+// attributes.
+type SharedLeases interface {
 	Meta
-
 	// Watch asks for shared leases from now on; forget is told what may not be cached any more.
 	// Once only.
 	Watch(forget func([]meta.OpenFile))
 	// Era numbers the time in which shared leases are in force; ok false if none are now.
 	Era() (era uint64, ok bool)
-	// LeaseLeft is for how long they are in force still.
-	LeaseLeft() (era uint64, left time.Duration)
-	// DoLeased is Do that asks for leases and tells which were granted.
+	// DoLeased is Do that asks for leases and reports which were granted.
 	DoLeased(ctx context.Context, op meta.Op, w meta.Want) (meta.Reply, meta.Held, error)
-	// OpenLeased counts an open of a file under a lease, of which the leader need not know yet, and
-	// CloseLeased the end of one.
-	OpenLeased(f meta.OpenFile)
-	CloseLeased(f meta.OpenFile)
+}
 
-	// WatchExclusive says who answers for exclusive leases; before Watch, once only.
+// ExclusiveLeases adds exclusive leases, under which a volume makes changes locally.
+type ExclusiveLeases interface {
+	SharedLeases
+	// WatchExclusive sets the handler of exclusive leases; before Watch, once only.
 	WatchExclusive(h remote.ExclusiveHandler)
 	// ExclusiveEra numbers the time in which no exclusive lease was lost; ok false if none may be
 	// used now.
 	ExclusiveEra() (n uint64, ok bool)
 	// Return gives exclusive leases back.
 	Return(ctx context.Context, files []meta.OpenFile) error
+}
+
+// Leased is all that a volume needs to work under leases. See remote.Session.
+type Leased interface {
+	ExclusiveLeases
+	// LeaseLeft returns how long the leases remain in force.
+	LeaseLeft() (era uint64, left time.Duration)
+	// OpenLeased counts an open of a file under a lease, of which the leader need not know yet, and
+	// CloseLeased the end of one.
+	OpenLeased(f meta.OpenFile)
+	CloseLeased(f meta.OpenFile)
 }
 
 // Session is a Meta with the chunks made under it. Safe for concurrent use.
