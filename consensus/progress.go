@@ -137,6 +137,7 @@ type reporter struct {
 	p        *progress
 	conn     rpc.Conn
 	advanced chan struct{}
+	due      *time.Timer // Timings.Progress after the last report
 	eager    atomic.Bool
 	asked    atomic.Uint64
 	write    sync.Mutex // one report at a time
@@ -149,6 +150,7 @@ func (r *reporter) serve() {
 		return
 	}
 	ended := make(chan struct{})
+	r.due = time.NewTimer(r.p.n.o.Timings.Progress)
 	var reports sync.WaitGroup
 	reports.Go(func() { r.reportAlways(ended) })
 	var b [requestBytes]byte
@@ -183,13 +185,12 @@ func (p *progress) forget(r *reporter) {
 	delete(p.served, r)
 }
 
-// reportAlways reports every Timings.Progress, and each advance if that is wanted.
+// reportAlways reports at least every Timings.Progress, and each advance if that is wanted.
 func (r *reporter) reportAlways(ended <-chan struct{}) {
-	tick := time.NewTicker(r.p.n.o.Timings.Progress)
-	defer tick.Stop()
+	defer r.due.Stop()
 	for {
 		select {
-		case <-tick.C:
+		case <-r.due.C:
 		case <-r.advanced:
 		case <-ended:
 			return
@@ -204,6 +205,7 @@ func (r *reporter) reportAlways(ended <-chan struct{}) {
 func (r *reporter) report() error {
 	r.write.Lock()
 	defer r.write.Unlock()
+	r.due.Reset(r.p.n.o.Timings.Progress)
 	// What was asked is read before the term: the term must not be older than the question.
 	rep := report{asked: r.asked.Load()}
 	rep.term, rep.applied = r.p.n.raft.CurrentTerm(), r.p.n.raft.AppliedIndex()
@@ -241,9 +243,13 @@ func (p *progress) watchMembers() {
 	for p.n.ctx.Err() == nil {
 		p.adjust()
 		p.mirror.checkSilence()
+		var due <-chan time.Time // followers wait for a kick
+		if p.n.IsLeader() {
+			due = tick.C
+		}
 		select {
 		case <-p.kick:
-		case <-tick.C:
+		case <-due:
 		case <-p.n.ctx.Done():
 		}
 	}

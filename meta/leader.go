@@ -93,6 +93,7 @@ type Leader struct {
 	o        LeaderOptions
 
 	retags atomic.Uint64
+	opened chan struct{} // holds 1
 
 	mu  sync.Mutex  // guards cur
 	cur *leadership // nil: not leading
@@ -100,7 +101,7 @@ type Leader struct {
 
 // NewLeader makes a Leader over the state of its node. It starts nothing.
 func NewLeader(state *State, p Proposer, o LeaderOptions) *Leader {
-	return &Leader{state: state, proposer: p, o: o.withDefaults()}
+	return &Leader{state: state, proposer: p, o: o.withDefaults(), opened: make(chan struct{}, 1)}
 }
 
 // Call is an operation with what it takes to do it exactly once.
@@ -196,6 +197,9 @@ func (l *Leader) Epoch() (epoch uint64, ok bool) {
 	return t.epoch, true
 }
 
+// EpochOpened wakes one receiver after a new epoch has opened.
+func (l *Leader) EpochOpened() <-chan struct{} { return l.opened }
+
 // Lead serves until ctx ends, which it must when the node stops leading. term is for the log. When
 // a proposal fails, everything not applied is dropped, its callers get NotLeader, and a new epoch
 // is opened (rule 1). Returns the cause of ctx's end. At most one Lead at a time.
@@ -241,6 +245,10 @@ func (l *Leader) leadOnce(ctx context.Context, term uint64) (served bool, err er
 	l.mu.Lock()
 	l.cur = t
 	l.mu.Unlock()
+	select {
+	case l.opened <- struct{}{}:
+	default:
+	}
 	err = t.serve()
 	l.mu.Lock()
 	l.cur = nil

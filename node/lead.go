@@ -75,8 +75,6 @@ func (l *leadership) end() {
 
 // monitorEpoch runs the leader's helpers under each epoch that opens.
 func (l *leadership) monitorEpoch(ctx context.Context) {
-	tick := time.NewTicker(50 * time.Millisecond)
-	defer tick.Stop()
 	var present uint64
 	defer l.retire()
 	for {
@@ -91,7 +89,7 @@ func (l *leadership) monitorEpoch(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 			return
-		case <-tick.C:
+		case <-l.n.leader.EpochOpened():
 		}
 	}
 }

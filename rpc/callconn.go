@@ -22,7 +22,7 @@ type callConn struct {
 
 	heard atomic.Int64 // ns since start at which bytes last came
 	start time.Time
-	busy  chan struct{} // capacity 1: wakes the watch when the first call waits
+	busy  chan struct{} // capacity 1: wakes the watch when a call waits
 
 	mu      sync.Mutex // guards what follows
 	waiting map[uint32]*waiting
@@ -32,7 +32,18 @@ type callConn struct {
 }
 
 // waiting is a call whose answer has not come.
-type waiting struct{ result chan result } // capacity 1: the reader never blocks
+type waiting struct {
+	result    chan result // capacity 1: the reader never blocks
+	unwatched bool
+}
+
+type unwatchedKey struct{}
+
+// WithoutPings marks long polls: while only such calls wait, the peer is not pinged, and its
+// silence is noticed by their deadlines alone.
+func WithoutPings(ctx context.Context) context.Context {
+	return context.WithValue(ctx, unwatchedKey{}, true)
+}
 
 type result struct {
 	resp []byte
@@ -102,7 +113,7 @@ func (c *callConn) call(ctx context.Context, m Method, req []byte) ([]byte, erro
 	case <-ctx.Done():
 		return nil, unavailable(op, c.node, ctx.Err())
 	}
-	w := &waiting{result: make(chan result, 1)}
+	w := &waiting{result: make(chan result, 1), unwatched: ctx.Value(unwatchedKey{}) != nil}
 	id, err := c.enter(w)
 	if err != nil {
 		return nil, unavailable(op, c.node, err)
@@ -134,7 +145,7 @@ func (c *callConn) reason() error {
 	return c.failed
 }
 
-// enter registers a call and wakes the watch if it is the only one.
+// enter registers a call and wakes the watch.
 func (c *callConn) enter(w *waiting) (uint32, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -146,7 +157,7 @@ func (c *callConn) enter(w *waiting) (uint32, error) {
 		c.next++
 	}
 	c.waiting[c.next] = w
-	if len(c.waiting) == 1 {
+	if !w.unwatched {
 		select {
 		case c.busy <- struct{}{}:
 		default:
@@ -234,6 +245,9 @@ func (c *callConn) watch() {
 				return
 			case <-timer.C:
 			}
+			if !c.isBusy() {
+				break
+			}
 			quiet := time.Since(c.start) - max(since, time.Duration(c.heard.Load()))
 			if quiet >= c.o.Silence {
 				c.fail(errSilent)
@@ -249,5 +263,10 @@ func (c *callConn) watch() {
 func (c *callConn) isBusy() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return len(c.waiting) > 0
+	for _, w := range c.waiting {
+		if !w.unwatched {
+			return true
+		}
+	}
+	return false
 }

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # on-colony.sh COMMAND...: runs COMMAND with a colony of three daemons on 127.0.9.x, mounted at
 # $COLONY/m1, m2 and m3; everything is taken away afterwards. Needs root and /dev/fuse.
+# With HONEYANT_MOUNT_FLAGS= (empty) the mounts are ordinary ones that outlive their daemons.
 set -euo pipefail
 bin=$(cd "$(dirname "$0")/.." && pwd)/bin/honeyant
 COLONY=$(mktemp -dt honeyant-colony-XXXXXX)
@@ -26,7 +27,8 @@ for i in 1 2 3; do
   pids+=($!)
   until "$bin" status --dir "$COLONY/n$i" >/dev/null 2>&1; do sleep 0.1; done
   mkdir "$COLONY/m$i"
-  "$bin" mount --once "$COLONY/m$i" --dir "$COLONY/n$i"
+  # shellcheck disable=SC2086
+  "$bin" mount ${HONEYANT_MOUNT_FLAGS---once} "$COLONY/m$i" --dir "$COLONY/n$i"
 done
 until [ "$("$bin" node ls --json --dir "$COLONY/n1" | grep -c '"voter": true')" = 3 ]; do sleep 0.2; done
 "$bin" upgrade --finish --dir "$COLONY/n1" >/dev/null # else the newest formats come a minute later

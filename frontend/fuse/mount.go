@@ -222,12 +222,14 @@ func (m *Mount) serve() {
 		defer close(swept)
 		tick := time.NewTicker(time.Second)
 		defer tick.Stop()
+		var checked uint64 // timeouts given until the last check: an idle mount needs none
 		for n := 1; ; n++ {
 			select {
 			case <-tick.C:
 				m.fs.Sweep()
 				m.fs.cache.prune()
-				if n%lookEvery == 0 {
+				if kept := m.fs.Kept(); n%lookEvery == 0 && (kept.Given != checked || !kept.Names) {
+					checked = kept.Given
 					m.fs.cache.checkSubmounts()
 				}
 			case <-stop:

@@ -112,6 +112,9 @@ func (d *DB) pebbleOptions(o Options) *pebble.Options {
 	}
 	// Pebble takes the memory of its memtables out of the block cache, of which nothing was left.
 	p.CacheSize += int64(p.MemTableSize) * int64(p.MemTableStopWritesThreshold)
+	// The default scheduler wakes ten times a second in case the allowed concurrency has grown.
+	// Ours is constant, and this one differs in nothing else.
+	p.Experimental.CompactionScheduler = pebble.NewConcurrencyLimitSchedulerWithNoPeriodicGrantingForTest()
 	p.EnsureDefaults()
 	for i := range p.Levels {
 		p.Levels[i].FilterPolicy = bloom.FilterPolicy(10)

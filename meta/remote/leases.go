@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/rpc"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
 
@@ -128,6 +129,7 @@ func (s *Session) Watch(forget func([]meta.OpenFile)) {
 // Era numbers the time during which leases are in force; ok false if none are at this moment. What
 // was granted in another era is to be forgotten.
 func (s *Session) Era() (era uint64, ok bool) {
+	s.noteUse()
 	now := s.o.now()
 	s.leases.mu.Lock()
 	defer s.leases.mu.Unlock()
@@ -136,6 +138,7 @@ func (s *Session) Era() (era uint64, ok bool) {
 
 // LeaseLeft tells for how long from now on the leases of an era are in force; 0: they are not.
 func (s *Session) LeaseLeft() (era uint64, left time.Duration) {
+	s.noteUse()
 	now := s.o.now()
 	s.leases.mu.Lock()
 	defer s.leases.mu.Unlock()
@@ -221,6 +224,9 @@ func (s *Session) recalls(term, ack uint64) (r meta.Recall, err error) {
 	hold := min(s.o.Attempt/2, maxHold)
 	ctx, cancel := context.WithTimeoutCause(s.ctx, 2*hold, errors.New("recalls: no answer"))
 	defer cancel()
+	if s.idle() { // renewals notice a silent leader
+		ctx = rpc.WithoutPings(ctx)
+	}
 	err = s.control.attempt(ctx, &rpcCall{
 		method: methodRecalls, patient: true,
 		direct: func(ctx context.Context, l *meta.Leader) (err error) {

@@ -38,6 +38,7 @@ type Session struct {
 	fenced atomic.Bool
 	wake   chan struct{} // holds 1: renew now
 	leases leases
+	unused atomic.Int32 // renewals since the leases were last used
 
 	exclusives exclusives
 
@@ -288,6 +289,7 @@ func (s *Session) keepAlive() {
 	asserting, releasing, claiming := make(chan struct{}, 1), make(chan struct{}, 1), make(chan struct{}, 1) // one at a time
 	for {
 		ttl := time.Duration(s.ttl.Load())
+		began := time.Since(s.born)
 		again := s.renew(ttl)
 		select {
 		case releasing <- struct{}{}: // aside: leases must be renewed meanwhile
@@ -324,20 +326,9 @@ func (s *Session) keepAlive() {
 		case <-s.ctx.Done():
 			return
 		case <-s.wake:
-		case <-time.After(s.renewEvery(ttl)):
+		case <-time.After(s.renewPause(ttl, began)):
 		}
 	}
-}
-
-// renewEvery is how often to renew: four times in a TTL of the session, and of its leases if it
-// wants any.
-func (s *Session) renewEvery(ttl time.Duration) time.Duration {
-	if _, want := s.leases.wanted(); want {
-		if lease := time.Duration(s.leaseTTL.Load()); lease > 0 {
-			ttl = min(ttl, lease)
-		}
-	}
-	return ttl / 4
 }
 
 // renew says that the session is alive. What fails is tried again at the next turn; again says that

@@ -48,7 +48,7 @@ func killDuring(t *testing.T, c *colony, victim *machine, on ...*machine) (writt
 		w.progress(c, 30*time.Second)
 	}
 	c.until(20*time.Second, "status to say that it is down", func() bool { return c.state(on[0], victim) == "down" })
-	on[0].says(" (" + victim.name + ") is down.")
+	on[0].says(victim.name + " is down.")
 	for _, w := range written {
 		w.progress(c, 30*time.Second)
 		w.unharmed(t)

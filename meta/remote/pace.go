@@ -1,0 +1,35 @@
+package remote
+
+import "time"
+
+// idleRenewals is after how many renewals without a use of the leases a session is idle. Its
+// changes were flushed long before.
+const idleRenewals = 40
+
+func (s *Session) idle() bool { return s.unused.Load() >= idleRenewals }
+
+// noteUse ends an idle period.
+func (s *Session) noteUse() {
+	if s.unused.Load() != 0 && s.unused.Swap(0) >= idleRenewals {
+		s.kick()
+	}
+}
+
+// renewPause returns the pause after a renewal that began at the given age of the session: a
+// quarter of the session's TTL, or of its leases' if it wants any. An idle session waits longer,
+// since a late renewal costs it only its cache.
+func (s *Session) renewPause(ttl, began time.Duration) time.Duration {
+	lease := time.Duration(s.leaseTTL.Load())
+	if _, want := s.leases.wanted(); !want || lease <= 0 {
+		return ttl / 4
+	}
+	pause := lease / 4
+	if !s.idle() {
+		s.unused.Add(1)
+	}
+	if answered := time.Duration(s.heard.Load()) >= began; answered && s.idle() {
+		took := time.Since(s.born) - began
+		pause = max(pause, min(lease*5/8, lease*7/8-2*took)) // the next reply must come within the TTL
+	}
+	return min(pause, ttl/4)
+}
