@@ -10,7 +10,7 @@ import (
 )
 
 // killHolder ends the process that keeps the machine's mounts. It outlives the daemon, but not
-// a power cut.
+// the machine.
 func (m *machine) killHolder() {
 	m.c.t.Helper()
 	const exitTimeoutMillis = 20_000

@@ -146,10 +146,11 @@ func note(path string, pid int) error {
 	return errors.Join(err, f.Close())
 }
 
-// kill is kill -9.
+// kill is the death of the machine: kill -9 for the daemon and for the holder of its mounts.
 func (m *machine) kill() {
 	m.process.Process.Signal(syscall.SIGKILL)
 	<-m.exited
+	m.killHolder()
 }
 
 // stop is SIGTERM; a daemon that takes longer than 20 s is an error.

@@ -75,7 +75,7 @@ func TestPowerCut(t *testing.T) {
 			for _, m := range c.machines {
 				t.Logf("%s answered after %s", m.name, m.back().Round(100*time.Millisecond))
 			}
-			c.healthy(c.machines[0], 90*time.Second)
+			t.Logf("all was well after %s", c.healthy(c.machines[0], 90*time.Second).Round(time.Second))
 			for _, m := range c.machines {
 				whole(m)
 			}

@@ -194,7 +194,6 @@ func (m *machine) black() {
 	if m.running() {
 		m.kill()
 	}
-	m.killHolder()
 	at := filepath.Join(m.c.dir, m.name+"-block", "disk")
 	out, err := exec.Command("losetup", "-l", "-n", "-O", "NAME,BACK-FILE").Output()
 	m.c.must(err)
