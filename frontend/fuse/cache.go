@@ -48,9 +48,20 @@ type kernelCache struct {
 // timeouts are of one kind, names or attributes.
 type timeouts struct {
 	of      map[honeyant.Ino]timeout
-	dropped [cacheSlots]uint64    // generation
-	backoff [cacheSlots]time.Time // until then none are made, since it changes
-	last    time.Time             // the latest end of all
+	dropped [cacheSlots]uint64        // generation
+	backoff [cacheSlots]time.Time     // until then none are made, since it changes
+	pause   [cacheSlots]time.Duration // the length of that back-off
+	last    time.Time                 // the latest end of all
+}
+
+// backOff stops timeouts for an inode that changed elsewhere. The pause doubles while it keeps
+// changing.
+func (p *timeouts) backOff(slot uint64, now time.Time, least, most time.Duration) {
+	pause := least
+	if now.Sub(p.backoff[slot]) < most {
+		pause = min(2*p.pause[slot], most)
+	}
+	p.pause[slot], p.backoff[slot] = pause, now.Add(pause)
 }
 
 // timeout tells when the kernel was last let keep something, and until when.
@@ -93,6 +104,9 @@ const (
 	replyRetry = 5 * time.Millisecond
 	// calmFor is Options.Calm unless it says otherwise.
 	calmFor = 500 * time.Millisecond
+	// firstBackoff is the part of that time that follows a single change. Attributes never back off
+	// for longer: they are invalidated one by one, while names go for the whole mount.
+	firstBackoff = 32
 	// notifyDeadline is how long the kernel may take; after that nothing is given any more.
 	notifyDeadline = maxTimeout + time.Second
 )
@@ -280,12 +294,13 @@ func (k *kernelCache) mark(inos []honeyant.Ino, calm bool) (any bool) {
 		}
 		return len(k.names.of)+len(k.attrs.of)+len(k.acls)+len(k.lists) > 0
 	}
-	until := time.Now().Add(k.quiet)
+	now := time.Now()
 	for _, ino := range inos {
 		slot := cacheSlot(ino)
 		k.names.dropped[slot], k.attrs.dropped[slot] = k.gen, k.gen
 		if calm {
-			k.names.backoff[slot], k.attrs.backoff[slot] = until, until
+			k.names.backOff(slot, now, k.quiet/firstBackoff, k.quiet)
+			k.attrs.backOff(slot, now, k.quiet/firstBackoff, k.quiet/firstBackoff)
 		}
 		_, name := k.names.of[ino]
 		_, attr := k.attrs.of[ino]

@@ -24,8 +24,8 @@ type Options struct {
 	// last, if it can be told to forget them: root's connection, and for names Linux 6.16 and
 	// nothing mounted below. See decision 0006.
 	KernelCache bool
-	// Calm is how long the kernel keeps nothing of what has just changed, since taking it back
-	// costs more than it saves; default 500 ms, negative: none.
+	// Calm is the longest that the kernel keeps nothing of what has just changed, since taking it
+	// back costs more than it saves; default 500 ms, negative: none.
 	Calm time.Duration
 	Log  *slog.Logger // default: discards
 }

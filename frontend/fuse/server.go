@@ -36,6 +36,8 @@ type server struct {
 	room      turn.Turn // bounds the large buffers in use
 	answers   [answerSizes]sync.Pool
 	waiting   atomic.Int32 // goroutines that read
+	spare     atomic.Int32 // goroutines in standBy
+	needed    chan struct{}
 
 	over     chan struct{} // closed when the connection has ended, or is left
 	endOnce  sync.Once
@@ -48,7 +50,8 @@ type server struct {
 }
 
 const (
-	mostReaders  = 2  // goroutines that wait for requests
+	mostReaders  = 2 // goroutines that wait for requests
+	mostSpare    = 8
 	mostLarge    = 64 // leaves room in the inbox for inherited requests
 	inHeaderSize = int(unsafe.Sizeof(gofuse.InHeader{}))
 	outHeader    = int(unsafe.Sizeof(gofuse.OutHeader{}))
@@ -73,7 +76,7 @@ const (
 
 func newServer(fd int, fs *FS, with *gofuse.MountOptions, box *inbox.Inbox, log *slog.Logger) *server {
 	room := min(mostLarge, max(mostReaders, with.MaxInflightRequestBytes/largeRequest(with.MaxWrite)))
-	s := &server{fd: fd, protocol: gofuse.NewProtocolServer(fs, with), fs: fs, gone: fs.interruptAll, log: log, over: make(chan struct{}), inbox: box, room: turn.New(room)}
+	s := &server{fd: fd, protocol: gofuse.NewProtocolServer(fs, with), fs: fs, gone: fs.interruptAll, log: log, needed: make(chan struct{}), over: make(chan struct{}), inbox: box, room: turn.New(room)}
 	for i := range s.answers {
 		size := smallAnswer<<i + answerHead
 		s.answers[i].New = func() any { b := make([]byte, size); return &b }
@@ -198,8 +201,7 @@ func (s *server) loop() {
 			return
 		}
 		if s.waiting.Add(-1) == 0 && op != opForget && op != opBatchForget { // those wait for nobody, and come in masses
-			s.waiting.Add(1)
-			s.loops.Go(s.loop)
+			s.addReader()
 		}
 		if !s.answer(&w, op, request) {
 			return // the request stays in its buffer
@@ -209,11 +211,39 @@ func (s *server) loop() {
 		}
 		if s.waiting.Add(1) > mostReaders {
 			s.waiting.Add(-1)
+			if s.standBy() {
+				continue
+			}
 			if w.small != nil {
 				s.inbox.Small.Put(w.small)
 			}
 			return
 		}
+	}
+}
+
+// addReader lets one more goroutine read.
+func (s *server) addReader() {
+	s.waiting.Add(1)
+	select {
+	case s.needed <- struct{}{}:
+	default:
+		s.loops.Go(s.loop)
+	}
+}
+
+// standBy keeps a goroutine for addReader, since a new one would have to grow its stack again. It
+// reports whether the goroutine is to read.
+func (s *server) standBy() bool {
+	defer s.spare.Add(-1)
+	if s.spare.Add(1) > mostSpare {
+		return false
+	}
+	select {
+	case <-s.needed:
+		return true
+	case <-s.over:
+		return false
 	}
 }
 
