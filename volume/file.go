@@ -31,6 +31,11 @@ type File struct {
 // Open opens a regular file: what was closed or fsynced anywhere before is seen from now on. The
 // File must be released, whatever happens.
 func (v *Volume) Open(ctx context.Context, ino honeyant.Ino, f OpenFlags) (*File, error) {
+	if f.Append {
+		turn, cancel := v.within(ctx)
+		v.state.BeforeAppend(turn, v.link.Current(), ino)
+		cancel()
+	}
 	in := v.hold(ino)
 	file := in.newFile(f)
 	if err := in.register(ctx); err != nil {

@@ -96,3 +96,54 @@ func TestTurnInAFileThatIsOpenElsewhere(t *testing.T) {
 		})
 	}
 }
+
+// Machines that open a log for each line take turns in it. A reader that keeps it open prevents
+// that, and must not slow them much.
+func TestAppendsInTurns(t *testing.T) {
+	const machines, lines, commit = 3, 1000, time.Millisecond
+	for _, followed := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			c := volumetest.NewCluster(t, 3, 1<<30)
+			reader, _ := c.OpenLeased(t, nil)
+			closeFile(t, create(t, reader, "log"))
+			limit := lines * commit * 3 / 4
+			if followed {
+				defer closeFile(t, open(t, reader, "log", readWrite))
+				limit = 2 * machines * lines * commit
+			}
+			c.SlowCommits(commit)
+			var group sync.WaitGroup
+			start := time.Now().Add(time.Second)
+			for n := range machines {
+				v, _ := c.OpenLeased(t, nil)
+				group.Go(func() {
+					time.Sleep(time.Until(start))
+					for i := range lines {
+						f := open(t, v, "log", volume.OpenFlags{Write: true, Append: true})
+						if _, err := f.WriteAt(bg, []byte{byte(n), byte(i)}, 0, volume.WriteFlags{}); err != nil {
+							t.Error(err)
+						}
+						time.Sleep(50 * time.Microsecond)
+						closeFile(t, f)
+					}
+				})
+			}
+			group.Wait()
+			if took := time.Since(start); took > limit {
+				t.Errorf("followed: %v: took %v of fake time, want at most %v", followed, took, limit)
+			}
+			f := open(t, reader, "log", readWrite)
+			defer closeFile(t, f)
+			var seen [machines]int
+			for line := range slices.Chunk(readAll(t, f), 2) {
+				if line[1] != byte(seen[line[0]]) {
+					t.Fatalf("line %v follows %v", line, seen)
+				}
+				seen[line[0]]++
+			}
+			if seen != [machines]int{lines, lines, lines} {
+				t.Errorf("lines of each machine: %v", seen)
+			}
+		})
+	}
+}

@@ -107,6 +107,9 @@ func (x *exclusives) noteGone(files []meta.OpenFile, returned bool) {
 
 // take carries out a Take.
 func (s *Session) take(ctx context.Context, op *meta.Take, t *callOptions) (reply meta.Reply, err error) {
+	if !op.Open && s.opens.isReleased(meta.OpenFile{Volume: op.Volume, Ino: op.Ino}) {
+		s.reportReleases(ctx, s.o.Attempt) // else two sessions keep each other from the lease
+	}
 	x := &s.exclusives
 	h, began := x.begin()
 	era, ok := s.ExclusiveEra()

@@ -167,3 +167,11 @@ func (o *openFiles) len() int {
 	defer o.mu.Unlock()
 	return len(o.files)
 }
+
+// isReleased reports whether the leader may count a file as open that is closed.
+func (o *openFiles) isReleased(f meta.OpenFile) bool {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	_, released := o.released[f]
+	return released
+}

@@ -208,7 +208,7 @@ func (s *Session) Leave(ctx context.Context) error {
 		saying := s.opens.list()
 		err = s.reassertWithin(ctx, saying)
 		saying.end(err == nil)
-		s.reportReleases(time.Duration(s.ttl.Load()))
+		s.reportReleases(s.ctx, time.Duration(s.ttl.Load()))
 		s.returnAllLeases()
 	}
 	s.end(errors.New("the session is left to another process"))

@@ -294,7 +294,7 @@ func (s *Session) keepAlive() {
 		select {
 		case releasing <- struct{}{}: // aside: leases must be renewed meanwhile
 			s.work.Go(func() {
-				s.reportReleases(ttl)
+				s.reportReleases(s.ctx, ttl)
 				<-releasing
 			})
 		default:
@@ -366,8 +366,8 @@ func (s *Session) renew(ttl time.Duration) (again bool) {
 }
 
 // reportReleases tells the leader what is no longer open.
-func (s *Session) reportReleases(ttl time.Duration) {
-	ctx, cancel := context.WithTimeoutCause(s.ctx, ttl, errors.New("release: no answer within a TTL"))
+func (s *Session) reportReleases(ctx context.Context, ttl time.Duration) {
+	ctx, cancel := context.WithTimeoutCause(ctx, ttl, errors.New("release: no answer within a TTL"))
 	defer cancel()
 	for {
 		list := s.opens.takeReleased()

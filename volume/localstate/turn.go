@@ -20,6 +20,8 @@ type turns struct {
 	recalled map[honeyant.Ino]time.Time
 	// locked are files whose locks were used lately.
 	locked map[honeyant.Ino]lockUse
+	// appended are files that were opened for appending lately.
+	appended map[honeyant.Ino]appendUse
 	// withFiles are contested directories whose files were needed in the last turn.
 	withFiles map[honeyant.Ino]bool
 	granted   time.Time     // when the last lease was
@@ -59,7 +61,7 @@ const (
 func newTurns() turns {
 	return turns{
 		contested: map[honeyant.Ino]time.Time{}, recalled: map[honeyant.Ino]time.Time{},
-		locked: map[honeyant.Ino]lockUse{}, withFiles: map[honeyant.Ino]bool{},
+		appended: map[honeyant.Ino]appendUse{}, locked: map[honeyant.Ino]lockUse{}, withFiles: map[honeyant.Ino]bool{},
 	}
 }
 
@@ -153,6 +155,9 @@ func (st *State) inTurn(ino honeyant.Ino) bool {
 	if st.shadow.Holds(ino) && st.turns.locking(ino) && st.turns.locked[ino].holding {
 		return true // the next holder could only wait for the lock
 	}
+	if st.shadow.Holds(ino) && st.turns.appending(ino) && st.files.IsOpen(ino) {
+		return true // the next one would be refused
+	}
 	if st.taking[ino] != nil && !st.shadow.Has(ino) {
 		return true // the grant is being installed
 	}
@@ -242,7 +247,7 @@ func (st *State) missingInTurn(s *session.Session, op meta.Op) (l missingLease, 
 		switch {
 		case st.turns.busy(n.ino) && !st.shadow.Holds(n.ino) && st.mayTake(n.ino):
 			return missingLease{ino: n.ino, withFiles: st.turns.withFiles[n.ino]}, true
-		case (st.turns.busy(child) || st.turns.locking(child)) && !st.shadow.Holds(child) && st.mayTake(child):
+		case (st.turns.busy(child) || st.turns.locking(child) || st.turns.appending(child)) && !st.shadow.Holds(child) && st.mayTake(child):
 			return missingLease{ino: child, withFiles: st.turns.withFiles[child]}, true
 		}
 	}
