@@ -1,13 +1,11 @@
 package node
 
 import (
-	"os"
 	"runtime"
-	"strconv"
-	"strings"
 	"syscall"
 
 	"github.com/honeyant/honeyant/admin"
+	"github.com/honeyant/honeyant/internal/memcap"
 )
 
 // memoryStatus returns the daemon's memory use by pool.
@@ -28,19 +26,8 @@ func memoryTotal() int64 {
 	return int64(info.Totalram) * int64(info.Unit)
 }
 
-// residentBytes is this process's resident set, 0 if unknown (proc(5), statm).
+// residentBytes is this process's resident set, 0 if unknown.
 func residentBytes() int64 {
-	text, err := os.ReadFile("/proc/self/statm")
-	if err != nil {
-		return 0
-	}
-	fields := strings.Fields(string(text))
-	if len(fields) < 2 {
-		return 0
-	}
-	pages, err := strconv.ParseInt(fields[1], 10, 64)
-	if err != nil {
-		return 0
-	}
-	return pages * int64(os.Getpagesize())
+	all, _ := memcap.Resident()
+	return all
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"log/slog"
-	"runtime/debug"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -15,6 +14,7 @@ import (
 	"github.com/honeyant/honeyant/cluster"
 	"github.com/honeyant/honeyant/config"
 	"github.com/honeyant/honeyant/consensus"
+	"github.com/honeyant/honeyant/internal/memcap"
 	"github.com/honeyant/honeyant/internal/turn"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/remote"
@@ -133,11 +133,7 @@ func Open(ctx context.Context, path string, o Options) (n *Node, err error) {
 		if o.Daemon {
 			// The pools bound what is held; the limit makes the collector work before the cap is
 			// reached.
-			limit := n.cfg.MemoryBytes()
-			if o.Hold != nil {
-				limit -= n.pools.Write // outside of the heap (volume/buffers.Arena)
-			}
-			debug.SetMemoryLimit(limit)
+			memcap.Keep(n.ctx, n.cfg.MemoryBytes())
 			hugeHeap(n.cfg.MemoryBytes())
 		}
 		return nil

@@ -15,6 +15,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/cmd/command"
 	"github.com/honeyant/honeyant/frontend/fuse/uring"
+	"github.com/honeyant/honeyant/internal/memcap"
 	"github.com/honeyant/honeyant/node"
 )
 
@@ -66,6 +67,7 @@ func serve(ctx context.Context, dir string, log *slog.Logger) error {
 		node.Notify("STATUS=" + status)
 	})
 	node.NotifyReady()
+	memcap.ReleaseText()
 	next := make(chan os.Signal, 1)
 	signal.Notify(next, syscall.SIGHUP)
 	defer signal.Stop(next)

@@ -1,0 +1,38 @@
+package memcap
+
+import (
+	"context"
+	"math"
+	"runtime"
+	"runtime/debug"
+	"testing"
+	"time"
+
+	"golang.org/x/sys/unix"
+)
+
+const mib = 1 << 20
+
+func TestLimitFollowsSharedMemory(t *testing.T) {
+	defer debug.SetMemoryLimit(math.MaxInt64)
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	Keep(ctx, 1024*mib)
+	before := debug.SetMemoryLimit(-1)
+	shared, err := unix.Mmap(-1, 0, 32*mib, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_SHARED|unix.MAP_ANON|unix.MAP_POPULATE)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer unix.Munmap(shared)
+	for debug.SetMemoryLimit(-1) > before-24*mib {
+		if runtime.GC(); ctx.Err() != nil {
+			t.Fatalf("the limit went from %d to %d", before, debug.SetMemoryLimit(-1))
+		}
+	}
+}
+
+func TestLiveHeapKeepsRoomToGrow(t *testing.T) {
+	if got := goLimit(96*mib, 40*mib, usage{live: 80 * mib, overhead: 10 * mib}); got != 110*mib {
+		t.Errorf("the limit is %d MiB, want 110", got/mib)
+	}
+}
