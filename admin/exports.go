@@ -15,6 +15,7 @@ type Export struct {
 	AnyPort      bool   `json:"any_port,omitempty"`
 	LazyNames    bool   `json:"lazy_names,omitempty"`
 	DelegateAll  bool   `json:"delegate_all,omitempty"`
+	ShareModes   bool   `json:"share_modes,omitempty"`
 	TLSCert      string `json:"tls_cert,omitempty"`
 	TLSKey       string `json:"tls_key,omitempty"`
 

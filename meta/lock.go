@@ -33,7 +33,7 @@ func (o *Lock) eval(tx *Tx) (Reply, error) {
 		return nil, err
 	}
 	list := tx.loadLocks(o.Volume, o.Ino)
-	conflict, granted, err := list.Lock(tx.Session, o.Lock)
+	conflict, granted, err := tx.grant(&list, o.Lock)
 	if err != nil || !granted {
 		return &LockReply{Conflict: conflict}, err
 	}

@@ -25,6 +25,7 @@ func (t *Tx) storeLocks(v honeyant.VolumeID, ino honeyant.Ino, l Locks) {
 func (t *Tx) dropLocks(s honeyant.SessionID, v honeyant.VolumeID, ino honeyant.Ino) {
 	l := t.loadLocks(v, ino)
 	if l.Holds(s) {
+		t.orphanLocks(&l, func(h FileLock) bool { return h.Session == s })
 		t.storeLocks(v, ino, slices.DeleteFunc(l, func(h FileLock) bool { return h.Session == s }))
 	}
 	t.del(record.HeldKey(s, v, ino))

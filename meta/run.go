@@ -144,7 +144,7 @@ func (t *leadership) evaluateCall(call *Call, s *session) *evaluated {
 		ev := &evaluated{tx: newTx(t.view, t.env(call, s))}
 		ev.reply, ev.changes, ev.err = evaluate(ev.tx, call.Op)
 		lock, ok := ev.reply.(*LockReply)
-		if ev.err != nil || !ok || lock.Granted || !t.endSuspect(lock.Conflict.Session) {
+		if ev.err != nil || !ok || lock.Granted || lock.Conflict.IsOrphan() || !t.endSuspect(lock.Conflict.Session) {
 			return ev
 		}
 	}

@@ -48,11 +48,15 @@ func (o *SwapLocks) eval(tx *Tx) (Reply, error) {
 			return nil, err
 		}
 	}
-	list := tx.loadLocks(o.Volume, o.Ino)
+	list := tx.loadLocks(o.Volume, o.Ino).Expire(tx.Now)
 	had := list.Holds(tx.Session)
+	tx.orphanLocks(&list, func(h FileLock) bool { return h.Session == tx.Session }) // a new daemon does not list them
 	list = slices.DeleteFunc(list, func(h FileLock) bool { return h.Session == tx.Session })
 	for _, want := range o.Locks {
-		conflict, granted, err := list.Lock(tx.Session, want)
+		if want.OfClient() {
+			want.PID = filelock.ClientPID
+		}
+		conflict, granted, err := tx.grant(&list, want)
 		if err != nil || !granted {
 			return &LockReply{Conflict: conflict}, err
 		}

@@ -2,6 +2,7 @@ package meta
 
 import (
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/meta/filelock"
 	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
@@ -28,8 +29,12 @@ func (o *Unlock) Fields(c *wire.Codec) {
 
 func (o *Unlock) eval(tx *Tx) (Reply, error) {
 	list := tx.loadLocks(o.Volume, o.Ino)
+	moved := o.Lock.PID == filelock.MovingPID &&
+		tx.orphanLocks(&list, func(h FileLock) bool {
+			return h.Session == tx.Session && h.Owner == o.Lock.Owner && h.Overlaps(&o.Lock)
+		})
 	changed, err := list.Unlock(tx.Session, o.Lock)
-	if err != nil || !changed {
+	if err != nil || !changed && !moved {
 		return &Done{}, err
 	}
 	tx.storeLocks(o.Volume, o.Ino, list)

@@ -13,7 +13,7 @@ import (
 
 func (n *Node) openExports(context.Context) error {
 	n.exports = exports.Open(exports.Options{
-		Dir: n.path, Log: n.log, Address: n.ownAddress, Locate: n.mounts.locate, Volume: n.mounts.use, Server: n.newNFSServer,
+		Dir: n.path, Level: n.level, Log: n.log, Address: n.ownAddress, Locate: n.mounts.locate, Volume: n.mounts.use, Server: n.newNFSServer,
 	})
 	return nil
 }
@@ -30,6 +30,6 @@ func (n *Node) newNFSServer(ctx context.Context, v *volume.Volume) (*nfs.Server,
 	}
 	return nfs.New(ctx, nfs.Options{
 		Volume: v, Settings: n.doer, Cluster: n.identity.Cluster(), Node: n.identity.Self(),
-		Memory: n.pools.FUSE, Inherited: inherited, Log: n.log,
+		Memory: n.pools.FUSE, Inherited: inherited, Log: n.log, KeepsLocks: func() bool { return n.level() >= 2 },
 	})
 }

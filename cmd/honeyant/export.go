@@ -63,6 +63,7 @@ NFS has no passwords: every machine in --to is trusted to say which user is aski
 	f.BoolVar(&e.AnyPort, "any-port", false, "accept source ports above 1023, as behind NAT; any user of a client can then act as any other")
 	f.BoolVar(&e.LazyNames, "lazy-names", false, "answer create, rename, delete and chmod before they are on disk; a crash may undo the last second of them")
 	f.BoolVar(&e.DelegateAll, "delegate-all", false, "let clients also cache writable files without asking; not where readers take locks")
+	f.BoolVar(&e.ShareModes, "share-modes", false, "enforce deny-read and deny-write opens across nodes; slows every open")
 	f.StringVar(&e.TLSCert, "tls-cert", "", "require TLS, with the certificate in this PEM `file`")
 	f.StringVar(&e.TLSKey, "tls-key", "", "the PEM `file` with the key of --tls-cert")
 	f.BoolVar(&smb, "smb", false, "write a section for Samba, for Windows and phones")
@@ -78,7 +79,7 @@ func exportProtocol(cmd *cobra.Command, smb bool) (string, error) {
 	protocol, foreign, why := exports.NFS, []string{"name", "smb-config"}, "needs --smb"
 	if smb {
 		protocol, why = exports.SMB, "is for NFS and cannot be used with --smb"
-		foreign = []string{"listen", "no-root-squash", "any-port", "lazy-names", "delegate-all", "tls-cert", "tls-key"}
+		foreign = []string{"listen", "no-root-squash", "any-port", "lazy-names", "delegate-all", "share-modes", "tls-cert", "tls-key"}
 	}
 	if i := slices.IndexFunc(foreign, given); i >= 0 {
 		return "", command.Usagef("--%s %s", foreign[i], why)
@@ -156,7 +157,8 @@ func showExports(w io.Writer, list []admin.ExportStatus) {
 			text string
 		}{
 			{s.ReadOnly, "read-only"}, {s.NoRootSquash, "no root squash"}, {s.AnyPort, "any port"}, {s.LazyNames, "lazy names"},
-			{s.DelegateAll, "delegates all"}, {s.TLSCert != "", "TLS only"}, {len(s.Clients) > 0, "clients: " + strings.Join(s.Clients, ", ")},
+			{s.DelegateAll, "delegates all"}, {s.ShareModes, "share modes across nodes"},
+			{s.TLSCert != "", "TLS only"}, {len(s.Clients) > 0, "clients: " + strings.Join(s.Clients, ", ")},
 		} {
 			if option.on {
 				text += "; " + option.text

@@ -2,6 +2,7 @@ package nfs
 
 import (
 	"context"
+	"sync/atomic"
 	"time"
 
 	"github.com/buildbarn/go-xdr/pkg/protocols/nfsv4"
@@ -35,6 +36,7 @@ type client struct {
 	reclaimed   bool               // it has sent RECLAIM_COMPLETE
 	recorded    holdings           // what its recovery record says
 	lockSession honeyant.SessionID // of the volume when it took its locks
+	moved       atomic.Bool        // it is dropped here, and another node serves it
 }
 
 func (c *compound) exchangeID() error {
@@ -117,9 +119,11 @@ func (s *Server) dropClient(cl *client) bool {
 	if recorded {
 		ctx, cancel := context.WithTimeout(context.Background(), cleanupDeadline)
 		defer cancel()
-		if err := s.forget(ctx, cl.name); err != nil && s.ctx.Err() == nil {
+		moved, err := s.forget(ctx, cl.name)
+		if err != nil && s.ctx.Err() == nil {
 			return false
 		}
+		cl.moved.Store(moved)
 	}
 	var gone []*state
 	s.mu.Lock()

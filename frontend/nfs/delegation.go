@@ -41,7 +41,7 @@ type delegation struct {
 func (c *compound) delegate(f *openFile) bool {
 	s := c.s
 	a, settled := f.Settled()
-	if !settled || a.Mode&0o222 != 0 && !a.Ino.InSnapshot() && !c.cur.export.DelegateAll {
+	if !settled || c.cur.export.ShareModes || a.Mode&0o222 != 0 && !a.Ino.InSnapshot() && !c.cur.export.DelegateAll {
 		return false
 	}
 	d := &delegation{attr: a, unused: make(chan struct{}), returned: make(chan struct{})}

@@ -18,5 +18,5 @@
 //	N6  Requests and replies in flight stay within Options.Memory. All tables have a limit.
 //
 // Server.mu guards all clients, sessions and states. It is never held across a call that waits.
-// state.locking is taken before it.
+// state.locking and Server.sharing are taken before it.
 package nfs

@@ -23,6 +23,7 @@ type Export struct {
 	AnyPort      bool        // accept source ports that any user of a client can bind
 	LazyNames    bool        // reply to changes of names and attributes before they are stable
 	DelegateAll  bool        // delegate writable files too
+	ShareModes   bool        // share modes hold across nodes
 	TLS          *tls.Config // not nil: only over TLS
 }
 

@@ -19,6 +19,11 @@ func (c *compound) fileFor(o object, id stateID, access uint32) (*openFile, erro
 		if c.denied(o.ino, 0, access, 0) {
 			return nil, errLocked
 		}
+		if o.publishesShares() {
+			if err := c.testShares(o.ino, 0, access, 0, errLocked); err != nil {
+				return nil, err
+			}
+		}
 		return c.openInVolume(o)
 	}
 	c.s.mu.Lock()

@@ -14,8 +14,6 @@ import (
 )
 
 const (
-	// lockPID marks the locks of NFS clients. No process has such a number.
-	lockPID = 1<<22 + 2049
 	// takeoverTime is how long a reclaim waits for the colony to give up the client's former node.
 	takeoverTime = 15 * time.Second
 
@@ -31,7 +29,7 @@ func (d *decoder) lockType() (write, waits bool) {
 
 func (d *decoder) lockRange(write bool) (meta.FileLock, error) {
 	off, length := d.uint64(), d.uint64()
-	l := meta.FileLock{Kind: meta.LockPosix, Write: write, PID: lockPID, Start: off, End: filelock.MaxEnd}
+	l := meta.FileLock{Kind: meta.LockPosix, Write: write, PID: filelock.ClientPID, Start: off, End: filelock.MaxEnd}
 	if length == 0 || off > filelock.MaxEnd || length != math.MaxUint64 && off+length < off {
 		return l, errInval
 	}
@@ -107,9 +105,14 @@ func (c *compound) lock() error {
 	if err != nil {
 		return err
 	}
-	l.Owner = st.owner
+	if l.Owner = st.owner; reclaim {
+		l.PID = filelock.MovingPID
+	}
 	if err = c.takeLock(st, l); err != nil {
 		c.s.dropUntold(st)
+	}
+	if reclaim && honeyant.KindOf(err) == honeyant.NotPermitted {
+		return errNoGrace
 	}
 	if honeyant.KindOf(err) != honeyant.Conflict {
 		return err
@@ -222,15 +225,19 @@ func (c *compound) unlock() error {
 func (s *Server) releaseLocks(st *state) {
 	st.locking.Lock()
 	defer st.locking.Unlock()
-	s.unlockAll(context.Background(), st.ino, st.locks)
+	s.unlockAll(context.Background(), st.ino, st.locks, st.client.moved.Load())
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.ranges -= len(st.locks)
 	st.locks = nil
 }
 
-func (s *Server) unlockAll(ctx context.Context, ino honeyant.Ino, list meta.Locks) {
+// unlockAll releases locks. If their client has moved, it leaves them for a reclaim.
+func (s *Server) unlockAll(ctx context.Context, ino honeyant.Ino, list meta.Locks, moved bool) {
 	for _, l := range list {
+		if l.PID = filelock.ClientPID; moved {
+			l.PID = filelock.MovingPID
+		}
 		_ = s.v.Unlock(ctx, ino, l) // the volume keeps telling the leader
 	}
 }

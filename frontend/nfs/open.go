@@ -31,6 +31,8 @@ type opening struct {
 	made bool
 	info changeInfo
 	set  bitmap
+
+	published bool // see publishShares
 }
 
 func (o *opening) reclaim() bool { return o.claim == nfsv4.CLAIM_PREVIOUS }
@@ -79,6 +81,10 @@ func (c *compound) decodeOpen(o *opening) (err error) {
 func (c *compound) open() error {
 	o := &opening{}
 	defer func() {
+		if o.published {
+			c.s.sharingOf(c.cur.ino).Unlock()
+			c.s.trimShares(c.cur.ino, o.owner, false)
+		}
 		if o.file != nil {
 			o.file.put()
 		}
@@ -204,7 +210,7 @@ func (c *compound) createFile(o *opening, dir *honeyant.Attr) error {
 
 func (c *compound) openExisting(o *opening) (err error) {
 	if o.file != nil {
-		return nil
+		return c.publishShares(o, o.access)
 	}
 	truncate := !o.made && o.attrs.Valid&meta.SetSize != 0 && o.attrs.Size == 0
 	access := o.access
@@ -221,6 +227,9 @@ func (c *compound) openExisting(o *opening) (err error) {
 		if err := c.s.breakDelegations(c.cur.ino); err != nil {
 			return err
 		}
+	}
+	if err := c.publishShares(o, access); err != nil {
+		return err
 	}
 	if o.file, err = c.openInVolume(c.cur); err != nil || !truncate {
 		return err
@@ -280,6 +289,7 @@ func (c *compound) share(o *opening) error {
 	}
 	mine.access |= o.access
 	mine.deny |= o.deny
+	mine.published = mine.published || o.published
 	c.advance(mine)
 	return nil
 }
@@ -287,17 +297,20 @@ func (c *compound) share(o *opening) error {
 func (c *compound) downgrade() error {
 	id, _, access, deny := c.in.stateID(), c.in.uint32(), c.in.uint32()&0xff, c.in.uint32()
 	c.s.mu.Lock()
-	defer c.s.mu.Unlock()
 	st, err := c.find(id, c.cur, openState)
-	if err != nil {
-		return err
+	if err == nil && (access == 0 || access&^st.access != 0 || deny&^st.deny != 0) {
+		err = errInval
 	}
-	if access == 0 || access&^st.access != 0 || deny&^st.deny != 0 {
-		return errInval
+	if err == nil {
+		st.access, st.deny = access, deny
+		c.advance(st)
 	}
-	st.access, st.deny = access, deny
-	c.advance(st)
-	return nil
+	published := err == nil && st.published
+	c.s.mu.Unlock()
+	if published {
+		c.s.trimShares(st.ino, st.owner, false)
+	}
+	return err
 }
 
 func (c *compound) close() error {

@@ -10,11 +10,13 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/wait"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/filelock"
 )
 
 // Before a client gets something that excludes others, the colony records it. Only a client with a
 // record may reclaim such state, at any node, and only such clients are waited for after a restart.
-// A plain open excludes nobody, so it needs neither a record nor a grace period.
+// A plain open excludes nobody, so it needs neither a record nor a grace period. From format
+// level 2 on, the leader keeps the locks themselves and judges each reclaim (package filelock).
 
 type holdings uint32
 
@@ -78,11 +80,19 @@ func (s *Server) updateRecords(ctx context.Context, change func([]record) []reco
 	})
 }
 
-// forget removes the records of clients, unless they have moved to another node.
-func (s *Server) forget(ctx context.Context, names ...uint64) error {
-	return s.updateRecords(ctx, func(list []record) []record {
-		return slices.DeleteFunc(list, func(r record) bool { return r.node == s.o.Node && slices.Contains(names, r.name) })
+// forget removes the records of clients, unless they have moved to another node. It reports whether
+// any has.
+func (s *Server) forget(ctx context.Context, names ...uint64) (moved bool, err error) {
+	if len(names) == 0 {
+		return false, nil
+	}
+	named := func(r record) bool { return slices.Contains(names, r.name) }
+	err = s.updateRecords(ctx, func(list []record) []record {
+		list = slices.DeleteFunc(list, func(r record) bool { return r.node == s.o.Node && named(r) })
+		moved = slices.ContainsFunc(list, named)
+		return list
 	})
+	return moved, err
 }
 
 // mayHold checks that the client may take or reclaim state of this kind now, and records it.
@@ -102,7 +112,7 @@ func (c *compound) mayHold(what holdings, reclaim bool) error {
 	refused := false
 	err := s.updateRecords(c.ctx, func(list []record) []record {
 		i := slices.IndexFunc(list, func(r record) bool { return r.name == cl.name })
-		switch refused = reclaim && i < 0; {
+		switch refused = reclaim && i < 0 && (what != holdsLocks || !s.o.KeepsLocks()); {
 		case i >= 0:
 			list[i] = record{cl.name, s.o.Node, list[i].holds | what}
 		case !refused:
@@ -189,11 +199,17 @@ func (s *Server) endGrace() bool {
 	absent := slices.DeleteFunc(slices.Clone(s.grace.names), func(name uint64) bool {
 		return s.clientsWhere(func(cl *client) bool { return cl.name == name && cl.recorded != 0 }) != nil
 	})
-	if len(absent) > 0 && s.forget(ctx, absent...) != nil {
+	moved, err := s.forget(ctx, absent...)
+	if err != nil {
 		return false
 	}
 	for ino, list := range s.o.Inherited {
-		s.unlockAll(ctx, ino, s.unclaimed(ino, list))
+		s.unlockAll(ctx, ino, s.unclaimed(ino, list), moved)
+		for _, l := range list {
+			if l.Kind == filelock.Share {
+				s.trimShares(ino, l.Owner, moved)
+			}
+		}
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -204,7 +220,7 @@ func (s *Server) endGrace() bool {
 // unclaimed returns the parts of inherited NFS locks that no client holds now.
 func (s *Server) unclaimed(ino honeyant.Ino, inherited meta.Locks) (rest meta.Locks) {
 	for _, l := range inherited {
-		if l.PID == lockPID {
+		if l.OfClient() && l.Kind == filelock.Posix {
 			l.Session = 0
 			rest = append(rest, l)
 		}

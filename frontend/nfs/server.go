@@ -32,7 +32,9 @@ type Options struct {
 	// Inherited are the locks that the volume took over from an earlier process. Those of NFS
 	// clients are released if they are not reclaimed in the grace period.
 	Inherited map[honeyant.Ino]meta.Locks
-	Log       *slog.Logger // default: discards
+	// KeepsLocks reports whether the leader keeps the locks of clients when their node fails.
+	KeepsLocks func() bool
+	Log        *slog.Logger // default: discards
 }
 
 const (
@@ -69,7 +71,8 @@ type Server struct {
 	unwatch func()
 	jobs    sync.WaitGroup
 
-	delegated atomic.Int64 // len(delegations), to look without mu
+	sharing   [64]sync.Mutex // by inode number: held while share locks change
+	delegated atomic.Int64   // len(delegations), to look without mu
 
 	mu          sync.Mutex
 	conns       map[*conn]struct{}

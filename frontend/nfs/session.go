@@ -172,14 +172,17 @@ func (c *compound) sequence() error {
 	return nil
 }
 
-// lostLocks returns the session's client if the colony has taken its locks away, because this node
-// was cut off. Such a client must start over, which is how its programs hear of it.
+// lostLocks returns the session's client if its locks have left this node, because that was cut
+// off. Such a client must start over, and reclaim what the leader has kept.
 func (s *Server) lostLocks(id sessionID) *client {
 	now := s.v.Session()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if se := s.sessions[id]; se != nil && se.client.lockSession != 0 && se.client.lockSession != now {
-		s.warn("NFS: clients have lost their locks, because this node was cut off or too slow", "client", se.client.conn.peer.Addr())
+		s.warn("NFS: clients must reclaim their locks, because this node was cut off or too slow", "client", se.client.conn.peer.Addr())
+		if s.o.KeepsLocks() {
+			se.client.recorded = 0 // so that its record stays
+		}
 		return se.client
 	}
 	return nil

@@ -57,6 +57,7 @@ type state struct {
 	detached  bool
 
 	access, deny uint32 // share modes
+	published    bool   // as share locks
 
 	open      *state     // under which the locks were taken
 	ownerName string     // for callbacks
@@ -146,6 +147,8 @@ func (s *Server) release(gone []*state) {
 	for _, st := range gone {
 		if st.kind == lockState {
 			s.releaseLocks(st)
+		} else if st.published {
+			s.trimShares(st.ino, st.owner, st.client.moved.Load())
 		}
 		st.file.put()
 	}

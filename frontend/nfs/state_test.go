@@ -93,7 +93,6 @@ func TestLocksEndAndCannotBeReclaimed(t *testing.T) {
 	for name, end := range map[string]func(*rig, *testClient){
 		"silence":        func(r *rig, c *testClient) { time.Sleep(2 * leaseTime); c.do(errBadSession) },
 		"client reboots": func(r *rig, c *testClient) { c.hello("a", 2) },
-		"node cut off":   func(r *rig, c *testClient) { r.crash(); time.Sleep(10 * time.Second); c.do(errBadSession) },
 		"server closed":  func(r *rig, c *testClient) { r.s.Close() },
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -302,7 +302,9 @@ func (c *checker) scanLocks() {
 			c.fault(record.InoString(ino), "is missing, but has %d locks", len(l))
 		}
 		for n := range l {
-			held[string(record.HeldKey(l[n].Session, c.v, ino))] = true
+			if !l[n].IsOrphan() {
+				held[string(record.HeldKey(l[n].Session, c.v, ino))] = true
+			}
 			for m := range n {
 				if l[n].Same(&l[m]) && l[n].Overlaps(&l[m]) || !l[n].Same(&l[m]) && l[n].Kind == l[m].Kind && l[n].Overlaps(&l[m]) && (l[n].Write || l[m].Write) {
 					c.fault(record.InoString(ino), "locks %+v and %+v", l[n], l[m])

@@ -12,13 +12,14 @@ import (
 	"github.com/honeyant/honeyant/rpc/wire"
 )
 
-// Kind tells the two families of locks apart; they do not see each other (as on Linux).
+// Kind tells the families of locks apart; they do not see each other (as on Linux).
 type Kind uint8
 
 // The families.
 const (
 	Posix Kind = iota + 1 // fcntl(2), byte ranges
 	Flock                 // flock(2), whole files
+	Share                 // share modes of NFS opens, as ranges; from level 2
 )
 
 // Lock is one lock. The range is [Start, End], End inclusive, 2^63-1 for "to the end".
@@ -59,7 +60,7 @@ func (l Lock) normal(op string, s honeyant.SessionID) (Lock, error) {
 	switch {
 	case l.Kind == Flock:
 		l.Start, l.End = 0, MaxEnd
-	case l.Kind != Posix:
+	case l.Kind != Posix && l.Kind != Share:
 		return l, honeyant.E(op, honeyant.Invalid, "", fmt.Errorf("lock kind %d", l.Kind))
 	case l.Start > MaxEnd:
 		return l, honeyant.E(op, honeyant.Invalid, "", fmt.Errorf("lock from %d", l.Start))

@@ -21,6 +21,7 @@ import (
 	"github.com/honeyant/honeyant/frontend/samba"
 	"github.com/honeyant/honeyant/internal/turn"
 	"github.com/honeyant/honeyant/internal/wait"
+	"github.com/honeyant/honeyant/rpc/wire"
 	"github.com/honeyant/honeyant/volume"
 )
 
@@ -40,6 +41,7 @@ const (
 
 // Options are the parts of the node that exports need.
 type Options struct {
+	Level   func() wire.Level
 	Dir     string
 	Log     *slog.Logger
 	Address func() string                             // host:port at which other nodes reach this one

@@ -3,6 +3,7 @@ package exports
 import (
 	"context"
 	"crypto/tls"
+	"errors"
 	"fmt"
 	"net"
 	"slices"
@@ -21,8 +22,15 @@ func (t *Table) prepare(ctx context.Context, e *entry) error {
 	if err != nil {
 		return refuse(e.Path, err)
 	}
+	switch {
+	case e.ShareModes && e.DelegateAll:
+		return refuse("--share-modes", errors.New("it turns delegations off; leave out --delegate-all"))
+	case e.ShareModes && t.o.Level() < 2:
+		return refuse("--share-modes", errors.New("it needs the new formats; upgrade all machines, then run: honeyant upgrade --finish"))
+	}
 	served := &nfs.Export{Path: e.Name, Root: e.Root, Listen: e.Listen, To: to,
-		ReadOnly: e.ReadOnly, NoRootSquash: e.NoRootSquash, AnyPort: e.AnyPort, LazyNames: e.LazyNames, DelegateAll: e.DelegateAll}
+		ReadOnly: e.ReadOnly, NoRootSquash: e.NoRootSquash, AnyPort: e.AnyPort, LazyNames: e.LazyNames, DelegateAll: e.DelegateAll,
+		ShareModes: e.ShareModes}
 	if cert, key := e.TLSCert, e.TLSKey; cert != "" || key != "" {
 		load := func(*tls.ClientHelloInfo) (*tls.Certificate, error) { // each time, so that a renewal counts
 			pair, err := tls.LoadX509KeyPair(cert, key)

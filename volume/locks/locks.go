@@ -92,7 +92,7 @@ func (t *Table) Lock(ctx context.Context, ino honeyant.Ino, want meta.FileLock) 
 		return false, err
 	}
 	defer t.leave(f)
-	if err = t.settle(ctx, f, true); err == nil && !f.delegated {
+	if err = t.settle(ctx, f, want, true); err == nil && !f.delegated {
 		r, e := meta.Do(ctx, f.session, &meta.Lock{Volume: t.o.Volume, Ino: ino, Lock: want})
 		if e == nil && !r.Granted {
 			return false, nil
@@ -140,7 +140,7 @@ func (t *Table) Get(ctx context.Context, ino honeyant.Ino, want meta.FileLock) (
 		return r, false, err
 	}
 	defer t.leave(f)
-	if err := t.settle(ctx, f, false); err != nil || !f.delegated {
+	if err := t.settle(ctx, f, want, false); err != nil || !f.delegated {
 		return r, false, err
 	}
 	conflict, there, err := f.list.Conflict(f.session.ID(), want)
@@ -330,9 +330,10 @@ func (t *Table) Resume(ctx context.Context, ino honeyant.Ino, list meta.Locks) (
 
 // settle makes sure that the leader and this table agree before it is asked whether a lock can be
 // had: with a delegation if the inode is held exclusively, and either there is one or a lock is to
-// be taken.
-func (t *Table) settle(ctx context.Context, f *file, taking bool) error {
-	lend := (f.delegated || taking && t.mayDelegate()) && t.o.Exclusive(f.ino)
+// be taken. The leader must know each lock of an NFS client, to keep it if this node dies.
+func (t *Table) settle(ctx context.Context, f *file, want meta.FileLock, taking bool) error {
+	lend := (f.delegated || taking && t.mayDelegate()) && t.o.Exclusive(f.ino) &&
+		!want.OfClient() && !slices.ContainsFunc(f.list, meta.FileLock.OfClient)
 	if lend == f.delegated && !f.unsure {
 		return nil
 	}

@@ -1,0 +1,46 @@
+package meta
+
+import (
+	"errors"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/meta/filelock"
+)
+
+// grant adds a lock to list, by the rules for orphans (see package filelock). A reclaim is
+// NotPermitted unless the client has had the lock without a break.
+func (t *Tx) grant(list *Locks, want FileLock) (conflict FileLock, granted bool, err error) {
+	const op = "meta.Lock"
+	if t.Level < 2 && want.Kind == filelock.Share {
+		return conflict, false, honeyant.E(op, honeyant.Invalid, "", errors.New("share modes need format level 2"))
+	}
+	var former Locks
+	if want.OfClient() {
+		former = list.Former(want)
+	}
+	reclaim := t.Level >= 2 && want.PID == filelock.MovingPID
+	if !reclaim { // an expired orphan is good until somebody else takes a lock
+		*list = list.Expire(t.Now)
+	} else if !former.Covers(want) {
+		return conflict, false, honeyant.E(op, honeyant.NotPermitted, "", errors.New("the lock has been released"))
+	}
+	for _, h := range former {
+		if h.IsOrphan() {
+			if _, err := list.Unlock(h.Session, want); err != nil {
+				return conflict, false, err
+			}
+		} else if reclaim && h.Session != t.Session {
+			return h, false, nil // the leader ends that session if it is silent
+		}
+	}
+	return list.Lock(t.Session, want)
+}
+
+// orphanLocks keeps the matching locks of NFS clients for a reclaim. It reports whether the level
+// allows that.
+func (t *Tx) orphanLocks(list *Locks, match func(FileLock) bool) bool {
+	if t.Level >= 2 {
+		list.Orphan(t.Now, match)
+	}
+	return t.Level >= 2
+}
