@@ -36,6 +36,19 @@ func TestFloodsInABrowser(t *testing.T) {
 		t.Errorf("%d other bytes arrived", len(got))
 	}
 
+	// A key follows the paste, so its delay is the time that the paste takes.
+	var pastes []time.Duration
+	for i := range 5 {
+		run(fmt.Sprintf(`title reads%d; wc -c; title read%[1]d`, i))
+		tab.Await(fmt.Sprintf(`stage === "reads%d"`, i))
+		began = time.Now()
+		tab.Eval(fmt.Sprintf(`term.paste(%q.repeat(10000)); term.input("\x04")`, line))
+		tab.Await(fmt.Sprintf(`stage === "read%d"`, i))
+		pastes = append(pastes, time.Since(began))
+	}
+	slices.Sort(pastes)
+	t.Logf("a key behind 1 MB that is not printed: %v", pastes)
+
 	run(`(trap 'title stopped' INT; title again; cat)`)
 	tab.Await(`stage === "again"`)
 	tab.Eval(fmt.Sprintf(`term.paste(%q.repeat(10000))`, line))

@@ -1,13 +1,27 @@
 "use strict";
 // session.go describes the protocol.
 
-const inputWindow = 16, maxInput = 4 << 10, maxPaste = 16 << 20;
+const inputWindow = 4, maxInput = 16 << 10, maxPaste = 16 << 20;
 const interrupt = "\x03", pasteEnd = "\x1b[201~";
 
 const $ = (id) => document.getElementById(id);
 const term = new Terminal({ scrollback: 5000, fontFamily: 'ui-monospace, "DejaVu Sans Mono", monospace', theme: { background: "#14110b", foreground: "#f3ecdd", cursor: "#f2b233" } });
 const fit = new FitAddon.FitAddon();
 let socket, waiting = [], unacknowledged = 0;
+
+// Drawing a screen costs more than parsing hundreds, and keys wait behind the output. So xterm.js
+// gets fewer frames during a flood.
+const floodBytes = 4 << 10, floodFrameMs = 100;
+const nextFrame = requestAnimationFrame.bind(window);
+let undrawn = 0;
+window.requestAnimationFrame = (draw) => {
+  const due = performance.now() + (undrawn > floodBytes ? floodFrameMs : 0);
+  return nextFrame(function frame(time) {
+    if (performance.now() < due) return nextFrame(frame);
+    undrawn = 0;
+    draw(time);
+  });
+};
 
 const connected = () => socket?.readyState === WebSocket.OPEN;
 const sendSize = () => connected() && socket.send(JSON.stringify({ cols: term.cols, rows: term.rows }));
@@ -55,6 +69,7 @@ async function connect() {
       unacknowledged--;
       return flush();
     }
+    undrawn += data.byteLength;
     term.write(new Uint8Array(data), () => own.readyState === WebSocket.OPEN && own.send(JSON.stringify({ ack: data.byteLength })));
   };
 }

@@ -14,8 +14,8 @@ import (
 // message, and the other stops when too much is outstanding. So the socket is always read, and a
 // paste that nobody takes cannot hold up the acknowledgements of output.
 const (
-	inputWindow  = 16       // messages; page.js has the same two numbers
-	maxInput     = 4 << 10  // bytes of a message
+	inputWindow  = 4        // messages; page.js has the same two numbers
+	maxInput     = 16 << 10 // bytes of a message
 	outputWindow = 64 << 10 // bytes; the answer to a key waits behind them
 
 	sendDeadline  = time.Minute
