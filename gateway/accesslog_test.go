@@ -12,23 +12,26 @@ import (
 	"github.com/caddyserver/caddy/v2"
 )
 
-// logged returns the first line of an access log.
-func logged(t *testing.T, file string) map[string]any {
+func firstLine(t *testing.T, file string) string {
 	t.Helper()
 	for end := time.Now().Add(5 * time.Second); time.Now().Before(end); wait(5 * time.Millisecond) {
 		text, _ := os.ReadFile(file)
-		line, _, whole := strings.Cut(string(text), "\n")
-		if !whole {
-			continue
+		if line, _, whole := strings.Cut(string(text), "\n"); whole {
+			return line
 		}
-		var entry map[string]any
-		if err := json.Unmarshal([]byte(line), &entry); err != nil {
-			t.Fatalf("%v: %s", err, line)
-		}
-		return entry
 	}
 	t.Fatal("no line in the access log")
-	return nil
+	return ""
+}
+
+// logged returns the first entry of an access log.
+func logged(t *testing.T, file string) (entry map[string]any) {
+	t.Helper()
+	line := firstLine(t, file)
+	if err := json.Unmarshal([]byte(line), &entry); err != nil {
+		t.Fatalf("%v: %s", err, line)
+	}
+	return entry
 }
 
 // The status in the log is the one that the client got, also where a handler refuses.
@@ -56,6 +59,24 @@ func TestAccessLogHasTheStatusThatWasSent(t *testing.T) {
 		}
 		if test.code == "" && (entry["code"] != nil || entry["sent_status"] != nil) || test.code != "" && entry["code"] == nil {
 			t.Errorf("%s: %v", name, entry)
+		}
+		if err := caddy.Stop(); err != nil {
+			t.Error(err)
+		}
+	}
+}
+
+func TestLogsHidePresignedSignatures(t *testing.T) {
+	for _, format := range []string{"json", "clf combined", "console", "filter {\nrequest>remote_port delete\n}"} {
+		file := filepath.Join(t.TempDir(), "access.log")
+		url := "http://" + load(t, "ADDR {\nlog {\noutput file "+file+"\nformat "+format+"\n}\nrespond {query}\n}\n")
+		const query = "X-Amz-Signature=c0ffee&part=7"
+		if _, text, _ := client(t, "GET", url+"/a?"+query, "", "Referer", url+"/b?Signature=c0ffee"); text != query {
+			t.Errorf("%s: the handler saw %q", format, text)
+		}
+		line := firstLine(t, file)
+		if strings.Contains(line, "c0ffee") || !strings.Contains(line, "Signature=******&part=7") {
+			t.Errorf("%s: %s", format, line)
 		}
 		if err := caddy.Stop(); err != nil {
 			t.Error(err)

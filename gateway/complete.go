@@ -140,7 +140,8 @@ func completeFiles(v any) {
 	}
 }
 
-// completeLogs gives logs without a format the one that knows how requests ended.
+// completeLogs gives logs without a format the one that knows how requests ended, and keeps
+// signatures out of the others.
 func completeLogs(root map[string]any) {
 	logging, ok := root["logging"].(map[string]any)
 	if !ok {
@@ -162,6 +163,8 @@ func completeLogs(root map[string]any) {
 		}
 		if encoder, ok := log["encoder"].(map[string]any); log["encoder"] == nil || ok && encoder["format"] == "json" && len(encoder) == 1 {
 			log["encoder"] = map[string]any{"format": encoderJSON}
+		} else if f := encoder["format"]; ok && f != encoderJSON && f != encoderCLF && f != encoderRedact {
+			log["encoder"] = map[string]any{"format": encoderRedact, "wrap": encoder}
 		}
 	}
 }

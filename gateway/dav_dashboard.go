@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
@@ -71,11 +72,17 @@ func (m *davModule) isDashboard(r *http.Request) bool {
 	return m.dashboard != nil && strings.HasPrefix(r.URL.Path+"/", drive.DashboardPath+"/")
 }
 
+func (m *davModule) isAdmin(name string) bool {
+	return name != "" && (slices.Contains(m.Admins, name) || m.terminal.Admits(name))
+}
+
 // serveDashboard answers somebody who has logged in.
 func (m *davModule) serveDashboard(w http.ResponseWriter, r *http.Request) {
 	trusted, _ := caddyhttp.GetVar(r.Context(), caddyhttp.TrustedProxyVarKey).(bool)
 	secure := r.TLS != nil || trusted && r.Header.Get("X-Forwarded-Proto") == "https"
 	switch {
+	case !m.isAdmin(userOf(r)):
+		http.Error(w, "The dashboard is for administrators. Name them with --admin NAME, or with `admins NAME` in the dav block.", http.StatusForbidden)
 	case r.URL.Path != drive.DashboardPath+"/terminal":
 		m.dashboard.Serve(w, r, secure && m.terminal.Admits(userOf(r)))
 	case secure:

@@ -9,10 +9,17 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/honeyant/honeyant/gateway/users"
 )
 
 func TestDashboardAndPageShareTheDrivesLogin(t *testing.T) {
 	dir, who := files(t)
+	for _, name := range []string{"otto", "guest"} {
+		if err := users.Set(who, name, "secret"); err != nil {
+			t.Fatal(err)
+		}
+	}
 	socket := filepath.Join(t.TempDir(), "s")
 	l, err := net.Listen("unix", socket)
 	me, userErr := user.Current()
@@ -29,6 +36,7 @@ func TestDashboardAndPageShareTheDrivesLogin(t *testing.T) {
 					admins anna
 					idle 5m
 				}
+				admins otto
 				anonymous read
 				dashboard %s
 			}
@@ -44,6 +52,10 @@ func TestDashboardAndPageShareTheDrivesLogin(t *testing.T) {
 		{"", "GET", "/?drive=list", 200, `"prefix":"/files","writable":false,"dashboard":false`},
 		{"", "POST", "/a?drive=delete", 401, ""},
 		{"", "GET", "/.dashboard/status", 401, ""},
+		{"guest:secret@", "GET", "/?drive=list", 200, `"writable":true,"dashboard":false`},
+		{"guest:secret@", "GET", "/.dashboard/status", 403, "--admin"},
+		{"otto:secret@", "GET", "/?drive=list", 200, `"dashboard":true`},
+		{"otto:secret@", "GET", "/.dashboard/status", 200, "/v1/status"},
 		{anna, "POST", "/a?drive=delete", 200, "id"},
 		{anna, "GET", "/.dashboard", 200, ">Files</a></nav>"},
 		{anna, "GET", "/.dashboard/status", 200, "/v1/status"},

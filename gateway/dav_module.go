@@ -30,6 +30,7 @@ type davModule struct {
 	Anonymous string `json:"anonymous,omitempty"` // what who does not log in may do: read, write, or "" nothing
 
 	Dashboard string          `json:"dashboard,omitempty"` // the daemon's socket, or off; DefaultSocket
+	Admins    []string        `json:"admins,omitempty"`    // who sees the dashboard
 	Terminal  *terminalConfig `json:"terminal,omitempty"`
 
 	shared    *shared
@@ -119,7 +120,7 @@ func (m *davModule) ServeHTTP(w http.ResponseWriter, r *http.Request, next caddy
 	var err error
 	if name := userOf(r); drive.IsCall(r) {
 		err = drive.Serve(w, r, m.dir, drive.Visit{
-			User: name, Prefix: prefix, Writable: name != "" || m.Anonymous == anonymousWrite, Dashboard: name != "" && m.dashboard != nil,
+			User: name, Prefix: prefix, Writable: name != "" || m.Anonymous == anonymousWrite, Dashboard: m.dashboard != nil && m.isAdmin(name),
 		})
 	} else {
 		err = m.dir.Serve(w, asked, prefix, func(w http.ResponseWriter) error {
@@ -195,7 +196,7 @@ func looks(method string) bool {
 }
 
 // parseDav reads `dav DIRECTORY { users FILE; anonymous read|write; dashboard SOCKET|off;
-// terminal ACCOUNT {...} }`.
+// admins NAME...; terminal ACCOUNT {...} }`.
 func parseDav(h httpcaddyfile.Helper) ([]httpcaddyfile.ConfigValue, error) {
 	h.Next()
 	var match caddy.ModuleMap
@@ -215,6 +216,10 @@ func parseDav(h httpcaddyfile.Helper) ([]httpcaddyfile.ConfigValue, error) {
 	}
 	for h.NextBlock(0) {
 		name := h.Val()
+		if name == "admins" && h.CountRemainingArgs() > 0 {
+			m.Admins = append(m.Admins, h.RemainingArgs()...)
+			continue
+		}
 		var value string
 		if !h.AllArgs(&value) {
 			return nil, h.ArgErr()
@@ -232,7 +237,7 @@ func parseDav(h httpcaddyfile.Helper) ([]httpcaddyfile.ConfigValue, error) {
 				return nil, err
 			}
 		default:
-			return nil, h.Errf("dav takes users, anonymous, dashboard and terminal, not %q", name)
+			return nil, h.Errf("dav takes users, anonymous, admins, dashboard and terminal, not %q", name)
 		}
 	}
 	if err := m.Validate(); err != nil {

@@ -42,7 +42,7 @@ func (e *jsonEncoder) EncodeEntry(entry zapcore.Entry, fields []zapcore.Field) (
 	case "admin endpoint disabled", "HTTP/2 skipped because it requires TLS":
 		return buffer.NewPool().Get(), nil // warnings about the gateway's own defaults
 	}
-	return e.JSONEncoder.EncodeEntry(entry, withOutcome(fields))
+	return redact(e.JSONEncoder.EncodeEntry(entry, withOutcome(fields)))
 }
 
 // clfEncoder writes the access log in the Common Log Format, with the referrer and the user
@@ -106,7 +106,7 @@ func (e *clfEncoder) EncodeEntry(entry zapcore.Entry, fields []zapcore.Field) (*
 		}
 	}
 	if request == nil || m.Fields["status"] == nil {
-		return e.JSONEncoder.EncodeEntry(entry, fields)
+		return redact(e.JSONEncoder.EncodeEntry(entry, fields))
 	}
 	r := request.Request
 	host, _, _ := strings.Cut(r.RemoteAddr, " ")
@@ -128,7 +128,7 @@ func (e *clfEncoder) EncodeEntry(entry zapcore.Entry, fields []zapcore.Field) (*
 		fmt.Fprintf(line, " %.3f+%.3f:%s", first, max(0, total-first), orDash(clean(fmt.Sprint(orEmpty(m.Fields["code"])))))
 	}
 	line.AppendByte('\n')
-	return line, nil
+	return redact(line, nil)
 }
 
 func orEmpty(v any) any {

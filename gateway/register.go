@@ -34,7 +34,7 @@ func Register(p Parts) {
 		&finishModule{},
 		&transportModule{shared: shared},
 		&jsonEncoder{},
-		&clfEncoder{},
+		&clfEncoder{}, &redactEncoder{},
 		&fsModule{},
 		&storageModule{},
 	} {

@@ -43,7 +43,7 @@ func (s *sourceFlags) invite() error {
 			}
 		}
 		if s.S3 != "" && lacks(users.S3) {
-			key, err := users.AddS3Key(path, name)
+			key, err := users.AddS3Key(path, name, users.Scope{})
 			if err != nil {
 				return err
 			}

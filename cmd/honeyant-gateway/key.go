@@ -1,9 +1,11 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"os"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -13,21 +15,27 @@ import (
 
 func newKey(o *options) *cobra.Command {
 	var file, public, remove string
+	var scope users.Scope
 	c := &cobra.Command{
 		Use: "key [NAME]", Short: "Manage keys for S3 and SFTP", Args: cobra.MaximumNArgs(1),
 		Long: "Makes an S3 key for NAME and prints it. With --ssh it adds a public key for SFTP instead.\n" +
 			"A user may have several keys. Changes count at once. Without NAME it lists the keys.",
-		Example: "  honeyant gateway key anna\n  honeyant gateway key anna --ssh id_ed25519.pub\n  honeyant gateway key anna --remove HA7Q2K4XN5TBWMZ3RD6C",
+		Example: "  honeyant gateway key anna\n  honeyant gateway key otto --bucket photos --read-only\n" +
+			"  honeyant gateway key anna --ssh id_ed25519.pub\n  honeyant gateway key anna --remove HA7Q2K4XN5TBWMZ3RD6C",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			path, removing, adding := usersFile(file), cmd.Flags().Changed("remove"), cmd.Flags().Changed("ssh")
 			switch {
 			case removing && adding, len(args) == 0 && (removing || adding):
 				return command.Usagef("give a NAME, and either --ssh FILE or --remove ID")
+			case (scope.ReadOnly || cmd.Flags().Changed("bucket")) && (len(args) == 0 || removing || adding):
+				return command.Usagef("--bucket and --read-only limit a new S3 key: honeyant gateway key NAME --bucket photos")
+			case cmd.Flags().Changed("bucket") && len(scope.Buckets) == 0:
+				return command.Usagef("--bucket is empty: name a bucket, or leave the flag out to allow all")
 			case len(args) == 0:
 				return listKeys(path, o.json)
 			}
 			name := args[0]
-			if err := users.Valid(name); err != nil {
+			if err := cmp.Or(users.Valid(name), scope.Validate()); err != nil {
 				return command.Usage(err)
 			}
 			if removing {
@@ -37,7 +45,7 @@ func newKey(o *options) *cobra.Command {
 				}
 				return err
 			}
-			add := users.AddS3Key
+			add := func(path, name string) (users.Key, error) { return users.AddS3Key(path, name, scope) }
 			if adding {
 				add = func(path, name string) (users.Key, error) { return addSSHKey(path, name, public) }
 			}
@@ -57,6 +65,8 @@ func newKey(o *options) *cobra.Command {
 	c.Flags().StringVar(&file, "users", "", "file of users and keys (default "+usersFile("")+")")
 	c.Flags().StringVar(&public, "ssh", "", "file with a public key for SFTP")
 	c.Flags().StringVar(&remove, "remove", "", "remove the key with this ID")
+	c.Flags().StringSliceVar(&scope.Buckets, "bucket", nil, "limit the S3 key to these buckets (default all)")
+	c.Flags().BoolVar(&scope.ReadOnly, "read-only", false, "let the S3 key change nothing")
 	return c
 }
 
@@ -92,8 +102,12 @@ func listKeys(path string, asJSON bool) error {
 	}
 	var rows [][]string
 	for _, key := range keys {
-		rows = append(rows, []string{key.User, key.Kind, key.ID})
+		access := "read, write"
+		if key.ReadOnly {
+			access = "read"
+		}
+		rows = append(rows, []string{key.User, key.Kind, key.ID, access, cmp.Or(strings.Join(key.Buckets, ", "), "*")})
 	}
-	command.PrintTable(os.Stdout, []string{"USER", "KIND", "ID"}, rows)
+	command.PrintTable(os.Stdout, []string{"USER", "KIND", "ID", "ACCESS", "BUCKETS"}, rows)
 	return nil
 }

@@ -45,7 +45,7 @@ func (s *sourceFlags) add(c *cobra.Command) {
 	f.StringVar(&s.Anonymous, "anonymous", "", "what people may do there without a password: read or write (default nothing)")
 	f.StringVar(&s.Dashboard, "dashboard", "", "the daemon's socket for the drive's /.dashboard/, or off (default "+gateway.DefaultSocket+")")
 	f.StringVar(&s.Terminal, "terminal", "", "add a terminal to the dashboard, with the shell of this system user")
-	f.StringSliceVar(&s.Admins, "admin", nil, "like --user, and may open the terminal")
+	f.StringSliceVar(&s.Admins, "admin", nil, "like --user, and may open the dashboard and its terminal")
 	f.BoolVar(&s.Internal, "internal", false, "certificates of an authority made here instead of ACME, for tests and private networks")
 }
 

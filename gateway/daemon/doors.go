@@ -16,7 +16,9 @@ func (s Source) validateDoors() error {
 		return errors.New("--user and --users are for --dav, --s3 and --sftp")
 	case s.Dav == "" && s.Anonymous+s.Dashboard+s.Terminal != "":
 		return errors.New("--anonymous, --dashboard and --terminal are for --dav")
-	case (s.Terminal == "") != (len(s.Admins) == 0):
+	case s.Dav == "" && len(s.Admins) > 0:
+		return errors.New("--admin is for --dav")
+	case s.Terminal != "" && len(s.Admins) == 0:
 		return errors.New("give --terminal SYSTEM-USER together with --admin NAME")
 	case s.SFTP == "" && s.SFTPListen != "":
 		return errors.New("--sftp-listen is for --sftp")
@@ -53,11 +55,14 @@ func (s Source) siteDoors() string {
 	if s.Dav == "" {
 		return s.door("s3", s.S3)
 	}
-	terminal := ""
+	admins := ""
 	if len(s.Admins) > 0 {
-		terminal = fmt.Sprintf("\t\tterminal %s {\n\t%s\t\t}\n", quote(s.Terminal), option("admins", s.Admins[0], s.Admins[1:]...))
+		admins = option("admins", s.Admins[0], s.Admins[1:]...)
 	}
-	return s.door("s3", s.S3, "\t\tpass_unsigned\n") + s.door("dav", s.Dav, option("anonymous", s.Anonymous), option("dashboard", s.Dashboard), terminal)
+	if s.Terminal != "" {
+		admins = fmt.Sprintf("\t\tterminal %s {\n\t%s\t\t}\n", quote(s.Terminal), admins)
+	}
+	return s.door("s3", s.S3, "\t\tpass_unsigned\n") + s.door("dav", s.Dav, option("anonymous", s.Anonymous), option("dashboard", s.Dashboard), admins)
 }
 
 // finishSFTP lets SFTP listen on a socket that is handed on in an upgrade.

@@ -30,7 +30,7 @@ type Source struct {
 
 	Dashboard string   // the daemon's socket for the drive's dashboard, or off; "" the default
 	Terminal  string   // the system user of the dashboard's terminal; "" for none
-	Admins    []string // who may open it
+	Admins    []string // who may open the dashboard and its terminal
 }
 
 // Validate finds what cannot be meant.

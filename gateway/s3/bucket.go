@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"os"
 	"path"
+	"slices"
 	"strings"
 	"syscall"
 
@@ -42,7 +43,9 @@ func (c *call) listBuckets() error {
 	}
 	c.root = c.top
 	l := &listing{call: c, prefix: c.query.Get("prefix"), delimiter: "/", after: c.query.Get("continuation-token"), limit: limit, onlyPrefixes: true}
-	if err := l.run(); err != nil {
+	if len(c.login.Buckets) > 0 {
+		l.choose(c.login.Buckets)
+	} else if err := l.run(); err != nil {
 		return err
 	}
 	result := gofakes3.Storage{Xmlns: namespace, Owner: c.owner(), Prefix: l.prefix, ContinuationToken: l.next}
@@ -52,11 +55,25 @@ func (c *call) listBuckets() error {
 		if err != nil && !served.Missing(err) {
 			return err
 		}
-		if err == nil && isBucket(name) && !strings.Contains(name, "/") {
+		if err == nil && info.IsDir() && isBucket(name) && !strings.Contains(name, "/") {
 			result.Buckets = append(result.Buckets, gofakes3.BucketInfo{Name: name, CreationDate: modified(info)})
 		}
 	}
 	return c.reply("ListAllMyBucketsResult", result)
+}
+
+// choose fills a page from the given buckets alone, so that not even its token names another.
+func (l *listing) choose(buckets []string) {
+	for _, name := range slices.Compact(slices.Sorted(slices.Values(buckets))) {
+		if name <= l.after || !strings.HasPrefix(name, l.prefix) {
+			continue
+		}
+		if len(l.prefixes) == l.limit {
+			l.next = l.after
+			return
+		}
+		l.prefixes, l.after = append(l.prefixes, gofakes3.CommonPrefix{Prefix: name}), name
+	}
 }
 
 // createBucket succeeds if the bucket exists, as in the region us-east-1.

@@ -25,6 +25,9 @@ func (c *call) openSource() (*object, error) {
 	if err := checkKey(key); err != nil {
 		return nil, err
 	}
+	if err := c.mayUse(bucket); err != nil {
+		return nil, err
+	}
 	root, err := c.openBucket(bucket)
 	if err != nil {
 		return nil, err

@@ -83,6 +83,9 @@ func (c *call) serve() (err error) {
 	if err := c.authenticate(); err != nil {
 		return err
 	}
+	if err := c.authorize(); err != nil {
+		return err
+	}
 	if err := c.checkFeatures(); err != nil {
 		return err
 	}
@@ -184,6 +187,21 @@ func (c *call) authenticate() (err error) {
 		if strings.HasPrefix(name, "X-Amz-") && !strings.HasPrefix(name, checksumPrefix) {
 			c.r.Header[name] = values
 		}
+	}
+	return nil
+}
+
+// authorize applies the key's scope before anything shows whether a bucket exists.
+func (c *call) authorize() error {
+	if c.login.ReadOnly && c.r.Method != http.MethodGet && c.r.Method != http.MethodHead {
+		return &failure{http.StatusForbidden, "AccessDenied", "This key is read-only."}
+	}
+	return c.mayUse(c.bucket)
+}
+
+func (c *call) mayUse(bucket string) error {
+	if bucket != "" && !c.login.Reaches(bucket) {
+		return &failure{http.StatusForbidden, "AccessDenied", "This key is limited to other buckets."}
 	}
 	return nil
 }

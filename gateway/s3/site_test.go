@@ -45,7 +45,7 @@ func serve(t *testing.T) *site { return serveDir(t, t.TempDir()) }
 
 func serveDir(t *testing.T, dir string) *site {
 	s := &site{T: t, dir: dir, users: filepath.Join(t.TempDir(), "users")}
-	s.key = must(users.AddS3Key(s.users, "anna"))
+	s.key = must(users.AddS3Key(s.users, "anna", users.Scope{}))
 	s.restart()
 	s.web = httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if _, err := s.server.Load().Serve(w, r); err != nil {

@@ -10,8 +10,8 @@ import (
 	"golang.org/x/crypto/ssh"
 )
 
-// The kinds of keys. Their lines are "NAME s3:ID:SECRET" and "NAME ssh:PUBLIC KEY". No user's name
-// has a space, so htpasswd and older gateways leave these lines alone.
+// The kinds of keys. Their lines are "NAME s3:ID:SECRET[:SCOPE]" and "NAME ssh:PUBLIC KEY". No
+// user's name has a space, so htpasswd and older gateways leave these lines alone.
 const (
 	S3  = "s3"
 	SSH = "ssh"
@@ -23,6 +23,7 @@ type Key struct {
 	Kind   string `json:"kind"`
 	ID     string `json:"id"`               // the access key, or the fingerprint
 	Secret string `json:"secret,omitempty"` // S3's signatures cannot be checked with a hash of it
+	Scope
 }
 
 func parseKey(name, value string) (Key, bool) {
@@ -30,7 +31,9 @@ func parseKey(name, value string) (Key, bool) {
 	switch kind {
 	case S3:
 		id, secret, _ := strings.Cut(value, ":")
-		return Key{user, kind, id, secret}, id != "" && secret != ""
+		secret, text, limited := strings.Cut(secret, ":")
+		scope, valid := parseScope(text)
+		return Key{user, kind, id, secret, scope}, id != "" && secret != "" && (valid || !limited)
 	case SSH:
 		public, _, options, _, err := ssh.ParseAuthorizedKey([]byte(value))
 		if err == nil && len(options) == 0 {
@@ -41,8 +44,11 @@ func parseKey(name, value string) (Key, bool) {
 }
 
 // AddS3Key makes a key for name in the file at path.
-func AddS3Key(path, name string) (Key, error) {
-	return addKey(path, name, S3, "HA"+rand.Text()[:18]+":"+strings.ToLower(rand.Text() + rand.Text())[:40])
+func AddS3Key(path, name string, scope Scope) (Key, error) {
+	if err := scope.Validate(); err != nil {
+		return Key{}, err
+	}
+	return addKey(path, name, S3, "HA"+rand.Text()[:18]+":"+strings.ToLower(rand.Text() + rand.Text())[:40]+":"+scope.encode())
 }
 
 // AddSSHKey lets name log in with a public key, given as in id_ed25519.pub.
@@ -61,7 +67,7 @@ func addKey(path, name, kind, value string) (Key, error) {
 	}
 	key, _ := parseKey(name+" "+kind, value)
 	return key, change(path, func(all []line) []line {
-		all = slices.DeleteFunc(all, func(l line) bool { return l.key == key })
+		all = slices.DeleteFunc(all, func(l line) bool { return l.key.User == name && l.key.ID == key.ID })
 		return append(all, line{text: name + " " + kind + ":" + value})
 	})
 }
@@ -108,5 +114,5 @@ func (f *File) S3Key(id string) (Key, error) {
 func (f *File) HasSSHKey(name, fingerprint string) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return f.refresh() == nil && slices.Contains(f.keys[fingerprint], Key{User: name, Kind: SSH, ID: fingerprint})
+	return f.refresh() == nil && slices.ContainsFunc(f.keys[fingerprint], func(k Key) bool { return k.User == name && k.Kind == SSH })
 }

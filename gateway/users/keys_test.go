@@ -4,7 +4,6 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 
@@ -13,8 +12,8 @@ import (
 
 func TestKeysAreRemovedOneByOneAndListedWithoutSecrets(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "users")
-	first, err1 := users.AddS3Key(path, "anna")
-	second, err2 := users.AddS3Key(path, "anna")
+	first, err1 := users.AddS3Key(path, "anna", users.Scope{})
+	second, err2 := users.AddS3Key(path, "anna", users.Scope{})
 	others, err3 := users.RemoveKey(path, "otto", second.ID)
 	own, err4 := users.RemoveKey(path, "anna", first.ID)
 	keys, err5 := users.Keys(path)
@@ -22,7 +21,7 @@ func TestKeysAreRemovedOneByOneAndListedWithoutSecrets(t *testing.T) {
 	if err := errors.Join(err1, err2, err3, err4, err5, err6); err != nil {
 		t.Fatal(err)
 	}
-	if others || !own || len(faults) > 0 || !slices.Equal(keys, []users.Key{{User: "anna", Kind: users.S3, ID: second.ID}}) {
+	if others || !own || len(faults) > 0 || len(keys) != 1 || keys[0].ID != second.ID || keys[0].Secret != "" {
 		t.Error(others, own, faults, keys)
 	}
 }

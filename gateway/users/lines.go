@@ -27,6 +27,9 @@ func (l *line) fault() string {
 	if _, err := bcrypt.Cost([]byte(l.hash)); err == nil {
 		return ""
 	}
+	if user, ok := strings.CutSuffix(l.name, " "+S3); ok {
+		return "this S3 key is malformed and does not work; make a new one: honeyant gateway key " + user
+	}
 	kind := "this is no bcrypt hash"
 	switch {
 	case strings.HasPrefix(l.hash, "$apr1$"), strings.HasPrefix(l.hash, "$1$"):

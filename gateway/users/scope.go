@@ -1,0 +1,45 @@
+package users
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+)
+
+// Scope limits an S3 key. In the file it follows the secret, as in ":ro" or ":rw/photos/backup".
+// The zero Scope allows everything.
+type Scope struct {
+	Buckets  []string `json:"buckets,omitempty"` // none: all
+	ReadOnly bool     `json:"read_only,omitempty"`
+}
+
+// Reaches reports whether the key may use a bucket.
+func (s Scope) Reaches(bucket string) bool {
+	return len(s.Buckets) == 0 || slices.Contains(s.Buckets, bucket)
+}
+
+// Validate refuses names that cannot be buckets, or that the file cannot hold.
+func (s Scope) Validate() error {
+	for _, b := range s.Buckets {
+		if b == "" || b[0] == '.' || b != strings.TrimSpace(b) || !utf8.ValidString(b) || strings.ContainsAny(b, "/*") || strings.ContainsFunc(b, unicode.IsControl) {
+			return fmt.Errorf("%q cannot be a bucket: give the name of one directory, such as photos, without a path or pattern", b)
+		}
+	}
+	return nil
+}
+
+func (s Scope) encode() string {
+	mode := "rw"
+	if s.ReadOnly {
+		mode = "ro"
+	}
+	return strings.Join(append([]string{mode}, s.Buckets...), "/")
+}
+
+func parseScope(text string) (Scope, bool) {
+	parts := strings.Split(text, "/")
+	s := Scope{Buckets: parts[1:], ReadOnly: parts[0] == "ro"}
+	return s, (s.ReadOnly || parts[0] == "rw") && s.Validate() == nil
+}
