@@ -24,23 +24,27 @@ func (w *Writer) Commit(ctx context.Context) (honeyant.Generation, honeyant.Chun
 	if w.done {
 		return 0, honeyant.ChunkSum{}, honeyant.E(op, honeyant.BadHandle, w.rec.id.String(), errors.New("the writer has ended"))
 	}
-	if w.inFrame > 0 {
-		w.endFrame()
-	}
-	w.rec.sum = SumOfCRCs(w.length, w.rec.crcs)
 	s := w.store
 	if err := s.begin(op); err != nil {
 		w.Abort()
 		return 0, honeyant.ChunkSum{}, err
 	}
 	w.done = true
-	if err := s.claim(ctx, op, w.rec.id); err != nil {
+	var err error
+	if w.inFrame > 0 {
+		err = w.endFrame()
+	}
+	if err == nil {
+		err = s.claim(ctx, op, w.rec.id)
+	}
+	if err != nil {
 		w.drop()
 		s.wg.Done()
 		return 0, honeyant.ChunkSum{}, err
 	}
+	w.rec.sum = SumOfCRCs(w.length, w.rec.crcs)
 	gen, sum := honeyant.Generation(0), w.rec.sum
-	err := detached(ctx, op, w.rec.id, func() error {
+	err = detached(ctx, op, w.rec.id, func() error {
 		defer s.wg.Done()
 		defer s.unclaim(w.rec.id)
 		var err error
@@ -101,7 +105,7 @@ func (w *Writer) commit() (honeyant.Generation, error) {
 func (w *Writer) publish() error {
 	defer w.giveSlab()
 	w.rec.status = live
-	w.store.trim(&w.place, metaSectors+sectorsFor(w.length), w.written)
+	w.store.trim(&w.place, metaSectors+sectorsFor(w.rec.stored), w.written)
 	if err := w.writeRest(); err != nil {
 		return err
 	}
@@ -111,7 +115,7 @@ func (w *Writer) publish() error {
 // writeRest writes what is not in the file yet, the live state last or together with all else.
 func (w *Writer) writeRest() error {
 	if !w.written {
-		w.most = w.length
+		w.most = w.rec.stored
 		if w.slab == nil { // an empty chunk
 			return w.writeMeta(make([]byte, metaSize))
 		}
@@ -126,7 +130,7 @@ func (w *Writer) writeRest() error {
 	}
 	state = state[:sectorSize]
 	clear(state)
-	w.rec.encodeState(state, w.place.seg.seed)
+	w.rec.masked(w.store.options.Key).encodeState(state, w.place.seg.seed)
 	return w.writeAt(state, w.place.offset()+sectorSize)
 }
 

@@ -24,11 +24,13 @@ type history struct {
 	used    map[honeyant.Generation]int
 	length  map[int]int
 	raised  uint32
+	content func(n, length int) []byte
+	longest int
 }
 
 func newHistory() *history {
 	return &history{gens: map[int]honeyant.Generation{}, deleted: map[int]bool{}, doubt: map[int]honeyant.Generation{},
-		used: map[honeyant.Generation]int{}, length: map[int]int{}}
+		used: map[honeyant.Generation]int{}, length: map[int]int{}, content: content, longest: 200 << 10}
 }
 
 var small = chunk.Options{SegmentSize: 256 << 10, ReserveStep: 64 << 10, Streams: 2}
@@ -38,7 +40,7 @@ func (h *history) work(s *chunk.Store, rng *rand.Rand, n int) error {
 	for range n {
 		switch k := rng.IntN(10); {
 		case k < 6:
-			if err := h.put(s, len(h.length), []int{rng.IntN(3), rng.IntN(9000), 65000 + rng.IntN(3000), rng.IntN(200 << 10)}[rng.IntN(4)]); err != nil {
+			if err := h.put(s, len(h.length), []int{rng.IntN(3), rng.IntN(9000), 65000 + rng.IntN(3000), rng.IntN(h.longest)}[rng.IntN(4)]); err != nil {
 				return err
 			}
 		case k < 9:
@@ -67,7 +69,7 @@ func (h *history) work(s *chunk.Store, rng *rand.Rand, n int) error {
 func (h *history) put(s *chunk.Store, i, length int) error {
 	h.length[i] = length
 	h.doubt[i] = 0
-	data := content(i, length)
+	data := h.content(i, length)
 	w, err := s.Create(idOf(i), uint32(length+i%3*1000)) // sometimes more than there is
 	if err != nil {
 		return err
@@ -119,7 +121,7 @@ func (h *history) verify(s *chunk.Store) error {
 }
 
 func (h *history) readsRight(s *chunk.Store, i int, gen honeyant.Generation) error {
-	want := content(i, h.length[i])
+	want := h.content(i, h.length[i])
 	info, err := s.Stat(idOf(i), gen)
 	if err != nil {
 		return err
@@ -201,9 +203,13 @@ func crashOnce(t *testing.T, seed uint64, cut int64) bool {
 	rng := rand.New(rand.NewPCG(seed, 1))
 	fs := disk.NewMemory(0)
 	fs.CutPower(cut)
-	h := newHistory()
+	h, o := newHistory(), small
+	if seed%2 == 1 { // compressed and encrypted, with chunks longer than a write buffer
+		o = encoded
+		o.SegmentSize, h.content, h.longest = 1<<20, mixed, 700<<10
+	}
 	run := func(n int) bool {
-		s, err := chunk.Open(fs, small)
+		s, err := chunk.Open(fs, o)
 		if err != nil {
 			return false
 		}
@@ -217,7 +223,7 @@ func crashOnce(t *testing.T, seed uint64, cut int64) bool {
 	crashes := rand.New(rand.NewPCG(seed, uint64(cut)))
 	for round := range 2 {
 		fs = fs.Crash(crashes)
-		s, err := chunk.Open(fs, small)
+		s, err := chunk.Open(fs, o)
 		if err != nil {
 			t.Fatalf("seed %d cut %d round %d: open: %v", seed, cut, round, err)
 		}

@@ -69,7 +69,7 @@ func (s *Store) erase(rec *record) error {
 	}
 	body := rec.sectors - min(rec.sectors, metaSectors)
 	if rec.status == live {
-		body = sectorsFor(rec.sum.Length) // the rest was freed at commit
+		body = sectorsFor(rec.stored) // the rest was freed at commit
 	}
 	s.punch(seg, sectorOf(rec.gen)+metaSectors, body)
 	s.renewBallast()
@@ -87,7 +87,7 @@ func (s *Store) markDead(seg *segment, rec *record) error {
 		return err
 	}
 	mark := *rec
-	mark.status, mark.sum, mark.crcs = dead, honeyant.ChunkSum{}, nil
+	mark.status, mark.sum, mark.crcs, mark.flags = dead, honeyant.ChunkSum{}, nil, 0
 	mark.sectors = max(mark.sectors, metaSectors)
 	b := make([]byte, sectorSize)
 	mark.encodeState(b, seg.seed)

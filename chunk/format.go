@@ -6,6 +6,7 @@ import (
 	"hash/crc32"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/diskkey"
 )
 
 // The numbers of doc/format/segment.md.
@@ -23,10 +24,13 @@ const (
 	sectorBits = 24 // of a generation; above it the segment's number
 	maxSector  = 1<<sectorBits - 1
 	maxSegment = 1<<(64-sectorBits) - 1
-	maxFrames  = (sectorSize - 64) / 4
+	maxFrames  = MaxLength / honeyant.FrameSize
 
 	stateLive = 1
 	stateDead = 2
+
+	flagCompressed = 1 // of a state
+	flagEncrypted  = 2 // of a state, and of STORE
 )
 
 // MaxLength is the most bytes one chunk may hold in a store: room above honeyant.ChunkSize for
@@ -68,8 +72,8 @@ func putPrefix(b []byte, magic string) {
 }
 
 // fromFuture tells a block that this version must not touch [C9].
-func fromFuture(b []byte) bool {
-	return binary.BigEndian.Uint16(b[8:]) > version || binary.BigEndian.Uint16(b[10:]) != 0
+func fromFuture(b []byte, knownFlags uint16) bool {
+	return binary.BigEndian.Uint16(b[8:]) > version || binary.BigEndian.Uint16(b[10:])&^knownFlags != 0
 }
 
 func isZero(b []byte) bool {
@@ -111,7 +115,7 @@ func decodeSegmentHeader(b []byte) (segmentHeader, bool) {
 	copy(h.key[:], b[16:])
 	h.number = binary.BigEndian.Uint64(b[32:])
 	h.salt = binary.BigEndian.Uint64(b[40:])
-	h.future = fromFuture(b)
+	h.future = fromFuture(b, 0)
 	return h, true
 }
 
@@ -135,6 +139,18 @@ type record struct {
 	crcs    []uint32
 	status  status
 	future  bool
+	flags   uint16
+	stored  uint32     // bytes of the body on disk
+	ends    []uint32   // where each frame ends in the body, with flagCompressed
+	iv      diskkey.IV // with flagEncrypted
+}
+
+// storedAt returns where a frame begins in the body, or the body's end for the one after the last.
+func (r *record) storedAt(frame uint32) uint32 {
+	if r.flags&flagCompressed == 0 || frame == 0 {
+		return min(frame*honeyant.FrameSize, r.stored)
+	}
+	return r.ends[frame-1]
 }
 
 // bodyOffset is where in the segment the bytes begin.
@@ -174,6 +190,16 @@ func (r *record) encodeState(b []byte, seed uint32) {
 	for i, c := range r.crcs {
 		binary.BigEndian.PutUint32(b[64+4*i:], c)
 	}
+	binary.BigEndian.PutUint16(b[10:], r.flags)
+	rest := b[64+4*len(r.crcs):]
+	if r.flags&flagEncrypted != 0 {
+		rest = rest[copy(rest, r.iv[:]):]
+	}
+	if r.flags&flagCompressed != 0 {
+		for i, end := range r.ends {
+			binary.BigEndian.PutUint32(rest[4*i:], end)
+		}
+	}
 	sealCRC(b[:sectorSize], seed)
 }
 
@@ -185,7 +211,7 @@ func headerOf(b []byte, gen honeyant.Generation, seed uint32) (record, bool) {
 	}
 	r.decodeName(b)
 	r.most = binary.BigEndian.Uint32(b[44:])
-	r.future = fromFuture(b)
+	r.future = fromFuture(b, 0)
 	ok := r.gen == gen && r.placed() && !r.id.IsZero() && (r.future || sectorsFor(r.most)+metaSectors <= r.sectors)
 	return r, ok
 }
@@ -202,7 +228,7 @@ func stateOf(b []byte, gen honeyant.Generation, seed uint32) (record, bool) {
 		return r, false
 	}
 	r.decodeName(b)
-	r.future = fromFuture(b)
+	r.future = fromFuture(b, flagCompressed|flagEncrypted)
 	if r.gen != gen || !r.placed() || r.id.IsZero() {
 		return r, false
 	}
@@ -224,14 +250,36 @@ func stateOf(b []byte, gen honeyant.Generation, seed uint32) (record, bool) {
 	if r.status == dead {
 		return r, frames == 0
 	}
-	if frames > maxFrames || int(frames) != Frames(r.sum.Length) || sectorsFor(r.sum.Length)+metaSectors > r.sectors {
+	if frames > maxFrames || int(frames) != Frames(r.sum.Length) {
 		return r, false
 	}
 	r.crcs = make([]uint32, frames)
 	for i := range r.crcs {
 		r.crcs[i] = binary.BigEndian.Uint32(b[64+4*i:])
 	}
-	return r, SumOfCRCs(r.sum.Length, r.crcs) == r.sum
+	r.flags = binary.BigEndian.Uint16(b[10:])
+	ok := r.decodeLayout(b[64+4*frames:])
+	return r, ok && sectorsFor(r.stored)+metaSectors <= r.sectors && SumOfCRCs(r.sum.Length, r.crcs) == r.sum
+}
+
+// decodeLayout reads what the flags add after the frame CRCs, and reports whether it is valid.
+func (r *record) decodeLayout(b []byte) bool {
+	if r.flags&flagEncrypted != 0 {
+		b = b[copy(r.iv[:], b):]
+	}
+	if r.flags&flagCompressed == 0 {
+		r.stored = r.sum.Length
+		return true
+	}
+	r.ends = make([]uint32, len(r.crcs))
+	for i := range r.ends {
+		end := binary.BigEndian.Uint32(b[4*i:])
+		if end <= r.stored || end-r.stored > uint32(r.frameSize(uint32(i))) {
+			return false
+		}
+		r.ends[i], r.stored = end, end
+	}
+	return true
 }
 
 // joinRecord is what header and state say together; nil means a sector that cannot be read. ok is

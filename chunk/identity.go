@@ -9,6 +9,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/disk"
+	"github.com/honeyant/honeyant/internal/diskkey"
 )
 
 const (
@@ -22,7 +23,8 @@ const (
 type identity struct {
 	key         [16]byte
 	incarnation uint32
-	floor       uint64 // segment numbers from it on were never used
+	floor       uint64     // segment numbers from it on were never used
+	diskKey     diskkey.ID // of its encrypted chunks; zero if it never had any
 	future      bool
 }
 
@@ -32,6 +34,10 @@ func (id *identity) encode() []byte {
 	copy(b[16:], id.key[:])
 	binary.BigEndian.PutUint32(b[32:], id.incarnation)
 	binary.BigEndian.PutUint64(b[40:], id.floor)
+	if id.diskKey != (diskkey.ID{}) {
+		binary.BigEndian.PutUint16(b[10:], flagEncrypted)
+		copy(b[48:], id.diskKey[:])
+	}
 	sealCRC(b, 0)
 	return b
 }
@@ -44,7 +50,8 @@ func decodeIdentity(b []byte) (identity, bool) {
 	copy(id.key[:], b[16:])
 	id.incarnation = binary.BigEndian.Uint32(b[32:])
 	id.floor = binary.BigEndian.Uint64(b[40:])
-	id.future = fromFuture(b)
+	copy(id.diskKey[:], b[48:])
+	id.future = fromFuture(b, flagEncrypted)
 	return id, id.floor <= maxSegment
 }
 

@@ -33,6 +33,9 @@ func (s *Store) load() error {
 	if s.ident, err = readIdentity(s.fs, len(numbers)); err != nil {
 		return err
 	}
+	if err := s.checkKey(); err != nil {
+		return err
+	}
 	if s.ident.future {
 		s.setReadOnly(identityName)
 	}
@@ -215,7 +218,7 @@ func (s *Store) adopt(seg *segment, found *scanned, future bool, doubles map[hon
 		body := uint32(0) // sectors of it that are needed
 		switch r.status {
 		case live:
-			body = sectorsFor(r.sum.Length)
+			body = sectorsFor(r.stored)
 			s.enroll(seg, r.id, r.gen, doubles)
 		case suspect:
 			s.log.Error("record whose state cannot be read", "chunk", r.id.String(), "segment", segmentName(seg.number))

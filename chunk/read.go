@@ -134,7 +134,7 @@ func (seg *segment) read(gen honeyant.Generation) *record {
 		}
 	}
 	rec, _ := joinRecord(header, state, gen, seg.seed)
-	return rec
+	return rec.masked(seg.key)
 }
 
 // Stat tells what the store has of a chunk; generation 0 means any. Kinds: NotExist; Stale
@@ -247,12 +247,22 @@ func (r *record) frameSize(frame uint32) int {
 
 // readFrames reads whole frames from first on into p and checks each.
 func (seg *segment) readFrames(rec *record, first uint32, p []byte) error {
-	n, err := readFull(seg.file, p, rec.bodyOffset()+int64(first)*honeyant.FrameSize)
+	from := rec.storedAt(first)
+	stored := p[:rec.storedAt(first+uint32(Frames(uint32(len(p)))))-from]
+	n, err := readFull(seg.file, stored, rec.bodyOffset()+int64(from))
 	if err != nil {
 		return err
 	}
-	if n < len(p) {
+	if n < len(stored) {
 		return fmt.Errorf("the segment ends inside the record")
+	}
+	if rec.flags&flagEncrypted != 0 {
+		seg.key.XOR(stored, stored, rec.iv, int64(from))
+	}
+	if len(stored) < len(p) {
+		if err := seg.codecs.expandFrames(rec, first, p); err != nil {
+			return err
+		}
 	}
 	for frame := first; len(p) > 0; frame++ {
 		size := min(len(p), honeyant.FrameSize)
@@ -313,9 +323,9 @@ func (s *Store) Expect(id honeyant.ChunkID, gen honeyant.Generation, first, n ui
 		return
 	}
 	defer seg.release()
-	from := uint64(first) * honeyant.FrameSize
-	to := min(from+uint64(n)*honeyant.FrameSize, uint64(rec.sum.Length))
-	if rec.status == live && from < to {
+	end := uint32(min(uint64(first)+uint64(n), uint64(len(rec.crcs))))
+	if rec.status == live && first < end {
+		from, to := rec.storedAt(first), rec.storedAt(end)
 		_ = seg.file.Expect(rec.bodyOffset()+int64(from), int64(to-from)) // see above
 	}
 }

@@ -61,7 +61,7 @@ func scanRecords(r io.ReaderAt, size int64, number uint64, seed uint32) *scanned
 			continue
 		}
 		closeGap()
-		rec.crcs = nil
+		rec.crcs, rec.ends = nil, nil
 		out.records = append(out.records, rec)
 		out.future = out.future || rec.future
 		w.small = rec.sectors*sectorSize < scanWindow/2

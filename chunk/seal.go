@@ -52,7 +52,7 @@ func (x *sidecar) encode() []byte {
 // versions.
 func decodeSidecar(b []byte) (sidecar, bool) {
 	var x sidecar
-	if len(b) < sidecarHeader || string(b[:8]) != magicIndex || !checkCRC(b, 0) || fromFuture(b) {
+	if len(b) < sidecarHeader || string(b[:8]) != magicIndex || !checkCRC(b, 0) || fromFuture(b, 0) {
 		return x, false
 	}
 	x.number = binary.BigEndian.Uint64(b[16:])

@@ -12,6 +12,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/disk"
+	"github.com/honeyant/honeyant/internal/diskkey"
 )
 
 // segment is one segment file.
@@ -21,6 +22,8 @@ type segment struct {
 	seed   uint32 // of record CRCs, from the salt
 	salt   uint64
 	frames *framePool
+	codecs *codecs
+	key    *diskkey.Key
 	refs   atomic.Int64 // one of the store and one per I/O under way; 0 closes the file
 
 	// Guarded by Store.mu.
@@ -73,7 +76,7 @@ func parseName(name, suffix string) (uint64, bool) {
 }
 
 func (s *Store) newSegment(number, salt uint64, file disk.File) *segment {
-	seg := &segment{number: number, salt: salt, seed: saltSeed(salt), file: file, frames: &s.frames, sidecarToken: make(chan struct{}, 1)}
+	seg := &segment{number: number, salt: salt, seed: saltSeed(salt), file: file, frames: &s.frames, codecs: &s.codecs, key: s.options.Key, sidecarToken: make(chan struct{}, 1)}
 	seg.refs.Store(1)
 	return seg
 }

@@ -295,7 +295,12 @@ func (s *Store) trim(p *place, keep uint32, written bool) {
 		s.spare += int64(back) * sectorSize
 	}
 	s.mu.Unlock()
-	if !last {
+	if !last && back > 0 {
+		if !s.noReserve.Load() {
+			// ext4 does not punch reserved blocks beyond the end of the file, so move the end. If
+			// this fails, so does the sync, or the blocks stay until the segment goes.
+			_, _ = p.seg.file.WriteAt(zeros[:sectorSize], p.offset()+int64(p.sectors-1)*sectorSize)
+		}
 		s.punch(p.seg, p.sector+keep, back)
 	}
 	p.sectors = keep

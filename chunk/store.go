@@ -11,6 +11,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/disk"
+	"github.com/honeyant/honeyant/internal/diskkey"
 )
 
 // The defaults of Options, in bytes, and fixed numbers.
@@ -33,6 +34,8 @@ type Options struct {
 	ReserveStep int64        // bytes, 0 = DefaultReserveStep, less for a capacity below 1 GiB
 	Streams     int          // write buffers of 256 KiB, 0 = DefaultStreams; further writers write without one
 	OnFailing   func(error)  // called once, without a lock held, when the store turns failing
+	Compress    func() bool  // reports whether a new chunk may be compressed; nil: never
+	Key         *diskkey.Key // encrypts new chunks; a store that has some needs it
 }
 
 // Validate names every fault.
@@ -89,6 +92,7 @@ type Store struct {
 	wg      sync.WaitGroup
 	slabs   chan *slab // bounded by Options.Streams; nil entries are not yet made
 	frames  framePool
+	codecs  codecs
 	cache   [recordsKept]atomic.Pointer[record]
 
 	growToken  chan struct{} // held while segments are made or made longer
@@ -116,7 +120,7 @@ type Store struct {
 
 // Open locks the directory at which fs is rooted and brings the index up from what is in
 // it; an empty directory becomes a new store. Kinds: Conflict (another process has it),
-// Corrupt (it is no store any more), Invalid, and those of disk.
+// Corrupt (it is no store any more), Permission (it needs another key), Invalid, and those of disk.
 func Open(fs disk.FS, o Options) (*Store, error) {
 	const op = "chunk.Open"
 	if err := o.Validate(); err != nil {
@@ -238,7 +242,7 @@ func (s *Store) Usage() Usage {
 	u.MemoryBytes = s.index.bytes() + int64(s.options.Streams)*slabSize
 	for i := range s.cache {
 		if r := s.cache[i].Load(); r != nil {
-			u.MemoryBytes += 80 + 4*int64(len(r.crcs))
+			u.MemoryBytes += 128 + 4*int64(len(r.crcs)+len(r.ends))
 		}
 	}
 	return u

@@ -6,6 +6,7 @@ import (
 	"hash/crc32"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/diskkey"
 )
 
 const (
@@ -28,8 +29,10 @@ type Writer struct {
 	place   place
 	most    uint32
 	slab    *slab
+	held    []byte // the frame being filled, if it is to be compressed or encrypted
+	sample  sampler
 	flushed uint32 // body bytes handed to the file
-	length  uint32 // body bytes taken
+	length  uint32 // bytes taken, before compression
 	frame   uint32 // CRC of the frame being filled
 	inFrame uint32 // bytes of it
 	written bool   // header is on its way to the disk
@@ -49,14 +52,25 @@ func (s *Store) Create(id honeyant.ChunkID, length uint32) (*Writer, error) {
 	if length > MaxLength || int64(sectors+1)*sectorSize > s.options.SegmentSize {
 		return nil, honeyant.E(op, honeyant.TooLarge, id.String(), fmt.Errorf("%d bytes", length))
 	}
+	if s.options.Key != nil {
+		if err := s.bindKey(op); err != nil {
+			return nil, err
+		}
+	}
 	p, err := s.reserve(op, sectors)
 	if err != nil {
 		return nil, err
 	}
-	return &Writer{
+	w := &Writer{
 		store: s, place: p, most: length, frame: frameSeed(id, 0),
 		rec: record{id: id, gen: generation(p.seg.number, p.sector), crcs: make([]uint32, 0, Frames(length))},
-	}, nil
+	}
+	// The room that compression saves is freed by punching.
+	w.sample.on = length >= compressFrom && s.options.Compress != nil && s.options.Compress() && !s.noPunch.Load()
+	if s.options.Key != nil {
+		w.rec.flags, w.rec.iv = flagEncrypted, diskkey.NewIV()
+	}
+	return w, nil
 }
 
 // Write appends bytes; they may be in a buffer until Commit. Kinds: TooLarge (more than Create
@@ -69,12 +83,8 @@ func (w *Writer) Write(p []byte) (int, error) {
 	for rest := p; len(rest) > 0; {
 		n := min(len(rest), honeyant.FrameSize-int(w.inFrame))
 		w.frame = crc32.Update(w.frame, castagnoli, rest[:n])
-		w.inFrame += uint32(n)
-		if err := w.gather(rest[:n]); err != nil {
+		if err := w.take(rest[:n]); err != nil {
 			return len(p) - len(rest), err
-		}
-		if w.inFrame == honeyant.FrameSize {
-			w.endFrame()
 		}
 		rest = rest[n:]
 	}
@@ -96,14 +106,7 @@ func (w *Writer) WriteFrame(data []byte, crc uint32) error {
 	if w.frame != crc {
 		return w.stick(corrupt(op, w.rec.id.String(), "frame %d does not match its checksum", len(w.rec.crcs)))
 	}
-	w.inFrame = uint32(len(data))
-	if err := w.gather(data); err != nil {
-		return err
-	}
-	if len(data) == honeyant.FrameSize {
-		w.endFrame()
-	}
-	return nil
+	return w.take(data)
 }
 
 // admit refuses what cannot be taken; after nil the caller owes a wg.Done.
@@ -126,10 +129,56 @@ func (w *Writer) stick(err error) error {
 	return err
 }
 
-func (w *Writer) endFrame() {
+// take adds bytes to the frame being filled, and ends it when it is full.
+func (w *Writer) take(p []byte) error {
+	w.inFrame += uint32(len(p))
+	w.length += uint32(len(p))
+	if w.sample.due() || w.rec.flags&flagEncrypted != 0 {
+		if w.held == nil {
+			w.held = w.store.frames.get()[:0]
+		}
+		w.held = append(w.held, p...)
+	} else if err := w.gather(p); err != nil {
+		return err
+	}
+	if w.inFrame < honeyant.FrameSize {
+		return nil
+	}
+	return w.endFrame()
+}
+
+// encodeHeld compresses and encrypts the held frame in place, and returns the bytes to store.
+func (w *Writer) encodeHeld() []byte {
+	b := w.held
+	if w.sample.due() {
+		b = b[:w.store.codecs.compress(b)]
+	}
+	if w.rec.flags&flagEncrypted != 0 {
+		w.store.options.Key.XOR(b, b, w.rec.iv, int64(w.rec.stored))
+	}
+	return b
+}
+
+func (w *Writer) endFrame() (err error) {
+	stored := w.inFrame
+	if w.held != nil {
+		b := w.encodeHeld()
+		stored, err = uint32(len(b)), w.gather(b)
+		w.store.frames.put((*[honeyant.FrameSize]byte)(w.held[:honeyant.FrameSize]))
+		w.held = nil
+	}
+	w.rec.stored += stored
+	if stored < w.inFrame {
+		w.rec.flags |= flagCompressed
+	}
+	if w.sample.on {
+		w.sample.note(stored < w.inFrame)
+		w.rec.ends = append(w.rec.ends, w.rec.stored)
+	}
 	w.rec.crcs = append(w.rec.crcs, w.frame)
 	w.inFrame = 0
 	w.frame = frameSeed(w.rec.id, uint32(len(w.rec.crcs)))
+	return err
 }
 
 // gather moves bytes into the slab, and the slab to the file whenever it is full and more comes.
@@ -148,7 +197,6 @@ func (w *Writer) gather(p []byte) error {
 		}
 		n := copy(w.slab.buf[metaSize+w.slab.used:], p)
 		w.slab.used += n
-		w.length += uint32(n)
 		p = p[n:]
 	}
 	return nil
@@ -183,7 +231,6 @@ func (w *Writer) direct(p []byte) error {
 			return err
 		}
 	}
-	w.length += uint32(len(p))
 	at := w.place.offset() + metaSize + int64(w.flushed)
 	w.flushed += uint32(len(p))
 	return w.writeAt(p, at)
@@ -208,7 +255,7 @@ func (w *Writer) writeMeta(b []byte) error {
 	w.rec.sectors, w.rec.most = w.place.sectors, w.most
 	w.rec.encodeHeader(b[:sectorSize], w.place.seg.seed)
 	if w.rec.status == live {
-		w.rec.encodeState(b[sectorSize:metaSize], w.place.seg.seed)
+		w.rec.masked(w.store.options.Key).encodeState(b[sectorSize:metaSize], w.place.seg.seed)
 	}
 	w.written = true
 	return w.writeAt(b, w.place.offset())

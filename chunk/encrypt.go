@@ -1,0 +1,61 @@
+package chunk
+
+import (
+	"encoding/binary"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/diskkey"
+)
+
+// checkKey refuses a store whose key is not the one given. Its chunks would all seem damaged.
+func (s *Store) checkKey() error {
+	if s.ident.diskKey == (diskkey.ID{}) {
+		return nil
+	}
+	if err := s.options.Key.Check(s.ident.diskKey); err != nil {
+		return honeyant.E("chunk.Open", honeyant.Permission, "", err)
+	}
+	return nil
+}
+
+// bindKey records the key's ID before the first encrypted chunk is written.
+func (s *Store) bindKey(op string) error {
+	want := s.options.Key.ID()
+	s.mu.RLock()
+	bound := s.ident.diskKey == want
+	s.mu.RUnlock()
+	if bound {
+		return nil
+	}
+	return s.changeIdentity(op, func(id *identity) (bool, error) {
+		id.diskKey = want
+		return true, nil
+	})
+}
+
+// maskedCRCs encrypts or decrypts the frame CRCs, which would let anybody confirm a guess of the
+// content. They use the key stream after the longest body.
+func (r *record) maskedCRCs(key *diskkey.Key) []uint32 {
+	mask := make([]byte, 4*len(r.crcs))
+	key.XOR(mask, mask, r.iv, MaxLength)
+	crcs := make([]uint32, len(r.crcs))
+	for i, crc := range r.crcs {
+		crcs[i] = crc ^ binary.BigEndian.Uint32(mask[4*i:])
+	}
+	return crcs
+}
+
+// masked turns a record into the form that is stored, or back.
+func (r *record) masked(key *diskkey.Key) *record {
+	if r.flags&flagEncrypted == 0 || r.status != live {
+		return r
+	}
+	m := *r
+	if key == nil { // the STORE file is older than the segment
+		m.status = suspect
+		return &m
+	}
+	m.crcs = r.maskedCRCs(key)
+	m.sum = SumOfCRCs(m.sum.Length, m.crcs)
+	return &m
+}
