@@ -14,18 +14,22 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/config"
+	"github.com/honeyant/honeyant/internal/diskkey"
 	"github.com/honeyant/honeyant/meta"
 )
 
 // Init gives a machine the identity of the first node of a new cluster. The authority's key
 // stays in dir until Found has put it into the replicated settings. Interrupted at any step
 // it can be repeated. Exist if dir holds a complete identity already.
-func Init(dir string) (*Identity, error) {
+func Init(dir string) (*Identity, error) { return InitEncrypted(dir, nil) }
+
+// InitEncrypted is Init with a disk key that encrypts the private keys.
+func InitEncrypted(dir string, disk *diskkey.Key) (*Identity, error) {
 	const op = "cluster.Init"
 	if _, err := os.Stat(filepath.Join(dir, fileCert)); err == nil {
 		return nil, honeyant.E(op, honeyant.Exist, dir, errors.New("this machine is in a cluster already"))
 	}
-	key, keyPEM, err := ensureKey(dir)
+	key, keyPEM, err := ensureKey(dir, disk)
 	if err != nil {
 		return nil, err
 	}
@@ -46,7 +50,7 @@ func Init(dir string) (*Identity, error) {
 		name string
 		data []byte
 		perm fs.FileMode
-	}{{fileCAKey, caKeyPEM, 0o600}, {fileCACert, caPEM, 0o644}, {fileCert, certPEM, 0o644}} {
+	}{{fileCAKey, disk.Seal(caKeyPEM), 0o600}, {fileCACert, caPEM, 0o644}, {fileCert, certPEM, 0o644}} {
 		if err := config.WriteFile(filepath.Join(dir, f.name), f.data, f.perm); err != nil {
 			return nil, err
 		}
@@ -55,7 +59,7 @@ func Init(dir string) (*Identity, error) {
 	if err != nil {
 		return nil, honeyant.E(op, honeyant.Internal, dir, err)
 	}
-	id.dir = dir
+	id.dir, id.disk = dir, disk
 	return id, nil
 }
 
@@ -84,6 +88,9 @@ func (i *Identity) Found(ctx context.Context, d meta.Doer, self Member) error {
 	}
 	if err != nil {
 		return honeyant.E(op, honeyant.Permission, path, err)
+	}
+	if keyPEM, err = openSecret(i.dir, keyPEM, i.disk); err != nil {
+		return err
 	}
 	ca, err := ParseCA(encodeCert(i.ca.Raw), keyPEM)
 	if err != nil {

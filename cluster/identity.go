@@ -22,6 +22,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/config"
+	"github.com/honeyant/honeyant/internal/diskkey"
 	"github.com/honeyant/honeyant/rpc"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
@@ -43,6 +44,7 @@ const firstNode honeyant.NodeID = 1
 // whom it believes. It implements rpc.Credentials. Safe for concurrent use.
 type Identity struct {
 	dir     string
+	disk    *diskkey.Key // of the private keys in dir; may be nil
 	cluster string
 	self    honeyant.NodeID
 	key     crypto.Signer
@@ -59,7 +61,10 @@ var _ rpc.Credentials = (*Identity)(nil)
 
 // LoadIdentity reads the identity of a node from its directory. Errors: NotExist if the
 // node never joined nor founded a cluster; Corrupt.
-func LoadIdentity(dir string) (*Identity, error) {
+func LoadIdentity(dir string) (*Identity, error) { return LoadEncryptedIdentity(dir, nil) }
+
+// LoadEncryptedIdentity is LoadIdentity with a disk key. Permission: it needs another one.
+func LoadEncryptedIdentity(dir string, disk *diskkey.Key) (*Identity, error) {
 	const op = "cluster.LoadIdentity"
 	var parts [3][]byte
 	for i, name := range []string{fileCert, fileCACert, fileKey} {
@@ -73,13 +78,15 @@ func LoadIdentity(dir string) (*Identity, error) {
 		if err != nil {
 			return nil, honeyant.E(op, honeyant.Corrupt, name, err)
 		}
-		parts[i] = raw
+		if parts[i], err = openSecret(dir, raw, disk); err != nil {
+			return nil, err
+		}
 	}
 	id, err := assemble(parts[0], parts[1], parts[2])
 	if err != nil {
 		return nil, honeyant.E(op, honeyant.Corrupt, dir, err)
 	}
-	id.dir = dir
+	id.dir, id.disk = dir, disk
 	return id, nil
 }
 
@@ -245,16 +252,23 @@ func parseRequest(der []byte) (*x509.CertificateRequest, error) {
 
 // ensureKey reads the node's key, or makes one and puts it on stable storage: it must be
 // there before anybody else hears of it, so that a retry is known by it.
-func ensureKey(dir string) (crypto.Signer, []byte, error) {
+func ensureKey(dir string, disk *diskkey.Key) (crypto.Signer, []byte, error) {
 	const op = "cluster.Key"
 	path := filepath.Join(dir, fileKey)
 	raw, err := os.ReadFile(path)
 	if err == nil {
+		sealed := diskkey.Sealed(raw)
+		if raw, err = openSecret(dir, raw, disk); err != nil {
+			return nil, nil, err
+		}
 		key, err := parseKey(raw)
 		if err != nil {
 			return nil, nil, honeyant.E(op, honeyant.Corrupt, path, err)
 		}
-		return key, raw, nil
+		if disk != nil && !sealed {
+			err = config.WriteFile(path, disk.Seal(raw), 0o600)
+		}
+		return key, raw, err
 	}
 	if !errors.Is(err, fs.ErrNotExist) {
 		return nil, nil, honeyant.E(op, honeyant.Permission, path, err)
@@ -271,7 +285,7 @@ func ensureKey(dir string) (crypto.Signer, []byte, error) {
 	if err := makeDir(dir); err != nil {
 		return nil, nil, err
 	}
-	return key, raw, config.WriteFile(path, raw, 0o600)
+	return key, raw, config.WriteFile(path, disk.Seal(raw), 0o600)
 }
 
 // makeDir makes a directory for secrets, durably.

@@ -15,6 +15,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/config"
+	"github.com/honeyant/honeyant/internal/diskkey"
 	"github.com/honeyant/honeyant/rpc"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
@@ -34,7 +35,8 @@ type JoinOptions struct {
 	Dir     string // identity directory
 	Address string // host:port of any member
 	Token   string
-	Member  Member // Address may have an empty host: the member that is asked fills it in
+	Member  Member       // Address may have an empty host: the member that is asked fills it in
+	DiskKey *diskkey.Key // encrypts the private key; may be nil
 	// Dial makes the connection; nil: rpc.DialJoin.
 	Dial func(ctx context.Context, addr string, pin [sha256.Size]byte) (rpc.Conn, *x509.Certificate, error)
 }
@@ -53,7 +55,7 @@ func Join(ctx context.Context, o JoinOptions) (*Identity, *honeyant.Map, error) 
 	if _, err := os.Stat(filepath.Join(o.Dir, fileCert)); err == nil {
 		return nil, nil, honeyant.E(op, honeyant.Exist, o.Dir, errors.New("this machine is in a cluster already"))
 	}
-	key, keyPEM, err := ensureKey(o.Dir)
+	key, keyPEM, err := ensureKey(o.Dir, o.DiskKey)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -95,7 +97,7 @@ func (o *JoinOptions) keep(reply *joinReply, ca *x509.Certificate, keyPEM []byte
 	if reply.Map.Cluster != id.cluster {
 		return nil, honeyant.E("cluster.Join", honeyant.Corrupt, o.Address, fmt.Errorf("a map of cluster %q", reply.Map.Cluster))
 	}
-	id.dir = o.Dir
+	id.dir, id.disk = o.Dir, o.DiskKey
 	if err := SaveMap(filepath.Join(o.Dir, fileFirst), &reply.Map); err != nil {
 		return nil, err
 	}

@@ -28,6 +28,9 @@ type Config struct {
 	Memory          Size // cap of the daemon; 0: see MemoryBytes
 	MetadataReserve Size // disk space kept for metadata; 0: see MetadataReserveOf
 
+	Compress bool   // stores compress the chunks that shrink
+	KeyFile  string // holds the key for encryption at rest; empty: none
+
 	DownAfter     time.Duration // silence until a node is down
 	OutAfter      time.Duration // silence until a node's chunks are re-created elsewhere
 	BackupEvery   time.Duration // how often the metadata are backed up into the stores
@@ -63,7 +66,7 @@ func Default() *Config {
 		Stores:    []Store{{Path: "store"}},
 		DownAfter: 10 * time.Second, OutAfter: 10 * time.Minute,
 		BackupEvery: time.Hour, FlushInterval: time.Second, CallDeadline: 30 * time.Second, KernelCache: true,
-		FUSETransport: "auto", LogLevel: "info",
+		FUSETransport: "auto", LogLevel: "info", Compress: true,
 	}
 }
 

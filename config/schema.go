@@ -22,6 +22,8 @@ func fields() []field[Config] {
 		text("zone", "Give machines that fail together (one host, rack or data centre) the same zone.\nCopies go to different zones where possible.", func(c *Config) *string { return &c.Zone }),
 		size("memory", "Memory cap of the daemon. \"auto\": 20 % of the machine's RAM, at least 96MiB.", func(c *Config) *Size { return &c.Memory }),
 		size("metadata_reserve", "Disk space that stores leave free for metadata. \"auto\": 5 % of the disk, at least 512MiB.", func(c *Config) *Size { return &c.MetadataReserve }),
+		flag("compress", "Compress new file data in this machine's stores where that saves a quarter or more.", func(c *Config) *bool { return &c.Compress }),
+		text("key_file", "Encrypt what this machine stores with the key in this file. Once set, the machine does not\nstart without that key. See `honeyant help encryption`.", func(c *Config) *string { return &c.KeyFile }),
 		duration("down_after", "A machine that is silent for this long is down: reads and writes avoid it.\nThe leader's value applies, so keep it the same on all machines.", func(c *Config) *time.Duration { return &c.DownAfter }),
 		duration("out_after", "After this much silence, a machine's data is re-created elsewhere.\nKeep it the same on all machines.", func(c *Config) *time.Duration { return &c.OutAfter }),
 		duration("backup_every", "How often the leader backs up the metadata into the stores.\nKeep it the same on all machines.", func(c *Config) *time.Duration { return &c.BackupEvery }),

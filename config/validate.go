@@ -41,6 +41,9 @@ func (c *Config) faults() Faults {
 	if _, fault := hostPort(c.Metrics); c.Metrics != "" && fault != "" {
 		f.add("metrics", "%s", fault)
 	}
+	if c.KeyFile != "" && !filepath.IsAbs(c.KeyFile) {
+		f.add("key_file", "use the absolute path of the file that holds the key")
+	}
 	c.memoryFaults(&f)
 	c.timeFaults(&f)
 	c.storeFaults(&f)

@@ -11,6 +11,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/bench"
+	"github.com/honeyant/honeyant/chunk"
 	"github.com/honeyant/honeyant/cluster"
 	"github.com/honeyant/honeyant/config"
 	"github.com/honeyant/honeyant/consensus"
@@ -193,7 +194,7 @@ func (n *Node) openDir(context.Context) (err error) {
 	for _, f := range n.cfg.Unknown {
 		n.log.Warn(f.String())
 	}
-	n.identity, err = cluster.LoadIdentity(n.dir.Identity())
+	n.identity, err = n.parts.unlock(n.dir)
 	if errors.Is(err, honeyant.NotExist) {
 		return honeyant.E("node.Open", honeyant.Invalid, n.path, errAlone)
 	}
@@ -204,7 +205,7 @@ func (n *Node) openDir(context.Context) (err error) {
 		return err
 	}
 	n.pools = config.PoolsFor(n.cfg.MemoryBytes())
-	n.stores, err = openStores(n.cfg, n.parts.Disk, n.streams(), n.log)
+	n.stores, err = openStores(n.cfg, n.parts.Disk, chunk.Options{Streams: n.streams(), Log: n.log, Key: n.parts.key, Compress: n.compresses})
 	return err
 }
 

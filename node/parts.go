@@ -17,6 +17,7 @@ import (
 	"github.com/honeyant/honeyant/cluster"
 	"github.com/honeyant/honeyant/config"
 	"github.com/honeyant/honeyant/disk"
+	"github.com/honeyant/honeyant/internal/diskkey"
 	"github.com/honeyant/honeyant/rpc"
 )
 
@@ -36,6 +37,8 @@ type Parts struct {
 	Cloud func(ctx context.Context) bench.Host
 	// Buckets carries the requests to buckets.
 	Buckets http.RoundTripper
+
+	key *diskkey.Key // set by unlock
 }
 
 // Network is the node's one port.

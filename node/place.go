@@ -24,9 +24,10 @@ type Place struct {
 	Listen    string
 	Advertise string
 	Zone      string
-	Capacity  int64 // bytes; 0: all but a reserve
-	NoStore   bool  // only mount
-	Memory    int64 // bytes
+	Capacity  int64  // bytes; 0: all but a reserve
+	NoStore   bool   // only mount
+	Memory    int64  // bytes
+	KeyFile   string // encrypts what the machine stores
 	Parts     Parts
 }
 
@@ -61,6 +62,14 @@ func (p *Place) configure() (*config.Config, error) {
 		}
 	}
 	set(&c.Zone, p.Zone)
+	if p.KeyFile != "" {
+		if c.KeyFile, err = filepath.Abs(p.KeyFile); err != nil {
+			return nil, err
+		}
+	}
+	if p.Parts.key, err = loadKey(c.KeyFile); err != nil {
+		return nil, err
+	}
 	if p.Memory > 0 {
 		c.Memory = config.Size(p.Memory)
 	}
@@ -84,12 +93,16 @@ func (p *Place) prepare() (*config.Config, error) {
 		return nil, err
 	}
 	defer dir.Close()
-	if id, err := cluster.LoadIdentity(dir.Identity()); err == nil && !id.Founding() {
-		return nil, honeyant.E("node.Init", honeyant.Exist, p.Dir, fmt.Errorf("this directory is node %s of a colony already; start it with honeyant serve, or choose another --dir", id.Self()))
-	}
 	c, err := p.configure()
 	if err != nil {
 		return nil, err
+	}
+	id, err := cluster.LoadEncryptedIdentity(dir.Identity(), p.Parts.key)
+	if errors.Is(err, honeyant.Permission) {
+		return nil, err
+	}
+	if err == nil && !id.Founding() {
+		return nil, honeyant.E("node.Init", honeyant.Exist, p.Dir, fmt.Errorf("this directory is node %s of a colony already; start it with honeyant serve, or choose another --dir", id.Self()))
 	}
 	return c, config.Write(p.Dir, c)
 }
@@ -103,7 +116,7 @@ func Init(ctx context.Context, p Place) (admin.Join, error) {
 	if _, err := p.prepare(); err != nil {
 		return admin.Join{}, err
 	}
-	if _, err := cluster.Init(filepath.Join(config.Layout(p.Dir).Identity())); err != nil && !errors.Is(err, honeyant.Exist) {
+	if _, err := cluster.InitEncrypted(config.Layout(p.Dir).Identity(), p.Parts.key); err != nil && !errors.Is(err, honeyant.Exist) {
 		return admin.Join{}, err
 	}
 	n, err := Open(ctx, p.Dir, Options{Quiet: true, Parts: p.Parts})
@@ -153,7 +166,7 @@ func Join(ctx context.Context, p Place, join admin.Join) (JoinReply, error) {
 	defer cancel()
 	layout := config.Layout(p.Dir)
 	id, first, err := cluster.Join(ctx, cluster.JoinOptions{
-		Dir: layout.Identity(), Address: peer, Token: join.Token, Dial: p.Parts.DialJoin,
+		Dir: layout.Identity(), Address: peer, Token: join.Token, Dial: p.Parts.DialJoin, DiskKey: p.Parts.key,
 		Member: cluster.Member{Name: c.Name, Address: address, Zone: c.Zone},
 	})
 	if err != nil {

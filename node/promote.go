@@ -53,7 +53,8 @@ func InspectPromotion(path string, parts Parts) (*Promotion, error) {
 		return nil, err
 	}
 	defer dir.Close()
-	id, err := cluster.LoadIdentity(dir.Identity())
+	parts = parts.withDefaults()
+	id, err := parts.unlock(dir)
 	if err != nil {
 		return nil, err
 	}
@@ -72,7 +73,6 @@ func InspectPromotion(path string, parts Parts) (*Promotion, error) {
 			p.Others = append(p.Others, one)
 		}
 	}
-	parts = parts.withDefaults()
 	stored, err := consensus.StoredIncarnation(consensus.Options{Dir: dir.Raft(), Self: p.Node, FSM: noState{}, FS: parts.FS, Log: slog.New(slog.DiscardHandler)})
 	if err != nil {
 		return nil, err
@@ -125,6 +125,9 @@ func Promote(path string, parts Parts) error {
 		return err
 	}
 	defer dir.Close()
+	if _, err := parts.unlock(dir); err != nil {
+		return err
+	}
 	log := slog.New(slog.DiscardHandler)
 	// The marker comes first: from now on the node raises the incarnation before it serves. One
 	// that is there already keeps its number: that promotion was interrupted.

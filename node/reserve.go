@@ -24,6 +24,12 @@ func (r reserved) Space() (disk.Space, error) {
 	return disk.Space{Total: s.Total - kept, Free: max(0, s.Free-kept)}, err
 }
 
+// CopiesOnWrite passes on what the disk says, which embedding the interface would hide.
+func (r reserved) CopiesOnWrite() bool {
+	dir, ok := r.FS.(*disk.Dir)
+	return ok && dir.CopiesOnWrite()
+}
+
 // sameDisk reports whether two directories are on one file system; not if one of them cannot be
 // seen.
 func sameDisk(a, b string) bool {

@@ -2,6 +2,7 @@ package node
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -22,9 +23,10 @@ import (
 
 // Search lists the places to search for backups.
 type Search struct {
-	Dir    string   // of a node whose daemon is stopped; "": only Stores
-	Stores []string // directories of stores besides that node's own
-	Parts  Parts
+	Dir     string   // of a node whose daemon is stopped; "": only Stores
+	Stores  []string // directories of stores besides that node's own
+	KeyFile string   // unlocks the stores; default: the key_file of Dir
+	Parts   Parts
 }
 
 // opened is a search with its stores open.
@@ -45,12 +47,16 @@ func (s *Search) open(own []config.Store) (*opened, error) {
 	if len(paths) == 0 {
 		return nil, honeyant.E("node.FindBackups", honeyant.Invalid, s.Dir, errors.New("no store to search; name store directories, such as DIR/store"))
 	}
+	key, err := loadKey(s.KeyFile)
+	if err != nil {
+		return nil, err
+	}
 	var from []backup.Store
 	for _, path := range paths {
 		fs, err := s.Parts.Disk(path)
 		if err == nil {
 			var one *chunk.Store
-			if one, err = chunk.Open(fs, chunk.Options{}); err == nil {
+			if one, err = chunk.Open(fs, chunk.Options{Key: key}); err == nil {
 				o.stores, from = append(o.stores, one), append(from, one)
 				o.highest = max(o.highest, one.Incarnation())
 			}
@@ -103,7 +109,7 @@ func FindBackups(s Search) ([]admin.BackupFound, error) {
 		if err != nil {
 			return nil, err
 		}
-		own = c.Stores
+		own, s.KeyFile = c.Stores, cmp.Or(s.KeyFile, c.KeyFile)
 	}
 	o, err := s.open(own)
 	if err != nil {
@@ -147,7 +153,8 @@ func Restore(s Search) (admin.BackupFound, error) {
 	if err != nil {
 		return fail(err)
 	}
-	if r.id, err = cluster.LoadIdentity(r.dir.Identity()); err != nil {
+	s.KeyFile = cmp.Or(s.KeyFile, c.KeyFile)
+	if r.id, err = r.parts.unlock(r.dir); err != nil {
 		return fail(err)
 	}
 	o, err := s.open(c.Stores)

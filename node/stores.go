@@ -29,7 +29,8 @@ type stores struct {
 }
 
 // openStores opens all configured stores; none stays open if one fails.
-func openStores(cfg *config.Config, open func(path string) (disk.FS, error), streams int, log *slog.Logger) (*stores, error) {
+func openStores(cfg *config.Config, open func(path string) (disk.FS, error), all chunk.Options) (*stores, error) {
+	log := all.Log
 	s := &stores{log: log, path: map[*chunk.Store]string{}, byID: map[honeyant.StoreID]replica.ChunkStore{}, ids: map[*chunk.Store]honeyant.StoreID{}}
 	for _, c := range cfg.Stores {
 		fs, err := open(c.Path)
@@ -50,9 +51,12 @@ func openStores(cfg *config.Config, open func(path string) (disk.FS, error), str
 		if sameDisk(cfg.Dir, c.Path) {
 			fs = reserved{fs, cfg}
 		}
-		store, err := chunk.Open(fs, chunk.Options{Capacity: int64(c.Capacity), Streams: max(2, streams/len(cfg.Stores)), Log: log, OnFailing: func(err error) {
+		o := all
+		o.Capacity, o.Streams = int64(c.Capacity), max(2, all.Streams/len(cfg.Stores))
+		o.OnFailing = func(err error) {
 			log.Error("a store had an I/O error; moving its data to other stores", "path", c.Path, "error", err)
-		}})
+		}
+		store, err := chunk.Open(fs, o)
 		if err != nil {
 			return nil, errors.Join(fmt.Errorf("store %s: %w", c.Path, err), s.close())
 		}

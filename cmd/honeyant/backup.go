@@ -76,12 +76,13 @@ const storesHelp = "\nSTORE is a store directory, such as /var/lib/honeyant/stor
 
 func backupFind(o *options) *cobra.Command {
 	var only bool
+	var keyFile string
 	c := &cobra.Command{
 		Use: "find [STORE...]", Short: "Find and verify backups in stores, without a colony", Args: cobra.ArbitraryArgs,
 		Long:    "Searches the stores for metadata backups and verifies their checksums.\n" + storesHelp + "\nExits with 1 if no complete backup is found.",
 		Example: "  systemctl stop honeyant\n  honeyant backup find\n  honeyant backup find --only /mnt/rescued/store",
 		RunE: func(_ *cobra.Command, args []string) error {
-			s := node.Search{Dir: o.dir, Stores: args}
+			s := node.Search{Dir: o.dir, Stores: args, KeyFile: keyFile}
 			if only {
 				s.Dir = ""
 			}
@@ -100,6 +101,7 @@ func backupFind(o *options) *cobra.Command {
 			return err
 		},
 	}
+	c.Flags().StringVar(&keyFile, "key-file", "", "key of encrypted stores (default: that of the node in --dir)")
 	c.Flags().BoolVar(&only, "only", false, "search only the named stores, not those of --dir")
 	return c
 }

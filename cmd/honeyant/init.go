@@ -18,7 +18,7 @@ import (
 
 // placeFlags are what init and join ask about this machine.
 type placeFlags struct {
-	name, listen, advertise, zone, capacity, memory string
+	name, listen, advertise, zone, capacity, memory, keyFile string
 }
 
 func (p *placeFlags) add(c *cobra.Command) {
@@ -29,11 +29,12 @@ func (p *placeFlags) add(c *cobra.Command) {
 		"\"seen\" uses the address that the colony sees")
 	f.StringVar(&p.zone, "zone", "", "zone of this machine: copies go to different zones first")
 	f.StringVar(&p.capacity, "capacity", "", "how much of the disk to share, such as 20GiB (default: all but a reserve; 0: only mount)")
+	f.StringVar(&p.keyFile, "key-file", "", "encrypt what this machine stores with the key in this file (see: honeyant help encryption)")
 	f.StringVar(&p.memory, "memory", "", "memory cap, such as 96MiB (default: 20 % of RAM, at least 96 MiB)")
 }
 
 func (p *placeFlags) place(dir string) (node.Place, error) {
-	place := node.Place{Dir: dir, Name: p.name, Listen: p.listen, Advertise: p.advertise, Zone: p.zone}
+	place := node.Place{Dir: dir, Name: p.name, Listen: p.listen, Advertise: p.advertise, Zone: p.zone, KeyFile: p.keyFile}
 	for _, s := range []struct {
 		flag, text string
 		to         *int64
@@ -67,6 +68,7 @@ func newInit(o *options) *cobra.Command {
 			if err != nil {
 				return err
 			}
+			warnKey(o.dir)
 			warnAddress(cmd.Context(), o.dir)
 			if o.json {
 				return command.PrintJSON(os.Stdout, map[string]admin.Join{"join": join})
@@ -112,6 +114,7 @@ func newJoin(o *options) *cobra.Command {
 			if id := joined.Earlier; id != "" {
 				fmt.Fprintf(os.Stderr, "WARNING: %s has the same address and will stay down. If its directory is gone for good, run: honeyant node remove %[1]s\n", id)
 			}
+			warnKey(o.dir)
 			if flags.advertise != node.SeenAddress {
 				warnAddress(cmd.Context(), o.dir)
 			}

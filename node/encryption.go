@@ -1,0 +1,83 @@
+package node
+
+import (
+	"errors"
+	"fmt"
+	"os"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/cluster"
+	"github.com/honeyant/honeyant/config"
+	"github.com/honeyant/honeyant/internal/diskkey"
+	"github.com/honeyant/honeyant/kv/cryptfs"
+	"github.com/honeyant/honeyant/rpc/wire"
+)
+
+// encodingLevel is the format level that brought compression and encryption at rest.
+const encodingLevel wire.Level = 2
+
+// loadKey reads a disk key. An empty path gives nil.
+func loadKey(path string) (*diskkey.Key, error) {
+	if path == "" {
+		return nil, nil
+	}
+	key, err := diskkey.Load(path)
+	if errors.Is(err, os.ErrNotExist) {
+		err = errors.New("the key file is missing: put your copy of the key there; see `honeyant help encryption`")
+	}
+	if err != nil {
+		return nil, honeyant.E("node.Key", honeyant.Permission, path, err)
+	}
+	return key, nil
+}
+
+// unlock loads the identity of the node in dir, and makes the parts use its disk key, if it has
+// one. Only an encrypted identity comes with encrypted files, so a missing or wrong key is noticed
+// here, before anything else is read.
+func (p *Parts) unlock(dir *config.Dir) (*cluster.Identity, error) {
+	c, err := config.Load(string(dir.Layout))
+	if err != nil {
+		return nil, err
+	}
+	if p.key, err = loadKey(c.KeyFile); err != nil {
+		return nil, err
+	}
+	id, err := cluster.LoadEncryptedIdentity(dir.Identity(), p.key)
+	if err == nil && p.key != nil && !id.Encrypted() {
+		err = beginEncryption(dir, id)
+	}
+	p.FS = cryptfs.Wrap(p.FS, p.key)
+	return id, err
+}
+
+// beginEncryption turns encryption on for a node that ran without it. Below encodingLevel, the
+// node must stay readable for the program that it ran before.
+func beginEncryption(dir *config.Dir, id *cluster.Identity) error {
+	m, err := cluster.LoadMap(dir.MapFile())
+	if err != nil {
+		return err
+	}
+	if level := wire.LevelOf(m); level < encodingLevel {
+		return honeyant.E("node.Open", honeyant.Unsupported, dir.ConfigFile(), fmt.Errorf(
+			"key_file needs format level %d, and the colony is at %d: remove the line until all machines have run this version for a minute", encodingLevel, level))
+	}
+	return id.Encrypt()
+}
+
+// compresses reports whether the stores may compress new chunks.
+func (n *Node) compresses() bool { return n.cfg.Compress && n.joined() && n.level() >= encodingLevel }
+
+// KeyBesideData reports whether the key file is on a file system that it is meant to protect.
+func KeyBesideData(c *config.Config) bool {
+	return sameDisk(c.KeyFile, c.Dir) || hasStoreOn(c, c.KeyFile)
+}
+
+// hasStoreOn reports whether a store shares its file system with path.
+func hasStoreOn(c *config.Config, path string) bool {
+	for _, s := range c.Stores {
+		if sameDisk(s.Path, path) {
+			return true
+		}
+	}
+	return false
+}
