@@ -326,3 +326,30 @@ func TestSmallFilesWithoutStores(t *testing.T) {
 		}
 	})
 }
+
+// Other policies may fill a pinned store between a close and its upload, so the close must wait.
+func TestPinnedStoreFillsAfterClose(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := volumetest.NewCluster(t, 3, 900<<20)
+		var full atomic.Bool
+		v, _ := c.OpenLeased(t, func(o *volume.Options) {
+			o.Map = func() *honeyant.Map {
+				m := c.Map()
+				if full.Load() {
+					m.Stores[0].Available = 0
+				}
+				return m
+			}
+		})
+		pinned := honeyant.Policy{Placement: honeyant.PlacePinned, Pinned: []honeyant.StoreID{1}}
+		if _, err := c.Leader.Direct().Do(bg, &meta.SetPolicy{Volume: honeyant.MainVolume, Ino: honeyant.RootIno, Policy: pinned}); err != nil {
+			t.Fatal(err)
+		}
+		ino := save(t, v, honeyant.RootIno, "file", pattern(20_000, 1))
+		full.Store(true)
+		time.Sleep(time.Minute)
+		if !bytes.Equal(load(t, v, ino), pattern(20_000, 1)) {
+			t.Fatal("the file is lost")
+		}
+	})
+}
