@@ -52,7 +52,7 @@ func readUsage() usage {
 
 const (
 	// margin is for the program's variables, and for mappings that grow between two collections.
-	margin = 4 << 20
+	margin = 8 << 20
 	// The heap may always grow by this part of its live size. With less the collector would take
 	// most of the processor, which is worse than passing the cap.
 	leastGrowth = 4
