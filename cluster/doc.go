@@ -1,4 +1,4 @@
-// Package cluster is who belongs to a cluster and who is alive: identities and certificates,
+// Package cluster tracks membership and liveness: identities and certificates,
 // join tokens, heartbeats, and the map that every node has of all others.
 //
 // A machine founds a cluster (Init, Identity.Found) or joins one (Join) and has an Identity

@@ -25,9 +25,9 @@
 //	C8  Verify says yes only if a majority of the voters confirmed, after the call began,
 //	    that they know of no later term. [39]
 //	C9  Every wait ends: by its context, a named deadline, Close or the halt.
-//	C10 Nodes of different incarnations exchange nothing but that fact; the one behind halts for
-//	    good and says so. A node without an incarnation takes, durably and before anything
-//	    else, that of the first it meets. A leader alone waits for its mirror from its start. [4]
-//	C11 A log that begins behind a restored state is there whole, with the snapshot of that
-//	    state, or not at all: a node without one has no part in consensus. [2] [6]
+//	C10 Nodes of different incarnations exchange only that number, and the older one halts. A new
+//	    node durably adopts the incarnation of its first peer. A sole voter waits for its mirror
+//	    from the start. [4]
+//	C11 After a restore, the new log and its snapshot appear together or not at all. A node
+//	    without them takes no part in consensus. [2] [6]
 package consensus

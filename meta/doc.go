@@ -38,17 +38,18 @@
 //	    dead list, and only from there is it ever reclaimed. [13, 25]
 //	M7  Extents of a data ID never overlap and never reach past what was committed.
 //	M8  Parent times and link counts change in the same batch as the name. [27]
-//	M9  Nothing an orphan needs is deleted before every live session has said in this epoch
-//	    what it has open, nor while one has a lease on the orphan, or had when it fell silent. [22]
-//	    What lost its name to another inode stays for a moment in any case (freshOrphans).
+//	M9  An orphan is deleted only after every live session has reported its open files in this
+//	    epoch, and when no session has a lease on it or fell silent with one. An inode that a
+//	    rename replaced always stays for a moment (freshOrphans). [22]
 //	M10 An extent that a pending cut hides counts only below the inode's floor; whoever reads
 //	    extents goes through scanVisible (doc/format/extents.md). [24]
 //	M11 What cannot be done within M5 and is the caller's to divide fails with OutOfRange and
 //	    changes nothing; the caller asks for less at a time. [24]
-//	M12 An answer leaves only when nobody remembers anything, under a lease, that a change which it shows has made
-//	    wrong. [15, 17]
-//	M13 Nothing is answered to anybody, nor changed, after a look at an inode that another session holds exclusively, or
-//	    may hold since an earlier epoch. [17, 18, 19]
-//	M14 An exclusive lease ends when it is returned, when its session is closed, or when its session's leases have lapsed
-//	    and somebody wants it. No Flush is evaluated before its session has said what it holds. [14, 18]
+//	M12 A reply that reveals a change waits until no session caches what that change made stale.
+//	    [15, 17]
+//	M13 An operation has no reply and no effect if it read an inode that another session holds
+//	    exclusively, or may hold from an earlier epoch. [17, 18, 19]
+//	M14 An exclusive lease ends when it is returned, when its session closes, or when it has
+//	    expired and another session wants it. A Flush waits until its session has reclaimed its
+//	    leases. [14, 18]
 package meta

@@ -10,10 +10,10 @@
 //
 // Invariants (numbers of doc/invariants.md in brackets):
 //
-//	F1  No state per inode, forget does nothing: what the kernel remembers costs no memory here. [28]
-//	F2  Entries and attributes are kept by the kernel beyond the system call that asked for them only as F7 and F8
-//	    say (Options.KernelCache, keep.go), else with timeouts 0; listings under the lease on the directory, which takes
-//	    them back (cache_list.go); pages are kept by an open only if the file is as the last open found it (pages.go). [15, 28]
+//	F1  There is no state per inode, and FORGET does nothing. [28]
+//	F2  The kernel caches names and attributes only as F7 and F8 allow (cache.go), and listings
+//	    under the directory's lease (cache_list.go). An open keeps a file's pages only if the
+//	    file has not changed (pages.go). [15, 28]
 //	F3  A panic, a lost leader or a hung store ends as an errno within the volume's deadline;
 //	    only lock waits (F_SETLKW, flock) last as long as the program wants.
 //	F4  The writeback cache is never asked for, and O_APPEND files bypass the page cache, so
@@ -21,28 +21,22 @@
 //	F5  Nothing here touches a mounted path of its own: mounts are looked at through
 //	    /proc/self/mountinfo and questions to them have deadlines.
 //	F6  Each Kind has one errno (errors.go).
-//	F7  A timeout never exceeds what is left of the session's lease, and is given only if the volume vouches for
-//	    that very answer and nothing it speaks of was dropped since the request began. A drop returns when
-//	    the kernel has forgotten, or all timeouts have run out. [14, 15]
-//	F8  An answer that reaches the kernel after it was told to forget does no harm: names get timeouts in answers to
-//	    LOOKUP, CREATE, MKDIR ..., which carry the connection's epoch of before the request (INC_EPOCH), attributes in
-//	    answers to GETATTR and LOOKUP, where attr_version tells an older answer (INVAL_INODE), or the kernel says
-//	    that it does not know the inode yet and is told again; for that reason also with an inode that was just made.
-//	    Names in answers to READDIRPLUS carry the epoch of when they are taken in: a drop of the directory waits for that
-//	    (cache_entries.go). Never in answers to SETATTR, or to a CREATE that finds the file there, where nothing tells.
-//	    Notices of names and attributes take no lock that a request holds. [14]
-//	F9  A kernel that makes a change itself, under an exclusive lease, is told of attributes alone: its names are in
-//	    order (doc/decisions/0006). Names are not expired while anything is mounted below (below.go).
+//	F7  A reply gets a timeout only if a lease covers it and nothing in it was invalidated since
+//	    the request began. The timeout never outlasts the lease. An invalidation returns when the
+//	    kernel has processed it, or all timeouts have expired. [14, 15]
+//	F8  A reply that arrives after an invalidation is harmless (doc/fuse.md). The kernel detects
+//	    it by the epoch (names) or attr_version (attributes). The invalidation is repeated for an
+//	    inode that the kernel does not know yet, and after READDIRPLUS (cache_entries.go).
+//	    Attributes from SETATTR, or from a CREATE of an existing file, get no timeout.
+//	    Notifications take no lock that a request holds. [14]
+//	F9  After a local change under an exclusive lease only attributes are invalidated; the kernel
+//	    updates its names itself (doc/decisions/0006). Names are not invalidated while anything
+//	    is mounted below (below.go).
+//	F10 Pages are pushed to the kernel only if nothing can have changed them since they were
+//	    read. Writers wait for a push in progress (cache_store.go, doc/decisions/0020).
+//	F11 A write that bypasses the page cache comes after the dirty pages of mappings, and returns
+//	    after the stale pages are dropped (direct.go).
+//	F12 Capabilities come from the kernel's INIT, never from build-time headers.
 //
-//	F10 Pages that the kernel did not ask for are stored only where nobody can have changed them since they were read, and
-//	    whoever could waits until they are there (cache_store.go, doc/decisions/0020).
-//	F11 A write past the kernel's pages is answered when it has none left from before it, and what a mapping had changed in them is
-//	    in the file before it (direct.go).
-//	F12 What a kernel can do is what it offers in INIT, never what this program was built with.
-//
-// What the kernel does on its own and this package cannot change: reads do not update atime;
-// sync(2) and syncfs(2) do not reach a FUSE file system (what is written is committed by flush
-// interval, fsync and close); flock and open file description locks of a closed file are given back
-// a moment after close returns (RELEASE); O_APPEND set later by fcntl(F_SETFL) appends at the end
-// as this node knows it; a descriptor of a removed directory is ESTALE.
+// doc/semantics.md lists where the kernel makes a mount differ from a local file system.
 package fuse

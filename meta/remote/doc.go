@@ -4,19 +4,18 @@
 //
 // Invariants (numbers of doc/invariants.md in brackets):
 //
-//	W1  A change is sent with the same slot and seq until its outcome is known; only then the slot is used
-//	    again, even if the caller has long been told that its time is over. [23]
-//	W2  What a session has open is said again to every new leader, and "that was all" only after every open
-//	    that was under way before has ended. It is said of what was opened under a lease before its
-//	    recall is acknowledged, and in each new term of leases. [22]
-//	W3  A release never takes back a later open: what a session says about its opens carries a stamp. [22]
-//	W4  A session that was told Fenced says Fenced to everybody from then on. [18]
-//	W6  Leases are used only in the era in which they were granted: one epoch, one term, and never longer than
-//	    their TTL after the newest answered renewal was sent. A new epoch's leader hears that the session knows
-//	    of it only after the leases of the old one are out of use. [15, 17]
+//	W1  A change is retried with the same slot and seq until its outcome is known, even after its
+//	    caller has timed out. Only then is the slot reused. [23]
+//	W2  A session reports its open files to every new leader and in each new lease term, after
+//	    the opens in flight have ended. It reports a file opened under a lease before it
+//	    acknowledges that lease's recall. [22]
+//	W3  Opens and releases carry stamps, so a release never cancels a later open. [22]
+//	W4  After one Fenced reply, every call of the session returns Fenced. [18]
 //	W5  Every call ends with its context or after Options.Deadline ("meta-call").
-//	W8  Exclusive leases are used only while leases are in force and everything held was claimed in the present era. What
-//	    was recalled or returned since a Take began is not in its answer. [17, 18]
-//	W7  A change whose caller has gone without its outcome is never done after a change that was asked for later:
-//	    no change is sent before that outcome is known. [23]
+//	W6  Leases are valid only in the era of their grant: one epoch, one term, and at most a TTL
+//	    after the last acknowledged renewal was sent. A session acknowledges a new epoch only
+//	    after it has stopped using the old one's leases. [15, 17]
+//	W7  While the outcome of an abandoned change is unknown, no later change is sent. [23]
+//	W8  Exclusive leases are used only after all of them were reclaimed in the current era. A
+//	    Take's reply excludes leases that were recalled or returned meanwhile. [17, 18]
 package remote
