@@ -154,6 +154,11 @@ bench-sharing: build ## what two and three machines do in one tree, in a colony 
 	$(GO) build -o bin/sharing ./test/sharing
 	test/on-colony.sh sh -c 'bin/sharing $$COLONY/m1 $$COLONY/m2 $$COLONY/m3'
 
+COSTS ?=
+.PHONY: bench-costs
+bench-costs: bin/honeyant ## idle cost, large trees, tar and PostgreSQL at 96 MiB; COSTS=--help lists the options (needs root, /dev/fuse, python3)
+	HONEYANT_MOUNT_FLAGS= unshare --net sh -c 'ip link set lo up && test/on-colony.sh python3 -B test/lab/costs.py $(COSTS)'
+
 LAB ?=
 bench-peers: bin/honeyant ## the tables of doc/benchmarks.md, with MooseFS, GlusterFS and SeaweedFS (needs root; see test/lab/README.md)
 	$(GO) build -o bin/ ./test/sharing ./test/fuseceiling
