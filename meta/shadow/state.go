@@ -102,6 +102,12 @@ func (s *State) Version(ino honeyant.Ino) uint64 {
 	return 0
 }
 
+// Size returns the size of a held inode, without counting as a use.
+func (s *State) Size(ino honeyant.Ino) uint64 {
+	i, _ := s.inode(ino)
+	return i.Attr.Size
+}
+
 // Len is how many inodes are held, and Bytes about what they take.
 func (s *State) Len() int     { return len(s.held) }
 func (s *State) Bytes() int64 { return s.bytes }

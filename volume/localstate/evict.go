@@ -58,7 +58,10 @@ func (st *State) evictExtents(s *session.Session) {
 			return
 		}
 		for _, ino := range some {
-			if st.journal.pending[ino] == 0 { // what is on the quorum's disks can be asked for again
+			// Small files go whole: without a lease their extents come in pages, with one they cost
+			// a
+			// request each.
+			if st.journal.pending[ino] == 0 && (st.shadow.Size(ino) > meta.SmallFile || st.files.InUse(ino)) { // what is on the quorum's disks can be asked for again
 				st.shadow.DropExtents(ino)
 			}
 		}
