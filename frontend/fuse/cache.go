@@ -49,24 +49,24 @@ type kernelCache struct {
 type timeouts struct {
 	of      map[honeyant.Ino]timeout
 	dropped [cacheSlots]uint64        // generation
-	backoff [cacheSlots]time.Time     // until then none are made, since it changes
+	backoff [cacheSlots]instant       // until then none are made, since it changes
 	pause   [cacheSlots]time.Duration // the length of that back-off
-	last    time.Time                 // the latest end of all
+	last    instant                   // the latest end of all
 }
 
 // backOff stops timeouts for an inode that changed elsewhere. The pause doubles while it keeps
 // changing.
-func (p *timeouts) backOff(slot uint64, now time.Time, least, most time.Duration) {
+func (p *timeouts) backOff(slot uint64, now instant, least, most time.Duration) {
 	pause := least
-	if now.Sub(p.backoff[slot]) < most {
+	if now < p.backoff[slot].add(most) {
 		pause = min(2*p.pause[slot], most)
 	}
-	p.pause[slot], p.backoff[slot] = pause, now.Add(pause)
+	p.pause[slot], p.backoff[slot] = pause, now.add(pause)
 }
 
 // timeout tells when the kernel was last let keep something, and until when.
 type timeout struct {
-	made, ends time.Time
+	made, ends instant
 	by         uint32 // thread that the answers of the last half second went to, 0: several, or not known
 	found      entryReplies
 }
@@ -161,7 +161,7 @@ func (k *kernelCache) grant(on *atomic.Bool, p *timeouts, ino honeyant.Ino, from
 	if !on.Load() {
 		return 0
 	}
-	now := time.Now()
+	now := currentInstant()
 	left := min(lease(), maxTimeout)
 	if left < minTimeout {
 		return 0
@@ -169,27 +169,23 @@ func (k *kernelCache) grant(on *atomic.Bool, p *timeouts, ino honeyant.Ino, from
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	slot := cacheSlot(ino)
-	if !on.Load() || p.dropped[slot] > from.since || now.Before(p.backoff[slot]) {
+	if !on.Load() || p.dropped[slot] > from.since || now < p.backoff[slot] {
 		return 0
 	}
 	had, ok := p.of[ino]
 	if !ok && len(p.of) >= maxCached {
 		return 0
 	}
-	next := timeout{made: now, ends: now.Add(left), by: from.thread, found: had.found}
+	next := timeout{made: now, ends: now.add(left), by: from.thread, found: had.found}
 	if from.finds {
 		next.found = k.threads.add(had.found, entryReply{now, from.thread})
 	}
-	if ok && had.by != next.by && now.Sub(had.made) < replyDelay {
+	if ok && had.by != next.by && now < had.made.add(replyDelay) {
 		next.by = 0
 	}
-	if had.ends.After(next.ends) {
-		next.ends = had.ends
-	}
+	next.ends = max(next.ends, had.ends)
 	p.of[ino] = next
-	if next.ends.After(p.last) {
-		p.last = next.ends
-	}
+	p.last = max(p.last, next.ends)
 	k.given.Add(1)
 	return left
 }
@@ -268,7 +264,7 @@ func (k *kernelCache) changedLocally(inos []honeyant.Ino, thread uint32) {
 	for _, ino := range inos {
 		k.attrs.dropped[cacheSlot(ino)] = k.gen
 		p, ok := k.attrs.of[ino]
-		if ok && (thread == 0 || p.by != thread) && time.Since(p.made) < replyDelay {
+		if ok && (thread == 0 || p.by != thread) && p.made.age() < replyDelay {
 			doubtful = append(doubtful, ino)
 		}
 	}
@@ -294,7 +290,7 @@ func (k *kernelCache) mark(inos []honeyant.Ino, calm bool) (any bool) {
 		}
 		return len(k.names.of)+len(k.attrs.of)+len(k.acls)+len(k.lists) > 0
 	}
-	now := time.Now()
+	now := currentInstant()
 	for _, ino := range inos {
 		slot := cacheSlot(ino)
 		k.names.dropped[slot], k.attrs.dropped[slot] = k.gen, k.gen
@@ -462,7 +458,7 @@ func (k *kernelCache) disable() {
 func (k *kernelCache) awaitExpiry(all ...*timeouts) {
 	for _, p := range all {
 		k.mu.Lock()
-		left := time.Until(p.last)
+		left := -p.last.age()
 		k.mu.Unlock()
 		if left > 0 {
 			time.Sleep(left) // at most maxTimeout
@@ -474,10 +470,10 @@ func (k *kernelCache) awaitExpiry(all ...*timeouts) {
 func (k *kernelCache) prune() {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	past := time.Now().Add(-timeoutSlack)
+	past := currentInstant().add(-timeoutSlack)
 	for _, p := range []*timeouts{&k.names, &k.attrs} {
 		for ino, made := range p.of {
-			if made.ends.Before(past) {
+			if made.ends < past {
 				delete(p.of, ino)
 			}
 		}

@@ -262,7 +262,7 @@ func TestInvalidationWaitsForEachThread(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var p threadProgress
 		const getattr, release = 3, 18
-		found := p.add(p.add(entryReplies{}, entryReply{time.Now(), 1}), entryReply{time.Now(), 2})
+		found := p.add(p.add(entryReplies{}, entryReply{currentInstant(), 1}), entryReply{currentInstant(), 2})
 		time.Sleep(time.Millisecond)
 		p.note(2, getattr)
 		p.note(1, release)
@@ -345,6 +345,16 @@ func TestRoomIsNotCalm(t *testing.T) {
 		k.invalidate(t.Context(), []honeyant.Ino{7}, why)
 		if again := k.name(7, k.begin(), lease) > 0; again != (why == volume.Evicted) {
 			t.Errorf("cause %d: kept again %v", why, again)
+		}
+	}
+}
+
+func TestBackoffGrowsWhileChangesGoOn(t *testing.T) {
+	p, now := new(timeouts), currentInstant()
+	for _, step := range []struct{ after, want time.Duration }{{0, 10}, {15, 20}, {5, 40}, {80, 50}, {100, 10}} {
+		now = now.add(step.after)
+		if p.backOff(1, now, 10, 50); p.backoff[1] != now.add(step.want) {
+			t.Fatalf("a change after %v backs off for %v, want %v", step.after, p.pause[1], step.want)
 		}
 	}
 }

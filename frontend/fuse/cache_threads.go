@@ -7,7 +7,6 @@ import (
 	"strings"
 	"sync"
 	"syscall"
-	"time"
 )
 
 // threadProgress records when each thread of a program last began a request that it waits for. A
@@ -15,7 +14,7 @@ import (
 type threadProgress [256]struct {
 	mu     sync.Mutex
 	thread uint32
-	began  time.Time
+	began  instant
 }
 
 // note is called when a request begins. It ignores those that the kernel may send in the
@@ -31,12 +30,12 @@ func (p *threadProgress) note(thread, opcode uint32) {
 	slot := &p[thread%uint32(len(p))]
 	slot.mu.Lock()
 	defer slot.mu.Unlock()
-	slot.thread, slot.began = thread, time.Now()
+	slot.thread, slot.began = thread, currentInstant()
 }
 
 // entryReply is a reply from which the kernel may make an inode.
 type entryReply struct {
-	sent   time.Time
+	sent   instant
 	thread uint32 // 0: unknown, or several
 }
 
@@ -45,7 +44,7 @@ func (p *threadProgress) processed(r entryReply) bool {
 	slot := &p[r.thread%uint32(len(p))]
 	slot.mu.Lock()
 	defer slot.mu.Unlock()
-	return r.thread != 0 && slot.thread == r.thread && slot.began.After(r.sent) || time.Since(r.sent) >= replyDelay
+	return r.thread != 0 && slot.thread == r.thread && slot.began > r.sent || r.sent.age() >= replyDelay
 }
 
 // entryReplies are the replies about one inode that may be unprocessed, the newest first.
@@ -56,8 +55,8 @@ func (p *threadProgress) add(earlier entryReplies, next entryReply) entryReplies
 	all := entryReplies{next}
 	for _, r := range earlier {
 		switch {
-		case r.sent.IsZero() || r.thread == next.thread || p.processed(r):
-		case all[1].sent.IsZero():
+		case r.sent == 0 || r.thread == next.thread || p.processed(r):
+		case all[1].sent == 0:
 			all[1] = r
 		default:
 			all[1].thread = 0
