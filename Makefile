@@ -107,6 +107,11 @@ gateway-tools: bin/h2spec ## h2spec, sslscan, testssl and slowhttptest against t
 systemd: build ## the units under a real systemd in a container, and a fleet of them over ssh: up, upgrade, down (needs root; apt-get install systemd-container openssh-server curl)
 	HONEYANT_SYSTEMD=yes $(TEST) -count=1 -v -timeout 20m ./test/systemd
 
+.PHONY: mixed
+mixed: bin/honeyant ## a fleet of Debian, BusyBox with OpenRC, and emulated arm64 (needs what systemd needs, and qemu-user-static)
+	GOARCH=arm64 $(GO) build -ldflags '$(LDFLAGS)' -o bin/honeyant-linux-arm64 ./cmd/honeyant
+	HONEYANT_SYSTEMD=mixed $(TEST) -count=1 -v -timeout 20m -run MixedFleet ./test/systemd
+
 SOAK ?= 5m
 gateway-soak: ## aborts and stalls of every kind for SOAK: nothing may stay behind, memory must not grow
 	HONEYANT_GATEWAY_SOAK=$(SOAK) $(TEST) -count=1 -v -timeout 25h -run Soak ./test/gateway

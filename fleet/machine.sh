@@ -124,6 +124,8 @@ start() {
 
 # daemon prints the process of this machine's daemon, also if somebody has started it by hand.
 daemon() {
+  one=$(cat $pid 2>/dev/null) # under an emulator, exe is not the program
+  tr '\0' ' ' 2>/dev/null <"/proc/${one:-0}/cmdline" | grep -qF "$(program) serve" && echo "$one" && return
   ls -l /proc/[0-9]*/exe 2>/dev/null | sed -n "s|.*/proc/\([0-9]*\)/exe -> $(program)\( (deleted)\)*\$|\1|p" | while read -r one; do
     case " $(tr '\0' ' ' <"/proc/$one/cmdline")" in
     *" --dir $dir "*' serve '* | *' serve '*"--dir $dir "*) ;;
@@ -160,6 +162,7 @@ stop() {
 rests() {
   case $(manager) in
   systemd) ! systemctl --quiet is-failed honeyant || echo yes ;; # the machine is in no colony, or was removed
+  openrc) ! rc-service honeyant status 2>&1 | grep -q stopped || echo yes ;;
   none) kill -0 "$(cat $pid)" 2>/dev/null || echo yes ;;
   esac
 }

@@ -2,9 +2,11 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"os"
+	"os/exec"
 	"os/signal"
 	"runtime"
 	"syscall"
@@ -33,8 +35,7 @@ func newServe(o *options) *cobra.Command {
 		Long: "Serves this machine's stores, metadata and mounts. On SIGTERM or SIGINT it flushes pending " +
 			"writes and exits. Programs then get errors on the mounts until it runs again.\n\n" +
 			"After SIGHUP or `systemctl restart honeyant`, programs wait up to a minute for the new " +
-			"daemon and keep their open files and locks. This needs root and Linux 6.9 or newer, and " +
-			"does not work over io_uring.",
+			"daemon and keep their open files and locks. This needs root.",
 		Example: "  honeyant serve --dir /var/lib/honeyant",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			var l slog.Level
@@ -49,11 +50,22 @@ func newServe(o *options) *cobra.Command {
 				fmt.Fprintln(os.Stderr, "honeyant:", honeyant.Plain(err))
 				return command.Silent(resting)
 			}
+			if node.Lasting(err) && os.Getenv("RC_SVCNAME") == "honeyant" {
+				return errors.Join(err, stopOpenRC())
+			}
 			return err
 		},
 	}
 	c.Flags().StringVar(&level, "log", "info", "minimum log level: debug, info, warn or error")
 	return c
+}
+
+// stopOpenRC stops the service, since OpenRC's supervisor restarts it whatever its exit code. It
+// cannot wait: OpenRC waits for this process.
+func stopOpenRC() error {
+	c := exec.Command("rc-service", "honeyant", "stop")
+	c.Env, c.SysProcAttr = []string{"PATH=" + os.Getenv("PATH")}, &syscall.SysProcAttr{Setsid: true}
+	return c.Start()
 }
 
 // serve runs the daemon until ctx ends or it cannot go on.

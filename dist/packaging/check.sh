@@ -23,6 +23,13 @@ if sh "$work/bad/install.sh"; then echo "changed checksums are believed" && exit
 echo "=== packages in a clean Debian $suite"
 wait $! || { tail -n 20 "$work/log" && exit 1; }
 mkdir "$work/root/in"
+if command -v rpm >/dev/null; then
+  rpm --root "$work/root" --install --nodeps bin/release/*.rpm
+  rpm --root "$work/root" --verify --nodeps honeyant honeyant-gateway
+  chroot "$work/root" honeyant --version
+  rpm --root "$work/root" --erase honeyant honeyant-gateway
+  test ! -e "$work/root/usr/share/doc/honeyant"
+fi
 cp bin/release/*.deb "$work/root/in"
 cat >"$work/root/in/run" <<'END'
 set -eu

@@ -15,6 +15,7 @@ mtime: "@TIME@"
 contents:
   - {src: bin/*, dst: /usr/bin/, file_info: {mode: 0755}}
   - {src: man/*, dst: /usr/share/man/man1/}
+  - {dst: /usr/share/doc/@NAME@, type: dir, packager: rpm, file_info: {mode: 0755}}
   - {src: doc/*, dst: /usr/share/doc/@NAME@/}
   - {src: bash/*, dst: /usr/share/bash-completion/completions/}
   - {src: fish/*, dst: /usr/share/fish/vendor_completions.d/}

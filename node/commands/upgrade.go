@@ -50,9 +50,9 @@ func (r *UpgradeReply) Text() string {
 	case len(waits) > 0:
 		return fmt.Sprintf("New formats wait for %s.\nUpgrade it, or take it out for good: honeyant node remove. Until then each machine can go back to its old version.", strings.Join(waits, ", "))
 	case r.Next > r.Level && r.Held:
-		return "All machines run the new version. Its formats are held back, so that each can go back to its old version.\nTo use them: honeyant upgrade --finish"
+		return "All machines support the new formats. These are held back, so that each machine can go back to its old version.\nTo use them: honeyant upgrade --finish"
 	case r.Next > r.Level:
-		return fmt.Sprintf("All machines run the new version. Its formats are used in %.0f s; then no machine can go back to its old version.\nTo keep the way back: honeyant upgrade --hold", r.InSeconds)
+		return fmt.Sprintf("All machines support the new formats. These are used in %.0f s; then no machine can go back to its old version.\nTo keep the way back: honeyant upgrade --hold", r.InSeconds)
 	case r.Held:
 		return "The colony uses all formats that its machines know. New ones will be held back; to let them come: honeyant upgrade --finish"
 	}

@@ -34,12 +34,12 @@ var needs = []string{"systemd-nspawn", "nsenter", "systemctl", "curl", "mount", 
 // boot starts systemd with the binaries and units where make install puts them, and no network.
 func boot(t *testing.T) *container {
 	t.Helper()
-	return bootIn(t, []string{"--private-network", "--boot"}, func(root string) { run(t, "make", "-C", filepath.Join("..", ".."), "install", "DESTDIR="+root) })
+	return bootIn(t, "/", []string{"--private-network", "--boot"}, func(root string) { run(t, "make", "-C", filepath.Join("..", ".."), "install", "DESTDIR="+root) })
 }
 
-// bootIn starts a container over files that prepare has changed: what says its network, and --boot
-// for systemd. Without that it has an sshd instead, and no service manager.
-func bootIn(t *testing.T, what []string, prepare func(root string)) *container {
+// bootIn starts a container on a copy of lower that prepare has changed. what names its network,
+// and either --boot for systemd or a command that starts an SSH server.
+func bootIn(t *testing.T, lower string, what []string, prepare func(root string)) *container {
 	t.Helper()
 	if os.Getenv("HONEYANT_SYSTEMD") == "" {
 		t.Skip("boots systemd in a container: run make systemd")
@@ -61,7 +61,7 @@ func bootIn(t *testing.T, what []string, prepare func(root string)) *container {
 	t.Cleanup(func() { run(t, "umount", at("upper")) })
 	check(t, os.MkdirAll(at("upper/up"), 0o755))
 	check(t, os.MkdirAll(at("upper/work"), 0o755))
-	run(t, "mount", "-t", "overlay", "honeyant-systemd", "-o", fmt.Sprintf("lowerdir=/,upperdir=%s,workdir=%s", at("upper/up"), at("upper/work")), at("root"))
+	run(t, "mount", "-t", "overlay", "honeyant-systemd", "-o", fmt.Sprintf("lowerdir=%s,upperdir=%s,workdir=%s", lower, at("upper/up"), at("upper/work")), at("root"))
 	t.Cleanup(func() { run(t, "umount", at("root")) })
 	prepare(at("root"))
 	// What else this machine starts would be in the way, with its ports for example.
@@ -98,7 +98,7 @@ func bootIn(t *testing.T, what []string, prepare func(root string)) *container {
 			return false // still the first child: commands would run on this machine
 		}
 		if !slices.Contains(what, "--boot") {
-			_, err := c.try("pgrep", "-x", "sshd")
+			_, err := c.try("pidof", "sshd", "dropbear")
 			return err == nil
 		}
 		out, _ := c.try("systemctl", "is-system-running")

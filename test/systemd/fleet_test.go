@@ -60,27 +60,27 @@ func newFleet(t *testing.T, count int) *fleet {
 // add boots the next machine, which has nothing but an sshd; it may do without systemd.
 func (f *fleet) add(systemd bool) {
 	f.t.Helper()
-	i := len(f.machines) + 1
-	what := []string{"--network-namespace-path=/run/netns/" + f.namespace(i)}
 	if systemd {
-		what = append(what, "--boot")
+		f.addSystem("/", "--boot").do("systemctl", "start", "ssh")
 	} else {
-		what = append(what, "--as-pid2", "sh", "-c", "mkdir -p /run/sshd; exec /usr/sbin/sshd -D")
+		f.addSystem("/", "--as-pid2", "sh", "-c", "mkdir -p /run/sshd; exec /usr/sbin/sshd -D")
 	}
-	c := bootIn(f.t, what, func(root string) {
+}
+
+func (f *fleet) addSystem(lower string, start ...string) *container {
+	f.t.Helper()
+	i := len(f.machines) + 1
+	c := bootIn(f.t, lower, append([]string{"--network-namespace-path=/run/netns/" + f.namespace(i)}, start...), func(root string) {
 		key, err := os.ReadFile(filepath.Join(filepath.Dir(f.config), "key.pub"))
 		check(f.t, err)
 		check(f.t, os.MkdirAll(filepath.Join(root, "root/.ssh"), 0o700))
 		check(f.t, os.WriteFile(filepath.Join(root, "root/.ssh/authorized_keys"), key, 0o600))
 		check(f.t, os.WriteFile(filepath.Join(root, "etc/hostname"), fmt.Appendf(nil, "box%d\n", i), 0o644))
 	})
-	if systemd {
-		c.do("systemctl", "start", "ssh")
-	} else {
-		c.do("hostname", fmt.Sprintf("box%d", i))
-	}
+	c.do("hostname", fmt.Sprintf("box%d", i))
 	f.machines = append(f.machines, c)
 	f.hosts = append(f.hosts, f.address(i))
+	return c
 }
 
 // say runs a command of a program on the person's machine.
@@ -295,7 +295,8 @@ func (f *fleet) versions(want string) {
 // isBare checks that nothing of honeyant is on a machine.
 func (c *container) isBare() {
 	c.t.Helper()
-	left, _ := c.try("sh", "-c", "ls -d /usr/local/bin/honeyant* /var/lib/honeyant* /etc/systemd/system/honeyant* /etc/systemd/system/*/honeyant* /srv/colony /var/log/honeyant* 2>/dev/null; pgrep -a honeyant")
+	left, _ := c.try("sh", "-c", "ls -d /usr/local/bin/honeyant* /var/lib/honeyant* /etc/systemd/system/honeyant* /etc/systemd/system/*/honeyant* "+
+		"/etc/init.d/honeyant /etc/runlevels/*/honeyant /srv/colony /var/log/honeyant* 2>/dev/null; pidof honeyant")
 	if left != "" {
 		c.t.Errorf("there is left: %s", left)
 	}
