@@ -251,6 +251,7 @@ type PolicyStatus struct {
 	Stores          []string `json:"stores,omitempty"`
 	Asked           int      `json:"copies_asked,omitempty"` // copies are fewer if fewer machines can hold one
 	Notes           []string `json:"notes,omitempty"`        // what it means where that is less than two copies, or than asked for
+	Trash           string   `json:"trash,omitempty"`        // how long deleted files are kept, or "off"
 	BackgroundMoves bool     `json:"moves_existing_data,omitempty"`
 }
 

@@ -209,6 +209,7 @@ func TestFull(t *testing.T) {
 			}
 			delete(made, p)
 		}
+		emptyTrash(c)
 		c.Eventually("the room is back", 10*time.Minute, func() bool {
 			return usedOn(c, 1)+usedOn(c, 2)+usedOn(c, 3) < 60<<20
 		})

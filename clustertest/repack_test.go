@@ -53,6 +53,7 @@ func TestPacksAreRewritten(t *testing.T) {
 		if err := at.Sync(ctx); err != nil {
 			t.Fatal(err)
 		}
+		emptyTrash(c)
 		var sparse uint64
 		c.Eventually("the packs are known to be sparse", time.Minute, func() bool {
 			left := status(c).Chunks

@@ -56,6 +56,7 @@ func TestSnapshotsKeepWhatIsDeleted(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
+		emptyTrash(c)
 		chunks := status(c).Chunks
 		clustertest.Sleep(10 * time.Minute)
 		if now := status(c).Chunks; now.Total != chunks.Total || now.Dead > 0 {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant/gateway/ledger"
+	"github.com/honeyant/honeyant/gateway/served"
 )
 
 // Complete adds to a configuration of Caddy (JSON) what its author need not say, each only
@@ -118,6 +119,12 @@ func completeFiles(v any) {
 			at := slices.IndexFunc(handlers, func(h any) bool { return named(h, "handler", "file_server") })
 			lacks := func(name string) bool {
 				return at >= 0 && !slices.ContainsFunc(handlers, func(h any) bool { return named(h, "handler", name) })
+			}
+			if at >= 0 {
+				server := handlers[at].(map[string]any)
+				if hide, _ := server["hide"].([]any); server["browse"] != nil && !slices.Contains(hide, any("*"+served.Deleted+"*")) {
+					server["hide"] = append(hide, "*"+served.Deleted+"*") // without a listing, nobody can guess the names
+				}
 			}
 			var add []any
 			if lacks(filesName) && lacks(davName) { // the drive finds names itself

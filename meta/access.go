@@ -34,6 +34,9 @@ func (ev *evaluated) access(op Op) lease.Access {
 	}
 	var changed fileList
 	for _, ch := range ev.changes.Changes() {
+		if op.Code() == CodeFlush && entersTrash(ch.Key) {
+			continue
+		}
 		if f, ok := changed.note(ch.Key); ok && ch.Delete && ch.Key[0] == record.TabInode {
 			a.Deleted = append(a.Deleted, f)
 		}

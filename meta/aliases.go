@@ -9,6 +9,7 @@ import (
 // Types of the packages below that appear in operations and replies.
 type (
 	Inode       = record.Inode
+	Amount      = record.Amount
 	DataID      = record.DataID
 	ReplicaInfo = record.ReplicaInfo
 	RawRecord   = record.Raw

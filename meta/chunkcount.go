@@ -75,8 +75,11 @@ func (t *Tx) usageOf(v honeyant.VolumeID) *usageChange {
 	return u
 }
 
-// finish writes what was kept back: usage, and chunks that were added but got no extent.
+// finish writes what was kept back: quotas, usage, and added chunks that got no extent.
 func (t *Tx) finish() {
+	if len(t.charges) > 0 && !t.Shadow {
+		t.settleQuotas()
+	}
 	for _, a := range t.added {
 		var r record.Chunk
 		k := record.ChunkKey(record.TabChunk, a.volume, a.id)

@@ -31,6 +31,15 @@ const (
 	CodeSwapLocks    // the locks of a session on an inode, all at once
 	CodeCloneEntries // leader: entries of a directory made anew in another, for snapshots
 	CodeFollow       // leader: a large file made like another
+	CodeSetQuota
+	CodeRecount
+	CodeReserveQuota
+	CodeReleaseQuota
+	CodeEnableTrash
+	CodeSetRetention
+	CodeShowTrash
+	CodePurgeTrash
+	CodeUndelete
 )
 
 // Changes of the cluster.
@@ -86,6 +95,9 @@ const (
 	CodeListIntents
 	CodeTake        // an exclusive lease, with the records that it covers
 	CodeFindExtents // those that refer to some chunks: a scan with a cursor
+	CodeGetQuotas
+	CodeGetRetention
+	CodeTrashRoom
 )
 
 // String is the operation's name.

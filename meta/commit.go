@@ -94,6 +94,7 @@ func (o *Commit) eval(tx *Tx) (Reply, error) {
 	if !tx.Journal && !o.Expect.matches(&i.Attr) { // a journal is checked by its leases
 		return nil, honeyant.E(op, honeyant.Exist, record.InoString(o.Ino), errors.New("another machine changed the file while this one was cut off"))
 	}
+	tx.prepaid = true // write(2) has reserved the quota
 	base := uint64(0)
 	if o.Append {
 		base = i.Attr.Size

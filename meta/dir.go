@@ -2,9 +2,11 @@ package meta
 
 import (
 	"fmt"
+	"iter"
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/meta/record"
+	"github.com/honeyant/honeyant/rpc/wire"
 )
 
 // entry finds a name in a directory.
@@ -44,6 +46,9 @@ func (t *Tx) named(op string, v honeyant.VolumeID, parent honeyant.Ino, name str
 	if child, err = t.child(op, v, parent, name); err != nil {
 		return nil, nil, err
 	}
+	if child.Attr.Ino.InSnapshot() && (t.Session != 0 || t.Shadow) {
+		return nil, nil, honeyant.E(op, honeyant.ReadOnly, name, nil)
+	}
 	return dir, child, nil
 }
 
@@ -71,6 +76,24 @@ func (t *Tx) within(op string, v honeyant.VolumeID, dir *Inode, top honeyant.Ino
 		at = up
 	}
 	return true, nil
+}
+
+// ancestors yields a directory and those above it, as they were before the operation. It recalls
+// no leases. Each inode is valid until the next.
+func (t *Tx) ancestors(v honeyant.VolumeID, dir *Inode) iter.Seq[*Inode] {
+	return func(yield func(*Inode) bool) {
+		up := t.slot()
+		for at := dir; yield(at) && at.Attr.Ino != honeyant.RootIno; at = up {
+			t.key = record.AppendInoKey(t.key[:0], record.TabInode, v, at.Parent)
+			raw, ok, err := t.base.Get(t.key)
+			if ok && err == nil {
+				err = wire.Unmarshal(raw, up.Fields)
+			}
+			if t.fail(err); !ok || err != nil {
+				return
+			}
+		}
+	}
 }
 
 // NameCookie is the cookie under which a listing shows a name.

@@ -143,7 +143,9 @@ func (f *flushing) record(r *JournalRecord) (why honeyant.Kind, ok bool) {
 	looked := sub.read
 	if err == nil {
 		for _, ch := range changes.Changes() {
-			looked.note(ch.Key)
+			if !entersTrash(ch.Key) {
+				looked.note(ch.Key)
+			}
 		}
 	}
 	made := false

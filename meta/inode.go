@@ -57,6 +57,10 @@ func (t *Tx) putInode(v honeyant.VolumeID, i *Inode) {
 	if i.Attr.Ino.InSnapshot() && (t.Session != 0 || t.Shadow) {
 		t.fail(honeyant.E("meta.putInode", honeyant.ReadOnly, record.InoString(i.Attr.Ino), fmt.Errorf("it belongs to a snapshot")))
 	}
+	if i.Attr.Quota != 0 {
+		t.refund(v, i.Attr.Ino)
+		t.charge(v, &i.Attr, 1)
+	}
 	t.store(record.InoKey(record.TabInode, v, i.Attr.Ino), i.Fields)
 	if t.Inodes != nil {
 		t.inodes = append(t.inodes, *i)
@@ -101,21 +105,22 @@ func (t *Tx) dirChanged(i *Inode) {
 
 // unlinked takes one name off an inode (all, if it is a directory). Without any name left it is
 // deleted at once if that is little and nobody has it open, else it is an orphan until Reap. [22]
-func (t *Tx) unlinked(v honeyant.VolumeID, i *Inode) {
+// d is its entry for the trash, or nil.
+func (t *Tx) unlinked(v honeyant.VolumeID, i *Inode, d *record.Deleted) {
 	t.loseName(i)
 	if i.Attr.Nlink == 0 && t.deletable(v, i) {
-		t.deleteInode(v, i)
+		t.discard(v, i, d)
 		return
 	}
-	t.putNameless(v, i)
+	t.putNameless(v, i, d)
 }
 
 // replaced is unlinked for an inode whose name another one takes. Programs look for that name: one
 // that was told this inode's number a moment ago may be about to open it, so it is an orphan at
 // first (see freshOrphans).
-func (t *Tx) replaced(v honeyant.VolumeID, i *Inode) {
+func (t *Tx) replaced(v honeyant.VolumeID, i *Inode, d *record.Deleted) {
 	t.loseName(i)
-	t.putNameless(v, i)
+	t.putNameless(v, i, d)
 	if i.Attr.Nlink == 0 {
 		t.fresh = append(t.fresh, OpenFile{Volume: v, Ino: i.Attr.Ino})
 	}
@@ -129,9 +134,15 @@ func (t *Tx) loseName(i *Inode) {
 }
 
 // putNameless stores an inode that has lost a name: without any left it is an orphan.
-func (t *Tx) putNameless(v honeyant.VolumeID, i *Inode) {
+func (t *Tx) putNameless(v honeyant.VolumeID, i *Inode, d *record.Deleted) {
 	if i.Attr.Nlink == 0 {
 		t.orphan(v, i.Attr.Ino)
+		if d != nil {
+			t.store(record.InoKey(record.TabOrphan, v, i.Attr.Ino), d.Fields)
+		}
+	} else if d != nil {
+		d.Link = true
+		t.logDeletion(v, i, d)
 	}
 	t.putInode(v, i)
 }
@@ -172,8 +183,22 @@ func (t *Tx) deleteInode(v honeyant.VolumeID, i *Inode) {
 			t.unfloor(v, i)
 		}
 	}
-	t.del(record.InoKey(record.TabInode, v, i.Attr.Ino))
+	t.dropInode(v, i)
 	t.usage(v, func(u *StatFSReply) { u.Inodes-- })
+}
+
+// dropInode removes the record of an inode.
+func (t *Tx) dropInode(v honeyant.VolumeID, i *Inode) {
+	if i.Attr.Quota != 0 {
+		t.refund(v, i.Attr.Ino)
+	}
+	if i.QuotaRoot && !t.Shadow {
+		q := &quota{id: i.Attr.Quota}
+		t.load(record.QuotaKey(v, q.id), q.Fields)
+		q.Dir, q.Limit = 0, Amount{} // it may still count orphans, and files with names elsewhere
+		t.putQuota(v, q)
+	}
+	t.del(record.InoKey(record.TabInode, v, i.Attr.Ino))
 }
 
 // killPriv drops what a change by somebody else must not leave behind: setuid, setgid of a

@@ -62,6 +62,7 @@ func (o *Link) eval(tx *Tx) (Reply, error) {
 	case i.Attr.Nlink >= MaxLinks:
 		return nil, honeyant.E(op, honeyant.TooManyLinks, o.Name, nil)
 	}
+	tx.linkQuota(o.Volume, i, dir)
 	if i.Attr.Nlink == 0 {
 		tx.adopt(o.Volume, o.Ino)
 	}

@@ -30,3 +30,15 @@ func (t *Tx) dropLocks(s honeyant.SessionID, v honeyant.VolumeID, ino honeyant.I
 	}
 	t.del(record.HeldKey(s, v, ino))
 }
+
+// clearLocks removes all locks on an inode, and returns their number.
+func (t *Tx) clearLocks(v honeyant.VolumeID, ino honeyant.Ino) int {
+	locks := t.loadLocks(v, ino)
+	for n := range locks {
+		t.del(record.HeldKey(locks[n].Session, v, ino))
+	}
+	if len(locks) > 0 {
+		t.storeLocks(v, ino, nil)
+	}
+	return len(locks)
+}

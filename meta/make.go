@@ -166,6 +166,9 @@ func (o *Make) inode(tx *Tx, dir *Inode) *Inode {
 		},
 		PolicyAt: dir.PolicyAt,
 	}
+	if !ino.InSnapshot() {
+		i.Attr.Quota = dir.Attr.Quota
+	}
 	if dir.Attr.Mode&honeyant.ModeSetgid != 0 {
 		i.Attr.GID = dir.Attr.GID
 	}

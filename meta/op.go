@@ -94,3 +94,11 @@ type Done struct{}
 
 // Fields is empty.
 func (*Done) Fields(*wire.Codec) {}
+
+// MoreReply is the reply of operations that do one slice of a longer job.
+type MoreReply struct {
+	More bool // there may be more to do
+}
+
+// Fields implements Reply.
+func (r *MoreReply) Fields(c *wire.Codec) { c.Bool(&r.More) }

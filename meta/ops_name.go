@@ -41,5 +41,17 @@ func nameOps() []entry {
 		of(func() *Take { return new(Take) }),
 		of(func() *ReserveInodes { return new(ReserveInodes) }),
 		of(func() *Flush { return new(Flush) }),
+		of(func() *SetQuota { return new(SetQuota) }),
+		of(func() *Recount { return new(Recount) }),
+		of(func() *ReserveQuota { return new(ReserveQuota) }),
+		of(func() *ReleaseQuota { return new(ReleaseQuota) }),
+		of(func() *EnableTrash { return new(EnableTrash) }),
+		of(func() *SetRetention { return new(SetRetention) }),
+		of(func() *ShowTrash { return new(ShowTrash) }),
+		of(func() *PurgeTrash { return new(PurgeTrash) }),
+		of(func() *Undelete { return new(Undelete) }),
+		of(func() *GetQuotas { return new(GetQuotas) }),
+		of(func() *GetRetention { return new(GetRetention) }),
+		of(func() *TrashRoom { return new(TrashRoom) }),
 	}
 }

@@ -86,24 +86,22 @@ func (r *reaper) orphan(ino honeyant.Ino) {
 		tx.fail(honeyant.E("meta.Reap", honeyant.Corrupt, record.InoString(ino), nil))
 		return
 	}
-	if i.Marks&record.MarkXattr != 0 && !r.xattrs(ino) {
+	d := tx.pendingDeletion(r.v, &i)
+	if d == nil && i.Marks&record.MarkXattr != 0 && !r.xattrs(ino) {
 		return
 	}
-	if locks := tx.loadLocks(r.v, ino); len(locks) > 0 {
-		for n := range locks {
-			tx.del(record.HeldKey(locks[n].Session, r.v, ino))
-		}
-		tx.storeLocks(r.v, ino, nil)
-		r.left -= len(locks)
-	}
+	r.left -= tx.clearLocks(r.v, ino)
 	if i.Attr.IsDir() {
 		tx.del(record.InoKey(record.TabPolicy, r.v, ino))
 	}
-	tx.deleteInode(r.v, &i)
+	tx.discard(r.v, &i, d)
 	tx.del(record.InoKey(record.TabOrphan, r.v, ino))
 	tx.counts(r.v, func(c *CountsReply) { c.Orphans-- })
 	r.reply.Orphans++
 	r.left -= 4 + swapAbove
+	if tx.large() {
+		r.left = 0
+	}
 }
 
 // xattrs deletes an orphan's attributes; false if some are left.

@@ -66,7 +66,7 @@ func (o *Rename) eval(tx *Tx) (Reply, error) {
 		if m.target.Attr.IsDir() {
 			m.newDir.Attr.Nlink--
 		}
-		tx.replaced(o.Volume, m.target)
+		tx.replaced(o.Volume, m.target, tx.deletion(o.Volume, m.newDir, o.NewName, m.target))
 		reply.Other = m.target.Attr
 	}
 	tx.del(record.DentryKey(o.Volume, o.OldParent, o.OldName))
@@ -202,6 +202,7 @@ func (o *Rename) swap(tx *Tx, m *renaming) Reply {
 // move makes name in to stand for i, which leaves from. If another policy holds there, what is
 // written from now on follows it at once, and Retag moves over what there is.
 func (m *renaming) move(tx *Tx, v honeyant.VolumeID, i, from, to *Inode, name string) {
+	tx.moveQuota(v, i, from, to)
 	tx.putEntry(v, to.Attr.Ino, name, &i.Attr)
 	if i.PolicyAt != i.Attr.Ino && i.PolicyAt != to.PolicyAt {
 		i.PolicyAt = to.PolicyAt

@@ -160,6 +160,8 @@ func (t *leadership) env(call *Call, s *session) Env {
 	switch call.Op.(type) {
 	case *Reap:
 		env.Fresh = t.fresh.has
+	case *Unlink, *Rmdir:
+		env.Full = t.l.o.Full()
 	case *Take, *Flush:
 		env.Full = t.l.o.Full()
 		env.Leases = t.leases.View(call.leaseCall())
@@ -251,7 +253,7 @@ func (t *leadership) learn(op Op, reply Reply, f *proposal) {
 func feedsReaper(b *kv.Batch, fresh int) bool {
 	orphans := 0
 	for _, ch := range b.Changes() {
-		if !ch.Delete && (ch.Key[0] == record.TabQueue || ch.Key[0] == record.TabRetag) {
+		if !ch.Delete && (ch.Key[0] == record.TabQueue || ch.Key[0] == record.TabRetag || ch.Key[0] == record.TabRecount) {
 			return true
 		}
 		if !ch.Delete && ch.Key[0] == record.TabOrphan {

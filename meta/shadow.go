@@ -15,7 +15,14 @@ var ErrNotHeld = shadow.ErrNotHeld
 // same code, so a Flush of them has the same result there. Not safe for concurrent use.
 type Shadow struct {
 	*shadow.State
-	tx Tx // reused
+	Credit Spender // nil: the leader makes all changes that a quota counts
+	tx     Tx      // reused
+}
+
+// A Spender holds a session's credit in quotas.
+type Spender interface {
+	// Spend takes from the credit, and reports whether there was enough.
+	Spend(id honeyant.QuotaID, need Amount) bool
 }
 
 // A Local is an operation to evaluate over a Shadow.
@@ -51,6 +58,9 @@ func (s *Shadow) Do(l Local) (Reply, []Touched, error) {
 		} else if f.Ino != l.Ino || l.Ino == 0 {
 			return nil, nil, ErrNotHeld
 		}
+	}
+	if err == nil {
+		err = s.pay(tx)
 	}
 	if err != nil {
 		return nil, nil, err

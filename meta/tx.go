@@ -77,6 +77,9 @@ type Tx struct {
 	added  []volumeChunk    // chunks recorded by this operation
 	stores []honeyant.Store // stores looked at
 
+	charges []quotaChange // written by finish
+	prepaid bool          // the charges are never refused
+
 	opens []OpenFile // to be registered as open when the operation is accepted
 	fresh []OpenFile // orphans made that are to stay for a moment
 	born  []OpenFile // Flush: inodes made, which the session holds from then on
@@ -222,6 +225,20 @@ func (t *Tx) del(key []byte) { t.change(kv.Change{Key: key, Delete: true}) }
 func (t *Tx) scan(lower, upper []byte, fn func(key, value []byte) bool) {
 	t.read.note(lower)
 	t.fail(t.reader().Scan(lower, upper, fn))
+}
+
+// first returns the first record with a prefix, or a nil key.
+func (t *Tx) first(prefix []byte) (key, value []byte) {
+	t.scan(prefix, kv.PrefixEnd(prefix), func(k, v []byte) bool {
+		key, value = bytes.Clone(k), bytes.Clone(v)
+		return false
+	})
+	return key, value
+}
+
+// large reports whether an operation that works in steps should take no further one (M5).
+func (t *Tx) large() bool {
+	return len(t.changes) > MaxTouched/4 || t.size() > MaxOpSize/4 || t.err != nil
 }
 
 // scanReverse is scan from the end.

@@ -12,6 +12,8 @@ type Unlink struct {
 	Volume honeyant.VolumeID
 	Parent honeyant.Ino
 	Name   string
+	// Discard keeps the file out of the trash. From level 2 on.
+	Discard bool
 }
 
 // Code implements Op.
@@ -24,6 +26,9 @@ func (o *Unlink) Fields(c *wire.Codec) {
 	wire.Uint(c, &o.Volume)
 	wire.Uint(c, &o.Parent)
 	c.String(&o.Name, honeyant.MaxName+1)
+	if c.Since(2) {
+		c.Bool(&o.Discard)
+	}
 }
 
 func (o *Unlink) eval(tx *Tx) (Reply, error) {
@@ -36,7 +41,11 @@ func (o *Unlink) eval(tx *Tx) (Reply, error) {
 		return nil, honeyant.E(op, honeyant.IsDir, o.Name, nil)
 	}
 	tx.del(record.DentryKey(o.Volume, o.Parent, o.Name))
-	tx.unlinked(o.Volume, i)
+	var d *record.Deleted
+	if !o.Discard {
+		d = tx.deletion(o.Volume, dir, o.Name, i)
+	}
+	tx.unlinked(o.Volume, i, d)
 	tx.dirChanged(dir)
 	tx.putInode(o.Volume, dir)
 	return &RemovedReply{Attr: i.Attr, Dir: dir.Attr}, nil

@@ -83,6 +83,9 @@ func (t *leadership) reap() {
 		if err := t.reapAll(); err != nil && t.ctx.Err() == nil && !errors.Is(err, honeyant.Unsupported) {
 			t.l.o.Log.Error("deleted data cannot be freed", "error", err)
 		}
+		if err := t.recountAll(); err != nil && t.ctx.Err() == nil {
+			t.l.o.Log.Error("cannot count the files of a quota", "error", err)
+		}
 		if err := t.retagAll(); err != nil && t.ctx.Err() == nil {
 			t.l.o.Log.Error("cannot apply policies to their trees", "error", err)
 		}

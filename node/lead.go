@@ -12,6 +12,7 @@ import (
 	"github.com/honeyant/honeyant/internal/worker"
 	"github.com/honeyant/honeyant/maintenance"
 	"github.com/honeyant/honeyant/snapshot"
+	"github.com/honeyant/honeyant/trash"
 )
 
 // leadership holds the parts that run only on the leader: operation evaluation, the node tracker,
@@ -105,6 +106,10 @@ func (l *leadership) employ(ctx context.Context) error {
 	maker, watcher := l.n.newBackups(), l.n.commands.NewWatcher()
 	keeper := snapshot.New(snapshot.Options{Meta: l.n.leader.Direct(), Volume: honeyant.MainVolume})
 	if err := errors.Join(service.Workers().Start(ctx, maker.Job()), service.Workers().Start(ctx, watcher.Job()), keeper.Start(ctx, service.Workers())); err != nil {
+		return errors.Join(err, service.Close())
+	}
+	bin := l.n.commands.Trash().Job(trash.JobOptions{Level: l.n.commands.Level, Map: l.n.tracker.Map, Full: l.n.metadataFull})
+	if err := service.Workers().Start(ctx, bin); err != nil {
 		return errors.Join(err, service.Close())
 	}
 	group := &worker.Group{}

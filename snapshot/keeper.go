@@ -152,7 +152,10 @@ func (k *Keeper) Create(ctx context.Context, path, name string) (Snapshot, error
 	}
 	err := CheckName(s.Name)
 	if err == nil {
-		_, err = k.walk(ctx, s.Path)
+		var a honeyant.Attr
+		if a, err = k.walk(ctx, s.Path); err == nil && a.Ino.InSnapshot() && !inSnapshots(s.Path) {
+			err = honeyant.E("", honeyant.Invalid, s.Path, errors.New("snapshots do not include the trash"))
+		}
 	}
 	if err == nil {
 		s, err = k.begin(ctx, s)

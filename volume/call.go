@@ -47,6 +47,9 @@ func (v *Volume) do(ctx context.Context, op meta.Op) (meta.Reply, error) {
 			return nil, err
 		}
 		r, err := v.state.Do(ctx, s, op)
+		if honeyant.KindOf(err) == honeyant.Quota {
+			r, err = v.overQuota(ctx, s, op, err)
+		}
 		switch honeyant.KindOf(err) {
 		case honeyant.Fenced:
 			v.fence(s)

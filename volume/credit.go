@@ -70,7 +70,7 @@ func (v *Volume) admitWrite(ctx context.Context, in *inode, off, n int64) (done 
 		switch {
 		case ok:
 			return func() { v.credit.unreserve(n) }, nil
-		case !full.IsZero() && time.Since(full) >= v.o.SpaceWait, time.Now().After(deadline):
+		case !full.IsZero() && time.Since(full) >= v.o.SpaceWait && v.trashRoom(ctx) == 0, time.Now().After(deadline):
 			return nothing, honeyant.E("volume.Write", honeyant.NoSpace, in.object(), nil)
 		}
 		if err := wait.For(ctx, creditPoll); err != nil {
@@ -218,9 +218,9 @@ func (v *Volume) fits(ctx context.Context, in *inode, n int64) bool {
 		r.mu.Lock()
 		now := time.Now()
 		v.refresh(policy, now)
-		ok := !r.known || r.free-r.used(v, now) >= n
+		known, free := r.known, r.free-r.used(v, now)
 		r.mu.Unlock()
-		if ok {
+		if !known || free >= n || free+v.trashRoom(ctx) >= n {
 			return true
 		}
 		if time.Since(began) >= v.o.SpaceWait || wait.For(ctx, creditPoll) != nil {

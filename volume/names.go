@@ -62,7 +62,7 @@ func (v *Volume) Unlink(ctx context.Context, parent honeyant.Ino, name string) e
 
 // Remove is Unlink, and tells what had the name.
 func (v *Volume) Remove(ctx context.Context, parent honeyant.Ino, name string) (honeyant.Attr, error) {
-	r, err := ask(ctx, v, "volume.Unlink", &meta.Unlink{Volume: v.o.Volume, Parent: parent, Name: name})
+	r, err := ask(ctx, v, "volume.Unlink", v.unlinkOp(ctx, parent, name))
 	if err != nil {
 		return honeyant.Attr{}, err
 	}

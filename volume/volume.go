@@ -37,6 +37,7 @@ type Volume struct {
 	packMax int
 	copies  *buffers.Spare // for copyBytes
 	credit  spaceCredit
+	quota   *quotaCredit
 	flusher flusher
 	stats   counters
 	losses  losses.Table
@@ -91,11 +92,12 @@ func New(o Options) (*Volume, error) {
 	v.steps = writebackSteps{
 		upload: v.dispatch, commit: commitBatch, lose: (*writeback).lose, release: (*writeback).release, start: v.start,
 	}
+	v.quota = newQuotaCredit()
 	v.packer = &packer{v: v}
 	v.flusher.wake, v.flusher.uploading = make(chan struct{}, 1), backlog.New(localstate.MostLate*o.FlushInterval)
 	v.ctx, v.cancel = context.WithCancelCause(context.Background())
 	v.state = localstate.New(localstate.Options{
-		Volume: o.Volume, Files: files{v}, Context: v.ctx, Start: v.start,
+		Volume: o.Volume, Files: files{v}, Context: v.ctx, Start: v.start, Credit: v.quota,
 		CacheMemory: o.NameMemory, Memory: o.JournalMemory, TakeNames: o.TakeNames, NoLeases: o.NoLeases, NoExclusive: o.NoJournal,
 		FlushInterval: o.FlushInterval, Deadline: o.Deadline, SpaceWait: o.SpaceWait, Ledger: o.Ledger, Log: o.Log,
 	})
@@ -141,6 +143,9 @@ func (v *Volume) Leave(ctx context.Context) error {
 
 // end waits for all work to end; err is what was lost until now.
 func (v *Volume) end(ctx context.Context, err error) error {
+	if err == nil {
+		_ = v.settleQuotas(ctx) // otherwise the credit expires
+	}
 	v.mu.Lock()
 	again := v.closed
 	v.closed = true

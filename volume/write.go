@@ -46,6 +46,11 @@ func (f *File) WriteAt(ctx context.Context, p []byte, off int64, w WriteFlags) (
 		return 0, f.v.fault(ctx, "volume.Write", f.object(), err)
 	}
 	defer in.write.Give()
+	if paid, err := f.payWrite(ctx, off, int64(len(p)), w); err != nil {
+		return 0, err
+	} else if paid {
+		defer f.v.quota.writes.Done()
+	}
 	if (f.f.Append || w.Append) && !w.Cached && !w.At {
 		end, ok := in.ownEnd(ctx)
 		if !ok {

@@ -57,6 +57,9 @@ func (o *options) showPolicy(p *admin.PolicyStatus) error {
 		placement += ":" + strings.Join(p.Stores, ",")
 	}
 	command.Printf(os.Stdout, "copies=%s min_copies=%d placement=%s, set at %s\n", copies, p.MinCopies, placement, p.From)
+	if p.Trash != "" {
+		command.Printf(os.Stdout, "trash=%s\n", p.Trash)
+	}
 	for _, note := range p.Notes {
 		command.Printf(os.Stdout, "%s\n", note)
 	}
@@ -70,6 +73,7 @@ func policySet(o *options) *cobra.Command {
 			"  copies=2                full copies on different machines: 1 to 8, or auto; limited by " +
 			"the number of machines with a store\n" +
 			"  min_copies=1            copies required for a write to succeed, or auto\n" +
+			"  trash=7d                how long deleted files are kept: a duration, off, or auto to inherit\n" +
 			"  placement=spread        use all machines, different zones first\n" +
 			"  placement=local         put the first copy on the machine that writes\n" +
 			"  placement=pinned:s1,s2  use only these stores (honeyant store ls)\n\n" +

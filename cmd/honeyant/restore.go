@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"os"
@@ -15,15 +16,17 @@ import (
 	"github.com/honeyant/honeyant/internal/typed"
 	"github.com/honeyant/honeyant/node"
 	"github.com/honeyant/honeyant/snapshot"
+	"github.com/honeyant/honeyant/trash"
 )
 
 func newRestore(o *options) *cobra.Command {
 	var to string
 	var yes bool
 	c := &cobra.Command{
-		Use: "restore PATH@WHEN", Short: "Restore a file or directory from a snapshot", Args: cobra.ExactArgs(1),
-		Long: "Restores PATH from the newest snapshot before WHEN that contains it. PATH may have been " +
-			"deleted. WHEN can be:\n" +
+		Use: "restore PATH[@WHEN]", Short: "Restore a file or directory from the trash or a snapshot", Args: cobra.ExactArgs(1),
+		Long: "Without WHEN, undoes the latest deletion of PATH or in it, as `honeyant trash restore` does.\n\n" +
+			"With WHEN, restores PATH from the newest snapshot before WHEN that contains it. If there is " +
+			"none and PATH was deleted since, it comes from the trash. WHEN can be:\n" +
 			"  NAME              a snapshot\n" +
 			"  latest            the newest snapshot\n" +
 			"  yesterday         the end of yesterday\n" +
@@ -32,8 +35,15 @@ func newRestore(o *options) *cobra.Command {
 			"  2h, 3d            that long ago\n\n" +
 			"If PATH exists, the old version is written to PATH@SNAPSHOT or to --to. With --yes it " +
 			"replaces PATH atomically, and the replaced version is kept in a snapshot.",
-		Example: "  honeyant restore /srv/colony/photos@yesterday\n  honeyant restore report.odt@2h --yes\n  honeyant restore photos/2026@daily-2026-12-18 --to /srv/colony/rescued",
+		Example: "  honeyant restore /srv/colony/photos\n  honeyant restore /srv/colony/photos@yesterday\n  honeyant restore report.odt@2h --yes\n  honeyant restore photos/2026@daily-2026-12-18 --to /srv/colony/rescued",
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if !strings.Contains(args[0], "@") && !yes {
+				err := restoreDeleted(cmd.Context(), o, trash.Wanted{Path: args[0], To: to})
+				if errors.Is(err, honeyant.NotExist) || errors.Is(err, honeyant.Unsupported) {
+					return command.Usagef("%s. For a snapshot a time is required: honeyant restore %s@yesterday", honeyant.Plain(err), args[0])
+				}
+				return err
+			}
 			w, err := parseWanted(args[0], time.Now())
 			if err != nil {
 				return err
@@ -46,7 +56,7 @@ func newRestore(o *options) *cobra.Command {
 			}
 			var r node.RestoreReply
 			if err := o.client().Call(cmd.Context(), "snapshot.restore", w, &r); err != nil {
-				return err
+				return fallBackToTrash(cmd.Context(), o, w, err)
 			}
 			err = follow(cmd.Context(), o, func() (string, bool, error) {
 				if err := o.client().Call(cmd.Context(), "snapshot.restored", node.RestoredRequest{ID: r.ID}, &r.Restored); err != nil {
@@ -70,6 +80,28 @@ func newRestore(o *options) *cobra.Command {
 	c.Flags().StringVar(&to, "to", "", "destination: a new name or a directory")
 	c.Flags().BoolVar(&yes, "yes", false, "replace the current version after taking a snapshot of it")
 	return c
+}
+
+// fallBackToTrash restores a deleted path that no snapshot has. It returns failed, the error from
+// the snapshots, if the trash does not have the path either.
+func fallBackToTrash(ctx context.Context, o *options, w snapshot.Wanted, failed error) error {
+	deleted := trash.Wanted{Path: w.Path, To: w.To}
+	switch {
+	case w.Before.IsZero(): // the @ may be part of a file's name
+		deleted.Path += "@" + w.Name
+	case w.Before.Before(time.Now()):
+		deleted.Since = w.Before
+	}
+	if !errors.Is(failed, honeyant.NotExist) {
+		return failed
+	}
+	if _, err := os.Lstat(deleted.Path); err == nil {
+		return failed
+	}
+	if err := restoreDeleted(ctx, o, deleted); !errors.Is(err, honeyant.NotExist) && !errors.Is(err, honeyant.Unsupported) {
+		return err
+	}
+	return failed
 }
 
 func printRestored(r *node.RestoreReply, wanted string) {

@@ -93,7 +93,7 @@ func setAttrOp(in *gofuse.SetAttrInCommon) *meta.SetAttr {
 func (fs *FS) StatFs(cancel <-chan struct{}, h *gofuse.InHeader, out *gofuse.StatfsOut) gofuse.Status {
 	c := fs.begin(cancel, h)
 	defer c.done()
-	s, err := fs.volume.StatFS(c.ctx)
+	s, err := fs.volume.StatFSAt(c.ctx, honeyant.Ino(h.NodeId))
 	if err != nil {
 		return status(err)
 	}

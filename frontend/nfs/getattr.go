@@ -129,7 +129,7 @@ func (c *compound) encodeAttrs(o object, a *honeyant.Attr, want bitmap) (err err
 	}
 	var space volume.StatFS
 	if o.export != nil && !want.and(spaceAttrs).empty() {
-		if space, err = c.v.StatFS(c.ctx); err != nil {
+		if space, err = c.v.StatFSAt(c.ctx, o.ino); err != nil {
 			return err
 		}
 	}

@@ -21,12 +21,16 @@ const (
 	OldPrefix  = TempPrefix + "old-" // what is being overwritten; never removed for its age
 	Uploads    = ".honeyant-uploads" // the multipart uploads of a bucket
 	Trash      = ".honeyant-trash"   // what was deleted in the browser
+
+	// Deleted is in the names of the directories in the colony's own trash. The gateway may run as
+	// root, so their permissions do not keep clients out.
+	Deleted = "Z.honeyant-"
 )
 
 // Own reports whether a path leads through one of the gateway's own names.
 func Own(name string) bool {
 	for part := range strings.SplitSeq(name, "/") {
-		if strings.HasPrefix(part, TempPrefix) || part == Uploads || part == Trash {
+		if strings.HasPrefix(part, TempPrefix) || part == Uploads || part == Trash || strings.Contains(part, Deleted) {
 			return true
 		}
 	}

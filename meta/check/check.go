@@ -52,7 +52,7 @@ const maxFaults = 10_000
 // checkVolume goes through the volume once for each share of its inodes and chunks that fits into
 // memory.
 func checkVolume(ctx context.Context, db *reader, v honeyant.VolumeID, items uint64) ([]Fault, error) {
-	c := checker{ctx: ctx, db: db, v: v}
+	c := checker{ctx: ctx, db: db, v: v, quotas: map[honeyant.QuotaID]record.Charge{}}
 	held := uint64(0)
 	for _, table := range []byte{record.TabInode, record.TabChunk} {
 		c.table(table, 0, func([]byte, []byte) { held++ })
@@ -66,6 +66,7 @@ func checkVolume(ctx context.Context, db *reader, v honeyant.VolumeID, items uin
 		}
 	}
 	c.compareUsage()
+	c.compareQuotas()
 	return c.faults, nil
 }
 
@@ -78,7 +79,8 @@ type checker struct {
 	v             honeyant.VolumeID
 	share, shares uint64
 	faults        []Fault
-	usage         record.Usage // as counted, in all shares
+	usage         record.Usage                       // as counted, in all shares
+	quotas        map[honeyant.QuotaID]record.Charge // likewise
 
 	inodes map[honeyant.Ino]*checkedInode
 	data   map[record.DataID]*checkedData
@@ -91,6 +93,7 @@ type checkedInode struct {
 	parent       honeyant.Ino
 	marks, found record.Marks
 	orphan       bool
+	unnamed      bool // in the trash, and not shown there
 }
 
 // checkedData is what extents belong to: a file, or what is queued to be freed.
@@ -124,6 +127,7 @@ func (c *checker) run() {
 	c.scanNames()
 	c.scanXattrs()
 	c.scanOrphans()
+	c.scanTrash()
 	c.scanQueue()
 	c.scanChunks()
 	c.scanExtents()
@@ -189,6 +193,7 @@ func (c *checker) inode(ino honeyant.Ino, i *record.Inode) {
 	}
 	c.inodes[ino] = &checkedInode{mode: i.Attr.Mode, nlink: i.Attr.Nlink, parent: i.Parent, marks: i.Marks}
 	c.usage.StatFS.Inodes++
+	c.countQuota(i)
 	if i.Attr.Blocks != (i.Covered+511)/512 {
 		c.fault(record.InoString(ino), "%d blocks for %d bytes", i.Attr.Blocks, i.Covered)
 	}
@@ -198,7 +203,7 @@ func (c *checker) inode(ino honeyant.Ino, i *record.Inode) {
 	case !i.Attr.IsFile() && (i.Covered != 0 || i.FloorVersion != 0):
 		c.fault(record.InoString(ino), "has data, but is no file")
 	}
-	if i.Attr.IsDir() && i.Attr.Nlink > 0 && ino != honeyant.RootIno {
+	if i.Attr.IsDir() && i.Attr.Nlink > 1 && ino != honeyant.RootIno {
 		var d record.Dentry
 		if !c.db.load(record.DentryKey(c.v, i.Parent, i.Name), d.Fields) || d.Ino != ino {
 			c.fault(record.InoString(ino), "its name %q in %s does not lead here", i.Name, record.InoString(i.Parent))

@@ -174,6 +174,9 @@ func (c *checker) compareInodes() {
 				c.fault(object, "a directory with %d names", n.names)
 			}
 		}
+		if n.unnamed {
+			want++
+		}
 		if n.nlink != want {
 			c.fault(object, "link count %d, should be %d", n.nlink, want)
 		}
@@ -183,7 +186,7 @@ func (c *checker) compareInodes() {
 		if n.marks != n.found {
 			c.fault(object, "marks %b, should be %b", n.marks, n.found)
 		}
-		if isDir && n.nlink > 0 {
+		if isDir && n.nlink > 0 && !n.unnamed {
 			c.reachesRoot(ino, n)
 		}
 	}

@@ -29,6 +29,9 @@ type Inode struct {
 	FloorOffset  uint64
 	FloorVersion uint64
 
+	QuotaRoot bool  // of directories: Attr.Quota was set here
+	Retention int64 // of directories: seconds in the trash; 0: as the parent, negative: none
+
 	rest string // see wire.Codec.Keep
 }
 
@@ -50,6 +53,10 @@ func (i *Inode) Fields(c *wire.Codec) {
 	wire.Uint(c, &i.Covered)
 	wire.Uint(c, &i.FloorOffset)
 	wire.Uint(c, &i.FloorVersion)
+	if c.Since(2) {
+		c.Bool(&i.QuotaRoot)
+		wire.Int(c, &i.Retention)
+	}
 	c.Keep(&i.rest)
 }
 

@@ -17,7 +17,7 @@ const (
 	TabExtent  = 'e' // volume, data ID, offset -> Extent
 	TabXattr   = 'x' // volume, ino, name -> value
 	TabLocks   = 'l' // volume, ino -> lock list
-	TabOrphan  = 'o' // volume, ino -> empty
+	TabOrphan  = 'o' // volume, ino -> empty, or Deleted if it goes to the trash
 	TabQueue   = 'q' // volume, data ID -> queued: data to be freed in slices
 	TabPolicy  = 'p' // volume, ino -> Policy
 	TabChunk   = 'c' // volume, chunk ID -> Chunk
@@ -26,6 +26,10 @@ const (
 	TabSparse  = 'W' // volume, chunk ID -> empty: extents use less than half of it
 	TabIntent  = 'h' // volume, chunk ID, store -> intent: a replica being made
 	TabRetag   = 'R' // volume, ino -> cursor of Retag: a policy to be moved down from there
+	TabQuota   = 'Q' // volume, quota ID -> Quota
+	TabRecount = 'U' // volume, ino -> last name done: the directory's entries need its quota
+	TabTrash   = 't' // volume -> Trash
+	TabDeleted = 'T' // volume, ID -> Deleted: an entry of the trash
 	TabVolume  = 'v' // volume -> volumeRecord
 	TabUsage   = 'u' // volume -> StatFSReply as record
 	TabSession = 's' // session -> sessionRecord
@@ -152,6 +156,7 @@ const (
 	CounterNode    = "node"
 	CounterStore   = "store"
 	CounterIntent  = "intent"
+	CounterQuota   = "quota"
 	CounterMap     = "map"   // version of the cluster map
 	CounterNodes   = "nodes" // not handed out: how many nodes are not removed
 

@@ -127,6 +127,10 @@ func (n *Node) Leaders() admin.Methods {
 		"snapshot.restored":  admin.Typed(n.restoreProgress),
 		"snapshot.schedules": admin.Typed(n.listSchedules),
 		"snapshot.plan":      admin.Typed(n.changeSchedule),
+
+		"trash.list":     admin.Typed(n.listTrash),
+		"trash.purge":    admin.Typed(n.purgeTrash),
+		"trash.undelete": admin.Typed(n.undelete),
 	}
 }
 
@@ -148,6 +152,12 @@ func (n *Node) Local() admin.Methods {
 		"snapshot.restore":  admin.Typed(n.restoreSnapshot),
 		"snapshot.schedule": admin.Typed(n.scheduleSnapshots),
 		"snapshot.versions": admin.Typed(n.listVersions),
+
+		"trash.ls":      n.onTrash("trash.list"),
+		"trash.empty":   n.onTrash("trash.purge"),
+		"trash.restore": admin.Typed(n.restoreDeleted),
+		"quota.set":     admin.Typed(n.setQuota),
+		"quota.ls":      admin.Typed(n.listQuotas),
 	}
 	for name, method := range n.Leaders() {
 		local[name] = n.toLeader(name, method)

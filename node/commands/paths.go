@@ -56,6 +56,9 @@ func (n *Node) getPolicy(ctx context.Context, req PathRequest) (admin.PolicyStat
 		return admin.PolicyStatus{}, err
 	}
 	s := n.policyStatus(req.Path, r.Policy)
+	if s.Trash, err = n.retention(ctx, req, attr); err != nil {
+		return s, err
+	}
 	if r.At != 0 {
 		if p, err := meta.Do(ctx, n.Meta, &meta.Path{Volume: honeyant.MainVolume, Ino: r.At}); err == nil {
 			s.From = p.Path + " of the volume"
@@ -109,6 +112,11 @@ func (n *Node) SetPolicy(ctx context.Context, req PolicyRequest) (admin.PolicySt
 		if s, ok := m.Store(id); !ok || s.State == honeyant.StoreRemoved {
 			return none, honeyant.E(op, honeyant.Invalid, id.String(), errors.New("no such store; `honeyant store ls` lists them"))
 		}
+	}
+	if only, err := n.setRetention(ctx, attr.Ino, req); err != nil {
+		return none, err
+	} else if only {
+		return n.getPolicy(ctx, PathRequest{Path: req.Path, InVolume: req.InVolume})
 	}
 	// In the background, the leader propagates it down the tree and then migrates existing data.
 	if _, err = meta.Do(ctx, n.Meta, &meta.SetPolicy{Volume: honeyant.MainVolume, Ino: attr.Ino, Remove: req.Remove, Policy: req.Policy}); err != nil {

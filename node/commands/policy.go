@@ -37,10 +37,12 @@ func ChangePolicy(p honeyant.Policy, words []string) (honeyant.Policy, error) {
 			p.Copies, err = parseCopies(value)
 		case "min_copies":
 			p.MinCopies, err = parseCopies(value)
+		case "trash": // stored with the directory, see setRetention
+			_, err = parseRetention(value)
 		case "placement":
 			err = parsePlacement(value, &p)
 		default:
-			err = fmt.Errorf("unknown key; use copies, min_copies or placement")
+			err = fmt.Errorf("unknown key; use copies, min_copies, trash or placement")
 		}
 		if err != nil {
 			faults = append(faults, fmt.Sprintf("%s: %v", key, err))

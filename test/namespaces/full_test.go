@@ -18,6 +18,7 @@ func TestFullDisk(t *testing.T) {
 	c := newColony(t, plan{diskMiB: 320})
 	m := c.machines[0]
 	check(t, os.Mkdir(filepath.Join(m.mount, "full"), 0o755))
+	c.withoutTrash(m)
 	before := df(t, m)
 	w := &traffic{dir: "full", on: m, root: m.mount}
 	c.sub("fill", func(t *testing.T) { *w = *fill(t, c, m) })

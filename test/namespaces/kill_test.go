@@ -98,8 +98,18 @@ func (c *colony) flushed(m *machine) {
 	})
 }
 
+// withoutTrash makes deletions free their inodes and space at once.
+func (c *colony) withoutTrash(m *machine) {
+	c.until(30*time.Second, "the trash to be turned off", func() bool {
+		m.call(10*time.Second, "upgrade", "--finish") // the setting needs the newest level
+		r, err := m.call(10*time.Second, "policy", "set", m.mount, "trash=off")
+		return err == nil && r.code == 0
+	})
+}
+
 // killWithOrphan: a file that only a dead machine had open goes away.
 func killWithOrphan(t *testing.T, c *colony, client *machine) {
+	c.withoutTrash(client)
 	before := c.inodes(c.machines[0])
 	path := filepath.Join(client.mount, "orphan")
 	f, err := os.Create(path)

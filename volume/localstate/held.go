@@ -179,14 +179,16 @@ func (st *State) child(dir honeyant.Ino, name string) (ino honeyant.Ino, ok bool
 }
 
 // Renamed returns the file that a rename moves, 0 if it is not known here. exposed: others may see
-// it under its new name, or it takes the place of something.
+// it under its new name, it takes the place of something, or it enters another quota.
 func (st *State) Renamed(op *meta.Rename) (source honeyant.Ino, exposed bool) {
 	st.mu.Lock()
 	defer st.mu.Unlock()
 	source, _, _ = st.shadow.Child(op.OldParent, op.OldName)
 	_, _, taken := st.shadow.Child(op.NewParent, op.NewName)
 	inside := st.shadow.Holds(op.OldParent) && st.shadow.Holds(op.NewParent) && st.shadow.Knows(op.NewParent, op.NewName)
-	return source, st.shadow.Len() > 0 && (taken || !inside)
+	from, _ := st.shadow.Attr(op.OldParent)
+	to, _ := st.shadow.Attr(op.NewParent)
+	return source, st.shadow.Len() > 0 && (taken || !inside || from.Quota != to.Quota)
 }
 
 // ForgetExtents is for chunks of a held file that are gone: reclaim has moved its bytes, or heal

@@ -59,6 +59,7 @@ type Files interface {
 type Options struct {
 	Volume        honeyant.VolumeID
 	Files         Files
+	Credit        meta.Spender      // in quotas
 	Context       context.Context   // ends when work in the background must
 	Start         func(func()) bool // begins such work; false: it is too late
 	CacheMemory   int64             // bytes for what is cached under shared leases
@@ -135,6 +136,7 @@ func New(o Options) *State {
 // clear forgets what is held exclusively, and the journal. st.mu is held, or st is new.
 func (st *State) clear() {
 	st.shadow = meta.NewShadow(st.o.Volume, st.files.IsOpen, st.inodes.take)
+	st.shadow.Credit = st.o.Credit
 	st.refused, st.turns = refusals.Table{}, newTurns()
 	st.returning, st.unreturned = map[honeyant.Ino]int{}, map[honeyant.Ino]int{}
 	st.writebacks = map[honeyant.Ino]func() bool{}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/kv"
 	"github.com/honeyant/honeyant/kv/kvtest"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/rpc/wire"
@@ -139,6 +140,9 @@ func (c *Cluster) Map() *honeyant.Map {
 	}
 	return m
 }
+
+// State is the metadata as they are applied.
+func (c *Cluster) State() kv.Reader { return c.log.state.View() }
 
 // SetDown takes a node out of the map's upper half, or back in.
 func (c *Cluster) SetDown(id honeyant.NodeID, down bool) {

@@ -1,0 +1,97 @@
+package clustertest_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"testing"
+	"time"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/clustertest"
+	"github.com/honeyant/honeyant/node/commands"
+	"github.com/honeyant/honeyant/trash"
+)
+
+func awaitTrash(c *clustertest.Cluster) {
+	c.Eventually("the trash is on", 5*time.Minute, func() bool { return c.Leader().Command("trash.ls", nil, nil) == nil })
+	clustertest.Sleep(3 * time.Second)
+}
+
+// emptyTrash frees what was deleted. A colony in its first minute has no trash yet.
+func emptyTrash(c *clustertest.Cluster) {
+	if err := c.Leader().Command("trash.empty", nil, nil); err != nil && !errors.Is(err, honeyant.Unsupported) {
+		c.TB.Fatal(err)
+	}
+}
+
+// The power fails on all machines in the middle of a restore. No file is lost or counted twice.
+func TestTrashAndQuotaSurviveAPowerCut(t *testing.T) {
+	clustertest.Run(t, clustertest.Options{}, func(c *clustertest.Cluster) {
+		awaitTrash(c)
+		ctx, limit, files := context.Background(), int64(100), clustertest.Files{Host: c.Host(2)}
+		must := func(err error) {
+			if c.TB.Helper(); err != nil {
+				c.TB.Fatal(err)
+			}
+		}
+		must(files.Mkdir(ctx, "q"))
+		must(c.Host(3).Command("quota.set", commands.QuotaRequest{PathRequest: commands.PathRequest{Path: "q", InVolume: true}, Files: &limit}, nil))
+		made := fill(c, 2, "q/f", int(limit), 10_000)
+		for p := range made {
+			must(files.Remove(ctx, p))
+		}
+		clustertest.Sleep(3 * time.Minute) // reclaim has had its turn
+
+		leader, ended := c.Leader(), make(chan error)
+		for _, h := range c.Hosts() {
+			h.Disk.Slow(5 * time.Millisecond)
+		}
+		go func() { ended <- leader.Command("trash.undelete", trash.Wanted{Path: "q"}, nil) }()
+		clustertest.Sleep(30 * time.Millisecond)
+		c.PowerOff(1, 2, 3)
+		c.TB.Log("the first restore:", <-ended)
+		for _, h := range c.Hosts() {
+			h.Disk.Undo()
+			c.Start(h.ID)
+		}
+		c.Settle()
+		if err := c.Host(2).Command("trash.undelete", trash.Wanted{Path: "q"}, nil); !errors.Is(err, honeyant.NotExist) {
+			must(err)
+		}
+		same(c, 3, made)
+		if err := files.Create(ctx, "q/more", nil); !errors.Is(err, honeyant.Quota) {
+			c.TB.Errorf("one file too many: %v", err)
+		}
+		fsck(c)
+	})
+}
+
+// Promise 7: a writer never gets ENOSPC for space that the trash holds.
+func TestTrashYieldsToWriters(t *testing.T) {
+	clustertest.Run(t, clustertest.Options{Nodes: 1, Capacity: 64 << 20}, func(c *clustertest.Cluster) {
+		awaitTrash(c)
+		files, data := clustertest.Files{Host: c.Host(1)}, make([]byte, 1<<20)
+		rand.NewChaCha8([32]byte{}).Read(data)
+		for round := range 2 {
+			for n := range 40 {
+				if err := files.Create(context.Background(), fmt.Sprint(n), data); err != nil {
+					c.TB.Fatalf("round %d, file %d: %v", round, n, err)
+				}
+			}
+			clustertest.Sleep(2 * time.Minute)
+			for n := range 40 {
+				if err := files.Remove(context.Background(), fmt.Sprint(n)); err != nil {
+					c.TB.Fatal(err)
+				}
+			}
+			clustertest.Sleep(2 * time.Minute)
+			var l trash.Listing
+			if err := c.Leader().Command("trash.ls", nil, &l); err != nil || l.Files < 40 || l.Files > 60 {
+				c.TB.Errorf("round %d: the trash has %d files: %v", round, l.Files, err)
+			}
+		}
+		fsck(c)
+	})
+}

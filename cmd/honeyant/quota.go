@@ -1,0 +1,155 @@
+package main
+
+import (
+	"fmt"
+	"math"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/cmd/command"
+	"github.com/honeyant/honeyant/config"
+	"github.com/honeyant/honeyant/internal/typed"
+	"github.com/honeyant/honeyant/node/commands"
+)
+
+func newQuota(o *options) *cobra.Command {
+	c := &cobra.Command{Use: "quota", Short: "Limit the size and the number of files of a directory",
+		Long: "A quota covers a directory and everything below it, on all machines. A call that would " +
+			"exceed it fails with \"Disk quota exceeded\". df shows the quota inside the directory."}
+	c.AddCommand(quotaSet(o), quotaList(o), quotaRemove(o))
+	return c
+}
+
+func quotaSet(o *options) *cobra.Command {
+	return &cobra.Command{
+		Use: "set PATH [SIZE] [Nfiles]", Short: "Set or change the quota of a directory", Args: cobra.MinimumNArgs(2),
+		Long: "SIZE limits the sum of the file sizes, whatever the number of copies. Nfiles limits the " +
+			"number of files and directories. A limit that is left out stays as it is; 0 and 0files " +
+			"lift one. The command waits until the existing files are counted.",
+		Example: "  honeyant quota set /srv/colony/projects 20GB 100000files\n  honeyant quota set /srv/colony/projects 50GiB",
+		RunE: func(cmd *cobra.Command, args []string) error {
+			req, err := parseLimits(args[1:])
+			if err != nil {
+				return err
+			}
+			if req.Path, err = filepath.Abs(args[0]); err != nil {
+				return err
+			}
+			if err := o.client().Call(cmd.Context(), "quota.set", req, nil); err != nil {
+				return err
+			}
+			var list []commands.QuotaStatus
+			err = follow(cmd.Context(), o, func() (string, bool, error) {
+				list = nil
+				if err := o.client().Call(cmd.Context(), "quota.ls", req.PathRequest, &list); err != nil || len(list) == 0 {
+					return "", err == nil, err
+				}
+				q := list[len(list)-1]
+				return "counted " + countText(uint64(q.UsedFiles)), !q.Counting, nil
+			})
+			if err != nil {
+				return err
+			}
+			return o.showQuotas(list)
+		},
+	}
+}
+
+// parseLimits reads words such as "20GB" and "100000files". A unit may be a word of its own.
+func parseLimits(words []string) (req commands.QuotaRequest, _ error) {
+	for len(words) > 0 {
+		word := words[0]
+		if words = words[1:]; len(words) > 0 && !strings.ContainsAny(typed.Fold(words[0]), "0123456789") {
+			word, words = word+words[0], words[1:]
+		}
+		limit := &req.Bytes
+		n, err := config.ParseSize(word)
+		if count, ok := strings.CutSuffix(strings.TrimSuffix(strings.ToLower(word), "s"), "file"); ok {
+			var f float64
+			if f, err = typed.Number(count, typed.Point); f < 0 || f > 1e15 || f != math.Trunc(f) {
+				err = honeyant.Invalid
+			}
+			limit, n = &req.Files, int64(f)
+		}
+		switch {
+		case err != nil:
+			return req, command.Usagef("%q: want a size such as 20GB, or a number of files such as 100000files", word)
+		case *limit != nil:
+			return req, command.Usagef("%q: give one size and one number of files at most, such as 20GB 100000files", word)
+		}
+		*limit = &n
+	}
+	return req, nil
+}
+
+func quotaList(o *options) *cobra.Command {
+	return &cobra.Command{
+		Use: "ls [PATH]", Aliases: []string{"get"}, Short: "List all quotas, or those that apply to a path", Args: cobra.MaximumNArgs(1),
+		Example: "  honeyant quota ls\n  honeyant quota ls /srv/colony/projects/site",
+		RunE: func(cmd *cobra.Command, args []string) error {
+			at, err := optionalPath(args)
+			if err != nil {
+				return err
+			}
+			var list []commands.QuotaStatus
+			if err := o.client().Call(cmd.Context(), "quota.ls", commands.PathRequest{Path: at}, &list); err != nil {
+				return err
+			}
+			return o.showQuotas(list)
+		},
+	}
+}
+
+// optionalPath makes the only argument absolute; "" if there is none.
+func optionalPath(args []string) (string, error) {
+	if len(args) == 0 {
+		return "", nil
+	}
+	return filepath.Abs(args[0])
+}
+
+func (o *options) showQuotas(list []commands.QuotaStatus) error {
+	if o.json {
+		return command.PrintJSON(os.Stdout, list)
+	}
+	if len(list) == 0 {
+		fmt.Println("No quota. Set one with: honeyant quota set PATH 20GB 100000files")
+		return nil
+	}
+	var rows [][]string
+	for _, q := range list {
+		size, files, state := "none", "none", "ok"
+		if q.LimitBytes > 0 {
+			size = bytesText(q.LimitBytes)
+		}
+		if q.LimitFiles > 0 {
+			files = fmt.Sprint(q.LimitFiles)
+		}
+		if q.LimitBytes > 0 && q.UsedBytes >= q.LimitBytes || q.LimitFiles > 0 && q.UsedFiles >= q.LimitFiles {
+			state = "full"
+		} else if q.Counting {
+			state = "counting"
+		}
+		rows = append(rows, []string{q.Path, bytesText(q.UsedBytes), size, fmt.Sprint(q.UsedFiles), files, state})
+	}
+	command.PrintTable(os.Stdout, []string{"directory", "size", "size limit", "files", "file limit", "state"}, rows)
+	return nil
+}
+
+func quotaRemove(o *options) *cobra.Command {
+	return &cobra.Command{
+		Use: "rm PATH", Short: "Remove the quota of a directory", Args: cobra.ExactArgs(1),
+		Example: "  honeyant quota rm /srv/colony/projects",
+		RunE: func(cmd *cobra.Command, args []string) (err error) {
+			req := commands.QuotaRequest{Bytes: new(int64), Files: new(int64)}
+			if req.Path, err = filepath.Abs(args[0]); err != nil {
+				return err
+			}
+			return o.client().Call(cmd.Context(), "quota.set", req, nil)
+		},
+	}
+}

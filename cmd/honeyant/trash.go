@@ -1,0 +1,161 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/cmd/command"
+	"github.com/honeyant/honeyant/config"
+	"github.com/honeyant/honeyant/node/commands"
+	"github.com/honeyant/honeyant/trash"
+)
+
+func newTrash(o *options) *cobra.Command {
+	c := &cobra.Command{Use: "trash", Short: "List, restore and purge deleted files",
+		Long: "Deleted files stay in the trash for 7 days. The oldest go earlier when space runs short. " +
+			"`honeyant policy set PATH trash=30d` or `trash=off` changes the time for a directory.",
+		Example: "  honeyant trash ls\n  honeyant restore /srv/colony/photos"}
+	c.AddCommand(trashList(o), trashRestore(o), trashEmpty(o))
+	return c
+}
+
+func trashList(o *options) *cobra.Command {
+	var req commands.TrashRequest
+	c := &cobra.Command{
+		Use: "ls [PATH]", Short: "List deleted files, the newest last", Args: cobra.MaximumNArgs(1),
+		Example: "  honeyant trash ls\n  honeyant trash ls /srv/colony/photos --limit 500",
+		RunE: func(cmd *cobra.Command, args []string) (err error) {
+			if req.Limit < 1 || req.Limit > 10_000 {
+				return command.Usagef("--limit must be 1 to 10000; give a PATH to narrow the list")
+			}
+			if req.Path, err = optionalPath(args); err != nil {
+				return err
+			}
+			var r commands.TrashReply
+			if err := o.client().Call(cmd.Context(), "trash.ls", req, &r); err != nil {
+				return err
+			}
+			if o.json {
+				return command.PrintJSON(os.Stdout, r)
+			}
+			printTrash(&r)
+			return nil
+		},
+	}
+	c.Flags().IntVar(&req.Limit, "limit", 50, "show this many entries")
+	return c
+}
+
+func printTrash(r *commands.TrashReply) {
+	if r.Files == 0 {
+		fmt.Println("No deleted files.")
+		return
+	}
+	var rows [][]string
+	for _, e := range r.Entries {
+		size := bytesText(int64(e.Size))
+		if e.Dir {
+			size = "directory"
+		}
+		rows = append(rows, []string{e.Deleted.Local().Format(time.DateTime), e.Expires.Local().Format("2006-01-02 15:04"), size, filepath.Join(r.Root, e.Path)})
+	}
+	command.PrintTable(os.Stdout, []string{"deleted", "expires", "size", "path"}, rows, "expires")
+	if uint64(len(rows)) < r.Files {
+		fmt.Printf("These are the newest %d of ", len(rows))
+	}
+	fmt.Printf("%s, %s. To get one back: honeyant restore PATH\n", countText(r.Files), bytesText(int64(r.Bytes)))
+}
+
+func trashRestore(o *options) *cobra.Command {
+	var to, since string
+	c := &cobra.Command{
+		Use: "restore PATH", Short: "Restore a deleted file, or what was deleted in a directory", Args: cobra.ExactArgs(1),
+		Long: "Undoes the latest run of deletions at and below PATH; a pause of 30 seconds separates two " +
+			"runs. With --since, undoes all deletions in that time. Nothing is overwritten: a file whose " +
+			"name is taken comes back as PATH@trash, or stays in the trash if it is part of a directory.",
+		Example: "  honeyant trash restore /srv/colony/photos\n  honeyant trash restore /srv/colony --since 2h --to /srv/colony/rescued",
+		RunE: func(cmd *cobra.Command, args []string) error {
+			w := trash.Wanted{Path: args[0], To: to}
+			if since != "" {
+				ago, err := config.ParseDuration(since)
+				if err != nil || ago <= 0 {
+					return command.Usagef("--since %q: want a duration such as 30m, 2h or 3d", since)
+				}
+				w.Since = time.Now().Add(-ago)
+			}
+			return restoreDeleted(cmd.Context(), o, w)
+		},
+	}
+	c.Flags().StringVar(&to, "to", "", "destination: a new name or a directory")
+	c.Flags().StringVar(&since, "since", "", "restore all that was deleted in this time, such as 2h")
+	return c
+}
+
+// restoreDeleted restores from the trash and prints the result. The paths may be relative.
+func restoreDeleted(ctx context.Context, o *options, w trash.Wanted) (err error) {
+	if w.Path, err = filepath.Abs(w.Path); err == nil && w.To != "" {
+		w.To, err = filepath.Abs(w.To)
+	}
+	if err != nil {
+		return err
+	}
+	var r commands.UndeleteReply
+	if err := o.client().Call(ctx, "trash.restore", w, &r); err != nil {
+		return err
+	}
+	for r.Next != nil {
+		var more trash.Restored
+		if err := o.client().Call(ctx, "trash.undelete", r.Next, &more); err != nil {
+			return fmt.Errorf("stopped after %s; the rest is still in the trash: %w", countText(r.Files), err)
+		}
+		r.Files, r.Bytes, r.Skipped, r.Next = r.Files+more.Files, r.Bytes+more.Bytes, r.Skipped+more.Skipped, more.Next
+	}
+	if r.Files == 0 {
+		return honeyant.E("", honeyant.Exist, w.Path, errors.New("nothing was restored: the names are taken, or were hard links to files that are gone. `honeyant trash restore` takes --to for another place, and --since for earlier deletions"))
+	}
+	if o.json {
+		return command.PrintJSON(os.Stdout, r)
+	}
+	command.Printf(os.Stdout, "Restored %s from the trash: %s, %s.\n", filepath.Join(r.Root, r.Path), countText(r.Files), bytesText(int64(r.Bytes)))
+	if r.Skipped > 0 {
+		fmt.Printf("Skipped %d: the names are taken, or were hard links to files that are gone. See `honeyant trash ls`.\n", r.Skipped)
+	}
+	return nil
+}
+
+func trashEmpty(o *options) *cobra.Command {
+	var yes bool
+	c := &cobra.Command{
+		Use: "empty [PATH]", Short: "Purge all deleted files, or those at and below a path", Args: cobra.MaximumNArgs(1),
+		Long:    "Their space is freed within minutes, unless a snapshot holds them.",
+		Example: "  honeyant trash empty\n  honeyant trash empty /srv/colony/secrets.txt --yes",
+		RunE: func(cmd *cobra.Command, args []string) error {
+			at, err := optionalPath(args)
+			if err != nil {
+				return err
+			}
+			if err := confirm("The deleted files of "+command.Clean(cmp.Or(at, "the whole colony"))+" will be lost.", yes); err != nil {
+				return err
+			}
+			var r commands.TrashReply
+			if err := o.client().Call(cmd.Context(), "trash.empty", commands.TrashRequest{Path: at}, &r); err != nil {
+				return err
+			}
+			if o.json {
+				return command.PrintJSON(os.Stdout, r)
+			}
+			fmt.Printf("Purged %s, %s.\n", countText(r.Files), bytesText(int64(r.Bytes)))
+			return nil
+		},
+	}
+	c.Flags().BoolVar(&yes, "yes", false, "do not ask")
+	return c
+}

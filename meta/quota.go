@@ -1,0 +1,221 @@
+package meta
+
+import (
+	"errors"
+	"slices"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/meta/record"
+)
+
+// Each inode names its innermost quota (Attr.Quota), and putInode charges every change to that
+// quota and the enclosing ones. The leader refuses a change that exceeds a limit. A session that
+// acknowledges changes by itself first reserves credit for them, and they are never refused.
+
+// maxQuotaDepth bounds the nesting of quotas.
+const maxQuotaDepth = 16
+
+// quotaChange is what an operation adds to a quota.
+type quotaChange struct {
+	volume honeyant.VolumeID
+	id     honeyant.QuotaID
+	record.Charge
+}
+
+func addChange(list []quotaChange, c quotaChange, sign int64) []quotaChange {
+	n := slices.IndexFunc(list, func(o quotaChange) bool { return o.id == c.id })
+	if n < 0 {
+		n, list = len(list), append(list, quotaChange{volume: c.volume, id: c.id})
+	}
+	list[n].Add(c.Charge, sign)
+	return list
+}
+
+func (t *Tx) charge(v honeyant.VolumeID, a *honeyant.Attr, sign int64) {
+	if a.Quota != 0 {
+		t.charges = addChange(t.charges, quotaChange{v, a.Quota, record.ChargeOf(a)}, sign)
+	}
+}
+
+// refund takes an inode, as it is stored, off its quota.
+func (t *Tx) refund(v honeyant.VolumeID, ino honeyant.Ino) {
+	var old Inode
+	if ino != t.NewIno && t.loadInode(v, ino, &old) {
+		t.charge(v, &old.Attr, -1)
+	}
+}
+
+// quota is a quota's record with its ID.
+type quota struct {
+	id honeyant.QuotaID
+	record.Quota
+}
+
+// quotaChain loads a quota and the enclosing ones, the innermost first.
+func (t *Tx) quotaChain(v honeyant.VolumeID, id honeyant.QuotaID) (chain []*quota) {
+	for id != 0 && !slices.ContainsFunc(chain, func(q *quota) bool { return q.id == id }) {
+		q := &quota{id: id}
+		if !t.load(record.QuotaKey(v, id), q.Fields) {
+			break
+		}
+		chain, id = append(chain, q), q.Parent
+	}
+	return chain
+}
+
+func (t *Tx) putQuota(v honeyant.VolumeID, q *quota) { t.store(record.QuotaKey(v, q.id), q.Fields) }
+
+// dropDeadCredits removes the credits that no session can use any more.
+func (t *Tx) dropDeadCredits(v honeyant.VolumeID, q *quota) {
+	q.Credits = slices.DeleteFunc(q.Credits, func(c record.Credit) bool {
+		_, alive := t.get(record.SessionKey(c.Session))
+		_, exists := t.get(record.QuotaKey(v, c.Quota))
+		return !exists || c.Expires < t.Now.Sec || !alive && c.Session != t.Session
+	})
+}
+
+// free is what is neither used nor reserved.
+func (q *quota) free() Amount {
+	free := q.Limit.Minus(q.Contents())
+	for _, c := range q.Credits {
+		free = free.Minus(c.Left)
+	}
+	if q.Limit.Bytes == 0 {
+		free.Bytes = record.MaxCharge
+	}
+	if q.Limit.Files == 0 {
+		free.Files = record.MaxCharge
+	}
+	return free.Positive()
+}
+
+// credit finds a session's credit; -1: it has none.
+func (q *quota) credit(s honeyant.SessionID, id honeyant.QuotaID) int {
+	return slices.IndexFunc(q.Credits, func(c record.Credit) bool { return c.Session == s && c.Quota == id })
+}
+
+func errOverQuota() error {
+	return honeyant.E("meta.Quota", honeyant.Quota, "", errors.New("`honeyant quota ls` shows the limits"))
+}
+
+// settleQuotas writes the operation's charges. A move between nested quotas adds nothing to those
+// that enclose both, so the limits are checked against the sums.
+func (t *Tx) settleQuotas() {
+	paid := t.Journal || t.prepaid
+	var sums []quotaChange
+	for _, c := range t.charges {
+		if c.Charge == (record.Charge{}) {
+			continue
+		}
+		for _, q := range t.quotaChain(c.volume, c.id) {
+			sums = addChange(sums, quotaChange{c.volume, q.id, c.Charge}, 1)
+			if n := q.credit(t.Session, c.id); paid && n >= 0 {
+				q.Credits[n].Left = q.Credits[n].Left.Minus(c.Positive()).Positive()
+				t.putQuota(c.volume, q)
+			}
+		}
+	}
+	for _, c := range sums {
+		q := &quota{id: c.id}
+		t.load(record.QuotaKey(c.volume, c.id), q.Fields)
+		if !paid {
+			if t.dropDeadCredits(c.volume, q); !q.free().Covers(c.Amount) {
+				t.fail(errOverQuota())
+			}
+		}
+		if q.Used.Add(c.Charge, 1); q.Used.Files == 0 {
+			t.del(record.QuotaKey(c.volume, c.id))
+		} else {
+			t.putQuota(c.volume, q)
+		}
+	}
+}
+
+// assignQuota moves an inode into a quota, and reports whether that changed the inode. The caller
+// then stores it. A directory's contents follow in the background.
+func (t *Tx) assignQuota(v honeyant.VolumeID, i *Inode, id honeyant.QuotaID) bool {
+	if i.QuotaRoot {
+		t.nestQuota(v, i.Attr.Quota, id)
+		return false
+	}
+	if i.Attr.Quota == id || i.Attr.Ino.InSnapshot() {
+		return false
+	}
+	if i.Attr.Quota = id; id == 0 { // putInode skips inodes without a quota
+		t.refund(v, i.Attr.Ino)
+	}
+	if i.Attr.IsDir() {
+		t.put(record.InoKey(record.TabRecount, v, i.Attr.Ino), nil)
+	}
+	return true
+}
+
+// nestQuota gives a quota another parent, which takes over its usage and credits.
+func (t *Tx) nestQuota(v honeyant.VolumeID, id, parent honeyant.QuotaID) {
+	old := t.quotaChain(v, id)
+	if len(old) == 0 || old[0].Parent == parent {
+		return
+	}
+	q := old[0]
+	// A directory that is not recounted yet may name a quota that now lies below this one.
+	if slices.ContainsFunc(t.quotaChain(v, parent), func(up *quota) bool { return up.id == id }) {
+		return
+	}
+	for _, up := range old[1:] {
+		up.Credits = slices.DeleteFunc(up.Credits, func(c record.Credit) bool { return q.credit(c.Session, c.Quota) >= 0 })
+		t.putQuota(v, up)
+	}
+	for _, up := range t.quotaChain(v, parent) {
+		up.Credits = append(up.Credits, q.Credits...)
+		t.putQuota(v, up)
+	}
+	t.charges = addChange(t.charges, quotaChange{v, q.Parent, q.Used}, -1)
+	t.charges = addChange(t.charges, quotaChange{v, parent, q.Used}, 1)
+	q.Parent = parent
+	t.putQuota(v, q)
+}
+
+// quotaAbove finds a directory's quota by its path. Attr.Quota differs from it during a recount.
+func (t *Tx) quotaAbove(v honeyant.VolumeID, dir *Inode) honeyant.QuotaID {
+	for up := range t.ancestors(v, dir) {
+		if up.QuotaRoot {
+			return up.Attr.Quota
+		}
+	}
+	return 0
+}
+
+func errCrossQuota(i *Inode) error {
+	return honeyant.E("meta.Quota", honeyant.CrossDevice, record.InoString(i.Attr.Ino), errors.New("the directories have different quotas; copy it instead"))
+}
+
+// moveQuota accounts for a rename. As with project quotas in XFS, a directory cannot move to
+// another quota: its usage is not known without a walk. Nor can one of several names of a file.
+func (t *Tx) moveQuota(v honeyant.VolumeID, i, from, to *Inode) {
+	switch {
+	case i.Attr.Quota == to.Attr.Quota && !i.QuotaRoot || i.Attr.Ino.InSnapshot():
+		return
+	case t.Shadow:
+		t.fail(ErrNotHeld)
+	case t.quotaAbove(v, from) == t.quotaAbove(v, to):
+		t.prepaid = true // it only runs ahead of a recount
+	case i.Attr.Nlink > 1:
+		t.fail(errCrossQuota(i))
+	}
+	t.assignQuota(v, i, to.Attr.Quota)
+}
+
+// linkQuota accounts for a new name of an inode. All its names must lie in one quota.
+func (t *Tx) linkQuota(v honeyant.VolumeID, i, dir *Inode) {
+	switch {
+	case i.Attr.Quota == dir.Attr.Quota || i.Attr.Ino.InSnapshot():
+		return
+	case t.Shadow:
+		t.fail(ErrNotHeld)
+	case i.Attr.Nlink > 0 && !t.recounting(v):
+		if own := t.quotaChain(v, i.Attr.Quota); len(own) == 0 || own[0].Dir != 0 {
+			t.fail(errCrossQuota(i))
+		}
+	}
+	t.assignQuota(v, i, dir.Attr.Quota)
+}

@@ -1,0 +1,116 @@
+package meta
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/meta/record"
+	"github.com/honeyant/honeyant/rpc/wire"
+)
+
+// ReserveQuota adds to the session's credit in a quota: Need, and up to Extra more while there is
+// plenty. Quota: Need does not fit. Even an empty credit tells others that the session may have
+// unflushed changes there.
+type ReserveQuota struct {
+	Volume      honeyant.VolumeID
+	Quota       honeyant.QuotaID
+	Need, Extra Amount
+}
+
+// creditSeconds is the life of a credit that is not released, as after a crash of its daemon.
+const creditSeconds = 600
+
+// Code implements Op.
+func (*ReserveQuota) Code() Code { return CodeReserveQuota }
+
+func (*ReserveQuota) newReply() *Amount { return new(Amount) }
+
+// Fields implements Op.
+func (o *ReserveQuota) Fields(c *wire.Codec) {
+	wire.Uint(c, &o.Volume)
+	wire.Uint(c, &o.Quota)
+	o.Need.Fields(c)
+	o.Extra.Fields(c)
+}
+
+func (o *ReserveQuota) eval(tx *Tx) (Reply, error) {
+	need, extra := o.Need.Positive(), o.Extra.Positive()
+	chain := tx.quotaChain(o.Volume, o.Quota)
+	for _, q := range chain {
+		tx.dropDeadCredits(o.Volume, q)
+		rest := q.free().Minus(need)
+		if rest != rest.Positive() {
+			return nil, errOverQuota()
+		}
+		extra = extra.Min(Amount{Bytes: rest.Bytes / 8, Files: rest.Files / 8})
+	}
+	granted := need.Plus(extra)
+	for _, q := range chain {
+		n := q.credit(tx.Session, o.Quota)
+		if n < 0 {
+			n, q.Credits = len(q.Credits), append(q.Credits, record.Credit{Session: tx.Session, Quota: o.Quota})
+		}
+		q.Credits[n].Left, q.Credits[n].Expires = q.Credits[n].Left.Plus(granted), tx.Now.Sec+creditSeconds
+		tx.putQuota(o.Volume, q)
+	}
+	return &granted, nil
+}
+
+// ReleaseQuota ends the session's credits, after it has flushed what it used them for.
+type ReleaseQuota struct {
+	Volume honeyant.VolumeID
+	Quotas []honeyant.QuotaID // at most MaxRelease
+}
+
+// MaxRelease bounds the quotas of one ReleaseQuota.
+const MaxRelease = 128
+
+// Code implements Op.
+func (*ReleaseQuota) Code() Code { return CodeReleaseQuota }
+
+func (*ReleaseQuota) newReply() *Done { return new(Done) }
+
+// Fields implements Op.
+func (o *ReleaseQuota) Fields(c *wire.Codec) {
+	wire.Uint(c, &o.Volume)
+	wire.Slice(c, &o.Quotas, MaxRelease, wire.Uint)
+}
+
+func (o *ReleaseQuota) eval(tx *Tx) (Reply, error) {
+	ended := func(c record.Credit) bool { return c.Session == tx.Session && slices.Contains(o.Quotas, c.Quota) }
+	for _, id := range o.Quotas {
+		for _, q := range tx.quotaChain(o.Volume, id) {
+			if slices.ContainsFunc(q.Credits, ended) {
+				q.Credits = slices.DeleteFunc(q.Credits, ended)
+				tx.putQuota(o.Volume, q)
+			}
+		}
+	}
+	return &Done{}, nil
+}
+
+// NeedCredit is the error of a Shadow whose session must reserve quota first. Nothing has changed.
+type NeedCredit struct {
+	Quota honeyant.QuotaID
+	Need  Amount
+}
+
+func (n *NeedCredit) Error() string { return fmt.Sprintf("meta: no credit in quota %d", n.Quota) }
+
+// Unwrap gives the error its kind.
+func (n *NeedCredit) Unwrap() error { return honeyant.Quota }
+
+// pay takes the charges of an evaluated operation from the session's credit.
+func (s *Shadow) pay(tx *Tx) error {
+	for _, c := range tx.charges {
+		switch {
+		case tx.prepaid || c.Amount == Amount{} && c.Orphans == 0:
+		case s.Credit == nil:
+			return ErrNotHeld
+		case !s.Credit.Spend(c.id, c.Positive()):
+			return &NeedCredit{Quota: c.id, Need: c.Positive()}
+		}
+	}
+	return nil
+}

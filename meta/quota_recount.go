@@ -1,0 +1,80 @@
+package meta
+
+import (
+	"encoding/binary"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/meta/record"
+	"github.com/honeyant/honeyant/rpc/wire"
+)
+
+// Recount is the leader's own: it gives some entries of queued directories the quota of their
+// directory, and queues the subdirectories that this changes.
+type Recount struct{}
+
+// Code implements Op.
+func (*Recount) Code() Code { return CodeRecount }
+
+func (*Recount) newReply() *MoreReply { return new(MoreReply) }
+
+// Fields implements Op.
+func (*Recount) Fields(*wire.Codec) {}
+
+// recountAtOnce bounds the directories and entries of one Recount. A symlink takes up to 4 KiB.
+const recountAtOnce = 200
+
+func (*Recount) eval(tx *Tx) (Reply, error) {
+	tx.prepaid = true // what is there counts, even beyond the limit
+	for left := recountAtOnce; left > 0 && tx.err == nil; {
+		key, cursor := tx.first([]byte{record.TabRecount})
+		if key == nil {
+			return &MoreReply{}, nil
+		}
+		v, ino := honeyant.VolumeID(binary.BigEndian.Uint32(key[1:])), honeyant.Ino(binary.BigEndian.Uint64(key[5:]))
+		list := &ReadDir{Volume: v, Dir: ino, After: string(cursor), Limit: uint32(left)}
+		if list.After != "" {
+			list.Cookie = record.NameHash(list.After)
+		}
+		tx.del(key)
+		left--
+		var dir Inode
+		if !tx.loadInode(v, ino, &dir) {
+			continue
+		}
+		r, err := list.eval(tx)
+		if err != nil {
+			return nil, err
+		}
+		page := r.(*ReadDirReply)
+		for _, e := range page.Entries {
+			var i Inode
+			if tx.loadInode(v, e.Ino, &i) && tx.assignQuota(v, &i, dir.Attr.Quota) {
+				i.Attr.Version++
+				tx.putInode(v, &i)
+			}
+		}
+		if left -= len(page.Entries); !page.EOF {
+			tx.put(key, []byte(page.Entries[len(page.Entries)-1].Name))
+		}
+	}
+	return &MoreReply{More: true}, nil
+}
+
+// recounting reports whether some inodes still wait for their quota.
+func (t *Tx) recounting(v honeyant.VolumeID) bool {
+	key, _ := t.first(record.VolumeKey(record.TabRecount, v, 0))
+	return key != nil
+}
+
+// recountAll runs Recount until the queue is empty.
+func (t *leadership) recountAll() error {
+	for {
+		tx := newTx(t.l.state.View(), Env{})
+		if key, _ := tx.first([]byte{record.TabRecount}); key == nil {
+			return tx.err
+		}
+		if _, err := t.do(t.ctx, &Call{Op: &Recount{}}); err != nil {
+			return err
+		}
+	}
+}

@@ -1,0 +1,110 @@
+package record
+
+import (
+	"encoding/binary"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/rpc/wire"
+)
+
+// Trash is the state of a volume's trash. Without this record, deleted files are not kept.
+type Trash struct {
+	MaxFiles uint64 // deletions bypass the trash while it has this many inodes
+	UID      uint32 // may read the directory
+	Suffix   string // of the names in the directory, so that its paths cannot be guessed
+
+	Dir         honeyant.Ino // honeyant.TrashDir; 0: not made yet
+	Last, Shown uint64       // IDs: the newest entry, and the newest that Dir shows
+	Used        TrashUsage
+	Dirs        uint64 // below Dir
+
+	Evicted   uint64 // bytes given up for lack of space, lately
+	EvictedAt int64  // Unix seconds
+
+	rest string // see wire.Codec.Keep
+}
+
+// TrashUsage sums up entries of the trash.
+type TrashUsage struct {
+	Files  uint64
+	Bytes  uint64 // in chunks
+	Inline uint64 // in the metadata
+}
+
+// Add adds b, multiplied by sign.
+func (u *TrashUsage) Add(b TrashUsage, sign int64) {
+	u.Files += uint64(sign) * b.Files
+	u.Bytes += uint64(sign) * b.Bytes
+	u.Inline += uint64(sign) * b.Inline
+}
+
+// Fields encodes or decodes.
+func (t *Trash) Fields(c *wire.Codec) {
+	Version(c, "trash")
+	wire.Uint(c, &t.MaxFiles)
+	wire.Uint(c, &t.UID)
+	c.String(&t.Suffix, 64)
+	wire.Uint(c, &t.Dir)
+	wire.Uint(c, &t.Last)
+	wire.Uint(c, &t.Shown)
+	wire.Uint(c, &t.Used.Files)
+	wire.Uint(c, &t.Used.Bytes)
+	wire.Uint(c, &t.Used.Inline)
+	wire.Uint(c, &t.Dirs)
+	wire.Uint(c, &t.Evicted)
+	wire.Int(c, &t.EvictedAt)
+	c.Keep(&t.rest)
+}
+
+// MaxTrashPath is the longest path that the trash keeps, in bytes.
+const MaxTrashPath = 4096
+
+// Deleted is an entry of the trash. An orphan that will enter the trash has one as its record.
+type Deleted struct {
+	Path    string // from the root of the volume, when it was deleted
+	At      honeyant.Time
+	Expires int64        // Unix seconds
+	Ino     honeyant.Ino // as it was; the trash keeps the inode as Ino.ForSnapshot()
+	Link    bool         // the inode had other names, so only the name is kept
+	Mode    uint32
+	UID     uint32
+	Size    uint64
+	Bytes   uint64 // see TrashUsage
+	Inline  uint64
+
+	Dir  honeyant.Ino // that shows it; 0: none
+	Name string       // there
+
+	rest string // see wire.Codec.Keep
+}
+
+// IsDir reports whether it was a directory.
+func (d *Deleted) IsDir() bool { return d.Mode&honeyant.ModeType == honeyant.ModeDir }
+
+// Usage is what the entry adds to the trash.
+func (d *Deleted) Usage() TrashUsage { return TrashUsage{1, d.Bytes, d.Inline} }
+
+// Fields encodes or decodes.
+func (d *Deleted) Fields(c *wire.Codec) {
+	c.String(&d.Path, MaxTrashPath)
+	wire.Time(c, &d.At)
+	wire.Int(c, &d.Expires)
+	wire.Uint(c, &d.Ino)
+	c.Bool(&d.Link)
+	wire.Uint(c, &d.Mode)
+	wire.Uint(c, &d.UID)
+	wire.Uint(c, &d.Size)
+	wire.Uint(c, &d.Bytes)
+	wire.Uint(c, &d.Inline)
+	wire.Uint(c, &d.Dir)
+	c.String(&d.Name, honeyant.MaxName)
+	c.Keep(&d.rest)
+}
+
+// TrashKey is the key of a volume's Trash.
+func TrashKey(v honeyant.VolumeID) []byte { return VolumeKey(TabTrash, v, 0) }
+
+// DeletedKey is the key of an entry of the trash.
+func DeletedKey(v honeyant.VolumeID, id uint64) []byte {
+	return binary.BigEndian.AppendUint64(VolumeKey(TabDeleted, v, 8), id)
+}

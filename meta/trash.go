@@ -1,0 +1,162 @@
+package meta
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/binary"
+	"time"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/kv"
+	"github.com/honeyant/honeyant/meta/record"
+	"github.com/honeyant/honeyant/rpc/wire"
+)
+
+// Only the leader knows of the trash. Where it would delete an inode, it gives the inode another
+// number and appends an entry to a log. To sessions, leases and quotas the inode is gone as usual.
+
+// DefaultRetention is how long the trash keeps files unless a directory above says otherwise.
+const DefaultRetention = 7 * 24 * time.Hour
+
+// Bounds of what the trash keeps, so that each operation on it stays small (M5).
+const (
+	maxTrashDepth      = 256
+	maxTrashXattrs     = 128
+	maxTrashXattrBytes = 128 << 10
+)
+
+// deletion describes a name that a program deletes, or returns nil if the trash does not keep it.
+func (t *Tx) deletion(v honeyant.VolumeID, dir *Inode, name string, i *Inode) *record.Deleted {
+	if t.Shadow || t.Session == 0 || t.Full {
+		return nil
+	}
+	var s record.Trash
+	if !t.load(record.TrashKey(v), s.Fields) || s.Used.Files+s.Dirs >= s.MaxFiles {
+		return nil
+	}
+	at, keep, depth := "/"+name, i.Retention, 0
+	for up := range t.ancestors(v, dir) {
+		if up.Attr.Ino != honeyant.RootIno {
+			at = "/" + up.Name + at
+		}
+		keep = cmp.Or(keep, up.Retention)
+		if depth++; keep < 0 || depth > maxTrashDepth || len(at) > record.MaxTrashPath {
+			return nil
+		}
+	}
+	return &record.Deleted{Path: at, At: t.Now, Expires: t.Now.Sec + cmp.Or(keep, int64(DefaultRetention/time.Second))}
+}
+
+// discard ends an inode without names: it goes into the trash as d, or is deleted if d is nil.
+func (t *Tx) discard(v honeyant.VolumeID, i *Inode, d *record.Deleted) {
+	if d == nil {
+		t.deleteInode(v, i)
+		return
+	}
+	kept := *i
+	d.Inline = uint64(len(i.Target) + t.renumber(v, &kept, i.Attr.Ino.ForSnapshot()))
+	if i.Attr.Size <= honeyant.InlineLimit {
+		d.Inline += i.Covered
+	} else {
+		d.Bytes = i.Covered
+	}
+	kept.Attr.Nlink = 1
+	t.store(record.InoKey(record.TabInode, v, kept.Attr.Ino), kept.Fields)
+	t.logDeletion(v, i, d)
+}
+
+// entersTrash reports whether a key that a session's change writes is an inode from discard. It
+// needs no lease, since nobody knows its number. putInode refuses all others of that kind.
+func entersTrash(key []byte) bool {
+	return key[0] == record.TabInode && honeyant.Ino(binary.BigEndian.Uint64(key[5:])).InSnapshot()
+}
+
+func (t *Tx) logDeletion(v honeyant.VolumeID, i *Inode, d *record.Deleted) {
+	d.Ino, d.Mode, d.UID, d.Size = i.Attr.Ino, i.Attr.Mode, i.Attr.UID, i.Attr.Size
+	d.Inline += uint64(len(d.Path))
+	var s record.Trash
+	t.load(record.TrashKey(v), s.Fields)
+	s.Last++
+	s.Used.Add(d.Usage(), 1)
+	t.store(record.DeletedKey(v, s.Last), d.Fields)
+	t.store(record.TrashKey(v), s.Fields)
+}
+
+// renumber moves an inode with its data and extended attributes to another number, outside all
+// quotas. It returns the size of the attributes. The caller stores the inode.
+func (t *Tx) renumber(v honeyant.VolumeID, i *Inode, to honeyant.Ino) (xattrBytes int) {
+	t.dropInode(v, i)
+	list, xattrBytes, _ := t.movableXattrs(v, i)
+	for _, x := range list {
+		t.del(x.Key)
+		t.put(record.XattrKey(v, to, string(x.Key[13:])), x.Value)
+	}
+	var cut record.Queued
+	if i.FloorVersion != 0 && t.load(record.DataKey(record.TabQueue, v, i.Data), cut.Fields) {
+		cut.Ino = to
+		t.store(record.DataKey(record.TabQueue, v, i.Data), cut.Fields)
+	}
+	i.Attr.Ino, i.Attr.Quota, i.QuotaRoot = to, 0, false
+	return xattrBytes
+}
+
+// movableXattrs lists an inode's extended attributes; ok false: they are too many to move at once.
+func (t *Tx) movableXattrs(v honeyant.VolumeID, i *Inode) (list []RawRecord, size int, ok bool) {
+	if ok = true; i.Marks&record.MarkXattr == 0 {
+		return nil, 0, ok
+	}
+	prefix := record.InoKey(record.TabXattr, v, i.Attr.Ino)
+	t.scan(prefix, kv.PrefixEnd(prefix), func(k, value []byte) bool {
+		list, size = append(list, RawRecord{Key: bytes.Clone(k), Value: bytes.Clone(value)}), size+len(k)+len(value)
+		ok = len(list) <= maxTrashXattrs && size <= maxTrashXattrBytes
+		return ok
+	})
+	return list, size, ok
+}
+
+// pendingDeletion returns the entry with which an orphan enters the trash, or nil.
+func (t *Tx) pendingDeletion(v honeyant.VolumeID, i *Inode) *record.Deleted {
+	raw, _ := t.get(record.InoKey(record.TabOrphan, v, i.Attr.Ino))
+	if len(raw) == 0 {
+		return nil
+	}
+	if _, _, ok := t.movableXattrs(v, i); !ok {
+		t.put(record.InoKey(record.TabOrphan, v, i.Attr.Ino), nil) // Reap deletes them in steps
+		return nil
+	}
+	d := new(record.Deleted)
+	t.fail(wire.Unmarshal(raw, d.Fields))
+	return d
+}
+
+// takeFromTrash removes an entry, and the directories that showed nothing else. It returns the
+// inode, which the caller deletes or renumbers, or nil for a link.
+func (t *Tx) takeFromTrash(op string, v honeyant.VolumeID, s *record.Trash, id uint64, d *record.Deleted) (*Inode, error) {
+	t.del(record.DeletedKey(v, id))
+	s.Used.Add(d.Usage(), -1)
+	if d.Link {
+		return nil, nil
+	}
+	for at, name := d.Dir, d.Name; at != 0; {
+		dir, err := t.directory(op, v, at)
+		if err != nil {
+			return nil, err
+		}
+		t.del(record.DentryKey(v, at, name))
+		if at != d.Dir {
+			dir.Attr.Nlink--
+		}
+		// The size counts the entries: a scan would step over all those deleted before.
+		if dir.Attr.Size--; at == s.Dir || dir.Attr.Size > 0 {
+			t.dirChanged(dir)
+			t.putInode(v, dir)
+			break
+		}
+		t.clearLocks(v, at)
+		t.deleteInode(v, dir)
+		s.Dirs--
+		at, name = dir.Parent, dir.Name
+	}
+	t.clearLocks(v, d.Ino.ForSnapshot())
+	return t.inode(op, v, d.Ino.ForSnapshot())
+}

@@ -1,0 +1,96 @@
+package meta
+
+import (
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/meta/record"
+	"github.com/honeyant/honeyant/rpc/wire"
+)
+
+// PurgeTrash is the leader's own: it deletes entries of the trash for good, in order, as many as
+// one operation may. It skips those that are gone.
+type PurgeTrash struct {
+	Volume honeyant.VolumeID
+	IDs    []uint64 // at most MaxTrashBatch
+	Evict  bool     // for lack of space: writers wait for these bytes
+}
+
+// MaxTrashBatch bounds the entries of one operation on the trash.
+const MaxTrashBatch = 256
+
+// evictSeconds is how long evicted bytes may take to show as free in a colony that is almost full.
+const evictSeconds = 25
+
+// Code implements Op.
+func (*PurgeTrash) Code() Code { return CodePurgeTrash }
+
+func (*PurgeTrash) newReply() *PurgedReply { return new(PurgedReply) }
+
+// Fields implements Op.
+func (o *PurgeTrash) Fields(c *wire.Codec) {
+	wire.Uint(c, &o.Volume)
+	wire.Slice(c, &o.IDs, MaxTrashBatch, wire.Uint)
+	c.Bool(&o.Evict)
+}
+
+func (o *PurgeTrash) eval(tx *Tx) (Reply, error) {
+	var s record.Trash
+	tx.load(record.TrashKey(o.Volume), s.Fields)
+	r := &PurgedReply{}
+	for ; int(r.Done) < len(o.IDs) && !tx.large(); r.Done++ {
+		var d record.Deleted
+		if !tx.load(record.DeletedKey(o.Volume, o.IDs[r.Done]), d.Fields) {
+			continue
+		}
+		i, err := tx.takeFromTrash("meta.PurgeTrash", o.Volume, &s, o.IDs[r.Done], &d)
+		if err != nil {
+			return nil, err
+		}
+		if i != nil {
+			list, _, _ := tx.movableXattrs(o.Volume, i)
+			for _, x := range list {
+				tx.del(x.Key)
+			}
+			tx.deleteInode(o.Volume, i)
+		}
+		if o.Evict && d.Bytes > 0 {
+			s.Evicted, s.EvictedAt = tx.evicted(&s)+d.Bytes, tx.Now.Sec
+		}
+		tx.store(record.TrashKey(o.Volume), s.Fields)
+	}
+	return r, nil
+}
+
+// evicted returns the evicted bytes that may not show as free yet.
+func (t *Tx) evicted(s *record.Trash) uint64 {
+	if age := t.Now.Sec - s.EvictedAt; age < 0 || age > evictSeconds {
+		return 0
+	}
+	return s.Evicted
+}
+
+// PurgedReply says how many of the IDs are done.
+type PurgedReply struct {
+	Done uint32
+}
+
+// Fields implements Reply.
+func (r *PurgedReply) Fields(c *wire.Codec) { wire.Uint(c, &r.Done) }
+
+// TrashRoom returns what the trash can give up for writers, or has just given up.
+type TrashRoom struct {
+	Volume honeyant.VolumeID
+}
+
+// Code implements Op.
+func (*TrashRoom) Code() Code { return CodeTrashRoom }
+
+func (*TrashRoom) newReply() *Amount { return new(Amount) }
+
+// Fields implements Op.
+func (o *TrashRoom) Fields(c *wire.Codec) { wire.Uint(c, &o.Volume) }
+
+func (o *TrashRoom) eval(tx *Tx) (Reply, error) {
+	var s record.Trash
+	tx.load(record.TrashKey(o.Volume), s.Fields)
+	return &Amount{Bytes: int64(s.Used.Bytes + tx.evicted(&s)), Files: int64(s.Used.Files)}, nil
+}

@@ -1,0 +1,75 @@
+package meta
+
+import (
+	"cmp"
+	"errors"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/meta/record"
+	"github.com/honeyant/honeyant/rpc/wire"
+)
+
+// Undelete is the leader's own: it moves an entry of the trash into a directory, as a new inode.
+// It never replaces anything (Exist). NotExist: the entry is gone.
+type Undelete struct {
+	Volume honeyant.VolumeID
+	ID     uint64
+	Parent honeyant.Ino
+	Name   string
+	Link   honeyant.Ino // if the entry is only a name: the inode that gets it
+}
+
+// Code implements Op.
+func (*Undelete) Code() Code { return CodeUndelete }
+
+func (*Undelete) newReply() *EntryReply { return new(EntryReply) }
+
+// Fields implements Op.
+func (o *Undelete) Fields(c *wire.Codec) {
+	wire.Uint(c, &o.Volume)
+	wire.Uint(c, &o.ID)
+	wire.Uint(c, &o.Parent)
+	c.String(&o.Name, honeyant.MaxName+1)
+	wire.Uint(c, &o.Link)
+}
+
+func (o *Undelete) eval(tx *Tx) (Reply, error) {
+	const op = "meta.Undelete"
+	dir, err := tx.configurable(op, o.Volume, o.Parent)
+	if err = cmp.Or(err, record.CheckName(op, o.Name)); err != nil {
+		return nil, err
+	}
+	var s record.Trash
+	var d record.Deleted
+	if !tx.load(record.TrashKey(o.Volume), s.Fields) || !tx.load(record.DeletedKey(o.Volume, o.ID), d.Fields) {
+		return nil, honeyant.E(op, honeyant.NotExist, o.Name, errors.New("it is no longer in the trash"))
+	}
+	if _, taken := tx.entry(o.Volume, o.Parent, o.Name); taken {
+		return nil, honeyant.E(op, honeyant.Exist, o.Name, nil)
+	}
+	i, err := tx.takeFromTrash(op, o.Volume, &s, o.ID, &d)
+	if err != nil {
+		return nil, err
+	}
+	tx.store(record.TrashKey(o.Volume), s.Fields)
+	if d.Link {
+		return (&Link{Volume: o.Volume, Ino: o.Link, Parent: o.Parent, Name: o.Name}).eval(tx)
+	}
+	tx.renumber(o.Volume, i, honeyant.Ino(tx.next(record.CounterInode)))
+	if i.PolicyAt != dir.PolicyAt && d.Bytes > 0 {
+		tx.queueRetag(o.Volume, i.Attr.Ino)
+	}
+	i.PolicyAt, i.Attr.Quota = dir.PolicyAt, dir.Attr.Quota
+	if i.Attr.IsDir() {
+		i.Parent, i.Name, i.Attr.Nlink = o.Parent, o.Name, 2
+		if dir.Attr.Nlink++; dir.Attr.Nlink > MaxLinks {
+			return nil, honeyant.E(op, honeyant.TooManyLinks, o.Name, nil)
+		}
+	}
+	tx.changed(i)
+	tx.putInode(o.Volume, i)
+	tx.putEntry(o.Volume, o.Parent, o.Name, &i.Attr)
+	tx.dirChanged(dir)
+	tx.putInode(o.Volume, dir)
+	return &EntryReply{Attr: i.Attr, Dir: dir.Attr}, nil
+}

@@ -1,0 +1,86 @@
+package commands
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"path"
+	"slices"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/admin"
+	"github.com/honeyant/honeyant/meta"
+)
+
+// QuotaRequest changes the limits of a directory. A nil limit stays as it is, and 0 is none.
+type QuotaRequest struct {
+	PathRequest
+	Bytes *int64 `json:"bytes,omitempty"`
+	Files *int64 `json:"files,omitempty"`
+}
+
+// QuotaStatus is a directory quota. A limit of 0 is none.
+type QuotaStatus struct {
+	Path       string `json:"path"`
+	UsedBytes  int64  `json:"used_bytes"`
+	LimitBytes int64  `json:"limit_bytes"`
+	UsedFiles  int64  `json:"used_files"`
+	LimitFiles int64  `json:"limit_files"`
+	Counting   bool   `json:"counting,omitempty"` // existing files are still being counted
+}
+
+func (n *Node) setQuota(ctx context.Context, req QuotaRequest) (none admin.None, _ error) {
+	_, a, err := n.find(ctx, req.PathRequest)
+	if err = cmp.Or(err, meta.NeedLevel(n.Level(), 2)); err != nil {
+		return none, err
+	}
+	if !a.IsDir() {
+		return none, honeyant.E("", honeyant.NotDir, req.Path, errors.New("a quota can be set only on a directory"))
+	}
+	op := &meta.SetQuota{Volume: honeyant.MainVolume, Ino: a.Ino}
+	if a.Quota != 0 {
+		r, err := meta.Do(ctx, n.Meta, &meta.GetQuotas{Volume: honeyant.MainVolume, Quota: a.Quota})
+		if err != nil {
+			return none, err
+		}
+		if len(r.Quotas) > 0 && r.Quotas[0].Dir == a.Ino {
+			op.Limit = r.Quotas[0].Limit
+		}
+	}
+	op.Limit = meta.Amount{Bytes: *cmp.Or(req.Bytes, &op.Limit.Bytes), Files: *cmp.Or(req.Files, &op.Limit.Files)}
+	_, err = meta.Do(ctx, n.Meta, op)
+	return none, err
+}
+
+// listQuotas lists the quotas that count a path, or all of them if it is empty.
+func (n *Node) listQuotas(ctx context.Context, req PathRequest) ([]QuotaStatus, error) {
+	list, op := []QuotaStatus{}, &meta.GetQuotas{Volume: honeyant.MainVolume}
+	if err := n.flushLocal(ctx); err != nil || n.Level() < 2 {
+		return list, err
+	}
+	if req.Path != "" {
+		_, a, err := n.find(ctx, req)
+		if op.Quota = a.Quota; err != nil || a.Quota == 0 {
+			return list, err
+		}
+	}
+	for root, more := n.anyMount(), true; more; {
+		r, err := meta.Do(ctx, n.Meta, op)
+		if err != nil {
+			return nil, err
+		}
+		for _, q := range r.Quotas {
+			op.After = q.ID
+			p, err := meta.Do(ctx, n.Meta, &meta.Path{Volume: honeyant.MainVolume, Ino: q.Dir})
+			if errors.Is(err, honeyant.Stale) || err == nil && p.Orphan {
+				continue // the directory was deleted
+			} else if err != nil {
+				return nil, err
+			}
+			list = append(list, QuotaStatus{path.Join(root, p.Path), q.Used.Bytes, q.Limit.Bytes, q.Used.Files, q.Limit.Files, r.Counting})
+		}
+		more = op.Quota == 0 && len(r.Quotas) > 0
+	}
+	slices.SortFunc(list, func(a, b QuotaStatus) int { return cmp.Compare(a.Path, b.Path) })
+	return list, nil
+}
