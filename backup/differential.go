@@ -123,7 +123,7 @@ func (w *writer) chooseBase(list *List) {
 			stores = append(stores, s.ID)
 		}
 	}
-	if len(stores) < len(w.stores) {
+	if len(stores) < len(w.stores) || slices.ContainsFunc(m.Buckets(), func(b honeyant.StoreID) bool { return !slices.Contains(stores, b) }) {
 		return
 	}
 	if manifest, pairs, err := w.open(base, nil); err == nil {
@@ -137,6 +137,12 @@ func (w *writer) intact(k *Kept, store honeyant.StoreID) bool {
 		i := slices.IndexFunc(ref.Replicas, func(r honeyant.Replica) bool { return r.Store == store })
 		if i < 0 {
 			return false
+		}
+		if c, ok := w.m.o.Chunks.(objectChecker); ok && w.m.o.Map().IsBucket(store) {
+			if c.CheckObject(w.ctx, ref.ID, ref.Replicas[i]) != nil {
+				return false
+			}
+			continue
 		}
 		if sum, err := w.m.o.Chunks.Verify(w.ctx, store, ref.ID, ref.Replicas[i].Generation); err != nil || sum != ref.Sum {
 			return false

@@ -150,8 +150,9 @@ const (
 	keptDays   = 2
 )
 
-// thin parts backups, newest first, into those that stay and those that may go.
-func thin(all []Kept) (stay, gone []Kept) {
+// thin parts backups, newest first, into those that stay and those that may go. The newest in each
+// bucket stays, however old it is.
+func thin(all []Kept, buckets ...honeyant.StoreID) (stay, gone []Kept) {
 	var days []string
 	for i, k := range all {
 		day := k.Made.Format(time.DateOnly)
@@ -165,7 +166,8 @@ func thin(all []Kept) (stay, gone []Kept) {
 		case first:
 			days = append(days, day)
 			stay = append(stay, k)
-		case slices.ContainsFunc(stay, k.isBaseOf):
+		case slices.ContainsFunc(stay, k.isBaseOf),
+			slices.ContainsFunc(buckets, func(b honeyant.StoreID) bool { return (&List{Kept: all}).NewestIn(b) == &all[i] }):
 			stay = append(stay, k)
 		default:
 			gone = append(gone, k)

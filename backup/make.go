@@ -204,7 +204,7 @@ func (m *Maker) make(life context.Context, p *worker.Pace, smaller bool) (*Kept,
 // take makes the backup the newest one, and answers the chunks that nothing names any more: those
 // of older ones, or with an error its own.
 func (m *Maker) take(w *writer, list *List) (unnamed []honeyant.ChunkRef, err error) {
-	stay, gone := thin(append([]Kept{w.kept}, list.Kept...))
+	stay, gone := thin(append([]Kept{w.kept}, list.Kept...), m.o.Map().Buckets()...)
 	list.Kept, list.Alarm = stay, ""
 	err = list.save(w.ctx, m.o.Meta)
 	for errors.Is(err, honeyant.TooLarge) { // rather fewer backups than none
@@ -261,7 +261,7 @@ func (m *Maker) begin(ctx context.Context, p *worker.Pace, list *List) (*writer,
 	keep := honeyant.Policy{}.On(now)
 	least := keep.Least
 	stores, err := placement.Choose(now, honeyant.Policy{}, max(keep.Copies, min(len(keep.Holders), mostCopies)), placement.Options{Size: 2 * partSize})
-	if err != nil {
+	if stores = append(stores, now.Buckets()...); len(stores) == 0 {
 		return nil, err
 	}
 	if len(stores) < least {

@@ -105,14 +105,15 @@ type Object struct {
 
 func unquote(etag *string) string { return strings.Trim(aws.ToString(etag), `"`) }
 
-// Put stores an object, with a checksum for the server to verify. After an error the transport may
-// still be reading data.
+// Put stores an object, with a checksum for the server to verify.
 func (c *Client) Put(ctx context.Context, key string, data []byte) (Object, error) {
 	sum := md5.Sum(data)
 	o := Object{Key: key, Size: int64(len(data))}
 	err := c.retry(ctx, request{"bucket.Put", key, len(data), Usage{Writes: 1, Uploaded: o.Size}}, func(ctx context.Context) error {
+		content := &body{data: bytes.NewReader(data)}
+		defer content.detach()
 		// The signature covers Content-MD5, so a second hash of the body would add nothing.
-		out, err := c.put(ctx, &s3.PutObjectInput{Bucket: &c.location.Bucket, Key: c.key(key), Body: bytes.NewReader(data),
+		out, err := c.put(ctx, &s3.PutObjectInput{Bucket: &c.location.Bucket, Key: c.key(key), Body: content,
 			ContentMD5: aws.String(base64.StdEncoding.EncodeToString(sum[:]))},
 			s3.WithAPIOptions(v4.SwapComputePayloadSHA256ForUnsignedPayloadMiddleware))
 		if err == nil {
@@ -126,11 +127,21 @@ func (c *Client) Put(ctx context.Context, key string, data []byte) (Object, erro
 // ReadAt fills p from an object at offset, and resumes after a cut connection. It returns fewer
 // bytes, without an error, only if the object ends. A non-empty etag must match the object's.
 func (c *Client) ReadAt(ctx context.Context, key, etag string, p []byte, offset int64) (n int, err error) {
-	if len(p) == 0 {
+	return c.Stream(ctx, key, etag, offset, len(p), func(body io.Reader, length int) (int, error) {
+		got, err := io.ReadFull(body, p[:length])
+		p = p[got:]
+		return got, err
+	})
+}
+
+// Stream is ReadAt without a buffer. consume gets a response and its length, and returns how many
+// bytes it has used. After an error without a kind, it is called again with the rest.
+func (c *Client) Stream(ctx context.Context, key, etag string, offset int64, length int, consume func(body io.Reader, length int) (int, error)) (n int, err error) {
+	if length == 0 {
 		return 0, nil
 	}
-	err = c.retry(ctx, request{"bucket.ReadAt", key, len(p), Usage{Reads: 1}}, func(ctx context.Context) error {
-		from, to := offset+int64(n), offset+int64(len(p))
+	err = c.retry(ctx, request{"bucket.ReadAt", key, length, Usage{Reads: 1}}, func(ctx context.Context) error {
+		from, to := offset+int64(n), offset+int64(length)
 		in := &s3.GetObjectInput{Bucket: &c.location.Bucket, Key: c.key(key), Range: aws.String(fmt.Sprintf("bytes=%d-%d", from, to-1))}
 		if etag != "" {
 			in.IfMatch = aws.String(`"` + etag + `"`)
@@ -148,7 +159,7 @@ func (c *Client) ReadAt(ctx context.Context, key, etag string, p []byte, offset 
 		if err != nil {
 			return err
 		}
-		got, err := io.ReadFull(out.Body, p[n:min(to, size)-offset])
+		got, err := consume(out.Body, int(min(to, size)-from))
 		n += got
 		c.meter.Add(Usage{Downloaded: int64(got)})
 		return err

@@ -10,6 +10,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/chunk"
+	"github.com/honeyant/honeyant/replica/objects"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
 
@@ -49,6 +50,9 @@ func (c *Client) Close() error {
 // Kinds: Unavailable (it may or may not have happened), Stale (the store follows a newer
 // incarnation).
 func (c *Client) Delete(ctx context.Context, store honeyant.StoreID, id honeyant.ChunkID, gen honeyant.Generation) error {
+	if c.isBucket(store) {
+		return c.inBucket(ctx, store, func(s *objects.Store) error { return s.Delete(ctx, objects.Name{ID: id, Generation: gen}) })
+	}
 	_, err := small(ctx, c, &request{op: opDelete, store: store, chunk: id, generation: gen},
 		func(s ChunkStore) (struct{}, error) { return struct{}{}, s.Delete(ctx, id, gen) }, nil)
 	return err
@@ -56,10 +60,17 @@ func (c *Client) Delete(ctx context.Context, store honeyant.StoreID, id honeyant
 
 // Verify reads a replica back from its disk and tells its sum. Kinds: NotExist, Stale (another
 // generation), Corrupt (reported to OnBad too), Unavailable.
-func (c *Client) Verify(ctx context.Context, store honeyant.StoreID, id honeyant.ChunkID, gen honeyant.Generation) (honeyant.ChunkSum, error) {
-	sum, err := small(ctx, c, &request{op: opVerify, store: store, chunk: id, generation: gen},
-		func(s ChunkStore) (honeyant.ChunkSum, error) { return s.Verify(ctx, id, gen) },
-		func(v *honeyant.ChunkSum) func(*wire.Codec) { return func(c *wire.Codec) { wire.Sum(c, v) } })
+func (c *Client) Verify(ctx context.Context, store honeyant.StoreID, id honeyant.ChunkID, gen honeyant.Generation) (sum honeyant.ChunkSum, err error) {
+	if c.isBucket(store) {
+		err = c.inBucket(ctx, store, func(s *objects.Store) (err error) {
+			sum, err = s.Verify(ctx, objects.Name{ID: id, Generation: gen})
+			return err
+		})
+	} else {
+		sum, err = small(ctx, c, &request{op: opVerify, store: store, chunk: id, generation: gen},
+			func(s ChunkStore) (honeyant.ChunkSum, error) { return s.Verify(ctx, id, gen) },
+			func(v *honeyant.ChunkSum) func(*wire.Codec) { return func(c *wire.Codec) { wire.Sum(c, v) } })
+	}
 	if errors.Is(err, honeyant.Corrupt) {
 		c.o.OnBad(id, honeyant.Replica{Store: store, Generation: gen})
 	}

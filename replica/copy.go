@@ -11,6 +11,9 @@ import (
 // copyTimes is how much longer than Patience a copy may take: it reads, writes and reads back.
 const copyTimes = 3
 
+// bucketBatch is how much a copy reads from a bucket at once: requests there are slow and billed.
+const bucketBatch = 1 << 20
+
 // Copy makes a replica in store to: the target pulls from a good replica of ref, commits, and reads
 // back what its disk holds; on stable storage on return. Kinds: those of Read for the sources;
 // NoSpace, Unavailable of the target; Corrupt if what it pulled or kept is not what ref.Sum says.
@@ -21,6 +24,9 @@ func (c *Client) Copy(ctx context.Context, ref honeyant.ChunkRef, to honeyant.St
 	r := request{op: opCopy, store: to, chunk: ref.ID, ref: ref}
 	if err := c.stamp(&r); err != nil {
 		return fail(err)
+	}
+	if c.isBucket(to) {
+		return c.copyToBucket(ctx, &r)
 	}
 	if s, ok := c.o.Local.Store(to); ok {
 		if err := admit(s, r.incarnation); err != nil {
@@ -36,7 +42,15 @@ func (c *Client) Copy(ctx context.Context, ref honeyant.ChunkRef, to honeyant.St
 	if err != nil {
 		return fail(err)
 	}
-	answer, err := c.ask(ctx, h, &r, copyTimes*c.o.Patience)
+	return c.copyAt(ctx, h, &r)
+}
+
+// copyAt has another node carry out a copy.
+func (c *Client) copyAt(ctx context.Context, h hop, r *request) (honeyant.Generation, honeyant.ChunkSum, error) {
+	fail := func(err error) (honeyant.Generation, honeyant.ChunkSum, error) {
+		return 0, honeyant.ChunkSum{}, honeyant.E("replica.Copy", honeyant.Other, r.chunk.String(), err)
+	}
+	answer, err := c.ask(ctx, h, r, copyTimes*c.o.Patience)
 	if err != nil {
 		return fail(err)
 	}
@@ -44,7 +58,7 @@ func (c *Client) Copy(ctx context.Context, ref honeyant.ChunkRef, to honeyant.St
 	if err != nil {
 		return fail(err)
 	}
-	if len(all) != 1 || all[0].err == nil && all[0].sum != ref.Sum {
+	if len(all) != 1 || all[0].err == nil && all[0].sum != r.ref.Sum {
 		return fail(corrupt("the copy's answer"))
 	}
 	if all[0].err != nil {
@@ -62,8 +76,12 @@ func (c *Client) pull(ctx context.Context, ref honeyant.ChunkRef, to ChunkStore)
 	defer w.Abort()
 	buf := readPool.Get().(*[readBatch]byte)
 	defer readPool.Put(buf)
-	for off := uint32(0); off < ref.Sum.Length; off += readBatch {
-		p := buf[:min(readBatch, ref.Sum.Length-off)]
+	batch := buf[:]
+	if from := c.nearest(ref.Replicas); len(from) > 0 && c.isBucket(from[0].Store) {
+		batch = make([]byte, min(bucketBatch, ref.Sum.Length))
+	}
+	for off := uint32(0); off < ref.Sum.Length; off += uint32(len(batch)) {
+		p := batch[:min(uint32(len(batch)), ref.Sum.Length-off)]
 		if err := c.Read(ctx, ref, p, off); err != nil {
 			return 0, honeyant.ChunkSum{}, err
 		}

@@ -14,7 +14,8 @@ import (
 type Options struct {
 	Network rpc.Network
 	Map     func() *honeyant.Map
-	Local   Local // default: no stores here
+	Local   Local        // default: no stores here
+	Buckets BucketStores // default: none
 	Self    honeyant.NodeID
 	Log     *slog.Logger
 

@@ -88,7 +88,7 @@ func verdict(errs []error) honeyant.Kind {
 }
 
 // nearest orders replicas: own stores (unless slow just now), nodes by latency (unknown ones first,
-// to learn it), nodes that fell silent or that the map calls down last.
+// to learn it), buckets, nodes that fell silent or that the map calls down last.
 func (c *Client) nearest(replicas []honeyant.Replica) []honeyant.Replica {
 	if len(replicas) < 2 {
 		return replicas
@@ -104,6 +104,12 @@ func (c *Client) nearest(replicas []honeyant.Replica) []honeyant.Replica {
 		s, ok := m.Store(r.Store)
 		if !ok {
 			return 3 * time.Hour
+		}
+		if c.isBucket(s.ID) {
+			if c.o.Buckets.Failure(s.ID) != nil {
+				return 2 * time.Hour
+			}
+			return time.Hour / 2
 		}
 		p := c.peer(s.Node)
 		d := p.speed()
@@ -125,6 +131,9 @@ func (rd *reading) from(ctx context.Context, rep honeyant.Replica, limit time.Du
 	c := rd.c
 	if s, ok := c.o.Local.Store(rep.Store); ok {
 		return rd.local(s, rep)
+	}
+	if c.isBucket(rep.Store) {
+		return rd.bucket(ctx, rep)
 	}
 	to, err := c.locate(rep.Store)
 	if err != nil {

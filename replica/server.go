@@ -95,6 +95,9 @@ func (s *Server) answer(ctx context.Context, st *stream, r *request) error {
 	if r.op == opPut {
 		return s.put(ctx, st, r)
 	}
+	if r.op == opCopy && s.c.isBucket(r.store) {
+		return s.upload(ctx, st, r)
+	}
 	store, err := s.store(r)
 	if err != nil {
 		return s.fault(st, err)

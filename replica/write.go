@@ -16,11 +16,12 @@ const maxRounds = 4
 
 // writing is one Write under way.
 type writing struct {
-	c    *Client
-	r    request
-	data []byte
-	crcs []uint32
-	sum  honeyant.ChunkSum
+	c      *Client
+	r      request
+	data   []byte
+	crcs   []uint32
+	sum    honeyant.ChunkSum
+	single bool // there is only one target
 
 	ref     honeyant.ChunkRef
 	bad     []honeyant.StoreID
@@ -40,7 +41,7 @@ func (c *Client) Write(ctx context.Context, id honeyant.ChunkID, data []byte, ta
 	if len(data) > chunk.MaxLength || len(targets) == 0 || len(targets) > maxHops {
 		return honeyant.ChunkRef{}, honeyant.E(op, honeyant.Invalid, id.String(), errors.New("too large, or no stores"))
 	}
-	w := &writing{c: c, data: data, r: request{op: opPut, chunk: id, length: uint32(len(data)), eager: len(data) < c.o.Chain}}
+	w := &writing{c: c, data: data, single: len(targets) == 1, r: request{op: opPut, chunk: id, length: uint32(len(data)), eager: len(data) < c.o.Chain}}
 	if err := c.stamp(&w.r); err != nil {
 		return honeyant.ChunkRef{}, err
 	}
@@ -140,6 +141,10 @@ func (w *writing) send(ctx context.Context, to []honeyant.StoreID) []outcome {
 	for _, id := range to {
 		if s, ok := w.c.o.Local.Store(id); ok {
 			wg.Go(func() { add(w.local(ctx, id, s)) })
+			continue
+		}
+		if w.c.isBucket(id) {
+			wg.Go(func() { add(w.bucket(ctx, id)) })
 			continue
 		}
 		h, err := w.c.locate(id)

@@ -1,0 +1,258 @@
+// Package objects stores chunks as objects in a bucket. Each frame is encrypted and verified by
+// itself, so any range can be read. The format is in doc/format/bucket.md.
+//
+// Errors have the kinds NotExist and Corrupt only where a stored object is known to be missing or
+// damaged. A bucket that fails in any other way is Unavailable.
+package objects
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"iter"
+	"sync"
+
+	"golang.org/x/sync/semaphore"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/bucket"
+	"github.com/honeyant/honeyant/chunk"
+)
+
+// Options configure a Store.
+type Options struct {
+	Key        []byte
+	Plain      bool                // do not encrypt file data
+	NoReadBack bool                // check uploads only by their size and ETag
+	Memory     *semaphore.Weighted // bounds the bytes being uploaded; at least one chunk
+	OnFailure  func(error)         // is told why the bucket is unavailable; may be nil
+}
+
+// Store holds the chunks in one bucket. It is safe for concurrent use.
+type Store struct {
+	client *bucket.Client
+	o      Options
+}
+
+// New returns a store.
+func New(client *bucket.Client, o Options) *Store {
+	if o.Memory == nil {
+		o.Memory = semaphore.NewWeighted(honeyant.ChunkSize)
+	}
+	return &Store{client, o}
+}
+
+type (
+	frameBuffer  [honeyant.FrameSize + sealedOverhead]byte
+	objectBuffer [honeyant.ChunkSize / honeyant.FrameSize * len(frameBuffer{})]byte
+)
+
+var (
+	framePool  = sync.Pool{New: func() any { return new(frameBuffer) }}
+	objectPool = sync.Pool{New: func() any { return new(objectBuffer) }}
+)
+
+// Damaged reports whether err says that an object is missing or corrupt.
+func Damaged(err error) bool {
+	kind := honeyant.KindOf(err)
+	return kind == honeyant.NotExist || kind == honeyant.Corrupt
+}
+
+// failure maps an error of the client to this package's kinds.
+func (s *Store) failure(err error) error {
+	if err == nil || Damaged(err) {
+		return err
+	}
+	return s.unavailable(err)
+}
+
+func (s *Store) unavailable(err error) error {
+	cause := bucket.Reason(err)
+	if s.o.OnFailure != nil && !errors.Is(err, honeyant.Interrupted) {
+		s.o.OnFailure(cause)
+	}
+	return honeyant.E("objects.Store", honeyant.Unavailable, s.client.Location().String(), cause)
+}
+
+// Put uploads a chunk whose bytes fill supplies. It does not trust the acknowledgement: it asks for
+// the object's size and ETag, or with readBack for all of its bytes.
+func (s *Store) Put(ctx context.Context, id honeyant.ChunkID, sum honeyant.ChunkSum, fill func([]byte) error, readBack bool) (honeyant.Generation, error) {
+	if sum.Length == 0 || sum.Length > honeyant.ChunkSize {
+		return 0, honeyant.E("objects.Put", honeyant.Invalid, id.String(), fmt.Errorf("%d bytes", sum.Length))
+	}
+	n := newName(id, int(sum.Length))
+	sent, err := s.upload(ctx, n, sum, fill)
+	if err != nil {
+		return 0, err
+	}
+	var same bool
+	if readBack && !s.o.NoReadBack {
+		var stored honeyant.ChunkSum
+		stored, err = s.Verify(ctx, n)
+		same = stored == sum
+	} else {
+		var stored bucket.Object
+		stored, err = s.client.Head(ctx, n.key())
+		same, err = stored.Size == sent.Size && stored.ETag == sent.ETag, s.failure(err)
+	}
+	if Damaged(err) || err == nil && !same {
+		err = s.unavailable(bucket.ErrNotStored)
+	}
+	return n.Generation, err
+}
+
+func (s *Store) upload(ctx context.Context, n Name, sum honeyant.ChunkSum, fill func([]byte) error) (sent bucket.Object, err error) {
+	c, err := s.codec(n)
+	if err != nil {
+		return sent, err
+	}
+	if err := s.o.Memory.Acquire(ctx, int64(sum.Length)); err != nil {
+		return sent, honeyant.E("objects.Put", honeyant.Unavailable, n.ID.String(), err)
+	}
+	defer s.o.Memory.Release(int64(sum.Length))
+	var object []byte
+	if sum.Length == honeyant.ChunkSize {
+		buffer := objectPool.Get().(*objectBuffer)
+		defer objectPool.Put(buffer)
+		object = buffer[:s.size(n)]
+	} else {
+		object = make([]byte, s.size(n))
+	}
+	// The data starts at the end of the buffer, and the encoded frames never catch up with it.
+	data := object[len(object)-n.Length():]
+	if err := fill(data); err != nil {
+		return sent, err
+	}
+	if chunk.SumOf(n.ID, data) != sum {
+		return sent, honeyant.E("objects.Put", honeyant.Corrupt, n.ID.String(), errors.New("the source has other bytes"))
+	}
+	scratch := framePool.Get().(*frameBuffer)
+	defer framePool.Put(scratch)
+	object = object[:0]
+	for frame := range chunk.Frames(sum.Length) {
+		length := copy(scratch[:honeyant.FrameSize], data[frame*honeyant.FrameSize:])
+		object = c.encode(object, frame, scratch[:length])
+	}
+	if sent, err = s.client.Put(ctx, n.key(), object); err != nil {
+		return sent, s.unavailable(err)
+	}
+	return sent, nil
+}
+
+// ReadAt fills p with verified bytes of a chunk, in one request.
+func (s *Store) ReadAt(ctx context.Context, n Name, p []byte, offset int) error {
+	if offset+len(p) > n.Length() {
+		return honeyant.E("objects.ReadAt", honeyant.Invalid, n.key(), fmt.Errorf("%d bytes at %d", len(p), offset))
+	}
+	return s.frames(ctx, n, offset/honeyant.FrameSize, chunk.Frames(uint32(offset+len(p))), func(frame int, data []byte) {
+		at := frame*honeyant.FrameSize - offset
+		copy(p[max(at, 0):], data[max(-at, 0):])
+	})
+}
+
+// Verify downloads a chunk and returns its sum.
+func (s *Store) Verify(ctx context.Context, n Name) (honeyant.ChunkSum, error) {
+	crcs := make([]uint32, chunk.Frames(uint32(n.Length())))
+	err := s.frames(ctx, n, 0, len(crcs), func(frame int, data []byte) { crcs[frame] = chunk.FrameCRC(n.ID, uint32(frame), data) })
+	return chunk.SumOfCRCs(uint32(n.Length()), crcs), err
+}
+
+// frames passes the frames from next up to end to use. It holds one at a time.
+func (s *Store) frames(ctx context.Context, n Name, next, end int, use func(frame int, data []byte)) error {
+	c, err := s.codec(n)
+	if err != nil {
+		return err
+	}
+	scratch := framePool.Get().(*frameBuffer)
+	defer framePool.Put(scratch)
+	stride, size := honeyant.FrameSize+s.overhead(n), s.size(n)
+	corrupt := func() error {
+		return honeyant.E("objects.Read", honeyant.Corrupt, n.key(), fmt.Errorf("frame %d is damaged or cut off", next))
+	}
+	suspect := -1
+	consume := func(body io.Reader, length int) (done int, err error) {
+		for ; next < end; next++ {
+			stored := scratch[:min(stride, size-next*stride)]
+			if done+len(stored) > length {
+				return done, corrupt()
+			}
+			if _, err := io.ReadFull(body, stored); err != nil {
+				return done, err
+			}
+			data, ok := c.decode(next, stored)
+			if !ok && suspect == next {
+				return done, corrupt()
+			} else if !ok {
+				suspect = next // fetch it once more
+				return done, errors.New("data was damaged in transit")
+			}
+			use(next, data)
+			done += len(stored)
+		}
+		return done, nil
+	}
+	_, err = s.client.Stream(ctx, n.key(), "", int64(next*stride), min(end*stride, size)-next*stride, consume)
+	if err == nil && next < end {
+		return corrupt()
+	}
+	return s.failure(err)
+}
+
+// Check confirms that an object exists and has the right size, without downloading it.
+func (s *Store) Check(ctx context.Context, n Name) error {
+	o, err := s.client.Head(ctx, n.key())
+	if err == nil && o.Size != int64(s.size(n)) {
+		return honeyant.E("objects.Check", honeyant.Corrupt, n.key(), fmt.Errorf("%d bytes instead of %d", o.Size, s.size(n)))
+	}
+	return s.failure(err)
+}
+
+// Delete removes an object. A missing one is not an error.
+func (s *Store) Delete(ctx context.Context, n Name) error {
+	return s.failure(s.client.Delete(ctx, n.key()))
+}
+
+// Listed is an object in a listing.
+type Listed struct {
+	Name
+	Whole bool // it has the right size
+}
+
+// List yields the objects under Chunks or Backups in order of their IDs, and skips foreign keys.
+// An error ends the sequence.
+func (s *Store) List(ctx context.Context, prefix string) iter.Seq2[Listed, error] {
+	return func(yield func(Listed, error) bool) {
+		for q := (bucket.Query{Prefix: prefix}); ; {
+			page, err := s.client.List(ctx, q)
+			if err != nil {
+				yield(Listed{}, s.unavailable(err))
+				return
+			}
+			for _, o := range page.Objects {
+				if n, ok := parseKey(o.Key); ok && !yield(Listed{n, o.Size == int64(s.size(n))}, nil) {
+					return
+				}
+			}
+			if q.Token = page.Next; q.Token == "" {
+				return
+			}
+		}
+	}
+}
+
+// Incarnation returns the highest incarnation among the chunks, or known if that is higher.
+func (s *Store) Incarnation(ctx context.Context, known uint32) (uint32, error) {
+	for {
+		page, err := s.client.List(ctx, bucket.Query{Prefix: Chunks, After: fmt.Sprintf("%s%08x", Chunks, known+1)})
+		was := known
+		for _, o := range page.Objects {
+			if n, ok := parseKey(o.Key); ok {
+				known = max(known, n.ID.Incarnation())
+			}
+		}
+		if known == was {
+			return known, s.failure(err)
+		}
+	}
+}
