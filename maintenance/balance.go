@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"time"
 
@@ -28,7 +29,7 @@ type balancer struct {
 	after honeyant.ChunkID // how far the chunks were gone through
 	moved uint64           // in this pass
 	until time.Time        // nothing could be moved: rest, unless
-	shape string           // stores or machines change
+	shape string           // the conditions change
 	rate  float64          // bytes a second, rests included
 
 	fills map[honeyant.StoreID]*fill
@@ -85,7 +86,7 @@ func (b *balancer) step(ctx context.Context, p *worker.Pace) (more bool, err err
 	}
 	if len(r.Chunks) == 0 || r.EOF && b.after == r.Chunks[len(r.Chunks)-1].ID {
 		if b.moved == 0 {
-			b.until, b.shape = time.Now().Add(balanceRest), shapeOf(m)
+			b.until, b.shape, b.after = time.Now().Add(balanceRest), b.conditions(m), honeyant.ChunkID{}
 			b.tell(0)
 			return false, nil
 		}
@@ -95,16 +96,30 @@ func (b *balancer) step(ctx context.Context, p *worker.Pace) (more bool, err err
 	return true, nil
 }
 
+// conditions describes what decides whether chunks can move.
+func (b *balancer) conditions(m *honeyant.Map) string {
+	text := fmt.Sprint(shapeOf(m), b.s.o.Policies(), b.s.throttled(m))
+	for _, s := range m.Stores {
+		text += fmt.Sprintf(" %.2g", float64(s.Capacity)) // rounded: it may follow a shared disk
+	}
+	return text
+}
+
 // calm reports whether nothing more urgent is to be done: healing and draining come first, and
 // choose their stores by room.
 func (b *balancer) calm(m *honeyant.Map) bool {
 	st := b.s.State()
-	return st.Current(m) && st.Short+st.Lost+st.Pending == 0 && len(st.Draining) == 0
+	for _, left := range st.Draining {
+		if left > 0 {
+			return false
+		}
+	}
+	return st.Current(m) && st.Short+st.Lost+st.Pending == 0
 }
 
 // uneven takes note of what the stores hold, and reports whether chunks should move.
 func (b *balancer) uneven(m *honeyant.Map) bool {
-	if time.Now().Before(b.until) && shapeOf(m) == b.shape {
+	if time.Now().Before(b.until) && b.conditions(m) == b.shape {
 		return false
 	}
 	if b.fills == nil {
@@ -112,7 +127,7 @@ func (b *balancer) uneven(m *honeyant.Map) bool {
 	}
 	least, most := 1.0, 0.0
 	for _, s := range m.Stores {
-		if !s.Takes() || !m.StoreUp(s.ID) || s.Used+s.Available <= 0 {
+		if s.IsBucket() || !s.Takes() || !m.StoreUp(s.ID) || s.Used+s.Available <= 0 {
 			delete(b.fills, s.ID)
 			continue
 		}
@@ -153,12 +168,15 @@ func (b *balancer) better(m *honeyant.Map, c *meta.ChunkInfo) (target honeyant.S
 		return 0, false // dying, or kept where it was written
 	}
 	v := judge(m, c)
-	if v.present != v.wanted || v.missing > 0 || len(v.counting) != len(c.Replicas) {
+	if v.present != v.wanted || v.missing > 0 || len(v.surplus)+len(v.dropping) > 0 {
 		return 0, false // that is for the healer
 	}
 	stores := make([]honeyant.StoreID, 0, len(v.counting))
 	var from honeyant.StoreID
 	for _, r := range v.counting {
+		if m.IsBucket(r.Store) {
+			continue
+		}
 		if b.fills[r.Store] == nil {
 			return 0, false
 		}
@@ -167,19 +185,23 @@ func (b *balancer) better(m *honeyant.Map, c *meta.ChunkInfo) (target honeyant.S
 		}
 		stores = append(stores, r.Store)
 	}
+	if from == 0 {
+		return 0, false
+	}
+	throttled := b.s.throttled(m)
 	best := b.fills[from].part() - balanceEnd
 	zones := placement.Zones(m, stores)
 	others := slices.DeleteFunc(stores, func(id honeyant.StoreID) bool { return id == from })
 	for _, s := range m.Stores {
 		f := b.fills[s.ID]
-		if f == nil || f.part() >= best || !c.Policy.Uses(s.ID) || s.Available < int64(c.Sum.Length)+s.Capacity/spareRoom {
+		if f == nil || f.part() >= best || !v.policy.Allows(&s) || s.Available < int64(c.Sum.Length)+s.Capacity/spareRoom {
 			continue
 		}
 		beside := slices.ContainsFunc(others, func(id honeyant.StoreID) bool {
 			o, _ := m.Store(id)
 			return o.Node == s.Node
 		})
-		if !beside && placement.Zones(m, append(slices.Clone(others), s.ID)) >= zones {
+		if !beside && !slices.Contains(throttled, s.ID) && placement.Zones(m, append(slices.Clone(others), s.ID)) >= zones {
 			target, best, ok = s.ID, f.part(), true
 		}
 	}
@@ -190,12 +212,11 @@ func (b *balancer) better(m *honeyant.Map, c *meta.ChunkInfo) (target honeyant.S
 // fullest store.
 func (b *balancer) move(ctx context.Context, m *honeyant.Map, c *meta.ChunkInfo, target honeyant.StoreID) error {
 	v := judge(m, c)
-	b.s.heal.moving.Lock()
+	defer b.s.heal.claim(c.ID)()
 	err := b.s.heal.copyTo(ctx, c, &v, target)
-	b.s.heal.moving.Unlock()
 	switch {
-	case errors.Is(err, honeyant.Stale), errors.Is(err, honeyant.NotExist), errors.Is(err, honeyant.Conflict):
-		return nil // it was deleted or changed meanwhile
+	case changed(err):
+		return nil
 	case err != nil:
 		return err
 	}

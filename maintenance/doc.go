@@ -2,7 +2,7 @@
 // that re-create lost replicas (heal), empty stores (drain), drop surplus and damaged copies, fill
 // new machines (balance), delete what no file refers to any more (reclaim), rewrite chunks of which
 // little is used (repack), take stock of the stores (inventory) and read everything now and then
-// (scrub).
+// (scrub), move idle chunks to a bucket (tier), and check and clean buckets (bucket).
 //
 // Each job is a named, paced worker. Nothing is decided on an opinion: each step that adds or
 // removes a replica is a committed operation of package meta that is refused if the state has
@@ -24,4 +24,6 @@
 //	    compare-and-swap. The old one dies with its last extent, and goes like any dead one. [13]
 //	J7  Balancing moves a chunk as J1 says, never while anything is to be healed, and leaves it in as many
 //	    zones as before.
+//	J8  An object leaves a bucket only once the bucket holds a backup that does not need it.
+//	J9  A chunk becomes cold only after its tier has a copy, and warm only after the machines do.
 package maintenance

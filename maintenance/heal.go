@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/wait"
 	"github.com/honeyant/honeyant/internal/worker"
 	"github.com/honeyant/honeyant/meta"
 )
@@ -37,10 +38,12 @@ const (
 // healer makes every chunk have the replicas its policy wants, no fewer and no more. All fields but
 // the atomic ones belong to the goroutine of its job.
 type healer struct {
-	s       *Service
-	rescan  atomic.Bool
-	intents atomic.Bool // some that nobody works on may be left
-	moving  sync.Mutex  // held while the balancer has an intent
+	s         *Service
+	rescan    atomic.Bool
+	intents   atomic.Bool  // some that nobody works on may be left
+	moving    sync.RWMutex // held for reading while another job has an intent
+	claimed   sync.Map     // IDs of the chunks that other jobs are moving
+	downloads downloads
 
 	members  string        // who was removed and who not, when metadata were last swept
 	policies uint64        // Options.Policies at that time
@@ -58,9 +61,20 @@ type healer struct {
 
 func newHealer(s *Service) *healer {
 	h := &healer{s: s, queued: map[honeyant.ChunkID]bool{}, later: map[honeyant.ChunkID]*retry{}}
+	h.downloads.at = map[suspect]time.Time{}
 	h.rescan.Store(true)
 	h.intents.Store(true)
 	return h
+}
+
+// claim keeps the healer away from a chunk, whose new copies it would take for surplus.
+func (h *healer) claim(id honeyant.ChunkID) (release func()) {
+	h.moving.RLock()
+	h.claimed.Store(id, nil)
+	return func() {
+		h.claimed.Delete(id)
+		h.moving.RUnlock()
+	}
 }
 
 // task is one chunk that needs work.
@@ -223,6 +237,10 @@ func (h *healer) work(ctx context.Context, p *worker.Pace) (more bool, err error
 		at := time.Now()
 		for i, t := range batch {
 			g.Go(func() error {
+				if _, claimed := h.claimed.Load(t.id); claimed {
+					results[i].counts = t.counts // the next scan looks again
+					return nil
+				}
 				results[i] = h.mend(ctx, t)
 				mu.Lock()
 				defer mu.Unlock()
@@ -236,6 +254,12 @@ func (h *healer) work(ctx context.Context, p *worker.Pace) (more bool, err error
 		g.Wait()
 		if err := ctx.Err(); err != nil {
 			return false, err
+		}
+		// Moves for a drain, a zone or a policy leave half of the time to programs.
+		if bytes > 0 && !slices.ContainsFunc(results, func(r mended) bool { return r.urgent }) {
+			if err := wait.For(ctx, min(time.Since(at), healSlice)); err != nil {
+				return false, err
+			}
 		}
 		if took := time.Since(at); bytes > 0 && took > 0 {
 			now := float64(bytes) / took.Seconds()
@@ -288,6 +312,9 @@ func (h *healer) tell(st *State) {
 	st.ETA = 0
 	if h.rate > 0 && st.PendingBytes > 0 {
 		st.ETA = time.Duration(float64(st.PendingBytes) / h.rate * float64(time.Second))
+	}
+	if h.rate > 0 {
+		st.RezoningETA = time.Duration(float64(st.Rezoning) / h.rate * float64(time.Second))
 	}
 	st.Stuck = st.waits
 	for _, r := range h.later {

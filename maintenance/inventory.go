@@ -81,10 +81,17 @@ func (s *Service) Inventory(ctx context.Context) (InventoryState, error) {
 	}
 	look := &inventory{s: s, quarantine: map[suspect]time.Time{}}
 	state, err := look.take(ctx, m, nil)
-	if err == nil {
-		state.Quarantined = s.State().Inventory.Quarantined
+	if err != nil {
+		return state, err
 	}
-	return state, err
+	state.Quarantined = s.State().Inventory.Quarantined
+	for _, store := range m.Buckets() {
+		missing, err := s.countMissing(ctx, m, store)
+		if state.Missing += missing; err != nil {
+			state.Skipped = append(state.Skipped, fmt.Sprintf("%s: %s", store, honeyant.Plain(err)))
+		}
+	}
+	return state, nil
 }
 
 // take compares all stores that are up.
@@ -135,6 +142,9 @@ func (v *inventory) take(ctx context.Context, m *honeyant.Map, p *worker.Pace) (
 		}
 		state.Replicas += e.replicas
 		state.Bytes += e.bytes
+		if st.IsBucket() {
+			continue // listings cost money: the collector audits it once a day
+		}
 		if !m.StoreUp(st.ID) {
 			state.Skipped = append(state.Skipped, fmt.Sprintf("%s on %s is not up", st.ID, st.Node))
 			continue
@@ -351,6 +361,7 @@ func (s *Service) ConfirmIncarnation(ctx context.Context) (uint32, error) {
 	}
 	value := strconv.AppendUint(nil, uint64(m.Incarnation), 10)
 	_, err := meta.Do(ctx, s.o.Meta, &meta.PutSetting{Name: confirmedSetting, Value: value})
+	s.collect.auditSoon()
 	return m.Incarnation, err
 }
 

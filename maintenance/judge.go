@@ -2,6 +2,7 @@ package maintenance
 
 import (
 	"cmp"
+	"math"
 	"slices"
 
 	"github.com/honeyant/honeyant"
@@ -12,7 +13,9 @@ import (
 // verdict is what should be done with one chunk under one map. It is a pure function of both.
 type verdict struct {
 	m        *honeyant.Map
+	policy   honeyant.Policy
 	wanted   int
+	upload   honeyant.StoreID   // the policy's bucket, if it lacks its copy
 	counting []honeyant.Replica // count towards the policy: one per node, good, on stores that stay
 	present  int                // of these, on nodes that are up
 	sources  []honeyant.Replica // can be read now
@@ -41,7 +44,8 @@ func (v *verdict) lost() bool { return len(v.sources) == 0 }
 
 // judge looks at a chunk.
 func judge(m *honeyant.Map, c *meta.ChunkInfo) verdict {
-	v := verdict{m: m, wanted: c.Policy.On(m).Copies}
+	v := verdict{m: m, policy: c.Placement()}
+	v.wanted = v.policy.On(m).Copies
 	for _, r := range c.Replicas {
 		store, known := m.Store(r.Store)
 		node, _ := m.Node(store.Node)
@@ -49,7 +53,11 @@ func judge(m *honeyant.Map, c *meta.ChunkInfo) verdict {
 	}
 	v.elect()
 	v.missing = max(0, v.wanted-len(v.counting))
-	v.findWider(c)
+	if b := v.policy.Bucket; b != 0 && m.IsBucket(b) && !slices.Contains(v.holders, b) {
+		v.upload = b
+	} else {
+		v.findWider(c)
+	}
 	return v
 }
 
@@ -84,10 +92,12 @@ func (v *verdict) weigh(c *meta.ChunkInfo, r meta.ReplicaInfo, store honeyant.St
 		}
 	}
 	stays := store.Takes() && node.State != honeyant.NodeOut
-	fits := c.Policy.Uses(r.Store)
+	fits := v.policy.Allows(&store)
 	switch {
 	case node.State == honeyant.NodeOut:
 		// Unreachable: nothing to drop there until it is back.
+	case !fits && r.Store == c.Policy.Tier:
+		// It stays, so that the chunk need not be uploaded when it is cold again.
 	case !stays || !fits:
 		v.surplus = append(v.surplus, r.Replica)
 	default:
@@ -125,8 +135,11 @@ func (v *verdict) elect() {
 	}
 }
 
-// fullness is how much of its room a store has used.
+// fullness is how much of its room a store has used. The policy's bucket comes before all.
 func (v *verdict) fullness(id honeyant.StoreID) float64 {
+	if id == v.policy.Bucket {
+		return -1
+	}
 	s, _ := v.m.Store(id)
 	return float64(s.Used) / float64(max(s.Used+s.Available, 1))
 }
@@ -138,10 +151,7 @@ const spareRoom = 10
 // findWider looks for stores in zones without a copy while another zone has two: one more there,
 // and one of the two can go.
 func (v *verdict) findWider(c *meta.ChunkInfo) {
-	stores := make([]honeyant.StoreID, len(v.counting))
-	for i, r := range v.counting {
-		stores[i] = r.Store
-	}
+	stores := storesOf(v.counting)
 	if v.present < v.wanted || len(v.surplus)+len(v.dropping) > 0 {
 		return
 	}
@@ -150,11 +160,19 @@ func (v *verdict) findWider(c *meta.ChunkInfo) {
 		return
 	}
 	for _, s := range v.m.Stores {
-		if s.Takes() && v.m.StoreUp(s.ID) && c.Policy.Uses(s.ID) && s.Available > s.Capacity/spareRoom+int64(c.Sum.Length) &&
+		if s.Takes() && v.m.StoreUp(s.ID) && v.policy.Allows(&s) && s.Available > s.Capacity/spareRoom+int64(c.Sum.Length) &&
 			!slices.Contains(v.holders, s.ID) && placement.Zones(v.m, append(stores, s.ID)) > zones {
 			v.wider = append(v.wider, s.ID)
 		}
 	}
+}
+
+func storesOf(replicas []honeyant.Replica) []honeyant.StoreID {
+	stores := make([]honeyant.StoreID, len(replicas))
+	for i, r := range replicas {
+		stores[i] = r.Store
+	}
+	return stores
 }
 
 // reachable reports whether a store's replicas can be dealt with now: it is up, or gone for good.
@@ -168,11 +186,15 @@ func (v *verdict) actionable() bool {
 	switch {
 	case v.lost():
 		return len(v.bad) > 0 // perhaps one of them is not damaged after all
-	case v.missing > 0, len(v.wider) > 0:
+	case v.missing > 0, len(v.wider) > 0, v.upload != 0:
 		return true
 	}
-	return slices.ContainsFunc(v.dropping, func(r honeyant.Replica) bool { return v.reachable(r.Store) }) ||
-		v.present >= v.wanted && slices.ContainsFunc(v.surplus, func(r honeyant.Replica) bool { return v.m.StoreUp(r.Store) })
+	return slices.ContainsFunc(v.dropping, func(r honeyant.Replica) bool { return v.reachable(r.Store) }) || v.droppable()
+}
+
+// droppable reports whether a surplus replica can go now.
+func (v *verdict) droppable() bool {
+	return v.present >= v.wanted && slices.ContainsFunc(v.surplus, func(r honeyant.Replica) bool { return v.m.StoreUp(r.Store) })
 }
 
 // ref is the chunk with the replicas that may be read.
@@ -199,13 +221,19 @@ func (v *verdict) excluded() []honeyant.StoreID {
 
 // tally is what one chunk, or many, add to the State.
 type tally struct {
-	known, short, lost, pending, bytes int64
-	safe                               int // of one chunk: machines that have it
-	leaving                            []honeyant.StoreID
+	known, short, lost, pending, bytes, rezoning int64
+	safe                                         int // of one chunk: machines that have it
+	leaving                                      []honeyant.StoreID
 }
 
 func (v *verdict) tally(length uint32) tally {
 	t := tally{known: 1, safe: len(v.safe), pending: int64(v.missing), bytes: int64(v.missing) * int64(length), leaving: v.leaving}
+	if slices.ContainsFunc(v.safe, honeyant.NodeID.IsBucket) {
+		t.safe = math.MaxInt // it outlives any number of machines
+	}
+	if len(v.wider) > 0 {
+		t.rezoning = int64(length)
+	}
 	if v.short() {
 		t.short = 1
 	}

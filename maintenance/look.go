@@ -3,6 +3,7 @@ package maintenance
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/honeyant/honeyant"
@@ -18,6 +19,7 @@ func (st *State) add(m *honeyant.Map, t *tally, sign int64) {
 	count(&st.few[min(t.safe, len(st.few)-1)], t.known)
 	count(&st.Pending, t.pending)
 	st.PendingBytes = max(0, st.PendingBytes+sign*t.bytes)
+	st.Rezoning = max(0, st.Rezoning+sign*t.rezoning)
 	if len(t.leaving) > 0 && st.Draining == nil {
 		st.Draining = map[honeyant.NodeID]uint64{}
 	}
@@ -27,6 +29,19 @@ func (st *State) add(m *honeyant.Map, t *tally, sign int64) {
 			count(&n, 1)
 			st.Draining[s.Node] = n
 		}
+	}
+}
+
+// addToBuckets counts a chunk for the buckets that hold it or wait for it.
+func (st *State) addToBuckets(c *meta.ChunkInfo, v *verdict, action tierAction) {
+	for id, b := range st.Buckets {
+		if slices.Contains(v.holders, id) {
+			b.Stored += int64(c.Sum.Length)
+			b.OnlyCopies = b.OnlyCopies || len(v.sources) == 1 && v.sources[0].Store == id
+		} else if v.upload == id || action == tierOffload && c.Policy.Tier == id || v.missing > 0 && slices.Contains(v.policy.Pinned, id) {
+			b.Pending += int64(c.Sum.Length)
+		}
+		st.Buckets[id] = b
 	}
 }
 
@@ -52,11 +67,19 @@ func (h *healer) look(ctx context.Context, m *honeyant.Map, p *worker.Pace) erro
 			st.Draining[s.Node] += 0
 		}
 	}
+	st.Buckets = map[honeyant.StoreID]BucketState{}
+	for _, id := range m.Buckets() {
+		st.Buckets[id] = BucketState{}
+	}
+	tiering := false
 	var found []task
 	failed := map[honeyant.ChunkID]bool{}
 	err := h.s.chunks(ctx, meta.ListChunks{}, func(c meta.ChunkInfo) error {
 		v := judge(m, &c)
 		t := task{c.ID, len(v.sources), v.tally(c.Sum.Length)}
+		action := tierActionOf(&c, began)
+		tiering = tiering || action != tierNothing
+		st.addToBuckets(&c, &v, action)
 		st.Total++
 		st.add(m, &t.counts, 1)
 		if !v.actionable() {
@@ -89,6 +112,15 @@ func (h *healer) look(ctx context.Context, m *honeyant.Map, p *worker.Pace) erro
 	for id, n := range waiting {
 		s, _ := m.Store(id)
 		st.waits = fmt.Sprintf("%d replicas on %s have their copies elsewhere, but %s is not up: they go when it is back, or with honeyant node remove %s", n, id, s.Node, s.Node)
+	}
+	if tiering {
+		h.s.tier.due.Store(true)
+		_ = h.s.group.Wake("tier") // a job that has not started yet runs by itself
+	}
+	for id, b := range st.Buckets {
+		if h.s.o.OnStored != nil {
+			h.s.o.OnStored(id, b.Stored)
+		}
 	}
 	h.members, h.policies, h.shape = members, policies, shape
 	h.scanned, h.took = time.Now(), time.Since(began)

@@ -34,7 +34,12 @@ type Options struct {
 	Chunks Chunks
 	// Data moves the bytes of sparse chunks; nil: these are not rewritten.
 	Data Data
-	Map  func() *honeyant.Map
+	// Buckets must be set if the map has any. OnStored, if set, is told how much each holds.
+	Buckets  BucketStores
+	OnStored func(honeyant.StoreID, int64)
+	// Throttled lists the machines that have spent their processor or disk credits; may be nil.
+	Throttled func() []honeyant.NodeID
+	Map       func() *honeyant.Map
 	// Policies is a number that changes whenever a changed policy has been moved down its tree.
 	// Default: never.
 	Policies func() uint64
@@ -86,6 +91,8 @@ type Service struct {
 	inventory *inventory
 	scrub     *scrubber
 	balance   *balancer
+	tier      *tierer
+	collect   *collector
 
 	mu    sync.Mutex // guards state
 	state State
@@ -106,6 +113,9 @@ type State struct {
 	Inventory    InventoryState
 	Packs        PackState
 	Balance      BalanceState
+	Buckets      map[honeyant.StoreID]BucketState // as of the last scan; never change it
+	Rezoning     int64                            // bytes to move into other zones
+	RezoningETA  time.Duration
 	Policies     uint64 // Options.Policies when the scan began: what was written under others since is not in it
 
 	few [8]uint64 // all chunks, by machines that are up and have a copy on a sound disk
@@ -135,12 +145,16 @@ func Start(ctx context.Context, o Options) (*Service, error) {
 	s.inventory = &inventory{s: s, quarantine: map[suspect]time.Time{}}
 	s.scrub = &scrubber{s: s}
 	s.balance = &balancer{s: s}
+	s.tier = &tierer{s: s}
+	s.collect = &collector{s: s, buckets: map[honeyant.StoreID]*garbage{}}
 	for _, job := range []worker.Job{
 		{Name: "heal", Every: time.Second, Run: s.heal.step},
 		{Name: "reclaim", Every: 5 * time.Second, Pace: 0.2, Run: s.reclaim.step},
 		{Name: "repack", Every: 15 * time.Second, Pace: 4, Run: s.repack.step},
 		{Name: "inventory", Every: s.o.InventoryEvery, Delay: min(time.Minute, s.o.InventoryEvery), Pace: 1, Run: s.inventory.step},
 		{Name: "balance", Every: 10 * time.Second, Pace: 4, Run: s.balance.step},
+		{Name: "tier", Every: time.Hour, Pace: 1, Run: s.tier.step},
+		{Name: "bucket", Every: time.Minute, Delay: 5 * time.Second, Pace: 1, Backoff: time.Minute, MaxBackoff: time.Hour, Run: s.collect.step},
 		{Name: "scrub", Every: time.Minute, Delay: time.Minute, Pace: 9, Run: s.scrub.step},
 	} {
 		if err := s.group.Start(s.ctx, job); err != nil {
@@ -187,6 +201,7 @@ func (s *Service) ScrubNow(ctx context.Context) error {
 	if err := s.scrub.reset(ctx); err != nil {
 		return err
 	}
+	s.collect.auditSoon()
 	return s.group.Wake("scrub")
 }
 

@@ -10,12 +10,14 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/placement"
+	"github.com/honeyant/honeyant/replica/objects"
 )
 
 // mended is how it went with one chunk.
 type mended struct {
 	copied int64 // bytes
 	counts tally // of the chunk as it is now
+	urgent bool  // it had fewer sound copies than wanted
 	err    error
 }
 
@@ -43,6 +45,7 @@ func (h *healer) mend(ctx context.Context, t task) (out mended) {
 		c := &r.Chunk
 		v := judge(m, c)
 		out.counts = v.tally(c.Sum.Length)
+		out.urgent = out.urgent || len(v.safe) < v.wanted
 		switch {
 		case !v.actionable() && v.missing == 0:
 			return out
@@ -60,6 +63,10 @@ func (h *healer) mend(ctx context.Context, t task) (out mended) {
 		case slices.ContainsFunc(v.dropping, func(r honeyant.Replica) bool { return v.reachable(r.Store) }):
 			i := slices.IndexFunc(v.dropping, func(r honeyant.Replica) bool { return v.reachable(r.Store) })
 			err = h.finishDrop(ctx, m, t.id, v.dropping[i])
+		case v.upload != 0 && !v.droppable():
+			if err = h.copyTo(ctx, c, &v, v.upload); err == nil {
+				out.copied += int64(c.Sum.Length)
+			}
 		case len(v.wider) > 0:
 			if err = h.copyTo(ctx, c, &v, v.wider[rand.IntN(len(v.wider))]); err == nil {
 				out.copied += int64(c.Sum.Length)
@@ -79,13 +86,15 @@ func (h *healer) mend(ctx context.Context, t task) (out mended) {
 // add makes one more replica (J1). A target that fails is given up for another one.
 func (h *healer) add(ctx context.Context, c *meta.ChunkInfo, v *verdict) error {
 	exclude := v.excluded()
-	var beside []honeyant.StoreID
-	for _, r := range v.counting {
-		beside = append(beside, r.Store)
+	choose := func(exclude []honeyant.StoreID) ([]honeyant.StoreID, error) {
+		return placement.Choose(v.m, v.policy, 1, placement.Options{Exclude: exclude, Beside: storesOf(v.counting), Size: int64(c.Sum.Length)})
 	}
 	var failed error
 	for range addTargets {
-		targets, err := placement.Choose(v.m, c.Policy, 1, placement.Options{Exclude: exclude, Beside: beside, Size: int64(c.Sum.Length), Rand: rand.Uint64})
+		targets, err := choose(append(h.s.throttled(v.m), exclude...))
+		if len(targets) == 0 {
+			targets, err = choose(exclude)
+		}
 		if errors.Is(err, honeyant.NoSpace) || err == nil && len(targets) == 0 {
 			if failed != nil {
 				return failed
@@ -106,17 +115,51 @@ func (h *healer) add(ctx context.Context, c *meta.ChunkInfo, v *verdict) error {
 	return failed
 }
 
-// copyTo is one heal: intent, copy, end. A crash anywhere in between leaves an intent, which the
-// next leader gives up, or a copy that nobody lists, which the inventory finds.
+// changed reports whether an operation failed because its chunk was deleted or changed meanwhile.
+func changed(err error) bool {
+	return errors.Is(err, honeyant.Stale) || errors.Is(err, honeyant.NotExist) || errors.Is(err, honeyant.Conflict)
+}
+
+// copyTo makes a replica in target, and adds it to v's sources.
 func (h *healer) copyTo(ctx context.Context, c *meta.ChunkInfo, v *verdict, target honeyant.StoreID) error {
+	if v.m.IsBucket(target) {
+		if err := h.s.o.Buckets.Failure(target); err != nil {
+			return err
+		}
+	}
+	made := honeyant.Replica{Store: target}
+	err := h.addReplica(ctx, c, target, func(ctx context.Context) (_ honeyant.Generation, sum honeyant.ChunkSum, err error) {
+		rested := h.s.rested(v.m, v.sources)
+		if len(rested) > 0 {
+			made.Generation, sum, err = h.s.o.Chunks.Copy(ctx, honeyant.ChunkRef{ID: c.ID, Sum: c.Sum, Replicas: rested}, target)
+		}
+		if len(rested) == 0 || err != nil {
+			made.Generation, sum, err = h.s.o.Chunks.Copy(ctx, v.ref(c), target)
+		}
+		return made.Generation, sum, err
+	})
+	if err != nil {
+		return err
+	}
+	if v.m.IsBucket(target) {
+		h.downloads.note(c.ID, made)
+	}
+	v.sources = append(v.sources, made)
+	return nil
+}
+
+// addReplica is one heal: intent, copy, end. A crash in between leaves an intent, which the
+// next leader gives up, or a copy that nobody lists, which the inventory finds.
+func (h *healer) addReplica(ctx context.Context, c *meta.ChunkInfo, target honeyant.StoreID, store func(context.Context) (honeyant.Generation, honeyant.ChunkSum, error)) error {
 	ctx, cancel := h.s.step(ctx)
 	defer cancel()
+	m := h.s.o.Map()
 	intent, err := meta.Do(ctx, h.s.o.Meta, &meta.HealBegin{Volume: h.s.o.Volume, Chunk: c.ID, Store: target})
 	if err != nil {
 		return err
 	}
 	end := &meta.HealEnd{Volume: h.s.o.Volume, Chunk: c.ID, Store: target, Intent: intent.Intent}
-	gen, sum, copyErr := h.s.o.Chunks.Copy(ctx, v.ref(c), target)
+	gen, sum, copyErr := store(ctx)
 	if copyErr == nil {
 		end.Generation, end.Sum = gen, sum
 	}
@@ -129,7 +172,7 @@ func (h *healer) copyTo(ctx context.Context, c *meta.ChunkInfo, v *verdict, targ
 	case copyErr == nil && (errors.Is(err, honeyant.Stale) || errors.Is(err, honeyant.Corrupt)):
 		// Refused for certain: this copy is nobody's, and never will be anybody's.
 		h.intents.Store(true)
-		err = errors.Join(err, h.s.o.Chunks.Delete(endCtx, target, c.ID, gen))
+		err = errors.Join(err, h.s.remove(endCtx, m, c.ID, honeyant.Replica{Store: target, Generation: gen}))
 	default:
 		h.intents.Store(true)
 	}
@@ -141,12 +184,16 @@ func (h *healer) drop(ctx context.Context, c *meta.ChunkInfo, v *verdict, victim
 	ctx, cancel := h.s.step(ctx)
 	defer cancel()
 	begin := &meta.DropBegin{Volume: h.s.o.Volume, Chunk: c.ID, Replica: victim}
-	for _, r := range v.counting {
+	staying := v.counting
+	if len(staying) == 0 { // the victim blocks the only store that the policy allows
+		staying = v.sources
+	}
+	for _, r := range staying {
 		if !v.m.StoreUp(r.Store) || r == victim {
 			continue // metadata count only verified ones on stores that are up
 		}
-		sum, err := h.s.o.Chunks.Verify(ctx, r.Store, c.ID, r.Generation)
-		if errors.Is(err, honeyant.Corrupt) || err == nil && sum != c.Sum {
+		sum, err := h.verify(ctx, c, v, r)
+		if errors.Is(err, honeyant.Corrupt) || v.m.IsBucket(r.Store) && objects.Damaged(err) || err == nil && sum != c.Sum {
 			_, err = h.s.report(ctx, c.ID, r, err)
 			return errors.Join(err, honeyant.E("maintenance.drop", honeyant.Corrupt, c.ID.String(), errors.New("another copy is damaged, and is replaced first")))
 		}
@@ -161,12 +208,34 @@ func (h *healer) drop(ctx context.Context, c *meta.ChunkInfo, v *verdict, victim
 	return h.finishDrop(ctx, v.m, c.ID, victim)
 }
 
+// verify reads back a replica that is to stay. It downloads an object only if no machine keeps a
+// copy, and only once for the drops of one move.
+func (h *healer) verify(ctx context.Context, c *meta.ChunkInfo, v *verdict, r honeyant.Replica) (honeyant.ChunkSum, error) {
+	if !v.m.IsBucket(r.Store) {
+		return h.s.o.Chunks.Verify(ctx, r.Store, c.ID, r.Generation)
+	}
+	bucket, err := h.s.o.Buckets.Open(ctx, r.Store)
+	if err != nil {
+		return honeyant.ChunkSum{}, err
+	}
+	name := objects.Name{ID: c.ID, Generation: r.Generation}
+	onMachine := func(o honeyant.Replica) bool { return !v.m.IsBucket(o.Store) && v.m.StoreUp(o.Store) }
+	if h.downloads.recent(c.ID, r) || slices.ContainsFunc(v.counting, onMachine) {
+		return c.Sum, bucket.Check(ctx, name)
+	}
+	sum, err := bucket.Verify(ctx, name)
+	if err == nil && sum == c.Sum {
+		h.downloads.note(c.ID, r)
+	}
+	return sum, err
+}
+
 // finishDrop carries out a drop that is committed; safe to repeat.
 func (h *healer) finishDrop(ctx context.Context, m *honeyant.Map, id honeyant.ChunkID, r honeyant.Replica) error {
 	ctx, cancel := h.s.step(ctx)
 	defer cancel()
 	if s, known := m.Store(r.Store); known && s.State != honeyant.StoreRemoved {
-		if err := h.s.o.Chunks.Delete(ctx, r.Store, id, r.Generation); err != nil {
+		if err := h.s.remove(ctx, m, id, r); err != nil {
 			return err
 		}
 	}

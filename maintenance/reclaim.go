@@ -161,7 +161,7 @@ func (r *reclaimer) delete(ctx context.Context, m *honeyant.Map, c *meta.ChunkIn
 			problems = append(problems, honeyant.E("maintenance.reclaim", honeyant.Unavailable, rep.Store.String(), nil))
 			continue
 		default:
-			if err := r.s.o.Chunks.Delete(ctx, rep.Store, c.ID, rep.Generation); err != nil {
+			if err := r.s.remove(ctx, m, c.ID, rep.Replica); err != nil {
 				problems = append(problems, err)
 				continue
 			}

@@ -5,9 +5,12 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"math/rand/v2"
+	"slices"
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/wait"
 	"github.com/honeyant/honeyant/internal/worker"
 	"github.com/honeyant/honeyant/meta"
 )
@@ -17,6 +20,9 @@ const scrubSetting = "maintenance.scrub"
 
 // scrubBatch is how many chunks one step verifies.
 const scrubBatch = 64
+
+// One in scrubSample objects of a bucket is downloaded in a round. The audit checks all sizes.
+const scrubSample = 100
 
 // scrubber reads every replica back within ScrubPeriod and reports damaged ones.
 type scrubber struct{ s *Service }
@@ -91,6 +97,9 @@ func (w *scrubber) step(ctx context.Context, p *worker.Pace) (bool, error) {
 			if c.Count == 0 || rep.Bad || rep.Dropping || !m.StoreUp(rep.Store) {
 				continue
 			}
+			if m.IsBucket(rep.Store) && (rand.N(scrubSample) != 0 || w.s.o.Buckets.Failure(rep.Store) != nil) {
+				continue
+			}
 			checked, bad, err := w.verify(ctx, c, rep.Replica)
 			if err != nil {
 				return false, err
@@ -100,6 +109,11 @@ func (w *scrubber) step(ctx context.Context, p *worker.Pace) (bool, error) {
 			}
 			if bad {
 				cur.Bad++
+			}
+			if slices.Contains(w.s.throttled(m), rep.Store) {
+				if err := wait.For(ctx, throttledRest*time.Duration(c.Sum.Length)/honeyant.ChunkSize); err != nil {
+					return false, err
+				}
 			}
 			if err := p.Wait(ctx); err != nil {
 				return false, err

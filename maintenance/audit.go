@@ -1,0 +1,182 @@
+package maintenance
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"iter"
+	"slices"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/backup"
+	"github.com/honeyant/honeyant/internal/worker"
+	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/replica/objects"
+)
+
+// audit compares a bucket with the metadata. Both list chunks by ID, so it holds one page of each.
+type audit struct {
+	s       *Service
+	m       *honeyant.Map
+	store   honeyant.StoreID
+	objects *objects.Store
+
+	confirmed   uint32                        // see confirmedSetting
+	lowWater    map[honeyant.SessionID]uint64 // of the live sessions
+	nextSession honeyant.SessionID
+
+	missing uint64
+}
+
+func (s *Service) newAudit(ctx context.Context, m *honeyant.Map, store honeyant.StoreID) (a *audit, err error) {
+	a = &audit{s: s, m: m, store: store}
+	if a.objects, err = s.o.Buckets.Open(ctx, store); err != nil {
+		return nil, err
+	}
+	if a.confirmed, err = s.confirmed(ctx); err != nil {
+		return nil, err
+	}
+	a.lowWater, a.nextSession, err = s.inventory.liveSessions(ctx)
+	return a, err
+}
+
+// run reports missing objects, and adopts or discards unknown ones.
+func (a *audit) run(ctx context.Context, p *worker.Pace) error {
+	err := a.compare(ctx, func(n objects.Name, c *meta.ChunkInfo) error {
+		if adopted, err := a.adopt(ctx, n, c); adopted || err != nil {
+			return errors.Join(err, p.Wait(ctx))
+		}
+		lowWater, alive := a.lowWater[n.ID.Session()]
+		uncommitted := alive && n.ID.Counter() >= lowWater || n.ID.Session() >= a.nextSession || a.s.repack.busy(n.ID)
+		if uncommitted || a.held(n) {
+			return nil
+		}
+		listed, err := a.listed(ctx, n) // the page of chunks may be old
+		if !listed {
+			a.s.collect.discard(a.store, n)
+		}
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	list, err := backup.Load(ctx, a.s.o.Meta)
+	if err != nil {
+		return err
+	}
+	for o, err := range a.objects.List(ctx, objects.Backups) {
+		if err != nil {
+			return err
+		}
+		if !list.Names(o.ID) && list.Garbage(o.ID, a.confirmed) {
+			a.s.collect.discard(a.store, o.Name)
+		}
+	}
+	return nil
+}
+
+// compare reports missing objects, and passes unknown ones on with their chunk, if that is alive.
+func (a *audit) compare(ctx context.Context, unknown func(objects.Name, *meta.ChunkInfo) error) error {
+	next, stop := iter.Pull2(a.objects.List(ctx, objects.Chunks))
+	defer stop()
+	o, listErr, more := next()
+	err := a.s.chunks(ctx, meta.ListChunks{}, func(c meta.ChunkInfo) error {
+		r, listed := replicaIn(&c, a.store)
+		want, found := objects.Name{ID: c.ID, Generation: r.Generation}, false
+		for ; more && listErr == nil && bytes.Compare(o.ID[:], c.ID[:]) <= 0; o, listErr, more = next() {
+			var err error
+			switch {
+			case o.Name == want:
+				found = o.Whole
+			case o.ID == c.ID:
+				err = unknown(o.Name, &c)
+			default:
+				err = unknown(o.Name, nil)
+			}
+			if err != nil {
+				return err
+			}
+		}
+		if listErr != nil || !listed || found || r.Dropping {
+			return listErr
+		}
+		if r.Bad {
+			a.missing++
+			return nil
+		}
+		err := a.objects.Check(ctx, want) // it may be newer than the page of objects
+		if objects.Damaged(err) {
+			a.missing++
+			_, err = a.s.report(ctx, c.ID, r.Replica, err)
+		}
+		return err
+	})
+	for ; err == nil && more; o, listErr, more = next() {
+		if err = listErr; err == nil {
+			err = unknown(o.Name, nil)
+		}
+	}
+	return err
+}
+
+func replicaIn(c *meta.ChunkInfo, store honeyant.StoreID) (meta.ReplicaInfo, bool) {
+	if i := slices.IndexFunc(c.Replicas, func(r meta.ReplicaInfo) bool { return r.Store == store }); i >= 0 {
+		return c.Replicas[i], true
+	}
+	return meta.ReplicaInfo{}, false
+}
+
+// adopt lists an unknown object as a replica if its chunk needs it. After a restore, that recovers
+// what moved to the bucket since the backup.
+func (a *audit) adopt(ctx context.Context, n objects.Name, c *meta.ChunkInfo) (bool, error) {
+	if c == nil {
+		return false, nil
+	}
+	if v := judge(a.m, c); !v.lost() && v.missing == 0 && v.upload != a.store && c.Policy.Tier != a.store {
+		return false, nil
+	}
+	h := a.s.heal
+	h.moving.RLock()
+	defer h.moving.RUnlock()
+	err := h.addReplica(ctx, c, a.store, func(ctx context.Context) (honeyant.Generation, honeyant.ChunkSum, error) {
+		sum, err := a.objects.Verify(ctx, n)
+		return n.Generation, sum, err
+	})
+	if changed(err) || objects.Damaged(err) {
+		return false, nil
+	}
+	return err == nil, err
+}
+
+// held reports whether an object is from another incarnation, which may still need it (J4).
+func (a *audit) held(n objects.Name) bool {
+	return n.ID.Incarnation() != a.m.Incarnation && n.ID.Incarnation() >= a.confirmed
+}
+
+func (a *audit) listed(ctx context.Context, n objects.Name) (bool, error) {
+	return a.s.inventory.listed(ctx, suspect{a.store, n.ID, n.Generation})
+}
+
+// delete removes an object after a last check that nothing needs it.
+func (a *audit) delete(ctx context.Context, n objects.Name) error {
+	if listed, err := a.listed(ctx, n); listed || a.held(n) {
+		return err
+	}
+	return a.objects.Delete(ctx, n)
+}
+
+// countMissing is the part of an audit that fsck needs.
+func (s *Service) countMissing(ctx context.Context, m *honeyant.Map, store honeyant.StoreID) (uint64, error) {
+	a, err := s.newAudit(ctx, m, store)
+	if err != nil {
+		return 0, err
+	}
+	err = a.compare(ctx, func(objects.Name, *meta.ChunkInfo) error { return nil })
+	return a.missing, err
+}
+
+// Unconfirmed reports whether deletions wait for ConfirmIncarnation.
+func (s *Service) Unconfirmed(ctx context.Context, m *honeyant.Map) (bool, error) {
+	confirmed, err := s.confirmed(ctx)
+	return max(confirmed, 1) < m.Incarnation, err
+}
