@@ -15,12 +15,15 @@ import (
 type Way string
 
 // Spread over equal workers; a first copy on the writer's own machine; on a few fat machines,
-// the honeypots; in a bucket, with the machines as its clients.
+// the honeypots; in a bucket, with the machines as its clients; spread, with one more copy in a
+// bucket; spread, with cold data only in a bucket.
 const (
 	WaySpread Way = "spread"
 	WayLocal  Way = "local"
 	WayPinned Way = "pinned"
 	WayBucket Way = "bucket"
+	WayMirror Way = "mirror"
+	WayTier   Way = "tier"
 )
 
 // Bucket is a store behind the colony. Its speed is assumed unless it was measured.
@@ -58,7 +61,7 @@ func (c *Colony) Validate() error {
 	}
 	switch c.Way {
 	case WaySpread, WayLocal, WayPinned:
-	case WayBucket:
+	case WayBucket, WayMirror, WayTier:
 		if c.Bucket == nil {
 			say("no bucket is named")
 		}
@@ -111,6 +114,9 @@ func (c *Colony) tolerance() int {
 	if c.K > 0 {
 		return c.M
 	}
+	if c.writesToBucket() {
+		return max(1, c.Copies)
+	}
 	return c.Copies - 1
 }
 
@@ -149,7 +155,7 @@ func (c *Colony) usable(stores []int) float64 {
 		return 0
 	}
 	total, _ := placement.Usable(m, c.parts())
-	return float64(total) / 1e9 * float64(c.parts()) / c.perByte()
+	return float64(total) / 1e9 * float64(c.parts()) / c.perByte() / c.onMachines()
 }
 
 // shares is the part of each byte written by machine w that each machine gets to keep; the sum

@@ -150,7 +150,7 @@ func Cheapest(t *Table, q Search, s Setting) ([]*Outcome, error) {
 		}
 	}
 	all := make([]*Outcome, 0, len(order))
-	for _, title := range []string{"equal workers", "one honeypot", "one honeypot with a rented disk", "two honeypots", "two honeypots with rented disks", "a bucket behind"} {
+	for _, title := range []string{"equal workers", "one honeypot", "one honeypot with a rented disk", "two honeypots", "two honeypots with rented disks", "a bucket behind", "one copy in a bucket", "cold data in a bucket"} {
 		if slices.Contains(order, title) {
 			all = append(all, best[title])
 		}
@@ -222,9 +222,24 @@ func (q Search) compositions(offers []Offer) []layout {
 					add(title, colony)
 				}
 			}
-			if pot.Kind == KindBucket {
-				add("a bucket behind", Colony{Machines: workers(q.Nodes), Way: WayBucket, Bucket: BucketOf(pot)})
+		}
+		for _, b := range q.buckets(offers) {
+			for _, l := range bucketLayouts(Colony{Machines: workers(q.Nodes), Copies: copies}, b) {
+				add(l.title, l.colony)
 			}
+		}
+	}
+	return all
+}
+
+// buckets returns the wanted bucket, or else those among one provider's offers that hold the data.
+func (q Search) buckets(offers []Offer) (all []*Bucket) {
+	if q.Wish.Bucket != nil {
+		return []*Bucket{q.Wish.Bucket}
+	}
+	for _, o := range offers {
+		if o.Kind == KindBucket && (o.ByTheGB() || o.DiskGB >= q.Wish.GB) {
+			all = append(all, BucketOf(o))
 		}
 	}
 	return all

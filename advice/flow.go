@@ -90,6 +90,9 @@ func (c *Colony) writeDemand(w int) demand {
 		first = remote
 	}
 	d.out[w] += first
+	if c.Way == WayMirror {
+		d.out[w]++
+	}
 	for i, s := range share {
 		if i != w && remote > 0 {
 			d.out[i] += (remote - first) * s / remote
@@ -232,7 +235,7 @@ func (c *Colony) writeWindow(w int) Limit {
 			}
 		}
 	}
-	if c.Way == WayBucket {
+	if c.writesToBucket() {
 		slowest = min(slowest, c.Bucket.Stream.Value)
 	}
 	ms := chunkMB/slowest*1000 + c.chunkWait(w)
@@ -317,7 +320,7 @@ func (c *Colony) allWriters(sustained bool) Throughput {
 // chunkWait is how many milliseconds a chunk waits while nobody works on it: round trips, fsync,
 // commit.
 func (c *Colony) chunkWait(w int) float64 {
-	if c.Way == WayBucket {
+	if c.writesToBucket() {
 		return c.Bucket.Latency.Value + c.commitMS(w)
 	}
 	fsync := 0.0

@@ -42,14 +42,14 @@ func (c *Colony) risk(h Hazards) (Risk, []string) {
 	var steps []string
 	say := func(format string, args ...any) { steps = append(steps, fmt.Sprintf(format, args...)) }
 	names := c.namesRisk(h, say)
-	if c.Way == WayBucket {
-		r := Risk{Tolerates: 1, DataYear: h.BucketYear, NamesYear: names}
+	if c.writesToBucket() {
+		r := Risk{Tolerates: c.tolerance(), DataYear: h.BucketYear, NamesYear: names}
 		r.EitherYear = 1 - (1-r.DataYear)*(1-r.NamesYear)
 		say("the data's safety is the provider's promise: %s a year", Probability(h.BucketYear))
 		return r, steps
 	}
 	stores, t := c.stores(), c.tolerance()
-	held := c.StoredGB * c.perByte() / float64(len(stores))
+	held := c.StoredGB * c.onMachines() * c.perByte() / float64(len(stores))
 	r := Risk{Tolerates: t, NamesYear: names}
 	r.ByHand = c.usableAfterLoss() < c.StoredGB
 	r.HealMBps = c.healRate(stores)
@@ -61,7 +61,7 @@ func (c *Colony) risk(h Hazards) (Risk, []string) {
 	}
 	copying := held * 1000 / r.HealMBps / 3600
 	r.HealHours += copying
-	say("a dead store held %.0f GB × %.2g ÷ %d = %.1f GB; healing at %.0f MB/s: %s + %.1f h = %.1f h", c.StoredGB, c.perByte(), len(stores), held, r.HealMBps, wait, copying, r.HealHours)
+	say("a dead store held %.0f GB × %.2g ÷ %d = %.1f GB; healing at %.0f MB/s: %s + %.1f h = %.1f h", c.StoredGB*c.onMachines(), c.perByte(), len(stores), held, r.HealMBps, wait, copying, r.HealHours)
 	rate := -math.Log1p(-h.LossPerYear) / hoursOfYear
 	hit := c.hitShare(len(stores), t+1)
 	r.DataYear = lossWithin(chain{n: len(stores), tolerates: t, die: rate, heal: 1 / r.HealHours, hit: hit}, hoursOfYear)

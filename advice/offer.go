@@ -39,6 +39,13 @@ type Offer struct {
 	AsOf      string  `json:"as_of"` // day or month of the price
 	Source    string  `json:"source"`
 	Note      string  `json:"note,omitempty"`
+
+	// Of buckets, in the currency of Monthly.
+	Minimum       float64 `json:"minimum,omitempty"` // for storage in a month
+	MillionWrites float64 `json:"million_writes,omitempty"`
+	MillionReads  float64 `json:"million_reads,omitempty"`
+	EgressGB      float64 `json:"egress_gb,omitempty"`   // beyond TrafficTB and FreeEgress
+	FreeEgress    float64 `json:"free_egress,omitempty"` // as a multiple of what is stored
 }
 
 // Name is how the command line calls it: provider/plan.

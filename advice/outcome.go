@@ -7,31 +7,33 @@ import (
 // Outcome is what a colony is expected to be: its capacity, speed, safety and price, with the
 // arithmetic.
 type Outcome struct {
-	Title     string     `json:"title"`
-	Way       Way        `json:"placement"`
-	Machines  int        `json:"machines"`
-	Made      []string   `json:"machines_by_plan"` // "3× lightsail/nano"
-	Keep      string     `json:"keeps"`            // "2 copies", "4+2"
-	NotBuilt  string     `json:"not_built_yet,omitempty"`
-	Unlimited bool       `json:"unlimited,omitempty"` // a bucket: then the next two are what is stored
-	UsableGB  float64    `json:"usable_gb"`           // of files, in all copies, at most
-	HealsGB   float64    `json:"usable_healing_gb"`   // so that after any one loss it heals by itself
-	StoredGB  float64    `json:"stored_gb"`           // what risk and money are reckoned for
-	Write     Throughput `json:"write_one"`           // one writer
-	WriteAll  Throughput `json:"write_all"`           // all machines at once, in sum
-	Read      Throughput `json:"read_one"`            // one reader, not in memory
-	ReadAll   Throughput `json:"read_all"`            // all at once, in sum
-	Each      []Alone    `json:"each_alone"`
-	Spent     Spent      `json:"after_credits"` // the same with the processors' credits spent
-	Create    Written    `json:"small_files_written"`
-	Open      Opened     `json:"small_files_read_4kib"`
-	Risk      Risk       `json:"risk"`
-	Monthly   *Money     `json:"monthly,omitempty"` // nil if a price is not known
-	PerGB     *Money     `json:"per_usable_gb,omitempty"`
-	Unpriced  []string   `json:"machines_without_price,omitempty"`
-	Assumed   []string   `json:"assumed,omitempty"`
-	Steps     []string   `json:"arithmetic"`
-	monthlyUS float64
+	Title      string      `json:"title"`
+	Way        Way         `json:"placement"`
+	Machines   int         `json:"machines"`
+	Made       []string    `json:"machines_by_plan"` // "3× lightsail/nano"
+	Keep       string      `json:"keeps"`            // "2 copies", "4+2"
+	NotBuilt   string      `json:"not_built_yet,omitempty"`
+	Unlimited  bool        `json:"unlimited,omitempty"` // a bucket: then the next two are what is stored
+	UsableGB   float64     `json:"usable_gb"`           // of files, in all copies, at most
+	HealsGB    float64     `json:"usable_healing_gb"`   // so that after any one loss it heals by itself
+	StoredGB   float64     `json:"stored_gb"`           // what risk and money are reckoned for
+	Write      Throughput  `json:"write_one"`           // one writer
+	WriteAll   Throughput  `json:"write_all"`           // all machines at once, in sum
+	Read       Throughput  `json:"read_one"`            // one reader, not in memory
+	ReadAll    Throughput  `json:"read_all"`            // all at once, in sum
+	Each       []Alone     `json:"each_alone"`
+	Spent      Spent       `json:"after_credits"` // the same with the processors' credits spent
+	Create     Written     `json:"small_files_written"`
+	Open       Opened      `json:"small_files_read_4kib"`
+	Risk       Risk        `json:"risk"`
+	Monthly    *Money      `json:"monthly,omitempty"` // nil if a price is not known
+	BucketPlan string      `json:"bucket_plan,omitempty"`
+	Bucket     *BucketCost `json:"bucket_cost,omitempty"` // its part of Monthly
+	PerGB      *Money      `json:"per_usable_gb,omitempty"`
+	Unpriced   []string    `json:"machines_without_price,omitempty"`
+	Assumed    []string    `json:"assumed,omitempty"`
+	Steps      []string    `json:"arithmetic"`
+	monthlyUS  float64
 }
 
 // Alone is what one machine gets when it is the only one at work.
@@ -89,11 +91,8 @@ func Evaluate(title string, c Colony, s Setting) (*Outcome, error) {
 	if err := o.money(&c, s); err != nil {
 		return nil, err
 	}
-	switch {
-	case c.K > 0:
-		o.NotBuilt = "erasure codes are not built yet: this is what they would give"
-	case c.Way == WayBucket:
-		o.NotBuilt = "buckets as stores are not built yet: this is what they would give"
+	if c.K > 0 {
+		o.NotBuilt = "Honeyant has no erasure codes: this is what they would give"
 	}
 	o.Assumed = c.assumed()
 	return o, nil
@@ -115,6 +114,10 @@ func (c *Colony) keep() string {
 	switch {
 	case c.Way == WayBucket:
 		return "the bucket"
+	case c.Way == WayMirror:
+		return fmt.Sprintf("%d and the bucket", c.Copies)
+	case c.Way == WayTier:
+		return fmt.Sprintf("%d or the bucket", c.Copies)
 	case c.K > 0:
 		return fmt.Sprintf("%d+%d", c.K, c.M)
 	case c.Copies == 1:
@@ -155,12 +158,18 @@ func (o *Outcome) capacity(c *Colony) {
 		return
 	}
 	o.UsableGB, o.HealsGB = c.usable(c.stores()), c.usableAfterLoss()
+	if c.usesBucket() && !c.Bucket.Offer.ByTheGB() {
+		o.UsableGB, o.HealsGB = min(o.UsableGB, c.Bucket.Offer.DiskGB), min(o.HealsGB, c.Bucket.Offer.DiskGB)
+	}
+	if c.Way == WayTier {
+		o.say("assumed: %.0f %% of the data is cold; the speeds are those of the rest", 100*coldShare)
+	}
 	raw := 0.0
 	for _, i := range c.stores() {
 		raw += c.Machines[i].DiskGB.Value
 	}
 	o.say("%s: %.0f GB, less %.0f %% reserve, ÷ %.2g for %s on as many machines: %.1f GB of files fit, %.1f GB so that any one loss heals by itself",
-		count(len(c.stores()), "store"), raw, 100*reserveOfStore, c.perByte(), o.Keep, o.UsableGB, o.HealsGB)
+		count(len(c.stores()), "store"), raw, 100*reserveOfStore, c.perByte()*c.onMachines(), o.Keep, o.UsableGB, o.HealsGB)
 	if c.StoredGB == 0 {
 		c.StoredGB = 0.8 * o.UsableGB
 		if o.HealsGB > 0 {
@@ -233,12 +242,8 @@ func (o *Outcome) money(c *Colony, s Setting) error {
 		}
 		add(*m.Monthly)
 	}
-	if c.Way == WayBucket {
-		price := c.Bucket.Offer.Monthly
-		if c.Bucket.Offer.ByTheGB() {
-			price.Amount *= c.StoredGB
-		}
-		add(price)
+	if c.usesBucket() {
+		add(o.bucketCost(c))
 	}
 	for i, m := range prices {
 		if i == 0 {
@@ -271,7 +276,7 @@ func (o *Outcome) money(c *Colony, s Setting) error {
 		o.monthlyUS = dollars.Amount
 	}
 	gb := o.UsableGB
-	if c.Way == WayBucket {
+	if c.usesBucket() {
 		gb = c.StoredGB
 	}
 	if gb > 0 {
@@ -306,7 +311,7 @@ func (c *Colony) assumed() []string {
 			order[i] = fmt.Sprintf("%s (%d of %d machines)", text, count[text], len(c.Machines))
 		}
 	}
-	if c.Way == WayBucket {
+	if c.usesBucket() {
 		order = append(order, fmt.Sprintf("bucket: %.0f MB/s a request, %.0f ms", c.Bucket.Stream.Value, c.Bucket.Latency.Value))
 	}
 	return order

@@ -102,7 +102,7 @@ func TestOutcomesSayEverything(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if len(all) != 6 {
+	if len(all) != 8 {
 		t.Errorf("%d ways", len(all))
 	}
 	for _, o := range all {
@@ -113,7 +113,7 @@ func TestOutcomesSayEverything(t *testing.T) {
 		if len(o.Steps) < 8 || len(o.Assumed) == 0 || o.Monthly == nil || !strings.Contains(string(text), "arithmetic") {
 			t.Errorf("%s: %d steps, assumed %v, %v", o.Title, len(o.Steps), o.Assumed, o.Monthly)
 		}
-		if built := o.Keep != "3+2" && o.Keep != "the bucket"; built != (o.NotBuilt == "") {
+		if built := o.Keep != "3+2"; built != (o.NotBuilt == "") {
 			t.Errorf("%s (%s): %q", o.Title, o.Keep, o.NotBuilt)
 		}
 	}
@@ -201,4 +201,17 @@ func FuzzParseFleet(f *testing.F) {
 			t.Fatal(err)
 		}
 	})
+}
+
+func TestBucketsAreRecommendedWhenDisksAreTooSmall(t *testing.T) {
+	table, s := setting(t)
+	for gb, want := range map[float64]advice.Way{10: advice.WayLocal, 60: advice.WayTier, 2000: advice.WayBucket} {
+		all, err := advice.Ways(fleet(t, "3xnano"), advice.Wish{GB: gb, Bucket: advice.BucketOf(*table.CheapestBucket(gb))}, s)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if r := advice.Recommend(all, gb); r.Best.Way != want {
+			t.Errorf("%g GB: %s, want %s", gb, r.Title, want)
+		}
+	}
 }

@@ -12,7 +12,7 @@ import (
 
 var priceColumns = sheet.Columns{
 	Needed:  []string{"provider", "plan"},
-	Numbers: []string{"vcpu", "memory_gb", "disk_gb", "traffic_tb", "monthly", "cpu_baseline_percent"},
+	Numbers: []string{"vcpu", "memory_gb", "disk_gb", "traffic_tb", "monthly", "cpu_baseline_percent", "minimum", "million_writes", "million_reads", "egress_gb", "free_egress"},
 	Dates:   []string{"as_of"},
 	Others:  []string{"kind", "currency", "traffic_counts", "orderable", "source", "note"},
 }
@@ -72,7 +72,8 @@ func (o *Offer) take(row *sheet.Row, known bool) error {
 	for _, f := range []struct {
 		column string
 		to     *float64
-	}{{"vcpu", &o.VCPU}, {"memory_gb", &o.MemoryGB}, {"disk_gb", &o.DiskGB}, {"traffic_tb", &o.TrafficTB}, {"cpu_baseline_percent", &o.Baseline}} {
+	}{{"vcpu", &o.VCPU}, {"memory_gb", &o.MemoryGB}, {"disk_gb", &o.DiskGB}, {"traffic_tb", &o.TrafficTB}, {"cpu_baseline_percent", &o.Baseline},
+		{"minimum", &o.Minimum}, {"million_writes", &o.MillionWrites}, {"million_reads", &o.MillionReads}, {"egress_gb", &o.EgressGB}, {"free_egress", &o.FreeEgress}} {
 		v, given, err := row.Number(f.column)
 		if err == nil && v < 0 {
 			err = fmt.Errorf("%s is negative: %s", f.column, row.Text(f.column))

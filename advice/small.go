@@ -155,7 +155,7 @@ func (c *Colony) chunkCPU(w int, spent bool) (ms float64) {
 func (c *Colony) chunkMS(w int, kb float64) (ms float64, what string) {
 	mb := kb * 1024 / 1e6
 	m := c.Machines[w]
-	if c.Way == WayBucket {
+	if c.writesToBucket() {
 		return c.Bucket.Latency.Value + mb/c.Bucket.Stream.Value*1000, "into the bucket"
 	}
 	fsync, disk, remote := 0.0, 1e9, false

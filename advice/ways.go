@@ -61,12 +61,9 @@ func waysOf(machines []Machine, wish Wish) []layout {
 		ways = append(ways, layout{fmt.Sprintf("equal workers, %d+%d", wish.K, wish.M), with(func(c *Colony) { c.Way, c.Copies, c.K, c.M = WaySpread, 0, wish.K, wish.M })})
 	}
 	if wish.Bucket != nil {
-		ways = append(ways, layout{"a bucket behind", with(func(c *Colony) {
-			c.Way, c.Copies, c.Bucket = WayBucket, 0, wish.Bucket
-			if c.StoredGB == 0 {
-				c.StoredGB = 0.8 * base.usableSpread()
-			}
-		})})
+		behind := bucketLayouts(base, wish.Bucket)
+		behind[0].colony.StoredGB = cmp.Or(wish.GB, 0.8*base.usableSpread()) // it has no size of its own
+		ways = append(ways, behind...)
 	}
 	return ways
 }
@@ -109,7 +106,8 @@ type Recommendation struct {
 
 // Recommend takes, among the outcomes that hold what is wanted, survive a loss and are built, the
 // cheapest for the data; of those within a twentieth of that price the one that writes fastest with
-// all machines at work, and of those within a twentieth of that speed the safest.
+// all machines at work, and of those within a twentieth of that speed the safest. One that waits
+// for a bucket must be cheaper by more than that.
 func Recommend(outcomes []*Outcome, needGB float64) Recommendation {
 	var fit []*Outcome
 	var r Recommendation
@@ -123,7 +121,7 @@ func Recommend(outcomes []*Outcome, needGB float64) Recommendation {
 		case o.Risk.Tolerates < 1:
 			r.Against = append(r.Against, fmt.Sprintf("%s: one death loses data (%s a year)", o.Title, Probability(o.Risk.EitherYear)))
 		case o.NotBuilt != "":
-			r.Against = append(r.Against, fmt.Sprintf("%s: not built yet", o.Title))
+			r.Against = append(r.Against, fmt.Sprintf("%s: not built", o.Title))
 		default:
 			fit = append(fit, o)
 		}
@@ -142,15 +140,19 @@ func Recommend(outcomes []*Outcome, needGB float64) Recommendation {
 		return o.monthlyUS / o.UsableGB // whoever names no amount wants the most for the money
 	}
 	best := slices.MinFunc(fit, func(a, b *Outcome) int { return cmp.Compare(cost(a), cost(b)) })
-	fastest := best
-	for _, o := range fit {
-		if cost(o) <= 1.05*cost(best) && o.WriteAll.MBps > fastest.WriteAll.MBps {
+	near := slices.DeleteFunc(slices.Clone(fit), func(o *Outcome) bool { return cost(o) > 1.05*cost(best) })
+	if direct := slices.DeleteFunc(slices.Clone(near), (*Outcome).waitsForBucket); len(direct) > 0 {
+		near = direct
+	}
+	fastest := slices.MinFunc(near, func(a, b *Outcome) int { return cmp.Compare(cost(a), cost(b)) })
+	for _, o := range near {
+		if o.WriteAll.MBps > fastest.WriteAll.MBps {
 			fastest = o
 		}
 	}
 	r.Best = fastest
-	for _, o := range fit {
-		if cost(o) <= 1.05*cost(best) && o.WriteAll.MBps >= 0.95*fastest.WriteAll.MBps && o.Risk.EitherYear < 0.9*r.Best.Risk.EitherYear {
+	for _, o := range near {
+		if o.WriteAll.MBps >= 0.95*fastest.WriteAll.MBps && o.Risk.EitherYear < 0.9*r.Best.Risk.EitherYear {
 			r.Best = o
 		}
 	}
@@ -167,6 +169,8 @@ func Recommend(outcomes []*Outcome, needGB float64) Recommendation {
 			if needGB == 0 {
 				line = fmt.Sprintf("%s: costs %s a GB", o.Title, o.PerGB)
 			}
+		case !slices.Contains(near, o):
+			line += "costs about the same, and every fsync waits for the bucket"
 		case o.WriteAll.MBps < 0.95*fastest.WriteAll.MBps:
 			line += fmt.Sprintf("writes %.0f MB/s in sum", o.WriteAll.MBps)
 		default:
