@@ -13,7 +13,7 @@ PREFIX ?= /usr/local
 TEST ?= $(GO) test
 
 .DEFAULT_GOAL := help
-.PHONY: help build test race race-core crash cluster promises upgrade stored fuse kills entries posix kernels nfs programs webdav gateway gateway-tools gateway-soak systemd fuzz bench bench-check bench-colony bench-sharing bench-peers docs browser lint demo release release-check install uninstall ci clean
+.PHONY: buckets buckets-speed help build test race race-core crash cluster promises upgrade stored fuse kills entries posix kernels nfs programs webdav gateway gateway-tools gateway-soak systemd fuzz bench bench-check bench-colony bench-sharing bench-peers docs browser lint demo release release-check install uninstall ci clean
 
 help: ## list the targets
 	@grep -hE '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed 's/:.*## /\t/' | expand -t 12
@@ -133,6 +133,12 @@ doors: build ## S3 and SFTP clients and a browser against a colony (needs root, 
 
 doors-speed: build ## S3 beside versitygw, SFTP beside OpenSSH (needs root, /dev/fuse, rclone, versitygw, sshd)
 	test/on-colony.sh test/doors/speed.sh
+
+buckets: bin/honeyant ## a colony on real S3 servers, with faults and a restore (needs root, /dev/fuse, versitygw or weed)
+	HONEYANT_PROGRAM=$(CURDIR)/bin/honeyant $(GO) test -count=1 -v -run Faults ./test/buckets
+
+buckets-speed: bin/honeyant ## a bucket store beside rclone mount and SeaweedFS (needs root, /dev/fuse, versitygw, rclone, weed)
+	HONEYANT_PROGRAM=$(CURDIR)/bin/honeyant $(GO) test -count=1 -v -run Speed ./test/buckets
 
 programs: build ## git, go build, npm ci, tar and SQLite on the mounts of a colony, beside a local disk (needs root and /dev/fuse)
 	test/on-colony.sh test/programs/run.sh

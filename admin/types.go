@@ -19,6 +19,7 @@ type Status struct {
 	Bytes     ByteStatus     `json:"bytes"`
 	Heal      HealStatus     `json:"heal"`
 	Balance   BalanceStatus  `json:"balance"`
+	Buckets   []BucketStatus `json:"buckets,omitempty"`
 	Waits     []LeaseWait    `json:"lease_waits,omitempty"`    // of the whole colony, the longest first
 	Mounts    []MountStatus  `json:"mounts"`                   // of this node
 	Exports   []ExportStatus `json:"exports,omitempty"`        // of this node
@@ -120,6 +121,7 @@ type ByteStatus struct {
 type BalanceStatus struct {
 	Bytes      int64   `json:"bytes"`       // that are still to be moved
 	ETASeconds float64 `json:"eta_seconds"` // 0: not known yet
+	Paused     bool    `json:"paused,omitempty"`
 }
 
 // HealStatus is the progress of re-creating copies.
@@ -188,7 +190,8 @@ type MemoryStatus struct {
 type StoreStatus struct {
 	ID             string `json:"id"`
 	Node           string `json:"node"`
-	Path           string `json:"path,omitempty"` // on the node, if it has told it
+	Path           string `json:"path,omitempty"`   // on the node, if it has told it; a bucket's URL
+	Bucket         string `json:"bucket,omitempty"` // its name
 	State          string `json:"state"`
 	CapacityBytes  int64  `json:"capacity_bytes"`
 	UsedBytes      int64  `json:"used_bytes"`
@@ -249,6 +252,9 @@ type PolicyStatus struct {
 	MinCopies       int      `json:"min_copies"`
 	Placement       string   `json:"placement"`
 	Stores          []string `json:"stores,omitempty"`
+	Bucket          string   `json:"bucket,omitempty"`
+	Tier            string   `json:"tier,omitempty"`
+	AfterSeconds    float64  `json:"after_seconds,omitempty"`
 	Asked           int      `json:"copies_asked,omitempty"` // copies are fewer if fewer machines can hold one
 	Notes           []string `json:"notes,omitempty"`        // what it means where that is less than two copies, or than asked for
 	Trash           string   `json:"trash,omitempty"`        // how long deleted files are kept, or "off"
@@ -300,6 +306,7 @@ type WhyChunk struct {
 	ID       string       `json:"id"`
 	Bytes    uint32       `json:"bytes"`
 	Extents  int          `json:"extents"`
+	Cold     bool         `json:"cold,omitempty"` // it needs only its copy in the tier
 	Replicas []WhyReplica `json:"replicas"`
 }
 

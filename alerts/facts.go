@@ -27,7 +27,8 @@ type Facts struct {
 	MemoryUsed int64         `json:"memory_used_bytes,omitempty"`
 	DiskAll    int64         `json:"disk_bytes"` // of the file system with the node's directory
 	DiskLow    int64         `json:"disk_free_bytes"`
-	Cloud      string        `json:"cloud,omitempty"` // as the firmware and the cloud tell
+	DiskStall  float64       `json:"disk_stall,omitempty"` // share of the last minute that all programs waited for disks
+	Cloud      string        `json:"cloud,omitempty"`      // as the firmware and the cloud tell
 	Plan       string        `json:"plan,omitempty"`
 
 	Missing *[]MissingMount `json:"missing_mounts,omitempty"` // a pointer keeps Facts comparable
@@ -46,6 +47,7 @@ func ReadFacts(dir string) Facts {
 		file.Close()
 	}
 	f.readMemory()
+	f.DiskStall = readDiskStall()
 	f.Since = f.Booted
 	if info, err := os.Stat(filepath.Join(dir, "honeyant.toml")); err == nil && (f.Since.IsZero() || info.ModTime().Before(f.Since)) {
 		f.Since = info.ModTime()

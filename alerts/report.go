@@ -104,6 +104,11 @@ func billFor(s *Snapshot, set *Settings) *Bill {
 			currencies[p.Monthly.Currency] = true
 		}
 	}
+	for _, b := range s.Buckets {
+		if b.Cost != nil {
+			currencies[b.Cost.Total.Currency] = true
+		}
+	}
 	if len(currencies) == 0 {
 		return nil
 	}

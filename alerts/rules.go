@@ -81,6 +81,7 @@ func Judge(s *Snapshot, set *Settings, standing []string) []Finding {
 	v.disks()
 	v.chunks()
 	v.copies()
+	v.buckets()
 	v.voters()
 	v.backup()
 	v.snapshots()

@@ -144,6 +144,7 @@ func BillOf(s *Snapshot, set *Settings, currency string) Bill {
 			charge(f.Name, f.Plan, f.From, f.Until)
 		}
 	}
+	b.addBuckets(s)
 	return b
 }
 
@@ -166,17 +167,21 @@ func (v *view) budget() {
 	if most <= limit.Amount {
 		return
 	}
-	f := Finding{Key: "budget/" + v.Now.UTC().Format(monthFormat), Level: Warning, Stage: 1, Repeat: 7 * day, Over: "The machines stay within the month's budget again.",
-		Title: fmt.Sprintf("The machines cost %s a month: more than the budget of %s.", b.Monthly, limit),
+	what := "machines"
+	if len(v.Buckets) > 0 {
+		what = "machines and buckets"
+	}
+	f := Finding{Key: "budget/" + v.Now.UTC().Format(monthFormat), Level: Warning, Stage: 1, Repeat: 7 * day, Over: "The " + what + " stay within the month's budget again.",
+		Title: fmt.Sprintf("The %s cost %s a month: more than the budget of %s.", what, b.Monthly, limit),
 		Cause: fmt.Sprintf("Each month: %s. This one has cost %s so far", strings.Join(firstOf(b.Each), ", "), b.Spent),
 		Do:    fmt.Sprintf("Drop a machine (honeyant plan suggests which), or raise the budget: honeyant alerts set budget=%.0f%s", math.Ceil(most), limit.Currency)}
 	if b.Monthly.Amount <= limit.Amount {
-		f.Title = fmt.Sprintf("This month's machines will cost %s: more than the budget of %s.", b.Expected, limit)
+		f.Title = fmt.Sprintf("This month's %s will cost %s: more than the budget of %s.", what, b.Expected, limit)
 	}
 	_, until := monthOf(v.Now)
 	switch left := limit.Amount - b.Spent.Amount; {
 	case left < 0:
-		f.Stage, f.Title = 2, fmt.Sprintf("This month's machines have cost %s already: more than the budget of %s.", b.Spent, limit)
+		f.Stage, f.Title = 2, fmt.Sprintf("This month's %s have cost %s already: more than the budget of %s.", what, b.Spent, limit)
 		f.Cause += "."
 	case b.Expected.Amount > limit.Amount:
 		pace := (b.Expected.Amount - b.Spent.Amount) / float64(until.Sub(v.Now))

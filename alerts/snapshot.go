@@ -15,6 +15,7 @@ type Snapshot struct {
 	Voters   Voters
 	Backup   Backup
 	Room     Room
+	Buckets  []Bucket
 	Trees    []Tree
 	Kept     string  // why a scheduled snapshot cannot be made; empty: all are
 	Outage   *Outage // nobody leads: then nothing else is known

@@ -46,3 +46,12 @@ func (t *Tracker) sizesFor(node honeyant.NodeID, m *honeyant.Map, now time.Time)
 	}
 	return some
 }
+
+// SetStored records how much a bucket holds. No heartbeat reports that.
+func (t *Tracker) SetStored(id honeyant.StoreID, bytes int64) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if s, ok := t.published.Store(id); ok {
+		t.usage[id] = StoreUsage{ID: id, Used: bytes, Available: s.Capacity - bytes}
+	}
+}

@@ -4,9 +4,6 @@ import (
 	"context"
 	"crypto/aes"
 	"crypto/cipher"
-	"crypto/hkdf"
-	"crypto/sha256"
-	"crypto/x509"
 	"encoding/json"
 	"errors"
 	"time"
@@ -53,14 +50,6 @@ func (v *Vault) Open(purpose string, sealed []byte, secret any) error {
 	return json.Unmarshal(plain, secret)
 }
 
-func (c *CA) vaultKey() ([]byte, error) {
-	der, err := x509.MarshalPKCS8PrivateKey(c.key)
-	if err != nil {
-		return nil, err
-	}
-	return hkdf.Key(sha256.New, der, []byte(c.cluster), vaultInfo, 32)
-}
-
 // Vault returns the colony's vault. The first call needs a leader.
 func (a *Agent) Vault(ctx context.Context) (*Vault, error) {
 	if v := a.vault.Load(); v != nil {
@@ -96,5 +85,5 @@ func (a *Agent) onVault(ctx context.Context, peer honeyant.NodeID, _ rpc.Method,
 	if err != nil {
 		return nil, err
 	}
-	return ca.vaultKey()
+	return ca.derive(vaultInfo)
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"math/rand/v2"
+	"net/http"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -27,6 +28,7 @@ type Options struct {
 	Nodes    int                  // 3
 	Capacity int64                // bytes of each node's store; 2 GiB
 	Tune     func(*config.Config) // changes the configuration of each node before it is founded or joins
+	Buckets  http.RoundTripper    // the S3 server, if the test has one
 	Seed     uint64               // 0: HONEYANT_SEED, or any
 }
 
@@ -264,7 +266,7 @@ func (c *Cluster) unsettled() string {
 	}
 	m := lead.Node().Map()
 	for _, st := range m.Stores {
-		if m.StoreUp(st.ID) && (st.Available > 0 || st.Used > 0) {
+		if !st.IsBucket() && m.StoreUp(st.ID) && (st.Available > 0 || st.Used > 0) {
 			stores++
 		}
 	}

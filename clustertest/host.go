@@ -94,6 +94,7 @@ func (h *Host) parts() node.Parts {
 		DialJoin: h.dialJoin,
 		Disk:     func(string) (disk.FS, error) { return h.Disk.Chunks(), nil },
 		FS:       h.Disk.Files(),
+		Buckets:  h.c.o.Buckets,
 		Facts:    h.facts,
 		Cloud:    func(context.Context) bench.Host { return bench.Host{} },
 	}

@@ -12,8 +12,10 @@ import (
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/backup"
 	"github.com/honeyant/honeyant/chunk"
+	"github.com/honeyant/honeyant/cluster"
 	"github.com/honeyant/honeyant/config"
 	"github.com/honeyant/honeyant/node"
+	"github.com/honeyant/honeyant/node/buckets"
 )
 
 // LoseMetadata deletes the metadata and their log on a machine whose node does not run.
@@ -72,4 +74,28 @@ func (h *Host) RestoreInterrupted(nth int) error {
 	}))
 	_, err := node.Restore(s)
 	return err
+}
+
+// RestoreFromBucket restores a bucket's newest backup on a machine whose node does not run.
+func (h *Host) RestoreFromBucket(s buckets.Source) error {
+	source, err := buckets.Recover(h.c.TB.Context(), s)
+	if err != nil {
+		return err
+	}
+	defer source.Close()
+	_, err = node.RestoreFromBucket(h.c.TB.Context(), node.Place{Dir: h.dir, Parts: h.parts()}, source, source.Backups[0])
+	return err
+}
+
+// Rebuild restores a bucket's newest backup on a new machine, and starts it.
+func (c *Cluster) Rebuild(s buckets.Source) *Host {
+	h := c.newHost(honeyant.NodeID(len(c.hosts) + 1))
+	_, err := h.place()
+	c.check(err)
+	c.check(h.RestoreFromBucket(s))
+	id, err := cluster.LoadIdentity(config.Layout(h.dir).Identity())
+	c.check(err)
+	h.ID = id.Self()
+	c.check(h.start())
+	return h
 }

@@ -97,13 +97,14 @@ func (l *leadership) monitorEpoch(ctx context.Context) {
 
 // employ starts the jobs of one epoch.
 func (l *leadership) employ(ctx context.Context) error {
+	maker, watcher := l.n.newBackups(), l.n.commands.NewWatcher()
 	service, err := maintenance.Start(ctx, maintenance.Options{
 		Meta: l.n.leader.Direct(), Chunks: l.n.chunks, Data: l.n.chunks, Map: l.n.tracker.Map, Policies: l.n.commands.PolicyChanges, Volume: honeyant.MainVolume, Log: l.n.log,
+		Buckets: l.n.buckets, OnStored: l.n.tracker.SetStored, Throttled: watcher.Throttled,
 	})
 	if err != nil {
 		return err
 	}
-	maker, watcher := l.n.newBackups(), l.n.commands.NewWatcher()
 	keeper := snapshot.New(snapshot.Options{Meta: l.n.leader.Direct(), Volume: honeyant.MainVolume})
 	if err := errors.Join(service.Workers().Start(ctx, maker.Job()), service.Workers().Start(ctx, watcher.Job()), keeper.Start(ctx, service.Workers())); err != nil {
 		return errors.Join(err, service.Close())

@@ -19,6 +19,7 @@ import (
 	"github.com/honeyant/honeyant/internal/turn"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/remote"
+	"github.com/honeyant/honeyant/node/buckets"
 	"github.com/honeyant/honeyant/node/commands"
 	"github.com/honeyant/honeyant/node/exports"
 	"github.com/honeyant/honeyant/replica"
@@ -73,6 +74,7 @@ type Node struct {
 	tracker  *cluster.Tracker
 	agent    *cluster.Agent
 	chunks   *replica.Client
+	buckets  *buckets.Table
 
 	leadership *leadership
 	commands   *commands.Node
@@ -153,6 +155,7 @@ func Open(ctx context.Context, path string, o Options) (n *Node, err error) {
 	n.start(n.monitorStores)
 	n.start(n.monitorFault)
 	n.start(n.seekPeers)
+	n.start(n.buckets.Run)
 	if o.Quiet {
 		return n, nil
 	}

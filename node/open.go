@@ -55,8 +55,9 @@ func (n *Node) openMembership(context.Context) (err error) {
 	}
 	n.calls.control = rpc.NewClient(n.net, n.resolve, rpc.ProtoControl, rpc.Options{Self: self, Local: n.agent.Handle, Log: n.log})
 	n.commands.Control = n.calls.control
+	n.openBuckets()
 	n.chunks = replica.New(replica.Options{Network: n.net, Map: n.agent.Map, Local: n.stores, Self: self, Log: n.log, OnBad: n.reportBad,
-		Fresh: n.agent.Fresh, Streams: n.streams()})
+		Fresh: n.agent.Fresh, Buckets: n.buckets, Streams: n.streams()})
 	n.agent.OnMap(n.mapChanged)
 	close(n.leadership.ready)
 	return nil
@@ -221,7 +222,7 @@ func (n *Node) mapChanged(_, now *honeyant.Map) {
 
 // reportBad tells the leader about a replica that failed its checksum.
 func (n *Node) reportBad(id honeyant.ChunkID, r honeyant.Replica) {
-	n.log.Warn("found a damaged replica; read another copy", "chunk", id, "store", r.Store)
+	n.log.Warn("found a damaged or missing replica", "chunk", id, "store", r.Store)
 	n.start(func(ctx context.Context) {
 		ctx, cancel := context.WithTimeout(ctx, closeDeadline)
 		defer cancel()

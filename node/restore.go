@@ -115,8 +115,13 @@ func FindBackups(s Search) ([]admin.BackupFound, error) {
 	if err != nil {
 		return nil, err
 	}
+	return VerifyBackups(o.found), o.close()
+}
+
+// VerifyBackups describes backups, and reads those that are complete.
+func VerifyBackups(found []*backup.Found) []admin.BackupFound {
 	list := []admin.BackupFound{}
-	for _, f := range o.found {
+	for _, f := range found {
 		one := backupFound(f)
 		if f.Missing == 0 {
 			if err := f.Read(nil); err != nil {
@@ -127,7 +132,7 @@ func FindBackups(s Search) ([]admin.BackupFound, error) {
 		}
 		list = append(list, one)
 	}
-	return list, o.close()
+	return list
 }
 
 func backupFound(f *backup.Found) admin.BackupFound {
@@ -142,7 +147,7 @@ func backupFound(f *backup.Found) admin.BackupFound {
 // Invalid (another cluster's), Corrupt, Conflict (the daemon is running).
 func Restore(s Search) (admin.BackupFound, error) {
 	s.Parts = s.Parts.withDefaults()
-	r := &restoring{parts: s.Parts, stamp: ".lost-" + time.Now().UTC().Format("20060102-150405.000")}
+	r := newRestoring(s.Parts)
 	fail := func(err error) (admin.BackupFound, error) { return admin.BackupFound{}, err }
 	var err error
 	if r.dir, err = config.OpenDir(s.Dir); err != nil {
@@ -181,29 +186,55 @@ type restoring struct {
 	stamp string
 }
 
+func newRestoring(parts Parts) *restoring {
+	return &restoring{parts: parts, stamp: ".lost-" + time.Now().UTC().Format("20060102-150405.000")}
+}
+
 // run restores in durable steps, so that a start or retry can continue from any of them. It unpacks
 // the backup, writes the marker, moves the old log and then the old state aside (a log never exists
 // without its state), moves the new state into place, and installs the log from consensus.Restore.
 func (r *restoring) run(path string, from *backup.Found, highest uint32) error {
-	const op = "node.Restore"
-	if from.Holds.Cluster != r.id.Cluster() {
-		return honeyant.E(op, honeyant.Invalid, path, fmt.Errorf("the backup belongs to cluster %s, and this machine to %s", from.Holds.Cluster, r.id.Cluster()))
-	}
-	log := slog.New(slog.DiscardHandler)
-	fresh := r.dir.Meta() + ".restoring"
-	if err := r.parts.FS.RemoveAll(fresh); err != nil { // of one that was interrupted
-		return honeyant.E(op, honeyant.Internal, fresh, err)
-	}
-	if err := fill(fresh, pebblekv.Options{FS: r.parts.FS, Log: log}, r.whole(from)); err != nil {
+	if err := r.checkCluster(path, from); err != nil {
 		return err
 	}
+	if err := r.unpack(r.whole(from)); err != nil {
+		return err
+	}
+	return r.install(path, r.id.Self(), r.nextIncarnation(path, highest))
+}
+
+func (r *restoring) checkCluster(path string, from *backup.Found) error {
+	if from.Holds.Cluster != r.id.Cluster() {
+		return honeyant.E("node.Restore", honeyant.Invalid, path, fmt.Errorf("the backup belongs to cluster %s, and this machine to %s", from.Holds.Cluster, r.id.Cluster()))
+	}
+	return nil
+}
+
+func (r *restoring) unpacked() string { return r.dir.Meta() + ".restoring" }
+
+// unpack builds the new state beside the old one.
+func (r *restoring) unpack(records func(func(key, value []byte) error) error) error {
+	fresh := r.unpacked()
+	if err := r.parts.FS.RemoveAll(fresh); err != nil { // of one that was interrupted
+		return honeyant.E("node.Restore", honeyant.Internal, fresh, err)
+	}
+	return fill(fresh, pebblekv.Options{FS: r.parts.FS, Log: slog.New(slog.DiscardHandler)}, records)
+}
+
+// nextIncarnation returns one above highest and above all that this node knows.
+func (r *restoring) nextIncarnation(path string, highest uint32) uint32 {
 	if m, err := cluster.LoadMap(r.dir.MapFile()); err == nil && m != nil {
 		highest = max(highest, m.Incarnation)
 	}
 	if already, err := promotedTo(path); err == nil && already > highest {
 		highest = already - 1 // of a restore that was interrupted
 	}
-	to := highest + 1
+	return highest + 1
+}
+
+// install puts the unpacked state in place, with a log of which self is the only voter.
+func (r *restoring) install(path string, self honeyant.NodeID, to uint32) error {
+	log := slog.New(slog.DiscardHandler)
 	// From here on the node raises the incarnation before it serves.
 	if err := markPromoted(path, to); err != nil {
 		return err
@@ -216,14 +247,14 @@ func (r *restoring) run(path string, from *backup.Found, highest uint32) error {
 			return err
 		}
 	}
-	if err := r.rename(fresh, r.dir.Meta()); err != nil {
+	if err := r.rename(r.unpacked(), r.dir.Meta()); err != nil {
 		return err
 	}
 	db, err := openDatabase(r.parts.FS, r.dir.Meta(), config.PoolsFor(0), log)
 	if err != nil {
 		return err
 	}
-	err = consensus.Restore(consensus.Options{Dir: r.dir.Raft(), Self: r.id.Self(), FSM: db, FS: r.parts.FS, Log: log}, uint64(to))
+	err = consensus.Restore(consensus.Options{Dir: r.dir.Raft(), Self: self, FSM: db, FS: r.parts.FS, Log: log}, uint64(to))
 	return errors.Join(err, db.Flush(), db.Close())
 }
 

@@ -42,6 +42,7 @@ type Options struct {
 	Map    func() *honeyant.Map   // the cluster as this node knows it; may answer nil at first
 	Node   honeyant.NodeID        // this node, 0 if it has no store; for placement near the writer
 	Links  func() placement.Links // measured from this node; may be nil
+	OnRead func(honeyant.ChunkID) // is told of the chunks that programs read; may be nil
 
 	WriteMemory   int64         // bytes written and not yet committed; default 8 MiB
 	ReadMemory    int64         // bytes read ahead; default 8 MiB

@@ -245,6 +245,9 @@ func (v *Volume) fill(ctx context.Context, pieces []extents.Piece) (left []exten
 	}
 	var cold []extents.Piece
 	for _, p := range pieces {
+		if v.o.OnRead != nil {
+			v.o.OnRead(p.Ref.ID)
+		}
 		rest, hits := v.cache.Read(ctx, p.Ref.ID, int(p.Off), p.Dst)
 		v.stats.cacheHits.Add(uint64(hits))
 		if len(rest) > 0 {

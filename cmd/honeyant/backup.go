@@ -18,7 +18,7 @@ import (
 func newBackup(o *options) *cobra.Command {
 	c := &cobra.Command{Use: "backup", Short: "Manage backups of the metadata",
 		Long: "Every hour (backup_every in honeyant.toml) the leader writes a copy of the metadata to up " +
-			"to five machines and verifies it. `honeyant status` shows the newest backup.\n\n" +
+			"to five machines and to every bucket, and verifies it. `honeyant status` shows the newest backup.\n\n" +
 			"A backup holds names, attributes and data locations. It does not hold file data."}
 	c.AddCommand(backupNow(o), backupList(o), backupFind(o), backupRestore(o))
 	return c
@@ -77,16 +77,17 @@ const storesHelp = "\nSTORE is a store directory, such as /var/lib/honeyant/stor
 func backupFind(o *options) *cobra.Command {
 	var only bool
 	var keyFile string
+	var from fromFlags
 	c := &cobra.Command{
-		Use: "find [STORE...]", Short: "Find and verify backups in stores, without a colony", Args: cobra.ArbitraryArgs,
+		Use: "find [STORE...]", Short: "Find and verify backups in stores, without a colony",
 		Long:    "Searches the stores for metadata backups and verifies their checksums.\n" + storesHelp + "\nExits with 1 if no complete backup is found.",
 		Example: "  systemctl stop honeyant\n  honeyant backup find\n  honeyant backup find --only /mnt/rescued/store",
-		RunE: func(_ *cobra.Command, args []string) error {
+		RunE: func(cmd *cobra.Command, args []string) error {
 			s := node.Search{Dir: o.dir, Stores: args, KeyFile: keyFile}
 			if only {
 				s.Dir = ""
 			}
-			found, err := findBackups(s)
+			found, err := from.find(cmd.Context(), s)
 			if err != nil {
 				return err
 			}
@@ -102,6 +103,7 @@ func backupFind(o *options) *cobra.Command {
 		},
 	}
 	c.Flags().StringVar(&keyFile, "key-file", "", "key of encrypted stores (default: that of the node in --dir)")
+	from.add(c)
 	c.Flags().BoolVar(&only, "only", false, "search only the named stores, not those of --dir")
 	return c
 }
@@ -146,8 +148,10 @@ func showFound(found []admin.BackupFound) {
 
 func backupRestore(o *options) *cobra.Command {
 	var yes bool
+	var from fromFlags
+	var place placeFlags
 	c := &cobra.Command{
-		Use: "restore [STORE...]", Short: "Restore the metadata after every voter has lost it", Args: cobra.ArbitraryArgs,
+		Use: "restore [STORE...]", Short: "Restore the metadata after every voter has lost it",
 		Long: "Use this when the metadata is lost or damaged on all voters. Run it on one machine of the " +
 			"colony. That machine restores the newest complete backup and becomes the only voter. The " +
 			"others rejoin when they start.\n" + storesHelp +
@@ -155,9 +159,17 @@ func backupRestore(o *options) *cobra.Command {
 			"since then reappear, without any data that was already reclaimed. The previous metadata is " +
 			"kept under names containing .lost-.\n\n" +
 			"Choose a machine that was a voter or learner at the time of the backup. Only those can " +
-			"decrypt the colony's CA key, which is needed to add machines.",
-		Example: "  systemctl stop honeyant\n  honeyant backup restore\n  systemctl start honeyant",
+			"decrypt the colony's CA key, which is needed to add machines and to use buckets.\n\n" +
+			"With --from, the backup and the keys come from a bucket, and any machine will do. A new one " +
+			"takes the flags of `honeyant init` and replaces all others. " + credentialsHelp,
+		Example: "  systemctl stop honeyant\n  honeyant backup restore\n  systemctl start honeyant\n  honeyant backup restore --from s3://archive/colony --recovery-key @key.txt",
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if from.url != "" {
+				return from.restore(cmd.Context(), o, &place, yes)
+			}
+			if place != (placeFlags{}) {
+				return command.Usagef("the flags that set up a new machine need --from")
+			}
 			s := node.Search{Dir: o.dir, Stores: args}
 			found, err := findBackups(s)
 			if err != nil {
@@ -178,13 +190,11 @@ func backupRestore(o *options) *cobra.Command {
 			if err != nil {
 				return stopFirst(err)
 			}
-			if o.json {
-				return command.PrintJSON(os.Stdout, done)
-			}
-			fmt.Printf("Restored backup %s: %d files and directories.\n%s\n", backupName(done.Incarnation, done.Number), done.Inodes, startHint(cmd.Context(), o))
-			return nil
+			return showRestored(cmd.Context(), o, done)
 		},
 	}
+	from.add(c)
+	place.add(c)
 	c.Flags().BoolVar(&yes, "yes", false, "do not ask")
 	return c
 }

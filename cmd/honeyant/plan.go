@@ -32,7 +32,8 @@ type planOptions struct {
 	table                 *advice.Table
 	setting               advice.Setting
 	wish                  advice.Wish
-	from                  string // where the machines come from, in words
+	from                  string               // where the machines come from, in words
+	buckets               []admin.BucketStatus // of this colony
 }
 
 func newPlan(o *options) *cobra.Command {
@@ -65,8 +66,8 @@ func newPlan(o *options) *cobra.Command {
 	f.StringVar(&p.given, "machines", "", "CSV file of your machines (doc/advice.md lists the columns)")
 	f.StringVar(&p.provider, "provider", "", "consider only this provider's plans")
 	f.IntVar(&p.copies, "copies", 0, "full copies of each file (default 2)")
-	f.StringVar(&p.ec, "ec", "", "also estimate an erasure code, such as 4+2 (not built yet)")
-	f.StringVar(&p.bucket, "bucket", "", "also estimate a bucket, such as backblaze/b2 (not built yet)")
+	f.StringVar(&p.ec, "ec", "", "also estimate an erasure code, such as 4+2 (Honeyant has none)")
+	f.StringVar(&p.bucket, "bucket", "", "also compare layouts with this bucket, such as backblaze/b2 (default with --gb: the cheapest)")
 	f.StringArrayVar(&p.add, "add", nil, "what if: more machines, such as 3×lightsail/nano")
 	f.StringArrayVar(&p.remove, "remove", nil, "what if: without these machines, by name")
 	f.StringArrayVar(&p.replace, "replace", nil, "what if: NAMES=PLANS, such as n1,n2,n3=lightsail/large")
@@ -90,6 +91,7 @@ type planAnswer struct {
 	WhatAdvice *advice.Recommendation `json:"what_if_recommended,omitempty"`
 	GB         float64                `json:"wanted_gb,omitempty"`
 	Proposal   *advice.Proposal       `json:"proposal,omitempty"` // for this colony as it is
+	Buckets    []admin.BucketStatus   `json:"buckets,omitempty"`  // of this colony
 }
 
 func (p *planOptions) run(ctx context.Context, w io.Writer) error {
@@ -103,8 +105,10 @@ func (p *planOptions) run(ctx context.Context, w io.Writer) error {
 			if a.Proposal, err = advice.Propose(p.table, fleet, used, p.setting); err != nil {
 				return err
 			}
+			a.Buckets = p.buckets
 			if !p.json {
 				showProposal(w, a.Proposal, fleet)
+				p.showBucketCosts(w, used)
 				if !p.explain {
 					return nil
 				}
@@ -176,14 +180,13 @@ func (p *planOptions) prepare() error {
 		}
 	}
 	if p.bucket != "" {
-		offer, err := p.table.Find(p.bucket)
+		offer, err := bucketOffer(p.table, p.bucket)
 		if err != nil {
 			return err
 		}
-		if offer.Kind != advice.KindBucket {
-			return command.Usagef("%s is not a bucket; honeyant price --kind bucket lists some", offer.Name())
-		}
-		p.wish.Bucket = advice.BucketOf(offer)
+		p.wish.Bucket = advice.BucketOf(*offer)
+	} else if offer := p.table.CheapestBucket(p.gb); offer != nil && p.gb > 0 && p.provider == "" {
+		p.wish.Bucket = advice.BucketOf(*offer)
 	}
 	return nil
 }

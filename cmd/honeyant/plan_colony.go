@@ -12,6 +12,7 @@ import (
 	"github.com/honeyant/honeyant/advice"
 	"github.com/honeyant/honeyant/alerts"
 	"github.com/honeyant/honeyant/bench/history"
+	"github.com/honeyant/honeyant/bucket"
 	"github.com/honeyant/honeyant/cmd/command"
 )
 
@@ -32,6 +33,7 @@ func (p *planOptions) colony(ctx context.Context) (fleet []advice.Machine, usedG
 	if p.client().Call(ctx, "status", nil, &s) != nil || s.Leader == "" {
 		return nil, 0, false
 	}
+	p.buckets = s.Buckets
 	var told alerts.Report
 	_ = p.client().Call(ctx, "alerts.ls", nil, &told) // without it prices are those of the measurements
 	runs, _, err := loadHistory(p.options, "")
@@ -116,6 +118,17 @@ func showProposal(w io.Writer, r *advice.Proposal, fleet []advice.Machine) {
 		command.PrintText(w, "", "To do it: honeyant vm create --join, or honeyant token create for a machine that you rent yourself")
 	}
 	command.PrintText(w, "", "Details: honeyant plan --explain. Better figures: honeyant bench --all-nodes")
+}
+
+// showBucketCosts shows what this colony's buckets cost, or what one would.
+func (p *planOptions) showBucketCosts(w io.Writer, usedGB float64) {
+	if len(p.buckets) > 0 {
+		fmt.Fprintln(w)
+		showBuckets(w, p.buckets)
+	} else if offer := p.table.CheapestBucket(usedGB); offer != nil && usedGB >= 1 {
+		command.PrintText(w, "", fmt.Sprintf("A bucket at %s would store these files for %s a month. To compare: honeyant plan --gb %.0f",
+			offer.Name(), offer.BucketCost(usedGB, bucket.Usage{}).Total, usedGB))
+	}
 }
 
 // deathText says what the loss of one machine would cost.

@@ -83,6 +83,11 @@ func (p *planOptions) showWays(w io.Writer, ways []*advice.Outcome, r advice.Rec
 	}
 	command.PrintTable(w, []string{"way", "a month", "a GB", "keeps", "GB fit", "write MB/s", "read MB/s", "files/s", "survives", "loss a year"}, rows, "loss a year", "files/s", "a GB", "keeps", "read MB/s")
 	command.Printf(w, "MB/s: one machine / all machines. files/s: 4 KiB files, private / shared directory. survives: simultaneous machine failures.\n")
+	for _, o := range ways {
+		if o.Bucket != nil {
+			command.Printf(w, "%s: %s costs %s a month\n", o.Title, o.BucketPlan, o.Bucket.String())
+		}
+	}
 	p.showCredits(w, ways)
 	for _, o := range ways {
 		if o.NotBuilt != "" {

@@ -11,7 +11,9 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/cmd/command"
+	"github.com/honeyant/honeyant/config"
 	"github.com/honeyant/honeyant/node"
+	"github.com/honeyant/honeyant/node/commands"
 )
 
 func newPolicy(o *options) *cobra.Command {
@@ -56,6 +58,12 @@ func (o *options) showPolicy(p *admin.PolicyStatus) error {
 	if len(p.Stores) > 0 {
 		placement += ":" + strings.Join(p.Stores, ",")
 	}
+	if p.Bucket != "" {
+		placement += " bucket=" + p.Bucket
+	}
+	if p.Tier != "" {
+		placement += " tier=" + p.Tier + " after=" + config.DurationText(seconds(p.AfterSeconds))
+	}
 	command.Printf(os.Stdout, "copies=%s min_copies=%d placement=%s, set at %s\n", copies, p.MinCopies, placement, p.From)
 	if p.Trash != "" {
 		command.Printf(os.Stdout, "trash=%s\n", p.Trash)
@@ -76,7 +84,9 @@ func policySet(o *options) *cobra.Command {
 			"  trash=7d                how long deleted files are kept: a duration, off, or auto to inherit\n" +
 			"  placement=spread        use all machines, different zones first\n" +
 			"  placement=local         put the first copy on the machine that writes\n" +
-			"  placement=pinned:s1,s2  use only these stores (honeyant store ls)\n\n" +
+			"  bucket=NAME             keep one of the copies in this bucket (honeyant store add), or off\n" +
+			"  tier=NAME after=30d     move data that nobody reads for so long to this bucket, or tier=off\n" +
+			"  placement=pinned:s1,s2  use only these stores or buckets (honeyant store ls)\n\n" +
 			"Other settings stay unchanged. New files follow the policy at once. Existing data is moved " +
 			"in the background.",
 		Example: "  honeyant policy set /srv/colony/photos copies=3\n  honeyant policy set /srv/colony placement=pinned:s1,s2",
@@ -85,10 +95,10 @@ func policySet(o *options) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			p, err := node.ParsePolicy(args[1:]) // what is wrong in any case is told without asking
-			if err != nil {
+			if _, err := commands.ResolvePolicy(honeyant.Policy{}, args[1:], anyStore); err != nil {
 				return err
 			}
+			p, _ := node.ParsePolicy(args[1:]) // for older daemons; only the daemon knows the buckets
 			var now admin.PolicyStatus
 			if err := o.client().Call(cmd.Context(), "policy.set", node.PolicyRequest{Path: path, Policy: p, Set: args[1:]}, &now); err != nil {
 				return err

@@ -137,12 +137,15 @@ func showFindings(w io.Writer, s *admin.Status) {
 func showColony(w io.Writer, s *admin.Status) {
 	line(w, "space", "%s used, %s available of %s", bytesText(s.Bytes.Used), bytesText(s.Bytes.Available), bytesText(s.Bytes.Capacity))
 	if b := &s.Balance; b.Bytes > 0 {
-		text := bytesText(b.Bytes) + " move to emptier machines"
-		if b.ETASeconds > 0 {
+		text := bytesText(b.Bytes) + " move to emptier machines or other zones"
+		if b.Paused {
+			text += "; paused (honeyant worker resume balance)"
+		} else if b.ETASeconds > 0 {
 			text += ", for about " + durationText(seconds(b.ETASeconds))
 		}
 		line(w, "", "%s", text)
 	}
+	showBuckets(w, s.Buckets)
 	line(w, "chunks", "%d, %d short of copies, %d unreadable now", s.Chunks.Total, s.Chunks.UnderReplicated, s.Chunks.Lost)
 	if c := &s.Chunks; c.Sparse+c.Rewritten > 0 {
 		line(w, "", "%d sparse, %s reclaimable by compaction; %d compacted under this leader, %s freed",

@@ -12,7 +12,7 @@ import (
 )
 
 func newStore(o *options) *cobra.Command {
-	c := &cobra.Command{Use: "store", Short: "Manage stores, the directories that hold file data"}
+	c := &cobra.Command{Use: "store", Short: "Manage stores, the directories and buckets that hold file data"}
 	c.AddCommand(&cobra.Command{
 		Use: "ls", Short: "List stores", Args: cobra.NoArgs,
 		Example: "  honeyant store ls",
@@ -28,12 +28,17 @@ func newStore(o *options) *cobra.Command {
 			return nil
 		},
 	})
+	c.AddCommand(storeAdd(o), storeKey(o), storeRemove(o))
 	return c
 }
 
 func showStores(w io.Writer, stores []admin.StoreStatus) {
 	rows := make([][]string, 0, len(stores))
 	for _, s := range stores {
+		if s.Bucket != "" {
+			rows = append(rows, []string{s.ID, "bucket " + s.Bucket, s.Path, s.State, bytesText(s.UsedBytes), "-", "-"})
+			continue
+		}
 		rows = append(rows, []string{s.ID, s.Node, cmp.Or(s.Path, "-"), s.State, bytesText(s.UsedBytes), bytesText(s.AvailableBytes), bytesText(s.CapacityBytes)})
 	}
 	command.PrintTable(w, []string{"store", "node", "directory", "state", "used", "available", "capacity"}, rows, "directory", "capacity", "used")

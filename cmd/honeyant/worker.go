@@ -35,7 +35,7 @@ func newWorker(o *options) *cobra.Command {
 			return nil
 		},
 	})
-	for _, verb := range []struct{ use, short string }{{"pause", "Pause a job until it is resumed"}, {"resume", "Resume a job"}} {
+	for _, verb := range []struct{ use, short string }{{"pause", "Pause a job until it is resumed or the leader changes"}, {"resume", "Resume a job"}} {
 		c.AddCommand(&cobra.Command{
 			Use: verb.use + " NAME", Short: verb.short, Args: cobra.ExactArgs(1),
 			Example: "  honeyant worker " + verb.use + " heal",

@@ -33,8 +33,16 @@ func (n *Node) showNode(_ context.Context, req Target) (ShowReply, error) {
 	return ShowReply{Node: n.nodeStatus(m, one), Stores: n.storesOf(m, one.ID)}, nil
 }
 
-func (n *Node) listStores(context.Context, admin.None) ([]admin.StoreStatus, error) {
-	return n.storesOf(n.Tracker.Map(), 0), nil
+func (n *Node) listStores(ctx context.Context, _ admin.None) ([]admin.StoreStatus, error) {
+	list := n.storesOf(n.Tracker.Map(), 0)
+	all, err := n.bucketConfigs(ctx)
+	for i := range list {
+		id, _ := honeyant.ParseStoreID(list[i].ID)
+		if c := all.Of(id); c != nil {
+			list[i].Bucket, list[i].Path = c.Name, c.Location.String()
+		}
+	}
+	return list, err
 }
 
 // storesOf lists the stores of a node, of all nodes for 0.

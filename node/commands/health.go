@@ -18,12 +18,13 @@ import (
 // picture is the colony as its leader sees it at one moment: what status prints, and what
 // alerts.Judge judges.
 type picture struct {
-	m      *honeyant.Map
-	counts *meta.CountsReply
-	jobs   maintenance.State
-	room   admin.ByteStatus
-	spare  alerts.Spare
-	now    *alerts.Snapshot
+	m       *honeyant.Map
+	counts  *meta.CountsReply
+	jobs    maintenance.State
+	room    admin.ByteStatus
+	spare   alerts.Spare
+	now     *alerts.Snapshot
+	buckets []admin.BucketStatus
 }
 
 // look builds a picture, without the facts that machines report themselves.
@@ -70,7 +71,7 @@ func (n *Node) look(ctx context.Context) (*picture, error) {
 		s.Kept = keeper.Trouble()
 	}
 	p.now = s
-	return p, nil
+	return p, n.lookAtBuckets(ctx, p)
 }
 
 // machineFacts is what the leader itself knows of a machine.
@@ -94,7 +95,7 @@ func (p *picture) measure(t *tree) {
 	p.room.Capacity, p.room.Available = placement.Room(p.m, t.policy)
 	p.room.Available = max(0, p.room.Available-placement.Margin(p.m, p.room.Capacity)) // as df
 	for _, st := range p.m.Stores {
-		if st.State != honeyant.StoreRemoved {
+		if st.State != honeyant.StoreRemoved && (!st.IsBucket() || t.policy.Allows(&st)) {
 			p.room.Used += st.Used
 		}
 	}

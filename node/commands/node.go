@@ -22,6 +22,7 @@ import (
 	"github.com/honeyant/honeyant/maintenance"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/remote"
+	"github.com/honeyant/honeyant/node/buckets"
 	"github.com/honeyant/honeyant/rpc"
 	"github.com/honeyant/honeyant/rpc/wire"
 	"github.com/honeyant/honeyant/snapshot"
@@ -47,6 +48,7 @@ type Node struct {
 
 	Leading Leading
 	Mounts  Mounts
+	Buckets *buckets.Table
 
 	LeaderNow func() honeyant.NodeID // 0: nobody
 	Level     func() wire.Level
@@ -98,6 +100,8 @@ func (n *Node) Leaders() admin.Methods {
 		"node.remove":   admin.Typed(n.removeNode),
 		"node.label":    admin.Typed(n.labelNode),
 		"store.ls":      admin.Typed(n.listStores),
+		"store.add":     admin.Typed(n.addBucket),
+		"store.rm":      admin.Typed(n.removeBucket),
 		"volume.ls":     admin.Typed(n.listVolumes),
 		"token.create":  admin.Typed(n.CreateToken),
 		"token.ls":      admin.Typed(n.listTokens),
@@ -142,6 +146,7 @@ func (n *Node) Local() admin.Methods {
 		"status":     admin.Typed(n.status),
 		"policy.get": admin.Typed(n.getPolicy),
 		"policy.set": admin.Typed(n.SetPolicy),
+		"store.key":  admin.Typed(n.recoveryKey),
 		"why":        admin.Typed(n.why),
 		"file.put":   admin.Typed(n.putFile),
 		"file.sum":   admin.Typed(n.sumFile),

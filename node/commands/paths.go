@@ -9,6 +9,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/node/buckets"
 	"github.com/honeyant/honeyant/volume"
 )
 
@@ -55,7 +56,11 @@ func (n *Node) getPolicy(ctx context.Context, req PathRequest) (admin.PolicyStat
 	if err != nil {
 		return admin.PolicyStatus{}, err
 	}
-	s := n.policyStatus(req.Path, r.Policy)
+	names, err := n.bucketConfigs(ctx)
+	if err != nil {
+		return admin.PolicyStatus{}, err
+	}
+	s := n.policyStatus(req.Path, r.Policy, names)
 	if s.Trash, err = n.retention(ctx, req, attr); err != nil {
 		return s, err
 	}
@@ -68,13 +73,19 @@ func (n *Node) getPolicy(ctx context.Context, req PathRequest) (admin.PolicyStat
 }
 
 // policyStatus describes a policy's effect on the present machines.
-func (n *Node) policyStatus(path string, p honeyant.Policy) admin.PolicyStatus {
+func (n *Node) policyStatus(path string, p honeyant.Policy, names buckets.Configs) admin.PolicyStatus {
 	m := n.Agent.Map()
 	t := tree{path: path, policy: p, Keeping: p.On(m)}
 	_, least := p.Effective(len(t.Holders))
 	s := admin.PolicyStatus{Path: path, From: "default", Copies: t.Copies, Asked: t.Asked, Auto: p.Copies == 0, MinCopies: least, Placement: p.Placement.String()}
 	for _, id := range p.Pinned {
-		s.Stores = append(s.Stores, id.String())
+		s.Stores = append(s.Stores, names.Name(id))
+	}
+	if p.Bucket != 0 {
+		s.Bucket = names.Name(p.Bucket)
+	}
+	if p.Tier != 0 {
+		s.Tier, s.AfterSeconds = names.Name(p.Tier), p.After.Seconds()
 	}
 	if m != nil {
 		if text, _ := t.warning(m); text != "" {
@@ -103,11 +114,18 @@ func (n *Node) SetPolicy(ctx context.Context, req PolicyRequest) (admin.PolicySt
 		if err != nil {
 			return none, err
 		}
-		if req.Policy, err = ChangePolicy(now.Policy, req.Set); err != nil {
+		names, err := n.bucketConfigs(ctx)
+		if err != nil {
+			return none, err
+		}
+		if req.Policy, err = ResolvePolicy(now.Policy, req.Set, names.Resolve); err != nil {
 			return none, err
 		}
 	}
 	m := n.Agent.Map()
+	if p := req.Policy; (p.Bucket != 0 || p.Tier != 0 || p.After != 0) && n.Level() < 2 {
+		return none, honeyant.E(op, honeyant.Invalid, "", errors.New("the colony has no bucket; add one with honeyant store add s3://BUCKET"))
+	}
 	for _, id := range req.Policy.Pinned {
 		if s, ok := m.Store(id); !ok || s.State == honeyant.StoreRemoved {
 			return none, honeyant.E(op, honeyant.Invalid, id.String(), errors.New("no such store; `honeyant store ls` lists them"))

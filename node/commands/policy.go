@@ -1,24 +1,45 @@
 package commands
 
 import (
+	"cmp"
 	"fmt"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/config"
+	"github.com/honeyant/honeyant/node/buckets"
 )
 
 // maxCopies is the most copies a policy may ask for.
 const maxCopies = 8
 
-// ParsePolicy reads KEY=VALUE words: copies, min_copies, placement. Errors: Invalid, naming
-// every fault at once.
+// ParsePolicy reads KEY=VALUE words. Errors: Invalid, naming every fault at once.
 func ParsePolicy(words []string) (honeyant.Policy, error) {
 	return ChangePolicy(honeyant.Policy{}, words)
 }
 
 // ChangePolicy is ParsePolicy starting from an existing policy.
 func ChangePolicy(p honeyant.Policy, words []string) (honeyant.Policy, error) {
+	return ResolvePolicy(p, words, buckets.Configs{}.Resolve)
+}
+
+// A chunk is cold after defaultAfter, unless the policy says otherwise.
+const (
+	defaultAfter = 30 * 24 * time.Hour
+	minAfter     = time.Minute
+	maxAfter     = 3650 * 24 * time.Hour
+)
+
+// ResolvePolicy is ChangePolicy with a function that reads the names of stores.
+func ResolvePolicy(p honeyant.Policy, words []string, store func(string) (honeyant.StoreID, error)) (honeyant.Policy, error) {
+	optional := func(value string) (honeyant.StoreID, error) {
+		if value == "off" {
+			return 0, nil
+		}
+		return store(value)
+	}
 	var faults []string
 	seen := map[string]bool{}
 	for _, w := range words {
@@ -40,13 +61,26 @@ func ChangePolicy(p honeyant.Policy, words []string) (honeyant.Policy, error) {
 		case "trash": // stored with the directory, see setRetention
 			_, err = parseRetention(value)
 		case "placement":
-			err = parsePlacement(value, &p)
+			err = parsePlacement(value, &p, store)
+		case "bucket":
+			p.Bucket, err = optional(value)
+		case "tier":
+			p.Tier, err = optional(value)
+		case "after":
+			if p.After, err = config.ParseDuration(value); err != nil || p.After < minAfter || p.After > maxAfter {
+				err = fmt.Errorf("%q: want a time from 1m to 3650d, such as 30d", value)
+			}
 		default:
-			err = fmt.Errorf("unknown key; use copies, min_copies, trash or placement")
+			err = fmt.Errorf("unknown key; use copies, min_copies, bucket, tier, after, trash or placement")
 		}
 		if err != nil {
 			faults = append(faults, fmt.Sprintf("%s: %v", key, err))
 		}
+	}
+	if p.Tier != 0 {
+		p.After = cmp.Or(p.After, defaultAfter)
+	} else if !seen["after"] {
+		p.After = 0
 	}
 	if p.Copies > 0 && p.MinCopies > p.Copies {
 		faults = append(faults, fmt.Sprintf("min_copies: %d is more than copies=%d; set both, or min_copies=auto", p.MinCopies, p.Copies))
@@ -68,7 +102,7 @@ func parseCopies(value string) (uint8, error) {
 	return uint8(n), nil
 }
 
-func parsePlacement(value string, p *honeyant.Policy) error {
+func parsePlacement(value string, p *honeyant.Policy, store func(string) (honeyant.StoreID, error)) error {
 	p.Pinned = nil
 	kind, list, pinned := strings.Cut(value, ":")
 	switch {
@@ -79,9 +113,9 @@ func parsePlacement(value string, p *honeyant.Policy) error {
 	case kind == "pinned" && list != "":
 		p.Placement = honeyant.PlacePinned
 		for _, s := range strings.Split(list, ",") {
-			id, err := honeyant.ParseStoreID(s)
+			id, err := store(s)
 			if err != nil {
-				return fmt.Errorf("%q is not a store; `honeyant store ls` lists them", s)
+				return err
 			}
 			p.Pinned = append(p.Pinned, id)
 		}

@@ -76,6 +76,9 @@ func (t *tree) warning(m *honeyant.Map) (text string, short bool) {
 	switch {
 	case len(t.Holders) == 0:
 		return fmt.Sprintf("No store can take %s: those that the policy names were removed or are being emptied (honeyant policy set).", t.files()), true
+	case t.inBucket() && !short:
+	case t.inBucket() && t.Copies == 1:
+		return fmt.Sprintf("There is one copy only of %s, in a bucket%s.", t.files(), asked), true
 	case len(t.Holders) == 1:
 		return fmt.Sprintf("There is one copy only, on %s%s: if that machine dies, %s are gone.", t.place(m), asked, t.files()), short
 	case t.Copies == 1:
@@ -84,6 +87,11 @@ func (t *tree) warning(m *honeyant.Map) (text string, short bool) {
 		return fmt.Sprintf("There are %d copies of %s, one on each machine that can hold one; copies=%d is asked for.", t.Copies, t.files(), t.Asked), true
 	}
 	return "", false
+}
+
+// inBucket reports whether the tree has a copy in a bucket, whatever the machines hold.
+func (t *tree) inBucket() bool {
+	return t.policy.Bucket != 0 || t.Copies == len(t.Holders) && slices.ContainsFunc(t.Holders, honeyant.NodeID.IsBucket)
 }
 
 // leastRoom is what a store must have left for a machine to count as one that takes new files.
@@ -103,6 +111,9 @@ func (t *tree) spare() int {
 		return math.MaxInt // nothing is written there, whoever dies
 	}
 	spare := t.Copies - 1
+	if t.inBucket() && len(t.Holders) == 1 {
+		return math.MaxInt
+	}
 	if !t.full() { // else no file can be written now, whoever dies
 		spare = min(spare, t.roomy-t.policy.Floor(len(t.Holders)))
 	}
@@ -172,7 +183,7 @@ func mayLose(m *honeyant.Map, trees []tree, copied *copied) int {
 // holdsAll reports whether a machine is known to have a copy of every chunk.
 func holdsAll(trees []tree, copied *copied, id honeyant.NodeID) bool {
 	return copied.whole && !slices.ContainsFunc(trees, func(t tree) bool {
-		return t.Copies < len(t.Holders) || !slices.Contains(t.Holders, id) // also before chunks have the policy: they may be on their way
+		return !t.inBucket() && (t.Copies < len(t.Holders) || !slices.Contains(t.Holders, id)) // also before chunks have the policy: they may be on their way
 	})
 }
 

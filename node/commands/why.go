@@ -260,7 +260,7 @@ func (n *Node) whyChunk(ctx context.Context, m *honeyant.Map, id honeyant.ChunkI
 	if err != nil {
 		return admin.WhyChunk{}, err
 	}
-	one := admin.WhyChunk{ID: id.String(), Bytes: c.Chunk.Sum.Length, Extents: 1}
+	one := admin.WhyChunk{ID: id.String(), Bytes: c.Chunk.Sum.Length, Extents: 1, Cold: c.Chunk.Cold && c.Chunk.Policy.Tier != 0}
 	for _, rep := range c.Chunk.Replicas {
 		s, known := m.Store(rep.Store)
 		state := "ok"
@@ -288,7 +288,7 @@ func whySentences(r *admin.WhyReport, copies int) []string {
 	if r.Inline > 0 {
 		out = append(out, fmt.Sprintf("%d bytes live with the metadata, on every voter.", r.Inline))
 	}
-	short, lost := 0, 0
+	short, lost, cold := 0, 0, 0
 	for _, c := range r.Chunks {
 		ok := 0
 		for _, rep := range c.Replicas {
@@ -298,6 +298,8 @@ func whySentences(r *admin.WhyReport, copies int) []string {
 		}
 		if ok == 0 {
 			lost++
+		} else if c.Cold {
+			cold++
 		} else if ok < copies {
 			short++
 		}
@@ -309,6 +311,8 @@ func whySentences(r *admin.WhyReport, copies int) []string {
 		out = append(out, fmt.Sprintf("%s has fewer copies than the policy wants (%s); `honeyant status` tells when that is healed.", someChunks(short, all), r.Policy))
 	case short > 0:
 		out = append(out, fmt.Sprintf("%s have fewer copies than the policy wants (%s); `honeyant status` tells when that is healed.", someChunks(short, all), r.Policy))
+	case cold > 0:
+		out = append(out, fmt.Sprintf("%s moved to the bucket because nobody was reading it. A read brings it back.", someChunks(cold, all)))
 	case all == 1:
 		out = append(out, fmt.Sprintf("Its one chunk has all its copies (%s).", r.Policy))
 	case all > 0:

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
@@ -39,6 +40,11 @@ func (n *Node) listWorkers(context.Context, admin.None) ([]admin.WorkerStatus, e
 		list = append(list, one)
 	}
 	return list, nil
+}
+
+func (n *Node) paused(name string) bool {
+	s, ok := n.Leading.Jobs()
+	return ok && slices.ContainsFunc(s.Workers().List(), func(w worker.Status) bool { return w.Name == name && w.State == worker.Paused })
 }
 
 func (n *Node) pauseWorker(_ context.Context, req WorkerRequest) (admin.None, error) {

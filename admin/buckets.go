@@ -1,0 +1,40 @@
+package admin
+
+import (
+	"github.com/honeyant/honeyant/advice"
+	"github.com/honeyant/honeyant/bucket"
+)
+
+// BucketRequest adds a bucket as a store, or changes one. Empty fields keep their values.
+type BucketRequest struct {
+	Location    bucket.Location    `json:"location"`
+	Credentials bucket.Credentials `json:"credentials"`
+	Name        string             `json:"name,omitempty"`
+	Plain       bool               `json:"plain,omitempty"` // do not encrypt file data
+	ReadBack    *bool              `json:"read_back,omitempty"`
+	Prices      *advice.Offer      `json:"prices,omitempty"`
+	// UsualPrices apply if Prices were never given.
+	UsualPrices *advice.Offer `json:"usual_prices,omitempty"`
+}
+
+// StoreRequest names a store by its ID, or a bucket by its name.
+type StoreRequest struct {
+	Store string `json:"store"`
+}
+
+// BucketStatus describes a bucket that is a store.
+type BucketStatus struct {
+	Store        string `json:"store"`
+	Name         string `json:"name"`
+	URL          string `json:"url"`
+	Endpoint     string `json:"endpoint,omitempty"`
+	Encrypted    bool   `json:"encrypted"`
+	StoredBytes  int64  `json:"stored_bytes"`
+	PendingBytes int64  `json:"pending_bytes"` // still to be uploaded
+	// BackupAge is that of the newest metadata backup there; nil if it has none.
+	BackupAge *float64           `json:"backup_age_seconds,omitempty"`
+	Usage     bucket.Usage       `json:"usage"` // of all machines, in this month (UTC)
+	Plan      string             `json:"plan,omitempty"`
+	Cost      *advice.BucketCost `json:"cost,omitempty"` // nil without prices
+	Problem   string             `json:"problem,omitempty"`
+}

@@ -1,0 +1,66 @@
+package alerts
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/advice"
+)
+
+// Bucket is a bucket that the colony uses as a store.
+type Bucket struct {
+	Store               honeyant.StoreID
+	Name, URL, Endpoint string
+	Problem             string
+	Unreadable          bool               // the problem affects data that is nowhere else
+	Unconfirmed         bool               // old objects are kept after a restore or promotion
+	Cost                *advice.BucketCost // of this month; nil without prices
+}
+
+func (v *view) buckets() {
+	for _, b := range v.Buckets {
+		if b.Unconfirmed {
+			v.add(Finding{Key: "unconfirmed/" + b.Store.String(), Level: Notice, Shown: true,
+				Title: fmt.Sprintf("Bucket %s keeps all objects from before the last restore or promotion.", b.Name),
+				Do:    "If your files are all there, let it delete unused ones: honeyant fsck --confirm-incarnation"})
+		}
+		if b.Problem == "" {
+			continue
+		}
+		f := Finding{Key: "bucket/" + b.Store.String(), Level: Warning, Effect: Weaker, Hold: time.Minute, Repeat: day,
+			Title: fmt.Sprintf("Bucket %s does not work.", b.Name), Over: fmt.Sprintf("Bucket %s works again.", b.Name), Cause: b.Problem + ".",
+			Do: "Check it at the provider. To test it, replace its key or repair it: honeyant store add " + b.URL}
+		if b.Endpoint != "" {
+			f.Do += " --endpoint " + b.Endpoint
+		}
+		if b.Unreadable {
+			f.Level, f.Effect = Critical, Unreadable
+		}
+		v.add(f)
+	}
+}
+
+// addBuckets adds the buckets to the bill: storage at its present size, and requests and egress so
+// far. These come in bursts, so they are not extrapolated.
+func (b *Bill) addBuckets(s *Snapshot) {
+	from, until := monthOf(s.Now)
+	elapsed := float64(s.Now.Sub(from)) / float64(until.Sub(from))
+	for _, one := range s.Buckets {
+		name := "bucket " + one.Name
+		if one.Cost == nil {
+			b.Unknown = append(b.Unknown, name)
+			continue
+		}
+		rate, err := s.Rates.Convert(advice.Money{Amount: 1, Currency: one.Cost.Total.Currency}, b.Spent.Currency)
+		if err != nil {
+			b.Unknown = append(b.Unknown, name)
+			continue
+		}
+		total := one.Cost.Total.Amount * rate.Amount
+		b.Spent.Amount += total - (1-elapsed)*one.Cost.Storage.Amount*rate.Amount
+		b.Expected.Amount += total
+		b.Monthly.Amount += total
+		b.Each = append(b.Each, fmt.Sprintf("%s %s", name, advice.Money{Amount: total, Currency: rate.Currency}))
+	}
+}

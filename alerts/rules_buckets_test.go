@@ -1,0 +1,38 @@
+package alerts_test
+
+import (
+	"math"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/honeyant/honeyant/advice"
+	"github.com/honeyant/honeyant/alerts"
+	"github.com/honeyant/honeyant/bucket"
+)
+
+func TestBucketsCountTowardsTheBudget(t *testing.T) {
+	table, err := advice.Builtin()
+	if err != nil {
+		t.Fatal(err)
+	}
+	usage := bucket.Usage{Writes: 1e6, Reads: 1e7, Downloaded: 400e9}
+	for endpoint, want := range map[string]float64{
+		"":                                       2.30 + 5 + 4 + 36,
+		"https://s3.us-west-004.backblazeb2.com": 0.695 + 1, // 300 GB are free
+		"https://ams3.digitaloceanspaces.com":    5,         // the minimum
+	} {
+		cost := table.BucketAt(bucket.Location{Endpoint: endpoint}).BucketCost(100, usage)
+		if math.Abs(cost.Total.Amount-want) > 1e-9 {
+			t.Errorf("%q costs %s, want %g", endpoint, cost, want)
+		}
+		s := &alerts.Snapshot{Now: time.Now(), Rates: table.Rates, Buckets: []alerts.Bucket{{Name: "cold", Cost: &cost}}}
+		told := false
+		for _, f := range alerts.Judge(s, &alerts.Settings{Budget: advice.Money{Amount: 3000, Currency: "JPY"}}, nil) {
+			told = told || strings.HasPrefix(f.Key, "budget/") && strings.Contains(f.Cause, "bucket cold")
+		}
+		if told != (endpoint == "") {
+			t.Errorf("%s: alert is %t", cost, told)
+		}
+	}
+}

@@ -1,0 +1,113 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"github.com/honeyant/honeyant/admin"
+	"github.com/honeyant/honeyant/backup"
+	"github.com/honeyant/honeyant/cluster"
+	"github.com/honeyant/honeyant/cmd/command"
+	"github.com/honeyant/honeyant/node"
+	"github.com/honeyant/honeyant/node/buckets"
+)
+
+// fromFlags name a bucket to read backups from.
+type fromFlags struct {
+	s3Flags
+	url, key string
+}
+
+func (f *fromFlags) add(c *cobra.Command) {
+	f.s3Flags.add(c)
+	c.Flags().StringVar(&f.url, "from", "", "use the backups in s3://BUCKET/PREFIX")
+	c.Flags().StringVar(&f.key, "recovery-key", "", "recovery key for --from (default: ask). "+command.SecretHelp)
+	c.Args = func(c *cobra.Command, stores []string) error {
+		if f.url != "" && len(stores) > 0 {
+			return command.Usagef("name either stores or --from")
+		}
+		for _, name := range []string{"from", "recovery-key", "endpoint", "region", "profile"} {
+			if f.url == "" && c.Flags().Changed(name) {
+				return command.Usagef("--%s needs a bucket: --from s3://BUCKET/PREFIX", name)
+			}
+		}
+		return nil
+	}
+}
+
+func (f *fromFlags) open(ctx context.Context) (_ *buckets.Recovery, err error) {
+	var s buckets.Source
+	if s.Location, s.Credentials, err = f.resolve(ctx, f.url); err != nil {
+		return nil, err
+	}
+	key, err := command.Secret(f.key)
+	if f.key == "" {
+		key, err = promptHidden("Recovery key", "pass it with --recovery-key @FILE")
+	}
+	if err != nil {
+		return nil, err
+	}
+	if s.Key, err = cluster.ParseRecoveryKey(key); err != nil {
+		return nil, err
+	}
+	return buckets.Recover(ctx, s)
+}
+
+// find verifies the backups in the bucket, or without one those in the stores of s.
+func (f *fromFlags) find(ctx context.Context, s node.Search) ([]admin.BackupFound, error) {
+	if f.url == "" {
+		return findBackups(s)
+	}
+	source, err := f.open(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer source.Close()
+	return node.VerifyBackups(source.Backups), nil
+}
+
+func (f *fromFlags) restore(ctx context.Context, o *options, flags *placeFlags, yes bool) error {
+	place, err := flags.place(o.dir)
+	if err != nil {
+		return err
+	}
+	if node.IsMember(o.dir) && *flags != (placeFlags{}) {
+		return command.Usagef("this machine is set up already; change its settings in honeyant.toml")
+	}
+	source, err := f.open(ctx)
+	if err != nil {
+		return err
+	}
+	defer source.Close()
+	i := slices.IndexFunc(source.Backups, func(b *backup.Found) bool { return b.Missing == 0 })
+	if i < 0 {
+		return errors.New("the bucket holds no complete backup; `honeyant backup find --from` lists what is there")
+	}
+	newest := source.Backups[i]
+	members := "This machine becomes the only voter. Keep all other daemons stopped until it runs again."
+	if !node.IsMember(o.dir) {
+		members = "This machine REPLACES ALL MACHINES of the colony, and files without a copy in a\nbucket are lost. If one of them survives, run this there instead."
+	}
+	if err := confirm(fmt.Sprintf("This restores the metadata of %s: %d files and directories.\nEverything changed since then IS LOST.\n%s",
+		newest.Made.Format("2006-01-02 15:04 MST"), newest.Holds.Inodes, members), yes); err != nil {
+		return err
+	}
+	done, err := node.RestoreFromBucket(ctx, place, source, newest)
+	if err != nil {
+		return stopFirst(err)
+	}
+	return showRestored(ctx, o, done)
+}
+
+func showRestored(ctx context.Context, o *options, done admin.BackupFound) error {
+	if o.json {
+		return command.PrintJSON(os.Stdout, done)
+	}
+	fmt.Printf("Restored backup %s: %d files and directories.\n%s\n", backupName(done.Incarnation, done.Number), done.Inodes, startHint(ctx, o))
+	return nil
+}

@@ -1,0 +1,196 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"os"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"golang.org/x/term"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/admin"
+	"github.com/honeyant/honeyant/advice"
+	"github.com/honeyant/honeyant/bucket"
+	"github.com/honeyant/honeyant/cmd/command"
+)
+
+// s3Flags say how to reach a bucket.
+type s3Flags struct{ endpoint, region, profile string }
+
+const credentialsHelp = "The credentials come from AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, from ~/.aws/credentials, or from a prompt."
+
+func (f *s3Flags) add(c *cobra.Command) {
+	c.Flags().StringVar(&f.endpoint, "endpoint", "", "URL of the S3 server (default: Amazon S3)")
+	c.Flags().StringVar(&f.region, "region", "", "region of the bucket (default: from the endpoint)")
+	c.Flags().StringVar(&f.profile, "profile", "", "profile in ~/.aws/credentials")
+}
+
+// resolve returns the location and the credentials for a URL.
+func (f *s3Flags) resolve(ctx context.Context, url string) (l bucket.Location, keys bucket.Credentials, err error) {
+	p, err := bucket.LoadProfile(ctx, f.profile)
+	if err != nil {
+		return l, keys, err
+	}
+	if f.endpoint != "" && f.profile == "" {
+		p.Region = "" // it is meant for another provider
+	}
+	if l, err = bucket.Parse(url, cmp.Or(f.endpoint, p.Endpoint), cmp.Or(f.region, p.Region)); err != nil {
+		return l, keys, err
+	}
+	if keys = p.Credentials; keys.SessionToken != "" {
+		return l, keys, command.Usagef("these credentials expire (they have a session token); create a permanent access key for the bucket")
+	}
+	if keys.AccessKey != "" {
+		return l, keys, nil
+	}
+	const hint = "set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or use --profile"
+	if keys.AccessKey, err = promptHidden("Access key ID", hint); err == nil {
+		keys.SecretKey, err = promptHidden("Secret access key", hint)
+	}
+	return l, keys, err
+}
+
+// promptHidden asks for a secret on the terminal. Without one it fails with hint.
+func promptHidden(what, hint string) (string, error) {
+	missing := command.Usagef("the %s is missing; %s", strings.ToLower(what[:1])+what[1:], hint)
+	fd := int(os.Stdin.Fd())
+	state, err := term.GetState(fd)
+	if err != nil {
+		return "", missing
+	}
+	defer term.Restore(fd, state) // Ctrl-C would leave the echo off
+	fmt.Fprintf(os.Stderr, "%s (not shown): ", what)
+	typed, err := command.Input(func() ([]byte, error) { return term.ReadPassword(fd) })
+	fmt.Fprintln(os.Stderr)
+	if text := strings.TrimSpace(string(typed)); text != "" || err != nil {
+		return text, err
+	}
+	return "", missing
+}
+
+func storeAdd(o *options) *cobra.Command {
+	var flags s3Flags
+	var req admin.BucketRequest
+	var plan string
+	var readBack bool
+	c := &cobra.Command{
+		Use: "add s3://BUCKET[/PREFIX]", Short: "Add an S3 bucket as a store", Args: cobra.ExactArgs(1),
+		Long: "Tests the bucket and adds it as a store. It must exist, and the prefix must be empty. It gets " +
+			"every metadata backup, and the files of directories whose policy names it.\n\n" + credentialsHelp +
+			" The colony keeps them encrypted. Run the command again to change them or the other settings.",
+		Example: "  honeyant store add s3://archive/colony --region eu-central-1\n  honeyant store add s3://archive --endpoint s3.us-west-004.backblazeb2.com",
+		RunE: func(cmd *cobra.Command, args []string) (err error) {
+			table, _, err := (&priceOptions{unit: "money"}).load(o)
+			if err != nil {
+				return err
+			}
+			if plan != "" {
+				if req.Prices, err = bucketOffer(table, plan); err != nil {
+					return err
+				}
+			}
+			if req.Location, req.Credentials, err = flags.resolve(cmd.Context(), args[0]); err != nil {
+				return err
+			}
+			req.UsualPrices = table.BucketAt(req.Location)
+			if cmd.Flags().Changed("read-back") {
+				req.ReadBack = &readBack
+			}
+			var b admin.BucketStatus
+			if err := o.client().Call(cmd.Context(), "store.add", req, &b); err != nil {
+				return err
+			}
+			if o.json {
+				return command.PrintJSON(os.Stdout, b)
+			}
+			showAddedBucket(os.Stdout, &b)
+			return nil
+		},
+	}
+	flags.add(c)
+	c.Flags().StringVar(&req.Name, "name", "", "name to use in policies (default: the bucket's name)")
+	c.Flags().StringVar(&plan, "plan", "", "prices, from honeyant price --kind bucket (default: by the endpoint)")
+	c.Flags().BoolVar(&req.Plain, "no-encryption", false, "store file data unencrypted; this cannot be changed later")
+	c.Flags().BoolVar(&readBack, "read-back", true, "download each upload that may be the only copy; =false checks only its size and ETag")
+	return c
+}
+
+func bucketOffer(table *advice.Table, name string) (*advice.Offer, error) {
+	offer, err := table.Find(name)
+	if err == nil && offer.Kind != advice.KindBucket {
+		err = command.Usagef("%s is not a bucket; honeyant price --kind bucket lists some", offer.Name())
+	}
+	return &offer, err
+}
+
+func showAddedBucket(w io.Writer, b *admin.BucketStatus) {
+	command.Printf(w, "%s works and is the store %q. To use it for a directory:\n\n", b.URL, b.Name)
+	for _, use := range [][2]string{{"bucket=%s", "keep one copy there"}, {"tier=%s after=30d", "move unread files there"}, {"placement=pinned:%s", "keep files only there"}} {
+		fmt.Fprintf(w, "  honeyant policy set DIR %-*s # %s\n", len(b.Name)+18, fmt.Sprintf(use[0], b.Name), use[1])
+	}
+	command.Printf(w, "\nIf all machines are lost, only the recovery key can open the bucket. Print it now and keep it outside the colony:\n\n  honeyant store key\n")
+	if b.Cost == nil {
+		command.Printf(w, "\nThis provider's prices are unknown. To see costs, run this again with --plan.\n")
+	}
+}
+
+func storeKey(o *options) *cobra.Command {
+	return &cobra.Command{
+		Use: "key", Short: "Print the recovery key for the colony's buckets", Args: cobra.NoArgs,
+		Long: "`honeyant backup restore --from` needs this key. It is the same for all buckets and never changes. " +
+			"Keep it outside the colony, and secret: with access to a bucket it gives full access to the colony. Run this on a metadata voter.",
+		Example: "  honeyant store key",
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			var key string
+			if err := o.client().Call(cmd.Context(), "store.key", nil, &key); err != nil {
+				return err
+			}
+			if o.json {
+				return command.PrintJSON(os.Stdout, map[string]string{"recovery_key": key})
+			}
+			_, err := fmt.Println(key)
+			return err
+		},
+	}
+}
+
+func storeRemove(o *options) *cobra.Command {
+	return &cobra.Command{
+		Use: "rm BUCKET", Short: "Stop using a bucket", Args: cobra.ExactArgs(1),
+		Long:    "Refuses while a policy names the bucket or a file has its only copy there. It deletes nothing in the bucket.",
+		Example: "  honeyant store rm archive",
+		RunE: func(cmd *cobra.Command, args []string) error {
+			var url string
+			if err := o.client().Call(cmd.Context(), "store.rm", admin.StoreRequest{Store: args[0]}, &url); err != nil {
+				return err
+			}
+			return o.done(fmt.Sprintf("Removed. The objects in %s cost money until you delete them at the provider.", cmp.Or(url, "the bucket")))
+		},
+	}
+}
+
+func showBuckets(w io.Writer, buckets []admin.BucketStatus) {
+	for _, b := range buckets {
+		text := fmt.Sprintf("%s (%s): %s stored", b.Name, b.URL, bytesText(b.StoredBytes))
+		if b.PendingBytes > 0 {
+			text += fmt.Sprintf(", %s to upload", bytesText(b.PendingBytes))
+		}
+		if b.BackupAge == nil {
+			text += ", no backup yet"
+		} else {
+			text += fmt.Sprintf(", backup %s old", durationText(seconds(*b.BackupAge)))
+		}
+		line(w, "bucket", "%s", text)
+		line(w, "", "this month %d writes, %d reads, %s downloaded", b.Usage.Writes, b.Usage.Reads, bytesText(b.Usage.Downloaded))
+		if b.Cost != nil {
+			line(w, "", "about %s", b.Cost.String())
+		}
+	}
+}
+
+// anyStore lets the command line check a policy's syntax without knowing the buckets' names.
+func anyStore(string) (honeyant.StoreID, error) { return 1, nil }

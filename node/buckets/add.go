@@ -1,0 +1,141 @@
+package buckets
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"regexp"
+	"strings"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/admin"
+	"github.com/honeyant/honeyant/bucket"
+	"github.com/honeyant/honeyant/cluster"
+	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/replica/objects"
+)
+
+// maxBuckets keeps the targets of a backup within those of one write.
+const maxBuckets = 8
+
+var validName = regexp.MustCompile(`^[\pL\pN][\pL\pM\pN._-]{0,62}$`)
+
+// Add makes a bucket a store, or updates one that already is. leader must be the local leader, and
+// calls must not overlap. An interrupted Add can be repeated.
+func (t *Table) Add(ctx context.Context, leader meta.Doer, req admin.BucketRequest) (honeyant.StoreID, error) {
+	ca, err := cluster.LoadCA(ctx, leader)
+	if err != nil {
+		return 0, err
+	}
+	all, err := Load(ctx, leader)
+	if err != nil {
+		return 0, err
+	}
+	client := bucket.New(req.Location, req.Credentials, bucket.Options{Transport: t.o.Transport})
+	defer client.Close()
+	c, err := t.prepare(ctx, client, ca, all, req)
+	if err != nil {
+		return 0, describe(req.Location, err)
+	}
+	added, err := meta.Do(ctx, leader, &meta.AddBucket{Key: c.ID})
+	if err != nil {
+		return 0, err
+	}
+	c.Store = added.Store.ID
+	err = update(ctx, leader, configSetting, func(all *Configs) {
+		if old := all.find(func(old Config) bool { return old.ID == c.ID }); old != nil {
+			*old = c
+		} else {
+			*all = append(*all, c)
+		}
+	})
+	if err != nil {
+		return 0, err
+	}
+	e := t.entry(c.Store)
+	e.meter.Add(client.Usage())
+	e.failure.Store(nil)
+	e.disowned.Store(nil)
+	return c.Store, t.connect(ctx, e)
+}
+
+// prepare checks the request and the bucket, writes the marker, and returns the new settings.
+func (t *Table) prepare(ctx context.Context, client *bucket.Client, ca *cluster.CA, all Configs, req admin.BucketRequest) (c Config, err error) {
+	vault, err := ca.Vault()
+	if err != nil {
+		return c, err
+	}
+	if c, err = identify(ctx, client, ca.Cluster(), all); err != nil {
+		return c, err
+	}
+	s := secrets{Key: make([]byte, 32), Plain: req.Plain}
+	rand.Read(s.Key)
+	if c.Secrets != nil {
+		s = secrets{}
+		if err := vault.Open(purpose(c.ID), c.Secrets, &s); err != nil {
+			return c, err
+		}
+	}
+	if req.Plain && !s.Plain {
+		return c, errors.New("it is encrypted, and that cannot be changed; add another prefix and move the files with a policy")
+	}
+	c.Name, c.Location, c.Plain = cmp.Or(req.Name, c.Name, req.Location.Bucket), req.Location, s.Plain
+	c.Prices, s.Credentials = cmp.Or(req.Prices, c.Prices, req.UsualPrices), req.Credentials
+	if req.ReadBack != nil {
+		c.NoReadBack = !*req.ReadBack
+	}
+	if err := all.admit(&c); err != nil {
+		return c, err
+	}
+	if c.Secrets, err = vault.Seal(purpose(c.ID), s); err != nil {
+		return c, err
+	}
+	if err := client.Probe(ctx, "probe-add"); err != nil {
+		return c, err
+	}
+	m, err := newMarker(ca, c.ID, t.o.Map().Incarnation, s)
+	if err != nil {
+		return c, err
+	}
+	return c, m.write(ctx, client)
+}
+
+// identify returns what is known of a location: its settings, the keys in its marker, or a new ID.
+func identify(ctx context.Context, client *bucket.Client, colony string, all Configs) (Config, error) {
+	m, err := readMarker(ctx, client)
+	if err == nil {
+		if m.Cluster != colony {
+			return Config{}, errors.New("it belongs to another colony; choose another prefix, or bring that colony back with honeyant backup restore --from")
+		}
+		return *cmp.Or(all.find(func(c Config) bool { return c.ID == m.ID }), &Config{ID: m.ID, Secrets: m.Secrets}), nil
+	}
+	if !objects.Damaged(err) {
+		return Config{}, err
+	}
+	if c := all.find(func(c Config) bool { return c.Location == client.Location() }); c != nil {
+		return *c, nil // it has lost its marker
+	}
+	page, err := client.List(ctx, bucket.Query{Limit: 10})
+	for _, o := range page.Objects {
+		if o.Key != "" && !strings.HasPrefix(o.Key, "probe-") {
+			return Config{}, fmt.Errorf("it is not empty; choose an unused prefix, such as %s/honeyant", client.Location())
+		}
+	}
+	return Config{ID: rand.Text()}, err
+}
+
+// admit checks that c can stand beside the other buckets.
+func (all Configs) admit(c *Config) error {
+	_, notID := honeyant.ParseStoreID(c.Name)
+	switch {
+	case !validName.MatchString(c.Name) || notID == nil || strings.EqualFold(c.Name, "off"):
+		return fmt.Errorf("%q cannot name a bucket in a policy; choose one word, such as --name archive", c.Name)
+	case all.find(func(other Config) bool { return other.ID != c.ID && strings.EqualFold(other.Name, c.Name) }) != nil:
+		return fmt.Errorf("another bucket is called %s; choose a name with --name", c.Name)
+	case c.Store == 0 && len(all) >= maxBuckets:
+		return fmt.Errorf("a colony can have %d buckets; remove one with honeyant store rm", maxBuckets)
+	}
+	return nil
+}

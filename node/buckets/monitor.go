@@ -1,0 +1,128 @@
+package buckets
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/bucket"
+	"github.com/honeyant/honeyant/internal/wait"
+	"github.com/honeyant/honeyant/meta"
+)
+
+const (
+	ledgerSetting = "buckets.usage"
+	monthFormat   = "2006-01"
+	maxProblems   = 8 // nodes for each bucket; keeps the ledger within a setting's size
+
+	reportEvery   = 10 * time.Second
+	reportTimeout = 3 * time.Second
+	probeTimeout  = 15 * time.Second
+	maxProbePause = 2 * time.Minute
+)
+
+// Ledger is what the nodes have reported about each bucket.
+type Ledger map[honeyant.StoreID]Account
+
+// Account is the ledger's entry for one bucket.
+type Account struct {
+	Month    string                     `json:"month"`
+	Usage    bucket.Usage               `json:"usage"`
+	Problems map[honeyant.NodeID]string `json:"problems,omitempty"`
+}
+
+// LoadLedger reads the ledger.
+func LoadLedger(ctx context.Context, d meta.Doer) (l Ledger, err error) {
+	_, err = read(ctx, d, ledgerSetting, &l)
+	return l, err
+}
+
+// Current returns a bucket's account for this month, with the problems of nodes that are up.
+func (l Ledger) Current(m *honeyant.Map, id honeyant.StoreID) Account {
+	a := l[id]
+	if month := time.Now().UTC().Format(monthFormat); month > a.Month {
+		a.Month, a.Usage = month, bucket.Usage{}
+	}
+	a.Problems = map[honeyant.NodeID]string{}
+	for node, problem := range l[id].Problems {
+		if n, _ := m.Node(node); n.State == honeyant.NodeUp {
+			a.Problems[node] = problem
+		}
+	}
+	return a
+}
+
+// Run reports usage and probes failed buckets until ctx ends. An idle node sends nothing.
+func (t *Table) Run(ctx context.Context) {
+	for wait.For(ctx, reportEvery) == nil {
+		err := t.reportReads(ctx)
+		for _, id := range t.o.Map().Buckets() {
+			t.probe(ctx, t.entry(id))
+			err = errors.Join(err, t.report(ctx, t.entry(id)))
+		}
+		if err != nil {
+			t.o.Log.Debug("cannot report the use of buckets", "error", err)
+		}
+	}
+	for _, e := range t.entries.Range {
+		if conn := e.(*entry).conn.Load(); conn != nil {
+			conn.client.Close()
+		}
+	}
+}
+
+// probe clears a bucket's failure once it works again.
+func (t *Table) probe(ctx context.Context, e *entry) {
+	if e.failure.Load() == nil && e.disowned.Load() == nil {
+		e.backoff, e.nextProbe = 0, time.Time{}
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
+	defer cancel()
+	old := e.conn.Load()
+	if t.connect(ctx, e) != nil || old == e.conn.Load() && time.Now().Before(e.nextProbe) {
+		return
+	}
+	e.nextProbe, e.backoff = time.Now().Add(e.backoff), min(2*e.backoff+reportEvery, maxProbePause)
+	if e.failure.Load() == nil {
+		_ = t.Owned(ctx, e.id) // it records its finding
+	} else if conn := e.conn.Load(); conn.client.Probe(ctx, "probe-"+t.o.Self.String()) == nil {
+		e.failure.Store(nil)
+		t.o.Log.Info("a bucket works again", "bucket", conn.config.Name)
+	}
+}
+
+// report adds this node's usage and problem to the ledger, and picks up changed settings.
+func (t *Table) report(ctx context.Context, e *entry) error {
+	usage, problem := e.meter.Take(), ""
+	if err := cmp.Or(e.failure.Load(), e.disowned.Load()); err != nil {
+		problem = fmt.Sprintf("%.200s", honeyant.Plain(*err))
+	}
+	if usage == (bucket.Usage{}) && e.reported != nil && *e.reported == problem {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, reportTimeout)
+	defer cancel()
+	err := update(ctx, t.o.Meta, ledgerSetting, func(l *Ledger) {
+		a := l.Current(t.o.Map(), e.id)
+		a.Usage = a.Usage.Plus(usage)
+		if delete(a.Problems, t.o.Self); problem != "" && len(a.Problems) < maxProblems {
+			a.Problems[t.o.Self] = problem
+		}
+		if *l == nil {
+			*l = Ledger{}
+		}
+		(*l)[e.id] = a
+	})
+	if err != nil {
+		e.meter.Add(usage)
+		return err
+	}
+	if e.reported = &problem; e.conn.Load() == nil {
+		return nil
+	}
+	return t.connect(ctx, e)
+}

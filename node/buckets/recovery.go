@@ -1,0 +1,129 @@
+package buckets
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"net/http"
+	"slices"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/backup"
+	"github.com/honeyant/honeyant/bucket"
+	"github.com/honeyant/honeyant/chunk"
+	"github.com/honeyant/honeyant/cluster"
+	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/replica/objects"
+)
+
+// Source is all that is needed to restore a colony from a bucket.
+type Source struct {
+	Location    bucket.Location
+	Credentials bucket.Credentials
+	Key         cluster.RecoveryKey
+	Transport   http.RoundTripper // nil: the network
+}
+
+// Recovery is a bucket opened without its colony.
+type Recovery struct {
+	Authority   *cluster.CA
+	Backups     []*backup.Found // newest first; readable while the context of Recover lasts
+	Incarnation uint32          // the highest that has used the bucket
+
+	client  *bucket.Client
+	marker  marker
+	vault   *cluster.Vault
+	secrets secrets
+}
+
+// Recover opens a bucket and finds its backups. It changes nothing there.
+func Recover(ctx context.Context, s Source) (*Recovery, error) {
+	r := &Recovery{client: bucket.New(s.Location, s.Credentials, bucket.Options{Transport: s.Transport})}
+	if err := r.open(ctx, s); err != nil {
+		r.Close()
+		return nil, describe(s.Location, err)
+	}
+	return r, nil
+}
+
+// Close closes the connections.
+func (r *Recovery) Close() { r.client.Close() }
+
+func (r *Recovery) open(ctx context.Context, s Source) (err error) {
+	if r.marker, err = readMarker(ctx, r.client); errors.Is(err, honeyant.NotExist) {
+		return errors.New("it holds no colony; name the prefix that contains " + markerKey)
+	} else if err != nil {
+		return err
+	}
+	if r.Authority, err = s.Key.Recover(r.marker.Authority); err != nil {
+		return err
+	}
+	if r.vault, err = r.Authority.Vault(); err != nil {
+		return err
+	}
+	if err := r.vault.Open(purpose(r.marker.ID), r.marker.Secrets, &r.secrets); err != nil {
+		return err
+	}
+	r.secrets.Credentials, r.Incarnation = s.Credentials, r.marker.Incarnation
+	b := &backupStore{ctx: ctx, store: objects.New(r.client, objects.Options{Key: r.secrets.Key, Plain: r.secrets.Plain})}
+	for o, err := range b.store.List(ctx, objects.Backups) {
+		if err != nil {
+			return err
+		}
+		sum, err := b.store.Verify(ctx, o.Name)
+		if err != nil && !objects.Damaged(err) {
+			return err
+		}
+		b.chunks = append(b.chunks, chunk.Info{ID: o.ID, Generation: o.Generation, Sum: sum, Suspect: err != nil})
+		r.Incarnation = max(r.Incarnation, o.ID.Incarnation())
+	}
+	if r.Backups = backup.Find([]backup.Store{b}); b.failure != nil {
+		return b.failure // or an older backup would pass for the newest
+	}
+	// By time: a trial restore leaves backups of a higher incarnation behind.
+	slices.SortStableFunc(r.Backups, func(a, b *backup.Found) int { return b.Made.Compare(a.Made) })
+	r.Incarnation, err = b.store.Incarnation(ctx, r.Incarnation)
+	return err
+}
+
+// Claim gives the bucket to a restored colony. It puts the location and credentials that worked
+// into the restored metadata, and stops older incarnations from deleting objects.
+func (r *Recovery) Claim(ctx context.Context, restored meta.Doer, incarnation uint32) error {
+	sealed, err := r.vault.Seal(purpose(r.marker.ID), r.secrets)
+	if err != nil {
+		return err
+	}
+	err = update(ctx, restored, configSetting, func(all *Configs) {
+		if c := all.find(func(c Config) bool { return c.ID == r.marker.ID }); c != nil {
+			c.Location, c.Secrets = r.client.Location(), sealed
+		}
+	})
+	if err != nil {
+		return err
+	}
+	r.marker.Incarnation = incarnation
+	return describe(r.client.Location(), r.marker.write(ctx, r.client))
+}
+
+// backupStore presents a bucket's backups as a backup.Store.
+type backupStore struct {
+	ctx     context.Context
+	store   *objects.Store
+	chunks  []chunk.Info
+	failure error // of the first read that failed
+}
+
+func (b *backupStore) Bucket(n int) []chunk.Info {
+	if n > 0 {
+		return nil
+	}
+	return b.chunks
+}
+
+func (b *backupStore) ReadAt(id honeyant.ChunkID, gen honeyant.Generation, p []byte, off uint32) (int, error) {
+	if err := b.store.ReadAt(b.ctx, objects.Name{ID: id, Generation: gen}, p, int(off)); err != nil {
+		b.failure = cmp.Or(b.failure, err)
+		return 0, err
+	}
+	return len(p), nil
+}

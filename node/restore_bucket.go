@@ -1,0 +1,111 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/admin"
+	"github.com/honeyant/honeyant/backup"
+	"github.com/honeyant/honeyant/cluster"
+	"github.com/honeyant/honeyant/config"
+	"github.com/honeyant/honeyant/kv/pebblekv"
+	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/node/buckets"
+	"github.com/honeyant/honeyant/rpc/wire"
+)
+
+// RestoreFromBucket is Restore with one of a bucket's backups. A machine that is not a member is
+// set up as p says and replaces all members. It gets its certificate last, so an interrupted
+// restore can be repeated.
+func RestoreFromBucket(ctx context.Context, p Place, source *buckets.Recovery, from *backup.Found) (done admin.BackupFound, err error) {
+	r := newRestoring(p.Parts.withDefaults())
+	if r.dir, err = config.OpenDir(p.Dir); err != nil {
+		return done, err
+	}
+	defer r.dir.Close()
+	member := IsMember(p.Dir)
+	c, err := p.configure()
+	if err == nil && !member {
+		err = config.Write(p.Dir, c)
+	}
+	if err != nil {
+		return done, err
+	}
+	if r.id, err = r.parts.unlock(r.dir); err == nil {
+		err = r.checkCluster(p.Dir, from)
+	}
+	if err != nil && (member || !errors.Is(err, honeyant.NotExist)) {
+		return done, err
+	}
+	records := from.Read
+	var self honeyant.NodeID
+	if member {
+		records, self = r.whole(from), r.id.Self()
+	}
+	if err := r.unpack(records); err != nil {
+		return done, err
+	}
+	to := r.nextIncarnation(p.Dir, source.Incarnation)
+	err = r.amend(func(db offline) (err error) {
+		if !member {
+			if self, err = r.replaceMembers(db, c, to); err != nil {
+				return err
+			}
+		}
+		if err := source.Authority.Save(ctx, db); err != nil {
+			return err
+		}
+		return source.Claim(ctx, db, to)
+	})
+	if err == nil {
+		err = r.install(p.Dir, self, to)
+	}
+	if err == nil && !member {
+		err = source.Authority.Certify(r.dir.Identity(), r.parts.key, self)
+	}
+	done = backupFound(from)
+	done.Verified = err == nil
+	return done, err
+}
+
+// IsMember reports whether a node directory belongs to a colony.
+func IsMember(dir string) bool {
+	_, err := cluster.LoadIdentity(config.Layout(dir).Identity())
+	return !errors.Is(err, honeyant.NotExist)
+}
+
+// amend durably changes the unpacked metadata.
+func (r *restoring) amend(change func(offline) error) error {
+	_, db, err := pebblekv.OpenHome(r.unpacked(), pebblekv.Options{FS: r.parts.FS, Log: slog.New(slog.DiscardHandler)})
+	if err != nil {
+		return err
+	}
+	return errors.Join(change(offline{db}), db.Flush(), db.Close())
+}
+
+// offline applies operations to a database that no daemon has open.
+type offline struct{ db *pebblekv.DB }
+
+// Do implements meta.Doer.
+func (o offline) Do(_ context.Context, op meta.Op) (meta.Reply, error) {
+	reply, changes, err := meta.Eval(o.db, meta.Env{Level: wire.Newest}, op)
+	if err != nil || changes.Len() == 0 {
+		return reply, err
+	}
+	return reply, o.db.Apply(changes)
+}
+
+// replaceMembers makes this machine the only member. Its first heartbeat brings its address.
+func (r *restoring) replaceMembers(o offline, c *config.Config, incarnation uint32) (honeyant.NodeID, error) {
+	key, err := cluster.NodeKey(r.dir.Identity(), r.parts.key)
+	if err != nil {
+		return 0, err
+	}
+	self, changes, err := meta.ReplaceMembers(o.db, honeyant.Node{Name: c.Name, Zone: c.Zone}, key, incarnation)
+	if err != nil {
+		return 0, err
+	}
+	return self, o.db.Apply(changes)
+}
