@@ -15,10 +15,13 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"golang.org/x/sync/errgroup"
 )
 
 const (
 	latency    = 20 * time.Millisecond // added to each request
+	settle     = 2 * time.Second       // a new Honeyant leader first waits for old leases to end
 	rounds     = 3
 	largeSize  = 64 << 20
 	smallSize  = 16 << 10
@@ -28,10 +31,10 @@ const (
 // system is a mount that keeps its files in the bucket.
 type system struct {
 	name, dir string
-	processes []*exec.Cmd       // the first one serves the mount
-	mount     func() *exec.Cmd  // starts that one with empty caches
-	flush     func(string, int) // waits until a file of that size is in the bucket
-	url       string            // reads use this instead of the mount
+	processes []*exec.Cmd         // the first one serves the mount
+	mount     func() *exec.Cmd    // starts that one with empty caches
+	flush     func([]string, int) // waits until files of that size are in the bucket
+	url       string              // reads use this instead of the mount
 }
 
 func (s *system) cpuSeconds() (sum float64) {
@@ -71,6 +74,7 @@ func (s *system) remount() {
 	s.processes[0].Process.Kill()
 	s.processes[0].Wait()
 	s.processes[0] = s.mount()
+	<-time.After(settle)
 }
 
 func (r *rig) honeyant(endpoint, memory string) *system {
@@ -79,11 +83,15 @@ func (r *rig) honeyant(endpoint, memory string) *system {
 	s.processes = []*exec.Cmd{s.mount()}
 	r.run("honeyant store add s3://pot/%s --dir %[1]s --endpoint %s", memory, endpoint)
 	r.run("honeyant policy set %s placement=pinned:pot --dir %s", s.dir, memory)
-	s.flush = func(name string, _ int) {
-		f, err := os.Open(s.dir + "/" + name)
-		r.must(err)
-		defer f.Close()
-		r.must(f.Sync())
+	s.flush = func(names []string, _ int) {
+		var syncs errgroup.Group
+		for _, name := range names {
+			f, err := os.Open(s.dir + "/" + name)
+			r.must(err)
+			defer f.Close()
+			syncs.Go(f.Sync)
+		}
+		r.must(syncs.Wait())
 	}
 	return s
 }
@@ -96,11 +104,13 @@ func (r *rig) peer(name string, start func(dir string) *exec.Cmd, others ...*exe
 		r.awaitOutput(s.dir, "cat /proc/mounts")
 		return c
 	}
-	s.flush = func(file string, size int) {
-		r.await(file, func() bool {
-			info, err := os.Stat("s3/" + name + "/" + file)
-			return err == nil && info.Size() == int64(size)
-		})
+	s.flush = func(files []string, size int) {
+		for _, file := range files {
+			r.await(file, func() bool {
+				info, err := os.Stat("s3/" + name + "/" + file)
+				return err == nil && info.Size() == int64(size)
+			})
+		}
 	}
 	s.processes = append([]*exec.Cmd{s.mount()}, others...)
 	return s
@@ -149,14 +159,17 @@ func TestSpeed(t *testing.T) {
 				}
 				figures[[2]string{row, s.name}] = append(figures[[2]string{row, s.name}], value)
 			}
-			// measure runs each pass over one large file, and then over many small ones.
-			measure := func(verb string, passes ...func(name string, size int)) {
+			// measure runs do on one large file, and then on many small ones.
+			measure := func(verb string, do func(name string, size int)) {
 				for _, load := range [][2]int{{1, largeSize}, {smallFiles, smallSize}} {
 					began, cpu, sent := time.Now(), s.cpuSeconds(), requests.Load()
-					for _, pass := range passes {
-						for i := range load[0] {
-							pass(fmt.Sprintf("%d-%d-%d", round, load[1], i), load[1])
-						}
+					var names []string
+					for i := range load[0] {
+						names = append(names, fmt.Sprintf("%d-%d-%d", round, load[1], i))
+						do(names[i], load[1])
+					}
+					if verb == "write" {
+						s.flush(names, load[1])
 					}
 					row := fmt.Sprintf("%s %d × %d KiB, ", verb, load[0], load[1]>>10)
 					note(row+"s", time.Since(began).Seconds())
@@ -164,7 +177,7 @@ func TestSpeed(t *testing.T) {
 					note(row+"requests", float64(requests.Load()-sent))
 				}
 			}
-			measure("write", func(name string, size int) { r.must(os.WriteFile(s.dir+"/"+name, data[:size], 0o644)) }, s.flush)
+			measure("write", func(name string, size int) { r.must(os.WriteFile(s.dir+"/"+name, data[:size], 0o644)) })
 			note("peak memory, MiB", s.peakMiB())
 			s.remount()
 			measure("read", func(name string, size int) {
