@@ -14,6 +14,7 @@ type Bucket struct {
 	Name, URL, Endpoint string
 	Problem             string
 	Unreadable          bool               // the problem affects data that is nowhere else
+	Behind              bool               // it lacks the newest backup
 	Unconfirmed         bool               // old objects are kept after a restore or promotion
 	Cost                *advice.BucketCost // of this month; nil without prices
 }
@@ -24,6 +25,11 @@ func (v *view) buckets() {
 			v.add(Finding{Key: "unconfirmed/" + b.Store.String(), Level: Notice, Shown: true,
 				Title: fmt.Sprintf("Bucket %s keeps all objects from before the last restore or promotion.", b.Name),
 				Do:    "If your files are all there, let it delete unused ones: honeyant fsck --confirm-incarnation"})
+		}
+		if b.Behind {
+			v.add(Finding{Key: "behind/" + b.Store.String(), Level: Warning, Hold: 3 * time.Hour, Repeat: day,
+				Title: fmt.Sprintf("Bucket %s lacks the newest metadata backup.", b.Name), Over: fmt.Sprintf("Bucket %s has the newest backup again.", b.Name),
+				Cause: "A restore from it would lose more than usual, and deleted data stays there.", Do: "Run honeyant backup now, and check the leader's log."})
 		}
 		if b.Problem == "" {
 			continue

@@ -36,3 +36,19 @@ func TestBucketsCountTowardsTheBudget(t *testing.T) {
 		}
 	}
 }
+
+func TestBucketFindings(t *testing.T) {
+	for b, want := range map[alerts.Bucket]alerts.Level{
+		{Behind: true}: alerts.Warning, {Problem: "down"}: alerts.Warning, {Problem: "down", Unreadable: true}: alerts.Critical, {Unreadable: true}: "",
+	} {
+		var got alerts.Level
+		for _, f := range alerts.Judge(&alerts.Snapshot{Buckets: []alerts.Bucket{b}}, &alerts.Settings{}, nil) {
+			if strings.HasPrefix(f.Title, "Bucket") {
+				got = f.Level
+			}
+		}
+		if got != want {
+			t.Errorf("%+v: %q, want %q", b, got, want)
+		}
+	}
+}

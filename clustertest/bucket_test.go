@@ -11,12 +11,14 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
+	"github.com/honeyant/honeyant/alerts"
 	"github.com/honeyant/honeyant/bucket"
 	"github.com/honeyant/honeyant/bucket/buckettest"
 	"github.com/honeyant/honeyant/cluster"
 	"github.com/honeyant/honeyant/clustertest"
 	"github.com/honeyant/honeyant/node"
 	"github.com/honeyant/honeyant/node/buckets"
+	"github.com/honeyant/honeyant/trash"
 )
 
 // bucketColony is a colony with the bucket "cold", and the files that it has acknowledged.
@@ -376,5 +378,58 @@ func TestBucketRefusals(t *testing.T) {
 		b.PowerOff(1)
 		b.Rebuild(source)
 		b.readAll(b.Leader())
+	})
+}
+
+// Deleting an archive, or taking it out of the trash, must not download it.
+func TestBucketPolicyOutlivesItsDirectory(t *testing.T) {
+	withBucket(t, 1, func(b *bucketColony) {
+		awaitTrash(b.Cluster)
+		b.must(b.policy("d", "placement=pinned:cold"))
+		b.must(b.write("d/f"))
+		remove := func() {
+			b.must(b.at().Remove(b.TB.Context(), "d/f"))
+			b.must(b.Leader().Volume().Rmdir(b.TB.Context(), honeyant.RootIno, "d"))
+			clustertest.Sleep(90 * time.Second)
+		}
+		undelete := func() { b.must(b.Leader().Command("trash.undelete", trash.Wanted{Path: "d"}, nil)) }
+		b.s3.Inject(func(_, key string) buckettest.Fault {
+			if strings.Contains(key, "chunks/") {
+				t.Errorf("a request for %s", key)
+			}
+			return buckettest.Fault{}
+		})
+		remove()
+		undelete()
+		clustertest.Sleep(time.Minute)
+		remove()
+		fsck(b.Cluster)
+		b.s3.Inject(nil)
+		b.await("the bucket is removed", func() bool { return b.Leader().Command("store.rm", admin.StoreRequest{Store: "cold"}, nil) == nil })
+		undelete()
+		b.awaitCopies("d/f", 1, 0)
+		b.readAll(b.Leader())
+	})
+}
+
+func TestMovesSpareStalledDisksAndShowInStatus(t *testing.T) {
+	withBucket(t, 3, func(b *bucketColony) {
+		b.Host(3).Machine.Store(&alerts.Facts{DiskAll: 1 << 40, DiskLow: 1 << 39, DiskStall: 0.8})
+		b.must(b.policy("d", "placement=pinned:cold"))
+		for i := range 12 {
+			b.must(b.write(fmt.Sprint("d/", i)))
+		}
+		clustertest.Sleep(30 * time.Second)
+		b.must(b.policy("d", "placement=spread"))
+		for name := range b.files {
+			b.awaitCopies(name, 2, 0)
+		}
+		if used := status(b.Cluster).Nodes[2].UsedBytes; used >= 150_000 {
+			t.Errorf("the stalled machine holds %d bytes", used)
+		}
+		b.Host(3).Disk.Slow(50 * time.Millisecond)
+		b.must(b.Leader().Command("node.label", node.LabelRequest{Node: "n3", Zone: "attic"}, nil))
+		b.Eventually("status shows the move", time.Minute, func() bool { s := status(b.Cluster).Balance; return s.Bytes > 0 && s.ETASeconds > 0 })
+		b.await("it ends", func() bool { s := status(b.Cluster); return s.Balance.Bytes == 0 && s.Nodes[2].UsedBytes >= 12*150_000 })
 	})
 }

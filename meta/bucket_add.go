@@ -63,3 +63,18 @@ func (t *Tx) checkBuckets(p *honeyant.Policy) error {
 	}
 	return nil
 }
+
+// bucketPolicy returns a directory's own policy if that names a bucket. Such a policy outlives its
+// directory: otherwise all that the trash and snapshots hold would be downloaded to the machines.
+func (t *Tx) bucketPolicy(v honeyant.VolumeID, dir honeyant.Ino) *honeyant.Policy {
+	var p honeyant.Policy
+	if !t.load(record.InoKey(record.TabPolicy, v, dir), policyFields(&p)) {
+		return nil
+	}
+	for _, id := range append([]honeyant.StoreID{p.Bucket, p.Tier}, p.Pinned...) {
+		if s, ok := t.storeOf(id); ok && s.IsBucket() {
+			return &p
+		}
+	}
+	return nil
+}

@@ -60,6 +60,10 @@ func (o *SetPolicy) eval(tx *Tx) (Reply, error) {
 		return &Done{}, nil
 	}
 	dir, err := tx.liveDirectory(op, o.Volume, o.Ino)
+	if err != nil && o.Remove && tx.bucketPolicy(o.Volume, o.Ino) != nil { // of a deleted directory
+		tx.del(record.InoKey(record.TabPolicy, o.Volume, o.Ino))
+		return &Done{}, nil
+	}
 	if err != nil {
 		return nil, err
 	}

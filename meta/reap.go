@@ -91,7 +91,7 @@ func (r *reaper) orphan(ino honeyant.Ino) {
 		return
 	}
 	r.left -= tx.clearLocks(r.v, ino)
-	if i.Attr.IsDir() {
+	if i.Attr.IsDir() && tx.bucketPolicy(r.v, ino) == nil {
 		tx.del(record.InoKey(record.TabPolicy, r.v, ino))
 	}
 	tx.discard(r.v, &i, d)

@@ -61,6 +61,10 @@ func (o *Undelete) eval(tx *Tx) (Reply, error) {
 	}
 	i.PolicyAt, i.Attr.Quota = dir.PolicyAt, dir.Attr.Quota
 	if i.Attr.IsDir() {
+		if p := tx.bucketPolicy(o.Volume, d.Ino); p != nil {
+			i.PolicyAt = i.Attr.Ino
+			tx.store(record.InoKey(record.TabPolicy, o.Volume, i.PolicyAt), policyFields(p))
+		}
 		i.Parent, i.Name, i.Attr.Nlink = o.Parent, o.Name, 2
 		if dir.Attr.Nlink++; dir.Attr.Nlink > MaxLinks {
 			return nil, honeyant.E(op, honeyant.TooManyLinks, o.Name, nil)

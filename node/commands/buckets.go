@@ -95,27 +95,44 @@ func (n *Node) removeBucket(ctx context.Context, req admin.StoreRequest) (url st
 	} else if !n.Agent.Map().IsBucket(id) {
 		return refuse(honeyant.Invalid, "it is not a bucket; to empty a machine's store, use honeyant node drain")
 	}
-	policies, err := meta.Policies(n.State.View(), honeyant.MainVolume)
-	if err != nil {
+	if err := n.releasePolicies(ctx, id); err != nil {
 		return "", err
-	}
-	for _, p := range policies {
-		if p.Policy.Bucket == id || p.Policy.Tier == id || slices.Contains(p.Policy.Pinned, id) {
-			at, err := meta.Do(ctx, applied{n.State}, &meta.Path{Volume: honeyant.MainVolume, Ino: cmp.Or(p.At, honeyant.RootIno)})
-			if err != nil {
-				return "", err
-			}
-			return refuse(honeyant.Conflict, "the policy of %s in the volume uses it; change that first with honeyant policy set or policy rm", at.Path)
-		}
 	}
 	_, err = meta.Do(ctx, n.Leader.Direct(), &meta.UpdateStore{ID: id, State: honeyant.StoreRemoved})
 	if errors.Is(err, honeyant.Conflict) {
-		return refuse(honeyant.Conflict, "it still holds the only copy of some files; `honeyant status` shows them moving to the machines")
+		return refuse(honeyant.Conflict, "it still holds the only copy of some files, perhaps in snapshots or the trash; try again when `honeyant status` shows that they have moved to the machines")
 	} else if err != nil {
 		return "", err
 	}
 	n.awaitMap(ctx, func(m *honeyant.Map) bool { return !m.IsBucket(id) })
 	return url, buckets.Forget(ctx, n.Leader.Direct(), id)
+}
+
+// releasePolicies fails if a directory's policy names a bucket. Otherwise it removes the policies
+// that deleted directories have left behind, so that their data leaves the bucket too.
+func (n *Node) releasePolicies(ctx context.Context, id honeyant.StoreID) error {
+	policies, err := meta.Policies(n.State.View(), honeyant.MainVolume)
+	if err != nil {
+		return err
+	}
+	policies = slices.DeleteFunc(policies, func(p meta.PolicyReply) bool {
+		return p.Policy.Bucket != id && p.Policy.Tier != id && !slices.Contains(p.Policy.Pinned, id)
+	})
+	for _, p := range policies {
+		at, err := meta.Do(ctx, applied{n.State}, &meta.Path{Volume: honeyant.MainVolume, Ino: cmp.Or(p.At, honeyant.RootIno)})
+		if err == nil && !at.Orphan {
+			return honeyant.E("node.RemoveBucket", honeyant.Conflict, "", fmt.Errorf("the policy of %s in the volume uses the bucket; change it first with honeyant policy set or policy rm", at.Path))
+		}
+		if err != nil && !errors.Is(err, honeyant.Stale) && !errors.Is(err, honeyant.NotExist) {
+			return err
+		}
+	}
+	for _, p := range policies {
+		if _, err := meta.Do(ctx, n.Leader.Direct(), &meta.SetPolicy{Volume: honeyant.MainVolume, Ino: p.At, Remove: true}); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // recoveryKey is never forwarded: it is worth as much as the authority's key (rule 33).
@@ -186,6 +203,7 @@ func (n *Node) lookAtBuckets(ctx context.Context, p *picture) (err error) {
 		id, _ := honeyant.ParseStoreID(b.Store)
 		one := alerts.Bucket{Store: id, Name: b.Name, URL: b.URL, Endpoint: b.Endpoint, Problem: b.Problem, Cost: b.Cost,
 			Unreadable: p.jobs.Buckets[id].OnlyCopies && buckets.AffectsReads(b.Problem)}
+		one.Behind = b.BackupAge == nil || *b.BackupAge > time.Since(p.now.Backup.Made).Seconds()
 		if jobs, ok := n.Leading.Jobs(); ok {
 			if one.Unconfirmed, err = jobs.Unconfirmed(ctx, p.m); err != nil {
 				return err
