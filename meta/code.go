@@ -40,6 +40,11 @@ const (
 	CodeShowTrash
 	CodePurgeTrash
 	CodeUndelete
+	CodeOpenView
+	CodeAddMembers
+	CodePublishView
+	CodeDropView
+	CodeSweepViews
 )
 
 // Changes of the cluster.

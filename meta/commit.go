@@ -235,7 +235,7 @@ func (o *Commit) inChunk(op string, tx *Tx, e *honeyant.Extent, length map[honey
 // ask for less.
 func (t *Tx) bounded(op string, i *Inode) error {
 	const rest = 64 // keys that the end of the operation may still take
-	if len(t.changes) > MaxTouched-rest || t.size() > MaxOpSize-rest<<10 {
+	if len(t.changes)-t.views.keys > MaxTouched-rest || t.size()-t.views.bytes > MaxOpSize-rest<<10 {
 		return honeyant.E(op, honeyant.OutOfRange, record.InoString(i.Attr.Ino), fmt.Errorf("touches too many extents; ask for less at a time"))
 	}
 	return nil

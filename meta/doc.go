@@ -15,6 +15,7 @@
 //	record  keys and records as they are stored
 //	lease   leases, opens, and the barriers at which replies wait
 //	shadow  the records that a session holds and changes locally
+//	history the metadata as a snapshot sees them
 //	check   compares the metadata with themselves
 //
 // Above it, remote carries operations from a session to the leader, and metatest has the reference

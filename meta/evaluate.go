@@ -23,7 +23,7 @@ func evaluate(tx *Tx, op Op) (Reply, *kv.Batch, error) {
 	switch n := changes.Len(); {
 	case n > 0 && ReadOnly(op):
 		return nil, nil, honeyant.E("meta.evaluate", honeyant.Internal, op.Code().String(), fmt.Errorf("a read changed %d keys", n))
-	case n > most || changes.Size() > MaxOpSize:
+	case n-tx.views.keys > most || changes.Size()-tx.views.bytes > MaxOpSize:
 		return nil, nil, honeyant.E("meta.evaluate", honeyant.TooLarge, op.Code().String(), fmt.Errorf("%d keys, %d bytes", n, changes.Size()))
 	}
 	return reply, changes, nil

@@ -1,6 +1,7 @@
 package meta
 
 import (
+	"cmp"
 	"encoding/binary"
 
 	"github.com/honeyant/honeyant"
@@ -51,7 +52,7 @@ func (o *FindExtents) eval(tx *Tx) (Reply, error) {
 	}
 	r := &FoundReply{EOF: true}
 	lower, upper := record.ExtentKey(o.Volume, o.From, o.Offset), kv.PrefixEnd(record.VolumeKey(record.TabExtent, o.Volume, 0))
-	tx.scan(lower, upper, func(k, value []byte) bool {
+	err := tx.reader().Scan(lower, upper, func(k, value []byte) bool {
 		data, offset := DataID(binary.BigEndian.Uint64(k[5:])), binary.BigEndian.Uint64(k[13:])
 		if left == 0 {
 			r.EOF, r.Next, r.Offset = false, data, offset
@@ -68,7 +69,7 @@ func (o *FindExtents) eval(tx *Tx) (Reply, error) {
 		}
 		return true
 	})
-	return r, tx.err
+	return r, cmp.Or(err, tx.err)
 }
 
 // PlacedExtent is an extent with its place in the metadata. Data IDs are never reused, so it names

@@ -45,6 +45,10 @@ func (o *RaiseIncarnation) eval(tx *Tx) (Reply, error) {
 	for _, counter := range []string{record.CounterNode, record.CounterStore} {
 		tx.setCount(counter, tx.count(counter)+memberGap)
 	}
+	if tx.Level >= 2 {
+		tx.setCount(record.CounterQuota, tx.count(record.CounterQuota)+1<<16)
+		tx.setCount(record.CounterView, tx.count(record.CounterView)+1000*tx.count(record.CounterInode))
+	}
 	tx.next(record.CounterMap)
 	var all []honeyant.SessionID
 	eachSession(tx, func(id honeyant.SessionID, _ *sessionRecord) { all = append(all, id) })

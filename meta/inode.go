@@ -54,7 +54,7 @@ func (t *Tx) file(op string, v honeyant.VolumeID, ino honeyant.Ino) (*Inode, err
 // putInode stores an inode. What changes anything of one ends here, so that here snapshots are kept
 // as they are: only the leader's own operations, which have no session, change them.
 func (t *Tx) putInode(v honeyant.VolumeID, i *Inode) {
-	if i.Attr.Ino.InSnapshot() && (t.Session != 0 || t.Shadow) {
+	if i.Attr.Ino.InSnapshot() && (t.Session != 0 || t.Shadow || record.InView(i.Attr.Ino)) {
 		t.fail(honeyant.E("meta.putInode", honeyant.ReadOnly, record.InoString(i.Attr.Ino), fmt.Errorf("it belongs to a snapshot")))
 	}
 	if i.Attr.Quota != 0 {

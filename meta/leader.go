@@ -152,7 +152,15 @@ func (l *Leader) serve(ctx context.Context, call *Call) (Reply, error) {
 	if call.Session != 0 && (call.Slot >= MaxSlots || call.Seq == 0) {
 		return nil, honeyant.E("meta.Do", honeyant.Invalid, call.Op.Code().String(), fmt.Errorf("slot %d seq %d", call.Slot, call.Seq))
 	}
-	switch call.Op.(type) {
+	switch op := call.Op.(type) {
+	case *OpenView:
+		if err := t.flushSessions(ctx); err != nil {
+			return nil, err
+		}
+	case *DropView:
+		if err := t.vacate(ctx, op); err != nil {
+			return nil, err
+		}
 	case *RemoveNode, *RaiseIncarnation:
 		undo, err := t.retireLeases(ctx, call)
 		if err != nil {

@@ -116,6 +116,10 @@ func (r *reaper) xattrs(ino honeyant.Ino) bool {
 		return !more
 	})
 	for _, name := range names {
+		if r.tx.views.bytes > MaxOpSize/4 { // a snapshot keeps the values
+			r.left = 0
+			return false
+		}
 		r.tx.del(record.XattrKey(r.v, ino, name))
 	}
 	r.left -= len(names)

@@ -49,6 +49,9 @@ func (o *Rename) eval(tx *Tx) (Reply, error) {
 	if err != nil {
 		return nil, err
 	}
+	if record.InView(m.source.Attr.Ino) {
+		return o.renameView(op, tx, m.source)
+	}
 	if err := o.structure(op, tx, m); err != nil {
 		return nil, err
 	}

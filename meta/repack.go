@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/kv"
 	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
@@ -118,7 +119,7 @@ func (o *Repack) swap(tx *Tx, m *Move) bool {
 		return false
 	}
 	e.Chunk, e.ChunkOffset = o.Chunk.ID, m.To
-	tx.store(k, e.Fields)
+	tx.change(kv.Change{Key: k, Value: tx.Level.Marshal(e.Fields)}) // the same bytes: views need no copy
 	return true
 }
 

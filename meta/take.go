@@ -70,7 +70,7 @@ func (o *Take) eval(tx *Tx) (Reply, error) {
 		return nil, err
 	}
 	// A pending cut goes on changing the inode, and an orphan has records of its own.
-	if i.FloorVersion != 0 || i.Attr.Nlink == 0 || !tx.mayTake(OpenFile{Volume: o.Volume, Ino: o.Ino}, i, false) {
+	if i.FloorVersion != 0 || i.Attr.Nlink == 0 || record.InView(o.Ino) || !tx.mayTake(OpenFile{Volume: o.Volume, Ino: o.Ino}, i, false) {
 		return &TakeReply{}, nil
 	}
 	t := taking{tx: tx, v: o.Volume, reply: TakeReply{Granted: true, Complete: true, Held: []honeyant.Ino{o.Ino}, From: o.From, Until: AllNames}}

@@ -79,6 +79,7 @@ type Tx struct {
 
 	charges []quotaChange // written by finish
 	prepaid bool          // the charges are never refused
+	views   viewing
 
 	opens []OpenFile // to be registered as open when the operation is accepted
 	fresh []OpenFile // orphans made that are to stay for a moment
@@ -173,7 +174,11 @@ func (t *Tx) get(key []byte) ([]byte, bool) {
 		return bytes.Clone(t.changes[i].Value), !t.changes[i].Delete && t.err == nil
 	}
 	t.read.note(key)
-	v, ok, err := t.base.Get(key)
+	from := t.base
+	if view := t.viewOf(key); view != nil {
+		from = view
+	}
+	v, ok, err := from.Get(key)
 	t.fail(err)
 	return v, ok && t.err == nil
 }
@@ -213,18 +218,24 @@ func (t *Tx) loadInode(v honeyant.VolumeID, ino honeyant.Ino, i *Inode) bool {
 }
 
 // put sets key. It keeps both slices.
-func (t *Tx) put(key, value []byte) { t.change(kv.Change{Key: key, Value: value}) }
+func (t *Tx) put(key, value []byte) {
+	t.preserve(key)
+	t.change(kv.Change{Key: key, Value: value})
+}
 
 // store encodes a record under key.
 func (t *Tx) store(key []byte, fields func(*wire.Codec)) { t.put(key, t.Level.Marshal(fields)) }
 
 // del removes key. It keeps the slice.
-func (t *Tx) del(key []byte) { t.change(kv.Change{Key: key, Delete: true}) }
+func (t *Tx) del(key []byte) {
+	t.preserve(key)
+	t.change(kv.Change{Key: key, Delete: true})
+}
 
 // scan goes through lower <= key < upper; fn must not keep its arguments nor change the state.
 func (t *Tx) scan(lower, upper []byte, fn func(key, value []byte) bool) {
 	t.read.note(lower)
-	t.fail(t.reader().Scan(lower, upper, fn))
+	t.fail(t.readerFor(lower).Scan(lower, upper, fn))
 }
 
 // first returns the first record with a prefix, or a nil key.
@@ -244,7 +255,15 @@ func (t *Tx) large() bool {
 // scanReverse is scan from the end.
 func (t *Tx) scanReverse(lower, upper []byte, fn func(key, value []byte) bool) {
 	t.read.note(lower)
-	t.fail(t.reader().ScanReverse(lower, upper, fn))
+	t.fail(t.readerFor(lower).ScanReverse(lower, upper, fn))
+}
+
+// readerFor is reader, or the view that a key belongs to.
+func (t *Tx) readerFor(key []byte) kv.Reader {
+	if view := t.viewOf(key); view != nil {
+		return view
+	}
+	return t.reader()
 }
 
 // reader shows own changes too.

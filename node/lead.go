@@ -105,7 +105,7 @@ func (l *leadership) employ(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	keeper := snapshot.New(snapshot.Options{Meta: l.n.leader.Direct(), Volume: honeyant.MainVolume})
+	keeper := snapshot.New(snapshot.Options{Meta: l.n.leader.Direct(), State: l.n.commands.State.View(), Volume: honeyant.MainVolume})
 	if err := errors.Join(service.Workers().Start(ctx, maker.Job()), service.Workers().Start(ctx, watcher.Job()), keeper.Start(ctx, service.Workers())); err != nil {
 		return errors.Join(err, service.Close())
 	}

@@ -1,6 +1,6 @@
-// Package snapshot keeps what directory trees were at some moment, and brings it back. It runs
-// where the metadata are led, over their operations alone: a snapshot is a tree of clones, which
-// share their bytes with the originals and cost an inode each.
+// Package snapshot keeps what directory trees were at some moment, and brings it back. It runs on
+// the metadata leader. A snapshot is a copy-on-write view (see package history), or below format
+// level 2 a tree of clones, which share their bytes with the originals and cost an inode each.
 //
 // Snapshots lie in the directory honeyant.SnapshotDir of the volume's root: there, NAME/photos/2026
 // is what /photos/2026 was. They are ordinary directories to read. Nobody but this package can

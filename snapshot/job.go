@@ -11,6 +11,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/worker"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/record"
 )
 
 // purgeSlice is how long deleting may go on before the job looks whether there is something to
@@ -24,6 +25,9 @@ func (k *Keeper) step(ctx context.Context, p *worker.Pace) (more bool, err error
 		return false, err
 	}
 	defer k.turn.Give()
+	if err := k.dropUnfinished(ctx); err != nil {
+		return false, err
+	}
 	home, all, err := k.all(ctx)
 	if err != nil {
 		return false, err
@@ -41,6 +45,13 @@ func (k *Keeper) step(ctx context.Context, p *worker.Pace) (more bool, err error
 	}
 	for _, f := range all {
 		if strings.HasPrefix(f.name, gonePrefix) && !k.restoring() {
+			if record.InView(f.ino) {
+				_, err := k.o.Meta.Do(ctx, &meta.DropView{Volume: k.o.Volume, Base: uint64(f.ino - honeyant.RootIno)})
+				if errors.Is(err, honeyant.Conflict) {
+					continue // a file in it is open
+				}
+				return true, err
+			}
 			p.Progress("deleting "+f.Name, 0, 0)
 			defer p.Progress("", 0, 0)
 			slice, cancel := context.WithTimeout(ctx, purgeSlice)
@@ -52,7 +63,7 @@ func (k *Keeper) step(ctx context.Context, p *worker.Pace) (more bool, err error
 			return true, err
 		}
 	}
-	return false, nil
+	return k.sweep(ctx)
 }
 
 // finish makes what was begun. What somebody who led before has made of it is deleted: files in it
@@ -116,6 +127,9 @@ func (k *Keeper) make(ctx context.Context, p *worker.Pace, home honeyant.Ino, f 
 		}
 	}
 	s.Began, s.Files, s.Bytes = k.o.Now(), 0, 0
+	if err := k.makeView(ctx, home, f.name, s); !errors.Is(err, honeyant.Unsupported) {
+		return err
+	}
 	if err := k.record(ctx, top, &s); err != nil {
 		return err
 	}

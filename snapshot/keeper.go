@@ -15,7 +15,9 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/turn"
 	"github.com/honeyant/honeyant/internal/worker"
+	"github.com/honeyant/honeyant/kv"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/record"
 )
 
 // Options of a Keeper.
@@ -28,6 +30,8 @@ type Options struct {
 	// MaxInodes is how many files and directories the volume may have, snapshots included. Default
 	// 10 million (rule 38).
 	MaxInodes uint64
+	// State is the leader's applied state. With it, snapshots are copy-on-write from level 2 on.
+	State kv.Reader
 }
 
 // Keeper makes, lists, expires and restores snapshots under one leadership. Safe for concurrent
@@ -101,7 +105,7 @@ const (
 	maxFailed = 100
 
 	// recordAttr is the extended attribute with the record of a snapshot.
-	recordAttr = "user.honeyant.snapshot"
+	recordAttr = record.XattrSnapshot
 
 	makingPrefix = ".making-" // is being made
 	gonePrefix   = ".gone-"   // is being deleted

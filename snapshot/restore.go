@@ -1,6 +1,7 @@
 package snapshot
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -248,6 +249,9 @@ func (k *Keeper) place(ctx context.Context, p *worker.Pace, dir honeyant.Ino, pa
 	if !errors.Is(err, honeyant.Exist) || !replace {
 		return "", err
 	}
+	if err := k.copyQuota(ctx, dir, name, part); err != nil {
+		return "", err
+	}
 	// From here on nothing is under a name that may be deleted without a look: what was there has
 	// one that says what it is.
 	stamp := k.o.Now().Format("2006-01-02-150405")
@@ -269,6 +273,20 @@ func (k *Keeper) place(ctx context.Context, p *worker.Pace, dir honeyant.Ino, pa
 		return before, err
 	}
 	return before, k.purge(ctx, dir, part)
+}
+
+// copyQuota gives a directory the quota of the one that it is about to replace.
+func (k *Keeper) copyQuota(ctx context.Context, dir honeyant.Ino, from, to string) error {
+	old, err1 := k.lookup(ctx, dir, from)
+	next, err2 := k.lookup(ctx, dir, to)
+	if err := cmp.Or(err1, err2); err != nil || old.Quota == 0 || !next.IsDir() {
+		return err
+	}
+	r, err := meta.Do(ctx, k.o.Meta, &meta.GetQuotas{Volume: k.o.Volume, Quota: old.Quota})
+	if err == nil && len(r.Quotas) > 0 && r.Quotas[0].Dir == old.Ino {
+		_, err = k.o.Meta.Do(ctx, &meta.SetQuota{Volume: k.o.Volume, Ino: next.Ino, Limit: r.Quotas[0].Limit})
+	}
+	return err
 }
 
 // keep makes a snapshot now.

@@ -16,7 +16,9 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/worker"
+	"github.com/honeyant/honeyant/kv"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/metatest"
 	"github.com/honeyant/honeyant/snapshot"
 	"github.com/honeyant/honeyant/volume"
 	"github.com/honeyant/honeyant/volume/volumetest"
@@ -34,6 +36,7 @@ type rig struct {
 	group  *worker.Group
 	ahead  atomic.Int64 // of the Keeper's clock: a month of heartbeats would take long
 	most   uint64       // MaxInodes
+	state  kv.Reader    // nil: snapshots are made of clones
 }
 
 func (r *rig) now() time.Time { return time.Now().Add(time.Duration(r.ahead.Load())) }
@@ -44,15 +47,26 @@ func (r *rig) pass(d time.Duration) {
 	time.Sleep(time.Minute)
 }
 
+// run tests both kinds of snapshots.
 func run(t *testing.T, test func(t *testing.T, r *rig)) {
+	t.Run("clones", func(t *testing.T) { runAs(t, true, test) })
+	t.Run("views", func(t *testing.T) { runAs(t, false, test) })
+}
+
+func runAs(t *testing.T, clones bool, test func(t *testing.T, r *rig)) {
 	synctest.Test(t, func(t *testing.T) {
 		r := &rig{t: t, c: volumetest.NewCluster(t, 3, 1<<30)}
 		r.va, _ = r.c.OpenLeased(t, nil)
 		r.vb, _ = r.c.OpenLeased(t, nil)
 		r.a, r.b = volumetest.OverVolume(r.va), volumetest.OverVolume(r.vb)
+		if !clones {
+			r.state = r.c.State()
+		}
 		r.lead(r.c.Leader.Direct())
 		t.Cleanup(func() { r.group.Close() })
 		test(t, r)
+		synctest.Wait()
+		r.ok(metatest.Sound(r.c.State()))
 	})
 }
 
@@ -61,7 +75,7 @@ func (r *rig) lead(m meta.Doer) {
 	if r.group != nil {
 		r.group.Close()
 	}
-	r.keeper = snapshot.New(snapshot.Options{Meta: m, Volume: honeyant.MainVolume, Now: r.now, MaxInodes: r.most})
+	r.keeper = snapshot.New(snapshot.Options{Meta: m, Volume: honeyant.MainVolume, Now: r.now, MaxInodes: r.most, State: r.state})
 	r.group = new(worker.Group)
 	if err := r.keeper.Start(context.Background(), r.group); err != nil {
 		r.t.Fatal(err)

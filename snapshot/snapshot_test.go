@@ -189,7 +189,11 @@ func TestLeaderChanges(t *testing.T) {
 		if testing.Short() {
 			step = 7
 		}
-		for n := 0; n < 84; n += step {
+		calls := 84
+		if r.state != nil {
+			calls, step = 22, 1
+		}
+		for n := 0; n < calls; n += step {
 			old := &failing{Doer: r.c.Leader.Direct()}
 			old.left.Store(int64(n))
 			r.lead(old)
@@ -453,7 +457,8 @@ func TestNoRoom(t *testing.T) {
 			t.Errorf("%v", err)
 		}
 		r.c.Full.Store(false)
-		r.most = 200 // there are 136 and their clones
+		state := r.state
+		r.most, r.state = 200, nil // there are 136 and their clones
 		r.lead(r.c.Leader.Direct())
 		if s := r.create("d", "second"); s.State != snapshot.Failed || !strings.Contains(s.Error, "honeyant snapshot ls") {
 			t.Errorf("%+v", s)
@@ -462,6 +467,8 @@ func TestNoRoom(t *testing.T) {
 		if names, err := r.a.ReadDir(".snapshots"); err != nil || !slices.Equal(names, []string{"first"}) {
 			t.Errorf("%q, %v", names, err)
 		}
+		r.state = state
+		r.lead(r.c.Leader.Direct())
 		r.c.Full.Store(true) // to delete them is what helps
 		r.ok(r.keeper.Remove(t.Context(), "first"))
 		time.Sleep(time.Minute)

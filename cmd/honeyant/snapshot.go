@@ -36,7 +36,7 @@ const patience = time.Minute
 func follow(ctx context.Context, o *options, ask func() (line string, done bool, err error)) error {
 	show := command.IsTerminal(os.Stderr) && !o.json
 	heard := time.Now()
-	for {
+	for pause := 20 * time.Millisecond; ; pause = min(2*pause, 200*time.Millisecond) {
 		line, done, err := ask()
 		if errors.Is(err, honeyant.Unavailable) && time.Since(heard) < patience {
 			err, line = nil, "the colony has no leader now; waiting for the next one"
@@ -55,7 +55,7 @@ func follow(ctx context.Context, o *options, ask func() (line string, done bool,
 		select {
 		case <-ctx.Done():
 			return errors.New("stopped waiting; the job continues in the background (honeyant worker ls)")
-		case <-time.After(200 * time.Millisecond):
+		case <-time.After(pause):
 		}
 	}
 }

@@ -21,7 +21,7 @@ import (
 func snapshotOf(t *testing.T, c *volumetest.Cluster) string {
 	var g worker.Group
 	defer g.Close()
-	k := snapshot.New(snapshot.Options{Meta: c.Leader.Direct(), Volume: honeyant.MainVolume})
+	k := snapshot.New(snapshot.Options{Meta: c.Leader.Direct(), State: c.State(), Volume: honeyant.MainVolume})
 	if err := k.Start(t.Context(), &g); err != nil {
 		return err.Error()
 	}

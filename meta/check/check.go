@@ -67,6 +67,7 @@ func checkVolume(ctx context.Context, db *reader, v honeyant.VolumeID, items uin
 	}
 	c.compareUsage()
 	c.compareQuotas()
+	c.checkViews()
 	return c.faults, nil
 }
 
@@ -81,6 +82,7 @@ type checker struct {
 	faults        []Fault
 	usage         record.Usage                       // as counted, in all shares
 	quotas        map[honeyant.QuotaID]record.Charge // likewise
+	savedExtents  int                                // found, less those that are accounted for
 
 	inodes map[honeyant.Ino]*checkedInode
 	data   map[record.DataID]*checkedData
@@ -233,7 +235,7 @@ func (c *checker) scanNames() {
 				p.dirs++
 			}
 		}
-		if err != nil || !c.ownsInode(d.Ino) {
+		if err != nil || !c.ownsInode(d.Ino) || c.isViewRoot(d.Ino) {
 			return
 		}
 		n := c.inodes[d.Ino]
@@ -303,7 +305,7 @@ func (c *checker) scanLocks() {
 		if !c.decode(record.InoString(ino), value, record.LockFields(&l)) {
 			return
 		}
-		if c.inodes[ino] == nil || len(l) == 0 {
+		if c.inodes[ino] == nil && !record.InView(ino) || len(l) == 0 {
 			c.fault(record.InoString(ino), "is missing, but has %d locks", len(l))
 		}
 		for n := range l {

@@ -129,6 +129,10 @@ func (c *checker) extent(object func() string, data record.DataID, p *record.Pla
 			c.fault(object(), "bad inline data of %d bytes", p.Length)
 		}
 	}
+	if data&record.SavedData != 0 {
+		c.savedExtents++
+		return
+	}
 	n := c.data[data]
 	if n == nil || n.owner == 0 {
 		if n == nil || p.Version > n.queue.Version || p.Offset < n.queue.From {

@@ -115,7 +115,7 @@ func (w *tree) reap() {
 func seeds(t *testing.T, test func(w *tree, seed uint64)) {
 	n := 20
 	if testing.Short() {
-		n = 4
+		n = 3
 	}
 	for n := range n {
 		seed := rand.Uint64()

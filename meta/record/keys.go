@@ -30,6 +30,10 @@ const (
 	TabRecount = 'U' // volume, ino -> last name done: the directory's entries need its quota
 	TabTrash   = 't' // volume -> Trash
 	TabDeleted = 'T' // volume, ID -> Deleted: an entry of the trash
+	TabViews   = 'G' // volume -> Views
+	TabView    = 'V' // volume, base -> View
+	TabMembers = 'M' // volume, first ID, base -> bitmap of what the view contains
+	TabSaved   = 'H' // volume, table, rest of a key, 0, base -> the value that the view reads
 	TabVolume  = 'v' // volume -> volumeRecord
 	TabUsage   = 'u' // volume -> StatFSReply as record
 	TabSession = 's' // session -> sessionRecord
@@ -157,6 +161,7 @@ const (
 	CounterStore   = "store"
 	CounterIntent  = "intent"
 	CounterQuota   = "quota"
+	CounterView    = "view"  // numbers given to views
 	CounterMap     = "map"   // version of the cluster map
 	CounterNodes   = "nodes" // not handed out: how many nodes are not removed
 

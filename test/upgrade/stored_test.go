@@ -82,6 +82,9 @@ func checkStored(t *testing.T, dir string) {
 	if err := commands.Call(t.Context(), "snapshot.ls", nil, &trees); err != nil || len(trees) != 1 || trees[0].Name != "kept" {
 		t.Errorf("snapshots of trees: %+v, %v", trees, err)
 	}
+	if got, err := read(t.Context(), files, "/.snapshots/kept/some/chunk"); err != nil || !bytes.Equal(got, contentOf("/some/chunk", storedFiles["/some/chunk"])) {
+		t.Errorf("a file of the snapshot: %d bytes, %v", len(got), err)
+	}
 	var backups []admin.BackupStatus
 	if err := commands.Call(t.Context(), "backup.ls", nil, &backups); err != nil || len(backups) == 0 {
 		t.Errorf("backups: %+v, %v", backups, err)

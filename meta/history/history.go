@@ -1,0 +1,186 @@
+// Package history reads the metadata as they were when a view (record.View) was made.
+//
+// Before the first change of a record that a view contains, package meta saves the old value under
+// the newest such view. A view thus sees the first saved value with at least its own base, or else
+// the live record. Readers fetch the live record first, so the state may change while they read.
+package history
+
+import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"math"
+	"slices"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/kv"
+	"github.com/honeyant/honeyant/meta/record"
+)
+
+// Owner returns the inode or data ID of a key; ok false: views do not contain its table.
+func Owner(key []byte) (v honeyant.VolumeID, id uint64, ok bool) {
+	if len(key) < 13 || key[0] != record.TabInode && key[0] != record.TabDentry && key[0] != record.TabXattr && key[0] != record.TabExtent {
+		return 0, 0, false
+	}
+	return honeyant.VolumeID(binary.BigEndian.Uint32(key[1:])), binary.BigEndian.Uint64(key[5:]), true
+}
+
+// shift returns a key with another owner.
+func shift(key []byte, by uint64) []byte {
+	key = bytes.Clone(key)
+	binary.BigEndian.PutUint64(key[5:], binary.BigEndian.Uint64(key[5:])+by)
+	return key
+}
+
+// prefix begins the keys of the saved values of all keys that begin with key.
+func prefix(key []byte) []byte {
+	k := append(record.NewKey(record.TabSaved, len(key)+9), key[1:5]...)
+	return append(append(k, key[0]), key[5:]...)
+}
+
+// Key is where the value of key is saved for a view. Names contain no NUL, so the order stays.
+func Key(key []byte, base uint64) []byte {
+	return binary.BigEndian.AppendUint64(append(prefix(key), 0), base)
+}
+
+// MinKey is the length of the shortest Key.
+const MinKey = 1 + 13 + 9
+
+// Split reverses Key.
+func Split(saved []byte) (key []byte, base uint64) {
+	end := len(saved) - 9
+	return slices.Concat(saved[5:6], saved[1:5], saved[6:end]), binary.BigEndian.Uint64(saved[end+1:])
+}
+
+// ExtentKey is where a saved extent is. It stays in the table of extents, so that repacking finds
+// it; the value under Key only says that it existed.
+func ExtentKey(key []byte, base uint64) []byte { return shift(key, record.SavedData+base) }
+
+// Value is the saved form of a record that existed. For one that did not, it is empty.
+func Value(old []byte) []byte { return append([]byte{1}, old...) }
+
+// Past reads the records of a view's members under their original keys.
+type Past struct {
+	DB   kv.Reader
+	Base uint64
+}
+
+// row is a live record, or a saved value if base is set.
+type row struct {
+	key, value []byte
+	base       uint64
+}
+
+// saved finds the value that was saved for the view; base is 0 if the key has not changed since.
+func (p Past) saved(key []byte) (r row, err error) {
+	err = p.DB.Scan(Key(key, p.Base), Key(key, math.MaxUint64), func(k, value []byte) bool {
+		r = row{key, bytes.Clone(value), binary.BigEndian.Uint64(k[len(k)-8:])}
+		return false
+	})
+	return r, err
+}
+
+// Changed reports whether a value is saved for the view.
+func (p Past) Changed(key []byte) (bool, error) {
+	r, err := p.saved(key)
+	return r.base != 0, err
+}
+
+func (p Past) resolve(r row) (value []byte, ok bool, err error) {
+	switch {
+	case r.base == 0:
+		return r.value, true, nil
+	case len(r.value) == 0:
+		return nil, false, nil
+	case r.key[0] != record.TabExtent:
+		return r.value[1:], true, nil
+	}
+	if value, ok, err = p.DB.Get(ExtentKey(r.key, r.base)); !ok && err == nil {
+		err = honeyant.E("history.Get", honeyant.Corrupt, record.KeyString(r.key), errors.New("a snapshot's extent is missing"))
+	}
+	return value, ok, err
+}
+
+// Get implements kv.Reader.
+func (p Past) Get(key []byte) ([]byte, bool, error) {
+	value, ok, err := p.DB.Get(key)
+	if err != nil {
+		return nil, false, err
+	}
+	r, err := p.saved(key)
+	if err != nil || r.base == 0 {
+		return value, ok && err == nil, err
+	}
+	return p.resolve(r)
+}
+
+// Scan implements kv.Reader, within one table. fn may read, too.
+func (p Past) Scan(lower, upper []byte, fn func(key, value []byte) bool) error {
+	return p.scan(lower, upper, 1, fn)
+}
+
+// ScanReverse implements kv.Reader.
+func (p Past) ScanReverse(lower, upper []byte, fn func(key, value []byte) bool) error {
+	return p.scan(lower, upper, -1, fn)
+}
+
+func (p Past) scan(lower, upper []byte, direction int, fn func(key, value []byte) bool) error {
+	for size := 4; bytes.Compare(lower, upper) < 0; size = min(4*size, 256) {
+		rows, last, err := p.page(lower, upper, direction, size)
+		if err != nil {
+			return err
+		}
+		for _, r := range rows {
+			if value, ok, err := p.resolve(r); err != nil || ok && !fn(r.key, value) {
+				return err
+			}
+		}
+		switch {
+		case last == nil:
+			return nil
+		case direction > 0:
+			lower = append(last, 0)
+		default:
+			upper = last
+		}
+	}
+	return nil
+}
+
+// page merges up to size live records with up to size saved values. last is the key up to which the
+// result is complete, or nil if it covers the whole range.
+func (p Past) page(lower, upper []byte, direction, size int) (rows []row, last []byte, err error) {
+	scan := p.DB.Scan
+	if direction < 0 {
+		scan = p.DB.ScanReverse
+	}
+	beyond := func(key []byte) bool { return last != nil && bytes.Compare(key, last) == direction }
+	var live []row
+	err = scan(lower, upper, func(k, value []byte) bool {
+		if live = append(live, row{key: bytes.Clone(k), value: bytes.Clone(value)}); len(live) == size {
+			last = live[size-1].key
+		}
+		return last == nil
+	})
+	if err != nil {
+		return nil, nil, err
+	}
+	err = scan(prefix(lower), prefix(upper), func(k, value []byte) bool {
+		key, base := Split(k)
+		switch n := len(rows) - 1; {
+		case beyond(key):
+			return false
+		case base < p.Base || bytes.Compare(key, lower) < 0:
+		case n < 0 || !bytes.Equal(rows[n].key, key):
+			if rows = append(rows, row{key, bytes.Clone(value), base}); len(rows) == size {
+				last = key
+			}
+		case base < rows[n].base:
+			rows[n] = row{key, bytes.Clone(value), base}
+		}
+		return true
+	})
+	rows = append(rows, slices.DeleteFunc(live, func(r row) bool { return beyond(r.key) })...)
+	slices.SortStableFunc(rows, func(a, b row) int { return direction * bytes.Compare(a.key, b.key) })
+	return slices.CompactFunc(rows, func(a, b row) bool { return bytes.Equal(a.key, b.key) }), last, err
+}

@@ -1,0 +1,96 @@
+package history
+
+import (
+	"encoding/binary"
+	"maps"
+	"slices"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/kv"
+	"github.com/honeyant/honeyant/meta/record"
+)
+
+// Members are the inode numbers and data IDs in a view's tree, as a sparse bitmap. Only their
+// records are saved, so a snapshot of one directory does not hold on to what is deleted elsewhere.
+type Members map[uint64]uint64
+
+func (m Members) has(id uint64) bool { return m[id/64]>>(id%64)&1 != 0 }
+
+func (m Members) set(id uint64, member bool) {
+	if member {
+		m[id/64] |= 1 << (id % 64)
+	} else if m[id/64] &^= 1 << (id % 64); m[id/64] == 0 {
+		delete(m, id/64)
+	}
+}
+
+// pageIDs is how many IDs a stored page covers.
+const pageIDs = 64 * 64
+
+// Page is a stored part of Members: for each word that is not 0, its index (1 byte) and its bits.
+type Page struct {
+	First uint64 // ID
+	Words []byte
+}
+
+// MaxPage is the largest size of Page.Words.
+const MaxPage = 64 * 9
+
+// PageKey is the key of the view's page that covers id. The pages of all views for it are adjacent.
+func PageKey(v honeyant.VolumeID, id, base uint64) []byte {
+	return binary.BigEndian.AppendUint64(record.InoKey(record.TabMembers, v, honeyant.Ino(id-id%pageIDs)), base)
+}
+
+// PageBase returns the view of a PageKey.
+func PageBase(key []byte) uint64 { return binary.BigEndian.Uint64(key[len(key)-8:]) }
+
+// Pages encodes the members.
+func (m Members) Pages() (pages []Page) {
+	for _, word := range slices.Sorted(maps.Keys(m)) {
+		if first := word / 64 * pageIDs; len(pages) == 0 || pages[len(pages)-1].First != first {
+			pages = append(pages, Page{First: first})
+		}
+		p := &pages[len(pages)-1]
+		p.Words = binary.BigEndian.AppendUint64(append(p.Words, byte(word%64)), m[word])
+	}
+	return pages
+}
+
+// LoadMembers reads the stored members of a view.
+func LoadMembers(db kv.Reader, v honeyant.VolumeID, base uint64) (Members, error) {
+	m, table := Members{}, record.VolumeKey(record.TabMembers, v, 0)
+	return m, db.Scan(table, kv.PrefixEnd(table), func(k, words []byte) bool {
+		for ; PageBase(k) == base && len(words) >= 9; words = words[9:] {
+			m[binary.BigEndian.Uint64(k[5:])/64+uint64(words[0])] = binary.BigEndian.Uint64(words[1:])
+		}
+		return true
+	})
+}
+
+func pageHas(words []byte, id uint64) bool {
+	for ; len(words) >= 9; words = words[9:] {
+		if uint64(words[0]) == id/64%64 {
+			return binary.BigEndian.Uint64(words[1:])>>(id%64)&1 != 0
+		}
+	}
+	return false
+}
+
+func isMember(db kv.Reader, v honeyant.VolumeID, id, base uint64) (bool, error) {
+	words, _, err := db.Get(PageKey(v, id, base))
+	return pageHas(words, id), err
+}
+
+// Newest returns the base of the newest view up to limit that contains id, or 0.
+func Newest(db kv.Reader, v honeyant.VolumeID, id, limit uint64) (base uint64, err error) {
+	if member, err := isMember(db, v, id, limit); member || err != nil { // the usual case needs no scan
+		return limit, err
+	}
+	err = db.ScanReverse(PageKey(v, id, 0), PageKey(v, id, limit), func(k, words []byte) bool {
+		if pageHas(words, id) {
+			base = PageBase(k)
+		}
+		return base == 0
+	})
+	return base, err
+}

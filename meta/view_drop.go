@@ -1,0 +1,148 @@
+package meta
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/kv"
+	"github.com/honeyant/honeyant/meta/history"
+	"github.com/honeyant/honeyant/meta/record"
+	"github.com/honeyant/honeyant/rpc/wire"
+)
+
+// DropView is the leader's own: it deletes a view. SweepViews then frees what only it has read.
+// Conflict: a file in it is open (rule 22).
+type DropView struct {
+	Volume honeyant.VolumeID
+	Base   uint64
+}
+
+// Code implements Op.
+func (*DropView) Code() Code { return CodeDropView }
+
+func (*DropView) newReply() *Done { return new(Done) }
+
+// Fields implements Op.
+func (o *DropView) Fields(c *wire.Codec) {
+	wire.Uint(c, &o.Volume)
+	wire.Uint(c, &o.Base)
+}
+
+func (o *DropView) eval(tx *Tx) (Reply, error) {
+	const op = "meta.DropView"
+	w, err := tx.loadView(op, o.Volume, o.Base)
+	if err == nil && w.Home != 0 {
+		err = tx.nameView(op, o.Volume, w, "")
+	}
+	tx.del(record.ViewKey(o.Volume, o.Base))
+	head := tx.viewsOf(o.Volume)
+	head.Open = head.Open && head.Base != o.Base
+	head.StartSweep(o.Volume)
+	tx.putViews()
+	return &Done{}, err
+}
+
+// vacate checks that nothing in a view is open. It recalls the leases, which may stand for opens.
+func (t *leadership) vacate(ctx context.Context, o *DropView) error {
+	w, err := history.Find(t.l.state.View(), o.Volume, o.Base)
+	if err != nil || w.Home == 0 {
+		return err
+	}
+	inside := func(f OpenFile) bool { return f.Volume == o.Volume && w.Owns(uint64(f.Ino)) }
+	free, err := t.poll(ctx, 2*t.l.o.LeaseTTL, func() bool { return !t.leases.RecallWhere(inside) })
+	if err == nil && (!free || t.opens.Any(inside)) {
+		err = honeyant.E("meta.DropView", honeyant.Conflict, w.Name, errors.New("a file in it is open"))
+	}
+	return err
+}
+
+// renameView is Rename for the top directory of a view, within its home.
+func (o *Rename) renameView(op string, tx *Tx, root *Inode) (Reply, error) {
+	w, err := tx.loadView(op, o.Volume, uint64(root.Attr.Ino-honeyant.RootIno))
+	if err != nil || tx.Session != 0 || o.NewParent != w.Home || o.Exchange {
+		return nil, honeyant.E(op, honeyant.ReadOnly, o.OldName, nil)
+	}
+	return &RenameReply{Moved: root.Attr}, tx.nameView(op, o.Volume, w, o.NewName)
+}
+
+// SweepViews is the leader's own: it deletes a slice of the members of dropped views, and then of
+// the saved values that no view reads. It does nothing while a view is open.
+type SweepViews struct {
+	Volume honeyant.VolumeID
+	Limit  uint32 // records to look at; 0: maxSweepViews
+}
+
+const maxSweepViews = 600 // each may change five keys
+
+// Code implements Op.
+func (*SweepViews) Code() Code { return CodeSweepViews }
+
+func (*SweepViews) newReply() *MoreReply { return new(MoreReply) }
+
+// Fields implements Op.
+func (o *SweepViews) Fields(c *wire.Codec) {
+	wire.Uint(c, &o.Volume)
+	wire.Uint(c, &o.Limit)
+}
+
+func (o *SweepViews) eval(tx *Tx) (Reply, error) {
+	head := tx.viewsOf(o.Volume)
+	if head.Open || len(head.Sweep) == 0 {
+		return &MoreReply{}, nil
+	}
+	table, limit := head.Sweep[0], int(min(cmp.Or(o.Limit, maxSweepViews), maxSweepViews))
+	var keys [][]byte
+	tx.scan(append(bytes.Clone(head.Sweep), 0), kv.PrefixEnd(record.VolumeKey(table, o.Volume, 0)), func(k, _ []byte) bool {
+		keys = append(keys, bytes.Clone(k))
+		return len(keys) < limit
+	})
+	for _, k := range keys {
+		if table == record.TabSaved {
+			o.sweepSaved(tx, k)
+		} else if _, exists := tx.get(record.ViewKey(o.Volume, history.PageBase(k))); !exists {
+			tx.del(k)
+		}
+		head.Sweep = k
+	}
+	switch {
+	case len(keys) == limit:
+	case table == record.TabMembers:
+		head.Sweep = record.VolumeKey(record.TabSaved, o.Volume, 0)
+	default:
+		head.Sweep = nil
+		if view, _ := tx.first(record.VolumeKey(record.TabView, o.Volume, 0)); view == nil {
+			tx.del(record.ViewsKey(o.Volume))
+			return &MoreReply{}, nil
+		}
+	}
+	tx.putViews()
+	return &MoreReply{More: head.Sweep != nil}, nil
+}
+
+// sweepSaved deletes a saved value, unless it is the first one for some view. If it is that for any
+// view, it is for the newest that is not later than the value.
+func (o *SweepViews) sweepSaved(tx *Tx, saved []byte) {
+	key, base := history.Split(saved)
+	_, id, _ := history.Owner(key)
+	reader, err := history.Newest(tx.base, o.Volume, id, base)
+	tx.fail(err)
+	needed := reader != 0
+	if needed && reader < base {
+		tx.scan(history.Key(key, reader), saved, func(_, _ []byte) bool {
+			needed = false
+			return false
+		})
+	}
+	if needed {
+		return
+	}
+	if tx.del(saved); key[0] == record.TabExtent {
+		if extent, ok := tx.get(history.ExtentKey(key, base)); ok {
+			tx.del(history.ExtentKey(key, base))
+			tx.refExtent(o.Volume, extent, -1)
+		}
+	}
+}
