@@ -35,8 +35,8 @@ const (
 	expireEvery = 10 * time.Minute
 	// reclaimLag is how long purged data takes to show as free space in the map.
 	reclaimLag = 90 * time.Second
-	// showsPerStep lets a step end, and evict, while programs keep deleting.
-	showsPerStep = 64
+	// showDelay is how long files may wait for their names in .trash while programs keep deleting.
+	showDelay = time.Minute
 )
 
 type job struct {
@@ -46,6 +46,10 @@ type job struct {
 	expired   time.Time // when that was last checked
 	evicted   int64     // bytes that the map may not show as free yet
 	evictedAt time.Time // when the first of them were
+
+	last      uint64    // the newest entry at the step before
+	showUntil uint64    // the entries up to this one are being shown
+	quiet     time.Time // when that was decided
 }
 
 // Job returns the job that enables the trash and keeps it within its bounds. While nothing is
@@ -55,7 +59,7 @@ func (b Bin) Job(o JobOptions) worker.Job {
 	if o.Now == nil {
 		o.Now = time.Now
 	}
-	return worker.Job{Name: "trash", Every: time.Second, MaxBackoff: 5 * time.Second, Run: (&job{Bin: b, o: o}).step}
+	return worker.Job{Name: "trash", Every: time.Second, Pace: 1, MaxBackoff: 5 * time.Second, Run: (&job{Bin: b, o: o}).step}
 }
 
 func (j *job) step(ctx context.Context, p *worker.Pace) (more bool, err error) {
@@ -69,20 +73,24 @@ func (j *job) step(ctx context.Context, p *worker.Pace) (more bool, err error) {
 		return true, err
 	}
 	if s.Used.Files == 0 {
+		j.quiet = time.Now()
 		return false, nil
 	}
 	if err := j.trim(ctx, p, &s); err != nil {
 		return false, err
 	}
-	more = s.Shown < s.Last && !j.o.Full()
-	for n := 0; more && n < showsPerStep; n++ {
-		r, err := meta.Do(ctx, j.Meta, &meta.ShowTrash{Volume: j.Volume})
-		if err != nil {
-			return false, err
+	if s.Shown >= j.showUntil {
+		// Showing costs as much as deleting, so it waits for a pause.
+		if s.Last == j.last || time.Since(j.quiet) > showDelay {
+			j.showUntil, j.quiet = s.Last, time.Now()
 		}
-		more = r.More
+		j.last = s.Last
 	}
-	return more, nil
+	if s.Shown >= j.showUntil || j.o.Full() {
+		return false, nil
+	}
+	r, err := meta.Do(ctx, j.Meta, &meta.ShowTrash{Volume: j.Volume})
+	return err == nil && r.More, err
 }
 
 // trim purges expired entries, and the oldest ones while the trash is too large.
