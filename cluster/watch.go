@@ -101,7 +101,11 @@ func (t *Tracker) publish(epoch uint64, members *honeyant.Map, began time.Time) 
 	case old == nil || members.Version > old.Version || !sameMembers(old, &m):
 		m.Version = max(members.Version, t.floor+1)
 		t.floor = m.Version
-		t.published, t.unrest = &m, began
+		t.published = &m
+		// Stores do not count: their capacity changes whenever another program writes to the disk.
+		if old == nil || !slices.Equal(old.Nodes, m.Nodes) {
+			t.unrest = began
+		}
 		notify(t.push)
 		t.logChanges(old, &m)
 	case !slices.Equal(old.Stores, m.Stores): // only sizes

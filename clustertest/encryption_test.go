@@ -145,7 +145,10 @@ func TestEncodingFollowsTheLevel(t *testing.T) {
 		}
 		setKeyFile(c, 1, "")
 		c.Start(1)
-		clustertest.Sleep(90 * time.Second)
+		for i := range int64(9) { // the level rises although other programs fill the disk
+			h.Disk.Chunks().SetCapacity(1<<30 - i<<24)
+			clustertest.Sleep(10 * time.Second)
+		}
 		succeed(c, clustertest.Files{Host: h}.Put(c.TB.Context(), "/compressed", text))
 		c.Stop(1)
 		setKeyFile(c, 1, key)
