@@ -93,6 +93,7 @@ func (h *Host) parts() node.Parts {
 		},
 		DialJoin: h.dialJoin,
 		Disk:     func(string) (disk.FS, error) { return h.Disk.Chunks(), nil },
+		Cache:    func(string) (disk.FS, error) { return disk.NewMemory(0), nil },
 		FS:       h.Disk.Files(),
 		Buckets:  h.c.o.Buckets,
 		Facts:    h.facts,

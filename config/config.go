@@ -30,6 +30,8 @@ type Config struct {
 
 	Compress bool   // stores compress the chunks that shrink
 	KeyFile  string // holds the key for encryption at rest; empty: none
+	Cache    Size   // of the disk cache; 0: auto; NoCapacity: none
+	CacheDir string
 
 	DownAfter     time.Duration // silence until a node is down
 	OutAfter      time.Duration // silence until a node's chunks are re-created elsewhere
@@ -66,7 +68,7 @@ func Default() *Config {
 		Stores:    []Store{{Path: "store"}},
 		DownAfter: 10 * time.Second, OutAfter: 10 * time.Minute,
 		BackupEvery: time.Hour, FlushInterval: time.Second, CallDeadline: 30 * time.Second, KernelCache: true,
-		FUSETransport: "auto", LogLevel: "info", Compress: true,
+		FUSETransport: "auto", LogLevel: "info", Compress: true, CacheDir: "cache",
 	}
 }
 

@@ -24,6 +24,8 @@ func fields() []field[Config] {
 		size("metadata_reserve", "Disk space that stores leave free for metadata. \"auto\": 5 % of the disk, at least 512MiB.", func(c *Config) *Size { return &c.MetadataReserve }),
 		flag("compress", "Compress new file data in this machine's stores where that saves a quarter or more.", func(c *Config) *bool { return &c.Compress }),
 		text("key_file", "Encrypt what this machine stores with the key in this file. Once set, the machine does not\nstart without that key. See `honeyant help encryption`.", func(c *Config) *string { return &c.KeyFile }),
+		capacity("cache", "Size of the disk cache for data read from buckets and other machines; \"0\" for none.\n\"auto\": 10 % of the disk, at most 10GiB, and only for buckets if this machine has a store.", func(c *Config) *Size { return &c.Cache }),
+		text("cache_dir", "Directory of the disk cache. It may be relative to the node's directory.", func(c *Config) *string { return &c.CacheDir }),
 		duration("down_after", "A machine that is silent for this long is down: reads and writes avoid it.\nThe leader's value applies, so keep it the same on all machines.", func(c *Config) *time.Duration { return &c.DownAfter }),
 		duration("out_after", "After this much silence, a machine's data is re-created elsewhere.\nKeep it the same on all machines.", func(c *Config) *time.Duration { return &c.OutAfter }),
 		duration("backup_every", "How often the leader backs up the metadata into the stores.\nKeep it the same on all machines.", func(c *Config) *time.Duration { return &c.BackupEvery }),
@@ -45,7 +47,7 @@ const (
 func storeFields() []field[Store] {
 	return []field[Store]{
 		text("path", "", func(s *Store) *string { return &s.Path }),
-		capacity(),
+		capacity("capacity", "", func(s *Store) *Size { return &s.Capacity }),
 	}
 }
 
@@ -64,18 +66,18 @@ const (
 )
 
 // capacity is a size of which 0 is none, as for --capacity.
-func capacity() field[Store] {
-	f := size("capacity", "", func(s *Store) *Size { return &s.Capacity })
+func capacity[T any](key, comment string, at func(*T) *Size) field[T] {
+	f := size(key, comment, at)
 	set, text := f.set, f.text
-	f.set = func(s *Store, v any) error {
+	f.set = func(s *T, v any) error {
 		err := set(s, v)
-		if err == nil && s.Capacity == 0 && v != "auto" {
-			s.Capacity = NoCapacity
+		if err == nil && *at(s) == 0 && v != "auto" {
+			*at(s) = NoCapacity
 		}
 		return err
 	}
-	f.text = func(s *Store) string {
-		if s.Capacity == NoCapacity {
+	f.text = func(s *T) string {
+		if *at(s) == NoCapacity {
 			return quote("0")
 		}
 		return text(s)

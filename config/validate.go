@@ -44,6 +44,9 @@ func (c *Config) faults() Faults {
 	if c.KeyFile != "" && !filepath.IsAbs(c.KeyFile) {
 		f.add("key_file", "use the absolute path of the file that holds the key")
 	}
+	if c.Cache > 0 && c.Cache < 16*mib {
+		f.add("cache", "%v is too little: use at least 16MiB, \"auto\", or \"0\" for none", c.Cache)
+	}
 	c.memoryFaults(&f)
 	c.timeFaults(&f)
 	c.storeFaults(&f)

@@ -176,6 +176,9 @@ func (c *Cache) touch(name Name) bool {
 	return ok
 }
 
+// Clear evicts all chunks that are not being written.
+func (c *Cache) Clear() { c.shrink(0) }
+
 // shrink evicts chunks until at most size bytes are used and the index has room for one more.
 func (c *Cache) shrink(size int64) {
 	for {

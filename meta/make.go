@@ -26,6 +26,8 @@ type Make struct {
 	// Unnamed makes a file that has no name (O_TMPFILE), with Open: it lives until it is closed, or
 	// as long as others if Link gives it one. From level 2 on; before, Name is missed.
 	Unnamed bool
+	// LinkRoot makes a directory whose number has LinkRootBit. From level 2 on.
+	LinkRoot bool
 }
 
 // Code implements Op.
@@ -48,12 +50,13 @@ func (o *Make) Fields(c *wire.Codec) {
 	c.Bool(&o.Open)
 	if c.Since(2) {
 		c.Bool(&o.Unnamed)
+		c.Bool(&o.LinkRoot)
 	}
 }
 
 func (o *Make) eval(tx *Tx) (Reply, error) {
 	const op = "meta.Make"
-	if o.Unnamed && tx.Shadow {
+	if (o.Unnamed || o.LinkRoot) && tx.Shadow {
 		return nil, ErrNotHeld // a journal's records are written as the first release has them
 	}
 	if err := o.check(op); err != nil {
@@ -158,6 +161,8 @@ func (o *Make) inode(tx *Tx, dir *Inode) *Inode {
 	}
 	if o.Parent.InSnapshot() || o.Parent == honeyant.RootIno && o.Name == honeyant.SnapshotDir {
 		ino = ino.ForSnapshot()
+	} else if o.LinkRoot {
+		ino |= LinkRootBit
 	}
 	i := &Inode{
 		Attr: honeyant.Attr{

@@ -31,6 +31,11 @@ func (n *Node) methods() admin.Methods {
 	all["export.ls"] = admin.Typed(n.exports.List)
 	all["export.rm"] = admin.Typed(n.exports.Remove)
 	all["node.meet"] = admin.Typed(n.meetCommand)
+	all["cache"] = admin.Typed(n.cache.status)
+	all["cache.clear"] = admin.Typed(n.cache.clear)
+	all["volume.link"] = admin.Typed(n.linkCommand)
+	all["volume.unlink"] = admin.Typed(n.unlinkCommand)
+	all["volume.links"] = admin.Typed(n.bucketLinks.List)
 	all["days"] = admin.Typed(n.days)
 	all["program"] = admin.Typed((&program{n: n}).offer)
 	return all

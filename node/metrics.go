@@ -38,6 +38,7 @@ func (n *Node) writeMetrics(w io.Writer) {
 	}
 	n.mountMetrics(w, gauge)
 	n.backupMetrics(gauge)
+	n.cache.writeMetrics(w)
 	if n.Leads() {
 		n.leaseMetrics(w, gauge)
 	}

@@ -17,8 +17,10 @@ import (
 	"github.com/honeyant/honeyant/consensus"
 	"github.com/honeyant/honeyant/internal/memcap"
 	"github.com/honeyant/honeyant/internal/turn"
+	"github.com/honeyant/honeyant/linked"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/remote"
+	"github.com/honeyant/honeyant/node/bucketlinks"
 	"github.com/honeyant/honeyant/node/buckets"
 	"github.com/honeyant/honeyant/node/commands"
 	"github.com/honeyant/honeyant/node/exports"
@@ -75,6 +77,10 @@ type Node struct {
 	agent    *cluster.Agent
 	chunks   *replica.Client
 	buckets  *buckets.Table
+
+	cache       *diskCache
+	linked      *linked.Tree
+	bucketLinks *bucketlinks.Table
 
 	leadership *leadership
 	commands   *commands.Node
@@ -147,7 +153,7 @@ func Open(ctx context.Context, path string, o Options) (n *Node, err error) {
 		}
 		return nil
 	}
-	for _, step := range []func(context.Context) error{n.openDir, n.openExports, limit, guard, n.openAddress, n.openNetwork, n.openMetadata, n.openMembership, n.raise, n.serveProtocols, n.found} {
+	for _, step := range []func(context.Context) error{n.openDir, n.openExports, limit, guard, n.openAddress, n.openNetwork, n.openMetadata, n.openMembership, n.openCache, n.openLinked, n.raise, n.serveProtocols, n.found} {
 		if err := step(ctx); err != nil {
 			return nil, err
 		}

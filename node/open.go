@@ -318,6 +318,10 @@ func (n *Node) end(unmount func(context.Context) error) error {
 		keep("tracker", n.tracker.Close())
 	}
 	n.jobs.Wait()
+	if n.linked != nil {
+		n.bucketLinks.Close()
+		keep("linked buckets", n.linked.Catalog.Close())
+	}
 	if n.chunks != nil {
 		keep("chunks", n.chunks.Close())
 	}

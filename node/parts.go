@@ -30,6 +30,8 @@ type Parts struct {
 	DialJoin func(ctx context.Context, addr string, pin [sha256.Size]byte) (rpc.Conn, *x509.Certificate, error)
 	// Disk is the directory of a store.
 	Disk func(path string) (disk.FS, error)
+	// Cache is the directory of the disk cache.
+	Cache func(path string) (disk.FS, error)
 	// FS is where the metadata and their log are.
 	FS vfs.FS
 	// Facts describes the machine that has the node's directory. Cloud returns its provider's data.
@@ -58,6 +60,9 @@ func (p Parts) withDefaults() Parts {
 	}
 	if p.Disk == nil {
 		p.Disk = func(path string) (disk.FS, error) { return disk.OpenDir(path) }
+	}
+	if p.Cache == nil {
+		p.Cache = openCacheDir
 	}
 	if p.FS == nil {
 		p.FS = vfs.Default

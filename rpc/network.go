@@ -30,6 +30,7 @@ const (
 	ProtoMeta    Proto = "honeyant-meta/1"    // meta/remote: operations for the leader
 	ProtoChunk   Proto = "honeyant-chunk/1"   // replica: chunk streams
 	ProtoControl Proto = "honeyant-control/1" // cluster: heartbeats, maps, store commands
+	ProtoCache   Proto = "honeyant-cache/1"   // diskcache: frames for a neighbour
 	ProtoMirror  Proto = "honeyant-mirror/1"  // consensus: durable index of a mirroring learner
 	ProtoJoin    Proto = "honeyant-join/1"    // cluster: without a client certificate
 	ProtoBench   Proto = "honeyant-bench/1"   // bench/pair: measuring the way between nodes

@@ -40,7 +40,7 @@ const (
 
 // protocols are those that can be listened to.
 func protocols() []Proto {
-	return []Proto{ProtoRaft, ProtoMeta, ProtoChunk, ProtoControl, ProtoMirror, ProtoJoin, ProtoBench, ProtoProgram}
+	return []Proto{ProtoRaft, ProtoMeta, ProtoChunk, ProtoControl, ProtoCache, ProtoMirror, ProtoJoin, ProtoBench, ProtoProgram}
 }
 
 // NewTLS serves the port ln, which it owns from now on, until Close.

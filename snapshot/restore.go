@@ -315,7 +315,7 @@ func (k *Keeper) keep(ctx context.Context, p *worker.Pace, s Snapshot) error {
 // parents finds a directory, and makes what is missing on the way to it, as the snapshot has it.
 func (k *Keeper) parents(ctx context.Context, at string, top honeyant.Ino) (honeyant.Ino, error) {
 	a, err := k.walk(ctx, at)
-	if err == nil && (!a.IsDir() || a.Ino.InSnapshot()) {
+	if err == nil && (!a.IsDir() || a.Ino.InSnapshot() || meta.ShowsBucket(a.Ino)) {
 		err = honeyant.E("", honeyant.NotDir, at, errors.New("nothing can be restored there"))
 	}
 	if !errors.Is(err, honeyant.NotExist) {

@@ -70,11 +70,11 @@ func (v *Volume) do(ctx context.Context, op meta.Op) (meta.Reply, error) {
 	}
 }
 
-// doer lets meta.Do type the replies of Volume.do.
+// doer lets meta.Do type the replies of Volume.route.
 type doer struct{ v *Volume }
 
 // Do implements meta.Doer.
-func (d doer) Do(ctx context.Context, op meta.Op) (meta.Reply, error) { return d.v.do(ctx, op) }
+func (d doer) Do(ctx context.Context, op meta.Op) (meta.Reply, error) { return d.v.route(ctx, op) }
 
 // ask carries op out within the deadline; name is that of the call, for its error.
 func ask[R meta.Reply](ctx context.Context, v *Volume, name string, op meta.Request[R]) (R, error) {

@@ -48,7 +48,7 @@ func (v *Volume) Open(ctx context.Context, ino honeyant.Ino, f OpenFlags) (*File
 		err = honeyant.E("volume.Open", honeyant.IsDir, file.object(), nil)
 	case kind != honeyant.ModeFile:
 		err = honeyant.E("volume.Open", honeyant.Invalid, file.object(), fmt.Errorf("not a regular file"))
-	case f.Write && ino.InSnapshot():
+	case f.Write && (ino.InSnapshot() || meta.IsLinked(ino)):
 		err = honeyant.E("volume.Open", honeyant.ReadOnly, file.object(), nil)
 	case f.Truncate:
 		_, err = v.SetAttr(ctx, &meta.SetAttr{Ino: ino, Valid: meta.SetSize})
@@ -129,6 +129,10 @@ func (in *inode) newFile(f OpenFlags) *File {
 // register tells the leader that the inode is open here, unless it knows, and refreshes what is
 // remembered of it.
 func (in *inode) register(ctx context.Context) error {
+	if meta.IsLinked(in.ino) { // the leader does not know it
+		_, err := in.fetch(ctx, "volume.Open", 0, openExtents)
+		return err
+	}
 	v := in.v
 	ctx, cancel := v.within(ctx)
 	defer cancel()
@@ -222,7 +226,7 @@ func (in *inode) reregister(ctx context.Context, s *session.Session) error {
 	in.mu.Lock()
 	needed := in.registered != s && (in.registered != nil || in.v.isOpen(in.ino)) // or open under a lease that is gone
 	in.mu.Unlock()
-	if !needed {
+	if !needed || meta.IsLinked(in.ino) {
 		return nil
 	}
 	sent := time.Now()

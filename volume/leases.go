@@ -31,6 +31,9 @@ func (v *Volume) Keep(keeper InvalidateFunc) (through func(context.Context) cont
 // NameLease is for how long from now a name is sure to stand for ino (0: for nothing), unless it is
 // invalidated; 0: not at all.
 func (v *Volume) NameLease(parent honeyant.Ino, name string, ino honeyant.Ino) time.Duration {
+	if meta.ShowsBucket(parent) {
+		return linkedLease
+	}
 	return v.state.NameLease(parent, name, ino)
 }
 
@@ -38,6 +41,9 @@ func (v *Volume) NameLease(parent honeyant.Ino, name string, ino honeyant.Ino) t
 // invalidated; 0: not at all. With bytes that are not committed they are if the inode is held, for
 // committing them changes nothing that is seen (see learnCommit).
 func (v *Volume) AttrLease(a *honeyant.Attr) time.Duration {
+	if meta.IsLinked(a.Ino) {
+		return linkedLease
+	}
 	in, done := v.peekLocked(a.Ino)
 	defer done()
 	b, left := v.state.AttrLease(a.Ino, in.shown)
@@ -58,7 +64,12 @@ func (v *Volume) EntryLease(parent honeyant.Ino, name string, ino honeyant.Ino) 
 
 // InodeLease is for how long from now nobody else is sure to change an inode, or a directory's
 // names, unless it is invalidated; 0: not at all.
-func (v *Volume) InodeLease(ino honeyant.Ino) time.Duration { return v.state.InodeLease(ino) }
+func (v *Volume) InodeLease(ino honeyant.Ino) time.Duration {
+	if meta.ShowsBucket(ino) {
+		return 0
+	}
+	return v.state.InodeLease(ino)
+}
 
 // peekLocked locks what is open, or written, of an inode; nil if nothing is.
 func (v *Volume) peekLocked(ino honeyant.Ino) (in *inode, done func()) {

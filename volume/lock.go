@@ -22,6 +22,9 @@ const (
 // (F_GETLK).
 func (v *Volume) GetLock(ctx context.Context, ino honeyant.Ino, lock meta.FileLock) (granted bool, conflict meta.FileLock, err error) {
 	const name = "volume.GetLock"
+	if meta.IsLinked(ino) {
+		return true, conflict, nil
+	}
 	bounded, cancel := v.within(ctx)
 	defer cancel()
 	if r, known, err := v.locks.Get(bounded, ino, lock); known || err != nil {
@@ -44,6 +47,9 @@ func (v *Volume) GetLock(ctx context.Context, ino honeyant.Ino, lock meta.FileLo
 // F_SETLKW waits as long as the program does.
 func (v *Volume) SetLock(ctx context.Context, ino honeyant.Ino, lock meta.FileLock, block bool) error {
 	const name = "volume.SetLock"
+	if meta.IsLinked(ino) {
+		return lockLinked(lock)
+	}
 	in := v.hold(ino)
 	defer in.release()
 	if err := in.flushShared(ctx); err != nil {
@@ -94,6 +100,9 @@ func (v *Volume) Unlock(ctx context.Context, ino honeyant.Ino, lock meta.FileLoc
 }
 
 func (v *Volume) unlock(ctx context.Context, name string, in *inode, lock meta.FileLock) error {
+	if meta.IsLinked(in.ino) {
+		return nil
+	}
 	defer v.state.AfterLock(in.ino)
 	flushed := in.flushShared(ctx)
 	ctx, cancel := v.within(ctx)

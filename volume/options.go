@@ -39,6 +39,7 @@ type Options struct {
 	Volume honeyant.VolumeID // default honeyant.MainVolume
 	Meta   Meta
 	Chunks Chunks
+	Linked Linked                 // may be nil
 	Map    func() *honeyant.Map   // the cluster as this node knows it; may answer nil at first
 	Node   honeyant.NodeID        // this node, 0 if it has no store; for placement near the writer
 	Links  func() placement.Links // measured from this node; may be nil

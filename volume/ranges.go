@@ -126,8 +126,8 @@ func (f *File) CopyRange(ctx context.Context, off int64, dst *File, dstOff, leng
 	case dstOff > honeyant.MaxFileSize-length || off > honeyant.MaxFileSize-length:
 		return 0, honeyant.E(name, honeyant.TooLarge, f.object(), nil)
 	}
-	if length < shareFrom {
-		return f.copyBytes(ctx, off, dst, dstOff, length)
+	if length < shareFrom || meta.IsLinked(f.in.ino) {
+		return f.copyBytes(ctx, off, dst, dstOff, min(length, honeyant.ChunkSize))
 	}
 	if err := to.lockWriter(ctx); err != nil {
 		return 0, v.fault(ctx, name, dst.object(), err)

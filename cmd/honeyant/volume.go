@@ -11,7 +11,7 @@ import (
 )
 
 func newVolume(o *options) *cobra.Command {
-	c := &cobra.Command{Use: "volume", Short: "Manage volumes"}
+	c := &cobra.Command{Use: "volume", Short: "Manage volumes and linked buckets"}
 	c.AddCommand(&cobra.Command{
 		Use: "ls", Short: "List volumes", Args: cobra.NoArgs,
 		Example: "  honeyant volume ls",
@@ -31,5 +31,6 @@ func newVolume(o *options) *cobra.Command {
 			return nil
 		},
 	})
+	c.AddCommand(volumeLink(o), volumeUnlink(o), volumeLinks(o))
 	return c
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/wait"
+	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/volume"
 )
 
@@ -41,7 +42,7 @@ type delegation struct {
 func (c *compound) delegate(f *openFile) bool {
 	s := c.s
 	a, settled := f.Settled()
-	if !settled || c.cur.export.ShareModes || a.Mode&0o222 != 0 && !a.Ino.InSnapshot() && !c.cur.export.DelegateAll {
+	if !settled || meta.IsLinked(a.Ino) || c.cur.export.ShareModes || a.Mode&0o222 != 0 && !a.Ino.InSnapshot() && !c.cur.export.DelegateAll {
 		return false
 	}
 	d := &delegation{attr: a, unused: make(chan struct{}), returned: make(chan struct{})}

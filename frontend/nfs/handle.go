@@ -6,6 +6,7 @@ import (
 	"github.com/dchest/siphash"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/meta"
 )
 
 // object is what a file handle stands for. The zero object is no file handle.
@@ -22,7 +23,9 @@ func (o object) root() honeyant.Ino {
 	return o.export.Root
 }
 
-func (o object) readOnly() bool { return o.export == nil || o.export.ReadOnly || o.ino.InSnapshot() }
+func (o object) readOnly() bool {
+	return o.export == nil || o.export.ReadOnly || o.ino.InSnapshot() || meta.IsLinked(o.ino)
+}
 
 // A file handle is signed because inode numbers are easy to guess, and a file does not know which
 // export it lies in. See doc/format/nfs.md.

@@ -243,7 +243,7 @@ func (c *compound) openExisting(o *opening) (err error) {
 
 // openInVolume opens for reading and writing, since a client can widen its open later.
 func (c *compound) openInVolume(o object) (*openFile, error) {
-	f, err := c.v.Open(c.ctx, o.ino, volume.OpenFlags{Read: true, Write: !o.ino.InSnapshot()})
+	f, err := c.v.Open(c.ctx, o.ino, volume.OpenFlags{Read: true, Write: !o.ino.InSnapshot() && !meta.IsLinked(o.ino)})
 	if err != nil {
 		return nil, byHandle(err)
 	}

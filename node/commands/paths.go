@@ -27,10 +27,17 @@ func (n *Node) find(ctx context.Context, at PathRequest) (*volume.Volume, honeya
 		return nil, honeyant.Attr{}, err
 	}
 	attr, err := walk(ctx, v, rel)
+	if err == nil && meta.ShowsBucket(attr.Ino) {
+		err = errLinked(at.Path)
+	}
 	if err == nil {
 		err = v.Publish(ctx, attr.Ino)
 	}
 	return v, attr, err
+}
+
+func errLinked(path string) error {
+	return honeyant.E("node.Find", honeyant.Unsupported, path, errors.New("it is in a linked bucket, which the colony does not store; see `honeyant volume links`"))
 }
 
 // walk looks a relative path up, name by name; symlinks are not followed.

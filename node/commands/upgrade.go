@@ -9,6 +9,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/cluster"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/rpc/wire"
 )
 
 // UpgradeRequest holds back or releases new formats.
@@ -92,4 +93,18 @@ func (n *Node) upgradeState(ctx context.Context, req UpgradeRequest) (UpgradeRep
 		r.Waits = append(r.Waits, UpgradeWaiting{Node: w.Node.String(), Name: w.Name, Version: w.Version})
 	}
 	return r, nil
+}
+
+// ReachLevel reports whether a format level is in force. If only the calm minute is missing, it
+// asks the leader to skip that.
+func (n *Node) ReachLevel(ctx context.Context, l wire.Level) bool {
+	if n.Level() >= l {
+		return true
+	}
+	var r UpgradeReply
+	if n.AskLeader(ctx, "upgrade.state", UpgradeRequest{}, &r) != nil || r.Held || wire.Level(r.Next) < l {
+		return false
+	}
+	return n.AskLeader(ctx, "upgrade.state", UpgradeRequest{Finish: true}, &r) == nil &&
+		n.awaitMap(ctx, func(m *honeyant.Map) bool { return wire.LevelOf(m) >= l })
 }

@@ -137,6 +137,9 @@ func (n *Node) walkAtLeader(ctx context.Context, rel string) ([]step, error) {
 		if name == "" {
 			continue
 		}
+		if meta.ShowsBucket(attr.Ino) {
+			return trail, errLinked(rel)
+		}
 		var r *meta.EntryReply
 		if r, err = meta.Do(ctx, atLeader{n}, &meta.Lookup{Volume: honeyant.MainVolume, Parent: attr.Ino, Name: name}); err == nil {
 			attr = r.Attr

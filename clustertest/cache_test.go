@@ -1,0 +1,52 @@
+package clustertest_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/admin"
+	"github.com/honeyant/honeyant/bucket/buckettest"
+	"github.com/honeyant/honeyant/chunk/chunktest"
+	"github.com/honeyant/honeyant/clustertest"
+	"github.com/honeyant/honeyant/config"
+	"github.com/honeyant/honeyant/node"
+)
+
+// Two machines that only mount read from a store in another zone, and from a bucket.
+func TestDiskCache(t *testing.T) {
+	t.Setenv("AWS_EC2_METADATA_DISABLED", "true")
+	s3 := buckettest.New()
+	clustertest.Run(t, clustertest.Options{Buckets: s3, Tune: func(c *config.Config) {
+		if c.Name != "n1" {
+			c.Zone, c.Stores = "office", nil
+		}
+	}}, func(c *clustertest.Cluster) {
+		const size = 200_000
+		clustertest.Sleep(70 * time.Second) // until level 2
+		for round := range 2 {
+			data := chunktest.Bytes(round, size)
+			succeed(c, clustertest.Files{Host: c.Host(1)}.Put(c.TB.Context(), "/file", data))
+			read := func(id honeyant.NodeID, hit, borrowed, missed int64) {
+				t.Helper()
+				var a, b admin.CacheStatus
+				succeed(c, c.Host(id).Command("cache", nil, &a))
+				wantContent(c, id, "/file", data)
+				succeed(c, c.Host(id).Command("cache", nil, &b))
+				if b.HitBytes-a.HitBytes != hit || b.NeighbourBytes-a.NeighbourBytes != borrowed || b.MissBytes-a.MissBytes != missed {
+					t.Errorf("round %d, %v: from %+v to %+v", round, id, a, b)
+				}
+			}
+			read(1, 0, 0, int64(round)*size) // a machine does not cache its own store
+			read(2, 0, 0, size)
+			read(2, size, 0, 0)
+			read(3, 0, size, 0)
+			if round == 0 {
+				succeed(c, c.Host(1).Command("store.add", admin.BucketRequest{Location: s3.Client("").Location(), Credentials: buckettest.Credentials}, nil))
+				clustertest.Sleep(5 * time.Second)
+				succeed(c, c.Host(1).Command("policy.set", node.PolicyRequest{Path: "/", InVolume: true, Set: []string{"placement=pinned:" + buckettest.Name}}, nil))
+				clustertest.Sleep(30 * time.Second)
+			}
+		}
+	})
+}

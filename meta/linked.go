@@ -1,0 +1,18 @@
+package meta
+
+import "github.com/honeyant/honeyant"
+
+// Bits in inode numbers mark linked buckets, so that a node knows them without asking. The numbers
+// stay below 2^53, for programs that keep them as floating point.
+const (
+	// LinkRootBit marks a directory that shows a bucket in place of its own entries.
+	LinkRootBit honeyant.Ino = 1 << 51
+	// LinkedBit marks the files and directories below it. They are not in the metadata.
+	LinkedBit honeyant.Ino = 1 << 52
+)
+
+// IsLinked reports whether the inode is inside a linked bucket.
+func IsLinked(ino honeyant.Ino) bool { return ino&LinkedBit != 0 }
+
+// ShowsBucket reports whether the inode is inside a linked bucket, or is its root.
+func ShowsBucket(ino honeyant.Ino) bool { return ino&(LinkRootBit|LinkedBit) != 0 }

@@ -1,0 +1,135 @@
+// Package bucketlinks keeps the colony's list of linked buckets, with their encrypted credentials,
+// in a setting. A node reads it only while programs use a link.
+package bucketlinks
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"net/http"
+	"sync"
+	"time"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/bucket"
+	"github.com/honeyant/honeyant/cluster"
+	"github.com/honeyant/honeyant/linked"
+	"github.com/honeyant/honeyant/meta"
+)
+
+const (
+	op      = "node.Link"
+	setting = "bucket_links"
+	purpose = "credentials of a linked bucket"
+
+	// reloadAfter is how long a node uses a link's settings before it reads them again.
+	reloadAfter = 10 * time.Second
+)
+
+// record is a link as it is stored.
+type record struct {
+	Location       bucket.Location `json:"location"`
+	Credentials    []byte          `json:"credentials"` // sealed by the vault
+	RefreshSeconds int64           `json:"refresh_seconds"`
+}
+
+// records are keyed by the links' root directories.
+type records map[honeyant.Ino]record
+
+// Table is a node's access to the links. It is safe for concurrent use.
+type Table struct {
+	Meta      meta.Doer
+	Vault     func(context.Context) (*cluster.Vault, error)
+	Transport http.RoundTripper // nil: the network
+
+	open sync.Map // honeyant.Ino: *openLink
+}
+
+type openLink struct {
+	linked.Link
+	sealed []byte // differs after each change of the record
+	loaded time.Time
+}
+
+func (t *Table) load(ctx context.Context) (all records, raw []byte, err error) {
+	r, err := meta.Do(ctx, t.Meta, &meta.GetSetting{Name: setting})
+	if err != nil {
+		return nil, nil, err
+	}
+	if all = (records{}); len(r.Value) > 0 {
+		err = json.Unmarshal(r.Value, &all)
+	}
+	return all, r.Value, err
+}
+
+// store sets a link's record, or removes it if r is nil.
+func (t *Table) store(ctx context.Context, root honeyant.Ino, r *record) error {
+	defer t.open.Delete(root)
+	for {
+		all, old, err := t.load(ctx)
+		if err != nil {
+			return err
+		}
+		if delete(all, root); r != nil {
+			all[root] = *r
+		}
+		raw, err := json.Marshal(all)
+		if err != nil {
+			return err
+		}
+		if len(raw) > meta.MaxSetting {
+			return honeyant.E(op, honeyant.Invalid, "", errors.New("the list of links is full; remove one with `honeyant volume unlink`"))
+		}
+		_, err = meta.Do(ctx, t.Meta, &meta.PutSetting{Name: setting, Value: raw, Compare: true, Expect: old})
+		if !errors.Is(err, honeyant.Conflict) {
+			return err
+		}
+	}
+}
+
+// Resolve is linked.Tree.Resolve.
+func (t *Table) Resolve(ctx context.Context, root honeyant.Ino) (linked.Link, error) {
+	var l openLink
+	if known, ok := t.open.Load(root); ok {
+		if l = *known.(*openLink); time.Since(l.loaded) < reloadAfter {
+			return l.Link, nil
+		}
+	}
+	all, _, err := t.load(ctx)
+	if err != nil {
+		return linked.Link{}, err
+	}
+	r, ok := all[root]
+	if !ok {
+		t.open.Delete(root)
+		return linked.Link{}, honeyant.E(op, honeyant.Stale, "", errors.New("the bucket is not linked any more"))
+	}
+	if !bytes.Equal(r.Credentials, l.sealed) {
+		if l.Client, err = t.connect(ctx, r); err != nil {
+			return linked.Link{}, err
+		}
+	}
+	l.Refresh, l.sealed, l.loaded = time.Duration(r.RefreshSeconds)*time.Second, r.Credentials, time.Now()
+	t.open.Store(root, &l)
+	return l.Link, nil
+}
+
+func (t *Table) connect(ctx context.Context, r record) (*bucket.Client, error) {
+	vault, err := t.Vault(ctx)
+	if err != nil {
+		return nil, err
+	}
+	var keys bucket.Credentials
+	if err := vault.Open(purpose, r.Credentials, &keys); err != nil {
+		return nil, err
+	}
+	return bucket.New(r.Location, keys, bucket.Options{Transport: t.Transport}), nil
+}
+
+// Close closes idle connections.
+func (t *Table) Close() {
+	for _, l := range t.open.Range {
+		l.(*openLink).Client.Close()
+	}
+}

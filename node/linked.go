@@ -1,0 +1,78 @@
+package node
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"os"
+	"path"
+	"path/filepath"
+	"strings"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/admin"
+	"github.com/honeyant/honeyant/linked"
+	"github.com/honeyant/honeyant/node/bucketlinks"
+	"github.com/honeyant/honeyant/rpc/wire"
+)
+
+// linkLevel is the format level that brought linked buckets.
+const linkLevel wire.Level = 2
+
+// openLinked prepares the linked buckets. Nothing is read until a program looks into one.
+func (n *Node) openLinked(context.Context) error {
+	n.bucketLinks = &bucketlinks.Table{Meta: n.doer, Vault: n.agent.Vault, Transport: n.parts.Buckets}
+	n.linked = &linked.Tree{
+		Catalog: &linked.Catalog{FS: n.parts.FS, Dir: n.catalogDir(), Log: n.log},
+		Resolve: n.bucketLinks.Resolve,
+		Cached: func(ctx context.Context, ref honeyant.ChunkRef, origin linked.ReadFunc, p []byte, off uint32) error {
+			return n.cache.read(ctx, ref, inBucket, origin, p, off)
+		},
+	}
+	return nil
+}
+
+// catalogDir returns the directory for this boot's catalog, and removes those of earlier boots.
+func (n *Node) catalogDir() string {
+	boot := rand.Text()
+	if id, err := os.ReadFile("/proc/sys/kernel/random/boot_id"); err == nil {
+		boot = strings.TrimSpace(string(id))
+	}
+	dir := filepath.Join(string(n.dir.Layout), "linked")
+	names, _ := n.parts.FS.List(dir) // missing until a link is used
+	for _, name := range names {
+		if name == boot {
+			continue
+		}
+		if err := n.parts.FS.RemoveAll(filepath.Join(dir, name)); err != nil {
+			n.log.Warn("cannot remove an old catalog of linked buckets", "error", err)
+		}
+	}
+	return filepath.Join(dir, boot)
+}
+
+// linkPath returns the request's path from the volume's root.
+func (n *Node) linkPath(req admin.LinkRequest) (rel string, err error) {
+	if rel = req.Path; !req.InVolume {
+		rel, err = n.mounts.locate(path.Clean(req.Path))
+	}
+	return path.Join("/", rel), err
+}
+
+func (n *Node) linkCommand(ctx context.Context, req admin.LinkRequest) (s admin.LinkStatus, err error) {
+	if req.Path, err = n.linkPath(req); err != nil {
+		return s, err
+	}
+	if !n.commands.ReachLevel(ctx, linkLevel) {
+		return s, honeyant.E("node.Link", honeyant.Unsupported, "", errors.New("links need all machines on this version; `honeyant upgrade` shows what is missing"))
+	}
+	return n.bucketLinks.Link(ctx, req)
+}
+
+func (n *Node) unlinkCommand(ctx context.Context, req admin.LinkRequest) (admin.None, error) {
+	at, err := n.linkPath(req)
+	if err == nil {
+		err = n.bucketLinks.Unlink(ctx, at)
+	}
+	return admin.None{}, err
+}
