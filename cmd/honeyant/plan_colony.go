@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/advice"
 	"github.com/honeyant/honeyant/alerts"
@@ -40,7 +41,19 @@ func (p *planOptions) colony(ctx context.Context) (fleet []advice.Machine, usedG
 	if err != nil {
 		runs = nil // what is not known is assumed
 	}
-	return colonyFleet(p.table, &s, told.Plans, advice.FromRuns(p.table, history.Apart(runs))), float64(s.Bytes.Used) / 1e9, true
+	return colonyFleet(p.table, &s, told.Plans, advice.FromRuns(p.table, history.Apart(runs))), float64(bytesOnMachines(&s)) / 1e9, true
+}
+
+// bytesOnMachines is the size of the files that need room on machines, at the default copies.
+func bytesOnMachines(s *admin.Status) (used int64) {
+	if len(s.Buckets) == 0 {
+		return s.Bytes.Used
+	}
+	for _, n := range s.Nodes {
+		used += n.UsedBytes
+	}
+	copies, _ := honeyant.Policy{}.Effective(len(s.Nodes))
+	return used / int64(copies)
 }
 
 // colonyFleet joins what is known of each machine.
