@@ -170,11 +170,15 @@ func (v *Volume) storeOnce(ctx context.Context, policy honeyant.Policy, id honey
 		used = append(used, more[0])
 		return more[0], true
 	}
+	began := time.Now()
 	ref, err := v.o.Chunks.Write(ctx, id, data, targets, next)
 	if err == nil && len(ref.Replicas) < least {
 		err = honeyant.E("volume.Flush", honeyant.Unavailable, "chunk "+id.String(),
 			fmt.Errorf("only %d stores took it, and the policy requires at least %d copies", len(ref.Replicas), least))
 		v.release(ctx, ref)
+	}
+	if err == nil && len(ref.Replicas) < len(targets) {
+		err = v.acceptShort(ctx, ref, began)
 	}
 	return ref, err
 }

@@ -63,6 +63,7 @@ type counters struct {
 	lostWrites, cacheHits, cacheMisses   atomic.Uint64
 	chunksInFlight, readAheads, openings atomic.Int64
 	lastLost                             atomic.Int64 // when written bytes were, in nanoseconds since 1970; 0: never
+	lastShort                            atomic.Int64 // when a chunk last got too few copies, in Unix nanoseconds
 }
 
 const (

@@ -165,6 +165,7 @@ func (in *inode) committed(batch []*writeback, c *commit) {
 	}
 	changes := in.learnCommit(batch, c)
 	in.mu.Unlock()
+	in.v.reportShort()
 	if changes {
 		in.v.state.Invalidate([]honeyant.Ino{in.ino}, ChangedRemotely)
 	}

@@ -16,11 +16,7 @@ import (
 // is known of the inodes concerned by then (Volume.losses).
 func (st *State) Flush(ctx context.Context) error {
 	st.mu.Lock()
-	want := st.journal.made
-	if want > st.journal.wanted && want > st.journal.done {
-		st.journal.wanted = want
-		st.wakeFlusher()
-	}
+	want := st.wantAll()
 	for st.journal.done < want {
 		moved := st.journal.whenChanged(true)
 		st.mu.Unlock()
@@ -35,6 +31,23 @@ func (st *State) Flush(ctx context.Context) error {
 	}
 	st.mu.Unlock()
 	return nil
+}
+
+// StartFlush is Flush without the wait.
+func (st *State) StartFlush() {
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	st.wantAll()
+}
+
+// wantAll makes all records due, and returns the number of the last. st.mu is held.
+func (st *State) wantAll() uint64 {
+	want := st.journal.made
+	if want > st.journal.wanted && want > st.journal.done {
+		st.journal.wanted = want
+		st.wakeFlusher()
+	}
+	return want
 }
 
 // Run sends what is due until the volume is closed.
