@@ -75,6 +75,10 @@ func Sum(found []Finding, spare Spare) Verdict {
 		return v
 	}
 	v.Headline = v.title(worst)
+	// Lost writes stay for a day. They must not hide that other files are out of reach now.
+	if i := slices.IndexFunc(v.Findings, func(f Finding) bool { return f.Effect == Stopped || f.Effect == Unreadable }); i >= 0 {
+		worst = v.Findings[i].Effect
+	}
 	if means := meaning(worst, spare.Checked); !strings.HasPrefix(means, strings.TrimSuffix(v.Headline, ".")) {
 		v.Headline += " " + means
 	} else {

@@ -68,3 +68,12 @@ func TestHeadline(t *testing.T) {
 		})
 	}
 }
+
+func TestLostWritesHideNoOutage(t *testing.T) {
+	for effect, want := range map[alerts.Effect]string{alerts.Stopped: "No file can be opened", alerts.Unreadable: "Some files cannot be read"} {
+		v := alerts.Sum([]alerts.Finding{{Effect: effect}, {Effect: alerts.Lost, Title: "Writes are lost."}}, alerts.Spare{})
+		if !strings.HasPrefix(v.Headline, "Writes are lost. "+want) {
+			t.Errorf("%s: %s", effect, v.Headline)
+		}
+	}
+}

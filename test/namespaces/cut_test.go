@@ -110,10 +110,7 @@ func cutOff(t *testing.T, m *machine, path string) {
 	if err != nil || s.Health != "critical" {
 		t.Errorf("status on %s, which is cut off, says %q, %v", m.name, s.Health, err)
 	}
-	m.says("The colony needs more than half of the machines")
-	if len(s.Lost) == 0 { // lost writes take the headline
-		m.says("No file can be opened or changed")
-	}
+	m.says("No file can be opened or changed")
 }
 
 // goesOn demands that a machine works again without being touched.
