@@ -15,6 +15,7 @@ echo honey >'tree/写真/a b+c%d&e.txt'
 : >tree/empty
 
 say "AWS CLI"
+aws configure set s3.signature_version s3v4 # version 1 of the CLI presigns with signature version 2
 aws s3 mb s3://pot >/dev/null
 aws s3 sync --only-show-errors tree s3://pot/aws
 aws s3 mv --only-show-errors --recursive s3://pot/aws s3://pot/moved

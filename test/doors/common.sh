@@ -9,7 +9,7 @@ files=$COLONY/m1/files elsewhere=$COLONY/m2/files
 ca=$work/data/caddy/pki/authorities/local/root.crt
 export HONEYANT_GATEWAY_DIR=$work/control XDG_DATA_HOME=$work/data XDG_CONFIG_HOME=$work/config HOME=$work LC_ALL=C.UTF-8
 export AWS_EC2_METADATA_DISABLED=true AWS_DEFAULT_REGION=us-east-1 AWS_PAGER= SSL_CERT_FILE=$ca
-unset AWS_CA_BUNDLE SSH_AUTH_SOCK
+unset AWS_CA_BUNDLE AWS_CONFIG_FILE SSH_AUTH_SOCK
 cd "$work"
 
 gw() { "$top/bin/honeyant-gateway" "$@"; }
