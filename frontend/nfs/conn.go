@@ -70,7 +70,7 @@ func (r *request) letNextWrite() {
 
 func (s *Server) accept(nc net.Conn, listener string) {
 	peer, _ := netip.ParseAddrPort(nc.RemoteAddr().String()) // no export lists the zero address
-	share := s.o.Memory / 3                                  // a client that stalls leaves room for others
+	share := s.o.connMemory()
 	c := &conn{
 		s: s, raw: nc, stream: nc, listener: listener, peer: netip.AddrPortFrom(peer.Addr().Unmap().WithZone(""), peer.Port()),
 		requests: budget{semaphore.NewWeighted(share), s.requests}, replies: budget{semaphore.NewWeighted(share), s.replies},

@@ -55,7 +55,7 @@ func TestRecords(t *testing.T) {
 
 func (r *rig) allMemoryIsBack() {
 	synctest.Wait()
-	is(r, "all memory is back", r.s.requests.TryAcquire(minMemory/2) && r.s.replies.TryAcquire(minMemory/2), true)
+	is(r, "all memory is back", r.s.requests.TryAcquire(r.s.o.bufferMemory()) && r.s.replies.TryAcquire(r.s.o.bufferMemory()), true)
 }
 
 func TestStalledClientHoldsNobodyUp(t *testing.T) {

@@ -38,8 +38,6 @@ var constantAttrs = map[int][]uint32{
 	nfsv4.FATTR4_MAXFILESIZE:      {honeyant.MaxFileSize >> 32, honeyant.MaxFileSize & (1<<32 - 1)},
 	nfsv4.FATTR4_MAXLINK:          {meta.MaxLinks},
 	nfsv4.FATTR4_MAXNAME:          {honeyant.MaxName},
-	nfsv4.FATTR4_MAXREAD:          {0, maxIO},
-	nfsv4.FATTR4_MAXWRITE:         {0, maxIO},
 	nfsv4.FATTR4_NO_TRUNC:         {1},
 	nfsv4.FATTR4_TIME_DELTA:       {0, 0, 1},
 	nfsv4.FATTR4_CHANGE_ATTR_TYPE: {uint32(nfsv4.NFS4_CHANGE_TYPE_IS_UNDEFINED)},
@@ -55,6 +53,7 @@ var (
 	attrsOf42      = bitmapOf(nfsv4.FATTR4_CHANGE_ATTR_TYPE, attrModeUmask, attrXattrSupport)
 	allAttrs       = bitmapOf(slices.Collect(maps.Keys(constantAttrs))...).or(spaceAttrs).or(writableAttrs).or(bitmapOf(
 		nfsv4.FATTR4_SUPPORTED_ATTRS, nfsv4.FATTR4_TYPE, nfsv4.FATTR4_CHANGE, nfsv4.FATTR4_FSID, nfsv4.FATTR4_FILEHANDLE,
+		nfsv4.FATTR4_MAXREAD, nfsv4.FATTR4_MAXWRITE,
 		nfsv4.FATTR4_FILEID, nfsv4.FATTR4_NUMLINKS, nfsv4.FATTR4_RAWDEV, nfsv4.FATTR4_SPACE_USED, nfsv4.FATTR4_TIME_ACCESS,
 		nfsv4.FATTR4_TIME_METADATA, nfsv4.FATTR4_TIME_MODIFY, nfsv4.FATTR4_MOUNTED_ON_FILEID, nfsv4.FATTR4_SUPPATTR_EXCLCREAT))
 )
@@ -151,6 +150,8 @@ func (c *compound) encodeAttr(n int, o object, a *honeyant.Attr, space *volume.S
 	switch e := &c.out; n {
 	case nfsv4.FATTR4_SUPPORTED_ATTRS:
 		e.bitmap(c.supported())
+	case nfsv4.FATTR4_MAXREAD, nfsv4.FATTR4_MAXWRITE:
+		e.uint64(c.s.offeredIO())
 	case nfsv4.FATTR4_SUPPATTR_EXCLCREAT:
 		e.bitmap(c.supported().and(exclusiveAttrs))
 	case nfsv4.FATTR4_TYPE:

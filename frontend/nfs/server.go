@@ -28,7 +28,7 @@ type Options struct {
 	Settings meta.Doer // keeps what all servers of the colony share
 	Cluster  string
 	Node     honeyant.NodeID
-	Memory   int64 // for requests and replies in flight; at least 8 MiB
+	Memory   int64 // for buffers and tables; at least 8 MiB
 	// Inherited are the locks that the volume took over from an earlier process. Those of NFS
 	// clients are released if they are not reclaimed in the grace period.
 	Inherited map[honeyant.Ino]meta.Locks
@@ -95,7 +95,7 @@ func New(ctx context.Context, o Options) (*Server, error) {
 	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
 	s := &Server{
 		o: o, v: o.Volume, work: make(chan job), workers: turn.New(int(o.Memory / memoryPerCall)),
-		requests: semaphore.NewWeighted(o.Memory / 2), replies: semaphore.NewWeighted(o.Memory / 2),
+		requests: semaphore.NewWeighted(o.bufferMemory()), replies: semaphore.NewWeighted(o.bufferMemory()),
 		conns: map[*conn]struct{}{}, clients: map[uint64]*client{}, sessions: map[sessionID]*session{},
 		files: map[honeyant.Ino][]*state{}, delegations: map[*state]struct{}{}, waiters: map[waiter]time.Time{},
 		warned: map[string]time.Time{},

@@ -39,7 +39,7 @@ func (l *lab) files(t *testing.T) {
 func (l *lab) options(t *testing.T) {
 	l.host.sh(t, "mkdir -p m1/o/ro m1/o/rw m1/o/hidden; chmod 777 m1/o/*; echo x >m1/o/rw/secret; chmod 600 m1/o/rw/secret")
 	l.export(t, 2, "m2/o/ro --read-only --listen :2050")
-	l.export(t, 2, "m2/o/rw --listen :2050")
+	l.export(t, 2, "m2/o/rw --share-modes --listen :2050")
 	t.Cleanup(func() { l.host.sh(t, "honeyant export rm m2/o/ro --dir n2; honeyant export rm m2/o/rw --dir n2") })
 	l.mount(t, "/", "o", "vers=4.2,port=2050")
 	equal(t, "the way to the exports", l.guest.sh(t, "echo o/*/*"), "o/o/ro o/o/rw")
