@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/wait"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/metatest"
 	"github.com/honeyant/honeyant/meta/remote"
@@ -66,6 +67,9 @@ func (c *colony) Call(ctx context.Context, node honeyant.NodeID, m rpc.Method, r
 	c.mu.Unlock()
 	if cut != nil {
 		if err := cut(node, m, false); err != nil {
+			if errors.Is(err, errSilence) {
+				_ = wait.For(ctx, 2*time.Second)
+			}
 			return nil, err
 		}
 	}

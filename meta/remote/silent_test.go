@@ -10,13 +10,15 @@ import (
 	"github.com/honeyant/honeyant/rpc"
 )
 
+// errSilence comes after 2 s, unless the caller gives up earlier.
+var errSilence = errors.New("silence")
+
 // firstIsSilent makes calls to the first node end after 2 s without an answer.
 func firstIsSilent(node honeyant.NodeID, _ rpc.Method, after bool) error {
 	if node != 1 || after {
 		return nil
 	}
-	time.Sleep(2 * time.Second) // fake
-	return honeyant.E("test", honeyant.Unavailable, node.String(), errors.New("silence"))
+	return honeyant.E("test", honeyant.Unavailable, node.String(), errSilence)
 }
 
 // TestSilentLeaderIsAskedOnce: while the others still name a leader that has fallen silent, it is
