@@ -23,7 +23,10 @@ func fill(c *clustertest.Cluster, id honeyant.NodeID, name string, files, size i
 	made := map[string][]byte{}
 	for i := range files {
 		p := fmt.Sprintf("%s%d", name, i)
-		made[p] = bytes.Repeat(fmt.Appendf(nil, "%s %d ", p, c.Rand.Uint64()), size/16+1)[:size]
+		made[p] = make([]byte, size)
+		for at := range made[p] {
+			made[p][at] = byte(c.Rand.Uint64()) // incompressible, so that it fills the stores
+		}
 		if err := (clustertest.Files{Host: c.Host(id)}).Create(context.Background(), p, made[p]); err != nil {
 			c.TB.Fatal(err)
 		}
