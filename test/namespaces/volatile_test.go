@@ -31,6 +31,7 @@ type volatile struct {
 	off   bool          // no power: every request fails
 	slow  time.Duration // each write and flush takes so much longer
 	size  int64
+	cuts  int // so far
 }
 
 // volatile mounts the machine's disk on a volatile one, and returns it.
@@ -79,14 +80,21 @@ func (v *volatile) Getattr(_ context.Context, _ gofs.FileHandle, out *gofuse.Att
 
 // Open implements gofs.NodeOpener.
 func (v *volatile) Open(context.Context, uint32) (gofs.FileHandle, uint32, syscall.Errno) {
-	return nil, gofuse.FOPEN_DIRECT_IO, 0
-}
-
-// Read implements gofs.NodeReader.
-func (v *volatile) Read(_ context.Context, _ gofs.FileHandle, dest []byte, off int64) (gofuse.ReadResult, syscall.Errno) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	if v.off {
+	return v.cuts, gofuse.FOPEN_DIRECT_IO, 0
+}
+
+// dead reports whether the power was cut since a handle was opened. The file system of before a cut
+// lives on if another mount namespace has copied its mount, and would overwrite the journal of the
+// new one. v.mu is held.
+func (v *volatile) dead(h gofs.FileHandle) bool { return v.off || h != v.cuts }
+
+// Read implements gofs.NodeReader.
+func (v *volatile) Read(_ context.Context, h gofs.FileHandle, dest []byte, off int64) (gofuse.ReadResult, syscall.Errno) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	if v.dead(h) {
 		return nil, syscall.EIO
 	}
 	if off >= v.size {
@@ -106,11 +114,11 @@ func (v *volatile) Read(_ context.Context, _ gofs.FileHandle, dest []byte, off i
 }
 
 // Write implements gofs.NodeWriter.
-func (v *volatile) Write(_ context.Context, _ gofs.FileHandle, data []byte, off int64) (uint32, syscall.Errno) {
+func (v *volatile) Write(_ context.Context, h gofs.FileHandle, data []byte, off int64) (uint32, syscall.Errno) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	v.wait()
-	if v.off {
+	if v.dead(h) {
 		return 0, syscall.EIO
 	}
 	for rest := data; len(rest) > 0; {
@@ -130,11 +138,11 @@ func (v *volatile) Write(_ context.Context, _ gofs.FileHandle, data []byte, off 
 }
 
 // Fsync implements gofs.NodeFsyncer: it is the flush of the disk's cache.
-func (v *volatile) Fsync(context.Context, gofs.FileHandle, uint32) syscall.Errno {
+func (v *volatile) Fsync(_ context.Context, h gofs.FileHandle, _ uint32) syscall.Errno {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	v.wait()
-	if v.off {
+	if v.dead(h) {
 		return syscall.EIO
 	}
 	return v.flush(func() bool { return true })
@@ -174,6 +182,7 @@ func (v *volatile) cut(chance *rand.Rand) (lost int) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	v.off = true
+	v.cuts++
 	v.flush(func() bool { return chance.IntN(2) == 0 })
 	lost = len(v.cache)
 	clear(v.cache)
