@@ -178,6 +178,9 @@ func (c *Cluster) Stop(id honeyant.NodeID) {
 	}
 }
 
+// TryStop is Stop for a node that may have lost writes to report.
+func (c *Cluster) TryStop(id honeyant.NodeID) error { return c.hosts[id].stop() }
+
 // Promote makes a node that is not running the only voter, as the command does, and tells
 // what a person is shown before.
 func (c *Cluster) Promote(id honeyant.NodeID) *node.Promotion {

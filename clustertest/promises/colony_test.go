@@ -36,6 +36,7 @@ type colony struct {
 	gone    map[honeyant.NodeID]bool      // removed
 	fell    map[honeyant.NodeID]time.Time // those that are away
 	began   time.Time
+	hurt    bool // more machines were away than status allowed, so a stop may report lost writes
 }
 
 // witness stands between the cluster and the test: what fails here is a finding, which rapid
@@ -378,7 +379,11 @@ func (r *colony) fall(how fall, ids ...honeyant.NodeID) {
 	case stopped:
 		var wg sync.WaitGroup
 		for _, id := range ids {
-			wg.Go(func() { r.c.Stop(id) })
+			wg.Go(func() {
+				if err := r.c.TryStop(id); err != nil && !(r.hurt && errors.Is(err, honeyant.Unavailable)) {
+					r.witness.Errorf("stop %v: %v", id, err)
+				}
+			})
 		}
 		wg.Wait()
 	}
