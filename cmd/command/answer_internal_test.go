@@ -90,7 +90,7 @@ func TestSecretsComeFromElsewhere(t *testing.T) {
 func TestTablesFitTheWindow(t *testing.T) {
 	t.Setenv("COLUMNS", "40")
 	var out strings.Builder
-	PrintTable(&out, []string{"plan", "price", "source"}, [][]string{{"lightsail/nano", "$5.00", "a page with a long name"}, {strings.Repeat("very-long-name-", 4), "$6.00", "x"}}, "source")
+	PrintWideTable(&out, []string{"plan", "price", "source"}, [][]string{{"lightsail/nano", "$5.00", "a page with a long name"}, {strings.Repeat("very-long-name-", 4), "$6.00", "x"}}, "source")
 	for line := range strings.Lines(out.String()) {
 		if n := len([]rune(strings.TrimSpace(line))); n > 40 {
 			t.Errorf("%d columns: %s", n, line)

@@ -12,9 +12,12 @@ import (
 	"golang.org/x/term"
 )
 
-// PrintTable prints rows under a header, plainly. Cells are cleaned; Red is the only colour. Where
-// w is too narrow, the columns named in spare go, the first one first.
-func PrintTable(w io.Writer, header []string, rows [][]string, spare ...string) {
+// PrintTable prints rows under a header, plainly. Cells are cleaned; Red is the only colour.
+func PrintTable(w io.Writer, header []string, rows [][]string) { PrintWideTable(w, header, rows) }
+
+// PrintWideTable is PrintTable that drops the columns named in spare, in that order, if w is too
+// narrow.
+func PrintWideTable(w io.Writer, header []string, rows [][]string, spare ...string) {
 	clean := make([][]string, len(rows))
 	for i, row := range rows {
 		clean[i] = make([]string, len(row))

@@ -100,7 +100,7 @@ func showRows(ctx context.Context, o *options, query url.Values, compare func(a,
 		lines = append(lines, []string{r.ID.String(), control.Seconds(r.AgeSeconds), string(r.Phase), control.Seconds(r.IdleSeconds), limit, left,
 			control.Bytes(r.InBytes), control.Bytes(r.OutBytes), r.Client, r.Origin, r.Route, pid, what})
 	}
-	command.PrintTable(os.Stdout, []string{"id", "age", "phase", "idle", "limit", "left", "in", "out", "client", "origin", "route", "pid", "what"}, lines,
+	command.PrintWideTable(os.Stdout, []string{"id", "age", "phase", "idle", "limit", "left", "in", "out", "client", "origin", "route", "pid", "what"}, lines,
 		"pid", "route", "client", "origin", "in", "limit")
 	return nil
 }

@@ -146,7 +146,7 @@ func showSelftest(o *options, rows []selftest.Row) error {
 			return err
 		}
 	} else {
-		command.PrintTable(os.Stdout, []string{"#", "fault", "verdict", "s / limit", "code", "client saw", "origin saw", "note"}, lines,
+		command.PrintWideTable(os.Stdout, []string{"#", "fault", "verdict", "s / limit", "code", "client saw", "origin saw", "note"}, lines,
 			"origin saw", "client saw", "s / limit", "code", "note")
 		fmt.Printf("\n%d of %d survived.\n", len(rows)-bad-skippedIn(rows), len(rows)-skippedIn(rows))
 	}

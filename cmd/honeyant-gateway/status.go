@@ -34,7 +34,7 @@ func newStatus(o *options) *cobra.Command {
 				rows = append(rows, []string{fmt.Sprint(s.PID), s.State, control.Seconds(time.Since(s.Started).Seconds()), s.Version, s.Config,
 					strings.Join(s.Addresses, " "), fmt.Sprint(s.Counts.Connections), fmt.Sprint(s.Counts.Running), fmt.Sprint(s.Counts.Requests)})
 			}
-			command.PrintTable(os.Stdout, []string{"pid", "state", "up", "version", "config", "listens on", "connections", "running", "requests"}, rows, "version", "config", "requests", "connections")
+			command.PrintWideTable(os.Stdout, []string{"pid", "state", "up", "version", "config", "listens on", "connections", "running", "requests"}, rows, "version", "config", "requests", "connections")
 			fmt.Printf("PIDs wrap at %d here (kernel.pid_max), so the gateway also identifies processes by start time.\n", life.PIDMax())
 			return nil
 		},

@@ -62,7 +62,7 @@ func backupList(o *options) *cobra.Command {
 				rows = append(rows, []string{backupName(b.Incarnation, b.Number), b.Made.Format(time.RFC3339), strconv.FormatUint(b.Inodes, 10),
 					strconv.FormatUint(b.Chunks, 10), bytesText(b.Bytes), strconv.Itoa(b.Copies)})
 			}
-			command.PrintTable(os.Stdout, []string{"backup", "made", "inodes", "chunks", "size", "stores"}, rows, "inodes", "chunks")
+			command.PrintWideTable(os.Stdout, []string{"backup", "made", "inodes", "chunks", "size", "stores"}, rows, "inodes", "chunks")
 			return nil
 		},
 	}
@@ -143,7 +143,7 @@ func showFound(found []admin.BackupFound) {
 		rows = append(rows, []string{backupName(f.Incarnation, f.Number), f.Made.Format(time.RFC3339), strconv.FormatUint(f.Inodes, 10),
 			strconv.FormatUint(f.Chunks, 10), bytesText(f.Bytes), f.Cluster, state})
 	}
-	command.PrintTable(os.Stdout, []string{"backup", "made", "inodes", "chunks", "size", "cluster", "state"}, rows, "inodes", "chunks", "cluster")
+	command.PrintWideTable(os.Stdout, []string{"backup", "made", "inodes", "chunks", "size", "cluster", "state"}, rows, "inodes", "chunks", "cluster")
 }
 
 func backupRestore(o *options) *cobra.Command {

@@ -78,7 +78,7 @@ func showHistory(rows []historyRow) {
 		}
 		cells = append(cells, []string{r.ID, r.Machine, r.Node, r.Plan, r.Profile, strings.Join(r.Groups, " "), strconv.Itoa(r.Results), strings.Join(marks, ", ")})
 	}
-	command.PrintTable(os.Stdout, []string{"run", "machine", "node", "plan", "profile", "groups", "figures", ""}, cells, "figures", "profile", "plan", "node")
+	command.PrintWideTable(os.Stdout, []string{"run", "machine", "node", "plan", "profile", "groups", "figures", ""}, cells, "figures", "profile", "plan", "node")
 }
 
 func historyRowOf(r *bench.Run) historyRow {

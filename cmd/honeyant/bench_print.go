@@ -95,7 +95,7 @@ func printRun(run *bench.Run) {
 		rows = append(rows, resultRow(run, &run.Results[i]))
 	}
 	if len(rows) > 0 {
-		command.PrintTable(os.Stdout, []string{"what", "figure", "unit", "±", "p99", "besides", ""}, rows, "besides", "p99")
+		command.PrintWideTable(os.Stdout, []string{"what", "figure", "unit", "±", "p99", "besides", ""}, rows, "besides", "p99")
 	}
 	reasons := map[string][]string{}
 	var order []string

@@ -52,7 +52,7 @@ func showFleet(w io.Writer, fleet []advice.Machine) {
 		}
 		rows = append(rows, []string{m.Name, m.Offer, mark(m.DiskGB), mark(m.Net), mark(m.DiskWrite), mark(m.DiskRead), mark(m.Fsync), mark(m.RTT), mark(m.Speed), price})
 	}
-	command.PrintTable(w, []string{"machine", "plan", "GB", "net MB/s", "write MB/s", "read MB/s", "fsync ms", "rtt ms", "cpu", "a month"}, rows, "rtt ms", "fsync ms", "cpu", "read MB/s", "net MB/s")
+	command.PrintWideTable(w, []string{"machine", "plan", "GB", "net MB/s", "write MB/s", "read MB/s", "fsync ms", "rtt ms", "cpu", "a month"}, rows, "rtt ms", "fsync ms", "cpu", "read MB/s", "net MB/s")
 	fmt.Fprintln(w, "? assumed, not measured")
 }
 
@@ -81,7 +81,7 @@ func (p *planOptions) showWays(w io.Writer, ways []*advice.Outcome, r advice.Rec
 			fmt.Sprintf("%.0f / %.0f", o.Read.MBps, o.ReadAll.MBps), fmt.Sprintf("%.0f / %.0f", o.Create.Alone.PerSecond, o.Create.Shared.PerSecond),
 			fmt.Sprint(o.Risk.Tolerates), advice.Probability(o.Risk.EitherYear)})
 	}
-	command.PrintTable(w, []string{"way", "a month", "a GB", "keeps", "GB fit", "write MB/s", "read MB/s", "files/s", "survives", "loss a year"}, rows, "loss a year", "files/s", "a GB", "keeps", "read MB/s")
+	command.PrintWideTable(w, []string{"way", "a month", "a GB", "keeps", "GB fit", "write MB/s", "read MB/s", "files/s", "survives", "loss a year"}, rows, "loss a year", "files/s", "a GB", "keeps", "read MB/s")
 	command.Printf(w, "MB/s: one machine / all machines. files/s: 4 KiB files, private / shared directory. survives: simultaneous machine failures.\n")
 	for _, o := range ways {
 		if o.Bucket != nil {

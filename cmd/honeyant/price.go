@@ -293,7 +293,7 @@ func showPrices(w io.Writer, rows []priceRow, months bool, unit advice.Unit) {
 	if scored {
 		head = append(head, "score", "score per money")
 	}
-	command.PrintTable(w, append(head, "as of", "source"), lines, "source", "kind", "vcpu", "as of")
+	command.PrintWideTable(w, append(head, "as of", "source"), lines, "source", "kind", "vcpu", "as of")
 	fmt.Fprintln(w)
 	if months {
 		fmt.Fprintf(w, "One VM-month is %s. ", unit.Month)

@@ -154,7 +154,7 @@ func snapshotList(o *options) *cobra.Command {
 				}
 				rows = append(rows, []string{s.Name, s.Path, began, fmt.Sprint(s.Files), bytesText(int64(s.Bytes)), s.Schedule, state})
 			}
-			command.PrintTable(os.Stdout, []string{"snapshot", "of", "made", "files", "size", "schedule", "state"}, rows, "schedule", "files", "size")
+			command.PrintWideTable(os.Stdout, []string{"snapshot", "of", "made", "files", "size", "schedule", "state"}, rows, "schedule", "files", "size")
 			return nil
 		},
 	}

@@ -213,7 +213,7 @@ func showNodes(w io.Writer, nodes []admin.NodeStatus) {
 		}
 		rows = append(rows, row)
 	}
-	command.PrintTable(w, head, rows, "capacity", "address", "metadata", "used", "node")
+	command.PrintWideTable(w, head, rows, "capacity", "address", "metadata", "used", "node")
 }
 
 // differentVersions reports whether the machines are being upgraded.

@@ -41,5 +41,5 @@ func showStores(w io.Writer, stores []admin.StoreStatus) {
 		}
 		rows = append(rows, []string{s.ID, s.Node, cmp.Or(s.Path, "-"), s.State, bytesText(s.UsedBytes), bytesText(s.AvailableBytes), bytesText(s.CapacityBytes)})
 	}
-	command.PrintTable(w, []string{"store", "node", "directory", "state", "used", "available", "capacity"}, rows, "directory", "capacity", "used")
+	command.PrintWideTable(w, []string{"store", "node", "directory", "state", "used", "available", "capacity"}, rows, "directory", "capacity", "used")
 }

@@ -67,7 +67,7 @@ func printTrash(r *commands.TrashReply) {
 		}
 		rows = append(rows, []string{e.Deleted.Local().Format(time.DateTime), e.Expires.Local().Format("2006-01-02 15:04"), size, filepath.Join(r.Root, e.Path)})
 	}
-	command.PrintTable(os.Stdout, []string{"deleted", "expires", "size", "path"}, rows, "expires")
+	command.PrintWideTable(os.Stdout, []string{"deleted", "expires", "size", "path"}, rows, "expires")
 	if uint64(len(rows)) < r.Files {
 		fmt.Printf("These are the newest %d of ", len(rows))
 	}

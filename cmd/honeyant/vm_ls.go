@@ -213,7 +213,7 @@ func (v *vmView) show(w io.Writer, rows []vmRow) error {
 			waste = sum(waste, r.Price)
 		}
 	}
-	command.PrintTable(w, []string{"name", "where", "plan", "address", "state", "node", "age", "a month", "so far", ""}, lines, "address", "node", "age", "so far")
+	command.PrintWideTable(w, []string{"name", "where", "plan", "address", "state", "node", "age", "a month", "so far", ""}, lines, "address", "node", "age", "so far")
 	fmt.Fprintf(w, "\nTogether %s a month, before tax.\n", total)
 	if len(forgotten) > 0 {
 		fmt.Fprintf(w, "%s of that is for idle machines. To delete them: honeyant vm delete %s\n", waste, strings.Join(forgotten, " "))

@@ -27,7 +27,7 @@ func newVolume(o *options) *cobra.Command {
 			for _, v := range volumes {
 				rows = append(rows, []string{v.Name, fmt.Sprint(v.Inodes), bytesText(int64(v.Bytes)), bytesText(int64(v.InlineBytes)), fmt.Sprint(v.Chunks), bytesText(int64(v.ChunkBytes))})
 			}
-			command.PrintTable(os.Stdout, []string{"volume", "inodes", "data", "of it inline", "chunks", "in chunks"}, rows, "of it inline", "in chunks")
+			command.PrintWideTable(os.Stdout, []string{"volume", "inodes", "data", "of it inline", "chunks", "in chunks"}, rows, "of it inline", "in chunks")
 			return nil
 		},
 	})

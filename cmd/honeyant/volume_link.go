@@ -116,7 +116,7 @@ func volumeLinks(o *options) *cobra.Command {
 			for _, s := range links {
 				rows = append(rows, []string{s.Path, s.URL, cmp.Or(s.Endpoint, "Amazon S3"), refreshText(s), cmp.Or(s.Problem, "ok")})
 			}
-			command.PrintTable(os.Stdout, []string{"path in the volume", "bucket", "endpoint", "refresh", "state"}, rows, "refresh", "endpoint")
+			command.PrintWideTable(os.Stdout, []string{"path in the volume", "bucket", "endpoint", "refresh", "state"}, rows, "refresh", "endpoint")
 			return nil
 		},
 	}

@@ -31,7 +31,7 @@ func newWorker(o *options) *cobra.Command {
 			for _, w := range workers {
 				rows = append(rows, []string{w.Name, w.State, w.Progress, w.Error})
 			}
-			command.PrintTable(os.Stdout, []string{"worker", "state", "progress", "last error"}, rows, "last error")
+			command.PrintWideTable(os.Stdout, []string{"worker", "state", "progress", "last error"}, rows, "last error")
 			return nil
 		},
 	})
