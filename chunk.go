@@ -58,5 +58,5 @@ type Extent struct {
 	Inline      []byte
 }
 
-// End is the first byte after the extent.
+// End returns the first byte after the extent.
 func (e *Extent) End() uint64 { return e.Offset + uint64(e.Length) }

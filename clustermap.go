@@ -9,7 +9,7 @@ import (
 type NodeState uint8
 
 // A node is Up while its heartbeats come, Down after 10 s of silence, Out after
-// out_after: then its chunks are re-created elsewhere. Removed nodes are locked out for ever.
+// out_after: then its chunks are re-created elsewhere. Removed nodes are locked out forever.
 const (
 	NodeUp NodeState = iota + 1
 	NodeDown

@@ -65,7 +65,7 @@ var kindNames = [...]string{
 // Error makes a Kind usable as a target of errors.Is.
 func (k Kind) Error() string { return k.String() }
 
-// String is the kind in words.
+// String returns the kind in words.
 func (k Kind) String() string {
 	if int(k) < len(kindNames) {
 		return kindNames[k]
@@ -126,8 +126,8 @@ func (e *Error) Error() string {
 	return strings.Join(parts, ": ")
 }
 
-// Plain is the text of err for people who do not know the code: what it is about and why, without
-// operations, and without the kind where a cause says in words what that is.
+// Plain returns the text of err for people who do not know the code: what it is about and why,
+// without operations, and without the kind where a cause says in words what that is.
 func Plain(err error) string {
 	switch e := err.(type) {
 	case *Error:
@@ -182,7 +182,7 @@ func (e *Error) Is(target error) bool {
 	return ok && k == e.Kind
 }
 
-// KindOf is the kind of the outermost *Error or Kind in err's chain, Other if there is none.
+// KindOf returns the kind of the outermost *Error or Kind in err's chain, Other if there is none.
 func KindOf(err error) Kind {
 	switch e := err.(type) { // as most often; errors.As would make a variable for its answer
 	case nil:

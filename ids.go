@@ -59,7 +59,7 @@ const ofSnapshot Ino = 1 << 48
 // changes it.
 func (i Ino) InSnapshot() bool { return i&ofSnapshot != 0 }
 
-// ForSnapshot is the number that an inode gets which is made in a snapshot.
+// ForSnapshot returns the number that an inode gets which is made in a snapshot.
 func (i Ino) ForSnapshot() Ino { return i | ofSnapshot }
 
 // Generation is a store-local record number: a chunk put twice into one store has
@@ -79,13 +79,13 @@ func NewChunkID(incarnation uint32, session SessionID, counter uint64) ChunkID {
 	return id
 }
 
-// Incarnation is the cluster incarnation under which the chunk was made.
+// Incarnation returns the cluster incarnation under which the chunk was made.
 func (id ChunkID) Incarnation() uint32 { return binary.BigEndian.Uint32(id[:4]) }
 
-// Session is the session that made the chunk.
+// Session returns the session that made the chunk.
 func (id ChunkID) Session() SessionID { return SessionID(uint48(id[4:10])) }
 
-// Counter is the session's own number of the chunk.
+// Counter returns the session's own number of the chunk.
 func (id ChunkID) Counter() uint64 { return uint48(id[10:16]) }
 
 // BackupSession is the session number in the IDs of chunks that hold a backup of the metadata. No

@@ -35,7 +35,7 @@ type Policy struct {
 // autoCopies is what a policy asks for that names no number.
 const autoCopies = 2
 
-// Asked is how many copies the policy asks for, whatever machines there are.
+// Asked returns how many copies the policy asks for, whatever machines there are.
 func (p Policy) Asked() int {
 	if p.Copies == 0 {
 		return autoCopies
@@ -58,9 +58,9 @@ func (p Policy) Effective(machines int) (copies, minCopies int) {
 	return copies, min(minCopies, copies)
 }
 
-// Floor is the fewest copies with which a commit is legal on so many machines that can hold one.
-// Only a number that a person gave refuses what there is: without one a single copy is better than
-// none (rule 32).
+// Floor returns the fewest copies with which a commit is legal on so many machines that can hold
+// one. Only a number that a person gave refuses what there is: without one a single copy is better
+// than none (rule 32).
 func (p Policy) Floor(machines int) int {
 	if p.MinCopies == 0 {
 		return 1

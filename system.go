@@ -6,9 +6,9 @@ import (
 	"syscall"
 )
 
-// KindOfSystem is the kind of what a system call, or a package such as os, says: that of KindOf if
-// there is one, else by errno; Other where that is about the machine (EIO, EMFILE, ENOMEM) and not
-// about what was asked for.
+// KindOfSystem returns the kind of what a system call, or a package such as os, says: that of
+// KindOf if there is one, else by errno; Other where that is about the machine (EIO, EMFILE,
+// ENOMEM) and not about what was asked for.
 func KindOfSystem(err error) Kind {
 	if k := KindOf(err); k != Other {
 		return k

@@ -118,7 +118,7 @@ type Remote struct {
 	Text string
 }
 
-// Error is the daemon's text.
+// Error returns the daemon's text.
 func (r *Remote) Error() string { return r.Text }
 
 // Is matches the Kind.

@@ -85,7 +85,7 @@ func bucketLayouts(base Colony, b *Bucket) []layout {
 	return []layout{{"a bucket behind", pinned}, {"one copy in a bucket", mirrored}, {"cold data in a bucket", tiered}}
 }
 
-// onMachines is the share of the data that the machines store.
+// onMachines returns the share of the data that the machines store.
 func (c *Colony) onMachines() float64 {
 	if c.Way == WayTier {
 		return 1 - coldShare

@@ -101,7 +101,7 @@ func (c *Colony) parts() int {
 	return c.Copies
 }
 
-// perByte is how many bytes are stored for each byte of a file.
+// perByte returns how many bytes are stored for each byte of a file.
 func (c *Colony) perByte() float64 {
 	if c.K > 0 {
 		return float64(c.K+c.M) / float64(c.K)
@@ -109,7 +109,7 @@ func (c *Colony) perByte() float64 {
 	return float64(c.Copies)
 }
 
-// tolerance is how many stores can be lost at once.
+// tolerance returns how many stores can be lost at once.
 func (c *Colony) tolerance() int {
 	if c.K > 0 {
 		return c.M
@@ -134,7 +134,7 @@ func (c *Colony) stores() []int {
 	return all
 }
 
-// voters is how many machines keep the metadata: 3 from three machines on, else 1.
+// voters returns how many machines keep the metadata: 3 from three machines on, else 1.
 func (c *Colony) voters() int {
 	if len(c.Machines) >= 3 {
 		return 3
@@ -142,7 +142,8 @@ func (c *Colony) voters() int {
 	return 1
 }
 
-// usable is how many GB of files fit on some of the stores, by the rule that placement itself uses.
+// usable returns how many GB of files fit on some of the stores, by the rule that placement itself
+// uses.
 func (c *Colony) usable(stores []int) float64 {
 	m := &honeyant.Map{}
 	for _, i := range stores {
@@ -158,7 +159,7 @@ func (c *Colony) usable(stores []int) float64 {
 	return float64(total) / 1e9 * float64(c.parts()) / c.perByte() / c.onMachines()
 }
 
-// shares is the part of each byte written by machine w that each machine gets to keep; the sum
+// shares returns the part of each byte written by machine w that each machine gets to keep; the sum
 // is perByte. Stores fill in proportion to their size, at most one copy each (rule L3 of package
 // placement).
 func (c *Colony) shares(w int) []float64 {
@@ -177,7 +178,7 @@ func (c *Colony) shares(w int) []float64 {
 	return c.shared.by[w]
 }
 
-// sharesOfAll is the sum of the shares over all writers.
+// sharesOfAll returns the sum of the shares over all writers.
 func (c *Colony) sharesOfAll() []float64 {
 	if c.shared != nil && c.shared.all != nil {
 		return c.shared.all
@@ -230,8 +231,8 @@ func (c *Colony) sharesOf(w int) []float64 {
 	return share
 }
 
-// usableAfterLoss is how much still fits, in all copies, when any one store is gone: what can be
-// kept so that the colony heals by itself. The largest leaves the least.
+// usableAfterLoss returns how much still fits, in all copies, when any one store is gone: what can
+// be kept so that the colony heals by itself. The largest leaves the least.
 func (c *Colony) usableAfterLoss() float64 {
 	stores := c.stores()
 	if len(stores) == 0 {

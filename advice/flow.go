@@ -67,7 +67,7 @@ func (d demand) add(o demand, weight float64) {
 	}
 }
 
-// writeDemand is what a byte written on machine w asks. Copies travel as a chain: the writer
+// writeDemand returns what a byte written on machine w asks. Copies travel as a chain: the writer
 // sends each byte once however many there are; parts of an erasure code each leave the writer.
 func (c *Colony) writeDemand(w int) demand {
 	d, share := newDemand(len(c.Machines)), c.shares(w)
@@ -101,10 +101,10 @@ func (c *Colony) writeDemand(w int) demand {
 	return d
 }
 
-// readDemand is what a byte read on machine w asks, of data of all writers, or with own of data
-// that w wrote. A reader takes its own copy if it has one, else one of the others, and the quicker
-// a machine's network, the more often it is chosen: replicas are asked in the order in which they
-// have answered so far.
+// readDemand returns what a byte read on machine w asks, of data of all writers, or with own of
+// data that w wrote. A reader takes its own copy if it has one, else one of the others, and the
+// quicker a machine's network, the more often it is chosen: replicas are asked in the order in
+// which they have answered so far.
 func (c *Colony) readDemand(w int, own bool) demand {
 	d := newDemand(len(c.Machines))
 	if c.Way == WayBucket {
@@ -149,7 +149,7 @@ func (c *Colony) readDemand(w int, own bool) demand {
 	return d
 }
 
-// bound is the rate at which no resource is overloaded. sustained counts processors after
+// bound returns the rate at which no resource is overloaded. sustained counts processors after
 // their credits are spent.
 func (c *Colony) bound(d demand, sustained bool) []Limit {
 	limits := make([]Limit, 0, 5*len(c.Machines)+3)
@@ -212,18 +212,18 @@ func pools(m Machine) config.Pools {
 	return config.PoolsFor(max(int64(m.MemoryGB.Value*1e9/5), config.MinMemory))
 }
 
-// piecesAhead is how many pieces a reader of that machine has asked for ahead.
+// piecesAhead returns how many pieces a reader of that machine has asked for ahead.
 func piecesAhead(m Machine) float64 {
 	return min(mostPieces, math.Floor(aheadOfPool*float64(pools(m).ReadAhead)/(pieceMB*1e6)))
 }
 
-// chunksInFlight is how many chunks a writer of that machine has under way: its write pool.
+// chunksInFlight returns how many chunks a writer of that machine has in progress: its write pool.
 func chunksInFlight(m Machine) float64 {
 	return float64(pools(m).Write) / (chunkMB * 1e6)
 }
 
-// writeWindow is the limit by latency of a lone writer on machine w: its chunks in flight over the
-// time of one that meets no queue.
+// writeWindow returns the limit by latency of a lone writer on machine w: its chunks in flight over
+// the time of one that meets no queue.
 func (c *Colony) writeWindow(w int) Limit {
 	m := c.Machines[w]
 	slowest := m.Net.Value * tcpEfficiencyOf(m.Net)
@@ -243,7 +243,7 @@ func (c *Colony) writeWindow(w int) Limit {
 	return Limit{What: fmt.Sprintf("%.0f chunks in flight, %.0f ms each, commit included", n, ms), Capacity: n * chunkMB, Demand: ms / 1000, MBps: n * chunkMB / ms * 1000}
 }
 
-// readWindow is the limit by latency of a lone reader: what is read ahead over the time of one
+// readWindow returns the limit by latency of a lone reader: what is read ahead over the time of one
 // piece.
 func (c *Colony) readWindow(w int) Limit {
 	m := c.Machines[w]
@@ -270,9 +270,9 @@ func (c *Colony) writer(w int, sustained bool) Throughput {
 	return least(limits)
 }
 
-// slowStoreWindow is what a lone writer loses beside a slow store: all its chunks in flight may
-// wait there while the others are idle. Each chunk is paced by the slowest machine of its chain,
-// which is that store or another one.
+// slowStoreWindow returns what a lone writer loses beside a slow store: all its chunks in flight
+// may wait there while the others are idle. Each chunk is paced by the slowest machine of its
+// chain, which is that store or another one.
 func (c *Colony) slowStoreWindow(w int) (Limit, bool) {
 	if c.Way == WayBucket {
 		return Limit{}, false
@@ -317,8 +317,8 @@ func (c *Colony) allWriters(sustained bool) Throughput {
 	return least(limits)
 }
 
-// chunkWait is how many milliseconds a chunk waits while nobody works on it: round trips, fsync,
-// commit.
+// chunkWait returns how many milliseconds a chunk waits while nobody works on it: round trips,
+// fsync, commit.
 func (c *Colony) chunkWait(w int) float64 {
 	if c.writesToBucket() {
 		return c.Bucket.Latency.Value + c.commitMS(w)
@@ -360,7 +360,7 @@ func (c *Colony) allReaders(own, sustained bool) Throughput {
 	return least(limits)
 }
 
-// median is the rate of the machine in the middle: half of the machines see at least that.
+// median returns the rate of the machine in the middle: half of the machines see at least that.
 func (c *Colony) median(of func(w int) Throughput) Throughput {
 	rates := make([]Throughput, len(c.Machines))
 	for w := range c.Machines {

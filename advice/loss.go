@@ -35,9 +35,9 @@ func DefaultHazards() Hazards {
 
 const hoursOfYear = 8766
 
-// risk is the model: a Markov chain whose state is how many stores are lost and not yet healed,
-// with loss as its end; each store dies at the same constant rate, healing takes the time that
-// the measured bandwidth gives. healSteps says the arithmetic.
+// risk returns the model: a Markov chain whose state is how many stores are lost and not yet
+// healed, with loss as its end; each store dies at the same constant rate, healing takes the time
+// that the measured bandwidth gives. healSteps says the arithmetic.
 func (c *Colony) risk(h Hazards) (Risk, []string) {
 	var steps []string
 	say := func(format string, args ...any) { steps = append(steps, fmt.Sprintf(format, args...)) }
@@ -76,7 +76,7 @@ func (c *Colony) risk(h Hazards) (Risk, []string) {
 	return r, steps
 }
 
-// namesRisk is the same for the metadata: the voters' disks, replaced within minutes while
+// namesRisk returns the same for the metadata: the voters' disks, replaced within minutes while
 // there is a machine to replace them by.
 func (c *Colony) namesRisk(h Hazards, say func(string, ...any)) float64 {
 	rate := -math.Log1p(-h.LossPerYear) / hoursOfYear
@@ -90,7 +90,7 @@ func (c *Colony) namesRisk(h Hazards, say func(string, ...any)) float64 {
 	return p
 }
 
-// healRate is how fast a dead store's data come to others: a few chunks at a time, and no
+// healRate returns how fast a dead store's data come to others: a few chunks at a time, and no
 // faster than the survivors' networks and disks together.
 func (c *Colony) healRate(stores []int) float64 {
 	in, write, one := 0.0, 0.0, math.Inf(1)
@@ -106,7 +106,7 @@ func (c *Colony) healRate(stores []int) float64 {
 	return min(healParallel*one, in*n, write*n)
 }
 
-// hitShare is the probability that a given set of so many stores holds all copies of some
+// hitShare returns the probability that a given set of so many stores holds all copies of some
 // chunk: with many chunks and few machines it is 1.
 func (c *Colony) hitShare(stores, lost int) float64 {
 	chunks := c.StoredGB * 1000 / chunkMB
@@ -117,7 +117,7 @@ func (c *Colony) hitShare(stores, lost int) float64 {
 	return -math.Expm1(chunks * math.Log1p(-1/ways))
 }
 
-// setsOf is the number of ways to choose k of n.
+// setsOf returns the number of ways to choose k of n.
 func setsOf(n, k int) float64 {
 	ways := 1.0
 	for i := range k {
@@ -133,7 +133,7 @@ type chain struct {
 	die, heal, hit float64 // per hour
 }
 
-// lossWithin is the probability that the chain has ended within so many hours, from the mean
+// lossWithin returns the probability that the chain has ended within so many hours, from the mean
 // time to its end: that is exact to first order when ends are rare, and for chains without
 // healing of one step.
 func lossWithin(c chain, hours float64) float64 {

@@ -41,7 +41,7 @@ type Machine struct {
 	Speed     Figure `json:"cpu_speed"`  // of one processor; 1 is the machine that CPU costs were measured on
 	Cores     Figure `json:"processors"` // that it has
 	MemoryGB  Figure `json:"memory_gb"`
-	Baseline  Figure `json:"cpu_baseline_share"` // of each, for ever: 1 means unlimited
+	Baseline  Figure `json:"cpu_baseline_share"` // of each, forever: 1 means unlimited
 }
 
 // What is assumed of a small VM of which nothing was measured: the class of machine that the
@@ -62,7 +62,7 @@ const (
 // ReferenceScore is how many points of cpu.score.1 Speed 1 stands for.
 const ReferenceScore = 1000
 
-// Usual is what a small VM usually does.
+// Usual returns what a small VM usually does.
 func Usual() Machine { return assumedMachine("") }
 
 // FromOffer is a machine of a plan of which nothing was measured.
@@ -181,7 +181,7 @@ func newest(runs []*bench.Run, name string) *bench.Result {
 	return nil
 }
 
-// medianOverPairs is the median over the ways from and to a machine, of the first of the
+// medianOverPairs returns the median over the ways from and to a machine, of the first of the
 // measurements that exists; a way measured often counts by its newest figure.
 func medianOverPairs(runs []*bench.Run, m Machine, names ...string) (value float64, name string) {
 	for _, n := range names {
@@ -211,8 +211,8 @@ func (m Machine) isEnd(p *bench.Peer) bool {
 	return p.From == m.Name || p.To == m.Name || m.Node != "" && (p.FromNode == m.Node || p.ToNode == m.Node)
 }
 
-// ScoresByOffer is the measured speed of all processors (cpu.score.all) of each plan of which a
-// machine was measured: the median over its machines.
+// ScoresByOffer returns the measured speed of all processors (cpu.score.all) of each plan of which
+// a machine was measured: the median over its machines.
 func ScoresByOffer(table *Table, runs []*bench.Run) map[string]float64 {
 	values := map[string][]float64{}
 	for _, r := range runs {

@@ -20,7 +20,7 @@ type Money struct {
 	Currency string  `json:"currency"`
 }
 
-// String is the amount as people write it: $5.00, ¥500, €5.49.
+// String returns the amount as people write it: $5.00, ¥500, €5.49.
 func (m Money) String() string {
 	sign, digits := m.Currency+" ", 2
 	switch m.Currency {
@@ -128,7 +128,7 @@ type Unit struct {
 	Rates    Rates
 }
 
-// Of is the amount in the unit. Errors: Invalid for a currency without a rate.
+// Of returns the amount in the unit. Errors: Invalid for a currency without a rate.
 func (u Unit) Of(m Money) (Money, error) {
 	if u.Month.Amount > 0 {
 		same, err := u.Rates.Convert(m, u.Month.Currency)

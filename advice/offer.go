@@ -34,7 +34,7 @@ type Offer struct {
 	TrafficTB float64 `json:"traffic_tb,omitempty"`
 	TrafficIn bool    `json:"traffic_counts_incoming,omitempty"` // what a machine receives counts, too
 	Monthly   Money   `json:"monthly"`                           // a month, or a GB-month where DiskGB is 0 and it is storage
-	Baseline  float64 `json:"cpu_baseline_percent,omitempty"`    // of each processor, for ever; 0: not limited, or unknown
+	Baseline  float64 `json:"cpu_baseline_percent,omitempty"`    // of each processor, forever; 0: not limited, or unknown
 	Orderable bool    `json:"orderable"`
 	AsOf      string  `json:"as_of"` // day or month of the price
 	Source    string  `json:"source"`
@@ -48,13 +48,13 @@ type Offer struct {
 	FreeEgress    float64 `json:"free_egress,omitempty"` // as a multiple of what is stored
 }
 
-// Name is how the command line calls it: provider/plan.
+// Name returns how the command line calls it: provider/plan.
 func (o Offer) Name() string { return o.Provider + "/" + o.Plan }
 
 // ByTheGB reports whether Monthly is the price of one GB.
 func (o Offer) ByTheGB() bool { return o.Kind != KindVM && o.DiskGB == 0 }
 
-// PerGB is the price of one GB of disk a month; ok is false for a VM without a disk.
+// PerGB returns the price of one GB of disk a month; ok is false for a VM without a disk.
 func (o Offer) PerGB() (m Money, ok bool) {
 	if o.ByTheGB() {
 		return o.Monthly, true
@@ -84,7 +84,7 @@ type OwnRows struct {
 	Replaced int // that go before built-in ones
 }
 
-// Builtin is the table that comes with the program.
+// Builtin returns the table that comes with the program.
 func Builtin() (*Table, error) {
 	offers, err := ReadOffers(bytes.NewReader(builtinPrices))
 	if err != nil {
@@ -94,14 +94,14 @@ func Builtin() (*Table, error) {
 	return &Table{Offers: offers, Rates: rates}, err
 }
 
-// BuiltinText is the built-in table as it can be edited: the prices, then the rates.
+// BuiltinText returns the built-in table as it can be edited: the prices, then the rates.
 func BuiltinText() (prices, rates []byte) {
 	return bytes.Clone(builtinPrices), bytes.Clone(builtinRates)
 }
 
-// LoadTable is the built-in table with a person's own rows over it: what they say of a provider's
-// plan goes before the built-in row, an empty cell leaves it. A file that does not exist is no
-// error if it may be missing. Errors: NotExist, or Invalid with file and line.
+// LoadTable returns the built-in table with a person's own rows over it: what they say of a
+// provider's plan goes before the built-in row, an empty cell leaves it. A file that does not exist
+// is no error if it may be missing. Errors: NotExist, or Invalid with file and line.
 func LoadTable(pricesFile, ratesFile string, mayBeMissing bool) (*Table, error) {
 	const op = "advice.LoadTable"
 	t, err := Builtin()
@@ -148,7 +148,7 @@ func LoadTable(pricesFile, ratesFile string, mayBeMissing bool) (*Table, error) 
 	return t, nil
 }
 
-// Find is the offer of that name; a plan alone is enough if only one provider has it. Errors:
+// Find returns the offer of that name; a plan alone is enough if only one provider has it. Errors:
 // NotExist with what is like it, Invalid if it is ambiguous.
 func (t *Table) Find(name string) (Offer, error) {
 	const op = "advice.Find"

@@ -98,8 +98,8 @@ func Evaluate(title string, c Colony, s Setting) (*Outcome, error) {
 	return o, nil
 }
 
-// sketch is the part of Evaluate that reports whether a colony is worse than another one. Errors:
-// as there.
+// sketch returns the part of Evaluate that reports whether a colony is worse than another one.
+// Errors: as there.
 func sketch(c Colony, s Setting) (*Outcome, error) {
 	if err := c.Validate(); err != nil {
 		return nil, err

@@ -126,8 +126,8 @@ func evaluatePlain(fleet []Machine, s Setting) (*Outcome, error) {
 	return Evaluate("as it is", Colony{Machines: fleet, Way: WaySpread, Copies: max(1, min(2, stores))}, s)
 }
 
-// cheapestPlan is the cheapest machine that can be ordered with so much room and memory, at the
-// provider that most of the fleet is at.
+// cheapestPlan returns the cheapest machine that can be ordered with so much room and memory, at
+// the provider that most of the fleet is at.
 func cheapestPlan(t *Table, fleet []Machine, gb, memoryGB float64) (best Offer, ok bool) {
 	count := map[string]int{}
 	for _, m := range fleet {

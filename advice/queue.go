@@ -11,7 +11,7 @@ import "fmt"
 // mostCustomers bounds the work; beyond it the bounds are reached anyhow.
 const mostCustomers = 500
 
-// closed is the throughput, in customers a second, of n customers that ask each station for so
+// closed returns the throughput, in customers a second, of n customers that ask each station for so
 // many seconds and think for z seconds between.
 func closed(n int, demands []float64, z float64) float64 {
 	queue := make([]float64, len(demands))
@@ -35,7 +35,7 @@ func closed(n int, demands []float64, z float64) float64 {
 }
 
 // withContention adds to the limits of all machines at work what is lost by chunks that meet:
-// pieces of mb each, n of them under way, each with z seconds of waiting that is nobody's work.
+// pieces of mb each, n of them in progress, each with z seconds of waiting that is nobody's work.
 func withContention(limits []Limit, n int, mb, z float64) []Limit {
 	demands := make([]float64, len(limits))
 	for i, l := range limits {

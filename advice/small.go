@@ -28,8 +28,8 @@ const (
 // need to know who is elected, so the first of the machines stands for it.
 const leader = 0
 
-// commitMS is how long one commit of metadata takes from machine w: to the leader and back, its
-// fsync, and the round trip and fsync of the follower that completes the majority.
+// commitMS returns how long one commit of metadata takes from machine w: to the leader and back,
+// its fsync, and the round trip and fsync of the follower that completes the majority.
 func (c *Colony) commitMS(w int) float64 {
 	lead := c.Machines[leader]
 	ms := lead.Fsync.Value
@@ -66,8 +66,8 @@ type small struct {
 // processors is what a commit costs those that have to do with it, in ms at Speed 1.
 type processors struct{ client, leader, voter float64 }
 
-// commit is what each commit that f waits for costs: one of a machine that is alone, or of one that
-// is not.
+// commit returns what each commit that f waits for costs: one of a machine that is alone, or of one
+// that is not.
 func (f small) commit() processors {
 	if f.commits > 1 {
 		return processors{cpuCommitClient, cpuCommitLeader, cpuCommitVoter}
@@ -141,7 +141,8 @@ func (c *Colony) create(f small) SmallFiles {
 	return SmallFiles{rate, step}
 }
 
-// chunkCPU is the processor time of the slowest store that keeps a copy of a small chunk, in ms.
+// chunkCPU returns the processor time of the slowest store that keeps a copy of a small chunk, in
+// ms.
 func (c *Colony) chunkCPU(w int, spent bool) (ms float64) {
 	for i, s := range c.shares(w) {
 		if s > 0 {

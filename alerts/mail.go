@@ -121,8 +121,8 @@ func sendMail(ctx context.Context, address, subject, text string) error {
 // dialTime bounds a connection: who does not take one now may later.
 const dialTime = 30 * time.Second
 
-// helo is the name by which this machine greets. Some servers hang up on one without a dot, such as
-// localhost.
+// helo returns the name by which this machine greets. Some servers hang up on one without a dot,
+// such as localhost.
 func (b *mailbox) helo() string {
 	if name, err := os.Hostname(); err == nil && strings.Contains(name, ".") {
 		return name
@@ -130,7 +130,7 @@ func (b *mailbox) helo() string {
 	return b.from[strings.LastIndexByte(b.from, '@')+1:]
 }
 
-// auth is the way to log in that the server offers. Microsoft 365 knows no PLAIN.
+// auth returns the way to log in that the server offers. Microsoft 365 knows no PLAIN.
 func (b *mailbox) auth(c *smtp.Client) smtp.Auth {
 	_, offered := c.Extension("AUTH")
 	ways := strings.Fields(strings.ToUpper(offered))

@@ -24,8 +24,8 @@ type PriceBook struct {
 // booksEvery is how soon a changed price table or a new measurement is noticed.
 const booksEvery = 5 * time.Minute
 
-// LoadPrices is the price table as `honeyant price` shows it on a machine with that node directory;
-// the built-in one if a file of it is at fault.
+// LoadPrices returns the price table as `honeyant price` shows it on a machine with that node
+// directory; the built-in one if a file of it is at fault.
 func LoadPrices(dir string) *advice.Table {
 	table, err := advice.LoadTable(filepath.Join(dir, "prices.csv"), filepath.Join(dir, "rates.csv"), true)
 	if err != nil {
@@ -34,7 +34,7 @@ func LoadPrices(dir string) *advice.Table {
 	return table
 }
 
-// Plans tells the plan of each machine: the one that a measurement names (honeyant bench --plan),
+// Plans returns the plan of each machine: the one that a measurement names (honeyant bench --plan),
 // or that its cloud tells.
 func (b *PriceBook) Plans(facts map[honeyant.NodeID]*Facts) (map[honeyant.NodeID]Plan, advice.Rates) {
 	if time.Since(b.read) >= booksEvery || b.table == nil {

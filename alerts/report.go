@@ -95,7 +95,7 @@ func (w *Watcher) Report(ctx context.Context) (Report, error) {
 	return r, nil
 }
 
-// billFor is the month's bill in the currency of the budget, else in that of a plan; nil if no
+// billFor returns the month's bill in the currency of the budget, else in that of a plan; nil if no
 // price is known.
 func billFor(s *Snapshot, set *Settings) *Bill {
 	currencies := map[string]bool{}

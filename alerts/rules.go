@@ -55,9 +55,9 @@ type view struct {
 
 func (v *view) add(f Finding) { v.found = append(v.found, f) }
 
-// Judge is the one judge of health: status, dashboard and alerts show what it finds in a snapshot.
-// Standing reports which alerts stand, by their keys: a limit that was passed counts as passed
-// until the value is well on the other side.
+// Judge returns the one judge of health: status, dashboard and alerts show what it finds in a
+// snapshot. Standing reports which alerts stand, by their keys: a limit that was passed counts as
+// passed until the value is well on the other side.
 func Judge(s *Snapshot, set *Settings, standing []string) []Finding {
 	stands := map[string]bool{}
 	for _, key := range standing {

@@ -93,7 +93,7 @@ func (v *view) traffic(m *Machine) {
 	v.add(f)
 }
 
-// monthOf is the month of a moment, by UTC, as providers reckon.
+// monthOf returns the month of a moment, by UTC, as providers reckon.
 func monthOf(t time.Time) (from, until time.Time) {
 	t = t.UTC()
 	from = time.Date(t.Year(), t.Month(), 1, 0, 0, 0, 0, time.UTC)

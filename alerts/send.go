@@ -97,7 +97,7 @@ func sendBy(ctx context.Context, way, address string, list []Message) error {
 	return sendMail(ctx, address, subject(list), textOf(list, false))
 }
 
-// subject is the first line of what is told.
+// subject returns the first line of what is told.
 func subject(list []Message) string {
 	if len(list) == 0 {
 		return ""
@@ -120,7 +120,7 @@ func (m *Message) headline() string {
 	return m.Title
 }
 
-// textOf is what people read; bare leaves the first headline out.
+// textOf returns what people read; bare leaves the first headline out.
 func textOf(list []Message, bare bool) string {
 	var all []string
 	for i := range list {

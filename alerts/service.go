@@ -50,7 +50,7 @@ func fits(way, address, text string) bool {
 	return true
 }
 
-// firstPart is how many messages of a list go out as one: as many as fit, and one at least.
+// firstPart returns how many messages of a list go out as one: as many as fit, and one at least.
 func firstPart(way, address string, list []Message) int {
 	n := 1
 	for n < len(list) && fits(way, address, textOf(list[:n+1], false)) {
@@ -75,7 +75,7 @@ type Body struct {
 	Alerts  []Message `json:"alerts"`
 }
 
-// bodyFor is what the service at an address shows.
+// bodyFor returns what the service at an address shows.
 func bodyFor(address string, list []Message) ([]byte, error) {
 	text := clip("webhook", address, textOf(list, false))
 	switch service(address) {

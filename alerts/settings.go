@@ -81,7 +81,7 @@ func (w Ways) of(name string) string {
 	return ""
 }
 
-// place is the part of an address that is no secret.
+// place returns the part of an address that is no secret.
 func place(address string) string {
 	u, err := url.Parse(address)
 	if err != nil {
@@ -215,7 +215,7 @@ func (s *Settings) Limits() []string {
 	return []string{"disks " + percent(s.disk()) + " full", idle, traffic}
 }
 
-// plan is what a machine costs: as a person said, or as it was recognised.
+// plan returns what a machine costs: as a person said, or as it was recognised.
 func (s *Settings) plan(m *Machine) Plan {
 	if p, ok := s.Plans[m.ID.String()]; ok {
 		return p

@@ -36,7 +36,7 @@ type Machine struct {
 	Habits Habits // filled in by State.observe
 }
 
-// displayName is how messages name a machine.
+// displayName returns how messages name a machine.
 func (m *Machine) displayName() string {
 	if m.Name == "" || m.Name == m.ID.String() {
 		return m.ID.String()
@@ -54,7 +54,7 @@ type Plan struct {
 
 func (p Plan) known() bool { return p.Monthly.Currency != "" }
 
-// PlanOf is what an offer of the price table costs.
+// PlanOf returns what an offer of the price table costs.
 func PlanOf(o advice.Offer) Plan {
 	return Plan{Name: o.Name(), Monthly: o.Monthly, Traffic: int64(o.TrafficTB * 1e12), Incoming: o.TrafficIn}
 }
@@ -135,7 +135,7 @@ func (f Fill) share() float64 {
 	return float64(f.Used) / float64(f.Used+f.Free)
 }
 
-// full is when nothing is left at the present pace; ok is false if it does not fill.
+// full returns when nothing is left at the present pace; ok is false if it does not fill.
 func (f Fill) full(now time.Time) (at time.Time, ok bool) {
 	const horizon = 365 * 24 * 3600 // seconds: beyond a year nobody can tell
 	if f.Pace <= 0 || f.Watched < shortestPace {

@@ -190,8 +190,8 @@ func (a *Alert) tell(e Event, now time.Time) Message {
 	return m
 }
 
-// quietPeriod is how long an alert must be gone before it is over: twice as long for each time that
-// it came back.
+// quietPeriod returns how long an alert must be gone before it is over: twice as long for each time
+// that it came back.
 func (a *Alert) quietPeriod() time.Duration {
 	d := max(a.Quiet, leastQuiet)
 	for range min(a.Again, 10) {

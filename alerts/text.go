@@ -49,7 +49,7 @@ func bytesText(n int64) string {
 	return fmt.Sprintf("%.0f %s", v, unit)
 }
 
-// spaceText is the size of files and disks, in the units of honeyant status.
+// spaceText returns the size of files and disks, in the units of honeyant status.
 func spaceText(n int64) string {
 	v, unit := float64(n), "B"
 	for _, next := range []string{"KiB", "MiB", "GiB", "TiB", "PiB"} {

@@ -36,7 +36,7 @@ type sums struct {
 	Received int64         `json:"received,omitempty"`
 }
 
-// since is what was counted after old; a counter that fell began anew.
+// since returns what was counted after old; a counter that fell began anew.
 func (s sums) since(old sums) sums {
 	return sums{grown(old.Busy, s.Busy), grown(old.Own, s.Own), grown(old.Sent, s.Sent), grown(old.Received, s.Received)}
 }
@@ -79,7 +79,7 @@ const (
 	idleSent = 1e9
 )
 
-// pace is the mean growth a second, and over which time it was taken.
+// pace returns the mean growth a second, and over which time it was taken.
 func (s *slope) pace(now time.Time, used int64) (perSecond float64, watched time.Duration) {
 	if s.A.At.IsZero() {
 		s.A, s.B = mark{now, used}, mark{now, used}
@@ -166,8 +166,8 @@ func (t *trace) follow(f *Facts, now time.Time) {
 	}
 }
 
-// stolen is the share of the processor time wanted in the last half minute that the host kept back;
-// 0 while hardly any was.
+// stolen returns the share of the processor time wanted in the last half minute that the host kept
+// back; 0 while hardly any was.
 func (t *trace) stolen() float64 {
 	a, b := t.times[0], t.times[1]
 	busy, stolen, wall := b.busy-a.busy, b.stolen-a.stolen, b.at.Sub(a.at)

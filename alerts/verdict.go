@@ -28,7 +28,7 @@ func (e Effect) worse(than Effect) bool {
 	return slices.Index(effects, e) > slices.Index(effects, than)
 }
 
-// health is the word that scripts know.
+// health returns the word that scripts know.
 func (e Effect) health() string {
 	switch {
 	case e == None:
@@ -133,7 +133,7 @@ func (s Spare) text() string {
 	return fmt.Sprintf("All is well. Any %d machines can fail at once, and all files are still there.", s.Machines)
 }
 
-// Text is the whole finding in one line.
+// Text returns the whole finding in one line.
 func (f *Finding) Text() string {
 	return strings.Join(slices.DeleteFunc([]string{f.Title, f.Cause, f.Do}, func(s string) bool { return s == "" }), " ")
 }

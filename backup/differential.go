@@ -68,7 +68,7 @@ func join(a, b source, each func(key, inA, inB []byte, hasA, hasB bool) error) e
 	return before(nil)
 }
 
-// difference is the pairs of a differential backup.
+// difference returns the pairs of a differential backup.
 func difference(base, now source) source {
 	return func(each func(key, value []byte) error) error {
 		return join(base, now, func(key, was, is []byte, had, has bool) error {

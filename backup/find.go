@@ -89,7 +89,7 @@ func (f *Found) findBase(all []*Found) {
 	f.Missing += f.base.Missing
 }
 
-// manifest is the first that can be read, nil if none can.
+// manifest returns the first that can be read, nil if none can.
 func (f *Found) manifest() *Manifest {
 	for _, p := range f.parts[0] {
 		raw := make([]byte, p.info.Sum.Length)

@@ -87,7 +87,7 @@ func (l *List) fields(c *wire.Codec) {
 	})
 }
 
-// Newest is the newest backup, nil if there is none.
+// Newest returns the newest backup, nil if there is none.
 func (l *List) Newest() *Kept {
 	if len(l.Kept) == 0 {
 		return nil

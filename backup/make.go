@@ -81,7 +81,7 @@ type Maker struct {
 // NewMaker makes a Maker for one leadership.
 func NewMaker(o Options) *Maker { return &Maker{o: o.withDefaults()} }
 
-// Job is the background job that makes a backup when one is due.
+// Job returns the background job that makes a backup when one is due.
 func (m *Maker) Job() worker.Job {
 	return worker.Job{Name: "backup", Every: min(time.Minute, m.o.Every), Pace: 1, Backoff: time.Minute, MaxBackoff: 10 * time.Minute, Run: m.step}
 }

@@ -75,7 +75,7 @@ func (m *Manifest) fields(c *wire.Codec) {
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// encode is the manifest's chunk: magic, fields, CRC32C of both.
+// encode returns the manifest's chunk: magic, fields, CRC32C of both.
 func (m *Manifest) encode() []byte {
 	b := append([]byte(magicManifest), wire.Marshal(m.fields)...)
 	return binary.BigEndian.AppendUint32(b, crc32.Checksum(b, castagnoli))

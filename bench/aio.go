@@ -12,7 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// aio keeps many requests to one file under way from one thread: Linux native AIO,
+// aio keeps many requests to one file in progress from one thread: Linux native AIO,
 // io_submit(2), as fio's libaio engine does.
 type aio struct {
 	context uintptr
@@ -22,7 +22,7 @@ type aio struct {
 	size    int
 }
 
-// slot is a request under way.
+// slot is a request in progress.
 type slot struct {
 	cb    iocb
 	began time.Time
@@ -73,7 +73,7 @@ func newAIO(f *os.File, depth, size int) (*aio, error) {
 	return a, nil
 }
 
-// close waits for what is under way, because the kernel writes into buf until then.
+// close waits for what is in progress, because the kernel writes into buf until then.
 func (a *aio) close() error {
 	_, _, errno := unix.Syscall(unix.SYS_IO_DESTROY, a.context, 0, 0)
 	err := unix.Munmap(a.buf)
@@ -83,7 +83,7 @@ func (a *aio) close() error {
 	return err
 }
 
-// run keeps all requests under way for d at the offsets that next gives, and returns how
+// run keeps all requests in progress for d at the offsets that next gives, and returns how
 // many ended per second. Latencies go to h.
 func (a *aio) run(ctx context.Context, d time.Duration, opcode uint16, next func() int64, h *histogram) (float64, error) {
 	runtime.LockOSThread()

@@ -29,7 +29,7 @@ func (s *session) clock() {
 	})
 }
 
-// ppm is the kernel's unit of frequency, 2^-16 parts per million, in ppm.
+// ppm returns the kernel's unit of frequency, 2^-16 parts per million, in ppm.
 func ppm(freq int64) float64 { return float64(freq) / 65536 }
 
 // latestBoot is after how many seconds a start of sshd is no part of booting any more.
@@ -57,7 +57,7 @@ func (s *session) boot() {
 	}
 }
 
-// oldestStart is when the oldest process of that name began, in seconds after the boot:
+// oldestStart returns when the oldest process of that name began, in seconds after the boot:
 // field 22 of /proc/PID/stat, proc(5).
 func oldestStart(proc, name string) (seconds float64, found bool) {
 	files, err := filepath.Glob(filepath.Join(proc, "[0-9]*", "stat"))

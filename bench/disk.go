@@ -65,7 +65,7 @@ func (t *testFile) close() error {
 	return errors.Join(unix.Munmap(t.data), t.f.Close())
 }
 
-// piece is the next MiB of data. Each 4 KiB carry a number of their own, so that nothing
+// piece returns the next MiB of data. Each 4 KiB carry a number of their own, so that nothing
 // below can store equal blocks once.
 func (t *testFile) piece() []byte {
 	at := int(t.stamp*7919*sector) % (len(t.data) - stride) &^ (sector - 1)
@@ -104,7 +104,7 @@ func (t *testFile) write(ctx context.Context, least, limit time.Duration) (float
 	return float64(n) / 1e6 / time.Since(began).Seconds(), nil
 }
 
-// worst is the slowest window of at least w, in MB/s; false if all spans together are shorter.
+// worst returns the slowest window of at least w, in MB/s; false if all spans together are shorter.
 func worst(spans []time.Duration, w time.Duration) (float64, bool) {
 	slowest, found := 0.0, false
 	sum, from := time.Duration(0), 0
@@ -193,7 +193,7 @@ func (s *session) disk(ctx context.Context) error {
 	return s.metadata(ctx, w)
 }
 
-// seriesOf is the course of writing in about 100 points.
+// seriesOf returns the course of writing in about 100 points.
 func seriesOf(spans []time.Duration) []Point {
 	total := time.Duration(0)
 	for _, d := range spans {

@@ -40,7 +40,7 @@ func (s *session) dns(ctx context.Context) error {
 	return err
 }
 
-// nameServer is the first server of a resolv.conf(5), with its port.
+// nameServer returns the first server of a resolv.conf(5), with its port.
 func nameServer(path string) (string, error) {
 	text, err := os.ReadFile(path)
 	if err != nil {

@@ -26,7 +26,7 @@ func bucketOf(ns uint64) int {
 	return (shift+1)*subBuckets + int(ns>>shift) - subBuckets
 }
 
-// middle is the middle of a bucket in nanoseconds.
+// middle returns the middle of a bucket in nanoseconds.
 func middle(bucket int) float64 {
 	if bucket < subBuckets {
 		return float64(bucket)
@@ -50,7 +50,7 @@ func (h *histogram) merge(other *histogram) {
 	h.max = max(h.max, other.max)
 }
 
-// quantile is the duration that a share q of all stayed within, in nanoseconds.
+// quantile returns the duration that a share q of all stayed within, in nanoseconds.
 func (h *histogram) quantile(q float64) float64 {
 	if h.count == 0 {
 		return 0
@@ -65,7 +65,7 @@ func (h *histogram) quantile(q float64) float64 {
 	return float64(h.max)
 }
 
-// latency is the distribution in the given unit, "µs" or "ms"; nil of an empty histogram.
+// latency returns the distribution in the given unit, "µs" or "ms"; nil of an empty histogram.
 func (h *histogram) latency(unit string) *Latency {
 	if h == nil || h.count == 0 {
 		return nil

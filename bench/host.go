@@ -47,7 +47,7 @@ func readLine(path string) string {
 	return strings.TrimSpace(strings.TrimRight(line, "\x00"))
 }
 
-// firstLine is the first line that a command prints, "" if it is not there.
+// firstLine returns the first line that a command prints, "" if it is not there.
 func firstLine(ctx context.Context, name string, args ...string) string {
 	if name == "" {
 		return ""
@@ -151,7 +151,7 @@ func libc(ctx context.Context) string {
 	return ""
 }
 
-// cCompiler is the C compiler's name, "" if there is none.
+// cCompiler returns the C compiler's name, "" if there is none.
 func cCompiler() string {
 	for _, name := range []string{"cc", "gcc", "clang"} {
 		if _, err := exec.LookPath(name); err == nil {
@@ -218,7 +218,7 @@ func (h *Host) readLimits() {
 	}
 }
 
-// readDisk tells the file system and device below dir.
+// readDisk returns the file system and device below dir.
 func readDisk(dir string) Disk {
 	d := Disk{Directory: dir}
 	if full, err := filepath.Abs(dir); err == nil {
@@ -248,7 +248,7 @@ func readDisk(dir string) Disk {
 	return d
 }
 
-// mountOf is the type and source of the mount that holds dir; empty where that cannot be told.
+// mountOf returns the type and source of the mount that holds dir; empty where that cannot be told.
 func mountOf(dir, number string) (kind, source string) {
 	all, err := mountinfo.Read()
 	if err != nil {

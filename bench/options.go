@@ -143,5 +143,5 @@ func (o Options) pace() pace {
 		spawns: 50, connects: 4, files: 500, file: 256 << 20, watch: time.Second, jitter: 400 * time.Millisecond}
 }
 
-// threads is how many processors the run may use.
+// threads returns how many processors the run may use.
 func threads() int { return runtime.GOMAXPROCS(0) }

@@ -242,7 +242,7 @@ func (p *Plan) writeLimit() time.Duration {
 	return time.Second
 }
 
-// writeLeast is how long a sample of sequential writing takes at least: five of them have a
+// writeLeast returns how long a sample of sequential writing takes at least: five of them have a
 // worst 5 seconds, on fast disks too.
 func (p *Plan) writeLeast() time.Duration {
 	if p.options.Profile == Full && !p.options.hurry {
@@ -251,5 +251,5 @@ func (p *Plan) writeLeast() time.Duration {
 	return 0
 }
 
-// tries is how many times a connection is made.
+// tries returns how many times a connection is made.
 func (p pace) tries() int { return max(p.connects, 1) * p.repeats }

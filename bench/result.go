@@ -190,7 +190,7 @@ func (r *Result) Key() string {
 	return r.Name + " " + r.Peer.From + "→" + r.Peer.To
 }
 
-// Value is the side figure of that name.
+// Value returns the side figure of that name.
 func (r *Result) Value(also string) (float64, bool) {
 	for _, a := range r.Also {
 		if a.Name == also {
@@ -200,7 +200,7 @@ func (r *Result) Value(also string) (float64, bool) {
 	return 0, false
 }
 
-// Find is the run's first result of that name, nil if there is none.
+// Find returns the run's first result of that name, nil if there is none.
 func (r *Run) Find(name string) *Result {
 	for i := range r.Results {
 		if r.Results[i].Name == name {

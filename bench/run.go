@@ -14,7 +14,7 @@ import (
 // gentleRest is how many times the length of a sample a gentle run pauses after it.
 const gentleRest = 3
 
-// session is a run under way. Used by one goroutine.
+// session is a run in progress. Used by one goroutine.
 type session struct {
 	Options
 	pace pace
@@ -27,7 +27,7 @@ type session struct {
 	left time.Time  // when the run should be over
 }
 
-// Execute carries out a plan. When ctx ends the run stops at once, and what was measured
+// Execute runs a plan. When ctx ends the run stops at once, and what was measured
 // until then is returned with Stopped set; every file is gone in either case. An error
 // means that there is no run at all.
 func Execute(ctx context.Context, p *Plan) (run *Run, err error) {
@@ -140,7 +140,7 @@ func newID(now time.Time) string {
 	return string(id)
 }
 
-// workspace is the directory to write in, made when first asked for.
+// workspace returns the directory to write in, made when first asked for.
 func (s *session) workspace() (*Workspace, error) {
 	if s.work == nil {
 		w, err := OpenWorkspace(s.Dir)

@@ -8,7 +8,7 @@ import (
 // functions is how many groups of declarations a bundled source has.
 const functions = 120
 
-// goSource is the bundled Go package: one file without imports, the same bytes everywhere.
+// goSource returns the bundled Go package: one file without imports, the same bytes everywhere.
 // Its declarations are of the kinds that programs are made of: structs with methods, maps,
 // slices, closures, switches, generics, interfaces.
 func goSource() []byte {
@@ -67,7 +67,7 @@ func Build%[1]d(n int, words []string) (*Box%[1]d, int) {
 	return []byte(b.String())
 }
 
-// goProgram is the bundled program for whole builds: the package above and a main that
+// goProgram returns the bundled program for whole builds: the package above and a main that
 // brings in a part of the standard library.
 func goProgram() map[string]string {
 	return map[string]string{
@@ -95,7 +95,7 @@ func main() {
 	}
 }
 
-// cSource is the bundled C file: it includes nothing, so that only the compiler counts.
+// cSource returns the bundled C file: it includes nothing, so that only the compiler counts.
 func cSource() []byte {
 	var b strings.Builder
 	b.WriteString("typedef unsigned long size;\nstruct node { struct node *next; int key, value; char label[24]; };\n\n")

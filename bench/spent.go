@@ -16,7 +16,7 @@ type Spent struct {
 	NetSentBytes int64 `json:"net_sent_bytes"` // out of the machine's interfaces but lo, by whomever
 }
 
-// readSpent is what has been taken so far: /proc/self/io, which has the children that were
+// readSpent returns what has been taken so far: /proc/self/io, which has the children that were
 // waited for in it, and /proc/net/dev. Nothing where the kernel does not count.
 func readSpent() *Spent {
 	s := &Spent{}
@@ -31,7 +31,7 @@ func readSpent() *Spent {
 	return s
 }
 
-// since is what was taken between from and s.
+// since returns what was taken between from and s.
 func (s *Spent) since(from *Spent) *Spent {
 	return &Spent{ReadBytes: s.ReadBytes - from.ReadBytes, WriteBytes: s.WriteBytes - from.WriteBytes, NetSentBytes: s.NetSentBytes - from.NetSentBytes}
 }

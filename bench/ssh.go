@@ -128,7 +128,7 @@ func (t *sshTarget) params(pairs ...string) map[string]string {
 	return p
 }
 
-// sshTarget is the host that was named, or this machine through a private sshd.
+// sshTarget returns the host that was named, or this machine through a private sshd.
 func (s *session) sshTarget(ctx context.Context) (*sshTarget, error) {
 	if s.SSH != "" {
 		return &sshTarget{name: s.SSH, args: append(sshAlways(), "--", s.SSH)}, nil

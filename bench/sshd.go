@@ -20,7 +20,7 @@ import (
 	"golang.org/x/crypto/ssh"
 )
 
-// sshdPath is the system's OpenSSH server, "" if there is none. Like all who start it we
+// sshdPath returns the system's OpenSSH server, "" if there is none. Like all who start it we
 // need its full path.
 func sshdPath() string {
 	for _, path := range []string{"/usr/sbin/sshd", "/usr/local/sbin/sshd", "/usr/lib/ssh/sshd", "/sbin/sshd"} {

@@ -152,7 +152,8 @@ func (v *settings) clientConfig() (config *ssh.ClientConfig, done func(), err er
 	return config, done, nil
 }
 
-// knownAs is the address to look up in known_hosts. OpenSSH looks an alias up without its port.
+// knownAs returns the address to look up in known_hosts. OpenSSH looks an alias up without its
+// port.
 func (v *settings) knownAs() string {
 	if v.alias != "" {
 		return net.JoinHostPort(v.alias, "22")

@@ -21,7 +21,7 @@ type Login struct {
 	HostKey string `json:"host_key"` // "ssh-ed25519 AAAA..."
 }
 
-// knownHost is the line of known_hosts for the server at host.
+// knownHost returns the line of known_hosts for the server at host.
 func (l Login) knownHost(host string) string {
 	return fmt.Sprintf("[%s]:%d %s\n", host, l.Port, l.HostKey)
 }
@@ -61,7 +61,7 @@ func ServeSSH(ctx context.Context, dir, host string) (*SSHServer, error) {
 	return &SSHServer{w: w, d: d}, nil
 }
 
-// Login is what the other machine has to be told.
+// Login returns what the other machine has to be told.
 func (s *SSHServer) Login() Login { return s.d.login }
 
 // Close ends the server and removes its keys.

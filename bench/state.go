@@ -48,7 +48,7 @@ func readTicks() ticks {
 	return t
 }
 
-// ownSeconds is the processor time of this process and of the children it has waited for.
+// ownSeconds returns the processor time of this process and of the children it has waited for.
 func ownSeconds() float64 {
 	sum := 0.0
 	for _, who := range []int{syscall.RUSAGE_SELF, syscall.RUSAGE_CHILDREN} {
@@ -75,7 +75,7 @@ func (t ticks) since(from ticks) During {
 	return During{OwnPct: pct(own), StealPct: pct(steal), IOWaitPct: pct(t.iowait - from.iowait), OthersPct: pct(total - idle - steal - own)}
 }
 
-// quickState is the cheap part of a State.
+// quickState returns the cheap part of a State.
 func quickState() State {
 	s := State{Time: time.Now().UTC(), MemFree: memInfo("MemAvailable")}
 	if text, err := os.ReadFile("/proc/loadavg"); err == nil {

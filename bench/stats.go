@@ -7,7 +7,7 @@ import (
 
 func finite(v float64) bool { return !math.IsNaN(v) && !math.IsInf(v, 0) }
 
-// Median is the middle of the values, the mean of both middles of an even number, 0 of none.
+// Median returns the middle of the values, the mean of both middles of an even number, 0 of none.
 func Median(values []float64) float64 {
 	if len(values) == 0 {
 		return 0
@@ -20,7 +20,7 @@ func Median(values []float64) float64 {
 	return (sorted[mid-1] + sorted[mid]) / 2
 }
 
-// MAD is the median absolute deviation from the median, not scaled to a standard deviation.
+// MAD returns the median absolute deviation from the median, not scaled to a standard deviation.
 func MAD(values []float64) float64 {
 	m := Median(values)
 	away := make([]float64, len(values))

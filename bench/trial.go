@@ -41,7 +41,8 @@ func (t Trial) Run(ctx context.Context) (Result, error) {
 	return r, err
 }
 
-// MedianOf is the median of durations in milliseconds: the figure of a sample of single operations.
+// MedianOf returns the median of durations in milliseconds: the figure of a sample of single
+// operations.
 func MedianOf(times []time.Duration) float64 {
 	v := make([]float64, len(times))
 	for i, d := range times {

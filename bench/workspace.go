@@ -80,7 +80,7 @@ func Sweep(dir string) error {
 	return nil
 }
 
-// Path is the directory.
+// Path returns the directory.
 func (w *Workspace) Path() string { return w.path }
 
 // Close removes the workspace with all that is in it. Twice is harmless.
@@ -109,7 +109,7 @@ func (w *Workspace) file(flags int) (*os.File, error) {
 	return f, nil
 }
 
-// fitFile is the size of the test file: what is wanted, at most a quarter of the free
+// fitFile returns the size of the test file: what is wanted, at most a quarter of the free
 // space, in whole MiB.
 func fitFile(wanted, free int64) (int64, error) {
 	size := min(wanted, free/4) >> 20 << 20

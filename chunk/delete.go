@@ -43,7 +43,7 @@ func (s *Store) Delete(ctx context.Context, id honeyant.ChunkID, gen honeyant.Ge
 	})
 }
 
-// erase makes the record dead for ever, then frees its body [C5]. The chunk is claimed.
+// erase makes the record dead forever, then frees its body [C5]. The chunk is claimed.
 func (s *Store) erase(rec *record) error {
 	key := hashID(rec.id)
 	s.mu.Lock()

@@ -44,7 +44,7 @@ func generation(segment uint64, sector uint32) honeyant.Generation {
 func segmentOf(gen honeyant.Generation) uint64 { return uint64(gen) >> sectorBits }
 func sectorOf(gen honeyant.Generation) uint32  { return uint32(gen & maxSector) }
 
-// sectorsFor is how many sectors hold n bytes.
+// sectorsFor returns how many sectors hold n bytes.
 func sectorsFor(n uint32) uint32 { return uint32((uint64(n) + sectorSize - 1) / sectorSize) }
 
 // sealCRC puts the checksum into a block whose checksum field, 12..16, is zero.
@@ -153,7 +153,7 @@ func (r *record) storedAt(frame uint32) uint32 {
 	return r.ends[frame-1]
 }
 
-// bodyOffset is where in the segment the bytes begin.
+// bodyOffset returns where in the segment the bytes begin.
 func (r *record) bodyOffset() int64 { return int64(sectorOf(r.gen)+metaSectors) * sectorSize }
 
 // encodeHeader fills the header sector b, which is zero.
@@ -282,8 +282,8 @@ func (r *record) decodeLayout(b []byte) bool {
 	return true
 }
 
-// joinRecord is what header and state say together; nil means a sector that cannot be read. ok is
-// false if there is no sign of a record at gen.
+// joinRecord returns what header and state say together; nil means a sector that cannot be read. ok
+// is false if there is no sign of a record at gen.
 func joinRecord(header, state []byte, gen honeyant.Generation, seed uint32) (*record, bool) {
 	h, hOK := headerOf(header, gen, seed)
 	s, sOK := stateOf(state, gen, seed)

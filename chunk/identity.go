@@ -118,7 +118,7 @@ func ignoreMissing(err error) error {
 	return err
 }
 
-// Incarnation is the highest cluster incarnation the store has seen.
+// Incarnation returns the highest cluster incarnation the store has seen.
 func (s *Store) Incarnation() uint32 {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
@@ -140,7 +140,7 @@ func (s *Store) RaiseIncarnation(n uint32) error {
 	})
 }
 
-// Key names this store for ever: 32 hexadecimal digits made at its creation.
+// Key names this store forever: 32 hexadecimal digits made at its creation.
 func (s *Store) Key() string { return hex.EncodeToString(s.ident.key[:]) }
 
 // changeIdentity writes the identity as change leaves it, one change after another.

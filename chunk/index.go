@@ -19,7 +19,7 @@ type table struct {
 	xor   uint64
 }
 
-// home is where key belongs in a table of n slots: the low 32 bits scaled, as the high
+// home returns where key belongs in a table of n slots: the low 32 bits scaled, as the high
 // ones chose the table.
 func home(key uint64, n int) int { return int(uint64(uint32(key)) * uint64(n) >> 32) }
 
@@ -133,5 +133,5 @@ func (x *index) shrink(t *table) {
 	}
 }
 
-// bytes is the memory the index takes.
+// bytes returns the memory the index takes.
 func (x *index) bytes() int64 { return int64(x.slots)*16 + Buckets*40 }

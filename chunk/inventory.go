@@ -53,7 +53,7 @@ func (s *Store) Bucket(n int) []Info {
 	return out
 }
 
-// sorted is the segments in order of number.
+// sorted returns the segments in order of number.
 func (s *Store) sorted() []*segment {
 	s.mu.RLock()
 	defer s.mu.RUnlock()

@@ -137,7 +137,7 @@ func (seg *segment) read(gen honeyant.Generation) *record {
 	return rec.masked(seg.key)
 }
 
-// Stat tells what the store has of a chunk; generation 0 means any. Kinds: NotExist; Stale
+// Stat returns what the store has of a chunk; generation 0 means any. Kinds: NotExist; Stale
 // (it is here under another generation); Corrupt (its state cannot be read).
 func (s *Store) Stat(id honeyant.ChunkID, gen honeyant.Generation) (Info, error) {
 	const op = "chunk.Stat"
@@ -240,7 +240,7 @@ func (seg *segment) readBody(rec *record, p []byte, off uint32) error {
 	return nil
 }
 
-// frameSize is the number of bytes of a frame.
+// frameSize returns the number of bytes of a frame.
 func (r *record) frameSize(frame uint32) int {
 	return int(min(honeyant.FrameSize, r.sum.Length-frame*honeyant.FrameSize))
 }

@@ -166,7 +166,7 @@ func (s *Store) seal(seg *segment) error {
 }
 
 // writeSidecar needs the sidecar token. erased is seg.erased before the scan: a sidecar must not
-// list what a delete under way is about to mark, nor hide it.
+// list what a delete in progress is about to mark, nor hide it.
 func (s *Store) writeSidecar(seg *segment, found *scanned, erased int) error {
 	if found.future {
 		return nil

@@ -24,7 +24,7 @@ type segment struct {
 	frames *framePool
 	codecs *codecs
 	key    *diskkey.Key
-	refs   atomic.Int64 // one of the store and one per I/O under way; 0 closes the file
+	refs   atomic.Int64 // one of the store and one per I/O in progress; 0 closes the file
 
 	// Guarded by Store.mu.
 	end       uint32 // sectors given out
@@ -37,7 +37,7 @@ type segment struct {
 	sealed    bool   // cut to its end, never appended to again
 	sidecar   bool   // an .idx file may be there
 	retiring  bool   // a goroutine seals or unlinks it
-	erasing   int    // deletes under way
+	erasing   int    // deletes in progress
 	erased    int    // deletes ever begun
 
 	sidecarToken chan struct{} // held while the sidecar is written or removed
@@ -148,7 +148,7 @@ func (seg *segment) release() {
 	}
 }
 
-// footprint is what it occupies without what is reserved ahead, in bytes; Store.mu.
+// footprint returns what it occupies without what is reserved ahead, in bytes; Store.mu.
 func (seg *segment) footprint() int64 { return int64(seg.end)*sectorSize - seg.punched }
 
 // sync returns when everything written to the segment before the call is on stable

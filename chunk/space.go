@@ -41,10 +41,10 @@ type place struct {
 
 func (p place) offset() int64 { return int64(p.sector) * sectorSize }
 
-// limit is how much of a capacity may be filled [C8].
+// limit returns how much of a capacity may be filled [C8].
 func limit(capacity int64) int64 { return capacity - capacity/reservePart }
 
-// capacity is the configured one, or what the disk gives if that is less; mu is held.
+// capacity returns the configured one, or what the disk gives if that is less; mu is held.
 func (s *Store) capacity(free int64) int64 {
 	reach := s.used + free
 	if !s.noReserve.Load() {
@@ -78,7 +78,7 @@ func (s *Store) giveBack(class int) error {
 	return nil
 }
 
-// diskFree is what the file system has left, 0 if it does not say.
+// diskFree returns what the file system has left, 0 if it does not say.
 func (s *Store) diskFree() int64 {
 	space, err := s.fs.Space()
 	if err != nil {

@@ -110,7 +110,7 @@ type Store struct {
 	segments map[uint64]*segment
 	active   [classes]*segment
 	next     uint64                             // number of the next segment
-	busy     map[honeyant.ChunkID]chan struct{} // put or delete under way; closed at its end
+	busy     map[honeyant.ChunkID]chan struct{} // put or delete in progress; closed at its end
 	used     int64                              // sum of footprints, and of files not understood
 	spare    int64                              // bytes reserved ahead
 	failing  error
@@ -188,7 +188,7 @@ func (s *Store) enter() bool {
 	return true
 }
 
-// Close waits for what is under way, writes sidecars so that the next Open is quick, and
+// Close waits for what is in progress, writes sidecars so that the next Open is quick, and
 // gives the directory free. Writers that are open lose their chunk. Twice is harmless.
 func (s *Store) Close() error {
 	s.mu.Lock()
@@ -230,7 +230,7 @@ type Usage struct {
 	MemoryBytes int64 // index, parsed states and write buffers
 }
 
-// Usage tells how full the store is.
+// Usage returns how full the store is.
 func (s *Store) Usage() Usage {
 	free := s.diskFree()
 	s.mu.RLock()

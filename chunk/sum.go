@@ -10,7 +10,7 @@ import (
 // castagnoli is read-only; crc32 uses the processor's instruction for it.
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// FrameCRC is the checksum of one frame: CRC-32C over the chunk's ID, the frame's number
+// FrameCRC returns the checksum of one frame: CRC-32C over the chunk's ID, the frame's number
 // and the data, so that the frame passes nowhere else [C7].
 func FrameCRC(id honeyant.ChunkID, frame uint32, data []byte) uint32 {
 	return crc32.Update(frameSeed(id, frame), castagnoli, data)
@@ -34,12 +34,12 @@ func addWord(c, v uint32) uint32 {
 	return castagnoli[byte(c)^byte(v)] ^ c>>8
 }
 
-// Frames is the number of frames of a chunk of length bytes.
+// Frames returns the number of frames of a chunk of length bytes.
 func Frames(length uint32) int {
 	return int((uint64(length) + honeyant.FrameSize - 1) / honeyant.FrameSize)
 }
 
-// SumOfCRCs is the checksum of a chunk of length bytes whose frames have these CRCs.
+// SumOfCRCs returns the checksum of a chunk of length bytes whose frames have these CRCs.
 func SumOfCRCs(length uint32, crcs []uint32) honeyant.ChunkSum {
 	c := ^uint32(0)
 	for _, crc := range crcs {
@@ -48,7 +48,7 @@ func SumOfCRCs(length uint32, crcs []uint32) honeyant.ChunkSum {
 	return honeyant.ChunkSum{Length: length, CRC: ^c}
 }
 
-// SumOf is what Commit answers for a chunk of these bytes.
+// SumOf returns what Commit answers for a chunk of these bytes.
 func SumOf(id honeyant.ChunkID, data []byte) honeyant.ChunkSum {
 	length := uint32(len(data))
 	crcs := make([]uint32, 0, Frames(length))
@@ -63,7 +63,7 @@ func SumOf(id honeyant.ChunkID, data []byte) honeyant.ChunkSum {
 // Buckets is the number of buckets an inventory has [38].
 const Buckets = 4096
 
-// mix64 is the finalizer of splitmix64.
+// mix64 returns the finalizer of splitmix64.
 func mix64(x uint64) uint64 {
 	x = (x ^ x>>30) * 0xbf58476d1ce4e5b9
 	x = (x ^ x>>27) * 0x94d049bb133111eb
@@ -75,10 +75,10 @@ func hashID(id honeyant.ChunkID) uint64 {
 	return mix64(mix64(a+0x9e3779b97f4a7c15) ^ b)
 }
 
-// BucketOf is the inventory bucket, 0 .. Buckets-1, that a chunk falls into.
+// BucketOf returns the inventory bucket, 0 .. Buckets-1, that a chunk falls into.
 func BucketOf(id honeyant.ChunkID) int { return int(hashID(id) >> 52) }
 
-// InventoryHash is what a replica adds, by XOR, to its bucket: whoever lists the same
+// InventoryHash returns what a replica adds, by XOR, to its bucket: whoever lists the same
 // replicas gets the same bucket values.
 func InventoryHash(id honeyant.ChunkID, gen honeyant.Generation) uint64 {
 	return inventoryHash(hashID(id), uint64(gen))

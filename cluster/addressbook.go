@@ -114,7 +114,7 @@ func (b *AddressBook) entry(node honeyant.NodeID) *entry {
 	return e
 }
 
-// Hear takes note of an address at which a node may be.
+// Hear records an address at which a node may be.
 func (b *AddressBook) Hear(node honeyant.NodeID, address string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -127,7 +127,7 @@ func (b *AddressBook) Hear(node honeyant.NodeID, address string) {
 	}
 }
 
-// AddDoor takes note of an address at which some member answered: a person named it.
+// AddDoor records an address at which some member answered: a person named it.
 func (b *AddressBook) AddDoor(address string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -159,7 +159,7 @@ func (b *AddressBook) Lost(m *honeyant.Map) bool {
 	return false
 }
 
-// Known is where each node answered that has been reached.
+// Known returns where each node answered that has been reached.
 func (b *AddressBook) Known() map[honeyant.NodeID]string {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -172,7 +172,7 @@ func (b *AddressBook) Known() map[honeyant.NodeID]string {
 	return list
 }
 
-// Answered takes note of where a node was reached.
+// Answered records where a node was reached.
 func (b *AddressBook) Answered(node honeyant.NodeID, address string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -121,7 +121,7 @@ func (a *Agent) forwardJoin(ctx context.Context, raw []byte) ([]byte, error) {
 	return a.askLeader(ctx, MethodJoin, raw)
 }
 
-// admit is the leader's part of a join: the member list first, then the certificate. The
+// admit returns the leader's part of a join: the member list first, then the certificate. The
 // authority's key is read from the settings for each signature and kept nowhere.
 func (t *Tracker) admit(ctx context.Context, raw []byte) ([]byte, error) {
 	const op = "cluster.Join"
@@ -210,7 +210,7 @@ func (t *Tracker) check(ctx context.Context, req *joinRequest, tokenHash []byte)
 	return nil
 }
 
-// renew is the leader's part of a renewal: a certificate for the node that asks, which its
+// renew returns the leader's part of a renewal: a certificate for the node that asks, which its
 // present certificate and the member list vouch for.
 func (t *Tracker) renew(ctx context.Context, node honeyant.NodeID, raw []byte) ([]byte, error) {
 	csr, err := parseRequest(raw)

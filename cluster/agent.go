@@ -141,7 +141,7 @@ func (a *Agent) Close() error {
 	return nil
 }
 
-// Map is the newest map known, nil before the first one. It is shared: never change it.
+// Map returns the newest map known, nil before the first one. It is shared: never change it.
 func (a *Agent) Map() *honeyant.Map { return a.current.Load() }
 
 // Resolve is an rpc.Resolver from the map.
@@ -180,7 +180,7 @@ func (a *Agent) Fresh() error {
 	return nil
 }
 
-// Heard is when a leader was last heard, zero: not since Start.
+// Heard returns when a leader was last heard, zero: not since Start.
 func (a *Agent) Heard() time.Time {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -199,7 +199,7 @@ func (a *Agent) Leader() honeyant.NodeID {
 	return a.leader
 }
 
-// RegisterStore tells the cluster of a store on this node and returns its ID; a store that
+// RegisterStore returns the cluster of a store on this node and returns its ID; a store that
 // is known by its key gets the same one. It waits for a leader until ctx ends.
 func (a *Agent) RegisterStore(ctx context.Context, key string, capacity int64) (honeyant.StoreID, error) {
 	const op = "cluster.RegisterStore"

@@ -111,7 +111,7 @@ func ParseCA(certPEM, keyPEM []byte) (*CA, error) {
 	return &CA{cluster: cluster, cert: cert, key: key}, nil
 }
 
-// MarshalPEM is the certificate and the key (PKCS #8).
+// MarshalPEM returns the certificate and the key (PKCS #8).
 func (c *CA) MarshalPEM() (certPEM, keyPEM []byte, err error) {
 	der, err := x509.MarshalPKCS8PrivateKey(c.key)
 	if err != nil {
@@ -120,10 +120,10 @@ func (c *CA) MarshalPEM() (certPEM, keyPEM []byte, err error) {
 	return encodeCert(c.cert.Raw), pem.EncodeToMemory(&pem.Block{Type: pemKey, Bytes: der}), nil
 }
 
-// Cluster is the cluster's ID.
+// Cluster returns the cluster's ID.
 func (c *CA) Cluster() string { return c.cluster }
 
-// Pin is the SHA-256 of the certificate (DER): what a join token carries.
+// Pin returns the SHA-256 of the certificate (DER): what a join token carries.
 func (c *CA) Pin() [sha256.Size]byte { return sha256.Sum256(c.cert.Raw) }
 
 // Save puts the authority into the replicated settings. Saving the same one again is no

@@ -309,7 +309,7 @@ func (a *Agent) onRenew(ctx context.Context, peer honeyant.NodeID, _ rpc.Method,
 	return t.renew(ctx, peer, req)
 }
 
-// leads is the tracker if this node leads. Errors: NotLeader.
+// leads returns the tracker if this node leads. Errors: NotLeader.
 func (a *Agent) leads() (*Tracker, error) {
 	if a.o.Tracker == nil || a.o.Tracker.Map() == nil {
 		return nil, honeyant.E("cluster.Lead", honeyant.NotLeader, a.o.Identity.Self().String(), nil)

@@ -154,19 +154,19 @@ func (i *Identity) fits(cert *x509.Certificate) error {
 // Self is this node.
 func (i *Identity) Self() honeyant.NodeID { return i.self }
 
-// Cluster is the cluster's ID.
+// Cluster returns the cluster's ID.
 func (i *Identity) Cluster() string { return i.cluster }
 
-// Pin is the SHA-256 of the authority's certificate, as tokens carry it.
+// Pin returns the SHA-256 of the authority's certificate, as tokens carry it.
 func (i *Identity) Pin() [sha256.Size]byte { return sha256.Sum256(i.ca.Raw) }
 
-// PublicKey is the node's key as AddNode takes it: DER (PKIX).
+// PublicKey returns the node's key as AddNode takes it: DER (PKIX).
 func (i *Identity) PublicKey() ([]byte, error) { return x509.MarshalPKIXPublicKey(i.key.Public()) }
 
-// TLSCertificate is the present certificate with its key, followed by the authority's.
+// TLSCertificate returns the present certificate with its key, followed by the authority's.
 func (i *Identity) TLSCertificate() (*tls.Certificate, error) { return i.cert.Load(), nil }
 
-// Roots is the cluster's authority.
+// Roots returns the cluster's authority.
 func (i *Identity) Roots() *x509.CertPool { return i.roots }
 
 // Authorize reports whether a node is a member: by the newest map, or, before the first one is
@@ -190,7 +190,7 @@ func (i *Identity) Authorize(node honeyant.NodeID) error {
 	return nil
 }
 
-// NotAfter is when the present certificate ends.
+// NotAfter returns when the present certificate ends.
 func (i *Identity) NotAfter() time.Time { return i.cert.Load().Leaf.NotAfter }
 
 // needsRenewal reports whether less than a third of the certificate's life is left.

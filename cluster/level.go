@@ -31,7 +31,7 @@ type LevelWait struct {
 // SettingHold is set while the level must not rise.
 const SettingHold = "upgrade.hold"
 
-// Levels tells how far the colony is on its way to the next level. NotLeader: ask the leader.
+// Levels returns how far the colony is on its way to the next level. NotLeader: ask the leader.
 func (t *Tracker) Levels(ctx context.Context) (LevelState, error) {
 	s, ok := t.levels(time.Now())
 	if !ok {

@@ -25,7 +25,7 @@ const (
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// EncodeMap is the content of a map file.
+// EncodeMap returns the content of a map file.
 func EncodeMap(m *honeyant.Map) []byte {
 	body := marshalMap(m)
 	b := make([]byte, 0, mapHeader+len(body)+4)
@@ -77,7 +77,7 @@ func LoadMap(path string) (*honeyant.Map, error) {
 	return m, nil
 }
 
-// firstMap is where the join kept its answer, empty for an identity in memory.
+// firstMap returns where the join kept its answer, empty for an identity in memory.
 func (i *Identity) firstMap() string {
 	if i.dir == "" {
 		return ""

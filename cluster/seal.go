@@ -88,7 +88,7 @@ func (i *Identity) Unseal(sealed []byte) ([]byte, error) {
 	return keyPEM, nil
 }
 
-// sealBox is the cipher between a key made for one box and its reader.
+// sealBox returns the cipher between a key made for one box and its reader.
 func sealBox(private *ecdh.PrivateKey, public, once, reader *ecdh.PublicKey) (cipher.AEAD, error) {
 	shared, err := private.ECDH(public)
 	if err != nil {

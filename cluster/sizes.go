@@ -7,7 +7,7 @@ import (
 )
 
 // The reply to a heartbeat carries the sizes of some stores only, so that its length does not grow
-// with the colony: those that changed much lately, and a few others in rotation.
+// with the colony: those that changed much recently, and a few others in rotation.
 const (
 	sizesInRotation = 16
 	sizeStep        = 64 // a change counts from this part of the available space on

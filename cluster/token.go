@@ -45,17 +45,17 @@ func NewToken(pin [sha256.Size]byte) Token {
 	return t
 }
 
-// String is the whole token, secret included.
+// String returns the whole token, secret included.
 func (t Token) String() string {
 	raw := append(t.Secret[:], t.Pin[:]...)
 	sum := sha256.Sum256(raw)
 	return tokenPrefix + strings.ToLower(tokenText.EncodeToString(append(raw, sum[:tokenCheck]...)))
 }
 
-// Name is the beginning of the text: enough to tell tokens apart, too little to guess one.
+// Name returns the beginning of the text: enough to tell tokens apart, too little to guess one.
 func (t Token) Name() string { return t.String()[:tokenShown] }
 
-// Hash is what the cluster keeps of the secret: SHA-256.
+// Hash returns what the cluster keeps of the secret: SHA-256.
 func (t Token) Hash() []byte {
 	sum := sha256.Sum256(t.Secret[:])
 	return sum[:]

@@ -156,13 +156,13 @@ func (t *Tracker) Resign() {
 // committed change of nodes or stores.
 func (t *Tracker) Refresh() { notify(t.wake) }
 
-// Map is the map of the present leadership, nil if this node does not lead for certain.
+// Map returns the map of the present leadership, nil if this node does not lead for certain.
 func (t *Tracker) Map() *honeyant.Map {
 	m, _ := t.leading(time.Now())
 	return m
 }
 
-// leading is the published map and how long ago this node certainly led.
+// leading returns the published map and how long ago this node certainly led.
 func (t *Tracker) leading(now time.Time) (*honeyant.Map, time.Duration) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -184,7 +184,7 @@ type NodeReport struct {
 	Report   Report
 }
 
-// Reports tells the last heartbeat of each node, in no order; nil if this node does not lead.
+// Reports returns the last heartbeat of each node, in no order; nil if this node does not lead.
 func (t *Tracker) Reports() []NodeReport {
 	now := time.Now()
 	t.mu.Lock()

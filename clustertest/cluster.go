@@ -125,7 +125,7 @@ func (c *Cluster) Join() *Host {
 	return c.Start(id)
 }
 
-// Host is the machine of a node.
+// Host returns the machine of a node.
 func (c *Cluster) Host(id honeyant.NodeID) *Host { return c.hosts[id] }
 
 // Hosts are all machines by their IDs.

@@ -56,14 +56,14 @@ func makeDirs(fs vfs.FS, path string) error {
 	}
 }
 
-// Chunks is the store's directory at present.
+// Chunks returns the store's directory at present.
 func (d *Disk) Chunks() *disk.Memory {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.chunks
 }
 
-// Files is the file system of metadata and log at present. Of its syncs only those of the
+// Files returns the file system of metadata and log at present. Of its syncs only those of the
 // log are as slow as Slow says: the others happen under locks of Pebble, and fake time stands
 // still while a goroutine waits for a lock.
 func (d *Disk) Files() vfs.FS {

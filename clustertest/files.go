@@ -167,7 +167,7 @@ func (f Files) Hold(ctx context.Context, p string) (release func() error, err er
 	return release, err
 }
 
-// Stat tells the attributes at a path.
+// Stat returns the attributes at a path.
 func (f Files) Stat(ctx context.Context, p string) (attr honeyant.Attr, err error) {
 	err = f.do(ctx, "stat", func(v *volume.Volume) error {
 		attr, err = walk(ctx, v, p)
@@ -214,7 +214,7 @@ func (f Files) Rename(ctx context.Context, from, to string, replace bool) error 
 	})
 }
 
-// List tells the names in a directory.
+// List returns the names in a directory.
 func (f Files) List(ctx context.Context, p string) (names []string, err error) {
 	err = f.do(ctx, "list", func(v *volume.Volume) error {
 		attr, err := walk(ctx, v, p)

@@ -49,7 +49,7 @@ func (c *Cluster) newHost(id honeyant.NodeID) *Host {
 	return h
 }
 
-// Node is the running node, nil if there is none. Safe for concurrent use.
+// Node returns the running node, nil if there is none. Safe for concurrent use.
 func (h *Host) Node() *node.Node {
 	if h.dead.Load() {
 		return nil
@@ -60,7 +60,7 @@ func (h *Host) Node() *node.Node {
 // Lives counts how often the node died. Safe for concurrent use.
 func (h *Host) Lives() int { return int(h.life.Load()) }
 
-// Volume is the node's volume; the test fails if there is none within a minute.
+// Volume returns the node's volume; the test fails if there is none within a minute.
 func (h *Host) Volume() *volume.Volume {
 	h.c.TB.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
@@ -250,5 +250,5 @@ func (l *listener) Accept() (rpc.Conn, error) {
 	}
 }
 
-// Dir is the node's directory, until the next death.
+// Dir returns the node's directory, until the next death.
 func (h *Host) Dir() string { return h.dir }

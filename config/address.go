@@ -12,7 +12,7 @@ import (
 	"github.com/honeyant/honeyant"
 )
 
-// Address is where others reach this node: Advertise, or Listen if that names a host, or else
+// Address returns where others reach this node: Advertise, or Listen if that names a host, or else
 // the address that the directory keeps while this machine has it, or else that of the default
 // route, with Listen's port.
 func (c *Config) Address() string {
@@ -71,7 +71,7 @@ func (c *Config) JoinAddress(ctx context.Context, peer string) (string, error) {
 	return c.withListenPort(ip), c.writeAddresses([]netip.Addr{ip})
 }
 
-// askedAddress is what the configuration says about the address, if it does.
+// askedAddress returns what the configuration says about the address, if it does.
 func (c *Config) askedAddress() (string, bool) {
 	if c.Advertise != "" {
 		return c.Advertise, true

@@ -61,7 +61,7 @@ type Mount struct {
 	Devices bool // device files can be opened
 }
 
-// Default is the configuration of a node whose file is empty or absent.
+// Default returns the configuration of a node whose file is empty or absent.
 func Default() *Config {
 	return &Config{
 		Name: hostName(), Listen: "0.0.0.0:" + DefaultPort,
@@ -94,7 +94,7 @@ func (c *Config) resolve() {
 	}
 }
 
-// hostName is the machine's name, cut to what a node's name may be.
+// hostName returns the machine's name, cut to what a node's name may be.
 func hostName() string {
 	name, err := os.Hostname()
 	if err != nil {

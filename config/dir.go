@@ -17,10 +17,10 @@ import (
 // Layout is the path of a node's directory, and knows where things are in it.
 type Layout string
 
-// ConfigFile is the configuration.
+// ConfigFile returns the configuration.
 func (l Layout) ConfigFile() string { return l.at(FileName) }
 
-// Identity is the directory of keys and certificates (doc/format/identity.md).
+// Identity returns the directory of keys and certificates (doc/format/identity.md).
 func (l Layout) Identity() string { return l.at("identity") }
 
 // AddressFile keeps the address that was found out for this node (doc/format/identity.md).
@@ -29,16 +29,16 @@ func (l Layout) AddressFile() string { return l.at("address") }
 // PeersFile keeps where the others were reached (doc/format/identity.md).
 func (l Layout) PeersFile() string { return l.at("peers") }
 
-// MapFile is the last cluster map.
+// MapFile returns the last cluster map.
 func (l Layout) MapFile() string { return l.at("map") }
 
-// Meta is the directory of the metadata.
+// Meta returns the directory of the metadata.
 func (l Layout) Meta() string { return l.at("meta") }
 
-// Raft is the directory of the raft log and snapshots.
+// Raft returns the directory of the raft log and snapshots.
 func (l Layout) Raft() string { return l.at("raft") }
 
-// Socket is where the daemon takes commands.
+// Socket returns where the daemon takes commands.
 func (l Layout) Socket() string { return l.at("socket") }
 
 // LockFile is locked while a daemon runs, and holds its process ID.

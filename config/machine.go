@@ -136,7 +136,7 @@ func (v view) likeliest(others []netip.Addr) netip.Addr {
 // usable reports whether another machine could reach an address.
 func usable(ip netip.Addr) bool { return ip.IsValid() && ip.IsGlobalUnicast() }
 
-// own is the link's address for others, the first of the best kind.
+// own returns the link's address for others, the first of the best kind.
 func (l link) own() (best netip.Addr) {
 	rank := 0
 	for _, ip := range l.addrs {
@@ -162,7 +162,7 @@ func (v view) has(ip netip.Addr) bool {
 	return slices.ContainsFunc(v.links, func(l link) bool { return slices.Contains(l.addrs, ip.Unmap()) })
 }
 
-// first is the first of a list that this machine has.
+// first returns the first of a list that this machine has.
 func (v view) first(list []netip.Addr) (netip.Addr, bool) {
 	i := slices.IndexFunc(list, v.has)
 	if i < 0 {

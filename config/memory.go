@@ -16,7 +16,7 @@ const mib = 1 << 20
 // MinMemory is the smallest cap that the pools fit, and the least default, in bytes.
 const MinMemory = 96 * mib
 
-// MemoryBytes is the daemon's memory cap: what is configured, or 20 % of the machine's RAM
+// MemoryBytes returns the daemon's memory cap: what is configured, or 20 % of the machine's RAM
 // (or of its cgroup's limit, if that is less), at least MinMemory.
 func (c *Config) MemoryBytes() int64 {
 	if c.Memory > 0 {
@@ -34,9 +34,9 @@ func machineMemory() int64 {
 	return min(int64(uint64(info.Totalram)*uint64(info.Unit)), groupMemory("/"))
 }
 
-// groupMemory is the least memory limit of this process's cgroup and those above it, of version 1
-// or 2. root is where /proc and /sys are. In a container the group's own directory is often what is
-// mounted as the topmost one, whatever /proc calls it: so that one counts, too.
+// groupMemory returns the least memory limit of this process's cgroup and those above it, of
+// version 1 or 2. root is where /proc and /sys are. In a container the group's own directory is
+// often what is mounted as the topmost one, whatever /proc calls it: so that one counts, too.
 func groupMemory(root string) int64 {
 	limit := int64(math.MaxInt64)
 	own, err := os.ReadFile(filepath.Join(root, "proc/self/cgroup"))
@@ -112,7 +112,7 @@ func PoolsFor(memory int64) Pools {
 	}
 }
 
-// Total is the sum in bytes.
+// Total returns the sum in bytes.
 func (p Pools) Total() (sum int64) {
 	for _, b := range p.Named() {
 		sum += b
@@ -120,7 +120,7 @@ func (p Pools) Total() (sum int64) {
 	return sum
 }
 
-// Named is the table with the names that status shows, both memtables of a kind together.
+// Named returns the table with the names that status shows, both memtables of a kind together.
 func (p Pools) Named() map[string]int64 {
 	return map[string]int64{
 		"fuse": p.FUSE, "write": p.Write, "read_ahead": p.ReadAhead, "streams": p.Streams,
@@ -128,7 +128,7 @@ func (p Pools) Named() map[string]int64 {
 	}
 }
 
-// MetadataReserveOf is how many bytes of a disk are kept for metadata and the raft log: what
+// MetadataReserveOf returns how many bytes of a disk are kept for metadata and the raft log: what
 // is configured, or 5 % of it and at least 512 MiB, but never more than a quarter (rule 9).
 func (c *Config) MetadataReserveOf(diskBytes int64) int64 {
 	if c.MetadataReserve > 0 {

@@ -50,7 +50,7 @@ func ParseSize(s string) (int64, error) {
 	return int64(f), nil
 }
 
-// String is the size in the largest unit that needs no fraction.
+// String returns the size in the largest unit that needs no fraction.
 func (s Size) String() string {
 	for _, u := range units[:4] {
 		if s != 0 && int64(s)%u.bytes == 0 {

@@ -43,7 +43,7 @@ func Format(c *Config) string {
 	return b.String()
 }
 
-// relative is the stores with paths as people would write them.
+// relative returns the stores with paths as people would write them.
 func (c *Config) relative() []Store {
 	stores := append([]Store(nil), c.Stores...)
 	for i, s := range stores {

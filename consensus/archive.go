@@ -55,7 +55,7 @@ func archiveName(name string) bool {
 	return name != "" && len(name) <= 255 && name != "." && name != ".." && !strings.ContainsAny(name, "/\\\x00")
 }
 
-// archiveSize is the exact length of the archive of files.
+// archiveSize returns the exact length of the archive of files.
 func archiveSize(files []archiveFile) int64 {
 	size := int64(len(archiveMagic) + archiveEnd)
 	for _, f := range files {

@@ -140,7 +140,7 @@ func (s *logStore) LastIndex() (uint64, error) {
 	return s.last, nil
 }
 
-// durable is the newest entry on stable storage.
+// durable returns the newest entry on stable storage.
 func (s *logStore) durable() (index, term uint64) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
@@ -184,7 +184,7 @@ func (s *logStore) GetLog(index uint64, l *hraft.Log) error {
 // beforeFirst answers for the last entry of the snapshot when the log begins right behind
 // it. A follower is asked whether it agrees with the leader there, and must be able to say
 // so: raft looks for the term in the log only, and, not finding it, would have a follower
-// with uncommitted entries behind its snapshot sent an older snapshot, for ever. Only the
+// with uncommitted entries behind its snapshot sent an older snapshot, forever. Only the
 // term is right; nobody can be sent this entry, because the one before it is not here.
 func (s *logStore) beforeFirst(index, first uint64, l *hraft.Log) error {
 	if s.covered != nil && index > 1 && first == index+1 {
@@ -197,7 +197,7 @@ func (s *logStore) beforeFirst(index, first uint64, l *hraft.Log) error {
 }
 
 // stop halts the node because of err. raft panics on most errors of its stores; the caller
-// is kept for ever instead, as if the machine had died, unless the store was only closed.
+// is kept forever instead, as if the machine had died, unless the store was only closed.
 func (s *logStore) stop(err error) error {
 	s.halt(err)
 	if errors.Is(err, honeyant.Unavailable) {
@@ -301,7 +301,7 @@ func (s *logStore) DeleteRange(lower, upper uint64) error {
 	return nil
 }
 
-// size tells the log's size and growth since the last snapshot, and its number of entries.
+// size returns the log's size and growth since the last snapshot, and its number of entries.
 func (s *logStore) size() (bytes, grown int64, entries uint64) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()

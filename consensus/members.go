@@ -172,7 +172,7 @@ type Stats struct {
 	MayLose int
 }
 
-// Stats tells how the node stands.
+// Stats returns how the node stands.
 func (n *Node) Stats() Stats {
 	s := Stats{Term: n.raft.CurrentTerm(), Commit: n.raft.CommitIndex(), Applied: n.raft.AppliedIndex()}
 	s.FirstIndex, _ = n.log.FirstIndex()

@@ -114,8 +114,8 @@ func (m *mirror) leading(is bool, term uint64) {
 	m.resetLocked()
 }
 
-// onlyMirror is the learner of a configuration with one voter, the one with the lowest ID, 0 if
-// there is none.
+// onlyMirror returns the learner of a configuration with one voter, the one with the lowest ID, 0
+// if there is none.
 func (n *Node) onlyMirror() honeyant.NodeID {
 	var members []Member
 	for _, s := range n.raft.GetConfiguration().Configuration().Servers {

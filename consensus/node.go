@@ -260,7 +260,7 @@ func (n *Node) Propose(cmd []byte) (wait func() (result any, err error)) {
 
 // endWith makes a future's Error return when dead is closed. raft's futures have a channel
 // for that, but raft does not set it in all of them, and those that lie in a queue when
-// raft shuts down are never answered: whoever waits for one would wait for ever.
+// raft shuts down are never answered: whoever waits for one would wait forever.
 func endWith(f hraft.Future, dead chan struct{}) {
 	v := reflect.ValueOf(f)
 	if v.Kind() != reflect.Pointer || v.Elem().Kind() != reflect.Struct {
@@ -297,7 +297,7 @@ func (n *Node) Leader() (honeyant.NodeID, bool) {
 // IsLeader reports whether this node believes to lead; Verify asks the others.
 func (n *Node) IsLeader() bool { return n.raft.State() == hraft.Leader }
 
-// Term is the newest term this node knows of.
+// Term returns the newest term this node knows of.
 func (n *Node) Term() uint64 { return n.raft.CurrentTerm() }
 
 // Self is this node's ID.

@@ -47,7 +47,7 @@ type Step struct {
 // transitionPatience is how long two voters may wait for the third (rule 31).
 const transitionPatience = 10 * time.Second
 
-// NextStep tells the next change towards the wanted shape: 1 node has 1 voter; 2 have a
+// NextStep returns the next change towards the wanted shape: 1 node has 1 voter; 2 have a
 // voter and a learner, its mirror; 3 or more have 3 voters, or 5 (rules 3 and 31). It is
 // pure; do what it says, and ask again with a fresh view. A dead voter goes only when it is
 // Out or Removed and its replacement is in; no step leaves less than a healthy majority.
@@ -61,7 +61,7 @@ func NextStep(v View) Step {
 	return Step{Why: p.idle}
 }
 
-// Mirror tells which member every command has to wait for: with a single voter its
+// Mirror returns which member every command has to wait for: with a single voter its
 // healthiest learner, present if it is still a learner; 0 if there is none.
 func Mirror(v View, present honeyant.NodeID) honeyant.NodeID {
 	voters, found := 0, honeyant.NodeID(0)

@@ -447,7 +447,7 @@ func (p *progress) ask(voters []honeyant.NodeID, count int, term uint64) (rest [
 			able = append(able, q)
 		}
 	}
-	// Whom a report came from lately answers soon; the order is otherwise kept, so that the
+	// Whom a report came from recently answers soon; the order is otherwise kept, so that the
 	// same connection stays warm.
 	slow := time.Now().Add(-2 * p.n.o.Timings.Progress)
 	slices.SortStableFunc(able, func(a, b *peer) int {

@@ -50,7 +50,7 @@ func Restore(o Options, incarnation uint64) error {
 	return nil
 }
 
-// single is the configuration of a cluster of which this node is the only voter.
+// single returns the configuration of a cluster of which this node is the only voter.
 func (n *Node) single() hraft.Configuration {
 	return hraft.Configuration{Servers: []hraft.Server{{
 		Suffrage: hraft.Voter, ID: serverID(n.o.Self), Address: serverAddress(n.o.Self),

@@ -194,14 +194,14 @@ func (s *snapshotStore) temp() (string, error) {
 	return dir, makeDir(s.fs, dir)
 }
 
-// current is the newest snapshot, nil if there is none.
+// current returns the newest snapshot, nil if there is none.
 func (s *snapshotStore) current() *snapshot {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.newest
 }
 
-// covered is where the newest snapshot ends.
+// covered returns where the newest snapshot ends.
 func (s *snapshotStore) covered() (index, term uint64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -211,7 +211,7 @@ func (s *snapshotStore) covered() (index, term uint64) {
 	return s.newest.index, s.newest.term
 }
 
-// trimTop is the last entry that may go without one being missed by a follower that is
+// trimTop returns the last entry that may go without one being missed by a follower that is
 // installing a snapshot or has just done so.
 func (s *snapshotStore) trimTop() uint64 {
 	s.mu.Lock()

@@ -36,7 +36,7 @@ func (a nodeAddr) String() string  { return honeyant.NodeID(a).String() }
 func serverID(id honeyant.NodeID) hraft.ServerID           { return hraft.ServerID(id.String()) }
 func serverAddress(id honeyant.NodeID) hraft.ServerAddress { return hraft.ServerAddress(id.String()) }
 
-// nodeOf is the node that a server ID or address names, 0 if none.
+// nodeOf returns the node that a server ID or address names, 0 if none.
 func nodeOf[T ~string](s T) honeyant.NodeID {
 	id, err := honeyant.ParseNodeID(string(s))
 	if err != nil {

@@ -13,7 +13,7 @@ import (
 
 // transport is raft's network transport with pipelines that cannot hang. In raft's own,
 // when a follower answers "no", the goroutine that reads the answers leaves while the one
-// that sends waits for it, for ever: replication to that follower stops until the leader
+// that sends waits for it, forever: replication to that follower stops until the leader
 // changes, and raft never shuts down.
 //
 // Snapshots have a transport of their own, which waits longer: raft counts the bytes to send, but

@@ -52,7 +52,7 @@ func makeDirs(path string) error {
 	return syncDir(parent)
 }
 
-// Path is the absolute path of the directory.
+// Path returns the absolute path of the directory.
 func (d *Dir) Path() string { return d.path }
 
 // Create implements FS.

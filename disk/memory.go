@@ -61,14 +61,14 @@ func (m *Memory) SetCapacity(capacity int64) {
 	m.capacity = capacity
 }
 
-// Used is the number of bytes allocated.
+// Used returns the number of bytes allocated.
 func (m *Memory) Used() int64 {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.used
 }
 
-// Steps is the number of changing operations (create, rename, remove, write, sync,
+// Steps returns the number of changing operations (create, rename, remove, write, sync,
 // reserve, punch, truncate) begun so far; with CutPower it lets a test crash at each.
 func (m *Memory) Steps() int64 {
 	m.mu.Lock()
@@ -101,8 +101,8 @@ func (m *Memory) step() error {
 	return nil
 }
 
-// Crash is the disk after a power cut now: what was synced is there; of what was not, each sector
-// and each change of a name is kept or lost by rng. The original is left as it is.
+// Crash returns the disk after a power cut now: what was synced is there; of what was not, each
+// sector and each change of a name is kept or lost by rng. The original is left as it is.
 func (m *Memory) Crash(rng *rand.Rand) *Memory {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -139,7 +139,7 @@ func (m *Memory) Crash(rng *rand.Rand) *Memory {
 	return c
 }
 
-// Kill is the disk after the process died but the machine did not: everything written is
+// Kill returns the disk after the process died but the machine did not: everything written is
 // there, what was not synced still is not. The original is left as it is.
 func (m *Memory) Kill() *Memory {
 	m.mu.Lock()

@@ -25,8 +25,8 @@ func newInode() *inode {
 	return &inode{sectors: map[int64]*sector{}, synced: map[int64]*sector{}, dirty: map[int64]bool{}}
 }
 
-// crash is the inode after a power cut. Sectors that Sync failed on are in doubt as much as dirty
-// ones.
+// crash returns the inode after a power cut. Sectors that Sync failed on are in doubt as much as
+// dirty ones.
 func (ino *inode) crash(rng *rand.Rand) *inode {
 	c := newInode()
 	c.links = 1

@@ -189,7 +189,7 @@ func checkPort(listen string, now daemonNow) Finding {
 	return f
 }
 
-// existingParent is the nearest directory upwards that exists.
+// existingParent returns the nearest directory upwards that exists.
 func existingParent(dir string) string {
 	for {
 		if _, err := os.Stat(dir); err == nil || dir == filepath.Dir(dir) {

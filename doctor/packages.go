@@ -111,7 +111,7 @@ func isInstalled(program string) bool {
 
 func thisDistribution() distribution { return readDistribution("/etc/os-release", isInstalled) }
 
-// packageLine is the command that installs things; several lines where the distribution is
+// packageLine returns the command that installs things; several lines where the distribution is
 // unknown, since one of them fits.
 func (d distribution) packageLine(things ...string) string {
 	if d.chosen != nil {
@@ -136,7 +136,7 @@ func (i installer) packageLine(things []string) string {
 	return fmt.Sprintf(i.line, strings.Join(packages, " "))
 }
 
-// PackageLine is the command that installs a program here: "cc", "go", "sshd". Errors:
+// PackageLine returns the command that installs a program here: "cc", "go", "sshd". Errors:
 // NotExist with the list of those that are known.
 func PackageLine(thing string) (string, error) {
 	name := strings.ToLower(thing)

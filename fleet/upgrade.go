@@ -145,7 +145,7 @@ func (f *fleet) prepare(ctx context.Context, h *host, change Change) error {
 	return nil
 }
 
-// level is the level of formats that the colony uses.
+// level returns the level of formats that the colony uses.
 func (h *host) level(ctx context.Context) string {
 	if now, known := h.formats(ctx, ""); known {
 		return fmt.Sprint(now.Level)

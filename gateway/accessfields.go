@@ -22,7 +22,7 @@ type accessFields struct {
 // client went away, also if 200 was sent before.
 const outcomeField = "outcome"
 
-// status is how the request ended.
+// status returns how the request ended.
 func (a *accessFields) status() int { return a.done.Outcome.Status }
 
 // differs reports whether the status that was sent is not how the request ended. Before anything

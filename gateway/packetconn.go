@@ -66,7 +66,7 @@ type followedUDP struct {
 	follow *ledger.QUIC
 }
 
-// ReadBatch is how quic-go reads. A datagram that is dropped is left as an empty one, which
+// ReadBatch returns how quic-go reads. A datagram that is dropped is left as an empty one, which
 // quic-go passes over: its buffers stand in the order of the messages.
 func (c *followedUDP) ReadBatch(ms []ipv4.Message, flags int) (int, error) {
 	n, err := c.batch.ReadBatch(ms, flags)
@@ -86,7 +86,7 @@ func (c *followedUDP) ReadBatch(ms []ipv4.Message, flags int) (int, error) {
 	return n, err
 }
 
-// WriteMsgUDP is how quic-go writes.
+// WriteMsgUDP returns how quic-go writes.
 func (c *followedUDP) WriteMsgUDP(p, oob []byte, to *net.UDPAddr) (n, oobn int, err error) {
 	c.follow.Sent(p, to)
 	return c.UDPConn.WriteMsgUDP(p, oob, to)

@@ -55,7 +55,7 @@ func (b *Batch) Append(o *Batch) {
 // Changes lists the changes in order; read only.
 func (b *Batch) Changes() []Change { return b.changes }
 
-// Len is the number of changes.
+// Len returns the number of changes.
 func (b *Batch) Len() int { return len(b.changes) }
 
 // Size is about the number of bytes the encoding takes.

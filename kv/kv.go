@@ -32,7 +32,7 @@ type DB interface {
 	Close() error
 }
 
-// PrefixEnd is the least key greater than all keys with the prefix, nil if there is none.
+// PrefixEnd returns the least key greater than all keys with the prefix, nil if there is none.
 func PrefixEnd(prefix []byte) []byte {
 	end := append([]byte(nil), prefix...)
 	for i := len(end) - 1; i >= 0; i-- {

@@ -67,7 +67,7 @@ func (o *Overlay) Unset(key []byte) (old []byte, had bool) {
 	return was.value, had
 }
 
-// Len is the number of keys laid on top.
+// Len returns the number of keys laid on top.
 func (o *Overlay) Len() int {
 	o.mu.RLock()
 	defer o.mu.RUnlock()
@@ -98,8 +98,9 @@ func (o *Overlay) ScanReverse(lower, upper []byte, fn func(key, value []byte) bo
 	return o.scan(lower, upper, fn, true)
 }
 
-// cut is the part of the tree between two keys as it is now. A small part is copied. Else the tree
-// is cloned: that takes constant time, but each node that is changed later has to be copied first.
+// cut returns the part of the tree between two keys as it is now. A small part is copied. Else the
+// tree is cloned: that takes constant time, but each node that is changed later has to be copied
+// first.
 func (o *Overlay) cut(lower, upper []byte, reverse bool) *cursor {
 	o.mu.RLock()
 	top := &cursor{tree: o.tree, lower: lower, upper: upper, reverse: reverse}

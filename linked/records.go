@@ -56,7 +56,8 @@ func (in *inode) child(o bucket.Object) inode {
 	return inode{Parent: in.Ino, Root: in.Root, Key: o.Key, ETag: o.ETag, Size: uint64(max(0, o.Size)), Modified: o.Modified.Unix()}
 }
 
-// identity is the same for equal content. Without an ETag, the time has to tell versions apart.
+// identity returns the same for equal content. Without an ETag, the time has to tell versions
+// apart.
 func (in *inode) identity() []byte {
 	id := fmt.Appendf(nil, "%d %q %q %d ", in.Root, in.Key, in.ETag, in.Size)
 	if in.ETag == "" {

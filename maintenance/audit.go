@@ -165,7 +165,7 @@ func (a *audit) delete(ctx context.Context, n objects.Name) error {
 	return a.objects.Delete(ctx, n)
 }
 
-// countMissing is the part of an audit that fsck needs.
+// countMissing returns the part of an audit that fsck needs.
 func (s *Service) countMissing(ctx context.Context, m *honeyant.Map, store honeyant.StoreID) (uint64, error) {
 	a, err := s.newAudit(ctx, m, store)
 	if err != nil {

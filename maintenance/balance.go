@@ -117,7 +117,7 @@ func (b *balancer) calm(m *honeyant.Map) bool {
 	return st.Current(m) && st.Short+st.Lost+st.Pending == 0
 }
 
-// uneven takes note of what the stores hold, and reports whether chunks should move.
+// uneven records what the stores hold, and reports whether chunks should move.
 func (b *balancer) uneven(m *honeyant.Map) bool {
 	if time.Now().Before(b.until) && b.conditions(m) == b.shape {
 		return false
@@ -150,7 +150,7 @@ func (b *balancer) uneven(m *honeyant.Map) bool {
 	return false
 }
 
-// left is how many bytes lie on stores that are fuller than all together.
+// left returns how many bytes lie on stores that are fuller than all together.
 func (b *balancer) left() (bytes int64) {
 	var used, room int64
 	for _, f := range b.fills {

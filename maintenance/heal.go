@@ -114,7 +114,7 @@ func (h *healer) step(ctx context.Context, p *worker.Pace) (bool, error) {
 }
 
 // giveUpIntents takes back intents that nobody works on: those of a leader that is no more, or
-// whose end could not be committed. No copy of this leader is under way then.
+// whose end could not be committed. No copy of this leader is in progress then.
 func (h *healer) giveUpIntents(ctx context.Context) (err error) {
 	if !h.intents.Load() || !h.moving.TryLock() {
 		return nil
@@ -159,7 +159,7 @@ func (h *healer) due(m *honeyant.Map) bool {
 	return time.Since(h.scanned) > max(every, lookShare*h.took)
 }
 
-// shapeOf is what judge depends on: states, not sizes.
+// shapeOf returns what judge depends on: states, not sizes.
 func shapeOf(m *honeyant.Map) string {
 	if m == nil {
 		return ""
@@ -174,8 +174,8 @@ func shapeOf(m *honeyant.Map) string {
 	return s
 }
 
-// membersOf is what the short marks and the lists of replicas depend on: who was removed, and which
-// stores are to stay.
+// membersOf returns what the short marks and the lists of replicas depend on: who was removed, and
+// which stores are to stay.
 func membersOf(m *honeyant.Map) string {
 	s := ""
 	for _, n := range m.Nodes {

@@ -366,7 +366,7 @@ func (s *Service) ConfirmIncarnation(ctx context.Context) (uint32, error) {
 }
 
 // listed reports whether metadata list exactly this replica, or are about to (an intent has no
-// generation yet, so a chunk with a copy under way to the store counts).
+// generation yet, so a chunk with a copy in progress to the store counts).
 func (v *inventory) listed(ctx context.Context, s suspect) (bool, error) {
 	r, err := meta.Do(ctx, v.s.o.Meta, &meta.GetChunk{Volume: v.s.o.Volume, Chunk: s.id})
 	if errors.Is(err, honeyant.NotExist) {

@@ -36,10 +36,10 @@ type placed struct {
 	node honeyant.Node
 }
 
-// short tells that fewer copies can be read now than the policy wants.
+// short reports whether fewer copies can be read now than the policy wants.
 func (v *verdict) short() bool { return v.present < v.wanted }
 
-// lost tells that no copy can be read now.
+// lost reports whether no copy can be read now.
 func (v *verdict) lost() bool { return len(v.sources) == 0 }
 
 // judge looks at a chunk.
@@ -135,7 +135,7 @@ func (v *verdict) elect() {
 	}
 }
 
-// fullness is how much of its room a store has used. The policy's bucket comes before all.
+// fullness returns how much of its room a store has used. The policy's bucket comes before all.
 func (v *verdict) fullness(id honeyant.StoreID) float64 {
 	if id == v.policy.Bucket {
 		return -1
@@ -197,7 +197,7 @@ func (v *verdict) droppable() bool {
 	return v.present >= v.wanted && slices.ContainsFunc(v.surplus, func(r honeyant.Replica) bool { return v.m.StoreUp(r.Store) })
 }
 
-// ref is the chunk with the replicas that may be read.
+// ref returns the chunk with the replicas that may be read.
 func (v *verdict) ref(c *meta.ChunkInfo) honeyant.ChunkRef {
 	return honeyant.ChunkRef{ID: c.ID, Sum: c.Sum, Replicas: v.sources}
 }

@@ -124,8 +124,8 @@ type State struct {
 	shape string // of the map that the scan followed
 }
 
-// Fewest is the least number of copies that a chunk has now, wherever they are: one that its policy
-// wants elsewhere saves the bytes as well. ok is false if there are no chunks.
+// Fewest returns the least number of copies that a chunk has now, wherever they are: one that its
+// policy wants elsewhere saves the bytes as well. ok is false if there are no chunks.
 func (st *State) Fewest() (copies int, ok bool) {
 	copies = slices.IndexFunc(st.few[:], func(n uint64) bool { return n > 0 })
 	return copies, copies >= 0
@@ -171,10 +171,10 @@ func (s *Service) Close() error {
 	return s.group.Close()
 }
 
-// Workers is the group of jobs, to list, pause and pace.
+// Workers returns the group of jobs, to list, pause and pace.
 func (s *Service) Workers() *worker.Group { return &s.group }
 
-// State is what the jobs know at present.
+// State returns what the jobs know at present.
 func (s *Service) State() State {
 	s.mu.Lock()
 	defer s.mu.Unlock()

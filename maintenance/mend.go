@@ -230,7 +230,7 @@ func (h *healer) verify(ctx context.Context, c *meta.ChunkInfo, v *verdict, r ho
 	return sum, err
 }
 
-// finishDrop carries out a drop that is committed; safe to repeat.
+// finishDrop runs a drop that is committed; safe to repeat.
 func (h *healer) finishDrop(ctx context.Context, m *honeyant.Map, id honeyant.ChunkID, r honeyant.Replica) error {
 	ctx, cancel := h.s.step(ctx)
 	defer cancel()

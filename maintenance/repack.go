@@ -31,7 +31,7 @@ type repacker struct {
 	ids  chunkIDs
 
 	mu      sync.Mutex       // guards writing
-	writing honeyant.ChunkID // under way: stores may hold it, metadata do not list it yet
+	writing honeyant.ChunkID // in progress: stores may hold it, metadata do not list it yet
 }
 
 // sparse is what is noted of a chunk that is worth a rewrite.

@@ -32,7 +32,7 @@ func (t *Tx) setCount(counter string, n uint64) {
 	t.put(record.NameKey(record.TabCounter, counter), binary.BigEndian.AppendUint64(nil, n))
 }
 
-// nodeCount is the number of nodes that are not removed, at least 1.
+// nodeCount returns the number of nodes that are not removed, at least 1.
 func (t *Tx) nodeCount() int { return int(max(1, t.count(record.CounterNodes))) }
 
 // usage changes the counts of a volume. They are written when the operation ends, and not kept of
@@ -100,8 +100,8 @@ type volumeChunk struct {
 	id     honeyant.ChunkID
 }
 
-// policyAt is the policy that the directory carries; 0 and directories that carry none any more
-// lead to the one above, in the end to the default of the volume.
+// policyAt returns the policy that the directory carries; 0 and directories that carry none any
+// more lead to the one above, in the end to the default of the volume.
 func (t *Tx) policyAt(v honeyant.VolumeID, ino honeyant.Ino) honeyant.Policy {
 	var p honeyant.Policy
 	for range 64 {

@@ -86,7 +86,7 @@ func (o *Clone) eval(tx *Tx) (Reply, error) {
 	return &CloneReply{Attr: dst.Attr, Copied: length}, tx.bounded(op, dst)
 }
 
-// length is how much there is to copy.
+// length returns how much there is to copy.
 func (o *Clone) length(op string, src *Inode) (uint64, error) {
 	length := min(o.Length, src.Attr.Size-min(src.Attr.Size, o.SrcOffset))
 	switch {

@@ -125,8 +125,8 @@ func (t *Tx) allStores() (all []honeyant.Store) {
 	return all
 }
 
-// wants tells how many copies a chunk should have of which there are so many. Only if there may be
-// too few it matters how many machines can hold one.
+// wants returns how many copies a chunk should have of which there are so many. Only if there may
+// be too few it matters how many machines can hold one.
 func (t *Tx) wants(p honeyant.Policy, have int) int {
 	if have >= p.Asked() {
 		return p.Asked()

@@ -105,7 +105,7 @@ const (
 	CodeTrashRoom
 )
 
-// String is the operation's name.
+// String returns the operation's name.
 func (c Code) String() string {
 	if mk, ok := ops[c]; ok {
 		return opName(mk())

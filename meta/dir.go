@@ -96,5 +96,5 @@ func (t *Tx) ancestors(v honeyant.VolumeID, dir *Inode) iter.Seq[*Inode] {
 	}
 }
 
-// NameCookie is the cookie under which a listing shows a name.
+// NameCookie returns the cookie under which a listing shows a name.
 func NameCookie(name string) uint64 { return record.NameHash(name) }

@@ -29,7 +29,7 @@ func evaluate(tx *Tx, op Op) (Reply, *kv.Batch, error) {
 	return reply, changes, nil
 }
 
-// Eval carries out op over base without a leader and returns the reply and the changes, which
+// Eval runs op over base without a leader and returns the reply and the changes, which
 // the caller applies or not. It is for tests, benchmarks and offline tools.
 func Eval(base kv.Reader, env Env, op Op) (Reply, *kv.Batch, error) {
 	tx := newTx(base, env)

@@ -10,7 +10,7 @@ import (
 	"github.com/honeyant/honeyant/rpc/wire"
 )
 
-// Flush carries out what a session has answered by itself under exclusive leases, in order (rules
+// Flush runs what a session has answered by itself under exclusive leases, in order (rules
 // 19, 20). Each record is evaluated over those before it. One is refused, and changes nothing, if
 //
 //   - it looks at an inode to which the session has lost the exclusive lease: Stale;
@@ -121,7 +121,7 @@ type flushing struct {
 	sub      Tx  // of the record that is carried out
 }
 
-// record carries out one, or tells why it is refused.
+// record runs one, or tells why it is refused.
 func (f *flushing) record(r *JournalRecord) (why honeyant.Kind, ok bool) {
 	mk, isMake := r.Op.(*Make)
 	if !f.allowed(r.Op) || isMake && !f.fresh(r.Ino) {

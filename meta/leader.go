@@ -84,7 +84,7 @@ func (o LeaderOptions) withDefaults() LeaderOptions {
 	return o
 }
 
-// Leader carries out operations while its node leads. It lives as long as the node; each
+// Leader runs operations while its node leads. It lives as long as the node; each
 // leadership, and each new start after a failed proposal, is a leadership of its own with nothing
 // left of the one before. Safe for concurrent use.
 type Leader struct {
@@ -130,7 +130,7 @@ type Call struct {
 	yields bool // it may be answered Busy
 }
 
-// Do carries out a call. The op is read until Do returns. An answer means that it is applied on a
+// Do runs a call. The op is read until Do returns. An answer means that it is applied on a
 // quorum's stable storage; what a read answers includes everything that was acknowledged to anybody
 // before Do began. Kinds besides the operation's own: NotLeader (whether it was done is unknown:
 // ask the leader, same slot and seq, Retry), Unavailable (ctx ended, likewise unknown), Fenced (the
@@ -196,7 +196,7 @@ func (l *Leader) leadership() (*leadership, error) {
 // chunks want may have changed.
 func (l *Leader) Retags() uint64 { return l.retags.Load() }
 
-// Epoch is the epoch under which this node serves, ok false if it does not lead.
+// Epoch returns the epoch under which this node serves, ok false if it does not lead.
 func (l *Leader) Epoch() (epoch uint64, ok bool) {
 	t, err := l.leadership()
 	if err != nil {
@@ -373,7 +373,7 @@ func (l *Leader) Sessions() []SessionStatus {
 	return list
 }
 
-// Opens is how many inodes are known to be open.
+// Opens returns how many inodes are known to be open.
 func (l *Leader) Opens() int {
 	t, err := l.leadership()
 	if err != nil {

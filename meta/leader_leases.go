@@ -47,8 +47,8 @@ func (l *Leader) RenewLeases(ctx context.Context, s honeyant.SessionID, epoch ui
 }
 
 // Recalls acknowledges what the session was told to forget, up to ack of its term, and waits until
-// there is more, or at most for hold. Each session has one such call under way at a time; a second
-// one ends the first. Fenced: the session is dead; NotLeader: ask the leader.
+// there is more, or at most for hold. Each session has one such call in progress at a time; a
+// second one ends the first. Fenced: the session is dead; NotLeader: ask the leader.
 func (l *Leader) Recalls(ctx context.Context, s honeyant.SessionID, term, ack uint64, hold time.Duration) (Recall, error) {
 	t, err := l.leadership()
 	if err != nil {

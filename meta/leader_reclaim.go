@@ -28,7 +28,7 @@ func (l *Leader) Return(ctx context.Context, s honeyant.SessionID, stamp uint64,
 	return nil
 }
 
-// Reclaim tells what a session holds exclusively, after a change of the epoch or of its term, and
+// Reclaim returns what a session holds exclusively, after a change of the epoch or of its term, and
 // answers what of that it has lost. Stale: the epoch is another by now; begin again.
 func (l *Leader) Reclaim(ctx context.Context, s honeyant.SessionID, c Claim) (lost []OpenFile, err error) {
 	t, err := l.leadership()

@@ -153,7 +153,7 @@ func (o *Make) existing(op string, tx *Tx) (Reply, error) {
 	return &EntryReply{Attr: i.Attr, Existed: true}, nil
 }
 
-// inode is the new inode, before ACLs.
+// inode returns the new inode, before ACLs.
 func (o *Make) inode(tx *Tx, dir *Inode) *Inode {
 	ino := tx.NewIno
 	if ino == 0 {

@@ -9,7 +9,7 @@ import (
 	"github.com/honeyant/honeyant/rpc/wire"
 )
 
-// RemoveNode locks a node out for ever: its sessions die, its stores are removed with all replicas
+// RemoveNode locks a node out forever: its sessions die, its stores are removed with all replicas
 // they hold (which makes chunks short, and heal starts). Refused with Conflict, unless Force, while
 // a chunk has its last replica there.
 type RemoveNode struct {

@@ -39,7 +39,7 @@ type Doer interface {
 	Do(ctx context.Context, op Op) (Reply, error)
 }
 
-// Do carries out op and gives the reply its type.
+// Do runs op and gives the reply its type.
 func Do[R Reply](ctx context.Context, d Doer, op Request[R]) (R, error) {
 	var none R
 	reply, err := d.Do(ctx, op)

@@ -35,7 +35,7 @@ func (o *GetPolicy) eval(tx *Tx) (Reply, error) {
 	return &PolicyReply{Policy: tx.policyAt(o.Volume, at), At: at}, nil
 }
 
-// policyDir is the directory whose policy holds where an inode refers to at: at itself, or if
+// policyDir returns the directory whose policy holds where an inode refers to at: at itself, or if
 // that carries none any more, where it refers to in its turn. 0: the volume's default.
 func (t *Tx) policyDir(v honeyant.VolumeID, at honeyant.Ino) honeyant.Ino {
 	for range 64 {

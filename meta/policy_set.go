@@ -30,7 +30,7 @@ func (o *SetPolicy) Fields(c *wire.Codec) {
 	wire.Policy(c, &o.Policy)
 }
 
-// policyFields is the record of a directory's policy, which is always written whole.
+// policyFields returns the record of a directory's policy, which is always written whole.
 func policyFields(p *honeyant.Policy) func(*wire.Codec) {
 	return func(c *wire.Codec) {
 		wire.Policy(c, p)

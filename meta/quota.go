@@ -74,7 +74,7 @@ func (t *Tx) dropDeadCredits(v honeyant.VolumeID, q *quota) {
 	})
 }
 
-// free is what is neither used nor reserved.
+// free returns what is neither used nor reserved.
 func (q *quota) free() Amount {
 	free := q.Limit.Minus(q.Contents())
 	for _, c := range q.Credits {

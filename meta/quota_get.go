@@ -73,7 +73,7 @@ type QuotaState struct {
 // QuotasReply is a list of quotas.
 type QuotasReply struct {
 	Quotas   []QuotaState
-	Counting bool // a recount is under way, so Used may be too low
+	Counting bool // a recount is in progress, so Used may be too low
 }
 
 // Fields implements Reply.

@@ -143,7 +143,7 @@ func (t *leadership) releasedOrphan(f OpenFile) {
 	}
 }
 
-// take carries out a Take.
+// take runs a Take.
 func (t *leadership) take(ctx context.Context, call *Call, op *Take) (Reply, error) {
 	round := t.verifier.Join()
 	t.leases.Enqueue(call.leaseCall(), lease.Request{

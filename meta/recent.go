@@ -6,10 +6,10 @@ import (
 	"github.com/honeyant/honeyant/kv"
 )
 
-// recent is a reader with a memory of values read and written lately, absent ones too: directories,
-// counters, stores and policies are read by almost every operation (rule 40). It belongs to the
-// evaluation goroutine, and everything that goroutine lays on the overlay passes through learn, so
-// it never differs from it.
+// recent is a reader with a memory of values read and written recently, absent ones too:
+// directories, counters, stores and policies are read by almost every operation (rule 40). It
+// belongs to the evaluation goroutine, and everything that goroutine lays on the overlay passes
+// through learn, so it never differs from it.
 type recent struct {
 	kv.Reader
 	values map[string]recentValue

@@ -21,7 +21,7 @@ func (r *volumeRecord) fields(c *wire.Codec) {
 	c.Keep(&r.rest)
 }
 
-// sessionRecord is a session that is not over. A session without a record is dead for ever.
+// sessionRecord is a session that is not over. A session without a record is dead forever.
 type sessionRecord struct {
 	Node honeyant.NodeID
 	Name string
@@ -63,7 +63,7 @@ func (r *slotRecord) fields(c *wire.Codec) {
 	c.Keep(&r.rest)
 }
 
-// nodeRecord is a node. Removed ones stay, so that they are refused for ever (rule 33).
+// nodeRecord is a node. Removed ones stay, so that they are refused forever (rule 33).
 type nodeRecord struct {
 	Node      honeyant.Node
 	PublicKey []byte

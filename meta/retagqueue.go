@@ -28,7 +28,7 @@ func (t *Tx) retagged(v honeyant.VolumeID, ino honeyant.Ino, after, next []byte)
 	}
 }
 
-// nextRetag is the next slice that is to be done.
+// nextRetag returns the next slice that is to be done.
 func nextRetag(tx *Tx) (job *Retag, ok bool, err error) {
 	prefix := []byte{record.TabRetag}
 	tx.scan(prefix, kv.PrefixEnd(prefix), func(k, v []byte) bool {

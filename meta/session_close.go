@@ -9,7 +9,7 @@ import (
 	"github.com/honeyant/honeyant/rpc/wire"
 )
 
-// CloseSession ends a session: its locks and slots go, its later requests are refused for ever
+// CloseSession ends a session: its locks and slots go, its later requests are refused forever
 // (Fenced).
 type CloseSession struct {
 	Session honeyant.SessionID

@@ -50,7 +50,7 @@ func (s *SessionInfo) Fields(c *wire.Codec) {
 }
 
 // SessionsReply is a list of sessions. A session that is not listed, or is Dead, and whose number
-// is below Next, is over for ever: its late commits are refused (rule 10).
+// is below Next, is over forever: its late commits are refused (rule 10).
 type SessionsReply struct {
 	Sessions []SessionInfo
 	Next     honeyant.SessionID // the number that the next session will have

@@ -8,7 +8,7 @@ import (
 	"github.com/honeyant/honeyant/rpc/wire"
 )
 
-// OpenSession makes a session and tells its number. Sessions are for ever distinct.
+// OpenSession makes a session and tells its number. Sessions are forever distinct.
 type OpenSession struct {
 	Node honeyant.NodeID
 	Name string // what it is for, as shown to people: "mount /srv/data"

@@ -70,7 +70,7 @@ func (t *sessionTable) get(id honeyant.SessionID) *session {
 	return t.all[id]
 }
 
-// nodeOf is where a session is, 0 if it has ended.
+// nodeOf returns where a session is, 0 if it has ended.
 func (t *sessionTable) nodeOf(id honeyant.SessionID) honeyant.NodeID {
 	if s := t.get(id); s != nil {
 		return s.node
@@ -119,7 +119,7 @@ func (t *sessionTable) dead(s *session, after time.Duration) bool {
 	return t.silence(s) > after
 }
 
-// silence is how long nothing has been heard of the session.
+// silence returns how long nothing has been heard of the session.
 func (t *sessionTable) silence(s *session) time.Duration {
 	return time.Since(t.born) - time.Duration(s.heard.Load())
 }

@@ -25,7 +25,8 @@ func (o *GetSetting) eval(tx *Tx) (Reply, error) {
 	return &SettingReply{Value: v}, nil
 }
 
-// SettingKey is the key of a named value in the database, for who watches what is applied.
+// SettingKey returns the key of a named value in the database, for a caller that watches what is
+// applied.
 func SettingKey(name string) []byte { return record.NameKey(record.TabSetting, name) }
 
 // SettingReply is a value.

@@ -11,8 +11,8 @@ import (
 	"github.com/honeyant/honeyant/rpc/wire"
 )
 
-// MaxSlots bounds the changes that a session has under way at a time; MaxStoredReply the bytes of a
-// reply kept for retries (rule 23). A test keeps every reply of a session's changes below it.
+// MaxSlots bounds the changes that a session has in progress at a time; MaxStoredReply the bytes of
+// a reply kept for retries (rule 23). A test keeps every reply of a session's changes below it.
 const (
 	MaxSlots       = 64
 	MaxStoredReply = 512
@@ -33,7 +33,7 @@ func newSlotRecord(l wire.Level, call *Call, reply Reply, err error) (*slotRecor
 	return rec, nil
 }
 
-// answer is what the record keeps, for a retry of op.
+// answer returns what the record keeps, for a retry of op.
 func (r *slotRecord) answer(op Op) (Reply, error) {
 	if r.Code != op.Code() {
 		return nil, honeyant.E("meta.Do", honeyant.Invalid, op.Code().String(), fmt.Errorf("the slot ran %v under this number", r.Code))

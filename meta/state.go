@@ -74,15 +74,15 @@ func (s *State) adopt(db kv.DB) error {
 	return nil
 }
 
-// AppliedIndex is the log index up to which everything has been applied. After a crash it may be
-// lower than it was, together with all effects (M3).
+// AppliedIndex returns the log index up to which everything has been applied. After a crash it may
+// be lower than it was, together with all effects (M3).
 func (s *State) AppliedIndex() (uint64, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.applied.Index, nil
 }
 
-// Epoch is the epoch in force: the log index of the newest epoch-open that was applied.
+// Epoch returns the epoch in force: the log index of the newest epoch-open that was applied.
 func (s *State) Epoch() uint64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -93,8 +93,8 @@ func (s *State) Epoch() uint64 {
 // it has them.
 func (s *State) Level() wire.Level { return wire.Level(s.level.Load()) }
 
-// appliedIn is the seq of the last batch of an epoch that has been applied; if a later epoch has
-// begun, all have.
+// appliedIn returns the seq of the last batch of an epoch that has been applied; if a later epoch
+// has begun, all have.
 func (s *State) appliedIn(epoch uint64) uint64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -104,7 +104,7 @@ func (s *State) appliedIn(epoch uint64) uint64 {
 	return s.applied.Seq
 }
 
-// Apply carries out one log entry. The result is EpochOpened, nil for a batch that took effect, or
+// Apply runs one log entry. The result is EpochOpened, nil for a batch that took effect, or
 // honeyant.Superseded for one that did not: it was not exactly (epoch in force, last seq + 1), or
 // the entry was applied before. An error means that this replica cannot go on (rule 9): stop its
 // metadata role.

@@ -12,7 +12,7 @@ import (
 // UpdateStore changes a store's state or capacity.
 type UpdateStore struct {
 	ID       honeyant.StoreID
-	State    honeyant.StoreState // 0: as it is; StoreRemoved is for ever, and Conflict while a chunk has its last good replica there; SweepChunks then takes its replicas off
+	State    honeyant.StoreState // 0: as it is; StoreRemoved is forever, and Conflict while a chunk has its last good replica there; SweepChunks then takes its replicas off
 	Capacity int64               // 0: as it is
 }
 

@@ -55,5 +55,5 @@ func (n *Node) monitorAddress(ctx context.Context) {
 	}
 }
 
-// ownAddress is where the others reach this node.
+// ownAddress returns where the others reach this node.
 func (n *Node) ownAddress() string { return *n.address.Load() }

@@ -104,7 +104,7 @@ func (d *database) watch(b *kv.Batch) {
 const checkBytes = 200
 
 // Check copies the state aside (by hard links) and checks the copy, so that nothing waits. It takes
-// about memory bytes. Conflict: a check is under way.
+// about memory bytes. Conflict: a check is in progress.
 func (d *database) Check(ctx context.Context, memory int64) ([]meta.Fault, error) {
 	if !d.checking.TryLock() {
 		return nil, honeyant.E("node.check", honeyant.Conflict, "metadata", errors.New("another fsck is running; wait until it finishes"))

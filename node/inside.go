@@ -14,7 +14,8 @@ import (
 // Self is this node's ID.
 func (n *Node) Self() honeyant.NodeID { return n.identity.Self() }
 
-// Map is the newest map of the colony that this node knows, nil before the first. Never change it.
+// Map returns the newest map of the colony that this node knows, nil before the first. Never change
+// it.
 func (n *Node) Map() *honeyant.Map { return n.agent.Map() }
 
 // Leads reports whether this node leads the metadata, as far as it knows.
@@ -23,7 +24,7 @@ func (n *Node) Leads() bool {
 	return ok
 }
 
-// Volume is the volume that all mounts of this node share; Close ends it. Kinds: Unavailable
+// Volume returns the volume that all mounts of this node share; Close ends it. Kinds: Unavailable
 // while no leader is found.
 func (n *Node) Volume(ctx context.Context) (*volume.Volume, error) { return n.mounts.use(ctx) }
 

@@ -17,7 +17,7 @@ func (n *Node) memoryStatus() admin.MemoryStatus {
 	return admin.MemoryStatus{CapBytes: n.cfg.MemoryBytes(), RSSBytes: residentBytes(), HeapBytes: int64(ms.HeapAlloc), Pools: pools}
 }
 
-// memoryTotal is the machine's RAM in bytes, 0 if unknown.
+// memoryTotal returns the machine's RAM in bytes, 0 if unknown.
 func memoryTotal() int64 {
 	var info syscall.Sysinfo_t
 	if syscall.Sysinfo(&info) != nil {

@@ -66,7 +66,7 @@ func (n *Node) openMembership(context.Context) (err error) {
 // streamBytes is the network and disk buffer memory of one end of a stream.
 const streamBytes = 256 << 10
 
-// streams is how many streams the pool has room for, half of it at each end (rule 37).
+// streams returns how many streams the pool has room for, half of it at each end (rule 37).
 func (n *Node) streams() int { return max(4, int(n.pools.Streams/streamBytes/2)) }
 
 // sessionOptions are how this node reaches the metadata leader.

@@ -178,7 +178,7 @@ func Restore(s Search) (admin.BackupFound, error) {
 	return done, nil
 }
 
-// restoring is a Restore under way.
+// restoring is a Restore in progress.
 type restoring struct {
 	parts Parts
 	dir   *config.Dir

@@ -111,7 +111,7 @@ func (s *stores) usage() []cluster.StoreUsage {
 	return list
 }
 
-// memory is how many bytes the indexes hold.
+// memory returns how many bytes the indexes hold.
 func (s *stores) memory() (bytes int64) {
 	for _, store := range s.open {
 		bytes += store.Usage().MemoryBytes

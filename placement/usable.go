@@ -8,16 +8,16 @@ import (
 	"github.com/honeyant/honeyant"
 )
 
-// Usable is how many bytes fit in all, and how many more fit now, if each byte must have so many
-// copies.
+// Usable returns how many bytes fit in all, and how many more fit now, if each byte must have so
+// many copies.
 func Usable(m *honeyant.Map, copies int) (total, available int64) {
 	n := uint8(min(max(copies, 1), math.MaxUint8))
 	return Room(m, honeyant.Policy{Copies: n, MinCopies: n})
 }
 
-// Room is how many bytes of data fit in all, and how many more fit now, under a policy, over stores
-// of unequal size [26]. As writes do, it counts all copies while different nodes have room for
-// them, and then as many as there are nodes with room, down to the policy's floor. Total counts
+// Room returns how many bytes of data fit in all, and how many more fit now, under a policy, over
+// stores of unequal size [26]. As writes do, it counts all copies while different nodes have room
+// for them, and then as many as there are nodes with room, down to the policy's floor. Total counts
 // active stores on nodes that are up or only briefly away, available those that can be written to.
 func Room(m *honeyant.Map, p honeyant.Policy) (total, available int64) {
 	if m == nil {
@@ -39,7 +39,7 @@ func Room(m *honeyant.Map, p honeyant.Policy) (total, available int64) {
 	return fill(slices.Collect(maps.Values(capacity)), keep.Copies, floor), fill(slices.Collect(maps.Values(free)), keep.Copies, floor)
 }
 
-// fill is what fits on nodes of these sizes with so many copies, and then in what is left with
+// fill returns what fits on nodes of these sizes with so many copies, and then in what is left with
 // fewer.
 func fill(sizes []int64, copies, floor int) (sum int64) {
 	for {
@@ -57,7 +57,7 @@ func fill(sizes []int64, copies, floor int) (sum int64) {
 	}
 }
 
-// placeable is the largest x with sum(min(size, x)) >= copies*x: a node larger than x can
+// placeable returns the largest x with sum(min(size, x)) >= copies*x: a node larger than x can
 // hold one copy of everything and no more.
 func placeable(sizes []int64, copies int) int64 {
 	sum := int64(0)
@@ -79,8 +79,8 @@ const (
 	marginPart = 64
 )
 
-// Margin is what of total bytes stays free for what nobody counts: headers, replicas being healed,
-// room that is left in the wrong places.
+// Margin returns what of total bytes stays free for what nobody counts: headers, replicas being
+// healed, room that is left in the wrong places.
 func Margin(m *honeyant.Map, total int64) int64 {
 	n := 0
 	for _, node := range m.Nodes {

@@ -29,7 +29,7 @@ func New(o Options) *Client {
 	return &Client{o: o.withDefaults(), peers: map[honeyant.NodeID]*peer{}}
 }
 
-// Close closes idle connections and waits for writes into own stores. Calls under way end
+// Close closes idle connections and waits for writes into own stores. Calls in progress end
 // with their contexts. Twice is harmless.
 func (c *Client) Close() error {
 	c.mu.Lock()
@@ -77,8 +77,8 @@ func (c *Client) Verify(ctx context.Context, store honeyant.StoreID, id honeyant
 	return sum, err
 }
 
-// Stat tells what a store has of a chunk; generation 0 means any. Kinds: NotExist, Stale, Corrupt,
-// Unavailable.
+// Stat returns what a store has of a chunk; generation 0 means any. Kinds: NotExist, Stale,
+// Corrupt, Unavailable.
 func (c *Client) Stat(ctx context.Context, store honeyant.StoreID, id honeyant.ChunkID, gen honeyant.Generation) (chunk.Info, error) {
 	all, err := small(ctx, c, &request{op: opStat, store: store, chunk: id, generation: gen},
 		func(s ChunkStore) ([]chunk.Info, error) {
@@ -112,7 +112,7 @@ func (c *Client) Bucket(ctx context.Context, store honeyant.StoreID, n int) ([]c
 		func(s ChunkStore) ([]chunk.Info, error) { return s.Bucket(n), nil }, infoFields)
 }
 
-// small carries out a request with a short answer: here if the store is here.
+// small runs a request with a short answer: here if the store is here.
 func small[T any](ctx context.Context, c *Client, r *request, here func(ChunkStore) (T, error), fields func(*T) func(*wire.Codec)) (T, error) {
 	var v T
 	if err := c.stamp(r); err != nil {
@@ -157,7 +157,7 @@ func admit(s ChunkStore, incarnation uint32) error {
 	return s.RaiseIncarnation(incarnation)
 }
 
-// locate tells where a store is.
+// locate returns where a store is.
 func (c *Client) locate(store honeyant.StoreID) (hop, error) {
 	m := c.o.Map()
 	s, ok := m.Store(store)

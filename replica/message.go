@@ -174,7 +174,7 @@ func decodeOutcomes(b []byte, from honeyant.NodeID) ([]outcome, error) {
 	return all, err
 }
 
-// infos is the answer to opStat (one) and opBucket.
+// infos returns the answer to opStat (one) and opBucket.
 func infoFields(all *[]chunk.Info) func(*wire.Codec) {
 	return func(c *wire.Codec) {
 		wire.Slice(c, all, maxMessage, func(c *wire.Codec, i *chunk.Info) {
@@ -186,7 +186,7 @@ func infoFields(all *[]chunk.Info) func(*wire.Codec) {
 	}
 }
 
-// bucketFields is the answer to opBuckets: 8 bytes each, big-endian.
+// bucketFields returns the answer to opBuckets: 8 bytes each, big-endian.
 func bucketFields(all *[]uint64) func(*wire.Codec) {
 	return func(c *wire.Codec) {
 		raw := make([]byte, 8*chunk.Buckets)

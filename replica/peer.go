@@ -150,7 +150,7 @@ func (p *peer) avoided() bool {
 	return time.Now().Before(p.avoid)
 }
 
-// speed is how long the node takes to answer. A figure fades with time, so that a node that
+// speed returns how long the node takes to answer. A figure fades with time, so that a node that
 // was slow once is tried again.
 func (p *peer) speed() time.Duration {
 	p.mu.Lock()

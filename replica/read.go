@@ -12,7 +12,7 @@ import (
 	"github.com/honeyant/honeyant"
 )
 
-// reading is one Read under way.
+// reading is one Read in progress.
 type reading struct {
 	c   *Client
 	r   request
@@ -67,7 +67,7 @@ func (c *Client) Read(ctx context.Context, ref honeyant.ChunkRef, p []byte, off 
 	return honeyant.E(op, verdict(errs), ref.ID.String(), errors.Join(errs...))
 }
 
-// verdict is the Kind for a read that nobody could serve. Without any replica it is Stale.
+// verdict returns the Kind for a read that nobody could serve. Without any replica it is Stale.
 func verdict(errs []error) honeyant.Kind {
 	kind := honeyant.Stale
 	for i, err := range errs {

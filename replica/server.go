@@ -90,7 +90,7 @@ func (s *Server) serveStream(ctx context.Context, st *stream) error {
 	}
 }
 
-// answer carries out one request. An error ends the connection.
+// answer runs one request. An error ends the connection.
 func (s *Server) answer(ctx context.Context, st *stream, r *request) error {
 	if r.op == opPut {
 		return s.put(ctx, st, r)
@@ -114,7 +114,7 @@ func (s *Server) answer(ctx context.Context, st *stream, r *request) error {
 	return st.send(msgDone, answer, s.o.Silence)
 }
 
-// small carries out what has a short answer.
+// small runs what has a short answer.
 func (s *Server) small(ctx context.Context, r *request, store ChunkStore) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, copyTimes*s.o.Patience)
 	defer cancel()

@@ -115,8 +115,8 @@ func (s *stream) frame(h head, id honeyant.ChunkID, p []byte) error {
 	return nil
 }
 
-// appetite is what a server says of a put with msgAlive: whether it, or a node behind it, waits for
-// data. Then no store keeps anybody waiting.
+// appetite returns what a server says of a put with msgAlive: whether it, or a node behind it,
+// waits for data. Then no store keeps anybody waiting.
 func (s *stream) appetite() uint32 {
 	if f := s.behind.Load(); s.hungry.Load() || f != nil && f.hungry.Load() {
 		return wantsData
@@ -132,7 +132,7 @@ func (s *stream) wait(limit time.Duration) error {
 // isTimeout tells a deadline from a connection that broke.
 func isTimeout(err error) bool { return errors.Is(err, os.ErrDeadlineExceeded) }
 
-// expectedFrame is the length of frame number n of a chunk.
+// expectedFrame returns the length of frame number n of a chunk.
 func expectedFrame(n uint32, length uint32) int {
 	at := uint64(n) * honeyant.FrameSize
 	if at >= uint64(length) {

@@ -14,7 +14,7 @@ import (
 // maxRounds bounds how often failed stores are replaced for one chunk.
 const maxRounds = 4
 
-// writing is one Write under way.
+// writing is one Write in progress.
 type writing struct {
 	c      *Client
 	r      request

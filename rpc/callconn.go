@@ -18,7 +18,7 @@ type callConn struct {
 	node  honeyant.NodeID
 	o     Options
 	send  *sender
-	slots chan struct{} // one per call under way
+	slots chan struct{} // one per call in progress
 
 	heard atomic.Int64 // ns since start at which bytes last came
 	start time.Time

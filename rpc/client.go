@@ -34,7 +34,7 @@ var _ Caller = (*Client)(nil)
 // guarded by Client.mu.
 type link struct {
 	conn    *callConn
-	dialing chan struct{} // closed when the attempt under way ended; nil if there is none
+	dialing chan struct{} // closed when the attempt in progress ended; nil if there is none
 	failed  error         // of the last attempt
 	retryAt time.Time     // before it calls fail at once with failed
 	backoff time.Duration
@@ -90,7 +90,7 @@ func (c *Client) Close() error {
 	return nil
 }
 
-// connection is the live connection to node; it waits for one being made until ctx ends.
+// connection returns the live connection to node; it waits for one being made until ctx ends.
 func (c *Client) connection(ctx context.Context, node honeyant.NodeID) (*callConn, error) {
 	const op = "rpc.Call"
 	for {

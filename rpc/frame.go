@@ -32,8 +32,8 @@ type frame struct {
 	length  uint32 // bytes of payload that follow
 	kind    frameType
 	method  Method // of a request
-	call    uint32 // chosen by the client, unique among its calls under way
-	timeout uint32 // ms that the client waits for a request; 0 is for ever
+	call    uint32 // chosen by the client, unique among its calls in progress
+	timeout uint32 // ms that the client waits for a request; 0 is forever
 }
 
 func (f *frame) put(b []byte) {

@@ -29,7 +29,7 @@ type Credentials interface {
 // nodeScheme is the scheme of the URI that names a node in its certificate.
 const nodeScheme = "honeyant"
 
-// NodeURI is what a node's certificate carries as its URI SAN: honeyant://<cluster>/node/<id>.
+// NodeURI returns what a node's certificate carries as its URI SAN: honeyant://<cluster>/node/<id>.
 func NodeURI(cluster string, node honeyant.NodeID) *url.URL {
 	return &url.URL{Scheme: nodeScheme, Host: cluster, Path: "/node/" + node.String()}
 }
@@ -59,7 +59,7 @@ func NodeOf(cert *x509.Certificate) (honeyant.NodeID, error) {
 	return found, nil
 }
 
-// Who tells which node of which cluster says that it is at addr. Nothing proves it: good for
+// Who returns which node of which cluster says that it is at addr. Nothing proves it: good for
 // caution, not for trust. Errors: Unavailable if no node answers.
 func Who(ctx context.Context, addr string) (cluster string, node honeyant.NodeID, err error) {
 	const op = "rpc.Who"

@@ -77,7 +77,7 @@ type serverConn struct {
 	send    *sender
 
 	mu    sync.Mutex                    // guards calls
-	calls map[uint32]context.CancelFunc // under way
+	calls map[uint32]context.CancelFunc // in progress
 }
 
 // overload is how many calls a server takes at once from one connection, as a multiple of

@@ -54,7 +54,7 @@ func NewTLS(ln net.Listener, creds Credentials, o Options) *TLS {
 	return t
 }
 
-// Addr is the address that ln listens on.
+// Addr returns the address that ln listens on.
 func (t *TLS) Addr() string { return t.ln.Addr().String() }
 
 // Listen gives the incoming connections of one protocol. A second Listen for the same one
@@ -167,7 +167,7 @@ func (t *TLS) Dial(ctx context.Context, addr string, node honeyant.NodeID, p Pro
 // its own.
 const raftSilence = time.Minute
 
-// silence is how long a peer may be silent on a connection of the protocol.
+// silence returns how long a peer may be silent on a connection of the protocol.
 func (t *TLS) silence(p Proto) time.Duration {
 	if p == ProtoRaft {
 		return max(t.o.Keepalive, raftSilence)
@@ -195,7 +195,7 @@ func dialTCP(ctx context.Context, addr string, silence time.Duration) (net.Conn,
 	return raw, nil
 }
 
-// baseConfig is what all connections share: TLS 1.3 (whose first choice on processors with
+// baseConfig returns what all connections share: TLS 1.3 (whose first choice on processors with
 // AES is AES-128-GCM), full records, no resumption, so that each handshake proves the peer.
 func baseConfig(p Proto) *tls.Config {
 	return &tls.Config{
@@ -340,7 +340,7 @@ func (t *TLS) incoming(raw net.Conn) error {
 	return nil
 }
 
-// pick is the first offered protocol that is listened to.
+// pick returns the first offered protocol that is listened to.
 func (t *TLS) pick(offered []string) (Proto, bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -22,7 +22,7 @@ type tlsConn struct {
 	closed error
 }
 
-// Peer is the node at the other end.
+// Peer returns the node at the other end.
 func (c *tlsConn) Peer() honeyant.NodeID { return c.peer }
 
 // Write encrypts p and sends it.
@@ -120,7 +120,7 @@ func newBatchConn(c net.Conn) *batchConn {
 	return b
 }
 
-// Read gives what was read ahead, or reads when the socket has something.
+// Read returns what was read ahead, or reads when the socket has something.
 func (b *batchConn) Read(p []byte) (int, error) {
 	if b.raw == nil || len(p) == 0 {
 		return b.Conn.Read(p)

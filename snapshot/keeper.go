@@ -236,7 +236,8 @@ func (k *Keeper) record(ctx context.Context, top honeyant.Ino, s *Snapshot) erro
 // the root would take that from a node which is alone in the colony.
 const settingHome = "snapshot_dir"
 
-// home is the directory of the snapshots; NotExist if there is none yet and none is to be made.
+// home returns the directory of the snapshots; NotExist if there is none yet and none is to be
+// made.
 func (k *Keeper) home(ctx context.Context, create bool) (honeyant.Ino, error) {
 	k.mu.Lock()
 	ino := k.dir
@@ -397,7 +398,7 @@ func (k *Keeper) There() []Snapshot {
 	return k.there
 }
 
-// List tells the snapshots, the oldest first, those being made and those that could not be made.
+// List returns the snapshots, the oldest first, those being made and those that could not be made.
 func (k *Keeper) List(ctx context.Context) ([]Snapshot, error) {
 	_, all, err := k.all(ctx)
 	if err != nil {

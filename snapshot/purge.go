@@ -11,7 +11,7 @@ import (
 	"github.com/honeyant/honeyant/meta"
 )
 
-// deletions is how many of them are under way at a time: the leader makes one batch of those that
+// deletions is how many of them are in progress at a time: the leader makes one batch of those that
 // wait.
 const deletions = 64
 

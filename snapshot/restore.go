@@ -27,7 +27,7 @@ type Wanted struct {
 	Replace bool `json:"replace,omitempty"`
 }
 
-// Restored is a restore under way, or the last one.
+// Restored is a restore in progress, or the last one.
 type Restored struct {
 	ID       string        `json:"id"`
 	Done     bool          `json:"done"`
@@ -129,7 +129,7 @@ func (k *Keeper) stillThere(ctx context.Context, f *found) error {
 	return err
 }
 
-// restoring reports whether a restore is under way. What it brings back may have been removed
+// restoring reports whether a restore is in progress. What it brings back may have been removed
 // since.
 func (k *Keeper) restoring() bool {
 	k.mu.Lock()
@@ -150,7 +150,7 @@ func (k *Keeper) restored(before string, mixed []string, err error) {
 	}
 }
 
-// Restored tells how the restore of that ID goes. NotExist: this leader knows none.
+// Restored returns how the restore of that ID goes. NotExist: this leader knows none.
 func (k *Keeper) Restored(id string) (Restored, error) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -160,7 +160,7 @@ func (k *Keeper) Restored(id string) (Restored, error) {
 	return k.restore, nil
 }
 
-// target is where it goes. What is there stays, unless it is to be replaced.
+// target returns where it goes. What is there stays, unless it is to be replaced.
 func (k *Keeper) target(ctx context.Context, w *Wanted, f *found) (string, error) {
 	at, to := clean(w.Path), clean(w.Path)
 	if w.To != "" {
@@ -240,7 +240,7 @@ func (k *Keeper) bring(ctx context.Context, p *worker.Pace, b bringing) (before 
 	return before, mixed, err
 }
 
-// place gives what was restored its name. What had it goes into a snapshot, and is deleted when
+// place returns what was restored its name. What had it goes into a snapshot, and is deleted when
 // that is there.
 func (k *Keeper) place(ctx context.Context, p *worker.Pace, dir honeyant.Ino, part, to string, replace bool) (before string, err error) {
 	name := path.Base(to)

@@ -36,7 +36,7 @@ var periods = map[string]struct{ name, keep string }{
 	"monthly": {"2006-01", "12"},
 }
 
-// start is when the period began in which t lies.
+// start returns when the period began in which t lies.
 func start(every string, t time.Time) time.Time {
 	day := time.Date(t.Year(), t.Month(), t.Day(), 0, 0, 0, 0, t.Location())
 	switch every {
@@ -197,7 +197,7 @@ func (k *Keeper) rest(path, every, trouble string) {
 	}
 }
 
-// Trouble tells why snapshots of schedules could not be made; empty: they were.
+// Trouble returns why snapshots of schedules could not be made; empty: they were.
 func (k *Keeper) Trouble() string {
 	k.mu.Lock()
 	defer k.mu.Unlock()

@@ -135,7 +135,7 @@ func (c *codec) worth(ratio float64) bool {
 	return pays
 }
 
-// packSpeed is how many bytes a second the codec takes, leaving a core for ssh.
+// packSpeed returns how many bytes a second the codec takes, leaving a core for ssh.
 func (c *codec) packSpeed() float64 {
 	c.mu.Lock()
 	defer c.mu.Unlock()

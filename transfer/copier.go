@@ -95,7 +95,7 @@ func New(o Options) (*Copier, error) {
 	return &Copier{o: o, ends: map[string]end{}}, nil
 }
 
-// Progress is how far the copy is. Safe for concurrent use.
+// Progress returns how far the copy is. Safe for concurrent use.
 func (c *Copier) Progress() Progress { return c.tally.progress(time.Now()) }
 
 // end is a machine on which trees are opened.
@@ -115,7 +115,7 @@ type end interface {
 type look struct {
 	exists bool
 	entry  Entry
-	mark   string // of a tree whose copying is under way
+	mark   string // of a tree whose copying is in progress
 }
 
 // Run copies. The report is complete even if there is an error. Errors: Invalid (refused,

@@ -5,7 +5,7 @@
 // A copy has a source and a target. Each is a tree of this machine (tree.go), a tree
 // that a second honeyant at the other end of an ssh connection works on (peer.go,
 // remote.go), or, where no honeyant is installed, one reached by SFTP (sftp.go). The
-// wire and the file that remembers a copy under way are described in doc/format/cp.md.
+// wire and the file that remembers a copy in progress are described in doc/format/cp.md.
 //
 // Invariants:
 //

@@ -22,7 +22,7 @@ const (
 	kindEnd
 )
 
-// String is the kind in words.
+// String returns the kind in words.
 func (k Kind) String() string {
 	words := [...]string{File: "file", Dir: "directory", Symlink: "symbolic link", Fifo: "fifo", Socket: "socket",
 		CharDevice: "character device", BlockDevice: "block device"}
@@ -112,7 +112,7 @@ func validPath(path string) bool {
 	return true
 }
 
-// join is the path of a name in a directory, both below a root; "" is the root.
+// join returns the path of a name in a directory, both below a root; "" is the root.
 func join(dir, name string) string {
 	switch {
 	case dir == "":
@@ -123,7 +123,7 @@ func join(dir, name string) string {
 	return dir + "/" + name
 }
 
-// split is the directory and the last element of a path below a root.
+// split returns the directory and the last element of a path below a root.
 func split(path string) (dir, name string) {
 	if i := strings.LastIndexByte(path, '/'); i >= 0 {
 		return path[:i], path[i+1:]

@@ -171,7 +171,7 @@ func (j *job) copyLarge(ctx context.Context, n *name) (notes []string, err error
 	return notes, err
 }
 
-// fileCopy is a large file under way.
+// fileCopy is a large file in progress.
 type fileCopy struct {
 	j       *job
 	size    int64
@@ -183,7 +183,7 @@ type fileCopy struct {
 const (
 	// verifyPiece is how many parts one request verifies: short enough for a deadline.
 	verifyPiece = 64
-	// filePartsAtOnce bounds the parts of one file under way.
+	// filePartsAtOnce bounds the parts of one file in progress.
 	filePartsAtOnce = 8
 	// rewrites is how often parts are written again that came back damaged.
 	rewrites = 2

@@ -44,7 +44,7 @@ type linkName struct {
 	first *firstName
 }
 
-// dirNode is a directory under way: it is sealed when nothing in it is pending any more.
+// dirNode is a directory in progress: it is sealed when nothing in it is pending any more.
 type dirNode struct {
 	parent  *dirNode
 	path    string // in the source
@@ -266,7 +266,7 @@ func (j *job) copy(ctx context.Context) error {
 	return nil
 }
 
-// markPath is where the mark lies: beside the root.
+// markPath returns where the mark lies: beside the root.
 func (j *job) markPath() string {
 	dir, name := split(j.dstRoot)
 	return join(dir, markOf(name))
@@ -363,7 +363,7 @@ func (j *job) copyDir(ctx context.Context, dir *dirNode, push func(*dirNode), na
 	}, func(err error) error { return j.failed(dir.path, err) })
 }
 
-// thereIn is what a directory of the target has; nothing if there is none.
+// thereIn returns what a directory of the target has; nothing if there is none.
 func (j *job) thereIn(ctx context.Context, dir string) (map[string]*Entry, error) {
 	all := map[string]*Entry{}
 	err := pages(func(after string) ([]Entry, string, error) { return j.dst.list(ctx, dir, after) },

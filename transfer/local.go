@@ -41,7 +41,7 @@ func (e *localEnd) look(_ context.Context, path string) (look, error) {
 	return l, nil
 }
 
-// readMark is the mark of a directory that is being made; "" if there is none.
+// readMark returns the mark of a directory that is being made; "" if there is none.
 func readMark(path string) string {
 	path = filepath.Clean(path)
 	b, err := os.ReadFile(filepath.Join(filepath.Dir(path), markOf(filepath.Base(path))))

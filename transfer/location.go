@@ -11,7 +11,7 @@ type Location struct {
 	Path string
 }
 
-// String is how a person writes it.
+// String returns how a person writes it.
 func (l Location) String() string {
 	if l.Host == "" {
 		return l.Path
@@ -54,7 +54,7 @@ func splitHost(text string) (host, path string, ok bool) {
 	return text[:i], text[i+1:], true
 }
 
-// base is the name that a copy of path gets in a directory: its last element.
+// base returns the name that a copy of path gets in a directory: its last element.
 func base(path string) (string, error) {
 	path = strings.TrimRight(path, "/")
 	name := path[strings.LastIndexByte(path, '/')+1:]

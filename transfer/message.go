@@ -112,7 +112,7 @@ func spansOf(parts []int64) []span {
 	return all
 }
 
-// partsIn is the other way. A list that could not be of a file of size bytes is cut.
+// partsIn returns the other way. A list that could not be of a file of size bytes is cut.
 func partsIn(spans []span, size int64) []int64 {
 	var parts []int64
 	for _, s := range spans {

@@ -24,10 +24,10 @@ func sumOf(b []byte) uint64 { return xxhash.Sum64(b) }
 
 func newPart(b []byte) part { return part{b, sumOf(b)} }
 
-// partsOf is how many parts a file of size bytes has.
+// partsOf returns how many parts a file of size bytes has.
 func partsOf(size int64) int64 { return (size + partSize - 1) / partSize }
 
-// partLen is the length of part i of a file of size bytes.
+// partLen returns the length of part i of a file of size bytes.
 func partLen(size, i int64) int { return int(min(partSize, size-i*partSize)) }
 
 // The list of parts (doc/format/cp.md) lies beside a file that is being copied and says
@@ -41,7 +41,7 @@ const (
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// listHead is the header for a source file: another file, or one that changed, has another.
+// listHead returns the header for a source file: another file, or one that changed, has another.
 func listHead(e *Entry) []byte {
 	b := make([]byte, listHeader)
 	copy(b, listMagic)
@@ -64,7 +64,7 @@ func listEntry(head []byte, i int64, sum uint64) []byte {
 	return b
 }
 
-// readList is the parts that a list tells for the file of e; ok is false if it is of
+// readList returns the parts that a list tells for the file of e; ok is false if it is of
 // another file, and how many bytes of the list are sound. A record that is damaged, or of no part
 // of the file, ends it.
 func readList(r io.Reader, e *Entry) (sums map[int64]uint64, keep int64, ok bool) {

@@ -38,7 +38,7 @@ type peer struct {
 }
 
 // Serve answers one honeyant at the other end of in and out until in ends: what runs on
-// the other machine. It waits for what is under way and closes both files. Errors: why it
+// the other machine. It waits for what is in progress and closes both files. Errors: why it
 // ended other than by the end of in.
 func Serve(ctx context.Context, in, out *os.File, silence time.Duration, log *slog.Logger) error {
 	return serve(ctx, in, out, silence, localEnd{log: log})

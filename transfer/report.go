@@ -53,7 +53,7 @@ const maxFaults = 200
 // Progress is how far a copy is.
 type Progress struct {
 	Phase      string // "looking", "copying"
-	Path       string // one of those under way
+	Path       string // one of those in progress
 	Files      int64  // done, of FilesTotal
 	FilesTotal int64
 	Bytes      int64 // done, of BytesTotal: copied now, earlier, or there before

@@ -264,7 +264,7 @@ func (r *sftpReader) close(context.Context) (Entry, error) {
 	return entryFromSFTP("", info), nil
 }
 
-// apply gives what SFTP can give of the metadata of e.
+// apply returns what SFTP can give of the metadata of e.
 func (t *sftpTarget) apply(p string, e *Entry, there os.FileInfo) (notes []string, err error) {
 	c := t.e.client
 	mode := e.Mode

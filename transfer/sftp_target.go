@@ -43,7 +43,7 @@ func (t *sftpTarget) mkdir(ctx context.Context, p string) (bool, error) {
 	return false, nil
 }
 
-// tempFor is the path at which the content of p is built.
+// tempFor returns the path at which the content of p is built.
 func (t *sftpTarget) tempFor(p string) string {
 	dir, name := split(p)
 	return t.full(join(dir, besideOf(name)))

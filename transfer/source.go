@@ -71,7 +71,7 @@ func (s *localSource) openFile(path string) (*os.File, Entry, error) {
 	return f, e, nil
 }
 
-// fileEntry is the brief entry of an open file.
+// fileEntry returns the brief entry of an open file.
 func fileEntry(f *os.File) (Entry, error) {
 	var st unix.Stat_t
 	if err := unix.Fstat(int(f.Fd()), &st); err != nil {

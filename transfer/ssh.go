@@ -89,7 +89,7 @@ func (p *process) stop() {
 	}
 }
 
-// code is the exit code, -1 if a signal ended it.
+// code returns the exit code, -1 if a signal ended it.
 func (p *process) code() int {
 	<-p.exited
 	return p.cmd.ProcessState.ExitCode()
@@ -110,7 +110,7 @@ func (h *holdback) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// last is the last line.
+// last returns the last line.
 func (h *holdback) last() string {
 	h.mu.Lock()
 	defer h.mu.Unlock()

@@ -17,7 +17,7 @@ import (
 // target is where a copy writes. Safe for concurrent use for different paths. Notes are
 // what could not be kept.
 type target interface {
-	// list is as a source's, without what copies under way have lying there.
+	// list is as a source's, without what copies in progress have lying there.
 	list(ctx context.Context, dir, after string) (entries []Entry, next string, err error)
 	// mkdir makes a directory that only its owner may enter, or finds one there.
 	mkdir(ctx context.Context, path string) (existed bool, err error)
@@ -53,7 +53,7 @@ type writer interface {
 	abandon(ctx context.Context) error
 }
 
-// ourNames begin all files that a copy under way has in the target.
+// ourNames begin all files that a copy in progress has in the target.
 const ourNames = ".honeyant-cp-"
 
 func ours(name string) bool { return strings.HasPrefix(name, ourNames) }

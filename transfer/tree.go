@@ -21,7 +21,7 @@ type tree struct {
 	path string // of the root, for people
 
 	mu    sync.Mutex          // guards names
-	names map[string][]string // directories whose listing is under way
+	names map[string][]string // directories whose listing is in progress
 }
 
 // openTree opens the directory dir.
@@ -102,7 +102,7 @@ func (t *tree) parent(path string) (*os.File, string, error) {
 	return f, name, err
 }
 
-// stat is the entry of path, with attributes and link target unless brief.
+// stat returns the entry of path, with attributes and link target unless brief.
 func (t *tree) stat(path string, brief bool) (Entry, error) {
 	if path == "" {
 		return t.entryOf(t.dir, "", brief)
@@ -115,7 +115,7 @@ func (t *tree) stat(path string, brief bool) (Entry, error) {
 	return t.entryOf(dir, name, brief)
 }
 
-// entryOf is the entry of a name in an open directory; "" is the directory itself.
+// entryOf returns the entry of a name in an open directory; "" is the directory itself.
 func (t *tree) entryOf(dir *os.File, name string, brief bool) (Entry, error) {
 	var st unix.Stat_t
 	flags := unix.AT_SYMLINK_NOFOLLOW
@@ -158,7 +158,7 @@ func entryFromStat(name string, st *unix.Stat_t) Entry {
 // page bounds one answer of list.
 const pageEntries = 2048
 
-// list is the next entries of a directory behind the name after, in the order of their
+// list returns the next entries of a directory behind the name after, in the order of their
 // names, and the name behind which the next page begins, "" after the last. Entries that vanish
 // meanwhile are left out.
 func (t *tree) list(path, after string, brief bool) (entries []Entry, next string, err error) {
@@ -209,7 +209,7 @@ func (e *Entry) weight() int {
 	return n
 }
 
-// namesOf is the sorted names of a directory, read once per listing.
+// namesOf returns the sorted names of a directory, read once per listing.
 func (t *tree) namesOf(dir *os.File, path, after string) ([]string, error) {
 	t.mu.Lock()
 	names, ok := t.names[path]

@@ -23,8 +23,8 @@ const (
 	silence = 6 * time.Hour
 )
 
-// IdleFor is how long a machine has done nothing, as far as its processors tell; more if that is as
-// long as anybody remembers. ok is false if it cannot be told.
+// IdleFor returns how long a machine has done nothing, as far as its processors tell; more if that
+// is as long as anybody remembers. ok is false if it cannot be told.
 func IdleFor(m VM, samples []Sample, now time.Time) (idle time.Duration, more, ok bool) {
 	if len(samples) == 0 || now.Sub(samples[len(samples)-1].At) > silence {
 		return 0, false, false

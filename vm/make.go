@@ -34,7 +34,7 @@ type Made struct {
 	Costs bool                   `json:"costs"` // it is there and costs money, or may be
 }
 
-// Last is the newest step that is done; "" before the first.
+// Last returns the newest step that is done; "" before the first.
 func (m *Made) Last() (last Step) {
 	for _, s := range []Step{StepOrder, StepRun, StepSSH, StepJoin} {
 		if _, ok := m.At[s]; ok {
@@ -80,7 +80,7 @@ func (k *Maker) Make(ctx context.Context, orders []Order) []Made {
 	return all
 }
 
-// pause is how long to wait before a provider is asked again.
+// pause returns how long to wait before a provider is asked again.
 func (k *Maker) pause() time.Duration { return max(lookEvery, time.Duration(k.orders)*askedApart) }
 
 func (k *Maker) one(ctx context.Context, o Order) (m Made) {

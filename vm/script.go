@@ -44,8 +44,8 @@ func Script(key string, j *Joining) string {
 		"\"$program\" " + join + " <<'END_OF_TOKEN'\n" + j.Token + "\nEND_OF_TOKEN\nsystemctl daemon-reload\nsystemctl enable --now honeyant\n"
 }
 
-// Line is a script as one line without special characters, for who puts it into a script of his
-// own.
+// Line is a script as one line without special characters, for a caller that puts it into a script
+// of his own.
 func Line(script string) string {
 	return "echo " + base64.StdEncoding.EncodeToString([]byte(script)) + " | base64 -d | sh"
 }

@@ -30,7 +30,7 @@ func LoadTimes(path string) *Times {
 	return t
 }
 
-// Usual is the median time to a step; ok is false if there was none yet.
+// Usual returns the median time to a step; ok is false if there was none yet.
 func (t *Times) Usual(provider string, s Step) (usual time.Duration, ok bool) {
 	all := slices.Sorted(slices.Values(t.Seconds[provider][s]))
 	if len(all) == 0 {

@@ -79,7 +79,7 @@ type VM struct {
 	Colony   string       `json:"colony"`  // the colony that it was made for; "": none
 }
 
-// Address is where the world reaches the machine, IPv4 first; not valid before it has one.
+// Address returns where the world reaches the machine, IPv4 first; not valid before it has one.
 func (m VM) Address() netip.Addr {
 	for _, a := range m.Public {
 		if a.Is4() {

@@ -10,7 +10,7 @@ import (
 	"github.com/honeyant/honeyant/volume/losses"
 )
 
-// GetAttr tells the committed attributes, merged with size and mtime of this volume's own bytes
+// GetAttr returns the committed attributes, merged with size and mtime of this volume's own bytes
 // that are not committed yet.
 func (v *Volume) GetAttr(ctx context.Context, ino honeyant.Ino) (honeyant.Attr, error) {
 	return v.askSettled(func() (honeyant.Attr, error) { return v.getAttr(ctx, ino) })

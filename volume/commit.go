@@ -52,7 +52,7 @@ func (in *inode) commitOf(batch []*writeback) *commit {
 	return c
 }
 
-// commitOp is the operation that commits writebacks.
+// commitOp returns the operation that commits writebacks.
 func commitOp(batch []*writeback) *meta.Commit {
 	first := batch[0]
 	extents, chunks, killPriv := first.extents, first.chunks, first.killPriv
@@ -198,7 +198,7 @@ func (c *commit) halve() bool {
 	return true
 }
 
-// partOf is the commit of some of an operation's extents.
+// partOf returns the commit of some of an operation's extents.
 func partOf(op *meta.Commit, some []honeyant.Extent) *meta.Commit {
 	part := *op
 	part.Extents, part.Chunks = some, nil

@@ -15,11 +15,11 @@ import (
 
 // spaceCredit sees to it that what write(2) took finds its place when it is flushed (rule 26). The
 // map grants every node the same share of what is free: a node's credit. Against it counts what the
-// node has taken in and not stored yet, and what it has stored so lately that the map may not tell
-// it. So all nodes together never take in more than there is, though none of them asks another. Who
-// is at the end of the credit waits until the map is newer; who wants more than a share is told
-// that there is no space. A margin stays free for what is not counted: headers, replicas being
-// healed, room that is left in the wrong places.
+// node has taken in and not stored yet, and what it has stored so recently that the map may not
+// tell it. So all nodes together never take in more than there is, though none of them asks
+// another. Who is at the end of the credit waits until the map is newer; who wants more than a
+// share is told that there is no space. A margin stays free for what is not counted: headers,
+// replicas being healed, room that is left in the wrong places.
 type spaceCredit struct {
 	mu           sync.Mutex // guards all below
 	until        time.Time  // what follows is taken from the map again after that
@@ -118,7 +118,8 @@ func (v *Volume) reserve(in *inode, n int64) (ok bool, full time.Time) {
 	return false, r.shortSince
 }
 
-// knownPolicy is the policy for an inode's data as far as it was asked for, otherwise the default.
+// knownPolicy returns the policy for an inode's data as far as it was asked for, otherwise the
+// default.
 func (v *Volume) knownPolicy(in *inode) (p honeyant.Policy, known bool) {
 	in.mu.Lock()
 	have, at := in.policy, in.parent
@@ -135,8 +136,8 @@ func (v *Volume) knownPolicy(in *inode) (p honeyant.Policy, known bool) {
 	return have.policy, known
 }
 
-// refresh takes what fits from the map, if it was not done lately for the same policy. credit.mu is
-// held.
+// refresh takes what fits from the map, if it was not done recently for the same policy. credit.mu
+// is held.
 func (v *Volume) refresh(policy honeyant.Policy, now time.Time) {
 	r := &v.credit
 	if !now.After(r.until) && policy.Equal(r.policy) {
@@ -174,7 +175,7 @@ func (v *Volume) shortOfRoom(ctx context.Context, in *inode) bool {
 // scarce reports whether there is so little room that errors should not come late.
 func (r *spaceCredit) scarce() bool { return r.low.Load() }
 
-// used is what counts against the credit. credit.mu is held.
+// used returns what counts against the credit. credit.mu is held.
 func (r *spaceCredit) used(v *Volume, now time.Time) int64 {
 	sum := r.reserved + v.stats.dirty.Load() + v.stats.inWriteback.Load()
 	part := v.storedPartAt(now)

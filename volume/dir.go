@@ -57,7 +57,7 @@ func (v *Volume) OpenDir(ctx context.Context, ino honeyant.Ino) (*Dir, error) {
 	return d, nil
 }
 
-// Ino is the directory's inode number.
+// Ino returns the directory's inode number.
 func (d *Dir) Ino() honeyant.Ino { return d.ino }
 
 // Read calls emit for the entries after the one with the cookie (0: from the start) until emit

@@ -255,13 +255,13 @@ func (in *inode) reregister(ctx context.Context, s *session.Session) error {
 func (in *inode) object() string { return fmt.Sprintf("inode %d", in.ino) }
 func (f *File) object() string   { return f.in.object() }
 
-// Ino is the inode number.
+// Ino returns the inode number.
 func (f *File) Ino() honeyant.Ino { return f.in.ino }
 
 // Flags are those it was opened with.
 func (f *File) Flags() OpenFlags { return f.f }
 
-// Mode is the mode of the inode as far as it is known here, 0: it is not.
+// Mode returns the mode of the inode as far as it is known here, 0: it is not.
 func (f *File) Mode() uint32 {
 	f.in.mu.Lock()
 	defer f.in.mu.Unlock()

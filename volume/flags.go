@@ -77,8 +77,8 @@ type Stats struct {
 	FlyingBytes    int64 // on their way to stores or to the leader
 	WriteMemory    int64 // bytes of buffers in use by the two
 	ReadCacheBytes int64
-	ChunksInFlight int    // uploads under way
-	ReadAheads     int    // read-ahead requests under way
+	ChunksInFlight int    // uploads in progress
+	ReadAheads     int    // read-ahead requests in progress
 	BytesWritten   uint64 // committed since the volume was opened
 	BytesRead      uint64 // handed out since then
 	ChunksWritten  uint64

@@ -37,8 +37,8 @@ func (fl *flusher) relieve(v *Volume) {
 	}
 }
 
-// heldDirtyAge is how old bytes become before they are sent, if the inode is held: they get to the
-// leader with the journal, which is flushed a little later.
+// heldDirtyAge returns how old bytes become before they are sent, if the inode is held: they get to
+// the leader with the journal, which is flushed a little later.
 func heldDirtyAge(flushInterval time.Duration) time.Duration { return flushInterval * 3 / 4 }
 
 const (

@@ -145,7 +145,7 @@ func (in *inode) learn(a honeyant.Attr, sent time.Time) {
 	}
 }
 
-// unflushed is the end of the bytes that are not committed. in.mu is held.
+// unflushed returns the end of the bytes that are not committed. in.mu is held.
 func (in *inode) unflushed() (end uint64, any bool) {
 	end = uint64(in.dirty.End())
 	any = len(in.dirty) > 0
@@ -161,7 +161,7 @@ func (in *inode) commitUnderway() bool {
 	return slices.ContainsFunc(in.queue.list, func(w *writeback) bool { return w.state == committing })
 }
 
-// size is the size as this node sees it. in.mu is held.
+// size returns the size as this node sees it. in.mu is held.
 func (in *inode) size() int64 {
 	end, _ := in.unflushed()
 	return int64(max(end, in.attr.Size))

@@ -83,8 +83,8 @@ func (v *Volume) peekLocked(ino honeyant.Ino) (in *inode, done func()) {
 	}
 }
 
-// shown is what programs see of an inode whose attributes are a; ok false: that may change without
-// notice. in is nil, or in.mu is held.
+// shown returns what programs see of an inode whose attributes are a; ok false: that may change
+// without notice. in is nil, or in.mu is held.
 func (in *inode) shown(a honeyant.Attr, held bool) (_ honeyant.Attr, ok bool) {
 	if in == nil {
 		return a, true
@@ -95,7 +95,7 @@ func (in *inode) shown(a honeyant.Attr, held bool) (_ honeyant.Attr, ok bool) {
 	return in.merged(a), in.newest(a) == a
 }
 
-// Settled tells the attributes of the file as of its open or later, ok false if bytes are not
+// Settled returns the attributes of the file as of its open or later, ok false if bytes are not
 // committed.
 func (f *File) Settled() (a honeyant.Attr, ok bool) {
 	in := f.in

@@ -179,7 +179,7 @@ func (v *Volume) newLocks() *locks.Table {
 	})
 }
 
-// wholeFile is the range of all locks of one owner.
+// wholeFile returns the range of all locks of one owner.
 func wholeFile(kind meta.LockKind, owner uint64) meta.FileLock {
 	return meta.FileLock{Kind: kind, Owner: owner, End: math.MaxInt64}
 }

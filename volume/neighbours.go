@@ -12,7 +12,7 @@ import (
 const (
 	// neighboursMost bounds the bytes loaded for one page.
 	neighboursMost = 2 << 20
-	// neighbourLoads bounds the requests for them that are under way.
+	// neighbourLoads bounds the requests for them that are in progress.
 	neighbourLoads = 6
 )
 

@@ -32,7 +32,7 @@ const (
 	maxPacking = 2
 )
 
-// small tells that a writeback is the packer's.
+// small reports whether a writeback is the packer's.
 func (p *packer) small(w *writeback) bool { return w.bytes <= min(maxPacked, int64(p.v.packMax)) }
 
 // add takes a writeback; false: the volume is closed.
@@ -66,7 +66,7 @@ func (p *packer) work() {
 }
 
 // next takes the writebacks that have waited longest, as many as fit into one chunk, and reports
-// whether it is a single one and no other is under way. None: nobody waits, and the worker ends.
+// whether it is a single one and no other is in progress. None: nobody waits, and the worker ends.
 func (p *packer) next() (batch []*writeback, alone bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -25,8 +25,8 @@ const (
 	maxPolicies = 4096
 )
 
-// policyOf is the policy for the data of an inode, asked for at most once in policyTTL. Files just
-// created take that of their directory.
+// policyOf returns the policy for the data of an inode, asked for at most once in policyTTL. Files
+// just created take that of their directory.
 func (v *Volume) policyOf(ctx context.Context, in *inode) (honeyant.Policy, error) {
 	in.mu.Lock()
 	have, parent := in.policy, in.parent

@@ -94,8 +94,8 @@ func (q *writebackQueue) nextBatch() []*writeback {
 	return nil
 }
 
-// together is how many writebacks from the front can be committed in one operation: uploaded, of
-// one session, ascending without overlap, and not too many. q.mu is held.
+// together returns how many writebacks from the front can be committed in one operation: uploaded,
+// of one session, ascending without overlap, and not too many. q.mu is held.
 func (q *writebackQueue) together() int {
 	n, extents, chunks := 0, 0, 0
 	first := q.list[0]

@@ -61,8 +61,8 @@ func (f *File) ReadAround(ctx context.Context, p []byte, off int64, wide []byte)
 	return n, s.from, more, nil
 }
 
-// around is the part of the file that lies in the frame of [off, off+n); empty if that is not one,
-// see ReadAround.
+// around returns the part of the file that lies in the frame of [off, off+n); empty if that is not
+// one, see ReadAround.
 func (f *File) around(off int64, n int) span {
 	in := f.in
 	in.mu.Lock()
@@ -292,7 +292,7 @@ func (v *Volume) fill(ctx context.Context, pieces []extents.Piece) (left []exten
 	return left, err
 }
 
-// maxPieces bounds the requests of one read that are under way.
+// maxPieces bounds the requests of one read that are in progress.
 const maxPieces = 16
 
 func (v *Volume) readPiece(ctx context.Context, p extents.Piece) error {

@@ -49,10 +49,10 @@ func (w *writeback) plan(packMax int) []plannedChunk {
 	return all
 }
 
-// ownChunk tells that run i is a chunk of its own.
+// ownChunk reports whether run i is a chunk of its own.
 func (w *writeback) ownChunk(i, packMax int) bool { return w.runs[i].N > packMax/2 }
 
-// inline tells that the writeback needs no chunk.
+// inline reports whether the writeback needs no chunk.
 func (w *writeback) inline() bool { return w.runs.End() <= honeyant.InlineLimit }
 
 // upload puts the bytes into stores and fills in chunks and extents.

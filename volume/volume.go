@@ -282,7 +282,7 @@ func (v *Volume) Opens() []honeyant.Ino {
 // A Loss is what a file or directory has lost of what programs had written or changed.
 type Loss = losses.Loss
 
-// LostWrites tells what was lost since the volume was opened, by file and directory, the newest
+// LostWrites returns what was lost since the volume was opened, by file and directory, the newest
 // first. What the last name of a file took with it is not lost.
 func (v *Volume) LostWrites() []Loss { return v.losses.List() }
 

@@ -108,7 +108,7 @@ func (f *File) waitForBacklog(ctx context.Context, n int64) error {
 	return nil
 }
 
-// unstored is how many bytes are not stored yet.
+// unstored returns how many bytes are not stored yet.
 func (in *inode) unstored() (n int64) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
@@ -194,8 +194,8 @@ func (in *inode) tryBuffer(at, left int64) *buffers.Buffer {
 	return in.v.pool.Try(in.classAt(at, left))
 }
 
-// classAt is the class of a new buffer: a whole chunk where a stream of full chunks goes on, which
-// is worth waiting for, else what fits. in.mu is held.
+// classAt returns the class of a new buffer: a whole chunk where a stream of full chunks goes on,
+// which is worth waiting for, else what fits. in.mu is held.
 func (in *inode) classAt(at, left int64) int {
 	if in.streamEnd == at {
 		return buffers.TopClass
@@ -232,8 +232,8 @@ func (in *inode) writeBackFull(off int64) {
 	}
 }
 
-// ownEnd is the end of a file to which nobody else can append; ok false: somebody may. in.write is
-// held.
+// ownEnd returns the end of a file to which nobody else can append; ok false: somebody may.
+// in.write is held.
 func (in *inode) ownEnd(ctx context.Context) (end int64, ok bool) {
 	if !in.v.state.Private(in.ino) {
 		return 0, false
@@ -252,7 +252,7 @@ func (in *inode) ownEnd(ctx context.Context) (end int64, ok bool) {
 	return end, ok
 }
 
-// settle commits what is dirty, for a change that the leader carries out behind it: if some of it
+// settle commits what is dirty, for a change that the leader runs behind it: if some of it
 // is lost there is none.
 func (f *File) settle(ctx context.Context, op string) error {
 	if err := f.in.flush(ctx); err != nil {

@@ -246,7 +246,7 @@ func burstCharts(hosts []string, byHost map[string][]*bench.Run) []Chart {
 	return all
 }
 
-// cardChart is the cards as one picture, for pasting elsewhere.
+// cardChart returns the cards as one picture, for pasting elsewhere.
 func cardChart(cards []Card) Chart {
 	header := []string{"", "a month"}
 	var labels []string

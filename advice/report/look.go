@@ -47,7 +47,7 @@ func (l Look) palette() palette {
 
 func (p palette) of(i int) drawing.Color { return p.series[i%len(p.series)] }
 
-// theme is the palette as the chart library wants it.
+// theme returns the palette as the chart library wants it.
 func (l Look) theme() charts.ColorPalette {
 	p := l.palette()
 	return charts.MakeTheme(charts.ThemeOption{IsDarkMode: l.Dark, AxisStrokeColor: p.grid, AxisSplitLineColor: p.grid, BackgroundColor: p.paper,

@@ -90,7 +90,7 @@ func machineVerdict(m advice.Machine) (verdict, why string) {
 	return strings.Join(words, ", ") + ".", why
 }
 
-// oneCurrency is the unit in which all amounts of a report are: as asked for, else that of all
+// oneCurrency returns the unit in which all amounts of a report are: as asked for, else that of all
 // machines, else dollars.
 func oneCurrency(u advice.Unit, machines map[string]advice.Machine) advice.Unit {
 	if u.Currency != "" || u.Month.Amount > 0 {

@@ -111,7 +111,7 @@ func first(values ...string) string {
 	return ""
 }
 
-// series is the first two numbers of a kernel release: within a series figures are alike.
+// series returns the first two numbers of a kernel release: within a series figures are alike.
 func series(kernel string) string {
 	parts := strings.SplitN(kernel, ".", 3)
 	if len(parts) < 2 {
@@ -149,7 +149,7 @@ func gatherFacts(sides []Side) []Fact {
 	return slices.DeleteFunc(all, func(f Fact) bool { return strings.Join(f.Values, "") == "" })
 }
 
-// axisOf is the axis along which the facts differ. Asked for none it finds the narrowest that
+// axisOf returns the axis along which the facts differ. Asked for none it finds the narrowest that
 // explains every difference. Errors: Conflict, naming what differs besides.
 func axisOf(facts []Fact, asked Axis, force bool) (Axis, error) {
 	const op = "history.Compare"

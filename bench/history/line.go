@@ -20,7 +20,7 @@ const (
 	maxLine = 64 << 20
 )
 
-// Line is the run as one line of a history file, newline included.
+// Line returns the run as one line of a history file, newline included.
 func Line(run *bench.Run) ([]byte, error) {
 	if err := run.Validate(); err != nil {
 		return nil, err
@@ -35,7 +35,7 @@ func Line(run *bench.Run) ([]byte, error) {
 	return fmt.Appendf(nil, "%s %08x %s\n", magic, crc32.Checksum(body, castagnoli()), body), nil
 }
 
-// ParseLine is the reverse of Line. Errors: Corrupt for damage, Unsupported for a form or a
+// ParseLine returns the reverse of Line. Errors: Corrupt for damage, Unsupported for a form or a
 // schema that this version does not know.
 func ParseLine(line []byte) (*bench.Run, error) {
 	const op = "history.ParseLine"

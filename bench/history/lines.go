@@ -15,7 +15,7 @@ type lines struct{ in *bufio.Reader }
 
 func newLines(in io.Reader) *lines { return &lines{bufio.NewReaderSize(in, 64<<10)} }
 
-// next is the next line; whole is false at the end and for a last line without its newline.
+// next returns the next line; whole is false at the end and for a last line without its newline.
 func (l *lines) next() (line []byte, whole bool, err error) {
 	for long := false; ; {
 		part, err := l.in.ReadSlice('\n')

@@ -20,7 +20,7 @@ import (
 // suffix of the files of a history.
 const suffix = ".history"
 
-// FileOf is the file of a history directory that the runs of this machine belong to. Two
+// FileOf returns the file of a history directory that the runs of this machine belong to. Two
 // machines of one name have two files if their machine IDs are known.
 func FileOf(dir string, h bench.Host) string {
 	name := strings.Map(func(r rune) rune {

@@ -20,7 +20,7 @@ type Outlier struct {
 	Causes []string `json:"causes"` // what was different too; never empty
 }
 
-// String is the outlier as one line.
+// String returns the outlier as one line.
 func (o Outlier) String() string {
 	s := fmt.Sprintf("%s: %s %s, %.1f× the median of %d earlier runs (%s)", o.Title, number(o.Now), o.Unit, o.Ratio, o.Runs, number(o.Usual))
 	for i, c := range o.Causes {

@@ -28,7 +28,7 @@ func Ratio(a, b []float64) (i Interval, ok bool) {
 	return hodgesLehmann(a, b, func(x, y float64) (float64, bool) { return y / x, x > 0 && y > 0 })
 }
 
-// Difference is the same for values that may be zero, such as shares of time: b minus a.
+// Difference returns the same for values that may be zero, such as shares of time: b minus a.
 func Difference(a, b []float64) (i Interval, ok bool) {
 	return hodgesLehmann(a, b, func(x, y float64) (float64, bool) { return y - x, true })
 }
@@ -75,7 +75,7 @@ func thin(values []float64) []float64 {
 	return few
 }
 
-// criticalRank is the largest k with P(U <= k-1) <= (1-Confidence)/2 for the Mann-Whitney
+// criticalRank returns the largest k with P(U <= k-1) <= (1-Confidence)/2 for the Mann-Whitney
 // statistic U of n and m values; 0 if even the first rank is too likely.
 func criticalRank(n, m int) int {
 	const tail = (1 - Confidence) / 2

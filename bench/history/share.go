@@ -23,7 +23,7 @@ func IDs(dir string) ([]string, error) {
 // errFound ends a search.
 var errFound = errors.New("found")
 
-// Find is the run with that ID. NotExist if there is none.
+// Find returns the run with that ID. NotExist if there is none.
 func Find(dir, id string) (*bench.Run, error) {
 	var found *bench.Run
 	_, err := Each(dir, func(r *bench.Run) error {

@@ -351,7 +351,7 @@ func retransmits(conns []net.Conn) int64 {
 	return sum
 }
 
-// Estimate is what the measurement of one way uses, from above: a link of 1 Gbit/s.
+// Estimate returns what the measurement of one way uses, from above: a link of 1 Gbit/s.
 func Estimate(groups []string, full, gentle bool) bench.Use {
 	length, warm := time.Second, 500*time.Millisecond
 	if full {

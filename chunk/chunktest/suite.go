@@ -30,7 +30,7 @@ func Open(t testing.TB, fs disk.FS, o chunk.Options) *chunk.Store {
 	return s
 }
 
-// ID is the n-th chunk ID of a session of the tests.
+// ID returns the n-th chunk ID of a session of the tests.
 func ID(n int) honeyant.ChunkID { return honeyant.NewChunkID(1, 7, uint64(n)) }
 
 // Bytes gives length bytes that are always the same for the same n.

@@ -98,7 +98,7 @@ func (p Program) execute(ctx context.Context, args []string) error {
 	return root.ExecuteContext(ctx)
 }
 
-// ExitCode is the exit code that an error means.
+// ExitCode returns the exit code that an error means.
 func (p Program) ExitCode(err error) int {
 	var silent *silentError
 	switch {

@@ -76,7 +76,7 @@ func flagError(c *cobra.Command, err error) error {
 	return Usagef("%w (did you mean --%s?)", err, strings.Join(like, " or --"))
 }
 
-// line is what the command version and the flag --version print.
+// line returns what the command version and the flag --version print.
 func line(program string) string {
 	return fmt.Sprintf("%s %s (%s %s/%s)\n", program, version.Text(), runtime.Version(), runtime.GOOS, runtime.GOARCH)
 }

@@ -10,8 +10,8 @@ import (
 	"golang.org/x/term"
 )
 
-// Width is how many columns w has: $COLUMNS, or those of a terminal. 0: any number, as in files and
-// pipes.
+// Width returns how many columns w has: $COLUMNS, or those of a terminal. 0: any number, as in
+// files and pipes.
 func Width(w io.Writer) int {
 	if n, err := strconv.Atoi(os.Getenv("COLUMNS")); err == nil && n > 0 {
 		return n

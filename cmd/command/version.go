@@ -11,7 +11,8 @@ import (
 	"github.com/honeyant/honeyant/internal/version"
 )
 
-// NewVersion is the command that prints the version of the program; called is how people call it.
+// NewVersion returns the command that prints the version of the program; called is how people call
+// it.
 func NewVersion(program, called string, asJSON *bool) *cobra.Command {
 	verbose := false
 	c := &cobra.Command{

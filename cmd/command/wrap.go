@@ -11,7 +11,7 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// helpWidth is the width of help, also in a pipe: that usually leads to a pager.
+// helpWidth returns the width of help, also in a pipe: that usually leads to a pager.
 func helpWidth(w io.Writer) int { return min(cmp.Or(Width(w), 80), textWidth) }
 
 // printHelp is cobra's help, fitted to the window. Examples are not wrapped, so that they can be

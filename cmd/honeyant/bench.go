@@ -211,10 +211,10 @@ func asRefusal(err error) error {
 	return command.Usage(err)
 }
 
-// historyDir is where results are kept.
+// historyDir returns where results are kept.
 func (b *benchOptions) historyDir() string { return historyDir(b.options, b.history) }
 
-// historyDir is the directory named, else the node's, else one of the user's own.
+// historyDir returns the directory named, else the node's, else one of the user's own.
 func historyDir(o *options, named string) string {
 	if named != "" {
 		return named

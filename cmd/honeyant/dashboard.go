@@ -81,7 +81,7 @@ func listenHere(address string) (net.Listener, error) {
 	return ln, nil
 }
 
-// thisHost is how this machine was reached by ssh, or else its name.
+// thisHost returns how this machine was reached by ssh, or else its name.
 func thisHost() string {
 	if ssh := strings.Fields(os.Getenv("SSH_CONNECTION")); len(ssh) == 4 { // client, its port, server, its port
 		return ssh[2]

@@ -81,7 +81,7 @@ func showFsck(r *admin.FsckReport) {
 	}
 }
 
-// fsckVerdict is the last line, empty if the others say enough, and the exit code.
+// fsckVerdict returns the last line, empty if the others say enough, and the exit code.
 func fsckVerdict(r *admin.FsckReport) (text string, code int) {
 	switch {
 	case r.Bad():

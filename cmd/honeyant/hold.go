@@ -20,7 +20,8 @@ import (
 	"github.com/honeyant/honeyant/internal/wait"
 )
 
-// newHold is the process that keeps mounts open while the daemon restarts. The daemon starts it.
+// newHold returns the process that keeps mounts open while the daemon restarts. The daemon starts
+// it.
 func newHold(o *options) *cobra.Command {
 	return &cobra.Command{
 		Use: "hold", Short: "keep the mounts open while the daemon restarts; the daemon starts this", Args: cobra.NoArgs, Hidden: true,
@@ -87,7 +88,7 @@ func restarts(ctx context.Context) bool {
 	return false
 }
 
-// ownUnit is the systemd unit that this process is in.
+// ownUnit returns the systemd unit that this process is in.
 func ownUnit() (string, error) {
 	raw, err := os.ReadFile("/proc/self/cgroup")
 	if err != nil {

@@ -33,7 +33,7 @@ func loadHistory(o *options, named string) (runs []*bench.Run, dir string, err e
 	return runs, dir, err
 }
 
-// loadOrSample is the same, with the sample figures of 2020 in place of an empty history.
+// loadOrSample returns the same, with the sample figures of 2020 in place of an empty history.
 func loadOrSample(o *options, named string, sample bool) (runs []*bench.Run, from string, err error) {
 	if !sample {
 		if runs, from, err = loadHistory(o, named); err != nil || len(runs) > 0 {

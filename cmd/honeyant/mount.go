@@ -66,8 +66,8 @@ func newMount(o *options) *cobra.Command {
 	return c
 }
 
-// pointArg is the absolute path of a mount point. An empty word, as of a variable that is not set,
-// is not the working directory.
+// pointArg returns the absolute path of a mount point. An empty word, as of a variable that is not
+// set, is not the working directory.
 func pointArg(word string) (string, error) {
 	if word == "" {
 		return "", command.Usagef("the directory name is empty")

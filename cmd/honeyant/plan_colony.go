@@ -25,8 +25,8 @@ func (p *planOptions) plain() bool {
 // colonyDeadline bounds how long the colony is asked for its machines.
 const colonyDeadline = 5 * time.Second
 
-// colony is the machines of this colony with what was measured of them and what they cost, and how
-// much its files take. ok is false if none answers.
+// colony returns the machines of this colony with what was measured of them and what they cost, and
+// how much its files take. ok is false if none answers.
 func (p *planOptions) colony(ctx context.Context) (fleet []advice.Machine, usedGB float64, ok bool) {
 	ctx, cancel := context.WithTimeout(ctx, colonyDeadline)
 	defer cancel()
@@ -44,7 +44,7 @@ func (p *planOptions) colony(ctx context.Context) (fleet []advice.Machine, usedG
 	return colonyFleet(p.table, &s, told.Plans, advice.FromRuns(p.table, history.Apart(runs))), float64(bytesOnMachines(&s)) / 1e9, true
 }
 
-// bytesOnMachines is the size of the files that need room on machines, at the default copies.
+// bytesOnMachines returns the size of the files that need room on machines, at the default copies.
 func bytesOnMachines(s *admin.Status) (used int64) {
 	if len(s.Buckets) == 0 {
 		return s.Bytes.Used

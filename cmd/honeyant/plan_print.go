@@ -125,7 +125,7 @@ func (p *planOptions) showWays(w io.Writer, ways []*advice.Outcome, r advice.Rec
 		"elsewhere.\n", 100*p.setting.Hazards.LossPerYear)
 }
 
-// sameMade tells that all ways use the same machines.
+// sameMade reports whether all ways use the same machines.
 func sameMade(ways []*advice.Outcome) bool {
 	for _, o := range ways {
 		if strings.Join(o.Made, ",") != strings.Join(ways[0].Made, ",") {

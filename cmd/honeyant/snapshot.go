@@ -107,7 +107,7 @@ func snapshotCreate(o *options) *cobra.Command {
 	return c
 }
 
-// countText is how many files and directories there are.
+// countText returns how many files and directories there are.
 func countText(n uint64) string {
 	if n == 1 {
 		return "1 file or directory"

@@ -65,7 +65,7 @@ func accounts(ctx context.Context, only string) (all []vm.Provider, err error) {
 	return all, nil
 }
 
-// account is the one provider to rent from.
+// account returns the one provider to rent from.
 func account(ctx context.Context, only string) (vm.Provider, error) {
 	all, err := accounts(ctx, only)
 	if err != nil {
@@ -106,7 +106,8 @@ func digitalOceanToken() string {
 	return doctlToken(string(text))
 }
 
-// doctlToken is the token that doctl uses: that of the context that `doctl auth switch` has chosen.
+// doctlToken returns the token that doctl uses: that of the context that `doctl auth switch` has
+// chosen.
 func doctlToken(text string) string {
 	values, above := map[string]string{}, ""
 	for line := range strings.Lines(text) {
@@ -177,9 +178,9 @@ func findColony(ctx context.Context, o *options) (*colony, error) {
 	return c, nil
 }
 
-// nodeOf is the node that runs on a machine: the one with an address of it, or with its name, or
-// the host name that AWS gives. Several machines can have one address, behind address translation
-// or in private networks that know nothing of each other: then the name decides.
+// nodeOf returns the node that runs on a machine: the one with an address of it, or with its name,
+// or the host name that AWS gives. Several machines can have one address, behind address
+// translation or in private networks that know nothing of each other: then the name decides.
 func (c *colony) nodeOf(m vm.VM) (admin.NodeStatus, bool) {
 	if c == nil {
 		return admin.NodeStatus{}, false
@@ -197,7 +198,7 @@ func (c *colony) nodeOf(m vm.VM) (admin.NodeStatus, bool) {
 	return admin.NodeStatus{}, false
 }
 
-// self is the node of this machine.
+// self returns the node of this machine.
 func (c *colony) self() (admin.NodeStatus, error) {
 	if c == nil {
 		return admin.NodeStatus{}, command.Usagef("this machine is not in a colony; run this on a member, or run honeyant init and honeyant serve first")

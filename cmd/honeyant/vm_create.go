@@ -207,7 +207,7 @@ func (f *createFlags) meet(members *colony) (uint16, error) {
 	return uint16(port), err
 }
 
-// region is where a node is, if it is one of these machines.
+// region returns where a node is, if it is one of these machines.
 func (c *colony) region(node string, there []vm.VM) string {
 	i := slices.IndexFunc(there, func(m vm.VM) bool { return slices.ContainsFunc(c.at[node], m.Has) })
 	if i < 0 {
@@ -337,7 +337,7 @@ func publicKey(file string) (string, error) {
 	return "", nil
 }
 
-// joinedSince tells which node, that the colony did not have before, is a machine.
+// joinedSince returns which node, that the colony did not have before, is a machine.
 func joinedSince(o *options, before *colony) func(context.Context, vm.VM) (string, bool) {
 	return func(ctx context.Context, m vm.VM) (string, bool) {
 		now, err := findColony(ctx, o)
@@ -356,8 +356,8 @@ func joinedSince(o *options, before *colony) func(context.Context, vm.VM) (strin
 	}
 }
 
-// timesFile is where it is remembered how long machines take: in the node's directory, or for a
-// person without one in his cache.
+// timesFile returns where it is remembered how long machines take: in the node's directory, or for
+// a person without one in his cache.
 func timesFile(o *options) string {
 	const name = "vm-times.json"
 	if existing(o.dir) != "" {
@@ -419,7 +419,7 @@ func showMade(o *options, made []vm.Made, unit advice.Unit, plan vm.Plan) error 
 	return nil
 }
 
-// madeText is what a person wants to know of a machine that is up.
+// madeText returns what a person wants to know of a machine that is up.
 func madeText(m vm.Made) string {
 	var steps []string
 	var before time.Duration

@@ -182,7 +182,7 @@ func identify(ctx context.Context, m vm.VM, port string) (cluster string, node h
 
 func (e deletion) soFar() advice.Money { return cents(vm.SoFar(e.vm, time.Now())) }
 
-// String is what will happen.
+// String returns what will happen.
 func (e deletion) String() string {
 	what := fmt.Sprintf("%s (%s %s, %s old, about %s so far)", e.vm.Name, e.vm.Provider, e.vm.Region, daysText(time.Since(e.vm.Created)), e.soFar())
 	switch {

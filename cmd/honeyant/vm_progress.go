@@ -70,7 +70,7 @@ func (p *createProgress) step(m vm.Made, s vm.Step) {
 	}
 }
 
-// line is how far all are: "ant-1: starting, 12 s so far, usually 40 s".
+// line returns how far all are: "ant-1: starting, 12 s so far, usually 40 s".
 func (p *createProgress) line(so time.Duration) string {
 	states := map[string][]string{}
 	for _, name := range p.names {

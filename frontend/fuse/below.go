@@ -99,7 +99,7 @@ func anyBelow(dirs, points []string) bool {
 	})
 }
 
-// deviceOf is the minor device number of what is mounted at path, which is not touched for it.
+// deviceOf returns the minor device number of what is mounted at path, which is not touched for it.
 func deviceOf(path string) (uint32, error) {
 	e, ok, err := topmost(path)
 	switch {

@@ -139,7 +139,7 @@ func (k *kernelCache) begin() uint64 {
 	return k.gen
 }
 
-// name tells how long the kernel may use an answer about a name in dir to a request that began at
+// name returns how long the kernel may use an answer about a name in dir to a request that began at
 // since, 0: not at all; lease tells how long the answer is good.
 func (k *kernelCache) name(dir honeyant.Ino, since uint64, lease func() time.Duration) time.Duration {
 	return k.grant(&k.namesOn, &k.names, dir, requester{since: since}, lease)
@@ -375,7 +375,7 @@ func (k *kernelCache) forgetNames() bool {
 	return k.expireNames() == nil
 }
 
-// givenAttr is an inode whose attributes the kernel was let keep.
+// givenAttr is an inode whose attributes the kernel was allowed to cache.
 type givenAttr struct {
 	ino   honeyant.Ino
 	found entryReplies
@@ -480,9 +480,9 @@ func (k *kernelCache) prune() {
 	}
 }
 
-// KeptStats tell what the kernel was let keep.
+// KeptStats tell what the kernel was allowed to cache.
 type KeptStats struct {
-	Names, Attrs  bool   // whether it is let keep them
+	Names, Attrs  bool   // whether it is allowed to cache them
 	Given         uint64 // answers with a timeout
 	Expiries      uint64 // times that all names were expired
 	Invalidations uint64 // inodes whose attributes were

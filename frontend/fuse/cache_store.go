@@ -18,15 +18,15 @@ import (
 // who do wait until what is on its way is there.
 
 const (
-	maxPageStores = 8                  // that are under way
+	maxPageStores = 8                  // that are in progress
 	storeBytes    = honeyant.FrameSize // of each
 	storedReads   = 16 << 10           // the largest reads that bring the rest of a frame along
 )
 
 // pageStores are the pages on their way to the kernel.
 type pageStores struct {
-	inFlight map[honeyant.Ino]int // under way
-	writers  map[honeyant.Ino]int // files open for writing, and changes of a file's size under way: nothing is stored
+	inFlight map[honeyant.Ino]int // in progress
+	writers  map[honeyant.Ino]int // files open for writing, and changes of a file's size in progress: nothing is stored
 	ended    chan struct{}        // closed when one ends; nil: nobody waits
 	blocked  [cacheSlots]uint64   // generation; nothing is stored that was asked for before
 	late     uint64               // times that somebody has waited for too long
@@ -34,7 +34,7 @@ type pageStores struct {
 	made     int                  // of these
 }
 
-// buffer is room for a frame; nil if too much is under way.
+// buffer is room for a frame; nil if too much is in progress.
 func (k *kernelCache) buffer() []byte {
 	select {
 	case b := <-k.free:
@@ -139,8 +139,8 @@ func (k *kernelCache) storing() bool {
 	return len(k.inFlight) > 0
 }
 
-// beginWrite is for who opens a file for writing, or is about to change its size: until wrote
-// nothing is stored.
+// beginWrite is for a caller that opens a file for writing, or is about to change its size: until
+// wrote nothing is stored.
 func (k *kernelCache) beginWrite(ino honeyant.Ino) {
 	k.mu.Lock()
 	k.writers[ino]++
@@ -149,7 +149,7 @@ func (k *kernelCache) beginWrite(ino honeyant.Ino) {
 }
 
 // blockStores makes sure that nothing is stored any more of what was asked for before. An open may
-// find a newer state than a read that is under way, and tell the kernel to drop its pages.
+// find a newer state than a read that is in progress, and tell the kernel to drop its pages.
 func (k *kernelCache) blockStores(ino honeyant.Ino) {
 	k.mu.Lock()
 	k.gen++

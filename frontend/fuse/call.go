@@ -14,7 +14,7 @@ import (
 	"github.com/honeyant/honeyant/volume"
 )
 
-// call is one request under way. It is the context of what is done for it, too.
+// call is one request in progress. It is the context of what is done for it, too.
 type call struct {
 	lazy.Context
 	fs     *FS
@@ -66,7 +66,7 @@ func (c *call) Value(key any) any {
 
 type threadKey struct{}
 
-// threadOf is the thread that has made the call with this context, 0: not known.
+// threadOf returns the thread that has made the call with this context, 0: not known.
 func threadOf(ctx context.Context) uint32 {
 	thread, _ := ctx.Value(threadKey{}).(uint32)
 	return thread

@@ -18,7 +18,7 @@ func (fs *FS) count(opcode uint32) {
 	}
 }
 
-// Requests tells how many requests of each kind have come since the file system was made.
+// Requests returns how many requests of each kind have come since the file system was made.
 func (fs *FS) Requests() map[string]uint64 {
 	all := make(map[string]uint64)
 	for i := range fs.counts {

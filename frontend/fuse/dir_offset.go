@@ -33,7 +33,7 @@ func groupOf(cookie uint64) uint64 { return max(cookie>>groupShift, 1) }
 
 func (p place) group() uint64 { return p.offset >> rankBits }
 
-// next is the place of the entry that follows.
+// next returns the place of the entry that follows.
 func (p place) next(cookie uint64) place {
 	rank := uint64(1)
 	if groupOf(cookie) == p.group() {

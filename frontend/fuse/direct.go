@@ -75,7 +75,7 @@ func (fs *FS) offered(capabilities uint64) {
 // pageNotices tells a kernel that keeps its pages to drop them, where nothing else is there to tell
 // it anything.
 type pageNotices struct {
-	kernel // the rest is for who keeps names and attributes
+	kernel // the rest is for a caller that keeps names and attributes
 	server *gofuse.Server
 }
 

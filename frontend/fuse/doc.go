@@ -4,7 +4,7 @@
 // FS is a gofuse.RawFileSystem and knows no transport, so that gofuse.NewProtocolServer can drive
 // it over another one (FUSE over io_uring) as well. It keeps nothing per inode: a node ID is an
 // inode number (or stands in for one for a moment: moved.go), and only open files and directories
-// and the requests under way have an entry in a small table. Permissions and ACLs are enforced by
+// and the requests in progress have an entry in a small table. Permissions and ACLs are enforced by
 // the kernel (default_permissions, POSIX_ACL) from the attributes and ACLs that it has, or asks
 // for.
 //

@@ -51,7 +51,7 @@ var errnos = [...]syscall.Errno{
 	honeyant.ReadOnly:     syscall.EROFS,
 }
 
-// Errno is what a program sees of an error; a kind of a later version is EIO.
+// Errno returns what a program sees of an error; a kind of a later version is EIO.
 func Errno(err error) syscall.Errno {
 	if err == nil {
 		return 0

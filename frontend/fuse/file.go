@@ -149,7 +149,7 @@ func (fs *FS) Tmpfile(cancel <-chan struct{}, in *gofuse.CreateIn, out *gofuse.C
 	c := fs.begin(cancel, &in.InHeader)
 	defer c.done()
 	if fs.tmpfile == nil || !fs.tmpfile() {
-		return gofuse.Status(syscall.EOPNOTSUPP) // ENOSYS would be for ever
+		return gofuse.Status(syscall.EOPNOTSUPP) // ENOSYS would be forever
 	}
 	n := volume.NewNode{
 		Parent: honeyant.Ino(in.NodeId), Unnamed: true,

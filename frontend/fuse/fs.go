@@ -17,7 +17,7 @@ import (
 type Options struct {
 	// Incarnation of the cluster: the generation of all inode numbers (rule 27).
 	Incarnation uint32
-	// Deadline bounds how long Close waits for what is under way; default 30 s. Requests are
+	// Deadline bounds how long Close waits for what is in progress; default 30 s. Requests are
 	// bounded by the volume's own deadline.
 	Deadline time.Duration
 	// KernelCache lets the kernel keep attributes, and names, for as long as the volume's leases
@@ -45,7 +45,7 @@ type FS struct {
 
 	mu    sync.Mutex
 	calls map[*call]struct{} // requests that may wait, guarded by mu
-	under atomic.Int64       // all requests under way
+	under atomic.Int64       // all requests in progress
 
 	counts  [opCount]atomic.Uint64
 	outage  outage
@@ -115,7 +115,7 @@ func (fs *FS) OnUnmount() { fs.stop() }
 // Forget does nothing (F1).
 func (fs *FS) Forget(nodeid, nlookup uint64) {}
 
-// interruptAll ends the requests under way early; they answer EINTR.
+// interruptAll ends the requests in progress early; they answer EINTR.
 func (fs *FS) interruptAll() { fs.stopAll() }
 
 // stop releases all handles. Harmless twice.
@@ -133,7 +133,7 @@ func (fs *FS) stop() {
 	fs.stopAll()
 }
 
-// InUse counts open files and directories and requests under way, for status.
+// InUse counts open files and directories and requests in progress, for status.
 func (fs *FS) InUse() (files, dirs, requests int) {
 	fs.mu.Lock()
 	defer fs.mu.Unlock()

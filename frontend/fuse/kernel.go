@@ -22,7 +22,7 @@ func OldKernel() string {
 	return ""
 }
 
-// linux is the kernel's release, such as 6.1.0-18-amd64.
+// linux returns the kernel's release, such as 6.1.0-18-amd64.
 func linux() string {
 	var u unix.Utsname
 	if unix.Uname(&u) != nil {

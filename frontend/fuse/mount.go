@@ -30,7 +30,7 @@ type MountOptions struct {
 	Force       bool // mount over a directory that is not empty
 	Guard       bool // keep everybody out of the bare directory until Unmount (Guard); needs root
 	ReadAheadKB int  // how far the kernel reads ahead, KiB; default 1024; needs root to take effect
-	// MaxInflight bounds the buffers of requests under way, in bytes; default 8 MiB (rule 37).
+	// MaxInflight bounds the buffers of requests in progress, in bytes; default 8 MiB (rule 37).
 	MaxInflight int
 	// Transport is how requests come; default auto.
 	Transport Transport
@@ -102,7 +102,7 @@ func ServerOptions(o MountOptions) *gofuse.MountOptions {
 	}
 }
 
-// background is how many read-ahead requests the kernel may have under way. go-fuse takes a
+// background returns how many read-ahead requests the kernel may have in progress. go-fuse takes a
 // buffer of up to MaxWrite for the answer of each, which MaxInflightRequestBytes does not count, so
 // this is what bounds them: to twice maxInflight at worst, if all are as large as can be (rule 37).
 func background(maxInflight int) int { return min(64, max(12, maxInflight>>19)) }
@@ -258,10 +258,10 @@ func (m *Mount) settle(o MountOptions) error {
 	return nil
 }
 
-// Transport is how requests come: uring or dev.
+// Transport returns how requests come: uring or dev.
 func (m *Mount) Transport() Transport { return m.server.Transport }
 
-// Path is where it is mounted.
+// Path returns where it is mounted.
 func (m *Mount) Path() string { return m.path }
 
 // Mounted reports whether it is in the mount table: umount(8) takes it off while programs, or other
@@ -271,7 +271,7 @@ func (m *Mount) Mounted() bool {
 	return err != nil || slices.ContainsFunc(all, func(e mountinfo.Mount) bool { return e.Point == m.path && ours(e) && e.Minor == m.minor })
 }
 
-// Done is closed when the mount has ended, whoever ended it, and no request is under way.
+// Done is closed when the mount has ended, whoever ended it, and no request is in progress.
 func (m *Mount) Done() <-chan struct{} { return m.done }
 
 // Wait returns when the mount has ended or ctx has.
@@ -284,7 +284,7 @@ func (m *Mount) Wait(ctx context.Context) error {
 	}
 }
 
-// Close takes the mount away and returns when no request is under way. What programs wrote is
+// Close takes the mount away and returns when no request is in progress. What programs wrote is
 // flushed first; programs that still have files open get errors from then on. Close twice is
 // harmless. The volume stays open.
 func (m *Mount) Close() error {

@@ -15,7 +15,7 @@ import (
 // fsType is what mount(8) and df -T show.
 const fsType = "fuse.honeyant"
 
-// topmost is the mount that covers path itself, the last one if several are stacked.
+// topmost returns the mount that covers path itself, the last one if several are stacked.
 func topmost(path string) (mountinfo.Mount, bool, error) {
 	all, err := mountinfo.Read()
 	if err != nil {

@@ -69,7 +69,7 @@ func (fs *FS) byNumber(c *call, ino honeyant.Ino, name string, out *gofuse.Entry
 	return gofuse.OK
 }
 
-// keepName tells how long the kernel may take it for certain that a name stands for ino, 0: for
+// keepName returns how long the kernel may take it for certain that a name stands for ino, 0: for
 // nothing.
 func (fs *FS) keepName(parent honeyant.Ino, name string, ino honeyant.Ino, since uint64) time.Duration {
 	return fs.cache.name(parent, since, func() time.Duration { return fs.volume.NameLease(parent, name, ino) })
@@ -98,7 +98,7 @@ func (fs *FS) maker(thread uint32) requester {
 	return requester{since: fs.cache.begin(), thread: thread}
 }
 
-// keptNothing tells how long the kernel may take it for certain that there is no such name.
+// keptNothing returns how long the kernel may take it for certain that there is no such name.
 func keptNothing(err error, keep func() time.Duration) time.Duration {
 	if honeyant.KindOf(err) != honeyant.NotExist {
 		return 0
@@ -245,7 +245,7 @@ func (fs *FS) Rename(cancel <-chan struct{}, in *gofuse.RenameIn, oldName, newNa
 	return gofuse.OK
 }
 
-// Readlink tells where a symbolic link points.
+// Readlink returns where a symbolic link points.
 func (fs *FS) Readlink(cancel <-chan struct{}, h *gofuse.InHeader) ([]byte, gofuse.Status) {
 	c := fs.begin(cancel, h)
 	defer c.done()

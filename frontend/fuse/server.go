@@ -42,7 +42,7 @@ type server struct {
 	over     chan struct{} // closed when the connection has ended, or is left
 	endOnce  sync.Once
 	loops    sync.WaitGroup
-	requests sync.WaitGroup // under way, without those that wait for a lock
+	requests sync.WaitGroup // in progress, without those that wait for a lock
 
 	mu      sync.RWMutex // held while an answer is written
 	leaving bool         // no request is begun any more
@@ -84,10 +84,10 @@ func newServer(fd int, fs *FS, with *gofuse.MountOptions, box *inbox.Inbox, log 
 	return s
 }
 
-// largeRequest is what the kernel wants to see room for.
+// largeRequest returns what the kernel wants to see room for.
 func largeRequest(maxWrite int) int { return maxWrite + 4096 }
 
-// greet answers INIT, the first request of a connection, and gives it for who goes on.
+// greet answers INIT, the first request of a connection, and gives it for a caller that goes on.
 func (s *server) greet() (init []byte, err error) {
 	buffer := s.inbox.Large.Get()
 	defer s.inbox.Large.Put(buffer)
@@ -292,7 +292,7 @@ func (s *server) read(buffer []byte) (int, error) {
 	}
 }
 
-// answer carries out a request that begin has counted; false: it is left to the next server.
+// answer runs a request that begin has counted; false: it is left to the next server.
 func (s *server) answer(w *worker, op uint32, request []byte) bool {
 	if op != opSetLkW {
 		defer s.requests.Done()
@@ -312,7 +312,7 @@ func (s *server) answer(w *worker, op uint32, request []byte) bool {
 		*(*gofuse.OutHeader)(unsafe.Pointer(&(*out)[0])) = gofuse.OutHeader{Length: uint32(n), Status: -int32(status), Unique: h.Unique}
 	}
 	if n == 0 {
-		return true // FORGET, and INTERRUPT of a request under way
+		return true // FORGET, and INTERRUPT of a request in progress
 	}
 	s.mu.RLock()
 	defer s.mu.RUnlock()
@@ -327,7 +327,7 @@ func (s *server) answer(w *worker, op uint32, request []byte) bool {
 	return true
 }
 
-// asksFor is how many bytes a request wants to be answered, 0: few.
+// asksFor returns how many bytes a request wants to be answered, 0: few.
 func asksFor(op uint32, request []byte) int {
 	switch op {
 	case opRead, opReadDir, opReadDirPlus:

@@ -76,7 +76,7 @@ type ConnectOptions struct {
 	// Offered is told over io_uring what the kernel can do, before the first request; go-fuse's
 	// server tells Init.
 	Offered func(capabilities uint64)
-	// Gone is called when the connection has ended and requests may still be under way; only over
+	// Gone is called when the connection has ended and requests may still be in progress; only over
 	// io_uring, where nobody else would end them early.
 	Gone func()
 	// Outlive, if set, lets the connection continue under the next daemon.
@@ -99,7 +99,7 @@ type Connection struct {
 func (c *Connection) Serve() { c.serve() }
 
 // Connect mounts fs at path over the transport asked for. with.MaxInflightRequestBytes bounds the
-// memory for requests under way. Errors are the kernel's.
+// memory for requests in progress. Errors are the kernel's.
 func Connect(fs gofuse.RawFileSystem, path string, with *gofuse.MountOptions, o ConnectOptions) (*Connection, error) {
 	layout, why := rings(with, o.Transport, o.Log)
 	switch {
@@ -155,8 +155,8 @@ func connectRings(fs gofuse.RawFileSystem, path string, with gofuse.MountOptions
 	return &Connection{Transport: TransportURing, device: fd, serve: server.Serve}, nil
 }
 
-// rings tells how to cut the memory for FUSE over io_uring, or why there will be none. It turns the
-// kernel's switch on.
+// rings returns how to cut the memory for FUSE over io_uring, or why there will be none. It turns
+// the kernel's switch on.
 func rings(with *gofuse.MountOptions, t Transport, log *slog.Logger) (uring.Layout, error) {
 	if t == TransportDev {
 		return uring.Layout{}, errors.New("it was asked for")

@@ -18,14 +18,15 @@ var (
 	bufferPools [len(bufferSizes)]sync.Pool
 )
 
-// bufferMemory is the budget of requests, and that of replies. Half of the memory is for tables.
+// bufferMemory returns the budget of requests, and that of replies. Half of the memory is for
+// tables.
 func (o *Options) bufferMemory() int64 { return o.Memory/4 + 4*overhead }
 
 // connMemory is one connection's part of each budget. A client that stalls leaves room for others.
 func (o *Options) connMemory() int64 { return o.bufferMemory() * 2 / 3 }
 
-// offeredIO is the size of reads and writes that lets a connection have two in flight. All nodes
-// accept maxIO, since a client may come from one with more memory.
+// offeredIO returns the size of reads and writes that lets a connection have two in flight. All
+// nodes accept maxIO, since a client may come from one with more memory.
 func (s *Server) offeredIO() uint64 {
 	if s.o.connMemory() < 2*maxRecord {
 		return maxIO / 2

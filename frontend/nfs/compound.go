@@ -120,7 +120,7 @@ func (c *compound) decodeHead() (err error) {
 	return nil
 }
 
-// run carries out the operations until one fails.
+// run runs the operations until one fails.
 func (c *compound) run() {
 	start := c.out.blank()
 	c.out.opaque(c.tag)
@@ -146,7 +146,7 @@ func (c *compound) run() {
 	c.releaseSlot(c.out.b[start:])
 }
 
-// step carries out one operation and appends its result.
+// step runs one operation and appends its result.
 func (c *compound) step(op nfsv4.NfsOpnum4, first bool) status {
 	if op < nfsv4.OP_ACCESS || int(op) >= len(operations) || c.minor < 2 && op > nfsv4.OP_RECLAIM_COMPLETE {
 		c.out.words(uint32(nfsv4.OP_ILLEGAL), uint32(errOpIllegal))

@@ -2,7 +2,7 @@
 // (RFC 8276) and TLS (RFC 9289). doc/nfs.md says what clients can rely on.
 //
 // The way of a call: conn.serve reads a record, conn.answer checks the RPC header, and compound.run
-// carries out the operations. Each operation is a method of compound that decodes its arguments,
+// runs the operations. Each operation is a method of compound that decodes its arguments,
 // calls the volume and appends its result.
 //
 // Invariants:

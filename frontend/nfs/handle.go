@@ -51,8 +51,8 @@ func (s *Server) loadKey(ctx context.Context) (err error) {
 	})
 }
 
-// hash is the same on all nodes. Each use has a domain of its own, so that a client cannot have a
-// handle signed by passing it off as something else.
+// hash returns the same on all nodes. Each use has a domain of its own, so that a client cannot
+// have a handle signed by passing it off as something else.
 func (s *Server) hash(domain byte, p []byte) uint64 {
 	return siphash.Hash(s.key[0]^uint64(domain), s.key[1], p)
 }

@@ -172,8 +172,8 @@ func (c *compound) findOrCreate(o *opening) error {
 	return nil
 }
 
-// stamp is how a file remembers the exclusive create that made it: as the nanoseconds of its access
-// time. The time stays right to a second, so the client need not set it with another call.
+// stamp returns how a file remembers the exclusive create that made it: as the nanoseconds of its
+// access time. The time stays right to a second, so the client need not set it with another call.
 func (c *compound) stamp(verifier []byte) uint32 {
 	return uint32((c.s.hash('v', verifier) ^ c.client.name) % 1e9)
 }

@@ -47,7 +47,7 @@ func decodeHeader(d *decoder) (h header, err error) {
 	return h, nil
 }
 
-// answer carries out a call and sends the reply, which it builds in scratch if it fits.
+// answer runs a call and sends the reply, which it builds in scratch if it fits.
 func (c *conn) answer(r request, scratch []byte) {
 	// The call outlives its connection: the client asks for the reply again over the next one.
 	call := &compound{s: c.s, v: c.s.v, ctx: c.s.ctx, conn: c, request: r, in: decoder{r.data}, out: encoder{scratch}}

@@ -1,7 +1,7 @@
 // Package code is the list of the stable codes that the gateway's log messages carry, each
 // with what it means and what to do: `honeyant gateway help CODE` prints it.
 //
-// A code is for ever: its meaning never changes, and a code that is no longer logged stays in
+// A code is forever: its meaning never changes, and a code that is no longer logged stays in
 // the list. The first digit tells the part: 1 the client's side, 2 the origin's side, 3 what is
 // sent (types, headers, paths), 4 configuration, 5 the colony's files, 6 the life of the
 // process, 7 control and self-test. Standard library only.

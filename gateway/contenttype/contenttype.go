@@ -124,7 +124,8 @@ func detect(first []byte) string {
 	return http.DetectContentType(first)
 }
 
-// plain is the beginning of a body without its encoding; ok is false if that is not looked into.
+// plain returns the beginning of a body without its encoding; ok is false if that is not looked
+// into.
 func plain(first []byte, encoding string) (_ []byte, ok bool) {
 	switch strings.ToLower(strings.TrimSpace(encoding)) {
 	case "", "identity":

@@ -3,7 +3,7 @@ package contenttype
 // row is a type with the extensions that mean it.
 type row struct{ contentType, ext string }
 
-// extensions is the table (IANA media types; where browsers need another, theirs).
+// extensions returns the table (IANA media types; where browsers need another, theirs).
 func extensions() []row {
 	return []row{
 		{"text/html; charset=utf-8", "html htm shtml"},

@@ -223,7 +223,7 @@ func (c *Client) Metrics(ctx context.Context, w io.Writer) error {
 	return c.ask(ctx, at, http.MethodGet, "/metrics", nil, w)
 }
 
-// Current is the process that accepts new connections. ErrNone if there is none.
+// Current returns the process that accepts new connections. ErrNone if there is none.
 func (c *Client) Current() (Instance, error) {
 	all, err := c.Dir.Instances()
 	if err != nil {

@@ -19,8 +19,8 @@ type Dir string
 
 const current = "current"
 
-// DefaultDir is where the control sockets are if nobody says otherwise: what systemd made for the
-// service, or a directory of the user.
+// DefaultDir returns where the control sockets are if nobody says otherwise: what systemd made for
+// the service, or a directory of the user.
 func DefaultDir(getenv func(string) string) Dir {
 	switch {
 	case getenv("HONEYANT_GATEWAY_DIR") != "":

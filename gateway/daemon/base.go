@@ -14,8 +14,8 @@ const baseVariable = "HONEYANT_GATEWAY_LEDGER_BASE"
 // idGap leaves the predecessor numbers for what it still begins while it drains.
 const idGap = 1 << 20
 
-// Base is the highest number that the predecessor may give, 0 without one. It takes the variable
-// out of the environment.
+// Base returns the highest number that the predecessor may give, 0 without one. It takes the
+// variable out of the environment.
 func Base() ledger.ID {
 	n, err := strconv.ParseUint(os.Getenv(baseVariable), 10, 64)
 	if err != nil {

@@ -13,7 +13,7 @@ import (
 
 // certificateLimit is how long a process whose sockets were open before it waits for its
 // certificates: its predecessor had them, and they lie in storage. Those that have yet to be issued
-// need a serving process, so it does not wait for ever.
+// need a serving process, so it does not wait forever.
 const certificateLimit = 3 * time.Second
 
 // awaitCertificates waits until there is a certificate for each of the names. Caddy loads them

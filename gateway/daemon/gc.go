@@ -16,7 +16,7 @@ const (
 	mostGCPercent  = 400
 )
 
-// gcPercent is the GOGC that leaves headroom above the live memory.
+// gcPercent returns the GOGC that leaves headroom above the live memory.
 func gcPercent(live uint64) int {
 	return int(min(max(100*headroom/max(live, 1), leastGCPercent), mostGCPercent))
 }

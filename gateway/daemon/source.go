@@ -87,7 +87,7 @@ func directory(flag, path string) error {
 	return nil
 }
 
-// Name is how messages call the configuration.
+// Name returns how messages call the configuration.
 func (s Source) Name() string {
 	if s.File != "" {
 		return s.File
@@ -98,7 +98,7 @@ func (s Source) Name() string {
 // maxConfig has room for thousands of sites. Caddy takes minutes to adapt much more.
 const maxConfig = 2 << 20
 
-// Text is the configuration as its author would have written it.
+// Text returns the configuration as its author would have written it.
 func (s Source) Text() ([]byte, error) {
 	if s.File != "" {
 		if info, err := os.Stat(s.File); err == nil && info.Size() > maxConfig {

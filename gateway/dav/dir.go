@@ -30,7 +30,7 @@ type Failure struct {
 	Err    error
 }
 
-// Error is the cause's text.
+// Error returns the cause's text.
 func (f *Failure) Error() string { return f.Err.Error() }
 
 // Unwrap is the cause.

@@ -8,8 +8,8 @@ import (
 	"github.com/honeyant/honeyant/gateway/served"
 )
 
-// Pages are the directories alone, for who makes lists of them. A file is only ever sent by Serve,
-// which locks in what browsers run.
+// Pages are the directories alone, for a caller that makes lists of them. A file is only ever sent
+// by Serve, which locks in what browsers run.
 func (d *Dir) Pages() fs.FS { return pages{d} }
 
 type pages struct{ dir *Dir }

@@ -72,7 +72,7 @@ func (i info) ContentType(context.Context) (string, error) {
 	return contenttype.Default, nil
 }
 
-// Stat tells what a name is. Only files and directories exist here; symlinks are followed.
+// Stat returns what a name is. Only files and directories exist here; symlinks are followed.
 func (t *tree) Stat(_ context.Context, name string) (os.FileInfo, error) {
 	i, err := t.stat(served.Local(name))
 	if err != nil {
@@ -178,7 +178,7 @@ func (t *tree) here(to *url.URL) bool {
 	return false
 }
 
-// below is what the names of all that is in a directory begin with.
+// below returns what the names of all that is in a directory begin with.
 func below(name string) string {
 	if name == "." {
 		return ""
@@ -209,8 +209,8 @@ func (t *tree) conditions() error {
 	return nil
 }
 
-// plainTag is the tag of a file by the one of its compressed response: the handler encode adds the
-// encoding.
+// plainTag returns the tag of a file by the one of its compressed response: the handler encode adds
+// the encoding.
 func plainTag(tag string) string {
 	for _, encoding := range []string{"gzip", "zstd", "br"} {
 		if plain, ok := strings.CutSuffix(tag, "-"+encoding+`"`); ok {

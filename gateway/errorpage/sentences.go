@@ -2,7 +2,7 @@ package errorpage
 
 import "net/http"
 
-// column is where sentences has a language.
+// column returns where sentences has a language.
 func column(lang string) int {
 	switch lang {
 	case "ja":
@@ -13,7 +13,7 @@ func column(lang string) int {
 	return 0
 }
 
-// sentence says what a status means for who asked.
+// sentence says what a status means for a caller that asked.
 func sentence(status int, lang string) string {
 	says, ok := sentences()[status]
 	switch {

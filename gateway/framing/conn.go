@@ -29,7 +29,7 @@ type addr struct {
 	whole net.Conn // with all that it can
 }
 
-// NetConn is the connection; package ledger looks for it.
+// NetConn returns the connection; package ledger looks for it.
 func (a *addr) NetConn() net.Conn { return a.whole }
 
 // plain is a connection without TLS.
@@ -41,7 +41,7 @@ func (c plain) ReadFrom(r io.Reader) (int64, error) { return io.Copy(c.Conn.Conn
 // secure is one over TLS.
 type secure struct{ *Conn }
 
-// ConnectionState is what was agreed.
+// ConnectionState returns what was agreed.
 func (c secure) ConnectionState() tls.ConnectionState {
 	return c.Conn.Conn.(*tls.Conn).ConnectionState()
 }
@@ -58,10 +58,10 @@ func wrap(c net.Conn) net.Conn {
 	return w.addr.whole
 }
 
-// RemoteAddr is the client's address.
+// RemoteAddr returns the client's address.
 func (c *Conn) RemoteAddr() net.Addr { return c.addr }
 
-// NetConn is the connection below.
+// NetConn returns the connection below.
 func (c *Conn) NetConn() net.Conn { return c.Conn }
 
 // CloseWrite closes the sending side where the connection can.

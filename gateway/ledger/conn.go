@@ -157,10 +157,10 @@ func ConnOf(c net.Conn) *Conn {
 	return nil
 }
 
-// ID is the connection's.
+// ID returns the connection's.
 func (c *Conn) ID() ID { return c.id }
 
-// Ending is why the gateway or an operator ended the connection, nil if neither did.
+// Ending returns why the gateway or an operator ended the connection, nil if neither did.
 func (c *Conn) Ending() *Ending { return c.ending.Load() }
 
 // SawEOF reports whether the other end closed its sending side. For an origin that ends TLS with
@@ -456,7 +456,7 @@ func (c *Conn) acked() (n int64, ok bool) {
 	return c.out.Load() - int64(queued), true
 }
 
-// NetConn is the connection below.
+// NetConn returns the connection below.
 func (c *Conn) NetConn() net.Conn { return c.Conn }
 
 // kill ends the connection and its requests.

@@ -59,7 +59,7 @@ func New(base ID) *Ledger {
 // Observe replaces the observer.
 func (l *Ledger) Observe(o Observer) { l.observe.Store(&o) }
 
-// Last is the highest ID given so far: what a successor passes to New.
+// Last returns the highest ID given so far: what a successor passes to New.
 func (l *Ledger) Last() ID { return ID(l.next.Load()) }
 
 // Filter chooses entries. Zero fields choose everything.
@@ -229,7 +229,7 @@ type Ending struct {
 	By    string // gateway, operator, client, origin
 }
 
-// Error is the text.
+// Error returns the text.
 func (e *Ending) Error() string { return e.Text }
 
 // Timeout tells users of net.Error whether a limit fired.

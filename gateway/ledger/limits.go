@@ -133,7 +133,7 @@ func Describe(name Name) LimitInfo {
 	return LimitInfo{Name: name}
 }
 
-// field is where the value of a limit stands, nil if it has none of its own. It is asked for
+// field returns where the value of a limit stands, nil if it has none of its own. It is asked for
 // each wait, so it makes nothing.
 func (l *Limits) field(name Name) *time.Duration {
 	switch name {

@@ -349,7 +349,7 @@ func (f *flow) check() {
 	f.conn.cut(&Ending{Text: "nothing came for " + short(quicIdle) + ", after which QUIC gives up", By: string(Client)})
 }
 
-// RemoteAddr is the client's.
+// RemoteAddr returns the client's.
 func (f *flow) RemoteAddr() net.Addr { return f.addr }
 
 // Close drops what the client sends from soon on.

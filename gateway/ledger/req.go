@@ -93,10 +93,10 @@ func (r *Req) conn() *Conn {
 	return r.about.Conn
 }
 
-// ID is the request's.
+// ID returns the request's.
 func (r *Req) ID() ID { return r.id }
 
-// Started is when it came in.
+// Started returns when it came in.
 func (r *Req) Started() time.Time { return r.start }
 
 // Limits are those of the request's route.
@@ -206,7 +206,7 @@ func (r *Req) Abandon(why *Ending) {
 	r.kill(why)
 }
 
-// Ending is why the gateway or an operator ended the request, nil if neither did.
+// Ending returns why the gateway or an operator ended the request, nil if neither did.
 func (r *Req) Ending() *Ending { return r.ending.Load() }
 
 // Gone reports whether the request was given up by the client: its context ended, and neither

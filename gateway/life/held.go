@@ -125,7 +125,7 @@ type listener struct {
 	closing sync.Once
 }
 
-// Addr is where it listens.
+// Addr returns where it listens.
 func (l *listener) Addr() net.Addr { return l.held.acceptor.Addr() }
 
 // Accept waits for the next connection, which counts as live until it is closed.

@@ -32,7 +32,7 @@ func Identify(pid int) (Process, error) {
 	return Process{PID: pid, Start: now.start}, nil
 }
 
-// PIDMax is the number below which the kernel gives process numbers before it begins anew
+// PIDMax returns the number below which the kernel gives process numbers before it begins anew
 // (proc_sys_kernel(5)), 0 if it does not say. A number may come again after so many processes, so
 // it alone names nobody.
 func PIDMax() int {
@@ -47,7 +47,7 @@ func PIDMax() int {
 	return n
 }
 
-// Self is the calling process.
+// Self returns the calling process.
 func Self() (Process, error) { return Identify(os.Getpid()) }
 
 // stat is what matters here of /proc/PID/stat.
@@ -191,7 +191,7 @@ func (h *Handle) Wait(ctx context.Context) error {
 	}
 }
 
-// Close lets go of the process, which lives on.
+// Close drops the process, which lives on.
 func (h *Handle) Close() error {
 	if h.fd < 0 {
 		return nil

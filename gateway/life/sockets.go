@@ -370,7 +370,7 @@ func (s *Sockets) Fresh(young time.Duration) int {
 	return n
 }
 
-// Live is the number of connections that are open.
+// Live returns the number of connections that are open.
 func (s *Sockets) Live() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -106,7 +106,7 @@ func HasPredecessor() bool {
 	return ok
 }
 
-// TellReady tells the predecessor, if there is one, that this process serves. hadOne is false if
+// TellReady returns the predecessor, if there is one, that this process serves. hadOne is false if
 // there is none.
 func TellReady() (hadOne bool, err error) {
 	text, ok := os.LookupEnv(readyFD)

@@ -18,7 +18,7 @@ type looseConn struct {
 	done   bool         // the header is over; what follows passes as it is
 }
 
-// NetConn is the connection below.
+// NetConn returns the connection below.
 func (c *looseConn) NetConn() net.Conn { return c.Conn }
 
 // maxLoose bounds a header that has no end, in bytes.
@@ -69,7 +69,7 @@ func (c *looseConn) header() error {
 	}
 }
 
-// headerEnd is where the empty line after a header ends, -1 if it has not come.
+// headerEnd returns where the empty line after a header ends, -1 if it has not come.
 func headerEnd(p []byte) int {
 	for at := 0; ; {
 		end := bytes.IndexByte(p[at:], '\n')

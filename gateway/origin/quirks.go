@@ -189,7 +189,7 @@ type oldConn struct {
 	line []byte
 }
 
-// NetConn is the connection below.
+// NetConn returns the connection below.
 func (c *oldConn) NetConn() net.Conn { return c.Conn }
 
 // maxRequestLine bounds what is held back until the request line is complete, in bytes.

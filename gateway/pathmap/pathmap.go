@@ -28,7 +28,7 @@ type Map struct {
 	public string // host that the client asked, with its port; "": not known
 }
 
-// At is the map for a request to that host, which many applications put into what they say of
+// At returns the map for a request to that host, which many applications put into what they say of
 // places.
 func (m Map) At(host string) Map {
 	m.public = host

@@ -37,7 +37,7 @@ type Fault struct {
 	Want   string `json:"want"` // what should come of it
 	port   string // which of the origin's ports, or a route
 	script script // how the origin behaves, nil for a plain answer
-	held   bool   // the origin holds the connection, and the proxy has to let go of it
+	held   bool   // the origin holds the connection, and the proxy has to drop it
 	limit  func(Limits) time.Duration
 	play   func(ctx context.Context, t *trial) // fills in the row
 }

@@ -78,7 +78,7 @@ func (s *Seen) end(how string) {
 	s.over, s.how = time.Now(), how
 }
 
-// text is what happened, in words, and when the proxy let go (zero: not yet).
+// text returns what happened, in words, and when the proxy let go (zero: not yet).
 func (s *Seen) text() (string, time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -140,7 +140,7 @@ func NewOrigin(host string, first int) (*Origin, error) {
 	return o, nil
 }
 
-// Address is where a port listens.
+// Address returns where a port listens.
 func (o *Origin) Address(port string) string {
 	if port == portFull {
 		return o.full.address
@@ -148,7 +148,8 @@ func (o *Origin) Address(port string) string {
 	return o.listeners[port].Addr().String()
 }
 
-// Authority is the PEM text of the authority that signed the certificates of the ports tls and h2.
+// Authority returns the PEM text of the authority that signed the certificates of the ports tls and
+// h2.
 func (o *Origin) Authority() []byte { return o.certs.authority }
 
 // Close ends all connections and waits for their goroutines.
@@ -172,7 +173,7 @@ func (o *Origin) Close() error {
 	return errors.Join(append(errs, os.RemoveAll(o.site.dir))...)
 }
 
-// of is the record of a token, made if need be.
+// of returns the record of a token, made if need be.
 func (o *Origin) of(token string) *Seen {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -260,7 +261,7 @@ func target(path string) (name, token string) {
 // say writes text; a proxy that has gone is noticed by hold.
 func (c *originConn) say(text string) { _, _ = io.WriteString(c.Conn, text) }
 
-// hold waits until the proxy lets go of the connection, and notes how.
+// hold waits until the proxy drops the connection, and notes how.
 func (c *originConn) hold() {
 	_, err := c.Conn.Read(make([]byte, 1))
 	c.seen.end(howEnded(err))

@@ -69,7 +69,7 @@ func (t *trial) routed(ctx context.Context) bool {
 	return a.status != http.StatusNotFound && a.status != http.StatusServiceUnavailable && (a.status != http.StatusOK || a.body == plainBody)
 }
 
-// here is the address of this fault, with more appended to its path.
+// here returns the address of this fault, with more appended to its path.
 func (t *trial) here(more string) string { return t.url(t.port, t.Name, t.token+more) }
 
 // do makes a request over the trial's kept connection. header holds names and values in turn.

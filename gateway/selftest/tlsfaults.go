@@ -41,7 +41,7 @@ func tlsFaults() []Fault {
 	}
 }
 
-// holdBelow waits below TLS until the proxy lets go of TCP, and answers nothing.
+// holdBelow waits below TLS until the proxy drops TCP, and answers nothing.
 func holdBelow(c *originConn) {
 	_, err := io.Copy(io.Discard, c.tcp)
 	if err == nil {

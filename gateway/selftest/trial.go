@@ -72,7 +72,7 @@ func shortError(err error) string {
 	return text
 }
 
-// url is the address of a fault at the proxy.
+// url returns the address of a fault at the proxy.
 func (t *trial) url(port, fault, token string) string {
 	u := *t.front
 	u.Path = strings.Join([]string{Prefix, port, fault, token}, "/")

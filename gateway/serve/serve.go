@@ -64,10 +64,10 @@ type Failure struct {
 	Err    error
 }
 
-// Error is the cause's text.
+// Error returns the cause's text.
 func (f *Failure) Error() string { return f.Err.Error() }
 
-// HTTPStatus is the status.
+// HTTPStatus returns the status.
 func (f *Failure) HTTPStatus() int { return f.Status }
 
 // Unwrap is the cause.

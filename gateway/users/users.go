@@ -21,7 +21,8 @@ import (
 	"golang.org/x/crypto/bcrypt"
 )
 
-// DefaultFile is the file where nobody names another: the machine's for root, one's own otherwise.
+// DefaultFile returns the file where nobody names another: the machine's for root, one's own
+// otherwise.
 func DefaultFile(uid int, getenv func(string) string) string {
 	if uid == 0 {
 		return "/etc/honeyant/gateway-users"
@@ -146,7 +147,7 @@ func (f *File) pretend(ctx context.Context) {
 	}
 }
 
-// network is what one guesser has: an address of IPv4, 64 bits of IPv6.
+// network returns what one guesser has: an address of IPv4, 64 bits of IPv6.
 func network(from netip.Addr) string {
 	if from = from.Unmap(); from.Is6() {
 		if prefix, err := from.Prefix(64); err == nil {

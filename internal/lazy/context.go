@@ -77,7 +77,7 @@ func (c *Context) Done() <-chan struct{} {
 	return c.real.Done()
 }
 
-// made is the real context, nil if nobody has waited yet.
+// made returns the real context, nil if nobody has waited yet.
 func (c *Context) made() (real context.Context, ended bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

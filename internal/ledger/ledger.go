@@ -106,7 +106,7 @@ func mapped(f *os.File) (*Ledger, error) {
 	return &Ledger{file: f, mem: mem, at: map[Key]place{}}, nil
 }
 
-// File is what another process needs to go on. It stays the Ledger's.
+// File returns what another process needs to go on. It stays the Ledger's.
 func (l *Ledger) File() *os.File { return l.file }
 
 // Close lets the memory go; it lives on where its file is open elsewhere.

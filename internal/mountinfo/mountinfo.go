@@ -24,7 +24,7 @@ type Mount struct {
 	Options      string // of the file system, separated by commas, as it writes them
 }
 
-// Device is the device as sysfs names it, such as 254:0.
+// Device returns the device as sysfs names it, such as 254:0.
 func (m Mount) Device() string { return fmt.Sprintf("%d:%d", m.Major, m.Minor) }
 
 // Read lists what is mounted, in the order of mounting. Its error names the file.

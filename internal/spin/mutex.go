@@ -41,9 +41,9 @@ func (m *Mutex) Lock() {
 // Unlock gives it back.
 func (m *Mutex) Unlock() { m.m.Unlock() }
 
-// Yield is for who takes the mutex again and again in the background, and does not have it: it
-// returns when nobody waits for it, or after a moment. Without it those who wait would seldom be
-// the first to see that it is free.
+// Yield is for a caller that takes the mutex again and again in the background, and does not have
+// it: it returns when nobody waits for it, or after a moment. Without it those who wait would
+// seldom be the first to see that it is free.
 func (m *Mutex) Yield() {
 	for range yields {
 		for range tries / yields {

@@ -87,7 +87,7 @@ func Date(text string, order Order) (string, error) {
 	return written(numbers[0], numbers[1], numbers[2], wrong)
 }
 
-// OrderOf is the order of day and month that a date shows, 0 if it shows none.
+// OrderOf returns the order of day and month that a date shows, 0 if it shows none.
 func OrderOf(text string) Order {
 	parts := strings.Split(Fold(text), "/")
 	if len(parts) != 3 {

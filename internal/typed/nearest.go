@@ -2,7 +2,7 @@ package typed
 
 import "strings"
 
-// Nearest is the known word that a misspelt one probably means, or empty.
+// Nearest returns the known word that a misspelt one probably means, or empty.
 func Nearest(word string, known []string) string {
 	best, found := 1+len(word)/3, ""
 	for _, k := range known {

@@ -99,7 +99,7 @@ func joinGroups(s string) (string, error) {
 	return strings.Join(groups, ""), nil
 }
 
-// MarkOf is the decimal mark that an amount shows, 0 if it shows none.
+// MarkOf returns the decimal mark that an amount shows, 0 if it shows none.
 func MarkOf(text string) Mark {
 	s := strings.TrimFunc(Fold(text), func(r rune) bool { return r < '0' || r > '9' })
 	if strings.Trim(s, "0123456789.,") != "" {

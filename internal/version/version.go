@@ -6,7 +6,7 @@ import "runtime/debug"
 // linked and commit are set by the linker (Makefile).
 var linked, commit string
 
-// Text is the version of this program: what the linker was told, else that of the module, else
+// Text returns the version of this program: what the linker was told, else that of the module, else
 // "unknown".
 func Text() string {
 	if linked != "" {
@@ -18,7 +18,7 @@ func Text() string {
 	return "unknown"
 }
 
-// Commit is the full hash of what this program was built from, "unknown" if nobody told.
+// Commit returns the full hash of what this program was built from, "unknown" if nobody told.
 func Commit() string {
 	if commit != "" {
 		return commit

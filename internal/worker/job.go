@@ -19,7 +19,7 @@ const (
 	Done
 )
 
-// String is the state in one word.
+// String returns the state in one word.
 func (s State) String() string {
 	return [...]string{"idle", "busy", "throttled", "paused", "done"}[min(s, Done)]
 }
@@ -152,7 +152,7 @@ func (j *job) throttle(ctx context.Context, d time.Duration) bool {
 	return j.rest(ctx, Throttled, d, false)
 }
 
-// rest waits for d (0: for ever), a Wake if it may be woken, or a pause; false if ctx ended.
+// rest waits for d (0: forever), a Wake if it may be woken, or a pause; false if ctx ended.
 func (j *job) rest(ctx context.Context, s State, d time.Duration, wakes bool) bool {
 	var timer <-chan time.Time
 	if d > 0 {

@@ -71,7 +71,7 @@ func (m *Mem) Apply(b *kv.Batch) error {
 	return nil
 }
 
-// view is the present moment, constant for ever.
+// view returns the present moment, constant forever.
 func (m *Mem) view() (*btree.BTreeG[pair], error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

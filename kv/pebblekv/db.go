@@ -122,7 +122,7 @@ func (d *DB) pebbleOptions(o Options) *pebble.Options {
 	return p
 }
 
-// Dir is where the database lives.
+// Dir returns where the database lives.
 func (d *DB) Dir() string { return d.dir }
 
 // Failed is closed when the disk has failed; Err then tells why.

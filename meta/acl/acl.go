@@ -92,7 +92,7 @@ func (l List) check() error {
 	return nil
 }
 
-// Bytes is the binary form.
+// Bytes returns the binary form.
 func (l List) Bytes() []byte {
 	raw := binary.LittleEndian.AppendUint32(make([]byte, 0, 4+8*len(l)), version)
 	for _, e := range l {
@@ -107,7 +107,7 @@ func (l List) Bytes() []byte {
 	return raw
 }
 
-// Mode is the permission bits that the ACL shows in stat(2), and whether they say all of it.
+// Mode returns the permission bits that the ACL shows in stat(2), and whether they say all of it.
 func (l List) Mode() (bits uint32, all bool) {
 	all = true
 	var mask *Entry
@@ -132,7 +132,7 @@ func (l List) Mode() (bits uint32, all bool) {
 	return bits, all
 }
 
-// group is the entry that the group bits of the mode stand for: the mask if there is one.
+// group returns the entry that the group bits of the mode stand for: the mask if there is one.
 func (l List) group() *Entry {
 	var found *Entry
 	for n := range l {

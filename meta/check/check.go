@@ -22,7 +22,7 @@ type Fault struct {
 	Text   string
 }
 
-// String is the fault as one line.
+// String returns the fault as one line.
 func (f Fault) String() string { return fmt.Sprintf("volume %d: %s: %s", f.Volume, f.Object, f.Text) }
 
 // Run lists the faults of db, which must not change meanwhile. It keeps about items inodes and

@@ -54,7 +54,7 @@ const MaxEnd = 1<<63 - 1
 // overlap, and never touch if they are of one type. Not safe for concurrent use.
 type List []Lock
 
-// normal is the lock as it is kept: of the session that asks, flock over the whole file.
+// normal returns the lock as it is kept: of the session that asks, flock over the whole file.
 func (l Lock) normal(op string, s honeyant.SessionID) (Lock, error) {
 	l.Session = s
 	switch {

@@ -38,7 +38,7 @@ func prefix(key []byte) []byte {
 	return append(append(k, key[0]), key[5:]...)
 }
 
-// Key is where the value of key is saved for a view. Names contain no NUL, so the order stays.
+// Key returns where the value of key is saved for a view. Names contain no NUL, so the order stays.
 func Key(key []byte, base uint64) []byte {
 	return binary.BigEndian.AppendUint64(append(prefix(key), 0), base)
 }
@@ -52,11 +52,11 @@ func Split(saved []byte) (key []byte, base uint64) {
 	return slices.Concat(saved[5:6], saved[1:5], saved[6:end]), binary.BigEndian.Uint64(saved[end+1:])
 }
 
-// ExtentKey is where a saved extent is. It stays in the table of extents, so that repacking finds
-// it; the value under Key only says that it existed.
+// ExtentKey returns where a saved extent is. It stays in the table of extents, so that repacking
+// finds it; the value under Key only says that it existed.
 func ExtentKey(key []byte, base uint64) []byte { return shift(key, record.SavedData+base) }
 
-// Value is the saved form of a record that existed. For one that did not, it is empty.
+// Value returns the saved form of a record that existed. For one that did not, it is empty.
 func Value(old []byte) []byte { return append([]byte{1}, old...) }
 
 // Past reads the records of a view's members under their original keys.

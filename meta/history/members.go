@@ -36,7 +36,8 @@ type Page struct {
 // MaxPage is the largest size of Page.Words.
 const MaxPage = 64 * 9
 
-// PageKey is the key of the view's page that covers id. The pages of all views for it are adjacent.
+// PageKey returns the key of the view's page that covers id. The pages of all views for it are
+// adjacent.
 func PageKey(v honeyant.VolumeID, id, base uint64) []byte {
 	return binary.BigEndian.AppendUint64(record.InoKey(record.TabMembers, v, honeyant.Ino(id-id%pageIDs)), base)
 }

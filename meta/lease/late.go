@@ -2,8 +2,8 @@ package lease
 
 import "github.com/honeyant/honeyant"
 
-// lateOpens remembers what sessions have released lately, so that an open that was sent before and
-// arrives after it (its caller gave up) does not count for ever. Guarded by Opens.mu.
+// lateOpens remembers what sessions have released recently, so that an open that was sent before
+// and arrives after it (its caller gave up) does not count forever. Guarded by Opens.mu.
 type lateOpens map[honeyant.SessionID]*recentReleases
 
 // recentReleases is one session's: the newest releases, each with its stamp.

@@ -134,7 +134,7 @@ func (t *Opens) Forget(s honeyant.SessionID) {
 	delete(t.late, s)
 }
 
-// Len is how many registrations there are.
+// Len returns how many registrations there are.
 func (t *Opens) Len() int {
 	t.mu.Lock()
 	defer t.mu.Unlock()

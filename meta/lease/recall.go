@@ -51,7 +51,7 @@ func (t *Table) recall(f OpenFile, h *sharedLease, b *Barrier) {
 	}
 }
 
-// notify ends the wait of the poll under way.
+// notify ends the wait of the poll in progress.
 func (s *session) notify(more bool) {
 	if s.ready != nil {
 		s.ready <- more

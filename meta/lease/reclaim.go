@@ -12,7 +12,7 @@ type ReclaimedFile struct {
 	OpenFile
 	Version uint64 // Attr.Version as of its last flush that was answered, or of the Take; 0: it is not flushed yet; or AnyVersion
 
-	// A Flush that concerns it is under way, of which the session does not know whether it was
+	// A Flush that concerns it is in progress, of which the session does not know whether it was
 	// carried out: then the inode's version and ctime are these, or it is deleted if Next is 0.
 	InFlight  bool
 	Next      uint64
@@ -23,7 +23,7 @@ type ReclaimedFile struct {
 // must wait for.
 const AnyVersion = ^uint64(0)
 
-// SetInFlight says what the Flush that is under way leaves of the inode.
+// SetInFlight says what the Flush that is in progress leaves of the inode.
 func (f *ReclaimedFile) SetInFlight(t *record.Touched) {
 	if f.InFlight = true; !t.Deleted {
 		f.Next, f.NextCtime = t.Version, t.Ctime

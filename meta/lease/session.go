@@ -64,8 +64,8 @@ func (t *Table) Renew(id honeyant.SessionID, epoch uint64, want bool) (term uint
 // more.
 func (t *Table) lapsed(s *session) bool { return time.Since(s.renewed) >= t.life() }
 
-// life is how long leases live here after a renewal was received: longer than the session may use
-// them, since it counts from when it sent the renewal, and clocks may differ in speed.
+// life returns how long leases live here after a renewal was received: longer than the session may
+// use them, since it counts from when it sent the renewal, and clocks may differ in speed.
 func (t *Table) life() time.Duration { return t.o.TTL * 3 / 2 }
 
 // drop ends a session's term: all its leases are gone.

@@ -18,7 +18,7 @@ type Grant struct {
 
 type sharedLease struct {
 	s      *session
-	recall uint64 // seq of the recall under way, 0: none
+	recall uint64 // seq of the recall in progress, 0: none
 }
 
 // maxRecallQueue bounds the recalls that a session may have outstanding and still get leases.
@@ -76,7 +76,7 @@ func (t *Table) grantOne(s *session, f OpenFile) bool {
 	return true
 }
 
-// share is how many shared leases one session may have. Half of the table is left to exclusive
+// share returns how many shared leases one session may have. Half of the table is left to exclusive
 // ones.
 func (t *Table) share() int { return max(t.o.Max/2/max(len(t.sessions), 1), 1) }
 

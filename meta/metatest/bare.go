@@ -61,7 +61,7 @@ func (b *Bare) next() honeyant.Time {
 	return n
 }
 
-// Target is what Run needs.
+// Target returns what Run needs.
 func (b *Bare) Target() Target {
 	return Target{
 		Volume: honeyant.MainVolume, Do: b.Do, Session: b.Env.Session, Incarnation: b.Env.Incarnation,

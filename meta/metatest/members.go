@@ -35,7 +35,7 @@ func Found(t testing.TB, d meta.Doer, name string, n int, capacity int64) {
 	}
 }
 
-// MapUp is the map that replica 0 has applied, with all nodes that are not removed up and all
+// MapUp returns the map that replica 0 has applied, with all nodes that are not removed up and all
 // stores empty; nil if it cannot be read.
 func (r *Replicas) MapUp() *honeyant.Map {
 	reply, err := r.States[0].Query(&meta.ListNodes{})

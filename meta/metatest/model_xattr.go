@@ -22,7 +22,7 @@ type aclModel struct {
 	mask                int         // -1: none
 }
 
-// bytes is the form of the kernel's headers, written from the specification.
+// bytes returns the form of the kernel's headers, written from the specification.
 func (a *aclModel) bytes() []byte {
 	b := []byte{2, 0, 0, 0}
 	put := func(tag, perm uint16, id uint32) {
@@ -71,7 +71,7 @@ func aclOf(b []byte) *aclModel {
 	return a
 }
 
-// bits is what the ACL shows as mode.
+// bits returns what the ACL shows as mode.
 func (a *aclModel) bits() uint32 {
 	g := uint32(a.group)
 	if a.mask >= 0 {

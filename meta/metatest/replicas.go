@@ -240,7 +240,7 @@ func (r *Replicas) SetBefore(f func()) {
 	r.before = f
 }
 
-// Log is what has been applied so far.
+// Log returns what has been applied so far.
 func (r *Replicas) Log() [][]byte {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -14,7 +14,7 @@ import (
 // session and nobody else.
 type Target struct {
 	Volume honeyant.VolumeID
-	// Do carries out an operation for the session.
+	// Do runs an operation for the session.
 	Do func(op meta.Op) (meta.Reply, error)
 	// Session and Incarnation go into the IDs of chunks, Replicas are said to hold them.
 	Session     honeyant.SessionID

@@ -34,7 +34,7 @@ type PlacedExtent struct {
 	Extent
 }
 
-// End is the offset after the last byte.
+// End returns the offset after the last byte.
 func (p *PlacedExtent) End() uint64 { return p.Offset + uint64(p.Length) }
 
 // Visible cuts p back to what counts under a pending cut; false if nothing is left.

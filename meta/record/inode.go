@@ -78,7 +78,7 @@ const (
 	XattrCaps    = "security.capability"
 )
 
-// XattrMark is the mark of an attribute that has one.
+// XattrMark returns the mark of an attribute that has one.
 func XattrMark(name string) Marks {
 	switch name {
 	case XattrAccess:
@@ -91,7 +91,7 @@ func XattrMark(name string) Marks {
 	return 0
 }
 
-// LockFields is the record of an inode's locks.
+// LockFields returns the record of an inode's locks.
 func LockFields(l *filelock.List) func(*wire.Codec) {
 	return func(c *wire.Codec) {
 		Version(c, "lock list")

@@ -67,23 +67,23 @@ func InoKey(table byte, v honeyant.VolumeID, ino honeyant.Ino) []byte {
 	return binary.BigEndian.AppendUint64(VolumeKey(table, v, 8), uint64(ino))
 }
 
-// DataKey is the key of queued data, or the prefix of the extents of a data ID.
+// DataKey returns the key of queued data, or the prefix of the extents of a data ID.
 func DataKey(table byte, v honeyant.VolumeID, data DataID) []byte {
 	return binary.BigEndian.AppendUint64(VolumeKey(table, v, 16), uint64(data))
 }
 
-// ExtentKey is the key of the extent that begins at offset.
+// ExtentKey returns the key of the extent that begins at offset.
 func ExtentKey(v honeyant.VolumeID, data DataID, offset uint64) []byte {
 	return binary.BigEndian.AppendUint64(DataKey(TabExtent, v, data), offset)
 }
 
-// DentryKey is the key of a name in a directory.
+// DentryKey returns the key of a name in a directory.
 func DentryKey(v honeyant.VolumeID, parent honeyant.Ino, name string) []byte {
 	k := binary.BigEndian.AppendUint64(InoKey(TabDentry, v, parent), NameHash(name))
 	return append(k, name...)
 }
 
-// DentryFrom is the least key of the parent's entries with at least that hash.
+// DentryFrom returns the least key of the parent's entries with at least that hash.
 func DentryFrom(v honeyant.VolumeID, parent honeyant.Ino, hash uint64) []byte {
 	return binary.BigEndian.AppendUint64(InoKey(TabDentry, v, parent), hash)
 }
@@ -93,7 +93,7 @@ func SplitDentry(k []byte) (hash uint64, name string) {
 	return binary.BigEndian.Uint64(k[13:21]), string(k[21:])
 }
 
-// XattrKey is the key of an extended attribute.
+// XattrKey returns the key of an extended attribute.
 func XattrKey(v honeyant.VolumeID, ino honeyant.Ino, name string) []byte {
 	return append(InoKey(TabXattr, v, ino), name...)
 }
@@ -103,42 +103,43 @@ func ChunkKey(table byte, v honeyant.VolumeID, id honeyant.ChunkID) []byte {
 	return append(VolumeKey(table, v, 16), id[:]...)
 }
 
-// IntentKey is the key of a replica that is being made.
+// IntentKey returns the key of a replica that is being made.
 func IntentKey(v honeyant.VolumeID, id honeyant.ChunkID, s honeyant.StoreID) []byte {
 	return binary.BigEndian.AppendUint32(ChunkKey(TabIntent, v, id), uint32(s))
 }
 
-// SessionKey is the key of a session.
+// SessionKey returns the key of a session.
 func SessionKey(s honeyant.SessionID) []byte {
 	return binary.BigEndian.AppendUint64(NewKey(TabSession, 8), uint64(s))
 }
 
-// SlotKey is the key of the last reply in a session's slot.
+// SlotKey returns the key of the last reply in a session's slot.
 func SlotKey(s honeyant.SessionID, slot uint32) []byte {
 	return binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint64(NewKey(TabSlot, 12), uint64(s)), slot)
 }
 
-// HeldKey is the key that marks a session as having locks on an inode.
+// HeldKey returns the key that marks a session as having locks on an inode.
 func HeldKey(s honeyant.SessionID, v honeyant.VolumeID, ino honeyant.Ino) []byte {
 	k := binary.BigEndian.AppendUint64(NewKey(TabHeld, 20), uint64(s))
 	return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint32(k, uint32(v)), uint64(ino))
 }
 
-// NodeKey is the key of a node.
+// NodeKey returns the key of a node.
 func NodeKey(n honeyant.NodeID) []byte {
 	return binary.BigEndian.AppendUint32(NewKey(TabNode, 4), uint32(n))
 }
 
-// StoreKey is the key of a store.
+// StoreKey returns the key of a store.
 func StoreKey(s honeyant.StoreID) []byte {
 	return binary.BigEndian.AppendUint32(NewKey(TabStore, 4), uint32(s))
 }
 
-// NameKey is the key of a setting or a counter.
+// NameKey returns the key of a setting or a counter.
 func NameKey(table byte, name string) []byte { return append(NewKey(table, len(name)), name...) }
 
-// NameHash is the readdir cookie of a name: SipHash-2-4 with a fixed key, cut to 63 bits so that it
-// is a valid off_t, and never 0 ("from the start"), 1 or 2 (front ends: after "." and "..").
+// NameHash returns the readdir cookie of a name: SipHash-2-4 with a fixed key, cut to 63 bits so
+// that it is a valid off_t, and never 0 ("from the start"), 1 or 2 (front ends: after "." and
+// "..").
 func NameHash(name string) uint64 {
 	h := siphash.Hash(0x686f6e6579616e74, 0x6469722d68617368, []byte(name)) >> 1
 	return max(h, 3)

@@ -50,7 +50,7 @@ func (c *Charge) Add(b Charge, sign int64) {
 	c.Orphans += sign * b.Orphans
 }
 
-// ChargeOf is what an inode adds to its quota.
+// ChargeOf returns what an inode adds to its quota.
 func ChargeOf(a *honeyant.Attr) Charge {
 	c := Charge{Amount: Amount{Files: 1}}
 	if a.IsFile() {
@@ -98,10 +98,10 @@ func (q *Quota) Fields(c *wire.Codec) {
 	c.Keep(&q.rest)
 }
 
-// Contents is the usage without the quota's own directory. The limits apply to it.
+// Contents returns the usage without the quota's own directory. The limits apply to it.
 func (q *Quota) Contents() Amount { return q.Used.Minus(Amount{Files: 1}) }
 
-// QuotaKey is the key of a quota.
+// QuotaKey returns the key of a quota.
 func QuotaKey(v honeyant.VolumeID, id honeyant.QuotaID) []byte {
 	return binary.BigEndian.AppendUint32(VolumeKey(TabQuota, v, 4), uint32(id))
 }

@@ -18,7 +18,7 @@ type Trash struct {
 	Used        TrashUsage
 	Dirs        uint64 // below Dir
 
-	Evicted   uint64 // bytes given up for lack of space, lately
+	Evicted   uint64 // bytes given up for lack of space, recently
 	EvictedAt int64  // Unix seconds
 
 	rest string // see wire.Codec.Keep
@@ -81,7 +81,7 @@ type Deleted struct {
 // IsDir reports whether it was a directory.
 func (d *Deleted) IsDir() bool { return d.Mode&honeyant.ModeType == honeyant.ModeDir }
 
-// Usage is what the entry adds to the trash.
+// Usage returns what the entry adds to the trash.
 func (d *Deleted) Usage() TrashUsage { return TrashUsage{1, d.Bytes, d.Inline} }
 
 // Fields encodes or decodes.
@@ -101,10 +101,10 @@ func (d *Deleted) Fields(c *wire.Codec) {
 	c.Keep(&d.rest)
 }
 
-// TrashKey is the key of a volume's Trash.
+// TrashKey returns the key of a volume's Trash.
 func TrashKey(v honeyant.VolumeID) []byte { return VolumeKey(TabTrash, v, 0) }
 
-// DeletedKey is the key of an entry of the trash.
+// DeletedKey returns the key of an entry of the trash.
 func DeletedKey(v honeyant.VolumeID, id uint64) []byte {
 	return binary.BigEndian.AppendUint64(VolumeKey(TabDeleted, v, 8), id)
 }

@@ -43,7 +43,7 @@ const (
 // InView reports whether an inode number or data ID belongs to a view.
 func InView[T ~uint64](id T) bool { return id>>48 == FirstView>>48 }
 
-// Root is the number of the view's top directory.
+// Root returns the number of the view's top directory.
 func (w *View) Root() honeyant.Ino { return honeyant.Ino(w.Base) + honeyant.RootIno }
 
 // Fields encodes or decodes.
@@ -87,8 +87,8 @@ func (h *Views) Fields(c *wire.Codec) {
 	c.Keep(&h.rest)
 }
 
-// ViewsKey is the key of a volume's Views.
+// ViewsKey returns the key of a volume's Views.
 func ViewsKey(v honeyant.VolumeID) []byte { return VolumeKey(TabViews, v, 0) }
 
-// ViewKey is the key of a view.
+// ViewKey returns the key of a view.
 func ViewKey(v honeyant.VolumeID, base uint64) []byte { return InoKey(TabView, v, honeyant.Ino(base)) }

@@ -312,13 +312,13 @@ func (c *client) forget(node honeyant.NodeID, silence time.Duration) {
 	}
 }
 
-// do carries out a call.
+// do runs a call.
 func (c *client) do(ctx context.Context, call *meta.Call) (reply meta.Reply, err error) {
 	reply, _, err = c.doLeased(ctx, call)
 	return reply, err
 }
 
-// doLeased carries out a call and tells what may be remembered of the answer, also of an error.
+// doLeased runs a call and tells what may be remembered of the answer, also of an error.
 func (c *client) doLeased(ctx context.Context, call *meta.Call) (reply meta.Reply, grant meta.Grant, err error) {
 	return c.doWatched(ctx, call, func() {})
 }
@@ -359,7 +359,7 @@ func (c *client) doWatched(ctx context.Context, call *meta.Call, failed func()) 
 	return reply, grant, nil
 }
 
-// Admin carries out operations without a session: for nodes, stores, tokens, settings and healing,
+// Admin runs operations without a session: for nodes, stores, tokens, settings and healing,
 // whose changes may be repeated without harm. Safe for concurrent use.
 type Admin struct{ c *client }
 

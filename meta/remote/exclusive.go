@@ -28,8 +28,8 @@ type exclusives struct {
 
 	mu      sync.Mutex // guards all below; leases.mu is taken under it, never the other way round
 	handler *meta.ExclusiveHandler
-	// What is recalled or returned while a Take or a claim is under way is taken out of its answer,
-	// which may be older.
+	// What is recalled or returned while a Take or a claim is in progress is taken out of its
+	// answer, which may be older.
 	asking   int
 	moment   uint64
 	gone     map[meta.OpenFile]uint64 // at which moment
@@ -105,7 +105,7 @@ func (x *exclusives) noteGone(files []meta.OpenFile, returned bool) {
 	}
 }
 
-// take carries out a Take.
+// take runs a Take.
 func (s *Session) take(ctx context.Context, op *meta.Take, t *callOptions) (reply meta.Reply, err error) {
 	if !op.Open && s.opens.isReleased(meta.OpenFile{Volume: op.Volume, Ino: op.Ino}) {
 		s.reportReleases(ctx, s.o.Attempt) // else two sessions keep each other from the lease
@@ -150,7 +150,7 @@ func (s *Session) doubt() {
 	s.exclusives.doubtful.CompareAndSwap(0, int64(time.Since(s.born))+1)
 }
 
-// begin notes that a question about exclusive leases is under way, until asking is counted down.
+// begin notes that a question about exclusive leases is in progress, until asking is counted down.
 func (x *exclusives) begin() (h *meta.ExclusiveHandler, moment uint64) {
 	x.mu.Lock()
 	defer x.mu.Unlock()

@@ -43,7 +43,7 @@ func (o *Options) now() instant {
 	return instant{now, o.Clock()}
 }
 
-// since is the time from m to now.
+// since returns the time from m to now.
 func (m instant) since(now instant) time.Duration { return max(now.at.Sub(m.at), now.boot-m.boot) }
 
 func (l *leases) inForce(now instant) bool { return l.term != 0 && l.sent.since(now) < l.ttl }
@@ -64,7 +64,7 @@ func (l *leases) end() {
 	l.changed()
 }
 
-// newest is the term of the leases, 0: none.
+// newest returns the term of the leases, 0: none.
 func (l *leases) newest() uint64 {
 	l.mu.Lock()
 	defer l.mu.Unlock()

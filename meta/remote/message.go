@@ -172,7 +172,7 @@ func (r *reclaimRequest) fields(c *wire.Codec) {
 	}
 }
 
-// flights says what of the files is in a flush that is under way.
+// flights says what of the files is in a flush that is in progress.
 func (r *reclaimRequest) flights(c *wire.Codec) {
 	var list []int
 	for n := range r.files {

@@ -13,7 +13,7 @@ type openFiles struct {
 	stamp    uint64
 	files    map[meta.OpenFile]*fileOpens
 	released map[meta.OpenFile]struct{} // registered at the leader, perhaps, but of no more use
-	under    *sync.WaitGroup            // opens under way since the last change of the epoch
+	under    *sync.WaitGroup            // opens in progress since the last change of the epoch
 }
 
 // fileOpens counts one file's opens.
@@ -27,7 +27,7 @@ func newOpenFiles() *openFiles {
 	return &openFiles{files: map[meta.OpenFile]*fileOpens{}, released: map[meta.OpenFile]struct{}{}, under: new(sync.WaitGroup)}
 }
 
-// begin notes that a call is under way that may open a file, known or not, and gives its stamp.
+// begin notes that a call is in progress that may open a file, known or not, and gives its stamp.
 func (o *openFiles) begin(f *meta.OpenFile) (stamp uint64, end func()) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -141,7 +141,7 @@ func (o *openFiles) keepReleased(list []meta.ReleasedFile) {
 	}
 }
 
-// before gives the opens that are under way now, to wait for; later ones count separately.
+// before gives the opens that are in progress now, to wait for; later ones count separately.
 func (o *openFiles) before() *sync.WaitGroup {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -161,7 +161,7 @@ func (o *openFiles) list() *saying {
 	return o.say(all)
 }
 
-// len is how many files are open.
+// len returns how many files are open.
 func (o *openFiles) len() int {
 	o.mu.Lock()
 	defer o.mu.Unlock()

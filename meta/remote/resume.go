@@ -44,17 +44,17 @@ const (
 	chunkBits = 32 // chunks of one process; a ChunkID has 48 bits for them all
 )
 
-// Saved tells how to go on with the session when this process is gone; ok false: too many have had
-// it.
+// Saved returns how to go on with the session when this process is gone; ok false: too many have
+// had it.
 func (s *Session) Saved() (saved Saved, ok bool) {
 	return Saved{ID: s.id, Incarnation: s.incarnation, Generation: s.generation + 1}, s.generation < math.MaxUint16
 }
 
-// FirstChunk is the number below which all chunks are those of earlier processes.
+// FirstChunk returns the number below which all chunks are those of earlier processes.
 func (s *Session) FirstChunk() uint64 { return uint64(s.generation) << chunkBits }
 
 // Resume goes on with a session whose process has ended, and whose leases have. open is what it has
-// open; it counts as open until Settled. flush is the Flush that was under way, nil if there was
+// open; it counts as open until Settled. flush is the Flush that was in progress, nil if there was
 // none: the first one of this process is the same, and asked for under that number. Fenced: the
 // session is over.
 func Resume(ctx context.Context, o Options, from Saved, open []meta.OpenFile, flush *Sent, sent ...Unanswered) (*Session, error) {
@@ -170,8 +170,8 @@ func (s *Session) takeOver(ctx context.Context, sent []Unanswered) error {
 	return s.noteFenced(errors.Join(faults...))
 }
 
-// repeated is the number of the Flush that an earlier process had under way, for the first one of
-// this; its slot is taken.
+// repeated returns the number of the Flush that an earlier process had in progress, for the first
+// one of this; its slot is taken.
 func (s *Session) repeated(op meta.Op) (slot uint32, seq uint64, ok bool) {
 	if _, flush := op.(*meta.Flush); !flush {
 		return 0, 0, false

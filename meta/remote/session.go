@@ -81,24 +81,24 @@ func Open(ctx context.Context, o Options) (*Session, error) {
 	return s, nil
 }
 
-// ID is the session's number, unique for ever.
+// ID returns the session's number, unique forever.
 func (s *Session) ID() honeyant.SessionID { return s.id }
 
-// Incarnation is the cluster's, as of the session's opening.
+// Incarnation returns the cluster's, as of the session's opening.
 func (s *Session) Incarnation() uint32 { return s.incarnation }
 
-// Epoch is the leadership epoch that the session last heard of.
+// Epoch returns the leadership epoch that the session last heard of.
 func (s *Session) Epoch() uint64 { return s.epoch.Load() }
 
 // Fenced reports whether the leader has declared the session dead.
 func (s *Session) Fenced() bool { return s.fenced.Load() }
 
-// Silence is how long ago the newest renewal was sent that has been answered.
+// Silence returns how long ago the newest renewal was sent that has been answered.
 func (s *Session) Silence() time.Duration {
 	return time.Since(s.born) - time.Duration(s.heard.Load())
 }
 
-// Status counts what the session has under way and open.
+// Status counts what the session has in progress and open.
 func (s *Session) Status() (slotsBusy, openFiles int) { return s.slots.used(), s.opens.len() }
 
 // Do implements meta.Doer. Errors besides the operation's own: Unavailable (the deadline passed)
@@ -159,7 +159,7 @@ func (s *Session) noteFenced(err error) error {
 	return err
 }
 
-// fence notes that the leader has declared the session dead. A renewal that was under way while
+// fence notes that the leader has declared the session dead. A renewal that was in progress while
 // Close ended the session is told so too: that is no death, and nobody is told of it.
 func (s *Session) fence() {
 	s.mu.Lock()
@@ -177,7 +177,7 @@ func (s *Session) fence() {
 	}
 }
 
-// change carries out a change. While others have to give back first what it concerns it is Busy and
+// change runs a change. While others have to give back first what it concerns it is Busy and
 // has no slot, so that it keeps nobody from doing something else.
 func (s *Session) change(ctx context.Context, op meta.Op, t *callOptions) (meta.Reply, error) {
 	if mayDelete(op) { // Cover says of these that they are not open here, or that the leader knows

@@ -121,5 +121,5 @@ func (t *slotTable) give(slot uint32) {
 	t.free <- struct{}{}
 }
 
-// used is how many slots are busy.
+// used returns how many slots are busy.
 func (t *slotTable) used() int { return meta.MaxSlots - len(t.free) }

@@ -52,7 +52,7 @@ func (v *Verifier) Join() *Round {
 	return r
 }
 
-// gathering is the round that begins next. The caller has v.mu.
+// gathering returns the round that begins next. The caller has v.mu.
 func (v *Verifier) gathering() *Round {
 	if v.next == nil {
 		v.next = &Round{done: make(chan struct{})}

@@ -128,7 +128,7 @@ func (s *State) invalidate(key []byte) {
 	}
 }
 
-// sizeOfRecord is what a record takes in memory, if it is there.
+// sizeOfRecord returns what a record takes in memory, if it is there.
 func sizeOfRecord(key, value []byte, there bool) int64 {
 	if !there {
 		return 0

@@ -6,8 +6,8 @@ import (
 	"github.com/honeyant/honeyant/rpc/wire"
 )
 
-// Child is what a name in a held directory stands for, and its type, such as honeyant.ModeDir; ok
-// false if the directory is not held or there is no such name.
+// Child returns what a name in a held directory stands for, and its type, such as honeyant.ModeDir;
+// ok false if the directory is not held or there is no such name.
 func (s *State) Child(dir honeyant.Ino, name string) (ino honeyant.Ino, kind uint32, ok bool) {
 	if s.held[dir] == nil {
 		return 0, 0, false
@@ -20,7 +20,8 @@ func (s *State) Child(dir honeyant.Ino, name string) (ino honeyant.Ino, kind uin
 	return d.Ino, d.Type, true
 }
 
-// Until is the cookie below which all names of a held directory are known; 0 if it is not held.
+// Until returns the cookie below which all names of a held directory are known; 0 if it is not
+// held.
 func (s *State) Until(dir honeyant.Ino) uint64 {
 	if h := s.held[dir]; h != nil {
 		return h.until

@@ -20,7 +20,7 @@ type Grant struct {
 	Open        bool
 }
 
-// gap is how far the names are from each other, in cookies.
+// gap returns how far the names are from each other, in cookies.
 func (r *Grant) gap() uint64 {
 	names := uint64(0)
 	for n := range r.Records {
@@ -101,7 +101,8 @@ func (s *State) knows(r *Grant, key []byte) bool {
 	return hash < h.until || r.From > h.until
 }
 
-// ownerOf is the inode whose record a key is, ok false for extents and chunks, which have others.
+// ownerOf returns the inode whose record a key is, ok false for extents and chunks, which have
+// others.
 func (s *State) ownerOf(key []byte) (ino honeyant.Ino, ok bool) {
 	switch key[0] {
 	case record.TabInode, record.TabDentry, record.TabXattr:
@@ -110,7 +111,7 @@ func (s *State) ownerOf(key []byte) (ino honeyant.Ino, ok bool) {
 	return 0, false
 }
 
-// Drop lets go of an inode.
+// Drop drops an inode.
 func (s *State) Drop(ino honeyant.Ino) {
 	h := s.held[ino]
 	if h == nil {
@@ -139,7 +140,7 @@ func (s *State) DropExtents(ino honeyant.Ino) {
 	}
 }
 
-// unrefChunk counts an extent that is let go of no more as a use of its chunk: others may remove
+// unrefChunk counts an extent that is dropped no more as a use of its chunk: others may remove
 // the file now.
 func (s *State) unrefChunk(extent []byte) {
 	var e record.Extent

@@ -61,7 +61,7 @@ func New(v honeyant.VolumeID, open func(honeyant.Ino) bool, spare func() uint64)
 	return s
 }
 
-// Clear lets go of everything.
+// Clear drops everything.
 func (s *State) Clear() {
 	s.records = kv.NewOverlay(base{s})
 	s.held, s.data = map[honeyant.Ino]*heldInode{}, map[record.DataID]struct{}{}
@@ -84,8 +84,8 @@ func (s *State) IsDir(ino honeyant.Ino) bool {
 	return h != nil && h.dir
 }
 
-// Leave says that an inode is about to be given back: from now on only Commit may look at it. False
-// if it is not held.
+// Leave reports whether an inode is about to be given back: from now on only Commit may look at it.
+// False if it is not held.
 func (s *State) Leave(ino honeyant.Ino) bool {
 	h := s.held[ino]
 	if h != nil {
@@ -94,7 +94,7 @@ func (s *State) Leave(ino honeyant.Ino) bool {
 	return h != nil
 }
 
-// Version is the version of a held inode.
+// Version returns the version of a held inode.
 func (s *State) Version(ino honeyant.Ino) uint64 {
 	if h := s.held[ino]; h != nil {
 		return h.version
@@ -108,7 +108,7 @@ func (s *State) Size(ino honeyant.Ino) uint64 {
 	return i.Attr.Size
 }
 
-// Len is how many inodes are held, and Bytes about what they take.
+// Len returns how many inodes are held, and Bytes about what they take.
 func (s *State) Len() int     { return len(s.held) }
 func (s *State) Bytes() int64 { return s.bytes }
 
@@ -119,7 +119,7 @@ func (s *State) Inodes(fn func(ino honeyant.Ino)) {
 	}
 }
 
-// ByUse lists the inodes that are held, those first that were used least lately.
+// ByUse lists the inodes that are held, those first that were used least recently.
 func (s *State) ByUse() []honeyant.Ino {
 	type use struct {
 		ino  honeyant.Ino
@@ -137,7 +137,7 @@ func (s *State) ByUse() []honeyant.Ino {
 	return inos
 }
 
-// Attr is the attributes of a held inode.
+// Attr returns the attributes of a held inode.
 func (s *State) Attr(ino honeyant.Ino) (honeyant.Attr, bool) {
 	h := s.held[ino]
 	if h == nil || h.returning {
@@ -148,8 +148,8 @@ func (s *State) Attr(ino honeyant.Ino) (honeyant.Attr, bool) {
 	return i.Attr, ok
 }
 
-// Turn tells when the lease on an inode was granted, and when an operation changed it last; zero if
-// it is not held.
+// Turn returns when the lease on an inode was granted, and when an operation changed it last; zero
+// if it is not held.
 func (s *State) Turn(ino honeyant.Ino) (granted, changed time.Time) {
 	if h := s.held[ino]; h != nil {
 		return h.taken, h.changed
@@ -170,7 +170,8 @@ func (s *State) Shared(ino honeyant.Ino) bool {
 	return h != nil && h.shared
 }
 
-// PolicyAt is the directory whose policy holds for a held inode, 0 for the default of the volume.
+// PolicyAt returns the directory whose policy holds for a held inode, 0 for the default of the
+// volume.
 func (s *State) PolicyAt(ino honeyant.Ino) (honeyant.Ino, bool) {
 	if s.held[ino] == nil {
 		return 0, false

@@ -67,7 +67,7 @@ func New(o Options) *Table {
 	return &Table{o: o, memory: semaphore.NewWeighted(max(o.Memory, honeyant.ChunkSize))}
 }
 
-// MapChanged takes note of a new map.
+// MapChanged records a new map.
 func (t *Table) MapChanged(m *honeyant.Map) { t.inUse.Store(len(m.Buckets()) > 0) }
 
 func (t *Table) entry(id honeyant.StoreID) *entry {

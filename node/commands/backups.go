@@ -47,7 +47,7 @@ func (n *Node) listBackups(ctx context.Context, _ admin.None) ([]admin.BackupSta
 // backupLate is the age, in backup intervals, at which failing backups raise an alert.
 const backupLate = 2
 
-// newestBackup is the newest that this node's state knows, nil if there is none.
+// newestBackup returns the newest that this node's state knows, nil if there is none.
 func (n *Node) newestBackup() *admin.BackupStatus {
 	list, err := backup.Load(context.Background(), applied{n.State})
 	if err != nil || list.Newest() == nil {

@@ -74,7 +74,7 @@ func (n *Node) look(ctx context.Context) (*picture, error) {
 	return p, n.lookAtBuckets(ctx, p)
 }
 
-// machineFacts is what the leader itself knows of a machine.
+// machineFacts returns what the leader itself knows of a machine.
 func (n *Node) machineFacts(m *honeyant.Map, one honeyant.Node, silent time.Duration) alerts.Machine {
 	a := alerts.Machine{ID: one.ID, Name: one.Name, State: one.State, Silent: silent}
 	for _, st := range m.Stores {
@@ -130,7 +130,7 @@ func tell(s *admin.Status, v alerts.Verdict) {
 	}
 }
 
-// told is the reverse of tell. A leader of version 0.1.0 tells only sentences.
+// told returns the reverse of tell. A leader of version 0.1.0 tells only sentences.
 func told(s *admin.Status) (found []alerts.Finding) {
 	for _, f := range s.Findings {
 		found = append(found, alerts.Finding{Key: f.Key, Level: alerts.Level(f.Level), Effect: alerts.Effect(f.Effect), Title: f.Title, Cause: f.Cause, Do: f.Do, Away: f.Away, Since: f.Since})

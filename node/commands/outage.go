@@ -22,7 +22,7 @@ type outage struct {
 	since   time.Time // a leader was heard last; zero: not since this daemon began
 }
 
-// aloneStatus is what a node can say when no leader answers.
+// aloneStatus returns what a node can say when no leader answers.
 func (n *Node) aloneStatus(ctx context.Context, cause error) admin.Status {
 	o := outage{m: n.Agent.Map(), since: n.Agent.Heard()}
 	o.answers = n.poll(ctx, o.m)

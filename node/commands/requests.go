@@ -37,7 +37,7 @@ type DrainProgress struct {
 	SafeNote string `json:"note,omitempty"`
 }
 
-// String is the progress in words.
+// String returns the progress in words.
 func (p DrainProgress) String() string {
 	switch {
 	case p.Done:

@@ -13,7 +13,7 @@ import (
 // leaderDeadline bounds how long status waits for the leader's part of the answer.
 const leaderDeadline = 3 * time.Second
 
-// status is the leader's view of the colony with this node's own facts. Without a leader it
+// status returns the leader's view of the colony with this node's own facts. Without a leader it
 // tells what this node knows.
 func (n *Node) status(ctx context.Context, _ admin.None) (admin.Status, error) {
 	var s admin.Status
@@ -34,7 +34,7 @@ func (n *Node) status(ctx context.Context, _ admin.None) (admin.Status, error) {
 	return s, nil
 }
 
-// colonyStatus is the leader's part.
+// colonyStatus returns the leader's part.
 func (n *Node) colonyStatus(ctx context.Context, _ admin.None) (admin.Status, error) {
 	p, err := n.look(ctx)
 	if err != nil {

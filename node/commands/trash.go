@@ -34,7 +34,7 @@ type UndeleteReply struct {
 	Root string `json:"root"`
 }
 
-// Trash is the trash, on the leader.
+// Trash returns the trash, on the leader.
 func (n *Node) Trash() trash.Bin {
 	return trash.Bin{Meta: n.Leader.Direct(), State: n.State.View(), Volume: honeyant.MainVolume}
 }

@@ -79,7 +79,7 @@ func (n *Node) upgrade(ctx context.Context, req UpgradeRequest) (r UpgradeReply,
 	return r, err
 }
 
-// upgradeState is the leader's part.
+// upgradeState returns the leader's part.
 func (n *Node) upgradeState(ctx context.Context, req UpgradeRequest) (UpgradeReply, error) {
 	if req.Finish {
 		n.Tracker.SkipCalm()

@@ -64,8 +64,8 @@ const (
 	sealedOverhead = 12 + 16 // nonce and tag
 )
 
-// overhead is the same for all frames of an object. Backups are always encrypted: they hold the
-// small files of every directory.
+// overhead returns the same for all frames of an object. Backups are always encrypted: they hold
+// the small files of every directory.
 func (s *Store) overhead(n Name) int {
 	if s.o.Plain && !n.ID.IsBackup() {
 		return plainOverhead

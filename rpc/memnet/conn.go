@@ -44,7 +44,7 @@ func pair(from, to *Node, p rpc.Proto) (near, far *conn) {
 	return near, far
 }
 
-// Peer is the node at the other end; 0 for the accepting end of ProtoJoin.
+// Peer returns the node at the other end; 0 for the accepting end of ProtoJoin.
 func (c *conn) Peer() honeyant.NodeID {
 	if c.proto == rpc.ProtoJoin && !c.dialed {
 		return 0
@@ -246,7 +246,7 @@ func (c *conn) opError(what string, err error) error {
 // LocalAddr is this node's address.
 func (c *conn) LocalAddr() net.Addr { return addr(c.node.addr) }
 
-// RemoteAddr is the other node's address.
+// RemoteAddr returns the other node's address.
 func (c *conn) RemoteAddr() net.Addr { return addr(c.other.node.addr) }
 
 // addr is a node's address in memory.
@@ -255,5 +255,5 @@ type addr string
 // Network is "memnet".
 func (a addr) Network() string { return "memnet" }
 
-// String is the address.
+// String returns the address.
 func (a addr) String() string { return string(a) }

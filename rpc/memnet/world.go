@@ -229,10 +229,10 @@ type Node struct {
 
 var _ rpc.Network = (*Node)(nil)
 
-// Addr is where others reach the node.
+// Addr returns where others reach the node.
 func (n *Node) Addr() string { return n.addr }
 
-// ID is the node.
+// ID returns the node.
 func (n *Node) ID() honeyant.NodeID { return n.id }
 
 // Close ends the node's listeners and connections as the end of a process does.

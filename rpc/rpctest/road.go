@@ -12,8 +12,8 @@ import (
 )
 
 // Road is one node's way to the others, for tests in fake time: every question and every answer
-// takes a while, one in fifty a long while, and what is under way while it is cut is lost. Safe for
-// concurrent use.
+// takes a while, one in fifty a long while, and what is in progress while it is cut is lost. Safe
+// for concurrent use.
 type Road struct {
 	To   rpc.Caller
 	Mean time.Duration // of one way
@@ -75,14 +75,14 @@ func (r *Road) Bound(most time.Duration, slow int) {
 	r.Most, r.Slow = most, slow
 }
 
-// CutFor loses whatever is under way until d from now.
+// CutFor loses whatever is in progress until d from now.
 func (r *Road) CutFor(d time.Duration) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.cut = time.Now().Add(d)
 }
 
-// CutUntil is when the last cut ends, or ended.
+// CutUntil returns when the last cut ends, or ended.
 func (r *Road) CutUntil() time.Time {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -104,7 +104,7 @@ type Member struct {
 
 var _ rpc.Credentials = (*Member)(nil)
 
-// TLSCertificate is the node's certificate, chain ending with the CA's.
+// TLSCertificate returns the node's certificate, chain ending with the CA's.
 func (m *Member) TLSCertificate() (*tls.Certificate, error) {
 	if m.cert == nil {
 		return nil, errors.New("no certificate")
@@ -112,7 +112,7 @@ func (m *Member) TLSCertificate() (*tls.Certificate, error) {
 	return m.cert, nil
 }
 
-// Roots is the CA.
+// Roots returns the CA.
 func (m *Member) Roots() *x509.CertPool {
 	p := x509.NewCertPool()
 	p.AddCert(m.authority.Cert)
@@ -129,7 +129,7 @@ func (m *Member) Authorize(node honeyant.NodeID) error {
 	return nil
 }
 
-// Self is the node.
+// Self returns the node.
 func (m *Member) Self() honeyant.NodeID { return m.node }
 
 // Listen makes a node's TLS network on a free port of 127.0.0.1.

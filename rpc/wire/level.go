@@ -20,7 +20,7 @@ const (
 	Newest = Longer
 )
 
-// LevelOf is the level of a colony by its map; First without one.
+// LevelOf returns the level of a colony by its map; First without one.
 func LevelOf(m *honeyant.Map) Level {
 	if m == nil {
 		return First

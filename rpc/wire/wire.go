@@ -88,7 +88,7 @@ func unmarshal(b []byte, fields func(*Codec), end func(*Codec) error) error {
 // Decoding tells the direction.
 func (c *Codec) Decoding() bool { return c.decoding }
 
-// Encoded is what an encoder has written.
+// Encoded returns what an encoder has written.
 func (c *Codec) Encoded() []byte { return c.buf }
 
 // Err is the first fault.

@@ -18,7 +18,7 @@ func (d *node) link(name string, n *node) {
 	d.touch(false)
 }
 
-// unlink takes a name away; m.mu is held. Listings under way go on at the right place.
+// unlink takes a name away; m.mu is held. Listings in progress go on at the right place.
 func (d *node) unlink(name string, n *node) {
 	delete(d.names, name)
 	if i := slices.Index(d.order, name); i >= 0 {

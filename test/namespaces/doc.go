@@ -13,7 +13,7 @@
 // Invariants proven here:
 //  1. What was closed or fsynced is whole on every other node, whoever is killed [1, 2].
 //  2. Those who keep a quorum wait at most 5 s when anybody else dies or falls silent [4].
-//  3. Nothing waits for ever, and umount always works [11, 28].
+//  3. Nothing waits forever, and umount always works [11, 28].
 //  4. A full disk is ENOSPC, and deleting frees space again [9, 26].
 //  5. The memory table holds in a cgroup that would kill the daemon otherwise [37].
 package namespaces

@@ -184,7 +184,7 @@ func (c *check) thread(fn func()) {
 		runtime.LockOSThread() // never unlocked: the runtime ends the thread
 		if unix.Gettid() == unix.Getpid() {
 			// It cannot end the main one, which would keep the changed state, a second file table
-			// among it, for ever.
+			// among it, forever.
 			go run() // on another one, since this one is taken
 			<-done
 			runtime.UnlockOSThread()

@@ -307,7 +307,7 @@ func (b *bench) list() int {
 	return n * each
 }
 
-// daemonTime is the processor time of the daemons so far.
+// daemonTime returns the processor time of the daemons so far.
 func daemonTime() (all time.Duration) {
 	for _, pid := range strings.Fields(*procs) {
 		raw, err := os.ReadFile("/proc/" + pid + "/stat")

@@ -55,7 +55,7 @@ func Open(token, url string) (*Provider, error) {
 	return &Provider{read: read, write: write}, nil
 }
 
-// Name is the provider's.
+// Name returns the provider's.
 func (*Provider) Name() string { return name }
 
 // pages collects all pages of a list.
@@ -227,7 +227,7 @@ func (p *Provider) Look(ctx context.Context, m vm.VM) (vm.VM, error) {
 // Open has nothing to do: a droplet has no firewall unless a person gives it one.
 func (*Provider) Open(context.Context, vm.VM, uint16) error { return nil }
 
-// Busy is the processor use by the hour, or in longer steps if that is what is kept.
+// Busy returns the processor use by the hour, or in longer steps if that is what is kept.
 func (p *Provider) Busy(ctx context.Context, m vm.VM, since time.Time) ([]vm.Sample, error) {
 	answer, _, err := p.read.Monitoring.GetDropletCPU(ctx, &godo.DropletMetricsRequest{HostID: m.ID, Start: since, End: time.Now()})
 	if err != nil {

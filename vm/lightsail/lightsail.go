@@ -60,7 +60,7 @@ func Open(ctx context.Context) (*Provider, error) {
 	return p, nil
 }
 
-// Name is the provider's.
+// Name returns the provider's.
 func (*Provider) Name() string { return name }
 
 // in lets a call go to a region.
@@ -337,7 +337,7 @@ func (p *Provider) Open(ctx context.Context, m vm.VM, port uint16) error {
 	return fault("open a port of", m.Name, err)
 }
 
-// Busy is the processor use by the hour.
+// Busy returns the processor use by the hour.
 func (p *Provider) Busy(ctx context.Context, m vm.VM, since time.Time) ([]vm.Sample, error) {
 	answer, err := p.api.GetInstanceMetricData(ctx, &lightsail.GetInstanceMetricDataInput{
 		InstanceName: &m.ID, MetricName: types.InstanceMetricNameCPUUtilization, Period: aws.Int32(3600), StartTime: &since, EndTime: aws.Time(time.Now()),

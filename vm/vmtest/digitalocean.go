@@ -156,7 +156,7 @@ func (s *Server) deleteDroplet(_ http.ResponseWriter, r *http.Request) (int, any
 	return http.StatusNoContent, nil
 }
 
-// oneKey is the only key that the account may have.
+// oneKey returns the only key that the account may have.
 func (s *Server) oneKey(http.ResponseWriter, *http.Request) (int, any) {
 	if s.key == nil {
 		return missing()

@@ -37,7 +37,7 @@ const (
 	stillSlow = 10 * time.Second // later it may be stuck
 )
 
-// Item is something that is under way. Its zero value is in no backlog.
+// Item is something that is in progress. Its zero value is in no backlog.
 type Item struct {
 	since time.Time
 	size  int64
@@ -100,7 +100,7 @@ func (b *Backlog) Late() bool {
 }
 
 // Wait returns when n more bytes may come in: nothing is too old, or so much got done meanwhile.
-// little says that they are of somebody who has hardly anything under way. Else it returns the
+// little says that they are of somebody who has hardly anything in progress. Else it returns the
 // cause of ctx's end.
 func (b *Backlog) Wait(ctx context.Context, n int64, little bool) error {
 	for {

@@ -50,12 +50,12 @@ const (
 	flagKillPriv
 )
 
-// countOf is how many buffers of a class there may be.
+// countOf returns how many buffers of a class there may be.
 func countOf(limit int64, class int) int {
 	return int((limit+mostReserve)/ClassSize(class)) + spareOf
 }
 
-// place is where the heads and the buffers of a class begin.
+// place returns where the heads and the buffers of a class begin.
 func place(limit int64, class int) (heads, data int64) {
 	heads = arenaHeader
 	for c := range class {
@@ -96,7 +96,7 @@ func NewArena(limit int64) (*Arena, error) {
 	return a, nil
 }
 
-// File is what another process needs to read it. It stays the Arena's.
+// File returns what another process needs to read it. It stays the Arena's.
 func (a *Arena) File() *os.File { return a.file }
 
 // Close lets the memory go. No buffer of it may be in use.

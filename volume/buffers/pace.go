@@ -25,13 +25,13 @@ type pace struct {
 	trip   int           // the next to be forgotten
 }
 
-// trip is bytes that are there, and when they were under way.
+// trip is bytes that are there, and when they were in progress.
 type trip struct {
 	since, until time.Time
 	bytes        int64
 }
 
-// after is how many of the bytes went after a moment, if they went steadily.
+// after returns how many of the bytes went after a moment, if they went steadily.
 func (t *trip) after(at time.Time) int64 {
 	if !t.until.After(at) {
 		return 0
@@ -79,7 +79,7 @@ func (p *Pool) Returned(out int64, took time.Duration) {
 	p.allow(min(p.allowed.Load(), p.within(out, took)))
 }
 
-// within is how many bytes come back in time if so many do in so long.
+// within returns how many bytes come back in time if so many do in so long.
 func (p *Pool) within(bytes int64, took time.Duration) int64 {
 	return int64(float64(bytes) * float64(p.target) / float64(max(took, time.Microsecond)))
 }

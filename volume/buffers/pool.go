@@ -19,10 +19,10 @@ const (
 	TopClass = classes - 1 // honeyant.ChunkSize
 )
 
-// ClassSize is the size of a class in bytes.
+// ClassSize returns the size of a class in bytes.
 func ClassSize(class int) int64 { return minClass << (2 * class) }
 
-// FitClass is the smallest class of at least n bytes, or the largest there is.
+// FitClass returns the smallest class of at least n bytes, or the largest there is.
 func FitClass(n int64) int {
 	class := 0
 	for class < TopClass && ClassSize(class) < n {
@@ -208,15 +208,15 @@ func (p *Pool) Waiting() bool {
 	return len(p.waiters) > 0
 }
 
-// InUse is the bytes handed out.
+// InUse returns the bytes handed out.
 func (p *Pool) InUse() int64 {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.used + p.small
 }
 
-// Limit is how many bytes may be handed out now.
+// Limit returns how many bytes may be handed out now.
 func (p *Pool) Limit() int64 { return p.allowed.Load() }
 
-// Top is the largest class handed out: at most half of the limit.
+// Top returns the largest class handed out: at most half of the limit.
 func (p *Pool) Top() int { return p.top }

@@ -16,7 +16,7 @@ type Run struct {
 	Buf *buffers.Buffer
 }
 
-// End is the offset after its last byte.
+// End returns the offset after its last byte.
 func (r *Run) End() int64 { return r.Off + int64(r.N) }
 
 // Bytes are what was written, not copied.
@@ -28,12 +28,12 @@ func (r *Run) Full() bool { return r.N == len(r.Buf.B) }
 // Runs are dirty ranges, ascending and not overlapping. Not safe for concurrent use.
 type Runs []*Run
 
-// After is the index of the first run that ends after off.
+// After returns the index of the first run that ends after off.
 func (rs Runs) After(off int64) int {
 	return sort.Search(len(rs), func(i int) bool { return rs[i].End() > off })
 }
 
-// End is the end of the last run, 0 if there is none.
+// End returns the end of the last run, 0 if there is none.
 func (rs Runs) End() int64 {
 	if len(rs) == 0 {
 		return 0
@@ -62,7 +62,7 @@ func (rs Runs) Write(p []byte, off int64) (n, grown int) {
 	return n, n
 }
 
-// EndingAt is the run that ends at off, nil if there is none.
+// EndingAt returns the run that ends at off, nil if there is none.
 func (rs Runs) EndingAt(off int64) *Run {
 	if i := rs.After(off); i > 0 && rs[i-1].End() == off {
 		return rs[i-1]
@@ -70,7 +70,8 @@ func (rs Runs) EndingAt(off int64) *Run {
 	return nil
 }
 
-// GapAt is how many bytes from off on are not dirty, at most limit; off itself must not be dirty.
+// GapAt returns how many bytes from off on are not dirty, at most limit; off itself must not be
+// dirty.
 func (rs Runs) GapAt(off, limit int64) int64 {
 	if i := rs.After(off); i < len(rs) {
 		return min(limit, rs[i].Off-off)

@@ -82,7 +82,7 @@ func (c *Cache) join(ext []honeyant.Extent, refs []honeyant.ChunkRef) {
 	}
 }
 
-// after is the index of the first extent that ends after off.
+// after returns the index of the first extent that ends after off.
 func (c *Cache) after(off int64) int {
 	return sort.Search(len(c.ext), func(i int) bool { return int64(c.ext[i].End()) > off })
 }
@@ -118,7 +118,7 @@ func Halves(all []honeyant.Extent) (lower, upper []honeyant.Extent) {
 	return []honeyant.Extent{Cut(all[0], from, mid)}, []honeyant.Extent{Cut(all[0], mid, to)}
 }
 
-// Cut is the piece [from, to) of e.
+// Cut returns the piece [from, to) of e.
 func Cut(e honeyant.Extent, from, to int64) honeyant.Extent {
 	skip := from - int64(e.Offset)
 	e.Offset, e.Length = uint64(from), uint32(to-from)
@@ -152,7 +152,7 @@ func (c *Cache) KnownFrom(off int64) int64 {
 	return off
 }
 
-// At is the first extent that ends after off; ok false: there is none.
+// At returns the first extent that ends after off; ok false: there is none.
 func (c *Cache) At(off int64) (e honeyant.Extent, ok bool) {
 	if i := c.after(off); i < len(c.ext) {
 		return c.ext[i], true

@@ -89,7 +89,7 @@ func (c *Client) Close() error {
 	return nil
 }
 
-// Stat tells what a path is; the last name is followed if it is a symlink.
+// Stat returns what a path is; the last name is followed if it is a symlink.
 func (c *Client) Stat(ctx context.Context, path string) (s Stat, err error) {
 	err = c.call(ctx, http.MethodGet, "stat", url.Values{"path": {path}}, nil, &s)
 	return s, err

@@ -11,7 +11,7 @@ import (
 	"github.com/anishathalye/porcupine"
 )
 
-// patience bounds a check: most take less than a second, a wrong history may take for ever.
+// patience bounds a check: most take less than a second, a wrong history may take forever.
 const patience = 2 * time.Minute
 
 // Check fails the test if there is no order of the operations that explains all answers. One

@@ -67,7 +67,7 @@ func (st *State) learnOrder(removed *meta.Rmdir) bool {
 	return listed.Ino != 0 || named.Ino != 0
 }
 
-// nextDir is the directory that is likely to be emptied after one. st.mu is held.
+// nextDir returns the directory that is likely to be emptied after one. st.mu is held.
 func (st *State) nextDir(dir honeyant.Ino, name string) meta.Subdir {
 	listed, named := st.shadow.Following(dir, name)
 	if st.removals.byName {

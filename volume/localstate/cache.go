@@ -572,7 +572,7 @@ func (st *State) ChangedSince(ino honeyant.Ino, since uint64) bool {
 	return st.cache.changedSince(ino, since)
 }
 
-// CachedChild is what a name is known to stand for, 0 if for nothing, or if that is not known.
+// CachedChild returns what a name is known to stand for, 0 if for nothing, or if that is not known.
 func (st *State) CachedChild(dir honeyant.Ino, name string) honeyant.Ino {
 	st.mu.Lock()
 	s := st.cache.owner

@@ -25,7 +25,7 @@ func (n *cache) overtaken(r meta.Reply, since uint64) bool {
 	return false
 }
 
-// noteReleased is called in the step in which the journal lets go of inodes.
+// noteReleased is called in the step in which the journal drops inodes.
 func (n *cache) noteReleased(inos []honeyant.Ino) {
 	n.bump(inos)
 	for _, ino := range inos {
@@ -174,7 +174,7 @@ func (e *changeEffect) allowed(ino honeyant.Ino) bool {
 	return ino != 0 && e.n.recalled[genSlot(ino)] <= e.since && !isExcepted(e.held, ino) && !e.n.state.isUnreturned(ino)
 }
 
-// undisturbed reports whether no other change of this volume was under way meanwhile.
+// undisturbed reports whether no other change of this volume was in progress meanwhile.
 func (e *changeEffect) undisturbed(ino honeyant.Ino) bool {
 	return e.n.changed[genSlot(ino)] <= e.since
 }
@@ -341,7 +341,7 @@ func (n *cache) ifUnchanged(s *session.Session, inos []honeyant.Ino, since uint6
 	return true
 }
 
-// handOver runs drop, by which the journal lets go of the inodes that it tells, and forgets what
+// handOver runs drop, by which the journal drops the inodes that it tells, and forgets what
 // was on its way of them meanwhile: in one step, for that may be older than what the journal has
 // said. drop must not wait.
 func (n *cache) handOver(drop func() []honeyant.Ino) []honeyant.Ino {
@@ -353,7 +353,7 @@ func (n *cache) handOver(drop func() []honeyant.Ino) []honeyant.Ino {
 	return inos
 }
 
-// child is what a name is remembered to stand for.
+// child returns what a name is remembered to stand for.
 func (n *cache) child(s *session.Session, dir honeyant.Ino, name string) (ino honeyant.Ino, known bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()

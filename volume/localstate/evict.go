@@ -18,12 +18,12 @@ const (
 	restTime          = 2 * time.Second
 	// maxHeld bounds the inodes held exclusively.
 	maxHeld = 12 << 10
-	// lockBatch is how many inodes are let go of in one hold of the lock: programs' changes wait
+	// lockBatch is how many inodes are dropped in one hold of the lock: programs' changes wait
 	// meanwhile.
 	lockBatch = 64
 )
 
-// evict lets go of what was used least if much is held: first of where the bytes of files are,
+// evict drops what was used least if much is held: first of where the bytes of files are,
 // which can be asked for again, then of whole inodes, whose leases are returned.
 func (st *State) evict(s *session.Session) {
 	st.mu.Lock()
@@ -71,7 +71,7 @@ func (st *State) evictExtents(s *session.Session) {
 	}
 }
 
-// evictInodes lets go of up to half of the inodes, if what is held is still much, and returns them.
+// evictInodes drops up to half of the inodes, if what is held is still much, and returns them.
 func (st *State) evictInodes(s *session.Session) (gone []honeyant.Ino) {
 	for some := range slices.Chunk(st.idle(s), lockBatch) {
 		st.mu.Yield()
@@ -80,7 +80,7 @@ func (st *State) evictInodes(s *session.Session) (gone []honeyant.Ino) {
 	return gone
 }
 
-// idle lists the inodes to let go of.
+// idle lists the inodes to drop.
 func (st *State) idle(s *session.Session) []honeyant.Ino {
 	st.mu.Lock()
 	defer st.mu.Unlock()
@@ -95,7 +95,7 @@ func (st *State) idle(s *session.Session) []honeyant.Ino {
 	return slices.DeleteFunc(old[:len(old)/2], func(ino honeyant.Ino) bool { return st.journal.pending[ino] > 0 || st.files.InUse(ino) })
 }
 
-// evictIdle lets go of those inodes that nobody uses, and returns them. mu is held.
+// evictIdle drops those inodes that nobody uses, and returns them. mu is held.
 func (st *State) evictIdle(s *session.Session, inos []honeyant.Ino) (gone []honeyant.Ino) {
 	for _, ino := range inos {
 		if st.owner == s && st.journal.pending[ino] == 0 && !st.files.InUse(ino) {

@@ -77,7 +77,7 @@ func (st *State) Run() {
 	}
 }
 
-// maxRecordAge is how old changes become before they are flushed.
+// maxRecordAge returns how old changes become before they are flushed.
 func maxRecordAge(flushInterval time.Duration) time.Duration { return flushInterval * 7 / 8 }
 
 // due takes the records of the next Flush, without taking them off, or tells how long to wait for
@@ -194,7 +194,7 @@ func (st *State) acknowledge(s *session.Session, batch []*record, reply *meta.Fl
 	st.evict(s)
 }
 
-// settle says that no commit of the record's chunks is under way any more. st.mu is held.
+// settle says that no commit of the record's chunks is in progress any more. st.mu is held.
 func (st *State) settle(s *session.Session, r *record) {
 	for _, id := range r.chunks {
 		s.Settle(id)
@@ -244,7 +244,7 @@ func (st *State) takeOffDecided(s *session.Session, batch []*record, refused map
 	return nil, true
 }
 
-// dropDeleted lets go of inodes of which nothing is left here, whose leases the leader may forget.
+// dropDeleted drops inodes of which nothing is left here, whose leases the leader may forget.
 // mu is held.
 func (st *State) dropDeleted(s *session.Session, batch []*record) (gone []honeyant.Ino) {
 	if st.owner != s {

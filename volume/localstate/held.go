@@ -66,8 +66,8 @@ func (st *State) TakesCommits(ino honeyant.Ino) bool {
 	return st.owner != nil && st.shadow.Has(ino) && st.leasesValid(st.owner)
 }
 
-// attr is the attributes of an inode that is held exclusively and not about to be given back. mu is
-// held.
+// attr returns the attributes of an inode that is held exclusively and not about to be given back.
+// mu is held.
 func (st *State) attr(ino honeyant.Ino) (honeyant.Attr, bool) {
 	if st.owner == nil || !st.leasesValid(st.owner) {
 		return honeyant.Attr{}, false
@@ -111,7 +111,7 @@ func (st *State) clearUnreturned(inos []honeyant.Ino) {
 	}
 }
 
-// drop lets go of inodes of which nothing is pending; false if something is. mu is held.
+// drop drops inodes of which nothing is pending; false if something is. mu is held.
 func (st *State) drop(s *session.Session, inos []honeyant.Ino) bool {
 	if st.owner != s {
 		return true
@@ -160,15 +160,15 @@ func (st *State) Closed(ino honeyant.Ino) {
 	}
 }
 
-// PolicyAt is the directory whose policy holds for an inode that is held, 0 for the default of the
-// volume.
+// PolicyAt returns the directory whose policy holds for an inode that is held, 0 for the default of
+// the volume.
 func (st *State) PolicyAt(ino honeyant.Ino) (honeyant.Ino, bool) {
 	st.mu.Lock()
 	defer st.mu.Unlock()
 	return st.shadow.PolicyAt(ino)
 }
 
-// child is what a name in a directory that is held stands for, 0 for nothing; ok false if the
+// child returns what a name in a directory that is held stands for, 0 for nothing; ok false if the
 // directory is not held, or not known so far. mu is held.
 func (st *State) child(dir honeyant.Ino, name string) (ino honeyant.Ino, ok bool) {
 	if st.owner == nil || !st.shadow.Holds(dir) || !st.shadow.Knows(dir, name) || !st.leasesValid(st.owner) {

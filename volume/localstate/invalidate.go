@@ -23,7 +23,7 @@ const (
 	// ChangedLocally: a call made with ctx through the cache's own front end (see Watch) has
 	// changed it, under an exclusive lease: nobody else has seen it.
 	ChangedLocally
-	// Evicted: the volume dropped what was not used lately.
+	// Evicted: the volume dropped what was not used recently.
 	Evicted
 )
 

@@ -27,7 +27,7 @@ type journal struct {
 	records []*record            // in order
 	pending map[honeyant.Ino]int // how many of them change the inode
 	bytes   int64                // that they take, about
-	sent    int                  // of them, under way to the leader in one Flush
+	sent    int                  // of them, in progress to the leader in one Flush
 	resend  int                  // of them, that an earlier process had sent: the first Flush of this
 	notes   notes
 
@@ -162,7 +162,7 @@ func (st *State) wakeFlusher() {
 }
 
 // waitForFlush makes changes wait while the leader is behind with them, so that no more than what
-// was done lately is lost with this machine.
+// was done recently is lost with this machine.
 func (st *State) waitForFlush(ctx context.Context, s *session.Session) error {
 	for {
 		st.mu.Lock()

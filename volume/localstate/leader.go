@@ -133,7 +133,7 @@ type named struct {
 	name string
 }
 
-// InodeOf is the inode that an operation names first, 0 if there is none.
+// InodeOf returns the inode that an operation names first, 0 if there is none.
 func InodeOf(op meta.Op) honeyant.Ino {
 	if all := namedBy(op); len(all) > 0 {
 		return all[0].ino

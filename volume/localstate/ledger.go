@@ -12,9 +12,9 @@ import (
 )
 
 // The journal is also in a ledger, so that it outlives the process: the next one, which goes on
-// with the session, tells the leader what this one had not told. A Flush under way has a note with
-// its number, under which it is asked for once more: it is carried out once, whether the leader had
-// heard of it or not.
+// with the session, tells the leader what this one had not told. A Flush in progress has a note
+// with its number, under which it is asked for once more: it is carried out once, whether the
+// leader had heard of it or not.
 
 // Kinds of notes (doc/format/ledger.md).
 const (
@@ -44,7 +44,7 @@ func (n *recordNote) fields(c *wire.Codec) {
 	wire.Uint(c, &n.Request)
 }
 
-// flushNote is a Flush that was under way.
+// flushNote is a Flush that was in progress.
 type flushNote struct {
 	First, Records uint64
 	Slot           uint32
@@ -233,8 +233,8 @@ func (st *State) resume(s *session.Session, l left) {
 	st.wakeFlusher()
 }
 
-// Flushing tells under which number the Flush was asked for that an earlier process had under way;
-// ok false: there was none.
+// Flushing tells under which number the Flush was asked for that an earlier process had in
+// progress; ok false: there was none.
 func Flushing(l *ledger.Ledger) (slot uint32, seq uint64, ok bool) {
 	n := notes{ledger: l}
 	left, err := n.read()

@@ -10,7 +10,7 @@ import (
 	"github.com/honeyant/honeyant/volume/session"
 )
 
-// decidedBy is what a Flush's answer says of its records: which of them were refused, and why.
+// decidedBy returns what a Flush's answer says of its records: which of them were refused, and why.
 // Behind the last refusal that an answer has room for nothing was looked at: that is not decided,
 // and flushed again.
 func decidedBy(batch []*record, reply *meta.FlushReply) (these []*record, refused map[*record]honeyant.Kind) {
@@ -214,8 +214,8 @@ func (st *State) markAllLost() (lost []*record) {
 	return lost
 }
 
-// LoseAll tells what is lost of the changes that session s, which is dead, had not told the leader.
-// Nothing is added to them any more.
+// LoseAll returns what is lost of the changes that session s, which is dead, had not told the
+// leader. Nothing is added to them any more.
 func (st *State) LoseAll(s *session.Session) map[honeyant.Ino]losses.Loss {
 	st.mu.Lock()
 	defer st.mu.Unlock()

@@ -24,7 +24,7 @@ type dirPrefetch struct {
 	limit         uint32    // entries of the next page
 	large         bool      // it does not fit into memory
 	hits          *hitRate
-	page          *dirPage // under way
+	page          *dirPage // in progress
 
 	upTo     uint64 // pages that followed each other brought what is there up to this cookie and name
 	lastName string // "
@@ -35,7 +35,7 @@ type prefetchKey struct {
 	data bool // files are read
 }
 
-// hitRate reports whether pages have been of use lately, in whatever directory: then what others
+// hitRate reports whether pages have been of use recently, in whatever directory: then what others
 // would bring is asked for before anything is missed. Guarded by metadataCache.mu.
 type hitRate struct{ fetched, used int }
 
@@ -156,7 +156,7 @@ func (w *dirPrefetch) noteEntry(k *cachedInode, by func(*cachedInode) **dirPrefe
 }
 
 // withAttributes makes a listing of names one with attributes, and with what small files hold, if
-// these have been of use lately.
+// these have been of use recently.
 func (n *cache) withAttributes(op meta.Op) meta.Op {
 	o, ok := op.(*meta.ReadDir)
 	if !ok || o.Plus {
@@ -186,7 +186,7 @@ func (n *cache) noteAttributes(asked, op meta.Op, r meta.Reply, err error) {
 	}
 }
 
-// dataLimit is how many entries with what files hold there may be in a page.
+// dataLimit returns how many entries with what files hold there may be in a page.
 func (n *cache) dataLimit() uint32 {
 	return uint32(min(n.contentsMost()/(2*honeyant.InlineLimit), firstPage))
 }
@@ -300,7 +300,7 @@ func volumeAsked(op meta.Op) honeyant.VolumeID {
 	return 0
 }
 
-// nextLimit is how many entries the next page is to have: more if the last ones were used.
+// nextLimit returns how many entries the next page is to have: more if the last ones were used.
 func (w *dirPrefetch) nextLimit(memory int64) uint32 {
 	switch {
 	case w.limit == 0:
@@ -311,7 +311,7 @@ func (w *dirPrefetch) nextLimit(memory int64) uint32 {
 	return min(w.limit, pagesFit(memory))
 }
 
-// pagesFit is how many entries memory has room for, others being there as well.
+// pagesFit returns how many entries memory has room for, others being there as well.
 func pagesFit(memory int64) uint32 { return uint32(min(memory/(4*entryCost), maxPage)) }
 
 // dirPrefetchOf finds or makes what is known of the lookups in a directory, or of the reading of
@@ -322,7 +322,7 @@ func (n *cache) dirPrefetchOf(key prefetchKey) *dirPrefetch {
 		return w
 	}
 	if len(n.prefetches) >= maxPrefetches {
-		for key, old := range n.prefetches { // any that is not under way
+		for key, old := range n.prefetches { // any that is not in progress
 			if old.page == nil {
 				delete(n.prefetches, key)
 				break

@@ -154,7 +154,7 @@ func (st *State) leasesToReassert(s *session.Session) (files []meta.ReclaimedFil
 	if st.owner != s {
 		return nil
 	}
-	inFlight := map[honeyant.Ino]*meta.Touched{} // as the Flush that is under way leaves it
+	inFlight := map[honeyant.Ino]*meta.Touched{} // as the Flush that is in progress leaves it
 	for _, r := range st.journal.records[:st.journal.sent] {
 		for n := range r.touched {
 			if r.touched[n].Changed {

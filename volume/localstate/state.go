@@ -97,7 +97,7 @@ type State struct {
 	// unreturned leases are not used here any more, while the leader may still count on them: an
 	// answer that it says to be covered is so only until then.
 	unreturned map[honeyant.Ino]int
-	// writebacks are of inodes that were let go of for a change by the leader, which goes on
+	// writebacks are of inodes that were dropped for a change by the leader, which goes on
 	// counting them as held: whether the last of the bytes that were on their way then have ended.
 	writebacks map[honeyant.Ino]func() bool
 	unused     unusedLeases
@@ -197,7 +197,7 @@ func (st *State) Do(ctx context.Context, s *session.Session, op meta.Op) (meta.R
 	return st.Request(ctx, s, op)
 }
 
-// Request carries out what the leases that are held do not suffice for: under more of them if that
+// Request runs what the leases that are held do not suffice for: under more of them if that
 // is worth while, else a read from the cache, or the leader does it.
 func (st *State) Request(ctx context.Context, s *session.Session, op meta.Op) (meta.Reply, error) {
 	if s.Leases == nil {
@@ -286,10 +286,10 @@ func (st *State) read(ctx context.Context, s *session.Session, asked meta.Op) (m
 	}
 }
 
-// Yield lets others have the lock first, for who takes it again and again.
+// Yield lets others have the lock first, for a caller that takes it again and again.
 func (st *State) Yield() { st.mu.Yield() }
 
-// Backlog is how late the changes are that the leader does not know yet.
+// Backlog returns how late the changes are that the leader does not know yet.
 func (st *State) Backlog() *backlog.Backlog { return st.journal.backlog }
 
 // Lost counts the changes that were lost.

@@ -195,7 +195,7 @@ func (st *State) takeForLookup(ctx context.Context, s *session.Session, op meta.
 	return st.takeMissing(ctx, s, l)
 }
 
-// missingForLookup is what is missing to answer a lookup in a directory that is held and being
+// missingForLookup returns what is missing to answer a lookup in a directory that is held and being
 // changed, if it may be asked for now.
 func (st *State) missingForLookup(s *session.Session, lookup *meta.Lookup) (l missingLease, ok bool) {
 	st.mu.Lock()
@@ -217,9 +217,9 @@ func (st *State) missingForLookup(s *session.Session, lookup *meta.Lookup) (l mi
 	return st.childLease(dir, lookup.Name, child)
 }
 
-// childLease is the lease on a file, together with those on the files behind it in its directory,
-// which are wanted soon, or on all if they are not many. A file that was not granted with them is
-// asked for alone. st.mu is held.
+// childLease returns the lease on a file, together with those on the files behind it in its
+// directory, which are wanted soon, or on all if they are not many. A file that was not granted
+// with them is asked for alone. st.mu is held.
 func (st *State) childLease(dir honeyant.Ino, name string, child honeyant.Ino) (l missingLease, ok bool) {
 	if st.mayTake(dir) {
 		l := missingLease{ino: dir, withFiles: true}
@@ -237,7 +237,7 @@ func (st *State) needsInodes(s *session.Session) bool {
 	return st.leasesValid(s) && st.inodes.left() < 2
 }
 
-// missingForOp is the first lease that an operation misses, if it may be asked for now.
+// missingForOp returns the first lease that an operation misses, if it may be asked for now.
 func (st *State) missingForOp(s *session.Session, op meta.Op) (l missingLease, ok bool) {
 	st.mu.Lock()
 	defer st.mu.Unlock()
@@ -278,7 +278,7 @@ func (st *State) missingForOp(s *session.Session, op meta.Op) (l missingLease, o
 	return missingLease{}, false
 }
 
-// mayTake reports whether an inode's lease was not refused lately. st.mu is held.
+// mayTake reports whether an inode's lease was not refused recently. st.mu is held.
 func (st *State) mayTake(ino honeyant.Ino) bool { return st.refused.Over(ino) }
 
 // noteAnswer notes whether a lease was granted.

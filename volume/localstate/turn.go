@@ -14,18 +14,18 @@ import (
 // exclusive lease for a while though others want it, if it is using it, and so hands over many
 // changes with one flush. A turn lasts several times as long as the hand-over.
 type turns struct {
-	// contested are inodes that others wanted lately, and when they were last changed here.
+	// contested are inodes that others wanted recently, and when they were last changed here.
 	contested map[honeyant.Ino]time.Time
 	// recalled are leases that others wait for, and since when.
 	recalled map[honeyant.Ino]time.Time
-	// locked are files whose locks were used lately.
+	// locked are files whose locks were used recently.
 	locked map[honeyant.Ino]lockUse
-	// appended are files that were opened for appending lately.
+	// appended are files that were opened for appending recently.
 	appended map[honeyant.Ino]appendUse
 	// withFiles are contested directories whose files were needed in the last turn.
 	withFiles map[honeyant.Ino]bool
 	granted   time.Time     // when the last lease was
-	handOver  time.Duration // the time it took lately, on average
+	handOver  time.Duration // the time it took recently, on average
 }
 
 // lockUse is the last time that a file was locked or unlocked.
@@ -231,8 +231,9 @@ func (st *State) isRare(ino honeyant.Ino) bool {
 	return now.Sub(last) > rareChange
 }
 
-// missingInTurn is the lease on what a read names that others use as well, if this volume is just
-// changing it: the next change follows, and the leader's answer would cost as much as the lease.
+// missingInTurn returns the lease on what a read names that others use as well, if this volume is
+// just changing it: the next change follows, and the leader's answer would cost as much as the
+// lease.
 func (st *State) missingInTurn(s *session.Session, op meta.Op) (l missingLease, ok bool) {
 	st.mu.Lock()
 	defer st.mu.Unlock()

@@ -232,7 +232,7 @@ func (t *Table) retryReports(ctx context.Context) {
 	}
 }
 
-// Abandon tells which inodes had locks of a session that is over: they are gone.
+// Abandon returns which inodes had locks of a session that is over: they are gone.
 func (t *Table) Abandon(s Session) (lost map[honeyant.Ino]bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -287,7 +287,7 @@ func (t *Table) leave(f *file) {
 	t.forget(f)
 }
 
-// forget lets go of an inode of which there is nothing to know.
+// forget drops an inode of which there is nothing to know.
 func (t *Table) forget(f *file) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -167,7 +167,7 @@ func (t *Table) TellAny(m *Mark) error {
 	return nil
 }
 
-// List tells which bytes and changes were lost, the newest first.
+// List returns which bytes and changes were lost, the newest first.
 func (t *Table) List() []Loss {
 	t.mu.Lock()
 	defer t.mu.Unlock()

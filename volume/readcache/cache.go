@@ -50,7 +50,7 @@ type Entry struct {
 	on    *list.List
 }
 
-// Off is where the entry begins in its chunk, and Data what is to be filled.
+// Off returns where the entry begins in its chunk, and Data what is to be filled.
 func (e *Entry) Off() int     { return e.off }
 func (e *Entry) Data() []byte { return e.buf.B[:e.n] }
 
@@ -70,10 +70,10 @@ func New(limit int64) *Cache {
 	return c
 }
 
-// Piece is the most bytes of an entry: what is best loaded at once.
+// Piece returns the most bytes of an entry: what is best loaded at once.
 func (c *Cache) Piece() int { return c.size }
 
-// InUse is the memory of what is cached, in bytes.
+// InUse returns the memory of what is cached, in bytes.
 func (c *Cache) InUse() int64 { return c.pool.InUse() }
 
 // Begin makes an entry, to be loaded, of the first frames that [from, to) of a chunk of length
@@ -125,7 +125,7 @@ func (c *Cache) Begin(chunk honeyant.ChunkID, length, from, to int) (e *Entry, n
 	return e, off + n, true
 }
 
-// count is how many frames an entry has.
+// count returns how many frames an entry has.
 func (e *Entry) count() int { return (e.n + honeyant.FrameSize - 1) / honeyant.FrameSize }
 
 // place moves an entry to the end of a list. c.mu is held.

@@ -1,5 +1,5 @@
-// Package refusals remembers which exclusive leases were refused lately: while others use an inode,
-// too, the leader carries the changes out, and is not asked for the lease again and again.
+// Package refusals remembers which exclusive leases were refused recently: while others use an
+// inode, too, the leader carries the changes out, and is not asked for the lease again and again.
 package refusals
 
 import (
@@ -26,7 +26,7 @@ type refusal struct {
 	wait  time.Duration
 }
 
-// Over reports whether an inode's lease was not refused lately.
+// Over reports whether an inode's lease was not refused recently.
 func (t *Table) Over(ino honeyant.Ino) bool {
 	r, ok := t.by[ino]
 	return !ok || time.Now().After(r.until)

@@ -17,7 +17,7 @@ import (
 // Meta is a session with the metadata leader.
 type Meta interface {
 	meta.Doer
-	// ID is the session's number, unique for ever.
+	// ID is the session's number, unique forever.
 	ID() honeyant.SessionID
 	// Incarnation is the cluster's, as of the session's opening.
 	Incarnation() uint32
@@ -101,7 +101,7 @@ func (s *Session) NewChunk() honeyant.ChunkID {
 	return honeyant.NewChunkID(s.Meta.Incarnation(), s.Meta.ID(), s.Chunks.Next())
 }
 
-// Settle says that no commit of the chunk is under way any more.
+// Settle says that no commit of the chunk is in progress any more.
 func (s *Session) Settle(id honeyant.ChunkID) { s.Chunks.Settle(id.Counter()) }
 
 // Link is the present session, or the wait for the next one. Safe for concurrent use.
@@ -114,7 +114,7 @@ type Link struct {
 // NewLink begins with a session.
 func NewLink(s *Session) *Link { return &Link{now: s, renewed: make(chan struct{})} }
 
-// Current is the present session, which may be over.
+// Current returns the present session, which may be over.
 func (l *Link) Current() *Session {
 	l.mu.Lock()
 	defer l.mu.Unlock()

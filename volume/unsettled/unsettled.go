@@ -39,7 +39,7 @@ func (c *Counters) Keep(n uint64) {
 	c.pending = slices.Insert(c.pending, i, n)
 }
 
-// Settle says that one commit of a chunk is not under way any more.
+// Settle says that one commit of a chunk is not in progress any more.
 func (c *Counters) Settle(n uint64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -48,7 +48,7 @@ func (c *Counters) Settle(n uint64) {
 	}
 }
 
-// LowWater is the least number that may still be committed.
+// LowWater returns the least number that may still be committed.
 func (c *Counters) LowWater() uint64 {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -43,7 +43,7 @@ func newChunks(stores int, capacity int64) *Chunks {
 	return c
 }
 
-// store is the entry of a store in the map.
+// store returns the entry of a store in the map.
 func (c *Chunks) store(id honeyant.StoreID, node honeyant.NodeID) honeyant.Store {
 	c.mu.Lock()
 	defer c.mu.Unlock()

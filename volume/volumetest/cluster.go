@@ -126,7 +126,7 @@ func must[R meta.Reply](tb testing.TB, d meta.Doer, op meta.Request[R]) R {
 	return r
 }
 
-// Map is the cluster as its nodes know it.
+// Map returns the cluster as its nodes know it.
 func (c *Cluster) Map() *honeyant.Map {
 	m := &honeyant.Map{Cluster: "volumetest", Version: 1, Incarnation: 1, Leader: 1}
 	for i := range c.nodes {
@@ -141,7 +141,7 @@ func (c *Cluster) Map() *honeyant.Map {
 	return m
 }
 
-// State is the metadata as they are applied.
+// State returns the metadata as they are applied.
 func (c *Cluster) State() kv.Reader { return c.log.state.View() }
 
 // SetDown takes a node out of the map's upper half, or back in.
@@ -264,7 +264,7 @@ func (s *Session) Do(ctx context.Context, op meta.Op) (meta.Reply, error) {
 	}
 }
 
-// Count is how often an operation was asked for.
+// Count returns how often an operation was asked for.
 func (s *Session) Count(code meta.Code) int64 { return s.Calls[code].Load() }
 
 // Kill ends the session at the leader: from now on it is fenced.

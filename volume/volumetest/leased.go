@@ -75,7 +75,7 @@ func (l *Leased) around(op meta.Op, do func()) {
 	do()
 }
 
-// All is how many operations were asked for.
+// All returns how many operations were asked for.
 func (l *Leased) All() (n int64) {
 	for i := range l.Calls {
 		n += l.Calls[i].Load()

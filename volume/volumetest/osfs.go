@@ -10,7 +10,7 @@ import (
 	"github.com/honeyant/honeyant"
 )
 
-// OverPath is the FS of a mounted path, through the kernel.
+// OverPath returns the FS of a mounted path, through the kernel.
 func OverPath(root string) FS { return pathFS{root} }
 
 type pathFS struct{ root string }

@@ -11,7 +11,7 @@ import (
 	"github.com/honeyant/honeyant/volume"
 )
 
-// OverVolume is the FS of a volume's API.
+// OverVolume returns the FS of a volume's API.
 func OverVolume(v *volume.Volume) FS { return volumeFS{v} }
 
 type volumeFS struct{ v *volume.Volume }

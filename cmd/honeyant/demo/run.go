@@ -44,7 +44,7 @@ type run struct {
 	sent  int64
 }
 
-// Run tells the whole story. Whatever happens, daemons are stopped and mounts taken away.
+// Run returns the whole story. Whatever happens, daemons are stopped and mounts taken away.
 func Run(ctx context.Context, o Options) (Result, error) {
 	if o.Nodes < 3 {
 		return Result{}, errors.New("the demo needs 3 nodes or more to survive a failure")
@@ -357,7 +357,7 @@ func (r *run) compare(ctx context.Context, files []source, via *daemon) (lost in
 	return lost
 }
 
-// lastLog is the end of each daemon's log, for a run that failed.
+// lastLog returns the end of each daemon's log, for a run that failed.
 func (r *run) lastLog() string {
 	text := ""
 	for _, d := range r.nodes {

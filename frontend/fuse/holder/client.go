@@ -83,7 +83,7 @@ func (c *Client) Hold(name string, connection uint32, file *os.File) error {
 	return err
 }
 
-// Drop lets go of one.
+// Drop drops one.
 func (c *Client) Drop(name string) error {
 	_, err := c.ask(message{Do: doDrop, Name: name}, nil, nil)
 	return err

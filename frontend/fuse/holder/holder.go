@@ -1,7 +1,7 @@
 // Package holder is a small process that keeps the connections of mounts open while their daemon is
 // away, so that programs wait instead of getting ENOTCONN. It knows nothing of what it holds. If no
 // daemon serves within Patience after the last one has gone, it ends the connections: nobody waits
-// for ever.
+// forever.
 //
 // The daemon talks to it over a socket in its directory (doc/format/ledger.md). The holder of an
 // older program serves a newer daemon, and ends when there is nothing left to hold.
@@ -24,7 +24,7 @@ import (
 // Patience is how long a mount is held without a daemon that serves it.
 const Patience = time.Minute
 
-// Socket is where the holder of a node's directory listens.
+// Socket returns where the holder of a node's directory listens.
 func Socket(dir string) string { return filepath.Join(dir, "holder") }
 
 // message is what goes over the socket, one a packet, some with a descriptor.

@@ -13,7 +13,7 @@ import (
 // What still comes over /dev/fuse: INIT, FORGET and INTERRUPT, requests from before the queues were
 // there, and the news that the connection has ended.
 
-// readBuffer is what the kernel wants to see room for, at the least.
+// readBuffer returns what the kernel wants to see room for, at the least.
 func (s *Server) readBuffer() []byte {
 	return make([]byte, max(8192, s.layout.Payload+4096))
 }
@@ -120,8 +120,8 @@ func (s *Server) listen() {
 	}
 }
 
-// interrupt tells a request under way that its program got a signal. The request may not have come
-// out of its ring yet, or have been answered already: it is looked for a few times.
+// interrupt tells a request in progress that its program got a signal. The request may not have
+// come out of its ring yet, or have been answered already: it is looked for a few times.
 func (s *Server) interrupt(request []byte) {
 	defer s.threads.Done()
 	out := make([]byte, 256)

@@ -56,8 +56,8 @@ type entry struct {
 	iov     [2]unix.Iovec // read by the kernel when the entry is registered
 	parked  bool          // its request is left to the next process
 
-	// Of the request under way, kept from one to the next: what a call is given would else be made
-	// for each.
+	// Of the request in progress, kept from one to the next: what a call is given would else be
+	// made for each.
 	small []byte // names
 	in    [3][]byte
 	out   [2][]byte

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// habits remember which kinds of request had to wait lately: the file system asked somebody else.
+// habits remember which kinds of request had to wait recently: the file system asked somebody else.
 // Wrong guesses cost time only: a wake-up, or patience. Two threads may lose a count.
 type habits [64]habit
 
@@ -30,7 +30,7 @@ const (
 	shortCounts = 4
 )
 
-// of is what is remembered of a kind; nil: it is always quick.
+// of returns what is remembered of a kind; nil: it is always quick.
 func (h *habits) of(op uint32) *habit {
 	if op >= uint32(len(h)) {
 		return nil

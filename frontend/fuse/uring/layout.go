@@ -15,8 +15,8 @@ const (
 	dozing = 2       // entries of a CPU that is not there yet
 )
 
-// least is the smallest payload: the largest extended attribute with its name comes as one, and the
-// kernel counts in pages.
+// least returns the smallest payload: the largest extended attribute with its name comes as one,
+// and the kernel counts in pages.
 func least(page int) int { return (64<<10 + 256 + page - 1) / page * page }
 
 // Layout is how the memory for requests is cut.
@@ -94,9 +94,9 @@ func parseCPUs(list string) ([]int, error) {
 	return all, nil
 }
 
-// Processors is what runtime.GOMAXPROCS should be in a process that serves over rings: one for each
-// thread that waits in a ring and one for each CPU. With fewer, a thread that comes back from its
-// ring waits for milliseconds now and then until the scheduler has noticed that another one sleeps
-// in the kernel. It goes by the present value, which the runtime has set by the CPUs and by the
-// quota of the cgroup: ask once.
+// Processors returns what runtime.GOMAXPROCS should be in a process that serves over rings: one for
+// each thread that waits in a ring and one for each CPU. With fewer, a thread that comes back from
+// its ring waits for milliseconds now and then until the scheduler has noticed that another one
+// sleeps in the kernel. It goes by the present value, which the runtime has set by the CPUs and by
+// the quota of the cgroup: ask once.
 func Processors() int { return 2 * runtime.GOMAXPROCS(0) }

@@ -34,7 +34,7 @@ type Options struct {
 	Init   []byte
 	// Offered is told, if set, what the kernel can do (CAP_ bits), before the first request.
 	Offered func(capabilities uint64)
-	// Gone is called, if set, when the connection has ended, so that requests under way can be
+	// Gone is called, if set, when the connection has ended, so that requests in progress can be
 	// ended early.
 	Gone func()
 	Log  *slog.Logger // default: discards
@@ -153,7 +153,7 @@ func (s *Server) open(o *Options) (err error) {
 	return nil
 }
 
-// Serve returns when the connection has ended, however, and all requests under way have been
+// Serve returns when the connection has ended, however, and all requests in progress have been
 // answered.
 func (s *Server) Serve() {
 	s.listen()
@@ -167,11 +167,11 @@ func (s *Server) Serve() {
 	s.fs.OnUnmount()
 }
 
-// Threads tells how many threads wait for requests, or did: one for each CPU, and one more for each
-// answer that took unexpectedly long at the same time.
+// Threads returns how many threads wait for requests, or did: one for each CPU, and one more for
+// each answer that took unexpectedly long at the same time.
 func (s *Server) Threads() int { return int(s.leads.Load()) }
 
-// now is the time since the server began.
+// now returns the time since the server began.
 func (s *Server) now() time.Duration { return time.Since(s.began) }
 
 func (s *Server) free() {

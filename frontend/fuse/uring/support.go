@@ -20,7 +20,7 @@ type State struct {
 	Rings  error // why no io_uring can be made; nil if it can
 }
 
-// Look tells the state.
+// Look returns the state.
 func Look() State {
 	raw, err := os.ReadFile(Parameter)
 	return State{Kernel: err == nil, Switch: strings.TrimSpace(string(raw)) == "Y", Rings: tryRing()}
