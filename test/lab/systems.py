@@ -77,6 +77,7 @@ class Honeyant(System):
 
     def restart_client(self, node):
         self.cli(node, 'umount', self.m.mount_point(node))
+        self.cli(node, 'cache', 'clear')
         self.clients[node].terminate()
         self.clients[node].wait(90)
         self.serve(node)
