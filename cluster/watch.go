@@ -18,8 +18,9 @@ const (
 	pushWait   = 2 * time.Second // a node that takes a map
 	pushAtOnce = 16
 
-	farewellWait = 250 * time.Millisecond // a node that is told of its removal before it is locked out
-	commitsLook  = 64                     // changes committed between two looks
+	farewellWait  = 250 * time.Millisecond // a node that is told of its removal before it is locked out
+	capacitySteps = 200                    // a smaller part of a capacity is no change
+	commitsLook   = 64                     // changes committed between two looks
 )
 
 // watch looks at members and silences at each tick and each Refresh.
@@ -178,7 +179,9 @@ func (t *Tracker) measure(s *honeyant.Store) meta.Op {
 		s.State = honeyant.StoreFailing
 		return &meta.UpdateStore{ID: s.ID, State: honeyant.StoreFailing}
 	}
-	if u.Capacity > 0 && u.Capacity != s.Capacity {
+	// An automatic capacity drifts with every other write to its disk, those of this commit
+	// included.
+	if drift := max(u.Capacity-s.Capacity, s.Capacity-u.Capacity); u.Capacity > 0 && drift > s.Capacity/capacitySteps {
 		s.Capacity = u.Capacity
 		return &meta.UpdateStore{ID: s.ID, Capacity: u.Capacity}
 	}
