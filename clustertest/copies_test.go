@@ -1,6 +1,7 @@
 package clustertest_test
 
 import (
+	"bytes"
 	"context"
 	"slices"
 	"strings"
@@ -205,4 +206,30 @@ func TestOutageIsExplained(t *testing.T) {
 		c.Start(2)
 		c.Leader()
 	})
+}
+
+// A file that was closed a moment ago survives the drain or removal of the only store.
+func TestRetiringTheOnlyStoreKeepsClosedFiles(t *testing.T) {
+	for _, drain := range []bool{true, false} {
+		clustertest.Run(t, clustertest.Options{Nodes: 2, Tune: onlyMounts("n2")}, func(c *clustertest.Cluster) {
+			made := map[string][]byte{}
+			for _, name := range []string{"a", "b", "c"} {
+				made[name] = bytes.Repeat([]byte(name), 5000)
+				if err := (clustertest.Files{Host: c.Host(1), Unsynced: true}).Create(context.Background(), name, made[name]); err != nil {
+					t.Fatal(err)
+				}
+			}
+			if drain {
+				if err := c.Leader().Command("node.drain", node.DrainRequest{Node: "n2"}, nil); err != nil {
+					t.Fatal(err)
+				}
+				clustertest.Sleep(10 * time.Second)
+			}
+			if err := c.Leader().Command("node.remove", node.RemoveRequest{Node: "n2"}, nil); err == nil {
+				t.Error("the only store was removed")
+			}
+			clustertest.Sleep(time.Minute)
+			same(c, 1, made)
+		})
+	}
 }

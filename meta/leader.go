@@ -154,7 +154,7 @@ func (l *Leader) serve(ctx context.Context, call *Call) (Reply, error) {
 	}
 	switch op := call.Op.(type) {
 	case *OpenView:
-		if err := t.flushSessions(ctx); err != nil {
+		if err := t.prepareView(ctx); err != nil {
 			return nil, err
 		}
 	case *DropView:

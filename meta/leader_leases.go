@@ -181,3 +181,25 @@ func (l *Leader) Wanted() []Wanted {
 	}
 	return t.leases.Wanted()
 }
+
+// FlushSessions returns when all reachable sessions have committed the files closed so far.
+func (l *Leader) FlushSessions(ctx context.Context) error {
+	t, err := l.leadership()
+	if err != nil {
+		return err
+	}
+	return t.flushSessions(ctx)
+}
+
+// flushSessions makes the sessions commit what they have closed so far. The first round brings
+// their new files to the leader, and the second the data of these.
+func (t *leadership) flushSessions(ctx context.Context) error {
+	for range 2 {
+		if done, err := t.poll(ctx, t.l.o.RecallLimit, t.leases.RecallAll()); err != nil {
+			return err
+		} else if !done {
+			return honeyant.E("meta.FlushSessions", honeyant.Conflict, "", errors.New("a machine cannot store its recent changes; see `honeyant status`"))
+		}
+	}
+	return nil
+}

@@ -167,20 +167,12 @@ func (o *PublishView) eval(tx *Tx) (Reply, error) {
 	return &Done{}, tx.nameView(op, o.Volume, w, o.Name)
 }
 
-// flushSessions makes the sessions commit what they have closed so far. The first round brings
-// their new files to the leader, and the second the data of these.
-func (t *leadership) flushSessions(ctx context.Context) error {
+// prepareView brings all closed files into the state that a snapshot will show.
+func (t *leadership) prepareView(ctx context.Context) error {
 	if err := NeedLevel(t.l.state.Level(), 2); err != nil {
 		return err
 	}
-	for range 2 {
-		if done, err := t.poll(ctx, t.l.o.RecallLimit, t.leases.RecallAll()); err != nil {
-			return err
-		} else if !done {
-			return honeyant.E("meta.OpenView", honeyant.Conflict, "", errors.New("a machine cannot store its recent changes; see `honeyant status`"))
-		}
-	}
-	return nil
+	return t.flushSessions(ctx)
 }
 
 // poll waits for a condition, and reports whether it came true within limit.

@@ -10,12 +10,13 @@ import (
 
 // Options of Choose.
 type Options struct {
-	Local   honeyant.NodeID    // the writer's node, 0 if it has no store or does not matter
-	Exclude []honeyant.StoreID // not these: they hold a copy, or failed just now
-	Beside  []honeyant.StoreID // stores with other copies: zones without one come first
-	Size    int64              // bytes that must fit
-	Links   Links              // may be nil
-	Rand    func() uint64      // default: math/rand/v2
+	Local    honeyant.NodeID    // the writer's node, 0 if it has no store or does not matter
+	Exclude  []honeyant.StoreID // not these: they hold a copy, or failed just now
+	Beside   []honeyant.StoreID // stores with other copies: zones without one come first
+	Size     int64              // bytes that must fit
+	Draining bool               // draining stores may take it too
+	Links    Links              // may be nil
+	Rand     func() uint64      // default: math/rand/v2
 }
 
 // candidate is a node with its eligible stores.
@@ -83,7 +84,8 @@ func candidates(m *honeyant.Map, p honeyant.Policy, o *Options) ([]candidate, zo
 			in[i].copies++
 		}
 		switch {
-		case !s.Takes() || !ok || n.State != honeyant.NodeUp:
+		case !s.Takes() && !(o.Draining && s.State == honeyant.StoreDraining):
+		case !ok || n.State != honeyant.NodeUp:
 		case s.Available <= 0 || s.Available < o.Size || slices.Contains(o.Exclude, s.ID):
 		case !p.Allows(&s):
 		default:

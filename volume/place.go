@@ -136,6 +136,10 @@ func (v *Volume) storeOnce(ctx context.Context, policy honeyant.Policy, id honey
 		o.Links = v.o.Links()
 	}
 	targets, err := placement.Choose(m, policy, keep.Copies, o)
+	if len(targets) < policy.Floor(len(keep.Holders)) { // a drain that began after the write must not lose it
+		o.Draining = true
+		targets, err = placement.Choose(m, policy, max(1, keep.Copies), o)
+	}
 	// What was taken in while there was room for all copies is kept with those that fit now.
 	least := max(policy.Floor(len(keep.Holders)), min(keep.Least, len(targets)))
 	if few {

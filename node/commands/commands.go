@@ -122,7 +122,11 @@ func (n *Node) drainProgress(ctx context.Context, req Target) (DrainProgress, er
 	if !p.Scanned || left > 0 {
 		return p, nil
 	}
-	// The count is of the last scan; the proof is a count of its own, now.
+	// The count is of the last scan; the proof is a count of its own, with the files that were just
+	// closed.
+	if err := n.Leader.FlushSessions(ctx); err != nil {
+		return p, err
+	}
 	held, err := jobs.CountOn(ctx, one.ID)
 	if err != nil {
 		return p, err
@@ -148,6 +152,11 @@ func (n *Node) removeNode(ctx context.Context, req RemoveRequest) (admin.None, e
 			return admin.None{}, honeyant.E("node.Remove", honeyant.Conflict, one.ID.String(), fmt.Errorf("it is the leader and cannot transfer leadership: %w", err))
 		}
 		return admin.None{}, honeyant.E("node.Remove", honeyant.Unavailable, one.ID.String(), errors.New("it led the metadata and has handed that over; run the command again"))
+	}
+	if !req.Force { // files that were just closed may need its stores
+		if err := n.Leader.FlushSessions(ctx); err != nil {
+			return admin.None{}, err
+		}
 	}
 	if err := n.Roll.Take(ctx); err != nil {
 		return admin.None{}, err
