@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"regexp"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
@@ -20,7 +21,9 @@ import (
 // maxBuckets keeps the targets of a backup within those of one write.
 const maxBuckets = 8
 
-var validName = regexp.MustCompile(`^[\pL\pN][\pL\pM\pN._-]{0,62}$`)
+var validName = regexp.MustCompile(`^[\pL\pN][\pL\pM\pN._-]*$`) // a counted repeat would take 1 MB
+
+const maxName = 63 // characters
 
 // Add makes a bucket a store, or updates one that already is. leader must be the local leader, and
 // calls must not overlap. An interrupted Add can be repeated.
@@ -130,7 +133,7 @@ func identify(ctx context.Context, client *bucket.Client, colony string, all Con
 func (all Configs) admit(c *Config) error {
 	_, notID := honeyant.ParseStoreID(c.Name)
 	switch {
-	case !validName.MatchString(c.Name) || notID == nil || strings.EqualFold(c.Name, "off"):
+	case !validName.MatchString(c.Name) || utf8.RuneCountInString(c.Name) > maxName || notID == nil || strings.EqualFold(c.Name, "off"):
 		return fmt.Errorf("%q cannot name a bucket in a policy; choose one word, such as --name archive", c.Name)
 	case all.find(func(other Config) bool { return other.ID != c.ID && strings.EqualFold(other.Name, c.Name) }) != nil:
 		return fmt.Errorf("another bucket is called %s; choose a name with --name", c.Name)
