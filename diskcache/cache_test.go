@@ -26,6 +26,7 @@ type rig struct {
 	diskcache.Reader
 	t          *testing.T
 	neighbours []honeyant.NodeID
+	cheap      bool
 }
 
 func start(t *testing.T, fs disk.FS, o diskcache.Options) *rig {
@@ -39,7 +40,7 @@ func start(t *testing.T, fs disk.FS, o diskcache.Options) *rig {
 // read checks a range of chunk i, and reports whether the origin was asked.
 func (r *rig) read(i, off, n int) (missed bool) {
 	p := make([]byte, n)
-	err := r.Read(r.t.Context(), diskcache.Source{Name: chunktest.ID(i), Length: length, Neighbours: r.neighbours,
+	err := r.Read(r.t.Context(), diskcache.Source{Name: chunktest.ID(i), Length: length, Neighbours: r.neighbours, Cheap: r.cheap,
 		Origin: func(_ context.Context, p []byte, off uint32) error {
 			copy(p, noise[i+int(off):])
 			missed = true
@@ -181,6 +182,17 @@ func TestNeighbours(t *testing.T) {
 		}
 		if took := time.Since(began); took > 200*time.Millisecond {
 			t.Errorf("a silent neighbour cost %v", took)
+		}
+	})
+}
+
+func TestCheapScansAreKeptOnlyWhenRepeated(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := start(t, disk.NewMemory(0), diskcache.Options{Limit: 10 * length})
+		r.cheap = true
+		missed := [...]bool{r.misses(0), r.misses(0), r.misses(0), r.read(1, 0, 4096), r.read(1, 0, 4096)}
+		if missed != [...]bool{true, true, false, true, false} {
+			t.Errorf("three scans and two small reads missed: %v", missed)
 		}
 	})
 }

@@ -2,6 +2,7 @@ package diskcache
 
 import (
 	"context"
+	"hash/maphash"
 	"math/bits"
 	"sync"
 	"sync/atomic"
@@ -15,6 +16,7 @@ type Source struct {
 	Name       Name
 	Length     uint32
 	Neighbours []honeyant.NodeID // whose caches are nearer than the origin
+	Cheap      bool              // the origin is about as fast as the disk: large reads are kept only when repeated
 	Origin     func(ctx context.Context, p []byte, off uint32) error
 }
 
@@ -25,7 +27,8 @@ type Reader struct {
 	Neighbours *Neighbours
 
 	hits, borrowed, misses atomic.Int64
-	buffers                [7]sync.Pool // of 1, 2, 4 ... 64 frames
+	seen                   [16 << 10]atomic.Uint64 // hashes of the ranges that were read once
+	buffers                [7]sync.Pool            // of 1, 2, 4 ... 64 frames
 }
 
 // Stats are in bytes, except Damaged. The counters run from the start of the process.
@@ -81,6 +84,20 @@ func (r *Reader) readFrames(ctx context.Context, s Source, first int, p []byte) 
 		}
 		r.misses.Add(int64(len(p) - n))
 	}
-	r.Cache.put(s.Name, first, p)
+	if !s.Cheap || len(p) < streamRead || r.seenBefore(s.Name, first) {
+		r.Cache.put(s.Name, first, p)
+	}
 	return nil
+}
+
+// streamRead is the size from which a read belongs to a scan. Most scans are not repeated, and
+// writing one to the disk slows it by a third.
+const streamRead = 256 << 10
+
+var seenSeed = maphash.MakeSeed()
+
+// seenBefore notes a read, and reports whether there was one like it recently.
+func (r *Reader) seenBefore(name Name, frame int) bool {
+	hash := maphash.Comparable(seenSeed, name) + uint64(frame*frameSize/streamRead)
+	return r.seen[hash%uint64(len(r.seen))].Swap(hash) == hash
 }

@@ -134,6 +134,7 @@ func (c *diskCache) Read(ctx context.Context, ref honeyant.ChunkRef, p []byte, o
 
 func (c *diskCache) read(ctx context.Context, ref honeyant.ChunkRef, d distance, origin linked.ReadFunc, p []byte, off uint32) error {
 	s := diskcache.Source{Name: diskcache.NameOf(c.n.identity.Cluster(), ref), Length: ref.Sum.Length, Origin: origin}
+	s.Cheap = d == inZone && c.n.cfg.Cache == 0
 	if d > inZone && c.n.level() >= cacheLevel {
 		s.Neighbours = c.neighbours()
 	}
