@@ -28,11 +28,11 @@ func TestParsePolicy(t *testing.T) {
 }
 
 func TestParsePolicyNamesEveryFault(t *testing.T) {
-	_, err := node.ParsePolicy([]string{"copies=9", "placement=pinned:", "tier=x", "nonsense", "min_copies=0"})
+	_, err := node.ParsePolicy([]string{"copies=9", "placement=pinned:", "tier=x", "colour=x", "nonsense", "min_copies=0"})
 	if !errors.Is(err, honeyant.Invalid) {
 		t.Fatalf("got %v", err)
 	}
-	for _, want := range []string{"copies: \"9\"", "placement:", "tier: unknown", "nonsense", "min_copies: \"0\""} {
+	for _, want := range []string{"copies: \"9\"", "placement:", `tier: "x" is not a store`, "colour: unknown", "nonsense", "min_copies: \"0\""} {
 		if !strings.Contains(err.Error(), want) {
 			t.Errorf("%q is not in: %v", want, err)
 		}
