@@ -127,7 +127,7 @@ PROGRAM ?= bin/honeyant
 TORTURE = -duration=$(DURATION) $(SEED:%=-seed=%) $(FAULTS:%=-faults=%) $(WORKLOADS:%=-workloads=%) $\
   $(MACHINES:%=-machines=%) $(VICTIMS:%=-victims=%) $(LENGTHS:%=-lengths=%)
 .PHONY: torture torture-kernel
-torture: $(PROGRAM) ## checked programs on machines that fail at random, for DURATION; see doc/testing.md (needs root, /dev/fuse)
+torture: $(PROGRAM) ## checked programs on machines that fail at random, for DURATION; see doc/internals/testing.md (needs root, /dev/fuse)
 	HONEYANT_BIN=$(abspath $(PROGRAM)) unshare --mount $(TEST) -count=1 -v -timeout 0 ./test/torture $(TORTURE)
 
 torture-kernel: DURATION = 1m
@@ -234,7 +234,7 @@ bench-costs: bin/honeyant ## idle cost, large trees, tar and PostgreSQL at 96 Mi
 	HONEYANT_MOUNT_FLAGS= unshare --net sh -c 'ip link set lo up && test/on-colony.sh python3 -B test/lab/costs.py $(COSTS)'
 
 LAB ?=
-bench-peers: bin/honeyant ## the tables of doc/benchmarks.md, with MooseFS, GlusterFS and SeaweedFS (needs root; see test/lab/README.md)
+bench-peers: bin/honeyant ## the tables of doc/reference/benchmarks.md, with MooseFS, GlusterFS and SeaweedFS (needs root; see test/lab/README.md)
 	$(GO) build -o bin/ ./test/sharing ./test/fuseceiling
 	$(GO) build -o bin/labload ./test/lab/load
 	python3 -B test/lab/lab.py $(LAB)

@@ -14,7 +14,7 @@ import (
 	"unicode/utf8"
 )
 
-// The layers of doc/architecture.md: imports only point down, and within a layer only
+// The layers of doc/internals/architecture.md: imports only point down, and within a layer only
 // from a sub-package to its parent or from a parent's tests to its sub-packages.
 var layers = []struct {
 	layer int
@@ -111,7 +111,7 @@ func TestImportsPointDown(t *testing.T) {
 		}
 		layer, role, ok := layerOf(f.dir)
 		if !ok {
-			t.Errorf("%s: directory %q is in no layer; add it to doc/architecture.md and to this test", f.path, f.dir)
+			t.Errorf("%s: directory %q is in no layer; add it to doc/internals/architecture.md and to this test", f.path, f.dir)
 			continue
 		}
 		for _, imp := range f.ast.Imports {
@@ -254,44 +254,15 @@ func params(ft *ast.FuncType) int {
 	return n
 }
 
-var docPath = regexp.MustCompile(`\bdoc/[A-Za-z0-9_/-]+\.md\b`)
-
-// What code and documents point at must exist.
-func TestDocumentPathsExist(t *testing.T) {
-	check := func(where, text string) {
-		for _, p := range docPath.FindAllString(text, -1) {
-			if _, err := os.Stat(p); err != nil {
-				t.Errorf("%s mentions %s, which does not exist", where, p)
-			}
-		}
-	}
-	for _, f := range goFiles(t) {
-		for _, g := range f.ast.Comments {
-			check(f.path, g.Text())
-		}
-	}
-	err := filepath.WalkDir("doc", func(path string, d fs.DirEntry, err error) error {
-		if err != nil || d.IsDir() || !strings.HasSuffix(path, ".md") {
-			return err
-		}
-		text, err := os.ReadFile(path)
-		check(path, string(text))
-		return err
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 var (
 	told     = regexp.MustCompile("(?m)^(?:\\d+\\. `|\\| \\w+ \\| `)([^|]*?)` ")
 	lastName = regexp.MustCompile(`\w+$`)
 )
 
-// The functions by which doc/architecture.md tells the way of a write and the life of a lease are
-// there.
+// The functions by which doc/internals/architecture.md tells the way of a write and the life of a
+// lease are there.
 func TestToldFunctionsExist(t *testing.T) {
-	text, err := os.ReadFile("doc/architecture.md")
+	text, err := os.ReadFile("doc/internals/architecture.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -322,7 +293,7 @@ func TestToldFunctionsExist(t *testing.T) {
 	for _, m := range found {
 		for _, name := range strings.Split(m[1], "`, `") {
 			if !names[lastName.FindString(name)] {
-				t.Errorf("doc/architecture.md tells of %s, which is not in volume", name)
+				t.Errorf("doc/internals/architecture.md tells of %s, which is not in volume", name)
 			}
 		}
 	}

@@ -45,7 +45,7 @@ type Machine struct {
 }
 
 // What is assumed of a small VM of which nothing was measured: the class of machine that the
-// conversation of 2020 and doc/benchmarks.md are about.
+// conversation of 2020 and doc/reference/benchmarks.md are about.
 const (
 	assumedNet     = 100 // MB/s between machines of a region: "100 MB/s, even to the neighbour host"
 	assumedDisk    = 70  // MB/s: "4 GB in 60 seconds"
@@ -91,7 +91,7 @@ func assumedMachine(name string) Machine {
 	const small = "a small VM"
 	return Machine{Name: name, DiskGB: Figure{assumedGB * (1 - systemShare), Assumed, small}, Net: Figure{assumedNet, Assumed, small},
 		DiskWrite: Figure{assumedDisk, Assumed, small}, DiskRead: Figure{assumedDisk, Assumed, small}, Fsync: Figure{assumedFsync, Assumed, small},
-		RTT: Figure{assumedRTT, Assumed, "within a region"}, Speed: Figure{1, Assumed, "as the machine of doc/benchmarks.md"}, Cores: Figure{assumedCores, Assumed, small},
+		RTT: Figure{assumedRTT, Assumed, "within a region"}, Speed: Figure{1, Assumed, "as the machine of doc/reference/benchmarks.md"}, Cores: Figure{assumedCores, Assumed, small},
 		MemoryGB: Figure{assumedMemory, Assumed, small}, Baseline: Figure{1, Assumed, "not limited"}}
 }
 

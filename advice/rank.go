@@ -21,7 +21,8 @@ type Weight struct {
 	Part        float64
 }
 
-// Uses are the rankings there are. Parts are what doc/advice.md says; they need not sum to 1.
+// Uses are the rankings there are. Parts are what doc/tools/planning.md says; they need not sum to
+// 1.
 func Uses() []Use {
 	return []Use{
 		{"storage", "storing files", []Weight{{"disk.write.seq", 3}, {"disk.read.seq", 2}, {"disk.fsync", 3}, {"disk.read.4k.q32", 2}, {"net.tcp.8", 3}, {"ssh.system.aes128gcm", 1}, {"codec.crc32c", 0.5}, {"codec.aes128gcm", 1}}},

@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// Processor milliseconds of one small file on a processor of Speed 1. doc/advice.md says how
-// these were measured.
+// Processor milliseconds of one small file on a processor of Speed 1. doc/tools/planning.md says
+// how these were measured.
 const (
 	cpuCreateClient = 0.24 // create, write, close where the machine is alone
 	cpuCreateLeader = 0.09
@@ -21,9 +21,9 @@ const (
 	cpuOpenLeader   = 0.5
 )
 
-// Two machines that create files in one directory take turns (doc/leases.md).
+// Two machines that create files in one directory take turns (doc/internals/leases.md).
 const (
-	turnShare  = 2128.0 / 2 / 3240 // each one's part of the rate of one alone, by doc/benchmarks.md
+	turnShare  = 2128.0 / 2 / 3240 // each one's part of the rate of one alone, by doc/reference/benchmarks.md
 	turnMostMS = 80                // the longest turn
 )
 

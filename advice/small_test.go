@@ -14,7 +14,8 @@ func TestMachinesTakeTurnsInASharedDirectory(t *testing.T) {
 		}
 		return o.Create
 	}
-	// doc/benchmarks.md: two machines create 2,128 files a second together, one alone 3,240.
+	// doc/reference/benchmarks.md: two machines create 2,128 files a second together, one alone
+	// 3,240.
 	w := written(1)
 	near(t, "one of two", w.Shared.PerSecond, w.Alone.PerSecond*2128/2/3240)
 	near(t, "16 threads on one processor", w.Many.PerSecond, w.Shared.PerSecond)

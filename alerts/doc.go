@@ -4,7 +4,7 @@
 // The metadata leader looks at the colony every ten seconds. What it sees is a Snapshot; Judge, a
 // pure function, says what is wrong in it (Findings); State turns findings into messages, each
 // once; the Watcher keeps the State in a replicated setting, logs the messages and delivers them by
-// the Ways that are set. doc/alerts.md is the page for users.
+// the Ways that are set. doc/guides/alerts.md is the page for users.
 //
 // Judge is also what `honeyant status` and the dashboard go by; Sum makes their headline of what it
 // finds.

@@ -17,7 +17,7 @@ import (
 	"github.com/honeyant/honeyant/meta"
 )
 
-// The settings of the metadata in which all of it is; doc/alerts.md has what is in which.
+// The settings of the metadata in which all of it is; doc/guides/alerts.md has what is in which.
 const (
 	settingWhat  = "alerts"
 	settingWays  = meta.SettingSecret + "alerts"

@@ -19,7 +19,7 @@
 // that a call of anybody else waits for is held during any of it: the state is read from a copy
 // aside.
 //
-// Invariants (numbers of doc/invariants.md in brackets):
+// Invariants (numbers of doc/internals/invariants.md in brackets):
 //
 //	B1  The manifest is written last, when all other chunks are on stable storage: what was interrupted has none, and
 //	    Find takes no backup of which a chunk is not there. [6]

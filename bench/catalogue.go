@@ -6,7 +6,7 @@ import (
 )
 
 // Spec describes one measurement: what its name stands for. Method is one sentence for
-// people; doc/measuring.md has the whole.
+// people; doc/tools/measuring.md has the whole.
 type Spec struct {
 	Name   string
 	Group  string

@@ -361,7 +361,7 @@ func TestEnoughSamples(t *testing.T) {
 
 func TestCatalogue(t *testing.T) {
 	seen := map[string]bool{}
-	text, err := os.ReadFile("../doc/measuring.md")
+	text, err := os.ReadFile("../doc/tools/measuring.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -373,7 +373,7 @@ func TestCatalogue(t *testing.T) {
 	}
 	for _, g := range Groups() {
 		if !strings.Contains(string(text), g) {
-			t.Errorf("doc/measuring.md says nothing of %s", g)
+			t.Errorf("doc/tools/measuring.md says nothing of %s", g)
 		}
 	}
 }

@@ -9,7 +9,7 @@
 // The metadata (nodes, stores, tokens, the authority's key) are reached through meta.Doer;
 // package node joins the parts and lets rpc recheck its connections on each new map.
 //
-// Invariants (numbers of doc/invariants.md in brackets):
+// Invariants (numbers of doc/internals/invariants.md in brackets):
 //
 //	C1  Only the hash of a token is kept, and a joiner talks only to the authority that its
 //	    token pins.

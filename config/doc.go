@@ -5,7 +5,7 @@
 // what to do. Keys that do not exist are listed in Config.Unknown: a file for a newer version
 // must not keep an older one from starting, and a typing error must not go unseen.
 //
-// Invariants (numbers of doc/invariants.md in brackets):
+// Invariants (numbers of doc/internals/invariants.md in brackets):
 //
 //	F1  Two daemons never share a directory: OpenDir holds a lock on it that ends with the
 //	    process, however it ends.

@@ -29,5 +29,5 @@ func TestGeneratedPageIsCurrent(t *testing.T) {
 	fmt.Fprintf(&b, "```\n\n## Mounts\n\n%s `honeyant mount` remembers its mounts without this table.\n\n```toml\n", mountsComment)
 	rows(&b, keyMounts, mountFields(), []Mount{{Volume: "main", Path: "/srv/colony", SetUID: true, Devices: true}})
 	b.WriteString("```\n")
-	manualtest.Current(t, "../doc/configuration.md", "config/schema.go", b.String())
+	manualtest.Current(t, "../doc/reference/configuration.md", "config/schema.go", b.String())
 }

@@ -6,7 +6,7 @@
 // with a synced write-ahead log. It also keeps one snapshot: a checkpoint of the state machine,
 // made of hard links.
 //
-// Invariants (with the rules of doc/invariants.md in brackets):
+// Invariants (with the rules of doc/internals/invariants.md in brackets):
 //
 //	C1  A command is applied at most once, in log order, by one goroutine. Entries at or
 //	    below StateMachine.AppliedIndex are skipped when the log is replayed. [1] [2]

@@ -390,7 +390,7 @@ func TestBadCaddyfilesSayTheLine(t *testing.T) {
 
 // The Caddyfile that the documentation shows is one.
 func TestDocumentedCaddyfileIsGood(t *testing.T) {
-	text, err := os.ReadFile("../doc/gateway.md")
+	text, err := os.ReadFile("../doc/access/gateway.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -407,7 +407,7 @@ func TestDocumentedCaddyfileIsGood(t *testing.T) {
 			return
 		}
 	}
-	t.Fatal("no Caddyfile in doc/gateway.md")
+	t.Fatal("no Caddyfile in doc/access/gateway.md")
 }
 
 // A tunnel passes bytes both ways, is in the ledger, and lives through a reload; kill ends both

@@ -8,7 +8,7 @@
 // removes a replica is a committed operation of package meta that is refused if the state has
 // moved on, and each deletion names a generation.
 //
-// Invariants (numbers of doc/invariants.md in brackets):
+// Invariants (numbers of doc/internals/invariants.md in brackets):
 //
 //	J1  A replica is added by HealBegin, copy, read back, HealEnd; deleted by DropBegin
 //	    (which needs the others verified after the drop was planned), Delete, DropEnd. [5, 12]

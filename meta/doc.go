@@ -25,7 +25,7 @@
 // Lock order: pending.mu, leadership.reaping, State.apply, lease.Table.mu, State.mu. The session
 // table and the table of open files have their own locks; no other lock is taken under those.
 //
-// Invariants (numbers of doc/invariants.md in brackets):
+// Invariants (numbers of doc/internals/invariants.md in brackets):
 //
 //	M1  A batch carries (epoch, seq). A replica applies it only if that is (current epoch,
 //	    last seq+1). Any other batch is a no-op that returns Superseded. An epoch is the log

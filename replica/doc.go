@@ -5,7 +5,7 @@
 // The package neither chooses stores (package placement) nor records replicas (package meta). It
 // acts on the stores that it is given, and reports the result for each.
 //
-// Invariants (numbers of doc/invariants.md in brackets):
+// Invariants (numbers of doc/internals/invariants.md in brackets):
 //
 //	P1  Write returns a replica only if its store has it on stable storage, with the checksum of
 //	    the caller's data.

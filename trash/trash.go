@@ -1,6 +1,6 @@
 // Package trash manages deleted files on the metadata leader. Package meta keeps them; this package
 // lists, restores and expires them, and evicts them when space runs short. All its state is in the
-// metadata, so a new leader continues where the old one stopped. See doc/trash.md.
+// metadata, so a new leader continues where the old one stopped. See doc/guides/trash.md.
 package trash
 
 import (

@@ -1,8 +1,9 @@
 // Package volume is one mounted volume on one node: it turns POSIX operations into metadata
 // operations and chunk I/O.
 //
-// doc/semantics.md lists its guarantees to programs. The front end is responsible for permission
-// checks (the kernel's default_permissions), "." and ".." in listings, and the kernel's caches.
+// doc/reference/guarantees.md lists its guarantees to programs. The front end is responsible for
+// permission checks (the kernel's default_permissions), "." and ".." in listings, and the kernel's
+// caches.
 //
 // Each inode with an open file has one state object (inode). It holds the attributes at one
 // Version, the extents cached for that Version, the dirty byte ranges of all handles, and the
@@ -17,7 +18,7 @@
 // commitUploaded, commit.apply (or commit.request), complete, and State.Flush. An exclusive lease
 // passes through State.take, install, Apply, startReturn, flushAndReturn, and returnLeases.
 //
-// Invariants (with the rules of doc/invariants.md in brackets):
+// Invariants (with the rules of doc/internals/invariants.md in brackets):
 //
 //	V1  When a call returns, its metadata changes are durable on a quorum, or in the journal
 //	    under exclusive leases. The journal is flushed in order, within FlushInterval. [19, 20]

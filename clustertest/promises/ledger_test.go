@@ -11,7 +11,7 @@ import (
 )
 
 // durable is the age at which what was written without fsync survives its writer
-// (doc/semantics.md), while nothing disturbs the colony.
+// (doc/reference/guarantees.md), while nothing disturbs the colony.
 const durable = time.Second
 
 // durableBusy is the same for what was written faster than the stores take it.

@@ -13,7 +13,7 @@ func TestGeneratedPageIsCurrent(t *testing.T) {
 	root := newRoot()
 	root.PersistentFlags().Lookup("control").DefValue = "" // it depends on the user
 	showRootsUsersFile(root)
-	commandtest.Reference(t, root, "../../doc/gateway-commands.md")
+	commandtest.Reference(t, root, "../../doc/reference/gateway-commands.md")
 }
 
 // showRootsUsersFile makes the help of --users the same for whoever runs the test.

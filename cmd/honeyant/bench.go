@@ -47,7 +47,7 @@ func newBench(o *options) *cobra.Command {
 		Short: "Measure machines and the links between them",
 		Long: `Measures in groups: ` + strings.Join(bench.Groups(), ", ") + ". By default it runs the groups that need no second machine. It installs nothing and cleans " +
 			"up after itself. Results go into the history, which all machines of a colony share. " +
-			"doc/measuring.md describes each method.\n\n" +
+			"doc/tools/measuring.md describes each method.\n\n" +
 			"ssh measures the link to HOST, or to a temporary local sshd. --all-pairs and --to measure " +
 			"net and ssh between nodes. --all-nodes runs the groups on every node.\n\n" +
 			"Exit codes:\n" +

@@ -8,5 +8,5 @@ import (
 
 func TestGeneratedPageIsCurrent(t *testing.T) {
 	t.Setenv("HONEYANT_DIR", "")
-	commandtest.Reference(t, newRoot(), "../../doc/commands.md")
+	commandtest.Reference(t, newRoot(), "../../doc/reference/commands.md")
 }

@@ -27,5 +27,5 @@ func TestGeneratedPageOfTroubleshootingIsCurrent(t *testing.T) {
 		english, _, _ := strings.Cut(p.Text, "\n\n日本語:")
 		fmt.Fprintf(&b, "\n## %s\n\nFrom `honeyant help %s`:\n\n%s\n", p.Title, name, english)
 	}
-	manualtest.Current(t, "../../doc/troubleshooting.md", "cmd/honeyant/pages", b.String())
+	manualtest.Current(t, "../../doc/guides/troubleshooting.md", "cmd/honeyant/pages", b.String())
 }

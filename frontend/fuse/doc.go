@@ -7,7 +7,7 @@
 // progress need state. The kernel enforces permissions and ACLs (default_permissions, POSIX_ACL),
 // from the attributes and ACLs that it has cached or requests.
 //
-// Invariants (with the rules of doc/invariants.md in brackets):
+// Invariants (with the rules of doc/internals/invariants.md in brackets):
 //
 //	F1  There is no state per inode that is not open, and FORGET does nothing. [28]
 //	F2  The kernel caches names and attributes only as F7 and F8 allow (cache.go), and listings
@@ -23,11 +23,11 @@
 //	F7  A reply gets a timeout only if a lease covers it and nothing in it was invalidated since
 //	    the request began. The timeout never outlasts the lease. An invalidation returns when the
 //	    kernel has processed it, or all timeouts have expired. [14, 15]
-//	F8  The kernel does not cache a reply that arrives after an invalidation (doc/fuse.md). It
-//	    detects that by the epoch (names) or attr_version (attributes). The invalidation is
-//	    repeated for an inode that the kernel does not know yet, and after READDIRPLUS
-//	    (cache_entries.go). Attributes from SETATTR, or from a CREATE of an existing file, get no
-//	    timeout. These notifications take no lock that a request holds. [14]
+//	F8  The kernel does not cache a reply that arrives after an invalidation
+//	    (doc/internals/fuse.md). It detects that by the epoch (names) or attr_version (attributes).
+//	    The invalidation is repeated for an inode that the kernel does not know yet, and after
+//	    READDIRPLUS (cache_entries.go). Attributes from SETATTR, or from a CREATE of an existing
+//	    file, get no timeout. These notifications take no lock that a request holds. [14]
 //	F9  After a local change under an exclusive lease only attributes are invalidated; the kernel
 //	    updates its names itself (doc/decisions/0006). Names are not invalidated while anything
 //	    is mounted below (below.go).
@@ -41,5 +41,5 @@
 //	    readers of the last one, and raises the size (fresh.go). READ, WRITE and truncation never
 //	    wait for that.
 //
-// doc/semantics.md lists where the kernel makes a mount differ from a local file system.
+// doc/reference/guarantees.md lists where the kernel makes a mount differ from a local file system.
 package fuse

@@ -14,7 +14,8 @@ import (
 
 // The kernel may discard a reply with attributes, and keep using old pages and an old size. If it
 // accepts the reply, it raises the size before it drops the pages. So before replying, the daemon
-// does both itself, in the safe order. This is called refreshing the inode (F13, doc/fuse.md).
+// does both itself, in the safe order. This is called refreshing the inode (F13,
+// doc/internals/fuse.md).
 
 // openInodes tracks what the kernel has cached of the open files.
 type openInodes struct {

@@ -1,6 +1,6 @@
 // Package nfs serves a volume over NFS 4.0 (RFC 7530), 4.1 (RFC 8881) and 4.2 (RFC 7862), with
 // extended attributes (RFC 8276) and TLS (RFC 9289).
-// doc/nfs.md says what clients can rely on.
+// doc/access/nfs.md says what clients can rely on.
 //
 // The way of a call: conn.serve reads a record, conn.answer checks the RPC header, and compound.run
 // runs the operations. Each operation is a method of compound that decodes its arguments,

@@ -1,5 +1,5 @@
 // Package s3 serves a directory to S3 clients: each directory in it is a bucket, each file an
-// object. doc/s3.md has the promises and limits.
+// object. doc/access/s3.md has the promises and limits.
 //
 // Request signatures, messages and error codes come from github.com/rclone/gofakes3. Its handlers
 // are not used: they keep uploads in memory, skip trailers, and know only MD5 sums as ETags.

@@ -1,5 +1,6 @@
 // Package sftp serves a directory over SSH to the gateway's users, who need no account on the
-// machine. It offers the subsystem sftp and nothing else. doc/sftp.md has the promises and limits.
+// machine. It offers the subsystem sftp and nothing else. doc/access/sftp.md has the promises and
+// limits.
 package sftp
 
 import (

@@ -1,7 +1,7 @@
 // Package lease tracks, in the leader's memory and for one epoch, which sessions may cache which
 // inodes (shared leases), which may change them locally (exclusive leases), and which have them
 // open. It knows nothing about operations except the inodes that they read and change (Access).
-// doc/leases.md describes the protocol.
+// doc/internals/leases.md describes the protocol.
 //
 // A change is complete when it is applied, its recalls are acknowledged or have timed out, and all
 // earlier changes to the inodes that it read or changed are complete. A reply waits at a Barrier

@@ -2,7 +2,7 @@
 // wire messages, the server in front of a node's meta.Leader, and the client side of a session. The
 // client retries across leader changes until it knows the outcome.
 //
-// Invariants (numbers of doc/invariants.md in brackets):
+// Invariants (numbers of doc/internals/invariants.md in brackets):
 //
 //	W1  A change is retried with the same slot and seq until its outcome is known, even after its
 //	    caller has timed out. Only then is the slot reused. [23]

@@ -37,7 +37,7 @@ func (l *lab) smbRates(t *testing.T, client string) (rates [3]float64) {
 	return rates
 }
 
-// TestSpeedOfSMB prints the figures of doc/smb.md.
+// TestSpeedOfSMB prints the figures of doc/access/smb.md.
 func TestSpeedOfSMB(t *testing.T) {
 	l := newLab(t)
 	client := l.samba(t, "colony")
@@ -91,7 +91,7 @@ func (l *lab) processorSeconds(t *testing.T, all []*exec.Cmd) (sum float64) {
 
 func median(values []float64) float64 { return slices.Sorted(slices.Values(values))[len(values)/2] }
 
-// TestSpeed prints the figures of doc/nfs.md.
+// TestSpeed prints the figures of doc/access/nfs.md.
 func TestSpeed(t *testing.T) {
 	l := newLab(t).boot()
 	ganesha := l.ganesha(t)

@@ -3,7 +3,7 @@ package posix
 import "maps"
 
 // OverNFS returns the cases that are known to differ on a Linux client of an export, with the
-// reason. doc/nfs.md lists them too.
+// reason. doc/access/nfs.md lists them too.
 func OverNFS() map[string]string {
 	const renamed = "the client renames an open file to .nfsXXXX instead of removing it, so it keeps a link"
 	differs := map[string]string{

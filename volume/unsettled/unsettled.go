@@ -1,5 +1,6 @@
 // Package unsettled tracks the chunks that a session may still commit. The leader may reclaim
-// uncommitted chunks whose counter is below the lowest of them (doc/invariants.md, rule 10).
+// uncommitted chunks whose counter is below the lowest of them (doc/internals/invariants.md, rule
+// 10).
 package unsettled
 
 import (
