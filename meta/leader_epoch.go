@@ -107,7 +107,7 @@ func newLeadership(ctx context.Context, l *Leader, epoch uint64) (*leadership, e
 		reaper:   make(chan struct{}, 1),
 		dead:     make(chan honeyant.SessionID, 64),
 	}
-	sessions, dead, err := loadSessions(l.state.View())
+	sessions, dead, err := loadSessions(l.state.View(), l.o.SessionTTL)
 	if err != nil {
 		return nil, err
 	}

@@ -179,7 +179,7 @@ func (t *leadership) env(call *Call, s *session) Env {
 // locks. It reports whether it did.
 func (t *leadership) endSuspect(id honeyant.SessionID) bool {
 	s := t.sessions.get(id)
-	if s != nil && !s.closing && (t.sessions.silence(s) <= t.l.o.SessionTTL || t.stalled() || t.sessions.unreached(s, t.l.o.SessionTTL)) {
+	if s != nil && !s.closing && (t.sessions.silence(s) <= t.l.o.SessionTTL || t.stalled() || t.sessions.unreached(s)) {
 		return false
 	}
 	end := &Call{Op: &CloseSession{Session: id}}

@@ -15,7 +15,8 @@ import (
 // starts with a full TTL. Safe for concurrent use.
 type sessionTable struct {
 	born time.Time
-	mu   sync.RWMutex // guards all
+	ttl  time.Duration // Options.SessionTTL
+	mu   sync.RWMutex  // guards all
 	all  map[honeyant.SessionID]*session
 }
 
@@ -26,6 +27,7 @@ type session struct {
 	name  string
 	heard atomic.Int64 // last message, in ns since the table's born
 	fresh atomic.Bool  // opened in this epoch, and not heard from since
+	gap   atomic.Pointer[gap]
 
 	// Used only by the evaluation goroutine:
 	closing  bool // its close is evaluated, but perhaps not applied yet
@@ -33,6 +35,9 @@ type session struct {
 	slots    [MaxSlots]*slot
 	lowWater uint64
 }
+
+// gap is a session's last silence of more than half the TTL that has ended, as times since born.
+type gap struct{ from, to time.Duration }
 
 // slot is the last change evaluated in a session's slot.
 type slot struct {
@@ -42,8 +47,8 @@ type slot struct {
 }
 
 // loadSessions reads the live sessions and those that are dead but not cleaned up.
-func loadSessions(r kv.Reader) (table *sessionTable, dead []honeyant.SessionID, err error) {
-	table = &sessionTable{born: time.Now(), all: map[honeyant.SessionID]*session{}}
+func loadSessions(r kv.Reader, ttl time.Duration) (table *sessionTable, dead []honeyant.SessionID, err error) {
+	table = &sessionTable{born: time.Now(), ttl: ttl, all: map[honeyant.SessionID]*session{}}
 	tx := newTx(r, Env{})
 	eachSession(tx, func(id honeyant.SessionID, rec *sessionRecord) {
 		if rec.Dead {
@@ -99,7 +104,11 @@ func (t *sessionTable) list() []*session {
 func (t *sessionTable) hear(id honeyant.SessionID) *session {
 	s := t.get(id)
 	if s != nil {
-		s.heard.Store(int64(time.Since(t.born)))
+		now := time.Since(t.born)
+		if last := time.Duration(s.heard.Load()); now-last > t.ttl/2 {
+			s.gap.Store(&gap{from: last, to: now}) // first: unreached must not see the return alone
+		}
+		s.heard.Store(int64(now))
 		if s.fresh.Load() {
 			s.fresh.Store(false)
 		}
@@ -129,19 +138,24 @@ const handOverTime = 15 * time.Second
 
 // unreached reports whether a session's silence may be this leader's fault. That is so if another
 // machine fell silent at about the same time, and at most one machine, such as the leader itself,
-// has been heard since. The excuse lasts for handOverTime.
-func (t *sessionTable) unreached(s *session, ttl time.Duration) bool {
-	silence := t.silence(s)
+// has been heard since. Machines reconnect one by one, so one that has returned counts as silent
+// for another TTL. The excuse lasts for handOverTime.
+func (t *sessionTable) unreached(s *session) bool {
+	now, last := time.Since(t.born), time.Duration(s.heard.Load())
 	together, heard := false, map[honeyant.NodeID]bool{}
 	for _, other := range t.list() {
-		switch since := silence - t.silence(other); {
-		case since > ttl/2:
+		at := time.Duration(other.heard.Load())
+		if g := other.gap.Load(); g != nil && now-g.to < t.ttl && g.to > last {
+			at = g.from
+		}
+		switch since := at - last; {
+		case since > t.ttl/2:
 			heard[other.node] = true
-		case since > -ttl/2 && other.node != s.node:
+		case since > -t.ttl/2 && other.node != s.node:
 			together = true
 		}
 	}
-	return together && len(heard) <= 1 && silence < handOverTime
+	return together && len(heard) <= 1 && now-last < handOverTime
 }
 
 // resetTimeouts treats every session as if it had just sent a message.
