@@ -10,8 +10,16 @@
 // So eval runs on the leader alone, and different versions need not compute the same result. It
 // must not use clocks, I/O or goroutines: Tx supplies the time and says which stores are up.
 //
-// This package contains Op, Tx, one file per operation, State (which runs on every replica) and
-// Leader (evaluation and group commit). It builds on these packages:
+// The name of a file tells its kind:
+//
+//	op_     one operation, or a few that belong together
+//	ops_    the codes and lists of all operations
+//	tx_     Tx, and the steps that operations share
+//	leader_ Leader: evaluation, sessions and group commit
+//	state_  State, which runs on every replica, its records, and tools that read it
+//	client_ what runs in a session
+//
+// The package builds on these:
 //
 //	record  keys and records as they are stored
 //	lease   leases, opens, and the barriers at which replies wait

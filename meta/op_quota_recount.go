@@ -65,16 +65,3 @@ func (t *Tx) recounting(v honeyant.VolumeID) bool {
 	key, _ := t.first(record.VolumeKey(record.TabRecount, v, 0))
 	return key != nil
 }
-
-// recountAll runs Recount until the queue is empty.
-func (t *leadership) recountAll() error {
-	for {
-		tx := newTx(t.l.state.View(), Env{})
-		if key, _ := tx.first([]byte{record.TabRecount}); key == nil {
-			return tx.err
-		}
-		if _, err := t.do(t.ctx, &Call{Op: &Recount{}}); err != nil {
-			return err
-		}
-	}
-}

@@ -3,8 +3,6 @@ package meta
 import (
 	"bytes"
 	"cmp"
-	"context"
-	"errors"
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/kv"
@@ -43,21 +41,6 @@ func (o *DropView) eval(tx *Tx) (Reply, error) {
 	head.StartSweep(o.Volume)
 	tx.putViews()
 	return &Done{}, err
-}
-
-// vacate checks that nothing in a view is open. It first recalls the leases, because a file opened
-// under a lease is not registered.
-func (t *leadership) vacate(ctx context.Context, o *DropView) error {
-	w, err := history.Find(t.l.state.View(), o.Volume, o.Base)
-	if err != nil || w.Home == 0 {
-		return err
-	}
-	inside := func(f OpenFile) bool { return f.Volume == o.Volume && w.Owns(uint64(f.Ino)) }
-	free, err := t.poll(ctx, 2*t.l.o.LeaseTTL, func() bool { return !t.leases.RecallWhere(inside) })
-	if err == nil && (!free || t.opens.Any(inside)) {
-		err = honeyant.E("meta.DropView", honeyant.Conflict, w.Name, errors.New("a file in it is open"))
-	}
-	return err
 }
 
 // renameView renames a view's top directory within its home directory.

@@ -3,12 +3,9 @@ package meta
 import (
 	"bytes"
 	"cmp"
-	"context"
 	"errors"
-	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/wait"
 	"github.com/honeyant/honeyant/meta/history"
 	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/rpc/wire"
@@ -167,25 +164,4 @@ func (o *PublishView) eval(tx *Tx) (Reply, error) {
 	tx.putViews()
 	w.Home, w.Note, w.Files, w.Bytes = o.Home, o.Note, o.Files, o.Bytes
 	return &Done{}, tx.nameView(op, o.Volume, w, o.Name)
-}
-
-// prepareView makes the sessions flush their closed files, so that the snapshot includes them.
-func (t *leadership) prepareView(ctx context.Context) error {
-	if err := NeedLevel(t.l.state.Level(), 2); err != nil {
-		return err
-	}
-	return t.flushSessions(ctx)
-}
-
-// poll waits for a condition, and reports whether it came true within limit.
-func (t *leadership) poll(ctx context.Context, limit time.Duration, done func() bool) (bool, error) {
-	for began := time.Now(); !done(); {
-		if t.ctx.Err() != nil || wait.For(ctx, 5*time.Millisecond) != nil {
-			return false, honeyant.E("meta.Do", honeyant.Unavailable, "", cmp.Or(ctx.Err(), errLeadershipLost))
-		}
-		if time.Since(began) > limit {
-			return false, nil
-		}
-	}
-	return true, nil
 }
