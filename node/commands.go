@@ -1,14 +1,12 @@
 package node
 
 import (
-	"context"
 	"time"
 
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/alerts"
 	"github.com/honeyant/honeyant/internal/turn"
 	"github.com/honeyant/honeyant/node/commands"
-	"github.com/honeyant/honeyant/volume"
 )
 
 // newCommands gives commands the parts of the node that they work on. Agent and Control follow when
@@ -18,7 +16,7 @@ func (n *Node) newCommands() *commands.Node {
 		Dir: n.path, Log: n.log, Began: n.began, Config: n.cfg, Identity: n.identity,
 		Tracker: n.tracker, Quorum: n.quorum, Roll: n.roll, Verify: n.verifyCopies, Leader: n.leader, State: n.database, Meta: n.doer,
 		Leading: n.leadership, Fitness: n.leadership.Fitness, HandOver: n.leadership.HandOver,
-		Mounts: mountsFor{n.mounts}, Exports: n.exports.List, TrashListing: turn.New(1),
+		Mounts: n.mounts, Exports: n.exports.List, TrashListing: turn.New(1),
 		LeaderNow: n.leaderNow, Level: n.level, Address: n.ownAddress, Facts: n.facts, Memory: n.memoryStatus, Examine: n.reportOf,
 	}
 }
@@ -44,14 +42,6 @@ func (n *Node) methods() admin.Methods {
 	return all
 }
 
-func (n *Node) mountCommand(ctx context.Context, req MountRequest) (admin.None, error) {
-	return admin.None{}, n.mounts.add(ctx, req)
-}
-
-func (n *Node) umountCommand(ctx context.Context, req MountRequest) (admin.None, error) {
-	return admin.None{}, n.mounts.remove(ctx, req.Path)
-}
-
 // facts returns the machine's facts for the alerts.
 func (n *Node) facts() alerts.Facts {
 	f := n.parts.Facts(n.path)
@@ -63,18 +53,4 @@ func (n *Node) facts() alerts.Facts {
 	}
 	f.Cache = n.cached.total().Monthly(time.Since(n.began))
 	return f
-}
-
-// mountsFor is mounts as commands see them.
-type mountsFor struct{ m *mounts }
-
-func (f mountsFor) Use(ctx context.Context) (*volume.Volume, error) { return f.m.use(ctx) }
-func (f mountsFor) Locate(path string) (rel string, err error)      { return f.m.locate(path) }
-func (f mountsFor) Missing() []admin.MissingMount                   { return f.m.missing() }
-func (f mountsFor) Status() []admin.MountStatus                     { return f.m.status() }
-
-func (f mountsFor) Current() *volume.Volume {
-	f.m.mu.Lock()
-	defer f.m.mu.Unlock()
-	return f.m.volume
 }

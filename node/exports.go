@@ -3,30 +3,23 @@ package node
 import (
 	"context"
 
-	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/frontend/nfs"
-	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/node/exports"
-	"github.com/honeyant/honeyant/rpc/wire"
 	"github.com/honeyant/honeyant/volume"
 )
 
 func (n *Node) openExports(context.Context) error {
 	n.exports = exports.Open(exports.Options{
-		Dir: n.path, Level: n.level, Log: n.log, Address: n.ownAddress, Locate: n.mounts.locate, Volume: n.mounts.use, Server: n.newNFSServer,
+		Dir: n.path, Level: n.level, Log: n.log, Address: n.ownAddress, Locate: n.mounts.Locate, Volume: n.mounts.Use, Server: n.newNFSServer,
 	})
 	return nil
 }
 
 // newNFSServer serves the volume of the mounts, so that both share buffers, leases and locks.
 func (n *Node) newNFSServer(ctx context.Context, v *volume.Volume) (*nfs.Server, error) {
-	inherited := map[honeyant.Ino]meta.Locks{}
-	for ino, value := range n.mounts.outliving.ledger.Load().All(noteLocks, 0) {
-		var list meta.Locks
-		if err := wire.Receive(value, lockNote(&list)); err != nil {
-			return nil, err
-		}
-		inherited[honeyant.Ino(ino)] = list
+	inherited, err := n.mounts.Locks()
+	if err != nil {
+		return nil, err
 	}
 	return nfs.New(ctx, nfs.Options{
 		Volume: v, Settings: n.doer, Cluster: n.identity.Cluster(), Node: n.identity.Self(),

@@ -3,12 +3,10 @@ package node
 import (
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/volume/fileapi"
-	"github.com/honeyant/honeyant/volume/fileapi/server"
 )
 
 // fileRoute serves the volume's files on the command socket, mainly for the gateway. Closing the
 // mounts releases its clients' locks.
 func (n *Node) fileRoute() admin.Route {
-	n.mounts.files = server.New(n.mounts.use)
-	return admin.Route{Pattern: fileapi.Prefix, Serve: n.mounts.files.ServeHTTP}
+	return admin.Route{Pattern: fileapi.Prefix, Serve: n.mounts.Files().ServeHTTP}
 }

@@ -26,7 +26,7 @@ func (n *Node) Leads() bool {
 
 // Volume returns the volume that all mounts of this node share; Close ends it. Kinds: Unavailable
 // while no leader is found.
-func (n *Node) Volume(ctx context.Context) (*volume.Volume, error) { return n.mounts.use(ctx) }
+func (n *Node) Volume(ctx context.Context) (*volume.Volume, error) { return n.mounts.Use(ctx) }
 
 // SetPolicy is the command policy.set for a path below the root of the volume instead of a mount.
 func (n *Node) SetPolicy(ctx context.Context, req PolicyRequest) error {

@@ -55,7 +55,7 @@ func (n *Node) catalogDir() string {
 // linkPath returns the request's path from the volume's root.
 func (n *Node) linkPath(req admin.LinkRequest) (rel string, err error) {
 	if rel = req.Path; !req.InVolume {
-		rel, err = n.mounts.locate(path.Clean(req.Path))
+		rel, err = n.mounts.Locate(path.Clean(req.Path))
 	}
 	return path.Join("/", rel), err
 }

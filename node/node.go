@@ -16,6 +16,7 @@ import (
 	"github.com/honeyant/honeyant/config"
 	"github.com/honeyant/honeyant/consensus"
 	"github.com/honeyant/honeyant/internal/memcap"
+	"github.com/honeyant/honeyant/internal/mounts"
 	"github.com/honeyant/honeyant/internal/turn"
 	"github.com/honeyant/honeyant/linked"
 	"github.com/honeyant/honeyant/meta"
@@ -88,7 +89,7 @@ type Node struct {
 	leadership *leadership
 	exams      exams
 	commands   *commands.Node
-	mounts     *mounts
+	mounts     *mounts.Table
 	exports    *exports.Table
 	socket     *admin.Server
 	userSocket *admin.Server
@@ -133,8 +134,6 @@ func Open(ctx context.Context, path string, o Options) (n *Node, err error) {
 	}
 	n = &Node{path: path, roll: turn.New(1), parts: o.Parts.withDefaults(), log: o.Log, began: time.Now(), fault: faultBox{failed: make(chan struct{})}}
 	n.ctx, n.stop = context.WithCancelCause(context.Background())
-	n.mounts = &mounts{n: n, opening: turn.New(1), list: map[string]*mounted{}, apart: map[*mounted]struct{}{},
-		missed: make(chan struct{}, 1), gone: make(chan struct{}), outliving: outliving{begin: o.Hold}}
 	n.leadership = &leadership{n: n, ready: make(chan struct{})}
 	n.exams.metadata = n.metadataProbe(n.parts.FS)
 	opened := n // a return of nil sets n before the deferred call sees it
@@ -153,13 +152,17 @@ func Open(ctx context.Context, path string, o Options) (n *Node, err error) {
 		}
 		return nil
 	}
+	openMounts := func(context.Context) error {
+		n.mounts = n.newMounts(o.Hold)
+		return nil
+	}
 	guard := func(ctx context.Context) error {
 		if !o.Quiet {
-			n.mounts.expect(ctx) // before what may take long
+			n.mounts.Expect(ctx) // before what may take long
 		}
 		return nil
 	}
-	for _, step := range []func(context.Context) error{n.openDir, n.openExports, limit, guard, n.openAddress, n.openNetwork, n.openMetadata, n.openMembership, n.openCache, n.openLinked, n.raise, n.serveProtocols, n.found} {
+	for _, step := range []func(context.Context) error{n.openDir, openMounts, n.openExports, limit, guard, n.openAddress, n.openNetwork, n.openMetadata, n.openMembership, n.openCache, n.openLinked, n.raise, n.serveProtocols, n.found} {
 		if err := step(ctx); err != nil {
 			return nil, err
 		}
@@ -181,7 +184,7 @@ func Open(ctx context.Context, path string, o Options) (n *Node, err error) {
 	} else {
 		n.userSocket = users
 	}
-	n.start(n.mounts.restore)
+	n.start(n.mounts.Run)
 	n.start(n.exports.Restore)
 	n.start(n.fetchHistory)
 	n.start(n.monitorAddress)

@@ -285,11 +285,11 @@ func (n *Node) monitorFault(ctx context.Context) {
 }
 
 // Close flushes and unmounts the mounts, then stops the node. It may be called twice.
-func (n *Node) Close() error { return n.end(n.mounts.close) }
+func (n *Node) Close() error { return n.end(n.mounts.Close) }
 
 // Leave is Close for a restart: programs on held mounts wait for the next daemon. The process must
 // exit afterwards.
-func (n *Node) Leave() error { return n.end(n.mounts.leave) }
+func (n *Node) Leave() error { return n.end(n.mounts.Leave) }
 
 // end stops the node, using unmount for its mounts.
 func (n *Node) end(unmount func(context.Context) error) error {
@@ -310,7 +310,9 @@ func (n *Node) end(unmount func(context.Context) error) error {
 	if n.exports != nil {
 		n.exports.Close()
 	}
-	keep("mounts", unmount(ctx))
+	if n.mounts != nil {
+		keep("mounts", unmount(ctx))
+	}
 	if n.bucketLinks != nil {
 		n.bucketLinks.Report(ctx)
 	}
@@ -358,7 +360,7 @@ func (n *Node) end(unmount func(context.Context) error) error {
 	if n.book != nil {
 		keep("addresses of others", n.book.Save())
 	}
-	if n.dir != nil && !n.mounts.outliving.expected.Load() { // else it stays locked until the process ends
+	if n.dir != nil && (n.mounts == nil || !n.mounts.HandedOver()) { // else it stays locked until the process ends
 		keep("directory", n.dir.Close())
 	}
 	return errors.Join(faults...)

@@ -18,6 +18,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/honeyant/honeyant/frontend/fuse/holder"
+	"github.com/honeyant/honeyant/internal/mounts"
 )
 
 // kills is how often a test ends the daemon.
@@ -262,7 +263,7 @@ func outliveKills(t *testing.T, all []*process) {
 		<-time.After(rand.N(1500 * time.Millisecond))
 		u.write(fmt.Sprintln("before kill", n))
 		if n%5 == 2 {
-			p.killTwice(leasesLast + rand.N(300*time.Millisecond))
+			p.killTwice(mounts.LeasesLast + rand.N(300*time.Millisecond))
 		}
 		p.end(syscall.SIGKILL)
 		p.start()

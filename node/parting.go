@@ -30,7 +30,7 @@ func (r *partingReply) fields(c *wire.Codec) { c.Bool(&r.More) }
 func (n *Node) serveParting(ctx context.Context, _ honeyant.NodeID, _ rpc.Method, _ []byte) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, partingTurn)
 	defer cancel()
-	r := partingReply{More: n.mounts.write(ctx)}
+	r := partingReply{More: n.mounts.Sync(ctx)}
 	return n.level().Marshal(r.fields), nil
 }
 

@@ -1,4 +1,4 @@
-package node
+package mounts
 
 import (
 	"errors"
@@ -31,7 +31,7 @@ func TestAwaitReady(t *testing.T) {
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				began, m := time.Now(), &mounts{wanted: tc.wanted}
+				began, m := time.Now(), &Table{wanted: tc.wanted}
 				back := func() bool { return time.Since(began) >= tc.back }
 				var said []string
 				awaitReady(t.Context(), nil, func() ([]string, bool) {

@@ -1,4 +1,4 @@
-package node
+package mounts
 
 import (
 	"log/slog"
@@ -19,7 +19,7 @@ func TestMountsNotYetBackAreRemembered(t *testing.T) {
 	if err := os.WriteFile(file, []byte(`[{"volume":"main","path":"/a"},{"volume":"main","path":"/b","fuse_transport":"uring","dev":true}]`), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	m := &mounts{n: &Node{path: dir, log: slog.New(slog.DiscardHandler)}, opening: turn.New(1),
+	m := &Table{o: Options{Dir: dir, Log: slog.New(slog.DiscardHandler)}, opening: turn.New(1),
 		list: map[string]*mounted{"/c": {volume: "main", asked: "dev", allow: fuse.Allow{SetUID: true}}, "/d": {volume: "main", once: true}}}
 	want := func(what string, paths ...string) {
 		t.Helper()
@@ -40,7 +40,7 @@ func TestMountsNotYetBackAreRemembered(t *testing.T) {
 		}
 	}
 	want("one new mount", "/a", "/b", "/c")
-	if err := m.remove(t.Context(), "/a"); err != nil || m.stillWanted("/a") || !m.stillWanted("/b") {
+	if err := m.Remove(t.Context(), "/a"); err != nil || m.stillWanted("/a") || !m.stillWanted("/b") {
 		t.Errorf("a mount that is not back yet is taken away: %v", err)
 	}
 	want("one taken away", "/b", "/c")
@@ -58,14 +58,14 @@ func TestMountsNotYetBackAreRemembered(t *testing.T) {
 // Who unmounts for good while no daemon runs does not find the mount again after the next start.
 func TestForgetMount(t *testing.T) {
 	dir := t.TempDir()
-	if remembered, err := ForgetMount(filepath.Join(dir, "none"), "/a"); remembered || err != nil {
+	if remembered, err := Forget(filepath.Join(dir, "none"), "/a"); remembered || err != nil {
 		t.Errorf("without a directory: %v, %v", remembered, err)
 	}
 	if err := writeMounts(dir, []rememberedMount{{Volume: "main", Path: "/a"}, {Volume: "main", Path: "/b"}}); err != nil {
 		t.Fatal(err)
 	}
 	for _, want := range []bool{true, false} {
-		if remembered, err := ForgetMount(dir, "/a"); remembered != want || err != nil {
+		if remembered, err := Forget(dir, "/a"); remembered != want || err != nil {
 			t.Errorf("remembered %v, %v; want %v", remembered, err, want)
 		}
 	}

@@ -1,4 +1,4 @@
-package node
+package mounts
 
 import (
 	"context"
@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/admin"
 )
 
 // Limits on how long a starting daemon waits before it reports that it is ready.
@@ -21,8 +20,8 @@ const (
 
 // AwaitReady waits until a leader is known and all configured mounts are up. It gives up at a
 // deadline, or when waiting cannot help. It calls tell whenever the state changes.
-func (n *Node) AwaitReady(ctx context.Context, tell func(string)) {
-	awaitReady(ctx, n.Failed(), n.mounts.awaited, func() bool { return n.leaderNow() != 0 }, tell)
+func (m *Table) AwaitReady(ctx context.Context, failed <-chan struct{}, led func() bool, tell func(string)) {
+	awaitReady(ctx, failed, m.awaited, led, tell)
 }
 
 func awaitReady(ctx context.Context, failed <-chan struct{}, awaited func() (paths []string, unreachable bool), led func() bool, tell func(string)) {
@@ -61,7 +60,7 @@ func awaitReady(ctx context.Context, failed <-chan struct{}, awaited func() (pat
 }
 
 // awaited lists what is being mounted, and reports whether it is the colony that cannot be reached.
-func (m *mounts) awaited() (paths []string, unreachable bool) {
+func (m *Table) awaited() (paths []string, unreachable bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for _, path := range slices.Sorted(maps.Keys(m.wanted)) {
@@ -71,14 +70,4 @@ func (m *mounts) awaited() (paths []string, unreachable bool) {
 		}
 	}
 	return paths, unreachable
-}
-
-func (n *Node) mountsCommand(context.Context, admin.None) (admin.MountsStatus, error) {
-	s := admin.MountsStatus{Mounted: []string{}, Missing: []admin.MissingMount{}}
-	s.Missing = append(s.Missing, n.mounts.missing()...)
-	n.mounts.mu.Lock()
-	defer n.mounts.mu.Unlock()
-	s.Mounted = slices.AppendSeq(s.Mounted, maps.Keys(n.mounts.list))
-	slices.Sort(s.Mounted)
-	return s, nil
 }

@@ -1,4 +1,4 @@
-package node
+package mounts
 
 import (
 	"context"
@@ -35,7 +35,7 @@ const (
 	ledgerName = "ledger"
 	bytesName  = "bytes"
 	requestsOf = "requests:" // followed by the path of a mount
-	coverOf    = "cover:"    // likewise; see CoverMount
+	coverOf    = "cover:"    // likewise; see Cover
 )
 
 // outliving lets this daemon's mounts continue under the next one. It manages the holder process,
@@ -76,21 +76,21 @@ func lockNote(list *meta.Locks) func(*wire.Codec) {
 }
 
 // findLeft takes over what an earlier daemon has left with a holder.
-func (m *mounts) findLeft() {
+func (m *Table) findLeft() {
 	o := &m.outliving
 	if o.begin == nil {
 		return
 	}
-	client, found, err := holder.Connect(m.n.path)
+	client, found, err := holder.Connect(m.o.Dir)
 	if err != nil {
 		return // there is none, as after a start of the machine
 	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.holder, o.left = client, map[string]*fuse.Held{}
-	client.KeepAlive(m.beginHolder, m.n.log)
+	client.KeepAlive(m.beginHolder, m.o.Log)
 	if !found.Orderly {
-		o.leasesEnd = time.Now().Add(leasesLast - found.Away)
+		o.leasesEnd = time.Now().Add(LeasesLast - found.Away)
 	}
 	requests := map[string]*os.File{}
 	for _, h := range found.Held {
@@ -99,12 +99,12 @@ func (m *mounts) findLeft() {
 		case bytesName:
 			if o.bytes, err = buffers.Read(h.File); err != nil && !found.Orderly {
 				o.unreadable = true
-				m.n.log.Warn("cannot read the last daemon's write buffers; unsynced writes are lost", "error", err)
+				m.o.Log.Warn("cannot read the last daemon's write buffers; unsynced writes are lost", "error", err)
 			}
 		case ledgerName:
 			l, err := ledger.Open(h.File)
 			if err != nil {
-				m.n.log.Warn("cannot read the last daemon's ledger of open files", "error", err)
+				m.o.Log.Warn("cannot read the last daemon's ledger of open files", "error", err)
 			}
 			o.ledger.Store(l)
 		}
@@ -114,7 +114,7 @@ func (m *mounts) findLeft() {
 			continue
 		}
 		if err := o.find(h, requests[requestsOf+h.Name]); err != nil {
-			m.n.log.Warn("cannot resume a mount; its programs must reopen their files", "path", h.Name, "error", err)
+			m.o.Log.Warn("cannot resume a mount; its programs must reopen their files", "path", h.Name, "error", err)
 		}
 	}
 }
@@ -183,7 +183,7 @@ func (o *outliving) putBack(h *fuse.Held) {
 }
 
 // outlive lets a mount outlive the daemon; nil if nobody can hold it.
-func (m *mounts) outlive(ctx context.Context) *fuse.Outlive {
+func (m *Table) outlive(ctx context.Context) *fuse.Outlive {
 	o := &m.outliving
 	l := o.ledger.Load()
 	if l == nil {
@@ -202,7 +202,7 @@ func (o *outliving) client() *holder.Client {
 
 // keep creates the ledger and shared write buffers if mounts can outlive the daemon. opening is
 // held.
-func (m *mounts) keep() {
+func (m *Table) keep() {
 	o := &m.outliving
 	if o.begin == nil || os.Geteuid() != 0 {
 		return
@@ -214,19 +214,19 @@ func (m *mounts) keep() {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if err == nil && o.arena == nil {
-		o.arena, err = buffers.NewArena(m.n.pools.Write)
+		o.arena, err = buffers.NewArena(m.o.Pools.Write)
 	}
 	if err != nil {
-		m.n.log.Info("the mounts will end with the daemon", "error", err)
+		m.o.Log.Info("the mounts will end with the daemon", "error", err)
 		return
 	}
 	o.ledger.Store(l)
 }
 
-func (m *mounts) beginHolder(ctx context.Context) error { return m.outliving.begin(ctx, m.n.path) }
+func (m *Table) beginHolder(ctx context.Context) error { return m.outliving.begin(ctx, m.o.Dir) }
 
 // hold gives a connection to the holder, and starts one if none answers.
-func (m *mounts) hold(ctx context.Context, path string, connection uint32, fd int, requests *os.File) error {
+func (m *Table) hold(ctx context.Context, path string, connection uint32, fd int, requests *os.File) error {
 	o := &m.outliving
 	fd, err := unix.FcntlInt(uintptr(fd), unix.F_DUPFD_CLOEXEC, 0)
 	if err != nil {
@@ -247,7 +247,7 @@ func (m *mounts) hold(ctx context.Context, path string, connection uint32, fd in
 		_ = o.holder.Close() // it does not answer
 		o.holder = nil
 	}
-	client, err := holder.Start(ctx, m.n.path, m.beginHolder)
+	client, err := holder.Start(ctx, m.o.Dir, m.beginHolder)
 	if err != nil {
 		return err
 	}
@@ -256,12 +256,12 @@ func (m *mounts) hold(ctx context.Context, path string, connection uint32, fd in
 		return errors.Join(err, client.Close())
 	}
 	o.holder = client
-	client.KeepAlive(m.beginHolder, m.n.log)
+	client.KeepAlive(m.beginHolder, m.o.Log)
 	return nil
 }
 
 // noteSession notes the present session.
-func (m *mounts) noteSession() {
+func (m *Table) noteSession() {
 	l := m.outliving.ledger.Load()
 	m.mu.Lock()
 	session := m.session
@@ -278,7 +278,7 @@ func (m *mounts) noteSession() {
 }
 
 // noteLocks is volume.Options.OnLocks.
-func (m *mounts) noteLocks(ino honeyant.Ino, list meta.Locks) {
+func (m *Table) noteLocks(ino honeyant.Ino, list meta.Locks) {
 	l := m.outliving.ledger.Load()
 	key := ledger.Key{Kind: noteLocks, ID: uint64(ino)}
 	if list == nil {
@@ -288,12 +288,29 @@ func (m *mounts) noteLocks(ino honeyant.Ino, list meta.Locks) {
 	}
 }
 
-// leasesLast exceeds both the lease TTL and the kernel's cache timeouts.
-const leasesLast = 2 * time.Second
+// Locks returns the locks that the ledger records, including those of the last daemon.
+func (m *Table) Locks() (map[honeyant.Ino]meta.Locks, error) {
+	all := map[honeyant.Ino]meta.Locks{}
+	for ino, value := range m.outliving.ledger.Load().All(noteLocks, 0) {
+		var list meta.Locks
+		if err := wire.Receive(value, lockNote(&list)); err != nil {
+			return nil, err
+		}
+		all[honeyant.Ino(ino)] = list
+	}
+	return all, nil
+}
+
+// HandedOver reports whether Leave has left the mounts to another daemon. That one must not start
+// before this process has exited.
+func (m *Table) HandedOver() bool { return m.outliving.expected.Load() }
+
+// LeasesLast exceeds both the lease TTL and the kernel's cache timeouts.
+const LeasesLast = 2 * time.Second
 
 // resumeSession resumes the earlier daemon's session. It returns nil, nil if there is none or it
 // has expired.
-func (m *mounts) resumeSession(ctx context.Context) (*remote.Session, error) {
+func (m *Table) resumeSession(ctx context.Context) (*remote.Session, error) {
 	o := &m.outliving
 	o.mu.Lock()
 	l, end := o.ledger.Load(), o.leasesEnd
@@ -325,14 +342,14 @@ func (m *mounts) resumeSession(ctx context.Context) (*remote.Session, error) {
 	}
 	session, err := remote.Resume(ctx, m.sessionOptions(), saved, m.opened(), flush, volume.Unanswered(l)...)
 	if errors.Is(err, honeyant.Fenced) {
-		m.n.log.Warn("the last daemon's session has expired; its locks are lost", "session", uint64(saved.ID))
+		m.o.Log.Warn("the last daemon's session has expired; its locks are lost", "session", uint64(saved.ID))
 		return nil, nil
 	}
 	return session, err
 }
 
 // opened lists what programs have open on the mounts that were left.
-func (m *mounts) opened() (all []meta.OpenFile) {
+func (m *Table) opened() (all []meta.OpenFile) {
 	o := &m.outliving
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -350,7 +367,7 @@ func (m *mounts) opened() (all []meta.OpenFile) {
 
 // resumeVolume restores the earlier daemon's unstored changes and its locks, before any request is
 // served.
-func (m *mounts) resumeVolume(ctx context.Context, v *volume.Volume) error {
+func (m *Table) resumeVolume(ctx context.Context, v *volume.Volume) error {
 	open := map[honeyant.Ino]bool{}
 	for _, f := range m.opened() {
 		open[f.Ino] = true
@@ -406,16 +423,16 @@ func (o *outliving) dropArena() error {
 }
 
 // closeBytes frees the earlier daemon's write buffers. o.mu is held.
-func (m *mounts) closeBytes() {
+func (m *Table) closeBytes() {
 	if err := m.outliving.bytes.Close(); err != nil {
-		m.n.log.Warn("cannot free the last daemon's write buffers", "error", err)
+		m.o.Log.Warn("cannot free the last daemon's write buffers", "error", err)
 	}
 	m.outliving.bytes = nil
 }
 
 // resumeMount resumes an inherited mount. After Unavailable it stays held for another try. After
 // any other error it is ended and can be mounted again.
-func (m *mounts) resumeMount(ctx context.Context, v *volume.Volume, fs *fuse.FS, h *fuse.Held, with fuse.MountOptions) (*fuse.Mount, error) {
+func (m *Table) resumeMount(ctx context.Context, v *volume.Volume, fs *fuse.FS, h *fuse.Held, with fuse.MountOptions) (*fuse.Mount, error) {
 	o := &m.outliving
 	began := time.Now()
 	mount, err := fuse.Resume(ctx, fs, h, with, func() {
@@ -440,13 +457,13 @@ func (m *mounts) resumeMount(ctx context.Context, v *volume.Volume, fs *fuse.FS,
 			err = errors.Join(err, fault)
 		}
 	} else {
-		m.n.log.Info("resumed a mount", "path", h.Path, "took", time.Since(began))
+		m.o.Log.Info("resumed a mount", "path", h.Path, "took", time.Since(began))
 	}
 	return mount, err
 }
 
 // resumed completes the takeover once no inherited mount remains.
-func (m *mounts) resumed() {
+func (m *Table) resumed() {
 	o := &m.outliving
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -467,16 +484,16 @@ func (m *mounts) resumed() {
 	}
 	o.releases, o.lost = nil, nil
 	if err := o.holder.Serve(true); err != nil {
-		m.n.log.Warn("the mounts will end with the daemon", "error", err)
+		m.o.Log.Warn("the mounts will end with the daemon", "error", err)
 	}
 }
 
-// leave hands the held mounts to the next daemon and unmounts the others.
-func (m *mounts) leave(ctx context.Context) error {
+// Leave hands the held mounts to the next daemon and unmounts the others.
+func (m *Table) Leave(ctx context.Context) error {
 	o := &m.outliving
 	client := o.client()
 	if client == nil {
-		return m.close(ctx)
+		return m.Close(ctx)
 	}
 	v, session, list, again := m.shut()
 	defer m.opening.Give()

@@ -1,4 +1,4 @@
-package node
+package mounts
 
 import (
 	"context"
@@ -10,9 +10,9 @@ import (
 	"github.com/honeyant/honeyant/frontend/fuse/holder"
 )
 
-// CoverMount prepares a mount of a version 0.1.0 daemon in dir for its upgrade: from now on, calls
+// Cover prepares a mount of a version 0.1.0 daemon in dir for its upgrade: from now on, calls
 // by path wait for the next daemon (fuse.Cover). hold is Options.Hold.
-func CoverMount(ctx context.Context, dir, path string, hold func(context.Context, string) error) error {
+func Cover(ctx context.Context, dir, path string, hold func(context.Context, string) error) error {
 	sealed := fuse.Seal(path) // first: the cover would block it
 	client, _, err := holder.Connect(dir)
 	if err != nil {
@@ -35,8 +35,8 @@ func CoverMount(ctx context.Context, dir, path string, hold func(context.Context
 	return nil // with the cover, the seal matters only after a reboot
 }
 
-// ReleaseMounts ends all mounts that wait for a daemon in dir. Version 0.1.0 cannot resume them.
-func ReleaseMounts(dir string) error {
+// Release ends all mounts that wait for a daemon in dir. Version 0.1.0 cannot resume them.
+func Release(dir string) error {
 	client, _, err := holder.Connect(dir)
 	if err != nil {
 		return nil // there is no holder

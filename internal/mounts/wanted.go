@@ -1,4 +1,4 @@
-package node
+package mounts
 
 import (
 	"context"
@@ -14,7 +14,6 @@ import (
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/config"
 	"github.com/honeyant/honeyant/frontend/fuse"
-	"github.com/honeyant/honeyant/node/commands"
 )
 
 // mountsFile remembers the mounts over restarts of the daemon.
@@ -53,12 +52,12 @@ func (w *wantedMount) reason() string {
 	return honeyant.Plain(w.fault)
 }
 
-// expect loads the configured mounts and guards their directories until they are mounted.
-func (m *mounts) expect(ctx context.Context) {
+// Expect loads the configured mounts and guards their directories until they are mounted.
+func (m *Table) Expect(ctx context.Context) {
 	m.findLeft()
 	m.recallWanted()
 	m.mu.Lock()
-	for _, c := range m.n.cfg.Mounts {
+	for _, c := range m.o.Config.Mounts {
 		if path := filepath.Clean(c.Path); m.wanted[path] == nil {
 			m.wanted[path] = &wantedMount{rememberedMount: rememberedMount{Volume: c.Volume, Path: path, Allow: fuse.Allow{SetUID: c.SetUID, Devices: c.Devices}}, first: true, since: time.Now()}
 		}
@@ -66,20 +65,20 @@ func (m *mounts) expect(ctx context.Context) {
 	wanted := maps.Clone(m.wanted)
 	m.mu.Unlock()
 	if err := m.outliving.dropBut(func(path string) bool { return wanted[path] != nil }); err != nil {
-		m.n.log.Warn("cannot end a mount of the last daemon", "error", err)
+		m.o.Log.Warn("cannot end a mount of the last daemon", "error", err)
 	}
 	for path, w := range wanted {
 		if w.first || m.outliving.isLeft(path) {
 			continue
 		}
-		if err := fuse.Guard(ctx, path, m.n.log); err != nil && !errors.Is(err, honeyant.NotExist) {
-			m.n.log.Warn("cannot guard the mount point; programs may write to the local disk until it is mounted", "path", path, "error", err)
+		if err := fuse.Guard(ctx, path, m.o.Log); err != nil && !errors.Is(err, honeyant.NotExist) {
+			m.o.Log.Warn("cannot guard the mount point; programs may write to the local disk until it is mounted", "path", path, "error", err)
 		}
 	}
 }
 
 // want reports whether path is to be mounted, and whether it was before.
-func (m *mounts) want(path string) (wanted, before bool) {
+func (m *Table) want(path string) (wanted, before bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	w := m.wanted[path]
@@ -87,13 +86,13 @@ func (m *mounts) want(path string) (wanted, before bool) {
 }
 
 // stillWanted reports whether nobody has mounted or unmounted path since it was missed.
-func (m *mounts) stillWanted(path string) bool {
+func (m *Table) stillWanted(path string) bool {
 	wanted, _ := m.want(path)
 	return wanted
 }
 
-// restore mounts the missing mounts, retrying for as long as the daemon runs.
-func (m *mounts) restore(ctx context.Context) {
+// Run mounts the missing mounts, retrying for as long as the daemon runs.
+func (m *Table) Run(ctx context.Context) {
 	pause := firstPause
 	for {
 		var again <-chan time.Time
@@ -112,7 +111,7 @@ func (m *mounts) restore(ctx context.Context) {
 }
 
 // bringBack tries each missing mount once, and reports whether any is still missing.
-func (m *mounts) bringBack(ctx context.Context) (missing bool) {
+func (m *Table) bringBack(ctx context.Context) (missing bool) {
 	m.mu.Lock()
 	wanted := maps.Clone(m.wanted)
 	m.mu.Unlock()
@@ -120,7 +119,7 @@ func (m *mounts) bringBack(ctx context.Context) (missing bool) {
 		if w := wanted[path]; w.taken || !m.stillWanted(path) || ctx.Err() != nil {
 			continue
 		}
-		if err := m.add(ctx, MountRequest{Path: path, FUSETransport: wanted[path].FUSETransport, Allow: wanted[path].Allow}); err != nil && m.failed(path, err) {
+		if err := m.Add(ctx, Request{Path: path, FUSETransport: wanted[path].FUSETransport, Allow: wanted[path].Allow}); err != nil && m.failed(path, err) {
 			missing = true
 		}
 	}
@@ -128,7 +127,7 @@ func (m *mounts) bringBack(ctx context.Context) (missing bool) {
 }
 
 // failed records why a mount failed, and reports whether it is still wanted.
-func (m *mounts) failed(path string, err error) bool {
+func (m *Table) failed(path string, err error) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	w := m.wanted[path]
@@ -136,14 +135,14 @@ func (m *mounts) failed(path string, err error) bool {
 		return false
 	}
 	if w.fault == nil || honeyant.Plain(w.fault) != honeyant.Plain(err) {
-		m.n.log.Warn("cannot mount; retrying", "path", path, "error", err)
+		m.o.Log.Warn("cannot mount; retrying", "path", path, "error", err)
 	}
 	w.fault = err
 	return true
 }
 
 // watch notices the end of a mount's connection.
-func (m *mounts) watch(path string, one *mounted) {
+func (m *Table) watch(path string, one *mounted) {
 	<-one.fuse.Done()
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -155,7 +154,7 @@ func (m *mounts) watch(path string, one *mounted) {
 
 // look detects mounts removed by umount(8). Their connection lasts while a file is open or another
 // mount namespace has a copy.
-func (m *mounts) look() {
+func (m *Table) look() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for path, one := range m.list {
@@ -167,7 +166,7 @@ func (m *mounts) look() {
 }
 
 // miss records that a mount was unmounted or lost its connection. mu is held.
-func (m *mounts) miss(path string, one *mounted, taken bool) {
+func (m *Table) miss(path string, one *mounted, taken bool) {
 	delete(m.list, path)
 	if one.once || m.closed {
 		return
@@ -175,10 +174,10 @@ func (m *mounts) miss(path string, one *mounted, taken bool) {
 	w := &wantedMount{rememberedMount: rememberedMount{one.volume, path, one.asked, one.allow}, taken: taken, since: time.Now()}
 	m.wanted[path] = w
 	if taken {
-		m.n.log.Warn("the colony was unmounted; run `honeyant mount` to restore it, or `honeyant umount` to remove it permanently", "path", path)
+		m.o.Log.Warn("the colony was unmounted; run `honeyant mount` to restore it, or `honeyant umount` to remove it permanently", "path", path)
 		return
 	}
-	m.n.log.Warn("the kernel has ended a mount; mounting it again", "path", path)
+	m.o.Log.Warn("the kernel has ended a mount; mounting it again", "path", path)
 	select {
 	case m.missed <- struct{}{}:
 	default:
@@ -186,7 +185,7 @@ func (m *mounts) miss(path string, one *mounted, taken bool) {
 }
 
 // remember saves the present and wanted mounts for the next start.
-func (m *mounts) remember() error {
+func (m *Table) remember() error {
 	m.recallWanted()
 	m.mu.Lock()
 	all := map[string]rememberedMount{}
@@ -206,7 +205,7 @@ func (m *mounts) remember() error {
 	for _, path := range slices.Sorted(maps.Keys(all)) {
 		list = append(list, all[path])
 	}
-	return writeMounts(m.n.path, list)
+	return writeMounts(m.o.Dir, list)
 }
 
 func writeMounts(dir string, list []rememberedMount) error {
@@ -229,9 +228,9 @@ func readMounts(dir string) (list []rememberedMount, err error) {
 	return list, err
 }
 
-// ForgetMount removes path from the saved mounts while no daemon runs in dir. It reports whether
+// Forget removes path from the saved mounts while no daemon runs in dir. It reports whether
 // the mount was saved.
-func ForgetMount(dir, path string) (remembered bool, err error) {
+func Forget(dir, path string) (remembered bool, err error) {
 	if _, err := os.Stat(filepath.Join(dir, mountsFile)); err != nil {
 		return false, nil // nor may the directory be made
 	}
@@ -252,12 +251,12 @@ func ForgetMount(dir, path string) (remembered bool, err error) {
 }
 
 // recallWanted loads the saved mounts, once and before they are overwritten.
-func (m *mounts) recallWanted() {
+func (m *Table) recallWanted() {
 	m.recall.Do(func() {
 		wanted := map[string]*wantedMount{}
-		list, err := readMounts(m.n.path)
+		list, err := readMounts(m.o.Dir)
 		if err != nil {
-			m.n.log.Warn("cannot read the saved mounts; run honeyant mount again", "file", mountsFile, "error", err)
+			m.o.Log.Warn("cannot read the saved mounts; run honeyant mount again", "file", mountsFile, "error", err)
 		}
 		for _, r := range list {
 			wanted[r.Path] = &wantedMount{rememberedMount: r, since: time.Now()}
@@ -268,8 +267,8 @@ func (m *mounts) recallWanted() {
 	})
 }
 
-// missing lists the wanted mounts that are not mounted.
-func (m *mounts) missing() []admin.MissingMount {
+// Missing lists the wanted mounts that are not mounted.
+func (m *Table) Missing() []admin.MissingMount {
 	m.look()
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -285,10 +284,10 @@ func (m *mounts) missing() []admin.MissingMount {
 const mostBeneath = 1000
 
 // tellBeneath logs and counts the files hidden under a mount.
-func (m *mounts) tellBeneath(path string) int {
+func (m *Table) tellBeneath(path string) int {
 	names := fuse.Beneath(path, mostBeneath)
 	if len(names) > 0 {
-		m.n.log.Warn("the mount hides files that programs wrote while it was absent", "path", path, "count", len(names), "first", names[0], "see", commands.SeeBeneath(path))
+		m.o.Log.Warn("the mount hides files that programs wrote while it was absent", "path", path, "count", len(names), "first", names[0], "see", m.o.SeeBeneath(path))
 	}
 	return len(names)
 }
