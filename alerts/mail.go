@@ -6,17 +6,18 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
-	"mime"
-	"mime/quotedprintable"
 	"net"
 	"net/mail"
 	"net/netip"
-	"net/smtp"
 	"net/url"
 	"os"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
+
+	gomail "github.com/wneessen/go-mail"
+	"github.com/wneessen/go-mail/smtp"
 )
 
 // mailbox is where mail goes, and by which server.
@@ -63,59 +64,67 @@ func parseMail(address string) (mailbox, error) {
 	return b, nil
 }
 
-// sendMail delivers a text; net/smtp refuses to show a password to a server without TLS, unless
-// that is this machine.
+// sendMail delivers a text. Only a server with TLS, or on this machine, gets the password.
 func sendMail(ctx context.Context, address, subject, text string) error {
 	b, err := parseMail(address)
 	if err != nil {
 		return err
 	}
-	d := net.Dialer{Timeout: dialTime}
-	plain, err := d.DialContext(ctx, "tcp", net.JoinHostPort(b.host, b.port))
+	port, err := strconv.Atoi(b.port)
 	if err != nil {
 		return err
 	}
-	defer plain.Close()
-	defer context.AfterFunc(ctx, func() { plain.Close() })() // net/smtp knows no contexts
-	conn := plain
+	ctx, hangUp := context.WithCancel(ctx)
+	defer hangUp()
+	options := []gomail.Option{
+		gomail.WithPort(port), gomail.WithHELO(b.helo()), gomail.WithTimeout(mailDeadline), gomail.WithoutNoop(), gomail.WithoutRset(),
+		gomail.WithTLSPolicy(gomail.TLSOpportunistic),
+		gomail.WithDialContextFunc(func(context.Context, string, string) (net.Conn, error) { return b.dial(ctx) }),
+	}
 	if b.secret {
-		conn = tls.Client(plain, &tls.Config{ServerName: b.host})
-	}
-	c, err := smtp.NewClient(conn, b.host)
-	if err != nil {
-		return err
-	}
-	if err := c.Hello(b.helo()); err != nil {
-		return err
-	}
-	if ok, _ := c.Extension("STARTTLS"); ok && !b.secret {
-		if err := c.StartTLS(&tls.Config{ServerName: b.host}); err != nil {
-			return err
-		}
+		options = append(options, gomail.WithSSL())
 	}
 	if b.user != "" {
-		if err := c.Auth(b.auth(c)); err != nil {
-			return err
-		}
+		options = append(options, gomail.WithSMTPAuthCustom(&login{box: &b}))
 	}
-	if err := errors.Join(c.Mail(b.from), c.Rcpt(b.to)); err != nil {
-		return err
-	}
-	w, err := c.Data()
+	c, err := gomail.NewClient(b.host, options...)
 	if err != nil {
 		return err
 	}
-	fmt.Fprintf(w, "From: Honeyant <%s>\r\nTo: %s\r\nDate: %s\r\nSubject: %s\r\n", b.from, b.to, time.Now().Format(time.RFC1123Z), folded(subject))
-	fmt.Fprintf(w, "Message-ID: <%s%s>\r\n", rand.Text(), b.from[strings.LastIndexByte(b.from, '@'):]) // some refuse mail without one
-	fmt.Fprint(w, "MIME-Version: 1.0\r\nContent-Type: text/plain; charset=utf-8\r\nContent-Transfer-Encoding: quoted-printable\r\n\r\n")
-	q := quotedprintable.NewWriter(w)
-	_, err = q.Write([]byte(strings.ReplaceAll(text, "\n", "\r\n") + "\r\n"))
-	if err := errors.Join(err, q.Close(), w.Close()); err != nil {
+	if err := c.DialWithContext(ctx); err != nil {
 		return err
 	}
-	_ = plain.SetDeadline(time.Now().Add(sendDeadline))
-	_ = c.Quit() // it has taken the mail; an error here would send that again and again
+	if err := c.Send(b.message(subject, text)); err != nil {
+		return err
+	}
+	defer time.AfterFunc(sendDeadline, hangUp).Stop()
+	_ = c.Close() // it has taken the mail; an error here would send that again and again
 	return nil
+}
+
+// dial returns a connection that is closed when ctx ends. The library heeds no context after it has
+// connected.
+func (b *mailbox) dial(ctx context.Context) (net.Conn, error) {
+	d := net.Dialer{Timeout: dialTime}
+	conn, err := d.DialContext(ctx, "tcp", net.JoinHostPort(b.host, b.port))
+	if err != nil {
+		return nil, err
+	}
+	context.AfterFunc(ctx, func() { conn.Close() })
+	if b.secret {
+		return tls.Client(conn, &tls.Config{ServerName: b.host}), nil
+	}
+	return conn, nil
+}
+
+func (b *mailbox) message(subject, text string) *gomail.Msg {
+	m := gomail.NewMsg(gomail.WithNoDefaultUserAgent(), gomail.WithCharset("utf-8"))
+	m.FromMailAddress(&mail.Address{Name: "Honeyant", Address: b.from})
+	m.ToMailAddress(&mail.Address{Address: b.to})
+	m.SetMessageIDWithValue(rand.Text() + b.from[strings.LastIndexByte(b.from, '@'):]) // the default shows the host name
+	m.Subject(subject)
+	m.SetBodyString(gomail.TypeTextPlain, text+"\n")
+	return m
 }
 
 // dialTime bounds a connection: who does not take one now may later.
@@ -130,39 +139,26 @@ func (b *mailbox) helo() string {
 	return b.from[strings.LastIndexByte(b.from, '@')+1:]
 }
 
-// auth returns the way to log in that the server offers. Microsoft 365 knows no PLAIN.
-func (b *mailbox) auth(c *smtp.Client) smtp.Auth {
-	_, offered := c.Extension("AUTH")
-	ways := strings.Fields(strings.ToUpper(offered))
-	if !slices.Contains(ways, "PLAIN") && slices.Contains(ways, "LOGIN") {
-		return &login{b}
-	}
-	return smtp.PlainAuth("", b.user, b.password, b.host)
+// login takes PLAIN, or LOGIN if the server offers only that, as Microsoft 365 does. The library's
+// own choice would answer CRAM-MD5 and NTLM without TLS, from which a password can be guessed.
+type login struct {
+	box       *mailbox
+	smtp.Auth // chosen by Start
 }
 
-// login is AUTH LOGIN: the server asks for the name, then for the password.
-type login struct{ box *mailbox }
-
-// Start implements smtp.Auth. Like PLAIN it shows the password only under TLS, or to this machine.
+// Start implements smtp.Auth.
 func (l *login) Start(server *smtp.ServerInfo) (string, []byte, error) {
-	if ip, err := netip.ParseAddr(server.Name); !server.TLS && server.Name != "localhost" && (err != nil || !ip.IsLoopback()) {
+	b := l.box
+	if ip, err := netip.ParseAddr(b.host); !server.TLS && b.host != "localhost" && (err != nil || !ip.IsLoopback()) {
 		return "", nil, errors.New("the mail server offers no TLS, so it gets no password")
 	}
-	return "LOGIN", nil, nil
-}
-
-// Next implements smtp.Auth.
-func (l *login) Next(asked []byte, more bool) ([]byte, error) {
-	switch {
-	case !more:
-		return nil, nil
-	case strings.HasPrefix(strings.ToLower(string(asked)), "user"):
-		return []byte(l.box.user), nil
+	offers := func(way string) bool {
+		return slices.ContainsFunc(server.Auth, func(s string) bool { return strings.EqualFold(s, way) })
 	}
-	return []byte(l.box.password), nil
-}
-
-// folded is a subject in lines that are short enough for every server (RFC 5322, 2.1.1).
-func folded(subject string) string {
-	return strings.ReplaceAll(mime.QEncoding.Encode("utf-8", subject), "?= =?", "?=\r\n =?")
+	const checked = true // above, for all of 127.0.0.0/8
+	l.Auth = smtp.PlainAuth("", b.user, b.password, b.host, checked)
+	if !offers("PLAIN") && offers("LOGIN") {
+		l.Auth = smtp.LoginAuth(b.user, b.password, b.host, checked)
+	}
+	return l.Auth.Start(server)
 }

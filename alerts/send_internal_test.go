@@ -6,12 +6,16 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"mime"
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"net/mail"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/wneessen/go-mail/smtp"
 )
 
 func someMessages() []Message {
@@ -187,8 +191,59 @@ func TestMailByLogin(t *testing.T) {
 	if _, err := send(t.Context(), "mail", fmt.Sprintf("smtp://me%%40example.org:pw@%s/?to=you@example.org", ln.Addr()), list); err != nil {
 		t.Fatal(err)
 	}
-	if got := <-said; !strings.Contains(got, "AUTH LOGIN") || !strings.Contains(got, "Subject: =?utf-8?q?") {
-		t.Error(got)
+	before, data, _ := strings.Cut(<-said, "\nDATA\n")
+	m, err := mail.ReadMessage(strings.NewReader(data))
+	if err != nil || !strings.Contains(before, "AUTH LOGIN") {
+		t.Fatal(err, before)
+	}
+	encoded := m.Header.Get("Subject")
+	if got, err := new(mime.WordDecoder).DecodeHeader(encoded); err != nil || !strings.HasPrefix(encoded, "=?utf-8?q?") || !strings.Contains(got, list[0].Title) {
+		t.Errorf("subject %q, %v", got, err)
+	}
+}
+
+// A mail that was taken counts as sent, or it would come again and again.
+func TestMailServerHangsUpAtTheEnd(t *testing.T) {
+	ln, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer ln.Close()
+	said := make(chan string, 1)
+	go func() {
+		if conn, err := ln.Accept(); err == nil {
+			said <- serveSMTP(hangsUp{conn}, "PLAIN")
+		}
+	}()
+	if err := sendMail(t.Context(), fmt.Sprintf("smtp://%s/?to=you@example.org", ln.Addr()), "a\r\nBcc: x@example.org", "one\n.\nQUIT"); err != nil {
+		t.Fatal(err)
+	}
+	if got := <-said; strings.Contains(got, "\nBcc:") || !strings.Contains(got, "\none\n..\nQUIT\n.\n") {
+		t.Errorf("subject or text did not stay text:\n%s", got)
+	}
+}
+
+// hangsUp closes the connection when it has taken a mail.
+type hangsUp struct{ net.Conn }
+
+func (c hangsUp) Write(p []byte) (int, error) {
+	if strings.HasPrefix(string(p), "250 taken") {
+		defer c.Close()
+	}
+	return c.Conn.Write(p)
+}
+
+func TestPasswordNeedsTLSOrThisMachine(t *testing.T) {
+	for host, local := range map[string]bool{"mail.example.org": false, "192.0.2.1": false, "localhost": true, "127.0.1.1": true, "::1": true} {
+		for _, way := range []string{"PLAIN", "LOGIN"} {
+			for _, secret := range []bool{false, true} {
+				l := login{box: &mailbox{host: host, user: "me", password: "pw"}}
+				got, _, err := l.Start(&smtp.ServerInfo{Name: host, TLS: secret, Auth: []string{"CRAM-MD5", way}})
+				if allowed := local || secret; allowed != (err == nil) || allowed && got != way {
+					t.Errorf("%s at %s, TLS %v: %q, %v", way, host, secret, got, err)
+				}
+			}
+		}
 	}
 }
 

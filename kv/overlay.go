@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"sync"
 
-	"github.com/google/btree"
+	"github.com/RaduBerinde/btreemap"
 )
 
 // Overlay shows a Reader with changes on top that are not in it yet. Each change carries
@@ -13,20 +13,24 @@ import (
 type Overlay struct {
 	base Reader
 	mu   sync.RWMutex // guards tree
-	tree *btree.BTreeG[overlaid]
+	tree *btreemap.BTreeMap[[]byte, laid]
+}
+
+// laid is the latest change of a key.
+type laid struct {
+	value   []byte
+	deleted bool
+	batch   uint64
 }
 
 type overlaid struct {
-	key, value []byte
-	deleted    bool
-	batch      uint64
+	key []byte
+	laid
 }
-
-func lessKey(a, b overlaid) bool { return bytes.Compare(a.key, b.key) < 0 }
 
 // NewOverlay is empty over base.
 func NewOverlay(base Reader) *Overlay {
-	return &Overlay{base: base, tree: btree.NewG(16, lessKey)}
+	return &Overlay{base: base, tree: btreemap.New[[]byte, laid](16, bytes.Compare)}
 }
 
 // Apply lays the changes of b on top as part of batch number n. The overlay keeps the slices of b.
@@ -34,7 +38,7 @@ func (o *Overlay) Apply(n uint64, b *Batch) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	for _, ch := range b.changes {
-		o.tree.ReplaceOrInsert(overlaid{key: ch.Key, value: ch.Value, deleted: ch.Delete, batch: n})
+		o.tree.ReplaceOrInsert(ch.Key, laid{value: ch.Value, deleted: ch.Delete, batch: n})
 	}
 }
 
@@ -44,8 +48,8 @@ func (o *Overlay) Drop(n uint64, b *Batch) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	for _, ch := range b.changes {
-		if cur, ok := o.tree.Get(overlaid{key: ch.Key}); ok && cur.batch == n {
-			o.tree.Delete(cur)
+		if _, cur, ok := o.tree.Get(ch.Key); ok && cur.batch == n {
+			o.tree.Delete(ch.Key)
 		}
 	}
 }
@@ -55,7 +59,7 @@ func (o *Overlay) Drop(n uint64, b *Batch) {
 func (o *Overlay) Set(key, value []byte) (old []byte, had bool) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	was, had := o.tree.ReplaceOrInsert(overlaid{key: key, value: value})
+	_, was, had := o.tree.ReplaceOrInsert(key, laid{value: value})
 	return was.value, had
 }
 
@@ -63,7 +67,7 @@ func (o *Overlay) Set(key, value []byte) (old []byte, had bool) {
 func (o *Overlay) Unset(key []byte) (old []byte, had bool) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	was, had := o.tree.Delete(overlaid{key: key})
+	_, was, had := o.tree.Delete(key)
 	return was.value, had
 }
 
@@ -77,7 +81,7 @@ func (o *Overlay) Len() int {
 // Get implements Reader.
 func (o *Overlay) Get(key []byte) ([]byte, bool, error) {
 	o.mu.RLock()
-	cur, ok := o.tree.Get(overlaid{key: key})
+	_, cur, ok := o.tree.Get(key)
 	o.mu.RUnlock()
 	if ok {
 		if cur.deleted {
@@ -150,7 +154,7 @@ func (o *Overlay) scan(lower, upper []byte, fn func(key, value []byte) bool, rev
 
 // cursor goes through a part of a tree, which nobody changes, some items at a time.
 type cursor struct {
-	tree         *btree.BTreeG[overlaid]
+	tree         *btreemap.BTreeMap[[]byte, laid]
 	lower, upper []byte // nil upper: no limit
 	reverse      bool
 	items        []overlaid
@@ -187,27 +191,28 @@ func (c *cursor) any() bool {
 
 // fetch takes the items after last.
 func (c *cursor) fetch() {
-	take := func(it overlaid) bool {
-		switch {
-		case c.last != nil && bytes.Equal(it.key, c.last), c.reverse && c.upper != nil && bytes.Equal(it.key, c.upper):
-			return true
-		case c.reverse && bytes.Compare(it.key, c.lower) < 0, !c.reverse && c.upper != nil && bytes.Compare(it.key, c.upper) >= 0:
-			return false
-		}
-		c.items = append(c.items, it)
+	take := func(key []byte, l laid) bool {
+		c.items = append(c.items, overlaid{key, l})
 		return len(c.items) < c.asked
 	}
-	from := c.last
-	switch {
-	case !c.reverse && from == nil:
-		c.tree.AscendGreaterOrEqual(overlaid{key: c.lower}, take)
-	case !c.reverse:
-		c.tree.AscendGreaterOrEqual(overlaid{key: from}, take)
-	case from == nil && c.upper == nil:
-		c.tree.Descend(take)
-	case from == nil:
-		c.tree.DescendLessOrEqual(overlaid{key: c.upper}, take)
-	default:
-		c.tree.DescendLessOrEqual(overlaid{key: from}, take)
+	lower, upper := btreemap.GE(c.lower), below(c.upper)
+	if c.reverse {
+		if c.last != nil {
+			upper = btreemap.LT(c.last)
+		}
+		c.tree.DescendFunc(upper, lower, take)
+		return
 	}
+	if c.last != nil {
+		lower = btreemap.GT(c.last)
+	}
+	c.tree.AscendFunc(lower, upper, take)
+}
+
+// below returns the bound for the keys before upper, or for all keys if upper is nil.
+func below(upper []byte) btreemap.UpperBound[[]byte] {
+	if upper == nil {
+		return btreemap.Max[[]byte]()
+	}
+	return btreemap.LT(upper)
 }

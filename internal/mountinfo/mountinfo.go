@@ -3,10 +3,12 @@
 package mountinfo
 
 import (
+	"bufio"
 	"fmt"
 	"os"
-	"strconv"
 	"strings"
+
+	"github.com/moby/sys/mountinfo"
 )
 
 // Path is the file that Read reads.
@@ -39,42 +41,24 @@ func Read() ([]Mount, error) {
 // Parse reads the lines of the file; what is not a mount is passed over.
 func Parse(text string) []Mount {
 	var all []Mount
+	// The library gives up at the first bad line, so it gets one at a time, through one buffer.
+	buffer := bufio.NewReader(nil)
 	for line := range strings.Lines(text) {
-		// 36 35 98:0 /root /mount/point options [optional ...] - type source super-options
-		left, right, ok := strings.Cut(line, " - ")
-		l, r := strings.Fields(left), strings.SplitN(right, " ", 3) // the source may be empty
-		if !ok || len(l) < 5 || len(r) < 3 || r[0] == "" {
+		buffer.Reset(strings.NewReader(line))
+		found, err := mountinfo.GetMountsFromReader(buffer, nil)
+		if err != nil || len(found) != 1 {
 			continue
 		}
-		major, minor, _ := strings.Cut(l[2], ":")
-		id, err1 := strconv.Atoi(l[0])
-		parent, err4 := strconv.Atoi(l[1])
-		maj, err2 := strconv.ParseUint(major, 10, 32)
-		mnr, err3 := strconv.ParseUint(minor, 10, 32)
-		if err1 != nil || err2 != nil || err3 != nil || err4 != nil {
-			continue
+		i := found[0]
+		m := Mount{ID: i.ID, Parent: i.Parent, Major: uint32(i.Major), Minor: uint32(i.Minor), Root: i.Root, Point: i.Mountpoint,
+			Type: i.FSType, Source: i.Source, Options: unescape.Replace(i.VFSOptions)}
+		numbers := fmt.Sprintf("%d %d %s ", m.ID, m.Parent, m.Device()) // the library takes a bad number for 0
+		if strings.HasPrefix(line, numbers) && m.Root != "" && m.Point != "" && m.Type != "" {
+			all = append(all, m)
 		}
-		all = append(all, Mount{ID: id, Parent: parent, Major: uint32(maj), Minor: uint32(mnr), Root: unescape(l[3]), Point: unescape(l[4]),
-			Type: unescape(r[0]), Source: unescape(r[1]), Options: unescape(strings.TrimSuffix(r[2], "\n"))})
 	}
 	return all
 }
 
-// unescape turns the kernel's \040 and the like back into bytes.
-func unescape(s string) string {
-	if !strings.Contains(s, `\`) {
-		return s
-	}
-	var b strings.Builder
-	for i := 0; i < len(s); i++ {
-		if s[i] == '\\' && i+3 < len(s) {
-			if v, err := strconv.ParseUint(s[i+1:i+4], 8, 8); err == nil {
-				b.WriteByte(byte(v))
-				i += 3
-				continue
-			}
-		}
-		b.WriteByte(s[i])
-	}
-	return b.String()
-}
+// unescape undoes the kernel's seq_show_option. The library unescapes all fields but the options.
+var unescape = strings.NewReplacer(`\011`, "\t", `\012`, "\n", `\040`, " ", `\054`, ",", `\075`, "=", `\134`, `\`)

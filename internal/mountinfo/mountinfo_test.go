@@ -32,6 +32,16 @@ x 22 0:54 / /bad rw - tmpfs tmpfs rw
 	}
 }
 
+// The kernel escapes only ASCII blanks. Others, such as the space of Japanese keyboards, are part
+// of the name.
+func TestParseKeepsOddNames(t *testing.T) {
+	got := mountinfo.Parse("37 22 0:52 /a\u00a0b /mnt/写真\u3000夏 rw - overlay none rw,upperdir=/a\\040b\\134040\n")
+	want := mountinfo.Mount{ID: 37, Parent: 22, Minor: 52, Root: "/a\u00a0b", Point: "/mnt/写真\u3000夏", Type: "overlay", Source: "none", Options: `rw,upperdir=/a b\040`}
+	if len(got) != 1 || got[0] != want {
+		t.Errorf("%+v, want %+v", got, want)
+	}
+}
+
 func TestReadFindsTheRoot(t *testing.T) {
 	all, err := mountinfo.Read()
 	if err != nil || !slices.ContainsFunc(all, func(m mountinfo.Mount) bool { return m.Point == "/" }) {

@@ -8,20 +8,20 @@ import (
 	"path/filepath"
 	"sync"
 
-	"github.com/google/btree"
+	"github.com/RaduBerinde/btreemap"
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/kv"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
 
-type pair struct{ key, value []byte }
+type tree = btreemap.BTreeMap[[]byte, []byte]
 
 // Mem is a kv.DB in memory. Safe for concurrent use.
 type Mem struct {
 	file   string       // what Flush writes; "" if nothing
 	mu     sync.RWMutex // guards all below
-	tree   *btree.BTreeG[pair]
+	tree   *tree
 	closed bool
 }
 
@@ -29,8 +29,7 @@ type Mem struct {
 func NewMem() kv.DB { return newMem("") }
 
 func newMem(file string) *Mem {
-	less := func(a, b pair) bool { return bytes.Compare(a.key, b.key) < 0 }
-	return &Mem{file: file, tree: btree.NewG(16, less)}
+	return &Mem{file: file, tree: btreemap.New[[]byte, []byte](16, bytes.Compare)}
 }
 
 // OpenMem is a database in memory that Flush and Close write to dir, and that starts with
@@ -63,16 +62,16 @@ func (m *Mem) Apply(b *kv.Batch) error {
 	}
 	for _, c := range b.Changes() {
 		if c.Delete {
-			m.tree.Delete(pair{key: c.Key})
+			m.tree.Delete(c.Key)
 			continue
 		}
-		m.tree.ReplaceOrInsert(pair{bytes.Clone(c.Key), append([]byte{}, c.Value...)})
+		m.tree.ReplaceOrInsert(bytes.Clone(c.Key), append([]byte{}, c.Value...))
 	}
 	return nil
 }
 
 // view returns the present moment, constant forever.
-func (m *Mem) view() (*btree.BTreeG[pair], error) {
+func (m *Mem) view() (*tree, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.closed {
@@ -88,8 +87,8 @@ func (m *Mem) Get(key []byte) ([]byte, bool, error) {
 	if m.closed {
 		return nil, false, honeyant.E("kvtest.Get", honeyant.Unavailable, "", os.ErrClosed)
 	}
-	p, ok := m.tree.Get(pair{key: key})
-	return bytes.Clone(p.value), ok, nil
+	_, value, ok := m.tree.Get(key)
+	return bytes.Clone(value), ok, nil
 }
 
 // Scan implements kv.Reader.
@@ -98,9 +97,7 @@ func (m *Mem) Scan(lower, upper []byte, fn func(key, value []byte) bool) error {
 	if err != nil {
 		return err
 	}
-	t.AscendGreaterOrEqual(pair{key: lower}, func(p pair) bool {
-		return (upper == nil || bytes.Compare(p.key, upper) < 0) && fn(p.key, p.value)
-	})
+	t.AscendFunc(btreemap.GE(lower), below(upper), fn)
 	return nil
 }
 
@@ -110,18 +107,15 @@ func (m *Mem) ScanReverse(lower, upper []byte, fn func(key, value []byte) bool) 
 	if err != nil {
 		return err
 	}
-	each := func(p pair) bool {
-		if upper != nil && bytes.Compare(p.key, upper) >= 0 {
-			return true
-		}
-		return bytes.Compare(p.key, lower) >= 0 && fn(p.key, p.value)
-	}
-	if upper == nil {
-		t.Descend(each)
-	} else {
-		t.DescendLessOrEqual(pair{key: upper}, each)
-	}
+	t.DescendFunc(below(upper), btreemap.GE(lower), fn)
 	return nil
+}
+
+func below(upper []byte) btreemap.UpperBound[[]byte] {
+	if upper == nil {
+		return btreemap.Max[[]byte]()
+	}
+	return btreemap.LT(upper)
 }
 
 // Flush implements kv.DB.

@@ -2,22 +2,23 @@ package shadow
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 
-	"github.com/google/btree"
+	"github.com/RaduBerinde/btreemap"
 )
 
 // tables holds records in key order, with one tree per table and volume. A scan stays within the
 // table of its lower bound, and its callback must not change that table.
-type tables map[uint64]*btree.BTreeG[row]
+type tables map[uint64]*btreemap.BTreeMap[row, []byte]
 
 // tablePrefix is the length of a key's table and volume.
 const tablePrefix = 5
 
-// row is a record. Most comparisons end at high or low, without a cache miss on the key.
+// row is a record's key. Most comparisons end at high or low, without a cache miss on the key.
 type row struct {
-	high, low  uint64 // the 16 bytes after the prefix, padded with zeros
-	key, value []byte
+	high, low uint64 // the 16 bytes after the prefix, padded with zeros
+	key       []byte
 }
 
 func split(key []byte) (table uint64, r row) {
@@ -27,23 +28,23 @@ func split(key []byte) (table uint64, r row) {
 	return order.Uint64(head[:]), row{high: order.Uint64(head[8:]), low: order.Uint64(head[16:]), key: key}
 }
 
-func lessRow(a, b row) bool {
+func compareRows(a, b row) int {
 	if a.high != b.high {
-		return a.high < b.high
+		return cmp.Compare(a.high, b.high)
 	}
 	if a.low != b.low {
-		return a.low < b.low
+		return cmp.Compare(a.low, b.low)
 	}
-	return bytes.Compare(a.key, b.key) < 0
+	return bytes.Compare(a.key, b.key)
 }
 
 // get returns the stored value, not a copy.
 func (t tables) get(key []byte) (value []byte, ok bool) {
 	table, r := split(key)
 	if tree := t[table]; tree != nil {
-		r, ok = tree.Get(r)
+		_, value, ok = tree.Get(r)
 	}
-	return r.value, ok
+	return value, ok
 }
 
 // set stores a record and returns the old value. It retains both slices.
@@ -51,27 +52,28 @@ func (t tables) set(key, value []byte) (old []byte, had bool) {
 	table, r := split(key)
 	tree := t[table]
 	if tree == nil {
-		tree = btree.NewG(16, lessRow)
+		tree = btreemap.New[row, []byte](16, compareRows)
 		t[table] = tree
 	}
-	r.value = value
-	r, had = tree.ReplaceOrInsert(r)
-	return r.value, had
+	_, old, had = tree.ReplaceOrInsert(r, value)
+	return old, had
 }
 
 func (t tables) delete(key []byte) (old []byte, had bool) {
 	table, r := split(key)
 	if tree := t[table]; tree != nil {
-		r, had = tree.Delete(r)
+		_, old, had = tree.Delete(r)
 	}
-	return r.value, had
+	return old, had
 }
 
 // scan calls fn for the keys in [lower, upper) until it returns false.
 func (t tables) scan(lower, upper []byte, fn func(key, value []byte) bool) {
 	table, from := split(lower)
 	if tree := t[table]; tree != nil {
-		tree.AscendGreaterOrEqual(from, func(r row) bool { return bytes.Compare(r.key, upper) < 0 && fn(r.key, r.value) })
+		tree.AscendFunc(btreemap.GE(from), btreemap.Max[row](), func(r row, value []byte) bool {
+			return bytes.Compare(r.key, upper) < 0 && fn(r.key, value)
+		})
 	}
 }
 
@@ -81,12 +83,12 @@ func (t tables) scanReverse(lower, upper []byte, fn func(key, value []byte) bool
 	if tree == nil {
 		return
 	}
-	visit := func(r row) bool {
-		return bytes.Compare(r.key, upper) >= 0 || bytes.Compare(r.key, lower) >= 0 && fn(r.key, r.value)
+	visit := func(r row, value []byte) bool {
+		return bytes.Compare(r.key, upper) >= 0 || bytes.Compare(r.key, lower) >= 0 && fn(r.key, value)
 	}
-	if last, from := split(upper); last == table {
-		tree.DescendLessOrEqual(from, visit)
-	} else {
-		tree.Descend(visit)
+	from := btreemap.Max[row]()
+	if last, r := split(upper); last == table {
+		from = btreemap.LE(r)
 	}
+	tree.DescendFunc(from, btreemap.Min[row](), visit)
 }
