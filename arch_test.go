@@ -21,6 +21,7 @@ var layers = []struct {
 	path  string // prefix of the import path below the module
 }{
 	{0, ""}, {0, "internal/worker"}, {0, "internal/version"}, {0, "internal/mountinfo"}, {0, "internal/ledger"}, {0, "internal/lazy"}, {0, "internal/diskkey"}, {0, "internal/memcap"}, {0, "internal/spin"}, {0, "internal/turn"}, {0, "internal/wait"}, {0, "internal/faultpoint"}, {0, "internal/manual"}, {0, "internal/webpage"}, {0, "internal/dashboard"}, {0, "internal/typed"}, {0, "dist"},
+	{0, "internal/human"}, {0, "internal/socket"}, {3, "internal/setting"},
 	{0, "internal/fitness"}, {0, "internal/freeport"},
 	{1, "kv"}, {1, "rpc"}, {1, "config"}, {1, "disk"}, {1, "bucket"},
 	{2, "meta"}, {2, "chunk"}, {2, "placement"}, {2, "bench"},
@@ -35,10 +36,11 @@ const module = "github.com/honeyant/honeyant"
 
 // sideways lists the imports within a layer that are part of the design.
 var sideways = map[string]bool{
-	"kv -> rpc/wire":           true, // rpc/wire is the encoding everybody shares; it imports only the root
-	"gateway -> internal/door": true, // the gateway is a client of the daemon
-	"internal/door -> admin":   true,
-	"node -> internal/mounts":  true, // a part of the node
+	"internal/worker -> internal/wait": true,
+	"kv -> rpc/wire":                   true, // rpc/wire is the encoding everybody shares; it imports only the root
+	"gateway -> internal/door":         true, // the gateway is a client of the daemon
+	"internal/door -> admin":           true,
+	"node -> internal/mounts":          true, // a part of the node
 }
 
 func layerOf(path string) (layer int, role string, ok bool) {

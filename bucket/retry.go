@@ -23,6 +23,7 @@ import (
 const (
 	attempts     = 5
 	firstBackoff = 100 * time.Millisecond
+	maxBackoff   = time.Second
 	// An attempt may take attemptTimeout, plus the time for its bytes at slowestRate.
 	attemptTimeout = 10 * time.Second
 	slowestRate    = 128 << 10 // bytes per second
@@ -56,7 +57,7 @@ func (c *Client) retry(ctx context.Context, r request, attempt func(context.Cont
 		if c.location.Endpoint == "" && (silent || unsent && ctx.Err() == nil || dual && kind == honeyant.Permission) {
 			c.dualStack.Store(!dual)
 		}
-		backoff := firstBackoff << n
+		backoff := wait.Nth(n, firstBackoff, maxBackoff)
 		if kind == honeyant.Unavailable && n+1 < attempts && wait.For(ctx, backoff/2+rand.N(backoff)) == nil {
 			continue
 		}

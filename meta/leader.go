@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/wait"
 	"github.com/honeyant/honeyant/meta/lease"
 )
 
@@ -234,7 +235,7 @@ func (l *Leader) Lead(ctx context.Context, term uint64) error {
 		case <-ctx.Done():
 		case <-time.After(pause):
 		}
-		pause = min(2*pause, time.Second)
+		pause = wait.Next(pause, firstPause, time.Second)
 	}
 	return context.Cause(ctx)
 }

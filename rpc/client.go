@@ -10,6 +10,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/faultpoint"
+	"github.com/honeyant/honeyant/internal/wait"
 )
 
 // Client is a Caller that keeps one connection to each node it was asked for and shares it
@@ -154,7 +155,7 @@ func (c *Client) dial(node honeyant.NodeID, l *link) {
 		l.failed = err
 	}
 	if err != nil {
-		l.backoff = min(max(2*l.backoff, firstBackoff), maxBackoff)
+		l.backoff = wait.Next(l.backoff, firstBackoff, maxBackoff)
 		l.retryAt = time.Now().Add(l.backoff)
 		c.mu.Unlock()
 		return

@@ -1,4 +1,4 @@
-// Package wait pauses between tries, for as long as a context lasts.
+// Package wait computes the pauses between tries, and waits for as long as a context lasts.
 package wait
 
 import (
@@ -18,6 +18,24 @@ func For(ctx context.Context, d time.Duration) error {
 	}
 }
 
+// Next returns the pause that follows last: twice as long, but within least and most. If there was
+// none yet, pass zero and get least.
+func Next(last, least, most time.Duration) time.Duration {
+	if last > most/2 { // also keeps the product from overflowing
+		return most
+	}
+	return min(max(2*last, least), most)
+}
+
+// Nth returns first doubled n times, but at most most. It is for callers that count failures.
+func Nth(n int, first, most time.Duration) time.Duration {
+	d := min(first, most)
+	for ; n > 0 && 0 < d && d < most; n-- {
+		d = Next(d, first, most)
+	}
+	return d
+}
+
 // Backoff is pauses of which each is twice as long as the one before, up to a second. Its value is
 // the first one.
 type Backoff time.Duration
@@ -25,6 +43,6 @@ type Backoff time.Duration
 // Wait pauses, or returns why ctx ended.
 func (b *Backoff) Wait(ctx context.Context) error {
 	d := time.Duration(*b)
-	*b = min(2**b, Backoff(time.Second))
+	*b = Backoff(Next(d, 0, time.Second))
 	return For(ctx, d)
 }

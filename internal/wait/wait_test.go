@@ -3,6 +3,7 @@ package wait
 import (
 	"context"
 	"errors"
+	"math"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -21,6 +22,21 @@ func TestBackoffDoublesUpToASecond(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestNextAndNthDoubleWithinLimits(t *testing.T) {
+	var last time.Duration
+	for n, want := range []time.Duration{3, 6, 12, 24, 25, 25} {
+		if last = Next(last, 3, 25); last != want || Nth(n, 3, 25) != want {
+			t.Errorf("pause %d: Next %d, Nth %d, want %d", n, last, Nth(n, 3, 25), want)
+		}
+	}
+	if got := Nth(math.MaxInt, time.Second, math.MaxInt64); got != math.MaxInt64 {
+		t.Errorf("after very many failures: %v", got)
+	}
+	if Next(0, 9, 5) != 5 || Nth(0, 9, 5) != 5 {
+		t.Error("the first pause is longer than the longest")
+	}
 }
 
 func TestPauseEndsWithItsContext(t *testing.T) {

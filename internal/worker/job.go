@@ -4,6 +4,8 @@ import (
 	"context"
 	"sync"
 	"time"
+
+	"github.com/honeyant/honeyant/internal/wait"
 )
 
 // State is what a job does at present.
@@ -135,22 +137,11 @@ func (j *job) finish(p *Pace, err error) time.Duration {
 		j.status.Errors++
 		j.status.Failing++
 		j.status.LastErr, j.status.LastAt = err, now
-		return backoff(j.Backoff, j.MaxBackoff, j.status.Failing)
+		return wait.Nth(int(j.status.Failing-1), j.Backoff, j.MaxBackoff)
 	}
 	j.status.Failing = 0
 	j.recent.add(now.Sub(p.begin))
 	return j.recent.sleep(j.status.Pace)
-}
-
-// backoff is first doubled failing-1 times, at most most.
-func backoff(first, most time.Duration, failing uint64) time.Duration {
-	d := first
-	for range min(failing-1, 30) {
-		if d *= 2; d >= most {
-			break
-		}
-	}
-	return min(d, most)
 }
 
 // throttle sleeps for the pace; a pause or another pace ends it early.

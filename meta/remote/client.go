@@ -129,7 +129,7 @@ func (c *client) ask(ctx context.Context, q *rpcCall) error {
 				return ended(ctx, last)
 			case <-time.After(pause):
 			}
-			pause = min(2*pause, maxPause)
+			pause = wait.Next(pause, firstPause, maxPause)
 		}
 	}
 }

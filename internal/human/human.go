@@ -1,0 +1,56 @@
+// Package human writes sizes and durations for people. All of it is rounded, and nothing parses it:
+// config.Size and config.DurationText write what can be read back.
+package human
+
+import (
+	"fmt"
+	"strconv"
+	"time"
+)
+
+// Size writes the size of files, disks or memory in powers of 1024: 512 B, 1.5 KiB, 64 MiB.
+func Size(bytes int64) string { return scaled(bytes, 1024, "KiB", "MiB", "GiB", "TiB", "PiB") }
+
+// Billed writes an amount that has a price, in the powers of 1000 that providers use: 1.5 GB.
+func Billed(bytes int64) string { return scaled(bytes, 1000, "kB", "MB", "GB", "TB", "PB") }
+
+func scaled(bytes int64, step float64, units ...string) string {
+	v, unit := float64(bytes), "B"
+	for _, next := range units {
+		if v < step {
+			break
+		}
+		v, unit = v/step, next
+	}
+	if unit != "B" && v < 10 {
+		return fmt.Sprintf("%.1f %s", v, unit)
+	}
+	return fmt.Sprintf("%.0f %s", v, unit)
+}
+
+// About writes an age or an estimate in one unit: 2.5 s, 42 s, 20 min, 5 hours, 3 days.
+func About(d time.Duration) string {
+	in := func(unit time.Duration, name string) string { return fmt.Sprintf("%d %s", d.Round(unit)/unit, name) }
+	switch {
+	case d.Abs() < 10*time.Second:
+		return strconv.FormatFloat(float64(d.Round(100*time.Millisecond).Milliseconds())/1000, 'f', -1, 64) + " s"
+	case d < 2*time.Minute:
+		return in(time.Second, "s")
+	case d < 90*time.Minute:
+		return in(time.Minute, "min")
+	case d < 36*time.Hour:
+		return in(time.Hour, "hours")
+	}
+	return in(24*time.Hour, "days")
+}
+
+// Duration writes a measured time, to the second at least: 35ms, 1.2s, 1h2m3s.
+func Duration(d time.Duration) string {
+	switch {
+	case d < time.Second:
+		return d.Round(time.Millisecond).String()
+	case d < time.Minute:
+		return d.Round(100 * time.Millisecond).String()
+	}
+	return d.Round(time.Second).String()
+}
