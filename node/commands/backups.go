@@ -2,10 +2,14 @@ package commands
 
 import (
 	"context"
+	"fmt"
 	"time"
 
+	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
+	"github.com/honeyant/honeyant/alerts"
 	"github.com/honeyant/honeyant/backup"
+	"github.com/honeyant/honeyant/meta"
 )
 
 // BackupRequest asks for a backup of the metadata now.
@@ -13,9 +17,19 @@ type BackupRequest struct {
 	AcceptSmaller bool `json:"accept_smaller"` // although it holds much less than the one before
 }
 
+// backupCommands make and list backups of the metadata. They run on the leader.
+type backupCommands struct {
+	began        time.Time
+	every        time.Duration
+	direct       meta.Doer // this node's own leader
+	state        State
+	leading      Leading
+	bucketReport *bucketReport
+}
+
 // makeBackup makes one on the leader.
-func (n *Node) makeBackup(ctx context.Context, req BackupRequest) (admin.BackupStatus, error) {
-	maker, ok := n.Leading.Backups()
+func (bc *backupCommands) makeBackup(ctx context.Context, req BackupRequest) (admin.BackupStatus, error) {
+	maker, ok := bc.leading.Backups()
 	if !ok {
 		return admin.BackupStatus{}, errNewLeader("")
 	}
@@ -24,7 +38,7 @@ func (n *Node) makeBackup(ctx context.Context, req BackupRequest) (admin.BackupS
 		return admin.BackupStatus{}, err
 	}
 	made := backupStatus(k)
-	return made, n.discountBuckets(ctx, &made, k)
+	return made, bc.bucketReport.discount(ctx, &made, k)
 }
 
 func backupStatus(k *backup.Kept) admin.BackupStatus {
@@ -33,8 +47,8 @@ func backupStatus(k *backup.Kept) admin.BackupStatus {
 }
 
 // listBackups lists the backups that are kept, newest first.
-func (n *Node) listBackups(ctx context.Context, _ admin.None) ([]admin.BackupStatus, error) {
-	list, err := backup.Load(ctx, n.Leader.Direct())
+func (bc *backupCommands) listBackups(ctx context.Context, _ admin.None) ([]admin.BackupStatus, error) {
+	list, err := backup.Load(ctx, bc.direct)
 	if err != nil {
 		return nil, err
 	}
@@ -49,8 +63,8 @@ func (n *Node) listBackups(ctx context.Context, _ admin.None) ([]admin.BackupSta
 const backupLate = 2
 
 // newestBackup returns the newest that this node's state knows, nil if there is none.
-func (n *Node) newestBackup() *admin.BackupStatus {
-	list, err := backup.Load(context.Background(), applied{n.State})
+func (bc *backupCommands) newestBackup() *admin.BackupStatus {
+	list, err := backup.Load(context.Background(), applied{bc.state})
 	if err != nil || list.Newest() == nil {
 		return nil
 	}
@@ -59,8 +73,8 @@ func (n *Node) newestBackup() *admin.BackupStatus {
 }
 
 // backupFault is why the last attempt at a backup failed, nil if it did not.
-func (n *Node) backupFault() error {
-	if service, ok := n.Leading.Jobs(); ok {
+func (bc *backupCommands) backupFault() error {
+	if service, ok := bc.leading.Jobs(); ok {
 		for _, job := range service.Workers().List() {
 			if job.Name == "backup" && job.Failing > 0 {
 				return job.LastErr
@@ -68,4 +82,25 @@ func (n *Node) backupFault() error {
 		}
 	}
 	return nil
+}
+
+// backupFacts returns how the backups stand, for the alerts.
+func (bc *backupCommands) backupFacts() (b alerts.Backup) {
+	list, err := backup.Load(context.Background(), applied{bc.state})
+	if err != nil {
+		b.Late = fmt.Sprintf("The list of backups cannot be read: %s.", honeyant.Plain(err))
+		return b
+	}
+	b.Alarm = list.Alarm
+	if k := list.Newest(); k != nil {
+		b.Made = k.Made
+	}
+	since := b.Made
+	if since.IsZero() {
+		since = bc.began
+	}
+	if fault := bc.backupFault(); fault != nil && time.Since(since) > backupLate*bc.every {
+		b.Late = fmt.Sprintf("Every attempt since then has failed: %s.", honeyant.Plain(fault))
+	}
+	return b
 }

@@ -8,10 +8,19 @@ import (
 	"github.com/honeyant/honeyant/advice"
 )
 
+// dataCommands measure what the colony stores. They run on the leader.
+type dataCommands struct {
+	tracker     tracker
+	leading     Leading
+	trees       *treeReport
+	facts       *factSource
+	leaderTrash *leaderTrash
+}
+
 // measureData describes the colony's data for `honeyant plan`, on the leader.
-func (n *Node) measureData(ctx context.Context, _ admin.None) (d advice.Data, err error) {
-	jobs, ok := n.Leading.Jobs()
-	m := n.Tracker.Map()
+func (dc *dataCommands) measureData(ctx context.Context, _ admin.None) (d advice.Data, err error) {
+	jobs, ok := dc.leading.Jobs()
+	m := dc.tracker.Map()
 	if !ok || m == nil {
 		return d, errNewLeader("")
 	}
@@ -19,11 +28,11 @@ func (n *Node) measureData(ctx context.Context, _ admin.None) (d advice.Data, er
 	if err != nil {
 		return d, err
 	}
-	bin, err := n.Trash().Status()
+	bin, err := dc.leaderTrash.bin().Status()
 	if err != nil {
 		return d, err
 	}
-	trees, err := n.trees(ctx, m)
+	trees, err := dc.trees.list(ctx, m)
 	if err != nil {
 		return d, err
 	}
@@ -31,7 +40,7 @@ func (n *Node) measureData(ctx context.Context, _ admin.None) (d advice.Data, er
 	d = advice.Data{FilesGB: gb(census.Live), ColdGB: gb(census.Cold), TrashGB: gb(min(census.Live, int64(bin.Used.Bytes))), Compression: 1,
 		Copies: trees[0].Asked, DiskCopies: int(math.Round(float64(census.Copies) / float64(max(1, census.OnMachines))))}
 	var plain, stored int64
-	for id, f := range (&alertSource{n: n}).gather(ctx, m) { // fresher than the map's sizes
+	for id, f := range dc.facts.gather(ctx, m) { // fresher than the map's sizes
 		if d.Cache = d.Cache.Plus(f.Cache); f.Stored > 0 {
 			plain, stored = plain+census.ByNode[id], stored+f.Stored
 		}

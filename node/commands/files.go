@@ -12,11 +12,15 @@ import (
 	"github.com/honeyant/honeyant/volume"
 )
 
-// Files without a mount: enough for a demo where nothing can be mounted, and for scripts.
+// fileCommands work without a mount: enough for scripts, and for a demo where nothing can be
+// mounted.
+type fileCommands struct {
+	mounts Mounts
+}
 
 // putFile writes a piece of a file, making its directories; the last piece sets its size.
-func (n *Node) putFile(ctx context.Context, req admin.PutRequest) (admin.None, error) {
-	v, err := n.Mounts.Use(ctx)
+func (fc *fileCommands) putFile(ctx context.Context, req admin.PutRequest) (admin.None, error) {
+	v, err := fc.mounts.Use(ctx)
 	if err != nil {
 		return admin.None{}, err
 	}
@@ -56,8 +60,8 @@ func makeDirs(ctx context.Context, v *volume.Volume, rel string) (honeyant.Ino, 
 }
 
 // sumFile reads a whole file and answers its SHA-256.
-func (n *Node) sumFile(ctx context.Context, req admin.SumRequest) (admin.SumReply, error) {
-	v, err := n.Mounts.Use(ctx)
+func (fc *fileCommands) sumFile(ctx context.Context, req admin.SumRequest) (admin.SumReply, error) {
+	v, err := fc.mounts.Use(ctx)
 	if err != nil {
 		return admin.SumReply{}, err
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/cluster"
 	"github.com/honeyant/honeyant/consensus"
 	"github.com/honeyant/honeyant/internal/fitness"
 )
@@ -28,10 +29,10 @@ func without(m *honeyant.Map, lost func(honeyant.NodeID) bool) *honeyant.Map {
 
 // heard returns the map without the machines that are silent but not yet down, or that a new leader
 // has not heard from. silent gives the duration for those lost recently.
-func (n *Node) heard(m *honeyant.Map, found verdicts) (seen *honeyant.Map, silent map[honeyant.NodeID]time.Duration) {
+func heard(m *honeyant.Map, reports []cluster.NodeReport, found verdicts) (seen *honeyant.Map, silent map[honeyant.NodeID]time.Duration) {
 	silent = map[honeyant.NodeID]time.Duration{}
 	unheard := map[honeyant.NodeID]bool{}
-	for _, r := range n.Tracker.Reports() {
+	for _, r := range reports {
 		if unheard[r.Node] = !r.Heard; found[r.Node].Fault == fitness.Silent {
 			silent[r.Node] = r.Silent
 		}
@@ -54,22 +55,29 @@ func doubts(m *honeyant.Map, found verdicts) (list []string, brief bool) {
 	return list, brief
 }
 
-// Members lists the members of consensus. Those that cannot help to commit are not healthy, even if
+// voters tells which members of consensus can be relied on.
+type voters struct {
+	self    honeyant.NodeID
+	quorum  quorum
+	fitness func(ctx context.Context, fresh bool) verdicts
+}
+
+// members lists the members of consensus. Those that cannot help to commit are not healthy, even if
 // they answer.
-func (n *Node) Members(ctx context.Context) ([]consensus.Member, error) {
-	members, err := n.Quorum.Members()
-	found := n.Fitness(ctx, false)
+func (vo *voters) members(ctx context.Context) ([]consensus.Member, error) {
+	members, err := vo.quorum.Members()
+	found := vo.fitness(ctx, false)
 	for i, one := range members {
-		if v := found[one.Node]; one.Node != n.Identity.Self() && !v.MayVote() && v.Fault != fitness.Silent {
+		if v := found[one.Node]; one.Node != vo.self && !v.MayVote() && v.Fault != fitness.Silent {
 			members[i].Healthy, members[i].CaughtUp = false, false
 		}
 	}
 	return members, err
 }
 
-// spareVoters returns how many voters may fail with a majority left that can commit.
-func (n *Node) spareVoters(ctx context.Context) int {
-	members, _ := n.Members(ctx) // none: consensus has stopped
+// spare returns how many voters may fail with a majority left that can commit.
+func (vo *voters) spare(ctx context.Context) int {
+	members, _ := vo.members(ctx) // none: consensus has stopped
 	voters, healthy := 0, 0
 	for _, one := range members {
 		if one.Role == honeyant.RoleVoter {
@@ -80,4 +88,33 @@ func (n *Node) spareVoters(ctx context.Context) int {
 		}
 	}
 	return max(0, healthy-(voters/2+1))
+}
+
+// mirrorText describes the mirror of a two-node colony, and is empty otherwise. holds reports
+// whether a machine also has all file data.
+func (vo *voters) mirrorText(members int, holds func(honeyant.NodeID) bool) (text string, degraded bool) {
+	if members != 2 {
+		return "", false
+	}
+	var mirror honeyant.NodeID
+	list, err := vo.quorum.Members()
+	if err != nil {
+		return "", false
+	}
+	for _, one := range list {
+		if one.Role == honeyant.RoleLearner {
+			mirror = one.Node
+		}
+	}
+	if mirror == 0 {
+		return "The second machine does not copy the metadata yet: they are on one machine only.", true
+	}
+	inSync, since := vo.quorum.MirrorState()
+	if inSync && !holds(mirror) {
+		return fmt.Sprintf("%s has all names, and not the data of all files: what only the other machine holds is gone if that one dies for good.", mirror), false
+	}
+	if inSync {
+		return "The second machine has everything that is acknowledged; if the first one dies for good, promote it: honeyant node promote.", false
+	}
+	return "Metadata have no mirror since " + since.Format(time.DateTime) + ": what is acknowledged now is on one machine only.", true
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"time"
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
@@ -28,27 +29,31 @@ func (f *forwarded) fields(c *wire.Codec) {
 	c.Bytes(&f.params, maxForward)
 }
 
-// leads reports whether this node leads. On a disk that hangs, its epoch outlasts that.
-func (n *Node) leads() bool {
-	_, open := n.Leader.Epoch()
-	return open && n.Quorum.IsLeader()
+// relay runs the leader's commands, here or wherever the leader is.
+type relay struct {
+	self      honeyant.NodeID
+	control   rpc.Caller
+	methods   admin.Methods
+	level     func() wire.Level
+	leads     func() bool
+	leaderNow func() honeyant.NodeID
 }
 
 // toLeader wraps a leader's method so that any node can serve it.
-func (n *Node) toLeader(name string, method admin.Method) admin.Method {
+func (r *relay) toLeader(name string) admin.Method {
 	return func(ctx context.Context, params json.RawMessage) (any, error) {
-		if n.leads() {
-			result, err := method(ctx, params)
+		if r.leads() {
+			result, err := r.methods[name](ctx, params)
 			if !errors.Is(err, honeyant.NotLeader) {
 				return result, err
 			}
 		}
-		leader := n.LeaderNow()
-		if leader == 0 || leader == n.Identity.Self() {
+		leader := r.leaderNow()
+		if leader == 0 || leader == r.self {
 			return nil, honeyant.E("node.Command", honeyant.Unavailable, "", errors.New("the colony has no metadata leader now; a quorum of its voters must be up"))
 		}
-		req := n.Level().Marshal((&forwarded{name: name, params: params}).fields)
-		answer, err := n.Control.Call(ctx, leader, MethodAdmin, req)
+		req := r.level().Marshal((&forwarded{name: name, params: params}).fields)
+		answer, err := r.control.Call(ctx, leader, MethodAdmin, req)
 		if err != nil {
 			return nil, err
 		}
@@ -56,31 +61,28 @@ func (n *Node) toLeader(name string, method admin.Method) admin.Method {
 	}
 }
 
-// ServeForwarded answers commands that other nodes pass on.
-func (n *Node) ServeForwarded() rpc.Handler {
-	methods := n.Leaders()
-	return func(ctx context.Context, peer honeyant.NodeID, _ rpc.Method, req []byte) ([]byte, error) {
-		var f forwarded
-		if err := wire.Receive(req, f.fields); err != nil {
-			return nil, err
-		}
-		method, ok := methods[f.name]
-		if !ok {
-			return nil, honeyant.E("node.Command", honeyant.Unsupported, f.name, errors.New("the leader does not know the command; is it older?"))
-		}
-		if !n.leads() {
-			return nil, errNewLeader(f.name)
-		}
-		result, err := method(ctx, f.params)
-		if err != nil {
-			return nil, err
-		}
-		answer, err := json.Marshal(result)
-		if err == nil && len(answer) > maxForward {
-			err = honeyant.E("node.Command", honeyant.TooBig, f.name, errors.New("the answer is too large to forward; run the command on the leader"))
-		}
-		return answer, err
+// serve answers MethodAdmin.
+func (r *relay) serve(ctx context.Context, _ honeyant.NodeID, _ rpc.Method, req []byte) ([]byte, error) {
+	var f forwarded
+	if err := wire.Receive(req, f.fields); err != nil {
+		return nil, err
 	}
+	method, ok := r.methods[f.name]
+	if !ok {
+		return nil, honeyant.E("node.Command", honeyant.Unsupported, f.name, errors.New("the leader does not know the command; is it older?"))
+	}
+	if !r.leads() {
+		return nil, errNewLeader(f.name)
+	}
+	result, err := method(ctx, f.params)
+	if err != nil {
+		return nil, err
+	}
+	answer, err := json.Marshal(result)
+	if err == nil && len(answer) > maxForward {
+		err = honeyant.E("node.Command", honeyant.TooBig, f.name, errors.New("the answer is too large to forward; run the command on the leader"))
+	}
+	return answer, err
 }
 
 // Call runs a method with Go values on both sides.
@@ -102,17 +104,32 @@ func Call(ctx context.Context, method admin.Method, params, result any) error {
 	return json.Unmarshal(raw, result)
 }
 
-// AskLeader runs a leader's command from here.
-func (n *Node) AskLeader(ctx context.Context, name string, params, result any) error {
-	return Call(ctx, n.leaderCommand(name), params, result)
-}
-
-// leaderCommand is a leader's method, wherever the leader is.
-func (n *Node) leaderCommand(name string) admin.Method {
-	return n.toLeader(name, n.Leaders()[name])
+// ask runs a leader's command from here.
+func (r *relay) ask(ctx context.Context, name string, params, result any) error {
+	return Call(ctx, r.toLeader(name), params, result)
 }
 
 // errNewLeader is for what a new leader cannot answer yet.
 func errNewLeader(object string) error {
 	return honeyant.E("node.Command", honeyant.Unavailable, object, errors.New("the leader has just changed; try again"))
+}
+
+// askFunc runs a command on the leader, with Go values on both sides.
+type askFunc func(ctx context.Context, name string, params, result any) error
+
+// patiently waits for the next leader if there is none, or it hangs; within leaderDeadline.
+func (ask askFunc) patiently(ctx context.Context, name string, params, result any) error {
+	ctx, cancel := context.WithTimeout(ctx, leaderDeadline)
+	defer cancel()
+	for {
+		err := ask(ctx, name, params, result)
+		if !errors.Is(err, honeyant.Unavailable) {
+			return err
+		}
+		select {
+		case <-ctx.Done():
+			return err
+		case <-time.After(leaderDeadline / 10):
+		}
+	}
 }

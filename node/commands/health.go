@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"log/slog"
 	"path/filepath"
 	"slices"
 	"time"
@@ -31,29 +32,46 @@ type picture struct {
 	links   []admin.LinkUsage
 }
 
+// health draws the picture of the colony for status and the alerts. It runs on the leader.
+type health struct {
+	dir          string
+	log          *slog.Logger
+	outAfter     time.Duration
+	direct       meta.Doer // this node's own leader
+	tracker      tracker
+	leading      Leading
+	fitness      func(ctx context.Context, fresh bool) verdicts
+	voters       *voters
+	trees        *treeReport
+	bucketReport *bucketReport
+	facts        *factSource
+	backups      *backupCommands
+	leaderTrash  *leaderTrash
+}
+
 // look builds a picture, without the facts that machines report themselves. With fresh it
 // waits a moment for the machines to be examined.
-func (n *Node) look(ctx context.Context, fresh bool) (*picture, error) {
-	p := &picture{found: n.Fitness(ctx, fresh)}
-	p.m = n.Tracker.Map()
+func (h *health) look(ctx context.Context, fresh bool) (*picture, error) {
+	p := &picture{found: h.fitness(ctx, fresh)}
+	p.m = h.tracker.Map()
 	if p.m == nil {
 		return nil, errNewLeader("")
 	}
 	var err error
-	if p.counts, err = meta.Do(ctx, n.Leader.Direct(), &meta.Counts{Volume: honeyant.MainVolume}); err != nil {
+	if p.counts, err = meta.Do(ctx, h.direct, &meta.Counts{Volume: honeyant.MainVolume}); err != nil {
 		return nil, err
 	}
 	var paused []string
-	if service, ok := n.Leading.Jobs(); ok {
+	if service, ok := h.leading.Jobs(); ok {
 		p.jobs, paused = service.State(), pausedJobs(service)
 	}
-	seen, silent := n.heard(p.m, p.found)
-	trees, err := n.trees(ctx, seen)
+	seen, silent := heard(p.m, h.tracker.Reports(), p.found)
+	trees, err := h.trees.list(ctx, seen)
 	if err != nil {
 		return nil, err
 	}
 	fit := without(seen, func(id honeyant.NodeID) bool { return p.found[id].Unfit() })
-	copied := n.copies(&p.jobs, fit, p.counts.Short)
+	copied := h.trees.copies(&p.jobs, fit, p.counts.Short)
 	p.spare = alerts.Spare{Machines: mayLose(fit, trees, &copied), Counted: copied.counted, Checked: p.jobs.Current(p.m)}
 	list, brief := doubts(p.m, p.found)
 	if brief {
@@ -61,13 +79,13 @@ func (n *Node) look(ctx context.Context, fresh bool) (*picture, error) {
 	}
 	p.doubts, p.spare.Doubt = list, cmp.Or(list...)
 	p.measure(&trees[0])
-	if bin, err := n.Trash().Status(); err == nil { // else the colony has none
+	if bin, err := h.leaderTrash.bin().Status(); err == nil { // else the colony has none
 		p.room.Trash = int64(bin.Used.Bytes)
 	}
-	s := &alerts.Snapshot{Now: time.Now(), Room: p.roomFor(&trees[0]), Backup: n.backupFacts(), Paused: paused}
+	s := &alerts.Snapshot{Now: time.Now(), Room: p.roomFor(&trees[0]), Backup: h.backups.backupFacts(), Paused: paused}
 	for _, one := range p.m.Nodes {
 		if one.State != honeyant.NodeRemoved {
-			m := n.machineFacts(p.m, one, silent[one.ID])
+			m := h.machineFacts(p.m, one, silent[one.ID])
 			m.Verdict, m.Leads = p.found[one.ID], one.ID == p.m.Leader
 			s.Machines = append(s.Machines, m)
 		}
@@ -79,30 +97,30 @@ func (n *Node) look(ctx context.Context, fresh bool) (*picture, error) {
 		one.Warning, one.Short = t.warning(p.m)
 		s.Trees = append(s.Trees, one)
 	}
-	s.Voters.MayLose = n.spareVoters(ctx)
-	text, alone := n.mirrorText(len(s.Machines), func(id honeyant.NodeID) bool { return holdsAll(trees, &copied, id) })
+	s.Voters.MayLose = h.voters.spare(ctx)
+	text, alone := h.voters.mirrorText(len(s.Machines), func(id honeyant.NodeID) bool { return holdsAll(trees, &copied, id) })
 	s.Voters.Mirror = text
 	if alone {
 		s.Voters.Alone, s.Voters.Mirror = text, ""
 	}
-	if keeper, ok := n.Leading.Snapshots(); ok {
+	if keeper, ok := h.leading.Snapshots(); ok {
 		s.Kept = keeper.Trouble()
 	}
 	p.now = s
-	return p, n.lookAtBuckets(ctx, p)
+	return p, h.bucketReport.addTo(ctx, p)
 }
 
 // machineFacts returns what the leader itself knows of a machine.
-func (n *Node) machineFacts(m *honeyant.Map, one honeyant.Node, silent time.Duration) alerts.Machine {
+func (h *health) machineFacts(m *honeyant.Map, one honeyant.Node, silent time.Duration) alerts.Machine {
 	a := alerts.Machine{ID: one.ID, Name: one.Name, State: one.State, Silent: silent}
 	for _, st := range m.Stores {
 		if st.Node == one.ID && st.State != honeyant.StoreRemoved {
 			a.Stores = append(a.Stores, st)
 		}
 	}
-	for _, r := range n.Tracker.Reports() {
+	for _, r := range h.tracker.Reports() {
 		if r.Node == one.ID {
-			a.Spared = max(0, n.Config.OutAfter-r.Silent)
+			a.Spared = max(0, h.outAfter-r.Silent)
 		}
 	}
 	return a
@@ -151,10 +169,10 @@ func (p *picture) roomFor(t *tree) alerts.Room {
 }
 
 // judge evaluates the colony's health with the alert rules.
-func (n *Node) judge(p *picture) alerts.Verdict {
-	w, err := n.watcher()
+func (h *health) judge(p *picture) alerts.Verdict {
+	w, err := watcherOf(h.leading)
 	if err != nil { // it has just begun to lead
-		w = n.NewWatcher()
+		w = h.newWatcher()
 	}
 	return alerts.Sum(w.Now(p.now), p.spare)
 }
@@ -221,37 +239,31 @@ func judgeHere(s *admin.Status, lost int) {
 	tell(s, alerts.Sum(here.Judge(told(s)), spare))
 }
 
-// mirrorText describes the mirror of a two-node colony, and is empty otherwise. holds reports
-// whether a machine also has all file data.
-func (n *Node) mirrorText(members int, holds func(honeyant.NodeID) bool) (text string, degraded bool) {
-	if members != 2 {
-		return "", false
-	}
-	var mirror honeyant.NodeID
-	list, err := n.Quorum.Members()
-	if err != nil {
-		return "", false
-	}
-	for _, one := range list {
-		if one.Role == honeyant.RoleLearner {
-			mirror = one.Node
-		}
-	}
-	if mirror == 0 {
-		return "The second machine does not copy the metadata yet: they are on one machine only.", true
-	}
-	inSync, since := n.Quorum.MirrorState()
-	if inSync && !holds(mirror) {
-		return fmt.Sprintf("%s has all names, and not the data of all files: what only the other machine holds is gone if that one dies for good.", mirror), false
-	}
-	if inSync {
-		return "The second machine has everything that is acknowledged; if the first one dies for good, promote it: honeyant node promote.", false
-	}
-	return "Metadata have no mirror since " + since.Format(time.DateTime) + ": what is acknowledged now is on one machine only.", true
-}
-
 // SeeBeneath is a command that shows what lies below a mount while it is there: a bind mount has
 // nothing mounted on it.
 func SeeBeneath(path string) string {
 	return fmt.Sprintf("mount --bind %s /mnt && ls -A /mnt/%s; umount /mnt", filepath.Dir(path), filepath.Base(path))
+}
+
+// newWatcher returns a watcher for one leadership.
+func (h *health) newWatcher() *alerts.Watcher {
+	prices := &alerts.PriceBook{Dir: h.dir}
+	look := func(ctx context.Context) (*alerts.Snapshot, error) { return h.snapshot(ctx, prices) }
+	return alerts.NewWatcher(alerts.Options{Meta: h.direct, Look: look, Log: h.log})
+}
+
+// snapshot returns what the alerts are judged by.
+func (h *health) snapshot(ctx context.Context, prices *alerts.PriceBook) (*alerts.Snapshot, error) {
+	p, err := h.look(ctx, false)
+	if err != nil {
+		return nil, err
+	}
+	facts := h.facts.gather(ctx, p.m)
+	plans, rates := prices.Plans(facts)
+	p.now.Rates = rates
+	for i := range p.now.Machines {
+		m := &p.now.Machines[i]
+		m.Facts, m.Plan = facts[m.ID], plans[m.ID]
+	}
+	return p.now, nil
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/rpc/wire"
 )
 
 const (
@@ -26,26 +27,28 @@ const (
 	silent = time.Second
 )
 
-// holders lists who has leases on an inode, and recalls none.
-func (n *Node) holders(ctx context.Context, ino honeyant.Ino) (list []admin.LeaseHolder, err error) {
-	err = n.askAnyLeader(ctx, "lease.holders", admin.LeaseQuery{Ino: uint64(ino)}, &list)
-	return list, err
+// inspector looks at files and their leases without recalling any. It runs on the leader.
+type inspector struct {
+	state   State
+	tracker tracker
+	leases  leaseTable
+	level   func() wire.Level
 }
 
 // leaseHolders answers holders, at the leader.
-func (n *Node) leaseHolders(_ context.Context, q admin.LeaseQuery) ([]admin.LeaseHolder, error) {
-	name := n.holderNames()
+func (in *inspector) leaseHolders(_ context.Context, q admin.LeaseQuery) ([]admin.LeaseHolder, error) {
+	name := in.holderNames()
 	list := []admin.LeaseHolder{}
-	for _, h := range n.Leader.Holders(meta.OpenFile{Volume: honeyant.MainVolume, Ino: honeyant.Ino(q.Ino)}) {
+	for _, h := range in.leases.Holders(meta.OpenFile{Volume: honeyant.MainVolume, Ino: honeyant.Ino(q.Ino)}) {
 		list = append(list, name(h))
 	}
 	return list, nil
 }
 
 // holderNames maps sessions to their nodes.
-func (n *Node) holderNames() func(meta.Holder) admin.LeaseHolder {
-	sessions, m := map[honeyant.SessionID]meta.SessionStatus{}, n.Tracker.Map()
-	for _, s := range n.Leader.Sessions() {
+func (in *inspector) holderNames() func(meta.Holder) admin.LeaseHolder {
+	sessions, m := map[honeyant.SessionID]meta.SessionStatus{}, in.tracker.Map()
+	for _, s := range in.leases.Sessions() {
 		sessions[s.ID] = s
 	}
 	return func(h meta.Holder) admin.LeaseHolder {
@@ -61,23 +64,23 @@ func (n *Node) holderNames() func(meta.Holder) admin.LeaseHolder {
 }
 
 // leaseWaits lists the overdue recalls, the longest first. It runs on the leader.
-func (n *Node) leaseWaits(ctx context.Context) (list []admin.LeaseWait) {
-	name := n.holderNames()
-	wanted := n.Leader.Wanted()
+func (in *inspector) leaseWaits(ctx context.Context) (list []admin.LeaseWait) {
+	name := in.holderNames()
+	wanted := in.leases.Wanted()
 	slices.SortFunc(wanted, func(a, b meta.Wanted) int { return cmp.Compare(b.Waited, a.Waited) })
 	for _, w := range wanted {
 		if w.Waited < patience || len(list) == maxWaits {
 			break
 		}
-		list = append(list, admin.LeaseWait{LeaseHolder: name(w.Holder), Ino: uint64(w.File.Ino), Path: n.wantedPath(ctx, w)})
+		list = append(list, admin.LeaseWait{LeaseHolder: name(w.Holder), Ino: uint64(w.File.Ino), Path: in.wantedPath(ctx, w)})
 	}
 	return list
 }
 
 // wantedPath returns the path of a recalled inode, or "". Only directories know their parent, so a
 // file is searched in the directory where it was looked up.
-func (n *Node) wantedPath(ctx context.Context, w meta.Wanted) string {
-	state := applied{n.State}
+func (in *inspector) wantedPath(ctx context.Context, w meta.Wanted) string {
+	state := applied{in.state}
 	if r, err := meta.Do(ctx, state, &meta.Path{Volume: w.File.Volume, Ino: w.File.Ino}); err == nil {
 		return r.Path
 	}
@@ -141,4 +144,22 @@ func nodeText(id, name string) string {
 		return id
 	}
 	return fmt.Sprintf("%s (%s)", id, name)
+}
+
+// readApplied answers atLeader.
+func (in *inspector) readApplied(ctx context.Context, req ReadRequest) ([]byte, error) {
+	op, err := meta.DecodeOp(req.Op)
+	if err != nil {
+		return nil, err
+	}
+	switch op.(type) {
+	case *meta.Lookup, *meta.GetAttr, *meta.GetPolicy, *meta.Extents, *meta.GetChunk:
+	default:
+		return nil, honeyant.E("node.readApplied", honeyant.NotPermitted, op.Code().String(), nil)
+	}
+	reply, err := applied{in.state}.Do(ctx, op)
+	if err != nil {
+		return nil, err
+	}
+	return in.level().Marshal(reply.Fields), nil
 }

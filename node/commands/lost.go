@@ -27,8 +27,8 @@ type lostName struct {
 
 // findLost returns a page of lost files. Those in snapshots and the trash count only with past, and
 // only until their chunks are given up.
-func (n *Node) findLost(after []byte, past bool) (page admin.LostPage, names []lostName, err error) {
-	m, size := n.Tracker.Map(), 0
+func (fc *fsckCommands) findLost(after []byte, past bool) (page admin.LostPage, names []lostName, err error) {
+	m, size := fc.tracker.Map(), 0
 	if m == nil {
 		return page, nil, errNewLeader("")
 	}
@@ -48,23 +48,23 @@ func (n *Node) findLost(after []byte, past bool) (page admin.LostPage, names []l
 		}
 		return size < lostPageBytes
 	}
-	page.Next, err = w.Run(n.State.View(), after, walkAtOnce)
+	page.Next, err = w.Run(fc.state.View(), after, walkAtOnce)
 	return page, names, err
 }
 
-func (n *Node) listLost(_ context.Context, req admin.LostRequest) (admin.LostPage, error) {
-	page, _, err := n.findLost(req.After, req.Chunks > 0)
+func (fc *fsckCommands) listLost(_ context.Context, req admin.LostRequest) (admin.LostPage, error) {
+	page, _, err := fc.findLost(req.After, req.Chunks > 0)
 	return page, err
 }
 
 // checkLosses adds what is lost to a report, with the first page of files that has any.
-func (n *Node) checkLosses(ctx context.Context, s *maintenance.Service, r *admin.FsckReport) error {
-	l, err := s.Losses(ctx, n.Tracker.Map())
+func (fc *fsckCommands) checkLosses(ctx context.Context, s *maintenance.Service, r *admin.FsckReport) error {
+	l, err := s.Losses(ctx, fc.tracker.Map())
 	if r.LostChunks, r.ShortChunks = l.Gone, l.Short; err != nil || l.Gone+l.GivenUp == 0 {
 		return err
 	}
 	for ctx.Err() == nil {
-		page, _, err := n.findLost(r.MoreLost, l.Gone > 0)
+		page, _, err := fc.findLost(r.MoreLost, l.Gone > 0)
 		if r.LostFiles, r.MoreLost = page.Files, page.Next; err != nil || len(page.Files) > 0 || len(page.Next) == 0 {
 			return err
 		}
@@ -73,16 +73,16 @@ func (n *Node) checkLosses(ctx context.Context, s *maintenance.Service, r *admin
 }
 
 // giveUpLost deletes a page of lost files. After the last one it gives up their chunks.
-func (n *Node) giveUpLost(ctx context.Context, req admin.LostRequest) (admin.LostPage, error) {
-	s, err := n.service()
+func (fc *fsckCommands) giveUpLost(ctx context.Context, req admin.LostRequest) (admin.LostPage, error) {
+	s, err := jobsOf(fc.leading)
 	if err != nil {
 		return admin.LostPage{}, err
 	}
-	page, names, err := n.findLost(req.After, false)
+	page, names, err := fc.findLost(req.After, false)
 	if err != nil || len(names) == 0 && len(page.Next) > 0 {
 		return page, err
 	}
-	m := n.Tracker.Map()
+	m := fc.tracker.Map()
 	switch l, err := s.Losses(ctx, m); {
 	case err != nil:
 		return page, err
@@ -91,7 +91,7 @@ func (n *Node) giveUpLost(ctx context.Context, req admin.LostRequest) (admin.Los
 	case l.Gone > req.Chunks:
 		return page, honeyant.E("node.giveUp", honeyant.Conflict, "", errors.New("more data was lost since the check; run honeyant fsck again"))
 	}
-	if page.Files, err = n.deleteLost(ctx, page.Files, names); err != nil || len(page.Next) > 0 {
+	if page.Files, err = fc.deleteLost(ctx, page.Files, names); err != nil || len(page.Next) > 0 {
 		return page, err
 	}
 	return page, s.GiveUp(ctx, m)
@@ -99,8 +99,8 @@ func (n *Node) giveUpLost(ctx context.Context, req admin.LostRequest) (admin.Los
 
 // deleteLost deletes names as a program does, so that the trash keeps what is left of the files. It
 // returns those that were still there.
-func (n *Node) deleteLost(ctx context.Context, files []admin.LostFile, names []lostName) (deleted []admin.LostFile, err error) {
-	v, err := n.Mounts.Use(ctx)
+func (fc *fsckCommands) deleteLost(ctx context.Context, files []admin.LostFile, names []lostName) (deleted []admin.LostFile, err error) {
+	v, err := fc.mounts.Use(ctx)
 	if err != nil {
 		return nil, err
 	}

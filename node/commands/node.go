@@ -1,32 +1,33 @@
 // Package commands implements the methods of a node's command socket, including those forwarded to
 // the leader. Package node opens their dependencies and serves them.
 //
-// To add a command, write a method of Node, list it in Local or Leader, and define its request and
-// reply types here or in package admin.
+// Each family of commands is a small struct with only the dependencies that it needs. To add a
+// command, write a method of its family, list it in methods.go, and define its request and reply
+// types here or in package admin. families.go makes the families from a Node.
 package commands
 
 import (
 	"context"
 	"log/slog"
+	"sync"
 	"time"
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/alerts"
-	"github.com/honeyant/honeyant/backup"
 	"github.com/honeyant/honeyant/cluster"
 	"github.com/honeyant/honeyant/config"
 	"github.com/honeyant/honeyant/consensus"
 	"github.com/honeyant/honeyant/internal/fitness"
 	"github.com/honeyant/honeyant/internal/turn"
-	"github.com/honeyant/honeyant/kv"
-	"github.com/honeyant/honeyant/maintenance"
+	"github.com/honeyant/honeyant/internal/worker"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/acl"
 	"github.com/honeyant/honeyant/meta/remote"
 	"github.com/honeyant/honeyant/node/buckets"
 	"github.com/honeyant/honeyant/rpc"
 	"github.com/honeyant/honeyant/rpc/wire"
-	"github.com/honeyant/honeyant/snapshot"
+	"github.com/honeyant/honeyant/trash"
 	"github.com/honeyant/honeyant/volume"
 )
 
@@ -67,134 +68,94 @@ type Node struct {
 	HandOver func(context.Context) error
 	// Verify has all nodes read their copies of the metadata, and lists what is wrong.
 	Verify func(context.Context) []string
+
+	once  sync.Once
+	wired families
 }
 
-// State is the metadata as far as this node has applied them: committed, but perhaps old.
-type State interface {
-	Query(op meta.Op) (meta.Reply, error)
-	View() kv.Reader
-	// Check verifies a copy of the state within a memory budget in bytes.
-	Check(ctx context.Context, memory int64) ([]meta.Fault, error)
-	// PolicyChanges counts the changes of policies.
-	PolicyChanges() uint64
+// families wires the commands at the first call.
+func (n *Node) families() *families {
+	n.once.Do(func() {
+		n.wired.wireLeader(n)
+		n.wired.wireLocal(n)
+	})
+	return &n.wired
 }
 
-// Leading gives access to the parts that run only on the leader.
-type Leading interface {
-	Jobs() (*maintenance.Service, bool)
-	Backups() (*backup.Maker, bool)
-	Snapshots() (*snapshot.Keeper, bool)
-	Watcher() (*alerts.Watcher, bool)
-	// MapChanged wakes the jobs after a change of the map.
-	MapChanged()
-}
-
-// Mounts are what is mounted on this machine.
-type Mounts interface {
-	// Use returns the volume that all mounts share, and opens it if need be; Current returns nil
-	// then.
-	Use(ctx context.Context) (*volume.Volume, error)
-	Current() *volume.Volume
-	// Locate converts a local path to a path from the volume's root.
-	Locate(path string) (rel string, err error)
-	Missing() []admin.MissingMount
-	Status() []admin.MountStatus
+// leads reports whether this node leads. On a disk that hangs, its epoch outlasts that.
+func (n *Node) leads() bool {
+	_, open := n.Leader.Epoch()
+	return open && n.Quorum.IsLeader()
 }
 
 // Leaders are the commands that the leader answers.
-func (n *Node) Leaders() admin.Methods {
-	return admin.Methods{
-		"colony.status": admin.Typed(n.colonyStatus),
-		"colony.data":   admin.Typed(n.measureData),
-		"node.show":     admin.Typed(n.showNode),
-		"node.drain":    admin.Typed(n.drainNode),
-		"node.drained":  admin.Typed(n.drainProgress),
-		"node.remove":   admin.Typed(n.removeNode),
-		"node.label":    admin.Typed(n.labelNode),
-		"store.ls":      admin.Typed(n.listStores),
-		"store.add":     admin.Typed(n.addBucket),
-		"store.rm":      admin.Typed(n.removeStore),
-		"volume.ls":     admin.Typed(n.listVolumes),
-		"token.create":  admin.Typed(n.CreateToken),
-		"token.ls":      admin.Typed(n.listTokens),
-		"token.revoke":  admin.Typed(n.revokeToken),
-		"worker.ls":     admin.Typed(n.listWorkers),
-		"worker.pace":   admin.Typed(n.paceWorker),
-		"worker.pause":  admin.Typed(n.pauseWorker),
-		"worker.resume": admin.Typed(n.resumeWorker),
-		"scrub":         admin.Typed(n.scrubNow),
-		"stock":         admin.Typed(n.takeStock),
-		"fsck":          admin.Typed(n.fsck),
-		"fsck.confirm":  admin.Typed(n.confirmIncarnation),
-		"fsck.lost":     admin.Typed(n.listLost),
-		"fsck.giveup":   admin.Typed(n.giveUpLost),
-		"policy.cost":   admin.Typed(n.policyCost),
-		"lease.holders": admin.Typed(n.leaseHolders),
-		"file.read":     admin.Typed(n.readApplied),
-		"backup.make":   admin.Typed(n.makeBackup),
-		"backup.ls":     admin.Typed(n.listBackups),
-		"upgrade.state": admin.Typed(n.upgradeState),
-		"alerts.ls":     admin.Typed(n.listAlerts),
-		"alerts.set":    admin.Typed(n.changeAlerts),
-		"alerts.test":   admin.Typed(n.testAlerts),
+func (n *Node) Leaders() admin.Methods { return n.families().leaderMethods() }
 
-		"snapshot.ls":        admin.Typed(n.listSnapshots),
-		"snapshot.having":    admin.Typed(n.snapshotsHaving),
-		"snapshot.rm":        admin.Typed(n.removeSnapshot),
-		"snapshot.begin":     admin.Typed(n.beginSnapshot),
-		"snapshot.bring":     admin.Typed(n.beginRestore),
-		"snapshot.restored":  admin.Typed(n.restoreProgress),
-		"snapshot.schedules": admin.Typed(n.listSchedules),
-		"snapshot.plan":      admin.Typed(n.changeSchedule),
+// Local are all commands of the socket: this node's, and the leader's, wherever it is.
+func (n *Node) Local() admin.Methods { return n.families().localMethods() }
 
-		"trash.list":      admin.Typed(n.listTrash),
-		"trash.purge":     admin.Typed(n.purgeTrash),
-		"trash.undelete":  admin.Typed(n.undelete),
-		"trash.deletions": admin.Typed(n.listDeletions),
-		"trash.undo":      admin.Typed(n.undoDeletion),
-		"trash.forget":    admin.Typed(n.purgeDeletion),
+// ForUser returns the commands that any user of the machine may run.
+func (n *Node) ForUser(who acl.Caller) admin.Methods {
+	return n.families().users.forUser(who, n.Local())
+}
+
+// ServeForwarded answers commands that other nodes pass on. Only its result needs the dependencies.
+func (n *Node) ServeForwarded() rpc.Handler {
+	return func(ctx context.Context, peer honeyant.NodeID, m rpc.Method, req []byte) ([]byte, error) {
+		return n.families().relay.serve(ctx, peer, m, req)
 	}
 }
 
-// Local are all commands of the socket: those of this node, and those of the leader, wherever it
-// is.
-func (n *Node) Local() admin.Methods {
-	local := admin.Methods{
-		"ping":       admin.Typed(func(context.Context, admin.None) (admin.None, error) { return admin.None{}, nil }),
-		"status":     admin.Typed(n.status),
-		"policy.get": admin.Typed(n.getPolicy),
-		"policy.set": admin.Typed(n.SetPolicy),
-		"policy.try": admin.Typed(n.tryPolicy),
-		"store.key":  admin.Typed(n.recoveryKey),
-		"why":        admin.Typed(n.why),
-		"file.put":   admin.Typed(n.putFile),
-		"file.sum":   admin.Typed(n.sumFile),
-		"file.why":   admin.Typed(n.whyFile),
-		"upgrade":    admin.Typed(n.upgrade),
-
-		"snapshot.create":   admin.Typed(n.createSnapshot),
-		"snapshot.restore":  admin.Typed(n.restoreSnapshot),
-		"snapshot.schedule": admin.Typed(n.scheduleSnapshots),
-		"snapshot.versions": admin.Typed(n.listVersions),
-
-		"trash.ls":      n.onTrash("trash.list"),
-		"trash.empty":   n.onTrash("trash.purge"),
-		"trash.restore": admin.Typed(n.restoreDeleted),
-		"quota.set":     admin.Typed(n.setQuota),
-		"quota.ls":      admin.Typed(n.listQuotas),
-
-		"trash.door.ls":      n.forDoor("trash.deletions"),
-		"trash.door.restore": n.forDoor("trash.undo"),
-		"trash.door.purge":   n.forDoor("trash.forget"),
-	}
-	for name, method := range n.Leaders() {
-		local[name] = n.toLeader(name, method)
-	}
-	return local
+// ServeFacts answers MethodFacts.
+func (n *Node) ServeFacts(ctx context.Context, peer honeyant.NodeID, m rpc.Method, req []byte) ([]byte, error) {
+	return n.families().facts.serve(ctx, peer, m, req)
 }
 
-// applied answers reads from this replica's applied state, which is committed but may be old.
-type applied struct{ state State }
+// AskLeader runs a leader's command from here.
+func (n *Node) AskLeader(ctx context.Context, name string, params, result any) error {
+	return n.families().relay.ask(ctx, name, params, result)
+}
 
-// Do implements meta.Doer.
-func (a applied) Do(_ context.Context, op meta.Op) (meta.Reply, error) { return a.state.Query(op) }
+// Find finds a node by ID or name in the leader's map.
+func (n *Node) Find(text string) (honeyant.Node, *honeyant.Map, error) {
+	return n.families().roster.find(text)
+}
+
+// Members lists the members of consensus. Only those that can help to commit are healthy.
+func (n *Node) Members(ctx context.Context) ([]consensus.Member, error) {
+	return n.families().voters.members(ctx)
+}
+
+// CreateToken makes a token with which machines join, on the leader.
+func (n *Node) CreateToken(ctx context.Context, req admin.TokenRequest) (admin.Join, error) {
+	return n.families().tokens.createToken(ctx, req)
+}
+
+// SetPolicy changes the given keys of the policy at a path, and returns the result.
+func (n *Node) SetPolicy(ctx context.Context, req PolicyRequest) (admin.PolicyStatus, error) {
+	return n.families().policies.setPolicy(ctx, req)
+}
+
+// PolicyChanges counts the changes after which chunks may want other copies.
+func (n *Node) PolicyChanges() uint64 { return n.families().trees.policyChanges() }
+
+// LossPath returns the path of a loss, if known.
+func (n *Node) LossPath(ctx context.Context, l volume.Loss) string {
+	return n.families().losses.path(ctx, l)
+}
+
+// NewWatcher returns a watcher of the colony's health, for one leadership.
+func (n *Node) NewWatcher() *alerts.Watcher { return n.families().health.newWatcher() }
+
+// ReachLevel reports whether a format level is in force, or can be put in force at once.
+func (n *Node) ReachLevel(ctx context.Context, l wire.Level) bool {
+	return n.families().upgrade.reachLevel(ctx, l)
+}
+
+// Steer returns the pause and the pace that the operator has set for a job.
+func (n *Node) Steer(job worker.Job) (paused bool, pace float64) {
+	return n.families().workers.steer(job)
+}
+
+// Trash returns the trash, on the leader.
+func (n *Node) Trash() trash.Bin { return n.families().leaderTrash.bin() }

@@ -26,11 +26,21 @@ type outage struct {
 	since   time.Time // a leader was heard last; zero: not since this daemon began
 }
 
+// outageReport stands in for the status of a leader that does not answer.
+type outageReport struct {
+	self    honeyant.NodeID
+	cluster string
+	known   func() *honeyant.Map // this node's newest map
+	heard   func() time.Time     // when a leader answered last
+	examine func(context.Context, honeyant.NodeID) (fitness.Report, error)
+	roster  *roster
+}
+
 // aloneStatus returns what a node can say when no leader answers.
-func (n *Node) aloneStatus(ctx context.Context, cause error) admin.Status {
-	o := outage{m: n.Agent.Map(), since: n.Agent.Heard()}
-	o.answers, o.unfit = n.poll(ctx, o.m)
-	s := admin.Status{Cluster: n.Identity.Cluster(), Nodes: []admin.NodeStatus{}}
+func (or *outageReport) aloneStatus(ctx context.Context, cause error) admin.Status {
+	o := outage{m: or.known(), since: or.heard()}
+	o.answers, o.unfit = or.poll(ctx, o.m)
+	s := admin.Status{Cluster: or.cluster, Nodes: []admin.NodeStatus{}}
 	tell(&s, alerts.Sum(alerts.Judge(&alerts.Snapshot{Now: time.Now(), Outage: o.facts(cause), Machines: o.machines()}, &alerts.Settings{}, nil), alerts.Spare{}))
 	if o.m == nil {
 		return s
@@ -39,7 +49,7 @@ func (n *Node) aloneStatus(ctx context.Context, cause error) admin.Status {
 		if one.State == honeyant.NodeRemoved {
 			continue
 		}
-		st := n.nodeStatus(o.m, one, o.unfit)
+		st := or.roster.nodeStatus(o.m, one, o.unfit)
 		st.Leader, st.LastHeartbeatOK, st.State = false, false, honeyant.NodeDown.String()
 		if o.answers[one.ID] {
 			st.State = honeyant.NodeUp.String()
@@ -53,10 +63,10 @@ func (n *Node) aloneStatus(ctx context.Context, cause error) admin.Status {
 }
 
 // poll checks which nodes are reachable, and what they say of themselves. Any answer counts.
-func (n *Node) poll(ctx context.Context, m *honeyant.Map) (there map[honeyant.NodeID]bool, unfit verdicts) {
+func (or *outageReport) poll(ctx context.Context, m *honeyant.Map) (there map[honeyant.NodeID]bool, unfit verdicts) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), pollDeadline)
 	defer cancel()
-	there, unfit = map[honeyant.NodeID]bool{n.Identity.Self(): true}, verdicts{}
+	there, unfit = map[honeyant.NodeID]bool{or.self: true}, verdicts{}
 	if m == nil {
 		return there, unfit
 	}
@@ -67,7 +77,7 @@ func (n *Node) poll(ctx context.Context, m *honeyant.Map) (there map[honeyant.No
 			continue
 		}
 		asked.Go(func() {
-			report, err := n.Examine(ctx, one.ID)
+			report, err := or.examine(ctx, one.ID)
 			if err != nil && !errors.Is(err, honeyant.Unsupported) {
 				return
 			}

@@ -20,49 +20,49 @@ type costRequest struct {
 	Policy honeyant.Policy `json:"policy"`
 }
 
-// tryPolicy is SetPolicy that changes nothing. It is a command of its own because an older daemon
+// tryPolicy is setPolicy that changes nothing. It is a command of its own because an older daemon
 // would ignore a flag.
-func (n *Node) tryPolicy(ctx context.Context, req PolicyRequest) (cost admin.PolicyCost, err error) {
-	dir, err := n.resolvePolicy(ctx, &req)
+func (pc *policyCommands) tryPolicy(ctx context.Context, req PolicyRequest) (cost admin.PolicyCost, err error) {
+	dir, err := pc.resolvePolicy(ctx, &req)
 	if err != nil {
 		return cost, err
 	}
 	from := req.Path
 	if req.Remove {
-		if req.Policy, err = n.inherited(ctx, dir); err != nil {
+		if req.Policy, err = pc.inherited(ctx, dir); err != nil {
 			return cost, err
 		}
 		from = "its parent"
 	}
-	now, err := meta.Do(ctx, n.Meta, &meta.GetPolicy{Volume: honeyant.MainVolume, Ino: dir})
+	now, err := meta.Do(ctx, pc.meta, &meta.GetPolicy{Volume: honeyant.MainVolume, Ino: dir})
 	if err != nil {
 		return cost, err
 	}
 	was, p := now.Policy, req.Policy
 	elsewhere := was.Bucket != p.Bucket || was.Tier != p.Tier || !slices.Equal(was.Pinned, p.Pinned)
 	if elsewhere || was.Asked() != p.Asked() {
-		if err := n.AskLeader(ctx, "policy.cost", costRequest{dir, p}, &cost); err != nil {
+		if err := pc.ask(ctx, "policy.cost", costRequest{dir, p}, &cost); err != nil {
 			return cost, err
 		}
 	}
 	cost.Removes = cost.DroppedBytes > 0 || cost.Partial && (elsewhere || p.Asked() < was.Asked())
-	names, err := n.bucketConfigs(ctx)
-	cost.Policy = n.policyStatus(req.Path, p, names)
+	names, err := bucketConfigs(ctx, pc.meta, pc.level())
+	cost.Policy = pc.policyStatus(req.Path, p, names)
 	cost.Policy.From = from
 	return cost, err
 }
 
 // inherited returns the policy that a directory would have without one of its own.
-func (n *Node) inherited(ctx context.Context, dir honeyant.Ino) (honeyant.Policy, error) {
+func (pc *policyCommands) inherited(ctx context.Context, dir honeyant.Ino) (honeyant.Policy, error) {
 	above := &meta.GetPolicy{Volume: honeyant.MainVolume}
 	if dir != honeyant.RootIno {
-		parent, err := meta.Do(ctx, n.Meta, &meta.Lookup{Volume: honeyant.MainVolume, Parent: dir, Name: ".."})
+		parent, err := meta.Do(ctx, pc.meta, &meta.Lookup{Volume: honeyant.MainVolume, Parent: dir, Name: ".."})
 		if err != nil {
 			return honeyant.Policy{}, err
 		}
 		above.Ino = parent.Attr.Ino
 	}
-	r, err := meta.Do(ctx, n.Meta, above)
+	r, err := meta.Do(ctx, pc.meta, above)
 	if err != nil {
 		return honeyant.Policy{}, err
 	}
@@ -70,8 +70,8 @@ func (n *Node) inherited(ctx context.Context, dir honeyant.Ino) (honeyant.Policy
 }
 
 // policyCost counts on the leader.
-func (n *Node) policyCost(ctx context.Context, req costRequest) (cost admin.PolicyCost, err error) {
-	m, end := n.Tracker.Map(), time.Now().Add(costDeadline)
+func (tr *treeReport) policyCost(ctx context.Context, req costRequest) (cost admin.PolicyCost, err error) {
+	m, end := tr.tracker.Map(), time.Now().Add(costDeadline)
 	if m == nil {
 		return cost, errNewLeader("")
 	}
@@ -91,7 +91,7 @@ func (n *Node) policyCost(ctx context.Context, req costRequest) (cost admin.Poli
 		return time.Now().Before(end)
 	}
 	for next := []byte(nil); ; {
-		next, err = w.Run(n.State.View(), next, walkAtOnce)
+		next, err = w.Run(tr.state.View(), next, walkAtOnce)
 		if cost.Partial = len(next) > 0; err != nil || !cost.Partial || ctx.Err() != nil || !time.Now().Before(end) {
 			return cost, err
 		}

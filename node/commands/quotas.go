@@ -10,6 +10,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/rpc/wire"
 )
 
 // QuotaRequest changes the limits of a directory. A nil limit stays as it is, and 0 is none.
@@ -29,9 +30,16 @@ type QuotaStatus struct {
 	Counting   bool   `json:"counting,omitempty"` // existing files are still being counted
 }
 
-func (n *Node) setQuota(ctx context.Context, req QuotaRequest) (none admin.None, _ error) {
-	_, a, err := n.find(ctx, req.PathRequest)
-	if err = cmp.Or(err, meta.NeedLevel(n.Level(), 2)); err != nil {
+// quotaCommands set and list the quotas of directories.
+type quotaCommands struct {
+	meta  meta.Doer // wherever the leader is
+	level func() wire.Level
+	paths *paths
+}
+
+func (qc *quotaCommands) setQuota(ctx context.Context, req QuotaRequest) (none admin.None, _ error) {
+	_, a, err := qc.paths.find(ctx, req.PathRequest)
+	if err = cmp.Or(err, meta.NeedLevel(qc.level(), 2)); err != nil {
 		return none, err
 	}
 	if !a.IsDir() {
@@ -39,7 +47,7 @@ func (n *Node) setQuota(ctx context.Context, req QuotaRequest) (none admin.None,
 	}
 	op := &meta.SetQuota{Volume: honeyant.MainVolume, Ino: a.Ino}
 	if a.Quota != 0 {
-		r, err := meta.Do(ctx, n.Meta, &meta.GetQuotas{Volume: honeyant.MainVolume, Quota: a.Quota})
+		r, err := meta.Do(ctx, qc.meta, &meta.GetQuotas{Volume: honeyant.MainVolume, Quota: a.Quota})
 		if err != nil {
 			return none, err
 		}
@@ -48,30 +56,30 @@ func (n *Node) setQuota(ctx context.Context, req QuotaRequest) (none admin.None,
 		}
 	}
 	op.Limit = meta.Amount{Bytes: *cmp.Or(req.Bytes, &op.Limit.Bytes), Files: *cmp.Or(req.Files, &op.Limit.Files)}
-	_, err = meta.Do(ctx, n.Meta, op)
+	_, err = meta.Do(ctx, qc.meta, op)
 	return none, err
 }
 
 // listQuotas lists the quotas that count a path, or all of them if it is empty.
-func (n *Node) listQuotas(ctx context.Context, req PathRequest) ([]QuotaStatus, error) {
+func (qc *quotaCommands) listQuotas(ctx context.Context, req PathRequest) ([]QuotaStatus, error) {
 	list, op := []QuotaStatus{}, &meta.GetQuotas{Volume: honeyant.MainVolume}
-	if err := n.flushLocal(ctx); err != nil || n.Level() < 2 {
+	if err := qc.paths.flushLocal(ctx); err != nil || qc.level() < 2 {
 		return list, err
 	}
 	if req.Path != "" {
-		_, a, err := n.find(ctx, req)
+		_, a, err := qc.paths.find(ctx, req)
 		if op.Quota = a.Quota; err != nil || a.Quota == 0 {
 			return list, err
 		}
 	}
-	for root, more := n.anyMount(), true; more; {
-		r, err := meta.Do(ctx, n.Meta, op)
+	for root, more := qc.paths.anyMount(), true; more; {
+		r, err := meta.Do(ctx, qc.meta, op)
 		if err != nil {
 			return nil, err
 		}
 		for _, q := range r.Quotas {
 			op.After = q.ID
-			p, err := meta.Do(ctx, n.Meta, &meta.Path{Volume: honeyant.MainVolume, Ino: q.Dir})
+			p, err := meta.Do(ctx, qc.meta, &meta.Path{Volume: honeyant.MainVolume, Ino: q.Dir})
 			if errors.Is(err, honeyant.Stale) || err == nil && p.Orphan {
 				continue // the directory was deleted
 			} else if err != nil {

@@ -42,34 +42,37 @@ type RestoredRequest struct {
 	ID string `json:"id"`
 }
 
-// The commands that the leader answers. Paths are from the root of the volume on.
+// leaderSnapshots is the leader's side of snapshotCommands. Paths start at the volume's root.
+type leaderSnapshots struct {
+	leading Leading
+}
 
-func (n *Node) listSnapshots(ctx context.Context, _ admin.None) ([]snapshot.Snapshot, error) {
-	k, _, err := n.keeper()
+func (ls *leaderSnapshots) listSnapshots(ctx context.Context, _ admin.None) ([]snapshot.Snapshot, error) {
+	k, _, err := ls.keeper()
 	if err != nil {
 		return nil, err
 	}
 	return k.List(ctx)
 }
 
-func (n *Node) snapshotsHaving(ctx context.Context, req SnapshotRequest) ([]snapshot.Version, error) {
-	k, _, err := n.keeper()
+func (ls *leaderSnapshots) snapshotsHaving(ctx context.Context, req SnapshotRequest) ([]snapshot.Version, error) {
+	k, _, err := ls.keeper()
 	if err != nil {
 		return nil, err
 	}
 	return k.Versions(ctx, req.Path)
 }
 
-func (n *Node) removeSnapshot(ctx context.Context, req SnapshotRequest) (admin.None, error) {
-	k, _, err := n.keeper()
+func (ls *leaderSnapshots) removeSnapshot(ctx context.Context, req SnapshotRequest) (admin.None, error) {
+	k, _, err := ls.keeper()
 	if err != nil {
 		return admin.None{}, err
 	}
 	return admin.None{}, k.Remove(ctx, req.Name)
 }
 
-func (n *Node) beginSnapshot(ctx context.Context, req SnapshotRequest) (snapshot.Snapshot, error) {
-	k, g, err := n.keeper()
+func (ls *leaderSnapshots) beginSnapshot(ctx context.Context, req SnapshotRequest) (snapshot.Snapshot, error) {
+	k, g, err := ls.keeper()
 	if err != nil {
 		return snapshot.Snapshot{}, err
 	}
@@ -81,32 +84,32 @@ func (n *Node) beginSnapshot(ctx context.Context, req SnapshotRequest) (snapshot
 	return k.Create(ctx, req.Path, req.Name)
 }
 
-func (n *Node) beginRestore(ctx context.Context, w snapshot.Wanted) (snapshot.Restored, error) {
-	k, g, err := n.keeper()
+func (ls *leaderSnapshots) beginRestore(ctx context.Context, w snapshot.Wanted) (snapshot.Restored, error) {
+	k, g, err := ls.keeper()
 	if err != nil {
 		return snapshot.Restored{}, err
 	}
 	return k.Restore(ctx, g, w)
 }
 
-func (n *Node) restoreProgress(_ context.Context, req RestoredRequest) (snapshot.Restored, error) {
-	k, _, err := n.keeper()
+func (ls *leaderSnapshots) restoreProgress(_ context.Context, req RestoredRequest) (snapshot.Restored, error) {
+	k, _, err := ls.keeper()
 	if err != nil {
 		return snapshot.Restored{}, err
 	}
 	return k.Restored(req.ID)
 }
 
-func (n *Node) listSchedules(ctx context.Context, _ admin.None) ([]snapshot.Schedule, error) {
-	k, _, err := n.keeper()
+func (ls *leaderSnapshots) listSchedules(ctx context.Context, _ admin.None) ([]snapshot.Schedule, error) {
+	k, _, err := ls.keeper()
 	if err != nil {
 		return nil, err
 	}
 	return k.Schedules(ctx)
 }
 
-func (n *Node) changeSchedule(ctx context.Context, req ScheduleRequest) (admin.None, error) {
-	k, _, err := n.keeper()
+func (ls *leaderSnapshots) changeSchedule(ctx context.Context, req ScheduleRequest) (admin.None, error) {
+	k, _, err := ls.keeper()
 	switch {
 	case err != nil:
 		return admin.None{}, err
@@ -117,23 +120,16 @@ func (n *Node) changeSchedule(ctx context.Context, req ScheduleRequest) (admin.N
 }
 
 // keeper has the snapshots, and the workers that make them, if this node leads.
-func (n *Node) keeper() (*snapshot.Keeper, *worker.Group, error) {
-	s, err := n.service()
+func (ls *leaderSnapshots) keeper() (*snapshot.Keeper, *worker.Group, error) {
+	s, err := jobsOf(ls.leading)
 	if err != nil {
 		return nil, nil, err
 	}
-	k, ok := n.Leading.Snapshots()
+	k, ok := ls.leading.Snapshots()
 	if !ok {
 		return nil, nil, errNewLeader("")
 	}
 	return k, s.Workers(), nil
-}
-
-// within splits a path into its mount and the rest. The path need not exist.
-func (n *Node) within(abs string) (root, rel string, err error) {
-	abs = path.Clean(abs)
-	rel, err = n.Mounts.Locate(abs)
-	return strings.TrimSuffix(strings.TrimSuffix(abs, rel), "/"), rel, err
 }
 
 // mountedAt rewrites the path in a leader's error for the local mount at root.
@@ -147,36 +143,42 @@ func mountedAt(root string, err error) error {
 	return &here
 }
 
-func (n *Node) createSnapshot(ctx context.Context, req SnapshotRequest) (r SnapshotReply, err error) {
-	if r.Root, req.Path, err = n.within(req.Path); err == nil {
-		err = mountedAt(r.Root, n.AskLeader(ctx, "snapshot.begin", req, &r.Snapshot))
+// snapshotCommands take this machine's paths, and ask the leader.
+type snapshotCommands struct {
+	ask   askFunc
+	paths *paths
+}
+
+func (sc *snapshotCommands) createSnapshot(ctx context.Context, req SnapshotRequest) (r SnapshotReply, err error) {
+	if r.Root, req.Path, err = sc.paths.within(req.Path); err == nil {
+		err = mountedAt(r.Root, sc.ask(ctx, "snapshot.begin", req, &r.Snapshot))
 	}
 	return r, err
 }
 
-func (n *Node) listVersions(ctx context.Context, req SnapshotRequest) (all []snapshot.Version, err error) {
+func (sc *snapshotCommands) listVersions(ctx context.Context, req SnapshotRequest) (all []snapshot.Version, err error) {
 	var root string
-	if root, req.Path, err = n.within(req.Path); err == nil {
-		err = mountedAt(root, n.AskLeader(ctx, "snapshot.having", req, &all))
+	if root, req.Path, err = sc.paths.within(req.Path); err == nil {
+		err = mountedAt(root, sc.ask(ctx, "snapshot.having", req, &all))
 	}
 	return all, err
 }
 
-func (n *Node) restoreSnapshot(ctx context.Context, w snapshot.Wanted) (r RestoreReply, err error) {
-	if r.Root, w.Path, err = n.within(w.Path); err == nil && w.To != "" {
-		r.Root, w.To, err = n.within(w.To)
+func (sc *snapshotCommands) restoreSnapshot(ctx context.Context, w snapshot.Wanted) (r RestoreReply, err error) {
+	if r.Root, w.Path, err = sc.paths.within(w.Path); err == nil && w.To != "" {
+		r.Root, w.To, err = sc.paths.within(w.To)
 		w.To = "/" + w.To
 	}
 	if err == nil {
-		err = mountedAt(r.Root, n.AskLeader(ctx, "snapshot.bring", w, &r.Restored))
+		err = mountedAt(r.Root, sc.ask(ctx, "snapshot.bring", w, &r.Restored))
 	}
 	return r, err
 }
 
-func (n *Node) scheduleSnapshots(ctx context.Context, req ScheduleRequest) (_ admin.None, err error) {
+func (sc *snapshotCommands) scheduleSnapshots(ctx context.Context, req ScheduleRequest) (_ admin.None, err error) {
 	var root string
-	if root, req.Path, err = n.within(req.Path); err == nil {
-		err = mountedAt(root, n.AskLeader(ctx, "snapshot.plan", req, nil))
+	if root, req.Path, err = sc.paths.within(req.Path); err == nil {
+		err = mountedAt(root, sc.ask(ctx, "snapshot.plan", req, nil))
 	}
 	return admin.None{}, err
 }

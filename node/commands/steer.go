@@ -20,28 +20,28 @@ const (
 	paceSetting   = "worker.pace."
 )
 
-// Steer returns the pause and the pace that the operator has set for a job.
-func (n *Node) Steer(job worker.Job) (paused bool, pace float64) {
+// steer returns the pause and the pace that the operator has set for a job.
+func (wc *workerCommands) steer(job worker.Job) (paused bool, pace float64) {
 	pace = job.Pace
-	if percent, err := strconv.ParseFloat(n.jobSetting(paceSetting+job.Name), 64); err == nil && validPace(percent) {
+	if percent, err := strconv.ParseFloat(wc.jobSetting(paceSetting+job.Name), 64); err == nil && validPace(percent) {
 		pace = 100/percent - 1
 	}
-	return n.paused(job.Name), pace
+	return wc.paused(job.Name), pace
 }
 
 func validPace(percent float64) bool { return percent >= 1 && percent <= 100 }
 
 // jobSetting reads the applied state, so that starting a job needs no quorum.
-func (n *Node) jobSetting(name string) string {
-	r, err := meta.Do(context.Background(), applied{n.State}, &meta.GetSetting{Name: name})
+func (wc *workerCommands) jobSetting(name string) string {
+	r, err := meta.Do(context.Background(), applied{wc.state}, &meta.GetSetting{Name: name})
 	if err != nil {
-		n.Log.Warn("cannot read a job's setting; using the default", "setting", name, "error", err)
+		wc.log.Warn("cannot read a job's setting; using the default", "setting", name, "error", err)
 		return ""
 	}
 	return string(r.Value)
 }
 
-func (n *Node) paused(name string) bool { return n.jobSetting(pausedSetting+name) != "" }
+func (wc *workerCommands) paused(name string) bool { return wc.jobSetting(pausedSetting+name) != "" }
 
 func pausedJobs(s *maintenance.Service) (names []string) {
 	for _, w := range s.Workers().List() {
@@ -52,37 +52,37 @@ func pausedJobs(s *maintenance.Service) (names []string) {
 	return names
 }
 
-func (n *Node) pauseWorker(ctx context.Context, req WorkerRequest) (admin.None, error) {
-	return n.setJob(ctx, req.Name, pausedSetting, "1")
+func (wc *workerCommands) pauseWorker(ctx context.Context, req WorkerRequest) (admin.None, error) {
+	return wc.setJob(ctx, req.Name, pausedSetting, "1")
 }
 
-func (n *Node) resumeWorker(ctx context.Context, req WorkerRequest) (admin.None, error) {
-	return n.setJob(ctx, req.Name, pausedSetting, "")
+func (wc *workerCommands) resumeWorker(ctx context.Context, req WorkerRequest) (admin.None, error) {
+	return wc.setJob(ctx, req.Name, pausedSetting, "")
 }
 
-func (n *Node) paceWorker(ctx context.Context, req WorkerRequest) (admin.None, error) {
+func (wc *workerCommands) paceWorker(ctx context.Context, req WorkerRequest) (admin.None, error) {
 	if req.Auto {
-		return n.setJob(ctx, req.Name, paceSetting, "")
+		return wc.setJob(ctx, req.Name, paceSetting, "")
 	}
 	if !validPace(req.Percent) {
 		return admin.None{}, honeyant.E("node.Worker", honeyant.Invalid, req.Name, errors.New("the pace must be between 1% and 100%, or auto"))
 	}
-	return n.setJob(ctx, req.Name, paceSetting, fmt.Sprint(req.Percent))
+	return wc.setJob(ctx, req.Name, paceSetting, fmt.Sprint(req.Percent))
 }
 
 // setJob stores one of a job's settings and applies it. An empty value removes it.
-func (n *Node) setJob(ctx context.Context, name, setting, value string) (none admin.None, _ error) {
-	s, err := n.service()
+func (wc *workerCommands) setJob(ctx context.Context, name, setting, value string) (none admin.None, _ error) {
+	s, err := jobsOf(wc.leading)
 	if err != nil {
 		return none, err
 	}
 	if !slices.ContainsFunc(s.Workers().List(), func(w worker.Status) bool { return w.Name == name }) {
 		return none, honeyant.E("node.Worker", honeyant.NotExist, name, errors.New("no such worker; `honeyant worker ls` lists them"))
 	}
-	if _, err := meta.Do(ctx, n.Leader.Direct(), &meta.PutSetting{Name: setting + name, Value: []byte(value)}); err != nil {
+	if _, err := meta.Do(ctx, wc.direct, &meta.PutSetting{Name: setting + name, Value: []byte(value)}); err != nil {
 		return none, err
 	}
-	if s, err = n.service(); err != nil { // a new epoch has new jobs
+	if s, err = jobsOf(wc.leading); err != nil { // a new epoch has new jobs
 		return none, err
 	}
 	return none, s.Workers().Reload(name)

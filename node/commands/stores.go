@@ -3,11 +3,15 @@ package commands
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"time"
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
+	"github.com/honeyant/honeyant/internal/turn"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/node/buckets"
+	"github.com/honeyant/honeyant/rpc/wire"
 )
 
 // StockRequest asks for an inventory of stores that is younger than Age. Without stores it only
@@ -22,9 +26,25 @@ type StockReply struct {
 	Pending bool `json:"pending,omitempty"`
 }
 
+// storeCommands list, add and remove stores and buckets. All but recoveryKey run on the leader.
+type storeCommands struct {
+	log          *slog.Logger
+	direct       meta.Doer // this node's own leader
+	meta         meta.Doer // wherever the leader is
+	state        State
+	tracker      tracker
+	leading      Leading
+	buckets      *buckets.Table
+	roll         turn.Turn            // see Node.Roll
+	known        func() *honeyant.Map // this node's newest map
+	level        func() wire.Level
+	roster       *roster
+	bucketReport *bucketReport
+}
+
 // takeStock schedules an inventory of the stores.
-func (n *Node) takeStock(_ context.Context, req StockRequest) (StockReply, error) {
-	s, err := n.service()
+func (sc *storeCommands) takeStock(_ context.Context, req StockRequest) (StockReply, error) {
+	s, err := jobsOf(sc.leading)
 	if err != nil {
 		return StockReply{}, err
 	}
@@ -36,12 +56,12 @@ func (n *Node) takeStock(_ context.Context, req StockRequest) (StockReply, error
 }
 
 // removeStore gives up a missing store, or removes a bucket and returns its URL.
-func (n *Node) removeStore(ctx context.Context, req admin.StoreRequest) (url string, err error) {
+func (sc *storeCommands) removeStore(ctx context.Context, req admin.StoreRequest) (url string, err error) {
 	id, _ := honeyant.ParseStoreID(req.Store)
-	if s, _ := n.Tracker.Map().Store(id); !s.Missing() {
-		return n.removeBucket(ctx, req)
+	if s, _ := sc.tracker.Map().Store(id); !s.Missing() {
+		return sc.removeBucket(ctx, req)
 	}
-	_, err = meta.Do(ctx, n.Leader.Direct(), &meta.UpdateStore{ID: id, State: honeyant.StoreRemoved})
+	_, err = meta.Do(ctx, sc.direct, &meta.UpdateStore{ID: id, State: honeyant.StoreRemoved})
 	if errors.Is(err, honeyant.Conflict) {
 		return "", honeyant.E("node.RemoveStore", honeyant.Conflict, req.Store,
 			errors.New("it holds the only copy of some files; bring its disk back, or delete the files that cannot be read, also from snapshots and the trash"))
@@ -49,11 +69,11 @@ func (n *Node) removeStore(ctx context.Context, req admin.StoreRequest) (url str
 	if err != nil {
 		return "", err
 	}
-	n.awaitMap(ctx, func(m *honeyant.Map) bool {
+	sc.roster.await(ctx, func(m *honeyant.Map) bool {
 		s, _ := m.Store(id)
 		return !s.Missing()
 	})
-	n.Leading.MapChanged()
+	sc.leading.MapChanged()
 	return "", nil
 }
 
@@ -63,4 +83,24 @@ func stateText(s *honeyant.Store) string {
 		return "missing"
 	}
 	return s.State.String()
+}
+
+func (sc *storeCommands) listStores(ctx context.Context, _ admin.None) ([]admin.StoreStatus, error) {
+	list := sc.roster.storesOf(sc.tracker.Map(), 0)
+	all, err := bucketConfigs(ctx, sc.meta, sc.level())
+	for i := range list {
+		id, _ := honeyant.ParseStoreID(list[i].ID)
+		if c := all.Of(id); c != nil {
+			list[i].Bucket, list[i].Path = c.Name, c.Location.String()
+		}
+	}
+	return list, err
+}
+
+func (sc *storeCommands) listVolumes(ctx context.Context, _ admin.None) ([]admin.VolumeStatus, error) {
+	st, err := meta.Do(ctx, sc.direct, &meta.StatFS{Volume: honeyant.MainVolume})
+	if err != nil {
+		return nil, err
+	}
+	return []admin.VolumeStatus{{Name: "main", Inodes: st.Inodes, Bytes: st.Bytes, InlineBytes: st.InlineBytes, Chunks: st.Chunks, ChunkBytes: st.ChunkBytes}}, nil
 }

@@ -4,16 +4,15 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"path"
-	"slices"
-	"strings"
 	"time"
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/config"
+	"github.com/honeyant/honeyant/internal/turn"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/acl"
+	"github.com/honeyant/honeyant/rpc/wire"
 	"github.com/honeyant/honeyant/trash"
 )
 
@@ -35,9 +34,16 @@ type UndeleteReply struct {
 	Root string `json:"root"`
 }
 
-// Trash returns the trash, on the leader.
-func (n *Node) Trash() trash.Bin {
-	return trash.Bin{Meta: n.Leader.Direct(), State: n.State.View(), Volume: honeyant.MainVolume, Listing: n.TrashListing}
+// leaderTrash is the leader's side of trashCommands. Paths start at the volume's root.
+type leaderTrash struct {
+	direct  meta.Doer // this node's own leader
+	state   State
+	listing turn.Turn
+}
+
+// bin returns the trash, on the leader.
+func (lt *leaderTrash) bin() trash.Bin {
+	return trash.Bin{Meta: lt.direct, State: lt.state.View(), Volume: honeyant.MainVolume, Listing: lt.listing}
 }
 
 // The leader's commands also learn which ordinary user asks.
@@ -55,79 +61,69 @@ type (
 // maxTrashEntries bounds one listing.
 const maxTrashEntries = 10_000
 
-func (n *Node) trashFor(who *acl.Caller) trash.Bin {
-	b := n.Trash()
+func (lt *leaderTrash) trashFor(who *acl.Caller) trash.Bin {
+	b := lt.bin()
 	b.As = who
 	return b
 }
 
-func (n *Node) listTrash(ctx context.Context, req trashRequest) (trash.Listing, error) {
-	return n.trashFor(req.As).List(ctx, req.Path, min(req.Limit, maxTrashEntries))
+func (lt *leaderTrash) listTrash(ctx context.Context, req trashRequest) (trash.Listing, error) {
+	return lt.trashFor(req.As).List(ctx, req.Path, min(req.Limit, maxTrashEntries))
 }
 
-func (n *Node) purgeTrash(ctx context.Context, req trashRequest) (trash.Listing, error) {
-	return n.trashFor(req.As).Empty(ctx, req.Path)
+func (lt *leaderTrash) purgeTrash(ctx context.Context, req trashRequest) (trash.Listing, error) {
+	return lt.trashFor(req.As).Empty(ctx, req.Path)
 }
 
-func (n *Node) undelete(ctx context.Context, req undeleteRequest) (trash.Restored, error) {
-	return n.trashFor(req.As).Restore(ctx, req.Wanted)
+func (lt *leaderTrash) undelete(ctx context.Context, req undeleteRequest) (trash.Restored, error) {
+	return lt.trashFor(req.As).Restore(ctx, req.Wanted)
+}
+
+// trashCommands take this machine's paths, and ask the leader.
+type trashCommands struct {
+	ask    askFunc
+	level  func() wire.Level
+	paths  *paths
+	access *access
 }
 
 // continueRestore takes paths from the root of the volume, as Restored.Next has them.
-func (n *Node) continueRestore(ctx context.Context, w trash.Wanted) (r trash.Restored, err error) {
-	if err := cmp.Or(n.trashLevel(ctx), n.reach(ctx, w.Path), n.reach(ctx, w.To)); err != nil {
+func (tc *trashCommands) continueRestore(ctx context.Context, w trash.Wanted) (r trash.Restored, err error) {
+	if err := cmp.Or(tc.trashLevel(ctx), tc.access.reach(ctx, w.Path), tc.access.reach(ctx, w.To)); err != nil {
 		return r, err
 	}
-	err = n.AskLeader(ctx, "trash.undelete", undeleteRequest{w, caller(ctx)}, &r)
+	err = tc.ask(ctx, "trash.undelete", undeleteRequest{w, caller(ctx)}, &r)
 	return r, err
 }
 
 // trashLevel refuses a colony whose trash cannot serve the caller.
-func (n *Node) trashLevel(ctx context.Context) error {
+func (tc *trashCommands) trashLevel(ctx context.Context) error {
 	if caller(ctx) != nil {
-		return meta.NeedLevel(n.Level(), 3)
+		return meta.NeedLevel(tc.level(), 3)
 	}
-	return meta.NeedLevel(n.Level(), 2)
-}
-
-// flushLocal sends this machine's changes to the leader, so that a command sees them.
-func (n *Node) flushLocal(ctx context.Context) error {
-	if v := n.Mounts.Current(); v != nil {
-		return v.Drain(ctx)
-	}
-	return nil
+	return meta.NeedLevel(tc.level(), 2)
 }
 
 // onTrash makes a leader's command take local paths.
-func (n *Node) onTrash(name string) admin.Method {
+func (tc *trashCommands) onTrash(name string) admin.Method {
 	return admin.Typed(func(ctx context.Context, req TrashRequest) (r TrashReply, err error) {
-		if r.Root = n.anyMount(); req.Path != "" {
-			r.Root, req.Path, err = n.within(req.Path)
+		if r.Root = tc.paths.anyMount(); req.Path != "" {
+			r.Root, req.Path, err = tc.paths.within(req.Path)
 		}
-		if err = cmp.Or(err, n.trashLevel(ctx), n.flushLocal(ctx)); err == nil {
-			err = mountedAt(r.Root, n.AskLeader(ctx, name, trashRequest{req, caller(ctx)}, &r.Listing))
+		if err = cmp.Or(err, tc.trashLevel(ctx), tc.paths.flushLocal(ctx)); err == nil {
+			err = mountedAt(r.Root, tc.ask(ctx, name, trashRequest{req, caller(ctx)}, &r.Listing))
 		}
 		return r, err
 	})
 }
 
-// anyMount returns a local mount point for showing paths, or "".
-func (n *Node) anyMount() string {
-	for _, m := range n.Mounts.Status() {
-		if root, rel, err := n.within(m.Path); err == nil && rel == "" {
-			return root
-		}
-	}
-	return ""
-}
-
-func (n *Node) restoreDeleted(ctx context.Context, w trash.Wanted) (r UndeleteReply, err error) {
-	if r.Root, w.Path, err = n.within(w.Path); err == nil && w.To != "" {
-		r.Root, w.To, err = n.within(w.To)
+func (tc *trashCommands) restoreDeleted(ctx context.Context, w trash.Wanted) (r UndeleteReply, err error) {
+	if r.Root, w.Path, err = tc.paths.within(w.Path); err == nil && w.To != "" {
+		r.Root, w.To, err = tc.paths.within(w.To)
 		w.To = "/" + w.To
 	}
-	if err = cmp.Or(err, n.trashLevel(ctx), n.flushLocal(ctx)); err == nil {
-		r.Restored, err = n.continueRestore(ctx, w)
+	if err = cmp.Or(err, tc.trashLevel(ctx), tc.paths.flushLocal(ctx)); err == nil {
+		r.Restored, err = tc.continueRestore(ctx, w)
 		err = mountedAt(r.Root, err)
 	}
 	return r, err
@@ -146,38 +142,4 @@ func parseRetention(value string) (seconds int64, err error) {
 		return 0, fmt.Errorf("%q: want off, auto, or a duration of a minute or more, such as 12h or 30d", value)
 	}
 	return int64(d / time.Second), nil
-}
-
-// setRetention applies the trash key of a policy request, and reports whether it has no other key.
-// The directory then keeps inheriting its copies and placement.
-func (n *Node) setRetention(ctx context.Context, dir honeyant.Ino, req PolicyRequest) (only bool, err error) {
-	op := &meta.SetRetention{Volume: honeyant.MainVolume, Ino: dir}
-	at := slices.IndexFunc(req.Set, func(w string) bool { return strings.HasPrefix(w, "trash=") })
-	if at >= 0 {
-		op.Seconds, err = parseRetention(strings.TrimPrefix(req.Set[at], "trash="))
-	} else if !req.Remove || n.Level() < 2 {
-		return false, nil
-	}
-	if err == nil {
-		_, err = meta.Do(ctx, n.Meta, op)
-	}
-	return len(req.Set) == 1, err
-}
-
-// retention returns the trash key of the policy at a path; "" while the colony has no trash.
-func (n *Node) retention(ctx context.Context, at PathRequest, a honeyant.Attr) (_ string, err error) {
-	if n.Level() < 2 || a.Ino.InSnapshot() {
-		return "", nil
-	}
-	if !a.IsDir() {
-		at.Path = path.Dir(at.Path)
-		if _, a, err = n.find(ctx, at); err != nil {
-			return "", err
-		}
-	}
-	r, err := meta.Do(ctx, n.Meta, &meta.GetRetention{Volume: honeyant.MainVolume, Ino: a.Ino})
-	if err != nil || r.Seconds < 0 {
-		return "off", err
-	}
-	return config.DurationText(time.Duration(r.Seconds) * time.Second), nil
 }

@@ -26,19 +26,19 @@ type doorListing struct {
 }
 
 // forDoor makes a leader's command take the gateway's local directory.
-func (n *Node) forDoor(name string) admin.Method {
+func (tc *trashCommands) forDoor(name string) admin.Method {
 	return admin.Typed(func(ctx context.Context, req door.Request) (reply json.RawMessage, err error) {
 		var root string
-		root, req.Dir, err = n.within(req.Dir)
-		if err = cmp.Or(err, n.trashLevel(ctx), n.flushLocal(ctx), n.reach(ctx, path.Join(req.Dir, path.Clean("/"+req.Name)))); err == nil {
-			err = mountedAt(root, n.AskLeader(ctx, name, doorRequest{req, caller(ctx)}, &reply))
+		root, req.Dir, err = tc.paths.within(req.Dir)
+		if err = cmp.Or(err, tc.trashLevel(ctx), tc.paths.flushLocal(ctx), tc.access.reach(ctx, path.Join(req.Dir, path.Clean("/"+req.Name)))); err == nil {
+			err = mountedAt(root, tc.ask(ctx, name, doorRequest{req, caller(ctx)}, &reply))
 		}
 		return reply, err
 	})
 }
 
-func (n *Node) listDeletions(ctx context.Context, req doorRequest) (r doorListing, err error) {
-	list, err := n.trashFor(req.As).Deletions(ctx, req.Dir, req.Name)
+func (lt *leaderTrash) listDeletions(ctx context.Context, req doorRequest) (r doorListing, err error) {
+	list, err := lt.trashFor(req.As).Deletions(ctx, req.Dir, req.Name)
 	filter := strings.ToLower(req.Filter)
 	r.Entries = slices.DeleteFunc(list, func(d *trash.Deletion) bool { return !strings.Contains(strings.ToLower(d.Name), filter) })
 	size := 0
@@ -52,10 +52,10 @@ func (n *Node) listDeletions(ctx context.Context, req doorRequest) (r doorListin
 	return r, err
 }
 
-func (n *Node) undoDeletion(ctx context.Context, req doorRequest) (trash.Restored, error) {
-	return n.trashFor(req.As).Undo(ctx, req.Dir, req.ID, req.Name)
+func (lt *leaderTrash) undoDeletion(ctx context.Context, req doorRequest) (trash.Restored, error) {
+	return lt.trashFor(req.As).Undo(ctx, req.Dir, req.ID, req.Name)
 }
 
-func (n *Node) purgeDeletion(ctx context.Context, req doorRequest) (admin.None, error) {
-	return admin.None{}, n.trashFor(req.As).Purge(ctx, req.Dir, req.ID)
+func (lt *leaderTrash) purgeDeletion(ctx context.Context, req doorRequest) (admin.None, error) {
+	return admin.None{}, lt.trashFor(req.As).Purge(ctx, req.Dir, req.ID)
 }

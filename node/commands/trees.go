@@ -23,10 +23,17 @@ type tree struct {
 // maxTrees bounds how many different policies status looks at.
 const maxTrees = 64
 
-// trees lists the policies, on the leader, each different one once, the default or that of the root
+// treeReport tells what the policies ask for, and how far that is met. It runs on the leader.
+type treeReport struct {
+	state   State
+	tracker tracker
+	retags  func() uint64
+}
+
+// list lists the policies, on the leader, each different one once, the default or that of the root
 // first.
-func (n *Node) trees(ctx context.Context, m *honeyant.Map) ([]tree, error) {
-	list, err := meta.Policies(n.State.View(), honeyant.MainVolume)
+func (tr *treeReport) list(ctx context.Context, m *honeyant.Map) ([]tree, error) {
+	list, err := meta.Policies(tr.state.View(), honeyant.MainVolume)
 	if err != nil {
 		return nil, err
 	}
@@ -40,7 +47,7 @@ func (n *Node) trees(ctx context.Context, m *honeyant.Map) ([]tree, error) {
 		}
 		t := tree{path: "/", policy: p.Policy, Keeping: p.Policy.On(m), roomy: roomy(m, p.Policy)}
 		if p.At != 0 && p.At != honeyant.RootIno {
-			at, err := meta.Do(ctx, applied{n.State}, &meta.Path{Volume: honeyant.MainVolume, Ino: p.At})
+			at, err := meta.Do(ctx, applied{tr.state}, &meta.Path{Volume: honeyant.MainVolume, Ino: p.At})
 			if err != nil || at.Orphan {
 				continue // it has just been deleted
 			}
@@ -135,9 +142,9 @@ type copied struct {
 }
 
 // copies returns that summary. short counts the chunks marked as having too few.
-func (n *Node) copies(jobs *maintenance.State, m *honeyant.Map, short uint64) copied {
+func (tr *treeReport) copies(jobs *maintenance.State, m *honeyant.Map, short uint64) copied {
 	current := jobs.Current(m)
-	c := copied{counted: jobs.Scanned && jobs.Policies == n.PolicyChanges(), fewest: math.MaxInt}
+	c := copied{counted: jobs.Scanned && jobs.Policies == tr.policyChanges(), fewest: math.MaxInt}
 	c.whole = c.counted && current && jobs.Short+short == 0
 	if fewest, ok := jobs.Fewest(); ok {
 		c.fewest = fewest
@@ -154,8 +161,8 @@ func (n *Node) copies(jobs *maintenance.State, m *honeyant.Map, short uint64) co
 	return c
 }
 
-// PolicyChanges counts the changes after which chunks may want other copies.
-func (n *Node) PolicyChanges() uint64 { return n.Leader.Retags() + n.State.PolicyChanges() }
+// policyChanges counts the changes after which chunks may want other copies.
+func (tr *treeReport) policyChanges() uint64 { return tr.retags() + tr.state.PolicyChanges() }
 
 // mayLose returns how many machines may fail together while all data stays available.
 func mayLose(m *honeyant.Map, trees []tree, copied *copied) int {

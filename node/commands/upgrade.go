@@ -60,31 +60,46 @@ func (r *UpgradeReply) Text() string {
 	return "The colony uses all formats that its machines know. There is nothing to do."
 }
 
+// upgradeCommands hold back and release new formats.
+type upgradeCommands struct {
+	meta      meta.Doer // wherever the leader is
+	ask       askFunc
+	known     func() *honeyant.Map // this node's newest map
+	level     func() wire.Level
+	leaderNow func() honeyant.NodeID
+	roster    *roster
+}
+
 // upgrade is a command of every node: an old leader keeps the setting, but does not know of levels.
-func (n *Node) upgrade(ctx context.Context, req UpgradeRequest) (r UpgradeReply, err error) {
+func (uc *upgradeCommands) upgrade(ctx context.Context, req UpgradeRequest) (r UpgradeReply, err error) {
 	if req.Hold || req.Finish {
 		hold := &meta.PutSetting{Name: cluster.SettingHold}
 		if req.Hold {
 			hold.Value = []byte("yes")
 		}
-		if _, err := n.Meta.Do(ctx, hold); err != nil {
+		if _, err := uc.meta.Do(ctx, hold); err != nil {
 			return r, err
 		}
 	}
-	leader := n.LeaderNow()
-	if err = n.AskLeader(ctx, "upgrade.state", req, &r); errors.Is(err, honeyant.Unsupported) {
-		one, _ := n.Agent.Map().Node(leader)
-		return UpgradeReply{Level: uint32(n.Level()), Next: uint32(n.Level()), Held: req.Hold, Waits: []UpgradeWaiting{{Node: leader.String(), Name: one.Name, Version: "an older version"}}}, nil
+	leader := uc.leaderNow()
+	if err = uc.ask(ctx, "upgrade.state", req, &r); errors.Is(err, honeyant.Unsupported) {
+		one, _ := uc.known().Node(leader)
+		return UpgradeReply{Level: uint32(uc.level()), Next: uint32(uc.level()), Held: req.Hold, Waits: []UpgradeWaiting{{Node: leader.String(), Name: one.Name, Version: "an older version"}}}, nil
 	}
 	return r, err
 }
 
+// leaderUpgrade is the leader's side of upgradeCommands.
+type leaderUpgrade struct {
+	tracker tracker
+}
+
 // upgradeState returns the leader's part.
-func (n *Node) upgradeState(ctx context.Context, req UpgradeRequest) (UpgradeReply, error) {
+func (lu *leaderUpgrade) upgradeState(ctx context.Context, req UpgradeRequest) (UpgradeReply, error) {
 	if req.Finish {
-		n.Tracker.SkipCalm()
+		lu.tracker.SkipCalm()
 	}
-	s, err := n.Tracker.Levels(ctx)
+	s, err := lu.tracker.Levels(ctx)
 	if err != nil {
 		return UpgradeReply{}, err
 	}
@@ -95,16 +110,16 @@ func (n *Node) upgradeState(ctx context.Context, req UpgradeRequest) (UpgradeRep
 	return r, nil
 }
 
-// ReachLevel reports whether a format level is in force. If only the calm minute is missing, it
+// reachLevel reports whether a format level is in force. If only the calm minute is missing, it
 // asks the leader to skip that.
-func (n *Node) ReachLevel(ctx context.Context, l wire.Level) bool {
-	if n.Level() >= l {
+func (uc *upgradeCommands) reachLevel(ctx context.Context, l wire.Level) bool {
+	if uc.level() >= l {
 		return true
 	}
 	var r UpgradeReply
-	if n.AskLeader(ctx, "upgrade.state", UpgradeRequest{}, &r) != nil || r.Held || wire.Level(r.Next) < l {
+	if uc.ask(ctx, "upgrade.state", UpgradeRequest{}, &r) != nil || r.Held || wire.Level(r.Next) < l {
 		return false
 	}
-	return n.AskLeader(ctx, "upgrade.state", UpgradeRequest{Finish: true}, &r) == nil &&
-		n.awaitMap(ctx, func(m *honeyant.Map) bool { return wire.LevelOf(m) >= l })
+	return uc.ask(ctx, "upgrade.state", UpgradeRequest{Finish: true}, &r) == nil &&
+		uc.roster.await(ctx, func(m *honeyant.Map) bool { return wire.LevelOf(m) >= l })
 }

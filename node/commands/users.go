@@ -13,31 +13,30 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/acl"
-	"github.com/honeyant/honeyant/trash"
 )
 
-// callerKey keeps an ordinary user in the context of a command.
-type callerKey struct{}
-
-// caller returns the ordinary user who runs a command, or nil for the daemon's user.
-func caller(ctx context.Context) *acl.Caller {
-	who, _ := ctx.Value(callerKey{}).(*acl.Caller)
-	return who
+// userCommands are what ordinary users may run.
+type userCommands struct {
+	mounts Mounts
+	paths  *paths
+	access *access
+	quotas *quotaCommands
+	trash  *trashCommands
+	status *statusCommands
+	why    *whyCommands
 }
 
-// ForUser returns the commands that any user of the machine may run, within that user's
+// forUser returns the commands that any user of the machine may run, within that user's
 // permissions. Nobody can empty the trash through them: it must outlast a user's mistakes.
-func (n *Node) ForUser(who acl.Caller) admin.Methods {
-	local := n.Local()
-	all := admin.Methods{"ping": local["ping"], "status": admin.Typed(n.userStatus)}
+func (uc *userCommands) forUser(who acl.Caller, local admin.Methods) admin.Methods {
+	all := admin.Methods{"ping": local["ping"], "status": admin.Typed(uc.userStatus)}
 	for name, method := range (admin.Methods{
-		"why": admin.Typed(n.userWhy), "quota.ls": admin.Typed(n.userQuotas), "trash.undelete": admin.Typed(n.continueRestore),
+		"why": admin.Typed(uc.userWhy), "quota.ls": admin.Typed(uc.userQuotas), "trash.undelete": admin.Typed(uc.trash.continueRestore),
 		"trash.ls": local["trash.ls"], "trash.restore": local["trash.restore"], "trash.door.ls": local["trash.door.ls"], "trash.door.restore": local["trash.door.restore"],
 	}) {
 		all[name] = func(ctx context.Context, params json.RawMessage) (any, error) {
-			if !slices.ContainsFunc(n.Mounts.Status(), func(m admin.MountStatus) bool { return reachesMount(who, m.Path) }) {
+			if !slices.ContainsFunc(uc.mounts.Status(), func(m admin.MountStatus) bool { return reachesMount(who, m.Path) }) {
 				return nil, honeyant.E("", honeyant.Permission, "", errors.New("you can reach no mount of the colony on this machine; run it with sudo"))
 			}
 			return method(context.WithValue(ctx, callerKey{}, &who), params)
@@ -61,62 +60,25 @@ func reachesMount(who acl.Caller, at string) bool {
 	return true
 }
 
-// reach refuses a path of the volume that the caller could not stat for lack of permission.
-func (n *Node) reach(ctx context.Context, rel string) error { return n.pass(ctx, rel, acl.Search) }
-
-// pass refuses a path unless each existing directory above it gives the caller these permissions.
-func (n *Node) pass(ctx context.Context, rel string, want uint16) error {
-	who, dir := caller(ctx), honeyant.RootIno
-	if who == nil {
-		return nil
-	}
-	for name := range strings.FieldsFuncSeq(path.Clean("/"+trash.Unescape(rel)), func(r rune) bool { return r == '/' }) {
-		g, err := meta.GateOf(ctx, n.Meta, honeyant.MainVolume, dir)
-		if err != nil {
-			return err
-		}
-		if !g.Allows(*who, want) {
-			return honeyant.E("", honeyant.Permission, "", errors.New("a directory on its path is closed to you; run it with sudo"))
-		}
-		e, err := meta.Do(ctx, n.Meta, &meta.Lookup{Volume: honeyant.MainVolume, Parent: dir, Name: name})
-		if errors.Is(err, honeyant.NotExist) || err == nil && (!e.Attr.IsDir() || meta.ShowsBucket(e.Attr.Ino)) {
-			return nil // no command looks below these
-		} else if err != nil {
-			return err
-		}
-		dir = e.Attr.Ino
-	}
-	return nil
-}
-
-// reachLocal is reach for a path of this machine.
-func (n *Node) reachLocal(ctx context.Context, at string) error {
-	_, rel, err := n.within(at)
-	if err != nil {
-		return err
-	}
-	return n.reach(ctx, rel)
-}
-
-func (n *Node) userWhy(ctx context.Context, req PathRequest) (admin.WhyReport, error) {
-	if err := n.reachLocal(ctx, req.Path); err != nil {
+func (uc *userCommands) userWhy(ctx context.Context, req PathRequest) (admin.WhyReport, error) {
+	if err := uc.access.reachLocal(ctx, req.Path); err != nil {
 		return admin.WhyReport{}, err
 	}
-	return n.why(ctx, req)
+	return uc.why.why(ctx, req)
 }
 
 // userQuotas lists the quotas of a path that the caller can reach. Without a path, it lists those
 // that the caller could find by listing directories.
-func (n *Node) userQuotas(ctx context.Context, req PathRequest) (shown []QuotaStatus, err error) {
+func (uc *userCommands) userQuotas(ctx context.Context, req PathRequest) (shown []QuotaStatus, err error) {
 	want := uint16(acl.Read | acl.Search)
 	if req.Path != "" {
-		if want, err = acl.Search, n.reachLocal(ctx, req.Path); err != nil {
+		if want, err = acl.Search, uc.access.reachLocal(ctx, req.Path); err != nil {
 			return nil, err
 		}
 	}
-	list, err := n.listQuotas(ctx, PathRequest{Path: req.Path})
-	root := n.anyMount()
-	return slices.DeleteFunc(list, func(q QuotaStatus) bool { return n.pass(ctx, strings.TrimPrefix(q.Path, root), want) != nil }), err
+	list, err := uc.quotas.listQuotas(ctx, PathRequest{Path: req.Path})
+	root := uc.paths.anyMount()
+	return slices.DeleteFunc(list, func(q QuotaStatus) bool { return uc.access.pass(ctx, strings.TrimPrefix(q.Path, root), want) != nil }), err
 }
 
 // namesPath matches a sentence with an absolute path or a URL in it.
@@ -124,8 +86,8 @@ var namesPath = regexp.MustCompile(`(^|[^\pL\pN])/`)
 
 // userStatus is status without the paths of other people's files, and without the addresses of
 // buckets and clients.
-func (n *Node) userStatus(ctx context.Context, _ admin.None) (admin.Status, error) {
-	all, err := n.status(ctx, admin.None{})
+func (uc *userCommands) userStatus(ctx context.Context, _ admin.None) (admin.Status, error) {
+	all, err := uc.status.status(ctx, admin.None{})
 	s := admin.Status{ // a new part stays hidden until it is listed here
 		Health: all.Health, Headline: all.Headline, Findings: slices.Clone(all.Findings), Summary: slices.Clone(all.Summary),
 		Cluster: all.Cluster, Self: all.Self, Leader: all.Leader, CanLose: all.CanLose, Doubt: slices.Clone(all.Doubt),

@@ -25,39 +25,48 @@ const (
 	newsDeadline = 1500 * time.Millisecond
 )
 
+// whyCommands explain where a file is stored and who holds it.
+type whyCommands struct {
+	self     honeyant.NodeID
+	mounts   Mounts
+	ask      askFunc
+	atLeader meta.Doer
+	known    func() *honeyant.Map // this node's newest map
+}
+
 // why explains a path below a mount of this node.
-func (n *Node) why(ctx context.Context, req PathRequest) (admin.WhyReport, error) {
+func (wc *whyCommands) why(ctx context.Context, req PathRequest) (admin.WhyReport, error) {
 	at := path.Clean(req.Path)
-	rel, err := n.Mounts.Locate(at)
+	rel, err := wc.mounts.Locate(at)
 	if err != nil {
 		return admin.WhyReport{}, err
 	}
-	return n.explain(ctx, strings.TrimSuffix(at, rel), rel)
+	return wc.explain(ctx, strings.TrimSuffix(at, rel), rel)
 }
 
 // whyFile explains a path below the root of the volume.
-func (n *Node) whyFile(ctx context.Context, req PathRequest) (admin.WhyReport, error) {
-	return n.explain(ctx, "/", req.Path)
+func (wc *whyCommands) whyFile(ctx context.Context, req PathRequest) (admin.WhyReport, error) {
+	return wc.explain(ctx, "/", req.Path)
 }
 
 // explain recalls no lease, so that it neither changes what it examines nor waits for a stuck node.
 // root is the mount point.
-func (n *Node) explain(ctx context.Context, root, rel string) (admin.WhyReport, error) {
-	told := n.publish(ctx, honeyant.RootIno)
-	trail, err := n.seek(ctx, rel)
+func (wc *whyCommands) explain(ctx context.Context, root, rel string) (admin.WhyReport, error) {
+	told := wc.publish(ctx, honeyant.RootIno)
+	trail, err := wc.seek(ctx, rel)
 	if err != nil {
 		return admin.WhyReport{}, err
 	}
 	attr := trail[len(trail)-1].attr
 	if told && attr.IsFile() {
-		told = n.publish(ctx, attr.Ino)
-		if attr, err = n.attrAtLeader(ctx, attr.Ino); err != nil {
+		told = wc.publish(ctx, attr.Ino)
+		if attr, err = wc.attrAtLeader(ctx, attr.Ino); err != nil {
 			return admin.WhyReport{}, err
 		}
 	}
 	r := admin.WhyReport{Path: path.Join(root, rel), Ino: uint64(attr.Ino), Type: typeName(attr.Mode), SizeBytes: attr.Size, Chunks: []admin.WhyChunk{}}
 	for _, s := range trail { // who waits for a directory above has not come to it yet
-		if r.Leases, err = n.holders(ctx, s.attr.Ino); err != nil {
+		if r.Leases, err = wc.holders(ctx, s.attr.Ino); err != nil {
 			return r, err
 		}
 		for _, h := range r.Leases {
@@ -66,18 +75,18 @@ func (n *Node) explain(ctx context.Context, root, rel string) (admin.WhyReport, 
 			}
 		}
 	}
-	policy, err := meta.Do(ctx, atLeader{n}, &meta.GetPolicy{Volume: honeyant.MainVolume, Ino: attr.Ino})
+	policy, err := meta.Do(ctx, wc.atLeader, &meta.GetPolicy{Volume: honeyant.MainVolume, Ino: attr.Ino})
 	if err != nil {
 		return r, err
 	}
 	policies := append([]honeyant.Policy{policy.Policy}, policy.Also...)
-	r.Policy = policyText(n.Agent.Map(), policies)
+	r.Policy = policyText(wc.known(), policies)
 	if attr.IsFile() {
-		if err := n.whyChunks(ctx, &r, attr); err != nil {
+		if err := wc.whyChunks(ctx, &r, attr); err != nil {
 			return r, err
 		}
 	}
-	r.Sentences = append(whySentences(&r, n.Agent.Map(), policies), leaseSentences(r.Leases, n.Identity.Self().String())...)
+	r.Sentences = append(whySentences(&r, wc.known(), policies), leaseSentences(r.Leases, wc.self.String())...)
 	if attr.Ino.InSnapshot() {
 		r.Sentences = append(r.Sentences, "It belongs to a snapshot: nobody can change it, and what only snapshots hold takes space until the last of them is removed (honeyant snapshot ls).")
 	}
@@ -91,10 +100,10 @@ func (n *Node) explain(ctx context.Context, root, rel string) (admin.WhyReport, 
 }
 
 // publish flushes an inode's data and the journal, and reports whether that finished in time.
-func (n *Node) publish(ctx context.Context, ino honeyant.Ino) bool {
+func (wc *whyCommands) publish(ctx context.Context, ino honeyant.Ino) bool {
 	ctx, cancel := context.WithTimeout(ctx, publishDeadline)
 	defer cancel()
-	v, err := n.Mounts.Use(ctx)
+	v, err := wc.mounts.Use(ctx)
 	return err == nil && v.Publish(ctx, ino) == nil
 }
 
@@ -106,14 +115,14 @@ type step struct {
 
 // seek finds a path as the leader knows it, with all directories above. Names that another node has
 // made in a directory of its own come within a second.
-func (n *Node) seek(ctx context.Context, rel string) ([]step, error) {
+func (wc *whyCommands) seek(ctx context.Context, rel string) ([]step, error) {
 	for end := time.Now().Add(newsDeadline); ; {
-		trail, err := n.walkAtLeader(ctx, rel)
+		trail, err := wc.walkAtLeader(ctx, rel)
 		if !errors.Is(err, honeyant.NotExist) {
 			return trail, err
 		}
 		last := trail[len(trail)-1]
-		who := n.aloneWith(ctx, last.attr.Ino)
+		who := wc.aloneWith(ctx, last.attr.Ino)
 		if who == "" {
 			return nil, honeyant.E("node.Why", honeyant.NotExist, rel, nil)
 		}
@@ -128,8 +137,8 @@ func (n *Node) seek(ctx context.Context, rel string) ([]step, error) {
 }
 
 // walkAtLeader is seek without waiting. On an error it returns the steps so far.
-func (n *Node) walkAtLeader(ctx context.Context, rel string) ([]step, error) {
-	attr, err := n.attrAtLeader(ctx, honeyant.RootIno)
+func (wc *whyCommands) walkAtLeader(ctx context.Context, rel string) ([]step, error) {
+	attr, err := wc.attrAtLeader(ctx, honeyant.RootIno)
 	trail := []step{{attr, "/"}}
 	for _, name := range strings.Split(rel, "/") {
 		if err != nil {
@@ -142,7 +151,7 @@ func (n *Node) walkAtLeader(ctx context.Context, rel string) ([]step, error) {
 			return trail, errLinked(rel)
 		}
 		var r *meta.EntryReply
-		if r, err = meta.Do(ctx, atLeader{n}, &meta.Lookup{Volume: honeyant.MainVolume, Parent: attr.Ino, Name: name}); err == nil {
+		if r, err = meta.Do(ctx, wc.atLeader, &meta.Lookup{Volume: honeyant.MainVolume, Parent: attr.Ino, Name: name}); err == nil {
 			attr = r.Attr
 			trail = append(trail, step{attr, path.Join(trail[len(trail)-1].path, name)})
 		}
@@ -151,16 +160,16 @@ func (n *Node) walkAtLeader(ctx context.Context, rel string) ([]step, error) {
 }
 
 // aloneWith names the other node that holds an inode exclusively, empty if there is none.
-func (n *Node) aloneWith(ctx context.Context, ino honeyant.Ino) string {
-	list, err := n.holders(ctx, ino)
-	if err == nil && len(list) > 0 && list[0].Exclusive && list[0].Node != n.Identity.Self().String() {
+func (wc *whyCommands) aloneWith(ctx context.Context, ino honeyant.Ino) string {
+	list, err := wc.holders(ctx, ino)
+	if err == nil && len(list) > 0 && list[0].Exclusive && list[0].Node != wc.self.String() {
 		return nodeText(list[0].Node, list[0].Name)
 	}
 	return ""
 }
 
-func (n *Node) attrAtLeader(ctx context.Context, ino honeyant.Ino) (honeyant.Attr, error) {
-	r, err := meta.Do(ctx, atLeader{n}, &meta.GetAttr{Volume: honeyant.MainVolume, Ino: ino})
+func (wc *whyCommands) attrAtLeader(ctx context.Context, ino honeyant.Ino) (honeyant.Attr, error) {
+	r, err := meta.Do(ctx, wc.atLeader, &meta.GetAttr{Volume: honeyant.MainVolume, Ino: ino})
 	if err != nil {
 		return honeyant.Attr{}, err
 	}
@@ -169,34 +178,19 @@ func (n *Node) attrAtLeader(ctx context.Context, ino honeyant.Ino) (honeyant.Att
 
 // atLeader reads the leader's applied state without recalling leases, so it misses unflushed
 // changes.
-type atLeader struct{ n *Node }
+type atLeader struct {
+	ask   askFunc
+	level func() wire.Level
+}
 
 // Do implements meta.Doer, within leaderDeadline.
 func (a atLeader) Do(ctx context.Context, op meta.Op) (meta.Reply, error) {
 	var raw []byte
-	if err := a.n.askAnyLeader(ctx, "file.read", ReadRequest{Op: meta.EncodeOpAt(a.n.Level(), op)}, &raw); err != nil {
+	if err := a.ask.patiently(ctx, "file.read", ReadRequest{Op: meta.EncodeOpAt(a.level(), op)}, &raw); err != nil {
 		return nil, err
 	}
 	reply := meta.NewReply(op)
 	return reply, wire.Receive(raw, reply.Fields)
-}
-
-// askAnyLeader is askLeader that waits for the next leader if there is none, or it hangs; within
-// leaderDeadline.
-func (n *Node) askAnyLeader(ctx context.Context, name string, params, result any) error {
-	ctx, cancel := context.WithTimeout(ctx, leaderDeadline)
-	defer cancel()
-	for {
-		err := n.AskLeader(ctx, name, params, result)
-		if !errors.Is(err, honeyant.Unavailable) {
-			return err
-		}
-		select {
-		case <-ctx.Done():
-			return err
-		case <-time.After(leaderDeadline / 10):
-		}
-	}
 }
 
 // ReadRequest is an encoded operation of those that `why` needs.
@@ -204,31 +198,13 @@ type ReadRequest struct {
 	Op []byte `json:"op"`
 }
 
-// readApplied answers atLeader.
-func (n *Node) readApplied(ctx context.Context, req ReadRequest) ([]byte, error) {
-	op, err := meta.DecodeOp(req.Op)
-	if err != nil {
-		return nil, err
-	}
-	switch op.(type) {
-	case *meta.Lookup, *meta.GetAttr, *meta.GetPolicy, *meta.Extents, *meta.GetChunk:
-	default:
-		return nil, honeyant.E("node.readApplied", honeyant.NotPermitted, op.Code().String(), nil)
-	}
-	reply, err := applied{n.State}.Do(ctx, op)
-	if err != nil {
-		return nil, err
-	}
-	return n.Level().Marshal(reply.Fields), nil
-}
-
 // whyChunks lists the chunks of a file and what is known of their copies.
-func (n *Node) whyChunks(ctx context.Context, r *admin.WhyReport, attr honeyant.Attr) error {
+func (wc *whyCommands) whyChunks(ctx context.Context, r *admin.WhyReport, attr honeyant.Attr) error {
 	index := map[honeyant.ChunkID]int{}
 	covered := uint64(0)
-	m := n.Agent.Map()
+	m := wc.known()
 	for offset, seen := uint64(0), 0; offset < attr.Size && seen < maxWhyExtents; {
-		x, err := meta.Do(ctx, atLeader{n}, &meta.Extents{Volume: honeyant.MainVolume, Ino: attr.Ino, Offset: offset, Length: attr.Size - offset})
+		x, err := meta.Do(ctx, wc.atLeader, &meta.Extents{Volume: honeyant.MainVolume, Ino: attr.Ino, Offset: offset, Length: attr.Size - offset})
 		if err != nil {
 			return err
 		}
@@ -243,7 +219,7 @@ func (n *Node) whyChunks(ctx context.Context, r *admin.WhyReport, attr honeyant.
 				r.Chunks[i].Extents++
 				continue
 			}
-			one, err := n.whyChunk(ctx, m, e.Chunk)
+			one, err := wc.whyChunk(ctx, m, e.Chunk)
 			if err != nil {
 				return err
 			}
@@ -259,8 +235,8 @@ func (n *Node) whyChunks(ctx context.Context, r *admin.WhyReport, attr honeyant.
 	return nil
 }
 
-func (n *Node) whyChunk(ctx context.Context, m *honeyant.Map, id honeyant.ChunkID) (admin.WhyChunk, error) {
-	c, err := meta.Do(ctx, atLeader{n}, &meta.GetChunk{Volume: honeyant.MainVolume, Chunk: id})
+func (wc *whyCommands) whyChunk(ctx context.Context, m *honeyant.Map, id honeyant.ChunkID) (admin.WhyChunk, error) {
+	c, err := meta.Do(ctx, wc.atLeader, &meta.GetChunk{Volume: honeyant.MainVolume, Chunk: id})
 	if err != nil {
 		return admin.WhyChunk{}, err
 	}
@@ -374,4 +350,10 @@ func typeName(mode uint32) string {
 		return "socket"
 	}
 	return "device"
+}
+
+// holders lists who has leases on an inode, and recalls none.
+func (wc *whyCommands) holders(ctx context.Context, ino honeyant.Ino) (list []admin.LeaseHolder, err error) {
+	err = wc.ask.patiently(ctx, "lease.holders", admin.LeaseQuery{Ino: uint64(ino)}, &list)
+	return list, err
 }

@@ -1,0 +1,83 @@
+package commands
+
+import (
+	"context"
+	"encoding/json"
+	"log/slog"
+	"sync"
+	"time"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/alerts"
+	"github.com/honeyant/honeyant/cluster"
+	"github.com/honeyant/honeyant/rpc"
+)
+
+// MethodFacts asks a node for what it knows of its machine: alerts.Facts as JSON.
+const MethodFacts = cluster.MethodFree + 2
+
+// factsDeadline bounds the leader's wait for facts. Late nodes are skipped for this round.
+const factsDeadline = 3 * time.Second
+
+// factSource collects what each machine knows of itself.
+type factSource struct {
+	self    honeyant.NodeID
+	log     *slog.Logger
+	mounts  Mounts
+	control rpc.Caller
+	machine func() alerts.Facts
+	losses  *losses
+}
+
+// own returns this machine's facts, including missing mounts and lost writes.
+func (fs *factSource) own(ctx context.Context) alerts.Facts {
+	f := fs.machine()
+	fs.mountFacts(ctx, &f)
+	return f
+}
+
+// mountFacts adds missing mounts and lost writes to a machine's facts.
+func (fs *factSource) mountFacts(ctx context.Context, f *alerts.Facts) {
+	for _, m := range fs.mounts.Missing() {
+		f.AddMissingMount(alerts.MissingMount{Path: m.Path, Reason: m.Reason, Unmounted: m.Unmounted})
+	}
+	if newest := fs.losses.list(ctx, 1); len(newest) > 0 {
+		f.Lost = &alerts.Losses{Count: len(fs.losses.recent()), Newest: newest[0].Path, Reason: newest[0].Reason}
+	}
+}
+
+// serve answers MethodFacts.
+func (fs *factSource) serve(ctx context.Context, _ honeyant.NodeID, _ rpc.Method, _ []byte) ([]byte, error) {
+	return json.Marshal(fs.own(ctx))
+}
+
+// gather asks every machine that is up.
+func (fs *factSource) gather(ctx context.Context, m *honeyant.Map) map[honeyant.NodeID]*alerts.Facts {
+	ctx, cancel := context.WithTimeout(ctx, factsDeadline)
+	defer cancel()
+	self := fs.own(ctx)
+	all := map[honeyant.NodeID]*alerts.Facts{fs.self: &self}
+	var mu sync.Mutex // guards all
+	var asked sync.WaitGroup
+	for _, one := range m.Nodes {
+		if one.State != honeyant.NodeUp || one.ID == fs.self {
+			continue
+		}
+		asked.Go(func() {
+			answer, err := fs.control.Call(ctx, one.ID, MethodFacts, nil)
+			f := new(alerts.Facts)
+			if err == nil {
+				err = json.Unmarshal(answer, f)
+			}
+			if err != nil {
+				fs.log.Debug("cannot get a machine's health facts", "node", one.ID, "error", err) // an older one does not know the question
+				return
+			}
+			mu.Lock()
+			defer mu.Unlock()
+			all[one.ID] = f
+		})
+	}
+	asked.Wait()
+	return all
+}

@@ -1,0 +1,100 @@
+package commands
+
+// families holds one value of each family of commands, and of the helpers that they share. Each
+// depends only on those above it.
+type families struct {
+	roster          *roster
+	voters          *voters
+	trees           *treeReport
+	bucketReport    *bucketReport
+	inspector       *inspector
+	losses          *losses
+	facts           *factSource
+	nodes           *nodeCommands
+	tokens          *tokenCommands
+	stores          *storeCommands
+	backups         *backupCommands
+	workers         *workerCommands
+	fsck            *fsckCommands
+	leaderSnapshots *leaderSnapshots
+	leaderTrash     *leaderTrash
+	leaderUpgrade   *leaderUpgrade
+	health          *health
+	leaderStatus    *leaderStatus
+	data            *dataCommands
+	alerts          *alertCommands
+
+	relay     *relay
+	paths     *paths
+	access    *access
+	files     *fileCommands
+	policies  *policyCommands
+	quotas    *quotaCommands
+	snapshots *snapshotCommands
+	trash     *trashCommands
+	upgrade   *upgradeCommands
+	outage    *outageReport
+	status    *statusCommands
+	why       *whyCommands
+	users     *userCommands
+}
+
+// wireLeader makes the families that run on the leader.
+func (f *families) wireLeader(n *Node) {
+	self, direct := n.Identity.Self(), n.Leader.Direct()
+	f.roster = &roster{tracker: n.Tracker, known: n.Agent.Map}
+	f.voters = &voters{self: self, quorum: n.Quorum, fitness: n.Fitness}
+	f.trees = &treeReport{state: n.State, tracker: n.Tracker, retags: n.Leader.Retags}
+	f.bucketReport = &bucketReport{direct: direct, meta: n.Meta, state: n.State, leading: n.Leading, buckets: n.Buckets,
+		known: n.Agent.Map, level: n.Level}
+	f.inspector = &inspector{state: n.State, tracker: n.Tracker, leases: n.Leader, level: n.Level}
+	f.losses = &losses{meta: n.Meta, mounts: n.Mounts}
+	f.facts = &factSource{self: self, log: n.Log, mounts: n.Mounts, control: n.Control, machine: n.Facts,
+		losses: f.losses}
+	f.nodes = &nodeCommands{self: self, direct: direct, tracker: n.Tracker, leading: n.Leading, roll: n.Roll,
+		fitness: n.Fitness, handOver: n.HandOver, flush: n.Leader.FlushSessions, roster: f.roster, voters: f.voters}
+	f.tokens = &tokenCommands{pin: n.Identity.Pin(), direct: direct, address: n.Address}
+	f.stores = &storeCommands{log: n.Log, direct: direct, meta: n.Meta, state: n.State, tracker: n.Tracker,
+		leading: n.Leading, buckets: n.Buckets, roll: n.Roll, known: n.Agent.Map, level: n.Level, roster: f.roster,
+		bucketReport: f.bucketReport}
+	f.backups = &backupCommands{began: n.Began, every: n.Config.BackupEvery, direct: direct, state: n.State,
+		leading: n.Leading, bucketReport: f.bucketReport}
+	f.workers = &workerCommands{log: n.Log, direct: direct, state: n.State, leading: n.Leading}
+	f.fsck = &fsckCommands{memoryCap: n.Config.MemoryBytes(), direct: direct, state: n.State, tracker: n.Tracker,
+		leading: n.Leading, mounts: n.Mounts, verify: n.Verify, bucketReport: f.bucketReport}
+	f.leaderSnapshots = &leaderSnapshots{leading: n.Leading}
+	f.leaderTrash = &leaderTrash{direct: direct, state: n.State, listing: n.TrashListing}
+	f.leaderUpgrade = &leaderUpgrade{tracker: n.Tracker}
+	f.health = &health{dir: n.Dir, log: n.Log, outAfter: n.Config.OutAfter, direct: direct, tracker: n.Tracker,
+		leading: n.Leading, fitness: n.Fitness, voters: f.voters, trees: f.trees, bucketReport: f.bucketReport,
+		facts: f.facts, backups: f.backups, leaderTrash: f.leaderTrash}
+	f.leaderStatus = &leaderStatus{leading: n.Leading, roster: f.roster, inspector: f.inspector, backups: f.backups,
+		workers: f.workers, health: f.health}
+	f.data = &dataCommands{tracker: n.Tracker, leading: n.Leading, trees: f.trees, facts: f.facts,
+		leaderTrash: f.leaderTrash}
+	f.alerts = &alertCommands{dir: n.Dir, leading: n.Leading, roster: f.roster}
+}
+
+// wireLocal makes the families that run on the node that is asked.
+func (f *families) wireLocal(n *Node) {
+	self := n.Identity.Self()
+	f.relay = &relay{self: self, control: n.Control, methods: f.leaderMethods(), level: n.Level, leads: n.leads,
+		leaderNow: n.LeaderNow}
+	f.paths = &paths{mounts: n.Mounts}
+	f.access = &access{meta: n.Meta, paths: f.paths}
+	f.files = &fileCommands{mounts: n.Mounts}
+	f.policies = &policyCommands{meta: n.Meta, ask: f.relay.ask, known: n.Agent.Map, level: n.Level, paths: f.paths}
+	f.quotas = &quotaCommands{meta: n.Meta, level: n.Level, paths: f.paths}
+	f.snapshots = &snapshotCommands{ask: f.relay.ask, paths: f.paths}
+	f.trash = &trashCommands{ask: f.relay.ask, level: n.Level, paths: f.paths, access: f.access}
+	f.upgrade = &upgradeCommands{meta: n.Meta, ask: f.relay.ask, known: n.Agent.Map, level: n.Level,
+		leaderNow: n.LeaderNow, roster: f.roster}
+	f.outage = &outageReport{self: self, cluster: n.Identity.Cluster(), known: n.Agent.Map, heard: n.Agent.Heard,
+		examine: n.Examine, roster: f.roster}
+	f.status = &statusCommands{self: self, began: n.Began, mounts: n.Mounts, ask: f.relay.ask, exports: n.Exports,
+		memory: n.Memory, losses: f.losses, outage: f.outage}
+	f.why = &whyCommands{self: self, mounts: n.Mounts, ask: f.relay.ask, atLeader: atLeader{f.relay.ask, n.Level},
+		known: n.Agent.Map}
+	f.users = &userCommands{mounts: n.Mounts, paths: f.paths, access: f.access, quotas: f.quotas, trash: f.trash,
+		status: f.status, why: f.why}
+}

@@ -1,0 +1,86 @@
+package commands
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/admin"
+	"github.com/honeyant/honeyant/meta"
+)
+
+// fsckCommands check the colony, and give up what is lost. They run on the leader.
+type fsckCommands struct {
+	memoryCap    int64
+	direct       meta.Doer // this node's own leader
+	state        State
+	tracker      tracker
+	leading      Leading
+	mounts       Mounts
+	verify       func(context.Context) []string
+	bucketReport *bucketReport
+}
+
+// fsck checks the metadata in themselves on the leader's applied state, then against the stores.
+func (fc *fsckCommands) fsck(ctx context.Context, _ admin.None) (admin.FsckReport, error) {
+	s, err := jobsOf(fc.leading)
+	if err != nil {
+		return admin.FsckReport{}, err
+	}
+	report := admin.FsckReport{Faults: append([]string{}, fc.verify(ctx)...)}
+	if len(report.Faults) > 0 {
+		return report, nil // the rest would rely on a copy that may be the damaged one
+	}
+	faults, err := fc.state.Check(ctx, fc.memoryCap/checkShare)
+	if err != nil {
+		return report, err
+	}
+	for i, f := range faults {
+		if i == maxFaults {
+			report.Faults = append(report.Faults, fmt.Sprintf("... and %d more", len(faults)-maxFaults))
+			break
+		}
+		report.Faults = append(report.Faults, f.String())
+	}
+	stock, err := s.Inventory(ctx)
+	if err != nil {
+		return report, err
+	}
+	report.Replicas, report.ReplicaBytes, report.Missing = stock.Replicas, stock.Bytes, stock.Missing+stock.Bad
+	report.Unknown, report.Quarantined, report.StoresSkipped = stock.Unknown, stock.Quarantined, stock.Skipped
+	if stock.Refused != "" {
+		report.Faults = append(report.Faults, stock.Refused)
+	}
+	if err := fc.checkLosses(ctx, s, &report); err != nil {
+		return report, err
+	}
+	if report.LostChunks > 0 {
+		s.Recount() // so that status agrees
+	}
+	broken, unreached := fc.bucketReport.faults(ctx)
+	report.Faults, report.StoresSkipped = append(report.Faults, broken...), append(report.StoresSkipped, unreached...)
+	counts, err := meta.Do(ctx, fc.direct, &meta.StatFS{Volume: honeyant.MainVolume})
+	if err != nil {
+		return report, err
+	}
+	report.Inodes, report.Chunks = counts.Inodes, counts.Chunks
+	report.OK = !report.Bad() && len(report.StoresSkipped) == 0
+	return report, nil
+}
+
+// confirmIncarnation allows deleting unreferenced replicas from before the last promotion or
+// restore.
+func (fc *fsckCommands) confirmIncarnation(ctx context.Context, _ admin.None) (uint32, error) {
+	s, err := jobsOf(fc.leading)
+	if err != nil {
+		return 0, err
+	}
+	return s.ConfirmIncarnation(ctx)
+}
+
+// maxFaults is how many faults a report names; the rest is counted.
+const maxFaults = 200
+
+// checkShare is the part of the memory cap that fsck may take: what the pools leave is the heap's
+// own (rule 37).
+const checkShare = 4

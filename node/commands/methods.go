@@ -1,0 +1,98 @@
+package commands
+
+import (
+	"context"
+
+	"github.com/honeyant/honeyant/admin"
+)
+
+// leaderMethods are the commands that the leader answers.
+func (f *families) leaderMethods() admin.Methods {
+	return admin.Methods{
+		"colony.status": admin.Typed(f.leaderStatus.colonyStatus),
+		"colony.data":   admin.Typed(f.data.measureData),
+		"node.show":     admin.Typed(f.nodes.showNode),
+		"node.drain":    admin.Typed(f.nodes.drainNode),
+		"node.drained":  admin.Typed(f.nodes.drainProgress),
+		"node.remove":   admin.Typed(f.nodes.removeNode),
+		"node.label":    admin.Typed(f.nodes.labelNode),
+		"store.ls":      admin.Typed(f.stores.listStores),
+		"store.add":     admin.Typed(f.stores.addBucket),
+		"store.rm":      admin.Typed(f.stores.removeStore),
+		"volume.ls":     admin.Typed(f.stores.listVolumes),
+		"token.create":  admin.Typed(f.tokens.createToken),
+		"token.ls":      admin.Typed(f.tokens.listTokens),
+		"token.revoke":  admin.Typed(f.tokens.revokeToken),
+		"worker.ls":     admin.Typed(f.workers.listWorkers),
+		"worker.pace":   admin.Typed(f.workers.paceWorker),
+		"worker.pause":  admin.Typed(f.workers.pauseWorker),
+		"worker.resume": admin.Typed(f.workers.resumeWorker),
+		"scrub":         admin.Typed(f.workers.scrubNow),
+		"stock":         admin.Typed(f.stores.takeStock),
+		"fsck":          admin.Typed(f.fsck.fsck),
+		"fsck.confirm":  admin.Typed(f.fsck.confirmIncarnation),
+		"fsck.lost":     admin.Typed(f.fsck.listLost),
+		"fsck.giveup":   admin.Typed(f.fsck.giveUpLost),
+		"policy.cost":   admin.Typed(f.trees.policyCost),
+		"lease.holders": admin.Typed(f.inspector.leaseHolders),
+		"file.read":     admin.Typed(f.inspector.readApplied),
+		"backup.make":   admin.Typed(f.backups.makeBackup),
+		"backup.ls":     admin.Typed(f.backups.listBackups),
+		"upgrade.state": admin.Typed(f.leaderUpgrade.upgradeState),
+		"alerts.ls":     admin.Typed(f.alerts.listAlerts),
+		"alerts.set":    admin.Typed(f.alerts.changeAlerts),
+		"alerts.test":   admin.Typed(f.alerts.testAlerts),
+
+		"snapshot.ls":        admin.Typed(f.leaderSnapshots.listSnapshots),
+		"snapshot.having":    admin.Typed(f.leaderSnapshots.snapshotsHaving),
+		"snapshot.rm":        admin.Typed(f.leaderSnapshots.removeSnapshot),
+		"snapshot.begin":     admin.Typed(f.leaderSnapshots.beginSnapshot),
+		"snapshot.bring":     admin.Typed(f.leaderSnapshots.beginRestore),
+		"snapshot.restored":  admin.Typed(f.leaderSnapshots.restoreProgress),
+		"snapshot.schedules": admin.Typed(f.leaderSnapshots.listSchedules),
+		"snapshot.plan":      admin.Typed(f.leaderSnapshots.changeSchedule),
+
+		"trash.list":      admin.Typed(f.leaderTrash.listTrash),
+		"trash.purge":     admin.Typed(f.leaderTrash.purgeTrash),
+		"trash.undelete":  admin.Typed(f.leaderTrash.undelete),
+		"trash.deletions": admin.Typed(f.leaderTrash.listDeletions),
+		"trash.undo":      admin.Typed(f.leaderTrash.undoDeletion),
+		"trash.forget":    admin.Typed(f.leaderTrash.purgeDeletion),
+	}
+}
+
+// localMethods are all commands of the socket: this node's and the leader's.
+func (f *families) localMethods() admin.Methods {
+	local := admin.Methods{
+		"ping":       admin.Typed(func(context.Context, admin.None) (admin.None, error) { return admin.None{}, nil }),
+		"status":     admin.Typed(f.status.status),
+		"policy.get": admin.Typed(f.policies.getPolicy),
+		"policy.set": admin.Typed(f.policies.setPolicy),
+		"policy.try": admin.Typed(f.policies.tryPolicy),
+		"store.key":  admin.Typed(f.stores.recoveryKey),
+		"why":        admin.Typed(f.why.why),
+		"file.put":   admin.Typed(f.files.putFile),
+		"file.sum":   admin.Typed(f.files.sumFile),
+		"file.why":   admin.Typed(f.why.whyFile),
+		"upgrade":    admin.Typed(f.upgrade.upgrade),
+
+		"snapshot.create":   admin.Typed(f.snapshots.createSnapshot),
+		"snapshot.restore":  admin.Typed(f.snapshots.restoreSnapshot),
+		"snapshot.schedule": admin.Typed(f.snapshots.scheduleSnapshots),
+		"snapshot.versions": admin.Typed(f.snapshots.listVersions),
+
+		"trash.ls":      f.trash.onTrash("trash.list"),
+		"trash.empty":   f.trash.onTrash("trash.purge"),
+		"trash.restore": admin.Typed(f.trash.restoreDeleted),
+		"quota.set":     admin.Typed(f.quotas.setQuota),
+		"quota.ls":      admin.Typed(f.quotas.listQuotas),
+
+		"trash.door.ls":      f.trash.forDoor("trash.deletions"),
+		"trash.door.restore": f.trash.forDoor("trash.undo"),
+		"trash.door.purge":   f.trash.forDoor("trash.forget"),
+	}
+	for name := range f.relay.methods {
+		local[name] = f.relay.toLeader(name)
+	}
+	return local
+}

@@ -1,0 +1,57 @@
+package commands
+
+import (
+	"context"
+	"crypto/sha256"
+	"errors"
+	"strings"
+	"time"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/admin"
+	"github.com/honeyant/honeyant/cluster"
+	"github.com/honeyant/honeyant/meta"
+)
+
+// tokenCommands manage the tokens with which machines join. They run on the leader.
+type tokenCommands struct {
+	pin     [sha256.Size]byte // of the authority
+	direct  meta.Doer         // this node's own leader
+	address func() string
+}
+
+func (tc *tokenCommands) createToken(ctx context.Context, req admin.TokenRequest) (admin.Join, error) {
+	life := time.Duration(req.TTLSeconds * float64(time.Second))
+	token, _, err := cluster.CreateToken(ctx, tc.direct, tc.pin, cluster.TokenOptions{Life: life, Uses: req.Uses})
+	if err != nil {
+		return admin.Join{}, err
+	}
+	// Any member can be asked; the leader is one that is up for certain.
+	return admin.Join{Address: tc.address(), Token: token.String()}, nil
+}
+
+func (tc *tokenCommands) listTokens(ctx context.Context, _ admin.None) ([]admin.TokenStatus, error) {
+	r, err := meta.Do(ctx, tc.direct, &meta.ListTokens{})
+	if err != nil {
+		return nil, err
+	}
+	list := []admin.TokenStatus{}
+	for _, t := range r.Tokens {
+		list = append(list, admin.TokenStatus{Name: t.Name, Expires: t.Expires.Std(), Expired: t.Expires.Std().Before(time.Now()), UsesLeft: t.Left, Unlimited: t.Left == cluster.Unlimited})
+	}
+	return list, nil
+}
+
+func (tc *tokenCommands) revokeToken(ctx context.Context, req struct {
+	Token string `json:"token"`
+}) (admin.None, error) {
+	op := &meta.RevokeToken{Name: strings.TrimSpace(req.Token)}
+	if t, err := cluster.ParseToken(req.Token); err == nil {
+		op = &meta.RevokeToken{Hash: t.Hash()}
+	}
+	_, err := meta.Do(ctx, tc.direct, op)
+	if errors.Is(err, honeyant.NotExist) {
+		err = honeyant.E("node.Token", honeyant.NotExist, op.Name, errors.New("no such token; `honeyant token ls` lists them by their first letters"))
+	}
+	return admin.None{}, err
+}
