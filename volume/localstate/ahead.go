@@ -22,56 +22,56 @@ type removalOrder struct {
 
 // takeAhead notes that a directory was removed. In the background, it requests the leases on the
 // directories that will probably be emptied next, and on their files.
-func (st *State) takeAhead(s *session.Session, removed *meta.Rmdir) {
-	st.mu.Lock()
-	ok := st.learnOrder(removed) && !st.removals.takingAhead && st.o.Start(func() { st.takeNextDirs(s, removed.Parent, removed.Name) })
-	st.removals.takingAhead = st.removals.takingAhead || ok
-	st.mu.Unlock()
+func (tk *taker) takeAhead(s *session.Session, removed *meta.Rmdir) {
+	tk.mu.Lock()
+	ok := tk.removals.learnOrder(tk.held.shadow, removed) && !tk.removals.takingAhead && tk.o.Start(func() { tk.takeNextDirs(s, removed.Parent, removed.Name) })
+	tk.removals.takingAhead = tk.removals.takingAhead || ok
+	tk.mu.Unlock()
 }
 
 // dirsAhead is how many directories are requested early. It is 2 because the program is about to
 // empty the first, and would request that one itself.
 const dirsAhead = 2
 
-func (st *State) takeNextDirs(s *session.Session, dir honeyant.Ino, name string) {
+func (tk *taker) takeNextDirs(s *session.Session, dir honeyant.Ino, name string) {
 	defer func() {
-		st.mu.Lock()
-		defer st.mu.Unlock()
-		st.removals.takingAhead = false
+		tk.mu.Lock()
+		defer tk.mu.Unlock()
+		tk.removals.takingAhead = false
 	}()
-	ctx, cancel := session.Within(st.o.Context, st.o.Deadline)
+	ctx, cancel := session.Within(tk.o.Context, tk.o.Deadline)
 	defer cancel()
 	for range dirsAhead {
-		st.mu.Lock()
-		next := st.nextDir(dir, name)
-		wanted := next.Ino != 0 && !st.shadow.Has(next.Ino) && st.leasesValid(s) && s.Unsettled.Load() == 0 && st.returning[next.Ino] == 0 && st.mayTake(next.Ino)
-		st.mu.Unlock()
+		tk.mu.Lock()
+		next := tk.removals.nextDir(tk.held.shadow, dir, name)
+		wanted := next.Ino != 0 && !tk.held.shadow.Has(next.Ino) && tk.held.leasesValid(s) && s.Unsettled.Load() == 0 && tk.held.returning[next.Ino] == 0 && tk.mayTake(next.Ino)
+		tk.mu.Unlock()
 		if wanted {
 			// If this fails, the call that needs the lease asks again.
-			st.takeMissing(ctx, s, missingLease{ino: next.Ino, withFiles: true})
+			tk.takeMissing(ctx, s, missingLease{ino: next.Ino, withFiles: true})
 		}
 		name = next.Name
 	}
 }
 
 // learnOrder updates the order from a removal, and reports whether another subdirectory follows.
-// st.mu is held.
-func (st *State) learnOrder(removed *meta.Rmdir) bool {
+// mu is held.
+func (o *removalOrder) learnOrder(shadow *meta.Shadow, removed *meta.Rmdir) bool {
 	switch {
-	case st.removals.lastParent.Swap(uint64(removed.Parent)) != uint64(removed.Parent):
-		st.removals.byName = false
-	case st.removals.nextListed != st.removals.nextNamed:
-		st.removals.byName = st.removals.nextNamed == removed.Name || st.removals.byName && st.removals.nextListed != removed.Name
+	case o.lastParent.Swap(uint64(removed.Parent)) != uint64(removed.Parent):
+		o.byName = false
+	case o.nextListed != o.nextNamed:
+		o.byName = o.nextNamed == removed.Name || o.byName && o.nextListed != removed.Name
 	}
-	listed, named := st.shadow.Following(removed.Parent, removed.Name)
-	st.removals.nextListed, st.removals.nextNamed = listed.Name, named.Name
+	listed, named := shadow.Following(removed.Parent, removed.Name)
+	o.nextListed, o.nextNamed = listed.Name, named.Name
 	return listed.Ino != 0 || named.Ino != 0
 }
 
-// nextDir returns the subdirectory that will probably be emptied after name. st.mu is held.
-func (st *State) nextDir(dir honeyant.Ino, name string) meta.Subdir {
-	listed, named := st.shadow.Following(dir, name)
-	if st.removals.byName {
+// nextDir returns the subdirectory that will probably be emptied after name. mu is held.
+func (o *removalOrder) nextDir(shadow *meta.Shadow, dir honeyant.Ino, name string) meta.Subdir {
+	listed, named := shadow.Following(dir, name)
+	if o.byName {
 		return named
 	}
 	return listed

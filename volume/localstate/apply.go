@@ -5,47 +5,64 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/spin"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/volume/session"
 )
 
+// applier runs operations on the held state, and records the changes in the journal.
+type applier struct {
+	mu       *spin.Mutex // the State's lock
+	journal  *journal
+	requests *requests
+	held     *holdings
+	watchers *watchers
+	turns    *turns
+	used     *usedDirs
+	taker    *taker
+	flusher  *flusher
+
+	local atomic.Uint64 // operations run without the leader
+}
+
 // Apply runs an operation locally under exclusive leases, and invalidates the front ends' caches.
 // If the leases do not cover the operation, it does nothing and done is false. It requests no
 // leases, but a change waits if the journal has a backlog.
-func (st *State) Apply(ctx context.Context, s *session.Session, op meta.Op) (r meta.Reply, done bool, err error) {
-	return st.apply(ctx, s, op, false)
+func (ap *applier) Apply(ctx context.Context, s *session.Session, op meta.Op) (r meta.Reply, done bool, err error) {
+	return ap.apply(ctx, s, op, false)
 }
 
 // apply implements Apply. It waits for the leader to confirm the change if isolated is set, or if
 // the change may act as a lock (mayLock) in a directory that other machines use.
-func (st *State) apply(ctx context.Context, s *session.Session, op meta.Op, isolated bool) (r meta.Reply, done bool, err error) {
+func (ap *applier) apply(ctx context.Context, s *session.Session, op meta.Op, isolated bool) (r meta.Reply, done bool, err error) {
 	if s == nil || !s.Exclusive || !canEvaluate(op) {
 		return nil, false, nil
 	}
 	if !meta.ReadOnly(op) {
-		if err := st.waitForFlush(ctx, s); err != nil {
+		if err := ap.held.waitForFlush(ctx, s); err != nil {
 			return nil, true, err
 		}
 	}
-	lost, request := st.Lost(), st.requestOf(ctx)
-	e := st.evaluate(s, op, request, isolated)
-	for ; e.early; e = st.evaluate(s, op, request, isolated) {
-		if err := st.Flush(ctx); err != nil {
+	lost, request := ap.flusher.Lost(), ap.requests.requestOf(ctx)
+	e := ap.evaluate(s, op, request, isolated)
+	for ; e.early; e = ap.evaluate(s, op, request, isolated) {
+		if err := ap.journal.Flush(ctx); err != nil {
 			return nil, true, err
 		}
 	}
 	if !e.done {
 		return nil, false, nil
 	}
-	st.cache.invalidateTouched(ctx, e.changed)
+	ap.watchers.invalidateTouched(ctx, e.changed)
 	if removed, ok := op.(*meta.Rmdir); ok && e.err == nil {
-		st.takeAhead(s, removed)
+		ap.taker.takeAhead(s, removed)
 	}
 	if e.awaited != nil {
-		if done, err := st.confirm(ctx, e.awaited, lost); !done || err != nil {
+		if done, err := ap.confirm(ctx, e.awaited, lost); !done || err != nil {
 			return nil, done, err
 		}
 	}
@@ -57,28 +74,18 @@ const maxTakes = 6
 
 // takeAndApply requests the leases that an operation lacks, and then applies it. done is false if
 // the leases are not worth requesting or were not granted.
-func (st *State) takeAndApply(ctx context.Context, s *session.Session, op meta.Op) (r meta.Reply, done bool, err error) {
+func (ap *applier) takeAndApply(ctx context.Context, s *session.Session, op meta.Op) (r meta.Reply, done bool, err error) {
 	if !s.Exclusive || !canEvaluate(op) {
 		return nil, false, nil
 	}
-	take := st.takeFor
+	take := ap.taker.takeFor
 	if meta.ReadOnly(op) {
-		take = st.takeForLookup
+		take = ap.taker.takeForLookup
 	}
 	for n := 0; n < maxTakes && !done && take(ctx, s, op); n++ {
-		r, done, err = st.Apply(ctx, s, op)
+		r, done, err = ap.Apply(ctx, s, op)
 	}
 	return r, done, err
-}
-
-// endChange undoes prepareChange, once the leader has replied.
-func (st *State) endChange(op meta.Op, inos []honeyant.Ino) {
-	if len(inos) > 0 {
-		st.mu.Lock()
-		defer st.mu.Unlock()
-		st.clearReturning(inos)
-		st.turns.noteChange(op)
-	}
 }
 
 // canEvaluate reports whether an operation can be evaluated here.
@@ -103,13 +110,13 @@ type evaluation struct {
 	awaited *record        // the record that the leader must confirm, or nil
 }
 
-func (st *State) evaluate(s *session.Session, op meta.Op, request uint64, isolated bool) evaluation {
-	st.mu.Lock()
-	defer st.mu.Unlock()
-	if st.seesUnconfirmed(op) {
+func (ap *applier) evaluate(s *session.Session, op meta.Op, request uint64, isolated bool) evaluation {
+	ap.mu.Lock()
+	defer ap.mu.Unlock()
+	if ap.journal.seesUnconfirmed(op) {
 		return evaluation{early: true}
 	}
-	if !st.leasesValid(s) || !meta.ReadOnly(op) && st.inodes.left() < 2 || st.metadataFullFor(op) {
+	if !ap.held.leasesValid(s) || !meta.ReadOnly(op) && ap.held.inodes.left() < 2 || ap.flusher.metadataFullFor(op) {
 		return evaluation{}
 	}
 	l := meta.Local{Op: op, Now: honeyant.TimeOf(time.Now())}
@@ -117,7 +124,7 @@ func (st *State) evaluate(s *session.Session, op meta.Op, request uint64, isolat
 	case *meta.Make:
 		with := *o
 		with.Open = false
-		l.Op, l.Ino = &with, st.inodes.next
+		l.Op, l.Ino = &with, ap.held.inodes.next
 	case *meta.Commit:
 		with := *o
 		with.LowWater = 0 // the Flush carries the mark
@@ -127,12 +134,12 @@ func (st *State) evaluate(s *session.Session, op meta.Op, request uint64, isolat
 		with.Value = bytes.Clone(o.Value) // the record outlives the caller's buffer
 		l.Op = &with
 	}
-	r, touched, err := st.shadow.Do(l)
+	r, touched, err := ap.held.shadow.Do(l)
 	if errors.Is(err, meta.ErrNotHeld) {
-		if ino := st.deletedInode(op); ino != 0 {
+		if ino := ap.held.deletedInode(op); ino != 0 {
 			// The volume learns of a removal only when that call returns, and the leader may still
 			// refuse it. A commit that failed before then would count as a lost write.
-			if op.Code() == meta.CodeCommit && len(st.journal.awaited) > 0 {
+			if op.Code() == meta.CodeCommit && len(ap.journal.awaited) > 0 {
 				return evaluation{early: true}
 			}
 			return evaluation{done: true, err: honeyant.E("volume.Journal", honeyant.Stale, fmt.Sprintf("inode %d", ino), nil)}
@@ -141,32 +148,54 @@ func (st *State) evaluate(s *session.Session, op meta.Op, request uint64, isolat
 	}
 	result := evaluation{done: true, reply: r, err: err}
 	if err == nil && !meta.ReadOnly(op) {
-		rec := st.append(s, l, touched, request)
-		if rec != nil && (isolated || mayLock(op) && st.used.has(op)) {
-			st.await(rec, request)
+		rec := ap.append(s, l, touched, request)
+		if rec != nil && (isolated || mayLock(op) && ap.used.has(op)) {
+			ap.journal.await(rec, request)
 			result.awaited = rec
 		}
-		st.turns.noteChange(op)
+		ap.turns.noteChange(op)
 		// For commits, learnCommit in package volume decides.
-		if _, commit := op.(*meta.Commit); !commit && st.cache.watched() {
+		if _, commit := op.(*meta.Commit); !commit && ap.watchers.watched() {
 			result.changed = touched
 		}
 		if e, ok := r.(*meta.EntryReply); ok && l.Ino != 0 && e.Attr.Ino == l.Ino {
-			st.inodes.take()
+			ap.held.inodes.take()
 		}
 	}
-	st.stats.local.Add(1)
+	ap.local.Add(1)
 	return result
 }
 
-// deletedInode returns an inode that op names and that was deleted locally, or 0. Its lease must
-// not be requested: the leader may not know the inode yet, or would lease an inode that the next
-// flush deletes. st.mu is held.
-func (st *State) deletedInode(op meta.Op) honeyant.Ino {
-	for _, n := range namedBy(op) {
-		if st.journal.pending[n.ino] > 0 && !st.shadow.Has(n.ino) {
-			return n.ino
-		}
+// append records a change, and returns nil if it changed nothing. mu is held.
+func (ap *applier) append(s *session.Session, l meta.Local, touched []meta.Touched, request uint64) *record {
+	r := ap.journal.begin(s, l, touched)
+	if r == nil {
+		return nil
 	}
-	return 0
+	r.rec.Closed = ap.held.allClosed(touched)
+	ap.journal.notes.record(r, ap.held.base, request)
+	ap.requests.add(requestNote{Request: request, Value: uint64(r.rec.Ino)})
+	ap.journal.push(r)
+	return r
+}
+
+var errUnconfirmed = errors.New("the leader has not confirmed the change")
+
+// confirm waits until the leader has decided an awaited record. done is false if it was refused and
+// the operation can be sent to the leader instead. lost is the value of State.Lost before the
+// record was made.
+func (ap *applier) confirm(ctx context.Context, r *record, lost uint64) (done bool, err error) {
+	if err := ap.journal.flushUpTo(ctx, r.seq); err != nil {
+		return true, err
+	}
+	ap.mu.Lock()
+	defer ap.mu.Unlock()
+	switch {
+	case !r.lost:
+		return true, nil
+	case r.refused && (!namesFile(r.rec.Op) || ap.flusher.Lost() == lost):
+		// A link or rename is retried only if nothing was lost: the file might lack its bytes.
+		return false, nil
+	}
+	return true, honeyant.E("volume.Flush", honeyant.Unavailable, "", errUnconfirmed)
 }

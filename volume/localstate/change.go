@@ -47,13 +47,13 @@ func cacheable(op meta.Op) bool {
 func (n *cache) change(ctx context.Context, s *session.Session, op meta.Op, more []honeyant.Ino) (meta.Reply, error) {
 	inos, since, mine := n.markBusy(s, op, more)
 	if len(inos) > 0 || !mine {
-		n.invalidate(inos, ChangedRemotely)
+		n.watchers.Invalidate(inos, ChangedRemotely)
 	}
 	w := meta.Want{Settled: func() { n.settled(s, inos) }}
 	for _, ino := range inos {
-		w.Cover = append(w.Cover, meta.OpenFile{Volume: n.state.o.Volume, Ino: ino})
+		w.Cover = append(w.Cover, meta.OpenFile{Volume: n.volume, Ino: ino})
 	}
-	answered := n.state.trackChange(ctx, op, &w)
+	answered := n.requests.trackChange(ctx, op, &w)
 	r, held, err := s.Leases.DoLeased(ctx, op, w)
 	answered(r, err)
 	if held.Open {
@@ -144,12 +144,6 @@ func (n *cache) unmarkBusy(s *session.Session, inos []honeyant.Ino) {
 	}
 }
 
-func (n *cache) dropAll(inos []honeyant.Ino) {
-	for _, ino := range inos {
-		n.drop(ino)
-	}
-}
-
 // settled is called when a change with an unknown outcome has either been applied or can no longer
 // be.
 func (n *cache) settled(s *session.Session, inos []honeyant.Ino) {
@@ -172,7 +166,7 @@ type changeEffect struct {
 
 // allowed reports whether the inode's lease is still valid.
 func (e *changeEffect) allowed(ino honeyant.Ino) bool {
-	return ino != 0 && e.n.recalled[genSlot(ino)] <= e.since && !isExcepted(e.held, ino) && !e.n.state.isUnreturned(ino)
+	return ino != 0 && e.n.recalled[genSlot(ino)] <= e.since && !isExcepted(e.held, ino) && !e.n.held.isUnreturned(ino)
 }
 
 // undisturbed reports whether no other change by this volume touched the inode meanwhile.
@@ -361,19 +355,4 @@ func (n *cache) handOver(drop func() []honeyant.Ino) []honeyant.Ino {
 	n.dropAll(inos)
 	n.noteReleased(inos)
 	return inos
-}
-
-// child returns the cached inode of a name, or 0 if the name does not exist.
-func (n *cache) child(s *session.Session, dir honeyant.Ino, name string) (ino honeyant.Ino, known bool) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	if !n.inForce(s) {
-		return 0, false
-	}
-	k := n.usable(dir)
-	if k == nil {
-		return 0, false
-	}
-	e, ok := k.entries[name]
-	return e.ino, ok || k.complete
 }

@@ -5,15 +5,6 @@ import (
 	"github.com/honeyant/honeyant/meta"
 )
 
-// contents is a small file's data at one Version: all its extents, including inline bytes. Like
-// attributes it is cached under the inode's lease, but it has its own memory budget.
-type contents struct {
-	version uint64
-	extents []honeyant.Extent // ascending; shared with callers, so never modified
-	chunks  []honeyant.ChunkRef
-	bytes   int64
-}
-
 const (
 	contentsCost = 96 // fixed cost in bytes, without extents and chunks
 	extentCost   = 64
@@ -46,14 +37,6 @@ func (n *cache) setContents(a *honeyant.Attr, extents []honeyant.Extent, chunks 
 // contentsMost returns the memory budget for contents, in bytes.
 func (n *cache) contentsMost() int64 { return n.max / 2 }
 
-func (n *cache) dropContents(k *cachedInode) {
-	if k.contents != nil {
-		n.contentsLRU.Remove(k.contentsAt)
-		n.contentsBytes -= k.contents.bytes
-		k.contents, k.contentsAt = nil, nil
-	}
-}
-
 // usableContents returns the file's cached contents, or nil if they are missing or stale.
 func (n *cache) usableContents(k *cachedInode) *contents {
 	c := k.contents
@@ -78,10 +61,6 @@ func (n *cache) extents(op *meta.Extents) (meta.Reply, error, bool) {
 	return c.reply(&k.attr), nil, true
 }
 
-func (c *contents) reply(a *honeyant.Attr) *meta.ExtentsReply {
-	return &meta.ExtentsReply{Attr: *a, Extents: c.extents, Chunks: c.chunks, Until: uint64(honeyant.MaxFileSize)}
-}
-
 // learnExtents caches the extents in a reply, if they cover the whole file.
 func (n *cache) learnExtents(from uint64, r *meta.ExtentsReply) {
 	if from == 0 && r.Attr.IsFile() && r.Until >= r.Attr.Size {
@@ -91,11 +70,11 @@ func (n *cache) learnExtents(from uint64, r *meta.ExtentsReply) {
 
 // ForgetContents drops a file's cached extents. Call it when their chunks are gone: newer extents
 // may list others.
-func (st *State) ForgetContents(ino honeyant.Ino) {
-	st.mu.Lock()
-	defer st.mu.Unlock()
-	if k := st.cache.inodes[ino]; k != nil {
-		st.cache.dropContents(k)
+func (n *cache) ForgetContents(ino honeyant.Ino) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if k := n.inodes[ino]; k != nil {
+		n.dropContents(k)
 	}
 }
 

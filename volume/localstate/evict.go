@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/spin"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/volume/session"
 )
@@ -23,86 +24,97 @@ const (
 	lockBatch = 64
 )
 
+// evictor keeps the held state within Options.Memory.
+type evictor struct {
+	o        *Options
+	mu       *spin.Mutex // the State's lock
+	journal  *journal
+	held     *holdings
+	cache    *cache
+	watchers *watchers
+	returner *returner
+}
+
 // evict drops the least recently used state if too much is held. It drops extents first, since they
 // can be fetched again. Then it drops whole inodes and returns their leases.
-func (st *State) evict(s *session.Session) {
-	st.mu.Lock()
-	much := st.owner == s && (st.shadow.Bytes() > st.o.Memory || st.shadow.Len() > maxHeld)
-	st.mu.Unlock()
+func (ev *evictor) evict(s *session.Session) {
+	ev.mu.Lock()
+	much := ev.held.owner == s && (ev.held.shadow.Bytes() > ev.o.Memory || ev.held.shadow.Len() > maxHeld)
+	ev.mu.Unlock()
 	if !much {
 		return
 	}
-	st.evictExtents(s)
-	defer st.evictDirectories(s, maxOverBudget)
-	gone := st.evictInodes(s)
+	ev.evictExtents(s)
+	defer ev.evictDirectories(s, maxOverBudget)
+	gone := ev.evictInodes(s)
 	if len(gone) == 0 {
 		return
 	}
-	st.cache.invalidate(gone, Evicted)
-	st.returnLeasesAsync(s, gone, func() {
-		st.cache.leasesReturned(gone)
-		st.mu.Lock()
-		st.clearReturning(gone)
-		st.mu.Unlock()
+	ev.watchers.Invalidate(gone, Evicted)
+	ev.returner.returnLeasesAsync(s, gone, func() {
+		ev.cache.leasesReturned(gone)
+		ev.mu.Lock()
+		ev.held.clearReturning(gone)
+		ev.mu.Unlock()
 	})
 }
 
-func (st *State) evictExtents(s *session.Session) {
-	st.mu.Lock()
-	defer st.mu.Unlock()
-	if st.shadow.Bytes() <= st.o.Memory/2 {
+func (ev *evictor) evictExtents(s *session.Session) {
+	ev.mu.Lock()
+	defer ev.mu.Unlock()
+	if ev.held.shadow.Bytes() <= ev.o.Memory/2 {
 		return
 	}
-	for some := range slices.Chunk(st.shadow.ByUse(), lockBatch) {
-		if st.owner != s || st.shadow.Bytes() <= st.o.Memory/2 {
+	for some := range slices.Chunk(ev.held.shadow.ByUse(), lockBatch) {
+		if ev.held.owner != s || ev.held.shadow.Bytes() <= ev.o.Memory/2 {
 			return
 		}
 		for _, ino := range some {
 			// Drop only extents without pending changes, which can be fetched from the leader.
 			// Small files are evicted whole instead. Without a lease their extents come with
 			// listing pages, but with one each costs a request.
-			if st.journal.pending[ino] == 0 && (st.shadow.Size(ino) > meta.SmallFile || st.files.InUse(ino)) {
-				st.shadow.DropExtents(ino)
+			if ev.journal.pending[ino] == 0 && (ev.held.shadow.Size(ino) > meta.SmallFile || ev.o.Files.InUse(ino)) {
+				ev.held.shadow.DropExtents(ino)
 			}
 		}
-		st.mu.Unlock()
-		st.mu.Yield()
-		st.mu.Lock()
+		ev.mu.Unlock()
+		ev.mu.Yield()
+		ev.mu.Lock()
 	}
 }
 
 // evictInodes drops up to half of the inodes if too much is still held, and returns them.
-func (st *State) evictInodes(s *session.Session) (gone []honeyant.Ino) {
-	for some := range slices.Chunk(st.idle(s), lockBatch) {
-		st.mu.Yield()
-		gone = append(gone, st.cache.handOver(func() []honeyant.Ino { return st.evictIdle(s, some) })...)
+func (ev *evictor) evictInodes(s *session.Session) (gone []honeyant.Ino) {
+	for some := range slices.Chunk(ev.idle(s), lockBatch) {
+		ev.mu.Yield()
+		gone = append(gone, ev.cache.handOver(func() []honeyant.Ino { return ev.evictIdle(s, some) })...)
 	}
 	return gone
 }
 
 // idle lists the inodes to drop.
-func (st *State) idle(s *session.Session) []honeyant.Ino {
-	st.mu.Lock()
-	defer st.mu.Unlock()
-	if st.owner != s {
+func (ev *evictor) idle(s *session.Session) []honeyant.Ino {
+	ev.mu.Lock()
+	defer ev.mu.Unlock()
+	if ev.held.owner != s {
 		return nil
 	}
-	st.shadow.Sweep()
-	if st.shadow.Bytes() <= st.o.Memory*3/4 && st.shadow.Len() <= maxHeld {
+	ev.held.shadow.Sweep()
+	if ev.held.shadow.Bytes() <= ev.o.Memory*3/4 && ev.held.shadow.Len() <= maxHeld {
 		return nil
 	}
-	old := st.shadow.ByUse()
-	return slices.DeleteFunc(old[:len(old)/2], func(ino honeyant.Ino) bool { return st.journal.pending[ino] > 0 || st.files.InUse(ino) })
+	old := ev.held.shadow.ByUse()
+	return slices.DeleteFunc(old[:len(old)/2], func(ino honeyant.Ino) bool { return ev.journal.pending[ino] > 0 || ev.o.Files.InUse(ino) })
 }
 
 // evictIdle drops those inodes that nobody uses, and returns them. mu is held.
-func (st *State) evictIdle(s *session.Session, inos []honeyant.Ino) (gone []honeyant.Ino) {
+func (ev *evictor) evictIdle(s *session.Session, inos []honeyant.Ino) (gone []honeyant.Ino) {
 	for _, ino := range inos {
-		if st.owner == s && st.journal.pending[ino] == 0 && !st.files.InUse(ino) {
-			st.shadow.Drop(ino)
-			delete(st.base, ino)
-			st.returning[ino]++
-			st.unreturned[ino]++
+		if ev.held.owner == s && ev.journal.pending[ino] == 0 && !ev.o.Files.InUse(ino) {
+			ev.held.shadow.Drop(ino)
+			delete(ev.held.base, ino)
+			ev.held.returning[ino]++
+			ev.held.unreturned[ino]++
 			gone = append(gone, ino)
 		}
 	}
@@ -112,18 +124,18 @@ func (st *State) evictIdle(s *session.Session, inos []honeyant.Ino) (gone []hone
 // evictDirectories returns the leases on all directories if the held state exceeds times *
 // Options.Memory. It is needed because evictInodes spares a directory that has just grown, however
 // large it is.
-func (st *State) evictDirectories(s *session.Session, times int64) {
+func (ev *evictor) evictDirectories(s *session.Session, times int64) {
 	var dirs []meta.OpenFile
-	st.mu.Lock()
-	if s != nil && st.owner == s && st.shadow.Bytes() > times*st.o.Memory {
-		st.shadow.Inodes(func(ino honeyant.Ino) {
-			if st.shadow.IsDir(ino) && st.shadow.Holds(ino) {
-				dirs = append(dirs, meta.OpenFile{Volume: st.o.Volume, Ino: ino})
+	ev.mu.Lock()
+	if s != nil && ev.held.owner == s && ev.held.shadow.Bytes() > times*ev.o.Memory {
+		ev.held.shadow.Inodes(func(ino honeyant.Ino) {
+			if ev.held.shadow.IsDir(ino) && ev.held.shadow.Holds(ino) {
+				dirs = append(dirs, meta.OpenFile{Volume: ev.o.Volume, Ino: ino})
 			}
 		})
 	}
-	st.mu.Unlock()
+	ev.mu.Unlock()
 	if len(dirs) > 0 {
-		st.startReturn(s, dirs)
+		ev.returner.startReturn(s, dirs)
 	}
 }

@@ -20,33 +20,33 @@ var errMetadataFull = errors.New("the disk of the metadata is full: only deletes
 
 // metadataFullFor reports whether op must go to the leader because the metadata disk is full. The
 // leader cannot refuse a change that was already acknowledged locally. Commits are exempt, because
-// write(2) has accepted their bytes. st.mu is held.
-func (st *State) metadataFullFor(op meta.Op) bool {
-	if st.fullUntil.IsZero() || !meta.Grows(op) {
+// write(2) has accepted their bytes. mu is held.
+func (fl *flusher) metadataFullFor(op meta.Op) bool {
+	if fl.fullUntil.IsZero() || !meta.Grows(op) {
 		return false
 	}
 	if _, commit := op.(*meta.Commit); commit {
 		return false
 	}
-	return time.Now().Before(st.fullUntil)
+	return time.Now().Before(fl.fullUntil)
 }
 
 // Full returns an error if writes to a held file must be refused because the metadata disk is full.
 // It asks the leader before it refuses: there may be room again, or another leader.
-func (st *State) Full(ino honeyant.Ino) error {
-	st.mu.Lock()
-	s, paused := st.owner, !st.fullUntil.IsZero() && time.Now().Before(st.fullUntil) && st.shadow.Has(ino)
-	st.mu.Unlock()
+func (fl *flusher) Full(ino honeyant.Ino) error {
+	fl.mu.Lock()
+	s, paused := fl.held.owner, !fl.fullUntil.IsZero() && time.Now().Before(fl.fullUntil) && fl.held.shadow.Has(ino)
+	fl.mu.Unlock()
 	if !paused || s == nil {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(st.o.Context, fullQuestion)
+	ctx, cancel := context.WithTimeout(fl.o.Context, fullQuestion)
 	defer cancel()
-	if !st.reserve(ctx, s) { // harmless, and leaders of all releases refuse it while they are full
+	if !fl.taker.reserve(ctx, s) { // harmless, and leaders of all releases refuse it while they are full
 		return errMetadataFull
 	}
-	st.mu.Lock()
-	defer st.mu.Unlock()
-	st.fullUntil = time.Time{}
+	fl.mu.Lock()
+	defer fl.mu.Unlock()
+	fl.fullUntil = time.Time{}
 	return nil
 }

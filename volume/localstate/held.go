@@ -4,13 +4,49 @@ import (
 	"context"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/spin"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/volume/session"
 )
 
-// leasesValid reports whether s is the owner and its exclusive leases may be used. st.mu is held.
-func (st *State) leasesValid(s *session.Session) bool {
-	if st.owner != s || !s.Exclusive || s.Over() {
+// holdings is the state under exclusive leases: which inodes are held, their records, and which
+// leases are on their way in or out. It sends no request.
+type holdings struct {
+	volume  honeyant.VolumeID
+	files   Files
+	credit  meta.Spender
+	journal *journal
+
+	mu     *spin.Mutex             // the State's lock; guards what follows
+	owner  *session.Session        // of the exclusive leases; nil if there are none
+	shadow *meta.Shadow            // the records held under them
+	inodes reservedInodes          // numbers for locally created inodes
+	base   map[honeyant.Ino]uint64 // Version at the leader of held and locally deleted inodes
+
+	taking    map[honeyant.Ino]chan struct{} // lease requests in flight; closed when they end
+	returning map[honeyant.Ino]int           // leases being returned, which must not be taken meanwhile
+	// unreturned are the leases that this volume has stopped using but the leader may still list. A
+	// reply that the leader marks as covered by one loses that cover when it is returned.
+	unreturned map[honeyant.Ino]int
+}
+
+func newHoldings(o *Options, j *journal) *holdings {
+	h := &holdings{volume: o.Volume, files: o.Files, credit: o.Credit, journal: j, mu: j.mu, taking: map[honeyant.Ino]chan struct{}{}}
+	h.clear()
+	return h
+}
+
+// clear discards the held state. mu is held.
+func (h *holdings) clear() {
+	h.shadow = meta.NewShadow(h.volume, h.files.IsOpen, h.inodes.take)
+	h.shadow.Credit = h.credit
+	h.returning, h.unreturned = map[honeyant.Ino]int{}, map[honeyant.Ino]int{}
+	h.base = map[honeyant.Ino]uint64{}
+}
+
+// leasesValid reports whether s is the owner and its exclusive leases may be used. mu is held.
+func (h *holdings) leasesValid(s *session.Session) bool {
+	if h.owner != s || !s.Exclusive || s.Over() {
 		return false
 	}
 	_, ok := s.Leases.ExclusiveEra()
@@ -18,124 +54,124 @@ func (st *State) leasesValid(s *session.Session) bool {
 }
 
 // Holds reports whether an inode is held exclusively.
-func (st *State) Holds(ino honeyant.Ino) bool {
-	st.mu.Lock()
-	defer st.mu.Unlock()
-	return st.owner != nil && st.shadow.Holds(ino) && st.leasesValid(st.owner)
+func (h *holdings) Holds(ino honeyant.Ino) bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.owner != nil && h.shadow.Holds(ino) && h.leasesValid(h.owner)
 }
 
 // Private reports whether a file is held and nobody else has it open, so that close, unlock and
 // append need not commit.
-func (st *State) Private(ino honeyant.Ino) bool {
-	st.mu.Lock()
-	defer st.mu.Unlock()
-	return st.owner != nil && st.shadow.Holds(ino) && !st.shadow.Shared(ino) && st.leasesValid(st.owner)
+func (h *holdings) Private(ino honeyant.Ino) bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.owner != nil && h.shadow.Holds(ino) && !h.shadow.Shared(ino) && h.leasesValid(h.owner)
 }
 
 // PrivateAttr is Private, but also returns the file's attributes.
-func (st *State) PrivateAttr(ino honeyant.Ino) (honeyant.Attr, bool) {
-	st.mu.Lock()
-	defer st.mu.Unlock()
-	a, held := st.attr(ino)
-	return a, held && !st.shadow.Shared(ino)
+func (h *holdings) PrivateAttr(ino honeyant.Ino) (honeyant.Attr, bool) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	a, held := h.attr(ino)
+	return a, held && !h.shadow.Shared(ino)
 }
 
 // FlushShared calls Flush if the journal has changes to a file that other machines may have open.
-func (st *State) FlushShared(ctx context.Context, ino honeyant.Ino) error {
-	st.mu.Lock()
-	needed := st.shadow.Shared(ino) && st.journal.pending[ino] > 0
-	st.mu.Unlock()
+func (h *holdings) FlushShared(ctx context.Context, ino honeyant.Ino) error {
+	h.mu.Lock()
+	needed := h.shadow.Shared(ino) && h.journal.pending[ino] > 0
+	h.mu.Unlock()
 	if !needed {
 		return nil
 	}
-	return st.Flush(ctx)
+	return h.journal.Flush(ctx)
 }
 
 // HoldsAt reports whether an inode is held exclusively and has the given Version.
-func (st *State) HoldsAt(ino honeyant.Ino, version uint64) bool {
-	st.mu.Lock()
-	defer st.mu.Unlock()
-	return st.owner != nil && st.shadow.Holds(ino) && st.shadow.Version(ino) == version && st.leasesValid(st.owner)
+func (h *holdings) HoldsAt(ino honeyant.Ino, version uint64) bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.owner != nil && h.shadow.Holds(ino) && h.shadow.Version(ino) == version && h.leasesValid(h.owner)
 }
 
 // TakesCommits reports whether the journal accepts commits for an inode. Unlike Holds, it is still
 // true while the lease is being returned.
-func (st *State) TakesCommits(ino honeyant.Ino) bool {
-	st.mu.Lock()
-	defer st.mu.Unlock()
-	return st.owner != nil && st.shadow.Has(ino) && st.leasesValid(st.owner)
+func (h *holdings) TakesCommits(ino honeyant.Ino) bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.owner != nil && h.shadow.Has(ino) && h.leasesValid(h.owner)
 }
 
 // attr returns the attributes of an inode that is held exclusively and is not being returned. mu is
 // held.
-func (st *State) attr(ino honeyant.Ino) (honeyant.Attr, bool) {
-	if st.owner == nil || !st.leasesValid(st.owner) {
+func (h *holdings) attr(ino honeyant.Ino) (honeyant.Attr, bool) {
+	if h.owner == nil || !h.leasesValid(h.owner) {
 		return honeyant.Attr{}, false
 	}
-	return st.shadow.Attr(ino)
+	return h.shadow.Attr(ino)
 }
 
 // has reports whether the journal, rather than the cache, answers for an inode. It does if the
 // inode is held, or was deleted locally and the leader may not know that yet. mu is held.
-func (st *State) has(ino honeyant.Ino) bool {
-	_, based := st.base[ino]
-	return based || st.shadow.Has(ino) || st.journal.pending[ino] > 0
+func (h *holdings) has(ino honeyant.Ino) bool {
+	_, based := h.base[ino]
+	return based || h.shadow.Has(ino) || h.journal.pending[ino] > 0
 }
 
 // Keeps reports whether an inode is held, or was deleted locally and the leader may not know that
 // yet.
-func (st *State) Keeps(ino honeyant.Ino) bool {
-	st.mu.Lock()
-	defer st.mu.Unlock()
-	return st.has(ino)
+func (h *holdings) Keeps(ino honeyant.Ino) bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.has(ino)
 }
 
 // deleted reports whether an inode was deleted locally and the leader may not know that yet. mu is
 // held.
-func (st *State) deleted(ino honeyant.Ino) bool {
-	_, based := st.base[ino]
-	return (based || st.journal.pending[ino] > 0) && !st.shadow.Has(ino)
+func (h *holdings) deleted(ino honeyant.Ino) bool {
+	_, based := h.base[ino]
+	return (based || h.journal.pending[ino] > 0) && !h.shadow.Has(ino)
 }
 
 // isUnreturned reports whether the leader may still list a lease that this volume has stopped
 // using. mu is held.
-func (st *State) isUnreturned(ino honeyant.Ino) bool {
-	return st.unreturned[ino] > 0
+func (h *holdings) isUnreturned(ino honeyant.Ino) bool {
+	return h.unreturned[ino] > 0
 }
 
 // clearUnreturned is called when the leader has the leases back, or the session is over. mu is
 // held.
-func (st *State) clearUnreturned(inos []honeyant.Ino) {
+func (h *holdings) clearUnreturned(inos []honeyant.Ino) {
 	for _, ino := range inos {
-		if st.unreturned[ino]--; st.unreturned[ino] <= 0 {
-			delete(st.unreturned, ino)
+		if h.unreturned[ino]--; h.unreturned[ino] <= 0 {
+			delete(h.unreturned, ino)
 		}
 	}
 }
 
 // drop removes inodes from the held state. If any has pending records, it removes none and returns
 // false. mu is held.
-func (st *State) drop(s *session.Session, inos []honeyant.Ino) bool {
-	if st.owner != s {
+func (h *holdings) drop(s *session.Session, inos []honeyant.Ino) bool {
+	if h.owner != s {
 		return true
 	}
 	for _, ino := range inos {
-		if st.journal.pending[ino] > 0 {
+		if h.journal.pending[ino] > 0 {
 			return false
 		}
 	}
 	for _, ino := range inos {
-		st.shadow.Drop(ino)
-		delete(st.base, ino)
+		h.shadow.Drop(ino)
+		delete(h.base, ino)
 	}
 	return true
 }
 
 // MadeHere reports whether this session's journal created an inode.
-func (st *State) MadeHere(ino honeyant.Ino) bool {
-	st.mu.Lock()
-	defer st.mu.Unlock()
-	for _, r := range st.inodes.ranges {
+func (h *holdings) MadeHere(ino honeyant.Ino) bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for _, r := range h.inodes.ranges {
 		if ino >= r.from && ino < r.to {
 			return true
 		}
@@ -146,68 +182,173 @@ func (st *State) MadeHere(ino honeyant.Ino) bool {
 // openable returns the attributes of a held inode. ok is false if the inode must be opened at the
 // leader. That includes an unlinked inode, which the leader may delete because its record says that
 // nobody has it open (allClosed). mu is held.
-func (st *State) openable(ino honeyant.Ino) (a honeyant.Attr, ok bool) {
-	a, ok = st.attr(ino)
+func (h *holdings) openable(ino honeyant.Ino) (a honeyant.Attr, ok bool) {
+	a, ok = h.attr(ino)
 	return a, ok && a.Nlink > 0
-}
-
-// Closed is called when the inode's last File on this volume is closed. It returns the lease on an
-// unlinked inode.
-func (st *State) Closed(ino honeyant.Ino) {
-	st.mu.Lock()
-	a, ok := st.shadow.Attr(ino)
-	s := st.owner
-	st.mu.Unlock()
-	if ok && a.Nlink == 0 && s != nil {
-		st.startReturn(s, []meta.OpenFile{{Volume: st.o.Volume, Ino: ino}})
-	}
 }
 
 // PolicyAt returns the directory whose policy applies to a held inode, or 0 for the volume's
 // default.
-func (st *State) PolicyAt(ino honeyant.Ino) (honeyant.Ino, bool) {
-	st.mu.Lock()
-	defer st.mu.Unlock()
-	return st.shadow.PolicyAt(ino)
+func (h *holdings) PolicyAt(ino honeyant.Ino) (honeyant.Ino, bool) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.shadow.PolicyAt(ino)
 }
 
 // child returns the inode of a name in a held directory, or 0 if the name does not exist. ok is
 // false if the directory is not held, or that part of it has not been fetched. mu is held.
-func (st *State) child(dir honeyant.Ino, name string) (ino honeyant.Ino, ok bool) {
-	if st.owner == nil || !st.shadow.Holds(dir) || !st.shadow.Knows(dir, name) || !st.leasesValid(st.owner) {
+func (h *holdings) child(dir honeyant.Ino, name string) (ino honeyant.Ino, ok bool) {
+	if h.owner == nil || !h.shadow.Holds(dir) || !h.shadow.Knows(dir, name) || !h.leasesValid(h.owner) {
 		return 0, false
 	}
-	ino, _, _ = st.shadow.Child(dir, name)
+	ino, _, _ = h.shadow.Child(dir, name)
 	return ino, true
 }
 
 // Renamed returns the file that a rename moves, or 0 if it is not known locally. exposed is true if
 // other machines may see the file under its new name, if it replaces an entry, or if it enters
 // another quota.
-func (st *State) Renamed(op *meta.Rename) (source honeyant.Ino, exposed bool) {
-	st.mu.Lock()
-	defer st.mu.Unlock()
-	source, _, _ = st.shadow.Child(op.OldParent, op.OldName)
-	_, _, taken := st.shadow.Child(op.NewParent, op.NewName)
-	inside := st.shadow.Holds(op.OldParent) && st.shadow.Holds(op.NewParent) && st.shadow.Knows(op.NewParent, op.NewName)
-	from, _ := st.shadow.Attr(op.OldParent)
-	to, _ := st.shadow.Attr(op.NewParent)
-	return source, st.shadow.Len() > 0 && (taken || !inside || from.Quota != to.Quota)
+func (h *holdings) Renamed(op *meta.Rename) (source honeyant.Ino, exposed bool) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	source, _, _ = h.shadow.Child(op.OldParent, op.OldName)
+	_, _, taken := h.shadow.Child(op.NewParent, op.NewName)
+	inside := h.shadow.Holds(op.OldParent) && h.shadow.Holds(op.NewParent) && h.shadow.Knows(op.NewParent, op.NewName)
+	from, _ := h.shadow.Attr(op.OldParent)
+	to, _ := h.shadow.Attr(op.NewParent)
+	return source, h.shadow.Len() > 0 && (taken || !inside || from.Quota != to.Quota)
 }
 
 // ForgetExtents drops the extents of a held file, so that they are fetched from the leader. Call it
 // when their chunks are gone. Repacking and healing move data without changing the file, so they
 // recall no lease.
-func (st *State) ForgetExtents(ctx context.Context, ino honeyant.Ino) {
+func (h *holdings) ForgetExtents(ctx context.Context, ino honeyant.Ino) {
 	for {
-		st.mu.Lock()
-		held, pending := st.shadow.Has(ino), st.journal.pending[ino] > 0
+		h.mu.Lock()
+		held, pending := h.shadow.Has(ino), h.journal.pending[ino] > 0
 		if held && !pending {
-			st.shadow.DropExtents(ino)
+			h.shadow.DropExtents(ino)
 		}
-		st.mu.Unlock()
-		if !pending || !held || st.Flush(ctx) != nil {
+		h.mu.Unlock()
+		if !pending || !held || h.journal.Flush(ctx) != nil {
 			return
+		}
+	}
+}
+
+// clearReturning removes the returning mark from inodes. mu is held.
+func (h *holdings) clearReturning(inos []honeyant.Ino) {
+	for _, ino := range inos {
+		if h.returning[ino]--; h.returning[ino] <= 0 {
+			delete(h.returning, ino)
+		}
+	}
+	h.journal.notify()
+}
+
+// allClosed reports whether the inodes that lost their last name are neither open here nor shared
+// with other machines. mu is held.
+func (h *holdings) allClosed(touched []meta.Touched) bool {
+	for _, t := range touched {
+		if !t.Changed {
+			continue
+		}
+		if a, ok := h.shadow.Attr(t.Ino); (t.Version == 0 || ok && a.Nlink == 0) && (h.files.IsOpen(t.Ino) || h.shadow.Shared(t.Ino)) {
+			return false
+		}
+	}
+	return true
+}
+
+// deletedInode returns an inode that op names and that was deleted locally, or 0. Its lease must
+// not be requested: the leader may not know the inode yet, or would lease an inode that the next
+// flush deletes. mu is held.
+func (h *holdings) deletedInode(op meta.Op) honeyant.Ino {
+	for _, n := range namedBy(op) {
+		if h.journal.pending[n.ino] > 0 && !h.shadow.Has(n.ino) {
+			return n.ino
+		}
+	}
+	return 0
+}
+
+// inodesNamedBy lists the inodes that an operation names, and those that its names are known to
+// refer to.
+func (h *holdings) inodesNamedBy(op meta.Op) (inos []honeyant.Ino) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for _, n := range namedBy(op) {
+		inos = append(inos, n.ino)
+		if n.name == "" {
+			continue
+		}
+		if child, _, ok := h.shadow.Child(n.ino, n.name); ok {
+			inos = append(inos, child)
+		}
+	}
+	return inos
+}
+
+// overlay replaces attributes in the leader's reply with newer ones of held inodes. behind is true
+// if the reply is out of date for an inode whose lease is being returned.
+func (h *holdings) overlay(r meta.Reply) (behind bool) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	put := func(a *honeyant.Attr) {
+		if h.shadow.Version(a.Ino) <= a.Version {
+			return
+		}
+		if own, ok := h.shadow.Attr(a.Ino); ok {
+			*a = own
+		} else {
+			behind = true
+		}
+	}
+	switch r := r.(type) {
+	case *meta.EntryReply:
+		put(&r.Attr)
+	case *meta.AttrReply:
+		put(&r.Attr)
+	case *meta.ReadDirReply:
+		for i := range r.Entries {
+			if r.Plus {
+				put(&r.Entries[i].Attr)
+			}
+		}
+	}
+	return behind
+}
+
+// prepareRead flushes the journal if it has changes that the leader needs to answer op.
+func (h *holdings) prepareRead(ctx context.Context, op meta.Op) error {
+	inos := h.inodesNamedBy(op)
+	h.mu.Lock()
+	behind := false
+	for _, ino := range inos {
+		behind = behind || h.journal.pending[ino] > 0
+	}
+	h.mu.Unlock()
+	if !behind {
+		return nil
+	}
+	return h.journal.Flush(ctx)
+}
+
+// waitForFlush blocks while the journal is too large or too old. This limits what a crash of this
+// machine can lose.
+func (h *holdings) waitForFlush(ctx context.Context, s *session.Session) error {
+	for {
+		h.mu.Lock()
+		late := h.owner == s && h.journal.late()
+		moved := h.journal.whenChanged(late)
+		h.mu.Unlock()
+		if !late {
+			return nil
+		}
+		select {
+		case <-moved:
+		case <-ctx.Done():
+			return context.Cause(ctx)
 		}
 	}
 }

@@ -2,6 +2,8 @@ package localstate
 
 import (
 	"context"
+	"sync"
+	"sync/atomic"
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/meta"
@@ -31,52 +33,57 @@ const (
 // callerKey is the context key for the calling front end, identified by its InvalidateFunc.
 type callerKey struct{}
 
+// watchers are the front ends that cache metadata. It is safe for concurrent use.
+type watchers struct {
+	mu  sync.Mutex // held while all is replaced
+	all atomic.Pointer[[]*InvalidateFunc]
+}
+
 // Watch registers watcher to be called when cached metadata becomes invalid. through marks a
 // context as belonging to the watcher's own front end. stop unregisters the watcher.
-func (st *State) Watch(watcher InvalidateFunc) (through func(context.Context) context.Context, stop func()) {
-	n := st.cache
-	n.watchersMu.Lock()
-	defer n.watchersMu.Unlock()
+func (ws *watchers) Watch(watcher InvalidateFunc) (through func(context.Context) context.Context, stop func()) {
+	ws.mu.Lock()
+	defer ws.mu.Unlock()
 	var all []*InvalidateFunc
-	if old := n.watchers.Load(); old != nil {
+	if old := ws.all.Load(); old != nil {
 		all = append(all, *old...)
 	}
 	mine := &watcher
 	all = append(all, mine)
-	n.watchers.Store(&all)
+	ws.all.Store(&all)
 	through = func(ctx context.Context) context.Context { return context.WithValue(ctx, callerKey{}, mine) }
 	return through, func() {
-		n.watchersMu.Lock()
-		defer n.watchersMu.Unlock()
+		ws.mu.Lock()
+		defer ws.mu.Unlock()
 		var rest []*InvalidateFunc
-		for _, k := range *n.watchers.Load() {
+		for _, k := range *ws.all.Load() {
 			if k != mine {
 				rest = append(rest, k)
 			}
 		}
-		n.watchers.Store(&rest)
+		ws.all.Store(&rest)
 	}
 }
 
 // watched reports whether any front end caches metadata.
-func (n *cache) watched() bool {
-	all := n.watchers.Load()
+func (ws *watchers) watched() bool {
+	all := ws.all.Load()
 	return all != nil && len(*all) > 0
 }
 
-// invalidate drops inodes from the caches of all front ends. nil means all inodes.
-func (n *cache) invalidate(inos []honeyant.Ino, why Cause) {
-	if all := n.watchers.Load(); all != nil {
+// Invalidate drops inodes from the caches of all front ends. nil means all inodes.
+func (ws *watchers) Invalidate(inos []honeyant.Ino, why Cause) {
+	if all := ws.all.Load(); all != nil {
 		for _, k := range *all {
 			(*k)(context.Background(), inos, why)
 		}
 	}
 }
 
-// invalidateChange is invalidate for the inodes that the call of ctx has changed. The front end
+// invalidateChange is Invalidate for the inodes that the call of ctx has changed. The front end
 // that made the call gets only own, as ChangedLocally.
-func (n *cache) invalidateChange(ctx context.Context, inos, own []honeyant.Ino) {
-	all := n.watchers.Load()
+func (ws *watchers) invalidateChange(ctx context.Context, inos, own []honeyant.Ino) {
+	all := ws.all.Load()
 	if all == nil {
 		return
 	}
@@ -92,7 +99,7 @@ func (n *cache) invalidateChange(ctx context.Context, inos, own []honeyant.Ino) 
 
 // invalidateTouched is invalidateChange for a change made under an exclusive lease. The caller's
 // own kernel already knows about deleted inodes.
-func (n *cache) invalidateTouched(ctx context.Context, changed []meta.Touched) {
+func (ws *watchers) invalidateTouched(ctx context.Context, changed []meta.Touched) {
 	if len(changed) == 0 {
 		return
 	}
@@ -106,17 +113,17 @@ func (n *cache) invalidateTouched(ctx context.Context, changed []meta.Touched) {
 			there = append(there, t.Ino)
 		}
 	}
-	n.invalidateChange(ctx, inos, there)
+	ws.invalidateChange(ctx, inos, there)
 }
 
 // invalidateWritten is invalidateChange for a write. The caller's own kernel already knows about
 // it, unless back is set: writing back pages does not raise the kernel inode's attr_version.
-func (n *cache) invalidateWritten(ctx context.Context, ino honeyant.Ino, back bool) {
+func (ws *watchers) invalidateWritten(ctx context.Context, ino honeyant.Ino, back bool) {
 	inos, own := []honeyant.Ino{ino}, []honeyant.Ino(nil)
 	if back {
 		own = inos
 	}
-	n.invalidateChange(ctx, inos, own)
+	ws.invalidateChange(ctx, inos, own)
 }
 
 // inodesOfRecall lists the inodes of a recall.
@@ -128,13 +135,10 @@ func inodesOfRecall(files []meta.OpenFile) []honeyant.Ino {
 	return inos
 }
 
-// Invalidate drops inodes from the caches of all front ends.
-func (st *State) Invalidate(inos []honeyant.Ino, why Cause) { st.cache.invalidate(inos, why) }
-
 // InvalidateWritten invalidates a file that the call of ctx has written. back means that the kernel
 // wrote back its own pages.
-func (st *State) InvalidateWritten(ctx context.Context, ino honeyant.Ino, back bool) {
-	if st.cache.watched() {
-		st.cache.invalidateWritten(ctx, ino, back)
+func (ws *watchers) InvalidateWritten(ctx context.Context, ino honeyant.Ino, back bool) {
+	if ws.watched() {
+		ws.invalidateWritten(ctx, ino, back)
 	}
 }

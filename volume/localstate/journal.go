@@ -2,32 +2,26 @@ package localstate
 
 import (
 	"context"
+	"math"
 	"slices"
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/spin"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/volume/backlog"
 	"github.com/honeyant/honeyant/volume/session"
 )
 
-// record is a local change that the leader has not acknowledged yet.
-type record struct {
-	rec     meta.JournalRecord
-	seq     uint64
-	at      time.Time // when it was made; for a commit, when its oldest bytes were written
-	bytes   int64
-	touched []meta.Touched
-	chunks  []honeyant.ChunkID
-	lost    bool   // and the loss is reported
-	refused bool   // lost, and certainly not applied
-	awaited bool   // its caller waits for the leader
-	request uint64 // the program's call that may still await a reply, or 0
-}
-
-// journal holds the local changes that the leader has not acknowledged yet. It is guarded by
-// State.mu.
+// journal holds the local changes that the leader has not acknowledged yet. Flush, flushUpTo and
+// StartFlush take mu; for the other methods it is held.
 type journal struct {
+	ctx       context.Context // ends the waits for a flush
+	interval  time.Duration   // Options.FlushInterval
+	flushFrom int64           // the size in bytes that triggers a flush
+	wake      chan struct{}   // wakes the flusher; capacity 1
+
+	mu      *spin.Mutex          // the State's lock; guards what follows
 	records []*record            // in order
 	pending map[honeyant.Ino]int // number of records that change each inode
 	bytes   int64                // approximate size of the records
@@ -48,6 +42,15 @@ type journal struct {
 	oldest  time.Time        // the earliest at of any record; zero if there is none
 	backlog *backlog.Backlog // holds item, which has the age of oldest
 	item    backlog.Item
+}
+
+func newJournal(o *Options, mu *spin.Mutex) *journal {
+	j := &journal{
+		ctx: o.Context, interval: o.FlushInterval, flushFrom: min(max(minFlushBytes, o.Memory/8), maxRecordBytes/2),
+		wake: make(chan struct{}, 1), mu: mu, backlog: backlog.New(MostLate * o.FlushInterval),
+	}
+	j.clear()
+	return j
 }
 
 // clear discards all records and wakes their waiters.
@@ -91,29 +94,28 @@ const (
 	maxBatch       = 1024
 	maxBatchBytes  = 384 << 10 // approximate bytes per Flush
 	maxRecordBytes = 4 << 20   // changes wait while the records exceed this size
-	minFlushBytes  = 512 << 10 // lower bound of State.flushFrom
+	minFlushBytes  = 512 << 10 // lower bound of journal.flushFrom
 	recordCost     = 160       // fixed cost of a record in bytes
 	// MostLate is the backlog, in flush intervals, beyond which new changes and writes must wait.
 	MostLate = 2
 )
 
-// append records a change, and returns nil if it changed nothing. st.mu is held.
-func (st *State) append(s *session.Session, l meta.Local, touched []meta.Touched, request uint64) *record {
+// begin returns the record for a change, or nil if it changed nothing. The caller must push it.
+func (j *journal) begin(s *session.Session, l meta.Local, touched []meta.Touched) *record {
 	changed := false
 	for _, t := range touched {
 		if t.Changed {
 			changed = true
-			st.journal.pending[t.Ino]++
+			j.pending[t.Ino]++
 		}
 	}
 	if !changed {
 		return nil
 	}
-	st.journal.made++
+	j.made++
 	r := &record{
-		rec: meta.JournalRecord{Now: l.Now, Ino: l.Ino, Op: l.Op}, seq: st.journal.made, at: time.Now(), bytes: recordCost, touched: touched,
+		rec: meta.JournalRecord{Now: l.Now, Ino: l.Ino, Op: l.Op}, seq: j.made, at: time.Now(), bytes: recordCost, touched: touched,
 	}
-	r.rec.Closed = st.allClosed(touched)
 	switch op := l.Op.(type) {
 	case *meta.Commit:
 		if !op.Written.IsZero() {
@@ -132,63 +134,53 @@ func (st *State) append(s *session.Session, l meta.Local, touched []meta.Touched
 	case *meta.Make:
 		r.bytes += int64(len(op.Target))
 	}
-	st.journal.notes.record(r, st.base, request)
-	st.requests.add(requestNote{Request: request, Value: uint64(r.rec.Ino)})
-	st.journal.records = append(st.journal.records, r)
-	st.journal.bytes += r.bytes
-	older := len(st.journal.records) == 1 || r.at.Before(st.journal.oldest)
-	if older {
-		st.journal.setOldest(r.at)
-	}
-	if older || st.journal.bytes >= st.flushFrom() {
-		st.wakeFlusher()
-	}
 	return r
 }
 
-// allClosed reports whether the inodes that lost their last name are neither open here nor shared
-// with other machines. st.mu is held.
-func (st *State) allClosed(touched []meta.Touched) bool {
-	for _, t := range touched {
-		if !t.Changed {
-			continue
-		}
-		if a, ok := st.shadow.Attr(t.Ino); (t.Version == 0 || ok && a.Nlink == 0) && (st.files.IsOpen(t.Ino) || st.shadow.Shared(t.Ino)) {
-			return false
-		}
+// push appends the record that begin returned, and wakes the flusher if its timing changes.
+func (j *journal) push(r *record) {
+	j.records = append(j.records, r)
+	j.bytes += r.bytes
+	older := len(j.records) == 1 || r.at.Before(j.oldest)
+	if older {
+		j.setOldest(r.at)
 	}
-	return true
+	if older || j.bytes >= j.flushFrom {
+		j.wakeFlusher()
+	}
 }
 
-// flushFrom returns the size of the journal, in bytes, that triggers a flush.
-func (st *State) flushFrom() int64 {
-	return min(max(minFlushBytes, st.o.Memory/8), maxRecordBytes/2)
+// nextBatch returns the records for the next Flush, or how long to wait until they are due. The
+// journal must not be empty.
+func (j *journal) nextBatch() (batch []*record, wait time.Duration) {
+	if age, limit := time.Since(j.oldest), maxRecordAge(j.interval); j.wanted <= j.done && j.bytes < j.flushFrom && age < limit {
+		return nil, limit - age
+	}
+	// Resend exactly the batch that an earlier process sent, under the same sequence number.
+	if n := j.resend; n > 0 {
+		j.resend = 0
+		return slices.Clone(j.records[:n]), 0
+	}
+	var size int64
+	for n, r := range j.records {
+		if n == maxBatch || n > 0 && size+r.bytes > maxBatchBytes {
+			break
+		}
+		size += r.bytes
+		batch = append(batch, r)
+	}
+	return batch, 0
 }
 
-func (st *State) wakeFlusher() {
+// late reports whether the journal is so large or so old that changes must wait.
+func (j *journal) late() bool {
+	return len(j.records) > 0 && (j.bytes > maxRecordBytes || time.Since(j.records[0].at) > MostLate*j.interval)
+}
+
+func (j *journal) wakeFlusher() {
 	select {
-	case st.wake <- struct{}{}:
+	case j.wake <- struct{}{}:
 	default:
-	}
-}
-
-// waitForFlush blocks while the journal is too large or too old. This limits what a crash of this
-// machine can lose.
-func (st *State) waitForFlush(ctx context.Context, s *session.Session) error {
-	for {
-		st.mu.Lock()
-		late := st.owner == s && len(st.journal.records) > 0 &&
-			(st.journal.bytes > maxRecordBytes || time.Since(st.journal.records[0].at) > MostLate*st.o.FlushInterval)
-		moved := st.journal.whenChanged(late)
-		st.mu.Unlock()
-		if !late {
-			return nil
-		}
-		select {
-		case <-moved:
-		case <-ctx.Done():
-			return context.Cause(ctx)
-		}
 	}
 }
 
@@ -211,3 +203,165 @@ func (j *journal) takeOff(n int) {
 	j.setOldest(oldest)
 	j.notify()
 }
+
+// Flush waits until all earlier changes are durable on a quorum or lost. Losses are recorded
+// (Files.Lose) before it returns.
+func (j *journal) Flush(ctx context.Context) error { return j.flushUpTo(ctx, math.MaxUint64) }
+
+// flushUpTo is Flush, but waits only for the records up to seq.
+func (j *journal) flushUpTo(ctx context.Context, seq uint64) error {
+	j.mu.Lock()
+	want := min(j.wantAll(), seq)
+	for j.done < want {
+		moved := j.whenChanged(true)
+		j.mu.Unlock()
+		select {
+		case <-moved:
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		case <-j.ctx.Done():
+			return context.Cause(j.ctx)
+		}
+		j.mu.Lock()
+	}
+	j.mu.Unlock()
+	return nil
+}
+
+// StartFlush is Flush without the wait.
+func (j *journal) StartFlush() {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	j.wantAll()
+}
+
+// wantAll makes all records due, and returns the number of the last. mu is held.
+func (j *journal) wantAll() uint64 {
+	want := j.made
+	if want > j.wanted && want > j.done {
+		j.wanted = want
+		j.wakeFlusher()
+	}
+	return want
+}
+
+// maxRecordAge returns the age at which changes are flushed.
+func maxRecordAge(flushInterval time.Duration) time.Duration { return flushInterval * 7 / 8 }
+
+// settle releases what a finished record holds: its chunks' counters, its pending counts and its
+// ledger note. mu is held.
+func (j *journal) settle(s *session.Session, r *record) {
+	for _, id := range r.chunks {
+		s.Settle(id)
+	}
+	for _, t := range r.touched {
+		if t.Changed {
+			if j.pending[t.Ino]--; j.pending[t.Ino] <= 0 {
+				delete(j.pending, t.Ino)
+			}
+		}
+	}
+	j.bytes -= r.bytes
+	j.notes.settle(r)
+}
+
+// await marks a record whose caller waits for the leader's confirmation. mu is held.
+func (j *journal) await(r *record, request uint64) {
+	r.awaited, r.request = true, request
+	j.awaited = append(j.awaited, r)
+}
+
+// seesUnconfirmed reports whether the result of op could reveal a change whose caller is still
+// waiting for confirmation. mu is held.
+func (j *journal) seesUnconfirmed(op meta.Op) bool {
+	if len(j.awaited) == 0 {
+		return false
+	}
+	switch op.(type) {
+	case *meta.Lookup, *meta.ReadDir, *meta.Make, *meta.Link, *meta.Unlink, *meta.Rmdir, *meta.Rename:
+	default:
+		return false
+	}
+	for _, n := range namedBy(op) {
+		for _, r := range j.awaited {
+			changes := func(t meta.Touched) bool { return t.Changed && t.Ino == n.ino }
+			if slices.Contains(namedBy(r.rec.Op), n) || n.name == "" && slices.ContainsFunc(r.touched, changes) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// tainted is the set of files, new inodes and names that refused changes involved, as at the leader
+// (meta.Flush). A later change that involves any of them depends on a state that never existed.
+type tainted struct {
+	inos  map[honeyant.Ino]bool
+	names map[named]bool
+}
+
+func (t *tainted) concerns(r *record) bool {
+	for _, n := range namedBy(r.rec.Op) {
+		if n.name != "" && t.names[n] {
+			return true
+		}
+	}
+	for i := range r.touched {
+		if t.inos[r.touched[i].Ino] {
+			return true
+		}
+	}
+	return false
+}
+
+func (t *tainted) add(s *meta.Shadow, r *record) {
+	for _, n := range namedBy(r.rec.Op) {
+		if n.name != "" {
+			t.names[n] = true
+		}
+	}
+	for i := range r.touched {
+		if ino := r.touched[i].Ino; ino == r.rec.Ino || !s.IsDir(ino) {
+			t.inos[ino] = true
+		}
+	}
+}
+
+// markLost marks the records that are lost because some of the first n were refused, and stops
+// local changes to their inodes. It returns the newly marked ones. mu is held.
+func (j *journal) markLost(shadow *meta.Shadow, n int, refused map[*record]honeyant.Kind) (more []*record) {
+	if len(refused) == 0 {
+		return nil
+	}
+	t := tainted{map[honeyant.Ino]bool{}, map[named]bool{}}
+	for i, r := range j.records {
+		_, bad := refused[r]
+		if !r.lost && !bad && (i < n || !t.concerns(r)) {
+			continue
+		}
+		t.add(shadow, r)
+		if r.lost {
+			continue
+		}
+		r.lost, r.refused = true, true
+		more = append(more, r)
+		for i := range r.touched {
+			shadow.Leave(r.touched[i].Ino)
+		}
+	}
+	return more
+}
+
+// markAllLost marks all records as lost, and returns the newly marked ones. mu is held.
+func (j *journal) markAllLost() (lost []*record) {
+	for _, r := range j.records {
+		if !r.lost {
+			r.lost = true
+			lost = append(lost, r)
+		}
+	}
+	return lost
+}
+
+// Backlog returns the backlog that tracks the age of the unflushed changes.
+func (j *journal) Backlog() *backlog.Backlog { return j.backlog }

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/spin"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/volume/session"
 )
@@ -13,68 +14,75 @@ import (
 // not block.
 type Shown func(a honeyant.Attr, held bool) (_ honeyant.Attr, ok bool)
 
+// leaseView tells front ends what the leases of both kinds guarantee, and for how long.
+type leaseView struct {
+	mu    *spin.Mutex // the State's lock
+	held  *holdings
+	cache *cache
+}
+
 // NameLease returns how long the caller may cache that name refers to ino (or does not exist, if
 // ino is 0), unless it is invalidated first. 0 means not at all.
-func (st *State) NameLease(parent honeyant.Ino, name string, ino honeyant.Ino) time.Duration {
-	return st.leased(func() bool { return st.cache.leasedName(parent, name, ino) })
+func (lv *leaseView) NameLease(parent honeyant.Ino, name string, ino honeyant.Ino) time.Duration {
+	return lv.leased(func() bool { return lv.leasedName(parent, name, ino) })
 }
 
 // AttrLease returns an inode's attributes, and how long the caller may cache them unless they are
 // invalidated first. 0 means not at all.
-func (st *State) AttrLease(ino honeyant.Ino, shown Shown) (a honeyant.Attr, left time.Duration) {
-	left = st.leased(func() (ok bool) {
-		a, ok = st.cache.leasedAttr(ino, shown)
+func (lv *leaseView) AttrLease(ino honeyant.Ino, shown Shown) (a honeyant.Attr, left time.Duration) {
+	left = lv.leased(func() (ok bool) {
+		a, ok = lv.leasedAttr(ino, shown)
 		return ok
 	})
 	return a, left
 }
 
 // EntryLease is AttrLease, but also requires that name refers to the inode for that long.
-func (st *State) EntryLease(parent honeyant.Ino, name string, ino honeyant.Ino, shown Shown) (a honeyant.Attr, left time.Duration) {
-	left = st.leased(func() (ok bool) {
-		a, ok = st.cache.leasedAttr(ino, shown)
-		return ok && st.cache.leasedName(parent, name, ino) && st.cache.inodes[ino].leaveSample()
+func (lv *leaseView) EntryLease(parent honeyant.Ino, name string, ino honeyant.Ino, shown Shown) (a honeyant.Attr, left time.Duration) {
+	left = lv.leased(func() (ok bool) {
+		a, ok = lv.leasedAttr(ino, shown)
+		return ok && lv.leasedName(parent, name, ino) && lv.cache.inodes[ino].leaveSample()
 	})
 	return a, left
 }
 
 // InodeLease returns how long no other machine can change an inode, or a directory's entries,
 // without an invalidation. 0 means that there is no such guarantee.
-func (st *State) InodeLease(ino honeyant.Ino) time.Duration {
-	return st.leased(func() bool {
-		if _, held := st.attr(ino); held {
+func (lv *leaseView) InodeLease(ino honeyant.Ino) time.Duration {
+	return lv.leased(func() bool {
+		if _, held := lv.held.attr(ino); held {
 			return true
 		}
-		k := st.cache.usable(ino)
+		k := lv.cache.usable(ino)
 		return k != nil && k.known
 	})
 }
 
 // leased returns the remaining time of the leases if known returns true, and otherwise 0. It calls
 // known with the lock held.
-func (st *State) leased(known func() bool) time.Duration {
-	st.mu.Lock()
-	defer st.mu.Unlock()
-	s := st.cache.owner
+func (lv *leaseView) leased(known func() bool) time.Duration {
+	lv.mu.Lock()
+	defer lv.mu.Unlock()
+	s := lv.cache.owner
 	if s == nil || s.Over() {
 		return 0
 	}
 	era, left := s.Leases.LeaseLeft()
-	if st.cache.era != era || !known() { // left belongs to another era, or nothing is cached
+	if lv.cache.era != era || !known() { // left belongs to another era, or nothing is cached
 		return 0
 	}
 	return left
 }
 
-// leasedName reports whether a lease guarantees that name refers to ino. n.mu is held.
-func (n *cache) leasedName(parent honeyant.Ino, name string, ino honeyant.Ino) bool {
+// leasedName reports whether a lease guarantees that name refers to ino. mu is held.
+func (lv *leaseView) leasedName(parent honeyant.Ino, name string, ino honeyant.Ino) bool {
 	if name == "." || name == ".." {
 		return false
 	}
-	if child, held := n.state.child(parent, name); held {
+	if child, held := lv.held.child(parent, name); held {
 		return child == ino
 	}
-	dir := n.usable(parent)
+	dir := lv.cache.usable(parent)
 	if dir == nil {
 		return false
 	}
@@ -83,10 +91,10 @@ func (n *cache) leasedName(parent honeyant.Ino, name string, ino honeyant.Ino) b
 }
 
 // leasedAttr returns an inode's attributes. ok is false if no lease guarantees them. mu is held.
-func (n *cache) leasedAttr(ino honeyant.Ino, shown Shown) (a honeyant.Attr, ok bool) {
-	a, held := n.state.attr(ino)
+func (lv *leaseView) leasedAttr(ino honeyant.Ino, shown Shown) (a honeyant.Attr, ok bool) {
+	a, held := lv.held.attr(ino)
 	if !held {
-		k := n.usable(ino)
+		k := lv.cache.usable(ino)
 		if k == nil || !k.known {
 			return a, false
 		}
@@ -96,27 +104,27 @@ func (n *cache) leasedAttr(ino honeyant.Ino, shown Shown) (a honeyant.Attr, ok b
 }
 
 // SharedAt reports whether a shared lease guarantees that an inode has the given Version.
-func (st *State) SharedAt(ino honeyant.Ino, version uint64) bool {
-	st.mu.Lock()
-	defer st.mu.Unlock()
-	s := st.cache.owner
-	if s == nil || s.Over() || !st.cache.inForce(s) {
+func (lv *leaseView) SharedAt(ino honeyant.Ino, version uint64) bool {
+	lv.mu.Lock()
+	defer lv.mu.Unlock()
+	s := lv.cache.owner
+	if s == nil || s.Over() || !lv.cache.inForce(s) {
 		return false
 	}
-	k := st.cache.usable(ino)
+	k := lv.cache.usable(ino)
 	return k != nil && k.known && k.attr.Version == version
 }
 
 // File returns what is needed to open a file under a lease: its attributes, and its extents if they
 // are cached. ok is false if there is no lease, or the open must go to the leader.
-func (st *State) File(s *session.Session, ino honeyant.Ino) (r *meta.ExtentsReply, ok bool) {
-	st.mu.Lock()
-	defer st.mu.Unlock()
-	if a, held := st.openable(ino); held {
+func (lv *leaseView) File(s *session.Session, ino honeyant.Ino) (r *meta.ExtentsReply, ok bool) {
+	lv.mu.Lock()
+	defer lv.mu.Unlock()
+	if a, held := lv.held.openable(ino); held {
 		return &meta.ExtentsReply{Attr: a}, true
 	}
-	if !st.cache.inForce(s) {
+	if !lv.cache.inForce(s) {
 		return nil, false
 	}
-	return st.cache.file(ino)
+	return lv.cache.file(ino)
 }

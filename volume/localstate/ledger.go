@@ -196,10 +196,10 @@ func (n *notes) read() (l left, err error) {
 }
 
 // resume takes over an earlier process's journal under the same session, and starts flushing it.
-// The notes stay in the ledger, except those of acknowledged records. st.mu is held.
+// The notes stay in the ledger, except those of acknowledged records. mu is held.
 func (st *State) resume(s *session.Session, l left) {
-	j := &st.journal
-	st.base, j.made, j.done = l.base, l.done, l.done
+	j := st.journal
+	st.holdings.base, j.made, j.done = l.base, l.done, l.done
 	var inos []honeyant.Ino
 	for _, r := range l.records {
 		for _, t := range r.touched {
@@ -220,7 +220,7 @@ func (st *State) resume(s *session.Session, l left) {
 		j.made = r.seq
 	}
 	for ino := range j.notes.rests {
-		if version, ok := st.base[ino]; ok {
+		if version, ok := st.holdings.base[ino]; ok {
 			j.notes.setNumber(noteBase, uint64(ino), version)
 		}
 	}
@@ -234,8 +234,8 @@ func (st *State) resume(s *session.Session, l left) {
 	j.setOldest(j.records[0].at)
 	j.sent = int(l.flush.Records)
 	j.resend = j.sent
-	st.noteUnused(s, inos) // only the journal needs these leases
-	st.wakeFlusher()
+	st.returner.noteUnused(s, inos) // only the journal needs these leases
+	st.journal.wakeFlusher()
 }
 
 // Flushing returns the slot and sequence number of the Flush that an earlier process had in flight.

@@ -117,8 +117,8 @@ func (q *requests) undo(request uint64) {
 	}
 }
 
-func (st *State) requestOf(ctx context.Context) uint64 {
-	if st.o.Ledger == nil {
+func (q *requests) requestOf(ctx context.Context) uint64 {
+	if q.ledger == nil {
 		return 0
 	}
 	request, _ := ctx.Value(RequestKey{}).(uint64)
@@ -141,16 +141,16 @@ var probes = []meta.Op{
 }
 
 // trackChange records a change that goes to the leader. Call the result with the answer.
-func (st *State) trackChange(ctx context.Context, op meta.Op, w *meta.Want) func(meta.Reply, error) {
-	n := requestNote{Request: st.requestOf(ctx), State: requestSent, Code: op.Code()}
+func (q *requests) trackChange(ctx context.Context, op meta.Op, w *meta.Want) func(meta.Reply, error) {
+	n := requestNote{Request: q.requestOf(ctx), State: requestSent, Code: op.Code()}
 	if n.Request == 0 || probeFor(n.Code) == nil {
 		return func(meta.Reply, error) {}
 	}
 	w.Sending = func(slot uint32, seq uint64) {
 		n.Slot, n.Value = slot, seq
-		st.requests.add(n)
+		q.add(n)
 	}
-	return func(r meta.Reply, err error) { st.requests.add(n.outcome(r, err)) }
+	return func(r meta.Reply, err error) { q.add(n.outcome(r, err)) }
 }
 
 // Unanswered lists the changes that an earlier process had sent to the leader, for remote.Resume.
@@ -171,21 +171,21 @@ func Unanswered(l *ledger.Ledger) (all []remote.Unanswered) {
 
 // Done reports whether an earlier process completed a call. It also returns the inode that the call
 // created, or 0.
-func (st *State) Done(request uint64) (made honeyant.Ino, ok bool) {
-	n, ok := st.requests.earlier[request]
+func (q *requests) Done(request uint64) (made honeyant.Ino, ok bool) {
+	n, ok := q.earlier[request]
 	return honeyant.Ino(n.Value), ok && n.State == requestDone
 }
 
 // Appending records that the call of ctx is about to append at off.
-func (st *State) Appending(ctx context.Context, off int64) {
-	request := st.requestOf(ctx)
-	if _, continued := st.AppendedAt(request); !continued {
-		st.requests.add(requestNote{Request: request, State: requestAppending, Value: uint64(off)})
+func (q *requests) Appending(ctx context.Context, off int64) {
+	request := q.requestOf(ctx)
+	if _, continued := q.AppendedAt(request); !continued {
+		q.add(requestNote{Request: request, State: requestAppending, Value: uint64(off)})
 	}
 }
 
 // AppendedAt returns the offset at which an earlier process began a call's append.
-func (st *State) AppendedAt(request uint64) (off int64, ok bool) {
-	n, ok := st.requests.earlier[request]
+func (q *requests) AppendedAt(request uint64) (off int64, ok bool) {
+	n, ok := q.earlier[request]
 	return int64(n.Value), ok && n.State == requestAppending
 }

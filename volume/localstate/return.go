@@ -2,85 +2,98 @@ package localstate
 
 import (
 	"context"
+	"maps"
+	"sync/atomic"
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/spin"
 	"github.com/honeyant/honeyant/internal/wait"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/volume/session"
 )
 
+// returner gives exclusive leases back: when they are recalled, lost or unused.
+type returner struct {
+	o        *Options
+	journal  *journal
+	held     *holdings
+	cache    *cache
+	watchers *watchers
+	turns    *turns
+	used     *usedDirs
+
+	mu *spin.Mutex // the State's lock; guards writebacks and unused
+	// writebacks has the inodes that were dropped for a change at the leader while they had bytes
+	// in flight. The leader still counts them as held. Each function reports whether that writeback
+	// has ended.
+	writebacks map[honeyant.Ino]func() bool
+	unused     unusedLeases
+
+	recalls atomic.Uint64 // inodes that the leader recalled
+}
+
 // startReturn returns leases in the background, because others want them or they cannot be kept.
-func (st *State) startReturn(s *session.Session, files []meta.OpenFile) {
+func (rt *returner) startReturn(s *session.Session, files []meta.OpenFile) {
 	var inos []honeyant.Ino
 	for _, f := range files {
-		if f.Volume == st.o.Volume {
+		if f.Volume == rt.o.Volume {
 			inos = append(inos, f.Ino)
 		}
 	}
-	st.mu.Lock()
+	rt.mu.Lock()
 	changed := false
 	for _, ino := range inos {
-		st.shadow.Leave(ino)
-		st.returning[ino]++
-		changed = changed || st.journal.pending[ino] > 0
+		rt.held.shadow.Leave(ino)
+		rt.held.returning[ino]++
+		changed = changed || rt.journal.pending[ino] > 0
 	}
-	st.mu.Unlock()
-	st.o.Start(func() {
+	rt.mu.Unlock()
+	rt.o.Start(func() {
 		began := time.Now()
-		left := st.flushAndReturn(s, inos)
-		st.mu.Lock()
-		defer st.mu.Unlock()
+		left := rt.flushAndReturn(s, inos)
+		rt.mu.Lock()
+		defer rt.mu.Unlock()
 		if changed {
-			st.turns.noteHandOver(time.Since(began))
+			rt.turns.noteHandOver(time.Since(began))
 		}
-		st.clearReturning(left)
+		rt.held.clearReturning(left)
 	})
-}
-
-// clearReturning removes the returning mark from inodes. st.mu is held.
-func (st *State) clearReturning(inos []honeyant.Ino) {
-	for _, ino := range inos {
-		if st.returning[ino]--; st.returning[ino] <= 0 {
-			delete(st.returning, ino)
-		}
-	}
-	st.journal.notify()
 }
 
 // flushAndReturn returns leases in an order that never shows others half of a change (V12). The
 // caller has stopped local changes (Leave). It then commits written bytes to the journal, flushes
 // the journal, registers open files at the leader, and only then returns the leases. Its result is
 // the inodes that are marked as returning.
-func (st *State) flushAndReturn(s *session.Session, inos []honeyant.Ino) []honeyant.Ino {
-	ctx, cancel := context.WithTimeoutCause(st.o.Context, st.o.Deadline, session.ErrDeadline)
+func (rt *returner) flushAndReturn(s *session.Session, inos []honeyant.Ino) []honeyant.Ino {
+	ctx, cancel := context.WithTimeoutCause(rt.o.Context, rt.o.Deadline, session.ErrDeadline)
 	defer cancel()
-	st.files.StartWritebacks(inos)
+	rt.o.Files.StartWritebacks(inos)
 	for _, ino := range inos {
-		if err := st.files.Commit(ctx, ino); err != nil {
-			st.o.Log.Warn("cannot commit a recalled file", "inode", uint64(ino), "error", err)
+		if err := rt.o.Files.Commit(ctx, ino); err != nil {
+			rt.o.Log.Warn("cannot commit a recalled file", "inode", uint64(ino), "error", err)
 		}
 	}
-	inos = append(inos, st.idleChildren(s, inos)...)
-	st.StartFlush()
+	inos = append(inos, rt.idleChildren(s, inos)...)
+	rt.journal.StartFlush()
 	// Invalidate during the flush, so that the final invalidation has little to do.
-	st.cache.invalidate(inos, Evicted)
+	rt.watchers.Invalidate(inos, Evicted)
 	for {
-		if err := st.Flush(ctx); err != nil {
+		if err := rt.journal.Flush(ctx); err != nil {
 			return inos // the leader will revoke the leases eventually
 		}
 		for _, ino := range inos { // their leases will no longer stand for the opens
-			if err := st.files.Register(ctx, ino); err != nil {
-				st.o.Log.Warn("cannot register an open file", "inode", uint64(ino), "error", err)
+			if err := rt.o.Files.Register(ctx, ino); err != nil {
+				rt.o.Log.Warn("cannot register an open file", "inode", uint64(ino), "error", err)
 			}
 		}
 		dropped := false
-		st.cache.handOver(func() []honeyant.Ino {
-			if dropped = st.drop(s, inos); !dropped {
+		rt.cache.handOver(func() []honeyant.Ino {
+			if dropped = rt.held.drop(s, inos); !dropped {
 				return nil
 			}
 			for _, ino := range inos {
-				st.unreturned[ino]++
+				rt.held.unreturned[ino]++
 			}
 			return inos
 		})
@@ -88,25 +101,25 @@ func (st *State) flushAndReturn(s *session.Session, inos []honeyant.Ino) []honey
 			break
 		}
 	}
-	st.cache.invalidate(inos, ChangedRemotely)
-	st.returnLeases(s, inos)
-	st.cache.leasesReturned(inos)
+	rt.watchers.Invalidate(inos, ChangedRemotely)
+	rt.returnLeases(s, inos)
+	rt.cache.leasesReturned(inos)
 	return inos
 }
 
 // idleChildren marks the held but unused files in recalled directories as returning, and lists
 // them. They will probably be wanted next, and each would need its own recall.
-func (st *State) idleChildren(s *session.Session, inos []honeyant.Ino) (more []honeyant.Ino) {
-	st.mu.Lock()
-	defer st.mu.Unlock()
-	if st.owner != s {
+func (rt *returner) idleChildren(s *session.Session, inos []honeyant.Ino) (more []honeyant.Ino) {
+	rt.mu.Lock()
+	defer rt.mu.Unlock()
+	if rt.held.owner != s {
 		return nil
 	}
 	for _, dir := range inos {
-		st.shadow.Children(dir, func(child honeyant.Ino, isDir bool) {
-			if !isDir && st.shadow.Holds(child) && !st.files.InUse(child) {
-				st.shadow.Leave(child)
-				st.returning[child]++
+		rt.held.shadow.Children(dir, func(child honeyant.Ino, isDir bool) {
+			if !isDir && rt.held.shadow.Holds(child) && !rt.o.Files.InUse(child) {
+				rt.held.shadow.Leave(child)
+				rt.held.returning[child]++
 				more = append(more, child)
 			}
 		})
@@ -117,24 +130,24 @@ func (st *State) idleChildren(s *session.Session, inos []honeyant.Ino) (more []h
 // returnLeasesAsync calls returnLeases and then after, on behalf of the flushing goroutine. If
 // programs hold locks on the files, it uses another goroutine: the locks must be sent to the leader
 // first, which needs a flush.
-func (st *State) returnLeasesAsync(s *session.Session, inos []honeyant.Ino, after func()) {
-	do := func() { st.returnLeases(s, inos); after() }
-	if !st.files.HasLocks(inos) || !st.o.Start(do) {
+func (rt *returner) returnLeasesAsync(s *session.Session, inos []honeyant.Ino, after func()) {
+	do := func() { rt.returnLeases(s, inos); after() }
+	if !rt.o.Files.HasLocks(inos) || !rt.o.Start(do) {
 		do()
 	}
 }
 
 // returnLeases gives leases back to the leader.
-func (st *State) returnLeases(s *session.Session, inos []honeyant.Ino) {
+func (rt *returner) returnLeases(s *session.Session, inos []honeyant.Ino) {
 	if len(inos) == 0 || !s.Exclusive {
 		return
 	}
-	st.files.ReturnLocks(st.o.Context, inos)
+	rt.o.Files.ReturnLocks(rt.o.Context, inos)
 	files := make([]meta.OpenFile, len(inos))
 	for i, ino := range inos {
-		files[i] = meta.OpenFile{Volume: st.o.Volume, Ino: ino}
+		files[i] = meta.OpenFile{Volume: rt.o.Volume, Ino: ino}
 	}
-	ctx, cancel := context.WithTimeoutCause(st.o.Context, st.o.Deadline, session.ErrDeadline)
+	ctx, cancel := context.WithTimeoutCause(rt.o.Context, rt.o.Deadline, session.ErrDeadline)
 	defer cancel()
 	for backoff := wait.Backoff(20 * time.Millisecond); ; {
 		err := s.Leases.Return(ctx, files)
@@ -142,74 +155,82 @@ func (st *State) returnLeases(s *session.Session, inos []honeyant.Ino) {
 			return
 		}
 		if backoff.Wait(ctx) != nil {
-			st.mu.Lock()
-			defer st.mu.Unlock()
-			st.noteUnused(s, inos) // retry later; the leader revokes them if others want them first
+			rt.mu.Lock()
+			defer rt.mu.Unlock()
+			rt.noteUnused(s, inos) // retry later; the leader revokes them if others want them first
 			return
 		}
 	}
 }
 
-// leasesToReassert lists the leases to claim from a new leader: those that the session holds, and
-// those that journal records depend on, including those on deleted inodes.
-func (st *State) leasesToReassert(s *session.Session) (files []meta.ReclaimedFile) {
-	st.mu.Lock()
-	defer st.mu.Unlock()
-	if st.owner != s {
-		return nil
+// Closed is called when the inode's last File on this volume is closed. It returns the lease on an
+// unlinked inode.
+func (rt *returner) Closed(ino honeyant.Ino) {
+	rt.mu.Lock()
+	a, ok := rt.held.shadow.Attr(ino)
+	s := rt.held.owner
+	rt.mu.Unlock()
+	if ok && a.Nlink == 0 && s != nil {
+		rt.startReturn(s, []meta.OpenFile{{Volume: rt.o.Volume, Ino: ino}})
 	}
-	inFlight := map[honeyant.Ino]*meta.Touched{} // each inode's state after the Flush in flight
-	for _, r := range st.journal.records[:st.journal.sent] {
-		for n := range r.touched {
-			if r.touched[n].Changed {
-				inFlight[r.touched[n].Ino] = &r.touched[n]
-			}
-		}
-	}
-	add := func(ino honeyant.Ino) {
-		version, ok := st.base[ino]
-		if !ok && st.journal.pending[ino] == 0 { // otherwise it was created locally, and 0 says so
-			version = st.shadow.Version(ino)
-		}
-		f := meta.ReclaimedFile{OpenFile: meta.OpenFile{Volume: st.o.Volume, Ino: ino}, Version: version}
-		if t := inFlight[ino]; t != nil {
-			f.SetInFlight(t)
-		}
-		files = append(files, f)
-	}
-	st.shadow.Inodes(func(ino honeyant.Ino) { add(ino) })
-	for ino := range st.journal.pending {
-		if !st.shadow.Has(ino) {
-			add(ino)
-		}
-	}
-	for ino := range st.journal.notes.rests { // of an earlier process's journal
-		if !st.shadow.Has(ino) && st.journal.pending[ino] == 0 {
-			add(ino)
-		}
-	}
-	var released []honeyant.Ino
-	for ino, ended := range st.writebacks {
-		if !ended() && !st.shadow.Has(ino) && st.journal.pending[ino] == 0 {
-			files = append(files, meta.ReclaimedFile{OpenFile: meta.OpenFile{Volume: st.o.Volume, Ino: ino}, Version: meta.AnyVersion})
-			released = append(released, ino)
-		}
-	}
-	st.noteUnused(s, released)
-	return files
 }
 
-// lostLeases handles the leases that the session lost while it could not reach the leader. The
-// leader will refuse the changes made under them.
-func (st *State) lostLeases(s *session.Session, files []meta.OpenFile) {
-	if len(files) > 0 {
-		st.o.Log.Warn("exclusive leases were lost while the leader was out of reach", "inodes", len(files))
-		st.mu.Lock()
-		st.noteWanted(files)
-		if st.journal.inherited {
-			st.journal.revoked = append(st.journal.revoked, files...)
+// startPending starts the writebacks of inodes that are about to be dropped, and records them.
+// Until they are committed, a new leader must also count the inodes as held.
+func (rt *returner) startPending(inos []honeyant.Ino) {
+	for _, ino := range inos {
+		ended := rt.o.Files.StartWriteback(ino)
+		rt.mu.Lock()
+		maps.DeleteFunc(rt.writebacks, func(_ honeyant.Ino, ended func() bool) bool { return ended() })
+		if ended != nil {
+			rt.writebacks[ino] = ended
 		}
-		st.mu.Unlock()
-		st.startReturn(s, files)
+		rt.mu.Unlock()
+	}
+}
+
+// unusedLeases are exclusive leases that the leader may list although this volume holds no state
+// under them. They come from inodes that were dropped for a change at the leader, and from grants
+// that could not be installed. They are returned after FlushInterval unless they are in use again:
+// each one delays other machines, and the leader grants no more when there are too many.
+type unusedLeases struct {
+	inos      map[honeyant.Ino]struct{}
+	scheduled bool // returnUnused is running
+}
+
+// noteUnused marks the leases on those of inos that are not held as unused. mu is held.
+func (rt *returner) noteUnused(s *session.Session, inos []honeyant.Ino) {
+	if rt.held.owner != s {
+		return
+	}
+	for _, ino := range inos {
+		if !rt.held.shadow.Has(ino) {
+			rt.unused.inos[ino] = struct{}{}
+		}
+	}
+	if len(rt.unused.inos) > 0 && !rt.unused.scheduled {
+		rt.unused.scheduled = rt.o.Start(func() { rt.returnUnused(s) })
+	}
+}
+
+// returnUnused returns the unused leases after FlushInterval, as if they were recalled: open files
+// and uncommitted bytes go to the leader first.
+func (rt *returner) returnUnused(s *session.Session) {
+	if wait.For(rt.o.Context, rt.o.FlushInterval) != nil {
+		return
+	}
+	var files []meta.OpenFile
+	rt.mu.Lock()
+	if rt.held.owner == s {
+		for ino := range rt.unused.inos {
+			if !rt.held.shadow.Has(ino) {
+				files = append(files, meta.OpenFile{Volume: rt.o.Volume, Ino: ino})
+			}
+		}
+		rt.unused = unusedLeases{inos: map[honeyant.Ino]struct{}{}}
+	}
+	rt.mu.Unlock()
+	if len(files) > 0 {
+		rt.startReturn(s, files)
 	}
 }

@@ -67,16 +67,3 @@ func (rs *runs) note(thread uint32, op meta.Op) {
 		r.made[r.next], r.next = n, (r.next+1)%runStart
 	}
 }
-
-// nameMadeBy returns the name that op creates. ok is true only if op fails when the name exists.
-func nameMadeBy(op meta.Op) (n named, ok bool) {
-	switch op := op.(type) {
-	case *meta.Make:
-		return named{op.Parent, op.Name}, op.Exclusive && !op.Unnamed
-	case *meta.Link:
-		return named{op.Parent, op.Name}, true
-	case *meta.Rename:
-		return named{op.NewParent, op.NewName}, op.NoReplace
-	}
-	return named{}, false
-}

@@ -9,149 +9,62 @@ package localstate
 
 import (
 	"context"
-	"log/slog"
 	"slices"
-	"sync/atomic"
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/ledger"
 	"github.com/honeyant/honeyant/internal/spin"
 	"github.com/honeyant/honeyant/internal/turn"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/remote"
-	"github.com/honeyant/honeyant/volume/backlog"
-	"github.com/honeyant/honeyant/volume/losses"
-	"github.com/honeyant/honeyant/volume/refusals"
 	"github.com/honeyant/honeyant/volume/session"
 )
 
-// Files is how a State calls back to the volume's files. Methods without a context or an error
-// result do not block, and may be called with the State's lock held, unless their comment says
-// otherwise.
-type Files interface {
-	// IsOpen reports whether an inode is open.
-	IsOpen(ino honeyant.Ino) bool
-	// InUse reports whether an inode is open, or has bytes that are not committed.
-	InUse(ino honeyant.Ino) bool
-	// Register tells the leader that an inode is open, if it is.
-	Register(ctx context.Context, ino honeyant.Ino) error
-	// Commit commits what was written to a file. It may call Apply and Request.
-	Commit(ctx context.Context, ino honeyant.Ino) error
-	// StartWriteback starts committing what was written to a file. It returns nil if nothing is
-	// uncommitted. It is called without the lock.
-	StartWriteback(ino honeyant.Ino) (ended func() bool)
-	// StartWritebacks does so for many files, which then share chunks. It is called without the
-	// lock.
-	StartWritebacks(inos []honeyant.Ino)
-	// HasLocks reports whether programs hold locks on any of the files. ReturnLocks sends those
-	// locks to the leader.
-	HasLocks(inos []honeyant.Ino) bool
-	ReturnLocks(ctx context.Context, inos []honeyant.Ino)
-	// Lose records lost changes, and drops the file's uncommitted bytes. It is called without the
-	// lock, before the waiters for those changes wake.
-	Lose(l losses.Loss)
-	// Fence ends a session that the leader counts as dead. It is called without the lock.
-	Fence(s *session.Session)
-	// PageCached is called for each prefetched page of a directory, so that the data of its small
-	// files can be loaded.
-	PageCached(page *meta.ReadDirReply)
-}
-
-// Options configure a State.
-type Options struct {
-	Volume        honeyant.VolumeID
-	Files         Files
-	Credit        meta.Spender      // pays for changes within quotas
-	Context       context.Context   // canceled to stop background work
-	Start         func(func()) bool // starts background work; false if the volume is closed
-	CacheMemory   int64             // bytes for what is cached under shared leases
-	Memory        int64             // bytes for what is held exclusively
-	TakeNames     int               // directory entries fetched per request
-	NoLeases      bool              // request no leases
-	NoExclusive   bool              // request no exclusive leases
-	FlushInterval time.Duration     // changes are sent before they reach this age
-	Deadline      time.Duration     // how long to wait for the leader
-	SpaceWait     time.Duration     // how long to retry after NoSpace
-	Ledger        *ledger.Ledger    // lets the next process resume the journal; may be nil
-	Log           *slog.Logger
-}
-
-// State is what a volume has cached and changed under its session's leases. It is safe for
-// concurrent use.
+// State is what a volume has cached and changed under its session's leases. It routes each
+// operation to the part that can answer it. It is safe for concurrent use.
 type State struct {
-	o     Options
-	files Files
-	cache *cache // the state under shared leases
+	o  *Options
+	mu *spin.Mutex // the one lock of all parts; held for microseconds
 
-	mu     *spin.Mutex      // guards the cache and what follows; held for microseconds
-	owner  *session.Session // of the exclusive leases; nil if there are none
-	shadow *meta.Shadow     // the records held under them
-	inodes reservedInodes   // numbers for locally created inodes
-
-	walk      treeWalk
-	treePages turn.Turn
-
-	refused refusals.Table
-	// Files whose lease comes without extents, and so is useless for commits.
-	fragmented refusals.Table
-	taking     map[honeyant.Ino]chan struct{} // lease requests in flight; closed when they end
-	removals   removalOrder                   // predicts which directory is removed next
-
-	returning map[honeyant.Ino]int // leases being returned, which must not be taken meanwhile
-	// unreturned are the leases that this volume has stopped using but the leader may still list. A
-	// reply that the leader marks as covered by one loses that cover when it is returned.
-	unreturned map[honeyant.Ino]int
-	// writebacks has the inodes that were dropped for a change at the leader while they had bytes
-	// in flight. The leader still counts them as held. Each function reports whether that writeback
-	// has ended.
-	writebacks map[honeyant.Ino]func() bool
-	unused     unusedLeases
-	turns      turns
-	used       usedDirs
-	base       map[honeyant.Ino]uint64 // Version at the leader of held and locally deleted inodes
-
-	journal   journal
-	fullUntil time.Time // until then, changes that need metadata space go to the leader
-
-	requests requests
-	runs     runs
-
-	wake  chan struct{} // capacity 1
-	stats counters
-}
-
-// counters are the running figures of Stats.
-type counters struct {
-	local, taken, flushes, recalls, lost atomic.Uint64
-	// Duration of the slowest flush, in nanoseconds.
-	slowest atomic.Int64
+	// Each part uses only those above it. Embedding exports their exported methods.
+	turns *turns
+	runs  runs
+	*watchers
+	*requests
+	*journal
+	*holdings
+	*cache
+	*leaseView
+	prefetcher *prefetcher
+	tree       *treePrefetcher
+	*returner
+	*taker
+	*flusher
+	*applier
 }
 
 // New returns a State without leases. Call Adopt with a session, and then Run.
-func New(o Options) *State {
+func New(options Options) *State {
+	o, mu := &options, new(spin.Mutex)
+	ws, q, t, used := new(watchers), new(requests), new(turns), new(usedDirs)
+	j := newJournal(o, mu)
+	h := newHoldings(o, j)
+	n := newCache(o, h, ws, q)
+	rt := &returner{o: o, mu: mu, journal: j, held: h, cache: n, watchers: ws, turns: t, used: used}
+	ev := &evictor{o: o, mu: mu, journal: j, held: h, cache: n, watchers: ws, returner: rt}
+	tk := &taker{o: o, mu: mu, journal: j, held: h, cache: n, turns: t, used: used, returner: rt}
+	fl := &flusher{o: o, mu: mu, journal: j, requests: q, held: h, cache: n, turns: t, returner: rt, evictor: ev, taker: tk}
 	st := &State{
-		o: o, files: o.Files, mu: new(spin.Mutex), wake: make(chan struct{}, 1), taking: map[honeyant.Ino]chan struct{}{},
-		treePages: turn.New(treePagesAtOnce),
-		journal:   journal{backlog: backlog.New(MostLate * o.FlushInterval)},
+		o: o, mu: mu, turns: t, watchers: ws, requests: q, journal: j, holdings: h, cache: n, returner: rt, taker: tk, flusher: fl,
+		leaseView:  &leaseView{mu: mu, held: h, cache: n},
+		prefetcher: &prefetcher{mu: mu, held: h, cache: n, pageCached: o.Files.PageCached},
+		tree:       &treePrefetcher{o: o, mu: mu, cache: n, treePages: turn.New(treePagesAtOnce)},
+		applier:    &applier{mu: mu, journal: j, requests: q, held: h, watchers: ws, turns: t, used: used, taker: tk, flusher: fl},
 	}
 	st.requests.load(o.Ledger)
-	st.cache = newCache(o.CacheMemory, st)
-	st.clear()
+	st.flusher.discard()
 	st.journal.notes.ledger = o.Ledger // set after clear, so that Adopt finds its notes
 	return st
-}
-
-// clear discards the held state and the journal. st.mu is held, or st is new.
-func (st *State) clear() {
-	st.shadow = meta.NewShadow(st.o.Volume, st.files.IsOpen, st.inodes.take)
-	st.shadow.Credit = st.o.Credit
-	st.refused, st.turns = refusals.Table{}, newTurns()
-	st.returning, st.unreturned = map[honeyant.Ino]int{}, map[honeyant.Ino]int{}
-	st.writebacks = map[honeyant.Ino]func() bool{}
-	st.unused = unusedLeases{inos: map[honeyant.Ino]struct{}{}}
-	st.base = map[honeyant.Ino]uint64{}
-	st.journal.clear()
 }
 
 // Adopt switches to the leases of session s, if it supports leases.
@@ -168,12 +81,12 @@ func (st *State) Adopt(s *session.Session) {
 		st.o.Log.Error("changes of the last daemon cannot be read: they are lost", "error", err)
 	}
 	st.journal.notes.ledger = nil
-	st.clear()
+	st.flusher.discard()
 	st.journal.notes.ledger = st.o.Ledger
-	st.inodes = reservedInodes{}
-	st.owner = nil
+	st.holdings.inodes = reservedInodes{}
+	st.holdings.owner = nil
 	if s.Exclusive {
-		st.owner = s
+		st.holdings.owner = s
 	}
 	if s.Exclusive && s.Resumed() && err == nil {
 		st.resume(s, l)
@@ -183,16 +96,16 @@ func (st *State) Adopt(s *session.Session) {
 	}
 	st.mu.Unlock()
 	if len(l.records) > 0 {
-		st.tellLost(l.records, errOver)
+		st.flusher.tellLost(l.records, errOver)
 	}
 	if s.Exclusive {
 		leased.WatchExclusive(remote.ExclusiveHandler{
 			Recall: func(files []meta.OpenFile) {
-				st.stats.recalls.Add(uint64(len(files)))
-				st.recalled(s, files)
+				st.returner.recalls.Add(uint64(len(files)))
+				st.returner.recalled(s, files)
 			},
-			Held: func() []meta.ReclaimedFile { return st.leasesToReassert(s) },
-			Lost: func(files []meta.OpenFile) { st.lostLeases(s, files) },
+			Held: func() []meta.ReclaimedFile { return st.returner.leasesToReassert(s) },
+			Lost: func(files []meta.OpenFile) { st.returner.lostLeases(s, files) },
 		})
 	}
 	leased.Watch(st.cache.forget)
@@ -203,7 +116,7 @@ func (st *State) Do(ctx context.Context, s *session.Session, op meta.Op) (meta.R
 	if s.Exclusive && mayLock(op) {
 		return st.changeName(ctx, s, op)
 	}
-	if r, done, err := st.Apply(ctx, s, op); done {
+	if r, done, err := st.applier.Apply(ctx, s, op); done {
 		return r, err
 	}
 	return st.Request(ctx, s, op)
@@ -215,13 +128,13 @@ func (st *State) Request(ctx context.Context, s *session.Session, op meta.Op) (m
 	if s.Leases == nil {
 		return s.Meta.Do(ctx, op)
 	}
-	if r, done, err := st.takeAndApply(ctx, s, op); done {
+	if r, done, err := st.applier.takeAndApply(ctx, s, op); done {
 		return r, err
 	}
 	if !meta.ReadOnly(op) {
 		return st.change(ctx, s, op)
 	}
-	if err := st.prepareRead(ctx, op); err != nil {
+	if err := st.holdings.prepareRead(ctx, op); err != nil {
 		return nil, err
 	}
 	if !cacheable(op) {
@@ -248,12 +161,11 @@ func (st *State) change(ctx context.Context, s *session.Session, op meta.Op) (me
 
 // cached serves a read from the cache, possibly after prefetching a page. ok is false on a miss.
 func (st *State) cached(ctx context.Context, s *session.Session, op meta.Op) (r meta.Reply, err error, ok bool) {
-	n := st.cache
-	if r, err, ok = n.answer(s, op); !ok && n.prefetch(ctx, s, op) {
-		r, err, ok = n.answer(s, op)
+	if r, err, ok = st.cache.answer(s, op); !ok && st.prefetcher.prefetch(ctx, s, op) {
+		r, err, ok = st.cache.answer(s, op)
 	}
 	if ok {
-		n.hits.Add(1)
+		st.cache.hits.Add(1)
 		return r, err, true
 	}
 	if x, is := op.(*meta.GetXattr); is && st.lacksXattr(ctx, s, x) {
@@ -276,22 +188,21 @@ func (st *State) lacksXattr(ctx context.Context, s *session.Session, op *meta.Ge
 // read sends a read to the leader and caches the reply. If the reply may predate local changes, it
 // flushes them and asks once more.
 func (st *State) read(ctx context.Context, s *session.Session, asked meta.Op) (meta.Reply, error) {
-	n := st.cache
-	n.misses.Add(1)
-	op := n.withAttributes(asked)
+	st.cache.misses.Add(1)
+	op := st.prefetcher.withAttributes(asked)
 	for again := false; ; again = true {
-		since, began := n.generation(), time.Now()
+		since, began := st.cache.Generation(), time.Now()
 		r, held, err := s.Leases.DoLeased(ctx, op, meta.Want{})
-		st.noteMiss(s, op, began)
-		n.learn(s, op, r, err, held, since)
-		n.noteAttributes(asked, op, r, err)
+		st.tree.noteMiss(s, op, began)
+		st.cache.learn(s, op, r, err, held, since)
+		st.prefetcher.noteAttributes(asked, op, r, err)
 		if err != nil {
 			return r, err
 		}
-		if behind := st.overlay(r); again || !behind && !n.overtaken(r, since) {
+		if behind := st.holdings.overlay(r); again || !behind && !st.cache.overtaken(r, since) {
 			return r, nil
 		}
-		if err := st.Flush(ctx); err != nil {
+		if err := st.journal.Flush(ctx); err != nil {
 			return nil, err
 		}
 	}
@@ -300,8 +211,100 @@ func (st *State) read(ctx context.Context, s *session.Session, asked meta.Op) (m
 // Yield lets other goroutines take the lock first. It is for callers that take it repeatedly.
 func (st *State) Yield() { st.mu.Yield() }
 
-// Backlog returns the backlog that tracks the age of the unflushed changes.
-func (st *State) Backlog() *backlog.Backlog { return st.journal.backlog }
+// changeName is Do for an operation that may act as a lock (mayLock).
+func (st *State) changeName(ctx context.Context, s *session.Session, op meta.Op) (r meta.Reply, err error) {
+	thread := ThreadOf(ctx)
+	isolated := !st.runs.bulk(thread, op)
+	r, done, err := st.applier.apply(ctx, s, op, isolated)
+	for n := 0; n < maxTakes && !done && !st.taker.crowded(op) && st.taker.takeFor(ctx, s, op); n++ {
+		r, done, err = st.applier.apply(ctx, s, op, isolated)
+	}
+	if !done {
+		r, err = st.change(ctx, s, op)
+	}
+	if err == nil {
+		st.runs.note(thread, op)
+	}
+	return r, err
+}
 
-// Lost counts the changes that were lost.
-func (st *State) Lost() uint64 { return st.stats.lost.Load() }
+// prepareChange prepares for the leader to run op (V13). It flushes the journal and drops the
+// inodes that op may change. They are neither changed locally nor leased again until endChange. The
+// leader still counts them as held until they are recalled or taken again, so no other machine sees
+// a file with uncommitted bytes.
+func (st *State) prepareChange(ctx context.Context, s *session.Session, op meta.Op) (inos []honeyant.Ino, err error) {
+	if inos, err = st.inodesChangedBy(ctx, s, op); err != nil {
+		return nil, err
+	}
+	var held []honeyant.Ino
+	st.mu.Lock()
+	for _, ino := range inos {
+		st.holdings.returning[ino]++
+		if st.holdings.owner == s && st.holdings.shadow.Leave(ino) {
+			held = append(held, ino)
+		}
+	}
+	st.mu.Unlock()
+	st.returner.startPending(held)
+	for {
+		if err := st.journal.Flush(ctx); err != nil {
+			return inos, err
+		}
+		if len(held) == 0 {
+			return inos, nil
+		}
+		st.mu.Lock()
+		dropped := st.holdings.drop(s, inos)
+		st.cache.noteReleased(inos)
+		if dropped {
+			st.returner.noteUnused(s, held)
+		}
+		st.mu.Unlock()
+		if dropped {
+			return inos, nil
+		}
+	}
+}
+
+// endChange undoes prepareChange, once the leader has replied.
+func (st *State) endChange(op meta.Op, inos []honeyant.Ino) {
+	if len(inos) > 0 {
+		st.mu.Lock()
+		defer st.mu.Unlock()
+		st.holdings.clearReturning(inos)
+		st.turns.noteChange(op)
+	}
+}
+
+// inodesChangedBy lists the inodes that a change names, and those that its names refer to. These
+// must not be changed locally at the same time. It looks up names that are not known locally.
+func (st *State) inodesChangedBy(ctx context.Context, s *session.Session, op meta.Op) (inos []honeyant.Ino, err error) {
+	inos = st.holdings.inodesNamedBy(op)
+	st.mu.Lock()
+	idle := st.holdings.shadow.Len() == 0
+	st.mu.Unlock()
+	if _, making := op.(*meta.Make); idle || making {
+		return inos, nil
+	}
+	for _, n := range namedBy(op) {
+		st.mu.Lock()
+		held := st.holdings.shadow.Knows(n.ino, n.name)
+		st.mu.Unlock()
+		if n.name == "" || held {
+			continue
+		}
+		child, known := st.cache.child(s, n.ino, n.name)
+		if !known {
+			r, err := st.Do(ctx, s, &meta.Lookup{Volume: st.o.Volume, Parent: n.ino, Name: n.name})
+			if e, ok := r.(*meta.EntryReply); ok && err == nil {
+				child = e.Attr.Ino
+			} else if session.OutcomeUnknown(err) {
+				return nil, err
+			}
+		}
+		if child != 0 {
+			inos = append(inos, child)
+		}
+	}
+	return inos, nil
+}

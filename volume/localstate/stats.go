@@ -22,9 +22,9 @@ func (st *State) Stats() JournalStats {
 	st.mu.Lock()
 	defer st.mu.Unlock()
 	s := JournalStats{
-		Held: st.shadow.Len(), Memory: st.shadow.Bytes(), Records: len(st.journal.records), Bytes: st.journal.bytes,
-		Local: st.stats.local.Load(), Taken: st.stats.taken.Load(), Recalls: st.stats.recalls.Load(), Flushes: st.stats.flushes.Load(),
-		Slowest: time.Duration(st.stats.slowest.Load()), Lost: st.stats.lost.Load(),
+		Held: st.holdings.shadow.Len(), Memory: st.holdings.shadow.Bytes(), Records: len(st.journal.records), Bytes: st.journal.bytes,
+		Local: st.applier.local.Load(), Taken: st.taker.taken.Load(), Recalls: st.returner.recalls.Load(), Flushes: st.flusher.flushes.Load(),
+		Slowest: time.Duration(st.flusher.slowest.Load()), Lost: st.flusher.lost.Load(),
 	}
 	if len(st.journal.records) > 0 {
 		s.Age = time.Since(st.journal.records[0].at)

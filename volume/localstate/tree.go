@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/spin"
+	"github.com/honeyant/honeyant/internal/turn"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/volume/session"
 )
@@ -22,6 +24,16 @@ type treeWalk struct {
 	running         int
 }
 
+// treePrefetcher fills the cache with the tree that a program walks.
+type treePrefetcher struct {
+	o         *Options
+	cache     *cache
+	treePages turn.Turn // limits the requests in flight
+
+	mu   *spin.Mutex // the State's lock; guards walk
+	walk treeWalk
+}
+
 const (
 	// slowReply is longer than a round trip within a region. On such fast links prefetching gains
 	// little, and would recall other machines' leases needlessly.
@@ -33,10 +45,10 @@ const (
 
 // noteMiss is called when the leader has answered a read. It starts a prefetch of names at the
 // second listing of a walk, and one of contents at the first file.
-func (st *State) noteMiss(s *session.Session, op meta.Op, began time.Time) {
-	st.mu.Lock()
-	defer st.mu.Unlock()
-	w := &st.walk
+func (tp *treePrefetcher) noteMiss(s *session.Session, op meta.Op, began time.Time) {
+	tp.mu.Lock()
+	defer tp.mu.Unlock()
+	w := &tp.walk
 	w.slow++
 	if time.Since(began) < slowReply {
 		w.slow = 0
@@ -55,22 +67,22 @@ func (st *State) noteMiss(s *session.Session, op meta.Op, began time.Time) {
 	case reading && !w.contents, listing && list.Dir != w.top && !w.names:
 		w.names, w.contents = true, reading
 		top := w.top
-		if st.o.Start(func() { st.prefetchTree(s, top, reading) }) {
+		if tp.o.Start(func() { tp.prefetchTree(s, top, reading) }) {
 			w.running++
 		}
 	}
 }
 
 // prefetchTree fetches as much of a tree as fits into half of the cache.
-func (st *State) prefetchTree(s *session.Session, top honeyant.Ino, contents bool) {
+func (tp *treePrefetcher) prefetchTree(s *session.Session, top honeyant.Ino, contents bool) {
 	var group sync.WaitGroup
 	var pages, entries atomic.Int64
 	var fetch func(op meta.ReadDir)
 	fetch = func(op meta.ReadDir) {
-		if pages.Add(1) > maxTreePages || entries.Load()*entryCost > st.cache.max/2 {
+		if pages.Add(1) > maxTreePages || entries.Load()*entryCost > tp.cache.max/2 {
 			return
 		}
-		page := st.fetchTreePage(s, &op)
+		page := tp.fetchTreePage(s, &op)
 		if page == nil {
 			return
 		}
@@ -88,29 +100,29 @@ func (st *State) prefetchTree(s *session.Session, top honeyant.Ino, contents boo
 			}
 		}
 	}
-	fetch(meta.ReadDir{Volume: st.o.Volume, Dir: top, Plus: true, Data: contents, Limit: max(st.cache.dataLimit(), minPage)})
+	fetch(meta.ReadDir{Volume: tp.o.Volume, Dir: top, Plus: true, Data: contents, Limit: max(tp.cache.dataLimit(), minPage)})
 	group.Wait()
-	st.mu.Lock()
-	defer st.mu.Unlock()
-	st.walk.running--
+	tp.mu.Lock()
+	defer tp.mu.Unlock()
+	tp.walk.running--
 }
 
 // fetchTreePage fetches and caches one page. After an error it returns nil, and the program's own
 // calls fetch what they need.
-func (st *State) fetchTreePage(s *session.Session, op *meta.ReadDir) *meta.ReadDirReply {
-	ctx, cancel := context.WithTimeout(st.o.Context, pageTimeout)
+func (tp *treePrefetcher) fetchTreePage(s *session.Session, op *meta.ReadDir) *meta.ReadDirReply {
+	ctx, cancel := context.WithTimeout(tp.o.Context, pageTimeout)
 	defer cancel()
-	if st.treePages.Take(ctx) != nil {
+	if tp.treePages.Take(ctx) != nil {
 		return nil
 	}
-	defer st.treePages.Give()
-	since := st.cache.generation()
+	defer tp.treePages.Give()
+	since := tp.cache.Generation()
 	r, held, err := s.Leases.DoLeased(ctx, op, meta.Want{})
 	page, ok := r.(*meta.ReadDirReply)
 	if err != nil || !ok {
 		return nil
 	}
-	st.cache.learn(s, op, page, nil, held, since)
-	st.files.PageCached(page)
+	tp.cache.learn(s, op, page, nil, held, since)
+	tp.o.Files.PageCached(page)
 	return page
 }

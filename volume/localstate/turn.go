@@ -1,13 +1,10 @@
 package localstate
 
 import (
-	"context"
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/wait"
 	"github.com/honeyant/honeyant/meta"
-	"github.com/honeyant/honeyant/volume/session"
 )
 
 // turns lets machines that change the same directories or files take turns. A machine that is still
@@ -44,6 +41,26 @@ const lockRun = 3
 func (t *turns) locking(ino honeyant.Ino) bool {
 	u := t.locked[ino]
 	return u.run >= lockRun && time.Since(u.at) < rareChange
+}
+
+// noteLock counts a request for a lock, and returns how many came in a row.
+func (t *turns) noteLock(ino honeyant.Ino) (run int) {
+	u := t.locked[ino]
+	if time.Since(u.at) >= rareChange {
+		u.run = 0
+	}
+	if len(t.locked) >= maxContested {
+		clear(t.locked)
+	}
+	t.locked[ino] = lockUse{at: time.Now(), run: u.run + 1, holding: true}
+	return u.run + 1
+}
+
+// noteUnlock notes that a lock was released or refused.
+func (t *turns) noteUnlock(ino honeyant.Ino) {
+	if u, ok := t.locked[ino]; ok {
+		t.locked[ino] = lockUse{at: time.Now(), run: u.run}
+	}
 }
 
 const (
@@ -96,16 +113,6 @@ func (t *turns) changing(ino honeyant.Ino) bool {
 	return inLastTurn && t.busy(ino)
 }
 
-// removes reports whether an operation removes its i-th name. The neighbouring files will probably
-// be removed next.
-func removes(op meta.Op, i int) bool {
-	switch op.(type) {
-	case *meta.Unlink, *meta.Rmdir, *meta.Rename:
-		return i == 0
-	}
-	return false
-}
-
 // noteHandOver notes how long it took to return leases.
 func (t *turns) noteHandOver(took time.Duration) { t.handOver += (took - t.handOver) / 8 }
 
@@ -129,182 +136,62 @@ func (t *turns) note(ino honeyant.Ino, changed time.Time) {
 	}
 }
 
-// recalled handles a recall: it returns each lease when its turn is over.
-func (st *State) recalled(s *session.Session, files []meta.OpenFile) {
-	st.mu.Lock()
-	for _, f := range files {
-		st.turns.recalled[f.Ino] = time.Now()
-	}
-	st.noteWanted(files)
-	st.mu.Unlock()
-	busy := st.returnIdle(s, files)
-	if len(busy) == 0 {
-		return
-	}
-	started := st.o.Start(func() {
-		for len(busy) > 0 && wait.For(st.o.Context, turnIdle/4) == nil {
-			busy = st.returnIdle(s, busy)
-		}
-	})
-	if !started {
-		st.startReturn(s, busy)
-	}
-}
-
-// returnIdle returns those recalled leases whose turn is over, and lists the others.
-func (st *State) returnIdle(s *session.Session, files []meta.OpenFile) (busy []meta.OpenFile) {
-	var idle []meta.OpenFile
-	st.mu.Lock()
-	for _, f := range files {
-		switch since, recalled := st.turns.recalled[f.Ino]; {
-		case !recalled: // returned meanwhile
-		case time.Since(since) < turnMost && st.inTurn(f.Ino):
-			busy = append(busy, f)
-		default:
-			idle = append(idle, f)
-			granted, changed := st.shadow.Turn(f.Ino)
-			if changed.Equal(granted) { // it was only read, so there is no reason to take it again
-				changed = time.Time{}
-				delete(st.turns.withFiles, f.Ino)
-			}
-			st.turns.note(f.Ino, changed)
-			delete(st.turns.recalled, f.Ino)
-		}
-	}
-	st.mu.Unlock()
-	if len(idle) > 0 {
-		st.startReturn(s, idle)
-	}
-	return busy
-}
-
-// inTurn reports whether a recalled lease is still in use. st.mu is held.
-func (st *State) inTurn(ino honeyant.Ino) bool {
-	granted, changed := st.shadow.Turn(ino)
-	if st.shadow.Holds(ino) && st.turns.locking(ino) && st.turns.locked[ino].holding {
-		return true // the next holder could only wait for the lock
-	}
-	if st.shadow.Holds(ino) && st.turns.appending(ino) && st.files.IsOpen(ino) {
-		return true // the next machine would be refused while the file is open
-	}
-	if st.taking[ino] != nil && !st.shadow.Has(ino) {
-		return true // the grant is being installed
-	}
-	if time.Since(granted) >= turnMost {
-		return false
-	}
-	// A rename needs several leases. Keeping those with lower inode numbers while requesting the
-	// others lets one of two machines get them all.
-	for other := range st.taking {
-		if other >= ino {
-			return true
-		}
-	}
-	turn := min(max(turnParts*(st.turns.handOver+st.turns.fetch), turnLeast), turnMost)
-	if st.turns.locking(ino) {
-		turn = max(turn, lockTurn)
-	}
-	pause := max(st.turns.handOver/2, turnIdle)
-	sinceGrant := time.Since(st.turns.granted)
-	return sinceGrant < turn && min(time.Since(changed), sinceGrant) < pause
-}
-
-// BeforeLock takes the lease on a file that is locked more than once, so that locks are granted
-// locally.
-func (st *State) BeforeLock(ctx context.Context, s *session.Session, ino honeyant.Ino) {
-	st.mu.Lock()
-	u := st.turns.locked[ino]
-	if time.Since(u.at) >= rareChange {
-		u.run = 0
-	}
-	if len(st.turns.locked) >= maxContested {
-		clear(st.turns.locked)
-	}
-	st.turns.locked[ino] = lockUse{at: time.Now(), run: u.run + 1, holding: true}
-	wanted := st.leasesValid(s) && s.Unsettled.Load() == 0 && !st.shadow.Holds(ino) &&
-		(st.refused.Again(ino) || st.turns.locking(ino)) && (st.mayTake(ino) || u.run+1 == lockRun)
-	st.mu.Unlock()
-	if wanted {
-		st.takeMissing(ctx, s, missingLease{ino: ino})
-	}
-}
-
-// AfterLock is called when a lock was released or refused. That is the best moment to end a turn.
-func (st *State) AfterLock(ino honeyant.Ino) {
-	st.mu.Lock()
-	if u, ok := st.turns.locked[ino]; ok {
-		st.turns.locked[ino] = lockUse{at: time.Now(), run: u.run}
-	}
-	st.shadow.Touch(ino)
-	s := st.owner
-	granted, _ := st.shadow.Turn(ino)
-	// The others may have closed the file by now; the next grant will tell.
-	stale := st.shadow.Shared(ino) && st.shadow.Holds(ino) && time.Since(granted) > st.o.FlushInterval
-	_, recalled := st.turns.recalled[ino]
-	st.mu.Unlock()
-	switch files := []meta.OpenFile{{Volume: st.o.Volume, Ino: ino}}; {
-	case s == nil:
-	case recalled:
-		st.returnIdle(s, files)
-	case stale:
-		st.startReturn(s, files)
-	}
-}
-
 // isRare reports whether an inode is contested and was not changed locally within rareChange. It
-// also records a change at the current time. st.mu is held.
-func (st *State) isRare(ino honeyant.Ino) bool {
-	last, ok := st.turns.contested[ino]
+// also records a change at the current time. mu is held.
+func (t *turns) isRare(ino honeyant.Ino) bool {
+	last, ok := t.contested[ino]
 	if !ok {
 		return false
 	}
 	now := time.Now()
-	st.turns.contested[ino] = now
+	t.contested[ino] = now
 	return now.Sub(last) > rareChange
 }
 
-// missingInTurn returns the lease to take for a read of a contested inode that this volume is busy
-// changing. Another change will follow, and asking the leader would cost as much as taking the
-// lease.
-func (st *State) missingInTurn(s *session.Session, op meta.Op) (l missingLease, ok bool) {
-	st.mu.Lock()
-	defer st.mu.Unlock()
-	if len(st.turns.contested) == 0 || !st.leasesValid(s) || s.Unsettled.Load() != 0 {
-		return missingLease{}, false
-	}
-	for _, n := range namedBy(op) {
-		child, _, _ := st.shadow.Child(n.ino, n.name)
-		if dir := st.cache.inodes[n.ino]; child == 0 && dir != nil {
-			child = dir.entries[n.name].ino
-		}
-		switch {
-		case st.turns.changing(n.ino) && !st.shadow.Holds(n.ino) && st.mayTake(n.ino):
-			return missingLease{ino: n.ino, withFiles: st.turns.withFiles[n.ino]}, true
-		case (st.turns.changing(child) || st.turns.locking(child) || st.turns.appending(child)) && !st.shadow.Holds(child) && st.mayTake(child):
-			return missingLease{ino: child, withFiles: st.turns.withFiles[child]}, true
-		}
-	}
-	return missingLease{}, false
+// appendUse tracks the recent opens of a file for appending.
+type appendUse struct {
+	at    time.Time
+	run   int           // opens in a row without a pause of rareChange
+	retry time.Time     // another machine keeps the file open: do not wait until then
+	pause time.Duration // length of the last such pause
 }
 
-// awaitReturned waits while an inode's lease is being returned, since a grant in that time would be
-// void. It gives up after turnMost: the return may be waiting for the caller, who holds the file's
-// write lock.
-func (st *State) awaitReturned(ctx context.Context, ino honeyant.Ino) (generation uint64, err error) {
-	ctx, cancel := context.WithTimeout(ctx, turnMost)
-	defer cancel()
-	for {
-		st.mu.Lock()
-		returning, generation := st.returning[ino] > 0, st.cache.gen
-		changed := st.journal.whenChanged(returning)
-		st.mu.Unlock()
-		if !returning {
-			return generation, nil
-		}
-		select {
-		case <-changed:
-		case <-ctx.Done():
-			return 0, context.Cause(ctx)
-		}
+const (
+	appendRun = 3 // opens in a row after which a file takes turns
+	// closeWait is how long an open waits for other machines to close the file. After each failed
+	// wait, the pause before the next one doubles, up to maxClosePause.
+	closeWait     = 60 * time.Millisecond
+	maxClosePause = 8 * time.Second
+)
+
+// appending reports whether programs open a file again and again to append to it.
+func (t *turns) appending(ino honeyant.Ino) bool {
+	u := t.appended[ino]
+	return u.run >= appendRun && time.Since(u.at) < rareChange
+}
+
+// noteAppend counts an open for appending.
+func (t *turns) noteAppend(ino honeyant.Ino) {
+	u := t.appended[ino]
+	if time.Since(u.at) >= rareChange {
+		u.run = 0
 	}
+	if len(t.appended) >= maxContested {
+		clear(t.appended)
+	}
+	u.at = time.Now()
+	u.run++
+	t.appended[ino] = u
+}
+
+// noteKeptOpen notes that another machine did not close a file. The first pause is shorter than a
+// wait, so that two machines that missed each other then wait at the same time.
+func (t *turns) noteKeptOpen(ino honeyant.Ino) {
+	u := t.appended[ino]
+	if time.Since(u.retry) > time.Second {
+		u.pause = 0
+	}
+	u.pause = min(max(2*u.pause, closeWait/2), maxClosePause)
+	u.retry = time.Now().Add(u.pause)
+	t.appended[ino] = u
 }

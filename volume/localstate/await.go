@@ -1,0 +1,58 @@
+package localstate
+
+import (
+	"context"
+	"time"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/wait"
+	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/volume/session"
+)
+
+// BeforeLock takes the lease on a file that is locked more than once, so that locks are granted
+// locally.
+func (tk *taker) BeforeLock(ctx context.Context, s *session.Session, ino honeyant.Ino) {
+	tk.mu.Lock()
+	run := tk.turns.noteLock(ino)
+	wanted := tk.held.leasesValid(s) && s.Unsettled.Load() == 0 && !tk.held.shadow.Holds(ino) &&
+		(tk.refused.Again(ino) || tk.turns.locking(ino)) && (tk.mayTake(ino) || run == lockRun)
+	tk.mu.Unlock()
+	if wanted {
+		tk.takeMissing(ctx, s, missingLease{ino: ino})
+	}
+}
+
+// BeforeAppend lets machines take turns on a log that they open for each line. The lease is granted
+// only while no other machine has the file open, so each machine waits here for its turn before it
+// opens the file.
+func (tk *taker) BeforeAppend(ctx context.Context, s *session.Session, ino honeyant.Ino) {
+	tk.mu.Lock()
+	tk.turns.noteAppend(ino)
+	tk.held.shadow.Touch(ino)
+	_, recalled := tk.turns.recalled[ino]
+	tk.mu.Unlock()
+	if recalled {
+		tk.returner.returnIdle(s, []meta.OpenFile{{Volume: tk.o.Volume, Ino: ino}})
+	}
+	for waited := time.Duration(0); tk.awaitsAppendTurn(s, ino); {
+		began := time.Now()
+		if tk.takeMissing(ctx, s, missingLease{ino: ino}) || wait.For(ctx, time.Millisecond) != nil {
+			return
+		}
+		// A refused request may have been queued for another machine's whole turn. That does not
+		// mean that the file stays open, so cap what one attempt counts.
+		if waited += min(time.Since(began), closeWait/3); waited >= closeWait {
+			tk.mu.Lock()
+			tk.turns.noteKeptOpen(ino)
+			tk.mu.Unlock()
+		}
+	}
+}
+
+func (tk *taker) awaitsAppendTurn(s *session.Session, ino honeyant.Ino) bool {
+	tk.mu.Lock()
+	defer tk.mu.Unlock()
+	return tk.held.leasesValid(s) && s.Unsettled.Load() == 0 && !tk.held.shadow.Holds(ino) &&
+		tk.turns.appending(ino) && time.Now().After(tk.turns.appended[ino].retry)
+}

@@ -1,0 +1,64 @@
+package localstate
+
+import (
+	"context"
+	"log/slog"
+	"time"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/ledger"
+	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/volume/losses"
+	"github.com/honeyant/honeyant/volume/session"
+)
+
+// Files is how a State calls back to the volume's files. Methods without a context or an error
+// result do not block, and may be called with the State's lock held, unless their comment says
+// otherwise.
+type Files interface {
+	// IsOpen reports whether an inode is open.
+	IsOpen(ino honeyant.Ino) bool
+	// InUse reports whether an inode is open, or has bytes that are not committed.
+	InUse(ino honeyant.Ino) bool
+	// Register tells the leader that an inode is open, if it is.
+	Register(ctx context.Context, ino honeyant.Ino) error
+	// Commit commits what was written to a file. It may call Apply and Request.
+	Commit(ctx context.Context, ino honeyant.Ino) error
+	// StartWriteback starts committing what was written to a file. It returns nil if nothing is
+	// uncommitted. It is called without the lock.
+	StartWriteback(ino honeyant.Ino) (ended func() bool)
+	// StartWritebacks does so for many files, which then share chunks. It is called without the
+	// lock.
+	StartWritebacks(inos []honeyant.Ino)
+	// HasLocks reports whether programs hold locks on any of the files. ReturnLocks sends those
+	// locks to the leader.
+	HasLocks(inos []honeyant.Ino) bool
+	ReturnLocks(ctx context.Context, inos []honeyant.Ino)
+	// Lose records lost changes, and drops the file's uncommitted bytes. It is called without the
+	// lock, before the waiters for those changes wake.
+	Lose(l losses.Loss)
+	// Fence ends a session that the leader counts as dead. It is called without the lock.
+	Fence(s *session.Session)
+	// PageCached is called for each prefetched page of a directory, so that the data of its small
+	// files can be loaded.
+	PageCached(page *meta.ReadDirReply)
+}
+
+// Options configure a State.
+type Options struct {
+	Volume        honeyant.VolumeID
+	Files         Files
+	Credit        meta.Spender      // pays for changes within quotas
+	Context       context.Context   // canceled to stop background work
+	Start         func(func()) bool // starts background work; false if the volume is closed
+	CacheMemory   int64             // bytes for what is cached under shared leases
+	Memory        int64             // bytes for what is held exclusively
+	TakeNames     int               // directory entries fetched per request
+	NoLeases      bool              // request no leases
+	NoExclusive   bool              // request no exclusive leases
+	FlushInterval time.Duration     // changes are sent before they reach this age
+	Deadline      time.Duration     // how long to wait for the leader
+	SpaceWait     time.Duration     // how long to retry after NoSpace
+	Ledger        *ledger.Ledger    // lets the next process resume the journal; may be nil
+	Log           *slog.Logger
+}

@@ -1,0 +1,183 @@
+package localstate
+
+import (
+	"time"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/wait"
+	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/volume/session"
+)
+
+// recalled handles a recall: it returns each lease when its turn is over.
+func (rt *returner) recalled(s *session.Session, files []meta.OpenFile) {
+	rt.mu.Lock()
+	for _, f := range files {
+		rt.turns.recalled[f.Ino] = time.Now()
+	}
+	rt.noteWanted(files)
+	rt.mu.Unlock()
+	busy := rt.returnIdle(s, files)
+	if len(busy) == 0 {
+		return
+	}
+	started := rt.o.Start(func() {
+		for len(busy) > 0 && wait.For(rt.o.Context, turnIdle/4) == nil {
+			busy = rt.returnIdle(s, busy)
+		}
+	})
+	if !started {
+		rt.startReturn(s, busy)
+	}
+}
+
+// returnIdle returns those recalled leases whose turn is over, and lists the others.
+func (rt *returner) returnIdle(s *session.Session, files []meta.OpenFile) (busy []meta.OpenFile) {
+	var idle []meta.OpenFile
+	rt.mu.Lock()
+	for _, f := range files {
+		switch since, recalled := rt.turns.recalled[f.Ino]; {
+		case !recalled: // returned meanwhile
+		case time.Since(since) < turnMost && rt.inTurn(f.Ino):
+			busy = append(busy, f)
+		default:
+			idle = append(idle, f)
+			granted, changed := rt.held.shadow.Turn(f.Ino)
+			if changed.Equal(granted) { // it was only read, so there is no reason to take it again
+				changed = time.Time{}
+				delete(rt.turns.withFiles, f.Ino)
+			}
+			rt.turns.note(f.Ino, changed)
+			delete(rt.turns.recalled, f.Ino)
+		}
+	}
+	rt.mu.Unlock()
+	if len(idle) > 0 {
+		rt.startReturn(s, idle)
+	}
+	return busy
+}
+
+// inTurn reports whether a recalled lease is still in use. mu is held.
+func (rt *returner) inTurn(ino honeyant.Ino) bool {
+	granted, changed := rt.held.shadow.Turn(ino)
+	if rt.held.shadow.Holds(ino) && rt.turns.locking(ino) && rt.turns.locked[ino].holding {
+		return true // the next holder could only wait for the lock
+	}
+	if rt.held.shadow.Holds(ino) && rt.turns.appending(ino) && rt.o.Files.IsOpen(ino) {
+		return true // the next machine would be refused while the file is open
+	}
+	if rt.held.taking[ino] != nil && !rt.held.shadow.Has(ino) {
+		return true // the grant is being installed
+	}
+	if time.Since(granted) >= turnMost {
+		return false
+	}
+	// A rename needs several leases. Keeping those with lower inode numbers while requesting the
+	// others lets one of two machines get them all.
+	for other := range rt.held.taking {
+		if other >= ino {
+			return true
+		}
+	}
+	turn := min(max(turnParts*(rt.turns.handOver+rt.turns.fetch), turnLeast), turnMost)
+	if rt.turns.locking(ino) {
+		turn = max(turn, lockTurn)
+	}
+	pause := max(rt.turns.handOver/2, turnIdle)
+	sinceGrant := time.Since(rt.turns.granted)
+	return sinceGrant < turn && min(time.Since(changed), sinceGrant) < pause
+}
+
+// noteWanted records that other machines have requested or taken leases. mu is held.
+func (rt *returner) noteWanted(files []meta.OpenFile) {
+	for _, f := range files {
+		if rt.held.shadow.IsDir(f.Ino) || !rt.held.shadow.Has(f.Ino) {
+			rt.used.note(f.Ino)
+		}
+	}
+}
+
+// AfterLock is called when a lock was released or refused. That is the best moment to end a turn.
+func (rt *returner) AfterLock(ino honeyant.Ino) {
+	rt.mu.Lock()
+	rt.turns.noteUnlock(ino)
+	rt.held.shadow.Touch(ino)
+	s := rt.held.owner
+	granted, _ := rt.held.shadow.Turn(ino)
+	// The others may have closed the file by now; the next grant will tell.
+	stale := rt.held.shadow.Shared(ino) && rt.held.shadow.Holds(ino) && time.Since(granted) > rt.o.FlushInterval
+	_, recalled := rt.turns.recalled[ino]
+	rt.mu.Unlock()
+	switch files := []meta.OpenFile{{Volume: rt.o.Volume, Ino: ino}}; {
+	case s == nil:
+	case recalled:
+		rt.returnIdle(s, files)
+	case stale:
+		rt.startReturn(s, files)
+	}
+}
+
+// lostLeases handles the leases that the session lost while it could not reach the leader. The
+// leader will refuse the changes made under them.
+func (rt *returner) lostLeases(s *session.Session, files []meta.OpenFile) {
+	if len(files) > 0 {
+		rt.o.Log.Warn("exclusive leases were lost while the leader was out of reach", "inodes", len(files))
+		rt.mu.Lock()
+		rt.noteWanted(files)
+		if rt.journal.inherited {
+			rt.journal.revoked = append(rt.journal.revoked, files...)
+		}
+		rt.mu.Unlock()
+		rt.startReturn(s, files)
+	}
+}
+
+// leasesToReassert lists the leases to claim from a new leader: those that the session holds, and
+// those that journal records depend on, including those on deleted inodes.
+func (rt *returner) leasesToReassert(s *session.Session) (files []meta.ReclaimedFile) {
+	rt.mu.Lock()
+	defer rt.mu.Unlock()
+	if rt.held.owner != s {
+		return nil
+	}
+	inFlight := map[honeyant.Ino]*meta.Touched{} // each inode's state after the Flush in flight
+	for _, r := range rt.journal.records[:rt.journal.sent] {
+		for n := range r.touched {
+			if r.touched[n].Changed {
+				inFlight[r.touched[n].Ino] = &r.touched[n]
+			}
+		}
+	}
+	add := func(ino honeyant.Ino) {
+		version, ok := rt.held.base[ino]
+		if !ok && rt.journal.pending[ino] == 0 { // otherwise it was created locally, and 0 says so
+			version = rt.held.shadow.Version(ino)
+		}
+		f := meta.ReclaimedFile{OpenFile: meta.OpenFile{Volume: rt.o.Volume, Ino: ino}, Version: version}
+		if t := inFlight[ino]; t != nil {
+			f.SetInFlight(t)
+		}
+		files = append(files, f)
+	}
+	rt.held.shadow.Inodes(func(ino honeyant.Ino) { add(ino) })
+	for ino := range rt.journal.pending {
+		if !rt.held.shadow.Has(ino) {
+			add(ino)
+		}
+	}
+	for ino := range rt.journal.notes.rests { // of an earlier process's journal
+		if !rt.held.shadow.Has(ino) && rt.journal.pending[ino] == 0 {
+			add(ino)
+		}
+	}
+	var released []honeyant.Ino
+	for ino, ended := range rt.writebacks {
+		if !ended() && !rt.held.shadow.Has(ino) && rt.journal.pending[ino] == 0 {
+			files = append(files, meta.ReclaimedFile{OpenFile: meta.OpenFile{Volume: rt.o.Volume, Ino: ino}, Version: meta.AnyVersion})
+			released = append(released, ino)
+		}
+	}
+	rt.noteUnused(s, released)
+	return files
+}
