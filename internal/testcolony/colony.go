@@ -17,8 +17,6 @@ import (
 	"strings"
 	"syscall"
 	"time"
-
-	"github.com/honeyant/honeyant/admin"
 )
 
 // ProgramEnv names the program of colonies whose options name none.
@@ -51,6 +49,10 @@ type Options struct {
 
 	NoMounts   bool     // such a colony on loopback needs no root
 	MountFlags []string // for honeyant mount
+
+	// Sessions gives each process a session, and so the same share of the processors however many
+	// threads it has (autogroup). Benchmarks need that.
+	Sessions bool
 
 	Namespaces bool   // a network namespace for each machine, which network faults need
 	Detect     bool   // the machines find their own addresses
@@ -155,11 +157,9 @@ func (c *Colony) Found() {
 	c.T.Helper()
 	present := c.Machines[:len(c.Machines)-c.options.Later]
 	first, stores := present[0], min(len(present), c.options.Machines)
-	var reply struct{ Join admin.Join }
-	first.JSON(&reply, append([]string{"init"}, first.Place()...)...)
-	first.begin()
+	invitation := first.Init()
 	for _, m := range present[1:] {
-		m.Join(reply.Join)
+		m.Join(invitation)
 	}
 	if !c.options.NoMounts {
 		for _, m := range present {

@@ -74,6 +74,15 @@ func (m *Machine) Place() []string {
 	return args
 }
 
+// Init makes the machine the first of a colony and starts it. The result lets others join.
+func (m *Machine) Init() admin.Join {
+	m.Colony.T.Helper()
+	var reply struct{ Join admin.Join }
+	m.JSON(&reply, append([]string{"init"}, m.Place()...)...)
+	m.begin()
+	return reply.Join
+}
+
 // Join makes the machine a member and starts it.
 func (m *Machine) Join(j admin.Join) {
 	m.Colony.T.Helper()

@@ -23,7 +23,9 @@ const port = 7268
 
 // prefix begins the names of the colony's namespaces.
 func (c *Colony) prefix() string { return filepath.Base(c.Dir) }
-func (c *Colony) bridge() string { return c.prefix() + "-br" }
+
+// Bridge names the namespace of the bridge. Each machine's link there has the machine's name.
+func (c *Colony) Bridge() string { return c.prefix() + "-br" }
 
 // Namespace names the machine's network namespace. Its interface is eth0.
 func (m *Machine) Namespace() string     { return m.Colony.prefix() + "-" + m.Name }
@@ -53,7 +55,7 @@ func (c *Colony) connect() error {
 // makeBridge puts a bridge in a namespace of its own, and the machines behind it. Neighbours are
 // permanent, so a cut is a black hole that nobody reports, as behind a router.
 func (c *Colony) makeBridge() error {
-	br := c.bridge()
+	br := c.Bridge()
 	script := []string{"netns add " + br, "-n " + br + " link add br0 up type bridge"}
 	for _, m := range c.Machines {
 		m.Address = fmt.Sprint(m.host(), ":", port)
@@ -83,8 +85,8 @@ func (c *Colony) makeBridge() error {
 func (c *Colony) Serve(h http.Handler) string {
 	host := c.host(254)
 	c.Machines[0].needNamespace()
-	c.Must(ip(fmt.Sprintf("-n %s addr add %s/24 dev br0", c.bridge(), host)))
-	l, err := listenIn(c.bridge(), host+":0")
+	c.Must(ip(fmt.Sprintf("-n %s addr add %s/24 dev br0", c.Bridge(), host)))
+	l, err := listenIn(c.Bridge(), host+":0")
 	c.Must(err)
 	server := &http.Server{Handler: h}
 	go server.Serve(l)
@@ -131,7 +133,7 @@ func (m *Machine) Cut(cut bool) {
 	if cut {
 		state = "down"
 	}
-	m.Colony.Must(ip(fmt.Sprintf("-n %s link set %s %s", m.Colony.bridge(), m.Name, state)))
+	m.Colony.Must(ip(fmt.Sprintf("-n %s link set %s %s", m.Colony.Bridge(), m.Name, state)))
 }
 
 // Lose drops what the machine sends to another one, or delivers it again.
@@ -162,5 +164,5 @@ func (m *Machine) Throttle(mbit int) {
 	m.needNamespace()
 	const shape = "-n %s qdisc replace dev %s root tbf rate %dmbit burst 64kb latency 50ms"
 	m.Colony.Must(Run("tc", strings.Fields(fmt.Sprintf(shape, m.Namespace(), "eth0", mbit))...))
-	m.Colony.Must(Run("tc", strings.Fields(fmt.Sprintf(shape, m.Colony.bridge(), m.Name, mbit))...))
+	m.Colony.Must(Run("tc", strings.Fields(fmt.Sprintf(shape, m.Colony.Bridge(), m.Name, mbit))...))
 }

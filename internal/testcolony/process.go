@@ -34,7 +34,8 @@ func (m *Machine) Spawn(cmd *exec.Cmd, log string) *Process {
 	if cmd.SysProcAttr == nil {
 		cmd.SysProcAttr = &syscall.SysProcAttr{}
 	}
-	cmd.Stdout, cmd.Stderr, cmd.SysProcAttr.Setpgid = out, out, true
+	cmd.Stdout, cmd.Stderr = out, out
+	cmd.SysProcAttr.Setsid, cmd.SysProcAttr.Setpgid = c.options.Sessions, !c.options.Sessions
 	c.Must(cmd.Start())
 	p := &Process{Cmd: cmd, born: stat(cmd.Process.Pid).born, exited: make(chan struct{})}
 	m.groups = append(m.groups, p)

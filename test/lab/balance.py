@@ -15,28 +15,22 @@ import statistics
 import time
 from pathlib import Path
 
-from machines import IP, NODES, STORAGE, Failed, Machines, isolate, sh, until
+from machines import NODES, Failed, Machines, isolate, sh, until
 from systems import Honeyant
 
 MIB = 1 << 20
 TURN, TURNS = 0.1, 15  # seconds; short turns give each program its share of the moves and rests
 
 
-def start(colony, node, verb):
-    line = colony.cli(node, *verb, '--name', node, '--listen', IP[node], '--memory', '384MiB',
-                      '--capacity', '4GiB' if node in STORAGE else '0')
-    config = Path(colony.m.disk(node), 'honeyant/honeyant.toml')
-    config.write_text('cache = "0"\n' + config.read_text())
-    colony.serve(node)
+def start(colony, node):
+    pid = colony.m.join(node, 'cache = "0"\n')
     with contextlib.suppress(OSError):  # a new session would lose the effect of nice
-        Path(f'/proc/{colony.clients[node].pid}/autogroup').write_text(str(os.nice(0)))
-    return line.split()[1:]
+        Path(f'/proc/{pid}/autogroup').write_text(str(os.nice(0)))
 
 
 def prepare(colony, args):
-    join = start(colony, 'n1', ['init'])
-    for node in 'n2', 'n4':
-        start(colony, node, join)
+    for node in 'n1', 'n2', 'n4':
+        start(colony, node)
     until('three voters', lambda: sum(n['voter'] for n in colony.nodes()) == 3)
     colony.cli('n1', 'upgrade', '--finish')
     for job in 'balance', 'scrub':
@@ -47,9 +41,9 @@ def prepare(colony, args):
         for _ in range(args.mib):
             f.write(block)
         os.fsync(f)
-    start(colony, 'n3', join)
+    start(colony, 'n3')
     for node in NODES:
-        for tc, device in ('tc', node), (f'tc -n {node}', 'eth0'):
+        for tc, device in ('tc -n switch', node), (f'tc -n {node}', 'eth0'):
             sh(f'{tc} qdisc add dev {device} root handle 1: htb default 1 && {tc} class add dev {device} parent 1: '
                f'classid 1:1 htb rate {args.mbit}mbit burst 64k cburst 64k quantum 60000')
     if args.job == 'heal':
@@ -125,7 +119,7 @@ def main():
     parser.add_argument('--paces', default='auto,100%')
     args = parser.parse_args()
     isolate()
-    with Machines() as machines:
+    with Machines(capacity='4GiB') as machines:
         colony = Honeyant(machines)
         prepare(colony, args)
         show(*measure(colony, args))

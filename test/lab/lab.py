@@ -60,7 +60,7 @@ def report(table, row, measure):
     try:
         cell = {'text': measure()}
     except Failed as error:
-        cell = {'text': 'failed', 'note': ' '.join(re.sub(r'/run/\S+/mount/', '', str(error)).split())}
+        cell = {'text': 'failed', 'note': ' '.join(re.sub(r'\S+/honeyant-colony-\d+/m\d/', '', str(error)).split())}
     print(json.dumps(cell | {'table': table, 'row': row}), flush=True)
 
 

@@ -1,16 +1,18 @@
 """Four simulated machines: a network namespace and an ext4 image each, joined by a bridge."""
 import contextlib
+import functools
+import json
 import os
 import signal
 import subprocess
 import sys
-import tempfile
 import time
 from pathlib import Path
 
 NODES = ['n1', 'n2', 'n3', 'n4']
 STORAGE = NODES[:3]
-IP = {node: f'10.72.68.{node[1]}' for node in NODES}
+SUBNET = '10.72.68'
+IP = {node: f'{SUBNET}.{node[1]}' for node in NODES}
 BIN = Path(__file__).resolve().parents[2] / 'bin'
 
 
@@ -63,40 +65,64 @@ def drop_caches():
     Path('/proc/sys/vm/drop_caches').write_text('3')
 
 
-class Machines(contextlib.ExitStack):
-    """A context manager that creates the machines and removes them again. Call isolate first."""
+@functools.cache
+def driver() -> Path:
+    """Builds the program through which scripts use internal/testcolony."""
+    sh(['go', 'build', '-C', BIN.parent, '-o', BIN / 'on-colony', './test/on-colony'], timeout=900)
+    return BIN / 'on-colony'
 
-    def __enter__(self):
-        try:
-            self.home = self.enter_context(tempfile.TemporaryDirectory(prefix='honeyant-lab-'))
-            sh('ip link add switch up type bridge')
-            self.callback(sh, 'ip link del switch')
-            for node in NODES:
-                self._create(node)
-        except BaseException:
-            self.close()
-            raise
+
+class Colony(contextlib.ExitStack):
+    """A context manager for the machines of a testcolony. The options are those of its Go type."""
+
+    def __init__(self, **options: object) -> None:
+        super().__init__()
+        self.options = {'Program': str(BIN / 'honeyant'), 'NoMounts': True, 'Sessions': True} | options
+
+    def __enter__(self) -> 'Colony':
+        self.driver = self.enter_context(subprocess.Popen([driver(), '-drive'], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True))
+        layout = self._ask(self.options)
+        self.home, self.bridge = layout['Dir'], layout['Bridge']
+        self.places = {place['Name']: place for place in layout['Machines']}
         return self
 
-    def _create(self, node):
-        image = f'{self.home}/{node}.img'
-        sh(f'truncate -s 8G {image} && mkfs.ext4 -q -E lazy_journal_init {image}')
-        # Direct I/O keeps the host's cache out of the disk. The device goes with its last user.
-        device = sh(f'losetup --find --show --direct-io=on {image}').strip()
-        sh(f'mkdir -p {self.disk(node)} {self.mount_point(node)}; trap "losetup -d {device}" EXIT;'
-           f'mount -o noinit_itable {device} {self.disk(node)}')
-        self.callback(sh, f'umount -l {self.disk(node)}')
-        sh(f'ip netns add {node} && ip link add {node} up master switch type veth peer eth0 netns {node} &&'
-           f'ip -n {node} addr add {IP[node]}/24 dev eth0 &&'
-           f'ip -n {node} link set eth0 up && ip -n {node} link set lo up')
-        self.callback(sh, f'ip link del {node}; ip netns del {node}')
-        self.callback(self.kill, node)
+    def _ask(self, request: dict) -> dict:
+        print(json.dumps(request), file=self.driver.stdin, flush=True)
+        answer = json.loads(self.driver.stdout.readline() or '{"Error": "the colony has ended"}')
+        if answer.get('Error'):
+            raise Failed(answer['Error'])
+        return answer
+
+    def order(self, verb: str, node: str) -> int:
+        """Takes a step of test/on-colony/drive.go, and returns the daemon's process ID."""
+        return self._ask({'Verb': verb, 'Machine': node})['Pid']
+
+    def join(self, node: str, settings: str = '') -> int:
+        """Starts Honeyant on a machine, with lines for its honeyant.toml. The first founds the colony."""
+        home = Path(self.places[node]['Dir'])
+        home.mkdir(mode=0o700)
+        (home / 'honeyant.toml').write_text(settings)
+        return self.order('join', node)
+
+
+class Machines(Colony):
+    """The four machines. Call isolate first: their namespaces get short names, the bridge's is switch."""
+
+    def __init__(self, capacity: str = '7GiB') -> None:
+        super().__init__(Machines=len(STORAGE), Clients=1, Namespaces=True, Subnet=SUBNET, DiskMiB=8192, Memory='384MiB', Capacity=capacity)
+
+    def __enter__(self) -> 'Machines':
+        super().__enter__()
+        for short, name in [('switch', self.bridge), *((node, self.places[node]['Namespace']) for node in NODES)]:
+            os.symlink(name, f'/run/netns/{short}')
+            self.callback(os.unlink, f'/run/netns/{short}')
+        return self
 
     def disk(self, node):
-        return f'/run/{os.path.basename(self.home)}/{node}/disk'
+        return self.places[node]['Disk']
 
     def mount_point(self, node):
-        return f'/run/{os.path.basename(self.home)}/{node}/mount'
+        return self.places[node]['Mount']
 
     def run(self, node, *args):
         return sh(['nsenter', f'--net=/run/netns/{node}', *args])
@@ -122,14 +148,8 @@ class Machines(contextlib.ExitStack):
         return ticks / os.sysconf('SC_CLK_TCK'), pages * os.sysconf('SC_PAGESIZE')
 
     def kill(self, node):
-        def gone():
-            pids = self.pids(node)
-            for pid in pids:
-                with contextlib.suppress(ProcessLookupError):
-                    os.kill(pid, signal.SIGKILL)
-            return not pids
-        until(f'the processes of {node} to end', gone)
+        self.order('kill', node)
 
     def cut(self, node):
         """Drops a machine's packets without telling anyone."""
-        sh(f'ip link set {node} nomaster')
+        self.order('cut', node)

@@ -15,7 +15,7 @@ MB = 1e6
 
 def shape(rates):
     for n in NODES:
-        for ns, dev in (('-n ' + n, 'eth0'), ('', n)):
+        for ns, dev in (('-n ' + n, 'eth0'), ('-n switch', n)):
             sh('tc %s qdisc add dev %s root handle 1: htb default 1' % (ns, dev))
             sh('tc %s class add dev %s parent 1: classid 1:1 htb rate %dmbit ceil %dmbit burst 64k cburst 64k quantum 60000' % (ns, dev, rates[n], rates[n]))
 

@@ -8,6 +8,7 @@ It needs honeyant in PATH, and for links also versitygw, rclone and weed.
 import contextlib
 import os
 import random
+import shutil
 import socket
 import statistics
 import subprocess
@@ -15,6 +16,8 @@ import sys
 import tempfile
 import threading
 import time
+
+from machines import Colony, driver
 
 MIB = 1 << 20
 ROUNDS = 3
@@ -96,10 +99,10 @@ def delay_proxy():
             threading.Thread(target=forward, args=way, daemon=True).start()
 
 
-def honeyant(name, port, settings=""):
-    write(f"{name}.node/honeyant.toml", settings.encode())
-    run(f"honeyant --dir {name}.node init --listen 127.0.0.1:{port} --memory 96MiB")
-    pid = start(f"honeyant --dir {name}.node serve")
+def honeyant(name, settings=""):
+    colony = cleanup.enter_context(Colony(Machines=1, Program=shutil.which("honeyant")))
+    pid = colony.join("n1", settings)
+    os.symlink(colony.places["n1"]["Dir"], f"{name}.node")
     os.mkdir(name)
     retry(lambda: run(f"honeyant --dir {name}.node mount --once {name}"))
     await_mount(name)
@@ -121,7 +124,7 @@ def links():
     fill_bucket(data)
     start(f"versitygw --access lab --secret lab-secret --port 127.0.0.1:{S3_PORT} --quiet posix {os.getcwd()}/s3")
     threading.Thread(target=delay_proxy, daemon=True).start()
-    pids = {"Honeyant": honeyant("Honeyant", 7268), "rclone": [], "SeaweedFS": []}
+    pids = {"Honeyant": honeyant("Honeyant"), "rclone": [], "SeaweedFS": []}
     for name in "weed", "SeaweedFS":
         os.mkdir(name)
     pids["SeaweedFS"].append(start("weed server -dir=weed -ip=127.0.0.1 -filer -master.telemetry=false -master.volumeSizeLimitMB=512"))
@@ -167,7 +170,7 @@ def links():
 def disks():
     run("honeyant key create key")
     settings = {"plain": "compress = false", "compressed": "", "encrypted": f'compress = false\nkey_file = "{os.getcwd()}/key"'}
-    pids = {name: honeyant(name, 7268 + i, text) for i, (name, text) in enumerate(settings.items())}
+    pids = {name: honeyant(name, text) for name, text in settings.items()}
     line = '192.0.2.{} - - "GET /articles/{} HTTP/1.1" 200 {} "Mozilla/5.0 (X11; Linux x86_64)"\n'
     log = "".join(line.format(*map(random.randrange, (256, 5000, 90000))) for _ in range(20000)).encode()[:MIB]
     for kind, data in {"random bytes": os.urandom(LARGE), "a log": log * (LARGE // MIB)}.items():
@@ -197,6 +200,7 @@ def report(pids):
 if __name__ == "__main__":
     if os.getpid() != 1 or sys.argv[1:] not in (["links"], ["disks"]):
         sys.exit(__doc__)
+    driver()  # while Go still finds its caches
     with tempfile.TemporaryDirectory() as home, cleanup:
         os.chdir(home)
         search = os.environ["PATH"]

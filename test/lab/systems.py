@@ -49,27 +49,18 @@ class Honeyant(System):
     transport = 'auto'
 
     def command(self, node, *args):
-        return [self.programs[0], '--dir', self.m.disk(node) + '/honeyant', *args]
+        return [self.programs[0], '--dir', self.m.places[node]['Dir'], *args]
 
     def cli(self, node, *args):
         return self.m.run(node, *self.command(node, *args))
-
-    def serve(self, node):
-        self.clients[node] = self.m.daemon(node, *self.command(node, 'serve'))
-        until(f'the daemon of {node}', lambda: self.cli(node, 'node', 'ls'))
 
     def nodes(self):
         answer = json.loads(self.cli('n1', 'status', '--json'))
         return answer['nodes']
 
     def start(self):
-        verb = ['init']
         for node in NODES:
-            line = self.cli(node, *verb, '--name', node, '--listen', IP[node], '--memory', '384MiB',
-                            '--capacity', '7GiB' if node in STORAGE else '0')
-            if node == 'n1':
-                verb = line.split()[1:]
-            self.serve(node)
+            self.m.join(node)
         until('three voters', lambda: sum(n['voter'] for n in self.nodes()) == 3)
 
     def mount(self, node):
@@ -78,9 +69,7 @@ class Honeyant(System):
     def restart_client(self, node):
         self.cli(node, 'umount', self.m.mount_point(node))
         self.cli(node, 'cache', 'clear')
-        self.clients[node].terminate()
-        self.clients[node].wait(90)
-        self.serve(node)
+        self.m.order('restart', node)
         self.mount(node)
 
     def metadata_node(self):

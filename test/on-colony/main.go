@@ -1,4 +1,5 @@
 // On-colony runs a command beside a mounted colony on loopback. test/on-colony.sh describes it.
+// With -drive, a script runs the colony step by step instead: see drive.go.
 package main
 
 import (
@@ -20,16 +21,21 @@ import (
 type script struct {
 	cleanups []func()
 	failed   bool
-	code     int // of the command
+	failure  string // the last one
+	code     int    // of the command
 }
 
 func (s *script) Helper()                           {}
 func (s *script) Cleanup(f func())                  { s.cleanups = append(s.cleanups, f) }
 func (s *script) Failed() bool                      { return s.failed }
 func (s *script) Logf(format string, args ...any)   { fmt.Fprintf(os.Stderr, format+"\n", args...) }
-func (s *script) Errorf(format string, args ...any) { s.Logf(format, args...); s.failed = true }
 func (s *script) Fatalf(format string, args ...any) { s.Errorf(format, args...); runtime.Goexit() }
 func (s *script) Skipf(format string, args ...any)  { s.Fatalf(format, args...) }
+
+func (s *script) Errorf(format string, args ...any) {
+	s.failed, s.failure = true, fmt.Sprintf(format, args...)
+	s.Logf("%s", s.failure)
+}
 
 // do runs f until it returns or calls Fatalf.
 func (s *script) do(f func()) {
@@ -54,6 +60,10 @@ func main() {
 }
 
 func (s *script) run() {
+	if slices.Equal(os.Args[1:], []string{"-drive"}) {
+		s.drive(os.Stdin, os.Stdout)
+		return
+	}
 	machines, err := strconv.Atoi(cmp.Or(os.Getenv("HONEYANT_NODES"), "3"))
 	if err != nil || machines < 1 || len(os.Args) < 2 {
 		s.Fatalf("usage: [HONEYANT_NODES=3] on-colony COMMAND...")

@@ -1,0 +1,81 @@
+package main
+
+import (
+	"encoding/json"
+	"errors"
+	"io"
+	"slices"
+
+	"github.com/honeyant/honeyant/admin"
+	"github.com/honeyant/honeyant/internal/testcolony"
+)
+
+// order asks for one step on one machine.
+type order struct{ Verb, Machine string }
+
+// place tells a script where a machine is.
+type place struct{ Name, Address, Namespace, Disk, Dir, Mount string }
+
+// drive lets a script run a colony step by step, in lines of JSON. The first line of the input is a
+// testcolony.Options, and its answer lists the machines. Each further line is an order, and its
+// answer has the daemon's process ID or an error. The colony ends with the input.
+func (s *script) drive(input io.Reader, output io.Writer) {
+	in, out := json.NewDecoder(input), json.NewEncoder(output)
+	var o testcolony.Options
+	if err := in.Decode(&o); err != nil {
+		s.Fatalf("reading the options: %v", err)
+	}
+	d := &driver{Colony: testcolony.New(s, o)}
+	var places []place
+	for _, m := range d.Machines {
+		places = append(places, place{m.Name, m.Address, m.Namespace(), m.Disk, m.Dir, m.Mount})
+	}
+	d.Must(out.Encode(map[string]any{"Dir": d.Dir, "Bridge": d.Bridge(), "Machines": places}))
+	for {
+		var next order
+		err := in.Decode(&next)
+		if errors.Is(err, io.EOF) {
+			return
+		}
+		d.Must(err)
+		pid := 0
+		s.failure = ""
+		s.do(func() { pid = d.obey(next) })
+		d.Must(out.Encode(map[string]any{"Pid": pid, "Error": s.failure}))
+	}
+}
+
+type driver struct {
+	*testcolony.Colony
+	invitation *admin.Join // nil until the first machine has joined
+}
+
+// obey returns the process ID of the machine's latest daemon, or 0.
+func (d *driver) obey(o order) int {
+	i := slices.IndexFunc(d.Machines, func(m *testcolony.Machine) bool { return m.Name == o.Machine })
+	if i < 0 {
+		d.T.Fatalf("there is no machine %q", o.Machine)
+	}
+	m := d.Machines[i]
+	switch o.Verb {
+	case "join":
+		if d.invitation == nil {
+			d.invitation = new(m.Init())
+		} else {
+			m.Join(*d.invitation)
+		}
+	case "restart":
+		m.Stop()
+		m.Start()
+	case "kill":
+		m.Kill()
+	case "cut":
+		m.Cut(true)
+	default:
+		d.T.Fatalf("unknown verb %q: use join, restart, kill or cut", o.Verb)
+	}
+	if m.Daemon() == nil {
+		return 0
+	}
+	return m.Daemon().Pid()
+}
