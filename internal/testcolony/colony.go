@@ -1,4 +1,5 @@
-// Package testcolony starts colonies of real daemons for tests, and makes their machines fail.
+// Package testcolony starts colonies of real daemons for tests and the demo, and makes their
+// machines fail.
 //
 // The machines listen on loopback, or each has a network namespace and may have a disk of its own.
 // Every colony has its own directory, addresses and names, so several can run side by side. A
@@ -47,6 +48,11 @@ type Options struct {
 	Capacity string // of each store; default: its whole disk, or 4GiB of the host's
 	Memory   string // default 96MiB
 
+	// Dir is a directory for a colony on loopback. Its owner unmounts and removes what is left, so
+	// no shell is needed. The daemons get SIGTERM if this process dies.
+	Dir    string
+	Cancel <-chan struct{} // makes Until fail
+
 	NoMounts   bool     // such a colony on loopback needs no root
 	MountFlags []string // for honeyant mount
 
@@ -90,12 +96,16 @@ func New(t T, o Options) *Colony {
 		t.Skipf("%v", err)
 	}
 	o.Machines = cmp.Or(o.Machines, 3)
-	c := &Colony{T: t, options: o}
+	c := &Colony{T: t, Dir: o.Dir, options: o}
 	var err error
-	c.Dir, err = os.MkdirTemp("", "honeyant-colony-")
-	c.Must(err)
-	sweep, err := c.guard()
-	c.Must(err)
+	sweep := func() error { return nil }
+	if c.Dir == "" {
+		c.Dir, err = os.MkdirTemp("", "honeyant-colony-")
+		c.Must(err)
+		c.Must(os.Chmod(c.Dir, 0o755)) // tests change users
+		sweep, err = c.guard()
+		c.Must(err)
+	}
 	t.Cleanup(func() {
 		c.T = t
 		c.end()
@@ -103,7 +113,6 @@ func New(t T, o Options) *Colony {
 			t.Errorf("removing the colony in %s: %v", c.Dir, err)
 		}
 	})
-	c.Must(os.Chmod(c.Dir, 0o755)) // tests change users
 	program := cmp.Or(o.Program, os.Getenv(ProgramEnv))
 	if program == "" {
 		program, err = Build(c.Dir)
@@ -207,7 +216,11 @@ func (c *Colony) Until(limit time.Duration, what string, ready func() bool) time
 		if time.Since(began) > limit {
 			c.T.Fatalf("waited %s in vain for %s", limit, what)
 		}
-		time.Sleep(100 * time.Millisecond)
+		select {
+		case <-c.options.Cancel:
+			c.T.Fatalf("interrupted while waiting for %s", what)
+		case <-time.After(100 * time.Millisecond):
+		}
 	}
 	return time.Since(began)
 }

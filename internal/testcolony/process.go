@@ -36,6 +36,9 @@ func (m *Machine) Spawn(cmd *exec.Cmd, log string) *Process {
 	}
 	cmd.Stdout, cmd.Stderr = out, out
 	cmd.SysProcAttr.Setsid, cmd.SysProcAttr.Setpgid = c.options.Sessions, !c.options.Sessions
+	if c.options.Dir != "" {
+		cmd.SysProcAttr.Pdeathsig = syscall.SIGTERM
+	}
 	c.Must(cmd.Start())
 	p := &Process{Cmd: cmd, born: stat(cmd.Process.Pid).born, exited: make(chan struct{})}
 	m.groups = append(m.groups, p)

@@ -19,7 +19,7 @@ type place struct{ Name, Address, Namespace, Disk, Dir, Mount string }
 // drive lets a script run a colony step by step, in lines of JSON. The first line of the input is a
 // testcolony.Options, and its answer lists the machines. Each further line is an order, and its
 // answer has the daemon's process ID or an error. The colony ends with the input.
-func (s *script) drive(input io.Reader, output io.Writer) {
+func drive(s *testcolony.Script, input io.Reader, output io.Writer) {
 	in, out := json.NewDecoder(input), json.NewEncoder(output)
 	var o testcolony.Options
 	if err := in.Decode(&o); err != nil {
@@ -38,10 +38,14 @@ func (s *script) drive(input io.Reader, output io.Writer) {
 			return
 		}
 		d.Must(err)
-		pid := 0
-		s.failure = ""
-		s.do(func() { pid = d.obey(next) })
-		d.Must(out.Encode(map[string]any{"Pid": pid, "Error": s.failure}))
+		var answer struct {
+			Pid   int
+			Error string
+		}
+		if err := s.Try(func() { answer.Pid = d.obey(next) }); err != nil {
+			answer.Error = err.Error()
+		}
+		d.Must(out.Encode(answer))
 	}
 }
 

@@ -5,11 +5,9 @@ package main
 import (
 	"cmp"
 	"errors"
-	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"runtime"
 	"slices"
 	"strconv"
 	"strings"
@@ -17,53 +15,23 @@ import (
 	"github.com/honeyant/honeyant/internal/testcolony"
 )
 
-// script stands in for a test.
-type script struct {
-	cleanups []func()
-	failed   bool
-	failure  string // the last one
-	code     int    // of the command
-}
-
-func (s *script) Helper()                           {}
-func (s *script) Cleanup(f func())                  { s.cleanups = append(s.cleanups, f) }
-func (s *script) Failed() bool                      { return s.failed }
-func (s *script) Logf(format string, args ...any)   { fmt.Fprintf(os.Stderr, format+"\n", args...) }
-func (s *script) Fatalf(format string, args ...any) { s.Errorf(format, args...); runtime.Goexit() }
-func (s *script) Skipf(format string, args ...any)  { s.Fatalf(format, args...) }
-
-func (s *script) Errorf(format string, args ...any) {
-	s.failed, s.failure = true, fmt.Sprintf(format, args...)
-	s.Logf("%s", s.failure)
-}
-
-// do runs f until it returns or calls Fatalf.
-func (s *script) do(f func()) {
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
-		f()
-	}()
-	<-done
-}
-
 func main() {
-	s := &script{}
-	s.do(s.run)
-	for _, f := range slices.Backward(s.cleanups) {
-		s.do(f)
+	s, code := &testcolony.Script{Log: os.Stderr}, 0
+	err := s.Try(func() {
+		if slices.Equal(os.Args[1:], []string{"-drive"}) {
+			drive(s, os.Stdin, os.Stdout)
+		} else {
+			code = run(s)
+		}
+	})
+	if errors.Join(err, s.End()) != nil {
+		code = cmp.Or(code, 1)
 	}
-	if s.failed {
-		s.code = cmp.Or(s.code, 1)
-	}
-	os.Exit(s.code)
+	os.Exit(code)
 }
 
-func (s *script) run() {
-	if slices.Equal(os.Args[1:], []string{"-drive"}) {
-		s.drive(os.Stdin, os.Stdout)
-		return
-	}
+// run returns the command's exit code.
+func run(s *testcolony.Script) (code int) {
 	machines, err := strconv.Atoi(cmp.Or(os.Getenv("HONEYANT_NODES"), "3"))
 	if err != nil || machines < 1 || len(os.Args) < 2 {
 		s.Fatalf("usage: [HONEYANT_NODES=3] on-colony COMMAND...")
@@ -83,9 +51,10 @@ func (s *script) run() {
 	cmd.Env = append(os.Environ(), "COLONY="+c.Dir, "DAEMONS="+strings.Join(daemons, " "))
 	err = cmd.Run()
 	if exit, ok := errors.AsType[*exec.ExitError](err); ok && exit.Exited() {
-		s.code, err = exit.ExitCode(), nil
+		code, err = exit.ExitCode(), nil
 	}
 	c.Must(err)
+	return code
 }
 
 func addSetting(m *testcolony.Machine) {

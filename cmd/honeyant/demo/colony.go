@@ -1,143 +1,82 @@
 package demo
 
 import (
-	"bytes"
+	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"net"
-	"os"
-	"os/exec"
-	"path/filepath"
-	"strconv"
-	"strings"
-	"syscall"
 	"time"
 
 	"github.com/honeyant/honeyant/admin"
+	"github.com/honeyant/honeyant/config"
 	"github.com/honeyant/honeyant/frontend/fuse"
-	"github.com/honeyant/honeyant/internal/freeport"
+	"github.com/honeyant/honeyant/internal/testcolony"
 )
 
-// daemon is one node of the demo: a directory, an address, a process, a mount.
+// daemon is one machine of the demo.
 type daemon struct {
-	name    string
-	dir     string
-	address string
-	mount   string // "" without FUSE
-	cmd     *exec.Cmd
-	exited  chan struct{}
+	*testcolony.Machine
+	killed bool
 }
 
 // colony is the demo's machines, all on this one.
 type colony struct {
-	program string // this program
-	dir     string
-	fuse    bool
-	nodes   []*daemon
+	dir    string
+	fuse   bool
+	script testcolony.Script
+	nodes  []*daemon
 }
 
-// newColony picks addresses 127.0.0.11, .12, ... with a port that is free on all of them.
-func newColony(program, dir string, count int, fuse bool) (*colony, error) {
-	c := &colony{program: program, dir: dir, fuse: fuse}
-	port, err := freeport.Port()
-	if err != nil {
-		return nil, err
-	}
-	for i := range count {
-		d := &daemon{name: fmt.Sprintf("n%d", i+1), address: net.JoinHostPort(host(i), strconv.Itoa(port))}
-		d.dir = filepath.Join(dir, d.name)
-		if fuse {
-			d.mount = filepath.Join(dir, "mnt-"+d.name)
-			if err := os.MkdirAll(d.mount, 0o755); err != nil {
-				return nil, err
-			}
+// found runs init, join, serve and mount.
+func (c *colony) found(ctx context.Context, program string, count int) error {
+	return c.try(ctx, func() {
+		made := testcolony.New(&c.script, testcolony.Options{Dir: c.dir, Cancel: ctx.Done(), Program: program,
+			Machines: count, Capacity: "3GiB", NoMounts: !c.fuse, Prepare: quickOut})
+		for _, m := range made.Machines {
+			c.nodes = append(c.nodes, &daemon{Machine: m})
 		}
-		c.nodes = append(c.nodes, d)
-	}
-	return c, nil
+		made.Found()
+	})
 }
 
-func host(i int) string { return fmt.Sprintf("127.0.0.%d", 11+i) }
+// quickOut makes a silent node count as gone after seconds instead of minutes, so that the
+// demo can show the heal.
+func quickOut(m *testcolony.Machine) {
+	m.Configure(func(c *config.Config) { c.OutAfter = 12 * time.Second })
+}
 
-// call runs the program like a person at a shell of that node; the answer is its JSON.
-func (c *colony) call(ctx context.Context, d *daemon, result any, args ...string) error {
-	cmd := exec.CommandContext(ctx, c.program, append(args, "--dir", d.dir, "--json")...)
-	var out, errs bytes.Buffer
-	cmd.Stdout, cmd.Stderr = &out, &errs
-	err := cmd.Run()
-	if result != nil && out.Len() > 0 {
-		if jsonErr := json.Unmarshal(out.Bytes(), result); jsonErr == nil {
-			return nil // an exit code may still say "critical"; the JSON says it too
-		}
-	}
-	if err != nil {
-		return fmt.Errorf("honeyant %s on %s: %w: %s", strings.Join(args, " "), d.name, err, strings.TrimSpace(errs.String()))
-	}
-	return nil
+// try runs a step. An interrupt outranks the failure that it causes.
+func (c *colony) try(ctx context.Context, step func()) error {
+	err := c.script.Try(step)
+	return cmp.Or(ctx.Err(), err)
 }
 
 // start runs the daemon of d and waits until it answers.
 func (c *colony) start(ctx context.Context, d *daemon) error {
-	log, err := os.OpenFile(filepath.Join(c.dir, d.name+".log"), os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o644)
-	if err != nil {
-		return err
-	}
-	defer log.Close()
-	cmd := exec.Command(c.program, "serve", "--dir", d.dir)
-	cmd.Stdout, cmd.Stderr = log, log
-	// ^C at the terminal must reach the demo, not its daemons: it stops them in order.
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGTERM}
-	if err := cmd.Start(); err != nil {
-		return err
-	}
-	d.cmd, d.exited = cmd, make(chan struct{})
-	go func(exited chan struct{}) {
-		cmd.Wait()
-		close(exited)
-	}(d.exited)
-	return wait(ctx, 30*time.Second, d.name+" to answer", func() bool {
-		var s admin.Status
-		return admin.NewClient(d.dir).Call(ctx, "status", nil, &s) == nil
-	})
+	d.killed = false
+	return c.try(ctx, d.Start)
 }
 
-// kill ends the daemon as a power switch would end a machine's programs.
 func (d *daemon) kill() {
-	if d.cmd != nil {
-		d.cmd.Process.Signal(syscall.SIGKILL)
-		<-d.exited
-		d.cmd = nil
-	}
+	d.Crash()
+	d.killed = true
 }
 
-func (d *daemon) running() bool { return d.cmd != nil }
+func (d *daemon) running() bool { return !d.killed }
 
 // stop ends everything that was started, mounts included.
 func (c *colony) stop() {
+	_ = c.script.End() // a daemon that does not stop is killed
 	for _, d := range c.nodes {
-		if d.cmd != nil {
-			d.cmd.Process.Signal(syscall.SIGTERM)
-		}
-	}
-	for _, d := range c.nodes {
-		if d.cmd != nil {
-			select {
-			case <-d.exited:
-			case <-time.After(15 * time.Second):
-			}
-			d.kill()
-		}
-		if d.mount != "" {
-			_ = fuse.Unmount(context.Background(), d.mount) // its guard, too
+		if c.fuse {
+			_ = fuse.Unmount(context.Background(), d.Mount) // its guard, too
 		}
 	}
 }
 
 func (c *colony) status(ctx context.Context, d *daemon) (admin.Status, error) {
 	var s admin.Status
-	err := admin.NewClient(d.dir).Call(ctx, "status", nil, &s)
+	err := admin.NewClient(d.Dir).Call(ctx, "status", nil, &s)
 	return s, err
 }
 
@@ -154,7 +93,7 @@ func (c *colony) anyStatus(ctx context.Context) (admin.Status, error) {
 // byID finds the daemon that the colony calls id: they join in order, so n1 is the first.
 func (c *colony) byID(id string) *daemon {
 	for _, d := range c.nodes {
-		if d.name == id {
+		if d.Name == id {
 			return d
 		}
 	}

@@ -7,8 +7,6 @@ import (
 	"os"
 	"path/filepath"
 	"time"
-
-	"github.com/honeyant/honeyant/admin"
 )
 
 // Options of a run.
@@ -57,11 +55,7 @@ func Run(ctx context.Context, o Options) (Result, error) {
 	if !fuse {
 		o.Show.Say("Cannot mount here: %s. Using the API instead.", why)
 	}
-	c, err := newColony(o.Program, dir, o.Nodes, fuse)
-	if err != nil {
-		return Result{}, err
-	}
-	r := &run{Options: o, colony: c, res: Result{FUSE: fuse}}
+	r := &run{Options: o, colony: &colony{dir: dir, fuse: fuse}, res: Result{FUSE: fuse}}
 	defer func() {
 		r.stop()
 		if o.Keep {
@@ -124,32 +118,8 @@ func (r *run) build(ctx context.Context) error {
 	}
 	r.Show.Say("Source: %s: %d files, %.1f MB%s", from, len(files), float64(bytes)/1e6, some)
 	r.Show.Step("Building a colony of %d, with one process, address and directory per node", r.Nodes)
-	first := r.nodes[0]
-	place := func(d *daemon) []string {
-		return []string{"--listen", d.address, "--advertise", d.address, "--name", d.name, "--capacity", "3GiB", "--memory", "96MiB"}
-	}
-	var made struct{ Join admin.Join }
-	if err := r.call(ctx, first, &made, append([]string{"init"}, place(first)...)...); err != nil {
+	if err := r.found(ctx, r.Program, r.Nodes); err != nil {
 		return err
-	}
-	for i, d := range r.nodes {
-		if i > 0 {
-			args := append([]string{"join", made.Join.Address, "--token", made.Join.Token}, place(d)...)
-			if err := r.call(ctx, d, nil, args...); err != nil {
-				return err
-			}
-		}
-		if err := quickOut(d.dir); err != nil {
-			return err
-		}
-		if err := r.start(ctx, d); err != nil {
-			return err
-		}
-		if r.fuse {
-			if err := r.call(ctx, d, nil, "mount", d.mount); err != nil {
-				return err
-			}
-		}
 	}
 	if err := r.settled(ctx); err != nil {
 		return err
@@ -186,10 +156,10 @@ func (r *run) leader(ctx context.Context) string {
 // copyAndCompare copies the first half through node 1 and reads it through node 2.
 func (r *run) copyAndCompare(ctx context.Context) error {
 	half := r.files[:len(r.files)/2]
-	r.Show.Step("Copying %d files in through %s", len(half), r.nodes[0].name)
+	r.Show.Step("Copying %d files in through %s", len(half), r.nodes[0].Name)
 	r.copyIn(ctx, half, r.nodes[0], nil)
 	r.Show.Done("%.1f MB/s", r.rate())
-	r.Show.Step("Reading them through %s and comparing SHA-256", r.nodes[1].name)
+	r.Show.Step("Reading them through %s and comparing SHA-256", r.nodes[1].Name)
 	lost := r.compare(ctx, half, r.nodes[1])
 	r.Show.Done("%d of %d are equal", len(half)-lost, len(half))
 	return nil
@@ -203,7 +173,7 @@ func (r *run) killStorage(ctx context.Context) error {
 	if r.byID(r.leader(ctx)) == victim {
 		victim = r.nodes[r.Nodes-2]
 	}
-	r.Show.Step("Copying %d more, and killing %s (kill -9) in the middle", len(third), victim.name)
+	r.Show.Step("Copying %d more, and killing %s (kill -9) in the middle", len(third), victim.Name)
 	r.copyIn(ctx, third, via, victim.kill)
 	r.Show.Done("the copy went on; longest wait for one file %.1f s", r.res.StallSeconds)
 	return r.watchHeal(ctx, victim)
@@ -211,7 +181,7 @@ func (r *run) killStorage(ctx context.Context) error {
 
 // watchHeal shows what status says and waits until all copies are there again.
 func (r *run) watchHeal(ctx context.Context, dead *daemon) error {
-	r.Show.Step("Waiting until the colony has healed without %s", dead.name)
+	r.Show.Step("Waiting until the colony has healed without %s", dead.Name)
 	began, said := time.Now(), ""
 	err := wait(ctx, 5*time.Minute, "the heal", func() bool {
 		s, err := r.anyStatus(ctx)
@@ -223,7 +193,7 @@ func (r *run) watchHeal(ctx context.Context, dead *daemon) error {
 			r.Show.Note("status: %s", said)
 		}
 		for _, n := range s.Nodes {
-			if n.ID == dead.name && n.State == "out" {
+			if n.ID == dead.Name && n.State == "out" {
 				return s.Heal.Pending == 0 && s.Chunks.UnderReplicated == 0
 			}
 		}
@@ -234,7 +204,7 @@ func (r *run) watchHeal(ctx context.Context, dead *daemon) error {
 	}
 	r.res.HealSeconds = time.Since(began).Seconds()
 	r.Show.Done("every chunk has its copies again after %.1f s", r.res.HealSeconds)
-	r.Show.Step("Starting %s again", dead.name)
+	r.Show.Step("Starting %s again", dead.Name)
 	if err := r.start(ctx, dead); err != nil {
 		return err
 	}
@@ -259,13 +229,13 @@ func (r *run) killLeader(ctx context.Context) error {
 	if via == leader {
 		via = r.nodes[1]
 	}
-	r.Show.Step("Copying the last %d through %s, and killing the leader, %s (kill -9), in the middle", len(rest), via.name, leader.name)
+	r.Show.Step("Copying the last %d through %s, and killing the leader, %s (kill -9), in the middle", len(rest), via.Name, leader.Name)
 	r.copyIn(ctx, rest, via, leader.kill)
 	// A copy under a lease can end before the election does.
 	var next string
 	err := wait(ctx, electionTimeout, "a new leader", func() bool {
 		next = r.leader(ctx)
-		return next != "" && next != leader.name
+		return next != "" && next != leader.Name
 	})
 	if err != nil {
 		return err
@@ -281,7 +251,7 @@ func (r *run) finale(ctx context.Context) error {
 		if !d.running() {
 			continue
 		}
-		r.Show.Step("Final comparison of all %d files through %s", len(r.files), d.name)
+		r.Show.Step("Final comparison of all %d files through %s", len(r.files), d.Name)
 		lost := r.compare(ctx, r.files, d)
 		r.Show.Done("%d of %d are equal", len(r.files)-lost, len(r.files))
 	}
@@ -361,9 +331,9 @@ func (r *run) compare(ctx context.Context, files []source, via *daemon) (lost in
 func (r *run) lastLog() string {
 	text := ""
 	for _, d := range r.nodes {
-		data, err := os.ReadFile(filepath.Join(r.dir, d.name+".log"))
+		data, err := os.ReadFile(filepath.Join(r.dir, d.Name+".log"))
 		if err == nil && len(data) > 0 {
-			text += "--- log of " + d.name + "\n" + string(data[max(0, len(data)-1500):])
+			text += "--- log of " + d.Name + "\n" + string(data[max(0, len(data)-1500):])
 		}
 	}
 	return text

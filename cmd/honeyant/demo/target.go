@@ -22,9 +22,9 @@ type target interface {
 // target of d: its mount, or without FUSE the volume behind its command socket.
 func (c *colony) target(d *daemon) target {
 	if c.fuse {
-		return mounted{d.mount}
+		return mounted{d.Mount}
 	}
-	return direct{admin.NewClient(d.dir)}
+	return direct{admin.NewClient(d.Dir)}
 }
 
 // mounted goes through the kernel like any program.
