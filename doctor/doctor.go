@@ -119,8 +119,11 @@ func checkRequests(f Finding, dir string) Finding {
 func checkTransport(s uring.State, root bool, want fuse.Transport, mounts []admin.MountStatus) Finding {
 	f := transportOfNew(s, root)
 	switch {
-	case !want.URing():
+	case want != fuse.TransportURingDirect:
 		f.Text = "file calls come over /dev/fuse, so programs keep their open files when a daemon that runs as root restarts or crashes"
+		if want == fuse.TransportURing {
+			f.Text = `fuse_transport = "uring" means "auto": ` + f.Text
+		}
 		f.Mend = ""
 		if f.Level == Good {
 			f.Mend = `fuse_transport = "uring-direct" makes small files quicker, but programs lose their open files if the daemon crashes`

@@ -49,14 +49,16 @@ func TestDoctorKnowsTheConfiguredTransport(t *testing.T) {
 		text   string
 		mend   string
 	}{
-		"uring on an old kernel": {old, true, fuse.TransportURing, nil, Bad,
-			`nothing can be mounted, since fuse_transport in honeyant.toml is "uring": this kernel has no FUSE over io_uring (Linux 6.14 with CONFIG_FUSE_IO_URING), which makes small files quicker`,
+		"uring-direct on an old kernel": {old, true, fuse.TransportURingDirect, nil, Bad,
+			`nothing can be mounted, since fuse_transport in honeyant.toml is "uring-direct": this kernel has no FUSE over io_uring (Linux 6.14 with CONFIG_FUSE_IO_URING), which makes small files quicker`,
 			`fuse_transport = "auto" takes /dev/fuse then`},
-		"uring": {able, true, fuse.TransportURing, nil, Good, "file calls come over io_uring", ""},
-		"uring that is off, as a user": {uring.State{Kernel: true}, false, fuse.TransportURing, nil, Note,
-			`nothing can be mounted, since fuse_transport in honeyant.toml is "uring", unless the daemon runs as root: FUSE over io_uring is off`,
+		"uring-direct": {able, true, fuse.TransportURingDirect, nil, Good, "file calls come over io_uring", ""},
+		"uring-direct that is off, as a user": {uring.State{Kernel: true}, false, fuse.TransportURingDirect, nil, Note,
+			`nothing can be mounted, since fuse_transport in honeyant.toml is "uring-direct", unless the daemon runs as root: FUSE over io_uring is off`,
 			"run the daemon as root; it turns " + uring.Parameter + " on"},
-		"mounted": {able, true, fuse.TransportURing, mounts, Good, "file calls come over io_uring; /a is mounted over io_uring; /b is mounted over /dev/fuse", ""},
+		"mounted": {able, true, fuse.TransportURingDirect, mounts, Good, "file calls come over io_uring; /a is mounted over io_uring; /b is mounted over /dev/fuse", ""},
+		"uring takes /dev/fuse": {old, true, fuse.TransportURing, nil, Good,
+			`fuse_transport = "uring" means "auto": file calls come over /dev/fuse, so programs keep their open files when a daemon that runs as root restarts or crashes`, ""},
 		"mounts outlive the daemon": {able, true, fuse.TransportAuto, nil, Good, "file calls come over /dev/fuse, so programs keep their open files when a daemon that runs as root restarts or crashes",
 			`fuse_transport = "uring-direct" makes small files quicker, but programs lose their open files if the daemon crashes`},
 		"they do without io_uring, too": {old, true, fuse.TransportDev, nil, Good, "file calls come over /dev/fuse, so programs keep their open files when a daemon that runs as root restarts or crashes", ""},

@@ -17,7 +17,6 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/honeyant/honeyant/frontend/fuse/holder"
 	"github.com/honeyant/honeyant/internal/mounts"
 )
 
@@ -279,36 +278,7 @@ func outliveKills(t *testing.T, all []*process) {
 // A mount ends with the process that runs its rings. Programs get an error and do not hang, their
 // acknowledged bytes are stored, their locks end, and the mount comes back.
 func TestMountsOverRingsEndWithAKill(t *testing.T) {
-	t.Run("daemon", func(t *testing.T) {
-		p := overTransport(t, 1, "uring-direct")[0]
-		endsWithAKill(t, p, func() { p.end(syscall.SIGKILL); p.start() })
-	})
-	t.Run("holder", func(t *testing.T) {
-		p := overTransport(t, 1, "uring")[0]
-		endsWithAKill(t, p, p.killHolder)
-		if err := os.Remove(p.m.Program); err != nil { // so that no new holder can start
-			t.Fatal(err)
-		}
-		endsWithAKill(t, p, p.killHolder) // the daemon then runs the relay itself
-	})
-}
-
-func (p *process) killHolder() {
-	fd, err := unix.Socket(unix.AF_UNIX, unix.SOCK_SEQPACKET|unix.SOCK_CLOEXEC, 0)
-	if err := errors.Join(err, unix.Connect(fd, &unix.SockaddrUnix{Name: holder.Socket(p.m.Dir)})); err != nil {
-		p.t.Fatal(err)
-	}
-	defer unix.Close(fd)
-	peer, err := unix.GetsockoptUcred(fd, unix.SOL_SOCKET, unix.SO_PEERCRED)
-	if err != nil || peer.Pid <= 0 {
-		p.t.Fatal(peer, err)
-	}
-	if err := unix.Kill(int(peer.Pid), unix.SIGKILL); err != nil {
-		p.t.Fatal(err)
-	}
-}
-
-func endsWithAKill(t *testing.T, p *process, kill func()) {
+	p := overTransport(t, 1, "uring-direct")[0]
 	u := p.use()
 	failed := make(chan error)
 	const callers = 16
@@ -325,7 +295,8 @@ func endsWithAKill(t *testing.T, p *process, kill func()) {
 	for range 100 {
 		u.write("not synced\n")
 	}
-	kill()
+	p.end(syscall.SIGKILL)
+	p.start()
 	errs := map[error]int{}
 	for range callers {
 		errs[<-failed]++

@@ -51,7 +51,7 @@ func newProcesses(t *testing.T, n int, configure func(*config.Config)) (all []*p
 
 // overTransport starts a colony of n, or skips the test if the kernel lacks the transport.
 func overTransport(t *testing.T, n int, transport string) []*process {
-	if s := uring.Look(); fuse.Transport(transport).URing() && (!s.Kernel || s.Rings != nil) {
+	if s := uring.Look(); fuse.Transport(transport) == fuse.TransportURingDirect && (!s.Kernel || s.Rings != nil) {
 		t.Skip("no FUSE over io_uring")
 	}
 	return newProcesses(t, n, func(c *config.Config) { c.FUSETransport = transport })

@@ -57,8 +57,8 @@ func newMount(o *options) *cobra.Command {
 			return o.client().Call(cmd.Context(), "mount", node.MountRequest{Volume: volume, Path: path, Once: once, FUSETransport: transport, Allow: allow}, nil)
 		},
 	}
-	c.Flags().StringVar(&transport, "fuse-transport", "", "dev (/dev/fuse), uring (io_uring, Linux 6.14), uring-direct (faster, but does not survive a daemon "+
-		"crash) or auto (default: fuse_transport in honeyant.toml)")
+	c.Flags().StringVar(&transport, "fuse-transport", "", "dev (/dev/fuse), uring-direct (io_uring, Linux 6.14; faster, but does not survive a daemon "+
+		"crash), auto or its alias uring (default: fuse_transport in honeyant.toml)")
 	c.Flags().BoolVar(&once, "once", false, "do not restore or guard the mount after the daemon stops")
 	c.Flags().BoolVar(&allow.SetUID, "suid", false, "honour setuid bits, for chroots; use only if all members are trusted")
 	c.Flags().BoolVar(&allow.Devices, "dev", false, "allow device files; use only if all members are trusted")

@@ -35,7 +35,7 @@ type Outlive struct {
 // connectHeld mounts at path and gives the connection to the holder.
 func connectHeld(fs *FS, path string, with gofuse.MountOptions, o ConnectOptions) (*Connection, error) {
 	note := mountNote{path: path, generation: fs.options.Incarnation, salt: rand.Uint64() | 1}
-	if o.Transport.URing() {
+	if o.Transport == TransportURingDirect {
 		layout, err := rings(&with, o.Transport, o.Log)
 		if err != nil {
 			return nil, err
@@ -54,23 +54,16 @@ func connectHeld(fs *FS, path string, with gofuse.MountOptions, o ConnectOptions
 	o.Outlive.Ledger.Drop(minor) // an earlier mount may have had this number
 	fs.notes = &notes{ledger: o.Outlive.Ledger, of: minor, salt: note.salt}
 	open := openDevice
-	if o.Transport.URing() {
+	if o.Transport == TransportURingDirect {
 		open = openRings
 	}
 	c, requests, err := open(fs, fd, &with, &note, o)
 	if err != nil {
 		return nil, errors.Join(err, unix.Unmount(path, unix.MNT_DETACH))
 	}
-	err = o.Outlive.Hold(path, minor, fd, requests)
-	if err == nil && note.relayed() {
-		err = o.Outlive.Holder().Relay(path, requests, note.rings)
-	}
-	if err != nil {
+	if err := o.Outlive.Hold(path, minor, fd, requests); err != nil {
 		o.Log.Warn("fuse: the mount will end with the daemon", "path", path, "error", err)
 		c.leave = nil
-		if note.relayed() {
-			return relayHere(c, minor, requests, &note, o.Log)
-		}
 		return c, nil
 	}
 	fs.notes.set(noteMount, 0, note.fields) // last: it lets the next daemon resume the mount

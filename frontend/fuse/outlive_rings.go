@@ -20,23 +20,20 @@ func Plug(path string, cpus []int, depth int) {
 	uring.Plug(cpus, depth, func() { _, _ = unix.Lgetxattr(path, aliveXattr, nil) })
 }
 
-// relayed reports whether the holder runs the mount's rings.
+// relayed reports whether version 0.2.0 made the mount, and its holder runs the rings.
 func (n *mountNote) relayed() bool { return n.rings.Depth > 0 && n.address == 0 }
 
 // openRings is openDevice for io_uring.
 func openRings(fs *FS, fd int, with *gofuse.MountOptions, note *mountNote, o ConnectOptions) (*Connection, *os.File, error) {
-	relayed := o.Transport != TransportURingDirect
 	s, err := uring.New(uring.Options{
 		FD: fd, FS: fs, Protocol: with, Layout: note.rings, Gone: o.Gone, Log: o.Log,
-		Shared: true, Relayed: relayed, Offered: o.Offered,
+		Shared: true, Offered: o.Offered,
 	})
 	if err != nil {
 		return nil, nil, err
 	}
 	note.init, note.capabilities = s.Negotiated()
-	if !relayed {
-		note.address = uint64(s.Memory().Address)
-	}
+	note.address = uint64(s.Memory().Address)
 	return heldRings(fs, fd, s, note, o.Outlive, o.Log), s.Memory().File, nil
 }
 
@@ -62,7 +59,7 @@ func heldRings(fs *FS, fd int, s *uring.Server, note *mountNote, o *Outlive, log
 	serving, stop := context.WithCancel(context.Background())
 	c.serve = func() {
 		go func() { s.Serve(); stop() }() // after Leave, Serve runs until the process exits
-		if h := o.Holder(); note.relayed() && c.leave != nil && h != nil && h.Wait(serving) == nil && holder.Connected(fd) {
+		if h := o.Holder(); note.relayed() && h != nil && h.Wait(serving) == nil && holder.Connected(fd) {
 			abortRelayed(fs.notes.of, note.path, errors.New("the holder has ended"), log)
 		}
 		<-serving.Done()
@@ -76,16 +73,6 @@ func heldRings(fs *FS, fd int, s *uring.Server, note *mountNote, o *Outlive, log
 		return err
 	}
 	return c
-}
-
-// relayHere runs the relay in this process, for a new connection whose holder cannot.
-func relayHere(c *Connection, connection uint32, requests *os.File, note *mountNote, log *slog.Logger) (*Connection, error) {
-	err := uring.Relay(context.Background(), c.device, requests, note.rings, func(err error) { abortRelayed(connection, note.path, err, log) })
-	if err != nil {
-		go c.Serve() // frees the server
-		return nil, errors.Join(err, unix.Unmount(note.path, unix.MNT_FORCE|unix.MNT_DETACH))
-	}
-	return c, nil
 }
 
 // abortRelayed ends a connection that has lost its relay. Its calls would hang otherwise.

@@ -22,17 +22,17 @@ const (
 	// TransportAuto uses /dev/fuse for a mount with a holder. Otherwise it uses io_uring where the
 	// machine supports it.
 	TransportAuto Transport = "auto"
-	// TransportURing is FUSE over io_uring. It needs Linux 6.14 and root, and turns on the kernel's
-	// parameter for it if necessary.
+	// TransportURing uses /dev/fuse for a mount with a holder, so that it survives a crash of the
+	// daemon. Otherwise it is TransportURingDirect.
 	TransportURing Transport = "uring"
-	// TransportURingDirect is TransportURing without the holder's relay. It is faster, and survives
-	// a restart of the daemon, but not a crash.
+	// TransportURingDirect is FUSE over io_uring. It needs Linux 6.14 and root, and turns on the
+	// kernel's parameter for it if necessary. It survives a restart of the daemon, but not a crash.
 	TransportURingDirect Transport = "uring-direct"
 	// TransportDev is /dev/fuse.
 	TransportDev Transport = "dev"
 )
 
-// URing reports whether t requires io_uring.
+// URing reports whether t requires io_uring for a mount without a holder.
 func (t Transport) URing() bool { return t == TransportURing || t == TransportURingDirect }
 
 // Text returns the transport's name for messages.

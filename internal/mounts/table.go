@@ -233,6 +233,9 @@ func (m *Table) Add(ctx context.Context, req Request) error {
 	if err != nil {
 		return err
 	}
+	if transport == fuse.TransportURing { // it promises to survive crashes, which takes /dev/fuse
+		transport = fuse.TransportAuto
+	}
 	ctx, cancel := context.WithTimeout(ctx, mountDeadline)
 	defer cancel()
 	if err := m.enter(ctx); err != nil {

@@ -112,11 +112,10 @@ func (c *Client) Plug(path string, cpus []int, depth int) error {
 	return err
 }
 
-// Relay makes the holder call uring.Relay for the connection that it holds under path.
-func (c *Client) Relay(path string, memory *os.File, l uring.Layout) error {
-	_, err := c.ask(message{Do: doRelay, Name: path, CPUs: l.Online, Depth: l.Depth, Possible: l.Possible, Payload: l.Payload}, memory, nil)
-	return err
-}
+// Relay returns errors.ErrUnsupported.
+//
+// Deprecated: serve a connection over /dev/fuse if it must survive a crash.
+func (c *Client) Relay(string, *os.File, uring.Layout) error { return errors.ErrUnsupported }
 
 // Wait returns nil once the holder's process has ended, or an error if ctx ends first. It needs
 // Linux 6.5, and continues after Close.

@@ -1,6 +1,6 @@
 // Package holder is a small process that keeps the connections of mounts open while no daemon runs,
-// so that programs wait instead of getting ENOTCONN. It also runs their io_uring relays. If no new
-// daemon serves within Patience, it aborts the connections, so that no program waits for ever.
+// so that programs wait instead of getting ENOTCONN. If no new daemon serves within Patience, it
+// aborts the connections, so that no program waits for ever.
 //
 // The daemon talks to it over a socket in its directory (doc/format/ledger.md). A holder from an
 // older version also serves a newer daemon. It exits when it has nothing left to hold.
@@ -15,12 +15,9 @@ import (
 	"net"
 	"os"
 	"path/filepath"
-	"runtime"
 	"time"
 
 	"golang.org/x/sys/unix"
-
-	"github.com/honeyant/honeyant/frontend/fuse/uring"
 )
 
 // Patience is how long a mount is held without a daemon that serves it.
@@ -37,10 +34,8 @@ type message struct {
 	AwayMS     int64  `json:"away_ms,omitempty"`    // time since a daemon last served
 	Left       bool   `json:"left,omitempty"`       // the last daemon sent doLeave
 	Outlive    bool   `json:"outlive,omitempty"`    // the mounts survive a crash
-	CPUs       []int  `json:"cpus,omitempty"`       // of plug and relay
+	CPUs       []int  `json:"cpus,omitempty"`       // of plug
 	Depth      int    `json:"depth,omitempty"`
-	Possible   int    `json:"possible,omitempty"` // of relay
-	Payload    int    `json:"payload,omitempty"`
 	Error      string `json:"error,omitempty"`
 }
 
@@ -51,7 +46,6 @@ const (
 	doDrop   = "drop"   // close one descriptor
 	doServe  = "serve"  // a daemon serves the mounts
 	doPlug   = "plug"   // fill the ring entries of a mount
-	doRelay  = "relay"  // run a mount's rings, in the attached memory
 	doNotify = "notify" // write the notifications that arrive on the attached socket
 	doLeave  = "leave"  // another daemon will follow
 	doEnd    = "end"    // release everything
@@ -83,7 +77,6 @@ type Options struct {
 type held struct {
 	file       *os.File
 	connection uint32 // 0 if it is not a mount's
-	stopRelay  func() // nil if it has no relay
 }
 
 // custody is the holder's state. Only one goroutine uses it.
@@ -216,10 +209,6 @@ func (c *custody) take(e event) {
 		c.since, c.outlive = time.Time{}, e.Outlive
 	case doPlug:
 		c.o.Plug(e.Name, e.CPUs, e.Depth)
-	case doRelay:
-		if err := c.relay(e); err != nil {
-			answer.Error = err.Error()
-		}
 	case doNotify:
 		if err := c.notify(e); err != nil {
 			answer.Error = err.Error()
@@ -245,23 +234,6 @@ func (c *custody) gone() {
 	}
 }
 
-// relay starts the relay of a held connection.
-func (c *custody) relay(e event) error {
-	defer e.file.Close()
-	h, ok := c.held[e.Name]
-	if !ok || h.stopRelay != nil {
-		return fmt.Errorf("%s is not held, or has a relay already", e.Name)
-	}
-	runtime.GOMAXPROCS(2 * len(e.CPUs)) // see uring.Processors
-	ctx, stop := context.WithCancel(context.Background())
-	h.stopRelay = stop
-	c.held[e.Name] = h
-	layout := uring.Layout{Payload: e.Payload, Depth: e.Depth, Online: e.CPUs, Possible: e.Possible}
-	return uring.Relay(ctx, int(h.file.Fd()), e.file, layout, func(err error) {
-		c.o.Log.Error("the relay of a mount failed", "mount", e.Name, "error", errors.Join(err, c.o.Abort(h.connection)))
-	})
-}
-
 func (c *custody) abort(name string, h held) {
 	// Once the connection has ended, another mount may have its number.
 	if h.connection != 0 && Connected(int(h.file.Fd())) {
@@ -273,10 +245,6 @@ func (c *custody) abort(name string, h held) {
 
 func (c *custody) drop(name string) {
 	if h, ok := c.held[name]; ok {
-		if h.stopRelay != nil {
-			c.abort(name, h) // its calls would hang without the relay
-			h.stopRelay()
-		}
 		_ = h.file.Close() // nothing is buffered
 		delete(c.held, name)
 	}

@@ -90,7 +90,7 @@ func (s *spare) handTo(conn *net.UnixConn) error {
 }
 
 // KeepAlive calls begin to replace the holder whenever it dies, until Close. Otherwise the mounts
-// would silently end with this daemon. A relay cannot be replaced.
+// would silently end with this daemon.
 func (c *Client) KeepAlive(begin func(context.Context) error, log *slog.Logger) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -12,9 +12,9 @@
 // comes back to be committed. Where it guessed wrong and is stuck in the file system, another
 // thread takes the lead after a moment (watch.go).
 //
-// Entries end with the thread that committed them. To survive a crash of the daemon, a connection
-// leaves its rings to another process (relay.go), and the lanes get their requests through shared
-// memory (mailbox.go). Otherwise each lane has its own ring (direct.go).
+// Entries end with the thread that committed them. So a connection survives an orderly restart of
+// the daemon (handover.go), but not a crash. Each lane has its own ring (direct.go), except on a
+// connection that version 0.2.0 made with a relay (mailbox.go).
 //
 // Invariants:
 //

@@ -1,7 +1,6 @@
 package uring
 
 import (
-	"encoding/binary"
 	"math"
 	"os"
 	"sync/atomic"
@@ -12,10 +11,9 @@ import (
 
 // From linux/futex.h.
 const (
-	futexWait    = 0
-	futexWakeOp  = 5
-	futexAddOne  = 1<<28 | 1<<12 // FUTEX_OP(FUTEX_OP_ADD, 1, FUTEX_OP_CMP_EQ, 0)
-	futexSizeU32 = 2
+	futexWait   = 0
+	futexWakeOp = 5
+	futexAddOne = 1<<28 | 1<<12 // FUTEX_OP(FUTEX_OP_ADD, 1, FUTEX_OP_CMP_EQ, 0)
 )
 
 // futex is a counter that threads of several processes can wait on.
@@ -34,16 +32,4 @@ func (f *futex) advance() error {
 // wait blocks while the counter is at value. It may return early.
 func (f *futex) wait(value uint32) {
 	_, _, _ = unix.Syscall6(unix.SYS_FUTEX, uintptr(unsafe.Pointer(f)), futexWait, uintptr(value), 0, 0, 0)
-}
-
-// waitIn is wait as a command in r.
-func (f *futex) waitIn(r *ring, value uint32, userData uint64) error {
-	s := r.next()
-	if s == nil {
-		return errFull
-	}
-	s.opcode, s.fd, s.addr, s.off, s.userData = opFutexWait, futexSizeU32, uint64(uintptr(unsafe.Pointer(f))), uint64(value), userData
-	binary.NativeEndian.PutUint64(s.cmd[:], math.MaxUint32) // FUTEX_BITSET_MATCH_ANY
-	r.push()
-	return nil
 }

@@ -6,6 +6,10 @@ import (
 	"unsafe"
 )
 
+// The holder of version 0.2.0 ran the rings of "uring" mounts, and relayed their requests to the
+// daemon. This file and futex.go are the daemon's end. They only keep such a mount up after an
+// upgrade; no new mount has a relay.
+
 // mailbox is the shared memory through which a relay and a lane pass entries to each other
 // (doc/format/ledger.md).
 type mailbox struct {
@@ -42,14 +46,6 @@ func (l Layout) mailbox(mem []byte, lane int, entries []*entry) mailbox {
 	mem = mem[l.entriesSize()+lane*size:]
 	counters := unsafe.Slice((*futex)(unsafe.Pointer(&mem[0])), 1+len(entries))
 	return mailbox{entries, &counters[0], counters[1:], unsafe.Slice((*backup)(unsafe.Pointer(&mem[backups])), len(entries))}
-}
-
-// post offers the request in e to the lane.
-func (m *mailbox) post(e *entry) {
-	b := &m.backups[e.number]
-	b.headers = *e.headers
-	copy(b.payload[:], e.payload[:b.headers.payloadSize])
-	m.turns[e.number].Add(1)
 }
 
 // restore undoes a partly written answer.

@@ -41,3 +41,11 @@ func TestMailboxSurvivesAHalfWrittenAnswer(t *testing.T) {
 		}
 	}
 }
+
+// post offers the request in e to the lane, as the relay of version 0.2.0 does.
+func (m *mailbox) post(e *entry) {
+	b := &m.backups[e.number]
+	b.headers = *e.headers
+	copy(b.payload[:], e.payload[:b.headers.payloadSize])
+	m.turns[e.number].Add(1)
+}

@@ -16,9 +16,8 @@ const (
 
 	enterGetEvents = 1 << 0
 
-	opRead      = 22
-	opURingCmd  = 46
-	opFutexWait = 51
+	opRead     = 22
+	opURingCmd = 46
 
 	offsetRings = 0
 	offsetSQEs  = 0x10000000

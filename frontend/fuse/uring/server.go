@@ -26,9 +26,9 @@ type Options struct {
 	Layout   Layout
 	// Shared puts the entries in shared memory, which Leave needs.
 	Shared bool
-	// Relayed leaves the rings to a call of Relay with the server's Memory. Resume then works even
-	// if the earlier process was killed. Before any request is served, Inherited gets the number
-	// of each one that the earlier process may have begun.
+	// Relayed says that a holder of version 0.2.0 runs the rings of the connection in Resume.
+	// Before any request is served, Inherited gets the number of each one that the earlier process
+	// may have begun.
 	Relayed   bool
 	Inherited func(unique uint64)
 	// Resume continues a connection that another process has left; Init is its INIT request. The
@@ -106,6 +106,9 @@ func New(o Options) (*Server, error) {
 func (s *Server) open(o *Options) (err error) {
 	size := s.layout.entriesSize()
 	if o.Relayed {
+		if o.Resume == nil {
+			return errors.New("a new connection cannot have a relay")
+		}
 		size = s.layout.relayedSize()
 	}
 	if s.mem, s.shared, err = mapEntries(size, o); err != nil {

@@ -1,0 +1,48 @@
+package upgrade_test
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/honeyant/honeyant/config"
+	"github.com/honeyant/honeyant/frontend/fuse/uring"
+	"github.com/honeyant/honeyant/internal/testcolony"
+	"github.com/honeyant/honeyant/test/internal/released"
+)
+
+// The holder of 0.2.0 relays the requests of a "uring" mount. That mount stays up through an
+// upgrade and a crash, and takes /dev/fuse when it is mounted again.
+func TestRollingUpgradeKeepsRelayedMounts(t *testing.T) {
+	if s := uring.Look(); testing.Short() || !s.Kernel || s.Rings != nil {
+		t.Skip("it needs FUSE over io_uring: make upgrade")
+	}
+	now := present(t)
+	c := testcolony.Start(t, testcolony.Options{Program: released.Program(t, released.Level2), Prepare: func(m *machine) {
+		m.Configure(func(c *config.Config) { c.FUSETransport = "uring" })
+	}})
+	m := c.Machines[0]
+	whole(m)
+	over := func(want string) {
+		t.Helper()
+		until(m, "it has one mount over "+want, func() error {
+			s, err := m.Status()
+			if err == nil && (len(s.Mounts) != 1 || s.Mounts[0].Transport != want) {
+				err = fmt.Errorf("it has %+v", s.Mounts)
+			}
+			return err
+		})
+	}
+	over("uring")
+	u := startUsers(c)
+	for _, end := range []func(*machine){hangUp, (*machine).Crash} {
+		end(m)
+		m.Program = now
+		m.Start()
+		u.check()
+		over("uring")
+	}
+	u.finish()
+	m.Stop()
+	m.Start()
+	over("dev")
+}
