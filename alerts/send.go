@@ -12,6 +12,8 @@ import (
 	"net/url"
 	"strings"
 	"time"
+
+	"github.com/honeyant/honeyant/internal/wait"
 )
 
 // sendDeadline bounds one attempt on one way. Mail servers may take minutes to greet and to look at
@@ -45,12 +47,9 @@ func (p *Post) book(now time.Time, err error) {
 	if p.Failed == 0 {
 		p.Since = now
 	}
-	pause := firstPause
-	for range min(p.Failed, 10) {
-		pause *= 2
-	}
+	pause := wait.Nth(p.Failed, firstPause, mostPause)
 	p.Failed++
-	p.Fault, p.Next = err.Error(), now.Add(min(pause, mostPause))
+	p.Fault, p.Next = err.Error(), now.Add(pause)
 }
 
 // send delivers messages on a way, in as many parts as the service wants, and answers how many have

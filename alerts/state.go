@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant/internal/typed"
+	"github.com/honeyant/honeyant/internal/wait"
 )
 
 // Event is why a message is sent.
@@ -193,11 +194,7 @@ func (a *Alert) tell(e Event, now time.Time) Message {
 // quietPeriod returns how long an alert must be gone before it is over: twice as long for each time
 // that it came back.
 func (a *Alert) quietPeriod() time.Duration {
-	d := max(a.Quiet, leastQuiet)
-	for range min(a.Again, 10) {
-		d *= 2
-	}
-	return min(d, relapse)
+	return wait.Nth(int(a.Again), max(a.Quiet, leastQuiet), relapse)
 }
 
 // post puts messages where they go out from, on each of the ways.

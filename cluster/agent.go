@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/wait"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/rpc"
 )
@@ -217,7 +218,7 @@ func (a *Agent) RegisterStore(ctx context.Context, key string, capacity int64) (
 		if !passing(err) {
 			return 0, honeyant.E(op, honeyant.Other, key, err)
 		}
-		if !pause(ctx, a.o.Every/4) {
+		if wait.For(ctx, a.o.Every/4) != nil {
 			return 0, honeyant.E(op, honeyant.Unavailable, key, err)
 		}
 	}
@@ -279,22 +280,10 @@ func (a *Agent) keepLoop() {
 		}
 		if err := SaveMap(a.o.MapFile, a.Map()); err != nil {
 			a.o.Log.Error("cannot save the cluster map; retrying", "file", a.o.MapFile, "error", err)
-			if pause(a.ctx, 10*a.o.Every) {
+			if wait.For(a.ctx, 10*a.o.Every) == nil {
 				notify(a.dirty)
 			}
 		}
-	}
-}
-
-// pause waits; false if ctx ended.
-func pause(ctx context.Context, d time.Duration) bool {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-ctx.Done():
-		return false
-	case <-timer.C:
-		return true
 	}
 }
 

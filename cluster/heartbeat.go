@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/wait"
 	"github.com/honeyant/honeyant/internal/worker"
 	"github.com/honeyant/honeyant/rpc"
 	"github.com/honeyant/honeyant/rpc/wire"
@@ -206,7 +207,7 @@ func (a *Agent) askLeader(ctx context.Context, m rpc.Method, req []byte) ([]byte
 				break
 			}
 		}
-		if !pause(ctx, a.o.Every/4) {
+		if wait.For(ctx, a.o.Every/4) != nil {
 			return nil, honeyant.E("cluster.Ask", honeyant.Unavailable, "leader", last)
 		}
 	}

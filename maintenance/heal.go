@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/wait"
 	"github.com/honeyant/honeyant/internal/worker"
 	"github.com/honeyant/honeyant/meta"
 )
@@ -290,7 +291,7 @@ func (h *healer) book(t task, r *mended) {
 		h.s.o.Log.Debug("a chunk could not be mended", "chunk", t.id, "error", r.err)
 		next := &retry{task: task{t.id, t.copies, r.counts}, wait: retryFirst, why: honeyant.Plain(r.err)}
 		if was != nil {
-			next.wait = min(2*was.wait, retryMost)
+			next.wait = wait.Next(was.wait, retryFirst, retryMost)
 		}
 		next.at = time.Now().Add(next.wait)
 		if len(h.later) < healLater {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/wait"
 	"github.com/honeyant/honeyant/internal/worker"
 	"github.com/honeyant/honeyant/meta"
 )
@@ -144,7 +145,7 @@ func (r *repacker) settled(ctx context.Context, due []meta.ChunkInfo) ([]meta.Ch
 func (r *repacker) rest(id honeyant.ChunkID) {
 	if one := r.seen.of[id]; one != nil {
 		n := &one.notes
-		n.wait = min(max(2*n.wait, repackRestFirst), repackRestMost)
+		n.wait = wait.Next(n.wait, repackRestFirst, repackRestMost)
 		n.rest = time.Now().Add(n.wait)
 	}
 }

@@ -176,7 +176,7 @@ const (
 // disk may have been rolled back, and its missing replicas count as copies until then.
 func (n *Node) askForStock(ctx context.Context) {
 	began := time.Now()
-	for pause := stockFirst; !n.stocked(ctx, began); pause = min(2*pause, stockMost) {
+	for pause := stockFirst; !n.stocked(ctx, began); pause = wait.Next(pause, stockFirst, stockMost) {
 		if wait.For(ctx, pause) != nil {
 			return
 		}

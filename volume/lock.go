@@ -61,7 +61,7 @@ func (v *Volume) SetLock(ctx context.Context, ino honeyant.Ino, lock meta.FileLo
 	in.mu.Lock()
 	in.locks++ // before the request: it may be granted even if the reply is lost
 	in.mu.Unlock()
-	for poll := lockPollFirst; ; poll = min(2*poll, lockPollMost) {
+	for poll := lockPollFirst; ; poll = wait.Next(poll, lockPollFirst, lockPollMost) {
 		// Only the pauses end with ctx. An abandoned request could still be granted, and nobody
 		// would release that lock.
 		granted, err := v.tryLock(context.WithoutCancel(ctx), ino, lock)

@@ -15,6 +15,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/bench"
+	"github.com/honeyant/honeyant/internal/wait"
 )
 
 // suffix of the files of a history.
@@ -86,15 +87,13 @@ func write(f *os.File, line []byte, at int64) error {
 
 // lock takes the file's lock for as long as f is open.
 func lock(ctx context.Context, f *os.File) error {
-	for wait := 5 * time.Millisecond; ; wait = min(2*wait, 200*time.Millisecond) {
+	for pause := 5 * time.Millisecond; ; pause = wait.Next(pause, 0, 200*time.Millisecond) {
 		err := syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB)
 		if !errors.Is(err, syscall.EWOULDBLOCK) && !errors.Is(err, syscall.EINTR) {
 			return err
 		}
-		select {
-		case <-ctx.Done():
-			return honeyant.E("", honeyant.Unavailable, "", fmt.Errorf("another program holds the history: %w", context.Cause(ctx)))
-		case <-time.After(wait):
+		if err := wait.For(ctx, pause); err != nil {
+			return honeyant.E("", honeyant.Unavailable, "", fmt.Errorf("another program holds the history: %w", err))
 		}
 	}
 }

@@ -14,6 +14,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/cmd/command"
+	"github.com/honeyant/honeyant/internal/wait"
 	"github.com/honeyant/honeyant/node"
 	"github.com/honeyant/honeyant/snapshot"
 )
@@ -36,7 +37,7 @@ const patience = time.Minute
 func follow(ctx context.Context, o *options, ask func() (line string, done bool, err error)) error {
 	show := command.IsTerminal(os.Stderr) && !o.json
 	heard := time.Now()
-	for pause := 20 * time.Millisecond; ; pause = min(2*pause, 200*time.Millisecond) {
+	for pause := 20 * time.Millisecond; ; pause = wait.Next(pause, 0, 200*time.Millisecond) {
 		line, done, err := ask()
 		if errors.Is(err, honeyant.Unavailable) && time.Since(heard) < patience {
 			err, line = nil, "the colony has no leader now; waiting for the next one"

@@ -9,6 +9,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/spin"
+	"github.com/honeyant/honeyant/internal/wait"
 	"github.com/honeyant/honeyant/volume"
 )
 
@@ -64,7 +65,7 @@ type timeouts struct {
 func (p *timeouts) backOff(slot uint64, now instant, least, most time.Duration) {
 	pause := least
 	if now < p.backoff[slot].add(most) {
-		pause = min(2*p.pause[slot], most)
+		pause = wait.Next(p.pause[slot], 0, most)
 	}
 	p.pause[slot], p.backoff[slot] = pause, now.add(pause)
 }

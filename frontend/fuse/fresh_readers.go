@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/wait"
 )
 
 // read(2) takes a page, then checks the size, then copies (filemap_read in mm/filemap.c). If a
@@ -101,7 +102,7 @@ func (fs *FS) awaitThreads(threads map[uint32]struct{}) {
 			ran[thread] = runtime
 		}
 	}
-	for pause := threadPoll; len(ran) > 0 && began.age() < notifyDeadline; pause = min(2*pause, replyRetry) {
+	for pause := threadPoll; len(ran) > 0 && began.age() < notifyDeadline; pause = wait.Next(pause, 0, replyRetry) {
 		time.Sleep(pause)
 		maps.DeleteFunc(ran, func(thread uint32, before string) bool {
 			if fs.cache.threads.askedSince(thread, began) {

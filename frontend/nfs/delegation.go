@@ -128,7 +128,7 @@ func (s *Server) sendRecall(st *state) {
 	op.bool(false) // no truncation
 	s.encodeHandle(&op, st.root, st.ino)
 	overdue := time.After(leaseTime)
-	for pause := 10 * time.Millisecond; ; pause *= 2 {
+	for pause := 10 * time.Millisecond; ; pause = wait.Next(pause, 0, leaseTime) {
 		var again <-chan time.Time
 		if s.callBack(st.client, op.b) != nil {
 			again = time.After(pause)

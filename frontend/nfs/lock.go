@@ -276,7 +276,7 @@ func (s *Server) notifyWhenFree(st *state, l meta.FileLock) {
 
 // pollLock reports whether the lock became free while the client kept asking for it.
 func (s *Server) pollLock(w waiter) bool {
-	for pause := lockPollFirst; wait.For(s.ctx, pause) == nil; pause = min(2*pause, lockPollMost) {
+	for pause := lockPollFirst; wait.For(s.ctx, pause) == nil; pause = wait.Next(pause, 0, lockPollMost) {
 		free, _, err := s.v.GetLock(s.ctx, w.ino, w.lock)
 		s.mu.Lock()
 		done := free || err != nil || time.Since(s.waiters[w]) > leaseTime

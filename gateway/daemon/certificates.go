@@ -9,6 +9,8 @@ import (
 
 	"github.com/caddyserver/caddy/v2"
 	"github.com/caddyserver/caddy/v2/modules/caddytls"
+
+	"github.com/honeyant/honeyant/internal/wait"
 )
 
 // certificateLimit is how long a process whose sockets were open before it waits for its
@@ -33,7 +35,7 @@ func awaitCertificates(ctx context.Context, names []string, limit time.Duration)
 	const step = 5 * time.Millisecond
 	for _, name := range names {
 		for !tlsApp.HasCertificateForSubject(name) {
-			if pause(ctx, step) != nil {
+			if wait.For(ctx, step) != nil {
 				return
 			}
 		}

@@ -18,6 +18,7 @@ import (
 	"github.com/honeyant/honeyant/gateway/control"
 	"github.com/honeyant/honeyant/gateway/ledger"
 	"github.com/honeyant/honeyant/gateway/life"
+	"github.com/honeyant/honeyant/internal/wait"
 )
 
 // Options say how the process is to run. Zero times mean the defaults.
@@ -191,7 +192,7 @@ func (d *Daemon) Reload(ctx context.Context) (control.Reloaded, error) {
 	}
 	back := d.gate.part()
 	defer back()
-	if err := pause(ctx, d.Announce); err != nil {
+	if err := wait.For(ctx, d.Announce); err != nil {
 		return control.Reloaded{}, err
 	}
 	// The servers of the old configuration drop a connection whose first request is still to come:
@@ -220,7 +221,7 @@ func (d *Daemon) settle(ctx context.Context, limit time.Duration) {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	const step = 5 * time.Millisecond
-	for d.sockets.Fresh(limit) > 0 && pause(ctx, step) == nil {
+	for d.sockets.Fresh(limit) > 0 && wait.For(ctx, step) == nil {
 	}
 }
 
@@ -260,16 +261,6 @@ func Validate(s Source) (warnings []string, err error) {
 		return warnings, locate(err, s)
 	}
 	return warnings, locate(caddy.Validate(parsed), s)
-}
-
-// pause waits for d, unless the context ends.
-func pause(ctx context.Context, d time.Duration) error {
-	select {
-	case <-time.After(d):
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
 }
 
 // Upgrade implements control.Daemon.
@@ -317,7 +308,7 @@ func (d *Daemon) drain() error {
 	d.gate.part()
 	err := d.sockets.StopAccepting()
 	d.Log.Info("draining", "code", code.LifeDraining, "limit", d.Drain.String(), "connections", d.sockets.Live())
-	if waitErr := pause(ctx, d.Announce); waitErr == nil && d.sockets.Live() > 0 {
+	if waitErr := wait.For(ctx, d.Announce); waitErr == nil && d.sockets.Live() > 0 {
 		d.settle(ctx, freshLimit)
 		d.gate.wait(ctx)
 	}

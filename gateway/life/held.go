@@ -6,6 +6,8 @@ import (
 	"os"
 	"sync"
 	"time"
+
+	"github.com/honeyant/honeyant/internal/wait"
 )
 
 // held is an open socket. One goroutine accepts from it and gives each connection to whichever
@@ -43,7 +45,7 @@ func (s *Sockets) hold(key string, f *os.File) (*held, error) {
 func (h *held) accept() {
 	defer close(h.ended)
 	const least, most = 5 * time.Millisecond, time.Second
-	wait := least
+	pause := least
 	for {
 		tcp, err := h.acceptor.AcceptTCP()
 		if errors.Is(err, net.ErrClosed) {
@@ -51,14 +53,14 @@ func (h *held) accept() {
 		}
 		if err != nil { // out of descriptors, most likely: others will be closed
 			select {
-			case <-time.After(wait):
+			case <-time.After(pause):
 			case <-h.abandon:
 				return
 			}
-			wait = min(2*wait, most)
+			pause = wait.Next(pause, least, most)
 			continue
 		}
-		wait = least
+		pause = least
 		c := h.sockets.enter(tcp)
 		if !h.give(c) {
 			_ = c.Close() // nobody is there to serve it

@@ -87,7 +87,7 @@ func (t *Table) probe(ctx context.Context, e *entry) {
 	if err != nil || old == conn && time.Now().Before(e.nextProbe) {
 		return
 	}
-	e.nextProbe, e.backoff = time.Now().Add(e.backoff), min(2*e.backoff+reportEvery, maxProbePause)
+	e.nextProbe, e.backoff = time.Now().Add(e.backoff), wait.Next(e.backoff+reportEvery/2, 0, maxProbePause) // 0, 10, 30, 70 s
 	if e.failure.Load() == nil {
 		_ = t.Owned(ctx, e.id) // it records its finding
 	} else if conn.probe(ctx, t.o.Self) == nil {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/wait"
 )
 
 // Pauses after a refused lease.
@@ -48,8 +49,8 @@ func (t *Table) Answered(ino honeyant.Ino, granted bool) {
 		delete(t.by, ino)
 		return
 	}
-	wait := min(max(2*t.by[ino].wait, first), most)
-	t.note(ino, refusal{until: time.Now().Add(wait), wait: wait})
+	pause := wait.Next(t.by[ino].wait, first, most)
+	t.note(ino, refusal{until: time.Now().Add(pause), wait: pause})
 }
 
 // GiveUp starts the longest pause, for a lease that is of no use at present.
