@@ -206,7 +206,7 @@ type bringing struct {
 	above          honeyant.Ino
 	from, to       string
 	moved, replace bool // moved: the caller has chosen the place
-	settings       []setting
+	settings       []dirSetting
 	told           func(files, bytes uint64)
 }
 

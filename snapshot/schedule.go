@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/setting"
 	"github.com/honeyant/honeyant/internal/typed"
-	"github.com/honeyant/honeyant/meta"
 )
 
 // settingSchedules is the setting that holds the schedules, as JSON.
@@ -91,42 +91,25 @@ func ParseAge(text string) (time.Duration, error) {
 
 // Schedules lists the schedules.
 func (k *Keeper) Schedules(ctx context.Context) ([]Schedule, error) {
-	list, _, err := k.schedules(ctx)
+	list, err := setting.LoadJSON[[]Schedule](ctx, k.o.Meta, settingSchedules)
+	if list == nil {
+		list = []Schedule{} // [] in JSON
+	}
 	return list, err
 }
 
-func (k *Keeper) schedules(ctx context.Context) (list []Schedule, raw []byte, err error) {
-	list = []Schedule{}
-	r, err := meta.Do(ctx, k.o.Meta, &meta.GetSetting{Name: settingSchedules})
-	if err != nil || len(r.Value) == 0 {
-		return list, nil, err
-	}
-	if err := json.Unmarshal(r.Value, &list); err != nil {
-		return nil, nil, honeyant.E("snapshot.Schedules", honeyant.Corrupt, settingSchedules, err)
-	}
-	return list, r.Value, nil
-}
-
-// change edits the schedules by compare-and-swap, and retries after a concurrent change.
+// change edits the schedules. edit runs again after a concurrent change.
 func (k *Keeper) change(ctx context.Context, edit func([]Schedule) ([]Schedule, error)) error {
-	for {
-		list, old, err := k.schedules(ctx)
+	return setting.Update(ctx, k.o.Meta, settingSchedules, func(old []byte) ([]byte, error) {
+		list, err := setting.Decode[[]Schedule](settingSchedules, old)
 		if err != nil {
-			return err
+			return nil, err
 		}
-		if list, err = edit(list); err != nil {
-			return err
+		if list, err = edit(list); err != nil || len(list) == 0 {
+			return nil, err
 		}
-		op := &meta.PutSetting{Name: settingSchedules, Compare: true, Expect: old}
-		if len(list) > 0 {
-			if op.Value, err = json.Marshal(list); err != nil {
-				return err
-			}
-		}
-		if _, err = meta.Do(ctx, k.o.Meta, op); !errors.Is(err, honeyant.Conflict) {
-			return err
-		}
-	}
+		return json.Marshal(list)
+	})
 }
 
 // SetSchedule adds a schedule, or changes how many snapshots it keeps. A new schedule's first
@@ -209,7 +192,7 @@ func (k *Keeper) Trouble() string {
 
 // schedule begins one snapshot that is due.
 func (k *Keeper) schedule(ctx context.Context, all []found) (begun bool, err error) {
-	list, _, err := k.schedules(ctx)
+	list, err := k.Schedules(ctx)
 	if err != nil {
 		return false, err
 	}
@@ -253,7 +236,7 @@ func (k *Keeper) began(ctx context.Context, path, every string, at time.Time) er
 // expire removes one snapshot that its schedule no longer keeps. Snapshots whose schedule was
 // removed stay.
 func (k *Keeper) expire(ctx context.Context, home honeyant.Ino, all []found) (bool, error) {
-	list, _, err := k.schedules(ctx)
+	list, err := k.Schedules(ctx)
 	if err != nil {
 		return false, err
 	}

@@ -21,15 +21,15 @@ import (
 // note is the record of a snapshot.
 type note struct {
 	Snapshot
-	Settings []setting `json:"settings,omitempty"`
+	Settings []dirSetting `json:"settings,omitempty"`
 	Cut      bool      `json:"settings_cut,omitempty"` // there were more than maxSettingBytes
 }
 
 // maxSettingBytes bounds the settings in a note, which is decoded whenever its view is read.
 const maxSettingBytes = 8 << 10
 
-// setting is the policy or the quota of one directory.
-type setting struct {
+// dirSetting is the policy or the quota of one directory.
+type dirSetting struct {
 	Dir    honeyant.Ino `json:"d"`
 	Policy []byte       `json:"p,omitempty"` // in wire form
 	Bytes  int64        `json:"b,omitempty"`
@@ -41,8 +41,8 @@ type setting struct {
 func within(at, top string) bool { return strings.HasPrefix(at+"/", strings.TrimSuffix(top, "/")+"/") }
 
 // settingsAround lists the present settings of the directories at, below and above a path.
-func (k *Keeper) settingsAround(ctx context.Context, top string) ([]setting, error) {
-	var all, near []setting
+func (k *Keeper) settingsAround(ctx context.Context, top string) ([]dirSetting, error) {
+	var all, near []dirSetting
 	if k.o.State != nil {
 		policies, err := meta.Policies(k.o.State, k.o.Volume)
 		if err != nil {
@@ -50,7 +50,7 @@ func (k *Keeper) settingsAround(ctx context.Context, top string) ([]setting, err
 		}
 		for _, p := range policies {
 			if p.At != 0 {
-				all = append(all, setting{Dir: p.At, Policy: wire.Newest.Marshal(func(c *wire.Codec) { wire.Policy(c, &p.Policy) })})
+				all = append(all, dirSetting{Dir: p.At, Policy: wire.Newest.Marshal(func(c *wire.Codec) { wire.Policy(c, &p.Policy) })})
 			}
 		}
 	}
@@ -60,7 +60,7 @@ func (k *Keeper) settingsAround(ctx context.Context, top string) ([]setting, err
 			return nil, err
 		}
 		for _, q := range r.Quotas {
-			op.After, all = q.ID, append(all, setting{Dir: q.Dir, Bytes: q.Limit.Bytes, Files: q.Limit.Files})
+			op.After, all = q.ID, append(all, dirSetting{Dir: q.Dir, Bytes: q.Limit.Bytes, Files: q.Limit.Files})
 		}
 		more = len(r.Quotas) > 0
 	}
@@ -106,7 +106,7 @@ func (k *Keeper) noteOf(ctx context.Context, s Snapshot) ([]byte, error) {
 }
 
 // settingsOf returns the settings that a snapshot has noted, with their paths of that time.
-func (k *Keeper) settingsOf(ctx context.Context, f *found) (list []setting, err error) {
+func (k *Keeper) settingsOf(ctx context.Context, f *found) (list []dirSetting, err error) {
 	r, err := meta.Do(ctx, k.o.Meta, &meta.GetXattr{Volume: k.o.Volume, Ino: f.ino, Name: recordAttr})
 	if err != nil {
 		return nil, err
@@ -135,7 +135,7 @@ func (k *Keeper) settingsOf(ctx context.Context, f *found) (list []setting, err 
 }
 
 // apply gives a restored tree the settings that lie at and below from.
-func (k *Keeper) apply(ctx context.Context, settings []setting, from string, tree honeyant.Ino) error {
+func (k *Keeper) apply(ctx context.Context, settings []dirSetting, from string, tree honeyant.Ino) error {
 	for _, s := range settings {
 		if !within(s.path, from) {
 			continue

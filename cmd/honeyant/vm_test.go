@@ -68,7 +68,7 @@ func TestVMsThatDoNothingAreFlagged(t *testing.T) {
 		t.Fatalf("exit code %d", code)
 	}
 	// $5 a month are ¥746, three days of 730 hours a month ¥74
-	for _, want := range []string{"idle 3d, ¥74", "stopped but paid for, ¥1,791", "¥3,284 a month", "of another colony", "honeyant vm delete off test-1\n"} {
+	for _, want := range []string{"idle 3 days, ¥74", "stopped but paid for, ¥1,791", "¥3,284 a month", "of another colony", "honeyant vm delete off test-1\n"} {
 		if !strings.Contains(text, want) {
 			t.Errorf("lacks %q:\n%s", want, text)
 		}

@@ -1,13 +1,13 @@
 package nfs
 
 import (
-	"bytes"
 	"context"
 	"maps"
 	"slices"
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/setting"
 	"github.com/honeyant/honeyant/internal/wait"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/filelock"
@@ -47,21 +47,11 @@ type grace struct {
 	holds   holdings            // what cannot be granted yet
 }
 
-// updateSetting changes a setting by compare-and-swap.
+// updateSetting changes a setting within settingDeadline.
 func (s *Server) updateSetting(ctx context.Context, name string, change func([]byte) []byte) error {
 	ctx, cancel := context.WithTimeout(ctx, settingDeadline)
 	defer cancel()
-	for {
-		old, err := meta.Do(ctx, s.o.Settings, &meta.GetSetting{Name: name})
-		if err == nil {
-			if value := change(old.Value); !bytes.Equal(value, old.Value) {
-				_, err = meta.Do(ctx, s.o.Settings, &meta.PutSetting{Name: name, Value: value, Compare: true, Expect: old.Value})
-			}
-		}
-		if honeyant.KindOf(err) != honeyant.Conflict {
-			return err
-		}
-	}
+	return setting.Update(ctx, s.o.Settings, name, func(old []byte) ([]byte, error) { return change(old), nil })
 }
 
 func (s *Server) updateRecords(ctx context.Context, change func([]record) []record) error {

@@ -63,7 +63,7 @@ func (t *Table) Link(ctx context.Context, req admin.LinkRequest) (none admin.Lin
 	if err != nil {
 		return none, err
 	}
-	all, _, err := t.load(ctx)
+	all, err := t.load(ctx)
 	if err != nil {
 		return none, err
 	}
@@ -151,7 +151,7 @@ func (t *Table) Unlink(ctx context.Context, at string) error {
 
 // List tests all links. It forgets those whose directory is gone, as after a restore over it.
 func (t *Table) List(ctx context.Context, _ admin.None) ([]admin.LinkStatus, error) {
-	all, _, err := t.load(ctx)
+	all, err := t.load(ctx)
 	if err != nil {
 		return nil, err
 	}

@@ -5,7 +5,6 @@ package bucketlinks
 import (
 	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
 	"net/http"
 	"sync"
@@ -14,14 +13,15 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/bucket"
 	"github.com/honeyant/honeyant/cluster"
+	"github.com/honeyant/honeyant/internal/setting"
 	"github.com/honeyant/honeyant/linked"
 	"github.com/honeyant/honeyant/meta"
 )
 
 const (
-	op      = "node.Link"
-	setting = "bucket_links"
-	purpose = "credentials of a linked bucket"
+	op           = "node.Link"
+	linksSetting = "bucket_links"
+	purpose      = "credentials of a linked bucket"
 
 	// reloadAfter is how long a node uses a link's settings before it reads them again.
 	reloadAfter = 10 * time.Second
@@ -57,40 +57,25 @@ type openLink struct {
 	loaded time.Time
 }
 
-func (t *Table) load(ctx context.Context) (all records, raw []byte, err error) {
-	r, err := meta.Do(ctx, t.Meta, &meta.GetSetting{Name: setting})
-	if err != nil {
-		return nil, nil, err
-	}
-	if all = (records{}); len(r.Value) > 0 {
-		err = json.Unmarshal(r.Value, &all)
-	}
-	return all, r.Value, err
+func (t *Table) load(ctx context.Context) (records, error) {
+	return setting.LoadJSON[records](ctx, t.Meta, linksSetting)
 }
 
 // store sets a link's record, or removes it if r is nil.
 func (t *Table) store(ctx context.Context, root honeyant.Ino, r *record) error {
 	defer t.open.Delete(root)
-	for {
-		all, old, err := t.load(ctx)
-		if err != nil {
-			return err
+	err := setting.UpdateJSON(ctx, t.Meta, linksSetting, func(all *records) {
+		if *all == nil {
+			*all = records{}
 		}
-		if delete(all, root); r != nil {
-			all[root] = *r
+		if delete(*all, root); r != nil {
+			(*all)[root] = *r
 		}
-		raw, err := json.Marshal(all)
-		if err != nil {
-			return err
-		}
-		if len(raw) > meta.MaxSetting {
-			return honeyant.E(op, honeyant.Invalid, "", errors.New("the list of links is full; remove one with `honeyant volume unlink`"))
-		}
-		_, err = meta.Do(ctx, t.Meta, &meta.PutSetting{Name: setting, Value: raw, Compare: true, Expect: old})
-		if !errors.Is(err, honeyant.Conflict) {
-			return err
-		}
+	})
+	if errors.Is(err, setting.ErrFull) {
+		return honeyant.E(op, honeyant.Invalid, "", errors.New("the list of links is full; remove one with `honeyant volume unlink`"))
 	}
+	return err
 }
 
 // Resolve is linked.Tree.Resolve.
@@ -101,7 +86,7 @@ func (t *Table) Resolve(ctx context.Context, root honeyant.Ino) (linked.Link, er
 			return l.Link, nil
 		}
 	}
-	all, _, err := t.load(ctx)
+	all, err := t.load(ctx)
 	if err != nil {
 		return linked.Link{}, err
 	}

@@ -3,17 +3,15 @@ package bucketlinks
 import (
 	"cmp"
 	"context"
-	"encoding/json"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"time"
 
-	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/advice"
 	"github.com/honeyant/honeyant/bucket"
+	"github.com/honeyant/honeyant/internal/setting"
 	"github.com/honeyant/honeyant/internal/wait"
 	"github.com/honeyant/honeyant/meta"
 )
@@ -63,19 +61,11 @@ type ledger struct {
 	Accounts map[string]account `json:"accounts"`
 }
 
-// loadLedger returns this month's ledger and the stored bytes.
-func loadLedger(ctx context.Context, d meta.Doer) (l ledger, raw []byte, err error) {
-	r, err := meta.Do(ctx, d, &meta.GetSetting{Name: ledgerSetting})
-	if err != nil {
-		return l, nil, err
-	}
-	if len(r.Value) > 0 {
-		err = json.Unmarshal(r.Value, &l)
-	}
+// turn begins a new ledger if the month has ended.
+func (l *ledger) turn() {
 	if month := time.Now().UTC().Format(monthFormat); month > l.Month {
-		l = ledger{month, map[string]account{}}
+		*l = ledger{month, map[string]account{}}
 	}
-	return l, r.Value, err
 }
 
 func (l ledger) add(name string, a account) {
@@ -93,7 +83,8 @@ func (l ledger) add(name string, a account) {
 
 // Usage returns this month's usage and cost of each linked bucket.
 func Usage(ctx context.Context, d meta.Doer) (list []admin.LinkUsage, err error) {
-	l, _, err := loadLedger(ctx, d)
+	l, err := setting.LoadJSON[ledger](ctx, d, ledgerSetting)
+	l.turn()
 	for _, name := range slices.Sorted(maps.Keys(l.Accounts)) {
 		a := l.Accounts[name]
 		u := admin.LinkUsage{Name: name, Usage: a.Usage, Public: a.Public, Prices: a.Prices}
@@ -166,20 +157,10 @@ func (t *Table) Report(ctx context.Context) {
 func (t *Table) book(ctx context.Context, accounts map[string]account) error {
 	ctx, cancel := context.WithTimeout(ctx, reportTimeout)
 	defer cancel()
-	for {
-		l, old, err := loadLedger(ctx, t.Meta)
-		if err != nil {
-			return err
-		}
+	return setting.UpdateJSON(ctx, t.Meta, ledgerSetting, func(l *ledger) {
+		l.turn()
 		for name, a := range accounts {
 			l.add(name, a)
 		}
-		raw, err := json.Marshal(l)
-		if err == nil {
-			_, err = meta.Do(ctx, t.Meta, &meta.PutSetting{Name: ledgerSetting, Value: raw, Compare: true, Expect: old})
-		}
-		if !errors.Is(err, honeyant.Conflict) {
-			return err
-		}
-	}
+	})
 }

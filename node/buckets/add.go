@@ -16,6 +16,7 @@ import (
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/bucket"
 	"github.com/honeyant/honeyant/cluster"
+	"github.com/honeyant/honeyant/internal/setting"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/replica/objects"
 )
@@ -58,7 +59,7 @@ func (t *Table) Add(ctx context.Context, leader meta.Doer, req admin.BucketReque
 		return 0, err
 	}
 	c.Store = added.Store.ID
-	err = update(ctx, leader, configSetting, func(all *Configs) {
+	err = setting.UpdateJSON(ctx, leader, configSetting, func(all *Configs) {
 		if old := all.find(func(old Config) bool { return old.ID == c.ID }); old != nil {
 			*old = c
 		} else {

@@ -6,8 +6,6 @@ package buckets
 import (
 	"bytes"
 	"context"
-	"encoding/json"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -15,6 +13,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/advice"
 	"github.com/honeyant/honeyant/bucket"
+	"github.com/honeyant/honeyant/internal/setting"
 	"github.com/honeyant/honeyant/meta"
 )
 
@@ -56,9 +55,8 @@ func purpose(id string) string { return "bucket " + id }
 type Configs []Config
 
 // Load reads the settings of all buckets.
-func Load(ctx context.Context, d meta.Doer) (all Configs, err error) {
-	_, err = read(ctx, d, configSetting, &all)
-	return all, err
+func Load(ctx context.Context, d meta.Doer) (Configs, error) {
+	return setting.LoadJSON[Configs](ctx, d, configSetting)
 }
 
 // Of returns the settings of a store, or nil.
@@ -97,35 +95,7 @@ func (all Configs) Name(id honeyant.StoreID) string {
 
 // Forget removes the settings of a store.
 func Forget(ctx context.Context, d meta.Doer, id honeyant.StoreID) error {
-	return update(ctx, d, configSetting, func(all *Configs) {
+	return setting.UpdateJSON(ctx, d, configSetting, func(all *Configs) {
 		*all = slices.DeleteFunc(*all, func(c Config) bool { return c.Store == id })
 	})
-}
-
-// read decodes a setting and returns its bytes. An absent one leaves value unchanged.
-func read(ctx context.Context, d meta.Doer, name string, value any) ([]byte, error) {
-	r, err := meta.Do(ctx, d, &meta.GetSetting{Name: name})
-	if err != nil || len(r.Value) == 0 {
-		return nil, err
-	}
-	return r.Value, json.Unmarshal(r.Value, value)
-}
-
-// update changes a setting by compare-and-swap.
-func update[T any](ctx context.Context, d meta.Doer, name string, change func(*T)) error {
-	for {
-		var value T
-		old, err := read(ctx, d, name, &value)
-		if err != nil {
-			return err
-		}
-		change(&value)
-		raw, err := json.Marshal(value)
-		if err == nil {
-			_, err = meta.Do(ctx, d, &meta.PutSetting{Name: name, Value: raw, Compare: true, Expect: old})
-		}
-		if !errors.Is(err, honeyant.Conflict) || ctx.Err() != nil {
-			return err
-		}
-	}
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/bucket"
+	"github.com/honeyant/honeyant/internal/setting"
 	"github.com/honeyant/honeyant/internal/wait"
 	"github.com/honeyant/honeyant/meta"
 )
@@ -35,9 +36,8 @@ type Account struct {
 }
 
 // LoadLedger reads the ledger.
-func LoadLedger(ctx context.Context, d meta.Doer) (l Ledger, err error) {
-	_, err = read(ctx, d, ledgerSetting, &l)
-	return l, err
+func LoadLedger(ctx context.Context, d meta.Doer) (Ledger, error) {
+	return setting.LoadJSON[Ledger](ctx, d, ledgerSetting)
 }
 
 // Current returns a bucket's account for this month, with the problems of nodes that are up.
@@ -121,7 +121,7 @@ func (t *Table) report(ctx context.Context, e *entry) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, reportTimeout)
 	defer cancel()
-	err := update(ctx, t.o.Meta, ledgerSetting, func(l *Ledger) {
+	err := setting.UpdateJSON(ctx, t.o.Meta, ledgerSetting, func(l *Ledger) {
 		a := l.Current(t.o.Map(), e.id)
 		a.Usage = a.Usage.Plus(usage)
 		if delete(a.Problems, t.o.Self); problem != "" && len(a.Problems) < maxProblems {

@@ -13,6 +13,7 @@ import (
 	"github.com/honeyant/honeyant/bucket"
 	"github.com/honeyant/honeyant/chunk"
 	"github.com/honeyant/honeyant/cluster"
+	"github.com/honeyant/honeyant/internal/setting"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/replica/objects"
 )
@@ -111,7 +112,7 @@ func (r *Recovery) Claim(ctx context.Context, restored meta.Doer, incarnation ui
 			return err
 		}
 	}
-	if err := update(ctx, restored, configSetting, func(stored *Configs) { *stored = all }); err != nil || r.Trial {
+	if err := setting.UpdateJSON(ctx, restored, configSetting, func(stored *Configs) { *stored = all }); err != nil || r.Trial {
 		return err
 	}
 	return describe(r.client.Location(), r.marker.write(ctx, r.client))

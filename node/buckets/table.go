@@ -14,6 +14,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/bucket"
 	"github.com/honeyant/honeyant/cluster"
+	"github.com/honeyant/honeyant/internal/setting"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/replica/objects"
 )
@@ -173,7 +174,7 @@ func (t *Table) current(ctx context.Context, e *entry, maxAge time.Duration) (*o
 
 // amend changes a bucket's settings, unless they are newer than conn.
 func (t *Table) amend(ctx context.Context, conn *connection, change func(*Config)) error {
-	err := update(ctx, t.o.Meta, configSetting, func(all *Configs) {
+	err := setting.UpdateJSON(ctx, t.o.Meta, configSetting, func(all *Configs) {
 		if c := all.Of(conn.config.Store); c != nil && c.same(&conn.config) {
 			change(c)
 		}
