@@ -1,7 +1,6 @@
 package admin
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -9,28 +8,22 @@ import (
 	"io"
 	"net"
 	"net/http"
-	"os"
 	"path/filepath"
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/socket"
 )
 
 // Client calls a daemon through its socket. Safe for concurrent use.
 type Client struct {
-	socket string
-	http   *http.Client
+	socket *socket.Client
 }
 
 // NewClient is for the daemon of the node directory dir; nothing is connected yet.
 func NewClient(dir string) *Client {
-	socket := filepath.Join(dir, SocketName)
-	return &Client{socket: socket, http: &http.Client{Transport: &http.Transport{
-		DisableKeepAlives: true,
-		DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
-			return dial(ctx, dir)
-		},
-	}}}
+	either := func(ctx context.Context) (net.Conn, error) { return dial(ctx, dir) }
+	return &Client{socket.New(filepath.Join(dir, SocketName), socket.Options{Dial: either})}
 }
 
 // Call sends params (nil: none) to method and decodes the answer into result (nil: ignored).
@@ -43,18 +36,14 @@ func (c *Client) Call(ctx context.Context, method string, params, result any) er
 			return honeyant.E("admin.Call", honeyant.Internal, method, err)
 		}
 	}
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://honeyant/v1/"+method, bytes.NewReader(body))
+	resp, err := c.socket.Do(ctx, http.MethodPost, "/v1/"+method, body)
 	if err != nil {
-		return honeyant.E("admin.Call", honeyant.Internal, method, err)
-	}
-	resp, err := c.http.Do(req)
-	if err != nil {
-		return c.unanswered(ctx, err)
+		return c.socket.Unanswered(ctx, err)
 	}
 	defer resp.Body.Close()
 	answer, err := io.ReadAll(io.LimitReader(resp.Body, maxBody))
 	if err != nil {
-		return c.unanswered(ctx, err)
+		return c.socket.Unanswered(ctx, err)
 	}
 	if resp.StatusCode != http.StatusOK {
 		var f failure
@@ -71,32 +60,6 @@ func (c *Client) Call(ctx context.Context, method string, params, result any) er
 	}
 	return nil
 }
-
-// unanswered says why no answer came. Kinds: Permission, Unavailable; none if the caller gave up.
-func (c *Client) unanswered(ctx context.Context, err error) error {
-	var failed *net.OpError
-	switch {
-	case errors.Is(ctx.Err(), context.Canceled):
-		return interrupted{}
-	case errors.Is(ctx.Err(), context.DeadlineExceeded):
-		err = fmt.Errorf("the daemon at %s does not answer: it is suspended, or the machine is overloaded", c.socket)
-	case errors.Is(err, os.ErrPermission):
-		return &honeyant.Error{Kind: honeyant.Permission, Err: fmt.Errorf("cannot use %s: permission denied; run it with sudo", c.socket)}
-	case errors.As(err, &failed) && failed.Op == "dial":
-		err = fmt.Errorf("no daemon answers at %s; start it with: honeyant serve", c.socket)
-	default:
-		err = fmt.Errorf("the daemon at %s ended before it answered", c.socket)
-	}
-	return &honeyant.Error{Kind: honeyant.Unavailable, Err: err}
-}
-
-// interrupted is the error of a call whose caller gave up, by Ctrl-C for example.
-type interrupted struct{}
-
-func (interrupted) Error() string { return "interrupted" }
-
-// Is matches context.Canceled.
-func (interrupted) Is(target error) bool { return target == context.Canceled }
 
 // pingDeadline bounds Ping.
 const pingDeadline = 5 * time.Second

@@ -17,13 +17,9 @@ func (c *Client) Stream(ctx context.Context, path string, params any, each func(
 	if err != nil {
 		return honeyant.E("admin.Stream", honeyant.Internal, path, err)
 	}
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://honeyant"+path, bytes.NewReader(body))
+	resp, err := c.socket.Do(ctx, http.MethodPost, path, body)
 	if err != nil {
-		return honeyant.E("admin.Stream", honeyant.Internal, path, err)
-	}
-	resp, err := c.http.Do(req)
-	if err != nil {
-		return c.unanswered(ctx, err)
+		return c.socket.Unanswered(ctx, err)
 	}
 	defer resp.Body.Close()
 	switch resp.StatusCode {
@@ -43,7 +39,7 @@ func (c *Client) Stream(ctx context.Context, path string, params any, each func(
 		}
 		if err != nil {
 			if ctx.Err() != nil {
-				return c.unanswered(ctx, err)
+				return c.socket.Unanswered(ctx, err)
 			}
 			return nil
 		}

@@ -6,13 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"net/url"
 	"time"
 
 	"github.com/honeyant/honeyant/gateway/ledger"
 	"github.com/honeyant/honeyant/gateway/life"
+	"github.com/honeyant/honeyant/internal/socket"
 )
 
 // Client asks the gateway processes of a directory.
@@ -29,18 +29,8 @@ const (
 
 // call asks one process and decodes the answer into v, or copies it if v is an io.Writer.
 func (c *Client) call(ctx context.Context, at Instance, method, path string, query url.Values, v any) error {
-	dial := func(ctx context.Context, _, _ string) (net.Conn, error) {
-		var d net.Dialer
-		return d.DialContext(ctx, "unix", at.path)
-	}
-	transport := &http.Transport{DialContext: dial, DisableKeepAlives: true}
-	defer transport.CloseIdleConnections()
-	target := url.URL{Scheme: "http", Host: "gateway", Path: path, RawQuery: query.Encode()}
-	req, err := http.NewRequestWithContext(ctx, method, target.String(), nil)
-	if err != nil {
-		return err
-	}
-	resp, err := (&http.Client{Transport: transport}).Do(req)
+	target := url.URL{Path: path, RawQuery: query.Encode()}
+	resp, err := socket.New(at.path, socket.Options{}).Do(ctx, method, target.RequestURI(), nil)
 	if err != nil {
 		if errors.Is(err, context.DeadlineExceeded) {
 			err = errors.New("no answer in time")

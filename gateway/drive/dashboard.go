@@ -3,11 +3,11 @@ package drive
 import (
 	"context"
 	"io"
-	"net"
 	"net/http"
 	"strings"
 
 	"github.com/honeyant/honeyant/internal/dashboard"
+	"github.com/honeyant/honeyant/internal/socket"
 	"github.com/honeyant/honeyant/internal/webpage"
 )
 
@@ -18,21 +18,18 @@ const DashboardPath = "/.dashboard"
 // Dashboard serves the status page. It needs no mount, so it works while the files do not.
 type Dashboard struct {
 	page, adminPage http.Handler
-	daemon          *http.Client
+	daemon          *socket.Client
 	socket          string
 }
 
-// NewDashboard returns the dashboard of the daemon at socket.
-func NewDashboard(socket string) *Dashboard {
+// NewDashboard returns the dashboard of the daemon whose socket is at path.
+func NewDashboard(path string) *Dashboard {
 	page := func(more string) http.Handler {
 		return webpage.Handler(strings.Replace(dashboard.Page, "<main>", `<main><nav id="gateway"><a href="../">Files</a>`+more+"</nav>", 1))
 	}
-	dial := func(ctx context.Context, _, _ string) (net.Conn, error) {
-		return new(net.Dialer).DialContext(ctx, "unix", socket)
-	}
 	return &Dashboard{
-		page: page(""), adminPage: page(`<a href="terminal">Terminal</a>`), socket: socket,
-		daemon: &http.Client{Timeout: dashboard.Deadline, Transport: &http.Transport{DialContext: dial, DisableKeepAlives: true}},
+		page: page(""), adminPage: page(`<a href="terminal">Terminal</a>`), socket: path,
+		daemon: socket.New(path, socket.Options{}),
 	}
 }
 
@@ -49,15 +46,17 @@ func (d *Dashboard) Serve(w http.ResponseWriter, r *http.Request, terminal bool)
 	case method == "":
 		d.page.ServeHTTP(w, r)
 	case dashboard.Shows(method):
-		d.ask(w, method)
+		d.ask(r.Context(), w, method)
 	default:
 		webpage.Error(w, http.StatusNotFound, "the dashboard has no such page")
 	}
 }
 
 // ask passes the daemon's answer on. Its errors have the key that the page expects.
-func (d *Dashboard) ask(w http.ResponseWriter, method string) {
-	resp, err := d.daemon.Post("http://honeyant/v1/"+method, "application/json", nil)
+func (d *Dashboard) ask(ctx context.Context, w http.ResponseWriter, method string) {
+	ctx, cancel := context.WithTimeout(ctx, dashboard.Deadline)
+	defer cancel()
+	resp, err := d.daemon.Do(ctx, http.MethodPost, "/v1/"+method, nil)
 	if err != nil {
 		webpage.Error(w, http.StatusServiceUnavailable, "no daemon answers the gateway at "+d.socket)
 		return

@@ -17,20 +17,18 @@
 package fileapi
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"net/url"
-	"os"
 	"strconv"
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/socket"
 )
 
 // Prefix is the URL path under which the daemon serves these calls.
@@ -66,27 +64,22 @@ type Failure struct {
 
 // Client calls a daemon. Safe for concurrent use.
 type Client struct {
-	socket string
+	socket *socket.Client
 	limit  time.Duration
-	http   *http.Client
 }
 
 // maxAnswer limits JSON responses, in bytes.
 const maxAnswer = 16 << 20
 
-// New returns a client for the daemon at socket, without connecting. limit is the timeout for each
-// call, and for each piece of a read.
-func New(socket string, limit time.Duration) *Client {
-	d := net.Dialer{Timeout: limit}
-	return &Client{socket: socket, limit: limit, http: &http.Client{Transport: &http.Transport{
-		MaxIdleConnsPerHost: 16, IdleConnTimeout: 15 * time.Second, ResponseHeaderTimeout: limit, DisableCompression: true,
-		DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) { return d.DialContext(ctx, "unix", socket) },
-	}}}
+// New returns a client for the daemon whose socket is at path, without connecting. limit is the
+// timeout for each call, and for each piece of a read.
+func New(path string, limit time.Duration) *Client {
+	return &Client{socket: socket.New(path, socket.Options{Limit: limit, KeepAlive: true}), limit: limit}
 }
 
 // Close closes idle connections.
 func (c *Client) Close() error {
-	c.http.CloseIdleConnections()
+	c.socket.Close()
 	return nil
 }
 
@@ -191,24 +184,12 @@ func (c *Client) call(ctx context.Context, method, op string, q url.Values, body
 }
 
 func (c *Client) do(ctx context.Context, method, op string, q url.Values, body []byte) (*http.Response, error) {
-	req, err := http.NewRequestWithContext(ctx, method, "http://honeyant"+Prefix+op+"?"+q.Encode(), bytes.NewReader(body))
-	if err != nil {
-		return nil, honeyant.E("fileapi.Call", honeyant.Invalid, op, err)
-	}
-	resp, err := c.http.Do(req)
+	resp, err := c.socket.Do(ctx, method, Prefix+op+"?"+q.Encode(), body)
 	if errors.Is(ctx.Err(), context.Canceled) {
 		return nil, ctx.Err() // not the daemon's fault
 	}
 	if err != nil {
-		text := fmt.Errorf("no answer from the daemon at %s: %w", c.socket, err)
-		var op *net.OpError
-		if errors.Is(err, os.ErrPermission) {
-			return nil, &honeyant.Error{Kind: honeyant.Permission, Err: fmt.Errorf("%s may not be used by this user: permission denied; run it with sudo", c.socket)}
-		}
-		if errors.As(err, &op) && op.Op == "dial" {
-			text = fmt.Errorf("no daemon answers at %s; start it with: honeyant serve", c.socket)
-		}
-		return nil, &honeyant.Error{Kind: honeyant.Unavailable, Err: text}
+		return nil, c.socket.Unanswered(ctx, err)
 	}
 	if resp.StatusCode == http.StatusOK {
 		return resp, nil
