@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"time"
+
+	"github.com/honeyant/honeyant/internal/human"
 )
 
 // Outage is what a machine knows while nobody leads the colony.
@@ -72,7 +74,7 @@ func (st *State) pastOutage(now time.Time) []Message {
 		return nil
 	}
 	return []Message{{At: now, Event: Begins, Key: "outage/past", Level: Notice, Since: due,
-		Title: fmt.Sprintf("The colony is back after at least %s without checks.", span(now.Sub(due))),
+		Title: fmt.Sprintf("The colony is back after at least %s without checks.", human.About(now.Sub(due))),
 		Cause: "Too few of its machines were up to elect a leader, or the alerts job was paused.",
 		Do:    "To be told during an outage, use an outside monitor: honeyant alerts set ping=URL"}}
 }

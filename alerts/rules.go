@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/human"
 )
 
 // Level is how much an alert matters.
@@ -112,7 +113,7 @@ func (v *view) away(m *Machine) {
 	case !copied:
 		f.Cause += " Files stored only there cannot be read until it is back."
 	case m.Spared > 0:
-		f.Cause += fmt.Sprintf(" Files are read from the other copies. If it is not back in %s, new copies are made on the other machines.", span(m.Spared))
+		f.Cause += fmt.Sprintf(" Files are read from the other copies. If it is not back in %s, new copies are made on the other machines.", human.About(m.Spared))
 	default:
 		f.Cause += " Files are read from the other copies."
 	}
@@ -132,7 +133,7 @@ func (v *view) away(m *Machine) {
 func (v *view) silent(m *Machine) {
 	if m.State == honeyant.NodeUp && m.Silent > 0 {
 		v.add(Finding{Key: "silent/" + m.ID.String(), Level: Warning, Shown: true, Effect: Weaker,
-			Title: fmt.Sprintf("%s has been silent for %s.", m.displayName(), span(m.Silent)), Cause: "It will be marked as down if this continues."})
+			Title: fmt.Sprintf("%s has been silent for %s.", m.displayName(), human.About(m.Silent)), Cause: "It will be marked as down if this continues."})
 	}
 }
 
@@ -202,7 +203,7 @@ func (v *view) chunks() {
 		f.Cause = fmt.Sprintf("%s They cannot be copied now: %s.", which, v.Chunks.Stuck)
 		f.Do = "Start the machines that are down, delete files, or let another machine join (honeyant token create)."
 	case v.Chunks.ETA > 0:
-		f.Cause = fmt.Sprintf("%s They are being copied again, which takes about %s.", which, span(v.Chunks.ETA))
+		f.Cause = fmt.Sprintf("%s They are being copied again, which takes about %s.", which, human.About(v.Chunks.ETA))
 	case f.Shown:
 		f.Cause, f.Do = which+" New copies are made if the missing machine does not return.", ""
 	default:
@@ -250,7 +251,7 @@ func (v *view) backup() {
 		f := Finding{Key: "backup/late", Level: Warning, Effect: Weaker, Repeat: day, Over: "The metadata is backed up again.",
 			Title: "The metadata has no backup yet.", Cause: v.Backup.Late, Do: "Run a backup to see the error: honeyant backup now"}
 		if !v.Backup.Made.IsZero() {
-			f.Title = fmt.Sprintf("The newest backup of the metadata is %s old.", span(v.Now.Sub(v.Backup.Made)))
+			f.Title = fmt.Sprintf("The newest backup of the metadata is %s old.", human.About(v.Now.Sub(v.Backup.Made)))
 		}
 		v.add(f)
 	}
@@ -307,7 +308,7 @@ func (v *view) reminders() {
 		case !v.Now.Before(r.At):
 			f.Stage, f.Title = 2, fmt.Sprintf("Now due (%s): %s", when, r.Text)
 		case !v.Now.Before(early) && r.Made.Before(early):
-			f.Stage, f.Title = 1, fmt.Sprintf("In %s (%s): %s", span(r.At.Sub(v.Now)), when, r.Text)
+			f.Stage, f.Title = 1, fmt.Sprintf("In %s (%s): %s", human.About(r.At.Sub(v.Now)), when, r.Text)
 		default:
 			continue
 		}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/human"
 )
 
 const (
@@ -39,9 +40,9 @@ func (v *view) fullness(f Fill, on bool) int {
 // full makes a finding about a place.
 func (v *view) full(key, place string, f Fill, stage int) Finding {
 	r := Finding{Key: key, Level: Warning, Stage: stage, Repeat: day, Over: fmt.Sprintf("%s has room again.", upper(place)),
-		Title: fmt.Sprintf("%s is %s full.", upper(place), percent(f.share())), Cause: spaceText(f.Free) + " are left."}
+		Title: fmt.Sprintf("%s is %s full.", upper(place), percent(f.share())), Cause: human.Size(f.Free) + " are left."}
 	if at, fills := f.full(v.Now); fills {
-		r.Cause += fmt.Sprintf(" At the pace of the last %s it is full in %s, on %s.", span(f.Watched), span(at.Sub(v.Now)), at.Format("2 January at 15:04"))
+		r.Cause += fmt.Sprintf(" At the pace of the last %s it is full in %s, on %s.", human.About(f.Watched), human.About(at.Sub(v.Now)), at.Format("2 January at 15:04"))
 		if stage == 1 {
 			r.Title = fmt.Sprintf("%s will be full on %s.", upper(place), at.Format(dayFormat))
 		}
@@ -53,7 +54,7 @@ func (v *view) full(key, place string, f Fill, stage int) Finding {
 func (v *view) moreRoom() string {
 	const others = "files, and the snapshots that still hold them (honeyant snapshot ls), or let another machine join: honeyant token create"
 	if trash := v.Room.Trash; trash > v.Room.Capacity/nearlyFull {
-		return fmt.Sprintf("The trash holds %s and gives way to new files by itself; honeyant trash empty frees it now. Or delete %s", spaceText(trash), others)
+		return fmt.Sprintf("The trash holds %s and gives way to new files by itself; honeyant trash empty frees it now. Or delete %s", human.Size(trash), others)
 	}
 	return "Delete " + others
 }
@@ -75,7 +76,7 @@ func (v *view) room() *Finding {
 		f.Title, f.Cause = "The colony is full.", "Programs get \"No space left on device\"."
 	case r.Available < r.Capacity/nearlyFull:
 		f.Level, f.Stage, f.Effect, f.Over = Warning, 2, Weaker, "The colony has room again."
-		f.Title, f.Cause = "The colony is nearly full.", fmt.Sprintf("%s of %s are left.", spaceText(r.Available), spaceText(r.Capacity))
+		f.Title, f.Cause = "The colony is nearly full.", fmt.Sprintf("%s of %s are left.", human.Size(r.Available), human.Size(r.Capacity))
 	default:
 		return nil
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/advice"
+	"github.com/honeyant/honeyant/internal/human"
 )
 
 // Limits of what is used up. Of a pair, the second ends what the first began.
@@ -64,8 +65,8 @@ func (v *view) idle(m *Machine) {
 		cost = fmt.Sprintf(", and has cost %s meanwhile.", c)
 	}
 	v.add(Finding{Key: key, Level: Notice, Repeat: 7 * day, Over: m.displayName() + " is in use again.",
-		Title: fmt.Sprintf("%s has been idle for %s%s", m.displayName(), span(m.Habits.Idle), cost),
-		Cause: fmt.Sprintf("It had almost no load or traffic, and it stores only %s.", spaceText(holds)),
+		Title: fmt.Sprintf("%s has been idle for %s%s", m.displayName(), human.About(m.Habits.Idle), cost),
+		Cause: fmt.Sprintf("It had almost no load or traffic, and it stores only %s.", human.Size(holds)),
 		Do:    fmt.Sprintf("If it was forgotten: honeyant node drain %s && honeyant node remove %s, then delete it at its provider. If it is meant to wait: honeyant alerts set idle=off", m.ID, m.ID)})
 }
 
@@ -84,8 +85,8 @@ func (v *view) traffic(m *Machine) {
 		return
 	}
 	f := Finding{Key: "traffic/" + m.ID.String() + "/" + v.Now.UTC().Format(monthFormat), Level: Warning, Stage: 1, Repeat: 7 * day,
-		Title: fmt.Sprintf("%s has %s %s this month: %s of %s.", m.displayName(), how, bytesText(sent), percent(float64(sent)/float64(limit)), whose),
-		Cause: fmt.Sprintf("%s are included; more may be billed. This count includes traffic within the colony, which some providers do not charge for.", bytesText(limit)),
+		Title: fmt.Sprintf("%s has %s %s this month: %s of %s.", m.displayName(), how, human.Billed(sent), percent(float64(sent)/float64(limit)), whose),
+		Cause: fmt.Sprintf("%s are included; more may be billed. This count includes traffic within the colony, which some providers do not charge for.", human.Billed(limit)),
 		Do:    "Find the source (honeyant gateway ps, iftop), or raise the limit: honeyant alerts set traffic=2TB"}
 	if sent > limit {
 		f.Stage = 2

@@ -13,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/honeyant/honeyant/internal/human"
 	"github.com/honeyant/honeyant/internal/wait"
 )
 
@@ -75,7 +76,7 @@ func sendPart(ctx context.Context, way, address string, list []Message) error {
 	defer cancel()
 	err := sendBy(ctx, way, address, list)
 	if err != nil && ctx.Err() != nil {
-		return fmt.Errorf("%s did not answer within %s", place(address), span(deadline))
+		return fmt.Errorf("%s did not answer within %s", place(address), human.About(deadline))
 	}
 	return err
 }
@@ -112,9 +113,9 @@ func subject(list []Message) string {
 func (m *Message) headline() string {
 	switch m.Event {
 	case Over:
-		return fmt.Sprintf("Over, after %s: %s", span(m.Until.Sub(m.Since)), m.Title)
+		return fmt.Sprintf("Over, after %s: %s", human.About(m.Until.Sub(m.Since)), m.Title)
 	case Lasts:
-		return fmt.Sprintf("Still so, for %s: %s", span(m.At.Sub(m.Since)), m.Title)
+		return fmt.Sprintf("Still so, for %s: %s", human.About(m.At.Sub(m.Since)), m.Title)
 	}
 	return m.Title
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/advice"
 	"github.com/honeyant/honeyant/config"
+	"github.com/honeyant/honeyant/internal/human"
 	"github.com/honeyant/honeyant/internal/typed"
 )
 
@@ -207,10 +208,10 @@ func (s *Settings) idle() time.Duration {
 func (s *Settings) Limits() []string {
 	idle, traffic := "no alerts for idle machines", "traffic as the plans include"
 	if s.idle() > 0 {
-		idle = "machines idle for " + span(s.idle())
+		idle = "machines idle for " + human.About(s.idle())
 	}
 	if s.Traffic > 0 {
-		traffic = "traffic of " + bytesText(s.Traffic) + " per machine and month"
+		traffic = "traffic of " + human.Billed(s.Traffic) + " per machine and month"
 	}
 	return []string{"disks " + percent(s.disk()) + " full", idle, traffic}
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/cmd/command"
+	"github.com/honeyant/honeyant/internal/human"
 	"github.com/honeyant/honeyant/node"
 )
 
@@ -37,7 +38,7 @@ func backupNow(o *options) *cobra.Command {
 			if o.json {
 				return command.PrintJSON(os.Stdout, made)
 			}
-			fmt.Printf("Backup %d holds %d files and directories in %s, verified on %d stores.\n", made.Number, made.Inodes, bytesText(made.Bytes), made.Copies)
+			fmt.Printf("Backup %d holds %d files and directories in %s, verified on %d stores.\n", made.Number, made.Inodes, human.Size(made.Bytes), made.Copies)
 			if made.Warning != "" {
 				command.PrintText(os.Stderr, "Warning: ", made.Warning)
 			}
@@ -63,7 +64,7 @@ func backupList(o *options) *cobra.Command {
 			rows := make([][]string, 0, len(all))
 			for _, b := range all {
 				rows = append(rows, []string{backupName(b.Incarnation, b.Number), b.Made.Format(time.RFC3339), strconv.FormatUint(b.Inodes, 10),
-					strconv.FormatUint(b.Chunks, 10), bytesText(b.Bytes), strconv.Itoa(b.Copies)})
+					strconv.FormatUint(b.Chunks, 10), human.Size(b.Bytes), strconv.Itoa(b.Copies)})
 			}
 			command.PrintWideTable(os.Stdout, []string{"backup", "made", "inodes", "chunks", "size", "stores"}, rows, "inodes", "chunks")
 			return nil
@@ -144,7 +145,7 @@ func showFound(found []admin.BackupFound) {
 			state = f.Fault
 		}
 		rows = append(rows, []string{backupName(f.Incarnation, f.Number), f.Made.Format(time.RFC3339), strconv.FormatUint(f.Inodes, 10),
-			strconv.FormatUint(f.Chunks, 10), bytesText(f.Bytes), f.Cluster, state})
+			strconv.FormatUint(f.Chunks, 10), human.Size(f.Bytes), f.Cluster, state})
 	}
 	command.PrintWideTable(os.Stdout, []string{"backup", "made", "inodes", "chunks", "size", "cluster", "state"}, rows, "inodes", "chunks", "cluster")
 }

@@ -7,30 +7,23 @@ import (
 	"os"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/honeyant/honeyant/bench"
 	"github.com/honeyant/honeyant/bench/history"
 	"github.com/honeyant/honeyant/bench/pair"
 	"github.com/honeyant/honeyant/cmd/command"
+	"github.com/honeyant/honeyant/internal/human"
 )
 
 // announce says before anything is measured what a run will do, and what it will not.
 func (b *benchOptions) announce(p *bench.Plan) {
-	fmt.Fprintf(os.Stderr, "measuring %s: about %s\n", strings.Join(p.Groups, ", "), about(p.Total.Lasts))
+	fmt.Fprintf(os.Stderr, "measuring %s: about %s\n", strings.Join(p.Groups, ", "), human.About(p.Total.Lasts))
 	if p.FileBytes > 0 {
-		fmt.Fprintf(os.Stderr, "test file of %s in %s (%s free), removed at the end\n", bytesText(p.FileBytes), p.Directory, bytesText(p.FreeBytes))
+		fmt.Fprintf(os.Stderr, "test file of %s in %s (%s free), removed at the end\n", human.Size(p.FileBytes), p.Directory, human.Size(p.FreeBytes))
 	}
 	for _, n := range p.Missing {
 		fmt.Fprintf(os.Stderr, "left out of %s: %s is not installed (%s)\n", n.Group, n.Program, n.Why)
 	}
-}
-
-func about(d time.Duration) string {
-	if d < 2*time.Minute {
-		return fmt.Sprintf("%.0f s", math.Ceil(d.Seconds()/5)*5)
-	}
-	return fmt.Sprintf("%.0f min", math.Ceil(d.Minutes()))
 }
 
 // dryRunReport is what --dry-run --json prints.
@@ -46,12 +39,12 @@ func (b *benchOptions) printPlan(p *bench.Plan) error {
 	}
 	rows := [][]string{}
 	for _, u := range append(p.Uses, p.Total) {
-		rows = append(rows, []string{u.Group, about(u.Lasts), about(u.CPU), bytesText(u.WriteBytes), bytesText(u.ReadBytes), strconv.FormatInt(u.DiskOps, 10), bytesText(u.NetBytes)})
+		rows = append(rows, []string{u.Group, human.About(u.Lasts), human.About(u.CPU), human.Size(u.WriteBytes), human.Size(u.ReadBytes), strconv.FormatInt(u.DiskOps, 10), human.Size(u.NetBytes)})
 	}
 	command.PrintTable(os.Stdout, []string{"group", "lasts", "cpu time", "writes ≤", "reads ≤", "disk operations ≤", "traffic out ≤"}, rows)
 	fmt.Println()
 	if p.FileBytes > 0 {
-		fmt.Printf("Test file: %s in %s, where %s are free.\n", bytesText(p.FileBytes), p.Directory, bytesText(p.FreeBytes))
+		fmt.Printf("Test file: %s in %s, where %s are free.\n", human.Size(p.FileBytes), p.Directory, human.Size(p.FreeBytes))
 	}
 	for _, n := range p.Missing {
 		fmt.Printf("Left out of %s: %s is not installed (%s).\n", n.Group, n.Program, n.Why)
@@ -89,7 +82,7 @@ func printRun(run *bench.Run) {
 	if h.Plan != "" {
 		where = h.Plan + ", " + where
 	}
-	command.PrintText(os.Stdout, "", fmt.Sprintf("%s: %s, %d processors, %s, %s, kernel %s, %s", h.Name, where, h.Cores, bytesText(h.MemoryBytes), h.OS, h.Kernel, h.Platform()))
+	command.PrintText(os.Stdout, "", fmt.Sprintf("%s: %s, %d processors, %s, %s, kernel %s, %s", h.Name, where, h.Cores, human.Size(h.MemoryBytes), h.OS, h.Kernel, h.Platform()))
 	rows := [][]string{}
 	for i := range run.Results {
 		rows = append(rows, resultRow(run, &run.Results[i]))
@@ -113,7 +106,7 @@ func printRun(run *bench.Run) {
 		command.PrintText(os.Stdout, "", fmt.Sprintf("left out: %s: %s", strings.Join(reasons[reason], ", "), reason))
 	}
 	if s := run.Spent; s != nil {
-		command.PrintText(os.Stdout, "", fmt.Sprintf("Spent: %s written to disks, %s read from them, %s sent by this machine.", bytesText(s.WriteBytes), bytesText(s.ReadBytes), bytesText(s.NetSentBytes)))
+		command.PrintText(os.Stdout, "", fmt.Sprintf("Spent: %s written to disks, %s read from them, %s sent by this machine.", human.Size(s.WriteBytes), human.Size(s.ReadBytes), human.Size(s.NetSentBytes)))
 	}
 	if run.Tainted {
 		command.PrintText(os.Stdout, "", fmt.Sprintf("Not idle (results marked * may be too low): %s.", strings.Join(run.Why, "; ")))
@@ -207,7 +200,7 @@ func (p *benchProgress) event(e bench.Event) {
 	if spec, ok := bench.Lookup(e.Name); ok {
 		title = spec.Title
 	}
-	fmt.Fprintf(os.Stderr, "\r\x1b[K[%d/%d] %s, about %s left", e.Done+1, e.Of, title, about(e.Left))
+	fmt.Fprintf(os.Stderr, "\r\x1b[K[%d/%d] %s, about %s left", e.Done+1, e.Of, title, human.About(e.Left))
 	p.shown = true
 }
 

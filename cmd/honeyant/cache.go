@@ -8,6 +8,7 @@ import (
 
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/cmd/command"
+	"github.com/honeyant/honeyant/internal/human"
 )
 
 func newCache(o *options) *cobra.Command {
@@ -45,13 +46,13 @@ func showCache(w io.Writer, s admin.CacheStatus) {
 		command.Printf(w, "The disk cache is off. To turn it on, set cache in honeyant.toml and restart the daemon.\n")
 		return
 	}
-	command.Printf(w, "%s of %s used in %s.\n", bytesText(s.UsedBytes), bytesText(s.LimitBytes), s.Path)
-	command.Printf(w, "Since the start: %s read from it, %s from neighbours' caches, %s from the source.\n", bytesText(s.HitBytes), bytesText(s.NeighbourBytes), bytesText(s.MissBytes))
+	command.Printf(w, "%s of %s used in %s.\n", human.Size(s.UsedBytes), human.Size(s.LimitBytes), s.Path)
+	command.Printf(w, "Since the start: %s read from it, %s from neighbours' caches, %s from the source.\n", human.Size(s.HitBytes), human.Size(s.NeighbourBytes), human.Size(s.MissBytes))
 	if s.Takes == "buckets" {
 		command.Printf(w, "It keeps only data from buckets. To keep data from other machines too, give cache a size in honeyant.toml.\n")
 	}
 	if s.RoomBytes < s.LimitBytes {
-		command.Printf(w, "The disk has room for only %s of cache.\n", bytesText(s.RoomBytes))
+		command.Printf(w, "The disk has room for only %s of cache.\n", human.Size(s.RoomBytes))
 	}
 	if s.DamagedFrames > 0 {
 		command.Printf(w, "Damaged frames that were fetched again: %d. A few are normal after a power cut.\n", s.DamagedFrames)

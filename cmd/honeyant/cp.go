@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/honeyant/honeyant/cmd/command"
+	"github.com/honeyant/honeyant/internal/human"
 	"github.com/honeyant/honeyant/transfer"
 )
 
@@ -131,12 +132,12 @@ func (f *cpFlags) show(r *transfer.Report) {
 	if r.DryRun {
 		verb = "would be copied"
 	}
-	fmt.Printf("%d files (%s), %d directories, %d links and special files %s", r.Files, bytesText(r.Bytes), r.Directories, r.Links+r.Specials, verb)
+	fmt.Printf("%d files (%s), %d directories, %d links and special files %s", r.Files, human.Size(r.Bytes), r.Directories, r.Links+r.Specials, verb)
 	if r.Unchanged > 0 {
-		fmt.Printf("; %d (%s) were there already", r.Unchanged, bytesText(r.Present))
+		fmt.Printf("; %d (%s) were there already", r.Unchanged, human.Size(r.Present))
 	}
 	if r.Resumed > 0 {
-		fmt.Printf("; %s were left by an earlier run", bytesText(r.Resumed))
+		fmt.Printf("; %s were left by an earlier run", human.Size(r.Resumed))
 	}
 	fmt.Println()
 	if r.DryRun {
@@ -146,7 +147,7 @@ func (f *cpFlags) show(r *transfer.Report) {
 	if r.Verified {
 		checked = "read back and compared"
 	}
-	fmt.Printf("%s in %s, %.1f MB/s, %s\n", bytesText(r.Moved), durationText(seconds(r.Seconds)), r.MBps, checked)
+	fmt.Printf("%s in %s, %.1f MB/s, %s\n", human.Size(r.Moved), human.Duration(seconds(r.Seconds)), r.MBps, checked)
 	if r.Way == "local" && f.comp == "auto" {
 		return
 	}
@@ -236,7 +237,7 @@ func (p *pace) add(s transfer.Progress, now time.Time) estimate {
 }
 
 func printProgress(w io.Writer, terminal bool, s transfer.Progress, e estimate) {
-	line := fmt.Sprintf("looking: %d names, %s", s.FilesTotal, bytesText(s.BytesTotal))
+	line := fmt.Sprintf("looking: %d names, %s", s.FilesTotal, human.Size(s.BytesTotal))
 	if s.Phase == "copying" {
 		percent := 100.0
 		if s.BytesTotal > 0 {
@@ -244,9 +245,9 @@ func printProgress(w io.Writer, terminal bool, s transfer.Progress, e estimate) 
 		}
 		left := "?"
 		if e.left >= 0 {
-			left = durationText(e.left.Round(time.Second))
+			left = human.Duration(e.left.Round(time.Second))
 		}
-		line = fmt.Sprintf("%3.0f %%  %s of %s  %d of %d names  %.1f MB/s  %s left", percent, bytesText(s.Bytes), bytesText(s.BytesTotal), s.Files, s.FilesTotal, e.speed/1e6, left)
+		line = fmt.Sprintf("%3.0f %%  %s of %s  %d of %d names  %.1f MB/s  %s left", percent, human.Size(s.Bytes), human.Size(s.BytesTotal), s.Files, s.FilesTotal, e.speed/1e6, left)
 	}
 	if terminal {
 		fmt.Fprintf(w, "\r%s\x1b[K", line)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/honeyant/honeyant/cmd/command"
 	"github.com/honeyant/honeyant/cmd/honeyant/demo"
+	"github.com/honeyant/honeyant/internal/human"
 )
 
 func newDemo(o *options) *cobra.Command {
@@ -46,7 +47,7 @@ func newDemo(o *options) *cobra.Command {
 				fmt.Println()
 				command.PrintTable(os.Stdout, []string{"files", "MB", "MB/s", "longest stall", "heal", "lost bytes", "errors", "took"}, [][]string{{
 					fmt.Sprint(res.Files), fmt.Sprintf("%.1f", float64(res.Bytes)/1e6), fmt.Sprintf("%.1f", res.MBPerS), fmt.Sprintf("%.1f s", res.StallSeconds),
-					fmt.Sprintf("%.1f s", res.HealSeconds), fmt.Sprint(res.LostBytes), fmt.Sprint(res.Errors), durationText(time.Since(began))}})
+					fmt.Sprintf("%.1f s", res.HealSeconds), fmt.Sprint(res.LostBytes), fmt.Sprint(res.Errors), human.Duration(time.Since(began))}})
 			}
 			if err == nil && !res.OK {
 				fmt.Fprintln(os.Stderr, "A check failed. Run again with --keep and read the logs.")

@@ -10,6 +10,7 @@ import (
 
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/cmd/command"
+	"github.com/honeyant/honeyant/internal/human"
 )
 
 func newFsck(o *options) *cobra.Command {
@@ -76,7 +77,7 @@ func showLost(ctx context.Context, o *options, r *admin.FsckReport, giveUp bool)
 	if !o.json {
 		each = func(files []admin.LostFile) {
 			for _, f := range files {
-				command.Printf(os.Stdout, "lost: %s (%s of %s)\n", command.Clean(f.Path), bytesText(int64(f.LostBytes)), bytesText(int64(f.SizeBytes)))
+				command.Printf(os.Stdout, "lost: %s (%s of %s)\n", command.Clean(f.Path), human.Size(int64(f.LostBytes)), human.Size(int64(f.SizeBytes)))
 			}
 		}
 		each(r.LostFiles)
@@ -143,7 +144,7 @@ func confirmIncarnation(ctx context.Context, o *options, yes bool) error {
 }
 
 func showFsck(r *admin.FsckReport) {
-	command.Printf(os.Stdout, "%d inodes, %d chunks, %d replicas (%s)\n", r.Inodes, r.Chunks, r.Replicas, bytesText(int64(r.ReplicaBytes)))
+	command.Printf(os.Stdout, "%d inodes, %d chunks, %d replicas (%s)\n", r.Inodes, r.Chunks, r.Replicas, human.Size(int64(r.ReplicaBytes)))
 	for _, f := range r.Faults {
 		command.Printf(os.Stdout, "fault: %s\n", f)
 	}

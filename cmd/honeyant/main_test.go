@@ -55,11 +55,3 @@ func TestWithoutADaemonIsExitCodeThree(t *testing.T) {
 }
 
 func TestEverythingIsExplained(t *testing.T) { commandtest.Explained(t, newRoot()) }
-
-func TestBytesText(t *testing.T) {
-	for n, want := range map[int64]string{0: "0 B", 1023: "1023 B", 1024: "1.0 KiB", 10 << 20: "10 MiB", 3 << 30: "3.0 GiB", 5 << 50: "5.0 PiB"} {
-		if got := bytesText(n); got != want {
-			t.Errorf("%d: %q, want %q", n, got, want)
-		}
-	}
-}

@@ -12,6 +12,7 @@ import (
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/advice"
 	"github.com/honeyant/honeyant/cmd/command"
+	"github.com/honeyant/honeyant/internal/human"
 )
 
 const (
@@ -85,7 +86,7 @@ func showData(w io.Writer, d *advice.Data) {
 		line(w, "data", "%s, %s of it in the trash; compressed %.1f to 1 on the disks", gigabytes(d.FilesGB), gigabytes(d.TrashGB), d.Compression)
 	}
 	if c := d.Cache; c.Hits+c.Misses > 0 {
-		line(w, "cache", "%d%% hits in %s read; saved %s of downloads from buckets", 100*c.Hits/(c.Hits+c.Misses), gigabytes(float64(c.Hits+c.Misses)/1e9), gigabytes(float64(c.BucketHits)/1e9))
+		line(w, "cache", "%d%% hits in %s read; saved %s of downloads from buckets", 100*c.Hits/(c.Hits+c.Misses), human.Billed(int64(c.Hits+c.Misses)), human.Billed(int64(c.BucketHits)))
 	}
 }
 
@@ -131,13 +132,4 @@ func showOptionTable(w io.Writer, options []advice.Option, d *advice.Data) {
 	}
 }
 
-// gigabytes prints an amount in the decimal units that prices use.
-func gigabytes(gb float64) string {
-	switch {
-	case gb < 1:
-		return fmt.Sprintf("%.0f MB", 1000*gb)
-	case gb < 10:
-		return fmt.Sprintf("%.1f GB", gb)
-	}
-	return fmt.Sprintf("%.0f GB", gb)
-}
+func gigabytes(gb float64) string { return human.Billed(int64(gb * 1e9)) }

@@ -14,6 +14,7 @@ import (
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/cmd/command"
 	"github.com/honeyant/honeyant/config"
+	"github.com/honeyant/honeyant/internal/human"
 	"github.com/honeyant/honeyant/node"
 	"github.com/honeyant/honeyant/node/commands"
 )
@@ -123,7 +124,7 @@ func costText(c *admin.PolicyCost) string {
 	text := "No existing data is copied or removed."
 	if c.CopiedBytes+c.DroppedBytes > 0 || c.Partial {
 		text = fmt.Sprintf("Existing files: %d (%s). Copies to make: %s. Copies to remove: up to %s. Copies of each file afterwards: %d.",
-			c.Files, bytesText(int64(c.Bytes)), bytesText(int64(c.CopiedBytes)), bytesText(int64(c.DroppedBytes)), c.Policy.Copies)
+			c.Files, human.Size(int64(c.Bytes)), human.Size(int64(c.CopiedBytes)), human.Size(int64(c.DroppedBytes)), c.Policy.Copies)
 	}
 	if c.Partial {
 		text += "\nThe directory is large: this counts only a part of it."

@@ -12,6 +12,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/cmd/command"
 	"github.com/honeyant/honeyant/config"
+	"github.com/honeyant/honeyant/internal/human"
 	"github.com/honeyant/honeyant/internal/typed"
 	"github.com/honeyant/honeyant/node/commands"
 )
@@ -124,7 +125,7 @@ func (o *options) showQuotas(list []commands.QuotaStatus) error {
 	for _, q := range list {
 		size, files, state := "none", "none", "ok"
 		if q.LimitBytes > 0 {
-			size = bytesText(q.LimitBytes)
+			size = human.Size(q.LimitBytes)
 		}
 		if q.LimitFiles > 0 {
 			files = fmt.Sprint(q.LimitFiles)
@@ -134,7 +135,7 @@ func (o *options) showQuotas(list []commands.QuotaStatus) error {
 		} else if q.Counting {
 			state = "counting"
 		}
-		rows = append(rows, []string{q.Path, bytesText(q.UsedBytes), size, fmt.Sprint(q.UsedFiles), files, state})
+		rows = append(rows, []string{q.Path, human.Size(q.UsedBytes), size, fmt.Sprint(q.UsedFiles), files, state})
 	}
 	command.PrintTable(os.Stdout, []string{"directory", "size", "size limit", "files", "file limit", "state"}, rows)
 	return nil

@@ -13,6 +13,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/cmd/command"
+	"github.com/honeyant/honeyant/internal/human"
 	"github.com/honeyant/honeyant/internal/typed"
 	"github.com/honeyant/honeyant/node"
 	"github.com/honeyant/honeyant/snapshot"
@@ -65,7 +66,7 @@ func newRestore(o *options) *cobra.Command {
 				if r.Error != "" {
 					return "", true, honeyant.E("", r.Kind, "", errors.New(r.Error))
 				}
-				return fmt.Sprintf("%s, %s", countText(r.Files), bytesText(int64(r.Bytes))), r.Done, nil
+				return fmt.Sprintf("%s, %s", countText(r.Files), human.Size(int64(r.Bytes))), r.Done, nil
 			})
 			if err != nil {
 				return err
@@ -106,7 +107,7 @@ func fallBackToTrash(ctx context.Context, o *options, w snapshot.Wanted, failed 
 
 func printRestored(r *node.RestoreReply, wanted string) {
 	at, when := filepath.Join(r.Root, r.Path), r.Began.Local().Format("2006-01-02 15:04")
-	what := fmt.Sprintf("%s, %s", countText(r.Files), bytesText(int64(r.Bytes)))
+	what := fmt.Sprintf("%s, %s", countText(r.Files), human.Size(int64(r.Bytes)))
 	if at == wanted {
 		command.Printf(os.Stdout, "%s is as it was %s (snapshot %s): %s.\n", at, when, r.Snapshot, what)
 	} else {

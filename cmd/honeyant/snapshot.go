@@ -14,6 +14,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/cmd/command"
+	"github.com/honeyant/honeyant/internal/human"
 	"github.com/honeyant/honeyant/internal/wait"
 	"github.com/honeyant/honeyant/node"
 	"github.com/honeyant/honeyant/snapshot"
@@ -91,7 +92,7 @@ func snapshotCreate(o *options) *cobra.Command {
 				if s.State == snapshot.Failed {
 					return "", false, errors.New(s.Error)
 				}
-				return fmt.Sprintf("%s, %s", countText(s.Files), bytesText(int64(s.Bytes))), s.State == snapshot.Ready, nil
+				return fmt.Sprintf("%s, %s", countText(s.Files), human.Size(int64(s.Bytes))), s.State == snapshot.Ready, nil
 			})
 			if err != nil {
 				return err
@@ -99,7 +100,7 @@ func snapshotCreate(o *options) *cobra.Command {
 			if o.json {
 				return command.PrintJSON(os.Stdout, s)
 			}
-			fmt.Printf("Snapshot %s holds %s, %s.\nIt is in %s\n", s.Name, countText(s.Files), bytesText(int64(s.Bytes)), command.Clean(filepath.Join(s.Root, honeyant.SnapshotDir, s.Name, s.Path)))
+			fmt.Printf("Snapshot %s holds %s, %s.\nIt is in %s\n", s.Name, countText(s.Files), human.Size(int64(s.Bytes)), command.Clean(filepath.Join(s.Root, honeyant.SnapshotDir, s.Name, s.Path)))
 			printMixed(s.Mixed)
 			return nil
 		},
@@ -153,7 +154,7 @@ func snapshotList(o *options) *cobra.Command {
 				if s.Error != "" {
 					state += ": " + s.Error
 				}
-				rows = append(rows, []string{s.Name, s.Path, began, fmt.Sprint(s.Files), bytesText(int64(s.Bytes)), s.Schedule, state})
+				rows = append(rows, []string{s.Name, s.Path, began, fmt.Sprint(s.Files), human.Size(int64(s.Bytes)), s.Schedule, state})
 			}
 			command.PrintWideTable(os.Stdout, []string{"snapshot", "of", "made", "files", "size", "schedule", "state"}, rows, "schedule", "files", "size")
 			return nil
@@ -179,7 +180,7 @@ func listVersions(ctx context.Context, o *options, at string) error {
 		return nil
 	}
 	row := func(name string, modified time.Time, dir bool, size int64) []string {
-		text := bytesText(size)
+		text := human.Size(size)
 		if dir {
 			text = "directory"
 		}

@@ -14,6 +14,7 @@ import (
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/cmd/command"
 	"github.com/honeyant/honeyant/frontend/fuse"
+	"github.com/honeyant/honeyant/internal/human"
 )
 
 func newStatus(o *options) *cobra.Command {
@@ -69,19 +70,19 @@ func showStatus(w io.Writer, s *admin.Status) {
 	showNodes(w, s.Nodes)
 	fmt.Fprintln(w)
 	if s.Leader == "" { // what only a leader knows would read as if all were gone
-		fmt.Fprintf(w, "space   %s used of %s (last known)\n", bytesText(s.Bytes.Used), bytesText(s.Bytes.Capacity))
+		fmt.Fprintf(w, "space   %s used of %s (last known)\n", human.Size(s.Bytes.Used), human.Size(s.Bytes.Capacity))
 	} else {
 		showColony(w, s)
 	}
 	for _, m := range s.Mounts {
 		line(w, "mount", "%s at %s over %s: %d files open, %s unwritten, %s read ahead",
-			m.Volume, m.Path, fuse.Transport(m.Transport).Text(), m.OpenFiles, bytesText(m.DirtyBytes), bytesText(m.ReadCacheBytes))
+			m.Volume, m.Path, fuse.Transport(m.Transport).Text(), m.OpenFiles, human.Size(m.DirtyBytes), human.Size(m.ReadCacheBytes))
 	}
 	if len(s.Mounts) > 0 {
 		showLeases(w, &s.Mounts[0]) // the same for all: they share the node's session
 	}
 	showExports(w, s.Exports)
-	line(w, "memory", "%s resident, cap %s", bytesText(s.Memory.RSSBytes), bytesText(s.Memory.CapBytes))
+	line(w, "memory", "%s resident, cap %s", human.Size(s.Memory.RSSBytes), human.Size(s.Memory.CapBytes))
 }
 
 // line prints a fact after its name.
@@ -135,17 +136,17 @@ func showFindings(w io.Writer, s *admin.Status) {
 
 // showColony prints the leader's figures.
 func showColony(w io.Writer, s *admin.Status) {
-	used := bytesText(s.Bytes.Used) + " used"
+	used := human.Size(s.Bytes.Used) + " used"
 	if s.Bytes.Trash > 0 {
-		used += " (" + bytesText(s.Bytes.Trash) + " by the trash)"
+		used += " (" + human.Size(s.Bytes.Trash) + " by the trash)"
 	}
-	line(w, "space", "%s, %s available of %s", used, bytesText(s.Bytes.Available), bytesText(s.Bytes.Capacity))
+	line(w, "space", "%s, %s available of %s", used, human.Size(s.Bytes.Available), human.Size(s.Bytes.Capacity))
 	if b := &s.Balance; b.Bytes > 0 {
-		text := bytesText(b.Bytes) + " move to emptier machines or other zones"
+		text := human.Size(b.Bytes) + " move to emptier machines or other zones"
 		if b.Paused {
 			text += "; paused (honeyant worker resume balance)"
 		} else if b.ETASeconds > 0 {
-			text += ", for about " + durationText(seconds(b.ETASeconds))
+			text += ", for about " + human.Duration(seconds(b.ETASeconds))
 		}
 		line(w, "", "%s", text)
 	}
@@ -154,18 +155,18 @@ func showColony(w io.Writer, s *admin.Status) {
 	line(w, "chunks", "%d, %d short of copies, %d unreadable now", s.Chunks.Total, s.Chunks.UnderReplicated, s.Chunks.Lost)
 	if c := &s.Chunks; c.Sparse+c.Rewritten > 0 {
 		line(w, "", "%d sparse, %s reclaimable by compaction; %d compacted under this leader, %s freed",
-			c.Sparse, bytesText(c.Unused), c.Rewritten, bytesText(c.Freed))
+			c.Sparse, human.Size(c.Unused), c.Rewritten, human.Size(c.Freed))
 		if c.Stuck != "" {
 			line(w, "", "compaction is blocked: %s", c.Stuck)
 		}
 	}
 	if b := s.Backup; b != nil {
-		line(w, "backup", "metadata saved %s ago on %d stores, %s", durationText(seconds(b.AgeSeconds)), b.Copies, bytesText(b.Bytes))
+		line(w, "backup", "metadata saved %s ago on %d stores, %s", human.Duration(seconds(b.AgeSeconds)), b.Copies, human.Size(b.Bytes))
 	} else {
 		line(w, "backup", "no metadata backup yet")
 	}
 	if n := &s.Snapshots; n.Count > 0 {
-		line(w, "kept", "%d snapshots of %s, the newest %s old (honeyant snapshot ls)", n.Count, countText(n.Inodes), durationText(time.Since(n.Newest)))
+		line(w, "kept", "%d snapshots of %s, the newest %s old (honeyant snapshot ls)", n.Count, countText(n.Inodes), human.Duration(time.Since(n.Newest)))
 	}
 }
 
@@ -176,10 +177,10 @@ func showLeases(w io.Writer, m *admin.MountStatus) {
 	journal := "empty"
 	if m.JournalRecords > 0 {
 		journal = fmt.Sprintf("%d changes (%s) not yet sent to the leader, the oldest %s old",
-			m.JournalRecords, bytesText(m.JournalBytes), durationText(seconds(m.JournalAgeSeconds)))
+			m.JournalRecords, human.Size(m.JournalBytes), human.Duration(seconds(m.JournalAgeSeconds)))
 	}
 	if m.SlowestFlush > 0 {
-		journal += "; slowest flush so far " + durationText(seconds(m.SlowestFlush))
+		journal += "; slowest flush so far " + human.Duration(seconds(m.SlowestFlush))
 	}
 	line(w, "journal", "%s", journal)
 	if m.LostChanges > 0 {
@@ -205,7 +206,7 @@ func showNodes(w io.Writer, nodes []admin.NodeStatus) {
 		}
 		state := n.State
 		if state != "up" && n.SilentSeconds > 0 {
-			state = fmt.Sprintf("%s for %s", state, durationText(seconds(n.SilentSeconds)))
+			state = fmt.Sprintf("%s for %s", state, human.Duration(seconds(n.SilentSeconds)))
 		} else if n.SilentSeconds > lateBeat {
 			state = fmt.Sprintf("%s, silent for %.0fs", state, n.SilentSeconds)
 		}
@@ -215,7 +216,7 @@ func showNodes(w io.Writer, nodes []admin.NodeStatus) {
 		if n.Outdated {
 			state += ", its honeyant is too old"
 		}
-		row := []string{n.ID, n.Name, n.Address, state, role, bytesText(n.UsedBytes), bytesText(n.AvailableBytes), bytesText(n.CapacityBytes)}
+		row := []string{n.ID, n.Name, n.Address, state, role, human.Size(n.UsedBytes), human.Size(n.AvailableBytes), human.Size(n.CapacityBytes)}
 		if versions {
 			row = append(row, cmp.Or(n.Version, "not known"))
 		}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/cmd/command"
+	"github.com/honeyant/honeyant/internal/human"
 )
 
 func newStore(o *options) *cobra.Command {
@@ -36,10 +37,10 @@ func showStores(w io.Writer, stores []admin.StoreStatus) {
 	rows := make([][]string, 0, len(stores))
 	for _, s := range stores {
 		if s.Bucket != "" {
-			rows = append(rows, []string{s.ID, "bucket " + s.Bucket, s.Path, s.State, bytesText(s.UsedBytes), "-", "-"})
+			rows = append(rows, []string{s.ID, "bucket " + s.Bucket, s.Path, s.State, human.Size(s.UsedBytes), "-", "-"})
 			continue
 		}
-		rows = append(rows, []string{s.ID, s.Node, cmp.Or(s.Path, "-"), s.State, bytesText(s.UsedBytes), bytesText(s.AvailableBytes), bytesText(s.CapacityBytes)})
+		rows = append(rows, []string{s.ID, s.Node, cmp.Or(s.Path, "-"), s.State, human.Size(s.UsedBytes), human.Size(s.AvailableBytes), human.Size(s.CapacityBytes)})
 	}
 	command.PrintWideTable(w, []string{"store", "node", "directory", "state", "used", "available", "capacity"}, rows, "directory", "capacity", "used")
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/honeyant/honeyant/advice"
 	"github.com/honeyant/honeyant/bucket"
 	"github.com/honeyant/honeyant/cmd/command"
+	"github.com/honeyant/honeyant/internal/human"
 )
 
 // s3Flags say how to reach a bucket.
@@ -207,17 +208,17 @@ func storeRemove(o *options) *cobra.Command {
 
 func showBuckets(w io.Writer, buckets []admin.BucketStatus) {
 	for _, b := range buckets {
-		text := fmt.Sprintf("%s (%s): %s stored", b.Name, b.URL, bytesText(b.StoredBytes))
+		text := fmt.Sprintf("%s (%s): %s stored", b.Name, b.URL, human.Size(b.StoredBytes))
 		if b.PendingBytes > 0 {
-			text += fmt.Sprintf(", %s to upload", bytesText(b.PendingBytes))
+			text += fmt.Sprintf(", %s to upload", human.Size(b.PendingBytes))
 		}
 		if b.BackupAge == nil {
 			text += ", no backup yet"
 		} else {
-			text += fmt.Sprintf(", backup %s old", durationText(seconds(*b.BackupAge)))
+			text += fmt.Sprintf(", backup %s old", human.Duration(seconds(*b.BackupAge)))
 		}
 		line(w, "bucket", "%s", text)
-		line(w, "", "this month %d writes, %d reads, %s downloaded", b.Usage.Writes, b.Usage.Reads, bytesText(b.Usage.Downloaded))
+		line(w, "", "this month %d writes, %d reads, %s downloaded", b.Usage.Writes, b.Usage.Reads, human.Size(b.Usage.Downloaded))
 		if b.Cost != nil {
 			line(w, "", "about %s", b.Cost.String())
 		}
@@ -230,7 +231,7 @@ func showBuckets(w io.Writer, buckets []admin.BucketStatus) {
 func showLinks(w io.Writer, links []admin.LinkUsage) {
 	for _, l := range links {
 		line(w, "link", "%s", l.Name)
-		text := fmt.Sprintf("this month %d listings, %d reads, %s downloaded", l.Usage.Writes, l.Usage.Reads, bytesText(l.Usage.Downloaded))
+		text := fmt.Sprintf("this month %d listings, %d reads, %s downloaded", l.Usage.Writes, l.Usage.Reads, human.Size(l.Usage.Downloaded))
 		if l.Cost != nil {
 			text += ": about " + l.Cost.Total.Rounded()
 		}

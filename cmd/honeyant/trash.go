@@ -15,6 +15,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/cmd/command"
 	"github.com/honeyant/honeyant/config"
+	"github.com/honeyant/honeyant/internal/human"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/node/commands"
 	"github.com/honeyant/honeyant/trash"
@@ -67,7 +68,7 @@ func printTrash(r *commands.TrashReply) {
 	}
 	var rows [][]string
 	for _, e := range r.Entries {
-		size := bytesText(int64(e.Size))
+		size := human.Size(int64(e.Size))
 		if e.Dir {
 			size = "directory"
 		}
@@ -77,7 +78,7 @@ func printTrash(r *commands.TrashReply) {
 	if uint64(len(rows)) < r.Files {
 		fmt.Printf("These are the newest %d of ", len(rows))
 	}
-	fmt.Printf("%s, %s. To get one back: honeyant restore PATH\n", countText(r.Files), bytesText(int64(r.Bytes)))
+	fmt.Printf("%s, %s. To get one back: honeyant restore PATH\n", countText(r.Files), human.Size(int64(r.Bytes)))
 }
 
 func trashRestore(o *options) *cobra.Command {
@@ -140,7 +141,7 @@ func restoreDeleted(ctx context.Context, o *options, w trash.Wanted) (err error)
 	if o.json {
 		return command.PrintJSON(os.Stdout, r)
 	}
-	command.Printf(os.Stdout, "Restored %s from the trash: %s, %s.\n", filepath.Join(r.Root, r.Path), countText(r.Files), bytesText(int64(r.Bytes)))
+	command.Printf(os.Stdout, "Restored %s from the trash: %s, %s.\n", filepath.Join(r.Root, r.Path), countText(r.Files), human.Size(int64(r.Bytes)))
 	printUndeleted(&r)
 	return nil
 }
@@ -204,7 +205,7 @@ func trashEmpty(o *options) *cobra.Command {
 			if o.json {
 				return command.PrintJSON(os.Stdout, r)
 			}
-			fmt.Printf("Purged %s, %s.\n", countText(r.Files), bytesText(int64(r.Bytes)))
+			fmt.Printf("Purged %s, %s.\n", countText(r.Files), human.Size(int64(r.Bytes)))
 			return nil
 		},
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/honeyant/honeyant/advice"
 	"github.com/honeyant/honeyant/cmd/command"
 	"github.com/honeyant/honeyant/config"
+	"github.com/honeyant/honeyant/internal/human"
 	"github.com/honeyant/honeyant/node"
 	"github.com/honeyant/honeyant/rpc"
 	"github.com/honeyant/honeyant/vm"
@@ -184,7 +185,7 @@ func (e deletion) soFar() advice.Money { return cents(vm.SoFar(e.vm, time.Now())
 
 // String returns what will happen.
 func (e deletion) String() string {
-	what := fmt.Sprintf("%s (%s %s, %s old, about %s so far)", e.vm.Name, e.vm.Provider, e.vm.Region, daysText(time.Since(e.vm.Created)), e.soFar())
+	what := fmt.Sprintf("%s (%s %s, %s old, about %s so far)", e.vm.Name, e.vm.Provider, e.vm.Region, human.About(time.Since(e.vm.Created)), e.soFar())
 	switch {
 	case e.blind:
 		return what + " will be deleted. This machine is in no colony; if that one may hold colony data, run this on a member instead."

@@ -17,6 +17,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/advice"
 	"github.com/honeyant/honeyant/cmd/command"
+	"github.com/honeyant/honeyant/internal/human"
 	"github.com/honeyant/honeyant/vm"
 )
 
@@ -140,7 +141,7 @@ func (v *vmView) row(m vm.VM, samples []vm.Sample) (r vmRow, err error) {
 		r.Notes = append(r.Notes, fmt.Sprintf("stopped but paid for, %s", r.SoFar))
 	case known && idle >= v.idle:
 		r.Forgotten = mayGo
-		text := "idle " + daysText(idle)
+		text := "idle " + human.About(idle)
 		if more {
 			text += "+"
 		}
@@ -160,17 +161,6 @@ func (v *vmView) row(m vm.VM, samples []vm.Sample) (r vmRow, err error) {
 // cents rounds what is only known about.
 func cents(m advice.Money) advice.Money {
 	return advice.Money{Amount: math.Round(100*m.Amount) / 100, Currency: m.Currency}
-}
-
-// daysText is an age as people say it: 3d, 5h, 20m.
-func daysText(d time.Duration) string {
-	switch {
-	case d >= 24*time.Hour:
-		return fmt.Sprintf("%dd", int(d.Hours()/24))
-	case d >= time.Hour:
-		return fmt.Sprintf("%dh", int(d.Hours()))
-	}
-	return fmt.Sprintf("%dm", int(d.Minutes()))
 }
 
 // sum adds money of one currency; none of an unknown price.
@@ -206,7 +196,7 @@ func (v *vmView) show(w io.Writer, rows []vmRow) error {
 		if a := r.Address(); a.IsValid() {
 			address = a.String()
 		}
-		lines = append(lines, []string{r.Name, r.Provider + " " + r.Region, r.Plan, address, string(r.State), node, daysText(seconds(r.AgeSecs)), moneyText(r.Price), moneyText(r.SoFar), strings.Join(r.Notes, "; ")})
+		lines = append(lines, []string{r.Name, r.Provider + " " + r.Region, r.Plan, address, string(r.State), node, human.About(seconds(r.AgeSecs)), moneyText(r.Price), moneyText(r.SoFar), strings.Join(r.Notes, "; ")})
 		total = sum(total, r.Price)
 		if r.Forgotten {
 			forgotten = append(forgotten, r.Name)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/cmd/command"
+	"github.com/honeyant/honeyant/internal/human"
 )
 
 func newVolume(o *options) *cobra.Command {
@@ -25,7 +26,7 @@ func newVolume(o *options) *cobra.Command {
 			}
 			rows := [][]string{}
 			for _, v := range volumes {
-				rows = append(rows, []string{v.Name, fmt.Sprint(v.Inodes), bytesText(int64(v.Bytes)), bytesText(int64(v.InlineBytes)), fmt.Sprint(v.Chunks), bytesText(int64(v.ChunkBytes))})
+				rows = append(rows, []string{v.Name, fmt.Sprint(v.Inodes), human.Size(int64(v.Bytes)), human.Size(int64(v.InlineBytes)), fmt.Sprint(v.Chunks), human.Size(int64(v.ChunkBytes))})
 			}
 			command.PrintWideTable(os.Stdout, []string{"volume", "inodes", "data", "of it inline", "chunks", "in chunks"}, rows, "of it inline", "in chunks")
 			return nil

@@ -9,6 +9,7 @@ import (
 
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/cmd/command"
+	"github.com/honeyant/honeyant/internal/human"
 	"github.com/honeyant/honeyant/node"
 )
 
@@ -43,7 +44,7 @@ func newWhy(o *options) *cobra.Command {
 const whyRows = 20
 
 func showWhy(r *admin.WhyReport) {
-	command.Printf(os.Stdout, "%s: %s, inode %d, %s\n", command.Clean(r.Path), r.Type, r.Ino, bytesText(int64(r.SizeBytes)))
+	command.Printf(os.Stdout, "%s: %s, inode %d, %s\n", command.Clean(r.Path), r.Type, r.Ino, human.Size(int64(r.SizeBytes)))
 	for _, s := range r.Sentences {
 		command.Printf(os.Stdout, "  %s\n", s)
 	}
@@ -55,7 +56,7 @@ func showWhy(r *admin.WhyReport) {
 		for j, rep := range c.Replicas {
 			id, size := "", ""
 			if j == 0 {
-				id, size = c.ID, bytesText(int64(c.Bytes))
+				id, size = c.ID, human.Size(int64(c.Bytes))
 			}
 			rows = append(rows, []string{id, size, rep.Store, rep.Node, rep.State})
 		}

@@ -212,7 +212,7 @@ func TestStatsGroupsWhatHangs(t *testing.T) {
 }
 
 func TestSecondsAndBytes(t *testing.T) {
-	for s, want := range map[float64]string{0.04: "0.0 s", 42: "42 s", 119: "119 s", 3600: "1h0m", 200000: "2 d"} {
+	for s, want := range map[float64]string{0.04: "0 s", 42: "42 s", 119: "119 s", 3600: "60 min", 200000: "2 days"} {
 		if got := control.Seconds(s); got != want {
 			t.Errorf("%v: %q, want %q", s, got, want)
 		}

@@ -2,12 +2,11 @@ package control
 
 import (
 	"fmt"
-	"math"
-	"strings"
 	"time"
 
 	"github.com/honeyant/honeyant/gateway/code"
 	"github.com/honeyant/honeyant/gateway/ledger"
+	"github.com/honeyant/honeyant/internal/human"
 )
 
 // Why says in one line what an entry waits for, since when, and how long it may: "waiting for
@@ -74,34 +73,7 @@ func Explain(e ledger.Entry) []string {
 }
 
 // Seconds is a time as people read it.
-func Seconds(s float64) string {
-	d := time.Duration(s * float64(time.Second))
-	switch {
-	case math.Abs(s) < 10:
-		return fmt.Sprintf("%.1f s", s)
-	case d < 2*time.Minute:
-		return fmt.Sprintf("%.0f s", s)
-	case d < 48*time.Hour:
-		return strings.TrimSuffix(d.Round(time.Minute).String(), "0s")
-	}
-	return fmt.Sprintf("%.0f d", s/86400)
-}
+func Seconds(s float64) string { return human.About(time.Duration(s * float64(time.Second))) }
 
 // Bytes is a size as people read it.
-func Bytes(n int64) string {
-	const unit = 1024
-	if n < unit {
-		return fmt.Sprintf("%d B", n)
-	}
-	v := float64(n)
-	for _, suffix := range []string{"KiB", "MiB", "GiB", "TiB"} {
-		v /= unit
-		if v < unit || suffix == "TiB" {
-			if v < 10 {
-				return fmt.Sprintf("%.1f %s", v, suffix)
-			}
-			return fmt.Sprintf("%.0f %s", v, suffix)
-		}
-	}
-	return ""
-}
+func Bytes(n int64) string { return human.Size(n) }

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/honeyant/honeyant/internal/human"
 )
 
 // QUIC follows the QUIC connections of one UDP socket by the datagrams that pass, which it can
@@ -346,7 +348,7 @@ func (f *flow) check() {
 	}
 	q.forget(f)
 	q.mu.Unlock()
-	f.conn.cut(&Ending{Text: "nothing came for " + short(quicIdle) + ", after which QUIC gives up", By: string(Client)})
+	f.conn.cut(&Ending{Text: "nothing came for " + human.Duration(quicIdle) + ", after which QUIC gives up", By: string(Client)})
 }
 
 // RemoteAddr returns the client's.

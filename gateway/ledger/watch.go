@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant/gateway/code"
+	"github.com/honeyant/honeyant/internal/human"
 )
 
 // watch runs the deadlines of one connection or request with one timer. The timer is set for
@@ -149,7 +150,7 @@ func (g *Gate) slow(waited time.Duration) *Ending {
 	}
 	if float64(g.bytes) < float64(g.least)*waited.Seconds() {
 		return &Ending{Code: Describe(g.rate).Code, Name: g.rate, Limit: g.span, By: "gateway",
-			Text: fmt.Sprintf("%s: %d bytes in %s of waiting, less than min_rate %d bytes a second", g.words(), g.bytes, short(waited), g.least)}
+			Text: fmt.Sprintf("%s: %d bytes in %s of waiting, less than min_rate %d bytes a second", g.words(), g.bytes, human.Duration(waited), g.least)}
 	}
 	g.waited, g.bytes, g.rateBegun = 0, 0, time.Now()
 	return nil
@@ -182,7 +183,7 @@ func (g *Gate) verdict(now time.Time) *Ending {
 		return nil
 	}
 	return &Ending{Code: Describe(g.idle).Code, Name: g.idle, Limit: g.limit, By: "gateway",
-		Text: fmt.Sprintf("%s for %s, limit %s is %s", g.words(), short(now.Sub(g.begun)), g.idle, short(g.limit))}
+		Text: fmt.Sprintf("%s for %s, limit %s is %s", g.words(), human.Duration(now.Sub(g.begun)), g.idle, human.Duration(g.limit))}
 }
 
 func (g *Gate) words() string {
@@ -456,16 +457,6 @@ func (g *Gate) adopt(limits *Limits) {
 		g.plan()
 		g.w.arm(time.Now())
 	}
-}
-
-// short prints a duration as people write it.
-func short(d time.Duration) string {
-	if d >= 10*time.Second {
-		d = d.Round(time.Second)
-	} else {
-		d = d.Round(10 * time.Millisecond)
-	}
-	return d.String()
 }
 
 // endingOf makes the ending of a code without a limit.
