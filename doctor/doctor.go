@@ -18,6 +18,7 @@ import (
 	"github.com/honeyant/honeyant/config"
 	"github.com/honeyant/honeyant/frontend/fuse"
 	"github.com/honeyant/honeyant/frontend/fuse/uring"
+	"github.com/honeyant/honeyant/internal/human"
 )
 
 // Level is how bad a finding is.
@@ -209,7 +210,7 @@ func checkDisk(dir string) Finding {
 		return Finding{Subject: "disk", Level: Bad, Text: parent + ": " + err.Error()}
 	}
 	free := int64(st.Bavail) * st.Bsize
-	f := Finding{Subject: "disk", Level: Good, Text: fmt.Sprintf("%.1f GiB free for %s", float64(free)/(1<<30), dir)}
+	f := Finding{Subject: "disk", Level: Good, Text: human.Size(int64(free)) + " free for " + dir}
 	switch {
 	case int64(st.Type) == 0x65735546:
 		f.Level, f.Text, f.Mend = Bad, dir+" is inside a FUSE mount; a node needs a directory on a local disk", "choose another --dir"
@@ -225,7 +226,7 @@ func checkMemory() Finding {
 		return Finding{Subject: "memory", Level: Note, Text: err.Error()}
 	}
 	total := uint64(info.Totalram) * uint64(info.Unit)
-	f := Finding{Subject: "memory", Level: Good, Text: fmt.Sprintf("%.0f MiB", float64(total)/(1<<20))}
+	f := Finding{Subject: "memory", Level: Good, Text: human.Size(int64(total))}
 	if total < minMemory {
 		f.Level, f.Mend = Note, "less than 400 MiB: keep --memory 96MiB and few other programs"
 	}

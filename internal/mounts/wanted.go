@@ -14,6 +14,7 @@ import (
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/config"
 	"github.com/honeyant/honeyant/frontend/fuse"
+	"github.com/honeyant/honeyant/internal/wait"
 )
 
 // mountsFile remembers the mounts over restarts of the daemon.
@@ -98,7 +99,7 @@ func (m *Table) Run(ctx context.Context) {
 		var again <-chan time.Time
 		if m.bringBack(ctx) {
 			again = time.After(pause)
-			pause = min(2*pause, longestPause)
+			pause = wait.Next(pause, firstPause, longestPause)
 		}
 		select {
 		case <-ctx.Done():

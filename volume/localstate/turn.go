@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/wait"
 	"github.com/honeyant/honeyant/meta"
 )
 
@@ -191,7 +192,7 @@ func (t *turns) noteKeptOpen(ino honeyant.Ino) {
 	if time.Since(u.retry) > time.Second {
 		u.pause = 0
 	}
-	u.pause = min(max(2*u.pause, closeWait/2), maxClosePause)
+	u.pause = wait.Next(u.pause, closeWait/2, maxClosePause)
 	u.retry = time.Now().Add(u.pause)
 	t.appended[ino] = u
 }
