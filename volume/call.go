@@ -3,25 +3,34 @@ package volume
 import (
 	"context"
 	"errors"
-	"fmt"
-	"slices"
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/fence"
 	"github.com/honeyant/honeyant/internal/wait"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/volume/localstate"
 	"github.com/honeyant/honeyant/volume/session"
 )
 
-// within limits ctx to Options.Deadline.
-func (v *Volume) within(ctx context.Context) (context.Context, context.CancelFunc) {
-	return session.Within(ctx, v.o.Deadline)
+// client runs metadata operations under the live session, locally or at the leader. It is safe for
+// concurrent use.
+type client struct {
+	o       *Options
+	link    *session.Link
+	state   *localstate.State
+	fences  *fence.Table
+	removed recentlyRemoved
+
+	// fence cleans up after a dead session.
+	fence func(*session.Session)
+	// overQuota retries an operation that failed with err, of the kind Quota.
+	overQuota func(ctx context.Context, s *session.Session, op meta.Op, err error) (meta.Reply, error)
 }
 
 // fault wraps err with the call's name and the kind that programs see. A canceled call becomes
 // Interrupted. Timeouts and errors about the leader or the session become Unavailable.
-func (v *Volume) fault(ctx context.Context, name, object string, err error) error {
+func fault(ctx context.Context, name, object string, err error) error {
 	kind := honeyant.KindOf(err)
 	switch kind {
 	case honeyant.Other, honeyant.Unavailable, honeyant.Interrupted:
@@ -42,24 +51,24 @@ func (v *Volume) fault(ctx context.Context, name, object string, err error) erro
 // do runs op under the live session. If the leader or the session changes, reads are retried until
 // the deadline. Changes are not: the session has already retried them, and an outcome that it could
 // not determine stays unknown.
-func (v *Volume) do(ctx context.Context, op meta.Op) (meta.Reply, error) {
+func (cl *client) do(ctx context.Context, op meta.Op) (meta.Reply, error) {
 	for backoff := wait.Backoff(5 * time.Millisecond); ; {
-		s, err := v.link.Live(ctx)
+		s, err := cl.link.Live(ctx)
 		if err != nil {
 			return nil, err
 		}
 		if !meta.ReadOnly(op) && localstate.InodeOf(op) != 0 {
-			if err := v.checkCaller(ctx); err != nil {
+			if err := cl.checkCaller(ctx); err != nil {
 				return nil, err
 			}
 		}
-		r, err := v.state.Do(ctx, s, op)
+		r, err := cl.state.Do(ctx, s, op)
 		if honeyant.KindOf(err) == honeyant.Quota {
-			r, err = v.overQuota(ctx, s, op, err)
+			r, err = cl.overQuota(ctx, s, op, err)
 		}
 		switch honeyant.KindOf(err) {
 		case honeyant.Fenced:
-			v.fence(s)
+			cl.fence(s)
 			if !meta.ReadOnly(op) {
 				return nil, err
 			}
@@ -77,56 +86,107 @@ func (v *Volume) do(ctx context.Context, op meta.Op) (meta.Reply, error) {
 	}
 }
 
-// doer adapts Volume.route to meta.Do, which returns typed replies.
-type doer struct{ v *Volume }
-
-// Do implements meta.Doer.
-func (d doer) Do(ctx context.Context, op meta.Op) (meta.Reply, error) { return d.v.route(ctx, op) }
-
 // ask runs op within the deadline. name identifies the call in errors.
-func ask[R meta.Reply](ctx context.Context, v *Volume, name string, op meta.Request[R]) (R, error) {
-	ctx, cancel := v.within(ctx)
+func ask[R meta.Reply](ctx context.Context, cl *client, name string, op meta.Request[R]) (R, error) {
+	ctx, cancel := cl.o.within(ctx)
 	defer cancel()
-	r, err := meta.Do(ctx, doer{v}, op)
+	r, err := meta.Do(ctx, cl, op)
 	if err != nil {
 		var none R
-		if v.justRemoved(op, err) {
+		if cl.justRemoved(op, err) {
 			return none, honeyant.E(name, honeyant.NotExist, "", err)
 		}
-		return none, v.fault(ctx, name, "", err)
+		return none, fault(ctx, name, "", err)
 	}
 	return r, nil
 }
 
-// fence cleans up after a dead session: it records the uncommitted data as lost, fences the users
-// of its locks, and calls Options.OnFenced.
-func (v *Volume) fence(s *session.Session) {
-	v.fencing.Lock()
-	defer v.fencing.Unlock()
-	if !s.End() {
-		return
+// Do implements meta.Doer. It sends op to the linked buckets if it concerns one, else to the
+// colony.
+func (cl *client) Do(ctx context.Context, op meta.Op) (meta.Reply, error) {
+	if cl.o.Linked != nil && cl.o.Linked.Answers(op) {
+		return cl.o.Linked.Do(ctx, colonyDoer{cl}, op)
 	}
-	v.o.Log.Error("metadata session is dead; what it had not committed is lost", "session", uint64(s.Meta.ID()))
-	lost := honeyant.E("volume.Flush", honeyant.Unavailable, fmt.Sprintf("session %d", s.Meta.ID()), honeyant.Fenced)
-	changed := v.state.LoseAll(s)
-	locks := v.locks.Of(lockSession{v, s})
-	unclaimed := v.loseLocks(locks, 0) // before the ledger forgets the locks and bytes are dropped
-	v.locks.Abandon(lockSession{v, s})
-	for _, ino := range unclaimed { // their descriptors may be in a handover between two daemons
-		v.locks.Forfeit(ino, locks[ino])
+	return cl.do(ctx, op)
+}
+
+// colonyDoer runs the operations that the linked buckets need from the colony.
+type colonyDoer struct{ cl *client }
+
+// Do implements meta.Doer.
+func (d colonyDoer) Do(ctx context.Context, op meta.Op) (meta.Reply, error) { return d.cl.do(ctx, op) }
+
+// askFreed is ask for an operation that may have to wait until the extents of an earlier truncation
+// are freed. The leader returns Conflict until then. sent is when the last attempt was sent.
+func askFreed[R meta.Reply](ctx context.Context, cl *client, name string, op meta.Request[R]) (r R, sent time.Time, err error) {
+	ctx, cancel := cl.o.within(ctx)
+	defer cancel()
+	for backoff := wait.Backoff(10 * time.Millisecond); ; {
+		sent = time.Now()
+		r, err = ask(ctx, cl, name, op)
+		if honeyant.KindOf(err) != honeyant.Conflict {
+			return r, sent, err
+		}
+		if backoff.Wait(ctx) != nil {
+			return r, sent, honeyant.E(name, honeyant.Unavailable, "", err)
+		}
 	}
-	for _, in := range v.allInodes() {
-		l := changed[in.ino]
-		delete(changed, in.ino)
-		l.Err = lost
-		in.loseSession(l, locks[in.ino] != nil, slices.Contains(unclaimed, in.ino))
+}
+
+// justRemoved reports whether op failed because this volume has just removed its inode's last name.
+func (cl *client) justRemoved(op meta.Op, err error) bool {
+	if honeyant.KindOf(err) != honeyant.Stale {
+		return false
 	}
-	for _, l := range changed {
-		l.Err = lost
-		v.loseInode(l)
+	switch op.(type) {
+	case *meta.Open, *meta.GetAttr, *meta.SetAttr, *meta.ReadLink, *meta.GetXattr, *meta.ListXattr, *meta.SetXattr, *meta.RemoveXattr:
+		return cl.removed.has(localstate.InodeOf(op))
 	}
-	v.state.Reset(s)
-	if v.o.OnFenced != nil {
-		v.hooks.Go(func() { v.o.OnFenced(s.Meta) })
+	return false
+}
+
+type (
+	fileKey    struct{} // fenceable
+	sessionKey struct{} // honeyant.SessionID
+)
+
+var (
+	errLockLost    = errors.New("the program lost a file lock; it must close its files and open them again")
+	errSessionOver = errors.New("the session that held the caller's locks is over")
+)
+
+// fenceable is the File through which a program makes a call.
+type fenceable interface {
+	FenceState() fence.State
+	Fenced() error
+}
+
+// checkSession returns an error if the caller's locks belong to a session that is over.
+func (cl *client) checkSession(ctx context.Context) error {
+	if id, ok := ctx.Value(sessionKey{}).(honeyant.SessionID); ok && id != cl.session() {
+		return honeyant.E("volume.Fence", honeyant.Unavailable, "", errSessionOver)
 	}
+	return nil
+}
+
+// session returns the live session, or 0.
+func (cl *client) session() honeyant.SessionID {
+	if s := cl.link.Current(); !s.Over() {
+		return s.Meta.ID()
+	}
+	return 0
+}
+
+// checkCaller returns an error if the caller has lost a lock. It may read /proc: hold no lock.
+func (cl *client) checkCaller(ctx context.Context) error {
+	if err := cl.checkSession(ctx); err != nil || !cl.fences.Any() {
+		return err
+	}
+	if f, ok := ctx.Value(fileKey{}).(fenceable); ok && f.FenceState() != fence.Clear {
+		return f.Fenced()
+	}
+	if cl.fences.Bars(localstate.ThreadOf(ctx)) {
+		return honeyant.E("volume.Fence", honeyant.Unavailable, "", errLockLost)
+	}
+	return nil
 }

@@ -6,14 +6,14 @@ import "time"
 // private: other machines must recall the lease to see it, and the recall commits the bytes. Files
 // below minPacked are still committed, inline, to the journal. A deferred inode stays in memory
 // until its writeback starts.
-func (in *inode) mayDeferCommit() bool {
-	if !in.v.state.Private(in.ino) {
+func (wr *writer) mayDeferCommit(in *inode) bool {
+	if !wr.state.Private(in.ino) {
 		return false
 	}
-	if in.reportsEarly() {
+	if wr.reportsEarly(in) {
 		return false // close must be able to report a lack of space
 	}
-	in.v.flusher.relieve(in.v)
+	wr.relieve()
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	switch {
@@ -37,27 +37,11 @@ const reportEarlyTime = time.Minute
 
 // reportsEarly reports whether storing the bytes may fail. Close must then wait, so that the
 // program gets the error before it exits.
-func (in *inode) reportsEarly() bool {
-	last := in.v.stats.lastLost.Load()
-	return in.scarce.Load() || in.v.credit.scarce() || last != 0 && time.Since(time.Unix(0, last)) < reportEarlyTime
+func (wr *writer) reportsEarly(in *inode) bool {
+	last := wr.losses.last.Load()
+	return in.scarce.Load() || wr.credit.scarce() || last != 0 && time.Since(time.Unix(0, last)) < reportEarlyTime
 }
-
-// WithoutFlush reports whether the File's descriptors may be closed without Flush. They may if the
-// file is new and private: other machines must recall the lease to see it, and the recall commits
-// the bytes. After a true result, each write commits before it returns whenever the file is not
-// private, or errors must be reported early (see reportsEarly).
-func (f *File) WithoutFlush() bool {
-	if !f.made || !f.in.private() {
-		return false
-	}
-	f.eager.Store(true)
-	return true
-}
-
-// Resumed marks the File as taken over from an earlier process. without is what WithoutFlush
-// returned there.
-func (f *File) Resumed(without bool) { f.eager.Store(without) }
 
 // private reports whether other machines need a recall to see writes, and storing the writes is
 // expected to succeed.
-func (in *inode) private() bool { return in.v.state.Private(in.ino) && !in.reportsEarly() }
+func (wr *writer) private(in *inode) bool { return wr.state.Private(in.ino) && !wr.reportsEarly(in) }

@@ -10,12 +10,22 @@ import (
 	"github.com/honeyant/honeyant/internal/wait"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/volume/extents"
+	"github.com/honeyant/honeyant/volume/localstate"
 	"github.com/honeyant/honeyant/volume/session"
 )
+
+// committer is what all commits of a volume need.
+type committer struct {
+	o        *Options
+	state    *localstate.State
+	client   *client
+	policies *policies
+}
 
 // commit records a file's uploaded bytes in the metadata: in the journal under an exclusive lease,
 // otherwise at the leader. A commit that is too large for one operation is split into parts.
 type commit struct {
+	by     *committer
 	in     *inode
 	name   string // of the call, for errors
 	parent context.Context
@@ -34,26 +44,8 @@ type commit struct {
 	doubt  bool // it failed, but the leader may still apply it
 }
 
-// commitOf builds one commit from consecutive writebacks.
-func (in *inode) commitOf(batch []*writeback) *commit {
-	first := batch[0]
-	c := &commit{
-		in: in, name: "volume.Flush", parent: in.v.ctx, began: first.began, s: first.session, expect: in.expectedBy(batch),
-		upload: func(ctx context.Context) (*meta.Commit, error) {
-			for _, w := range batch {
-				if err := w.uploadAgain(ctx); err != nil {
-					return nil, err
-				}
-			}
-			return commitOp(batch), nil
-		},
-	}
-	c.set(commitOp(batch))
-	return c
-}
-
 // commitOp returns the operation that commits writebacks.
-func commitOp(batch []*writeback) *meta.Commit {
+func commitOp(volume honeyant.VolumeID, batch []*writeback) *meta.Commit {
 	first := batch[0]
 	extents, chunks, killPriv := first.extents, first.chunks, first.killPriv
 	for _, w := range batch[1:] {
@@ -62,7 +54,7 @@ func commitOp(batch []*writeback) *meta.Commit {
 		killPriv = killPriv || w.killPriv
 	}
 	return &meta.Commit{
-		Volume: first.in.v.o.Volume, Ino: first.in.ino, Chunks: chunks, Extents: extents, KillPriv: killPriv,
+		Volume: volume, Ino: first.in.ino, Chunks: chunks, Extents: extents, KillPriv: killPriv,
 		KeepTimes: first.keepTimes, At: batch[len(batch)-1].at, Written: first.since,
 	}
 }
@@ -81,7 +73,7 @@ func (c *commit) next() *meta.Commit {
 // within returns the context for one attempt. A commit that has used up its deadline in the queue
 // still gets a quarter of one.
 func (c *commit) within() (context.Context, func()) {
-	deadline := c.in.v.o.Deadline
+	deadline := c.by.o.Deadline
 	ctx := lazy.WithTimeoutCause(c.parent, max(deadline-time.Since(c.began), deadline/4), session.ErrDeadline)
 	return ctx, ctx.End
 }
@@ -91,7 +83,7 @@ func (c *commit) within() (context.Context, func()) {
 func (c *commit) apply() (held bool) {
 	ctx, cancel := c.within()
 	defer cancel()
-	r, held, err := c.in.v.state.Apply(ctx, c.s, c.next())
+	r, held, err := c.by.state.Apply(ctx, c.s, c.next())
 	if held {
 		c.note(r, err)
 	}
@@ -124,10 +116,10 @@ func (c *commit) request(ctx context.Context) {
 	}
 	op := c.next()
 	op.LowWater = c.s.Chunks.LowWater()
-	c.note(c.in.v.state.Request(ctx, c.s, op))
+	c.note(c.by.state.Request(ctx, c.s, op))
 	c.doubt = session.OutcomeUnknown(c.err)
 	if honeyant.KindOf(c.err) == honeyant.Fenced {
-		c.in.v.fence(c.s)
+		c.by.client.fence(c.s)
 	}
 }
 
@@ -152,10 +144,9 @@ func (c *commit) note(r meta.Reply, err error) {
 //	Conflict               policy or members changed since the chunks were placed: upload again
 //	Stale                  a chunk is already dead, or the file is gone: upload again, once
 func (c *commit) remedy(ctx context.Context) bool {
-	v := c.in.v
 	switch honeyant.KindOf(c.err) {
 	case honeyant.NoSpace:
-		return time.Since(c.sent) < v.o.SpaceWait && c.space.Wait(ctx) == nil
+		return time.Since(c.sent) < c.by.o.SpaceWait && c.space.Wait(ctx) == nil
 	case honeyant.TooLarge, honeyant.OutOfRange:
 		if c.op.Append {
 			return len(c.op.Chunks) == 0 && c.renew(ctx)
@@ -167,7 +158,7 @@ func (c *commit) remedy(ctx context.Context) bool {
 		}
 		c.second = true
 	case honeyant.Conflict:
-		if time.Since(c.began) >= v.o.Deadline {
+		if time.Since(c.began) >= c.by.o.Deadline {
 			return false
 		}
 	default:
@@ -176,7 +167,7 @@ func (c *commit) remedy(ctx context.Context) bool {
 	if wait.For(ctx, 100*time.Millisecond) != nil {
 		return false
 	}
-	v.forgetPolicies(c.in)
+	c.by.policies.forgetPolicies(c.in)
 	return c.renew(ctx)
 }
 
@@ -224,5 +215,5 @@ func (c *commit) failure() error {
 	if kind := honeyant.KindOf(c.err); kind == honeyant.Conflict || kind == honeyant.Exist {
 		return honeyant.E(c.name, honeyant.Unavailable, c.in.object(), c.err)
 	}
-	return c.in.v.fault(c.parent, c.name, c.in.object(), c.err)
+	return fault(c.parent, c.name, c.in.object(), c.err)
 }

@@ -1,15 +1,12 @@
 package volume
 
 import (
-	"cmp"
-	"context"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/wait"
 	"github.com/honeyant/honeyant/placement"
 )
 
@@ -23,6 +20,9 @@ import (
 // gets NoSpace. A margin stays free for what is not counted: headers, replicas being healed, and
 // free space on the wrong stores.
 type spaceCredit struct {
+	o        *Options
+	unstored *unstoredBytes
+
 	mu           sync.Mutex // guards all below
 	until        time.Time  // when to recompute the fields below from the map
 	policy       honeyant.Policy
@@ -44,69 +44,24 @@ type storedPart struct {
 }
 
 const (
-	creditTTL        = 250 * time.Millisecond
-	creditPoll       = 100 * time.Millisecond
-	storedParts      = 16
-	creditPolicyWait = time.Second
+	creditTTL   = 250 * time.Millisecond
+	creditPoll  = 100 * time.Millisecond
+	storedParts = 16
 )
 
-// admitWrite waits until the credit covers a write of n bytes at off. The caller must call done
-// once the bytes are dirty or the write has failed. A lack of credit returns NoSpace only after
-// Options.SpaceWait: a new map may not list all stores yet, and deleted data frees space.
-func (v *Volume) admitWrite(ctx context.Context, in *inode, off, n int64) (done func(), err error) {
-	nothing := func() {}
-	if err := v.state.Full(in.ino); err != nil {
-		return nothing, honeyant.E("volume.Write", honeyant.NoSpace, in.object(), err)
-	}
-	if off+n <= honeyant.InlineLimit {
-		return nothing, nil // stored inline, in the metadata
-	}
-	// The policy determines the stores and the number of copies. If the leader does not reply, use
-	// the cached one.
-	if _, known := v.knownPolicy(in); !known || v.credit.scarce() {
-		v.refreshPolicy(ctx, in)
-	}
-	for deadline := time.Now().Add(v.o.Deadline); ; {
-		ok, full := v.reserve(in, n)
-		switch {
-		case ok:
-			return func() { v.credit.unreserve(n) }, nil
-		case !full.IsZero() && time.Since(full) >= v.o.SpaceWait && v.trashRoom(ctx, time.Since(full)) == 0, time.Now().After(deadline):
-			return nothing, honeyant.E("volume.Write", honeyant.NoSpace, in.object(), nil)
-		}
-		if err := wait.For(ctx, creditPoll); err != nil {
-			return nothing, v.fault(ctx, "volume.Write", in.object(), err)
-		}
-		v.refreshPolicy(ctx, in) // a newer policy may allow other stores
-	}
-}
-
-// refreshPolicy fetches an inode's policy if the cached one has expired. It waits at most
-// creditPolicyWait.
-func (v *Volume) refreshPolicy(ctx context.Context, in *inode) {
-	ctx, cancel := context.WithTimeout(ctx, creditPolicyWait)
-	defer cancel()
-	if p, err := v.policyOf(ctx, in); err == nil {
-		in.mu.Lock()
-		defer in.mu.Unlock()
-		in.policy.policy, in.policy.until = p, cmp.Or(in.policy.until, time.Now())
-	}
-}
-
 // reserve reserves n bytes if the credit covers them. If n exceeds the whole share, full is the
-// time since which the share has been too small. Otherwise it is zero.
-func (v *Volume) reserve(in *inode, n int64) (ok bool, full time.Time) {
-	policy, _ := v.knownPolicy(in)
-	r := &v.credit
+// time since which the share has been too small. Otherwise it is zero. It sets scarce to
+// whether space is scarce under the policy.
+func (r *spaceCredit) reserve(policy honeyant.Policy, n int64, scarce *atomic.Bool) (ok bool, full time.Time) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	now := time.Now()
-	v.refresh(policy, now)
-	in.scarce.Store(r.scarce())
+	r.refresh(policy, now)
+	scarce.Store(r.scarce())
 	if !r.known || r.share >= r.leastRefused {
 		r.shortSince = time.Time{}
 	}
-	if !r.known || r.share-r.used(v, now) >= n {
+	if !r.known || r.share-r.used(now) >= n {
 		r.reserved += n
 		return true, time.Time{}
 	}
@@ -120,32 +75,14 @@ func (v *Volume) reserve(in *inode, n int64) (ok bool, full time.Time) {
 	return false, r.shortSince
 }
 
-// knownPolicy returns the cached policy for an inode's data, or the default if none is cached.
-func (v *Volume) knownPolicy(in *inode) (p honeyant.Policy, known bool) {
-	in.mu.Lock()
-	have, at := in.policy, in.parent
-	in.mu.Unlock()
-	if !have.until.IsZero() {
-		return have.policy, true
-	}
-	if dir, ok := v.state.PolicyAt(in.ino); ok {
-		at = dir
-	}
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	have, known = v.policies[at]
-	return have.policy, known
-}
-
 // refresh recomputes the credit from the map, unless that was done recently for the same policy.
-// credit.mu is held.
-func (v *Volume) refresh(policy honeyant.Policy, now time.Time) {
-	r := &v.credit
+// r.mu is held.
+func (r *spaceCredit) refresh(policy honeyant.Policy, now time.Time) {
 	if !now.After(r.until) && policy.Equal(r.policy) {
 		return
 	}
-	m := v.o.Map()
-	r.until, r.policy, r.known = now.Add(min(creditTTL, v.o.MapAge)), policy, m != nil
+	m := r.o.Map()
+	r.until, r.policy, r.known = now.Add(min(creditTTL, r.o.MapAge)), policy, m != nil
 	if m == nil {
 		return
 	}
@@ -155,7 +92,7 @@ func (v *Volume) refresh(policy honeyant.Policy, now time.Time) {
 	// Writers under other policies also fill pinned stores, and have more credit if they can use
 	// more stores.
 	competed := slices.ContainsFunc(m.Stores, func(s honeyant.Store) bool { return s.Available > 0 && !policy.Uses(s.ID) })
-	r.low.Store(r.share < scarceFactor*v.o.WriteMemory || competed && r.free < scarcePinned)
+	r.low.Store(r.share < scarceFactor*r.o.WriteMemory || competed && r.free < scarcePinned)
 }
 
 // A credit below scarceFactor times Options.WriteMemory is scarce. Close then waits until the data
@@ -165,22 +102,31 @@ const scarceFactor = 2
 // scarcePinned is roughly how much other machines can write before the map shows it.
 const scarcePinned = 1 << 30
 
-// shortOfRoom reports whether space is scarce under the inode's policy.
-func (v *Volume) shortOfRoom(ctx context.Context, in *inode) bool {
-	policy, _ := v.policyOf(ctx, in) // the upload reports the error
-	v.credit.mu.Lock()
-	defer v.credit.mu.Unlock()
-	v.refresh(policy, time.Now())
-	return v.credit.scarce()
-}
-
 // scarce reports whether space is so short that write errors must be reported early.
 func (r *spaceCredit) scarce() bool { return r.low.Load() }
 
-// used returns the bytes that count against the credit. credit.mu is held.
-func (r *spaceCredit) used(v *Volume, now time.Time) int64 {
-	sum := r.reserved + v.stats.dirty.Load() + v.stats.inWriteback.Load()
-	part := v.storedPartAt(now)
+// scarceUnder is scarce for the given policy.
+func (r *spaceCredit) scarceUnder(policy honeyant.Policy) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.refresh(policy, time.Now())
+	return r.scarce()
+}
+
+// room returns the bytes that the whole colony can still take under a policy. known is false while
+// there is no map.
+func (r *spaceCredit) room(policy honeyant.Policy) (free int64, known bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	now := time.Now()
+	r.refresh(policy, now)
+	return r.free - r.used(now), r.known
+}
+
+// used returns the bytes that count against the credit. r.mu is held.
+func (r *spaceCredit) used(now time.Time) int64 {
+	sum := r.reserved + r.unstored.total()
+	part := r.storedPartAt(now)
 	for _, p := range r.stored {
 		if p.at > part-storedParts {
 			sum += p.bytes
@@ -189,16 +135,15 @@ func (r *spaceCredit) used(v *Volume, now time.Time) int64 {
 	return sum
 }
 
-func (v *Volume) storedPartAt(now time.Time) int64 {
-	return now.UnixNano() / max(1, int64(v.o.MapAge)/(storedParts-1))
+func (r *spaceCredit) storedPartAt(now time.Time) int64 {
+	return now.UnixNano() / max(1, int64(r.o.MapAge)/(storedParts-1))
 }
 
 // noteStored counts n stored bytes against the credit until the map shows them.
-func (v *Volume) noteStored(n int64) {
-	r := &v.credit
+func (r *spaceCredit) noteStored(n int64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	part := v.storedPartAt(time.Now())
+	part := r.storedPartAt(time.Now())
 	p := &r.stored[part%storedParts]
 	if p.at != part {
 		*p = storedPart{at: part}
@@ -213,23 +158,13 @@ func (r *spaceCredit) unreserve(n int64) {
 	r.reserved -= n
 }
 
-// fits reports whether n more bytes fit in the colony, waiting up to Options.SpaceWait for room. It
-// reserves nothing.
-func (v *Volume) fits(ctx context.Context, in *inode, n int64) bool {
-	for began := time.Now(); ; {
-		policy, _ := v.knownPolicy(in)
-		r := &v.credit
-		r.mu.Lock()
-		now := time.Now()
-		v.refresh(policy, now)
-		known, free := r.known, r.free-r.used(v, now)
-		r.mu.Unlock()
-		if !known || free >= n || free+v.trashRoom(ctx, 0) >= n {
-			return true
+// members counts the nodes that are not removed.
+func members(m *honeyant.Map) int {
+	n := 0
+	for _, node := range m.Nodes {
+		if node.State != honeyant.NodeRemoved {
+			n++
 		}
-		if time.Since(began) >= v.o.SpaceWait || wait.For(ctx, creditPoll) != nil {
-			return false
-		}
-		v.refreshPolicy(ctx, in)
 	}
+	return n
 }

@@ -39,10 +39,10 @@ type Dir struct {
 // It returns an error, once, if changes to the directory were lost since it was opened, or were
 // lost earlier and never reported.
 func (d *Dir) Sync(ctx context.Context) error {
-	ctx, cancel := d.v.within(ctx)
+	ctx, cancel := d.v.o.within(ctx)
 	defer cancel()
 	if err := d.v.state.Flush(ctx); err != nil {
-		return d.v.fault(ctx, "volume.SyncDir", "", err)
+		return fault(ctx, "volume.SyncDir", "", err)
 	}
 	return d.v.losses.TellSync(d.ino, &d.told)
 }
@@ -65,10 +65,10 @@ func (d *Dir) Ino() honeyant.Ino { return d.ino }
 // that entry. With plus, entries include attributes. An entry that exists during the whole listing
 // is seen exactly once.
 func (d *Dir) Read(ctx context.Context, cookie uint64, plus bool, emit func(meta.DirEntry) bool) error {
-	ctx, cancel := d.v.within(ctx)
+	ctx, cancel := d.v.o.within(ctx)
 	defer cancel()
 	if err := d.turn.Take(ctx); err != nil {
-		return d.v.fault(ctx, "volume.ReadDir", "", err)
+		return fault(ctx, "volume.ReadDir", "", err)
 	}
 	defer d.turn.Give()
 	skip := d.seek(cookie, plus)
@@ -82,7 +82,7 @@ func (d *Dir) Read(ctx context.Context, cookie uint64, plus bool, emit func(meta
 				continue
 			}
 			if plus {
-				e.Attr = d.v.seen(e.Attr)
+				e.Attr = d.v.inodes.seen(e.Attr)
 			}
 			if !emit(e) {
 				return nil
@@ -124,7 +124,7 @@ func (d *Dir) more(ctx context.Context, skip bool, cookie uint64) error {
 	if n := len(d.entries); n > 0 {
 		op.Cookie, op.After = d.entries[n-1].Cookie, d.entries[n-1].Name
 	}
-	r, err := ask(ctx, d.v, "volume.ReadDir", op)
+	r, err := ask(ctx, d.v.client, "volume.ReadDir", op)
 	if err != nil {
 		return err
 	}

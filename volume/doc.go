@@ -10,13 +10,22 @@
 // writebacks. A writeback is a set of dirty ranges that is being uploaded and committed. A file is
 // "held" while this node has its exclusive lease.
 //
-// Dependencies point one way. Files (File, Dir) use inodes, and inodes use writebacks and commits.
-// Both use package localstate, which reads and changes metadata under leases. That uses package
-// session, which calls the leader. localstate calls back through the interface localstate.Files.
+// Dependencies point one way, and no part refers to Volume. From the top:
+//
+//	Volume, File, Dir   the calls of programs; New joins the parts
+//	writer              the write path: buffer, uploader, packer, placer, commit
+//	reader              the read path; its loader reads chunks through the cache
+//	admission           free space (spaceCredit, policies); quotaCredit does the same for quotas
+//	inodeTable          the inodes in memory, each with its queue of writebacks
+//	client              metadata operations under the live session
+//
+// The client uses package localstate, which reads and changes metadata under leases. That uses
+// package session, which calls the leader. A lower part reaches a higher one only through what New
+// gives it: localstate.Files, writebackSteps, and a few functions. layers_test.go keeps the order.
 //
 // A write passes through File.WriteAt, admitWrite, buffer, startWriteback, upload, store,
 // commitUploaded, commit.apply (or commit.request), complete, and State.Flush. An exclusive lease
-// passes through State.take, install, Apply, startReturn, flushAndReturn, and returnLeases.
+// passes through taker.take, install, Apply, startReturn, flushAndReturn, and returnLeases.
 //
 // Invariants (with the rules of doc/internals/invariants.md in brackets):
 //

@@ -20,31 +20,23 @@ func (v *Volume) stage(ctx context.Context, op *meta.SetXattr) error {
 	if err != nil {
 		return err
 	}
-	in := v.peek(op.Ino)
+	in := v.inodes.peek(op.Ino)
 	if in != nil {
 		defer in.release()
 	}
 	if in == nil || a.Quota == 0 || a.UID != 0 && int(a.UID) != os.Geteuid() {
 		return honeyant.E(name, honeyant.NoAttr, op.Name, nil)
 	}
-	r, err := ask(ctx, v, name, op)
+	r, err := ask(ctx, v.client, name, op)
 	if honeyant.KindOf(err) == honeyant.Quota {
 		return honeyant.E(name, honeyant.NoAttr, op.Name, nil)
 	} else if err != nil {
 		return err
 	}
-	v.seen(r.Attr)
+	v.inodes.seen(r.Attr)
 	n, err := strconv.ParseInt(string(op.Value), 10, 64)
 	in.staged.Store(n)
 	return err
-}
-
-// unstage makes further writes to a file pay for all their bytes. It has got another name.
-func (v *Volume) unstage(ino honeyant.Ino) {
-	if in := v.peek(ino); in != nil {
-		in.staged.Store(0)
-		in.release()
-	}
 }
 
 // answerDoor answers the attributes that are questions; ok false: the name is none of them.
@@ -72,19 +64,19 @@ func (v *Volume) configured(ctx context.Context, ino honeyant.Ino) (bool, error)
 	if err := v.Publish(ctx, ino); err != nil {
 		return false, err
 	}
-	if p, err := ask(ctx, v, name, &meta.GetPolicy{Volume: v.o.Volume, Ino: ino}); err != nil || p.At == ino {
+	if p, err := ask(ctx, v.client, name, &meta.GetPolicy{Volume: v.o.Volume, Ino: ino}); err != nil || p.At == ino {
 		return err == nil, err
 	}
 	up, err := v.Lookup(ctx, ino, "..")
 	if err != nil || up.Quota != a.Quota {
 		return err == nil, err
 	}
-	own, err := ask(ctx, v, name, &meta.GetRetention{Volume: v.o.Volume, Ino: ino})
+	own, err := ask(ctx, v.client, name, &meta.GetRetention{Volume: v.o.Volume, Ino: ino})
 	if honeyant.KindOf(err) == honeyant.Unsupported { // the first release has no trash
 		return false, nil
 	} else if err != nil {
 		return false, err
 	}
-	above, err := ask(ctx, v, name, &meta.GetRetention{Volume: v.o.Volume, Ino: up.Ino})
+	above, err := ask(ctx, v.client, name, &meta.GetRetention{Volume: v.o.Volume, Ino: up.Ino})
 	return err == nil && above.Seconds != own.Seconds, err
 }

@@ -3,7 +3,10 @@ package volume
 import (
 	"slices"
 
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/ledger"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/rpc/wire"
 )
 
 // Writes under an exclusive lease are acknowledged on the assumption that nobody else writes before
@@ -17,7 +20,7 @@ func (in *inode) noteLeasedWrite() {
 	if in.dirtyLeased {
 		return
 	}
-	a, private := in.v.state.PrivateAttr(in.ino)
+	a, private := in.t.state.PrivateAttr(in.ino)
 	if private && !slices.ContainsFunc(in.queue.list, func(w *writeback) bool { return w.leased }) {
 		in.expected = meta.Content{Known: true, Size: a.Size, Mtime: a.Mtime}
 	}
@@ -34,3 +37,48 @@ func (in *inode) expectedBy(batch []*writeback) meta.Content {
 	}
 	return in.expected
 }
+
+// contentOf identifies the committed content of a file: each commit changes mtime (rule 16).
+func contentOf(a *honeyant.Attr) []byte {
+	return wire.Marshal(func(c *wire.Codec) {
+		wire.Time(c, &a.Mtime)
+		wire.Uint(c, &a.Size)
+	})
+}
+
+// noteContent updates the ledger note with which Restore detects another machine's writes. Only a
+// held file needs it: for other files, close and append commit at once, and the later commit wins.
+// The note is removed while this machine itself changes the content. in.mu is held.
+func (in *inode) noteContent() {
+	l := in.t.o.Ledger
+	if l == nil {
+		return
+	}
+	var a honeyant.Attr
+	wanted := len(in.dirty) > 0
+	if len(in.queue.list) > 0 {
+		wanted = in.queue.list[0].state != committing
+	}
+	if wanted = wanted && !in.settingAttr; wanted {
+		a, wanted = in.t.state.PrivateAttr(in.ino)
+	}
+	if key := (ledger.Key{Kind: noteContent, ID: uint64(in.ino)}); wanted {
+		l.Set(key, contentOf(&a))
+	} else {
+		l.Delete(key)
+	}
+}
+
+// markSettingAttr marks the start and the end of a SetAttr, for noteContent.
+func (in *inode) markSettingAttr(on bool) {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	in.settingAttr = on
+	in.noteContent()
+}
+
+// Kinds of notes in the ledger. Both are keyed by inode (doc/format/ledger.md).
+const (
+	noteContent = 23 // the committed content that the uncommitted bytes build on
+	noteLoss    = 24 // no value; marks a loss that no program has been told of
+)

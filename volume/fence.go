@@ -2,7 +2,7 @@ package volume
 
 import (
 	"context"
-	"errors"
+	"fmt"
 	"slices"
 
 	"github.com/honeyant/honeyant"
@@ -18,16 +18,6 @@ import (
 
 // ThreadKey is the context key for the ID (uint32) of the calling thread. 0 means unknown.
 type ThreadKey = localstate.ThreadKey
-
-type (
-	fileKey    struct{} // *File
-	sessionKey struct{} // honeyant.SessionID
-)
-
-var (
-	errLockLost    = errors.New("the program lost a file lock; it must close its files and open them again")
-	errSessionOver = errors.New("the session that held the caller's locks is over")
-)
 
 // Through returns the context for a call on the volume that a program makes through this File. The
 // call fails if the File is fenced.
@@ -74,34 +64,12 @@ func (f *File) Fenced() error {
 	return honeyant.E("volume.Fence", honeyant.Unavailable, f.object(), errLockLost)
 }
 
-// checkSession returns an error if the caller's locks belong to a session that is over.
-func (v *Volume) checkSession(ctx context.Context) error {
-	if id, ok := ctx.Value(sessionKey{}).(honeyant.SessionID); ok && id != v.Session() {
-		return honeyant.E("volume.Fence", honeyant.Unavailable, "", errSessionOver)
-	}
-	return nil
-}
-
-// checkCaller returns an error if the caller has lost a lock. It may read /proc: hold no lock.
-func (v *Volume) checkCaller(ctx context.Context) error {
-	if err := v.checkSession(ctx); err != nil || !v.fences.Any() {
-		return err
-	}
-	if f, ok := ctx.Value(fileKey{}).(*File); ok && f.FenceState() != fence.Clear {
-		return f.Fenced()
-	}
-	if v.fences.Bars(localstate.ThreadOf(ctx)) {
-		return honeyant.E("volume.Fence", honeyant.Unavailable, "", errLockLost)
-	}
-	return nil
-}
-
 // checkRead is a cheap checkCaller, for calls that cannot harm others.
 func (f *File) checkRead(ctx context.Context) error {
 	if err := f.Fenced(); err != nil {
 		return err
 	}
-	return f.v.checkSession(ctx)
+	return f.v.client.checkSession(ctx)
 }
 
 // checkWrite is checkCaller for a write. The kernel writes mapped pages back through any descriptor
@@ -114,7 +82,7 @@ func (f *File) checkWrite(ctx context.Context, w WriteFlags) error {
 	if _, writes := f.v.fences.OnFile(f.in.ino); writes && w.Cached {
 		return honeyant.E("volume.Fence", honeyant.Unavailable, f.object(), errLockLost)
 	}
-	return f.v.checkCaller(ctx)
+	return f.v.client.checkCaller(ctx)
 }
 
 // recheckWrite repeats checkWrite if locks were lost since it passed in *era. in.mu is held, and
@@ -136,7 +104,7 @@ func (v *Volume) loseLocks(locks map[honeyant.Ino]meta.Locks, device uint64) (un
 	if len(fenced) > 0 {
 		v.o.Log.Error("programs lost their file locks; they get EIO until they close their files", "descriptors", len(fenced))
 		slices.Sort(fenced)
-		v.start(func() { v.state.Invalidate(slices.Compact(fenced), ChangedRemotely) })
+		v.bg.start(func() { v.state.Invalidate(slices.Compact(fenced), ChangedRemotely) })
 	}
 	return unclaimed
 }
@@ -152,6 +120,57 @@ func (v *Volume) MountsResumed() { v.locks.ForgetForfeited() }
 // mapping makes no call that would detect it.
 func (v *Volume) watchSession(s *session.Session) {
 	if m, ok := s.Meta.(interface{ AfterFenced(func()) }); ok {
-		m.AfterFenced(func() { v.start(func() { v.fence(s) }) })
+		m.AfterFenced(func() { v.bg.start(func() { v.fence(s) }) })
 	}
+}
+
+// fence cleans up after a dead session: it records the uncommitted data as lost, fences the users
+// of its locks, and calls Options.OnFenced.
+func (v *Volume) fence(s *session.Session) {
+	v.fencing.Lock()
+	defer v.fencing.Unlock()
+	if !s.End() {
+		return
+	}
+	v.o.Log.Error("metadata session is dead; what it had not committed is lost", "session", uint64(s.Meta.ID()))
+	lost := honeyant.E("volume.Flush", honeyant.Unavailable, fmt.Sprintf("session %d", s.Meta.ID()), honeyant.Fenced)
+	changed := v.state.LoseAll(s)
+	locks := v.locks.Of(lockSession{v, s})
+	unclaimed := v.loseLocks(locks, 0) // before the ledger forgets the locks and bytes are dropped
+	v.locks.Abandon(lockSession{v, s})
+	for _, ino := range unclaimed { // their descriptors may be in a handover between two daemons
+		v.locks.Forfeit(ino, locks[ino])
+	}
+	for _, in := range v.inodes.all() {
+		l := changed[in.ino]
+		delete(changed, in.ino)
+		l.Err = lost
+		v.writer.loseSession(in, l, locks[in.ino] != nil, slices.Contains(unclaimed, in.ino))
+	}
+	for _, l := range changed {
+		l.Err = lost
+		v.writer.loseInode(l)
+	}
+	v.state.Reset(s)
+	if v.o.OnFenced != nil {
+		v.hooks.Go(func() { v.o.OnFenced(s.Meta) })
+	}
+}
+
+// lockSession adapts a session to package locks.
+type lockSession struct {
+	v *Volume
+	s *session.Session
+}
+
+// ID implements locks.Session.
+func (l lockSession) ID() honeyant.SessionID { return l.s.Meta.ID() }
+
+// Do implements locks.Session. It never retries under another session.
+func (l lockSession) Do(ctx context.Context, op meta.Op) (meta.Reply, error) {
+	r, err := l.v.state.Do(ctx, l.s, op)
+	if honeyant.KindOf(err) == honeyant.Fenced {
+		l.v.fence(l.s)
+	}
+	return r, err
 }

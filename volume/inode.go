@@ -2,30 +2,35 @@ package volume
 
 import (
 	"cmp"
+	"context"
+	"fmt"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/fence"
+	"github.com/honeyant/honeyant/internal/spin"
 	"github.com/honeyant/honeyant/internal/turn"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/volume/dirty"
 	"github.com/honeyant/honeyant/volume/extents"
+	"github.com/honeyant/honeyant/volume/localstate"
 	"github.com/honeyant/honeyant/volume/losses"
 	"github.com/honeyant/honeyant/volume/session"
 )
 
 // inode is the in-memory state of an inode that is open on this volume or has uncommitted bytes.
 type inode struct {
-	v   *Volume
+	t   *inodeTable
 	ino honeyant.Ino
 
 	write turn.Turn // serializes writes, truncations, copies and appends; held across I/O
 	reg   turn.Turn // serializes registering and deregistering the open
 
-	refs  int // calls, Files and writebacks that use it; guarded by Volume.mu
-	opens int // Files; guarded by Volume.mu
+	refs  int // calls, Files and writebacks that use it; guarded by inodeTable.mu
+	opens int // Files; guarded by inodeTable.mu
 
 	scarce atomic.Bool  // space under its policy was scarce at the last write
 	staged atomic.Int64 // bytes at its start that its quota does not count yet
@@ -65,25 +70,40 @@ type inode struct {
 	settingAttr bool // see noteContent
 }
 
+// inodeTable has the inodes that are in memory, and what they need to keep their metadata current.
+// It is safe for concurrent use.
+type inodeTable struct {
+	o      *Options
+	client *client
+	link   *session.Link
+	state  *localstate.State
+	fences *fence.Table
+	losses *lossLog
+	steps  writebackSteps // of each inode's queue; set by the writer
+
+	mu    *spin.Mutex // the volume's lock; guards byIno, and each inode's refs and opens
+	byIno map[honeyant.Ino]*inode
+}
+
 // hold finds or creates the inode's state, and takes a reference that release drops.
-func (v *Volume) hold(ino honeyant.Ino) *inode {
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	in := v.inodes[ino]
+func (t *inodeTable) hold(ino honeyant.Ino) *inode {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	in := t.byIno[ino]
 	if in == nil {
-		in = &inode{v: v, ino: ino, write: turn.New(1), reg: turn.New(1), streamEnd: -1}
-		in.queue = writebackQueue{steps: &v.steps, mu: &in.mu}
-		v.inodes[ino] = in
+		in = &inode{t: t, ino: ino, write: turn.New(1), reg: turn.New(1), streamEnd: -1}
+		in.queue = writebackQueue{steps: &t.steps, mu: &in.mu}
+		t.byIno[ino] = in
 	}
 	in.refs++
 	return in
 }
 
 // peek is hold, but returns nil if the inode has no state.
-func (v *Volume) peek(ino honeyant.Ino) *inode {
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	in := v.inodes[ino]
+func (t *inodeTable) peek(ino honeyant.Ino) *inode {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	in := t.byIno[ino]
 	if in != nil {
 		in.refs++
 	}
@@ -92,30 +112,30 @@ func (v *Volume) peek(ino honeyant.Ino) *inode {
 
 // retain takes another reference.
 func (in *inode) retain() {
-	in.v.mu.Lock()
-	defer in.v.mu.Unlock()
+	in.t.mu.Lock()
+	defer in.t.mu.Unlock()
 	in.refs++
 }
 
 // release drops a reference. The last one discards the state.
 func (in *inode) release() {
-	in.v.mu.Lock()
-	defer in.v.mu.Unlock()
+	in.t.mu.Lock()
+	defer in.t.mu.Unlock()
 	in.refs--
 	if in.refs == 0 {
-		delete(in.v.inodes, in.ino)
+		delete(in.t.byIno, in.ino)
 	}
 }
 
-// allInodes lists the inodes by number, which is their order of creation. Writing them back in that
+// all lists the inodes by number, which is their order of creation. Writing them back in that
 // order packs files of the same age into the same chunks.
-func (v *Volume) allInodes() []*inode {
-	v.mu.Lock()
-	all := make([]*inode, 0, len(v.inodes))
-	for _, in := range v.inodes {
+func (t *inodeTable) all() []*inode {
+	t.mu.Lock()
+	all := make([]*inode, 0, len(t.byIno))
+	for _, in := range t.byIno {
 		all = append(all, in)
 	}
-	v.mu.Unlock()
+	t.mu.Unlock()
 	slices.SortFunc(all, func(a, b *inode) int { return cmp.Compare(a.ino, b.ino) })
 	return all
 }
@@ -125,10 +145,10 @@ func (v *Volume) allInodes() []*inode {
 // leader confirmed it, while the session lives. in.mu is held.
 func (in *inode) fresh() bool {
 	// Compare versions: others may have changed it before the lease was taken.
-	if in.known && in.v.state.HoldsAt(in.ino, in.attr.Version) {
+	if in.known && in.t.state.HoldsAt(in.ino, in.attr.Version) {
 		return true
 	}
-	return in.known && (time.Since(in.checked) < in.v.o.FlushInterval && !in.v.link.Current().Over() || in.v.state.SharedAt(in.ino, in.attr.Version))
+	return in.known && (time.Since(in.checked) < in.t.o.FlushInterval && !in.t.link.Current().Over() || in.t.state.SharedAt(in.ino, in.attr.Version))
 }
 
 // learn caches attributes from the reply to a request made at the time sent. A newer Version drops
@@ -217,46 +237,70 @@ func (in *inode) timesKept() bool {
 	return in.timesSet || len(in.dirty) == 0
 }
 
-// seen caches attributes from a reply, and returns them merged with this volume's uncommitted
-// writes. The time of the request is unknown here, so they do not make the cached state fresh.
-func (v *Volume) seen(a honeyant.Attr) honeyant.Attr {
-	in := v.peek(a.Ino)
-	if in == nil {
-		return a
-	}
-	defer in.release()
-	in.mu.Lock()
-	defer in.mu.Unlock()
-	in.learn(a, time.Time{})
-	return in.merged(in.newest(a))
-}
-
 // recordLoss records a loss of the file, which each File then reports once. Call it before waking
 // those who wait for the lost data (V9). in.mu is held.
 func (in *inode) recordLoss(l losses.Loss) {
 	l.Ino, l.Dir, l.Name = in.ino, in.parent, in.name
 	in.epoch.number++
-	in.v.recordLoss(l)
+	in.t.losses.record(l)
 }
 
-// recordLoss records a loss. The inode need not have state in memory.
-func (v *Volume) recordLoss(l losses.Loss) {
-	v.losses.Add(l)
-	if l.Bytes > 0 {
-		v.stats.lostWrites.Add(1)
-		v.stats.lastLost.Store(time.Now().UnixNano())
+// isOpen reports whether the inode has an open File on this volume.
+func (t *inodeTable) isOpen(ino honeyant.Ino) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	in := t.byIno[ino]
+	return in != nil && in.opens > 0
+}
+
+// peekLocked returns the inode's state with in.mu held, or nil if it has none. done releases it.
+func (t *inodeTable) peekLocked(ino honeyant.Ino) (in *inode, done func()) {
+	if in = t.peek(ino); in == nil {
+		return nil, func() {}
+	}
+	in.mu.Lock()
+	return in, func() {
+		in.mu.Unlock()
+		in.release()
 	}
 }
 
-// loseInode records a loss and drops all uncommitted bytes of the file.
-func (v *Volume) loseInode(l losses.Loss) {
-	in := v.peek(l.Ino)
-	if in == nil {
-		v.recordLoss(l)
-		return
+func (in *inode) object() string { return fmt.Sprintf("inode %d", in.ino) }
+
+// newest returns a, or the cached attributes if they are newer: local writes may have been
+// committed while the reply was in flight. in.mu is held.
+func (in *inode) newest(a honeyant.Attr) honeyant.Attr {
+	if in.known && in.attr.Version > a.Version {
+		return in.attr
 	}
-	defer in.release()
+	return a
+}
+
+// lockWriter acquires in.write, waiting at most Options.Deadline.
+func (in *inode) lockWriter(ctx context.Context) error {
+	select {
+	case in.write <- struct{}{}: // usually free, so avoid starting a timer
+		return nil
+	default:
+	}
+	ctx, cancel := in.t.o.within(ctx)
+	defer cancel()
+	return in.write.Take(ctx)
+}
+
+// unstored returns how many bytes are not stored yet.
+func (in *inode) unstored() (n int64) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
-	in.loseUncommitted(l)
+	for _, w := range in.queue.list {
+		n += w.bytes
+	}
+	return n + in.dirtyBytes
+}
+
+// policyAt is a cached policy with its expiry. A stale policy only misplaces chunks, and healing
+// corrects missing or surplus copies.
+type policyAt struct {
+	policy honeyant.Policy
+	until  time.Time
 }

@@ -2,6 +2,7 @@ package volume
 
 import (
 	"context"
+	"errors"
 	"math"
 	"time"
 
@@ -9,7 +10,6 @@ import (
 	"github.com/honeyant/honeyant/internal/wait"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/volume/locks"
-	"github.com/honeyant/honeyant/volume/session"
 )
 
 // The first and the longest interval at which a blocking SetLock polls.
@@ -24,18 +24,18 @@ func (v *Volume) GetLock(ctx context.Context, ino honeyant.Ino, lock meta.FileLo
 	if meta.IsLinked(ino) {
 		return true, conflict, nil
 	}
-	if err := v.checkCaller(ctx); err != nil {
+	if err := v.client.checkCaller(ctx); err != nil {
 		return false, conflict, err
 	}
-	bounded, cancel := v.within(ctx)
+	bounded, cancel := v.o.within(ctx)
 	defer cancel()
 	if r, known, err := v.locks.Get(bounded, ino, lock); known || err != nil {
 		if err != nil {
-			err = v.fault(bounded, name, "", err)
+			err = fault(bounded, name, "", err)
 		}
 		return r.Granted, r.Conflict, err
 	}
-	r, err := ask(ctx, v, name, &meta.GetLock{Volume: v.o.Volume, Ino: ino, Lock: lock})
+	r, err := ask(ctx, v.client, name, &meta.GetLock{Volume: v.o.Volume, Ino: ino, Lock: lock})
 	if err != nil {
 		return false, meta.FileLock{}, err
 	}
@@ -53,10 +53,10 @@ func (v *Volume) SetLock(ctx context.Context, ino honeyant.Ino, lock meta.FileLo
 	if meta.IsLinked(ino) {
 		return lockLinked(lock)
 	}
-	in := v.hold(ino)
+	in := v.inodes.hold(ino)
 	defer in.release()
-	if err := in.flushShared(ctx); err != nil {
-		return v.fault(ctx, name, in.object(), err)
+	if err := v.writer.flushShared(ctx, in); err != nil {
+		return fault(ctx, name, in.object(), err)
 	}
 	in.mu.Lock()
 	in.locks++ // before the request: it may be granted even if the reply is lost
@@ -67,7 +67,7 @@ func (v *Volume) SetLock(ctx context.Context, ino honeyant.Ino, lock meta.FileLo
 		granted, err := v.tryLock(context.WithoutCancel(ctx), ino, lock)
 		switch {
 		case err != nil:
-			return v.fault(ctx, name, in.object(), err)
+			return fault(ctx, name, in.object(), err)
 		case granted:
 			in.granted()
 			return nil
@@ -81,12 +81,12 @@ func (v *Volume) SetLock(ctx context.Context, ino honeyant.Ino, lock meta.FileLo
 }
 
 func (v *Volume) tryLock(ctx context.Context, ino honeyant.Ino, lock meta.FileLock) (granted bool, err error) {
-	ctx, cancel := v.within(ctx)
+	ctx, cancel := v.o.within(ctx)
 	defer cancel()
 	for {
 		s, err := v.link.Live(ctx)
 		if err == nil {
-			err = v.checkCaller(ctx)
+			err = v.client.checkCaller(ctx)
 		}
 		if err != nil {
 			return false, err
@@ -106,12 +106,12 @@ func (v *Volume) tryLock(ctx context.Context, ino honeyant.Ino, lock meta.FileLo
 // Unlock commits the file's dirty bytes, unless the file is private, and releases the owner's locks
 // in the range. It then returns an error if the caller has lost a lock.
 func (v *Volume) Unlock(ctx context.Context, ino honeyant.Ino, lock meta.FileLock) error {
-	in := v.hold(ino)
+	in := v.inodes.hold(ino)
 	defer in.release()
 	if err := v.unlock(ctx, "volume.Unlock", in, lock); err != nil {
 		return err
 	}
-	return v.checkCaller(ctx)
+	return v.client.checkCaller(ctx)
 }
 
 func (v *Volume) unlock(ctx context.Context, name string, in *inode, lock meta.FileLock) error {
@@ -119,56 +119,30 @@ func (v *Volume) unlock(ctx context.Context, name string, in *inode, lock meta.F
 		return nil
 	}
 	defer v.state.AfterLock(in.ino)
-	flushed := in.flushShared(ctx)
-	ctx, cancel := v.within(ctx)
+	flushed := v.writer.flushShared(ctx, in)
+	ctx, cancel := v.o.within(ctx)
 	defer cancel()
 	if err := v.locks.Unlock(ctx, in.ino, lock); err != nil {
-		return v.fault(ctx, name, in.object(), err)
+		return fault(ctx, name, in.object(), err)
 	}
 	if flushed != nil {
-		return v.fault(ctx, name, in.object(), flushed)
+		return fault(ctx, name, in.object(), flushed)
 	}
 	return nil
-}
-
-// flushShared flushes the inode, unless other machines must recall its lease to see it.
-func (in *inode) flushShared(ctx context.Context) error {
-	if in.v.state.Private(in.ino) {
-		return nil
-	}
-	return in.flush(ctx)
-}
-
-// lockSession adapts a session to package locks.
-type lockSession struct {
-	v *Volume
-	s *session.Session
-}
-
-// ID implements locks.Session.
-func (l lockSession) ID() honeyant.SessionID { return l.s.Meta.ID() }
-
-// Do implements locks.Session. It never retries under another session.
-func (l lockSession) Do(ctx context.Context, op meta.Op) (meta.Reply, error) {
-	r, err := l.v.state.Do(ctx, l.s, op)
-	if honeyant.KindOf(err) == honeyant.Fenced {
-		l.v.fence(l.s)
-	}
-	return r, err
 }
 
 // ResumeLocks takes over a file's locks, as Options.OnLocks reported them to an earlier process.
 // granted is false if that process had another session, so the locks are lost. Call release once
 // the file is open again.
 func (v *Volume) ResumeLocks(ctx context.Context, ino honeyant.Ino, list meta.Locks) (granted bool, release func(), err error) {
-	ctx, cancel := v.within(ctx)
+	ctx, cancel := v.o.within(ctx)
 	defer cancel()
-	in := v.hold(ino)
+	in := v.inodes.hold(ino)
 	in.mu.Lock()
 	in.locks += len(list)
 	in.mu.Unlock()
 	if granted, err = v.locks.Resume(ctx, ino, list); err != nil {
-		err = v.fault(ctx, "volume.ResumeLocks", in.object(), err)
+		err = fault(ctx, "volume.ResumeLocks", in.object(), err)
 	}
 	return granted, in.release, err
 }
@@ -183,12 +157,12 @@ func (v *Volume) newLocks() *locks.Table {
 		Exclusive: v.state.Holds,
 		Held:      v.state.Keeps,
 		Commit: func(ctx context.Context, ino honeyant.Ino) error {
-			in := v.hold(ino)
+			in := v.inodes.hold(ino)
 			defer in.release()
-			return in.flush(ctx)
+			return v.writer.flush(ctx, in)
 		},
 		Changed:  v.o.OnLocks,
-		Start:    func(run func(context.Context)) { v.start(func() { run(v.ctx) }) },
+		Start:    func(run func(context.Context)) { v.bg.start(func() { run(v.bg.ctx) }) },
 		Deadline: v.o.Deadline,
 		Log:      v.o.Log,
 	})
@@ -199,25 +173,13 @@ func wholeFile(kind meta.LockKind, owner uint64) meta.FileLock {
 	return meta.FileLock{Kind: kind, Owner: owner, End: math.MaxInt64}
 }
 
-// locked reports whether this volume has requested a lock since the inode was opened. Only then
-// must close release locks.
-func (in *inode) locked() bool {
-	in.mu.Lock()
-	defer in.mu.Unlock()
-	return in.locks > 0
-}
-
 // Locked reports whether this node may hold a lock on the file, through any File.
 func (f *File) Locked() bool { return f.in.locked() }
 
-// granted records a granted lock. It makes the next read revalidate the cached state, regardless of
-// replies that are still in flight.
-func (in *inode) granted() {
-	in.mu.Lock()
-	defer in.mu.Unlock()
-	in.checked, in.forgotten = time.Time{}, time.Now()
-	if in.commitUnderway() { // the commit could hide the previous holder's change; see Epoch
-		in.epoch.number++
+// lockLinked grants every shared lock and no exclusive one, so no lock has to be recorded.
+func lockLinked(lock meta.FileLock) error {
+	if lock.Write {
+		return honeyant.E("volume.SetLock", honeyant.ReadOnly, "", errors.New("a linked bucket has only shared locks"))
 	}
-	in.locks++ // count again: the death of a session since the request resets the count
+	return nil
 }

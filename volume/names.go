@@ -2,6 +2,8 @@ package volume
 
 import (
 	"context"
+	"strings"
+	"time"
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/meta"
@@ -10,23 +12,23 @@ import (
 // Lookup finds a name, including "." and "..", in a directory. It returns NotExist if there is
 // none.
 func (v *Volume) Lookup(ctx context.Context, parent honeyant.Ino, name string) (honeyant.Attr, error) {
-	return v.askSettled(func() (honeyant.Attr, error) {
-		r, err := ask(ctx, v, "volume.Lookup", &meta.Lookup{Volume: v.o.Volume, Parent: parent, Name: name})
+	return v.inodes.askSettled(func() (honeyant.Attr, error) {
+		r, err := ask(ctx, v.client, "volume.Lookup", &meta.Lookup{Volume: v.o.Volume, Parent: parent, Name: name})
 		if err != nil {
 			return honeyant.Attr{}, err
 		}
-		return v.seen(r.Attr), nil
+		return v.inodes.seen(r.Attr), nil
 	})
 }
 
 // Make creates a directory, fifo, socket, device, symlink or empty file. It returns Exist if the
 // name exists.
 func (v *Volume) Make(ctx context.Context, n NewNode) (honeyant.Attr, error) {
-	r, err := ask(ctx, v, "volume.Make", v.makeOp(n, true, false))
+	r, err := ask(ctx, v.client, "volume.Make", v.makeOp(n, true, false))
 	if err != nil {
 		return honeyant.Attr{}, err
 	}
-	return v.seen(r.Attr), nil
+	return v.inodes.seen(r.Attr), nil
 }
 
 func (v *Volume) makeOp(n NewNode, exclusive, open bool) *meta.Make {
@@ -48,11 +50,11 @@ func (v *Volume) LinkUnnamed(ctx context.Context, ino, parent honeyant.Ino, name
 
 func (v *Volume) addName(ctx context.Context, op *meta.Link) (honeyant.Attr, error) {
 	v.unstage(op.Ino)
-	r, err := ask(ctx, v, "volume.Link", op)
+	r, err := ask(ctx, v.client, "volume.Link", op)
 	if err != nil {
 		return honeyant.Attr{}, err
 	}
-	return v.seen(r.Attr), nil
+	return v.inodes.seen(r.Attr), nil
 }
 
 // Unlink removes the name of a non-directory. An open file remains until all machines release it.
@@ -63,11 +65,11 @@ func (v *Volume) Unlink(ctx context.Context, parent honeyant.Ino, name string) e
 
 // Remove is Unlink, but also returns the attributes of the unlinked inode.
 func (v *Volume) Remove(ctx context.Context, parent honeyant.Ino, name string) (honeyant.Attr, error) {
-	r, err := ask(ctx, v, "volume.Unlink", v.unlinkOp(ctx, parent, name))
+	r, err := ask(ctx, v.client, "volume.Unlink", v.unlinkOp(ctx, parent, name))
 	if err != nil {
 		return honeyant.Attr{}, err
 	}
-	v.seen(r.Attr)
+	v.inodes.seen(r.Attr)
 	v.unlinked(&r.Attr, false)
 	return r.Attr, nil
 }
@@ -80,26 +82,26 @@ func (v *Volume) unlinked(a *honeyant.Attr, replaced bool) {
 		return
 	}
 	if !replaced {
-		v.removed.note(a.Ino)
+		v.client.removed.note(a.Ino)
 	}
-	if in := v.peek(a.Ino); in != nil {
+	if in := v.inodes.peek(a.Ino); in != nil {
 		defer in.release()
 		in.mu.Lock()
 		defer in.mu.Unlock()
-		in.orphaned = !v.isOpen(a.Ino)
+		in.orphaned = !v.inodes.isOpen(a.Ino)
 		switch {
 		case !in.orphaned:
 		case replaced:
-			in.startWriteback()
+			v.writer.startWriteback(in)
 		default:
-			in.dropDirty()
+			v.writer.dropDirty(in)
 		}
 	}
 }
 
 // Rmdir removes an empty directory.
 func (v *Volume) Rmdir(ctx context.Context, parent honeyant.Ino, name string) error {
-	_, err := ask(ctx, v, "volume.Rmdir", &meta.Rmdir{Volume: v.o.Volume, Parent: parent, Name: name})
+	_, err := ask(ctx, v.client, "volume.Rmdir", &meta.Rmdir{Volume: v.o.Volume, Parent: parent, Name: name})
 	return err
 }
 
@@ -115,16 +117,16 @@ func (v *Volume) Move(ctx context.Context, op *meta.Rename) (*meta.RenameReply, 
 	with := *op
 	with.Volume = v.o.Volume
 	if err := v.commitRenamed(ctx, &with); err != nil {
-		return nil, v.fault(ctx, "volume.Rename", op.OldName, err)
+		return nil, fault(ctx, "volume.Rename", op.OldName, err)
 	}
-	r, err := ask(ctx, v, "volume.Rename", &with)
+	r, err := ask(ctx, v.client, "volume.Rename", &with)
 	if err != nil {
 		return nil, err
 	}
-	v.seen(r.Moved)
+	v.inodes.seen(r.Moved)
 	v.unstage(r.Moved.Ino)
 	if r.Other.Ino != 0 {
-		v.seen(r.Other)
+		v.inodes.seen(r.Other)
 		v.unlinked(&r.Other, true)
 	}
 	return r, nil
@@ -132,9 +134,58 @@ func (v *Volume) Move(ctx context.Context, op *meta.Rename) (*meta.RenameReply, 
 
 // ReadLink returns a symlink's target.
 func (v *Volume) ReadLink(ctx context.Context, ino honeyant.Ino) (string, error) {
-	r, err := ask(ctx, v, "volume.ReadLink", &meta.ReadLink{Volume: v.o.Volume, Ino: ino})
+	r, err := ask(ctx, v.client, "volume.ReadLink", &meta.ReadLink{Volume: v.o.Volume, Ino: ino})
 	if err != nil {
 		return "", err
 	}
 	return r.Target, nil
+}
+
+// unstage makes further writes to a file pay for all their bytes. It has got another name.
+func (v *Volume) unstage(ino honeyant.Ino) {
+	if in := v.inodes.peek(ino); in != nil {
+		in.staged.Store(0)
+		in.release()
+	}
+}
+
+// trashCommitWait bounds how long an unlink waits for the file's last writes.
+const trashCommitWait = 2 * time.Second
+
+// unlinkOp prepares an unlink so that no file enters the trash without its last writes. If the file
+// has committed data, its remaining writes are committed first. If it has only uncommitted data, it
+// counts as a temporary file and is discarded.
+func (v *Volume) unlinkOp(ctx context.Context, parent honeyant.Ino, name string) *meta.Unlink {
+	op := &meta.Unlink{Volume: v.o.Volume, Parent: parent, Name: name}
+	if db, ok := strings.CutSuffix(name, "-journal"); ok && db != "" {
+		// SQLite commits by deleting its journal. A restore must tell that from rm.
+		a, err := v.Lookup(ctx, parent, db)
+		op.Spent = err == nil && a.IsFile() && v.inodes.isOpen(a.Ino)
+	}
+	if v.unstored.dirty.Load() == 0 && v.unstored.inWriteback.Load() == 0 {
+		return op
+	}
+	ino, _ := v.state.Renamed(&meta.Rename{OldParent: parent, OldName: name})
+	if ino == 0 {
+		ino = v.state.CachedChild(parent, name)
+	}
+	in := v.inodes.peek(ino)
+	if in == nil {
+		return op
+	}
+	defer in.release()
+	in.mu.Lock()
+	_, pending := in.unflushed()
+	a := in.attr
+	in.mu.Unlock()
+	switch {
+	case !pending || a.Nlink > 1:
+	case a.Size == 0:
+		op.Discard = true
+	default:
+		ctx, cancel := context.WithTimeout(ctx, trashCommitWait)
+		defer cancel()
+		_ = v.writer.flush(ctx, in) // deleting must work in any case; the trash keeps what was committed
+	}
+	return op
 }

@@ -18,23 +18,23 @@ const (
 
 // loadSmallFiles starts loading the data of the small files in a page of a listing. The page was
 // prefetched because other files in the directory are being read. It does not wait.
-func (v *Volume) loadSmallFiles(r *meta.ReadDirReply) {
-	all := extents.Stretches(r, min(neighboursMost, v.o.ReadMemory/4))
+func (ld *loader) loadSmallFiles(r *meta.ReadDirReply) {
+	all := extents.Stretches(r, min(neighboursMost, ld.o.ReadMemory/4))
 	if len(all) == 0 {
 		return
 	}
-	v.start(func() {
+	ld.bg.start(func() {
 		turns := turn.New(neighbourLoads)
 		var loads sync.WaitGroup
 		for _, n := range all {
-			v.entries(n, func(e *readcache.Entry) {
-				if turns.Take(v.ctx) != nil {
-					v.cache.Loaded(e, errClosed)
+			ld.entries(n, func(e *readcache.Entry) {
+				if turns.Take(ld.bg.ctx) != nil {
+					ld.cache.Loaded(e, errClosed)
 					return
 				}
 				loads.Go(func() {
 					defer turns.Give()
-					v.fetchEntry(n.Ref, e)
+					ld.fetchEntry(n.Ref, e)
 				})
 			})
 		}
@@ -44,7 +44,7 @@ func (v *Volume) loadSmallFiles(r *meta.ReadDirReply) {
 
 // loadPackNeighbours starts loading the part of a pack around a small file, if another file was
 // just read from that pack. Files that were written together are usually read together.
-func (v *Volume) loadPackNeighbours(size uint64, pieces []extents.Piece) {
+func (ld *loader) loadPackNeighbours(size uint64, pieces []extents.Piece) {
 	if size > maxPacked {
 		return
 	}
@@ -52,17 +52,17 @@ func (v *Volume) loadPackNeighbours(size uint64, pieces []extents.Piece) {
 		if uint64(p.Ref.Sum.Length) < 4*size {
 			continue
 		}
-		if from, to, again := v.cache.Miss(p.Ref.ID, int(p.Off)); again {
-			v.load(p.Ref, from, to) // the read waits for this load until its context ends
+		if from, to, again := ld.cache.Miss(p.Ref.ID, int(p.Off)); again {
+			ld.load(p.Ref, from, to) // the read waits for this load until its context ends
 		}
 	}
 }
 
 // entries creates the missing cache entries for a part of a chunk, and calls load for each. It
 // stops when the cache is full.
-func (v *Volume) entries(n extents.Stretch, load func(*readcache.Entry)) {
+func (ld *loader) entries(n extents.Stretch, load func(*readcache.Entry)) {
 	for at := n.From; at < n.To; {
-		e, next, room := v.cache.Begin(n.Ref.ID, int(n.Ref.Sum.Length), at, n.To)
+		e, next, room := ld.cache.Begin(n.Ref.ID, int(n.Ref.Sum.Length), at, n.To)
 		if !room {
 			return
 		}

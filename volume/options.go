@@ -122,3 +122,17 @@ func (o *Options) Validate() error {
 	}
 	return honeyant.E("volume.Validate", honeyant.Invalid, "options", errors.Join(faults...))
 }
+
+// within limits ctx to Options.Deadline.
+func (o *Options) within(ctx context.Context) (context.Context, context.CancelFunc) {
+	return session.Within(ctx, o.Deadline)
+}
+
+// Linked answers the operations inside linked buckets. Options.Chunks reads their chunks.
+type Linked interface {
+	Answers(op meta.Op) bool
+	Do(ctx context.Context, colony meta.Doer, op meta.Op) (meta.Reply, error)
+}
+
+// maxPacked is the size in bytes of the largest file that shares a chunk with others.
+const maxPacked = 128 << 10

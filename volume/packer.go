@@ -9,6 +9,8 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/worker"
+	"github.com/honeyant/honeyant/volume/localstate"
+	"github.com/honeyant/honeyant/volume/readcache"
 	"github.com/honeyant/honeyant/volume/session"
 )
 
@@ -19,7 +21,16 @@ import (
 // Hundreds of goroutines would queue for that lock and delay the programs' changes. It is safe for
 // concurrent use.
 type packer struct {
-	v *Volume
+	o         *Options
+	bg        *background
+	link      *session.Link
+	state     *localstate.State
+	policies  *policies
+	admission *admission
+	placer    *placer
+	uploader  *uploader
+	flusher   *flusher
+	cache     *readcache.Cache // gets the stored packs
 
 	mu sync.Mutex // guards below
 	// Writebacks arrive here in one batch per flush. Sending each pack as soon as it is full would
@@ -28,18 +39,23 @@ type packer struct {
 	running int
 }
 
-const (
-	// minPacked is the size in bytes below which a writeback within the inline limit is always
-	// stored inline.
-	minPacked = 512
-	// maxPacked is the size in bytes of the largest writeback that shares a chunk.
-	maxPacked = 128 << 10
-	// maxPacking limits the packs in flight.
-	maxPacking = 2
-)
+// minPacked is the size in bytes below which a writeback within the inline limit is always stored
+// inline.
+const minPacked = 512
 
 // small reports whether the packer handles a writeback.
-func (p *packer) small(w *writeback) bool { return w.bytes <= min(maxPacked, int64(p.v.packMax)) }
+func (p *packer) small(w *writeback) bool {
+	return w.bytes <= min(maxPacked, int64(p.uploader.packMax))
+}
+
+// dispatch starts a writeback's upload, which ends in uploadDone. It returns false if the volume is
+// closed.
+func (p *packer) dispatch(w *writeback) bool {
+	if p.small(w) {
+		return p.add(w)
+	}
+	return p.bg.start(func() { p.uploader.run(w) })
+}
 
 // add queues a writeback. It returns false if the volume is closed.
 func (p *packer) add(w *writeback) bool {
@@ -50,7 +66,7 @@ func (p *packer) add(w *writeback) bool {
 		p.running++
 	}
 	p.mu.Unlock()
-	if !begin || p.v.start(p.work) {
+	if !begin || p.bg.start(p.work) {
 		return true
 	}
 	p.mu.Lock()
@@ -79,7 +95,7 @@ func (p *packer) next() (batch []*writeback, alone bool) {
 	defer p.mu.Unlock()
 	var bytes int64
 	for _, w := range p.waiting {
-		if bytes += w.bytes; len(batch) > 0 && bytes > int64(p.v.packMax) {
+		if bytes += w.bytes; len(batch) > 0 && bytes > int64(p.uploader.packMax) {
 			break
 		}
 		batch = append(batch, w)
@@ -100,10 +116,9 @@ type pack struct {
 // process uploads and commits a batch. A writeback whose file is not held gets its own goroutine,
 // because its commit waits for the leader.
 func (p *packer) process(batch []*writeback, alone bool) {
-	v := p.v
-	ctx, cancel := context.WithTimeoutCause(v.ctx, v.o.Deadline, session.ErrDeadline)
+	ctx, cancel := context.WithTimeoutCause(p.bg.ctx, p.o.Deadline, session.ErrDeadline)
 	defer cancel()
-	s, err := v.link.Live(ctx)
+	s, err := p.link.Live(ctx)
 	if err != nil {
 		for _, w := range batch {
 			w.uploadDone(ctx, err)
@@ -114,17 +129,17 @@ func (p *packer) process(batch []*writeback, alone bool) {
 	for _, w := range batch {
 		w.session = s
 		switch {
-		case time.Since(w.began) > v.o.Deadline: // it timed out in the queue
+		case time.Since(w.began) > p.o.Deadline: // it timed out in the queue
 			w.uploadDone(ctx, session.ErrDeadline)
-		case !v.state.TakesCommits(w.in.ino):
-			if !v.start(w.run) {
-				w.run()
+		case !p.state.TakesCommits(w.in.ino):
+			if !p.bg.start(func() { p.uploader.run(w) }) {
+				p.uploader.run(w)
 			}
-		case w.inline() && (w.bytes < minPacked || alone && v.flusher.quiet() || v.shortOfRoom(ctx, w.in)):
+		case w.inline() && (w.bytes < minPacked || alone && p.flusher.quiet() || p.admission.shortOfRoom(ctx, w.in)):
 			w.putInline()
 			w.uploadDone(ctx, nil)
 		default:
-			policy, err := v.policyOf(ctx, w.in)
+			policy, err := p.policies.policyOf(ctx, w.in)
 			if err != nil {
 				w.uploadDone(ctx, err)
 				break
@@ -157,23 +172,22 @@ func (p *packer) process(batch []*writeback, alone bool) {
 				continue
 			}
 			w.uploadDone(ctx, err)
-			v.state.Yield()
+			p.state.Yield()
 		}
 	}
 }
 
 // store concatenates the bytes of writebacks into one chunk, stores it, and sets their extents.
 func (p *packer) store(ctx context.Context, s *session.Session, files []*writeback) (honeyant.ChunkRef, error) {
-	v := p.v
-	if err := v.uploads.Take(ctx); err != nil {
+	if err := p.uploader.uploads.Take(ctx); err != nil {
 		return honeyant.ChunkRef{}, err
 	}
-	defer v.uploads.Give()
-	buffer, err := v.packs.Take(ctx)
+	defer p.uploader.uploads.Give()
+	buffer, err := p.uploader.packs.Take(ctx)
 	if err != nil {
 		return honeyant.ChunkRef{}, err
 	}
-	defer v.packs.Give(buffer)
+	defer p.uploader.packs.Give(buffer)
 	data := buffer[:0]
 	id := s.NewChunk()
 	for _, w := range files {
@@ -182,11 +196,11 @@ func (p *packer) store(ctx context.Context, s *session.Session, files []*writeba
 			data = append(data, r.Bytes()...)
 		}
 	}
-	ref, err := v.store(ctx, files[0].in, id, data)
+	ref, err := p.placer.store(ctx, files[0].in, id, data)
 	if err != nil {
 		s.Settle(id)
 		return ref, err
 	}
-	v.cache.Keep(id, data) // new files are often read next, as in a build after unpacking
+	p.cache.Keep(id, data) // new files are often read next, as in a build after unpacking
 	return ref, nil
 }

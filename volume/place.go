@@ -5,101 +5,23 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/wait"
-	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/placement"
+	"github.com/honeyant/honeyant/volume/buffers"
 )
 
-// policyAt is a cached policy with its expiry. A stale policy only misplaces chunks, and healing
-// corrects missing or surplus copies.
-type policyAt struct {
-	policy honeyant.Policy
-	until  time.Time
-}
+// placer stores chunks on as many stores as their policy wants. It is safe for concurrent use.
+type placer struct {
+	o        *Options
+	policies *policies
+	pool     *buffers.Pool // learns how fast the stores are
 
-const (
-	policyTTL   = 5 * time.Second
-	maxPolicies = 4096
-)
-
-// policyOf returns the policy for an inode's data, cached for policyTTL. A new file uses the policy
-// of its directory.
-func (v *Volume) policyOf(ctx context.Context, in *inode) (honeyant.Policy, error) {
-	in.mu.Lock()
-	have, parent, names := in.policy, in.parent, in.attr.Nlink
-	in.mu.Unlock()
-	if time.Now().Before(have.until) {
-		return have.policy, nil
-	}
-	at := in.ino
-	if dir, ok := v.state.PolicyAt(in.ino); ok { // the leader may not know the inode yet
-		at = dir
-	} else if parent != 0 {
-		at = parent
-	}
-	if names > 1 && at != in.ino { // only the leader knows the policies of all names
-		if r, err := meta.Do(ctx, doer{v}, &meta.GetPolicy{Volume: v.o.Volume, Ino: in.ino}); err == nil {
-			in.mu.Lock()
-			defer in.mu.Unlock()
-			in.policy = policyAt{policy: r.Policy, until: time.Now().Add(policyTTL)}
-			return r.Policy, nil
-		}
-	}
-	v.mu.Lock()
-	have = v.policies[at]
-	v.mu.Unlock()
-	if time.Now().Before(have.until) {
-		return have.policy, nil
-	}
-	r, err := meta.Do(ctx, doer{v}, &meta.GetPolicy{Volume: v.o.Volume, Ino: at})
-	if err != nil && at != in.ino && (honeyant.KindOf(err) == honeyant.NotExist || honeyant.KindOf(err) == honeyant.Stale) {
-		// The directory is gone, so ask for the inode's own policy.
-		r, err = meta.Do(ctx, doer{v}, &meta.GetPolicy{Volume: v.o.Volume, Ino: in.ino})
-	}
-	if err != nil {
-		return honeyant.Policy{}, err
-	}
-	have = policyAt{policy: r.Policy, until: time.Now().Add(policyTTL)}
-	in.mu.Lock()
-	in.policy = have
-	in.mu.Unlock()
-	v.mu.Lock()
-	if len(v.policies) >= maxPolicies {
-		clear(v.policies)
-	}
-	v.policies[at] = have
-	v.mu.Unlock()
-	return r.Policy, nil
-}
-
-// forgetPolicies drops the inode's cached policy, so that the next flush fetches it.
-func (v *Volume) forgetPolicies(in *inode) {
-	in.mu.Lock()
-	in.policy = policyAt{}
-	parent := in.parent
-	in.mu.Unlock()
-	at, held := v.state.PolicyAt(in.ino)
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	delete(v.policies, parent)
-	delete(v.policies, in.ino)
-	if held {
-		delete(v.policies, at)
-	}
-}
-
-// members counts the nodes that are not removed.
-func members(m *honeyant.Map) int {
-	n := 0
-	for _, node := range m.Nodes {
-		if node.State != honeyant.NodeRemoved {
-			n++
-		}
-	}
-	return n
+	chunksInFlight atomic.Int64
+	lastShort      atomic.Int64 // when a chunk last got too few copies, in Unix nanoseconds
 }
 
 // store writes one chunk to as many stores as the policy wants. While fewer than the minimum accept
@@ -108,25 +30,25 @@ func members(m *honeyant.Map) int {
 // Stores may refuse a chunk although the map lists them as usable. So after Options.SpaceWait one
 // copy is enough, unless min_copies was set explicitly (rule 32). NoSpace is retried only for that
 // long.
-func (v *Volume) store(ctx context.Context, in *inode, id honeyant.ChunkID, data []byte) (honeyant.ChunkRef, error) {
-	v.stats.chunksInFlight.Add(1)
-	defer v.stats.chunksInFlight.Add(-1)
-	policy, err := v.policyOf(ctx, in)
+func (pl *placer) store(ctx context.Context, in *inode, id honeyant.ChunkID, data []byte) (honeyant.ChunkRef, error) {
+	pl.chunksInFlight.Add(1)
+	defer pl.chunksInFlight.Add(-1)
+	policy, err := pl.policies.policyOf(ctx, in)
 	if err != nil {
 		return honeyant.ChunkRef{}, err
 	}
 	began := time.Now()
 	for backoff := wait.Backoff(50 * time.Millisecond); ; {
-		ref, err := v.storeOnce(ctx, policy, id, data, time.Since(began) >= v.o.SpaceWait)
+		ref, err := pl.storeOnce(ctx, policy, id, data, time.Since(began) >= pl.o.SpaceWait)
 		if err == nil {
-			v.pool.Carried(len(data), began)
+			pl.pool.Carried(len(data), began)
 			return ref, nil
 		}
 		switch honeyant.KindOf(err) {
 		case honeyant.Invalid, honeyant.Corrupt, honeyant.Exist:
 			return ref, err // a retry would fail the same way
 		case honeyant.NoSpace:
-			if time.Since(began) >= v.o.SpaceWait {
+			if time.Since(began) >= pl.o.SpaceWait {
 				return ref, err
 			}
 		}
@@ -136,15 +58,15 @@ func (v *Volume) store(ctx context.Context, in *inode, id honeyant.ChunkID, data
 	}
 }
 
-func (v *Volume) storeOnce(ctx context.Context, policy honeyant.Policy, id honeyant.ChunkID, data []byte, few bool) (honeyant.ChunkRef, error) {
-	m := v.o.Map()
+func (pl *placer) storeOnce(ctx context.Context, policy honeyant.Policy, id honeyant.ChunkID, data []byte, few bool) (honeyant.ChunkRef, error) {
+	m := pl.o.Map()
 	if m == nil {
 		return honeyant.ChunkRef{}, honeyant.E("volume.Flush", honeyant.Unavailable, "cluster map", nil)
 	}
 	keep := policy.On(m)
-	o := placement.Options{Local: v.o.Node, Size: int64(len(data))}
-	if v.o.Links != nil {
-		o.Links = v.o.Links()
+	o := placement.Options{Local: pl.o.Node, Size: int64(len(data))}
+	if pl.o.Links != nil {
+		o.Links = pl.o.Links()
 	}
 	targets, err := placement.Choose(m, policy, keep.Copies, o)
 	// Use draining stores rather than lose an accepted write.
@@ -171,7 +93,7 @@ func (v *Volume) storeOnce(ctx context.Context, policy honeyant.Policy, id honey
 	next := func(bad []honeyant.StoreID) (honeyant.StoreID, bool) {
 		mu.Lock()
 		defer mu.Unlock()
-		o, m := o, v.o.Map()
+		o, m := o, pl.o.Map()
 		o.Exclude = append(slices.Clone(used), bad...)
 		for _, id := range used { // a second store on the same node is not a second copy
 			if has, ok := m.Store(id); ok && !slices.Contains(bad, id) {
@@ -187,14 +109,14 @@ func (v *Volume) storeOnce(ctx context.Context, policy honeyant.Policy, id honey
 		return more[0], true
 	}
 	began := time.Now()
-	ref, err := v.o.Chunks.Write(ctx, id, data, targets, next)
+	ref, err := pl.o.Chunks.Write(ctx, id, data, targets, next)
 	if err == nil && len(ref.Replicas) < least {
 		err = honeyant.E("volume.Flush", honeyant.Unavailable, "chunk "+id.String(),
 			fmt.Errorf("only %d stores took it, and the policy requires at least %d copies", len(ref.Replicas), least))
-		v.release(ctx, ref)
+		pl.discard(ctx, ref)
 	}
 	if err == nil && len(ref.Replicas) < len(targets) {
-		err = v.acceptShort(ctx, ref, began)
+		err = pl.acceptShort(ctx, ref, began)
 	}
 	return ref, err
 }
@@ -207,11 +129,11 @@ type releaser interface {
 // releaseWait bounds the removal of replicas that no commit will list.
 const releaseWait = 2 * time.Second
 
-// release deletes the replicas of a write that too few stores accepted. The metadata never lists
+// discard deletes the replicas of a write that too few stores accepted. The metadata never lists
 // them, so in a full cluster they would pile up until an inventory finds them. Replicas that cannot
 // be deleted are left to the inventory.
-func (v *Volume) release(ctx context.Context, ref honeyant.ChunkRef) {
-	chunks, ok := v.o.Chunks.(releaser)
+func (pl *placer) discard(ctx context.Context, ref honeyant.ChunkRef) {
+	chunks, ok := pl.o.Chunks.(releaser)
 	if !ok {
 		return
 	}
@@ -219,7 +141,7 @@ func (v *Volume) release(ctx context.Context, ref honeyant.ChunkRef) {
 	defer cancel()
 	for _, r := range ref.Replicas {
 		if err := chunks.Delete(ctx, r.Store, ref.ID, r.Generation); err != nil {
-			v.o.Log.Debug("replica not released", "chunk", ref.ID, "store", r.Store, "error", err)
+			pl.o.Log.Debug("replica not released", "chunk", ref.ID, "store", r.Store, "error", err)
 		}
 	}
 }
@@ -232,4 +154,47 @@ func storesOf(m *honeyant.Map, node honeyant.NodeID) (all []honeyant.StoreID) {
 		}
 	}
 	return all
+}
+
+// A chunk is short if a store that the map lists as up did not accept it. If only the link to that
+// store is broken, the leader sees no fault, and status still claims that the colony tolerates the
+// failure of a machine.
+
+// staleAck is how long a write may take before its acknowledgements must be checked again.
+const staleAck = 100 * time.Millisecond
+
+// acceptShort checks that a short chunk is readable, while the writer still has the bytes. The
+// stores that accepted it may have died during the wait for the others.
+func (pl *placer) acceptShort(ctx context.Context, ref honeyant.ChunkRef, began time.Time) error {
+	if time.Since(began) > staleAck {
+		if err := pl.probe(ctx, ref); err != nil {
+			return honeyant.E("volume.Flush", honeyant.Unavailable, "chunk "+ref.ID.String(), err)
+		}
+	}
+	pl.lastShort.Store(time.Now().UnixNano())
+	return nil
+}
+
+// verifier is an optional method of Chunks. Unlike a read, it is never answered from a cache.
+type verifier interface {
+	Verify(ctx context.Context, store honeyant.StoreID, id honeyant.ChunkID, gen honeyant.Generation) (honeyant.ChunkSum, error)
+}
+
+// probeWait bounds the wait for one store.
+const probeWait = 3 * time.Second
+
+// probe returns nil if any store confirms its replica.
+func (pl *placer) probe(ctx context.Context, ref honeyant.ChunkRef) (err error) {
+	chunks, ok := pl.o.Chunks.(verifier)
+	if !ok {
+		return nil
+	}
+	for _, r := range ref.Replicas {
+		one, cancel := context.WithTimeout(ctx, probeWait)
+		_, err = chunks.Verify(one, r.Store, ref.ID, r.Generation)
+		if cancel(); err == nil {
+			break
+		}
+	}
+	return err
 }

@@ -2,10 +2,85 @@ package volume
 
 import (
 	"cmp"
+	"context"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/volume/backlog"
+	"github.com/honeyant/honeyant/volume/dirty"
+	"github.com/honeyant/honeyant/volume/session"
+)
+
+// writeback is a set of written bytes that is being uploaded and committed.
+type writeback struct {
+	in        *inode
+	parent    honeyant.Ino // directory of a newly created file
+	runs      dirty.Runs   // immutable
+	bytes     int64
+	killPriv  bool
+	leased    bool          // written under an exclusive lease
+	keepTimes bool          // the times were set after these bytes were written
+	at        honeyant.Time // time of the last write
+	since     time.Time     // time of the first write
+	began     time.Time
+	memory    int64 // bytes of the buffer pool in use at began
+	item      backlog.Item
+
+	// Written by the upload, guarded by in.mu from then on.
+	session *session.Session
+	chunks  []honeyant.ChunkRef
+	extents []honeyant.Extent // ascending
+
+	state writebackState
+	doubt bool          // its commit has an unknown outcome and may still be applied
+	told  bool          // its loss is recorded in the lossLog
+	err   error         // why it was lost
+	done  chan struct{} // closed when it is committed or lost
+}
+
+// writebackState is the stage that a writeback has reached.
+type writebackState uint8
+
+const (
+	uploading  writebackState = iota
+	uploaded                  // waiting for earlier writebacks
+	committing                // only the committing goroutine may end it
+)
+
+// lost reports whether a finished writeback was lost, and its file still matters.
+func (w *writeback) lost() bool {
+	w.in.mu.Lock()
+	defer w.in.mu.Unlock()
+	return w.err != nil && !w.in.orphaned
+}
+
+// ended reports whether the writeback is committed or lost.
+func (w *writeback) ended() bool {
+	select {
+	case <-w.done:
+		return true
+	default:
+		return false
+	}
+}
+
+// uploadDone records the result of the upload, and commits the writebacks that are ready. It then
+// drops the writeback's reference to the inode.
+func (w *writeback) uploadDone(ctx context.Context, err error) {
+	in := w.in
+	if err != nil {
+		err = fault(ctx, "volume.Flush", in.object(), err)
+	}
+	in.queue.uploadDone(w, err, in.release)
+}
+
+const (
+	maxCommitExtents = 1024
+	maxCommitChunks  = 64
+	// maxRuns bounds the dirty runs of an inode, and so the extents of a writeback.
+	maxRuns = 1024
 )
 
 // writebackSteps are the actions that a writebackQueue performs on its writebacks. All but commit

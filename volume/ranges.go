@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/wait"
 	"github.com/honeyant/honeyant/meta"
 )
 
@@ -36,55 +35,19 @@ func (f *File) Allocate(ctx context.Context, mode uint32, off, length int64) err
 	default:
 		return honeyant.E(name, honeyant.Unsupported, f.object(), fmt.Errorf("mode %#x", mode))
 	}
-	if mode&^FallocKeepSize == 0 && !v.fits(ctx, in, length) {
+	if mode&^FallocKeepSize == 0 && !v.admission.fits(ctx, in, length) {
 		return honeyant.E(name, honeyant.NoSpace, f.object(), nil)
 	}
 	if err := in.lockWriter(ctx); err != nil {
-		return v.fault(ctx, name, f.object(), err)
+		return fault(ctx, name, f.object(), err)
 	}
 	defer in.write.Give()
 	if err := f.settle(ctx, name); err != nil {
 		return err
 	}
-	ctx, cancel := v.within(f.Through(ctx))
+	ctx, cancel := v.o.within(f.Through(ctx))
 	defer cancel()
 	return in.inParts(ctx, name, uint64(off), uint64(length), op)
-}
-
-// inParts runs op on a range, and halves the range whenever the leader finds it too large.
-func (in *inode) inParts(ctx context.Context, name string, off, length uint64, op func(off, length uint64) meta.Request[*meta.AttrReply]) error {
-	r, sent, err := askFreed(ctx, in.v, name, op(off, length))
-	if honeyant.KindOf(err) == honeyant.OutOfRange && length > 1 {
-		half := length / 2
-		if err := in.inParts(ctx, name, off, half, op); err != nil {
-			return err
-		}
-		return in.inParts(ctx, name, off+half, length-half, op)
-	}
-	if err != nil {
-		return err
-	}
-	in.mu.Lock()
-	defer in.mu.Unlock()
-	in.learn(r.Attr, sent)
-	return nil
-}
-
-// askFreed is ask for an operation that may have to wait until the extents of an earlier truncation
-// are freed. The leader returns Conflict until then. sent is when the last attempt was sent.
-func askFreed[R meta.Reply](ctx context.Context, v *Volume, name string, op meta.Request[R]) (r R, sent time.Time, err error) {
-	ctx, cancel := v.within(ctx)
-	defer cancel()
-	for backoff := wait.Backoff(10 * time.Millisecond); ; {
-		sent = time.Now()
-		r, err = ask(ctx, v, name, op)
-		if honeyant.KindOf(err) != honeyant.Conflict {
-			return r, sent, err
-		}
-		if backoff.Wait(ctx) != nil {
-			return r, sent, honeyant.E(name, honeyant.Unavailable, "", err)
-		}
-	}
 }
 
 // Seek finds the next data or hole at or after off, like lseek(2) with SEEK_DATA or SEEK_HOLE. It
@@ -94,10 +57,10 @@ func (f *File) Seek(ctx context.Context, off int64, hole bool) (int64, error) {
 	if off < 0 {
 		return 0, honeyant.E(name, honeyant.NoDevice, f.object(), nil)
 	}
-	if err := f.in.flush(ctx); err != nil {
-		return 0, f.v.fault(ctx, name, f.object(), err)
+	if err := f.v.writer.flush(ctx, f.in); err != nil {
+		return 0, fault(ctx, name, f.object(), err)
 	}
-	r, err := ask(ctx, f.v, name, &meta.Seek{Volume: f.v.o.Volume, Ino: f.in.ino, Offset: uint64(off), Hole: hole})
+	r, err := ask(ctx, f.v.client, name, &meta.Seek{Volume: f.v.o.Volume, Ino: f.in.ino, Offset: uint64(off), Hole: hole})
 	if err == nil {
 		err = f.checkRead(ctx)
 	}
@@ -146,11 +109,11 @@ func (f *File) share(ctx context.Context, off int64, dst *File, dstOff, length i
 	const name = "volume.CopyRange"
 	v, to := f.v, dst.in
 	if err := to.lockWriter(ctx); err != nil {
-		return 0, v.fault(ctx, name, dst.object(), err)
+		return 0, fault(ctx, name, dst.object(), err)
 	}
 	defer to.write.Give()
-	if err := f.in.flush(ctx); err != nil {
-		return 0, v.fault(ctx, name, f.object(), err)
+	if err := v.writer.flush(ctx, f.in); err != nil {
+		return 0, fault(ctx, name, f.object(), err)
 	}
 	if err := dst.settle(ctx, name); err != nil {
 		return 0, err
@@ -159,7 +122,7 @@ func (f *File) share(ctx context.Context, off int64, dst *File, dstOff, length i
 		return 0, err
 	}
 	sent := time.Now()
-	r, err := ask(dst.Through(ctx), v, name, &meta.Clone{
+	r, err := ask(dst.Through(ctx), v.client, name, &meta.Clone{
 		Volume: v.o.Volume, Src: f.in.ino, SrcOffset: uint64(off), Dst: to.ino, DstOffset: uint64(dstOff), Length: uint64(length),
 	})
 	if err != nil {
@@ -175,7 +138,7 @@ func (f *File) share(ctx context.Context, off int64, dst *File, dstOff, length i
 func (f *File) copyBytes(ctx context.Context, off int64, dst *File, dstOff, length int64) (done int64, err error) {
 	b, err := f.v.copies.Take(ctx)
 	if err != nil {
-		return 0, f.v.fault(ctx, "volume.CopyRange", f.object(), err)
+		return 0, fault(ctx, "volume.CopyRange", f.object(), err)
 	}
 	defer f.v.copies.Give(b)
 	for done < length {

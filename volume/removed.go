@@ -4,8 +4,6 @@ import (
 	"sync/atomic"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/meta"
-	"github.com/honeyant/honeyant/volume/localstate"
 )
 
 // recentlyRemoved remembers the latest files that lost their last name through this volume. A
@@ -25,18 +23,6 @@ func (r *recentlyRemoved) has(ino honeyant.Ino) bool {
 		if r.inos[i].Load() == uint64(ino) {
 			return true
 		}
-	}
-	return false
-}
-
-// justRemoved reports whether op failed because this volume has just removed its inode's last name.
-func (v *Volume) justRemoved(op meta.Op, err error) bool {
-	if honeyant.KindOf(err) != honeyant.Stale {
-		return false
-	}
-	switch op.(type) {
-	case *meta.Open, *meta.GetAttr, *meta.SetAttr, *meta.ReadLink, *meta.GetXattr, *meta.ListXattr, *meta.SetXattr, *meta.RemoveXattr:
-		return v.removed.has(localstate.InodeOf(op))
 	}
 	return false
 }

@@ -9,16 +9,9 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/ledger"
 	"github.com/honeyant/honeyant/meta/remote"
-	"github.com/honeyant/honeyant/rpc/wire"
 	"github.com/honeyant/honeyant/volume/buffers"
 	"github.com/honeyant/honeyant/volume/localstate"
 	"github.com/honeyant/honeyant/volume/losses"
-)
-
-// Kinds of notes in the ledger. Both are keyed by inode (doc/format/ledger.md).
-const (
-	noteContent = 23 // the committed content that the uncommitted bytes build on
-	noteLoss    = 24 // no value; marks a loss that no program has been told of
 )
 
 var (
@@ -31,7 +24,7 @@ var (
 // be restored is recorded as a loss of its file. After an error, try again with a new Volume.
 func (v *Volume) Restore(ctx context.Context, left *buffers.Left) error {
 	if err := v.state.Flush(ctx); err != nil {
-		return v.fault(ctx, "volume.Restore", "", err)
+		return fault(ctx, "volume.Restore", "", err)
 	}
 	if left == nil {
 		return nil
@@ -103,46 +96,7 @@ func (v *Volume) loseRuns(ino honeyant.Ino, runs []buffers.Run, cause error) {
 		l.Bytes += int64(len(run.Data))
 	}
 	v.o.Log.Error("written bytes are lost", "inode", uint64(ino), "bytes", l.Bytes, "error", cause)
-	v.recordLoss(l)
-}
-
-// contentOf identifies the committed content of a file: each commit changes mtime (rule 16).
-func contentOf(a *honeyant.Attr) []byte {
-	return wire.Marshal(func(c *wire.Codec) {
-		wire.Time(c, &a.Mtime)
-		wire.Uint(c, &a.Size)
-	})
-}
-
-// noteContent updates the ledger note with which Restore detects another machine's writes. Only a
-// held file needs it: for other files, close and append commit at once, and the later commit wins.
-// The note is removed while this machine itself changes the content. in.mu is held.
-func (in *inode) noteContent() {
-	l := in.v.o.Ledger
-	if l == nil {
-		return
-	}
-	var a honeyant.Attr
-	wanted := len(in.dirty) > 0
-	if len(in.queue.list) > 0 {
-		wanted = in.queue.list[0].state != committing
-	}
-	if wanted = wanted && !in.settingAttr; wanted {
-		a, wanted = in.v.state.PrivateAttr(in.ino)
-	}
-	if key := (ledger.Key{Kind: noteContent, ID: uint64(in.ino)}); wanted {
-		l.Set(key, contentOf(&a))
-	} else {
-		l.Delete(key)
-	}
-}
-
-// markSettingAttr marks the start and the end of a SetAttr, for noteContent.
-func (in *inode) markSettingAttr(on bool) {
-	in.mu.Lock()
-	defer in.mu.Unlock()
-	in.settingAttr = on
-	in.noteContent()
+	v.losses.record(l)
 }
 
 // inheritLosses keeps unreported losses in the ledger, and loads those of earlier processes.
@@ -156,13 +110,13 @@ func (v *Volume) inheritLosses() {
 		}
 	}
 	for ino := range v.o.Ledger.All(noteLoss, 0) {
-		v.recordLoss(losses.Loss{Ino: honeyant.Ino(ino), Changes: 1, Err: honeyant.E("volume.Restore", honeyant.Unavailable, "", errEarlierLoss)})
+		v.losses.record(losses.Loss{Ino: honeyant.Ino(ino), Changes: 1, Err: honeyant.E("volume.Restore", honeyant.Unavailable, "", errEarlierLoss)})
 	}
 }
 
 // TellLost makes each open descriptor of a file report that it lost data in a restart.
 func (v *Volume) TellLost(ino honeyant.Ino) {
-	v.recordLoss(losses.Loss{Ino: ino, Err: honeyant.E("volume.Restore", honeyant.Unavailable, "", errEarlierLoss)})
+	v.losses.record(losses.Loss{Ino: ino, Err: honeyant.E("volume.Restore", honeyant.Unavailable, "", errEarlierLoss)})
 }
 
 // Done reports whether an earlier process completed a program's call (see RequestKey). It also

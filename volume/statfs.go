@@ -2,6 +2,7 @@ package volume
 
 import (
 	"context"
+	"math"
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/meta"
@@ -16,11 +17,11 @@ const filesAtLeast = 10_000_000
 // stores. A bucket counts only if the policy uses no machine.
 func (v *Volume) StatFS(ctx context.Context) (StatFS, error) {
 	const name = "volume.StatFS"
-	r, err := ask(ctx, v, name, &meta.StatFS{Volume: v.o.Volume})
+	r, err := ask(ctx, v.client, name, &meta.StatFS{Volume: v.o.Volume})
 	if err != nil {
 		return StatFS{}, err
 	}
-	p, err := ask(ctx, v, name, &meta.GetPolicy{Volume: v.o.Volume, Ino: honeyant.RootIno})
+	p, err := ask(ctx, v.client, name, &meta.GetPolicy{Volume: v.o.Volume, Ino: honeyant.RootIno})
 	if err != nil {
 		return StatFS{}, err
 	}
@@ -30,9 +31,46 @@ func (v *Volume) StatFS(ctx context.Context) (StatFS, error) {
 	}
 	if m := v.o.Map(); m != nil {
 		total, free := placement.Room(placement.OnMachines(m, p.Policy))
-		pending := v.stats.dirty.Load() + v.stats.inWriteback.Load()
+		pending := v.unstored.total()
 		s.TotalBytes, s.FreeBytes = uint64(max(total, 0)), uint64(max(free-placement.Margin(m, total)-pending, 0))
 		s.AvailBytes = s.FreeBytes
+	}
+	return s, nil
+}
+
+// StatFSAt is StatFS limited by the quotas that contain an inode. The one with the least room
+// applies.
+func (v *Volume) StatFSAt(ctx context.Context, ino honeyant.Ino) (StatFS, error) {
+	const name = "volume.StatFS"
+	s, err := v.StatFS(ctx)
+	if err != nil {
+		return s, err
+	}
+	a, err := v.inodes.getAttr(ctx, ino)
+	if err != nil || a.Quota == 0 {
+		return s, nil // statfs also works in a removed directory
+	}
+	ctx, cancel := v.o.within(ctx)
+	defer cancel()
+	if err := v.quota.settleQuotas(ctx); err != nil {
+		return s, fault(ctx, name, "", err)
+	}
+	r, err := ask(ctx, v.client, name, &meta.GetQuotas{Volume: v.o.Volume, Quota: a.Quota})
+	if err != nil {
+		return s, err
+	}
+	least := meta.Amount{Bytes: math.MaxInt64, Files: math.MaxInt64}
+	for _, q := range r.Quotas {
+		free := q.Limit.Minus(q.Used).Positive()
+		if q.Limit.Bytes > 0 && free.Bytes < least.Bytes {
+			least.Bytes = free.Bytes
+			s.TotalBytes, s.UsedBytes, s.FreeBytes = uint64(q.Limit.Bytes), uint64(q.Used.Bytes), uint64(free.Bytes)
+			s.AvailBytes = min(s.AvailBytes, s.FreeBytes)
+		}
+		if q.Limit.Files > 0 && free.Files < least.Files {
+			least.Files = free.Files
+			s.Files, s.FreeFiles = uint64(q.Used.Files), uint64(free.Files)
+		}
 	}
 	return s, nil
 }

@@ -6,27 +6,46 @@ import (
 	"sync"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/turn"
+	"github.com/honeyant/honeyant/volume/buffers"
 	"github.com/honeyant/honeyant/volume/session"
 )
 
-// dispatch starts a writeback's upload, which ends in uploadDone. It returns false if the volume is
-// closed.
-func (v *Volume) dispatch(w *writeback) bool {
-	if v.packer.small(w) {
-		return v.packer.add(w)
-	}
-	return v.start(w.run)
+// uploader turns writebacks into chunks and extents. It is safe for concurrent use.
+type uploader struct {
+	o       *Options
+	bg      *background
+	link    *session.Link
+	placer  *placer
+	uploads turn.Turn
+	// Buffers for packing small runs into one chunk. They are separate from the pool of written
+	// bytes, so that a writeback never waits for a writer.
+	packs   *buffers.Spare
+	packMax int
+}
+
+const (
+	// maxUploads limits the concurrent chunk uploads.
+	maxUploads = 16
+	// maxPack is the largest size in bytes of a chunk of packed runs.
+	maxPack = 1 << 20
+	// maxPacking limits the packs in flight.
+	maxPacking = 2
+)
+
+func newUploader(o *Options, bg *background, link *session.Link, pl *placer) *uploader {
+	packMax := int(min(maxPack, buffers.ClassSize(buffers.FitClass(o.WriteMemory/8))))
+	return &uploader{o: o, bg: bg, link: link, placer: pl, uploads: turn.New(maxUploads), packs: buffers.NewSpare(maxPacking, packMax), packMax: packMax}
 }
 
 // run uploads the writeback's chunks, several at a time, then commits it when its turn comes.
-func (w *writeback) run() {
-	in := w.in
-	ctx, cancel := context.WithTimeoutCause(in.v.ctx, in.v.o.Deadline, session.ErrDeadline)
+func (up *uploader) run(w *writeback) {
+	ctx, cancel := context.WithTimeoutCause(up.bg.ctx, up.o.Deadline, session.ErrDeadline)
 	defer cancel()
-	s, err := in.v.link.Live(ctx) // waits for a new session if the last one died
+	s, err := up.link.Live(ctx) // waits for a new session if the last one died
 	if err == nil {
 		w.session = s
-		err = w.upload(ctx)
+		err = up.upload(ctx, w)
 	}
 	w.uploadDone(ctx, err)
 }
@@ -57,18 +76,18 @@ func (w *writeback) ownChunk(i, packMax int) bool { return w.runs[i].N > packMax
 func (w *writeback) inline() bool { return w.runs.End() <= honeyant.InlineLimit }
 
 // upload puts the bytes into stores and fills in chunks and extents.
-func (w *writeback) upload(ctx context.Context) error {
+func (up *uploader) upload(ctx context.Context, w *writeback) error {
 	if w.inline() {
 		w.putInline()
 		return nil
 	}
-	loads := w.plan(w.in.v.packMax)
+	loads := w.plan(up.packMax)
 	w.chunks = make([]honeyant.ChunkRef, len(loads))
 	extents := make([][]honeyant.Extent, len(loads))
 	errs := make([]error, len(loads))
 	var wg sync.WaitGroup
 	for i := range loads {
-		put := func() { w.chunks[i], extents[i], errs[i] = w.putChunk(ctx, loads[i]) }
+		put := func() { w.chunks[i], extents[i], errs[i] = up.putChunk(ctx, w, loads[i]) }
 		if i == len(loads)-1 {
 			put() // the last one, usually the only one, needs no goroutine
 			break
@@ -93,21 +112,20 @@ func (w *writeback) putInline() {
 }
 
 // putChunk assembles and stores one planned chunk.
-func (w *writeback) putChunk(ctx context.Context, l plannedChunk) (honeyant.ChunkRef, []honeyant.Extent, error) {
-	v := w.in.v
-	if err := v.uploads.Take(ctx); err != nil {
+func (up *uploader) putChunk(ctx context.Context, w *writeback, l plannedChunk) (honeyant.ChunkRef, []honeyant.Extent, error) {
+	if err := up.uploads.Take(ctx); err != nil {
 		return honeyant.ChunkRef{}, nil, err
 	}
-	defer v.uploads.Give()
+	defer up.uploads.Give()
 	id := w.session.NewChunk()
 	data := w.runs[l.from].Bytes()
 	if l.to > l.from {
-		pack, err := v.packs.Take(ctx)
+		pack, err := up.packs.Take(ctx)
 		if err != nil {
 			w.session.Settle(id)
 			return honeyant.ChunkRef{}, nil, err
 		}
-		defer v.packs.Give(pack)
+		defer up.packs.Give(pack)
 		data = pack[:0]
 	}
 	if l.to > l.from {
@@ -116,7 +134,7 @@ func (w *writeback) putChunk(ctx context.Context, l plannedChunk) (honeyant.Chun
 		}
 	}
 	extents := w.runs[l.from:l.to+1].Extents(id, 0)
-	ref, err := v.store(ctx, w.in, id, data)
+	ref, err := up.placer.store(ctx, w.in, id, data)
 	if err != nil {
 		w.session.Settle(id)
 	}
@@ -124,10 +142,10 @@ func (w *writeback) putChunk(ctx context.Context, l plannedChunk) (honeyant.Chun
 }
 
 // uploadAgain stores the writeback in new chunks, after its commit was refused.
-func (w *writeback) uploadAgain(ctx context.Context) error {
+func (up *uploader) uploadAgain(ctx context.Context, w *writeback) error {
 	for _, c := range w.chunks {
 		w.session.Settle(c.ID)
 	}
 	w.chunks, w.extents = nil, nil
-	return w.upload(ctx)
+	return up.upload(ctx, w)
 }

@@ -3,62 +3,73 @@ package volume
 import (
 	"context"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/volume/backlog"
-	"github.com/honeyant/honeyant/volume/dirty"
+	"github.com/honeyant/honeyant/volume/buffers"
+	"github.com/honeyant/honeyant/volume/localstate"
 	"github.com/honeyant/honeyant/volume/losses"
+	"github.com/honeyant/honeyant/volume/readcache"
 	"github.com/honeyant/honeyant/volume/session"
 )
 
-// writeback is a set of written bytes that is being uploaded and committed.
-type writeback struct {
-	in        *inode
-	parent    honeyant.Ino // directory of a newly created file
-	runs      dirty.Runs   // immutable
-	bytes     int64
-	killPriv  bool
-	leased    bool          // written under an exclusive lease
-	keepTimes bool          // the times were set after these bytes were written
-	at        honeyant.Time // time of the last write
-	since     time.Time     // time of the first write
-	began     time.Time
-	memory    int64 // bytes of the buffer pool in use at began
-	item      backlog.Item
+// writer is the write path. It buffers written bytes, and takes them through upload and commit or
+// records their loss. It is safe for concurrent use.
+type writer struct {
+	o      *Options
+	bg     *background
+	client *client
+	link   *session.Link
+	state  *localstate.State
+	inodes *inodeTable
+	losses *lossLog
+	credit *spaceCredit
 
-	// Written by the upload, guarded by in.mu from then on.
-	session *session.Session
-	chunks  []honeyant.ChunkRef
-	extents []honeyant.Extent // ascending
+	pool      *buffers.Pool // buffers for written bytes
+	unstored  *unstoredBytes
+	flusher   *flusher
+	placer    *placer
+	uploader  *uploader
+	committer committer
 
-	state writebackState
-	doubt bool          // its commit has an unknown outcome and may still be applied
-	told  bool          // its loss is recorded in Volume.losses
-	err   error         // why it was lost
-	done  chan struct{} // closed when it is committed or lost
+	written, chunksWritten atomic.Uint64 // committed bytes and chunks
 }
 
-// writebackState is the stage that a writeback has reached.
-type writebackState uint8
-
-const (
-	uploading  writebackState = iota
-	uploaded                  // waiting for earlier writebacks
-	committing                // only the committing goroutine may end it
-)
+// newWriter returns the writer for the inodes of t. It keeps stored packs in cache.
+func newWriter(bg *background, t *inodeTable, ad *admission, cache *readcache.Cache) *writer {
+	o := t.o
+	wr := &writer{
+		o: o, bg: bg, client: t.client, link: t.link, state: t.state, inodes: t, losses: t.losses, credit: ad.credit,
+		pool: buffers.New(o.WriteMemory), unstored: ad.credit.unstored,
+		flusher:   &flusher{wake: make(chan struct{}, 1), uploading: backlog.New(localstate.MostLate * o.FlushInterval)},
+		committer: committer{o: o, state: t.state, client: t.client, policies: ad.policies},
+	}
+	wr.pool.Share(o.Arena)
+	wr.pool.Pace(o.Deadline / 4)
+	wr.placer = &placer{o: o, policies: ad.policies, pool: wr.pool}
+	wr.uploader = newUploader(o, bg, t.link, wr.placer)
+	p := &packer{
+		o: o, bg: bg, link: t.link, state: t.state, policies: ad.policies, admission: ad,
+		placer: wr.placer, uploader: wr.uploader, flusher: wr.flusher, cache: cache,
+	}
+	t.steps = writebackSteps{upload: p.dispatch, commit: wr.commitBatch, lose: wr.lose, release: wr.release, start: bg.start}
+	return wr
+}
 
 // startWriteback starts a writeback of all dirty bytes. It returns the inode's newest writeback in
 // progress, or nil if there is none. in.mu is held.
-func (in *inode) startWriteback() *writeback {
+func (wr *writer) startWriteback(in *inode) *writeback {
 	if len(in.dirty) > 0 {
 		w := &writeback{
 			in: in, parent: in.parent, runs: in.dirty, bytes: in.dirtyBytes, killPriv: in.killPriv,
-			since: in.dirtySince, began: time.Now(), memory: in.v.pool.InUse(), done: make(chan struct{}),
+			since: in.dirtySince, began: time.Now(), memory: wr.pool.InUse(), done: make(chan struct{}),
 		}
-		in.v.stats.dirty.Add(-w.bytes)
-		in.v.stats.inWriteback.Add(w.bytes)
-		in.v.flusher.uploading.Set(&w.item, w.since, w.bytes)
+		wr.unstored.dirty.Add(-w.bytes)
+		wr.unstored.inWriteback.Add(w.bytes)
+		wr.flusher.uploading.Set(&w.item, w.since, w.bytes)
 		w.keepTimes, w.at, w.leased = in.timesSet, in.lastWrite, in.dirtyLeased
 		in.dirty, in.dirtyBytes, in.killPriv, in.timesSet = nil, 0, false, false
 		in.retain()
@@ -76,106 +87,47 @@ func (in *inode) startWriteback() *writeback {
 	return in.queue.list[len(in.queue.list)-1]
 }
 
-// flush commits the bytes that are dirty at the time of the call. It returns no error for a lost
-// writeback: File.report does that, once per File.
-func (in *inode) flush(ctx context.Context) error {
-	in.mu.Lock()
-	w := in.startWriteback()
-	in.mu.Unlock()
-	if w != nil {
-		select {
-		case <-w.done:
-		case <-ctx.Done():
-			return context.Cause(ctx)
-		}
-	}
-	return in.v.state.FlushShared(ctx, in.ino)
-}
-
-// sync is flush, but also waits for the journal to reach the leader. Bytes and attributes are then
-// on stable storage.
-func (in *inode) sync(ctx context.Context) error {
-	if err := in.flush(ctx); err != nil {
-		return err
-	}
-	return in.v.state.Flush(ctx)
-}
-
-// lost reports whether a finished writeback was lost, and its file still matters.
-func (w *writeback) lost() bool {
-	w.in.mu.Lock()
-	defer w.in.mu.Unlock()
-	return w.err != nil && !w.in.orphaned
-}
-
-// ended reports whether the writeback is committed or lost.
-func (w *writeback) ended() bool {
-	select {
-	case <-w.done:
-		return true
-	default:
-		return false
-	}
-}
-
-// uploadDone records the result of the upload, and commits the writebacks that are ready. It then
-// drops the writeback's reference to the inode.
-func (w *writeback) uploadDone(ctx context.Context, err error) {
-	in := w.in
-	if err != nil {
-		err = in.v.fault(ctx, "volume.Flush", in.object(), err)
-	}
-	in.queue.uploadDone(w, err, in.release)
-}
-
 // commitBatch is writebackSteps.commit: locally if the file is held, else at the leader.
-func commitBatch(batch []*writeback) (rest func()) {
+func (wr *writer) commitBatch(batch []*writeback) (rest func()) {
 	in := batch[0].in
 	in.mu.Lock()
 	in.noteContent()
 	in.mu.Unlock()
-	c := in.commitOf(batch)
+	c := wr.commitOf(in, batch)
 	held := c.apply()
 	if held && c.err == nil {
-		in.committed(batch, c)
+		wr.committed(in, batch, c)
 		return nil
 	}
 	return func() {
 		c.finish(held)
-		in.committed(batch, c)
+		wr.committed(in, batch, c)
 	}
 }
 
-const (
-	maxCommitExtents = 1024
-	maxCommitChunks  = 64
-	// maxRuns bounds the dirty runs of an inode, and so the extents of a writeback.
-	maxRuns = 1024
-)
-
 // committed ends the writebacks of a commit.
-func (in *inode) committed(batch []*writeback, c *commit) {
+func (wr *writer) committed(in *inode, batch []*writeback, c *commit) {
 	in.mu.Lock()
 	if c.err != nil {
 		for _, w := range batch {
 			w.state, w.doubt = uploaded, c.doubt
 		}
-		in.loseUncommitted(losses.Loss{Err: c.failure()})
+		wr.loseUncommitted(in, losses.Loss{Err: c.failure()})
 		in.mu.Unlock()
 		return
 	}
-	changes := in.learnCommit(batch, c)
+	changes := wr.learnCommit(in, batch, c)
 	in.mu.Unlock()
-	in.v.reportShort()
+	wr.reportShort()
 	if changes {
-		in.v.state.Invalidate([]honeyant.Ino{in.ino}, ChangedRemotely)
+		wr.state.Invalidate([]honeyant.Ino{in.ino}, localstate.ChangedRemotely)
 	}
 }
 
 // learnCommit updates the cached state after a commit, and completes its writebacks. It reports
 // whether the visible attributes changed. Usually they have not, because merged already included
 // the writes. in.mu is held.
-func (in *inode) learnCommit(batch []*writeback, c *commit) (changes bool) {
+func (wr *writer) learnCommit(in *inode, batch []*writeback, c *commit) (changes bool) {
 	known, before := in.known && c.reply.Attr.Version == in.attr.Version+1, in.merged(in.attr)
 	// If nobody else changed the file meanwhile, add the new extents and keep the cached ones.
 	if known {
@@ -186,9 +138,9 @@ func (in *inode) learnCommit(batch []*writeback, c *commit) (changes bool) {
 	in.epoch.noteCommit(c.reply.Attr.Version)
 	in.expected = in.expected.After(&c.reply.Attr)
 	for _, w := range batch {
-		in.v.stats.written.Add(uint64(w.bytes))
-		in.v.noteStored(w.bytes)
-		in.v.stats.chunksWritten.Add(uint64(len(w.chunks)))
+		wr.written.Add(uint64(w.bytes))
+		wr.credit.noteStored(w.bytes)
+		wr.chunksWritten.Add(uint64(len(w.chunks)))
 	}
 	in.queue.complete(len(batch))
 	in.noteContent()
@@ -198,29 +150,28 @@ func (in *inode) learnCommit(batch []*writeback, c *commit) (changes bool) {
 }
 
 // release is writebackSteps.release.
-func (w *writeback) release() {
-	v := w.in.v
+func (wr *writer) release(w *writeback) {
 	if !w.doubt { // else its counters stay pending (V7)
 		for _, c := range w.chunks {
 			w.session.Settle(c.ID)
 		}
 	}
-	v.stats.inWriteback.Add(-w.bytes)
-	v.flusher.uploading.Done(&w.item)
+	wr.unstored.inWriteback.Add(-w.bytes)
+	wr.flusher.uploading.Done(&w.item)
 	if len(w.chunks) > 0 {
-		v.pool.Returned(w.memory, time.Since(w.began))
+		wr.pool.Returned(w.memory, time.Since(w.began))
 	}
 	for _, r := range w.runs {
-		v.pool.Put(r.Buf)
+		wr.pool.Put(r.Buf)
 	}
 }
 
 // lose is writebackSteps.lose.
-func (w *writeback) lose() { w.in.loseUncommitted(losses.Loss{Err: w.err}) }
+func (wr *writer) lose(w *writeback) { wr.loseUncommitted(w.in, losses.Loss{Err: w.err}) }
 
 // loseUncommitted drops all uncommitted bytes of the inode, and adds them to the loss l. It records
 // the loss before any waiter wakes. in.mu is held.
-func (in *inode) loseUncommitted(l losses.Loss) {
+func (wr *writer) loseUncommitted(in *inode, l losses.Loss) {
 	doomed := slices.DeleteFunc(slices.Clone(in.queue.list), func(w *writeback) bool { return w.state == committing })
 	l.Bytes += in.dirtyBytes
 	for _, w := range doomed {
@@ -230,30 +181,30 @@ func (in *inode) loseUncommitted(l losses.Loss) {
 	}
 	if !in.orphaned {
 		if l.Bytes > 0 {
-			in.v.o.Log.Error("written bytes are lost", "inode", uint64(in.ino), "name", in.name, "bytes", l.Bytes, "error", l.Err)
+			wr.o.Log.Error("written bytes are lost", "inode", uint64(in.ino), "name", in.name, "bytes", l.Bytes, "error", l.Err)
 		}
 		in.recordLoss(l)
 		// Cached sizes and times still include the lost bytes. A closed volume skips this.
-		in.v.start(func() { in.v.state.Invalidate([]honeyant.Ino{in.ino}, ChangedRemotely) })
+		wr.bg.start(func() { wr.state.Invalidate([]honeyant.Ino{in.ino}, localstate.ChangedRemotely) })
 	}
-	in.dropDirty()
+	wr.dropDirty(in)
 	for _, w := range doomed {
-		in.v.flusher.uploading.Done(&w.item) // lost bytes must not throttle writers
+		wr.flusher.uploading.Done(&w.item) // lost bytes must not throttle writers
 	}
 	in.queue.fail(l.Err)
 	in.noteContent()
 }
 
 // dropDirty discards the dirty bytes. in.mu is held.
-func (in *inode) dropDirty() {
-	in.trim(0)
+func (wr *writer) dropDirty(in *inode) {
+	wr.trim(in, 0)
 	in.killPriv = false
 }
 
 // loseSession drops what a dead session had not committed, and adds it to the loss l. locked means
 // that the session had locks on the file. unclaimed means that no fenced File reports the loss of
 // those locks to their owners.
-func (in *inode) loseSession(l losses.Loss, locked, unclaimed bool) {
+func (wr *writer) loseSession(in *inode, l losses.Loss, locked, unclaimed bool) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	if locked {
@@ -266,8 +217,59 @@ func (in *inode) loseSession(l losses.Loss, locked, unclaimed bool) {
 	}
 	switch {
 	case doomed:
-		in.loseUncommitted(l)
+		wr.loseUncommitted(in, l)
 	case unclaimed:
 		in.recordLoss(l)
 	}
+}
+
+// commitOf builds one commit from consecutive writebacks.
+func (wr *writer) commitOf(in *inode, batch []*writeback) *commit {
+	first := batch[0]
+	c := &commit{
+		by: &wr.committer, in: in, name: "volume.Flush", parent: wr.bg.ctx, began: first.began, s: first.session, expect: in.expectedBy(batch),
+		upload: func(ctx context.Context) (*meta.Commit, error) {
+			for _, w := range batch {
+				if err := wr.uploader.uploadAgain(ctx, w); err != nil {
+					return nil, err
+				}
+			}
+			return commitOp(wr.o.Volume, batch), nil
+		},
+	}
+	c.set(commitOp(wr.o.Volume, batch))
+	return c
+}
+
+// reportShort sends commits to the leader at once while chunks are short, so that status counts
+// them and healing begins.
+func (wr *writer) reportShort() {
+	if last := wr.placer.lastShort.Load(); last != 0 && time.Since(time.Unix(0, last)) < wr.o.FlushInterval {
+		wr.state.StartFlush()
+	}
+}
+
+// trim drops the dirty bytes at or beyond size, and returns their count. in.mu is held.
+func (wr *writer) trim(in *inode, size int64) (gone int64) {
+	in.dirty, gone = in.dirty.Cut(size, wr.pool.Put)
+	in.dirtyBytes -= gone
+	wr.unstored.dirty.Add(-gone)
+	if in.deferred && len(in.dirty) == 0 {
+		in.deferred = false
+		in.release() // the caller has its own reference
+	}
+	return gone
+}
+
+// loseInode records a loss and drops all uncommitted bytes of the file.
+func (wr *writer) loseInode(l losses.Loss) {
+	in := wr.inodes.peek(l.Ino)
+	if in == nil {
+		wr.losses.record(l)
+		return
+	}
+	defer in.release()
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	wr.loseUncommitted(in, l)
 }

@@ -14,7 +14,7 @@ func (v *Volume) GetXattr(ctx context.Context, ino honeyant.Ino, name string) ([
 	if value, ok, err := v.answerDoor(ctx, ino, name); ok {
 		return value, err
 	}
-	r, err := ask(ctx, v, "volume.GetXattr", &meta.GetXattr{Volume: v.o.Volume, Ino: ino, Name: name})
+	r, err := ask(ctx, v.client, "volume.GetXattr", &meta.GetXattr{Volume: v.o.Volume, Ino: ino, Name: name})
 	if err != nil {
 		return nil, err
 	}
@@ -28,17 +28,17 @@ func (v *Volume) SetXattr(ctx context.Context, op *meta.SetXattr) error {
 	if op.Name == record.XattrStage && op.Replace {
 		return v.stage(ctx, &with)
 	}
-	r, err := ask(ctx, v, "volume.SetXattr", &with)
+	r, err := ask(ctx, v.client, "volume.SetXattr", &with)
 	if err != nil {
 		return err
 	}
-	v.seen(r.Attr)
+	v.inodes.seen(r.Attr)
 	return nil
 }
 
 // ListXattr lists the names of the extended attributes, sorted.
 func (v *Volume) ListXattr(ctx context.Context, ino honeyant.Ino) ([]string, error) {
-	r, err := ask(ctx, v, "volume.ListXattr", &meta.ListXattr{Volume: v.o.Volume, Ino: ino})
+	r, err := ask(ctx, v.client, "volume.ListXattr", &meta.ListXattr{Volume: v.o.Volume, Ino: ino})
 	if err != nil {
 		return nil, err
 	}
@@ -47,10 +47,10 @@ func (v *Volume) ListXattr(ctx context.Context, ino honeyant.Ino) ([]string, err
 
 // RemoveXattr removes an extended attribute; NoAttr if there is none.
 func (v *Volume) RemoveXattr(ctx context.Context, ino honeyant.Ino, name string) error {
-	r, err := ask(ctx, v, "volume.RemoveXattr", &meta.RemoveXattr{Volume: v.o.Volume, Ino: ino, Name: name})
+	r, err := ask(ctx, v.client, "volume.RemoveXattr", &meta.RemoveXattr{Volume: v.o.Volume, Ino: ino, Name: name})
 	if err != nil {
 		return err
 	}
-	v.seen(r.Attr)
+	v.inodes.seen(r.Attr)
 	return nil
 }

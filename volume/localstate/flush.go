@@ -4,34 +4,13 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"sync/atomic"
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/spin"
 	"github.com/honeyant/honeyant/internal/wait"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/volume/session"
 )
-
-// flusher sends the journal to the leader, and reports what is lost.
-type flusher struct {
-	o        *Options
-	journal  *journal
-	requests *requests
-	held     *holdings
-	cache    *cache
-	turns    *turns
-	returner *returner
-	evictor  *evictor
-	taker    *taker
-
-	mu        *spin.Mutex // the State's lock; guards fullUntil
-	fullUntil time.Time   // until then, changes that need metadata space go to the leader
-
-	flushes, lost atomic.Uint64 // batches sent, changes lost
-	slowest       atomic.Int64  // duration of the slowest flush, in nanoseconds
-}
 
 // Run flushes the journal whenever records are due, until the volume is closed.
 func (fl *flusher) Run() {

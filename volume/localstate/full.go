@@ -9,10 +9,6 @@ import (
 	"github.com/honeyant/honeyant/meta"
 )
 
-// fullPause is how long changes that need metadata space are sent to the leader, after it reported
-// a full disk.
-const fullPause = 5 * time.Second
-
 // fullQuestion bounds the wait for the leader to say whether it is still full.
 const fullQuestion = time.Second
 

@@ -8,7 +8,6 @@ import (
 	"github.com/honeyant/honeyant/internal/ledger"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/rpc/wire"
-	"github.com/honeyant/honeyant/volume/session"
 )
 
 // The journal is mirrored in the ledger so that it outlives the process. The next process resumes
@@ -193,49 +192,6 @@ func (n *notes) read() (l left, err error) {
 		l.flush = flushNote{}
 	}
 	return l, nil
-}
-
-// resume takes over an earlier process's journal under the same session, and starts flushing it.
-// The notes stay in the ledger, except those of acknowledged records. mu is held.
-func (st *State) resume(s *session.Session, l left) {
-	j := st.journal
-	st.holdings.base, j.made, j.done = l.base, l.done, l.done
-	var inos []honeyant.Ino
-	for _, r := range l.records {
-		for _, t := range r.touched {
-			if t.Changed {
-				j.pending[t.Ino]++
-			}
-			j.notes.rests[t.Ino]++
-			inos = append(inos, t.Ino)
-		}
-		if op, ok := r.rec.Op.(*meta.Commit); ok {
-			for i := range op.Chunks {
-				r.chunks = append(r.chunks, op.Chunks[i].ID)
-				s.Chunks.Keep(op.Chunks[i].ID.Counter())
-			}
-		}
-		j.records = append(j.records, r)
-		j.bytes += r.bytes
-		j.made = r.seq
-	}
-	for ino := range j.notes.rests {
-		if version, ok := st.holdings.base[ino]; ok {
-			j.notes.setNumber(noteBase, uint64(ino), version)
-		}
-	}
-	for _, seq := range l.old {
-		j.notes.ledger.Delete(ledger.Key{Kind: noteRecord, ID: seq})
-	}
-	if len(j.records) == 0 {
-		return
-	}
-	j.wanted, j.inherited = j.made, true
-	j.setOldest(j.records[0].at)
-	j.sent = int(l.flush.Records)
-	j.resend = j.sent
-	st.returner.noteUnused(s, inos) // only the journal needs these leases
-	st.journal.wakeFlusher()
 }
 
 // Flushing returns the slot and sequence number of the Flush that an earlier process had in flight.

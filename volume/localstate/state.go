@@ -3,8 +3,23 @@
 // Under shared leases it caches the leader's replies about names, attributes and contents. Under
 // exclusive leases it makes changes locally, on a copy of the affected records (the shadow), and
 // keeps them in a journal until the leader has applied them too. An inode is "held" while the
-// session has its exclusive lease. take.go, apply.go and return.go cover how such a lease is taken,
-// used, recalled and returned.
+// session has its exclusive lease.
+//
+// State routes each operation to one of its parts. They share one lock, and each uses only those
+// that come after it here:
+//
+//	applier      runs operations on the held state
+//	flusher      sends the journal to the leader, and reports losses
+//	taker        requests exclusive leases
+//	evictor      bounds the held state
+//	returner     gives exclusive leases back
+//	prefetcher   fills the cache with a directory; treePrefetcher does so with a tree
+//	leaseView    tells front ends how long they may cache
+//	cache        the state under shared leases
+//	holdings     the state under exclusive leases
+//	journal      the changes that the leader has not acknowledged
+//	turns        when a wanted lease is handed over
+//	watchers     the front ends' caches
 package localstate
 
 import (
@@ -13,6 +28,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/ledger"
 	"github.com/honeyant/honeyant/internal/spin"
 	"github.com/honeyant/honeyant/internal/turn"
 	"github.com/honeyant/honeyant/meta"
@@ -109,6 +125,49 @@ func (st *State) Adopt(s *session.Session) {
 		})
 	}
 	leased.Watch(st.cache.forget)
+}
+
+// resume takes over an earlier process's journal under the same session, and starts flushing it.
+// The notes stay in the ledger, except those of acknowledged records. mu is held.
+func (st *State) resume(s *session.Session, l left) {
+	j := st.journal
+	st.holdings.base, j.made, j.done = l.base, l.done, l.done
+	var inos []honeyant.Ino
+	for _, r := range l.records {
+		for _, t := range r.touched {
+			if t.Changed {
+				j.pending[t.Ino]++
+			}
+			j.notes.rests[t.Ino]++
+			inos = append(inos, t.Ino)
+		}
+		if op, ok := r.rec.Op.(*meta.Commit); ok {
+			for i := range op.Chunks {
+				r.chunks = append(r.chunks, op.Chunks[i].ID)
+				s.Chunks.Keep(op.Chunks[i].ID.Counter())
+			}
+		}
+		j.records = append(j.records, r)
+		j.bytes += r.bytes
+		j.made = r.seq
+	}
+	for ino := range j.notes.rests {
+		if version, ok := st.holdings.base[ino]; ok {
+			j.notes.setNumber(noteBase, uint64(ino), version)
+		}
+	}
+	for _, seq := range l.old {
+		j.notes.ledger.Delete(ledger.Key{Kind: noteRecord, ID: seq})
+	}
+	if len(j.records) == 0 {
+		return
+	}
+	j.wanted, j.inherited = j.made, true
+	j.setOldest(j.records[0].at)
+	j.sent = int(l.flush.Records)
+	j.resend = j.sent
+	st.returner.noteUnused(s, inos) // only the journal needs these leases
+	st.journal.wakeFlusher()
 }
 
 // Do runs an operation under a session. It runs locally if the held leases cover it.

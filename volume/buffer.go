@@ -1,0 +1,142 @@
+package volume
+
+import (
+	"context"
+	"time"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/volume/buffers"
+	"github.com/honeyant/honeyant/volume/dirty"
+)
+
+// waitForBacklog throttles a writer while earlier writes are late in reaching stable storage. This
+// limits what a crash of this machine can lose (rule 20). WriteAt exempts synchronous writers,
+// since they wait for each write anyway. It also exempts kernel writeback: a lease recall may be
+// waiting for it.
+func (wr *writer) waitForBacklog(ctx context.Context, in *inode, n int64) error {
+	bytes, records := wr.flusher.uploading, wr.state.Backlog()
+	if !bytes.Late() && !records.Late() {
+		return nil
+	}
+	ctx, cancel := wr.o.within(ctx)
+	defer cancel()
+	err := bytes.Wait(ctx, n, in.unstored()+n <= maxPacked)
+	if err == nil {
+		err = records.Wait(ctx, n, false)
+	}
+	if err != nil {
+		return fault(ctx, "volume.Write", in.object(), err)
+	}
+	return nil
+}
+
+// buffer copies p into the dirty runs, and returns how many bytes it copied. It calls recheck
+// each time it has taken in.mu, and stops at an error. in.write is held.
+func (wr *writer) buffer(ctx context.Context, in *inode, p []byte, off int64, w WriteFlags, recheck func() error) (int, error) {
+	pool, killPriv := wr.pool, w.KillPriv
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	in.epoch.noteWrite(w)
+	in.lastWrite = honeyant.TimeOf(time.Now())
+	if in.timesSet { // a program set the times after the dirty bytes were written
+		wr.startWriteback(in)
+		in.timesSet = false
+	}
+	if err := recheck(); err != nil {
+		return 0, err
+	}
+	n := 0
+	for n < len(p) {
+		at := off + int64(n)
+		took, grown := in.dirty.Write(p[n:], at)
+		if took > 0 {
+			wr.grow(in, grown, killPriv)
+			n += took
+			wr.writeBackFull(in, off+int64(n))
+			continue
+		}
+		left := in.dirty.GapAt(at, int64(len(p)-n))
+		if r := in.dirty.EndingAt(at); r != nil && r.Full() && r.Buf.Class < pool.Top() {
+			if b := pool.Try(r.Buf.Class + 1); b != nil {
+				copy(b.B, r.Bytes())
+				b.Begin(uint64(in.ino), r.Off)
+				b.Filled(r.N)
+				if in.killPriv || killPriv {
+					b.KillPriv()
+				}
+				pool.Put(r.Buf)
+				r.Buf = b
+				continue
+			}
+		}
+		b := wr.tryBuffer(in, at, left)
+		if b == nil {
+			class := in.classAt(at, left)
+			in.mu.Unlock()
+			var err error
+			b, err = wr.waitBuffer(ctx, in, class)
+			in.mu.Lock()
+			if err != nil {
+				return n, err
+			}
+			if err := recheck(); err != nil {
+				pool.Put(b)
+				return 0, err // the bytes copied so far were lost with the session
+			}
+		}
+		b.Begin(uint64(in.ino), at)
+		if killPriv {
+			b.KillPriv()
+		}
+		in.dirty = in.dirty.Insert(&dirty.Run{Off: at, Buf: b})
+	}
+	if len(in.dirty) >= maxRuns || in.dirtyBytes >= pool.Limit()/2 || pool.Waiting() {
+		wr.startWriteback(in)
+	}
+	return n, nil
+}
+
+// tryBuffer returns a buffer for left bytes at the offset at, or nil if none is free. in.mu is
+// held.
+func (wr *writer) tryBuffer(in *inode, at, left int64) *buffers.Buffer {
+	return wr.pool.Try(in.classAt(at, left))
+}
+
+// classAt returns the size class for a new buffer. A write that continues a stream of full chunks
+// gets a whole chunk, which is worth waiting for. Any other gets the class that fits. in.mu is
+// held.
+func (in *inode) classAt(at, left int64) int {
+	if in.streamEnd == at {
+		return buffers.TopClass
+	}
+	return buffers.FitClass(left)
+}
+
+func (wr *writer) waitBuffer(ctx context.Context, in *inode, class int) (*buffers.Buffer, error) {
+	ctx, cancel := wr.o.within(ctx)
+	defer cancel()
+	return wr.pool.Get(ctx, class, wr.writeBackAll)
+}
+
+// grow counts new dirty bytes. in.mu is held.
+func (wr *writer) grow(in *inode, grown int, killPriv bool) {
+	if in.dirtyBytes == 0 {
+		in.dirtyLeased = false
+		in.dirtySince = time.Now()
+		wr.flusher.noticeDirty()
+		in.noteContent()
+	}
+	in.noteLeasedWrite()
+	in.dirtyBytes += int64(grown)
+	wr.unstored.dirty.Add(int64(grown))
+	in.killPriv = in.killPriv || killPriv
+}
+
+// writeBackFull starts a writeback if the run that ends at off fills a buffer of the largest size.
+// The program fills the next buffer while this one uploads. in.mu is held.
+func (wr *writer) writeBackFull(in *inode, off int64) {
+	if r := in.dirty.EndingAt(off); r != nil && r.Full() && r.Buf.Class == wr.pool.Top() {
+		wr.startWriteback(in)
+		in.streamEnd = off
+	}
+}

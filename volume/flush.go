@@ -1,0 +1,225 @@
+package volume
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/honeyant/honeyant"
+)
+
+// flush commits the bytes that are dirty at the time of the call. It returns no error for a lost
+// writeback: File.report does that, once per File.
+func (wr *writer) flush(ctx context.Context, in *inode) error {
+	in.mu.Lock()
+	w := wr.startWriteback(in)
+	in.mu.Unlock()
+	if w != nil {
+		select {
+		case <-w.done:
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		}
+	}
+	return wr.state.FlushShared(ctx, in.ino)
+}
+
+// sync is flush, but also waits for the journal to reach the leader. Bytes and attributes are then
+// on stable storage.
+func (wr *writer) sync(ctx context.Context, in *inode) error {
+	if err := wr.flush(ctx, in); err != nil {
+		return err
+	}
+	return wr.state.Flush(ctx)
+}
+
+// flushShared flushes the inode, unless other machines must recall its lease to see it.
+func (wr *writer) flushShared(ctx context.Context, in *inode) error {
+	if wr.state.Private(in.ino) {
+		return nil
+	}
+	return wr.flush(ctx, in)
+}
+
+// commitData commits the written bytes of a file, to the journal if it is held.
+func (wr *writer) commitData(ctx context.Context, ino honeyant.Ino) error {
+	in := wr.inodes.peek(ino)
+	if in == nil {
+		return nil
+	}
+	defer in.release()
+	// Wait for an append that has seen the file as held. Later ones see that it is not.
+	if err := in.lockWriter(ctx); err != nil {
+		return err
+	}
+	in.write.Give()
+	return wr.flush(ctx, in)
+}
+
+// commitDeferred commits the bytes of all files whose close skipped the commit.
+func (wr *writer) commitDeferred(ctx context.Context) error {
+	for _, in := range wr.inodes.all() {
+		in.mu.Lock()
+		deferred := in.deferred
+		in.mu.Unlock()
+		if deferred {
+			if err := wr.commitData(ctx, in.ino); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// drain waits until all writes are stored or lost, and returns the first loss of written bytes.
+func (wr *writer) drain(ctx context.Context) (first, err error) {
+	var last []*writeback
+	for _, in := range wr.inodes.all() {
+		in.mu.Lock()
+		if f := wr.startWriteback(in); f != nil {
+			last = append(last, f)
+		}
+		in.mu.Unlock()
+	}
+	for _, f := range last {
+		select {
+		case <-f.done:
+			if first == nil && f.lost() {
+				first = f.err
+			}
+		case <-ctx.Done():
+			return nil, fault(ctx, "volume.Sync", "", context.Cause(ctx))
+		}
+	}
+	if err := wr.state.Flush(ctx); err != nil {
+		return nil, fault(ctx, "volume.Sync", "", err)
+	}
+	return first, nil
+}
+
+// runFlusher runs until the volume is closed. All inodes have the same interval, so an inode that
+// becomes dirty while the timer runs is never due before it.
+func (wr *writer) runFlusher() {
+	timer := time.NewTimer(time.Hour)
+	defer timer.Stop()
+	for {
+		wr.flusher.idle.Store(true)
+		next, any := wr.flushDue()
+		if any {
+			wr.flusher.idle.Store(false)
+			timer.Reset(time.Until(next))
+		}
+		select {
+		case <-wr.flusher.wake:
+		case <-timer.C:
+		case <-wr.bg.ctx.Done():
+			return
+		}
+	}
+}
+
+// heldDirtyAge returns how long bytes stay dirty under exclusive leases. It is less than
+// flushInterval, because their commit still has to reach the leader with the journal.
+func heldDirtyAge(flushInterval time.Duration) time.Duration { return flushInterval * 3 / 4 }
+
+// flushDue starts the writebacks that are due now or soon, and returns when the next is due.
+//
+// With exclusive leases it starts them earlier, so that their commits reach the leader together
+// with the names of new files, within FlushInterval. It then also includes much younger writes:
+// larger batches of small files need fewer chunks and commits.
+func (wr *writer) flushDue() (next time.Time, any bool) {
+	interval := wr.o.FlushInterval
+	company := interval / 20
+	if wr.link.Current().Exclusive {
+		interval = heldDirtyAge(interval)
+		company = interval * 2 / 3
+	}
+	soon := time.Now().Add(company)
+	all := wr.inodes.all()
+	due := int64(0)
+	for _, in := range all {
+		in.mu.Lock()
+		if len(in.dirty) > 0 && !in.dirtySince.Add(interval).After(soon) {
+			due++
+		}
+		in.mu.Unlock()
+	}
+	wr.flusher.noteBatch(due)
+	for _, in := range all {
+		in.mu.Lock()
+		if len(in.dirty) > 0 {
+			due := in.dirtySince.Add(interval)
+			if !due.After(soon) {
+				wr.startWriteback(in)
+			} else if !any || due.Before(next) {
+				next, any = due, true
+			}
+		}
+		in.mu.Unlock()
+	}
+	return next, any
+}
+
+// relieve starts writing back all dirty bytes once they fill half of the buffer pool, so that
+// writers need not wait for memory.
+func (wr *writer) relieve() {
+	fl := wr.flusher
+	if wr.unstored.dirty.Load() < wr.pool.Limit()/2 || !fl.relieving.CompareAndSwap(false, true) {
+		return
+	}
+	if !wr.bg.start(func() {
+		wr.writeBackAll()
+		fl.relieving.Store(false)
+	}) {
+		fl.relieving.Store(false)
+	}
+}
+
+// writeBackTogether starts the writebacks of many inodes at once, so that small files share chunks.
+// It does not wait. It does nothing for a few inodes: committing those inline, one by one, is
+// faster.
+func (wr *writer) writeBackTogether(inos []honeyant.Ino) {
+	if len(inos) < fewWritebacks {
+		return
+	}
+	wr.flusher.noteBatch(int64(len(inos)))
+	for _, ino := range inos {
+		if in := wr.inodes.peek(ino); in != nil {
+			in.mu.Lock()
+			wr.startWriteback(in)
+			in.mu.Unlock()
+			in.release()
+		}
+	}
+}
+
+// writeBackAll starts the writeback of all dirty bytes, to free memory.
+func (wr *writer) writeBackAll() {
+	all := wr.inodes.all()
+	wr.flusher.noteBatch(int64(len(all)))
+	for _, in := range all {
+		in.mu.Lock()
+		wr.startWriteback(in)
+		in.mu.Unlock()
+	}
+}
+
+// flushCharged commits the dirty bytes of all files that are under a quota.
+func (wr *writer) flushCharged(ctx context.Context) error {
+	var files []honeyant.Ino
+	all := slices.DeleteFunc(wr.inodes.all(), func(in *inode) bool {
+		in.mu.Lock()
+		defer in.mu.Unlock()
+		return in.attr.Quota == 0
+	})
+	for _, in := range all {
+		files = append(files, in.ino)
+	}
+	wr.writeBackTogether(files)
+	for _, in := range all {
+		if err := wr.flush(ctx, in); err != nil && ctx.Err() != nil { // the file reports other errors
+			return err
+		}
+	}
+	return nil
+}

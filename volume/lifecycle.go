@@ -1,0 +1,129 @@
+package volume
+
+import (
+	"context"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/volume/buffers"
+	"github.com/honeyant/honeyant/volume/localstate"
+	"github.com/honeyant/honeyant/volume/readcache"
+	"github.com/honeyant/honeyant/volume/session"
+)
+
+// New starts a volume on a live session. The caller must close it.
+func New(o Options) (*Volume, error) {
+	if err := o.Validate(); err != nil {
+		return nil, err
+	}
+	o.setDefaults()
+	v := &Volume{o: &o, link: session.NewLink(session.New(o.Meta)), copies: buffers.NewSpare(maxCopies, copyStep)}
+	v.bg = newBackground(&v.mu)
+	v.client = &client{o: v.o, link: v.link, fences: &v.fences, fence: v.fence, overQuota: v.overQuota}
+	v.quota = newQuotaCredit(v.o, v.bg, v.client)
+	v.state = localstate.New(localstate.Options{
+		Volume: o.Volume, Files: files{v}, Context: v.bg.ctx, Start: v.bg.start, Credit: v.quota,
+		CacheMemory: o.NameMemory, Memory: o.JournalMemory, TakeNames: o.TakeNames, NoLeases: o.NoLeases, NoExclusive: o.NoJournal,
+		FlushInterval: o.FlushInterval, Deadline: o.Deadline, SpaceWait: o.SpaceWait, Ledger: o.Ledger, Log: o.Log,
+	})
+	v.client.state = v.state
+	v.inodes = &inodeTable{
+		o: v.o, client: v.client, link: v.link, state: v.state, fences: &v.fences, losses: &v.losses,
+		mu: &v.mu, byIno: map[honeyant.Ino]*inode{},
+	}
+	v.admission = &admission{
+		o: v.o, leader: v.client, metadataFull: v.state.Full, credit: &spaceCredit{o: v.o, unstored: &v.unstored},
+		policies: &policies{o: v.o, leader: v.client, policyDir: v.state.PolicyAt, mu: &v.mu, byDir: map[honeyant.Ino]policyAt{}},
+	}
+	cache := readcache.New(o.ReadMemory)
+	v.reader = &reader{o: v.o, state: v.state, cache: cache, loader: &loader{o: v.o, bg: v.bg, cache: cache}}
+	v.writer = newWriter(v.bg, v.inodes, v.admission, cache)
+	v.quota.flush = v.writer.flushCharged
+	v.locks = v.newLocks()
+	v.inheritLosses()
+	v.state.Adopt(v.link.Current())
+	v.watchSession(v.link.Current())
+	v.bg.start(v.writer.runFlusher)
+	v.bg.start(v.state.Run)
+	return v, nil
+}
+
+// Close commits all dirty data, deregisters the open files, and waits for background work to end.
+// Data that cannot be committed before ctx ends is lost, and Close returns an error. The session
+// stays open. Close is idempotent.
+func (v *Volume) Close(ctx context.Context) error {
+	err := v.Sync(ctx)
+	if err == nil {
+		v.locks.ReturnAll(ctx)
+		v.deregisterAll(ctx)
+	}
+	return v.end(ctx, err)
+}
+
+// Leave is Close for a session that another process will resume. Open files and locks stay
+// registered.
+func (v *Volume) Leave(ctx context.Context) error {
+	err := v.Drain(ctx)
+	if err == nil {
+		v.locks.ReturnAll(ctx)
+	}
+	return v.end(ctx, err)
+}
+
+// end stops background work and waits for it. It returns err, the result of the final flush, unless
+// the volume was already closed.
+func (v *Volume) end(ctx context.Context, err error) error {
+	if err == nil {
+		_ = v.quota.settleQuotas(ctx) // otherwise the credit expires
+	}
+	again := v.bg.stop()
+	hooks := make(chan struct{})
+	go func() {
+		defer close(hooks)
+		v.hooks.Wait()
+	}()
+	select {
+	case <-hooks:
+	case <-ctx.Done(): // the volume's owner must end its own OnFenced
+	}
+	if again {
+		return nil
+	}
+	return err
+}
+
+// deregisterAll deregisters all open files, for a clean shutdown.
+func (v *Volume) deregisterAll(ctx context.Context) {
+	for _, in := range v.inodes.all() {
+		in.mu.Lock()
+		registered := in.registered == v.link.Current()
+		in.registered = nil
+		in.mu.Unlock()
+		if !registered {
+			continue
+		}
+		if _, err := ask(ctx, v.client, "volume.Close", &meta.Release{Volume: v.o.Volume, Ino: in.ino}); err != nil {
+			return // the end of the session also releases them
+		}
+	}
+}
+
+// Reset switches to a new session after the old one died. It registers the open files again before
+// any other call proceeds. Locks are lost, and each descriptor with uncommitted data gets EIO.
+// Files that were deleted meanwhile return Stale from now on, but do not fail Reset. After an
+// error, call Reset again.
+func (v *Volume) Reset(ctx context.Context, m Meta) error {
+	ctx, cancel := v.o.within(ctx)
+	defer cancel()
+	v.fence(v.link.Current())
+	s := session.New(m)
+	for _, in := range v.inodes.all() {
+		if err := in.reregister(ctx, s); err != nil {
+			return fault(ctx, "volume.Reset", in.object(), err)
+		}
+	}
+	v.state.Adopt(s)
+	v.link.Replace(s)
+	v.watchSession(s)
+	return nil
+}

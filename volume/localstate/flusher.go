@@ -1,0 +1,31 @@
+package localstate
+
+import (
+	"sync/atomic"
+	"time"
+
+	"github.com/honeyant/honeyant/internal/spin"
+)
+
+// flusher sends the journal to the leader, and reports what is lost.
+type flusher struct {
+	o        *Options
+	journal  *journal
+	requests *requests
+	held     *holdings
+	cache    *cache
+	turns    *turns
+	returner *returner
+	evictor  *evictor
+	taker    *taker
+
+	mu        *spin.Mutex // the State's lock; guards fullUntil
+	fullUntil time.Time   // until then, changes that need metadata space go to the leader
+
+	flushes, lost atomic.Uint64 // batches sent, changes lost
+	slowest       atomic.Int64  // duration of the slowest flush, in nanoseconds
+}
+
+// fullPause is how long changes that need metadata space are sent to the leader, after it reported
+// a full disk.
+const fullPause = 5 * time.Second
