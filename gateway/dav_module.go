@@ -1,6 +1,7 @@
 package gateway
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -11,6 +12,7 @@ import (
 	"net/url"
 	"path/filepath"
 	"strings"
+	"time"
 
 	"github.com/caddyserver/caddy/v2"
 	"github.com/caddyserver/caddy/v2/caddyconfig"
@@ -23,6 +25,7 @@ import (
 	"github.com/honeyant/honeyant/gateway/internal/access"
 	"github.com/honeyant/honeyant/gateway/terminal"
 	"github.com/honeyant/honeyant/gateway/users"
+	"github.com/honeyant/honeyant/internal/wait"
 )
 
 // davModule gives a directory to WebDAV clients who say a name and password.
@@ -77,7 +80,18 @@ func (m *davModule) Provision(ctx caddy.Context) error {
 	for _, fault := range faults {
 		m.log.Warn(fault)
 	}
+	go m.carryTrash(ctx)
 	return m.provisionDashboard()
+}
+
+// carryTrash keeps offering the page's own trash to the colony, until the configuration ends: the
+// colony may be mounted or upgraded later, and an older gateway may still add to it.
+func (m *davModule) carryTrash(ctx context.Context) {
+	for pause := time.Second; wait.For(ctx, pause) == nil; pause = wait.Next(pause, time.Second, 10*time.Minute) {
+		if left, err := drive.CarryTrash(ctx, m.dir.Files()); left > 0 {
+			m.log.Debug("deletions stay in the page's own trash", "root", m.Root, "deletions", left, "error", err)
+		}
+	}
 }
 
 // Validate finds what cannot be meant.

@@ -34,6 +34,7 @@ func TestTheDoorsOnAMount(t *testing.T) {
 	check(t, os.MkdirAll(h.top+"/team", 0o755))
 	check(t, os.WriteFile(h.users, []byte(strings.ReplaceAll(folderLines, "$", h.top)), 0o600))
 	check(t, errors.Join(users.Set(h.users, anna, "secret"), users.Set(h.users, boss, "secret")))
+	office{t, h, m}.leaveOldTrash()
 	config, err := adapt(fmt.Sprintf(`{
 		admin off
 		log {
@@ -55,7 +56,7 @@ func TestTheDoorsOnAMount(t *testing.T) {
 	check(t, caddy.Load(config, true))
 	defer stopCaddy(t)
 	for name, test := range map[string]func(office){
-		"one trash": office.shareOneTrash, "old trash": office.keepTheOldTrash, "others' trash": office.hideOthersTrash, "quota": office.workInAQuota,
+		"one trash": office.shareOneTrash, "old trash": office.carryTheOldTrash, "others' trash": office.hideOthersTrash, "quota": office.workInAQuota,
 	} {
 		t.Run(name, func(t *testing.T) { test(office{t, h, m}) })
 	}
@@ -131,13 +132,38 @@ func (o office) shareOneTrash() {
 	o.want("404", anna, "POST", "/?drive=restore&id="+id, "")
 }
 
-// Version 0.2.0 left this behind.
-func (o office) keepTheOldTrash() {
-	slot := ".honeyant-trash/" + time.Now().UTC().Add(-20*24*time.Hour).Format("20060102-150405.000") + "-AAAAAAAA"
-	o.make(o.T, slot+"/item", "", "kept")
-	o.make(o.T, slot+"/origin", "team/earlier", "")
+var oldTrash = []string{"team/earlier", "team/by command", "gone/diary", "cache/stays"}
+
+// leaveOldTrash makes what version 0.2.0 left behind.
+func (o office) leaveOldTrash() {
+	check(o.T, os.Mkdir(o.top+"/cache", 0o755))
+	o.machine.OK("policy", "set", o.top+"/cache", "trash=off")
+	for n, name := range oldTrash {
+		slot := o.top + "/.honeyant-trash/" + time.Now().UTC().AddDate(0, 0, -20-n).Format("20060102-150405.000") + "-AAAAAAAA"
+		check(o.T, errors.Join(os.MkdirAll(slot, 0o700), os.Symlink(name, slot+"/origin"), os.WriteFile(slot+"/item", []byte("kept"), 0o644)))
+	}
+}
+
+func (o office) carryTheOldTrash() {
+	o.machine.Colony.Until(time.Minute, "the old trash to be carried over", func() bool {
+		left, err := os.ReadDir(o.top + "/.honeyant-trash")
+		return err == nil && len(left) == 1
+	})
+	all := fmt.Sprint(o.machine.OK("trash", "ls", o.top))
+	if !strings.Contains(all, "team/earlier") || !strings.Contains(all, "team/by command") || strings.Contains(all, "cache/stays") {
+		o.Errorf("trash ls: %s", all)
+	}
+	o.machine.OK("restore", o.top+"/team/by command")
 	o.want("200", anna, "POST", "/?drive=restore&id="+o.await(anna, "team/earlier"), "")
-	o.holds("team/earlier", "kept")
+	if list := o.trash(anna, "diary"); len(list) > 0 {
+		o.Errorf("anna sees %v", list)
+	}
+	for _, name := range []string{"gone/diary", "cache/stays"} {
+		o.want("200", boss, "POST", "/?drive=restore&id="+o.await(boss, name), "")
+	}
+	for _, name := range oldTrash {
+		o.holds(name, "kept")
+	}
 }
 
 func (o office) hideOthersTrash() {

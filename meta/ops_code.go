@@ -45,6 +45,7 @@ const (
 	CodePublishView
 	CodeDropView
 	CodeSweepViews
+	CodeCarry
 )
 
 // Changes of the cluster.

@@ -50,6 +50,7 @@ func nameOps() []entry {
 		of(func() *ShowTrash { return new(ShowTrash) }),
 		of(func() *PurgeTrash { return new(PurgeTrash) }),
 		of(func() *Undelete { return new(Undelete) }),
+		of(func() *Carry { return new(Carry) }),
 		of(func() *OpenView { return new(OpenView) }),
 		of(func() *AddMembers { return new(AddMembers) }),
 		of(func() *PublishView { return new(PublishView) }),

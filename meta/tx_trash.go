@@ -57,8 +57,8 @@ func (t *Tx) deletion(v honeyant.VolumeID, dir *Inode, name string, i *Inode) *r
 		}
 		origin.Gates = origin.Gates.With(t.gate(v, up))
 	}
-	if origin != nil && (len(origin.Gates) > record.MaxGates || origin.Size()-len(origin.Policy) > record.MaxGateBytes) {
-		origin.Gates = acl.Gates{{Mode: 0o700}} // too many to keep: the strictest stands for them
+	if origin != nil {
+		origin.LimitGates()
 	}
 	return &record.Deleted{Path: at, At: t.Now, Expires: t.Now.Sec + cmp.Or(keep, int64(DefaultRetention/time.Second)), Origin: origin}
 }

@@ -21,6 +21,7 @@ type item struct {
 	expires     int64  // Unix seconds
 	ino         honeyant.Ino
 	uid, mode   uint32
+	rank        int // of entries that were carried together, a directory counts as deleted last
 	link        bool
 	spent       bool // see record.Origin
 }
@@ -28,7 +29,9 @@ type item struct {
 func (it *item) dir() bool  { return it.mode&honeyant.ModeType == honeyant.ModeDir }
 func (it *item) file() bool { return it.mode&honeyant.ModeType == honeyant.ModeFile }
 
-func newestFirst(a, b item) int { return cmp.Or(cmp.Compare(b.at, a.at), cmp.Compare(b.id, a.id)) }
+func newestFirst(a, b item) int {
+	return cmp.Or(cmp.Compare(b.at, a.at), cmp.Compare(a.rank, b.rank), cmp.Compare(b.id, a.id))
+}
 
 // each visits the entries that the caller may see and whose path is wanted. An entry has two paths
 // if a directory above it was renamed since. The present one is tried first.
@@ -41,6 +44,9 @@ func (b Bin) each(wanted func(path string) bool, fn func(item)) error {
 		it := item{id: id, size: d.Size, path: d.Path, at: d.At.Std().UnixNano(), expires: d.Expires, ino: d.Ino, uid: d.UID, mode: d.Mode, link: d.Link}
 		if o := d.Origin; o != nil {
 			it.written, it.spent = o.Mtime.Std().UnixNano(), o.Spent
+			if o.Carried {
+				it.rank = len(d.Path)
+			}
 			if dir := parents[o.Parent]; dir != "" && dir != path.Dir(d.Path) && wanted(path.Join(dir, path.Base(d.Path))) {
 				it.path = path.Join(dir, path.Base(d.Path))
 			}

@@ -31,6 +31,8 @@ type JobOptions struct {
 const (
 	// maxInline bounds what the trash keeps in the metadata: paths, small files, attributes.
 	maxInline = 128 << 20
+	// Beyond hardLimit times MaxFiles deletions bypass the trash, should the job be paused or slow.
+	hardLimit = 2
 	// expireEvery is how often all entries are read to find the expired ones.
 	expireEvery = 10 * time.Minute
 	// reclaimLag is how long purged data takes to show as free space in the map.
@@ -69,8 +71,7 @@ func (j *job) step(ctx context.Context, p *worker.Pace) (more bool, err error) {
 	if err != nil || j.o.Level() < 2 {
 		return false, err
 	}
-	// Beyond this hard limit deletions bypass the trash, should the job be paused or too slow.
-	if hard := 2 * j.o.MaxFiles; s.MaxFiles != hard {
+	if hard := hardLimit * j.o.MaxFiles; s.MaxFiles != hard {
 		_, err := j.Meta.Do(ctx, &meta.EnableTrash{Volume: j.Volume, MaxFiles: hard, UID: uint32(os.Geteuid()), Suffix: strings.ToLower(rand.Text()[:12])})
 		return true, err
 	}
@@ -115,7 +116,7 @@ func (j *job) trim(ctx context.Context, p *worker.Pace, s *record.Trash) error {
 	}
 	var ids []uint64
 	err := j.scan(record.TabDeleted, func(id uint64, d *record.Deleted) bool {
-		if d.Expires <= now.Unix() || files > 0 || inline > 0 {
+		if d.Expires <= now.Unix() || (files > 0 || inline > 0) && !carried(d) {
 			ids = append(ids, id)
 			files, inline = files-1, inline-int64(d.Inline)
 			j.evicted += int64(d.Bytes)

@@ -93,7 +93,7 @@ func (j *job) evict(bytes int64, stores []honeyant.StoreID) (ids []uint64, freed
 	}
 	var files []item
 	err = j.scanAfter(record.TabDeleted, j.spared.until, func(id uint64, d *record.Deleted) bool {
-		if d.Bytes > 0 {
+		if d.Bytes > 0 && !carried(d) {
 			files = append(files, item{id: id, ino: d.Ino})
 		}
 		return true

@@ -29,7 +29,7 @@ type Bin struct {
 	State  kv.Reader // the leader's applied state
 	Volume honeyant.VolumeID
 	As     *acl.Caller // an ordinary user, who sees only that user's entries; nil: the daemon's user
-	// Listing is held by Deletions, which has all entries in memory. It may be nil.
+	// Listing is held by Deletions and Carry, which have many entries in memory. It may be nil.
 	Listing turn.Turn
 }
 
@@ -68,14 +68,18 @@ func (b Bin) List(ctx context.Context, at string, limit int) (Listing, error) {
 	if s.EvictedAt != 0 {
 		l.Evicted = time.Unix(s.EvictedAt, 0)
 	}
+	cut := func() { // an entry may enter the trash long after its deletion
+		slices.SortStableFunc(l.Entries, func(a, b Entry) int { return a.Deleted.Compare(b.Deleted) })
+		l.Entries = l.Entries[max(len(l.Entries)-max(limit, 0), 0):]
+	}
 	err = cmp.Or(err, b.each(below(at), func(it item) {
 		l.count(&it)
 		l.Entries = append(l.Entries, Entry{it.path, time.Unix(0, it.at).UTC(), time.Unix(it.expires, 0), it.dir(), it.size, it.uid})
-		if len(l.Entries) > limit {
-			l.Entries = l.Entries[1:]
+		if len(l.Entries) > 2*limit {
+			cut()
 		}
 	}))
-	slices.SortStableFunc(l.Entries, func(a, b Entry) int { return a.Deleted.Compare(b.Deleted) })
+	cut()
 	return l, err
 }
 
@@ -146,7 +150,7 @@ func (b Bin) settle(ctx context.Context, at string) error {
 	for began := time.Now(); time.Since(began) < reapWait; {
 		pending := false
 		err := b.scan(record.TabOrphan, func(_ uint64, d *record.Deleted) bool {
-			pending = (within(d.Path, at) || within(at, d.Path)) && began.Sub(d.At.Std()) < time.Minute
+			pending = (within(d.Path, at) || within(at, d.Path)) && (began.Sub(d.At.Std()) < time.Minute || carried(d))
 			return !pending
 		})
 		if err != nil || !pending {

@@ -2,36 +2,64 @@ package drive
 
 import (
 	"cmp"
-	"crypto/rand"
+	"context"
 	"errors"
 	"io/fs"
 	"os"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/honeyant/honeyant/gateway/internal/access"
 	"github.com/honeyant/honeyant/gateway/served"
+	"github.com/honeyant/honeyant/internal/door"
+	"github.com/honeyant/honeyant/internal/pagetrash"
 )
 
 // The page's own trash is for directories outside a colony, and has what version 0.2.0 deleted.
-// Each deletion is a directory in served.Trash, named by its time. It holds the item, and a symlink
-// that tells where that was.
+// See package pagetrash.
 const (
-	itemName   = "/item"
-	originName = "/origin"
-	idTime     = "20060102-150405.000"
-	trashLife  = 30 * 24 * time.Hour
+	itemName   = "/" + pagetrash.Item
+	originName = "/" + pagetrash.Origin
 )
 
-var trashID = regexp.MustCompile(`^\d{8}-\d{6}\.\d{3}-[A-Z2-7]{8}$`)
+// CarryTrash has the colony take over what it can of the page's own trash in dir. It returns how
+// many deletions are left there.
+func CarryTrash(ctx context.Context, dir *served.Dir) (left int, err error) {
+	for more := true; ; {
+		// No view is open during the daemon's work, since it would prevent an unmount.
+		view, err := dir.View(ctx, access.Visitor{})
+		if err != nil {
+			return 0, err
+		}
+		ids, err := view.Staging().Names(served.Trash)
+		view.Close()
+		if served.Missing(err) {
+			return 0, nil
+		} else if err != nil || len(ids) == 0 || !more {
+			return len(ids), err
+		}
+		trash, err := door.OpenTrash(view.Name())
+		if err == nil {
+			more, err = trash.Carry(ctx)
+		}
+		if err != nil {
+			return len(ids), err
+		}
+	}
+}
+
+func isOwn(id string) bool {
+	_, ok := pagetrash.Time(id)
+	return ok
+}
 
 func slot(id string) string { return served.Trash + "/" + id }
 
 // toTrash moves or links the call's name into the trash.
 func (c *call) toTrash(move func(from, to string) error) (id string, err error) {
-	id = time.Now().UTC().Format(idTime) + "-" + rand.Text()[:8]
+	id = pagetrash.NewID(time.Now())
 	// Private, since the item leaves the directories that protected it.
 	for _, dir := range []string{served.Trash, slot(id)} {
 		if err := c.staging.Mkdir(dir, 0o700); err != nil && !errors.Is(err, fs.ErrExist) {
@@ -65,9 +93,9 @@ func (c *call) expire() ([]string, error) {
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
-	oldest := time.Now().Add(-trashLife).UTC().Format(idTime)
 	return slices.DeleteFunc(ids, func(id string) bool {
-		return !trashID.MatchString(id) || id < oldest && c.staging.RemoveAll(slot(id), c.Step) == nil
+		deleted, ok := pagetrash.Time(id)
+		return !ok || time.Since(deleted) > pagetrash.Life && c.staging.RemoveAll(slot(id), c.Step) == nil
 	}), err
 }
 
@@ -86,8 +114,8 @@ func (c *call) listOwn(filter string) ([]entry, error) {
 		if err != nil || !c.root.Owns(origin) || !strings.Contains(strings.ToLower(origin), filter) {
 			continue
 		}
-		deleted, _ := time.Parse(idTime, id[:len(idTime)])
-		entries = append(entries, entry{Name: origin, Folder: info.IsDir(), Size: info.Size(), Time: deleted.UnixMilli(), Expires: deleted.Add(trashLife).UnixMilli(), ID: id})
+		deleted, _ := pagetrash.Time(id)
+		entries = append(entries, entry{Name: origin, Folder: info.IsDir(), Size: info.Size(), Time: deleted.UnixMilli(), Expires: deleted.Add(pagetrash.Life).UnixMilli(), ID: id})
 		if len(entries) == maxTrash {
 			break
 		}

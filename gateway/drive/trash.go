@@ -207,7 +207,7 @@ func (c *call) freeName(name string, put func(name string) error) (err error) {
 
 func (c *call) restore() error {
 	id := c.query.Get("id")
-	if trashID.MatchString(id) {
+	if isOwn(id) {
 		return c.restoreOwn(id)
 	}
 	b, e, err := c.find(id)
@@ -226,7 +226,7 @@ func (c *call) restore() error {
 
 func (c *call) purge() error {
 	id := c.query.Get("id")
-	if trashID.MatchString(id) {
+	if isOwn(id) {
 		return c.purgeOwn(id)
 	}
 	b, e, err := c.find(id)

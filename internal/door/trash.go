@@ -120,6 +120,12 @@ func (t *Trash) Purge(ctx context.Context, id string) error {
 	return t.call(ctx, "trash.door.purge", Request{Dir: t.dir, ID: parseID(id)}, nil)
 }
 
+// Carry moves a part of the page's own trash in the directory into the colony's.
+func (t *Trash) Carry(ctx context.Context) (more bool, err error) {
+	err = t.call(ctx, "trash.door.carry", Request{Dir: t.dir}, &more)
+	return more, err
+}
+
 // parseID returns 0, which no entry has, for what is no ID.
 func parseID(id string) uint64 {
 	n, err := strconv.ParseUint(id, 10, 64)

@@ -122,6 +122,7 @@ type Origin struct {
 	Gates     acl.Gates // from the root down to Parent
 	Mtime     honeyant.Time
 	Spent     bool // a journal whose database was open: deleting it has ended a transaction
+	Carried   bool // from the page's own trash: it stays until it expires
 
 	// What was set on a directory itself.
 	Policy string // its record
@@ -134,6 +135,13 @@ const (
 	MaxGateBytes = 4 << 10
 )
 
+// LimitGates lets the strictest gate stand for all if they are too many to keep.
+func (o *Origin) LimitGates() {
+	if len(o.Gates) > MaxGates || o.Size()-len(o.Policy) > MaxGateBytes {
+		o.Gates = acl.Gates{{Mode: 0o700}}
+	}
+}
+
 func (o *Origin) fields(c *wire.Codec) {
 	wire.Uint(c, &o.Parent)
 	wire.Uint(c, &o.ParentUID)
@@ -145,6 +153,7 @@ func (o *Origin) fields(c *wire.Codec) {
 	})
 	wire.Time(c, &o.Mtime)
 	c.Bool(&o.Spent)
+	c.Bool(&o.Carried)
 	c.String(&o.Policy, 1<<16)
 	o.Limit.Fields(c)
 }

@@ -140,7 +140,7 @@ func (s *server) do(ctx context.Context, l *meta.Leader, peer honeyant.NodeID, g
 			return nil, honeyant.E("remote.Serve", honeyant.NotPermitted, op.Name, fmt.Errorf("secret settings never leave the leader"))
 		}
 	case *meta.Reap, *meta.Retag, *meta.CloneEntries, *meta.Follow, *meta.Bootstrap, *meta.RaiseIncarnation, *meta.SkipNumbers,
-		*meta.Repack, *meta.Recount, *meta.EnableTrash, *meta.ShowTrash, *meta.PurgeTrash, *meta.Undelete,
+		*meta.Repack, *meta.Recount, *meta.EnableTrash, *meta.ShowTrash, *meta.PurgeTrash, *meta.Undelete, *meta.Carry,
 		*meta.OpenView, *meta.AddMembers, *meta.PublishView, *meta.DropView, *meta.SweepViews:
 		return nil, honeyant.E("remote.Serve", honeyant.NotPermitted, op.Code().String(), fmt.Errorf("the leader does it by itself"))
 	}

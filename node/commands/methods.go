@@ -58,6 +58,7 @@ func (f *families) leaderMethods() admin.Methods {
 		"trash.deletions": admin.Typed(f.leaderTrash.listDeletions),
 		"trash.undo":      admin.Typed(f.leaderTrash.undoDeletion),
 		"trash.forget":    admin.Typed(f.leaderTrash.purgeDeletion),
+		"trash.carry":     admin.Typed(f.leaderTrash.carryDeletions),
 	}
 }
 
@@ -90,6 +91,7 @@ func (f *families) localMethods() admin.Methods {
 		"trash.door.ls":      f.trash.forDoor("trash.deletions"),
 		"trash.door.restore": f.trash.forDoor("trash.undo"),
 		"trash.door.purge":   f.trash.forDoor("trash.forget"),
+		"trash.door.carry":   f.trash.carry,
 	}
 	for name := range f.relay.methods {
 		local[name] = f.relay.toLeader(name)

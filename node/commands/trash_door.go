@@ -10,6 +10,7 @@ import (
 
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/internal/door"
+	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/acl"
 	"github.com/honeyant/honeyant/trash"
 )
@@ -35,6 +36,17 @@ func (tc *trashCommands) forDoor(name string) admin.Method {
 		}
 		return reply, err
 	})
+}
+
+func (tc *trashCommands) carry(ctx context.Context, params json.RawMessage) (any, error) {
+	if err := meta.NeedLevel(tc.level(), 3); err != nil {
+		return nil, err
+	}
+	return tc.forDoor("trash.carry")(ctx, params)
+}
+
+func (lt *leaderTrash) carryDeletions(ctx context.Context, req doorRequest) (more bool, err error) {
+	return lt.bin().Carry(ctx, req.Dir)
 }
 
 func (lt *leaderTrash) listDeletions(ctx context.Context, req doorRequest) (r doorListing, err error) {

@@ -6,6 +6,8 @@ import (
 	"strings"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/honeyant/honeyant/internal/pagetrash"
 )
 
 // Honeyant's own names. Only mounts show them.
@@ -13,7 +15,7 @@ const (
 	TempPrefix = ".honeyant-dav-"    // a file that is being written, by any protocol
 	OldPrefix  = TempPrefix + "old-" // what is being overwritten; never removed for its age
 	Uploads    = ".honeyant-uploads" // the multipart uploads of a bucket
-	OldTrash   = ".honeyant-trash"   // what the page of version 0.2.0 deleted
+	OldTrash   = pagetrash.Dir       // the page's own
 	Deleted    = "Z.honeyant-"       // is in the names of the directories in the colony's trash
 
 	stateDir        = ".honeyant"            // holds the gateway's certificates and keys
