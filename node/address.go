@@ -2,22 +2,36 @@ package node
 
 import (
 	"context"
+	"log/slog"
+	"sync/atomic"
 	"time"
 
+	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/cluster"
+	"github.com/honeyant/honeyant/config"
 	"github.com/honeyant/honeyant/internal/worker"
 )
 
 // addressLook is the interval for checking that this machine still has its address.
 const addressLook = 10 * time.Second
 
-// openAddress finds out where the others reach this node.
-func (n *Node) openAddress(context.Context) error {
-	known, err := cluster.LoadMap(n.dir.MapFile())
+// ownAddress is where the others reach this node. Safe for concurrent use.
+type ownAddress struct {
+	self honeyant.NodeID
+	dir  config.Layout
+	cfg  *config.Config
+	log  *slog.Logger
+
+	value atomic.Pointer[string] // host:port
+}
+
+// detect finds out where the others reach this node.
+func (a *ownAddress) detect() error {
+	known, err := cluster.LoadMap(a.dir.MapFile())
 	if err != nil {
 		return err
 	}
-	self, _ := known.Node(n.identity.Self())
+	self, _ := known.Node(a.self)
 	var peers []string
 	if known != nil {
 		for _, one := range known.Nodes {
@@ -26,33 +40,33 @@ func (n *Node) openAddress(context.Context) error {
 			}
 		}
 	}
-	address, err := n.cfg.KeepAddress(self.Address, peers)
+	address, err := a.cfg.KeepAddress(self.Address, peers)
 	if err != nil {
-		n.log.Warn("cannot save this node's address; the next start will detect it again", "address", address, "error", err)
+		a.log.Warn("cannot save this node's address; the next start will detect it again", "address", address, "error", err)
 	}
-	n.address.Store(&address)
+	a.value.Store(&address)
 	return nil
 }
 
-// monitorAddress follows changes of the machine's address, for example by DHCP.
-func (n *Node) monitorAddress(ctx context.Context) {
+// monitor follows changes of the machine's address, for example by DHCP.
+func (a *ownAddress) monitor(ctx context.Context, moved func(to string)) {
 	for {
 		select {
 		case <-ctx.Done():
 			return
 		case <-worker.After(addressLook):
 		}
-		was := *n.address.Load()
-		if err := n.openAddress(ctx); err != nil {
-			n.log.Debug("address not looked at", "error", err)
+		was := *a.value.Load()
+		if err := a.detect(); err != nil {
+			a.log.Debug("address not looked at", "error", err)
 			continue
 		}
-		if now := *n.address.Load(); now != was {
-			n.log.Warn("this machine's address has changed", "was", was, "is", now)
-			n.agent.Move(now)
+		if now := *a.value.Load(); now != was {
+			a.log.Warn("this machine's address has changed", "was", was, "is", now)
+			moved(now)
 		}
 	}
 }
 
-// ownAddress returns where the others reach this node.
-func (n *Node) ownAddress() string { return *n.address.Load() }
+// get returns where the others reach this node.
+func (a *ownAddress) get() string { return *a.value.Load() }

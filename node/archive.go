@@ -7,17 +7,17 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"math/rand/v2"
 	"net/http"
-	"path/filepath"
 	"slices"
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/bench"
 	"github.com/honeyant/honeyant/bench/history"
 	"github.com/honeyant/honeyant/bench/pair"
+	"github.com/honeyant/honeyant/rpc"
 )
 
 // archive is a node's copy of the colony's history of measurements: bench/ in its directory
@@ -25,23 +25,16 @@ import (
 // that the history outlives any machine. Runs are only ever added. Safe for concurrent use
 // by any number of processes.
 type archive struct {
-	dir  string
-	kept func(*bench.Run)
-	node func(honeyant.NodeID) (pair.Node, error)
+	self  honeyant.NodeID
+	name  string
+	dir   string
+	log   *slog.Logger
+	net   rpc.Network
+	known func() *honeyant.Map // this node's newest map
+	links *links
 }
 
 var _ pair.Archive = (*archive)(nil)
-
-func (n *Node) archive() *archive {
-	return &archive{dir: filepath.Join(n.path, "bench"), kept: n.noteLinks, node: func(id honeyant.NodeID) (pair.Node, error) {
-		if m := n.agent.Map(); m != nil {
-			if one, ok := m.Node(id); ok {
-				return pair.Node{ID: one.ID, Name: one.Name, Dial: n.benchDial(one)}, nil
-			}
-		}
-		return pair.Node{}, honeyant.E("node.History", honeyant.NotExist, id.String(), errors.New("this node does not know that node yet"))
-	}}
-}
 
 // IDs lists the runs.
 func (a *archive) IDs() ([]string, error) { return history.IDs(a.dir) }
@@ -58,19 +51,19 @@ func (a *archive) keep(ctx context.Context, run *bench.Run) error {
 	defer cancel()
 	_, err := history.Add(ctx, a.dir, run)
 	if err == nil {
-		a.kept(run)
+		a.links.note(a.self, run)
 	}
 	return err
 }
 
 // Fetch copies the runs that another node has.
 func (a *archive) Fetch(ctx context.Context, from honeyant.NodeID) (int, error) {
-	other, err := a.node(from)
-	if err != nil {
-		return 0, err
+	one, ok := a.known().Node(from)
+	if !ok {
+		return 0, honeyant.E("node.History", honeyant.NotExist, from.String(), errors.New("this node does not know that node yet"))
 	}
-	fetched := 0
-	err = pair.Fetch(ctx, other, func(ids []string) ([]string, error) { return history.Missing(a.dir, ids) }, func(run *bench.Run) error {
+	other, fetched := pair.Node{ID: one.ID, Name: one.Name, Dial: benchDial(a.net, one)}, 0
+	err := pair.Fetch(ctx, other, func(ids []string) ([]string, error) { return history.Missing(a.dir, ids) }, func(run *bench.Run) error {
 		fetched++
 		return a.keep(ctx, run)
 	})
@@ -93,18 +86,18 @@ func (k *Kept) add(err error) {
 // spreadWait bounds how long one node may take to fetch.
 const spreadWait = 30 * time.Second
 
-// spreadHistory asks the other nodes to fetch what is new here.
-func (n *Node) spreadHistory(ctx context.Context, kept *Kept) {
+// spread asks the other nodes to fetch what is new here.
+func (a *archive) spread(ctx context.Context, kept *Kept) {
 	if kept.Error == "" {
-		kept.Nodes = []string{n.cfg.Name}
+		kept.Nodes = []string{a.name}
 	}
-	for _, other := range n.otherNodes() {
+	for _, other := range a.otherNodes() {
 		if other.State != honeyant.NodeUp {
 			kept.Missed = append(kept.Missed, other.Name+": it is down")
 			continue
 		}
 		one, cancel := context.WithTimeout(ctx, spreadWait)
-		_, err := pair.Nudge(one, pair.Node{ID: other.ID, Name: other.Name, Dial: n.benchDial(other)})
+		_, err := pair.Nudge(one, pair.Node{ID: other.ID, Name: other.Name, Dial: benchDial(a.net, other)})
 		cancel()
 		if err != nil {
 			kept.Missed = append(kept.Missed, fmt.Sprintf("%s: %s", other.Name, err))
@@ -115,13 +108,13 @@ func (n *Node) spreadHistory(ctx context.Context, kept *Kept) {
 }
 
 // otherNodes are the members of the colony without this one and those removed.
-func (n *Node) otherNodes() []honeyant.Node {
-	m := n.agent.Map()
+func (a *archive) otherNodes() []honeyant.Node {
+	m := a.known()
 	if m == nil {
 		return nil
 	}
 	return slices.DeleteFunc(slices.Clone(m.Nodes), func(one honeyant.Node) bool {
-		return one.ID == n.identity.Self() || one.State == honeyant.NodeRemoved
+		return one.ID == a.self || one.State == honeyant.NodeRemoved
 	})
 }
 
@@ -134,22 +127,22 @@ const (
 // fetchFrom is how many nodes are asked each time. Every node keeps all runs, so a few are enough.
 const fetchFrom = 3
 
-// fetchHistory periodically fetches the runs that this node lacks.
-func (n *Node) fetchHistory(ctx context.Context) {
+// catchUp periodically fetches the runs that this node lacks.
+func (a *archive) catchUp(ctx context.Context) {
 	for wait := firstFetch; ; wait = fetchEvery {
 		if bench.Pause(ctx, wait) != nil {
 			return
 		}
-		up := slices.DeleteFunc(n.otherNodes(), func(o honeyant.Node) bool { return o.State != honeyant.NodeUp })
+		up := slices.DeleteFunc(a.otherNodes(), func(o honeyant.Node) bool { return o.State != honeyant.NodeUp })
 		rand.Shuffle(len(up), func(i, j int) { up[i], up[j] = up[j], up[i] })
 		for _, other := range up[:min(len(up), fetchFrom)] {
 			one, cancel := context.WithTimeout(ctx, spreadWait)
-			fetched, err := n.archive().Fetch(one, other.ID)
+			fetched, err := a.Fetch(one, other.ID)
 			cancel()
 			if err != nil {
-				n.log.Debug("cannot fetch the history of measurements", "from", other.Name, "error", err)
+				a.log.Debug("cannot fetch the history of measurements", "from", other.Name, "error", err)
 			} else if fetched > 0 {
-				n.log.Info("fetched missed measurements", "from", other.Name, "runs", fetched)
+				a.log.Info("fetched missed measurements", "from", other.Name, "runs", fetched)
 			}
 		}
 	}
@@ -162,7 +155,7 @@ const keepRoute = "POST /bench/keep"
 const maxRun = 16 << 20
 
 // serveKeep is keepRoute: a bench.Run in, a Kept out.
-func (n *Node) serveKeep(w http.ResponseWriter, r *http.Request) {
+func (a *archive) serveKeep(w http.ResponseWriter, r *http.Request) {
 	raw, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxRun))
 	var run *bench.Run
 	if err == nil {
@@ -173,16 +166,22 @@ func (n *Node) serveKeep(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if run.Host.Node == "" {
-		run.Host.Node = n.identity.Self().String()
+		run.Host.Node = a.self.String()
 	}
 	var kept Kept
-	kept.add(n.archive().keep(r.Context(), run))
-	n.spreadHistory(r.Context(), &kept)
+	kept.add(a.keep(r.Context(), run))
+	a.spread(r.Context(), &kept)
 	w.Header().Set("Content-Type", "application/json")
 	json.NewEncoder(w).Encode(BenchLine{Kept: &kept})
 }
 
-// benchRoutes are those of the command socket that have to do with measuring.
-func (n *Node) benchRoutes() []admin.Route {
-	return []admin.Route{{Pattern: benchRoute, Serve: n.serveBench}, {Pattern: keepRoute, Serve: n.serveKeep}}
+// loadLinks reads the links that were measured before this start.
+func (a *archive) loadLinks(ctx context.Context) {
+	_, err := history.Each(a.dir, func(run *bench.Run) error {
+		a.links.note(a.self, run)
+		return ctx.Err()
+	})
+	if err != nil && ctx.Err() == nil {
+		a.log.Warn("cannot read measured links; placement ignores them", "error", err)
+	}
 }

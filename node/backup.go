@@ -3,37 +3,39 @@ package node
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"path/filepath"
 	"sync"
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/backup"
 	"github.com/honeyant/honeyant/cluster"
 	"github.com/honeyant/honeyant/kv"
 	"github.com/honeyant/honeyant/kv/pebblekv"
 	"github.com/honeyant/honeyant/meta"
 )
 
-// newBackups creates the leader's metadata backup job.
-func (n *Node) newBackups() *backup.Maker {
-	return backup.NewMaker(backup.Options{
-		Meta: n.leader.Direct(), Chunks: n.chunks, Map: n.tracker.Map, Copy: n.database.aside, Before: n.prepareBackup, Every: n.cfg.BackupEvery, Log: n.log,
-	})
-}
-
 // markerTimeout keeps a bucket that does not answer from delaying a backup for long.
 const markerTimeout = 5 * time.Second
 
-// prepareBackup also looks at each bucket's marker: the backup is of no use there without it, and
+// backupPrep does what must come before each backup of the metadata, on the leader.
+type backupPrep struct {
+	log     *slog.Logger
+	direct  meta.Doer            // this node's own leader
+	tracked func() *honeyant.Map // nil unless this node leads
+	view    func() kv.Reader
+	owned   func(context.Context, honeyant.StoreID) error
+}
+
+// prepare also looks at each bucket's marker: the backup is of no use there without it, and
 // must not go into a bucket that has another owner.
-func (n *Node) prepareBackup(ctx context.Context) {
-	n.sealAuthority(ctx)
+func (b *backupPrep) prepare(ctx context.Context) {
+	b.sealAuthority(ctx)
 	ctx, cancel := context.WithTimeout(ctx, markerTimeout)
 	defer cancel()
 	var looks sync.WaitGroup
-	for _, id := range n.tracker.Map().Buckets() {
-		looks.Go(func() { _ = n.buckets.Owned(ctx, id) }) // it records its finding
+	for _, id := range b.tracked().Buckets() {
+		looks.Go(func() { _ = b.owned(ctx, id) }) // it records its finding
 	}
 	looks.Wait()
 }
@@ -41,25 +43,25 @@ func (n *Node) prepareBackup(ctx context.Context) {
 // sealAuthority stores a copy of the authority's key for each voter and learner, encrypted with
 // that node's key, so that a restore there can recover it (rule 33). A failure does not stop the
 // backup.
-func (n *Node) sealAuthority(ctx context.Context) {
-	if err := n.sealForAll(ctx); err != nil {
-		n.log.Warn("the metadata backup lacks the authority's key; after restoring it, no machine could join", "error", err)
+func (b *backupPrep) sealAuthority(ctx context.Context) {
+	if err := b.sealForAll(ctx); err != nil {
+		b.log.Warn("the metadata backup lacks the authority's key; after restoring it, no machine could join", "error", err)
 	}
 }
 
-func (n *Node) sealForAll(ctx context.Context) error {
-	ca, err := cluster.LoadCA(ctx, n.leader.Direct())
+func (b *backupPrep) sealForAll(ctx context.Context) error {
+	ca, err := cluster.LoadCA(ctx, b.direct)
 	if err != nil {
 		return err
 	}
-	keys, err := meta.MemberKeys(n.database.View())
-	m := n.tracker.Map()
+	keys, err := meta.MemberKeys(b.view())
+	m := b.tracked()
 	if err != nil || m == nil {
 		return err
 	}
 	for _, one := range m.Nodes {
 		name := cluster.SettingSealed(one.ID)
-		there, err := meta.Do(ctx, n.leader.Direct(), &meta.GetSetting{Name: name})
+		there, err := meta.Do(ctx, b.direct, &meta.GetSetting{Name: name})
 		if err != nil {
 			return err
 		}
@@ -73,7 +75,7 @@ func (n *Node) sealForAll(ctx context.Context) error {
 				return err
 			}
 		}
-		if _, err := meta.Do(ctx, n.leader.Direct(), put); err != nil {
+		if _, err := meta.Do(ctx, b.direct, put); err != nil {
 			return err
 		}
 	}
@@ -104,21 +106,6 @@ func (d *database) aside(use func(kv.Reader) error) error {
 		return err
 	}
 	return errors.Join(use(db), db.Close())
-}
-
-// backupMetrics tells when the newest backup was made, as far as this node's state knows.
-func (n *Node) backupMetrics(gauge func(string, uint64)) {
-	list, err := backup.Load(context.Background(), appliedState{n.database})
-	if err != nil {
-		return
-	}
-	gauge("honeyant_backup_alarm", flag(list.Alarm != ""))
-	if k := list.Newest(); k != nil {
-		gauge("honeyant_backup_last_success_timestamp_seconds", uint64(k.Made.Unix()))
-		gauge("honeyant_backup_inodes", k.Holds.Inodes)
-		gauge("honeyant_backup_bytes", k.Length)
-		gauge("honeyant_backup_copies", uint64(k.Copies()))
-	}
 }
 
 // appliedState answers reads from this replica's applied state, which is committed but may be old.

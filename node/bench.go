@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"net"
 	"net/http"
 	"os"
@@ -19,6 +20,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/bench"
 	"github.com/honeyant/honeyant/bench/pair"
 	"github.com/honeyant/honeyant/internal/version"
@@ -49,27 +51,39 @@ type BenchLine struct {
 	Kind  honeyant.Kind `json:"kind,omitempty"`
 }
 
-// serveMeasuring answers other nodes on the protocol of measurements.
-func (n *Node) serveMeasuring(ctx context.Context) {
-	s := pair.NewServer(pair.ServerOptions{Log: n.log, Pairs: n.benchPairs, Groups: n.benchGroups, SSH: n.lendSSH, Archive: n.archive(), Listen: func() (net.Listener, error) {
-		host, _, err := net.SplitHostPort(n.net.Addr())
+// measurer runs the measurements of `honeyant bench` that need the colony.
+type measurer struct {
+	self    honeyant.NodeID
+	name    string
+	path    string // the node's directory
+	log     *slog.Logger
+	nodeCtx context.Context // ends when the node closes
+	net     rpc.Network
+	known   func() *honeyant.Map // this node's newest map
+	archive *archive
+}
+
+// serve answers other nodes on the protocol of measurements.
+func (ms *measurer) serve(ctx context.Context) {
+	s := pair.NewServer(pair.ServerOptions{Log: ms.log, Pairs: ms.benchPairs, Groups: ms.benchGroups, SSH: ms.lendSSH, Archive: ms.archive, Listen: func() (net.Listener, error) {
+		host, _, err := net.SplitHostPort(ms.net.Addr())
 		if err != nil {
 			return nil, err
 		}
 		return net.Listen("tcp", net.JoinHostPort(host, "0"))
 	}})
-	if err := s.Serve(ctx, n.net.Listen(rpc.ProtoBench)); err != nil && ctx.Err() == nil {
-		n.log.Warn("stopped serving measurements for other nodes", "error", err)
+	if err := s.Serve(ctx, ms.net.Listen(rpc.ProtoBench)); err != nil && ctx.Err() == nil {
+		ms.log.Warn("stopped serving measurements for other nodes", "error", err)
 	}
 }
 
 // lendSSH starts an sshd on this node's address for one measurement by another node.
-func (n *Node) lendSSH(ctx context.Context) (bench.Login, func() error, error) {
-	host, _, err := net.SplitHostPort(n.net.Addr())
+func (ms *measurer) lendSSH(ctx context.Context) (bench.Login, func() error, error) {
+	host, _, err := net.SplitHostPort(ms.net.Addr())
 	if err != nil {
 		return bench.Login{}, nil, err
 	}
-	s, err := bench.ServeSSH(ctx, n.path, host)
+	s, err := bench.ServeSSH(ctx, ms.path, host)
 	if err != nil {
 		return bench.Login{}, nil, err
 	}
@@ -77,9 +91,9 @@ func (n *Node) lendSSH(ctx context.Context) (bench.Login, func() error, error) {
 }
 
 // benchPairs measures the links from this node to others, one at a time.
-func (n *Node) benchPairs(ctx context.Context, to []honeyant.NodeID, w pair.Work, tell func(pair.Step)) (*bench.Run, error) {
-	run := bench.NewRun(ctx, n.benchOptions(w))
-	m := n.agent.Map()
+func (ms *measurer) benchPairs(ctx context.Context, to []honeyant.NodeID, w pair.Work, tell func(pair.Step)) (*bench.Run, error) {
+	run := bench.NewRun(ctx, ms.benchOptions(w))
+	m := ms.known()
 	for _, id := range to {
 		other, ok := honeyant.Node{}, false
 		if m != nil {
@@ -89,8 +103,8 @@ func (n *Node) benchPairs(ctx context.Context, to []honeyant.NodeID, w pair.Work
 			return nil, honeyant.E("node.Bench", honeyant.NotExist, id.String(), errors.New("this node does not know that node yet"))
 		}
 		results, skipped, err := pair.Measure(ctx, pair.Way{
-			Peer:    bench.Peer{From: n.cfg.Name, FromNode: n.identity.Self().String(), To: other.Name, ToNode: id.String()},
-			Address: other.Address, Dial: n.benchDial(other), Groups: w.Groups, Dir: n.path, Gentle: w.Gentle, Full: w.Profile == bench.Full,
+			Peer:    bench.Peer{From: ms.name, FromNode: ms.self.String(), To: other.Name, ToNode: id.String()},
+			Address: other.Address, Dial: benchDial(ms.net, other), Groups: w.Groups, Dir: ms.path, Gentle: w.Gentle, Full: w.Profile == bench.Full,
 		}, tell)
 		if err != nil {
 			return nil, err
@@ -101,16 +115,12 @@ func (n *Node) benchPairs(ctx context.Context, to []honeyant.NodeID, w pair.Work
 	return run, nil
 }
 
-func (n *Node) benchDial(to honeyant.Node) func(ctx context.Context) (net.Conn, error) {
-	return func(ctx context.Context) (net.Conn, error) { return n.net.Dial(ctx, to.Address, to.ID, rpc.ProtoBench) }
-}
-
-func (n *Node) benchOptions(w pair.Work) bench.Options {
+func (ms *measurer) benchOptions(w pair.Work) bench.Options {
 	groups := w.Groups
 	if len(groups) == 0 {
 		groups = []string{"net"}
 	}
-	return bench.Options{Groups: groups, Profile: w.Profile, Gentle: w.Gentle, Dir: n.path, Node: n.identity.Self().String(), Version: version.Text(), Metadata: true}
+	return bench.Options{Groups: groups, Profile: w.Profile, Gentle: w.Gentle, Dir: ms.path, Node: ms.self.String(), Version: version.Text(), Metadata: true}
 }
 
 // childGrace is how long the measuring child may take to clean up before it is killed.
@@ -118,7 +128,7 @@ const childGrace = 15 * time.Second
 
 // benchGroups measures this machine in a child process, so that the daemon's memory limit and
 // garbage collector do not affect the result and a crash does not end the daemon.
-func (n *Node) benchGroups(ctx context.Context, w pair.Work, tell func(pair.Step)) (*bench.Run, error) {
+func (ms *measurer) benchGroups(ctx context.Context, w pair.Work, tell func(pair.Step)) (*bench.Run, error) {
 	const op = "node.Bench"
 	program, err := os.Executable()
 	if err != nil {
@@ -130,7 +140,7 @@ func (n *Node) benchGroups(ctx context.Context, w pair.Work, tell func(pair.Step
 			return nil, honeyant.E(op, honeyant.Invalid, g, fmt.Errorf("the groups are %s", strings.Join(bench.Groups(), ", ")))
 		}
 	}
-	args := append([]string{"--dir", n.path, "bench", "--json", "--no-history", "--in", n.path, "--gentle=" + strconv.FormatBool(w.Gentle)}, groups...)
+	args := append([]string{"--dir", ms.path, "bench", "--json", "--no-history", "--in", ms.path, "--gentle=" + strconv.FormatBool(w.Gentle)}, groups...)
 	if w.Profile != "" {
 		args = append(args, "--profile", w.Profile)
 	}
@@ -147,7 +157,7 @@ func (n *Node) benchGroups(ctx context.Context, w pair.Work, tell func(pair.Step
 	if len(names) == 0 {
 		names = bench.DefaultGroups()
 	}
-	tell(pair.Step{Node: n.cfg.Name, Text: "measuring " + strings.Join(names, ", ")})
+	tell(pair.Step{Node: ms.name, Text: "measuring " + strings.Join(names, ", ")})
 	err = cmd.Run()
 	if ctx.Err() != nil {
 		return nil, ctx.Err()
@@ -159,14 +169,14 @@ func (n *Node) benchGroups(ctx context.Context, w pair.Work, tell func(pair.Step
 		if cmd.ProcessState != nil && cmd.ProcessState.ExitCode() == 2 {
 			kind = honeyant.Invalid
 		}
-		return nil, honeyant.E(op, kind, n.cfg.Name, fmt.Errorf("%s (%w)", strings.TrimPrefix(lines[len(lines)-1], "honeyant: "), errors.Join(err, decoded)))
+		return nil, honeyant.E(op, kind, ms.name, fmt.Errorf("%s (%w)", strings.TrimPrefix(lines[len(lines)-1], "honeyant: "), errors.Join(err, decoded)))
 	}
-	run.Host.Node = n.identity.Self().String()
+	run.Host.Node = ms.self.String()
 	return run, nil
 }
 
 // serveBench is benchRoute.
-func (n *Node) serveBench(w http.ResponseWriter, r *http.Request) {
+func (ms *measurer) serveBench(w http.ResponseWriter, r *http.Request) {
 	var req BenchRequest
 	raw, err := io.ReadAll(http.MaxBytesReader(w, r.Body, 1<<20))
 	if err == nil {
@@ -179,7 +189,7 @@ func (n *Node) serveBench(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Content-Type", "application/x-ndjson")
 	ctx, cancel := context.WithCancel(r.Context())
 	defer cancel()
-	defer context.AfterFunc(n.ctx, cancel)()
+	defer context.AfterFunc(ms.nodeCtx, cancel)()
 	var mu sync.Mutex // guards w
 	tell := func(line BenchLine) {
 		mu.Lock()
@@ -189,24 +199,24 @@ func (n *Node) serveBench(w http.ResponseWriter, r *http.Request) {
 		}
 	}
 	var kept Kept
-	if err := n.benchColony(ctx, req, func(line BenchLine) {
+	if err := ms.benchColony(ctx, req, func(line BenchLine) {
 		if line.Run != nil && req.Keep { // at once: the caller may go away
-			kept.add(n.archive().keep(context.WithoutCancel(ctx), line.Run))
+			kept.add(ms.archive.keep(context.WithoutCancel(ctx), line.Run))
 		}
 		tell(line)
 	}); err != nil {
 		tell(BenchLine{Error: honeyant.Plain(err), Kind: honeyant.KindOf(err)})
 	}
 	if req.Keep {
-		n.spreadHistory(ctx, &kept)
+		ms.archive.spread(ctx, &kept)
 		tell(BenchLine{Kept: &kept})
 	}
 }
 
 // benchColony runs measurements on one node at a time. Nodes that cannot take part are reported as
 // Skip.
-func (n *Node) benchColony(ctx context.Context, req BenchRequest, tell func(BenchLine)) error {
-	m := n.agent.Map()
+func (ms *measurer) benchColony(ctx context.Context, req BenchRequest, tell func(BenchLine)) error {
+	m := ms.known()
 	if m == nil {
 		return honeyant.E("node.Bench", honeyant.Unavailable, "", errors.New("this node does not know the colony yet; try again"))
 	}
@@ -227,7 +237,7 @@ func (n *Node) benchColony(ctx context.Context, req BenchRequest, tell func(Benc
 			}
 			targets = append(targets, one)
 		}
-		from = slices.DeleteFunc(slices.Clone(members), func(one honeyant.Node) bool { return one.ID != n.identity.Self() })
+		from = slices.DeleteFunc(slices.Clone(members), func(one honeyant.Node) bool { return one.ID != ms.self })
 	}
 	step := func(s pair.Step) { tell(BenchLine{Step: &s}) }
 	for _, one := range from {
@@ -249,7 +259,7 @@ func (n *Node) benchColony(ctx context.Context, req BenchRequest, tell func(Benc
 		if !req.AllNodes && len(to) == 0 {
 			continue
 		}
-		run, err := n.benchOn(ctx, one, to, req, step)
+		run, err := ms.benchOn(ctx, one, to, req, step)
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
@@ -263,10 +273,19 @@ func (n *Node) benchColony(ctx context.Context, req BenchRequest, tell func(Benc
 }
 
 // benchOn makes one node measure itself or its links.
-func (n *Node) benchOn(ctx context.Context, one honeyant.Node, to []honeyant.NodeID, req BenchRequest, tell func(pair.Step)) (*bench.Run, error) {
-	at := pair.Node{ID: one.ID, Name: one.Name, Dial: n.benchDial(one)}
+func (ms *measurer) benchOn(ctx context.Context, one honeyant.Node, to []honeyant.NodeID, req BenchRequest, tell func(pair.Step)) (*bench.Run, error) {
+	at := pair.Node{ID: one.ID, Name: one.Name, Dial: benchDial(ms.net, one)}
 	if req.AllNodes {
 		return pair.Groups(ctx, at, req.Work, tell)
 	}
 	return pair.Pairs(ctx, at, to, req.Work, tell)
+}
+
+func benchDial(over rpc.Network, to honeyant.Node) func(ctx context.Context) (net.Conn, error) {
+	return func(ctx context.Context) (net.Conn, error) { return over.Dial(ctx, to.Address, to.ID, rpc.ProtoBench) }
+}
+
+// routes are those of the command socket that have to do with measuring.
+func (ms *measurer) routes() []admin.Route {
+	return []admin.Route{{Pattern: benchRoute, Serve: ms.serveBench}, {Pattern: keepRoute, Serve: ms.archive.serveKeep}}
 }

@@ -9,6 +9,5 @@ import (
 func (n *Node) openBuckets() {
 	n.buckets = buckets.New(buckets.Options{Self: n.identity.Self(), Meta: n.doer, Map: n.agent.Map, Vault: n.agent.Vault,
 		Memory: n.pools.Write, Transport: n.parts.Buckets, Log: n.log})
-	n.commands.Buckets = n.buckets
 	n.agent.OnMap(func(_, m *honeyant.Map) { n.buckets.MapChanged(m) })
 }

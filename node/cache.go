@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"io"
+	"log/slog"
 	"path/filepath"
 	"slices"
 	"sync"
@@ -49,7 +50,15 @@ const (
 // Scrubs, heals and backups bypass it, since they must see the real replicas.
 type diskCache struct {
 	*replica.Client
-	n      *Node
+	self    honeyant.NodeID
+	cluster string
+	auto    bool // its size is not configured
+	known   func() *honeyant.Map
+	fresh   func() error
+	level   func() wire.Level
+	linked  func(ctx context.Context, ref honeyant.ChunkRef, p []byte, off uint32) error
+	meter   *cacheMeter
+
 	from   distance // the nearest data that is cached
 	reader diskcache.Reader
 	calls  *rpc.Client
@@ -58,11 +67,16 @@ type diskCache struct {
 
 // openCache starts the disk cache. The node works without one if its directory is unusable.
 func (n *Node) openCache(context.Context) error {
-	c := &diskCache{Client: n.chunks, n: n, about: admin.CacheStatus{Path: cmp.Or(n.cfg.CacheDir, config.Default().CacheDir)}}
+	c := &diskCache{Client: n.chunks, self: n.identity.Self(), cluster: n.identity.Cluster(), auto: n.cfg.Cache == 0,
+		known: n.agent.Map, fresh: n.agent.Fresh, level: n.agent.Level, meter: &n.cached,
+		about: admin.CacheStatus{Path: cmp.Or(n.cfg.CacheDir, config.Default().CacheDir)}}
+	c.linked = func(ctx context.Context, ref honeyant.ChunkRef, p []byte, off uint32) error {
+		return n.linked.Read(ctx, ref, p, off) // opened after the cache, through which it reads
+	}
 	if !filepath.IsAbs(c.about.Path) {
 		c.about.Path = filepath.Join(string(n.dir.Layout), c.about.Path)
 	}
-	fs, o, err := n.cacheDisk(c.about.Path)
+	fs, o, err := cacheDisk(c.about.Path, n.cfg, &n.parts, n.log)
 	if err != nil {
 		n.log.Warn("running without a disk cache", "error", err)
 		fs, c.about.Problem = disk.NewMemory(0), err.Error()
@@ -75,7 +89,7 @@ func (n *Node) openCache(context.Context) error {
 	default:
 		c.from, c.about.Takes = inZone, "all"
 	}
-	c.calls = rpc.NewClient(n.net, n.resolve, rpc.ProtoCache, rpc.Options{Log: n.log})
+	c.calls = rpc.NewClient(n.net, n.colony.resolve, rpc.ProtoCache, rpc.Options{Log: n.log})
 	c.reader.Cache, c.reader.Neighbours = diskcache.New(fs, o), &diskcache.Neighbours{Calls: c.calls}
 	n.cache = c
 	n.start(c.reader.Cache.Run)
@@ -95,19 +109,19 @@ func openCacheDir(path string) (disk.FS, error) {
 	return disk.OpenDir(path)
 }
 
-func (n *Node) cacheDisk(path string) (fs disk.FS, o diskcache.Options, err error) {
-	if fs, err = n.parts.Cache(path); err != nil {
+func cacheDisk(path string, cfg *config.Config, parts *Parts, log *slog.Logger) (fs disk.FS, o diskcache.Options, err error) {
+	if fs, err = parts.Cache(path); err != nil {
 		return nil, o, err
 	}
 	space, err := fs.Space()
 	if err != nil {
 		return nil, o, err
 	}
-	o = diskcache.Options{Limit: max(0, int64(n.cfg.Cache)), KeepFree: n.cfg.MetadataReserveOf(space.Total), Key: n.parts.key, Log: n.log}
-	if n.cfg.Cache == 0 {
+	o = diskcache.Options{Limit: max(0, int64(cfg.Cache)), KeepFree: cfg.MetadataReserveOf(space.Total), Key: parts.key, Log: log}
+	if cfg.Cache == 0 {
 		o.Limit = min(space.Total/10, maxAutoCache)
 	}
-	if hasStoreOn(n.cfg, path) {
+	if hasStoreOn(cfg, path) {
 		o.KeepFree += max(space.Total/10, minStoreRoom)
 	}
 	return fs, o, nil
@@ -115,7 +129,7 @@ func (n *Node) cacheDisk(path string) (fs disk.FS, o diskcache.Options, err erro
 
 // serve answers neighbours, unless this node may have missed the removal of one (rule 33).
 func (c *diskCache) serve(ctx context.Context, peer honeyant.NodeID, m rpc.Method, req []byte) ([]byte, error) {
-	if err := c.n.agent.Fresh(); err != nil {
+	if err := c.fresh(); err != nil {
 		return nil, err
 	}
 	return c.reader.Cache.Serve(ctx, peer, m, req)
@@ -124,7 +138,7 @@ func (c *diskCache) serve(ctx context.Context, peer honeyant.NodeID, m rpc.Metho
 // Read implements volume.Chunks.
 func (c *diskCache) Read(ctx context.Context, ref honeyant.ChunkRef, p []byte, off uint32) error {
 	if linked.IsChunk(ref.ID) {
-		return c.n.linked.Read(ctx, ref, p, off)
+		return c.linked(ctx, ref, p, off)
 	}
 	d := c.distanceOf(ref)
 	if d < c.from {
@@ -135,9 +149,9 @@ func (c *diskCache) Read(ctx context.Context, ref honeyant.ChunkRef, p []byte, o
 }
 
 func (c *diskCache) read(ctx context.Context, ref honeyant.ChunkRef, d distance, origin linked.ReadFunc, p []byte, off uint32) error {
-	s := diskcache.Source{Name: diskcache.NameOf(c.n.identity.Cluster(), ref), Length: ref.Sum.Length}
-	s.Cheap = d == inZone && c.n.cfg.Cache == 0
-	if d > inZone && c.n.level() >= cacheLevel {
+	s := diskcache.Source{Name: diskcache.NameOf(c.cluster, ref), Length: ref.Sum.Length}
+	s.Cheap = d == inZone && c.auto
+	if d > inZone && c.level() >= cacheLevel {
 		s.Neighbours = c.neighbours()
 	}
 	var fetched int
@@ -147,7 +161,7 @@ func (c *diskCache) read(ctx context.Context, ref honeyant.ChunkRef, d distance,
 	}
 	err := c.reader.Read(ctx, s, p, off)
 	if err == nil {
-		c.n.cached.add(d, int64(max(0, len(p)-fetched)), int64(fetched))
+		c.meter.add(d, int64(max(0, len(p)-fetched)), int64(fetched))
 	}
 	return err
 }
@@ -175,8 +189,8 @@ func (m *cacheMeter) total() advice.CacheUse {
 }
 
 func (c *diskCache) distanceOf(ref honeyant.ChunkRef) distance {
-	m := c.n.agent.Map()
-	self, _ := m.Node(c.n.identity.Self())
+	m := c.known()
+	self, _ := m.Node(c.self)
 	d := inBucket
 	for _, r := range ref.Replicas {
 		s, known := m.Store(r.Store)
@@ -197,8 +211,8 @@ func (c *diskCache) distanceOf(ref honeyant.ChunkRef) distance {
 // neighbours lists the other live nodes of this zone. It begins after this node, which spreads the
 // questions in a large zone.
 func (c *diskCache) neighbours() []honeyant.NodeID {
-	m := c.n.agent.Map()
-	self, _ := m.Node(c.n.identity.Self())
+	m := c.known()
+	self, _ := m.Node(c.self)
 	var before, after []honeyant.NodeID
 	for _, other := range m.Nodes {
 		switch {

@@ -9,15 +9,15 @@ import (
 	"github.com/honeyant/honeyant/node/commands"
 )
 
-// newCommands gives commands the parts of the node that they work on. Agent and Control follow when
-// they are open.
+// newCommands gives commands the parts of the node that they work on.
 func (n *Node) newCommands() *commands.Node {
 	return &commands.Node{
 		Dir: n.path, Log: n.log, Began: n.began, Config: n.cfg, Identity: n.identity,
-		Tracker: n.tracker, Quorum: n.quorum, Roll: n.roll, Verify: n.verifyCopies, Leader: n.leader, State: n.database, Meta: n.doer,
+		Agent: n.agent, Control: n.calls.control, Buckets: n.buckets,
+		Tracker: n.tracker, Quorum: n.quorum, Roll: n.roll, Verify: n.verifier.verifyCopies, Leader: n.leader, State: n.database, Meta: n.doer,
 		Leading: n.leadership, Fitness: n.leadership.Fitness, HandOver: n.leadership.HandOver,
 		Mounts: n.mounts, Exports: n.exports.List, TrashListing: turn.New(1),
-		LeaderNow: n.leaderNow, Level: n.level, Address: n.ownAddress, Facts: n.facts, Memory: n.memoryStatus, Examine: n.reportOf,
+		LeaderNow: n.locator.leaderNow, Level: n.level, Address: n.address.get, Facts: n.facts, Memory: n.memoryStatus, Examine: n.exams.reportOf,
 	}
 }
 
@@ -25,20 +25,22 @@ func (n *Node) newCommands() *commands.Node {
 // package's internals.
 func (n *Node) methods() admin.Methods {
 	all := n.commands.Local()
-	all["mount"] = admin.Typed(n.mountCommand)
-	all["umount"] = admin.Typed(n.umountCommand)
-	all["mounts"] = admin.Typed(n.mountsCommand)
+	mounts := mountCommands{n.mounts}
+	all["mount"] = admin.Typed(mounts.add)
+	all["umount"] = admin.Typed(mounts.remove)
+	all["mounts"] = admin.Typed(mounts.list)
 	all["export"] = admin.Typed(n.exports.Add)
 	all["export.ls"] = admin.Typed(n.exports.List)
 	all["export.rm"] = admin.Typed(n.exports.Remove)
-	all["node.meet"] = admin.Typed(n.meetCommand)
+	all["node.meet"] = admin.Typed(n.peers.meetCommand)
 	all["cache"] = admin.Typed(n.cache.status)
 	all["cache.clear"] = admin.Typed(n.cache.clear)
-	all["volume.link"] = admin.Typed(n.linkCommand)
-	all["volume.unlink"] = admin.Typed(n.unlinkCommand)
+	links := &linkCommands{locate: n.mounts.Locate, reachLevel: n.commands.ReachLevel, table: n.bucketLinks}
+	all["volume.link"] = admin.Typed(links.link)
+	all["volume.unlink"] = admin.Typed(links.unlink)
 	all["volume.links"] = admin.Typed(n.bucketLinks.List)
-	all["days"] = admin.Typed(n.days)
-	all["program"] = admin.Typed((&program{n: n}).offer)
+	all["days"] = admin.Typed(n.day.days)
+	all["program"] = admin.Typed((&program{log: n.log, net: n.net, address: n.address.get, start: n.start}).offer)
 	return all
 }
 

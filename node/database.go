@@ -161,3 +161,9 @@ func (d *database) Check(ctx context.Context, memory int64) ([]meta.Fault, error
 
 // PolicyChanges counts the changes of policies that were applied.
 func (d *database) PolicyChanges() uint64 { return d.policies.Load() }
+
+// applied returns the log index of this node's metadata.
+func (d *database) applied() uint64 {
+	index, _ := d.AppliedIndex() // it is in memory
+	return index
+}

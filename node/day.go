@@ -3,8 +3,10 @@ package node
 import (
 	"context"
 	"encoding/json"
+	"log/slog"
 	"os"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/honeyant/honeyant"
@@ -28,25 +30,37 @@ const (
 	daySaved = 10 * time.Minute
 )
 
-// monitorDay samples the machine's usage.
-func (n *Node) monitorDay(ctx context.Context) {
+// dayLog keeps the last day of this machine's usage, and fetches that of the others.
+type dayLog struct {
+	self    honeyant.NodeID
+	file    string
+	log     *slog.Logger
+	control rpc.Caller
+	known   func() *honeyant.Map // this node's newest map
+	facts   func() alerts.Facts
+
+	text atomic.Pointer[[]byte] // alerts.Day as JSON; nil until something was seen
+}
+
+// monitor samples the machine's usage.
+func (dl *dayLog) monitor(ctx context.Context) {
 	var r alerts.Recorder
-	if text, err := os.ReadFile(n.marker(dayFile)); err == nil {
+	if text, err := os.ReadFile(dl.file); err == nil {
 		_ = json.Unmarshal(text, &r.Day) // a damaged one is begun anew
 	}
 	saved := time.Now()
 	tick := time.NewTicker(dayEvery)
 	defer tick.Stop()
 	for {
-		if r.Add(time.Now(), n.parts.Facts(n.path)) {
+		if r.Add(time.Now(), dl.facts()) {
 			text, err := json.Marshal(r.Day)
-			n.day.Store(&text)
+			dl.text.Store(&text)
 			if err == nil && time.Since(saved) >= daySaved {
 				saved = time.Now()
-				err = config.WriteFile(n.marker(dayFile), text, 0o600)
+				err = config.WriteFile(dl.file, text, 0o600)
 			}
 			if err != nil {
-				n.log.Debug("cannot save today's usage samples", "error", err)
+				dl.log.Debug("cannot save today's usage samples", "error", err)
 			}
 		}
 		select {
@@ -57,21 +71,21 @@ func (n *Node) monitorDay(ctx context.Context) {
 	}
 }
 
-func (n *Node) serveDay(context.Context, honeyant.NodeID, rpc.Method, []byte) ([]byte, error) {
-	if text := n.day.Load(); text != nil {
+func (dl *dayLog) serve(context.Context, honeyant.NodeID, rpc.Method, []byte) ([]byte, error) {
+	if text := dl.text.Load(); text != nil {
 		return *text, nil
 	}
 	return []byte("{}"), nil
 }
 
 // days returns the last day's usage of each machine that answers, by ID.
-func (n *Node) days(ctx context.Context, _ admin.None) (map[string]alerts.Day, error) {
+func (dl *dayLog) days(ctx context.Context, _ admin.None) (map[string]alerts.Day, error) {
 	ctx, cancel := context.WithTimeout(ctx, dayDeadline)
 	defer cancel()
 	all := map[string]alerts.Day{}
 	var mu sync.Mutex // guards all
 	var asked sync.WaitGroup
-	m := n.agent.Map()
+	m := dl.known()
 	if m == nil {
 		return all, nil
 	}
@@ -82,10 +96,10 @@ func (n *Node) days(ctx context.Context, _ admin.None) (map[string]alerts.Day, e
 		asked.Go(func() {
 			var day alerts.Day
 			answer, err := []byte(nil), error(nil)
-			if one.ID == n.identity.Self() {
-				answer, err = n.serveDay(ctx, one.ID, methodDay, nil)
+			if one.ID == dl.self {
+				answer, err = dl.serve(ctx, one.ID, methodDay, nil)
 			} else {
-				answer, err = n.calls.control.Call(ctx, one.ID, methodDay, nil)
+				answer, err = dl.control.Call(ctx, one.ID, methodDay, nil)
 			}
 			if err != nil || json.Unmarshal(answer, &day) != nil { // it is down, or older
 				return

@@ -4,6 +4,9 @@
 // On disk a node is a directory with an identity, a configuration, stores and perhaps metadata. An
 // open node also has a port, a command socket and mounts.
 //
+// Node only opens, connects and closes its parts. Each part is a type in a file of its own, and
+// gets its dependencies in wiring.go. events.go has what the layers below tell the node.
+//
 // Invariants:
 //
 //	N1  One daemon per directory: the directory is locked while the node is open.

@@ -65,7 +65,9 @@ func beginEncryption(dir *config.Dir, id *cluster.Identity) error {
 }
 
 // compresses reports whether the stores may compress new chunks.
-func (n *Node) compresses() bool { return n.cfg.Compress && n.joined() && n.level() >= encodingLevel }
+func (n *Node) compresses() bool {
+	return n.cfg.Compress && n.colony.joined() && n.level() >= encodingLevel
+}
 
 // KeyBesideData reports whether the key file is on a file system that it is meant to protect.
 func KeyBesideData(c *config.Config) bool {

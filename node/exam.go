@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"encoding/json"
+	"log/slog"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -34,21 +35,29 @@ type examCall struct {
 	Padding string            `json:"padding,omitempty"` // comes back
 }
 
-// exams is what this node needs to report on itself.
+// exams tests this node for the examiner, and asks other nodes to test themselves.
 type exams struct {
+	self    honeyant.NodeID
+	log     *slog.Logger
+	net     rpc.Network
+	control rpc.Caller
+	resolve func(honeyant.NodeID) (string, bool)
+	probes  func() []*probe           // of the stores
+	trouble func() (cause, do string) // with the metadata
+
 	metadata *probe
 	stocked  atomic.Bool // the leader has compared the stores with the metadata since the start
 }
 
 // selfReport tests this node's disks.
-func (n *Node) selfReport(ctx context.Context) fitness.Report {
-	disks := probeAll(ctx, append([]*probe{n.exams.metadata}, n.stores.probes()...))
-	past, do := n.metadataTrouble()
-	return fitness.Report{Disks: disks, Past: past, PastDo: do, Unchecked: !n.exams.stocked.Load()}
+func (x *exams) selfReport(ctx context.Context) fitness.Report {
+	disks := probeAll(ctx, append([]*probe{x.metadata}, x.probes()...))
+	past, do := x.trouble()
+	return fitness.Report{Disks: disks, Past: past, PastDo: do, Unchecked: !x.stocked.Load()}
 }
 
-// serveExam answers methodExam.
-func (n *Node) serveExam(ctx context.Context, peer honeyant.NodeID, _ rpc.Method, raw []byte) ([]byte, error) {
+// serve answers methodExam.
+func (x *exams) serve(ctx context.Context, peer honeyant.NodeID, _ rpc.Method, raw []byte) ([]byte, error) {
 	var req examCall
 	if err := json.Unmarshal(raw, &req); err != nil {
 		return nil, honeyant.E("node.Exam", honeyant.Invalid, peer.String(), err)
@@ -56,19 +65,19 @@ func (n *Node) serveExam(ctx context.Context, peer honeyant.NodeID, _ rpc.Method
 	reply := examCall{Reached: make([]bool, len(req.Connect)), Padding: req.Padding}
 	var all sync.WaitGroup
 	for i, id := range req.Connect {
-		all.Go(func() { reply.Reached[i] = n.connects(ctx, id) })
+		all.Go(func() { reply.Reached[i] = x.connects(ctx, id) })
 	}
-	reply.Report = n.selfReport(ctx)
+	reply.Report = x.selfReport(ctx)
 	all.Wait()
 	return json.Marshal(reply)
 }
 
 // connects reports whether a new connection to a node comes about.
-func (n *Node) connects(ctx context.Context, id honeyant.NodeID) bool {
+func (x *exams) connects(ctx context.Context, id honeyant.NodeID) bool {
 	ctx, cancel := context.WithTimeout(ctx, connectWait)
 	defer cancel()
-	address, _ := n.resolve(id)
-	conn, err := n.net.Dial(ctx, address, id, rpc.ProtoControl)
+	address, _ := x.resolve(id)
+	conn, err := x.net.Dial(ctx, address, id, rpc.ProtoControl)
 	if err == nil {
 		_ = conn.Close() // nothing was sent
 	}
@@ -77,16 +86,16 @@ func (n *Node) connects(ctx context.Context, id honeyant.NodeID) bool {
 
 // examine asks a node, which may be this one. It makes a new connection, since a firewall may spare
 // the old ones. Unsupported: its program is older.
-func (n *Node) examine(ctx context.Context, id honeyant.NodeID, connect []honeyant.NodeID) (examCall, error) {
-	if id == n.identity.Self() {
-		return examCall{Report: n.selfReport(ctx)}, nil
+func (x *exams) examine(ctx context.Context, id honeyant.NodeID, connect []honeyant.NodeID) (examCall, error) {
+	if id == x.self {
+		return examCall{Report: x.selfReport(ctx)}, nil
 	}
-	client := rpc.NewClient(n.net, n.resolve, rpc.ProtoControl, rpc.Options{Log: n.log})
+	client := rpc.NewClient(x.net, x.resolve, rpc.ProtoControl, rpc.Options{Log: x.log})
 	defer client.Close()
 	return askExam(ctx, client, id, examCall{Connect: connect, Padding: examPadding})
 }
 
-func askExam(ctx context.Context, over *rpc.Client, id honeyant.NodeID, req examCall) (answer examCall, err error) {
+func askExam(ctx context.Context, over rpc.Caller, id honeyant.NodeID, req examCall) (answer examCall, err error) {
 	ctx, cancel := context.WithTimeout(ctx, examWait)
 	defer cancel()
 	raw, err := json.Marshal(req)
@@ -100,7 +109,7 @@ func askExam(ctx context.Context, over *rpc.Client, id honeyant.NodeID, req exam
 }
 
 // reportOf is commands.Node.Examine. Any connection will do.
-func (n *Node) reportOf(ctx context.Context, id honeyant.NodeID) (fitness.Report, error) {
-	answer, err := askExam(ctx, n.calls.control, id, examCall{})
+func (x *exams) reportOf(ctx context.Context, id honeyant.NodeID) (fitness.Report, error) {
+	answer, err := askExam(ctx, x.control, id, examCall{})
 	return answer.Report, err
 }

@@ -4,13 +4,17 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"log/slog"
 	"slices"
 	"sync"
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/cluster"
+	"github.com/honeyant/honeyant/consensus"
 	"github.com/honeyant/honeyant/internal/fitness"
 	"github.com/honeyant/honeyant/internal/worker"
+	"github.com/honeyant/honeyant/rpc"
 )
 
 const (
@@ -28,7 +32,7 @@ const (
 // it takes useless machines out of the map, and hands the leadership over if this one is unfit. It
 // needs neither this node's disk nor a commit. Safe for concurrent use.
 type examiner struct {
-	n     *Node
+	examinerNeeds
 	term  uint64
 	ctx   context.Context // ends with the leadership
 	wake  chan struct{}   // 1: an exam has ended
@@ -38,6 +42,28 @@ type examiner struct {
 	mu      sync.Mutex // guards all below, and the records
 	records map[honeyant.NodeID]*record
 	ended   bool
+}
+
+// examinerNeeds are the examiner's dependencies, which are the same in each term.
+type examinerNeeds struct {
+	self      honeyant.NodeID
+	nodeCtx   context.Context // ends when the node closes
+	logger    *slog.Logger
+	downAfter time.Duration
+	tracker   interface {
+		Map() *honeyant.Map
+		Reports() []cluster.NodeReport
+		SetUseless(map[honeyant.NodeID]time.Duration)
+	}
+	quorum interface {
+		Members() ([]consensus.Member, error)
+		Stats() consensus.Stats
+		HandOver(context.Context, honeyant.NodeID) error
+		StepAside(term uint64)
+	}
+	known   func() *honeyant.Map
+	control rpc.Caller // over the connections that exist
+	examine func(ctx context.Context, id honeyant.NodeID, connect []honeyant.NodeID) (examCall, error)
 }
 
 // record is what the exams of one machine have shown.
@@ -72,8 +98,8 @@ func (m *misses) note(began time.Time, ok bool) {
 	m.For = time.Since(m.first)
 }
 
-func newExaminer(ctx context.Context, n *Node, term uint64) *examiner {
-	return &examiner{n: n, term: term, ctx: ctx, wake: make(chan struct{}, 1),
+func newExaminer(ctx context.Context, needs examinerNeeds, term uint64) *examiner {
+	return &examiner{examinerNeeds: needs, term: term, ctx: ctx, wake: make(chan struct{}, 1),
 		records: map[honeyant.NodeID]*record{}, found: map[honeyant.NodeID]fitness.Fault{}}
 }
 
@@ -93,21 +119,21 @@ func (e *examiner) run() {
 	e.ended = true
 	e.mu.Unlock()
 	e.work.Wait()
-	e.n.tracker.SetUseless(nil)
+	e.tracker.SetUseless(nil)
 }
 
 // facts returns what is known of each member now, this node first.
 func (e *examiner) facts() []fitness.Facts {
-	n, self := e.n, e.n.identity.Self()
-	m := n.tracker.Map()
+	self := e.self
+	m := e.tracker.Map()
 	if m == nil { // no epoch opens on a disk that hangs
-		m = n.agent.Map()
+		m = e.known()
 	}
 	if _, known := m.Node(self); !known {
 		return nil
 	}
-	members, _ := n.quorum.Members() // none: consensus has stopped, and the leadership ends
-	commit, beats := n.quorum.Stats().Commit, n.tracker.Reports()
+	members, _ := e.quorum.Members() // none: consensus has stopped, and the leadership ends
+	commit, beats := e.quorum.Stats().Commit, e.tracker.Reports()
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	all := make([]fitness.Facts, 1, len(m.Nodes))
@@ -149,7 +175,7 @@ func (e *examiner) facts() []fitness.Facts {
 
 // linksTo returns how the recent connections to a machine went. The caller holds mu.
 func (e *examiner) linksTo(id honeyant.NodeID) (links []fitness.Link) {
-	if self := e.n.identity.Self(); id != self {
+	if self := e.self; id != self {
 		links = append(links, fitness.Link{From: self, Misses: e.record(id).misses.Misses})
 	}
 	for from, r := range e.records {
@@ -195,7 +221,7 @@ func suspect(f *fitness.Facts) bool {
 
 // schedule starts the exams that are due.
 func (e *examiner) schedule(all []fitness.Facts) {
-	index := e.n.quorum.Stats().LastIndex
+	index := e.quorum.Stats().LastIndex
 	troubled := slices.ContainsFunc(all, func(f fitness.Facts) bool { return f.Node.Role != honeyant.RoleNone && suspect(&f) })
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -243,9 +269,9 @@ func (e *examiner) start(id honeyant.NodeID, connect []honeyant.NodeID, index ui
 		var asking sync.WaitGroup
 		spareErr := errors.ErrUnsupported
 		if missed && len(connect) > 0 { // an old connection may still tell at which end the fault is
-			asking.Go(func() { spare, spareErr = askExam(e.ctx, e.n.calls.control, id, examCall{Connect: connect}) })
+			asking.Go(func() { spare, spareErr = askExam(e.ctx, e.control, id, examCall{Connect: connect}) })
 		}
-		answer, err := e.n.examine(e.ctx, id, connect)
+		answer, err := e.examine(e.ctx, id, connect)
 		asking.Wait()
 		older := errors.Is(err, honeyant.Unsupported)
 		e.mu.Lock()
@@ -279,7 +305,7 @@ func (r *record) take(answer *examCall, older bool, connect []honeyant.NodeID, b
 
 // fresh returns the facts after examining the machines whose reports are not recent or not final.
 func (e *examiner) fresh(ctx context.Context) []fitness.Facts {
-	all, index := e.facts(), e.n.quorum.Stats().LastIndex
+	all, index := e.facts(), e.quorum.Stats().LastIndex
 	var ends []<-chan struct{}
 	e.mu.Lock()
 	for i := range all {
@@ -304,7 +330,7 @@ func (e *examiner) fresh(ctx context.Context) []fitness.Facts {
 func (e *examiner) hurry() {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	e.start(e.n.identity.Self(), nil, 0)
+	e.start(e.self, nil, 0)
 }
 
 // act logs what has changed, tells the tracker who is useless, and gives up an unfit leadership.
@@ -314,7 +340,7 @@ func (e *examiner) act(all []fitness.Facts) {
 	for i, f := range all {
 		v := fitness.Judge(f)
 		if i == 0 && !v.MayLead() && e.handOver(all, v) { // first: the log may be on the disk that hangs
-			e.n.log.Warn("this machine is unfit to lead, and has handed over", "cause", v.Cause)
+			e.logger.Warn("this machine is unfit to lead, and has handed over", "cause", v.Cause)
 			<-e.ctx.Done()
 			return
 		}
@@ -324,7 +350,7 @@ func (e *examiner) act(all []fitness.Facts) {
 		case f.Needed() && v.Fault != fitness.Silent:
 			serving++
 		}
-		if f.Node.State != honeyant.NodeUp && v.Unproven && v.Useless < e.n.cfg.DownAfter {
+		if f.Node.State != honeyant.NodeUp && v.Unproven && v.Useless < e.downAfter {
 			held = append(held, f.Node.ID)
 		}
 		e.log(f.Node, v)
@@ -333,9 +359,9 @@ func (e *examiner) act(all []fitness.Facts) {
 		clear(useless) // the fault is more likely here or in all of them, and slow is better than none
 	}
 	for _, id := range held {
-		useless[id] = e.n.cfg.DownAfter
+		useless[id] = e.downAfter
 	}
-	e.n.tracker.SetUseless(useless)
+	e.tracker.SetUseless(useless)
 }
 
 func (e *examiner) log(one honeyant.Node, v fitness.Verdict) {
@@ -344,9 +370,9 @@ func (e *examiner) log(one honeyant.Node, v fitness.Verdict) {
 	case v.Fault == was, v.Fault == fitness.Silent: // the tracker tells of silence
 		return
 	case v.Fault == fitness.None:
-		e.n.log.Info("a machine is fit again", "node", one.ID, "name", one.Name)
+		e.logger.Info("a machine is fit again", "node", one.ID, "name", one.Name)
 	default:
-		e.n.log.Warn("a machine is unfit", "node", one.ID, "name", one.Name, "fault", v.Fault, "cause", v.Cause)
+		e.logger.Warn("a machine is unfit", "node", one.ID, "name", one.Name, "fault", v.Fault, "cause", v.Cause)
 	}
 	e.found[one.ID] = v.Fault
 }
@@ -358,48 +384,12 @@ func (e *examiner) handOver(all []fitness.Facts, own fitness.Verdict) bool {
 		return false
 	}
 	if !own.Stalled {
-		ctx, cancel := context.WithTimeout(e.n.ctx, handOverWait)
+		ctx, cancel := context.WithTimeout(e.nodeCtx, handOverWait)
 		defer cancel()
-		if err := e.n.quorum.HandOver(ctx, heir); err == nil || own.MayVote() {
+		if err := e.quorum.HandOver(ctx, heir); err == nil || own.MayVote() {
 			return err == nil // the next round tries again
 		}
 	}
-	e.n.quorum.StepAside(e.term)
+	e.quorum.StepAside(e.term)
 	return true
-}
-
-// Fitness returns the judge's verdicts on all members, or nil if this node does not lead. With
-// fresh it examines them first, as far as that is needed.
-func (l *leadership) Fitness(ctx context.Context, fresh bool) map[honeyant.NodeID]fitness.Verdict {
-	e := l.examiner.Load()
-	if e == nil {
-		return nil
-	}
-	all := e.facts()
-	if fresh {
-		all = e.fresh(ctx)
-	}
-	verdicts := map[honeyant.NodeID]fitness.Verdict{}
-	for _, f := range all {
-		verdicts[f.Node.ID] = fitness.Judge(f)
-	}
-	return verdicts
-}
-
-// HandOver gives the leadership away: to a fit voter if some are not, else to the one with the
-// longest log.
-func (l *leadership) HandOver(ctx context.Context) error {
-	var all []fitness.Facts
-	if e := l.examiner.Load(); e != nil {
-		all = e.facts()
-	}
-	if slices.ContainsFunc(all, func(f fitness.Facts) bool { return fitness.Judge(f).Unfit() }) {
-		for i := range all {
-			all[i].Age = 0 // there is no time to ask: the last answer is the best guess
-		}
-		if heir := fitness.Heir(all[0], all[1:]); heir != 0 {
-			return l.n.quorum.HandOver(ctx, heir)
-		}
-	}
-	return l.n.quorum.TransferLeadership(ctx)
 }

@@ -10,7 +10,7 @@ import (
 
 func (n *Node) openExports(context.Context) error {
 	n.exports = exports.Open(exports.Options{
-		Dir: n.path, Level: n.level, Log: n.log, Address: n.ownAddress, Locate: n.mounts.Locate, Volume: n.mounts.Use, Server: n.newNFSServer,
+		Dir: n.path, Level: n.level, Log: n.log, Address: n.address.get, Locate: n.mounts.Locate, Volume: n.mounts.Use, Server: n.newNFSServer,
 	})
 	return nil
 }

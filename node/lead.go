@@ -2,65 +2,72 @@ package node
 
 import (
 	"context"
-	"errors"
+	"log/slog"
+	"slices"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/alerts"
 	"github.com/honeyant/honeyant/backup"
+	"github.com/honeyant/honeyant/internal/fitness"
 	"github.com/honeyant/honeyant/internal/worker"
 	"github.com/honeyant/honeyant/maintenance"
 	"github.com/honeyant/honeyant/snapshot"
-	"github.com/honeyant/honeyant/trash"
 )
 
 // leadership holds the parts that run only on the leader: operation evaluation, the node tracker,
 // maintenance jobs and voter selection. Consensus calls begin and end, never concurrently.
 type leadership struct {
-	n     *Node
-	ready chan struct{} // closed when all parts of the node are there
-	full  diskWatch
+	ctx    context.Context // ends when the node closes
+	log    *slog.Logger
+	leader interface {
+		Lead(ctx context.Context, term uint64) error
+		Epoch() (uint64, bool)
+		EpochOpened() <-chan struct{}
+	}
+	tracker interface {
+		Lead(epoch uint64)
+		Resign()
+	}
+	quorum interface {
+		HandOver(context.Context, honeyant.NodeID) error
+		TransferLeadership(context.Context) error
+	}
+	exams   examinerNeeds
+	prepare func(context.Context) error // comes before anything is served in an epoch
+	hire    func(context.Context) (staff, error)
 
 	examiner atomic.Pointer[examiner] // nil while this node does not lead
 
-	mu      sync.Mutex // guards the fields below
+	mu sync.Mutex // guards the fields below
+	staff
+	stop context.CancelFunc
+	done sync.WaitGroup
+}
+
+// staff are the jobs of one epoch.
+type staff struct {
 	service *maintenance.Service
 	backup  *backup.Maker
 	keeper  *snapshot.Keeper
 	watcher *alerts.Watcher
 	voters  *worker.Group
-	stop    context.CancelFunc
-	done    sync.WaitGroup
-}
-
-// changed is consensus.Events.OnLeader.
-func (l *leadership) changed(leading bool, term uint64) {
-	select {
-	case <-l.ready: // what leads needs all parts of the node
-	case <-l.n.ctx.Done():
-	}
-	if leading {
-		l.begin(term)
-	} else {
-		l.end()
-	}
 }
 
 func (l *leadership) begin(term uint64) {
 	l.end()
-	ctx, stop := context.WithCancel(l.n.ctx)
+	ctx, stop := context.WithCancel(l.ctx)
 	l.mu.Lock()
 	l.stop = stop
 	l.mu.Unlock()
-	e := newExaminer(ctx, l.n, term)
+	e := newExaminer(ctx, l.exams, term)
 	l.examiner.Store(e)
 	l.done.Go(e.run)
 	l.done.Add(2)
 	go func() {
 		defer l.done.Done()
-		l.n.leader.Lead(ctx, term)
+		l.leader.Lead(ctx, term)
 	}()
 	go func() {
 		defer l.done.Done()
@@ -86,67 +93,38 @@ func (l *leadership) monitorEpoch(ctx context.Context) {
 	var present uint64
 	defer l.retire()
 	for {
-		if epoch, ok := l.n.leader.Epoch(); ok && epoch != present && l.n.skipNumbers(ctx) == nil {
+		if epoch, ok := l.leader.Epoch(); ok && epoch != present && l.prepare(ctx) == nil {
 			l.retire()
 			present = epoch
-			l.n.tracker.Lead(epoch)
+			l.tracker.Lead(epoch)
 			if err := l.employ(ctx); err != nil {
-				l.n.log.Error("cannot start the leader's background jobs", "error", err)
+				l.log.Error("cannot start the leader's background jobs", "error", err)
 			}
 		}
 		select {
 		case <-ctx.Done():
 			return
-		case <-l.n.leader.EpochOpened():
+		case <-l.leader.EpochOpened():
 		}
 	}
 }
 
-// employ starts the jobs of one epoch.
+// employ starts the jobs of an epoch.
 func (l *leadership) employ(ctx context.Context) error {
-	maker, watcher := l.n.newBackups(), l.n.commands.NewWatcher()
-	service, err := maintenance.Start(ctx, maintenance.Options{
-		Meta: l.n.leader.Direct(), Chunks: l.n.chunks, Data: l.n.chunks, Map: l.n.tracker.Map, Policies: l.n.commands.PolicyChanges, Volume: honeyant.MainVolume, Log: l.n.log,
-		Applied: l.n.applied, Unsure: l.n.unsure, Buckets: l.n.buckets, OnStored: l.n.tracker.SetStored, Throttled: watcher.Throttled, Steer: l.n.commands.Steer,
-	})
-	if err != nil {
-		return err
-	}
-	keeper := snapshot.New(snapshot.Options{Meta: l.n.leader.Direct(), State: l.n.commands.State.View(), Volume: honeyant.MainVolume})
-	if err := errors.Join(service.Workers().Start(ctx, maker.Job()), service.Workers().Start(ctx, watcher.Job()), keeper.Start(ctx, service.Workers())); err != nil {
-		return errors.Join(err, service.Close())
-	}
-	bin := l.n.commands.Trash().Job(trash.JobOptions{Level: l.n.commands.Level, Map: l.n.tracker.Map, Full: l.n.metadataFull, Log: l.n.log})
-	if err := service.Workers().Start(ctx, bin); err != nil {
-		return errors.Join(err, service.Close())
-	}
-	group := &worker.Group{}
-	err = group.Start(ctx, worker.Job{Name: "voters", Every: time.Second, Run: (&voterController{n: l.n}).step})
+	hired, err := l.hire(ctx)
 	l.mu.Lock()
-	l.service, l.voters, l.backup, l.keeper, l.watcher = service, group, maker, keeper, watcher
+	l.staff = hired
 	l.mu.Unlock()
 	return err
-}
-
-// applied returns the log index of this node's metadata.
-func (n *Node) applied() uint64 {
-	index, _ := n.database.AppliedIndex() // it is in memory
-	return index
-}
-
-// progress is cluster.TrackerOptions.Progress.
-func (n *Node) progress() (applied uint64, led time.Time) {
-	led = n.leader.Confirmed() // first: the state must not be older than the proof
-	return n.applied(), led
 }
 
 // retire ends the jobs of an epoch.
 func (l *leadership) retire() {
 	l.mu.Lock()
 	service, group := l.service, l.voters
-	l.service, l.voters, l.backup, l.keeper, l.watcher = nil, nil, nil, nil, nil
+	l.staff = staff{}
 	l.mu.Unlock()
-	l.n.tracker.Resign()
+	l.tracker.Resign()
 	if service != nil {
 		service.Close()
 	}
@@ -188,4 +166,47 @@ func (l *leadership) Watcher() (*alerts.Watcher, bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.watcher, l.watcher != nil
+}
+
+// Fitness returns the judge's verdicts on all members, or nil if this node does not lead. With
+// fresh it examines them first, as far as that is needed.
+func (l *leadership) Fitness(ctx context.Context, fresh bool) map[honeyant.NodeID]fitness.Verdict {
+	e := l.examiner.Load()
+	if e == nil {
+		return nil
+	}
+	all := e.facts()
+	if fresh {
+		all = e.fresh(ctx)
+	}
+	verdicts := map[honeyant.NodeID]fitness.Verdict{}
+	for _, f := range all {
+		verdicts[f.Node.ID] = fitness.Judge(f)
+	}
+	return verdicts
+}
+
+// HandOver gives the leadership away: to a fit voter if some are not, else to the one with the
+// longest log.
+func (l *leadership) HandOver(ctx context.Context) error {
+	var all []fitness.Facts
+	if e := l.examiner.Load(); e != nil {
+		all = e.facts()
+	}
+	if slices.ContainsFunc(all, func(f fitness.Facts) bool { return fitness.Judge(f).Unfit() }) {
+		for i := range all {
+			all[i].Age = 0 // there is no time to ask: the last answer is the best guess
+		}
+		if heir := fitness.Heir(all[0], all[1:]); heir != 0 {
+			return l.quorum.HandOver(ctx, heir)
+		}
+	}
+	return l.quorum.TransferLeadership(ctx)
+}
+
+// hurry has this node examined at once, if it leads.
+func (l *leadership) hurry() {
+	if e := l.examiner.Load(); e != nil {
+		e.hurry()
+	}
 }

@@ -4,10 +4,13 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
+	"log/slog"
 	"os"
 	"path"
 	"path/filepath"
 	"strings"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
@@ -23,7 +26,7 @@ const linkLevel wire.Level = 2
 func (n *Node) openLinked(context.Context) error {
 	n.bucketLinks = &bucketlinks.Table{Meta: n.doer, Vault: n.agent.Vault, Transport: n.parts.Buckets}
 	n.linked = &linked.Tree{
-		Catalog: &linked.Catalog{FS: n.parts.FS, Dir: n.catalogDir(), Log: n.log},
+		Catalog: &linked.Catalog{FS: n.parts.FS, Dir: catalogDir(n.parts.FS, string(n.dir.Layout), n.log), Log: n.log},
 		Resolve: n.bucketLinks.Resolve,
 		Cached: func(ctx context.Context, ref honeyant.ChunkRef, origin linked.ReadFunc, p []byte, off uint32) error {
 			return n.cache.read(ctx, ref, inBucket, origin, p, off)
@@ -34,46 +37,53 @@ func (n *Node) openLinked(context.Context) error {
 }
 
 // catalogDir returns the directory for this boot's catalog, and removes those of earlier boots.
-func (n *Node) catalogDir() string {
+func catalogDir(fs vfs.FS, home string, log *slog.Logger) string {
 	boot := rand.Text()
 	if id, err := os.ReadFile("/proc/sys/kernel/random/boot_id"); err == nil {
 		boot = strings.TrimSpace(string(id))
 	}
-	dir := filepath.Join(string(n.dir.Layout), "linked")
-	names, _ := n.parts.FS.List(dir) // missing until a link is used
+	dir := filepath.Join(home, "linked")
+	names, _ := fs.List(dir) // missing until a link is used
 	for _, name := range names {
 		if name == boot {
 			continue
 		}
-		if err := n.parts.FS.RemoveAll(filepath.Join(dir, name)); err != nil {
-			n.log.Warn("cannot remove an old catalog of linked buckets", "error", err)
+		if err := fs.RemoveAll(filepath.Join(dir, name)); err != nil {
+			log.Warn("cannot remove an old catalog of linked buckets", "error", err)
 		}
 	}
 	return filepath.Join(dir, boot)
 }
 
+// linkCommands link and unlink buckets.
+type linkCommands struct {
+	locate     func(path string) (rel string, err error)
+	reachLevel func(context.Context, wire.Level) bool
+	table      *bucketlinks.Table
+}
+
 // linkPath returns the request's path from the volume's root.
-func (n *Node) linkPath(req admin.LinkRequest) (rel string, err error) {
+func (lc *linkCommands) linkPath(req admin.LinkRequest) (rel string, err error) {
 	if rel = req.Path; !req.InVolume {
-		rel, err = n.mounts.Locate(path.Clean(req.Path))
+		rel, err = lc.locate(path.Clean(req.Path))
 	}
 	return path.Join("/", rel), err
 }
 
-func (n *Node) linkCommand(ctx context.Context, req admin.LinkRequest) (s admin.LinkStatus, err error) {
-	if req.Path, err = n.linkPath(req); err != nil {
+func (lc *linkCommands) link(ctx context.Context, req admin.LinkRequest) (s admin.LinkStatus, err error) {
+	if req.Path, err = lc.linkPath(req); err != nil {
 		return s, err
 	}
-	if !n.commands.ReachLevel(ctx, linkLevel) {
+	if !lc.reachLevel(ctx, linkLevel) {
 		return s, honeyant.E("node.Link", honeyant.Unsupported, "", errors.New("links need all machines on this version; `honeyant upgrade` shows what is missing"))
 	}
-	return n.bucketLinks.Link(ctx, req)
+	return lc.table.Link(ctx, req)
 }
 
-func (n *Node) unlinkCommand(ctx context.Context, req admin.LinkRequest) (admin.None, error) {
-	at, err := n.linkPath(req)
+func (lc *linkCommands) unlink(ctx context.Context, req admin.LinkRequest) (admin.None, error) {
+	at, err := lc.linkPath(req)
 	if err == nil {
-		err = n.bucketLinks.Unlink(ctx, at)
+		err = lc.table.Unlink(ctx, at)
 	}
 	return admin.None{}, err
 }

@@ -1,14 +1,12 @@
 package node
 
 import (
-	"context"
 	"maps"
 	"sync"
 	"time"
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/bench"
-	"github.com/honeyant/honeyant/bench/history"
 	"github.com/honeyant/honeyant/placement"
 )
 
@@ -45,18 +43,5 @@ func (l *links) note(self honeyant.NodeID, run *bench.Run) {
 		}
 		l.newest = maps.Clone(l.newest)
 		l.newest[to], l.measured[to] = r.Median, run.Began
-	}
-}
-
-func (n *Node) noteLinks(run *bench.Run) { n.links.note(n.identity.Self(), run) }
-
-// loadLinks reads the links that were measured before this start.
-func (n *Node) loadLinks(ctx context.Context) {
-	_, err := history.Each(n.archive().dir, func(run *bench.Run) error {
-		n.noteLinks(run)
-		return ctx.Err()
-	})
-	if err != nil && ctx.Err() == nil {
-		n.log.Warn("cannot read measured links; placement ignores them", "error", err)
 	}
 }

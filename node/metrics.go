@@ -1,45 +1,67 @@
 package node
 
 import (
+	"context"
 	"fmt"
 	"io"
+	"log/slog"
 	"net/http"
 	"time"
 
 	"github.com/VictoriaMetrics/metrics"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/backup"
+	"github.com/honeyant/honeyant/cluster"
+	"github.com/honeyant/honeyant/consensus"
+	"github.com/honeyant/honeyant/maintenance"
+	"github.com/honeyant/honeyant/meta"
 )
 
 // metricsRoute is the socket's route for Prometheus metrics.
 const metricsRoute = "GET /metrics"
 
-func (n *Node) serveMetrics(w http.ResponseWriter, _ *http.Request) {
+// exporter writes the node's metrics for Prometheus.
+type exporter struct {
+	log      *slog.Logger
+	leader   *meta.Leader
+	tracked  func() *honeyant.Map // nil unless this node leads
+	mounts   func(io.Writer, func(string, uint64))
+	leads    func() bool
+	database *database
+	quorum   *consensus.Node
+	usage    func() []cluster.StoreUsage
+	cache    *diskCache
+	jobs     func() (*maintenance.Service, bool)
+	fault    func() error
+}
+
+func (e *exporter) serveMetrics(w http.ResponseWriter, _ *http.Request) {
 	w.Header().Set("Content-Type", "text/plain; version=0.0.4")
-	n.writeMetrics(w)
+	e.writeMetrics(w)
 	metrics.WriteProcessMetrics(w)
 }
 
 // writeMetrics writes this node's metrics, and on the leader also the colony's.
-func (n *Node) writeMetrics(w io.Writer) {
+func (e *exporter) writeMetrics(w io.Writer) {
 	gauge := func(name string, v uint64) { metrics.WriteGaugeUint64(w, name, v) }
-	n.storeMetrics(gauge)
-	raft := n.quorum.Stats()
+	e.storeMetrics(gauge)
+	raft := e.quorum.Stats()
 	for name, v := range map[string]uint64{
 		"honeyant_raft_term": raft.Term, "honeyant_raft_commit_index": raft.Commit, "honeyant_raft_applied_index": raft.Applied,
 		"honeyant_raft_log_bytes": uint64(max(0, raft.LogBytes)), "honeyant_raft_snapshot_bytes": uint64(max(0, raft.SnapshotBytes)),
-		"honeyant_raft_incarnation": n.quorum.Incarnation(), "honeyant_raft_leads": flag(raft.Role == "leader"),
-		"honeyant_failed": flag(n.Fault() != nil),
+		"honeyant_raft_incarnation": e.quorum.Incarnation(), "honeyant_raft_leads": flag(raft.Role == "leader"),
+		"honeyant_failed": flag(e.fault() != nil),
 	} {
 		gauge(name, v)
 	}
-	n.mounts.Metrics(w, gauge)
-	n.backupMetrics(gauge)
-	n.cache.writeMetrics(w)
-	if n.Leads() {
-		n.leaseMetrics(w, gauge)
+	e.mounts(w, gauge)
+	e.backupMetrics(gauge)
+	e.cache.writeMetrics(w)
+	if e.leads() {
+		e.leaseMetrics(w, gauge)
 	}
-	if service, ok := n.leadership.Jobs(); ok {
+	if service, ok := e.jobs(); ok {
 		st := service.State()
 		gauge(`honeyant_chunks{state="alive"}`, st.Total)
 		gauge(`honeyant_chunks{state="short"}`, st.Short)
@@ -51,8 +73,8 @@ func (n *Node) writeMetrics(w io.Writer) {
 		gauge("honeyant_heal_pending_copies", st.Pending)
 		gauge("honeyant_heal_pending_bytes", uint64(st.PendingBytes))
 		gauge("honeyant_balance_pending_bytes", uint64(st.Balance.Left))
-		gauge("honeyant_sessions", uint64(len(n.leader.Sessions())))
-		gauge("honeyant_open_inodes", uint64(n.leader.Opens()))
+		gauge("honeyant_sessions", uint64(len(e.leader.Sessions())))
+		gauge("honeyant_open_inodes", uint64(e.leader.Opens()))
 		jobs := service.Workers().List()
 		for _, job := range jobs {
 			metrics.WriteCounterUint64(w, fmt.Sprintf("honeyant_worker_steps_total{worker=%q}", job.Name), job.Steps)
@@ -61,7 +83,7 @@ func (n *Node) writeMetrics(w io.Writer) {
 			metrics.WriteCounterUint64(w, fmt.Sprintf("honeyant_worker_errors_total{worker=%q}", job.Name), job.Errors)
 		}
 	}
-	if m := n.tracker.Map(); m != nil {
+	if m := e.tracked(); m != nil {
 		for _, state := range []honeyant.NodeState{honeyant.NodeUp, honeyant.NodeDown, honeyant.NodeOut} {
 			count := uint64(0)
 			for _, one := range m.Nodes {
@@ -80,8 +102,8 @@ func flag(is bool) uint64 {
 }
 
 // storeMetrics writes the sizes of this node's stores.
-func (n *Node) storeMetrics(gauge func(string, uint64)) {
-	list := n.stores.usage()
+func (e *exporter) storeMetrics(gauge func(string, uint64)) {
+	list := e.usage()
 	for _, one := range list {
 		gauge(fmt.Sprintf(`honeyant_store_capacity_bytes{store=%q}`, one.ID), uint64(max(0, one.Capacity)))
 	}
@@ -97,9 +119,9 @@ func (n *Node) storeMetrics(gauge func(string, uint64)) {
 }
 
 // leaseMetrics writes the counters of the leader's lease table.
-func (n *Node) leaseMetrics(w io.Writer, gauge func(string, uint64)) {
-	st, longest := n.leader.Leases(), time.Duration(0)
-	wanted := n.leader.Wanted()
+func (e *exporter) leaseMetrics(w io.Writer, gauge func(string, uint64)) {
+	st, longest := e.leader.Leases(), time.Duration(0)
+	wanted := e.leader.Wanted()
 	for _, one := range wanted {
 		longest = max(longest, one.Waited)
 	}
@@ -111,4 +133,19 @@ func (n *Node) leaseMetrics(w io.Writer, gauge func(string, uint64)) {
 	metrics.WriteCounterUint64(w, `honeyant_leases_recalled_total{kind="shared"}`, st.Recalled)
 	metrics.WriteCounterUint64(w, `honeyant_leases_recalled_total{kind="exclusive"}`, st.ExclusiveRecalled)
 	metrics.WriteCounterUint64(w, "honeyant_leases_taken_total", st.Taken)
+}
+
+// backupMetrics tells when the newest backup was made, as far as this node's state knows.
+func (e *exporter) backupMetrics(gauge func(string, uint64)) {
+	list, err := backup.Load(context.Background(), appliedState{e.database})
+	if err != nil {
+		return
+	}
+	gauge("honeyant_backup_alarm", flag(list.Alarm != ""))
+	if k := list.Newest(); k != nil {
+		gauge("honeyant_backup_last_success_timestamp_seconds", uint64(k.Made.Unix()))
+		gauge("honeyant_backup_inodes", k.Holds.Inodes)
+		gauge("honeyant_backup_bytes", k.Length)
+		gauge("honeyant_backup_copies", uint64(k.Copies()))
+	}
 }

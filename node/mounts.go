@@ -32,22 +32,25 @@ func (f forMounts) Data() volume.Options {
 	return volume.Options{Chunks: f.n.cache, Linked: f.n.linked, Links: f.n.links.rates, OnRead: f.n.buckets.NoteRead}
 }
 
-func (n *Node) mountCommand(ctx context.Context, req MountRequest) (admin.None, error) {
-	return admin.None{}, n.mounts.Add(ctx, mounts.Request(req))
+// mountCommands add, remove and list mounts.
+type mountCommands struct{ table *mounts.Table }
+
+func (c mountCommands) add(ctx context.Context, req MountRequest) (admin.None, error) {
+	return admin.None{}, c.table.Add(ctx, mounts.Request(req))
 }
 
-func (n *Node) umountCommand(ctx context.Context, req MountRequest) (admin.None, error) {
-	return admin.None{}, n.mounts.Remove(ctx, req.Path)
+func (c mountCommands) remove(ctx context.Context, req MountRequest) (admin.None, error) {
+	return admin.None{}, c.table.Remove(ctx, req.Path)
 }
 
-func (n *Node) mountsCommand(context.Context, admin.None) (admin.MountsStatus, error) {
-	return n.mounts.List(), nil
+func (c mountCommands) list(context.Context, admin.None) (admin.MountsStatus, error) {
+	return c.table.List(), nil
 }
 
 // AwaitReady waits until a leader is known and all configured mounts are up. It gives up at a
 // deadline, or when waiting cannot help. It calls tell whenever the state changes.
 func (n *Node) AwaitReady(ctx context.Context, tell func(string)) {
-	n.mounts.AwaitReady(ctx, n.Failed(), func() bool { return n.leaderNow() != 0 }, tell)
+	n.mounts.AwaitReady(ctx, n.Failed(), func() bool { return n.locator.leaderNow() != 0 }, tell)
 }
 
 // ForgetMount removes path from the saved mounts while no daemon runs in dir. It reports whether

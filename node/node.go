@@ -54,46 +54,63 @@ type Node struct {
 	identity *cluster.Identity
 	began    time.Time
 	cloud    atomic.Pointer[bench.Host] // as the cloud tells it; nil until it was asked
-	day      atomic.Pointer[[]byte]     // alerts.Day as JSON; nil until something was seen
 
-	links links // measured from this node
+	ctx   context.Context // ends when the node closes
+	stop  context.CancelCauseFunc
+	jobs  sync.WaitGroup // goroutines of the node itself
+	fault faultBox
 
-	address atomic.Pointer[string] // host:port where the others reach this node
-	book    *cluster.AddressBook   // where this node reaches the others
+	// This machine's disks.
+	home   *home
+	disk   *diskWatch
+	probe  *probe // of the metadata's disk
+	stores *stores
+	exams  *exams
 
-	ctx  context.Context // ends when the node closes
-	stop context.CancelCauseFunc
-	jobs sync.WaitGroup // goroutines of the node itself
+	// The other nodes.
+	address *ownAddress
+	book    *cluster.AddressBook // where this node reaches the others
+	net     *finder
+	calls   calls
+	agent   *cluster.Agent
+	colony  *membership
+	peers   *peers
+	parting *parting
 
-	net   Network
-	calls calls
+	// The metadata.
+	database   *database
+	damage     *damage
+	trust      *trust
+	verifier   *verifier
+	quorum     *consensus.Node
+	roll       turn.Turn // one change at a time of who votes or who belongs to the colony
+	leader     *meta.Leader
+	tracker    *cluster.Tracker
+	leadership *leadership
+	locator    *locator
+	doer       *remote.Admin
 
-	stores   *stores
-	database *database
-	damage   damage
-	numbered atomic.Bool // skipNumbers is done
-	quorum   *consensus.Node
-	roll     turn.Turn // one change at a time of who votes or who belongs to the colony
-	leader   *meta.Leader
-	doer     *remote.Admin
-	tracker  *cluster.Tracker
-	agent    *cluster.Agent
-	chunks   *replica.Client
-	buckets  *buckets.Table
-
+	// File data.
+	chunks      *replica.Client
+	buckets     *buckets.Table
 	cache       *diskCache
+	cached      cacheMeter
 	linked      *linked.Tree
 	bucketLinks *bucketlinks.Table
-	cached      cacheMeter
 
-	leadership *leadership
-	exams      exams
+	// Measurements.
+	links    links // measured from this node
+	archive  *archive
+	measurer *measurer
+	day      *dayLog
+	metrics  *exporter
+
+	// What programs and people use.
 	commands   *commands.Node
 	mounts     *mounts.Table
 	exports    *exports.Table
 	socket     *admin.Server
 	userSocket *admin.Server
-	fault      faultBox
 }
 
 // calls are the clients of the protocols that consist of small calls.
@@ -134,8 +151,7 @@ func Open(ctx context.Context, path string, o Options) (n *Node, err error) {
 	}
 	n = &Node{path: path, roll: turn.New(1), parts: o.Parts.withDefaults(), log: o.Log, began: time.Now(), fault: faultBox{failed: make(chan struct{})}}
 	n.ctx, n.stop = context.WithCancelCause(context.Background())
-	n.leadership = &leadership{n: n, ready: make(chan struct{})}
-	n.exams.metadata = n.metadataProbe(n.parts.FS)
+	n.colony, n.damage = newMembership(), newDamage()
 	opened := n // a return of nil sets n before the deferred call sees it
 	defer func() {
 		if err != nil {
@@ -156,27 +172,29 @@ func Open(ctx context.Context, path string, o Options) (n *Node, err error) {
 		n.mounts = n.newMounts(o.Hold)
 		return nil
 	}
+	findAddress := func(context.Context) error { return n.address.detect() }
 	guard := func(ctx context.Context) error {
 		if !o.Quiet {
 			n.mounts.Expect(ctx) // before what may take long
 		}
 		return nil
 	}
-	for _, step := range []func(context.Context) error{n.openDir, openMounts, n.openExports, limit, guard, n.openAddress, n.openNetwork, n.openMetadata, n.openMembership, n.openCache, n.openLinked, n.raise, n.serveProtocols, n.found} {
+	for _, step := range []func(context.Context) error{n.openDir, openMounts, n.openExports, limit, guard, findAddress, n.openNetwork, n.openMetadata, n.openMembership, n.openCache, n.openLinked, n.raise, n.serveProtocols, n.found} {
 		if err := step(ctx); err != nil {
 			return nil, err
 		}
 	}
+	n.metrics = n.newExporter()
 	n.start(n.monitorStores)
 	n.start(n.monitorFault)
-	n.start(n.monitorDatabase)
-	n.start(n.verifyAlways)
-	n.start(n.seekPeers)
+	n.start(n.verifier.monitorDatabase)
+	n.start(n.verifier.verifyAlways)
+	n.start(n.peers.seek)
 	n.start(n.buckets.Run)
 	if o.Quiet {
 		return n, nil
 	}
-	if n.socket, err = admin.Listen(path, n.methods(), n.log, append(n.benchRoutes(), n.fileRoute(), admin.Route{Pattern: metricsRoute, Serve: n.serveMetrics})...); err != nil {
+	if n.socket, err = admin.Listen(path, n.methods(), n.log, append(n.measurer.routes(), n.fileRoute(), admin.Route{Pattern: metricsRoute, Serve: n.metrics.serveMetrics})...); err != nil {
 		return nil, err
 	}
 	if users, err := admin.ListenUsers(path, n.commands.ForUser, n.log); err != nil {
@@ -186,11 +204,11 @@ func Open(ctx context.Context, path string, o Options) (n *Node, err error) {
 	}
 	n.start(n.mounts.Run)
 	n.start(n.exports.Restore)
-	n.start(n.fetchHistory)
-	n.start(n.monitorAddress)
-	n.start(n.monitorDay)
+	n.start(n.archive.catchUp)
+	n.start(func(ctx context.Context) { n.address.monitor(ctx, n.agent.Move) })
+	n.start(n.day.monitor)
 	if n.cfg.Metrics != "" {
-		n.start(n.serveScrapes)
+		n.start(func(ctx context.Context) { n.metrics.serveScrapes(ctx, n.cfg.Metrics) })
 	}
 	n.start(func(ctx context.Context) {
 		at := n.parts.Cloud(ctx)
@@ -219,6 +237,7 @@ func (n *Node) openDir(context.Context) (err error) {
 	for _, f := range n.cfg.Unknown {
 		n.log.Warn(f.String())
 	}
+	plain := n.parts.FS
 	n.identity, err = n.parts.unlock(n.dir)
 	if errors.Is(err, honeyant.NotExist) {
 		return honeyant.E("node.Open", honeyant.Invalid, n.path, errAlone)
@@ -226,7 +245,8 @@ func (n *Node) openDir(context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	if err := n.setAside(); err != nil {
+	n.wireLocal(plain)
+	if err := n.home.setAside(); err != nil {
 		return err
 	}
 	n.pools = config.PoolsFor(n.cfg.MemoryBytes())
@@ -241,27 +261,9 @@ func (n *Node) openNetwork(context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	n.net = &finder{Network: port, n: n}
+	n.net = &finder{Network: port, book: n.book, known: n.colony.Map,
+		compare: func(ctx context.Context, id honeyant.NodeID) error { return n.quorum.Compare(ctx, id) }}
 	return nil
-}
-
-// joined reports whether openMembership is done. Consensus runs before that, and its goroutines ask
-// for parts that are not there yet.
-func (n *Node) joined() bool {
-	select {
-	case <-n.leadership.ready:
-		return true
-	default:
-		return false
-	}
-}
-
-// resolve finds a node's address in the newest map.
-func (n *Node) resolve(id honeyant.NodeID) (string, bool) {
-	if !n.joined() {
-		return "", false
-	}
-	return n.agent.Resolve(id)
 }
 
 // renewPatience is half of the pause between two renewals of a mount's leases.
@@ -273,13 +275,14 @@ func (n *Node) openCopy(last *honeyant.Map) (err error) {
 	if n.database, err = openDatabase(n.parts.FS, n.dir.Meta(), n.pools, n.log); err != nil {
 		return err
 	}
-	n.tracker = cluster.NewTracker(cluster.TrackerOptions{
-		Self: n.identity.Self(), Doer: lateDoer{n}, Calls: lateCaller{n}, Last: n.lastMap, Superseded: n.superseded,
-		Progress: n.progress, Reaches: n.reaches, DownAfter: n.cfg.DownAfter, OutAfter: n.cfg.OutAfter, Log: n.log,
-	})
 	n.leader = meta.NewLeader(n.database.State, lateProposer{n}, meta.LeaderOptions{
-		StoreUp: n.storeUp, Full: n.metadataFull, RenewPatience: renewPatience, Log: n.log,
+		StoreUp: n.storeUp, Full: n.disk.isFull, RenewPatience: renewPatience, Log: n.log,
 		MaxLeases: int(n.pools.Names / 48), // 64 Ki with the least memory
+	})
+	reaches := func(ctx context.Context, id honeyant.NodeID, at string) error { return n.peers.reaches(ctx, id, at) }
+	n.tracker = cluster.NewTracker(cluster.TrackerOptions{
+		Self: n.identity.Self(), Doer: n.leader.Direct(), Calls: n.colony, Last: n.colony.Map, Superseded: n.superseded,
+		Progress: n.progress, Reaches: reaches, DownAfter: n.cfg.DownAfter, OutAfter: n.cfg.OutAfter, Log: n.log,
 	})
 	o := n.quorumOptions(last, n.database)
 	o.Level, o.MayRest = n.database.Level(), func() bool { return n.database.Level() >= 2 }
@@ -293,9 +296,10 @@ func (n *Node) openCopy(last *honeyant.Map) (err error) {
 // quorumOptions describes this node to consensus; last is the map that it knew before its start.
 func (n *Node) quorumOptions(last *honeyant.Map, state consensus.StateMachine) consensus.Options {
 	o := consensus.Options{
-		Dir: n.dir.Raft(), Self: n.identity.Self(), Network: n.net, Resolve: n.resolve, FSM: state, FS: n.parts.FS, Log: n.log,
-		Events: consensus.Events{OnLeader: n.leadership.changed, OnHalt: n.halted, OnMirror: n.mirrorChanged, OnSuperseded: n.metadataSuperseded,
-			OnDamage: n.damage.suspect, OnWentBack: n.wentBack},
+		Dir: n.dir.Raft(), Self: n.identity.Self(), Network: n.net, Resolve: n.colony.resolve, FSM: state, FS: n.parts.FS, Log: n.log,
+		Events: consensus.Events{OnLeader: n.leaderChanged, OnHalt: n.halted, OnMirror: n.mirrorChanged,
+			OnSuperseded: func(incarnation uint64) { n.superseded(uint32(incarnation)) },
+			OnDamage:     n.damage.suspect, OnWentBack: n.wentBack},
 		Limits: consensus.Limits{EntryCache: n.pools.Raft / 3, LogMemtable: n.pools.LogMemtable},
 	}
 	if last != nil {
@@ -309,25 +313,9 @@ func (n *Node) quorumOptions(last *honeyant.Map, state consensus.StateMachine) c
 	return o
 }
 
-// lateProposer, lateDoer and lateCaller stand in for parts that are opened later than those that
-// need them.
+// lateProposer stands in for consensus, which is opened after the leader that needs it.
 type lateProposer struct{ n *Node }
 
 func (p lateProposer) Propose(cmd []byte) func() (any, error) { return p.n.quorum.Propose(cmd) }
 
 func (p lateProposer) Verify(ctx context.Context) error { return p.n.quorum.Verify(ctx) }
-
-type lateDoer struct{ n *Node }
-
-func (d lateDoer) Do(ctx context.Context, op meta.Op) (meta.Reply, error) {
-	return d.n.leader.Direct().Do(ctx, op)
-}
-
-type lateCaller struct{ n *Node }
-
-func (c lateCaller) Call(ctx context.Context, id honeyant.NodeID, m rpc.Method, req []byte) ([]byte, error) {
-	if !c.n.joined() {
-		return nil, honeyant.E("node.Call", honeyant.Unavailable, id.String(), nil)
-	}
-	return c.n.calls.control.Call(ctx, id, m, req)
-}

@@ -26,40 +26,46 @@ type partingReply struct {
 
 func (r *partingReply) fields(c *wire.Codec) { c.Bool(&r.More) }
 
-// serveParting writes out what this node's mounts hold.
-func (n *Node) serveParting(ctx context.Context, _ honeyant.NodeID, _ rpc.Method, _ []byte) ([]byte, error) {
+// parting lets nodes that stop together flush first.
+type parting struct {
+	self    honeyant.NodeID
+	control rpc.Caller
+	known   func() *honeyant.Map // this node's newest map
+	level   func() wire.Level
+	flush   func(context.Context) (more bool)
+}
+
+// serve writes out what this node's mounts hold.
+func (p *parting) serve(ctx context.Context, _ honeyant.NodeID, _ rpc.Method, _ []byte) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, partingTurn)
 	defer cancel()
-	r := partingReply{More: n.mounts.Sync(ctx)}
-	return n.level().Marshal(r.fields), nil
+	r := partingReply{More: p.flush(ctx)}
+	return p.level().Marshal(r.fields), nil
 }
 
 // part asks the other nodes to flush before this one stops.
-func (n *Node) part(ctx context.Context) {
-	if !n.joined() || n.Fault() != nil {
-		return
-	}
-	m := n.agent.Map()
+func (p *parting) part(ctx context.Context) {
+	m := p.known()
 	if m == nil {
 		return
 	}
 	var others sync.WaitGroup
 	for _, one := range m.Nodes {
-		if one.ID == n.identity.Self() || one.State != honeyant.NodeUp {
+		if one.ID == p.self || one.State != honeyant.NodeUp {
 			continue
 		}
 		others.Go(func() {
-			for n.stillWrites(ctx, one.ID) {
+			for p.stillWrites(ctx, one.ID) {
 			}
 		})
 	}
 	others.Wait()
 }
 
-func (n *Node) stillWrites(ctx context.Context, id honeyant.NodeID) bool {
+func (p *parting) stillWrites(ctx context.Context, id honeyant.NodeID) bool {
 	ctx, cancel := context.WithTimeout(ctx, partingTurn*3/2)
 	defer cancel()
 	var r partingReply
-	answer, err := n.calls.control.Call(ctx, id, methodParting, nil)
+	answer, err := p.control.Call(ctx, id, methodParting, nil)
 	return err == nil && wire.Receive(answer, r.fields) == nil && r.More // whoever does not answer has gone
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"strings"
+	"sync/atomic"
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/consensus"
@@ -14,10 +15,23 @@ import (
 // A sole voter that starts while another node is away cannot tell whether its own disk went back in
 // time. It serves, but harms nothing that the other may know of (rule 42).
 
+// trust tells how far this node's own metadata can be relied on.
+type trust struct {
+	self    honeyant.NodeID
+	direct  meta.Doer            // this node's own leader
+	known   func() *honeyant.Map // this node's newest map
+	damage  *damage
+	past    func() consensus.Past
+	compare func(context.Context, honeyant.NodeID) error
+	halt    func(error)
+
+	numbered atomic.Bool // skipNumbers is done
+}
+
 // unsure reports whether a node that is away may hold changes which this one has lost.
-func (n *Node) unsure() bool {
-	for _, id := range n.quorum.Past().Unseen {
-		if one, ok := n.lastMap().Node(id); !ok || one.State != honeyant.NodeRemoved {
+func (t *trust) unsure() bool {
+	for _, id := range t.past().Unseen {
+		if one, ok := t.known().Node(id); !ok || one.State != honeyant.NodeRemoved {
 			return true
 		}
 	}
@@ -25,20 +39,23 @@ func (n *Node) unsure() bool {
 }
 
 // skipNumbers comes before anything is served, once after each start.
-func (n *Node) skipNumbers(ctx context.Context) error {
-	if !n.numbered.Load() && n.unsure() {
-		if _, err := n.leader.Direct().Do(ctx, meta.Skip()); err != nil {
+func (t *trust) skipNumbers(ctx context.Context) error {
+	if !t.numbered.Load() && t.unsure() {
+		if _, err := t.direct.Do(ctx, meta.Skip()); err != nil {
 			return err
 		}
 	}
-	n.numbered.Store(true)
+	t.numbered.Store(true)
 	return nil
 }
 
+// mayServe reports whether skipNumbers is done or needless.
+func (t *trust) mayServe() bool { return t.numbered.Load() || !t.unsure() }
+
 // compared serves only nodes that hold nothing which this one has lost.
-func (n *Node) compared(h rpc.Handler) rpc.Handler {
+func (t *trust) compared(h rpc.Handler) rpc.Handler {
 	return func(ctx context.Context, peer honeyant.NodeID, m rpc.Method, req []byte) ([]byte, error) {
-		if err := n.quorum.Compare(ctx, peer); err != nil {
+		if err := t.compare(ctx, peer); err != nil {
 			return nil, err
 		}
 		return h(ctx, peer, m, req)
@@ -47,19 +64,19 @@ func (n *Node) compared(h rpc.Handler) rpc.Handler {
 
 // yield gives up this node's metadata if it went back to a time when it was the only voter, and the
 // colony has elected a leader without it.
-func (n *Node) yield() {
-	now, self := n.lastMap(), n.identity.Self()
-	if now != nil && n.quorum.Past().Ahead != 0 && now.Leader != self && holdersOf(now, self).voters > 1 {
-		n.quorum.Halt(consensus.ErrDiverged)
+func (t *trust) yield() {
+	now, self := t.known(), t.self
+	if now != nil && t.past().Ahead != 0 && now.Leader != self && holdersOf(now, self).voters > 1 {
+		t.halt(consensus.ErrDiverged)
 	}
 }
 
-// metadataTrouble says why this node's metadata cannot be relied on, and what to do; "" if it can.
-func (n *Node) metadataTrouble() (cause, do string) {
+// trouble says why this node's metadata cannot be relied on, and what to do; "" if it can.
+func (t *trust) trouble() (cause, do string) {
 	const promote = "on %s: systemctl stop honeyant && honeyant node promote && systemctl start honeyant"
-	m, self := n.lastMap(), n.identity.Self()
-	past, h := n.quorum.Past(), holdersOf(m, self)
-	switch advice := n.damage.onlyCopy.Load(); {
+	m, self := t.known(), t.self
+	past, h := t.past(), holdersOf(m, self)
+	switch advice := t.damage.onlyCopy.Load(); {
 	case past.Forked:
 		return fmt.Sprintf("It went back in time and served on while %s was away, so each has changes that the other lacks.", nameOf(m, past.Ahead)),
 			fmt.Sprintf("Choose whose changes to keep, and run "+promote, "that machine")
@@ -78,18 +95,10 @@ func (n *Node) metadataTrouble() (cause, do string) {
 	return "It has lost its metadata. The mirror has a copy.", fmt.Sprintf("Run "+promote, nameOf(m, h.others[0].ID))
 }
 
-// troubleText is metadataTrouble in one piece.
-func (n *Node) troubleText() string {
-	cause, do := n.metadataTrouble()
+// troubleText is trouble in one piece.
+func (t *trust) troubleText() string {
+	cause, do := t.trouble()
 	return strings.TrimSpace(cause + " " + do)
-}
-
-// wentBack is consensus.Events.OnWentBack.
-func (n *Node) wentBack() {
-	if n.joined() {
-		n.log.Error("this machine cannot trust its metadata", "why", n.troubleText())
-		n.yield()
-	}
 }
 
 func nameOf(m *honeyant.Map, id honeyant.NodeID) string {

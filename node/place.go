@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"os"
 	"path/filepath"
 	"time"
 
@@ -194,30 +193,4 @@ func sameAddress(m *honeyant.Map, id honeyant.NodeID) (other string) {
 		}
 	}
 	return other
-}
-
-// Marker files in the node's directory.
-const (
-	promotedFile   = "promoted"   // promote was run: raise the incarnation before serving
-	supersededFile = "superseded" // another was promoted: put the metadata aside before starting
-	damagedFile    = "damaged"    // repair the metadata before starting
-)
-
-func (n *Node) marker(name string) string { return filepath.Join(n.path, name) }
-
-// setAside moves superseded metadata out of the way (rule 4). The stores stay: chunk IDs and
-// generations prevent mix-ups.
-func (n *Node) setAside() error {
-	if _, err := os.Stat(n.marker(supersededFile)); err != nil {
-		return nil
-	}
-	n.log.Warn("another node was promoted; this node's metadata is superseded")
-	// This also cancels an unfinished promotion of this node.
-	if err := errors.Join(n.unmark(promotedFile), n.unmark(damagedFile)); err != nil {
-		return err
-	}
-	if err := n.moveAside(".superseded-", n.dir.Raft(), n.dir.Meta()); err != nil {
-		return err
-	}
-	return n.unmark(supersededFile)
 }

@@ -111,9 +111,9 @@ func diskRefuses(err error) (syscall.Errno, bool) {
 }
 
 // metadataProbe tests the disk of the metadata. fs must not encrypt: that forbids overwriting.
-func (n *Node) metadataProbe(fs vfs.FS) *probe {
-	return &probe{last: fitness.Disk{Path: n.path, Metadata: true}, write: func() (d fitness.Disk, err error) {
-		f, err := fs.OpenReadWrite(filepath.Join(n.path, probeFile), vfs.WriteCategoryUnspecified)
+func metadataProbe(fs vfs.FS, dir string, room func() (full, tight bool)) *probe {
+	return &probe{last: fitness.Disk{Path: dir, Metadata: true}, write: func() (d fitness.Disk, err error) {
+		f, err := fs.OpenReadWrite(filepath.Join(dir, probeFile), vfs.WriteCategoryUnspecified)
 		if err == nil {
 			if _, err = f.WriteAt([]byte{'\n'}, 0); err == nil {
 				err = f.SyncData()
@@ -123,7 +123,7 @@ func (n *Node) metadataProbe(fs vfs.FS) *probe {
 		if errno, refused := diskRefuses(err); refused {
 			d.Error = errno.Error()
 		}
-		d.Full, d.Tight = n.metadataRoom()
+		d.Full, d.Tight = room()
 		return d, err
 	}}
 }

@@ -28,7 +28,10 @@ const (
 // program serves this node's binary to joining machines. The port speaks HTTP only during an offer,
 // and only for a secret path, so a stranger costs at most a handshake.
 type program struct {
-	n *Node
+	log     *slog.Logger
+	net     rpc.Network
+	address func() string
+	start   func(func(context.Context)) // runs a goroutine of the node
 
 	mu      sync.Mutex // guards what follows
 	path    string     // "/" and a secret, the same for the life of the process
@@ -54,9 +57,9 @@ func (p *program) offer(_ context.Context, req admin.ProgramRequest) (admin.Prog
 	}
 	if !p.serving {
 		p.serving = true
-		p.n.start(p.serve)
+		p.start(p.serve)
 	}
-	return admin.ProgramOffer{Address: p.n.ownAddress(), Path: p.path, SHA256: p.sum, Arch: runtime.GOARCH}, nil
+	return admin.ProgramOffer{Address: p.address(), Path: p.path, SHA256: p.sum, Arch: runtime.GOARCH}, nil
 }
 
 func sumOfFile(path string) (string, error) {
@@ -74,16 +77,15 @@ func sumOfFile(path string) (string, error) {
 
 // serve answers until the offer is over.
 func (p *program) serve(ctx context.Context) {
-	n := p.n
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET "+p.path, func(w http.ResponseWriter, r *http.Request) {
-		n.log.Info("a machine is downloading the program", "from", r.RemoteAddr)
+		p.log.Info("a machine is downloading the program", "from", r.RemoteAddr)
 		http.ServeFile(w, r, programFile)
 	})
 	server := &http.Server{Handler: mux, ReadHeaderTimeout: 10 * time.Second, WriteTimeout: programSend, MaxHeaderBytes: 8 << 10,
-		ErrorLog: slog.NewLogLogger(n.log.Handler(), slog.LevelDebug)}
+		ErrorLog: slog.NewLogLogger(p.log.Handler(), slog.LevelDebug)}
 	var served sync.WaitGroup
-	served.Go(func() { _ = server.Serve(plainListener{n.net.Listen(rpc.ProtoProgram), n.net.Addr()}) }) // ends with Close
+	served.Go(func() { _ = server.Serve(plainListener{p.net.Listen(rpc.ProtoProgram), p.net.Addr()}) }) // ends with Close
 	defer served.Wait()
 	defer server.Close()
 	for {

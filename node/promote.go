@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"os"
+	"path/filepath"
 	"strconv"
 	"strings"
 
@@ -182,7 +183,7 @@ func salvage(o consensus.Options, incarnation uint64) error {
 	return consensus.ForceSingle(o, incarnation)
 }
 
-func dirMarker(path, name string) string { return (&Node{path: path}).marker(name) }
+func dirMarker(path, name string) string { return filepath.Join(path, name) }
 
 // markPromoted durably records the incarnation that the node must reach before it serves.
 func markPromoted(path string, to uint32) error {
@@ -231,5 +232,5 @@ func (n *Node) raise(ctx context.Context) error {
 	}
 	n.tracker.Refresh()
 	n.log.Warn("this node was promoted: the colony has a new incarnation", "incarnation", to)
-	return n.unmark(promotedFile)
+	return n.home.unmark(promotedFile)
 }

@@ -1,10 +1,13 @@
 package node
 
 import (
+	"log/slog"
 	"os"
 	"sync"
 	"syscall"
 	"time"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/honeyant/honeyant/config"
 	"github.com/honeyant/honeyant/disk"
@@ -58,38 +61,41 @@ const (
 	fullLook = time.Second // between two looks at the disk
 )
 
-// diskWatch caches the last check of the metadata disk.
+// diskWatch tells whether the metadata's disk is full, and looks at it at most once in fullLook.
 type diskWatch struct {
+	dir    config.Layout
+	cfg    *config.Config
+	fs     vfs.FS
+	log    *slog.Logger
+	onFull func()
+
 	mu     sync.Mutex // guards the rest
 	looked time.Time
 	full   bool
 }
 
-// metadataFull reports whether the metadata reserve is used up (rule 9).
-func (n *Node) metadataFull() bool {
-	d := &n.leadership.full
+// isFull reports whether the metadata reserve is used up (rule 9).
+func (d *diskWatch) isFull() bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if now := time.Now(); now.Sub(d.looked) >= fullLook {
 		d.looked = now
 		was := d.full
-		d.full, _ = n.metadataRoom()
+		d.full, _ = d.room()
 		if d.full && !was {
-			n.log.Error("the metadata disk is full; only deletes are accepted until a voter with room leads")
-			if e := n.leadership.examiner.Load(); e != nil {
-				e.hurry()
-			}
+			d.log.Error("the metadata disk is full; only deletes are accepted until a voter with room leads")
+			d.onFull()
 		}
 	}
 	return d.full
 }
 
-// metadataRoom looks at the disk. tight: less than twice of what counts as full is left.
-func (n *Node) metadataRoom() (full, tight bool) {
-	use, err := n.parts.FS.GetDiskUsage(n.dir.Meta())
+// room looks at the disk. tight: less than twice of what counts as full is left.
+func (d *diskWatch) room() (full, tight bool) {
+	use, err := d.fs.GetDiskUsage(d.dir.Meta())
 	if err != nil {
 		return false, false
 	}
-	least := n.cfg.MetadataReserveOf(int64(use.TotalBytes)) / fullPart
+	least := d.cfg.MetadataReserveOf(int64(use.TotalBytes)) / fullPart
 	return int64(use.AvailBytes) < least, int64(use.AvailBytes) < 2*least
 }

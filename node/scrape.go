@@ -13,16 +13,16 @@ const scrapeDeadline = 10 * time.Second
 
 // serveScrapes answers Prometheus over HTTP at the address that the configuration names. Metrics
 // name mounts and machines, and change nothing.
-func (n *Node) serveScrapes(ctx context.Context) {
-	ln, err := new(net.ListenConfig).Listen(ctx, "tcp", n.cfg.Metrics)
+func (e *exporter) serveScrapes(ctx context.Context, address string) {
+	ln, err := new(net.ListenConfig).Listen(ctx, "tcp", address)
 	if err != nil {
-		n.log.Error("cannot serve metrics; change the key metrics in honeyant.toml and restart the daemon", "address", n.cfg.Metrics, "error", err)
+		e.log.Error("cannot serve metrics; change the key metrics in honeyant.toml and restart the daemon", "address", address, "error", err)
 		return
 	}
 	mux := http.NewServeMux()
-	mux.HandleFunc(metricsRoute, n.serveMetrics)
+	mux.HandleFunc(metricsRoute, e.serveMetrics)
 	s := &http.Server{Handler: mux, ReadTimeout: scrapeDeadline, WriteTimeout: scrapeDeadline, IdleTimeout: 5 * time.Minute}
 	defer context.AfterFunc(ctx, func() { s.Close() })()
-	n.log.Info("serving metrics", "url", "http://"+ln.Addr().String()+"/metrics")
+	e.log.Info("serving metrics", "url", "http://"+ln.Addr().String()+"/metrics")
 	_ = s.Serve(ln) // ends with ctx
 }

@@ -17,7 +17,7 @@ func TestPrometheusCanScrape(t *testing.T) {
 	n.cfg.Metrics = freeport.For(t, "127.0.0.1")
 	ctx, stop := context.WithCancel(t.Context())
 	done := make(chan struct{})
-	go func() { n.serveScrapes(ctx); close(done) }()
+	go func() { n.metrics.serveScrapes(ctx, n.cfg.Metrics); close(done) }()
 	var answer *http.Response
 	var err error
 	for range 100 {

@@ -6,15 +6,12 @@ import (
 	"fmt"
 	"log/slog"
 	"sync"
-	"time"
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/chunk"
 	"github.com/honeyant/honeyant/cluster"
 	"github.com/honeyant/honeyant/config"
 	"github.com/honeyant/honeyant/disk"
-	"github.com/honeyant/honeyant/internal/wait"
-	"github.com/honeyant/honeyant/node/commands"
 	"github.com/honeyant/honeyant/replica"
 )
 
@@ -164,40 +161,4 @@ func (s *stores) close() error {
 		faults = append(faults, store.Close())
 	}
 	return errors.Join(faults...)
-}
-
-// The pause between two questions of askForStock doubles from stockFirst to stockMost.
-const (
-	stockFirst = 50 * time.Millisecond
-	stockMost  = 3 * time.Second
-)
-
-// askForStock has the leader compare this node's stores with the metadata, and waits for that. A
-// disk may have been rolled back, and its missing replicas count as copies until then.
-func (n *Node) askForStock(ctx context.Context) {
-	began := time.Now()
-	for pause := stockFirst; !n.stocked(ctx, began); pause = wait.Next(pause, stockFirst, stockMost) {
-		if wait.For(ctx, pause) != nil {
-			return
-		}
-	}
-	n.exams.stocked.Store(true)
-}
-
-func (n *Node) stocked(ctx context.Context, since time.Time) bool {
-	req, m := commands.StockRequest{Age: time.Since(since)}, n.agent.Map()
-	for _, u := range n.stores.usage() {
-		if !m.StoreUp(u.ID) {
-			return false // an inventory would skip it
-		}
-		req.Stores = append(req.Stores, u.ID)
-	}
-	if len(req.Stores) == 0 {
-		return true
-	}
-	ctx, cancel := context.WithTimeout(ctx, stockMost)
-	defer cancel()
-	var reply commands.StockReply
-	err := n.commands.AskLeader(ctx, "stock", req, &reply)
-	return err == nil && !reply.Pending || errors.Is(err, honeyant.Unsupported) // an older leader looks when it is time
 }

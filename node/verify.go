@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -35,6 +36,10 @@ type damage struct {
 	onlyCopy  atomic.Pointer[string] // what to do about damage that the start could not repair
 }
 
+func newDamage() *damage {
+	return &damage{failed: make(chan error, 1), suspected: make(chan struct{}, 1)}
+}
+
 func (d *damage) fail(err error) {
 	select {
 	case d.failed <- err:
@@ -51,35 +56,50 @@ func (d *damage) suspect() {
 
 func unpaced(int64) error { return nil }
 
+// verifier looks for damage in the metadata while the node runs.
+type verifier struct {
+	log         *slog.Logger
+	control     rpc.Caller
+	known       func() *honeyant.Map // this node's newest map
+	damage      *damage
+	halt        func(error)
+	leads       func() bool
+	transfer    func(context.Context) error
+	verifyLog   func(pebblekv.Pace) error
+	verifyState func(pebblekv.Pace) error
+	home        *home
+	trust       *trust
+}
+
 // monitorDatabase ends the metadata role when the database fails, not only at the next write.
-func (n *Node) monitorDatabase(ctx context.Context) {
+func (v *verifier) monitorDatabase(ctx context.Context) {
 	select {
 	case <-ctx.Done():
-	case err := <-n.damage.failed:
-		if n.quorum.IsLeader() {
+	case err := <-v.damage.failed:
+		if v.leads() {
 			hand, done := context.WithTimeout(ctx, handWait)
-			_ = n.quorum.TransferLeadership(hand) // else the others elect one
+			_ = v.transfer(hand) // else the others elect one
 			done()
 		}
-		n.quorum.Halt(err)
+		v.halt(err)
 	}
 }
 
 // verifyAlways reads all metadata again and again. A follower reads hardly any by itself, and would
 // find damage only once it leads.
-func (n *Node) verifyAlways(ctx context.Context) {
-	if trouble := n.troubleText(); trouble != "" {
-		n.log.Error("this machine cannot trust its metadata", "why", trouble)
+func (v *verifier) verifyAlways(ctx context.Context) {
+	if trouble := v.trust.troubleText(); trouble != "" {
+		v.log.Error("this machine cannot trust its metadata", "why", trouble)
 	}
 	for pause := verifyFirst; ; {
 		select {
 		case <-ctx.Done():
 			return
-		case <-n.damage.suspected:
+		case <-v.damage.suspected:
 		case <-worker.After(pause):
 		}
 		read := int64(0)
-		err := n.verify(func(bytes int64) error {
+		err := v.verify(func(bytes int64) error {
 			read += bytes
 			select {
 			case <-time.After(time.Duration(bytes) * (time.Second / verifySpeed)):
@@ -88,32 +108,32 @@ func (n *Node) verifyAlways(ctx context.Context) {
 			return ctx.Err()
 		})
 		if err != nil && ctx.Err() == nil {
-			n.log.Warn("cannot verify the metadata", "error", err)
+			v.log.Warn("cannot verify the metadata", "error", err)
 		}
 		pause = max(verifyPause, time.Duration(read/verifyMean)*time.Second)
 	}
 }
 
 // verify reads state, log and snapshot once. Damage stops the node, unless that cannot repair it.
-func (n *Node) verify(pace pebblekv.Pace) error {
-	err := n.database.verify(pace)
+func (v *verifier) verify(pace pebblekv.Pace) error {
+	err := v.verifyState(pace)
 	if err == nil {
-		err = n.quorum.VerifyFiles(pace)
+		err = v.verifyLog(pace)
 	}
-	switch only := n.damage.onlyCopy.Load() != nil; {
+	switch only := v.damage.onlyCopy.Load() != nil; {
 	case errors.Is(err, honeyant.Corrupt) && !only:
-		n.damage.fail(fmt.Errorf("%w: %w", errDamaged, err))
+		v.damage.fail(fmt.Errorf("%w: %w", errDamaged, err))
 	case err == nil && only: // the damaged file has been replaced
-		n.damage.onlyCopy.Store(nil)
-		return n.unmark(damagedFile)
+		v.damage.onlyCopy.Store(nil)
+		return v.home.unmark(damagedFile)
 	}
 	return err
 }
 
-// serveVerify answers methodVerify.
-func (n *Node) serveVerify(ctx context.Context, _ honeyant.NodeID, _ rpc.Method, _ []byte) ([]byte, error) {
-	err := n.verify(func(int64) error { return ctx.Err() })
-	if trouble := n.troubleText(); trouble != "" || err == nil {
+// serve answers methodVerify.
+func (v *verifier) serve(ctx context.Context, _ honeyant.NodeID, _ rpc.Method, _ []byte) ([]byte, error) {
+	err := v.verify(func(int64) error { return ctx.Err() })
+	if trouble := v.trust.troubleText(); trouble != "" || err == nil {
 		return []byte(trouble), nil
 	}
 	if errors.Is(err, honeyant.Corrupt) {
@@ -124,10 +144,10 @@ func (n *Node) serveVerify(ctx context.Context, _ honeyant.NodeID, _ rpc.Method,
 
 // verifyCopies is commands.Node.Verify: it lists what is wrong with the copies of the metadata.
 // Status reports the nodes that are down.
-func (n *Node) verifyCopies(ctx context.Context) []string {
+func (v *verifier) verifyCopies(ctx context.Context) []string {
 	ctx, cancel := context.WithTimeout(ctx, verifyWait)
 	defer cancel()
-	m := n.agent.Map()
+	m := v.known()
 	if m == nil {
 		return nil
 	}
@@ -138,7 +158,7 @@ func (n *Node) verifyCopies(ctx context.Context) []string {
 			continue
 		}
 		asking.Go(func() {
-			if text, err := n.calls.control.Call(ctx, one.ID, methodVerify, nil); len(text) > 0 {
+			if text, err := v.control.Call(ctx, one.ID, methodVerify, nil); len(text) > 0 {
 				faults[i] = fmt.Sprintf("%s: %s", nameOf(m, one.ID), text)
 			} else if err != nil && !errors.Is(err, honeyant.Unsupported) { // an older program cannot
 				faults[i] = fmt.Sprintf("%s: its metadata was not verified: %s", nameOf(m, one.ID), honeyant.Plain(err))

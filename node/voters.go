@@ -4,12 +4,14 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"log/slog"
 	"slices"
 	"time"
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/consensus"
 	"github.com/honeyant/honeyant/internal/fitness"
+	"github.com/honeyant/honeyant/internal/turn"
 	"github.com/honeyant/honeyant/internal/worker"
 	"github.com/honeyant/honeyant/meta"
 )
@@ -17,9 +19,32 @@ import (
 // voterStep bounds one change of the membership.
 const voterStep = 30 * time.Second
 
+// voterQuorum is the part of consensus.Node that changes who votes.
+type voterQuorum interface {
+	Members() ([]consensus.Member, error)
+	SetMirror(honeyant.NodeID)
+	AddLearner(context.Context, honeyant.NodeID) error
+	Promote(context.Context, honeyant.NodeID) error
+	Demote(context.Context, honeyant.NodeID) error
+	Remove(context.Context, honeyant.NodeID) error
+}
+
 // voterController keeps the input of consensus.NextStep between steps.
 type voterController struct {
-	n       *Node
+	self     honeyant.NodeID
+	log      *slog.Logger
+	outAfter time.Duration
+	direct   meta.Doer
+	tracker  interface {
+		Map() *honeyant.Map
+		Refresh()
+	}
+	quorum   voterQuorum
+	roll     turn.Turn
+	members  func(context.Context) ([]consensus.Member, error) // with the judge's view of their health
+	fitness  func(ctx context.Context, fresh bool) map[honeyant.NodeID]fitness.Verdict
+	handOver func(context.Context) error
+
 	shape   string // members and roles when last looked at
 	changed time.Time
 	mirror  honeyant.NodeID
@@ -28,34 +53,33 @@ type voterController struct {
 
 // step makes at most one change to the set of voters (rules 3, 31).
 func (a *voterController) step(ctx context.Context, p *worker.Pace) (bool, error) {
-	n := a.n
-	if err := n.commitRoles(ctx); err != nil {
+	if err := a.commitRoles(ctx); err != nil {
 		return false, err
 	}
-	m := n.tracker.Map()
-	members, err := n.commands.Members(ctx)
+	m := a.tracker.Map()
+	members, err := a.members(ctx)
 	if err != nil || m == nil {
 		return false, err
 	}
 	if shape := shapeOf(members); shape != a.shape {
 		a.shape, a.changed = shape, time.Now()
 	}
-	view := consensus.View{Self: n.identity.Self(), Members: members, Nodes: a.preferFit(ctx, candidates(m)), SinceChange: time.Since(a.changed)}
+	view := consensus.View{Self: a.self, Members: members, Nodes: a.preferFit(ctx, candidates(m)), SinceChange: time.Since(a.changed)}
 	a.mirror = consensus.Mirror(view, a.mirror)
-	n.quorum.SetMirror(a.mirror)
+	a.quorum.SetMirror(a.mirror)
 	next := consensus.NextStep(view)
 	p.Progress(next.Why, 0, 0)
 	if next.Kind == consensus.StepNone {
 		return false, nil
 	}
-	if err := n.roll.Take(ctx); err != nil {
+	if err := a.roll.Take(ctx); err != nil {
 		return false, err
 	}
-	defer n.roll.Give()
+	defer a.roll.Give()
 	if next.Kind == consensus.StepAddLearner || next.Kind == consensus.StepPromote {
 		// The map may be a moment old. A removed node is locked out: as a voter it would take the
 		// quorum with it.
-		committed, err := meta.Do(ctx, n.leader.Direct(), &meta.ListNodes{})
+		committed, err := meta.Do(ctx, a.direct, &meta.ListNodes{})
 		if err != nil {
 			return false, err
 		}
@@ -63,18 +87,18 @@ func (a *voterController) step(ctx context.Context, p *worker.Pace) (bool, error
 			return false, nil
 		}
 	}
-	n.log.Info("changing the metadata voters", "step", next.Kind, "node", next.Node, "why", next.Why)
+	a.log.Info("changing the metadata voters", "step", next.Kind, "node", next.Node, "why", next.Why)
 	ctx, cancel := context.WithTimeout(ctx, voterStep)
 	defer cancel()
 	do := map[consensus.StepKind]func(context.Context, honeyant.NodeID) error{
-		consensus.StepAddLearner: n.quorum.AddLearner, consensus.StepPromote: n.quorum.Promote,
-		consensus.StepDemote: n.quorum.Demote, consensus.StepRemove: n.quorum.Remove,
-		consensus.StepTransfer: func(ctx context.Context, _ honeyant.NodeID) error { return n.leadership.HandOver(ctx) },
+		consensus.StepAddLearner: a.quorum.AddLearner, consensus.StepPromote: a.quorum.Promote,
+		consensus.StepDemote: a.quorum.Demote, consensus.StepRemove: a.quorum.Remove,
+		consensus.StepTransfer: func(ctx context.Context, _ honeyant.NodeID) error { return a.handOver(ctx) },
 	}[next.Kind]
 	if err := do(ctx, next.Node); err != nil {
 		return false, err
 	}
-	return true, n.commitRoles(ctx)
+	return true, a.commitRoles(ctx)
 }
 
 // candidates are the nodes that may keep metadata: those with a store, unless these are too
@@ -109,7 +133,7 @@ const enoughVoters = 3
 // preferFit keeps the metadata off machines that cannot write it, since that would stop their
 // daemons. If enough others can, such a voter counts as out after out_after, one at a time.
 func (a *voterController) preferFit(ctx context.Context, nodes []honeyant.Node) []honeyant.Node {
-	found, spoilt, fit := a.n.leadership.Fitness(ctx, false), map[honeyant.NodeID]time.Time{}, 0
+	found, spoilt, fit := a.fitness(ctx, false), map[honeyant.NodeID]time.Time{}, 0
 	for _, one := range nodes {
 		switch v := found[one.ID]; {
 		case v.Fault == fitness.DiskFull, v.Fault == fitness.DiskFailed:
@@ -123,10 +147,10 @@ func (a *voterController) preferFit(ctx context.Context, nodes []honeyant.Node) 
 	for i, one := range nodes {
 		v, since := found[one.ID], spoilt[one.ID]
 		switch {
-		case one.State != honeyant.NodeUp, one.ID == a.n.identity.Self():
+		case one.State != honeyant.NodeUp, one.ID == a.self:
 		case one.Role == honeyant.RoleNone && (v.Unfit() || v.Unproven || v.NoRoom || v.Tight && enough):
 			nodes[i].State = honeyant.NodeDown
-		case enough && !replacing && !since.IsZero() && time.Since(since) >= a.n.cfg.OutAfter:
+		case enough && !replacing && !since.IsZero() && time.Since(since) >= a.outAfter:
 			nodes[i].State, replacing = honeyant.NodeOut, true
 		}
 	}
@@ -142,9 +166,9 @@ func shapeOf(members []consensus.Member) string {
 }
 
 // commitRoles copies the voters from consensus into the member list.
-func (n *Node) commitRoles(ctx context.Context) error {
-	m := n.tracker.Map()
-	members, err := n.quorum.Members()
+func (a *voterController) commitRoles(ctx context.Context) error {
+	m := a.tracker.Map()
+	members, err := a.quorum.Members()
 	if err != nil || m == nil {
 		return err
 	}
@@ -158,13 +182,13 @@ func (n *Node) commitRoles(ctx context.Context) error {
 			continue
 		}
 		one.Role = roles[one.ID]
-		if _, err := meta.Do(ctx, n.leader.Direct(), &meta.UpdateNode{Node: one, Set: meta.SetNodeRole}); err != nil {
+		if _, err := meta.Do(ctx, a.direct, &meta.UpdateNode{Node: one, Set: meta.SetNodeRole}); err != nil {
 			return err
 		}
 		changed = true
 	}
 	if changed {
-		n.tracker.Refresh()
+		a.tracker.Refresh()
 	}
 	return nil
 }

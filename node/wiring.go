@@ -1,0 +1,126 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"path/filepath"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/alerts"
+	"github.com/honeyant/honeyant/backup"
+	"github.com/honeyant/honeyant/cluster"
+	"github.com/honeyant/honeyant/internal/worker"
+	"github.com/honeyant/honeyant/maintenance"
+	"github.com/honeyant/honeyant/node/commands"
+	"github.com/honeyant/honeyant/rpc"
+	"github.com/honeyant/honeyant/snapshot"
+	"github.com/honeyant/honeyant/trash"
+)
+
+// Each part of the node is a type with only the dependencies that it uses. It gets them here, as
+// soon as they are open.
+
+// wireLocal makes the parts that need only the directory. plain is Parts.FS without encryption.
+func (n *Node) wireLocal(plain vfs.FS) {
+	n.home = &home{path: n.path, dir: n.dir.Layout, fs: n.parts.FS, log: n.log}
+	n.address = &ownAddress{self: n.identity.Self(), dir: n.dir.Layout, cfg: n.cfg, log: n.log}
+	n.disk = &diskWatch{dir: n.dir.Layout, cfg: n.cfg, fs: n.parts.FS, log: n.log,
+		onFull: func() { n.leadership.hurry() }}
+	n.probe = metadataProbe(plain, n.path, n.disk.room)
+}
+
+// openMetadata opens this node's copy of the metadata, and repairs it if need be.
+func (n *Node) openMetadata(context.Context) error {
+	r := &repairer{self: n.identity.Self(), path: n.path, dir: n.dir.Layout, pools: n.pools, fs: n.parts.FS,
+		log: n.log, damage: n.damage, openCopy: n.openCopy, quorumOptions: n.quorumOptions, home: n.home}
+	return r.open()
+}
+
+// wireColony makes the parts that need the port and the metadata.
+func (n *Node) wireColony() {
+	self := n.identity.Self()
+	n.trust = &trust{self: self, direct: n.leader.Direct(), known: n.colony.Map, damage: n.damage,
+		past: n.quorum.Past, compare: n.quorum.Compare, halt: n.quorum.Halt}
+	n.locator = &locator{local: n.leader, epoch: n.leader.Epoch, known: n.colony.Map, heard: n.colony.heard,
+		answering: n.colony.leader, elected: n.quorum.Leader, appliedEpoch: n.database.Epoch, mayServe: n.trust.mayServe}
+	n.verifier = &verifier{log: n.log, control: n.colony, known: n.colony.Map, damage: n.damage, halt: n.quorum.Halt,
+		leads: n.quorum.IsLeader, transfer: n.quorum.TransferLeadership, verifyLog: n.quorum.VerifyFiles,
+		verifyState: n.database.verify, home: n.home, trust: n.trust}
+	n.exams = &exams{self: self, log: n.log, net: n.net, control: n.colony, resolve: n.colony.resolve,
+		probes: n.stores.probes, trouble: n.trust.trouble, metadata: n.probe}
+	n.peers = &peers{self: self, log: n.log, net: n.net, port: n.net.Network, book: n.book, control: n.colony,
+		known: n.colony.Map, tracked: n.tracker.Map, fresh: n.colony.fresh, wake: n.colony.wake, address: n.address.get,
+		leaderNow: n.locator.leaderNow}
+	n.parting = &parting{self: self, control: n.colony, known: n.colony.Map, level: n.level, flush: n.mounts.Sync}
+	n.day = &dayLog{self: self, file: n.home.marker(dayFile), log: n.log, control: n.colony, known: n.colony.Map,
+		facts: func() alerts.Facts { return n.parts.Facts(n.path) }}
+	n.archive = &archive{self: self, name: n.cfg.Name, dir: filepath.Join(n.path, "bench"), log: n.log, net: n.net,
+		known: n.colony.Map, links: &n.links}
+	n.measurer = &measurer{self: self, name: n.cfg.Name, path: n.path, log: n.log, nodeCtx: n.ctx, net: n.net,
+		known: n.colony.Map, archive: n.archive}
+	n.leadership = &leadership{ctx: n.ctx, log: n.log, leader: n.leader, tracker: n.tracker, quorum: n.quorum,
+		prepare: n.trust.skipNumbers, hire: n.hire,
+		exams: examinerNeeds{self: self, nodeCtx: n.ctx, logger: n.log, downAfter: n.cfg.DownAfter, tracker: n.tracker,
+			quorum: n.quorum, known: n.colony.Map, control: n.colony, examine: n.exams.examine}}
+}
+
+// controlMethods are the calls that this node answers besides those of package cluster.
+func (n *Node) controlMethods() cluster.Methods {
+	return cluster.Methods{ // the compiler refuses a number that is taken
+		methodParting: n.parting.serve, methodPeers: n.peers.serve, methodDay: n.day.serve,
+		methodExam: n.exams.serve, methodVerify: n.verifier.serve,
+		// The commands are made after the agent, which takes this table.
+		commands.MethodAdmin: func(ctx context.Context, peer honeyant.NodeID, m rpc.Method, req []byte) ([]byte, error) {
+			return n.commands.ServeForwarded()(ctx, peer, m, req)
+		},
+		commands.MethodFacts: func(ctx context.Context, peer honeyant.NodeID, m rpc.Method, req []byte) ([]byte, error) {
+			return n.commands.ServeFacts(ctx, peer, m, req)
+		},
+	}
+}
+
+// newExporter needs all parts to be open.
+func (n *Node) newExporter() *exporter {
+	return &exporter{log: n.log, leader: n.leader, tracked: n.tracker.Map, mounts: n.mounts.Metrics,
+		leads: n.Leads, database: n.database, quorum: n.quorum, usage: n.stores.usage, cache: n.cache,
+		jobs: n.leadership.Jobs, fault: n.Fault}
+}
+
+// hire starts the jobs of one epoch.
+func (n *Node) hire(ctx context.Context) (staff, error) {
+	before := &backupPrep{log: n.log, direct: n.leader.Direct(), tracked: n.tracker.Map, view: n.database.View,
+		owned: n.buckets.Owned}
+	maker := backup.NewMaker(backup.Options{
+		Meta: n.leader.Direct(), Chunks: n.chunks, Map: n.tracker.Map, Copy: n.database.aside, Before: before.prepare, Every: n.cfg.BackupEvery, Log: n.log,
+	})
+	watcher := n.commands.NewWatcher()
+	service, err := maintenance.Start(ctx, maintenance.Options{
+		Meta: n.leader.Direct(), Chunks: n.chunks, Data: n.chunks, Map: n.tracker.Map, Policies: n.commands.PolicyChanges, Volume: honeyant.MainVolume, Log: n.log,
+		Applied: n.database.applied, Unsure: n.trust.unsure, Buckets: n.buckets, OnStored: n.tracker.SetStored, Throttled: watcher.Throttled, Steer: n.commands.Steer,
+	})
+	if err != nil {
+		return staff{}, err
+	}
+	keeper := snapshot.New(snapshot.Options{Meta: n.leader.Direct(), State: n.commands.State.View(), Volume: honeyant.MainVolume})
+	if err := errors.Join(service.Workers().Start(ctx, maker.Job()), service.Workers().Start(ctx, watcher.Job()), keeper.Start(ctx, service.Workers())); err != nil {
+		return staff{}, errors.Join(err, service.Close())
+	}
+	bin := n.commands.Trash().Job(trash.JobOptions{Level: n.commands.Level, Map: n.tracker.Map, Full: n.disk.isFull, Log: n.log})
+	if err := service.Workers().Start(ctx, bin); err != nil {
+		return staff{}, errors.Join(err, service.Close())
+	}
+	voters := &voterController{self: n.identity.Self(), log: n.log, outAfter: n.cfg.OutAfter, direct: n.leader.Direct(), tracker: n.tracker,
+		quorum: n.quorum, roll: n.roll, members: n.commands.Members, fitness: n.leadership.Fitness, handOver: n.leadership.HandOver}
+	group := &worker.Group{}
+	err = group.Start(ctx, worker.Job{Name: "voters", Every: time.Second, Run: voters.step})
+	return staff{service: service, backup: maker, keeper: keeper, watcher: watcher, voters: group}, err
+}
+
+// progress is cluster.TrackerOptions.Progress.
+func (n *Node) progress() (applied uint64, led time.Time) {
+	led = n.leader.Confirmed() // first: the state must not be older than the proof
+	return n.database.applied(), led
+}
