@@ -1,0 +1,33 @@
+package commands
+
+import (
+	"context"
+	"testing"
+	"testing/synctest"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/admin"
+	"github.com/honeyant/honeyant/alerts"
+	"github.com/honeyant/honeyant/rpc"
+)
+
+func TestFactsComeFromThoseThatAnswer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		source := func(self honeyant.NodeID, missing ...admin.MissingMount) *factSource {
+			mounts := &fakeMounts{missing: missing}
+			return &factSource{self: self, log: discard, mounts: mounts, losses: &losses{mounts: mounts}, machine: func() alerts.Facts { return alerts.Facts{} }}
+		}
+		leader := source(1)
+		leader.control = callerFunc(func(ctx context.Context, to honeyant.NodeID, m rpc.Method, req []byte) ([]byte, error) {
+			if to == 3 { // it hangs
+				<-ctx.Done()
+				return nil, ctx.Err()
+			}
+			return source(to, admin.MissingMount{Path: "/mnt"}).serve(ctx, 1, m, req)
+		})
+		all := leader.gather(t.Context(), machines("up", "up", "up", "down"))
+		if len(all) != 2 || len(all[1].MissingMounts()) != 0 || len(all[2].MissingMounts()) != 1 {
+			t.Errorf("got %+v", all)
+		}
+	})
+}

@@ -1,0 +1,37 @@
+package commands
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/fitness"
+)
+
+func TestUnfitVotersAreNoSpare(t *testing.T) {
+	for name, c := range map[string]struct {
+		found verdicts
+		spare int
+	}{
+		"all fit":                           {nil, 1},
+		"a failed disk":                     {verdicts{2: {Fault: fitness.DiskFailed}}, 0},
+		"a full disk still votes":           {verdicts{2: {Fault: fitness.DiskFull}}, 1},
+		"consensus knows better of silence": {verdicts{2: {Fault: fitness.Silent}}, 1},
+	} {
+		if got := threeVoters(c.found).spare(t.Context()); got != c.spare {
+			t.Errorf("%s: %d spare voters, want %d", name, got, c.spare)
+		}
+	}
+}
+
+func TestMirrorWithoutAllDataIsNamed(t *testing.T) {
+	vo := &voters{quorum: fakeQuorum{{Node: 1, Role: honeyant.RoleVoter}, {Node: 2, Role: honeyant.RoleLearner}}}
+	for holds, want := range map[bool]string{true: "has everything", false: "n2 has all names, and not the data"} {
+		if text, degraded := vo.mirrorText(2, func(honeyant.NodeID) bool { return holds }); degraded || !strings.Contains(text, want) {
+			t.Errorf("got %q, %v; want %q", text, degraded, want)
+		}
+	}
+	if _, degraded := (&voters{quorum: fakeQuorum{{Node: 1, Role: honeyant.RoleVoter}}}).mirrorText(2, nil); !degraded {
+		t.Error("two machines without a mirror are not degraded")
+	}
+}

@@ -1,0 +1,31 @@
+package commands
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/admin"
+	"github.com/honeyant/honeyant/volume/volumetest"
+)
+
+func TestOnlyFilesWithoutACopyAreLost(t *testing.T) {
+	withRig(t, func(r *rig) {
+		r.put("large", volumetest.Bytes(100_000, 1))
+		r.put("small", []byte("lives in the metadata"))
+		fc := &fsckCommands{state: r, tracker: r.tracker}
+		if page, err := fc.listLost(r.ctx, admin.LostRequest{}); err != nil || len(page.Files) != 0 {
+			r.t.Errorf("with all stores: %+v, %v", page, err)
+		}
+		gone := *r.tracker.m
+		gone.Stores = slices.Clone(gone.Stores)
+		for i := range gone.Stores {
+			gone.Stores[i].State = honeyant.StoreRemoved
+		}
+		r.tracker.m = &gone
+		page, err := fc.listLost(r.ctx, admin.LostRequest{})
+		if want := []admin.LostFile{{Path: "/large", SizeBytes: 100_000, LostBytes: 100_000}}; err != nil || !slices.Equal(page.Files, want) {
+			r.t.Errorf("without any: %+v, %v", page, err)
+		}
+	})
+}

@@ -1,0 +1,47 @@
+package commands
+
+import (
+	"context"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/admin"
+	"github.com/honeyant/honeyant/cluster"
+	"github.com/honeyant/honeyant/internal/fitness"
+)
+
+func TestStatusWithoutALeaderShowsWhoAnswers(t *testing.T) {
+	m, mounts := machines("up vs", "up vs", "up vs"), &fakeMounts{}
+	sc := &statusCommands{self: 1, mounts: mounts, losses: &losses{mounts: mounts},
+		ask:     func(context.Context, string, any, any) error { return errNewLeader("") },
+		exports: func(context.Context, admin.None) ([]admin.ExportStatus, error) { return nil, nil },
+		memory:  func() admin.MemoryStatus { return admin.MemoryStatus{} },
+		outage: &outageReport{self: 1, known: func() *honeyant.Map { return m }, heard: time.Now, roster: &roster{tracker: &fakeTracker{}},
+			examine: func(context.Context, honeyant.NodeID) (fitness.Report, error) {
+				return fitness.Report{}, errNewLeader("")
+			}}}
+	s, err := sc.status(t.Context(), admin.None{})
+	if err != nil || s.Health != "critical" || len(s.Nodes) != 3 || s.Nodes[0].State != "up" || s.Nodes[1].State != "down" || len(s.Mounts) != 1 {
+		t.Errorf("got %+v, %v", s, err)
+	}
+}
+
+func TestNewLeaderPromisesNoSpareMachine(t *testing.T) {
+	withRig(t, func(r *rig) {
+		found, l := verdicts{1: {}, 2: {}, 3: {}}, newLeader{}
+		for id := range found {
+			r.tracker.reports = append(r.tracker.reports, cluster.NodeReport{Node: id, Heard: true})
+		}
+		vo, backups := threeVoters(found), &backupCommands{state: r, leading: l}
+		ls := &leaderStatus{leading: l, roster: r.roster(), backups: backups, workers: &workerCommands{state: r},
+			inspector: &inspector{tracker: r.tracker, leases: r.colony.Leader},
+			health: &health{dir: r.t.TempDir(), log: discard, direct: r.direct, tracker: r.tracker, leading: l, fitness: vo.fitness, voters: vo,
+				trees: &treeReport{state: r}, bucketReport: &bucketReport{state: r}, backups: backups, leaderTrash: &leaderTrash{direct: r.direct, state: r}}}
+		s, err := ls.colonyStatus(r.ctx, admin.None{})
+		if err != nil || len(s.Nodes) != 3 || s.CanLose != 0 || !slices.Equal(s.Doubt, []string{"The copies are still being counted."}) {
+			r.t.Errorf("got %+v, %v", s, err)
+		}
+	})
+}

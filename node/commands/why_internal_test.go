@@ -1,0 +1,32 @@
+package commands
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/admin"
+	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/volume/volumetest"
+)
+
+func TestWhyShowsWhichCopyIsDown(t *testing.T) {
+	withRig(t, func(r *rig) {
+		r.put("a", volumetest.Bytes(100_000, 1))
+		in := &inspector{state: r, tracker: r.tracker, leases: r.colony.Leader, level: r.levelNow}
+		ask := askOf(admin.Methods{"file.read": admin.Typed(in.readApplied), "lease.holders": admin.Typed(in.leaseHolders)})
+		wc := &whyCommands{self: 1, mounts: r.mounts, ask: ask, atLeader: atLeader{ask, r.levelNow}, known: r.colony.Map}
+		got, err := wc.why(r.ctx, PathRequest{Path: "/mnt/a"})
+		if err != nil || len(got.Chunks) != 1 || !strings.Contains(got.Sentences[0], "has all its copies") {
+			r.t.Fatalf("got %+v, %v", got, err)
+		}
+		holder, _ := honeyant.ParseNodeID(got.Chunks[0].Replicas[0].Node)
+		r.colony.SetDown(holder, true)
+		got, err = wc.why(r.ctx, PathRequest{Path: "/mnt/a"})
+		if err != nil || got.Chunks[0].Replicas[0].State != "down" || !strings.Contains(got.Sentences[0], "fewer copies") {
+			r.t.Errorf("got %+v, %v", got, err)
+		}
+		_, err = wc.atLeader.Do(r.ctx, &meta.GetSetting{Name: "any"})
+		wantError(r.t, err, honeyant.NotPermitted, "")
+	})
+}
