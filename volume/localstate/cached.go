@@ -70,7 +70,7 @@ type listedName struct {
 	name   string
 }
 
-// inOrder returns all names in listing order. n.mu is held.
+// inOrder returns all names in listing order. State.mu is held.
 func (k *cachedInode) inOrder() []listedName {
 	if k.order == nil {
 		k.order = make([]listedName, 0, len(k.entries))
@@ -93,7 +93,7 @@ func (w *dirPrefetch) noteEntry(k *cachedInode, by func(*cachedInode) **dirPrefe
 	}
 }
 
-// noteNameHit counts the first use of a prefetched entry. n.mu is held.
+// noteNameHit counts the first use of a prefetched entry. State.mu is held.
 func (k *cachedInode) noteNameHit() {
 	if k.namePrefetch != nil {
 		k.namePrefetch.unusedEntries--
@@ -102,7 +102,7 @@ func (k *cachedInode) noteNameHit() {
 	}
 }
 
-// noteDataHit counts the first use of prefetched contents. n.mu is held.
+// noteDataHit counts the first use of prefetched contents. State.mu is held.
 func (k *cachedInode) noteDataHit() {
 	if k.dataPrefetch != nil {
 		k.dataPrefetch.unusedEntries--
@@ -117,7 +117,7 @@ const sampleEvery = 16
 
 // leaveSample reports whether a prefetched entry may be cached by a front end that does not report
 // its use. If so, the entry is removed from the statistics. If not, it is one of the samples (see
-// sampleEvery). n.mu is held.
+// sampleEvery). State.mu is held.
 func (k *cachedInode) leaveSample() bool {
 	switch {
 	case k == nil || k.namePrefetch == nil:

@@ -1,6 +1,7 @@
 package localstate
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -187,6 +188,30 @@ func TestEvictorSparesWhatIsNeeded(t *testing.T) {
 		for n, want := range map[int]bool{0: true, 1: true, 2: false, 39: true} {
 			if m.Holds(inos[n]) != want {
 				t.Errorf("file %d: want held %v", n, want)
+			}
+		}
+	})
+}
+
+func TestRemovalOrderFollowsTheProgram(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m, named := newMachine(t), []string{"a", "b", "c", "d", "e", "f", "g", "h"}
+		m.create("file")
+		for _, name := range named {
+			op := mkfile(name)
+			op.Mode = honeyant.ModeDir | 0o755
+			if _, done, err := m.applier.Apply(t.Context(), m.s, op); !done || err != nil {
+				t.Fatal(done, err)
+			}
+		}
+		listed := slices.SortedFunc(slices.Values(named), func(a, b string) int { return cmp.Compare(meta.NameCookie(a), meta.NameCookie(b)) })
+		for _, order := range [][]string{named, listed} {
+			var o removalOrder
+			for n, name := range order[:len(order)-1] {
+				o.learnOrder(m.shadow, &meta.Rmdir{Parent: root, Name: name})
+				if next := o.nextDir(m.shadow, root, name).Name; n >= 2 && next != order[n+1] {
+					t.Errorf("order %v: expects %q after %q", order, next, name)
+				}
 			}
 		}
 	})

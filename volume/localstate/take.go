@@ -262,7 +262,8 @@ func (tk *taker) missingForOp(s *session.Session, op meta.Op) (l missingLease, o
 	}
 	_, making := op.(*meta.Make)
 	// A single commit is not worth a request, and returning a lease waits for commits.
-	if commit, ok := op.(*meta.Commit); ok && !tk.held.shadow.Has(commit.Ino) && (tk.held.returning[commit.Ino] > 0 || tk.held.taking[commit.Ino] != nil || !tk.fragmented.Over(commit.Ino) || !tk.refused.Again(commit.Ino)) {
+	if commit, ok := op.(*meta.Commit); ok && !tk.held.shadow.Has(commit.Ino) &&
+		(tk.held.returning[commit.Ino] > 0 || tk.held.taking[commit.Ino] != nil || !tk.fragmented.Over(commit.Ino) || !tk.refused.Again(commit.Ino)) {
 		return missingLease{}, false
 	}
 	for i, n := range namedBy(op) {
