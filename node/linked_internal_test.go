@@ -1,0 +1,24 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"testing"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/admin"
+	"github.com/honeyant/honeyant/rpc/wire"
+)
+
+func TestLinkNeedsItsFormatLevel(t *testing.T) {
+	lc := &linkCommands{reachLevel: func(_ context.Context, l wire.Level) bool { return l < linkLevel },
+		locate: func(path string) (string, error) { return strings.TrimPrefix(path, "/mnt/"), nil }}
+	req := admin.LinkRequest{Path: "/mnt/a/../b/"}
+	if at, err := lc.linkPath(req); err != nil || at != "/b" {
+		t.Errorf("got %q, %v", at, err)
+	}
+	if _, err := lc.link(t.Context(), req); !errors.Is(err, honeyant.Unsupported) {
+		t.Errorf("got %v", err)
+	}
+}

@@ -1,0 +1,38 @@
+package node
+
+import (
+	"context"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/cluster"
+	"github.com/honeyant/honeyant/node/commands"
+)
+
+func TestStockIsAskedForUntilItIsTaken(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		began, answer := time.Now(), error(nil)
+		s := &stock{known: always(colonyOf("s", "sd")), usage: always([]cluster.StoreUsage{{ID: 1}})}
+		s.ask = func(_ context.Context, _ string, params, result any) error {
+			if req := params.(commands.StockRequest); req.Age > time.Since(began) || !slices.Equal(req.Stores, []honeyant.StoreID{1}) {
+				t.Errorf("it asks for %+v", req)
+			}
+			result.(*commands.StockReply).Pending = time.Since(began) < time.Minute
+			return answer
+		}
+		if !s.await(t.Context()) || time.Since(began) < time.Minute || time.Since(began) > time.Minute+2*stockMost {
+			t.Errorf("done after %v", time.Since(began))
+		}
+		if began, answer = time.Now(), honeyant.Unsupported; !s.await(t.Context()) || time.Since(began) != 0 {
+			t.Error("it waits for an older leader")
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
+		defer cancel()
+		if s.usage = always([]cluster.StoreUsage{{ID: 2}}); s.await(ctx) {
+			t.Error("a store that is down counts as compared")
+		}
+	})
+}

@@ -1,0 +1,45 @@
+package node
+
+import (
+	"context"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/fitness"
+)
+
+func TestUnfitVotersAreReplacedOneAtATime(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		full := fitness.Verdict{Fault: fitness.DiskFull}
+		found := map[honeyant.NodeID]fitness.Verdict{2: full, 3: full, 6: full}
+		a := &voterController{self: 1, outAfter: time.Hour, fitness: func(context.Context, bool) map[honeyant.NodeID]fitness.Verdict { return found }}
+		m := colonyOf("v", "v", "v", "", "", "")
+		want := func(when, states string) {
+			t.Helper()
+			var got []string
+			for _, one := range a.preferFit(t.Context(), m.Nodes) {
+				got = append(got, one.State.String())
+			}
+			if strings.Join(got, " ") != states {
+				t.Errorf("%s: %v, want %s", when, got, states)
+			}
+		}
+		want("at first", "up up up up up down")
+		time.Sleep(a.outAfter)
+		want("after out_after", "up out up up up down")
+		found[5] = full
+		want("with too few fit machines", "up up up up down down")
+	})
+}
+
+func TestMachinesWithStoresVoteIfTheyAreEnough(t *testing.T) {
+	if got := candidates(colonyOf("vs", "s", "", "s")); len(got) != 3 || got[2].ID != 4 {
+		t.Errorf("three with stores: %v", got)
+	}
+	if got := candidates(colonyOf("vs", "s", "", "")); len(got) != 4 {
+		t.Errorf("two with stores: %v", got)
+	}
+}
