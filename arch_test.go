@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -205,6 +206,83 @@ func TestBudgets(t *testing.T) {
 		}
 		if !isTest(f) {
 			checkFunctions(t, f)
+		}
+	}
+}
+
+// maxMethods bounds the methods that a type declares.
+const maxMethods = 60
+
+// largeTypes are the exceptions, with limits of their own. Add none, and raise none.
+var largeTypes = map[string]int{
+	"meta.Tx": 180, "frontend/nfs.compound": 140, "frontend/fuse.FS": 115, "gateway/s3.call": 115,
+	"meta/lease.Table": 80, "chunk.Store": 80, "volume.Volume": 72, "snapshot.Keeper": 70, "consensus.Node": 65,
+}
+
+// receivers returns the type of each method in a file.
+func (f file) receivers() (types []string) {
+	for _, decl := range f.ast.Decls {
+		if d, ok := decl.(*ast.FuncDecl); ok && d.Recv != nil {
+			for n := range ast.Preorder(d.Recv.List[0].Type) {
+				if name, ok := n.(*ast.Ident); ok {
+					types = append(types, name.Name)
+					break // type parameters follow
+				}
+			}
+		}
+	}
+	return types
+}
+
+func TestTypesStaySmall(t *testing.T) {
+	methods := map[string]int{}
+	for _, f := range goFiles(t) {
+		if !isTest(f) {
+			for _, name := range f.receivers() {
+				methods[f.dir+"."+name]++
+			}
+		}
+	}
+	for name, n := range methods {
+		if most := max(maxMethods, largeTypes[name]); n > most {
+			t.Errorf("%s has %d methods, more than %d: give a part of it a type of its own", name, n, most)
+		}
+	}
+	for name := range largeTypes {
+		if methods[name] <= maxMethods {
+			t.Errorf("%s needs no exception: delete it from largeTypes", name)
+		}
+	}
+}
+
+var metaFile = regexp.MustCompile(`^meta/(?:(op|ops|tx|leader|state|client)[_.]|(?:doc|aliases|rig_test)\.go$)`)
+
+// The name of a file of meta tells its kind; see the package comment.
+func TestMetaFilesShowTheirKind(t *testing.T) {
+	// An operation may keep steps of Tx beside it.
+	homes := map[string][]string{"Tx": {"tx", "op"}, "Leader": {"leader"}, "leadership": {"leader"}, "State": {"state"}}
+	for _, f := range goFiles(t) {
+		if f.dir != "meta" {
+			continue
+		}
+		m := metaFile.FindStringSubmatch(f.path)
+		if m == nil {
+			t.Errorf("%s: begin its name with op_, ops_, tx_, leader_, state_ or client_", f.path)
+		}
+		if m == nil || isTest(f) {
+			continue
+		}
+		evaluates := slices.ContainsFunc(f.ast.Decls, func(decl ast.Decl) bool {
+			d, ok := decl.(*ast.FuncDecl)
+			return ok && d.Recv != nil && d.Name.Name == "eval"
+		})
+		if evaluates != strings.HasPrefix(f.path, "meta/op_") {
+			t.Errorf("%s: exactly the files with an operation begin with op_", f.path)
+		}
+		for _, name := range slices.Compact(f.receivers()) {
+			if kinds := homes[name]; kinds != nil && !slices.Contains(kinds, m[1]) {
+				t.Errorf("%s: methods of %s belong in a file that begins with %s_", f.path, name, kinds[0])
+			}
 		}
 	}
 }
