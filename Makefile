@@ -239,8 +239,23 @@ bench-peers: bin/honeyant ## the tables of doc/reference/benchmarks.md, with Moo
 	$(GO) build -o bin/labload ./test/lab/load
 	python3 -B test/lab/lab.py $(LAB)
 
+PAGE ?=
+.PHONY: bench-page bench-programs
+bench-page: ## measure, and rewrite the benchmarks in the manual; PAGE=--help lists the parts (needs root and make bench-programs)
+	python3 -B test/lab/page.py $(PAGE)
+
+bench-programs: build ## build what bench-page runs
+	$(GO) build -o bin/ ./test/sharing ./test/fuseceiling ./test/on-colony github.com/caddyserver/caddy/v2/cmd/caddy
+	$(GO) build -o bin/labload ./test/lab/load
+	$(GO) test -c -o bin/ ./test/buckets ./test/nfs
+	test -d bin/kernels/6.1 || CACHE= test/kernels/boot.sh 6.1 true
+
 docs: ## generate the reference pages in doc/ from the help texts and config/schema.go
 	HONEYANT_DOCS=write $(TEST) -count=1 -run GeneratedPage ./config ./cmd/honeyant ./cmd/honeyant-gateway
+
+.PHONY: picture
+picture: ## draw the README's picture of the dashboard (needs chromium)
+	HONEYANT_DOCS=write $(TEST) -count=1 -v -run PictureInABrowser ./cmd/honeyant
 
 lint: ## gofmt, vet, staticcheck
 	@test -z "$$(gofmt -l $$(git ls-files '*.go'))" || { echo 'not gofmt-ed:'; gofmt -l $$(git ls-files '*.go'); exit 1; }

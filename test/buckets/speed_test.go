@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"io"
+	"math"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -198,10 +199,15 @@ func TestSpeed(t *testing.T) {
 			})
 		}
 	}
+	fmt.Print("| |")
+	for _, s := range systems {
+		fmt.Printf(" %s |", s.name)
+	}
+	fmt.Println("\n|---|" + strings.Repeat("---|", len(systems)))
 	for _, row := range rows {
-		fmt.Printf("%-36s", row)
+		fmt.Printf("| %s |", row)
 		for _, s := range systems {
-			fmt.Printf("  %s: %-6.3g", s.name, slices.Sorted(slices.Values(figures[[2]string{row, s.name}]))[rounds/2])
+			fmt.Printf(" %.4g |", math.Round(100*slices.Sorted(slices.Values(figures[[2]string{row, s.name}]))[rounds/2])/100)
 		}
 		fmt.Println()
 	}

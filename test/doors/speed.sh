@@ -54,5 +54,11 @@ for round in 1 2 3; do
   fi
 done
 median() { cut -d' ' -f"$1" "$2" | sort -n | awk 'NR == 2 {printf "%.2f", $1 / 1000}'; }
-for f in result*; do printf '%-26s %s (%s)\n' "${f#result }" "$(median 1 "$f")" "$(median 2 "$f")"; done
+printf '| seconds (processor seconds) | %s | %s | %s |\n|---|---|---|---|\n' 'versitygw or OpenSSH' 'gateway, local directory' 'gateway, colony of three'
+for f in result*other; do
+  row=${f%, other}
+  printf '| %s |' "${row#result }"
+  for server in other local colony; do printf ' %s (%s) |' "$(median 1 "$row, $server")" "$(median 2 "$row, $server")"; done
+  echo
+done
 grep VmHWM "/proc/$gateway/status"

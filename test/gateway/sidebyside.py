@@ -210,7 +210,9 @@ def main():
         f = faults(args, names)
         print("| # | fault | " + " | ".join(names) + " |\n|---|---|" + "---|" * len(names))
         for number in sorted(f["honeyant"]):
-            cell = lambda row: f"{row['verdict']} {row['seconds']:.1f} s" if row["verdict"] != "skipped" else "–"
+            if all(f[n][number]["verdict"] in ("survived", "skipped") for n in names):
+                continue
+            cell = lambda row: row["verdict"] if row["verdict"] != "skipped" else "–"
             print(f"| {number} | {f['honeyant'][number]['title']} | " + " | ".join(cell(f[n][number]) for n in names) + " |")
         print("| | survived of tried | " + " | ".join(f"{sum(r['verdict'] == 'survived' for r in f[n].values())} of {sum(r['verdict'] != 'skipped' for r in f[n].values())}" for n in names) + " |")
 

@@ -40,6 +40,10 @@ def sent_bytes():
     return int(re.search(r"lo:\s*(\d+)", Path("/proc/net/dev").read_text())[1])
 
 
+def peak_mib():
+    return max(int(re.search(r"VmHWM:\s*(\d+)", Path(f"/proc/{pid}/status").read_text())[1]) for pid in DAEMONS) // 1024
+
+
 def measure(work, *arguments):
     """Returns the seconds that work takes, and the daemons' processor seconds."""
     began, cpu = time.monotonic(), cpu_seconds()
@@ -51,9 +55,10 @@ def idle(_):
     time.sleep(25)  # until the sessions are idle
     sent = sent_bytes()
     took, cpu = measure(time.sleep, 30)
-    table("idle", "an hour")
-    row("traffic with IP headers", f"{(sent_bytes() - sent) / 1e6 * 3600 / took:.0f} MB")
-    row("processor", f"{cpu * 3600 / took:.0f} s")
+    table("three idle daemons", "")
+    row("traffic an hour, with IP headers", f"{(sent_bytes() - sent) / 1e6 * 3600 / took:.0f} MB")
+    row("processor time an hour", f"{cpu * 3600 / took:.0f} s")
+    row("highest resident memory of one", f"{peak_mib()} MiB")
 
 
 def create(root, files):
@@ -69,23 +74,26 @@ def trees(options):
     for files in options.files.split(","):
         costs = [measure(create, WRITER / files, int(files))]
         costs += [measure(run, *walk.split(), READER / files) for walk in walks]
-        peak = max(int(re.search(r"VmHWM:\s*(\d+)", Path(f"/proc/{pid}/status").read_text())[1]) for pid in DAEMONS)
-        row(f"{int(files):,}", *(f"{cpu * 1e6 / int(files):.0f}" for _, cpu in costs), str(peak // 1024))
+        row(f"{int(files):,}", *(f"{cpu * 1e6 / int(files):.0f}" for _, cpu in costs), str(peak_mib()))
     took, _ = measure(run, "bin/honeyant", "fsck", "--dir", COLONY / "n1")
-    print(f"\nfsck of all these: {took:.1f} s")
+    print(f"\n* `fsck` of all these takes {took:.1f} s.")
 
 
-def programs(_):
+def programs(options):
     sources = Path(run("go", "env", "GOROOT").strip()) / "src"
-    small = sorted(str(p.relative_to(sources)) for p in sources.rglob("*") if p.is_file() and p.stat().st_size < 16384)[:9300]
+    small = sorted(str(p.relative_to(sources)) for p in sources.rglob("*") if p.is_file() and p.stat().st_size < 16384)[:options.sources]
     archive = COLONY / "small.tar"
     run("tar", "cf", archive, "-C", sources, "-T", "-", input="\n".join(small))
-    steps = {"tar x": 'mkdir "$0/a" && tar xf "$1" -C "$0/a"', "cp -r": 'cp -r "$0/a" "$0/b"', "grep -r": 'grep -rc func "$0/a"'}
+    steps = {"cp -r": 'cp -r "$0/a" "$0/b"', "grep -r": 'grep -rc func "$0/a"',
+             "git add": 'cd "$0/a" && git init -q && git add . 2>/dev/null', "rm -r": 'rm -r "$0/b"'}
     passes = [[tempfile.mkdtemp(dir=place) for place in (COLONY, WRITER)] for _ in range(3)]
-    table(f"{len(small):,} files, median of 3", "local disk, s", "mount, s")
+    for place in sum(passes, []):
+        os.mkdir(f"{place}/a")
+        run("tar", "xf", archive, "-C", f"{place}/a", "--no-same-owner")
+    table(f"{len(small):,} small files, median of 3", "local disk, s", "mount, s")
     for name, script in steps.items():
-        times = [[measure(run, "sh", "-c", script, place, archive)[0] for place in places] for places in passes]
-        row(name, *(f"{statistics.median(column):.2f}" for column in zip(*times)))
+        times = [[measure(run, "sh", "-c", script, place)[0] for place in places] for places in passes]
+        row(f"`{name}`", *(f"{statistics.median(column):.2f}" for column in zip(*times)))
 
 
 def postgres(_):
@@ -94,7 +102,8 @@ def postgres(_):
         raise SystemExit("PostgreSQL is missing: apt-get install postgresql, or leave it out of --tables")
     os.environ["PATH"] += ":" + found[0]
     table("pgbench -S, transactions/s", "alone", "beside 50 updates a second")
-    for name, place in (("local disk", COLONY), ("mount", WRITER)):
+    setting = os.environ.get("HONEYANT_SETTING")
+    for name, place in [(f"mount, `{setting}`", WRITER)] if setting else [("local disk", COLONY), ("mount", WRITER)]:
         data, sockets = tempfile.mkdtemp(dir=place), tempfile.mkdtemp(dir=COLONY)
         for path in (data, sockets):
             shutil.chown(path, "postgres")
@@ -123,6 +132,7 @@ if __name__ == "__main__":
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--tables", nargs="+", choices=tables, default=list(tables))
     parser.add_argument("--files", default="10000,100000", help="sizes of the trees, with commas")
+    parser.add_argument("--sources", type=int, default=3000, help="files for the programs")
     given = parser.parse_args()
     for chosen in given.tables:
         tables[chosen](given)

@@ -17,7 +17,7 @@ from machines import BIN, NODES, STORAGE, Failed, Machines, Stuck, drop_caches, 
 # (workload of ./load, starts with empty caches, row)
 SMALL = [
     ('create', False, 'create, write 4 KiB, close: 1 thread, /s'),
-    ('create8', False, 'the same, 8 threads, /s'),
+    ('create8', False, 'create, write 4 KiB, close: 8 threads, /s'),
     ('stat', True, 'cold listing with stat, files/s'),
     ('read', True, 'cold open, read, close of 4 KiB files, /s'),
     ('remove', False, 'remove, /s'),
@@ -139,9 +139,17 @@ def child(args):
             sharing(m, args)
 
 
+def middle(results):
+    """Returns the median of a cell's passes, or a failure if there was one."""
+    failed = [cell for cell in results if 'note' in cell]
+    if failed or len(results) == 1:
+        return (failed or results)[0]
+    return sorted(results, key=lambda cell: float(cell['text'].replace(',', '')))[len(results) // 2]
+
+
 def collect(args):
     """Returns the cells by table, row and system, and whether every system ran."""
-    cells, began = {}, time.monotonic()
+    cells, passes, began = {}, {}, time.monotonic()
 
     def launch(name, tables):
         return name, subprocess.Popen([sys.executable, '-B', *sys.argv, '--child', name, '--tables', ','.join(tables)], stdout=subprocess.PIPE)
@@ -149,14 +157,16 @@ def collect(args):
     def finish(name, process):
         with process:
             for cell in map(json.loads, process.stdout):
-                cells.setdefault(cell['table'], {}).setdefault(cell['row'], {})[name] = cell
+                passes.setdefault((cell['table'], cell['row'], name), []).append(cell)
                 print(f'{time.monotonic() - began:4.0f} s  {name}: {cell["row"]}: {cell["text"]}', cell.get('note', ''), file=sys.stderr)
         return process.returncode == 0
     alone = [table for table in args.tables if table != 'faults']
-    ran = [finish(*launch(name, alone)) for name in args.systems if alone]
+    ran = [finish(*launch(name, alone)) for _ in range(args.passes) for name in args.systems if alone]
     if 'faults' in args.tables:  # mostly waiting for timeouts, so all systems run at once
         running = [launch(name, ['faults']) for name in args.systems if systems.ALL[name].shared]
         ran += [finish(*one) for one in running]
+    for (table, row, name), results in passes.items():
+        cells.setdefault(table, {}).setdefault(row, {})[name] = middle(results)
     return cells, all(ran)
 
 
@@ -188,6 +198,7 @@ def main():
     p = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.ArgumentDefaultsHelpFormatter)
     p.add_argument('--systems', type=some_of(systems.ALL), default='honeyant,moosefs,glusterfs,seaweedfs,ext4,ceiling', help=', '.join(systems.ALL))
     p.add_argument('--tables', type=some_of(TITLES), default=','.join(TITLES), help='the tables to measure')
+    p.add_argument('--passes', type=int, default=1, help='print the medians of so many passes; faults have one')
     p.add_argument('--files', type=int, default=5000, help='small files per row; a fifth of it for sharing')
     p.add_argument('--mib', type=int, default=1024, help='size of the large file')
     p.add_argument('--seconds', type=float, default=3, help='time per row; twice this for the large write, a third for sharing')
@@ -195,8 +206,8 @@ def main():
     p.add_argument('--warm', action='store_true', help="leave this machine's page cache alone, to try the driver")
     p.add_argument('--child', help=argparse.SUPPRESS)
     args = p.parse_args()
-    if args.files < 50 or not 1 <= args.mib <= 4096 or min(args.seconds, args.patience) <= 0:
-        p.error('use at least 50 files, 1 to 4096 MiB, and times above 0')
+    if args.files < 50 or not 1 <= args.mib <= 4096 or min(args.seconds, args.patience, args.passes) <= 0:
+        p.error('use at least 50 files, 1 to 4096 MiB, and times and passes above 0')
     if os.geteuid():
         p.error('namespaces and mounts need root; run it with sudo')
     needs = [(['ip', 'ss', 'mkfs.ext4'], 'apt-get install iproute2 e2fsprogs'), (['go', BIN / 'labload', BIN / 'sharing'], 'make bench-peers')]

@@ -1,15 +1,17 @@
 #!/usr/bin/env python3
 """Measures the cost of the trash, quotas and snapshots.
 
-Run as root: make build && test/on-colony.sh python3 test/lab/snapshots.py
+Run as root: make build && test/on-colony.sh python3 test/lab/snapshots.py [FILES]
 """
 import contextlib
 import os
 import pathlib
 import subprocess
+import sys
 import time
 
 COLONY = os.environ["COLONY"]
+FILES = int(sys.argv[1]) if sys.argv[1:] else 100_000
 PROGRAM = pathlib.Path(__file__).resolve().parents[2] / "bin/honeyant"
 
 
@@ -29,7 +31,7 @@ def measure(what, pause=1.5):
     yield
     took = time.monotonic() - began
     time.sleep(pause)  # the processor time includes the work that follows in the background
-    print(f"{what:44} {took:6.2f} s {cpu() - used:6.2f} CPU s", flush=True)
+    print(f"| {what} | {took:.2f} | {cpu() - used:.2f} |", flush=True)
 
 
 def write(top, numbers):
@@ -45,18 +47,17 @@ for name in "no-trash", "trash", "quota":
     os.mkdir(name)
 honeyant("policy", "set", "no-trash", "trash=off")
 honeyant("quota", "set", "quota", "1GB", "1000000files")
-for name in ("no-trash", "trash", "quota") * 2:
-    with measure(f"create 10,000 files: {name}"):
-        write(f"{name}/tree", range(10_000))
-    with measure(f"rm -r: {name}", pause=5):
+print("| | seconds | processor seconds |\n|---|---|---|")
+for name, title in ("no-trash", "`trash=off`"), ("trash", "trash"), ("quota", "trash and quota"):
+    with measure(f"create {FILES // 10:,} files: {title}"):
+        write(f"{name}/tree", range(FILES // 10))
+    with measure(f"`rm -r` of them: {title}", pause=5):
         subprocess.run(["rm", "-r", f"{name}/tree"], check=True)
 
-with measure("create 100,000 files"):
-    write("large", range(100_000))
-for name, changed in ("first", 0), ("unchanged", 0), ("1000-changed", 1000):
+write("large", range(FILES))
+time.sleep(1.5)
+for title, changed in ("the first", 0), ("unchanged since the last", 0), ("1 % rewritten", FILES // 100):
     write("large", range(changed))
-    with measure(f"snapshot: {name}"):
-        honeyant("snapshot", "create", "large", "--name", name)
-with measure("rm -r of 10,000 files that a snapshot holds"):
-    subprocess.run(["rm", "-r", *(f"large/{n}" for n in range(50))], check=True)
+    with measure(f"snapshot of {FILES:,} files: {title}"):
+        honeyant("snapshot", "create", "large", "--name", title.split()[-1])
 honeyant("fsck")

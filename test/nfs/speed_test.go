@@ -2,6 +2,7 @@ package nfs
 
 import (
 	"fmt"
+	"math"
 	"net"
 	"os"
 	"os/exec"
@@ -37,7 +38,7 @@ func (l *lab) smbRates(t *testing.T, client string) (rates [3]float64) {
 	return rates
 }
 
-// TestSpeedOfSMB prints the figures of doc/access/smb.md.
+// TestSpeedOfSMB prints a table of doc/reference/benchmarks.md.
 func TestSpeedOfSMB(t *testing.T) {
 	l := newLab(t)
 	client := l.samba(t, "colony")
@@ -51,8 +52,9 @@ func TestSpeedOfSMB(t *testing.T) {
 			}
 		}
 	}
+	fmt.Println("| smbclient, login included | Samba, local disk | Samba, colony |\n|---|---|---|")
 	for j, phase := range []string{"write MiB/s", "read MiB/s", "create/s"} {
-		t.Logf("%-12s local %.0f, colony %.0f", phase, median(results[0][j]), median(results[1][j]))
+		fmt.Printf("| %s | %.0f | %.0f |\n", phase, median(results[0][j]), median(results[1][j]))
 	}
 	t.Logf("processor s of the daemons for a round: %.1f", l.processorSeconds(t, l.daemons())/rounds)
 }
@@ -91,7 +93,7 @@ func (l *lab) processorSeconds(t *testing.T, all []*exec.Cmd) (sum float64) {
 
 func median(values []float64) float64 { return slices.Sorted(slices.Values(values))[len(values)/2] }
 
-// TestSpeed prints the figures of doc/access/nfs.md.
+// TestSpeed prints a table of doc/reference/benchmarks.md.
 func TestSpeed(t *testing.T) {
 	l := newLab(t).boot()
 	ganesha := l.ganesha(t)
@@ -113,12 +115,13 @@ func TestSpeed(t *testing.T) {
 			}
 		}
 	}
+	fmt.Println("| NFS 4.2 | nfs-ganesha, local disk | Honeyant | with `--lazy-names` |\n|---|---|---|---|")
 	for j, phase := range append(phases, "processor s") {
-		line := fmt.Sprintf("%-12s", phase)
+		fmt.Printf("| %s |", phase)
 		for _, s := range servers {
-			line += fmt.Sprintf("  %s %.1f (%.0f to %.0f)", s.dir, median(s.results[j]), slices.Min(s.results[j]), slices.Max(s.results[j]))
+			fmt.Printf(" %.4g |", math.Round(10*median(s.results[j]))/10)
 		}
-		t.Log(line)
+		fmt.Println()
 	}
 	t.Log(l.guest.sh(t, "%s", `awk '/fstype nfs/ { printf "\n%s, ms a call:", $5 } /^[ \t]*[A-Z]+:/ && $2 > 500 { printf " %s %.2f", $1, $8 / $2 }' /proc/self/mountstats`))
 	for _, p := range append([]*exec.Cmd{ganesha.Cmd}, l.daemons()[:2]...) {

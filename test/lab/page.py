@@ -1,0 +1,217 @@
+#!/usr/bin/env python3
+"""Renews the tables of doc/reference/benchmarks.md and the README. Run it with `make bench-page`.
+
+Each part replaces the text between its two markers. One that fails leaves its old table.
+"""
+import argparse
+import contextlib
+import dataclasses
+import os
+import re
+import signal
+import subprocess
+import sys
+import time
+from pathlib import Path
+
+TOP = Path(__file__).resolve().parents[2]
+PAGE, README, LOGS = 'doc/reference/benchmarks.md', 'README.md', TOP / 'bin/bench-page'
+PEERS = {
+    'MooseFS': 'mfsmaster -v', 'GlusterFS': 'glusterfs --version', 'SeaweedFS': 'weed version',
+    'PostgreSQL': 'pgbench --version', 'Caddy': 'bin/caddy version', 'nginx': 'nginx -v', 'HAProxy': 'haproxy -v',
+    'versitygw': 'go version -m "$(command -v versitygw)" | grep -w mod', 'rclone': 'rclone version',
+    'OpenSSH': 'ssh -V', 'nfs-ganesha': 'ganesha.nfsd -v', 'Samba': 'smbd --version',
+}
+Tables = dict[str, list[str]]  # the rows under each header; notes are under ''
+
+
+@dataclasses.dataclass
+class Part:
+    seconds: int  # on two idle processors
+    peers: str
+    command: str
+    trial: str = ''  # options that make it short
+
+
+LAB, SMALL = 'python3 -B test/lab/lab.py', '--passes 1 --files 50 --mib 4 --seconds 0.3 --warm'
+SHARED = '--systems honeyant,moosefs,glusterfs'
+COSTS = 'test/on-colony.sh python3 -B test/lab/costs.py --tables'
+STORAGE = 'unshare --net --pid --kill-child --mount-proc python3 -B test/lab/storage.py'
+PARTS = {
+    'peers': Part(400, 'MooseFS GlusterFS SeaweedFS', f'{LAB} --tables speed --passes 3 --seconds 2', SMALL),
+    'sharing': Part(150, 'MooseFS GlusterFS', f'{LAB} --tables sharing --passes 3 {SHARED}', SMALL),
+    'faults': Part(90, 'MooseFS GlusterFS SeaweedFS', f'{LAB} --tables faults {SHARED},seaweedfs', '--patience 3'),
+    'programs': Part(60, '', f'{COSTS} programs', '--sources 50'),
+    'databases': Part(70, 'PostgreSQL', f"{COSTS} postgres && HONEYANT_SETTING='lazy_mtime = true' {COSTS} postgres"),
+    'idle': Part(65, '', f'{COSTS} idle'),
+    'gateway': Part(90, 'Caddy nginx HAProxy', 'python3 -B test/gateway/sidebyside.py --no-faults --seconds 1', '--rounds 1'),
+    'doors': Part(70, 'versitygw rclone OpenSSH', 'test/on-colony.sh test/doors/speed.sh'),
+    'buckets': Part(80, 'versitygw rclone SeaweedFS', 'HONEYANT_PROGRAM=$PWD/bin/honeyant bin/buckets.test -test.run Speed'),
+    'links': Part(80, 'versitygw rclone SeaweedFS', f'{STORAGE} links'),
+    'nfs': Part(120, 'nfs-ganesha Samba', 'HONEYANT_NFS=yes unshare --net --pid --kill-child --mount-proc bin/nfs.test -test.run Speed'),
+    'disks': Part(50, '', f'{STORAGE} disks'),
+    'snapshots': Part(100, '', 'test/on-colony.sh python3 -B test/lab/snapshots.py', '1000'),
+    'proxies': Part(80, 'Caddy nginx HAProxy', 'python3 -B test/gateway/sidebyside.py --no-speed'),
+    'balance': Part(120, '', 'python3 -B test/lab/balance.py', '--mib 400 --rounds 1'),
+    'trees': Part(500, '', f'{COSTS} trees --files 10000,100000,1000000', '--files 400'),
+}
+
+
+class Failed(Exception):
+    """A part has no result."""
+
+
+def shell(command: str) -> str:
+    done = subprocess.run(command, shell=True, check=False, text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+    return done.stdout.strip() if done.returncode < 126 else ''
+
+
+def version(peer: str) -> str:
+    if found := re.search(r'\d+\.\d+(\.\d+)?', shell(PEERS[peer])):
+        return f'{peer} {found[0]}'
+    raise Failed(f'{peer} is missing: see test/lab/README.md')
+
+
+def idle() -> bool:
+    """Waits a few seconds for the last part's work to end."""
+    def idle_seconds() -> float:
+        return int(Path('/proc/stat').read_text().split()[4]) / os.sysconf('SC_CLK_TCK') / os.cpu_count()
+    for _ in range(10):
+        before = idle_seconds()
+        time.sleep(1)
+        if idle_seconds() - before > 0.9:
+            return True
+    return False
+
+
+def stamp(part: Part) -> str:
+    commit = shell('git rev-parse --short HEAD')
+    changed = ' with local changes' if shell("git status --porcelain -- . ':!*.md'") else ''
+    cpu = re.search(r'model name\s*: (.*)', Path('/proc/cpuinfo').read_text())
+    machine = f'{os.cpu_count()} x {cpu[1] if cpu else os.uname().machine}, Linux {os.uname().release.split("-")[0]}'
+    facts = ', '.join([machine, *map(version, part.peers.split())])
+    return f'Commit {commit}{changed}, {time.strftime("%Y-%m-%d")}{"" if idle() else ", beside other work"}; {facts}.'
+
+
+def run(name: str, trial: bool) -> str:
+    """Runs a part without a way out to the network, and returns its output."""
+    part, out = PARTS[name], LOGS / f'{name}.out'
+    line = f'ip link set lo up && {part.command} {part.trial if trial else ""}'
+    # Without flags, mounts are the ones that users get.
+    env = os.environ | {'HONEYANT_MOUNT_FLAGS': '', 'PATH': f'{TOP}/bin:{os.environ["PATH"]}'}
+    with out.open('w') as results, out.with_suffix('.log').open('w') as log:
+        child = subprocess.Popen(['unshare', '--net', 'sh', '-c', line], env=env, stdin=subprocess.DEVNULL,
+                                 stdout=results, stderr=log, start_new_session=True)
+    try:
+        code = child.wait(part.seconds * (10 if trial else 2))
+    except subprocess.TimeoutExpired:
+        code = 'took too long'
+    finally:
+        with contextlib.suppress(ProcessLookupError):
+            os.killpg(child.pid, signal.SIGTERM)
+    if code or not parse(out.read_text()):
+        raise Failed(f'no table ({code}): see {out} and its .log')
+    return out.read_text()
+
+
+def parse(text: str) -> Tables:
+    """Finds the Markdown tables and notes in a text. Tables with the same header become one."""
+    tables, header, lines = {}, '', text.splitlines()
+    for line, following in zip(lines, [*lines[1:], '']):
+        if following.startswith('|---'):
+            header = line
+        elif line.startswith('* '):
+            tables.setdefault('', []).append(line)
+        elif line.startswith('| '):
+            tables.setdefault(header, []).append(line)
+    return tables
+
+
+def cells(row: str) -> list[str]:
+    return [cell.strip() for cell in row.split('|')[1:-1]]
+
+
+def render(tables: Tables) -> str:
+    def head(header: str) -> list[str]:
+        return [header, '|---' * len(cells(header)) + '|'] if header else []
+    return '\n\n'.join('\n'.join(head(header) + rows) for header, rows in tables.items())
+
+
+def region(text: str, name: str) -> re.Match:
+    if found := re.search(rf'<!-- measured: {name} -->\n(.*?)<!-- end -->', text, re.DOTALL):
+        return found
+    raise Failed(f'the marker "measured: {name}" is missing')
+
+
+def replace(path: Path, name: str, body: str) -> None:
+    text = path.read_text()
+    old = region(text, name)
+    path.write_text(f'{text[:old.start(1)]}{body}\n\n{text[old.end(1):]}')
+
+
+def loses(row: list[str], lower_wins: bool) -> bool:
+    """Reports whether a peer's figure is better than the first, or that one has failed."""
+    ours, *others = (re.search(r'\d[\d,.]*', cell) for cell in row)
+    sign = -1 if lower_wins else 1
+    figures = [sign * float(found[0].replace(',', '')) for found in (ours, *others) if found]
+    return not ours or max(figures) > figures[0]
+
+
+def headline(page: str) -> str:
+    """Returns the README's table: three rows, and each that Honeyant loses."""
+    systems, rows, commits = ['Honeyant', 'MooseFS', 'GlusterFS', 'SeaweedFS'], [], set()
+    for name, prefix in ('peers', ''), ('sharing', 'two machines, /s: '), ('faults', 'longest wait: '):
+        text = region(page, name)[1]
+        commits.add(re.search(r'[Cc]ommit (\w+)', text)[1])
+        header, table = next(iter(parse(text).items()))
+        for line in table:
+            title, by_system = cells(line)[0], dict(zip(cells(header), cells(line)))
+            row = [by_system.get(system, '') for system in systems]
+            if loses(row, name == 'faults' or title.endswith((' ms', '%', 'MiB'))):
+                row[0] = f'**{row[0]}**'
+            elif not re.search('1 thread|sequential', title):
+                continue
+            rows.append(f'| {prefix}{title} | {" | ".join(row)} |')
+    return render({f'| | {" | ".join(systems)} |': rows}) + f'\n\nMeasured at commit {" and ".join(sorted(commits))}.'
+
+
+def renew(name: str, top: Path, trial: bool) -> None:
+    region((top / PAGE).read_text(), name)
+    facts = stamp(PARTS[name])
+    replace(top / PAGE, name, f'{render(parse(run(name, trial)))}\n\n{facts}')
+    if name in ('peers', 'sharing', 'faults'):
+        replace(top / README, 'headline', headline((top / PAGE).read_text()))
+    print(facts)
+
+
+def main() -> int:
+    p = argparse.ArgumentParser(description=__doc__)
+    p.add_argument('parts', nargs='*', metavar='PART', help='default: ' + ' '.join(PARTS))
+    p.add_argument('--minutes', type=float, default=float('inf'), help='leave out the parts that would not end in this time')
+    p.add_argument('--trial', action='store_true', help=f'use small sizes, and write to copies in {LOGS}')
+    args = p.parse_args()
+    if unknown := set(args.parts) - set(PARTS):
+        p.error(f'there is no part {", ".join(unknown)}; choose from {" ".join(PARTS)}')
+    if os.geteuid():
+        p.error('namespaces and mounts need root; run it with sudo')
+    os.chdir(TOP)
+    (LOGS / PAGE).parent.mkdir(parents=True, exist_ok=True)
+    for path in (PAGE, README) if args.trial else ():
+        (LOGS / path).write_text((TOP / path).read_text())
+    end, failed = time.monotonic() + 60 * args.minutes, False
+    for name in args.parts or PARTS:
+        began = time.monotonic()
+        if began + PARTS[name].seconds > end:
+            print(f'{name}: left out for lack of time')
+            continue
+        try:
+            renew(name, LOGS if args.trial else TOP, args.trial)
+            print(f'{name}: done in {time.monotonic() - began:.0f} s', flush=True)
+        except Failed as error:
+            print(f'{name}: FAILED: {error}', flush=True)
+            failed = True
+    return int(failed)
+
+
+if __name__ == '__main__':
+    sys.exit(main())
