@@ -16,7 +16,7 @@ import (
 // in flight over the time of one chunk that meets no queue. The least of these is the answer.
 
 // What the path costs, in processor seconds per 10^9 bytes on a processor of Speed 1, all of
-// the kernel's and the program's work. doc/tools/planning.md says how these were measured.
+// the kernel's and the program's work. test/lab/model.py compares them with real runs.
 const (
 	cpuWriteClient = 1.9
 	cpuWriteStore  = 3.8
@@ -31,7 +31,7 @@ const (
 	pieceMB      = 1.048576 // each, 1 MiB
 	aheadOfPool  = 0.75     // of the pool for reading
 	healParallel = 3        // chunks that are healed at once
-	readerChoice = 0.5      // 0: a replica is chosen blindly, 1: in proportion to the machines' networks; doc/tools/planning.md
+	readerChoice = 0.5      // 0: a replica is chosen blindly, 1: in proportion to the machines' networks
 )
 
 // Limit is one thing that bounds a rate.

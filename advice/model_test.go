@@ -135,7 +135,7 @@ func TestClosedNetworks(t *testing.T) {
 	near(t, "an overwhelming bottleneck", closed(400, []float64{1, 0.1, 0.1}, 1), 1)
 }
 
-// Real runs of four machines in the lab with shaped links (doc/tools/planning.md), on the links,
+// Real runs of four machines in the lab with shaped links (test/lab/model.py), on the links,
 // disks and round trips that were measured there: the model must stay within a quarter.
 func TestModelBesideTheLab(t *testing.T) {
 	given := func(v float64) Figure { return Figure{v, Given, ""} }

@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// Processor milliseconds of one small file on a processor of Speed 1. doc/tools/planning.md says
-// how these were measured.
+// Processor milliseconds of one small file on a processor of Speed 1. test/lab/model.py compares
+// them with real runs.
 const (
 	cpuCreateClient = 0.24 // create, write, close where the machine is alone
 	cpuCreateLeader = 0.09
@@ -22,9 +22,10 @@ const (
 )
 
 // Two machines that create files in one directory take turns (doc/internals/leases.md).
+// turnShare follows the two rows "create" of doc/reference/benchmarks.md#one-tree-on-two-machines.
 const (
-	turnShare  = 2128.0 / 2 / 3240 // each one's part of the rate of one alone, by doc/reference/benchmarks.md
-	turnMostMS = 80                // the longest turn
+	turnShare  = 0.33 // each one's part of the rate of one alone, as measured
+	turnMostMS = 80   // the longest turn
 )
 
 // leader is the machine that keeps the metadata in the model: the median of the voters would

@@ -14,10 +14,9 @@ func TestMachinesTakeTurnsInASharedDirectory(t *testing.T) {
 		}
 		return o.Create
 	}
-	// doc/reference/benchmarks.md: two machines create 2,128 files a second together, one alone
-	// 3,240.
+	// As measured, two machines together create two thirds as many files as one alone.
 	w := written(1)
-	near(t, "one of two", w.Shared.PerSecond, w.Alone.PerSecond*2128/2/3240)
+	near(t, "one of two", w.Shared.PerSecond, w.Alone.PerSecond*0.66/2)
 	near(t, "16 threads on one processor", w.Many.PerSecond, w.Shared.PerSecond)
 
 	// Each turn of 80 ms is followed by a commit of two round trips and two fsyncs.
