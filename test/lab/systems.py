@@ -48,6 +48,9 @@ class Honeyant(System):
     name, programs, install = 'Honeyant', [BIN / 'honeyant'], 'make bin/honeyant'
     transport = 'auto'
 
+    def version(self):
+        return sh(['git', '-C', BIN.parent, 'rev-parse', '--short', 'HEAD']).strip()
+
     def command(self, node, *args):
         return [self.programs[0], '--dir', self.m.places[node]['Dir'], *args]
 
