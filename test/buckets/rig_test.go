@@ -43,7 +43,7 @@ func newRig(t *testing.T, needs ...string) *rig {
 	}
 	r.dir = t.TempDir()
 	t.Chdir(r.dir)
-	for name, value := range map[string]string{"HOME": r.dir, "AWS_EC2_METADATA_DISABLED": "true",
+	for name, value := range map[string]string{"HOME": r.dir, "AWS_EC2_METADATA_DISABLED": "true", "AWS_CA_BUNDLE": "",
 		"AWS_ACCESS_KEY_ID": keys.AccessKey, "AWS_SECRET_ACCESS_KEY": keys.SecretKey} {
 		t.Setenv(name, value)
 	}

@@ -18,7 +18,7 @@ TOP = Path(__file__).resolve().parents[2]
 PAGE, README, LOGS = 'doc/reference/benchmarks.md', 'README.md', TOP / 'bin/bench-page'
 PEERS = {
     'MooseFS': 'mfsmaster -v', 'GlusterFS': 'glusterfs --version', 'SeaweedFS': 'weed version',
-    'PostgreSQL': 'pgbench --version', 'Caddy': 'bin/caddy version', 'nginx': 'nginx -v', 'HAProxy': 'haproxy -v',
+    'PostgreSQL': 'pgbench --version', 'Caddy': 'go version -m bin/caddy | grep -w caddy/v2.v2', 'nginx': 'nginx -v', 'HAProxy': 'haproxy -v',
     'versitygw': 'go version -m "$(command -v versitygw)" | grep -w mod', 'rclone': 'rclone version',
     'OpenSSH': 'ssh -V', 'nfs-ganesha': 'ganesha.nfsd -v', 'Samba': 'smbd --version',
 }
@@ -93,6 +93,15 @@ def stamp(part: Part) -> str:
     return f'Commit {commit}{changed}, {time.strftime("%Y-%m-%d")}{"" if idle() else ", beside other work"}; {facts}.'
 
 
+def end(child: subprocess.Popen) -> None:
+    """Ends what is left of a part. The first process of a PID namespace ignores SIGTERM."""
+    with contextlib.suppress(ProcessLookupError):
+        os.killpg(child.pid, signal.SIGTERM)
+        time.sleep(5)
+        child.poll()
+        os.killpg(child.pid, signal.SIGKILL)
+
+
 def run(name: str, trial: bool) -> str:
     """Runs a part without a way out to the network, and returns its output."""
     part, out = PARTS[name], LOGS / f'{name}.out'
@@ -107,8 +116,7 @@ def run(name: str, trial: bool) -> str:
     except subprocess.TimeoutExpired:
         code = 'took too long'
     finally:
-        with contextlib.suppress(ProcessLookupError):
-            os.killpg(child.pid, signal.SIGTERM)
+        end(child)
     if code or not parse(out.read_text()):
         raise Failed(f'no table ({code}): see {out} and its .log')
     return out.read_text()
@@ -198,10 +206,10 @@ def main() -> int:
     (LOGS / PAGE).parent.mkdir(parents=True, exist_ok=True)
     for path in (PAGE, README) if args.trial else ():
         (LOGS / path).write_text((TOP / path).read_text())
-    end, failed = time.monotonic() + 60 * args.minutes, False
+    deadline, failed = time.monotonic() + 60 * args.minutes, False
     for name in args.parts or PARTS:
         began = time.monotonic()
-        if began + PARTS[name].seconds > end:
+        if began + PARTS[name].seconds > deadline:
             print(f'{name}: left out for lack of time')
             continue
         try:

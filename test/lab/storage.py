@@ -163,6 +163,8 @@ def links():
         pids["rclone"].clear()
         for row, f in rows.items():
             for system in pids:
+                if system == "SeaweedFS" and "read" in row:
+                    continue  # version 4.18 hangs on the first read
                 measure(row, system, pids[system], lambda: f(f"{system}/b{n}"))
     return pids
 
@@ -191,7 +193,7 @@ def disks():
 def report(pids):
     print("| ms (processor ms) |", " | ".join(pids), "|\n" + "|---" * (len(pids) + 1) + "|")
     for row, of in results.items():
-        cells = ("{:,.0f} ({:,.0f})".format(*(1000 * statistics.median(v) for v in zip(*of[s]))) for s in pids)
+        cells = ("{:,.0f} ({:,.0f})".format(*(1000 * statistics.median(v) for v in zip(*of[s]))) if s in of else "" for s in pids)
         print("|", row, "|", " | ".join(cells), "|")
     peaks = (sum(int(open(f"/proc/{p}/status").read().split("VmHWM:")[1].split()[0]) for p in ps) for ps in pids.values())
     print("| peak memory, MiB |", " | ".join(str(kib >> 10) for kib in peaks), "|")
