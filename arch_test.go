@@ -21,12 +21,12 @@ var layers = []struct {
 	layer int
 	path  string // prefix of the import path below the module
 }{
-	{0, ""}, {0, "internal/worker"}, {0, "internal/version"}, {0, "internal/mountinfo"}, {0, "internal/ledger"}, {0, "internal/lazy"}, {0, "internal/diskkey"}, {0, "internal/memcap"}, {0, "internal/spin"}, {0, "internal/turn"}, {0, "internal/pagetrash"}, {0, "internal/wait"}, {0, "internal/faultpoint"}, {0, "internal/manual"}, {0, "internal/webpage"}, {0, "internal/dashboard"}, {0, "internal/typed"}, {0, "dist"},
+	{0, ""}, {0, "internal/worker"}, {0, "internal/version"}, {0, "internal/mountinfo"}, {0, "internal/lazy"}, {0, "internal/diskkey"}, {0, "internal/memcap"}, {0, "internal/spin"}, {0, "internal/turn"}, {0, "internal/pagetrash"}, {0, "internal/wait"}, {0, "internal/faultpoint"}, {0, "internal/manual"}, {0, "internal/webpage"}, {0, "internal/dashboard"}, {0, "internal/typed"}, {0, "dist"},
 	{0, "internal/human"}, {0, "internal/socket"}, {3, "internal/setting"},
 	{0, "internal/fitness"}, {0, "internal/freeport"},
 	{1, "kv"}, {1, "rpc"}, {1, "config"}, {1, "disk"}, {1, "bucket"},
 	{2, "meta"}, {2, "chunk"}, {2, "placement"}, {2, "bench"},
-	{3, "consensus"}, {3, "cluster"}, {3, "replica"}, {3, "diskcache"}, {3, "linked"}, {3, "backup"}, {3, "internal/fence"},
+	{3, "consensus"}, {3, "cluster"}, {3, "replica"}, {3, "diskcache"}, {3, "linked"}, {3, "backup"}, {3, "internal/fence"}, {3, "internal/handover"},
 	{4, "volume"}, {4, "maintenance"}, {4, "advice"}, {4, "transfer"}, {4, "snapshot"}, {4, "trash"},
 	{5, "frontend"}, {5, "gateway"}, {5, "admin"}, {5, "alerts"}, {5, "vm"}, {5, "internal/door"},
 	{6, "node"}, {6, "doctor"}, {6, "fleet"}, {6, "internal/mounts"},

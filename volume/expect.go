@@ -4,9 +4,8 @@ import (
 	"slices"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/ledger"
+	"github.com/honeyant/honeyant/internal/handover"
 	"github.com/honeyant/honeyant/meta"
-	"github.com/honeyant/honeyant/rpc/wire"
 )
 
 // Writes under an exclusive lease are acknowledged on the assumption that nobody else writes before
@@ -38,15 +37,7 @@ func (in *inode) expectedBy(batch []*writeback) meta.Content {
 	return in.expected
 }
 
-// contentOf identifies the committed content of a file: each commit changes mtime (rule 16).
-func contentOf(a *honeyant.Attr) []byte {
-	return wire.Marshal(func(c *wire.Codec) {
-		wire.Time(c, &a.Mtime)
-		wire.Uint(c, &a.Size)
-	})
-}
-
-// noteContent updates the ledger note with which Restore detects another machine's writes. Only a
+// noteContent updates the ledger note with which Resume detects another machine's writes. Only a
 // held file needs it: for other files, close and append commit at once, and the later commit wins.
 // The note is removed while this machine itself changes the content. in.mu is held.
 func (in *inode) noteContent() {
@@ -62,10 +53,10 @@ func (in *inode) noteContent() {
 	if wanted = wanted && !in.settingAttr; wanted {
 		a, wanted = in.t.state.PrivateAttr(in.ino)
 	}
-	if key := (ledger.Key{Kind: noteContent, ID: uint64(in.ino)}); wanted {
-		l.Set(key, contentOf(&a))
+	if wanted {
+		handover.To(l).Content(in.ino, handover.ContentOf(&a))
 	} else {
-		l.Delete(key)
+		handover.To(l).DropContent(in.ino)
 	}
 }
 
@@ -76,9 +67,3 @@ func (in *inode) markSettingAttr(on bool) {
 	in.settingAttr = on
 	in.noteContent()
 }
-
-// Kinds of notes in the ledger. Both are keyed by inode (doc/format/ledger.md).
-const (
-	noteContent = 23 // the committed content that the uncommitted bytes build on
-	noteLoss    = 24 // no value; marks a loss that no program has been told of
-)

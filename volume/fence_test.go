@@ -11,6 +11,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/fence"
+	"github.com/honeyant/honeyant/internal/handover"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/volume"
 	"github.com/honeyant/honeyant/volume/buffers"
@@ -120,7 +121,7 @@ func TestBytesOfADeadSessionAreNotRestored(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			left, err := buffers.Read(os.NewFile(uintptr(fd), "arena"))
+			left, err := handover.LoadBytes(os.NewFile(uintptr(fd), "arena"))
 			if err != nil {
 				t.Fatal(err)
 			}

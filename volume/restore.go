@@ -7,7 +7,8 @@ import (
 	"slices"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/ledger"
+	"github.com/honeyant/honeyant/internal/handover"
+	"github.com/honeyant/honeyant/internal/handover/ledger"
 	"github.com/honeyant/honeyant/meta/remote"
 	"github.com/honeyant/honeyant/volume/buffers"
 	"github.com/honeyant/honeyant/volume/localstate"
@@ -19,30 +20,59 @@ var (
 	errOvertaken   = errors.New("the file changed while this machine's daemon was not running")
 )
 
-// Restore stores what an earlier process had acknowledged to programs: the journal in
-// Options.Ledger, then the written bytes in left. Call it before serving programs. Whatever cannot
-// be restored is recorded as a loss of its file. After an error, try again with a new Volume.
-func (v *Volume) Restore(ctx context.Context, left *buffers.Left) error {
+// Resume stores what an earlier process had acknowledged to programs: the journal, which New has
+// taken from Options.Ledger, and then the written bytes. It takes over the locks of the files that
+// are still open. Whatever cannot be restored is recorded as a loss of its file.
+//
+// Call it before serving programs, and call reopened once their files are open again. After an
+// error, try again with a new Volume.
+func (v *Volume) Resume(ctx context.Context, left *handover.State) (reopened func(), err error) {
+	if err := v.restore(ctx, left); err != nil {
+		return nil, err
+	}
+	if left.Locks.Err != nil {
+		return nil, left.Locks.Err
+	}
+	open, releases := left.Open(), []func(){}
+	for ino, list := range left.Locks.ByFile {
+		if _, ok := slices.BinarySearch(open, ino); !ok { // its mount has ended
+			list = nil
+		}
+		_, release, err := v.ResumeLocks(ctx, ino, list) // FenceResumed fences who lost them
+		if err != nil {
+			return nil, err
+		}
+		releases = append(releases, release)
+	}
+	return func() {
+		for _, release := range releases {
+			release()
+		}
+	}, nil
+}
+
+// restore stores the journal and the bytes.
+func (v *Volume) restore(ctx context.Context, left *handover.State) error {
 	if err := v.state.Flush(ctx); err != nil {
 		return fault(ctx, "volume.Restore", "", err)
 	}
-	if left == nil {
+	if left.Bytes == nil {
 		return nil
 	}
-	byFile := map[honeyant.Ino][]buffers.Run{}
-	for _, run := range left.Runs {
+	byFile := map[honeyant.Ino][]handover.Run{}
+	for _, run := range left.Bytes.Runs {
 		byFile[honeyant.Ino(run.Ino)] = append(byFile[honeyant.Ino(run.Ino)], run)
 	}
-	for ino := range v.o.Ledger.All(noteContent, 0) {
-		if byFile[honeyant.Ino(ino)] == nil {
-			v.o.Ledger.Delete(ledger.Key{Kind: noteContent, ID: ino})
+	for ino := range left.Content {
+		if byFile[ino] == nil {
+			handover.To(v.o.Ledger).DropContent(ino)
 		}
 	}
 	for ino, runs := range byFile {
 		f, err := v.Open(ctx, ino, OpenFlags{Write: true})
 		if err == nil {
 			defer f.Release(ctx, 0) // at the end, so that small files are stored together
-			err = f.restore(ctx, runs)
+			err = f.restore(ctx, runs, left.Content)
 		}
 		switch kind := honeyant.KindOf(err); {
 		case err == nil, kind == honeyant.NotExist, kind == honeyant.Stale: // deleted, and not open
@@ -57,20 +87,19 @@ func (v *Volume) Restore(ctx context.Context, left *buffers.Left) error {
 
 // restore writes runs again, unless that would overwrite another machine's work or leave a gap
 // where a commit was lost.
-func (f *File) restore(ctx context.Context, runs []buffers.Run) error {
+func (f *File) restore(ctx context.Context, runs []handover.Run, bases map[honeyant.Ino]handover.Content) error {
 	if !f.v.link.Current().Resumed() { // a new session: the old one's locks are gone
 		return errEarlierLoss
 	}
-	key := ledger.Key{Kind: noteContent, ID: uint64(f.in.ino)}
-	if expected, ok := f.v.o.Ledger.Get(key); ok {
+	if expected, ok := bases[f.in.ino]; ok {
 		a, err := f.v.GetAttr(ctx, f.in.ino)
 		if err != nil {
 			return err
 		}
-		if !bytes.Equal(contentOf(&a), expected) {
+		if handover.ContentOf(&a) != expected {
 			return errOvertaken
 		}
-		f.v.o.Ledger.Delete(key)
+		handover.To(f.v.o.Ledger).DropContent(f.in.ino)
 	}
 	for _, run := range runs {
 		for n := 0; n < len(run.Data); {
@@ -81,7 +110,7 @@ func (f *File) restore(ctx context.Context, runs []buffers.Run) error {
 			n += wrote
 		}
 	}
-	if !slices.ContainsFunc(runs, func(r buffers.Run) bool { return !r.KeepTimes }) {
+	if !slices.ContainsFunc(runs, func(r handover.Run) bool { return !r.KeepTimes }) {
 		f.in.mu.Lock()
 		defer f.in.mu.Unlock()
 		f.in.timesSet = len(f.in.dirty) > 0
@@ -90,7 +119,7 @@ func (f *File) restore(ctx context.Context, runs []buffers.Run) error {
 	return nil
 }
 
-func (v *Volume) loseRuns(ino honeyant.Ino, runs []buffers.Run, cause error) {
+func (v *Volume) loseRuns(ino honeyant.Ino, runs []handover.Run, cause error) {
 	l := losses.Loss{Ino: ino, Err: honeyant.E("volume.Restore", honeyant.Unavailable, "", cause)}
 	for _, run := range runs {
 		l.Bytes += int64(len(run.Data))
@@ -102,15 +131,9 @@ func (v *Volume) loseRuns(ino honeyant.Ino, runs []buffers.Run, cause error) {
 // inheritLosses keeps unreported losses in the ledger, and loads those of earlier processes.
 // Otherwise fsync would succeed after a restart although the data is gone.
 func (v *Volume) inheritLosses() {
-	v.losses.OnUntold = func(ino honeyant.Ino, untold bool) {
-		if key := (ledger.Key{Kind: noteLoss, ID: uint64(ino)}); untold {
-			v.o.Ledger.Set(key, nil)
-		} else {
-			v.o.Ledger.Delete(key)
-		}
-	}
-	for ino := range v.o.Ledger.All(noteLoss, 0) {
-		v.losses.record(losses.Loss{Ino: honeyant.Ino(ino), Changes: 1, Err: honeyant.E("volume.Restore", honeyant.Unavailable, "", errEarlierLoss)})
+	v.losses.OnUntold = handover.To(v.o.Ledger).Loss
+	for _, ino := range handover.LoadLosses(v.o.Ledger) {
+		v.losses.record(losses.Loss{Ino: ino, Changes: 1, Err: honeyant.E("volume.Restore", honeyant.Unavailable, "", errEarlierLoss)})
 	}
 }
 
@@ -147,8 +170,23 @@ func (f *File) Appended(ctx context.Context, request uint64, p []byte) (int, err
 // RequestKey is the context key for the number of a program's call.
 type RequestKey = localstate.RequestKey
 
+// Restore is Resume without the locks.
+//
+// Deprecated: use Resume.
+func (v *Volume) Restore(ctx context.Context, left *buffers.Left) error {
+	var written *handover.Bytes
+	if left != nil {
+		written = &handover.Bytes{Runs: left.Runs}
+	}
+	return v.restore(ctx, handover.Load(v.o.Ledger, written))
+}
+
 // Flushing returns the number of the Flush that an earlier process had in flight, if any.
+//
+// Deprecated: it is an internal part of the crash handover.
 func Flushing(l *ledger.Ledger) (slot uint32, seq uint64, ok bool) { return localstate.Flushing(l) }
 
 // Unanswered lists the other changes that an earlier process had in flight.
+//
+// Deprecated: it is an internal part of the crash handover.
 func Unanswered(l *ledger.Ledger) []remote.Unanswered { return localstate.Unanswered(l) }

@@ -44,7 +44,7 @@ func (fs *FS) ReleaseDir(in *gofuse.ReleaseIn) {
 	if d, ok := fs.dirs.take(in.Fh); ok {
 		fs.cache.arrived(listing{d.open.Ino(), in.Fh})
 		d.open.Close()
-		fs.notes.delete(noteDir, in.Fh)
+		fs.forgetDir(in.Fh)
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/honeyant/honeyant/internal/fence"
+	"github.com/honeyant/honeyant/internal/handover"
 	"github.com/honeyant/honeyant/meta"
 )
 
@@ -23,15 +24,15 @@ func (fs *FS) guard(c *call, h *handle) {
 }
 
 // guardAgain is guard for a handle of an earlier daemon.
-func (fs *FS) guardAgain(h *handle, n *fileNote) {
+func (fs *FS) guardAgain(h *handle, n *handover.File) {
 	state := fence.Clear
 	switch {
-	case n.flags&fileLostLock != 0:
+	case n.Has(handover.FileLostLock):
 		state = fence.LostLock
-	case n.flags&fileFenced != 0:
+	case n.Has(handover.FileFenced):
 		state = fence.Fenced
 	}
-	h.users = n.users
+	h.users = fence.Users{Opener: n.Opener, Locker: n.Locker}
 	h.GuardAgain(fs.device(), h.users, state, func() { fs.fenced(h) })
 	for _, owner := range h.owners {
 		h.Locking(meta.FileLock{Kind: meta.LockPosix, Owner: owner})

@@ -3,7 +3,6 @@ package fuse
 import (
 	"context"
 	"errors"
-	"fmt"
 	"sync"
 	"syscall"
 
@@ -12,10 +11,9 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/frontend/fuse/uring"
 	"github.com/honeyant/honeyant/internal/fence"
-	"github.com/honeyant/honeyant/internal/ledger"
-	"github.com/honeyant/honeyant/rpc/wire"
+	"github.com/honeyant/honeyant/internal/handover"
+	"github.com/honeyant/honeyant/internal/handover/ledger"
 	"github.com/honeyant/honeyant/volume"
 )
 
@@ -23,98 +21,12 @@ import (
 // numbers. The ledger records these, so that the next daemon can reopen them
 // (doc/format/ledger.md).
 
-// Kinds of notes in the ledger.
-const (
-	noteMount  = 1 // ID 0: mountNote
-	noteFile   = 2 // by file handle: fileNote
-	noteDir    = 3 // by file handle: the inode
-	noteParked = 4 // ID 0, empty: every ring entry holds a request for the next daemon
-)
-
-// mountNote is what was negotiated with the kernel at mount time.
-type mountNote struct {
-	path         string
-	init         []byte // the INIT request
-	capabilities uint64 // from the INIT reply
-	maxWrite     uint32
-	generation   uint32       // of all inodes; the kernel drops an inode whose generation changes
-	salt         uint64       // odd; added to request IDs, which restart on each mount
-	rings        uring.Layout // zero over /dev/fuse
-	address      uint64       // of the ring entries; 0 if the holder relays them
-}
-
-func (n *mountNote) fields(c *wire.Codec) {
-	c.String(&n.path, 4096)
-	c.Bytes(&n.init, 4096)
-	wire.Uint(c, &n.capabilities)
-	wire.Uint(c, &n.maxWrite)
-	wire.Uint(c, &n.generation)
-	wire.Uint(c, &n.salt)
-	wire.Int(c, &n.rings.Payload)
-	wire.Int(c, &n.rings.Depth)
-	wire.Int(c, &n.rings.Possible)
-	wire.Slice(c, &n.rings.Online, 1<<16, wire.Int[int])
-	wire.Uint(c, &n.address)
-}
-
-// fileNote is an open file.
-type fileNote struct {
-	ino     honeyant.Ino
-	flags   uint32
-	owners  []uint64 // handle.owners
-	request uint64
-	flock   uint64 // handle.flock
-	users   fence.Users
-}
-
-func (n *fileNote) fields(c *wire.Codec) {
-	wire.Uint(c, &n.ino)
-	wire.Uint(c, &n.flags)
-	wire.Slice(c, &n.owners, 1<<16, func(c *wire.Codec, o *uint64) { wire.Uint(c, o) })
-	wire.Uint(c, &n.request)
-	if n.flags&fileFlocked != 0 {
-		wire.Uint(c, &n.flock)
-	}
-	if n.flags&fileUsers != 0 {
-		wire.Uint(c, &n.users.Opener)
-		wire.Uint(c, &n.users.Locker)
-	}
-}
-
-// Bits of fileNote.flags.
-const (
-	fileRead = 1 << iota
-	fileWrite
-	fileAppend
-	fileSync
-	fileDirect
-	filePast    // handle.direct
-	fileEager   // handle.noFlush
-	fileUnnamed // it has no name yet, and may get one
-	fileFlocked
-	fileUsers
-	fileFenced
-	fileLostLock
-)
-
 // notes are the ledger entries of one mount. They are nil if the mount ends with this daemon.
 type notes struct {
-	ledger    *ledger.Ledger
+	handover.MountWriter
 	of        uint32 // the connection's number
 	salt      uint64
 	inherited map[uint64]bool // requests that an earlier daemon read and did not answer
-}
-
-func (n *notes) set(kind uint16, id uint64, fields func(*wire.Codec)) {
-	if n != nil {
-		n.ledger.Set(ledger.Key{Kind: kind, Of: n.of, ID: id}, wire.Marshal(fields))
-	}
-}
-
-func (n *notes) delete(kind uint16, id uint64) {
-	if n != nil {
-		n.ledger.Delete(ledger.Key{Kind: kind, Of: n.of, ID: id})
-	}
 }
 
 // noteFile writes an open file's current state to the ledger. h.mu is held, or h is not shared yet.
@@ -123,21 +35,23 @@ func (fs *FS) noteFile(h *handle) {
 		return
 	}
 	f := h.Flags()
-	n := fileNote{ino: h.Ino(), owners: h.owners, request: h.request, flock: h.flock, users: h.users}
+	n := handover.File{Ino: h.Ino(), Owners: h.owners, Request: h.request, Flock: h.flock, Opener: h.users.Opener, Locker: h.users.Locker}
 	_, unnamed := fs.unnamed.Load(h.Ino())
 	for _, b := range []struct {
 		set bool
 		bit uint32
 	}{
-		{f.Read, fileRead}, {f.Write, fileWrite}, {f.Append, fileAppend}, {f.Sync, fileSync}, {f.Direct, fileDirect},
-		{h.direct, filePast}, {h.noFlush, fileEager}, {unnamed, fileUnnamed}, {h.flock != 0, fileFlocked},
-		{true, fileUsers}, {h.FenceState() == fence.Fenced, fileFenced}, {h.FenceState() == fence.LostLock, fileLostLock},
+		{f.Read, handover.FileRead}, {f.Write, handover.FileWrite}, {f.Append, handover.FileAppend},
+		{f.Sync, handover.FileSync}, {f.Direct, handover.FileDirect},
+		{h.direct, handover.FilePastCache}, {h.noFlush, handover.FileNoFlush}, {unnamed, handover.FileUnnamed},
+		{h.flock != 0, handover.FileFlocked}, {true, handover.FileUsers},
+		{h.FenceState() == fence.Fenced, handover.FileFenced}, {h.FenceState() == fence.LostLock, handover.FileLostLock},
 	} {
 		if b.set {
-			n.flags |= b.bit
+			n.Flags |= b.bit
 		}
 	}
-	fs.notes.set(noteFile, h.number, n.fields)
+	fs.notes.File(h.number, &n)
 }
 
 // forgetFile deletes the note of a released file.
@@ -145,11 +59,21 @@ func (fs *FS) forgetFile(h *handle) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.released = true
-	fs.notes.delete(noteFile, h.number)
+	if fs.notes != nil {
+		fs.notes.DropFile(h.number)
+	}
 }
 
 func (fs *FS) noteDir(number uint64, ino honeyant.Ino) {
-	fs.notes.set(noteDir, number, func(c *wire.Codec) { wire.Uint(c, &ino) })
+	if fs.notes != nil {
+		fs.notes.Dir(number, ino)
+	}
+}
+
+func (fs *FS) forgetDir(number uint64) {
+	if fs.notes != nil {
+		fs.notes.DropDir(number)
+	}
 }
 
 // atOnce is how many files are reopened concurrently.
@@ -157,7 +81,13 @@ const atOnce = 32
 
 // takeOver reopens the files and directories that the kernel has open. Those that no longer exist
 // return ESTALE from now on. Any other error fails the takeover.
-func (fs *FS) takeOver(ctx context.Context) error {
+func (fs *FS) takeOver(ctx context.Context, l *ledger.Ledger, connection uint32, left *handover.MountState) error {
+	if left.Err != nil {
+		return left.Err
+	}
+	fs.options.Incarnation, fs.relisted.on = left.Mount.Generation, true
+	fs.notes = &notes{MountWriter: handover.ToMount(l, connection), of: connection, salt: left.Mount.Salt, inherited: map[uint64]bool{}}
+	fs.minor.Store(connection)
 	// The kernel may still name handles that the ledger has forgotten, as in an inherited RELEASE.
 	// New numbers start above all of them: no daemon opens more than one file a microsecond.
 	var now unix.Timespec
@@ -168,52 +98,48 @@ func (fs *FS) takeOver(ctx context.Context) error {
 	fs.dirs.skip(uint64(now.Nano() / 1000))
 	var group errgroup.Group
 	group.SetLimit(atOnce)
-	for number, value := range fs.notes.ledger.All(noteFile, fs.notes.of) {
-		group.Go(func() error { return fs.reopenFile(ctx, number, value) })
+	for number, f := range left.Files {
+		group.Go(func() error { return fs.reopenFile(ctx, number, f) })
 	}
-	for number, value := range fs.notes.ledger.All(noteDir, fs.notes.of) {
-		group.Go(func() error { return fs.reopenDir(ctx, number, value) })
+	for number, ino := range left.Dirs {
+		group.Go(func() error { return fs.reopenDir(ctx, number, ino) })
 	}
-	return group.Wait()
+	if err := group.Wait(); err != nil {
+		return err
+	}
+	fs.volume.FenceResumed(fs.device())
+	return nil
 }
 
-func (fs *FS) reopenFile(ctx context.Context, number uint64, value []byte) error {
-	var n fileNote
-	if err := wire.Receive(value, n.fields); err != nil {
-		return fmt.Errorf("an open file in the ledger: %w", err)
-	}
-	has := func(bit uint32) bool { return n.flags&bit != 0 }
-	f, err := fs.volume.Open(ctx, n.ino, volume.OpenFlags{
-		Read: has(fileRead), Write: has(fileWrite), Append: has(fileAppend), Sync: has(fileSync), Direct: has(fileDirect),
+func (fs *FS) reopenFile(ctx context.Context, number uint64, n *handover.File) error {
+	f, err := fs.volume.Open(ctx, n.Ino, volume.OpenFlags{
+		Read: n.Has(handover.FileRead), Write: n.Has(handover.FileWrite), Append: n.Has(handover.FileAppend),
+		Sync: n.Has(handover.FileSync), Direct: n.Has(handover.FileDirect),
 	})
 	if vanished(err) {
-		fs.notes.delete(noteFile, number)
+		fs.notes.DropFile(number)
 		return nil
 	}
 	if err != nil {
 		return err
 	}
-	f.Resumed(has(fileEager))
-	if has(fileUnnamed) {
-		fs.unnamed.Store(n.ino, nil)
+	f.Resumed(n.Has(handover.FileNoFlush))
+	if n.Has(handover.FileUnnamed) {
+		fs.unnamed.Store(n.Ino, nil)
 	}
-	h := &handle{File: f, direct: has(filePast), noFlush: has(fileEager), owners: n.owners, request: n.request, flock: n.flock}
+	h := &handle{File: f, direct: n.Has(handover.FilePastCache), noFlush: n.Has(handover.FileNoFlush), owners: n.Owners, request: n.Request, flock: n.Flock}
 	fs.admit(h, volume.Content{})
 	h.number = number
-	fs.guardAgain(h, &n)
+	fs.guardAgain(h, n)
 	fs.files.put(number, h)
-	fs.openedBy.Store(n.request, number)
+	fs.openedBy.Store(n.Request, number)
 	return nil
 }
 
-func (fs *FS) reopenDir(ctx context.Context, number uint64, value []byte) error {
-	var ino honeyant.Ino
-	if err := wire.Receive(value, func(c *wire.Codec) { wire.Uint(c, &ino) }); err != nil {
-		return fmt.Errorf("an open directory in the ledger: %w", err)
-	}
+func (fs *FS) reopenDir(ctx context.Context, number uint64, ino honeyant.Ino) error {
 	d, err := fs.volume.OpenDir(ctx, ino)
 	if vanished(err) {
-		fs.notes.delete(noteDir, number)
+		fs.notes.DropDir(number)
 		return nil
 	}
 	if err != nil {

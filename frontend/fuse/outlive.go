@@ -13,9 +13,9 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/frontend/fuse/holder"
-	"github.com/honeyant/honeyant/frontend/fuse/inbox"
-	"github.com/honeyant/honeyant/internal/ledger"
-	"github.com/honeyant/honeyant/rpc/wire"
+	"github.com/honeyant/honeyant/internal/handover"
+	"github.com/honeyant/honeyant/internal/handover/inbox"
+	"github.com/honeyant/honeyant/internal/handover/ledger"
 )
 
 // A connection ends when its last descriptor is closed, and programs on the mount then get
@@ -34,15 +34,15 @@ type Outlive struct {
 
 // connectHeld mounts at path and gives the connection to the holder.
 func connectHeld(fs *FS, path string, with gofuse.MountOptions, o ConnectOptions) (*Connection, error) {
-	note := mountNote{path: path, generation: fs.options.Incarnation, salt: rand.Uint64() | 1}
+	note := handover.Mount{Path: path, Generation: fs.options.Incarnation, Salt: rand.Uint64() | 1}
 	if o.Transport == TransportURingDirect {
 		layout, err := rings(&with, o.Transport, o.Log)
 		if err != nil {
 			return nil, err
 		}
-		note.rings, with.MaxWrite = layout, layout.Payload
+		note.Rings, with.MaxWrite = handover.Rings(layout), layout.Payload
 	}
-	note.maxWrite = uint32(with.MaxWrite)
+	note.MaxWrite = uint32(with.MaxWrite)
 	fd, err := o.device(path, &with)
 	if err != nil {
 		return nil, err
@@ -51,8 +51,8 @@ func connectHeld(fs *FS, path string, with gofuse.MountOptions, o ConnectOptions
 	if err != nil {
 		return nil, errors.Join(err, unix.Unmount(path, unix.MNT_DETACH), unix.Close(fd))
 	}
-	o.Outlive.Ledger.Drop(minor) // an earlier mount may have had this number
-	fs.notes = &notes{ledger: o.Outlive.Ledger, of: minor, salt: note.salt}
+	fs.notes = &notes{MountWriter: handover.ToMount(o.Outlive.Ledger, minor), of: minor, salt: note.Salt}
+	fs.notes.Clear()
 	open := openDevice
 	if o.Transport == TransportURingDirect {
 		open = openRings
@@ -66,29 +66,29 @@ func connectHeld(fs *FS, path string, with gofuse.MountOptions, o ConnectOptions
 		c.leave = nil
 		return c, nil
 	}
-	fs.notes.set(noteMount, 0, note.fields) // last: it lets the next daemon resume the mount
+	fs.notes.Mount(&note) // last: it lets the next daemon resume the mount
 	return c, nil
 }
 
 // openDevice answers INIT over /dev/fuse and completes note. It owns fd.
-func openDevice(fs *FS, fd int, with *gofuse.MountOptions, note *mountNote, o ConnectOptions) (*Connection, *os.File, error) {
+func openDevice(fs *FS, fd int, with *gofuse.MountOptions, note *handover.Mount, o ConnectOptions) (*Connection, *os.File, error) {
 	box, err := inbox.New(largeRequest(with.MaxWrite))
 	if err != nil {
 		return nil, nil, errors.Join(err, unix.Close(fd))
 	}
 	s := newServer(fd, fs, with, box, o.Log)
-	if note.init, err = s.greet(); err != nil {
+	if note.Init, err = s.greet(); err != nil {
 		return nil, nil, errors.Join(err, box.Close(), unix.Close(fd))
 	}
-	note.capabilities = s.settled
-	fs.offered(note.offered())
+	note.Capabilities = s.settled
+	fs.offered(offeredAt(note))
 	return &Connection{Transport: TransportDev, device: fd, serve: s.serve, leave: s.leave}, box.File(), nil
 }
 
-// offered returns the capabilities that the kernel offered.
-func (n *mountNote) offered() uint64 {
+// offeredAt returns the capabilities that the kernel offered for a mount.
+func offeredAt(n *handover.Mount) uint64 {
 	var in gofuse.InitIn // older kernels send less
-	copy(unsafe.Slice((*byte)(unsafe.Pointer(&in)), unsafe.Sizeof(in)), n.init)
+	copy(unsafe.Slice((*byte)(unsafe.Pointer(&in)), unsafe.Sizeof(in)), n.Init)
 	return in.Flags64()
 }
 
@@ -98,31 +98,28 @@ type Held struct {
 	connection uint32
 	fd         int
 	requests   *os.File
-	note       mountNote
+	note       handover.Mount
 	cover      bool // made by Cover: it has no notes and no requests
 }
 
 // FindHeld looks up a held connection in the ledger. On success the Held owns fd and requests.
 func FindHeld(l *ledger.Ledger, connection uint32, fd int, requests *os.File) (*Held, error) {
-	h := &Held{connection: connection, fd: fd, requests: requests}
-	value, ok := l.Get(ledger.Key{Kind: noteMount, Of: connection})
-	if !ok || requests == nil {
+	left := handover.LoadMount(l, connection)
+	if left.Mount == nil || requests == nil {
 		return nil, errors.New("the last daemon left no record of it")
 	}
-	if err := wire.Receive(value, h.note.fields); err != nil {
-		return nil, err
-	}
-	if _, parked := l.Get(ledger.Key{Kind: noteParked, Of: connection}); h.overRings() && !h.note.relayed() && !parked {
+	h := &Held{connection: connection, fd: fd, requests: requests, note: *left.Mount}
+	if h.overRings() && !relayed(&h.note) && !left.Parked {
 		return nil, errors.New(`with fuse_transport = "uring-direct" a mount cannot survive a crash of the daemon`)
 	}
-	h.Path = h.note.path
+	h.Path = h.note.Path
 	if e, mounted, err := topmost(h.Path); err != nil || !mounted || !ours(e) || e.Minor != connection {
 		return nil, errors.Join(errors.New("it is no longer mounted there"), err)
 	}
 	return h, nil
 }
 
-func (h *Held) overRings() bool { return h.note.rings.Depth > 0 }
+func (h *Held) overRings() bool { return h.note.Rings.Depth > 0 }
 
 // Drop ends the connection. Its programs get ENOTCONN.
 func (h *Held) Drop() error {
@@ -130,15 +127,12 @@ func (h *Held) Drop() error {
 	return errors.Join(Abort(h.connection), unix.Close(h.fd))
 }
 
+// Connection returns the mount's number in the kernel.
+func (h *Held) Connection() uint32 { return h.connection }
+
 // Open lists the inodes that programs have open on the mount.
-func (h *Held) Open(l *ledger.Ledger) (all []honeyant.Ino) {
-	for _, value := range l.All(noteFile, h.connection) {
-		var n fileNote
-		if wire.Receive(value, n.fields) == nil { // Resume reports the error
-			all = append(all, n.ino)
-		}
-	}
-	return all
+func (h *Held) Open(l *ledger.Ledger) []honeyant.Ino {
+	return handover.LoadMount(l, h.connection).Open()
 }
 
 // Resume reopens a mount's files, calls opened, and starts to answer requests. After an Unavailable
@@ -149,27 +143,25 @@ func Resume(ctx context.Context, fs *FS, h *Held, o MountOptions, opened func())
 	if h.cover {
 		return serveCover(fs, h, o)
 	}
-	o.plus = h.note.capabilities&gofuse.CAP_READDIRPLUS != 0
+	o.plus = h.note.Capabilities&gofuse.CAP_READDIRPLUS != 0
 	with := ServerOptions(o)
-	with.MaxWrite = int(h.note.maxWrite)
-	with.ExtraCapabilities = (with.ExtraCapabilities | gofuse.CAP_OVER_IO_URING) & h.note.capabilities
-	with.DisabledCapabilities |= ^h.note.capabilities
+	with.MaxWrite = int(h.note.MaxWrite)
+	with.ExtraCapabilities = (with.ExtraCapabilities | gofuse.CAP_OVER_IO_URING) & h.note.Capabilities
+	with.DisabledCapabilities |= ^h.note.Capabilities
 	s := newServer(h.fd, fs, with, nil, o.Log)
-	if _, err := s.meet(h.note.init); err != nil {
+	if _, err := s.meet(h.note.Init); err != nil {
 		return nil, honeyant.E(op, honeyant.Unsupported, h.Path, err)
 	}
-	if s.settled != h.note.capabilities {
-		return nil, honeyant.E(op, honeyant.Unsupported, h.Path, fmt.Errorf("the kernel expects capabilities %x, and this version has %x", h.note.capabilities, s.settled))
+	if s.settled != h.note.Capabilities {
+		return nil, honeyant.E(op, honeyant.Unsupported, h.Path, fmt.Errorf("the kernel expects capabilities %x, and this version has %x", h.note.Capabilities, s.settled))
 	}
-	fs.offered(h.note.offered())
-	fs.options.Incarnation = h.note.generation
-	fs.notes, fs.relisted.on = &notes{ledger: o.Outlive.Ledger, of: h.connection, salt: h.note.salt, inherited: map[uint64]bool{}}, true
-	fs.minor.Store(h.connection)
-	if err := fs.takeOver(ctx); err != nil {
+	fs.offered(offeredAt(&h.note))
+	left := handover.LoadMount(o.Outlive.Ledger, h.connection) // an earlier attempt may have changed it
+	left.Mount = &h.note
+	if err := fs.takeOver(ctx, o.Outlive.Ledger, h.connection, left); err != nil {
 		fs.stop()
 		return nil, honeyant.E(op, honeyant.KindOf(err), h.Path, err)
 	}
-	fs.volume.FenceResumed(fs.device())
 	opened()
 	stop, err := fs.keepAgain(h.fd, h.Path, o)
 	if err != nil {
@@ -195,7 +187,7 @@ func Resume(ctx context.Context, fs *FS, h *Held, o MountOptions, opened func())
 
 func (h *Held) resumeDevice(fs *FS, s *server) (c *Connection, err error) {
 	defer h.requests.Close()
-	if s.inbox, err = inbox.Open(h.requests, largeRequest(int(h.note.maxWrite))); err != nil {
+	if s.inbox, err = inbox.Open(h.requests, largeRequest(int(h.note.MaxWrite))); err != nil {
 		return nil, err
 	}
 	if s.inherited, err = s.inbox.Unanswered(h.fd); err != nil {

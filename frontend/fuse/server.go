@@ -13,7 +13,7 @@ import (
 	gofuse "github.com/hanwen/go-fuse/v2/fuse"
 	"golang.org/x/sys/unix"
 
-	"github.com/honeyant/honeyant/frontend/fuse/inbox"
+	"github.com/honeyant/honeyant/internal/handover/inbox"
 	"github.com/honeyant/honeyant/internal/turn"
 )
 

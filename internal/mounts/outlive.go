@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"os"
 	"strings"
 	"sync"
@@ -16,18 +15,12 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/frontend/fuse"
 	"github.com/honeyant/honeyant/frontend/fuse/holder"
-	"github.com/honeyant/honeyant/internal/ledger"
+	"github.com/honeyant/honeyant/internal/handover"
+	"github.com/honeyant/honeyant/internal/handover/ledger"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/remote"
-	"github.com/honeyant/honeyant/rpc/wire"
 	"github.com/honeyant/honeyant/volume"
 	"github.com/honeyant/honeyant/volume/buffers"
-)
-
-// Notes in the ledger that belong to no mount (doc/format/ledger.md).
-const (
-	noteSession = 16 // ID 0: sessionNote
-	noteLocks   = 17 // by inode: the locks that programs have
 )
 
 // Names of descriptors at the holder. A mount's connection is named by its path.
@@ -50,29 +43,14 @@ type outliving struct {
 	mu     sync.Mutex // guards what follows
 	holder *holder.Client
 	arena  *buffers.Arena        // what programs have written and nobody has stored yet
-	bytes  *buffers.Left         // that of the earlier daemon, until it is stored
+	bytes  *handover.Bytes       // that of the earlier daemon, until it is stored
 	left   map[string]*fuse.Held // by path: not resumed yet
 	// leasesEnd is when the earlier daemon's leases and kernel cache timeouts have all expired.
 	leasesEnd time.Time
 
 	unreadable bool                  // the earlier daemon left written bytes in an unknown format
 	lost       map[honeyant.Ino]bool // inodes whose written bytes are gone with the earlier daemon
-	releases   []func()              // of inodes that were locked
-}
-
-// sessionNote encodes the state needed to resume the session.
-func sessionNote(s *remote.Saved) func(*wire.Codec) {
-	return func(c *wire.Codec) {
-		wire.Uint(c, &s.ID)
-		wire.Uint(c, &s.Incarnation)
-		wire.Uint(c, &s.Generation)
-	}
-}
-
-func lockNote(list *meta.Locks) func(*wire.Codec) {
-	return func(c *wire.Codec) {
-		wire.Slice(c, (*[]meta.FileLock)(list), 1<<16, func(c *wire.Codec, l *meta.FileLock) { l.Fields(c) })
-	}
+	reopened   func()                // from Volume.Resume; nil once it was called
 }
 
 // findLeft takes over what an earlier daemon has left with a holder.
@@ -97,7 +75,7 @@ func (m *Table) findLeft() {
 		requests[h.Name] = h.File
 		switch h.Name {
 		case bytesName:
-			if o.bytes, err = buffers.Read(h.File); err != nil && !found.Orderly {
+			if o.bytes, err = handover.LoadBytes(h.File); err != nil && !found.Orderly {
 				o.unreadable = true
 				m.o.Log.Warn("cannot read the last daemon's write buffers; unsynced writes are lost", "error", err)
 			}
@@ -260,45 +238,34 @@ func (m *Table) hold(ctx context.Context, path string, connection uint32, fd int
 	return nil
 }
 
-// noteSession notes the present session.
+// record returns the writer of the ledger, if there is one.
+func (o *outliving) record() handover.Writer { return handover.To(o.ledger.Load()) }
+
+// noteSession records the present session.
 func (m *Table) noteSession() {
-	l := m.outliving.ledger.Load()
 	m.mu.Lock()
 	session := m.session
 	m.mu.Unlock()
-	if session == nil {
-		return
-	}
-	key := ledger.Key{Kind: noteSession}
-	if saved, ok := session.Saved(); ok {
-		l.Set(key, wire.Marshal(sessionNote(&saved)))
-	} else {
-		l.Delete(key)
-	}
-}
-
-// noteLocks is volume.Options.OnLocks.
-func (m *Table) noteLocks(ino honeyant.Ino, list meta.Locks) {
-	l := m.outliving.ledger.Load()
-	key := ledger.Key{Kind: noteLocks, ID: uint64(ino)}
-	if list == nil {
-		l.Delete(key)
-	} else {
-		l.Set(key, wire.Marshal(lockNote(&list)))
+	if session != nil {
+		m.outliving.record().Session(session)
 	}
 }
 
 // Locks returns the locks that the ledger records, including those of the last daemon.
 func (m *Table) Locks() (map[honeyant.Ino]meta.Locks, error) {
-	all := map[honeyant.Ino]meta.Locks{}
-	for ino, value := range m.outliving.ledger.Load().All(noteLocks, 0) {
-		var list meta.Locks
-		if err := wire.Receive(value, lockNote(&list)); err != nil {
-			return nil, err
-		}
-		all[honeyant.Ino(ino)] = list
+	all := handover.LoadLocks(m.outliving.ledger.Load())
+	return all.ByFile, all.Err
+}
+
+// load reads what the earlier daemon has left, for one attempt to resume it.
+func (o *outliving) load() *handover.State {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	var connections []uint32
+	for _, h := range o.left {
+		connections = append(connections, h.Connection())
 	}
-	return all, nil
+	return handover.Load(o.ledger.Load(), o.bytes, connections...)
 }
 
 // HandedOver reports whether Leave has left the mounts to another daemon. That one must not start
@@ -310,94 +277,43 @@ const LeasesLast = 2 * time.Second
 
 // resumeSession resumes the earlier daemon's session. It returns nil, nil if there is none or it
 // has expired.
-func (m *Table) resumeSession(ctx context.Context) (*remote.Session, error) {
-	o := &m.outliving
-	o.mu.Lock()
-	l, end := o.ledger.Load(), o.leasesEnd
-	o.mu.Unlock()
-	var saved remote.Saved
-	for _, value := range l.All(noteSession, 0) {
-		if err := wire.Receive(value, sessionNote(&saved)); err != nil {
-			return nil, nil
-		}
-	}
-	if saved.ID == 0 {
+func (m *Table) resumeSession(ctx context.Context, left *handover.State) (*remote.Session, error) {
+	if left.Session.ID == 0 {
 		return nil, nil
 	}
+	m.outliving.mu.Lock()
+	end := m.outliving.leasesEnd
+	m.outliving.mu.Unlock()
 	select {
 	case <-time.After(time.Until(end)):
 	case <-ctx.Done():
 		return nil, context.Cause(ctx)
 	}
-	// Noted before it is used, so that no number comes twice if this process dies meanwhile.
-	next := saved
-	next.Generation++
-	if next.Generation == 0 {
-		return nil, nil
-	}
-	l.Set(ledger.Key{Kind: noteSession}, wire.Marshal(sessionNote(&next)))
-	var flush *remote.Sent
-	if slot, seq, ok := volume.Flushing(l); ok {
-		flush = &remote.Sent{Slot: slot, Seq: seq}
-	}
-	session, err := remote.Resume(ctx, m.sessionOptions(), saved, m.opened(), flush, volume.Unanswered(l)...)
+	session, err := left.ResumeSession(ctx, m.sessionOptions())
 	if errors.Is(err, honeyant.Fenced) {
-		m.o.Log.Warn("the last daemon's session has expired; its locks are lost", "session", uint64(saved.ID))
+		m.o.Log.Warn("the last daemon's session has expired; its locks are lost", "session", uint64(left.Session.ID))
 		return nil, nil
 	}
 	return session, err
 }
 
-// opened lists what programs have open on the mounts that were left.
-func (m *Table) opened() (all []meta.OpenFile) {
-	o := &m.outliving
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	seen := map[honeyant.Ino]bool{}
-	for _, h := range o.left {
-		for _, ino := range h.Open(o.ledger.Load()) {
-			if !seen[ino] {
-				seen[ino] = true
-				all = append(all, meta.OpenFile{Volume: honeyant.MainVolume, Ino: ino})
-			}
-		}
-	}
-	return all
-}
-
 // resumeVolume restores the earlier daemon's unstored changes and its locks, before any request is
 // served.
-func (m *Table) resumeVolume(ctx context.Context, v *volume.Volume) error {
-	open := map[honeyant.Ino]bool{}
-	for _, f := range m.opened() {
-		open[f.Ino] = true
-	}
+func (m *Table) resumeVolume(ctx context.Context, v *volume.Volume, left *handover.State) (err error) {
 	o := &m.outliving
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.lost = map[honeyant.Ino]bool{}
 	if o.unreadable {
-		maps.Copy(o.lost, open)
+		for _, ino := range left.Open() {
+			o.lost[ino] = true
+		}
 	}
-	if err := v.Restore(ctx, o.bytes); err != nil {
+	if o.reopened, err = v.Resume(ctx, left); err != nil {
 		return err
 	}
 	for _, l := range v.LostWrites() {
 		o.lost[l.Ino] = true
-	}
-	for ino, value := range o.ledger.Load().All(noteLocks, 0) {
-		var list meta.Locks
-		if err := wire.Receive(value, lockNote(&list)); err != nil {
-			return err
-		}
-		if !open[honeyant.Ino(ino)] { // its mount has ended
-			list = nil
-		}
-		_, release, err := v.ResumeLocks(ctx, honeyant.Ino(ino), list) // fuse.Resume fences who lost them
-		o.releases = append(o.releases, release)
-		if err != nil {
-			return err
-		}
 	}
 	if o.holder == nil {
 		return nil
@@ -479,10 +395,10 @@ func (m *Table) resumed() {
 	if v != nil {
 		v.MountsResumed()
 	}
-	for _, release := range o.releases {
-		release()
+	if o.reopened != nil {
+		o.reopened()
 	}
-	o.releases, o.lost = nil, nil
+	o.reopened, o.lost = nil, nil
 	if err := o.holder.Serve(true); err != nil {
 		m.o.Log.Warn("the mounts will end with the daemon", "error", err)
 	}

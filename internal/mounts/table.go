@@ -126,7 +126,8 @@ func (m *Table) useLocked(ctx context.Context) (*volume.Volume, error) {
 		return v, nil
 	}
 	m.keep()
-	session, err := m.resumeSession(ctx)
+	left := m.outliving.load()
+	session, err := m.resumeSession(ctx, left)
 	if session == nil && err == nil {
 		session, err = m.newSession(ctx)
 	}
@@ -142,12 +143,12 @@ func (m *Table) useLocked(ctx context.Context) (*volume.Volume, error) {
 		Socket:      filepath.Join(m.o.Dir, admin.SocketName),
 		WriteMemory: m.o.Pools.Write, ReadMemory: m.o.Pools.ReadAhead, NameMemory: m.o.Pools.Names, JournalMemory: m.o.Pools.Journal,
 		FlushInterval: m.o.Config.FlushInterval, Deadline: m.o.Config.CallDeadline,
-		OnFenced: m.renew, Ledger: m.outliving.ledger.Load(), Arena: m.outliving.arena, OnLocks: m.noteLocks, OnRead: data.OnRead, Log: m.o.Log,
+		OnFenced: m.renew, Ledger: m.outliving.ledger.Load(), Arena: m.outliving.arena, OnLocks: m.outliving.record().Locks, OnRead: data.OnRead, Log: m.o.Log,
 	})
 	if err != nil {
 		return nil, errors.Join(err, session.Close(ctx))
 	}
-	if err := m.resumeVolume(ctx, v); err != nil {
+	if err := m.resumeVolume(ctx, v, left); err != nil {
 		return nil, errors.Join(err, v.Leave(ctx), session.Leave(ctx), m.outliving.dropArena())
 	}
 	m.mu.Lock()

@@ -1,6 +1,10 @@
 package buffers
 
-import "time"
+import (
+	"time"
+
+	"github.com/honeyant/honeyant/internal/handover"
+)
 
 const (
 	// firstPace is how many bytes a paced pool hands out before it has measured the throughput.
@@ -14,7 +18,7 @@ const (
 // limit, and is a sixteenth of the limit or mostReserve bytes, whichever is less.
 const (
 	maxReserved = 2 // 64 KiB
-	mostReserve = 512 << 10
+	mostReserve = handover.Reserve
 )
 
 // pace is a pool's measurement of the upload throughput.

@@ -9,19 +9,20 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/faultpoint"
+	"github.com/honeyant/honeyant/internal/handover"
 )
 
 // Buffer sizes come in classes, each four times the previous one. A run of dirty bytes starts in
 // the class that fits the write, and moves up as it grows.
 const (
-	classes  = 6
+	classes  = handover.Classes
 	minClass = 4 << 10
 	MinPool  = 64 << 10    // the smallest limit of a pool
 	TopClass = classes - 1 // honeyant.ChunkSize
 )
 
 // ClassSize returns the size of a class in bytes.
-func ClassSize(class int) int64 { return minClass << (2 * class) }
+func ClassSize(class int) int64 { return handover.ClassSize(class) }
 
 // FitClass returns the smallest class that holds n bytes, or else the largest class.
 func FitClass(n int64) int {
@@ -41,7 +42,7 @@ type Buffer struct {
 
 	arena  *Arena // nil for ordinary memory
 	number uint32
-	head   *head
+	head   *handover.Head
 }
 
 // Pool hands out buffers up to a total of limit bytes, plus its reserve (see Pace). Further
@@ -187,7 +188,7 @@ func (p *Pool) serve() {
 // Put gives a buffer back.
 func (p *Pool) Put(b *Buffer) {
 	size := ClassSize(b.Class)
-	b.clear()
+	b.Disown()
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if b.reserved {

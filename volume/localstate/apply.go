@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/handover"
 	"github.com/honeyant/honeyant/internal/spin"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/volume/session"
@@ -174,7 +175,7 @@ func (ap *applier) append(s *session.Session, l meta.Local, touched []meta.Touch
 	}
 	r.rec.Closed = ap.held.allClosed(touched)
 	ap.journal.notes.record(r, ap.held.base, request)
-	ap.requests.add(requestNote{Request: request, Value: uint64(r.rec.Ino)})
+	ap.requests.ring.Add(handover.Request{Number: request, Value: uint64(r.rec.Ino)})
 	ap.journal.push(r)
 	return r
 }

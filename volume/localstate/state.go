@@ -28,7 +28,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/ledger"
+	"github.com/honeyant/honeyant/internal/handover"
 	"github.com/honeyant/honeyant/internal/spin"
 	"github.com/honeyant/honeyant/internal/turn"
 	"github.com/honeyant/honeyant/meta"
@@ -92,9 +92,10 @@ func (st *State) Adopt(s *session.Session) {
 	s.Leases, s.Exclusive = leased, !st.o.NoExclusive
 	st.cache.adopt(s)
 	st.mu.Lock()
-	l, err := st.journal.notes.read()
-	if err != nil {
-		st.o.Log.Error("changes of the last daemon cannot be read: they are lost", "error", err)
+	left := handover.LoadJournal(st.o.Ledger)
+	records := recordsOf(left.Changes)
+	if left.Err != nil {
+		st.o.Log.Error("changes of the last daemon cannot be read: they are lost", "error", left.Err)
 	}
 	st.journal.notes.ledger = nil
 	st.flusher.discard()
@@ -104,15 +105,15 @@ func (st *State) Adopt(s *session.Session) {
 	if s.Exclusive {
 		st.holdings.owner = s
 	}
-	if s.Exclusive && s.Resumed() && err == nil {
-		st.resume(s, l)
-		l.records = nil
+	if s.Exclusive && s.Resumed() && left.Err == nil {
+		st.resume(s, &left, records)
+		records = nil
 	} else {
 		st.journal.notes.clear()
 	}
 	st.mu.Unlock()
-	if len(l.records) > 0 {
-		st.flusher.tellLost(l.records, errOver)
+	if len(records) > 0 {
+		st.flusher.tellLost(records, errOver)
 	}
 	if s.Exclusive {
 		leased.WatchExclusive(remote.ExclusiveHandler{
@@ -129,11 +130,11 @@ func (st *State) Adopt(s *session.Session) {
 
 // resume takes over an earlier process's journal under the same session, and starts flushing it.
 // The notes stay in the ledger, except those of acknowledged records. mu is held.
-func (st *State) resume(s *session.Session, l left) {
+func (st *State) resume(s *session.Session, l *handover.Journal, records []*record) {
 	j := st.journal
-	st.holdings.base, j.made, j.done = l.base, l.done, l.done
+	st.holdings.base, j.made, j.done = l.Base, l.Done, l.Done
 	var inos []honeyant.Ino
-	for _, r := range l.records {
+	for _, r := range records {
 		for _, t := range r.touched {
 			if t.Changed {
 				j.pending[t.Ino]++
@@ -153,18 +154,18 @@ func (st *State) resume(s *session.Session, l left) {
 	}
 	for ino := range j.notes.rests {
 		if version, ok := st.holdings.base[ino]; ok {
-			j.notes.setNumber(noteBase, uint64(ino), version)
+			j.notes.write().Base(ino, version)
 		}
 	}
-	for _, seq := range l.old {
-		j.notes.ledger.Delete(ledger.Key{Kind: noteRecord, ID: seq})
+	for _, seq := range l.Applied {
+		j.notes.write().DropChange(seq)
 	}
 	if len(j.records) == 0 {
 		return
 	}
 	j.wanted, j.inherited = j.made, true
 	j.setOldest(j.records[0].at)
-	j.sent = int(l.flush.Records)
+	j.sent = int(l.Flush.Changes)
 	j.resend = j.sent
 	st.returner.noteUnused(s, inos) // only the journal needs these leases
 	st.journal.wakeFlusher()

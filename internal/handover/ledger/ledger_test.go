@@ -10,7 +10,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/honeyant/honeyant/internal/ledger"
+	"github.com/honeyant/honeyant/internal/handover/ledger"
 )
 
 // again opens what another process would find.
