@@ -159,6 +159,9 @@ func (fs *FS) Tmpfile(cancel <-chan struct{}, in *gofuse.CreateIn, out *gofuse.C
 	if fs.tmpfile == nil || !fs.tmpfile() {
 		return gofuse.Status(syscall.EOPNOTSUPP) // after ENOSYS the kernel would never ask again
 	}
+	if h, ok := fs.openedBefore(c, &out.OpenOut); ok {
+		return fs.madeBefore(c, h.Ino(), &out.EntryOut)
+	}
 	n := volume.NewNode{
 		Parent: honeyant.Ino(in.NodeId), Unnamed: true,
 		Mode:  in.Mode&^honeyant.ModeType | honeyant.ModeFile,
