@@ -83,6 +83,8 @@ type file struct {
 	delegated bool       // the leader has the delegation
 	// A reply is missing: the leader may have the delegation, or locks that are not in list.
 	unsure bool
+	// The leader is being told of an unlock. A later process must check that it arrived.
+	unlocking bool
 }
 
 // New makes a Table without locks.
@@ -125,7 +127,13 @@ func (t *Table) Unlock(ctx context.Context, ino honeyant.Ino, give meta.FileLock
 	}
 	defer t.leave(f)
 	changed := false
-	t.change(f, func() { changed, err = f.list.Unlock(f.session.ID(), give) })
+	t.change(f, func() {
+		changed, err = f.list.Unlock(f.session.ID(), give)
+		f.unlocking = changed && f.resumable() == nil
+	})
+	if f.unlocking {
+		defer t.change(f, func() { f.unlocking = false })
+	}
 	switch {
 	case err != nil || !f.unsure && (f.delegated || !changed):
 		return err
@@ -330,7 +338,7 @@ func (f *file) resumable() meta.Locks {
 	switch {
 	case len(f.list) > 0:
 		return f.list
-	case f.delegated || f.unsure:
+	case f.delegated || f.unsure || f.unlocking:
 		return meta.Locks{}
 	}
 	return nil

@@ -149,6 +149,24 @@ func TestADelegationDoesNotOutliveACrash(t *testing.T) {
 	}
 }
 
+// A process may crash before its last unlock reaches the leader. The next one must still send it.
+func TestAnUnlockOutlivesACrash(t *testing.T) {
+	l, alone, ctx := &leader{}, honeyant.SessionID(0), t.Context()
+	crashed, whole := l.table(1, &alone), posix(1, 0, 100, true)
+	if ok, err := crashed.Lock(ctx, ino, whole); !ok || err != nil {
+		t.Fatal(ok, err)
+	}
+	l.lose = func() bool {
+		if len(l.list) > 0 && l.noted == nil {
+			t.Error("the leader has a lock that the next process is not told of")
+		}
+		return false
+	}
+	if err := crashed.Unlock(ctx, ino, whole); err != nil || l.noted != nil {
+		t.Error(l.noted, err)
+	}
+}
+
 // A lock is not granted from memory once the file is not held any more: its session may be over,
 // and somebody else have it.
 func TestNoLocksFromMemoryWithoutALease(t *testing.T) {
