@@ -148,6 +148,11 @@ func (s *Session) takeOver(ctx context.Context, sent []Unanswered) error {
 		case <-time.After(firstPause):
 		}
 	}
+	// An exclusive lease may be all that keeps a deleted open file, and this process gives up the
+	// leases that its journal does not need.
+	if err := s.reportOpens(ctx, s.inherited); err != nil {
+		return err
+	}
 	for _, u := range sent {
 		r, err := s.c.do(ctx, &meta.Call{Session: s.id, Slot: u.Slot, Seq: u.Seq, Retry: true, Op: u.Probe})
 		if unknown(err) {

@@ -72,3 +72,25 @@ func TestSessionGoesOnInAnotherProcess(t *testing.T) {
 		}
 	})
 }
+
+// A killed process may never have reported the files that it opened under leases. The leader must
+// know them before the next process gives up any lease.
+func TestResumeReportsOpenFiles(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := founded(t)
+		first, other := c.open(c.options()), c.open(c.options())
+		ino := must(t, first, create("f")).Attr.Ino
+		time.Sleep(2 * time.Second) // both have reported that nothing is open
+		saved, _ := first.Saved()
+		if err := first.Leave(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		next, err := remote.Resume(t.Context(), c.options(), saved, []meta.OpenFile{{Volume: 1, Ino: ino}}, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer next.Close(t.Context())
+		must(t, other, &meta.Unlink{Volume: 1, Parent: honeyant.RootIno, Name: "f"})
+		must(t, next, &meta.Open{Volume: 1, Ino: ino})
+	})
+}
