@@ -144,23 +144,27 @@ type Requests struct {
 
 // LoadRequests reads State.Requests.
 func LoadRequests(l *ledger.Ledger) Requests {
-	all := Requests{ByNumber: map[uint64]Request{}}
+	all, positions := Requests{ByNumber: map[uint64]Request{}}, map[uint64]uint64{}
 	for position, value := range l.All(kindRequest, 0) {
 		var r Request
 		if wire.Receive(value, r.fields) == nil {
-			all.ByNumber[r.Number], all.last = r, position
+			all.ByNumber[r.Number], positions[r.Number], all.last = r, position, position
 		}
 	}
 	// The daemon may have died between the newest change and the record of its call.
 	var newest Change
 	var value []byte
-	for _, value = range l.All(kindChange, 0) {
+	for newest.Seq, value = range l.All(kindChange, 0) {
 	}
-	if value != nil && wire.Receive(value, newest.fields) == nil {
-		if _, known := all.ByNumber[newest.Request]; !known {
-			all.unrecorded = Request{Number: newest.Request, Value: uint64(newest.Ino)}
-			all.ByNumber[newest.Request] = all.unrecorded
-		}
+	if value == nil || wire.Receive(value, newest.fields) != nil {
+		return all
+	}
+	r, known := all.ByNumber[newest.Request]
+	retried := known && r.State == RequestFailed &&
+		l.Newer(ledger.Key{Kind: kindChange, ID: newest.Seq}, ledger.Key{Kind: kindRequest, ID: positions[r.Number]})
+	if !known || retried {
+		all.unrecorded = Request{Number: newest.Request, Value: uint64(newest.Ino)}
+		all.ByNumber[newest.Request] = all.unrecorded
 	}
 	return all
 }

@@ -57,6 +57,7 @@ type Ledger struct {
 	at    map[Key]place
 	live  int // bytes of notes that count
 	fault error
+	watch func()
 }
 
 // place is a note in the memory.
@@ -222,6 +223,16 @@ func (l *Ledger) write(key Key, value []byte, taken bool) {
 		l.at[key] = place{off, n}
 		l.live += n
 	}
+	if l.watch != nil {
+		l.watch()
+	}
+}
+
+// Watch makes the ledger call f after each note, while no other can be written. Tests crash there.
+func (l *Ledger) Watch(f func()) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.watch = f
 }
 
 // fail makes the ledger one that nobody goes on with: half of the notes would be worse than none.
@@ -275,6 +286,13 @@ func (l *Ledger) Get(key Key) (value []byte, ok bool) {
 		return nil, false
 	}
 	return l.value(p), true
+}
+
+// Newer reports whether the note under a was made after that under b. Both must exist.
+func (l *Ledger) Newer(a, b Key) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.at[a].off > l.at[b].off
 }
 
 func (l *Ledger) value(p place) []byte {
