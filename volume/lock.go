@@ -42,6 +42,11 @@ func (v *Volume) GetLock(ctx context.Context, ino honeyant.Ino, lock meta.FileLo
 	return r.Granted, r.Conflict, nil
 }
 
+// OwnLocks returns the locks that the owner of lock has in its range.
+func (v *Volume) OwnLocks(ino honeyant.Ino, lock meta.FileLock) meta.Locks {
+	return v.locks.Own(ino, lock)
+}
+
 // SetLock takes a lock or changes its type. It first commits the file's dirty bytes, unless the
 // file is private. Once the lock is granted, reads see what other nodes committed before.
 //

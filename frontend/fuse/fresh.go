@@ -3,7 +3,6 @@ package fuse
 import (
 	"errors"
 	"sync"
-	"syscall"
 	"time"
 
 	gofuse "github.com/hanwen/go-fuse/v2/fuse"
@@ -216,12 +215,8 @@ func (fs *FS) beforeOpen(c *call, h *handle, first bool) (keep bool) {
 	return false
 }
 
-// granted refreshes the inode after a lock was granted, and returns the final status. s is the
-// status of the lock request.
-func (fs *FS) granted(c *call, in *gofuse.LkIn, s gofuse.Status) gofuse.Status {
-	if s != gofuse.OK || in.Lk.Typ == syscall.F_UNLCK {
-		return s
-	}
+// granted refreshes the inode after a lock was granted.
+func (fs *FS) granted(c *call, in *gofuse.LkIn) gofuse.Status {
 	// A signal must not interrupt this: the program already has the lock.
 	steady := fs.begin(nil, &gofuse.InHeader{Unique: c.unique, Caller: in.Caller})
 	defer steady.done()

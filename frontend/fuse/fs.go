@@ -69,9 +69,10 @@ type FS struct {
 	unnamed sync.Map    // set of honeyant.Ino: files from Tmpfile that have no name yet
 	layered atomic.Bool // an overlayfs has been seen to use it (below.go)
 
-	minor    atomic.Uint32 // of the mount's device, once it is known
-	lockable lockable
-	waits    lockWaits
+	minor     atomic.Uint32 // of the mount's device, once it is known
+	lockable  lockable
+	waits     lockWaits
+	lockCalls lockCalls
 
 	notes    *notes   // set before the first request
 	openedBy sync.Map // open files of an earlier daemon by the request that opened them

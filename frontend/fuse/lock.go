@@ -50,7 +50,7 @@ func (fs *FS) GetLk(cancel <-chan struct{}, in *gofuse.LkIn, out *gofuse.LkOut) 
 func (fs *FS) SetLk(cancel <-chan struct{}, in *gofuse.LkIn) gofuse.Status {
 	c := fs.begin(cancel, &in.InHeader)
 	defer c.done()
-	return fs.granted(c, in, fs.setLock(c, in, false))
+	return fs.lockFresh(c, in, false)
 }
 
 // SetLkw is F_SETLKW and flock: it waits until the lock is granted or a signal comes.
@@ -58,7 +58,7 @@ func (fs *FS) SetLkw(cancel <-chan struct{}, in *gofuse.LkIn) gofuse.Status {
 	c := fs.begin(cancel, &in.InHeader)
 	defer c.done()
 	defer c.interruptible()()
-	return fs.granted(c, in, fs.setLock(c, in, true))
+	return fs.lockFresh(c, in, true)
 }
 
 func (fs *FS) setLock(c *call, in *gofuse.LkIn, wait bool) gofuse.Status {

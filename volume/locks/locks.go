@@ -257,6 +257,20 @@ func (t *Table) Of(s Session) map[honeyant.Ino]meta.Locks {
 	return all
 }
 
+// Own returns the locks that the owner of like has in its range.
+func (t *Table) Own(ino honeyant.Ino, like meta.FileLock) (own meta.Locks) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if f := t.files[ino]; f != nil {
+		for _, l := range f.list {
+			if l.Kind == like.Kind && l.Owner == like.Owner && l.Overlaps(&like) {
+				own = append(own, l)
+			}
+		}
+	}
+	return own
+}
+
 // Abandon drops the locks of a dead session, and returns the inodes that had any.
 func (t *Table) Abandon(s Session) (lost map[honeyant.Ino]bool) {
 	t.mu.Lock()
