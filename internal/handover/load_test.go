@@ -37,7 +37,7 @@ func TestACallIsDoneWithItsChange(t *testing.T) {
 	}
 }
 
-// The kinds and values are those of doc/format/ledger.md. Other versions of the daemon rely on them.
+// The kinds and values are those of doc/format/ledger.md. Other versions rely on them.
 func TestRecordsKeepTheirBytes(t *testing.T) {
 	l := newLedger(t)
 	w, m := handover.To(l), handover.ToMount(l, 3)
