@@ -45,13 +45,13 @@ PARTS = {
     'databases': Part(70, 'PostgreSQL', f"{COSTS} postgres && HONEYANT_SETTING='lazy_mtime = true' {COSTS} postgres"),
     'idle': Part(65, '', f'{COSTS} idle'),
     'gateway': Part(90, 'Caddy nginx HAProxy', 'python3 -B test/gateway/sidebyside.py --no-faults --seconds 1', '--rounds 1'),
-    'doors': Part(70, 'versitygw rclone OpenSSH', 'test/on-colony.sh test/doors/speed.sh'),
+    'doors': Part(90, 'versitygw rclone OpenSSH', 'test/on-colony.sh test/doors/speed.sh'),
     'buckets': Part(80, 'versitygw rclone SeaweedFS', 'HONEYANT_PROGRAM=$PWD/bin/honeyant bin/buckets.test -test.run Speed'),
     'links': Part(80, 'versitygw rclone SeaweedFS', f'{STORAGE} links'),
-    'nfs': Part(120, 'nfs-ganesha Samba', 'HONEYANT_NFS=yes unshare --net --pid --kill-child --mount-proc bin/nfs.test -test.run Speed'),
+    'nfs': Part(150, 'nfs-ganesha Samba', 'HONEYANT_NFS=yes unshare --net --pid --kill-child --mount-proc bin/nfs.test -test.run Speed'),
     'disks': Part(50, '', f'{STORAGE} disks'),
     'snapshots': Part(100, '', 'test/on-colony.sh python3 -B test/lab/snapshots.py', '1000'),
-    'proxies': Part(80, 'Caddy nginx HAProxy', 'python3 -B test/gateway/sidebyside.py --no-speed'),
+    'proxies': Part(50, 'Caddy nginx HAProxy', 'python3 -B test/gateway/sidebyside.py --no-speed'),
     'balance': Part(120, '', 'python3 -B test/lab/balance.py', '--mib 400 --rounds 1'),
     'trees': Part(500, '', f'{COSTS} trees --files 10000,100000,1000000', '--files 400'),
 }
@@ -85,8 +85,11 @@ def idle() -> bool:
 
 
 def stamp(part: Part) -> str:
-    commit = shell('git rev-parse --short HEAD')
-    changed = ' with local changes' if shell("git status --porcelain -- . ':!*.md'") else ''
+    # The program's own version, since the checkout may have moved on: 0.2.0+910.31d6d01, or 0.3.0.
+    built = re.match(r'honeyant (?:\S+\+\d+\.)?(\S+?)(\.dirty)? ', shell('bin/honeyant --version'))
+    if not built:
+        raise Failed('bin/honeyant is missing: make bench-programs')
+    commit, changed = built[1], ' with local changes' if built[2] else ''
     cpu = re.search(r'model name\s*: (.*)', Path('/proc/cpuinfo').read_text())
     machine = f'{os.cpu_count()} x {cpu[1] if cpu else os.uname().machine}, Linux {os.uname().release.split("-")[0]}'
     facts = ', '.join([machine, *map(version, part.peers.split())])
@@ -112,7 +115,7 @@ def run(name: str, trial: bool) -> str:
         child = subprocess.Popen(['unshare', '--net', 'sh', '-c', line], env=env, stdin=subprocess.DEVNULL,
                                  stdout=results, stderr=log, start_new_session=True)
     try:
-        code = child.wait(part.seconds * (10 if trial else 2))
+        code = child.wait(part.seconds * (10 if trial else 2) + 60)
     except subprocess.TimeoutExpired:
         code = 'took too long'
     finally:
@@ -170,7 +173,7 @@ def headline(page: str) -> str:
     systems, rows, commits = ['Honeyant', 'MooseFS', 'GlusterFS', 'SeaweedFS'], [], set()
     for name, prefix in ('peers', ''), ('sharing', 'two machines, /s: '), ('faults', 'longest wait: '):
         text = region(page, name)[1]
-        commits.add(re.search(r'[Cc]ommit (\w+)', text)[1])
+        commits.add(re.search(r'[Cc]ommit ([\w.]*\w)', text)[1])
         header, table = next(iter(parse(text).items()))
         for line in table:
             title, by_system = cells(line)[0], dict(zip(cells(header), cells(line)))
