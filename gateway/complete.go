@@ -35,6 +35,7 @@ func Complete(config []byte) ([]byte, error) {
 	}
 	completeProxies(app)
 	completeFiles(app, usersFiles(apps))
+	completeDrives(app)
 	protectKeyFiles(root)
 	completeLogs(root)
 	return json.Marshal(root)
@@ -153,11 +154,40 @@ func usersFiles(apps map[string]any) (files []string) {
 	return slices.Compact(slices.Sorted(slices.Values(files)))
 }
 
+// valuesOf returns the texts that the chosen objects of a configuration have under a key.
+func valuesOf(config any, key string, chosen func(map[string]any) bool) (values []string) {
+	eachObject(config, func(o map[string]any) {
+		if value, ok := o[key].(string); ok && chosen(o) {
+			values = append(values, value)
+		}
+	})
+	return slices.Compact(slices.Sorted(slices.Values(values)))
+}
+
+// completeDrives tells each drive whom basic_auth may let in.
+func completeDrives(app map[string]any) {
+	eachObject(app, func(route map[string]any) {
+		if route["handler"] != "subroute" { // a site, or a part of one
+			return
+		}
+		logins := valuesOf(route["routes"], "username", func(o map[string]any) bool { return o["password"] != nil })
+		eachObject(route["routes"], func(o map[string]any) {
+			if o["handler"] == davName && len(logins) > 0 && o["logins"] == nil {
+				o["logins"] = logins
+			}
+		})
+	})
+}
+
 // completeFiles lets each file server read through filesModule, and take the types of files from
 // the project's table and their first bytes. That stands right before the file server, since the
 // handler encode goes by the type.
 func completeFiles(app map[string]any, users []string) {
 	const guarded = "{" + requestFiles + "}"
+	vars := map[string][]string{}
+	for _, name := range []string{"root", "fs"} {
+		vars[name] = valuesOf(app, name, func(o map[string]any) bool { return o["handler"] == "vars" })
+	}
 	eachObject(app, func(route map[string]any) {
 		handlers, ok := route["handle"].([]any)
 		if !ok {
@@ -171,7 +201,7 @@ func completeFiles(app map[string]any, users []string) {
 				ofDrive := strings.HasPrefix(fmt.Sprint(server["fs"]), davName+":") // as version 0.2.0 wrote it
 				if server["fs"] != guarded && !ofDrive {
 					all = append(all, map[string]any{"handler": filesName, "fs": server["fs"], "root": server["root"],
-						"index_names": server["index_names"], "precompressed": server["precompressed"], "users": users})
+						"index_names": server["index_names"], "precompressed": server["precompressed"], "users": users, "vars": vars})
 				}
 				server["fs"] = guarded
 				if !typed {

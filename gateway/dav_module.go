@@ -30,9 +30,10 @@ import (
 
 // davModule gives a directory to WebDAV clients who say a name and password.
 type davModule struct {
-	Root      string `json:"root"`
-	Users     string `json:"users,omitempty"`     // file of names and hashes; users.DefaultFile
-	Anonymous string `json:"anonymous,omitempty"` // what who does not log in may do: read, write, or "" nothing
+	Root      string   `json:"root"`
+	Users     string   `json:"users,omitempty"`     // file of names and hashes; users.DefaultFile
+	Anonymous string   `json:"anonymous,omitempty"` // what who does not log in may do: read, write, or "" nothing
+	Logins    []string `json:"logins,omitempty"`    // the names of the configuration's basic_auth
 
 	Dashboard string          `json:"dashboard,omitempty"` // the daemon's socket, or off; DefaultSocket
 	Admins    []string        `json:"admins,omitempty"`    // who sees the dashboard
@@ -65,6 +66,7 @@ func (m *davModule) Provision(ctx caddy.Context) error {
 	m.Users = usersFile(m.Users)
 	m.users = openUsers(m.Users)
 	m.dir = m.shared.checkedDir(ctx, m.Root)
+	access.Announce(ctx, access.Door{Dir: m.Root, Visitor: access.Visitor{Users: m.users}, Public: m.Anonymous != "", Logins: m.Logins})
 	m.systems = ctx.FileSystems()
 	names, err := users.Names(m.Users)
 	if err != nil {

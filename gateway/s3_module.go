@@ -46,6 +46,7 @@ func (m *s3Module) Provision(ctx caddy.Context) error {
 	m.log = ctx.Slogger()
 	who := users.Open(usersFile(m.Users))
 	access.ProtectUsers(who)
+	access.Announce(ctx, access.Door{Dir: m.Root, Visitor: access.Visitor{Users: who}})
 	m.server = s3.New(m.shared.checkedDir(ctx, m.Root).Files(), who)
 	return nil
 }

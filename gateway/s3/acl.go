@@ -4,11 +4,15 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"net/http"
+	"path"
 
 	"github.com/rclone/gofakes3"
+
+	"github.com/honeyant/honeyant/gateway/internal/access"
 )
 
-// All keys are like users of one account, so an ACL says only whether anybody may read.
+// Folders decide what users reach, so an ACL stores only whether anybody may read. One that would
+// keep users out is accepted only where the folders do that.
 
 const (
 	aclHeader = "X-Amz-Acl"
@@ -28,11 +32,29 @@ func (c *call) cannedACL() (public bool, err error) {
 	return false, errACL
 }
 
-var errStillPublic = refuse(gofakes3.ErrNotImplemented,
-	`The ACL private cannot hold: the bucket's policy lets anybody read this. Change the policy, or send no ACL (rclone: --s3-acl bucket-owner-full-control).`)
+const sharedAdvice = "or ask for the ACL bucket-owner-full-control (rclone: --s3-acl bucket-owner-full-control)."
 
-// checkPrivate refuses to call something private that the bucket's policy opens to anybody.
+var (
+	errStillPublic = refuse(gofakes3.ErrNotImplemented, "The ACL private cannot hold: the bucket's policy lets anybody read this. Change the policy, "+sharedAdvice)
+	errShared      = refuse(gofakes3.ErrNotImplemented, "The ACL private cannot hold: other users or visitors reach this place. Use a private folder, "+sharedAdvice)
+)
+
+// wantsPrivate reports whether the request's header asks that no other user gets in.
+func (c *call) wantsPrivate() bool {
+	acl := c.r.Header.Get(aclHeader)
+	return !c.reads() && (acl == "private" || acl == "bucket-owner-read")
+}
+
+// checkPrivate refuses to call something private that others reach. The bucket need not exist.
 func (c *call) checkPrivate() error {
+	switch private, err := c.top.Private(path.Join(c.bucket, c.key), c.bucket, access.Visitor{Name: c.login.User, Users: c.users}); {
+	case err != nil:
+		return err
+	case !private:
+		return errShared
+	case c.root == nil:
+		return nil
+	}
 	p, err := c.policy()
 	if c.key == "" && p.lists() || c.key != "" && p.allows(getObject, c.bucket+"/"+c.key, "") {
 		return errStillPublic

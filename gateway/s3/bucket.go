@@ -96,6 +96,11 @@ func (c *call) createBucket() error {
 		if gofakes3.ValidateBucketName(c.bucket) != nil {
 			return refuse(gofakes3.ErrInvalidBucketName, "A bucket's name has 3 to 63 lower-case letters, digits, dots and hyphens.")
 		}
+		if c.wantsPrivate() {
+			if err := c.checkPrivate(); err != nil {
+				return err
+			}
+		}
 		if err = c.top.MkdirAll(c.bucket, nil); err == nil {
 			root, err = c.openBucket(c.bucket)
 		}
@@ -104,10 +109,10 @@ func (c *call) createBucket() error {
 		}
 	}
 	defer root.Close()
-	if c.root = root; c.r.Header.Get(aclHeader) == "private" {
+	if c.root = root; c.wantsPrivate() {
 		switch err := c.checkPrivate(); {
-		case err == errStillPublic: // clients that only make sure of the bucket go on after this code
-			return &failure{http.StatusConflict, "BucketAlreadyOwnedByYou", errStillPublic.message}
+		case err == errStillPublic, err == errShared: // clients that only make sure of the bucket go on after this code
+			return &failure{http.StatusConflict, "BucketAlreadyOwnedByYou", explain(err).message}
 		case err != nil:
 			return err
 		}

@@ -139,8 +139,11 @@ func (c *call) copyPart(f *os.File) error {
 	first, last := int64(0), o.Size-1
 	if text := c.r.Header.Get(copySource + "-Range"); text != "" {
 		_, err := fmt.Sscanf(text+"\n", "bytes=%d-%d\n", &first, &last)
-		if err != nil || first < 0 || first > last || last >= o.Size {
-			return refuse(gofakes3.ErrInvalidArgument, "Write the range as bytes=FIRST-LAST, within the source's %d bytes.", o.Size)
+		if err != nil || first < 0 || first > last {
+			return refuse(gofakes3.ErrInvalidArgument, "Write the range as bytes=FIRST-LAST.")
+		}
+		if last >= o.Size {
+			return refuse(gofakes3.ErrInvalidRange, "The source has only %d bytes.", o.Size)
 		}
 	}
 	if _, err := o.Seek(first, io.SeekStart); err != nil {

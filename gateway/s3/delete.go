@@ -4,8 +4,10 @@ import (
 	"errors"
 	"net/http"
 	"path"
+	"strconv"
 	"strings"
 	"syscall"
+	"time"
 
 	"github.com/rclone/gofakes3"
 
@@ -13,7 +15,14 @@ import (
 )
 
 func (c *call) deleteObject() error {
-	if err := c.remove(gofakes3.ObjectID{Key: c.key, ETag: c.r.Header.Get("If-Match")}); err != nil {
+	id := gofakes3.ObjectID{Key: c.key, ETag: c.r.Header.Get("If-Match"), LastModifiedTime: c.r.Header.Get("X-Amz-If-Match-Last-Modified-Time")}
+	if text := c.r.Header.Get("X-Amz-If-Match-Size"); text != "" {
+		size, err := strconv.ParseInt(text, 10, 64)
+		if id.Size = &size; err != nil {
+			return refuse(gofakes3.ErrInvalidArgument, "X-Amz-If-Match-Size is no number.")
+		}
+	}
+	if err := c.remove(id); err != nil {
 		return err
 	}
 	if err := c.tidy(path.Dir(c.key)); err != nil {
@@ -56,13 +65,17 @@ func (c *call) remove(o gofakes3.ObjectID) error {
 	if err := errors.Join(checkKey(o.Key), c.Step()); err != nil {
 		return err
 	}
-	if o.VersionID != "" && o.VersionID != "null" || o.Size != nil || o.LastModifiedTime != "" {
-		return refuse(gofakes3.ErrNotImplemented, "A deletion takes only a key and an ETag.")
+	if o.VersionID != "" && o.VersionID != "null" {
+		return refuse(gofakes3.ErrNotImplemented, "A deletion takes no version.")
+	}
+	meets, err := deletable(o)
+	if err != nil {
+		return err
 	}
 	if err := c.root.MayRemove(o.Key); err != nil {
 		return unlessGone(err)
 	}
-	return c.ifUnchanged(o.Key, o.ETag, func() error {
+	err = c.ifUnchanged(o.Key, meets, func() error {
 		name, folder := strings.CutSuffix(o.Key, "/")
 		info, err := c.root.Lstat(name)
 		switch {
@@ -77,4 +90,26 @@ func (c *call) remove(o gofakes3.ObjectID) error {
 		}
 		return err
 	})
+	if err != nil && o.ETag == "" && explain(err).code == gofakes3.ErrNoSuchKey { // only an ETag needs an object
+		return nil
+	}
+	return err
+}
+
+// deletable returns what an object must meet to be deleted, or nil.
+func deletable(id gofakes3.ObjectID) (func(*object) bool, error) {
+	if id.ETag == "" && id.Size == nil && id.LastModifiedTime == "" {
+		return nil, nil
+	}
+	at, err := http.ParseTime(id.LastModifiedTime)
+	if err != nil {
+		at, err = time.Parse(time.RFC3339, id.LastModifiedTime)
+	}
+	if err != nil && id.LastModifiedTime != "" {
+		return nil, refuse(gofakes3.ErrInvalidArgument, "The time of the last change is no date.")
+	}
+	return func(o *object) bool {
+		return (id.ETag == "" || matches(id.ETag, o.ETag)) && (id.Size == nil || *id.Size == o.Size) &&
+			(id.LastModifiedTime == "" || at.Unix() == o.info.ModTime().Unix())
+	}, nil
 }

@@ -189,7 +189,7 @@ func (c *call) encode(key string) string {
 	if c.query.Get("encoding-type") != "url" {
 		return key
 	}
-	return strings.ReplaceAll(url.QueryEscape(key), "%2F", "/")
+	return respell.Replace(url.QueryEscape(key))
 }
 
 // number returns a parameter of the query, cut down to limit.
@@ -248,9 +248,10 @@ func (c *call) listObjects() error {
 	}
 	return c.reply("ListBucketResult", struct {
 		gofakes3.ListBucketResultBase
-		KeyCount                                             int    // also if it is 0, which gofakes3 leaves out
-		StartAfter, ContinuationToken, NextContinuationToken string `xml:",omitempty"`
-	}{l.result(), len(l.objects) + len(l.prefixes), c.encode(marker), c.query.Get("continuation-token"), next})
+		KeyCount                          int      // also if it is 0, which gofakes3 leaves out
+		StartAfter, NextContinuationToken string   `xml:",omitempty"`
+		ContinuationToken                 []string // as it was given, also if it is empty
+	}{l.result(), len(l.objects) + len(l.prefixes), c.encode(marker), next, c.query["continuation-token"]})
 }
 
 // listVersions shows each object as its only version. Tools empty buckets by it.
@@ -270,3 +271,6 @@ func (c *call) listVersions() error {
 		Version       []gofakes3.Version
 	}{l.result(), c.encode(l.next), versions})
 }
+
+// respell makes an escaped key read the same to decoders of paths and of queries.
+var respell = strings.NewReplacer("%2F", "/", "+", "%20")

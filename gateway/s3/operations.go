@@ -51,7 +51,7 @@ var operations = map[string]operation{
 	"GET object partNumber":  {handle: (*call).getObject, public: getObject},
 	"HEAD object partNumber": {handle: (*call).getObject, public: getObject},
 	"PUT object":             {handle: (*call).putObject, takes: conditions + description + origin + "body Metadata-Directive Tagging-Directive"},
-	"DELETE object":          {handle: (*call).deleteObject, takes: "If-Match"},
+	"DELETE object":          {handle: (*call).deleteObject, takes: "If-Match If-Match-Size If-Match-Last-Modified-Time"},
 	"GET object attributes":  {handle: (*call).getAttributes},
 	"GET object acl":         {handle: (*call).getObjectACL},
 	"PUT object acl":         {handle: (*call).putObjectACL, takes: "body Acl"},

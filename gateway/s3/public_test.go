@@ -200,3 +200,47 @@ func FuzzWildcard(f *testing.F) {
 		}
 	})
 }
+
+func TestPrivateIsRefusedWhereOtherUsersReach(t *testing.T) {
+	s := serve(t)
+	s.put("anna/a", "honey")
+	s.put("team/a", "honey")
+	must(0, os.Symlink("../team", s.path("anna/link")))
+	answers := func(want string, lines ...string) {
+		t.Helper()
+		for _, line := range lines {
+			for _, acl := range []string{"private", "bucket-owner-read"} {
+				s.same(line+s.signed(line, "", aclHeader, acl), line+want)
+			}
+		}
+	}
+	folder := func(user, dir string) { must(0, users.SetFolder(s.users, users.Folder{User: user, Path: dir})) }
+	must(users.AddS3Key(s.users, "anna", users.Scope{}))
+	must(users.AddS3Key(s.users, "otto", users.Scope{Buckets: []string{"other"}}))
+	answers("200", "PUT /pot", "PUT /pot/team/a", "PUT /pot/team/a?acl")
+	answers("NotImplemented", "PUT /other")
+
+	must(users.AddS3Key(s.users, "otto", users.Scope{ReadOnly: true}))
+	answers("NotImplemented", "PUT /new", "PUT /pot?acl", "PUT /pot/b", "POST /pot/b?uploads", "PUT /pot/anna/a?acl")
+	answers("BucketAlreadyOwnedByYou", "PUT /pot")
+	s.same(s.signed("PUT /pot/b", "", aclHeader, "private", copySource, "pot/anna/a"), "NotImplemented")
+	s.same(s.signed("PUT /pot/anna/a?acl", strings.TrimPrefix(s.signed("GET /pot/anna/a?acl", ""), "200 ")), "NotImplemented")
+	s.same(s.signed("PUT /pot/team/a", "", aclHeader, "bucket-owner-full-control"), "200")
+
+	folder(users.Everybody, s.path(users.EachUser))
+	folder(users.Everybody, s.path("team"))
+	must(users.AddS3Key(s.users, "boss", users.Scope{}))
+	folder("boss", s.dir)
+	answers("200", "PUT /pot/anna/a", "PUT /pot/anna/new/a")
+	answers("NotImplemented", "PUT /pot/team/b", "PUT /pot/anna/link/b", "PUT /pot/anna/link/new/b")
+	answers("BucketAlreadyOwnedByYou", "PUT /pot")
+	for _, name := range []string{"otto", users.Anonymous} {
+		folder(name, s.path("anna/new"))
+		answers("NotImplemented", "PUT /pot/anna/new/a")
+		answers("200", "PUT /pot/anna/a")
+		must(users.RemoveFolder(s.users, name, s.path("anna/new")))
+	}
+	folder(users.Everybody, s.path(""))
+	answers("NotImplemented", "PUT /pot/anna/a")
+	s.same(fmt.Sprint(must(os.ReadDir(s.dir)), s.tree()), "[d pot/]anna anna/a anna/link anna/new anna/new/a team team/a")
+}

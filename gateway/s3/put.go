@@ -82,7 +82,7 @@ func (b both) Write(p []byte) (int, error) {
 // store makes the object of the request from what fill writes. It appears whole and synced, or not
 // at all. fill learns the size of the object that goes, and should stage as much.
 func (c *call) store(r *record, fill func(f *os.File, replaced int64) error) (err error) {
-	if err := c.ifUnchanged(c.key, c.r.Header.Get("If-Match"), c.checkAbsent); err != nil {
+	if err := c.ifWanted(c.checkAbsent); err != nil {
 		return err // before the body is sent
 	}
 	name, folder := strings.CutSuffix(c.key, "/")
@@ -125,7 +125,7 @@ func (c *call) store(r *record, fill func(f *os.File, replaced int64) error) (er
 	case folder:
 		err = c.mark(name, record{Folder: true, Headers: r.Headers, Tags: r.Tags, Public: r.Public})
 	default:
-		err = c.ifUnchanged(c.key, c.r.Header.Get("If-Match"), func() error { return c.publish(temp) })
+		err = c.ifWanted(func(absent bool) error { return c.publish(temp, absent) })
 	}
 	if err != nil {
 		return err
@@ -194,23 +194,38 @@ func (c *call) seal(f *os.File, name string, r *record) error {
 	return c.Step() // a client that gave up may have written a newer object since
 }
 
-func (c *call) checkAbsent() error {
-	switch c.r.Header.Get("If-None-Match") {
-	case "":
-		return nil
-	case "*":
-		o, err := openObject(c.root, c.key)
-		if err != nil {
-			return nil // publish decides
+// ifWanted calls change if the key meets the request's conditions. absent: no object may be
+// replaced.
+func (c *call) ifWanted(change func(absent bool) error) error {
+	wanted, unwanted := c.r.Header.Get("If-Match"), c.r.Header.Get("If-None-Match")
+	var meets func(*object) bool
+	if wanted != "" || unwanted != "" && unwanted != "*" {
+		meets = func(o *object) bool {
+			return (wanted == "" || matches(wanted, o.ETag)) && (unwanted == "" || !matches(unwanted, o.ETag))
 		}
-		o.Close()
-		return errCondition
 	}
-	return refuse(gofakes3.ErrNotImplemented, "A write takes only If-None-Match: *.")
+	called := false
+	err := c.ifUnchanged(c.key, meets, func() error { called = true; return change(unwanted == "*") })
+	if err != nil && !called && wanted == "" && explain(err).code == gofakes3.ErrNoSuchKey {
+		return c.ifUnchanged(c.key, nil, func() error { return change(true) })
+	}
+	return err
 }
 
-func (c *call) publish(temp string) error {
-	if c.r.Header.Get("If-None-Match") == "" {
+func (c *call) checkAbsent(absent bool) error {
+	if !absent {
+		return nil
+	}
+	o, err := openObject(c.root, c.key)
+	if err != nil {
+		return nil // publish decides
+	}
+	o.Close()
+	return errCondition
+}
+
+func (c *call) publish(temp string, absent bool) error {
+	if !absent {
 		return c.root.Rename(temp, c.key)
 	}
 	err := c.root.RenameNew(temp, c.key)
@@ -220,13 +235,13 @@ func (c *call) publish(temp string) error {
 	return err
 }
 
-// ifUnchanged calls change if the key has one of the ETags, or none is given. The mutex keeps other
-// writes of this gateway out, the file's lock conditional writes of other gateways.
-func (c *call) ifUnchanged(key, etags string, change func() error) error {
+// ifUnchanged calls change if the key's object meets a condition, or none is given. The mutex keeps
+// other writes of this gateway out, the file's lock conditional writes of other gateways.
+func (c *call) ifUnchanged(key string, meets func(*object) bool, change func() error) error {
 	mu := &c.commits[crc32.ChecksumIEEE([]byte(key))%uint32(len(c.commits))]
 	mu.Lock()
 	defer mu.Unlock()
-	if etags == "" {
+	if meets == nil {
 		return change()
 	}
 	o, err := openObject(c.root, key)
@@ -234,7 +249,7 @@ func (c *call) ifUnchanged(key, etags string, change func() error) error {
 		return err
 	}
 	defer o.Close()
-	if !matches(etags, o.ETag) {
+	if !meets(o) {
 		return errCondition
 	}
 	unlock, err := served.TryLock(o.File)

@@ -145,3 +145,27 @@ func TestACopyIsOneVersion(t *testing.T) {
 	c := &call{Work: s.server.Load().dir.Work(s.request("PUT /pot/b", ""))}
 	s.same(string(explain(c.copyFrom(copied, source, source.Size)).code), "SlowDown")
 }
+
+func TestConditionsOnSizeTimeAndOtherETags(t *testing.T) {
+	s := serve(t)
+	s.same(s.signed("PUT /pot/a", "first", "If-None-Match", "other"), "200")
+	s.same(s.signed("PUT /pot/a", "second", "If-None-Match", "other"), "200")
+	s.same(s.signed("PUT /pot/a", "third", "If-None-Match", *s.head("a").ETag), "PreconditionFailed")
+	const size, date = "X-Amz-If-Match-Size", "X-Amz-If-Match-Last-Modified-Time"
+	for _, c := range [][3]string{
+		{size, "5", "PreconditionFailed"}, {size, "six", "InvalidArgument"}, {date, "Sat, 01 Jan 2000 00:00:00 GMT", "PreconditionFailed"}, {date, "today", "InvalidArgument"},
+	} {
+		s.same(s.signed("DELETE /pot/a", "", c[0], c[1]), c[2])
+	}
+	list := func(id types.ObjectIdentifier) string {
+		id.Key = new("a")
+		return fmt.Sprint(len(must(s.DeleteObjects(t.Context(), &sdk.DeleteObjectsInput{Bucket: bucket, Delete: &types.Delete{Objects: []types.ObjectIdentifier{id}}})).Deleted))
+	}
+	s.same(list(types.ObjectIdentifier{Size: new(int64(5))})+s.read("a"), "0second")
+	s.same(list(types.ObjectIdentifier{Size: new(int64(6)), LastModifiedTime: s.head("a").LastModified})+s.read("a"), "1NoSuchKey")
+	s.same(s.signed("DELETE /pot/a", "", size, "5"), "204")
+
+	s.put("a b+c", "honey")
+	text := s.signed("GET /pot?list-type=2&encoding-type=url&continuation-token=", "")
+	s.same(fmt.Sprint(strings.Contains(text, "<Key>a%20b%2Bc<"), strings.Contains(text, "<ContinuationToken></")), "true true")
+}

@@ -135,7 +135,7 @@ func (c *call) serve() (err error) {
 	if op.handle == nil {
 		return c.unconfigured(name)
 	}
-	if c.r.Header.Get(aclHeader) == "private" && !c.reads() {
+	if c.wantsPrivate() {
 		if err := c.checkPrivate(); err != nil {
 			return err
 		}

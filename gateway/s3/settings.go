@@ -69,7 +69,7 @@ func (s setting) unset(c *call) error { return c.set(s, nil, http.StatusNoConten
 
 // amend changes the record of the request's object and answers.
 func (c *call) amend(change func(*record), status int) error {
-	err := c.ifUnchanged(c.key, "*", func() error {
+	err := c.ifUnchanged(c.key, func(*object) bool { return true }, func() error {
 		o, err := openObject(c.root, c.key) // again, under the lock
 		if err != nil {
 			return err

@@ -14,6 +14,7 @@ import (
 	"net/netip"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -252,6 +253,23 @@ func (f *File) refresh() error {
 	}
 	clear(f.good)
 	return nil
+}
+
+// Logins returns the users who can log in, except those who have only keys for other buckets.
+func (f *File) Logins(bucket string) ([]string, error) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	err := f.refresh()
+	names := slices.Collect(maps.Keys(f.hashes))
+	for _, keys := range f.keys {
+		for _, k := range keys {
+			if k.Reaches(bucket) {
+				names = append(names, k.User)
+			}
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names), err
 }
 
 // Unchanged returns a function that reports whether name's password is still what it is now.

@@ -1,0 +1,133 @@
+package access
+
+import (
+	"context"
+	"io/fs"
+	"path"
+	"slices"
+	"sync"
+
+	"github.com/honeyant/honeyant/gateway/users"
+)
+
+// Door is a served directory, and who may come to it.
+type Door struct {
+	Dir     string
+	Files   func() (fs.FS, bool) // in which Dir lies; nil for those of this machine
+	Visitor Visitor              // without a name
+	Public  bool                 // no login is needed
+	Logins  []string             // of the site, beside those of the users file
+}
+
+// top returns the real path of the directory, if it is known.
+func (d *Door) top() (string, bool) {
+	if d.Files == nil {
+		return RealPath(d.Dir), true
+	}
+	files, ok := d.Files()
+	if !ok {
+		return "", false
+	}
+	info, err := fs.Stat(files, d.Dir)
+	if err != nil {
+		return "", false
+	}
+	top := realPath(info, "")
+	return top, top != ""
+}
+
+// doors has the context of each *Door of this process.
+var doors sync.Map
+
+// Announce makes a door known to Private until ctx ends.
+func Announce(ctx context.Context, d Door) {
+	doors.Store(&d, ctx)
+	context.AfterFunc(ctx, func() { doors.Delete(&d) })
+}
+
+// Private reports whether no door lets anybody but who reach a name, or anything below it. The name
+// need not exist. bucket is the one that it lies in, for keys that are limited to others.
+//
+// Whoever was given a folder above who's own is an administrator, and does not count.
+func (v *View) Private(name, bucket string, who Visitor) (bool, error) {
+	w := &walk{View: v, need: pass, follow: true}
+	var p string
+	if w.run("stat", name, func(at place) error { p = at.path; return notLink(at) }) != nil {
+		p = path.Join(w.reached, path.Join(w.todo...))
+	}
+	q := privacy{secrets: v.secrets, path: v.secrets.unmount(path.Clean(p)), bucket: bucket, user: who.Name}
+	for _, f := range v.folders {
+		if at := v.secrets.unmount(f.Path); (f.Private || f.User == who.Name) && within(q.path, at) && (q.own == "" || within(q.own, at)) {
+			q.own = at
+		}
+	}
+	// Other gateways may use the same users file, so its folders for anonymous count in any case.
+	_, limited, err := who.Users.Folders("")
+	if err != nil {
+		return false, err
+	}
+	all := []*Door{{Dir: v.alias, Visitor: Visitor{Users: who.Users}, Public: limited}}
+	for d, life := range doors.Range {
+		if life.(context.Context).Err() == nil {
+			all = append(all, d.(*Door))
+		}
+	}
+	for _, d := range all {
+		if shared, err := q.through(d); shared || err != nil {
+			return false, err
+		}
+	}
+	return true, nil
+}
+
+// privacy is one call of Private. Its paths in a colony lie below volumePoint.
+type privacy struct {
+	secrets      *secrets
+	path, own    string // own: the user's outermost folder above path, or ""
+	bucket, user string
+}
+
+// through reports whether somebody else reaches the path through a door.
+func (q privacy) through(d *Door) (bool, error) {
+	top, ok := d.top()
+	if !ok {
+		return false, nil
+	}
+	rest, inside := below(q.path, q.secrets.unmount(top))
+	if !inside && !within(q.secrets.unmount(top), q.path) {
+		return false, nil
+	} else if !inside {
+		rest = ""
+	}
+	alias := top
+	if d.Files == nil {
+		alias = d.Dir
+	}
+	names := slices.Clone(d.Logins)
+	if d.Public {
+		names = append(names, "")
+	}
+	if d.Visitor.Users != nil {
+		known, err := d.Visitor.Users.Logins(q.bucket)
+		if err != nil {
+			return false, err
+		}
+		names = append(names, known...)
+	}
+	for _, name := range slices.DeleteFunc(names, func(name string) bool { return name == q.user }) {
+		other := d.Visitor
+		other.Name = name
+		r, err := newRules(context.Background(), top, alias, other, q.secrets)
+		if err != nil {
+			return false, err
+		}
+		r.folders = slices.DeleteFunc(r.folders, func(f users.Folder) bool {
+			at := q.secrets.unmount(f.Path)
+			return f.User == name && q.own != "" && at != q.own && within(q.own, at)
+		})
+		if r.granted(join(top, rest)) >= pass {
+			return true, nil
+		}
+	}
+	return false, nil
+}
