@@ -7,12 +7,11 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
-	"os"
-	"strings"
 
 	"github.com/aws/aws-sdk-go-v2/config"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/typed/saved"
 )
 
 // Credentials sign requests. The zero value sends them unsigned, for public buckets. Printing or
@@ -46,14 +45,14 @@ func LoadProfile(ctx context.Context, name string) (Profile, error) {
 	fail := func(err error) (Profile, error) {
 		return Profile{}, honeyant.E("bucket.LoadProfile", honeyant.Invalid, "", err)
 	}
-	env := func(key string) string { return strings.TrimSpace(os.Getenv(key)) }
+	env := saved.Env
 	named := cmp.Or(name, env("AWS_PROFILE"))
-	keys, done, err := asUTF8(cmp.Or(env("AWS_SHARED_CREDENTIALS_FILE"), config.DefaultSharedCredentialsFilename()))
+	keys, done, err := saved.AsUTF8(cmp.Or(env("AWS_SHARED_CREDENTIALS_FILE"), config.DefaultSharedCredentialsFilename()))
 	if err != nil {
 		return fail(err)
 	}
 	defer done()
-	settings, done, err := asUTF8(cmp.Or(env("AWS_CONFIG_FILE"), config.DefaultSharedConfigFilename()))
+	settings, done, err := saved.AsUTF8(cmp.Or(env("AWS_CONFIG_FILE"), config.DefaultSharedConfigFilename()))
 	if err != nil {
 		return fail(err)
 	}

@@ -8,6 +8,8 @@ import (
 
 	"golang.org/x/text/encoding/unicode"
 	"golang.org/x/text/transform"
+
+	"github.com/honeyant/honeyant/internal/typed/saved"
 )
 
 // mostSecret is the longest that a password or address may be.
@@ -20,7 +22,7 @@ const SecretHelp = "- reads the value from standard input, @FILE from a file and
 func Secret(value string) (string, error) {
 	var from io.Reader
 	if name, ok := strings.CutPrefix(value, "env:"); ok {
-		text := strings.TrimSpace(os.Getenv(name))
+		text := saved.Env(name)
 		if text == "" {
 			return "", Usagef("the variable %s is empty or not set", name)
 		}

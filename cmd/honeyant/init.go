@@ -13,6 +13,7 @@ import (
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/cmd/command"
 	"github.com/honeyant/honeyant/config"
+	"github.com/honeyant/honeyant/internal/typed/saved"
 	"github.com/honeyant/honeyant/internal/typed/sheet"
 	"github.com/honeyant/honeyant/node"
 )
@@ -108,7 +109,7 @@ func newJoin(o *options) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			joined, err := node.Join(cmd.Context(), place, admin.Join{Address: args[0], Token: token})
+			joined, err := node.Join(cmd.Context(), place, admin.Join{Address: args[0], Token: saved.Trim(token)})
 			if errors.Is(err, honeyant.Unavailable) {
 				return fmt.Errorf("%w\nIs `honeyant serve` running there, and its port open to this machine?", err)
 			}

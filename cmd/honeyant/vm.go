@@ -18,6 +18,8 @@ import (
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/cmd/command"
 	"github.com/honeyant/honeyant/config"
+	"github.com/honeyant/honeyant/internal/typed/saved"
+	"github.com/honeyant/honeyant/internal/typed/sheet"
 	"github.com/honeyant/honeyant/vm"
 )
 
@@ -89,7 +91,7 @@ func knowsAWS() bool {
 
 func digitalOceanToken() string {
 	for _, name := range []string{"DIGITALOCEAN_ACCESS_TOKEN", "DIGITALOCEAN_TOKEN"} {
-		if token := os.Getenv(name); token != "" {
+		if token := saved.Env(name); token != "" {
 			return token
 		}
 	}
@@ -98,10 +100,13 @@ func digitalOceanToken() string {
 		return ""
 	}
 	text, err := os.ReadFile(filepath.Join(dir, "doctl", "config.yaml"))
+	if err == nil {
+		text, err = sheet.Text(text)
+	}
 	if err != nil {
 		return ""
 	}
-	return doctlToken(string(text))
+	return doctlToken(strings.ReplaceAll(string(text), "\r", "\n"))
 }
 
 // doctlToken returns the token that doctl uses: that of the context that `doctl auth switch` has

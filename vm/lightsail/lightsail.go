@@ -25,6 +25,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/advice"
+	"github.com/honeyant/honeyant/internal/typed/saved"
 	"github.com/honeyant/honeyant/vm"
 )
 
@@ -46,7 +47,7 @@ type Provider struct {
 // or from the machine's role. Errors: Permission without credentials.
 func Open(ctx context.Context) (*Provider, error) {
 	const op = "lightsail.Open"
-	cfg, err := config.LoadDefaultConfig(ctx, config.WithHTTPClient(http.NewBuildableClient().WithTimeout(callTime)))
+	cfg, err := loadConfig(ctx)
 	if err != nil {
 		return nil, honeyant.E(op, honeyant.Invalid, "configuration of AWS", err)
 	}
@@ -58,6 +59,29 @@ func Open(ctx context.Context) (*Provider, error) {
 		p.region = firstRegion
 	}
 	return p, nil
+}
+
+// loadConfig is the SDK's, for files and variables that were saved on any system.
+func loadConfig(ctx context.Context) (aws.Config, error) {
+	keys, done, err := saved.AsUTF8(cmp.Or(saved.Env("AWS_SHARED_CREDENTIALS_FILE"), config.DefaultSharedCredentialsFilename()))
+	if err != nil {
+		return aws.Config{}, err
+	}
+	defer done()
+	settings, done, err := saved.AsUTF8(cmp.Or(saved.Env("AWS_CONFIG_FILE"), config.DefaultSharedConfigFilename()))
+	if err != nil {
+		return aws.Config{}, err
+	}
+	defer done()
+	cfg, err := config.LoadDefaultConfig(ctx, config.WithHTTPClient(http.NewBuildableClient().WithTimeout(callTime)),
+		config.WithSharedCredentialsFiles([]string{keys}), config.WithSharedConfigFiles([]string{settings}))
+	found := cfg.Credentials
+	cfg.Credentials = aws.CredentialsProviderFunc(func(ctx context.Context) (aws.Credentials, error) {
+		c, err := found.Retrieve(ctx)
+		c.AccessKeyID, c.SecretAccessKey, c.SessionToken = saved.Trim(c.AccessKeyID), saved.Trim(c.SecretAccessKey), saved.Trim(c.SessionToken)
+		return c, err
+	})
+	return cfg, err
 }
 
 // Name returns the provider's.
