@@ -21,6 +21,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
+	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/node/commands"
 	"github.com/honeyant/honeyant/trash"
 )
@@ -81,7 +82,7 @@ func claimedVersion(mount fs.FS, name string) (version int64, err error) {
 	return version, err
 }
 
-// checkFile checks a file's bytes, owner and mode, and whether the stranger can read it.
+// checkFile checks a file's bytes, owner, mode and ACL, and whether the stranger can read it.
 func (p *program) checkFile(top, name string, want file) {
 	p.do(op{Do: other, Key: path.Join(top, name)}, func(o *op) error {
 		switch version, err := readVersion(p.path(o.Key)); {
@@ -96,6 +97,14 @@ func (p *program) checkFile(top, name string, want file) {
 		}
 		if uid := int(info.Sys().(*syscall.Stat_t).Uid); info.Mode() != want.Mode || uid != want.UID {
 			return violated("it has %s of user %d, not %s of user %d", info.Mode(), uid, want.Mode, want.UID)
+		}
+		list := make([]byte, 256)
+		n, err := unix.Getxattr(p.path(o.Key), record.XattrAccess, list)
+		if err != nil && !errors.Is(err, unix.ENODATA) {
+			return err
+		}
+		if list = list[:max(n, 0)]; !slices.Equal(list, want.acl()) {
+			return violated("it has the ACL %x, not %x", list, want.acl())
 		}
 		return p.asStranger(func(mount fs.FS) error {
 			_, err := claimedVersion(mount, o.Key)
@@ -297,7 +306,7 @@ func (x *mixer) checkCopies(name string, attempt int) error {
 			}
 		}
 		inBucket := on["bucket"]
-		if delete(on, "bucket"); len(on) < min(need, x.Living) || p.Bucket && !inBucket {
+		if delete(on, "bucket"); len(on) < min(need, x.Living) && !(p.Tier && inBucket) || p.Bucket && !inBucket {
 			return fmt.Errorf("its directory asks for %+v, but a chunk is on %+v (%s)", p, c.Replicas, why.Policy)
 		}
 	}

@@ -30,10 +30,14 @@ func limited(name string) bool { return strings.HasPrefix(name, "quota") }
 type policy struct {
 	Copies int
 	Bucket bool // has one of them
+	Tier   bool // idle data may be in the bucket alone
 }
 
 // There is no single copy on a machine: status would then promise nothing.
-var policies = []policy{{}, {2, false}, {3, false}, {3, false}, {2, true}, {3, true}, {1, true}}
+var policies = []policy{
+	{}, {Copies: 2}, {Copies: 3}, {Copies: 3}, {Copies: 2, Bucket: true}, {Copies: 3, Bucket: true}, {Copies: 1, Bucket: true},
+	{Copies: 2, Tier: true}, {Copies: 3, Tier: true},
+}
 
 // file is what a name leads to.
 type file struct {
@@ -41,10 +45,11 @@ type file struct {
 	Size           int
 	Mode           fs.FileMode
 	UID            int
+	Barred         bool // an ACL keeps the stranger out
 }
 
 // public reports whether the stranger may read the file under a name.
-func (f file) public(name string) bool { return f.Mode&0o004 != 0 && !private(name) }
+func (f file) public(name string) bool { return f.Mode&0o004 != 0 && !f.Barred && !private(name) }
 
 // tree is directories with files in them.
 type tree struct {

@@ -17,7 +17,12 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/bucket/buckettest"
+	"github.com/honeyant/honeyant/meta/acl"
+	"github.com/honeyant/honeyant/meta/record"
+	"github.com/honeyant/honeyant/node/commands"
 )
 
 // The workload mixed has a tree for each machine, and its model in a file of the host. One program
@@ -39,7 +44,7 @@ type mixer struct {
 // A step that finds nothing to work on does nothing.
 var mixedSteps = []func(*mixer){
 	(*mixer).mkdir, (*mixer).mkdir, (*mixer).setPolicy, (*mixer).renameDir, (*mixer).removeDir, (*mixer).undeleteDir,
-	(*mixer).create, (*mixer).create, (*mixer).create, (*mixer).create, (*mixer).overwrite, (*mixer).overwrite, (*mixer).chmod,
+	(*mixer).create, (*mixer).create, (*mixer).create, (*mixer).create, (*mixer).overwrite, (*mixer).overwrite, (*mixer).chmod, (*mixer).setACL,
 	(*mixer).copy, (*mixer).copy, (*mixer).link, (*mixer).rename, (*mixer).rename, (*mixer).rename,
 	(*mixer).remove, (*mixer).remove, (*mixer).remove, (*mixer).undelete, (*mixer).undelete,
 	(*mixer).snapshot, (*mixer).restore, (*mixer).restoreDir, (*mixer).pry,
@@ -154,7 +159,10 @@ func (x *mixer) change(what string, inModel func(*model), call func() error) {
 }
 
 func (x *mixer) applyPolicy(dir string, p policy) error {
-	words := []string{"policy", "set", x.at(dir), fmt.Sprint("copies=", p.Copies), "bucket=off", "placement=spread"}
+	if p.Tier {
+		return x.applyTier(dir, p)
+	}
+	words := []string{"policy", "set", x.at(dir), fmt.Sprint("copies=", p.Copies), "bucket=off", "placement=spread", "tier=off"}
 	switch {
 	case p.Copies == 0:
 		words = []string{"policy", "rm", x.at(dir)}
@@ -164,6 +172,24 @@ func (x *mixer) applyPolicy(dir string, p policy) error {
 		words[4] = "bucket=" + buckettest.Name
 	}
 	return x.honeyant(words...)
+}
+
+// applyTier asks the daemon itself: with the command's shortest time, a minute, audits would keep all
+// data warm.
+func (x *mixer) applyTier(dir string, p policy) error {
+	var stores []admin.StoreStatus
+	if err := x.ask("store.ls", nil, &stores); err != nil {
+		return err
+	}
+	at := slices.IndexFunc(stores, func(s admin.StoreStatus) bool { return s.Bucket == buckettest.Name })
+	if at < 0 {
+		return errors.New("the bucket is not listed")
+	}
+	tier, err := honeyant.ParseStoreID(stores[at].ID)
+	if err != nil {
+		return err
+	}
+	return x.ask("policy.set", commands.PolicyRequest{Path: x.at(dir), Policy: honeyant.Policy{Copies: uint8(p.Copies), Tier: tier, After: 3 * time.Second}}, nil)
 }
 
 func (x *mixer) mkdir() {
@@ -218,7 +244,28 @@ func (x *mixer) newVersion(f file) file {
 
 func (x *mixer) newFile(f file) file {
 	f.Inode, f.Mode, f.UID = unique(), pick(x.chance, []fs.FileMode{0o600, 0o644, 0o644}), pick(x.chance, []int{0, owner})
+	f.Barred = x.chance.IntN(4) == 0
 	return f
+}
+
+// permit gives a file its mode, and its ACL if it has one.
+func (f file) permit(to *os.File) error {
+	if !f.Barred {
+		return to.Chmod(f.Mode)
+	}
+	return unix.Fsetxattr(int(to.Fd()), record.XattrAccess, f.acl(), 0)
+}
+
+func (f file) acl() []byte {
+	if !f.Barred {
+		return nil
+	}
+	entry := func(tag uint16, perm fs.FileMode) acl.Entry {
+		return acl.Entry{Tag: tag, Perm: uint16(perm & 7), ID: acl.NoID}
+	}
+	return acl.List{
+		entry(acl.UserObj, f.Mode>>6), {Tag: acl.User, ID: stranger}, entry(acl.GroupObj, 4), entry(acl.Mask, f.Mode>>3), entry(acl.Other, f.Mode),
+	}.Bytes()
 }
 
 // edit changes an open file and syncs it.
@@ -238,7 +285,7 @@ func (x *mixer) makeFile(name string, f file, fill func(*os.File) error) error {
 	dir := x.at(dirOf(name))
 	err := durably(dir, func() error {
 		return x.edit(name, os.O_CREATE|os.O_EXCL, func(to *os.File) error {
-			return cmp.Or(to.Chown(f.UID, f.UID), to.Chmod(f.Mode), fill(to))
+			return cmp.Or(to.Chown(f.UID, f.UID), f.permit(to), fill(to))
 		})
 	})
 	if errors.Is(err, syscall.EDQUOT) && durably(dir, func() error { return os.Remove(x.at(name)) }) == nil {
@@ -314,6 +361,19 @@ func (x *mixer) chmod() {
 		f := x.Files[name]
 		f.Mode ^= 0o044
 		x.alter("chmod", name, f, func(to *os.File) error { return to.Chmod(f.Mode) })
+	}
+}
+
+func (x *mixer) setACL() {
+	if name := oneOf(x, x.Files, nil); name != "" {
+		f := x.Files[name]
+		f.Barred = !f.Barred
+		x.alter("setfacl", name, f, func(to *os.File) error {
+			if f.Barred {
+				return f.permit(to)
+			}
+			return unix.Fremovexattr(int(to.Fd()), record.XattrAccess)
+		})
 	}
 }
 
