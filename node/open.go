@@ -70,7 +70,7 @@ func (n *Node) streams() int { return max(4, int(n.pools.Streams/streamBytes/2))
 // sessionOptions are how this node reaches the metadata leader.
 func (n *Node) sessionOptions(name string) remote.Options {
 	return remote.Options{Caller: n.calls.meta, Local: n.locator.localLeader, Leader: n.locator.leaderHint, Candidates: n.locator.voters,
-		Node: n.identity.Self(), Name: name, Deadline: n.cfg.CallDeadline, Log: n.log, Level: n.level}
+		Node: n.identity.Self(), Name: name, Deadline: n.cfg.CallDeadline, Log: n.log, Level: n.level, Clock: n.parts.Clock}
 }
 
 // serveProtocols begins to answer the other nodes.

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
@@ -43,6 +44,8 @@ type Parts struct {
 	Cloud func(ctx context.Context) bench.Host
 	// Buckets carries the requests to buckets.
 	Buckets http.RoundTripper
+	// Clock keeps running during suspend; leases expire by it too. See remote.Options.Clock.
+	Clock func() time.Duration
 
 	key *diskkey.Key // set by unlock
 }
