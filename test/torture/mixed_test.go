@@ -174,8 +174,8 @@ func (x *mixer) applyPolicy(dir string, p policy) error {
 	return x.honeyant(words...)
 }
 
-// applyTier asks the daemon itself: with the command's shortest time, a minute, audits would keep all
-// data warm.
+// applyTier asks the daemon itself: with the command's shortest time, a minute, audits would keep
+// all data warm.
 func (x *mixer) applyTier(dir string, p policy) error {
 	var stores []admin.StoreStatus
 	if err := x.ask("store.ls", nil, &stores); err != nil {
