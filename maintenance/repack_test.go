@@ -462,3 +462,28 @@ func (d before) Do(ctx context.Context, op meta.Op) (meta.Reply, error) {
 	}
 	return reply, err
 }
+
+// The leader would refuse each move, so a rewrite would only waste the stores' time.
+func TestRepackSkipsAChunkOfSeveralPolicies(t *testing.T) {
+	run(t, 2, func(r *rig) {
+		r.ok(meta.RaiseLevel(3))
+		c := newContent(r, 2)
+		id := c.pack("a", 10)
+		for i := range 8 {
+			c.unlink(fmt.Sprintf("a%d", i))
+		}
+		dir := r.ok(&meta.Make{Volume: 1, Parent: honeyant.RootIno, Name: "pinned", Mode: honeyant.ModeDir | 0o755}).(*meta.EntryReply).Attr.Ino
+		r.ok(&meta.SetPolicy{Volume: 1, Ino: dir, Policy: honeyant.Policy{Copies: 1, Placement: honeyant.PlacePinned, Pinned: []honeyant.StoreID{1}}})
+		r.ok(&meta.Link{Volume: 1, Ino: c.ino("a9"), Parent: dir, Name: "a9"})
+		r.start()
+		<-time.After(3 * time.Hour)
+		c.mu.Lock()
+		if len(c.bytes) != 1 {
+			t.Errorf("%d chunks were written beside %v", len(c.bytes)-1, id)
+		}
+		c.mu.Unlock()
+		r.ok(&meta.Unlink{Volume: 1, Parent: dir, Name: "a9"})
+		r.eventually("rewritten", 3*time.Hour, func() bool { return r.packs().Rewritten == 1 })
+		c.check()
+	})
+}

@@ -3,6 +3,7 @@ package meta_test
 import (
 	"fmt"
 	"testing"
+	"time"
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/kv"
@@ -171,5 +172,45 @@ func TestDataIsColdOnlyIfAllItsNamesAllow(t *testing.T) {
 	b.ok(&meta.Link{Volume: 1, Ino: ino, Parent: honeyant.RootIno, Name: "warm"})
 	if c := b.info(id); c.Placement().Asked() != 2 || b.ok(&meta.Counts{Volume: 1}).(*meta.CountsReply).Short != 1 {
 		t.Errorf("still cold: %+v", c)
+	}
+}
+
+// Neither of two policies covers the other, so no new chunk would satisfy both.
+func TestRepackLeavesAChunkOfSeveralPolicies(t *testing.T) {
+	b, _ := newBare(t, 3)
+	b.raise(3)
+	b.retag()
+	old, _ := b.pack(1, "a", "b")
+	pinned := b.dirWith("pinned", honeyant.Policy{Copies: 1, Placement: honeyant.PlacePinned, Pinned: []honeyant.StoreID{1}})
+	b.ok(&meta.Rename{Volume: 1, OldParent: honeyant.RootIno, OldName: "a", NewParent: pinned, NewName: "a"})
+	if c := b.info(old.ID); len(c.Also) != 1 {
+		t.Fatalf("%+v", c)
+	}
+	op := &meta.Repack{Volume: 1, Chunk: old, PolicyAt: b.info(old.ID).PolicyAt}
+	op.Chunk.ID = honeyant.NewChunkID(1, 0, 2)
+	for _, e := range b.find(old.ID) {
+		op.Moves = append(op.Moves, meta.Move{PlacedExtent: e, To: e.ChunkOffset})
+	}
+	if r := b.ok(op).(*meta.RepackReply); r.Moved != 0 {
+		t.Errorf("%d extents moved", r.Moved)
+	}
+}
+
+func TestSharedDataBecomesColdAtTheLatestTimeOfItsNames(t *testing.T) {
+	b, _ := newBare(t, 3)
+	b.raise(3)
+	tier := b.ok(&meta.AddBucket{Key: "k"}).(*meta.StoreReply).Store.ID
+	ino := b.fileIn(b.dirWith("soon", honeyant.Policy{Copies: 3, Tier: tier, After: time.Minute}), "f")
+	id, commit := b.write(ino, 1, rep(1, 1), rep(2, 1), rep(3, 1))
+	b.ok(commit)
+	b.ok(&meta.Link{Volume: 1, Ino: ino, Parent: b.dirWith("late", honeyant.Policy{Tier: tier, After: time.Hour}), Name: "f"})
+	if c := b.info(id); c.Policy.After != time.Hour {
+		t.Errorf("%+v", c)
+	}
+	// The policy with the most copies has the tier, and another has none.
+	b.ok(&meta.Link{Volume: 1, Ino: ino, Parent: honeyant.RootIno, Name: "never"})
+	b.ok(&meta.MarkChunks{Volume: 1, Mark: meta.MarkCold, Chunks: []honeyant.ChunkID{id}})
+	if c := b.info(id); c.Cold || c.Policy.Tier != 0 {
+		t.Errorf("%+v", c)
 	}
 }
