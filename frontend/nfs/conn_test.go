@@ -3,24 +3,29 @@ package nfs
 import (
 	"bytes"
 	"crypto/ed25519"
-	"crypto/rand"
+	cryptorand "crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/binary"
+	"hash/crc32"
 	"io"
+	"math/rand/v2"
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	v4 "github.com/buildbarn/go-xdr/pkg/protocols/nfsv4"
+
+	"github.com/honeyant/honeyant/volume/volumetest"
 )
 
 func TestTLS(t *testing.T) {
 	run(t, func(r *rig, plain *testClient) {
 		public, key, _ := ed25519.GenerateKey(nil)
 		cert := &x509.Certificate{DNSNames: []string{"localhost"}, NotAfter: time.Now().Add(time.Hour)}
-		der, err := x509.CreateCertificate(rand.Reader, cert, cert, public, key)
+		der, err := x509.CreateCertificate(cryptorand.Reader, cert, cert, public, key)
 		r.ok(err)
 		cert, _ = x509.ParseCertificate(der)
 		roots := x509.NewCertPool()
@@ -77,30 +82,79 @@ func TestStalledClientHoldsNobodyUp(t *testing.T) {
 	})
 }
 
-// FuzzOperations sends bytes, and their first parts, as operations on a directory and an open file.
-func FuzzOperations(f *testing.F) {
+// runSmall is run with the least that a server needs, since fuzzers make one for each input.
+func runSmall(t *testing.T, test func(*rig)) {
+	synctest.Test(t, func(t *testing.T) {
+		r := &rig{T: t, colony: volumetest.NewCluster(t, 1, 1<<30)}
+		r.start(Options{Node: 1})
+		test(r)
+		r.allMemoryIsBack()
+		r.s.Close()
+		is(r, "open files", r.s.v.Stats().OpenFiles, 0)
+	})
+}
+
+// variants returns p, and copies of it with some words changed and the end cut off. Starting a
+// server costs far more than a request. The seeds get none, so that ordinary runs stay short.
+func variants(t *testing.T, p []byte) [][]byte {
+	all, chance := [][]byte{p}, rand.New(rand.NewPCG(uint64(crc32.ChecksumIEEE(p)), 0))
+	for len(all) < 100 && !strings.Contains(t.Name(), "/seed#") && len(p) >= 4 {
+		v := slices.Clone(p)
+		for range 1 + chance.IntN(3) {
+			word := []uint32{chance.Uint32N(4), chance.Uint32N(80), 1 << chance.IntN(32), 1<<chance.IntN(33) - 1, chance.Uint32()}
+			binary.BigEndian.PutUint32(v[4*chance.IntN(len(v)/4):], word[chance.IntN(len(word))])
+		}
+		all = append(all, v[:min(len(v), 1+chance.IntN(4*len(v)))])
+	}
+	return all
+}
+
+// someOperations returns a few whole operations, and each number followed by zeros.
+func someOperations() (all [][]byte) {
 	for _, o := range []op{createOp("g", 1), mkdirOp("d"), lockOp(currentID, 0, false), readDirOp(0, 999), getAttrOp(allAttrs.without(writeOnlyAttrs)),
 		writeOp(currentID, 0, []byte("x")), readOp(currentID), exchange("b", 1), setAttrOp(v4.FATTR4_ACL, 1, 0, 3, 7, 1, '5'<<24)} {
 		var b bytes.Buffer
 		o.WriteTo(&b)
-		f.Add(b.Bytes())
+		all = append(all, b.Bytes())
 	}
 	for number := range byte(len(operations) + 1) {
-		f.Add(append([]byte{0, 0, 0, number}, make([]byte, 80)...))
+		all = append(all, append([]byte{0, 0, 0, number}, make([]byte, 80)...))
+	}
+	return all
+}
+
+// tryBytes sends bytes as operations on a directory, and on an open file.
+func (r *rig) tryBytes(c *testClient, p []byte) {
+	for _, before := range []op{saveOp, createOp("f", 1)} {
+		e := c.encode(3, c.sequence(), &v4.NfsArgop4_OP_PUTROOTFH{}, before, saveOp)
+		e.fixed(p)
+		writeRecord(c.conn, e)
+		is(r, "a reply", len(<-c.replies) > 0, true)
+	}
+}
+
+func TestOperationsThatAreCutShort(t *testing.T) {
+	for _, p := range someOperations() {
+		runSmall(t, func(r *rig) {
+			c := r.mount("a")
+			for n := len(p); n > 0; n = min(n-4, n*3/4) {
+				r.tryBytes(c, p[:n])
+			}
+		})
+	}
+}
+
+// FuzzOperations sends bytes as operations on a directory and an open file.
+func FuzzOperations(f *testing.F) {
+	for _, p := range someOperations() {
+		f.Add(p)
 	}
 	f.Fuzz(func(t *testing.T, p []byte) {
-		run(t, func(r *rig, c *testClient) {
-			for n := len(p); n > 0; n = min(n-4, n*3/4) {
-				for _, before := range []op{saveOp, createOp("f", 1)} {
-					e := c.encode(3, c.sequence(), &v4.NfsArgop4_OP_PUTROOTFH{}, before, saveOp)
-					e.fixed(p[:n])
-					writeRecord(c.conn, e)
-					is(r, "a reply", len(<-c.replies) > 0, true)
-				}
+		runSmall(t, func(r *rig) {
+			c := r.mount("a")
+			for _, p := range variants(t, p) {
+				r.tryBytes(c, p)
 			}
-			r.allMemoryIsBack()
-			r.s.Close()
-			is(r, "open files", r.s.v.Stats().OpenFiles, 0)
 		})
 	})
 }
@@ -118,7 +172,7 @@ func FuzzOperations40(f *testing.F) {
 		}
 	}
 	f.Fuzz(func(t *testing.T, p []byte) {
-		run(t, func(r *rig, _ *testClient) {
+		runSmall(t, func(r *rig) {
 			c := r.mount40("b", 1)
 			var ids encoder
 			ids.uint64(c.id)
@@ -126,15 +180,14 @@ func FuzzOperations40(f *testing.F) {
 			p = bytes.ReplaceAll(bytes.ReplaceAll(p, []byte("clientID"), ids.b[:8]), []byte("the open's ID is"), ids.b[8:])
 			for _, at := range []op{c.handle(""), c.handle("f")} {
 				for _, over := range []*testClient{c, r.dial40("127.0.0.3:700")} {
-					e := over.encode(3, at, saveOp)
-					e.fixed(p)
-					writeRecord(over.conn, e)
-					is(r, "a reply", len(<-over.replies) > 0, true)
+					for _, p := range variants(t, p) {
+						e := over.encode(3, at, saveOp)
+						e.fixed(p)
+						writeRecord(over.conn, e)
+						is(r, "a reply", len(<-over.replies) > 0, true)
+					}
 				}
 			}
-			r.allMemoryIsBack()
-			r.s.Close()
-			is(r, "open files", r.s.v.Stats().OpenFiles, 0)
 		})
 	})
 }
@@ -154,14 +207,16 @@ func FuzzStream(f *testing.F) {
 		f.Add(e.b)
 	}
 	f.Fuzz(func(t *testing.T, p []byte) {
-		run(t, func(r *rig, c *testClient) {
-			conn := r.dial("127.0.0.3:700")
-			go io.Copy(io.Discard, conn)
-			conn.Write(p)
-			synctest.Wait()
-			conn.Close()
+		runSmall(t, func(r *rig) {
+			c := r.mount("a")
+			for _, p := range variants(t, p) {
+				conn := r.dial("127.0.0.3:700")
+				go io.Copy(io.Discard, conn)
+				conn.Write(p)
+				synctest.Wait()
+				conn.Close()
+			}
 			c.at("", 0)
-			r.allMemoryIsBack()
 		})
 	})
 }
