@@ -39,7 +39,7 @@ COSTS = 'test/on-colony.sh python3 -B test/lab/costs.py --tables'
 STORAGE = 'unshare --net --pid --kill-child --mount-proc python3 -B test/lab/storage.py'
 PARTS = {
     'peers': Part(520, 'MooseFS GlusterFS SeaweedFS', f'{LAB} --tables speed --passes 3 --seconds 2', SMALL),
-    'sharing': Part(150, 'MooseFS GlusterFS', f'{LAB} --tables sharing --passes 3 {SHARED}', SMALL),
+    'sharing': Part(210, 'MooseFS GlusterFS', f'{LAB} --tables sharing --passes 3 {SHARED}', SMALL),
     'faults': Part(90, 'MooseFS GlusterFS SeaweedFS', f'{LAB} --tables faults {SHARED},seaweedfs', '--patience 3'),
     'programs': Part(60, '', f'{COSTS} programs', '--sources 50'),
     'databases': Part(70, 'PostgreSQL', f"{COSTS} postgres && HONEYANT_SETTING='lazy_mtime = true' {COSTS} postgres"),
