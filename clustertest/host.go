@@ -96,6 +96,7 @@ func (h *Host) parts() node.Parts {
 		Cache:    func(string) (disk.FS, error) { return disk.NewMemory(0), nil },
 		FS:       h.Disk.Files(),
 		Buckets:  h.c.o.Buckets,
+		Clock:    func() time.Duration { return 0 }, // only fake time ends leases, however slow the machine
 		Facts:    h.facts,
 		Cloud:    func(context.Context) bench.Host { return bench.Host{} },
 	}
