@@ -22,7 +22,7 @@ import (
 type note struct {
 	Snapshot
 	Settings []dirSetting `json:"settings,omitempty"`
-	Cut      bool      `json:"settings_cut,omitempty"` // there were more than maxSettingBytes
+	Cut      bool         `json:"settings_cut,omitempty"` // there were more than maxSettingBytes
 }
 
 // maxSettingBytes bounds the settings in a note, which is decoded whenever its view is read.
