@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/kv"
 	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
@@ -64,4 +65,28 @@ func (*Recount) eval(tx *Tx) (Reply, error) {
 func (t *Tx) recounting(v honeyant.VolumeID) bool {
 	key, _ := t.first(record.VolumeKey(record.TabRecount, v, 0))
 	return key != nil
+}
+
+// queuedLookedAt bounds the queued directories that mayShareQuota reads.
+const queuedLookedAt = 10_000
+
+// mayShareQuota reports whether a recount may yet give a file the quota of dir. A file does not know
+// its directories, so that is assumed while this one quota is counted.
+func (t *Tx) mayShareQuota(v honeyant.VolumeID, file, dir *Inode) (may bool) {
+	if !t.recounting(v) {
+		return false
+	}
+	id := t.quotaAbove(v, dir)
+	if id == file.Attr.Quota || id == 0 {
+		return id == file.Attr.Quota
+	}
+	queue, left := record.VolumeKey(record.TabRecount, v, 0), queuedLookedAt
+	t.scan(queue, kv.PrefixEnd(queue), func(key, _ []byte) bool {
+		var queued Inode
+		ino := honeyant.Ino(binary.BigEndian.Uint64(key[5:]))
+		left--
+		may = left == 0 || t.peek(record.InoKey(record.TabInode, v, ino), queued.Fields) && queued.Attr.Quota == id
+		return !may
+	})
+	return may
 }

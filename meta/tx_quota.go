@@ -233,7 +233,7 @@ func (t *Tx) linkQuota(v honeyant.VolumeID, i, dir *Inode) {
 		return
 	case t.Shadow:
 		t.fail(ErrNotHeld)
-	case i.Attr.Nlink > 0 && !t.recounting(v):
+	case i.Attr.Nlink > 0 && !t.mayShareQuota(v, i, dir):
 		if own := t.quotaChain(v, i.Attr.Quota); len(own) == 0 || own[0].Dir != 0 {
 			t.fail(errCrossQuota(i))
 		}

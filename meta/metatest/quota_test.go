@@ -188,3 +188,45 @@ func TestFsckFindsWrongSums(t *testing.T) {
 		}
 	}
 }
+
+// A recount opens the border of its own quota at most, and links inside that quota work throughout.
+func TestLinksDuringARecount(t *testing.T) {
+	w := newTree(t, 1)
+	add := func(parent honeyant.Ino, name string, mode uint32) honeyant.Ino {
+		r, err := w.Do(&meta.Make{Volume: vol, Parent: parent, Name: name, Mode: mode | 0o755})
+		if err != nil {
+			t.Fatal(err)
+		}
+		return r.(*meta.EntryReply).Attr.Ino
+	}
+	dirs, files := map[string]honeyant.Ino{}, map[string]honeyant.Ino{}
+	for _, name := range []string{"free", "old", "new", "removed"} {
+		dirs[name] = add(honeyant.RootIno, name, honeyant.ModeDir)
+		files[name] = add(dirs[name], "file", honeyant.ModeFile)
+	}
+	dirs["below new"], dirs["below removed"] = add(dirs["new"], "sub", honeyant.ModeDir), add(dirs["removed"], "sub", honeyant.ModeDir)
+	limit := func(name string, files int64) {
+		own(w, &meta.SetQuota{Volume: vol, Ino: dirs[name], Limit: meta.Amount{Files: files}})
+	}
+	limit("old", 100)
+	limit("removed", 100)
+	for own(w, &meta.Recount{}).More {
+	}
+	limit("new", 100)
+	limit("removed", 0)
+	for n, c := range []struct {
+		from, to string
+		crosses  bool
+	}{
+		{"free", "old", true}, {"old", "free", true}, {"old", "below removed", true},
+		{"new", "new", false}, {"new", "below new", false}, {"removed", "removed", false}, {"free", "below removed", false},
+	} {
+		_, err := w.Do(&meta.Link{Volume: vol, Ino: files[c.from], Parent: dirs[c.to], Name: fmt.Sprint("link", n)})
+		if errors.Is(err, honeyant.CrossDevice) != c.crosses || !c.crosses && err != nil {
+			t.Errorf("a link from %s to %s: %v", c.from, c.to, err)
+		}
+	}
+	for own(w, &meta.Recount{}).More {
+	}
+	w.sound()
+}
