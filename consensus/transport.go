@@ -32,11 +32,14 @@ type transport struct {
 const (
 	installWait  = time.Minute // minimum timeout for one snapshot
 	installScale = 5 << 19     // raft allows one installWait per this many bytes
+
+	maxPooled = 3                      // idle connections to each member
+	staleWait = 500 * time.Millisecond // a connection to a member that has restarted fails within it
 )
 
 func newTransport(life context.Context, layer *streamLayer, timeout time.Duration, log hclog.Logger) *transport {
 	t := &transport{life: life, timeout: timeout}
-	t.NetworkTransport = hraft.NewNetworkTransportWithConfig(&hraft.NetworkTransportConfig{Stream: layer, MaxPool: 3, Timeout: timeout, Logger: log})
+	t.NetworkTransport = hraft.NewNetworkTransportWithConfig(&hraft.NetworkTransportConfig{Stream: layer, MaxPool: maxPooled, Timeout: timeout, Logger: log})
 	t.snapshots = hraft.NewNetworkTransportWithConfig(&hraft.NetworkTransportConfig{
 		Stream: &dialer{StreamLayer: layer, timeout: timeout, closed: make(chan struct{})}, Timeout: installWait, Logger: log,
 	})
@@ -54,6 +57,28 @@ func (t *transport) AppendEntries(id hraft.ServerID, target hraft.ServerAddress,
 		return nil
 	}
 	return t.NetworkTransport.AppendEntries(id, target, args, resp)
+}
+
+// RequestVote implements raft.Transport.
+func (t *transport) RequestVote(id hraft.ServerID, target hraft.ServerAddress, args *hraft.RequestVoteRequest, resp *hraft.RequestVoteResponse) error {
+	return pastStale(func() error { return t.NetworkTransport.RequestVote(id, target, args, resp) })
+}
+
+// RequestPreVote implements raft.WithPreVote.
+func (t *transport) RequestPreVote(id hraft.ServerID, target hraft.ServerAddress, args *hraft.RequestPreVoteRequest, resp *hraft.RequestPreVoteResponse) error {
+	return pastStale(func() error { return t.NetworkTransport.RequestPreVote(id, target, args, resp) })
+}
+
+// pastStale repeats a request until it has a new connection. A follower never uses its idle
+// connections, so they may lead to a member that has restarted since. raft asks once in each
+// election, and would lose one for each of them.
+func pastStale(request func() error) error {
+	began := time.Now()
+	err := request()
+	for left := maxPooled; err != nil && left > 0 && time.Since(began) < staleWait; left-- {
+		err = request()
+	}
+	return err
 }
 
 // InstallSnapshot implements raft.Transport.
