@@ -70,8 +70,8 @@ func (t *Tx) recounting(v honeyant.VolumeID) bool {
 // queuedLookedAt bounds the queued directories that mayShareQuota reads.
 const queuedLookedAt = 10_000
 
-// mayShareQuota reports whether a recount may yet give a file the quota of dir. A file does not know
-// its directories, so that is assumed while this one quota is counted.
+// mayShareQuota reports whether a recount may yet give a file the quota of dir. Files do not know
+// their directories, so that is assumed while this one quota is counted.
 func (t *Tx) mayShareQuota(v honeyant.VolumeID, file, dir *Inode) (may bool) {
 	if !t.recounting(v) {
 		return false
