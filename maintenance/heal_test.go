@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -275,5 +276,23 @@ func TestCopiesMoveApart(t *testing.T) {
 		if n := len(r.stores.copied); n != 10 {
 			t.Errorf("%d copies were made", n)
 		}
+	})
+}
+
+// A replica whose drop was cut short does not keep its store from taking the missing copy.
+func TestUnfinishedDropMakesWay(t *testing.T) {
+	run(t, 2, func(r *rig) {
+		id := r.write(1, 2)
+		r.stores.spoil(2, id)
+		r.ok(&meta.ReportBad{Volume: 1, Chunk: id, Replica: r.chunk(id).Chunk.Replicas[1].Replica})
+		var once sync.Once
+		r.stores.setHook(func(op string, on honeyant.StoreID, _ honeyant.ChunkID) (err error) {
+			if op == "delete" {
+				once.Do(func() { err = honeyant.E("test.delete", honeyant.Unavailable, on.String(), nil) })
+			}
+			return err
+		})
+		r.start()
+		r.eventually("two sound copies", 3*time.Minute, func() bool { return len(r.on(id)) == 2 && r.well(2) })
 	})
 }

@@ -218,7 +218,12 @@ func (v *verdict) actionable() bool {
 	case v.missing > 0, len(v.wider) > 0, v.upload != 0:
 		return true
 	}
-	return slices.ContainsFunc(v.dropping, func(r honeyant.Replica) bool { return v.reachable(r.Store) }) || v.droppable()
+	return v.unfinishedDrop() >= 0 || v.droppable()
+}
+
+// unfinishedDrop returns the index of a committed drop that can be carried out now, or -1.
+func (v *verdict) unfinishedDrop() int {
+	return slices.IndexFunc(v.dropping, func(r honeyant.Replica) bool { return v.reachable(r.Store) })
 }
 
 // droppable reports whether a surplus replica can go now.

@@ -54,15 +54,11 @@ func (h *healer) mend(ctx context.Context, t task) (out mended) {
 		case v.missing > 0:
 			if err = h.add(ctx, c, &v); err == nil {
 				out.copied += int64(c.Sum.Length)
-			} else if errors.Is(err, honeyant.NoSpace) && len(v.bad) > 0 {
-				// The damaged copy stands where its replacement should be.
-				if h.drop(ctx, c, &v, v.bad[0]) == nil {
-					err = nil
-				}
+			} else if errors.Is(err, honeyant.NoSpace) && h.makeWay(ctx, c, &v) {
+				err = nil
 			}
-		case slices.ContainsFunc(v.dropping, func(r honeyant.Replica) bool { return v.reachable(r.Store) }):
-			i := slices.IndexFunc(v.dropping, func(r honeyant.Replica) bool { return v.reachable(r.Store) })
-			err = h.finishDrop(ctx, m, t.id, v.dropping[i])
+		case v.unfinishedDrop() >= 0:
+			err = h.finishDrop(ctx, m, t.id, v.dropping[v.unfinishedDrop()])
 		case v.upload != 0 && !v.droppable():
 			if err = h.copyTo(ctx, c, &v, v.upload); err == nil {
 				out.copied += int64(c.Sum.Length)
@@ -81,6 +77,15 @@ func (h *healer) mend(ctx context.Context, t task) (out mended) {
 		}
 	}
 	return out
+}
+
+// makeWay removes a half-dropped or damaged copy, which may stand where the missing one should be.
+// It reports whether it did.
+func (h *healer) makeWay(ctx context.Context, c *meta.ChunkInfo, v *verdict) bool {
+	if i := v.unfinishedDrop(); i >= 0 && h.finishDrop(ctx, v.m, c.ID, v.dropping[i]) == nil {
+		return true
+	}
+	return len(v.bad) > 0 && h.drop(ctx, c, v, v.bad[0]) == nil
 }
 
 // add makes one more replica (J1). A target that fails is given up for another one.
