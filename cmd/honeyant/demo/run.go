@@ -182,14 +182,14 @@ func (r *run) killStorage(ctx context.Context) error {
 // watchHeal shows what status says and waits until all copies are there again.
 func (r *run) watchHeal(ctx context.Context, dead *daemon) error {
 	r.Show.Step("Waiting until the colony has healed without %s", dead.Name)
-	began, said := time.Now(), ""
+	began, said, saidAt := time.Now(), "", time.Time{}
 	err := wait(ctx, 5*time.Minute, "the heal", func() bool {
 		s, err := r.anyStatus(ctx)
 		if err != nil {
 			return false
 		}
-		if s.Headline != said {
-			said = s.Headline
+		if s.Headline != said && time.Since(saidAt) >= time.Second { // it counts tenths of seconds
+			said, saidAt = s.Headline, time.Now()
 			r.Show.Note("status: %s", said)
 		}
 		for _, n := range s.Nodes {
