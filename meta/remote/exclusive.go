@@ -24,7 +24,8 @@ type exclusives struct {
 	// doubtful is set if the leader may have granted leases that this session does not know about.
 	// It holds the time when the doubt arose, in nanoseconds since Session.born, or 0. The next
 	// reclaim makes the leader recall such leases.
-	doubtful atomic.Int64
+	doubtful  atomic.Int64
+	lastDoubt atomic.Int64 // the same for the latest doubt; never reset
 
 	mu      sync.Mutex // guards all below; lock order: mu before leases.mu
 	handler *meta.ExclusiveHandler
@@ -147,10 +148,18 @@ func (s *Session) take(ctx context.Context, op *meta.Take, t *callOptions) (repl
 	return reply, err
 }
 
-// doubt records that the leader may have granted a lease that this session does not hold, because
-// the reply to a Take was lost or discarded.
+// doubt records that the leader may have granted a lease that this session does not hold: the reply
+// to a Take was lost or discarded, or a reclaim may arrive after a return.
 func (s *Session) doubt() {
-	s.exclusives.doubtful.CompareAndSwap(0, int64(time.Since(s.born))+1)
+	now := int64(time.Since(s.born)) + 1
+	s.exclusives.lastDoubt.Store(now)
+	s.exclusives.doubtful.CompareAndSwap(0, now)
+}
+
+// ripe reports whether a doubt is older than Options.Attempt. By then the doubtful call has reached
+// the leader, or never will.
+func (s *Session) ripe(doubt int64) bool {
+	return time.Since(s.born)-time.Duration(doubt) > s.o.Attempt
 }
 
 // begin records that a Take or reclaim is in flight. The caller decrements asking when it ends.
@@ -178,14 +187,13 @@ func (s *Session) claims() bool {
 }
 
 // unclaimed reports whether the exclusive leases must be reclaimed: in a new era, or when a doubt
-// is older than Options.Attempt. By then the doubtful Take has reached the leader, or never will.
+// is ripe.
 func (s *Session) unclaimed() bool {
 	s.leases.mu.Lock()
 	era := s.leases.era
 	s.leases.mu.Unlock()
 	since := s.exclusives.doubtful.Load()
-	doubtful := since != 0 && time.Since(s.born)-time.Duration(since) > s.o.Attempt
-	return s.claims() && (doubtful || s.exclusives.claimed.Load() != era)
+	return s.claims() && (since != 0 && s.ripe(since) || s.exclusives.claimed.Load() != era)
 }
 
 // claim reclaims all exclusive leases from this era's leader. After a failure, the next renewal
@@ -196,6 +204,9 @@ func (s *Session) claim() {
 	s.leases.mu.Unlock()
 	x := &s.exclusives
 	doubtful := x.doubtful.Swap(0)
+	if last := x.lastDoubt.Load(); !s.ripe(last) { // this reclaim may come before the doubtful call
+		x.doubtful.CompareAndSwap(0, last)
+	}
 	h, began := x.begin()
 	defer func() {
 		x.mu.Lock()
@@ -220,6 +231,9 @@ func (s *Session) claim() {
 		}
 		lost = append(lost, gone...)
 	}
+	if x.anyReturned(said, began) {
+		s.doubt()
+	}
 	if len(lost) > 0 {
 		lost = x.stillHeld(lost, began, said, h.Held())
 	}
@@ -235,6 +249,13 @@ func (s *Session) claim() {
 		s.leases.declared = epoch
 	}
 	s.kick()
+}
+
+// anyReturned reports whether one of the claimed leases was returned since began.
+func (x *exclusives) anyReturned(claimed []meta.ReclaimedFile, began uint64) bool {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	return slices.ContainsFunc(claimed, func(f meta.ReclaimedFile) bool { return x.returned[f.OpenFile] > began })
 }
 
 // stillHeld filters the leases that a reclaim reported as lost. It removes those that were recalled
@@ -261,6 +282,7 @@ func (s *Session) reclaim(r *reclaimRequest) (lost []meta.OpenFile, err error) {
 	defer cancel()
 	err = s.control.ask(ctx, &rpcCall{
 		method: methodReclaim,
+		failed: s.doubt,
 		direct: func(ctx context.Context, l *meta.Leader) (err error) {
 			lost, err = l.Reclaim(ctx, r.session, meta.Claim{Epoch: r.epoch, Stamp: r.stamp, Files: r.files, Last: r.last})
 			return err
