@@ -66,7 +66,10 @@ func (m *davModule) Provision(ctx caddy.Context) error {
 	m.Users = usersFile(m.Users)
 	m.users = openUsers(m.Users)
 	m.dir = m.shared.checkedDir(ctx, m.Root)
-	access.Announce(ctx, access.Door{Dir: m.Root, Visitor: access.Visitor{Users: m.users}, Public: m.Anonymous != "", Logins: m.Logins})
+	access.Announce(ctx, access.Door{
+		Dir: m.Root, Visitor: access.Visitor{Users: m.users}, Logins: m.Logins,
+		Public: m.Anonymous != "", Writes: m.Anonymous == anonymousWrite,
+	})
 	m.systems = ctx.FileSystems()
 	names, err := users.Names(m.Users)
 	if err != nil {

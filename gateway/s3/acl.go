@@ -11,8 +11,8 @@ import (
 	"github.com/honeyant/honeyant/gateway/internal/access"
 )
 
-// Folders decide what users reach, so an ACL stores only whether anybody may read. One that would
-// keep users out is accepted only where the folders do that.
+// Folders decide what users reach, in all doors. So an ACL that keeps users out is accepted only
+// where the folders do that, or where the others have no way in but this door.
 
 const (
 	aclHeader = "X-Amz-Acl"
@@ -37,6 +37,8 @@ const sharedAdvice = "or ask for the ACL bucket-owner-full-control (rclone: --s3
 var (
 	errStillPublic = refuse(gofakes3.ErrNotImplemented, "The ACL private cannot hold: the bucket's policy lets anybody read this. Change the policy, "+sharedAdvice)
 	errShared      = refuse(gofakes3.ErrNotImplemented, "The ACL private cannot hold: other users or visitors reach this place. Use a private folder, "+sharedAdvice)
+	errOtherDoors  = refuse(gofakes3.ErrNotImplemented, "The ACL public-read cannot hold: others may change this bucket by WebDAV or SFTP. "+
+		"Publish it with a bucket policy, which only adds readers: mc anonymous set download")
 )
 
 // wantsPrivate reports whether the request's header asks that no other user gets in.
@@ -60,6 +62,27 @@ func (c *call) checkPrivate() error {
 		return errStillPublic
 	}
 	return err
+}
+
+// checkOnlyWriter refuses public-read for a bucket that others can change through another door.
+// The bucket need not exist.
+func (c *call) checkOnlyWriter() error {
+	only, err := c.top.OnlyWriter(c.bucket, access.Visitor{Name: c.login.User, Users: c.users})
+	if err == nil && !only {
+		return errOtherDoors
+	}
+	return err
+}
+
+// saveBucketACL makes the request's user the bucket's publisher, or leaves it without one.
+func (c *call) saveBucketACL(public bool) error {
+	switch {
+	case public == (c.publisher != ""):
+		return nil
+	case public:
+		return aclSetting.save(c.root, c.login.User)
+	}
+	return aclSetting.save(c.root, nil)
 }
 
 // publicAs returns a record's Public. It is bound to the key, so that a file which is moved or
@@ -148,18 +171,18 @@ func (c *call) putObjectACL() error {
 	return c.amend(func(r *record) { r.Public = c.publicAs(public) }, http.StatusOK)
 }
 
-func (c *call) getBucketACL() error {
-	var public bool
-	if err := aclSetting.load(c.root, &public); err != nil {
-		return err
-	}
-	return c.replyACL(public)
-}
+func (c *call) getBucketACL() error { return c.replyACL(c.publisher != "") }
 
 func (c *call) putBucketACL() error {
 	public, err := c.receiveACL()
+	if err == nil && public {
+		err = c.checkOnlyWriter()
+	}
+	if err == nil {
+		err = c.saveBucketACL(public)
+	}
 	if err != nil {
 		return err
 	}
-	return c.set(aclSetting, public, http.StatusOK)
+	return c.done(http.StatusOK)
 }

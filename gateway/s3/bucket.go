@@ -91,6 +91,11 @@ func (c *call) createBucket() error {
 	if err := cmp.Or(err, checkTags(config.Tags, maxBucketTags)); err != nil {
 		return err
 	}
+	if public {
+		if err := c.checkOnlyWriter(); err != nil {
+			return err
+		}
+	}
 	root, err := c.openBucket(c.bucket)
 	if err != nil {
 		if gofakes3.ValidateBucketName(c.bucket) != nil {
@@ -109,7 +114,13 @@ func (c *call) createBucket() error {
 		}
 	}
 	defer root.Close()
-	if c.root = root; c.wantsPrivate() {
+	if err := c.enter(root); err != nil {
+		return err
+	}
+	if c.guest() {
+		return &failure{http.StatusConflict, gofakes3.ErrBucketAlreadyExists, explain(c.notPublic()).message}
+	}
+	if c.wantsPrivate() {
 		switch err := c.checkPrivate(); {
 		case err == errStillPublic, err == errShared: // clients that only make sure of the bucket go on after this code
 			return &failure{http.StatusConflict, "BucketAlreadyOwnedByYou", explain(err).message}
@@ -117,13 +128,8 @@ func (c *call) createBucket() error {
 			return err
 		}
 	}
-	was := public
 	if c.r.Header.Get(aclHeader) != "" {
-		was = false
-		err = aclSetting.load(root, &was)
-	}
-	if err == nil && was != public {
-		err = aclSetting.save(root, public)
+		err = c.saveBucketACL(public)
 	}
 	if err == nil && config.Tags != nil {
 		err = tagsSetting.save(root, config.Tags)

@@ -39,7 +39,11 @@ func (c *call) openSource() (*object, error) {
 		return nil, err
 	}
 	defer root.Close()
-	o, err := openObject(root, key)
+	from := &call{Server: c.Server, login: c.login, bucket: bucket, key: key}
+	if err := from.enter(root); err != nil {
+		return nil, err
+	}
+	o, err := from.openToRead()
 	if err != nil {
 		return nil, err
 	}

@@ -106,16 +106,11 @@ func matches(list, etag string) bool {
 var laterRange = regexp.MustCompile(`^bytes=0*[1-9]`)
 
 func (c *call) getObject() error {
-	o, err := openObject(c.root, c.key)
-	if err == nil {
-		defer o.Close()
-	}
-	if c.anonymous() {
-		err = c.admitTo(o, err)
-	}
+	o, err := c.openToRead()
 	if err != nil {
 		return err
 	}
+	defer o.Close()
 	for _, name := range []string{"If-Match", "If-None-Match"} {
 		if matches(c.r.Header.Get(name), o.ETag) {
 			c.r.Header.Set(name, o.ETag) // net/http insists on the quotes
@@ -155,7 +150,7 @@ func (c *call) objectHeaders(o *object) http.Header {
 			}
 		}
 	}
-	if len(o.Tags) > 0 && !c.anonymous() {
+	if len(o.Tags) > 0 && !c.guest() {
 		h.Set("X-Amz-Tagging-Count", strconv.Itoa(len(o.Tags)))
 	}
 	if c.r.Header.Get("X-Amz-Checksum-Mode") == "ENABLED" {

@@ -87,7 +87,7 @@ func (l *listing) walk(in *access.View, name, key, start string) error {
 		return unlessGone(err)
 	}
 	defer dir.Close()
-	if l.anonymous() && (dir.info.Mode()&0o005 != 0o005 || in == l.root && !l.worldReadable(dir.File, dir.info)) {
+	if l.guest() && (dir.info.Mode()&0o005 != 0o005 || in == l.root && !l.worldReadable(dir.File, dir.info)) {
 		return nil
 	}
 	from := ""
@@ -177,7 +177,7 @@ func (l *listing) add(key string, o *object) error {
 		return errPageFull
 	}
 	entry := &gofakes3.Content{Key: l.encode(key), LastModified: modified(o.info), ETag: o.ETag, Size: o.Size, StorageClass: gofakes3.StorageStandard}
-	if !l.anonymous() && (l.query.Get("list-type") != "2" || l.query.Get("fetch-owner") == "true") {
+	if !l.guest() && (l.query.Get("list-type") != "2" || l.query.Get("fetch-owner") == "true") {
 		entry.Owner = l.owner()
 	}
 	l.objects, l.after = append(l.objects, entry), key

@@ -161,13 +161,9 @@ func (c *call) putPolicy() error {
 }
 
 func (c *call) getPolicyStatus() error {
-	var listed bool
 	p, err := c.policy()
-	if err == nil {
-		err = aclSetting.load(c.root, &listed)
-	}
 	if err != nil {
 		return err
 	}
-	return c.reply("PolicyStatus", struct{ IsPublic bool }{listed || len(p.Statement) > 0})
+	return c.reply("PolicyStatus", struct{ IsPublic bool }{c.publisher != "" || len(p.Statement) > 0})
 }

@@ -15,10 +15,30 @@ var errAnonymous = denied("This is not public; sign the request.")
 
 func (c *call) anonymous() bool { return c.login.User == "" }
 
-// admit judges a request without a signature. getObject judges the object that it has opened.
+// enter makes root the request's bucket.
+func (c *call) enter(root *access.View) error {
+	c.root = root
+	return aclSetting.load(root, &c.publisher)
+}
+
+// guest reports whether the request gets only what is public: it has no signature, or another user
+// gave the bucket the ACL public-read.
+func (c *call) guest() bool { return c.anonymous() || c.publisher != "" && c.publisher != c.login.User }
+
+func (c *call) notPublic() error {
+	if c.anonymous() {
+		return errAnonymous
+	}
+	return denied(c.publisher + " gave this bucket the ACL public-read, which leaves other users only what is public.")
+}
+
+// admit judges a guest's request. openToRead judges the object.
 func (c *call) admit(op operation) error {
+	if op.public == "" {
+		return c.notPublic()
+	}
 	for name := range c.query {
-		if strings.HasPrefix(name, "response-") {
+		if c.anonymous() && strings.HasPrefix(name, "response-") {
 			return refuse(gofakes3.ErrInvalidRequest, "%s needs a signature.", name)
 		}
 	}
@@ -31,17 +51,27 @@ func (c *call) admit(op operation) error {
 // anybodyMay asks the bucket's policy and ACL.
 func (c *call) anybodyMay(action, resource string) error {
 	p, err := c.policy()
-	allowed := p.allows(action, resource, c.query.Get("prefix"))
-	if err == nil && !allowed && action != getObject {
-		err = aclSetting.load(c.root, &allowed)
-	}
+	allowed := p.allows(action, resource, c.query.Get("prefix")) || action != getObject && c.publisher != ""
 	if err == nil && !allowed {
-		return errAnonymous
+		return c.notPublic()
 	}
 	return err
 }
 
-// admitTo judges an anonymous read of what openObject has returned. Only those who may list or read
+// openToRead opens the request's object, if the request may read it.
+func (c *call) openToRead() (*object, error) {
+	o, err := openObject(c.root, c.key)
+	if !c.guest() {
+		return o, err
+	}
+	refusal := c.admitTo(o, err)
+	if err == nil && refusal != nil {
+		o.Close()
+	}
+	return o, refusal
+}
+
+// admitTo judges a guest's read of what openObject has returned. Only those who may list or read
 // learn that a key is missing.
 func (c *call) admitTo(o *object, openErr error) error {
 	if openErr != nil && c.anybodyMay(listBucket, c.bucket) == nil {

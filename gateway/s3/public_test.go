@@ -1,6 +1,7 @@
 package s3
 
 import (
+	"context"
 	"fmt"
 	"os"
 	"regexp"
@@ -10,6 +11,7 @@ import (
 	sdk "github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
+	"github.com/honeyant/honeyant/gateway/internal/access"
 	"github.com/honeyant/honeyant/gateway/users"
 )
 
@@ -243,4 +245,61 @@ func TestPrivateIsRefusedWhereOtherUsersReach(t *testing.T) {
 	folder(users.Everybody, s.path(""))
 	answers("NotImplemented", "PUT /pot/anna/a")
 	s.same(fmt.Sprint(must(os.ReadDir(s.dir)), s.tree()), "[d pot/]anna anna/a anna/link anna/new anna/new/a team team/a")
+}
+
+func TestPublicReadLeavesOtherUsersWhatIsPublic(t *testing.T) {
+	s, public := serve(t), []string{aclHeader, "public-read"}
+	anna, otto := s.key, must(users.AddS3Key(s.users, "otto", users.Scope{}))
+	s.put("closed", "wax")
+	s.same(s.signed("PUT /pot/open", "honey", public...), "200")
+	s.same(s.signed("PUT /pot?acl", "", public...), "200")
+
+	s.key = otto
+	s.same(s.signed("GET /pot/open", ""), "200 honey")
+	s.same(fmt.Sprint(strings.Count(s.signed("GET /pot", ""), "<Key>")), "2")
+	for _, line := range []string{
+		"GET /pot/closed", "GET /pot/closed?attributes", "PUT /pot/open", "PUT /pot/new", "DELETE /pot/open", "POST /pot/new?uploads",
+		"POST /pot?delete", "PUT /pot/closed?acl", "PUT /pot?acl", "PUT /pot?policy", "DELETE /pot",
+	} {
+		s.same(line+s.signed(line, ""), line+"AccessDenied")
+	}
+	s.same(s.signed("PUT /pot", "", aclHeader, "bucket-owner-full-control"), "BucketAlreadyExists")
+	s.same(s.signed("PUT /own", ""), "200")
+	s.same(s.signed("PUT /own/a", "", copySource, "pot/closed"), "AccessDenied")
+	s.signed("PUT /own/a", "", copySource, "pot/open")
+	s.same(s.signed("GET /own/a", ""), "200 honey")
+	s.same(s.tree(), "closed open")
+
+	s.key = anna
+	s.same(s.signed("PUT /pot/new", ""), "200")
+	s.same(s.signed("PUT /pot?acl", "", aclHeader, "bucket-owner-full-control"), "200")
+	s.key = otto
+	s.same(s.signed("DELETE /pot/new", ""), "204")
+}
+
+func TestPublicReadIsRefusedWhereOtherDoorsLetOthersWrite(t *testing.T) {
+	s := serve(t)
+	s.put("part/a", "honey")
+	answers := func(want string) {
+		t.Helper()
+		for _, line := range []string{"PUT /pot", "PUT /pot?acl"} {
+			s.same(line+s.signed(line, "", aclHeader, "public-read"), line+want)
+		}
+	}
+	for writes, want := range map[bool]string{false: "200", true: "NotImplemented"} {
+		ctx, end := context.WithCancel(t.Context())
+		access.Announce(ctx, access.Door{Dir: s.path("part"), Public: true, Writes: writes})
+		answers(want)
+		end()
+	}
+	must(0, users.Set(s.users, "otto", "a long password"))
+	answers("NotImplemented")
+	s.same(s.signed("PUT /new", "", aclHeader, "public-read")+s.signed("GET /new", ""), "NotImplementedNoSuchBucket")
+	s.same(s.signed("PUT /pot/b", "", aclHeader, "public-read"), "200") // in S3, the bucket decides who writes
+
+	must(0, users.SetFolder(s.users, users.Folder{User: "anna", Path: s.dir}))
+	must(0, users.SetFolder(s.users, users.Folder{User: "otto", Path: s.path(""), ReadOnly: true}))
+	answers("200")
+	must(0, users.SetFolder(s.users, users.Folder{User: "otto", Path: s.path("part")}))
+	answers("NotImplemented")
 }

@@ -65,6 +65,7 @@ type call struct {
 
 	bucket, key string
 	top, root   *access.View    // the served directory, the bucket
+	publisher   string          // who gave the bucket the ACL public-read, or ""
 	started     bool            // the status was sent before the result was known
 	places      []chan struct{} // taken for a long body
 	spoke       time.Time       // see beat
@@ -122,13 +123,17 @@ func (c *call) serve() (err error) {
 	case name == "GET /", name == "PUT bucket":
 		return c.top.QuotaError(c.bucket, op.handle(c))
 	}
-	if c.root, err = c.openBucket(c.bucket); err != nil {
+	root, err := c.openBucket(c.bucket)
+	if err != nil {
 		if c.anonymous() && explain(err).status == http.StatusNotFound {
 			return errAnonymous
 		}
 		return err
 	}
-	defer c.root.Close()
+	defer root.Close()
+	if err := c.enter(root); err != nil {
+		return err
+	}
 	if err := c.checkTarget(name, op); err != nil {
 		return err
 	}
@@ -170,7 +175,7 @@ func (c *call) checkTarget(name string, op operation) error {
 		}
 	}
 	switch {
-	case c.anonymous():
+	case c.guest():
 		return c.admit(op)
 	case c.key == "", name == "DELETE object", c.reads() && !c.query.Has("uploadId"):
 		return nil

@@ -14,7 +14,7 @@ import (
 type setting string
 
 const (
-	aclSetting    setting = served.S3Record + ".acl"
+	aclSetting    setting = served.S3Record + ".publisher" // the user who asked for public-read
 	corsSetting   setting = served.S3Record + ".cors"
 	policySetting setting = served.S3Record + ".policy"
 	tagsSetting   setting = served.S3Record + ".tags"

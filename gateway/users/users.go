@@ -255,15 +255,15 @@ func (f *File) refresh() error {
 	return nil
 }
 
-// Logins returns the users who can log in, except those who have only keys for other buckets.
-func (f *File) Logins(bucket string) ([]string, error) {
+// Logins returns the users who have a password, or a key that counts.
+func (f *File) Logins(counts func(Key) bool) ([]string, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	err := f.refresh()
 	names := slices.Collect(maps.Keys(f.hashes))
 	for _, keys := range f.keys {
 		for _, k := range keys {
-			if k.Reaches(bucket) {
+			if counts(k) {
 				names = append(names, k.User)
 			}
 		}

@@ -16,6 +16,7 @@ type Door struct {
 	Files   func() (fs.FS, bool) // in which Dir lies; nil for those of this machine
 	Visitor Visitor              // without a name
 	Public  bool                 // no login is needed
+	Writes  bool                 // not even for a change
 	Logins  []string             // of the site, beside those of the users file
 }
 
@@ -50,12 +51,22 @@ func Announce(ctx context.Context, d Door) {
 //
 // Whoever was given a folder above who's own is an administrator, and does not count.
 func (v *View) Private(name, bucket string, who Visitor) (bool, error) {
+	return v.reserved(name, who, pass, func(k users.Key) bool { return k.Reaches(bucket) })
+}
+
+// OnlyWriter is Private for changes. It leaves out the keys of S3, which its door can refuse.
+func (v *View) OnlyWriter(name string, who Visitor) (bool, error) {
+	return v.reserved(name, who, change, func(k users.Key) bool { return k.Secret == "" })
+}
+
+// reserved reports whether nobody but who has a right at or below a name.
+func (v *View) reserved(name string, who Visitor, need right, counts func(users.Key) bool) (bool, error) {
 	w := &walk{View: v, need: pass, follow: true}
 	var p string
 	if w.run("stat", name, func(at place) error { p = at.path; return notLink(at) }) != nil {
 		p = path.Join(w.reached, path.Join(w.todo...))
 	}
-	q := privacy{secrets: v.secrets, path: v.secrets.unmount(path.Clean(p)), bucket: bucket, user: who.Name}
+	q := privacy{secrets: v.secrets, path: v.secrets.unmount(path.Clean(p)), user: who.Name, need: need, counts: counts}
 	for _, f := range v.folders {
 		if at := v.secrets.unmount(f.Path); (f.Private || f.User == who.Name) && within(q.path, at) && (q.own == "" || within(q.own, at)) {
 			q.own = at
@@ -66,7 +77,7 @@ func (v *View) Private(name, bucket string, who Visitor) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	all := []*Door{{Dir: v.alias, Visitor: Visitor{Users: who.Users}, Public: limited}}
+	all := []*Door{{Dir: v.alias, Visitor: Visitor{Users: who.Users}, Public: limited, Writes: true}}
 	for d, life := range doors.Range {
 		if life.(context.Context).Err() == nil {
 			all = append(all, d.(*Door))
@@ -80,14 +91,16 @@ func (v *View) Private(name, bucket string, who Visitor) (bool, error) {
 	return true, nil
 }
 
-// privacy is one call of Private. Its paths in a colony lie below volumePoint.
+// privacy is one call of reserved. Its paths in a colony lie below volumePoint.
 type privacy struct {
-	secrets      *secrets
-	path, own    string // own: the user's outermost folder above path, or ""
-	bucket, user string
+	secrets   *secrets
+	path, own string // own: the user's outermost folder above path, or ""
+	user      string
+	need      right
+	counts    func(users.Key) bool
 }
 
-// through reports whether somebody else reaches the path through a door.
+// through reports whether somebody else has the right through a door.
 func (q privacy) through(d *Door) (bool, error) {
 	top, ok := d.top()
 	if !ok {
@@ -108,7 +121,7 @@ func (q privacy) through(d *Door) (bool, error) {
 		names = append(names, "")
 	}
 	if d.Visitor.Users != nil {
-		known, err := d.Visitor.Users.Logins(q.bucket)
+		known, err := d.Visitor.Users.Logins(q.counts)
 		if err != nil {
 			return false, err
 		}
@@ -116,7 +129,7 @@ func (q privacy) through(d *Door) (bool, error) {
 	}
 	for _, name := range slices.DeleteFunc(names, func(name string) bool { return name == q.user }) {
 		other := d.Visitor
-		other.Name = name
+		other.Name, other.ReadOnly = name, name == "" && !d.Writes
 		r, err := newRules(context.Background(), top, alias, other, q.secrets)
 		if err != nil {
 			return false, err
@@ -125,7 +138,9 @@ func (q privacy) through(d *Door) (bool, error) {
 			at := q.secrets.unmount(f.Path)
 			return f.User == name && q.own != "" && at != q.own && within(q.own, at)
 		})
-		if r.granted(join(top, rest)) >= pass {
+		at := join(top, rest)
+		below := func(f users.Folder) bool { return within(f.Path, at) && r.granted(f.Path) >= q.need }
+		if r.granted(at) >= q.need || slices.ContainsFunc(r.folders, below) {
 			return true, nil
 		}
 	}
