@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/handover"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/volume/buffers"
 	"github.com/honeyant/honeyant/volume/localstate"
@@ -17,6 +18,7 @@ func New(o Options) (*Volume, error) {
 		return nil, err
 	}
 	o.setDefaults()
+	left := handover.Take(&o.Left, o.Ledger)
 	v := &Volume{o: &o, link: session.NewLink(session.New(o.Meta)), copies: buffers.NewSpare(maxCopies, copyStep)}
 	v.bg = newBackground(&v.mu)
 	v.client = &client{o: v.o, link: v.link, fences: &v.fences, fence: v.fence, overQuota: v.overQuota}
@@ -24,7 +26,7 @@ func New(o Options) (*Volume, error) {
 	v.state = localstate.New(localstate.Options{
 		Volume: o.Volume, Files: files{v}, Context: v.bg.ctx, Start: v.bg.start, Credit: v.quota,
 		CacheMemory: o.NameMemory, Memory: o.JournalMemory, TakeNames: o.TakeNames, NoLeases: o.NoLeases, NoExclusive: o.NoJournal,
-		FlushInterval: o.FlushInterval, Deadline: o.Deadline, SpaceWait: o.SpaceWait, Ledger: o.Ledger, Log: o.Log,
+		FlushInterval: o.FlushInterval, Deadline: o.Deadline, SpaceWait: o.SpaceWait, Ledger: o.Ledger, Left: left, Log: o.Log,
 	})
 	v.client.state = v.state
 	v.inodes = &inodeTable{
@@ -40,7 +42,7 @@ func New(o Options) (*Volume, error) {
 	v.writer = newWriter(v.bg, v.inodes, v.admission, cache)
 	v.quota.flush = v.writer.flushCharged
 	v.locks = v.newLocks()
-	v.inheritLosses()
+	v.inheritLosses(left.Losses)
 	v.state.Adopt(v.link.Current())
 	v.watchSession(v.link.Current())
 	v.bg.start(v.writer.runFlusher)

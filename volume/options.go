@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/handover"
 	"github.com/honeyant/honeyant/internal/handover/ledger"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/placement"
@@ -68,7 +69,8 @@ type Options struct {
 	// Ledger lets the next process recover the writes and changes that this one has not stored. If
 	// it is nil, they are lost with the process.
 	Ledger *ledger.Ledger
-	Arena  *buffers.Arena // WriteMemory bytes of buffers; Resume recovers their contents
+	Left   *handover.State // what an earlier process left in Ledger; if nil, New loads it
+	Arena  *buffers.Arena  // WriteMemory bytes of buffers; Resume recovers their contents
 	// OnLocks receives the locks that programs hold on a file, on each change and before the
 	// program's call returns. It must not block. Keep each list that is not nil for ResumeLocks,
 	// even an empty one.

@@ -21,7 +21,7 @@ var (
 )
 
 // Resume stores what an earlier process had acknowledged to programs: the journal, which New has
-// taken from Options.Ledger, and then the written bytes. It takes over the locks of the files that
+// taken from Options.Left, and then the written bytes. It takes over the locks of the files that
 // are still open. Whatever cannot be restored is recorded as a loss of its file.
 //
 // Call it before serving programs, and call reopened once their files are open again. After an
@@ -128,11 +128,11 @@ func (v *Volume) loseRuns(ino honeyant.Ino, runs []handover.Run, cause error) {
 	v.losses.record(l)
 }
 
-// inheritLosses keeps unreported losses in the ledger, and loads those of earlier processes.
+// inheritLosses keeps unreported losses in the ledger, and adds those of earlier processes.
 // Otherwise fsync would succeed after a restart although the data is gone.
-func (v *Volume) inheritLosses() {
+func (v *Volume) inheritLosses(files []honeyant.Ino) {
 	v.losses.OnUntold = handover.To(v.o.Ledger).Loss
-	for _, ino := range handover.LoadLosses(v.o.Ledger) {
+	for _, ino := range files {
 		v.losses.record(losses.Loss{Ino: ino, Changes: 1, Err: honeyant.E("volume.Restore", honeyant.Unavailable, "", errEarlierLoss)})
 	}
 }

@@ -182,7 +182,7 @@ func (d *simDaemon) start() error {
 	d.session = session
 	v := sure(volume.New(volume.Options{
 		Meta: session, Chunks: d.c.Chunks, Map: d.c.Map, Node: 1, WriteMemory: simWriteMemory,
-		Ledger: d.ledger, Arena: d.arena, OnLocks: handover.To(d.ledger).Locks,
+		Ledger: d.ledger, Left: left, Arena: d.arena, OnLocks: handover.To(d.ledger).Locks,
 	}))
 	d.fs = New(v, Options{})
 	d.fs.EnableTmpfile(func() bool { return true })

@@ -30,7 +30,7 @@ type State struct {
 // Load reads the records in l, which may be nil. connections are the mounts that still exist.
 func Load(l *ledger.Ledger, bytes *Bytes, connections ...uint32) *State {
 	s := &State{
-		Locks: LoadLocks(l), Journal: LoadJournal(l), Requests: LoadRequests(l), Losses: LoadLosses(l),
+		Locks: LoadLocks(l), Journal: LoadJournal(l), Requests: LoadRequests(l), Losses: loadLosses(l),
 		Content: map[honeyant.Ino]Content{}, Bytes: bytes, Mounts: map[uint32]*MountState{}, ledger: l,
 	}
 	if value, ok := l.Get(ledger.Key{Kind: kindSession}); ok && wire.Receive(value, sessionFields(&s.Session)) != nil {
@@ -45,6 +45,16 @@ func Load(l *ledger.Ledger, bytes *Bytes, connections ...uint32) *State {
 	}
 	for _, connection := range connections {
 		s.Mounts[connection] = LoadMount(l, connection)
+	}
+	return s
+}
+
+// Take returns *left and clears it, so that the options which hold it do not keep the old journal
+// in memory. If it is nil, Take loads the state from l.
+func Take(left **State, l *ledger.Ledger) *State {
+	s := *left
+	if *left = nil; s == nil {
+		s = Load(l, nil)
 	}
 	return s
 }
@@ -169,8 +179,7 @@ func LoadRequests(l *ledger.Ledger) Requests {
 	return all
 }
 
-// LoadLosses reads State.Losses.
-func LoadLosses(l *ledger.Ledger) (all []honeyant.Ino) {
+func loadLosses(l *ledger.Ledger) (all []honeyant.Ino) {
 	for ino := range l.All(kindLoss, 0) {
 		all = append(all, honeyant.Ino(ino))
 	}

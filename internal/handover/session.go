@@ -9,7 +9,8 @@ import (
 )
 
 // ResumeSession continues the earlier daemon's session, once that daemon's leases have expired. It
-// returns nil, nil if there is none, and Fenced if the leader has ended it.
+// returns nil, nil if there is none, and Fenced if the leader has ended it. It adds the outcomes
+// that it learns to s.Requests.
 func (s *State) ResumeSession(ctx context.Context, o remote.Options) (*remote.Session, error) {
 	next := s.Session
 	next.Generation++
@@ -26,6 +27,7 @@ func (s *State) ResumeSession(ctx context.Context, o remote.Options) (*remote.Se
 	if s.Journal.Flush.Changes > 0 {
 		flush = &s.Journal.Flush.Sent
 	}
+	defer func() { s.Requests = LoadRequests(s.ledger) }()
 	return remote.Resume(ctx, o, s.Session, open, flush, s.Requests.Unanswered(To(s.ledger))...)
 }
 

@@ -143,7 +143,8 @@ func (m *Table) useLocked(ctx context.Context) (*volume.Volume, error) {
 		Socket:      filepath.Join(m.o.Dir, admin.SocketName),
 		WriteMemory: m.o.Pools.Write, ReadMemory: m.o.Pools.ReadAhead, NameMemory: m.o.Pools.Names, JournalMemory: m.o.Pools.Journal,
 		FlushInterval: m.o.Config.FlushInterval, Deadline: m.o.Config.CallDeadline,
-		OnFenced: m.renew, Ledger: m.outliving.ledger.Load(), Arena: m.outliving.arena, OnLocks: m.outliving.record().Locks, OnRead: data.OnRead, Log: m.o.Log,
+		OnFenced: m.renew, OnRead: data.OnRead, Log: m.o.Log,
+		Ledger: m.outliving.ledger.Load(), Left: left, Arena: m.outliving.arena, OnLocks: m.outliving.record().Locks,
 	})
 	if err != nil {
 		return nil, errors.Join(err, session.Close(ctx))

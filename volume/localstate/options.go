@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/handover"
 	"github.com/honeyant/honeyant/internal/handover/ledger"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/volume/losses"
@@ -60,5 +61,6 @@ type Options struct {
 	Deadline      time.Duration     // how long to wait for the leader
 	SpaceWait     time.Duration     // how long to retry after NoSpace
 	Ledger        *ledger.Ledger    // lets the next process resume the journal; may be nil
+	Left          *handover.State   // what an earlier process left in Ledger; if nil, New loads it
 	Log           *slog.Logger
 }

@@ -30,8 +30,7 @@ type requests struct {
 	earlier map[uint64]handover.Request // of earlier processes; read-only once their journal is flushed
 }
 
-func (q *requests) load(l *ledger.Ledger) {
-	left := handover.LoadRequests(l)
+func (q *requests) resume(l *ledger.Ledger, left handover.Requests) {
 	q.ledger, q.ring, q.earlier = l, handover.To(l).Ring(left), left.ByNumber
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"testing"
 
+	"github.com/honeyant/honeyant/internal/handover"
 	"github.com/honeyant/honeyant/internal/handover/ledger"
 	"github.com/honeyant/honeyant/meta"
 )
@@ -16,14 +17,14 @@ func TestRequestsOutliveTheProcess(t *testing.T) {
 	defer l.Close()
 	call := func(n uint64) context.Context { return context.WithValue(t.Context(), RequestKey{}, n) }
 	var old, next requests
-	old.load(l)
+	old.resume(l, handover.LoadRequests(l))
 	for n := range uint64(2) {
 		old.trackChange(call(1+n), mkfile("a"), new(meta.Want))(&meta.EntryReply{Attr: fileAttr(7, 1)}, nil)
 	}
 	old.undo(2)
 	old.Appending(call(3), 100)
 
-	next.load(l)
+	next.resume(l, handover.LoadRequests(l))
 	if ino, done := next.Done(1); !done || ino != 7 {
 		t.Errorf("the answered call: done %v, inode %d", done, ino)
 	}

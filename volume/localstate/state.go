@@ -57,6 +57,8 @@ type State struct {
 	*taker
 	*flusher
 	*applier
+
+	inherited handover.Journal // of an earlier process, until a session adopts it; guarded by mu
 }
 
 // New returns a State without leases. Call Adopt with a session, and then Run.
@@ -77,7 +79,9 @@ func New(options Options) *State {
 		tree:       &treePrefetcher{o: o, mu: mu, cache: n, treePages: turn.New(treePagesAtOnce)},
 		applier:    &applier{mu: mu, journal: j, requests: q, held: h, watchers: ws, turns: t, used: used, taker: tk, flusher: fl},
 	}
-	st.requests.load(o.Ledger)
+	left := handover.Take(&o.Left, o.Ledger)
+	st.inherited = left.Journal
+	st.requests.resume(o.Ledger, left.Requests)
 	st.flusher.discard()
 	st.journal.notes.ledger = o.Ledger // set after clear, so that Adopt finds its notes
 	return st
@@ -92,7 +96,8 @@ func (st *State) Adopt(s *session.Session) {
 	s.Leases, s.Exclusive = leased, !st.o.NoExclusive
 	st.cache.adopt(s)
 	st.mu.Lock()
-	left := handover.LoadJournal(st.o.Ledger)
+	left := st.inherited
+	st.inherited = handover.Journal{Base: map[honeyant.Ino]uint64{}}
 	records := recordsOf(left.Changes)
 	if left.Err != nil {
 		st.o.Log.Error("changes of the last daemon cannot be read: they are lost", "error", left.Err)
