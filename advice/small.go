@@ -24,7 +24,7 @@ const (
 // Two machines that create files in one directory take turns (doc/internals/leases.md).
 // turnShare follows the two rows "create" of doc/reference/benchmarks.md#one-tree-on-two-machines.
 const (
-	turnShare  = 0.33 // each one's part of the rate of one alone, as measured
+	turnShare  = 0.28 // each one's part of the rate of one alone, as measured
 	turnMostMS = 80   // the longest turn
 )
 

@@ -14,9 +14,9 @@ func TestMachinesTakeTurnsInASharedDirectory(t *testing.T) {
 		}
 		return o.Create
 	}
-	// As measured, two machines together create two thirds as many files as one alone.
+	// As measured, two machines together create 0.56 times as many files as one alone.
 	w := written(1)
-	near(t, "one of two", w.Shared.PerSecond, w.Alone.PerSecond*0.66/2)
+	near(t, "one of two", w.Shared.PerSecond, w.Alone.PerSecond*0.56/2)
 	near(t, "16 threads on one processor", w.Many.PerSecond, w.Shared.PerSecond)
 
 	// Each turn of 80 ms is followed by a commit of two round trips and two fsyncs.
