@@ -65,7 +65,7 @@ func (v *view) outage() {
 	}
 }
 
-// pastOutage reports an outage once it is over, since nobody can send alerts during one. It shows
+// pastOutage reports an outage once it is over, since there may have been no Survivor. It shows
 // as a state that no leader saved in time.
 func (st *State) pastOutage(now time.Time) []Message {
 	const slack = time.Minute // for an election, and for clocks that differ
@@ -76,5 +76,5 @@ func (st *State) pastOutage(now time.Time) []Message {
 	return []Message{{At: now, Event: Begins, Key: "outage/past", Level: Notice, Since: due,
 		Title: fmt.Sprintf("The colony is back after at least %s without checks.", human.About(now.Sub(due))),
 		Cause: "Too few of its machines were up to elect a leader, or the alerts job was paused.",
-		Do:    "To be told during an outage, use an outside monitor: honeyant alerts set ping=URL"}}
+		Do:    "To be told even when all machines are down, use an outside monitor: honeyant alerts set ping=URL"}}
 }

@@ -180,12 +180,16 @@ func (st *State) shrink() bool {
 
 // Settings reads what is to be told, and where.
 func (w *Watcher) Settings(ctx context.Context) (*Settings, Ways, error) {
+	return readSettings(ctx, w.o.Meta)
+}
+
+func readSettings(ctx context.Context, from meta.Doer) (*Settings, Ways, error) {
 	set, ways := &Settings{}, Ways{}
 	for _, s := range []struct {
 		name string
 		into any
 	}{{settingWhat, set}, {settingWays, &ways}} {
-		r, err := meta.Do(ctx, w.o.Meta, &meta.GetSetting{Name: s.name})
+		r, err := meta.Do(ctx, from, &meta.GetSetting{Name: s.name})
 		if err != nil {
 			return nil, ways, err
 		}

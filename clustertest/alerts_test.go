@@ -153,8 +153,7 @@ func TestMachinesTellHowTheyAre(t *testing.T) {
 	})
 }
 
-// Somebody outside hears from the colony each minute as long as it has a leader, and no longer: a
-// colony without one tells nobody.
+// Somebody outside hears from the colony each minute as long as it has a leader, and no longer.
 func TestPingsEndWithTheLeader(t *testing.T) {
 	box := newInbox(t)
 	pings := func() int {
@@ -176,4 +175,40 @@ func TestPingsEndWithTheLeader(t *testing.T) {
 			t.Errorf("%d pings without a quorum", more)
 		}
 	})
+}
+
+// Without a quorum one survivor sends the alert, once: also after failed deliveries and a restart.
+func TestASurvivorReportsTheOutage(t *testing.T) {
+	for _, nodes := range []int{2, 3, 4} {
+		box := newInbox(t)
+		told := func(when string, begins, over int) {
+			t.Helper()
+			b, _ := box.count("begins outage")
+			if o, all := box.count("over outage"); b != begins || o != over {
+				t.Errorf("%d machines, %s: %q", nodes, when, all)
+			}
+		}
+		clustertest.Run(t, clustertest.Options{Nodes: nodes}, func(c *clustertest.Cluster) {
+			change(t, c, node.AlertChange{Set: []string{"webhook=" + box.URL}})
+			clustertest.Sleep(2 * time.Minute)
+			told("while all are up", 0, 0)
+			dead := []honeyant.NodeID{1, 2}[:min(nodes-1, 2)]
+			box.refuses(true)
+			c.Kill(dead...)
+			clustertest.Sleep(50 * time.Second)
+			box.refuses(false)
+			clustertest.Sleep(30 * time.Second)
+			told("during the outage", 1, 0)
+			survivor := honeyant.NodeID(len(dead) + 1)
+			c.Kill(survivor)
+			c.Start(survivor)
+			clustertest.Sleep(2 * time.Minute)
+			told("after a restart", 1, 0)
+			for _, id := range dead {
+				c.Start(id)
+			}
+			clustertest.Sleep(2 * time.Minute)
+			told("after the outage", 1, 1)
+		})
+	}
 }

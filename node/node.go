@@ -191,6 +191,7 @@ func Open(ctx context.Context, path string, o Options) (n *Node, err error) {
 	n.start(n.verifier.verifyAlways)
 	n.start(n.peers.seek)
 	n.start(n.buckets.Run)
+	n.start(n.commands.NewSurvivor(appliedState{n.database}).Run)
 	if o.Quiet {
 		return n, nil
 	}

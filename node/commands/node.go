@@ -9,6 +9,7 @@ package commands
 import (
 	"context"
 	"log/slog"
+	"path/filepath"
 	"sync"
 	"time"
 
@@ -146,6 +147,12 @@ func (n *Node) LossPath(ctx context.Context, l volume.Loss) string {
 
 // NewWatcher returns a watcher of the colony's health, for one leadership.
 func (n *Node) NewWatcher() *alerts.Watcher { return n.families().health.newWatcher() }
+
+// NewSurvivor returns what sends this node's alert if no leader is left. own reads its metadata.
+func (n *Node) NewSurvivor(own meta.Doer) *alerts.Survivor {
+	return &alerts.Survivor{Name: nodeText(n.Identity.Self().String(), n.Config.Name), Meta: own, Heard: n.Agent.Heard,
+		Look: n.families().outage.look, File: filepath.Join(n.Dir, "outage-told"), Log: n.Log}
+}
 
 // ReachLevel reports whether a format level is in force, or can be put in force at once.
 func (n *Node) ReachLevel(ctx context.Context, l wire.Level) bool {

@@ -62,6 +62,19 @@ func (or *outageReport) aloneStatus(ctx context.Context, cause error) admin.Stat
 	return s
 }
 
+// look describes an outage for its alert. Of the machines that answer and have the metadata, the
+// first one sends it.
+func (or *outageReport) look(ctx context.Context) (s *alerts.Snapshot, sends bool) {
+	o := outage{m: or.known(), since: or.heard()}
+	o.answers, o.unfit = or.poll(ctx, o.m)
+	sends = o.m == nil || !slices.ContainsFunc(o.m.Nodes, func(one honeyant.Node) bool {
+		return one.ID < or.self && one.Role != honeyant.RoleNone && o.answers[one.ID] && !o.unfit[one.ID].Unfit()
+	})
+	return &alerts.Snapshot{Now: time.Now(), Outage: o.facts(errNoLeader), Machines: o.machines()}, sends
+}
+
+var errNoLeader = errors.New("none was elected in half a minute")
+
 // poll checks which nodes are reachable, and what they say of themselves. Any answer counts.
 func (or *outageReport) poll(ctx context.Context, m *honeyant.Map) (there map[honeyant.NodeID]bool, unfit verdicts) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), pollDeadline)
