@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"syscall"
 
@@ -19,16 +20,16 @@ const gatewayProgram = "honeyant-gateway"
 func newGateway(o *options) *cobra.Command {
 	return &cobra.Command{
 		Use: "gateway ...", Short: "Run the HTTPS gateway", DisableFlagParsing: true,
-		Long:    "Runs " + gatewayProgram + ", which must be in the same directory as this program.",
+		Long:    "Runs " + gatewayProgram + ", from the directory of this program or else from $PATH.",
 		Example: "  honeyant gateway run --site example.org --root /www\n  honeyant gateway ps",
 		RunE: func(_ *cobra.Command, args []string) error {
 			self, err := os.Executable()
 			if err != nil {
 				return err
 			}
-			path := filepath.Join(filepath.Dir(self), gatewayProgram)
-			if _, err := os.Stat(path); errors.Is(err, os.ErrNotExist) {
-				return command.Usagef("%s is missing: install the package %s, or run `make build` in the source tree", path, gatewayProgram)
+			path, err := findGateway(filepath.Dir(self))
+			if err != nil {
+				return err
 			}
 			if o.json { // said before the word gateway
 				args = append([]string{"--json"}, args...)
@@ -37,4 +38,16 @@ func newGateway(o *options) *cobra.Command {
 			return fmt.Errorf("running %s: %w", path, syscall.Exec(path, append([]string{path}, args...), environ))
 		},
 	}
+}
+
+// findGateway also looks in $PATH: `up` installs into /usr/local/bin, and a package into /usr/bin.
+func findGateway(beside string) (string, error) {
+	path := filepath.Join(beside, gatewayProgram)
+	if _, err := os.Stat(path); !errors.Is(err, os.ErrNotExist) {
+		return path, nil
+	}
+	if found, err := exec.LookPath(gatewayProgram); err == nil {
+		return found, nil
+	}
+	return "", command.Usagef("%s is missing: install the package %s, or run `make build` in the source tree", path, gatewayProgram)
 }
