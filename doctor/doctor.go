@@ -267,7 +267,7 @@ func checkDaemon(dir string, now daemonNow) Finding {
 	if now.hidden() {
 		return Finding{Subject: "colony", Level: Note, Text: honeyant.Plain(now.err), Mend: "sudo honeyant doctor"}
 	}
-	if _, err := os.Stat(filepath.Join(dir, "identity")); err != nil {
+	if _, err := os.Stat(filepath.Join(dir, "identity", "node.crt")); err != nil { // a failed join leaves only the key
 		return Finding{Subject: "colony", Level: Note, Text: "this machine is in no colony yet", Mend: "honeyant init, or honeyant join ..."}
 	}
 	s := &now.status

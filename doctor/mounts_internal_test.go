@@ -1,6 +1,9 @@
 package doctor
 
 import (
+	"errors"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -29,5 +32,21 @@ func TestDoctorAsAnotherUser(t *testing.T) {
 	f := checkDaemon(t.TempDir(), daemonNow{err: honeyant.E("", honeyant.Permission, "", nil)})
 	if f.Level != Note || !strings.Contains(f.Mend, "sudo") {
 		t.Errorf("%+v", f)
+	}
+}
+
+func TestDoctorAfterAFailedJoin(t *testing.T) {
+	dir := t.TempDir()
+	for _, step := range []struct {
+		file string
+		want Level
+	}{{"node.key", Note}, {"node.crt", Bad}} {
+		path := filepath.Join(dir, "identity", step.file)
+		if err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o700), os.WriteFile(path, nil, 0o600)); err != nil {
+			t.Fatal(err)
+		}
+		if f := checkDaemon(dir, daemonNow{err: honeyant.Unavailable}); f.Level != step.want {
+			t.Errorf("with %s and no daemon: %+v", step.file, f)
+		}
 	}
 }
