@@ -23,6 +23,9 @@ import (
 // joinWait bounds a join as a whole unless ctx ends earlier.
 const joinWait = 60 * time.Second
 
+// joinDialWait bounds the connection. A firewall that drops packets would use up joinWait.
+const joinDialWait = 15 * time.Second
+
 // A join message: its length (4 bytes, big-endian), then the body, of at most joinRequests or
 // joinAnswer bytes.
 const (
@@ -69,7 +72,9 @@ func Join(ctx context.Context, o JoinOptions) (*Identity, *honeyant.Map, error) 
 	if dial == nil {
 		dial = rpc.DialJoin
 	}
-	conn, ca, err := dial(ctx, o.Address, token.Pin)
+	dialing, stop := context.WithTimeout(ctx, joinDialWait)
+	defer stop()
+	conn, ca, err := dial(dialing, o.Address, token.Pin)
 	if err != nil {
 		return nil, nil, honeyant.E(op, honeyant.Other, o.Address, err)
 	}

@@ -34,6 +34,7 @@ func Down(ctx context.Context, o Options, force bool) error {
 		if err := f.down(ctx, h, force); err != nil {
 			return fmt.Errorf("%s: %w", h.name, err)
 		}
+		f.forget(h)
 	}
 	return nil
 }

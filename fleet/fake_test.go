@@ -1,6 +1,7 @@
 package fleet
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -8,6 +9,7 @@ import (
 	"os/exec"
 	"os/signal"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -42,7 +44,15 @@ func actSSH(args []string) int {
 		return 0
 	}
 	host, line := args[end+1], args[end+2]
-	root := filepath.Join(os.Getenv(rootEnv), host)
+	root := filepath.Join(os.Getenv(rootEnv), withoutUser(host))
+	if slices.Contains(args[:end], "-G") {
+		fmt.Println("user root\nhostname", withoutUser(host))
+		return 0
+	}
+	if forced := (fakeMachine{root}).read("forced command"); forced != "" && !strings.HasPrefix(host, "ubuntu@") {
+		fmt.Println(forced)
+		return 142
+	}
 	if _, err := os.Stat(root); err != nil {
 		fmt.Fprintf(os.Stderr, "ssh: connect to host %s port 22: No route to host\n", host)
 		return 255
@@ -53,7 +63,8 @@ func actSSH(args []string) int {
 	}
 	fmt.Fprintln(log, line)
 	log.Close()
-	for _, dir := range []string{"/usr/local/bin", "/usr/local/lib/systemd", "/var/lib", "/var/log", "/etc/", "/run/", "/srv/"} {
+	line = strings.ReplaceAll(line, root, "") // paths that the machine has named itself
+	for _, dir := range []string{"/usr/local/bin", "/usr/local/lib/systemd", "/var/lib", "/var/log", "/etc/", "/run/", "/srv/", "/dev/fuse"} {
 		line = strings.ReplaceAll(line, dir, root+dir)
 	}
 	line = strings.ReplaceAll(line, " /usr/lib/systemd/system /lib/systemd/system", "")
@@ -105,6 +116,39 @@ func (m fakeMachine) runs() bool {
 	return err == nil && m.read(readyFile) == m.read(pidFile) && syscall.Kill(pid, 0) == nil
 }
 
+// Files that describe a machine's network. Without them the others reach it by its name.
+const (
+	routeFile = "route"  // the host of its default route, at which nobody reaches it
+	vpnFile   = "vpn"    // the host of another interface
+	closed    = "closed" // the firewall drops what comes to its name
+	settings  = "var/lib/honeyant/honeyant.toml"
+)
+
+// address is what the machine announces.
+func (m fakeMachine) address() string {
+	if found := regexp.MustCompile(`(?m)^advertise = "(.*)"`).FindStringSubmatch(m.read(settings)); found != nil {
+		return found[1]
+	}
+	return cmp.Or(m.read(routeFile), m.name()) + ":7268"
+}
+
+// dial returns the machine whose daemon answers at an address.
+func (m fakeMachine) dial(address string) (fakeMachine, bool) {
+	host := strings.TrimSuffix(address, ":7268")
+	dirs, _ := filepath.Glob(filepath.Join(filepath.Dir(m.root), "*", member))
+	for _, dir := range dirs {
+		one := fakeMachine{strings.TrimSuffix(dir, "/"+member)}
+		if one.runs() && (host == one.read(vpnFile) || host == one.name() && !one.has(closed)) {
+			return one, true
+		}
+	}
+	return fakeMachine{}, false
+}
+
+func (m fakeMachine) other(name string) fakeMachine {
+	return fakeMachine{filepath.Join(filepath.Dir(m.root), name)}
+}
+
 // fleetOf is all machines of a colony.
 func (m fakeMachine) fleetOf() (all []fakeMachine) {
 	dirs, _ := filepath.Glob(filepath.Join(filepath.Dir(m.root), "*", member))
@@ -120,7 +164,7 @@ func (m fakeMachine) status() admin.Status {
 	s := admin.Status{Health: "ok", Cluster: m.read(member), Self: m.name(), Leader: m.read(member), CanLose: 1, Nodes: []admin.NodeStatus{}}
 	s.Heal.Current = true
 	for _, one := range m.fleetOf() {
-		n := admin.NodeStatus{ID: one.name(), Name: one.name(), Address: one.name() + ":7268", State: "down", Leader: one.name() == s.Leader}
+		n := admin.NodeStatus{ID: one.name(), Name: one.name(), Address: one.address(), State: "down", Leader: one.name() == s.Leader, Voter: true}
 		if one.runs() {
 			n.State, n.LastHeartbeatOK = "up", true
 		} else {
@@ -156,7 +200,14 @@ func actHoneyant(args []string) int {
 		return 1
 	}
 	m := fakeMachine{strings.TrimSuffix(filepath.Dir(own), "/usr/local/bin")}
-	refuse := func(code int, text string) int { fmt.Fprintln(os.Stderr, "honeyant:", text); return code }
+	refuse := func(code int, text string) int {
+		if slices.Contains(args, "--json") {
+			json.NewEncoder(os.Stderr).Encode(map[string]any{"schema": "honeyant-error/1", "error": text, "code": code})
+		} else {
+			fmt.Fprintln(os.Stderr, "honeyant:", text)
+		}
+		return code
+	}
 	print := func(v any) int { json.NewEncoder(os.Stdout).Encode(v); return 0 }
 	word := args[0]
 	if word == "node" || word == "token" {
@@ -165,9 +216,15 @@ func actHoneyant(args []string) int {
 	if m.has("fails/" + word) {
 		return refuse(1, m.read("fails/"+word))
 	}
+	if word == "init" || word == "join" {
+		m.write(settings, "name = 'fake'\n")
+	}
+	if i := slices.Index(args, "--advertise"); i >= 0 {
+		m.write(settings, fmt.Sprintf("advertise = %q\nname = 'fake'\n", args[i+1]))
+	}
 	if i := slices.Index(args, "--key-file"); i >= 0 {
 		path := strings.TrimPrefix(args[i+1], m.root)
-		m.write("var/lib/honeyant/honeyant.toml", fmt.Sprintf("key_file = %q\n", path))
+		m.write(settings, fmt.Sprintf("key_file = %q\n", path))
 		m.write(lockedWith, m.read(path))
 	}
 	switch word {
@@ -181,6 +238,10 @@ func actHoneyant(args []string) int {
 			print([]map[string]string{{"Subject": "port", "Level": "BAD", "Text": text}})
 			return 1
 		}
+		if !m.has("dev/fuse") {
+			print([]map[string]string{{"Subject": "mounting", "Level": "BAD", "Text": "there is no /dev/fuse"}})
+			return 1
+		}
 		return print([]struct{}{})
 	case "init":
 		m.write(member, m.name())
@@ -191,7 +252,11 @@ func actHoneyant(args []string) int {
 		if string(token) != secret {
 			return refuse(2, "the token is wrong")
 		}
-		m.write(member, strings.TrimSuffix(args[1], ":7268"))
+		door, ok := m.dial(args[1])
+		if !ok {
+			return refuse(3, "i/o timeout")
+		}
+		m.write(member, door.read(member))
 		m.write(cert, "")
 		return 0
 	case "--version", "refresh-service":
@@ -216,7 +281,7 @@ func actHoneyant(args []string) int {
 	case "status":
 		return print(m.status())
 	case "token create":
-		return print(map[string]admin.Join{"join": {Address: m.read(member) + ":7268", Token: secret}})
+		return print(map[string]admin.Join{"join": {Address: m.address(), Token: secret}})
 	case "mount":
 		m.write(mounted, strings.TrimPrefix(args[1], m.root))
 		if m.has("mounts by itself") {
@@ -240,9 +305,15 @@ func actHoneyant(args []string) int {
 			m.write("handed over", "")
 			return refuse(3, "run the command again")
 		}
-		return fail(os.Remove(m.at(member)))
+		return fail(os.Remove(m.other(args[2]).at(member)))
 	case "node meet":
-		return 0
+		if m.has("first version") && !isNew(own) {
+			return refuse(2, `unknown command "meet"`)
+		}
+		if one, ok := m.dial(args[2]); ok {
+			return print(map[string]string{"node": one.name()})
+		}
+		return refuse(3, "i/o timeout")
 	}
 	return refuse(2, "what is "+word+"?")
 }

@@ -2,6 +2,7 @@ package fleet
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -23,6 +24,7 @@ type Options struct {
 	Program  string   // this program
 	Programs []string // further ones, for other processors
 	Here     bool     // this machine may be in a colony itself
+	Remember string   // the file in which Up notes the machines for Run; "": none
 	// Say receives progress messages; host "" means the whole fleet. The text may come from a
 	// remote machine and is untrusted.
 	Say func(host, text string)
@@ -30,12 +32,16 @@ type Options struct {
 
 // host is one machine.
 type host struct {
-	name string // as the person calls it
-	ssh  *ssh   // nil for this machine itself
+	name  string // as the person calls it
+	login string // as ssh is given it: the name, unless the machine has asked for another user
+	ssh   *ssh   // nil for this machine itself
+	say   func(text string)
 	facts
-	staged bool   // a new program waits there beside the present one
-	node   string // which it is in the colony
-	err    error  // why nothing more is done there
+	staged    bool   // a new program waits there beside the present one
+	joined    bool   // in this run
+	advertise string // the address that the user has chosen for it, or ""
+	node      string // which it is in the colony
+	err       error  // why nothing more is done there
 }
 
 // facts are what `look` finds on a machine.
@@ -48,6 +54,7 @@ type facts struct {
 	removed                      bool   // from it, by Down
 	keyFile                      string // where a member reads its disk key; "" if it is not encrypted
 	port                         string
+	pinned                       bool   // its configuration names the address to announce
 	before                       string // the formats in force when the program was replaced; "": there is none to go back to
 }
 
@@ -84,10 +91,27 @@ func newFleet(o Options) (*fleet, error) {
 		return nil, err
 	}
 	for _, name := range o.Hosts {
-		f.hosts = append(f.hosts, &host{name: name, ssh: f.ssh})
+		f.hosts = append(f.hosts, f.newHost(name, f.ssh))
 	}
 	return f, nil
 }
+
+func (f *fleet) newHost(name string, via *ssh) *host {
+	return &host{name: name, login: name, ssh: via, say: func(text string) { f.say(&host{name: name}, "%s", text) }}
+}
+
+// hostOf returns the named machine that is a node, or nil.
+func (f *fleet) hostOf(n admin.NodeStatus) *host {
+	for _, h := range f.hosts {
+		if h.node == n.ID {
+			return h
+		}
+	}
+	return nil
+}
+
+// withoutUser returns the host of user@host.
+func withoutUser(name string) string { return name[strings.LastIndex(name, "@")+1:] }
 
 func (f *fleet) close() { f.ssh.close(f.hosts) }
 
@@ -143,7 +167,12 @@ func (f *fleet) failed() (names []string) {
 }
 
 func (h *host) look(ctx context.Context) error {
-	text, err := h.do(ctx, call{words: []string{"look"}, limit: loginTime})
+	text, err := h.do(ctx, call{words: []string{"look"}, limit: loginTime, asks: true})
+	if user := askedUser(err); user != "" && h.login == h.name {
+		h.say("refuses this user: logging in as " + user)
+		h.login = user + "@" + withoutUser(h.name)
+		return h.look(ctx)
+	}
 	if err != nil {
 		return err
 	}
@@ -158,7 +187,7 @@ func (h *host) look(ctx context.Context) error {
 	h.facts = facts{
 		keyFile: found["key"], arch: archOf(found["processor"]), distribution: found["distribution"], hostname: found["host"], machine: found["machine"],
 		manager: found["manager"], unit: found["unit"], program: found["program"], sum: found["sum"], owner: found["package"],
-		member: found["member"] != "", removed: found["removed"] != "", port: found["port"], before: found["before"]}
+		member: found["member"] != "", removed: found["removed"] != "", pinned: found["pinned"] != "", port: found["port"], before: found["before"]}
 	if h.distribution == "" {
 		h.distribution = "Linux"
 	}
@@ -207,7 +236,7 @@ func (h *host) service(ctx context.Context) error {
 // status runs `honeyant status` on a machine.
 func (h *host) status(ctx context.Context) (s admin.Status, err error) {
 	err = h.ask(ctx, &s, call{words: []string{"present", "status", "--json"}, limit: 30 * time.Second})
-	h.node = s.Self
+	h.node = cmp.Or(s.Self, h.node)
 	return s, err
 }
 
@@ -216,9 +245,20 @@ type final struct{ error }
 
 func (f final) Unwrap() error { return f.error }
 
+// unlessUnanswered makes the failure of a command final, unless the daemon may answer later.
+func unlessUnanswered(err error) error {
+	if exit := new(exitError); errors.As(err, &exit) && exit.code != unanswered {
+		return final{err}
+	}
+	return err
+}
+
+// progressEvery is the longest time for which a wait stays silent.
+const progressEvery = 15 * time.Second
+
 // until retries until success or a final error.
 func (h *host) until(ctx context.Context, limit time.Duration, ask func() error) error {
-	late := time.After(limit)
+	late, progress := time.After(limit), time.Tick(progressEvery)
 	for {
 		err := ask()
 		if err == nil || errors.As(err, new(final)) {
@@ -229,6 +269,8 @@ func (h *host) until(ctx context.Context, limit time.Duration, ask func() error)
 			return context.Canceled
 		case <-late:
 			return err
+		case <-progress:
+			h.say("still waiting: " + honeyant.Plain(err))
 		case <-time.After(500 * time.Millisecond):
 		}
 	}

@@ -70,6 +70,7 @@ look() {
   grep -q '^removed' "$added" 2>/dev/null && echo "removed yes"
   echo "port $(sed -n 's/^listen *=.*:\([0-9]*\)".*/\1/p' $dir/honeyant.toml 2>/dev/null | head -n 1)"
   echo "key $(sed -n 's/^key_file *= *"\(.*\)".*/\1/p' $dir/honeyant.toml 2>/dev/null | head -n 1)"
+  grep -q '^advertise *= *"[^"]' $dir/honeyant.toml 2>/dev/null && echo "pinned yes"
   [ -e "$before/honeyant" ] && echo "before $(cat "$before/level")"
   return 0
 }
@@ -106,10 +107,20 @@ key() {
 # fits checks a key. The pipe is for /dev/stdin, which cannot be opened if sshd passes a socket.
 fits() { cat | "$(program)" key check -; }
 
+there() { [ -e "$1" ]; }
+
+addresses() { ip -o addr show scope global; }
+
+# advertise ADDRESS: sets it, already quoted for TOML. Keys must stand before the first table.
+advertise() {
+  to=$dir/honeyant.toml
+  rest=$(grep -v '^advertise *=' "$to") && printf 'advertise = %s\n%s\n' "$1" "$rest" | file "$to" "$(stat -c %a "$to")"
+}
+
 # reach PORT: opens it in the firewalls that have a list of open ports. Others are for their owners.
 reach() {
-  if has ufw && ufw status | grep -q '^Status: active'; then
-    ufw status | grep -q "^$1/tcp .*ALLOW" && return
+  if has ufw && LC_ALL=C ufw status | grep -q '^Status: active'; then
+    LC_ALL=C ufw status | grep -q "^$1/tcp .*ALLOW" && return
     ufw allow "$1/tcp" >&2 && note "ufw $1/tcp" && echo "ufw lets $1/tcp in"
   elif has firewall-cmd && firewall-cmd --quiet --state 2>/dev/null; then
     firewall-cmd --quiet --query-port="$1/tcp" && return

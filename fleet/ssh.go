@@ -2,6 +2,7 @@ package fleet
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	_ "embed"
 	"encoding/json"
@@ -12,10 +13,12 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/wait"
 )
 
 const (
@@ -75,10 +78,54 @@ func (s *ssh) close(hosts []*host) {
 	}
 	for _, h := range hosts {
 		ctx, cancel := context.WithTimeout(context.Background(), farewell)
-		_ = exec.CommandContext(ctx, s.command[0], append(s.command[1:len(s.command):len(s.command)], "-O", "exit", "--", h.name)...).Run()
+		_ = exec.CommandContext(ctx, s.command[0], append(s.command[1:len(s.command):len(s.command)], "-O", "exit", "--", h.login)...).Run()
 		cancel()
 	}
 	_ = os.RemoveAll(s.sockets) // a connection that is left ends by itself
+}
+
+// on returns the command that runs a shell line on a machine.
+func (s *ssh) on(ctx context.Context, login, line string, flags ...string) *exec.Cmd {
+	return exec.CommandContext(ctx, s.command[0], slices.Concat(s.command[1:], flags, []string{"--", login, line})...)
+}
+
+// asRootLine returns the shell line that runs a script with arguments as root.
+func asRootLine(script string, words []string) string {
+	line := "sh -c " + quote(asRoot) + " sh " + quote(script) + " honeyant"
+	for _, w := range words {
+		line += " " + quote(w)
+	}
+	return line
+}
+
+// sshHost returns the host that ssh connects to, which its configuration may set. It is "" for this
+// machine.
+func (h *host) sshHost(ctx context.Context) string {
+	if h.ssh == nil {
+		return ""
+	}
+	if h.ssh.sockets != "" {
+		settings, _ := h.ssh.on(ctx, h.login, "true", "-G").Output() // other clients have no -G
+		for line := range strings.Lines(string(settings)) {
+			if host, ok := strings.CutPrefix(line, "hostname "); ok {
+				return strings.TrimSpace(host)
+			}
+		}
+	}
+	return withoutUser(h.login)
+}
+
+// otherUser matches what cloud-init makes the key of root answer.
+var otherUser = regexp.MustCompile(`login as the user "([a-z_][a-z0-9_.-]*)"`)
+
+// askedUser returns the user as whom a refused login should be repeated, or "".
+func askedUser(err error) string {
+	if exit := new(exitError); errors.As(err, &exit) {
+		if found := otherUser.FindStringSubmatch(exit.said); found != nil {
+			return found[1]
+		}
+	}
+	return ""
 }
 
 // call is one remote command.
@@ -87,6 +134,7 @@ type call struct {
 	input io.Reader // what must not be seen, and what is long
 	limit time.Duration
 	each  func(line string) // is told of each line of the answer when it comes; nil: nobody is
+	asks  bool              // ssh may ask for a password, so nothing else is printed meanwhile
 	again bool              // this is the second try
 }
 
@@ -126,20 +174,20 @@ func (h *host) do(ctx context.Context, c call) (string, error) {
 	if c.limit == 0 {
 		c.limit = stepTime
 	}
-	line := "sh -c " + quote(asRoot) + " sh " + quote(script) + " honeyant"
-	for _, w := range c.words {
-		line += " " + quote(w)
-	}
+	line := asRootLine(script, c.words)
 	limited, cancel := context.WithTimeout(ctx, c.limit)
 	defer cancel()
 	cmd := exec.CommandContext(limited, "sh", "-c", line)
 	if h.ssh != nil {
-		cmd = exec.CommandContext(limited, h.ssh.command[0], append(h.ssh.command[1:len(h.ssh.command):len(h.ssh.command)], "--", h.name, line)...)
+		cmd = h.ssh.on(limited, h.login, line)
 	}
 	var out, errs bytes.Buffer
 	cmd.Stdin, cmd.Stdout, cmd.Stderr, cmd.WaitDelay = c.input, &out, &errs, farewell
 	if c.each != nil {
 		cmd.Stdout = io.MultiWriter(&out, &lineWriter{each: c.each})
+	}
+	if c.each == nil && !c.asks {
+		go h.showBusy(limited, c.step())
 	}
 	err := cmd.Run()
 	if errors.Is(err, exec.ErrWaitDelay) {
@@ -151,20 +199,50 @@ func (h *host) do(ctx context.Context, c call) (string, error) {
 	case ctx.Err() != nil:
 		return "", context.Canceled
 	case limited.Err() != nil:
-		return "", honeyant.E("fleet.do", honeyant.Unavailable, "", fmt.Errorf("it did not finish %s within %s", c.words[0], c.limit))
+		return "", honeyant.E("fleet.do", honeyant.Unavailable, "", fmt.Errorf("it did not finish %s within %s", c.step(), c.limit))
 	case err == nil && begun:
 		return answer, nil
 	case !begun && !c.again && c.input == nil && strings.Contains(errs.String(), "connect to new control master"):
 		c.again = true // ssh gave up on its own background process, before it ran anything
 		return h.do(ctx, c)
 	case errors.As(err, &exit) && exit.ExitCode() == noLogin:
-		return "", honeyant.E("fleet.do", honeyant.Unavailable, "", fmt.Errorf("cannot log in: %s. Try: ssh %s", lastLine(errs.String()), h.name))
+		return "", honeyant.E("fleet.do", honeyant.Unavailable, "", fmt.Errorf("cannot log in: %s. Try: ssh %s", lastLine(errs.String()), h.login))
+	case errors.As(err, &exit) && !begun: // a forced command may explain itself on either stream
+		said := strings.TrimSpace(lastLine(out.String()) + "\n" + errs.String())
+		return "", &exitError{exit.ExitCode(), cmp.Or(said, "the login ends without running the command")}
 	case errors.As(err, &exit):
-		return answer, &exitError{exit.ExitCode(), strings.TrimPrefix(strings.TrimSpace(errs.String()), "honeyant: ")}
+		return answer, &exitError{exit.ExitCode(), message(errs.String())}
 	case err == nil:
 		return "", errors.New("the login does not run commands: is there a shell?")
 	}
 	return "", honeyant.E("fleet.do", honeyant.Unavailable, "", err)
+}
+
+// step names a call for the user.
+func (c *call) step() string {
+	if c.words[0] == "present" || c.words[0] == "staged" {
+		return "honeyant " + c.words[1]
+	}
+	if c.words[0] == "stage" {
+		return "the copy"
+	}
+	return c.words[0]
+}
+
+// showBusy says that a step is still running, until ctx ends.
+func (h *host) showBusy(ctx context.Context, step string) {
+	for began := time.Now(); wait.For(ctx, progressEvery) == nil; {
+		h.say(fmt.Sprintf("still waiting for %s (%s)", step, time.Since(began).Round(time.Second)))
+	}
+}
+
+// message returns the text of an error that honeyant has printed, as JSON or not.
+func message(printed string) string {
+	var e struct{ Error string }
+	if start := strings.Index(printed, "{"); start >= 0 && json.Unmarshal([]byte(printed[start:]), &e) == nil && e.Error != "" {
+		return e.Error
+	}
+	return strings.TrimPrefix(strings.TrimSpace(printed), "honeyant: ")
 }
 
 // ask is do for a command of honeyant that prints JSON, also when it fails.

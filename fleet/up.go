@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"slices"
 	"strings"
 	"time"
@@ -22,11 +21,21 @@ type Plan struct {
 	Memory   string // likewise
 	Key      string // the text of the disk key; "": no encryption
 	DryRun   bool   // only look
+
+	Advertise map[string]string // by machine: where the others reach it; the rest is found by trying
+	Replace   string            // a dead node, which is removed once all machines are ready
+}
+
+// stores reports whether new machines share their disks.
+func (p *Plan) stores() bool {
+	size, err := config.ParseSize(p.Capacity)
+	return p.Capacity == "" || err != nil || size > 0
 }
 
 const (
-	joinTime  = 2 * time.Minute // for all to be seen by the others
-	tokenLife = "1h"            // of the token with which they join
+	joinTime  = 2 * time.Minute  // for all to be seen by the others
+	voteTime  = 30 * time.Second // for the third of them to become a voter
+	tokenLife = "1h"             // of the token with which they join
 
 	refused    = 2 // the exit code of honeyant for what it does not know or do
 	unanswered = 3 // and when it may answer later
@@ -43,10 +52,17 @@ func Up(ctx context.Context, o Options, plan Plan) (s admin.Status, err error) {
 	if err := f.look(ctx); err != nil {
 		return s, err
 	}
+	if err := f.assignAddresses(plan.Advertise); err != nil {
+		return s, err
+	}
 	if err := f.unlock(ctx, plan); err != nil {
 		return s, err
 	}
 	first, err := f.colony(ctx)
+	if err != nil {
+		return s, err
+	}
+	dead, err := f.findDead(ctx, first, plan.Replace)
 	if err != nil {
 		return s, err
 	}
@@ -59,7 +75,7 @@ func Up(ctx context.Context, o Options, plan Plan) (s admin.Status, err error) {
 	if bad := f.refused(); bad != nil || plan.DryRun {
 		f.unstage(ctx)
 		if bad == nil {
-			f.tell(first, plan)
+			f.tell(first, dead, plan)
 		}
 		return s, bad
 	}
@@ -75,6 +91,8 @@ func Up(ctx context.Context, o Options, plan Plan) (s admin.Status, err error) {
 		}
 	}
 	f.join(ctx, first, plan)
+	f.remember()
+	f.settle(ctx, first, plan)
 	if plan.Mount != "" {
 		f.each(func(h *host) error { return f.mount(ctx, h, plan.Mount) })
 	}
@@ -85,7 +103,15 @@ func Up(ctx context.Context, o Options, plan Plan) (s admin.Status, err error) {
 	if bad := f.failed(); len(bad) > 0 {
 		return s, fmt.Errorf("%d of %d machines are ready. Fix the problem on %s, and run the command again to resume", len(f.hosts)-len(bad), len(f.hosts), strings.Join(bad, ", "))
 	}
-	return s, err
+	if err == nil && dead != "" {
+		if err := f.removeDead(ctx, first, dead); err != nil {
+			return s, err
+		}
+	}
+	if err != nil {
+		return s, err
+	}
+	return f.awaitVoters(ctx, first)
 }
 
 // colony starts installed daemons and returns a member for the others to join, or nil if there is
@@ -99,6 +125,10 @@ func (f *fleet) colony(ctx context.Context) (first *host, err error) {
 		s, err := h.status(ctx)
 		if errors.Is(err, honeyant.Unavailable) || ctx.Err() != nil {
 			h.err = err
+			continue
+		}
+		if err != nil && h.encrypted() && !h.has(ctx, h.keyFile) {
+			h.err = errors.New("its disks are encrypted, and it waits for the key. Send that with honeyant up --key-file")
 			continue
 		}
 		if err != nil {
@@ -124,7 +154,7 @@ func (f *fleet) colony(ctx context.Context) (first *host, err error) {
 // here returns this machine if it is in a colony. That colony is the default when no member is
 // named.
 func (f *fleet) here(ctx context.Context) (*host, error) {
-	h := &host{name: "this machine"}
+	h := f.newHost("this machine", nil)
 	err := h.look(ctx)
 	if err == nil && !h.member {
 		return nil, nil
@@ -158,7 +188,7 @@ func (f *fleet) examine(ctx context.Context, h *host) error {
 	}
 	var bad []string
 	for _, one := range findings {
-		if one.Level == "BAD" {
+		if one.Level == "BAD" && one.Subject != "mounting" { // it can still store
 			bad = append(bad, strings.TrimSuffix(fmt.Sprintf("%s: %s (%s)", one.Subject, one.Text, one.Mend), " ()"))
 		}
 	}
@@ -180,7 +210,7 @@ func (f *fleet) unstage(ctx context.Context) {
 }
 
 // tell prints the plan of a dry run.
-func (f *fleet) tell(first *host, plan Plan) {
+func (f *fleet) tell(first *host, dead string, plan Plan) {
 	begin := first == nil
 	for _, h := range f.hosts {
 		switch {
@@ -192,6 +222,9 @@ func (f *fleet) tell(first *host, plan Plan) {
 		default:
 			f.say(h, "would join")
 		}
+	}
+	if dead != "" {
+		f.say(nil, "%s would be removed for good.", dead)
 	}
 	if plan.Mount != "" {
 		f.say(nil, "The colony would be mounted at %s on all of them. Nothing was changed.", plan.Mount)
@@ -233,9 +266,11 @@ func (f *fleet) place(h *host, plan Plan) (args []string) {
 	if plan.Key != "" {
 		args = append(args, "--key-file", keyFile)
 	}
+	if h.advertise != "" {
+		args = append(args, "--advertise", h.advertise)
+	}
 	same := func(other *host) bool { return other != h && other.hostname == h.hostname }
-	_, name, _ := strings.Cut("@"+h.name, "@")
-	if name = name[strings.LastIndex(name, "@")+1:]; slices.ContainsFunc(f.hosts, same) && config.LabelFault(name) == "" {
+	if name := withoutUser(h.name); slices.ContainsFunc(f.hosts, same) && config.LabelFault(name) == "" {
 		args = append(args, "--name", name)
 	}
 	return args
@@ -247,7 +282,7 @@ func (f *fleet) found(ctx context.Context, h *host, plan Plan) error {
 	if _, err := h.do(ctx, call{words: append([]string{"present", "init", "--json"}, f.place(h, plan)...)}); err != nil {
 		return err
 	}
-	h.member = true
+	h.member, h.joined = true, true
 	_, err := h.start(ctx, "start")
 	return err
 }
@@ -262,29 +297,44 @@ func (f *fleet) join(ctx context.Context, first *host, plan Plan) {
 	err := first.until(ctx, joinTime, func() error { // it leads soon after its start
 		return first.ask(ctx, &made, call{words: []string{"present", "token", "create", "--json", "--ttl", tokenLife, "--uses", fmt.Sprint(len(missing))}})
 	})
+	doors := append([]string{made.Join.Address}, first.addresses(ctx, made.Join.Address)...)
+	if first.advertise != "" && !slices.Contains(doors, first.advertise) {
+		doors = slices.Insert(doors, 0, first.advertise)
+	}
 	for _, h := range missing {
 		if err != nil {
 			h.err = fmt.Errorf("cannot get a join token from %s: %w", first.name, err)
 			continue
 		}
 		f.say(h, "joins")
-		words := append([]string{"present", "join", made.Join.Address, "--token", "-", "--json"}, f.place(h, plan)...)
-		if _, h.err = h.do(ctx, call{words: words, input: strings.NewReader(made.Join.Token)}); h.err != nil {
-			h.err = fmt.Errorf("it cannot join: %w%s", h.err, unreached(h.err, made.Join.Address, first))
-			continue
+		if h.err = f.enter(ctx, h, first, doors, made.Join.Token, plan); h.err == nil {
+			h.member, h.joined = true, true
+			_, h.err = h.start(ctx, "start")
 		}
-		h.member = true
-		_, h.err = h.start(ctx, "start")
 	}
 }
 
-// unreached returns advice for an address that did not answer.
-func unreached(err error, address string, of *host) string {
-	if exit := new(exitError); !errors.As(err, &exit) || exit.code != unanswered {
-		return ""
+// enter joins a machine through the first address of a member that answers, and moves that one to
+// the front of doors.
+func (f *fleet) enter(ctx context.Context, h, member *host, doors []string, token string, plan Plan) error {
+	var cause error
+	for i, door := range doors {
+		words := append([]string{"present", "join", door, "--token", "-", "--json"}, f.place(h, plan)...)
+		_, err := h.do(ctx, call{words: words, input: strings.NewReader(token)})
+		if err == nil {
+			doors[0], doors[i] = door, doors[0]
+			return nil
+		}
+		// In another cloud, the same private address may be that of another colony.
+		exit := new(exitError)
+		if !errors.As(err, &exit) || exit.code != unanswered && !strings.Contains(exit.said, "not the one of the token") {
+			return fmt.Errorf("it cannot join: %w", err)
+		}
+		if cause = cmp.Or(cause, err); i+1 < len(doors) {
+			f.say(h, "does not reach %s at %s: trying %s", member.name, door, doors[i+1])
+		}
 	}
-	_, port, _ := net.SplitHostPort(address)
-	return fmt.Sprintf("\nThe address is that of %s: open port %s/tcp there, also in the rules of the cloud provider", of.name, cmp.Or(port, config.DefaultPort))
+	return fmt.Errorf("it cannot join: %w\n%s", cause, portAdvice(member, doors))
 }
 
 // mount mounts the colony unless it is already mounted.
@@ -293,15 +343,16 @@ func (f *fleet) mount(ctx context.Context, h *host, path string) error {
 	if there || err != nil {
 		return err
 	}
+	if !h.has(ctx, "/dev/fuse") {
+		f.say(h, "only stores: it has no /dev/fuse, so nothing is mounted there")
+		return nil
+	}
 	if _, err := h.do(ctx, call{words: []string{"place", path}}); err != nil {
 		return err
 	}
 	err = h.until(ctx, joinTime, func() error {
 		_, err := h.do(ctx, call{words: []string{"present", "mount", path}})
-		if exit := new(exitError); errors.As(err, &exit) && exit.code != unanswered {
-			return final{err}
-		}
-		return err
+		return unlessUnanswered(err)
 	})
 	if err != nil { // a daemon that has just started may have restored the mount meanwhile
 		if there, _ := h.hasMount(ctx, path); !there {
@@ -317,18 +368,24 @@ func (h *host) hasMount(ctx context.Context, path string) (bool, error) {
 	return slices.ContainsFunc(s.Mounts, func(m admin.MountStatus) bool { return m.Path == path }), err
 }
 
-// whole waits until all machines are up, and each reaches each other.
+// has reports whether a file exists on the machine. If it cannot ask, the next step will say why.
+func (h *host) has(ctx context.Context, path string) bool {
+	_, err := h.do(ctx, call{words: []string{"there", path}})
+	return !errors.As(err, new(*exitError))
+}
+
+// whole waits until the named machines are up, and checks that they reach the other members.
 func (f *fleet) whole(ctx context.Context, first *host) (s admin.Status, err error) {
 	err = first.until(ctx, joinTime, func() error {
 		if s, err = first.status(ctx); err != nil {
 			return err
 		}
 		for _, n := range s.Nodes {
-			if n.State != "up" || !n.LastHeartbeatOK {
-				return fmt.Errorf("the others cannot reach %s (%s). Open port %s to it, also in the cloud provider's firewall", n.ID, n.Name, n.Address)
+			if h := f.hostOf(n); h != nil && h.err == nil && (n.State != "up" || !n.LastHeartbeatOK) {
+				return fmt.Errorf("the leader does not hear from %s (%s)", n.ID, h.name)
 			}
 		}
-		if s.Leader == "" || s.Health == "critical" {
+		if s.Leader == "" || s.Health == "critical" && !slices.ContainsFunc(s.Nodes, isDown) {
 			return errors.New(strings.Join(s.Summary, " "))
 		}
 		return nil
@@ -338,14 +395,43 @@ func (f *fleet) whole(ctx context.Context, first *host) (s admin.Status, err err
 	}
 	f.each(func(h *host) error {
 		for _, n := range s.Nodes {
-			if n.ID == h.node {
+			if f.hostOf(n) != nil || isDown(n) || !serves(n) {
 				continue
 			}
-			if _, err := h.do(ctx, call{words: []string{"present", "node", "meet", n.Address}}); err != nil {
-				return fmt.Errorf("it does not reach %s (%s) at %s: open that port there, also in the rules of the cloud provider: %w", n.ID, n.Name, n.Address, err)
+			if err := h.meet(ctx, n.ID, n.Address); err != nil {
+				return fmt.Errorf("it does not reach %s (%s) at %s: %w\nOpen that port, or add %s to the list so that its other addresses are tried", n.ID, n.Name, n.Address, err, n.Name)
 			}
 		}
 		return nil
 	})
 	return s, nil
+}
+
+func isDown(n admin.NodeStatus) bool { return n.State != "up" || !n.LastHeartbeatOK }
+
+// awaitVoters returns the final status. Until the third machine votes, it would say that none can
+// be spared.
+func (f *fleet) awaitVoters(ctx context.Context, first *host) (s admin.Status, err error) {
+	_ = first.until(ctx, voteTime, func() error { // the status says it if they stay too few
+		s, err = first.status(ctx)
+		stores, voters := 0, 0
+		for _, n := range s.Nodes {
+			if !isDown(n) && n.CapacityBytes > 0 {
+				stores++
+			}
+			if n.Voter {
+				voters++
+			}
+		}
+		if stores >= 3 && voters < 3 {
+			return errors.New("the third machine is still copying the metadata")
+		}
+		return err
+	})
+	for _, n := range s.Nodes {
+		if isDown(n) && serves(n) {
+			f.say(nil, "%s (%s) is down. If it is gone for good: honeyant node remove %s", n.ID, n.Name, n.ID)
+		}
+	}
+	return s, err
 }

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/honeyant/honeyant"
 )
@@ -38,7 +40,9 @@ func newMachines(t *testing.T, names ...string) (root string, machines []fakeMac
 		m.write("var/log/messages", "")
 		m.write("bin/id", "#!/bin/sh\necho 0\n")
 		m.write("bin/uname", "#!/bin/sh\ncase $1 in -n) echo "+name+" ;; *) /bin/uname $1 ;; esac\n")
-		for _, program := range []string{"bin/id", "bin/uname"} {
+		m.write("bin/ip", "#!/bin/sh\nsed 's|.*|3: wg0    inet &/24 scope global wg0|' "+m.at(vpnFile)+"\n")
+		m.write("dev/fuse", "")
+		for _, program := range []string{"bin/id", "bin/uname", "bin/ip"} {
 			if err := os.Chmod(m.at(program), 0o755); err != nil {
 				t.Fatal(err)
 			}
@@ -169,5 +173,115 @@ func TestUpAcceptsAMountThatTheDaemonRestored(t *testing.T) {
 	machines[1].write("fails/mount", "no /dev/fuse")
 	if _, err := Up(t.Context(), options(t, machines), Plan{Mount: "/srv/colony"}); err == nil || !strings.Contains(err.Error(), "1 of 2 machines are ready") {
 		t.Errorf("got %v, want only the second machine to fail", err)
+	}
+}
+
+func TestUpOnStockImages(t *testing.T) {
+	_, machines := newMachines(t, "one", "two")
+	o := options(t, machines)
+	said := record(&o)
+	machines[0].write("forced command", "This account is for backups.")
+	if _, err := Up(t.Context(), o, Plan{}); err == nil || !strings.Contains(said.String(), "FAILED: This account is for backups") {
+		t.Errorf("%v; it said:\n%s", err, said)
+	}
+	machines[0].write("forced command", `Please login as the user "ubuntu" rather than the user "root".`)
+	if err := os.Remove(machines[1].at("dev/fuse")); err != nil {
+		t.Fatal(err)
+	}
+	s, err := Up(t.Context(), o, Plan{Mount: "/srv/colony"})
+	if err != nil || len(s.Nodes) != 2 || !machines[0].has(mounted) || machines[1].has(mounted) || !strings.Contains(said.String(), "only stores") {
+		t.Errorf("%v, %+v; it said:\n%s", err, s.Nodes, said)
+	}
+}
+
+func TestUpAddsToTheFirstVersion(t *testing.T) {
+	_, machines := newMachines(t, "one", "two")
+	machines[0].write("first version", "")
+	if _, err := Up(t.Context(), options(t, machines), Plan{}); err != nil {
+		t.Error(err)
+	}
+}
+
+func TestUpNamesAMachineThatWaitsForItsKey(t *testing.T) {
+	_, machines := newMachines(t, "one")
+	o := options(t, machines)
+	if _, err := Up(t.Context(), o, Plan{Key: "the-disk-key"}); err != nil {
+		t.Fatal(err)
+	}
+	machines[0].kill(t)
+	if err := os.Remove(machines[0].at(keyFile)); err != nil {
+		t.Fatal(err)
+	}
+	said := record(&o)
+	if _, err := Up(t.Context(), o, Plan{}); err == nil || !strings.Contains(said.String(), "--key-file") {
+		t.Errorf("%v; it said:\n%s", err, said)
+	}
+}
+
+func TestUpReplacesADeadMachine(t *testing.T) {
+	root, machines := newMachines(t, "one", "two", "three", "four")
+	if _, err := Up(t.Context(), options(t, machines[:2]), Plan{}); err != nil {
+		t.Fatal(err)
+	}
+	o := options(t, []fakeMachine{machines[0], machines[2]})
+	before := files(t, root)
+	for _, name := range []string{"two", "typo"} {
+		if _, err := Up(t.Context(), o, Plan{Replace: name}); !errors.Is(err, honeyant.NotPermitted) || !maps.Equal(before, files(t, root)) {
+			t.Errorf("replacing %s: got %v, want a refusal without changes", name, err)
+		}
+	}
+	machines[1].kill(t)
+	said := record(&o)
+	if _, err := Up(t.Context(), o, Plan{}); err != nil || !strings.Contains(said.String(), "honeyant node remove two") || !machines[1].has(member) {
+		t.Errorf("beside a dead machine: %v; it said:\n%s", err, said)
+	}
+	o.Hosts = append(o.Hosts, "four")
+	machines[3].write("fails/join", "no room")
+	if _, err := Up(t.Context(), o, Plan{Replace: "two"}); err == nil || !machines[1].has(member) {
+		t.Errorf("without its replacement: %v", err)
+	}
+	if err := os.Remove(machines[3].at("fails/join")); err != nil {
+		t.Fatal(err)
+	}
+	for range 2 {
+		if s, err := Up(t.Context(), o, Plan{Replace: "two"}); err != nil || len(s.Nodes) != 3 || s.Health != "ok" {
+			t.Errorf("%v, %+v", err, s)
+		}
+	}
+}
+
+func TestWaitsShowProgress(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var said []string
+		h := &host{say: func(text string) { said = append(said, text) }}
+		_ = h.until(t.Context(), progressEvery+time.Second, func() error { return errors.New("no leader") })
+		ctx, cancel := context.WithTimeout(t.Context(), progressEvery+time.Second)
+		defer cancel()
+		h.showBusy(ctx, (&call{words: []string{"present", "join"}}).step())
+		if got, want := strings.Join(said, "; "), "still waiting: no leader; still waiting for honeyant join (15s)"; got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	})
+}
+
+// record keeps what a fleet says from now on.
+func record(o *Options) *strings.Builder {
+	said, say := new(strings.Builder), o.Say
+	o.Say = func(host, text string) {
+		say(host, text)
+		said.WriteString(text + "\n")
+	}
+	return said
+}
+
+// kill ends a machine's daemon, as a power cut does.
+func (m fakeMachine) kill(t *testing.T) {
+	t.Helper()
+	pid, err := strconv.Atoi(m.read(pidFile))
+	if err == nil {
+		err = errors.Join(syscall.Kill(pid, syscall.SIGKILL), os.Remove(m.at(pidFile)))
+	}
+	if err != nil {
+		t.Fatal(err)
 	}
 }

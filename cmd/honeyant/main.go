@@ -15,7 +15,15 @@ import (
 	"github.com/honeyant/honeyant/cmd/command"
 )
 
-func main() { program().Main() }
+func main() {
+	p := program()
+	p.Root = func() *cobra.Command {
+		root := newRoot()
+		root.PersistentPreRunE = runOnColony // it passes on the arguments of the process
+		return root
+	}
+	p.Main()
+}
 
 func program() command.Program {
 	return command.Program{Name: "honeyant", Root: newRoot, Code: exitCode}

@@ -34,7 +34,12 @@ func (f *fleetFlags) options(hosts []string) (fleet.Options, error) {
 	for _, h := range hosts {
 		wide = max(wide, len(h))
 	}
-	return fleet.Options{Hosts: hosts, SSH: strings.Fields(f.ssh), Program: own, Programs: f.programs, Say: func(host, text string) {
+	return fleet.Options{Hosts: hosts, SSH: strings.Fields(f.ssh), Program: own, Programs: f.programs, Remember: colonyFile(), Say: sayOnStderr(wide)}, nil
+}
+
+// sayOnStderr prints a fleet's messages, with the machines in a column of that width.
+func sayOnStderr(wide int) func(host, text string) {
+	return func(host, text string) {
 		for line := range strings.Lines(text) {
 			line = command.Clean(strings.TrimRight(line, "\n"))
 			if host == "" {
@@ -43,7 +48,7 @@ func (f *fleetFlags) options(hosts []string) (fleet.Options, error) {
 				fmt.Fprintf(os.Stderr, "%-*s  %s\n", wide, host, line)
 			}
 		}
-	}}, nil
+	}
 }
 
 func newUp(o *options) *cobra.Command {
@@ -58,9 +63,13 @@ func newUp(o *options) *cobra.Command {
 			"Run it again after a failure or with more machines: it only does what is missing. New " +
 			"machines join the colony of the other named machines, or else this machine's colony. If " +
 			"there is none, they form a new one.\n\n" +
+			"Each machine gets an address at which all others reach it: a private one, that of a VPN, or " +
+			"the one that you gave to ssh. Afterwards status, node ls, policy and the like work on this " +
+			"machine too, over ssh.\n\n" +
 			"It uses your ssh configuration, keys and jump hosts. The remote user must be root or have " +
 			"passwordless sudo.",
-		Example: "  honeyant up root@10.0.0.1 root@10.0.0.2 root@10.0.0.3\n  honeyant up --dry-run anna@one anna@two\n  honeyant up --capacity 20GiB --mount /mnt/all one two three",
+		Example: "  honeyant up root@10.0.0.1 root@10.0.0.2 root@10.0.0.3\n  honeyant up --dry-run anna@one anna@two\n  honeyant up --capacity 20GiB --mount /mnt/all one two three\n" +
+			"  honeyant up --advertise one=10.8.0.1 one two three\n  honeyant up --replace n3 one two four",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			for flag, size := range map[string]string{"--capacity": plan.Capacity, "--memory": plan.Memory} {
 				if _, err := config.ParseSize(size); size != "" && size != "auto" && err != nil {
@@ -102,6 +111,8 @@ func newUp(o *options) *cobra.Command {
 	c.Flags().StringVar(&plan.Capacity, "capacity", "", "how much of its disk each new machine shares, such as 20GiB (default: all but a reserve)")
 	c.Flags().StringVar(&plan.Memory, "memory", "", "memory cap of each new machine, such as 96MiB (default: 20 % of RAM, at least 96 MiB)")
 	c.Flags().StringVar(&keyFile, "key-file", "", "encrypt new machines with the key in this local file; run it again after a machine reboots")
+	c.Flags().StringToStringVar(&plan.Advertise, "advertise", nil, "HOST=ADDRESS at which the others reach that machine (default: found by trying)")
+	c.Flags().StringVar(&plan.Replace, "replace", "", "dead node to remove for good once the new machines have joined")
 	c.Flags().BoolVarP(&plan.DryRun, "dry-run", "n", false, "check the machines and show what would be done")
 	flags.add(c.Flags())
 	return c

@@ -44,6 +44,7 @@ func newFleet(t *testing.T, count int) *fleet {
 	}
 	f := &fleet{t: t, places: all[:count], person: all[count]}
 	dir := t.TempDir()
+	t.Setenv("XDG_CONFIG_HOME", dir) // up remembers its machines there
 	run(t, "ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", filepath.Join(dir, "key"))
 	f.config = filepath.Join(dir, "config")
 	check(t, os.WriteFile(f.config, []byte("Host *\n  User root\n  IdentityFile "+filepath.Join(dir, "key")+"\n  StrictHostKeyChecking no\n  UserKnownHostsFile /dev/null\n  LogLevel ERROR\n"), 0o600))

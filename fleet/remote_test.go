@@ -1,0 +1,43 @@
+package fleet
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/honeyant/honeyant"
+)
+
+func TestRunUsesTheMachinesOfTheLastUp(t *testing.T) {
+	_, machines := newMachines(t, "one", "two")
+	o := options(t, machines)
+	o.Remember = filepath.Join(t.TempDir(), "honeyant", "colony.json")
+	if _, err := Run(t.Context(), o, false, []string{"status"}); !errors.Is(err, honeyant.NotExist) {
+		t.Errorf("before any Up: %v", err)
+	}
+	if _, err := Up(t.Context(), o, Plan{}); err != nil {
+		t.Fatal(err)
+	}
+	const odd = `/srv/it's $(odd) "name"`
+	if err := os.Rename(machines[0].root, machines[0].root+"-away"); err != nil {
+		t.Fatal(err)
+	}
+	if code, err := Run(t.Context(), o, false, []string{"mount", odd}); code != 0 || err != nil || machines[1].read(mounted) != odd {
+		t.Errorf("exit code %d, %v; the second machine got %q", code, err, machines[1].read(mounted))
+	}
+	if err := os.Rename(machines[0].root+"-away", machines[0].root); err != nil {
+		t.Fatal(err)
+	}
+	if code, err := Run(t.Context(), o, false, []string{"nonsense"}); code != refused || err != nil {
+		t.Errorf("exit code %d, %v", code, err)
+	}
+	o.Hosts = []string{"two"}
+	if err := Down(t.Context(), o, false); err != nil {
+		t.Fatal(err)
+	}
+	if r, err := recall(o.Remember); err != nil || strings.Join(r.Hosts, " ") != "one" {
+		t.Errorf("after Down it remembers %q, %v", r.Hosts, err)
+	}
+}
