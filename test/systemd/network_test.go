@@ -24,8 +24,10 @@ func TestFleetAcrossClouds(t *testing.T) {
 		f.add(true)
 	}
 	f.machines[1].do("sh", "-ec", `useradd -m -p '*' cloud; cp -r /root/.ssh ~cloud; chown -R cloud ~cloud; rm -f /run/nologin
+		echo 127.0.1.1 box2 >>/etc/hosts # or sudo waits for a name server
 		echo 'cloud ALL=(ALL) NOPASSWD:ALL' >/etc/sudoers.d/cloud
-		sed -i 's/^/command="echo Please login as the user \\\\\\"cloud\\\\\\".; exit 142" /' /root/.ssh/authorized_keys`)
+		sed -i 's|^|command="sh /root/refuse" |' /root/.ssh/authorized_keys`)
+	f.machines[1].write("/root/refuse", `echo 'Please login as the user "cloud" rather than the user "root".'; echo; exit 142`)
 	up := append([]string{"up", "--capacity", "1GiB"}, f.hosts[:3]...)
 
 	f.places[0].ClosePort(true)
