@@ -45,7 +45,7 @@ func interfaceAddresses(text string) (all []string) {
 }
 
 // addresses lists where others may reach a machine, besides announced: at its interfaces, and where
-// ssh finds it, which covers a provider's NAT. Private ones come first, since their traffic is free.
+// ssh finds it, which covers a provider's NAT. Private ones come first: their traffic is free.
 func (h *host) addresses(ctx context.Context, announced string) []string {
 	text, _ := h.do(ctx, call{words: []string{"addresses"}}) // without ip, the address of ssh remains
 	var private, public []string

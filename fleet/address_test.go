@@ -60,19 +60,20 @@ func TestUpKeepsChosenAddresses(t *testing.T) {
 	machines[0].write(vpnFile, "10.8.0.1")
 	o := options(t, machines)
 	said := record(&o)
-	for _, wrong := range []map[string]string{{"three": "10.8.0.3"}, {"one": "a b"}} {
-		if _, err := Up(t.Context(), o, Plan{Advertise: wrong}); !errors.Is(err, honeyant.Invalid) || machines[0].has(member) {
-			t.Errorf("%v: %v", wrong, err)
+	for _, o.Advertise = range []map[string]string{{"three": "10.8.0.3"}, {"one": "a b"}} {
+		if _, err := Up(t.Context(), o, Plan{}); !errors.Is(err, honeyant.Invalid) || machines[0].has(member) {
+			t.Errorf("%v: %v", o.Advertise, err)
 		}
 	}
-	for _, chosen := range []map[string]string{{"one": "10.8.0.99"}, nil} {
+	for _, o.Advertise = range []map[string]string{{"one": "10.8.0.99"}, nil} {
 		said.Reset()
-		_, err := Up(t.Context(), o, Plan{Advertise: chosen})
+		_, err := Up(t.Context(), o, Plan{})
 		if err == nil || announced(machines) != "10.8.0.99 two" || !strings.Contains(said.String(), "--advertise one=10.8.0.1:7268") {
 			t.Errorf("%v; they announce %s, and it said:\n%s", err, announced(machines), said)
 		}
 	}
-	if _, err := Up(t.Context(), o, Plan{Advertise: map[string]string{"one": "10.8.0.1"}}); err != nil || announced(machines) != "10.8.0.1 two" {
+	o.Advertise = map[string]string{"one": "10.8.0.1"}
+	if _, err := Up(t.Context(), o, Plan{}); err != nil || announced(machines) != "10.8.0.1 two" {
 		t.Errorf("%v; they announce %s", err, announced(machines))
 	}
 }

@@ -19,12 +19,13 @@ import (
 
 // Options are common to Up, Upgrade and Down.
 type Options struct {
-	Hosts    []string // user@host, as ssh knows them
-	SSH      []string // the command and its options; empty: ssh
-	Program  string   // this program
-	Programs []string // further ones, for other processors
-	Here     bool     // this machine may be in a colony itself
-	Remember string   // the file in which Up notes the machines for Run; "": none
+	Hosts     []string          // user@host, as ssh knows them
+	SSH       []string          // the command and its options; empty: ssh
+	Program   string            // this program
+	Programs  []string          // further ones, for other processors
+	Here      bool              // this machine may be in a colony itself
+	Advertise map[string]string // for Up: where the others reach a machine; the rest is found by trying
+	Remember  string            // the file in which Up notes the machines for Run; "": none
 	// Say receives progress messages; host "" means the whole fleet. The text may come from a
 	// remote machine and is untrusted.
 	Say func(host, text string)

@@ -21,9 +21,7 @@ type Plan struct {
 	Memory   string // likewise
 	Key      string // the text of the disk key; "": no encryption
 	DryRun   bool   // only look
-
-	Advertise map[string]string // by machine: where the others reach it; the rest is found by trying
-	Replace   string            // a dead node, which is removed once all machines are ready
+	Replace  string // a dead node, which is removed once all machines are ready
 }
 
 // stores reports whether new machines share their disks.
@@ -52,7 +50,7 @@ func Up(ctx context.Context, o Options, plan Plan) (s admin.Status, err error) {
 	if err := f.look(ctx); err != nil {
 		return s, err
 	}
-	if err := f.assignAddresses(plan.Advertise); err != nil {
+	if err := f.assignAddresses(o.Advertise); err != nil {
 		return s, err
 	}
 	if err := f.unlock(ctx, plan); err != nil {

@@ -55,6 +55,7 @@ func newUp(o *options) *cobra.Command {
 	var flags fleetFlags
 	var plan fleet.Plan
 	var keyFile string
+	var advertise map[string]string
 	c := &cobra.Command{
 		Use: "up USER@HOST...", Short: "Create or extend a colony over ssh", Args: cobra.MinimumNArgs(1),
 		Long: "Checks each machine, installs honeyant and its service, opens the port in ufw or firewalld, " +
@@ -89,7 +90,7 @@ func newUp(o *options) *cobra.Command {
 				}
 			}
 			_, none := os.Stat(serviceDir)
-			opts.Here = none == nil
+			opts.Here, opts.Advertise = none == nil, advertise
 			s, err := fleet.Up(cmd.Context(), opts, plan)
 			if err != nil || plan.DryRun {
 				return err
@@ -111,7 +112,7 @@ func newUp(o *options) *cobra.Command {
 	c.Flags().StringVar(&plan.Capacity, "capacity", "", "how much of its disk each new machine shares, such as 20GiB (default: all but a reserve)")
 	c.Flags().StringVar(&plan.Memory, "memory", "", "memory cap of each new machine, such as 96MiB (default: 20 % of RAM, at least 96 MiB)")
 	c.Flags().StringVar(&keyFile, "key-file", "", "encrypt new machines with the key in this local file; run it again after a machine reboots")
-	c.Flags().StringToStringVar(&plan.Advertise, "advertise", nil, "HOST=ADDRESS at which the others reach that machine (default: found by trying)")
+	c.Flags().StringToStringVar(&advertise, "advertise", nil, "HOST=ADDRESS at which the others reach that machine (default: found by trying)")
 	c.Flags().StringVar(&plan.Replace, "replace", "", "dead node to remove for good once the new machines have joined")
 	c.Flags().BoolVarP(&plan.DryRun, "dry-run", "n", false, "check the machines and show what would be done")
 	flags.add(c.Flags())

@@ -9,8 +9,9 @@ import (
 	"time"
 )
 
-// TestFleetAcrossClouds goes through a first week. Each machine's default route leads into a network
-// of its own, root's key on one asks for another user, the first port is closed, and a machine dies.
+// TestFleetAcrossClouds goes through a first week. Each machine's default route leads into a
+// network of its own, root's key on one asks for another user, the first port is closed, and a
+// machine dies.
 func TestFleetAcrossClouds(t *testing.T) {
 	needContainers(t)
 	program, err := filepath.Abs("../../bin/honeyant")
