@@ -74,17 +74,6 @@ func (c *call) checkOnlyWriter() error {
 	return err
 }
 
-// saveBucketACL makes the request's user the bucket's publisher, or leaves it without one.
-func (c *call) saveBucketACL(public bool) error {
-	switch {
-	case public == (c.publisher != ""):
-		return nil
-	case public:
-		return aclSetting.save(c.root, c.login.User)
-	}
-	return aclSetting.save(c.root, nil)
-}
-
 // publicAs returns a record's Public. It is bound to the key, so that a file which is moved or
 // copied on a mount is private.
 func (c *call) publicAs(public bool) string {
@@ -179,7 +168,7 @@ func (c *call) putBucketACL() error {
 		err = c.checkOnlyWriter()
 	}
 	if err == nil {
-		err = c.saveBucketACL(public)
+		err = c.saveACL(c.root, public)
 	}
 	if err != nil {
 		return err

@@ -114,7 +114,8 @@ func (c *call) createBucket() error {
 		}
 	}
 	defer root.Close()
-	if err := c.enter(root); err != nil {
+	c.root = root
+	if c.standing, err = standingIn(root, c.login.User); err != nil {
 		return err
 	}
 	if c.guest() {
@@ -129,7 +130,7 @@ func (c *call) createBucket() error {
 		}
 	}
 	if c.r.Header.Get(aclHeader) != "" {
-		err = c.saveBucketACL(public)
+		err = c.saveACL(root, public)
 	}
 	if err == nil && config.Tags != nil {
 		err = tagsSetting.save(root, config.Tags)

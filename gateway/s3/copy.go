@@ -39,8 +39,8 @@ func (c *call) openSource() (*object, error) {
 		return nil, err
 	}
 	defer root.Close()
-	from := &call{Server: c.Server, login: c.login, bucket: bucket, key: key}
-	if err := from.enter(root); err != nil {
+	from := &call{Server: c.Server, login: c.login, bucket: bucket, key: key, root: root}
+	if from.standing, err = standingIn(root, c.login.User); err != nil {
 		return nil, err
 	}
 	o, err := from.openToRead()

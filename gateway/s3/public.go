@@ -15,21 +15,37 @@ var errAnonymous = denied("This is not public; sign the request.")
 
 func (c *call) anonymous() bool { return c.login.User == "" }
 
-// enter makes root the request's bucket.
-func (c *call) enter(root *access.View) error {
-	c.root = root
-	return aclSetting.load(root, &c.publisher)
+// standing is how a request relates to its bucket.
+type standing struct {
+	user      string // "" without a signature
+	publisher string // who gave the bucket the ACL public-read, or ""
 }
 
-// guest reports whether the request gets only what is public: it has no signature, or another user
-// gave the bucket the ACL public-read.
-func (c *call) guest() bool { return c.anonymous() || c.publisher != "" && c.publisher != c.login.User }
+func standingIn(bucket *access.View, user string) (s standing, err error) {
+	s.user = user
+	err = aclSetting.load(bucket, &s.publisher)
+	return s, err
+}
 
-func (c *call) notPublic() error {
-	if c.anonymous() {
+// guest reports whether the request gets only what is public.
+func (s standing) guest() bool { return s.user == "" || s.publisher != "" && s.publisher != s.user }
+
+func (s standing) notPublic() error {
+	if s.user == "" {
 		return errAnonymous
 	}
-	return denied(c.publisher + " gave this bucket the ACL public-read, which leaves other users only what is public.")
+	return denied(s.publisher + " gave this bucket the ACL public-read, which leaves other users only what is public.")
+}
+
+// saveACL makes the user the bucket's publisher, or leaves it without one.
+func (s standing) saveACL(bucket *access.View, public bool) error {
+	switch {
+	case public == (s.publisher != ""):
+		return nil
+	case public:
+		return aclSetting.save(bucket, s.user)
+	}
+	return aclSetting.save(bucket, nil)
 }
 
 // admit judges a guest's request. openToRead judges the object.

@@ -57,15 +57,15 @@ func Signed(r *http.Request) bool {
 type call struct {
 	*Server
 	served.Work
-	w     http.ResponseWriter
-	r     *http.Request
-	query url.Values
-	login users.Key // zero without a signature
-	form  *form     // nil unless it is one
+	standing // known once the bucket is open
+	w        http.ResponseWriter
+	r        *http.Request
+	query    url.Values
+	login    users.Key // zero without a signature
+	form     *form     // nil unless it is one
 
 	bucket, key string
 	top, root   *access.View    // the served directory, the bucket
-	publisher   string          // who gave the bucket the ACL public-read, or ""
 	started     bool            // the status was sent before the result was known
 	places      []chan struct{} // taken for a long body
 	spoke       time.Time       // see beat
@@ -123,15 +123,14 @@ func (c *call) serve() (err error) {
 	case name == "GET /", name == "PUT bucket":
 		return c.top.QuotaError(c.bucket, op.handle(c))
 	}
-	root, err := c.openBucket(c.bucket)
-	if err != nil {
+	if c.root, err = c.openBucket(c.bucket); err != nil {
 		if c.anonymous() && explain(err).status == http.StatusNotFound {
 			return errAnonymous
 		}
 		return err
 	}
-	defer root.Close()
-	if err := c.enter(root); err != nil {
+	defer c.root.Close()
+	if c.standing, err = standingIn(c.root, c.login.User); err != nil {
 		return err
 	}
 	if err := c.checkTarget(name, op); err != nil {
