@@ -333,8 +333,7 @@ def one_run(name, rates, speed, mib, bulk, own_rounds, small_rounds):
             alone = {x['machine']: x for x in w['each_alone']}
             d = {n: '%s/%s' % (s.m.mount_point(n), way.replace(' ', '-').replace(',', '')) for n in NODES}
             os.mkdir(d['n4'])
-            if policy:
-                s.cli('n4', 'policy', 'set', d['n4'], *policy.split())
+            s.cli('n4', 'policy', 'set', d['n4'], 'trash=off', *(policy or '').split())  # or the room stays in use
             gb = mib * 1.048576
             for n in ('n4', 'n2'):
                 c = cpu_seconds(s)
