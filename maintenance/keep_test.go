@@ -3,6 +3,7 @@ package maintenance_test
 import (
 	"context"
 	"slices"
+	"sync"
 	"testing"
 	"time"
 
@@ -229,6 +230,41 @@ func TestMissingReplica(t *testing.T) {
 }
 
 // The scrub finds damage, is not held up by a store that does not answer, and goes on where it was.
+// A scrub that is asked for reads everything, also what the running round has passed.
+func TestScrubNowRestartsARunningRound(t *testing.T) {
+	run(t, 3, func(r *rig) {
+		var ids []honeyant.ChunkID
+		for range 200 {
+			ids = append(ids, r.write(1, 2))
+		}
+		halfway, asked, again := make(chan struct{}), make(chan struct{}), make(chan struct{})
+		reached, reread := sync.OnceFunc(func() { close(halfway) }), sync.OnceFunc(func() { close(again) })
+		r.stores.setHook(func(op string, _ honeyant.StoreID, id honeyant.ChunkID) error {
+			if op == "verify" && id == ids[100] {
+				reached()
+				<-asked
+			}
+			select {
+			case <-asked:
+				if op == "verify" && id == ids[0] {
+					reread()
+				}
+			default:
+			}
+			return nil
+		})
+		r.start()
+		<-halfway
+		err := r.jobs.ScrubNow(r.t.Context())
+		close(asked)
+		select {
+		case <-again:
+		case <-time.After(time.Hour):
+			t.Errorf("the first chunk was not read again: %v", err)
+		}
+	})
+}
+
 func TestScrub(t *testing.T) {
 	run(t, 3, func(r *rig) {
 		var ids []honeyant.ChunkID

@@ -1,6 +1,7 @@
 package maintenance
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -10,6 +11,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/setting"
 	"github.com/honeyant/honeyant/internal/wait"
 	"github.com/honeyant/honeyant/internal/worker"
 	"github.com/honeyant/honeyant/meta"
@@ -37,42 +39,33 @@ type scrubCursor struct {
 	Bad     uint64           `json:"bad"`
 }
 
-func (w *scrubber) load(ctx context.Context) (scrubCursor, error) {
-	var cur scrubCursor
-	r, err := meta.Do(ctx, w.s.o.Meta, &meta.GetSetting{Name: scrubSetting})
-	if err != nil || len(r.Value) == 0 {
-		return cur, err
+// parseCursor returns the zero cursor for an unreadable one, which only means to begin again.
+func parseCursor(value []byte) (cur scrubCursor) {
+	err := json.Unmarshal(value, &cur)
+	if err == nil && cur.Chunk != "" {
+		cur.After, err = honeyant.ParseChunkID(cur.Chunk)
 	}
-	if err := json.Unmarshal(r.Value, &cur); err != nil {
-		return scrubCursor{}, nil // an unreadable cursor only means to begin again
+	if err != nil {
+		return scrubCursor{}
 	}
-	if cur.Chunk != "" {
-		if cur.After, err = honeyant.ParseChunkID(cur.Chunk); err != nil {
-			return scrubCursor{}, nil
-		}
-	}
-	return cur, nil
+	return cur
 }
 
-func (w *scrubber) save(ctx context.Context, cur scrubCursor) error {
+func (cur scrubCursor) encode() ([]byte, error) {
 	cur.Chunk = cur.After.String()
-	value, err := json.Marshal(cur)
-	if err != nil {
-		return err
-	}
-	_, err = meta.Do(ctx, w.s.o.Meta, &meta.PutSetting{Name: scrubSetting, Value: value})
-	return err
+	return json.Marshal(cur)
 }
 
 func (w *scrubber) reset(ctx context.Context) error {
-	return w.save(ctx, scrubCursor{Began: time.Now()})
+	return setting.Update(ctx, w.s.o.Meta, scrubSetting, func([]byte) ([]byte, error) { return scrubCursor{Began: time.Now()}.encode() })
 }
 
 func (w *scrubber) step(ctx context.Context, p *worker.Pace) (bool, error) {
-	cur, err := w.load(ctx)
+	was, err := meta.Do(ctx, w.s.o.Meta, &meta.GetSetting{Name: scrubSetting})
 	if err != nil {
 		return false, err
 	}
+	cur := parseCursor(was.Value)
 	if !cur.Ended.IsZero() {
 		if time.Since(cur.Ended) < w.s.o.ScrubPeriod {
 			p.Progress(fmt.Sprintf("last round ended %s: %d replicas, %d bad", cur.Ended.Format(time.DateTime), cur.Checked, cur.Bad), 0, 0)
@@ -125,7 +118,15 @@ func (w *scrubber) step(ctx context.Context, p *worker.Pace) (bool, error) {
 		cur.Ended, cur.After = time.Now(), honeyant.ChunkID{}
 	}
 	p.Progress(fmt.Sprintf("%d replicas read, %d bad", cur.Checked, cur.Bad), 0, 0)
-	return cur.Ended.IsZero(), w.save(ctx, cur)
+	more := cur.Ended.IsZero()
+	err = setting.Update(ctx, w.s.o.Meta, scrubSetting, func(now []byte) ([]byte, error) {
+		if !bytes.Equal(now, was.Value) { // a new round was asked for meanwhile
+			more = true
+			return now, nil
+		}
+		return cur.encode()
+	})
+	return more, err
 }
 
 // verify reads one replica; a damaged or missing one is reported, and heal replaces it. A store
