@@ -195,7 +195,7 @@ func (p *program) withPostgres(use func(*shell) error) error {
 	if p.steps == 0 {
 		os.Remove(dir + "/postmaster.pid") // of another machine, or of before a power cut
 	}
-	// PostgreSQL 15 never exits if a fast shutdown comes early in a restart of its own, on any disk.
+	// On any disk, PostgreSQL 15 never exits if a fast shutdown comes early in its own restart.
 	server := asNobody("postgres", "-c", "restart_after_crash=off", "-D", dir, "-k", "", "-h", "127.0.0.1", "-B", "1MB", "-N", "10", "-c", "autovacuum=off",
 		"-c", "dynamic_shared_memory_type=sysv", "-c", "min_wal_size=2MB", "-c", "max_wal_size=2MB", "-c", "checkpoint_warning=0")
 	var log strings.Builder
