@@ -194,7 +194,7 @@ func (d direct) Do(ctx context.Context, op Op) (Reply, error) { return d.l.Do(ct
 func (l *Leader) leadership() (*leadership, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.cur == nil {
+	if l.cur == nil || l.cur.ctx.Err() != nil { // on a disk that hangs, an ended one stays for long
 		return nil, honeyant.E("meta.Do", honeyant.NotLeader, "", nil)
 	}
 	return l.cur, nil

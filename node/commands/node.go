@@ -83,7 +83,7 @@ func (n *Node) families() *families {
 	return &n.wired
 }
 
-// leads reports whether this node leads. On a disk that hangs, its epoch outlasts that.
+// leads reports whether this node leads. Its epoch ends a moment later.
 func (n *Node) leads() bool {
 	_, open := n.Leader.Epoch()
 	return open && n.Quorum.IsLeader()
