@@ -8,16 +8,16 @@ import (
 // Processor milliseconds of one small file on a processor of Speed 1. test/lab/model.py compares
 // them with real runs.
 const (
-	cpuCreateClient = 0.24 // create, write, close where the machine is alone
-	cpuCreateLeader = 0.09
-	cpuFlushClient  = 0.8 // an fsync of what this machine did alone: one commit of all of it
-	cpuFlushLeader  = 1.15
-	cpuFlushVoter   = 0.6  // a follower, on the way
-	cpuPackClient   = 0.34 // more, beyond 4 KiB, for data that travel with others in a pack
-	cpuChunkClient  = 1.7  // more, beyond 4 KiB, for a chunk that is waited for: half of it processor time, by the wall clock
-	cpuChunkLeader  = 1.2
-	cpuChunkStore   = 1.1 // each copy; they are written at once
-	cpuOpenClient   = 0.9 // open, read, close
+	cpuCreateClient = 0.11 // create, write, close where the machine is alone
+	cpuCreateLeader = 0.06
+	cpuFlushClient  = 0.35 // an fsync of what this machine did alone: one commit of all of it
+	cpuFlushLeader  = 0.74
+	cpuFlushVoter   = 0.38 // a follower, on the way
+	cpuPackClient   = 0.18 // more, beyond 4 KiB, for data that travel with others in a pack
+	cpuChunkClient  = 1.1  // more, beyond 4 KiB, for a chunk that is waited for: half of it processor time, by the wall clock
+	cpuChunkLeader  = 0.33
+	cpuChunkStore   = 0.25 // each copy; they are written at once
+	cpuOpenClient   = 0.9  // open, read, close
 	cpuOpenLeader   = 0.5
 )
 
