@@ -318,7 +318,8 @@ func (fs *FS) Release(cancel <-chan struct{}, in *gofuse.ReleaseIn) {
 	if in.ReleaseFlags&releaseFlock != 0 {
 		owner = in.LockOwner
 	}
-	if err := f.Release(c.ctx, owner); err != nil {
+	err := fs.lockCalls.releasing(f, meta.LockFlock, owner, func(unlock uint64) error { return f.Release(c.ctx, unlock) })
+	if err != nil {
 		fs.options.Log.Warn("fuse: release", "inode", in.NodeId, "error", err)
 	}
 }

@@ -123,6 +123,7 @@ func (fs *FS) closedBy(h *handle, owner uint64) {
 	defer h.mu.Unlock()
 	if i := slices.Index(h.owners, owner); i >= 0 {
 		h.owners = slices.Delete(h.owners, i, i+1)
+		fs.lockCalls.leave(lockKey{lockOwner{h.Ino(), owner}, meta.LockPosix}, h)
 		fs.noteFile(h)
 	}
 }
@@ -133,8 +134,13 @@ func (fs *FS) giveBackLocks(ctx context.Context, h *handle) {
 	owners := h.owners
 	h.mu.Unlock()
 	for _, owner := range owners {
-		l := meta.FileLock{Kind: meta.LockPosix, Owner: owner, End: toEnd}
-		if err := fs.volume.Unlock(ctx, h.Ino(), l); err != nil {
+		err := fs.lockCalls.releasing(h, meta.LockPosix, owner, func(unlock uint64) error {
+			if unlock != owner {
+				return nil
+			}
+			return fs.volume.Unlock(ctx, h.Ino(), meta.FileLock{Kind: meta.LockPosix, Owner: owner, End: toEnd})
+		})
+		if err != nil {
 			fs.options.Log.Warn("fuse: release of a lock", "inode", uint64(h.Ino()), "error", err)
 		}
 	}

@@ -25,14 +25,15 @@ type lockOwner struct {
 type ownerCalls struct {
 	count int // guarded by lockCalls.mu
 
-	mu    sync.Mutex // held while a grant is undone
+	mu    sync.Mutex // held while a grant is undone, or a RELEASE unlocks
 	begun int
 }
 
 // lockCalls tracks the lock requests in progress. It is safe for concurrent use.
 type lockCalls struct {
-	mu sync.Mutex
-	of map[lockOwner]*ownerCalls
+	mu     sync.Mutex
+	of     map[lockOwner]*ownerCalls
+	latest map[lockKey]*handle // see lock_release.go
 }
 
 func (l *lockCalls) begin(who lockOwner) *ownerCalls {
@@ -65,6 +66,9 @@ func (fs *FS) lockFresh(c *call, in *gofuse.LkIn, wait bool) gofuse.Status {
 	defer fs.lockCalls.end(who, calls)
 	calls.mu.Lock()
 	calls.begun++
+	if h, ok := fs.files.get(in.Fh); ok && in.Lk.Typ != syscall.F_UNLCK {
+		fs.lockCalls.through(lockKey{who, lock.Kind}, h)
+	}
 	calls.mu.Unlock()
 	if in.Lk.Typ == syscall.F_UNLCK {
 		return fs.setLock(c, in, wait)
