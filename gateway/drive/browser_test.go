@@ -171,6 +171,7 @@ func TestTheDriveInABrowser(t *testing.T) {
 		tab.Press("ArrowDown", " ")
 		shows(c[2])
 		tab.Await(`document.documentElement.scrollWidth <= 360`)
+		tab.Await(`document.querySelector("td.time").offsetHeight > 0`)
 		tab.Picture("phone-" + c[0])
 		tab.Press("m")
 		tab.Await(`$("places").open && $("folders").children.length > 1 && $("places").scrollWidth <= $("places").clientWidth`)
