@@ -40,7 +40,7 @@ func pairCharts(runs []*bench.Run) []Chart {
 		if s.Group != "net" && s.Group != "ssh" {
 			continue
 		}
-		newest := map[[2]string]float64{}
+		newest := map[[2]string]*bench.Result{}
 		var names []string
 		unit := s.Unit
 		for _, run := range runs { // by time: the newest stays
@@ -50,7 +50,7 @@ func pairCharts(runs []*bench.Run) []Chart {
 					continue
 				}
 				unit = r.Unit
-				newest[[2]string{r.Peer.From, r.Peer.To}] = r.Median
+				newest[[2]string{r.Peer.From, r.Peer.To}] = r
 				for _, n := range []string{r.Peer.From, r.Peer.To} {
 					if !slices.Contains(names, n) {
 						names = append(names, n)
@@ -67,19 +67,20 @@ func pairCharts(runs []*bench.Run) []Chart {
 	return all
 }
 
-func pairChart(s bench.Spec, unit string, names []string, newest map[[2]string]float64) Chart {
+func pairChart(s bench.Spec, unit string, names []string, newest map[[2]string]*bench.Result) Chart {
 	t := Table{Title: s.Title + ", " + unit, Header: append([]string{"from ↓ to →"}, names...)}
 	var values [][]float64
 	low, high := math.Inf(1), math.Inf(-1)
-	worst := ""
+	worst, disturbed := "", false
 	for _, from := range names {
 		row, cells := make([]float64, len(names)), []string{from}
 		for i, to := range names {
-			v, ok := newest[[2]string{from, to}]
+			r, ok := newest[[2]string{from, to}]
 			row[i] = math.NaN()
 			text := ""
 			if ok {
-				row[i], text = v, number(v)
+				v := r.Median
+				row[i], text, disturbed = v, number(v), disturbed || r.Tainted
 				low, high = min(low, v), max(high, v)
 				if s.Better == bench.Higher && v == low || s.Better == bench.Lower && v == high {
 					worst = from + " to " + to
@@ -94,8 +95,12 @@ func pairChart(s bench.Spec, unit string, names []string, newest map[[2]string]f
 	if s.Better == bench.Lower {
 		good = "Stronger is slower."
 	}
+	verdict := "the slowest link is " + worst + "."
+	if disturbed {
+		verdict = "some figures were disturbed, so they do not show which link is the slowest."
+	}
 	return Chart{ID: "pairs-" + dashed(s.Name), Title: upper(s.Title) + " between machines, " + unit, Table: t,
-		Note: good + " Rows send, columns receive; the slowest link is " + worst + ".",
+		Note: good + " Rows send, columns receive; " + verdict,
 		Alt:  fmt.Sprintf("Heat map of %s between %d machines, from %s to %s %s.", s.Title, len(names), number(low), number(high), unit),
 		draw: func(l Look, title string) ([]byte, error) {
 			return heatMap(l, title, values, names, names, s.Better == bench.Lower)

@@ -38,11 +38,11 @@ func (l Look) palette() palette {
 		return all
 	}
 	if l.Dark {
-		base := hex("171b22", "e8ebf0", "a3adba", "303845")
-		return palette{base[0], base[1], base[2], base[3], hex("6ea8fe", "f5a15f", "3fc7b0", "d291e0", "e0c04a", "ff8fa3", "a9b4c2", "8be28b")}
+		base := hex("1e1a12", "f3ecdd", "b0a58f", "352e21")
+		return palette{base[0], base[1], base[2], base[3], hex("f2b233", "6ea8fe", "3fc7b0", "d291e0", "e8763c", "ff8fa3", "a9b4c2", "8be28b")}
 	}
-	base := hex("ffffff", "1b212c", "545d6b", "e2e6eb")
-	return palette{base[0], base[1], base[2], base[3], hex("1f5fc4", "c2570c", "0a7a6b", "8f2f9c", "806400", "b3123a", "475569", "2f7d1f")}
+	base := hex("ffffff", "241d10", "6a6050", "ebe3d1")
+	return palette{base[0], base[1], base[2], base[3], hex("c47f00", "1f5fc4", "0a7a6b", "8f2f9c", "6b3a12", "b3123a", "475569", "2f7d1f")}
 }
 
 func (p palette) of(i int) drawing.Color { return p.series[i%len(p.series)] }
@@ -58,7 +58,7 @@ func (l Look) theme() charts.ColorPalette {
 // figures in the cells can be read.
 func (l Look) heatTheme(lowGood bool) charts.ColorPalette {
 	p := l.palette()
-	base := map[bool]map[bool]string{false: {false: "7fb0f5", true: "f7b37a"}, true: {false: "2b5ca8", true: "8a4a12"}}[l.Dark][lowGood]
+	base := map[bool]map[bool]string{false: {false: "f2bd50", true: "f5a18a"}, true: {false: "7d5a10", true: "8f3a24"}}[l.Dark][lowGood]
 	return charts.MakeTheme(charts.ThemeOption{IsDarkMode: l.Dark, AxisStrokeColor: p.grid, AxisSplitLineColor: p.grid, BackgroundColor: p.paper,
 		TextColor: p.ink, SeriesColors: []charts.Color{drawing.ColorFromHex(base)}})
 }

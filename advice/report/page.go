@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"html"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/honeyant/honeyant"
@@ -85,6 +86,9 @@ func (r *Report) WriteHTML(w io.Writer) error {
 	p.tag(`<p class="muted">`, r.Subtitle, "</p>\n")
 	if r.Sample {
 		p.add(`<p class="note">Sample: figures that people measured by hand in 2020, once each. <code>honeyant bench</code> measures your machines.</p>` + "\n")
+	}
+	for _, warning := range r.Warnings {
+		p.tag(`<p class="note">`, warning, "</p>\n")
 	}
 	for _, v := range r.Verdicts {
 		p.tag(`<p class="verdict">`, v, "</p>\n")
@@ -248,7 +252,7 @@ func (r *Report) AllTables() []Table {
 func (r *Report) WriteMarkdown(w io.Writer) error {
 	var b strings.Builder
 	fmt.Fprintf(&b, "# %s\n\n%s\n", r.Title, markdown(r.Subtitle))
-	for _, v := range r.Verdicts {
+	for _, v := range slices.Concat(r.Warnings, r.Verdicts) {
 		fmt.Fprintf(&b, "\n**%s**\n", markdown(v))
 	}
 	for _, c := range r.Cards {

@@ -21,6 +21,7 @@ type Report struct {
 	Subtitle string // how many machines and runs, from when
 	Sample   bool   // these are the figures that ship with the program
 	Verdicts []string
+	Warnings []string // which machines were disturbed
 	Cards    []Card
 	Charts   []Chart
 	Tables   []Table // every figure, for people and for spreadsheets
@@ -79,11 +80,13 @@ func Build(o Options) (*Report, error) {
 	}
 	o.Unit = oneCurrency(o.Unit, machines)
 	r.money = o.Unit
-	for _, h := range hosts {
+	judged := Judge(o.Table, o.Runs)
+	for i, h := range hosts {
 		c, err := card(byHost[h], machines[h], o)
 		if err != nil {
 			return nil, err
 		}
+		c.Verdict, c.Why = judged[i].Good, judged[i].Why
 		r.Cards = append(r.Cards, c)
 		if c.Verdict != "" {
 			verdict := join(", ", h, c.Price) + ": " + c.Verdict
@@ -92,8 +95,11 @@ func Build(o Options) (*Report, error) {
 			}
 			r.Verdicts = append(r.Verdicts, verdict)
 		}
+		if judged[i].Withheld != "" {
+			r.Warnings = append(r.Warnings, h+": "+judged[i].Withheld)
+		}
 	}
-	rankings, err := advice.Rank(o.Table, o.Runs)
+	rankings, err := Rank(o.Table, o.Runs)
 	if err != nil {
 		return nil, err
 	}
@@ -213,9 +219,11 @@ func card(runs []*bench.Run, m advice.Machine, o Options) (Card, error) {
 		if g.also == "p99" && r.Latency != nil {
 			f.Spread = "99 %: " + number(r.Latency.P99) + " " + r.Latency.Unit
 		}
+		if r.Tainted {
+			f.Spread = join(", ", "disturbed", f.Spread)
+		}
 		c.Figures = append(c.Figures, f)
 	}
-	c.Verdict, c.Why = machineVerdict(m)
 	if last.Tainted {
 		c.Bad = true
 		c.Notes = append(c.Notes, "Not idle: "+strings.Join(last.Why, "; "))
@@ -294,13 +302,17 @@ func (r *Report) missing() []string {
 	has := func(prefix string) bool {
 		return slices.ContainsFunc(r.Charts, func(c Chart) bool { return strings.HasPrefix(c.ID, prefix) })
 	}
+	second := "a second machine to compare with"
+	if len(r.Cards) > 1 {
+		second = "the same undisturbed figures of two machines, to compare them"
+	}
 	var all []string
 	for _, m := range []struct{ prefix, words string }{
 		{"pairs-", "the links between machines: honeyant bench net --all-pairs"},
 		{"latency-", "latency distributions: honeyant bench disk"},
 		{"burst-", "what remains after the credits are spent: honeyant bench burst"},
-		{"rank-", "a second machine to compare with"},
-		{"value-", "speed for the money: needs two machines with a price (honeyant alerts plan)"},
+		{"rank-", second},
+		{"value-", "speed for the money: needs two machines with a price (honeyant price set)"},
 	} {
 		if !has(m.prefix) {
 			all = append(all, m.words)
@@ -347,7 +359,7 @@ func rankingCharts(k advice.Ranking, unit advice.Unit) ([]Chart, []string, error
 		}
 	}
 	if len(k.Without) > 0 {
-		table.Note += " Not ranked, because measurements are missing: " + strings.Join(k.Without, ", ") + "."
+		table.Note += " Not ranked, because measurements are missing or disturbed: " + strings.Join(k.Without, ", ") + "."
 	}
 	what := "score"
 	if k.Priced {

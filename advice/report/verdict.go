@@ -3,9 +3,11 @@ package report
 import (
 	"fmt"
 	"math"
+	"slices"
 	"strings"
 
 	"github.com/honeyant/honeyant/advice"
+	"github.com/honeyant/honeyant/bench"
 )
 
 // From where on a machine is called fast or slow, beside what a small VM usually does.
@@ -20,38 +22,68 @@ type aspect struct {
 	factor float64
 }
 
-// machineVerdict says what a machine is good for, and why, beside what is usual for a small VM; it
-// needs no second machine.
-func machineVerdict(m advice.Machine) (verdict, why string) {
+// Verdict says what a machine is good for, beside what is usual for a small VM.
+type Verdict struct {
+	Machine  string
+	Good     string // "fast for files, slow for builds."; empty without undisturbed figures
+	Why      string // the figure that differs most from what is usual
+	Withheld string // which uses are not judged because their figures were disturbed, and what to do
+}
+
+// Judge returns a verdict for each machine, in order of name. It takes the newest undisturbed
+// figures, and does not judge a use of which one figure exists only disturbed.
+func Judge(table *advice.Table, runs []*bench.Run) (all []Verdict) {
+	runs = only(runs, func(r *bench.Result) bool { return r.Peer == nil || r.Peer.To != "loopback" })
+	_, byHost := newestOf(runs)
+	calm := advice.FromRuns(table, undisturbed(runs))
+	for i, m := range advice.FromRuns(table, runs) {
+		v := Verdict{Machine: m.Name}
+		var judged []use
+		var withheld []string
+		for k, u := range usesOf(calm[i]) {
+			if len(u.aspects) < len(usesOf(m)[k].aspects) {
+				withheld = append(withheld, u.name)
+			} else {
+				judged = append(judged, u)
+			}
+		}
+		v.Good, v.Why = verdictOn(judged, calm[i])
+		if len(withheld) > 0 {
+			v.Withheld = fmt.Sprintf("no verdict for %s, because the measurements were disturbed%s. Measure again when the machine is idle.",
+				strings.Join(withheld, " and "), cause(byHost[m.Name]))
+		}
+		all = append(all, v)
+	}
+	return all
+}
+
+// use is something that a machine may be good for.
+type use struct {
+	name    string
+	aspects []aspect // those that were measured
+}
+
+func usesOf(m advice.Machine) []use {
 	usual := advice.Usual()
-	of := func(what, unit string, mine, typical advice.Figure, lowerIsBetter bool) (aspect, bool) {
+	of := func(what, unit string, mine, typical advice.Figure, lowerIsBetter bool) []aspect {
 		if mine.Origin != advice.Measured || mine.Value <= 0 {
-			return aspect{}, false
+			return nil
 		}
 		a := aspect{fmt.Sprintf("%s %s%s; %s is typical for a small VM", what, number(mine.Value), unit, number(typical.Value)), mine.Value / typical.Value}
 		if lowerIsBetter {
 			a.factor = 1 / a.factor
 		}
-		return a, true
+		return []aspect{a}
 	}
 	points := func(f advice.Figure) advice.Figure { f.Value *= advice.ReferenceScore; return f }
-	uses := []struct {
-		name    string
-		aspects []aspect
-	}{{name: "files"}, {name: "builds"}}
-	add := func(use int, a aspect, ok bool) {
-		if ok {
-			uses[use].aspects = append(uses[use].aspects, a)
-		}
+	return []use{
+		{"files", slices.Concat(of("it writes", " MB/s", m.DiskWrite, usual.DiskWrite, false), of("fsync takes", " ms", m.Fsync, usual.Fsync, true),
+			of("the network moves", " MB/s", m.Net, usual.Net, false))},
+		{"builds", of("a processor has", " points", points(m.Speed), points(usual.Speed), false)},
 	}
-	a, ok := of("it writes", " MB/s", m.DiskWrite, usual.DiskWrite, false)
-	add(0, a, ok)
-	a, ok = of("fsync takes", " ms", m.Fsync, usual.Fsync, true)
-	add(0, a, ok)
-	a, ok = of("the network moves", " MB/s", m.Net, usual.Net, false)
-	add(0, a, ok)
-	a, ok = of("a processor has", " points", points(m.Speed), points(usual.Speed), false)
-	add(1, a, ok)
+}
+
+func verdictOn(uses []use, m advice.Machine) (verdict, why string) {
 	by := map[string][]string{}
 	var reason aspect
 	for _, u := range uses {

@@ -73,6 +73,7 @@ func (b *benchOptions) print(runs []*bench.Run) error {
 		printRun(run)
 		printRemarks(os.Stdout, run, past)
 	}
+	printVerdicts(os.Stdout, runs)
 	return nil
 }
 

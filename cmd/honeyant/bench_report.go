@@ -9,6 +9,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -60,6 +61,7 @@ type reportAnswer struct {
 	Page     string           `json:"page,omitempty"`
 	Pictures []string         `json:"pictures,omitempty"`
 	Verdicts []string         `json:"verdicts"`
+	Warnings []string         `json:"warnings,omitempty"`
 	Rankings []advice.Ranking `json:"rankings"`
 	Runs     []*bench.Run     `json:"runs"`
 }
@@ -83,7 +85,7 @@ func (r *reportOptions) run(ctx context.Context, w io.Writer) error {
 	if err != nil {
 		return err
 	}
-	a := reportAnswer{Verdicts: made.Verdicts, Runs: runs}
+	a := reportAnswer{Verdicts: made.Verdicts, Warnings: made.Warnings, Runs: runs}
 	if r.out != "" {
 		var page bytes.Buffer
 		if err := made.WriteHTML(&page); err != nil {
@@ -105,7 +107,7 @@ func (r *reportOptions) run(ctx context.Context, w io.Writer) error {
 	}
 	switch {
 	case r.json:
-		if a.Rankings, err = advice.Rank(table, runs); err != nil {
+		if a.Rankings, err = report.Rank(table, runs); err != nil {
 			return err
 		}
 		return command.PrintJSON(w, a)
@@ -167,7 +169,7 @@ func replaceFile(name string, content []byte) error {
 
 func showReport(w io.Writer, r *report.Report) {
 	command.Printf(w, "%s\n%s\n", r.Title, r.Subtitle)
-	for _, v := range r.Verdicts {
+	for _, v := range slices.Concat(r.Warnings, r.Verdicts) {
 		command.Printf(w, "  %s\n", v)
 	}
 	for _, t := range r.AllTables() {

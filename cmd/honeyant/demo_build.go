@@ -5,9 +5,11 @@ package main
 import (
 	"context"
 	"errors"
+	"io"
 
 	"github.com/spf13/cobra"
 
+	"github.com/honeyant/honeyant/bench"
 	"github.com/honeyant/honeyant/vm"
 )
 
@@ -17,6 +19,8 @@ var errDemoBuild = errors.New("this build is only for the demo; run make bin/hon
 func openLightsail(context.Context) (vm.Provider, error) { return nil, errDemoBuild }
 
 func openDigitalOcean(_, _ string) (vm.Provider, error) { return nil, errDemoBuild }
+
+func printVerdicts(io.Writer, []*bench.Run) {} // they come with the report
 
 func newBenchReport(*options) *cobra.Command {
 	return &cobra.Command{Use: "report", Hidden: true, RunE: func(*cobra.Command, []string) error { return errDemoBuild }}

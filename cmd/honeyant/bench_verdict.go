@@ -1,0 +1,32 @@
+//go:build !demo
+
+package main
+
+import (
+	"fmt"
+	"io"
+
+	"github.com/honeyant/honeyant/advice"
+	"github.com/honeyant/honeyant/advice/report"
+	"github.com/honeyant/honeyant/bench"
+	"github.com/honeyant/honeyant/bench/history"
+	"github.com/honeyant/honeyant/cmd/command"
+)
+
+// printVerdicts ends a measurement with what each machine is good for, by these runs alone.
+func printVerdicts(w io.Writer, runs []*bench.Run) {
+	fmt.Fprintln(w, "\nVerdict (honeyant bench report has more):")
+	none := true
+	for _, v := range report.Judge(&advice.Table{}, history.Apart(runs)) {
+		if v.Good != "" {
+			command.PrintText(w, "  ", v.Machine+": "+v.Good+" "+v.Why)
+		}
+		if v.Withheld != "" {
+			command.PrintText(w, "  ", v.Machine+": "+v.Withheld)
+		}
+		none = none && v.Good+v.Withheld == ""
+	}
+	if none {
+		command.PrintText(w, "  ", "None from these figures. It needs: honeyant bench cpu disk")
+	}
+}
