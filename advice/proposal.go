@@ -91,7 +91,7 @@ func Propose(t *Table, fleet []Machine, usedGB float64, s Setting) (*Proposal, e
 	default:
 		p.Why = "With these settings, no change of machines saves money and keeps the room and safety."
 		if now.Monthly == nil {
-			p.Why = "Cannot estimate savings: some machines have no price (honeyant alerts plan)."
+			p.Why = "Cannot estimate savings: some machines have no price (honeyant price set)."
 		}
 	}
 	return p, nil

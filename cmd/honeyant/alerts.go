@@ -158,13 +158,21 @@ func alertsTest(o *options) *cobra.Command {
 	}
 }
 
+// alertsPlan is the older name of `price set`.
 func alertsPlan(o *options) *cobra.Command {
+	c := priceSet(o)
+	c.Use, c.Short = "plan MACHINE=PLAN...", "Set what machines cost, as `price set` does"
+	c.Example = strings.ReplaceAll(c.Example, "price set", "alerts plan")
+	return c
+}
+
+func priceSet(o *options) *cobra.Command {
 	return &cobra.Command{
-		Use: "plan MACHINE=PLAN...", Short: "Set what machines cost", Args: cobra.MinimumNArgs(1),
+		Use: "set MACHINE=PLAN...", Short: "Set what machines cost", Args: cobra.MinimumNArgs(1),
 		Long: "PLAN is a plan from `honeyant price` or a monthly price. MACHINE is a name from `honeyant " +
 			"node ls`, or all to set the default. Plans are detected automatically on some clouds, or " +
 			"taken from `honeyant bench --plan`.",
-		Example: "  honeyant alerts plan all=lightsail/nano\n  honeyant alerts plan n2=5.49EUR n3=off",
+		Example: "  honeyant price set all=lightsail/nano\n  honeyant price set n2=5.49EUR n3=off",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			table, _, err := (&priceOptions{unit: "money"}).load(o)
 			if err != nil {

@@ -24,7 +24,7 @@ type candidates func(ctx context.Context, o *options) []string
 func complete(root *cobra.Command, o *options) {
 	for path, list := range map[string]candidates{
 		"node show": machineNames, "node drain": machineNames, "node remove": machineNames, "node label": machineNames,
-		"alerts plan": machinePlans, "price": planNames, "worker pause": workerNames, "worker resume": workerNames,
+		"alerts plan": machinePlans, "price set": machinePlans, "price": planNames, "worker pause": workerNames, "worker resume": workerNames,
 		"snapshot rm": snapshotNames,
 		"alerts set":  fixed("ntfy=new\tmessages on your phone", "webhook=", "mail=", "ping=", "budget=", "disk=90%", "idle=3d", "traffic="),
 	} {

@@ -73,7 +73,7 @@ func withColonyNames(runs []*bench.Run, nodes []admin.NodeStatus, plans map[stri
 	for _, n := range nodes {
 		plan, priced := plans[n.ID]
 		if priced && plan.Name == "" {
-			own := advice.Offer{Provider: "own", Plan: n.ID, Kind: advice.KindVM, Monthly: plan.Monthly, Source: "honeyant alerts plan"}
+			own := advice.Offer{Provider: "own", Plan: n.ID, Kind: advice.KindVM, Monthly: plan.Monthly, Source: "honeyant price set"}
 			table.Offers, plan.Name = append(table.Offers, own), own.Name()
 		}
 		for i, r := range runs {

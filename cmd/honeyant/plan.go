@@ -47,6 +47,7 @@ func newPlan(o *options) *cobra.Command {
 			"With flags, or without a colony, compares layouts by capacity, speed, fault tolerance and " +
 			"cost. It uses the measured machines or --fleet. With only --gb and --nodes, it picks the " +
 			"cheapest plans. Assumed figures are listed.\n\n" +
+			"`honeyant price set` tells the colony what its machines cost.\n\n" +
 			"Exits with 2 for an impossible plan or an invalid table.",
 		Example: "  honeyant plan                                     # what to do with this colony\n" +
 			"  honeyant plan --gb 200 --nodes 10                 # compare layouts for 200 GB\n" +

@@ -90,11 +90,14 @@ func showProposal(w io.Writer, r *advice.Proposal, fleet []advice.Machine) {
 	fmt.Fprintln(w)
 	var each []string
 	for _, m := range fleet {
-		price := "price not known"
-		if m.Monthly != nil {
-			price = m.Monthly.String()
+		switch {
+		case m.Monthly != nil:
+			each = append(each, m.Name+" "+m.Monthly.String())
+		case slices.ContainsFunc(fleet, func(m advice.Machine) bool { return m.Monthly != nil }):
+			each = append(each, m.Name+" without a price")
+		default:
+			each = append(each, m.Name)
 		}
-		each = append(each, fmt.Sprintf("%s %s", m.Name, price))
 	}
 	const mostListed = 6
 	if len(each) > mostListed {
@@ -111,6 +114,8 @@ func showProposal(w io.Writer, r *advice.Proposal, fleet []advice.Machine) {
 			cost += fmt.Sprintf("; the change %s %s a month", verb, difference.Rounded())
 		}
 		line(w, "money", "%s", cost)
+	} else {
+		line(w, "money", "not known. Set the price a month: honeyant price set all=5USD")
 	}
 	then := func(now, then, unit string) string {
 		if now == then {
@@ -119,9 +124,17 @@ func showProposal(w io.Writer, r *advice.Proposal, fleet []advice.Machine) {
 		return now + " → " + then + unit
 	}
 	gb := func(o *advice.Outcome) string { return fmt.Sprintf("%.0f", o.UsableGB) }
-	line(w, "room", "%s, %.0f of them in use", then(gb(r.Now), gb(r.Then), " GB"), r.UsedGB)
+	used := gigabytes(r.UsedGB) + " in use"
+	if r.UsedGB == 0 {
+		used = "all free"
+	}
+	line(w, "room", "%s, %s", then(gb(r.Now), gb(r.Then), " GB"), used)
+	assumed := ""
+	if slices.ContainsFunc(fleet, func(m advice.Machine) bool { return m.DiskWrite.Origin == advice.Assumed }) {
+		assumed = " (assumed, not measured)"
+	}
 	speed := func(o *advice.Outcome) string { return fmt.Sprintf("%.0f", o.WriteAll.MBps) }
-	line(w, "speed", "%s written, all machines together", then(speed(r.Now), speed(r.Then), " MB/s"))
+	line(w, "speed", "%s written, all machines together%s", then(speed(r.Now), speed(r.Then), " MB/s"), assumed)
 	line(w, "a death", "%s", deathText(r.Then))
 	switch r.Change {
 	case advice.AddBucket:

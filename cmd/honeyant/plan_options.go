@@ -20,6 +20,8 @@ const (
 	measureDeadline = time.Minute
 	// leastSample is the share of --gb that a colony must hold for its figures to apply to it.
 	leastSample = 0.1
+	// leastGB is how much a colony must hold before the ways to store it differ in anything.
+	leastGB = 1
 )
 
 // measure asks the colony about its data, and reports whether it answered.
@@ -72,7 +74,7 @@ func showOptions(w io.Writer, a *planAnswer) {
 	}
 	showBuckets(w, a.Buckets)
 	showLinks(w, a.Links)
-	if a.Data != nil && (a.Data.FilesGB > 0 || len(a.Links) > 0) {
+	if a.Data != nil && (a.Data.FilesGB >= leastGB || len(a.Links) > 0 && a.Options[0].Monthly != nil) {
 		fmt.Fprintln(w)
 		showOptionTable(w, a.Options, a.Data)
 	}
@@ -82,6 +84,8 @@ func showOptions(w io.Writer, a *planAnswer) {
 func showData(w io.Writer, d *advice.Data) {
 	if d.FilesGB == 0 {
 		line(w, "data", "none in the stores yet; to compare layouts: honeyant plan --gb 100")
+	} else if d.FilesGB < leastGB {
+		line(w, "data", "%s, too little to compare layouts; try: honeyant plan --gb 100", gigabytes(d.FilesGB))
 	} else {
 		line(w, "data", "%s, %s of it in the trash; compressed %.1f to 1 on the disks", gigabytes(d.FilesGB), gigabytes(d.TrashGB), d.Compression)
 	}
@@ -94,6 +98,11 @@ func showOptionTable(w io.Writer, options []advice.Option, d *advice.Data) {
 	var rows [][]string
 	var plan string
 	var unknown bool
+	header := []string{"option", "on disks", "machines", "buckets", "a month"}
+	priced := slices.ContainsFunc(options, func(o advice.Option) bool { return o.Monthly != nil })
+	if !priced { // no column of question marks
+		header = header[:len(header)-1]
+	}
 	price := func(m *advice.Money) string {
 		if m == nil {
 			unknown = true
@@ -112,9 +121,13 @@ func showOptionTable(w io.Writer, options []advice.Option, d *advice.Data) {
 			machines = fmt.Sprintf("%d fewer", len(o.Drop))
 		}
 		plan = cmp.Or(plan, o.BucketPlan)
-		rows = append(rows, []string{o.Title, gigabytes(o.DiskGB), machines, price(o.BucketCost), price(o.Monthly)})
+		row := []string{o.Title, gigabytes(o.DiskGB), machines, price(o.BucketCost)}
+		if priced {
+			row = append(row, price(o.Monthly))
+		}
+		rows = append(rows, row)
 	}
-	command.PrintWideTable(w, []string{"option", "on disks", "machines", "buckets", "a month"}, rows, "on disks", "buckets")
+	command.PrintWideTable(w, header, rows, "on disks", "buckets")
 	if plan != "" {
 		origin := "assumed"
 		if d.ColdGB > 0 {
@@ -123,7 +136,7 @@ func showOptionTable(w io.Writer, options []advice.Option, d *advice.Data) {
 		command.Printf(w, "\"A bucket\" is %s. Cold data: %.0f%%, %s.\n", plan, 100*d.ColdShare(), origin)
 	}
 	if unknown {
-		command.Printf(w, "? A price is missing. Set it with honeyant alerts plan, or with --plan for a bucket.\n")
+		command.Printf(w, "? A price is missing. Set it with honeyant price set, or with --plan for a bucket.\n")
 	}
 	for _, o := range options {
 		if o.Saves != nil {

@@ -93,7 +93,8 @@ func newPrice(o *options) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "price [WORD]",
 		Short: "List prices of machines, disks and buckets",
-		Long: "Lists the price table. WORD filters the rows. Built-in prices may be out of date.\n\n" +
+		Long: "Lists the price table. WORD filters the rows. Built-in prices may be out of date. " +
+			"`honeyant price set` tells the colony what its own machines cost.\n\n" +
 			"To use your own, pass --prices or put prices.csv in the node directory. Rows with the same " +
 			"provider and plan replace built-in rows; other rows are added. An empty cell keeps the " +
 			"built-in value. CSV from any spreadsheet works.\n\n" +
@@ -151,6 +152,7 @@ func newPrice(o *options) *cobra.Command {
 	c.Flags().StringVar(&history, "history", "", "history of measurements (default: bench in the node's directory)")
 	c.Flags().BoolVar(&old, "old", false, "list only prices older than half a year")
 	c.Flags().BoolVar(&export, "export", false, "print the built-in table as a file to edit")
+	c.AddCommand(priceSet(o))
 	return c
 }
 
