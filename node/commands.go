@@ -16,7 +16,7 @@ func (n *Node) newCommands() *commands.Node {
 		Agent: n.agent, Control: n.calls.control, Buckets: n.buckets,
 		Tracker: n.tracker, Quorum: n.quorum, Roll: n.roll, Verify: n.verifier.verifyCopies, Leader: n.leader, State: n.database, Meta: n.doer,
 		Leading: n.leadership, Fitness: n.leadership.Fitness, HandOver: n.leadership.HandOver,
-		Mounts: n.mounts, Exports: n.exports.List, TrashListing: turn.New(1),
+		Mounts: n.mounts, Exports: n.exported.own, TrashListing: turn.New(1),
 		LeaderNow: n.locator.leaderNow, Level: n.level, Address: n.address.get, Facts: n.facts, Memory: n.memoryStatus, Examine: n.exams.reportOf,
 	}
 }
@@ -39,6 +39,7 @@ func (n *Node) methods() admin.Methods {
 	all["volume.link"] = admin.Typed(links.link)
 	all["volume.unlink"] = admin.Typed(links.unlink)
 	all["volume.links"] = admin.Typed(n.bucketLinks.List)
+	all["colony.exports"] = admin.Typed(n.exported.all)
 	all["days"] = admin.Typed(n.day.days)
 	all["program"] = admin.Typed((&program{log: n.log, net: n.net, address: n.address.get, start: n.start}).offer)
 	return all

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"log/slog"
 	"os"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -23,8 +22,6 @@ const methodDay = cluster.MethodFree + 4
 const (
 	// dayFile keeps the last day over a restart.
 	dayFile = "day.json"
-	// dayDeadline bounds the wait for the other machines' answers.
-	dayDeadline = 3 * time.Second
 	// dayEvery is the sampling interval, and daySaved the interval for saving the samples.
 	dayEvery = 10 * time.Second
 	daySaved = 10 * time.Minute
@@ -51,8 +48,9 @@ func (dl *dayLog) monitor(ctx context.Context) {
 	saved := time.Now()
 	tick := time.NewTicker(dayEvery)
 	defer tick.Stop()
-	for {
-		if r.Add(time.Now(), dl.facts()) {
+	for first := true; ; first = false {
+		// The saved day is shown at once: the next step may take five minutes.
+		if r.Add(time.Now(), dl.facts()) || first {
 			text, err := json.Marshal(r.Day)
 			dl.text.Store(&text)
 			if err == nil && time.Since(saved) >= daySaved {
@@ -80,35 +78,5 @@ func (dl *dayLog) serve(context.Context, honeyant.NodeID, rpc.Method, []byte) ([
 
 // days returns the last day's usage of each machine that answers, by ID.
 func (dl *dayLog) days(ctx context.Context, _ admin.None) (map[string]alerts.Day, error) {
-	ctx, cancel := context.WithTimeout(ctx, dayDeadline)
-	defer cancel()
-	all := map[string]alerts.Day{}
-	var mu sync.Mutex // guards all
-	var asked sync.WaitGroup
-	m := dl.known()
-	if m == nil {
-		return all, nil
-	}
-	for _, one := range m.Nodes {
-		if one.State == honeyant.NodeRemoved || one.State == honeyant.NodeOut {
-			continue
-		}
-		asked.Go(func() {
-			var day alerts.Day
-			answer, err := []byte(nil), error(nil)
-			if one.ID == dl.self {
-				answer, err = dl.serve(ctx, one.ID, methodDay, nil)
-			} else {
-				answer, err = dl.control.Call(ctx, one.ID, methodDay, nil)
-			}
-			if err != nil || json.Unmarshal(answer, &day) != nil { // it is down, or older
-				return
-			}
-			mu.Lock()
-			defer mu.Unlock()
-			all[one.ID.String()] = day
-		})
-	}
-	asked.Wait()
-	return all, nil
+	return askEveryone[alerts.Day](ctx, dl.self, dl.known(), dl.control, methodDay, dl.serve), nil
 }

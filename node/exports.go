@@ -2,9 +2,14 @@ package node
 
 import (
 	"context"
+	"encoding/json"
 
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/admin"
+	"github.com/honeyant/honeyant/cluster"
 	"github.com/honeyant/honeyant/frontend/nfs"
 	"github.com/honeyant/honeyant/node/exports"
+	"github.com/honeyant/honeyant/rpc"
 	"github.com/honeyant/honeyant/volume"
 )
 
@@ -25,4 +30,32 @@ func (n *Node) newNFSServer(ctx context.Context, v *volume.Volume) (*nfs.Server,
 		Volume: v, Settings: n.doer, Cluster: n.identity.Cluster(), Node: n.identity.Self(),
 		Memory: n.pools.FUSE, Inherited: inherited, Log: n.log, KeepsLocks: func() bool { return n.level() >= 2 },
 	})
+}
+
+// methodExports asks a node for its exports: a list of admin.ExportStatus as JSON.
+const methodExports = cluster.MethodFree + 16
+
+// exportList tells the exports to status and the dashboard, which poll and must recall no lease.
+type exportList struct {
+	self    honeyant.NodeID
+	control rpc.Caller
+	known   func() *honeyant.Map // this node's newest map
+	peek    func(context.Context) ([]admin.ExportStatus, error)
+}
+
+func (el *exportList) own(ctx context.Context, _ admin.None) ([]admin.ExportStatus, error) {
+	return el.peek(ctx)
+}
+
+func (el *exportList) serve(ctx context.Context, _ honeyant.NodeID, _ rpc.Method, _ []byte) ([]byte, error) {
+	list, err := el.peek(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(list)
+}
+
+// all returns the exports of each machine that answers, by ID.
+func (el *exportList) all(ctx context.Context, _ admin.None) (map[string][]admin.ExportStatus, error) {
+	return askEveryone[[]admin.ExportStatus](ctx, el.self, el.known(), el.control, methodExports, el.serve), nil
 }

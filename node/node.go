@@ -103,6 +103,7 @@ type Node struct {
 	archive  *archive
 	measurer *measurer
 	day      *dayLog
+	exported *exportList
 	metrics  *exporter
 
 	// What programs and people use.

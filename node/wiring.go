@@ -9,6 +9,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/alerts"
 	"github.com/honeyant/honeyant/backup"
 	"github.com/honeyant/honeyant/cluster"
@@ -57,6 +58,10 @@ func (n *Node) wireColony() {
 	n.parting = &parting{self: self, control: n.colony, known: n.colony.Map, level: n.level, flush: n.mounts.Sync}
 	n.day = &dayLog{self: self, file: n.home.marker(dayFile), log: n.log, control: n.colony, known: n.colony.Map,
 		facts: func() alerts.Facts { return n.parts.Facts(n.path) }}
+	n.exported = &exportList{self: self, control: n.colony, known: n.colony.Map,
+		peek: func(ctx context.Context) ([]admin.ExportStatus, error) {
+			return n.exports.Peek(ctx, n.commands.AtLeader())
+		}}
 	n.archive = &archive{self: self, name: n.cfg.Name, dir: filepath.Join(n.path, "bench"), log: n.log, net: n.net,
 		known: n.colony.Map, links: &n.links}
 	n.measurer = &measurer{self: self, name: n.cfg.Name, path: n.path, log: n.log, nodeCtx: n.ctx, net: n.net,
@@ -70,7 +75,7 @@ func (n *Node) wireColony() {
 // controlMethods are the calls that this node answers besides those of package cluster.
 func (n *Node) controlMethods() cluster.Methods {
 	return cluster.Methods{ // the compiler refuses a number that is taken
-		methodParting: n.parting.serve, methodPeers: n.peers.serve, methodDay: n.day.serve,
+		methodParting: n.parting.serve, methodPeers: n.peers.serve, methodDay: n.day.serve, methodExports: n.exported.serve,
 		methodExam: n.exams.serve, methodVerify: n.verifier.serve,
 		// The commands are made after the agent, which takes this table.
 		commands.MethodAdmin: func(ctx context.Context, peer honeyant.NodeID, m rpc.Method, req []byte) ([]byte, error) {

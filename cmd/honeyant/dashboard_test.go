@@ -204,7 +204,7 @@ func TestDashboardInABrowser(t *testing.T) {
 	text = strings.Join(strings.Fields(text), " ")
 	for _, want := range []string{
 		"degraded · Honeyant", "n2 (bob) is down. All files are there, and you can go on working.", "If it is gone for good: honeyant node remove n2 Copy", "bob out for 15 minutes",
-		"ada up 9.0 GiB of 20 GiB leader processor 30 % memory 40 % network 1.9 MiB/s disk 4.3 MiB/s n1 · 10.0.0.1:7268 · ¥750 a month",
+		"ada up 9.0 GiB of 20 GiB leader processor 30 %", "memory 40 %", "network 1.9 MiB/s", "disk 4.3 MiB/s", "n1 · 10.0.0.1:7268 · ¥750 a month",
 		name + " up, silent for 4 s", "desk up shares no disk", "14 GiB used 11 GiB available", "12,800 chunks, 340 short of copies",
 		"heal makes missing copies busy mending chunks: 160 of 500, about 2 minutes left", "last error: no room on n3", "Resting: scrub",
 		"¥2,250 a month; ¥1,500 so far", "do not arrive by ntfy (ntfy.sh): no such host",

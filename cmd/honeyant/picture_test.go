@@ -20,6 +20,7 @@ import (
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/advice"
 	"github.com/honeyant/honeyant/alerts"
+	"github.com/honeyant/honeyant/node/commands"
 	"github.com/honeyant/honeyant/snapshot"
 	"github.com/honeyant/honeyant/test/browser"
 )
@@ -49,8 +50,9 @@ func sampleColony() map[string]any {
 	}
 	return map[string]any{
 		"status": status, "days": days,
-		"worker.ls":   []admin.WorkerStatus{{Name: "heal", State: "idle"}, {Name: "scrub", State: "idle"}, {Name: "backup", State: "idle"}},
-		"snapshot.ls": []snapshot.Snapshot{{Name: "daily", Path: "/", State: snapshot.Ready, Began: now, Bytes: 12 << 30}},
+		"colony.contents": commands.Contents{Trash: &commands.TrashSummary{Files: 310, Bytes: 200 << 20}, Quotas: []commands.QuotaStatus{}, Links: []admin.LinkStatus{}},
+		"worker.ls":       []admin.WorkerStatus{{Name: "heal", State: "idle"}, {Name: "scrub", State: "idle"}, {Name: "backup", State: "idle"}},
+		"snapshot.ls":     []snapshot.Snapshot{{Name: "daily", Path: "/", State: snapshot.Ready, Began: now, Bytes: 12 << 30}},
 		"alerts.ls": alerts.Report{Plans: plans, Ways: []alerts.WayStatus{{Name: "ntfy", To: "ntfy.sh"}},
 			Bill: &alerts.Bill{Monthly: dollars(15), Spent: dollars(6)}},
 	}

@@ -22,6 +22,7 @@ type families struct {
 	health          *health
 	leaderStatus    *leaderStatus
 	data            *dataCommands
+	contents        *contentsReport
 	alerts          *alertCommands
 
 	relay     *relay
@@ -72,6 +73,7 @@ func (f *families) wireLeader(n *Node) {
 		workers: f.workers, health: f.health}
 	f.data = &dataCommands{tracker: n.Tracker, leading: n.Leading, trees: f.trees, facts: f.facts,
 		leaderTrash: f.leaderTrash}
+	f.contents = &contentsReport{state: n.State, trash: f.leaderTrash}
 	f.alerts = &alertCommands{dir: n.Dir, leading: n.Leading, roster: f.roster}
 }
 

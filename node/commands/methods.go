@@ -43,6 +43,8 @@ func (f *families) leaderMethods() admin.Methods {
 		"alerts.set":    admin.Typed(f.alerts.changeAlerts),
 		"alerts.test":   admin.Typed(f.alerts.testAlerts),
 
+		"colony.contents": admin.Typed(f.contents.contents),
+
 		"snapshot.ls":        admin.Typed(f.leaderSnapshots.listSnapshots),
 		"snapshot.having":    admin.Typed(f.leaderSnapshots.snapshotsHaving),
 		"snapshot.rm":        admin.Typed(f.leaderSnapshots.removeSnapshot),

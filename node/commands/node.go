@@ -117,6 +117,9 @@ func (n *Node) AskLeader(ctx context.Context, name string, params, result any) e
 	return n.families().relay.ask(ctx, name, params, result)
 }
 
+// AtLeader reads the leader's applied state, and so recalls no lease.
+func (n *Node) AtLeader() meta.Doer { return atLeader{n.AskLeader, n.Level} }
+
 // Find finds a node by ID or name in the leader's map.
 func (n *Node) Find(text string) (honeyant.Node, *honeyant.Map, error) {
 	return n.families().roster.find(text)

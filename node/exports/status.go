@@ -10,7 +10,10 @@ import (
 	"strings"
 	"time"
 
+	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
+	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/volume"
 )
 
 // lookDeadline bounds checking that the exported directories are still at their paths.
@@ -18,6 +21,27 @@ const lookDeadline = time.Second
 
 // List returns the exports in the order in which they were made.
 func (t *Table) List(ctx context.Context, _ admin.None) ([]admin.ExportStatus, error) {
+	return t.list(ctx, findDir)
+}
+
+// Peek is List without recalling a lease, if d recalls none. It misses unflushed renames.
+func (t *Table) Peek(ctx context.Context, d meta.Doer) ([]admin.ExportStatus, error) {
+	return t.list(ctx, func(ctx context.Context, _ *volume.Volume, path string) (honeyant.Ino, error) {
+		ino := honeyant.RootIno
+		for name := range strings.FieldsFuncSeq(path, func(r rune) bool { return r == '/' }) {
+			r, err := meta.Do(ctx, d, &meta.Lookup{Volume: honeyant.MainVolume, Parent: ino, Name: name})
+			if err != nil {
+				return 0, err
+			}
+			if ino = r.Attr.Ino; meta.ShowsBucket(ino) || ino.InSnapshot() {
+				return 0, honeyant.Unsupported // only a volume knows the names there
+			}
+		}
+		return ino, nil
+	})
+}
+
+func (t *Table) list(ctx context.Context, find func(context.Context, *volume.Volume, string) (honeyant.Ino, error)) ([]admin.ExportStatus, error) {
 	ctx, cancel := context.WithTimeout(ctx, lookDeadline)
 	defer cancel()
 	t.mu.Lock()
@@ -28,7 +52,7 @@ func (t *Table) List(ctx context.Context, _ admin.None) ([]admin.ExportStatus, e
 		s := t.describe(&e)
 		if e.served != nil {
 			s.Clients = server.Clients(e.served)
-			if root, err := findDir(ctx, v, e.Name); missing(err) || err == nil && root != e.Root {
+			if root, err := find(ctx, v, e.Name); missing(err) || err == nil && root != e.Root {
 				s.Problem = "the exported directory was moved, removed or replaced; export the path again"
 			}
 		} else if e.Protocol == NFS {

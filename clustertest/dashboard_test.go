@@ -1,0 +1,93 @@
+package clustertest_test
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/honeyant/honeyant/admin"
+	"github.com/honeyant/honeyant/clustertest"
+	"github.com/honeyant/honeyant/internal/dashboard"
+	"github.com/honeyant/honeyant/node/commands"
+)
+
+func TestDashboardLearnsAllThatTheColonyHas(t *testing.T) {
+	withLink(t, 3, func(r linkRig) {
+		c, ctx := r.Cluster, r.TB.Context()
+		c.Stop(2)
+		succeed(c, os.WriteFile(filepath.Join(c.Host(2).Dir(), "exports.json"), []byte(`[{"protocol":"smb","path":"/m/q0","name":"q0"}]`), 0o600))
+		c.Start(2)
+		awaitTrash(c)
+		for i := range 23 {
+			dir := fmt.Sprint("q", i)
+			mustAll(c, r.files.Mkdir(ctx, dir), r.files.Create(ctx, dir+"/f", []byte("12345")),
+				r.files.Host.Command("quota.set", commands.QuotaRequest{PathRequest: commands.PathRequest{Path: dir, InVolume: true}, Files: new(int64(100 - i))}, nil))
+		}
+		mustAll(c, r.files.Remove(ctx, "q0/f"))
+		clustertest.Sleep(time.Minute)
+
+		var got commands.Contents
+		var exports map[string][]admin.ExportStatus
+		r.costs(0, func() {
+			mustAll(c, c.Host(3).Command("colony.contents", nil, &got), c.Host(3).Command("colony.exports", nil, &exports))
+		})
+		if len(got.Quotas) != 20 || got.MoreQuotas != 3 || got.Quotas[0].Path != "/q22" || got.Quotas[0].LimitFiles != 78 || got.Quotas[0].UsedFiles == 0 {
+			t.Errorf("%+v and %d more", got.Quotas, got.MoreQuotas)
+		}
+		if got.Trash == nil || got.Trash.Files != 1 || got.Trash.Bytes < 5 {
+			t.Errorf("trash: %+v", got.Trash)
+		}
+		if len(got.Links) != 1 || got.Links[0].Path != "/b" || got.Links[0].URL != r.req.Location.String() {
+			t.Errorf("links: %+v", got.Links)
+		}
+		if len(exports) != 3 || len(exports["n1"]) != 0 || len(exports["n2"]) != 1 || exports["n2"][0].Path != "/m/q0" {
+			t.Errorf("exports: %+v", exports)
+		}
+	})
+}
+
+func TestDashboardRecallsNoLease(t *testing.T) {
+	clustertest.Run(t, clustertest.Options{}, func(c *clustertest.Cluster) {
+		holder := c.Host(2)
+		files := clustertest.Files{Host: holder, Unsynced: true}
+		mustAll(c, files.Mkdir(c.TB.Context(), "d"),
+			holder.Command("quota.set", commands.QuotaRequest{PathRequest: commands.PathRequest{Path: "d", InVolume: true}, Files: new(int64(1000))}, nil))
+		clustertest.Sleep(5 * time.Second)
+		before := holder.Volume().Stats().Journal.Recalls
+		for i, h := range c.Hosts() {
+			for k, method := range dashboard.Methods() {
+				mustAll(c, files.Create(c.TB.Context(), fmt.Sprint("d/f", i, k), []byte("x")), h.Command(method, nil, nil))
+			}
+		}
+		var s admin.WhyReport
+		mustAll(c, c.Host(3).Command("file.why", commands.PathRequest{Path: "d"}, &s))
+		if recalls := holder.Volume().Stats().Journal.Recalls - before; recalls != 0 || len(s.Leases) != 1 || !s.Leases[0].Exclusive {
+			t.Errorf("%d recalls; leases: %+v", recalls, s.Leases)
+		}
+	})
+}
+
+// The worst moment is right after the cut, while the node still waits for its leader.
+func TestDashboardDoesNotHangWithoutAQuorum(t *testing.T) {
+	clustertest.Run(t, clustertest.Options{}, func(c *clustertest.Cluster) {
+		alone := c.Host(c.Leader().ID%3 + 1)
+		c.World.Isolate(alone.ID)
+		defer c.Heal()
+		for round := range 2 {
+			for _, method := range dashboard.Methods() {
+				local := method == "status" || method == "days" || method == "colony.exports"
+				if round == 0 && !local { // the page asks these only while the status names a leader
+					continue
+				}
+				began := time.Now()
+				err := alone.Command(method, nil, nil)
+				if took := time.Since(began); took >= dashboard.Deadline || local != (err == nil) {
+					t.Errorf("%s: after %v: %v", method, took, err)
+				}
+			}
+			clustertest.Sleep(time.Minute)
+		}
+	})
+}

@@ -1,0 +1,138 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"net/http/httptest"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/honeyant/honeyant/admin"
+	"github.com/honeyant/honeyant/advice"
+	"github.com/honeyant/honeyant/alerts"
+	"github.com/honeyant/honeyant/bucket"
+	"github.com/honeyant/honeyant/node/commands"
+	"github.com/honeyant/honeyant/test/browser"
+)
+
+// richColony is sampleColony with one of everything. Each name ends with tail.
+func richColony(tail string) map[string]any {
+	all := sampleColony()
+	s := all["status"].(admin.Status)
+	s.Nodes[2].Name += tail
+	s.Buckets = []admin.BucketStatus{{Name: "archive" + tail, URL: "s3://archive" + tail, Encrypted: true, StoredBytes: 12 << 30, PendingBytes: 40 << 20, BackupAge: new(600.0),
+		Usage: bucket.Usage{Writes: 4200, Reads: 1, Downloaded: 3 << 20}, Cost: &advice.BucketCost{Total: advice.Money{Amount: 0.08, Currency: "USD"}}, Problem: "n2 reports: access denied" + tail}}
+	s.Links = []admin.LinkUsage{{Name: "s3://photos at example.org" + tail, Usage: bucket.Usage{Writes: 7, Reads: 90, Downloaded: 1 << 30}}}
+	s.Exports = []admin.ExportStatus{{Export: admin.Export{Protocol: "nfs", Path: "/srv/colony" + tail, To: []string{"10.0.0.0/24"}, ReadOnly: true},
+		Clients: []string{"10.0.0.9"}, Linux: "sudo mount -t nfs4 -o vers=4.2 10.0.0.1:/ /mnt" + tail}}
+	all["status"] = s
+	all["colony.exports"] = map[string][]admin.ExportStatus{"n1": s.Exports,
+		"n3": {{Export: admin.Export{Protocol: "smb", Path: "/srv/colony/scans", To: []string{"192.168.0.0/16"}}, Problem: "not served yet" + tail}}}
+	all["colony.contents"] = commands.Contents{
+		Quotas:     []commands.QuotaStatus{{Path: "/home/anna" + tail, UsedFiles: 1000, LimitFiles: 1000, UsedBytes: 1 << 20}, {Path: "/projects", UsedBytes: 5 << 30, LimitBytes: 20 << 30, UsedFiles: 1, Counting: true}},
+		MoreQuotas: 3, Trash: &commands.TrashSummary{Files: 1234, Bytes: 300 << 20, Evicted: time.Now()},
+		Links: []admin.LinkStatus{{Path: "/old-photos" + tail, URL: "s3://photos", RefreshSeconds: 60}},
+	}
+	days, noon := all["days"].(map[string]alerts.Day), time.Date(2026, 1, 1, 12, 0, 30, 0, time.UTC)
+	day := days["n1"]
+	day.Until = noon
+	days["n1"] = day
+	days["n2"] = alerts.Day{Until: noon, Step: 10, CPU: wave(24, 90), Memory: wave(24, 40), Network: wave(24, 3e6), Disk: wave(24, 1e5)}
+	days["n3"] = alerts.Day{Until: noon, Step: 10, CPU: []float64{12}, Memory: []float64{30}, Network: []float64{0}, Disk: []float64{0}}
+	return all
+}
+
+// $HONEYANT_PICTURES gets the pictures.
+func TestAllThatTheColonyHasInABrowser(t *testing.T) {
+	var mu sync.Mutex // guards answers and asked
+	answers, asked := richColony(""), map[string]int{}
+	d := board(nil)
+	d.ask = func(ctx context.Context, method string, params, result any) error {
+		mu.Lock()
+		now := maps.Clone(answers)
+		asked[method]++
+		mu.Unlock()
+		if now[method] == "hangs" {
+			<-ctx.Done()
+			return ctx.Err()
+		}
+		return board(now).ask(ctx, method, params, result)
+	}
+	set := func(all map[string]any) {
+		mu.Lock()
+		defer mu.Unlock()
+		answers = all
+		clear(asked)
+	}
+	server := httptest.NewServer(d.handler())
+	t.Cleanup(server.Close) // after the browser
+	tab := browser.NewTab(t)
+	tab.Call("Emulation.setTimezoneOverride", browser.Params{"timezoneId": "Asia/Kolkata"})
+	tab.Call("Emulation.setFocusEmulationEnabled", browser.Params{"enabled": true})
+	shows := func(texts ...string) {
+		t.Helper()
+		for _, text := range texts {
+			tab.Await(fmt.Sprintf(`document.body?.innerText.replace(/\s+/g, " ").includes(%q)`, text))
+		}
+	}
+	fits := func(name string) {
+		t.Helper()
+		for width, scheme := range map[int]string{360: "dark", 1200: "light"} {
+			tab.Call("Emulation.setEmulatedMedia", browser.Params{"features": []any{browser.Params{"name": "prefers-color-scheme", "value": scheme}}})
+			size := browser.Params{"width": width, "height": 700, "deviceScaleFactor": 1, "mobile": false}
+			tab.Call("Emulation.setDeviceMetricsOverride", size)
+			tab.Await(fmt.Sprintf(`innerWidth === %d && document.documentElement.scrollWidth <= innerWidth &&
+				[...document.querySelectorAll(".axis span + span")].every((e) => e.previousSibling.getBoundingClientRect().right < e.getBoundingClientRect().left)`, width))
+			size["height"] = tab.Eval(`document.documentElement.scrollHeight`)
+			tab.Call("Emulation.setDeviceMetricsOverride", size)
+			tab.Picture(fmt.Sprint("dashboard-", name, "-", width))
+		}
+	}
+
+	tab.Go(server.URL + "/?token=SECRET")
+	shows("archive 12 GiB stored, 40 MiB to upload s3://archive · encrypted · backup 10 minutes old This month 4,200 writes, 1 read, 3.0 MiB downloaded: about $0.08 n2 reports: access denied",
+		"/old-photos s3://photos read-only · refreshed after 1 minute", "s3://photos at example.org. This month 7 listings, 90 reads, 1.0 GiB downloaded",
+		"/home/anna full 1.0 MiB · 1,000 of 1,000 files", "/projects 25 % 5.0 GiB of 20 GiB · 1 file · still counting", "and 3 emptier ones",
+		"1,234 deleted files 300 MiB", "for lack of space",
+		"Exports /srv/colony NFS on web to 10.0.0.0/24 · read-only · clients: 10.0.0.9 sudo mount -t nfs4 -o vers=4.2 10.0.0.1:/ /mntCopy /srv/colony/scans SMB on db to 192.168.0.0/16 not served yet",
+		// A day, four minutes and the first ten seconds, in local time.
+		"00:00 12:00 memory", "processor 45 % 17:28 17:30 memory", "processor 12 % 17:29 17:30 memory")
+	if got := tab.Eval(`Math.round(document.querySelectorAll(".machine")[1].querySelector(".line").getBBox().width)`); got != 100.0 {
+		t.Errorf("four minutes fill %v %% of their chart", got)
+	}
+	fits("rich")
+
+	tail := `<img src=x onerror="document.title='owned'">` + "\u202e\n" + strings.Repeat("W", 200)
+	set(richColony(tail))
+	tab.Go(server.URL + "/?token=SECRET")
+	for _, before := range []string{"archive", "denied", "example.org", "/old-photos", "/home/anna", "/srv/colony", "/mnt", "SMB on db", "served yet"} {
+		shows(before + `<img src=x onerror="document.title='owned'">\u202e\nWWW`)
+	}
+	tab.Await(`!document.querySelector("img") && document.title === "ok · Honeyant"`)
+	fits("hostile")
+
+	// Questions that hang or that an older daemon refuses hold up nothing, and do not pile up.
+	slow := richColony("")
+	s := slow["status"].(admin.Status)
+	s.Headline, s.Bytes.Used = "It goes on.", 14<<30
+	slow["status"], slow["days"], slow["worker.ls"] = s, "hangs", "hangs"
+	delete(slow, "colony.contents")
+	set(slow)
+	shows("It goes on.", "used 14 GiB")
+	tab.Await(`document.querySelector("#space .axis span")`)
+	s.Headline, s.Health, s.Leader, s.Buckets = "The colony has no leader.", "critical", "", nil
+	slow = maps.Clone(slow)
+	slow["status"] = s
+	set(slow)
+	shows("The colony has no leader.", "archive")
+	tab.Await(`$("quotas").className === "old" && $("silence").hidden`)
+	fits("outage")
+	mu.Lock()
+	defer mu.Unlock()
+	if asked["worker.ls"]+asked["alerts.ls"]+asked["colony.contents"]+asked["snapshot.ls"] > 4 {
+		t.Errorf("without a leader it asks %v", asked)
+	}
+}

@@ -1,0 +1,86 @@
+// Asks the daemon, and says when it does not answer.
+let waiting = 0, reason = "", answered = ""; // since when an answer is due, why there is none, when the last one came
+
+const ask = async (method) => {
+  const r = await fetch(location.origin + location.pathname + method, { signal: AbortSignal.timeout(10000) }).catch(() => { throw new Error($("gateway") ? "the gateway cannot be reached" : "honeyant dashboard has ended, or the connection to its machine is gone"); });
+  if ($("gateway") && r.status >= 400 && r.status < 500) throw new Error("reload the page and log in again");
+  if (r.status === 403 || r.status === 404) throw new Error("open the address that honeyant dashboard prints now");
+  // Names may hold control characters and direction marks: show them as escapes.
+  const escaped = (c) => c === "\n" ? "\\n" : "\\u" + c.charCodeAt(0).toString(16).padStart(4, "0");
+  const said = JSON.parse(await r.text(), (_, v) => typeof v === "string" ? v.replace(/[\p{Cc}\p{Bidi_Control}]/gu, escaped) : v);
+  if (!r.ok) throw new Error(said.error);
+  return said;
+};
+
+const silence = () => {
+  const seconds = waiting ? (Date.now() - waiting) / 1000 : 0, silent = reason !== "" || seconds > 7;
+  document.body.className = silent ? "silent" : "";
+  $("silence").hidden = !silent;
+  if (!silent) return;
+  tab("no answer", "critical");
+  const since = el("span", "", ` for ${lasting(seconds)}`);
+  since.ariaHidden = "true"; // not read aloud every second
+  show("silence", el("b", "", "No answer"), since, el("span", "", answered && `; what you see is from ${answered}`), el("p", "small", reason));
+};
+
+let current, links = [], offered = {}; // the newest status, the linked buckets, the exports by machine
+
+// The other questions, with the seconds between two of them. None holds up the status or another.
+const questions = [
+  { method: "days", every: 10, use: (all) => { days = all; machines(current); } },
+  { method: "colony.exports", every: 20, use: (all) => { offered = all; exported(offered, current); } },
+  { method: "worker.ls", every: 2, leader: true, use: work },
+  { method: "colony.contents", every: 10, leader: true, use: (c) => { links = c.links; linked(links, current); quotas(c); trash(c.trash); } },
+  { method: "alerts.ls", every: 10, leader: true, use: (r) => { alerts(r); machines(current); } },
+  { method: "snapshot.ls", every: 20, leader: true, use: snapshots },
+];
+const askOthers = () => {
+  for (const q of questions) {
+    if (q.due > Date.now() || q.leader && !current.leader) continue;
+    q.due = Infinity;
+    const next = Date.now() + 1000 * q.every - 500;
+    // It fails while the leader changes, and on a daemon that is too old for it.
+    ask(q.method).then(q.use, () => {}).finally(() => { q.due = next; });
+  }
+};
+
+const draw = (s) => {
+  health(s);
+  findings(s);
+  machines(s);
+  mounts(s);
+  exported(offered, s);
+  for (const id of ["alerts", "space", "far", "buckets", "linked", "quotas", "trash", "backup", "work", "snapshots"]) $(id).classList.toggle("old", !s.leader);
+  if (s.leader) { // who knows these things
+    remember({ used: s.bytes.used, short: s.chunks.under_replicated });
+    space(s);
+    buckets(s);
+    linked(links, s);
+    backup(s.backup);
+  }
+  show("foot", el("p", "", `Seen from ${s.self}, whose daemon has been up for ${lasting(s.uptime_seconds)} and uses ${bytes(s.memory.rss_bytes)} of memory.`));
+};
+
+let timer; // undefined while a status is awaited
+const look = async () => {
+  timer = undefined;
+  waiting ||= Date.now();
+  try {
+    current = await ask("status");
+    waiting = 0, reason = "", answered = new Date().toLocaleTimeString();
+    draw(current);
+    if (!document.hidden) askOthers();
+  } catch (e) {
+    waiting ||= Date.now();
+    reason = e.message;
+  }
+  silence();
+  timer = setTimeout(look, document.hidden ? 30000 : 2000); // a hidden tab shows only its title and icon
+};
+document.addEventListener("visibilitychange", () => {
+  if (document.hidden || timer === undefined) return;
+  clearTimeout(timer);
+  look();
+});
+setInterval(silence, 1000);
+look();

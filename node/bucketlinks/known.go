@@ -1,0 +1,33 @@
+package bucketlinks
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/admin"
+	"github.com/honeyant/honeyant/internal/setting"
+	"github.com/honeyant/honeyant/meta"
+)
+
+// Known lists the links without testing them, since each request to a bucket may cost money.
+func Known(ctx context.Context, d meta.Doer) ([]admin.LinkStatus, error) {
+	all, err := setting.LoadJSON[records](ctx, d, linksSetting)
+	if err != nil {
+		return nil, err
+	}
+	list := []admin.LinkStatus{}
+	for root, r := range all {
+		at, err := meta.Do(ctx, d, &meta.Path{Volume: volume, Ino: root})
+		if errors.Is(err, honeyant.Stale) || errors.Is(err, honeyant.NotExist) || err == nil && at.Orphan {
+			continue
+		} else if err != nil {
+			return nil, err
+		}
+		list = append(list, r.status(at.Path))
+	}
+	slices.SortFunc(list, func(a, b admin.LinkStatus) int { return cmp.Compare(a.Path, b.Path) })
+	return list, nil
+}
