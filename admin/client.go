@@ -8,22 +8,26 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"os"
 	"path/filepath"
+	"syscall"
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/config"
 	"github.com/honeyant/honeyant/internal/socket"
 )
 
 // Client calls a daemon through its socket. Safe for concurrent use.
 type Client struct {
 	socket *socket.Client
+	dir    string
 }
 
 // NewClient is for the daemon of the node directory dir; nothing is connected yet.
 func NewClient(dir string) *Client {
 	either := func(ctx context.Context) (net.Conn, error) { return dial(ctx, dir) }
-	return &Client{socket.New(filepath.Join(dir, SocketName), socket.Options{Dial: either})}
+	return &Client{socket.New(filepath.Join(dir, SocketName), socket.Options{Dial: either}), dir}
 }
 
 // Call sends params (nil: none) to method and decodes the answer into result (nil: ignored).
@@ -38,7 +42,7 @@ func (c *Client) Call(ctx context.Context, method string, params, result any) er
 	}
 	resp, err := c.socket.Do(ctx, http.MethodPost, "/v1/"+method, body)
 	if err != nil {
-		return c.socket.Unanswered(ctx, err)
+		return c.unreached(ctx, err)
 	}
 	defer resp.Body.Close()
 	answer, err := io.ReadAll(io.LimitReader(resp.Body, maxBody))
@@ -59,6 +63,16 @@ func (c *Client) Call(ctx context.Context, method string, params, result any) er
 		return honeyant.E("admin.Call", honeyant.Corrupt, method, err)
 	}
 	return nil
+}
+
+// unreached tells why no daemon took a call. Starting one does not help while it lacks its key.
+func (c *Client) unreached(ctx context.Context, err error) error {
+	if errors.Is(err, os.ErrNotExist) || errors.Is(err, syscall.ECONNREFUSED) {
+		if locked := config.AwaitedKey(c.dir); locked != nil {
+			return &honeyant.Error{Kind: honeyant.Unavailable, Err: locked}
+		}
+	}
+	return c.socket.Unanswered(ctx, err)
 }
 
 // pingDeadline bounds Ping.

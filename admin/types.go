@@ -63,9 +63,12 @@ type NodeStatus struct {
 	ReplicasToMove  int64   `json:"replicas_to_move,omitempty"`
 	DrainedSafely   bool    `json:"drained,omitempty"`
 	LastHeartbeatOK bool    `json:"heartbeat_ok"`
-	Fitness         string  `json:"fitness,omitempty"` // fit, doubt, unfit
-	Fault           string  `json:"fault,omitempty"`   // silent, unreachable, disk-hung, past, disk-failed, behind, disk-full, cut, store-missing
-	Reason          string  `json:"reason,omitempty"`  // the fault and what to do, or the doubt
+	Fitness         string  `json:"fitness,omitempty"`       // fit, doubt, unfit
+	Fault           string  `json:"fault,omitempty"`         // silent, unreachable, disk-hung, past, disk-failed, behind, disk-full, cut, store-missing
+	Reason          string  `json:"reason,omitempty"`        // the fault and what to do, or the doubt
+	Laptop          bool    `json:"laptop,omitempty"`        // it only mounts, and may be off
+	Locked          bool    `json:"waits_for_key,omitempty"` // it is on, but lacks the key to its disks
+	Encryption      string  `json:"encryption,omitempty"`    // of its disks: on or off; empty: not known
 }
 
 // BackupStatus is a backup of the metadata in the cluster's own stores.

@@ -101,6 +101,9 @@ func (w *Watcher) book(ctx context.Context, d *delivery) bool {
 	return true
 }
 
+// AddPing is the advice for a colony whose alerts depend on its own machines.
+const AddPing = "To be told when all machines are down, add an outside monitor: honeyant alerts set ping=URL"
+
 // testDeadline bounds a test: a person waits for it.
 const testDeadline = time.Minute
 
@@ -114,6 +117,9 @@ func (w *Watcher) Test(ctx context.Context) (map[string]string, error) {
 	defer cancel()
 	m := Message{At: time.Now(), Event: Begins, Key: "test", Level: Notice, Title: "This is a test.", Since: time.Now(),
 		Cause: "Sent by: honeyant alerts test", Do: "Nothing. You will hear from your colony here when it needs you."}
+	if ways.of(pingWay) == "" {
+		m.Do = "You will hear from your colony here while one of its machines is up. " + AddPing
+	}
 	results := map[string]string{}
 	var mu sync.Mutex // guards results
 	var sent sync.WaitGroup

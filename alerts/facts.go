@@ -33,6 +33,8 @@ type Facts struct {
 	Cloud      string        `json:"cloud,omitempty"`      // as the firmware and the cloud tell
 	Plan       string        `json:"plan,omitempty"`
 
+	Encryption string `json:"encryption,omitempty"` // on or off; an older program does not tell
+
 	Stored int64           `json:"stored_bytes,omitempty"` // in its stores, after compression
 	Cache  advice.CacheUse `json:"cache,omitzero"`         // since the daemon was started, for a month at most
 

@@ -12,6 +12,8 @@ import (
 type Outage struct {
 	Silent  []string  // machines that do not answer
 	Keepers []string  // those of them that keep the metadata
+	Locked  []string  // those of Silent that wait for their disk key
+	Earlier []string  // the others of Silent that were down while there was a leader
 	Missed  int       // so many of Keepers must come back; 0: enough are there
 	Blocked bool      // even with all of them, too few voters could trust their metadata
 	Heirs   []string  // who answers and has the metadata
@@ -52,6 +54,9 @@ func (v *view) outage() {
 		back = fmt.Sprintf("%d of %s %s", o.Missed, and(o.Keepers), plural(uint64(o.Missed), "is", "are"))
 	}
 	f.Cause = fmt.Sprintf("The colony needs more than half of the machines that keep its metadata. It resumes automatically as soon as %s back.", back)
+	if len(o.Earlier) > 0 && since != "" {
+		f.Cause += fmt.Sprintf(" %s %s down before that time.", and(o.Earlier), plural(uint64(len(o.Earlier)), "was", "were"))
+	}
 	start := "Start " + strings.Join(o.Keepers, " or ")
 	if o.Missed > 1 {
 		start = "Start " + and(o.Keepers)
@@ -63,6 +68,7 @@ func (v *view) outage() {
 	} else {
 		f.Do += ". No remaining machine has the metadata. Only if the others are gone for good, run: honeyant backup restore"
 	}
+	o.lockedOut(&f)
 }
 
 // pastOutage reports an outage once it is over, since there may have been no Survivor. It shows

@@ -74,6 +74,10 @@ func Judge(s *Snapshot, set *Settings, standing []string) []Finding {
 	}
 	for i := range s.Machines {
 		m := &s.Machines[i]
+		if m.Laptop {
+			v.laptop(m)
+			continue
+		}
 		v.away(m)
 		v.silent(m)
 		v.unfit(m)
@@ -88,6 +92,7 @@ func Judge(s *Snapshot, set *Settings, standing []string) []Finding {
 	v.copies()
 	v.buckets()
 	v.pausedJobs()
+	v.heldFormats()
 	v.voters()
 	v.backup()
 	v.snapshots()
@@ -107,6 +112,10 @@ func (v *view) away(m *Machine) {
 		Cause: "The machine, its honeyant daemon or the network has failed.",
 		Do: fmt.Sprintf("Start the machine, or check it in the provider's console. If it is on, run honeyant doctor "+
 			"there. If it is gone for good: honeyant node remove %s", m.ID)}
+	if len(m.Stores) == 0 {
+		f.Do += fmt.Sprintf(". If it is a laptop that may be off: honeyant node label %s --zone %s", m.ID, honeyant.LaptopZone)
+	}
+	gone := f.Cause
 	copied := v.Chunks.Lost == 0 && slices.ContainsFunc(v.Machines, func(o Machine) bool { return o.ID != m.ID && len(o.Stores) > 0 })
 	switch {
 	case len(m.Stores) == 0:
@@ -123,8 +132,12 @@ func (v *view) away(m *Machine) {
 			f.Cause = "Its copies are being recreated on machines with free space. It can still come back safely."
 		}
 	}
-	if v.Voters.MayLose == 0 && len(v.Machines) > 1 {
-		f.Cause += " " + lastVoter(len(v.Machines))
+	if m.Locked { // a higher stage: the message that it is down has gone out by now
+		f.Stage, f.Title, f.Do = f.Stage+2, waitForKey([]string{m.displayName()}), SendKey
+		f.Cause = strings.TrimSpace(lockedCause + " " + strings.TrimSpace(strings.TrimPrefix(f.Cause, gone)))
+	}
+	if servers := len(v.Servers()); v.Voters.MayLose == 0 && servers > 1 {
+		f.Cause += " " + lastVoter(servers)
 	}
 	v.add(f)
 }
@@ -181,6 +194,9 @@ func (v *view) chunks() {
 			Title: "Some files cannot be read now.",
 			Cause: fmt.Sprintf("All copies of %s are on machines that are not up.", count(v.Chunks.Lost, "chunk")),
 			Do:    "Start " + strings.Join(away, ", ") + "; honeyant why FILE tells where the copies of a file are."}
+		if slices.ContainsFunc(v.Machines, func(m Machine) bool { return m.Locked && len(m.Stores) > 0 }) {
+			f.Do = "Unlock the machines that wait for their key, and start those that are down. honeyant why FILE tells where the copies of a file are."
+		}
 		if len(away) == 0 {
 			f.Cause, f.Do = fmt.Sprintf("All copies of %s are damaged or gone.", count(v.Chunks.Lost, "chunk")), "List the affected files: honeyant fsck. If they cannot come back, give them up: honeyant fsck --give-up"
 		}
@@ -200,8 +216,11 @@ func (v *view) chunks() {
 	which := fmt.Sprintf("It concerns %s.", count(v.Chunks.Short-v.Chunks.Lost, "chunk"))
 	switch {
 	case stuck:
-		f.Cause = fmt.Sprintf("%s They cannot be copied now: %s.", which, v.Chunks.Stuck)
+		f.Cause = fmt.Sprintf("%s They cannot be copied now: %s.", which, strings.ReplaceAll(v.Chunks.Stuck, "\n", "; "))
 		f.Do = "Start the machines that are down, delete files, or let another machine join (honeyant token create)."
+		if len(away) == 0 {
+			f.Do = "Check with honeyant doctor that the machines reach each other. If they are full, delete files or let another one join (honeyant token create)."
+		}
 	case v.Chunks.ETA > 0:
 		f.Cause = fmt.Sprintf("%s They are being copied again, which takes about %s.", which, human.About(v.Chunks.ETA))
 	case f.Shown:
@@ -216,8 +235,9 @@ func (v *view) chunks() {
 // says it).
 func (v *view) voters() {
 	const key = "metadata/spare"
-	for i := range v.Machines {
-		if v.Machines[i].State != honeyant.NodeUp || v.Machines[i].sick() {
+	servers := v.Servers()
+	for i := range servers {
+		if servers[i].State != honeyant.NodeUp || servers[i].sick() {
 			v.add(Finding{Key: key, Keep: true})
 			return
 		}
@@ -227,11 +247,11 @@ func (v *view) voters() {
 		f.Effect = Weaker
 	}
 	switch {
-	case len(v.Machines) == 2 && v.Voters.Alone != "":
+	case len(servers) == 2 && v.Voters.Alone != "":
 		f.Effect, f.Title, f.Cause = Weaker, "The metadata is on one machine only.", v.Voters.Alone
 		f.Do = "If this persists, check the log of the second machine: journalctl -u honeyant"
-	case len(v.Machines) > 2 && v.Voters.MayLose == 0:
-		f.Title, f.Cause = "The metadata has no spare machine.", lastVoter(len(v.Machines))
+	case len(servers) > 2 && v.Voters.MayLose == 0:
+		f.Title, f.Cause = "The metadata has no spare machine.", lastVoter(len(servers))
 		f.Do = "Find the voters with honeyant node ls, and check their logs: journalctl -u honeyant"
 	case v.Voters.Mirror != "":
 		f = Finding{Key: "metadata/mirror", Level: Notice, Shown: true, Title: v.Voters.Mirror}

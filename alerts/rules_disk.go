@@ -93,6 +93,9 @@ func (v *view) disks() {
 	var storing []*Machine
 	for i := range v.Machines {
 		m := &v.Machines[i]
+		if m.Laptop {
+			continue
+		}
 		v.disk(m)
 		if f := m.Habits.Store; m.State == honeyant.NodeUp && f.Used+f.Free > 0 {
 			storing = append(storing, m)

@@ -25,3 +25,16 @@ func (v *view) pausedJobs() {
 		v.add(f)
 	}
 }
+
+// heldFormats is about an upgrade that was not finished.
+func (v *view) heldFormats() {
+	if v.HeldLevel == 0 {
+		return
+	}
+	f := Finding{Key: "upgrade/held", Level: Notice, Shown: true, Title: "The upgrade is not finished: new formats are held back.",
+		Cause: "Each machine can still go back to its old version. The features that need the new formats are off.", Do: "honeyant upgrade --finish"}
+	if v.HeldLevel == 1 {
+		f.Cause += " There is no trash: deleted files are gone at once."
+	}
+	v.add(f)
+}

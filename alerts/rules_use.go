@@ -137,8 +137,9 @@ func BillOf(s *Snapshot, set *Settings, currency string) Bill {
 		b.Each = append(b.Each, fmt.Sprintf("%s, until it was removed, %s", name, advice.Money{Amount: part(end), Currency: currency}))
 	}
 	for i := range s.Machines {
-		m := &s.Machines[i]
-		charge(m.displayName(), set.plan(m), m.Habits.Since, until)
+		if m := &s.Machines[i]; !m.Laptop { // nobody rents it, whatever all= says
+			charge(m.displayName(), set.plan(m), m.Habits.Since, until)
+		}
 	}
 	for _, f := range s.Former {
 		if f.Until.After(from) {

@@ -10,19 +10,20 @@ import (
 
 // Snapshot is the colony at one moment, as far as the rules are concerned.
 type Snapshot struct {
-	Now      time.Time
-	Machines []Machine // those that were removed are not among them
-	Chunks   Chunks
-	Voters   Voters
-	Backup   Backup
-	Room     Room
-	Buckets  []Bucket
-	Paused   []string // background jobs
-	Trees    []Tree
-	Kept     string  // why a scheduled snapshot cannot be made; empty: all are
-	Outage   *Outage // nobody leads: then only the Machines that are unfit are known
-	Rates    advice.Rates
-	Former   []Former // filled in by State.observe
+	Now       time.Time
+	Machines  []Machine // those that were removed are not among them
+	Chunks    Chunks
+	Voters    Voters
+	Backup    Backup
+	Room      Room
+	Buckets   []Bucket
+	Paused    []string // background jobs
+	Trees     []Tree
+	Kept      string  // why a scheduled snapshot cannot be made; empty: all are
+	Outage    *Outage // nobody leads: then only the Machines that are unfit are known
+	HeldLevel int     // the format level in force, if newer ones are held back
+	Rates     advice.Rates
+	Former    []Former // filled in by State.observe
 }
 
 // Machine is one of the colony's machines.
@@ -39,6 +40,8 @@ type Machine struct {
 
 	Verdict fitness.Verdict
 	Leads   bool
+	Laptop  bool // it only mounts, and may be off
+	Locked  bool // it is not up, because it waits for its disk key
 }
 
 // displayName returns how messages name a machine.

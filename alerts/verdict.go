@@ -91,16 +91,26 @@ func Sum(found []Finding, spare Spare) Verdict {
 
 // title names the worst, or all machines that are away if that is behind it.
 func (v *Verdict) title(worst Effect) string {
-	var away []string
+	var away, locked []string
 	for _, f := range v.Findings {
 		if f.Away != "" {
 			away = append(away, f.Away)
+		}
+		if f.Away != "" && f.Title == waitForKey([]string{f.Away}) {
+			locked = append(locked, f.Away)
 		}
 	}
 	if len(away) == 0 || worst != Unreadable && v.Findings[0].Away == "" {
 		return v.Findings[0].Title
 	}
-	return and(away) + " " + plural(uint64(len(away)), "is", "are") + " down."
+	var sentences []string
+	if down := slices.DeleteFunc(away, func(name string) bool { return slices.Contains(locked, name) }); len(down) > 0 {
+		sentences = append(sentences, and(down)+" "+plural(uint64(len(down)), "is", "are")+" down.")
+	}
+	if len(locked) > 0 {
+		sentences = append(sentences, waitForKey(locked))
+	}
+	return strings.Join(sentences, " ")
 }
 
 // meaning says what an effect comes to.

@@ -75,6 +75,9 @@ func (a *Agent) serveJoinConn(ctx context.Context, conn rpc.Conn) {
 		if err != nil {
 			return nil, err
 		}
+		if isNotice(raw) {
+			return nil, a.serveNotice(ctx, raw)
+		}
 		req := new(joinRequest)
 		if err := wire.Receive(raw, req.fields); err != nil {
 			return nil, err

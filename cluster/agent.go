@@ -61,6 +61,7 @@ type Agent struct {
 	vault   atomic.Pointer[Vault]
 	address atomic.Pointer[string] // where this node is reached now
 	unread  sync.Map               // nodes whose heartbeats could not be read
+	locked  sync.Map               // by node: when it last said that it waits for its disk key
 	refresh atomic.Bool            // the next heartbeat asks the leader to look at the members
 
 	mu      sync.Mutex // guards all below and the order of current

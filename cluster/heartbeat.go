@@ -316,6 +316,9 @@ func (a *Agent) onPush(_ context.Context, peer honeyant.NodeID, _ rpc.Method, re
 }
 
 func (a *Agent) onJoin(ctx context.Context, _ honeyant.NodeID, _ rpc.Method, req []byte) ([]byte, error) {
+	if isNotice(req) {
+		return nil, a.hearNotice(req)
+	}
 	t, err := a.leads()
 	if err != nil {
 		return nil, err

@@ -44,6 +44,7 @@ func (t *Tracker) Levels(ctx context.Context) (LevelState, error) {
 
 // levels is Levels without what is in the settings. A machine that is down or out comes back with
 // the program that it had, so it counts with what it said last; a new leader has to hear it first.
+// A laptop that is off does not count: if it comes back too old, only it is refused.
 func (t *Tracker) levels(now time.Time) (s LevelState, ok bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -55,7 +56,7 @@ func (t *Tracker) levels(now time.Time) (s LevelState, ok bool) {
 	all, newest := wire.Newest, s.Level
 	var members []LevelWait
 	for _, n := range m.Nodes {
-		if n.State == honeyant.NodeRemoved {
+		if n.State == honeyant.NodeRemoved || isOff(m, n) {
 			continue
 		}
 		one := LevelWait{Node: n.ID, Name: n.Name}
@@ -75,6 +76,9 @@ func (t *Tracker) levels(now time.Time) (s LevelState, ok bool) {
 	}
 	return s, true
 }
+
+// isOff reports whether a node is a laptop that is not up.
+func isOff(m *honeyant.Map, n honeyant.Node) bool { return n.State != honeyant.NodeUp && m.IsLaptop(n) }
 
 // SkipCalm lets this leader bring the next level into force as soon as all members know it: a
 // person does not want to wait.
@@ -123,10 +127,14 @@ var errOutdated = errors.New("this machine's honeyant is older than the formats 
 func (t *Tracker) outdated(node honeyant.NodeID) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if h := t.nodes[node]; h != nil && t.published != nil {
-		return t.tooOld(node, &h.last.Report)
+	h := t.nodes[node]
+	if h == nil || t.published == nil {
+		return nil
 	}
-	return nil
+	if n, _ := t.published.Node(node); !h.spoke && !h.outdated && isOff(t.published, n) { // the level may have risen without it
+		return honeyant.E("cluster.Level", honeyant.Unavailable, node.String(), errors.New("the leader has not heard this machine's version yet"))
+	}
+	return t.tooOld(node, &h.last.Report)
 }
 
 func (t *Tracker) tooOld(node honeyant.NodeID, r *Report) error {

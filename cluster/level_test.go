@@ -189,3 +189,41 @@ func TestOldProgramIsTurnedAway(t *testing.T) {
 		})
 	}
 }
+
+// A laptop counts while it is on. The level rises while it is off, so it gets no answer before a
+// leader has heard its version.
+func TestLevelRisesWithoutAnOldLaptop(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newColony(t, 3)
+		_, err := c.s.remote().Do(t.Context(), &meta.UpdateNode{Node: honeyant.Node{ID: 3, Zone: honeyant.LaptopZone}, Set: meta.SetNodeZone})
+		must(t, err)
+		c.runs(1, "new", 3)
+		c.runs(2, "new", 3)
+		c.runs(3, "old", 2)
+		time.Sleep(3 * cluster.DefaultCalm)
+		c.wantLevel(2)
+
+		laptop := c.nodes[3]
+		laptop.stop()
+		delete(c.nodes, 3)
+		time.Sleep(2 * cluster.DefaultCalm)
+		c.wantLevel(3)
+
+		c.s.lead(2)
+		c.nodes[1].tracker.Resign()
+		c.nodes[2].tracker.Lead(2)
+		time.Sleep(3 * time.Second)
+		if _, err := c.nodes[2].agent.Handle(t.Context(), 3, cluster.MethodFree, nil); !errors.Is(err, honeyant.Unavailable) {
+			t.Errorf("before its first heartbeat: %v", err)
+		}
+		c.nodes[3] = laptop
+		c.boot(3, nil)
+		time.Sleep(3 * time.Second)
+		if _, err := c.nodes[2].agent.Handle(t.Context(), 3, cluster.MethodFree, nil); !errors.Is(err, honeyant.Unsupported) {
+			t.Errorf("after it: %v", err)
+		}
+		c.runs(3, "new", 3)
+		time.Sleep(3 * time.Second)
+		c.want(2, 3, honeyant.NodeUp)
+	})
+}

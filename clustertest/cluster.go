@@ -150,6 +150,9 @@ func (c *Cluster) Start(id honeyant.NodeID) *Host {
 	return h
 }
 
+// TryStart is Start for a node that may refuse.
+func (c *Cluster) TryStart(id honeyant.NodeID) error { return c.hosts[id].start() }
+
 // linkTime is what a message takes from one node to another.
 const linkTime = 300 * time.Microsecond
 

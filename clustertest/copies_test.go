@@ -227,6 +227,8 @@ func TestRetiringTheOnlyStoreKeepsClosedFiles(t *testing.T) {
 			}
 			if err := c.Leader().Command("node.remove", node.RemoveRequest{Node: "n2"}, nil); err == nil {
 				t.Error("the only store was removed")
+			} else if !strings.Contains(err.Error(), "honeyant node drain n2") {
+				t.Errorf("no next step: %v", err)
 			}
 			clustertest.Sleep(time.Minute)
 			same(c, 1, made)

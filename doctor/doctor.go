@@ -9,6 +9,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -18,6 +19,7 @@ import (
 	"github.com/honeyant/honeyant/config"
 	"github.com/honeyant/honeyant/frontend/fuse"
 	"github.com/honeyant/honeyant/frontend/fuse/uring"
+	"github.com/honeyant/honeyant/internal/fitness"
 	"github.com/honeyant/honeyant/internal/human"
 )
 
@@ -59,6 +61,7 @@ func Look(ctx context.Context, dir string) []Finding {
 		checkUser(),
 		checkPort(cfg.Listen, now),
 		checkDisk(dir),
+		checkEncryption(dir, cfg, now),
 		checkMemory(),
 		checkClock(),
 		checkTools(distro),
@@ -177,6 +180,12 @@ func checkPort(listen string, now daemonNow) Finding {
 	f := Finding{Subject: "port", Level: Good, Text: listen + " is free"}
 	if now.err == nil {
 		f.Text = listen + " is used by this node's daemon"
+		if slices.ContainsFunc(now.status.Nodes, func(n admin.NodeStatus) bool {
+			return n.ID == now.status.Self && n.Fault == string(fitness.Unreachable)
+		}) {
+			f.Level, f.Text = Bad, f.Text+", but the other machines cannot connect to it"
+			f.Mend = "open or forward the port, set advertise in honeyant.toml, or use a VPN: honeyant help addresses"
+		}
 		return f
 	}
 	ln, err := net.Listen("tcp", listen)
@@ -271,12 +280,18 @@ func checkDaemon(dir string, now daemonNow) Finding {
 		return Finding{Subject: "colony", Level: Note, Text: "this machine is in no colony yet", Mend: "honeyant init, or honeyant join ..."}
 	}
 	s := &now.status
+	if now.err != nil && config.AwaitedKey(dir) != nil {
+		return Finding{Subject: "colony", Level: Bad, Text: "the daemon cannot start without its key; the service retries until that is there"}
+	}
 	if now.err != nil {
 		return Finding{Subject: "colony", Level: Bad, Text: now.err.Error(), Mend: "systemctl start honeyant   (journalctl -u honeyant says why it stopped)"}
 	}
 	f := Finding{Subject: "colony", Level: Good, Text: s.Headline}
 	if s.Health != "ok" {
 		f.Level, f.Mend = Note, "honeyant status"
+	}
+	if slices.ContainsFunc(s.Findings, func(one admin.Finding) bool { return one.Effect == "stopped" || one.Effect == "unreadable" }) {
+		f.Level = Bad
 	}
 	return f
 }

@@ -9,6 +9,10 @@ import (
 // checkMachines names the machines that the colony finds unfit. Only a fault of this one is Bad.
 func checkMachines(s *admin.Status) (found []Finding) {
 	for _, one := range s.Nodes {
+		if one.Locked {
+			found = append(found, Finding{Subject: "machine", Level: Note, Text: fmt.Sprintf("%s (%s) is down. %s", one.ID, one.Name, one.Reason)})
+			continue
+		}
 		if one.Fault == "" {
 			continue
 		}

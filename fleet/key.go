@@ -2,8 +2,12 @@ package fleet
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"slices"
 	"strings"
+
+	"github.com/honeyant/honeyant"
 )
 
 // keyFile is where new machines get the disk key: in memory, so that no copy of a disk has it.
@@ -13,6 +17,10 @@ const keyFile = "/run/honeyant.key"
 func (f *fleet) unlock(ctx context.Context, plan Plan) error {
 	if plan.Key == "" {
 		return nil
+	}
+	if !slices.ContainsFunc(f.hosts, func(h *host) bool { return h.encrypted() || !h.member }) {
+		return honeyant.E("fleet", honeyant.NotPermitted, "", errors.New("these machines joined without a key, and --key-file encrypts only new ones. "+
+			"Nothing was changed; see honeyant help encryption"))
 	}
 	f.each(func(h *host) error {
 		if h.encrypted() {

@@ -39,3 +39,14 @@ func TestUpWithAKey(t *testing.T) {
 		t.Errorf("down leaves the key: %v", err)
 	}
 }
+
+func TestUpRefusesAKeyThatWouldEncryptNothing(t *testing.T) {
+	_, machines := newMachines(t, "one")
+	o := options(t, machines)
+	if _, err := Up(t.Context(), o, Plan{}); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := Up(t.Context(), o, Plan{Key: "the-disk-key"}); !errors.Is(err, honeyant.NotPermitted) || !strings.Contains(err.Error(), "only new ones") {
+		t.Error(err)
+	}
+}

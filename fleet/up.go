@@ -412,16 +412,16 @@ func isDown(n admin.NodeStatus) bool { return n.State != "up" || !n.LastHeartbea
 func (f *fleet) awaitVoters(ctx context.Context, first *host) (s admin.Status, err error) {
 	_ = first.until(ctx, voteTime, func() error { // the status says it if they stay too few
 		s, err = first.status(ctx)
-		stores, voters := 0, 0
+		servers, voters := 0, 0
 		for _, n := range s.Nodes {
-			if !isDown(n) && n.CapacityBytes > 0 {
-				stores++
+			if !isDown(n) && !isLaptop(n) {
+				servers++
 			}
 			if n.Voter {
 				voters++
 			}
 		}
-		if stores >= 3 && voters < 3 {
+		if servers >= 3 && voters < 3 {
 			return errors.New("the third machine is still copying the metadata")
 		}
 		return err

@@ -295,7 +295,8 @@ func (f *fleet) awaitWhole(ctx context.Context, h *host) (s admin.Status, err er
 
 // lacks returns the reason why the colony cannot spare a machine now.
 func lacks(s *admin.Status) error {
-	for _, n := range s.Nodes {
+	needed := slices.DeleteFunc(slices.Clone(s.Nodes), isLaptop)
+	for _, n := range needed {
 		if n.State != "up" || !n.LastHeartbeatOK {
 			return fmt.Errorf("%s (%s) is %s", n.ID, n.Name, cmp.Or(map[bool]string{true: "silent"}[n.State == "up"], n.State))
 		}
@@ -305,8 +306,13 @@ func lacks(s *admin.Status) error {
 		return errors.New("the colony has no metadata leader")
 	case s.Chunks.UnderReplicated+s.Chunks.Lost > 0:
 		return fmt.Errorf("%d chunks have too few copies", s.Chunks.UnderReplicated+s.Chunks.Lost)
-	case len(s.Nodes) > 2 && s.CanLose < 1:
+	case len(needed) > 2 && s.CanLose < 1:
 		return errors.New(strings.Join(s.Summary, " "))
 	}
 	return nil
+}
+
+// isLaptop goes by the zone, since the daemons before an upgrade may not know of laptops.
+func isLaptop(n admin.NodeStatus) bool {
+	return strings.EqualFold(n.Zone, honeyant.LaptopZone) && n.CapacityBytes == 0 && n.Role == honeyant.RoleNone.String()
 }

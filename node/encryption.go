@@ -1,6 +1,7 @@
 package node
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"os"
@@ -48,6 +49,21 @@ func (p *Parts) unlock(dir *config.Dir) (*cluster.Identity, error) {
 	}
 	p.FS = cryptfs.Wrap(p.FS, p.key)
 	return id, err
+}
+
+// tellOfKey follows unlock. Without its key the node tells the others what it waits for. With the
+// key it prepares for that.
+func (n *Node) tellOfKey(ctx context.Context, unlocked error) {
+	var err error
+	switch {
+	case unlocked == nil && n.parts.key != nil:
+		err = n.identity.PrepareNotice()
+	case unlocked != nil && config.AwaitedKey(n.path) != nil:
+		err = cluster.TellLocked(ctx, n.dir.Layout, n.parts.DialJoin)
+	}
+	if err != nil {
+		n.log.Warn("the other machines will not learn when this one waits for its key", "error", err)
+	}
 }
 
 // beginEncryption turns encryption on for a node that ran without it. Below encodingLevel, the

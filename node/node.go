@@ -229,7 +229,7 @@ func (n *Node) start(f func(ctx context.Context)) {
 }
 
 // openDir locks the directory and reads its files.
-func (n *Node) openDir(context.Context) (err error) {
+func (n *Node) openDir(ctx context.Context) (err error) {
 	if n.dir, err = config.OpenDir(n.path); err != nil {
 		return err
 	}
@@ -244,7 +244,7 @@ func (n *Node) openDir(context.Context) (err error) {
 	if errors.Is(err, honeyant.NotExist) {
 		return honeyant.E("node.Open", honeyant.Invalid, n.path, errAlone)
 	}
-	if err != nil {
+	if n.tellOfKey(ctx, err); err != nil {
 		return err
 	}
 	n.wireLocal(plain)

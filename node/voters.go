@@ -102,7 +102,7 @@ func (a *voterController) step(ctx context.Context, p *worker.Pace) (bool, error
 }
 
 // candidates are the nodes that may keep metadata: those with a store, unless these are too
-// few for three voters. Machines that only mount come and go more often.
+// few for three voters. Then a machine that only mounts is a witness, but never a laptop.
 func candidates(m *honeyant.Map) []honeyant.Node {
 	hasStore := map[honeyant.NodeID]bool{}
 	for _, s := range m.Stores {
@@ -111,8 +111,8 @@ func candidates(m *honeyant.Map) []honeyant.Node {
 		}
 	}
 	var list []honeyant.Node
-	live := 0
-	for _, one := range m.Nodes {
+	all, live := withoutLaptops(m), 0
+	for _, one := range all {
 		gone := one.State == honeyant.NodeOut || one.State == honeyant.NodeRemoved
 		if hasStore[one.ID] || gone || one.Role != honeyant.RoleNone {
 			list = append(list, one)
@@ -122,9 +122,18 @@ func candidates(m *honeyant.Map) []honeyant.Node {
 		}
 	}
 	if live < 3 {
-		return m.Nodes
+		return all
 	}
 	return list
+}
+
+// withoutLaptops lists the nodes that do not roam. Consensus replaces a member that is not listed,
+// so the only voter stays in the list until it has somebody to hand over to.
+func withoutLaptops(m *honeyant.Map) []honeyant.Node {
+	return slices.DeleteFunc(slices.Clone(m.Nodes), func(one honeyant.Node) bool {
+		another := func(o honeyant.Node) bool { return o.ID != one.ID && o.Role == honeyant.RoleVoter }
+		return m.Roams(one) && (one.Role != honeyant.RoleVoter || slices.ContainsFunc(m.Nodes, another))
+	})
 }
 
 // enoughVoters is how many fit machines make the unfit ones unnecessary.

@@ -43,3 +43,16 @@ func TestMachinesWithStoresVoteIfTheyAreEnough(t *testing.T) {
 		t.Errorf("two with stores: %v", got)
 	}
 }
+
+func TestLaptopsAreNoCandidates(t *testing.T) {
+	for _, c := range []struct {
+		first, second string // the first is in the zone of laptops
+		want          int
+	}{{"", "vs", 1}, {"l", "vs", 1}, {"v", "vs", 1}, {"v", "ls", 2}, {"s", "vs", 2}} {
+		m := colonyOf(c.first, c.second)
+		m.Nodes[0].Zone = "Laptop"
+		if got := candidates(m); len(got) != c.want {
+			t.Errorf("%+v: %v", c, got)
+		}
+	}
+}

@@ -64,7 +64,7 @@ const (
 type StatFS struct {
 	TotalBytes uint64
 	FreeBytes  uint64
-	AvailBytes uint64 // same as FreeBytes: both exclude the reserve for deletions
+	AvailBytes uint64 // FreeBytes less the reserves: what new data may take
 	UsedBytes  uint64 // one copy of the files' bytes, without holes
 	Files      uint64 // inodes in use
 	FreeFiles  uint64 // an estimate of what the metadata can hold on small machines

@@ -3,6 +3,7 @@ package volume
 import (
 	"context"
 	"math"
+	"slices"
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/meta"
@@ -30,12 +31,24 @@ func (v *Volume) StatFS(ctx context.Context) (StatFS, error) {
 		s.FreeFiles = filesAtLeast - r.Inodes
 	}
 	if m := v.o.Map(); m != nil {
-		total, free := placement.Room(placement.OnMachines(m, p.Policy))
+		machines, policy := placement.OnMachines(m, p.Policy)
+		total, free := placement.Room(machines, policy)
 		pending := v.unstored.total()
-		s.TotalBytes, s.FreeBytes = uint64(max(total, 0)), uint64(max(free-placement.Margin(m, total)-pending, 0))
-		s.AvailBytes = s.FreeBytes
+		s.TotalBytes, s.AvailBytes = uint64(max(total, 0)), uint64(max(free-placement.Margin(m, total)-pending, 0))
+		s.FreeBytes = max(s.AvailBytes, uint64(max(unused(machines, policy)-pending, 0)))
 	}
 	return s, nil
+}
+
+// unused returns the room that no data takes, with the stores' reserves. df shows the rest as used.
+func unused(m *honeyant.Map, p honeyant.Policy) int64 {
+	own := *m
+	own.Stores = slices.Clone(m.Stores)
+	for i := range own.Stores {
+		own.Stores[i].Available = own.Stores[i].Capacity - own.Stores[i].Used
+	}
+	_, free := placement.Room(&own, p)
+	return free
 }
 
 // StatFSAt is StatFS limited by the quotas that contain an inode. The one with the least room

@@ -293,9 +293,9 @@ func showAlerts(w io.Writer, r *alerts.Report) {
 }
 
 func showAlertSettings(w io.Writer, r *alerts.Report) {
-	tells := false
+	tells, pings := false, false
 	for _, way := range r.Ways {
-		tells = tells || way.Name != "ping"
+		tells, pings = tells || way.Name != "ping", pings || way.Name == "ping"
 		state := "nothing sent yet"
 		if !way.Last.IsZero() {
 			state = "delivered last on " + way.Last.Local().Format("2 January 15:04")
@@ -310,6 +310,8 @@ func showAlertSettings(w io.Writer, r *alerts.Report) {
 	}
 	if !tells {
 		command.PrintText(w, "", "Alerts go only to the log. Add a channel: honeyant alerts set ntfy=new (or webhook=, mail=)")
+	} else if !pings {
+		command.PrintText(w, "", alerts.AddPing)
 	}
 	s, b := &r.Settings, r.Bill
 	switch {

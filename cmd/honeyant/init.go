@@ -86,6 +86,7 @@ func newInit(o *options) *cobra.Command {
 func newJoin(o *options) *cobra.Command {
 	var flags placeFlags
 	var token string
+	var laptop bool
 	c := &cobra.Command{
 		Use: "join HOST:PORT", Short: "Add this machine to a colony", Args: cobra.ExactArgs(1),
 		Long: "Joins the colony of the machine at HOST:PORT. Run `honeyant token create` on any member to " +
@@ -94,6 +95,12 @@ func newJoin(o *options) *cobra.Command {
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if token == "" {
 				return command.Usagef("--token is required; run `honeyant token create` on a machine of the colony")
+			}
+			if laptop {
+				if flags.capacity != "" || flags.zone != "" {
+					return command.Usagef("--laptop means --capacity 0 --zone %s; leave those flags out", honeyant.LaptopZone)
+				}
+				flags.capacity, flags.zone = "0", honeyant.LaptopZone
 			}
 			if token == "-" {
 				text, err := command.Input(func() ([]byte, error) { return io.ReadAll(io.LimitReader(os.Stdin, 4096)) })
@@ -131,6 +138,7 @@ func newJoin(o *options) *cobra.Command {
 		},
 	}
 	c.Flags().StringVar(&token, "token", "", "join token; - reads it from standard input, which keeps it out of the process list")
+	c.Flags().BoolVar(&laptop, "laptop", false, "only mount, never vote, and raise no alert when off")
 	flags.add(c)
 	return c
 }

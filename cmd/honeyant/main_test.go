@@ -38,6 +38,7 @@ func TestWrongUsageIsExitCodeTwo(t *testing.T) {
 	for _, args := range [][]string{
 		{"fly"}, {"node", "fly"}, {"join"}, {"join", "127.0.0.1:1"}, {"mount"}, {"status", "--nope"}, {"token", "create", "--ttl", "-1s"},
 		{"demo", "--nodes", "2"}, {"init", "--capacity", "lots"}, {"policy", "set", "/x", "copies=99"}, {"node", "remove", "n1"},
+		{"join", "127.0.0.1:1", "--token", "t", "--laptop", "--capacity", "1GiB"},
 	} {
 		if code := program().Run(context.Background(), args); code != command.Refused {
 			t.Errorf("honeyant %v: exit code %d, want %d", args, code, command.Refused)

@@ -249,7 +249,10 @@ func snapshotSchedule(o *options) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return o.client().Call(cmd.Context(), "snapshot.schedule", req, nil)
+			if err := o.client().Call(cmd.Context(), "snapshot.schedule", req, nil); err != nil || o.json {
+				return err
+			}
+			return listSchedules(cmd.Context(), o)
 		},
 	}
 }

@@ -74,6 +74,7 @@ func showStatus(w io.Writer, s *admin.Status) {
 	} else {
 		showColony(w, s)
 	}
+	showEncryption(w, s.Nodes)
 	for _, m := range s.Mounts {
 		line(w, "mount", "%s at %s over %s: %d files open, %s unwritten, %s read ahead",
 			m.Volume, m.Path, fuse.Transport(m.Transport).Text(), m.OpenFiles, human.Size(m.DirtyBytes), human.Size(m.ReadCacheBytes))
@@ -83,6 +84,29 @@ func showStatus(w io.Writer, s *admin.Status) {
 	}
 	showExports(w, s.Exports)
 	line(w, "memory", "%s resident, cap %s", human.Size(s.Memory.RSSBytes), human.Size(s.Memory.CapBytes))
+}
+
+// showEncryption says on which machines the disks are encrypted, as far as they have told.
+func showEncryption(w io.Writer, nodes []admin.NodeStatus) {
+	var parts []string
+	for _, kind := range [][2]string{{"on", "encrypted"}, {"off", "not encrypted"}} {
+		var ids []string
+		for _, n := range nodes {
+			if n.Encryption == kind[0] {
+				ids = append(ids, n.ID)
+			}
+		}
+		switch len(ids) {
+		case 0:
+		case len(nodes):
+			parts = append(parts, kind[1])
+		default:
+			parts = append(parts, kind[1]+" on "+strings.Join(ids, ", "))
+		}
+	}
+	if len(parts) > 0 {
+		line(w, "disks", "%s", strings.Join(parts, "; "))
+	}
 }
 
 // line prints a fact after its name.
@@ -205,6 +229,12 @@ func showNodes(w io.Writer, nodes []admin.NodeStatus) {
 			role = "leader"
 		}
 		state := n.State
+		if n.Laptop {
+			role = "none (laptop)"
+			if state != "up" {
+				state = "off"
+			}
+		}
 		if state != "up" && n.SilentSeconds > 0 {
 			state = fmt.Sprintf("%s for %s", state, human.Duration(seconds(n.SilentSeconds)))
 		} else if n.SilentSeconds > lateBeat {
@@ -212,6 +242,9 @@ func showNodes(w io.Writer, nodes []admin.NodeStatus) {
 		}
 		if n.Fault != "" && n.Fault != "silent" {
 			state = n.State + ", " + strings.ReplaceAll(n.Fault, "-", " ")
+		}
+		if n.Locked {
+			state = n.State + ", waits for its key"
 		}
 		if n.Outdated {
 			state += ", its honeyant is too old"

@@ -27,11 +27,14 @@ type factSource struct {
 	control rpc.Caller
 	machine func() alerts.Facts
 	losses  *losses
+
+	encryption string
 }
 
 // own returns this machine's facts, including missing mounts and lost writes.
 func (fs *factSource) own(ctx context.Context) alerts.Facts {
 	f := fs.machine()
+	f.Encryption = fs.encryption
 	fs.mountFacts(ctx, &f)
 	return f
 }

@@ -51,9 +51,9 @@ func (f *families) wireLeader(n *Node) {
 	f.inspector = &inspector{state: n.State, tracker: n.Tracker, leases: n.Leader, level: n.Level}
 	f.losses = &losses{meta: n.Meta, mounts: n.Mounts}
 	f.facts = &factSource{self: self, log: n.Log, mounts: n.Mounts, control: n.Control, machine: n.Facts,
-		losses: f.losses}
+		losses: f.losses, encryption: n.encryption()}
 	f.nodes = &nodeCommands{self: self, direct: direct, tracker: n.Tracker, leading: n.Leading, roll: n.Roll,
-		fitness: n.Fitness, handOver: n.HandOver, flush: n.Leader.FlushSessions, roster: f.roster, voters: f.voters}
+		fitness: n.Fitness, locked: n.Agent.Locked, handOver: n.HandOver, flush: n.Leader.FlushSessions, roster: f.roster, voters: f.voters}
 	f.tokens = &tokenCommands{pin: n.Identity.Pin(), direct: direct, address: n.Address}
 	f.stores = &storeCommands{log: n.Log, direct: direct, meta: n.Meta, state: n.State, tracker: n.Tracker,
 		leading: n.Leading, buckets: n.Buckets, roll: n.Roll, known: n.Agent.Map, level: n.Level, roster: f.roster,
@@ -67,7 +67,7 @@ func (f *families) wireLeader(n *Node) {
 	f.leaderTrash = &leaderTrash{direct: direct, state: n.State, listing: n.TrashListing}
 	f.leaderUpgrade = &leaderUpgrade{tracker: n.Tracker}
 	f.health = &health{dir: n.Dir, log: n.Log, outAfter: n.Config.OutAfter, direct: direct, tracker: n.Tracker,
-		leading: n.Leading, fitness: n.Fitness, voters: f.voters, trees: f.trees, bucketReport: f.bucketReport,
+		leading: n.Leading, fitness: n.Fitness, locked: n.Agent.Locked, voters: f.voters, trees: f.trees, bucketReport: f.bucketReport,
 		facts: f.facts, backups: f.backups, leaderTrash: f.leaderTrash}
 	f.leaderStatus = &leaderStatus{leading: n.Leading, roster: f.roster, inspector: f.inspector, backups: f.backups,
 		workers: f.workers, health: f.health}
@@ -92,9 +92,9 @@ func (f *families) wireLocal(n *Node) {
 	f.upgrade = &upgradeCommands{meta: n.Meta, ask: f.relay.ask, known: n.Agent.Map, level: n.Level,
 		leaderNow: n.LeaderNow, roster: f.roster}
 	f.outage = &outageReport{self: self, cluster: n.Identity.Cluster(), known: n.Agent.Map, heard: n.Agent.Heard,
-		examine: n.Examine, roster: f.roster}
+		examine: n.Examine, locked: n.Agent.Locked, roster: f.roster}
 	f.status = &statusCommands{self: self, began: n.Began, mounts: n.Mounts, ask: f.relay.ask, exports: n.Exports,
-		memory: n.Memory, losses: f.losses, outage: f.outage}
+		memory: n.Memory, losses: f.losses, outage: f.outage, encryption: n.encryption()}
 	f.why = &whyCommands{self: self, mounts: n.Mounts, ask: f.relay.ask, atLeader: atLeader{f.relay.ask, n.Level},
 		known: n.Agent.Map}
 	f.users = &userCommands{mounts: n.Mounts, paths: f.paths, access: f.access, quotas: f.quotas, trash: f.trash,

@@ -15,6 +15,7 @@ import (
 	"github.com/honeyant/honeyant/maintenance"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/placement"
+	"github.com/honeyant/honeyant/rpc/wire"
 )
 
 // picture is the colony as its leader sees it at one moment: what status prints, and what
@@ -41,6 +42,7 @@ type health struct {
 	tracker      tracker
 	leading      Leading
 	fitness      func(ctx context.Context, fresh bool) verdicts
+	locked       func(honeyant.NodeID) bool // it waits for its disk key
 	voters       *voters
 	trees        *treeReport
 	bucketReport *bucketReport
@@ -98,7 +100,7 @@ func (h *health) look(ctx context.Context, fresh bool) (*picture, error) {
 		s.Trees = append(s.Trees, one)
 	}
 	s.Voters.MayLose = h.voters.spare(ctx)
-	text, alone := h.voters.mirrorText(len(s.Machines), func(id honeyant.NodeID) bool { return holdsAll(trees, &copied, id) })
+	text, alone := h.voters.mirrorText(len(s.Servers()), func(id honeyant.NodeID) bool { return holdsAll(trees, &copied, id) })
 	s.Voters.Mirror = text
 	if alone {
 		s.Voters.Alone, s.Voters.Mirror = text, ""
@@ -106,13 +108,26 @@ func (h *health) look(ctx context.Context, fresh bool) (*picture, error) {
 	if keeper, ok := h.leading.Snapshots(); ok {
 		s.Kept = keeper.Trouble()
 	}
+	s.HeldLevel = h.heldLevel(ctx, p.m)
 	p.now = s
 	return p, h.bucketReport.addTo(ctx, p)
 }
 
+// heldLevel returns the format level in force if only `upgrade --finish` is missing, and else 0.
+func (h *health) heldLevel(ctx context.Context, m *honeyant.Map) int {
+	if wire.LevelOf(m) >= wire.Newest {
+		return 0
+	}
+	if s, err := h.tracker.Levels(ctx); err == nil && s.Held && s.Next > s.Level {
+		return int(s.Level)
+	}
+	return 0
+}
+
 // machineFacts returns what the leader itself knows of a machine.
 func (h *health) machineFacts(m *honeyant.Map, one honeyant.Node, silent time.Duration) alerts.Machine {
-	a := alerts.Machine{ID: one.ID, Name: one.Name, State: one.State, Silent: silent}
+	a := alerts.Machine{ID: one.ID, Name: one.Name, State: one.State, Silent: silent, Laptop: m.IsLaptop(one)}
+	a.Locked = one.State != honeyant.NodeUp && h.locked(one.ID)
 	for _, st := range m.Stores {
 		if st.Node == one.ID && st.State != honeyant.StoreRemoved {
 			a.Stores = append(a.Stores, st)

@@ -89,6 +89,14 @@ func (n *Node) leads() bool {
 	return open && n.Quorum.IsLeader()
 }
 
+// encryption is admin.NodeStatus.Encryption of this node.
+func (n *Node) encryption() string {
+	if n.Config.KeyFile == "" {
+		return "off"
+	}
+	return "on"
+}
+
 // Leaders are the commands that the leader answers.
 func (n *Node) Leaders() admin.Methods { return n.families().leaderMethods() }
 

@@ -21,6 +21,7 @@ type nodeCommands struct {
 	leading  Leading
 	roll     turn.Turn // see Node.Roll
 	fitness  func(ctx context.Context, fresh bool) verdicts
+	locked   func(honeyant.NodeID) bool // it waits for its disk key
 	handOver func(context.Context) error
 	flush    func(context.Context) error // all sessions
 	roster   *roster
@@ -32,7 +33,8 @@ func (nc *nodeCommands) showNode(ctx context.Context, req Target) (ShowReply, er
 	if err != nil {
 		return ShowReply{}, err
 	}
-	return ShowReply{Node: nc.roster.nodeStatus(m, one, nc.fitness(ctx, true)), Stores: nc.roster.storesOf(m, one.ID)}, nil
+	st := markLocked(nc.roster.nodeStatus(m, one, nc.fitness(ctx, true)), one.State != honeyant.NodeUp && nc.locked(one.ID))
+	return ShowReply{Node: st, Stores: nc.roster.storesOf(m, one.ID)}, nil
 }
 
 func (nc *nodeCommands) drainNode(ctx context.Context, req DrainRequest) (admin.None, error) {
@@ -146,7 +148,12 @@ func (nc *nodeCommands) removeNode(ctx context.Context, req RemoveRequest) (admi
 	if err := mayLock(members, &committed.Map, one.ID); err != nil {
 		return admin.None{}, err
 	}
-	if _, err := meta.Do(ctx, nc.direct, &meta.RemoveNode{ID: one.ID, Force: req.Force}); err != nil {
+	_, err = meta.Do(ctx, nc.direct, &meta.RemoveNode{ID: one.ID, Force: req.Force})
+	if errors.Is(err, honeyant.Conflict) {
+		return admin.None{}, fmt.Errorf("%w, so files would be lost. Start it if it is down, and move its data first: honeyant node drain %s. "+
+			"If it is gone for good, add --force; honeyant fsck then lists the lost files", err, one.ID)
+	}
+	if err != nil {
 		return admin.None{}, err
 	}
 	nc.tracker.Refresh()

@@ -22,8 +22,9 @@ const pollDeadline = 2 * time.Second
 type outage struct {
 	m       *honeyant.Map // the last one
 	answers map[honeyant.NodeID]bool
-	unfit   verdicts  // of those that answer
-	since   time.Time // a leader was heard last; zero: not since this daemon began
+	locked  map[honeyant.NodeID]bool // of those that do not answer: it waits for its disk key
+	unfit   verdicts                 // of those that answer
+	since   time.Time                // a leader was heard last; zero: not since this daemon began
 }
 
 // outageReport stands in for the status of a leader that does not answer.
@@ -33,13 +34,25 @@ type outageReport struct {
 	known   func() *honeyant.Map // this node's newest map
 	heard   func() time.Time     // when a leader answered last
 	examine func(context.Context, honeyant.NodeID) (fitness.Report, error)
+	locked  func(honeyant.NodeID) bool
 	roster  *roster
+}
+
+// gather collects what can be known without a leader.
+func (or *outageReport) gather(ctx context.Context) outage {
+	o := outage{m: or.known(), since: or.heard(), locked: map[honeyant.NodeID]bool{}}
+	o.answers, o.unfit = or.poll(ctx, o.m)
+	if o.m != nil {
+		for _, one := range o.m.Nodes {
+			o.locked[one.ID] = !o.answers[one.ID] && or.locked(one.ID)
+		}
+	}
+	return o
 }
 
 // aloneStatus returns what a node can say when no leader answers.
 func (or *outageReport) aloneStatus(ctx context.Context, cause error) admin.Status {
-	o := outage{m: or.known(), since: or.heard()}
-	o.answers, o.unfit = or.poll(ctx, o.m)
+	o := or.gather(ctx)
 	s := admin.Status{Cluster: or.cluster, Nodes: []admin.NodeStatus{}}
 	tell(&s, alerts.Sum(alerts.Judge(&alerts.Snapshot{Now: time.Now(), Outage: o.facts(cause), Machines: o.machines()}, &alerts.Settings{}, nil), alerts.Spare{}))
 	if o.m == nil {
@@ -54,7 +67,7 @@ func (or *outageReport) aloneStatus(ctx context.Context, cause error) admin.Stat
 		if o.answers[one.ID] {
 			st.State = honeyant.NodeUp.String()
 		}
-		s.Nodes = append(s.Nodes, st)
+		s.Nodes = append(s.Nodes, markLocked(st, o.locked[one.ID]))
 		s.Bytes.Used += st.UsedBytes
 	}
 	s.Bytes.Capacity, _ = placement.Room(o.m, honeyant.Policy{}) // nothing is available now
@@ -65,11 +78,13 @@ func (or *outageReport) aloneStatus(ctx context.Context, cause error) admin.Stat
 // look describes an outage for its alert. Of the machines that answer and have the metadata, the
 // first one sends it.
 func (or *outageReport) look(ctx context.Context) (s *alerts.Snapshot, sends bool) {
-	o := outage{m: or.known(), since: or.heard()}
-	o.answers, o.unfit = or.poll(ctx, o.m)
+	o := or.gather(ctx)
 	sends = o.m == nil || !slices.ContainsFunc(o.m.Nodes, func(one honeyant.Node) bool {
 		return one.ID < or.self && one.Role != honeyant.RoleNone && o.answers[one.ID] && !o.unfit[one.ID].Unfit()
 	})
+	if self, ok := o.m.Node(or.self); ok && o.m.IsLaptop(self) { // it may have voted once, and kept the channels
+		sends = false
+	}
 	return &alerts.Snapshot{Now: time.Now(), Outage: o.facts(errNoLeader), Machines: o.machines()}, sends
 }
 
@@ -126,10 +141,15 @@ func (o *outage) facts(cause error) *alerts.Outage {
 		name := nodeText(one.ID.String(), one.Name)
 		voter := one.Role == honeyant.RoleVoter
 		switch {
-		case one.State == honeyant.NodeRemoved:
+		case one.State == honeyant.NodeRemoved, o.m.IsLaptop(one):
 			continue
 		case !o.answers[one.ID]:
 			a.Silent = append(a.Silent, name)
+			if o.locked[one.ID] {
+				a.Locked = append(a.Locked, name)
+			} else if one.State != honeyant.NodeUp {
+				a.Earlier = append(a.Earlier, name)
+			}
 			if voter {
 				a.Keepers = append(a.Keepers, name)
 			}

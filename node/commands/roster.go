@@ -68,7 +68,7 @@ func (ro *roster) storesOf(m *honeyant.Map, id honeyant.NodeID) []admin.StoreSta
 // nodeStatus is one node of a map; with the last heartbeat's facts on the leader.
 func (ro *roster) nodeStatus(m *honeyant.Map, one honeyant.Node, found verdicts) admin.NodeStatus {
 	s := admin.NodeStatus{ID: one.ID.String(), Name: one.Name, Address: one.Address, Zone: one.Zone, State: one.State.String(),
-		Voter: one.Role == honeyant.RoleVoter, Role: one.Role.String(), Leader: m.Leader == one.ID}
+		Voter: one.Role == honeyant.RoleVoter, Role: one.Role.String(), Leader: m.Leader == one.ID, Laptop: m.IsLaptop(one)}
 	for _, st := range m.Stores {
 		if st.Node == one.ID && st.State != honeyant.StoreRemoved {
 			s.CapacityBytes += st.Capacity
@@ -76,7 +76,7 @@ func (ro *roster) nodeStatus(m *honeyant.Map, one honeyant.Node, found verdicts)
 			s.AvailableBytes += st.Available
 		}
 	}
-	if v, judged := found[one.ID]; judged {
+	if v, judged := found[one.ID]; judged && !(s.Laptop && v.Fault == fitness.Silent) {
 		s.Fitness, s.Fault, s.Reason = v.Word(), string(v.Fault), strings.TrimSpace(v.Cause+" "+v.Do)
 		if v.Fault == fitness.None && v.Doubt != "" {
 			s.Reason = "It " + v.Doubt + "."

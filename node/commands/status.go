@@ -6,6 +6,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
+	"github.com/honeyant/honeyant/alerts"
 )
 
 // leaderDeadline bounds how long status waits for the leader's part of the answer.
@@ -21,6 +22,8 @@ type statusCommands struct {
 	memory  func() admin.MemoryStatus
 	losses  *losses
 	outage  *outageReport
+
+	encryption string // of this node's disks
 }
 
 // status returns the leader's view of the colony with this node's own facts. Without a leader it
@@ -34,6 +37,11 @@ func (sc *statusCommands) status(ctx context.Context, _ admin.None) (admin.Statu
 		s = sc.outage.aloneStatus(ctx, err)
 	}
 	s.Self = sc.self.String()
+	for i := range s.Nodes {
+		if s.Nodes[i].ID == s.Self {
+			s.Nodes[i].Encryption = sc.encryption
+		}
+	}
 	s.Missing = sc.mounts.Missing()
 	s.Mounts = sc.mounts.Status()
 	s.Exports, _ = sc.exports(ctx, admin.None{}) // `export ls` reports the error
@@ -65,11 +73,14 @@ func (ls *leaderStatus) colonyStatus(ctx context.Context, _ admin.None) (admin.S
 	if !p.spare.Counted {
 		s.Doubt = append(s.Doubt, "The copies are still being counted.")
 	}
-	for _, one := range m.Nodes {
-		if one.State == honeyant.NodeRemoved {
-			continue
+	tell(&s, ls.health.judge(p)) // first: it adds the machines' facts
+	for _, machine := range p.now.Machines {
+		one, _ := m.Node(machine.ID)
+		st := ls.roster.nodeStatus(m, one, p.found)
+		if machine.Facts != nil {
+			st.Encryption = machine.Facts.Encryption
 		}
-		s.Nodes = append(s.Nodes, ls.roster.nodeStatus(m, one, p.found))
+		s.Nodes = append(s.Nodes, markLocked(st, machine.Locked))
 	}
 	s.Chunks = admin.ChunkStatus{Total: counts.Chunks, UnderReplicated: max(jobs.Short, counts.Short), Lost: jobs.Lost, Dead: counts.Dead,
 		Sparse: jobs.Packs.Sparse, Unused: int64(jobs.Packs.SparseBytes), Rewritten: jobs.Packs.Rewritten, Freed: int64(jobs.Packs.Freed), Stuck: jobs.Packs.Stuck}
@@ -84,6 +95,13 @@ func (ls *leaderStatus) colonyStatus(ctx context.Context, _ admin.None) (admin.S
 			s.Snapshots.Newest = one.Began
 		}
 	}
-	tell(&s, ls.health.judge(p))
 	return s, nil
+}
+
+// markLocked says in a node's status that it waits for its disk key, if it does.
+func markLocked(st admin.NodeStatus, locked bool) admin.NodeStatus {
+	if locked {
+		st.Locked, st.Encryption, st.Reason = true, "on", "It waits for the key to its encrypted disks. "+alerts.SendKey
+	}
+	return st
 }

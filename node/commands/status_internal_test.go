@@ -18,7 +18,7 @@ func TestStatusWithoutALeaderShowsWhoAnswers(t *testing.T) {
 		ask:     func(context.Context, string, any, any) error { return errNewLeader("") },
 		exports: func(context.Context, admin.None) ([]admin.ExportStatus, error) { return nil, nil },
 		memory:  func() admin.MemoryStatus { return admin.MemoryStatus{} },
-		outage: &outageReport{self: 1, known: func() *honeyant.Map { return m }, heard: time.Now, roster: &roster{tracker: &fakeTracker{}},
+		outage: &outageReport{self: 1, known: func() *honeyant.Map { return m }, heard: time.Now, locked: noneLocked, roster: &roster{tracker: &fakeTracker{}},
 			examine: func(context.Context, honeyant.NodeID) (fitness.Report, error) {
 				return fitness.Report{}, errNewLeader("")
 			}}}
@@ -37,7 +37,7 @@ func TestNewLeaderPromisesNoSpareMachine(t *testing.T) {
 		vo, backups := threeVoters(found), &backupCommands{state: r, leading: l}
 		ls := &leaderStatus{leading: l, roster: r.roster(), backups: backups, workers: &workerCommands{state: r},
 			inspector: &inspector{tracker: r.tracker, leases: r.colony.Leader},
-			health: &health{dir: r.t.TempDir(), log: discard, direct: r.direct, tracker: r.tracker, leading: l, fitness: vo.fitness, voters: vo,
+			health: &health{dir: r.t.TempDir(), log: discard, direct: r.direct, tracker: r.tracker, leading: l, fitness: vo.fitness, locked: noneLocked, voters: vo,
 				trees: &treeReport{state: r}, bucketReport: &bucketReport{state: r}, backups: backups, leaderTrash: &leaderTrash{direct: r.direct, state: r}}}
 		s, err := ls.colonyStatus(r.ctx, admin.None{})
 		if err != nil || len(s.Nodes) != 3 || s.CanLose != 0 || !slices.Equal(s.Doubt, []string{"The copies are still being counted."}) {
@@ -45,3 +45,5 @@ func TestNewLeaderPromisesNoSpareMachine(t *testing.T) {
 		}
 	})
 }
+
+func noneLocked(honeyant.NodeID) bool { return false }

@@ -25,6 +25,7 @@ type UpgradeReply struct {
 	Held      bool             `json:"held"`
 	InSeconds float64          `json:"in_seconds"` // until next comes into force
 	Waits     []UpgradeWaiting `json:"waits"`
+	Off       []string         `json:"laptops_off,omitempty"` // nothing waits for these
 }
 
 // UpgradeWaiting is a machine that does not support the next level yet.
@@ -43,6 +44,14 @@ func (w *UpgradeWaiting) String() string {
 
 // Text describes the state and the possible next steps.
 func (r *UpgradeReply) Text() string {
+	if len(r.Off) == 0 {
+		return r.state()
+	}
+	return r.state() + "\nNew formats do not wait for laptops that are off: " + strings.Join(r.Off, ", ") +
+		". One that comes back too old for them is refused until you install this version there."
+}
+
+func (r *UpgradeReply) state() string {
 	var waits []string
 	for n := range r.Waits {
 		waits = append(waits, r.Waits[n].String())
@@ -106,6 +115,13 @@ func (lu *leaderUpgrade) upgradeState(ctx context.Context, req UpgradeRequest) (
 	r := UpgradeReply{Level: uint32(s.Level), Next: uint32(s.Next), Held: s.Held, InSeconds: s.In.Seconds(), Waits: []UpgradeWaiting{}}
 	for _, w := range s.Waits {
 		r.Waits = append(r.Waits, UpgradeWaiting{Node: w.Node.String(), Name: w.Name, Version: w.Version})
+	}
+	if m := lu.tracker.Map(); m != nil {
+		for _, one := range m.Nodes {
+			if (one.State == honeyant.NodeDown || one.State == honeyant.NodeOut) && m.IsLaptop(one) {
+				r.Off = append(r.Off, nodeText(one.ID.String(), one.Name))
+			}
+		}
 	}
 	return r, nil
 }

@@ -1,0 +1,28 @@
+package alerts
+
+import (
+	"slices"
+
+	"github.com/honeyant/honeyant"
+)
+
+// Servers lists the machines that are to be up.
+func (s *Snapshot) Servers() []Machine {
+	return slices.DeleteFunc(slices.Clone(s.Machines), func(m Machine) bool { return m.Laptop })
+}
+
+// laptop is about a machine that may be off. Its load and its disk are its owner's business. What
+// its programs lose is told while it is on.
+func (v *view) laptop(m *Machine) {
+	kinds := []string{"node", "unfit", "steal", "idle", "disk"}
+	if m.State == honeyant.NodeUp {
+		v.mounts(m)
+	} else {
+		kinds = append(kinds, "mount", "lost")
+	}
+	for _, kind := range kinds {
+		if key := kind + "/" + m.ID.String(); v.standing(key) {
+			v.add(Finding{Key: key, Drop: true})
+		}
+	}
+}
