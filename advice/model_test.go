@@ -108,12 +108,15 @@ func TestSharesFollowPlacement(t *testing.T) {
 
 func TestCommitIsTheMajoritysWay(t *testing.T) {
 	c := Colony{Machines: evens(3), Way: WaySpread, Copies: 2}
-	near(t, "from a follower", c.commitMS(1), 1+2+1+2)
-	near(t, "from the leader", c.commitMS(0), 2+1+2)
+	near(t, "from a follower", c.commitMS(1), 1+1+2)
+	near(t, "from the leader", c.commitMS(0), 1+2)
+	c.Machines[0].Fsync.Value = 9
+	near(t, "with a slow leader", c.commitMS(1), 1+9)
+	c.Machines[0].Fsync.Value = 2
 	c.Machines[2].Fsync.Value = 500 // one slow voter does not matter
-	near(t, "with a slow voter", c.commitMS(1), 6)
+	near(t, "with a slow voter", c.commitMS(1), 4)
 	c.Machines[1].Fsync.Value = 500 // two do
-	near(t, "with two slow voters", c.commitMS(1), 504)
+	near(t, "with two slow voters", c.commitMS(1), 502)
 	near(t, "alone", (&Colony{Machines: evens(1), Way: WaySpread, Copies: 1}).commitMS(0), 2)
 	near(t, "small files alone", c.create(small{kb: 4, threads: 1}).PerSecond, 1e6/max(cpuCreateClient, cpuCreateLeader))
 	// 64 KiB to two stores: a round trip, 2 × 65.5 KB over the network, the same once to a disk, an

@@ -210,7 +210,7 @@ func (o *Outcome) speed(c *Colony) {
 	o.say("a removal, rename, mkdir or exclusive create in a shared directory waits for such a commit too: about %.0f/s", o.Create.Fsynced.PerSecond)
 	o.say("files of 64 KiB, alone: %s", o.Create.Bigger.Step)
 	o.say("each fsynced: %s", o.Create.Safe.Step)
-	o.say("files of 4 KiB opened and read by one thread, nothing in memory: %s", o.Open.One.Step)
+	o.say("files of 4 KiB opened and read by one thread in random order, nothing in memory: %s", o.Open.One.Step)
 	for _, m := range c.Machines {
 		if m.Baseline.Value < 1 {
 			o.Spent.Applies = true

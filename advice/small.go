@@ -6,7 +6,7 @@ import (
 )
 
 // Processor milliseconds of one small file on a processor of Speed 1. test/lab/model.py compares
-// them with real runs.
+// them with real runs, and TestSmallFilesBesideTheLab with one that it made.
 const (
 	cpuCreateClient = 0.11 // create, write, close where the machine is alone
 	cpuCreateLeader = 0.06
@@ -17,8 +17,8 @@ const (
 	cpuChunkClient  = 1.1  // more, beyond 4 KiB, for a chunk that is waited for: half of it processor time, by the wall clock
 	cpuChunkLeader  = 0.33
 	cpuChunkStore   = 0.25 // each copy; they are written at once
-	cpuOpenClient   = 0.9  // open, read, close
-	cpuOpenLeader   = 0.5
+	cpuOpenClient   = 0.19 // open, read, close
+	cpuOpenLeader   = 0.16
 )
 
 // Two machines that create files in one directory take turns (doc/internals/leases.md).
@@ -33,16 +33,17 @@ const (
 const leader = 0
 
 // commitMS returns how long one commit of metadata takes from machine w: to the leader and back,
-// its fsync, and the round trip and fsync of the follower that completes the majority.
+// and the round trip and fsync of the follower that completes the majority. The leader's own fsync
+// runs beside that.
 func (c *Colony) commitMS(w int) float64 {
 	lead := c.Machines[leader]
-	ms := lead.Fsync.Value
+	ms := 0.0
 	if w != leader {
 		ms += c.Machines[w].RTT.Value
 	}
 	voters := c.voters()
 	if voters == 1 {
-		return ms
+		return ms + lead.Fsync.Value
 	}
 	var followers []float64
 	for i := 1; i < voters; i++ {
@@ -50,7 +51,7 @@ func (c *Colony) commitMS(w int) float64 {
 		followers = append(followers, max(m.RTT.Value, lead.RTT.Value)+m.Fsync.Value)
 	}
 	slices.Sort(followers)
-	return ms + followers[(voters-1)/2-1]
+	return ms + max(lead.Fsync.Value, followers[(voters-1)/2-1])
 }
 
 // SmallFiles are files written or read per second, each whole.
@@ -175,8 +176,9 @@ func (c *Colony) chunkMS(w int, kb float64) (ms float64, what string) {
 	return ms, "for the data"
 }
 
-// open is open, read, close of small files that nobody has in memory: asked of the leader, who
-// makes sure with a majority that it still leads.
+// open is open, read, close of small files that nobody has in memory, in an order that defeats
+// read-ahead. It takes two calls, for the name and for the content. For each, the leader makes sure
+// with a majority that it still leads.
 func (c *Colony) open(threads int, sustained bool) SmallFiles {
 	w := len(c.Machines) - 1
 	ms := c.Machines[leader].RTT.Value
@@ -186,6 +188,7 @@ func (c *Colony) open(threads int, sustained bool) SmallFiles {
 	if c.voters() == 1 {
 		ms -= c.Machines[leader].RTT.Value
 	}
+	ms *= 2
 	cpuClient, cpuLeader := cpuOpenClient/c.speed(w, sustained), cpuOpenLeader/c.speed(leader, sustained)
 	rate := float64(threads) * 1000 / (ms + cpuClient + cpuLeader)
 	step := fmt.Sprintf("%d ÷ (round trips %.1f ms + processors %.1f ms) = %.0f/s", threads, ms, cpuClient+cpuLeader, rate)

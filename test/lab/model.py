@@ -6,7 +6,7 @@ Needs root, iperf3, bin/honeyant and, unless --own is 0, the blkio controller of
 
     model.py [--rates 200,800] [--out model.json]      links of 200 and then 800 Mbit/s in both directions
 """
-import argparse, hashlib, json, os, shutil, subprocess, sys, threading, time
+import argparse, hashlib, json, os, random, shutil, subprocess, sys, threading, time
 from machines import NODES, STORAGE, IP, Machines, drop_caches, isolate, sh
 from systems import Honeyant
 
@@ -135,6 +135,16 @@ def small(d, name, files, size=4096, sync=False):
     return files / (time.time() - t)
 
 
+def opens(d, name, files):
+    """files a second that one thread reads by name, in random order"""
+    order = random.Random(1).sample(range(files), files)
+    t = time.time()
+    for i in order:
+        with open('%s/%s-%d' % (d, name, i), 'rb', buffering=0) as f:
+            f.read(4096)
+    return files / (time.time() - t)
+
+
 def cpu_seconds(s):
     return {n: s.m.usage(n)[0] for n in NODES}
 
@@ -161,7 +171,7 @@ def cpu_speed(quiet, full):
 # The lab's four machines share two processors, which those of a plan do not: all work of a file, wherever it is done, has to
 # go through them. Milliseconds at speed 1 by the constants of advice/small.go: client, leader, two voters, both copies.
 LAB_CPU_MS = {'alone_4kib': 0.11 + 3 * 0.06, 'alone_64kib': 0.11 + 0.18 + 3 * 0.06 + 2 * 0.13, 'fsynced_4kib': 0.35 + 0.74 + 2 * 0.38,
-              'fsynced_64kib': 0.35 + 0.55 + 0.74 + 0.33 + 2 * 0.38 + 2 * 0.25, 'shared_4kib': 2 * (0.11 + 3 * 0.06)}
+              'fsynced_64kib': 0.35 + 0.55 + 0.74 + 0.33 + 2 * 0.38 + 2 * 0.25, 'shared_4kib': 2 * (0.11 + 3 * 0.06), 'open': 0.19 + 0.16}
 
 
 SMALL = (('4 KiB, alone', 'alone_4kib', 3000, 4096, False), ('4 KiB, fsynced', 'fsynced_4kib', 300, 4096, True),
@@ -195,8 +205,9 @@ def small_files(s, machines, rounds, rows, run, full):
     for k in range(rounds):
         def probe():
             speed = cpu_speed(quiet, full)
-            w = machines({n: fsync_ms(s.m.disk(n)) for n in STORAGE}, rtt_ms('n4', 'n1'), speed)
-            rates = w['equal workers']['small_files_written']
+            fsync, rtt = {n: fsync_ms(s.m.disk(n)) for n in STORAGE}, rtt_ms('n4', 'n1')
+            way = machines(fsync, rtt, speed)['equal workers']
+            rates = way['small_files_written'] | {'open': way['small_files_read_4kib']['one_thread']}
             return {k: min(rates[k]['per_second'], 2000 * speed / LAB_CPU_MS[k]) for k in LAB_CPU_MS}
 
         def measured(what, before, files, rate, cpu, after, others):
@@ -228,6 +239,14 @@ def small_files(s, machines, rounds, rows, run, full):
         for t in ts: t.join()
         o = o.percent()
         measured('files of 4 KiB, two machines in one directory, n4', before['shared_4kib'], 600, rates['n4'], (c, cpu_seconds(s)), probe()['shared_4kib'], o)
+
+        d, files = '%s/alone_4kib-%d' % (s.m.mount_point('n4'), k), 3000
+        s.restart_client('n4')
+        time.sleep(2)
+        before, c, o = probe(), cpu_seconds(s), Others(s)
+        v = opens(d, 'f', files)
+        o, c = o.percent(), (c, cpu_seconds(s))
+        measured('files of 4 KiB opened and read, nothing in memory', before['open'], files, v, c, probe()['open'], o)
 
 
 def disk_limited(s, node, mb_per_s):
