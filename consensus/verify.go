@@ -33,6 +33,18 @@ type verifyWait struct {
 // NotLeader if it does not, and Unavailable if ctx ends or the round times out.
 func (n *Node) Verify(ctx context.Context) error { return n.verify.wait(ctx) }
 
+// VerifyAlone is like Verify, but starts a round of its own at once. It is for a caller that shares
+// rounds itself.
+func (n *Node) VerifyAlone(ctx context.Context) error {
+	if n.ctx.Err() != nil {
+		return honeyant.E("consensus.Verify", honeyant.NotLeader, "", context.Cause(n.ctx))
+	}
+	ctx, cancel := context.WithTimeout(ctx, verifyRound)
+	defer cancel()
+	defer context.AfterFunc(n.ctx, cancel)()
+	return n.confirm(ctx)
+}
+
 func (v *verifier) wait(ctx context.Context) error {
 	v.mu.Lock()
 	if v.life.Err() != nil {

@@ -36,14 +36,20 @@ var errLost = errors.New("leadership lost")
 
 // Round is one leadership check.
 type Round struct {
-	done    chan struct{}
-	err     error
-	patient int // calls of VerifyAmong that wait for it; guarded by Verifier.mu
+	done chan struct{}
+	err  error
+	// guarded by Verifier.mu
+	patient int         // calls of VerifyAmong that wait for it
+	overlap *time.Timer // set if it could not start at once
 }
 
 // maxRounds is how many rounds may run at once. With only one, a call would wait for one and a half
 // rounds on average.
 const maxRounds = 2
+
+// overlapAfter is how long a round waits for a running one to end before it starts all the same. On
+// slow links it would otherwise wait for a large part of a round trip.
+const overlapAfter = 20 * time.Millisecond
 
 // Join returns a round that starts after Join was called.
 func (v *Verifier) Join() *Round {
@@ -63,9 +69,23 @@ func (v *Verifier) gathering() *Round {
 }
 
 // begin starts r unless it has already started. If maxRounds are running, r starts when one of them
-// ends. v.mu is held.
+// ends, or after overlapAfter. v.mu is held.
 func (v *Verifier) begin(r *Round) {
-	if v.next != r || v.running >= maxRounds || v.over || v.ctx.Err() != nil {
+	switch {
+	case v.running < maxRounds:
+		v.start(r)
+	case v.next == r && r.overlap == nil:
+		r.overlap = time.AfterFunc(overlapAfter, func() {
+			v.mu.Lock()
+			defer v.mu.Unlock()
+			v.start(r)
+		})
+	}
+}
+
+// start starts r unless it has already started. v.mu is held.
+func (v *Verifier) start(r *Round) {
+	if v.next != r || v.over || v.ctx.Err() != nil {
 		return
 	}
 	v.running++
@@ -90,6 +110,8 @@ func (v *Verifier) run(r *Round) {
 		if r == nil || v.ctx.Err() != nil {
 			r = nil
 			v.running--
+		} else if r.overlap != nil {
+			r.overlap.Stop()
 		}
 		v.mu.Unlock()
 	}

@@ -89,3 +89,22 @@ func TestTheEndOfALeadershipEndsPatience(t *testing.T) {
 		}
 	})
 }
+
+// TestSlowRoundsOverlap has calls come while earlier rounds wait for a distant quorum.
+func TestSlowRoundsOverlap(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const trip = 300 * time.Millisecond
+		v := rounds.New(t.Context(), func(context.Context) error { time.Sleep(trip); return nil })
+		var calls sync.WaitGroup
+		for range 50 {
+			calls.Go(func() {
+				began := time.Now()
+				if err := v.Verify(t.Context()); err != nil || time.Since(began) < trip || time.Since(began) > trip+20*time.Millisecond {
+					t.Errorf("answered after %v: %v", time.Since(began), err)
+				}
+			})
+			time.Sleep(7 * time.Millisecond)
+		}
+		calls.Wait()
+	})
+}
