@@ -47,8 +47,9 @@ type Cluster struct {
 	root  string
 	hosts map[honeyant.NodeID]*Host
 
-	ports  ports
-	ending sync.WaitGroup // nodes that died and end in the background
+	ports     ports
+	distances distances
+	ending    sync.WaitGroup // nodes that died and end in the background
 }
 
 // Run founds a colony in a bubble of its own, runs the test and takes all down.
@@ -160,6 +161,7 @@ const linkTime = 300 * time.Microsecond
 func (c *Cluster) Heal() {
 	c.World.HealAll()
 	c.ports.heal()
+	c.distances.roundTrips.Clear()
 	for a := range c.hosts {
 		for b := range c.hosts {
 			c.World.Delay(a, b, linkTime)

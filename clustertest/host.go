@@ -231,6 +231,9 @@ func (n *network) Dial(ctx context.Context, addr string, to honeyant.NodeID, p r
 			return nil, err
 		}
 	}
+	if err := n.host.c.distances.handshake(ctx, n.host.ID, to); err != nil {
+		return nil, err
+	}
 	return n.host.c.ports.dial(ctx, n.host.ID, to, func() (rpc.Conn, error) { return n.rpcNode.Dial(ctx, addr, to, p) })
 }
 

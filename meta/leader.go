@@ -35,7 +35,7 @@ type LeaderOptions struct {
 	// MaxInFlight is how many batches may be proposed and not yet applied. Default 4.
 	MaxInFlight int
 	// LeaseTTL is how long a session may use its shared leases after an acknowledged renewal.
-	// Default 1 s.
+	// Default 1 s. Sessions on slow links get more: see leaseTTLs.
 	LeaseTTL time.Duration
 	// RenewPatience is how long a renewal may wait in order to share a leadership check with other
 	// calls; 0 means no wait. Sessions renew four times per LeaseTTL, so it should be well below a
@@ -157,6 +157,9 @@ func (l *Leader) serve(ctx context.Context, call *Call) (Reply, error) {
 	if ReadOnly(call.Op) {
 		return t.read(ctx, call)
 	}
+	if s := t.sessions.get(call.Session); s != nil {
+		s.changes.Add(1)
+	}
 	if call.Session != 0 && (call.Slot >= MaxSlots || call.Seq == 0) {
 		return nil, honeyant.E("meta.Do", honeyant.Invalid, call.Op.Code().String(), fmt.Errorf("slot %d seq %d", call.Slot, call.Seq))
 	}
@@ -203,6 +206,21 @@ func (l *Leader) leadership() (*leadership, error) {
 // Retags counts the policy changes that this leader has finished applying to their trees. Each one
 // may have changed how many copies chunks need, and where.
 func (l *Leader) Retags() uint64 { return l.retags.Load() }
+
+// TakeWriters returns how many changes the sessions of each node have sent since the last call.
+func (l *Leader) TakeWriters() map[honeyant.NodeID]int {
+	t, err := l.leadership()
+	if err != nil {
+		return nil
+	}
+	writers := map[honeyant.NodeID]int{}
+	for _, s := range t.sessions.list() {
+		if n := s.changes.Swap(0); n > 0 {
+			writers[s.node] += int(n)
+		}
+	}
+	return writers
+}
 
 // Epoch returns the epoch in which this node leads; ok is false if it does not lead.
 func (l *Leader) Epoch() (epoch uint64, ok bool) {
@@ -282,6 +300,8 @@ type Renewal struct {
 	// valid for LeaseTTL from the moment the renewal was sent.
 	LeaseTerm uint64
 	LeaseTTL  time.Duration
+	// Policies stays the same for as long as the policies of all directories do. 0: not told.
+	Policies uint64
 }
 
 // Renew records that the session is alive. It returns Fenced if the session is dead, and NotLeader

@@ -20,16 +20,18 @@ import (
 // the proposals in order and sends the replies. If a proposal fails, the leadership ends and all
 // its state is dropped.
 type leadership struct {
-	l        *Leader
-	epoch    uint64
-	ctx      context.Context // cancelled, with a cause, when the leadership ends
-	fail     context.CancelCauseFunc
-	overlay  *kv.Overlay
-	sessions *sessionTable
-	opens    *lease.Opens
-	fresh    freshOrphans
-	leases   *lease.Table
-	verifier *rounds.Verifier
+	l             *Leader
+	epoch         uint64
+	ctx           context.Context // cancelled, with a cause, when the leadership ends
+	fail          context.CancelCauseFunc
+	overlay       *kv.Overlay
+	sessions      *sessionTable
+	opens         *lease.Opens
+	fresh         freshOrphans
+	leases        *lease.Table
+	ttls          *leaseTTLs
+	policyChanges atomic.Uint32 // applied batches for which changesPolicies holds
+	verifier      *rounds.Verifier
 	// reaping is write-locked while a Reap is evaluated and added to the overlay. It is read-locked
 	// while an open is registered and checked. So whichever comes second sees the other.
 	reaping sync.RWMutex
@@ -114,6 +116,7 @@ func newLeadership(ctx context.Context, l *Leader, epoch uint64) (*leadership, e
 	t.sessions = sessions
 	start := newTx(l.state.View(), Env{})
 	t.incarnation.Store(uint32(start.count(record.CounterIncarnation)))
+	t.ttls = loadLeaseTTLs(start, &l.o)
 	if start.err != nil {
 		return nil, start.err
 	}
@@ -127,7 +130,7 @@ func newLeadership(ctx context.Context, l *Leader, epoch uint64) (*leadership, e
 		old = append(old, s.id)
 	}
 	t.leases = lease.New(epoch, lease.Options{
-		TTL: l.o.LeaseTTL, Max: l.o.MaxLeases, RecallLimit: l.o.RecallLimit, Log: l.o.Log,
+		TTL: l.o.LeaseTTL, EarlierTTL: t.ttls.longest(), Max: l.o.MaxLeases, RecallLimit: l.o.RecallLimit, Log: l.o.Log,
 		Node: sessions.nodeOf, Ended: func(id honeyant.SessionID) bool { return sessions.get(id) == nil }, Reap: t.wakeReaper,
 	}, old)
 	t.opens = t.leases.Opens()
@@ -148,7 +151,7 @@ func (t *leadership) newProposal(seq uint64) *proposal {
 // serve runs the leadership until it ends, and returns the cause.
 func (t *leadership) serve() error {
 	var all sync.WaitGroup
-	for _, run := range []func(){t.evaluate, t.awaitApplied, t.watchSessions, t.reap} {
+	for _, run := range []func(){t.evaluate, t.awaitApplied, t.watchSessions, t.reap, t.keepLeaseLimit} {
 		all.Go(run)
 	}
 	t.leases.Run(t.ctx)
@@ -323,6 +326,9 @@ func (t *leadership) awaitApplied() {
 			continue
 		}
 		t.overlay.Drop(f.seq, &f.batch)
+		if changesPolicies(&f.batch) {
+			t.policyChanges.Add(1)
+		}
 		for _, effect := range f.effects {
 			effect()
 		}

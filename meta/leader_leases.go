@@ -27,6 +27,12 @@ func (l *Leader) DoLeased(ctx context.Context, call Call) (Reply, Grant, error) 
 // The leases are valid for Renewal.LeaseTTL from the moment the renewal was sent. If
 // Renewal.LeaseTerm has changed, the earlier leases are lost.
 func (l *Leader) RenewLeases(ctx context.Context, s honeyant.SessionID, epoch uint64, want bool) (Renewal, error) {
+	return l.RenewSlowly(ctx, s, epoch, want, 0)
+}
+
+// RenewSlowly is like RenewLeases for a session whose renewals take at least the given time. On a
+// slow link it gets a longer TTL.
+func (l *Leader) RenewSlowly(ctx context.Context, s honeyant.SessionID, epoch uint64, want bool, takes time.Duration) (Renewal, error) {
 	t, err := l.leadership()
 	if err != nil {
 		return Renewal{}, err
@@ -36,7 +42,8 @@ func (l *Leader) RenewLeases(ctx context.Context, s honeyant.SessionID, epoch ui
 		_, err := t.fenced(ctx, s)
 		return Renewal{}, err
 	}
-	term, claimed := t.leases.Renew(s, epoch, want)
+	ttl := t.ttls.grant(takes)
+	term, claimed := t.leases.RenewFor(s, epoch, want, ttl)
 	if claimed {
 		t.wakeReaper()
 	}
@@ -45,7 +52,8 @@ func (l *Leader) RenewLeases(ctx context.Context, s honeyant.SessionID, epoch ui
 	if err := t.verifier.VerifyAmong(ctx, l.o.RenewPatience, t.leases.Renewing()); err != nil {
 		return Renewal{}, err
 	}
-	return Renewal{Epoch: t.epoch, TTL: l.o.SessionTTL, LeaseTerm: term, LeaseTTL: l.o.LeaseTTL}, nil
+	policies := t.epoch<<32 | uint64(t.policyChanges.Load())
+	return Renewal{Epoch: t.epoch, TTL: l.o.SessionTTL, LeaseTerm: term, LeaseTTL: ttl, Policies: policies}, nil
 }
 
 // Confirmed returns the last moment at which this node certainly led; zero if it does not lead.

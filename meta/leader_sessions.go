@@ -29,6 +29,8 @@ type session struct {
 	fresh atomic.Bool  // opened in this epoch, and not heard from since
 	gap   atomic.Pointer[gap]
 
+	changes atomic.Uint32 // sent since TakeWriters
+
 	// Used only by the evaluation goroutine:
 	closing  bool // its close is evaluated, but perhaps not applied yet
 	loaded   bool // slots and lowWater have been read from the state

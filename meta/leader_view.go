@@ -27,7 +27,7 @@ func (t *leadership) vacate(ctx context.Context, o *DropView) error {
 		return err
 	}
 	inside := func(f OpenFile) bool { return f.Volume == o.Volume && w.Owns(uint64(f.Ino)) }
-	free, err := t.poll(ctx, 2*t.l.o.LeaseTTL, func() bool { return !t.leases.RecallWhere(inside) })
+	free, err := t.poll(ctx, 2*t.ttls.longest(), func() bool { return !t.leases.RecallWhere(inside) })
 	if err == nil && (!free || t.opens.Any(inside)) {
 		err = honeyant.E("meta.DropView", honeyant.Conflict, w.Name, errors.New("a file in it is open"))
 	}

@@ -3,6 +3,7 @@ package meta
 import (
 	"bytes"
 	"encoding/binary"
+	"slices"
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/kv"
@@ -53,4 +54,12 @@ func nextRetag(tx *Tx) (job *Retag, ok bool, err error) {
 		return !ok
 	})
 	return job, ok, tx.err
+}
+
+// changesPolicies reports whether a batch may change the policy of a directory. Whatever does so
+// writes a policy, queues a Retag or is one.
+func changesPolicies(b *kv.Batch) bool {
+	return slices.ContainsFunc(b.Changes(), func(c kv.Change) bool {
+		return c.Key[0] == record.TabRetag || c.Key[0] == record.TabPolicy
+	})
 }

@@ -24,7 +24,7 @@ const (
 	examSpacing = 100 * time.Millisecond // times the number of machines: the least for examBusy
 	examSlack   = worker.Pulse / 2       // by which a round may come early
 
-	verdictWait  = 1500 * time.Millisecond // how long status waits for fresh reports
+	verdictWait  = 1500 * time.Millisecond // how long status waits for fresh reports, if near
 	handOverWait = 2 * time.Second
 )
 
@@ -72,6 +72,7 @@ type record struct {
 	asked    time.Time
 	index    uint64 // the newest log entry then
 	answered time.Time
+	quickest time.Duration // of its exams, which take five round trips
 	older    bool
 	report   fitness.Report
 	misses   misses                     // of this node's connections to it
@@ -300,6 +301,7 @@ func (r *record) take(answer *examCall, older bool, connect []honeyant.NodeID, b
 		m.note(began, answer.Reached[i])
 		reach[id] = m
 	}
+	r.quickest = min(cmp.Or(r.quickest, examWait), time.Since(began))
 	r.answered, r.older, r.report, r.reach = time.Now(), older, answer.Report, reach
 }
 
@@ -307,15 +309,17 @@ func (r *record) take(answer *examCall, older bool, connect []honeyant.NodeID, b
 func (e *examiner) fresh(ctx context.Context) []fitness.Facts {
 	all, index := e.facts(), e.quorum.Stats().LastIndex
 	var ends []<-chan struct{}
+	var distance time.Duration
 	e.mu.Lock()
 	for i := range all {
 		f := &all[i]
 		if v := fitness.Judge(*f); f.Needed() && !v.Unfit() && (f.Age >= examBusy || v.Doubt != "" && !v.Older) {
 			ends = append(ends, e.start(f.Node.ID, partners(f, all), index))
+			distance = max(distance, e.record(f.Node.ID).quickest)
 		}
 	}
 	e.mu.Unlock()
-	ctx, cancel := context.WithTimeout(ctx, verdictWait)
+	ctx, cancel := context.WithTimeout(ctx, verdictWait+distance)
 	defer cancel()
 	for _, end := range ends {
 		select {

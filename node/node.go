@@ -68,14 +68,15 @@ type Node struct {
 	exams  *exams
 
 	// The other nodes.
-	address *ownAddress
-	book    *cluster.AddressBook // where this node reaches the others
-	net     *finder
-	calls   calls
-	agent   *cluster.Agent
-	colony  *membership
-	peers   *peers
-	parting *parting
+	address   *ownAddress
+	book      *cluster.AddressBook // where this node reaches the others
+	net       *finder
+	calls     calls
+	agent     *cluster.Agent
+	colony    *membership
+	peers     *peers
+	parting   *parting
+	distances distances
 
 	// The metadata.
 	database   *database
@@ -320,4 +321,4 @@ type lateProposer struct{ n *Node }
 
 func (p lateProposer) Propose(cmd []byte) func() (any, error) { return p.n.quorum.Propose(cmd) }
 
-func (p lateProposer) Verify(ctx context.Context) error { return p.n.quorum.Verify(ctx) }
+func (p lateProposer) Verify(ctx context.Context) error { return p.n.quorum.VerifyAlone(ctx) }

@@ -55,6 +55,7 @@ func (n *Node) wireColony() {
 	n.peers = &peers{self: self, log: n.log, net: n.net, port: n.net.Network, book: n.book, control: n.colony,
 		known: n.colony.Map, tracked: n.tracker.Map, fresh: n.colony.fresh, wake: n.colony.wake, address: n.address.get,
 		leaderNow: n.locator.leaderNow}
+	n.distances = distances{self: self, control: n.colony}
 	n.parting = &parting{self: self, control: n.colony, known: n.colony.Map, level: n.level, flush: n.mounts.Sync}
 	n.day = &dayLog{self: self, file: n.home.marker(dayFile), log: n.log, control: n.colony, known: n.colony.Map,
 		facts: func() alerts.Facts { return n.parts.Facts(n.path) }}
@@ -76,7 +77,7 @@ func (n *Node) wireColony() {
 func (n *Node) controlMethods() cluster.Methods {
 	return cluster.Methods{ // the compiler refuses a number that is taken
 		methodParting: n.parting.serve, methodPeers: n.peers.serve, methodDay: n.day.serve, methodExports: n.exported.serve,
-		methodExam: n.exams.serve, methodVerify: n.verifier.serve,
+		methodDistance: n.distances.serve, methodExam: n.exams.serve, methodVerify: n.verifier.serve,
 		// The commands are made after the agent, which takes this table.
 		commands.MethodAdmin: func(ctx context.Context, peer honeyant.NodeID, m rpc.Method, req []byte) ([]byte, error) {
 			return n.commands.ServeForwarded()(ctx, peer, m, req)
@@ -121,6 +122,9 @@ func (n *Node) hire(ctx context.Context) (staff, error) {
 		quorum: n.quorum, roll: n.roll, members: n.commands.Members, fitness: n.leadership.Fitness, handOver: n.leadership.HandOver}
 	group := &worker.Group{}
 	err = group.Start(ctx, worker.Job{Name: "voters", Every: time.Second, Run: voters.step})
+	seat := &leaderSeat{self: n.identity.Self(), log: n.log, writers: n.leader.TakeWriters, tracked: n.tracker.Map,
+		measure: n.distances.from, fitness: n.leadership.Fitness, handOver: n.quorum.HandOver}
+	err = errors.Join(err, group.Start(ctx, worker.Job{Name: "seat", Every: seatEvery, Run: seat.step}))
 	return staff{service: service, backup: maker, keeper: keeper, watcher: watcher, voters: group}, err
 }
 

@@ -303,4 +303,5 @@ func (in *inode) unstored() (n int64) {
 type policyAt struct {
 	policy honeyant.Policy
 	until  time.Time
+	stamp  uint64 // see policies.stamp
 }

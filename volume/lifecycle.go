@@ -35,7 +35,7 @@ func New(o Options) (*Volume, error) {
 	}
 	v.admission = &admission{
 		o: v.o, leader: v.client, metadataFull: v.state.Full, credit: &spaceCredit{o: v.o, unstored: &v.unstored},
-		policies: &policies{o: v.o, leader: v.client, policyDir: v.state.PolicyAt, mu: &v.mu, byDir: map[honeyant.Ino]policyAt{}},
+		policies: &policies{o: v.o, leader: v.client, policyDir: v.state.PolicyAt, link: v.link, mu: &v.mu, byDir: map[honeyant.Ino]policyAt{}},
 	}
 	cache := readcache.New(o.ReadMemory)
 	v.reader = &reader{o: v.o, state: v.state, cache: cache, loader: &loader{o: v.o, bg: v.bg, cache: cache}}

@@ -8,6 +8,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/spin"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/volume/session"
 )
 
 // policies caches the policies that apply to the data of files. It is safe for concurrent use.
@@ -16,6 +17,7 @@ type policies struct {
 	leader meta.Doer
 	// policyDir returns the directory whose policy applies to an inode, if the inode is held.
 	policyDir func(honeyant.Ino) (honeyant.Ino, bool)
+	link      *session.Link // may be nil
 
 	mu    *spin.Mutex // the volume's lock; guards byDir
 	byDir map[honeyant.Ino]policyAt
@@ -54,10 +56,14 @@ func (ps *policies) policyOf(ctx context.Context, in *inode) (honeyant.Policy, e
 	ps.mu.Lock()
 	have = ps.byDir[at]
 	ps.mu.Unlock()
-	if time.Now().Before(have.until) {
+	stamp := ps.stamp()
+	if time.Now().Before(have.until) || stamp != 0 && stamp == have.stamp {
 		return have.policy, nil
 	}
 	r, err := meta.Do(ctx, ps.leader, &meta.GetPolicy{Volume: ps.o.Volume, Ino: at})
+	if err != nil || at == in.ino {
+		stamp = 0 // it covers only directories
+	}
 	if err != nil && at != in.ino && (honeyant.KindOf(err) == honeyant.NotExist || honeyant.KindOf(err) == honeyant.Stale) {
 		// The directory is gone, so ask for the inode's own policy.
 		r, err = meta.Do(ctx, ps.leader, &meta.GetPolicy{Volume: ps.o.Volume, Ino: in.ino})
@@ -65,7 +71,7 @@ func (ps *policies) policyOf(ctx context.Context, in *inode) (honeyant.Policy, e
 	if err != nil {
 		return honeyant.Policy{}, err
 	}
-	have = policyAt{policy: r.Policy, until: time.Now().Add(policyTTL)}
+	have = policyAt{policy: r.Policy, until: time.Now().Add(policyTTL), stamp: stamp}
 	in.mu.Lock()
 	in.policy = have
 	in.mu.Unlock()
@@ -76,6 +82,25 @@ func (ps *policies) policyOf(ctx context.Context, in *inode) (honeyant.Policy, e
 	ps.byDir[at] = have
 	ps.mu.Unlock()
 	return r.Policy, nil
+}
+
+// stamp returns a number that changes with the policy of any directory, or 0 if no recent one is
+// known. While it stays, a write need not wait for the leader to repeat a policy.
+func (ps *policies) stamp() uint64 {
+	if ps.link == nil {
+		return 0
+	}
+	if s, ok := ps.link.Current().Meta.(stamped); ok {
+		if stamp, age := s.Policies(); age < policyTTL {
+			return stamp
+		}
+	}
+	return 0
+}
+
+// stamped is an optional method of session.Meta.
+type stamped interface {
+	Policies() (stamp uint64, age time.Duration)
 }
 
 // forgetPolicies drops the inode's cached policy, so that the next flush fetches it.

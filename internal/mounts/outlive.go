@@ -272,7 +272,7 @@ func (o *outliving) load() *handover.State {
 // before this process has exited.
 func (m *Table) HandedOver() bool { return m.outliving.expected.Load() }
 
-// LeasesLast exceeds both the lease TTL and the kernel's cache timeouts.
+// LeasesLast is the longest timeout of the kernel's caches, which outlive a daemon.
 const LeasesLast = 2 * time.Second
 
 // resumeSession resumes the earlier daemon's session. It returns nil, nil if there is none or it

@@ -10,15 +10,15 @@ import (
 // session holds a session's leases for one term. A term lasts from a first renewal until the
 // session is silent for too long.
 type session struct {
-	id      honeyant.SessionID
-	term    uint64
-	renewed time.Time
-	files   map[OpenFile]uint64 // shared leases, each with the value of grants at its last grant
-	grants  uint64
-	seq     uint64        // of the newest recall
-	queue   []recallItem  // unacknowledged recalls, with consecutive seqs
-	ready   chan bool     // wakes the pending poll (see Poll); nil if there is none
-	ended   chan struct{} // closed when the term is over
+	id     honeyant.SessionID
+	term   uint64
+	until  time.Time           // when its leases lapse without another renewal
+	files  map[OpenFile]uint64 // shared leases, each with the value of grants at its last grant
+	grants uint64
+	seq    uint64        // of the newest recall
+	queue  []recallItem  // unacknowledged recalls, with consecutive seqs
+	ready  chan bool     // wakes the pending poll (see Poll); nil if there is none
+	ended  chan struct{} // closed when the term is over
 	// dismissed is set if the session ignored a recall for too long. Its term is not renewed.
 	dismissed bool
 }
@@ -27,6 +27,11 @@ type session struct {
 // the session knows. If want is false, the session has dropped all leases of every epoch and wants
 // none. claimed reports that this was the last session to reclaim its exclusive leases.
 func (t *Table) Renew(id honeyant.SessionID, epoch uint64, want bool) (term uint64, claimed bool) {
+	return t.RenewFor(id, epoch, want, t.o.TTL)
+}
+
+// RenewFor is like Renew with a TTL for this renewal. It never shortens an earlier one.
+func (t *Table) RenewFor(id honeyant.SessionID, epoch uint64, want bool, ttl time.Duration) (term uint64, claimed bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if want && epoch != t.epoch {
@@ -55,7 +60,9 @@ func (t *Table) Renew(id honeyant.SessionID, epoch uint64, want bool) (term uint
 		t.sessions[id] = s
 		t.wakeExpiry()
 	}
-	s.renewed = time.Now()
+	if until := time.Now().Add(life(ttl)); until.After(s.until) {
+		s.until = until
+	}
 	return s.term, claimed
 }
 
@@ -67,12 +74,12 @@ func (t *Table) Renewing() int {
 }
 
 // lapsed reports whether a session has been silent for so long that it cannot be using its leases.
-func (t *Table) lapsed(s *session) bool { return time.Since(s.renewed) >= t.life() }
+func (t *Table) lapsed(s *session) bool { return !time.Now().Before(s.until) }
 
 // life returns how long the table keeps leases after it receives a renewal. That is longer than the
 // session may use them: the session counts from when it sent the renewal, and clocks may run at
 // different speeds.
-func (t *Table) life() time.Duration { return t.o.TTL * 3 / 2 }
+func life(ttl time.Duration) time.Duration { return ttl * 3 / 2 }
 
 // drop ends a session's term and all its shared leases. Its exclusive leases become suspect.
 func (t *Table) drop(s *session) {
@@ -129,7 +136,7 @@ func (t *Table) expire() (again time.Duration) {
 		}
 	}
 	if t.grace {
-		if left := t.life() - time.Since(t.born); left > 0 {
+		if left := life(max(t.o.TTL, t.o.EarlierTTL)) - time.Since(t.born); left > 0 {
 			next(left)
 		} else {
 			t.endGrace()
@@ -139,7 +146,7 @@ func (t *Table) expire() (again time.Duration) {
 		next(left)
 	}
 	for _, s := range t.sessions {
-		if left := t.life() - time.Since(s.renewed); left > 0 {
+		if left := time.Until(s.until); left > 0 {
 			next(left)
 		} else {
 			t.drop(s)

@@ -47,6 +47,8 @@ type Table struct {
 type Options struct {
 	TTL time.Duration // how long leases are valid after a renewal; kept here for 1.5 TTL
 	Max int           // limit on the number of leases
+	// EarlierTTL is the longest TTL that earlier leaders may have granted, if it exceeds TTL.
+	EarlierTTL time.Duration
 	// RecallLimit is how long a call may wait for an exclusive lease before the holder's renewals
 	// are refused.
 	RecallLimit time.Duration

@@ -95,6 +95,8 @@ type rpcCall struct {
 	// urgent marks a call that must reach a new leader within the grace period. Otherwise the
 	// session may lose changes.
 	urgent bool
+	// takes is the least time that such a call has taken recently, if that is known.
+	takes time.Duration
 }
 
 // withDeadline gives ctx the default deadline if it has none.
@@ -167,7 +169,7 @@ func (c *client) attemptWithin(ctx context.Context, limit time.Duration, q *rpcC
 		return honeyant.E("remote.Do", honeyant.Unavailable, "", errors.New("no node is known that could lead"))
 	}
 	if q.urgent {
-		defer c.hurry(ctx, node, cancel)()
+		defer c.hurry(ctx, node, q.takes, cancel)()
 	}
 	began := time.Now()
 	raw, err := c.o.Caller.Call(ctx, node, q.method, q.encode())
@@ -212,13 +214,14 @@ func (c *client) attemptWithin(ctx context.Context, limit time.Duration, q *rpcC
 const hurryEvery = muteAfter / 2
 
 // hurry abandons a call as soon as this node hears of another leader, which is before the call
-// would time out. A node that was recently silent gets only a short try.
-func (c *client) hurry(ctx context.Context, node honeyant.NodeID, abandon func()) (stop func() bool) {
+// would time out. A node that was recently silent gets only a short try, but enough for a call
+// that usually takes as long as given.
+func (c *client) hurry(ctx context.Context, node honeyant.NodeID, takes time.Duration, abandon func()) (stop func() bool) {
 	c.mu.Lock()
 	muted := c.muted(node)
 	c.mu.Unlock()
 	before := c.hint()
-	return time.AfterFunc(hurryEvery, func() {
+	return time.AfterFunc(max(hurryEvery, 2*takes), func() {
 		defer abandon()
 		for !muted {
 			if now := c.hint(); now != 0 && now != before && now != node {

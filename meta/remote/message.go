@@ -89,12 +89,16 @@ type renewRequest struct {
 	session honeyant.SessionID
 	epoch   uint64
 	want    bool
+	takes   time.Duration // the quickest of its recent renewals; 0: not told
 }
 
 func (r *renewRequest) fields(c *wire.Codec) {
 	wire.Uint(c, &r.session)
 	wire.Uint(c, &r.epoch)
 	c.Bool(&r.want)
+	if c.Since(3) {
+		wire.Int(c, &r.takes)
+	}
 }
 
 func renewalFields(c *wire.Codec, r *meta.Renewal) {
@@ -102,6 +106,9 @@ func renewalFields(c *wire.Codec, r *meta.Renewal) {
 	wire.Int(c, &r.TTL)
 	wire.Uint(c, &r.LeaseTerm)
 	wire.Int(c, &r.LeaseTTL)
+	if c.Since(3) {
+		wire.Uint(c, &r.Policies)
+	}
 	if c.Decoding() && (r.TTL < 0 || r.TTL > time.Hour || r.LeaseTTL < 0 || r.LeaseTTL > time.Hour) {
 		c.Failf("TTL %v, of leases %v", r.TTL, r.LeaseTTL)
 	}

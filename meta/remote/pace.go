@@ -1,6 +1,8 @@
 package remote
 
 import (
+	"slices"
+	"sync"
 	"time"
 
 	"github.com/honeyant/honeyant/internal/worker"
@@ -36,8 +38,11 @@ func (s *Session) renewPause(ttl, began time.Duration) time.Duration {
 	if !s.idle() {
 		s.unused.Add(1)
 	}
-	if answered := time.Duration(s.heard.Load()) >= began; answered && s.idle() {
-		took := time.Since(s.born) - began
+	answered, took := time.Duration(s.heard.Load()) >= began, time.Since(s.born)-began
+	if answered { // on a slow link, the two renewals use up most of the TTL
+		pause = max(0, min(pause, lease*3/4-2*took))
+	}
+	if answered && s.idle() {
 		pause = max(pause, min(lease*5/8, lease*7/8-2*took)) // the next reply must come within the TTL
 		if next := worker.Align(worker.Pulse); took+worker.Pulse <= lease*9/10 {
 			if 2*took+next > lease*9/10 {
@@ -47,4 +52,26 @@ func (s *Session) renewPause(ttl, began time.Duration) time.Duration {
 		}
 	}
 	return min(pause, ttl/4)
+}
+
+// renewalTimes holds how long the last renewals took. The quickest of them shows the length of the
+// link: load and lost packets delay only some. Safe for concurrent use.
+type renewalTimes struct {
+	mu   sync.Mutex
+	last [5]time.Duration
+	next int
+}
+
+func (r *renewalTimes) note(took time.Duration) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.last[r.next] = took
+	r.next = (r.next + 1) % len(r.last)
+}
+
+// least returns 0 until enough renewals have ended.
+func (r *renewalTimes) least() time.Duration {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return slices.Min(r.last[:])
 }

@@ -70,7 +70,7 @@ func (s *server) serve(ctx context.Context, peer honeyant.NodeID, grant *meta.Gr
 		if err := wire.Receive(req, q.fields); err != nil {
 			return nil, err
 		}
-		r, err := l.RenewLeases(ctx, q.session, q.epoch, q.want)
+		r, err := l.RenewSlowly(ctx, q.session, q.epoch, q.want, q.takes)
 		if err != nil {
 			return nil, err
 		}

@@ -31,6 +31,8 @@ type Session struct {
 	heard        atomic.Int64 // when the last acknowledged renewal was sent, in ns since born
 	ttl          atomic.Int64 // nanoseconds
 	leaseTTL     atomic.Int64 // nanoseconds
+	renewals     renewalTimes
+	policies     atomic.Uint64 // of the last renewal
 	born         time.Time
 
 	ctx    context.Context // cancelled, with a cause, when the session ends
@@ -104,6 +106,12 @@ func (s *Session) AfterFenced(f func()) {
 // Silence returns the time since the last acknowledged renewal was sent.
 func (s *Session) Silence() time.Duration {
 	return time.Since(s.born) - time.Duration(s.heard.Load())
+}
+
+// Policies returns meta.Renewal.Policies as it was at most age ago.
+func (s *Session) Policies() (stamp uint64, age time.Duration) {
+	age = s.Silence()
+	return s.policies.Load(), age
 }
 
 // Status returns the numbers of busy slots and of open files.
@@ -349,16 +357,17 @@ func (s *Session) renew(ttl time.Duration) (again bool) {
 	var r meta.Renewal
 	sent, at := time.Since(s.born), s.o.now()
 	epoch, want := s.leases.wanted()
+	takes := s.renewals.least()
 	err := s.control.ask(ctx, &rpcCall{
-		method: methodRenew, urgent: true,
+		method: methodRenew, urgent: true, takes: takes,
 		direct: func(ctx context.Context, l *meta.Leader) (err error) {
 			sent, at = time.Since(s.born), s.o.now()
-			r, err = l.RenewLeases(ctx, s.id, epoch, want)
+			r, err = l.RenewSlowly(ctx, s.id, epoch, want, takes)
 			return err
 		},
 		encode: func() []byte {
 			sent, at = time.Since(s.born), s.o.now()
-			q := renewRequest{session: s.id, epoch: epoch, want: want}
+			q := renewRequest{session: s.id, epoch: epoch, want: want, takes: takes}
 			return s.o.marshal(q.fields)
 		},
 		decode: func(body []byte) error {
@@ -368,7 +377,9 @@ func (s *Session) renew(ttl time.Duration) (again bool) {
 	if s.noteFenced(err) != nil {
 		return false
 	}
+	s.policies.Store(r.Policies) // before heard: see Policies
 	s.heard.Store(int64(sent))
+	s.renewals.note(time.Since(s.born) - sent)
 	s.ttl.Store(int64(max(r.TTL, 100*time.Millisecond)))
 	s.leaseTTL.Store(int64(r.LeaseTTL))
 	s.epoch.Store(r.Epoch) // never decreases: only a confirmed leader replies
