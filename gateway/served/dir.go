@@ -68,7 +68,7 @@ func (d *Dir) open() (*os.File, error) {
 	}
 	info, err := dir.Stat()
 	if err == nil {
-		err = d.checkMounted(uint64(info.Sys().(*syscall.Stat_t).Dev))
+		err = d.checkMounted(dir, uint64(info.Sys().(*syscall.Stat_t).Dev))
 	}
 	if err != nil {
 		dir.Close()
@@ -78,7 +78,7 @@ func (d *Dir) open() (*os.File, error) {
 }
 
 // checkMounted fails if a colony was mounted and is gone: files would land below its mount point.
-func (d *Dir) checkMounted(dev uint64) error {
+func (d *Dir) checkMounted(dir *os.File, dev uint64) error {
 	was := d.below.Load()
 	if was != nil && was.number == dev {
 		return nil
@@ -96,8 +96,22 @@ func (d *Dir) checkMounted(dev uint64) error {
 	if was != nil && was.colony && !now.colony {
 		return fmt.Errorf("the colony is not mounted at %s any more; mount it with: honeyant mount %s", d.path, d.path)
 	}
+	if !now.colony && isSealed(dir) { // a client that mirrors the directory would delete its files
+		return fmt.Errorf("the colony is not mounted at %s yet; see: honeyant status", d.path)
+	}
 	d.below.Store(now)
 	return nil
+}
+
+// isSealed recognises a mount point that waits for its daemon: it is empty and immutable.
+func isSealed(dir *os.File) bool {
+	const immutable = 0x10 // FS_IMMUTABLE_FL
+	flags, err := unix.IoctlGetUint32(int(dir.Fd()), unix.FS_IOC_GETFLAGS)
+	if err != nil || flags&immutable == 0 {
+		return false
+	}
+	names, err := os.ReadDir(dir.Name())
+	return err == nil && len(names) == 0
 }
 
 // Look reports whether a colony is mounted at the directory. The error says why it cannot be
