@@ -24,6 +24,17 @@ var unmarked = map[string]bool{
 
 var programLine = regexp.MustCompile(`(?m)^(?:ExecStart|command)=(/\S+)`)
 
+// Manager names what starts services on this machine, or returns "".
+func Manager() string {
+	if _, err := os.Stat("/run/systemd/system"); err == nil { // sd_booted(3)
+		return "systemd"
+	}
+	if _, err := os.Stat("/run/openrc"); err == nil {
+		return "openrc"
+	}
+	return ""
+}
+
 // Install sets up the service for program below root. Where there is one already, it is Refresh.
 func Install(root, manager, program string) (changed bool, err error) {
 	if _, found := find(root, manager); found {

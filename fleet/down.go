@@ -49,6 +49,9 @@ func (f *fleet) down(ctx context.Context, h *host, force bool) error {
 			return err
 		}
 	}
+	if err := f.removeGateway(ctx, h); err != nil {
+		return err
+	}
 	said, err := h.do(ctx, call{words: []string{"remove"}})
 	if err != nil {
 		return err
@@ -99,6 +102,9 @@ func (f *fleet) leave(ctx context.Context, h *host, force bool) error {
 }
 
 func (f *fleet) unmount(ctx context.Context, h *host, s *admin.Status) error {
+	if err := f.stopGateway(ctx, h); err != nil {
+		return err
+	}
 	var paths []string
 	for _, m := range s.Mounts {
 		paths = append(paths, m.Path)

@@ -64,7 +64,7 @@ func actSSH(args []string) int {
 	fmt.Fprintln(log, line)
 	log.Close()
 	line = strings.ReplaceAll(line, root, "") // paths that the machine has named itself
-	for _, dir := range []string{"/usr/local/bin", "/usr/local/lib/systemd", "/var/lib", "/var/log", "/etc/", "/run/", "/srv/", "/dev/fuse"} {
+	for _, dir := range []string{"/usr/local/bin", "/usr/bin/honeyant", "/usr/local/lib/systemd", "/var/lib", "/var/log", "/etc/", "/run/", "/srv/", "/dev/fuse"} {
 		line = strings.ReplaceAll(line, dir, root+dir)
 	}
 	line = strings.ReplaceAll(line, " /usr/lib/systemd/system /lib/systemd/system", "")
@@ -200,6 +200,9 @@ func actHoneyant(args []string) int {
 		return 1
 	}
 	m := fakeMachine{strings.TrimSuffix(filepath.Dir(own), "/usr/local/bin")}
+	if strings.HasPrefix(filepath.Base(own), gatewayName) {
+		return m.actGateway(own, args[0])
+	}
 	refuse := func(code int, text string) int {
 		if slices.Contains(args, "--json") {
 			json.NewEncoder(os.Stderr).Encode(map[string]any{"schema": "honeyant-error/1", "error": text, "code": code})

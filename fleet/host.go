@@ -65,7 +65,8 @@ type fleet struct {
 	hosts    []*host
 	ssh      *ssh
 	programs map[string]*program
-	mu       sync.Mutex // one line after the other
+	gateways map[string]*program // those read so far, under mu
+	mu       sync.Mutex          // one line after the other
 }
 
 func newFleet(o Options) (*fleet, error) {
@@ -73,7 +74,7 @@ func newFleet(o Options) (*fleet, error) {
 	if len(o.Hosts) == 0 {
 		return nil, honeyant.E(op, honeyant.Invalid, "", errors.New("name the machines, such as root@host1 root@host2"))
 	}
-	f := &fleet{o: o}
+	f := &fleet{o: o, gateways: map[string]*program{}}
 	seen := map[string]bool{}
 	for _, name := range o.Hosts {
 		if name == "" || strings.HasPrefix(name, "-") || strings.ContainsAny(name, " \t\n") {

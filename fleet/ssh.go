@@ -34,7 +34,11 @@ var source string
 
 // script is what the machines run. It goes without comment lines and indentation, because Dropbear
 // takes commands of 9,000 bytes at most.
-var script = regexp.MustCompile(`(?m)^ *(#.*)?\n|^ +`).ReplaceAllString(source, "")
+var script = shorten(source)
+
+func shorten(text string) string {
+	return regexp.MustCompile(`(?m)^ *(#.*)?\n|^ +`).ReplaceAllString(text, "")
+}
 
 // answers marks the start of the script's output, since a login may print too.
 const answers = "honeyant-answers\n"
@@ -136,6 +140,8 @@ type call struct {
 	each  func(line string) // is told of each line of the answer when it comes; nil: nobody is
 	asks  bool              // ssh may ask for a password, so nothing else is printed meanwhile
 	again bool              // this is the second try
+
+	script string // "": machine.sh
 }
 
 // lineWriter passes on the lines after the answers marker.
@@ -174,7 +180,7 @@ func (h *host) do(ctx context.Context, c call) (string, error) {
 	if c.limit == 0 {
 		c.limit = stepTime
 	}
-	line := asRootLine(script, c.words)
+	line := asRootLine(cmp.Or(c.script, script), c.words)
 	limited, cancel := context.WithTimeout(ctx, c.limit)
 	defer cancel()
 	cmd := exec.CommandContext(limited, "sh", "-c", line)

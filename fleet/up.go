@@ -21,6 +21,7 @@ type Plan struct {
 	Memory   string // likewise
 	Key      string // the text of the disk key; "": no encryption
 	DryRun   bool   // only look
+	Gateway  bool   // also install honeyant-gateway
 	Replace  string // a dead node, which is removed once all machines are ready
 }
 
@@ -70,6 +71,7 @@ func Up(ctx context.Context, o Options, plan Plan) (s admin.Status, err error) {
 		}
 		return f.examine(ctx, h)
 	})
+	f.each(func(h *host) error { return f.checkGateway(ctx, h, plan) })
 	if bad := f.refused(); bad != nil || plan.DryRun {
 		f.unstage(ctx)
 		if bad == nil {
@@ -94,6 +96,7 @@ func Up(ctx context.Context, o Options, plan Plan) (s admin.Status, err error) {
 	if plan.Mount != "" {
 		f.each(func(h *host) error { return f.mount(ctx, h, plan.Mount) })
 	}
+	f.each(func(h *host) error { return f.installGateway(ctx, h, plan) })
 	s, err = f.whole(ctx, first)
 	if ctx.Err() != nil {
 		return s, errors.New("interrupted; run the command again to resume")

@@ -56,6 +56,11 @@ func Upgrade(ctx context.Context, o Options, change Change) (string, error) {
 		f.unstage(ctx)
 		return "", err
 	}
+	if change.Back { // first: the daemon's way back deletes the older programs
+		if err := f.replaceGateways(ctx, true); err != nil {
+			return "", err
+		}
+	}
 	one := f.hosts[0]
 	before, known := one.formats(ctx, "--hold")
 	for len(left) > 0 {
@@ -73,8 +78,11 @@ func Upgrade(ctx context.Context, o Options, change Change) (string, error) {
 			before, known = one.formats(ctx, "--hold")
 		}
 	}
-	if !known || change.Back {
-		return "", nil
+	if !change.Back {
+		err = f.replaceGateways(ctx, false)
+	}
+	if !known || change.Back || err != nil {
+		return "", err
 	}
 	now, _ := one.formats(ctx, "")
 	if change.Finish || !before.Held && len(now.Waits) == 0 && now.Next == now.Level { // there is nothing to hold back

@@ -12,14 +12,35 @@ import (
 	"github.com/honeyant/honeyant/gateway/users"
 )
 
-// invite gives those of --user the passwords and keys that they lack.
-func (s *sourceFlags) invite() error {
+// checkUsers finds what invite would refuse, and changes nothing.
+func (s *sourceFlags) checkUsers() error {
 	s.user = slices.Compact(slices.Sorted(slices.Values(slices.Concat(s.user, s.Admins))))
 	if s.Dav+s.S3+s.SFTP == "" {
 		if len(s.user) > 0 {
 			return command.Usagef("--user is for --dav, --s3 and --sftp")
 		}
 		return nil
+	}
+	if life.HasPredecessor() {
+		return nil
+	}
+	names, err := users.Names(usersFile(s.Users))
+	for _, name := range s.user {
+		if err := users.Valid(name); err != nil && !slices.Contains(names, name) {
+			return command.Usage(err)
+		}
+	}
+	keys, keysErr := users.Keys(usersFile(s.Users))
+	if err = cmp.Or(err, keysErr); err == nil && len(names)+len(keys)+len(s.user) == 0 && s.Anonymous != "write" {
+		return command.Usagef("nobody could log in: say --user NAME")
+	}
+	return err
+}
+
+// invite gives those of --user the passwords and keys that they lack.
+func (s *sourceFlags) invite() error {
+	if err := s.checkUsers(); err != nil || s.Dav+s.S3+s.SFTP == "" {
+		return err
 	}
 	if life.HasPredecessor() { // an upgrade must not bring back who was removed since the start
 		return nil
@@ -30,9 +51,6 @@ func (s *sourceFlags) invite() error {
 	removed, removedErr := users.Removed(path)
 	if err := cmp.Or(err, keysErr, removedErr, warnOfFolders(path)); err != nil {
 		return err
-	}
-	if len(names)+len(keys)+len(s.user) == 0 && s.Anonymous != "write" {
-		return command.Usagef("nobody could log in: say --user NAME")
 	}
 	for _, name := range s.user {
 		lacks := func(kind string) bool {

@@ -42,9 +42,9 @@ func newRoot() *cobra.Command {
 		Long: "Honeyant's HTTPS gateway is Caddy with a deadline for every wait and a list of all active " +
 			"requests. Reloads and upgrades lose no requests.\n\n" +
 			"To get started:\n" +
-			"  honeyant gateway run --site example.org --root /www\n" +
-			"  honeyant gateway run --site example.org --dav /srv/colony --user anna\n" +
-			"  honeyant gateway run --site example.org --to http://127.0.0.1:8080",
+			"  honeyant gateway add --site example.org --root /www\n" +
+			"  honeyant gateway add --site files.example.org --dav /srv/colony --user anna\n" +
+			"  honeyant gateway add --site app.example.org --to http://127.0.0.1:8080",
 	}
 	if os.Getenv("HONEYANT_GATEWAY_AS") != "" { // as the user called it
 		root.Annotations = map[string]string{cobra.CommandDisplayNameAnnotation: os.Getenv("HONEYANT_GATEWAY_AS")}
@@ -52,7 +52,7 @@ func newRoot() *cobra.Command {
 	root.PersistentFlags().StringVar(&o.control, "control", string(control.DefaultDir(os.Getenv)), "directory of the control sockets ($HONEYANT_GATEWAY_DIR)")
 	root.PersistentFlags().BoolVar(&o.json, "json", false, "print JSON")
 	command.AddGroups(root,
-		command.Group{Title: "Serve", Commands: []*cobra.Command{newRun(o), newReload(o), newUpgrade(o), newStop(o)}},
+		command.Group{Title: "Serve", Commands: []*cobra.Command{newAdd(o), newList(o), newRemove(o), newRun(o), newReload(o), newUpgrade(o), newStop(o)}},
 		command.Group{Title: "Users", Commands: []*cobra.Command{newPassword(o), newKey(o), newFolder(o)}},
 		command.Group{Title: "Inspect", Commands: []*cobra.Command{newStatus(o), newPs(o), newWhy(o), newKill(o), newStack(o), newStats(o), newMetrics(o), newDiff(o), newSelftest(o)}},
 	)

@@ -69,7 +69,8 @@ func checkConfig(ctx context.Context, o *options, s daemon.Source) error {
 		if err != nil {
 			return fmt.Errorf("%w; --config FILE names the configuration to check", err)
 		}
-		if _, err := os.Stat(status.Config); err != nil {
+		added, _ := daemon.Added(status.Config) // the check reports a damaged file
+		if _, err := os.Stat(status.Config); err != nil && added == nil {
 			return command.Usagef("the running gateway was configured on its command line; there is no file to check")
 		}
 		s.File = status.Config

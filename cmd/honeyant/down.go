@@ -15,7 +15,7 @@ func newDown(o *options) *cobra.Command {
 	c := &cobra.Command{
 		Use: "down USER@HOST...", Short: "Remove machines and uninstall honeyant over ssh", Args: cobra.MinimumNArgs(1),
 		Long: "Moves a machine's data to the others, verifies it, and removes the machine from the colony. " +
-			"Then deletes the program, the service, the firewall rule and the node directory. Repeat the " +
+			"Then deletes the program, the service, the firewall rule, the node directory and a gateway that up has installed. Repeat the " +
 			"command to resume after an interruption.\n\n" +
 			"Use --force for the last machine, or for one that was already removed. Data stored only on " +
 			"that machine is lost.",

@@ -21,7 +21,7 @@ func newGateway(o *options) *cobra.Command {
 	return &cobra.Command{
 		Use: "gateway ...", Short: "Run the HTTPS gateway", DisableFlagParsing: true,
 		Long:    "Runs " + gatewayProgram + ", from the directory of this program or else from $PATH.",
-		Example: "  honeyant gateway run --site example.org --root /www\n  honeyant gateway ps",
+		Example: "  honeyant gateway add --site example.org --root /www\n  honeyant gateway ps",
 		RunE: func(_ *cobra.Command, args []string) error {
 			self, err := os.Executable()
 			if err != nil {
@@ -49,5 +49,5 @@ func findGateway(beside string) (string, error) {
 	if found, err := exec.LookPath(gatewayProgram); err == nil {
 		return found, nil
 	}
-	return "", command.Usagef("%s is missing: install the package %s, or run `make build` in the source tree", path, gatewayProgram)
+	return "", command.Usagef("%s is missing: run `honeyant up` again with --gateway, install the package %s, or run `make build` in the source tree", path, gatewayProgram)
 }

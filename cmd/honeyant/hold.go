@@ -13,6 +13,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/honeyant/honeyant/dist"
 	"github.com/honeyant/honeyant/frontend/fuse"
 	"github.com/honeyant/honeyant/frontend/fuse/holder"
 )
@@ -45,7 +46,7 @@ func startHolder(ctx context.Context, dir string) error {
 	}
 	self = strings.TrimSuffix(self, " (deleted)") // replaced by an upgrade, which does as well
 	args := []string{self, "--dir", dir, "hold"}
-	if serviceManager() == "systemd" {
+	if dist.Manager() == "systemd" {
 		args = append([]string{
 			"systemd-run", "--quiet", "--collect", fmt.Sprint("--unit=", holderUnits, time.Now().UnixMicro()), "--description=Honeyant: keeps the mounts while the daemon restarts",
 			"--property=OOMScoreAdjust=-900", "--setenv=GOMAXPROCS=1", "--",

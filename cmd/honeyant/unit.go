@@ -24,23 +24,12 @@ const serviceUnit = "honeyant.service"
 // reloadDeadline bounds the service manager's reading of its files.
 const reloadDeadline = 30 * time.Second
 
-// serviceManager names what starts services on this machine, or returns "".
-func serviceManager() string {
-	if _, err := os.Stat("/run/systemd/system"); err == nil { // sd_booted(3)
-		return "systemd"
-	}
-	if _, err := os.Stat("/run/openrc"); err == nil {
-		return "openrc"
-	}
-	return ""
-}
-
 // startHint says how the daemon is started. A service manager that has nothing for it yet gets it.
 func startHint(ctx context.Context, o *options) string {
 	if o.dir != serviceDir {
 		return "Start it: honeyant serve --dir " + o.dir
 	}
-	manager := serviceManager()
+	manager := dist.Manager()
 	if manager == "" || os.Geteuid() != 0 {
 		return "Start it: honeyant serve"
 	}
@@ -60,7 +49,7 @@ func startHint(ctx context.Context, o *options) string {
 
 // changeService writes the service's files, and makes the manager read them if any has changed.
 func changeService(ctx context.Context, write func(root, manager string) (changed bool, err error)) error {
-	manager := serviceManager()
+	manager := dist.Manager()
 	changed, err := write("/", manager)
 	if !changed {
 		return err

@@ -114,6 +114,7 @@ func newUp(o *options) *cobra.Command {
 	c.Flags().StringVar(&keyFile, "key-file", "", "encrypt new machines with the key in this local file; run it again after a machine reboots")
 	c.Flags().StringToStringVar(&advertise, "advertise", nil, "HOST=ADDRESS at which the others reach that machine (default: found by trying)")
 	c.Flags().StringVar(&plan.Replace, "replace", "", "dead node to remove for good once the new machines have joined")
+	c.Flags().BoolVar(&plan.Gateway, "gateway", false, "also install honeyant-gateway, from beside this program; it stays off until you add a site")
 	c.Flags().BoolVarP(&plan.DryRun, "dry-run", "n", false, "check the machines and show what would be done")
 	flags.add(c.Flags())
 	return c

@@ -22,7 +22,7 @@ func newUpgrade(o *options) *cobra.Command {
 		Use: "upgrade [USER@HOST...]", Short: "Upgrade machines one by one, or show the progress",
 		Long: "With machines as arguments, copies this program to them over ssh, as " + "`honeyant up`" + " does, and restarts one daemon at a time. It waits until the colony can spare each machine. " +
 			"If a machine fails to start, it is rolled back and the upgrade stops. --back restores the " +
-			"previous version on all of them.\n\n" +
+			"previous version on all of them. Installed gateways get the honeyant-gateway that lies beside this program.\n\n" +
 			"Old and new versions can run together. New data formats stay disabled until you run " +
 			"--finish. After that, no machine can be rolled back.\n\n" +
 			"Without arguments, shows the progress of a manual upgrade. In a manual upgrade, new formats " +

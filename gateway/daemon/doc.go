@@ -1,6 +1,6 @@
 // Package daemon is the gateway's process around Caddy: it makes Caddy's configuration from a file
-// or from a few flags, lets Caddy listen on sockets that outlive configurations and processes, and
-// runs reload, upgrade and stop without losing a request.
+// and its additions or from a few flags, lets Caddy listen on sockets that outlive configurations
+// and processes, and runs reload, upgrade and stop without losing a request.
 //
 // Guarantees:
 //

@@ -162,13 +162,22 @@ func quote(text string) string {
 
 // read adapts the configuration to Caddy's JSON. Errors of a Caddyfile name file and line.
 func (s Source) read() (config []byte, warnings []string, err error) {
-	text, err := s.Text()
-	if err != nil {
-		return nil, nil, err
-	}
 	name := s.Adapter
 	if name == "" && filepath.Ext(s.File) != ".json" {
 		name = "caddyfile"
+	}
+	var added []Addition
+	if s.File != "" && name == "caddyfile" {
+		if added, err = additionsInUse(s.File); err != nil {
+			return nil, nil, err
+		}
+	}
+	text, err := s.Text()
+	if err == nil || added != nil && errors.Is(err, os.ErrNotExist) { // additions need no Caddyfile
+		text, err = appendSites(s.File, text, added)
+	}
+	if err != nil {
+		return nil, nil, err
 	}
 	if name == "" {
 		return text, nil, nil
@@ -183,6 +192,9 @@ func (s Source) read() (config []byte, warnings []string, err error) {
 			continue // a matter of taste, not of meaning
 		}
 		warnings = append(warnings, fmt.Sprintf("%s:%d: %s", w.File, w.Line, w.Message))
+	}
+	if err == nil {
+		config, err = mergeSFTP(s.File, config, added)
 	}
 	return config, warnings, err
 }

@@ -1,0 +1,197 @@
+package main
+
+import (
+	"cmp"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/honeyant/honeyant/cmd/command"
+	"github.com/honeyant/honeyant/dist"
+	"github.com/honeyant/honeyant/gateway/daemon"
+)
+
+const configHelp = "the gateway's Caddyfile, which need not exist (default " + dist.GatewayConfig + ")"
+
+func newAdd(o *options) *cobra.Command {
+	var source sourceFlags
+	var replace bool
+	c := &cobra.Command{
+		Use: "add", Short: "Add a site, a drive, S3 or SFTP, and keep it across reboots", Args: cobra.NoArgs,
+		Long: "Adds to what the gateway of this machine serves, and starts and enables its service if need be. " +
+			"If the gateway refuses the addition, nothing is changed.\n\n" +
+			"Additions are stored beside the Caddyfile, in Caddyfile.added. The gateway serves both, and never changes the Caddyfile.",
+		Example: "  honeyant gateway add --site example.org --root /srv/colony/www\n  honeyant gateway add --site app.example.org --to http://127.0.0.1:8080\n" +
+			"  honeyant gateway add --site files.example.org --dav /srv/colony --user anna\n  honeyant gateway add --site s3.example.org --s3 /srv/colony --user anna\n" +
+			"  honeyant gateway add --sftp /srv/colony --user anna",
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			ch := change{options: o, config: source.File}
+			source.File = ""
+			if source.Adapter != "" {
+				return command.Usagef("--adapter is for run: additions go with a Caddyfile")
+			}
+			if len(source.Site) == 0 && source.SFTP == "" {
+				return command.Usagef("choose what to add: --sftp DIRECTORY, or --site NAME with --root DIRECTORY, --dav DIRECTORY, --s3 DIRECTORY or --to ORIGIN")
+			}
+			var err error
+			if ch.adds, err = source.Additions(); err != nil {
+				return command.Usage(err)
+			}
+			if err := source.checkUsers(); err != nil {
+				return err
+			}
+			state, err := ch.make(cmd.Context(), func(all []daemon.Addition) ([]daemon.Addition, error) { return with(all, ch.adds, replace) })
+			if err != nil {
+				return err
+			}
+			if err := source.invite(); err != nil { // only now: a refused addition makes no user
+				return fmt.Errorf("it was added, but a user was not: %w. Run the command again", err)
+			}
+			if o.json {
+				return command.PrintJSON(os.Stdout, ch.adds)
+			}
+			showAdded(ch.adds)
+			fmt.Println(state)
+			for _, a := range ch.adds {
+				fmt.Print(nextStep(a))
+			}
+			return nil
+		},
+	}
+	source.add(c)
+	c.Flags().Lookup("config").Usage = configHelp
+	c.Flags().Lookup("adapter").Hidden = true
+	c.Flags().BoolVar(&replace, "replace", false, "replace what was added under the same name")
+	return c
+}
+
+// with returns all and the new additions. To add the same again changes nothing.
+func with(all, adds []daemon.Addition, replace bool) ([]daemon.Addition, error) {
+	for _, a := range adds {
+		if slices.ContainsFunc(all, func(old daemon.Addition) bool {
+			return slices.Equal(old.Names(), a.Names()) && flagsOf(old) == flagsOf(a)
+		}) {
+			continue
+		}
+		for _, name := range a.Names() {
+			if i := slices.IndexFunc(all, func(old daemon.Addition) bool { return old.Has(name) }); i >= 0 && !replace {
+				return nil, command.Usagef("%s is there already, with %s. Choose another name, or add --replace", name, flagsOf(all[i]))
+			}
+			all = daemon.Without(all, name)
+		}
+		all = append(slices.Clip(all), a)
+	}
+	return all, nil
+}
+
+// nextStep says what the gateway cannot do itself.
+func nextStep(a daemon.Addition) string {
+	if a.SFTP != "" {
+		address := cmp.Or(a.SFTPListen, ":2022")
+		return fmt.Sprintf("Open port %s in your firewall for SFTP.\n", address[strings.LastIndex(address, ":")+1:])
+	}
+	if name := a.Site[0]; !a.Internal && !strings.Contains(name, ":") {
+		return fmt.Sprintf("Point %s to this machine and open ports 80 and 443. The gateway then gets a certificate.\n", name)
+	}
+	return ""
+}
+
+func newList(o *options) *cobra.Command {
+	var config string
+	c := &cobra.Command{
+		Use: "list", Short: "List what was added", Args: cobra.NoArgs,
+		Long:    "Lists the sites and the SFTP server of `add`, with their flags. It leaves out those of the Caddyfile.",
+		Example: "  honeyant gateway list",
+		RunE: func(*cobra.Command, []string) error {
+			config = cmp.Or(config, dist.GatewayConfig)
+			all, err := daemon.Added(config)
+			if err != nil {
+				return err
+			}
+			if o.json {
+				return command.PrintJSON(os.Stdout, append([]daemon.Addition{}, all...))
+			}
+			if len(all) == 0 {
+				fmt.Println("Nothing was added. To begin: honeyant gateway add --site NAME --root DIRECTORY")
+			}
+			showAdded(all)
+			if exists(config) {
+				fmt.Printf("The gateway also serves what is in %s.\n", config)
+			}
+			return nil
+		},
+	}
+	c.Flags().StringVarP(&config, "config", "c", "", configHelp)
+	return c
+}
+
+func newRemove(o *options) *cobra.Command {
+	ch := change{options: o}
+	c := &cobra.Command{
+		Use: "rm SITE|sftp...", Short: "Remove what was added", Args: cobra.MinimumNArgs(1),
+		Long:    "Stops serving a site or SFTP. Files, users and certificates stay. If nothing is left and there is no Caddyfile, it stops and disables the service.",
+		Example: "  honeyant gateway rm files.example.org\n  honeyant gateway rm sftp",
+		RunE: func(cmd *cobra.Command, names []string) error {
+			state, err := ch.make(cmd.Context(), func(all []daemon.Addition) ([]daemon.Addition, error) {
+				rest := all
+				for _, name := range names {
+					if !slices.ContainsFunc(all, func(a daemon.Addition) bool { return a.Has(name) }) {
+						return nil, command.Usagef("%q was not added; see: honeyant gateway list. Remove a site of the Caddyfile there", name)
+					}
+					rest = daemon.Without(rest, name)
+				}
+				return rest, nil
+			})
+			if err != nil {
+				return err
+			}
+			if o.json {
+				return command.PrintJSON(os.Stdout, map[string][]string{"removed": names})
+			}
+			fmt.Println(strings.TrimSpace("Removed " + command.Clean(strings.Join(names, ", ")) + ". " + state))
+			return nil
+		},
+	}
+	c.Flags().StringVarP(&ch.config, "config", "c", "", configHelp)
+	return c
+}
+
+// showAdded does not wrap its lines: people copy the flags.
+func showAdded(all []daemon.Addition) {
+	wide := 0
+	for _, a := range all {
+		wide = max(wide, len(strings.Join(a.Names(), ",")))
+	}
+	for _, a := range all {
+		fmt.Println(command.Clean(fmt.Sprintf("%-*s  %s", wide, strings.Join(a.Names(), ","), flagsOf(a))))
+	}
+}
+
+// flagsOf returns the flags that make an addition, except --site, as a shell takes them.
+func flagsOf(a daemon.Addition) string {
+	var words []string
+	for _, f := range [][2]string{
+		{"root", a.Root}, {"to", strings.Join(a.To, ",")}, {"dav", a.Dav}, {"s3", a.S3}, {"sftp", a.SFTP}, {"sftp-listen", a.SFTPListen},
+		{"users", a.Users}, {"anonymous", a.Anonymous}, {"dashboard", a.Dashboard}, {"terminal", a.Terminal},
+		{"admin", strings.Join(a.Admins, ",")}, {"expose", strings.Join(a.Expose, ",")},
+	} {
+		if strings.ContainsAny(f[1], " '\"`$&|;<>()*?[]#~!") {
+			f[1] = "'" + strings.ReplaceAll(f[1], "'", `'\''`) + "'"
+		}
+		if f[1] != "" {
+			words = append(words, "--"+f[0], f[1])
+		}
+	}
+	if a.Internal {
+		words = append(words, "--internal")
+	}
+	return strings.Join(words, " ")
+}
+
+func exists(path string) bool {
+	_, err := os.Lstat(path)
+	return err == nil
+}

@@ -1,0 +1,197 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/honeyant/honeyant/dist"
+	"github.com/honeyant/honeyant/gateway/daemon"
+	"github.com/honeyant/honeyant/internal/mountinfo"
+)
+
+// service is the gateway's service, by the name of its manager: systemd or openrc.
+type service string
+
+const (
+	serviceName    = "honeyant-gateway"
+	serviceControl = "/run/honeyant-gateway"
+	openRCLog      = "/var/log/honeyant-gateway.log"
+
+	// serviceDeadline bounds a command of the manager. At boot a start waits for the daemon's.
+	serviceDeadline = 4 * time.Minute
+)
+
+func manage(ctx context.Context, program string, args ...string) (string, error) {
+	ctx, cancel := context.WithTimeout(ctx, serviceDeadline)
+	defer cancel()
+	out, err := exec.CommandContext(ctx, program, args...).CombinedOutput()
+	if err != nil {
+		err = fmt.Errorf("%s %s: %w: %s", program, strings.Join(args, " "), err, strings.TrimSpace(string(out)))
+	}
+	return string(out), err
+}
+
+// do takes restart, stop, enable or disable.
+func (s service) do(ctx context.Context, verb string) (err error) {
+	switch {
+	case s == "systemd":
+		_, err = manage(ctx, "systemctl", verb, serviceName)
+	case verb == "enable":
+		_, err = manage(ctx, "rc-update", "add", serviceName, "default")
+	case verb == "disable":
+		_, err = manage(ctx, "rc-update", "delete", serviceName, "default")
+	default:
+		_, err = manage(ctx, "rc-service", serviceName, verb)
+	}
+	return err
+}
+
+// lastWords matches the error with which a gateway ends.
+var lastWords = regexp.MustCompile(`(?m)^honeyant gateway: (.*)`)
+
+// start starts or restarts the service. Its error is the gateway's own, if the log has one.
+func (s service) start(ctx context.Context) error {
+	since := fmt.Sprintf("--since=@%.3f", float64(time.Now().UnixMilli())/1000)
+	err := s.do(ctx, "restart")
+	if err == nil {
+		return nil
+	}
+	var log string // without it the manager's words must do
+	if s == "systemd" {
+		_, _ = manage(ctx, "journalctl", "--sync")
+		log, _ = manage(ctx, "journalctl", "--no-pager", "--output=cat", "--unit="+serviceName, since)
+	} else {
+		log, _ = manage(ctx, "tail", "-n", "1", openRCLog)
+	}
+	if said := lastWords.FindStringSubmatch(log); said != nil {
+		return fmt.Errorf("the gateway does not start: %s", said[1])
+	}
+	return err
+}
+
+// install writes the service's missing files, and gives it the rights for the additions.
+func (s service) install(ctx context.Context, all []daemon.Addition) error {
+	program, err := os.Executable()
+	if err == nil {
+		err = dist.InstallGateway("/", string(s), program)
+	}
+	if err != nil || s != "systemd" {
+		return err
+	}
+	mounts, err := mountinfo.Read()
+	if err != nil {
+		return err
+	}
+	dirs := writable(all, mounts)
+	if err := dist.AllowGateway("/", dirs, capabilitiesFor(all, len(dirs) > 0)); err != nil {
+		return err
+	}
+	_, err = manage(ctx, "systemctl", "daemon-reload")
+	return err
+}
+
+// doors returns the real paths of the directories that clients write to.
+func doors(all []daemon.Addition) (dirs []string) {
+	for _, a := range all {
+		for _, dir := range []string{a.Dav, a.S3, a.SFTP} {
+			if dir != "" {
+				dirs = append(dirs, realPath(dir))
+			}
+		}
+	}
+	return dirs
+}
+
+func realPath(path string) string {
+	if resolved, err := filepath.EvalSymlinks(path); err == nil {
+		return resolved
+	}
+	return path
+}
+
+func within(path string, dirs ...string) bool {
+	return slices.ContainsFunc(dirs, func(dir string) bool { return strings.HasPrefix(path+"/", strings.TrimSuffix(dir, "/")+"/") })
+}
+
+// writable returns where the service may write. That includes the colony from the first addition
+// on, so that a later drive needs no restart. The daemon's socket gives it as much anyway.
+func writable(all []daemon.Addition, mounts []mountinfo.Mount) (dirs []string) {
+	if len(all) == 0 {
+		return nil
+	}
+	for _, m := range mounts {
+		// systemd starts no unit that names a mount whose daemon is stopped.
+		if above := filepath.Dir(m.Point); m.Type == "fuse.honeyant" && within(above, "/srv", "/mnt", "/media") {
+			dirs = append(dirs, above)
+		} else if m.Type == "fuse.honeyant" {
+			dirs = append(dirs, m.Point)
+		}
+	}
+	for _, dir := range doors(all) {
+		if !within(dir, dirs...) {
+			dirs = append(dirs, dir)
+		}
+	}
+	slices.Sort(dirs)
+	return slices.Compact(dirs)
+}
+
+var capabilityBits = map[string]uint{
+	"CAP_CHOWN": unix.CAP_CHOWN, "CAP_DAC_OVERRIDE": unix.CAP_DAC_OVERRIDE, "CAP_FOWNER": unix.CAP_FOWNER,
+	"CAP_SETUID": unix.CAP_SETUID, "CAP_SETGID": unix.CAP_SETGID, "CAP_KILL": unix.CAP_KILL,
+}
+
+func capabilitiesFor(all []daemon.Addition, writes bool) (names []string) {
+	if writes {
+		names = []string{"CAP_CHOWN", "CAP_DAC_OVERRIDE", "CAP_FOWNER"}
+	}
+	if slices.ContainsFunc(all, func(a daemon.Addition) bool { return a.Terminal != "" && a.Terminal != "root" }) {
+		names = append(names, "CAP_SETUID", "CAP_SETGID", "CAP_KILL")
+	}
+	return names
+}
+
+var boundingSet = regexp.MustCompile(`(?m)^CapBnd:\s*(\w+)`)
+
+// confines reports whether the service's process lacks a right that the additions need. It asks
+// the kernel, since the unit's files may have changed after the start.
+func (s service) confines(pid int, adds []daemon.Addition) bool {
+	proc := "/proc/" + strconv.Itoa(pid)
+	if group, _ := os.ReadFile(proc + "/cgroup"); s != "systemd" || !strings.Contains(string(group), "/"+serviceName+".service") {
+		return false
+	}
+	dirs := doors(adds)
+	var has uint64
+	status, _ := os.ReadFile(proc + "/status") // a process that is gone has no rights
+	if found := boundingSet.FindSubmatch(status); found != nil {
+		has, _ = strconv.ParseUint(string(found[1]), 16, 64)
+	}
+	lacks := func(name string) bool { return has&(1<<capabilityBits[name]) == 0 }
+	readOnly := func(dir string) bool {
+		var fs unix.Statfs_t
+		return unix.Statfs(proc+"/root"+dir, &fs) != nil || fs.Flags&unix.ST_RDONLY != 0
+	}
+	return slices.ContainsFunc(capabilitiesFor(adds, len(dirs) > 0), lacks) || slices.ContainsFunc(dirs, readOnly)
+}
+
+// check refuses paths that the service cannot see.
+func (s service) check(adds []daemon.Addition) error {
+	for _, a := range adds {
+		for _, path := range []string{a.Root, a.Dav, a.S3, a.SFTP, a.Users} {
+			if s == "systemd" && path != "" && within(realPath(path), "/tmp", "/var/tmp") {
+				return fmt.Errorf("the service has temporary directories of its own, and would not see %s: move it, or use honeyant gateway run", path)
+			}
+		}
+	}
+	return nil
+}
