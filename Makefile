@@ -163,8 +163,8 @@ bin/h2spec:
 gateway-tools: bin/h2spec ## h2spec, sslscan, testssl and slowhttptest against the gateway (apt-get install sslscan testssl.sh slowhttptest)
 	PATH=$(CURDIR)/bin:$$PATH HONEYANT_GATEWAY_TOOLS=yes $(TEST) -count=1 -v -timeout 40m -run 'H2spec|Sslscan|Testssl|Slowhttptest' ./test/gateway
 
-systemd: build ## the units under a real systemd in a container, and a fleet of them over ssh: up, upgrade, down (needs root; apt-get install systemd-container openssh-server curl needrestart nftables sudo)
-	HONEYANT_SYSTEMD=yes $(TEST) -count=1 -v -timeout 20m ./test/systemd
+systemd: build ## the units under a real systemd in a container, and a fleet of them over ssh: up, upgrade, down, the README's table (needs root; apt-get install systemd-container openssh-server curl needrestart nftables sudo samba samba-vfs-modules smbclient libnfs-utils)
+	HONEYANT_SYSTEMD=yes $(TEST) -count=1 -v -timeout 40m ./test/systemd
 
 .PHONY: mixed
 mixed: bin/honeyant ## a fleet of Debian, BusyBox with OpenRC, and emulated arm64 (needs what systemd needs, and qemu-user-static)
