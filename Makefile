@@ -45,6 +45,7 @@ test: ## unit tests and simulated colonies: after every change
 test-root: ## real mounts, kills, upgrades, Linux 6.1 and three minutes of torture: before a merge (needs root, /dev/fuse and the packages in .ci/run)
 	$(MAKE) test PACKAGES=./frontend/fuse
 	$(MAKE) mounts posix upgrade
+	$(MAKE) nat
 	$(MAKE) kills KILLS=3
 	$(MAKE) kernels KERNELS=6.1 SUITES='100 mmap xattr/file'
 	$(MAKE) nfs NFS='-test.short -test.skip Speed'
@@ -108,6 +109,10 @@ KILLS ?= 100
 kills: bin/honeyant ## kill the daemon KILLS times per transport under PostgreSQL, an editor and a long copy (needs root, /dev/fuse; apt-get install postgresql)
 	HONEYANT_BIN=$(abspath bin/honeyant) HONEYANT_KILLS=$(KILLS) HONEYANT_POSTGRES=yes $(TEST) -count=1 -v -timeout 1h -run MountsOutliveKills ./node
 
+.PHONY: nat
+nat: bin/honeyant ## a colony with two machines behind routers that masquerade (needs root, /dev/fuse; apt-get install nftables)
+	HONEYANT_BIN=$(abspath bin/honeyant) $(TEST) -count=1 -timeout 10m -run BehindNAT ./test/namespaces
+
 ENTRIES ?= 100000
 entries: build ## a directory of ENTRIES names in a colony of three, listed while it changes (needs root)
 	HONEYANT_ENTRIES=$(ENTRIES) $(TEST) -count=1 -v -timeout 2h -run ManyEntries ./test/namespaces
@@ -125,7 +130,7 @@ pjdfstest: build ## pjdfstest on a mount, if a built copy is in PJDFSTEST (needs
 DURATION ?= 3m
 PROGRAM ?= bin/honeyant
 TORTURE = -duration=$(DURATION) $(SEED:%=-seed=%) $(FAULTS:%=-faults=%) $(WORKLOADS:%=-workloads=%) $\
-  $(MACHINES:%=-machines=%) $(VICTIMS:%=-victims=%) $(LENGTHS:%=-lengths=%)
+  $(MACHINES:%=-machines=%) $(VICTIMS:%=-victims=%) $(LENGTHS:%=-lengths=%) $(NAT:%=-nat=%)
 .PHONY: torture torture-kernel
 torture: $(PROGRAM) ## checked programs on machines that fail at random, for DURATION; see doc/internals/testing.md (needs root, /dev/fuse)
 	HONEYANT_BIN=$(abspath $(PROGRAM)) unshare --mount $(TEST) -count=1 -v -timeout 0 ./test/torture $(TORTURE)

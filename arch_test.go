@@ -27,7 +27,7 @@ var layers = []struct {
 	{1, "kv"}, {1, "rpc"}, {1, "config"}, {1, "disk"}, {1, "bucket"},
 	{2, "meta"}, {2, "chunk"}, {2, "placement"}, {2, "bench"},
 	{3, "consensus"}, {3, "cluster"}, {3, "replica"}, {3, "diskcache"}, {3, "linked"}, {3, "backup"}, {3, "internal/fence"}, {3, "internal/handover"},
-	{4, "volume"}, {4, "maintenance"}, {4, "advice"}, {4, "transfer"}, {4, "snapshot"}, {4, "trash"},
+	{4, "volume"}, {4, "maintenance"}, {4, "advice"}, {4, "transfer"}, {4, "snapshot"}, {4, "trash"}, {4, "internal/nat"},
 	{5, "frontend"}, {5, "gateway"}, {5, "admin"}, {5, "alerts"}, {5, "vm"}, {5, "internal/door"},
 	{6, "node"}, {6, "doctor"}, {6, "fleet"}, {6, "internal/mounts"},
 	{7, "clustertest"}, {7, "internal/testcolony"}, {7, "internal/strict"}, {7, "cmd"}, {7, "test"},

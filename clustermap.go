@@ -74,11 +74,17 @@ func (s StoreState) String() string {
 type Node struct {
 	ID      NodeID
 	Name    string
-	Address string // host:port of its one port
+	Address string // host:port of its one port, or NAT
 	Zone    string
 	State   NodeState
 	Role    Role
 }
+
+// NAT is the address of a machine that nobody can connect to. It opens all its connections itself.
+const NAT = "nat"
+
+// BehindNAT reports whether the machine's address is NAT.
+func (n Node) BehindNAT() bool { return n.Address == NAT }
 
 // SameZone reports whether two machines fail together as far as people have said so. How they write
 // a zone's name does not matter; all machines without one are in the same.

@@ -30,6 +30,10 @@ type Status struct {
 	Lost      []LostWrite    `json:"lost_writes,omitempty"`    // of this node, in the last day, the newest first
 	Memory    MemoryStatus   `json:"memory"`                   // of this node
 	UptimeSec float64        `json:"uptime_seconds"`
+
+	Paths []PathStatus `json:"paths,omitempty"` // of machines behind NAT; all other pairs connect directly
+	// BesidesRelays is what CanLose would be if no relay could fail. It is 0 unless that is more.
+	BesidesRelays int `json:"can_lose_besides_relays,omitempty"`
 }
 
 // Finding is a problem or a note about the colony's health.

@@ -90,6 +90,7 @@ func Judge(s *Snapshot, set *Settings, standing []string) []Finding {
 	v.disks()
 	v.chunks()
 	v.copies()
+	v.relays()
 	v.buckets()
 	v.pausedJobs()
 	v.heldFormats()

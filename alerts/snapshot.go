@@ -14,6 +14,7 @@ type Snapshot struct {
 	Machines  []Machine // those that were removed are not among them
 	Chunks    Chunks
 	Voters    Voters
+	Weakest   Path
 	Backup    Backup
 	Room      Room
 	Buckets   []Bucket

@@ -119,7 +119,7 @@ func (b *AddressBook) Hear(node honeyant.NodeID, address string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	e := b.entry(node)
-	if _, _, err := net.SplitHostPort(address); err != nil || len(address) > mostAddress || address == e.good || slices.Contains(e.claims, address) {
+	if _, _, err := net.SplitHostPort(address); err != nil && address != honeyant.NAT || len(address) > mostAddress || address == e.good || slices.Contains(e.claims, address) {
 		return
 	}
 	if e.claims = append(e.claims, address); len(e.claims) > mostClaims {

@@ -116,6 +116,11 @@ func told(err error) error {
 	return honeyant.E(opJoin, honeyant.Unavailable, "", errors.New("the cluster cannot let anybody in just now: try again, and if it stays so look into a member's log"))
 }
 
+// NATLevel is the level from which all members can reach a machine behind NAT.
+const NATLevel = 3
+
+var errNoNAT = errors.New("a machine behind NAT needs format level 3; upgrade all machines, and run honeyant upgrade --finish")
+
 // opJoin marks what the leader says of a request for the one who made it.
 const opJoin = "cluster.Join"
 
@@ -140,7 +145,11 @@ func (t *Tracker) admit(ctx context.Context, raw []byte) ([]byte, error) {
 	if copy(token.Secret[:], req.Secret) != len(token.Secret) {
 		return nil, honeyant.E(op, honeyant.Invalid, "token", nil)
 	}
-	if host, _, err := net.SplitHostPort(req.Member.Address); err != nil || host == "" {
+	if req.Member.Address == honeyant.NAT {
+		if s, ok := t.levels(time.Now()); ok && s.Level < NATLevel {
+			return nil, honeyant.E(op, honeyant.Conflict, req.Member.Name, errNoNAT)
+		}
+	} else if host, _, err := net.SplitHostPort(req.Member.Address); err != nil || host == "" {
 		return nil, honeyant.E(op, honeyant.Invalid, req.Member.Address, errors.New("the node's address must be host:port"))
 	}
 	pub, err := x509.MarshalPKIXPublicKey(csr.PublicKey)
@@ -205,7 +214,7 @@ func (t *Tracker) check(ctx context.Context, req *joinRequest, tokenHash []byte)
 		return nil
 	}
 	for _, n := range t.published.Nodes {
-		if h := t.nodes[n.ID]; n.Address == m.Address && h != nil && h.spoke && !h.down {
+		if h := t.nodes[n.ID]; n.Address == m.Address && !n.BehindNAT() && h != nil && h.spoke && !h.down {
 			return honeyant.E(op, honeyant.Conflict, m.Address, fmt.Errorf(
 				"%s answers at that address: say another --listen or --advertise; if this machine was %s before, stop its daemon and wait until `honeyant node ls` calls it down", n.ID, n.ID))
 		}

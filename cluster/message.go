@@ -23,6 +23,7 @@ const (
 // Limits of what the messages carry.
 const (
 	mostStores = 4096     // of one node
+	mostLines  = 4096     // likewise
 	mostDER    = 16 << 10 // bytes of a certificate or signing request
 )
 
@@ -56,6 +57,8 @@ type Report struct {
 	UptimeSecs uint64 // of the daemon
 	Stores     []StoreUsage
 	Level      wire.Level // of formats that it writes at present; of level 2
+	// Lines are the members through which a node behind NAT can be reached now; of level 3.
+	Lines []honeyant.NodeID
 }
 
 func (r *Report) fields(c *wire.Codec) {
@@ -71,6 +74,9 @@ func (r *Report) fields(c *wire.Codec) {
 	if c.Since(2) {
 		wire.Uint(c, &r.Level)
 		wire.Extend(c, r.Stores, func(c *wire.Codec, u *StoreUsage) { c.String(&u.Path, 4096) })
+	}
+	if c.Since(3) {
+		wire.Slice(c, &r.Lines, mostLines, func(c *wire.Codec, id *honeyant.NodeID) { wire.Uint(c, id) })
 	}
 }
 

@@ -32,6 +32,7 @@ type Options struct {
 	Buckets  http.RoundTripper    // the S3 server, if the test has one
 	Seed     uint64               // 0: HONEYANT_SEED, or any
 	Level    wire.Level           // of the formats at the start; 0: the newest
+	NAT      []honeyant.NodeID    // these machines are behind NAT, and know it
 }
 
 // Cluster is a colony in one bubble. Its methods are for the test's own goroutine unless
@@ -121,12 +122,22 @@ func (c *Cluster) found() {
 // Join lets one more machine join, and starts it.
 func (c *Cluster) Join() *Host {
 	c.TB.Helper()
+	h, err := c.TryJoin()
+	c.check(err)
+	return h
+}
+
+// TryJoin is Join for a machine that may be refused.
+func (c *Cluster) TryJoin() (*Host, error) {
+	c.TB.Helper()
 	id := honeyant.NodeID(len(c.hosts) + 1)
 	var join admin.Join
 	c.check(c.Leader().Command("token.create", admin.TokenRequest{}, &join))
 	h := c.newHost(id)
-	c.check(h.join(join))
-	return c.Start(id)
+	if err := h.join(join); err != nil {
+		return nil, err
+	}
+	return c.Start(id), nil
 }
 
 // Host returns the machine of a node.
@@ -177,6 +188,15 @@ func (c *Cluster) Move(id honeyant.NodeID, addr string) {
 	c.check(err)
 	h.Addr, cfg.Listen = addr, addr
 	c.check(config.Write(h.dir, cfg))
+}
+
+// Advertise changes that setting of a stopped node.
+func (c *Cluster) Advertise(id honeyant.NodeID, address string) {
+	c.TB.Helper()
+	cfg, err := config.Load(c.hosts[id].dir)
+	c.check(err)
+	cfg.Advertise = address
+	c.check(config.Write(c.hosts[id].dir, cfg))
 }
 
 // Stop ends a node as SIGTERM does.

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -132,6 +133,10 @@ func (h *Host) place() (node.Place, error) {
 	cfg.Dir, cfg.Name, cfg.Listen = h.dir, h.ID.String(), h.Addr
 	cfg.Stores = []config.Store{{Path: h.dir + "/store", Capacity: config.Size(h.c.o.Capacity)}}
 	cfg.Memory = config.MinMemory
+	if slices.Contains(h.c.o.NAT, h.ID) {
+		cfg.Advertise = honeyant.NAT
+		h.c.World.Hide(h.ID, true)
+	}
 	if h.c.o.Tune != nil {
 		h.c.o.Tune(cfg)
 	}
@@ -217,6 +222,7 @@ type network struct {
 
 type rpcNode interface {
 	rpc.Network
+	rpc.Tunneler
 	Recheck(authorize func(honeyant.NodeID) error)
 	Close() error
 }

@@ -151,6 +151,9 @@ func resolve(ctx context.Context, hostPort string) []netip.Addr {
 func (c *Config) AddressDoubts(ctx context.Context) []string { return c.addressDoubts(ctx, readView()) }
 
 func (c *Config) addressDoubts(ctx context.Context, v view) (doubts []string) {
+	if c.Advertise == honeyant.NAT {
+		return nil
+	}
 	listen, port, _ := net.SplitHostPort(c.Listen)
 	on, err := netip.ParseAddr(listen)
 	if err == nil && on.IsLoopback() || listen == "localhost" {
@@ -172,6 +175,14 @@ func (c *Config) addressDoubts(ctx context.Context, v view) (doubts []string) {
 		}
 	}
 	return append(doubts, "This machine has no address "+list[0].String()+" (--advertise "+c.Advertise+"): the others reach it only if a router passes that port on to it.")
+}
+
+// ParseAdvertise is ParseAddress for the setting advertise, which may also be honeyant.NAT.
+func ParseAdvertise(text, port string) (string, error) {
+	if strings.EqualFold(strings.TrimSpace(text), honeyant.NAT) {
+		return honeyant.NAT, nil
+	}
+	return ParseAddress(text, port)
 }
 
 // ParseAddress normalises user input to host:port. It accepts a host with or without a port, an

@@ -20,7 +20,7 @@ type Config struct {
 
 	Name      string // of this machine, for people
 	Listen    string // host:port
-	Advertise string // host:port where others reach this node; empty: see Address
+	Advertise string // host:port where others reach this node, or honeyant.NAT; empty: see Address
 	Zone      string // machines of a zone fail together; empty: one zone for all
 	Stores    []Store
 	Mounts    []Mount

@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/honeyant/honeyant"
 )
 
 // maxLabel is the longest name of a machine, zone or volume.
@@ -29,7 +31,7 @@ func (c *Config) faults() Faults {
 	if _, fault := hostPort(c.Listen); fault != "" {
 		f.add("listen", "%s", fault)
 	}
-	if c.Advertise != "" {
+	if c.Advertise != "" && c.Advertise != honeyant.NAT {
 		host, fault := hostPort(c.Advertise)
 		if ip, err := netip.ParseAddr(host); fault == "" && (host == "" || err == nil && ip.IsUnspecified()) {
 			fault = fmt.Sprintf("other machines cannot connect to %q: use this machine's own address", c.Advertise)

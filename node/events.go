@@ -69,6 +69,7 @@ func (n *Node) superseded(incarnation uint32) {
 // mapChanged follows the map: removed nodes are cut off, stores follow the incarnation.
 func (n *Node) mapChanged(_, now *honeyant.Map) {
 	n.net.Recheck()
+	n.hub.MapChanged()
 	if mine := n.quorum.Incarnation(); mine != 0 && uint64(now.Incarnation) > mine {
 		// A node with metadata of the new incarnation knows it before the map does.
 		n.superseded(now.Incarnation)

@@ -17,6 +17,7 @@ import (
 	"github.com/honeyant/honeyant/consensus"
 	"github.com/honeyant/honeyant/internal/memcap"
 	"github.com/honeyant/honeyant/internal/mounts"
+	"github.com/honeyant/honeyant/internal/nat"
 	"github.com/honeyant/honeyant/internal/turn"
 	"github.com/honeyant/honeyant/linked"
 	"github.com/honeyant/honeyant/meta"
@@ -71,6 +72,7 @@ type Node struct {
 	address   *ownAddress
 	book      *cluster.AddressBook // where this node reaches the others
 	net       *finder
+	hub       *nat.Hub
 	calls     calls
 	agent     *cluster.Agent
 	colony    *membership
@@ -264,7 +266,8 @@ func (n *Node) openNetwork(context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	n.net = &finder{Network: port, book: n.book, known: n.colony.Map,
+	n.hub = n.newHub(port)
+	n.net = &finder{Network: &natPort{port, n.hub}, book: n.book, known: n.colony.Map,
 		compare: func(ctx context.Context, id honeyant.NodeID) error { return n.quorum.Compare(ctx, id) }}
 	return nil
 }

@@ -88,6 +88,7 @@ func (n *Node) serveProtocols(context.Context) error {
 	n.start(func(ctx context.Context) {
 		replica.NewServer(n.chunks).Serve(ctx, n.net.Listen(rpc.ProtoChunk))
 	})
+	n.start(n.hub.Run)
 	n.start(n.measurer.serve)
 	n.start(n.archive.loadLinks)
 	n.agent.Start()
@@ -149,7 +150,7 @@ func (n *Node) storeUp(id honeyant.StoreID) bool {
 func (n *Node) report() cluster.Report {
 	applied, _ := n.database.AppliedIndex()
 	return cluster.Report{Version: version.Text(), Feature: featureLevel, Level: n.level(), Applied: applied, MemTotal: memoryTotal(), MemUsed: residentBytes(),
-		UptimeSecs: uint64(time.Since(n.began).Seconds()), Stores: n.stores.usage()}
+		UptimeSecs: uint64(time.Since(n.began).Seconds()), Stores: n.stores.usage(), Lines: n.hub.Lines()}
 }
 
 // level returns the format level that this node writes.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"github.com/honeyant/honeyant"
@@ -54,7 +55,7 @@ func (p *Place) configure() (*config.Config, error) {
 	}
 	if p.Advertise != "" {
 		_, port, _ := net.SplitHostPort(c.Listen)
-		if c.Advertise, err = config.ParseAddress(p.Advertise, port); err != nil {
+		if c.Advertise, err = config.ParseAdvertise(p.Advertise, port); err != nil {
 			return nil, err
 		}
 	}
@@ -110,6 +111,10 @@ const joinDeadline = time.Minute
 // Init creates a colony in p.Dir and returns the address and token for joining it. It can be
 // repeated after an interruption. Kinds: Exist if the directory belongs to a colony, Invalid.
 func Init(ctx context.Context, p Place) (admin.Join, error) {
+	if c, err := p.configure(); err == nil && c.Advertise == honeyant.NAT { // prepare reports errors
+		return admin.Join{}, honeyant.E("node.Init", honeyant.Invalid, c.Advertise,
+			errors.New("no machine could join one behind NAT; run init on a machine that the others can reach, and join this one with --advertise nat"))
+	}
 	if _, err := p.prepare(); err != nil {
 		return admin.Join{}, err
 	}
@@ -166,6 +171,9 @@ func Join(ctx context.Context, p Place, join admin.Join) (JoinReply, error) {
 		Dir: layout.Identity(), Address: peer, Token: join.Token, Dial: p.Parts.DialJoin, DiskKey: p.Parts.key,
 		Member: cluster.Member{Name: c.Name, Address: address, Zone: c.Zone},
 	})
+	if address == honeyant.NAT && errors.Is(err, honeyant.Invalid) && strings.Contains(err.Error(), "must be host:port") {
+		return JoinReply{}, fmt.Errorf("%w\nThe colony's version cannot reach machines behind NAT: upgrade it first", err)
+	}
 	if err != nil {
 		return JoinReply{}, err
 	}
@@ -188,7 +196,7 @@ func Join(ctx context.Context, p Place, join admin.Join) (JoinReply, error) {
 func sameAddress(m *honeyant.Map, id honeyant.NodeID) (other string) {
 	self, ok := m.Node(id)
 	for _, n := range m.Nodes {
-		if ok && n.ID != id && n.State != honeyant.NodeRemoved && n.Address == self.Address {
+		if ok && n.ID != id && n.State != honeyant.NodeRemoved && n.Address == self.Address && !n.BehindNAT() {
 			other = n.ID.String()
 		}
 	}

@@ -40,7 +40,7 @@ const (
 
 // protocols are those that can be listened to.
 func protocols() []Proto {
-	return []Proto{ProtoRaft, ProtoMeta, ProtoChunk, ProtoControl, ProtoCache, ProtoMirror, ProtoJoin, ProtoBench, ProtoProgram}
+	return []Proto{ProtoRaft, ProtoMeta, ProtoChunk, ProtoControl, ProtoCache, ProtoMirror, ProtoJoin, ProtoBench, ProtoRelay, ProtoProgram}
 }
 
 // NewTLS serves the port ln, which it owns from now on, until Close.
@@ -130,6 +130,15 @@ func (t *TLS) Recheck() {
 // Dial connects and proves both ends [R1]. Errors: Permission if somebody else than node
 // answers or it is not authorized, Unavailable for all that may pass.
 func (t *TLS) Dial(ctx context.Context, addr string, node honeyant.NodeID, p Proto) (Conn, error) {
+	raw, err := dialTCP(ctx, addr, t.silence(p))
+	if err != nil {
+		return nil, honeyant.E("rpc.Dial", honeyant.Unavailable, addr, err)
+	}
+	return t.outgoing(ctx, raw, addr, node, p)
+}
+
+// outgoing shakes hands with a server.
+func (t *TLS) outgoing(ctx context.Context, raw net.Conn, addr string, node honeyant.NodeID, p Proto) (Conn, error) {
 	const op = "rpc.Dial"
 	cfg := baseConfig(p)
 	var peer honeyant.NodeID
@@ -146,10 +155,6 @@ func (t *TLS) Dial(ctx context.Context, addr string, node honeyant.NodeID, p Pro
 			err = honeyant.E(op, honeyant.Permission, addr, fmt.Errorf("%s answers, not %s", peer, node))
 		}
 		return err
-	}
-	raw, err := dialTCP(ctx, addr, t.silence(p))
-	if err != nil {
-		return nil, honeyant.E(op, honeyant.Unavailable, addr, err)
 	}
 	c, err := t.shake(ctx, raw, func(b *batchConn) *tls.Conn { return tls.Client(b, cfg) })
 	if err != nil {
@@ -169,7 +174,7 @@ const raftSilence = time.Minute
 
 // silence returns how long a peer may be silent on a connection of the protocol.
 func (t *TLS) silence(p Proto) time.Duration {
-	if p == ProtoRaft {
+	if p == ProtoRaft || p == ProtoRelay { // which may carry Raft
 		return max(t.o.Keepalive, raftSilence)
 	}
 	return t.o.Keepalive

@@ -28,7 +28,7 @@ func (p *placeFlags) add(c *cobra.Command) {
 	f.StringVar(&p.name, "name", "", "name of this machine (default: its host name)")
 	f.StringVar(&p.listen, "listen", "", "address to listen on (default 0.0.0.0:7268: all IPv4 and IPv6 addresses)")
 	f.StringVar(&p.advertise, "advertise", "", "address that other machines connect to (default: detected from the route); with join, "+
-		"\"seen\" uses the address that the colony sees")
+		"\"seen\" uses the address that the colony sees, and \"nat\" is for a machine that nobody can connect to")
 	f.StringVar(&p.zone, "zone", "", "zone of this machine: copies go to different zones first")
 	f.StringVar(&p.capacity, "capacity", "", "how much of the disk to share, such as 20GiB (default: all but a reserve; 0: only mount)")
 	f.StringVar(&p.keyFile, "key-file", "", "encrypt what this machine stores with the key in this file (see: honeyant help encryption)")

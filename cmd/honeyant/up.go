@@ -65,7 +65,7 @@ func newUp(o *options) *cobra.Command {
 			"machines join the colony of the other named machines, or else this machine's colony. If " +
 			"there is none, they form a new one.\n\n" +
 			"Each machine gets an address at which all others reach it: a private one, that of a VPN, or " +
-			"the one that you gave to ssh. Afterwards status, node ls, policy and the like work on this " +
+			"the one that you gave to ssh. Machines behind NAT need none if one other has one. Afterwards status, node ls, policy and the like work on this " +
 			"machine too, over ssh.\n\n" +
 			"It uses your ssh configuration, keys and jump hosts. The remote user must be root or have " +
 			"passwordless sudo.",
@@ -105,6 +105,7 @@ func newUp(o *options) *cobra.Command {
 			showHealth(os.Stdout, &s)
 			fmt.Println()
 			showNodes(os.Stdout, s.Nodes)
+			showPaths(os.Stdout, s.Paths)
 			return nil
 		},
 	}
@@ -112,7 +113,7 @@ func newUp(o *options) *cobra.Command {
 	c.Flags().StringVar(&plan.Capacity, "capacity", "", "how much of its disk each new machine shares, such as 20GiB (default: all but a reserve)")
 	c.Flags().StringVar(&plan.Memory, "memory", "", "memory cap of each new machine, such as 96MiB (default: 20 % of RAM, at least 96 MiB)")
 	c.Flags().StringVar(&keyFile, "key-file", "", "encrypt new machines with the key in this local file; run it again after a machine reboots")
-	c.Flags().StringToStringVar(&advertise, "advertise", nil, "HOST=ADDRESS at which the others reach that machine (default: found by trying)")
+	c.Flags().StringToStringVar(&advertise, "advertise", nil, "HOST=ADDRESS at which the others reach that machine, or HOST=nat (default: found by trying)")
 	c.Flags().StringVar(&plan.Replace, "replace", "", "dead node to remove for good once the new machines have joined")
 	c.Flags().BoolVar(&plan.Gateway, "gateway", false, "also install honeyant-gateway, from beside this program; it stays off until you add a site")
 	c.Flags().BoolVarP(&plan.DryRun, "dry-run", "n", false, "check the machines and show what would be done")

@@ -191,6 +191,9 @@ func (f *createFlags) meet(members *colony) (uint16, error) {
 	if err != nil {
 		return 0, err
 	}
+	if f.address == "" && self.Address == honeyant.NAT {
+		return 0, command.Usagef("this machine is behind NAT, so new machines cannot download the program from it; run the command on one that they can reach")
+	}
 	if f.address == "" {
 		f.address = self.Address
 	}

@@ -156,7 +156,10 @@ func Judge(f Facts) Verdict {
 
 // fault returns the worst fault but silence.
 func (f *Facts) fault() Verdict {
-	if best := f.bestLink(); best.certain() {
+	if best := f.bestLink(); best.certain() && f.Node.BehindNAT() {
+		return Verdict{Fault: Unreachable, Useless: best.For, Cause: "It runs behind NAT, but does not call back when other machines ask for a connection.",
+			Do: "Check that its router lets it open new connections to their ports. If it does, check the MTU: large packets may get lost."}
+	} else if best.certain() {
 		return Verdict{Fault: Unreachable, Useless: best.For,
 			Cause: fmt.Sprintf("It runs, but other machines cannot connect to it at %s.", f.Node.Address),
 			Do:    "Open that port in the firewalls of the machine and the provider. If it is open, check the MTU: large packets may get lost."}
@@ -183,7 +186,11 @@ func (f *Facts) fault() Verdict {
 			Do: "Delete other files on that disk, or make it larger."}
 	}
 	if i := slices.IndexFunc(f.Links, Link.certain); i >= 0 {
-		return Verdict{Fault: Cut, Cause: fmt.Sprintf("%s cannot connect to it at %s, though another machine can.", f.Links[i].From, f.Node.Address),
+		at := "at " + f.Node.Address
+		if f.Node.BehindNAT() {
+			at = "behind its NAT"
+		}
+		return Verdict{Fault: Cut, Cause: fmt.Sprintf("%s cannot connect to it %s, though another machine can.", f.Links[i].From, at),
 			Do: "Check the firewalls, the route and the MTU between the two."}
 	}
 	if len(f.Missing) > 0 {

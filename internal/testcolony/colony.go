@@ -63,6 +63,7 @@ type Options struct {
 	Namespaces bool   // a network namespace for each machine, which network faults need
 	Detect     bool   // the machines find their own addresses
 	Subnet     string // of the namespaces, without the last number; default 203.0.113
+	NAT        int    // so many of the last machines with a store have a router that masquerades
 
 	DiskMiB int // an ext4 image for each machine, which disk faults need
 	// Attach mounts the formatted m.Image at m.Disk. Default: through a loop device.
@@ -133,6 +134,9 @@ func (o Options) Check() error {
 	}
 	if o.Namespaces {
 		tools = append(tools, "ip", "nsenter")
+	}
+	if o.NAT > 0 {
+		tools = append(tools, "nft")
 	}
 	if o.DiskMiB > 0 {
 		tools, devices = append(tools, "losetup", "mkfs.ext4", "fsfreeze"), append(devices, "/dev/loop-control")

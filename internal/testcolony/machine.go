@@ -62,7 +62,9 @@ func (c *Colony) newMachine(i int, program string) *Machine {
 func (m *Machine) Place() []string {
 	o := m.Colony.options
 	args := []string{"--name", m.Name, "--memory", cmp.Or(o.Memory, "96MiB")}
-	if !o.Detect {
+	if m.BehindNAT() {
+		args = append(args, "--advertise", "nat")
+	} else if !o.Detect {
 		args = append(args, "--listen", m.Address, "--advertise", m.Address)
 	}
 	switch {

@@ -59,7 +59,7 @@ func (c *Colony) makeBridge() error {
 	script := []string{"netns add " + br, "-n " + br + " link add br0 up type bridge"}
 	for _, m := range c.Machines {
 		m.Address = fmt.Sprint(m.host(), ":", port)
-		ns := m.Namespace()
+		ns := m.wanNamespace()
 		script = append(script,
 			"netns add "+ns,
 			fmt.Sprintf("-n %s link add %s up master br0 type veth peer name eth0 netns %s", br, m.Name, ns),
@@ -75,6 +75,13 @@ func (c *Colony) makeBridge() error {
 	for _, line := range script {
 		if err := ip(line); err != nil {
 			return err
+		}
+	}
+	for _, m := range c.Machines {
+		if m.BehindNAT() {
+			if err := m.makeHome(); err != nil {
+				return err
+			}
 		}
 	}
 	return nil
@@ -114,7 +121,7 @@ func listenIn(namespace, address string) (net.Listener, error) {
 }
 
 func (m *Machine) neighbour(to *Machine, hardware string) string {
-	return fmt.Sprintf("-n %s neigh replace %s lladdr %s dev eth0 nud permanent", m.Namespace(), to.host(), hardware)
+	return fmt.Sprintf("-n %s neigh replace %s lladdr %s dev eth0 nud permanent", m.wanNamespace(), to.host(), hardware)
 }
 
 func ip(args string) error { return Run("ip", strings.Fields(args)...) }

@@ -31,6 +31,9 @@ type picture struct {
 	now     *alerts.Snapshot
 	buckets []admin.BucketStatus
 	links   []admin.LinkUsage
+
+	paths         []admin.PathStatus
+	besidesRelays int // machines that may fail, if the relays allow fewer
 }
 
 // health draws the picture of the colony for status and the alerts. It runs on the leader.
@@ -80,6 +83,7 @@ func (h *health) look(ctx context.Context, fresh bool) (*picture, error) {
 		p.spare.Machines, copied.whole = 0, false
 	}
 	p.doubts, p.spare.Doubt = list, cmp.Or(list...)
+	weakest := p.countRelays(seen, fit, h.tracker.Reports())
 	p.measure(&trees[0])
 	if bin, err := h.leaderTrash.bin().Status(); err == nil { // else the colony has none
 		p.room.Trash = int64(bin.Used.Bytes)
@@ -99,6 +103,7 @@ func (h *health) look(ctx context.Context, fresh bool) (*picture, error) {
 		one.Warning, one.Short = t.warning(p.m)
 		s.Trees = append(s.Trees, one)
 	}
+	s.Weakest = weakest
 	s.Voters.MayLose = h.voters.spare(ctx)
 	text, alone := h.voters.mirrorText(len(s.Servers()), func(id honeyant.NodeID) bool { return holdsAll(trees, &copied, id) })
 	s.Voters.Mirror = text

@@ -114,7 +114,10 @@ func (nc *nodeCommands) drainProgress(ctx context.Context, req Target) (DrainPro
 }
 
 func (nc *nodeCommands) removeNode(ctx context.Context, req RemoveRequest) (admin.None, error) {
-	one, _, err := nc.roster.find(req.Node)
+	one, m, err := nc.roster.find(req.Node)
+	if err == nil {
+		err = mayLoseRelay(m, one)
+	}
 	if err != nil {
 		return admin.None{}, err
 	}

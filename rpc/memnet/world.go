@@ -36,6 +36,8 @@ type World struct {
 	addrs map[string]*Node
 	links map[direction]link
 	conns map[*conn]struct{} // the dialing end of every connection that is open
+
+	hidden map[honeyant.NodeID]bool // see Hide
 }
 
 // direction is a link one way.
@@ -56,6 +58,7 @@ var errReset = errors.New("connection reset by peer")
 func New() *World {
 	w := &World{
 		nodes: map[honeyant.NodeID]*Node{}, addrs: map[string]*Node{}, links: map[direction]link{}, conns: map[*conn]struct{}{},
+		hidden: map[honeyant.NodeID]bool{},
 	}
 	w.cond = sync.NewCond(&w.mu)
 	return w
@@ -288,7 +291,7 @@ func (n *Node) Dial(ctx context.Context, addr string, node honeyant.NodeID, p rp
 		if there.reset || back.reset {
 			return nil, honeyant.E(op, honeyant.Unavailable, addr, errors.New("connection refused"))
 		}
-		if to.dark || there.cut || back.cut {
+		if to.dark || w.hidden[to.id] || there.cut || back.cut {
 			w.cond.Wait()
 			continue
 		}
@@ -327,6 +330,8 @@ type listener struct {
 	proto  rpc.Proto
 	queue  []*conn
 	closed bool
+
+	tunnels []*tunnel // wait like queue
 }
 
 // Accept waits for the next connection.
@@ -334,11 +339,16 @@ func (l *listener) Accept() (rpc.Conn, error) {
 	w := l.node.world
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	for !l.closed && len(l.queue) == 0 {
+	for !l.closed && len(l.queue)+len(l.tunnels) == 0 {
 		w.cond.Wait()
 	}
 	if l.closed {
 		return nil, net.ErrClosed
+	}
+	if len(l.tunnels) > 0 {
+		t := l.tunnels[0]
+		l.tunnels = l.tunnels[1:]
+		return t, nil
 	}
 	c := l.queue[0]
 	l.queue = l.queue[1:]
@@ -348,9 +358,15 @@ func (l *listener) Accept() (rpc.Conn, error) {
 // Close ends Accept; connections nobody accepted are reset.
 func (l *listener) Close() error {
 	w := l.node.world
+	var left []*tunnel
+	defer func() { // their streams take the lock
+		for _, t := range left {
+			t.Close()
+		}
+	}()
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	l.closed = true
+	l.closed, left, l.tunnels = true, l.tunnels, nil
 	if l.node.listeners[l.proto] == l {
 		delete(l.node.listeners, l.proto)
 	}
