@@ -72,7 +72,7 @@ func (f *fleet) assignAddresses(chosen map[string]string) error {
 			return honeyant.E("fleet", honeyant.Invalid, name, errors.New("--advertise names a machine that is not in the list"))
 		}
 		var err error
-		if f.hosts[i].advertise, err = config.ParseAddress(address, f.hosts[i].port); err != nil {
+		if f.hosts[i].advertise, err = config.ParseAdvertise(address, f.hosts[i].port); err != nil {
 			return err
 		}
 	}
@@ -96,7 +96,7 @@ func (f *fleet) settle(ctx context.Context, first *host, plan Plan) {
 		if address != n.Address {
 			h.err = f.announce(ctx, h, address)
 		}
-		if h.err != nil || !serves(n) && !(h.joined && plan.stores()) { // a new store may not be listed yet
+		if h.err != nil || address == honeyant.NAT || !serves(n) && !(h.joined && plan.stores()) { // a new store may not be listed yet
 			continue
 		}
 		if from, cause := f.unreachedFrom(ctx, n.ID, address); from != nil {
@@ -122,7 +122,8 @@ func (f *fleet) readdress(ctx context.Context, h *host, announced string, from *
 	i := slices.Index(works, true)
 	switch {
 	case i < 0:
-		return fmt.Errorf("%s does not reach it: %s\n%s", from.name, honeyant.Plain(cause), portAdvice(h, append([]string{announced}, others...)))
+		return fmt.Errorf("%s does not reach it: %s\n%s. If it cannot have an open port, add --advertise %s=nat",
+			from.name, honeyant.Plain(cause), portAdvice(h, append([]string{announced}, others...)), withoutUser(h.name))
 	case h.pinned, h.advertise != "", relied:
 		return fmt.Errorf("%s does not reach it at %s. All named machines reach it at %s: to use that, add --advertise %s=%s",
 			from.name, announced, others[i], withoutUser(h.name), others[i])

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -30,7 +31,8 @@ func Down(ctx context.Context, o Options, force bool) error {
 	if err := f.look(ctx); err != nil {
 		return err
 	}
-	for _, h := range f.hosts {
+	relays := slices.DeleteFunc(slices.Clone(f.hosts), (*host).hidden) // last: the others need them to leave
+	for _, h := range append(slices.DeleteFunc(slices.Clone(f.hosts), func(h *host) bool { return !h.hidden() }), relays...) {
 		if err := f.down(ctx, h, force); err != nil {
 			return fmt.Errorf("%s: %w", h.name, err)
 		}

@@ -246,6 +246,8 @@ func actHoneyant(args []string) int {
 			return 1
 		}
 		return print([]struct{}{})
+	case "probe":
+		return m.probe(args[1:])
 	case "init":
 		m.write(member, m.name())
 		m.write(cert, "")

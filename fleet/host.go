@@ -40,7 +40,7 @@ type host struct {
 	facts
 	staged    bool   // a new program waits there beside the present one
 	joined    bool   // in this run
-	advertise string // the address that the user has chosen for it, or ""
+	advertise string // the address that the user or findNAT has chosen for it, or ""
 	node      string // which it is in the colony
 	err       error  // why nothing more is done there
 }
@@ -56,6 +56,7 @@ type facts struct {
 	keyFile                      string // where a member reads its disk key; "" if it is not encrypted
 	port                         string
 	pinned                       bool   // its configuration names the address to announce
+	nat                          bool   // and that is honeyant.NAT
 	before                       string // the formats in force when the program was replaced; "": there is none to go back to
 }
 
@@ -189,7 +190,7 @@ func (h *host) look(ctx context.Context) error {
 	h.facts = facts{
 		keyFile: found["key"], arch: archOf(found["processor"]), distribution: found["distribution"], hostname: found["host"], machine: found["machine"],
 		manager: found["manager"], unit: found["unit"], program: found["program"], sum: found["sum"], owner: found["package"],
-		member: found["member"] != "", removed: found["removed"] != "", pinned: found["pinned"] != "", port: found["port"], before: found["before"]}
+		member: found["member"] != "", removed: found["removed"] != "", pinned: found["pinned"] != "", nat: found["nat"] != "", port: found["port"], before: found["before"]}
 	if h.distribution == "" {
 		h.distribution = "Linux"
 	}

@@ -71,6 +71,7 @@ look() {
   echo "port $(sed -n 's/^listen *=.*:\([0-9]*\)".*/\1/p' $dir/honeyant.toml 2>/dev/null | head -n 1)"
   echo "key $(sed -n 's/^key_file *= *"\(.*\)".*/\1/p' $dir/honeyant.toml 2>/dev/null | head -n 1)"
   grep -q '^advertise *= *"[^"]' $dir/honeyant.toml 2>/dev/null && echo "pinned yes"
+  grep -q '^advertise *= *"nat"' $dir/honeyant.toml 2>/dev/null && echo "nat yes"
   [ -e "$before/honeyant" ] && echo "before $(cat "$before/level")"
   return 0
 }

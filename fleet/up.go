@@ -61,6 +61,9 @@ func Up(ctx context.Context, o Options, plan Plan) (s admin.Status, err error) {
 	if err != nil {
 		return s, err
 	}
+	if first == nil && f.founder() == nil {
+		return s, honeyant.E("fleet", honeyant.NotPermitted, "", errAllHidden)
+	}
 	dead, err := f.findDead(ctx, first, plan.Replace)
 	if err != nil {
 		return s, err
@@ -80,8 +83,11 @@ func Up(ctx context.Context, o Options, plan Plan) (s admin.Status, err error) {
 		return s, bad
 	}
 	f.each(func(h *host) error { return f.install(ctx, h, plan) })
+	f.findNAT(ctx, first, plan)
 	if first == nil {
-		first = f.hosts[0]
+		if first = f.founder(); first == nil {
+			return s, errAllHidden
+		}
 		if first.err == nil {
 			first.err = f.found(ctx, first, plan)
 		}
@@ -140,7 +146,7 @@ func (f *fleet) colony(ctx context.Context) (first *host, err error) {
 			}
 		}
 		switch {
-		case cluster == "":
+		case cluster == "", cluster == s.Cluster && first.nat: // new machines enter through first
 			cluster, first = s.Cluster, h
 		case cluster != s.Cluster:
 			return nil, honeyant.E("fleet", honeyant.Conflict, "", fmt.Errorf("%s and %s are in different colonies; nothing was changed. Name the machines of one, or take one out with honeyant down", first.name, h.name))
@@ -217,7 +223,7 @@ func (f *fleet) tell(first *host, dead string, plan Plan) {
 		switch {
 		case h.member:
 			f.say(h, "is in the colony")
-		case begin:
+		case begin && !h.hidden():
 			f.say(h, "would begin a colony")
 			begin = false
 		default:
@@ -396,7 +402,7 @@ func (f *fleet) whole(ctx context.Context, first *host) (s admin.Status, err err
 	}
 	f.each(func(h *host) error {
 		for _, n := range s.Nodes {
-			if f.hostOf(n) != nil || isDown(n) || !serves(n) {
+			if f.hostOf(n) != nil || isDown(n) || !serves(n) || n.Address == honeyant.NAT {
 				continue
 			}
 			if err := h.meet(ctx, n.ID, n.Address); err != nil {

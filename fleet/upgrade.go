@@ -177,6 +177,9 @@ func (f *fleet) replace(ctx context.Context, h *host, back bool) error {
 	if err != nil {
 		return fmt.Errorf("it was not touched, because the colony cannot do without it now: %w", err)
 	}
+	if onlyRelay(&before) {
+		f.say(h, "is the only relay for machines behind NAT, so the colony pauses while it restarts")
+	}
 	began := time.Now()
 	if back {
 		_, err = h.do(ctx, call{words: []string{"back"}})
@@ -301,6 +304,11 @@ func (f *fleet) awaitWhole(ctx context.Context, h *host) (s admin.Status, err er
 	return s, err
 }
 
+// onlyRelay reports whether some machines meet only through the one that gave the status.
+func onlyRelay(s *admin.Status) bool {
+	return slices.ContainsFunc(s.Paths, func(p admin.PathStatus) bool { return slices.Equal(p.Via, []string{s.Self}) })
+}
+
 // lacks returns the reason why the colony cannot spare a machine now.
 func lacks(s *admin.Status) error {
 	needed := slices.DeleteFunc(slices.Clone(s.Nodes), isLaptop)
@@ -314,7 +322,7 @@ func lacks(s *admin.Status) error {
 		return errors.New("the colony has no metadata leader")
 	case s.Chunks.UnderReplicated+s.Chunks.Lost > 0:
 		return fmt.Errorf("%d chunks have too few copies", s.Chunks.UnderReplicated+s.Chunks.Lost)
-	case len(needed) > 2 && s.CanLose < 1:
+	case len(needed) > 2 && s.CanLose < 1 && (s.BesidesRelays < 1 || s.Health != "ok"): // waiting brings no second relay
 		return errors.New(strings.Join(s.Summary, " "))
 	}
 	return nil

@@ -76,7 +76,7 @@ func newRoot() *cobra.Command {
 		command.Group{Title: "Measure and pay", Commands: []*cobra.Command{bench, newPrice(o), newPlan(o), newVM(o)}},
 		command.Group{Title: "More", Commands: []*cobra.Command{command.NewVersion("honeyant", "honeyant", &o.json)}},
 	)
-	root.AddCommand(newHold(o), newSeal(o), newRefresh())
+	root.AddCommand(newHold(o), newSeal(o), newProbe(), newRefresh())
 	root.SetHelpCommand(newHelp(o))
 	root.SetHelpCommandGroupID("More")
 	complete(root, o)

@@ -33,14 +33,22 @@ const subnet = "10.93.0"
 // installs and starts the daemons.
 func newFleet(t *testing.T, count int) *fleet {
 	t.Helper()
+	return newFleetWithNAT(t, count, 0)
+}
+
+// newFleetWithNAT puts so many of the last machines behind routers, which forward only ssh.
+func newFleetWithNAT(t *testing.T, count, hidden int) *fleet {
+	t.Helper()
 	if _, err := os.Stat("/usr/sbin/sshd"); err != nil {
 		t.Fatal("needs sshd (apt-get install openssh-server)")
 	}
-	o := testcolony.Options{Machines: count + 1, Namespaces: true, Subnet: subnet, Program: "../../bin/honeyant"}
+	o := testcolony.Options{Machines: count, Clients: 1, NAT: hidden, Namespaces: true, Subnet: subnet, Program: "../../bin/honeyant"}
 	check(t, o.Check())
 	all := testcolony.New(t, o).Machines
 	for _, m := range all {
-		run(t, "ip", "-n", m.Namespace(), "route", "add", "default", "via", subnet+".254")
+		if !m.BehindNAT() {
+			run(t, "ip", "-n", m.Namespace(), "route", "add", "default", "via", subnet+".254")
+		}
 	}
 	f := &fleet{t: t, places: all[:count], person: all[count]}
 	dir := t.TempDir()
