@@ -54,7 +54,8 @@ func newColony(t *testing.T, r *run, size int) *colony {
 		off: map[*machine]bool{}, full: map[*machine]bool{}, harmed: map[*machine]bool{}}
 	o := needs
 	o.Machines, o.Program = size, r.program
-	if size > 3 { // so that it heals around a machine that never returns
+	o.NAT = min(*behindNAT, max(1, size-2)) // with one relay, no machine may fail
+	if size > 3 {                           // so that it heals around a machine that never returns
 		o.Prepare = func(m *machine) { m.Configure(func(cfg *config.Config) { cfg.OutAfter = 15 * time.Second }) }
 	}
 	c.Colony = testcolony.New(t, o)
@@ -176,7 +177,7 @@ func (c *colony) lacks() string {
 				up++
 			}
 		}
-		safe := s.CanLose >= 1
+		safe := s.CanLose >= 1 || c.oneRelay() && s.BesidesRelays >= 1
 		if len(c.living) == 2 {
 			safe = strings.Contains(strings.Join(s.Summary, " "), "has everything that is acknowledged")
 		}
@@ -185,6 +186,12 @@ func (c *colony) lacks() string {
 		}
 	}
 	return ""
+}
+
+// oneRelay reports whether the living machines behind NAT meet through one that must not fail.
+func (c *colony) oneRelay() bool {
+	relays := len(slices.DeleteFunc(slices.Clone(c.living), (*machine).BehindNAT))
+	return relays == 1 && len(c.living) > 2
 }
 
 // lacksAfter waits until status calls the colony whole, or says why it does not.

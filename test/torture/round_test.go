@@ -73,7 +73,7 @@ func (c *colony) play(p plan) bool {
 	r.checkHistory()
 	r.checkHealthy()
 	r.checkMounts()
-	return r.audit()
+	return r.audit() && !c.oneRelay()
 }
 
 // begin starts the programs, and waits until each workload has got something done.

@@ -28,6 +28,7 @@ var (
 	onlyMachines = flag.String("machines", "2,3,3,3,4,5", "sizes of colonies to draw from")
 	onlyVictims  = flag.String("victims", "leader,follower", "roles to draw from")
 	onlyLengths  = flag.String("lengths", "short,short,short,long,forever", "lengths of faults to draw from")
+	behindNAT    = flag.Int("nat", 0, "put so many machines behind NAT, as far as two relays remain (one of two machines)")
 )
 
 func TestMain(m *testing.M) {
