@@ -53,7 +53,7 @@ test-root: ## real mounts, kills, upgrades, Linux 6.1 and three minutes of tortu
 
 test-all: ## everything, at length: before a release (takes hours; needs what each target needs)
 	$(MAKE) lint lint-scripts xterm-check test race test-root test-long fuse promises kills kernels nfs programs pjdfstest
-	$(MAKE) torture-kernel refill systemd mixed gateway webdav doors browser release-check
+	$(MAKE) torture-kernel refill systemd mixed recipes gateway webdav doors browser release-check
 	$(MAKE) torture DURATION=2h
 
 test-long: build ## the tests that make test leaves out or shortens
@@ -170,6 +170,10 @@ gateway-tools: bin/h2spec ## h2spec, sslscan, testssl and slowhttptest against t
 
 systemd: build ## the units under a real systemd in a container, and a fleet of them over ssh: up, upgrade, down, the README's table (needs root; apt-get install systemd-container openssh-server curl needrestart nftables sudo samba samba-vfs-modules smbclient libnfs-utils)
 	HONEYANT_SYSTEMD=yes $(TEST) -count=1 -v -timeout 40m ./test/systemd
+
+.PHONY: recipes
+recipes: bin/honeyant ## the commands of doc/guides/recipes.md (needs what systemd needs, minio in PATH, and apt-get install wireguard-tools wireguard-go glusterfs-server rsync rclone libnfs-utils attr acl)
+	HONEYANT_SYSTEMD=recipes $(TEST) -count=1 -v -timeout 20m -run Recipes ./test/systemd
 
 .PHONY: mixed
 mixed: bin/honeyant ## a fleet of Debian, BusyBox with OpenRC, and emulated arm64 (needs what systemd needs, and qemu-user-static)

@@ -212,3 +212,23 @@ func TestASurvivorReportsTheOutage(t *testing.T) {
 		})
 	}
 }
+
+func TestTheTestMessageSuggestsAMonitor(t *testing.T) {
+	bodies := make(chan alerts.Body, 2)
+	hook := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		var got alerts.Body
+		if json.NewDecoder(r.Body).Decode(&got) == nil && len(got.Alerts) > 0 && got.Alerts[0].Key == "test" {
+			bodies <- got
+		}
+	}))
+	defer hook.Close()
+	clustertest.Run(t, clustertest.Options{Nodes: 1}, func(c *clustertest.Cluster) {
+		for _, way := range []string{"webhook", "ping"} {
+			change(t, c, node.AlertChange{Set: []string{way + "=" + hook.URL}})
+			succeed(c, c.Leader().Command("alerts.test", nil, nil))
+		}
+	})
+	if len(bodies) != 2 || !strings.Contains((<-bodies).Alerts[0].Do, "ping=URL") || strings.Contains((<-bodies).Alerts[0].Do, "ping=URL") {
+		t.Error("only the first of two messages should suggest it")
+	}
+}

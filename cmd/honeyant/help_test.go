@@ -15,6 +15,8 @@ func TestHelpFindsWords(t *testing.T) {
 		"rsync": "copying ", "honeypot": "copies ", "蜜壺": "copies ", "benchmark": "measuring ", "token expired": "joining ", "ntfy": "notices ", "full": "No space left",
 		"node drain": "Copies the machine's data", "bench": "Measures in groups", "スマホ": "notices ", "lightsail": "renting ", "課金": "renting ",
 		"deleted a file": "deleted ", "undelete": "deleted ", "overwritten": "deleted ", "消した": "deleted ",
+		"tailscale": "wireguard ", "wireguard": "inside WireGuard", "vpn tunnel": "wireguard ", "mixed clouds": "clouds ", "cloud-init": "first boot", "user-data": "cloud-init ",
+		"minio": "moving ", "gluster": "moving ", "glusterfs": "moving ", "migrate from nfs": "moving ", "witness": "laptop ", "laptop": "Laptops", "waits for its key": "encryption ",
 	} {
 		out, code := output(t, append([]string{"help"}, strings.Fields(words)...)...)
 		first, _, _ := strings.Cut(out, "\n")
