@@ -63,6 +63,12 @@ func TestGatewayAdditions(t *testing.T) {
 	c.do("systemctl", "start", nodeUnit)
 	c.until(time.Minute, "the drive", func() bool { return uploads("81") })
 
+	c.do("chown", "nobody", "/etc/honeyant/Caddyfile.added")
+	if out, err := c.try("honeyant", "gateway", "reload"); err == nil || !strings.Contains(out, "belongs to another user") {
+		t.Errorf("another user's additions are served: %s", out)
+	}
+	c.do("chown", "root", "/etc/honeyant/Caddyfile.added")
+
 	c.do("honeyant", "gateway", "rm", ":80", ":81", ":82")
 	rests()
 }

@@ -2,6 +2,7 @@ package systemd_test
 
 import (
 	"context"
+	"fmt"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -66,6 +67,24 @@ func TestCommonTasks(t *testing.T) {
 		f.add(true)
 	}
 	f.upAsInTheReadme()
+	f.commonTasks()
+}
+
+// TestCommonTasksBehindNAT is the same with the second and third machine behind routers.
+func TestCommonTasksBehindNAT(t *testing.T) {
+	needContainers(t)
+	f := newFleetWithNAT(t, 5, 2)
+	places := f.places
+	f.places = nil
+	for i, n := range []int{1, 4, 5, 2, 3} { // the routers are the last two
+		f.places = append(f.places, places[n-1])
+		f.add(true)
+		f.hosts[i] = fmt.Sprint(subnet, ".", n)
+	}
+	f.upAsInTheReadme()
+	if nodes := f.machines[0].status().Nodes; nodes[1].Address != "nat" || nodes[2].Address != "nat" {
+		t.Fatalf("%+v", nodes)
+	}
 	f.commonTasks()
 }
 

@@ -91,9 +91,7 @@ func (u *tasks) pinned() {
 	u.run()
 	defer u.sh("honeyant policy set /srv/colony placement=spread") // the other rows are for several machines
 	u.save("/srv/colony/pinned")
-	if got := u.stores("/srv/colony/pinned"); !slices.Equal(got, []string{"s1"}) {
-		u.t.Errorf("a new file is on %v", got)
-	}
+	u.c.until(2*time.Minute, "the only copy to be on s1", func() bool { return slices.Equal(u.stores("/srv/colony/pinned"), []string{"s1"}) })
 }
 
 func (u *tasks) useAccount(key, secret string) {
@@ -106,7 +104,7 @@ func (u *tasks) bucket() {
 	u.run()
 	u.save("/srv/colony/archived")
 	u.c.until(2*time.Minute, "the copy in the bucket", func() bool {
-		return slices.ContainsFunc(u.archive.Keys(""), func(key string) bool { data, _ := u.archive.Get(key); return len(data) >= 300000 })
+		return len(u.stores("/srv/colony/archived")) == 2 && slices.ContainsFunc(u.archive.Keys(""), func(key string) bool { data, _ := u.archive.Get(key); return len(data) >= 300000 })
 	})
 }
 
