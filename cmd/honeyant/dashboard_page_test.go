@@ -28,6 +28,11 @@ func richColony(tail string) map[string]any {
 	s.Links = []admin.LinkUsage{{Name: "s3://photos at example.org" + tail, Usage: bucket.Usage{Writes: 7, Reads: 90, Downloaded: 1 << 30}}}
 	s.Exports = []admin.ExportStatus{{Export: admin.Export{Protocol: "nfs", Path: "/srv/colony" + tail, To: []string{"10.0.0.0/24"}, ReadOnly: true},
 		Clients: []string{"10.0.0.9"}, Linux: "sudo mount -t nfs4 -o vers=4.2 10.0.0.1:/ /mnt" + tail}}
+	s.Far = []admin.FarStatus{{Name: "attic" + tail, Kind: "zone", Paths: []string{"/photos", "/mail" + tail}, LagSeconds: new(41.2), LagBytes: 7 << 20, Counted: true, Partial: true},
+		{Name: "archive", Kind: "bucket", Problem: "no room" + tail}}
+	s.Nodes = append(s.Nodes, admin.NodeStatus{ID: "n4", Name: "travel", State: "out", Role: "none", Laptop: true, SilentSeconds: 7200},
+		admin.NodeStatus{ID: "n5", Name: "safe", State: "down", Role: "none", Locked: true, Encryption: "on"},
+		admin.NodeStatus{ID: "n6", Name: "old", State: "up", Role: "none", Fault: "disk-hung"})
 	all["status"] = s
 	all["colony.exports"] = map[string][]admin.ExportStatus{"n1": s.Exports,
 		"n3": {{Export: admin.Export{Protocol: "smb", Path: "/srv/colony/scans", To: []string{"192.168.0.0/16"}}, Problem: "not served yet" + tail}}}
@@ -98,9 +103,12 @@ func TestAllThatTheColonyHasInABrowser(t *testing.T) {
 		"/home/anna full 1.0 MiB · 1,000 of 1,000 files", "/projects 25 % 5.0 GiB of 20 GiB · 1 file · still counting", "and 3 emptier ones",
 		"1,234 deleted files 300 MiB", "for lack of space",
 		"Exports /srv/colony NFS on web to 10.0.0.0/24 · read-only · clients: 10.0.0.9 sudo mount -t nfs4 -o vers=4.2 10.0.0.1:/ /mntCopy /srv/colony/scans SMB on db to 192.168.0.0/16 not served yet",
+		"zone attic 42 s behind 7.0 MiB to copy · of /photos, /mail A policy has changed since", "cannot be restored yet. lag 42 s",
+		"bucket archive cannot restore yet counting what is left to copy stuck: no room",
+		"travel off for 2 hours", "safe down, waits for its key", "n5 · encrypted", "old up, disk hung", "web ↔ mail direct",
 		// A day, four minutes and the first ten seconds, in local time.
 		"00:00 12:00 memory", "processor 45 % 17:28 17:30 memory", "processor 12 % 17:29 17:30 memory")
-	if got := tab.Eval(`Math.round(document.querySelectorAll(".machine")[1].querySelector(".line").getBBox().width)`); got != 100.0 {
+	if got := tab.Eval(`Math.round(document.querySelectorAll(".lines")[1].querySelector(".line").getBBox().width)`); got != 100.0 {
 		t.Errorf("four minutes fill %v %% of their chart", got)
 	}
 	fits("rich")
@@ -108,7 +116,7 @@ func TestAllThatTheColonyHasInABrowser(t *testing.T) {
 	tail := `<img src=x onerror="document.title='owned'">` + "\u202e\n" + strings.Repeat("W", 200)
 	set(richColony(tail))
 	tab.Go(server.URL + "/?token=SECRET")
-	for _, before := range []string{"archive", "denied", "example.org", "/old-photos", "/home/anna", "/srv/colony", "/mnt", "SMB on db", "served yet"} {
+	for _, before := range []string{"archive", "denied", "example.org", "/old-photos", "/home/anna", "/srv/colony", "/mnt", "SMB on db", "served yet", "attic", "/mail", "no room", "↔ db"} {
 		shows(before + `<img src=x onerror="document.title='owned'">\u202e\nWWW`)
 	}
 	tab.Await(`!document.querySelector("img") && document.title === "ok · Honeyant"`)

@@ -36,17 +36,22 @@ const findings = (s) => show("findings", (s.findings ?? []).map((f) => el("secti
   el("div", "top", el("h2", "", f.title), f.since && el("span", "muted small", `since ${when(f.since)}`)),
   f.cause && el("p", "small", f.cause), f.do && el("p", "", "What to do: ", ...advice(f.do)))));
 
-let days = {}, plans = {};
-const troubled = (n) => (n.state !== "up" ? 2 : 0) + (n.silent_seconds > 3 || n.outdated ? 1 : 0);
+const unfit = (n) => n.fault && n.fault !== "silent" && n.fault.replaceAll("-", " ");
+const troubled = (n) => n.laptop ? 0 : (n.state !== "up" ? 2 : 0) + (n.silent_seconds > 3 || n.outdated || unfit(n) ? 1 : 0);
+const stateOf = (n) => {
+  if (n.waits_for_key) return `${n.state}, waits for its key`;
+  if (unfit(n)) return `${n.state}, ${unfit(n)}`;
+  if (n.state === "up") return n.silent_seconds > 3 ? `up, silent for ${lasting(n.silent_seconds)}` : "up";
+  return (n.laptop ? "off" : n.state) + (n.silent_seconds > 0 ? ` for ${lasting(n.silent_seconds)}` : "");
+};
 const machine = (n) => {
-  const silent = n.silent_seconds > 3, up = n.state === "up", plan = plans[n.id];
-  const state = up ? (silent ? `up, silent for ${lasting(n.silent_seconds)}` : "up") : n.state + (n.silent_seconds > 0 ? ` for ${lasting(n.silent_seconds)}` : "");
-  return el("article", up ? "machine" : "machine away",
-    el("div", "top", el("h3", "", n.name), el("span", `state ${up && !silent ? "ok" : "degraded"}`, state)),
+  const state = stateOf(n), up = n.state === "up", plan = known.plans[n.id];
+  return el("article", up || n.laptop ? "machine" : "machine away",
+    el("div", "top", el("h3", "", n.name), el("span", `state ${state === "up" ? "ok" : n.laptop ? "muted" : "degraded"}`, state)),
     n.capacity_bytes > 0 && bar(n.used_bytes, n.capacity_bytes),
     el("div", "top", el("span", "", n.capacity_bytes ? `${bytes(n.used_bytes)} of ${bytes(n.capacity_bytes)}` : "shares no disk"), el("span", "muted", n.leader && up ? "leader" : n.role === "none" ? "" : n.role)),
-    dayCharts(days[n.id]),
-    el("p", "muted small", [n.id, n.address, n.zone && `zone ${n.zone}`, plan && `${money(plan.monthly)} a month`, n.version && `version ${n.version}`, n.outdated && "too old for this colony"].filter(Boolean).join(" · ")));
+    dayCharts(known.days[n.id]),
+    el("p", "muted small", [n.id, n.address === "nat" ? "behind NAT" : n.address, n.encryption === "on" && "encrypted", n.zone && `zone ${n.zone}`, plan && `${money(plan.monthly)} a month`, n.version && `version ${n.version}`, n.outdated && "too old for this colony"].filter(Boolean).join(" · ")));
 };
 const machines = (s) => show("machines", s.nodes.toSorted((a, b) => troubled(b) - troubled(a)).map(machine));
 
@@ -90,7 +95,7 @@ const backup = (b) => show("backup", el("h2", "", "Backup of the metadata"),
   el("p", "muted small", "Names and attributes, in the colony's own stores. Also keep a backup of important files elsewhere."));
 
 const alerts = (r) => {
-  plans = r.machine_plans ?? {};
+  known.plans = r.machine_plans ?? {};
   const ways = r.ways.filter((w) => w.name !== "ping");
   show("alerts", el("h2", "", "Messages and money"),
     ways.length ? el("p", "", `Alerts are sent by ${ways.map((w) => `${w.name} (${w.to})`).join(" and ")}.`)

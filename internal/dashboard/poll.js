@@ -23,15 +23,17 @@ const silence = () => {
   show("silence", el("b", "", "No answer"), since, el("span", "", answered && `; what you see is from ${answered}`), el("p", "small", reason));
 };
 
-let current, links = [], offered = {}; // the newest status, the linked buckets, the exports by machine
+let current; // the newest status
+const known = { days: {}, plans: {}, trips: {}, exports: {}, links: [] }; // from the other answers
 
 // The other questions, with the seconds between two of them. None holds up the status or another.
 const questions = [
-  { method: "days", every: 10, use: (all) => { days = all; machines(current); } },
-  { method: "colony.exports", every: 20, use: (all) => { offered = all; exported(offered, current); } },
+  { method: "days", every: 10, use: (all) => { known.days = all; machines(current); } },
+  { method: "colony.exports", every: 20, use: (all) => { known.exports = all; exported(current); } },
   { method: "worker.ls", every: 2, leader: true, use: work },
-  { method: "colony.contents", every: 10, leader: true, use: (c) => { links = c.links; linked(links, current); quotas(c); trash(c.trash); } },
+  { method: "colony.contents", every: 10, leader: true, use: (c) => { known.links = c.links; linked(current); quotas(c); trash(c.trash); } },
   { method: "alerts.ls", every: 10, leader: true, use: (r) => { alerts(r); machines(current); } },
+  { method: "colony.trips", every: 30, leader: true, use: (all) => { known.trips = all; if (current.leader) paths(current); } },
   { method: "snapshot.ls", every: 20, leader: true, use: snapshots },
 ];
 const askOthers = () => {
@@ -49,13 +51,15 @@ const draw = (s) => {
   findings(s);
   machines(s);
   mounts(s);
-  exported(offered, s);
-  for (const id of ["alerts", "space", "far", "buckets", "linked", "quotas", "trash", "backup", "work", "snapshots"]) $(id).classList.toggle("old", !s.leader);
+  exported(s);
+  for (const id of ["paths", "alerts", "space", "far", "buckets", "linked", "quotas", "trash", "backup", "work", "snapshots"]) $(id).classList.toggle("old", !s.leader);
   if (s.leader) { // who knows these things
-    remember({ used: s.bytes.used, short: s.chunks.under_replicated });
+    remember({ used: s.bytes.used, short: s.chunks.under_replicated, ...Object.fromEntries((s.far_copies ?? []).map((f) => [farKey(f), f.lag_seconds])) });
+    paths(s);
     space(s);
+    far(s);
     buckets(s);
-    linked(links, s);
+    linked(s);
     backup(s.backup);
   }
   show("foot", el("p", "", `Seen from ${s.self}, whose daemon has been up for ${lasting(s.uptime_seconds)} and uses ${bytes(s.memory.rss_bytes)} of memory.`));

@@ -22,8 +22,8 @@ const buckets = (s) => list("buckets", "Buckets", (s.buckets ?? []).map((b) => e
   aside(b.problem, "degraded"))));
 
 // Usage is counted by bucket, and outlasts a link as the bill does.
-const linked = (links, s) => list("linked", "Linked buckets", [
-  ...links.map((l) => el("div", "row", heading(l.path, l.url), aside(joined(l.endpoint, "read-only", `refreshed after ${lasting(l.refresh_seconds)}`)))),
+const linked = (s) => list("linked", "Linked buckets", [
+  ...known.links.map((l) => el("div", "row", heading(l.path, l.url), aside(joined(l.endpoint, "read-only", `refreshed after ${lasting(l.refresh_seconds)}`)))),
   ...(s.linked_buckets ?? []).map((l) => el("div", "row", aside(`${l.name}. ${billed(l, "listing")}`)))]);
 
 const quotas = (c) => list("quotas", "Quotas", c.quotas.map((q) => {
@@ -38,7 +38,7 @@ const trash = (t) => list("trash", "Trash", t ? [t.files ? heading(count(t.files
   aside(t?.evicted && `Files last left it early, for lack of space, on ${when(t.evicted)}.`));
 
 // This machine's exports come with the status, also from an older daemon.
-const exported = (others, s) => list("exports", "Exports", s.nodes.flatMap((n) => ((n.id === s.self ? s.exports : others[n.id]) ?? []).map((e) => el("div", "row",
+const exported = (s) => list("exports", "Exports", s.nodes.flatMap((n) => ((n.id === s.self ? s.exports : known.exports[n.id]) ?? []).map((e) => el("div", "row",
   heading(e.path, `${e.protocol.toUpperCase()} on ${n.name}`),
   aside(joined(`to ${e.to.join(", ")}`, e.read_only && "read-only", e.tls_cert && "TLS only", e.no_root_squash && "no root squash", e.clients && `clients: ${e.clients.join(", ")}`)),
   e.problem ? aside(e.problem, "degraded") : el("p", "small", ...copyable(e.linux ?? e.windows ?? ""))))));

@@ -1,0 +1,29 @@
+// What lies between the machines: paths, round trips, and how far the far copies lag.
+const shownPaths = 12, pathRank = { none: 2, relay: 1 };
+const milliseconds = (seconds) => `${(1000 * seconds).toFixed(seconds < 0.01 ? 1 : 0)} ms`;
+
+// The status lists only the paths of machines behind NAT, and none between two that only mount.
+const paths = (s) => {
+  const up = s.nodes.filter((n) => n.state === "up"), name = (id) => s.nodes.find((n) => n.id === id)?.name || id;
+  const serves = (n) => n.capacity_bytes > 0 || n.role !== "none";
+  const special = new Map((s.paths ?? []).flatMap((p) => [[`${p.from} ${p.to}`, p], [`${p.to} ${p.from}`, p]]));
+  const pairs = up.flatMap((a, i) => up.slice(i + 1).filter((b) => serves(a) || serves(b)).map((b) =>
+    ({ a, b, trip: known.trips[a.id]?.[b.id] ?? known.trips[b.id]?.[a.id], ...special.get(`${a.id} ${b.id}`) })));
+  const worse = (p, q) => (pathRank[q.kind] ?? 0) - (pathRank[p.kind] ?? 0) || (q.trip ?? 0) - (p.trip ?? 0);
+  const shown = new Set(pairs.toSorted(worse).slice(0, shownPaths)); // in the machines' order, so that rows do not jump
+  const way = (p) => ({ outbound: `direct, opened by ${name(p.from)}`, relay: `relayed by ${p.via?.map(name).join(" or ")}`, none: "no path" })[p.kind] ?? p.kind ?? "direct";
+  const rows = pairs.filter((p) => shown.has(p)).map((p) => el("div", "row",
+    heading(`${name(p.a.id)} ↔ ${name(p.b.id)}`, p.trip === undefined ? "" : milliseconds(p.trip)), aside(way(p), p.kind === "none" ? "critical" : "muted")));
+  list("paths", "Links and round trips", rows.length > 0 ? [el("div", "pairs", rows)] : [],
+    aside(pairs.length > shownPaths && `and ${count(pairs.length - shownPaths, "other link")}; the broken, relayed and slowest ones are shown`));
+};
+
+const farKey = (f) => `far ${f.kind} ${f.name}`;
+// Rounded up, since the lag is a promise.
+const lag = (seconds) => seconds <= 600 ? `${Math.ceil(seconds)} s` : seconds <= 6 * 3600 ? count(Math.ceil(seconds / 60), "minute") : count(Math.ceil(seconds / 3600), "hour");
+const far = (s) => list("far", "Far copies", (s.far_copies ?? []).map((f) => el("div", "row",
+  heading(`${f.kind} ${f.name}`, f.lag_seconds === undefined ? "cannot restore yet" : `${lag(f.lag_seconds)} behind`, f.lag_seconds === undefined ? "degraded" : ""),
+  aside(joined(f.counted ? `${bytes(f.lag_bytes)} to copy` : "counting what is left to copy", f.paths?.length > 0 && `of ${f.paths.join(", ")}`)),
+  aside(f.partial && "A policy has changed since: the files that it adds cannot be restored yet.", "degraded"),
+  aside(f.problem && `stuck: ${f.problem}`, "degraded"),
+  f.lag_seconds !== undefined && trend("lag", farKey(f), { high: 60, text: lag }))));
