@@ -77,7 +77,7 @@ func TestDashboardDoesNotHangWithoutAQuorum(t *testing.T) {
 		defer c.Heal()
 		for round := range 2 {
 			for _, method := range dashboard.Methods() {
-				local := method == "status" || method == "days" || method == "colony.exports"
+				local := method == "status" || method == "days" || method == "colony.exports" || method == "colony.trips"
 				if round == 0 && !local { // the page asks these only while the status names a leader
 					continue
 				}
@@ -88,6 +88,17 @@ func TestDashboardDoesNotHangWithoutAQuorum(t *testing.T) {
 				}
 			}
 			clustertest.Sleep(time.Minute)
+		}
+	})
+}
+
+func TestDashboardLearnsTheRoundTrips(t *testing.T) {
+	clustertest.Run(t, clustertest.Options{}, func(c *clustertest.Cluster) {
+		c.SetRoundTrip(1, 3, 40*time.Millisecond)
+		var trips map[string]map[string]float64
+		succeed(c, c.Host(2).Command("colony.trips", nil, &trips))
+		if far := trips["n1"]["n3"]; far < 0.04 || far > 0.05 || len(trips["n2"]) != 2 || trips["n2"]["n1"] > 0.01 || len(trips) != 2 {
+			t.Errorf("%v", trips)
 		}
 	})
 }

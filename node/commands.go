@@ -40,6 +40,7 @@ func (n *Node) methods() admin.Methods {
 	all["volume.unlink"] = admin.Typed(links.unlink)
 	all["volume.links"] = admin.Typed(n.bucketLinks.List)
 	all["colony.exports"] = admin.Typed(n.exported.all)
+	all["colony.trips"] = admin.Typed(tripReport{n.identity.Self(), n.colony.Map, n.distances.from}.trips)
 	all["days"] = admin.Typed(n.day.days)
 	all["program"] = admin.Typed((&program{log: n.log, net: n.net, address: n.address.get, start: n.start}).offer)
 	return all

@@ -28,7 +28,7 @@ func richColony(tail string) map[string]any {
 	s.Links = []admin.LinkUsage{{Name: "s3://photos at example.org" + tail, Usage: bucket.Usage{Writes: 7, Reads: 90, Downloaded: 1 << 30}}}
 	s.Exports = []admin.ExportStatus{{Export: admin.Export{Protocol: "nfs", Path: "/srv/colony" + tail, To: []string{"10.0.0.0/24"}, ReadOnly: true},
 		Clients: []string{"10.0.0.9"}, Linux: "sudo mount -t nfs4 -o vers=4.2 10.0.0.1:/ /mnt" + tail}}
-	s.Far = []admin.FarStatus{{Name: "attic" + tail, Kind: "zone", Paths: []string{"/photos", "/mail" + tail}, LagSeconds: new(41.2), LagBytes: 7 << 20, Counted: true, Partial: true},
+	s.Far = []admin.FarStatus{{Name: "attic" + tail, Kind: "zone", Paths: []string{"/photos", "/mail" + tail}, LagSeconds: new(41.2), AsOf: time.Now(), LagBytes: 7 << 20, Counted: true, Partial: true},
 		{Name: "archive", Kind: "bucket", Problem: "no room" + tail}}
 	s.Nodes = append(s.Nodes, admin.NodeStatus{ID: "n4", Name: "travel", State: "out", Role: "none", Laptop: true, SilentSeconds: 7200},
 		admin.NodeStatus{ID: "n5", Name: "safe", State: "down", Role: "none", Locked: true, Encryption: "on"},
@@ -52,13 +52,12 @@ func richColony(tail string) map[string]any {
 
 // $HONEYANT_PICTURES gets the pictures.
 func TestAllThatTheColonyHasInABrowser(t *testing.T) {
-	var mu sync.Mutex // guards answers and asked
-	answers, asked := richColony(""), map[string]int{}
+	var mu sync.Mutex // guards answers
+	answers := richColony("")
 	d := board(nil)
 	d.ask = func(ctx context.Context, method string, params, result any) error {
 		mu.Lock()
-		now := maps.Clone(answers)
-		asked[method]++
+		now := answers
 		mu.Unlock()
 		if now[method] == "hangs" {
 			<-ctx.Done()
@@ -70,7 +69,6 @@ func TestAllThatTheColonyHasInABrowser(t *testing.T) {
 		mu.Lock()
 		defer mu.Unlock()
 		answers = all
-		clear(asked)
 	}
 	server := httptest.NewServer(d.handler())
 	t.Cleanup(server.Close) // after the browser
@@ -103,9 +101,9 @@ func TestAllThatTheColonyHasInABrowser(t *testing.T) {
 		"/home/anna full 1.0 MiB · 1,000 of 1,000 files", "/projects 25 % 5.0 GiB of 20 GiB · 1 file · still counting", "and 3 emptier ones",
 		"1,234 deleted files 300 MiB", "for lack of space",
 		"Exports /srv/colony NFS on web to 10.0.0.0/24 · read-only · clients: 10.0.0.9 sudo mount -t nfs4 -o vers=4.2 10.0.0.1:/ /mntCopy /srv/colony/scans SMB on db to 192.168.0.0/16 not served yet",
-		"zone attic 42 s behind 7.0 MiB to copy · of /photos, /mail A policy has changed since", "cannot be restored yet. lag 42 s",
+		"zone attic 42 s behind 7.0 MiB to copy · /photos, /mail · restores the state of", "A policy has changed since", "cannot be restored yet. lag 42 s",
 		"bucket archive cannot restore yet counting what is left to copy stuck: no room",
-		"travel off for 2 hours", "safe down, waits for its key", "n5 · encrypted", "old up, disk hung", "web ↔ mail direct",
+		"travel off for 2 hours", "safe down, waits for its key", "n5 · encrypted", "old up, disk hung", "web ↔ mail 0.4 ms direct", "mail ↔ db 12 ms", "db ↔ old direct · not measured",
 		// A day, four minutes and the first ten seconds, in local time.
 		"00:00 12:00 memory", "processor 45 % 17:28 17:30 memory", "processor 12 % 17:29 17:30 memory")
 	if got := tab.Eval(`Math.round(document.querySelectorAll(".lines")[1].querySelector(".line").getBBox().width)`); got != 100.0 {
@@ -122,7 +120,7 @@ func TestAllThatTheColonyHasInABrowser(t *testing.T) {
 	tab.Await(`!document.querySelector("img") && document.title === "ok · Honeyant"`)
 	fits("hostile")
 
-	// Questions that hang or that an older daemon refuses hold up nothing, and do not pile up.
+	// Questions that hang or that an older daemon refuses hold up nothing.
 	slow := richColony("")
 	s := slow["status"].(admin.Status)
 	s.Headline, s.Bytes.Used = "It goes on.", 14<<30
@@ -138,9 +136,7 @@ func TestAllThatTheColonyHasInABrowser(t *testing.T) {
 	shows("The colony has no leader.", "archive")
 	tab.Await(`$("quotas").className === "old" && $("silence").hidden`)
 	fits("outage")
-	mu.Lock()
-	defer mu.Unlock()
-	if asked["worker.ls"]+asked["alerts.ls"]+asked["colony.contents"]+asked["snapshot.ls"] > 4 {
-		t.Errorf("without a leader it asks %v", asked)
+	if got := fmt.Sprint(tab.Eval(`questions.forEach((q) => { q.due = 0; }); askOthers(); questions.filter((q) => q.due).map((q) => q.method)`)); got != "[days colony.exports]" {
+		t.Errorf("without a leader it asks %s", got)
 	}
 }

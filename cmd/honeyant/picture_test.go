@@ -50,6 +50,7 @@ func sampleColony() map[string]any {
 	}
 	return map[string]any{
 		"status": status, "days": days,
+		"colony.trips":    map[string]map[string]float64{"n1": {"n2": 0.0004, "n3": 0.0123}, "n3": {"n2": 0.0118}},
 		"colony.contents": commands.Contents{Trash: &commands.TrashSummary{Files: 310, Bytes: 200 << 20}, Quotas: []commands.QuotaStatus{}, Links: []admin.LinkStatus{}},
 		"worker.ls":       []admin.WorkerStatus{{Name: "heal", State: "idle"}, {Name: "scrub", State: "idle"}, {Name: "backup", State: "idle"}},
 		"snapshot.ls":     []snapshot.Snapshot{{Name: "daily", Path: "/", State: snapshot.Ready, Began: now, Bytes: 12 << 30}},
@@ -76,7 +77,7 @@ func TestPictureInABrowser(t *testing.T) {
 	defer server.Close()
 	shot := filepath.Join(t.TempDir(), "shot.png")
 	dom, console := browser.Open(t, server.URL+"/?token=SECRET", "--dump-dom", "--screenshot="+shot,
-		"--window-size=1000,648", "--blink-settings=preferredColorScheme=1", "--disable-lcd-text")
+		"--window-size=1000,568", "--blink-settings=preferredColorScheme=1", "--disable-lcd-text")
 	if len(console) > 0 || !strings.Contains(dom, "10.0.0.3:7268") {
 		t.Fatalf("the page is incomplete; the console says %v", console)
 	}

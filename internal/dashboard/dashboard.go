@@ -34,7 +34,7 @@ const Deadline = 8 * time.Second
 
 // Methods lists what the page asks the daemon. None of them changes anything or recalls a lease.
 func Methods() []string {
-	return []string{"status", "worker.ls", "snapshot.ls", "alerts.ls", "days", "colony.contents", "colony.exports"}
+	return []string{"status", "worker.ls", "snapshot.ls", "alerts.ls", "days", "colony.contents", "colony.exports", "colony.trips"}
 }
 
 // Shows reports whether the page may ask for a method of the daemon.

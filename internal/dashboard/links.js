@@ -13,7 +13,7 @@ const paths = (s) => {
   const shown = new Set(pairs.toSorted(worse).slice(0, shownPaths)); // in the machines' order, so that rows do not jump
   const way = (p) => ({ outbound: `direct, opened by ${name(p.from)}`, relay: `relayed by ${p.via?.map(name).join(" or ")}`, none: "no path" })[p.kind] ?? p.kind ?? "direct";
   const rows = pairs.filter((p) => shown.has(p)).map((p) => el("div", "row",
-    heading(`${name(p.a.id)} ↔ ${name(p.b.id)}`, p.trip === undefined ? "" : milliseconds(p.trip)), aside(way(p), p.kind === "none" ? "critical" : "muted")));
+    heading(`${name(p.a.id)} ↔ ${name(p.b.id)}`, p.trip === undefined ? "" : milliseconds(p.trip)), aside(joined(way(p), p.trip === undefined && p.kind !== "none" && "not measured"), p.kind === "none" ? "critical" : "muted")));
   list("paths", "Links and round trips", rows.length > 0 ? [el("div", "pairs", rows)] : [],
     aside(pairs.length > shownPaths && `and ${count(pairs.length - shownPaths, "other link")}; the broken, relayed and slowest ones are shown`));
 };
@@ -23,7 +23,7 @@ const farKey = (f) => `far ${f.kind} ${f.name}`;
 const lag = (seconds) => seconds <= 600 ? `${Math.ceil(seconds)} s` : seconds <= 6 * 3600 ? count(Math.ceil(seconds / 60), "minute") : count(Math.ceil(seconds / 3600), "hour");
 const far = (s) => list("far", "Far copies", (s.far_copies ?? []).map((f) => el("div", "row",
   heading(`${f.kind} ${f.name}`, f.lag_seconds === undefined ? "cannot restore yet" : `${lag(f.lag_seconds)} behind`, f.lag_seconds === undefined ? "degraded" : ""),
-  aside(joined(f.counted ? `${bytes(f.lag_bytes)} to copy` : "counting what is left to copy", f.paths?.length > 0 && `of ${f.paths.join(", ")}`)),
+  aside(joined(f.counted ? `${bytes(f.lag_bytes)} to copy` : "counting what is left to copy", f.paths?.join(", "), f.as_of && `restores the state of ${when(f.as_of)}`)),
   aside(f.partial && "A policy has changed since: the files that it adds cannot be restored yet.", "degraded"),
   aside(f.problem && `stuck: ${f.problem}`, "degraded"),
   f.lag_seconds !== undefined && trend("lag", farKey(f), { high: 60, text: lag }))));
