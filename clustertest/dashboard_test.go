@@ -93,11 +93,13 @@ func TestDashboardDoesNotHangWithoutAQuorum(t *testing.T) {
 }
 
 func TestDashboardLearnsTheRoundTrips(t *testing.T) {
-	clustertest.Run(t, clustertest.Options{}, func(c *clustertest.Cluster) {
+	clustertest.Run(t, behindNAT(3, 2, 3), func(c *clustertest.Cluster) {
+		awaitPaths(c, onePathEach)
 		c.SetRoundTrip(1, 3, 40*time.Millisecond)
 		var trips map[string]map[string]float64
 		succeed(c, c.Host(2).Command("colony.trips", nil, &trips))
-		if far := trips["n1"]["n3"]; far < 0.04 || far > 0.05 || len(trips["n2"]) != 2 || trips["n2"]["n1"] > 0.01 || len(trips) != 2 {
+		far := func(seconds float64) bool { return seconds >= 0.04 && seconds < 0.05 }
+		if !far(trips["n1"]["n3"]) || !far(trips["n2"]["n3"]) || len(trips["n2"]) != 2 || trips["n2"]["n1"] > 0.01 || len(trips) != 2 {
 			t.Errorf("%v", trips)
 		}
 	})

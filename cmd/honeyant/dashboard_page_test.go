@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/advice"
 	"github.com/honeyant/honeyant/alerts"
@@ -28,6 +29,9 @@ func richColony(tail string) map[string]any {
 	s.Links = []admin.LinkUsage{{Name: "s3://photos at example.org" + tail, Usage: bucket.Usage{Writes: 7, Reads: 90, Downloaded: 1 << 30}}}
 	s.Exports = []admin.ExportStatus{{Export: admin.Export{Protocol: "nfs", Path: "/srv/colony" + tail, To: []string{"10.0.0.0/24"}, ReadOnly: true},
 		Clients: []string{"10.0.0.9"}, Linux: "sudo mount -t nfs4 -o vers=4.2 10.0.0.1:/ /mnt" + tail}}
+	s.Nodes[1].Address, s.Nodes[2].Address = honeyant.NAT, honeyant.NAT
+	s.Paths = []admin.PathStatus{{From: "n2", To: "n1", Kind: "outbound"}, {From: "n3", To: "n1", Kind: "outbound"},
+		{From: "n2", To: "n3", Kind: "relay", Via: []string{"n1"}}, {From: "n2", To: "n6", Kind: "none"}}
 	s.Far = []admin.FarStatus{{Name: "attic" + tail, Kind: "zone", Paths: []string{"/photos", "/mail" + tail}, LagSeconds: new(41.2), AsOf: time.Now(), LagBytes: 7 << 20, Counted: true, Partial: true},
 		{Name: "archive", Kind: "bucket", Problem: "no room" + tail}}
 	s.Nodes = append(s.Nodes, admin.NodeStatus{ID: "n4", Name: "travel", State: "out", Role: "none", Laptop: true, SilentSeconds: 7200},
@@ -103,13 +107,18 @@ func TestAllThatTheColonyHasInABrowser(t *testing.T) {
 		"Exports /srv/colony NFS on web to 10.0.0.0/24 · read-only · clients: 10.0.0.9 sudo mount -t nfs4 -o vers=4.2 10.0.0.1:/ /mntCopy /srv/colony/scans SMB on db to 192.168.0.0/16 not served yet",
 		"zone attic 42 s behind 7.0 MiB to copy · /photos, /mail · restores the state of", "A policy has changed since", "cannot be restored yet. lag 42 s",
 		"bucket archive cannot restore yet counting what is left to copy stuck: no room",
-		"travel off for 2 hours", "safe down, waits for its key", "n5 · encrypted", "old up, disk hung", "web ↔ mail 0.4 ms direct", "mail ↔ db 12 ms", "db ↔ old direct · not measured",
+		"travel off for 2 hours", "safe down, waits for its key", "n5 · encrypted", "old up, disk hung", "n2 · behind NAT",
+		"web ↔ mail 0.4 ms direct, opened by mail", "mail ↔ db 12 ms relayed by web", "mail ↔ old no path", "db ↔ old direct · not measured",
 		// A day, four minutes and the first ten seconds, in local time.
 		"00:00 12:00 memory", "processor 45 % 17:28 17:30 memory", "processor 12 % 17:29 17:30 memory")
 	if got := tab.Eval(`Math.round(document.querySelectorAll(".lines")[1].querySelector(".line").getBBox().width)`); got != 100.0 {
 		t.Errorf("four minutes fill %v %% of their chart", got)
 	}
 	fits("rich")
+	many := fmt.Sprint(tab.Eval(`paths({ nodes: [..."abcdefgh"].map((id) => ({ id, state: "up" })), paths: [{ from: "h", to: "g", kind: "none" }] }); $("paths").innerText`))
+	if strings.Count(many, "↔") != 12 || !strings.Contains(many, "g ↔ h") || !strings.Contains(many, "and 16 other links") {
+		t.Errorf("of 28 links it shows %s", many)
+	}
 
 	tail := `<img src=x onerror="document.title='owned'">` + "\u202e\n" + strings.Repeat("W", 200)
 	set(richColony(tail))
