@@ -130,7 +130,7 @@ pjdfstest: build ## pjdfstest on a mount, if a built copy is in PJDFSTEST (needs
 DURATION ?= 3m
 PROGRAM ?= bin/honeyant
 TORTURE = -duration=$(DURATION) $(SEED:%=-seed=%) $(FAULTS:%=-faults=%) $(WORKLOADS:%=-workloads=%) $\
-  $(MACHINES:%=-machines=%) $(VICTIMS:%=-victims=%) $(LENGTHS:%=-lengths=%) $(NAT:%=-nat=%)
+  $(MACHINES:%=-machines=%) $(VICTIMS:%=-victims=%) $(LENGTHS:%=-lengths=%) $(NAT:%=-nat=%) $(FAR:%=-far=%)
 .PHONY: torture torture-kernel
 torture: $(PROGRAM) ## checked programs on machines that fail at random, for DURATION; see doc/internals/testing.md (needs root, /dev/fuse)
 	HONEYANT_BIN=$(abspath $(PROGRAM)) unshare --mount $(TEST) -count=1 -v -timeout 0 ./test/torture $(TORTURE)

@@ -78,6 +78,7 @@ type Node struct {
 	Zone    string
 	State   NodeState
 	Role    Role
+	Far     bool // a policy names its zone as far, so it keeps no metadata
 }
 
 // NAT is the address of a machine that nobody can connect to. It opens all its connections itself.
@@ -98,6 +99,7 @@ type Store struct {
 	Capacity  int64 // what it may hold at all
 	Used      int64 // what its records occupy
 	Available int64 // what new chunks may still take, reserve kept
+	Far       bool  // it belongs to a far place
 }
 
 // IsBucket reports whether the store is a bucket, which every node accesses directly.

@@ -32,6 +32,8 @@ type Policy struct {
 	After  time.Duration `json:",omitempty"` // without a read, until a chunk is cold
 
 	SyncNames bool `json:",omitempty"` // the leader makes every change of a name; from level 3 on
+
+	Far FarPlace `json:",omitzero"` // gets a further copy later; from level 3 on
 }
 
 // autoCopies is what a policy asks for that names no number.
@@ -76,9 +78,10 @@ func (p Policy) Uses(id StoreID) bool {
 	return p.Placement != PlacePinned || slices.Contains(p.Pinned, id)
 }
 
-// Allows is Uses for any store. A bucket costs money, so a policy must name it.
+// Allows is Uses for any store. A bucket costs money, and a far store time, so a policy must name
+// them.
 func (p Policy) Allows(s *Store) bool {
-	if s.IsBucket() {
+	if s.IsBucket() || s.Far {
 		return p.Bucket == s.ID || slices.Contains(p.Pinned, s.ID)
 	}
 	return p.Uses(s.ID)
@@ -89,7 +92,7 @@ func (p Policy) Cold() Policy {
 	if p.Tier == 0 {
 		return p
 	}
-	return Policy{Copies: 1, Placement: PlacePinned, Pinned: []StoreID{p.Tier}}
+	return Policy{Copies: 1, Placement: PlacePinned, Pinned: []StoreID{p.Tier}, Far: p.Far}
 }
 
 // Holders are the machines that can hold a copy: those with a store that the policy uses and that
@@ -137,5 +140,5 @@ func (p Policy) On(m *Map) Keeping {
 // Equal reports whether two policies say the same.
 func (p Policy) Equal(q Policy) bool {
 	return p.Copies == q.Copies && p.MinCopies == q.MinCopies && p.Placement == q.Placement && slices.Equal(p.Pinned, q.Pinned) &&
-		p.Bucket == q.Bucket && p.Tier == q.Tier && p.After == q.After && p.SyncNames == q.SyncNames
+		p.Bucket == q.Bucket && p.Tier == q.Tier && p.After == q.After && p.SyncNames == q.SyncNames && p.Far == q.Far
 }

@@ -54,7 +54,8 @@ type NodeStatus struct {
 	Name            string  `json:"name"`
 	Address         string  `json:"address"`
 	Zone            string  `json:"zone,omitempty"`
-	State           string  `json:"state"` // up, down, out, removed
+	Far             bool    `json:"far,omitempty"` // its zone holds only far copies
+	State           string  `json:"state"`         // up, down, out, removed
 	Voter           bool    `json:"voter"`
 	Role            string  `json:"role"`
 	Leader          bool    `json:"leader"`
@@ -271,6 +272,7 @@ type PolicyStatus struct {
 	Stores          []string `json:"stores,omitempty"`
 	Bucket          string   `json:"bucket,omitempty"`
 	Tier            string   `json:"tier,omitempty"`
+	Far             string   `json:"far,omitempty"` // the zone or bucket that gets a further copy later
 	AfterSeconds    float64  `json:"after_seconds,omitempty"`
 	Asked           int      `json:"copies_asked,omitempty"` // copies are fewer if fewer machines can hold one
 	Notes           []string `json:"notes,omitempty"`        // what it means where that is less than two copies, or than asked for

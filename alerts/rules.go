@@ -92,6 +92,7 @@ func Judge(s *Snapshot, set *Settings, standing []string) []Finding {
 	v.copies()
 	v.relays()
 	v.buckets()
+	v.far()
 	v.pausedJobs()
 	v.heldFormats()
 	v.voters()
@@ -117,9 +118,11 @@ func (v *view) away(m *Machine) {
 		f.Do += fmt.Sprintf(". If it is a laptop that may be off: honeyant node label %s --zone %s", m.ID, honeyant.LaptopZone)
 	}
 	gone := f.Cause
-	copied := v.Chunks.Lost == 0 && slices.ContainsFunc(v.Machines, func(o Machine) bool { return o.ID != m.ID && len(o.Stores) > 0 })
+	copied := !m.Far && v.Chunks.Lost == 0 && slices.ContainsFunc(v.Machines, func(o Machine) bool { return o.ID != m.ID && len(o.Stores) > 0 })
 	switch {
 	case len(m.Stores) == 0:
+	case m.Far:
+		f.Cause += " It holds only far copies, which fall behind meanwhile."
 	case !copied:
 		f.Cause += " Files stored only there cannot be read until it is back."
 	case m.Spared > 0:
@@ -137,7 +140,7 @@ func (v *view) away(m *Machine) {
 		f.Stage, f.Title, f.Do = f.Stage+2, waitForKey([]string{m.displayName()}), SendKey
 		f.Cause = strings.TrimSpace(lockedCause + " " + strings.TrimSpace(strings.TrimPrefix(f.Cause, gone)))
 	}
-	if servers := len(v.Servers()); v.Voters.MayLose == 0 && servers > 1 {
+	if servers := len(v.Servers()); v.Voters.MayLose == 0 && servers > 1 && !m.Far {
 		f.Cause += " " + lastVoter(servers)
 	}
 	v.add(f)
@@ -296,6 +299,8 @@ func (v *view) dropOthers(standing []string) {
 			gone = !v.member(parts[1]) || v.set.idle() < 0
 		case "node", "unfit", "store", "disk", "steal", "mount", "lost":
 			gone = !v.member(parts[1])
+		case "far":
+			gone = !v.hasFar(key)
 		case "reminder":
 			gone = true
 			for _, f := range v.found {

@@ -9,6 +9,7 @@ import (
 var pauseRisks = map[string]string{
 	"heal":    "Missing copies are neither counted nor replaced.",
 	"backup":  "The metadata is not backed up.",
+	"far":     "Far copies fall behind.",
 	"scrub":   "Damaged copies are found only when they are read.",
 	"reclaim": "Deleted data keeps its space.",
 	"trash":   "The trash neither expires nor makes room.",

@@ -6,9 +6,9 @@ import (
 	"github.com/honeyant/honeyant"
 )
 
-// Servers lists the machines that are to be up.
+// Servers lists the machines that may keep the metadata.
 func (s *Snapshot) Servers() []Machine {
-	return slices.DeleteFunc(slices.Clone(s.Machines), func(m Machine) bool { return m.Laptop })
+	return slices.DeleteFunc(slices.Clone(s.Machines), func(m Machine) bool { return m.Laptop || m.Far })
 }
 
 // laptop is about a machine that may be off. Its load and its disk are its owner's business. What

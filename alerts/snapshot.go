@@ -18,6 +18,7 @@ type Snapshot struct {
 	Backup    Backup
 	Room      Room
 	Buckets   []Bucket
+	Far       []Far
 	Paused    []string // background jobs
 	Trees     []Tree
 	Kept      string  // why a scheduled snapshot cannot be made; empty: all are
@@ -41,6 +42,7 @@ type Machine struct {
 
 	Verdict fitness.Verdict
 	Leads   bool
+	Far     bool // it holds only far copies
 	Laptop  bool // it only mounts, and may be off
 	Locked  bool // it is not up, because it waits for its disk key
 }

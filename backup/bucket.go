@@ -24,9 +24,10 @@ func (k *Kept) In(store honeyant.StoreID) bool {
 
 // NewestIn returns the newest backup that can be restored from one store alone, or nil.
 func (l *List) NewestIn(store honeyant.StoreID) *Kept {
-	for i, k := range l.Kept {
-		if k.In(store) && (k.Base == 0 || slices.ContainsFunc(l.Kept, func(base Kept) bool { return base.isBaseOf(k) && base.In(store) })) {
-			return &l.Kept[i]
+	all := l.All()
+	for i, k := range all {
+		if k.In(store) && (k.Base == 0 || slices.ContainsFunc(all, func(base Kept) bool { return base.isBaseOf(k) && base.In(store) })) {
+			return &all[i]
 		}
 	}
 	return nil
@@ -34,7 +35,7 @@ func (l *List) NewestIn(store honeyant.StoreID) *Kept {
 
 // Names reports whether a chunk belongs to a listed backup.
 func (l *List) Names(id honeyant.ChunkID) bool {
-	return slices.ContainsFunc(l.Kept, func(k Kept) bool {
+	return slices.ContainsFunc(l.All(), func(k Kept) bool {
 		return slices.ContainsFunc(k.Refs, func(ref honeyant.ChunkRef) bool { return ref.ID == id })
 	})
 }

@@ -102,28 +102,28 @@ func patched(base, changes source) source {
 
 // chooseBase makes the backup a differential one if the last full one is recent, readable, and
 // intact on as many stores as a new one would get. It then goes to the same stores, so that each of
-// them is enough for a restore.
-func (w *writer) chooseBase(list *List) {
-	m, last := w.m.o.Map(), list.Newest()
-	if last == nil || wire.LevelOf(m) < 2 || last.Holds.Incarnation != m.Incarnation {
+// them is enough for a restore. These must include needed, and be fit. earlier is newest first.
+func (w *writer) chooseBase(earlier []Kept, needed []honeyant.StoreID, fit func(honeyant.Store) bool) {
+	m := w.m.o.Map()
+	if len(earlier) == 0 || wire.LevelOf(m) < 2 || earlier[0].Holds.Incarnation != m.Incarnation {
 		return
 	}
-	i := slices.IndexFunc(list.Kept, func(k Kept) bool { return k.Base == 0 })
+	i := slices.IndexFunc(earlier, func(k Kept) bool { return k.Base == 0 })
 	if i < 0 {
 		return
 	}
-	base := &list.Kept[i]
+	base, last := &earlier[i], &earlier[0]
 	small := base.Length < uint64(w.m.o.PartSize)/16 // then independent backups are worth more
 	if small || w.kept.Made.Sub(base.Made).Abs() > fullEvery || last.Base != 0 && last.Length > base.Length/maxDifference {
 		return
 	}
 	var stores []honeyant.StoreID
 	for _, r := range base.Refs[0].Replicas {
-		if s, ok := m.Store(r.Store); ok && s.Takes() && s.Available >= 2*partSize && w.intact(base, s.ID) {
+		if s, ok := m.Store(r.Store); ok && fit(s) && s.Takes() && s.Available >= 2*partSize && w.intact(base, s.ID) {
 			stores = append(stores, s.ID)
 		}
 	}
-	if len(stores) < len(w.stores) || slices.ContainsFunc(m.Buckets(), func(b honeyant.StoreID) bool { return !slices.Contains(stores, b) }) {
+	if len(stores) < len(w.stores) || slices.ContainsFunc(needed, func(b honeyant.StoreID) bool { return !slices.Contains(stores, b) }) {
 		return
 	}
 	if manifest, pairs, err := w.open(base, nil); err == nil {

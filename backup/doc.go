@@ -29,6 +29,8 @@
 //	    and is not even written: an alarm stands until a person accepts it or the next backup is as large again.
 //	B4  The newest backup is never deleted. Numbers, and so chunk IDs, are never used twice. [6]
 //	B5  No secret is in a backup. [33]
+//	B6  A far place gets only recovery points: backups that are written after all their file data has arrived there.
+//	    So its newest whole backup can always be restored. [43]
 //
 // Backups are not healed chunk by chunk: the next one, an hour later, goes to the stores that are
 // there then.

@@ -64,6 +64,8 @@ type List struct {
 	Alarm string // why the newest attempt was refused, as a sentence; empty: it was not
 	Kept  []Kept // newest first
 
+	Points []Point // of each far place the newest one, followed by its base
+
 	raw []byte // what was read
 }
 
@@ -72,8 +74,11 @@ func (l *List) fields(c *wire.Codec) {
 	if slices.ContainsFunc(l.Kept, func(k Kept) bool { return k.Base != 0 }) {
 		version = versionDifferential
 	}
+	if len(l.Points) > 0 {
+		version = versionPoints
+	}
 	wire.Uint(c, &version)
-	if version != versionFull && version != versionDifferential {
+	if version < versionFull || version > versionPoints {
 		c.Failf("list of backups version %d", version)
 		return
 	}
@@ -81,10 +86,13 @@ func (l *List) fields(c *wire.Codec) {
 	c.String(&l.Alarm, 1000)
 	wire.Slice(c, &l.Kept, 100, func(c *wire.Codec, k *Kept) {
 		k.fields(c)
-		if version == versionDifferential {
+		if version >= versionDifferential {
 			wire.Uint(c, &k.Base)
 		}
 	})
+	if version == versionPoints {
+		wire.Slice(c, &l.Points, 1000, func(c *wire.Codec, p *Point) { p.fields(c) })
+	}
 }
 
 // Newest returns the newest backup, nil if there is none.
@@ -121,7 +129,7 @@ func Load(ctx context.Context, d meta.Doer) (*List, error) {
 	if err := wire.Unmarshal(r.Value, l.fields); err != nil {
 		return nil, honeyant.E("backup.Load", honeyant.Corrupt, setting, err)
 	}
-	for _, k := range l.Kept {
+	for _, k := range l.All() {
 		if len(k.Refs) < 2 {
 			return nil, honeyant.E("backup.Load", honeyant.Corrupt, setting, fmt.Errorf("backup %d has %d chunks", k.Number, len(k.Refs)))
 		}

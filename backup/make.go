@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/turn"
 	"github.com/honeyant/honeyant/internal/worker"
 	"github.com/honeyant/honeyant/kv"
 	"github.com/honeyant/honeyant/meta"
@@ -36,6 +37,7 @@ type Options struct {
 	Chunks Chunks
 	Map    func() *honeyant.Map
 	// Copy calls use with a private copy of the state of one moment, on which others do not wait.
+	// For recovery points it must be a kv.DB.
 	Copy func(use func(kv.Reader) error) error
 	// Before is called before each backup, to put into the state what belongs into it. Default:
 	// nothing.
@@ -71,15 +73,16 @@ const mostCopies = 5
 
 // Maker makes backups while this node leads. Safe for concurrent use.
 type Maker struct {
-	o    Options
-	turn sync.Mutex // held while a backup is made
+	o       Options
+	turn    sync.Mutex // held while a backup is made, or waits for a recovery point
+	writing turn.Turn  // held while either is made
 
 	mu   sync.Mutex // guards next
 	next time.Time  // when the next one is due; zero: not known yet
 }
 
 // NewMaker makes a Maker for one leadership.
-func NewMaker(o Options) *Maker { return &Maker{o: o.withDefaults()} }
+func NewMaker(o Options) *Maker { return &Maker{o: o.withDefaults(), writing: turn.New(1)} }
 
 // Job returns the background job that makes a backup when one is due.
 func (m *Maker) Job() worker.Job {
@@ -152,6 +155,10 @@ func (m *Maker) make(life context.Context, p *worker.Pace, smaller bool) (*Kept,
 		return nil, honeyant.E(op, honeyant.Conflict, "", errors.New("a backup is running; wait until it ends"))
 	}
 	defer m.turn.Unlock()
+	if err := m.writing.Take(life); err != nil {
+		return nil, honeyant.E(op, honeyant.Unavailable, "", fmt.Errorf("a far copy is being brought up to date: %w", err))
+	}
+	defer m.writing.Give()
 	ctx, cancel := context.WithTimeout(life, m.o.Deadline)
 	defer cancel()
 	list, err := Load(ctx, m.o.Meta)
@@ -166,7 +173,7 @@ func (m *Maker) make(life context.Context, p *worker.Pace, smaller bool) (*Kept,
 		return nil, honeyant.E(op, honeyant.Other, "", err)
 	}
 	if p != nil { // one that a person asks for is a full one
-		w.chooseBase(list)
+		w.chooseBase(list.Kept, nearBuckets(m.o.Map()), func(s honeyant.Store) bool { return !s.Far })
 	}
 	alarm := ""
 	err = m.o.Copy(func(db kv.Reader) error {
@@ -204,7 +211,14 @@ func (m *Maker) make(life context.Context, p *worker.Pace, smaller bool) (*Kept,
 // take makes the backup the newest one, and answers the chunks that nothing names any more: those
 // of older ones, or with an error its own.
 func (m *Maker) take(w *writer, list *List) (unnamed []honeyant.ChunkRef, err error) {
-	stay, gone := thin(append([]Kept{w.kept}, list.Kept...), m.o.Map().Buckets()...)
+	now := m.o.Map()
+	if now != nil { // a bucket keeps its point until it has a backup again
+		unnamed = list.dropPoints(func(p *Point) bool {
+			return !slices.Contains(now.FarPlaces(), p.Place) && (!now.IsBucket(p.Place.Bucket) || w.kept.In(p.Place.Bucket))
+		})
+	}
+	buckets := slices.DeleteFunc(now.Buckets(), func(id honeyant.StoreID) bool { return list.PointAt(honeyant.FarPlace{Bucket: id}) != nil })
+	stay, gone := thin(append([]Kept{w.kept}, list.Kept...), buckets...)
 	list.Kept, list.Alarm = stay, ""
 	err = list.save(w.ctx, m.o.Meta)
 	for errors.Is(err, honeyant.TooLarge) { // rather fewer backups than none
@@ -261,7 +275,7 @@ func (m *Maker) begin(ctx context.Context, p *worker.Pace, list *List) (*writer,
 	keep := honeyant.Policy{}.On(now)
 	least := keep.Least
 	stores, err := placement.Choose(now, honeyant.Policy{}, max(keep.Copies, min(len(keep.Holders), mostCopies)), placement.Options{Size: 2 * partSize})
-	if stores = append(stores, now.Buckets()...); len(stores) == 0 {
+	if stores = append(stores, nearBuckets(now)...); len(stores) == 0 {
 		return nil, err
 	}
 	if len(stores) < least {

@@ -43,6 +43,7 @@ type Manifest struct {
 const (
 	versionFull         uint8 = 1
 	versionDifferential uint8 = 2
+	versionPoints       uint8 = 3 // of a list with recovery points
 )
 
 func (m *Manifest) fields(c *wire.Codec) {

@@ -200,7 +200,7 @@ func (t *Tracker) judge(n *honeyant.Node, now time.Time) meta.Op {
 // measure sets a store's sizes by its node's last report. The caller holds mu.
 func (t *Tracker) measure(s *honeyant.Store) meta.Op {
 	if t.absent[s.ID].missing && s.State != honeyant.StoreRemoved {
-		*s = honeyant.Store{ID: s.ID, Node: s.Node, State: honeyant.StoreFailing}
+		*s = honeyant.Store{ID: s.ID, Node: s.Node, State: honeyant.StoreFailing, Far: s.Far}
 		return nil
 	}
 	u, ok := t.usage[s.ID]

@@ -36,6 +36,7 @@ type Config struct {
 	DownAfter     time.Duration // silence until a node is down
 	OutAfter      time.Duration // silence until a node's chunks are re-created elsewhere
 	BackupEvery   time.Duration // how often the metadata are backed up into the stores
+	FarEvery      time.Duration // how often far places get a recovery point
 	FlushInterval time.Duration // how long written data may stay in memory without fsync
 	CallDeadline  time.Duration // how long a file call waits when the cluster cannot be reached
 	KernelCache   bool          // the kernel may keep names and attributes under leases
@@ -68,7 +69,7 @@ func Default() *Config {
 		Name: hostName(), Listen: "0.0.0.0:" + DefaultPort,
 		Stores:    []Store{{Path: "store"}},
 		DownAfter: 10 * time.Second, OutAfter: 10 * time.Minute,
-		BackupEvery: time.Hour, FlushInterval: time.Second, CallDeadline: 30 * time.Second, KernelCache: true,
+		BackupEvery: time.Hour, FarEvery: time.Minute, FlushInterval: time.Second, CallDeadline: 30 * time.Second, KernelCache: true,
 		FUSETransport: "auto", LogLevel: "info", Compress: true, CacheDir: "cache",
 	}
 }

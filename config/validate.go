@@ -79,6 +79,7 @@ var durationRanges = map[string][2]time.Duration{
 	"down_after":     {3 * time.Second, 10 * time.Minute},
 	"out_after":      {10 * time.Second, 30 * 24 * time.Hour},
 	"backup_every":   {time.Minute, 7 * 24 * time.Hour},
+	"far_every":      {5 * time.Second, 24 * time.Hour},
 	"flush_interval": {50 * time.Millisecond, time.Minute},
 	"call_deadline":  {time.Second, time.Hour},
 }
@@ -92,6 +93,7 @@ func (c *Config) timeFaults(f *Faults) {
 	between("down_after", c.DownAfter)
 	between("out_after", c.OutAfter)
 	between("backup_every", c.BackupEvery)
+	between("far_every", c.FarEvery)
 	if c.OutAfter < c.DownAfter {
 		f.add("out_after", "%s is less than down_after (%s): use a longer time", DurationText(c.OutAfter), DurationText(c.DownAfter))
 	}

@@ -95,6 +95,7 @@ type plan struct {
 	wantMembers int
 	deadVoters  []Member
 	healthy     int // voters that are healthy and not dead
+	leaving     int // voters that are healthy, but far
 	idle        string
 }
 
@@ -122,6 +123,7 @@ func newPlan(v View) *plan {
 		p.voters = append(p.voters, m)
 		if p.dead(m) {
 			p.deadVoters = append(p.deadVoters, m)
+			p.leaving += p.votesStill(m)
 		} else if m.Healthy {
 			p.healthy++
 		}
@@ -129,8 +131,17 @@ func newPlan(v View) *plan {
 	return p
 }
 
+// gone includes far nodes, for which no commit should wait.
 func gone(n honeyant.Node) bool {
-	return n.State == honeyant.NodeOut || n.State == honeyant.NodeRemoved
+	return n.State == honeyant.NodeOut || n.State == honeyant.NodeRemoved || n.Far
+}
+
+// votesStill is 1 for a voter that has to go only because it is far.
+func (p *plan) votesStill(m Member) int {
+	if n := p.nodes[m.Node]; n.Far && n.State == honeyant.NodeUp && m.Healthy {
+		return 1
+	}
+	return 0
 }
 
 // dead reports whether a member will not come back by itself. One that is missing from the list of
@@ -145,6 +156,9 @@ func majority(healthy, voters int) bool { return healthy > voters/2 }
 
 // leave transfers the leadership if this node itself must be removed.
 func (p *plan) leave() Step {
+	if p.nodes[p.Self].Far && p.leaving > 1 {
+		return Step{} // first remove the other far voters, or one of them might take over
+	}
 	for _, m := range p.deadVoters {
 		if m.Node == p.Self && p.healthy > 0 {
 			return Step{StepTransfer, p.Self, "this node leaves the cluster"}
@@ -178,7 +192,7 @@ func (p *plan) addLearner() Step {
 	}
 	var candidates []honeyant.Node
 	for _, n := range p.Nodes {
-		if n.State == honeyant.NodeUp && !member[n.ID] {
+		if n.State == honeyant.NodeUp && !n.Far && !member[n.ID] {
 			candidates = append(candidates, n)
 		}
 	}
@@ -213,10 +227,10 @@ func (p *plan) promote() Step {
 			return p.demoteOther("the third voter does not come")
 		}
 		return Step{}
-	case len(p.voters) == 1 && len(ready) < 2:
+	case len(p.voters) == 1 && len(ready) < 2 && p.leaving == 0:
 		p.idle = "waiting for a second learner: two voters are more fragile than one"
 		return Step{}
-	case !majority(p.healthy+1, len(p.voters)+1):
+	case !majority(p.healthy+p.leaving+1, len(p.voters)+1):
 		p.idle = "too few healthy voters to change their number"
 		return Step{}
 	}
@@ -232,12 +246,10 @@ func (p *plan) removeDeadVoter() Step {
 	if alive < p.wantVoters && len(p.voters) <= p.wantVoters {
 		return Step{} // wait for the replacement
 	}
-	if !majority(p.healthy, len(p.voters)-1) {
-		p.idle = "too few healthy voters to remove a dead one"
-		return Step{}
-	}
 	for _, m := range p.deadVoters {
-		if m.Node != p.Self {
+		if !majority(p.healthy+p.leaving-p.votesStill(m), len(p.voters)-1) {
+			p.idle = "too few healthy voters to remove a dead one"
+		} else if m.Node != p.Self {
 			return Step{StepRemove, m.Node, fmt.Sprintf("voter %v is gone", m.Node)}
 		}
 	}

@@ -33,6 +33,7 @@ func view(s string) consensus.View {
 				n.State = state
 			}
 		}
+		n.Far = strings.Contains(w, "far")
 		v.Nodes = append(v.Nodes, n)
 	}
 	return v
@@ -65,6 +66,14 @@ func TestNextStep(t *testing.T) {
 		{"the leader itself leaves", "v1 v2 v3 | 1removed 2 3 4", "transfer 1"},
 		{"surplus learner", "v1 v2 v3 l4 | 1 2 3 4", "remove 4"},
 		{"forgotten member", "v1 l9 | 1 2", "remove 9"},
+		{"a far node gets no metadata", "v1 l2 | 1 2 3far", "none"},
+		{"a far voter leaves", "v1 v2 v3 | 1 2 3far", "remove 3"},
+		{"but not while the quorum needs it", "v1 v2! v3 | 1 2down 3far", "none"},
+		{"far voters help to promote their successor", "v1 v2 v3 l4 | 1 2far 3far 4 5", "add learner 5"},
+		{"which has caught up", "v1 v2 v3 l4 l5 | 1 2far 3far 4 5", "promote 4"},
+		{"a far leader goes last", "v1 v2 v3 | 1far 2far 3", "remove 2"},
+		{"a far leader hands over", "v1 v3 | 1far 2far 3", "transfer 1"},
+		{"the only voter is far", "v1 l2 | 1far 2", "promote 2"},
 		{"no spare up", "v1 v2 v3! | 1 2 3out 4down", "none"},
 	}
 	for _, c := range cases {

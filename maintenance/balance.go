@@ -127,7 +127,7 @@ func (b *balancer) uneven(m *honeyant.Map) bool {
 	}
 	least, most := 1.0, 0.0
 	for _, s := range m.Stores {
-		if s.IsBucket() || !s.Takes() || !m.StoreUp(s.ID) || s.Used+s.Available <= 0 {
+		if s.IsBucket() || s.Far || !s.Takes() || !m.StoreUp(s.ID) || s.Used+s.Available <= 0 {
 			delete(b.fills, s.ID)
 			continue
 		}

@@ -2,7 +2,8 @@
 // that re-create lost replicas (heal), empty stores (drain), drop surplus and damaged copies, fill
 // new machines (balance), delete what no file refers to any more (reclaim), rewrite chunks of which
 // little is used (repack), take stock of the stores (inventory) and read everything now and then
-// (scrub), move idle chunks to a bucket (tier), and check and clean buckets (bucket).
+// (scrub), move idle chunks to a bucket (tier), check and clean buckets (bucket), and make far
+// copies (far) and measure how far behind they are (lag).
 //
 // Each job is a named, paced worker. Nothing is decided on an opinion: each step that adds or
 // removes a replica is a committed operation of package meta that is refused if the state has
@@ -26,4 +27,6 @@
 //	    zones as before.
 //	J8  An object leaves a bucket only once the bucket holds a backup that does not need it.
 //	J9  A chunk becomes cold only after its tier has a copy, and warm only after the machines do.
+//	J10 A far place loses a sound copy only once it has a recovery point that does not need it. Near
+//	    copies of dead chunks wait only for a point in progress, and only while there is space. [43]
 package maintenance

@@ -170,7 +170,7 @@ func shapeOf(m *honeyant.Map) string {
 		s += fmt.Sprintf("%d:%d%q ", n.ID, n.State, n.Zone)
 	}
 	for _, st := range m.Stores {
-		s += fmt.Sprintf("%d/%d:%d,%t,%t ", st.ID, st.Node, st.State, st.Takes(), st.Missing())
+		s += fmt.Sprintf("%d/%d:%d,%t,%t,%t ", st.ID, st.Node, st.State, st.Takes(), st.Missing(), st.Far)
 	}
 	return s
 }
@@ -183,7 +183,7 @@ func membersOf(m *honeyant.Map) string {
 		s += fmt.Sprintf("%d:%t ", n.ID, n.State == honeyant.NodeRemoved)
 	}
 	for _, st := range m.Stores {
-		s += fmt.Sprintf("%d:%t,%t ", st.ID, st.State == honeyant.StoreRemoved, st.Stays())
+		s += fmt.Sprintf("%d:%t,%t,%t ", st.ID, st.State == honeyant.StoreRemoved, st.Stays(), st.Far)
 	}
 	return s
 }

@@ -144,7 +144,7 @@ func (v *inventory) take(ctx context.Context, m *honeyant.Map, p *worker.Pace) (
 	if v.backups, err = backup.Load(ctx, v.s.o.Meta); err != nil {
 		return state, err
 	}
-	for _, k := range v.backups.Kept {
+	for _, k := range v.backups.All() {
 		for _, ref := range k.Refs {
 			info := meta.ChunkInfo{ID: ref.ID, Sum: ref.Sum}
 			for _, r := range ref.Replicas {
@@ -238,7 +238,7 @@ func (v *inventory) compare(ctx context.Context, store honeyant.StoreID, e *expe
 // strike takes what metadata list out of held, and answers what is listed but not held.
 func (v *inventory) strike(ctx context.Context, store honeyant.StoreID, differ map[int]bool, held map[suspect]bool) ([]suspect, error) {
 	var missing []suspect
-	for _, k := range v.backups.Kept { // one that is missing is not healed: the next backup will have it
+	for _, k := range v.backups.All() { // one that is missing is not healed: the next backup will have it
 		for _, ref := range k.Refs {
 			for _, r := range ref.Replicas {
 				delete(held, suspect{r.Store, ref.ID, r.Generation})

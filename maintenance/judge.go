@@ -25,6 +25,8 @@ type verdict struct {
 	missing  int                // copies to be made
 	wider    []honeyant.StoreID // could take a copy that is in the zone of another one
 	surplus  []honeyant.Replica // may go once nothing is missing; damaged ones too
+	far      honeyant.Replica   // the copy in the policy's far place; zero: none
+	spare    []honeyant.Replica // surplus in a far zone, which a recovery point may need (J10)
 	bad      []honeyant.Replica // damaged, on stores that are up
 	dropping []honeyant.Replica // a drop is committed: to be carried out
 	holders  []honeyant.StoreID // stores that are no target: they hold, get or drop a replica
@@ -56,6 +58,13 @@ func judge(m *honeyant.Map, c *meta.ChunkInfo) verdict {
 		v.also = slices.Concat(v.also, w.also, w.counting)
 		v.wider = nil // another policy may keep the copy that would make way
 	}
+	v.surplus = slices.DeleteFunc(v.surplus, func(r honeyant.Replica) bool {
+		if !inFarZone(m, r.Store) || slices.Contains(c.Replicas, meta.ReplicaInfo{Replica: r, Bad: true}) {
+			return false
+		}
+		v.spare = append(v.spare, r)
+		return true
+	})
 	return v
 }
 
@@ -75,6 +84,9 @@ func (v *verdict) lack() int {
 func judgeBy(m *honeyant.Map, c *meta.ChunkInfo, policy honeyant.Policy) verdict {
 	v := verdict{m: m, policy: policy}
 	v.wanted = v.policy.On(m).Copies
+	if !policy.Far.IsZero() && m != nil {
+		v.far, _ = farCopy(c, m.FarStores(policy.Far))
+	}
 	for _, r := range c.Replicas {
 		store, known := m.Store(r.Store)
 		node, _ := m.Node(store.Node)
@@ -114,19 +126,20 @@ func (v *verdict) weigh(c *meta.ChunkInfo, r meta.ReplicaInfo, store honeyant.St
 		}
 		return
 	}
+	fits := v.policy.Allows(&store)
 	if readable {
 		v.sources = append(v.sources, r.Replica)
-		if store.State != honeyant.StoreFailing && !slices.Contains(v.safe, node.ID) {
+		if store.State != honeyant.StoreFailing && (fits || !store.Far) && !slices.Contains(v.safe, node.ID) {
 			v.safe = append(v.safe, node.ID)
 		}
 	}
 	stays := store.Takes() && node.State != honeyant.NodeOut
-	fits := v.policy.Allows(&store)
 	switch {
 	case node.State == honeyant.NodeOut, store.Missing():
 		// Unreachable: nothing to drop there until it is back.
 	case !fits && r.Store == c.Policy.Tier:
 		// It stays, so that the chunk need not be uploaded when it is cold again.
+	case !fits && r.Replica == v.far:
 	case !stays || !fits:
 		v.surplus = append(v.surplus, r.Replica)
 	default:
@@ -158,7 +171,7 @@ func (v *verdict) elect() {
 		}
 	}
 	for i, p := range v.fit {
-		if !elected[i] {
+		if !elected[i] && p.Replica != v.far {
 			v.surplus = append(v.surplus, p.Replica)
 		}
 	}

@@ -80,8 +80,11 @@ func (s *Service) Recount() {
 // Moves returns how many copies the healer would make and drop if a chunk had only this policy.
 func Moves(m *honeyant.Map, c *meta.ChunkInfo, p honeyant.Policy) (made, dropped int) {
 	v := judgeBy(m, c, c.Apply(p))
-	if v.upload != 0 && v.missing == 0 { // it takes the place of a copy on a machine
-		return 1, len(v.surplus) + 1
+	if !p.Far.IsZero() && v.far.Store == 0 {
+		made = 1
 	}
-	return v.missing, len(v.surplus)
+	if v.upload != 0 && v.missing == 0 { // it takes the place of a copy on a machine
+		return made + 1, len(v.surplus) + 1
+	}
+	return made + v.missing, len(v.surplus)
 }

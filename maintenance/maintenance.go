@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/backup"
 	"github.com/honeyant/honeyant/chunk"
 	"github.com/honeyant/honeyant/internal/worker"
 	"github.com/honeyant/honeyant/meta"
@@ -48,8 +49,12 @@ type Options struct {
 	// Unsure reports whether a node that is away may have changes that the metadata has lost.
 	// Unknown chunks of this incarnation stay meanwhile. Default: never.
 	Unsure func() bool
-	Volume honeyant.VolumeID
-	Log    *slog.Logger
+	// Points makes recovery points; nil: no far copies are made.
+	Points *backup.Maker
+	// Changes is a number that changes whenever a file does. It must be set with Points.
+	Changes func() uint64
+	Volume  honeyant.VolumeID
+	Log     *slog.Logger
 	// Steer is worker.Group.Steer.
 	Steer func(worker.Job) (paused bool, pace float64)
 
@@ -58,6 +63,7 @@ type Options struct {
 	Quarantine     time.Duration // how long unknown replicas stay (24 h)
 	InventoryEvery time.Duration // (10 min)
 	ScrubPeriod    time.Duration // everything is read within it (30 days)
+	FarEvery       time.Duration // between recovery points (1 min)
 	StepTimeout    time.Duration // one copy, verification or deletion (2 min)
 }
 
@@ -75,6 +81,7 @@ func (o Options) withDefaults() Options {
 	def(&o.Quarantine, 24*time.Hour)
 	def(&o.InventoryEvery, 10*time.Minute)
 	def(&o.ScrubPeriod, 30*24*time.Hour)
+	def(&o.FarEvery, time.Minute)
 	def(&o.StepTimeout, 2*time.Minute)
 	if o.Volume == 0 {
 		o.Volume = honeyant.MainVolume
@@ -103,6 +110,7 @@ type Service struct {
 	balance   *balancer
 	tier      *tierer
 	collect   *collector
+	far       *farCopier
 
 	mu    sync.Mutex // guards state
 	state State
@@ -160,6 +168,7 @@ func Start(ctx context.Context, o Options) (*Service, error) {
 	s.balance = &balancer{s: s}
 	s.tier = &tierer{s: s}
 	s.collect = &collector{s: s, buckets: map[honeyant.StoreID]*garbage{}}
+	s.far = &farCopier{s: s, began: time.Now(), rounds: map[honeyant.FarPlace]*farRound{}, lags: map[honeyant.FarPlace]*farLag{}}
 	for _, job := range []worker.Job{
 		{Name: "heal", Every: time.Second, Run: s.heal.step},
 		{Name: "reclaim", Every: 5 * time.Second, Pace: 0.2, Run: s.reclaim.step},
@@ -168,6 +177,8 @@ func Start(ctx context.Context, o Options) (*Service, error) {
 		{Name: "balance", Every: 10 * time.Second, Pace: 4, Run: s.balance.step},
 		{Name: "tier", Every: time.Hour, Pace: 1, Run: s.tier.step},
 		{Name: "bucket", Every: time.Minute, Delay: 5 * time.Second, Pace: 1, Backoff: time.Minute, MaxBackoff: time.Hour, Run: s.collect.step},
+		{Name: "far", Every: farTick, Run: s.far.step},
+		{Name: "lag", Every: farTick, Run: s.far.count},
 		{Name: "scrub", Every: time.Minute, Delay: time.Minute, Pace: 9, Run: s.scrub.step},
 	} {
 		if err := s.group.Start(s.ctx, job); err != nil {
@@ -226,9 +237,14 @@ func (s *Service) step(ctx context.Context) (context.Context, context.CancelFunc
 // chunks goes through the chunks of the volume that match list, in ID order: those that are alive,
 // or with list.Dead the dead ones.
 func (s *Service) chunks(ctx context.Context, list meta.ListChunks, each func(meta.ChunkInfo) error) error {
+	return s.chunksOf(ctx, s.o.Meta, list, each)
+}
+
+// chunksOf is chunks in any state.
+func (s *Service) chunksOf(ctx context.Context, state meta.Doer, list meta.ListChunks, each func(meta.ChunkInfo) error) error {
 	list.Volume = s.o.Volume
 	for {
-		r, err := meta.Do(ctx, s.o.Meta, &list)
+		r, err := meta.Do(ctx, state, &list)
 		if err != nil {
 			return err
 		}

@@ -73,7 +73,11 @@ func (r *reclaimer) step(ctx context.Context, p *worker.Pace) (bool, error) {
 func (r *reclaimer) note(m *honeyant.Map, chunks []meta.ChunkInfo) (due []meta.ChunkInfo) {
 	now, delay := time.Now(), r.s.delay(m, r.s.o.DeadDelay)
 	for _, c := range chunks {
-		if one := r.seen.see(c.ID, now); one != nil && now.Sub(one.since) >= delay && one.notes.possible(m, &c) {
+		near := func(rep meta.ReplicaInfo) bool { return !inFarZone(m, rep.Store) }
+		if len(c.Replicas) > 0 && !slices.ContainsFunc(c.Replicas, near) {
+			continue // it may wait for long, and must not take the place of another one
+		}
+		if one := r.seen.see(c.ID, now); one != nil && now.Sub(one.since) >= delay && !r.s.far.holds(m, one.since) && one.notes.possible(m, &c) {
 			due = append(due, c)
 		}
 	}
@@ -84,7 +88,7 @@ func (r *reclaimer) note(m *honeyant.Map, chunks []meta.ChunkInfo) (due []meta.C
 func (o *deadChunk) possible(m *honeyant.Map, c *meta.ChunkInfo) bool {
 	waiting := false
 	for _, rep := range c.Replicas {
-		if slices.Contains(o.gone, rep.Replica) || storeGone(m, rep.Store) {
+		if slices.Contains(o.gone, rep.Replica) || storeGone(m, rep.Store) || inFarZone(m, rep.Store) {
 			continue
 		}
 		if m.StoreUp(rep.Store) {
@@ -143,16 +147,21 @@ func (r *reclaimer) page(ctx context.Context, p *worker.Pace, m *honeyant.Map, d
 
 // delay shortens a time when space runs out (rule 25).
 func (s *Service) delay(m *honeyant.Map, usual time.Duration) time.Duration {
-	for _, st := range m.Stores {
-		if st.State == honeyant.StoreActive && st.Capacity > 0 && st.Available < st.Capacity/20 {
-			return usual / 10
-		}
+	if shortOfSpace(m) {
+		return usual / 10
 	}
 	return usual
 }
 
+func shortOfSpace(m *honeyant.Map) bool {
+	return slices.ContainsFunc(m.Stores, func(st honeyant.Store) bool {
+		return st.State == honeyant.StoreActive && !st.Far && st.Capacity > 0 && st.Available < st.Capacity/20
+	})
+}
+
 // delete removes all replicas of a dead chunk and then its record. A replica on a store that
-// cannot be reached keeps the record, so that it is deleted when the store is back.
+// cannot be reached keeps the record, so that it is deleted when the store is back. One in a far
+// zone keeps it too (J10).
 func (r *reclaimer) delete(ctx context.Context, m *honeyant.Map, c *meta.ChunkInfo, body *deadChunk) error {
 	ctx, cancel := r.s.step(ctx)
 	defer cancel()
@@ -161,6 +170,8 @@ func (r *reclaimer) delete(ctx context.Context, m *honeyant.Map, c *meta.ChunkIn
 	for _, rep := range c.Replicas {
 		switch {
 		case slices.Contains(body.gone, rep.Replica), storeGone(m, rep.Store):
+		case inFarZone(m, rep.Store):
+			continue
 		case !m.StoreUp(rep.Store):
 			problems = append(problems, honeyant.E("maintenance.reclaim", honeyant.Unavailable, rep.Store.String(), nil))
 			continue
@@ -175,6 +186,14 @@ func (r *reclaimer) delete(ctx context.Context, m *honeyant.Map, c *meta.ChunkIn
 	}
 	if len(problems) > 0 {
 		return errors.Join(problems...)
+	}
+	if len(forget.Deleted) < len(c.Replicas) {
+		for _, rep := range forget.Deleted {
+			if _, err := meta.Do(ctx, r.s.o.Meta, &meta.DropEnd{Volume: r.s.o.Volume, Chunk: c.ID, Replica: rep}); err != nil {
+				return err
+			}
+		}
+		return nil
 	}
 	_, err := meta.Do(ctx, r.s.o.Meta, forget)
 	return err

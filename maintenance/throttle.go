@@ -24,7 +24,7 @@ func (s *Service) throttled(m *honeyant.Map) (stores []honeyant.StoreID) {
 		if slices.Contains(nodes, st.Node) {
 			stores = append(stores, st.ID)
 		} else if !others {
-			others = !st.IsBucket() && m.StoreUp(st.ID)
+			others = !st.IsBucket() && !st.Far && m.StoreUp(st.ID)
 		}
 	}
 	if !others {
@@ -40,7 +40,7 @@ func (s *Service) rested(m *honeyant.Map, sources []honeyant.Replica) []honeyant
 	if !slices.ContainsFunc(sources, spare) {
 		return nil
 	}
-	return slices.DeleteFunc(slices.Clone(sources), func(r honeyant.Replica) bool { return spare(r) || m.IsBucket(r.Store) })
+	return slices.DeleteFunc(slices.Clone(sources), func(r honeyant.Replica) bool { return spare(r) || m.IsBucket(r.Store) || inFarZone(m, r.Store) })
 }
 
 // maxMoveRest bounds how long a rest between moves can delay a repair.

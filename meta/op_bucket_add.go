@@ -48,7 +48,7 @@ func (o *AddBucket) eval(tx *Tx) (Reply, error) {
 // checkBuckets refuses a policy whose bucket or tier cannot work.
 func (t *Tx) checkBuckets(p *honeyant.Policy) error {
 	refuse := func(why string) error { return honeyant.E("meta.SetPolicy", honeyant.Invalid, "", errors.New(why)) }
-	for _, id := range []honeyant.StoreID{p.Bucket, p.Tier} {
+	for _, id := range []honeyant.StoreID{p.Bucket, p.Tier, p.Far.Bucket} {
 		if s, ok := t.storeOf(id); id != 0 && !(ok && s.IsBucket()) {
 			return refuse(id.String() + " is not a bucket; add one with honeyant store add s3://BUCKET")
 		}
@@ -58,6 +58,8 @@ func (t *Tx) checkBuckets(p *honeyant.Policy) error {
 		return refuse("after needs tier=BUCKET")
 	case p.Bucket != 0 && p.Copies == 1:
 		return refuse("bucket needs copies=2 or more; to keep the only copy there, use bucket=off placement=pinned:BUCKET")
+	case p.Bucket != 0 && p.Bucket == p.Far.Bucket:
+		return refuse("with bucket=, fsync waits for the bucket; to copy there later, use bucket=off far=BUCKET")
 	case p.Bucket != 0 && p.Tier != 0 && p.Bucket != p.Tier:
 		return refuse("bucket and tier must name the same bucket")
 	}

@@ -10,7 +10,7 @@ import (
 )
 
 // DropEnd removes a replica from a chunk's record, once its store has durably deleted it or has
-// been removed (rule 5).
+// been removed (rule 5). From level 3 on, a dead chunk needs no DropBegin.
 type DropEnd struct {
 	Volume  honeyant.VolumeID
 	Chunk   honeyant.ChunkID
@@ -39,7 +39,8 @@ func (o *DropEnd) eval(tx *Tx) (Reply, error) {
 	if at < 0 {
 		return &Done{}, nil // already done
 	}
-	if _, there := tx.storeOf(o.Replica.Store); there && !r.Replicas[at].Dropping {
+	dead := r.Count == 0 && tx.Level >= 3
+	if _, there := tx.storeOf(o.Replica.Store); there && !r.Replicas[at].Dropping && !dead {
 		return nil, honeyant.E("meta.DropEnd", honeyant.Conflict, o.Chunk.String(), errors.New("no drop was begun"))
 	}
 	r.Replicas = slices.Delete(r.Replicas, at, at+1)

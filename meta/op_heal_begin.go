@@ -10,7 +10,8 @@ import (
 
 // HealBegin records the intent to create another replica of a chunk in Store (rule 12). It returns
 // Conflict if the chunk is dead or unknown, if Store is not active, or if Store already has an
-// intent or a replica of the chunk, even one that is being dropped.
+// intent or a replica of the chunk, even one that is being dropped. A far store may get
+// a dead chunk, which a recovery point can still need.
 type HealBegin struct {
 	Volume honeyant.VolumeID
 	Chunk  honeyant.ChunkID
@@ -38,7 +39,7 @@ func (o *HealBegin) eval(tx *Tx) (Reply, error) {
 	if !tx.load(record.ChunkKey(record.TabChunk, o.Volume, o.Chunk), r.Fields) {
 		return conflict("unknown chunk")
 	}
-	if r.Count == 0 {
+	if r.Count == 0 && !tx.far().stores()(o.Store) {
 		return conflict("the chunk is dead")
 	}
 	if s, ok := tx.storeOf(o.Store); !ok || s.State != honeyant.StoreActive {

@@ -53,7 +53,7 @@ func (o *HealEnd) eval(tx *Tx) (Reply, error) {
 		tx.del(ik)
 		return &Done{}, nil
 	}
-	if !known || r.Count == 0 {
+	if !known || r.Count == 0 && !tx.far().stores()(o.Store) {
 		return nil, honeyant.E(op, honeyant.Stale, o.Chunk.String(), errors.New("the chunk is not alive"))
 	}
 	if o.Sum != r.Sum {
@@ -65,6 +65,8 @@ func (o *HealEnd) eval(tx *Tx) (Reply, error) {
 	tx.del(ik)
 	r.Replicas = append(r.Replicas, ReplicaInfo{Replica: made})
 	tx.store(ck, r.Fields)
-	tx.judgeShort(o.Volume, o.Chunk, &r)
+	if r.Count > 0 {
+		tx.judgeShort(o.Volume, o.Chunk, &r)
+	}
 	return &Done{}, nil
 }

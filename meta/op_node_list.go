@@ -30,8 +30,8 @@ func (o *ListNodes) eval(tx *Tx) (Reply, error) {
 		return nil, err
 	}
 	m.FeatureLevel = uint32(level)
-	tx.eachNode(func(n *nodeRecord) { m.Nodes = append(m.Nodes, n.Node) })
-	tx.eachStore(func(s *storeRecord) { m.Stores = append(m.Stores, s.Store) })
+	members := tx.far().members()
+	m.Nodes, m.Stores = members.Nodes, members.Stores
 	return &MapReply{Map: m}, nil
 }
 

@@ -68,5 +68,6 @@ func (o *RemoveNode) eval(tx *Tx) (Reply, error) {
 	tx.store(record.NodeKey(o.ID), rec.fields)
 	tx.setCount(record.CounterNodes, max(1, tx.count(record.CounterNodes))-1)
 	tx.next(record.CounterMap)
+	tx.far().interrupt("")
 	return &Done{}, nil
 }

@@ -57,6 +57,9 @@ func (o *UpdateNode) eval(tx *Tx) (Reply, error) {
 		tx.store(record.NodeKey(rec.Node.ID), rec.fields)
 		tx.next(record.CounterMap)
 	}
+	if !rec.Node.SameZone(was) {
+		tx.far().interrupt(was.Zone)
+	}
 	return &NodeReply{Node: rec.Node}, nil
 }
 

@@ -3,6 +3,7 @@ package meta
 import (
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/meta/record"
@@ -47,9 +48,20 @@ func (o *SetPolicy) eval(tx *Tx) (Reply, error) {
 	if o.Policy.SyncNames && tx.Level < 3 {
 		return nil, honeyant.E(op, honeyant.Unsupported, "", errSyncNames)
 	}
+	if !o.Policy.Far.IsZero() && tx.Level < 3 {
+		return nil, honeyant.E(op, honeyant.Unsupported, "", errFar)
+	}
 	if err := tx.checkBuckets(&o.Policy); err != nil {
 		return nil, err
 	}
+	reply, err := o.set(op, tx)
+	if err == nil && (!o.Policy.Far.IsZero() || len(tx.far().entries()) > 0) {
+		tx.far().update()
+	}
+	return reply, err
+}
+
+func (o *SetPolicy) set(op string, tx *Tx) (Reply, error) {
 	if o.Ino == 0 {
 		var vol volumeRecord
 		if !tx.load(record.VolumeKey(record.TabVolume, o.Volume, 0), vol.fields) {
@@ -92,7 +104,10 @@ func (o *SetPolicy) eval(tx *Tx) (Reply, error) {
 	return &Done{}, nil
 }
 
-var errSyncNames = errors.New("names=sync needs format level 3")
+var (
+	errSyncNames = errors.New("names=sync needs format level 3")
+	errFar       = errors.New("far needs format level 3")
+)
 
 // check refuses a policy that cannot be met.
 func (o *SetPolicy) check(op string) error {
@@ -102,6 +117,8 @@ func (o *SetPolicy) check(op string) error {
 		return nil
 	case p.Copies > maxCopies || p.MinCopies > maxCopies || p.Placement > honeyant.PlaceLocal:
 		return honeyant.E(op, honeyant.Invalid, "", fmt.Errorf("policy %+v", *p))
+	case p.Far.Zone != "" && p.Far.Bucket != 0, p.Far.Zone != strings.ToLower(p.Far.Zone):
+		return honeyant.E(op, honeyant.Invalid, "", fmt.Errorf("far place %+v", p.Far))
 	case p.Copies != 0 && p.MinCopies > p.Copies:
 		return honeyant.E(op, honeyant.Invalid, "", fmt.Errorf("at least %d of %d copies", p.MinCopies, p.Copies))
 	case (p.Placement == honeyant.PlacePinned) != (len(p.Pinned) > 0):

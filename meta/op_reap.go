@@ -92,7 +92,7 @@ func (r *reaper) orphan(ino honeyant.Ino) {
 	}
 	r.left -= tx.clearLocks(r.v, ino)
 	if i.Attr.IsDir() && tx.bucketPolicy(r.v, ino) == nil {
-		tx.del(record.InoKey(record.TabPolicy, r.v, ino))
+		tx.dropPolicy(r.v, ino)
 	}
 	tx.discard(r.v, &i, d)
 	tx.del(record.InoKey(record.TabOrphan, r.v, ino))

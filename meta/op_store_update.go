@@ -61,5 +61,8 @@ func (o *UpdateStore) eval(tx *Tx) (Reply, error) {
 		tx.store(record.StoreKey(o.ID), rec.fields)
 		tx.next(record.CounterMap)
 	}
+	if o.State == honeyant.StoreRemoved {
+		tx.far().interrupt("")
+	}
 	return &StoreReply{Store: rec.Store}, nil
 }

@@ -84,6 +84,9 @@ func (t *Tx) resettle(v honeyant.VolumeID, dir *Inode, d *record.Deleted) {
 	if p != nil && t.hasStores(p) {
 		dir.PolicyAt = dir.Attr.Ino
 		t.store(record.InoKey(record.TabPolicy, v, dir.PolicyAt), policyFields(p))
+		if !p.Far.IsZero() {
+			t.far().update()
+		}
 	}
 	if d.Origin != nil && d.Origin.Limit != (Amount{}) {
 		q := &quota{honeyant.QuotaID(t.next(record.CounterQuota)), record.Quota{Dir: dir.Attr.Ino, Parent: dir.Attr.Quota, Limit: d.Origin.Limit}}
@@ -94,7 +97,7 @@ func (t *Tx) resettle(v honeyant.VolumeID, dir *Inode, d *record.Deleted) {
 
 // hasStores reports whether all stores that a policy names are still there.
 func (t *Tx) hasStores(p *honeyant.Policy) bool {
-	return !slices.ContainsFunc(append([]honeyant.StoreID{p.Bucket, p.Tier}, p.Pinned...), func(id honeyant.StoreID) bool {
+	return !slices.ContainsFunc(append([]honeyant.StoreID{p.Bucket, p.Tier, p.Far.Bucket}, p.Pinned...), func(id honeyant.StoreID) bool {
 		_, there := t.storeOf(id)
 		return id != 0 && !there
 	})

@@ -307,7 +307,13 @@ func (t *Tx) setShort(v honeyant.VolumeID, id honeyant.ChunkID, short bool) {
 
 // judgeShort recomputes a chunk's short mark from its replicas and its policy.
 func (t *Tx) judgeShort(v honeyant.VolumeID, id honeyant.ChunkID, r *record.Chunk) {
-	have := t.spread(r.Replicas, sound)
+	// A far copy comes on top of those that the policy counts.
+	far, policy := t.far().stores(), func() honeyant.Policy { return r.Apply(t.policyAt(v, r.PolicyAt)) }
+	have := t.spread(r.Replicas, func(i ReplicaInfo) bool {
+		s, _ := t.storeOf(i.Store)
+		s.Far = far(i.Store)
+		return sound(i) && (!s.Far || policy().Allows(&s))
+	})
 	t.setShort(v, id, len(r.Replicas) > 0 && have < t.chunkWants(v, r, have))
 }
 

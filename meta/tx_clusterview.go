@@ -111,13 +111,14 @@ func (t *Tx) holders(p honeyant.Policy) int { return len(p.Holders(t.allStores()
 // allStores lists all stores, including removed ones. It ignores this operation's changes: no
 // operation both changes stores and counts copies.
 func (t *Tx) allStores() (all []honeyant.Store) {
-	lower := []byte{record.TabStore}
+	far, lower := t.far().stores(), []byte{record.TabStore}
 	t.fail(t.base.Scan(lower, kv.PrefixEnd(lower), func(k, v []byte) bool {
 		var r storeRecord
 		if err := wire.Unmarshal(v, r.fields); err != nil {
 			t.fail(honeyant.E("meta.allStores", honeyant.Corrupt, record.KeyString(k), err))
 			return false
 		}
+		r.Store.Far = far(r.Store.ID)
 		all = append(all, r.Store)
 		return true
 	}))

@@ -148,10 +148,12 @@ func (t *Tx) judgeUsers(v honeyant.VolumeID, id honeyant.ChunkID, r *record.Chun
 	if slices.Equal(was, r.Policies()) || len(r.Replicas) == 0 {
 		return
 	}
+	far := t.far().stores()
 	t.setShort(v, id, slices.ContainsFunc(t.policiesAt(v, r.Policies()), func(d demand) bool {
 		p, inBucket := r.Apply(d.Policy), false
 		have := t.spread(r.Replicas, func(i ReplicaInfo) bool {
 			s, _ := t.storeOf(i.Store)
+			s.Far = far(i.Store)
 			inBucket = inBucket || i.Store == p.Bucket
 			return sound(i) && p.Allows(&s)
 		})
@@ -199,7 +201,8 @@ func strictest(all []demand) []demand {
 
 // covers reports whether data that is kept by p also satisfies q.
 func covers(p, q honeyant.Policy) bool {
-	return p.Asked() >= q.Asked() && p.Bucket == q.Bucket && slices.Equal(p.Pinned, q.Pinned) && (p.Tier == 0 || p.Tier == q.Tier)
+	return p.Asked() >= q.Asked() && p.Bucket == q.Bucket && slices.Equal(p.Pinned, q.Pinned) && (p.Tier == 0 || p.Tier == q.Tier) &&
+		(q.Far.IsZero() || p.Far == q.Far)
 }
 
 // mayShare reports whether the data of src already has the copies that dst needs.
@@ -221,7 +224,7 @@ func (t *Tx) mostCopies(v honeyant.VolumeID) (most honeyant.Policy) {
 	all, err := Policies(t.reader(), v)
 	t.fail(err)
 	for _, p := range all {
-		most.Copies = max(most.Copies, uint8(p.Policy.Asked()))
+		most.Copies, most.Far = max(most.Copies, uint8(p.Policy.Asked())), cmp.Or(most.Far, p.Policy.Far)
 	}
 	return most
 }

@@ -40,9 +40,9 @@ func (b *backupPrep) prepare(ctx context.Context) {
 	looks.Wait()
 }
 
-// sealAuthority stores a copy of the authority's key for each voter and learner, encrypted with
-// that node's key, so that a restore there can recover it (rule 33). A failure does not stop the
-// backup.
+// sealAuthority stores a copy of the authority's key for each voter, learner and far node,
+// encrypted with that node's key, so that a restore there can recover it (rule 33). A failure does
+// not stop the backup.
 func (b *backupPrep) sealAuthority(ctx context.Context) {
 	if err := b.sealForAll(ctx); err != nil {
 		b.log.Warn("the metadata backup lacks the authority's key; after restoring it, no machine could join", "error", err)
@@ -65,7 +65,7 @@ func (b *backupPrep) sealForAll(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		keeps := one.State != honeyant.NodeRemoved && one.Role != honeyant.RoleNone
+		keeps := one.State != honeyant.NodeRemoved && (one.Role != honeyant.RoleNone || one.Far)
 		if keeps == (len(there.Value) > 0) {
 			continue
 		}

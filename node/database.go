@@ -36,6 +36,7 @@ type database struct {
 	failed atomic.Pointer[func(error)] // told when it fails
 
 	policies atomic.Uint64 // changes of them that were applied
+	files    atomic.Uint64 // likewise of files
 	checking sync.Mutex    // held by Check, whose copy has one place
 }
 
@@ -129,6 +130,9 @@ func (d *database) watch(b *kv.Batch) {
 		d.mirrorSaid = d.mirrorSaid || bytes.Equal(change.Key, d.mirrorKey)
 		if meta.ChangesPolicy(&change) {
 			d.policies.Add(1)
+		}
+		if meta.ChangesFiles(&change) {
+			d.files.Add(1)
 		}
 	}
 }

@@ -113,7 +113,7 @@ func candidates(m *honeyant.Map) []honeyant.Node {
 	var list []honeyant.Node
 	all, live := withoutLaptops(m), 0
 	for _, one := range all {
-		gone := one.State == honeyant.NodeOut || one.State == honeyant.NodeRemoved
+		gone := one.State == honeyant.NodeOut || one.State == honeyant.NodeRemoved || one.Far
 		if hasStore[one.ID] || gone || one.Role != honeyant.RoleNone {
 			list = append(list, one)
 			if !gone {
@@ -147,7 +147,7 @@ func (a *voterController) preferFit(ctx context.Context, nodes []honeyant.Node) 
 		switch v := found[one.ID]; {
 		case v.Fault == fitness.DiskFull, v.Fault == fitness.DiskFailed:
 			spoilt[one.ID] = cmp.Or(a.spoilt[one.ID], time.Now())
-		case one.State == honeyant.NodeUp && !v.Unfit() && !v.NoRoom && !v.Tight:
+		case one.State == honeyant.NodeUp && !one.Far && !v.Unfit() && !v.NoRoom && !v.Tight:
 			fit++
 		}
 	}

@@ -77,7 +77,8 @@ func (c *Client) pull(ctx context.Context, ref honeyant.ChunkRef, to ChunkStore)
 	buf := readPool.Get().(*[readBatch]byte)
 	defer readPool.Put(buf)
 	batch := buf[:]
-	if from := c.nearest(ref.Replicas); len(from) > 0 && c.isBucket(from[0].Store) {
+	self, _ := c.o.Map().Node(c.o.Self) // a far node pays a long round trip for each read
+	if from := c.nearest(ref.Replicas); self.Far || len(from) > 0 && c.isBucket(from[0].Store) {
 		batch = make([]byte, min(bucketBatch, ref.Sum.Length))
 	}
 	for off := uint32(0); off < ref.Sum.Length; off += uint32(len(batch)) {

@@ -97,12 +97,13 @@ func verdict(errs []error) honeyant.Kind {
 
 // nearest sorts replicas by preference. Local stores come first, unless they were recently slow.
 // Other nodes follow by latency, with unmeasured ones first so that they get measured. Then come
-// buckets, and last the nodes that were recently silent or are down in the map.
+// far nodes and buckets, and last the nodes that were recently silent or are down in the map.
 func (c *Client) nearest(replicas []honeyant.Replica) []honeyant.Replica {
 	if len(replicas) < 2 {
 		return replicas
 	}
 	m := c.o.Map()
+	self, _ := m.Node(c.o.Self)
 	rank := func(r honeyant.Replica) time.Duration {
 		if _, ok := c.o.Local.Store(r.Store); ok {
 			if c.peer(c.o.Self).avoided() {
@@ -122,6 +123,9 @@ func (c *Client) nearest(replicas []honeyant.Replica) []honeyant.Replica {
 		}
 		p := c.peer(s.Node)
 		d := p.speed()
+		if s.Far != self.Far {
+			d += time.Hour / 4
+		}
 		if !m.StoreUp(r.Store) {
 			d += time.Hour
 		}

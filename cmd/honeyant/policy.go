@@ -67,6 +67,9 @@ func (o *options) showPolicy(p *admin.PolicyStatus) error {
 	if p.Tier != "" {
 		placement += " tier=" + p.Tier + " after=" + config.DurationText(seconds(p.AfterSeconds))
 	}
+	if p.Far != "" {
+		placement += " far=" + p.Far
+	}
 	least := fmt.Sprint(p.MinCopies)
 	if p.MinAuto {
 		least = "auto"
@@ -147,6 +150,7 @@ func policySet(o *options) *cobra.Command {
 			"  names=sync              make every change of a name durable before it returns, for lock files; or auto\n" +
 			"  placement=spread        use all machines, different zones first\n" +
 			"  placement=local         put the first copy on the machine that writes\n" +
+			"  far=NAME                make a further copy later, in this zone or bucket, without slowing writes; or off\n" +
 			"  bucket=NAME             keep one of the copies in this bucket (honeyant store add), or off\n" +
 			"  tier=NAME after=30d     move data that nobody reads for so long to this bucket, or tier=off\n" +
 			"  placement=pinned:s1,s2  use only these stores or buckets (honeyant store ls)\n\n" +

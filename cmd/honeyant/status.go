@@ -177,6 +177,7 @@ func showColony(w io.Writer, s *admin.Status) {
 	}
 	showBuckets(w, s.Buckets)
 	showLinks(w, s.Links)
+	showFar(w, s.Far)
 	line(w, "chunks", "%d, %d short of copies, %d unreadable now", s.Chunks.Total, s.Chunks.UnderReplicated, s.Chunks.Lost)
 	if c := &s.Chunks; c.Sparse+c.Rewritten > 0 {
 		line(w, "", "%d sparse, %s reclaimable by compaction; %d compacted under this leader, %s freed",
@@ -228,6 +229,8 @@ func showNodes(w io.Writer, nodes []admin.NodeStatus) {
 		role := n.Role
 		if n.Leader {
 			role = "leader"
+		} else if n.Far && role == "none" {
+			role = "far"
 		}
 		state := n.State
 		if n.Laptop {

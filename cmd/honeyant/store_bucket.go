@@ -156,7 +156,7 @@ func showAddedBucket(w io.Writer, b *admin.BucketStatus) {
 		return
 	}
 	command.Printf(w, "%s works and is the store %q. To use it for a directory:\n\n", b.URL, b.Name)
-	for _, use := range [][2]string{{"bucket=%s", "keep one copy there"}, {"tier=%s after=30d", "move unread files there"}, {"placement=pinned:%s", "keep files only there"}} {
+	for _, use := range [][2]string{{"bucket=%s", "keep one copy there"}, {"far=%s", "make a further copy there later"}, {"tier=%s after=30d", "move unread files there"}, {"placement=pinned:%s", "keep files only there"}} {
 		fmt.Fprintf(w, "  honeyant policy set DIR %-*s # %s\n", len(b.Name)+18, fmt.Sprintf(use[0], b.Name), use[1])
 	}
 	command.Printf(w, "\nIf all machines are lost, only the recovery key can open the bucket. Print it now and keep it outside the colony:\n\n  honeyant store key\n")

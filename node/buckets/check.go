@@ -39,10 +39,14 @@ func (t *Table) Restorable(ctx context.Context, leader meta.Doer, id honeyant.St
 			return err
 		}
 		err = conn.tryRestore(ctx, key, before.NewestIn(id))
-		if after, _ := backup.Load(ctx, leader); err == nil || after == nil || after.Last == before.Last && len(after.Kept) == len(before.Kept) {
+		if after, _ := backup.Load(ctx, leader); err == nil || after == nil || sameBackups(before, after) {
 			return err
 		} // a backup has replaced what was being read
 	}
+}
+
+func sameBackups(a, b *backup.List) bool {
+	return a.Last == b.Last && slices.EqualFunc(a.All(), b.All(), func(x, y backup.Kept) bool { return x.Number == y.Number })
 }
 
 // tryRestore reads the newest complete backup, which must not be older than want.

@@ -95,6 +95,9 @@ func (br *bucketReport) discount(ctx context.Context, made *admin.BackupStatus, 
 	all, err := bucketConfigs(ctx, br.meta, br.level())
 	var warnings []string
 	for _, c := range all {
+		if !br.known().FarPlaceOf(c.Store).IsZero() {
+			continue // it gets recovery points instead
+		}
 		why := br.buckets.Problem(c.Store)
 		if !k.In(c.Store) {
 			why = cmp.Or(why, "honeyant status says why")
@@ -126,7 +129,7 @@ func (br *bucketReport) addTo(ctx context.Context, p *picture) (err error) {
 		id, _ := honeyant.ParseStoreID(b.Store)
 		one := alerts.Bucket{Store: id, Name: b.Name, URL: b.URL, Endpoint: b.Endpoint, Problem: b.Problem, Cost: b.Cost, Trial: b.Trial, MovingFrom: b.MovingFrom,
 			Unreadable: p.jobs.Buckets[id].OnlyCopies && buckets.AffectsReads(b.Problem)}
-		one.Behind = b.BackupAge == nil || *b.BackupAge > time.Since(p.now.Backup.Made).Seconds()
+		one.Behind = p.m.FarPlaceOf(id).IsZero() && (b.BackupAge == nil || *b.BackupAge > time.Since(p.now.Backup.Made).Seconds())
 		if jobs, ok := br.leading.Jobs(); ok {
 			if one.Unconfirmed, err = jobs.Unconfirmed(ctx, p.m); err != nil {
 				return err

@@ -108,7 +108,7 @@ func (sc *storeCommands) releasePolicies(ctx context.Context, id honeyant.StoreI
 		return err
 	}
 	policies = slices.DeleteFunc(policies, func(p meta.PolicyReply) bool {
-		return p.Policy.Bucket != id && p.Policy.Tier != id && !slices.Contains(p.Policy.Pinned, id)
+		return p.Policy.Bucket != id && p.Policy.Tier != id && p.Policy.Far.Bucket != id && !slices.Contains(p.Policy.Pinned, id)
 	})
 	for _, p := range policies {
 		at, err := meta.Do(ctx, applied{sc.state}, &meta.Path{Volume: honeyant.MainVolume, Ino: cmp.Or(p.At, honeyant.RootIno)})

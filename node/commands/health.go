@@ -31,6 +31,7 @@ type picture struct {
 	now     *alerts.Snapshot
 	buckets []admin.BucketStatus
 	links   []admin.LinkUsage
+	far     []admin.FarStatus
 
 	paths         []admin.PathStatus
 	besidesRelays int // machines that may fail, if the relays allow fewer
@@ -49,6 +50,7 @@ type health struct {
 	voters       *voters
 	trees        *treeReport
 	bucketReport *bucketReport
+	farReport    *farReport
 	facts        *factSource
 	backups      *backupCommands
 	leaderTrash  *leaderTrash
@@ -115,6 +117,9 @@ func (h *health) look(ctx context.Context, fresh bool) (*picture, error) {
 	}
 	s.HeldLevel = h.heldLevel(ctx, p.m)
 	p.now = s
+	if err := h.farReport.addTo(ctx, p); err != nil {
+		return nil, err
+	}
 	return p, h.bucketReport.addTo(ctx, p)
 }
 
@@ -131,7 +136,7 @@ func (h *health) heldLevel(ctx context.Context, m *honeyant.Map) int {
 
 // machineFacts returns what the leader itself knows of a machine.
 func (h *health) machineFacts(m *honeyant.Map, one honeyant.Node, silent time.Duration) alerts.Machine {
-	a := alerts.Machine{ID: one.ID, Name: one.Name, State: one.State, Silent: silent, Laptop: m.IsLaptop(one)}
+	a := alerts.Machine{ID: one.ID, Name: one.Name, State: one.State, Silent: silent, Laptop: m.IsLaptop(one), Far: one.Far}
 	a.Locked = one.State != honeyant.NodeUp && h.locked(one.ID)
 	for _, st := range m.Stores {
 		if st.Node == one.ID && st.State != honeyant.StoreRemoved {
@@ -151,7 +156,7 @@ func (p *picture) measure(t *tree) {
 	m, policy := placement.OnMachines(p.m, t.policy)
 	p.room.Capacity, p.room.Available = roomLeft(m, policy)
 	for _, st := range m.Stores {
-		if st.State != honeyant.StoreRemoved && (!st.IsBucket() || policy.Allows(&st)) {
+		if st.State != honeyant.StoreRemoved && (!st.IsBucket() && !st.Far || policy.Allows(&st)) {
 			p.room.Used += st.Used
 		}
 	}

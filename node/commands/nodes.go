@@ -48,6 +48,8 @@ func (nc *nodeCommands) drainNode(ctx context.Context, req DrainRequest) (admin.
 	from, to := honeyant.StoreActive, honeyant.StoreDraining
 	if req.Undo {
 		from, to = to, from
+	} else if err := checkFarDrain(m, one); err != nil {
+		return admin.None{}, err
 	}
 	changed := 0
 	for _, s := range m.Stores {

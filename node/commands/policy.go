@@ -70,12 +70,14 @@ func ResolvePolicy(p honeyant.Policy, words []string, store func(string) (honeya
 			p.Bucket, err = optional(value)
 		case "tier":
 			p.Tier, err = optional(value)
+		case "far":
+			p.Far, err = parseFar(value, store)
 		case "after":
 			if p.After, err = config.ParseDuration(value); err != nil || p.After < minAfter || p.After > maxAfter {
 				err = fmt.Errorf("%q: want a time from 1m to 3650d, such as 30d", value)
 			}
 		default:
-			err = fmt.Errorf("unknown key; use copies, min_copies, bucket, tier, after, trash, names or placement")
+			err = fmt.Errorf("unknown key; use copies, min_copies, far, bucket, tier, after, trash, names or placement")
 		}
 		if err != nil {
 			faults = append(faults, fmt.Sprintf("%s: %v", key, err))

@@ -3,6 +3,7 @@ package commands
 import (
 	"context"
 	"errors"
+	"fmt"
 	"path"
 	"slices"
 	"strings"
@@ -68,6 +69,12 @@ func (pc *policyCommands) policyStatus(path string, p honeyant.Policy, names buc
 	if p.Tier != 0 {
 		s.Tier, s.AfterSeconds = names.Name(p.Tier), p.After.Seconds()
 	}
+	if !p.Far.IsZero() {
+		s.Far = farText(p.Far, names)
+	}
+	if p.Far.Zone != "" {
+		s.Notes = append(s.Notes, fmt.Sprintf("The machines in zone %s hold only far copies, for all directories, and do not vote.", p.Far.Zone))
+	}
 	if m != nil {
 		if text, _ := t.warning(m); text != "" {
 			s.Notes = append(s.Notes, text, t.remedy())
@@ -89,11 +96,13 @@ func (pc *policyCommands) resolvePolicy(ctx context.Context, req *PolicyRequest)
 	if attr.Ino.InSnapshot() {
 		return 0, honeyant.E(op, honeyant.ReadOnly, req.Path, errors.New("a snapshot has no policy of its own; set it on the original directory"))
 	}
+	var was honeyant.FarPlace
 	if len(req.Set) > 0 {
 		now, err := meta.Do(ctx, pc.meta, &meta.GetPolicy{Volume: honeyant.MainVolume, Ino: attr.Ino})
 		if err != nil {
 			return 0, err
 		}
+		was = now.Policy.Far
 		names, err := bucketConfigs(ctx, pc.meta, pc.level())
 		if err != nil {
 			return 0, err
@@ -108,6 +117,14 @@ func (pc *policyCommands) resolvePolicy(ctx context.Context, req *PolicyRequest)
 	}
 	if req.Policy.SyncNames && pc.level() < 3 {
 		return 0, honeyant.E(op, honeyant.Unsupported, "", errors.New("names=sync needs format level 3; upgrade all machines, then run `honeyant upgrade --finish`"))
+	}
+	if !req.Policy.Far.IsZero() && pc.level() < 3 {
+		return 0, honeyant.E(op, honeyant.Unsupported, "", errors.New("far needs format level 3; upgrade all machines, then run `honeyant upgrade --finish`"))
+	}
+	if far := req.Policy.Far; far.Zone != "" && far != was && m != nil {
+		if err := checkFarZone(m, far.Zone); err != nil {
+			return 0, err
+		}
 	}
 	for _, id := range req.Policy.Pinned {
 		if s, ok := m.Store(id); !ok || s.State == honeyant.StoreRemoved {

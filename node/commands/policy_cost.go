@@ -39,7 +39,7 @@ func (pc *policyCommands) tryPolicy(ctx context.Context, req PolicyRequest) (cos
 		return cost, err
 	}
 	was, p := now.Policy, req.Policy
-	elsewhere := was.Bucket != p.Bucket || was.Tier != p.Tier || !slices.Equal(was.Pinned, p.Pinned)
+	elsewhere := was.Bucket != p.Bucket || was.Tier != p.Tier || was.Far != p.Far || !slices.Equal(was.Pinned, p.Pinned)
 	if elsewhere || was.Asked() != p.Asked() {
 		if err := pc.ask(ctx, "policy.cost", costRequest{dir, p}, &cost); err != nil {
 			return cost, err

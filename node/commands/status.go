@@ -86,7 +86,7 @@ func (ls *leaderStatus) colonyStatus(ctx context.Context, _ admin.None) (admin.S
 		Sparse: jobs.Packs.Sparse, Unused: int64(jobs.Packs.SparseBytes), Rewritten: jobs.Packs.Rewritten, Freed: int64(jobs.Packs.Freed), Stuck: jobs.Packs.Stuck}
 	s.Heal = admin.HealStatus{Pending: max(jobs.Pending, counts.Short), ETASeconds: jobs.ETA.Seconds(), Stuck: jobs.Stuck, Current: p.spare.Checked, Counted: p.spare.Counted}
 	s.Balance = admin.BalanceStatus{Bytes: jobs.Balance.Left + jobs.Rezoning, ETASeconds: (jobs.Balance.ETA + jobs.RezoningETA).Seconds(), Paused: ls.workers.paused("balance") && jobs.Rezoning == 0}
-	s.Buckets, s.Links = p.buckets, p.links
+	s.Buckets, s.Links, s.Far = p.buckets, p.links, p.far
 	s.Paths, s.BesidesRelays = p.paths, p.besidesRelays
 	s.Backup = ls.backups.newestBackup()
 	if keeper, ok := ls.leading.Snapshots(); ok {

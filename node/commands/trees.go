@@ -86,6 +86,8 @@ func (t *tree) warning(m *honeyant.Map) (text string, short bool) {
 	case t.inBucket() && !short:
 	case t.inBucket() && t.Copies == 1:
 		return fmt.Sprintf("There is one copy only of %s, in a bucket%s.", t.files(), asked), true
+	case t.Copies == 1 && !t.policy.Far.IsZero():
+		return fmt.Sprintf("There is one near copy only of %s%s: if its machine dies, what the far copy lacks is gone.", t.files(), asked), short
 	case len(t.Holders) == 1:
 		return fmt.Sprintf("There is one copy only, on %s%s: if that machine dies, %s are gone.", t.place(m), asked, t.files()), short
 	case t.Copies == 1:

@@ -267,6 +267,9 @@ func policyText(m *honeyant.Map, policies []honeyant.Policy) string {
 		if p.Bucket != 0 {
 			text += " bucket=" + p.Bucket.String()
 		}
+		if !p.Far.IsZero() {
+			text += " far=" + farText(p.Far, nil)
+		}
 		all = append(all, text)
 	}
 	return strings.Join(all, " and ")
@@ -292,7 +295,7 @@ func whySentences(r *admin.WhyReport, m *honeyant.Map, policies []honeyant.Polic
 	if r.Inline > 0 {
 		out = append(out, fmt.Sprintf("%d bytes live with the metadata, on every voter.", r.Inline))
 	}
-	short, lost, cold := 0, 0, 0
+	short, lost, cold, behind := 0, 0, 0, 0
 	for _, c := range r.Chunks {
 		ok := 0
 		for _, rep := range c.Replicas {
@@ -306,6 +309,8 @@ func whySentences(r *admin.WhyReport, m *honeyant.Map, policies []honeyant.Polic
 			cold++
 		} else if slices.ContainsFunc(policies, func(p honeyant.Policy) bool { return !satisfies(m, &c, p) }) {
 			short++
+		} else if slices.ContainsFunc(policies, func(p honeyant.Policy) bool { return lacksFarCopy(m, &c, p) }) {
+			behind++
 		}
 	}
 	switch all := len(r.Chunks); {
@@ -315,6 +320,8 @@ func whySentences(r *admin.WhyReport, m *honeyant.Map, policies []honeyant.Polic
 		out = append(out, fmt.Sprintf("%s has fewer copies than the policy wants (%s); `honeyant status` tells when that is healed.", someChunks(short, all), r.Policy))
 	case short > 0:
 		out = append(out, fmt.Sprintf("%s have fewer copies than the policy wants (%s); `honeyant status` tells when that is healed.", someChunks(short, all), r.Policy))
+	case behind > 0:
+		out = append(out, fmt.Sprintf("%s must still be copied to the far place (%s); `honeyant status` shows the lag.", someChunks(behind, all), r.Policy))
 	case cold > 0:
 		out = append(out, fmt.Sprintf("%s moved to the bucket because nobody was reading it. A read brings it back.", someChunks(cold, all)))
 	case all == 1:

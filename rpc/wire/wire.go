@@ -344,14 +344,33 @@ func Node(c *Codec, n *honeyant.Node) {
 	c.String(&n.Address, 300)
 	c.String(&n.Zone, 255)
 	Uint(c, &n.State)
-	Uint(c, &n.Role)
+	farFlagged(c, &n.Role, &n.Far)
+}
+
+// farFlag marks a far node in its role, and a far store in its state. Only level 3 has such.
+const farFlag = 1 << 6
+
+func farFlagged[T ~uint8](c *Codec, value *T, far *bool) {
+	both := *value
+	if *far {
+		both |= farFlag
+	}
+	if Uint(c, &both); c.Decoding() {
+		*value, *far = both&^farFlag, both&farFlag != 0
+	}
+}
+
+// FarPlace is a honeyant.FarPlace.
+func FarPlace(c *Codec, f *honeyant.FarPlace) {
+	c.String(&f.Zone, 255)
+	Uint(c, &f.Bucket)
 }
 
 // Store is a honeyant.Store.
 func Store(c *Codec, s *honeyant.Store) {
 	Uint(c, &s.ID)
 	Uint(c, &s.Node)
-	Uint(c, &s.State)
+	farFlagged(c, &s.State, &s.Far)
 	Int(c, &s.Capacity)
 	Int(c, &s.Used)
 	Int(c, &s.Available)
@@ -376,6 +395,9 @@ const withBuckets honeyant.PlacementKind = 1 << 6
 // withSyncNames is another such flag, of level 3. No field follows.
 const withSyncNames honeyant.PlacementKind = 1 << 5
 
+// withFar is a third one, of level 3. A far place follows.
+const withFar honeyant.PlacementKind = 1 << 4
+
 // Policy is a honeyant.Policy.
 func Policy(c *Codec, p *honeyant.Policy) {
 	Uint(c, &p.Copies)
@@ -387,15 +409,21 @@ func Policy(c *Codec, p *honeyant.Policy) {
 	if p.SyncNames {
 		placement |= withSyncNames
 	}
+	if !p.Far.IsZero() {
+		placement |= withFar
+	}
 	Uint(c, &placement)
 	if c.Decoding() {
-		p.Placement, p.Bucket, p.Tier, p.After = placement&^(withBuckets|withSyncNames), 0, 0, 0
-		p.SyncNames = placement&withSyncNames != 0
+		p.Placement, p.Bucket, p.Tier, p.After = placement&^(withBuckets|withSyncNames|withFar), 0, 0, 0
+		p.SyncNames, p.Far = placement&withSyncNames != 0, honeyant.FarPlace{}
 	}
 	if placement&withBuckets != 0 {
 		Uint(c, &p.Bucket)
 		Uint(c, &p.Tier)
 		Int(c, &p.After)
+	}
+	if placement&withFar != 0 {
+		FarPlace(c, &p.Far)
 	}
 	Slice(c, &p.Pinned, 1000, func(c *Codec, s *honeyant.StoreID) { Uint(c, s) })
 }

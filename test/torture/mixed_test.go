@@ -171,6 +171,12 @@ func (x *mixer) applyPolicy(dir string, p policy) error {
 	case p.Bucket:
 		words[4] = "bucket=" + buckettest.Name
 	}
+	if os.Getenv(farEnv) != "" && p.Copies > 0 { // a bucket that fsync waits for cannot be far too
+		words = append(words, "far=off")
+		if !p.Bucket {
+			words[len(words)-1] = "far=" + buckettest.Name
+		}
+	}
 	return x.honeyant(words...)
 }
 

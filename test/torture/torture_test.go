@@ -29,7 +29,11 @@ var (
 	onlyVictims  = flag.String("victims", "leader,follower", "roles to draw from")
 	onlyLengths  = flag.String("lengths", "short,short,short,long,forever", "lengths of faults to draw from")
 	behindNAT    = flag.Int("nat", 0, "put so many machines behind NAT, as far as two relays remain (one of two machines)")
+	far          = flag.Bool("far", false, "let the workload mixed keep far copies in its bucket")
 )
+
+// farEnv passes the flag far on to the programs.
+const farEnv = "HONEYANT_TORTURE_FAR"
 
 func TestMain(m *testing.M) {
 	spec := os.Getenv(programEnv)
@@ -114,6 +118,9 @@ func newRun(t *testing.T, faults []fault, work []workload) *run {
 			os.RemoveAll(dir)
 		}
 	})
+	if *far {
+		os.Setenv(farEnv, "1")
+	}
 	r := &run{dir: dir, program: os.Getenv(testcolony.ProgramEnv), clock: &fairClock{}, again: fmt.Sprint("make torture SEED=", *seed)}
 	flag.Visit(func(f *flag.Flag) {
 		if f.Name != "seed" && !strings.HasPrefix(f.Name, "test.") {

@@ -1,0 +1,249 @@
+package maintenance
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/backup"
+	"github.com/honeyant/honeyant/internal/wait"
+	"github.com/honeyant/honeyant/internal/worker"
+	"github.com/honeyant/honeyant/kv"
+	"github.com/honeyant/honeyant/meta"
+)
+
+const (
+	farTick    = 2 * time.Second // between two looks at what is to be done
+	farSlice   = time.Minute     // of copying to one place, before the others get their turn
+	farRetry   = 2 * time.Second // after a failure, twice as long each time, up to FarEvery
+	farShare   = 5               // writing the metadata takes at most one part of so many
+	farIntents = 3 * time.Second // for the healer to give up what failed copies have left
+)
+
+// farCopier keeps the far places up to date (J10). A round copies the live chunks that a place
+// lacks, and then makes a recovery point.
+type farCopier struct {
+	s       *Service
+	began   time.Time
+	rounds  map[honeyant.FarPlace]*farRound // belongs to the goroutine of the job
+	holding atomic.Pointer[time.Time]       // since when a recovery point may need the chunks that die
+
+	mu   sync.Mutex // guards lags and what it points to
+	lags map[honeyant.FarPlace]*farLag
+
+	counted farCount
+}
+
+// farRound is how far the work for one place is.
+type farRound struct {
+	next     time.Time        // of the next round, at the soonest
+	retry    time.Duration    // the rest after the last round, if that failed
+	unsaved  bool             // the place has changed since its recovery point
+	after    honeyant.ChunkID // how far the pass through the live chunks is
+	pass     time.Time        // when it began; zero: none is under way
+	lastPass time.Duration    // of this round
+}
+
+var (
+	errSliceOver = errors.New("the slice is over")
+	errUnsettled = errors.New("a policy is still being applied to its files")
+)
+
+func (f *farCopier) step(ctx context.Context, p *worker.Pace) (more bool, err error) {
+	m := f.s.o.Map()
+	if f.s.o.Points == nil {
+		return false, nil
+	}
+	for _, place := range m.FarPlaces() {
+		if f.rounds[place] == nil {
+			f.rounds[place] = &farRound{}
+		}
+		r := f.rounds[place]
+		if time.Now().Before(r.next) {
+			continue
+		}
+		switch err := f.advance(ctx, p, place, r); {
+		case ctx.Err() != nil:
+			return false, ctx.Err()
+		case err == nil:
+			more = more || !r.pass.IsZero()
+			f.with(place, func(l *farLag) { l.Problem = "" })
+		default:
+			retry := wait.Next(r.retry, farRetry, f.s.o.FarEvery)
+			*r = farRound{next: later(r.next, time.Now().Add(retry)), retry: retry, unsaved: r.unsaved}
+			f.s.o.Log.Debug("the far copy is not up to date", "place", place, "error", err)
+			f.with(place, func(l *farLag) { l.Problem = honeyant.Plain(err) })
+		}
+	}
+	return more, nil
+}
+
+func later(a, b time.Time) time.Time {
+	if a.After(b) {
+		return a
+	}
+	return b
+}
+
+// advance begins or continues a round, if one is needed.
+func (f *farCopier) advance(ctx context.Context, p *worker.Pace, place honeyant.FarPlace, r *farRound) error {
+	m, err := f.reach(place)
+	if err != nil {
+		return err
+	}
+	if r.pass.IsZero() {
+		if needed, err := f.needed(ctx, m, place, r); !needed {
+			return err
+		}
+		r.pass, r.after, r.lastPass = time.Now(), honeyant.ChunkID{}, 0
+	}
+	for end := time.Now().Add(farIntents); f.s.heal.intents.Load() && time.Now().Before(end); {
+		if err := wait.For(ctx, farIntents/10); err != nil {
+			return err
+		}
+	}
+	if err := f.catchUp(ctx, p, m, place, r); errors.Is(err, errSliceOver) {
+		return nil
+	} else if err != nil {
+		return err
+	}
+	// A point holds dead chunks and other backups up, so leave it as little to copy as possible.
+	if took := time.Since(r.pass); took > f.s.o.FarEvery && (r.lastPass == 0 || took < r.lastPass/2) {
+		r.pass, r.after, r.lastPass = time.Now(), honeyant.ChunkID{}, took
+		return nil
+	}
+	r.pass = time.Time{}
+	return f.point(ctx, place, r)
+}
+
+// reach returns the map, unless it shows that a round would fail.
+func (f *farCopier) reach(place honeyant.FarPlace) (*honeyant.Map, error) {
+	m := f.s.o.Map()
+	if m == nil {
+		return nil, honeyant.E("maintenance.far", honeyant.NotLeader, "", nil)
+	}
+	stores := m.FarStores(place)
+	if len(stores) == 0 {
+		return nil, errors.New("no machine there is up and has a working store")
+	}
+	for _, id := range stores {
+		if s, _ := m.Store(id); !m.StoreUp(id) {
+			return nil, fmt.Errorf("%s is down", s.Node)
+		}
+	}
+	if place.Bucket != 0 {
+		return m, f.s.o.Buckets.Failure(place.Bucket)
+	}
+	return m, nil
+}
+
+// needed reports whether the place's recovery point is out of date. That includes one that is older
+// than the last backup, which brings the settings.
+func (f *farCopier) needed(ctx context.Context, m *honeyant.Map, place honeyant.FarPlace, r *farRound) (bool, error) {
+	if lag := f.s.FarLag(place); r.unsaved || !lag.Current || lag.Bytes > 0 {
+		return true, nil
+	}
+	list, err := backup.Load(ctx, f.s.o.Meta)
+	if err != nil {
+		return false, err
+	}
+	p, newest := list.PointAt(place), list.Newest()
+	return p == nil || !p.Stands(m) || !slices.Equal(p.Stores, m.FarStores(place)) || newest != nil && newest.Number > p.Number, nil
+}
+
+// catchUp copies live chunks for one slice of time.
+func (f *farCopier) catchUp(ctx context.Context, p *worker.Pace, m *honeyant.Map, place honeyant.FarPlace, r *farRound) error {
+	began, copies := time.Now(), f.newCopies(ctx, m, place, r)
+	err := f.s.chunks(ctx, meta.ListChunks{After: r.after}, func(c meta.ChunkInfo) error {
+		if !copies.lacks(&c) {
+			return nil
+		}
+		if time.Since(began) > farSlice {
+			return errSliceOver
+		}
+		r.after = c.ID
+		p.Count("copied", 1)
+		return errors.Join(p.Wait(ctx), copies.start(&c, func(ctx context.Context) error {
+			if _, err := copies.send(ctx, c.ID, false); !changed(err) && !errors.Is(err, errNoSource) {
+				return err
+			}
+			return nil // the recovery point tells whether that matters
+		}))
+	})
+	return copies.wait(err)
+}
+
+// point makes a recovery point, and frees what only the older one needed.
+func (f *farCopier) point(ctx context.Context, place honeyant.FarPlace, r *farRound) error {
+	m, err := f.reach(place)
+	if err != nil {
+		return err
+	}
+	began, changes := time.Now(), f.s.o.Changes() // both before the state is copied
+	f.holding.Store(&began)
+	defer f.holding.Store(nil)
+	var writing time.Time
+	rest := func() {
+		if !writing.IsZero() {
+			r.next, writing = later(began.Add(f.s.o.FarEvery), time.Now().Add((farShare-1)*time.Since(writing))), time.Time{}
+		}
+	}
+	defer rest()
+	return f.s.o.Points.MakePoint(ctx, backup.PointPlan{Place: place, Stores: m.FarStores(place),
+		Complete: func(ctx context.Context, db kv.DB) (meta.FarScope, error) {
+			scope, settled, err := meta.FarScopeOf(db, f.s.o.Volume, place)
+			if err == nil && !settled {
+				err = errUnsettled
+			}
+			if err == nil {
+				err = f.complete(ctx, m, place, r, newPast(db, m))
+			}
+			if f.holding.Store(nil); err == nil {
+				writing = time.Now()
+			}
+			return scope, err
+		},
+		Made: func(ctx context.Context, db kv.DB) error {
+			rest()
+			f.with(place, func(l *farLag) { l.made, l.changes, l.AsOf = true, changes, began })
+			err := f.free(ctx, m, place, newPast(db, m))
+			if r.unsaved = err != nil; err == nil {
+				r.retry = 0
+			}
+			return err
+		}})
+}
+
+// complete copies all that a past state needs, be it dead by now, and records it there too. A
+// restore then finds the copies without a search.
+func (f *farCopier) complete(ctx context.Context, m *honeyant.Map, place honeyant.FarPlace, r *farRound, then *past) error {
+	copies := f.newCopies(ctx, m, place, r)
+	return copies.wait(f.s.chunksOf(ctx, then, meta.ListChunks{}, func(c meta.ChunkInfo) error {
+		if !copies.lacks(&c) {
+			return nil
+		}
+		return copies.start(&c, func(ctx context.Context) error {
+			made, err := copies.send(ctx, c.ID, true)
+			if err != nil {
+				return err
+			}
+			intent, err := meta.Do(ctx, then, &meta.HealBegin{Volume: f.s.o.Volume, Chunk: c.ID, Store: made.Store})
+			if err == nil {
+				_, err = meta.Do(ctx, then, &meta.HealEnd{Volume: f.s.o.Volume, Chunk: c.ID, Store: made.Store, Intent: intent.Intent, Generation: made.Generation, Sum: c.Sum})
+			}
+			return err
+		})
+	}))
+}
+
+// holds reports whether a recovery point in progress may need a chunk that was first seen dead at
+// that time. It yields when a near store is short of space.
+func (f *farCopier) holds(m *honeyant.Map, since time.Time) bool {
+	began := f.holding.Load()
+	return began != nil && !since.Before(*began) && !shortOfSpace(m)
+}

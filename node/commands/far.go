@@ -1,0 +1,184 @@
+package commands
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/admin"
+	"github.com/honeyant/honeyant/alerts"
+	"github.com/honeyant/honeyant/backup"
+	"github.com/honeyant/honeyant/config"
+	"github.com/honeyant/honeyant/maintenance"
+	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/node/buckets"
+)
+
+// farReport tells how far behind the far copies are. It runs on the leader.
+type farReport struct {
+	every   time.Duration
+	state   State
+	leading Leading
+}
+
+// addTo adds the far places to a picture.
+func (fr *farReport) addTo(ctx context.Context, p *picture) error {
+	policies, err := meta.Policies(fr.state.View(), honeyant.MainVolume)
+	if err != nil {
+		return err
+	}
+	var places []honeyant.FarPlace
+	for _, one := range policies {
+		if !one.Policy.Far.IsZero() && !slices.Contains(places, one.Policy.Far) {
+			places = append(places, one.Policy.Far)
+		}
+	}
+	for _, place := range places {
+		s, err := fr.status(ctx, p.m, place)
+		if err != nil {
+			return err
+		}
+		s.Paths = fr.paths(ctx, policies, place)
+		one := alerts.Far{Kind: s.Kind, Name: s.Name, Every: fr.every, Bytes: s.LagBytes, Problem: s.Problem}
+		if s.LagSeconds != nil {
+			one.Restorable, one.Lag = true, time.Duration(*s.LagSeconds*float64(time.Second))
+		}
+		p.far, p.now.Far = append(p.far, s), append(p.now.Far, one)
+	}
+	return nil
+}
+
+func (fr *farReport) status(ctx context.Context, m *honeyant.Map, place honeyant.FarPlace) (s admin.FarStatus, err error) {
+	names, err := buckets.Load(ctx, applied{fr.state})
+	if err != nil {
+		return s, err
+	}
+	s.Kind, s.Name = farName(place, names)
+	now := time.Now()
+	lag := maintenance.FarLag{AsOf: now, Inherited: true}
+	if jobs, ok := fr.leading.Jobs(); ok {
+		lag = jobs.FarLag(place)
+	}
+	if !slices.Contains(m.FarPlaces(), place) {
+		s.Problem = "no store is there, or all are; let more machines join, or set far=off"
+		return s, nil
+	}
+	s.LagBytes, s.Counted, s.Problem = lag.Bytes, lag.Counted, lag.Problem
+	list, err := backup.Load(ctx, applied{fr.state})
+	if err != nil {
+		return s, nil // backupFacts reports it
+	}
+	point := list.PointAt(place)
+	scope, _, err := meta.FarScopeOf(fr.state.View(), honeyant.MainVolume, place)
+	if err != nil || point == nil || !point.Stands(m) || point.Scope.Since != scope.Since {
+		return s, err
+	}
+	// The monotonic clock stands still in a suspended machine, and the other one may be set back.
+	age := max(time.Since(lag.AsOf), time.Since(lag.AsOf.Round(0)))
+	if lag.Inherited {
+		age = max(age, time.Since(point.Made))
+	} else if lag.Current {
+		age = 0
+	}
+	s.LagSeconds, s.AsOf = new(age.Seconds()), now.Add(-age).UTC()
+	s.Partial = scope != point.Scope
+	return s, nil
+}
+
+// paths lists the directories whose policies name a place.
+func (fr *farReport) paths(ctx context.Context, policies []meta.PolicyReply, place honeyant.FarPlace) []string {
+	paths := []string{}
+	for _, p := range policies {
+		if p.Policy.Far != place || len(paths) == maxTrees {
+			continue
+		}
+		at, err := meta.Do(ctx, applied{fr.state}, &meta.Path{Volume: honeyant.MainVolume, Ino: cmp.Or(p.At, honeyant.RootIno)})
+		if err == nil && !at.Orphan {
+			paths = append(paths, at.Path)
+		}
+	}
+	return paths
+}
+
+func farName(place honeyant.FarPlace, names buckets.Configs) (kind, name string) {
+	if place.Bucket != 0 {
+		return "bucket", names.Name(place.Bucket)
+	}
+	return "zone", place.Zone
+}
+
+// farText is a place as `policy set` reads it.
+func farText(place honeyant.FarPlace, names buckets.Configs) string {
+	kind, name := farName(place, names)
+	if _, err := names.Resolve(name); kind == "zone" && (err == nil || name == "off" || strings.HasPrefix(name, "zone:")) {
+		return "zone:" + name
+	}
+	return name
+}
+
+// parseFar reads off, a bucket, or a zone. "zone:" tells a zone from a bucket of the same name.
+func parseFar(value string, store func(string) (honeyant.StoreID, error)) (honeyant.FarPlace, error) {
+	zone, isZone := strings.CutPrefix(value, "zone:")
+	if value == "off" {
+		return honeyant.FarPlace{}, nil
+	}
+	if zone == "" {
+		return honeyant.FarPlace{}, errors.New("want a zone, a bucket, or off")
+	}
+	if id, err := store(value); err == nil && !isZone {
+		return honeyant.FarPlace{Bucket: id}, nil
+	}
+	if fault := config.LabelFault(zone); fault != "" {
+		return honeyant.FarPlace{}, errors.New(fault)
+	}
+	return honeyant.FarPlace{Zone: strings.ToLower(zone)}, nil
+}
+
+// checkFarZone refuses a zone without a store, and one that would leave no store near.
+func checkFarZone(m *honeyant.Map, zone string) error {
+	refuse := func(format string) error {
+		return honeyant.E("node.SetPolicy", honeyant.Invalid, "", fmt.Errorf(format, zone))
+	}
+	there, near := false, false
+	for _, s := range m.Stores {
+		if n, _ := m.Node(s.Node); s.IsBucket() || !s.Stays() {
+			continue
+		} else if n.SameZone(honeyant.Node{Zone: zone}) {
+			there = true
+		} else if !s.Far {
+			near = true
+		}
+	}
+	switch {
+	case !there:
+		return refuse("far: %q is no bucket, and no zone with a store; name a machine's zone with honeyant node label NODE --zone NAME, or add a bucket with honeyant store add")
+	case !near:
+		return refuse("far: no store would be left near; zone %q is for the distant machines only")
+	}
+	return nil
+}
+
+// checkFarDrain refuses to drain the last machine of a far zone: its copies could go nowhere.
+func checkFarDrain(m *honeyant.Map, one honeyant.Node) error {
+	if !one.Far || slices.ContainsFunc(m.FarStores(honeyant.FarPlace{Zone: strings.ToLower(one.Zone)}), func(id honeyant.StoreID) bool {
+		s, _ := m.Store(id)
+		return s.Node != one.ID
+	}) {
+		return nil
+	}
+	return honeyant.E("node.Drain", honeyant.Conflict, one.ID.String(),
+		fmt.Errorf("no other machine in zone %s can take its far copies; let one join there, or first run honeyant policy set DIR far=off", one.Zone))
+}
+
+// lacksFarCopy reports whether a chunk has not reached the far place of a policy.
+func lacksFarCopy(m *honeyant.Map, c *admin.WhyChunk, p honeyant.Policy) bool {
+	return !p.Far.IsZero() && !slices.ContainsFunc(c.Replicas, func(r admin.WhyReplica) bool {
+		id, _ := honeyant.ParseStoreID(r.Store)
+		return m.FarPlaceOf(id) == p.Far && (r.State == "ok" || r.State == "down")
+	})
+}
