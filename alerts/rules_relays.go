@@ -16,7 +16,7 @@ type Path struct {
 func (v *view) relays() {
 	p := v.Weakest
 	only := Finding{Key: "relay/only", Level: Notice, Shown: true,
-		Do: "To be safe from that, add another machine that stores and that all can reach: honeyant help nat"}
+		Do: "Add a second machine that stores and that all can reach: honeyant help nat"}
 	switch {
 	case p.Broken:
 		v.add(Finding{Key: "relay/none", Level: Warning, Effect: Weaker, Hold: 30 * time.Second, Repeat: day, Over: "All machines reach each other again.",

@@ -3,6 +3,8 @@ package clustertest_test
 import (
 	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -12,6 +14,7 @@ import (
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/clustertest"
 	"github.com/honeyant/honeyant/config"
+	"github.com/honeyant/honeyant/node"
 	"github.com/honeyant/honeyant/node/commands"
 )
 
@@ -241,14 +244,32 @@ func TestNATNeedsLevel3(t *testing.T) {
 			t.Error(err)
 		}
 	})
+	clustertest.Run(t, clustertest.Options{Nodes: 2, Level: 2}, func(c *clustertest.Cluster) {
+		c.Stop(2)
+		c.Advertise(2, honeyant.NAT)
+		c.Start(2)
+		clustertest.Sleep(noticed)
+		if s := status(c); nodeIn(s, 2).Address != c.Host(2).Addr || len(s.Paths) > 0 {
+			t.Errorf("at level 2: %v, %v", s.Nodes, s.Paths)
+		}
+		c.Eventually("level 3 and the new address", 3*time.Minute, func() bool { return c.Host(1).Node().Map().Nodes[1].BehindNAT() })
+	})
 }
 
-// Each leg has a round trip of 50 ms, so the relayed pair has one of 100 ms.
+func TestFirstMachineCannotBeBehindNAT(t *testing.T) {
+	dir := filepath.Join(t.TempDir(), "new")
+	_, err := node.Init(t.Context(), node.Place{Dir: dir, Listen: "127.0.0.1:1", Advertise: "nat"})
+	if _, left := os.Stat(config.Layout(dir).ConfigFile()); !errors.Is(err, honeyant.Invalid) || left == nil {
+		t.Errorf("%v; its configuration: %v", err, left)
+	}
+}
+
+// Each leg has a round trip of 150 ms, so the relayed pair is at the limit of 300 ms.
 func TestRelayAtADistance(t *testing.T) {
 	clustertest.Run(t, behindNAT(3, 2, 3), func(c *clustertest.Cluster) {
 		for _, id := range []honeyant.NodeID{2, 3} {
-			c.World.Delay(1, id, 25*time.Millisecond)
-			c.World.Delay(id, 1, 25*time.Millisecond)
+			c.World.Delay(1, id, 75*time.Millisecond)
+			c.World.Delay(id, 1, 75*time.Millisecond)
 		}
 		allWork(c, "f")
 		awaitOnlyRelay(c)

@@ -65,7 +65,7 @@ func newUp(o *options) *cobra.Command {
 			"machines join the colony of the other named machines, or else this machine's colony. If " +
 			"there is none, they form a new one.\n\n" +
 			"Each machine gets an address at which all others reach it: a private one, that of a VPN, or " +
-			"the one that you gave to ssh. Machines behind NAT need none if one other has one. Afterwards status, node ls, policy and the like work on this " +
+			"the one that you gave to ssh. One such machine is enough: the others may be behind NAT. Afterwards status, node ls, policy and the like work on this " +
 			"machine too, over ssh.\n\n" +
 			"It uses your ssh configuration, keys and jump hosts. The remote user must be root or have " +
 			"passwordless sudo.",

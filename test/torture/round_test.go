@@ -236,6 +236,8 @@ func (r *round) watchStatus() {
 // promised returns how long a healthy machine may have to wait, or 0 if nothing is promised.
 func (r *round) promised() time.Duration {
 	switch {
+	case r.size > 2 && *behindNAT > 0 && r.fault.delay == failOver && r.fault.name != "none":
+		return 2 * failOver // promise 4 with relays
 	case r.size > 2 || r.fault.delay == 0 || r.fault.name == "none":
 		return r.fault.delay
 	case r.leads || r.fault.name == "fill-disk":
