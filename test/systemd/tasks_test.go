@@ -24,6 +24,7 @@ var taskChecks = map[string]func(*tasks){
 	"keep three copies of a directory":              (*tasks).threeCopies,
 	"store everything on one large machine":         (*tasks).pinned,
 	"keep a copy or cold files in an S3 bucket":     (*tasks).bucket,
+	"keep a copy far away, without slowing writes":  (*tasks).far,
 	"see where a file's copies are and who uses it": (*tasks).why,
 	"recover a deleted file":                        (*tasks).trash,
 	"limit a directory":                             (*tasks).quota,
@@ -105,6 +106,17 @@ func (u *tasks) bucket() {
 	u.save("/srv/colony/archived")
 	u.c.until(2*time.Minute, "the copy in the bucket", func() bool {
 		return len(u.stores("/srv/colony/archived")) == 2 && slices.ContainsFunc(u.archive.Keys(""), func(key string) bool { data, _ := u.archive.Get(key); return len(data) >= 300000 })
+	})
+}
+
+func (u *tasks) far() {
+	u.save("/srv/colony/far")
+	u.run()
+	u.run()
+	defer u.sh("honeyant policy set /srv/colony far=off") // that machine leaves in a later row
+	u.c.until(3*time.Minute, "a far copy that can be restored", func() bool {
+		far := u.c.status().Far
+		return len(far) == 1 && far[0].LagSeconds != nil && slices.Contains(u.stores("/srv/colony/far"), "s3")
 	})
 }
 
