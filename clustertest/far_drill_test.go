@@ -10,8 +10,10 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
+	"github.com/honeyant/honeyant/bucket/buckettest"
 	"github.com/honeyant/honeyant/clustertest"
 	"github.com/honeyant/honeyant/node"
+	"github.com/honeyant/honeyant/node/buckets"
 	"github.com/honeyant/honeyant/trash"
 )
 
@@ -20,6 +22,11 @@ func (f *farColony) destroyNear() *clustertest.Host {
 	f.TB.Helper()
 	source := f.source()
 	f.PowerOff(f.near...)
+	return f.restore(source)
+}
+
+func (f *farColony) restore(source buckets.Source) *clustertest.Host {
+	f.TB.Helper()
 	if f.place == "cold" {
 		return f.Rebuild(source)
 	}
@@ -214,5 +221,35 @@ func TestFarDrillWithTrashSnapshotAndRepacking(t *testing.T) {
 		h.Volume()
 		f.await("the trash works", func() bool { return h.Command("trash.undelete", trash.Wanted{Path: "deleted"}, nil) == nil })
 		f.readAll(h)
+	})
+}
+
+// The zone's point does not know what reached the bucket later. After the restore, new near
+// machines take the colony back.
+func TestFarDrillWithTwoPlacesAndTheWayBack(t *testing.T) {
+	withFar(t, ids(1), ids(2), func(f *farColony) {
+		f.must(f.Leader().Command("store.add", coldBucket, nil))
+		f.start("/", "")
+		f.must(f.policy("b", "far=cold"))
+		f.s3.Inject(func(string, string) buckettest.Fault { return buckettest.Fault{Deny: true} })
+		f.must(f.write("f"))
+		f.must(f.write("b/f"))
+		f.awaitCurrent()
+		f.World.Isolate(2)
+		f.s3.Inject(nil)
+		f.awaitCopies("b/f", 1, 1)
+		f.PowerOff(1)
+		f.Heal()
+		h := f.restore(buckets.Source{})
+		f.awaitCopies("b/f", 1, 1)
+		f.readAll(h)
+		f.awaitFinding("no machine outside the zone has a store")
+
+		back := f.JoinAs(103)
+		f.await("it leads", func() bool { return f.Leader() == back })
+		f.awaitCopies("f", 2, 0)
+		f.awaitCurrent()
+		f.PowerOff(2)
+		f.readAll(back)
 	})
 }

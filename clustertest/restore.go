@@ -99,3 +99,15 @@ func (c *Cluster) Rebuild(s buckets.Source) *Host {
 	c.check(h.start())
 	return h
 }
+
+// JoinAs is Join after a restore, when IDs have skipped ahead to the given one.
+func (c *Cluster) JoinAs(id honeyant.NodeID) *Host {
+	c.TB.Helper()
+	var join admin.Join
+	c.check(c.Leader().Command("token.create", admin.TokenRequest{}, &join))
+	h := c.newHost(honeyant.NodeID(len(c.hosts) + 1))
+	h.ID = id
+	c.check(h.join(join))
+	c.check(h.start())
+	return h
+}

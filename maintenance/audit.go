@@ -27,6 +27,7 @@ type audit struct {
 	nextSession honeyant.SessionID
 
 	missing uint64
+	again   bool // a far copy in progress kept an object from before a restore from being adopted
 }
 
 func (s *Service) newAudit(ctx context.Context, m *honeyant.Map, store honeyant.StoreID) (a *audit, err error) {
@@ -133,7 +134,8 @@ func (a *audit) adopt(ctx context.Context, n objects.Name, c *meta.ChunkInfo) (b
 	if c == nil {
 		return false, nil
 	}
-	if v := judge(a.m, c); !v.lost() && v.missing == 0 && v.upload != a.store && c.Policy.Tier != a.store {
+	far := lacksFar(c, honeyant.FarPlace{Bucket: a.store}, []honeyant.StoreID{a.store})
+	if v := judge(a.m, c); !far && !v.lost() && v.missing == 0 && v.upload != a.store && c.Policy.Tier != a.store {
 		return false, nil
 	}
 	h := a.s.heal
@@ -143,6 +145,7 @@ func (a *audit) adopt(ctx context.Context, n objects.Name, c *meta.ChunkInfo) (b
 		sum, err := a.objects.Verify(ctx, n)
 		return n.Generation, sum, err
 	})
+	a.again = a.again || far && a.held(n) && changed(err)
 	if changed(err) || objects.Damaged(err) {
 		return false, nil
 	}

@@ -119,7 +119,9 @@ func (c *collector) visit(ctx context.Context, p *worker.Pace, a *audit) error {
 		if err := a.run(ctx, p); err != nil {
 			return err
 		}
-		c.with(a.store, func(g *garbage) { g.audited = time.Now() })
+		if !a.again {
+			c.with(a.store, func(g *garbage) { g.audited = time.Now() })
+		}
 	}
 	expired, err := c.expired(ctx, a.store)
 	if err != nil || len(expired) == 0 {

@@ -56,7 +56,8 @@ var (
 
 func (f *farCopier) step(ctx context.Context, p *worker.Pace) (more bool, err error) {
 	m := f.s.o.Map()
-	if f.s.o.Points == nil {
+	// Just after a restore, a point would get a number that the old incarnation may have used.
+	if f.s.o.Points == nil || m == nil || m.Incarnation < f.s.o.Incarnation {
 		return false, nil
 	}
 	for _, place := range m.FarPlaces() {

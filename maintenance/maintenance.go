@@ -49,6 +49,8 @@ type Options struct {
 	// Unsure reports whether a node that is away may have changes that the metadata has lost.
 	// Unknown chunks of this incarnation stay meanwhile. Default: never.
 	Unsure func() bool
+	// Incarnation is the one that a promotion or restore is about to begin, or 0.
+	Incarnation uint32
 	// Points makes recovery points; nil: no far copies are made.
 	Points *backup.Maker
 	// Changes is a number that changes whenever a file does. It must be set with Points.

@@ -103,10 +103,14 @@ func (n *Node) hire(ctx context.Context) (staff, error) {
 		Meta: n.leader.Direct(), Chunks: n.chunks, Map: n.tracker.Map, Copy: n.database.aside, Before: before.prepare, Every: n.cfg.BackupEvery, Log: n.log,
 	})
 	watcher := n.commands.NewWatcher()
+	incarnation, err := promotedTo(n.path)
+	if err != nil {
+		return staff{}, err
+	}
 	service, err := maintenance.Start(ctx, maintenance.Options{
 		Meta: n.leader.Direct(), Chunks: n.chunks, Data: n.chunks, Map: n.tracker.Map, Policies: n.commands.PolicyChanges, Volume: honeyant.MainVolume, Log: n.log,
 		Applied: n.database.applied, Unsure: n.trust.unsure, Buckets: n.buckets, OnStored: n.tracker.SetStored, Throttled: watcher.Throttled, Steer: n.commands.Steer,
-		Points: maker, Changes: n.database.files.Load, FarEvery: n.cfg.FarEvery,
+		Points: maker, Changes: n.database.files.Load, FarEvery: n.cfg.FarEvery, Incarnation: incarnation,
 	})
 	if err != nil {
 		return staff{}, err

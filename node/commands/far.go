@@ -65,7 +65,13 @@ func (fr *farReport) status(ctx context.Context, m *honeyant.Map, place honeyant
 		lag = jobs.FarLag(place)
 	}
 	if !slices.Contains(m.FarPlaces(), place) {
-		s.Problem = "no store is there, or all are; let more machines join, or set far=off"
+		s.Problem = "no machine there has a store; let one join, or set far=off"
+		if slices.ContainsFunc(m.Stores, func(st honeyant.Store) bool {
+			n, _ := m.Node(st.Node)
+			return st.Stays() && n.SameZone(honeyant.Node{Zone: place.Zone})
+		}) {
+			s.Problem = "no machine outside the zone has a store; let one join, or set far=off"
+		}
 		return s, nil
 	}
 	s.LagBytes, s.Counted, s.Problem = lag.Bytes, lag.Counted, lag.Problem
