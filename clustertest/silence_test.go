@@ -1,6 +1,7 @@
 package clustertest_test
 
 import (
+	"context"
 	"testing"
 	"time"
 
@@ -21,6 +22,29 @@ func TestSilentMachineIsNotCountedOn(t *testing.T) {
 		clustertest.Sleep(4 * time.Second)
 		if s := status(c); s.CanLose != 0 || s.Health != "degraded" || !says(s, " has been silent for ") {
 			t.Errorf("may lose %d: %q", s.CanLose, s.Summary)
+		}
+	})
+}
+
+// Promise 4 holds for a whole save: who has waited for a new leader does not then wait for the dead
+// one's store.
+func TestWritesAvoidTheStoreOfADeadLeader(t *testing.T) {
+	clustertest.Run(t, clustertest.Options{}, func(c *clustertest.Cluster) {
+		dead := c.Leader().ID
+		writer := c.Host(dead%3 + 1)
+		copiesAtFsync(c, writer, "before")
+		c.PowerOff(dead)
+		if err := (clustertest.Files{Host: writer}).Put(context.Background(), "empty", nil); err != nil {
+			t.Fatal(err)
+		}
+		began := time.Now()
+		for _, name := range []string{"a", "b", "c", "d", "e", "f", "g", "h"} {
+			if copies := copiesAtFsync(c, writer, name); copies != 2 {
+				t.Errorf("%s has %d copies", name, copies)
+			}
+		}
+		if took := time.Since(began); took > time.Second {
+			t.Errorf("the writes after the election took %v", took)
 		}
 	})
 }

@@ -69,6 +69,7 @@ func (pl *placer) storeOnce(ctx context.Context, policy honeyant.Policy, id hone
 		o.Links = pl.o.Links()
 	}
 	targets, err := placement.Choose(m, policy, keep.Copies, o)
+	targets = pl.avoidSilent(m, policy, targets, o)
 	// Use draining stores rather than lose an accepted write.
 	if len(targets) < policy.Floor(len(keep.Holders)) {
 		o.Draining = true
@@ -119,6 +120,48 @@ func (pl *placer) storeOnce(ctx context.Context, policy honeyant.Policy, id hone
 		err = pl.acceptShort(ctx, ref, began)
 	}
 	return ref, err
+}
+
+// silentFor is how long the map may take to show that a silent node is down.
+const silentFor = 10 * time.Second
+
+// watchful is an optional method of session.Meta.
+type watchful interface {
+	SilentNodes(within time.Duration) []honeyant.NodeID
+}
+
+// avoidSilent replaces the targets on nodes that the session found silent, if that costs no copy
+// and no zone. A write that has waited for a dead leader must not wait for its store too (promise
+// 4).
+func (pl *placer) avoidSilent(m *honeyant.Map, policy honeyant.Policy, targets []honeyant.StoreID, o placement.Options) []honeyant.StoreID {
+	if pl.policies.link == nil {
+		return targets
+	}
+	if s, ok := pl.policies.link.Current().Meta.(watchful); ok {
+		for _, node := range s.SilentNodes(silentFor) {
+			o.Exclude = append(o.Exclude, storesOf(m, node)...)
+		}
+	}
+	if !slices.ContainsFunc(targets, func(id honeyant.StoreID) bool { return slices.Contains(o.Exclude, id) }) {
+		return targets
+	}
+	others, _ := placement.Choose(m, policy, len(targets), o)
+	if len(others) < len(targets) || zonesOf(m, others) < zonesOf(m, targets) {
+		return targets
+	}
+	return others
+}
+
+// zonesOf counts the zones of some stores.
+func zonesOf(m *honeyant.Map, stores []honeyant.StoreID) int {
+	var seen []honeyant.Node
+	for _, id := range stores {
+		s, _ := m.Store(id)
+		if n, _ := m.Node(s.Node); !slices.ContainsFunc(seen, n.SameZone) {
+			seen = append(seen, n)
+		}
+	}
+	return len(seen)
 }
 
 // releaser is an optional method of Chunks that deletes one replica.

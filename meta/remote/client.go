@@ -292,6 +292,18 @@ func (c *client) muted(id honeyant.NodeID) bool {
 	return ok && time.Since(since) < c.o.Attempt
 }
 
+// silentWithin lists the nodes that timed out within d, and have not answered since.
+func (c *client) silentWithin(d time.Duration) (nodes []honeyant.NodeID) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for id, since := range c.mute {
+		if time.Since(since) < d {
+			nodes = append(nodes, id)
+		}
+	}
+	return nodes
+}
+
 // follow records that node named leader as the leader. If node is 0, leader itself has answered.
 func (c *client) follow(node, leader honeyant.NodeID) {
 	c.mu.Lock()

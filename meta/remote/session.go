@@ -114,6 +114,9 @@ func (s *Session) Policies() (stamp uint64, age time.Duration) {
 	return s.policies.Load(), age
 }
 
+// SilentNodes lists the nodes that left a call unanswered within d, such as a leader that has died.
+func (s *Session) SilentNodes(d time.Duration) []honeyant.NodeID { return s.c.silentWithin(d) }
+
 // Status returns the numbers of busy slots and of open files.
 func (s *Session) Status() (slotsBusy, openFiles int) { return s.slots.used(), s.opens.len() }
 
