@@ -196,12 +196,15 @@ func TestFarCopyDoesNotSlowFsync(t *testing.T) {
 func TestFarLagIsShownAndAlerted(t *testing.T) {
 	box := newInbox(t)
 	inBothPlaces(t, ids(1), func(f *farColony) {
-		t, key := f.TB.(*testing.T), " far/zone/osaka"
+		t, key := f.TB, " far/zone/osaka"
 		if f.place == "cold" {
 			key = " far/bucket/cold"
 		}
-		change(t, f.Cluster, node.AlertChange{Set: []string{"webhook=" + box.URL}})
 		f.start("d", "trash=off")
+		f.steer("pause", "scrub") // it downloads an object now and then
+		f.await("the webhook is set", func() bool {
+			return f.Leader().Command("alerts.set", node.AlertChange{Set: []string{"webhook=" + box.URL}}, nil) == nil
+		})
 		for i := range 4 {
 			f.must(f.write(fmt.Sprint("d/", i)))
 		}
@@ -249,8 +252,10 @@ func TestNearReadsStayNear(t *testing.T) {
 		f.start("d", "placement=pinned:s2")
 		f.must(f.write("d/a"))
 		f.must(f.write("d/b"))
+		f.must(f.write("d/c"))
 		f.awaitCurrent()
 		f.steer("pause", "scrub")
+		f.steer("pause", "far")
 		var fromFar atomic.Int64
 		f.World.Tap(3, 1, func(_ rpc.Proto, p []byte) []byte { fromFar.Add(int64(len(p))); return p })
 		f.Stop(1) // so that it has cached nothing, and measured nobody
@@ -262,7 +267,7 @@ func TestNearReadsStayNear(t *testing.T) {
 			}
 			return fromFar.Load() >= 150_000
 		}
-		if clustertest.Sleep(10 * time.Second); read("d/a") {
+		if clustertest.Sleep(10 * time.Second); read("d/a") || read("d/c") {
 			t.Error("read from afar, although a near copy lives")
 		}
 		f.Kill(2)
