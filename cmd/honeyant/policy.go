@@ -154,7 +154,7 @@ func policySet(o *options) *cobra.Command {
 			"  bucket=NAME             keep one of the copies in this bucket (honeyant store add), or off\n" +
 			"  tier=NAME after=30d     move data that nobody reads for so long to this bucket, or tier=off\n" +
 			"  placement=pinned:s1,s2  use only these stores or buckets (honeyant store ls)\n\n" +
-			"Other settings stay unchanged. New files follow the policy at once. Existing data is moved " +
+			"Other settings stay unchanged. New files follow the policy within 5 s. Existing data is moved " +
 			"in the background. At a terminal, a change that removes copies asks first.",
 		Example: "  honeyant policy set /srv/colony/photos copies=3\n  honeyant policy set /srv/colony placement=pinned:s1,s2",
 		RunE: func(cmd *cobra.Command, args []string) error {
