@@ -388,3 +388,25 @@ func TestFarNeedsLevel3(t *testing.T) {
 		}
 	})
 }
+
+// One bucket is far for one name of a file, and holds a counted copy for the other.
+func TestFarBucketCountsForAPolicyThatNamesIt(t *testing.T) {
+	withFar(t, ids(1, 2, 3), nil, func(f *farColony) {
+		ctx := f.TB.Context()
+		f.start("d", "")
+		f.must(f.policy("e", "copies=3 bucket=cold"))
+		f.must(f.write("d/f"))
+		file, err := f.at().Stat(ctx, "d/f")
+		f.must(err)
+		dir, err := f.at().Stat(ctx, "e")
+		f.must(err)
+		_, err = f.Leader().Volume().Link(ctx, file.Ino, dir.Ino, "f")
+		f.must(errors.Join(err, f.at().Sync(ctx)))
+		f.awaitCopies("d/f", 2, 1)
+		f.must(f.policy("other", "copies=2")) // all chunks are judged again
+		clustertest.Sleep(time.Minute)
+		if s := status(f.Cluster); s.Chunks.UnderReplicated != 0 {
+			t.Error(s.Headline)
+		}
+	})
+}

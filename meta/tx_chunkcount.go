@@ -305,16 +305,19 @@ func (t *Tx) setShort(v honeyant.VolumeID, id honeyant.ChunkID, short bool) {
 	}
 }
 
-// judgeShort recomputes a chunk's short mark from its replicas and its policy.
+// judgeShort recomputes a chunk's short mark from its replicas and its policies.
 func (t *Tx) judgeShort(v honeyant.VolumeID, id honeyant.ChunkID, r *record.Chunk) {
-	// A far copy comes on top of those that the policy counts.
-	far, policy := t.far().stores(), func() honeyant.Policy { return r.Apply(t.policyAt(v, r.PolicyAt)) }
-	have := t.spread(r.Replicas, func(i ReplicaInfo) bool {
-		s, _ := t.storeOf(i.Store)
-		s.Far = far(i.Store)
-		return sound(i) && (!s.Far || policy().Allows(&s))
-	})
-	t.setShort(v, id, len(r.Replicas) > 0 && have < t.chunkWants(v, r, have))
+	far := t.far().stores()
+	lacks := func(d demand) bool {
+		p := r.Apply(d.Policy)
+		have := t.spread(r.Replicas, func(i ReplicaInfo) bool {
+			s, _ := t.storeOf(i.Store)
+			s.Far = far(i.Store)
+			return sound(i) && (!s.Far || p.Allows(&s)) // a far copy comes on top of the policy's
+		})
+		return have < t.wants(p, have)
+	}
+	t.setShort(v, id, len(r.Replicas) > 0 && slices.ContainsFunc(t.policiesAt(v, r.Policies()), lacks))
 }
 
 // chunkWants is wants for the strictest of a chunk's policies.
