@@ -31,6 +31,7 @@ type families struct {
 	files     *fileCommands
 	policies  *policyCommands
 	quotas    *quotaCommands
+	volumes   *volumeCommands
 	snapshots *snapshotCommands
 	trash     *trashCommands
 	upgrade   *upgradeCommands
@@ -88,6 +89,7 @@ func (f *families) wireLocal(n *Node) {
 	f.files = &fileCommands{mounts: n.Mounts}
 	f.policies = &policyCommands{meta: n.Meta, ask: f.relay.ask, known: n.Agent.Map, level: n.Level, paths: f.paths}
 	f.quotas = &quotaCommands{meta: n.Meta, level: n.Level, paths: f.paths}
+	f.volumes = &volumeCommands{meta: n.Meta, paths: f.paths, quotas: f.quotas, policies: f.policies}
 	f.snapshots = &snapshotCommands{ask: f.relay.ask, paths: f.paths}
 	f.trash = &trashCommands{ask: f.relay.ask, level: n.Level, paths: f.paths, access: f.access}
 	f.upgrade = &upgradeCommands{meta: n.Meta, ask: f.relay.ask, known: n.Agent.Map, level: n.Level,

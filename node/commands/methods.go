@@ -79,6 +79,12 @@ func (f *families) localMethods() admin.Methods {
 		"file.why":   admin.Typed(f.why.whyFile),
 		"upgrade":    admin.Typed(f.upgrade.upgrade),
 
+		"volumes.create": admin.Typed(f.volumes.create),
+		"volumes.get":    admin.Typed(f.volumes.get),
+		"volumes.ls":     admin.Typed(f.volumes.list),
+		"volumes.resize": admin.Typed(f.volumes.resize),
+		"volumes.remove": admin.Typed(f.volumes.remove),
+
 		"snapshot.create":   admin.Typed(f.snapshots.createSnapshot),
 		"snapshot.restore":  admin.Typed(f.snapshots.restoreSnapshot),
 		"snapshot.schedule": admin.Typed(f.snapshots.scheduleSnapshots),

@@ -1,0 +1,71 @@
+package volumes
+
+import (
+	"context"
+	"path/filepath"
+)
+
+// Caller calls the daemon; *admin.Client is one.
+type Caller interface {
+	Call(ctx context.Context, method string, params, result any) error
+}
+
+// Request is the parameter of the daemon's methods "volumes.*".
+type Request struct {
+	Name string `json:"name"`
+	Options
+}
+
+// Client manages the volumes of a colony. Its errors have a honeyant.Kind: Invalid for a bad name
+// or option, NotExist for a volume that is not there, Unavailable without the daemon or the colony.
+type Client struct {
+	mount  string
+	daemon Caller
+}
+
+// New returns a client for a daemon that has the colony mounted at mount.
+func New(mount string, daemon Caller) *Client { return &Client{mount, daemon} }
+
+// Path returns the directory of a volume. The name must have passed CheckName.
+func (c *Client) Path(name string) string { return filepath.Join(c.mount, Dir, name) }
+
+// Create makes a volume, or returns the one that exists with the same options. It returns Exist if
+// the name is taken otherwise.
+func (c *Client) Create(ctx context.Context, name string, o Options) (Volume, error) {
+	return c.one(ctx, "volumes.create", Request{name, o})
+}
+
+// Get returns a volume with its usage.
+func (c *Client) Get(ctx context.Context, name string) (Volume, error) {
+	return c.one(ctx, "volumes.get", Request{Name: name})
+}
+
+// Resize sets the size of a volume; 0 lifts the limit.
+func (c *Client) Resize(ctx context.Context, name string, size int64) (Volume, error) {
+	return c.one(ctx, "volumes.resize", Request{name, Options{Size: size}})
+}
+
+// Remove moves a volume to the trash. It returns Busy while the volume has an owner that is not
+// silent. After any other error, call it again to finish the removal.
+func (c *Client) Remove(ctx context.Context, name string) error {
+	return c.daemon.Call(ctx, "volumes.remove", Request{Name: name}, nil)
+}
+
+// List returns all volumes, sorted by name.
+func (c *Client) List(ctx context.Context) (all []Volume, err error) {
+	if err := c.daemon.Call(ctx, "volumes.ls", nil, &all); err != nil {
+		return nil, err
+	}
+	for i := range all {
+		all[i].Path = c.Path(all[i].Name)
+	}
+	return all, nil
+}
+
+func (c *Client) one(ctx context.Context, method string, req Request) (v Volume, err error) {
+	if err := c.daemon.Call(ctx, method, req, &v); err != nil {
+		return Volume{}, err
+	}
+	v.Path = c.Path(v.Name)
+	return v, nil
+}

@@ -1,0 +1,246 @@
+package commands
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"path"
+	"slices"
+	"time"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/admin"
+	"github.com/honeyant/honeyant/internal/volumes"
+	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/volume"
+)
+
+// volumeCommands keep the named volumes of containers; see package volumes.
+type volumeCommands struct {
+	meta     meta.Doer // wherever the leader is
+	paths    *paths
+	quotas   *quotaCommands
+	policies *policyCommands
+}
+
+// volumeMarker is the value of volumes.Marker (doc/format/meta.md).
+type volumeMarker struct {
+	Copies  int       `json:"copies,omitempty"`
+	Shared  bool      `json:"shared,omitempty"`
+	Created time.Time `json:"created"`
+	// Removing is the directory's inode number during a removal. The trash keeps the marker too,
+	// but a restored directory has a new number.
+	Removing honeyant.Ino `json:"removing,omitempty"`
+}
+
+// volumeDir is the directory of a volume.
+type volumeDir struct {
+	v      *volume.Volume
+	parent honeyant.Ino
+	name   string
+	attr   honeyant.Attr
+	marker volumeMarker
+}
+
+func volumePath(name string) PathRequest {
+	return PathRequest{Path: path.Join("/", volumes.Dir, name), InVolume: true}
+}
+
+func volumeError(kind honeyant.Kind, name, format string, args ...any) error {
+	return &honeyant.Error{Kind: kind, Err: fmt.Errorf("volume %s: %s", name, fmt.Sprintf(format, args...))}
+}
+
+func (d *volumeDir) mark(ctx context.Context) error {
+	value, err := json.Marshal(d.marker)
+	if err != nil {
+		return err
+	}
+	return d.v.SetXattr(ctx, &meta.SetXattr{Ino: d.attr.Ino, Name: volumes.Marker, Value: value})
+}
+
+// find returns NotExist unless the name is that of a volume.
+func (vc *volumeCommands) find(ctx context.Context, name string) (d *volumeDir, err error) {
+	if err := volumes.CheckName(name); err != nil {
+		return nil, err
+	}
+	d = &volumeDir{name: name}
+	if d.v, err = vc.paths.mounts.Use(ctx); err != nil {
+		return nil, err
+	}
+	var value []byte
+	above, err := d.v.Lookup(ctx, honeyant.RootIno, volumes.Dir)
+	if d.parent = above.Ino; err == nil {
+		d.attr, err = d.v.Lookup(ctx, d.parent, name)
+	}
+	if err == nil && d.attr.IsDir() {
+		value, err = d.v.GetXattr(ctx, d.attr.Ino, volumes.Marker)
+	}
+	absent := []honeyant.Kind{honeyant.NotExist, honeyant.NotDir, honeyant.NoAttr, honeyant.Stale}
+	switch {
+	case err == nil && !d.attr.IsDir() || slices.Contains(absent, honeyant.KindOf(err)):
+		return nil, volumeError(honeyant.NotExist, name, "no such volume")
+	case err != nil:
+		return nil, err
+	case json.Unmarshal(value, &d.marker) != nil:
+		return nil, volumeError(honeyant.Corrupt, name, "its attribute %s is not readable", volumes.Marker)
+	}
+	return d, nil
+}
+
+func (vc *volumeCommands) get(ctx context.Context, req volumes.Request) (volumes.Volume, error) {
+	d, err := vc.find(ctx, req.Name)
+	if err != nil {
+		return volumes.Volume{}, err
+	}
+	m := d.marker
+	found := volumes.Volume{Name: d.name, Options: volumes.Options{Copies: m.Copies, Shared: m.Shared}, Created: m.Created, Removing: m.Removing == d.attr.Ino}
+	if d.attr.Quota == 0 {
+		return found, nil
+	}
+	r, err := meta.Do(ctx, vc.meta, &meta.GetQuotas{Volume: honeyant.MainVolume, Quota: d.attr.Quota})
+	if err == nil && len(r.Quotas) > 0 && r.Quotas[0].Dir == d.attr.Ino {
+		q := r.Quotas[0]
+		found.Size, found.UsedBytes, found.UsedFiles = q.Limit.Bytes, q.Used.Bytes, q.Used.Files
+	}
+	return found, err
+}
+
+func (vc *volumeCommands) list(ctx context.Context, _ admin.None) ([]volumes.Volume, error) {
+	all := []volumes.Volume{}
+	v, err := vc.paths.mounts.Use(ctx)
+	if err != nil {
+		return nil, err
+	}
+	above, err := v.Lookup(ctx, honeyant.RootIno, volumes.Dir)
+	if errors.Is(err, honeyant.NotExist) || err == nil && !above.IsDir() {
+		return all, nil
+	} else if err != nil {
+		return nil, err
+	}
+	entries, err := firstEntries(ctx, v, above.Ino, mostVolumes)
+	if err != nil {
+		return nil, err
+	}
+	for _, e := range entries {
+		switch one, err := vc.get(ctx, volumes.Request{Name: e.Name}); honeyant.KindOf(err) {
+		case honeyant.NotExist, honeyant.Invalid: // somebody's own directory, or an unfinished volume
+		default:
+			if err != nil {
+				return nil, err
+			}
+			all = append(all, one)
+		}
+	}
+	slices.SortFunc(all, func(a, b volumes.Volume) int { return cmp.Compare(a.Name, b.Name) })
+	return all, nil
+}
+
+// mostVolumes bounds a listing, so that it fits into the daemon's memory and into one answer.
+const mostVolumes = 20_000
+
+func (vc *volumeCommands) create(ctx context.Context, req volumes.Request) (volumes.Volume, error) {
+	if err := req.Check(); err != nil {
+		return volumes.Volume{}, err
+	}
+	found, err := vc.get(ctx, req)
+	if errors.Is(err, honeyant.NotExist) {
+		if err = vc.build(ctx, req); err != nil && !errors.Is(err, honeyant.Exist) {
+			return found, err
+		}
+		if found, err = vc.get(ctx, req); errors.Is(err, honeyant.NotExist) {
+			return found, volumeError(honeyant.Exist, req.Name, "the colony's directory %s has something of that name that is no volume; move it away, or choose another name", volumes.Dir)
+		}
+	}
+	switch {
+	case err != nil:
+	case found.Removing:
+		err = volumeError(honeyant.Exist, req.Name, "its removal is not finished; remove it again")
+	case found.Options != req.Options:
+		err = volumeError(honeyant.Exist, req.Name, "it exists with other options: %s", found.Options)
+	}
+	return found, err
+}
+
+// build prepares a volume under a hidden name and renames it (V1). It returns Exist if the name is
+// taken.
+func (vc *volumeCommands) build(ctx context.Context, req volumes.Request) error {
+	v, err := vc.paths.mounts.Use(ctx)
+	if err != nil {
+		return err
+	}
+	// As in Docker's own directory, the machine's other users have no way to the files.
+	above, err := v.Make(ctx, volume.NewNode{Parent: honeyant.RootIno, Name: volumes.Dir, Mode: honeyant.ModeDir | 0o700})
+	if errors.Is(err, honeyant.Exist) {
+		above, err = v.Lookup(ctx, honeyant.RootIno, volumes.Dir)
+	}
+	if err != nil {
+		return err
+	}
+	if !above.IsDir() {
+		return volumeError(honeyant.NotDir, req.Name, "%s, at the root of the colony, must be a directory; move it away", volumes.Dir)
+	}
+	d := &volumeDir{v: v, parent: above.Ino, name: ".new-" + rand.Text(),
+		marker: volumeMarker{Copies: req.Copies, Shared: req.Shared, Created: time.Now().UTC().Truncate(time.Second)}}
+	if d.attr, err = v.Make(ctx, volume.NewNode{Parent: d.parent, Name: d.name, Mode: honeyant.ModeDir | 0o755}); err != nil {
+		return err
+	}
+	if err = vc.configure(ctx, d, req.Options); err == nil {
+		err = v.Rename(ctx, &meta.Rename{OldParent: d.parent, OldName: d.name, NewParent: d.parent, NewName: req.Name, NoReplace: true})
+	}
+	if err != nil {
+		_ = v.Rmdir(ctx, d.parent, d.name) // if it stays, it is empty and nobody lists it
+		return err
+	}
+	return syncDirectory(ctx, v, d.parent)
+}
+
+func (vc *volumeCommands) configure(ctx context.Context, d *volumeDir, o volumes.Options) error {
+	at := volumePath(d.name)
+	err := d.mark(ctx)
+	if err == nil && o.Copies > 0 {
+		_, err = vc.policies.setPolicy(ctx, PolicyRequest{Path: at.Path, InVolume: true, Set: []string{fmt.Sprint("copies=", o.Copies)}})
+	}
+	if err == nil && o.Size > 0 {
+		_, err = vc.quotas.setQuota(ctx, QuotaRequest{PathRequest: at, Bytes: &o.Size})
+	}
+	return err
+}
+
+func (vc *volumeCommands) resize(ctx context.Context, req volumes.Request) (volumes.Volume, error) {
+	_, err := vc.find(ctx, req.Name)
+	if err = cmp.Or(req.Check(), err); err == nil {
+		_, err = vc.quotas.setQuota(ctx, QuotaRequest{PathRequest: volumePath(req.Name), Bytes: &req.Size})
+	}
+	if err != nil {
+		return volumes.Volume{}, err
+	}
+	return vc.get(ctx, req)
+}
+
+// firstEntries lists a directory without "." and "..", up to a number of entries.
+func firstEntries(ctx context.Context, v *volume.Volume, dir honeyant.Ino, most int) (entries []meta.DirEntry, _ error) {
+	d, err := v.OpenDir(ctx, dir)
+	if err != nil {
+		return nil, err
+	}
+	defer d.Close()
+	err = d.Read(ctx, 0, false, func(e meta.DirEntry) bool {
+		if e.Name != "." && e.Name != ".." {
+			entries = append(entries, e)
+		}
+		return len(entries) < most
+	})
+	return entries, err
+}
+
+func syncDirectory(ctx context.Context, v *volume.Volume, dir honeyant.Ino) error {
+	d, err := v.OpenDir(ctx, dir)
+	if err != nil {
+		return err
+	}
+	defer d.Close()
+	return d.Sync(ctx)
+}
