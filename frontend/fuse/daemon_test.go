@@ -113,7 +113,7 @@ func TestServe(t *testing.T) {
 		}
 		fs := fuse.New(v, fuse.Options{Incarnation: 1, Deadline: 10 * time.Second, Log: log, KernelCache: leased && os.Getenv(uncachedEnv) == "", LazyMtime: os.Getenv(lazyMtimeEnv) != "", Calm: calm})
 		fs.EnableTmpfile(func() bool { return leased })
-		m, err := fuse.NewMount(t.Context(), fs, path, fuse.MountOptions{Transport: transport(), Allow: allow, MaxInflight: inflight, Log: log, Debug: os.Getenv("HONEYANT_FUSE_DEBUG") != ""})
+		m, err := fuse.NewMount(t.Context(), fs, path, fuse.MountOptions{Transport: transport(), Allow: allow, IDMap: true, MaxInflight: inflight, Log: log, Debug: os.Getenv("HONEYANT_FUSE_DEBUG") != ""})
 		if err != nil {
 			fmt.Println("FAILED", err)
 			t.Fatal(err)

@@ -40,8 +40,10 @@ type MountOptions struct {
 	// ends with this one.
 	Outlive *Outlive
 	Allow   Allow
-	Debug   bool // log each request
-	Log     *slog.Logger
+	// IDMap allows ID-mapped mounts of it, from Linux 6.12 on. Version 0.2.0 cannot resume it then.
+	IDMap bool
+	Debug bool // log each request
+	Log   *slog.Logger
 
 	cover *Held // the connection, if it is already mounted
 	plus  bool  // use READDIRPLUS (cache_entries.go); useless unless the kernel caches names
@@ -92,6 +94,7 @@ func ServerOptions(o MountOptions) *gofuse.MountOptions {
 		FsName:               "honeyant",
 		Name:                 "honeyant",
 		EnableLocks:          true,
+		IDMappedMount:        o.IDMap,
 		EnableAcl:            true,
 		DirectMountStrict:    os.Geteuid() == 0,
 		ExtraCapabilities:    capabilities,

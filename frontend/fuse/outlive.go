@@ -144,6 +144,7 @@ func Resume(ctx context.Context, fs *FS, h *Held, o MountOptions, opened func())
 		return serveCover(fs, h, o)
 	}
 	o.plus = h.note.Capabilities&gofuse.CAP_READDIRPLUS != 0
+	o.IDMap = h.note.Capabilities&gofuse.CAP_ALLOW_IDMAP != 0
 	with := ServerOptions(o)
 	with.MaxWrite = int(h.note.MaxWrite)
 	with.ExtraCapabilities = (with.ExtraCapabilities | gofuse.CAP_OVER_IO_URING) & h.note.Capabilities

@@ -1,6 +1,7 @@
 package fuse
 
 import (
+	"slices"
 	"strings"
 
 	gofuse "github.com/hanwen/go-fuse/v2/fuse"
@@ -60,8 +61,10 @@ func (fs *FS) ListXAttr(cancel <-chan struct{}, h *gofuse.InHeader, dest []byte)
 		return 0, status(err)
 	}
 	var list strings.Builder
+	trusted := func(name string) bool { return strings.HasPrefix(name, "trusted.") }
+	all := !slices.ContainsFunc(names, trusted) || byRoot(h)
 	for _, name := range names {
-		if h.Uid == 0 || !strings.HasPrefix(name, "trusted.") {
+		if all || !trusted(name) {
 			list.WriteString(name)
 			list.WriteByte(0)
 		}
