@@ -58,6 +58,8 @@ type Attr struct {
 	Version uint64
 	// Quota is the innermost directory quota that counts the inode; 0: none.
 	Quota QuotaID
+	// Tree is the tree with an owner that the inode belongs to; 0: none. It may have been removed.
+	Tree TreeID
 }
 
 // IsDir tells a directory.

@@ -36,6 +36,9 @@ type SessionID uint64
 // QuotaID names a directory quota. Never reused.
 type QuotaID uint32
 
+// TreeID names a directory tree that has an owner, or has had one. Never reused.
+type TreeID uint32
+
 // Ino is an inode number of a volume. Never reused.
 type Ino uint64
 

@@ -296,6 +296,8 @@ type WhyReport struct {
 	Leases []LeaseHolder `json:"leases"`
 	// Waits lists pending recalls on it and its parent directories.
 	Waits []LeaseWait `json:"lease_waits,omitempty"`
+	// Owner is the tree that it lies in, if that has or had an owner.
+	Owner *Ownership `json:"owner,omitempty"`
 }
 
 // LeaseHolder is a session that has a lease on a file or directory.

@@ -63,4 +63,6 @@
 //	M14 An exclusive lease ends when it is returned, when its session closes, or when it has
 //	    expired and another session wants it. A Flush waits until its session has reclaimed its
 //	    leases. [14, 18]
+//	M15 A session changes an inode of a tree only if the tree admits its machine. When a tree is
+//	    taken from a machine, all its sessions end in the same batch.
 package meta

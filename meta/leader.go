@@ -172,8 +172,14 @@ func (l *Leader) serve(ctx context.Context, call *Call) (Reply, error) {
 		if err := t.vacate(ctx, op); err != nil {
 			return nil, err
 		}
+	case *TakeOwner:
+		return t.takeOwner(ctx, call, op)
 	case *RemoveNode, *RaiseIncarnation:
-		undo, err := t.retireLeases(ctx, call)
+		var node honeyant.NodeID
+		if op, ok := op.(*RemoveNode); ok {
+			node = op.ID
+		}
+		undo, err := t.retireLeases(ctx, call, node)
 		if err != nil {
 			undo()
 			return nil, err
@@ -302,6 +308,8 @@ type Renewal struct {
 	LeaseTTL  time.Duration
 	// Policies stays the same for as long as the policies of all directories do. 0: not told.
 	Policies uint64
+	// Owners changes with the owner of any tree. 0: no tree has ever had one.
+	Owners uint64
 }
 
 // Renew records that the session is alive. It returns Fenced if the session is dead, and NotLeader

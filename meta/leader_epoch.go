@@ -31,6 +31,7 @@ type leadership struct {
 	leases        *lease.Table
 	ttls          *leaseTTLs
 	policyChanges atomic.Uint32 // applied batches for which changesPolicies holds
+	owners        atomic.Uint64 // the applied record.CounterOwners
 	verifier      *rounds.Verifier
 	// reaping is write-locked while a Reap is evaluated and added to the overlay. It is read-locked
 	// while an open is registered and checked. So whichever comes second sees the other.
@@ -116,6 +117,7 @@ func newLeadership(ctx context.Context, l *Leader, epoch uint64) (*leadership, e
 	t.sessions = sessions
 	start := newTx(l.state.View(), Env{})
 	t.incarnation.Store(uint32(start.count(record.CounterIncarnation)))
+	t.owners.Store(start.count(record.CounterOwners))
 	t.ttls = loadLeaseTTLs(start, &l.o)
 	if start.err != nil {
 		return nil, start.err

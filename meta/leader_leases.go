@@ -53,7 +53,7 @@ func (l *Leader) RenewSlowly(ctx context.Context, s honeyant.SessionID, epoch ui
 		return Renewal{}, err
 	}
 	policies := t.epoch<<32 | uint64(t.policyChanges.Load())
-	return Renewal{Epoch: t.epoch, TTL: l.o.SessionTTL, LeaseTerm: term, LeaseTTL: ttl, Policies: policies}, nil
+	return Renewal{Epoch: t.epoch, TTL: l.o.SessionTTL, LeaseTerm: term, LeaseTTL: ttl, Policies: policies, Owners: t.owners.Load()}, nil
 }
 
 // Confirmed returns the last moment at which this node certainly led; zero if it does not lead.
@@ -144,10 +144,10 @@ func (t *leadership) await(ctx context.Context, call *Call, b *lease.Barrier) er
 	}
 }
 
-// retireLeases waits for the end of the leases of the sessions that call is about to close. These
-// sessions may still be alive, and the next leader would not wait for a session that is no longer
-// listed. The caller runs undo if the operation fails.
-func (t *leadership) retireLeases(ctx context.Context, call *Call) (undo func(), err error) {
+// retireLeases waits for the end of the leases of the sessions that call is about to close: those
+// of a node, or all if it is 0. These sessions may still be alive, and the next leader would not
+// wait for a session that is no longer listed. The caller runs undo if the operation fails.
+func (t *leadership) retireLeases(ctx context.Context, call *Call, node honeyant.NodeID) (undo func(), err error) {
 	var retired []honeyant.SessionID
 	undo = func() {
 		for _, id := range retired {
@@ -155,7 +155,7 @@ func (t *leadership) retireLeases(ctx context.Context, call *Call) (undo func(),
 		}
 	}
 	for _, s := range t.sessions.list() {
-		if op, ok := call.Op.(*RemoveNode); ok && op.ID != s.node {
+		if node != 0 && node != s.node {
 			continue
 		}
 		retired = append(retired, s.id)

@@ -168,6 +168,8 @@ func (t *leadership) env(call *Call, s *session) Env {
 	case *Take, *Flush:
 		env.Full = t.l.o.Full()
 		env.Leases = t.leases.View(call.leaseCall())
+	case *TakeOwner, *GetOwner, *ListOwners:
+		env.Silent = t.silent
 	}
 	if s != nil {
 		env.LowWater = s.lowWater
@@ -239,6 +241,16 @@ func (t *leadership) learn(op Op, reply Reply, f *proposal) {
 		for _, s := range t.sessions.list() {
 			if s.node == op.ID {
 				t.close(s.id, f)
+			}
+		}
+	case *TakeOwner, *ReleaseOwner, *MarkTree:
+		stamp := newTx(t.view, Env{}).count(record.CounterOwners)
+		f.effects = append(f.effects, func() { t.owners.Store(stamp) })
+		if r, ok := reply.(*TakeOwnerReply); ok && r.From != 0 {
+			for _, s := range t.sessions.list() {
+				if s.node == r.From {
+					t.close(s.id, f)
+				}
 			}
 		}
 	case *Bootstrap:

@@ -16,8 +16,9 @@ import (
 type sessionTable struct {
 	born time.Time
 	ttl  time.Duration // Options.SessionTTL
-	mu   sync.RWMutex  // guards all
+	mu   sync.RWMutex  // guards all and left
 	all  map[honeyant.SessionID]*session
+	left map[honeyant.NodeID]time.Duration // the last message of its ended sessions, since born
 }
 
 // session is one live session.
@@ -50,7 +51,7 @@ type slot struct {
 
 // loadSessions reads the live sessions and those that are dead but not cleaned up.
 func loadSessions(r kv.Reader, ttl time.Duration) (table *sessionTable, dead []honeyant.SessionID, err error) {
-	table = &sessionTable{born: time.Now(), ttl: ttl, all: map[honeyant.SessionID]*session{}}
+	table = &sessionTable{born: time.Now(), ttl: ttl, all: map[honeyant.SessionID]*session{}, left: map[honeyant.NodeID]time.Duration{}}
 	tx := newTx(r, Env{})
 	eachSession(tx, func(id honeyant.SessionID, rec *sessionRecord) {
 		if rec.Dead {
@@ -88,7 +89,17 @@ func (t *sessionTable) nodeOf(id honeyant.SessionID) honeyant.NodeID {
 func (t *sessionTable) remove(id honeyant.SessionID) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	if s := t.all[id]; s != nil {
+		t.left[s.node] = max(t.left[s.node], time.Duration(s.heard.Load()))
+	}
 	delete(t.all, id)
+}
+
+// sinceLeft returns the time since the last message of a node's ended sessions, or since born.
+func (t *sessionTable) sinceLeft(node honeyant.NodeID) time.Duration {
+	t.mu.RLock()
+	defer t.mu.RUnlock()
+	return time.Since(t.born) - t.left[node]
 }
 
 // list returns the sessions in a new slice, in no particular order.

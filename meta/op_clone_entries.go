@@ -129,7 +129,7 @@ func (o *CloneEntries) clone(op string, tx *Tx, dst *Inode, name string, r *Clon
 		ino, i.PolicyAt = ino.ForSnapshot(), src.PolicyAt
 	}
 	i.Attr.Ino, i.Attr.Nlink, i.Attr.Version, i.Attr.Blocks = ino, 1, 1, 0
-	i.Attr.Quota = dst.Attr.Quota
+	i.Attr.Quota, i.Attr.Tree = dst.Attr.Quota, dst.Attr.Tree
 	switch {
 	case src.Attr.IsDir():
 		i.Data, i.Parent, i.Name, i.Attr.Nlink = 0, o.Dst, name, 2

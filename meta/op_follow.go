@@ -114,7 +114,7 @@ func (t *Tx) follow(op string, v honeyant.VolumeID, src, dst *Inode, from uint64
 	}
 	a := src.Attr
 	a.Ino, a.Nlink, a.Blocks, a.Version = dst.Attr.Ino, dst.Attr.Nlink, dst.Attr.Blocks, m.version
-	a.Quota = dst.Attr.Quota
+	a.Quota, a.Tree = dst.Attr.Quota, dst.Attr.Tree
 	if next != 0 {
 		a.Size = max(dst.Attr.Size, next)
 	}

@@ -47,6 +47,11 @@ func (o *RaiseIncarnation) eval(tx *Tx) (Reply, error) {
 		tx.setCount(record.CounterQuota, tx.count(record.CounterQuota)+1<<16)
 		tx.setCount(record.CounterView, tx.count(record.CounterView)+1000*tx.count(record.CounterInode))
 	}
+	for _, counter := range []string{record.CounterEpoch, record.CounterOwners} {
+		if n := tx.count(counter); n > 0 {
+			tx.setCount(counter, n+1<<16)
+		}
+	}
 	tx.next(record.CounterMap)
 	var all []honeyant.SessionID
 	eachSession(tx, func(id honeyant.SessionID, _ *sessionRecord) { all = append(all, id) })

@@ -61,6 +61,7 @@ func (o *Link) eval(tx *Tx) (Reply, error) {
 	case i.Attr.Nlink >= MaxLinks:
 		return nil, honeyant.E(op, honeyant.TooManyLinks, o.Name, nil)
 	}
+	trees{tx, o.Volume}.link(i, dir)
 	tx.linkQuota(o.Volume, i, dir)
 	tx.unstage(o.Volume, i, dir, o.Name)
 	if i.Attr.Nlink == 0 {

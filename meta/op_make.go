@@ -173,7 +173,7 @@ func (o *Make) inode(tx *Tx, dir *Inode) *Inode {
 		PolicyAt: dir.PolicyAt,
 	}
 	if !ino.InSnapshot() {
-		i.Attr.Quota = dir.Attr.Quota
+		i.Attr.Quota, i.Attr.Tree = dir.Attr.Quota, dir.Attr.Tree
 	}
 	if dir.Attr.Mode&honeyant.ModeSetgid != 0 {
 		i.Attr.GID = dir.Attr.GID

@@ -223,6 +223,7 @@ func lift(tx *Tx, v honeyant.VolumeID, i, from *Inode, name string) lifted {
 // follow it at once, and the existing data follows in the background.
 func (l lifted) move(tx *Tx, v honeyant.VolumeID, to *Inode, name string) {
 	i, from := l.i, l.from
+	trees{tx, v}.move(i, from, to)
 	tx.moveQuota(v, i, from, to)
 	tx.unstage(v, i, to, name)
 	tx.putEntry(v, to.Attr.Ino, name, &i.Attr)

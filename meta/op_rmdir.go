@@ -34,6 +34,9 @@ func (o *Rmdir) eval(tx *Tx) (Reply, error) {
 	if !i.Attr.IsDir() {
 		return nil, honeyant.E(op, honeyant.NotDir, o.Name, nil)
 	}
+	if tx.Shadow && i.Attr.Tree != dir.Attr.Tree {
+		return nil, ErrNotHeld // TakeOwner looks a tree up without a recall
+	}
 	if !tx.empty(o.Volume, i.Attr.Ino) {
 		return nil, honeyant.E(op, honeyant.NotEmpty, o.Name, nil)
 	}

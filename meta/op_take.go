@@ -15,8 +15,8 @@ import (
 // and for the recall of other sessions' leases. A session that already has the lease gets the
 // leader's records, which lack its unflushed changes.
 //
-// No lease is granted without Call.Lease, on a directory whose policy has SyncNames, or, unless
-// Open is set, on a file that other sessions have open.
+// No lease is granted without Call.Lease, on a directory whose policy has SyncNames, in a tree that
+// the machine may not change, or, unless Open is set, on a file that other sessions have open.
 //
 // Children also requests leases on the directory's files, symlinks and special files. Each is
 // granted only if it has one name and no extended attributes, and nobody else leases it or has it
@@ -96,7 +96,7 @@ func (o *Take) eval(tx *Tx) (Reply, error) {
 }
 
 func (t *Tx) mayTake(f OpenFile, i *Inode, child bool) bool {
-	return t.Leases != nil && t.Leases.MayTake(f, i.Attr.IsDir(), child)
+	return t.Leases != nil && (i.Attr.Tree == 0 || trees{t, f.Volume}.admits(i)) && t.Leases.MayTake(f, i.Attr.IsDir(), child)
 }
 
 // taking gathers the records of a Take.

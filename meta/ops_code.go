@@ -46,6 +46,9 @@ const (
 	CodeDropView
 	CodeSweepViews
 	CodeCarry
+	CodeTakeOwner
+	CodeReleaseOwner
+	CodeMarkTree
 )
 
 // Changes of the cluster.
@@ -105,6 +108,8 @@ const (
 	CodeGetQuotas
 	CodeGetRetention
 	CodeTrashRoom
+	CodeGetOwner
+	CodeListOwners
 )
 
 // String returns the operation's name.

@@ -59,5 +59,10 @@ func nameOps() []entry {
 		of(func() *GetQuotas { return new(GetQuotas) }),
 		of(func() *GetRetention { return new(GetRetention) }),
 		of(func() *TrashRoom { return new(TrashRoom) }),
+		of(func() *TakeOwner { return new(TakeOwner) }),
+		of(func() *ReleaseOwner { return new(ReleaseOwner) }),
+		of(func() *MarkTree { return new(MarkTree) }),
+		of(func() *GetOwner { return new(GetOwner) }),
+		of(func() *ListOwners { return new(ListOwners) }),
 	}
 }

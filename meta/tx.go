@@ -42,6 +42,8 @@ type Env struct {
 	Leases LeaseView
 	// Full is set when the metadata disk has room only for changes that need no more space.
 	Full bool
+	// Silent reports whether a machine may lose the trees that it owns. If nil, none may.
+	Silent func(honeyant.NodeID) bool
 }
 
 // LeaseView describes the exclusive leases as the calling session sees them.
@@ -65,6 +67,7 @@ type OpenTable interface {
 // methods need not check each read. A missing key is not an error.
 type Tx struct {
 	Env
+	op      Op // set by evaluate
 	base    kv.Reader
 	changes []kv.Change    // this operation's changes, one per key
 	at      map[string]int // key -> index in changes; built once there are many

@@ -12,6 +12,7 @@ const MaxOpSize = 1 << 20
 
 // evaluate runs op on tx. It returns the reply and the changes; on an error there are none.
 func evaluate(tx *Tx, op Op) (Reply, *kv.Batch, error) {
+	tx.op = op
 	reply, changes, err := tx.result(op.eval(tx))
 	if err != nil {
 		return nil, nil, err

@@ -59,6 +59,9 @@ func (t *Tx) putInode(v honeyant.VolumeID, i *Inode) {
 	if i.Attr.Ino.InSnapshot() && (t.Session != 0 || t.Shadow || record.InView(i.Attr.Ino)) {
 		t.fail(honeyant.E("meta.putInode", honeyant.ReadOnly, record.InoString(i.Attr.Ino), fmt.Errorf("it belongs to a snapshot")))
 	}
+	if i.Attr.Tree != 0 {
+		trees{t, v}.guard(i)
+	}
 	if i.Attr.Quota != 0 {
 		t.refund(v, i.Attr.Ino)
 		t.charge(v, i, 1)
@@ -195,6 +198,9 @@ func (t *Tx) deleteInode(v honeyant.VolumeID, i *Inode) {
 
 // dropInode removes the record of an inode.
 func (t *Tx) dropInode(v honeyant.VolumeID, i *Inode) {
+	if i.Attr.Tree != 0 {
+		trees{t, v}.guard(i)
+	}
 	if i.Attr.Quota != 0 {
 		t.refund(v, i.Attr.Ino)
 	}

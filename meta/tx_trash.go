@@ -142,7 +142,7 @@ func (t *Tx) renumber(v honeyant.VolumeID, i *Inode, to honeyant.Ino) (xattrByte
 		cut.Ino = to
 		t.store(record.DataKey(record.TabQueue, v, i.Data), cut.Fields)
 	}
-	i.Attr.Ino, i.Attr.Quota, i.QuotaRoot, i.Staged = to, 0, false, 0
+	i.Attr.Ino, i.Attr.Quota, i.Attr.Tree, i.QuotaRoot, i.Staged = to, 0, 0, false, 0
 	return xattrBytes
 }
 

@@ -16,7 +16,7 @@ func (n *Node) newCommands() *commands.Node {
 		Agent: n.agent, Control: n.calls.control, Buckets: n.buckets,
 		Tracker: n.tracker, Quorum: n.quorum, Roll: n.roll, Verify: n.verifier.verifyCopies, Leader: n.leader, State: n.database, Meta: n.doer,
 		Leading: n.leadership, Fitness: n.leadership.Fitness, HandOver: n.leadership.HandOver,
-		Mounts: n.mounts, Exports: n.exported.own, TrashListing: turn.New(1),
+		Mounts: n.mounts, Resumed: n.mounts.Resumed, Exports: n.exported.own, TrashListing: turn.New(1),
 		LeaderNow: n.locator.leaderNow, Level: n.level, Address: n.address.get, Facts: n.facts, Memory: n.memoryStatus, Examine: n.exams.reportOf,
 	}
 }

@@ -90,6 +90,9 @@ func (k *Keeper) Restore(ctx context.Context, g *worker.Group, w Wanted) (Restor
 		return Restored{}, err
 	}
 	to, err := k.target(ctx, &w, &f)
+	if err == nil {
+		err = checkOwners(ctx, &k.o, to)
+	}
 	if err != nil {
 		return Restored{}, err
 	}

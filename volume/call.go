@@ -151,7 +151,7 @@ type (
 )
 
 var (
-	errLockLost    = errors.New("the program lost a file lock; it must close its files and open them again")
+	errLockLost    = errors.New("the program lost a file lock, or its machine the directory; it must close its files and open them again")
 	errSessionOver = errors.New("the session that held the caller's locks is over")
 )
 
@@ -159,6 +159,7 @@ var (
 type fenceable interface {
 	FenceState() fence.State
 	Fenced() error
+	checkOwner() error
 }
 
 // checkSession returns an error if the caller's locks belong to a session that is over.
@@ -177,12 +178,19 @@ func (cl *client) session() honeyant.SessionID {
 	return 0
 }
 
-// checkCaller returns an error if the caller has lost a lock. It may read /proc: hold no lock.
+// checkCaller returns an error if the caller has lost a lock or a tree. It may read /proc: hold no
+// lock.
 func (cl *client) checkCaller(ctx context.Context) error {
+	f, through := ctx.Value(fileKey{}).(fenceable)
+	if through {
+		if err := f.checkOwner(); err != nil {
+			return err
+		}
+	}
 	if err := cl.checkSession(ctx); err != nil || !cl.fences.Any() {
 		return err
 	}
-	if f, ok := ctx.Value(fileKey{}).(fenceable); ok && f.FenceState() != fence.Clear {
+	if through && f.FenceState() != fence.Clear {
 		return f.Fenced()
 	}
 	if cl.fences.Bars(localstate.ThreadOf(ctx)) {

@@ -1,6 +1,7 @@
 package volume
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -35,11 +36,17 @@ func UnderSession(ctx context.Context, id honeyant.SessionID) context.Context {
 // used. onFence is called, with no lock held, when the FenceState has changed.
 func (f *File) Guard(device uint64, users fence.Users, onFence func()) {
 	f.v.fences.Add(f.describe(device, users, onFence))
+	if f.shut() { // since the open, when the table did not have it yet
+		f.v.fences.Resume(f.guard, fence.Fenced)
+	}
 }
 
 // GuardAgain is Guard for a File taken over from an earlier process, in the given state.
 func (f *File) GuardAgain(device uint64, users fence.Users, state fence.State, onFence func()) {
-	f.v.fences.Resume(f.describe(device, users, onFence), state)
+	f.v.fences.Resume(f.describe(device, users, onFence), max(state, f.refused))
+	if f.shut() {
+		f.v.fences.Resume(f.guard, fence.Fenced)
+	}
 }
 
 func (f *File) describe(device uint64, users fence.Users, onFence func()) *fence.Descriptor {
@@ -76,7 +83,7 @@ func (f *File) checkRead(ctx context.Context) error {
 // of the file. So such writes are refused on all descriptors while a fenced one may have dirtied
 // the pages.
 func (f *File) checkWrite(ctx context.Context, w WriteFlags) error {
-	if err := f.Fenced(); err != nil {
+	if err := cmp.Or(f.checkOwner(), f.Fenced()); err != nil {
 		return err
 	}
 	if _, writes := f.v.fences.OnFile(f.in.ino); writes && w.Cached {
@@ -121,6 +128,9 @@ func (v *Volume) MountsResumed() { v.locks.ForgetForfeited() }
 func (v *Volume) watchSession(s *session.Session) {
 	if m, ok := s.Meta.(interface{ AfterFenced(func()) }); ok {
 		m.AfterFenced(func() { v.bg.start(func() { v.fence(s) }) })
+	}
+	if m, ok := s.Meta.(interface{ WatchOwners(func(uint64)) }); ok {
+		m.WatchOwners(v.owners.heard)
 	}
 }
 

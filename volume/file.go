@@ -21,6 +21,9 @@ type File struct {
 	told  losses.Mark
 	guard *fence.Descriptor
 
+	shuts   uint32      // inode.shuts at the open
+	refused fence.State // not Clear if it was opened with OrFenced where it may not write
+
 	mu     sync.Mutex // guards closed
 	closed bool
 }

@@ -30,6 +30,8 @@ type OpenFlags struct {
 	Sync     bool // O_SYNC, O_DSYNC: each write is committed before it returns
 	Direct   bool // O_DIRECT: no read-ahead
 	Truncate bool // O_TRUNC
+	// OrFenced opens even where the tree's owner forbids writing. The File then never writes.
+	OrFenced bool
 }
 
 // WriteFlags are the flags of one WriteAt.

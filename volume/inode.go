@@ -32,6 +32,9 @@ type inode struct {
 	refs  int // calls, Files and writebacks that use it; guarded by inodeTable.mu
 	opens int // Files; guarded by inodeTable.mu
 
+	writers atomic.Int32  // Files that are open for writing
+	shuts   atomic.Uint32 // rises when those may no longer write; see Owners
+
 	scarce atomic.Bool  // space under its policy was scarce at the last write
 	staged atomic.Int64 // bytes at its start that its quota does not count yet
 

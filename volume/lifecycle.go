@@ -42,6 +42,7 @@ func New(o Options) (*Volume, error) {
 	v.writer = newWriter(v.bg, v.inodes, v.admission, cache)
 	v.quota.flush = v.writer.flushCharged
 	v.locks = v.newLocks()
+	v.owners = newOwners(v)
 	v.inheritLosses(left.Losses)
 	v.state.Adopt(v.link.Current())
 	v.watchSession(v.link.Current())

@@ -35,7 +35,10 @@ func (v *Volume) Open(ctx context.Context, ino honeyant.Ino, f OpenFlags) (*File
 		err = honeyant.E("volume.Open", honeyant.Invalid, file.object(), fmt.Errorf("not a regular file"))
 	case f.Write && (ino.InSnapshot() || meta.IsLinked(ino)):
 		err = honeyant.E("volume.Open", honeyant.ReadOnly, file.object(), nil)
-	case f.Truncate:
+	default:
+		err = file.admit(ctx)
+	}
+	if err == nil && f.Truncate {
 		_, err = v.SetAttr(ctx, &meta.SetAttr{Ino: ino, Valid: meta.SetSize})
 	}
 	if err != nil {
@@ -68,11 +71,13 @@ func (v *Volume) Create(ctx context.Context, n NewNode, f OpenFlags, exclusive b
 		in.registeredBy(s)
 	}
 	in.mu.Unlock()
-	if local && in.openLeased() || !local && v.link.IsCurrent(s) {
-		return r.Attr, file, nil
+	if local && !in.openLeased() || !local && !v.link.IsCurrent(s) {
+		err = in.register(ctx) // the lease or the session has ended meanwhile; see sendOpen
 	}
-	// The lease or the session has ended meanwhile; see sendOpen.
-	if err := in.register(ctx); err != nil {
+	if err == nil {
+		err = file.admit(ctx)
+	}
+	if err != nil {
 		file.giveBack(ctx)
 		return honeyant.Attr{}, nil, err
 	}
@@ -82,6 +87,9 @@ func (v *Volume) Create(ctx context.Context, n NewNode, f OpenFlags, exclusive b
 // created completes a Create that found an existing file.
 func (f *File) created(ctx context.Context, a honeyant.Attr) (honeyant.Attr, *File, error) {
 	err := f.in.register(ctx)
+	if err == nil {
+		err = f.admit(ctx)
+	}
 	if err == nil && f.f.Truncate {
 		a, err = f.v.SetAttr(ctx, &meta.SetAttr{Ino: f.in.ino, Valid: meta.SetSize})
 	}
@@ -103,7 +111,10 @@ func (v *Volume) newFile(in *inode, f OpenFlags) *File {
 	in.mu.Lock()
 	in.orphaned = false
 	in.mu.Unlock()
-	file := &File{v: v, in: in, f: f, guard: new(fence.Descriptor)}
+	file := &File{v: v, in: in, f: f, guard: new(fence.Descriptor), shuts: in.shuts.Load()}
+	if f.Write {
+		in.writers.Add(1)
+	}
 	v.losses.Now(&file.told)
 	return file
 }
@@ -178,6 +189,9 @@ func (f *File) Release(ctx context.Context, flockOwner uint64) error {
 func (f *File) giveBack(ctx context.Context) error {
 	in, v := f.in, f.v
 	v.openings.Add(-1)
+	if f.f.Write {
+		in.writers.Add(-1)
+	}
 	defer in.release()
 	v.inodes.mu.Lock()
 	in.opens--

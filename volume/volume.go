@@ -28,6 +28,7 @@ type Volume struct {
 	inodes *inodeTable
 	locks  *locks.Table
 	fences fence.Table
+	owners *Owners
 	losses lossLog
 	synced losses.Mark // the losses that Sync has reported
 

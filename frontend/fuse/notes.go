@@ -114,7 +114,7 @@ func (fs *FS) takeOver(ctx context.Context, l *ledger.Ledger, connection uint32,
 func (fs *FS) reopenFile(ctx context.Context, number uint64, n *handover.File) error {
 	f, err := fs.volume.Open(ctx, n.Ino, volume.OpenFlags{
 		Read: n.Has(handover.FileRead), Write: n.Has(handover.FileWrite), Append: n.Has(handover.FileAppend),
-		Sync: n.Has(handover.FileSync), Direct: n.Has(handover.FileDirect),
+		Sync: n.Has(handover.FileSync), Direct: n.Has(handover.FileDirect), OrFenced: true,
 	})
 	if vanished(err) {
 		fs.notes.DropFile(number)
@@ -130,7 +130,11 @@ func (fs *FS) reopenFile(ctx context.Context, number uint64, n *handover.File) e
 	h := &handle{File: f, direct: n.Has(handover.FilePastCache), noFlush: n.Has(handover.FileNoFlush), owners: n.Owners, request: n.Request, flock: n.Flock}
 	fs.admit(h, volume.Content{})
 	h.number = number
-	fs.guardAgain(h, n)
+	h.mu.Lock()
+	if fs.guardAgain(h, n); h.FenceState() != fence.Clear { // its tree may have been taken meanwhile
+		fs.noteFile(h)
+	}
+	h.mu.Unlock()
 	fs.files.put(number, h)
 	fs.openedBy.Store(n.Request, number)
 	return nil

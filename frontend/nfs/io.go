@@ -24,7 +24,7 @@ func (c *compound) fileFor(o object, id stateID, access uint32) (*openFile, erro
 				return nil, err
 			}
 		}
-		return c.openInVolume(o)
+		return c.openInVolume(o, access)
 	}
 	if c.minor == 0 { // where clients cannot ask for the latest, and libnfs does not try again
 		id.Seqid = 0
@@ -133,7 +133,7 @@ func (c *compound) commit() error {
 	if _, err := c.regular(c.cur); err != nil {
 		return err
 	}
-	f, err := c.openInVolume(c.cur)
+	f, err := c.openInVolume(c.cur, shareRead)
 	if err != nil {
 		return err
 	}

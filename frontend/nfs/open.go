@@ -235,7 +235,7 @@ func (c *compound) openExisting(o *opening) (err error) {
 	if err := c.publishShares(o, access); err != nil {
 		return err
 	}
-	if o.file, err = c.openInVolume(c.cur); err != nil || !truncate {
+	if o.file, err = c.openInVolume(c.cur, access); err != nil || !truncate {
 		return err
 	}
 	o.set.add(nfsv4.FATTR4_SIZE)
@@ -246,8 +246,8 @@ func (c *compound) openExisting(o *opening) (err error) {
 }
 
 // openInVolume opens for reading and writing, since a client can widen its open later.
-func (c *compound) openInVolume(o object) (*openFile, error) {
-	f, err := c.v.Open(c.ctx, o.ino, volume.OpenFlags{Read: true, Write: !o.ino.InSnapshot() && !meta.IsLinked(o.ino)})
+func (c *compound) openInVolume(o object, access uint32) (*openFile, error) {
+	f, err := c.v.Open(c.ctx, o.ino, volume.OpenFlags{Read: true, Write: !o.ino.InSnapshot() && !meta.IsLinked(o.ino), OrFenced: access&shareWrite == 0})
 	if err != nil {
 		return nil, byHandle(err)
 	}

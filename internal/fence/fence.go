@@ -1,5 +1,5 @@
 // Package fence keeps out the programs that have lost a file lock, since another machine may be
-// working under that lock by now.
+// working under that lock by now. The same goes for a tree that their machine no longer owns.
 //
 // A descriptor is fenced, for good, if the lost lock was taken through it or a barred process
 // opened it. A process is barred while it or an ancestor has the lock's descriptor open.
@@ -23,7 +23,7 @@ type State uint32
 const (
 	Clear    State = iota
 	Fenced         // its program lost a lock
-	LostLock       // that lock was taken through it
+	LostLock       // that lock was taken through it, or it writes in a tree that was taken away
 )
 
 // Users are the threads that are known to have a descriptor; 0: unknown.
@@ -69,7 +69,7 @@ const (
 	maxCleared = 4096
 )
 
-// Era changes with each Lose. A verdict of Bars holds only in the era in which it was asked for.
+// Era changes with each Lose and Shut. A verdict of Bars holds only in the era that it was made in.
 func (t *Table) Era() uint64 { return t.era.Load() }
 
 // Any reports whether any descriptor is fenced.
@@ -184,26 +184,49 @@ func (t *Table) Bars(thread uint32) bool {
 // mount count. It returns the files that have newly fenced descriptors, and those of locks that
 // were taken through no descriptor.
 func (t *Table) Lose(locks map[honeyant.Ino]meta.Locks, device uint64) (fenced, unclaimed []honeyant.Ino) {
-	changed, unclaimed := t.lose(locks, device)
+	left := maps.Clone(locks)
+	changed := t.lose(func(d *Descriptor) State {
+		owns := func(l meta.FileLock) bool { return slices.Contains(d.owners, owner{l.Kind, l.Owner}) }
+		if device != 0 && device != d.Device || !slices.ContainsFunc(locks[d.Ino], owns) {
+			return Clear
+		}
+		delete(left, d.Ino)
+		return LostLock
+	})
+	return tell(changed), slices.Collect(maps.Keys(left))
+}
+
+// Shut puts the descriptors that can write to the given files into the given states. It returns
+// the files that have newly fenced descriptors.
+func (t *Table) Shut(files map[honeyant.Ino]State) (fenced []honeyant.Ino) {
+	return tell(t.lose(func(d *Descriptor) State {
+		if !d.Writes || files[d.Ino] <= d.State() {
+			return Clear
+		}
+		return files[d.Ino]
+	}))
+}
+
+func tell(changed map[*Descriptor]bool) (fenced []honeyant.Ino) {
 	for d := range changed {
 		d.OnFence()
 		fenced = append(fenced, d.Ino)
 	}
-	return fenced, unclaimed
+	return fenced
 }
 
-func (t *Table) lose(locks map[honeyant.Ino]meta.Locks, device uint64) (changed map[*Descriptor]bool, unclaimed []honeyant.Ino) {
+// lose raises each descriptor to the state that verdict returns under t.mu. It then fences the
+// other descriptors of barred processes.
+func (t *Table) lose(verdict func(*Descriptor) State) (changed map[*Descriptor]bool) {
 	t.judging.Lock()
 	defer t.judging.Unlock()
-	changed, left := map[*Descriptor]bool{}, maps.Clone(locks)
+	changed = map[*Descriptor]bool{}
 	t.mu.Lock()
 	others := map[*Descriptor]Users{}
 	for d := range t.open {
-		owns := func(l meta.FileLock) bool { return slices.Contains(d.owners, owner{l.Kind, l.Owner}) }
-		switch {
-		case (device == 0 || device == d.Device) && slices.ContainsFunc(locks[d.Ino], owns):
-			delete(left, d.Ino)
-			t.raise(d, LostLock)
+		switch to := verdict(d); {
+		case to != Clear:
+			t.raise(d, to)
 			changed[d] = true
 		case d.State() == Clear:
 			others[d] = d.Users
@@ -221,7 +244,7 @@ func (t *Table) lose(locks map[honeyant.Ino]meta.Locks, device uint64) (changed 
 	}
 	t.cleared = nil
 	t.era.Add(1)
-	return changed, slices.Collect(maps.Keys(left))
+	return changed
 }
 
 // newJudge copies what a judge needs; fresh are the descriptors that lose their locks now. t.mu is

@@ -115,6 +115,24 @@ func (m *Table) Use(ctx context.Context) (*volume.Volume, error) {
 	return m.useLocked(ctx)
 }
 
+// Resumed is Use, but returns Unavailable while a mount of the last daemon has open files that the
+// volume does not know yet.
+func (m *Table) Resumed(ctx context.Context) (*volume.Volume, error) {
+	if err := m.enter(ctx); err != nil {
+		return nil, err
+	}
+	defer m.opening.Give()
+	v, err := m.useLocked(ctx)
+	m.outliving.mu.Lock()
+	defer m.outliving.mu.Unlock()
+	for _, h := range m.outliving.left {
+		if err == nil && len(h.Open(m.outliving.ledger.Load())) > 0 {
+			return nil, honeyant.E("node.volume", honeyant.Unavailable, "", errors.New("the daemon is still taking its mounts over; try again"))
+		}
+	}
+	return v, err
+}
+
 func (m *Table) useLocked(ctx context.Context) (*volume.Volume, error) {
 	m.mu.Lock()
 	v, closed := m.volume, m.closed

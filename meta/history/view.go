@@ -142,7 +142,7 @@ func (w *View) translate(key, value []byte) (_ []byte, ok bool, err error) {
 		case i.Attr.IsFile():
 			i.Data += record.DataID(w.Base)
 		}
-		i.Attr.Nlink, i.Attr.Quota, i.QuotaRoot = cmp.Or(step.Links, i.Attr.Nlink), 0, false
+		i.Attr.Nlink, i.Attr.Quota, i.Attr.Tree, i.QuotaRoot = cmp.Or(step.Links, i.Attr.Nlink), 0, 0, false
 		value = wire.Newest.Marshal(i.Fields)
 	}
 	return value, true, nil

@@ -1,9 +1,30 @@
 package lease
 
+import "github.com/honeyant/honeyant"
+
 // RecallAll returns a function to poll. Once the grace period is over, that function recalls all
 // current exclusive leases, and then reports whether they have ended. It neither waits for silent
 // sessions nor revokes their leases.
 func (t *Table) RecallAll() (ended func() bool) {
+	return t.RecallExclusive(func(OpenFile) bool { return true })
+}
+
+// HeldByOthers lists the inodes on which any session but own has the exclusive lease.
+func (t *Table) HeldByOthers(own honeyant.SessionID) (files []OpenFile) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for id, held := range t.x.sessions {
+		for f := range held {
+			if id != own {
+				files = append(files, f)
+			}
+		}
+	}
+	return files
+}
+
+// RecallExclusive is RecallAll for the matching inodes.
+func (t *Table) RecallExclusive(match func(OpenFile) bool) (ended func() bool) {
 	var recalled []*exclusive
 	begun := false
 	over := func(x *exclusive) bool {
@@ -17,7 +38,7 @@ func (t *Table) RecallAll() (ended func() bool) {
 			begun = true
 			for _, held := range t.x.sessions {
 				for _, x := range held {
-					if !over(x) && t.recallExclusive(x, false) {
+					if match(x.file) && !over(x) && t.recallExclusive(x, false) {
 						recalled = append(recalled, x)
 					}
 				}

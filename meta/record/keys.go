@@ -28,6 +28,8 @@ const (
 	TabRetag   = 'R' // volume, ino -> cursor of Retag: a tree whose policy has changed
 	TabQuota   = 'Q' // volume, quota ID -> Quota
 	TabRecount = 'U' // volume, ino -> last name done: the directory's entries need its quota
+	TabTree    = 'O' // volume, tree ID -> Tree
+	TabMark    = 'K' // volume, tree ID, ino -> last name done: the directory's entries need its tree
 	TabTrash   = 't' // volume -> Trash
 	TabDeleted = 'T' // volume, ID -> Deleted: an entry of the trash
 	TabViews   = 'G' // volume -> Views
@@ -162,9 +164,11 @@ const (
 	CounterStore   = "store"
 	CounterIntent  = "intent"
 	CounterQuota   = "quota"
-	CounterView    = "view"  // numbers given to views
-	CounterMap     = "map"   // version of the cluster map
-	CounterNodes   = "nodes" // not an ID: the number of nodes that are not removed
+	CounterEpoch   = "epoch"  // epochs of owners, and IDs of trees
+	CounterOwners  = "owners" // not an ID: rises with each change of a tree's record
+	CounterView    = "view"   // numbers given to views
+	CounterMap     = "map"    // version of the cluster map
+	CounterNodes   = "nodes"  // not an ID: the number of nodes that are not removed
 
 	CounterIncarnation = "incarnation" // not an ID: 1 after Bootstrap, then only rises
 )

@@ -108,6 +108,7 @@ func renewalFields(c *wire.Codec, r *meta.Renewal) {
 	wire.Int(c, &r.LeaseTTL)
 	if c.Since(3) {
 		wire.Uint(c, &r.Policies)
+		wire.Uint(c, &r.Owners)
 	}
 	if c.Decoding() && (r.TTL < 0 || r.TTL > time.Hour || r.LeaseTTL < 0 || r.LeaseTTL > time.Hour) {
 		c.Failf("TTL %v, of leases %v", r.TTL, r.LeaseTTL)

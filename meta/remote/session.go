@@ -33,6 +33,7 @@ type Session struct {
 	leaseTTL     atomic.Int64 // nanoseconds
 	renewals     renewalTimes
 	policies     atomic.Uint64 // of the last renewal
+	onOwners     atomic.Pointer[func(stamp uint64)]
 	born         time.Time
 
 	ctx    context.Context // cancelled, with a cause, when the session ends
@@ -113,6 +114,9 @@ func (s *Session) Policies() (stamp uint64, age time.Duration) {
 	age = s.Silence()
 	return s.policies.Load(), age
 }
+
+// WatchOwners has f called with meta.Renewal.Owners after each renewal. f must not block.
+func (s *Session) WatchOwners(f func(stamp uint64)) { s.onOwners.Store(&f) }
 
 // SilentNodes lists the nodes that left a call unanswered within d, such as a leader that has died.
 func (s *Session) SilentNodes(d time.Duration) []honeyant.NodeID { return s.c.silentWithin(d) }
@@ -382,6 +386,9 @@ func (s *Session) renew(ttl time.Duration) (again bool) {
 	}
 	s.policies.Store(r.Policies) // before heard: see Policies
 	s.heard.Store(int64(sent))
+	if f := s.onOwners.Load(); f != nil {
+		(*f)(r.Owners)
+	}
 	s.renewals.note(time.Since(s.born) - sent)
 	s.ttl.Store(int64(max(r.TTL, 100*time.Millisecond)))
 	s.leaseTTL.Store(int64(r.LeaseTTL))

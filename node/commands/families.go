@@ -32,6 +32,7 @@ type families struct {
 	policies  *policyCommands
 	quotas    *quotaCommands
 	volumes   *volumeCommands
+	owners    *ownerCommands
 	snapshots *snapshotCommands
 	trash     *trashCommands
 	upgrade   *upgradeCommands
@@ -90,6 +91,7 @@ func (f *families) wireLocal(n *Node) {
 	f.policies = &policyCommands{meta: n.Meta, ask: f.relay.ask, known: n.Agent.Map, level: n.Level, paths: f.paths}
 	f.quotas = &quotaCommands{meta: n.Meta, level: n.Level, paths: f.paths}
 	f.volumes = &volumeCommands{meta: n.Meta, paths: f.paths, quotas: f.quotas, policies: f.policies}
+	f.owners = &ownerCommands{self: self, meta: n.Meta, resumed: n.Resumed, level: n.Level, paths: f.paths}
 	f.snapshots = &snapshotCommands{ask: f.relay.ask, paths: f.paths}
 	f.trash = &trashCommands{ask: f.relay.ask, level: n.Level, paths: f.paths, access: f.access}
 	f.upgrade = &upgradeCommands{meta: n.Meta, ask: f.relay.ask, known: n.Agent.Map, level: n.Level,
@@ -99,7 +101,7 @@ func (f *families) wireLocal(n *Node) {
 	f.status = &statusCommands{self: self, began: n.Began, mounts: n.Mounts, ask: f.relay.ask, exports: n.Exports,
 		memory: n.Memory, losses: f.losses, outage: f.outage, encryption: n.encryption()}
 	f.why = &whyCommands{self: self, mounts: n.Mounts, ask: f.relay.ask, atLeader: atLeader{f.relay.ask, n.Level},
-		known: n.Agent.Map}
+		known: n.Agent.Map, owners: f.owners}
 	f.users = &userCommands{mounts: n.Mounts, paths: f.paths, access: f.access, quotas: f.quotas, trash: f.trash,
 		status: f.status, why: f.why}
 }

@@ -96,6 +96,12 @@ func (f *families) localMethods() admin.Methods {
 		"quota.set":     admin.Typed(f.quotas.setQuota),
 		"quota.ls":      admin.Typed(f.quotas.listQuotas),
 
+		"owner.take":    admin.Typed(f.owners.take),
+		"owner.release": admin.Typed(f.owners.release),
+		"owner.rm":      admin.Typed(f.owners.forget),
+		"owner.get":     admin.Typed(f.owners.get),
+		"owner.ls":      admin.Typed(f.owners.list),
+
 		"trash.door.ls":      f.trash.forDoor("trash.deletions"),
 		"trash.door.restore": f.trash.forDoor("trash.undo"),
 		"trash.door.purge":   f.trash.forDoor("trash.forget"),

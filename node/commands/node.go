@@ -52,6 +52,8 @@ type Node struct {
 	Leading Leading
 	Mounts  Mounts
 	Buckets *buckets.Table
+	// Resumed is Mounts.Use, but fails until the open files of the last daemon are open again.
+	Resumed func(context.Context) (*volume.Volume, error)
 
 	TrashListing turn.Turn // see trash.Bin; many browsers may ask at once
 

@@ -32,6 +32,7 @@ type whyCommands struct {
 	ask      askFunc
 	atLeader meta.Doer
 	known    func() *honeyant.Map // this node's newest map
+	owners   *ownerCommands
 }
 
 // why explains a path below a mount of this node.
@@ -87,6 +88,11 @@ func (wc *whyCommands) explain(ctx context.Context, root, rel string) (admin.Why
 		}
 	}
 	r.Sentences = append(whySentences(&r, wc.known(), policies), leaseSentences(r.Leases, wc.self.String())...)
+	if attr.Tree != 0 {
+		if err := wc.owners.explain(ctx, &r, root, rel); err != nil {
+			return r, err
+		}
+	}
 	if attr.Ino.InSnapshot() {
 		r.Sentences = append(r.Sentences, "It belongs to a snapshot: nobody can change it, and what only snapshots hold takes space until the last of them is removed (honeyant snapshot ls).")
 	}

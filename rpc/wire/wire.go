@@ -295,8 +295,12 @@ func Attr(c *Codec, a *honeyant.Attr) {
 	Uint(c, &a.Mode)
 	Uint(c, &a.Nlink)
 	Uint(c, &a.UID)
-	Uint(c, &a.GID)
-	// Attributes are nested in messages and cannot grow. Quotas exist only from level 2 on.
+	// Attributes are nested in messages and cannot grow. Quotas exist only from level 2 on, and
+	// trees from level 3 on.
+	group := uint64(a.Tree)<<32 | uint64(a.GID)
+	if Uint(c, &group); c.decoding {
+		a.Tree, a.GID = honeyant.TreeID(group>>32), uint32(group)
+	}
 	both := uint64(a.Quota)<<32 | uint64(a.Rdev)
 	if Uint(c, &both); c.decoding {
 		a.Quota, a.Rdev = honeyant.QuotaID(both>>32), uint32(both)
