@@ -85,20 +85,33 @@ func (fs *FS) Open(cancel <-chan struct{}, in *gofuse.OpenIn, out *gofuse.OpenOu
 	if _, ok := fs.openedBefore(c, out); ok {
 		return gofuse.OK
 	}
-	ino := honeyant.Ino(in.NodeId)
-	f, err := fs.volume.Open(c.ctx, ino, openFlags(in.Flags))
+	f, err := fs.open(c, in)
 	if err != nil {
 		return status(err)
 	}
-	if in.Flags&syscall.O_TRUNC != 0 && (in.Mode&gofuse.OPEN_KILL_SUIDGID != 0 || !fs.asksKillPriv && in.Uid != 0) {
+	commits := f.Flags().Write || f.Flags().Truncate
+	fs.openOut(c, f, !commits && !f.Locked() && !fs.lockable.has(f.Ino()), out)
+	return gofuse.OK
+}
+
+// open opens the file in the volume, and applies O_TRUNC.
+func (fs *FS) open(c *call, in *gofuse.OpenIn) (f *volume.File, err error) {
+	ino, flags := honeyant.Ino(in.NodeId), openFlags(in.Flags)
+	if !flags.Truncate {
+		return fs.volume.Open(c.ctx, ino, flags)
+	}
+	done := fs.inodes.truncating(ino)
+	defer func() { done(f) }()
+	if f, err = fs.volume.Open(c.ctx, ino, flags); err != nil {
+		return nil, err
+	}
+	if in.Mode&gofuse.OPEN_KILL_SUIDGID != 0 || !fs.asksKillPriv && in.Uid != 0 {
 		if err := fs.killPriv(c, ino); err != nil {
 			_ = f.Release(c.ctx, 0) // nothing was written; return the open's own error
-			return status(err)
+			return nil, err
 		}
 	}
-	commits := f.Flags().Write || f.Flags().Truncate
-	fs.openOut(c, f, !commits && !f.Locked() && !fs.lockable.has(ino), out)
-	return gofuse.OK
+	return f, nil
 }
 
 // killPriv clears setuid and setgid if the file has them.
@@ -147,6 +160,9 @@ func (fs *FS) Create(cancel <-chan struct{}, in *gofuse.CreateIn, name string, o
 		fs.keepEntry(&out.EntryOut, &a, n.Parent, name, since, fs.maker(in.Pid))
 	} else {
 		out.SetEntryTimeout(fs.keepName(n.Parent, name, a.Ino, since))
+		if f.Flags().Truncate {
+			fs.inodes.truncating(a.Ino)(f)
+		}
 	}
 	fs.openOut(c, f, exclusive && !f.Flags().Read && f.WithoutFlush(), &out.OpenOut)
 	return gofuse.OK
@@ -190,6 +206,7 @@ func (fs *FS) Read(cancel <-chan struct{}, in *gofuse.ReadIn, buf []byte) (gofus
 	if err != nil {
 		return nil, status(err)
 	}
+	fs.inodes.loaded(f.Ino(), in.Offset, n)
 	if n < len(buf) && in.ReadFlags&gofuse.READ_LOCKOWNER == 0 { // only direct reads name an owner
 		fs.inodes.ended(f.Ino(), in.Offset+uint64(n))
 	}
@@ -240,10 +257,18 @@ func (fs *FS) Write(cancel <-chan struct{}, in *gofuse.WriteIn, data []byte) (ui
 		}
 	}
 	kill, cached := in.WriteFlags&gofuse.WRITE_KILL_SUIDGID != 0, in.WriteFlags&gofuse.WRITE_CACHE != 0
-	if f.direct && !cached {
+	switch {
+	case cached:
+		old, ended := fs.inodes.writingBack(f.Ino(), in.Offset)
+		defer ended()
+		if old {
+			return uint32(len(data)), gofuse.OK
+		}
+	case f.direct:
 		fs.beforeDirectWrite(f, in, end)
-	} else if !cached {
+	default:
 		fs.inodes.grown(f.Ino(), in.Offset+uint64(len(data)))
+		fs.inodes.loaded(f.Ino(), in.Offset, len(data))
 	}
 	privileged := kill && f.direct && f.Mode()&(honeyant.ModeSetuid|honeyant.ModeSetgid) != 0
 	flags := volume.WriteFlags{Append: end, At: !end, KillPriv: kill, Cached: cached, By: fs}
@@ -273,6 +298,7 @@ func (fs *FS) Flush(cancel <-chan struct{}, in *gofuse.FlushIn) gofuse.Status {
 	if !ok {
 		return fs.noHandle()
 	}
+	fs.inodes.flushed(f.File)
 	fs.closedBy(f, in.LockOwner)
 	fs.showMtime(f)
 	return status(f.Flush(c.ctx, in.LockOwner))
@@ -308,6 +334,7 @@ func (fs *FS) Release(cancel <-chan struct{}, in *gofuse.ReleaseIn) {
 	if f.Made() {
 		fs.unnamed.Delete(f.Ino())
 	}
+	fs.inodes.flushed(f.File)
 	fs.inodes.end(f)
 	if f.Flags().Write {
 		fs.written.forget(f.Ino())

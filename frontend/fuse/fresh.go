@@ -33,6 +33,8 @@ type openInode struct {
 	running  *refresh
 	restless instant // until then it is expected to change again
 	readers  tailReaders
+
+	truncation truncation
 }
 
 // refresh drops an inode's pages and raises its size.

@@ -375,3 +375,45 @@ func TestLazyMtime(t *testing.T) {
 		t.Errorf("stat after the close: %v, %v", info, err)
 	}
 }
+
+// The kernel writes mapped pages back in the background. O_TRUNC cuts off the old ones, and keeps
+// those that change later.
+func TestTruncatingOpenOutlastsWriteback(t *testing.T) {
+	const size = 256 << 10
+	must := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	d := serve(t, 2)
+	path := filepath.Join(d.paths[0], "f")
+	f, err := os.Create(path)
+	must(err)
+	defer f.Close()
+	must(f.Truncate(size))
+	pages, err := unix.Mmap(int(f.Fd()), 0, size, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_SHARED)
+	must(err)
+	defer unix.Munmap(pages)
+	for round := range 40 {
+		must(f.Truncate(size))
+		for at := 0; at < size; at += 2 * os.Getpagesize() { // a request for each page
+			pages[at] = 1
+		}
+		must(unix.SyncFileRange(int(f.Fd()), 0, 0, unix.SYNC_FILE_RANGE_WRITE))
+		empty, err := os.OpenFile(path, os.O_RDWR|os.O_TRUNC, 0)
+		must(err)
+		want := make([]byte, round%2*size)
+		if len(want) > 0 {
+			_, err = empty.WriteAt([]byte{3}, size-1)
+			must(err)
+			pages[0], want[0], want[size-1] = 2, 2, 3
+		}
+		must(errors.Join(f.Sync(), empty.Close()))
+		got, err := os.ReadFile(filepath.Join(d.paths[1], "f"))
+		must(err)
+		if !bytes.Equal(got, want) {
+			t.Fatalf("round %d: %d bytes, %d of them from before O_TRUNC; want %d", round, len(got), bytes.Count(got, []byte{1}), len(want))
+		}
+	}
+}
