@@ -311,3 +311,30 @@ func TestScrub(t *testing.T) {
 		}
 	})
 }
+
+// On a slow or busy link, a round must not cost a round trip for each small replica.
+func TestScrubReadsSmallReplicasTogether(t *testing.T) {
+	run(t, 3, func(r *rig) {
+		const chunks, trip = 200, 100 * time.Millisecond
+		for range chunks {
+			r.write(1, 2)
+		}
+		var starts []time.Time
+		r.stores.setHook(func(op string, _ honeyant.StoreID, _ honeyant.ChunkID) error {
+			if op == "verify" {
+				r.stores.mu.Lock()
+				starts = append(starts, time.Now())
+				r.stores.mu.Unlock()
+				<-time.After(trip)
+			}
+			return nil
+		})
+		r.start()
+		<-time.After(time.Hour)
+		r.stores.mu.Lock()
+		defer r.stores.mu.Unlock()
+		if read, trips := len(starts), len(slices.Compact(starts)); read != 2*chunks || trips > read/4 { // four of these fill a chunk
+			t.Errorf("%d replicas were read in %d round trips", read, trips)
+		}
+	})
+}

@@ -8,7 +8,10 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"sync/atomic"
 	"time"
+
+	"golang.org/x/sync/errgroup"
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/setting"
@@ -22,6 +25,9 @@ const scrubSetting = "maintenance.scrub"
 
 // scrubBatch is how many chunks one step verifies.
 const scrubBatch = 64
+
+// scrubAtOnce is the most replicas that are read at the same time.
+const scrubAtOnce = 16
 
 // One in scrubSample objects of a bucket is downloaded in a round. The audit checks all sizes.
 const scrubSample = 100
@@ -84,35 +90,18 @@ func (w *scrubber) step(ctx context.Context, p *worker.Pace) (bool, error) {
 	if m == nil {
 		return false, nil
 	}
-	for i := range r.Chunks {
-		c := &r.Chunks[i]
-		for _, rep := range c.Replicas {
-			if c.Count == 0 || rep.Bad || rep.Dropping || !m.StoreUp(rep.Store) {
-				continue
-			}
-			if m.IsBucket(rep.Store) && (rand.N(scrubSample) != 0 || w.s.o.Buckets.Failure(rep.Store) != nil) {
-				continue
-			}
-			checked, bad, err := w.verify(ctx, c, rep.Replica)
-			if err != nil {
-				return false, err
-			}
-			if checked {
-				cur.Checked++
-			}
-			if bad {
-				cur.Bad++
-			}
-			if slices.Contains(w.s.throttled(m), rep.Store) {
-				if err := wait.For(ctx, throttledRest*time.Duration(c.Sum.Length)/honeyant.ChunkSize); err != nil {
-					return false, err
-				}
-			}
-			if err := p.Wait(ctx); err != nil {
-				return false, err
-			}
+	for due := w.due(m, r.Chunks); len(due) > 0; {
+		n, err := w.verifySome(ctx, m, due, &cur)
+		if err == nil {
+			err = p.Wait(ctx)
 		}
-		cur.After = c.ID
+		if err != nil {
+			return false, err
+		}
+		due = due[n:]
+	}
+	if len(r.Chunks) > 0 {
+		cur.After = r.Chunks[len(r.Chunks)-1].ID
 	}
 	if r.EOF || len(r.Chunks) == 0 {
 		cur.Ended, cur.After = time.Now(), honeyant.ChunkID{}
@@ -127,6 +116,64 @@ func (w *scrubber) step(ctx context.Context, p *worker.Pace) (bool, error) {
 		return cur.encode()
 	})
 	return more, err
+}
+
+// dueReplica is a replica that the scrub reads.
+type dueReplica struct {
+	chunk *meta.ChunkInfo
+	honeyant.Replica
+}
+
+// due lists the replicas of chunks that this round reads.
+func (w *scrubber) due(m *honeyant.Map, chunks []meta.ChunkInfo) (due []dueReplica) {
+	for i := range chunks {
+		for _, rep := range chunks[i].Replicas {
+			if chunks[i].Count == 0 || rep.Bad || rep.Dropping || !m.StoreUp(rep.Store) {
+				continue
+			}
+			if m.IsBucket(rep.Store) && (rand.N(scrubSample) != 0 || w.s.o.Buckets.Failure(rep.Store) != nil) {
+				continue
+			}
+			due = append(due, dueReplica{&chunks[i], rep.Replica})
+		}
+	}
+	return due
+}
+
+// verifySome reads the first replicas of due at the same time, and returns how many. Small ones
+// cost a round trip each, so it takes as many as have the bytes of one full chunk.
+func (w *scrubber) verifySome(ctx context.Context, m *honeyant.Map, due []dueReplica, cur *scrubCursor) (n int, err error) {
+	var (
+		group        errgroup.Group
+		checked, bad atomic.Uint64
+		size         uint32
+		rest         time.Duration
+	)
+	for _, r := range due[:min(len(due), scrubAtOnce)] {
+		if size += r.chunk.Sum.Length; n > 0 && size > honeyant.ChunkSize {
+			break
+		}
+		n++
+		if slices.Contains(w.s.throttled(m), r.Store) {
+			rest += throttledRest * time.Duration(r.chunk.Sum.Length) / honeyant.ChunkSize
+		}
+		group.Go(func() error {
+			read, damaged, err := w.verify(ctx, r.chunk, r.Replica)
+			if read {
+				checked.Add(1)
+			}
+			if damaged {
+				bad.Add(1)
+			}
+			return err
+		})
+	}
+	err = group.Wait()
+	cur.Checked, cur.Bad = cur.Checked+checked.Load(), cur.Bad+bad.Load()
+	if err == nil && rest > 0 {
+		err = wait.For(ctx, rest)
+	}
+	return n, err
 }
 
 // verify reads one replica; a damaged or missing one is reported, and heal replaces it. A store
