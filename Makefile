@@ -53,6 +53,7 @@ test-root: ## real mounts, kills, upgrades, Linux 6.1 and three minutes of tortu
 
 test-all: ## everything, at length: before a release (takes hours; needs what each target needs)
 	$(MAKE) lint lint-scripts xterm-check test race test-root test-long fuse promises kills kernels nfs programs pjdfstest
+	$(MAKE) model
 	$(MAKE) torture-kernel refill systemd mixed recipes gateway webdav doors browser release-check
 	$(MAKE) torture DURATION=2h
 
@@ -112,6 +113,10 @@ kills: bin/honeyant ## kill the daemon KILLS times per transport under PostgreSQ
 .PHONY: nat
 nat: bin/honeyant ## a colony with two machines behind routers that masquerade (needs root, /dev/fuse; apt-get install nftables)
 	HONEYANT_BIN=$(abspath bin/honeyant) $(TEST) -count=1 -timeout 10m -run BehindNAT ./test/namespaces
+
+.PHONY: model
+model: ## check the protocol of owners in all its states, and with each safeguard taken out (apt-get install spin gcc)
+	test/model/check.sh
 
 ENTRIES ?= 100000
 entries: build ## a directory of ENTRIES names in a colony of three, listed while it changes (needs root)

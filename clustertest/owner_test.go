@@ -235,7 +235,7 @@ func TestNothingOfAnOldOwnerArrives(t *testing.T) {
 				a.take()
 				for range 2 {
 					_, err = data.WriteAt(ctx, []byte("old"), 0, volume.WriteFlags{})
-					wantKind(c, "the old descriptor", err, honeyant.Unavailable)
+					wantKind(c, "the old descriptor", err, honeyant.ReadOnly)
 				}
 				mustAll(c, a.Put(ctx, "db/again", nil))
 				names, err := b.List(ctx, "db")

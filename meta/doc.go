@@ -64,5 +64,5 @@
 //	    expired and another session wants it. A Flush waits until its session has reclaimed its
 //	    leases. [14, 18]
 //	M15 A session changes an inode of a tree only if the tree admits its machine. When a tree is
-//	    taken from a machine, all its sessions end in the same batch.
+//	    taken from a machine, all its sessions end in the same batch. [44]
 package meta

@@ -71,7 +71,7 @@ func (o *ListOwners) Fields(c *wire.Codec) {
 
 func (o *ListOwners) eval(tx *Tx) (Reply, error) {
 	ts := trees{tx, o.Volume}
-	r := &OwnersReply{Self: ts.caller(), Stamp: tx.count(record.CounterOwners), Epoch: tx.count(record.CounterEpoch)}
+	r := &OwnersReply{Self: ts.caller(), Epoch: tx.count(record.CounterEpoch)}
 	for _, t := range ts.all() {
 		r.Owners = append(r.Owners, ts.describe(t, o.Paths))
 	}
@@ -82,7 +82,6 @@ func (o *ListOwners) eval(tx *Tx) (Reply, error) {
 type OwnersReply struct {
 	Owners []Owner
 	Self   honeyant.NodeID // the caller's machine
-	Stamp  uint64          // see Renewal.Owners
 	Epoch  uint64          // the newest; a tree with a higher ID came after this list
 }
 
@@ -90,7 +89,6 @@ type OwnersReply struct {
 func (r *OwnersReply) Fields(c *wire.Codec) {
 	wire.Slice(c, &r.Owners, maxTrees, func(c *wire.Codec, o *Owner) { o.fields(c) })
 	wire.Uint(c, &r.Self)
-	wire.Uint(c, &r.Stamp)
 	wire.Uint(c, &r.Epoch)
 }
 

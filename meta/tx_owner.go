@@ -33,7 +33,7 @@ func (ts trees) load(id honeyant.TreeID) (t tree) {
 	return t
 }
 
-// put stores a tree. Sessions hear of that with their next renewal.
+// put stores a tree. Sessions hear of that with their next renewal (Renewal.Owners).
 func (ts trees) put(t *tree) {
 	ts.tx.store(record.TreeKey(ts.v, t.id), t.Fields)
 	ts.tx.next(record.CounterOwners)

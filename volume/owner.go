@@ -26,6 +26,7 @@ type Owners struct {
 
 	busy     turn.Turn                        // held from a look at a tree until what follows from it is done
 	settled  atomic.Pointer[meta.OwnersReply] // the state for which all descriptors are fenced
+	followed atomic.Uint64                    // the last stamp that heard has caught up with
 	catching atomic.Bool                      // a goroutine of heard is running
 }
 

@@ -60,34 +60,34 @@ func (f *File) shut() bool {
 	return f.f.Write && (f.refused != fence.Clear || f.shuts != f.in.shuts.Load())
 }
 
-// checkOwner returns the error of a File that is shut.
+// checkOwner returns the error of a File that is shut. Outside a mount that is ReadOnly, because
+// NFS clients would retry anything like EIO for ever.
 func (f *File) checkOwner() error {
 	if !f.shut() {
 		return nil
 	}
+	if err := f.Fenced(); err != nil {
+		return err
+	}
 	_ = f.report() // the error below also covers its lost writes
-	return honeyant.E("volume.Fence", honeyant.Unavailable, f.object(), errTreeLost)
+	return honeyant.E("volume.Fence", honeyant.ReadOnly, f.object(), errTreeLost)
 }
 
 // heard catches up with the leader if a renewal's stamp is new. After a failure, the next renewal
 // starts it again.
 func (ow *Owners) heard(stamp uint64) {
-	if stamp == ow.settled.Load().Stamp && !ow.asked() || !ow.catching.CompareAndSwap(false, true) {
+	if stamp == ow.followed.Load() || !ow.catching.CompareAndSwap(false, true) {
 		return
 	}
 	ow.v.bg.start(func() {
 		defer ow.catching.Store(false)
 		ctx := ow.v.bg.ctx
-		if err := ow.alone(ctx, func() error { return ow.catchUp(ctx) }); err != nil && ctx.Err() == nil {
+		if err := ow.alone(ctx, func() error { return ow.catchUp(ctx) }); err == nil {
+			ow.followed.Store(stamp)
+		} else if ctx.Err() == nil {
 			ow.v.o.Log.Warn("cannot follow a change of a directory's owner; retrying", "error", err)
 		}
 	})
-}
-
-// asked reports whether another machine waits for this one to give up a tree.
-func (ow *Owners) asked() bool {
-	all := ow.settled.Load()
-	return slices.ContainsFunc(all.Owners, func(t meta.Owner) bool { return t.Asked && t.Node == all.Self })
 }
 
 // catchUp settles, and gives up the trees that other machines take by force. busy is held.
@@ -136,7 +136,7 @@ func (ow *Owners) settle(ctx context.Context) error {
 }
 
 // vacate fences the descriptors in a tree, and waits until the leader has accepted or refused all
-// that this machine has changed there.
+// that this machine has changed there. With LostLock, it then drops their locks.
 func (ow *Owners) vacate(ctx context.Context, id honeyant.TreeID, to fence.State) error {
 	ctx, cancel := ow.v.o.within(ctx)
 	defer cancel()
@@ -154,11 +154,11 @@ func (ow *Owners) vacate(ctx context.Context, id honeyant.TreeID, to fence.State
 	if err := ow.v.state.Flush(ctx); err != nil {
 		return fault(ctx, "volume.Owner", "", err)
 	}
-	return nil
+	return ow.dropLocks(ctx, files)
 }
 
-// shut ends the writing of all Files in the given trees. It returns the files there that have
-// writers, locks or uncommitted bytes, each with the state of its tree.
+// shut ends the writing of all Files in the given trees, and the leases. It returns the files there
+// that have writers, locks or uncommitted bytes, each with the state of its tree.
 func (ow *Owners) shut(ctx context.Context, trees map[honeyant.TreeID]fence.State) (map[honeyant.Ino]fence.State, error) {
 	if len(trees) == 0 {
 		return nil, nil
@@ -206,6 +206,8 @@ func (ow *Owners) shut(ctx context.Context, trees map[honeyant.TreeID]fence.Stat
 	if len(files) > sure {
 		raise()
 	}
+	// Under a lease, the machine would go on making changes that the leader refuses.
+	v.state.ReturnTrees(v.link.Current(), func(id honeyant.TreeID) bool { return trees[id] != fence.Clear })
 	return files, nil
 }
 

@@ -173,7 +173,7 @@ func (d *simDaemon) start() error {
 		Local: d.leader, Node: 1, Level: func() wire.Level { return wire.Newest }, Clock: func() time.Duration { return 0 },
 	}
 	session, err := left.ResumeSession(ctx, o)
-	if session == nil && err == nil {
+	if session == nil && err == nil || errors.Is(err, honeyant.Fenced) {
 		session, err = remote.Open(ctx, o)
 	}
 	if err != nil {

@@ -39,6 +39,7 @@ func TestOnTwoMounts(t *testing.T) {
 		"settings":   keepSettings,
 		"room":       needNoDoubleRoom,
 		"trash":      trashOnlyObjects,
+		"owner":      writeOnlyAtTheOwner,
 	} {
 		t.Run(name, func(t *testing.T) {
 			colony.T = t
@@ -231,4 +232,16 @@ func trashOnlyObjects(t *testing.T, p pair) {
 	p.machine.OK("restore", s.path(""))
 	s.same(p.b.read("dir/film"), "honey")
 	s.same(s.tree(), served.Uploads+" dir dir/film")
+}
+
+func writeOnlyAtTheOwner(t *testing.T, p pair) {
+	p.b.put("db/f", "old")
+	p.machine.OK("owner", "take", p.a.path("db"))
+	for _, line := range []string{"PUT /pot/db/f", "PUT /pot/db/g", "DELETE /pot/db/f"} {
+		p.b.same(p.b.signed(line, ""), "AccessDenied")
+	}
+	p.b.same(p.b.read("db/f"), "old")
+	p.a.put("db/f", "new")
+	p.a.same(p.a.putInParts("db/g", "parts"), "OK")
+	p.b.same(p.b.read("db/f")+p.b.read("db/g"), "newparts")
 }

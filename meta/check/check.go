@@ -59,6 +59,7 @@ func checkVolume(ctx context.Context, db *reader, v honeyant.VolumeID, items uin
 		c.table(table, 0, func([]byte, []byte) { held++ })
 	}
 	c.shares, c.settled = held/items+1, c.policiesSettled()
+	c.checkTrees()
 	for c.share = range c.shares {
 		c.inodes, c.data, c.chunks = map[honeyant.Ino]*checkedInode{}, map[record.DataID]*checkedData{}, map[honeyant.ChunkID]*checkedChunk{}
 		c.run()
@@ -85,7 +86,8 @@ type checker struct {
 	quotas        map[honeyant.QuotaID]record.Charge // likewise
 	savedExtents  int                                // found, but not matched with a saved value
 
-	settled    bool // names and extents must have their policies
+	settled    bool                     // names and extents must have their policies
+	marked     map[honeyant.TreeID]bool // all entries must name the tree
 	lastDir    record.Inode
 	lastChunk  honeyant.ChunkID
 	lastPolicy honeyant.Ino // its PolicyAt
@@ -103,6 +105,7 @@ type checkedInode struct {
 	orphan       bool
 	unnamed      bool // in the trash, without a name under .trash
 	policyAt     honeyant.Ino
+	tree         honeyant.TreeID
 	tags         record.Tags // its recorded tags, minus those found on names
 }
 
@@ -205,7 +208,7 @@ func (c *checker) inode(ino honeyant.Ino, i *record.Inode) {
 	if i.Attr.Ino != ino {
 		c.fault(record.InoString(ino), "the record says inode %d", i.Attr.Ino)
 	}
-	c.inodes[ino] = &checkedInode{mode: i.Attr.Mode, nlink: i.Attr.Nlink, parent: i.Parent, marks: i.Marks, policyAt: i.PolicyAt, tags: i.Names}
+	c.inodes[ino] = &checkedInode{mode: i.Attr.Mode, nlink: i.Attr.Nlink, parent: i.Parent, marks: i.Marks, policyAt: i.PolicyAt, tree: i.Attr.Tree, tags: i.Names}
 	c.usage.StatFS.Inodes++
 	c.countQuota(i)
 	if i.Attr.Blocks != (i.Covered+511)/512 {
@@ -258,6 +261,7 @@ func (c *checker) scanNames() {
 		n.names++
 		n.tags = n.tags.Plus(d.Tag, -1)
 		c.namePolicy(object, parent, &d, n)
+		c.nameTree(object, parent, &d, n)
 		if d.Type != n.mode&honeyant.ModeType {
 			c.fault(object(), "type %o, but %s has %o", d.Type, record.InoString(d.Ino), n.mode)
 		}

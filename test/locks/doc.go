@@ -1,3 +1,3 @@
-// Package locks tests file locks, and names used as locks, with real daemons and programs. It needs
-// root and /dev/fuse.
+// Package locks tests file locks, names used as locks, and owners, with real daemons and programs.
+// It needs root and /dev/fuse.
 package locks

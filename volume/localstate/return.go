@@ -61,6 +61,22 @@ func (rt *returner) startReturn(s *session.Session, files []meta.OpenFile) {
 	})
 }
 
+// ReturnTrees ends the local changes in the matching trees, and starts to return their leases.
+func (rt *returner) ReturnTrees(s *session.Session, match func(honeyant.TreeID) bool) {
+	var files []meta.OpenFile
+	rt.mu.Lock()
+	rt.held.shadow.Inodes(func(ino honeyant.Ino) {
+		if i, _ := rt.held.shadow.Inode(rt.o.Volume, ino); rt.held.owner == s && match(i.Attr.Tree) {
+			rt.held.shadow.Leave(ino) // at once: a directory could get more files meanwhile
+			files = append(files, meta.OpenFile{Volume: rt.o.Volume, Ino: ino})
+		}
+	})
+	rt.mu.Unlock()
+	if len(files) > 0 {
+		rt.startReturn(s, files)
+	}
+}
+
 // flushAndReturn returns leases in an order that never shows others half of a change (V12). The
 // caller has stopped local changes (Leave). It then commits written bytes to the journal, flushes
 // the journal, registers open files at the leader, and only then returns the leases. Its result is
