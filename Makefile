@@ -46,6 +46,7 @@ test-root: ## real mounts, kills, upgrades, Linux 6.1 and three minutes of tortu
 	$(MAKE) test PACKAGES=./frontend/fuse
 	$(MAKE) mounts posix upgrade
 	$(MAKE) nat
+	$(MAKE) docker
 	$(MAKE) kills KILLS=3
 	$(MAKE) kernels KERNELS=6.1 SUITES='100 mmap xattr/file'
 	$(MAKE) nfs NFS='-test.short -test.skip Speed'
@@ -54,7 +55,7 @@ test-root: ## real mounts, kills, upgrades, Linux 6.1 and three minutes of tortu
 test-all: ## everything, at length: before a release (takes hours; needs what each target needs)
 	$(MAKE) lint lint-scripts xterm-check test race test-root test-long fuse promises kills kernels nfs programs pjdfstest
 	$(MAKE) model
-	$(MAKE) torture-kernel refill systemd mixed recipes gateway webdav doors browser release-check
+	$(MAKE) torture-kernel refill systemd mixed recipes compose gateway webdav doors browser release-check
 	$(MAKE) torture DURATION=2h
 
 test-long: build ## the tests that make test leaves out or shortens
@@ -149,6 +150,12 @@ torture-kernel: $(PROGRAM) ## a part of it on Linux 6.1 (needs what kernels need
 	$(GO) test -c -o bin/ ./test/torture
 	test/kernels/boot.sh 6.1 'HONEYANT_BIN=$(abspath $(PROGRAM)) test/kernels/torture.sh $(TORTURE)'
 
+DOCKER = $(abspath bin/docker)
+.PHONY: docker
+docker: bin/honeyant ## the volume driver with three real engines, Compose and Swarm (needs root, /dev/fuse; apt-get install docker-compose libdevmapper1.02.1 libseccomp2)
+	test/docker/unpack.sh $(DOCKER)
+	HONEYANT_TEST_DOCKER=$(DOCKER) HONEYANT_BIN=$(abspath bin/honeyant) $(TEST) -count=1 -v -timeout 15m ./test/docker
+
 KERNELS ?= 5.10 6.1
 SUITES ?=
 kernels: build ## the same with one node on older Linux: KERNELS, SUITES="OPS CASES..." for less (needs root; apt-get install e2fsprogs iproute2 kmod)
@@ -175,6 +182,11 @@ gateway-tools: bin/h2spec ## h2spec, sslscan, testssl and slowhttptest against t
 
 systemd: build ## the units under a real systemd in a container, and a fleet of them over ssh: up, upgrade, down, the README's table (needs root; apt-get install systemd-container openssh-server curl needrestart nftables sudo samba samba-vfs-modules smbclient libnfs-utils)
 	HONEYANT_SYSTEMD=yes $(TEST) -count=1 -v -timeout 40m ./test/systemd
+
+.PHONY: compose
+compose: bin/honeyant ## three bare machines to a Compose application in five commands, then a power cut (needs what systemd needs, and postgresql)
+	test/docker/unpack.sh $(DOCKER)
+	HONEYANT_SYSTEMD=compose HONEYANT_TEST_DOCKER=$(DOCKER) $(TEST) -count=1 -v -timeout 30m -run TestCompose ./test/systemd
 
 .PHONY: recipes
 recipes: bin/honeyant ## the commands of doc/guides/recipes.md (needs what systemd needs, minio in PATH, and apt-get install wireguard-tools wireguard-go glusterfs-server rsync rclone libnfs-utils attr acl)

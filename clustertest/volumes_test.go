@@ -83,6 +83,14 @@ func TestNamedVolumes(t *testing.T) {
 		if all, err := two.List(ctx); err != nil || len(all) != 1 || all[0].Name != "data" {
 			t.Errorf("list: %v, %v", all, err)
 		}
+		tree := admin.OwnerRequest{Path: "/volumes/data", InVolume: true, Holder: "docker"}
+		ok(c.Host(2).Command("owner.take", tree, nil))
+		for _, client := range []*volumes.Client{one, two} {
+			if err := client.Remove(ctx, "data"); !admin.Owned(err) || !strings.Contains(err.Error(), "in use on") {
+				t.Errorf("removing a volume in use: %v", err)
+			}
+		}
+		ok(c.Host(2).Command("owner.release", tree, nil))
 		ok(one.Remove(ctx, "data"))
 		if _, err := two.Get(ctx, "data"); !errors.Is(err, honeyant.NotExist) {
 			t.Errorf("after the removal: %v", err)

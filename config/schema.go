@@ -35,6 +35,7 @@ func fields() []field[Config] {
 		flag("kernel_cache", "Let the kernel cache attributes, and names from Linux 6.16 on, so that a repeated stat\nneeds no request. Needs root. See doc/reference/guarantees.md.", func(c *Config) *bool { return &c.KernelCache }),
 		flag("lazy_mtime", "Speed up databases. In return, stat on this machine may show an earlier mtime of a file\nthat is being read and written. See doc/reference/guarantees.md.", func(c *Config) *bool { return &c.LazyMtime }),
 		text("fuse_transport", "How file calls reach the daemon: \"dev\" (/dev/fuse) or \"uring-direct\" (io_uring, Linux 6.14).\nThe latter has the fastest calls, but programs lose their open files if the daemon crashes.\n\"auto\" and \"uring\" mean \"dev\", except that mounts made with --once use io_uring if they can.", func(c *Config) *string { return &c.FUSETransport }),
+		flag("docker", "Offer the volume driver \"honeyant\" to Docker on this machine. Needs root and a mount.\nSee `honeyant help docker`.", func(c *Config) *bool { return &c.Docker }),
 		text("metrics", "Serve Prometheus metrics at /metrics on this address, such as \"10.0.0.1:9168\". Anyone who\ncan reach it can read them. Empty: only on the command socket.", func(c *Config) *string { return &c.Metrics }),
 		text("log", "The lowest level that is logged: debug, info, warn or error.", func(c *Config) *string { return &c.LogLevel }),
 	}

@@ -26,8 +26,8 @@ func (n *Node) newCommands() *commands.Node {
 func (n *Node) methods() admin.Methods {
 	all := n.commands.Local()
 	mounts := mountCommands{n.mounts}
-	all["mount"] = admin.Typed(mounts.add)
-	all["umount"] = admin.Typed(mounts.remove)
+	all["mount"] = tellingDocker(n.docker, admin.Typed(mounts.add))
+	all["umount"] = tellingDocker(n.docker, admin.Typed(mounts.remove))
 	all["mounts"] = admin.Typed(mounts.list)
 	all["export"] = admin.Typed(n.exports.Add)
 	all["export.ls"] = admin.Typed(n.exports.List)

@@ -25,6 +25,7 @@ import (
 	"github.com/honeyant/honeyant/node/bucketlinks"
 	"github.com/honeyant/honeyant/node/buckets"
 	"github.com/honeyant/honeyant/node/commands"
+	"github.com/honeyant/honeyant/node/docker"
 	"github.com/honeyant/honeyant/node/exports"
 	"github.com/honeyant/honeyant/replica"
 	"github.com/honeyant/honeyant/rpc"
@@ -113,6 +114,7 @@ type Node struct {
 	commands   *commands.Node
 	mounts     *mounts.Table
 	exports    *exports.Table
+	docker     *docker.Plugin // nil if it is off
 	socket     *admin.Server
 	userSocket *admin.Server
 }
@@ -180,6 +182,9 @@ func Open(ctx context.Context, path string, o Options) (n *Node, err error) {
 	guard := func(ctx context.Context) error {
 		if !o.Quiet {
 			n.mounts.Expect(ctx) // before what may take long
+		}
+		if o.Daemon && !o.Quiet {
+			startDocker(n)
 		}
 		return nil
 	}

@@ -200,6 +200,9 @@ func (n *Node) end(unmount func(context.Context) error) error {
 			faults = append(faults, fmt.Errorf("%s: %w", what, err))
 		}
 	}
+	if n.docker != nil {
+		n.docker.Close()
+	}
 	if n.userSocket != nil {
 		keep("users' socket", n.userSocket.Close())
 	}

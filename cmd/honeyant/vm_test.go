@@ -139,7 +139,7 @@ func machineAt(t *testing.T, address string) func(i vmtest.Instance) {
 			script = strings.ReplaceAll(script, dir, root+dir)
 		}
 		script = strings.Replace(script, "--advertise seen", "--advertise seen --capacity 64MiB --listen "+address, 1)
-		environment := append(os.Environ(), "HONEYANT_TEST_PROGRAM=yes", "HONEYANT_DIR="+root+"/node", "PATH="+root+"/bin:"+os.Getenv("PATH"))
+		environment := append(os.Environ(), "HONEYANT_TEST_PROGRAM=yes", "HONEYANT_DOCKER=off", "HONEYANT_DIR="+root+"/node", "PATH="+root+"/bin:"+os.Getenv("PATH"))
 		setup, daemon := exec.Command("sh", "-c", script), exec.Command(root+"/usr/local/bin/honeyant", "serve")
 		setup.Env, daemon.Env = environment, environment
 		done := make(chan struct{})

@@ -107,10 +107,16 @@ func (m *Machine) Configure(change func(*config.Config)) {
 	m.Colony.Must(config.Write(m.Dir, cfg))
 }
 
+// noDocker keeps the daemons away from the host's Docker and its plugin socket. Older programs
+// would complain about the setting.
+const noDocker = "HONEYANT_DOCKER=off"
+
 // Launch runs the daemon and returns at once.
 func (m *Machine) Launch() {
 	line := slices.Concat(m.Enter, []string{m.Program, "serve", "--dir", m.Dir})
-	m.daemon = m.Spawn(m.Command(context.Background(), line[0], line[1:]...), m.Log)
+	cmd := m.Command(context.Background(), line[0], line[1:]...)
+	cmd.Env = append(os.Environ(), noDocker)
+	m.daemon = m.Spawn(cmd, m.Log)
 }
 
 // Start runs the daemon and waits until it answers.

@@ -34,7 +34,7 @@ func (m *Machine) Standby() *Standby {
 	defer forked.Close()
 	cmd := m.Command(context.Background(), "sh", slices.Concat(
 		[]string{"-c", `echo >&3; exec 3>&-; read -r _ && exec "$@"`, "standby"}, m.Enter, []string{m.Program, "serve", "--dir", m.Dir})...)
-	cmd.Stdin, cmd.ExtraFiles, cmd.Env = awaited, []*os.File{told}, append(os.Environ(), "NOTIFY_SOCKET="+socket)
+	cmd.Stdin, cmd.ExtraFiles, cmd.Env = awaited, []*os.File{told}, append(os.Environ(), noDocker, "NOTIFY_SOCKET="+socket)
 	s := &Standby{m, m.Spawn(cmd, m.Log), begin, notices}
 	c.Must(errors.Join(awaited.Close(), told.Close(), forked.SetReadDeadline(time.Now().Add(startLimit))))
 	_, err := forked.Read(make([]byte, 1))

@@ -45,8 +45,8 @@ func (c *Client) Resize(ctx context.Context, name string, size int64) (Volume, e
 	return c.one(ctx, "volumes.resize", Request{name, Options{Size: size}})
 }
 
-// Remove moves a volume to the trash. It returns Busy while the volume has an owner that is not
-// silent. After any other error, call it again to finish the removal.
+// Remove moves a volume to the trash. It returns Conflict while the volume has an owner that is
+// not silent. After any other error, call it again to finish the removal.
 func (c *Client) Remove(ctx context.Context, name string) error {
 	return c.daemon.Call(ctx, "volumes.remove", Request{Name: name}, nil)
 }

@@ -90,8 +90,8 @@ func (f *families) wireLocal(n *Node) {
 	f.files = &fileCommands{mounts: n.Mounts}
 	f.policies = &policyCommands{meta: n.Meta, ask: f.relay.ask, known: n.Agent.Map, level: n.Level, paths: f.paths}
 	f.quotas = &quotaCommands{meta: n.Meta, level: n.Level, paths: f.paths}
-	f.volumes = &volumeCommands{meta: n.Meta, paths: f.paths, quotas: f.quotas, policies: f.policies}
 	f.owners = &ownerCommands{self: self, meta: n.Meta, resumed: n.Resumed, level: n.Level, paths: f.paths}
+	f.volumes = &volumeCommands{meta: n.Meta, paths: f.paths, quotas: f.quotas, policies: f.policies, owners: f.owners}
 	f.snapshots = &snapshotCommands{ask: f.relay.ask, paths: f.paths}
 	f.trash = &trashCommands{ask: f.relay.ask, level: n.Level, paths: f.paths, access: f.access}
 	f.upgrade = &upgradeCommands{meta: n.Meta, ask: f.relay.ask, known: n.Agent.Map, level: n.Level,

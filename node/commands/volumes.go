@@ -24,6 +24,7 @@ type volumeCommands struct {
 	paths    *paths
 	quotas   *quotaCommands
 	policies *policyCommands
+	owners   *ownerCommands
 }
 
 // volumeMarker is the value of volumes.Marker (doc/format/meta.md).

@@ -10,6 +10,9 @@ import (
 	"github.com/honeyant/honeyant/volume"
 )
 
+// removalHolder labels the ownership that keeps other machines out during a removal.
+const removalHolder = "removal"
+
 // removalBatch is how many names of a directory a removal holds in memory.
 const removalBatch = 256
 
@@ -22,7 +25,26 @@ func (vc *volumeCommands) remove(ctx context.Context, req volumes.Request) (none
 	if err := vc.paths.flushLocal(ctx); err != nil { // the trash keeps only what is stored
 		return none, err
 	}
-	return none, d.delete(ctx)
+	if vc.owners.level() < 3 { // nothing has an owner
+		return none, d.delete(ctx)
+	}
+	tree := admin.OwnerRequest{Path: volumePath(d.name).Path, InVolume: true, Holder: removalHolder}
+	now, err := vc.owners.get(ctx, tree)
+	if err != nil {
+		return none, err
+	}
+	if now.Node != "" && !now.Silent && !(now.Mine && now.Holder == removalHolder) {
+		return none, volumeError(honeyant.Conflict, d.name, "it is in use on %s, by %q; stop that first", now.Name, now.Holder)
+	}
+	if _, err := vc.owners.take(ctx, tree); err != nil {
+		return none, err
+	}
+	if err = d.delete(ctx); err != nil { // any machine may finish it
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), leaderDeadline)
+		defer cancel()
+		_, _ = vc.owners.release(ctx, tree) // if it stays, the next removal names this machine
+	}
+	return none, err
 }
 
 func (d *volumeDir) delete(ctx context.Context) error {
@@ -37,7 +59,7 @@ func (d *volumeDir) delete(ctx context.Context) error {
 		switch err := d.v.Rmdir(ctx, d.parent, d.name); {
 		case err == nil:
 			return syncDirectory(ctx, d.v, d.parent)
-		case !errors.Is(err, honeyant.NotEmpty): // else a container still writes to a shared volume
+		case !errors.Is(err, honeyant.NotEmpty): // else a program still writes there
 			return err
 		}
 	}

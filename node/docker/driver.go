@@ -1,0 +1,335 @@
+// Package docker is the volume driver "honeyant" for the Docker engine on this machine.
+//
+// The engine gets the directory of a volume on the daemon's mount, and binds it into containers.
+// While one of them uses a volume that is not shared, this machine owns its tree.
+//
+// Invariants:
+//
+//	D1  The engine gets a path only while the colony is mounted there, and that of a volume that
+//	    is not shared only while this machine owns it.
+//	D2  A volume is noted on the disk before it is taken, so that a later daemon releases it.
+//	D3  A volume is not taken back while a container from before its loss still has it.
+//	D4  The driver never touches the mount: a daemon that waits for itself cannot exit.
+package docker
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/admin"
+	"github.com/honeyant/honeyant/internal/turn"
+	"github.com/honeyant/honeyant/internal/volumes"
+	"github.com/honeyant/honeyant/internal/wait"
+)
+
+// The engine gives up on Mount, Unmount and Create after two minutes, and on the rest after one.
+const (
+	mountPatience = 110 * time.Second // for the colony, as when all machines start at once
+	ownerPatience = 20 * time.Second  // for another machine to stop its container or to fall silent
+	callPatience  = 50 * time.Second
+	// Before it makes a local volume, the engine asks every driver for the name. So the wait for an
+	// unknown name only outlasts a change of leader.
+	namePatience = 15 * time.Second
+	askPatience  = 5 * time.Second // for a list, and for a volume that is known
+	pollEvery    = 250 * time.Millisecond
+)
+
+// holder labels the ownerships that the driver takes and releases.
+const holder = "docker"
+
+// Daemon is what the driver needs of the daemon's socket.
+type Daemon interface {
+	volumes.Caller
+	TakeOwnership(ctx context.Context, path, holder string, force bool) (admin.Ownership, error)
+	ReleaseOwnership(ctx context.Context, path string, epoch uint64) error
+	Ownership(ctx context.Context, path string) (admin.Ownership, error)
+}
+
+// Options are what a Plugin needs of its node.
+type Options struct {
+	Dir    string // of the node
+	Daemon Daemon
+	// Mount returns where the colony is or will be mounted, or "". It keeps to last if it can.
+	Mount func(last string) (path string, mounted bool)
+	Log   *slog.Logger
+}
+
+// driver answers the engine's calls.
+type driver struct {
+	Options
+	notes  *notes
+	owning turn.Turn                                   // held while an ownership or its notes change
+	bound  func(mount string) (map[string]bool, error) // see boundVolumes
+}
+
+func newDriver(o Options, boot string) *driver {
+	return &driver{Options: o, notes: loadNotes(o.Dir, boot, o.Log), owning: turn.New(1), bound: boundVolumes}
+}
+
+// once calls f if the colony is mounted, and returns Unavailable otherwise.
+func (d *driver) once(f func(mount string, c *volumes.Client) error) error {
+	path, mounted := d.Mount(d.notes.mount())
+	if !mounted {
+		return &honeyant.Error{Kind: honeyant.Unavailable, Err: errors.New("the colony is not mounted")}
+	}
+	return f(path, volumes.New(path, d.Daemon))
+}
+
+// patiently repeats f while the colony is unavailable, and while another machine has the volume.
+func (d *driver) patiently(ctx context.Context, patience time.Duration, f func(context.Context, string, *volumes.Client) error) error {
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	var busySince time.Time
+	for {
+		err := d.once(func(mount string, c *volumes.Client) error { return f(ctx, mount, c) })
+		switch {
+		case admin.Owned(err):
+			if busySince.IsZero() {
+				busySince = time.Now()
+			}
+			if time.Since(busySince) >= ownerPatience || wait.For(ctx, pollEvery) != nil {
+				return err
+			}
+		case err == nil || !errors.Is(err, honeyant.Unavailable) && ctx.Err() == nil:
+			return err
+		case wait.For(ctx, pollEvery) != nil:
+			return &honeyant.Error{Kind: honeyant.Unavailable,
+				Err: fmt.Errorf("waited %v for the colony (%s); see `honeyant status`", patience, honeyant.Plain(err))}
+		}
+	}
+}
+
+func (d *driver) create(ctx context.Context, name string, given map[string]string) error {
+	o, err := volumes.ParseOptions(given)
+	if err := errors.Join(volumes.CheckName(name), err); err != nil {
+		return err
+	}
+	return d.patiently(ctx, mountPatience, func(ctx context.Context, _ string, c *volumes.Client) error {
+		v, err := c.Get(ctx, name)
+		if err != nil || v.Removing || len(given) > 0 { // without options, any volume of that name will do
+			_, err = c.Create(ctx, name, o)
+		}
+		if err != nil {
+			return err
+		}
+		return d.notes.change(name, func(*note) {})
+	})
+}
+
+// get remembers a volume while the colony is away. The engine takes any error for "no such volume",
+// and would give the container an empty local one.
+func (d *driver) get(ctx context.Context, name string) (v volumes.Volume, err error) {
+	if err := volumes.CheckName(name); err != nil {
+		return v, err
+	}
+	patience := namePatience
+	_, known := d.notes.of(name)
+	if known {
+		patience = askPatience
+	}
+	err = d.patiently(ctx, patience, func(ctx context.Context, _ string, c *volumes.Client) (err error) {
+		v, err = c.Get(ctx, name)
+		return err
+	})
+	switch {
+	case err == nil:
+		d.warn(name, d.notes.change(name, func(*note) {}))
+	case errors.Is(err, honeyant.NotExist):
+		d.warn(name, d.notes.forget(func(n string) bool { return n == name }))
+	case known:
+		return volumes.Volume{Name: name}, nil
+	}
+	return v, err
+}
+
+func (d *driver) list(ctx context.Context) (all []volumes.Volume, err error) {
+	err = d.patiently(ctx, askPatience, func(ctx context.Context, _ string, c *volumes.Client) (err error) {
+		all, err = c.List(ctx)
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	present := map[string]bool{}
+	for _, v := range all {
+		present[v.Name] = true
+	}
+	d.warn("", d.notes.forget(func(name string) bool { return !present[name] }))
+	return all, nil
+}
+
+// remove is called only if no container of this machine refers to the volume.
+func (d *driver) remove(ctx context.Context, name string) error {
+	if err := volumes.CheckName(name); err != nil {
+		return err
+	}
+	return d.patiently(ctx, callPatience, func(ctx context.Context, _ string, c *volumes.Client) error {
+		err := d.exclusively(ctx, func() error { return d.release(ctx, c, name) })
+		if err == nil {
+			err = c.Remove(ctx, name)
+		}
+		if err != nil && !errors.Is(err, honeyant.NotExist) {
+			return err
+		}
+		return d.notes.forget(func(n string) bool { return n == name })
+	})
+}
+
+// mount returns the directory for the engine's use with this ID.
+func (d *driver) mount(ctx context.Context, name, id string) (path string, err error) {
+	if err := volumes.CheckName(name); err != nil {
+		return "", err
+	}
+	err = d.patiently(ctx, mountPatience, func(ctx context.Context, mount string, c *volumes.Client) error {
+		v, err := c.Get(ctx, name)
+		if err == nil && v.Removing {
+			err = fmt.Errorf("volume %s: its removal is not finished; run `docker volume rm %s`", name, name)
+		}
+		if err == nil {
+			err = d.notes.setMount(mount)
+		}
+		if path = v.Path; err != nil || v.Shared {
+			return err
+		}
+		return d.exclusively(ctx, func() error { return d.take(ctx, mount, v, id) })
+	})
+	if err != nil {
+		return "", err
+	}
+	return path, nil
+}
+
+func (d *driver) exclusively(ctx context.Context, f func() error) error {
+	if err := d.owning.Take(ctx); err != nil {
+		return &honeyant.Error{Kind: honeyant.Unavailable, Err: err}
+	}
+	defer d.owning.Give()
+	return f()
+}
+
+func (d *driver) take(ctx context.Context, mount string, v volumes.Volume, id string) error {
+	now, err := d.Daemon.Ownership(ctx, v.Path)
+	if err != nil {
+		return err
+	}
+	if !now.Mine {
+		if err := d.prepare(mount, v.Name); err != nil {
+			return err
+		}
+	}
+	if !now.Mine || now.Marking || now.Holder == holder {
+		_, err = d.Daemon.TakeOwnership(ctx, v.Path, holder, false)
+	}
+	if admin.Owned(err) {
+		return busy("volume %s is in use on %s; stop its container there, or use a volume made with -o shared=true",
+			v.Name, cmp.Or(now.Name, "another machine"))
+	} else if err != nil {
+		return err
+	}
+	return d.notes.change(v.Name, func(n *note) {
+		if n.Held, n.Seen = true, false; !slices.Contains(n.Uses, id) {
+			n.Uses = append(n.Uses, id)
+		}
+	})
+}
+
+// prepare comes before taking a volume that this machine does not own (D2, D3).
+func (d *driver) prepare(mount, name string) error {
+	if n, _ := d.notes.of(name); len(n.Uses) > 0 {
+		bound, err := d.bound(mount)
+		if err != nil {
+			return err
+		}
+		if bound[name] {
+			return busy("this machine has lost volume %s, and a container from before still has it; stop that first: docker ps --filter volume=%[1]s", name)
+		}
+	}
+	return d.notes.change(name, func(n *note) { *n = note{Held: true} })
+}
+
+// busy returns an error for which patiently waits as for another owner.
+func busy(format string, args ...any) error {
+	return &honeyant.Error{Kind: honeyant.Conflict, Err: fmt.Errorf(format, args...)}
+}
+
+// unmount ends a use. If the colony is away, sweep releases the volume later.
+func (d *driver) unmount(ctx context.Context, name, id string) error {
+	if n, _ := d.notes.of(name); !n.Held {
+		return nil // it is shared
+	}
+	err := d.notes.change(name, func(n *note) {
+		n.Seen, n.Uses = false, slices.DeleteFunc(n.Uses, func(use string) bool { return use == id })
+	})
+	ctx, cancel := context.WithTimeout(ctx, ownerPatience)
+	defer cancel()
+	d.warn(name, d.once(func(_ string, c *volumes.Client) error {
+		return d.exclusively(ctx, func() error {
+			if n, _ := d.notes.of(name); len(n.Uses) > 0 {
+				return nil
+			}
+			return d.release(ctx, c, name)
+		})
+	}))
+	return err
+}
+
+// release gives a volume up, unless somebody else on this machine has taken it, such as
+// `honeyant run` around the container.
+func (d *driver) release(ctx context.Context, c *volumes.Client, name string) error {
+	if n, _ := d.notes.of(name); !n.Held {
+		return nil
+	}
+	now, err := d.Daemon.Ownership(ctx, c.Path(name))
+	if err == nil && now.Mine && now.Holder == holder {
+		err = d.Daemon.ReleaseOwnership(ctx, c.Path(name), now.Epoch)
+	}
+	if err != nil && !errors.Is(err, honeyant.NotExist) {
+		return err
+	}
+	return d.notes.change(name, func(n *note) { *n = note{} })
+}
+
+// sweep releases what no container uses: after a boot, after a release that failed, and after a
+// container has ended without a word from the engine. A use counts as ended only if the kernel has
+// shown it before, since the container may still be starting.
+func (d *driver) sweep(ctx context.Context) {
+	if len(d.notes.held()) == 0 {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, ownerPatience)
+	defer cancel()
+	err := d.once(func(mount string, c *volumes.Client) error {
+		return d.exclusively(ctx, func() error {
+			bound, err := d.bound(mount)
+			if err != nil {
+				return err
+			}
+			held := d.notes.held()
+			for _, name := range slices.Sorted(maps.Keys(held)) {
+				switch n := held[name]; {
+				case len(n.Uses) > 0 && bound[name]:
+					err = errors.Join(err, d.notes.change(name, func(n *note) { n.Seen = true }))
+				case len(n.Uses) == 0 || n.Seen:
+					err = errors.Join(err, d.release(ctx, c, name))
+				}
+			}
+			return err
+		})
+	})
+	if err != nil && !errors.Is(err, honeyant.Unavailable) && ctx.Err() == nil {
+		d.warn("", err)
+	}
+}
+
+func (d *driver) warn(name string, err error) {
+	if err != nil {
+		d.Log.Warn("docker: cannot note or release a volume; trying again later", "volume", name, "error", err)
+	}
+}

@@ -1,0 +1,2 @@
+// Package docker tests the volume driver with real engines, Compose and Swarm: make docker.
+package docker
