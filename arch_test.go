@@ -24,6 +24,7 @@ var layers = []struct {
 	{0, ""}, {0, "internal/worker"}, {0, "internal/version"}, {0, "internal/mountinfo"}, {0, "internal/lazy"}, {0, "internal/diskkey"}, {0, "internal/memcap"}, {0, "internal/spin"}, {0, "internal/turn"}, {0, "internal/pagetrash"}, {0, "internal/wait"}, {0, "internal/faultpoint"}, {0, "internal/manual"}, {0, "internal/webpage"}, {0, "internal/dashboard"}, {0, "internal/typed"}, {0, "dist"},
 	{0, "internal/human"}, {0, "internal/socket"}, {3, "internal/setting"},
 	{2, "internal/volumes"}, {0, "internal/fitness"}, {0, "internal/freeport"},
+	{0, "internal/guard"}, {6, "internal/failover"},
 	{1, "kv"}, {1, "rpc"}, {1, "config"}, {1, "disk"}, {1, "bucket"},
 	{2, "meta"}, {2, "chunk"}, {2, "placement"}, {2, "bench"},
 	{3, "consensus"}, {3, "cluster"}, {3, "replica"}, {3, "diskcache"}, {3, "linked"}, {3, "backup"}, {3, "internal/fence"}, {3, "internal/handover"},
@@ -41,6 +42,8 @@ var sideways = map[string]bool{
 	"kv -> rpc/wire":                   true, // rpc/wire is the encoding everybody shares; it imports only the root
 	"gateway -> internal/door":         true, // the gateway is a client of the daemon
 	"internal/door -> admin":           true,
+	"node -> internal/failover":        true, // the leader keeps its board
+	"internal/guard -> internal/wait":  true,
 	"node -> internal/mounts":          true, // a part of the node
 }
 

@@ -72,11 +72,12 @@ func newRoot() *cobra.Command {
 		command.Group{Title: "Begin", Commands: []*cobra.Command{newDemo(o), newUp(o), newDoctor(o), newInit(o), newJoin(o), newServe(o), newMount(o), newUmount(o)}},
 		command.Group{Title: "Monitor", Commands: []*cobra.Command{newStatus(o), newDashboard(o), newAlerts(o), newWhy(o), newFsck(o), newScrub(o)}},
 		command.Group{Title: "Files", Commands: []*cobra.Command{newCp(o), newSnapshot(o), newRestore(o), newTrash(o), newQuota(o), newOwner(o), newPolicy(o), newExport(o), newGateway(o)}},
+		command.Group{Title: "Services", Commands: []*cobra.Command{newRun(o), newService(o)}},
 		command.Group{Title: "Machines", Commands: []*cobra.Command{newNode(o), newUpgrade(o), newDown(o), newToken(o), newKey(o), newStore(o), newCache(o), newVolume(o), newWorker(o), newBackup(o)}},
 		command.Group{Title: "Measure and pay", Commands: []*cobra.Command{bench, newPrice(o), newPlan(o), newVM(o)}},
 		command.Group{Title: "More", Commands: []*cobra.Command{command.NewVersion("honeyant", "honeyant", &o.json)}},
 	)
-	root.AddCommand(newHold(o), newSeal(o), newProbe(), newRefresh())
+	root.AddCommand(newHold(o), newGuard(), newSeal(o), newProbe(), newRefresh())
 	root.SetHelpCommand(newHelp(o))
 	root.SetHelpCommandGroupID("More")
 	complete(root, o)

@@ -1,5 +1,5 @@
 // Package door has what the gateway needs of a colony beyond system calls on its mount: the trash,
-// and replacing a file without twice the quota. All of it may be used on any directory.
+// owners, and replacing a file without twice the quota. All of it may be used on any directory.
 package door
 
 import (

@@ -50,23 +50,7 @@ type Request struct {
 
 // OpenTrash finds the daemon that has mounted dir.
 func OpenTrash(dir string) (*Trash, error) {
-	dir, err := filepath.Abs(dir)
-	if err == nil {
-		dir, err = filepath.EvalSymlinks(dir)
-	}
-	if err != nil {
-		return nil, err
-	}
-	f, err := os.OpenFile(dir, os.O_RDONLY|syscall.O_DIRECTORY, 0)
-	if err != nil {
-		return nil, err
-	}
-	defer f.Close()
-	var s unix.Statfs_t
-	if unix.Fstatfs(int(f.Fd()), &s) == nil && s.Type != unix.FUSE_SUPER_MAGIC { // anybody could have stored the attribute
-		return nil, ErrNoTrash
-	}
-	socket, err := get(f, record.XattrSocket)
+	dir, socket, err := socketOf(dir)
 	if err != nil {
 		return nil, err
 	}
@@ -74,6 +58,27 @@ func OpenTrash(dir string) (*Trash, error) {
 		return nil, ErrNoTrash
 	}
 	return &Trash{dir, admin.NewClient(filepath.Dir(socket))}, nil
+}
+
+// socketOf resolves dir, and returns the socket of the daemon that has mounted it, or "".
+func socketOf(dir string) (real, socket string, err error) {
+	if dir, err = filepath.Abs(dir); err == nil {
+		dir, err = filepath.EvalSymlinks(dir)
+	}
+	if err != nil {
+		return "", "", err
+	}
+	f, err := os.OpenFile(dir, os.O_RDONLY|syscall.O_DIRECTORY, 0)
+	if err != nil {
+		return "", "", err
+	}
+	defer f.Close()
+	var s unix.Statfs_t
+	if unix.Fstatfs(int(f.Fd()), &s) == nil && s.Type != unix.FUSE_SUPER_MAGIC { // anybody could have stored the attribute
+		return dir, "", nil
+	}
+	socket, err = get(f, record.XattrSocket)
+	return dir, socket, err
 }
 
 // List returns up to limit entries whose names contain filter in any case, the newest first.

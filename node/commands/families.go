@@ -19,6 +19,7 @@ type families struct {
 	leaderSnapshots *leaderSnapshots
 	leaderTrash     *leaderTrash
 	leaderUpgrade   *leaderUpgrade
+	leaderServices  *leaderServices
 	health          *health
 	leaderStatus    *leaderStatus
 	data            *dataCommands
@@ -33,6 +34,7 @@ type families struct {
 	quotas    *quotaCommands
 	volumes   *volumeCommands
 	owners    *ownerCommands
+	services  *serviceCommands
 	snapshots *snapshotCommands
 	trash     *trashCommands
 	upgrade   *upgradeCommands
@@ -68,6 +70,7 @@ func (f *families) wireLeader(n *Node) {
 	f.leaderSnapshots = &leaderSnapshots{leading: n.Leading}
 	f.leaderTrash = &leaderTrash{direct: direct, state: n.State, listing: n.TrashListing}
 	f.leaderUpgrade = &leaderUpgrade{tracker: n.Tracker}
+	f.leaderServices = &leaderServices{direct: direct, epoch: n.Leader.Epoch, roster: f.roster}
 	f.health = &health{dir: n.Dir, log: n.Log, outAfter: n.Config.OutAfter, direct: direct, tracker: n.Tracker,
 		leading: n.Leading, fitness: n.Fitness, locked: n.Agent.Locked, voters: f.voters, trees: f.trees, bucketReport: f.bucketReport,
 		facts: f.facts, backups: f.backups, leaderTrash: f.leaderTrash,
@@ -92,6 +95,8 @@ func (f *families) wireLocal(n *Node) {
 	f.quotas = &quotaCommands{meta: n.Meta, level: n.Level, paths: f.paths}
 	f.owners = &ownerCommands{self: self, meta: n.Meta, resumed: n.Resumed, level: n.Level, paths: f.paths}
 	f.volumes = &volumeCommands{meta: n.Meta, paths: f.paths, quotas: f.quotas, policies: f.policies, owners: f.owners}
+	f.services = &serviceCommands{self: self, began: n.Began, ask: f.relay.ask, leaderNow: n.LeaderNow, known: n.Agent.Map,
+		paths: f.paths, owners: f.owners}
 	f.snapshots = &snapshotCommands{ask: f.relay.ask, paths: f.paths}
 	f.trash = &trashCommands{ask: f.relay.ask, level: n.Level, paths: f.paths, access: f.access}
 	f.upgrade = &upgradeCommands{meta: n.Meta, ask: f.relay.ask, known: n.Agent.Map, level: n.Level,

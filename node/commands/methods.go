@@ -45,6 +45,10 @@ func (f *families) leaderMethods() admin.Methods {
 
 		"colony.contents": admin.Typed(f.contents.contents),
 
+		"service.attend":   admin.Typed(f.leaderServices.attend),
+		"service.list":     admin.Typed(f.leaderServices.list),
+		"service.handover": admin.Typed(f.leaderServices.handOver),
+
 		"snapshot.ls":        admin.Typed(f.leaderSnapshots.listSnapshots),
 		"snapshot.having":    admin.Typed(f.leaderSnapshots.snapshotsHaving),
 		"snapshot.rm":        admin.Typed(f.leaderSnapshots.removeSnapshot),
@@ -101,6 +105,11 @@ func (f *families) localMethods() admin.Methods {
 		"owner.rm":      admin.Typed(f.owners.forget),
 		"owner.get":     admin.Typed(f.owners.get),
 		"owner.ls":      admin.Typed(f.owners.list),
+
+		"service.find":   admin.Typed(f.services.find),
+		"service.report": admin.Typed(f.services.report),
+		"service.ls":     admin.Typed(f.services.list),
+		"service.host":   admin.Typed(f.services.host),
 
 		"trash.door.ls":      f.trash.forDoor("trash.deletions"),
 		"trash.door.restore": f.trash.forDoor("trash.undo"),

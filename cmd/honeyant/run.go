@@ -1,0 +1,165 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"os/signal"
+	"os/user"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/spf13/cobra"
+	"golang.org/x/sys/unix"
+
+	"github.com/honeyant/honeyant/cmd/command"
+	"github.com/honeyant/honeyant/internal/failover"
+	"github.com/honeyant/honeyant/internal/guard"
+)
+
+// runFlags are those of honeyant run.
+type runFlags struct {
+	one, user, up, down, stopSignal string
+	timeout                         time.Duration
+}
+
+func newRun(o *options) *cobra.Command {
+	var f runFlags
+	c := &cobra.Command{
+		Use: "run --one DIR [flags] -- COMMAND [ARGUMENT...]", Short: "Run a service on one machine, and on another if that fails",
+		Long: "Start the same line on several machines. One becomes the owner of DIR and runs the command; the others stand by. " +
+			"If that machine fails, another runs the command within 10 s. The old command and its descendants are killed, " +
+			"and nothing that they write reaches DIR.\n\n" +
+			"Signals are passed to the command. When it ends, DIR is released, and this program exits with its exit code. " +
+			"`honeyant help failover` has a systemd unit.",
+		Example: "  honeyant run --one /srv/colony/app -- /usr/local/bin/app --data /srv/colony/app\n" +
+			"  honeyant run --one /srv/colony/app --user app \\\n" +
+			"    --up 'ip address replace 10.0.0.50/24 dev eth0' \\\n" +
+			"    --down 'ip address del 10.0.0.50/24 dev eth0' -- /usr/local/bin/app",
+		DisableFlagsInUseLine: true,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			spec, stop, err := f.check(args)
+			if err != nil {
+				return err
+			}
+			code, err := f.run(cmd.Context(), o, spec, stop)
+			if err == nil && code != 0 {
+				return command.Silent(code)
+			}
+			return err
+		},
+	}
+	c.Flags().SetInterspersed(false) // what follows the command's name is the command's
+	c.Flags().StringVar(&f.one, "one", "", "directory on a mount that holds the service's data")
+	c.Flags().StringVar(&f.user, "user", "", "run the command as this user")
+	c.Flags().StringVar(&f.up, "up", "", "shell command to run before the command starts, such as adding an address")
+	c.Flags().StringVar(&f.down, "down", "", "shell command to run after it has ended or was killed")
+	c.Flags().StringVar(&f.stopSignal, "stop-signal", "TERM", "signal that stops the command for a hand-over")
+	c.Flags().DurationVar(&f.timeout, "timeout", failover.DefaultTimeout, "silence after which another machine takes over; the same on all machines")
+	return c
+}
+
+// check finds mistakes now, and not when a machine that has stood by for months is needed.
+func (f *runFlags) check(args []string) (s guard.Spec, stop syscall.Signal, err error) {
+	stop = unix.SignalNum("SIG" + strings.TrimPrefix(strings.ToUpper(f.stopSignal), "SIG"))
+	switch {
+	case f.one == "" || len(args) == 0:
+		return s, 0, command.Usagef("name a directory and a command: honeyant run --one DIR -- COMMAND")
+	case stop == 0:
+		return s, 0, command.Usagef("--stop-signal %q: want the name of a signal, such as TERM or INT", f.stopSignal)
+	case f.timeout < failover.LeastTimeout || f.timeout > time.Hour:
+		return s, 0, command.Usagef("--timeout %s: want %s to 1h; less would stop the service at each change of leader", f.timeout, failover.LeastTimeout)
+	}
+	s = guard.Spec{Args: args, Up: f.up, Down: f.down}
+	if s.Path, err = exec.LookPath(args[0]); err != nil {
+		return s, 0, command.Usagef("cannot run %q: %w. Install it on this machine, or give its full path", args[0], errors.Unwrap(err))
+	}
+	if f.user != "" {
+		if s.User, s.UserEnv, err = credential(f.user); err != nil {
+			return s, 0, command.Usagef("--user: %w. Create the user, with the same ID on all machines", err)
+		}
+	}
+	return s, stop, nil
+}
+
+// credential returns the IDs of a user, and the environment that names the user.
+func credential(name string) (*syscall.Credential, []string, error) {
+	u, err := user.Lookup(name)
+	if err != nil {
+		return nil, nil, err
+	}
+	groups, err := u.GroupIds()
+	if err != nil {
+		return nil, nil, err
+	}
+	var ids []uint32
+	for _, text := range append([]string{u.Uid, u.Gid}, groups...) {
+		id, err := strconv.ParseUint(text, 10, 32)
+		if err != nil {
+			return nil, nil, err
+		}
+		ids = append(ids, uint32(id))
+	}
+	return &syscall.Credential{Uid: ids[0], Gid: ids[1], Groups: ids[2:]}, []string{"HOME=" + u.HomeDir, "USER=" + u.Username, "LOGNAME=" + u.Username}, nil
+}
+
+func (f *runFlags) run(ctx context.Context, o *options, spec guard.Spec, stop syscall.Signal) (code int, err error) {
+	signals := make(chan os.Signal, 16)
+	signal.Notify(signals, guard.Signals...)
+	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE) // a log that has gone is no reason to move
+	defer signal.Stop(signals)
+	dir, err := serviceDirectory(f.one)
+	if err != nil {
+		return 0, err
+	}
+	daemon := o.client()
+	place, err := failover.Find(ctx, daemon, dir)
+	if err != nil {
+		return 0, err
+	}
+	say := func(text string) { fmt.Fprintln(os.Stderr, command.Clean("honeyant: "+dir+": "+text)) }
+	lock, err := guard.TakeLock(ctx, filepath.Join(o.dir, "run", fmt.Sprintf("%d.lock", place.Dir)), func() {
+		say("waiting for another honeyant run on this machine, or for the processes that it has left")
+	})
+	if err == nil {
+		defer lock.Close()
+	}
+	if ctx.Err() != nil { // stopped before it stood by
+		return 0, nil
+	} else if err != nil {
+		return 0, err
+	}
+	if lock.Unclean {
+		guard.Down(spec)
+	}
+	colony := failover.Client{Call: daemon.Call, Place: place, Timeout: f.timeout}
+	r := failover.Runner{Colony: colony, Timeout: f.timeout, StopSignal: stop, Signals: signals, Say: say,
+		Start: func(epoch uint64, d time.Duration) (failover.Process, error) {
+			spec.Env = []string{fmt.Sprint("HONEYANT_EPOCH=", epoch)}
+			return guard.Start(spec, lock, d)
+		}}
+	return r.Run(context.WithoutCancel(ctx))
+}
+
+// serviceDirectory resolves symlinks, which the daemon does not follow. It leaves other faults of
+// the path to the daemon, which knows what is mounted.
+func serviceDirectory(path string) (string, error) {
+	if real, err := filepath.EvalSymlinks(path); err == nil {
+		path = real
+	}
+	return filepath.Abs(path)
+}
+
+// newGuard returns the process between honeyant run and its command.
+func newGuard() *cobra.Command {
+	return &cobra.Command{
+		Use: guard.Argument, Short: "kill a command when its runner dies; honeyant run starts this", Args: cobra.NoArgs, Hidden: true,
+		Example: "  honeyant " + guard.Argument,
+		RunE:    func(*cobra.Command, []string) error { return guard.Main() },
+	}
+}

@@ -1,0 +1,226 @@
+// Package failover runs a command on one machine at a time: `honeyant run --one`.
+//
+// The directory's owner alone keeps the data safe. This package decides who should be the owner.
+// Each machine's Runner reports to a Board in the leader's memory, and gets an order. A runner
+// kills its command before its timeout has passed since it sent the last report that was answered.
+// The board lets another one take over only after that time, so the two commands do not overlap.
+package failover
+
+import (
+	"cmp"
+	"errors"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/honeyant/honeyant"
+)
+
+// Holder is the label of the ownerships that runners take.
+const Holder = "run"
+
+const (
+	// presentFor is how long a runner counts as present after a report.
+	presentFor = 2 * time.Second
+	// forgetAfter is how long the board lists a service that no runner reports on.
+	forgetAfter = time.Minute
+)
+
+// Owner is who owns a directory. The zero value is nobody.
+type Owner struct {
+	Node   honeyant.NodeID
+	Holder string
+	Epoch  uint64
+}
+
+// Place is a service's directory.
+type Place struct {
+	Dir  honeyant.Ino `json:"inode"`
+	Path string       `json:"path"` // from the root of the volume
+	// Local is its path on the runner's machine, or empty if the runner needs no mount.
+	Local string `json:"local,omitempty"`
+}
+
+// Report is a runner's sign of life.
+type Report struct {
+	Place
+	Node    honeyant.NodeID `json:"node"` // its daemon fills that in
+	Running bool            `json:"running"`
+	Timeout time.Duration   `json:"timeout_nanoseconds"`
+}
+
+// Verb is what a runner should do.
+type Verb string
+
+// The verbs of an Order.
+const (
+	Wait  Verb = "wait"
+	Take  Verb = "take"  // if nobody owns the directory, or its owner's machine is silent
+	Force Verb = "force" // take it from a silent runner, even if its machine is alive
+	Keep  Verb = "keep"  // the runner's machine owns it
+	Leave Verb = "leave" // the same, but stop the command and release it
+)
+
+// Order answers a Report.
+type Order struct {
+	Verb  Verb   `json:"verb"`
+	Epoch uint64 `json:"epoch,omitempty"`
+	Owner string `json:"owner,omitempty"` // its name, for messages
+}
+
+// Board knows the runners of one leadership. The zero value is ready. Safe for concurrent use.
+type Board struct {
+	mu       sync.Mutex
+	services map[honeyant.Ino]*service
+}
+
+type service struct {
+	owner   Owner
+	learned time.Time // when the board first saw this owner
+	ousted  bool      // the last one lost the directory while its command ran
+	runners map[honeyant.NodeID]heard
+	last    heard // the latest report
+
+	heir    honeyant.NodeID // the only one that may force, for a timeout from chosen
+	chosen  time.Time
+	next    honeyant.NodeID // of a hand-over
+	leaving bool            // the owner is to hand over
+}
+
+type heard struct {
+	Report
+	at time.Time
+}
+
+func (s *service) present(id honeyant.NodeID) bool {
+	r, ok := s.runners[id]
+	return ok && time.Since(r.at) < presentFor
+}
+
+// Report notes a runner. The caller began to read the owner from the metadata at asked.
+func (b *Board) Report(r Report, owner Owner, asked time.Time) (Verb, Owner) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	s, now := b.services[r.Dir], time.Now()
+	switch {
+	case s == nil:
+		if b.forget(); b.services == nil {
+			b.services = map[honeyant.Ino]*service{}
+		}
+		s = &service{owner: owner, learned: now, runners: map[honeyant.NodeID]heard{}}
+		b.services[r.Dir] = s
+	case owner != s.owner && !asked.Before(s.learned): // an earlier read may be out of date
+		s.ousted = owner.Node == 0 && s.runners[s.owner.Node].Running
+		s.owner, s.learned, s.leaving = owner, now, false
+		if owner.Node != 0 {
+			s.heir, s.next = 0, 0
+		}
+	}
+	s.last = heard{r, now}
+	s.runners[r.Node] = s.last
+	return s.order(r), s.owner
+}
+
+func (s *service) order(r Report) Verb {
+	active := s.runners[s.owner.Node]
+	timeout := max(r.Timeout, active.Timeout)
+	switch {
+	case s.heir != 0 && time.Since(s.chosen) < timeout:
+		if s.heir != r.Node {
+			return Wait // also the owner, if it has come back
+		}
+		return Force
+	case s.owner.Node == r.Node && s.leaving:
+		return Leave
+	case s.owner.Node == r.Node:
+		return Keep
+	case s.ousted && time.Since(s.learned) < presentFor:
+		return Wait // for that command to be killed, and for whoever is taking the directory by force
+	case s.owner.Node == 0 && s.next != r.Node && s.present(s.next) && time.Since(s.learned) < timeout:
+		return Wait
+	case s.owner.Node == 0:
+		return Take
+	case min(time.Since(s.learned), time.Since(active.at)) < timeout:
+		return Wait
+	case s.owner.Holder != Holder:
+		return Take // such an owner sends no reports
+	}
+	s.heir, s.chosen = r.Node, time.Now()
+	return Force
+}
+
+func (b *Board) forget() {
+	maps.DeleteFunc(b.services, func(_ honeyant.Ino, s *service) bool {
+		return time.Since(s.last.at) > forgetAfter+s.last.Timeout
+	})
+}
+
+// HandOver asks the owner of an epoch to pass the service to a machine, or to any for 0. It does
+// nothing if that epoch is over.
+func (b *Board) HandOver(dir honeyant.Ino, epoch uint64, to honeyant.NodeID) error {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	s := b.services[dir]
+	if s == nil || s.owner.Node == 0 || s.owner.Epoch != epoch || s.leaving && to == 0 {
+		return nil
+	}
+	standby := s.standby()
+	if len(standby) == 0 || to != 0 && !slices.Contains(standby, to) {
+		why := "no other machine stands by; start the same `honeyant run` on one"
+		if to != 0 {
+			why = "that machine does not stand by; start the same `honeyant run` there"
+		}
+		return honeyant.E("", honeyant.Conflict, "", errors.New(why))
+	}
+	s.leaving, s.next = true, cmp.Or(to, standby[0])
+	return nil
+}
+
+func (s *service) standby() []honeyant.NodeID {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(s.runners)), func(id honeyant.NodeID) bool {
+		return id == s.owner.Node || !s.present(id)
+	})
+}
+
+// The states of a Service.
+const (
+	Running  = "running"
+	Starting = "starting"
+	Stopping = "stopping" // for a hand-over
+	Silent   = "silent"   // the owner's runner does not report
+	Waiting  = "waiting"  // nobody owns the directory
+)
+
+// Service is what the board knows of a directory.
+type Service struct {
+	Place
+	State   string
+	Owner   Owner
+	Standby []honeyant.NodeID
+}
+
+// List returns the services by path, except those whose runners have all ended.
+func (b *Board) List() (all []Service) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.forget()
+	for _, s := range b.services {
+		one := Service{Place: s.last.Place, State: Starting, Owner: s.owner, Standby: s.standby()}
+		switch {
+		case s.owner.Node == 0 && len(one.Standby) == 0:
+			continue
+		case s.owner.Node == 0:
+			one.State = Waiting
+		case !s.present(s.owner.Node):
+			one.State = Silent
+		case s.leaving:
+			one.State = Stopping
+		case s.runners[s.owner.Node].Running:
+			one.State = Running
+		}
+		all = append(all, one)
+	}
+	slices.SortFunc(all, func(a, b Service) int { return cmp.Or(cmp.Compare(a.Path, b.Path), cmp.Compare(a.Dir, b.Dir)) })
+	return all
+}

@@ -1,0 +1,217 @@
+package commands
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"path"
+	"sync"
+	"time"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/admin"
+	"github.com/honeyant/honeyant/internal/failover"
+	"github.com/honeyant/honeyant/internal/wait"
+	"github.com/honeyant/honeyant/meta"
+)
+
+const (
+	// leaderLookPace is how often a report that waits for the leader looks for a new one.
+	leaderLookPace = 50 * time.Millisecond
+	// boardFillTime is how long the runners take to report to a new board.
+	boardFillTime = time.Second
+	// resumeDeadline is how long after its start a daemon may lack the mount of a running service.
+	resumeDeadline = 30 * time.Second
+)
+
+// HandOverRequest moves a service away from the owner of an epoch.
+type HandOverRequest struct {
+	Dir   honeyant.Ino `json:"inode"`
+	Epoch uint64       `json:"epoch"`
+	To    string       `json:"to,omitempty"` // a node's ID or name; default: any that stands by
+}
+
+// leaderServices keeps the board of `honeyant run`.
+type leaderServices struct {
+	direct meta.Doer
+	epoch  func() (uint64, bool) // of the leadership
+	roster *roster
+
+	mu    sync.Mutex
+	board *failover.Board
+	of    uint64 // the board's epoch
+	made  time.Time
+}
+
+// current returns a new board in each leadership: another leader may have heard runners meanwhile.
+func (ls *leaderServices) current() (*failover.Board, error) {
+	ls.mu.Lock()
+	defer ls.mu.Unlock()
+	epoch, open := ls.epoch()
+	if !open {
+		return nil, errNewLeader("")
+	}
+	if ls.board == nil || ls.of != epoch {
+		ls.board, ls.of, ls.made = &failover.Board{}, epoch, time.Now()
+	}
+	return ls.board, nil
+}
+
+func (ls *leaderServices) name(id honeyant.NodeID) string {
+	if id == 0 {
+		return ""
+	}
+	n, _ := ls.roster.known().Node(id)
+	return cmp.Or(n.Name, id.String())
+}
+
+// attend answers a runner. Reading the owner also proves that this node still leads.
+func (ls *leaderServices) attend(ctx context.Context, r failover.Report) (failover.Order, error) {
+	asked := time.Now()
+	found, err := meta.Do(ctx, ls.direct, &meta.GetOwner{Volume: honeyant.MainVolume, Path: r.Path})
+	if errors.Is(err, honeyant.NotExist) || err == nil && found.Ino != r.Dir {
+		err = honeyant.E("", honeyant.NotExist, r.Path, errors.New("the service's directory was moved, removed or replaced; start honeyant run again"))
+	}
+	if err != nil {
+		return failover.Order{}, err
+	}
+	board, err := ls.current()
+	if err != nil {
+		return failover.Order{}, err
+	}
+	var owner failover.Owner
+	if o := found.Owner; o.Node != 0 && o.Dir == r.Dir {
+		owner = failover.Owner{Node: o.Node, Holder: o.Holder, Epoch: o.Epoch}
+	}
+	verb, owner := board.Report(r, owner, asked)
+	return failover.Order{Verb: verb, Epoch: owner.Epoch, Owner: ls.name(owner.Node)}, nil
+}
+
+// filled is current for people, who must not hear from a new leader that nothing runs.
+func (ls *leaderServices) filled(ctx context.Context) (*failover.Board, error) {
+	board, err := ls.current()
+	ls.mu.Lock()
+	rest := boardFillTime - time.Since(ls.made)
+	ls.mu.Unlock()
+	if err == nil && rest > 0 {
+		err = wait.For(ctx, rest)
+	}
+	return board, err
+}
+
+// list has paths from the volume's root.
+func (ls *leaderServices) list(ctx context.Context, _ admin.None) ([]admin.ServiceStatus, error) {
+	board, err := ls.filled(ctx)
+	if err != nil {
+		return nil, err
+	}
+	all := []admin.ServiceStatus{}
+	for _, s := range board.List() {
+		one := admin.ServiceStatus{Path: s.Path, Inode: uint64(s.Dir), State: s.State, Name: ls.name(s.Owner.Node), Epoch: s.Owner.Epoch, Standby: []string{}}
+		if s.Owner.Node != 0 {
+			one.Node = s.Owner.Node.String()
+		}
+		for _, id := range s.Standby {
+			one.Standby = append(one.Standby, ls.name(id))
+		}
+		all = append(all, one)
+	}
+	return all, nil
+}
+
+func (ls *leaderServices) handOver(ctx context.Context, req HandOverRequest) (none admin.None, _ error) {
+	var to honeyant.Node
+	board, err := ls.filled(ctx)
+	if err == nil && req.To != "" {
+		to, _, err = ls.roster.find(req.To)
+	}
+	if err != nil {
+		return none, err
+	}
+	return none, board.HandOver(req.Dir, req.Epoch, to.ID)
+}
+
+// serviceCommands serve `honeyant run`, `honeyant service` and the gateway on any node.
+type serviceCommands struct {
+	self      honeyant.NodeID
+	began     time.Time // the daemon
+	ask       askFunc
+	leaderNow func() honeyant.NodeID
+	known     func() *honeyant.Map // this node's newest map
+	paths     *paths
+	owners    *ownerCommands
+}
+
+// find returns what a runner says of its directory in each report.
+func (sc *serviceCommands) find(ctx context.Context, req admin.OwnerRequest) (failover.Place, error) {
+	f, err := sc.owners.findTop(ctx, req)
+	if err != nil {
+		return failover.Place{}, err
+	}
+	p := failover.Place{Dir: f.Ino, Path: path.Clean("/" + path.Clean(req.Path)[len(f.root):])}
+	if !req.InVolume {
+		p.Local = req.Path
+	}
+	return p, nil
+}
+
+// checkMount silences a runner whose mount is missing, so that the service runs elsewhere. A
+// command that runs already may wait for a daemon that takes its mounts over.
+func (sc *serviceCommands) checkMount(r failover.Report) error {
+	if r.Local == "" || r.Running && time.Since(sc.began) < resumeDeadline {
+		return nil
+	}
+	if _, _, err := sc.paths.within(r.Local); err != nil {
+		return honeyant.E("", honeyant.Unavailable, "", errors.New("the directory is not mounted now; see: honeyant status"))
+	}
+	return nil
+}
+
+// report gives up when another node leads. To wait for a dead leader would delay the fail-over,
+// or cost the runner its command.
+func (sc *serviceCommands) report(ctx context.Context, r failover.Report) (o failover.Order, err error) {
+	if err := sc.checkMount(r); err != nil {
+		return o, err
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	go func(leader honeyant.NodeID) {
+		for wait.For(ctx, leaderLookPace) == nil {
+			if sc.leaderNow() != leader {
+				cancel()
+			}
+		}
+	}(sc.leaderNow())
+	r.Node = sc.self
+	if err = sc.ask(ctx, "service.attend", r, &o); err != nil && ctx.Err() != nil {
+		err = errNewLeader("")
+	}
+	return o, err
+}
+
+func (sc *serviceCommands) list(ctx context.Context, _ admin.None) (all []admin.ServiceStatus, err error) {
+	err = sc.ask.patiently(ctx, "service.list", nil, &all)
+	root := sc.paths.anyMount()
+	for i := range all {
+		all[i].Path, all[i].Here = path.Join(root, all[i].Path), all[i].Node == sc.self.String()
+	}
+	return all, err
+}
+
+// host returns where this machine reaches the owner of a path, or "" if there is none.
+func (sc *serviceCommands) host(ctx context.Context, req admin.OwnerRequest) (string, error) {
+	f, err := sc.owners.find(ctx, req)
+	if err != nil || f.Owner.Node == 0 {
+		return "", err
+	}
+	n, _ := sc.known().Node(f.Owner.Node)
+	switch host, _, err := net.SplitHostPort(n.Address); {
+	case err == nil:
+		return host, nil
+	case n.ID == sc.self:
+		return "127.0.0.1", nil
+	}
+	return "", honeyant.E("", honeyant.Unsupported, req.Path, fmt.Errorf("its owner %s is behind NAT; run the service only on machines that this one can reach", f.Owner.Who()))
+}

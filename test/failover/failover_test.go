@@ -1,0 +1,117 @@
+// Package failover tests honeyant run with real daemons and processes. Times are checked in
+// clustertest, and databases in test/torture.
+package failover
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/honeyant/honeyant/admin"
+	"github.com/honeyant/honeyant/internal/door"
+	"github.com/honeyant/honeyant/internal/testcolony"
+)
+
+const patience = 2 * time.Minute
+
+// service tells the file $1 what happens to it. Its child leaves the session.
+const service = `log() { echo "$*" >>"$events"; }; events=$1
+trap 'log hup $2' HUP; trap 'log int $2; exit 0' INT; trap 'exit 42' TERM
+setsid sleep 600 & echo $! >"$events.child"
+echo "$2" >>"$3/starts" && log start $2 $(id -un)
+while :; do wait; done`
+
+func TestRun(t *testing.T) {
+	if testing.Short() {
+		t.Skip("run by make mounts")
+	}
+	c := testcolony.Start(t, testcolony.Options{})
+	a, b := c.Machines[1], c.Machines[2]
+	c.Until(patience, "the newest format level", func() bool {
+		r, err := a.Call(testcolony.CallLimit, "upgrade", "--finish")
+		return err == nil && r.Code == 0
+	})
+	c.Must(testcolony.Run("install", "-d", "-o", "nobody", a.Mount+"/app", c.Dir+"/local"))
+	events := c.Dir + "/local/events"
+	c.Must(testcolony.Run("install", "-m", "666", os.DevNull, events))
+	read := func(path string) string { raw, _ := os.ReadFile(path); return string(raw) }
+	seen := ""
+	happens := func(lines ...string) {
+		t.Helper()
+		seen += strings.Join(lines, "\n") + "\n"
+		c.Until(patience, lines[len(lines)-1], func() bool { return len(read(events)) >= len(seen) })
+		if got := read(events); got != seen {
+			t.Fatalf("got:\n%swant:\n%s", got, seen)
+		}
+	}
+	run := func(m *testcolony.Machine) *testcolony.Process {
+		hook := func(name string) string { return fmt.Sprintf("echo %s %s >>%s", name, m.Name, events) }
+		return m.Spawn(m.Command(context.Background(), m.Program, "run", "--dir", m.Dir, "--one", m.Mount+"/app", "--timeout", "5m",
+			"--user", "nobody", "--stop-signal", "int", "--up", hook("up"), "--down", hook("down"),
+			"--", "sh", "-c", service, "sh", events, m.Name, m.Mount+"/app"), m.Log)
+	}
+	child := func() (pid int) { fmt.Sscan(read(events+".child"), &pid); return pid }
+	standsBy := func(m *testcolony.Machine) {
+		c.Until(patience, m.Name+" to stand by", func() bool {
+			var all []admin.ServiceStatus
+			m.Ask(patience, &all, "service", "ls")
+			return len(all) == 1 && all[0].Path == m.Mount+"/app" && all[0].State == "running" && slices.Contains(all[0].Standby, m.Name)
+		})
+	}
+
+	for dir, want := range map[string]string{c.Dir: "not inside a mount", a.Mount + "/none": "not exist", a.Mount: "whole volume"} {
+		if out, err := exec.Command(a.Program, "--dir", a.Dir, "run", "--one", dir, "true").CombinedOutput(); err == nil || !strings.Contains(string(out), want) {
+			t.Errorf("--one %s: %v: %s", dir, err, out)
+		}
+	}
+
+	first := run(a)
+	happens("up n2", "start n2 nobody")
+	if r, _ := a.Call(patience, "service", "handover"); r.Code != 2 || !strings.Contains(r.Errs, "no other machine stands by") {
+		t.Errorf("a hand-over to nobody: %+v", r)
+	}
+	second := run(b)
+	standsBy(b)
+
+	a.Crash()
+	a.Start()
+	first.Signal(syscall.SIGHUP)
+	happens("hup n2")
+
+	standsBy(b)
+	if r := a.OK("service", "handover"); !strings.Contains(r.Out, "n3") {
+		t.Errorf("the hand-over says: %s", r.Out)
+	}
+	happens("int n2", "down n2", "up n3", "start n3 nobody")
+	if host, err := door.OwnerHost(a.Mount+"/app", "")(t.Context()); err != nil || !strings.HasPrefix(b.Address, host+":") {
+		t.Errorf("the gateway is sent to %q, %v", host, err)
+	}
+
+	orphan := child()
+	second.Signal(syscall.SIGKILL)
+	happens("down n3")
+	second = run(b)
+	happens("down n3", "up n3", "start n3 nobody")
+	if syscall.Kill(orphan, 0) == nil {
+		t.Error("a descendant has outlived the runner")
+	}
+
+	second.Signal(syscall.SIGTERM)
+	happens("down n3", "up n2", "start n2 nobody")
+	first.Signal(syscall.SIGTERM)
+	for _, p := range []*testcolony.Process{first, second} {
+		if !p.Exited(patience) || p.Cmd.ProcessState.ExitCode() != 42 {
+			t.Errorf("a runner ends with %v", p.Cmd.ProcessState)
+		}
+	}
+	if got := read(filepath.Join(c.Machines[0].Mount, "app/starts")); got != "n2\nn3\nn3\nn2\n" {
+		t.Errorf("the directory has %q", got)
+	}
+}
