@@ -38,6 +38,7 @@ func Register(p Parts) {
 		&clfEncoder{}, &redactEncoder{},
 		&fsModule{},
 		&storageModule{},
+		&followModule{},
 	} {
 		caddy.RegisterModule(m)
 	}

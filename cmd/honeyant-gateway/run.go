@@ -36,6 +36,7 @@ func (s *sourceFlags) add(c *cobra.Command) {
 	f.StringSliceVar(&s.Site, "site", nil, "host name to serve, or :8080 for plain HTTP on a port; may be repeated")
 	f.StringVar(&s.Root, "root", "", "directory to serve")
 	f.StringSliceVar(&s.To, "to", nil, "origin to pass requests to, such as http://127.0.0.1:8080; may be repeated")
+	f.StringVar(&s.Follow, "follow", "", "pass requests to wherever honeyant run runs a service: its directory and port, such as /srv/colony/app:8080")
 	f.StringVar(&s.Dav, "dav", "", "directory that people open as a network drive (WebDAV), such as /srv/colony")
 	f.StringVar(&s.S3, "s3", "", "directory whose directories are S3 buckets; can share a site with --dav")
 	f.StringVar(&s.SFTP, "sftp", "", "directory to serve over SFTP; needs no --site")

@@ -26,6 +26,7 @@ type Addition struct {
 	Site      []string `json:"site,omitempty"`
 	Root      string   `json:"root,omitempty"`
 	To        []string `json:"to,omitempty"`
+	Follow    string   `json:"follow,omitempty"`
 	Dav       string   `json:"dav,omitempty"`
 	Users     string   `json:"users,omitempty"`
 	Anonymous string   `json:"anonymous,omitempty"`
@@ -60,7 +61,7 @@ func (s Source) Additions() (all []Addition, err error) {
 			return nil, err
 		}
 	}
-	values := []string{s.Root, s.Dav, s.S3, s.SFTP, s.Users, s.SFTPListen, s.Anonymous, s.Dashboard, s.Terminal}
+	values := []string{s.Root, s.Follow, s.Dav, s.S3, s.SFTP, s.Users, s.SFTPListen, s.Anonymous, s.Dashboard, s.Terminal}
 	for _, value := range slices.Concat(values, s.To, s.Admins) {
 		// A Caddyfile would replace the first as a placeholder, and cannot spell the others.
 		if strings.ContainsAny(value, `{\`) || strings.ContainsFunc(value, unicode.IsControl) {

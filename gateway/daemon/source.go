@@ -21,6 +21,7 @@ type Source struct {
 	Site      []string // host names, or addresses such as :8080
 	Root      string   // a directory to serve
 	To        []string // origins to pass requests to
+	Follow    string   // DIRECTORY:PORT: the origin is the machine that owns the directory
 	Dav       string   // a directory for WebDAV clients
 	Users     string   // its file of names and hashes; "" the default
 	Anonymous string   // what those may do there who do not log in: read, write, "" nothing
@@ -38,12 +39,12 @@ type Source struct {
 
 // Validate finds what cannot be meant.
 func (s Source) Validate() error {
-	flags := len(s.Site) > 0 || s.Root != "" || len(s.To) > 0 || s.Dav+s.S3+s.SFTP != ""
+	flags := len(s.Site) > 0 || s.Root != "" || len(s.To) > 0 || s.Follow+s.Dav+s.S3+s.SFTP != ""
 	switch {
 	case s.File == "" && !flags:
-		return errors.New("choose what to serve: --config FILE, --sftp DIRECTORY, or --site NAME with --root DIRECTORY, --dav DIRECTORY, --s3 DIRECTORY or --to ORIGIN")
+		return errors.New("choose what to serve: --config FILE, --sftp DIRECTORY, or --site NAME with --root DIRECTORY, --dav DIRECTORY, --s3 DIRECTORY, --to ORIGIN or --follow DIRECTORY:PORT")
 	case s.File != "" && flags:
-		return errors.New("--config and --site, --root, --dav, --s3, --sftp, --to exclude one another: put them all into the file")
+		return errors.New("--config and --site, --root, --dav, --s3, --sftp, --to, --follow exclude one another: put them all into the file")
 	case s.File != "" && s.SFTPListen+s.Dashboard+s.Terminal != "":
 		return errors.New("with --config, the settings of SFTP, dashboard and terminal belong in the file")
 	case len(s.Expose) > 0 && s.Root+s.Dav+s.S3+s.SFTP == "":
@@ -54,7 +55,7 @@ func (s Source) Validate() error {
 	case len(s.Site) == 0:
 		return errors.New("a site name is required: --site example.org (or --site :8080 for plain HTTP on that port)")
 	case s.kinds() != 1:
-		return errors.New("use exactly one of --root DIRECTORY, --dav or --s3 DIRECTORY, and --to ORIGIN")
+		return errors.New("use exactly one of --root DIRECTORY, --dav or --s3 DIRECTORY, --to ORIGIN, and --follow DIRECTORY:PORT")
 	}
 	for _, to := range s.To {
 		u, err := url.Parse(to)
@@ -65,12 +66,12 @@ func (s Source) Validate() error {
 			return fmt.Errorf("--to %q has a path; use --config with `mount` for maps of paths", to)
 		}
 	}
-	return errors.Join(directory("--root", s.Root), s.validateDoors(), new(access.Expose).Add(s.Expose...))
+	return errors.Join(directory("--root", s.Root), s.validateDoors(), s.validateFollow(), new(access.Expose).Add(s.Expose...))
 }
 
 // kinds counts what is to be served.
 func (s Source) kinds() (n int) {
-	for _, said := range []bool{s.Root != "", s.Dav+s.S3 != "", len(s.To) > 0} {
+	for _, said := range []bool{s.Root != "", s.Dav+s.S3 != "", len(s.To) > 0, s.Follow != ""} {
 		if said {
 			n++
 		}
@@ -144,6 +145,8 @@ func (s Source) Text() ([]byte, error) {
 		fmt.Fprintf(&b, "\troot * %s\n\tencode\n\tfile_server {\n\t\thide .git .hg .svn .env .env.* .htpasswd\n\t}\n", quote(s.Root))
 	case s.Dav+s.S3 != "":
 		b.WriteString(s.siteDoors())
+	case s.Follow != "":
+		b.WriteString(s.follow())
 	default:
 		b.WriteString("\treverse_proxy")
 		for _, to := range s.To {
