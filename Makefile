@@ -55,7 +55,7 @@ test-root: ## real mounts, kills, upgrades, Linux 6.1 and three minutes of tortu
 test-all: ## everything, at length: before a release (takes hours; needs what each target needs)
 	$(MAKE) lint lint-scripts xterm-check test race test-root test-long fuse promises kills kernels nfs programs pjdfstest
 	$(MAKE) model
-	$(MAKE) torture-kernel refill systemd mixed recipes compose gateway webdav doors browser release-check
+	$(MAKE) torture-kernel failover refill systemd mixed recipes compose gateway webdav doors browser release-check
 	$(MAKE) torture DURATION=2h
 
 test-long: build ## the tests that make test leaves out or shortens
@@ -98,7 +98,7 @@ stored: ## store a directory with a released program, for the tests of all later
 	HONEYANT_STORED=$(STORED) $(TEST) -count=1 -v -timeout 15m -run MakeStored ./test/upgrade
 
 mounts: build ## the tests on real mounts that make test leaves out (needs root and /dev/fuse)
-	$(TEST) -count=1 -timeout 15m ./frontend/fuse/uring ./test/fuseceiling ./test/locks ./test/restore ./internal/testcolony
+	$(TEST) -count=1 -timeout 15m ./frontend/fuse/uring ./test/fuseceiling ./test/locks ./test/restore ./test/failover ./internal/testcolony
 	HONEYANT_BIN=$(abspath bin/honeyant) $(TEST) -count=1 -timeout 15m -run Mount -skip MountsOutliveKills ./node
 	HONEYANT_BIN=$(abspath bin/honeyant) $(TEST) -count=1 -timeout 15m -run Mounts ./gateway/s3
 	HONEYANT_BIN=$(abspath bin/honeyant) $(TEST) -count=1 -timeout 15m -run OnAMount ./gateway
@@ -141,6 +141,13 @@ TORTURE = -duration=$(DURATION) $(SEED:%=-seed=%) $(FAULTS:%=-faults=%) $(WORKLO
 torture: $(PROGRAM) ## checked programs on machines that fail at random, for DURATION; see doc/internals/testing.md (needs root, /dev/fuse)
 	HONEYANT_BIN=$(abspath $(PROGRAM)) unshare --mount $(TEST) -count=1 -v -timeout 0 ./test/torture $(TORTURE)
 
+FAILOVERS ?= 100
+AT_ONCE ?= 3
+.PHONY: failover
+failover: $(PROGRAM) ## SQLite and PostgreSQL under honeyant run, through FAILOVERS cuts, pauses and kills (needs what torture needs)
+	HONEYANT_BIN=$(abspath $(PROGRAM)) unshare --mount $(TEST) -count=1 -v -timeout 0 -run FailOver ./test/torture \
+	  -failovers=$(FAILOVERS) -at_once=$(AT_ONCE) $(SEED:%=-seed=%) $(FAULTS:%=-faults=%) $(VICTIMS:%=-victims=%)
+
 torture-kernel: DURATION = 1m
 torture-kernel: MACHINES = 2
 torture-kernel: FAULTS = none,crash,restart,kill,pause,cut
@@ -180,7 +187,7 @@ bin/h2spec:
 gateway-tools: bin/h2spec ## h2spec, sslscan, testssl and slowhttptest against the gateway (apt-get install sslscan testssl.sh slowhttptest)
 	PATH=$(CURDIR)/bin:$$PATH HONEYANT_GATEWAY_TOOLS=yes $(TEST) -count=1 -v -timeout 40m -run 'H2spec|Sslscan|Testssl|Slowhttptest' ./test/gateway
 
-systemd: build ## the units under a real systemd in a container, and a fleet of them over ssh: up, upgrade, down, the README's table (needs root; apt-get install systemd-container openssh-server curl needrestart nftables sudo samba samba-vfs-modules smbclient libnfs-utils)
+systemd: build ## the units under a real systemd in a container, and a fleet of them over ssh: up, upgrade, down, the README's table (needs root; apt-get install systemd-container openssh-server curl needrestart nftables sudo samba samba-vfs-modules smbclient libnfs-utils postgresql)
 	HONEYANT_SYSTEMD=yes $(TEST) -count=1 -v -timeout 40m ./test/systemd
 
 .PHONY: compose

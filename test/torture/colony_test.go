@@ -233,8 +233,8 @@ func (c *colony) addBucket() {
 	})
 }
 
-// spawn starts a checked program on a machine.
-func (c *colony) spawn(m *machine, p program) *testcolony.Process {
+// spawn starts a checked program on a machine. under is put before its command line.
+func (c *colony) spawn(m *machine, p program, under ...string) *testcolony.Process {
 	for _, m := range c.Machines {
 		p.Machines = append(p.Machines, m.Name)
 	}
@@ -244,9 +244,10 @@ func (c *colony) spawn(m *machine, p program) *testcolony.Process {
 	spec, _ := json.Marshal(p)
 	self, err := os.Executable()
 	c.Must(err)
-	cmd := m.Command(context.Background(), self, p.Workload, p.Task, p.Part) // arguments for ps
+	line := append(under, self, p.Workload, p.Task, p.Part) // arguments for ps
+	cmd := m.Command(context.Background(), line[0], line[1:]...)
 	cmd.Env = append(os.Environ(), programEnv+"="+string(spec), "GIT_CONFIG_GLOBAL="+os.DevNull)
-	if p.Workload == "postgres" {
+	if strings.HasSuffix(p.Workload, "postgres") {
 		cmd.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWIPC} // a kill leaves no shared memory
 	}
 	return m.Spawn(cmd, c.log(m, p.Workload))

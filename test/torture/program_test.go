@@ -61,7 +61,7 @@ func ownAndNext(self, next string) []string { return []string{self, next} }
 
 // program is one process of a workload.
 type program struct {
-	Workload, Task, Part string // Task: prepare, work, settled or audit
+	Workload, Task, Part string // Task: prepare, work, serve, settled or audit
 	Machine, Next        string
 	Machines             []string
 	Mount, NodeDir       string
@@ -84,7 +84,10 @@ func (p *program) main() (err error) {
 	if p.Workload == "mixed" {
 		syscall.Umask(0)
 	}
-	all := append(slices.Clone(workloads), steady, ballast)
+	if p.Task == "serve" {
+		stopAtSIGTERM()
+	}
+	all := append(slices.Concat(workloads, databases), steady, ballast)
 	w := all[slices.IndexFunc(all, func(w workload) bool { return w.name == p.Workload })]
 	p.chance = rand.New(rand.NewPCG(p.Seed, 0))
 	if p.history, err = os.OpenFile(filepath.Join(p.Work, "history"), os.O_WRONLY|os.O_APPEND, 0); err != nil {
@@ -130,7 +133,7 @@ func (p *program) audits() bool { return p.Task == "audit" || p.Task == "settled
 
 func stopFile(work string, round int) string { return filepath.Join(work, fmt.Sprint("stop-", round)) }
 
-func (p *program) stopped() bool { return exists(stopFile(p.Work, p.Round)) }
+func (p *program) stopped() bool { return terminated.Load() || exists(stopFile(p.Work, p.Round)) }
 
 // path turns a key into a path on the mount.
 func (p *program) path(key ...string) string { return filepath.Join(p.Mount, filepath.Join(key...)) }

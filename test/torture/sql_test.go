@@ -221,10 +221,12 @@ func (p *program) withPostgres(use func(*shell) error) error {
 	return use(s)
 }
 
+const postgresInsert = "insert into t values(%[1]d, repeat(chr(65 + (%[1]d %% 26)::int), %[2]d));"
+
 func insertPostgres(p *program) {
 	p.do(op{Do: other, Key: p.key()}, func(*op) error {
 		return p.withPostgres(func(s *shell) error {
-			p.insert(s, p.key(), "insert into t values(%[1]d, repeat(chr(65 + (%[1]d %% 26)::int), %[2]d));")
+			p.insert(s, p.key(), postgresInsert)
 			return nil
 		})
 	})
