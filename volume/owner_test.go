@@ -361,7 +361,9 @@ func TestATakeForAnOldEpochIsRepeated(t *testing.T) {
 			time.Sleep(5 * time.Second)
 		})
 		a.ok(a.take("db", false))
-		a.fails("the descriptor from before the other owner", a.write(f, "old"), honeyant.ReadOnly)
+		for range 2 { // the first may only report a lost write
+			a.fails("the descriptor from before the other owner", a.write(f, "old"), honeyant.ReadOnly)
+		}
 	})
 }
 
