@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-// The unit of doc/guides/failover.md runs PostgreSQL through a restart of the daemon, its own
-// death, and a stop with a client connected.
+// The unit of doc/guides/failover.md runs PostgreSQL through a restart and a crash of the daemon,
+// its own death, and a stop with a client connected.
 func TestFailOverUnit(t *testing.T) {
 	c := boot(t)
 	unit, err := os.ReadFile("../../dist/failover.service")
@@ -22,7 +22,9 @@ func TestFailOverUnit(t *testing.T) {
 	c.do("honeyant", "mount", "/srv/colony")
 	c.do("install", "-d", "-o", "postgres", "-m", "700", "/srv/colony/db")
 	c.do("runuser", "-u", "postgres", "--", servers[0]+"/initdb", "-D", "/srv/colony/db")
-	c.write("/etc/systemd/system/db.service", strings.ReplaceAll(string(unit), "/usr/lib/postgresql/15/bin", servers[0]))
+	// The host may be busy, so clustertest checks the default timeout.
+	edits := strings.NewReplacer("/usr/lib/postgresql/15/bin", servers[0], " --user ", " --timeout 1m --user ")
+	c.write("/etc/systemd/system/db.service", edits.Replace(string(unit)))
 	c.do("systemctl", "enable", "--now", "db")
 	ask := func(sql string) (answer string) {
 		t.Helper()
@@ -35,8 +37,9 @@ func TestFailOverUnit(t *testing.T) {
 	const began = "select pg_postmaster_start_time()"
 	before := ask("create table t as select 42 as n; " + began)
 	c.do("systemctl", "restart", nodeUnit)
+	c.crash()
 	if after := ask(began); after != before {
-		t.Errorf("a restart of the daemon has restarted PostgreSQL\n%s", c.journal())
+		t.Errorf("a restart or a crash of the daemon has restarted PostgreSQL\n%s", c.journal())
 	}
 	c.do("systemctl", "kill", "--kill-who=main", "-s", "KILL", "db")
 	c.until(backDeadline, "the next PostgreSQL", func() bool { return ask(began) != before })
