@@ -25,6 +25,8 @@ type Wanted struct {
 	To     string    `json:"to,omitempty"` // destination; empty: Path, or beside it if it exists
 	// Replace replaces an existing destination, after saving it in a snapshot.
 	Replace bool `json:"replace,omitempty"`
+	// Exact takes To for the new name even if it is a directory. Leaders before level 3 refuse it.
+	Exact bool `json:"exact,omitempty"`
 }
 
 // Restored is the status of the current or last restore.
@@ -171,7 +173,7 @@ func (k *Keeper) target(ctx context.Context, w *Wanted, f *found) (string, error
 	at, to := clean(w.Path), clean(w.Path)
 	if w.To != "" {
 		to = clean(w.To)
-		if a, err := k.walk(ctx, to); err == nil && a.IsDir() && at != "/" && !w.Replace {
+		if a, err := k.walk(ctx, to); err == nil && a.IsDir() && at != "/" && !w.Replace && !w.Exact {
 			to = path.Join(to, path.Base(at)) // as cp does
 		}
 	}

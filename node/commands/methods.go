@@ -84,6 +84,7 @@ func (f *families) localMethods() admin.Methods {
 		"upgrade":    admin.Typed(f.upgrade.upgrade),
 
 		"volumes.create": admin.Typed(f.volumes.create),
+		"volumes.adopt":  admin.Typed(f.volumes.adopt),
 		"volumes.get":    admin.Typed(f.volumes.get),
 		"volumes.ls":     admin.Typed(f.volumes.list),
 		"volumes.resize": admin.Typed(f.volumes.resize),

@@ -1,0 +1,15 @@
+package volumes
+
+import "context"
+
+// StagingPrefix and the name of a volume make the hidden name of a tree that is to become it.
+const StagingPrefix = ".restored-"
+
+// Staging returns where Adopt expects the tree for a volume.
+func (c *Client) Staging(name string) string { return c.Path(StagingPrefix + name) }
+
+// Adopt makes a volume of the tree at Staging(name), such as a restored snapshot. It returns
+// NotExist if there is no such tree, and Exist if the name is taken.
+func (c *Client) Adopt(ctx context.Context, name string, o Options) error {
+	return c.daemon.Call(ctx, "volumes.adopt", Request{name, o}, nil)
+}
