@@ -56,6 +56,7 @@ test-all: ## everything, at length: before a release (takes hours; needs what ea
 	$(MAKE) lint lint-scripts xterm-check test race test-root test-long fuse promises kills kernels nfs programs pjdfstest
 	$(MAKE) model
 	$(MAKE) torture-kernel failover refill systemd mixed recipes compose gateway webdav doors browser release-check
+	$(MAKE) csi-sanity kubernetes
 	$(MAKE) torture DURATION=2h
 
 test-long: build ## the tests that make test leaves out or shortens
@@ -99,6 +100,7 @@ stored: ## store a directory with a released program, for the tests of all later
 
 mounts: build ## the tests on real mounts that make test leaves out (needs root and /dev/fuse)
 	$(TEST) -count=1 -timeout 15m ./frontend/fuse/uring ./test/fuseceiling ./test/locks ./test/restore ./test/failover ./internal/testcolony
+	HONEYANT_BIN=$(abspath bin/honeyant) $(TEST) -count=1 -timeout 15m ./internal/csi
 	HONEYANT_BIN=$(abspath bin/honeyant) $(TEST) -count=1 -timeout 15m -run Mount -skip MountsOutliveKills ./node
 	HONEYANT_BIN=$(abspath bin/honeyant) $(TEST) -count=1 -timeout 15m -run Mounts ./gateway/s3
 	HONEYANT_BIN=$(abspath bin/honeyant) $(TEST) -count=1 -timeout 15m -run OnAMount ./gateway
@@ -194,6 +196,30 @@ systemd: build ## the units under a real systemd in a container, and a fleet of 
 compose: bin/honeyant ## three bare machines to a Compose application in five commands, then a power cut (needs what systemd needs, and postgresql)
 	test/docker/unpack.sh $(DOCKER)
 	HONEYANT_SYSTEMD=compose HONEYANT_TEST_DOCKER=$(DOCKER) $(TEST) -count=1 -v -timeout 30m -run TestCompose ./test/systemd
+
+# The Kubernetes project's own programs judge the CSI driver. They are built apart from this module.
+bin/csi-sanity:
+	GOBIN=$(CURDIR)/bin $(GO) install github.com/kubernetes-csi/csi-test/v5/cmd/csi-sanity@v5.6.0
+
+SNAPSHOTTER = github.com/kubernetes-csi/external-snapshotter
+bin/snapshot-controller:
+	work=$$(mktemp -d) && trap 'rm -r "$$work"' EXIT && cd "$$work" && $(GO) mod init tool && \
+	  $(GO) get $(SNAPSHOTTER)/client/v8@v8.7.0 $(SNAPSHOTTER)/v8/cmd/snapshot-controller@v8.7.1 && \
+	  install -D -m 0644 -t $(CURDIR)/bin/snapshot-crds "$$($(GO) list -m -f '{{.Dir}}' $(SNAPSHOTTER)/client/v8)"/config/crd/snapshot.* && \
+	  GOGC=400 $(GO) build -gcflags 'all=-N -l -dwarf=false' -o $(CURDIR)/$@ $(SNAPSHOTTER)/v8/cmd/snapshot-controller
+
+bin/kubernetes:
+	micromamba create -qy -p $(CURDIR)/$@ --override-channels -c conda-forge kubernetes-server=1.34 kubernetes-node=1.34 kubernetes-client=1.34 etcd
+
+.PHONY: csi-sanity kubernetes
+csi-sanity: bin/honeyant bin/csi-sanity ## the conformance tests of CSI against the driver (needs root and /dev/fuse)
+	HONEYANT_BIN=$(abspath bin/honeyant) HONEYANT_CSI_SANITY=$(abspath bin/csi-sanity) $(TEST) -count=1 -v -timeout 15m -run Sanity ./internal/csi
+
+kubernetes: bin/honeyant bin/kubernetes bin/snapshot-controller ## the CSI driver's image and manifests with pods on two kubelets (needs root, /dev/fuse, micromamba; apt-get install containerd runc busybox-static iproute2)
+	VERSION='$(VERSION)' LDFLAGS='$(LDFLAGS)' ARCHS=$$($(GO) env GOHOSTARCH) dist/kubernetes/build.sh bin/csi
+	$(GO) build -o bin/ ./internal/ociimage
+	$(GO) test -c -o bin/ ./test/kubernetes
+	PATH=$(CURDIR)/bin:$$PATH:$(CURDIR)/bin/kubernetes/bin HONEYANT_BIN=$(abspath bin/honeyant) test/kubernetes/box.sh bin/kubernetes.test -test.v -test.timeout 30m $(TESTFLAGS)
 
 .PHONY: recipes
 recipes: bin/honeyant ## the commands of doc/guides/recipes.md (needs what systemd needs, minio in PATH, and apt-get install wireguard-tools wireguard-go glusterfs-server rsync rclone libnfs-utils attr acl)
@@ -311,7 +337,7 @@ ci: ## what a change must pass; installs the Debian packages that it needs
 
 ARCHS ?= amd64 arm64
 KEY ?=
-release: ## programs for ARCHS, packages, install.sh and checksums in bin/release, signed with KEY=FILE (a key of ssh-keygen)
+release: ## programs for ARCHS, packages, the CSI driver, install.sh and checksums in bin/release, signed with KEY=FILE (a key of ssh-keygen)
 	VERSION='$(VERSION)' LDFLAGS='$(LDFLAGS)' ARCHS='$(ARCHS)' KEY='$(KEY)' dist/packaging/release.sh
 
 release-check: ## make a release and use it: install.sh, the .deb in a clean Debian, the demo from there (needs root, /dev/fuse; apt-get install debootstrap openssh-client iproute2)

@@ -31,6 +31,7 @@ var layers = []struct {
 	{4, "volume"}, {4, "maintenance"}, {4, "advice"}, {4, "transfer"}, {4, "snapshot"}, {4, "trash"}, {4, "internal/nat"},
 	{5, "frontend"}, {5, "gateway"}, {5, "admin"}, {5, "alerts"}, {5, "vm"}, {5, "internal/door"},
 	{6, "node"}, {6, "doctor"}, {6, "fleet"}, {6, "internal/mounts"},
+	{7, "internal/csi"}, {7, "internal/ociimage"},
 	{7, "clustertest"}, {7, "internal/testcolony"}, {7, "internal/strict"}, {7, "cmd"}, {7, "test"},
 }
 

@@ -20,6 +20,11 @@ if sh "$work/bad/install.sh"; then echo "a changed program is installed" && exit
 (cd "$work/bad" && sha256sum "honeyant-linux-$arch" >SHA256SUMS)
 if sh "$work/bad/install.sh"; then echo "changed checksums are believed" && exit 1; fi
 
+echo "=== the CSI driver"
+image=$(sed -n 's/^ *image: "\(.*\)"/\1/p' bin/release/honeyant-csi.yaml | sort -u)
+tar -xOf bin/release/honeyant-csi.tar index.json | grep -qF "\"$image\""
+grep -q ' honeyant-csi.tar$' bin/release/SHA256SUMS
+
 echo "=== packages in a clean Debian $suite"
 wait $! || { tail -n 20 "$work/log" && exit 1; }
 mkdir "$work/root/in"

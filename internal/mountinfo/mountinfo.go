@@ -24,6 +24,7 @@ type Mount struct {
 	Type         string // of the file system, with the subtype: fuse.honeyant
 	Source       string // a device, or what the file system calls itself
 	Options      string // of the file system, separated by commas, as it writes them
+	ReadOnly     bool   // this mount of it
 }
 
 // Device returns the device as sysfs names it, such as 254:0.
@@ -51,7 +52,7 @@ func Parse(text string) []Mount {
 		}
 		i := found[0]
 		m := Mount{ID: i.ID, Parent: i.Parent, Major: uint32(i.Major), Minor: uint32(i.Minor), Root: i.Root, Point: i.Mountpoint,
-			Type: i.FSType, Source: i.Source, Options: unescape.Replace(i.VFSOptions)}
+			Type: i.FSType, Source: i.Source, Options: unescape.Replace(i.VFSOptions), ReadOnly: strings.HasPrefix(i.Options, "ro")}
 		numbers := fmt.Sprintf("%d %d %s ", m.ID, m.Parent, m.Device()) // the library takes a bad number for 0
 		if strings.HasPrefix(line, numbers) && m.Root != "" && m.Point != "" && m.Type != "" {
 			all = append(all, m)

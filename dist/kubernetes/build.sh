@@ -1,0 +1,20 @@
+#!/usr/bin/env bash
+# build.sh DIRECTORY [LICENCES]: writes the CSI driver's image and manifests there. make says VERSION, LDFLAGS and ARCHS.
+# LICENCES is the program of dist/packaging: a release has the licences of all modules in its image.
+set -euo pipefail
+mkdir -p "$1"
+out=$(realpath "$1") licences=${2:-}
+cd "$(dirname "$0")/../.."
+image=localhost/honeyant-csi:${VERSION//+/_} # a tag cannot have a plus
+work=$(mktemp -d)
+trap 'rm -r "$work"' EXIT
+layers=()
+for arch in $ARCHS; do
+  echo "Building honeyant-csi for $arch"
+  CGO_ENABLED=0 GOARCH=$arch go build -ldflags "$LDFLAGS" -o "$work/$arch/honeyant-csi" ./cmd/honeyant-csi
+  cp LICENSE "$work/$arch"
+  [ -z "$licences" ] || "$licences" licences "$work/$arch/honeyant-csi" "$work/$arch/licences.txt"
+  layers+=("$arch=$work/$arch")
+done
+go run ./internal/ociimage "$out/honeyant-csi.tar" "$image" /honeyant-csi "${layers[@]}"
+sed "s|@IMAGE@|$image|" dist/kubernetes/honeyant-csi.yaml >"$out/honeyant-csi.yaml"

@@ -1,0 +1,93 @@
+package main
+
+import (
+	"archive/tar"
+	"bytes"
+	"compress/gzip"
+	"encoding/json"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+)
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func untar(t *testing.T, raw []byte) map[string][]byte {
+	files := map[string][]byte{}
+	for r := tar.NewReader(bytes.NewReader(raw)); ; {
+		h, err := r.Next()
+		if err == io.EOF {
+			return files
+		}
+		must(t, err)
+		files[h.Name], err = io.ReadAll(r)
+		must(t, err)
+	}
+}
+
+func build(t *testing.T, mode os.FileMode, changed time.Time) []byte {
+	args := []string{filepath.Join(t.TempDir(), "image.tar"), "localhost/p:1", "/p serve"}
+	for _, arch := range []string{"amd64", "arm64"} {
+		dir := t.TempDir()
+		must(t, os.WriteFile(dir+"/p", []byte("for "+arch), mode))
+		must(t, os.Chtimes(dir+"/p", changed, changed))
+		args = append(args, arch+"="+dir)
+	}
+	must(t, run(args))
+	raw, err := os.ReadFile(args[0])
+	must(t, err)
+	return raw
+}
+
+func TestEachProcessorFindsItsFiles(t *testing.T) {
+	type descriptor struct {
+		Digest   string
+		Size     int
+		Platform struct{ Architecture string }
+	}
+	files := untar(t, build(t, 0o755, time.Now()))
+	blob := func(d descriptor) []byte {
+		raw := files["blobs/sha256/"+strings.TrimPrefix(d.Digest, "sha256:")]
+		if len(raw) != d.Size || digest(raw) != d.Digest {
+			t.Fatalf("%+v has %d bytes with %s", d, len(raw), digest(raw))
+		}
+		return raw
+	}
+	var top, image struct{ Manifests []descriptor }
+	must(t, json.Unmarshal(files["index.json"], &top))
+	must(t, json.Unmarshal(blob(top.Manifests[0]), &image))
+	if len(image.Manifests) != 2 {
+		t.Fatalf("%+v", image)
+	}
+	for _, d := range image.Manifests {
+		var manifest struct {
+			Config descriptor
+			Layers []descriptor
+		}
+		must(t, json.Unmarshal(blob(d), &manifest))
+		r, err := gzip.NewReader(bytes.NewReader(blob(manifest.Layers[0])))
+		must(t, err)
+		layer, err := io.ReadAll(r)
+		must(t, err)
+		if got := string(untar(t, layer)["p"]); got != "for "+d.Platform.Architecture {
+			t.Errorf("%s gets the file %q", d.Platform.Architecture, got)
+		}
+		if config := string(blob(manifest.Config)); !strings.Contains(config, digest(layer)) || !strings.Contains(config, `["/p","serve"]`) {
+			t.Errorf("configuration %s", config)
+		}
+	}
+}
+
+func TestTimeAndUmaskChangeNothing(t *testing.T) {
+	if !bytes.Equal(build(t, 0o755, time.Now()), build(t, 0o700, time.Unix(1e9, 0))) {
+		t.Error("two builds differ")
+	}
+}
