@@ -137,6 +137,16 @@ func (s *Session) Era() (era uint64, ok bool) {
 	return s.leases.era, s.leases.inForce(now)
 }
 
+// EraEnds returns a channel that is closed when the next era begins.
+func (s *Session) EraEnds() <-chan struct{} {
+	s.leases.mu.Lock()
+	defer s.leases.mu.Unlock()
+	if s.leases.news == nil {
+		s.leases.news = make(chan struct{})
+	}
+	return s.leases.news
+}
+
 // LeaseLeft returns the current era and how much longer its leases are valid, which may be 0.
 func (s *Session) LeaseLeft() (era uint64, left time.Duration) {
 	s.noteUse()

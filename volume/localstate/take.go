@@ -386,3 +386,9 @@ func (tk *taker) crowded(op meta.Op) bool {
 	defer tk.mu.Unlock()
 	return slices.ContainsFunc(namedBy(op), func(n named) bool { return n.name != "" && time.Since(tk.used.at[n.ino].seen) < crowdedFor })
 }
+
+// TakePrivate requests a file's exclusive lease, and reports whether the file is private then. The
+// leader first recalls the leases that stand for opens, so it refuses if any other machine has one.
+func (tk *taker) TakePrivate(ctx context.Context, s *session.Session, ino honeyant.Ino) bool {
+	return tk.held.Private(ino) || s.Exclusive && tk.takeMissing(ctx, s, missingLease{ino: ino}) && tk.held.Private(ino)
+}

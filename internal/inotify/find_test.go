@@ -1,0 +1,61 @@
+package inotify_test
+
+import (
+	"path/filepath"
+	"testing"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/inotify"
+)
+
+// watchProc watches /proc, which has the major number 0 as FUSE does.
+func watchProc(t testing.TB) (f *inotify.Finder, ino honeyant.Ino, stop func()) {
+	var s unix.Stat_t
+	fd, err := unix.InotifyInit1(unix.IN_CLOEXEC)
+	if err == nil {
+		err = unix.Stat("/proc/self/fdinfo", &s)
+	}
+	if err == nil {
+		_, err = unix.InotifyAddWatch(fd, "/proc/self/fdinfo", unix.IN_MOVED_TO|unix.IN_OPEN)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	ino = honeyant.Ino(s.Ino)
+	f = &inotify.Finder{Minor: unix.Minor(s.Dev), Limit: 10, Want: func(i honeyant.Ino) bool { return i == ino }}
+	return f, ino, func() { _ = unix.Close(fd) } // only read
+}
+
+func TestFind(t *testing.T) {
+	f, ino, stop := watchProc(t)
+	if all, _ := f.Find(); len(all) != 1 || all[ino] != (inotify.Watch{Mask: unix.IN_MOVED_TO, OnlyMoves: true}) {
+		t.Errorf("found %v", all)
+	}
+	other := inotify.Finder{Minor: f.Minor + 1, Limit: 10, Want: f.Want}
+	if all, _ := other.Find(); len(all) != 0 {
+		t.Errorf("on another file system: %v", all)
+	}
+	stop()
+	if all, _ := f.Find(); len(all) != 0 {
+		t.Errorf("after its end: %v", all)
+	}
+}
+
+func BenchmarkFind(b *testing.B) {
+	f, _, stop := watchProc(b)
+	defer stop()
+	_, first := f.Find()
+	var sum float64
+	for b.Loop() {
+		time.Sleep(200 * time.Millisecond) // as the daemon does
+		_, cost := f.Find()
+		sum += cost.Seconds()
+	}
+	pids, _ := filepath.Glob("/proc/[0-9]*") // the pattern is valid
+	b.ReportMetric(float64(len(pids)), "processes")
+	b.ReportMetric(first.Seconds()*1e3, "first-cpu-ms")
+	b.ReportMetric(sum*1e3/float64(b.N), "cpu-ms/op")
+}
