@@ -102,11 +102,13 @@ mounts: build ## the tests on real mounts that make test leaves out (needs root 
 	$(TEST) -count=1 -timeout 15m ./frontend/fuse/uring ./test/fuseceiling ./test/locks ./test/restore ./test/failover ./internal/testcolony
 	HONEYANT_BIN=$(abspath bin/honeyant) $(TEST) -count=1 -timeout 15m ./internal/csi
 	HONEYANT_BIN=$(abspath bin/honeyant) $(TEST) -count=1 -timeout 15m -run Mount -skip MountsOutliveKills ./node
+	HONEYANT_BIN=$(abspath bin/honeyant) $(TEST) -count=1 -timeout 15m ./test/inotify
 	HONEYANT_BIN=$(abspath bin/honeyant) $(TEST) -count=1 -timeout 15m -run Mounts ./gateway/s3
 	HONEYANT_BIN=$(abspath bin/honeyant) $(TEST) -count=1 -timeout 15m -run OnAMount ./gateway
 
 fuse: mounts ## the same, and the FUSE front end at length over both transports
 	$(TEST) -count=1 -timeout 15m ./frontend/fuse
+	HONEYANT_INOTIFY_LONG=yes HONEYANT_BIN=$(abspath bin/honeyant) $(TEST) -count=1 -timeout 15m ./test/inotify
 	test ! -e /sys/module/fuse/parameters/enable_uring || HONEYANT_FUSE_TRANSPORT=uring $(TEST) -count=1 -timeout 15m ./frontend/fuse
 
 KILLS ?= 100
@@ -220,6 +222,11 @@ kubernetes: bin/honeyant bin/kubernetes bin/snapshot-controller ## the CSI drive
 	$(GO) build -o bin/ ./internal/ociimage
 	$(GO) test -c -o bin/ ./test/kubernetes
 	PATH=$(CURDIR)/bin:$$PATH:$(CURDIR)/bin/kubernetes/bin HONEYANT_BIN=$(abspath bin/honeyant) test/kubernetes/box.sh bin/kubernetes.test -test.v -test.timeout 30m $(TESTFLAGS)
+
+.PHONY: inotify-kernel
+inotify-kernel: build ## inotify across machines on Linux 6.1 (needs what kernels needs, and inotify-tools)
+	$(GO) test -c -o bin/ ./test/inotify
+	test/kernels/boot.sh 6.1 'HONEYANT_INOTIFY_LONG=yes HONEYANT_BIN=$(abspath bin/honeyant) TMPDIR=/tmp bin/inotify.test -test.v'
 
 .PHONY: recipes
 recipes: bin/honeyant ## the commands of doc/guides/recipes.md (needs what systemd needs, minio in PATH, and apt-get install wireguard-tools wireguard-go glusterfs-server rsync rclone libnfs-utils attr acl)

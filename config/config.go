@@ -42,6 +42,7 @@ type Config struct {
 	KernelCache   bool          // the kernel may keep names and attributes under leases
 	LazyMtime     bool          // stat may show an earlier mtime of a file that is being read and written
 	Docker        bool          // offer the volume driver to the Docker engine
+	Inotify       bool          // changes made on other machines raise inotify events
 	FUSETransport string        // how mounts get their requests: auto, uring, uring-direct, dev
 	LogLevel      string        // debug, info, warn, error
 	Metrics       string        // host:port where Prometheus asks; empty: nowhere but on the command socket
@@ -70,7 +71,7 @@ func Default() *Config {
 		Name: hostName(), Listen: "0.0.0.0:" + DefaultPort,
 		Stores:    []Store{{Path: "store"}},
 		DownAfter: 10 * time.Second, OutAfter: 10 * time.Minute,
-		BackupEvery: time.Hour, FarEvery: time.Minute, FlushInterval: time.Second, CallDeadline: 30 * time.Second, KernelCache: true,
+		BackupEvery: time.Hour, FarEvery: time.Minute, FlushInterval: time.Second, CallDeadline: 30 * time.Second, KernelCache: true, Inotify: true,
 		FUSETransport: "auto", LogLevel: "info", Compress: true, Docker: true, CacheDir: "cache",
 	}
 }

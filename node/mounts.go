@@ -14,9 +14,9 @@ import (
 )
 
 // newMounts needs only the node's directory to be open.
-func (n *Node) newMounts(hold func(context.Context, string) error) *mounts.Table {
+func (n *Node) newMounts(o Options) *mounts.Table {
 	return mounts.New(n.ctx, mounts.Options{
-		Dir: n.path, Config: n.cfg, Pools: n.pools, Node: forMounts{n}, Hold: hold, SeeBeneath: commands.SeeBeneath, Log: n.log,
+		Dir: n.path, Config: n.cfg, Pools: n.pools, Node: forMounts{n}, Hold: o.Hold, Echo: o.Echo, SeeBeneath: commands.SeeBeneath, Log: n.log,
 	})
 }
 

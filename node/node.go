@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"os/exec"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -43,6 +44,8 @@ type Options struct {
 	// Hold starts the process that holds the mounts of the node in dir while no daemon runs
 	// (frontend/fuse/holder); nil: mounts end with the node.
 	Hold func(ctx context.Context, dir string) error
+	// Echo returns the process that raises inotify events for changes made elsewhere; may be nil.
+	Echo func() *exec.Cmd
 }
 
 // Node is one machine's part of a colony, open. Safe for concurrent use.
@@ -175,7 +178,7 @@ func Open(ctx context.Context, path string, o Options) (n *Node, err error) {
 		return nil
 	}
 	openMounts := func(context.Context) error {
-		n.mounts = n.newMounts(o.Hold)
+		n.mounts = n.newMounts(o)
 		return nil
 	}
 	findAddress := func(context.Context) error { return n.address.detect() }

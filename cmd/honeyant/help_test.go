@@ -17,7 +17,7 @@ func TestHelpFindsWords(t *testing.T) {
 		"node drain": "Copies the machine's data", "bench": "Measures in groups", "スマホ": "notices ", "lightsail": "renting ", "課金": "renting ",
 		"deleted a file": "deleted ", "undelete": "deleted ", "overwritten": "deleted ", "消した": "deleted ",
 		"tailscale": "wireguard ", "wireguard": "inside WireGuard", "vpn tunnel": "wireguard ", "mixed clouds": "clouds ", "cloud-init": "first boot", "user-data": "cloud-init ",
-		"docker": "Volumes for Docker", "compose": "docker ", "swarm": "docker ",
+		"docker": "Volumes for Docker", "compose": "docker ", "swarm": "docker ", "inotify": "Watching files",
 		"kubernetes": "Volumes for Kubernetes", "k8s": "kubernetes ", "csi": "kubernetes ", "ReadWriteMany": "kubernetes ",
 		"minio": "moving ", "gluster": "moving ", "glusterfs": "moving ", "migrate from nfs": "moving ", "witness": "laptop ", "laptop": "Laptops", "waits for its key": "encryption ",
 	} {

@@ -40,6 +40,8 @@
 //	    lock or attributes show a change from elsewhere, the daemon drops the pages, waits for
 //	    readers of the last one, and raises the size (fresh.go). READ, WRITE and truncation never
 //	    wait for that.
+//	F14 No request of an inotify helper changes the volume, whichever daemon started it. What it is
+//	    told about a name expires at once (echo_front.go, doc/internals/inotify.md).
 //
 // doc/reference/guarantees.md lists where the kernel makes a mount differ from a local file system.
 package fuse

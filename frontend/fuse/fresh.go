@@ -184,6 +184,7 @@ func (fs *FS) beforeAttrs(c *call, ino honeyant.Ino) {
 // beforeOpen refreshes an inode before the reply to an open. It reports whether the kernel may keep
 // its pages.
 func (fs *FS) beforeOpen(c *call, h *handle, first bool) (keep bool) {
+	fs.echo.awaitSize(c, h.Ino())
 	changing := false
 	if !h.Flags().Append && !h.Made() { // a new file has no pages
 		keep, changing = fs.pages.keep(fs.volume, h.File)

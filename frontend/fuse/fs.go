@@ -31,6 +31,7 @@ type Options struct {
 	// elsewhere, since invalidating it again costs more than caching saves. The default is 500 ms,
 	// and a negative value means no pause.
 	Calm time.Duration
+	Echo *Echo        // nil: changes made elsewhere raise no inotify events
 	Log  *slog.Logger // default: discards
 }
 
@@ -59,6 +60,7 @@ type FS struct {
 	written writtenPages
 	names   *names
 	inodes  openInodes
+	echo    *echoer // may be nil
 
 	lookAtThread func(thread uint32) (runtime string, runnable bool) // tests replace it
 
@@ -100,6 +102,7 @@ func New(v *volume.Volume, o Options) *FS {
 		lookAtThread:  lookAtThread,
 	}
 	fs.root, fs.stopAll = context.WithCancel(context.Background())
+	fs.echo = newEchoer(fs)
 	return fs
 }
 

@@ -176,6 +176,7 @@ func NewMount(ctx context.Context, fs *FS, path string, o MountOptions) (*Mount,
 	if err := m.settle(o); err != nil {
 		return nil, errors.Join(err, m.Close())
 	}
+	fs.echo.start(m)
 	return m, nil
 }
 
@@ -206,7 +207,7 @@ func connect(fs *FS, path string, o MountOptions) (c *Connection, stop func(), e
 	if o.Outlive != nil && os.Geteuid() == 0 {
 		c, err = connectHeld(fs, path, *ServerOptions(o), with)
 	} else {
-		c, err = Connect(fs, path, ServerOptions(o), with)
+		c, err = Connect(served(fs), path, ServerOptions(o), with)
 	}
 	if err != nil || c.device < 0 {
 		forget()
@@ -229,6 +230,7 @@ const lookEvery = 5
 func (m *Mount) serve() {
 	defer close(m.done)
 	defer m.stopKeeping()
+	defer m.fs.echo.stop()
 	swept := make(chan struct{})
 	stop := make(chan struct{})
 	go func() {
@@ -306,6 +308,7 @@ func (m *Mount) Close() error {
 
 func (m *Mount) end() error {
 	defer m.fs.stop()
+	m.fs.echo.stop()
 	select {
 	case <-m.done: // already unmounted by someone else
 		return nil

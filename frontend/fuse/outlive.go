@@ -181,6 +181,7 @@ func Resume(ctx context.Context, fs *FS, h *Held, o MountOptions, opened func())
 		return nil, honeyant.E(op, honeyant.Unsupported, h.Path, err)
 	}
 	m := &Mount{path: h.Path, minor: h.connection, fs: fs, server: c, log: o.Log, done: make(chan struct{}), stopKeeping: stop}
+	fs.echo.start(m)
 	go m.serve()
 	fs.unmapFenced()
 	return m, nil
@@ -221,6 +222,7 @@ func (m *Mount) Leave(ctx context.Context) error {
 	if m.server.leave == nil {
 		return honeyant.E("fuse.Leave", honeyant.Unsupported, m.path, errors.New("nobody holds its connection"))
 	}
+	m.fs.echo.stop()
 	err := m.server.leave(ctx)
 	m.closeOnce.Do(func() {}) // the mount now belongs to the next daemon, so Close must not end it
 	m.fs.stopAll()            // ends the waits for locks

@@ -26,7 +26,7 @@ func relayed(n *handover.Mount) bool { return n.Rings.Depth > 0 && n.Address == 
 // openRings is openDevice for io_uring.
 func openRings(fs *FS, fd int, with *gofuse.MountOptions, note *handover.Mount, o ConnectOptions) (*Connection, *os.File, error) {
 	s, err := uring.New(uring.Options{
-		FD: fd, FS: fs, Protocol: with, Layout: uring.Layout(note.Rings), Gone: o.Gone, Log: o.Log,
+		FD: fd, FS: served(fs), Protocol: with, Layout: uring.Layout(note.Rings), Gone: o.Gone, Log: o.Log,
 		Shared: true, Offered: o.Offered,
 	})
 	if err != nil {
@@ -40,7 +40,7 @@ func openRings(fs *FS, fd int, with *gofuse.MountOptions, note *handover.Mount, 
 func (h *Held) resumeRings(fs *FS, with *gofuse.MountOptions, o MountOptions) (*Connection, error) {
 	fs.notes.Parked(false)
 	s, err := uring.New(uring.Options{
-		FD: h.fd, FS: fs, Protocol: with, Layout: uring.Layout(h.note.Rings), Gone: fs.interruptAll, Log: o.Log,
+		FD: h.fd, FS: served(fs), Protocol: with, Layout: uring.Layout(h.note.Rings), Gone: fs.interruptAll, Log: o.Log,
 		Resume: &uring.Memory{File: h.requests, Address: uintptr(h.note.Address)}, Init: h.note.Init,
 		Relayed: relayed(&h.note), Inherited: func(unique uint64) { fs.notes.inherited[unique] = true },
 	})

@@ -78,7 +78,7 @@ const (
 
 func newServer(fd int, fs *FS, with *gofuse.MountOptions, box *inbox.Inbox, log *slog.Logger) *server {
 	room := min(mostLarge, max(leastLarge, with.MaxInflightRequestBytes/largeRequest(with.MaxWrite)))
-	s := &server{fd: fd, protocol: gofuse.NewProtocolServer(fs, with), fs: fs, gone: fs.interruptAll, log: log, needed: make(chan struct{}), over: make(chan struct{}), inbox: box, room: turn.New(room)}
+	s := &server{fd: fd, protocol: gofuse.NewProtocolServer(served(fs), with), fs: fs, gone: fs.interruptAll, log: log, needed: make(chan struct{}), over: make(chan struct{}), inbox: box, room: turn.New(room)}
 	s.role = newReaderRole(s.addReader)
 	fs.blocked = s.role.pass
 	for i := range s.answers {

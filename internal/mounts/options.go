@@ -5,6 +5,7 @@ package mounts
 import (
 	"context"
 	"log/slog"
+	"os/exec"
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/config"
@@ -23,6 +24,8 @@ type Options struct {
 	Node   Node
 	// Hold starts the holder for dir. If it is nil, the mounts end with the daemon.
 	Hold func(ctx context.Context, dir string) error
+	// Echo returns the helper that raises inotify events for changes made elsewhere. It may be nil.
+	Echo func() *exec.Cmd
 	// SeeBeneath returns a command that lists the files hidden under a mount.
 	SeeBeneath func(path string) string
 	Log        *slog.Logger

@@ -47,6 +47,7 @@ type outliving struct {
 	left   map[string]*fuse.Held // by path: not resumed yet
 	// leasesEnd is when the earlier daemon's leases and kernel cache timeouts have all expired.
 	leasesEnd time.Time
+	served    time.Time // when the earlier daemon last served
 
 	unreadable bool                  // the earlier daemon left written bytes in an unknown format
 	lost       map[honeyant.Ino]bool // inodes whose written bytes are gone with the earlier daemon
@@ -67,7 +68,7 @@ func (m *Table) findLeft() {
 	defer o.mu.Unlock()
 	o.holder, o.left = client, map[string]*fuse.Held{}
 	client.KeepAlive(m.beginHolder, m.o.Log)
-	if !found.Orderly {
+	if o.served = time.Now().Add(-found.Away); !found.Orderly {
 		o.leasesEnd = time.Now().Add(LeasesLast - found.Away)
 	}
 	requests := map[string]*os.File{}

@@ -276,7 +276,7 @@ func (m *Table) Add(ctx context.Context, req Request) error {
 	}
 	wanted, before := m.want(path)
 	made := os.Mkdir(path, 0o755) == nil // what else is the matter with it, NewMount tells
-	fs := fuse.New(v, fuse.Options{Incarnation: m.incarnation(), Deadline: m.o.Config.CallDeadline, KernelCache: m.o.Config.KernelCache, LazyMtime: m.o.Config.LazyMtime, Log: m.o.Log})
+	fs := fuse.New(v, fuse.Options{Incarnation: m.incarnation(), Deadline: m.o.Config.CallDeadline, KernelCache: m.o.Config.KernelCache, LazyMtime: m.o.Config.LazyMtime, Echo: m.echo(path), Log: m.o.Log})
 	fs.EnableTmpfile(func() bool { return m.o.Node.Level() >= 2 })
 	with := fuse.MountOptions{MaxInflight: int(m.o.Pools.FUSE), Transport: transport, Allow: req.Allow, Log: m.o.Log, Guard: !req.Once, Force: before}
 	with.IDMap = m.o.Node.Level() >= 3 // before that, version 0.2.0 may have to resume it

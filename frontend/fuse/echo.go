@@ -1,0 +1,305 @@
+package fuse
+
+import (
+	"context"
+	"errors"
+	"os"
+	"os/exec"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/inotify"
+	"github.com/honeyant/honeyant/internal/wait"
+	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/volume"
+)
+
+// Echo lets a mount raise inotify events for changes made elsewhere (doc/internals/inotify.md). It
+// takes effect for root in the initial PID namespace.
+type Echo struct {
+	// Enabled reports whether watches are followed now. No daemon that does not know echoes may be
+	// able to take over the mount then.
+	Enabled func() bool
+	// Command returns the process that runs inotify.Serve.
+	Command func() *exec.Cmd
+	// Shared is a file that the next daemon has too, if there can be one.
+	Shared *os.File
+	// Since is when an earlier daemon last served the mount, or zero.
+	Since time.Time
+	Limit int // on watched inodes and the names in them
+}
+
+// The wait after a helper could not be started doubles within these limits.
+const (
+	leastHelperPause = 200 * time.Millisecond
+	mostHelperPause  = time.Minute
+)
+
+// echoer raises a tracker's events, by steps of the helper.
+type echoer struct {
+	fs      *FS
+	o       *Echo
+	tracker *inotify.Tracker
+	marks   *inotify.Marks
+	finder  inotify.Finder
+
+	ctx     context.Context // ends with stop
+	cancel  context.CancelFunc
+	running sync.WaitGroup
+
+	script   atomic.Pointer[script] // for the step in progress
+	uncached atomic.Uint64          // a directory whose names get no timeout meanwhile
+	phantoms atomic.Uint64
+
+	// Only the tracker's goroutine uses the rest.
+	mount   *Mount
+	helper  *inotify.Helper
+	pause   time.Duration           // before the next start of a helper
+	paths   map[honeyant.Ino]string // of this round; nil between rounds
+	mounted bool                    // at the start of this round
+	pinned  pinnedNames
+}
+
+// newEchoer returns nil if the mount raises no events, and no earlier daemon can have.
+func newEchoer(fs *FS) *echoer {
+	o := fs.options.Echo
+	if o == nil || os.Geteuid() != 0 {
+		return nil
+	}
+	shared := o.Shared
+	if shared == nil {
+		fd, err := unix.MemfdCreate("honeyant-marks", unix.MFD_CLOEXEC)
+		if err != nil {
+			return nil
+		}
+		shared = os.NewFile(uintptr(fd), "marks")
+	}
+	e := &echoer{fs: fs, o: o, marks: inotify.NewMarks(shared)}
+	e.phantoms.Store(uint64(time.Now().UnixMicro())) // above those of earlier daemons
+	e.ctx, e.cancel = context.WithCancel(context.Background())
+	e.finder = inotify.Finder{Skip: os.Getpid(), Limit: o.Limit + 1, Want: func(ino honeyant.Ino) bool {
+		return !ino.InSnapshot() && !meta.ShowsBucket(ino)
+	}}
+	e.tracker = inotify.NewTracker(inotify.Options{
+		Source: watchedVolume{volume.Observer{Volume: fs.volume}, fs}, Raiser: e, Find: e.find,
+		Limit: o.Limit, Since: o.Since, Log: fs.options.Log,
+	})
+	fs.root = context.WithValue(fs.root, mountKey{}, fs)
+	return e
+}
+
+// start follows the watches on a mount.
+func (e *echoer) start(m *Mount) {
+	// Elsewhere the daemon sees neither all watches nor all mounts.
+	if ns, _ := os.Readlink("/proc/self/ns/pid"); e == nil || ns != initialPIDNamespace {
+		return
+	}
+	e.mount, e.finder.Minor = m, m.minor
+	e.running.Go(func() {
+		e.tracker.Run(e.ctx)
+		e.stopHelper()
+	})
+}
+
+// stop ends the echoes. The mount must still be served, or its connection have ended.
+func (e *echoer) stop() {
+	if e != nil {
+		e.cancel()
+		e.running.Wait()
+	}
+}
+
+func (e *echoer) find() (inotify.Watches, time.Duration) {
+	if !e.o.Enabled() {
+		return nil, 0
+	}
+	return e.finder.Find()
+}
+
+// Rest implements inotify.Raiser.
+func (e *echoer) Rest() { e.paths = nil }
+
+// Raise implements inotify.Raiser.
+func (e *echoer) Raise(ctx context.Context, ev inotify.Event) error {
+	if e.paths == nil {
+		e.paths, e.mounted = map[honeyant.Ino]string{}, e.mount.Mounted()
+	}
+	if !e.mounted { // the helper's copy of the mount would keep the connection alive
+		e.stopHelper()
+		return nil
+	}
+	if ev.Current != nil && !ev.Current() {
+		return nil
+	}
+	if err := e.startHelper(ctx); err != nil {
+		return err
+	}
+	if ev.Mask == unix.IN_DELETE_SELF {
+		return e.bury(ctx, ev)
+	}
+	s := inotify.Step{Dir: ev.Dir, Name: []byte(ev.Name), To: []byte(ev.To), Ino: ev.Ino}
+	if s.Dir == 0 && ev.Mode&honeyant.ModeType == honeyant.ModeDir {
+		s.Dir = ev.Ino
+	}
+	path, known := e.paths[s.Dir]
+	if !known && s.Dir != 0 {
+		var err error
+		if path, err = (volume.Observer{Volume: e.fs.volume}).Path(ctx, s.Dir); honeyant.KindOf(err) == honeyant.Stale {
+			return nil
+		} else if err != nil {
+			return err
+		}
+		e.paths[s.Dir] = path
+	}
+	s.Path = []byte(path)
+	switch {
+	case ev.Mask == unix.IN_MODIFY:
+		s.Op = inotify.Modify
+	case ev.Mask == unix.IN_ATTRIB:
+		s.Op = inotify.Attrib
+	case ev.Mask == unix.IN_CLOSE_WRITE && ev.Mode&0o111 == 0:
+		s.Op = inotify.Close
+	default: // also the close of a program, which could not be run while it is open for writing
+		return e.pretend(ctx, ev, s)
+	}
+	return e.do(ctx, &script{Step: s})
+}
+
+// pretend raises an event on a phantom: an inode that only the helper is shown.
+func (e *echoer) pretend(ctx context.Context, ev inotify.Event, s inotify.Step) error {
+	if ev.Name == "" || e.pinned.has(e.mount.minor, ev.Name, ev.To) {
+		return nil
+	}
+	e.uncached.Store(uint64(ev.Dir))
+	defer e.uncached.Store(0)
+	isDir := ev.Mode&honeyant.ModeType == honeyant.ModeDir
+	step := func(op inotify.Op, shown bool) error {
+		s.Op, s.Ino = op, phantomIno
+		return e.do(ctx, &script{Step: s, pretends: true, shown: shown, isDir: isDir, current: ev.Current})
+	}
+	if isDir { // a program's working directory gets its name back
+		defer func() {
+			look := inotify.Step{Op: inotify.Stat, Dir: s.Dir, Path: s.Path, Name: s.Name}
+			if ev.To != "" {
+				look.Name = s.To
+			}
+			_ = e.do(ctx, &script{Step: look}) // the name may be gone
+		}()
+	}
+	if ev.Mask == unix.IN_CREATE {
+		return step(either(isDir, inotify.Mkdir, inotify.Mknod), false)
+	}
+	// The kernel may have the name cached. Only a creation always asks.
+	if err := step(inotify.Mknod, true); err != unix.EEXIST {
+		return err
+	}
+	switch ev.Mask {
+	case unix.IN_DELETE:
+		return step(either(isDir, inotify.Rmdir, inotify.Unlink), true)
+	case unix.IN_MOVE:
+		return step(inotify.Rename, true)
+	}
+	return step(inotify.Close, true)
+}
+
+func either(isDir bool, dir, file inotify.Op) inotify.Op {
+	if isDir {
+		return dir
+	}
+	return file
+}
+
+// bury raises IN_DELETE_SELF for a deleted inode. The kernel does that when the inode has no link
+// and loses its last dentry. So the helper looks up its old name, and removes it from limbo.
+func (e *echoer) bury(ctx context.Context, ev inotify.Event) error {
+	_ = e.do(ctx, &script{Step: inotify.Step{Op: inotify.Unname, Ino: ev.Ino}}) // ENOENT is its purpose
+	isDir := ev.Mode&honeyant.ModeType == honeyant.ModeDir
+	s := inotify.Step{Op: either(isDir, inotify.Rmdir, inotify.Unlink), Dir: phantomIno, Path: []byte(limboName), Name: []byte("x"), Ino: ev.Ino}
+	return e.do(ctx, &script{Step: s, dead: ev.Mode})
+}
+
+// do has the helper make a step, while its requests are answered by the script.
+func (e *echoer) do(ctx context.Context, s *script) error {
+	if e.helper == nil {
+		return inotify.ErrHelper
+	}
+	s.thread, s.over = e.helper.Thread, make(chan struct{})
+	e.script.Store(s)
+	err := e.helper.Do(ctx, s.Step)
+	e.script.Store(nil)
+	if errors.Is(err, inotify.ErrHelper) {
+		if e.stopHelper(); ctx.Err() == nil {
+			e.fs.options.Log.Info("inotify: replacing the helper", "path", e.mount.path, "error", err)
+		}
+	}
+	close(s.over)
+	return err
+}
+
+// startHelper ensures that there is a helper whose requests the daemon recognises.
+func (e *echoer) startHelper(ctx context.Context) (err error) {
+	if e.helper != nil && !e.helper.Ended() {
+		return nil
+	}
+	e.stopHelper()
+	if err := wait.For(ctx, e.pause); err != nil {
+		return err
+	}
+	e.helper, err = e.marks.Start(ctx, e.o.Command(), inotify.Target{Path: []byte(e.mount.path), Minor: e.mount.minor, Generation: e.fs.options.Incarnation})
+	if err == nil {
+		// Requests name threads as the PID namespace that made the mount does.
+		s := &script{Step: inotify.Step{Op: inotify.Greet, Dir: honeyant.RootIno}}
+		if err = e.do(ctx, s); s.saw.Load() {
+			e.pause = 0
+			return nil
+		}
+		err = errors.Join(errors.New("its requests do not arrive"), err)
+		e.stopHelper()
+	}
+	if e.pause = wait.Next(e.pause, leastHelperPause, mostHelperPause); ctx.Err() == nil {
+		e.fs.options.Log.Warn("inotify: cannot start the helper; changes from other machines raise no events", "path", e.mount.path, "error", err)
+	}
+	return err
+}
+
+func (e *echoer) stopHelper() {
+	if e.helper != nil {
+		e.helper.Stop()
+		e.helper = nil
+	}
+}
+
+// mountKey is the context key for the FS that a call came through.
+type mountKey struct{}
+
+// watchedVolume is the inotify.Source of a mount.
+type watchedVolume struct {
+	volume.Observer
+	fs *FS
+}
+
+// Follow leaves out the changes that this mount makes under an exclusive lease.
+func (v watchedVolume) Follow(stale func([]honeyant.Ino)) (stop func()) {
+	_, stop = v.Keep(func(ctx context.Context, inos []honeyant.Ino, _ volume.Cause) {
+		if ctx.Value(mountKey{}) != v.fs {
+			stale(inos)
+		}
+	})
+	return stop
+}
+
+// Writing implements inotify.Source.
+func (v watchedVolume) Writing(ino honeyant.Ino) (foreign uint64, open bool) {
+	k := v.fs.cache
+	k.mu.Lock()
+	writers := k.writers[ino]
+	k.mu.Unlock()
+	if writers > 0 {
+		v.fs.inodes.with(ino, func(in *openInode) { foreign, open = in.file.Content(v.fs).Changes, true })
+	}
+	return foreign, open
+}

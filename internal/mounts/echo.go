@@ -1,0 +1,37 @@
+package mounts
+
+import (
+	"time"
+
+	"github.com/honeyant/honeyant/frontend/fuse"
+)
+
+const (
+	// watchedBytes is the memory for a watched name. Together they may take as much as the cache of
+	// names does.
+	watchedBytes = 384
+	// echoLag is how long before its end a daemon may have raised its last events.
+	echoLag = time.Second
+)
+
+// echo returns how the mount at path raises inotify events, or nil. opening is held.
+func (m *Table) echo(path string) *fuse.Echo {
+	if m.o.Echo == nil {
+		return nil
+	}
+	// Even if it is switched off, the helper of the last daemon must be recognised.
+	e := &fuse.Echo{Command: m.o.Echo, Limit: int(m.o.Pools.Names / watchedBytes), Enabled: func() bool {
+		// Below level 3 a daemon may follow that would take an echo for a program's call.
+		return m.o.Config.Inotify && m.o.Node.Level() >= 3
+	}}
+	o := &m.outliving
+	if l := o.ledger.Load(); l != nil {
+		e.Shared = l.File()
+	}
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.left[path] != nil {
+		e.Since = o.served.Add(-echoLag)
+	}
+	return e
+}
