@@ -303,6 +303,7 @@ LAB ?=
 bench-peers: bin/honeyant ## the tables of doc/reference/benchmarks.md, with MooseFS, GlusterFS and SeaweedFS (needs root; see test/lab/README.md)
 	$(GO) build -o bin/ ./test/sharing ./test/fuseceiling
 	$(GO) build -o bin/labload ./test/lab/load
+	$(GO) build -o bin/labfloor ./test/lab/floor
 	python3 -B test/lab/lab.py $(LAB)
 
 PAGE ?=
@@ -313,6 +314,7 @@ bench-page: ## measure, and rewrite the benchmarks in the manual; PAGE=--help li
 bench-programs: build ## build what bench-page runs
 	$(GO) build -o bin/ ./test/sharing ./test/fuseceiling ./test/on-colony github.com/caddyserver/caddy/v2/cmd/caddy
 	$(GO) build -o bin/labload ./test/lab/load
+	$(GO) build -o bin/labfloor ./test/lab/floor
 	$(GO) test -c -o bin/ ./test/buckets ./test/nfs
 	test -d bin/kernels/6.1 || CACHE= test/kernels/boot.sh 6.1 true
 

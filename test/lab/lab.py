@@ -11,6 +11,7 @@ import threading
 import time
 from pathlib import Path
 
+import commits
 import systems
 from machines import BIN, NODES, STORAGE, Failed, Machines, Stuck, drop_caches, isolate, sh, until
 
@@ -47,7 +48,8 @@ FAULTS = {
     'storage machine cut off silently': (Machines.cut, False),
     'machine with the metadata killed': (Machines.kill, True),
 }
-TITLES = {'speed': 'on n4', 'sharing': 'n4 and n1 in one tree, operations/s', 'faults': 'longest wait of a writer'}
+FLOOR = 'floor'
+TITLES = {'speed': 'on n4', 'commits': 'on n4, a second', 'sharing': 'n4 and n1 in one tree, operations/s', 'faults': 'longest wait of a writer'}
 
 
 def figure(text):
@@ -100,6 +102,21 @@ def speed(system, m, args):
         report('speed', 'memory of all processes, highest after any row, MiB', lambda: figure(max(memory) / 2**20))
 
 
+def databases(m: Machines, args: argparse.Namespace, with_floor: bool) -> None:
+    mount = m.mount_point('n4')
+    rows = {
+        'append 8 KiB and fdatasync': lambda: load(m, args, 'append', args.seconds),
+        'SQLite commits, WAL': lambda: commits.sqlite(mount, args.seconds, 'wal'),
+        'SQLite commits, journal': lambda: commits.sqlite(mount, args.seconds, 'delete'),
+        '`pgbench -c 4`': lambda: commits.pgbench(mount, args.seconds),
+        '8 KiB reads, every tenth a write': lambda: load(m, args, 'mixed', args.seconds),
+    }
+    for row, measure in rows.items():
+        report('commits', row, lambda measure=measure: figure(measure()))
+    if with_floor:
+        report('commits', FLOOR, lambda: figure(commits.floor(m, args.seconds)))
+
+
 def sharing(m, args):
     for name, row in SHARING.items():
         command = [BIN / 'sharing', '-json', '-only', f'^{name}$', '-files', args.files // 5, '-limit', f'{args.seconds / 3}s',
@@ -135,6 +152,8 @@ def child(args):
             system.mount('n1')
         if 'speed' in args.tables:
             speed(system, m, args)
+        if 'commits' in args.tables:
+            databases(m, args, kind is systems.Honeyant)
         if 'sharing' in args.tables and kind.shared and kind.sharing:
             sharing(m, args)
 
@@ -170,7 +189,17 @@ def collect(args):
     return cells, all(ran)
 
 
+def add_floor(rows: dict) -> None:
+    """Turns the floor's row into Honeyant's share of it, in each row of commits."""
+    floor = rows.pop(FLOOR, {}).get('honeyant', {'note': 'not measured'})
+    for title, row in rows.items():
+        if 'reads' not in title and 'note' not in floor and 'note' not in row['honeyant']:
+            ours, most = (float(cell['text'].replace(',', '')) for cell in (row['honeyant'], floor))
+            row['honeyant']['text'] += f' ({ours / most:.2f} of {floor["text"]})'
+
+
 def print_tables(cells, args):
+    add_floor(cells.get('commits', {}))
     cpu = re.search(r'model name\s*: (.*)', Path('/proc/cpuinfo').read_text())
     kinds = [systems.ALL[name] for name in args.systems]
     print(f'{time.strftime("%Y-%m-%d")}; {os.cpu_count()} x {cpu[1] if cpu else os.uname().machine}, Linux {os.uname().release};',
@@ -210,7 +239,7 @@ def main():
         p.error('use at least 50 files, 1 to 4096 MiB, and times and passes above 0')
     if os.geteuid():
         p.error('namespaces and mounts need root; run it with sudo')
-    needs = [(['ip', 'ss', 'mkfs.ext4'], 'apt-get install iproute2 e2fsprogs'), (['go', BIN / 'labload', BIN / 'sharing'], 'make bench-peers')]
+    needs = [(['ip', 'ss', 'mkfs.ext4'], 'apt-get install iproute2 e2fsprogs'), (['go', BIN / 'labload', BIN / 'labfloor', BIN / 'sharing'], 'make bench-peers')]
     for programs, install in needs + [(systems.ALL[name].programs, systems.ALL[name].install) for name in args.systems]:
         for program in programs:
             if not shutil.which(program):

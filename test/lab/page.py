@@ -39,6 +39,8 @@ COSTS = 'test/on-colony.sh python3 -B test/lab/costs.py --tables'
 STORAGE = 'unshare --net --pid --kill-child --mount-proc python3 -B test/lab/storage.py'
 PARTS = {
     'peers': Part(520, 'MooseFS GlusterFS SeaweedFS', f'{LAB} --tables speed --passes 3 --seconds 2', SMALL),
+    'commits': Part(600, 'MooseFS GlusterFS PostgreSQL',
+                    f'{LAB} --tables commits --passes 3 --systems honeyant,moosefs-sync,glusterfs,ext4,ceiling', SMALL),
     'sharing': Part(210, 'MooseFS GlusterFS', f'{LAB} --tables sharing --passes 3 {SHARED}', SMALL),
     'faults': Part(90, 'MooseFS GlusterFS SeaweedFS', f'{LAB} --tables faults {SHARED},seaweedfs', '--patience 3'),
     'programs': Part(60, '', f'{COSTS} programs', '--sources 50'),

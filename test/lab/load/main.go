@@ -54,6 +54,8 @@ var workloads = map[string]func() float64{
 	"scan":      scan,
 	"randread":  func() float64 { return random(os.O_RDONLY) },
 	"randwrite": func() float64 { return random(os.O_RDWR) },
+	"append":    appends,
+	"mixed":     mixed,
 	"visible":   visible,
 	"stale":     stale,
 	"stall":     stall,
@@ -234,6 +236,38 @@ func random(access int) float64 {
 		}
 	})
 	check(f.Close())
+	return rate(n, began)
+}
+
+func appends() float64 {
+	f, began := open("appended", os.O_CREATE|os.O_WRONLY), time.Now()
+	n := repeat(math.MaxInt, func(i int) {
+		must(f.Write(numbered(i)[:2*page]))
+		check(syscall.Fdatasync(int(f.Fd())))
+	})
+	defer f.Close()
+	return rate(n, began)
+}
+
+// mixed reads random blocks of 8 KiB from a cached file, and writes every tenth instead.
+func mixed() float64 {
+	const size, blocks = 2 * page, 16 * block / (2 * page)
+	f, p, r := open("mixed", os.O_CREATE|os.O_RDWR), make([]byte, size), rand.New(rand.NewPCG(1, 2))
+	for i := range blocks {
+		must(f.Write(numbered(i)[:size]))
+	}
+	check(f.Sync())
+	began := time.Now()
+	n := repeat(math.MaxInt, func(step int) {
+		i := r.IntN(blocks)
+		if step%10 == 9 {
+			must(f.WriteAt(numbered(i)[:size], int64(i*size)))
+			return
+		}
+		must(f.ReadAt(p, int64(i*size)))
+		same(p, numbered(i)[:size])
+	})
+	defer f.Close()
 	return rate(n, began)
 }
 
