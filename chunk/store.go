@@ -93,6 +93,7 @@ type Store struct {
 	slabs   chan *slab // bounded by Options.Streams; nil entries are not yet made
 	frames  framePool
 	codecs  codecs
+	logs    SyncLogs
 	cache   [recordsKept]atomic.Pointer[record]
 
 	growToken  chan struct{} // held while segments are made or made longer
@@ -136,6 +137,7 @@ func Open(fs disk.FS, o Options) (*Store, error) {
 		slabs: make(chan *slab, o.Streams), growToken: make(chan struct{}, 1), identToken: make(chan struct{}, 1),
 		segments: map[uint64]*segment{}, busy: map[honeyant.ChunkID]chan struct{}{},
 	}
+	s.logs.s, s.logs.open = s, map[honeyant.ChunkID]*syncLog{}
 	s.openCopying()
 	for range o.Streams {
 		s.slabs <- nil
@@ -213,7 +215,7 @@ func (s *Store) Close() error {
 		}
 		seg.release()
 	}
-	errs = append(errs, s.lock.Close())
+	errs = append(errs, s.logs.close(), s.lock.Close())
 	if err := errors.Join(errs...); err != nil {
 		return honeyant.E("chunk.Close", honeyant.Other, "", err)
 	}

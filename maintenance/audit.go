@@ -49,7 +49,7 @@ func (a *audit) run(ctx context.Context, p *worker.Pace) error {
 			return errors.Join(err, p.Wait(ctx))
 		}
 		lowWater, alive := a.lowWater[n.ID.Session()]
-		uncommitted := alive && n.ID.Counter() >= lowWater || n.ID.Session() >= a.nextSession || a.s.repack.busy(n.ID)
+		uncommitted := alive && n.ID.Counter() >= lowWater || n.ID.Session() >= a.nextSession || a.s.writing(n.ID)
 		if uncommitted || a.held(n) || a.s.o.Unsure() {
 			return nil
 		}

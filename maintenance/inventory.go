@@ -312,7 +312,7 @@ func (v *inventory) judgeUnknown(ctx context.Context, store honeyant.StoreID, e 
 	}
 	present, unsure := m.Incarnation, v.s.o.Unsure()
 	for s := range held {
-		if v.s.repack.busy(s.id) || unsure && (s.id.IsBackup() || s.id.Incarnation() == present) {
+		if v.s.writing(s.id) || unsure && (s.id.IsBackup() || s.id.Incarnation() == present) {
 			continue
 		}
 		if s.id.IsBackup() {

@@ -12,6 +12,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/backup"
 	"github.com/honeyant/honeyant/chunk"
+	"github.com/honeyant/honeyant/internal/turn"
 	"github.com/honeyant/honeyant/internal/worker"
 	"github.com/honeyant/honeyant/meta"
 )
@@ -35,6 +36,9 @@ type Options struct {
 	Chunks Chunks
 	// Data moves the bytes of sparse chunks; nil: these are not rewritten.
 	Data Data
+	// Logs and SyncLogs, with Data, replay sync logs; nil: none are.
+	Logs     LogLister
+	SyncLogs SyncLogs
 	// Buckets must be set if the map has any. OnStored, if set, is told how much each holds.
 	Buckets  BucketStores
 	OnStored func(honeyant.StoreID, int64)
@@ -113,6 +117,7 @@ type Service struct {
 	tier      *tierer
 	collect   *collector
 	far       *farCopier
+	replay    *replayer
 
 	mu    sync.Mutex // guards state
 	state State
@@ -171,6 +176,10 @@ func Start(ctx context.Context, o Options) (*Service, error) {
 	s.tier = &tierer{s: s}
 	s.collect = &collector{s: s, buckets: map[honeyant.StoreID]*garbage{}}
 	s.far = &farCopier{s: s, began: time.Now(), rounds: map[honeyant.FarPlace]*farRound{}, lags: map[honeyant.FarPlace]*farLag{}}
+	s.replay = &replayer{s: s, copies: turn.New(1), running: map[honeyant.ChunkID]bool{}}
+	if o.Logs != nil {
+		s.replay.wg.Go(func() { s.replay.run(s.ctx) })
+	}
 	for _, job := range []worker.Job{
 		{Name: "heal", Every: time.Second, Run: s.heal.step},
 		{Name: "reclaim", Every: 5 * time.Second, Pace: 0.2, Run: s.reclaim.step},
@@ -194,6 +203,7 @@ func Start(ctx context.Context, o Options) (*Service, error) {
 // Close ends the jobs and waits for them. Twice is harmless.
 func (s *Service) Close() error {
 	s.stop()
+	s.replay.wg.Wait()
 	return s.group.Close()
 }
 
@@ -230,6 +240,9 @@ func (s *Service) ScrubNow(ctx context.Context) error {
 	s.collect.auditSoon()
 	return s.group.Wake("scrub")
 }
+
+// writing reports whether a chunk is being written here, so that metadata may list it soon.
+func (s *Service) writing(id honeyant.ChunkID) bool { return s.repack.busy(id) || s.replay.busy(id) }
 
 // step bounds one piece of work on a chunk.
 func (s *Service) step(ctx context.Context) (context.Context, context.CancelFunc) {

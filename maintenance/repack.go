@@ -173,7 +173,7 @@ type chunkIDs struct {
 
 func (g *chunkIDs) new(ctx context.Context, m meta.Doer) (honeyant.ChunkID, error) {
 	if g.session == 0 {
-		s, err := meta.Do(ctx, m, &meta.OpenSession{Name: "rewriting sparse chunks"})
+		s, err := meta.Do(ctx, m, &meta.OpenSession{Name: "the leader's own chunks"})
 		if err != nil {
 			return honeyant.ChunkID{}, err
 		}

@@ -95,8 +95,8 @@ type Leader struct {
 	proposer Proposer
 	o        LeaderOptions
 
-	retags atomic.Uint64
-	opened chan struct{} // capacity 1
+	retags              atomic.Uint64
+	opened, logsChanged chan struct{} // capacity 1
 
 	mu  sync.Mutex  // guards cur
 	cur *leadership // nil: not leading
@@ -104,7 +104,7 @@ type Leader struct {
 
 // NewLeader returns a Leader for the node's state. Nothing runs until Lead is called.
 func NewLeader(state *State, p Proposer, o LeaderOptions) *Leader {
-	return &Leader{state: state, proposer: p, o: o.withDefaults(), opened: make(chan struct{}, 1)}
+	return &Leader{state: state, proposer: p, o: o.withDefaults(), opened: make(chan struct{}, 1), logsChanged: make(chan struct{}, 1)}
 }
 
 // Call is an operation with the information needed to run it exactly once.

@@ -17,7 +17,7 @@ func (c *Call) leaseCall() *lease.Call {
 		l.Kind = lease.Flush
 	case *Reap:
 		l.Kind = lease.Reap
-	case *OpenSession, *CloseSession:
+	case *OpenSession, *CloseSession, *ReplayLog:
 		l.Kind = lease.Session
 	}
 	return l
@@ -55,7 +55,7 @@ func (l *fileList) note(key []byte) (f OpenFile, ok bool) {
 	if len(key) < 13 || key[0] != record.TabInode && key[0] != record.TabDentry && key[0] != record.TabXattr {
 		return f, false
 	}
-	f = OpenFile{Volume: honeyant.VolumeID(binary.BigEndian.Uint32(key[1:])), Ino: honeyant.Ino(binary.BigEndian.Uint64(key[5:]))}
+	f = fileOfKey(key)
 	if l.seen == nil {
 		for i := range l.files {
 			if l.files[i] == f {
@@ -77,6 +77,11 @@ func (l *fileList) note(key []byte) (f OpenFile, ok bool) {
 	}
 	l.files = append(l.files, f)
 	return f, true
+}
+
+// fileOfKey returns the inode of a key that begins as record.InoKey does.
+func fileOfKey(key []byte) OpenFile {
+	return OpenFile{Volume: honeyant.VolumeID(binary.BigEndian.Uint32(key[1:])), Ino: honeyant.Ino(binary.BigEndian.Uint64(key[5:]))}
 }
 
 // leaderOpens is the OpenTable of one call at the leader.

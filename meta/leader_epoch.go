@@ -29,6 +29,7 @@ type leadership struct {
 	opens         *lease.Opens
 	fresh         freshOrphans
 	leases        *lease.Table
+	logs          openLogs
 	ttls          *leaseTTLs
 	policyChanges atomic.Uint32 // applied batches for which changesPolicies holds
 	owners        atomic.Uint64 // the applied record.CounterOwners
@@ -119,6 +120,7 @@ func newLeadership(ctx context.Context, l *Leader, epoch uint64) (*leadership, e
 	t.incarnation.Store(uint32(start.count(record.CounterIncarnation)))
 	t.owners.Store(start.count(record.CounterOwners))
 	t.ttls = loadLeaseTTLs(start, &l.o)
+	t.logs.load(start, l.logsChanged)
 	if start.err != nil {
 		return nil, start.err
 	}

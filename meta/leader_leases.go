@@ -220,5 +220,5 @@ func (t *leadership) flushSessions(ctx context.Context) error {
 			return honeyant.E("meta.FlushSessions", honeyant.Conflict, "", errors.New("a machine cannot store its recent changes; see `honeyant status`"))
 		}
 	}
-	return nil
+	return t.replayLogs(ctx)
 }

@@ -63,8 +63,10 @@ func (t *leadership) evaluateApplied(call *Call) (ev *evaluated, b *lease.Barrie
 	e := t.l.state.consistent(func(r kv.Reader) {
 		ev.tx = newTx(r, t.env(call, nil))
 		ev.reply, ev.changes, ev.err = evaluate(ev.tx, call.Op)
-		d := t.grant(call, ev)
-		b, wait = d.Barrier, d.Wait
+		if wait = t.awaitLogs(call, ev); len(wait) == 0 {
+			d := t.grant(call, ev)
+			b, wait = d.Barrier, d.Wait
+		}
 	})
 	if e != nil {
 		return &evaluated{err: e}, nil, nil

@@ -54,6 +54,10 @@ func (t *leadership) run(p *pending) {
 func (t *leadership) tryEvaluate(p *pending, s *session) (again bool) {
 	call := p.call
 	ev := t.evaluateCall(call, s)
+	if wait := t.awaitLogs(call, ev); len(wait) > 0 {
+		p.done <- outcome{wait: wait}
+		return false
+	}
 	if (ev.err != nil || ev.changes.Len() == 0) && (s == nil || !call.Retry) {
 		if d := t.leases.Unchanged(call.leaseCall(), ev.access(call.Op)); len(d.Wait) > 0 {
 			p.done <- outcome{wait: d.Wait}
@@ -222,6 +226,7 @@ func (t *leadership) join(call *Call, ev *evaluated, b *lease.Barrier) {
 		s.slots[call.Slot].proposal, s.slots[call.Slot].barrier = f, b
 	}
 	t.fresh.note(ev.tx.fresh)
+	t.logs.learn(ev.changes, f)
 	if feedsReaper(ev.changes, len(ev.tx.fresh)) {
 		f.effects = append(f.effects, t.wakeReaper)
 	}
@@ -287,6 +292,7 @@ func (t *leadership) close(id honeyant.SessionID, f *proposal) {
 		t.sessions.remove(id)
 		t.opens.Forget(id)
 		t.leases.EndSession(id)
+		t.logs.wake()
 		t.wakeReaper()
 		select {
 		case t.dead <- id: // watchSessions removes any remaining locks

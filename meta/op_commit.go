@@ -40,6 +40,7 @@ type Commit struct {
 	// Expect makes the commit conditional, from level 2 on. If the file does not match, Commit
 	// returns Exist and changes nothing.
 	Expect Content
+	Log    LogMark // from level 3 on
 }
 
 // Content identifies a file's content by size and mtime, since each write changes the mtime.
@@ -84,6 +85,9 @@ func (o *Commit) Fields(c *wire.Codec) {
 		wire.Uint(c, &o.Expect.Size)
 		wire.Time(c, &o.Expect.Mtime)
 	}
+	if c.Since(3) {
+		o.Log.fields(c)
+	}
 }
 
 func (o *Commit) eval(tx *Tx) (Reply, error) {
@@ -92,7 +96,8 @@ func (o *Commit) eval(tx *Tx) (Reply, error) {
 	if err != nil {
 		return nil, err
 	}
-	if !tx.Journal && !o.Expect.matches(&i.Attr) { // leases protect a journal instead
+	// Leases protect a journal instead.
+	if !tx.Journal && !o.Expect.matches(&i.Attr) && !tx.replayedFrom(o.Volume, &i.Attr, o.Expect) {
 		return nil, honeyant.E(op, honeyant.Exist, record.InoString(o.Ino), errors.New("another machine changed the file while this one was cut off"))
 	}
 	tx.prepaid = true // write(2) has reserved the quota
@@ -133,7 +138,7 @@ func (o *Commit) eval(tx *Tx) (Reply, error) {
 		tx.written(i)
 	}
 	tx.putInode(o.Volume, i)
-	return &CommitReply{Attr: i.Attr, Offset: base}, nil
+	return &CommitReply{Attr: i.Attr, Offset: base}, tx.markLog(o.Volume, o.Ino, &o.Log)
 }
 
 // check validates the extents. It returns their end, or MinSize if that is larger.

@@ -49,6 +49,8 @@ const (
 	CodeTakeOwner
 	CodeReleaseOwner
 	CodeMarkTree
+	CodeEndLog
+	CodeReplayLog // leader: commit what a sync log holds
 )
 
 // Changes of the cluster.

@@ -41,6 +41,8 @@ func nameOps() []entry {
 		of(func() *Take { return new(Take) }),
 		of(func() *ReserveInodes { return new(ReserveInodes) }),
 		of(func() *Flush { return new(Flush) }),
+		of(func() *EndLog { return new(EndLog) }),
+		of(func() *ReplayLog { return new(ReplayLog) }),
 		of(func() *SetQuota { return new(SetQuota) }),
 		of(func() *Recount { return new(Recount) }),
 		of(func() *ReserveQuota { return new(ReserveQuota) }),

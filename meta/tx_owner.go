@@ -140,7 +140,7 @@ func (ts trees) guard(i *Inode) {
 // a restore does. Policies, quotas and the leader's upkeep go on in any tree.
 func needsOwner(op Op, s honeyant.SessionID) bool {
 	switch op.(type) {
-	case *TakeOwner, *MarkTree:
+	case *TakeOwner, *MarkTree, *EndLog:
 		return false
 	case *Make, *Link, *Unlink, *Rmdir, *Rename, *SetAttr, *SetXattr, *RemoveXattr, *Commit, *Punch, *Allocate, *Clone,
 		*CloneEntries, *Follow, *Undelete, *Carry:

@@ -29,7 +29,7 @@ func (f forMounts) Meta() meta.Doer                           { return f.n.doer 
 func (f forMounts) SessionOptions(name string) remote.Options { return f.n.sessionOptions(name) }
 
 func (f forMounts) Data() volume.Options {
-	return volume.Options{Chunks: f.n.cache, Linked: f.n.linked, Links: f.n.links.rates, OnRead: f.n.buckets.NoteRead}
+	return volume.Options{Chunks: f.n.cache, SyncLogs: f.n.chunks.SyncLogs(), Linked: f.n.linked, Links: f.n.links.rates, OnRead: f.n.buckets.NoteRead}
 }
 
 // mountCommands add, remove and list mounts.

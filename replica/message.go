@@ -81,6 +81,12 @@ const (
 	opStat
 	opBuckets
 	opBucket
+	opLogCreate // this and the following need level 3
+	opLogAppend
+	opLogSeal
+	opLogRead
+	opLogRemove
+	opLogList
 	opLimit
 )
 
@@ -97,12 +103,13 @@ type request struct {
 	incarnation uint32
 	store       honeyant.StoreID
 	chunk       honeyant.ChunkID
-	generation  honeyant.Generation
-	length      uint32 // put: the chunk's length; read: number of frames
-	first       uint32 // read: the first frame; bucket: which hash bucket
-	eager       bool   // put: the data follows without waiting for msgReady
-	hops        []hop  // put: the rest of the chain
+	generation  honeyant.Generation // append: the record's number
+	length      uint32              // put: the chunk's length; read: number of frames
+	first       uint32              // read: the first frame; bucket: which hash bucket
+	eager       bool                // put: the data follows without waiting for msgReady; append: restart
+	hops        []hop               // put: the rest of the chain
 	ref         honeyant.ChunkRef
+	record      []byte // append
 }
 
 func (r *request) fields(c *wire.Codec) {
@@ -120,6 +127,9 @@ func (r *request) fields(c *wire.Codec) {
 		c.String(&h.address, 300)
 	})
 	wire.ChunkRef(c, &r.ref)
+	if r.op == opLogAppend {
+		c.View(&r.record, maxMessage)
+	}
 }
 
 func decodeRequest(b []byte) (*request, error) {

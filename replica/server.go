@@ -106,7 +106,12 @@ func (s *Server) answer(ctx context.Context, st *stream, r *request) error {
 		return s.read(ctx, st, r, store)
 	}
 	quiet := s.alive(st)
-	answer, err := s.small(ctx, r, store)
+	var answer []byte
+	if r.op >= opLogCreate {
+		answer, err = serveLog(s.o.level(), store, r)
+	} else {
+		answer, err = s.small(ctx, r, store)
+	}
 	quiet()
 	if err != nil {
 		return s.fault(st, err)

@@ -20,6 +20,11 @@ func (wr *writer) append(ctx context.Context, in *inode, p []byte, killPriv bool
 	defer cancel()
 	s, err := wr.link.Live(ctx)
 	if err == nil {
+		in.mu.Lock()
+		err = in.awaitReplay(ctx)
+		in.mu.Unlock()
+	}
+	if err == nil {
 		err = wr.client.checkCaller(ctx)
 	}
 	if err != nil {

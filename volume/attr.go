@@ -40,7 +40,9 @@ func (v *Volume) SetAttr(ctx context.Context, op *meta.SetAttr) (honeyant.Attr, 
 	var cut int64
 	if with.Valid&meta.SetSize != 0 {
 		in.mu.Lock()
-		cut = v.writer.trim(in, int64(with.Size))
+		if !in.logged() {
+			cut = v.writer.trim(in, int64(with.Size))
+		}
 		in.mu.Unlock()
 	}
 	var err error

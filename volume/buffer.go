@@ -42,7 +42,15 @@ func (wr *writer) buffer(ctx context.Context, in *inode, p []byte, off int64, w 
 		wr.startWriteback(in)
 		in.timesSet = false
 	}
-	if err := recheck(); err != nil {
+	ready := func() (err error) {
+		for err = recheck(); err == nil && in.logLost; {
+			if err = in.awaitReplay(ctx); err == nil {
+				err = recheck()
+			}
+		}
+		return err
+	}
+	if err := ready(); err != nil {
 		return 0, err
 	}
 	n := 0
@@ -51,6 +59,7 @@ func (wr *writer) buffer(ctx context.Context, in *inode, p []byte, off int64, w 
 		took, grown := in.dirty.Write(p[n:], at)
 		if took > 0 {
 			wr.grow(in, grown, killPriv)
+			in.log.noteWrite(at, took)
 			n += took
 			wr.writeBackFull(in, off+int64(n))
 			continue
@@ -79,7 +88,7 @@ func (wr *writer) buffer(ctx context.Context, in *inode, p []byte, off int64, w 
 			if err != nil {
 				return n, err
 			}
-			if err := recheck(); err != nil {
+			if err := ready(); err != nil {
 				pool.Put(b)
 				return 0, err // the bytes copied so far were lost with the session
 			}

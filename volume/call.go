@@ -16,11 +16,12 @@ import (
 // client runs metadata operations under the live session, locally or at the leader. It is safe for
 // concurrent use.
 type client struct {
-	o       *Options
-	link    *session.Link
-	state   *localstate.State
-	fences  *fence.Table
-	removed recentlyRemoved
+	o        *Options
+	link     *session.Link
+	state    *localstate.State
+	fences   *fence.Table
+	removed  recentlyRemoved
+	lostLogs lostLogs
 
 	// fence cleans up after a dead session.
 	fence func(*session.Session)
@@ -62,7 +63,10 @@ func (cl *client) do(ctx context.Context, op meta.Op) (meta.Reply, error) {
 				return nil, err
 			}
 		}
-		r, err := cl.state.Do(ctx, s, op)
+		var r meta.Reply
+		if err = cl.lostLogs.tell(ctx, cl.state, s); err == nil {
+			r, err = cl.state.Do(ctx, s, op)
+		}
 		if honeyant.KindOf(err) == honeyant.Quota {
 			r, err = cl.overQuota(ctx, s, op, err)
 		}

@@ -35,6 +35,7 @@ type commit struct {
 	todo   []*meta.Commit                              // the remaining parts of op
 	upload func(context.Context) (*meta.Commit, error) // rebuilds op with new chunks
 
+	log    meta.LogMark
 	sent   time.Time // when op was first tried
 	space  wait.Backoff
 	expect meta.Content // expected content of the file before the next part
@@ -66,8 +67,12 @@ func (c *commit) set(op *meta.Commit) {
 
 // next returns the next part.
 func (c *commit) next() *meta.Commit {
-	c.todo[0].Expect = c.expect
-	return c.todo[0]
+	part := c.todo[0]
+	part.Expect, part.Log = c.expect, c.log
+	if len(c.todo) > 1 {
+		part.Log = meta.LogMark{ID: c.log.ID, Below: part.Extents[len(part.Extents)-1].End()}
+	}
+	return part
 }
 
 // within returns the context for one attempt. A commit that has used up its deadline in the queue

@@ -13,7 +13,7 @@
 // Dependencies point one way, and no part refers to Volume. From the top:
 //
 //	Volume, File, Dir   the calls of programs; New joins the parts
-//	writer              the write path: buffer, uploader, packer, placer, commit
+//	writer              the write path: buffer, uploader, packer, placer, commit, syncLogs
 //	reader              the read path; its loader reads chunks through the cache
 //	admission           free space (spaceCredit, policies); quotaCredit does the same for quotas
 //	inodeTable          the inodes in memory, each with its queue of writebacks
@@ -63,6 +63,8 @@
 //	V16 Nothing that relied on the locks of a dead session reaches the next one. [18]
 //	V17 A change to a name that may serve as a lock neither returns nor becomes visible before the
 //	    leader has it, unless it is bulk work in a directory that no other machine uses. [19]
+//	V18 Dirty bytes that a sync log holds are committed before any other change of their file. If
+//	    they are dropped, nothing about the file is answered or written before the replay. [45]
 //
 // Lock order: inode.write, inode.mu, localstate.State.mu, then one of Volume.mu, credit.mu,
 // Link.mu, pool.mu, Backlog.mu and readcache.Cache.mu. The locks of that last group do not nest,

@@ -14,7 +14,7 @@ import (
 // commit names the content that it expects, and fails if that has changed.
 
 // noteLeasedWrite records the expected content when bytes are buffered under an exclusive lease.
-// in.mu and in.write are held.
+// in.mu is held.
 func (in *inode) noteLeasedWrite() {
 	if in.dirtyLeased {
 		return

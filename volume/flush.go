@@ -24,9 +24,17 @@ func (wr *writer) flush(ctx context.Context, in *inode) error {
 	return wr.state.FlushShared(ctx, in.ino)
 }
 
-// sync is flush, but also waits for the journal to reach the leader. Bytes and attributes are then
-// on stable storage.
+// sync returns when the file's bytes and attributes, and all earlier changes of names, are on
+// stable storage.
 func (wr *writer) sync(ctx context.Context, in *inode) error {
+	if !wr.reportsEarly(in) && wr.logs.append(ctx, in) {
+		return wr.state.FlushNames(ctx)
+	}
+	return wr.commitAll(ctx, in)
+}
+
+// commitAll is flush, but also waits for the journal to reach the leader.
+func (wr *writer) commitAll(ctx context.Context, in *inode) error {
 	if err := wr.flush(ctx, in); err != nil {
 		return err
 	}

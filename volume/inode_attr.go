@@ -145,9 +145,12 @@ func (in *inode) keepDirty(op *meta.SetAttr) bool {
 	}
 	in.mu.Lock()
 	defer in.mu.Unlock()
+	if in.logged() {
+		return false
+	}
 	clearing := in.killPriv
 	for _, w := range in.queue.list {
-		if w.state != uploading {
+		if w.state != uploading || w.log.Done > 0 {
 			return false
 		}
 		clearing = clearing || w.killPriv

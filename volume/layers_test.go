@@ -16,11 +16,11 @@ import (
 // listed form the top layer.
 var layers = map[string][][]string{
 	".": {
-		{"options flags background counters removed"},
+		{"options flags background counters removed synclog_lost"},
 		{"call"},
-		{"inode inode_attr inode_open epoch expect queue"},
+		{"inode inode_attr inode_open epoch expect queue synclog_file"},
 		{"policies credit admission quota"},
-		{"loader neighbours reader", "place upload flusher packer commit writeback flush buffer append close"},
+		{"loader neighbours reader", "place upload flusher packer commit writeback flush buffer append close synclog"},
 	},
 	"localstate": {
 		{"options ops inodes"},

@@ -5,6 +5,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/handover"
+	"github.com/honeyant/honeyant/internal/turn"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/volume/buffers"
 	"github.com/honeyant/honeyant/volume/localstate"
@@ -22,6 +23,7 @@ func New(o Options) (*Volume, error) {
 	v := &Volume{o: &o, link: session.NewLink(session.New(o.Meta)), copies: buffers.NewSpare(maxCopies, copyStep)}
 	v.bg = newBackground(&v.mu)
 	v.client = &client{o: v.o, link: v.link, fences: &v.fences, fence: v.fence, overQuota: v.overQuota}
+	v.client.lostLogs.telling = turn.New(1)
 	v.quota = newQuotaCredit(v.o, v.bg, v.client)
 	v.state = localstate.New(localstate.Options{
 		Volume: o.Volume, Files: files{v}, Context: v.bg.ctx, Start: v.bg.start, Credit: v.quota,
@@ -77,6 +79,7 @@ func (v *Volume) Leave(ctx context.Context) error {
 // the volume was already closed.
 func (v *Volume) end(ctx context.Context, err error) error {
 	if err == nil {
+		v.writer.logs.closeAll(ctx)
 		_ = v.quota.settleQuotas(ctx) // otherwise the credit expires
 	}
 	again := v.bg.stop()

@@ -176,11 +176,11 @@ func (v *Volume) unlinkOp(ctx context.Context, parent honeyant.Ino, name string)
 	defer in.release()
 	in.mu.Lock()
 	_, pending := in.unflushed()
-	a := in.attr
+	a, logged := in.attr, in.logged()
 	in.mu.Unlock()
 	switch {
 	case !pending || a.Nlink > 1:
-	case a.Size == 0:
+	case a.Size == 0 && !logged:
 		op.Discard = true
 	default:
 		ctx, cancel := context.WithTimeout(ctx, trashCommitWait)

@@ -142,8 +142,8 @@ func (f *File) Flush(ctx context.Context, lockOwner uint64) error {
 	return err
 }
 
-// Fsync commits the file's dirty bytes. On return, data and attributes are on stable storage.
-// dataOnly (fdatasync) makes no difference.
+// Fsync commits or logs the file's dirty bytes. On return, data and attributes are on stable
+// storage. dataOnly (fdatasync) makes no difference.
 func (f *File) Fsync(ctx context.Context, dataOnly bool) error {
 	if err := f.v.writer.sync(ctx, f.in); err != nil {
 		return fault(ctx, "volume.Fsync", f.object(), err)

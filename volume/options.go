@@ -34,6 +34,16 @@ type Chunks interface {
 	Read(ctx context.Context, ref honeyant.ChunkRef, p []byte, off uint32) error
 }
 
+// SyncLogs writes sync logs on stores; replica.SyncLogs implements it. Each call succeeds only if
+// it does on all stores. It is safe for concurrent use.
+type SyncLogs interface {
+	Create(ctx context.Context, id honeyant.ChunkID, stores []honeyant.StoreID) error
+	// Append returns once record number seq is on stable storage. With restart, it replaces all
+	// earlier ones.
+	Append(ctx context.Context, id honeyant.ChunkID, stores []honeyant.StoreID, seq uint64, restart bool, record []byte) error
+	Remove(ctx context.Context, id honeyant.ChunkID, stores []honeyant.StoreID) error
+}
+
 // Options configure a Volume. Zero values select the defaults.
 type Options struct {
 	Volume honeyant.VolumeID // default honeyant.MainVolume
@@ -45,6 +55,9 @@ type Options struct {
 	Links  func() placement.Links // measured from this node; may be nil
 	OnRead func(honeyant.ChunkID) // called for the chunks that programs read; may be nil
 	Socket string                 // of the daemon, for programs that ask a mount; may be empty
+
+	// SyncLogs needs a leader that replays them. If it is nil, each fsync commits.
+	SyncLogs SyncLogs
 
 	WriteMemory   int64 // bytes written and not yet committed; default 8 MiB
 	ReadMemory    int64 // bytes read ahead; default 8 MiB

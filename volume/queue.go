@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/volume/backlog"
 	"github.com/honeyant/honeyant/volume/dirty"
 	"github.com/honeyant/honeyant/volume/session"
@@ -27,6 +28,7 @@ type writeback struct {
 	began     time.Time
 	memory    int64 // bytes of the buffer pool in use at began
 	item      backlog.Item
+	log       meta.LogMark
 
 	// Written by the upload, guarded by in.mu from then on.
 	session *session.Session

@@ -9,7 +9,9 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/handover"
 	"github.com/honeyant/honeyant/internal/handover/ledger"
+	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/remote"
+	"github.com/honeyant/honeyant/rpc/wire"
 	"github.com/honeyant/honeyant/volume/buffers"
 	"github.com/honeyant/honeyant/volume/localstate"
 	"github.com/honeyant/honeyant/volume/losses"
@@ -56,6 +58,9 @@ func (v *Volume) restore(ctx context.Context, left *handover.State) error {
 	if err := v.state.Flush(ctx); err != nil {
 		return fault(ctx, "volume.Restore", "", err)
 	}
+	if err := v.writer.logs.abandonAll(ctx); err != nil {
+		return fault(ctx, "volume.Restore", "", err)
+	}
 	if left.Bytes == nil {
 		return nil
 	}
@@ -85,6 +90,27 @@ func (v *Volume) restore(ctx context.Context, left *handover.State) error {
 	return v.Drain(ctx)
 }
 
+// checkContent returns errOvertaken unless the file has the expected content, or had it before the
+// replay of its sync log. A commit without extents asks the leader that.
+func (f *File) checkContent(ctx context.Context, expected handover.Content) error {
+	a, err := f.v.GetAttr(ctx, f.in.ino)
+	if err != nil || handover.ContentOf(&a) == expected {
+		return err
+	}
+	if wire.LevelOf(f.v.o.Map()) < 3 {
+		return errOvertaken
+	}
+	ctx, cancel := f.v.o.within(ctx)
+	defer cancel()
+	_, err = f.v.link.Current().Meta.Do(ctx, &meta.Commit{
+		Volume: f.v.o.Volume, Ino: f.in.ino, Expect: meta.Content{Known: true, Size: expected.Size, Mtime: expected.Mtime},
+	})
+	if honeyant.KindOf(err) == honeyant.Exist {
+		return errOvertaken
+	}
+	return err
+}
+
 // restore writes runs again, unless that would overwrite another machine's work or leave a gap
 // where a commit was lost.
 func (f *File) restore(ctx context.Context, runs []handover.Run, bases map[honeyant.Ino]handover.Content) error {
@@ -92,12 +118,8 @@ func (f *File) restore(ctx context.Context, runs []handover.Run, bases map[honey
 		return errEarlierLoss
 	}
 	if expected, ok := bases[f.in.ino]; ok {
-		a, err := f.v.GetAttr(ctx, f.in.ino)
-		if err != nil {
+		if err := f.checkContent(ctx, expected); err != nil {
 			return err
-		}
-		if handover.ContentOf(&a) != expected {
-			return errOvertaken
 		}
 		handover.To(f.v.o.Ledger).DropContent(f.in.ino)
 	}

@@ -34,6 +34,7 @@ type writer struct {
 	placer    *placer
 	uploader  *uploader
 	committer committer
+	logs      *syncLogs
 
 	written, chunksWritten atomic.Uint64 // committed bytes and chunks
 }
@@ -51,6 +52,7 @@ func newWriter(bg *background, t *inodeTable, ad *admission, cache *readcache.Ca
 	wr.pool.Pace(o.Deadline / 4)
 	wr.placer = &placer{o: o, policies: ad.policies, pool: wr.pool}
 	wr.uploader = newUploader(o, bg, t.link, wr.placer)
+	wr.logs = &syncLogs{o: o, bg: bg, link: t.link, state: t.state, placer: wr.placer, commit: wr.commitAll, kept: map[*inode]<-chan struct{}{}}
 	p := &packer{
 		o: o, bg: bg, link: t.link, state: t.state, policies: ad.policies, admission: ad,
 		placer: wr.placer, uploader: wr.uploader, flusher: wr.flusher, cache: cache,
@@ -65,7 +67,7 @@ func (wr *writer) startWriteback(in *inode) *writeback {
 	if len(in.dirty) > 0 {
 		w := &writeback{
 			in: in, parent: in.parent, runs: in.dirty, bytes: in.dirtyBytes, killPriv: in.killPriv,
-			since: in.dirtySince, began: time.Now(), memory: wr.pool.InUse(), done: make(chan struct{}),
+			since: in.dirtySince, began: time.Now(), memory: wr.pool.InUse(), done: make(chan struct{}), log: in.log.mark(),
 		}
 		wr.unstored.dirty.Add(-w.bytes)
 		wr.unstored.inWriteback.Add(w.bytes)
@@ -179,6 +181,7 @@ func (wr *writer) loseUncommitted(in *inode, l losses.Loss) {
 			l.Bytes += w.bytes
 		}
 	}
+	in.loseLog()
 	if !in.orphaned {
 		if l.Bytes > 0 {
 			wr.o.Log.Error("written bytes are lost", "inode", uint64(in.ino), "name", in.name, "bytes", l.Bytes, "error", l.Err)
@@ -236,6 +239,11 @@ func (wr *writer) commitOf(in *inode, batch []*writeback) *commit {
 			}
 			return commitOp(wr.o.Volume, batch), nil
 		},
+	}
+	for _, w := range batch {
+		if !w.log.ID.IsZero() { // at most one: the log takes no record until it is committed
+			c.log = w.log
+		}
 	}
 	c.set(commitOp(wr.o.Volume, batch))
 	return c

@@ -157,7 +157,7 @@ func (m *Table) useLocked(ctx context.Context) (*volume.Volume, error) {
 	}
 	data := m.o.Node.Data()
 	v, err = volume.New(volume.Options{
-		Meta: session, Chunks: data.Chunks, Linked: data.Linked, Map: m.o.Node.Map, Node: m.sessionOptions().Node, Links: data.Links,
+		Meta: session, Chunks: data.Chunks, SyncLogs: data.SyncLogs, Linked: data.Linked, Map: m.o.Node.Map, Node: m.sessionOptions().Node, Links: data.Links,
 		Socket:      filepath.Join(m.o.Dir, admin.SocketName),
 		WriteMemory: m.o.Pools.Write, ReadMemory: m.o.Pools.ReadAhead, NameMemory: m.o.Pools.Names, JournalMemory: m.o.Pools.Journal,
 		FlushInterval: m.o.Config.FlushInterval, Deadline: m.o.Config.CallDeadline,

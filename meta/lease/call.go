@@ -30,7 +30,7 @@ const (
 	Ordinary Kind = iota
 	Flush         // replays changes made under exclusive leases; never waits for a recall
 	Reap          // deletes orphans, and recalls the leases on them
-	Session       // opens or closes a session; never waits
+	Session       // opens or closes a session, or acts for one; never waits
 )
 
 // Access lists the inodes that the evaluation of a call used.

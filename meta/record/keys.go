@@ -30,6 +30,7 @@ const (
 	TabRecount = 'U' // volume, ino -> last name done: the directory's entries need its quota
 	TabTree    = 'O' // volume, tree ID -> Tree
 	TabMark    = 'K' // volume, tree ID, ino -> last name done: the directory's entries need its tree
+	TabSyncLog = 'y' // volume, ino -> SyncLog
 	TabTrash   = 't' // volume -> Trash
 	TabDeleted = 'T' // volume, ID -> Deleted: an entry of the trash
 	TabViews   = 'G' // volume -> Views

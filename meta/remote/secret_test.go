@@ -19,6 +19,7 @@ func TestSecretSettingsStay(t *testing.T) {
 		for _, op := range []meta.Op{
 			&meta.GetSetting{Name: meta.SettingSecret + "x"},
 			&meta.PutSetting{Name: meta.SettingSecret + "x", Value: []byte("mine")},
+			&meta.ReplayLog{},
 			&meta.Repack{Volume: honeyant.MainVolume}, // only the leader runs it
 		} {
 			if _, err := admin.Do(t.Context(), op); !errors.Is(err, honeyant.NotPermitted) {

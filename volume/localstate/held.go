@@ -68,6 +68,13 @@ func (h *holdings) Private(ino honeyant.Ino) bool {
 	return h.owner != nil && h.shadow.Holds(ino) && !h.shadow.Shared(ino) && h.leasesValid(h.owner)
 }
 
+// Settled reports whether a file is Private under session s, and the leader has all its records.
+func (h *holdings) Settled(s *session.Session, ino honeyant.Ino) bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.shadow.Holds(ino) && !h.shadow.Shared(ino) && h.leasesValid(s) && h.journal.pending[ino] == 0
+}
+
 // PrivateAttr is Private, but also returns the file's attributes.
 func (h *holdings) PrivateAttr(ino honeyant.Ino) (honeyant.Attr, bool) {
 	h.mu.Lock()

@@ -35,6 +35,7 @@ type journal struct {
 	revoked   []meta.OpenFile // leases that they need but that were lost meanwhile
 
 	made     uint64        // seq of the newest record
+	named    uint64        // seq of the newest record that is no Commit
 	done     uint64        // all records up to this seq are acknowledged or lost
 	wanted   uint64        // a caller waits for the records up to this seq
 	progress chan struct{} // closed when done grows; nil if nobody waits
@@ -115,6 +116,9 @@ func (j *journal) begin(s *session.Session, l meta.Local, touched []meta.Touched
 	j.made++
 	r := &record{
 		rec: meta.JournalRecord{Now: l.Now, Ino: l.Ino, Op: l.Op}, seq: j.made, at: time.Now(), bytes: recordCost, touched: touched,
+	}
+	if l.Op.Code() != meta.CodeCommit {
+		j.named = r.seq
 	}
 	switch op := l.Op.(type) {
 	case *meta.Commit:
@@ -207,6 +211,17 @@ func (j *journal) takeOff(n int) {
 // Flush waits until all earlier changes are durable on a quorum or lost. Losses are recorded
 // (Files.Lose) before it returns.
 func (j *journal) Flush(ctx context.Context) error { return j.flushUpTo(ctx, math.MaxUint64) }
+
+// FlushNames is Flush, but need not wait for commits of data that no other change follows.
+func (j *journal) FlushNames(ctx context.Context) error {
+	j.mu.Lock()
+	behind := j.named > j.done
+	j.mu.Unlock()
+	if !behind {
+		return nil
+	}
+	return j.Flush(ctx)
+}
 
 // flushUpTo is Flush, but waits only for the records up to seq.
 func (j *journal) flushUpTo(ctx context.Context, seq uint64) error {

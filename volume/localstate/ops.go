@@ -40,6 +40,8 @@ func namedBy(op meta.Op) []named {
 		return []named{{op.Ino, ""}}
 	case *meta.Commit:
 		return []named{{op.Ino, ""}}
+	case *meta.EndLog:
+		return []named{{op.Ino, ""}}
 	case *meta.Allocate:
 		return []named{{op.Ino, ""}}
 	case *meta.Punch:

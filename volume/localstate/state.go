@@ -273,6 +273,15 @@ func (st *State) read(ctx context.Context, s *session.Session, asked meta.Op) (m
 	}
 }
 
+// Distrust stops answering for an inode from local state. The next change of it at the leader
+// drops that state.
+func (st *State) Distrust(ino honeyant.Ino) {
+	st.cache.handOver(func() []honeyant.Ino {
+		st.holdings.shadow.Leave(ino)
+		return []honeyant.Ino{ino}
+	})
+}
+
 // Yield lets other goroutines take the lock first. It is for callers that take it repeatedly.
 func (st *State) Yield() { st.mu.Yield() }
 

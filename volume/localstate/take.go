@@ -81,6 +81,18 @@ func (tk *taker) takeFor(ctx context.Context, s *session.Session, op meta.Op) bo
 	return ok && tk.takeMissing(ctx, s, l)
 }
 
+// TakeFile requests a file's lease if it is missing, and reports whether the file is then Private.
+// A file with many extents loses the lease at each commit, which only the leader can evaluate.
+func (tk *taker) TakeFile(ctx context.Context, s *session.Session, ino honeyant.Ino) bool {
+	tk.mu.Lock()
+	may := tk.held.leasesValid(s) && s.Unsettled.Load() == 0 && !tk.held.shadow.Has(ino) && tk.held.returning[ino] == 0 && tk.mayTake(ino)
+	tk.mu.Unlock()
+	if may {
+		tk.takeMissing(ctx, s, missingLease{ino: ino})
+	}
+	return tk.held.Private(ino)
+}
+
 // takeMissing requests a missing lease, and reports whether the caller should try again. If another
 // call is requesting leases on the same inode, it waits for that call and returns true.
 func (tk *taker) takeMissing(ctx context.Context, s *session.Session, l missingLease) bool {

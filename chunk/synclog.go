@@ -1,0 +1,250 @@
+package chunk
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"strings"
+	"sync"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/disk"
+	"github.com/honeyant/honeyant/internal/turn"
+)
+
+// Limits of sync logs (doc/format/synclog.md).
+const (
+	// MaxLogSize is the most bytes of one log, by LogSpace.
+	MaxLogSize = honeyant.ChunkSize
+	// maxLogs bounds the logs that take records.
+	maxLogs = 64
+	// logReserve is the free space below which a store starts no log.
+	logReserve = 8 * MaxLogSize
+
+	logSuffix = ".sync"
+	logHead   = 16 // checksum, length, sequence number
+	logSeal   = 64 // at least what encryption adds to a record
+)
+
+// LogSpace returns how many bytes of a log a record of n bytes takes.
+func LogSpace(n int) int { return (logHead + logSeal + n + sectorSize - 1) &^ (sectorSize - 1) }
+
+// SyncLogs are a store's sync logs: files of numbered records, each synced before it is
+// acknowledged. A log takes records from Create until Seal, an error, or the store's Close, and
+// never again. Safe for concurrent use.
+type SyncLogs struct {
+	s *Store
+
+	mu   sync.Mutex // guards open
+	open map[honeyant.ChunkID]*syncLog
+}
+
+// syncLog is a log that takes records.
+type syncLog struct {
+	turn turn.Turn // held across I/O; guards what follows
+	file disk.File // nil once it is sealed
+	last uint64
+	end  int
+	buf  []byte
+}
+
+// SyncLogs returns the store's sync logs.
+func (s *Store) SyncLogs() *SyncLogs { return &s.logs }
+
+func logName(id honeyant.ChunkID) string { return id.String() + logSuffix }
+
+// Create starts an empty log. Kinds: Exist, NoSpace, Unavailable.
+func (ls *SyncLogs) Create(id honeyant.ChunkID) error {
+	const op = "chunk.CreateLog"
+	if err := ls.s.begin(op); err != nil {
+		return err
+	}
+	defer ls.s.wg.Done()
+	ls.mu.Lock()
+	many := len(ls.open) >= maxLogs
+	ls.mu.Unlock()
+	if many || ls.s.Usage().Available < logReserve {
+		return honeyant.E(op, honeyant.NoSpace, id.String(), nil)
+	}
+	if ls.s.options.Key != nil {
+		if err := ls.s.bindKey(op); err != nil {
+			return err
+		}
+	}
+	f, err := ls.s.fs.Create(logName(id))
+	if err != nil {
+		return err
+	}
+	if err := ls.s.fs.SyncDir(); err != nil {
+		return errors.Join(err, f.Close())
+	}
+	ls.mu.Lock()
+	defer ls.mu.Unlock()
+	ls.open[id] = &syncLog{turn: turn.New(1), file: f}
+	return nil
+}
+
+// Append adds record seq, and returns when it is on stable storage. Records count from 1; the last
+// one may be repeated. With restart, it replaces all earlier ones. Kind Stale: the log is sealed.
+func (ls *SyncLogs) Append(id honeyant.ChunkID, seq uint64, restart bool, record []byte) error {
+	const op = "chunk.AppendLog"
+	if err := ls.s.begin(op); err != nil {
+		return err
+	}
+	defer ls.s.wg.Done()
+	l := ls.lock(id)
+	defer l.turn.Give()
+	if l.file == nil {
+		return honeyant.E(op, honeyant.Stale, id.String(), errors.New("the log is sealed"))
+	}
+	if seq == l.last {
+		return nil
+	}
+	at, size := l.end, LogSpace(len(record))
+	if restart {
+		at = 0
+	}
+	if seq != l.last+1 || at+size > MaxLogSize {
+		return honeyant.E(op, honeyant.Invalid, id.String(), fmt.Errorf("record %d at byte %d, after record %d", seq, at, l.last))
+	}
+	if err := l.write(id, seq, at, size, ls.s.options.Key.Seal(record)); err != nil {
+		return errors.Join(err, ls.seal(id, l)) // a failed sync is never retried (rule 9)
+	}
+	l.last, l.end = seq, at+size
+	return nil
+}
+
+func (l *syncLog) write(id honeyant.ChunkID, seq uint64, at, size int, body []byte) error {
+	b := l.buf
+	if cap(b) < size {
+		b = make([]byte, size)
+	}
+	if b = b[:size]; size <= honeyant.FrameSize {
+		l.buf = b
+	}
+	binary.BigEndian.PutUint32(b[4:], uint32(len(body)))
+	binary.BigEndian.PutUint64(b[8:], seq)
+	end := logHead + copy(b[logHead:], body)
+	clear(b[end:])
+	binary.BigEndian.PutUint32(b, logCRC(id, b[4:end]))
+	if _, err := l.file.WriteAt(b, int64(at)); err != nil {
+		return err
+	}
+	return l.file.Sync()
+}
+
+func logCRC(id honeyant.ChunkID, b []byte) uint32 {
+	table := crc32.MakeTable(crc32.Castagnoli)
+	return crc32.Update(crc32.Checksum(id[:], table), table, b)
+}
+
+// lock returns a log with its turn held. One that takes no records has no file.
+func (ls *SyncLogs) lock(id honeyant.ChunkID) *syncLog {
+	ls.mu.Lock()
+	l := ls.open[id]
+	ls.mu.Unlock()
+	if l == nil {
+		l = &syncLog{turn: turn.New(1)}
+	}
+	l.turn <- struct{}{}
+	return l
+}
+
+// seal ends a log's writing. l.turn is held.
+func (ls *SyncLogs) seal(id honeyant.ChunkID, l *syncLog) error {
+	ls.mu.Lock()
+	delete(ls.open, id)
+	ls.mu.Unlock()
+	f := l.file
+	if l.file = nil; f == nil {
+		return nil
+	}
+	return f.Close()
+}
+
+// Seal makes a log refuse further records, and returns those that it has, which count from first.
+// Kind NotExist: there is no such log.
+func (ls *SyncLogs) Seal(id honeyant.ChunkID) (first uint64, records [][]byte, err error) {
+	if !ls.s.enter() {
+		return 0, nil, errClosed("chunk.SealLog")
+	}
+	defer ls.s.wg.Done()
+	l := ls.lock(id)
+	defer l.turn.Give()
+	if err := ls.seal(id, l); err != nil {
+		return 0, nil, err
+	}
+	content, err := ls.read(id)
+	if err != nil {
+		return 0, nil, err
+	}
+	for len(content) >= logHead {
+		n, seq := uint64(binary.BigEndian.Uint32(content[4:])), binary.BigEndian.Uint64(content[8:])
+		if len(records) == 0 {
+			first = seq
+		}
+		if n > uint64(len(content)-logHead) || seq != first+uint64(len(records)) || binary.BigEndian.Uint32(content) != logCRC(id, content[4:logHead+n]) {
+			break // torn, or from before a restart
+		}
+		record, err := ls.s.options.Key.Open(content[logHead : logHead+n])
+		if err != nil {
+			return 0, nil, err
+		}
+		records, content = append(records, record), content[min(LogSpace(len(record)), len(content)):]
+	}
+	if len(records) == 0 {
+		first = 0
+	}
+	return first, records, nil
+}
+
+func (ls *SyncLogs) read(id honeyant.ChunkID) ([]byte, error) {
+	f, err := ls.s.fs.Open(logName(id))
+	if err != nil {
+		return nil, err
+	}
+	size, err := f.Size()
+	if err != nil {
+		return nil, errors.Join(err, f.Close())
+	}
+	content := make([]byte, min(size, MaxLogSize))
+	n, err := readFull(f, content, 0)
+	return content[:n], errors.Join(err, f.Close())
+}
+
+// Remove deletes a log. A missing one is no error.
+func (ls *SyncLogs) Remove(id honeyant.ChunkID) error {
+	if !ls.s.enter() {
+		return errClosed("chunk.RemoveLog")
+	}
+	defer ls.s.wg.Done()
+	l := ls.lock(id)
+	defer l.turn.Give()
+	closed := ls.seal(id, l)
+	if err := ls.s.fs.Remove(logName(id)); !errors.Is(err, honeyant.NotExist) {
+		return errors.Join(closed, err)
+	}
+	return closed
+}
+
+// List returns the IDs of all logs.
+func (ls *SyncLogs) List() (ids []honeyant.ChunkID, err error) {
+	names, err := ls.s.fs.List()
+	for _, name := range names {
+		if text, isLog := strings.CutSuffix(name, logSuffix); isLog {
+			if id, err := honeyant.ParseChunkID(text); err == nil {
+				ids = append(ids, id)
+			}
+		}
+	}
+	return ids, err
+}
+
+// close seals all logs. No call is in progress.
+func (ls *SyncLogs) close() (err error) {
+	for id, l := range ls.open {
+		err = errors.Join(err, ls.seal(id, l))
+	}
+	return err
+}

@@ -1,0 +1,447 @@
+package clustertest_test
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/clustertest"
+	"github.com/honeyant/honeyant/config"
+	"github.com/honeyant/honeyant/disk"
+	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/node"
+	"github.com/honeyant/honeyant/node/commands"
+	"github.com/honeyant/honeyant/trash"
+	"github.com/honeyant/honeyant/volume"
+)
+
+// database overwrites and appends small ranges of one open file, and syncs each.
+type database struct {
+	c     *clustertest.Cluster
+	h     *clustertest.Host
+	f     *volume.File
+	rng   *rand.Rand
+	acked []byte
+	tried []byte // with the write whose sync has not returned
+}
+
+const databasePath = "db/data"
+
+// mountAll opens each machine's volume. After a restart, that ends its old session.
+func mountAll(c *clustertest.Cluster) {
+	for _, h := range c.Hosts() {
+		h.Volume()
+	}
+}
+
+func newDatabase(c *clustertest.Cluster, id honeyant.NodeID) *database {
+	mountAll(c)
+	m := claimantOn(c, id)
+	if _, err := m.Stat(context.Background(), "db"); err != nil {
+		mustAll(c, m.Mkdir(context.Background(), "db"))
+	}
+	mustAll(c, m.create("db", "data"))
+	return &database{c: c, h: c.Host(id), f: m.open(databasePath), rng: rand.New(rand.NewPCG(c.Seed, 3))}
+}
+
+func (d *database) try() error {
+	ctx, off := context.Background(), len(d.acked)
+	if d.rng.IntN(2) == 0 {
+		off = d.rng.IntN(off + 1)
+	}
+	data := bytes.Repeat(fmt.Appendf(nil, "row %016x;", d.rng.Uint64()), 1+d.rng.IntN(400))
+	d.tried = slices.Concat(d.acked[:off], data, d.acked[min(off+len(data), len(d.acked)):])
+	_, err := d.f.WriteAt(ctx, data, int64(off), volume.WriteFlags{})
+	if err == nil {
+		err = d.f.Fsync(ctx, true)
+	}
+	if err == nil {
+		d.acked = d.tried
+	}
+	return err
+}
+
+// commit makes n commits, and returns their times in order of length.
+func (d *database) commit(n int) (took []time.Duration) {
+	d.c.TB.Helper()
+	for range n {
+		began := time.Now()
+		mustAll(d.c, d.try())
+		took = append(took, time.Since(began))
+	}
+	slices.Sort(took)
+	return took
+}
+
+// fillLog commits until the newest commits are only in a sync log, and returns its machines.
+func (d *database) fillLog() []honeyant.NodeID {
+	d.c.TB.Helper()
+	for range 90 {
+		if d.commit(10); d.h.Volume().Stats().DirtyBytes > 0 {
+			return logsOn(d.c)
+		}
+		clustertest.Sleep(time.Second) // after a failure or a loss, logs pause
+	}
+	d.c.TB.Fatal("each fsync commits")
+	return nil
+}
+
+// logsOn lists the machine of each sync log.
+func logsOn(c *clustertest.Cluster) (ids []honeyant.NodeID) {
+	for _, h := range c.Hosts() {
+		names, err := h.Disk.Chunks().List()
+		mustAll(c, err)
+		for _, name := range names {
+			if strings.HasSuffix(name, ".sync") {
+				ids = append(ids, h.ID)
+			}
+		}
+	}
+	return ids
+}
+
+// check reads the file on a machine, and returns how long that took.
+func (d *database) check(id honeyant.NodeID, path string) time.Duration {
+	d.c.TB.Helper()
+	began := time.Now()
+	got, err := clustertest.Files{Host: d.c.Host(id)}.Get(context.Background(), path)
+	if err != nil || !bytes.Equal(got, d.acked) && !bytes.Equal(got, d.tried) {
+		d.c.TB.Fatalf("%s on %v: %d bytes that are not the %d acknowledged ones: %v", path, id, len(got), len(d.acked), err)
+	}
+	d.acked, d.tried = got, got
+	return time.Since(began)
+}
+
+func another(c *clustertest.Cluster, but ...honeyant.NodeID) honeyant.NodeID {
+	return c.Hosts()[slices.IndexFunc(c.Hosts(), func(h *clustertest.Host) bool { return !slices.Contains(but, h.ID) })].ID
+}
+
+// Rented machines: a round trip of 0.5 ms, and 2 ms for a sync.
+func TestCommitCostsOneRoundTrip(t *testing.T) {
+	const trip, sync = 500 * time.Microsecond, 2 * time.Millisecond
+	clustertest.Run(t, clustertest.Options{Nodes: 4, Tune: onlyMounts("n1", "n2", "n3")}, func(c *clustertest.Cluster) {
+		spreadOut(c, trip)
+		for _, h := range c.Hosts() {
+			h.Disk.Slow(sync - time.Millisecond) // a simulated store takes the rest anyway
+		}
+		d := newDatabase(c, 4)
+		d.fillLog()
+		began := time.Now()
+		took := d.commit(400)
+		mean := time.Since(began) / 400
+		if t.Logf("median %v, mean %v", took[200], mean); took[200] > trip+sync || mean > sync*3/2 {
+			t.Errorf("a local disk takes %v", sync)
+		}
+		d.check(1, databasePath)
+		clustertest.Sleep(15 * time.Second)
+		if left := logsOn(c); len(left) > 0 {
+			t.Errorf("an idle file has logs on %v", left)
+		}
+	})
+}
+
+// Promises 2 and 4.
+func TestLoggedCommitsSurvive(t *testing.T) {
+	for name, pick := range map[string]func(c *clustertest.Cluster) (writer honeyant.NodeID){
+		"the leader":  func(c *clustertest.Cluster) honeyant.NodeID { return c.Leader().ID },
+		"a follower":  func(c *clustertest.Cluster) honeyant.NodeID { return another(c, c.Leader().ID) },
+		"only mounts": func(*clustertest.Cluster) honeyant.NodeID { return 4 },
+	} {
+		t.Run(name, func(t *testing.T) {
+			clustertest.Run(t, clustertest.Options{Nodes: 4, Tune: onlyMounts("n1", "n2", "n3")}, func(c *clustertest.Cluster) {
+				d := newDatabase(c, pick(c))
+				dead := []honeyant.NodeID{d.h.ID}
+				if stores := d.fillLog(); d.h.ID == 4 {
+					dead = append(dead, stores[0])
+				}
+				c.PowerOff(dead...)
+				if took := d.check(another(c, dead...), databasePath); took > 5*time.Second {
+					t.Errorf("the read took %v", took)
+				}
+				for _, id := range dead {
+					c.Start(id)
+				}
+				awaitSafe(c)
+				d.check(d.h.ID, databasePath)
+				fsck(c)
+				c.Eventually("the dead machine's log is swept", 25*time.Minute, func() bool { clustertest.Sleep(time.Minute); return len(logsOn(c)) == 0 })
+			})
+		})
+	}
+}
+
+func TestLoggedCommitsSurviveAPowerCutOfAll(t *testing.T) {
+	key := newKeyFile(t)
+	for _, nodes := range []int{1, 2, 3} {
+		clustertest.Run(t, clustertest.Options{Nodes: nodes, Tune: func(c *config.Config) { c.KeyFile = key }}, func(c *clustertest.Cluster) {
+			d, all := newDatabase(c, honeyant.NodeID(nodes)), ids(1, 2, 3)[:nodes]
+			d.fillLog()
+			c.PowerOff(all...)
+			for _, h := range c.Hosts() {
+				if bytes.Contains(diskImage(c, h), []byte("row 0")) {
+					t.Errorf("%v has rows that are not encrypted", h.ID)
+				}
+			}
+			c.Heal()
+			for _, id := range all {
+				c.Start(id)
+			}
+			d.check(1, databasePath)
+		})
+	}
+}
+
+// Nobody asks for the file. The commits must still get their copies back before the next failure.
+func TestLogOfADeadMachineIsReplayedUnasked(t *testing.T) {
+	clustertest.Run(t, clustertest.Options{Nodes: 4}, func(c *clustertest.Cluster) {
+		d := newDatabase(c, 4)
+		stores := d.fillLog()
+		c.PowerOff(4)
+		c.Eventually("the replay", 10*time.Second, func() bool {
+			return !slices.ContainsFunc(logsOn(c), func(id honeyant.NodeID) bool { return id != 4 })
+		})
+		c.Settle()
+		c.PowerOff(stores[0])
+		d.check(another(c, 4, stores[0]), databasePath)
+	})
+}
+
+func TestDatabaseGoesOn(t *testing.T) {
+	for name, fault := range map[string]func(c *clustertest.Cluster, d *database, stores []honeyant.NodeID){
+		"a store dies": func(c *clustertest.Cluster, _ *database, stores []honeyant.NodeID) { c.PowerOff(stores[0]) },
+		"a store restarts": func(c *clustertest.Cluster, _ *database, stores []honeyant.NodeID) {
+			c.Kill(stores[0])
+			c.Start(stores[0])
+		},
+		"the leader dies":        func(c *clustertest.Cluster, _ *database, _ []honeyant.NodeID) { c.PowerOff(c.Leader().ID) },
+		"another machine reads":  func(_ *clustertest.Cluster, d *database, _ []honeyant.NodeID) { d.check(1, databasePath) },
+		"a policy wants a third": func(c *clustertest.Cluster, _ *database, _ []honeyant.NodeID) { setPolicy(c, "/", "copies=3") },
+		"it is cut off, and its log replayed": func(c *clustertest.Cluster, d *database, _ []honeyant.NodeID) {
+			c.World.Isolate(d.h.ID)
+			c.Eventually("the replay", 8*time.Second, func() bool { return len(logsOn(c)) == 0 })
+			c.Heal()
+			clustertest.Sleep(3 * time.Second)
+		},
+		"it is cut off, and another reads": func(c *clustertest.Cluster, d *database, _ []honeyant.NodeID) {
+			c.World.Isolate(d.h.ID)
+			d.check(1, databasePath)
+			c.Heal()
+			clustertest.Sleep(3 * time.Second)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			clustertest.Run(t, clustertest.Options{Nodes: 4, Tune: onlyMounts("n1", "n2", "n3")}, func(c *clustertest.Cluster) {
+				d := newDatabase(c, 4)
+				fault(c, d, d.fillLog())
+				if took := d.commit(20); took[19] > 5*time.Second {
+					t.Errorf("a commit took %v", took[19])
+				}
+				d.check(4, databasePath)
+				d.fillLog()
+				reader := c.Leader().ID
+				c.PowerOff(4)
+				d.check(reader, databasePath)
+			})
+		})
+	}
+}
+
+// After 30 s without the colony a machine drops its dirty bytes, also those that fsync has
+// acknowledged. It must not serve the file without them.
+func TestDroppedCommitsComeBack(t *testing.T) {
+	for name, away := range map[string]time.Duration{"the deadline": 50 * time.Second, "the session": 11 * time.Minute} {
+		t.Run(name, func(t *testing.T) {
+			clustertest.Run(t, clustertest.Options{Nodes: 4, Tune: onlyMounts("n1", "n2", "n3")}, func(c *clustertest.Cluster) {
+				d := newDatabase(c, 4)
+				d.fillLog()
+				c.World.Isolate(4)
+				clustertest.Sleep(away)
+				c.Heal()
+				d.check(4, databasePath)
+				_ = d.f.Fsync(context.Background(), true) // it reports the drop once
+				d.fillLog()
+				c.PowerOff(4)
+				d.check(1, databasePath)
+			})
+		})
+	}
+}
+
+// The same when the stores fail, and the writer never loses its lease.
+func TestDroppedCommitsComeBackUnderALease(t *testing.T) {
+	clustertest.Run(t, clustertest.Options{Nodes: 4, Tune: onlyMounts("n1", "n2", "n3")}, func(c *clustertest.Cluster) {
+		d := newDatabase(c, 4)
+		d.fillLog()
+		for _, h := range c.Hosts() {
+			defer h.Disk.Chunks().Inject(disk.Fault{Op: disk.OpWrite, Pattern: "*.seg", Until: healed(45 * time.Second)})()
+		}
+		c.Eventually("the drop", 44*time.Second, func() bool { return len(d.h.Volume().LostWrites()) > 0 })
+		clustertest.Sleep(5 * time.Second)
+		d.check(4, databasePath)
+	})
+}
+
+func healed(after time.Duration) <-chan struct{} {
+	c := make(chan struct{})
+	time.AfterFunc(after, func() { close(c) })
+	return c
+}
+
+// What a machine has logged must not return over the newer bytes of another.
+func TestLoggedCommitsDoNotReturn(t *testing.T) {
+	for _, extents := range []int{0, 80} { // with many, each commit goes to the leader
+		clustertest.Run(t, clustertest.Options{Nodes: 4, Tune: onlyMounts("n1", "n2", "n3")}, func(c *clustertest.Cluster) {
+			ctx, d := context.Background(), newDatabase(c, 4)
+			for range extents {
+				mustAll(c, d.try(), d.h.Volume().Sync(ctx))
+				d.check(1, databasePath)
+			}
+			d.fillLog()
+			c.World.Isolate(4)
+			d.check(1, databasePath)
+			newer, f := bytes.Repeat([]byte{'n'}, len(d.acked)), claimantOn(c, 1).open(databasePath)
+			_, err := f.WriteAt(ctx, newer, 0, volume.WriteFlags{})
+			mustAll(c, err, f.Fsync(ctx, true), f.Release(ctx, 0))
+			c.Heal()
+			clustertest.Sleep(5 * time.Second)
+			wantContent(c, 4, databasePath, newer)
+			wantContent(c, 2, databasePath, newer)
+		})
+	}
+}
+
+func TestLogsFollowThePolicy(t *testing.T) {
+	clustertest.Run(t, clustertest.Options{Nodes: 4}, func(c *clustertest.Cluster) {
+		d := newDatabase(c, 4)
+		for _, want := range []struct {
+			policy []string
+			stores int
+		}{{nil, 2}, {[]string{"copies=3"}, 3}, {[]string{"copies=1"}, 2}} {
+			if want.policy != nil {
+				setPolicy(c, "/", want.policy...)
+			}
+			for range 70 {
+				d.commit(1)
+				clustertest.Sleep(100 * time.Millisecond)
+			}
+			if stores := d.fillLog(); len(stores) != want.stores {
+				t.Errorf("%v: the log is on %v", want.policy, stores)
+			}
+		}
+	})
+}
+
+func TestLoggedCommitsWithOtherFeatures(t *testing.T) {
+	ctx := context.Background()
+	for name, test := range map[string]func(c *clustertest.Cluster, d *database){
+		"snapshot": func(c *clustertest.Cluster, d *database) {
+			d.fillLog()
+			c.World.Isolate(4)
+			mustAll(c, c.Leader().Command("snapshot.begin", node.SnapshotRequest{Path: "/", Name: "one"}, nil))
+			c.Eventually("the snapshot", time.Minute, func() bool { return len(snapshots(c)) == 1 })
+			d.check(1, ".snapshots/one/"+databasePath)
+		},
+		"trash": func(c *clustertest.Cluster, d *database) {
+			awaitTrash(c)
+			d.fillLog()
+			mustAll(c, claimantOn(c, 4).Remove(ctx, databasePath))
+			c.PowerOff(4)
+			c.Start(4)
+			c.Eventually("the restore", time.Minute, func() bool {
+				_, err := claimantOn(c, 4).Stat(ctx, "db")
+				return err == nil && c.Leader().Command("trash.undelete", trash.Wanted{Path: databasePath}, nil) == nil
+			})
+			d.check(1, databasePath)
+		},
+		"quota": func(c *clustertest.Cluster, d *database) {
+			mustAll(c, d.h.Command("quota.set", commands.QuotaRequest{PathRequest: commands.PathRequest{Path: "db", InVolume: true}, Files: new(int64(9))}, nil))
+			d.fillLog()
+			c.PowerOff(4)
+			d.check(1, databasePath)
+		},
+		"owner": func(c *clustertest.Cluster, d *database) {
+			claimantOn(c, 4).take()
+			d.f = claimantOn(c, 4).open(databasePath)
+			d.fillLog()
+			c.World.Isolate(4)
+			claimantOn(c, 1).await(8 * time.Second)
+			d.check(1, databasePath)
+			c.Heal()
+			want := d.acked
+			if err := d.try(); err == nil {
+				c.TB.Error("the old owner commits")
+			}
+			clustertest.Sleep(5 * time.Second)
+			wantContent(c, 4, databasePath, want)
+		},
+		"truncate": func(c *clustertest.Cluster, d *database) {
+			d.fillLog()
+			_, err := d.h.Volume().SetAttr(ctx, &meta.SetAttr{Ino: d.f.Ino(), Valid: meta.SetSize, Size: 100})
+			mustAll(c, err, d.f.Fsync(ctx, true))
+			d.acked, d.tried = d.acked[:100], nil
+			d.commit(3)
+			c.PowerOff(4)
+			d.check(1, databasePath)
+		},
+		"an earlier change of a name": func(c *clustertest.Cluster, d *database) {
+			d.fillLog()
+			mustAll(c, claimantOn(c, 4).create("db", "marker"))
+			d.commit(1)
+			c.PowerOff(4)
+			wantContent(c, 1, "db/marker", nil)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			clustertest.Run(t, clustertest.Options{Nodes: 4, Tune: onlyMounts("n1", "n2", "n3")}, func(c *clustertest.Cluster) {
+				test(c, newDatabase(c, 4))
+				fsck(c)
+			})
+		})
+	}
+}
+
+// A database moves on whenever it gets an error, while machines die and links fail.
+func TestLoggedCommitsUnderTrouble(t *testing.T) {
+	clustertest.Run(t, clustertest.Options{}, func(c *clustertest.Cluster) {
+		d := newDatabase(c, 2)
+		for range 8 {
+			mountAll(c)
+			d.fillLog()
+			stop, stopped := make(chan struct{}), make(chan error)
+			go func() {
+				for {
+					err := d.try()
+					select {
+					case <-stop:
+					case <-time.After(time.Duration(d.rng.IntN(400)) * time.Millisecond):
+						if err == nil {
+							continue
+						}
+					}
+					stopped <- err
+					return
+				}
+			}()
+			life := d.h.Lives()
+			trouble(c, 1)
+			close(stop)
+			if err := <-stopped; err != nil || d.h.Lives() != life || c.Rand.IntN(2) == 0 {
+				c.PowerOff(d.h.ID)
+				c.Start(d.h.ID)
+				d.h = c.Host(d.h.ID%3 + 1)
+				d.check(d.h.ID, databasePath)
+				d.f = claimantOn(c, d.h.ID).open(databasePath)
+				c.Settle()
+			}
+		}
+		d.check(1, databasePath)
+		awaitSafe(c)
+		fsck(c)
+	})
+}

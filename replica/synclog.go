@@ -1,0 +1,158 @@
+package replica
+
+import (
+	"context"
+	"errors"
+	"sync"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/chunk"
+	"github.com/honeyant/honeyant/internal/faultpoint"
+	"github.com/honeyant/honeyant/rpc/wire"
+)
+
+// SyncLogs reaches the sync logs of all stores; chunk.SyncLogs documents the methods. It needs
+// format level 3. Safe for concurrent use.
+type SyncLogs struct{ c *Client }
+
+// SyncLogs returns the client's access to sync logs.
+func (c *Client) SyncLogs() SyncLogs { return SyncLogs{c} }
+
+// Create starts a log on all of the stores.
+func (ls SyncLogs) Create(ctx context.Context, id honeyant.ChunkID, stores []honeyant.StoreID) error {
+	return ls.onAll(ctx, stores, request{op: opLogCreate, chunk: id})
+}
+
+// Append returns nil once all of the stores have the record on stable storage. It keeps record.
+func (ls SyncLogs) Append(ctx context.Context, id honeyant.ChunkID, stores []honeyant.StoreID, seq uint64, restart bool, record []byte) error {
+	err := ls.onAll(ctx, stores, request{op: opLogAppend, chunk: id, generation: honeyant.Generation(seq), eager: restart, record: record})
+	if err == nil && faultpoint.LostStoreAck.Hit() {
+		err = unknown()
+	}
+	return err
+}
+
+// Remove deletes a log from all of the stores.
+func (ls SyncLogs) Remove(ctx context.Context, id honeyant.ChunkID, stores []honeyant.StoreID) error {
+	return ls.onAll(ctx, stores, request{op: opLogRemove, chunk: id})
+}
+
+// Seal ends a log on one store, and returns the number of its last record, or 0.
+func (ls SyncLogs) Seal(ctx context.Context, id honeyant.ChunkID, store honeyant.StoreID) (last uint64, err error) {
+	r, err := ls.read(ctx, request{op: opLogSeal, chunk: id, store: store})
+	return r.last, err
+}
+
+// Read is Seal, but also returns the records, which end with number last.
+func (ls SyncLogs) Read(ctx context.Context, id honeyant.ChunkID, store honeyant.StoreID) (last uint64, records [][]byte, err error) {
+	r, err := ls.read(ctx, request{op: opLogRead, chunk: id, store: store})
+	return r.last, r.records, err
+}
+
+// List returns the logs of a store.
+func (ls SyncLogs) List(ctx context.Context, store honeyant.StoreID) ([]honeyant.ChunkID, error) {
+	r, err := ls.read(ctx, request{op: opLogList, store: store})
+	return r.logs, err
+}
+
+// logReply answers opLogSeal, opLogRead and opLogList.
+type logReply struct {
+	last    uint64
+	records [][]byte
+	logs    []honeyant.ChunkID
+}
+
+func (r *logReply) fields(c *wire.Codec) {
+	wire.Uint(c, &r.last)
+	wire.Slice(c, &r.records, maxMessage, func(c *wire.Codec, b *[]byte) { c.View(b, maxMessage) })
+	wire.Slice(c, &r.logs, maxMessage, wire.Chunk)
+}
+
+func (ls SyncLogs) read(ctx context.Context, r request) (reply logReply, err error) {
+	answer, err := ls.do(ctx, &r)
+	if err == nil {
+		err = wire.Receive(answer, reply.fields)
+	}
+	return reply, err
+}
+
+// onAll sends a request to the stores at the same time.
+func (ls SyncLogs) onAll(ctx context.Context, stores []honeyant.StoreID, r request) error {
+	errs := make([]error, len(stores))
+	var wg sync.WaitGroup
+	for i, store := range stores {
+		send := func() {
+			one := r
+			one.store = store
+			_, errs[i] = ls.do(ctx, &one)
+		}
+		if i == len(stores)-1 {
+			send()
+		} else {
+			wg.Go(send)
+		}
+	}
+	wg.Wait()
+	return errors.Join(errs...)
+}
+
+// do runs a request. It does not wait beyond ctx for a local disk that hangs.
+func (ls SyncLogs) do(ctx context.Context, r *request) ([]byte, error) {
+	c := ls.c
+	if err := c.stamp(r); err != nil {
+		return nil, err
+	}
+	s, local := c.o.Local.Store(r.store)
+	if !local {
+		to, err := c.locate(r.store)
+		if err != nil {
+			return nil, err
+		}
+		return c.ask(ctx, to, r, c.o.Patience)
+	}
+	var answer []byte
+	done := make(chan error, 1)
+	c.wg.Go(func() {
+		err := admit(s, r.incarnation)
+		if err == nil {
+			answer, err = serveLog(c.o.level(), s, r)
+		}
+		done <- err
+	})
+	select {
+	case err := <-done:
+		return answer, err
+	case <-ctx.Done():
+		return nil, unavailable("replica.SyncLog", c.o.Self, ctx.Err())
+	}
+}
+
+// serveLog runs a request for a sync log on a store of this process.
+func serveLog(level wire.Level, store ChunkStore, r *request) ([]byte, error) {
+	keeper, ok := store.(interface{ SyncLogs() *chunk.SyncLogs })
+	if !ok {
+		return nil, honeyant.E("replica.SyncLog", honeyant.Unsupported, r.store.String(), nil)
+	}
+	logs := keeper.SyncLogs()
+	var reply logReply
+	var err error
+	switch r.op {
+	case opLogCreate:
+		return nil, logs.Create(r.chunk)
+	case opLogAppend:
+		return nil, logs.Append(r.chunk, uint64(r.generation), r.eager, r.record)
+	case opLogRemove:
+		return nil, logs.Remove(r.chunk)
+	case opLogList:
+		reply.logs, err = logs.List()
+	default:
+		var first uint64
+		if first, reply.records, err = logs.Seal(r.chunk); first > 0 {
+			reply.last = first + uint64(len(reply.records)) - 1
+		}
+		if r.op == opLogSeal {
+			reply.records = nil
+		}
+	}
+	return level.Marshal(reply.fields), err
+}
