@@ -56,7 +56,7 @@ test-all: ## everything, at length: before a release (takes hours; needs what ea
 	$(MAKE) lint lint-scripts xterm-check test race test-root test-long fuse promises kills kernels nfs programs pjdfstest
 	$(MAKE) model
 	$(MAKE) torture-kernel failover refill systemd mixed recipes compose gateway webdav doors browser release-check
-	$(MAKE) csi-sanity kubernetes
+	$(MAKE) inotify-kernel csi-sanity kubernetes
 	$(MAKE) torture DURATION=2h
 
 test-long: build ## the tests that make test leaves out or shortens

@@ -205,7 +205,7 @@ func withFsnotify(p *pair) {
 		{"echo y >>alone/f; echo y >>alone/open", "alone/f", fsnotify.Write},
 		{"echo x >dir/a", "dir/a", fsnotify.Create},
 		{"mv dir/a dir/b", "dir/a", fsnotify.Rename},
-		{"echo y >dir/new; mv dir/new dir/b", "dir/b", fsnotify.Write},
+		{"echo y >new; mv new dir/b", "dir/b", fsnotify.Write},
 		{"rm dir/b", "dir/b", fsnotify.Remove},
 		{"rm alone/f", "alone/f", fsnotify.Remove},
 		{"rm alone/open", "alone/open", fsnotify.Chmod},
