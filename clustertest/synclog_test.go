@@ -445,3 +445,30 @@ func TestLoggedCommitsUnderTrouble(t *testing.T) {
 		fsck(c)
 	})
 }
+
+// The far copy has all that fsync had acknowledged before the stated lag.
+func TestFarCopyIncludesLoggedCommits(t *testing.T) {
+	withFar(t, ids(1, 2), ids(3), func(f *farColony) {
+		f.start("/", "")
+		d := newDatabase(f.Cluster, 2)
+		type state struct {
+			at      time.Time
+			content []byte
+		}
+		var states []state
+		var asOf time.Time
+		d.fillLog()
+		for points := 0; points < 3; clustertest.Sleep(50 * time.Millisecond) {
+			d.commit(1)
+			states = append(states, state{time.Now(), d.acked})
+			if lag := f.lag(); lag.AsOf.After(asOf) {
+				points, asOf = points+1, lag.AsOf
+			}
+		}
+		got, err := clustertest.Files{Host: f.destroyNear()}.Get(context.Background(), databasePath)
+		i := slices.IndexFunc(states, func(s state) bool { return bytes.Equal(s.content, got) })
+		if err != nil || i < 0 || i+1 < len(states) && states[i+1].at.Before(asOf) {
+			t.Errorf("restored state %d of %d, which lacks commits from before %v: %v", i, len(states), asOf, err)
+		}
+	})
+}

@@ -186,6 +186,9 @@ func (f *farCopier) point(ctx context.Context, place honeyant.FarPlace, r *farRo
 		return err
 	}
 	began, changes := time.Now(), f.s.o.Changes() // both before the state is copied
+	if err := f.s.replay.endAll(ctx); err != nil {
+		return err
+	}
 	f.holding.Store(&began)
 	defer f.holding.Store(nil)
 	var writing time.Time

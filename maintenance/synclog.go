@@ -186,6 +186,26 @@ func (r *replayer) commit(ctx context.Context, l *meta.SyncLog, part meta.Commit
 	return err
 }
 
+// endAll returns when the metadata has all that the present sync logs hold. Looking at a file ends
+// its log.
+func (r *replayer) endAll(ctx context.Context) error {
+	if r.s.o.Logs == nil {
+		return nil
+	}
+	ctx, cancel := r.s.step(ctx)
+	defer cancel()
+	all, err := r.s.o.Logs.SyncLogs()
+	for _, l := range all {
+		if !l.Open() {
+			continue
+		}
+		if _, err := meta.Do(ctx, r.s.o.Meta, &meta.GetAttr{Volume: l.File.Volume, Ino: l.File.Ino}); err != nil && !errors.Is(err, honeyant.Stale) {
+			return err
+		}
+	}
+	return err
+}
+
 // busy reports whether a chunk is being written here, so that metadata may list it soon.
 func (r *replayer) busy(id honeyant.ChunkID) bool {
 	r.mu.Lock()
