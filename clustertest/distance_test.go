@@ -96,7 +96,12 @@ func TestDistanceCostsRoundTrips(t *testing.T) {
 				s.saveFor(15 * time.Second)
 				wantTrips(t, "a save on a machine that cannot lead", s.saveFor(40*time.Second), trip, 3, 4)
 				s.rename = true
-				s.saveFor(5 * time.Second)
+				// The first replaced file makes /.trash, after which the writer looks the root up again.
+				c.Eventually("the trash", 2*time.Minute, func() bool {
+					s.saveFor(5 * time.Second)
+					_, err := s.at.Stat(context.Background(), ".trash")
+					return err == nil
+				})
 				wantTrips(t, "the same with a rename", s.saveFor(20*time.Second), trip, 5, 8)
 				if !first.Node().Leads() {
 					t.Error("the leader has changed, although no voter is nearer to the writer")

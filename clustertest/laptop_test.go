@@ -138,8 +138,9 @@ func TestHeldFormatsNameTheCommandThatReleasesThem(t *testing.T) {
 	clustertest.Run(t, clustertest.Options{Nodes: 1, Level: 1}, func(c *clustertest.Cluster) {
 		succeed(c, c.Leader().Command("upgrade", commands.UpgradeRequest{Hold: true}, nil))
 		err := c.Leader().Command("policy.set", node.PolicyRequest{Path: "/", InVolume: true, Set: []string{"trash=1d"}}, nil)
-		if err == nil || !strings.Contains(err.Error(), "upgrade --finish") || !says(status(c), "There is no trash") {
-			t.Errorf("%v; %q", err, status(c).Summary)
+		if err == nil || !strings.Contains(err.Error(), "upgrade --finish") {
+			t.Error(err)
 		}
+		c.Eventually("the first heartbeat, which tells of newer formats", 2*time.Second, func() bool { return says(status(c), "There is no trash") })
 	})
 }
