@@ -12,6 +12,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/cluster"
+	"github.com/honeyant/honeyant/internal/wait"
 	"github.com/honeyant/honeyant/internal/worker"
 	"github.com/honeyant/honeyant/kv/pebblekv"
 	"github.com/honeyant/honeyant/rpc"
@@ -142,6 +143,10 @@ func (v *verifier) serve(ctx context.Context, _ honeyant.NodeID, _ rpc.Method, _
 	return nil, err
 }
 
+// redialAfter outlasts the time for which calls to a node that has just restarted repeat the last
+// connection's error.
+const redialAfter = time.Second
+
 // verifyCopies is commands.Node.Verify: it lists what is wrong with the copies of the metadata.
 // Status reports the nodes that are down.
 func (v *verifier) verifyCopies(ctx context.Context) []string {
@@ -158,7 +163,11 @@ func (v *verifier) verifyCopies(ctx context.Context) []string {
 			continue
 		}
 		asking.Go(func() {
-			if text, err := v.control.Call(ctx, one.ID, methodVerify, nil); len(text) > 0 {
+			text, err := v.control.Call(ctx, one.ID, methodVerify, nil)
+			if errors.Is(err, honeyant.Unavailable) && wait.For(ctx, redialAfter) == nil {
+				text, err = v.control.Call(ctx, one.ID, methodVerify, nil)
+			}
+			if len(text) > 0 {
 				faults[i] = fmt.Sprintf("%s: %s", nameOf(m, one.ID), text)
 			} else if err != nil && !errors.Is(err, honeyant.Unsupported) { // an older program cannot
 				faults[i] = fmt.Sprintf("%s: its metadata was not verified: %s", nameOf(m, one.ID), honeyant.Plain(err))

@@ -6,10 +6,13 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/consensus"
 	"github.com/honeyant/honeyant/kv/pebblekv"
+	"github.com/honeyant/honeyant/rpc"
 )
 
 func verifierOf(t *testing.T, state, log error) *verifier {
@@ -56,4 +59,19 @@ func TestCopiesThatWereNotVerifiedAreNamed(t *testing.T) {
 	if len(got) != 2 || !strings.HasPrefix(got[0], "n2: Its metadata is damaged") || !strings.HasPrefix(got[1], "n4: its metadata was not verified") {
 		t.Errorf("got %q", got)
 	}
+}
+
+func TestVerifyAsksARestartedNodeAgain(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		began := time.Now()
+		v := &verifier{known: always(colonyOf("v")), control: calling{1: func(context.Context, honeyant.NodeID, rpc.Method, []byte) ([]byte, error) {
+			if time.Since(began) <= 500*time.Millisecond {
+				return nil, honeyant.Unavailable
+			}
+			return nil, nil
+		}}}
+		if got := v.verifyCopies(t.Context()); len(got) > 0 {
+			t.Error(got)
+		}
+	})
 }
