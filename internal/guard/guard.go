@@ -64,7 +64,12 @@ type Process struct {
 // Start runs the command for d, unless Extend is called. The guard and the command inherit lock.
 // The caller must have no other children: if the guard dies, all are killed.
 func Start(s Spec, lock *Lock, d time.Duration) (*Process, error) {
-	if err := errors.Join(adoptOrphans(), lock.mark(true)); err != nil {
+	began := time.Now()
+	err := errors.Join(adoptOrphans(), lock.mark(true))
+	if err == nil && s.Down != "" {
+		err = lock.sync()
+	}
+	if err != nil {
 		return nil, err
 	}
 	pair, err := unix.Socketpair(unix.AF_UNIX, unix.SOCK_STREAM|unix.SOCK_CLOEXEC, 0)
@@ -82,7 +87,7 @@ func Start(s Spec, lock *Lock, d time.Duration) (*Process, error) {
 	}
 	p := &Process{orders: gob.NewEncoder(ours), started: make(chan struct{}), ended: make(chan Outcome, 1)}
 	p.send(s)
-	p.send(d)
+	p.send(d - time.Since(began))
 	go func() {
 		defer ours.Close()
 		var n news

@@ -57,5 +57,20 @@ func (l *Lock) mark(running bool) error {
 	return os.Truncate(l.file.Name(), 0)
 }
 
+// sync makes the mark survive a power cut. The file and its directory may be new.
+func (l *Lock) sync() error {
+	dir := filepath.Dir(l.file.Name())
+	for _, path := range []string{l.file.Name(), dir, filepath.Dir(dir)} {
+		f, err := os.Open(path)
+		if err != nil {
+			return err
+		}
+		if err := errors.Join(f.Sync(), f.Close()); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // Close gives up the caller's share of the lock.
 func (l *Lock) Close() error { return l.file.Close() }

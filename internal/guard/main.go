@@ -65,6 +65,9 @@ func (w *watch) listen(from *gob.Decoder) {
 
 // run returns when the command has ended, or must be killed.
 func (w *watch) run(s Spec, lock *os.File, started func()) Outcome {
+	if !time.Now().Before(w.until) { // a slow disk has used the time up
+		return Outcome{Code: killedCode, Killed: true}
+	}
 	if s.Up != "" {
 		up := hook(s, s.Up)
 		if err := up.Start(); err != nil {

@@ -286,6 +286,7 @@ func (s *services) finish(y *tally) {
 	}
 	auditor := pick(s.chance, s.living)
 	for _, w := range databases {
+		auditor.OK("owner", "take", filepath.Join(auditor.Mount, w.name)) // a former owner is kept out
 		s.task(auditor, "audit", w)
 	}
 	s.checkHistory()
