@@ -19,27 +19,28 @@ import (
 // taskChecks has a check for each row of the README's table, by its first column. A check runs all
 // code of the second column, and looks at the effect.
 var taskChecks = map[string]func(*tasks){
-	"see the colony in a browser":                   (*tasks).dashboard,
-	"get alerts on your phone":                      (*tasks).alerts,
-	"keep three copies of a directory":              (*tasks).threeCopies,
-	"store everything on one large machine":         (*tasks).pinned,
-	"keep a copy or cold files in an S3 bucket":     (*tasks).bucket,
-	"keep a copy far away, without slowing writes":  (*tasks).far,
-	"see where a file's copies are and who uses it": (*tasks).why,
-	"recover a deleted file":                        (*tasks).trash,
-	"limit a directory":                             (*tasks).quota,
-	"keep older versions":                           (*tasks).snapshots,
-	"copy a tree from or to another machine":        (*tasks).copy,
-	"show an existing bucket as a directory":        (*tasks).link,
-	"encrypt the disks of new machines":             (*tasks).encrypt,
-	"upgrade the machines one by one":               (*tasks).upgrade,
-	"remove a machine":                              (*tasks).down,
-	"compare machines by speed and price":           (*tasks).bench,
-	"rent a machine that joins by itself":           (*tasks).rent,
-	"serve a site or proxy an application":          (*tasks).site,
-	"open the files on a laptop or phone":           (*tasks).drive,
-	"serve NFS or SMB":                              (*tasks).export,
-	"serve S3 or SFTP":                              (*tasks).s3,
+	"see the colony in a browser":                    (*tasks).dashboard,
+	"get alerts on your phone":                       (*tasks).alerts,
+	"keep three copies of a directory":               (*tasks).threeCopies,
+	"store everything on one large machine":          (*tasks).pinned,
+	"keep a copy or cold files in an S3 bucket":      (*tasks).bucket,
+	"keep a copy far away, without slowing writes":   (*tasks).far,
+	"see where a file's copies are and who uses it":  (*tasks).why,
+	"recover a deleted file":                         (*tasks).trash,
+	"limit a directory":                              (*tasks).quota,
+	"let one machine at a time write to a directory": (*tasks).owner,
+	"keep older versions":                            (*tasks).snapshots,
+	"copy a tree from or to another machine":         (*tasks).copy,
+	"show an existing bucket as a directory":         (*tasks).link,
+	"encrypt the disks of new machines":              (*tasks).encrypt,
+	"upgrade the machines one by one":                (*tasks).upgrade,
+	"remove a machine":                               (*tasks).down,
+	"compare machines by speed and price":            (*tasks).bench,
+	"rent a machine that joins by itself":            (*tasks).rent,
+	"serve a site or proxy an application":           (*tasks).site,
+	"open the files on a laptop or phone":            (*tasks).drive,
+	"serve NFS or SMB":                               (*tasks).export,
+	"serve S3 or SFTP":                               (*tasks).s3,
 }
 
 // save writes a file that is too large to be kept with the metadata.
@@ -136,6 +137,14 @@ func (u *tasks) quota() {
 	u.run()
 	u.find(u.sh("truncate -s 1G /srv/colony/projects/a; ! truncate -s 21G /srv/colony/projects/a"), "quota exceeded")
 	u.sh("truncate -s 0 /srv/colony/projects/a")
+}
+
+func (u *tasks) owner() {
+	u.sh("mkdir /srv/colony/db")
+	u.run()
+	u.sh("echo row >/srv/colony/db/table")
+	u.find(u.machines[1].do("sh", "-c", "cat /srv/colony/db/table && ! touch /srv/colony/db/other"), "Read-only")
+	u.sh("honeyant owner release /srv/colony/db")
 }
 
 func (u *tasks) snapshots() {
