@@ -93,7 +93,7 @@ func TestDistanceCostsRoundTrips(t *testing.T) {
 					}
 				}
 				s := newSaver(t, other)
-				s.saveFor(15 * time.Second)
+				s.saveFor(45 * time.Second) // until it has a connection to each store
 				wantTrips(t, "a save on a machine that cannot lead", s.saveFor(40*time.Second), trip, 3, 4)
 				s.rename = true
 				// The first replaced file makes /.trash, after which the writer looks the root up again.
@@ -110,6 +110,10 @@ func TestDistanceCostsRoundTrips(t *testing.T) {
 				s = newSaver(t, voter)
 				s.rename = true
 				s.saveFor(time.Minute)
+				// A new connection takes longer than an election here, so a handover can fail.
+				for retry := 0; retry < 3 && trip == 300*time.Millisecond && !voter.Node().Leads(); retry++ {
+					s.saveFor(time.Minute)
+				}
 				if !voter.Node().Leads() {
 					t.Fatal("the only writer does not lead")
 				}

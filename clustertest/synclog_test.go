@@ -199,13 +199,11 @@ func TestLoggedCommitsSurviveAPowerCutOfAll(t *testing.T) {
 
 // Nobody asks for the file. The commits must still get their copies back before the next failure.
 func TestLogOfADeadMachineIsReplayedUnasked(t *testing.T) {
-	clustertest.Run(t, clustertest.Options{Nodes: 4}, func(c *clustertest.Cluster) {
+	clustertest.Run(t, clustertest.Options{Nodes: 4, Tune: onlyMounts("n1", "n2", "n3")}, func(c *clustertest.Cluster) {
 		d := newDatabase(c, 4)
 		stores := d.fillLog()
 		c.PowerOff(4)
-		c.Eventually("the replay", 10*time.Second, func() bool {
-			return !slices.ContainsFunc(logsOn(c), func(id honeyant.NodeID) bool { return id != 4 })
-		})
+		c.Eventually("the replay", 10*time.Second, func() bool { return len(logsOn(c)) == 0 })
 		c.Settle()
 		c.PowerOff(stores[0])
 		d.check(another(c, 4, stores[0]), databasePath)
