@@ -12,6 +12,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/disk"
 	"github.com/honeyant/honeyant/internal/diskkey"
+	"github.com/honeyant/honeyant/internal/turn"
 )
 
 // The defaults of Options, in bytes, and fixed numbers.
@@ -137,7 +138,7 @@ func Open(fs disk.FS, o Options) (*Store, error) {
 		slabs: make(chan *slab, o.Streams), growToken: make(chan struct{}, 1), identToken: make(chan struct{}, 1),
 		segments: map[uint64]*segment{}, busy: map[honeyant.ChunkID]chan struct{}{},
 	}
-	s.logs.s, s.logs.open = s, map[honeyant.ChunkID]*syncLog{}
+	s.logs = SyncLogs{s: s, reading: turn.New(1), open: map[honeyant.ChunkID]*syncLog{}}
 	s.openCopying()
 	for range o.Streams {
 		s.slabs <- nil

@@ -19,7 +19,7 @@ const (
 	MaxLogSize = honeyant.ChunkSize
 	// maxLogs bounds the logs that take records.
 	maxLogs = 64
-	// logReserve is the free space below which a store starts no log.
+	// logReserve is the free space, beyond that for its logs, below which a store starts none.
 	logReserve = 8 * MaxLogSize
 
 	logSuffix = ".sync"
@@ -34,7 +34,8 @@ func LogSpace(n int) int { return (logHead + logSeal + n + sectorSize - 1) &^ (s
 // acknowledged. A log takes records from Create until Seal, an error, or the store's Close, and
 // never again. Safe for concurrent use.
 type SyncLogs struct {
-	s *Store
+	s       *Store
+	reading turn.Turn // bounds the memory of Seal when a writer of many logs dies
 
 	mu   sync.Mutex // guards open
 	open map[honeyant.ChunkID]*syncLog
@@ -62,9 +63,9 @@ func (ls *SyncLogs) Create(id honeyant.ChunkID) error {
 	}
 	defer ls.s.wg.Done()
 	ls.mu.Lock()
-	many := len(ls.open) >= maxLogs
+	open := int64(len(ls.open))
 	ls.mu.Unlock()
-	if many || ls.s.Usage().Available < logReserve {
+	if open >= maxLogs || ls.s.Usage().Available < logReserve+open*MaxLogSize {
 		return honeyant.E(op, honeyant.NoSpace, id.String(), nil)
 	}
 	if ls.s.options.Key != nil {
@@ -175,6 +176,8 @@ func (ls *SyncLogs) Seal(id honeyant.ChunkID) (first uint64, records [][]byte, e
 	if err := ls.seal(id, l); err != nil {
 		return 0, nil, err
 	}
+	ls.reading <- struct{}{}
+	defer ls.reading.Give()
 	content, err := ls.read(id)
 	if err != nil {
 		return 0, nil, err

@@ -86,5 +86,7 @@ func TestSyncLogRefuses(t *testing.T) {
 	}
 	_, _, err := logs.Seal(id)
 	want("after the removal", err, honeyant.NotExist)
+	tight := newLog(t, disk.NewMemory(0), chunk.Options{Capacity: 36 << 20})
+	want("no room for two", tight.Create(idOf(2)), honeyant.NoSpace)
 	want("a small store", open(t, disk.NewMemory(0), chunk.Options{Capacity: 8 << 20}).SyncLogs().Create(id), honeyant.NoSpace)
 }
