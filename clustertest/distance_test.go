@@ -96,7 +96,8 @@ func TestDistanceCostsRoundTrips(t *testing.T) {
 				s.saveFor(45 * time.Second) // until it has a connection to each store
 				wantTrips(t, "a save on a machine that cannot lead", s.saveFor(40*time.Second), trip, 3, 4)
 				s.rename = true
-				// The first replaced file makes /.trash, after which the writer looks the root up again.
+				// The first replaced file makes /.trash, after which the writer looks the root
+				// up again.
 				c.Eventually("the trash", 2*time.Minute, func() bool {
 					s.saveFor(5 * time.Second)
 					_, err := s.at.Stat(context.Background(), ".trash")
