@@ -22,6 +22,23 @@ type inventory struct {
 	quarantine map[suspect]time.Time     // unknown replicas that may go, since when
 	backups    *backup.List              // those of the metadata when the stock was taken; no chunk of them is listed otherwise
 	running    atomic.Pointer[time.Time] // when the step in progress began; nil if there is none
+	released   atomic.Pointer[writers]   // as they were when a person confirmed; nil if nobody has
+}
+
+// writers are the sessions of an incarnation at one moment.
+type writers struct {
+	incarnation uint32
+	lowWater    map[honeyant.SessionID]uint64 // of those that live
+	next        honeyant.SessionID
+}
+
+// abandoned reports whether a chunk of their incarnation could no longer be committed.
+func (w *writers) abandoned(id honeyant.ChunkID) bool {
+	if w == nil || id.Incarnation() != w.incarnation || id.Session() >= w.next {
+		return false
+	}
+	lowWater, alive := w.lowWater[id.Session()]
+	return !alive || id.Counter() < lowWater
 }
 
 // suspect is a replica that a store holds and metadata do not list.
@@ -311,6 +328,7 @@ func (v *inventory) judgeUnknown(ctx context.Context, store honeyant.StoreID, e 
 		return honeyant.E("maintenance.inventory", honeyant.NotLeader, "", nil)
 	}
 	present, unsure := m.Incarnation, v.s.o.Unsure()
+	sessions := &writers{present, live, next}
 	for s := range held {
 		if v.s.writing(s.id) || unsure && (s.id.IsBackup() || s.id.Incarnation() == present) {
 			continue
@@ -335,21 +353,23 @@ func (v *inventory) judgeUnknown(ctx context.Context, store honeyant.StoreID, e 
 			}
 			continue
 		}
-		lowWater, alive := live[s.id.Session()]
-		if alive && s.id.Counter() >= lowWater || s.id.Session() >= next {
+		if !sessions.abandoned(s.id) {
 			continue // a write that may still be committed
 		}
 		// Not of a chunk that is known, or not this generation of it: a second put, a heal that was
 		// given up.
 		if known, err := v.listed(ctx, s); err != nil {
 			return err
+		} else if !known && v.released.Load().abandoned(s.id) {
+			state.Unknown++
+			looked = append(looked, s)
 		} else if !known {
 			unknown = append(unknown, s)
 		}
 	}
 	state.Unknown += uint64(len(unknown))
 	if limit := max(unknownFloor, e.replicas/unknownShare); uint64(len(unknown)) > limit {
-		state.Refused = fmt.Sprintf("%s holds %d replicas that no file refers to, more than %d: nothing of them is deleted; look at them with honeyant fsck", store, len(unknown), limit)
+		state.Refused = fmt.Sprintf("%s holds %d replicas that no file refers to, more than %d: nothing of them is deleted; crashes leave such replicas, so if your files are all there, run honeyant fsck --confirm-incarnation", store, len(unknown), limit)
 		return nil
 	}
 	now := time.Now()
@@ -380,14 +400,20 @@ func (s *Service) confirmed(ctx context.Context) (uint32, error) {
 
 // ConfirmIncarnation says that a person has looked: replicas made before the present incarnation
 // that no file refers to go into quarantine, and are deleted when it is over. A later promotion or
-// restore needs a confirmation of its own. It answers the present incarnation.
+// restore needs a confirmation of its own. What writers have abandoned so far goes too, however
+// much it is, while this leader lasts. It answers the present incarnation.
 func (s *Service) ConfirmIncarnation(ctx context.Context) (uint32, error) {
 	m := s.o.Map()
 	if m == nil {
 		return 0, honeyant.E("maintenance.ConfirmIncarnation", honeyant.NotLeader, "", nil)
 	}
+	live, next, err := s.inventory.liveSessions(ctx)
+	if err != nil {
+		return 0, err
+	}
+	s.inventory.released.Store(&writers{m.Incarnation, live, next})
 	value := strconv.AppendUint(nil, uint64(m.Incarnation), 10)
-	_, err := meta.Do(ctx, s.o.Meta, &meta.PutSetting{Name: confirmedSetting, Value: value})
+	_, err = meta.Do(ctx, s.o.Meta, &meta.PutSetting{Name: confirmedSetting, Value: value})
 	s.collect.auditSoon()
 	return m.Incarnation, err
 }

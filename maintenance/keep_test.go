@@ -214,6 +214,43 @@ func TestConfirmedIncarnationGoes(t *testing.T) {
 	})
 }
 
+// Crashes leave chunks that were never committed. Past the limit they wait for a person, whose word
+// covers nothing that is abandoned later.
+func TestConfirmedLeftoversGo(t *testing.T) {
+	run(t, 2, func(r *rig) {
+		r.write(1, 2)
+		held := func() int {
+			r.stores.mu.Lock()
+			defer r.stores.mu.Unlock()
+			return len(r.stores.held[1])
+		}
+		listed := held()
+		crash := func() {
+			dead := r.ok(&meta.OpenSession{Node: 1, Name: "gone"}).(*meta.SessionReply).Session
+			r.ok(&meta.CloseSession{Session: dead})
+			for i := range 100 {
+				r.stores.put(1, honeyant.NewChunkID(1, dead, uint64(i+1)))
+			}
+		}
+		r.o.Quarantine = time.Hour
+		r.start()
+		for range 2 {
+			crash()
+			<-time.After(3 * time.Hour)
+			if st := r.jobs.State().Inventory; st.Refused == "" || held() != listed+100 {
+				t.Fatalf("%d left, %+v", held(), st)
+			}
+			if _, err := r.jobs.ConfirmIncarnation(r.t.Context()); err != nil {
+				t.Fatal(err)
+			}
+			r.eventually("cleared", 5*time.Hour, func() bool { return held() == listed })
+		}
+		if !r.well(2) {
+			t.Error("a listed replica is gone")
+		}
+	})
+}
+
 // What is listed and not there is found, reported and replaced.
 func TestMissingReplica(t *testing.T) {
 	run(t, 3, func(r *rig) {

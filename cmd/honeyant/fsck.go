@@ -24,7 +24,8 @@ func newFsck(o *options) *cobra.Command {
 			"--give-up deletes the lost files and ends the alarm. Copy what you need of them first. Their " +
 			"versions in snapshots and in the trash stay unreadable.\n\n" +
 			"Unknown copies from before a promotion or metadata restore are kept, because a returning " +
-			"machine may still know their files. --confirm-incarnation releases them.\n\n" +
+			"machine may still know their files. So are more than 64 that exceed 1 % of a store, which many " +
+			"crashes in a day can leave. --confirm-incarnation releases both kinds.\n\n" +
 			"Exit codes:\n" +
 			"  0  no problems\n" +
 			"  1  data is missing or damaged\n" +
@@ -50,7 +51,7 @@ func newFsck(o *options) *cobra.Command {
 			return nil
 		},
 	}
-	c.Flags().BoolVar(&confirmed, "confirm-incarnation", false, "release unused replicas from before the last promotion or restore")
+	c.Flags().BoolVar(&confirmed, "confirm-incarnation", false, "release unused replicas that crashes, a promotion or a restore have left")
 	c.Flags().BoolVar(&giveUp, "give-up", false, "delete the lost files and end the alarm about them")
 	c.Flags().BoolVar(&yes, "yes", false, "do not ask")
 	c.MarkFlagsMutuallyExclusive("confirm-incarnation", "give-up")
@@ -127,7 +128,7 @@ func giveUpLost(ctx context.Context, o *options, r *admin.FsckReport, yes bool) 
 }
 
 func confirmIncarnation(ctx context.Context, o *options, yes bool) error {
-	err := confirm("Unused replicas from before the last promotion or restore will be quarantined\n"+
+	err := confirm("Unused replicas that crashes, a promotion or a restore have left will be quarantined\n"+
 		"and deleted a day later. Files that only a lost node knew cannot be recovered then.", yes)
 	if err != nil {
 		return err
@@ -139,7 +140,7 @@ func confirmIncarnation(ctx context.Context, o *options, yes bool) error {
 	if o.json {
 		return command.PrintJSON(os.Stdout, map[string]uint32{"incarnation": incarnation})
 	}
-	command.Printf(os.Stdout, "Confirmed for what was made before incarnation %d.\n", incarnation)
+	command.Printf(os.Stdout, "Confirmed for what was made before incarnation %d, and for what writers have abandoned so far.\n", incarnation)
 	return nil
 }
 

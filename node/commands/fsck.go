@@ -68,8 +68,8 @@ func (fc *fsckCommands) fsck(ctx context.Context, _ admin.None) (admin.FsckRepor
 	return report, nil
 }
 
-// confirmIncarnation allows deleting unreferenced replicas from before the last promotion or
-// restore.
+// confirmIncarnation allows deleting unreferenced replicas that crashes, a promotion or a restore
+// have left.
 func (fc *fsckCommands) confirmIncarnation(ctx context.Context, _ admin.None) (uint32, error) {
 	s, err := jobsOf(fc.leading)
 	if err != nil {

@@ -222,6 +222,7 @@ func (s *services) failOver(p plan, y *tally) {
 	s.first = len(s.history.ops)
 	s.gather(p.role)
 	s.pass(time.Duration(s.chance.IntN(1000)) * time.Millisecond)
+	s.crashes += len(databases)
 	kind := p.fault.name + "/follower"
 	if s.Leader(s.victim) == s.victim {
 		kind = p.fault.name + "/leader"

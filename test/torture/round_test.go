@@ -33,6 +33,7 @@ type round struct {
 	promoted bool
 	leads    bool // the victim
 	size     int  // of the colony at first
+	crashes  int  // of writers, if they are so many that fsck may ask about their leftovers
 	restore  func()
 	damage   *damage
 	running  map[*testcolony.Process]*machine
@@ -417,13 +418,17 @@ func (r *round) audit() bool {
 	return whole
 }
 
+// leftByACrash bounds the replicas that a writer has uploaded and not committed, on average. More
+// are a leak.
+const leftByACrash = 5
+
 // checkFsck demands that fsck agrees with the audit: no fault, and all well if all machines live.
 func (r *round) checkFsck(ask *machine) {
 	var report admin.FsckReport
 	var err error
 	if !r.within(healLimit, func() bool {
 		forgetMissingStores(ask)
-		if r.promoted { // fsck asks for that
+		if r.promoted || report.Unknown > 0 && report.Unknown <= uint64(r.crashes*leftByACrash) { // fsck asks for that
 			ask.Call(testcolony.CallLimit, "fsck", "--confirm-incarnation", "--yes")
 		}
 		report = admin.FsckReport{}
