@@ -70,7 +70,7 @@ BULK_TESTS := ^Test(Suite|LargeDirectory|ManyFiles|SmallFiles|Walk|SlowLinks|Clo
   LocksHoldNo|WhatIsSynced|AttrsAreKept|RenameReplaces|AcceptedWrites|LetGoOf|NumbersDoNot|ChangesSurvive)
 
 # The packages whose goroutines share state, for CI.
-race-core: PACKAGES = ./rpc/... ./internal/... ./meta ./meta/remote ./cluster ./replica ./consensus ./node/... ./frontend/... ./volume ./maintenance ./chunk ./gateway/ledger ./gateway/serve ./gateway/origin ./gateway/life
+race-core: PACKAGES = ./frontend/... ./rpc/... ./internal/... ./meta ./meta/remote ./cluster ./replica ./consensus ./node/... ./volume ./maintenance ./chunk ./gateway/ledger ./gateway/serve ./gateway/origin ./gateway/life
 race-core:
 	CGO_ENABLED=1 $(TEST) -race -short -skip '$(BULK_TESTS)' -timeout $(PATIENCE) $(TESTFLAGS) $(PACKAGES)
 
