@@ -280,9 +280,17 @@ func (k *cluster) readWriteOnce(t *testing.T) {
 	// The volume goes back to n2 only when the pod that lost it has gone.
 	k.pod("third", k.n2, "single", writer)
 	k.kubectl("delete", "pod", "new")
-	k.awaitEvent("pod/third", "has lost")
+	// The kubelet has one retry timer per volume, so the event may go to either pod each time.
+	refusals := func() int {
+		return strings.Count(k.kubectl("logs", "-n", "honeyant", "-l", "app=honeyant-csi-node", "--tail=-1"), "has lost")
+	}
+	before := refusals()
+	k.until("the driver to refuse again", func() bool { return refusals() > before })
 	refused := len(k.printed("old", "refused"))
 	k.until("more errors", func() bool { return len(k.printed("old", "refused")) > refused+10 })
+	if phase := k.kubectl("get", "pod", "third", "-o", "jsonpath={.status.phase}"); phase != "Pending" {
+		t.Errorf("the third pod is %s beside the one that lost the volume", phase)
+	}
 	k.kubectl("delete", "pod", "old")
 	k.awaitWrites("third")
 	k.kubectl("delete", "pod", "third")
