@@ -30,7 +30,7 @@ var layers = []struct {
 	{3, "consensus"}, {3, "cluster"}, {3, "replica"}, {3, "diskcache"}, {3, "linked"}, {3, "backup"}, {3, "internal/fence"}, {3, "internal/handover"},
 	{4, "volume"}, {4, "maintenance"}, {4, "advice"}, {4, "transfer"}, {4, "snapshot"}, {4, "trash"}, {4, "internal/nat"},
 	{5, "frontend"}, {5, "gateway"}, {5, "admin"}, {5, "alerts"}, {5, "vm"}, {5, "internal/door"},
-	{6, "node"}, {6, "doctor"}, {6, "fleet"}, {6, "internal/mounts"},
+	{6, "node"}, {6, "doctor"}, {6, "fleet"}, {6, "internal/mounts"}, {6, "internal/docker"},
 	{7, "internal/csi"}, {7, "internal/ociimage"},
 	{7, "clustertest"}, {7, "internal/testcolony"}, {7, "internal/strict"}, {7, "cmd"}, {7, "test"},
 }
@@ -44,6 +44,7 @@ var sideways = map[string]bool{
 	"gateway -> internal/door":         true, // the gateway is a client of the daemon
 	"internal/door -> admin":           true,
 	"node -> internal/failover":        true, // the leader keeps its board
+	"node -> internal/docker":          true, // a part of the node
 	"internal/guard -> internal/wait":  true,
 	"node -> internal/mounts":          true, // a part of the node
 }

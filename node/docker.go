@@ -6,7 +6,7 @@ import (
 	"os"
 
 	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/node/docker"
+	"github.com/honeyant/honeyant/internal/docker"
 )
 
 // dockerEnv turns the Docker driver off like the setting, if it is "off". Tests and the demo set
