@@ -37,7 +37,7 @@ func (n *Node) Members() ([]Member, error) {
 			m.Role = honeyant.RoleVoter
 		}
 		if m.Node == n.o.Self {
-			m.Match, _ = n.log.durable()
+			m.Match = n.end().index
 			m.Applied, m.LastContact, m.Healthy, m.CaughtUp = n.raft.AppliedIndex(), time.Now(), true, true
 		} else if q := n.progress.peers[m.Node]; q != nil && !q.at.IsZero() {
 			m.Match, m.Applied, m.LastContact = q.got.last, q.got.applied, q.at

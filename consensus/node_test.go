@@ -307,6 +307,26 @@ func TestSnapshotReachesASlowDisk(t *testing.T) {
 	})
 }
 
+// A snapshot that ends at the newest entry leaves its receiver with an empty log. In an idle colony
+// no entry follows.
+func TestSnapshotAloneCatchesUp(t *testing.T) {
+	inBubble(t, func(c *cluster) {
+		c.tune = func(o *consensus.Options) { o.Limits.LogTrailing = 1 }
+		c.found(1)
+		lead := c.leader().node
+		if err := lead.AddLearner(c.ctx(), 2); err != nil {
+			c.t.Fatal(err)
+		}
+		c.propose("last")
+		if err := lead.Snapshot(); err != nil {
+			c.t.Fatal(err)
+		}
+		c.start(2)
+		c.eventually("caught up", func() bool { return lead.CaughtUp(2) })
+		c.same([]string{"last"})
+	})
+}
+
 // Verify coalesces: many callers, few rounds, and none of them hangs.
 func TestVerifyMany(t *testing.T) {
 	inBubble(t, func(c *cluster) {

@@ -39,7 +39,7 @@ const reportResting = 1 << 63
 type report struct {
 	term     uint64 // the member's current term
 	asked    uint64 // it answers all requests up to this number
-	lastTerm uint64 // of the newest entry on stable storage
+	lastTerm uint64 // of the newest entry on stable storage, in the log or the snapshot
 	last     uint64
 	applied  uint64
 	resting  bool
@@ -229,7 +229,8 @@ func (r *reporter) report(resting bool) error {
 	// Read the request's number before the term, so that the term is not older than the request.
 	rep := report{asked: r.asked.Load(), resting: resting}
 	rep.term, rep.applied = r.p.n.raft.CurrentTerm(), r.p.n.raft.AppliedIndex()
-	rep.last, rep.lastTerm = r.p.n.log.durable()
+	end := r.p.n.end()
+	rep.last, rep.lastTerm = end.index, end.term
 	if err := r.conn.SetWriteDeadline(time.Now().Add(r.p.n.o.Timings.Network)); err != nil {
 		return err
 	}
