@@ -22,10 +22,12 @@ type tree struct {
 	*metatest.Bare
 	t   *testing.T
 	rng *rand.Rand
+	// replaced is the file that the last change renamed another over. It counts until it is reaped.
+	replaced meta.Amount
 }
 
 func newTree(t *testing.T, seed uint64) *tree {
-	w := &tree{metatest.NewBare(t, nil), t, rand.New(rand.NewPCG(seed, 1))}
+	w := &tree{Bare: metatest.NewBare(t, nil), t: t, rng: rand.New(rand.NewPCG(seed, 1))}
 	w.Env.Level = wire.Newest
 	return w
 }
@@ -93,7 +95,14 @@ func (w *tree) change(links bool) error {
 	if links {
 		ops = append(ops, &meta.Link{Volume: vol, Ino: e.Ino, Parent: dir, Name: name})
 	}
-	_, err := w.Do(ops[w.rng.IntN(len(ops))])
+	op := ops[w.rng.IntN(len(ops))]
+	w.replaced = meta.Amount{}
+	if rename, ok := op.(*meta.Rename); ok && !rename.Exchange {
+		if old, _, err := meta.Eval(w.DB, w.Env, &meta.Lookup{Volume: vol, Parent: dir, Name: name}); err == nil {
+			w.replaced = meta.Amount{Bytes: int64(old.(*meta.EntryReply).Attr.Size), Files: 1}
+		}
+	}
+	_, err := w.Do(op)
 	if errors.Is(err, honeyant.Corrupt) || errors.Is(err, honeyant.Internal) {
 		w.t.Fatal(err)
 	}
@@ -113,21 +122,24 @@ func (w *tree) reap() {
 }
 
 func seeds(t *testing.T, test func(w *tree, seed uint64)) {
-	n := 20
-	if testing.Short() {
-		n = 3
+	all := []uint64{
+		11616445479109352228, // removes the directory of a quota that still counts a hard link
+		11324183527173171847, // renames over a file in a full quota
 	}
-	for n := range n {
-		seed := rand.Uint64()
-		if n == 0 {
-			seed = 11616445479109352228 // removes the directory of a quota that still counts a hard link
-		}
+	n := 19
+	if testing.Short() {
+		n = 2
+	}
+	for range n {
+		all = append(all, rand.Uint64())
+	}
+	for _, seed := range all {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) { test(newTree(t, seed), seed) })
 	}
 }
 
 // Quotas come and go while the tree changes. Once recounted, each says what a walk finds, and no
-// change takes one beyond its limit.
+// change takes one beyond its limit by more than the file that it replaces.
 func TestQuotasMatchTheTree(t *testing.T) {
 	refused := 0
 	seeds(t, func(w *tree, seed uint64) {
@@ -148,7 +160,7 @@ func TestQuotasMatchTheTree(t *testing.T) {
 			}
 			for _, q := range own(w, &meta.GetQuotas{Volume: vol}).Quotas {
 				was := before.Quotas[slices.IndexFunc(before.Quotas, func(o meta.QuotaState) bool { return o.ID == q.ID })]
-				if !before.Counting && !links && !was.Free.Covers(q.Used.Minus(was.Used)) {
+				if !before.Counting && !links && !was.Free.Plus(w.replaced).Covers(q.Used.Minus(was.Used)) {
 					w.t.Fatalf("step %d: %+v became %+v", step, was, q)
 				}
 			}
