@@ -182,17 +182,23 @@ func (e remoteError) Unwrap() error { return e.error }
 
 // ask sends a request and waits at most limit for its reply.
 func (c *Client) ask(ctx context.Context, to hop, r *request, limit time.Duration) ([]byte, error) {
+	return c.begin(ctx, to, r, limit, false)()
+}
+
+// begin is the first half of ask: it sends the request, on a new connection if again is set. The
+// caller must call finish, which waits for the answer.
+func (c *Client) begin(ctx context.Context, to hop, r *request, limit time.Duration, again bool) (finish func() ([]byte, error)) {
 	p := c.peer(to.node)
-	for attempt := 0; ; attempt++ {
-		s, err := c.get(ctx, p, to.address, attempt > 0, c.o.Silence)
-		if err != nil {
-			c.gaveUp(ctx, p)
-			return nil, err
-		}
-		reused := s.used
-		stop := context.AfterFunc(ctx, func() { s.conn.Close() })
-		var answer []byte
-		if err = s.send(msgRequest, c.o.marshal(r.fields), c.o.Silence); err == nil {
+	s, err := c.get(ctx, p, to.address, again, c.o.Silence)
+	if err != nil {
+		c.gaveUp(ctx, p)
+		return failed(err)
+	}
+	reused := s.used
+	stop := context.AfterFunc(ctx, func() { s.conn.Close() })
+	err = s.send(msgRequest, c.o.marshal(r.fields), c.o.Silence)
+	return func() (answer []byte, _ error) {
+		if err == nil {
 			_, answer, err = c.await(s, p.node, newPatience(limit))
 		}
 		cut := !stop()
@@ -206,12 +212,17 @@ func (c *Client) ask(ctx context.Context, to hop, r *request, limit time.Duratio
 		case said:
 			p.answered(0)
 			return nil, remote.error
-		case reused && attempt == 0 && !isTimeout(err) && ctx.Err() == nil:
-			continue // the connection broke while it was idle
+		case reused && !again && !isTimeout(err) && ctx.Err() == nil:
+			return c.begin(ctx, to, r, limit, true)() // the connection broke while it was idle
 		}
 		c.gaveUp(ctx, p)
 		return nil, unavailable("replica.Ask", p.node, err)
 	}
+}
+
+// failed returns the finish of a request that was not sent.
+func failed(err error) func() ([]byte, error) {
+	return func() ([]byte, error) { return nil, err }
 }
 
 // gaveUp avoids the node for a while after a failure, unless the caller's context caused it.

@@ -3,7 +3,6 @@ package replica
 import (
 	"context"
 	"errors"
-	"sync"
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/chunk"
@@ -69,46 +68,42 @@ func (r *logReply) fields(c *wire.Codec) {
 }
 
 func (ls SyncLogs) read(ctx context.Context, r request) (reply logReply, err error) {
-	answer, err := ls.do(ctx, &r)
+	answer, err := ls.begin(ctx, &r)()
 	if err == nil {
 		err = wire.Receive(answer, reply.fields)
 	}
 	return reply, err
 }
 
-// onAll sends a request to the stores at the same time.
-func (ls SyncLogs) onAll(ctx context.Context, stores []honeyant.StoreID, r request) error {
-	errs := make([]error, len(stores))
-	var wg sync.WaitGroup
+// onAll sends a request to all of the stores, and then collects the answers. One goroutine does
+// that, because waking another would delay its request by a fifth of a commit.
+func (ls SyncLogs) onAll(ctx context.Context, stores []honeyant.StoreID, r request) (err error) {
+	finishes := make([]func() ([]byte, error), len(stores))
 	for i, store := range stores {
-		send := func() {
-			one := r
-			one.store = store
-			_, errs[i] = ls.do(ctx, &one)
-		}
-		if i == len(stores)-1 {
-			send()
-		} else {
-			wg.Go(send)
-		}
+		one := r
+		one.store = store
+		finishes[i] = ls.begin(ctx, &one)
 	}
-	wg.Wait()
-	return errors.Join(errs...)
+	for _, finish := range finishes {
+		_, failure := finish()
+		err = errors.Join(err, failure)
+	}
+	return err
 }
 
-// do runs a request. It does not wait beyond ctx for a local disk that hangs.
-func (ls SyncLogs) do(ctx context.Context, r *request) ([]byte, error) {
+// begin starts a request. finish does not wait beyond ctx for a local disk that hangs.
+func (ls SyncLogs) begin(ctx context.Context, r *request) (finish func() ([]byte, error)) {
 	c := ls.c
 	if err := c.stamp(r); err != nil {
-		return nil, err
+		return failed(err)
 	}
 	s, local := c.o.Local.Store(r.store)
 	if !local {
 		to, err := c.locate(r.store)
 		if err != nil {
-			return nil, err
+			return failed(err)
 		}
-		return c.ask(ctx, to, r, c.o.Patience)
+		return c.begin(ctx, to, r, c.o.Patience, false)
 	}
 	var answer []byte
 	done := make(chan error, 1)
@@ -119,11 +114,13 @@ func (ls SyncLogs) do(ctx context.Context, r *request) ([]byte, error) {
 		}
 		done <- err
 	})
-	select {
-	case err := <-done:
-		return answer, err
-	case <-ctx.Done():
-		return nil, unavailable("replica.SyncLog", c.o.Self, ctx.Err())
+	return func() ([]byte, error) {
+		select {
+		case err := <-done:
+			return answer, err
+		case <-ctx.Done():
+			return nil, unavailable("replica.SyncLog", c.o.Self, ctx.Err())
+		}
 	}
 }
 
