@@ -27,6 +27,9 @@ const (
 	logSeal   = 64 // at least what encryption adds to a record
 )
 
+// logZeros extend a log ahead of its records.
+var logZeros [128 << 10]byte
+
 // LogSpace returns how many bytes of a log a record of n bytes takes.
 func LogSpace(n int) int { return (logHead + logSeal + n + sectorSize - 1) &^ (sectorSize - 1) }
 
@@ -43,11 +46,12 @@ type SyncLogs struct {
 
 // syncLog is a log that takes records.
 type syncLog struct {
-	turn turn.Turn // held across I/O; guards what follows
-	file disk.File // nil once it is sealed
-	last uint64
-	end  int
-	buf  []byte
+	turn   turn.Turn // held across I/O; guards what follows
+	file   disk.File // nil once it is sealed
+	last   uint64
+	end    int
+	filled int // the file's size
+	buf    []byte
 }
 
 // SyncLogs returns the store's sync logs.
@@ -131,6 +135,13 @@ func (l *syncLog) write(id honeyant.ChunkID, seq uint64, at, size int, body []by
 	binary.BigEndian.PutUint32(b, logCRC(id, b[4:end]))
 	if _, err := l.file.WriteAt(b, int64(at)); err != nil {
 		return err
+	}
+	if end := at + size; end > l.filled {
+		// Later records then overwrite blocks, which spares the file system's journal (decision 0022).
+		l.filled = min(end+len(logZeros), MaxLogSize)
+		if _, err := l.file.WriteAt(logZeros[:l.filled-end], int64(end)); err != nil {
+			return err
+		}
 	}
 	return l.file.Sync()
 }

@@ -90,3 +90,16 @@ func TestSyncLogRefuses(t *testing.T) {
 	want("no room for two", tight.Create(idOf(2)), honeyant.NoSpace)
 	want("a small store", open(t, disk.NewMemory(0), chunk.Options{Capacity: 8 << 20}).SyncLogs().Create(id), honeyant.NoSpace)
 }
+
+func BenchmarkSyncLogAppend(b *testing.B) {
+	logs, record := openDir(b, b.TempDir()).SyncLogs(), content(1, 8<<10)
+	if err := logs.Create(idOf(1)); err != nil {
+		b.Fatal(err)
+	}
+	b.SetBytes(int64(len(record)))
+	for seq := uint64(1); b.Loop(); seq++ {
+		if err := logs.Append(idOf(1), seq, seq%256 == 0, record); err != nil {
+			b.Fatal(err)
+		}
+	}
+}
