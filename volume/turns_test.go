@@ -3,6 +3,7 @@ package volume_test
 import (
 	"encoding/binary"
 	"errors"
+	"fmt"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -166,5 +167,58 @@ func TestPathIsNotTaken(t *testing.T) {
 			}
 			time.Sleep(10 * time.Millisecond)
 		}
+	})
+}
+
+// A machine that makes one file whenever another has seen the last does not wait for further
+// changes. One that makes many takes whole turns again.
+func TestSingleChangesEndTheirTurnAtOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := volumetest.NewCluster(t, 3, 1<<30)
+		c.SlowCommits(time.Millisecond)
+		writer, _ := c.OpenLeased(t, nil)
+		reader, _ := c.OpenLeased(t, nil)
+		put := func(name string) { // without O_EXCL, which would wait for the leader
+			_, f, err := writer.Create(bg, volume.NewNode{Parent: honeyant.RootIno, Name: name, Mode: 0o644}, readWrite, false)
+			if err != nil {
+				t.Fatal(err)
+			}
+			closeFile(t, f)
+			time.Sleep(100 * time.Microsecond)
+		}
+		see := func(name string) time.Duration {
+			began := time.Now()
+			if _, err := reader.Lookup(bg, honeyant.RootIno, name); err != nil {
+				t.Error(err)
+			}
+			return time.Since(began)
+		}
+		var took []time.Duration
+		for n := range 20 {
+			put(fmt.Sprint("first", n)) // in fake time, this has the time of the grant
+			put(fmt.Sprint("single", n))
+			took = append(took, see(fmt.Sprint("single", n)))
+			time.Sleep(100 * time.Microsecond)
+		}
+		if slices.Max(took[10:]) > 3*time.Millisecond {
+			t.Errorf("the other machine waited %v", took)
+		}
+		var done atomic.Bool
+		var looking sync.WaitGroup
+		looking.Go(func() {
+			for !done.Load() {
+				see("single0")
+				time.Sleep(350 * time.Microsecond)
+			}
+		})
+		began := time.Now()
+		for n := range 500 {
+			put(fmt.Sprint("many", n))
+		}
+		if took := time.Since(began); took > 100*time.Millisecond {
+			t.Errorf("500 files took %v", took)
+		}
+		done.Store(true)
+		looking.Wait()
 	})
 }

@@ -48,6 +48,11 @@ func (rt *returner) returnIdle(s *session.Session, files []meta.OpenFile) (busy 
 				delete(rt.turns.withFiles, f.Ino)
 			}
 			rt.turns.note(f.Ino, changed)
+			if rt.held.shadow.IsDir(f.Ino) && !changed.IsZero() && changed.Before(since) {
+				rt.turns.brief[f.Ino]++
+			} else {
+				delete(rt.turns.brief, f.Ino)
+			}
 			delete(rt.turns.recalled, f.Ino)
 		}
 	}
@@ -79,6 +84,9 @@ func (rt *returner) inTurn(ino honeyant.Ino) bool {
 		if other >= ino {
 			return true
 		}
+	}
+	if rt.turns.brief[ino] >= briefTurns && changed.After(granted) {
+		return false
 	}
 	turn := min(max(turnParts*(rt.turns.handOver+rt.turns.fetch), turnLeast), turnMost)
 	if rt.turns.locking(ino) {

@@ -280,6 +280,9 @@ func (tk *taker) missingForOp(s *session.Session, op meta.Op) (l missingLease, o
 	}
 	for i, n := range namedBy(op) {
 		if !tk.held.shadow.Has(n.ino) || n.name != "" && !tk.held.shadow.Holds(n.ino) {
+			if tk.held.returning[n.ino] > 0 {
+				delete(tk.turns.brief, n.ino) // the turn ended too early
+			}
 			if tk.turns.isRare(n.ino) && (n.name == "" || tk.used.leaveToLeader(n.ino)) {
 				return missingLease{}, false
 			}

@@ -22,9 +22,11 @@ type turns struct {
 	appended map[honeyant.Ino]appendUse
 	// withFiles has the contested inodes that the last turn changed; true if it needed their files.
 	withFiles map[honeyant.Ino]bool
-	granted   time.Time     // when the last lease was granted
-	handOver  time.Duration // moving average of the time to return leases
-	fetch     time.Duration // estimated time to fetch this turn's records
+	// brief counts, for each directory, the turns in a row that made no change after their recall.
+	brief    map[honeyant.Ino]int
+	granted  time.Time     // when the last lease was granted
+	handOver time.Duration // moving average of the time to return leases
+	fetch    time.Duration // estimated time to fetch this turn's records
 }
 
 // lockUse is the last time that a file was locked or unlocked.
@@ -73,6 +75,8 @@ const (
 	// turnIdle is the pause in changes that ends a turn early, or half a handover if that is
 	// longer.
 	turnIdle = 4 * time.Millisecond
+	// briefTurns in a row show that changes come singly. Further turns do not wait for a pause.
+	briefTurns = 3
 	// rareChange is the pause after which a change to a contested inode goes to the leader. Taking
 	// the lease from others would cost more.
 	rareChange = 250 * time.Millisecond
@@ -86,6 +90,7 @@ func newTurns() turns {
 	return turns{
 		contested: map[honeyant.Ino]time.Time{}, recalled: map[honeyant.Ino]time.Time{},
 		appended: map[honeyant.Ino]appendUse{}, locked: map[honeyant.Ino]lockUse{}, withFiles: map[honeyant.Ino]bool{},
+		brief: map[honeyant.Ino]int{},
 	}
 }
 
@@ -131,6 +136,7 @@ func (t *turns) note(ino honeyant.Ino, changed time.Time) {
 	if len(t.contested) >= maxContested {
 		clear(t.contested)
 		clear(t.withFiles)
+		clear(t.brief)
 	}
 	if !changed.Before(t.contested[ino]) {
 		t.contested[ino] = changed
