@@ -125,7 +125,7 @@ def sharing(m, args):
 
 
 def fault(kind, args, action, metadata):
-    with Machines() as m:
+    with Machines(memory=kind.memory) as m:
         leader = start(kind, m, args).metadata_node()
         victim = leader if metadata else next(node for node in reversed(STORAGE) if node != leader)
         timer = threading.Timer(1, action, (m, victim))
@@ -146,7 +146,7 @@ def child(args):
         for row, how in FAULTS.items():
             report('faults', row, lambda: fault(kind, args, *how))
         return
-    with Machines() as m:
+    with Machines(memory=kind.memory) as m:
         system = start(kind, m, args)
         if kind.shared:
             system.mount('n1')

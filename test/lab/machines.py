@@ -108,8 +108,8 @@ class Colony(contextlib.ExitStack):
 class Machines(Colony):
     """The four machines. Call isolate first: their namespaces get short names, the bridge's is switch."""
 
-    def __init__(self, capacity: str = '7GiB') -> None:
-        super().__init__(Machines=len(STORAGE), Clients=1, Namespaces=True, Subnet=SUBNET, DiskMiB=8192, Memory='384MiB', Capacity=capacity)
+    def __init__(self, capacity: str = '7GiB', memory: str = '384MiB') -> None:
+        super().__init__(Machines=len(STORAGE), Clients=1, Namespaces=True, Subnet=SUBNET, DiskMiB=8192, Memory=memory, Capacity=capacity)
 
     def __enter__(self) -> 'Machines':
         super().__enter__()

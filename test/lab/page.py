@@ -38,13 +38,15 @@ SHARED = '--systems honeyant,moosefs,glusterfs'
 COSTS = 'test/on-colony.sh python3 -B test/lab/costs.py --tables'
 STORAGE = 'unshare --net --pid --kill-child --mount-proc python3 -B test/lab/storage.py'
 PARTS = {
-    'peers': Part(520, 'MooseFS GlusterFS SeaweedFS', f'{LAB} --tables speed --passes 3 --seconds 2', SMALL),
+    'peers': Part(620, 'MooseFS GlusterFS SeaweedFS',
+                  f'{LAB} --tables speed --passes 3 --seconds 2 --systems honeyant,honeyant-96mib,moosefs,glusterfs,seaweedfs,ext4,ceiling', SMALL),
     'commits': Part(600, 'MooseFS GlusterFS PostgreSQL',
                     f'{LAB} --tables commits --passes 3 --systems honeyant,moosefs-sync,glusterfs,ext4,ceiling', SMALL),
     'sharing': Part(210, 'MooseFS GlusterFS', f'{LAB} --tables sharing --passes 3 {SHARED}', SMALL),
     'faults': Part(90, 'MooseFS GlusterFS SeaweedFS', f'{LAB} --tables faults {SHARED},seaweedfs', '--patience 3'),
     'programs': Part(60, '', f'{COSTS} programs', '--sources 50'),
     'databases': Part(70, 'PostgreSQL', f"{COSTS} postgres && HONEYANT_SETTING='lazy_mtime = true' {COSTS} postgres"),
+    'aged': Part(900, '', 'test/on-colony.sh python3 -B test/lab/aged.py', '--commits 2000 --mib 8'),
     'idle': Part(65, '', f'{COSTS} idle'),
     'gateway': Part(90, 'Caddy nginx HAProxy', 'python3 -B test/gateway/sidebyside.py --no-faults --seconds 1', '--rounds 1'),
     'doors': Part(90, 'versitygw rclone OpenSSH', 'test/on-colony.sh test/doors/speed.sh'),

@@ -13,6 +13,7 @@ class System:
     version_flag = '--version'
     install = ''      # how to get them
     shared = True     # it runs on several machines
+    memory = '384MiB'  # Honeyant's cap on each machine
     sharing = True    # it can run the rows of test/sharing
 
     def __init__(self, machines):
@@ -77,6 +78,11 @@ class Honeyant(System):
 
     def metadata_node(self):
         return next(n['name'] for n in self.nodes() if n['leader'])
+
+
+class HoneyantSmall(Honeyant):
+    """The default cap on a machine of 512 MB."""
+    name, memory = 'Honeyant-96MiB', '96MiB'
 
 
 class HoneyantURing(Honeyant):
@@ -196,4 +202,4 @@ class CeilingURing(Ceiling):
     name, transport = 'ceiling-uring', 'uring'
 
 
-ALL = {s.name.lower(): s for s in (Honeyant, HoneyantURing, MooseFS, MooseFSSync, GlusterFS, SeaweedFS, Local, Ceiling, CeilingURing)}
+ALL = {s.name.lower(): s for s in (Honeyant, HoneyantSmall, HoneyantURing, MooseFS, MooseFSSync, GlusterFS, SeaweedFS, Local, Ceiling, CeilingURing)}
