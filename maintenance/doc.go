@@ -1,9 +1,9 @@
 // Package maintenance is how the colony looks after itself: background jobs on the metadata leader
 // that re-create lost replicas (heal), empty stores (drain), drop surplus and damaged copies, fill
 // new machines (balance), delete what no file refers to any more (reclaim), rewrite chunks of which
-// little is used (repack), take stock of the stores (inventory) and read everything now and then
-// (scrub), move idle chunks to a bucket (tier), check and clean buckets (bucket), and make far
-// copies (far) and measure how far behind they are (lag).
+// little is used (repack) and fragmented files (defrag), take stock of the stores (inventory) and
+// read everything now and then (scrub), move idle chunks to a bucket (tier), check and clean
+// buckets (bucket), and make far copies (far) and measure how far behind they are (lag).
 //
 // Each job is a named, paced worker. Nothing is decided on an opinion: each step that adds or
 // removes a replica is a committed operation of package meta that is refused if the state has
@@ -22,7 +22,8 @@
 //	    draining ones are replaced.
 //	J6  A chunk that is mostly unused is rewritten by storing what is used as a new chunk, on as many
 //	    nodes as its policy wants and read back there, and then moving the extents, each by
-//	    compare-and-swap. The old one dies with its last extent, and goes like any dead one. [13]
+//	    compare-and-swap. The old one dies with its last extent, and goes like any dead one.
+//	    The fragments of a file are rewritten in the same way, and then merged. [13]
 //	J7  Balancing moves a chunk as J1 says, never while anything is to be healed, and leaves it in as many
 //	    zones as before.
 //	J8  An object leaves a bucket only once the bucket holds a backup that does not need it.

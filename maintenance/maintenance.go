@@ -58,6 +58,7 @@ type Options struct {
 	// Points makes recovery points; nil: no far copies are made.
 	Points *backup.Maker
 	// Changes is a number that changes whenever a file does. It must be set with Points.
+	// nil: no file is defragmented.
 	Changes func() uint64
 	Volume  honeyant.VolumeID
 	Log     *slog.Logger
@@ -111,6 +112,7 @@ type Service struct {
 	heal      *healer
 	reclaim   *reclaimer
 	repack    *repacker
+	defrag    *defragmenter
 	inventory *inventory
 	scrub     *scrubber
 	balance   *balancer
@@ -169,7 +171,8 @@ func Start(ctx context.Context, o Options) (*Service, error) {
 	s.group.Steer = o.Steer
 	s.heal = newHealer(s)
 	s.reclaim = &reclaimer{s: s, seen: newSightings[deadChunk](reclaimKept)}
-	s.repack = &repacker{s: s, seen: newSightings[sparse](repackKept)}
+	s.repack = &repacker{packWriter: packWriter{s: s}, seen: newSightings[sparse](repackKept)}
+	s.defrag = &defragmenter{packWriter: packWriter{s: s}}
 	s.inventory = &inventory{s: s, quarantine: map[suspect]time.Time{}}
 	s.scrub = &scrubber{s: s}
 	s.balance = &balancer{s: s}
@@ -184,6 +187,7 @@ func Start(ctx context.Context, o Options) (*Service, error) {
 		{Name: "heal", Every: time.Second, Run: s.heal.step},
 		{Name: "reclaim", Every: 5 * time.Second, Pace: 0.2, Run: s.reclaim.step},
 		{Name: "repack", Every: 15 * time.Second, Pace: 4, Run: s.repack.step},
+		{Name: "defrag", Every: time.Minute, Delay: time.Minute, Pace: 4, Run: s.defrag.step},
 		{Name: "inventory", Every: s.o.InventoryEvery, Delay: min(time.Minute, s.o.InventoryEvery), Pace: 1, Run: s.inventory.step},
 		{Name: "balance", Every: 10 * time.Second, Pace: 4, Run: s.balance.step},
 		{Name: "tier", Every: time.Hour, Pace: 1, Run: s.tier.step},
@@ -242,7 +246,9 @@ func (s *Service) ScrubNow(ctx context.Context) error {
 }
 
 // writing reports whether a chunk is being written here, so that metadata may list it soon.
-func (s *Service) writing(id honeyant.ChunkID) bool { return s.repack.busy(id) || s.replay.busy(id) }
+func (s *Service) writing(id honeyant.ChunkID) bool {
+	return s.repack.busy(id) || s.defrag.busy(id) || s.replay.busy(id)
+}
 
 // step bounds one piece of work on a chunk.
 func (s *Service) step(ctx context.Context) (context.Context, context.CancelFunc) {

@@ -2,7 +2,7 @@ package maintenance
 
 import (
 	"context"
-	"sync"
+	"slices"
 	"time"
 
 	"github.com/honeyant/honeyant"
@@ -27,12 +27,8 @@ type Data interface {
 // places. It keeps nothing that must last: the metadata list what is sparse, and a rewrite that was
 // broken off leaves a chunk that nobody lists.
 type repacker struct {
-	s    *Service
+	packWriter
 	seen *sightings[sparse]
-	ids  chunkIDs
-
-	mu      sync.Mutex       // guards writing
-	writing honeyant.ChunkID // in progress: stores may hold it, metadata do not list it yet
 }
 
 // sparse is what is noted of a chunk that is worth a rewrite.
@@ -71,8 +67,12 @@ func (r *repacker) step(ctx context.Context, p *worker.Pace) (bool, error) {
 	if err != nil || len(due) == 0 {
 		return false, err
 	}
-	if due, err = r.settled(ctx, due); err != nil || len(due) == 0 {
+	unsettled, err := r.s.unsettled(ctx)
+	if err != nil {
 		return false, err
+	}
+	if due = slices.DeleteFunc(due, func(c meta.ChunkInfo) bool { return unsettled(c.ID) }); len(due) == 0 {
+		return false, nil
 	}
 	batch := []meta.ChunkInfo{due[0]}
 	for _, c := range due[1:] { // what shares a chunk has one policy
@@ -125,22 +125,6 @@ func (r *repacker) look(ctx context.Context, m *honeyant.Map) (due []meta.ChunkI
 	return due, nil
 }
 
-// settled leaves out chunks to which their writer may still add extents: one that was moved away
-// from would be dead by then, and the commit refused (rule 10).
-func (r *repacker) settled(ctx context.Context, due []meta.ChunkInfo) ([]meta.ChunkInfo, error) {
-	live, _, err := r.s.inventory.liveSessions(ctx)
-	if err != nil {
-		return nil, err
-	}
-	kept := due[:0]
-	for _, c := range due {
-		if lowWater, alive := live[c.ID.Session()]; !alive || c.ID.Counter() < lowWater {
-			kept = append(kept, c)
-		}
-	}
-	return kept, nil
-}
-
 // rest lets a chunk alone for a while, longer each time.
 func (r *repacker) rest(id honeyant.ChunkID) {
 	if one := r.seen.of[id]; one != nil {
@@ -148,40 +132,4 @@ func (r *repacker) rest(id honeyant.ChunkID) {
 		n.wait = wait.Next(n.wait, repackRestFirst, repackRestMost)
 		n.rest = time.Now().Add(n.wait)
 	}
-}
-
-// busy reports whether a chunk is being written here, so that metadata may list it soon.
-func (r *repacker) busy(id honeyant.ChunkID) bool {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return id == r.writing
-}
-
-func (r *repacker) setWriting(id honeyant.ChunkID) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.writing = id
-}
-
-// chunkIDs hands out IDs of new chunks, under the number of a session that is over: what stores
-// then hold and metadata do not list belongs to nobody who may still commit it (rule 10).
-type chunkIDs struct {
-	session     honeyant.SessionID
-	incarnation uint32
-	next        uint64
-}
-
-func (g *chunkIDs) new(ctx context.Context, m meta.Doer) (honeyant.ChunkID, error) {
-	if g.session == 0 {
-		s, err := meta.Do(ctx, m, &meta.OpenSession{Name: "the leader's own chunks"})
-		if err != nil {
-			return honeyant.ChunkID{}, err
-		}
-		if _, err := meta.Do(ctx, m, &meta.CloseSession{Session: s.Session}); err != nil {
-			return honeyant.ChunkID{}, err
-		}
-		g.session, g.incarnation = s.Session, s.Incarnation
-	}
-	g.next++
-	return honeyant.NewChunkID(g.incarnation, g.session, g.next), nil
 }

@@ -4,28 +4,16 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
-	"math/rand/v2"
 	"slices"
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/worker"
 	"github.com/honeyant/honeyant/meta"
-	"github.com/honeyant/honeyant/placement"
 )
 
 // repackSize bounds a new chunk and the memory for it: what is used of one sparse chunk always
 // fits.
 const repackSize = honeyant.ChunkSize / 2
-
-// newPack is a chunk that is being put together.
-type newPack struct {
-	policy   honeyant.Policy
-	policyAt honeyant.Ino
-	data     []byte
-	moves    []meta.Move
-	from     []meta.ChunkInfo // whose bytes it has
-}
 
 // rewrite moves what is used of chunks, which have one policy, and tells how many are empty now.
 func (r *repacker) rewrite(ctx context.Context, p *worker.Pace, m *honeyant.Map, batch []meta.ChunkInfo) (done int, err error) {
@@ -187,84 +175,4 @@ func (r *repacker) finish(ctx context.Context, m *honeyant.Map, pack *newPack) (
 		}
 	})
 	return emptied, nil
-}
-
-// move is one rewrite: the new chunk on the disks of as many nodes as the policy wants and read
-// back there, then the extents, each compared and swapped by itself. Until then the old chunks are
-// as they were, and afterwards they stay for DeadDelay: a crash anywhere in between loses nothing.
-func (r *repacker) move(ctx context.Context, m *honeyant.Map, pack *newPack) (moved int, err error) {
-	ctx, cancel := r.s.step(ctx)
-	defer cancel()
-	id, err := r.ids.new(ctx, r.s.o.Meta)
-	if err != nil {
-		return 0, err
-	}
-	r.setWriting(id)
-	defer r.setWriting(honeyant.ChunkID{})
-	ref, err := r.put(ctx, m, pack, id)
-	if err != nil {
-		return 0, errors.Join(err, r.giveUp(ctx, ref))
-	}
-	for left := pack.moves; len(left) > 0; {
-		n := min(len(left), meta.MaxMoves)
-		reply, err := meta.Do(ctx, r.s.o.Meta, &meta.Repack{Volume: r.s.o.Volume, Chunk: ref, PolicyAt: pack.policyAt, Moves: left[:n]})
-		switch {
-		case errors.Is(err, honeyant.Stale) && len(left) < len(pack.moves):
-			return moved, nil // all that was moved has been deleted, and the new chunk with it
-		case errors.Is(err, honeyant.Conflict) || errors.Is(err, honeyant.NoSpace):
-			if len(left) == len(pack.moves) { // refused for certain: the chunk is nobody's, and never will be anybody's
-				err = errors.Join(err, r.giveUp(ctx, ref))
-			}
-			return moved, err
-		case err != nil: // it may be listed: then it lives; or not: then the inventory finds it
-			return moved, err
-		}
-		moved += int(reply.Moved)
-		left = left[n:]
-	}
-	return moved, nil
-}
-
-// put stores the pack, and reads it back.
-func (r *repacker) put(ctx context.Context, m *honeyant.Map, pack *newPack, id honeyant.ChunkID) (honeyant.ChunkRef, error) {
-	copies := pack.policy.On(m).Copies
-	o := placement.Options{Size: int64(len(pack.data)), Rand: rand.Uint64}
-	targets, err := placement.Choose(m, pack.policy, copies, o)
-	if err == nil && len(targets) < copies {
-		err = honeyant.E("maintenance.repack", honeyant.NoSpace, "", fmt.Errorf("%d copies are wanted, and %d machines are up and have room", copies, len(targets)))
-	}
-	if err != nil {
-		return honeyant.ChunkRef{}, err
-	}
-	ref, err := r.s.o.Data.Write(ctx, id, pack.data, targets, nil)
-	if err != nil {
-		return ref, err
-	}
-	if len(ref.Replicas) < copies {
-		return ref, honeyant.E("maintenance.repack", honeyant.Unavailable, id.String(), fmt.Errorf("%d of %d stores took it", len(ref.Replicas), copies))
-	}
-	for _, rep := range ref.Replicas {
-		sum, err := r.s.o.Chunks.Verify(ctx, rep.Store, id, rep.Generation)
-		if err == nil && sum != ref.Sum {
-			err = honeyant.E("maintenance.repack", honeyant.Corrupt, id.String(), fmt.Errorf("%v has sum %v, not %v", rep.Store, sum, ref.Sum))
-		}
-		if err != nil {
-			return ref, err
-		}
-	}
-	return ref, nil
-}
-
-// giveUp deletes the replicas of a chunk that will never be listed; what cannot be reached the
-// inventory finds.
-func (r *repacker) giveUp(ctx context.Context, ref honeyant.ChunkRef) error {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), giveUpTimeout)
-	defer cancel()
-	var errs []error
-	for _, rep := range ref.Replicas {
-		if err := r.s.o.Chunks.Delete(ctx, rep.Store, ref.ID, rep.Generation); err != nil {
-			errs = append(errs, err)
-		}
-	}
-	return errors.Join(errs...)
 }

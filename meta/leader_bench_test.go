@@ -119,3 +119,20 @@ func BenchmarkLeaderLookup(b *testing.B) {
 	}
 	run(b, l, s, func(i int64) meta.Op { return lookup(fmt.Sprint("file", i%files)) })
 }
+
+// The scan that the job defrag repeats while files change.
+func BenchmarkLeaderFindFragments(b *testing.B) {
+	l, s := benchLeader(b)
+	const extents = 8000
+	ino := mustDo(b, l.Direct(), create("file")).Attr.Ino
+	for i := range uint64(extents) {
+		id := honeyant.NewChunkID(1, s, 1+i)
+		mustDo(b, l.Direct(), &meta.Commit{Volume: 1, Ino: ino,
+			Chunks:  []honeyant.ChunkRef{{ID: id, Sum: honeyant.ChunkSum{Length: honeyant.ChunkSize}, Replicas: []honeyant.Replica{{Store: 1, Generation: 1}}}},
+			Extents: []honeyant.Extent{{Offset: i * honeyant.ChunkSize, Length: honeyant.ChunkSize, Chunk: id}}})
+	}
+	for b.Loop() {
+		mustDo(b, l.Direct(), &meta.FindFragments{Volume: 1})
+	}
+	b.ReportMetric(float64(b.N)*extents/b.Elapsed().Seconds(), "extents/s")
+}

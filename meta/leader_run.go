@@ -200,13 +200,23 @@ func (t *leadership) endSuspect(id honeyant.SessionID) bool {
 	return true
 }
 
+// lowWaterOf returns the mark that an operation carries, or 0 (rule 10).
+func lowWaterOf(op Op) uint64 {
+	switch op := op.(type) {
+	case *Commit:
+		return op.LowWater
+	case *Flush:
+		return op.LowWater
+	case *EndLog:
+		return op.LowWater
+	}
+	return 0
+}
+
 // keep stores a change's reply in its slot, in the same batch as the change (M4).
 func (t *leadership) keep(s *session, call *Call, rec *slotRecord, ev *evaluated) {
-	if commit, ok := call.Op.(*Commit); ok && !rec.Failed {
-		s.lowWater = max(s.lowWater, commit.LowWater)
-	}
-	if flush, ok := call.Op.(*Flush); ok && !rec.Failed {
-		s.lowWater = max(s.lowWater, flush.LowWater)
+	if !rec.Failed {
+		s.lowWater = max(s.lowWater, lowWaterOf(call.Op))
 	}
 	rec.LowWater = s.lowWater
 	ev.changes.Put(record.SlotKey(s.id, call.Slot), ev.tx.Level.Marshal(rec.fields))

@@ -74,6 +74,8 @@ type EndLog struct {
 	// Lost abandons the log: the session has dropped the bytes, and waits for the replay like any
 	// other. The file gets a new version. Otherwise all records are committed.
 	Lost bool
+	// LowWater is as in Commit. It releases the last commit's chunks for defragmenting.
+	LowWater uint64
 }
 
 // Code implements Op.
@@ -87,6 +89,7 @@ func (o *EndLog) Fields(c *wire.Codec) {
 	wire.Uint(c, &o.Ino)
 	wire.Chunk(c, &o.Log)
 	c.Bool(&o.Lost)
+	wire.Uint(c, &o.LowWater)
 }
 
 func (o *EndLog) eval(tx *Tx) (Reply, error) {

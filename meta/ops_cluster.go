@@ -34,5 +34,7 @@ func clusterOps() []entry {
 		of(func() *ListIntents { return new(ListIntents) }),
 		of(func() *FindExtents { return new(FindExtents) }),
 		of(func() *Repack { return new(Repack) }),
+		of(func() *FindFragments { return new(FindFragments) }),
+		of(func() *MergeExtents { return new(MergeExtents) }),
 	}
 }

@@ -50,7 +50,8 @@ const (
 	CodeReleaseOwner
 	CodeMarkTree
 	CodeEndLog
-	CodeReplayLog // leader: commit what a sync log holds
+	CodeReplayLog    // leader: commit what a sync log holds
+	CodeMergeExtents // leader: join extents that continue each other
 )
 
 // Changes of the cluster.
@@ -112,6 +113,7 @@ const (
 	CodeTrashRoom
 	CodeGetOwner
 	CodeListOwners
+	CodeFindFragments // leader: scan with a cursor for ranges of many small extents
 )
 
 // String returns the operation's name.

@@ -276,7 +276,7 @@ func (ls *syncLogs) close(in *inode, l *syncLog) (records int) {
 func (ls *syncLogs) tellClosed(in *inode, l *syncLog) error {
 	ctx, cancel := ls.o.within(ls.bg.ctx)
 	defer cancel()
-	_, err := l.session.Meta.Do(ctx, &meta.EndLog{Volume: ls.o.Volume, Ino: in.ino, Log: l.id})
+	_, err := l.session.Meta.Do(ctx, &meta.EndLog{Volume: ls.o.Volume, Ino: in.ino, Log: l.id, LowWater: l.session.Chunks.LowWater()})
 	return err
 }
 

@@ -40,7 +40,7 @@ func newWorker(o *options) *cobra.Command {
 			return nil
 		},
 	})
-	for _, verb := range []struct{ use, short string }{{"pause", "Pause a job until it is resumed"}, {"resume", "Resume a job"}} {
+	for _, verb := range []struct{ use, short string }{{"pause", "Pause a job until it is resumed"}, {"resume", "Resume a job, and let it look for work now"}} {
 		c.AddCommand(&cobra.Command{
 			Use: verb.use + " NAME", Short: verb.short, Args: cobra.ExactArgs(1),
 			Example: "  honeyant worker " + verb.use + " heal",

@@ -52,7 +52,8 @@ func (h *history) repack() error {
 		}
 		moves = moves[n:]
 	}
-	return nil
+	_, err = ask(h, &meta.MergeExtents{Volume: h.Volume, Data: found[h.rng.IntN(len(found))].Data, To: uint64(honeyant.MaxFileSize)})
+	return err
 }
 
 // find lists the extents of chunks, in pages of random length.
@@ -74,9 +75,11 @@ func (h *history) find(chunks []honeyant.ChunkID) (found []meta.PlacedExtent, er
 // lay concatenates the bytes of extents into a new chunk. Bytes that extents share are copied once
 // for each.
 func (h *history) lay(found []meta.PlacedExtent, chunks []honeyant.ChunkID) (moves []meta.Move, bytes []byte) {
-	slices.SortFunc(found, func(a, b meta.PlacedExtent) int {
-		return cmp.Or(cmp.Compare(slices.Index(chunks, a.Chunk), slices.Index(chunks, b.Chunk)), cmp.Compare(a.ChunkOffset, b.ChunkOffset))
-	})
+	if h.chance(2) { // otherwise in the order of the files, so that they can be merged
+		slices.SortFunc(found, func(a, b meta.PlacedExtent) int {
+			return cmp.Or(cmp.Compare(slices.Index(chunks, a.Chunk), slices.Index(chunks, b.Chunk)), cmp.Compare(a.ChunkOffset, b.ChunkOffset))
+		})
+	}
 	for _, e := range found {
 		moves = append(moves, meta.Move{PlacedExtent: e, To: uint32(len(bytes))})
 		bytes = append(bytes, h.m.chunks[e.Chunk][e.ChunkOffset:e.ChunkOffset+e.Length]...)

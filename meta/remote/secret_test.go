@@ -20,6 +20,7 @@ func TestSecretSettingsStay(t *testing.T) {
 			&meta.GetSetting{Name: meta.SettingSecret + "x"},
 			&meta.PutSetting{Name: meta.SettingSecret + "x", Value: []byte("mine")},
 			&meta.ReplayLog{},
+			&meta.MergeExtents{},
 			&meta.Repack{Volume: honeyant.MainVolume}, // only the leader runs it
 		} {
 			if _, err := admin.Do(t.Context(), op); !errors.Is(err, honeyant.NotPermitted) {

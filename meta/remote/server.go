@@ -141,7 +141,8 @@ func (s *server) do(ctx context.Context, l *meta.Leader, peer honeyant.NodeID, g
 		}
 	case *meta.Reap, *meta.Retag, *meta.CloneEntries, *meta.Follow, *meta.Bootstrap, *meta.RaiseIncarnation, *meta.SkipNumbers,
 		*meta.Repack, *meta.Recount, *meta.EnableTrash, *meta.ShowTrash, *meta.PurgeTrash, *meta.Undelete, *meta.Carry,
-		*meta.OpenView, *meta.AddMembers, *meta.PublishView, *meta.DropView, *meta.SweepViews, *meta.ReplayLog:
+		*meta.OpenView, *meta.AddMembers, *meta.PublishView, *meta.DropView, *meta.SweepViews, *meta.ReplayLog,
+		*meta.FindFragments, *meta.MergeExtents:
 		return nil, honeyant.E("remote.Serve", honeyant.NotPermitted, op.Code().String(), fmt.Errorf("the leader does it by itself"))
 	}
 	r.call.Op = op

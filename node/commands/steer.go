@@ -57,7 +57,15 @@ func (wc *workerCommands) pauseWorker(ctx context.Context, req WorkerRequest) (a
 }
 
 func (wc *workerCommands) resumeWorker(ctx context.Context, req WorkerRequest) (admin.None, error) {
-	return wc.setJob(ctx, req.Name, pausedSetting, "")
+	none, err := wc.setJob(ctx, req.Name, pausedSetting, "")
+	if err != nil {
+		return none, err
+	}
+	s, err := jobsOf(wc.leading)
+	if err != nil {
+		return none, err
+	}
+	return none, s.Workers().Wake(req.Name)
 }
 
 func (wc *workerCommands) paceWorker(ctx context.Context, req WorkerRequest) (admin.None, error) {

@@ -46,6 +46,7 @@ type round struct {
 // play reports whether the colony can take another round.
 func (c *colony) play(p plan) bool {
 	r := &round{colony: c, plan: p, size: len(c.living), running: map[*testcolony.Process]*machine{}}
+	r.defragment()
 	r.begin()
 	r.awaitWhole() // only then may a machine lose its disk
 	r.leads = r.Leader(r.victim) == r.victim
@@ -53,6 +54,7 @@ func (c *colony) play(p plan) bool {
 		r.length = "long" // it goes on alone, and promoting the mirror would lose that, as promote warns
 	}
 	r.note("%s on %s (leader: %t), %s", p.fault.name, r.victim.Name, r.leads, r.length)
+	r.defragment()
 	if r.chance.IntN(2) == 0 {
 		r.aim()
 	}
@@ -75,6 +77,12 @@ func (c *colony) play(p plan) bool {
 	r.checkHealthy()
 	r.checkMounts()
 	return r.audit() && !c.oneRelay()
+}
+
+// defragment starts a scan of the job defrag. The second of a round rewrites the files that have not
+// changed since the first, while the fault strikes. A released program has no such job.
+func (r *round) defragment() {
+	r.living[0].Call(testcolony.CallLimit, "worker", "resume", "defrag")
 }
 
 // begin starts the programs, and waits until each workload has got something done.

@@ -1,0 +1,65 @@
+package clustertest_test
+
+import (
+	"bytes"
+	"testing"
+	"time"
+
+	"github.com/honeyant/honeyant/admin"
+	"github.com/honeyant/honeyant/clustertest"
+	"github.com/honeyant/honeyant/node/commands"
+)
+
+func (d *database) extents() (n int) {
+	d.c.TB.Helper()
+	var why admin.WhyReport
+	mustAll(d.c, d.c.Leader().Command("file.why", commands.PathRequest{Path: databasePath}, &why))
+	for _, c := range why.Chunks {
+		n += c.Extents
+	}
+	return n
+}
+
+// A database stays open while it is defragmented, and a snapshot has half of its commits.
+func TestDatabaseIsDefragmented(t *testing.T) {
+	clustertest.Run(t, clustertest.Options{}, func(c *clustertest.Cluster) {
+		awaitTrash(c)
+		d := newDatabase(c, 2)
+		commit := func() {
+			for range 30 {
+				d.commit(3)
+				clustertest.Sleep(time.Second)
+			}
+		}
+		defragmented := func(to int) {
+			c.TB.Helper()
+			c.Eventually("few extents", 10*time.Minute, func() bool {
+				clustertest.Sleep(20 * time.Second)
+				return d.extents() <= to && status(c).Chunks.Dead == 0
+			})
+		}
+		commit()
+		mustAll(c, c.Leader().Command("snapshot.begin", commands.SnapshotRequest{Path: "/db", Name: "one"}, nil))
+		c.Eventually("the snapshot", time.Minute, func() bool { return len(snapshots(c)) == 1 })
+		first := d.acked
+		if n := d.extents(); n < 30 {
+			c.TB.Fatalf("only %d extents", n)
+		}
+		defragmented(2) // the first bytes may be in the metadata
+		got := make([]byte, len(first))
+		if _, err := d.f.ReadAt(c.TB.Context(), got, 0); err != nil || !bytes.Equal(got, first) {
+			c.TB.Fatalf("the open file has other bytes: %v", err)
+		}
+		commit()
+		clustertest.Sleep(4 * time.Minute)
+		c.PowerOff(1, 2, 3)
+		for _, h := range c.Hosts() {
+			c.Start(h.ID)
+		}
+		c.Settle()
+		mountAll(c)
+		d.check(3, databasePath)
+		same(c, 1, map[string][]byte{".snapshots/one/db/data": first})
+		fsck(c)
+	})
+}

@@ -1,0 +1,140 @@
+package maintenance
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/worker"
+	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/rpc/wire"
+)
+
+// defragmenter rewrites the ranges of files that small writes have split into many extents (J6). It
+// waits until a range is the same in two scans, because a busy one would only be split again.
+type defragmenter struct {
+	packWriter
+	waiting map[fragmented]bool // found by the last scan, and not rewritten
+	changes uint64              // Options.Changes when that scan began
+	next    time.Time           // no scan before
+}
+
+// fragmented identifies the state of a range. A write into it adds a chunk.
+type fragmented struct {
+	data   meta.DataID
+	offset uint64
+	chunks uint64 // sum of their counters
+}
+
+const (
+	defragKept  = 1 << 14 // ranges remembered
+	defragReads = 8       // in flight
+	defragShare = 200     // scans take at most one part in so many of the time
+)
+
+// step scans all extents once, unless no file has changed.
+func (d *defragmenter) step(ctx context.Context, p *worker.Pace) (bool, error) {
+	m := d.s.o.Map()
+	if m == nil || d.s.o.Data == nil || d.s.o.Changes == nil || wire.LevelOf(m) < 3 || time.Now().Before(d.next) {
+		return false, nil
+	}
+	changes := d.s.o.Changes()
+	if d.waiting != nil && len(d.waiting) == 0 && changes == d.changes {
+		return false, nil
+	}
+	waiting, scanning := map[fragmented]bool{}, time.Duration(0)
+	for scan := (&meta.FindFragments{Volume: d.s.o.Volume}); ; {
+		began := time.Now()
+		page, err := meta.Do(ctx, d.s.o.Meta, scan)
+		if err != nil {
+			return false, err
+		}
+		scanning += time.Since(began)
+		if len(page.Found) > 0 {
+			if state := stateOf(page); (!d.waiting[state] || !d.try(ctx, p, page)) && len(waiting) < defragKept {
+				waiting[state] = true
+			}
+		}
+		if page.EOF {
+			break
+		}
+		scan.From, scan.Offset = page.Next, page.Offset
+		if err := p.Wait(ctx); err != nil {
+			return false, err
+		}
+	}
+	d.waiting, d.changes, d.next = waiting, changes, time.Now().Add(defragShare*scanning)
+	return false, nil
+}
+
+func stateOf(r *meta.FragmentsReply) fragmented {
+	state := fragmented{data: r.Found[0].Data, offset: r.Found[0].Offset}
+	for _, c := range r.Chunks {
+		state.chunks += c.ID.Counter()
+	}
+	return state
+}
+
+// try rewrites a range if that is safe now, and reports whether it did.
+func (d *defragmenter) try(ctx context.Context, p *worker.Pace, r *meta.FragmentsReply) bool {
+	m := d.s.o.Map()
+	if !roomToDefragment(m) {
+		return false
+	}
+	unsettled, err := d.s.unsettled(ctx)
+	if err != nil {
+		return false
+	}
+	r.Found = slices.DeleteFunc(r.Found, func(e meta.PlacedExtent) bool { return unsettled(e.Chunk) })
+	if !r.Worthwhile() {
+		return false
+	}
+	p.Progress("merging the fragments of files", 0, 0)
+	if err := d.rewrite(ctx, m, r); err != nil {
+		d.s.o.Log.Debug("a range was not defragmented", "data", r.Found[0].Data, "offset", r.Found[0].Offset, "error", err)
+		return false
+	}
+	d.s.o.Log.Debug("a range was defragmented", "data", r.Found[0].Data, "offset", r.Found[0].Offset, "extents", len(r.Found))
+	p.Count("rewritten", 1)
+	return true
+}
+
+// roomToDefragment reports whether every store is up and a quarter empty. The old chunks keep their
+// space for a while, and missing copies come first.
+func roomToDefragment(m *honeyant.Map) bool {
+	return !slices.ContainsFunc(m.Stores, func(s honeyant.Store) bool {
+		return s.Takes() && !s.Far && !s.IsBucket() && (!m.StoreUp(s.ID) || s.Available < s.Capacity/4)
+	})
+}
+
+// rewrite copies the fragments into one chunk, in the order of their file, and merges them.
+func (d *defragmenter) rewrite(ctx context.Context, m *honeyant.Map, r *meta.FragmentsReply) error {
+	ctx, cancel := d.s.step(ctx)
+	defer cancel()
+	pack, size := &newPack{policy: r.Policy, policyAt: r.PolicyAt}, uint32(0)
+	for _, e := range r.Found {
+		pack.moves = append(pack.moves, meta.Move{PlacedExtent: e, To: size})
+		size += e.Length
+	}
+	pack.data = make([]byte, size)
+	reads, reading := errgroup.WithContext(ctx)
+	reads.SetLimit(defragReads)
+	for _, move := range pack.moves {
+		ref := r.Chunks[slices.IndexFunc(r.Chunks, func(c honeyant.ChunkRef) bool { return c.ID == move.Chunk })]
+		reads.Go(func() error {
+			return d.s.o.Data.Read(reading, ref, pack.data[move.To:][:move.Length], move.ChunkOffset)
+		})
+	}
+	if err := reads.Wait(); err != nil {
+		return err
+	}
+	if _, err := d.move(ctx, m, pack); err != nil {
+		return err
+	}
+	first, last := r.Found[0], r.Found[len(r.Found)-1]
+	_, err := meta.Do(ctx, d.s.o.Meta, &meta.MergeExtents{Volume: d.s.o.Volume, Data: first.Data, From: first.Offset, To: last.Offset + uint64(last.Length)})
+	return err
+}
