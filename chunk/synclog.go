@@ -137,7 +137,7 @@ func (l *syncLog) write(id honeyant.ChunkID, seq uint64, at, size int, body []by
 		return err
 	}
 	if end := at + size; end > l.filled {
-		// Later records then overwrite blocks, which spares the file system's journal (decision 0022).
+		// Later records then overwrite blocks, which needs no journal (decision 0022).
 		l.filled = min(end+len(logZeros), MaxLogSize)
 		if _, err := l.file.WriteAt(logZeros[:l.filled-end], int64(end)); err != nil {
 			return err

@@ -71,8 +71,8 @@ func (n *Node) change(ctx context.Context, op string, id honeyant.NodeID, start 
 	}
 	n.pacer.stir()
 	future := start(wait)
-	// raft sends the entry before it counts a new voter, and ignores an acknowledgement that comes in
-	// between. If the quorum needs that voter, only a further entry commits the change.
+	// raft sends the entry before it counts a new voter, and ignores an acknowledgement that comes
+	// in between. If the quorum needs that voter, only a further entry commits the change.
 	nudge := time.AfterFunc(n.o.Timings.Progress, func() { n.raft.Barrier(wait) })
 	err = n.await(ctx, op, future)
 	nudge.Stop()

@@ -30,9 +30,9 @@ type newPack struct {
 	from     []meta.ChunkInfo // whose bytes it has
 }
 
-// unsettled returns a test for chunks to which their writer may still add extents. Moving the others
-// away would kill such a chunk, and that commit would be refused (rule 10). The test holds for
-// chunks that were listed before this call.
+// unsettled returns a test for chunks to which their writer may still add extents. Moving the
+// others away would kill such a chunk, and that commit would be refused (rule 10). The test holds
+// for chunks that were listed before this call.
 func (s *Service) unsettled(ctx context.Context) (func(honeyant.ChunkID) bool, error) {
 	live, _, err := s.inventory.liveSessions(ctx)
 	return func(id honeyant.ChunkID) bool {

@@ -7,7 +7,7 @@ import (
 	"github.com/honeyant/honeyant/meta"
 )
 
-// Merging would give hidden extents the version of a visible one, and bring back bytes that were cut.
+// Merging would give hidden extents the version of a visible one, and bring cut bytes back.
 func TestMergeExtentsSkipsAPendingCut(t *testing.T) {
 	const pieces, size = 600, 5000
 	b, _ := newBare(t, 2)

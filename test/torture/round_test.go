@@ -79,8 +79,8 @@ func (c *colony) play(p plan) bool {
 	return r.audit() && !c.oneRelay()
 }
 
-// defragment starts a scan of the job defrag. The second of a round rewrites the files that have not
-// changed since the first, while the fault strikes. A released program has no such job.
+// defragment starts a scan of the job defrag. The second of a round rewrites the files that have
+// not changed since the first, while the fault strikes. A released program has no such job.
 func (r *round) defragment() {
 	r.living[0].Call(testcolony.CallLimit, "worker", "resume", "defrag")
 }
