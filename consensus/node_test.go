@@ -307,20 +307,42 @@ func TestSnapshotReachesASlowDisk(t *testing.T) {
 	})
 }
 
+// A member that is still installing a snapshot has not caught up, and does not hold up the leader's
+// shutdown.
+func TestSnapshotInProgress(t *testing.T) {
+	inBubble(t, func(c *cluster) {
+		lead := snapshotAllForALearner(c)
+		c.start(2).machine.slow = 40 * time.Second
+		time.Sleep(15 * time.Second)
+		if lead.CaughtUp(2) {
+			c.t.Error("it has caught up")
+		}
+		c.stop(1)
+		time.Sleep(time.Minute)
+	})
+}
+
+// snapshotAllForALearner returns a leader whose snapshot ends at the newest entry. Node 2 is its
+// learner, and has never run.
+func snapshotAllForALearner(c *cluster) *consensus.Node {
+	c.tune = func(o *consensus.Options) { o.Limits.LogTrailing = 1 }
+	c.found(1)
+	lead := c.leader().node
+	if err := lead.AddLearner(c.ctx(), 2); err != nil {
+		c.t.Fatal(err)
+	}
+	c.propose("last")
+	if err := lead.Snapshot(); err != nil {
+		c.t.Fatal(err)
+	}
+	return lead
+}
+
 // A snapshot that ends at the newest entry leaves its receiver with an empty log. In an idle colony
 // no entry follows.
 func TestSnapshotAloneCatchesUp(t *testing.T) {
 	inBubble(t, func(c *cluster) {
-		c.tune = func(o *consensus.Options) { o.Limits.LogTrailing = 1 }
-		c.found(1)
-		lead := c.leader().node
-		if err := lead.AddLearner(c.ctx(), 2); err != nil {
-			c.t.Fatal(err)
-		}
-		c.propose("last")
-		if err := lead.Snapshot(); err != nil {
-			c.t.Fatal(err)
-		}
+		lead := snapshotAllForALearner(c)
 		c.start(2)
 		c.eventually("caught up", func() bool { return lead.CaughtUp(2) })
 		c.same([]string{"last"})

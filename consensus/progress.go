@@ -229,8 +229,11 @@ func (r *reporter) report(resting bool) error {
 	// Read the request's number before the term, so that the term is not older than the request.
 	rep := report{asked: r.asked.Load(), resting: resting}
 	rep.term, rep.applied = r.p.n.raft.CurrentTerm(), r.p.n.raft.AppliedIndex()
-	end := r.p.n.end()
-	rep.last, rep.lastTerm = end.index, end.term
+	rep.last, rep.lastTerm = r.p.n.log.durable()
+	// A snapshot counts once raft has installed it. Until then this node takes no entries.
+	if at, of := r.p.n.snapshots.covered(); at > rep.last && at <= r.p.n.raft.LastIndex() {
+		rep.last, rep.lastTerm = at, of
+	}
 	if err := r.conn.SetWriteDeadline(time.Now().Add(r.p.n.o.Timings.Network)); err != nil {
 		return err
 	}

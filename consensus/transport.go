@@ -41,7 +41,7 @@ func newTransport(life context.Context, layer *streamLayer, timeout time.Duratio
 	t := &transport{life: life, timeout: timeout}
 	t.NetworkTransport = hraft.NewNetworkTransportWithConfig(&hraft.NetworkTransportConfig{Stream: layer, MaxPool: maxPooled, Timeout: timeout, Logger: log})
 	t.snapshots = hraft.NewNetworkTransportWithConfig(&hraft.NetworkTransportConfig{
-		Stream: &dialer{StreamLayer: layer, timeout: timeout, closed: make(chan struct{})}, Timeout: installWait, Logger: log,
+		Stream: &dialer{StreamLayer: layer, life: life, timeout: timeout, closed: make(chan struct{})}, Timeout: installWait, Logger: log,
 	})
 	t.snapshots.TimeoutScale = installScale
 	return t
@@ -94,13 +94,30 @@ func (t *transport) Close() error {
 // dialer is a stream layer that accepts nothing.
 type dialer struct {
 	hraft.StreamLayer
+	life    context.Context
 	timeout time.Duration
 	closed  chan struct{}
 }
 
-// Dial implements raft.StreamLayer.
+// Dial implements raft.StreamLayer. The connection ends with the node, because raft's shutdown
+// would wait for the snapshot to be installed.
 func (d *dialer) Dial(address hraft.ServerAddress, _ time.Duration) (net.Conn, error) {
-	return d.StreamLayer.Dial(address, d.timeout)
+	c, err := d.StreamLayer.Dial(address, d.timeout)
+	if err != nil {
+		return nil, err
+	}
+	return snapshotConn{c, context.AfterFunc(d.life, func() { _ = c.Close() })}, nil
+}
+
+type snapshotConn struct {
+	net.Conn
+	forget func() bool
+}
+
+// Close implements net.Conn.
+func (c snapshotConn) Close() error {
+	c.forget()
+	return c.Conn.Close()
 }
 
 // Accept implements net.Listener.
