@@ -312,7 +312,8 @@ func TestSnapshotReachesASlowDisk(t *testing.T) {
 func TestSnapshotInProgress(t *testing.T) {
 	inBubble(t, func(c *cluster) {
 		lead := snapshotAllForALearner(c)
-		c.start(2).machine.slow = 40 * time.Second
+		c.tune = func(o *consensus.Options) { o.FSM.(*machine).slow = 40 * time.Second }
+		c.start(2)
 		time.Sleep(15 * time.Second)
 		if lead.CaughtUp(2) {
 			c.t.Error("it has caught up")
