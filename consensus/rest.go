@@ -26,8 +26,9 @@ const (
 	// restSilence is the time without a request that ends a follower's rest. A live leader has
 	// resumed its heartbeats by then; otherwise the follower stands for election at once.
 	restSilence = restTrust + 400*time.Millisecond
-	// restStagger separates the voters' candidacies, which would otherwise split the vote.
-	restStagger = 200 * time.Millisecond
+	// restStagger separates the voters' candidacies, which would otherwise split the vote. Their
+	// last requests may be round times apart, which a round stagger would cancel exactly.
+	restStagger = 207 * time.Millisecond
 	// restTimeout is raft's own timeout on a resting node: in effect, none.
 	restTimeout = 365 * 24 * time.Hour
 )
