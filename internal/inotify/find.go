@@ -42,7 +42,8 @@ type Finder struct {
 	Want  func(honeyant.Ino) bool // whether an inode can change
 	Limit int                     // watches per process
 
-	processes map[int]process
+	census    census
+	processes map[int]process // without the kernel's threads
 	all       Watches
 }
 
@@ -57,30 +58,32 @@ func (f *Finder) Find() (all Watches, cost time.Duration) {
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
 	before, changed := threadTime(), false
-	proc, pids := numbered("/proc")
-	defer unix.Close(proc)
-	now := make(map[int]process, len(pids))
-	for _, pid := range pids {
-		var ran unix.Timespec
-		if pid == f.Skip || unix.ClockGettime(processClock(pid), &ran) != nil {
+	if f.processes == nil {
+		f.processes = map[int]process{}
+	}
+	for _, pid := range f.census.news(time.Now()) {
+		if _, known := f.processes[pid]; !known && pid != f.Skip {
+			f.processes[pid] = process{}
+		}
+	}
+	for pid, had := range f.processes {
+		var p process
+		runs := unix.ClockGettime(processClock(pid), &p.ran) == nil
+		// Some kernels count whole ticks, and so miss a short run.
+		if runs && p.ran == had.ran && p.ran.Nsec%1e6 != 0 {
 			continue
 		}
-		p := f.processes[pid]
-		// Some kernels count whole ticks, and so miss a short run.
-		if p.ran != ran || ran.Nsec%1e6 == 0 {
-			watches := f.of(pid)
-			changed = changed || !maps.Equal(watches, p.watches)
-			p = process{ran, watches}
+		if runs {
+			p.watches, runs = f.of(pid)
 		}
-		now[pid] = p
-		delete(f.processes, pid)
+		if f.processes[pid] = p; !runs {
+			delete(f.processes, pid)
+		}
+		changed = changed || !maps.Equal(p.watches, had.watches)
 	}
-	for _, ended := range f.processes {
-		changed = changed || len(ended.watches) > 0
-	}
-	if f.processes = now; changed {
+	if changed {
 		f.all = Watches{}
-		for _, p := range now {
+		for _, p := range f.processes {
 			for ino, w := range p.watches {
 				f.all.add(ino, w)
 			}
@@ -89,47 +92,26 @@ func (f *Finder) Find() (all Watches, cost time.Duration) {
 	return f.all, threadTime() - before
 }
 
-// processClock is clock_getcpuclockid(3).
-func processClock(pid int) int32 { return int32(^pid<<3 | 2) }
-
 func threadTime() time.Duration {
 	var t unix.Timespec
 	_ = unix.ClockGettime(unix.CLOCK_THREAD_CPUTIME_ID, &t) // every kernel has this clock
 	return time.Duration(t.Nano())
 }
 
-// numbered opens a directory of /proc, and lists the numbers in it. dir is -1 if its process has
-// ended.
-func numbered(path string) (dir int, numbers []int) {
-	dir, err := unix.Open(path, unix.O_RDONLY|unix.O_DIRECTORY|unix.O_CLOEXEC, 0)
-	if err != nil {
-		return -1, nil
-	}
-	var buffer [8 << 10]byte
-	for {
-		n, err := unix.Getdents(dir, buffer[:])
-		if err != nil || n <= 0 {
-			return dir, numbers
-		}
-		_, _, names := unix.ParseDirent(buffer[:n], -1, nil)
-		for _, name := range names {
-			if number, err := strconv.Atoi(name); err == nil {
-				numbers = append(numbers, number)
-			}
-		}
-	}
-}
-
 const instance = "anon_inode:inotify"
 
-// of reads the watches of a process. Neither a link nor fdinfo sends a request to any file system.
-func (f *Finder) of(pid int) (watches Watches) {
+// of reads the watches of a process, and reports whether it can have any. Neither a link nor fdinfo
+// sends a request to any file system.
+func (f *Finder) of(pid int) (watches Watches, can bool) {
 	top := "/proc/" + strconv.Itoa(pid)
 	var link [len(instance) + 1]byte
 	dir, fds := numbered(top + "/fd")
 	defer unix.Close(dir)
 	for _, fd := range fds {
-		if n, err := unix.Readlinkat(dir, strconv.Itoa(fd), link[:]); err != nil || string(link[:n]) != instance {
+		n, err := unix.Readlinkat(dir, strconv.Itoa(fd), link[:])
+		if err == unix.EACCES { // a security module hides the whole process
+			break
+		} else if err != nil || string(link[:n]) != instance {
 			continue
 		}
 		info, err := os.Open(top + "/fdinfo/" + strconv.Itoa(fd))
@@ -146,7 +128,7 @@ func (f *Finder) of(pid int) (watches Watches) {
 		}
 		_ = info.Close() // only read
 	}
-	return watches
+	return watches, len(fds) > 0 || !inKernel(top)
 }
 
 // parse reads a line such as "inotify wd:1 ino:2a sdev:34 mask:3ce ignored_mask:0 ...".

@@ -1,6 +1,9 @@
 package inotify_test
 
 import (
+	"errors"
+	"os"
+	"os/exec"
 	"path/filepath"
 	"testing"
 	"time"
@@ -41,6 +44,36 @@ func TestFind(t *testing.T) {
 	stop()
 	if all, _ := f.Find(); len(all) != 0 {
 		t.Errorf("after its end: %v", all)
+	}
+}
+
+// Each process gets its watch by inheritance, and is its only holder at the search.
+func TestFindInNewProcesses(t *testing.T) {
+	dir, err := os.Open("/proc/self/fdinfo") // keeps its inode number between the watches
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer dir.Close()
+	f, _, stop := watchProc(t)
+	stop()
+	for i := range 50 {
+		fd, err := unix.InotifyInit1(unix.IN_CLOEXEC)
+		if err == nil {
+			_, err = unix.InotifyAddWatch(fd, "/proc/self/fdinfo", unix.IN_CREATE)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		watch, child := os.NewFile(uintptr(fd), "inotify"), exec.Command("sleep", "600")
+		child.ExtraFiles = []*os.File{watch}
+		if err := errors.Join(child.Start(), watch.Close()); err != nil {
+			t.Fatal(err)
+		}
+		living, _ := f.Find()
+		_, _ = child.Process.Kill(), child.Wait() // the error is the kill
+		if ended, _ := f.Find(); len(living) != 1 || len(ended) != 0 {
+			t.Fatalf("process %d: found %v, and %v after its end", i, living, ended)
+		}
 	}
 }
 
