@@ -61,7 +61,7 @@ func (o *options) showServices(all []admin.ServiceStatus, none string) error {
 	}
 	var rows [][]string
 	for _, s := range all {
-		rows = append(rows, []string{s.Path, s.State, cmp.Or(s.Name, "none"), cmp.Or(strings.Join(s.Standby, ", "), command.Red("none"))})
+		rows = append(rows, []string{s.Path, s.State, cmp.Or(s.Name, "none"), cmp.Or(strings.Join(s.Standby, ", "), command.Paint(os.Stdout, command.Bad, "none"))})
 	}
 	command.PrintTable(os.Stdout, []string{"directory", "state", "machine", "standing by"}, rows)
 	return nil

@@ -94,8 +94,12 @@ func newEchoer(fs *FS) *echoer {
 
 // start follows the watches on a mount.
 func (e *echoer) start(m *Mount) {
+	if e == nil {
+		return
+	}
 	// Elsewhere the daemon sees neither all watches nor all mounts.
-	if ns, _ := os.Readlink("/proc/self/ns/pid"); e == nil || ns != initialPIDNamespace {
+	if ns, _ := os.Readlink("/proc/self/ns/pid"); ns != initialPIDNamespace {
+		e.fs.options.Log.Info("inotify: the daemon runs in a container, so changes from other machines raise no events")
 		return
 	}
 	e.mount, e.finder.Minor = m, m.minor
