@@ -2,6 +2,7 @@ package volume
 
 import (
 	"context"
+	"slices"
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/meta"
@@ -23,6 +24,21 @@ func (f files) InUse(ino honeyant.Ino) bool {
 	f.v.inodes.mu.Lock()
 	defer f.v.inodes.mu.Unlock()
 	return f.v.inodes.byIno[ino] != nil
+}
+
+// needNoUpload is localstate.Options.NeedNoUpload. Many files would share a chunk.
+func (f files) needNoUpload(inos []honeyant.Ino) []honeyant.Ino {
+	if len(inos) >= fewWritebacks || !f.v.writer.flusher.quiet() {
+		return nil
+	}
+	return slices.DeleteFunc(inos, func(ino honeyant.Ino) bool {
+		if f.IsOpen(ino) {
+			return true
+		}
+		in, done := f.v.inodes.peekLocked(ino)
+		defer done()
+		return in == nil || len(in.queue.list) > 0 || in.log != nil || in.dirty.End() > honeyant.InlineLimit
+	})
 }
 
 // Commit implements localstate.Files.

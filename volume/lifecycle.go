@@ -27,7 +27,8 @@ func New(o Options) (*Volume, error) {
 	v.quota = newQuotaCredit(v.o, v.bg, v.client)
 	v.state = localstate.New(localstate.Options{
 		Volume: o.Volume, Files: files{v}, Context: v.bg.ctx, Start: v.bg.start, Credit: v.quota,
-		CacheMemory: o.NameMemory, Memory: o.JournalMemory, TakeNames: o.TakeNames, NoLeases: o.NoLeases, NoExclusive: o.NoJournal,
+		NeedNoUpload: files{v}.needNoUpload,
+		CacheMemory:  o.NameMemory, Memory: o.JournalMemory, TakeNames: o.TakeNames, NoLeases: o.NoLeases, NoExclusive: o.NoJournal,
 		FlushInterval: o.FlushInterval, Deadline: o.Deadline, SpaceWait: o.SpaceWait, Ledger: o.Ledger, Left: left, Log: o.Log,
 	})
 	v.client.state = v.state

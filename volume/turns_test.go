@@ -1,6 +1,7 @@
 package volume_test
 
 import (
+	"bytes"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -220,5 +221,39 @@ func TestSingleChangesEndTheirTurnAtOnce(t *testing.T) {
 		}
 		done.Store(true)
 		looking.Wait()
+	})
+}
+
+// A small file goes to the leader with its name. A larger one does not keep its directory waiting
+// for the stores.
+func TestANewFileIsVisibleAfterOneCommit(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const commit = 10 * time.Millisecond
+		c := volumetest.NewCluster(t, 3, 1<<30)
+		writer, _ := c.OpenLeased(t, nil)
+		reader, _ := c.OpenLeased(t, nil)
+		put := func(dir honeyant.Ino, name string, data []byte) {
+			_, f, err := writer.Create(bg, volume.NewNode{Parent: dir, Name: name, Mode: 0o644}, readWrite, false)
+			if err != nil {
+				t.Fatal(err)
+			}
+			write(t, f, data, 0)
+			closeFile(t, f)
+		}
+		c.SlowCommits(commit)
+		small := bytes.Repeat([]byte("x"), honeyant.InlineLimit)
+		put(honeyant.RootIno, "large", append(small, 'y'))
+		put(honeyant.RootIno, "small", small)
+		failWrites(c, honeyant.Unavailable)
+		time.Sleep(100 * time.Millisecond) // the turn is over
+		began := time.Now()
+		got := readFile(t, reader, honeyant.RootIno, "small")
+		if took := time.Since(began); took >= 2*commit || !bytes.Equal(got, small) {
+			t.Errorf("read %d bytes after %v", len(got), took)
+		}
+		failWrites(c, nil)
+		if got := readFile(t, reader, honeyant.RootIno, "large"); len(got) != len(small)+1 {
+			t.Errorf("the large file has %d bytes", len(got))
+		}
 	})
 }

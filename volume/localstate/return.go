@@ -3,6 +3,7 @@ package localstate
 import (
 	"context"
 	"maps"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -44,8 +45,7 @@ func (rt *returner) startReturn(s *session.Session, files []meta.OpenFile) {
 	rt.mu.Lock()
 	changed := false
 	for _, ino := range inos {
-		rt.held.shadow.Leave(ino)
-		rt.held.returning[ino]++
+		rt.leave(ino)
 		changed = changed || rt.journal.pending[ino] > 0
 	}
 	rt.mu.Unlock()
@@ -85,12 +85,11 @@ func (rt *returner) flushAndReturn(s *session.Session, inos []honeyant.Ino) []ho
 	ctx, cancel := context.WithTimeoutCause(rt.o.Context, rt.o.Deadline, session.ErrDeadline)
 	defer cancel()
 	rt.o.Files.StartWritebacks(inos)
-	for _, ino := range inos {
-		if err := rt.o.Files.Commit(ctx, ino); err != nil {
-			rt.o.Log.Warn("cannot commit a recalled file", "inode", uint64(ino), "error", err)
-		}
-	}
-	inos = append(inos, rt.idleChildren(s, inos)...)
+	rt.commit(ctx, inos)
+	idle, used := rt.idleChildren(s, inos)
+	fresh := rt.freshFiles(s, used)
+	rt.commit(ctx, fresh)
+	inos = slices.Concat(inos, idle, fresh)
 	rt.journal.StartFlush()
 	// Invalidate during the flush, so that the final invalidation has little to do.
 	rt.watchers.Invalidate(inos, Evicted)
@@ -123,24 +122,59 @@ func (rt *returner) flushAndReturn(s *session.Session, inos []honeyant.Ino) []ho
 	return inos
 }
 
-// idleChildren marks the held but unused files in recalled directories as returning, and lists
-// them. They will probably be wanted next, and each would need its own recall.
-func (rt *returner) idleChildren(s *session.Session, inos []honeyant.Ino) (more []honeyant.Ino) {
+func (rt *returner) commit(ctx context.Context, inos []honeyant.Ino) {
+	for _, ino := range inos {
+		if err := rt.o.Files.Commit(ctx, ino); err != nil {
+			rt.o.Log.Warn("cannot commit a recalled file", "inode", uint64(ino), "error", err)
+		}
+	}
+}
+
+// idleChildren lists the held files in recalled directories, and marks the unused ones as
+// returning. They will probably be wanted next, and each would need its own recall.
+func (rt *returner) idleChildren(s *session.Session, inos []honeyant.Ino) (idle, used []honeyant.Ino) {
 	rt.mu.Lock()
 	defer rt.mu.Unlock()
 	if rt.held.owner != s {
-		return nil
+		return nil, nil
 	}
 	for _, dir := range inos {
 		rt.held.shadow.Children(dir, func(child honeyant.Ino, isDir bool) {
-			if !isDir && rt.held.shadow.Holds(child) && !rt.o.Files.InUse(child) {
-				rt.held.shadow.Leave(child)
-				rt.held.returning[child]++
-				more = append(more, child)
+			switch {
+			case isDir || !rt.held.shadow.Holds(child):
+			case rt.o.Files.InUse(child):
+				used = append(used, child)
+			default:
+				rt.leave(child)
+				idle = append(idle, child)
 			}
 		})
 	}
-	return more
+	return idle, used
+}
+
+// freshFiles marks the files as returning whose bytes can go in their directory's flush, and lists
+// them. A machine that looks for a new file then waits for one commit.
+func (rt *returner) freshFiles(s *session.Session, used []honeyant.Ino) (fresh []honeyant.Ino) {
+	if len(used) == 0 || rt.o.NeedNoUpload == nil {
+		return nil
+	}
+	used = rt.o.NeedNoUpload(used)
+	rt.mu.Lock()
+	defer rt.mu.Unlock()
+	for _, ino := range used {
+		if rt.held.owner == s && rt.held.shadow.Holds(ino) {
+			rt.leave(ino)
+			fresh = append(fresh, ino)
+		}
+	}
+	return fresh
+}
+
+// leave ends the local changes of an inode, and marks it as returning. mu is held.
+func (rt *returner) leave(ino honeyant.Ino) {
+	rt.held.shadow.Leave(ino)
+	rt.held.returning[ino]++
 }
 
 // returnLeasesAsync calls returnLeases and then after, on behalf of the flushing goroutine. If
