@@ -3,10 +3,13 @@ package clustertest_test
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"strconv"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -468,5 +471,81 @@ func TestFarCopyIncludesLoggedCommits(t *testing.T) {
 		if err != nil || i < 0 || i+1 < len(states) && states[i+1].at.Before(asOf) {
 			t.Errorf("restored state %d of %d, which lacks commits from before %v: %v", i, len(states), asOf, err)
 		}
+	})
+}
+
+// beside returns a second database.
+func (d *database) beside(id honeyant.NodeID) *database {
+	m := claimantOn(d.c, id)
+	mustAll(d.c, m.create("", "other"))
+	return &database{c: d.c, h: d.c.Host(id), f: m.open("other"), rng: d.rng}
+}
+
+// ordered syncs a number in the database, and then makes it the name of a file. It does that until
+// stop is called.
+func (d *database) ordered() (stop func()) {
+	ctx, cancel := context.WithCancel(context.Background())
+	m := claimantOn(d.c, d.h.ID)
+	var running sync.WaitGroup
+	running.Go(func() {
+		for n := 1; ctx.Err() == nil; n++ {
+			_, err := d.f.WriteAt(ctx, fmt.Appendf(nil, "%8192d", n), 0, volume.WriteFlags{})
+			if err != nil || d.f.Fsync(ctx, true) != nil || m.create("db", fmt.Sprint("n", n)) != nil {
+				return
+			}
+			clustertest.Sleep(2 * time.Millisecond)
+		}
+	})
+	return func() { cancel(); running.Wait() }
+}
+
+// checkOrder fails if a copy of the directory of ordered has a name that is ahead of its database.
+func checkOrder(c *clustertest.Cluster, h *clustertest.Host, dir string) {
+	c.TB.Helper()
+	ctx, files := context.Background(), clustertest.Files{Host: h}
+	data, err := files.Get(ctx, dir+"/data")
+	mustAll(c, err)
+	synced, err := strconv.Atoi(string(bytes.TrimSpace(data[:8192])))
+	mustAll(c, err)
+	if _, err := files.Stat(ctx, fmt.Sprint(dir, "/n", synced+1)); !errors.Is(err, honeyant.NotExist) {
+		c.TB.Errorf("%s: the database has %d; the next name gives %v", dir, synced, err)
+	}
+}
+
+// A log that begins while a snapshot waits for another one must not stay out of it. A database
+// would find changes that its log does not explain.
+func TestSnapshotKeepsTheOrderOfSyncs(t *testing.T) {
+	clustertest.Run(t, clustertest.Options{Nodes: 5, Tune: onlyMounts("n1", "n2", "n3")}, func(c *clustertest.Cluster) {
+		spreadOut(c, time.Millisecond)
+		d := newDatabase(c, 4)
+		until := healed(8 * time.Second)
+		for _, id := range d.beside(5).fillLog() { // its replay takes a while
+			names, err := c.Host(id).Disk.Chunks().List()
+			mustAll(c, err)
+			log := names[slices.IndexFunc(names, func(name string) bool { return strings.HasSuffix(name, ".sync") })]
+			defer c.Host(id).Disk.Chunks().Inject(disk.Fault{Op: disk.OpRead, Pattern: log, Until: until})()
+		}
+		c.PowerOff(5)
+		stop := d.ordered()
+		clustertest.Sleep(200 * time.Millisecond)
+		mustAll(c, c.Leader().Command("snapshot.begin", node.SnapshotRequest{Path: "/", Name: "one"}, nil))
+		c.Eventually("the snapshot", time.Minute, func() bool { return len(snapshots(c)) == 1 })
+		stop()
+		checkOrder(c, c.Leader(), ".snapshots/one/db")
+	})
+}
+
+func TestFarCopyKeepsTheOrderOfSyncs(t *testing.T) {
+	withFar(t, ids(1, 2), ids(3), func(f *farColony) {
+		f.start("/", "")
+		d := newDatabase(f.Cluster, 2)
+		for _, h := range f.Hosts() { // the first log is replayed, and then the other
+			defer h.Disk.Chunks().Inject(disk.Fault{Op: disk.OpRead, Pattern: "*.sync", Delay: 200 * time.Millisecond})()
+		}
+		d.beside(2).fillLog()
+		began, stop := time.Now(), d.ordered()
+		f.Eventually("a recovery point", time.Minute, func() bool { return f.lag().AsOf.After(began) })
+		stop()
+		checkOrder(f.Cluster, f.destroyNear(), "db")
 	})
 }

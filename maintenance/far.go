@@ -1,6 +1,7 @@
 package maintenance
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -52,6 +53,7 @@ type farRound struct {
 var (
 	errSliceOver = errors.New("the slice is over")
 	errUnsettled = errors.New("a policy is still being applied to its files")
+	errOpenLog   = errors.New("the newest commits of a file were not in the metadata yet")
 )
 
 func (f *farCopier) step(ctx context.Context, p *worker.Pace) (more bool, err error) {
@@ -186,9 +188,13 @@ func (f *farCopier) point(ctx context.Context, place honeyant.FarPlace, r *farRo
 		return err
 	}
 	began, changes := time.Now(), f.s.o.Changes() // both before the state is copied
-	if err := f.s.replay.endAll(ctx); err != nil {
-		return err
+	resumeLogs := func() {}
+	if f.s.o.Logs != nil {
+		if resumeLogs, err = f.s.o.Logs.PauseSyncLogs(ctx); err != nil {
+			return err
+		}
 	}
+	defer resumeLogs()
 	f.holding.Store(&began)
 	defer f.holding.Store(nil)
 	var writing time.Time
@@ -200,6 +206,10 @@ func (f *farCopier) point(ctx context.Context, place honeyant.FarPlace, r *farRo
 	defer rest()
 	return f.s.o.Points.MakePoint(ctx, backup.PointPlan{Place: place, Stores: m.FarStores(place),
 		Complete: func(ctx context.Context, db kv.DB) (meta.FarScope, error) {
+			resumeLogs()
+			if open, err := meta.HasOpenLogs(db); open || err != nil {
+				return meta.FarScope{}, cmp.Or(err, errOpenLog)
+			}
 			scope, settled, err := meta.FarScopeOf(db, f.s.o.Volume, place)
 			if err == nil && !settled {
 				err = errUnsettled

@@ -26,6 +26,7 @@ type SyncLogs interface {
 type LogLister interface {
 	SyncLogs() ([]meta.SyncLog, error)
 	SyncLogsChanged() <-chan struct{}
+	PauseSyncLogs(ctx context.Context) (resume func(), err error)
 }
 
 // replayer commits what sync logs hold when their sessions do not (doc/internals/synclog.md).
@@ -183,26 +184,6 @@ func (r *replayer) seal(ctx context.Context, m *honeyant.Map, l *meta.SyncLog) (
 func (r *replayer) commit(ctx context.Context, l *meta.SyncLog, part meta.Commit, last bool) error {
 	part.Volume, part.Ino = l.File.Volume, l.File.Ino
 	_, err := meta.Do(ctx, r.s.o.Meta, &meta.ReplayLog{Log: l.ID, Done: l.Done, Last: last, Commit: part})
-	return err
-}
-
-// endAll returns when the metadata has all that the present sync logs hold. Looking at a file ends
-// its log.
-func (r *replayer) endAll(ctx context.Context) error {
-	if r.s.o.Logs == nil {
-		return nil
-	}
-	ctx, cancel := r.s.step(ctx)
-	defer cancel()
-	all, err := r.s.o.Logs.SyncLogs()
-	for _, l := range all {
-		if !l.Open() {
-			continue
-		}
-		if _, err := meta.Do(ctx, r.s.o.Meta, &meta.GetAttr{Volume: l.File.Volume, Ino: l.File.Ino}); err != nil && !errors.Is(err, honeyant.Stale) {
-			return err
-		}
-	}
 	return err
 }
 

@@ -165,6 +165,7 @@ func (l *Leader) serve(ctx context.Context, call *Call) (Reply, error) {
 	}
 	switch op := call.Op.(type) {
 	case *OpenView:
+		defer t.logs.pause()()
 		if err := t.prepareView(ctx); err != nil {
 			return nil, err
 		}

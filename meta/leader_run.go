@@ -162,7 +162,7 @@ func (t *leadership) env(call *Call, s *session) Env {
 	env := Env{
 		Now: honeyant.TimeOf(t.l.o.Now()), Session: call.Session, Epoch: t.epoch, Level: t.l.state.Level(),
 		StoreUp: t.l.o.StoreUp, Opens: leaderOpens{t.leases, call.Stamp},
-		Incarnation: t.incarnation.Load(),
+		Incarnation: t.incarnation.Load(), NoLogs: t.logs.pauses.Load() > 0,
 	}
 	switch call.Op.(type) {
 	case *Reap:

@@ -18,6 +18,7 @@ import (
 // record is evaluated, and leaves when its end is applied. Safe for concurrent use.
 type openLogs struct {
 	any     atomic.Bool
+	pauses  atomic.Int32    // while it is positive, no log is listed
 	changed chan<- struct{} // Leader.logsChanged
 
 	mu sync.Mutex // guards of, and its entries
@@ -92,6 +93,18 @@ func (o *openLogs) remove(file OpenFile, l *openLog) {
 	}
 }
 
+// pause lets no further log begin until resume is called.
+func (o *openLogs) pause() (resume func()) {
+	o.pauses.Add(1)
+	return sync.OnceFunc(func() { o.pauses.Add(-1) })
+}
+
+func (o *openLogs) files() []OpenFile {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return slices.Collect(maps.Keys(o.of))
+}
+
 // hiding returns those of the files whose logs have bytes that a session may not know.
 func (o *openLogs) hiding(s honeyant.SessionID, files []OpenFile) (hidden []OpenFile) {
 	o.mu.Lock()
@@ -133,6 +146,8 @@ func (t *leadership) awaitLogs(call *Call, ev *evaluated) (wait []<-chan struct{
 	switch call.Op.(type) {
 	case *Flush, *EndLog, *ReplayLog, *OpenSession, *CloseSession:
 		return nil
+	case *OpenView: // a log may have been listed just as the pause began
+		return t.logs.want(t.logs.files())
 	}
 	hidden := t.logs.hiding(call.Session, ev.tx.read.files)
 	if len(hidden) == 0 {
@@ -146,10 +161,7 @@ func (t *leadership) awaitLogs(call *Call, ev *evaluated) (wait []<-chan struct{
 
 // replayLogs returns when the logs that are open now have ended.
 func (t *leadership) replayLogs(ctx context.Context) error {
-	t.logs.mu.Lock()
-	files := slices.Collect(maps.Keys(t.logs.of))
-	t.logs.mu.Unlock()
-	wait := t.logs.want(files)
+	wait := t.logs.want(t.logs.files())
 	done, err := t.poll(ctx, t.l.o.RecallLimit, func() bool {
 		wait = slices.DeleteFunc(wait, func(ended <-chan struct{}) bool {
 			select {
@@ -165,6 +177,27 @@ func (t *leadership) replayLogs(ctx context.Context) error {
 		err = honeyant.E("meta.FlushSessions", honeyant.Conflict, "", errors.New("the stores with a file's newest data do not answer; see `honeyant status`"))
 	}
 	return err
+}
+
+// PauseSyncLogs replays the sync logs, and lets no other begin until resume is called. A copy of
+// the state that is made meanwhile should have all that fsync has acknowledged: see HasOpenLogs.
+func (l *Leader) PauseSyncLogs(ctx context.Context) (resume func(), err error) {
+	t, err := l.leadership()
+	if err != nil {
+		return nil, err
+	}
+	resume = t.logs.pause()
+	if err := t.replayLogs(ctx); err != nil {
+		resume()
+		return nil, err
+	}
+	return resume, nil
+}
+
+// HasOpenLogs reports whether a state may lack bytes that fsync had acknowledged.
+func HasOpenLogs(state kv.Reader) (bool, error) {
+	tx := newTx(state, Env{})
+	return slices.ContainsFunc(syncLogs(tx), func(l SyncLog) bool { return l.Open() }), tx.err
 }
 
 // SyncLogs lists the sync logs of the applied state. One is due if a call waits for it, it is

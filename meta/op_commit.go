@@ -138,7 +138,7 @@ func (o *Commit) eval(tx *Tx) (Reply, error) {
 		tx.written(i)
 	}
 	tx.putInode(o.Volume, i)
-	return &CommitReply{Attr: i.Attr, Offset: base}, tx.markLog(o.Volume, o.Ino, &o.Log)
+	return &CommitReply{Attr: i.Attr, Offset: base, NoLogs: tx.NoLogs}, tx.markLog(o.Volume, o.Ino, &o.Log)
 }
 
 // check validates the extents. It returns their end, or MinSize if that is larger.
@@ -259,10 +259,14 @@ func (t *Tx) size() (bytes int) {
 type CommitReply struct {
 	Attr   honeyant.Attr
 	Offset uint64 // where an Append landed
+	NoLogs bool   // as in FlushReply
 }
 
 // Fields implements Reply.
 func (r *CommitReply) Fields(c *wire.Codec) {
 	wire.Attr(c, &r.Attr)
 	wire.Uint(c, &r.Offset)
+	if c.Since(3) {
+		c.Bool(&r.NoLogs)
+	}
 }

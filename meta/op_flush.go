@@ -91,7 +91,7 @@ func (o *Flush) eval(tx *Tx) (Reply, error) {
 		return nil, honeyant.E(op, honeyant.Invalid, "", errors.New("only a session has a journal"))
 	}
 	f := flushing{tx: tx, v: o.Volume, base: &inner{t: tx}, poisoned: map[honeyant.Ino]honeyant.Kind{}, born: map[honeyant.Ino]bool{}}
-	reply := &FlushReply{Full: tx.Full}
+	reply := &FlushReply{Full: tx.Full, NoLogs: tx.NoLogs}
 	for n := range o.Records {
 		if len(reply.Refused) == maxRefused {
 			reply.Rest = true
@@ -299,6 +299,7 @@ type FlushReply struct {
 	Refused []Refusal // ascending
 	Rest    bool      // Refused is full; the records after its last one must be sent again
 	Full    bool      // metadata disk full: the session must journal nothing that Grows
+	NoLogs  bool      // no sync log was listed: the session must end its logs. From level 3 on
 }
 
 // Refusal identifies a refused record and gives the reason.
@@ -316,5 +317,8 @@ func (r *FlushReply) Fields(c *wire.Codec) {
 	c.Bool(&r.Rest)
 	if c.More() {
 		c.Bool(&r.Full)
+	}
+	if c.Since(3) {
+		c.Bool(&r.NoLogs)
 	}
 }

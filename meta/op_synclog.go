@@ -47,7 +47,7 @@ func (t *Tx) markLog(v honeyant.VolumeID, ino honeyant.Ino, m *LogMark) error {
 	switch {
 	case there && l.ID == m.ID:
 		l.Done, l.Below = max(l.Done, m.Done), m.Below
-	case len(m.Stores) == 0:
+	case len(m.Stores) == 0 || t.NoLogs:
 		return t.err
 	case there && l.Open():
 		return honeyant.E("meta.Commit", honeyant.Internal, record.InoString(ino), errors.New("the file has another sync log"))

@@ -42,6 +42,8 @@ type Env struct {
 	Leases LeaseView
 	// Full is set when the metadata disk has room only for changes that need no more space.
 	Full bool
+	// NoLogs is set while sync logs are paused. A commit then lists none.
+	NoLogs bool
 	// Silent reports whether a machine may lose the trees that it owns. If nil, none may.
 	Silent func(honeyant.NodeID) bool
 }

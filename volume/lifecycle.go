@@ -27,9 +27,9 @@ func New(o Options) (*Volume, error) {
 	v.quota = newQuotaCredit(v.o, v.bg, v.client)
 	v.state = localstate.New(localstate.Options{
 		Volume: o.Volume, Files: files{v}, Context: v.bg.ctx, Start: v.bg.start, Credit: v.quota,
-		NeedNoUpload: files{v}.needNoUpload,
-		CacheMemory:  o.NameMemory, Memory: o.JournalMemory, TakeNames: o.TakeNames, NoLeases: o.NoLeases, NoExclusive: o.NoJournal,
+		CacheMemory: o.NameMemory, Memory: o.JournalMemory, TakeNames: o.TakeNames, NoLeases: o.NoLeases, NoExclusive: o.NoJournal,
 		FlushInterval: o.FlushInterval, Deadline: o.Deadline, SpaceWait: o.SpaceWait, Ledger: o.Ledger, Left: left, Log: o.Log,
+		NeedNoUpload: files{v}.needNoUpload, EndLogs: func() { v.writer.logs.endAll() },
 	})
 	v.client.state = v.state
 	v.inodes = &inodeTable{

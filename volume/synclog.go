@@ -289,17 +289,22 @@ func (ls *syncLogs) remove(l *syncLog) {
 	}
 }
 
-// closeAll ends all logs, and waits for that until ctx ends.
-func (ls *syncLogs) closeAll(ctx context.Context) {
+// endAll lets no log take more records, and returns the files that had one.
+func (ls *syncLogs) endAll() map[*inode]<-chan struct{} {
 	ls.mu.Lock()
 	kept := maps.Clone(ls.kept)
 	ls.mu.Unlock()
-	ctx, cancel := context.WithTimeout(ctx, logDeadline)
-	defer cancel()
 	for in := range kept {
 		in.endLog()
 	}
-	for _, done := range kept {
+	return kept
+}
+
+// closeAll ends all logs, and waits for that until ctx ends.
+func (ls *syncLogs) closeAll(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, logDeadline)
+	defer cancel()
+	for _, done := range ls.endAll() {
 		select {
 		case <-done:
 		case <-ctx.Done():

@@ -118,6 +118,9 @@ func (wr *writer) committed(in *inode, batch []*writeback, c *commit) {
 		in.mu.Unlock()
 		return
 	}
+	if c.reply.NoLogs && in.log != nil {
+		in.log.end()
+	}
 	changes := wr.learnCommit(in, batch, c)
 	in.mu.Unlock()
 	wr.reportShort()

@@ -109,6 +109,9 @@ func (fl *flusher) ask(s *session.Session, batch []*record) (*meta.FlushReply, e
 
 // acknowledge removes the records that the leader has applied or refused. It reports losses first.
 func (fl *flusher) acknowledge(s *session.Session, batch []*record, reply *meta.FlushReply) {
+	if reply.NoLogs && fl.o.EndLogs != nil {
+		fl.o.EndLogs() // while the records are pending, no log that they name is used
+	}
 	batch, refused := decidedBy(batch, reply)
 	err := honeyant.E("volume.Flush", honeyant.Unavailable, "", errRefused)
 	for r, why := range refused {

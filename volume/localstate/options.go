@@ -63,6 +63,9 @@ type Options struct {
 	Ledger        *ledger.Ledger    // lets the next process resume the journal; may be nil
 	Left          *handover.State   // what an earlier process left in Ledger; if nil, New loads it
 	Log           *slog.Logger
+	// EndLogs lets the volume's sync logs take no more records. It is called without the lock, and
+	// may be nil.
+	EndLogs func()
 	// NeedNoUpload returns those of the files that are closed, and whose bytes would be committed
 	// inline. It is called without the lock, and may be nil.
 	NeedNoUpload func(inos []honeyant.Ino) []honeyant.Ino
