@@ -36,9 +36,11 @@ func (r *replayer) copyRecords(ctx context.Context, m *honeyant.Map, l *meta.Syn
 	if err != nil {
 		return err
 	}
-	op, data, err := mergeRecords(records[uint64(len(records))-(last-l.Done):], id)
+	op, data, err := mergeRecords(records[uint64(len(records))-(last-l.Done):], l.File.Ino, id)
 	if err != nil {
 		return err
+	} else if len(data) == 0 {
+		return r.commit(ctx, l, meta.Commit{}, true)
 	}
 	r.setWriting(id)
 	defer r.setWriting(honeyant.ChunkID{})
@@ -53,13 +55,16 @@ func (r *replayer) copyRecords(ctx context.Context, m *honeyant.Map, l *meta.Syn
 	return err
 }
 
-// mergeRecords returns the bytes that records leave, as the content of chunk id and its commit.
-func mergeRecords(records [][]byte, id honeyant.ChunkID) (op meta.Commit, data []byte, err error) {
+// mergeRecords returns the bytes that a file's records leave, as the content of chunk id and its
+// commit.
+func mergeRecords(records [][]byte, ino honeyant.Ino, id honeyant.ChunkID) (op meta.Commit, data []byte, err error) {
 	var writes []meta.LoggedWrite
 	for _, raw := range records {
 		var r meta.LogRecord
 		if err := wire.Unmarshal(raw, r.Fields); err != nil {
 			return op, nil, err
+		} else if r.Ino != ino { // the next journal, whose fsync has not returned
+			continue
 		}
 		writes, op.At, op.KillPriv = append(writes, r.Writes...), r.At, op.KillPriv || r.KillPriv
 	}

@@ -56,6 +56,9 @@ func (o *openLogs) add(l *SyncLog) (news bool) {
 		if had != nil {
 			close(had.ended)
 		}
+		for _, other := range o.of { // one that passes from file to file is no news
+			news = news && other.id != l.ID
+		}
 		o.of[l.File] = &openLog{id: l.ID, ended: make(chan struct{})}
 	}
 	o.of[l.File].abandoned = l.Abandoned

@@ -113,11 +113,15 @@ func (o *Commit) eval(tx *Tx) (Reply, error) {
 		tx.killPriv(o.Volume, i)
 	}
 	if len(o.Extents) == 0 && end <= i.Attr.Size {
-		if o.KillPriv {
+		switch {
+		case o.KillPriv:
 			tx.changed(i)
 			tx.putInode(o.Volume, i)
+		case !o.Log.ID.IsZero():
+			i.Attr.Version++ // a journal records only what changes an inode
+			tx.putInode(o.Volume, i)
 		}
-		return &CommitReply{Attr: i.Attr, Offset: base}, nil
+		return o.reply(tx, i, base)
 	}
 	// Any write removes file capabilities, whoever writes (FUSE_HANDLE_KILLPRIV_V2).
 	if i.Marks&record.MarkCaps != 0 {
@@ -138,7 +142,12 @@ func (o *Commit) eval(tx *Tx) (Reply, error) {
 		tx.written(i)
 	}
 	tx.putInode(o.Volume, i)
-	return &CommitReply{Attr: i.Attr, Offset: base, NoLogs: tx.NoLogs}, tx.markLog(o.Volume, o.Ino, &o.Log)
+	return o.reply(tx, i, base)
+}
+
+func (o *Commit) reply(tx *Tx, i *Inode, base uint64) (Reply, error) {
+	noLogs, err := tx.markLog(o.Volume, o.Ino, &o.Log)
+	return &CommitReply{Attr: i.Attr, Offset: base, NoLogs: noLogs}, err
 }
 
 // check validates the extents. It returns their end, or MinSize if that is larger.

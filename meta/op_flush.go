@@ -91,7 +91,7 @@ func (o *Flush) eval(tx *Tx) (Reply, error) {
 		return nil, honeyant.E(op, honeyant.Invalid, "", errors.New("only a session has a journal"))
 	}
 	f := flushing{tx: tx, v: o.Volume, base: &inner{t: tx}, poisoned: map[honeyant.Ino]honeyant.Kind{}, born: map[honeyant.Ino]bool{}}
-	reply := &FlushReply{Full: tx.Full, NoLogs: tx.NoLogs}
+	reply := &FlushReply{Full: tx.Full}
 	for n := range o.Records {
 		if len(reply.Refused) == maxRefused {
 			reply.Rest = true
@@ -108,6 +108,7 @@ func (o *Flush) eval(tx *Tx) (Reply, error) {
 			return nil, honeyant.E(op, honeyant.TooLarge, "", errors.New("too much at a time"))
 		}
 	}
+	reply.NoLogs = f.noLogs
 	return reply, nil
 }
 
@@ -118,8 +119,9 @@ type flushing struct {
 	base     *inner
 	poisoned map[honeyant.Ino]honeyant.Kind // later records on these fail with this kind
 	born     map[honeyant.Ino]bool
-	bytes    int // changed so far
-	sub      Tx  // reused for each record
+	bytes    int  // changed so far
+	noLogs   bool // a commit's reply has said so
+	sub      Tx   // reused for each record
 }
 
 // record evaluates one record. If it is refused, ok is false and why gives the reason.
@@ -137,7 +139,7 @@ func (f *flushing) record(r *JournalRecord) (why honeyant.Kind, ok bool) {
 		env.Opens = nil // safe: the record is refused unless the leases are still held
 	}
 	sub := f.sub.begin(f.base, env)
-	_, changes, err := evaluate(sub, r.Op)
+	reply, changes, err := evaluate(sub, r.Op)
 	if f.base.fault != nil {
 		return honeyant.Other, false
 	}
@@ -165,6 +167,9 @@ func (f *flushing) record(r *JournalRecord) (why honeyant.Kind, ok bool) {
 	}
 	if err != nil {
 		return f.refuse(r, isMake, looked.files, honeyant.KindOf(err))
+	}
+	if commit, ok := reply.(*CommitReply); ok && commit.NoLogs {
+		f.noLogs = true
 	}
 	f.bytes += changes.Size()
 	for _, ch := range changes.Changes() {
@@ -299,7 +304,7 @@ type FlushReply struct {
 	Refused []Refusal // ascending
 	Rest    bool      // Refused is full; the records after its last one must be sent again
 	Full    bool      // metadata disk full: the session must journal nothing that Grows
-	NoLogs  bool      // no sync log was listed: the session must end its logs. From level 3 on
+	NoLogs  bool      // a sync log was not listed: the session must end its logs. From level 3 on
 }
 
 // Refusal identifies a refused record and gives the reason.

@@ -2,6 +2,7 @@ package meta
 
 import (
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/honeyant/honeyant"
@@ -20,6 +21,7 @@ type LogMark struct {
 	Done   uint64             // the commit includes the records up to this one
 	Below  uint64             // and the bytes of later ones before this offset
 	Stores []honeyant.StoreID // if not empty, the log is new
+	From   honeyant.Ino       // a deleted file that had this log before, or 0
 }
 
 func (m *LogMark) fields(c *wire.Codec) {
@@ -31,15 +33,16 @@ func (m *LogMark) fields(c *wire.Codec) {
 	wire.Uint(c, &m.Done)
 	wire.Uint(c, &m.Below)
 	wire.Slice(c, &m.Stores, record.MaxLogStores, wire.Uint[honeyant.StoreID])
+	wire.Uint(c, &m.From)
 	if m.ID.IsZero() {
 		c.Failf("a sync log without an ID")
 	}
 }
 
-// markLog records a commit's LogMark.
-func (t *Tx) markLog(v honeyant.VolumeID, ino honeyant.Ino, m *LogMark) error {
+// markLog records a commit's LogMark. noLogs means that the session must end its logs.
+func (t *Tx) markLog(v honeyant.VolumeID, ino honeyant.Ino, m *LogMark) (noLogs bool, err error) {
 	if m.ID.IsZero() || t.Shadow {
-		return nil
+		return false, nil
 	}
 	k := record.InoKey(record.TabSyncLog, v, ino)
 	var l record.SyncLog
@@ -47,15 +50,29 @@ func (t *Tx) markLog(v honeyant.VolumeID, ino honeyant.Ino, m *LogMark) error {
 	switch {
 	case there && l.ID == m.ID:
 		l.Done, l.Below = max(l.Done, m.Done), m.Below
-	case len(m.Stores) == 0 || t.NoLogs:
-		return t.err
+	case len(m.Stores) == 0:
+		return false, t.err
 	case there && l.Open():
-		return honeyant.E("meta.Commit", honeyant.Internal, record.InoString(ino), errors.New("the file has another sync log"))
+		return false, honeyant.E("meta.Commit", honeyant.Internal, record.InoString(ino), errors.New("the file has another sync log"))
+	case t.NoLogs || m.From != 0 && !m.take(t, v):
+		return true, t.err
 	default:
 		l = record.SyncLog{ID: m.ID, Stores: m.Stores, Done: m.Done}
 	}
 	t.store(k, l.Fields)
-	return t.err
+	return false, t.err
+}
+
+// take takes the log from its last file, and reports whether it could. After a replay it cannot:
+// the stores may have deleted the log, with the first record of the next file.
+func (m *LogMark) take(t *Tx, v honeyant.VolumeID) bool {
+	k := record.InoKey(record.TabSyncLog, v, m.From)
+	var l record.SyncLog
+	if !t.load(k, l.Fields) || l.ID != m.ID || !l.Open() || l.Abandoned {
+		return false
+	}
+	t.del(k)
+	return true
 }
 
 // replayedFrom reports whether only a replay of the session's own log has changed the content that
@@ -125,8 +142,8 @@ func (o *EndLog) eval(tx *Tx) (Reply, error) {
 }
 
 // ReplayLog commits the bytes of a sealed sync log, in one or more parts. Only the leader runs it.
-// It returns Conflict if the session has committed more of the log meanwhile, and OutOfRange as
-// Commit does.
+// It returns Conflict if the session has meanwhile committed more of the log or passed it on, and
+// OutOfRange as Commit does.
 //
 // The file keeps its version and its leases. Only the log's session can have seen that version, and
 // it still has the bytes. So a session that was merely cut off goes on as if nothing had happened.
@@ -159,6 +176,9 @@ func (o *ReplayLog) eval(tx *Tx) (Reply, error) {
 	l := SyncLog{File: OpenFile{Volume: v, Ino: ino}}
 	switch {
 	case !tx.load(l.key(), l.Fields) || l.ID != o.Log:
+		if slices.ContainsFunc(syncLogs(tx), func(l SyncLog) bool { return l.ID == o.Log && l.Open() }) {
+			return nil, honeyant.E(op, honeyant.Conflict, record.InoString(ino), errors.New("its log has passed to another file"))
+		}
 		return &Done{}, tx.err
 	case !l.Open():
 		if l.Forgettable(tx.Now) {
@@ -249,6 +269,7 @@ func decodeSyncLog(key, value []byte) (l SyncLog, err error) {
 
 // LogRecord is one record of a sync log: what a file's programs wrote between two syncs.
 type LogRecord struct {
+	Ino      honeyant.Ino
 	At       honeyant.Time // of the last write
 	KillPriv bool          // as in Commit
 	Writes   []LoggedWrite
@@ -262,6 +283,7 @@ type LoggedWrite struct {
 
 // Fields encodes or decodes a record. Decoded Data shares the memory of the input.
 func (r *LogRecord) Fields(c *wire.Codec) {
+	wire.Uint(c, &r.Ino)
 	wire.Time(c, &r.At)
 	c.Bool(&r.KillPriv)
 	wire.Slice(c, &r.Writes, honeyant.ChunkSize, func(c *wire.Codec, w *LoggedWrite) {

@@ -33,3 +33,29 @@ func TestReplayLeavesNewerBytes(t *testing.T) {
 	}
 	b.sound()
 }
+
+// A replay and the next journal may want a log at the same time. The first gets it, and the other
+// is told.
+func TestALogPassesOrIsReplayed(t *testing.T) {
+	b, _ := newBare(t, 2)
+	log := honeyant.NewChunkID(1, 9, 1)
+	pass := func(name string, from honeyant.Ino) (ino honeyant.Ino, listed bool) {
+		ino = b.ok(create(name)).(*meta.EntryReply).Attr.Ino
+		mark := meta.LogMark{ID: log, Stores: []honeyant.StoreID{1, 2}, From: from}
+		return ino, !b.ok(&meta.Commit{Volume: 1, Ino: ino, Log: mark}).(*meta.CommitReply).NoLogs
+	}
+	replay := func(ino honeyant.Ino) *meta.ReplayLog {
+		return &meta.ReplayLog{Log: log, Last: true, Commit: meta.Commit{Volume: 1, Ino: ino}}
+	}
+	first, _ := pass("first", 0)
+	second, listed := pass("second", first)
+	if !listed {
+		t.Error("an open log does not pass")
+	}
+	b.fails(honeyant.Conflict, replay(first)) // or the replay would delete the log
+	b.ok(replay(second))
+	if _, listed := pass("third", second); listed {
+		t.Error("a replayed log passes")
+	}
+	b.sound()
+}

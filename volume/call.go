@@ -202,3 +202,11 @@ func (cl *client) checkCaller(ctx context.Context) error {
 	}
 	return nil
 }
+
+// knownChild returns what a name refers to, or 0 if that would need a request.
+func knownChild(state *localstate.State, parent honeyant.Ino, name string) honeyant.Ino {
+	if ino, _ := state.Renamed(&meta.Rename{OldParent: parent, OldName: name}); ino != 0 {
+		return ino
+	}
+	return state.CachedChild(parent, name)
+}

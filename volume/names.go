@@ -2,7 +2,6 @@ package volume
 
 import (
 	"context"
-	"strings"
 	"time"
 
 	"github.com/honeyant/honeyant"
@@ -65,9 +64,13 @@ func (v *Volume) Unlink(ctx context.Context, parent honeyant.Ino, name string) e
 
 // Remove is Unlink, but also returns the attributes of the unlinked inode.
 func (v *Volume) Remove(ctx context.Context, parent honeyant.Ino, name string) (honeyant.Attr, error) {
-	r, err := ask(ctx, v.client, "volume.Unlink", v.unlinkOp(ctx, parent, name))
+	op := v.unlinkOp(ctx, parent, name)
+	r, err := ask(ctx, v.client, "volume.Unlink", op)
 	if err != nil {
 		return honeyant.Attr{}, err
+	}
+	if op.Spent && op.Discard && r.Attr.Nlink == 0 {
+		v.inodes.spend(r.Attr.Ino, parent, name)
 	}
 	v.inodes.seen(r.Attr)
 	v.unlinked(&r.Attr, false)
@@ -157,28 +160,26 @@ const trashCommitWait = 2 * time.Second
 // counts as a temporary file and is discarded.
 func (v *Volume) unlinkOp(ctx context.Context, parent honeyant.Ino, name string) *meta.Unlink {
 	op := &meta.Unlink{Volume: v.o.Volume, Parent: parent, Name: name}
-	if db, ok := strings.CutSuffix(name, "-journal"); ok && db != "" {
+	if db, ok := databaseOf(name); ok {
 		// SQLite commits by deleting its journal. A restore must tell that from rm.
 		a, err := v.Lookup(ctx, parent, db)
 		op.Spent = err == nil && a.IsFile() && v.inodes.isOpen(a.Ino)
 	}
-	if v.unstored.dirty.Load() == 0 && v.unstored.inWriteback.Load() == 0 {
+	if !op.Spent && v.unstored.dirty.Load() == 0 && v.unstored.inWriteback.Load() == 0 {
 		return op
 	}
-	ino, _ := v.state.Renamed(&meta.Rename{OldParent: parent, OldName: name})
-	if ino == 0 {
-		ino = v.state.CachedChild(parent, name)
-	}
-	in := v.inodes.peek(ino)
+	in := v.inodes.peek(knownChild(v.state, parent, name))
 	if in == nil {
 		return op
 	}
 	defer in.release()
 	in.mu.Lock()
 	_, pending := in.unflushed()
-	a, logged := in.attr, in.logged()
+	a, logged, passes := in.attr, in.logged(), in.log != nil && in.log.passes
 	in.mu.Unlock()
 	switch {
+	case op.Spent && passes && a.Nlink == 1:
+		op.Discard = true // no restore brings it back
 	case !pending || a.Nlink > 1:
 	case a.Size == 0 && !logged:
 		op.Discard = true

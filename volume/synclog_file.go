@@ -22,17 +22,25 @@ type syncLog struct {
 	policy  honeyant.Policy
 	stop    chan struct{} // closed by end: it takes no more records
 	end     func()
+	passes  bool // from one journal to the next
 
 	turn    turn.Turn     // held during an append, so that waiting syncs share the next one
 	checked *honeyant.Map // the last map in which the stores fit; guarded by turn
+	listing *writeback    // of a log that was passed on, until the leader has it; guarded by turn
 
 	// Guarded by inode.mu.
 	listed       bool        // a writeback has been started that tells the leader of it
 	seq          uint64      // of the last record
 	used         int         // bytes of the records since the last writeback began
+	length       int         // bytes of all records since the log last started again
 	written      []fileRange // since the last record or writeback
 	writtenBytes int64
 	overflow     bool // written is incomplete
+
+	// Of a log that passes; guarded by inode.mu.
+	listedAt  uint64 // the file's version after listing, if the first record need not wait for that
+	confirmed bool   // the leader has moved it to this file
+	spent     bool   // the file was deleted as a journal, and its bytes dropped
 }
 
 // fileRange is the bytes of a file in [from, to).

@@ -73,6 +73,9 @@ func (f *File) WriteAt(ctx context.Context, p []byte, off int64, w WriteFlags) (
 	if err != nil && n == 0 {
 		return 0, fault(ctx, "volume.Write", f.object(), err)
 	}
+	if f.made && !w.Cached {
+		f.v.writer.logs.inherit(ctx, in)
+	}
 	switch {
 	case f.f.Sync:
 		err = f.v.writer.sync(ctx, in)

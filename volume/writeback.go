@@ -52,7 +52,7 @@ func newWriter(bg *background, t *inodeTable, ad *admission, cache *readcache.Ca
 	wr.pool.Pace(o.Deadline / 4)
 	wr.placer = &placer{o: o, policies: ad.policies, pool: wr.pool}
 	wr.uploader = newUploader(o, bg, t.link, wr.placer)
-	wr.logs = &syncLogs{o: o, bg: bg, link: t.link, state: t.state, placer: wr.placer, commit: wr.commitAll, kept: map[*inode]<-chan struct{}{}}
+	wr.logs = &syncLogs{o: o, bg: bg, link: t.link, state: t.state, placer: wr.placer, commit: wr.commitAll, kept: map[*inode]*keeper{}}
 	p := &packer{
 		o: o, bg: bg, link: t.link, state: t.state, policies: ad.policies, admission: ad,
 		placer: wr.placer, uploader: wr.uploader, flusher: wr.flusher, cache: cache,

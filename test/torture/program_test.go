@@ -49,7 +49,8 @@ var workloads = []workload{
 	{name: "mixed", prepare: prepareMixed, step: mix, audit: auditMixed, settled: auditSettled, bucket: true},
 	{name: "git", needs: []string{"git"}, prepare: prepareGit, step: commit, audit: auditGit},
 	{name: "sqlite", needs: []string{"sqlite3"}, prepare: prepareShared, step: insertShared, audit: auditSQLite},
-	{name: "sqlite-wal", needs: []string{"sqlite3"}, prepare: prepareWAL, step: insertWAL, audit: auditSQLite, parts: ownAndNext},
+	{name: "sqlite-wal", needs: []string{"sqlite3"}, prepare: prepareOwn("wal"), step: insertAlone, audit: auditSQLite, parts: ownAndNext},
+	{name: "sqlite-journal", needs: []string{"sqlite3"}, prepare: prepareOwn("delete"), step: insertAlone, audit: auditSQLite, parts: ownAndNext},
 	{name: "postgres", needs: []string{postgresProgram("postgres")}, prepare: preparePostgres, step: insertPostgres, audit: auditPostgres, single: true},
 }
 

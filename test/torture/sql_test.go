@@ -115,11 +115,14 @@ func (p *program) createSQLite(key, journal string) error {
 
 func prepareShared(p *program) error { return p.createSQLite(p.key("db"), "delete") }
 
-func prepareWAL(p *program) (err error) {
-	for _, m := range p.Machines {
-		err = errors.Join(err, p.createSQLite(p.key(m), "wal"))
+// prepareOwn makes a database for each machine.
+func prepareOwn(journal string) func(*program) error {
+	return func(p *program) (err error) {
+		for _, m := range p.Machines {
+			err = errors.Join(err, p.createSQLite(p.key(m), journal))
+		}
+		return err
 	}
-	return err
 }
 
 func (p *program) insertSQLite(key string, inherit ...*os.File) {
@@ -137,8 +140,8 @@ func (p *program) insertSQLite(key string, inherit ...*os.File) {
 // insertShared uses one database from all machines, with the rollback journal.
 func insertShared(p *program) { p.insertSQLite(p.key("db")) }
 
-// insertWAL uses a database in WAL mode from the machine that holds its lock.
-func insertWAL(p *program) {
+// insertAlone uses a database from the machine that holds its lock.
+func insertAlone(p *program) {
 	p.underLock(func(lock *os.File) { p.insertSQLite(p.key(p.Part), lock) })
 }
 

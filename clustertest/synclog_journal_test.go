@@ -1,0 +1,249 @@
+package clustertest_test
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/clustertest"
+	"github.com/honeyant/honeyant/node"
+	"github.com/honeyant/honeyant/volume"
+)
+
+const journalPath = databasePath + "-journal"
+
+// journaled is a database that makes a journal for each commit, as SQLite does.
+type journaled struct {
+	*database
+	v   *volume.Volume // set by warm
+	dir honeyant.Ino
+	// may lists what a crash may leave as the journal; nil stands for no file.
+	may [][]byte
+}
+
+func newJournaled(c *clustertest.Cluster, id honeyant.NodeID) *journaled {
+	d := newDatabase(c, id)
+	dir, err := claimantOn(c, id).Stat(context.Background(), "db")
+	mustAll(c, err)
+	return &journaled{database: d, dir: dir.Ino, may: [][]byte{nil}}
+}
+
+// begin makes a journal, and syncs it twice.
+func (j *journaled) begin() (*volume.File, error) {
+	ctx := context.Background()
+	j.may = append(j.may, []byte{})
+	_, f, err := j.v.Create(ctx, volume.NewNode{Parent: j.dir, Name: "data-journal", Mode: 0o644}, volume.OpenFlags{Read: true, Write: true}, false)
+	if err != nil {
+		return nil, err
+	}
+	pages := bytes.Repeat(fmt.Appendf(nil, "page %016x;", j.rng.Uint64()), 200+j.rng.IntN(400))
+	for _, step := range [][2][]byte{{pages, pages}, {[]byte("valid"), slices.Concat([]byte("valid"), pages[5:])}} {
+		j.may = append(j.may, step[1])
+		if _, err = f.WriteAt(ctx, step[0], 0, volume.WriteFlags{}); err == nil {
+			err = f.Fsync(ctx, true)
+		}
+		if err != nil {
+			return nil, errors.Join(err, f.Release(ctx, 0))
+		}
+		j.may = [][]byte{step[1]}
+	}
+	return f, nil
+}
+
+func (j *journaled) transaction() error {
+	ctx := context.Background()
+	f, err := j.begin()
+	if err != nil {
+		return err
+	}
+	if err := errors.Join(j.try(), f.Flush(ctx, 0), f.Release(ctx, 0)); err != nil {
+		return err
+	}
+	j.may = append(j.may, nil)
+	return j.v.Unlink(ctx, j.dir, "data-journal")
+}
+
+// warm commits until the journals need no chunks.
+func (j *journaled) warm() {
+	j.c.TB.Helper()
+	j.v = j.h.Volume()
+	for range 90 {
+		chunks := j.v.Stats().ChunksWritten
+		for range 10 {
+			mustAll(j.c, j.transaction())
+		}
+		if j.v.Stats().ChunksWritten-chunks < 3 {
+			return
+		}
+		clustertest.Sleep(time.Second) // after a failure or a loss, logs pause
+	}
+	j.c.TB.Fatal("each journal is uploaded")
+}
+
+// check reads both files on a machine.
+func (j *journaled) check(id honeyant.NodeID) {
+	j.c.TB.Helper()
+	j.checkJournal(id, journalPath)
+	j.database.check(id, databasePath)
+}
+
+func (j *journaled) checkJournal(id honeyant.NodeID, path string) {
+	j.c.TB.Helper()
+	got, err := clustertest.Files{Host: j.c.Host(id)}.Get(context.Background(), path)
+	missing := errors.Is(err, honeyant.NotExist)
+	if err != nil && !missing || !slices.ContainsFunc(j.may, func(b []byte) bool { return missing == (b == nil) && bytes.Equal(b, got) }) {
+		j.c.TB.Fatalf("%s on %v is %.30q (%d bytes, %v), and none of %.30q", path, id, got, len(got), err, j.may)
+	}
+}
+
+// run commits in the background. stop returns the error that has ended that.
+func (j *journaled) run() (stop func() error) {
+	ctx, cancel := context.WithCancel(context.Background())
+	ended := make(chan error)
+	go func() {
+		var err error
+		for err == nil && ctx.Err() == nil {
+			err = j.transaction()
+			clustertest.Sleep(time.Duration(j.rng.IntN(3)) * time.Duration(j.rng.IntN(100)) * time.Millisecond)
+		}
+		ended <- err
+	}()
+	return func() error { cancel(); return <-ended }
+}
+
+// withJournal runs a database on n4, which only mounts. The leader stores none of it.
+func withJournal(t *testing.T, test func(c *clustertest.Cluster, j *journaled)) {
+	clustertest.Run(t, clustertest.Options{Nodes: 4, Tune: onlyMounts("n1", "n2", "n3")}, func(c *clustertest.Cluster) {
+		a := another(c, c.Leader().ID)
+		setPolicy(c, "/", fmt.Sprintf("placement=pinned:s%d,s%d", a, another(c, c.Leader().ID, a)))
+		spreadOut(c, 500*time.Microsecond)
+		j := newJournaled(c, 4)
+		j.warm()
+		test(c, j)
+	})
+}
+
+// Rented machines, as in TestCommitCostsOneRoundTrip. A local disk syncs three times.
+func TestEachSyncOfAJournalWaitsOnce(t *testing.T) {
+	const trip, sync, count = 500 * time.Microsecond, 2 * time.Millisecond, 400
+	withJournal(t, func(c *clustertest.Cluster, j *journaled) {
+		awaitTrash(c)
+		for _, h := range c.Hosts() {
+			h.Disk.Slow(sync - time.Millisecond)
+		}
+		j.warm()
+		began := time.Now()
+		for range count {
+			mustAll(c, j.transaction())
+		}
+		mean := time.Since(began) / count
+		if t.Logf("mean %v", mean); mean > 3*sync*3/2 {
+			t.Errorf("a local disk takes %v", 3*sync)
+		}
+		j.check(1)
+		clustertest.Sleep(15 * time.Second)
+		if left := logsOn(c); len(left) > 0 {
+			t.Errorf("an idle database has logs on %v", left)
+		}
+		fsck(c)
+	})
+}
+
+func TestJournalSurvives(t *testing.T) {
+	ctx := context.Background()
+	hot := func(c *clustertest.Cluster, j *journaled) {
+		_, err := j.begin()
+		mustAll(c, err)
+	}
+	for name, test := range map[string]func(c *clustertest.Cluster, j *journaled){
+		"after its syncs":    hot,
+		"after its deletion": func(*clustertest.Cluster, *journaled) {},
+		"with a store": func(c *clustertest.Cluster, j *journaled) {
+			hot(c, j)
+			store := logsOn(c)[0]
+			c.PowerOff(4, store)
+			c.Start(store)
+		},
+		// The stores get its first record. The leader has heard of neither this file nor the last
+		// one's deletion.
+		"before its listing": func(c *clustertest.Cluster, j *journaled) {
+			c.World.CutOneWay(4, c.Leader().ID)
+			last, ended := j.may[0], make(chan error)
+			go func() { _, err := j.begin(); ended <- err }()
+			clustertest.Sleep(50 * time.Millisecond)
+			c.PowerOff(4)
+			<-ended
+			j.may = [][]byte{last}
+		},
+		"in a snapshot": func(c *clustertest.Cluster, j *journaled) {
+			hot(c, j)
+			mustAll(c, c.Leader().Command("snapshot.begin", node.SnapshotRequest{Path: "/", Name: "one"}, nil))
+			c.Eventually("the snapshot", time.Minute, func() bool { return len(snapshots(c)) == 1 })
+			j.checkJournal(1, ".snapshots/one/"+journalPath)
+		},
+		"a deletion that is lost": func(c *clustertest.Cluster, j *journaled) {
+			c.World.Isolate(4)
+			j.check(1)
+			mustAll(c, claimantOn(c, 1).create("db", "other"))
+			c.Heal()
+			clustertest.Sleep(5 * time.Second)
+			j.checkJournal(4, journalPath)
+		},
+		"journals that are not synced": func(c *clustertest.Cluster, j *journaled) {
+			for range 20 {
+				_, f, err := j.v.Create(ctx, volume.NewNode{Parent: j.dir, Name: "data-journal", Mode: 0o644}, volume.OpenFlags{Write: true}, false)
+				mustAll(c, err)
+				_, err = f.WriteAt(ctx, make([]byte, 5000), 0, volume.WriteFlags{})
+				mustAll(c, err, f.Release(ctx, 0), j.v.Unlink(ctx, j.dir, "data-journal"))
+			}
+			j.warm()
+			hot(c, j)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withJournal(t, func(c *clustertest.Cluster, j *journaled) {
+				test(c, j)
+				c.PowerOff(4)
+				j.check(c.Leader().ID)
+				c.Heal()
+				c.Start(4)
+				awaitSafe(c)
+				fsck(c)
+			})
+		})
+	}
+}
+
+// The power fails at any step, while machines die and links fail.
+func TestJournalsUnderTrouble(t *testing.T) {
+	clustertest.Run(t, clustertest.Options{Nodes: 4, Tune: onlyMounts("n1", "n2", "n3")}, func(c *clustertest.Cluster) {
+		ctx, j := context.Background(), newJournaled(c, 4)
+		for round := range 8 {
+			spreadOut(c, time.Millisecond)
+			mountAll(c)
+			j.warm()
+			stop := j.run()
+			trouble(c, round%2)
+			clustertest.Sleep(time.Duration(c.Rand.IntN(300_000)) * time.Microsecond)
+			writer := j.h.ID
+			c.PowerOff(writer)
+			_ = stop() // the power cut
+			c.Start(writer)
+			j.h = c.Host(writer%4 + 1)
+			j.check(j.h.ID)
+			m := claimantOn(c, j.h.ID)
+			if err := m.Remove(ctx, journalPath); !errors.Is(err, honeyant.NotExist) {
+				mustAll(c, err, m.Sync(ctx))
+			}
+			j.f, j.may = m.open(databasePath), [][]byte{nil}
+			c.Settle()
+		}
+		awaitSafe(c)
+		fsck(c)
+	})
+}

@@ -1,0 +1,190 @@
+package volume
+
+import (
+	"context"
+	"strings"
+	"time"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/chunk"
+	"github.com/honeyant/honeyant/meta"
+)
+
+// SQLite makes a new journal for each transaction, syncs it twice, and deletes it. No such file
+// lives long enough to get a sync log of its own. So one log passes from each journal to the next.
+
+// journalName is where the journals of one database are made.
+type journalName struct {
+	dir      honeyant.Ino
+	database string
+}
+
+// maxLogUsers bounds the journals in a row that take a log and are never synced.
+const maxLogUsers = 8
+
+func databaseOf(journal string) (name string, ok bool) {
+	name, ok = strings.CutSuffix(journal, "-journal")
+	return name, ok && name != ""
+}
+
+// journalName reports whether this volume created the file as a journal. in.mu is held.
+func (in *inode) journalName() (journalName, bool) {
+	database, ok := databaseOf(in.name)
+	return journalName{in.parent, database}, ok
+}
+
+// wantsLog reports whether a database has a log, and its journals have none.
+func (ls *syncLogs) wantsLog(name journalName) (wants bool) {
+	database := knownChild(ls.state, name.dir, name.database)
+	ls.mu.Lock()
+	defer ls.mu.Unlock()
+	for in, k := range ls.kept {
+		if k.journal == name {
+			return false
+		}
+		wants = wants || in.ino == database
+	}
+	return wants
+}
+
+// spend notes that a journal was deleted for good. It must have had the name that its successor
+// will get: the leader then accepts that one only after the deletion.
+func (t *inodeTable) spend(ino, dir honeyant.Ino, name string) {
+	in, done := t.peekLocked(ino)
+	defer done()
+	if in != nil && in.log != nil && in.parent == dir && in.name == name {
+		in.log.spent = true
+	}
+}
+
+// inherit is called after a write. It gives a new journal the log of the last one, and starts to
+// tell the leader, while the program goes on writing. in.write is held.
+func (ls *syncLogs) inherit(ctx context.Context, in *inode) {
+	in.mu.Lock()
+	name, ok := in.journalName()
+	ok = ok && in.log == nil && in.attr.Size == 0
+	in.mu.Unlock()
+	if !ok || !ls.state.Private(in.ino) {
+		return
+	}
+	if k := ls.keeperOf(name); k != nil {
+		if listing := ls.pass(k, in); listing != nil {
+			ls.list(ctx, in, listing)
+		}
+	}
+}
+
+// list commits the writeback from pass. in.write is held.
+func (ls *syncLogs) list(ctx context.Context, in *inode, listing *writeback) {
+	listing.uploadDone(ctx, nil)
+	ls.state.StartFlush()
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	// The leader checks that the last file still has the log. Without one, the log might be swept.
+	if l := in.log; l != nil && listing.log.From != 0 && listing.ended() && in.attr.Size == 0 {
+		l.listedAt = in.attr.Version
+	}
+}
+
+// onlyListingLacks reports whether a journal's first record may go ahead of the listing. It must
+// leave the last journal's records in place, and room for its own later ones. in.mu is held.
+func (ls *syncLogs) onlyListingLacks(in *inode, l *syncLog) bool {
+	return l.listedAt != 0 && !l.confirmed && l.length < chunk.MaxLogSize/2 && ls.state.HoldsAt(in.ino, l.listedAt)
+}
+
+func (ls *syncLogs) keeperOf(name journalName) *keeper {
+	ls.mu.Lock()
+	defer ls.mu.Unlock()
+	for _, k := range ls.kept {
+		if k.journal == name {
+			return k
+		}
+	}
+	return nil
+}
+
+// pass moves a keeper's log to a file. It returns the writeback that lists it there, or nil.
+func (ls *syncLogs) pass(k *keeper, in *inode) *writeback {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if len(k.users) == 0 {
+		return nil
+	}
+	last := k.users[len(k.users)-1]
+	if last.in == in || last.log.ended() || in.t.isOpen(last.in.ino) {
+		return nil
+	}
+	next, mark, confirmed := last.successor()
+	if confirmed {
+		for _, u := range k.users[:len(k.users)-1] {
+			u.forget()
+		}
+		k.users = append(k.users[:0], last)
+	}
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	ls.mu.Lock()
+	defer ls.mu.Unlock()
+	busy := in.log != nil || in.logLost || len(in.dirty) == 0 || len(in.queue.list) > 0 || ls.kept[in] != nil
+	if next == nil || busy || len(k.users) >= maxLogUsers || !ls.link.IsCurrent(next.session) {
+		last.log.end()
+		return nil
+	}
+	for _, run := range in.dirty {
+		next.noteWrite(run.Off, run.N)
+	}
+	now := time.Now()
+	next.listing = &writeback{in: in, session: next.session, log: mark, since: now, began: now, done: make(chan struct{})}
+	in.log, in.syncs.last, in.queue.list = next, now, append(in.queue.list, next.listing)
+	in.retain() // for the writeback
+	in.retain()
+	k.users = append(k.users, logUser{in, next})
+	delete(ls.kept, last.in)
+	ls.kept[in] = k
+	return next.listing
+}
+
+// successor returns the log for the next journal, and the mark that lists it. next is nil if this
+// file may still need its records.
+func (u logUser) successor() (next *syncLog, mark meta.LogMark, confirmed bool) {
+	in, l := u.in, u.log
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	if in.log != l || len(in.dirty) > 0 || len(in.queue.list) > 0 || l.listed && !l.spent {
+		return nil, mark, false
+	}
+	mark = meta.LogMark{ID: l.id, Stores: l.stores, Done: l.seq}
+	if l.listed {
+		mark.From = in.ino // it keeps its log: if the deletion is lost, so is that
+	} else {
+		in.log = nil
+	}
+	return &syncLog{
+		id: l.id, session: l.session, stores: l.stores, policy: l.policy, stop: l.stop, end: l.end, passes: true,
+		turn: l.turn, listed: true, seq: l.seq, length: l.length,
+	}, mark, l.confirmed
+}
+
+// forget drops a file for which the leader no longer lists the log.
+func (u logUser) forget() {
+	u.in.mu.Lock()
+	u.in.log = nil
+	u.in.mu.Unlock()
+	u.in.release()
+}
+
+// awaitListing reports whether the leader has listed a log that was passed on. l.turn is held.
+func (ls *syncLogs) awaitListing(ctx context.Context, in *inode, l *syncLog) bool {
+	select {
+	case <-l.listing.done:
+	case <-ctx.Done():
+		return false
+	}
+	if ls.state.Flush(ctx) != nil || l.ended() { // a refusal or a loss has ended it by now
+		return false
+	}
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	l.listing, l.confirmed = nil, true
+	return true
+}
