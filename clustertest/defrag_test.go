@@ -2,12 +2,15 @@ package clustertest_test
 
 import (
 	"bytes"
+	"errors"
 	"testing"
 	"time"
 
+	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/clustertest"
 	"github.com/honeyant/honeyant/node/commands"
+	"github.com/honeyant/honeyant/trash"
 )
 
 func (d *database) extents() (n int) {
@@ -60,6 +63,34 @@ func TestDatabaseIsDefragmented(t *testing.T) {
 		mountAll(c)
 		d.check(3, databasePath)
 		same(c, 1, map[string][]byte{".snapshots/one/db/data": first})
+		fsck(c)
+	})
+}
+
+// Merging fragments changes neither what a quota counts, nor what the trash gives back.
+func TestDefragWithQuotaAndTrash(t *testing.T) {
+	clustertest.Run(t, clustertest.Options{}, func(c *clustertest.Cluster) {
+		awaitTrash(c)
+		ctx, d := c.TB.Context(), newDatabase(c, 2)
+		dir := commands.PathRequest{Path: "db", InVolume: true}
+		mustAll(c, d.h.Command("quota.set", commands.QuotaRequest{PathRequest: dir, Bytes: new(int64(1 << 20))}, nil))
+		for range 40 {
+			d.commit(2)
+			clustertest.Sleep(time.Second)
+		}
+		fragments := d.extents()
+		mustAll(c, d.f.Release(ctx, 0), claimantOn(c, 2).Remove(ctx, databasePath))
+		clustertest.Sleep(10 * time.Minute)
+		mustAll(c, c.Leader().Command("trash.undelete", trash.Wanted{Path: databasePath}, nil))
+		d.check(1, databasePath)
+		c.Eventually("few extents", 10*time.Minute, func() bool { clustertest.Sleep(20 * time.Second); return d.extents() <= 2 })
+		if d.check(3, databasePath); fragments < 30 {
+			t.Errorf("there were only %d extents", fragments)
+		}
+		mustAll(c, claimantOn(c, 2).Create(ctx, "db/rest", make([]byte, 1<<20-len(d.acked)-4096)))
+		if err := claimantOn(c, 2).Create(ctx, "db/more", make([]byte, 8192)); !errors.Is(err, honeyant.Quota) {
+			t.Errorf("past the quota: %v", err)
+		}
 		fsck(c)
 	})
 }

@@ -247,7 +247,7 @@ func (s *Service) ScrubNow(ctx context.Context) error {
 
 // writing reports whether a chunk is being written here, so that metadata may list it soon.
 func (s *Service) writing(id honeyant.ChunkID) bool {
-	return s.repack.busy(id) || s.defrag.busy(id) || s.replay.busy(id)
+	return s.repack.own.busy(id) || s.defrag.own.busy(id) || s.replay.own.busy(id)
 }
 
 // step bounds one piece of work on a chunk.

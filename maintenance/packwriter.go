@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"sync"
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/meta"
@@ -15,10 +14,7 @@ import (
 // packWriter stores one job's new chunks, one at a time, and moves extents into them (J6).
 type packWriter struct {
 	s   *Service
-	ids chunkIDs
-
-	mu      sync.Mutex       // guards writing
-	writing honeyant.ChunkID // in progress: stores may hold it, metadata do not list it yet
+	own ownChunks
 }
 
 // newPack is a chunk that is being put together.
@@ -47,12 +43,11 @@ func (s *Service) unsettled(ctx context.Context) (func(honeyant.ChunkID) bool, e
 func (w *packWriter) move(ctx context.Context, m *honeyant.Map, pack *newPack) (moved int, err error) {
 	ctx, cancel := w.s.step(ctx)
 	defer cancel()
-	id, err := w.ids.new(ctx, w.s.o.Meta)
+	id, err := w.own.begin(ctx, w.s.o.Meta)
 	if err != nil {
 		return 0, err
 	}
-	w.setWriting(id)
-	defer w.setWriting(honeyant.ChunkID{})
+	defer w.own.end()
 	ref, err := w.put(ctx, m, pack, id)
 	if err != nil {
 		return 0, errors.Join(err, w.giveUp(ctx, ref))
@@ -119,40 +114,4 @@ func (w *packWriter) giveUp(ctx context.Context, ref honeyant.ChunkRef) error {
 		}
 	}
 	return errors.Join(errs...)
-}
-
-// busy reports whether a chunk is being written here, so that metadata may list it soon.
-func (w *packWriter) busy(id honeyant.ChunkID) bool {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return id == w.writing
-}
-
-func (w *packWriter) setWriting(id honeyant.ChunkID) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.writing = id
-}
-
-// chunkIDs hands out IDs of new chunks, under the number of a session that is over: what stores
-// then hold and metadata do not list belongs to nobody who may still commit it (rule 10).
-type chunkIDs struct {
-	session     honeyant.SessionID
-	incarnation uint32
-	next        uint64
-}
-
-func (g *chunkIDs) new(ctx context.Context, m meta.Doer) (honeyant.ChunkID, error) {
-	if g.session == 0 {
-		s, err := meta.Do(ctx, m, &meta.OpenSession{Name: "the leader's own chunks"})
-		if err != nil {
-			return honeyant.ChunkID{}, err
-		}
-		if _, err := meta.Do(ctx, m, &meta.CloseSession{Session: s.Session}); err != nil {
-			return honeyant.ChunkID{}, err
-		}
-		g.session, g.incarnation = s.Session, s.Incarnation
-	}
-	g.next++
-	return honeyant.NewChunkID(g.incarnation, g.session, g.next), nil
 }

@@ -34,12 +34,11 @@ type LogLister interface {
 type replayer struct {
 	s      *Service
 	wg     sync.WaitGroup
-	copies turn.Turn // held while a log is in memory; guards ids
-	ids    chunkIDs
+	copies turn.Turn // held while a log is in memory; guards own
+	own    ownChunks
 
-	mu      sync.Mutex // guards what follows
+	mu      sync.Mutex // guards running
 	running map[honeyant.ChunkID]bool
-	writing honeyant.ChunkID // stores may hold it, and the metadata does not list it yet
 
 	strays map[strayLog]bool // seen by the last sweep
 }
@@ -185,19 +184,6 @@ func (r *replayer) commit(ctx context.Context, l *meta.SyncLog, part meta.Commit
 	part.Volume, part.Ino = l.File.Volume, l.File.Ino
 	_, err := meta.Do(ctx, r.s.o.Meta, &meta.ReplayLog{Log: l.ID, Done: l.Done, Last: last, Commit: part})
 	return err
-}
-
-// busy reports whether a chunk is being written here, so that metadata may list it soon.
-func (r *replayer) busy(id honeyant.ChunkID) bool {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return id == r.writing
-}
-
-func (r *replayer) setWriting(id honeyant.ChunkID) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.writing = id
 }
 
 // sweep forgets old replays, and deletes the logs that the metadata did not list in two sweeps.

@@ -32,18 +32,17 @@ func (r *replayer) copyRecords(ctx context.Context, m *honeyant.Map, l *meta.Syn
 	if last-l.Done > uint64(len(records)) { // it continues a state that a restore has undone
 		return r.commit(ctx, l, meta.Commit{}, true)
 	}
-	id, err := r.ids.new(ctx, r.s.o.Meta)
+	id, err := r.own.begin(ctx, r.s.o.Meta)
 	if err != nil {
 		return err
 	}
+	defer r.own.end()
 	op, data, err := mergeRecords(records[uint64(len(records))-(last-l.Done):], l.File.Ino, id)
 	if err != nil {
 		return err
 	} else if len(data) == 0 {
 		return r.commit(ctx, l, meta.Commit{}, true)
 	}
-	r.setWriting(id)
-	defer r.setWriting(honeyant.ChunkID{})
 	ref, err := r.put(ctx, m, l, found.silent, id, data)
 	if err != nil {
 		return err
