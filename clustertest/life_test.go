@@ -15,6 +15,7 @@ import (
 	"github.com/honeyant/honeyant/config"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/node"
+	"github.com/honeyant/honeyant/volume"
 )
 
 // fill makes files of a size and remembers them.
@@ -285,4 +286,35 @@ func TestLocksOfTheDead(t *testing.T) {
 			t.Errorf("the holder, alive again: %v", err)
 		}
 	})
+}
+
+// A machine that locks a file again and again keeps a delegation after the last unlock. If it dies,
+// that is no lock: a program that does not wait must not be refused.
+func TestADeadMachinesDelegationIsNoLock(t *testing.T) {
+	lock := meta.FileLock{Kind: meta.LockPosix, Write: true, Owner: 1, End: 100}
+	for name, ask := range map[string]func(*volume.Volume, honeyant.Ino) error{
+		"lock": func(v *volume.Volume, ino honeyant.Ino) error {
+			return v.SetLock(context.Background(), ino, lock, false)
+		},
+		"test": func(v *volume.Volume, ino honeyant.Ino) error {
+			granted, conflict, err := v.GetLock(context.Background(), ino, lock)
+			if err == nil && !granted {
+				err = fmt.Errorf("conflict with %+v", conflict)
+			}
+			return err
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			clustertest.Run(t, clustertest.Options{}, func(c *clustertest.Cluster) {
+				ctx, d := context.Background(), newDatabase(c, c.Leader().ID)
+				for range 5 {
+					mustAll(c, d.h.Volume().SetLock(ctx, d.f.Ino(), lock, false), d.try(), d.h.Volume().Unlock(ctx, d.f.Ino(), lock))
+				}
+				mustAll(c, d.f.Release(ctx, 0))
+				other := c.Host(another(c, d.h.ID)).Volume()
+				c.PowerOff(d.h.ID)
+				mustAll(c, ask(other, d.f.Ino()))
+			})
+		})
+	}
 }

@@ -34,6 +34,9 @@ func (t *leadership) read(ctx context.Context, call *Call) (Reply, error) {
 	round := t.verifier.Join()
 	for {
 		ev, b, wait := t.evaluateApplied(call)
+		if lock, ok := ev.reply.(*LockReply); ok && len(wait) == 0 && IsDelegation(lock.Conflict) {
+			return t.do(ctx, call) // it may stand for no lock, and only a change can end its session
+		}
 		if len(wait) == 0 {
 			return t.answerRead(ctx, call, round, ev, b)
 		}

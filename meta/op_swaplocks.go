@@ -30,6 +30,9 @@ func Delegation() Locks {
 	}
 }
 
+// IsDelegation reports whether a lock is one of Delegation.
+func IsDelegation(l FileLock) bool { return l.Owner == delegate }
+
 // Code implements Op.
 func (*SwapLocks) Code() Code { return CodeSwapLocks }
 

@@ -18,6 +18,25 @@ const (
 	lockPollMost  = 250 * time.Millisecond
 )
 
+// delegationWait is how long a call that does not block waits for another machine's delegation to
+// end. That may stand for no lock at all. A machine that answers replaces it at once, and a silent
+// one loses it after 4 s.
+const delegationWait = 6 * time.Second
+
+// delegationDoubt decides whether a call that does not block accepts a conflict.
+type delegationDoubt struct{ since time.Time }
+
+// waited waits a moment if a conflict may not be real, and reports whether it did.
+func (d *delegationDoubt) waited(ctx context.Context, conflict meta.FileLock, pause time.Duration) bool {
+	if !meta.IsDelegation(conflict) {
+		return false
+	}
+	if d.since.IsZero() {
+		d.since = time.Now()
+	}
+	return time.Since(d.since) < delegationWait && wait.For(ctx, pause) == nil
+}
+
 // GetLock reports whether lock would be granted. If not, it returns a conflicting lock (F_GETLK).
 func (v *Volume) GetLock(ctx context.Context, ino honeyant.Ino, lock meta.FileLock) (granted bool, conflict meta.FileLock, err error) {
 	const name = "volume.GetLock"
@@ -35,11 +54,16 @@ func (v *Volume) GetLock(ctx context.Context, ino honeyant.Ino, lock meta.FileLo
 		}
 		return r.Granted, r.Conflict, err
 	}
-	r, err := ask(ctx, v.client, name, &meta.GetLock{Volume: v.o.Volume, Ino: ino, Lock: lock})
-	if err != nil {
-		return false, meta.FileLock{}, err
+	var doubt delegationDoubt
+	for poll := lockPollFirst; ; poll = wait.Next(poll, lockPollFirst, lockPollMost) {
+		r, err := ask(ctx, v.client, name, &meta.GetLock{Volume: v.o.Volume, Ino: ino, Lock: lock})
+		if err != nil {
+			return false, meta.FileLock{}, err
+		}
+		if r.Granted || !doubt.waited(ctx, r.Conflict, poll) {
+			return r.Granted, r.Conflict, nil
+		}
 	}
-	return r.Granted, r.Conflict, nil
 }
 
 // OwnLocks returns the locks that the owner of lock has in its range.
@@ -66,16 +90,19 @@ func (v *Volume) SetLock(ctx context.Context, ino honeyant.Ino, lock meta.FileLo
 	in.mu.Lock()
 	in.locks++ // before the request: it may be granted even if the reply is lost
 	in.mu.Unlock()
+	var doubt delegationDoubt
 	for poll := lockPollFirst; ; poll = wait.Next(poll, lockPollFirst, lockPollMost) {
 		// Only the pauses end with ctx. An abandoned request could still be granted, and nobody
 		// would release that lock.
-		granted, err := v.tryLock(context.WithoutCancel(ctx), ino, lock)
+		r, err := v.tryLock(context.WithoutCancel(ctx), ino, lock)
 		switch {
 		case err != nil:
 			return fault(ctx, name, in.object(), err)
-		case granted:
+		case r.Granted:
 			in.granted()
 			return nil
+		case !block && doubt.waited(ctx, r.Conflict, poll):
+			continue
 		case !block:
 			return honeyant.E(name, honeyant.Conflict, in.object(), nil)
 		}
@@ -85,7 +112,7 @@ func (v *Volume) SetLock(ctx context.Context, ino honeyant.Ino, lock meta.FileLo
 	}
 }
 
-func (v *Volume) tryLock(ctx context.Context, ino honeyant.Ino, lock meta.FileLock) (granted bool, err error) {
+func (v *Volume) tryLock(ctx context.Context, ino honeyant.Ino, lock meta.FileLock) (r meta.LockReply, err error) {
 	ctx, cancel := v.o.within(ctx)
 	defer cancel()
 	for {
@@ -94,16 +121,16 @@ func (v *Volume) tryLock(ctx context.Context, ino honeyant.Ino, lock meta.FileLo
 			err = v.client.checkCaller(ctx)
 		}
 		if err != nil {
-			return false, err
+			return r, err
 		}
 		v.state.BeforeLock(ctx, s, ino)
-		if granted, err = v.locks.Lock(ctx, ino, lock); !granted {
+		if r, err = v.locks.Try(ctx, ino, lock); !r.Granted {
 			v.state.AfterLock(ino)
 		}
 		// If the session ended meanwhile, retry: the fence may have missed the grant, or the caller
 		// had no lock to lose.
 		if !s.Over() {
-			return granted, err
+			return r, err
 		}
 	}
 }

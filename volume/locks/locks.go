@@ -95,15 +95,21 @@ func New(o Options) *Table {
 // Lock takes a lock or changes its type. It does not wait: granted is false if another owner's lock
 // conflicts. After an error, the owner has at most a read lock in the requested range.
 func (t *Table) Lock(ctx context.Context, ino honeyant.Ino, want meta.FileLock) (granted bool, err error) {
+	r, err := t.Try(ctx, ino, want)
+	return r.Granted, err
+}
+
+// Try is Lock, but also returns a conflicting lock.
+func (t *Table) Try(ctx context.Context, ino honeyant.Ino, want meta.FileLock) (reply meta.LockReply, err error) {
 	f, err := t.enter(ctx, ino)
 	if err != nil {
-		return false, err
+		return reply, err
 	}
 	defer t.leave(f)
 	if err = t.settle(ctx, f, want, true); err == nil && !f.delegated {
 		r, e := meta.Do(ctx, f.session, &meta.Lock{Volume: t.o.Volume, Ino: ino, Lock: want})
 		if e == nil && !r.Granted {
-			return false, nil
+			return *r, nil
 		}
 		err = e
 	}
@@ -113,9 +119,9 @@ func (t *Table) Lock(ctx context.Context, ino honeyant.Ino, want meta.FileLock) 
 			t.markUnsure(f)
 			return
 		}
-		_, granted, err = f.list.Lock(f.session.ID(), want)
+		reply.Conflict, reply.Granted, err = f.list.Lock(f.session.ID(), want)
 	})
-	return granted, err
+	return reply, err
 }
 
 // Unlock releases the owner's locks in a range. If it cannot reach the leader, it returns an error
