@@ -168,7 +168,9 @@ func (u logUser) successor() (next *syncLog, mark meta.LogMark, confirmed bool) 
 // forget drops a file for which the leader no longer lists the log.
 func (u logUser) forget() {
 	u.in.mu.Lock()
-	u.in.log = nil
+	if u.in.log == u.log { // one that was renamed may have a log of its own by now
+		u.in.log = nil
+	}
 	u.in.mu.Unlock()
 	u.in.release()
 }
