@@ -17,12 +17,13 @@ var errDown = errors.New("its node went down")
 // longer up. A write that takes less than Silence never looks at the map again.
 func (w *writing) untilDown(ctx context.Context, stores ...honeyant.StoreID) (_ context.Context, stop func()) {
 	ctx, cancel := context.WithCancelCause(ctx)
-	watch := time.AfterFunc(w.c.o.Silence, func() {
-		for !slices.ContainsFunc(stores, w.wentDown) {
+	c, began := w.c, w.began // a stopped timer lingers, and must not keep w's data in memory
+	watch := time.AfterFunc(c.o.Silence, func() {
+		for !slices.ContainsFunc(stores, func(id honeyant.StoreID) bool { return c.wentDown(began, id) }) {
 			select {
 			case <-ctx.Done():
 				return
-			case <-time.After(w.c.o.Silence / 4):
+			case <-time.After(c.o.Silence / 4):
 			}
 		}
 		cancel(errDown)
@@ -30,14 +31,14 @@ func (w *writing) untilDown(ctx context.Context, stores ...honeyant.StoreID) (_ 
 	return ctx, func() { watch.Stop(); cancel(nil) }
 }
 
-// wentDown reports whether a store's node was up when the write began, and is not now.
-func (w *writing) wentDown(id honeyant.StoreID) bool {
+// wentDown reports whether a store's node was up in the map began, and is not now.
+func (c *Client) wentDown(began *honeyant.Map, id honeyant.StoreID) bool {
 	up := func(m *honeyant.Map) bool {
 		s, _ := m.Store(id)
 		n, _ := m.Node(s.Node)
 		return n.State == honeyant.NodeUp
 	}
-	return up(w.began) && !up(w.c.o.Map())
+	return up(began) && !up(c.o.Map())
 }
 
 // remote sends the chunk through a chain. If one node goes down, the others are tried again.
@@ -52,7 +53,7 @@ func (w *writing) remote(ctx context.Context, chain []hop) []outcome {
 	for i, o := range all {
 		switch {
 		case o.err == nil || context.Cause(ctx) != errDown:
-		case w.wentDown(o.store):
+		case w.c.wentDown(w.began, o.store):
 			all[i].err = unavailable("replica.Put", chain[i].node, errDown)
 		default:
 			all[i].err = unknown()

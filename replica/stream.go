@@ -65,6 +65,7 @@ func (s *stream) sendFrames(first uint32, data []byte, crcs []uint32, limit time
 	if err := s.conn.SetWriteDeadline(time.Now().Add(limit)); err != nil {
 		return err
 	}
+	defer clear(s.bufs[:]) // or an idle stream would keep the whole chunk in memory
 	for len(data) > 0 {
 		bufs := s.bufs[:0]
 		for i := 0; i < framesAtOnce && len(data) > 0; i++ {

@@ -4,10 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"runtime"
 	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
+	"weak"
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/disk"
@@ -325,5 +327,24 @@ func TestChainsInACircle(t *testing.T) {
 			}
 		}
 		within(t, "all chains", start, 5*time.Second)
+	})
+}
+
+// Neither an idle stream nor a stopped timer may keep the last chunk in memory.
+func TestWriteKeepsNoData(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newColony(t, 3)
+		defer c.end()
+		for _, size := range []int{5000, honeyant.ChunkSize} {
+			id, data := newChunk(size)
+			kept := weak.Make(&data[0])
+			if _, err := c.nodes[9].client.Write(t.Context(), id, data, []honeyant.StoreID{10, 20}, nil); err != nil {
+				t.Fatal(err)
+			}
+			synctest.Wait()
+			if runtime.GC(); kept.Value() != nil {
+				t.Errorf("%d bytes are still in use", size)
+			}
+		}
 	})
 }
