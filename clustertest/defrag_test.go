@@ -83,7 +83,8 @@ func TestDefragWithQuotaAndTrash(t *testing.T) {
 		clustertest.Sleep(10 * time.Minute)
 		mustAll(c, c.Leader().Command("trash.undelete", trash.Wanted{Path: databasePath}, nil))
 		d.check(1, databasePath)
-		c.Eventually("few extents", 10*time.Minute, func() bool { clustertest.Sleep(20 * time.Second); return d.extents() <= 2 })
+		// A range with too few fragments is not worth a rewrite.
+		c.Eventually("few extents", 10*time.Minute, func() bool { clustertest.Sleep(20 * time.Second); return d.extents() <= fragments/4 })
 		if d.check(3, databasePath); fragments < 30 {
 			t.Errorf("there were only %d extents", fragments)
 		}

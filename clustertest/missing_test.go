@@ -70,6 +70,7 @@ func TestEmptyStoreIsHealed(t *testing.T) {
 			restartWith(c, 2, old)
 			clustertest.Sleep(time.Second)
 			survivesAnyLoss(c, 2, made)
+			awaitTrash(c) // the format level rises a minute after a restart, and copies are counted again
 			succeed(c, c.Leader().Command("store.rm", newestStore(c, 2), nil))
 			clustertest.Sleep(time.Minute)
 			if s := status(c); len(s.Findings) > 0 || s.CanLose != 1 {
