@@ -4,8 +4,10 @@ import (
 	"context"
 	"math"
 	"slices"
+	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/wait"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/placement"
 )
@@ -30,7 +32,7 @@ func (v *Volume) StatFS(ctx context.Context) (StatFS, error) {
 	if r.Inodes < filesAtLeast {
 		s.FreeFiles = filesAtLeast - r.Inodes
 	}
-	if m := v.o.Map(); m != nil {
+	if m := v.reportedMap(ctx); m != nil {
 		machines, policy := placement.OnMachines(m, p.Policy)
 		total, free := placement.Room(machines, policy)
 		pending := v.unstored.total()
@@ -38,6 +40,22 @@ func (v *Volume) StatFS(ctx context.Context) (StatFS, error) {
 		s.FreeBytes = max(s.AvailBytes, uint64(max(unused(machines, policy)-pending, 0)))
 	}
 	return s, nil
+}
+
+// reportWait is how long StatFS waits for the first heartbeat with the size of a store.
+const reportWait = 2 * time.Second
+
+// reportedMap returns the map, if possible once a store has told its free space. Before that the
+// volume would look full, and programs that ask first would not write.
+func (v *Volume) reportedMap(ctx context.Context) *honeyant.Map {
+	for began := time.Now(); ; {
+		m := v.o.Map()
+		told := func(s honeyant.Store) bool { return s.Used > 0 || s.Available > 0 || !s.Takes() }
+		if m == nil || len(m.Stores) == 0 || slices.ContainsFunc(m.Stores, told) ||
+			time.Since(began) >= reportWait || wait.For(ctx, reportWait/100) != nil {
+			return m
+		}
+	}
 }
 
 // unused returns the room that no data takes, with the stores' reserves. df shows the rest as used.
