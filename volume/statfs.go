@@ -32,7 +32,7 @@ func (v *Volume) StatFS(ctx context.Context) (StatFS, error) {
 	if r.Inodes < filesAtLeast {
 		s.FreeFiles = filesAtLeast - r.Inodes
 	}
-	if m := v.reportedMap(ctx); m != nil {
+	if m := reportedMap(ctx, v.o.Map); m != nil {
 		machines, policy := placement.OnMachines(m, p.Policy)
 		total, free := placement.Room(machines, policy)
 		pending := v.unstored.total()
@@ -47,9 +47,9 @@ const reportWait = 2 * time.Second
 
 // reportedMap returns the map, if possible once a store has told its free space. Before that the
 // volume would look full, and programs that ask first would not write.
-func (v *Volume) reportedMap(ctx context.Context) *honeyant.Map {
+func reportedMap(ctx context.Context, current func() *honeyant.Map) *honeyant.Map {
 	for began := time.Now(); ; {
-		m := v.o.Map()
+		m := current()
 		told := func(s honeyant.Store) bool { return s.Used > 0 || s.Available > 0 || !s.Takes() }
 		if m == nil || len(m.Stores) == 0 || slices.ContainsFunc(m.Stores, told) ||
 			time.Since(began) >= reportWait || wait.For(ctx, reportWait/100) != nil {
