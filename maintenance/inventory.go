@@ -22,7 +22,6 @@ type inventory struct {
 	quarantine map[suspect]time.Time     // unknown replicas that may go, since when
 	backups    *backup.List              // those of the metadata when the stock was taken; no chunk of them is listed otherwise
 	running    atomic.Pointer[time.Time] // when the step in progress began; nil if there is none
-	released   atomic.Pointer[writers]   // as they were when a person confirmed; nil if nobody has
 }
 
 // writers are the sessions of an incarnation at one moment.
@@ -360,7 +359,7 @@ func (v *inventory) judgeUnknown(ctx context.Context, store honeyant.StoreID, e 
 		// given up.
 		if known, err := v.listed(ctx, s); err != nil {
 			return err
-		} else if !known && v.released.Load().abandoned(s.id) {
+		} else if !known && v.s.released.Load().abandoned(s.id) {
 			state.Unknown++
 			looked = append(looked, s)
 		} else if !known {
@@ -411,7 +410,7 @@ func (s *Service) ConfirmIncarnation(ctx context.Context) (uint32, error) {
 	if err != nil {
 		return 0, err
 	}
-	s.inventory.released.Store(&writers{m.Incarnation, live, next})
+	s.released.Store(&writers{m.Incarnation, live, next})
 	value := strconv.AppendUint(nil, uint64(m.Incarnation), 10)
 	_, err = meta.Do(ctx, s.o.Meta, &meta.PutSetting{Name: confirmedSetting, Value: value})
 	s.collect.auditSoon()

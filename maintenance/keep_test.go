@@ -243,6 +243,9 @@ func TestConfirmedLeftoversGo(t *testing.T) {
 			if _, err := r.jobs.ConfirmIncarnation(r.t.Context()); err != nil {
 				t.Fatal(err)
 			}
+			if st, err := r.jobs.Inventory(r.t.Context()); err != nil || st.Refused != "" {
+				t.Errorf("fsck asks again: %+v, %v", st, err)
+			}
 			r.eventually("cleared", 5*time.Hour, func() bool { return held() == listed })
 		}
 		if !r.well(2) {

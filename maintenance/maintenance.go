@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/honeyant/honeyant"
@@ -120,6 +121,8 @@ type Service struct {
 	collect   *collector
 	far       *farCopier
 	replay    *replayer
+
+	released atomic.Pointer[writers] // as they were when a person confirmed; nil if nobody has
 
 	mu    sync.Mutex // guards state
 	state State
