@@ -10,6 +10,7 @@ import (
 
 	"github.com/honeyant/honeyant/dist"
 	"github.com/honeyant/honeyant/internal/inotify"
+	"github.com/honeyant/honeyant/internal/memcap"
 )
 
 // newEcho returns the process that raises inotify events. The daemon starts it.
@@ -18,7 +19,10 @@ func newEcho() *cobra.Command {
 		Use: "echo", Short: "raise inotify events for changes made on other machines; the daemon starts this", Args: cobra.NoArgs, Hidden: true,
 		Long:    "Makes the system calls that the daemon sends it. The daemon answers them without changing anything.",
 		Example: "  honeyant echo",
-		RunE:    func(cmd *cobra.Command, _ []string) error { return inotify.Serve(cmd.Context(), os.Stdin, os.Stdout) },
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			memcap.ReleaseText()
+			return inotify.Serve(cmd.Context(), os.Stdin, os.Stdout)
+		},
 	}
 }
 

@@ -16,6 +16,7 @@ import (
 	"github.com/honeyant/honeyant/dist"
 	"github.com/honeyant/honeyant/frontend/fuse"
 	"github.com/honeyant/honeyant/frontend/fuse/holder"
+	"github.com/honeyant/honeyant/internal/memcap"
 )
 
 // newHold returns the process that keeps mounts open while the daemon restarts. The daemon starts
@@ -28,6 +29,7 @@ func newHold(o *options) *cobra.Command {
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			quit := make(chan os.Signal, 1)
 			signal.Notify(quit, syscall.SIGTERM, syscall.SIGINT, syscall.SIGHUP)
+			memcap.ReleaseText()
 			return holder.Serve(context.WithoutCancel(cmd.Context()), o.dir,
 				holder.Options{Abort: fuse.Abort, Plug: fuse.Plug, Quit: quit, Log: slog.New(slog.NewTextHandler(os.Stderr, nil))})
 		},

@@ -26,8 +26,8 @@ func Resident() (all, mapped int64) {
 	return all * page, mapped * page
 }
 
-// Keep sets Go's memory limit to what the mappings leave of the cap: now, and after each garbage
-// collection until ctx ends. An idle process pays nothing for it.
+// Keep sets Go's memory limit to what the mappings leave of the cap, and paces the collector: now,
+// and after each garbage collection until ctx ends. An idle process pays nothing for it.
 func Keep(ctx context.Context, limit int64) { (&keeper{ctx: ctx, limit: limit}).adjust() }
 
 type keeper struct {
@@ -48,8 +48,12 @@ func (k *keeper) adjust() {
 	if time.Since(k.released) < releaseEvery {
 		mapped = max(mapped, k.mapped) // the text in use is still coming back
 	}
-	limit := goLimit(k.limit, mapped, readUsage())
+	used := readUsage()
+	limit := goLimit(k.limit, mapped, used)
 	debug.SetMemoryLimit(limit)
+	if os.Getenv("GOGC") == "" {
+		debug.SetGCPercent(gcPercent(used))
+	}
 	if limit+mapped+margin > k.limit && time.Since(k.released) >= releaseEvery {
 		ReleaseText() // the code of earlier work makes room for the heap
 		k.released, k.mapped = time.Now(), mapped
@@ -58,17 +62,21 @@ func (k *keeper) adjust() {
 }
 
 // usage is the memory that a collection cannot free.
-type usage struct{ live, overhead int64 }
+type usage struct {
+	live, overhead int64
+	scanned        int64 // what a collection must read: objects with pointers, and stacks
+}
 
 func readUsage() usage {
 	const class = "/memory/classes/"
 	s := []metrics.Sample{
 		{Name: "/gc/heap/live:bytes"}, {Name: class + "total:bytes"},
 		{Name: class + "heap/objects:bytes"}, {Name: class + "heap/free:bytes"}, {Name: class + "heap/released:bytes"},
+		{Name: "/gc/scan/total:bytes"},
 	}
 	metrics.Read(s)
 	at := func(i int) int64 { return int64(s[i].Value.Uint64()) }
-	return usage{live: at(0), overhead: at(1) - at(2) - at(3) - at(4)}
+	return usage{live: at(0), overhead: at(1) - at(2) - at(3) - at(4), scanned: at(5)}
 }
 
 const (
@@ -77,8 +85,16 @@ const (
 	// The heap may always grow by this part of its live size. With less the collector would take
 	// most of the processor, which is worse than passing the cap.
 	leastGrowth = 5
+	// leastGarbage keeps the fixed cost of a collection small.
+	leastGarbage = 10 << 20
 )
 
 func goLimit(limit, mapped int64, u usage) int64 {
 	return max(limit-mapped-margin, u.overhead+u.live+u.live/leastGrowth)
+}
+
+// gcPercent lets the heap grow by as much as a collection must read. Go would let it double, but
+// most of it is buffers and caches without pointers, which cost a collection nothing.
+func gcPercent(u usage) int {
+	return int(min(max(100*max(u.scanned, leastGarbage)/max(u.live, 1), 100/leastGrowth), 100))
 }

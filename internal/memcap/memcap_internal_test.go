@@ -15,6 +15,7 @@ const mib = 1 << 20
 
 func TestLimitFollowsSharedMemory(t *testing.T) {
 	defer debug.SetMemoryLimit(math.MaxInt64)
+	defer debug.SetGCPercent(debug.SetGCPercent(100))
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	Keep(ctx, 1024*mib)
@@ -34,5 +35,20 @@ func TestLimitFollowsSharedMemory(t *testing.T) {
 func TestLiveHeapKeepsRoomToGrow(t *testing.T) {
 	if got := goLimit(96*mib, 40*mib, usage{live: 80 * mib, overhead: 10 * mib}); got != 106*mib {
 		t.Errorf("the limit is %d MiB, want 106", got/mib)
+	}
+}
+
+func TestBuffersLeaveNoRoomForGarbage(t *testing.T) {
+	for u, want := range map[usage]int{
+		{}:                                    100,
+		{live: 5 * mib, scanned: 2 * mib}:     100,
+		{live: 40 * mib, scanned: 5 * mib}:    25,
+		{live: 40 * mib, scanned: 30 * mib}:   75,
+		{live: 40 * mib, scanned: 50 * mib}:   100,
+		{live: 1000 * mib, scanned: 20 * mib}: 20,
+	} {
+		if got := gcPercent(u); got != want {
+			t.Errorf("%+v: GOGC is %d, want %d", u, got, want)
+		}
 	}
 }
