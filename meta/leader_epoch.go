@@ -170,6 +170,7 @@ func (t *leadership) do(ctx context.Context, call *Call) (Reply, error) {
 	if err := t.room(call); err != nil {
 		return nil, err
 	}
+	defer call.leases.StopWaiting() // the leader's own calls do not pass through serve
 	p := &pending{ctx: ctx, call: call, done: make(chan outcome, 1)}
 	for {
 		out, err := t.put(ctx, p)

@@ -164,7 +164,11 @@ func (t *Table) open(call *Call, files []OpenFile) {
 // to wait for before the call is evaluated again, or none if the call can be accepted. During the
 // grace period the holders are unknown, so every call that uses an inode waits.
 func (t *Table) conflicts(call *Call, lists ...[]OpenFile) (wait []<-chan struct{}) {
-	call.StopWaiting()
+	defer func() {
+		if len(wait) == 0 {
+			call.StopWaiting()
+		}
+	}()
 	if call.Kind == Session {
 		return nil
 	}
@@ -182,7 +186,7 @@ func (t *Table) conflicts(call *Call, lists ...[]OpenFile) (wait []<-chan struct
 				x.via = list[0].Ino
 			}
 			if t.recallExclusive(x, true) {
-				x.addWaiter(call)
+				t.x.blocked.add(call, f)
 				if !slices.Contains(wait, (<-chan struct{})(x.ended)) {
 					wait = append(wait, x.ended)
 				}

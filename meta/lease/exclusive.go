@@ -15,6 +15,7 @@ type exclusives struct {
 	held     int
 	wanted   map[*exclusive]struct{} // recalled, and a call waits for them
 	queues   map[OpenFile][]*turn
+	blocked  blockedCalls
 	// claims has the sessions that have not reclaimed their leases in this epoch yet. Each channel
 	// is closed when its session has.
 	claims map[honeyant.SessionID]chan struct{}
@@ -31,15 +32,14 @@ type exclusives struct {
 type exclusive struct {
 	id             honeyant.SessionID
 	file           OpenFile
-	stamp          uint64         // the session's stamp at the grant; an older Return is ignored
-	recalled       bool           // the session was asked to return it
-	since          time.Time      // when a call began to wait for it; zero: none waits
-	via            honeyant.Ino   // the directory through which a waiting call reached it; 0: none
-	seq            uint64         // its recall in the session's queue; 0: not queued
-	ended          chan struct{}  // closed when the lease ends
-	waiters        []*waitingCall // calls that wait for its end, other than Takes for it
-	versionUnknown bool           // claimed with AnyVersion; a claim with a real version wins
-	reclaimed      bool           // listed in a Reclaim whose last part has not arrived yet
+	stamp          uint64        // the session's stamp at the grant; an older Return is ignored
+	recalled       bool          // the session was asked to return it
+	since          time.Time     // when a call began to wait for it; zero: none waits
+	via            honeyant.Ino  // the directory through which a waiting call reached it; 0: none
+	seq            uint64        // its recall in the session's queue; 0: not queued
+	ended          chan struct{} // closed when the lease ends
+	versionUnknown bool          // claimed with AnyVersion; a claim with a real version wins
+	reclaimed      bool          // listed in a Reclaim whose last part has not arrived yet
 }
 
 func newExclusives(old []honeyant.SessionID) exclusives {
@@ -47,7 +47,7 @@ func newExclusives(old []honeyant.SessionID) exclusives {
 		sessions: map[honeyant.SessionID]map[OpenFile]*exclusive{}, wanted: map[*exclusive]struct{}{},
 		queues: map[OpenFile][]*turn{}, claims: map[honeyant.SessionID]chan struct{}{}, closed: map[honeyant.SessionID]bool{},
 		lapsed:    map[honeyant.SessionID]chan struct{}{},
-		graceOver: make(chan struct{}),
+		graceOver: make(chan struct{}), blocked: blockedCalls{},
 	}
 	for _, id := range old {
 		x.claims[id] = make(chan struct{})

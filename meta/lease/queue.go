@@ -21,10 +21,10 @@ type Request struct {
 // turn is a call's place in the queue for an inode.
 type turn struct {
 	Request
-	first  chan struct{} // closed when it reaches the front
-	former *exclusive    // the lease that was recalled for it
-	shared bool          // shared leases on the directory's files were recalled for it
-	wanted bool          // on arrival, others had leases on the inode or were queued
+	first   chan struct{} // closed when it reaches the front
+	yielded bool          // it has let the calls go first that the last holder blocked
+	shared  bool          // shared leases on the directory's files were recalled for it
+	wanted  bool          // on arrival, others had leases on the inode or were queued
 }
 
 // Enqueue puts a call in the queue for the exclusive lease on an inode, until Dequeue.
@@ -89,22 +89,14 @@ func (t *Table) AwaitTurn(call *Call) (wait []<-chan struct{}) {
 			return nil
 		}
 		if x := e.owner; t.recallExclusive(x, true) {
-			call.turn.former = x
+			call.turn.yielded = false
 			return []<-chan struct{}{x.ended}
 		}
 	}
-	// Other calls that waited for the previous holder go first. Otherwise a steady queue of Takes
-	// would starve them.
-	if x := call.turn.former; x != nil {
-		for _, c := range x.waiters {
-			select {
-			case <-c.evaluated:
-			default:
-				wait = append(wait, c.evaluated)
-			}
-		}
-		if len(wait) > 0 {
-			return wait
+	if !call.turn.yielded {
+		if passed := t.x.blocked.passed(call, f); passed != nil {
+			call.turn.yielded = true
+			return []<-chan struct{}{passed}
 		}
 	}
 	return t.recallShared(call.Session, []OpenFile{f})
@@ -141,25 +133,4 @@ func (t *Table) sharedByOthers(id honeyant.SessionID, f OpenFile) bool {
 	e := t.inodes[f]
 	return e != nil && e.owner == nil && t.mayHold(id) && !t.opens.isOpen(f) &&
 		slices.ContainsFunc(e.holders, func(h sharedLease) bool { return h.s.id != id || h.recall != 0 })
-}
-
-// waitingCall is a blocked call. Its channel is closed when the call is evaluated again.
-type waitingCall struct{ evaluated chan struct{} }
-
-// addWaiter notes that a call waits for the end of an exclusive lease.
-func (x *exclusive) addWaiter(call *Call) {
-	if call.waiting == nil {
-		call.waiting = &waitingCall{make(chan struct{})}
-	}
-	if !slices.Contains(x.waiters, call.waiting) {
-		x.waiters = append(x.waiters, call.waiting)
-	}
-}
-
-// StopWaiting records that a call has ended or is being evaluated again.
-func (c *Call) StopWaiting() {
-	if c.waiting != nil {
-		close(c.waiting.evaluated)
-		c.waiting = nil
-	}
 }
