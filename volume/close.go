@@ -4,8 +4,8 @@ import "time"
 
 // mayDeferCommit reports whether close can skip committing the file's bytes. It can if the file is
 // private: other machines must recall the lease to see it, and the recall commits the bytes. Files
-// below minPacked are still committed, inline, to the journal. A deferred inode stays in memory
-// until its writeback starts.
+// below minPacked are still committed, inline, to the journal, unless a sync log has their bytes. A
+// deferred inode stays in memory until its writeback starts.
 func (wr *writer) mayDeferCommit(in *inode) bool {
 	if !wr.state.Private(in.ino) {
 		return false
@@ -17,6 +17,7 @@ func (wr *writer) mayDeferCommit(in *inode) bool {
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	switch {
+	case in.allLogged(): // a commit would keep the next sync out of the log
 	case in.locks > 0:
 		return false
 	case len(in.dirty) == 0: // writebacks hold their own reference to the inode

@@ -41,12 +41,21 @@ func (wr *writer) commitAll(ctx context.Context, in *inode) error {
 	return wr.state.Flush(ctx)
 }
 
-// flushShared flushes the inode, unless other machines must recall its lease to see it.
+// flushShared makes the file's bytes durable if other machines use it.
 func (wr *writer) flushShared(ctx context.Context, in *inode) error {
-	if wr.state.Private(in.ino) {
+	if !wr.state.Private(in.ino) {
+		return wr.flush(ctx, in)
+	}
+	if !wr.state.LockedInTurns(in.ino) {
 		return nil
 	}
-	return wr.flush(ctx, in)
+	in.mu.Lock()
+	logged := in.allLogged()
+	in.mu.Unlock()
+	if logged {
+		return nil
+	}
+	return wr.commitAll(ctx, in)
 }
 
 // commitData commits the written bytes of a file, to the journal if it is held.

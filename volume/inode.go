@@ -69,9 +69,9 @@ type inode struct {
 	deferred    bool  // closed with dirty bytes, which hold a reference
 	streamEnd   int64 // end of the last full run that was written back, or -1
 
-	log     *syncLog // may be nil
-	syncs   syncHistory
-	logLost bool // a replay may still change the file
+	log     *syncLog     // may be nil
+	syncs   *syncHistory // nil before the first sync
+	logLost bool         // a replay may still change the file
 
 	queue       writebackQueue
 	settingAttr bool // see noteContent

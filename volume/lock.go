@@ -135,8 +135,8 @@ func (v *Volume) tryLock(ctx context.Context, ino honeyant.Ino, lock meta.FileLo
 	}
 }
 
-// Unlock commits the file's dirty bytes, unless the file is private, and releases the owner's locks
-// in the range. It then returns an error if the caller has lost a lock.
+// Unlock makes the file's bytes durable if other machines use the file, and releases the owner's
+// locks in the range. It then returns an error if the caller has lost a lock.
 func (v *Volume) Unlock(ctx context.Context, ino honeyant.Ino, lock meta.FileLock) error {
 	in := v.inodes.hold(ino)
 	defer in.release()

@@ -16,7 +16,7 @@ func (v *Volume) Open(ctx context.Context, ino honeyant.Ino, f OpenFlags) (*File
 	if err := v.client.checkCaller(ctx); err != nil {
 		return nil, err
 	}
-	if f.Append {
+	if f.Append || f.Write && v.state.Locking(ino) {
 		turn, cancel := v.o.within(ctx)
 		v.state.BeforeAppend(turn, v.link.Current(), ino)
 		cancel()

@@ -26,19 +26,22 @@ type syncLogs struct {
 	// commit takes a file's dirty bytes to the leader.
 	commit func(context.Context, *inode) error
 
-	mu   sync.Mutex         // guards kept
-	kept map[*inode]*keeper // by the file that has the log now
+	mu        sync.Mutex         // guards the maps
+	kept      map[*inode]*keeper // by the file that has the log now
+	histories map[honeyant.Ino]*syncHistory
 }
 
 const (
-	maxSyncLogs = 16
+	maxSyncLogs  = 16
+	maxHistories = 1024
 	// logDeadline bounds a call to a log's stores. It is longer than the silence after which a
 	// store is avoided, so that the upload that follows does not wait for a dead one again.
 	logDeadline = 2500 * time.Millisecond
 	logIdle     = 10 * time.Second // a log ends after this long without a sync
 	// A file gets a log after firstLogAfter syncs in a row. The number doubles, up to lastLogAfter,
-	// whenever a log has served fewer syncs than that.
+	// whenever a log has served fewer syncs than that, and than usefulLog.
 	firstLogAfter = 4
+	usefulLog     = 16
 	lastLogAfter  = 256
 )
 
@@ -89,14 +92,15 @@ func (ls *syncLogs) logOf(in *inode) *syncLog {
 	if ls.o.SyncLogs == nil {
 		return nil
 	}
+	shared := ls.state.Holds(in.ino) && !ls.state.Private(in.ino)
 	in.mu.Lock()
 	defer in.mu.Unlock()
-	h, now := &in.syncs, time.Now()
+	h, now := ls.historyOf(in), time.Now()
 	if now.Sub(h.last) > logIdle {
 		h.inRow = 0
 	}
 	h.last = now
-	if in.log == nil && in.dirtyBytes > 0 && in.dirtyBytes <= maxLogRecord && !in.logLost {
+	if in.log == nil && in.dirtyBytes > 0 && in.dirtyBytes <= maxLogRecord && !in.logLost && !shared {
 		if h.inRow++; h.inRow >= max(h.needed, firstLogAfter) {
 			h.inRow = 0
 			ls.start(in, journalName{})
@@ -105,6 +109,23 @@ func (ls *syncLogs) logOf(in *inode) *syncLog {
 		}
 	}
 	return in.log
+}
+
+// historyOf returns a file's history of syncs. It outlives the inode, because some programs open
+// the file for each sync. in.mu is held.
+func (ls *syncLogs) historyOf(in *inode) *syncHistory {
+	if in.syncs == nil {
+		ls.mu.Lock()
+		defer ls.mu.Unlock()
+		if in.syncs = ls.histories[in.ino]; in.syncs == nil {
+			if len(ls.histories) >= maxHistories || ls.histories == nil {
+				ls.histories = map[honeyant.Ino]*syncHistory{}
+			}
+			in.syncs = new(syncHistory)
+			ls.histories[in.ino] = in.syncs
+		}
+	}
+	return in.syncs
 }
 
 // nextRecord encodes the writes since the last record. ok is false if they need a commit instead.

@@ -105,13 +105,19 @@ func (l *syncLog) mark() (m meta.LogMark) {
 // committed before any other change of the file. in.mu is held.
 func (in *inode) logged() bool { return in.log != nil && in.log.used > 0 }
 
-// endLog lets the file's sync log take no more records.
-func (in *inode) endLog() {
+// allLogged reports whether an open log has all dirty bytes. in.mu is held.
+func (in *inode) allLogged() bool {
+	return in.logged() && !in.log.ended() && in.log.writtenBytes == 0
+}
+
+// endLog lets the file's sync log take no more records, and reports whether it has one.
+func (in *inode) endLog() bool {
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	if in.log != nil {
 		in.log.end()
 	}
+	return in.log != nil
 }
 
 // loseLog is called when the dirty bytes are dropped. Those that fsync has acknowledged come back

@@ -135,7 +135,7 @@ func (ls *syncLogs) pass(k *keeper, in *inode) *writeback {
 	}
 	now := time.Now()
 	next.listing = &writeback{in: in, session: next.session, log: mark, since: now, began: now, done: make(chan struct{})}
-	in.log, in.syncs.last, in.queue.list = next, now, append(in.queue.list, next.listing)
+	in.log, in.syncs, in.queue.list = next, &syncHistory{last: now}, append(in.queue.list, next.listing)
 	in.retain() // for the writeback
 	in.retain()
 	k.users = append(k.users, logUser{in, next})

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/chunk"
 	"github.com/honeyant/honeyant/internal/wait"
 	"github.com/honeyant/honeyant/meta"
@@ -16,8 +17,9 @@ import (
 
 // keeper is the goroutine that creates a log and closes it.
 type keeper struct {
-	done    chan struct{}
-	journal journalName // set if the log passes from one journal to the next
+	done     chan struct{}
+	unlisted chan struct{} // closed before done, when only the stores may still have the log
+	journal  journalName   // set if the log passes from one journal to the next
 
 	mu sync.Mutex // guards users; taken before any inode's lock
 	// users ends with the file that has the log now. The leader may still list it for the others.
@@ -37,7 +39,7 @@ func (ls *syncLogs) start(in *inode, journal journalName) {
 	if ls.kept[in] != nil || len(ls.kept) >= maxSyncLogs || wire.LevelOf(ls.o.Map()) < 3 {
 		return
 	}
-	k := &keeper{done: make(chan struct{}), journal: journal}
+	k := &keeper{done: make(chan struct{}), unlisted: make(chan struct{}), journal: journal}
 	in.retain()
 	if !ls.bg.start(func() {
 		defer close(k.done)
@@ -74,14 +76,14 @@ func (ls *syncLogs) keep(k *keeper, in *inode) []logUser {
 		k.mu.Lock()
 		users = k.users // an ended log passes to no other file
 		k.mu.Unlock()
-		served = ls.close(users)
+		served = ls.close(k, users)
 	}
 	in.mu.Lock()
 	defer in.mu.Unlock()
-	if needed := max(in.syncs.needed, firstLogAfter); served < needed {
+	if needed := max(in.syncs.needed, firstLogAfter); served < min(needed, usefulLog) {
 		in.syncs.needed = min(2*needed, lastLogAfter)
 	} else {
-		in.syncs.needed = 0
+		in.syncs.needed, in.syncs.inRow = 0, firstLogAfter // the next sync starts another
 	}
 	return users
 }
@@ -132,11 +134,12 @@ func (ls *syncLogs) awaitEnd(k *keeper, l *syncLog) {
 
 // close commits what an ended log holds, and has the leader and the stores forget it. It returns
 // how many records the log has taken. If bytes are lost meanwhile, the log is left to the leader.
-func (ls *syncLogs) close(users []logUser) (records int) {
+func (ls *syncLogs) close(k *keeper, users []logUser) (records int) {
 	listed := false
 	for _, u := range users {
 		listed = ls.unlist(u.in, u.log) || listed
 	}
+	close(k.unlisted)
 	last := users[len(users)-1]
 	if !listed {
 		ls.remove(last.log)
@@ -192,6 +195,20 @@ func (ls *syncLogs) endAll() map[*inode]*keeper {
 		in.endLog()
 	}
 	return kept
+}
+
+// unlistFiles is localstate.Options.UnlistLogs.
+func (ls *syncLogs) unlistFiles(ctx context.Context, inos []honeyant.Ino) {
+	ls.mu.Lock()
+	kept := maps.Clone(ls.kept)
+	ls.mu.Unlock()
+	maps.DeleteFunc(kept, func(in *inode, _ *keeper) bool { return !slices.Contains(inos, in.ino) || !in.endLog() })
+	for _, k := range kept {
+		select {
+		case <-k.unlisted:
+		case <-ctx.Done():
+		}
+	}
 }
 
 // closeAll ends all logs, and waits for that until ctx ends.

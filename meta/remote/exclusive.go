@@ -108,7 +108,7 @@ func (x *exclusives) noteGone(files []meta.OpenFile, returned bool) {
 
 // take runs a Take, and removes the leases that are no longer valid from its reply.
 func (s *Session) take(ctx context.Context, op *meta.Take, t *callOptions) (reply meta.Reply, err error) {
-	if !op.Open && s.opens.isReleased(meta.OpenFile{Volume: op.Volume, Ino: op.Ino}) {
+	if s.opens.isReleased(meta.OpenFile{Volume: op.Volume, Ino: op.Ino}) {
 		s.reportReleases(ctx, s.o.Attempt) // or two sessions' stale opens block each other
 	}
 	x := &s.exclusives

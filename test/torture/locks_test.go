@@ -96,6 +96,26 @@ func (p *program) putCounter(f *os.File, key string, value int64) bool {
 
 // increment counts under a lock on the counter itself, which stays open.
 func increment(p *program) {
+	p.count()
+	p.rest(20 * time.Millisecond)
+}
+
+// incrementInTurns opens the counter for each step, and so quickly that it gets a sync log.
+func incrementInTurns(p *program) {
+	p.count()
+	p.file.Close()
+	p.file = nil
+	if p.chance.IntN(200) == 0 { // a listing needs the leases of both counters
+		p.do(op{Do: other, Key: p.key()}, func(o *op) error {
+			_, err := os.ReadDir(p.path(o.Key))
+			return err
+		})
+		p.rest(time.Second)
+	}
+	p.rest(time.Millisecond)
+}
+
+func (p *program) count() {
 	key := p.key(p.Part)
 	var value int64
 	ok := p.do(op{Do: get, Key: key}, func(o *op) (err error) {
@@ -115,7 +135,6 @@ func increment(p *program) {
 		p.file.Close()
 		p.file = nil
 	}
-	p.rest(20 * time.Millisecond)
 }
 
 // underLock runs a service as flock(1) would. The service's own machine gets a head start.

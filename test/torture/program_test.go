@@ -39,6 +39,7 @@ var workloads = []workload{
 	{name: "moves", prepare: prepareMoves, step: moveAndLook, audit: auditMoves},
 	{name: "growing", step: growAndRead, audit: auditGrowing},
 	{name: "counters", prepare: prepareCounters, step: increment, audit: auditCounters, parts: lockKinds},
+	{name: "turns", prepare: prepareCounters, step: incrementInTurns, audit: auditCounters, parts: lockKinds},
 	{name: "services", prepare: prepareCounters, step: serve, audit: auditCounters, parts: ownAndNext},
 	{name: "names", prepare: prepareNames, step: claimSlowly, audit: auditNames},
 	{name: "bursts", prepare: prepareBursts, step: claimQuickly, audit: auditNames},

@@ -23,9 +23,24 @@ func (tk *taker) BeforeLock(ctx context.Context, s *session.Session, ino honeyan
 	}
 }
 
-// BeforeAppend lets machines take turns on a log that they open for each line. The lease is granted
-// only while no other machine has the file open, so each machine waits here for its turn before it
-// opens the file.
+// Locking reports whether programs on this machine lock a file again and again.
+func (tk *taker) Locking(ino honeyant.Ino) bool {
+	tk.mu.Lock()
+	defer tk.mu.Unlock()
+	return tk.turns.locking(ino)
+}
+
+// LockedInTurns reports whether other machines use a file that programs open for each lock. It may
+// be Private nevertheless: they wait before they open it.
+func (tk *taker) LockedInTurns(ino honeyant.Ino) bool {
+	tk.mu.Lock()
+	defer tk.mu.Unlock()
+	return tk.turns.locking(ino) && tk.turns.appending(ino) && time.Since(tk.turns.appended[ino].wanted) < tk.o.FlushInterval
+}
+
+// BeforeAppend lets machines take turns on a file that they open for each line or lock. It is
+// Private only while no other machine has it open, so each machine waits here for its turn before
+// it opens the file.
 func (tk *taker) BeforeAppend(ctx context.Context, s *session.Session, ino honeyant.Ino) {
 	tk.mu.Lock()
 	tk.turns.noteAppend(ino)

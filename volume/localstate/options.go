@@ -66,6 +66,9 @@ type Options struct {
 	// EndLogs lets the volume's sync logs take no more records. It is called without the lock, and
 	// may be nil.
 	EndLogs func()
+	// UnlistLogs ends the sync logs of the files, and waits until the leader knows that. It is
+	// called without the lock, and may be nil.
+	UnlistLogs func(ctx context.Context, inos []honeyant.Ino)
 	// NeedNoUpload returns those of the files that are closed, and whose bytes would be committed
 	// inline. It is called without the lock, and may be nil.
 	NeedNoUpload func(inos []honeyant.Ino) []honeyant.Ino

@@ -13,7 +13,7 @@ import (
 func (rt *returner) recalled(s *session.Session, files []meta.OpenFile) {
 	rt.mu.Lock()
 	for _, f := range files {
-		rt.turns.recalled[f.Ino] = time.Now()
+		rt.turns.noteRecall(f.Ino)
 	}
 	rt.noteWanted(files)
 	rt.mu.Unlock()

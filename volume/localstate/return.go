@@ -93,6 +93,7 @@ func (rt *returner) flushAndReturn(s *session.Session, inos []honeyant.Ino) []ho
 	rt.journal.StartFlush()
 	// Invalidate during the flush, so that the final invalidation has little to do.
 	rt.watchers.Invalidate(inos, Evicted)
+	rt.unlistLogs(ctx, inos)
 	for {
 		if err := rt.journal.Flush(ctx); err != nil {
 			return inos // the leader will revoke the leases eventually
@@ -120,6 +121,19 @@ func (rt *returner) flushAndReturn(s *session.Session, inos []honeyant.Ino) []ho
 	rt.returnLeases(s, inos)
 	rt.cache.leasesReturned(inos)
 	return inos
+}
+
+// unlistLogs spares other machines the wait for a replay. This volume could take the lease again
+// during that wait, and so keep them out for ever.
+func (rt *returner) unlistLogs(ctx context.Context, inos []honeyant.Ino) {
+	if rt.o.UnlistLogs == nil {
+		return
+	}
+	rt.mu.Lock()
+	// A file with many extents loses its state at each commit, and should keep its log then.
+	held := slices.DeleteFunc(slices.Clone(inos), func(ino honeyant.Ino) bool { return !rt.held.shadow.Has(ino) })
+	rt.mu.Unlock()
+	rt.o.UnlistLogs(ctx, held)
 }
 
 func (rt *returner) commit(ctx context.Context, inos []honeyant.Ino) {

@@ -18,7 +18,7 @@ type turns struct {
 	recalled map[honeyant.Ino]time.Time
 	// locked are files whose locks were used recently.
 	locked map[honeyant.Ino]lockUse
-	// appended are files that were opened for appending recently.
+	// appended are files that were opened recently, for appending or for one more lock.
 	appended map[honeyant.Ino]appendUse
 	// withFiles has the contested inodes that the last turn changed; true if it needed their files.
 	withFiles map[honeyant.Ino]bool
@@ -157,10 +157,11 @@ func (t *turns) isRare(ino honeyant.Ino) bool {
 
 // appendUse tracks the recent opens of a file for appending.
 type appendUse struct {
-	at    time.Time
-	run   int           // opens in a row without a pause of rareChange
-	retry time.Time     // another machine keeps the file open: do not wait until then
-	pause time.Duration // length of the last such pause
+	at     time.Time
+	run    int           // opens in a row without a pause of rareChange
+	retry  time.Time     // another machine keeps the file open: do not wait until then
+	pause  time.Duration // length of the last such pause
+	wanted time.Time     // when another machine last recalled the lease
 }
 
 const (
@@ -171,7 +172,7 @@ const (
 	maxClosePause = 8 * time.Second
 )
 
-// appending reports whether programs open a file again and again to append to it.
+// appending reports whether programs open a file again and again, to append or to lock.
 func (t *turns) appending(ino honeyant.Ino) bool {
 	u := t.appended[ino]
 	return u.run >= appendRun && time.Since(u.at) < rareChange
@@ -189,6 +190,16 @@ func (t *turns) noteAppend(ino honeyant.Ino) {
 	u.at = time.Now()
 	u.run++
 	t.appended[ino] = u
+}
+
+// noteRecall notes that another machine waits for a lease.
+func (t *turns) noteRecall(ino honeyant.Ino) {
+	now := time.Now()
+	t.recalled[ino] = now
+	if u, ok := t.appended[ino]; ok {
+		u.wanted = now
+		t.appended[ino] = u
+	}
 }
 
 // noteKeptOpen notes that another machine did not close a file. The first pause is shorter than a
