@@ -107,6 +107,33 @@ func TestLateGrantIsAskedForAgain(t *testing.T) {
 	})
 }
 
+// A call that began under one session must take no lock under the next. Its program is told EIO,
+// and nothing would release that lock.
+func TestFencedCallLeavesNoLock(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, s, v := openSlow(t)
+		f := create(t, v, "f")
+		lockThrough(t, v, f)
+		reply, ended := make(chan struct{}), make(chan error)
+		s.after = func(op meta.Op) {
+			if _, ok := op.(*meta.Lock); ok {
+				<-reply
+			}
+		}
+		for range 2 { // the second waits behind the first
+			go func() { ended <- v.SetLock(f.Through(bg), f.Ino(), posixLock(1, true), false) }()
+			synctest.Wait()
+		}
+		nextSession(t, c, v)
+		close(reply)
+		kindIs(t, <-ended, honeyant.Unavailable)
+		kindIs(t, <-ended, honeyant.Unavailable)
+		if err := c.Open(t, nil).SetLock(bg, f.Ino(), posixLock(2, true), false); err != nil {
+			t.Error(err)
+		}
+	})
+}
+
 // The buffers of an upload stay in use after its session has ended. The next daemon would take
 // them for writes of the session that it resumes.
 func TestBytesOfADeadSessionAreNotRestored(t *testing.T) {

@@ -124,7 +124,7 @@ func (v *Volume) tryLock(ctx context.Context, ino honeyant.Ino, lock meta.FileLo
 			return r, err
 		}
 		v.state.BeforeLock(ctx, s, ino)
-		if r, err = v.locks.Try(ctx, ino, lock); !r.Granted {
+		if r, err = v.locks.Try(ctx, lockSession{v, s}, ino, lock); !r.Granted {
 			v.state.AfterLock(ino)
 		}
 		// If the session ended meanwhile, retry: the fence may have missed the grant, or the caller

@@ -95,17 +95,21 @@ func New(o Options) *Table {
 // Lock takes a lock or changes its type. It does not wait: granted is false if another owner's lock
 // conflicts. After an error, the owner has at most a read lock in the requested range.
 func (t *Table) Lock(ctx context.Context, ino honeyant.Ino, want meta.FileLock) (granted bool, err error) {
-	r, err := t.Try(ctx, ino, want)
+	r, err := t.Try(ctx, nil, ino, want)
 	return r.Granted, err
 }
 
-// Try is Lock, but also returns a conflicting lock.
-func (t *Table) Try(ctx context.Context, ino honeyant.Ino, want meta.FileLock) (reply meta.LockReply, err error) {
+// Try is Lock, but also returns a conflicting lock. If s is not nil, it grants nothing under a later
+// session: the end of s may have fenced the caller.
+func (t *Table) Try(ctx context.Context, s Session, ino honeyant.Ino, want meta.FileLock) (reply meta.LockReply, err error) {
 	f, err := t.enter(ctx, ino)
 	if err != nil {
 		return reply, err
 	}
 	defer t.leave(f)
+	if s != nil && s != f.session {
+		return reply, honeyant.E("locks.Try", honeyant.Fenced, "", nil)
+	}
 	if err = t.settle(ctx, f, want, true); err == nil && !f.delegated {
 		r, e := meta.Do(ctx, f.session, &meta.Lock{Volume: t.o.Volume, Ino: ino, Lock: want})
 		if e == nil && !r.Granted {
