@@ -99,8 +99,8 @@ func (t *Table) Lock(ctx context.Context, ino honeyant.Ino, want meta.FileLock) 
 	return r.Granted, err
 }
 
-// Try is Lock, but also returns a conflicting lock. If s is not nil, it grants nothing under a later
-// session: the end of s may have fenced the caller.
+// Try is Lock, but also returns a conflicting lock. If s is not nil, it grants nothing under a
+// later session: the end of s may have fenced the caller.
 func (t *Table) Try(ctx context.Context, s Session, ino honeyant.Ino, want meta.FileLock) (reply meta.LockReply, err error) {
 	f, err := t.enter(ctx, ino)
 	if err != nil {
