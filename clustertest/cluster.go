@@ -114,9 +114,24 @@ func (c *Cluster) found() {
 	c.check(first.init())
 	c.Start(1)
 	for id := honeyant.NodeID(2); int(id) <= c.o.Nodes; id++ {
+		c.awaitStores()
 		c.Join()
 	}
 	c.Settle()
+}
+
+// awaitStores lets the stores be numbered in the order of their hosts, as tests assume. If one does
+// not come, Settle says so.
+func (c *Cluster) awaitStores() {
+	want := 0
+	for _, h := range c.hosts {
+		want += h.stores
+	}
+	for end := time.Now().Add(time.Minute); time.Now().Before(end); Sleep(time.Millisecond) {
+		if m := c.Leader().Node().Map(); m != nil && len(m.Stores) >= want {
+			return
+		}
+	}
 }
 
 // Join lets one more machine join, and starts it.
