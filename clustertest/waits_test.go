@@ -31,6 +31,8 @@ func TestWhoKeepsOthersWaitingIsNamed(t *testing.T) {
 			}
 			return r
 		}
+		holder.Volume()
+		clustertest.Sleep(time.Second) // a new session gets leases only after its first renewal
 		calm := status(c)
 		if len(calm.Waits) != 0 || len(calm.Summary) != 1 {
 			t.Errorf("a colony at rest: %+v %q", calm.Waits, calm.Summary)
