@@ -50,10 +50,13 @@ func (wr *writer) flushShared(ctx context.Context, in *inode) error {
 		return nil
 	}
 	in.mu.Lock()
-	logged := in.allLogged()
+	l, logged := in.log, in.allLogged()
 	in.mu.Unlock()
-	if logged {
-		return nil
+	if logged && l.turn.Take(ctx) == nil { // another thread's append may be on its way, and fail
+		l.turn.Give()
+		if !l.ended() {
+			return nil
+		}
 	}
 	return wr.commitAll(ctx, in)
 }
