@@ -4,6 +4,7 @@ import (
 	"errors"
 	"math/rand/v2"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"sync"
 	"time"
@@ -80,7 +81,7 @@ func (d *Disk) Files() vfs.FS {
 			if hang != nil {
 				<-hang
 			}
-			if slow > 0 {
+			if slow > 0 && !closingLog() {
 				Sleep(slow)
 			}
 			if !strings.HasSuffix(op.Path, ".log") {
@@ -89,6 +90,19 @@ func (d *Disk) Files() vfs.FS {
 		}
 		return nil
 	}))
+}
+
+// closingLog reports whether Pebble calls to close a log. It holds a lock for that, which its
+// background work may want. Even a database without a log of its own syncs an empty one then.
+func closingLog() bool {
+	var callers [16]uintptr
+	frames := runtime.CallersFrames(callers[:runtime.Callers(2, callers[:])])
+	for {
+		frame, more := frames.Next()
+		if closing := strings.HasSuffix(frame.Function, "(*LogWriter).closeInternal"); closing || !more {
+			return closing
+		}
+	}
 }
 
 // Slow makes each sync of the disk take so long, until Undo.
