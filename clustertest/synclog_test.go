@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/clustertest"
 	"github.com/honeyant/honeyant/config"
 	"github.com/honeyant/honeyant/disk"
@@ -547,5 +548,31 @@ func TestFarCopyKeepsTheOrderOfSyncs(t *testing.T) {
 		f.Eventually("a recovery point", time.Minute, func() bool { return f.lag().AsOf.After(began) })
 		stop()
 		checkOrder(f.Cluster, f.destroyNear(), "db")
+	})
+}
+
+// The log goes on after the backup, so its records then belong to a state that the restore undoes.
+func TestBackupKeepsTheOrderOfSyncs(t *testing.T) {
+	clustertest.Run(t, clustertest.Options{}, func(c *clustertest.Cluster) {
+		d := newDatabase(c, 2)
+		stop := d.ordered()
+		clustertest.Sleep(time.Duration(1500+c.Rand.IntN(1000)) * time.Millisecond)
+		mustAll(c, c.Leader().Command("backup.make", nil, new(admin.BackupStatus)))
+		clustertest.Sleep(3 * time.Second)
+		if len(logsOn(c)) == 0 {
+			t.Error("the database has no log after the backup")
+		}
+		c.PowerOff(1, 2, 3)
+		stop()
+		for _, h := range c.Hosts() {
+			h.LoseMetadata()
+		}
+		_, err := c.Host(1).Restore()
+		mustAll(c, err)
+		for _, h := range c.Hosts() {
+			c.Start(h.ID)
+		}
+		c.Settle()
+		checkOrder(c, c.Host(3), "db")
 	})
 }

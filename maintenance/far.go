@@ -188,13 +188,6 @@ func (f *farCopier) point(ctx context.Context, place honeyant.FarPlace, r *farRo
 		return err
 	}
 	began, changes := time.Now(), f.s.o.Changes() // both before the state is copied
-	resumeLogs := func() {}
-	if f.s.o.Logs != nil {
-		if resumeLogs, err = f.s.o.Logs.PauseSyncLogs(ctx); err != nil {
-			return err
-		}
-	}
-	defer resumeLogs()
 	f.holding.Store(&began)
 	defer f.holding.Store(nil)
 	var writing time.Time
@@ -206,7 +199,6 @@ func (f *farCopier) point(ctx context.Context, place honeyant.FarPlace, r *farRo
 	defer rest()
 	return f.s.o.Points.MakePoint(ctx, backup.PointPlan{Place: place, Stores: m.FarStores(place),
 		Complete: func(ctx context.Context, db kv.DB) (meta.FarScope, error) {
-			resumeLogs()
 			if open, err := meta.HasOpenLogs(db); open || err != nil {
 				return meta.FarScope{}, cmp.Or(err, errOpenLog)
 			}

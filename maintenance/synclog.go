@@ -26,7 +26,6 @@ type SyncLogs interface {
 type LogLister interface {
 	SyncLogs() ([]meta.SyncLog, error)
 	SyncLogsChanged() <-chan struct{}
-	PauseSyncLogs(ctx context.Context) (resume func(), err error)
 }
 
 // replayer commits what sync logs hold when their sessions do not (doc/internals/synclog.md).

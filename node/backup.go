@@ -25,6 +25,23 @@ type backupPrep struct {
 	tracked func() *honeyant.Map // nil unless this node leads
 	view    func() kv.Reader
 	owned   func(context.Context, honeyant.StoreID) error
+	pause   func(context.Context) (resume func(), err error) // the sync logs
+	aside   func(use func(kv.Reader) error) error
+}
+
+// copyState passes a copy of the state to use, with all that fsync has acknowledged. It makes one
+// even if a sync log cannot be replayed, because that must not cost all other files their backup.
+func (b *backupPrep) copyState(ctx context.Context, use func(kv.Reader) error) error {
+	resume, err := b.pause(ctx)
+	if err != nil {
+		b.log.Warn("a copy of the metadata may lack the last second of a database", "error", err)
+		return b.aside(use)
+	}
+	defer resume()
+	return b.aside(func(state kv.Reader) error {
+		resume()
+		return use(state)
+	})
 }
 
 // prepare also looks at each bucket's marker: the backup is of no use there without it, and

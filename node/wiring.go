@@ -14,6 +14,7 @@ import (
 	"github.com/honeyant/honeyant/backup"
 	"github.com/honeyant/honeyant/cluster"
 	"github.com/honeyant/honeyant/internal/worker"
+	"github.com/honeyant/honeyant/kv"
 	"github.com/honeyant/honeyant/maintenance"
 	"github.com/honeyant/honeyant/node/commands"
 	"github.com/honeyant/honeyant/rpc"
@@ -98,9 +99,10 @@ func (n *Node) newExporter() *exporter {
 // hire starts the jobs of one epoch.
 func (n *Node) hire(ctx context.Context) (staff, error) {
 	before := &backupPrep{log: n.log, direct: n.leader.Direct(), tracked: n.tracker.Map, view: n.database.View,
-		owned: n.buckets.Owned}
+		owned: n.buckets.Owned, pause: n.leader.PauseSyncLogs, aside: n.database.aside}
 	maker := backup.NewMaker(backup.Options{
-		Meta: n.leader.Direct(), Chunks: n.chunks, Map: n.tracker.Map, Copy: n.database.aside, Before: before.prepare, Every: n.cfg.BackupEvery, Log: n.log,
+		Meta: n.leader.Direct(), Chunks: n.chunks, Map: n.tracker.Map, Before: before.prepare, Every: n.cfg.BackupEvery, Log: n.log,
+		Copy: func(use func(kv.Reader) error) error { return before.copyState(ctx, use) },
 	})
 	watcher := n.commands.NewWatcher()
 	incarnation, err := promotedTo(n.path)
