@@ -576,3 +576,28 @@ func TestBackupKeepsTheOrderOfSyncs(t *testing.T) {
 		checkOrder(c, c.Host(3), "db")
 	})
 }
+
+// A file with many extents loses its lease at each commit. Its upload ends before a distant leader
+// can grant the next one.
+func TestFragmentedFileGetsALogFarFromTheLeader(t *testing.T) {
+	clustertest.Run(t, clustertest.Options{Nodes: 4, Tune: onlyMounts("n1", "n2", "n3")}, func(c *clustertest.Cluster) {
+		ctx, leader := context.Background(), c.Leader().ID
+		a := another(c, leader)
+		setPolicy(c, "/", fmt.Sprintf("placement=pinned:s%d,s%d", a, another(c, leader, a)))
+		c.SetRoundTrip(4, leader, 10*time.Millisecond)
+		d := newDatabase(c, a)
+		d.acked = bytes.Repeat(append([]byte{1}, make([]byte, 8191)...), 200)[:199*8192+1]
+		for off := 0; off < len(d.acked); off += 8192 {
+			_, err := d.f.WriteAt(ctx, []byte{1}, int64(off), volume.WriteFlags{})
+			mustAll(c, err)
+		}
+		mustAll(c, d.f.Fsync(ctx, true), d.f.Release(ctx, 0))
+		clustertest.Sleep(5 * time.Second)
+		d.h, d.f = c.Host(4), claimantOn(c, 4).open(databasePath)
+		if took := d.commit(100); took[80] > 5*time.Millisecond {
+			t.Errorf("a fifth of the commits took %v or more", took[80])
+		}
+		c.PowerOff(4)
+		d.check(leader, databasePath)
+	})
+}

@@ -47,7 +47,7 @@ const (
 
 // append makes the file's writes durable in its log, and reports whether it could.
 func (ls *syncLogs) append(ctx context.Context, in *inode) bool {
-	l := ls.logOf(in)
+	l := ls.logOf(ctx, in)
 	if l == nil || l.turn.Take(ctx) != nil {
 		return false
 	}
@@ -87,11 +87,31 @@ func (ls *syncLogs) addRecord(ctx context.Context, in *inode, l *syncLog) bool {
 	return true
 }
 
-// logOf counts a sync, and returns the file's log. If there is none, it may start one.
-func (ls *syncLogs) logOf(in *inode) *syncLog {
+// logOf returns the file's log. If there is none, it may start one.
+func (ls *syncLogs) logOf(ctx context.Context, in *inode) *syncLog {
 	if ls.o.SyncLogs == nil {
 		return nil
 	}
+	l, journal, due := ls.count(in)
+	if !due {
+		return l
+	}
+	ctx, cancel := context.WithTimeout(ctx, logDeadline)
+	defer cancel()
+	// Not in the background, where this sync's commit could overtake the grant and outdate it.
+	private := ls.state.TakeFile(ctx, ls.link.Current(), in.ino)
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	if private {
+		ls.start(in, journal)
+	} else {
+		in.syncs.backOff()
+	}
+	return nil
+}
+
+// count counts a sync. It returns the file's log, or reports whether one is due.
+func (ls *syncLogs) count(in *inode) (l *syncLog, journal journalName, due bool) {
 	shared := ls.state.Holds(in.ino) && !ls.state.Private(in.ino)
 	in.mu.Lock()
 	defer in.mu.Unlock()
@@ -102,13 +122,17 @@ func (ls *syncLogs) logOf(in *inode) *syncLog {
 	h.last = now
 	if in.log == nil && in.dirtyBytes > 0 && in.dirtyBytes <= maxLogRecord && !in.logLost && !shared {
 		if h.inRow++; h.inRow >= max(h.needed, firstLogAfter) {
-			h.inRow = 0
-			ls.start(in, journalName{})
+			h.inRow, due = 0, true
 		} else if name, ok := in.journalName(); ok && h.inRow == 1 && ls.wantsLog(name) {
-			ls.start(in, name)
+			journal, due = name, true
 		}
 	}
-	return in.log
+	if due {
+		ls.mu.Lock()
+		defer ls.mu.Unlock()
+		due = ls.mayStart(in)
+	}
+	return in.log, journal, due
 }
 
 // historyOf returns a file's history of syncs. It outlives the inode, because some programs open

@@ -32,11 +32,16 @@ type logUser struct {
 	log *syncLog
 }
 
-// start runs keep for a file, unless it does already or there are too many. in.mu is held.
+// mayStart reports whether a file can get a keeper. ls.mu is held.
+func (ls *syncLogs) mayStart(in *inode) bool {
+	return ls.kept[in] == nil && len(ls.kept) < maxSyncLogs && wire.LevelOf(ls.o.Map()) >= 3
+}
+
+// start runs keep for a file, if it may. in.mu is held.
 func (ls *syncLogs) start(in *inode, journal journalName) {
 	ls.mu.Lock()
 	defer ls.mu.Unlock()
-	if ls.kept[in] != nil || len(ls.kept) >= maxSyncLogs || wire.LevelOf(ls.o.Map()) < 3 {
+	if in.log != nil || !ls.mayStart(in) {
 		return
 	}
 	k := &keeper{done: make(chan struct{}), unlisted: make(chan struct{}), journal: journal}
@@ -80,8 +85,8 @@ func (ls *syncLogs) keep(k *keeper, in *inode) []logUser {
 	}
 	in.mu.Lock()
 	defer in.mu.Unlock()
-	if needed := max(in.syncs.needed, firstLogAfter); served < min(needed, usefulLog) {
-		in.syncs.needed = min(2*needed, lastLogAfter)
+	if served < min(max(in.syncs.needed, firstLogAfter), usefulLog) {
+		in.syncs.backOff()
 	} else {
 		in.syncs.needed, in.syncs.inRow = 0, firstLogAfter // the next sync starts another
 	}
@@ -94,7 +99,7 @@ func (ls *syncLogs) create(in *inode) *syncLog {
 	defer cancel()
 	s, m := ls.link.Current(), ls.o.Map()
 	policy, err := ls.placer.policies.policyOf(ctx, in)
-	if err != nil || policy.Bucket != 0 || !ls.state.TakeFile(ctx, s, in.ino) {
+	if err != nil || policy.Bucket != 0 {
 		return nil
 	}
 	o := placement.Options{Local: ls.o.Node, Size: chunk.MaxLogSize}
