@@ -18,6 +18,8 @@ import (
 	"github.com/honeyant/honeyant/clustertest"
 	"github.com/honeyant/honeyant/internal/fence"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/node/commands"
+	"github.com/honeyant/honeyant/trash"
 	"github.com/honeyant/honeyant/volume"
 )
 
@@ -244,5 +246,34 @@ func TestBusyFilesCanBeListed(t *testing.T) {
 			}
 		}
 		t.Log(worst)
+	})
+}
+
+// A file is deleted in the middle of a turn, under a quota. The trash has every count.
+func TestCountsInTurnsWithQuotaAndTrash(t *testing.T) {
+	withTally(t, func(c *clustertest.Cluster, y *tally) {
+		awaitTrash(c)
+		ctx, m := c.TB.Context(), claimantOn(c, 2)
+		root := commands.PathRequest{Path: "/", InVolume: true}
+		mustAll(c, c.Leader().Command("quota.set", commands.QuotaRequest{PathRequest: root, Bytes: new(int64(1 << 20))}, nil))
+		stop := y.run(4, 1)
+		clustertest.Sleep(time.Duration(1_500_000+c.Rand.IntN(300_000)) * time.Microsecond)
+		if err := m.Create(ctx, "large", make([]byte, 1<<20+1)); !errors.Is(err, honeyant.Quota) {
+			t.Errorf("past the quota: %v", err)
+		}
+		mustAll(c, m.Remove(ctx, "count"))
+		if err := stop(); !errors.Is(err, honeyant.NotExist) && !errors.Is(err, honeyant.Stale) { // Stale: after the lookup
+			t.Errorf("counting ended with %v", err)
+		}
+		if y.logged < len(y.synced)/2 {
+			t.Errorf("%d of %d syncs were logged", y.logged, len(y.synced))
+		}
+		c.PowerOff(4)
+		mustAll(c, m.Remove(ctx, "large"), m.Sync(ctx))
+		mustAll(c, c.Leader().Command("trash.undelete", trash.Wanted{Path: "count"}, nil))
+		y.check(3)
+		c.Start(4)
+		awaitSafe(c)
+		fsck(c)
 	})
 }
