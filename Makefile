@@ -279,7 +279,7 @@ fuzz: ## every decoder for FUZZTIME
 	    echo "$$pkg $$f"; $(GO) test -run '^$$' -fuzz "^$$f$$" -fuzztime $(FUZZTIME) -fuzzminimizetime 0 $$pkg; done; done
 
 bench: ## benchmarks of the hot paths
-	$(TEST) -run '^$$' -bench . -benchtime 1s ./meta/... ./kv/... ./chunk/... ./rpc/... ./replica/... ./consensus/... ./volume/...
+	$(TEST) -run '^$$' -bench . -benchtime 1s ./meta/... ./kv/... ./chunk/... ./rpc/... ./replica/... ./consensus/... ./volume/... ./clustertest
 
 bench-check: ## honeyant bench against fio, sysbench, openssl and iperf3, on a quiet machine
 	HONEYANT_BENCH_CHECK=yes $(TEST) -count=1 -v -timeout 40m -run AgainstOtherTools ./test/bench

@@ -61,19 +61,22 @@ func Run(t *testing.T, o Options, test func(c *Cluster)) {
 		seed = anySeed(t)
 	}
 	defer nameLeftovers()
-	synctest.Test(t, func(t *testing.T) {
-		c := &Cluster{TB: t, World: memnet.New(), Rand: rand.New(rand.NewPCG(seed, 7)), Seed: seed, o: o,
-			log: logger(), root: t.TempDir(), hosts: map[honeyant.NodeID]*Host{}}
-		if c.o.Nodes == 0 {
-			c.o.Nodes = 3
-		}
-		if c.o.Capacity == 0 {
-			c.o.Capacity = 2 << 30
-		}
-		t.Cleanup(c.end)
-		c.found()
-		test(c)
-	})
+	synctest.Test(t, func(t *testing.T) { test(newCluster(t, o, seed)) })
+}
+
+// newCluster founds a colony, which ends with the test.
+func newCluster(tb testing.TB, o Options, seed uint64) *Cluster {
+	c := &Cluster{TB: tb, World: memnet.New(), Rand: rand.New(rand.NewPCG(seed, 7)), Seed: seed, o: o,
+		log: logger(), root: tb.TempDir(), hosts: map[honeyant.NodeID]*Host{}}
+	if c.o.Nodes == 0 {
+		c.o.Nodes = 3
+	}
+	if c.o.Capacity == 0 {
+		c.o.Capacity = 2 << 30
+	}
+	tb.Cleanup(c.end)
+	c.found()
+	return c
 }
 
 // nameLeftovers adds to a panic what every goroutine is at: one that outlives its node ends the
