@@ -156,7 +156,7 @@ func (e *Error) plain() string {
 		parts = append(parts, e.Object)
 	}
 	switch e.Kind {
-	case Other, Invalid, NotExist, Exist, Conflict, NotPermitted, Unsupported, Unavailable:
+	case Other, Invalid, NotExist, Exist, Conflict, NotPermitted, Unsupported, Unavailable, Stale:
 		if cause != "" {
 			return strings.Join(append(parts, cause), ": ")
 		}

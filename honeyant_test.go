@@ -126,6 +126,7 @@ func TestPlain(t *testing.T) {
 		"b: does not exist":                               honeyant.E("meta.Lookup", honeyant.NotExist, "b", honeyant.NotExist),
 		"c1: on n3: corrupt":                              damaged,
 		"no space left: the disk is full":                 honeyant.E("chunk.Append", honeyant.NoSpace, "", errors.New("the disk is full")),
+		"n2 owns it; release it there":                    honeyant.E("volume.Owner", honeyant.Stale, "", errors.New("n2 owns it; release it there")),
 		"x: is wrong\ny: is bad": errors.Join(honeyant.E("config.Validate", honeyant.Invalid, "x", errors.New("is wrong")),
 			honeyant.E("config.Validate", honeyant.Invalid, "y", errors.New("is bad"))),
 		"anything": errors.New("anything"),
