@@ -239,12 +239,15 @@ func TestDatabaseGoesOn(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			clustertest.Run(t, clustertest.Options{Nodes: 4, Tune: onlyMounts("n1", "n2", "n3")}, func(c *clustertest.Cluster) {
-				d := newDatabase(c, 4)
+				d, leader := newDatabase(c, 4), c.Leader().Node()
 				fault(c, d, d.fillLog())
 				if took := d.commit(20); took[19] > 5*time.Second {
 					t.Errorf("a commit took %v", took[19])
 				}
 				d.check(4, databasePath)
+				if c.Leader().Node() != leader {
+					clustertest.Sleep(10 * time.Minute) // until its session ends, any file may be open there
+				}
 				d.fillLog()
 				reader := c.Leader().ID
 				c.PowerOff(4)
@@ -252,6 +255,21 @@ func TestDatabaseGoesOn(t *testing.T) {
 			})
 		})
 	}
+}
+
+// The writer reclaims its lease, so it does not wait for the end of the old leader's session.
+func TestLogOutlivesTheLeader(t *testing.T) {
+	clustertest.Run(t, clustertest.Options{Nodes: 4, Tune: onlyMounts("n1", "n2", "n3")}, func(c *clustertest.Cluster) {
+		a := another(c, c.Leader().ID)
+		setPolicy(c, "/", fmt.Sprintf("placement=pinned:s%d,s%d", a, another(c, c.Leader().ID, a)))
+		d := newDatabase(c, 4)
+		d.fillLog()
+		c.PowerOff(c.Leader().ID)
+		clustertest.Sleep(5 * time.Second)
+		d.fillLog()
+		c.PowerOff(4)
+		d.check(a, databasePath)
+	})
 }
 
 // After 30 s without the colony a machine drops its dirty bytes, also those that fsync has
