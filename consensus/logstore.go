@@ -1,6 +1,7 @@
 package consensus
 
 import (
+	"context"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -11,6 +12,7 @@ import (
 	hraft "github.com/hashicorp/raft"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/turn"
 	"github.com/honeyant/honeyant/kv"
 	"github.com/honeyant/honeyant/kv/pebblekv"
 	"github.com/honeyant/honeyant/rpc/wire"
@@ -33,7 +35,9 @@ type logStore struct {
 	trimTop func() uint64
 	covered func() (index, term uint64) // of the newest snapshot
 
-	mu       sync.RWMutex // guards all below
+	writing turn.Turn // held while entries are stored or deleted; its holder may read the bounds
+
+	mu       sync.RWMutex // guards all below; never held while the disk works
 	first    uint64       // 0 if the log is empty
 	last     uint64
 	lastTerm uint64
@@ -51,7 +55,7 @@ func openLogStore(dir string, o *Options, halt func(error)) (*logStore, error) {
 	if err := db.Convert(o.Level); err != nil {
 		return nil, errors.Join(err, db.Close())
 	}
-	s := &logStore{db: db, halt: func(err error) { halt(damaged(err)) }, cache: entryCache{limit: o.Limits.EntryCache}}
+	s := &logStore{db: db, writing: turn.New(1), halt: func(err error) { halt(damaged(err)) }, cache: entryCache{limit: o.Limits.EntryCache}}
 	if err := s.load(); err != nil {
 		return nil, errors.Join(err, db.Close())
 	}
@@ -221,12 +225,11 @@ func (s *logStore) StoreLogs(logs []*hraft.Log) error {
 		added += int64(len(v))
 		b.Put(entryKey(l.Index), v)
 	}
-	s.mu.RLock()
-	first, last := s.first, s.last // only raft's main goroutine changes the end
-	s.mu.RUnlock()
-	gap := last != 0 && logs[0].Index > last+1
+	_ = s.writing.Take(context.Background()) // it cannot end
+	defer s.writing.Give()
+	gap := s.last != 0 && logs[0].Index > s.last+1
 	if gap {
-		if err := s.db.DeleteRange(entryKey(first), entryKey(last+1)); err != nil {
+		if err := s.db.DeleteRange(entryKey(s.first), entryKey(s.last+1)); err != nil {
 			s.halt(err)
 			return err
 		}
@@ -260,8 +263,8 @@ func (s *logStore) StoreLogs(logs []*hraft.Log) error {
 // DeleteRange implements raft.LogStore. The range is a prefix that a snapshot covers, a suffix that
 // another leader overwrote, or the whole log.
 func (s *logStore) DeleteRange(lower, upper uint64) error {
-	s.mu.Lock()
-	defer s.mu.Unlock()
+	_ = s.writing.Take(context.Background()) // it cannot end
+	defer s.writing.Give()
 	lower, upper = max(lower, s.first), min(upper, s.last)
 	if lower == s.first && upper < s.last && s.trimTop != nil {
 		upper = min(upper, s.trimTop())
@@ -272,12 +275,32 @@ func (s *logStore) DeleteRange(lower, upper uint64) error {
 	if lower != s.first && upper != s.last {
 		return honeyant.E("consensus.DeleteRange", honeyant.Internal, fmt.Sprintf("%d..%d", lower, upper), errors.New("inside the log"))
 	}
+	err := s.shrink(lower, upper) // first, or GetLog would take a missing entry for damage
+	if err == nil {
+		err = s.db.DeleteRange(entryKey(lower), entryKey(upper+1))
+	}
+	if err != nil {
+		s.halt(err)
+	}
+	return err
+}
+
+// shrink takes a prefix or a suffix out of the log's bounds. s.writing is held.
+func (s *logStore) shrink(lower, upper uint64) error {
+	var newLast hraft.Log
+	if lower > s.first {
+		value, ok, err := s.db.Get(entryKey(lower - 1))
+		if err == nil && ok {
+			err = decodeEntry(entryKey(lower-1), value, &newLast)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	// Estimate the deleted size; reading the entries back is not worth the precision.
 	share := float64(upper-lower+1) / float64(s.last-s.first+1)
-	if err := s.db.DeleteRange(entryKey(lower), entryKey(upper+1)); err != nil {
-		s.halt(err)
-		return err
-	}
 	s.bytes -= int64(share * float64(s.bytes))
 	s.cache.drop(lower, upper)
 	switch {
@@ -286,17 +309,7 @@ func (s *logStore) DeleteRange(lower, upper uint64) error {
 	case lower == s.first:
 		s.first = upper + 1
 	default:
-		s.last = lower - 1
-		var l hraft.Log
-		value, ok, err := s.db.Get(entryKey(s.last))
-		if err == nil && ok {
-			err = decodeEntry(entryKey(s.last), value, &l)
-		}
-		if err != nil {
-			s.halt(err)
-			return err
-		}
-		s.lastTerm = l.Term
+		s.last, s.lastTerm = lower-1, newLast.Term
 	}
 	return nil
 }

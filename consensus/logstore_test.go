@@ -4,9 +4,11 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"sync/atomic"
 	"testing"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 	hraft "github.com/hashicorp/raft"
 )
 
@@ -144,5 +146,43 @@ func TestStableStore(t *testing.T) {
 	}
 	if err := s.close(); err != nil {
 		t.Fatal(err)
+	}
+}
+
+// Reports and replication read the log while raft trims it, however long the disk takes.
+func TestLogIsReadWhileADeletionSyncs(t *testing.T) {
+	for _, gone := range [][2]uint64{{1, 2}, {4, 5}} {
+		var slow atomic.Bool
+		syncing, resume := make(chan struct{}), make(chan struct{})
+		s := openTestLog(t, errorfs.Wrap(vfs.NewMem(), errorfs.InjectorFunc(func(op errorfs.Op) error {
+			if op.Kind == errorfs.OpFileSyncData && slow.Swap(false) {
+				close(syncing)
+				<-resume
+			}
+			return nil
+		})))
+		for i := range uint64(5) {
+			if err := s.StoreLog(&hraft.Log{Index: i + 1, Term: i + 1, Data: make([]byte, 2<<10)}); err != nil {
+				t.Fatal(err)
+			}
+		}
+		slow.Store(true)
+		deleted := make(chan error)
+		go func() { deleted <- s.DeleteRange(gone[0], gone[1]) }()
+		<-syncing
+		var l hraft.Log
+		if err := s.GetLog(gone[1], &l); err != hraft.ErrLogNotFound {
+			t.Errorf("entry %d: %v", gone[1], err)
+		}
+		if err := s.GetLog(3, &l); err != nil || l.Term != 3 {
+			t.Errorf("entry 3 has term %d: %v", l.Term, err)
+		}
+		if index, term := s.durable(); index != term || index == gone[1] {
+			t.Errorf("without %v the log ends at %d, in term %d", gone, index, term)
+		}
+		close(resume)
+		if err := errors.Join(<-deleted, s.close()); err != nil {
+			t.Fatal(err)
+		}
 	}
 }
