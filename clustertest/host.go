@@ -10,6 +10,7 @@ import (
 	"io/fs"
 	"os"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -22,6 +23,7 @@ import (
 	"github.com/honeyant/honeyant/disk"
 	"github.com/honeyant/honeyant/node"
 	"github.com/honeyant/honeyant/rpc"
+	"github.com/honeyant/honeyant/rpc/memnet"
 	"github.com/honeyant/honeyant/volume"
 )
 
@@ -88,18 +90,22 @@ func (h *Host) Command(name string, params, result any) error {
 
 // parts are the network and the disks in memory.
 func (h *Host) parts() node.Parts {
+	// A host's next network ends the connections of the last, and a node dials several at once.
+	stranger := sync.OnceValue(func() *memnet.Node { return h.c.World.Node(h.ID, h.Addr) })
 	return node.Parts{
 		Listen: func(_ *config.Config, id *cluster.Identity, _ rpc.Options) (node.Network, error) {
 			return &network{h.c.World.Node(h.ID, h.Addr), id, h}, nil
 		},
-		DialJoin: h.dialJoin,
-		Disk:     func(string) (disk.FS, error) { return h.Disk.Chunks(), nil },
-		Cache:    func(string) (disk.FS, error) { return disk.NewMemory(0), nil },
-		FS:       h.Disk.Files(),
-		Buckets:  h.c.o.Buckets,
-		Clock:    func() time.Duration { return 0 }, // only fake time ends leases, however slow the machine
-		Facts:    h.facts,
-		Cloud:    func(context.Context) bench.Host { return bench.Host{} },
+		DialJoin: func(ctx context.Context, addr string, pin [sha256.Size]byte) (rpc.Conn, *x509.Certificate, error) {
+			return h.dialJoin(ctx, stranger(), addr, pin)
+		},
+		Disk:    func(string) (disk.FS, error) { return h.Disk.Chunks(), nil },
+		Cache:   func(string) (disk.FS, error) { return disk.NewMemory(0), nil },
+		FS:      h.Disk.Files(),
+		Buckets: h.c.o.Buckets,
+		Clock:   func() time.Duration { return 0 }, // only fake time ends leases, however slow the machine
+		Facts:   h.facts,
+		Cloud:   func(context.Context) bench.Host { return bench.Host{} },
 	}
 }
 
@@ -111,7 +117,7 @@ func (h *Host) facts(string) alerts.Facts {
 }
 
 // dialJoin connects as a machine that has no certificate yet.
-func (h *Host) dialJoin(ctx context.Context, addr string, pin [sha256.Size]byte) (rpc.Conn, *x509.Certificate, error) {
+func (h *Host) dialJoin(ctx context.Context, from *memnet.Node, addr string, pin [sha256.Size]byte) (rpc.Conn, *x509.Certificate, error) {
 	text, err := os.ReadFile(config.Layout(h.c.hosts[1].dir).Identity() + "/ca.crt")
 	if err != nil {
 		return nil, nil, err
@@ -121,7 +127,7 @@ func (h *Host) dialJoin(ctx context.Context, addr string, pin [sha256.Size]byte)
 	if err != nil || sha256.Sum256(ca.Raw) != pin {
 		return nil, nil, honeyant.E("clustertest.dialJoin", honeyant.Permission, addr, err)
 	}
-	conn, err := h.c.World.Node(h.ID, h.Addr).Dial(ctx, addr, 0, rpc.ProtoJoin)
+	conn, err := from.Dial(ctx, addr, 0, rpc.ProtoJoin)
 	return conn, ca, err
 }
 
