@@ -114,7 +114,7 @@ func (y *tally) check(id honeyant.NodeID) time.Duration {
 	began := time.Now()
 	got, err := clustertest.Files{Host: y.c.Host(id)}.Get(context.Background(), "count")
 	if err != nil || len(got) != 8 || binary.BigEndian.Uint64(got) < least {
-		y.c.TB.Fatalf("%v reads %x, but %x was synced: %v", id, got, least, err)
+		y.c.TB.Fatalf("%v reads %x, but %x was synced: %v\nlogs on %v, %+v", id, got, least, err, logsOn(y.c), status(y.c))
 	}
 	return time.Since(began)
 }
