@@ -11,6 +11,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -25,9 +26,10 @@ import (
 
 // tally is a number in a file. Programs open the file, lock it, raise the number, sync and close.
 type tally struct {
-	c       *clustertest.Cluster
-	ino     honeyant.Ino
-	noFsync bool
+	c   *clustertest.Cluster
+	ino honeyant.Ino
+	// sync stands between a write and its unlock. It may return what must follow the unlock.
+	sync func(context.Context, *volume.File) (after func(), err error)
 
 	mu     sync.Mutex
 	synced map[uint64]honeyant.NodeID // who has counted to each number
@@ -40,7 +42,8 @@ func newTally(c *clustertest.Cluster) *tally {
 	mustAll(c, m.Put(context.Background(), "count", make([]byte, 8)))
 	a, err := m.Stat(context.Background(), "count")
 	mustAll(c, err)
-	return &tally{c: c, ino: a.Ino, synced: map[uint64]honeyant.NodeID{}}
+	fsync := func(ctx context.Context, f *volume.File) (func(), error) { return nil, f.Fsync(ctx, false) }
+	return &tally{c: c, ino: a.Ino, sync: fsync, synced: map[uint64]honeyant.NodeID{}}
 }
 
 func (y *tally) count(ctx context.Context, id honeyant.NodeID, v *volume.Volume) (err error) {
@@ -66,8 +69,9 @@ func (y *tally) count(ctx context.Context, id honeyant.NodeID, v *volume.Volume)
 	if _, err := f.WriteAt(ctx, binary.BigEndian.AppendUint64(nil, n), 0, volume.WriteFlags{}); err != nil {
 		return err
 	}
-	if !y.noFsync {
-		err = f.Fsync(ctx, false)
+	after, err := y.sync(ctx, f)
+	if after != nil {
+		defer after()
 	}
 	logged := v.Stats().DirtyBytes > 0
 	if err := errors.Join(err, v.Unlock(f.Through(ctx), y.ino, lock)); err != nil {
@@ -197,7 +201,7 @@ func TestCountsInTurnsUnderTrouble(t *testing.T) {
 // An unlock is durable if other machines use the file, although they wait before they open it.
 func TestUnlockInTurnsNeedsNoFsync(t *testing.T) {
 	withTally(t, func(c *clustertest.Cluster, y *tally) {
-		y.noFsync = true
+		y.sync = func(context.Context, *volume.File) (func(), error) { return nil, nil }
 		for range 4 {
 			mountAll(c)
 			other := another(c, 4, c.Leader().ID)
@@ -209,6 +213,32 @@ func TestUnlockInTurnsNeedsNoFsync(t *testing.T) {
 			c.Start(4)
 			c.Start(other)
 			c.Settle()
+		}
+	})
+}
+
+// Another thread's fsync has sent the bytes to the log. No disk syncs in less than 1 ms.
+func TestUnlockInTurnsAwaitsAnAppend(t *testing.T) {
+	withTally(t, func(c *clustertest.Cluster, y *tally) {
+		inTurns := time.Now().Add(time.Second)
+		var early atomic.Int64
+		y.sync = func(ctx context.Context, f *volume.File) (func(), error) {
+			began, synced := time.Now(), make(chan error)
+			go func() { synced <- f.Fsync(ctx, false) }()
+			clustertest.Sleep(100 * time.Microsecond)
+			return func() {
+				if began.After(inTurns) && time.Since(began) < time.Millisecond {
+					early.Add(1)
+				}
+				if err := <-synced; err != nil {
+					t.Error(err)
+				}
+			}, nil
+		}
+		stop := y.run(4, 1)
+		clustertest.Sleep(2 * time.Second)
+		if mustAll(c, stop()); early.Load() > 0 || y.logged < len(y.synced)/2 {
+			t.Errorf("of %d counts, %d were logged, and %d unlocked before they were durable", len(y.synced), y.logged, early.Load())
 		}
 	})
 }
