@@ -100,14 +100,14 @@ const (
 
 // PoolsFor divides a memory cap in bytes: at 96 MiB (or less) the table of rule 37 as it stands;
 // above it the pools for FUSE, writing, read-ahead, the metadata's tables and what mounts know grow
-// in proportion.
+// in proportion. The memtables begin to grow at twice that cap: each voter fills its own.
 func PoolsFor(memory int64) Pools {
 	grown := func(least, most int64) int64 {
 		return min(most, max(least*mib, memory/(MinMemory/mib)*least))
 	}
 	return Pools{
 		FUSE: grown(8, mostFUSE), Write: grown(8, mostWrite) / chunkBytes * chunkBytes, ReadAhead: grown(8, mostRead),
-		Streams: 4 * mib, PebbleCache: grown(4, mostCache), PebbleMemtable: grown(2, mostMemtable), LogMemtable: grown(1, 2*mib),
+		Streams: 4 * mib, PebbleCache: grown(4, mostCache), PebbleMemtable: max(2*mib, grown(1, mostMemtable)), LogMemtable: grown(1, 2*mib),
 		Raft: grown(3, 6*mib), TLS: 4 * mib, Names: grown(3, mostNames), Journal: grown(4, mostJournal),
 	}
 }
