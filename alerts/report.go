@@ -53,12 +53,22 @@ func (w *Watcher) publish(s *Snapshot, set *Settings, ways Ways) {
 	}
 	p.posts[pingWay] = w.ping
 	slices.Reverse(p.told)
-	w.seen.Store(p)
+	if w.seen.Swap(p) == nil {
+		close(w.looked)
+	}
 }
 
-// Report reports how it stands, with the settings of this moment. Kinds: Unavailable until a new
-// leader has looked.
+// firstLookWait bounds how long Report waits for a new leader's first check.
+const firstLookWait = 5 * time.Second
+
+// Report reports how it stands, with the settings of this moment. Kinds: Unavailable if a new
+// leader has not looked within firstLookWait.
 func (w *Watcher) Report(ctx context.Context) (Report, error) {
+	select {
+	case <-w.looked:
+	case <-time.After(firstLookWait):
+	case <-ctx.Done():
+	}
 	p := w.seen.Load()
 	if p == nil {
 		return Report{}, honeyant.E("alerts.Report", honeyant.Unavailable, "", errors.New("the new leader has not checked the colony yet; try again in a few seconds"))

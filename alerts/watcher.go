@@ -48,13 +48,14 @@ type Watcher struct {
 	ended chan delivery
 
 	seen     atomic.Pointer[seen]
-	tested   sync.Map  // by way: when a test arrived
-	changing turn.Turn // one change of settings after another
+	looked   chan struct{} // closed once seen is set
+	tested   sync.Map      // by way: when a test arrived
+	changing turn.Turn     // one change of settings after another
 }
 
 // NewWatcher is for one leadership.
 func NewWatcher(o Options) *Watcher {
-	return &Watcher{o: o, changing: turn.New(1), busy: map[string]bool{}, ended: make(chan delivery, len(WayNames()))}
+	return &Watcher{o: o, looked: make(chan struct{}), changing: turn.New(1), busy: map[string]bool{}, ended: make(chan delivery, len(WayNames()))}
 }
 
 const (
