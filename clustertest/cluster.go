@@ -296,6 +296,7 @@ func (c *Cluster) Settle() {
 		}
 	}()
 	c.Eventually("a settled colony", 3*time.Minute, func() bool { why = c.unsettled(); return why == "" })
+	Sleep(time.Nanosecond) // time passes only after what began at this instant, such as the leader's jobs
 }
 
 func (c *Cluster) unsettled() string {
