@@ -135,6 +135,8 @@ func (ls *syncLogs) count(in *inode) (l *syncLog, journal journalName, due bool)
 	return in.log, journal, due
 }
 
+func (h *syncHistory) backOff() { h.needed = min(2*max(h.needed, firstLogAfter), lastLogAfter) }
+
 // historyOf returns a file's history of syncs. It outlives the inode, because some programs open
 // the file for each sync. in.mu is held.
 func (ls *syncLogs) historyOf(in *inode) *syncHistory {

@@ -53,8 +53,6 @@ type syncHistory struct {
 	needed int
 }
 
-func (h *syncHistory) backOff() { h.needed = min(2*max(h.needed, firstLogAfter), lastLogAfter) }
-
 func newSyncLog(s *session.Session, stores []honeyant.StoreID, policy honeyant.Policy) *syncLog {
 	l := &syncLog{id: s.NewChunk(), session: s, stores: stores, policy: policy, stop: make(chan struct{}), turn: turn.New(1)}
 	l.end = sync.OnceFunc(func() { close(l.stop) })
