@@ -46,7 +46,8 @@ type featured struct {
 }
 
 func newFeatured(t *testing.T, program string) featured {
-	c := testcolony.New(t, testcolony.Options{Program: program, Machines: 1, Namespaces: true})
+	// A disk of its own: the cache empties itself on a host that has little room left.
+	c := testcolony.New(t, testcolony.Options{Program: program, Machines: 1, Namespaces: true, DiskMiB: 4096})
 	m := featured{c.Machines[0], buckettest.New()}
 	t.Setenv("AWS_ACCESS_KEY_ID", buckettest.Credentials.AccessKey)
 	t.Setenv("AWS_SECRET_ACCESS_KEY", buckettest.Credentials.SecretKey)
