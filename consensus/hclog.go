@@ -5,6 +5,7 @@ import (
 	"io"
 	"log"
 	"log/slog"
+	"slices"
 
 	"github.com/hashicorp/go-hclog"
 )
@@ -21,6 +22,9 @@ func newRaftLog(to *slog.Logger) hclog.Logger {
 }
 
 func (l *raftLog) write(level slog.Level, msg string, args []any) {
+	if slices.Contains(args, any(errBacklog)) {
+		level = slog.LevelDebug
+	}
 	if !l.to.Enabled(context.Background(), level) {
 		return
 	}

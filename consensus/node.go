@@ -89,6 +89,7 @@ func (n *Node) open() error {
 	n.snapshots.admit, n.snapshots.sound = n.past.mayInstall, n.soundToSend
 	layer := newStreamLayer(n)
 	n.transport = newTransport(n.ctx, layer, n.o.Timings.Network, newRaftLog(n.o.Log))
+	n.transport.last = n.log.durable
 	n.progress, n.pacer = newProgress(n), &pacer{n: n}
 	n.transport.redundant = n.progress.redundant
 	n.verify = &verifier{confirm: n.confirm, life: n.ctx}
@@ -160,7 +161,7 @@ func (n *Node) config(leading chan<- bool) *hraft.Config {
 	c.ElectionTimeout = n.o.Timings.Election
 	c.LeaderLeaseTimeout = n.o.Timings.LeaderLease
 	c.CommitTimeout = n.o.Timings.Commit
-	c.MaxAppendEntries = 16
+	c.MaxAppendEntries = maxAppend
 	c.BatchApplyCh = true
 	c.ShutdownOnRemove = false
 	c.TrailingLogs = 1024

@@ -26,13 +26,15 @@ type transport struct {
 	timeout   time.Duration
 	// redundant reports whether a message need not be sent, because its receiver rests.
 	redundant func(hraft.ServerID, *hraft.AppendEntriesRequest) bool
-	aside     atomic.Uint64 // the term in which this node has stepped aside
+	last      func() (index, term uint64) // of this node's log
+	aside     atomic.Uint64               // the term in which this node has stepped aside
 }
 
 const (
 	installWait  = time.Minute // minimum timeout for one snapshot
 	installScale = 5 << 19     // raft allows one installWait per this many bytes
 
+	maxAppend = 16                     // entries in one message
 	maxPooled = 3                      // idle connections to each member
 	staleWait = 500 * time.Millisecond // a connection to a member that has restarted fails within it
 )
@@ -143,6 +145,11 @@ func (t *transport) AppendEntriesPipeline(id hraft.ServerID, target hraft.Server
 	return w, nil
 }
 
+// errBacklog ends a pipeline. raft sends one message on it for each new entry, or once in
+// Timings.Commit. If commits wait for that follower, no new entries come, and a backlog would stop
+// the colony for minutes. Without a pipeline, raft sends until the follower has all.
+var errBacklog = errors.New("the follower is too far behind for a pipeline")
+
 type pipeline struct {
 	hraft.AppendPipeline
 	t      *transport
@@ -158,6 +165,9 @@ func (p *pipeline) AppendEntries(args *hraft.AppendEntriesRequest, resp *hraft.A
 	}
 	if p.t.redundant(p.to, args) {
 		return nil, nil // raft takes the futures from Consumer
+	}
+	if last, _ := p.t.last(); last > args.PrevLogEntry+2*maxAppend {
+		return nil, errBacklog
 	}
 	t := time.AfterFunc(p.t.timeout, p.abort)
 	defer t.Stop()
