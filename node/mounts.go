@@ -23,10 +23,14 @@ func (n *Node) newMounts(o Options) *mounts.Table {
 // forMounts is the node as its mounts see it.
 type forMounts struct{ n *Node }
 
-func (f forMounts) Level() wire.Level                         { return f.n.level() }
-func (f forMounts) Map() *honeyant.Map                        { return f.n.agent.Map() }
-func (f forMounts) Meta() meta.Doer                           { return f.n.doer }
-func (f forMounts) SessionOptions(name string) remote.Options { return f.n.sessionOptions(name) }
+func (f forMounts) Level() wire.Level  { return f.n.level() }
+func (f forMounts) Map() *honeyant.Map { return f.n.agent.Map() }
+func (f forMounts) Meta() meta.Doer    { return f.n.doer }
+func (f forMounts) SessionOptions(name string) remote.Options {
+	o := f.n.sessionOptions(name)
+	o.OnSilent = f.n.chunks.Suspect // a read must not wait for a dead leader twice (promise 4)
+	return o
+}
 
 func (f forMounts) Data() volume.Options {
 	return volume.Options{Chunks: f.n.cache, SyncLogs: f.n.chunks.SyncLogs(), Linked: f.n.linked, Links: f.n.links.rates, OnRead: f.n.buckets.NoteRead}

@@ -21,6 +21,7 @@ type peer struct {
 	latency  time.Duration
 	measured time.Time // when latency was last measured
 	avoid    time.Time
+	suspect  time.Time // as avoid, but only for reads
 	closed   bool
 }
 
@@ -120,6 +121,22 @@ func (c *Client) put(p *peer, s *stream, good bool) {
 	}
 }
 
+// Suspect makes reads try a node last for a while, because another protocol found it silent.
+func (c *Client) Suspect(node honeyant.NodeID) {
+	p := c.peer(node)
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.suspect = time.Now().Add(c.o.Avoid)
+}
+
+// doubtful reports whether the node is avoided or suspected.
+func (p *peer) doubtful() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	now := time.Now()
+	return now.Before(p.avoid) || now.Before(p.suspect)
+}
+
 // silent marks the node as one to avoid for the given time.
 func (p *peer) silent(avoid time.Duration) {
 	p.mu.Lock()
@@ -131,7 +148,7 @@ func (p *peer) silent(avoid time.Duration) {
 func (p *peer) answered(took time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.avoid = time.Time{}
+	p.avoid, p.suspect = time.Time{}, time.Time{}
 	if took <= 0 {
 		return
 	}

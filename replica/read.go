@@ -129,7 +129,7 @@ func (c *Client) nearest(replicas []honeyant.Replica) []honeyant.Replica {
 		if !m.StoreUp(r.Store) {
 			d += time.Hour
 		}
-		if p.avoided() {
+		if p.doubtful() {
 			d += time.Hour
 		}
 		return d

@@ -39,6 +39,8 @@ type Options struct {
 	OnFenced func()
 	// Level returns the colony's format level as this node knows it. If nil, it is wire.First.
 	Level func() wire.Level
+	// OnSilent is called for a node that left a call unanswered. It must not block, and may be nil.
+	OnSilent func(honeyant.NodeID)
 }
 
 func (o *Options) level() wire.Level {
@@ -330,6 +332,9 @@ func (c *client) forget(node honeyant.NodeID, silence time.Duration) {
 			c.mute = map[honeyant.NodeID]time.Time{}
 		}
 		c.mute[node] = time.Now()
+		if c.o.OnSilent != nil {
+			c.o.OnSilent(node)
+		}
 	}
 }
 
