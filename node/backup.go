@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -32,17 +33,39 @@ type backupPrep struct {
 // copyState passes a copy of the state to use, with all that fsync has acknowledged. It makes one
 // even if a sync log cannot be replayed, because that must not cost all other files their backup.
 func (b *backupPrep) copyState(ctx context.Context, use func(kv.Reader) error) error {
-	resume, err := b.pause(ctx)
-	if err != nil {
-		b.log.Warn("a copy of the metadata may lack the last second of a database", "error", err)
-		return b.aside(use)
+	var resumes []func()
+	resumeAll := func() {
+		for _, resume := range resumes {
+			resume()
+		}
 	}
-	defer resume()
-	return b.aside(func(state kv.Reader) error {
-		resume()
-		return use(state)
-	})
+	defer resumeAll()
+	// A log can be listed just as the pause begins. That pause lasts through the second try.
+	why := errOpenLog
+	for range 2 {
+		resume, err := b.pause(ctx)
+		if err != nil {
+			why = err
+			break
+		}
+		resumes = append(resumes, resume)
+		err = b.aside(func(state kv.Reader) error {
+			if open, err := meta.HasOpenLogs(state); open || err != nil {
+				return cmp.Or(err, errOpenLog)
+			}
+			resumeAll()
+			return use(state)
+		})
+		if !errors.Is(err, errOpenLog) {
+			return err
+		}
+	}
+	resumeAll()
+	b.log.Warn("a copy of the metadata may lack the last second of a database", "error", why)
+	return b.aside(use)
 }
+
+var errOpenLog = errors.New("a sync log is still open")
 
 // prepare also looks at each bucket's marker: the backup is of no use there without it, and
 // must not go into a bucket that has another owner.

@@ -2,12 +2,17 @@ package node
 
 import (
 	"context"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/kv"
+	"github.com/honeyant/honeyant/kv/kvtest"
 	"github.com/honeyant/honeyant/meta"
+	stored "github.com/honeyant/honeyant/meta/record"
+	"github.com/honeyant/honeyant/rpc/wire"
 )
 
 func TestSilentBucketDoesNotHoldBackABackup(t *testing.T) {
@@ -22,4 +27,34 @@ func TestSilentBucketDoesNotHoldBackABackup(t *testing.T) {
 			t.Errorf("it took %v", time.Since(began))
 		}
 	})
+}
+
+func TestBackupReplaysALogThatSlippedPastThePause(t *testing.T) {
+	for _, c := range []struct {
+		replayedBy int // the pause
+		open       bool
+	}{{1, false}, {2, false}, {3, true}} {
+		db, key := kvtest.NewMem(), stored.InoKey(stored.TabSyncLog, 1, 7)
+		log := stored.SyncLog{ID: honeyant.ChunkID{1}, Stores: []honeyant.StoreID{1}}
+		pauses, paused, uses := 0, 0, 0
+		b := &backupPrep{log: discard, aside: func(use func(kv.Reader) error) error { return use(db) }}
+		b.pause = func(context.Context) (func(), error) {
+			if paused != pauses {
+				t.Errorf("%+v: another log could begin between two tries", c)
+			}
+			pauses, paused = pauses+1, paused+1
+			change := kv.Change{Key: key, Value: wire.Newest.Marshal(log.Fields), Delete: pauses >= c.replayedBy}
+			return sync.OnceFunc(func() { paused-- }), db.Apply(kv.BatchOf([]kv.Change{change}))
+		}
+		err := b.copyState(t.Context(), func(state kv.Reader) error {
+			open, err := meta.HasOpenLogs(state)
+			if uses++; open != c.open || paused != 0 {
+				t.Errorf("%+v: the copy has an open log: %v; %d pauses last", c, open, paused)
+			}
+			return err
+		})
+		if err != nil || uses != 1 {
+			t.Errorf("%+v: %d backups: %v", c, uses, err)
+		}
+	}
 }
