@@ -48,8 +48,8 @@ func (o *Overlay) Drop(n uint64, b *Batch) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	for _, ch := range b.changes {
-		if _, cur, ok := o.tree.Get(ch.Key); ok && cur.batch == n {
-			o.tree.Delete(ch.Key)
+		if key, cur, ok := o.tree.Delete(ch.Key); ok && cur.batch != n { // rare: one search is usual
+			o.tree.ReplaceOrInsert(key, cur)
 		}
 	}
 }

@@ -51,7 +51,7 @@ func (s *Shadow) Do(l Local) (Reply, []Touched, error) {
 		return nil, nil, ErrNotHeld
 	}
 	_, commit := l.Op.(*Commit)
-	var read []Touched
+	read := make([]Touched, 0, len(tx.read.files)+int(min(l.Ino, 1))) // with room for a new inode
 	for _, f := range tx.read.files {
 		if s.Use(f.Volume, f.Ino, commit) {
 			read = append(read, Touched{Ino: f.Ino})

@@ -2,7 +2,9 @@ package meta
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
+	"slices"
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/kv"
@@ -91,6 +93,8 @@ func (o *Flush) eval(tx *Tx) (Reply, error) {
 		return nil, honeyant.E(op, honeyant.Invalid, "", errors.New("only a session has a journal"))
 	}
 	f := flushing{tx: tx, v: o.Volume, base: &inner{t: tx}, poisoned: map[honeyant.Ino]honeyant.Kind{}, born: map[honeyant.Ino]bool{}}
+	f.unused = f.numbersUnused(o.Records)
+	tx.changes = slices.Grow(tx.changes, 2*len(o.Records))
 	reply := &FlushReply{Full: tx.Full}
 	for n := range o.Records {
 		if len(reply.Refused) == maxRefused {
@@ -119,6 +123,7 @@ type flushing struct {
 	base     *inner
 	poisoned map[honeyant.Ino]honeyant.Kind // later records on these fail with this kind
 	born     map[honeyant.Ino]bool
+	unused   bool // before the Flush, no inode had a number that it assigns
 	bytes    int  // changed so far
 	noLogs   bool // a commit's reply has said so
 	sub      Tx   // reused for each record
@@ -195,7 +200,30 @@ func (f *flushing) note(looked []OpenFile, ino honeyant.Ino, made bool) {
 
 // fresh reports whether ino has been handed out and no inode has that number.
 func (f *flushing) fresh(ino honeyant.Ino) bool {
-	return ino != 0 && uint64(ino) <= f.tx.count(record.CounterInode) && !f.load(ino, new(Inode))
+	if ino == 0 || uint64(ino) > f.tx.count(record.CounterInode) {
+		return false
+	}
+	return f.unused && !f.born[ino] || !f.load(ino, new(Inode))
+}
+
+// numbersUnused reports whether the range of the new inodes' numbers is empty. They are usually
+// consecutive, so one seek replaces a read for each.
+func (f *flushing) numbersUnused(records []JournalRecord) bool {
+	var first, last honeyant.Ino
+	for _, r := range records {
+		if r.Ino != 0 {
+			first, last = min(cmp.Or(first, r.Ino), r.Ino), max(last, r.Ino)
+		}
+	}
+	if first == last {
+		return false
+	}
+	empty, end := true, kv.PrefixEnd(record.InoKey(record.TabInode, f.v, last))
+	err := f.base.Scan(record.InoKey(record.TabInode, f.v, first), end, func(_, _ []byte) bool {
+		empty = false
+		return false
+	})
+	return empty && err == nil
 }
 
 // load reads an inode without recording it as read.

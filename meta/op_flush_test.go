@@ -2,6 +2,7 @@ package meta_test
 
 import (
 	"errors"
+	"fmt"
 	"slices"
 	"testing"
 
@@ -106,6 +107,24 @@ func TestFlushTakesWhatIsShort(t *testing.T) {
 		r, err := a.flush(record(chunk(3)))
 		if err != nil || !slices.Equal(r.Refused, []meta.Refusal{{0, honeyant.Stale}}) {
 			t.Errorf("%+v, %v", r, err)
+		}
+	})
+}
+
+// A Flush checks the numbers of all its new inodes at once.
+func TestFlushRefusesANumberInUse(t *testing.T) {
+	leaseRig(t, meta.LeaderOptions{}, func(t *testing.T, _ *metatest.Replicas, l *meta.Leader, _ func()) {
+		d, a := makeDir(t, l, "d"), newLeaser(t, l)
+		a.mustTake(d)
+		for taken := range honeyant.Ino(3) {
+			n := a.reserve(3)
+			if r, err := a.flush(makeIn(d, fmt.Sprint("old", n), n+taken)); err != nil || len(r.Refused) > 0 {
+				t.Fatalf("%+v, %v", r, err)
+			}
+			r, err := a.flush(makeIn(d, fmt.Sprint(n), n), makeIn(d, fmt.Sprint(n+1), n+1), makeIn(d, fmt.Sprint(n+2), n+2))
+			if err != nil || !slices.Equal(r.Refused, []meta.Refusal{{Index: uint32(taken), Kind: honeyant.Invalid}}) {
+				t.Errorf("number %d is in use: %+v, %v", taken, r, err)
+			}
 		}
 	})
 }

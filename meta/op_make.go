@@ -165,7 +165,8 @@ func (o *Make) inode(tx *Tx, dir *Inode) *Inode {
 	} else if o.LinkRoot {
 		ino |= LinkRootBit
 	}
-	i := &Inode{
+	i := tx.slot()
+	*i = Inode{
 		Attr: honeyant.Attr{
 			Ino: ino, Mode: o.Mode & (honeyant.ModeType | 0o7777), Nlink: 1, UID: o.UID, GID: o.GID,
 			Atime: tx.Now, Mtime: tx.Now, Ctime: tx.Now, Version: 1,

@@ -164,7 +164,7 @@ func (t *Tx) change(ch kv.Change) {
 		if t.at != nil {
 			t.at[string(ch.Key)] = len(t.changes) - 1
 		} else if len(t.changes) > manyChanges {
-			t.at = make(map[string]int, 4*manyChanges)
+			t.at = make(map[string]int, max(4*manyChanges, cap(t.changes)))
 			for i, c := range t.changes {
 				t.at[string(c.Key)] = i
 			}

@@ -22,11 +22,35 @@ type fileMap struct {
 	ino     *Inode
 	version uint64 // of new extents
 
-	refs   map[honeyant.ChunkID]chunkUse
-	order  []honeyant.ChunkID // keys of refs, so that batches are deterministic
-	top    uint64             // highest end of the extents written
-	bytes  int64              // change in the bytes that extents cover
-	inline int64              // the inline part of bytes
+	refs   []chunkChange            // in order of first use, so that batches are deterministic
+	at     map[honeyant.ChunkID]int // indexes of refs, but for the last
+	top    uint64                   // highest end of the extents written
+	bytes  int64                    // change in the bytes that extents cover
+	inline int64                    // the inline part of bytes
+}
+
+type chunkChange struct {
+	id honeyant.ChunkID
+	chunkUse
+}
+
+// useOf returns the change in a chunk's use. Most operations have one chunk, and need no map.
+func (m *fileMap) useOf(id honeyant.ChunkID) *chunkUse {
+	if i, ok := m.at[id]; ok {
+		return &m.refs[i].chunkUse
+	}
+	last := len(m.refs) - 1
+	if last >= 0 {
+		if m.refs[last].id == id {
+			return &m.refs[last].chunkUse
+		}
+		if m.at == nil {
+			m.at = map[honeyant.ChunkID]int{}
+		}
+		m.at[m.refs[last].id] = last
+	}
+	m.refs = append(m.refs, chunkChange{id: id})
+	return &m.refs[last+1].chunkUse
 }
 
 // fileMap starts editing a file's extents. New extents get the inode's next version.
@@ -86,17 +110,10 @@ func (m *fileMap) ref(p *record.PlacedExtent, delta int64) {
 		m.inline += delta * int64(p.Length)
 		return
 	}
-	if m.refs == nil {
-		m.refs = map[honeyant.ChunkID]chunkUse{}
-	}
-	use, ok := m.refs[p.Chunk]
-	if !ok {
-		m.order = append(m.order, p.Chunk)
-	}
+	use := m.useOf(p.Chunk)
 	use.extents += delta
 	use.bytes += delta * int64(p.Length)
 	use.tag(p.Tags, delta)
-	m.refs[p.Chunk] = use
 }
 
 // put stores an extent, which must not overlap another.
@@ -205,8 +222,8 @@ func (m *fileMap) join(p *record.PlacedExtent) {
 
 // close applies the accumulated changes to the chunks' reference counts, the inode and the usage.
 func (m *fileMap) close() error {
-	for _, id := range m.order {
-		if err := m.tx.refChunk(m.v, id, m.refs[id]); err != nil {
+	for _, ref := range m.refs {
+		if err := m.tx.refChunk(m.v, ref.id, ref.chunkUse); err != nil {
 			return err
 		}
 	}
@@ -218,6 +235,6 @@ func (m *fileMap) close() error {
 			u.InlineBytes += uint64(m.inline)
 		})
 	}
-	m.refs, m.order, m.bytes, m.inline = nil, nil, 0, 0
+	m.refs, m.at, m.bytes, m.inline = nil, nil, 0, 0
 	return m.tx.err
 }

@@ -71,15 +71,10 @@ func (s *State) apply(changes *kv.Batch, inodes []record.Inode, list []record.To
 }
 
 func (s *State) putInode(ino honeyant.Ino, ch kv.Change, inodes []record.Inode) {
-	decoded := s.decoded[ino]
 	s.change(ch)
 	for n := range inodes {
 		if inodes[n].Attr.Ino == ino {
-			if decoded == nil {
-				decoded = new(record.Inode)
-			}
-			*decoded = inodes[n]
-			s.keep(decoded)
+			*s.slot(ino) = inodes[n]
 		}
 	}
 	i, ok := s.inode(ino)
@@ -124,7 +119,7 @@ func (s *State) remove(key []byte) {
 // invalidate drops the decoded copy of a record that is about to change.
 func (s *State) invalidate(key []byte) {
 	if key[0] == record.TabInode {
-		delete(s.decoded, honeyant.Ino(binary.BigEndian.Uint64(key[5:])))
+		s.slot(honeyant.Ino(binary.BigEndian.Uint64(key[5:]))).Attr.Ino = 0
 	}
 }
 

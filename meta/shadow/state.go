@@ -29,7 +29,7 @@ type State struct {
 	data    map[record.DataID]struct{} // data IDs whose extents are all known
 	bytes   int64
 	tick    uint64
-	decoded map[honeyant.Ino]*record.Inode // cache of decoded inodes
+	decoded [maxDecoded]*record.Inode // cache of decoded inodes
 }
 
 // heldInode is the state of an inode under an exclusive lease.
@@ -63,7 +63,7 @@ func New(v honeyant.VolumeID, open func(honeyant.Ino) bool, spare func() uint64)
 func (s *State) Clear() {
 	s.records = tables{}
 	s.held, s.data = map[honeyant.Ino]*heldInode{}, map[record.DataID]struct{}{}
-	s.decoded = map[honeyant.Ino]*record.Inode{}
+	clear(s.decoded[:])
 	s.bytes = 0
 }
 
@@ -90,6 +90,12 @@ func (s *State) Leave(ino honeyant.Ino) bool {
 		h.returning = true
 	}
 	return h != nil
+}
+
+// Unlinked reports whether an inode is held, is not being returned, and has no name.
+func (s *State) Unlinked(ino honeyant.Ino) bool {
+	h := s.held[ino]
+	return h != nil && !h.returning && h.deleted
 }
 
 // Version returns the version of a held inode.
@@ -186,25 +192,25 @@ func (s *State) use(h *heldInode) {
 // maxDecoded bounds the inodes that are kept decoded, each a few hundred bytes.
 const maxDecoded = 1024
 
-func (s *State) inode(ino honeyant.Ino) (i record.Inode, ok bool) {
-	if have := s.decoded[ino]; have != nil {
-		return *have, true
+func (s *State) inode(ino honeyant.Ino) (record.Inode, bool) {
+	i := s.slot(ino)
+	if i.Attr.Ino != ino || ino == 0 {
+		raw, ok := s.records.get(record.InoKey(record.TabInode, s.v, ino))
+		if *i = (record.Inode{}); !ok || wire.Unmarshal(raw, i.Fields) != nil {
+			i.Attr.Ino = 0
+			return record.Inode{}, false
+		}
 	}
-	raw, ok := s.records.get(record.InoKey(record.TabInode, s.v, ino))
-	if !ok || wire.Unmarshal(raw, i.Fields) != nil {
-		return i, false
-	}
-	kept := i
-	s.keep(&kept)
-	return i, true
+	return *i, true
 }
 
-// keep caches a decoded inode.
-func (s *State) keep(i *record.Inode) {
-	if len(s.decoded) >= maxDecoded {
-		clear(s.decoded)
+// slot returns an inode's place among the decoded ones. It may hold another inode, or none.
+func (s *State) slot(ino honeyant.Ino) *record.Inode {
+	i := &s.decoded[ino%maxDecoded]
+	if *i == nil {
+		*i = new(record.Inode)
 	}
-	s.decoded[i.Attr.Ino] = i
+	return *i
 }
 
 // scanOwn calls fn for the stored records in [lower, upper), without checking for leases.

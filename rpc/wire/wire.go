@@ -132,6 +132,11 @@ func Uint[T ~uint8 | ~uint16 | ~uint32 | ~uint64 | ~uint](c *Codec, v *T) {
 	if c.err != nil {
 		return
 	}
+	if c.pos < len(c.buf) && c.buf[c.pos] < 0x80 { // most numbers take one byte
+		*v = T(c.buf[c.pos])
+		c.pos++
+		return
+	}
 	x, n := binary.Uvarint(c.buf[c.pos:])
 	if n <= 0 {
 		if c.missing() {
@@ -268,13 +273,13 @@ func Slice[T any](c *Codec, s *[]T, limit int, each func(*Codec, *T)) {
 	if n > 0 { // at once, but for lists that only claim to be long
 		*s = make([]T, 0, min(n, 1024))
 	}
-	for range n {
-		var v T
-		each(c, &v)
-		if c.err != nil {
+	for i := range n {
+		var zero T
+		*s = append(*s, zero) // decoding a variable would allocate it
+		if each(c, &(*s)[i]); c.err != nil {
+			*s = (*s)[:i]
 			return
 		}
-		*s = append(*s, v)
 	}
 }
 

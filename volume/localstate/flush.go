@@ -85,7 +85,7 @@ func (fl *flusher) send(s *session.Session, batch []*record) {
 
 func (fl *flusher) ask(s *session.Session, batch []*record) (*meta.FlushReply, error) {
 	// The low-water mark is also below the chunks of these records.
-	op := &meta.Flush{Volume: fl.o.Volume, LowWater: s.Chunks.LowWater()}
+	op := &meta.Flush{Volume: fl.o.Volume, LowWater: s.Chunks.LowWater(), Records: make([]meta.JournalRecord, 0, len(batch))}
 	for _, r := range batch {
 		op.Records = append(op.Records, r.rec)
 	}
@@ -191,7 +191,7 @@ func (fl *flusher) dropDeleted(s *session.Session, batch []*record) (gone []hone
 			if !t.Changed || fl.journal.pending[t.Ino] > 0 {
 				continue
 			}
-			if a, ok := fl.held.shadow.Attr(t.Ino); ok && a.Nlink == 0 && !fl.o.Files.IsOpen(t.Ino) {
+			if fl.held.shadow.Unlinked(t.Ino) && !fl.o.Files.IsOpen(t.Ino) {
 				fl.held.shadow.Drop(t.Ino)
 			}
 			if !fl.held.shadow.Has(t.Ino) {

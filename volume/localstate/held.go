@@ -260,7 +260,7 @@ func (h *holdings) allClosed(touched []meta.Touched) bool {
 		if !t.Changed {
 			continue
 		}
-		if a, ok := h.shadow.Attr(t.Ino); (t.Version == 0 || ok && a.Nlink == 0) && (h.files.IsOpen(t.Ino) || h.shadow.Shared(t.Ino)) {
+		if (t.Version == 0 || h.shadow.Unlinked(t.Ino)) && (h.files.IsOpen(t.Ino) || h.shadow.Shared(t.Ino)) {
 			return false
 		}
 	}

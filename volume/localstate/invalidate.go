@@ -103,8 +103,8 @@ func (ws *watchers) invalidateTouched(ctx context.Context, changed []meta.Touche
 	if len(changed) == 0 {
 		return
 	}
-	inos := make([]honeyant.Ino, 0, 8)
-	there := make([]honeyant.Ino, 0, 8)
+	inos := make([]honeyant.Ino, 0, len(changed))
+	there := make([]honeyant.Ino, 0, len(changed))
 	for _, t := range changed {
 		if t.Changed {
 			inos = append(inos, t.Ino)

@@ -60,11 +60,17 @@ func (n *notes) acknowledge(batch []*record) {
 		return
 	}
 	n.write().Done(batch[len(batch)-1].seq)
+	newest := map[honeyant.Ino]uint64{}
 	for _, r := range batch {
 		for _, t := range r.touched {
-			if !r.lost && t.Changed && n.rests[t.Ino] > 0 {
-				n.write().Base(t.Ino, t.Version)
+			if !r.lost && t.Changed {
+				newest[t.Ino] = t.Version
 			}
+		}
+	}
+	for ino, version := range newest {
+		if n.rests[ino] > 0 {
+			n.write().Base(ino, version)
 		}
 	}
 }

@@ -231,10 +231,10 @@ func (rt *returner) returnLeases(s *session.Session, inos []honeyant.Ino) {
 // unlinked inode.
 func (rt *returner) Closed(ino honeyant.Ino) {
 	rt.mu.Lock()
-	a, ok := rt.held.shadow.Attr(ino)
+	unlinked := rt.held.shadow.Unlinked(ino)
 	s := rt.held.owner
 	rt.mu.Unlock()
-	if ok && a.Nlink == 0 && s != nil {
+	if unlinked && s != nil {
 		rt.startReturn(s, []meta.OpenFile{{Volume: rt.o.Volume, Ino: ino}})
 	}
 }

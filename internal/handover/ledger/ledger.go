@@ -27,6 +27,13 @@ type Key struct {
 	ID   uint64
 }
 
+// packed is a Key without padding, which a map hashes in one step.
+type packed [2]uint64
+
+func (k Key) pack() packed { return packed{uint64(k.Kind)<<32 | uint64(k.Of), k.ID} }
+
+func (p packed) key() Key { return Key{Kind: uint16(p[0] >> 32), Of: uint32(p[0]), ID: p[1]} }
+
 const (
 	magic   = "HYLEDGR\x01" // its last byte is the version
 	header  = 4096
@@ -54,7 +61,7 @@ type Ledger struct {
 	mem  []byte
 
 	mu    sync.Mutex // guards what follows
-	at    map[Key]place
+	at    map[packed]place
 	live  int // bytes of notes that count
 	fault error
 	watch func()
@@ -104,7 +111,7 @@ func mapped(f *os.File) (*Ledger, error) {
 	if err != nil {
 		return nil, os.NewSyscallError("mmap", err)
 	}
-	return &Ledger{file: f, mem: mem, at: map[Key]place{}}, nil
+	return &Ledger{file: f, mem: mem, at: map[packed]place{}}, nil
 }
 
 // File returns what another process needs to go on. It stays the Ledger's.
@@ -142,11 +149,7 @@ func (l *Ledger) read() error {
 		if err != nil {
 			return err
 		}
-		l.forget(key)
-		if !taken {
-			l.at[key] = place{off, length}
-			l.live += length
-		}
+		l.index(key, l.at[key.pack()], place{off, length}, taken)
 		off += length
 	}
 	return nil
@@ -171,11 +174,14 @@ func (l *Ledger) note(off, end int) (key Key, taken bool, length int, err error)
 // noteLength keeps notes aligned.
 func noteLength(value int) int { return noteHeader + (value+7)&^7 }
 
-func (l *Ledger) forget(key Key) {
-	if had, ok := l.at[key]; ok {
-		l.live -= had.n
-		delete(l.at, key)
+// index replaces a key's old note, which may be zero.
+func (l *Ledger) index(key Key, old, now place, taken bool) {
+	if l.live -= old.n; taken {
+		delete(l.at, key.pack())
+		return
 	}
+	l.at[key.pack()] = now
+	l.live += now.n
 }
 
 // Set notes a value, in place of the one there was. It counts from when Set returns.
@@ -193,7 +199,8 @@ func (l *Ledger) write(key Key, value []byte, taken bool) {
 	if l.mem == nil || l.fault != nil {
 		return
 	}
-	if _, there := l.at[key]; taken && !there {
+	old, there := l.at[key.pack()]
+	if taken && !there {
 		return
 	}
 	n := noteLength(len(value))
@@ -218,11 +225,7 @@ func (l *Ledger) write(key Key, value []byte, taken bool) {
 	binary.LittleEndian.PutUint64(b[16:], key.ID)
 	copy(b[noteHeader:], value)
 	l.end(active).Store(uint64(used + n)) // from now on it counts
-	l.forget(key)
-	if !taken {
-		l.at[key] = place{off, n}
-		l.live += n
-	}
+	l.index(key, old, place{off, n}, taken)
 	if l.watch != nil {
 		l.watch()
 	}
@@ -255,16 +258,19 @@ func (l *Ledger) Err() error {
 func (l *Ledger) tidy() {
 	old := l.active()
 	now := 1 - old
-	order := make([]Key, 0, len(l.at))
-	for key := range l.at {
-		order = append(order, key)
+	type note struct {
+		key packed
+		place
 	}
-	slices.SortFunc(order, func(a, b Key) int { return l.at[a].off - l.at[b].off })
+	order := make([]note, 0, len(l.at))
+	for key, p := range l.at {
+		order = append(order, note{key, p})
+	}
+	slices.SortFunc(order, func(a, b note) int { return a.off - b.off })
 	off := start(now)
-	for _, key := range order {
-		p := l.at[key]
+	for _, p := range order {
 		copy(l.mem[off:], l.mem[p.off:p.off+p.n])
-		l.at[key] = place{off, p.n}
+		l.at[p.key] = place{off, p.n}
 		off += p.n
 	}
 	l.end(now).Store(uint64(off - start(now)))
@@ -281,7 +287,7 @@ func (l *Ledger) Get(key Key) (value []byte, ok bool) {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	p, ok := l.at[key]
+	p, ok := l.at[key.pack()]
 	if !ok {
 		return nil, false
 	}
@@ -292,7 +298,7 @@ func (l *Ledger) Get(key Key) (value []byte, ok bool) {
 func (l *Ledger) Newer(a, b Key) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.at[a].off > l.at[b].off
+	return l.at[a.pack()].off > l.at[b.pack()].off
 }
 
 func (l *Ledger) value(p place) []byte {
@@ -313,8 +319,8 @@ func (l *Ledger) All(kind uint16, of uint32) iter.Seq2[uint64, []byte] {
 		}
 		var all []found
 		l.mu.Lock()
-		for key, p := range l.at {
-			if key.Kind == kind && key.Of == of {
+		for k, p := range l.at {
+			if key := k.key(); key.Kind == kind && key.Of == of {
 				all = append(all, found{key.ID, p.off, l.value(p)})
 			}
 		}
@@ -335,8 +341,8 @@ func (l *Ledger) Drop(of uint32) {
 	}
 	var keys []Key
 	l.mu.Lock()
-	for key := range l.at {
-		if key.Of == of {
+	for k := range l.at {
+		if key := k.key(); key.Of == of {
 			keys = append(keys, key)
 		}
 	}
