@@ -41,9 +41,11 @@ func newServe(o *options) *cobra.Command {
 			if err := l.UnmarshalText([]byte(level)); err != nil {
 				return command.Usagef("--log: %v (debug, info, warn or error)", err)
 			}
-			if can := uring.Look(); os.Getenv("GOMAXPROCS") == "" && can.Kernel && can.Rings == nil {
+			if os.Getenv("GOMAXPROCS") == "" {
+				// A thread that waits for /dev/fuse or a disk keeps its processor too.
 				runtime.GOMAXPROCS(uring.Processors())
 			}
+			_ = worker.RelaxTimers() // only saves time
 			err := serve(cmd.Context(), o.dir, slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: l})))
 			if node.Lasting(err) && node.Notify("STATUS="+honeyant.Plain(err)) {
 				fmt.Fprintln(os.Stderr, "honeyant:", honeyant.Plain(err))
