@@ -12,13 +12,22 @@ type readerRole struct {
 	replace func() // starts the next reader
 
 	serving  atomic.Uint64 // the request that the reader is answering, or 0
-	watched  atomic.Uint64 // the request for which the watchdog is set, or 0
+	watching atomic.Bool   // the watchdog is set
 	watchdog *time.Timer
+	began    atomic.Int64  // the instant when the reader got its request
+	quick    atomic.Uint64 // requests since the last stall
 }
 
 // stallTime is how long a request may block unannounced, on a mutex or in a system call, before the
 // role passes on. Other requests wait at most twice that.
 const stallTime = 2 * time.Millisecond
+
+// Each check wakes two threads. So after calmAfter requests without a stall, the next stall may
+// take calmStallTime to notice.
+const (
+	calmAfter     = 256
+	calmStallTime = 10 * time.Millisecond
+)
 
 func newReaderRole(replace func()) *readerRole {
 	r := &readerRole{replace: replace}
@@ -29,12 +38,23 @@ func newReaderRole(replace func()) *readerRole {
 
 // begin is called by the reader before it answers a request.
 func (r *readerRole) begin(request uint64) {
+	r.began.Store(int64(currentInstant()))
 	r.serving.Store(request)
-	r.watch(request)
+	r.watch()
 }
 
 // end reports whether the goroutine that has answered a request still has the role.
-func (r *readerRole) end(request uint64) bool { return r.serving.CompareAndSwap(request, 0) }
+func (r *readerRole) end(request uint64) bool {
+	if !r.serving.CompareAndSwap(request, 0) {
+		return false
+	}
+	if r.quick.Add(1); r.stalled() {
+		r.quick.Store(0)
+	}
+	return true
+}
+
+func (r *readerRole) stalled() bool { return instant(r.began.Load()).age() >= stallTime }
 
 // pass hands the role on, if the reader is answering this request.
 func (r *readerRole) pass(request uint64) {
@@ -43,13 +63,20 @@ func (r *readerRole) pass(request uint64) {
 	}
 }
 
-func (r *readerRole) watch(request uint64) {
-	if request != 0 && r.watched.CompareAndSwap(0, request) {
+func (r *readerRole) watch() {
+	switch {
+	case r.serving.Load() == 0 || !r.watching.CompareAndSwap(false, true):
+	case r.quick.Load() >= calmAfter:
+		r.watchdog.Reset(calmStallTime)
+	default:
 		r.watchdog.Reset(stallTime)
 	}
 }
 
 func (r *readerRole) check() {
-	r.pass(r.watched.Swap(0))
-	r.watch(r.serving.Load())
+	if request := r.serving.Load(); r.stalled() {
+		r.pass(request)
+	}
+	r.watching.Store(false)
+	r.watch()
 }

@@ -32,3 +32,30 @@ func TestReaderRolePassesOnlyWhenBlocked(t *testing.T) {
 		answer("stalled after a pause", true, func() { time.Sleep(2 * stallTime) })
 	})
 }
+
+func TestReaderRoleIsAlertAfterAStall(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		role, request := newReaderRole(func() {}), uint64(0)
+		keeps := func(took time.Duration) bool {
+			request++
+			role.begin(request)
+			time.Sleep(took)
+			synctest.Wait()
+			return role.end(request)
+		}
+		// The watchdog notices only the longer one.
+		for _, first := range []time.Duration{2 * stallTime, calmStallTime} {
+			for range calmAfter {
+				keeps(time.Microsecond)
+			}
+			time.Sleep(time.Second)
+			if kept := keeps(first); kept != (first < calmStallTime) {
+				t.Errorf("a first stall of %v: kept the role: %v", first, kept)
+			}
+			time.Sleep(calmStallTime)
+			if keeps(stallTime) {
+				t.Errorf("the stall after one of %v was not noticed", first)
+			}
+		}
+	})
+}
