@@ -206,9 +206,20 @@ func (c *Cache) Miss(chunk honeyant.ChunkID, off int) (from, to int, again bool)
 	return 0, 0, false
 }
 
-// Keep caches the bytes of a new chunk, as far as there is room.
+// keptLeast is how far Keep may fill any cache. Of a larger one it takes a quarter.
+const keptLeast = 8 << 20
+
+// mayKeep reports whether a new entry fits in that share, or has replaced another one.
+func (c *Cache) mayKeep() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.pool.InUse() < max(keptLeast, c.pool.Limit()/4) || c.evict()
+}
+
+// Keep caches the bytes of a new chunk, as far as there is room. Most are not read soon, so they
+// alone do not grow the cache to its limit.
 func (c *Cache) Keep(chunk honeyant.ChunkID, data []byte) {
-	for at := 0; at < len(data); {
+	for at := 0; at < len(data) && c.mayKeep(); {
 		e, next, room := c.Begin(chunk, len(data), at, len(data))
 		if !room {
 			return

@@ -96,3 +96,18 @@ func TestAgainstModel(t *testing.T) {
 		}
 	})
 }
+
+func TestWrittenChunksTakeAQuarter(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, data := New(64<<20), make([]byte, 1<<20)
+		for i := range byte(100) {
+			if c.Keep(honeyant.ChunkID{i}, data); !c.Has(honeyant.ChunkID{i}, 0) {
+				t.Fatalf("chunk %d has not replaced an old one", i)
+			}
+			time.Sleep(unreadAge)
+		}
+		if c.InUse() != 16<<20 {
+			t.Errorf("they take %d bytes", c.InUse())
+		}
+	})
+}
