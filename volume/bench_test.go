@@ -77,11 +77,16 @@ func BenchmarkSmallFile(b *testing.B) {
 
 // The same in a directory that is held, with all that a kernel asks for: what a mount spends on it
 // besides requests.
-func BenchmarkSmallFileHeld(b *testing.B) {
+func BenchmarkSmallFileHeld(b *testing.B) { benchmarkHeld(b, 4<<10) }
+
+// A tiny file is committed at its close.
+func BenchmarkTinyFileHeld(b *testing.B) { benchmarkHeld(b, 100) }
+
+func benchmarkHeld(b *testing.B, size int) {
 	c := volumetest.NewCluster(b, 1, 1<<40)
 	c.Chunks.Discard(true)
 	v, _ := c.OpenLeased(b, nil)
-	p := pattern(4<<10, 1)
+	p := pattern(size, 1)
 	var dir honeyant.Ino
 	b.ReportAllocs()
 	for i := 0; b.Loop(); i++ {

@@ -1,6 +1,11 @@
 package volume
 
-import "time"
+import (
+	"context"
+	"time"
+
+	"github.com/honeyant/honeyant"
+)
 
 // mayDeferCommit reports whether close can skip committing the file's bytes. It can if the file is
 // private: other machines must recall the lease to see it, and the recall commits the bytes. Files
@@ -30,6 +35,42 @@ func (wr *writer) mayDeferCommit(in *inode) bool {
 		in.retain()
 	}
 	return true
+}
+
+// flushAtClose is flush, unless the commit may be deferred.
+func (wr *writer) flushAtClose(ctx context.Context, in *inode) error {
+	in.mu.Lock()
+	parent, written := in.parent, len(in.dirty) > 0
+	in.mu.Unlock()
+	if written && wr.state.ExpectRecall(parent) { // the commit then overlaps the recall
+		wr.commitInline(ctx, in, honeyant.InlineLimit)
+		wr.state.StartFlush()
+	}
+	if wr.mayDeferCommit(in) {
+		return nil
+	}
+	if written {
+		wr.commitInline(ctx, in, minPacked-1)
+	}
+	return wr.flush(ctx, in)
+}
+
+// commitInline commits a private file's bytes to the journal, if they end within limit. It uses the
+// caller's goroutine: in the packer they would wait for the uploads of other files.
+func (wr *writer) commitInline(ctx context.Context, in *inode, limit int64) {
+	s := wr.link.Current()
+	if !wr.state.Private(in.ino) || wr.state.Backlog().Late() {
+		return
+	}
+	var w *writeback
+	in.mu.Lock()
+	if len(in.dirty) > 0 && in.dirty.End() <= limit && len(in.queue.list) == 0 && !s.Over() {
+		w = wr.queueWriteback(in, s)
+	}
+	in.mu.Unlock()
+	if w != nil {
+		w.uploadDone(ctx, nil)
+	}
 }
 
 // reportEarlyTime is how long after a lost write close keeps waiting for commits: the cause of one

@@ -123,10 +123,7 @@ func (v *Volume) newFile(in *inode, f OpenFlags) *File {
 // releases lockOwner's POSIX locks (0: none), and returns any loss that this File has not reported
 // yet. It sends no request if there is nothing to do.
 func (f *File) Flush(ctx context.Context, lockOwner uint64) error {
-	var err error
-	if !f.v.writer.mayDeferCommit(f.in) {
-		err = f.v.writer.flush(ctx, f.in)
-	}
+	err := f.v.writer.flushAtClose(ctx, f.in)
 	if err != nil {
 		err = fault(ctx, "volume.Flush", f.object(), err)
 	}
@@ -166,10 +163,7 @@ func (f *File) Release(ctx context.Context, flockOwner uint64) error {
 	}
 	f.v.fences.Remove(f.guard)
 	ctx = context.WithoutCancel(ctx)
-	var err error
-	if !f.v.writer.mayDeferCommit(f.in) {
-		err = f.v.writer.flush(ctx, f.in)
-	}
+	err := f.v.writer.flushAtClose(ctx, f.in)
 	if flockOwner != 0 && f.in.locked() {
 		if e := f.v.unlock(ctx, "volume.Release", f.in, wholeFile(meta.LockFlock, flockOwner)); err == nil {
 			err = e

@@ -368,3 +368,20 @@ func TestCompanyIsNotWaitedForTooLong(t *testing.T) {
 		}
 	})
 }
+
+func TestClosingATinyFileWaitsForNoUpload(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, a, b, d := settled(t)
+		slow := func(context.Context, honeyant.ChunkID, int) error { time.Sleep(time.Second); return nil }
+		c.Chunks.BeforeWrite.Store(&slow)
+		for n := range 600 {
+			save(t, a, d, fmt.Sprint("f", n), pattern(4096, n))
+		}
+		time.Sleep(900 * time.Millisecond) // all packs are on their way
+		began := time.Now()
+		if save(t, a, d, "tiny", pattern(100, 2)); time.Since(began) > 100*time.Millisecond {
+			t.Errorf("it took %v", time.Since(began))
+		}
+		sees(t, b, d, "tiny", pattern(100, 2))
+	})
+}

@@ -257,3 +257,40 @@ func TestANewFileIsVisibleAfterOneCommit(t *testing.T) {
 		}
 	})
 }
+
+// If another machine looks after each new file, the commit starts at the close.
+func TestAnAwaitedFileIsCommittedAtItsClose(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const commit = 10 * time.Millisecond
+		c, writer, reader, d := settled(t)
+		c.SlowCommits(commit)
+		put := func(n int) {
+			_, f, err := writer.Create(bg, volume.NewNode{Parent: d, Name: fmt.Sprint(n), Mode: 0o644}, readWrite, false)
+			if err != nil {
+				t.Fatal(err)
+			}
+			write(t, f, pattern(honeyant.InlineLimit, n), 0)
+			closeFile(t, f)
+			time.Sleep(2 * commit)
+		}
+		for n := range 10 {
+			if _, err := writer.GetAttr(bg, d); err != nil { // as the kernel does; it takes the lease
+				t.Fatal(err)
+			}
+			if time.Sleep(time.Millisecond); n < 3 {
+				put(-1 - n) // in fake time, this has the time of the grant
+			}
+			put(n)
+			began := time.Now()
+			if sees(t, reader, d, fmt.Sprint(n), pattern(honeyant.InlineLimit, n)); n > 5 && time.Since(began) >= commit {
+				t.Errorf("file %d was visible after %v", n, time.Since(began))
+			}
+		}
+		for n := range 10 {
+			put(10 + n)
+		}
+		if dirty := writer.Stats().DirtyBytes; dirty != 9*honeyant.InlineLimit {
+			t.Errorf("once nobody looks, %d bytes wait for a shared commit", dirty)
+		}
+	})
+}

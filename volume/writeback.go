@@ -63,7 +63,11 @@ func newWriter(bg *background, t *inodeTable, ad *admission, cache *readcache.Ca
 
 // startWriteback starts a writeback of all dirty bytes. It returns the inode's newest writeback in
 // progress, or nil if there is none. in.mu is held.
-func (wr *writer) startWriteback(in *inode) *writeback {
+func (wr *writer) startWriteback(in *inode) *writeback { return wr.queueWriteback(in, nil) }
+
+// queueWriteback is startWriteback. Given a session, it puts the bytes inline, and the caller must
+// call uploadDone.
+func (wr *writer) queueWriteback(in *inode, inline *session.Session) *writeback {
 	if len(in.dirty) > 0 {
 		w := &writeback{
 			in: in, parent: in.parent, runs: in.dirty, bytes: in.dirtyBytes, killPriv: in.killPriv,
@@ -75,7 +79,10 @@ func (wr *writer) startWriteback(in *inode) *writeback {
 		w.keepTimes, w.at, w.leased = in.timesSet, in.lastWrite, in.dirtyLeased
 		in.dirty, in.dirtyBytes, in.killPriv, in.timesSet = nil, 0, false, false
 		in.retain()
-		if !in.queue.add(w) {
+		if w.session = inline; inline != nil {
+			w.putInline()
+			in.queue.list = append(in.queue.list, w)
+		} else if !in.queue.add(w) {
 			in.release()
 		}
 		if in.deferred { // the writeback holds its own reference
@@ -135,7 +142,7 @@ func (wr *writer) committed(in *inode, batch []*writeback, c *commit) {
 func (wr *writer) learnCommit(in *inode, batch []*writeback, c *commit) (changes bool) {
 	known, before := in.known && c.reply.Attr.Version == in.attr.Version+1, in.merged(in.attr)
 	// If nobody else changed the file meanwhile, add the new extents and keep the cached ones.
-	if known {
+	if known && (in.log != nil || in.t.isOpen(in.ino)) { // else the inode is about to be dropped
 		in.ext.Patch(c.op.Extents, c.op.Chunks)
 		in.attr.Version++
 	}

@@ -97,6 +97,18 @@ func (rt *returner) inTurn(ino honeyant.Ino) bool {
 	return sinceGrant < turn && min(time.Since(changed), sinceGrant) < pause
 }
 
+// ExpectRecall reports whether others have lately recalled a directory after each change. It
+// returns true once for each grant, because they may have stopped.
+func (rt *returner) ExpectRecall(dir honeyant.Ino) bool {
+	rt.mu.Lock()
+	defer rt.mu.Unlock()
+	if rt.turns.expected || rt.turns.brief[dir] < briefTurns || !rt.held.shadow.Holds(dir) {
+		return false
+	}
+	rt.turns.expected = true
+	return true
+}
+
 // noteWanted records that other machines have requested or taken leases. mu is held.
 func (rt *returner) noteWanted(files []meta.OpenFile) {
 	for _, f := range files {

@@ -25,6 +25,7 @@ type turns struct {
 	// brief counts, for each directory, the turns in a row that made no change after their recall.
 	brief    map[honeyant.Ino]int
 	granted  time.Time     // when the last lease was granted
+	expected bool          // ExpectRecall has returned true since then
 	handOver time.Duration // moving average of the time to return leases
 	fetch    time.Duration // estimated time to fetch this turn's records
 }
@@ -128,6 +129,7 @@ func (t *turns) noteGrant(records int) {
 	if time.Since(t.granted) > turnMost {
 		t.fetch = 0
 	}
+	t.expected = false
 	t.granted, t.fetch = time.Now(), max(t.fetch*7/8, time.Duration(records)*recordFetch)
 }
 
