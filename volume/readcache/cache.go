@@ -20,7 +20,8 @@ type Cache struct {
 
 	mu     sync.Mutex // guards all below
 	frames map[frameKey]*Entry
-	used   *list.List // of *Entry whose last byte was read; evicted first
+	used   *list.List // of *Entry whose last byte was read, but not all
+	spent  *list.List // of *Entry that were read whole; evicted first
 	unread *list.List // of all other *Entry, oldest first
 	missed [8]frameKey
 	misses int
@@ -63,7 +64,7 @@ const (
 
 // New makes a cache of at most limit bytes.
 func New(limit int64) *Cache {
-	c := &Cache{pool: buffers.New(limit), frames: map[frameKey]*Entry{}, used: list.New(), unread: list.New()}
+	c := &Cache{pool: buffers.New(limit), frames: map[frameKey]*Entry{}, used: list.New(), spent: list.New(), unread: list.New()}
 	class := 0
 	for class < buffers.TopClass && buffers.ClassSize(class+1) <= min(limit/8, 1<<20) {
 		class++
@@ -105,8 +106,9 @@ func (c *Cache) Begin(chunk honeyant.ChunkID, length, from, to int) (e *Entry, n
 	if less := int(buffers.ClassSize(max(class-1, 0))); 2*n < int(buffers.ClassSize(class)) && less >= honeyant.FrameSize {
 		class, n = class-1, less
 	}
+	c.trim(c.spent)
 	b := c.pool.Try(class)
-	for b == nil && c.evict() {
+	for b == nil && c.evict(c.spent, c.used, c.unread) {
 		b = c.pool.Try(class)
 	}
 	if b == nil {
@@ -138,15 +140,29 @@ func (c *Cache) place(e *Entry, to *list.List) {
 	e.on, e.elem = to, to.PushBack(e)
 }
 
-// evict drops one entry. It returns false if none can be dropped. c.mu is held.
-func (c *Cache) evict() bool {
-	for _, l := range []*list.List{c.used, c.unread} {
+// leastShare is the share of a small cache, in bytes.
+const leastShare = 8 << 20
+
+// trim evicts from the lists until the cache is below its share, and reports whether it is. The
+// share is a quarter: only bytes that a reader is about to need are worth more. c.mu is held.
+func (c *Cache) trim(from ...*list.List) bool {
+	for c.pool.InUse() >= max(leastShare, c.pool.Limit()/4) {
+		if !c.evict(from...) {
+			return false
+		}
+	}
+	return true
+}
+
+// evict drops one entry of the lists. It returns false if none can be dropped. c.mu is held.
+func (c *Cache) evict(from ...*list.List) bool {
+	for _, l := range from {
 		for el := l.Front(); el != nil; el = el.Next() {
 			e := el.Value.(*Entry)
 			if l == c.unread && time.Since(e.at) < unreadAge {
 				break
 			}
-			if e.pins > 0 || l == c.used && e.given < e.n && time.Since(e.at) < lateAge {
+			if e.pins > 0 || l == c.used && time.Since(e.at) < lateAge {
 				continue
 			}
 			c.drop(e)
@@ -206,18 +222,13 @@ func (c *Cache) Miss(chunk honeyant.ChunkID, off int) (from, to int, again bool)
 	return 0, 0, false
 }
 
-// keptLeast is how far Keep may fill any cache. Of a larger one it takes a quarter.
-const keptLeast = 8 << 20
-
-// mayKeep reports whether a new entry fits in that share, or has replaced another one.
 func (c *Cache) mayKeep() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.pool.InUse() < max(keptLeast, c.pool.Limit()/4) || c.evict()
+	return c.trim(c.spent, c.used, c.unread)
 }
 
-// Keep caches the bytes of a new chunk, as far as there is room. Most are not read soon, so they
-// alone do not grow the cache to its limit.
+// Keep caches the bytes of a new chunk, as far as the share has room.
 func (c *Cache) Keep(chunk honeyant.ChunkID, data []byte) {
 	for at := 0; at < len(data) && c.mayKeep(); {
 		e, next, room := c.Begin(chunk, len(data), at, len(data))
@@ -251,6 +262,9 @@ func (c *Cache) unpin(e *Entry, n int, atEnd bool) {
 	if atEnd {
 		e.at = time.Now()
 		c.place(e, c.used)
+	}
+	if e.on != c.unread && e.given >= e.n {
+		c.place(e, c.spent)
 	}
 	c.release(e)
 }

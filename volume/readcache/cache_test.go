@@ -86,8 +86,8 @@ func TestAgainstModel(t *testing.T) {
 						t.Fatalf("an entry of %d frames has %d", e.count(), n)
 					}
 				}
-				if len(seen) != c.used.Len()+c.unread.Len() {
-					t.Fatalf("%d entries, %d in the lists", len(seen), c.used.Len()+c.unread.Len())
+				if len(seen) != c.spent.Len()+c.used.Len()+c.unread.Len() {
+					t.Fatalf("%d entries, %d in the lists", len(seen), c.spent.Len()+c.used.Len()+c.unread.Len())
 				}
 			}
 			for _, e := range loading {
@@ -110,4 +110,18 @@ func TestWrittenChunksTakeAQuarter(t *testing.T) {
 			t.Errorf("they take %d bytes", c.InUse())
 		}
 	})
+}
+
+func TestOnlyUnreadBytesFillTheCache(t *testing.T) {
+	for read, want := range map[int]int64{0: 64 << 20, 4096: 64 << 20, 1 << 20: 16 << 20} {
+		c := New(64 << 20)
+		for i := range byte(64) {
+			e, _, _ := c.Begin(honeyant.ChunkID{i}, 1<<20, 0, 1<<20)
+			c.Loaded(e, nil)
+			c.Read(t.Context(), honeyant.ChunkID{i}, 1<<20-read, make([]byte, read))
+		}
+		if c.InUse() != want {
+			t.Errorf("with %d bytes of each MiB read, it has %d, want %d", read, c.InUse(), want)
+		}
+	}
 }
