@@ -17,6 +17,7 @@ import (
 	"os/signal"
 	"runtime"
 	"runtime/pprof"
+	"strings"
 	"syscall"
 	"time"
 
@@ -25,6 +26,8 @@ import (
 
 	"github.com/honeyant/honeyant/frontend/fuse"
 	"github.com/honeyant/honeyant/frontend/fuse/uring"
+	"github.com/honeyant/honeyant/internal/worker"
+	"github.com/honeyant/honeyant/test/internal/floor"
 )
 
 func main() {
@@ -32,6 +35,7 @@ func main() {
 	timeout := flag.Duration("timeout", time.Minute, "how long the kernel may keep names and attributes")
 	memory := flag.Int("memory", 8<<20, "bytes for requests under way")
 	profile := flag.String("cpuprofile", "", "write a CPU profile to this file")
+	servers := flag.String("floor", "", "each fsync of a file waits for these servers of labfloor, separated by commas")
 	flag.Parse()
 	if flag.NArg() != 1 {
 		fmt.Fprintln(os.Stderr, "want one directory to mount on; -help lists the options")
@@ -40,14 +44,30 @@ func main() {
 	if os.Getenv("GOMAXPROCS") == "" {
 		runtime.GOMAXPROCS(uring.Processors()) // as the daemon
 	}
-	if err := run(flag.Arg(0), *transport, *profile, *timeout, *memory); err != nil {
+	_ = worker.RelaxTimers() // likewise
+	var fs gofuse.RawFileSystem = newMemory(*timeout)
+	if *servers != "" {
+		fs = synced{fs, floor.Dial(strings.Split(*servers, ","))}
+	}
+	if err := run(fs, flag.Arg(0), *transport, *profile, *memory); err != nil {
 		fmt.Fprintln(os.Stderr, "fuseceiling:", err)
 		os.Exit(1)
 	}
 }
 
+// synced pays the least that a commit with two copies can cost for each fsync.
+type synced struct {
+	gofuse.RawFileSystem
+	commit func()
+}
+
+func (s synced) Fsync(<-chan struct{}, *gofuse.FsyncIn) gofuse.Status {
+	s.commit()
+	return gofuse.OK
+}
+
 // run mounts and returns when the mount has ended. SIGTERM and SIGINT end it.
-func run(path, transport, profile string, timeout time.Duration, size int) (err error) {
+func run(fs gofuse.RawFileSystem, path, transport, profile string, size int) (err error) {
 	log := slog.New(slog.NewTextHandler(os.Stderr, nil))
 	if profile != "" {
 		f, err := os.Create(profile)
@@ -62,7 +82,7 @@ func run(path, transport, profile string, timeout time.Duration, size int) (err 
 			_ = f.Close() // a profile that could not be written whole says so when it is read
 		}()
 	}
-	server, err := fuse.Connect(newMemory(timeout), path, mountOptions(size), fuse.ConnectOptions{Transport: fuse.Transport(transport), Log: log})
+	server, err := fuse.Connect(fs, path, mountOptions(size), fuse.ConnectOptions{Transport: fuse.Transport(transport), Log: log})
 	if err != nil {
 		return err
 	}

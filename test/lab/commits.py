@@ -55,15 +55,21 @@ def pgbench(mount: str, seconds: float) -> float:
         return float(re.search(r'tps = ([\d.]+)', sh(f'{bench} -c 4 -T {max(1, round(seconds))}'))[1])
 
 
-def floor(m: Machines, seconds: float) -> float:
-    """Runs ./floor from n4 to two other machines."""
+@contextmanager
+def floor_servers(m: Machines) -> Iterator[list[str]]:
+    """Runs the servers of ./floor on two machines, and yields their addresses."""
     addresses = {node: f'{IP[node]}:7000' for node in STORAGE[:2]}
     servers = [m.daemon(node, BIN / 'labfloor', 'serve', 'floor', address) for node, address in addresses.items()]
     try:
         for node in addresses:
             m.await_port(node, 7000)
-        return float(m.run('n4', BIN / 'labfloor', f'{seconds}s', *addresses.values()))
+        yield list(addresses.values())
     finally:
         for server in servers:
             server.terminate()
             server.wait()
+
+
+def floor(m: Machines, seconds: float) -> float:
+    with floor_servers(m) as addresses:
+        return float(m.run('n4', BIN / 'labfloor', f'{seconds}s', *addresses))

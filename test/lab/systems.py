@@ -4,6 +4,7 @@ import re
 import shutil
 from pathlib import Path
 
+import commits
 from machines import BIN, IP, NODES, STORAGE, sh, until
 
 
@@ -202,4 +203,15 @@ class CeilingURing(Ceiling):
     name, transport = 'ceiling-uring', 'uring'
 
 
-ALL = {s.name.lower(): s for s in (Honeyant, HoneyantSmall, HoneyantURing, MooseFS, MooseFSSync, GlusterFS, SeaweedFS, Local, Ceiling, CeilingURing)}
+class CeilingSync(Ceiling):
+    """The most that FUSE allows with two copies: each fsync waits for the floor."""
+    name = 'ceiling-sync'
+
+    def start(self) -> None:
+        self.servers = self.m.enter_context(commits.floor_servers(self.m))
+
+    def client(self, node: str, path: str) -> list:
+        return [self.programs[1], '-transport', self.transport, '-floor', ','.join(self.servers), path]
+
+
+ALL = {s.name.lower(): s for s in (Honeyant, HoneyantSmall, HoneyantURing, MooseFS, MooseFSSync, GlusterFS, SeaweedFS, Local, Ceiling, CeilingURing, CeilingSync)}
