@@ -1,6 +1,7 @@
 package clustertest_test
 
 import (
+	"crypto/rand"
 	"syscall"
 	"testing"
 	"time"
@@ -20,11 +21,16 @@ func BenchmarkCommit(b *testing.B) {
 			d, page, off := newDatabase(c, 4), make([]byte, 8192), int64(0)
 			return func() error {
 				off = (off + 8192) % (1 << 20)
+				rand.Read(page)
 				if _, err := d.f.WriteAt(c.TB.Context(), page, off, volume.WriteFlags{}); err != nil {
 					return err
 				}
 				return d.f.Fsync(c.TB.Context(), true)
 			}
+		}},
+		{"rewritten", func(c *clustertest.Cluster) func() error {
+			d := newDatabase(c, 4)
+			return func() error { d.rewritePage(0, 1); return d.f.Fsync(c.TB.Context(), true) }
 		}},
 		{"journal", func(c *clustertest.Cluster) func() error {
 			j := newJournaled(c, 4)

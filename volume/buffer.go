@@ -56,10 +56,11 @@ func (wr *writer) buffer(ctx context.Context, in *inode, p []byte, off int64, w 
 	n := 0
 	for n < len(p) {
 		at := off + int64(n)
+		in.log.noteOverwrite(in.dirty, p[n:], at)
 		took, grown := in.dirty.Write(p[n:], at)
 		if took > 0 {
 			wr.grow(in, grown, killPriv)
-			in.log.noteWrite(at, took)
+			in.log.noteWrite(at, grown)
 			n += took
 			wr.writeBackFull(in, off+int64(n))
 			continue

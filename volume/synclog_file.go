@@ -1,6 +1,7 @@
 package volume
 
 import (
+	"bytes"
 	"context"
 	"sync"
 	"time"
@@ -8,6 +9,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/turn"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/volume/dirty"
 	"github.com/honeyant/honeyant/volume/session"
 )
 
@@ -71,7 +73,7 @@ func (l *syncLog) ended() bool {
 
 // noteWrite records that n bytes at off have changed. l may be nil. in.mu is held.
 func (l *syncLog) noteWrite(off int64, n int) {
-	if l == nil {
+	if l == nil || n == 0 {
 		return
 	}
 	last := len(l.written) - 1
@@ -82,6 +84,28 @@ func (l *syncLog) noteWrite(off int64, n int) {
 		l.written[last].to += int64(n)
 	default:
 		l.written = append(l.written, fileRange{off, off + int64(n)})
+	}
+}
+
+// compareBlock is the unit in which an overwrite is compared.
+const compareBlock = 512
+
+// noteOverwrite records what p is about to change in the dirty run at off. A database writes a
+// whole page again for a few new bytes. The others need no record: each dirty byte is in an earlier
+// one that a replay applies too, or is noted for the next. l may be nil. in.mu is held.
+func (l *syncLog) noteOverwrite(runs dirty.Runs, p []byte, off int64) {
+	if l == nil {
+		return
+	}
+	old := runs.From(off)
+	n := min(len(old), len(p))
+	for at := 0; at < n && !l.overflow; at += compareBlock {
+		if end := min(at+compareBlock, n); !bytes.Equal(old[at:end], p[at:end]) {
+			l.noteWrite(off+int64(at), end-at)
+		}
+	}
+	if n > 0 && l.writtenBytes == 0 {
+		l.noteWrite(off, 1) // the mtime has changed all the same
 	}
 }
 

@@ -41,14 +41,22 @@ func (rs Runs) End() int64 {
 	return rs[len(rs)-1].End()
 }
 
+// From returns the bytes from off to the end of their run, or nil if off is not dirty.
+func (rs Runs) From(off int64) []byte {
+	if i := rs.After(off); i < len(rs) && rs[i].Off <= off {
+		return rs[i].Bytes()[off-rs[i].Off:]
+	}
+	return nil
+}
+
 // Write copies as much of p as fits without a new buffer: over bytes that are already dirty, or
 // after a run that ends at off and has room. It returns how many bytes it copied, and how many of
 // them were not dirty before.
 func (rs Runs) Write(p []byte, off int64) (n, grown int) {
-	i := rs.After(off)
-	if i < len(rs) && rs[i].Off <= off {
-		return copy(rs[i].Bytes()[off-rs[i].Off:], p), 0
+	if old := rs.From(off); old != nil {
+		return copy(old, p), 0
 	}
+	i := rs.After(off)
 	if i == 0 || rs[i-1].End() != off || rs[i-1].Full() {
 		return 0, 0
 	}

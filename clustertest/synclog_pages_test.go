@@ -1,0 +1,80 @@
+package clustertest_test
+
+import (
+	"context"
+	"slices"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/honeyant/honeyant/clustertest"
+	"github.com/honeyant/honeyant/rpc"
+	"github.com/honeyant/honeyant/volume"
+)
+
+const databasePage = 8192
+
+// rewritePage changes some bytes of a page, and writes all of it, as PostgreSQL does with its log.
+func (d *database) rewritePage(page, changes int) {
+	end := (page + 1) * databasePage
+	d.tried = append(d.tried, make([]byte, max(0, end-len(d.tried)))...)
+	p := d.tried[end-databasePage : end]
+	for range changes {
+		p[d.rng.IntN(databasePage)]++
+	}
+	_, err := d.f.WriteAt(context.Background(), p, int64(end-databasePage), volume.WriteFlags{})
+	mustAll(d.c, err)
+}
+
+func (d *database) sync() {
+	mustAll(d.c, d.f.Fsync(context.Background(), false))
+	d.acked = slices.Clone(d.tried)
+}
+
+func TestRewrittenPagesSurvive(t *testing.T) {
+	clustertest.Run(t, clustertest.Options{Nodes: 4, Tune: onlyMounts("n1", "n2", "n3")}, func(c *clustertest.Cluster) {
+		d := newDatabase(c, 4)
+		d.fillLog()
+		for range 100 + d.rng.IntN(100) { // through several writebacks
+			for range 1 + d.rng.IntN(3) {
+				d.rewritePage(d.rng.IntN(6), d.rng.IntN(4))
+				clustertest.Sleep(time.Duration(d.rng.IntN(10)) * time.Millisecond)
+			}
+			d.sync()
+		}
+		c.PowerOff(4)
+		d.check(1, databasePath)
+	})
+}
+
+func TestOnlyTheChangesOfAPageAreLogged(t *testing.T) {
+	clustertest.Run(t, clustertest.Options{Nodes: 4, Tune: onlyMounts("n1", "n2", "n3")}, func(c *clustertest.Cluster) {
+		d := newDatabase(c, 4)
+		store := d.fillLog()[0]
+		clustertest.Sleep(2 * time.Second) // for the writeback
+		var sent atomic.Int64
+		c.World.Tap(4, store, func(p rpc.Proto, b []byte) []byte {
+			if p == rpc.ProtoChunk {
+				sent.Add(int64(len(b)))
+			}
+			return b
+		})
+		for range 100 {
+			d.rewritePage(0, 1)
+			d.sync()
+		}
+		if n := sent.Load(); n < databasePage || n > 100*databasePage/4 {
+			t.Errorf("100 commits sent %d bytes to a store", n)
+		}
+		clustertest.Sleep(50 * time.Millisecond)
+		before := time.Now().Add(-time.Millisecond)
+		d.rewritePage(0, 0)
+		d.sync()
+		c.PowerOff(4)
+		d.check(1, databasePath)
+		a, err := clustertest.Files{Host: c.Host(1)}.Stat(context.Background(), databasePath)
+		if mtime := time.Unix(a.Mtime.Sec, int64(a.Mtime.Nsec)); err != nil || mtime.Before(before) {
+			t.Errorf("after a write of the same bytes at %v, the mtime is %v: %v", before, mtime, err)
+		}
+	})
+}
