@@ -94,6 +94,7 @@ func (s *session) kernelCalls(ctx context.Context) error {
 	h := &histogram{}
 	_, err := s.measure(ctx, "cpu.jitter", probe{length: s.pace.jitter, warm: s.pace.warm, lat: h, unit: "µs",
 		sample: func(ctx context.Context, d time.Duration) (float64, error) {
+			defer defaultSlack()()
 			one := &histogram{}
 			for until := time.Now().Add(d); time.Now().Before(until) && ctx.Err() == nil; {
 				at := time.Now()
@@ -107,6 +108,17 @@ func (s *session) kernelCalls(ctx context.Context) error {
 			r.Notes = append(r.Notes, "the samples are short; see latency for the combined figure")
 		}})
 	return err
+}
+
+// defaultSlack gives the calling goroutine Linux's default timer slack until restore. A child of
+// the daemon inherits a larger one, which would count as the machine's delay.
+func defaultSlack() (restore func()) {
+	runtime.LockOSThread()
+	_ = unix.Prctl(unix.PR_SET_TIMERSLACK, uintptr(50*time.Microsecond), 0, 0, 0) // cannot fail
+	return func() {
+		_ = unix.Prctl(unix.PR_SET_TIMERSLACK, 0, 0, 0, 0) // 0 means the inherited one
+		runtime.UnlockOSThread()
+	}
 }
 
 // switches sends a byte back and forth between two threads through pipes and returns the
