@@ -78,3 +78,28 @@ func TestOnlyTheChangesOfAPageAreLogged(t *testing.T) {
 		}
 	})
 }
+
+// The profile of doc/reference/benchmarks.md. The mean includes the writebacks.
+func TestCommitsOnRentedMachines(t *testing.T) {
+	const trip, sync, rate, commits = 500 * time.Microsecond, 2 * time.Millisecond, 100e6, 600
+	clustertest.Run(t, clustertest.Options{Nodes: 4, Tune: onlyMounts("n1", "n2", "n3")}, func(c *clustertest.Cluster) {
+		spreadOut(c, trip)
+		for _, h := range c.Hosts() {
+			h.Disk.Slow(sync - time.Millisecond) // a simulated store takes the rest anyway
+			c.World.Limit(h.ID, rate)
+		}
+		d := newDatabase(c, 4)
+		d.fillLog()
+		began, first := time.Now(), len(d.tried)/databasePage+1
+		for page := range commits {
+			d.rewritePage(first+page, 100)
+			mustAll(c, d.f.Fsync(context.Background(), true))
+		}
+		mean, least := time.Since(began)/commits, trip+sync+2*databasePage*time.Second/rate
+		if t.Logf("a commit takes %v", mean); mean < least || mean > sync*3/2 {
+			t.Errorf("a local disk takes %v, and two copies at least %v", sync, least)
+		}
+		d.sync()
+		d.check(1, databasePath)
+	})
+}

@@ -178,7 +178,7 @@ func (c *conn) Write(p []byte) (int, error) {
 		}
 		n := min(room, len(p)-sent)
 		at := time.Time{}
-		if delay := w.links[d].delay; delay > 0 {
+		if delay := w.links[d].delay + c.node.sendLocked(n); delay > 0 {
 			at = time.Now().Add(delay)
 		}
 		c.other.inbox = append(c.other.inbox, piece{append([]byte(nil), p[sent:sent+n]...), at})

@@ -119,6 +119,13 @@ func (w *World) Delay(from, to honeyant.NodeID, d time.Duration) {
 	w.change(from, to, func(l *link) { l.delay = d })
 }
 
+// Limit lets a node send so many bytes a second, over all its connections, until it restarts.
+func (w *World) Limit(id honeyant.NodeID, rate int) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.nodes[id].rate = rate
+}
+
 // Tap shows f what from writes to to from now on (nil ends it); what f returns is sent
 // instead. f runs under the world's lock: it may close channels, but not call the world.
 func (w *World) Tap(from, to honeyant.NodeID, f func(rpc.Proto, []byte) []byte) {
@@ -228,9 +235,21 @@ type Node struct {
 	listeners map[rpc.Proto]*listener
 	closed    bool
 	dark      bool
+	rate      int       // bytes a second that it can send; 0: any number
+	busy      time.Time // until then it sends earlier bytes
 }
 
 var _ rpc.Network = (*Node)(nil)
+
+// sendLocked queues bytes behind the earlier ones, and returns how long they take to leave.
+func (n *Node) sendLocked(bytes int) time.Duration {
+	if n.rate == 0 {
+		return 0
+	}
+	wait := max(time.Until(n.busy), 0) + time.Duration(bytes)*time.Second/time.Duration(n.rate)
+	n.busy = time.Now().Add(wait)
+	return wait
+}
 
 // Addr returns where others reach the node.
 func (n *Node) Addr() string { return n.addr }
