@@ -4,10 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
+	"time"
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/cluster"
+	"github.com/honeyant/honeyant/internal/wait"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
@@ -103,12 +106,31 @@ type leaderUpgrade struct {
 	tracker tracker
 }
 
+// firstBeatWait bounds the wait for the first heartbeats under a new leader.
+const firstBeatWait = 3 * cluster.DefaultEvery
+
+// levels waits for the versions of the machines that are up. Otherwise the answer just after an
+// election would advise removing them.
+func (lu *leaderUpgrade) levels(ctx context.Context) (cluster.LevelState, error) {
+	for began := time.Now(); ; {
+		s, err := lu.tracker.Levels(ctx)
+		m := lu.tracker.Map()
+		due := m != nil && slices.ContainsFunc(s.Waits, func(w cluster.LevelWait) bool {
+			n, _ := m.Node(w.Node)
+			return w.Knows == 0 && n.State == honeyant.NodeUp
+		})
+		if err != nil || !due || time.Since(began) >= firstBeatWait || wait.For(ctx, mapPoll) != nil {
+			return s, err
+		}
+	}
+}
+
 // upgradeState returns the leader's part.
 func (lu *leaderUpgrade) upgradeState(ctx context.Context, req UpgradeRequest) (UpgradeReply, error) {
 	if req.Finish {
 		lu.tracker.SkipCalm()
 	}
-	s, err := lu.tracker.Levels(ctx)
+	s, err := lu.levels(ctx)
 	if err != nil {
 		return UpgradeReply{}, err
 	}

@@ -1,8 +1,10 @@
 package commands
 
 import (
+	"context"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
@@ -30,5 +32,44 @@ func TestUpgradeWaitsForAnOlderLeader(t *testing.T) {
 		known: func() *honeyant.Map { return machines("up v", "up v") }}
 	if r, err := uc.upgrade(t.Context(), UpgradeRequest{}); err != nil || len(r.Waits) != 1 || r.Waits[0].Node != "n2" {
 		t.Errorf("got %+v, %v", r, err)
+	}
+}
+
+// freshTracker hears its only machine at a given time.
+type freshTracker struct {
+	tracker
+	state honeyant.NodeState
+	heard time.Time
+}
+
+func (l freshTracker) Map() *honeyant.Map {
+	return &honeyant.Map{Nodes: []honeyant.Node{{ID: 1, State: l.state}}}
+}
+
+func (l freshTracker) Levels(context.Context) (s cluster.LevelState, _ error) {
+	if time.Now().Before(l.heard) {
+		s.Waits = []cluster.LevelWait{{Node: 1}}
+	}
+	return s, nil
+}
+
+func TestUpgradeAwaitsTheFirstHeartbeats(t *testing.T) {
+	for _, c := range []struct {
+		state       honeyant.NodeState
+		heard, took time.Duration
+		waits       int
+	}{
+		{honeyant.NodeUp, time.Second, time.Second, 0},
+		{honeyant.NodeUp, time.Hour, firstBeatWait, 1},
+		{honeyant.NodeDown, time.Hour, 0, 1},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			began := time.Now()
+			lu := &leaderUpgrade{tracker: freshTracker{state: c.state, heard: began.Add(c.heard)}}
+			r, err := lu.upgradeState(t.Context(), UpgradeRequest{})
+			if took := time.Since(began); err != nil || len(r.Waits) != c.waits || took != c.took {
+				t.Errorf("%+v: after %v: %s, %v", c, took, r.Text(), err)
+			}
+		})
 	}
 }
