@@ -22,7 +22,8 @@ type Cache struct {
 	frames map[frameKey]*Entry
 	used   *list.List // of *Entry whose last byte was read, but not all
 	spent  *list.List // of *Entry that were read whole; evicted first
-	unread *list.List // of all other *Entry, oldest first
+	kept   *list.List // of other *Entry that were just written, oldest first
+	unread *list.List // of other *Entry that were read ahead, oldest first
 	missed [8]frameKey
 	misses int
 }
@@ -57,6 +58,8 @@ func (e *Entry) Data() []byte { return e.buf.B[:e.n] }
 const (
 	// unreadAge is the age at which an entry that was not read to its end may be evicted.
 	unreadAge = 2 * time.Second
+	// abandonedAge is that age if the room is only wanted for a written chunk.
+	abandonedAge = time.Minute
 	// lateAge is that age for an entry whose end was read before its other parts. The kernel's
 	// requests can be reordered.
 	lateAge = 50 * time.Millisecond
@@ -64,7 +67,7 @@ const (
 
 // New makes a cache of at most limit bytes.
 func New(limit int64) *Cache {
-	c := &Cache{pool: buffers.New(limit), frames: map[frameKey]*Entry{}, used: list.New(), spent: list.New(), unread: list.New()}
+	c := &Cache{pool: buffers.New(limit), frames: map[frameKey]*Entry{}, used: list.New(), spent: list.New(), kept: list.New(), unread: list.New()}
 	class := 0
 	for class < buffers.TopClass && buffers.ClassSize(class+1) <= min(limit/8, 1<<20) {
 		class++
@@ -83,6 +86,10 @@ func (c *Cache) InUse() int64 { return c.pool.InUse() }
 // length. The caller must load it. e is nil if all frames are cached or being loaded. next is where
 // to continue, or to at the end. room is false if the cache is full.
 func (c *Cache) Begin(chunk honeyant.ChunkID, length, from, to int) (e *Entry, next int, room bool) {
+	return c.begin(chunk, length, from, to, c.unread)
+}
+
+func (c *Cache) begin(chunk honeyant.ChunkID, length, from, to int, on *list.List) (e *Entry, next int, room bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	asked := to
@@ -108,7 +115,7 @@ func (c *Cache) Begin(chunk honeyant.ChunkID, length, from, to int) (e *Entry, n
 	}
 	c.trim(c.spent)
 	b := c.pool.Try(class)
-	for b == nil && c.evict(c.spent, c.used, c.unread) {
+	for b == nil && c.evict(c.spent, c.used, c.kept, c.unread) {
 		b = c.pool.Try(class)
 	}
 	if b == nil {
@@ -122,7 +129,7 @@ func (c *Cache) Begin(chunk honeyant.ChunkID, length, from, to int) (e *Entry, n
 	for j := range e.count() {
 		c.frames[frameKey{chunk, i + j}] = e
 	}
-	c.place(e, c.unread)
+	c.place(e, on)
 	if off+n == to {
 		return e, asked, true
 	}
@@ -139,6 +146,9 @@ func (c *Cache) place(e *Entry, to *list.List) {
 	}
 	e.on, e.elem = to, to.PushBack(e)
 }
+
+// awaited reports whether an entry's last byte has not been read yet. c.mu is held.
+func (c *Cache) awaited(e *Entry) bool { return e.on == c.kept || e.on == c.unread }
 
 // leastShare is the share of a small cache, in bytes.
 const leastShare = 8 << 20
@@ -159,7 +169,7 @@ func (c *Cache) evict(from ...*list.List) bool {
 	for _, l := range from {
 		for el := l.Front(); el != nil; el = el.Next() {
 			e := el.Value.(*Entry)
-			if l == c.unread && time.Since(e.at) < unreadAge {
+			if c.awaited(e) && time.Since(e.at) < unreadAge {
 				break
 			}
 			if e.pins > 0 || l == c.used && time.Since(e.at) < lateAge {
@@ -222,16 +232,24 @@ func (c *Cache) Miss(chunk honeyant.ChunkID, off int) (from, to int, again bool)
 	return 0, 0, false
 }
 
+// mayKeep makes room in the share. It spares what was read ahead, unless that is abandoned.
 func (c *Cache) mayKeep() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.trim(c.spent, c.used, c.unread)
+	for el := c.unread.Front(); el != nil; el = c.unread.Front() {
+		e := el.Value.(*Entry)
+		if e.pins > 0 || time.Since(e.at) < abandonedAge {
+			break
+		}
+		c.drop(e)
+	}
+	return c.trim(c.spent, c.used, c.kept)
 }
 
 // Keep caches the bytes of a new chunk, as far as the share has room.
 func (c *Cache) Keep(chunk honeyant.ChunkID, data []byte) {
 	for at := 0; at < len(data) && c.mayKeep(); {
-		e, next, room := c.Begin(chunk, len(data), at, len(data))
+		e, next, room := c.begin(chunk, len(data), at, len(data), c.kept)
 		if !room {
 			return
 		}
@@ -263,7 +281,7 @@ func (c *Cache) unpin(e *Entry, n int, atEnd bool) {
 		e.at = time.Now()
 		c.place(e, c.used)
 	}
-	if e.on != c.unread && e.given >= e.n {
+	if !c.awaited(e) && e.given >= e.n {
 		c.place(e, c.spent)
 	}
 	c.release(e)

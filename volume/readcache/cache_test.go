@@ -86,8 +86,8 @@ func TestAgainstModel(t *testing.T) {
 						t.Fatalf("an entry of %d frames has %d", e.count(), n)
 					}
 				}
-				if len(seen) != c.spent.Len()+c.used.Len()+c.unread.Len() {
-					t.Fatalf("%d entries, %d in the lists", len(seen), c.spent.Len()+c.used.Len()+c.unread.Len())
+				if len(seen) != c.spent.Len()+c.used.Len()+c.kept.Len()+c.unread.Len() {
+					t.Fatalf("%d entries, %d in the lists", len(seen), c.spent.Len()+c.used.Len()+c.kept.Len()+c.unread.Len())
 				}
 			}
 			for _, e := range loading {
@@ -124,4 +124,25 @@ func TestOnlyUnreadBytesFillTheCache(t *testing.T) {
 			t.Errorf("with %d bytes of each MiB read, it has %d, want %d", read, c.InUse(), want)
 		}
 	}
+}
+
+func TestWrittenChunksLeaveReadAheadAlone(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, data := New(64<<20), make([]byte, 1<<20)
+		for i := range byte(24) {
+			e, _, _ := c.Begin(honeyant.ChunkID{1, i}, len(data), 0, len(data))
+			c.Loaded(e, nil)
+		}
+		time.Sleep(unreadAge)
+		c.Keep(honeyant.ChunkID{2}, data)
+		for i := range byte(24) {
+			if !c.Has(honeyant.ChunkID{1, i}, 0) {
+				t.Fatalf("a slow reader has lost chunk %d", i)
+			}
+		}
+		time.Sleep(abandonedAge)
+		if c.Keep(honeyant.ChunkID{3}, data); !c.Has(honeyant.ChunkID{3}, 0) {
+			t.Error("abandoned read-ahead keeps written chunks out")
+		}
+	})
 }
