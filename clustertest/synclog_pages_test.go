@@ -2,13 +2,18 @@ package clustertest_test
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"sync/atomic"
 	"testing"
 	"time"
 
+	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/clustertest"
+	"github.com/honeyant/honeyant/node"
+	"github.com/honeyant/honeyant/node/commands"
 	"github.com/honeyant/honeyant/rpc"
+	"github.com/honeyant/honeyant/trash"
 	"github.com/honeyant/honeyant/volume"
 )
 
@@ -35,16 +40,76 @@ func TestRewrittenPagesSurvive(t *testing.T) {
 	clustertest.Run(t, clustertest.Options{Nodes: 4, Tune: onlyMounts("n1", "n2", "n3")}, func(c *clustertest.Cluster) {
 		d := newDatabase(c, 4)
 		d.fillLog()
-		for range 100 + d.rng.IntN(100) { // through several writebacks
-			for range 1 + d.rng.IntN(3) {
-				d.rewritePage(d.rng.IntN(6), d.rng.IntN(4))
-				clustertest.Sleep(time.Duration(d.rng.IntN(10)) * time.Millisecond)
-			}
-			d.sync()
-		}
+		d.rewritePages()
 		c.PowerOff(4)
 		d.check(1, databasePath)
 	})
+}
+
+// rewritePages commits through several writebacks, and leaves its last commit in the sync log.
+func (d *database) rewritePages() {
+	least := 100 + d.rng.IntN(100)
+	for n := 0; n < least || d.h.Volume().Stats().DirtyBytes == 0; n++ {
+		if n > 10*least {
+			d.c.TB.Fatal("each fsync commits")
+		}
+		for range 1 + d.rng.IntN(3) {
+			d.rewritePage(d.rng.IntN(6), d.rng.IntN(4))
+			clustertest.Sleep(time.Duration(d.rng.IntN(10)) * time.Millisecond)
+		}
+		d.sync()
+	}
+}
+
+// A record has only the changed blocks, so each feature must keep the bytes that it builds on.
+func TestRewrittenPagesWithOtherFeatures(t *testing.T) {
+	ctx := context.Background()
+	for name, test := range map[string]func(c *clustertest.Cluster, d *database){
+		"snapshot": func(c *clustertest.Cluster, d *database) {
+			d.rewritePages()
+			frozen := d.acked
+			mustAll(c, c.Leader().Command("snapshot.begin", node.SnapshotRequest{Path: "/", Name: "one"}, nil))
+			c.Eventually("the snapshot", time.Minute, func() bool { return len(snapshots(c)) == 1 })
+			d.rewritePages()
+			c.PowerOff(4)
+			d.check(1, databasePath)
+			wantContent(c, 1, ".snapshots/one/"+databasePath, frozen)
+		},
+		"trash": func(c *clustertest.Cluster, d *database) {
+			awaitTrash(c)
+			d.rewritePages()
+			c.PowerOff(4)
+			m := claimantOn(c, 1)
+			mustAll(c, m.Remove(ctx, databasePath), m.Sync(ctx))
+			c.Start(4)
+			mountAll(c) // until then, its old session may have the file open
+			c.Eventually("the restore", time.Minute, func() bool {
+				return c.Leader().Command("trash.undelete", trash.Wanted{Path: databasePath}, nil) == nil
+			})
+			d.check(2, databasePath)
+		},
+		"a full quota": func(c *clustertest.Cluster, d *database) {
+			d.rewritePage(5, 1)
+			d.sync()
+			db := commands.PathRequest{Path: "db", InVolume: true}
+			mustAll(c, d.h.Command("quota.set", commands.QuotaRequest{PathRequest: db, Bytes: new(int64(len(d.acked)))}, nil))
+			clustertest.Sleep(5 * time.Second) // until the tree is counted
+			d.rewritePages()
+			if _, err := d.f.WriteAt(ctx, make([]byte, databasePage), int64(len(d.acked)), volume.WriteFlags{}); !errors.Is(err, honeyant.Quota) {
+				c.TB.Errorf("one more page: %v", err)
+			}
+			d.rewritePages()
+			c.PowerOff(4)
+			d.check(1, databasePath)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			clustertest.Run(t, clustertest.Options{Nodes: 4, Tune: onlyMounts("n1", "n2", "n3")}, func(c *clustertest.Cluster) {
+				test(c, newDatabase(c, 4))
+				fsck(c)
+			})
+		})
+	}
 }
 
 func TestOnlyTheChangesOfAPageAreLogged(t *testing.T) {
