@@ -6,7 +6,10 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
+
+	"github.com/honeyant/honeyant/admin"
 )
 
 // Options of a run.
@@ -188,7 +191,8 @@ func (r *run) watchHeal(ctx context.Context, dead *daemon) error {
 		if err != nil {
 			return false
 		}
-		if s.Headline != said && time.Since(saidAt) >= time.Second { // it counts tenths of seconds
+		noticed := slices.ContainsFunc(s.Nodes, func(n admin.NodeStatus) bool { return n.ID == dead.Name && n.State != "up" })
+		if noticed && s.Headline != said && time.Since(saidAt) >= time.Second { // it counts tenths of seconds
 			said, saidAt = s.Headline, time.Now()
 			r.Show.Note("status: %s", said)
 		}
