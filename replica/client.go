@@ -185,6 +185,9 @@ func (c *Client) ask(ctx context.Context, to hop, r *request, limit time.Duratio
 	return c.begin(ctx, to, r, limit, false)()
 }
 
+// smallRecord fits the send buffer of an idle connection, so sending it does not block.
+const smallRecord = 12 << 10
+
 // begin is the first half of ask: it sends the request, on a new connection if again is set. The
 // caller must call finish, which waits for the answer.
 func (c *Client) begin(ctx context.Context, to hop, r *request, limit time.Duration, again bool) (finish func() ([]byte, error)) {
@@ -195,9 +198,14 @@ func (c *Client) begin(ctx context.Context, to hop, r *request, limit time.Durat
 		return failed(err)
 	}
 	reused := s.used
-	stop := context.AfterFunc(ctx, func() { s.conn.Close() })
+	// Watching ctx wakes a thread of the mount. That can wait until a small request is on its way.
+	watch := sync.OnceValue(func() func() bool { return context.AfterFunc(ctx, func() { s.conn.Close() }) })
+	if len(r.record) > smallRecord {
+		watch()
+	}
 	err = s.send(msgRequest, c.o.marshal(r.fields), c.o.Silence)
 	return func() (answer []byte, _ error) {
+		stop := watch()
 		if err == nil {
 			_, answer, err = c.await(s, p.node, newPatience(limit))
 		}

@@ -8,13 +8,14 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/turn"
 	"github.com/honeyant/honeyant/rpc"
 )
 
 // peer is the client's state for one node: its connections, its latency, and whether to avoid it.
 type peer struct {
 	node  honeyant.NodeID
-	slots chan struct{} // one per connection in use, except for forwarded chains
+	slots turn.Turn // one per connection in use, except for forwarded chains
 
 	mu       sync.Mutex // guards what follows
 	idle     []*stream  // most recently used last
@@ -36,7 +37,7 @@ func (c *Client) peer(node honeyant.NodeID) *peer {
 	defer c.mu.Unlock()
 	p := c.peers[node]
 	if p == nil {
-		p = &peer{node: node, slots: make(chan struct{}, c.o.Conns), closed: c.closed}
+		p = &peer{node: node, slots: turn.New(c.o.Conns), closed: c.closed}
 		c.peers[node] = p
 	}
 	return p
@@ -46,14 +47,12 @@ func (c *Client) peer(node honeyant.NodeID) *peer {
 // is set, it always dials. The caller returns the stream with put. It can fail with Unavailable or
 // Permission.
 func (c *Client) get(ctx context.Context, p *peer, address string, fresh bool, limit time.Duration) (*stream, error) {
-	select {
-	case p.slots <- struct{}{}:
-	case <-ctx.Done():
+	if ctx.Err() != nil || p.slots.Take(ctx) != nil {
 		return nil, unavailable("replica.Connect", p.node, ctx.Err())
 	}
 	s, err := c.connect(ctx, p, address, fresh, limit)
 	if err != nil {
-		<-p.slots
+		p.slots.Give()
 		return nil, err
 	}
 	s.slot = true
@@ -117,7 +116,7 @@ func (c *Client) put(p *peer, s *stream, good bool) {
 		s.conn.Close()
 	}
 	if slot {
-		<-p.slots
+		p.slots.Give()
 	}
 }
 

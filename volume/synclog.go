@@ -52,7 +52,7 @@ func (ls *syncLogs) append(ctx context.Context, in *inode) bool {
 		return false
 	}
 	defer l.turn.Give()
-	ctx, cancel := context.WithTimeout(ctx, logDeadline)
+	ctx, cancel := session.Within(ctx, logDeadline)
 	defer cancel()
 	if l.ended() || !ls.stillFits(ctx, in, l) {
 		l.end()
