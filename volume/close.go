@@ -43,21 +43,21 @@ func (wr *writer) flushAtClose(ctx context.Context, in *inode) error {
 	parent, written := in.parent, len(in.dirty) > 0
 	in.mu.Unlock()
 	if written && wr.state.ExpectRecall(parent) { // the commit then overlaps the recall
-		wr.commitInline(ctx, in, honeyant.InlineLimit)
+		wr.commitInline(in, honeyant.InlineLimit)
 		wr.state.StartFlush()
 	}
 	if wr.mayDeferCommit(in) {
 		return nil
 	}
 	if written {
-		wr.commitInline(ctx, in, minPacked-1)
+		wr.commitInline(in, minPacked-1)
 	}
 	return wr.flush(ctx, in)
 }
 
 // commitInline commits a private file's bytes to the journal, if they end within limit. It uses the
 // caller's goroutine: in the packer they would wait for the uploads of other files.
-func (wr *writer) commitInline(ctx context.Context, in *inode, limit int64) {
+func (wr *writer) commitInline(in *inode, limit int64) {
 	s := wr.link.Current()
 	if !wr.state.Private(in.ino) || wr.state.Backlog().Late() {
 		return
@@ -69,7 +69,7 @@ func (wr *writer) commitInline(ctx context.Context, in *inode, limit int64) {
 	}
 	in.mu.Unlock()
 	if w != nil {
-		w.uploadDone(ctx, nil)
+		w.commitHere()
 	}
 }
 

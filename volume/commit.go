@@ -2,6 +2,7 @@ package volume
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -83,11 +84,25 @@ func (c *commit) within() (context.Context, func()) {
 	return ctx, ctx.End
 }
 
+var errWouldWait = errors.New("the commit would have to wait")
+
+// impatient ends every wait at once.
+var impatient = func() context.Context {
+	ctx, cancel := context.WithCancelCause(context.Background())
+	cancel(errWouldWait)
+	return ctx
+}()
+
 // apply commits the next part to the journal, and reports whether the file is held exclusively. If
-// not, it does nothing. It sends no request, but waits if the journal has a backlog.
-func (c *commit) apply() (held bool) {
-	ctx, cancel := c.within()
-	defer cancel()
+// not, it does nothing. It sends no request. If the journal has a backlog, it waits if patient is
+// set, and otherwise fails with errWouldWait.
+func (c *commit) apply(patient bool) (held bool) {
+	ctx := impatient
+	if patient {
+		var cancel func()
+		ctx, cancel = c.within()
+		defer cancel()
+	}
 	r, held, err := c.by.state.Apply(ctx, c.s, c.next())
 	if held {
 		c.note(r, err)
@@ -100,7 +115,7 @@ func (c *commit) apply() (held bool) {
 // part.
 func (c *commit) finish(held bool) {
 	for !c.try(held) {
-		held = c.apply()
+		held = c.apply(true)
 	}
 }
 

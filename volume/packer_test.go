@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/volume"
 	"github.com/honeyant/honeyant/volume/volumetest"
 )
@@ -383,5 +384,34 @@ func TestClosingATinyFileWaitsForNoUpload(t *testing.T) {
 			t.Errorf("it took %v", time.Since(began))
 		}
 		sees(t, b, d, "tiny", pattern(100, 2))
+	})
+}
+
+// The close commits on the caller's goroutine. A kill must still end it.
+func TestClosingATinyFileCanBeInterrupted(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, a, b, d := settled(t)
+		tiny, f, err := a.Create(bg, volume.NewNode{Parent: d, Name: "tiny", Mode: 0o644}, readWrite, false)
+		if err != nil {
+			t.Fatal(err)
+		}
+		write(t, f, pattern(100, 2), 0)
+		c.SlowCommits(500 * time.Millisecond)
+		filling, cancel := context.WithTimeout(bg, time.Millisecond)
+		defer cancel()
+		for n := 0; err == nil; n++ { // until the journal is full
+			err = a.SetXattr(filling, &meta.SetXattr{Ino: d, Name: "user.a", Value: pattern(60_000, n)})
+		}
+		killed, kill := context.WithCancel(bg)
+		time.AfterFunc(time.Millisecond, kill)
+		began := time.Now()
+		if err := f.Flush(killed, 0); !errors.Is(err, honeyant.Interrupted) || time.Since(began) > time.Millisecond {
+			t.Errorf("after %v: %v", time.Since(began), err)
+		}
+		c.SlowCommits(0)
+		closeFile(t, f)
+		if got := load(t, b, tiny.Ino); !bytes.Equal(got, pattern(100, 2)) {
+			t.Errorf("the file has %d bytes", len(got))
+		}
 	})
 }

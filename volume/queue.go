@@ -78,6 +78,14 @@ func (w *writeback) uploadDone(ctx context.Context, err error) {
 	in.queue.uploadDone(w, err, in.release)
 }
 
+// commitHere is uploadDone for a writeback without an upload, on the goroutine of a program's call.
+// It never waits: if the journal has a backlog, the commit goes on in the background.
+func (w *writeback) commitHere() {
+	q := &w.in.queue
+	q.noteUpload(w, nil)
+	q.commitUploaded(w.in.release, false)
+}
+
 const (
 	maxCommitExtents = 1024
 	maxCommitChunks  = 64
@@ -92,8 +100,8 @@ type writebackSteps struct {
 	// uploadDone.
 	upload func(*writeback) bool
 	// commit records a batch in the metadata, and then calls complete or fail. If that needs a
-	// request to the leader, it returns the remaining work.
-	commit func([]*writeback) (rest func())
+	// request to the leader, or any wait while patient is not set, it returns the remaining work.
+	commit func(batch []*writeback, patient bool) (rest func())
 	// lose reports that a writeback has failed, and then calls fail.
 	lose func(*writeback)
 	// release frees the buffers of a writeback that is committed or lost.
@@ -124,24 +132,29 @@ func (q *writebackQueue) add(w *writeback) bool {
 
 // uploadDone notes the result of an upload, commits what is ready, and then calls done.
 func (q *writebackQueue) uploadDone(w *writeback, err error, done func()) {
+	q.noteUpload(w, err)
+	q.commitUploaded(done, true)
+}
+
+func (q *writebackQueue) noteUpload(w *writeback, err error) {
 	q.mu.Lock()
+	defer q.mu.Unlock()
 	w.state = uploaded
 	if w.err == nil {
 		w.err = err
 	}
-	q.mu.Unlock()
-	q.commitUploaded(done)
 }
 
 // commitUploaded commits the uploaded writebacks at the front of the queue, and then calls done.
 // Requests to the leader run in the background, because the caller may have other files to commit.
-func (q *writebackQueue) commitUploaded(done func()) {
+// So does the wait for the journal's backlog, unless patient is set.
+func (q *writebackQueue) commitUploaded(done func(), patient bool) {
 	for batch := q.nextBatch(); batch != nil; batch = q.nextBatch() {
-		rest := q.steps.commit(batch)
+		rest := q.steps.commit(batch, patient)
 		if rest == nil {
 			continue
 		}
-		if q.steps.start(func() { rest(); q.commitUploaded(done) }) {
+		if q.steps.start(func() { rest(); q.commitUploaded(done, true) }) {
 			return
 		}
 		rest()

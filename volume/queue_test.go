@@ -20,7 +20,7 @@ func TestQueueCommitsAPrefix(t *testing.T) {
 		var all, committed, released []*writeback
 		q.steps = &writebackSteps{
 			upload: func(*writeback) bool { return true },
-			commit: func(batch []*writeback) func() {
+			commit: func(batch []*writeback, _ bool) func() {
 				return func() {
 					committed = append(committed, batch...)
 					q.complete(len(batch))

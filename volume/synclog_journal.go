@@ -59,7 +59,7 @@ func (t *inodeTable) spend(ino, dir honeyant.Ino, name string) {
 
 // inherit is called after a write. It gives a new journal the log of the last one, and starts to
 // tell the leader, while the program goes on writing. in.write is held.
-func (ls *syncLogs) inherit(ctx context.Context, in *inode) {
+func (ls *syncLogs) inherit(in *inode) {
 	in.mu.Lock()
 	name, ok := in.journalName()
 	ok = ok && in.log == nil && in.attr.Size == 0
@@ -69,14 +69,14 @@ func (ls *syncLogs) inherit(ctx context.Context, in *inode) {
 	}
 	if k := ls.keeperOf(name); k != nil {
 		if listing := ls.pass(k, in); listing != nil {
-			ls.list(ctx, in, listing)
+			ls.list(in, listing)
 		}
 	}
 }
 
 // list commits the writeback from pass. in.write is held.
-func (ls *syncLogs) list(ctx context.Context, in *inode, listing *writeback) {
-	listing.uploadDone(ctx, nil)
+func (ls *syncLogs) list(in *inode, listing *writeback) {
+	listing.commitHere()
 	ls.state.StartFlush()
 	in.mu.Lock()
 	defer in.mu.Unlock()

@@ -74,7 +74,7 @@ func (f *File) WriteAt(ctx context.Context, p []byte, off int64, w WriteFlags) (
 		return 0, fault(ctx, "volume.Write", f.object(), err)
 	}
 	if f.made && !w.Cached {
-		f.v.writer.logs.inherit(ctx, in)
+		f.v.writer.logs.inherit(in)
 	}
 	switch {
 	case f.f.Sync:

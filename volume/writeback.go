@@ -2,6 +2,7 @@ package volume
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -66,7 +67,7 @@ func newWriter(bg *background, t *inodeTable, ad *admission, cache *readcache.Ca
 func (wr *writer) startWriteback(in *inode) *writeback { return wr.queueWriteback(in, nil) }
 
 // queueWriteback is startWriteback. Given a session, it puts the bytes inline, and the caller must
-// call uploadDone.
+// call commitHere.
 func (wr *writer) queueWriteback(in *inode, inline *session.Session) *writeback {
 	if len(in.dirty) > 0 {
 		w := &writeback{
@@ -97,18 +98,22 @@ func (wr *writer) queueWriteback(in *inode, inline *session.Session) *writeback 
 }
 
 // commitBatch is writebackSteps.commit: locally if the file is held, else at the leader.
-func (wr *writer) commitBatch(batch []*writeback) (rest func()) {
+func (wr *writer) commitBatch(batch []*writeback, patient bool) (rest func()) {
 	in := batch[0].in
 	in.mu.Lock()
 	in.noteContent()
 	in.mu.Unlock()
 	c := wr.commitOf(in, batch)
-	held := c.apply()
+	held := c.apply(patient)
 	if held && c.err == nil {
 		wr.committed(in, batch, c)
 		return nil
 	}
 	return func() {
+		if errors.Is(c.err, errWouldWait) {
+			c.err = nil
+			held = c.apply(true)
+		}
 		c.finish(held)
 		wr.committed(in, batch, c)
 	}

@@ -34,26 +34,52 @@ func TestCrashAfterEveryRecord(t *testing.T) {
 	}
 	for seed := range uint64(seeds) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
-			records, late := 0, seed%2 == 1
-			for crashed := true; crashed && !t.Failed(); {
-				records++
-				crashes := []crashPoint{{records, late}}
-				if records%3 == 0 {
-					crashes = append(crashes, crashPoint{1 + records/3%12, late})
-				}
-				synctest.Test(t, func(t *testing.T) {
-					p := newProgram(newSimMachine(t, crashes...), seed)
-					if err := p.run(); err != nil {
-						t.Errorf("crashes at %+v: %v\nthe calls: %q", crashes, err, p.calls)
-					}
-					crashed = len(p.m.daemons) > 1
-				})
-			}
+			records := crashAfterEveryRecord(t, seed, (*program).run)
 			if t.Logf("%d records", records); records < programSteps/2 && !t.Failed() {
 				t.Error("the calls write too few records to show anything")
 			}
 		})
 	}
+}
+
+// The close of a tiny file moves its bytes from a buffer into the journal.
+func TestCrashWhileTinyFilesAreClosed(t *testing.T) {
+	saveFiles := func(p *program) error {
+		err := p.makeHome()
+		for n := 0; err == nil && n < 3; n++ {
+			if err = p.create(fmt.Sprint("n", n)); err == nil {
+				h := p.open[0]
+				err = errors.Join(p.write(h, 0, volumetest.Bytes(1+n*255, uint64(n)), 0), p.close(h))
+			}
+		}
+		p.m.daemon().ledger.Watch(nil)
+		return errors.Join(err, p.compare())
+	}
+	for seed := range uint64(2) {
+		if records := crashAfterEveryRecord(t, seed, saveFiles); records < 15 {
+			t.Errorf("three files wrote only %d records", records)
+		}
+	}
+}
+
+// crashAfterEveryRecord returns the number of records that the calls of run write.
+func crashAfterEveryRecord(t *testing.T, seed uint64, run func(*program) error) (records int) {
+	late := seed%2 == 1
+	for crashed := true; crashed && !t.Failed(); {
+		records++
+		crashes := []crashPoint{{records, late}}
+		if records%3 == 0 {
+			crashes = append(crashes, crashPoint{1 + records/3%12, late})
+		}
+		synctest.Test(t, func(t *testing.T) {
+			p := newProgram(newSimMachine(t, crashes...), seed)
+			if err := run(p); err != nil {
+				t.Errorf("crashes at %+v: %v\nthe calls: %q", crashes, err, p.calls)
+			}
+			crashed = len(p.m.daemons) > 1
+		})
+	}
+	return records
 }
 
 const programSteps = 40
