@@ -35,7 +35,7 @@ func main() {
 	timeout := flag.Duration("timeout", time.Minute, "how long the kernel may keep names and attributes")
 	memory := flag.Int("memory", 8<<20, "bytes for requests under way")
 	profile := flag.String("cpuprofile", "", "write a CPU profile to this file")
-	servers := flag.String("floor", "", "each fsync of a file waits for these servers of labfloor, separated by commas")
+	servers := flag.String("floor", "", "answer locks, and let each fsync wait for these servers of labfloor, separated by commas")
 	flag.Parse()
 	if flag.NArg() != 1 {
 		fmt.Fprintln(os.Stderr, "want one directory to mount on; -help lists the options")
@@ -46,28 +46,18 @@ func main() {
 	}
 	_ = worker.RelaxTimers() // likewise
 	var fs gofuse.RawFileSystem = newMemory(*timeout)
+	options := mountOptions(*memory)
 	if *servers != "" {
-		fs = synced{fs, floor.Dial(strings.Split(*servers, ","))}
+		fs, options.EnableLocks = newSynced(fs, floor.Dial(strings.Split(*servers, ","))), true
 	}
-	if err := run(fs, flag.Arg(0), *transport, *profile, *memory); err != nil {
+	if err := run(fs, flag.Arg(0), *transport, *profile, options); err != nil {
 		fmt.Fprintln(os.Stderr, "fuseceiling:", err)
 		os.Exit(1)
 	}
 }
 
-// synced pays the least that a commit with two copies can cost for each fsync.
-type synced struct {
-	gofuse.RawFileSystem
-	commit func()
-}
-
-func (s synced) Fsync(<-chan struct{}, *gofuse.FsyncIn) gofuse.Status {
-	s.commit()
-	return gofuse.OK
-}
-
 // run mounts and returns when the mount has ended. SIGTERM and SIGINT end it.
-func run(fs gofuse.RawFileSystem, path, transport, profile string, size int) (err error) {
+func run(fs gofuse.RawFileSystem, path, transport, profile string, options *gofuse.MountOptions) (err error) {
 	log := slog.New(slog.NewTextHandler(os.Stderr, nil))
 	if profile != "" {
 		f, err := os.Create(profile)
@@ -82,7 +72,7 @@ func run(fs gofuse.RawFileSystem, path, transport, profile string, size int) (er
 			_ = f.Close() // a profile that could not be written whole says so when it is read
 		}()
 	}
-	server, err := fuse.Connect(fs, path, mountOptions(size), fuse.ConnectOptions{Transport: fuse.Transport(transport), Log: log})
+	server, err := fuse.Connect(fs, path, options, fuse.ConnectOptions{Transport: fuse.Transport(transport), Log: log})
 	if err != nil {
 		return err
 	}

@@ -204,7 +204,7 @@ class CeilingURing(Ceiling):
 
 
 class CeilingSync(Ceiling):
-    """The most that FUSE allows with two copies: each fsync waits for the floor."""
+    """The most that FUSE allows with two copies: each fsync waits for the floor, and each lock is a request."""
     name = 'ceiling-sync'
 
     def start(self) -> None:
