@@ -239,15 +239,12 @@ func TestDatabaseGoesOn(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			clustertest.Run(t, clustertest.Options{Nodes: 4, Tune: onlyMounts("n1", "n2", "n3")}, func(c *clustertest.Cluster) {
-				d, leader := newDatabase(c, 4), c.Leader().Node()
+				d := newDatabase(c, 4)
 				fault(c, d, d.fillLog())
 				if took := d.commit(20); took[19] > 5*time.Second {
 					t.Errorf("a commit took %v", took[19])
 				}
 				d.check(4, databasePath)
-				if c.Leader().Node() != leader {
-					clustertest.Sleep(10 * time.Minute) // until its session ends, any file may be open there
-				}
 				d.fillLog()
 				reader := c.Leader().ID
 				c.PowerOff(4)

@@ -39,7 +39,7 @@ func NewShadow(v honeyant.VolumeID, open func(honeyant.Ino) bool, spare func() u
 
 // Take installs what a Take granted, and returns the inodes that were not held before.
 func (s *Shadow) Take(r *TakeReply) (fresh []honeyant.Ino, err error) {
-	return s.Install(&shadow.Grant{Records: r.Records, Held: r.Held, Complete: r.Complete, From: r.From, Until: r.Until, Open: r.Open})
+	return s.Install(&shadow.Grant{Records: r.Records, Held: r.Held, Complete: r.Complete, From: r.From, Until: r.Until, Open: r.Open, Silent: r.Silent})
 }
 
 // Do evaluates an operation and applies its changes. After an error, ErrNotHeld included, nothing

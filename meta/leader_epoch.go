@@ -136,6 +136,10 @@ func newLeadership(ctx context.Context, l *Leader, epoch uint64) (*leadership, e
 	t.leases = lease.New(epoch, lease.Options{
 		TTL: l.o.LeaseTTL, EarlierTTL: t.ttls.longest(), Max: l.o.MaxLeases, RecallLimit: l.o.RecallLimit, Log: l.o.Log,
 		Node: sessions.nodeOf, Ended: func(id honeyant.SessionID) bool { return sessions.get(id) == nil }, Reap: t.wakeReaper,
+		Silent: func(id honeyant.SessionID) bool {
+			s := sessions.get(id)
+			return s != nil && sessions.silence(s) > l.o.SessionTTL
+		},
 	}, old)
 	t.opens = t.leases.Opens()
 	t.ctx, t.fail = context.WithCancelCause(ctx)

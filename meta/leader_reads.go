@@ -151,9 +151,10 @@ func (t *leadership) releasedOrphan(f OpenFile) {
 func (t *leadership) take(ctx context.Context, call *Call, op *Take) (Reply, error) {
 	round := t.verifier.Join()
 	t.leases.Enqueue(call.leaseCall(), lease.Request{
-		File: OpenFile{Volume: op.Volume, Ino: op.Ino},
-		Open: op.Open && t.l.state.Level() >= 2,
-		Held: op.Held,
+		File:   OpenFile{Volume: op.Volume, Ino: op.Ino},
+		Open:   op.Open && t.l.state.Level() >= 2,
+		Silent: t.l.state.Level() >= 3,
+		Held:   op.Held,
 	})
 	defer t.leases.Dequeue(call.leaseCall())
 	for {
@@ -186,6 +187,7 @@ func (t *leadership) grant(call *Call, ev *evaluated) lease.Decision {
 	d, denied := t.leases.Take(view, applied, a, r.Held)
 	r.Deny(denied)
 	r.Open = r.Granted && view.Contended()
+	r.Silent = r.Open && !view.UsedElsewhere()
 	r.Wanted = r.Granted && view.Wanted()
 	return d
 }

@@ -16,7 +16,8 @@ import (
 // leader's records, which lack its unflushed changes.
 //
 // No lease is granted without Call.Lease, on a directory whose policy has SyncNames, in a tree that
-// the machine may not change, or, unless Open is set, on a file that other sessions have open.
+// the machine may not change, or, unless Open is set, on a file that other sessions have open. From
+// level 3 on, silent sessions do not count for that.
 //
 // Children also requests leases on the directory's files, symlinks and special files. Each is
 // granted only if it has one name and no extended attributes, and nobody else leases it or has it
@@ -235,6 +236,7 @@ type TakeReply struct {
 	From, Until uint64
 
 	Open   bool // other sessions may have the file open
+	Silent bool // all of those are silent; from level 3 on
 	Wanted bool // others leased the directory or were queued for it; from level 3 on
 }
 
@@ -259,6 +261,7 @@ func (r *TakeReply) Fields(c *wire.Codec) {
 	}
 	if c.Since(3) {
 		c.Bool(&r.Wanted)
+		c.Bool(&r.Silent)
 	}
 }
 

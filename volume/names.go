@@ -156,8 +156,8 @@ func (v *Volume) unstage(ino honeyant.Ino) {
 const trashCommitWait = 2 * time.Second
 
 // unlinkOp prepares an unlink so that no file enters the trash without its last writes. If the file
-// has committed data, its remaining writes are committed first. If it has only uncommitted data, it
-// counts as a temporary file and is discarded.
+// has committed data, its remaining writes are committed first. If it has only uncommitted data,
+// and no silent machine may have it open, it counts as a temporary file and is discarded.
 func (v *Volume) unlinkOp(ctx context.Context, parent honeyant.Ino, name string) *meta.Unlink {
 	op := &meta.Unlink{Volume: v.o.Volume, Parent: parent, Name: name}
 	if db, ok := databaseOf(name); ok {
@@ -181,7 +181,7 @@ func (v *Volume) unlinkOp(ctx context.Context, parent honeyant.Ino, name string)
 	case op.Spent && passes && a.Nlink == 1:
 		op.Discard = true // no restore brings it back
 	case !pending || a.Nlink > 1:
-	case a.Size == 0 && !logged:
+	case a.Size == 0 && !logged && !v.state.OpenElsewhere(in.ino):
 		op.Discard = true
 	default:
 		ctx, cancel := context.WithTimeout(ctx, trashCommitWait)

@@ -177,9 +177,16 @@ func (t *Table) mayTake(call *Call, f OpenFile, dir, child bool) bool {
 	case child:
 		return !t.opens.isOpen(f)
 	case !dir && !call.turn.Open:
-		return !t.opens.elsewhere(id, f)
+		return !t.openElsewhere(call, f)
 	}
 	return true
+}
+
+// openElsewhere reports whether other sessions may have a file open, apart from the silent ones
+// that the call's request ignores.
+func (t *Table) openElsewhere(call *Call, f OpenFile) bool {
+	counts := func(id honeyant.SessionID) bool { return !call.turn.Silent || !t.o.Silent(id) }
+	return slices.ContainsFunc(t.opens.others(call.Session, f), counts)
 }
 
 // View is the table as one call sees it.
@@ -253,5 +260,8 @@ func (t *Table) disown(id honeyant.SessionID, fit func(*exclusive) bool) {
 
 // Contended reports whether the call queued for a file that other sessions may have open.
 func (v *View) Contended() bool {
-	return !v.dir && v.t.opens.elsewhere(v.call.Session, v.call.turn.File)
+	return !v.dir && len(v.t.opens.others(v.call.Session, v.call.turn.File)) > 0
 }
+
+// UsedElsewhere is Contended without the silent sessions that the call's request ignores.
+func (v *View) UsedElsewhere() bool { return !v.dir && v.t.openElsewhere(v.call, v.call.turn.File) }

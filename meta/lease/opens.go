@@ -1,6 +1,8 @@
 package lease
 
 import (
+	"maps"
+	"slices"
 	"sync"
 
 	"github.com/honeyant/honeyant"
@@ -39,14 +41,17 @@ func (t *Opens) isOpen(f OpenFile) bool {
 	return len(t.unknown) > 0 || len(t.by[f]) > 0 || t.lapsed.has(f)
 }
 
-// elsewhere reports whether a session other than s has the inode open, or may have it open
-// unreported.
-func (t *Opens) elsewhere(s honeyant.SessionID, f OpenFile) bool {
+// others lists the sessions other than s that have the inode open, or may have it open unreported.
+func (t *Opens) others(s honeyant.SessionID, f OpenFile) (ids []honeyant.SessionID) {
 	t.mu.Lock()
-	_, silent := t.unknown[s]
-	others := len(t.unknown)
-	t.mu.Unlock()
-	return others > 1 || others == 1 && !silent || t.registeredElsewhere(s, f)
+	defer t.mu.Unlock()
+	ids = slices.AppendSeq(slices.Collect(maps.Keys(t.unknown)), maps.Keys(t.by[f]))
+	for id, l := range t.lapsed {
+		if _, ok := l.files[f]; ok {
+			ids = append(ids, id)
+		}
+	}
+	return slices.DeleteFunc(ids, func(id honeyant.SessionID) bool { return id == s })
 }
 
 // registeredElsewhere reports whether a session other than s has registered the inode as open, or

@@ -15,7 +15,9 @@ import (
 type Request struct {
 	File OpenFile
 	Open bool // even if other sessions have it open
-	Held bool // the session holds the directory, and only wants more entries
+	// Silent requests it even if silent sessions may have it open.
+	Silent bool
+	Held   bool // the session holds the directory, and only wants more entries
 }
 
 // turn is a call's place in the queue for an inode.
@@ -81,7 +83,7 @@ func (t *Table) AwaitTurn(call *Call) (wait []<-chan struct{}) {
 		return []<-chan struct{}{call.turn.first}
 	case t.grace:
 		return []<-chan struct{}{t.x.graceOver}
-	case !call.Lease || !t.mayHold(call.Session) || !call.turn.Open && t.opens.elsewhere(call.Session, f):
+	case !call.Lease || !t.mayHold(call.Session) || !call.turn.Open && t.openElsewhere(call, f):
 		return nil
 	}
 	if e := t.inodes[f]; e != nil && e.owner != nil {

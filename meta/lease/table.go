@@ -55,6 +55,7 @@ type Options struct {
 	Log         *slog.Logger
 	Node        func(honeyant.SessionID) honeyant.NodeID // returns a session's node
 	Ended       func(honeyant.SessionID) bool            // reports whether a session has ended
+	Silent      func(honeyant.SessionID) bool            // reports whether it is suspect
 	Reap        func()                                   // an orphan has lost its last lease
 }
 

@@ -18,6 +18,7 @@ type Grant struct {
 	Complete    bool
 	From, Until uint64
 	Open        bool
+	Silent      bool
 }
 
 // gap returns the average distance between the cookies of the grant's entries.
@@ -57,7 +58,7 @@ func (s *State) Install(r *Grant) (fresh []honeyant.Ino, err error) {
 		}
 		h := &heldInode{data: i.Data, dir: i.Attr.IsDir(), version: i.Attr.Version, ctime: i.Attr.Ctime, deleted: i.Attr.Nlink == 0}
 		if n == 0 {
-			h.gap, h.until, h.shared = r.gap(), r.Until, r.Open
+			h.gap, h.until, h.shared, h.silent = r.gap(), r.Until, r.Open, r.Silent
 		}
 		s.use(h)
 		h.taken, h.changed = now, now

@@ -46,6 +46,7 @@ type heldInode struct {
 	ctime     honeyant.Time
 	deleted   bool // has no name
 	shared    bool // other sessions may have it open
+	silent    bool // all of those were silent at the grant
 }
 
 // recordCost is the approximate memory overhead of a record, in bytes.
@@ -172,6 +173,13 @@ func (s *State) Touch(ino honeyant.Ino) {
 func (s *State) Shared(ino honeyant.Ino) bool {
 	h := s.held[ino]
 	return h != nil && h.shared
+}
+
+// UsedElsewhere is Shared without the silent sessions. They cannot use the file before they have
+// recalled its lease, but it must still outlive its last name for them.
+func (s *State) UsedElsewhere(ino honeyant.Ino) bool {
+	h := s.held[ino]
+	return h != nil && h.shared && !h.silent
 }
 
 // PolicyAt returns the directory whose policy applies to a held inode, or 0 for the volume's

@@ -60,19 +60,26 @@ func (h *holdings) Holds(ino honeyant.Ino) bool {
 	return h.owner != nil && h.shadow.Holds(ino) && h.leasesValid(h.owner)
 }
 
-// Private reports whether a file is held and nobody else has it open, so that close, unlock and
-// append need not commit.
+// Private reports whether a file is held and nobody else uses it, so that close, unlock and append
+// need not commit. Silent machines may still have it open.
 func (h *holdings) Private(ino honeyant.Ino) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return h.owner != nil && h.shadow.Holds(ino) && !h.shadow.Shared(ino) && h.leasesValid(h.owner)
+	return h.owner != nil && h.shadow.Holds(ino) && !h.shadow.UsedElsewhere(ino) && h.leasesValid(h.owner)
+}
+
+// OpenElsewhere reports whether other machines, also silent ones, may have a held file open.
+func (h *holdings) OpenElsewhere(ino honeyant.Ino) bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.shadow.Shared(ino)
 }
 
 // Settled reports whether a file is Private under session s, and the leader has all its records.
 func (h *holdings) Settled(s *session.Session, ino honeyant.Ino) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return h.shadow.Holds(ino) && !h.shadow.Shared(ino) && h.leasesValid(s) && h.journal.pending[ino] == 0
+	return h.shadow.Holds(ino) && !h.shadow.UsedElsewhere(ino) && h.leasesValid(s) && h.journal.pending[ino] == 0
 }
 
 // PrivateAttr is Private, but also returns the file's attributes.
@@ -80,13 +87,13 @@ func (h *holdings) PrivateAttr(ino honeyant.Ino) (honeyant.Attr, bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	a, held := h.attr(ino)
-	return a, held && !h.shadow.Shared(ino)
+	return a, held && !h.shadow.UsedElsewhere(ino)
 }
 
-// FlushShared calls Flush if the journal has changes to a file that other machines may have open.
+// FlushShared calls Flush if the journal has changes to a file that other machines use.
 func (h *holdings) FlushShared(ctx context.Context, ino honeyant.Ino) error {
 	h.mu.Lock()
-	needed := h.shadow.Shared(ino) && h.journal.pending[ino] > 0
+	needed := h.shadow.UsedElsewhere(ino) && h.journal.pending[ino] > 0
 	h.mu.Unlock()
 	if !needed {
 		return nil

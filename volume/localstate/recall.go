@@ -126,7 +126,7 @@ func (rt *returner) AfterLock(ino honeyant.Ino) {
 	s := rt.held.owner
 	granted, _ := rt.held.shadow.Turn(ino)
 	// The others may have closed the file by now; the next grant will tell.
-	stale := rt.held.shadow.Shared(ino) && rt.held.shadow.Holds(ino) && time.Since(granted) > rt.o.FlushInterval
+	stale := rt.held.shadow.UsedElsewhere(ino) && rt.held.shadow.Holds(ino) && time.Since(granted) > rt.o.FlushInterval
 	_, recalled := rt.turns.recalled[ino]
 	rt.mu.Unlock()
 	switch files := []meta.OpenFile{{Volume: rt.o.Volume, Ino: ino}}; {

@@ -402,8 +402,13 @@ func (tk *taker) crowded(op meta.Op) bool {
 	return slices.ContainsFunc(namedBy(op), func(n named) bool { return n.name != "" && time.Since(tk.used.at[n.ino].seen) < crowdedFor })
 }
 
-// TakePrivate requests a file's exclusive lease, and reports whether the file is private then. The
-// leader first recalls the leases that stand for opens, so it refuses if any other machine has one.
+// TakePrivate requests a file's exclusive lease, and reports whether no other machine can have the
+// file open then, not even a silent one. The leader first recalls the leases that stand for opens.
 func (tk *taker) TakePrivate(ctx context.Context, s *session.Session, ino honeyant.Ino) bool {
-	return tk.held.Private(ino) || s.Exclusive && tk.takeMissing(ctx, s, missingLease{ino: ino}) && tk.held.Private(ino)
+	alone := func() bool {
+		tk.mu.Lock()
+		defer tk.mu.Unlock()
+		return tk.held.leasesValid(s) && tk.held.shadow.Holds(ino) && !tk.held.shadow.Shared(ino)
+	}
+	return alone() || s.Exclusive && tk.takeMissing(ctx, s, missingLease{ino: ino}) && alone()
 }
