@@ -13,8 +13,8 @@ from machines import BIN, IP, STORAGE, Failed, Machines, sh
 
 
 def sqlite(mount: str, seconds: float, journal: str) -> float:
-    """Inserts one row a transaction."""
-    with closing(sqlite3.connect(f'{mount}/{journal}.db', isolation_level=None)) as db:
+    """Inserts one row a transaction, in a directory that no other machine has used."""
+    with closing(sqlite3.connect(f'{tempfile.mkdtemp(dir=mount)}/{journal}.db', isolation_level=None)) as db:
         try:
             db.executescript(f'pragma journal_mode={journal}; pragma synchronous=full; create table t(id integer primary key, text)')
             began, done = time.monotonic(), 0
