@@ -17,7 +17,8 @@ import (
 // waits until a range is the same in two scans, because a busy one would only be split again.
 type defragmenter struct {
 	packWriter
-	waiting map[fragmented]bool // found by the last scan, and not rewritten
+	seen    map[fragmented]bool // found by the last scan, and not rewritten
+	settled bool                // none of those can be rewritten until a file changes
 	changes uint64              // Options.Changes when that scan began
 	next    time.Time           // no scan before
 }
@@ -26,7 +27,7 @@ type defragmenter struct {
 type fragmented struct {
 	data   meta.DataID
 	offset uint64
-	chunks uint64 // sum of their counters
+	chunks uint64 // sum of the counters of its fragments' chunks
 }
 
 const (
@@ -42,20 +43,32 @@ func (d *defragmenter) step(ctx context.Context, p *worker.Pace) (bool, error) {
 		return false, nil
 	}
 	changes := d.s.o.Changes()
-	if d.waiting != nil && len(d.waiting) == 0 && changes == d.changes {
+	if d.settled && changes == d.changes {
 		return false, nil
 	}
-	waiting, scanning := map[fragmented]bool{}, time.Duration(0)
-	for scan := (&meta.FindFragments{Volume: d.s.o.Volume}); ; {
-		began := time.Now()
-		page, err := meta.Do(ctx, d.s.o.Meta, scan)
+	seen, settled, scanning := map[fragmented]bool{}, true, time.Duration(0)
+	for scan := (meta.FindFragments{Volume: d.s.o.Volume}); ; {
+		page, took, err := d.find(ctx, scan)
 		if err != nil {
 			return false, err
 		}
-		scanning += time.Since(began)
+		scanning += took
 		if len(page.Found) > 0 {
-			if state := stateOf(page); (!d.waiting[state] || !d.try(ctx, p, page)) && len(waiting) < defragKept {
-				waiting[state] = true
+			state, movable, rewritten := stateOf(page), true, false
+			if d.seen[state] {
+				again := scan
+				again.Movable = true
+				r, took, err := d.find(ctx, again)
+				if err != nil {
+					return false, err
+				}
+				movable = len(r.Found) > 0
+				if rewritten = movable && d.try(ctx, p, r); !rewritten {
+					scanning += took
+				}
+			}
+			if !rewritten && len(seen) < defragKept {
+				seen[state], settled = true, settled && !movable
 			}
 		}
 		if page.EOF {
@@ -66,14 +79,20 @@ func (d *defragmenter) step(ctx context.Context, p *worker.Pace) (bool, error) {
 			return false, err
 		}
 	}
-	d.waiting, d.changes, d.next = waiting, changes, time.Now().Add(defragShare*scanning)
+	d.seen, d.settled, d.changes, d.next = seen, settled, changes, time.Now().Add(defragShare*scanning)
 	return false, nil
+}
+
+func (d *defragmenter) find(ctx context.Context, op meta.FindFragments) (*meta.FragmentsReply, time.Duration, error) {
+	began := time.Now()
+	r, err := meta.Do(ctx, d.s.o.Meta, &op)
+	return r, time.Since(began), err
 }
 
 func stateOf(r *meta.FragmentsReply) fragmented {
 	state := fragmented{data: r.Found[0].Data, offset: r.Found[0].Offset}
-	for _, c := range r.Chunks {
-		state.chunks += c.ID.Counter()
+	for _, e := range r.Found {
+		state.chunks += e.Chunk.Counter()
 	}
 	return state
 }

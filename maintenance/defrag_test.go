@@ -136,9 +136,60 @@ func (d intercepted) Do(ctx context.Context, op meta.Op) (reply meta.Reply, err 
 	return d.Doer.Do(ctx, op)
 }
 
+// slowChunks makes a scan take time for each chunk that it looks up, and counts the scans.
+type slowChunks struct {
+	meta.Doer
+	scans *atomic.Int64
+}
+
+func (d slowChunks) Do(ctx context.Context, op meta.Op) (meta.Reply, error) {
+	reply, err := d.Doer.Do(ctx, op)
+	if r, ok := reply.(*meta.FragmentsReply); ok && err == nil {
+		d.scans.Add(1)
+		<-time.After(time.Duration(len(r.Chunks)) * 10 * time.Millisecond)
+	}
+	return reply, err
+}
+
+// The pause between scans grows with their cost. A busy file must not lengthen it.
+func TestDefragFollowsTheLastWriteSoon(t *testing.T) {
+	run(t, 3, func(r *rig) {
+		const pages = 250
+		c := fragmentedRig(r, 4, pages)
+		r.o.Meta = slowChunks{r.o.Meta, new(atomic.Int64)}
+		r.start()
+		for range 8 {
+			c.overwrite("db", c.rng.IntN(pages)*page, page)
+			<-time.After(25 * time.Second)
+		}
+		r.eventually("one extent", 3*time.Minute, func() bool { return c.extents("db") == 1 })
+		c.check()
+	})
+}
+
+func TestDefragRestsBesideSharedFragments(t *testing.T) {
+	run(t, 3, func(r *rig) {
+		c := fragmentedRig(r, 5, 40)
+		c.clone("db", "clone")
+		var changes atomic.Uint64
+		var scans atomic.Int64
+		r.o.Changes, r.o.Meta = changes.Load, slowChunks{r.o.Meta, &scans}
+		r.start()
+		<-time.After(5 * time.Minute)
+		before := scans.Load()
+		<-time.After(time.Hour)
+		if now := scans.Load(); before == 0 || now != before {
+			t.Errorf("%d scans in five minutes, and %d an hour later", before, now)
+		}
+		c.unlink("clone")
+		changes.Add(1)
+		r.eventually("one extent", 3*time.Minute, func() bool { return c.extents("db") == 1 })
+	})
+}
+
 // The leader dies at each step of a rewrite, before or after it. The next one finishes the work.
 func TestDefragCrash(t *testing.T) {
-	const steps = 8 // two scans, two writes, two checks, Repack, MergeExtents
+	const steps = 9 // two scans, the chunks, two writes, two checks, Repack, MergeExtents
 	for cut := 2; cut < 2*(steps+1); cut++ {
 		t.Run(fmt.Sprintf("step=%d,done=%t", cut/2, cut%2 == 0), func(t *testing.T) {
 			run(t, 3, func(r *rig) {
@@ -176,11 +227,11 @@ func TestDefragRace(t *testing.T) {
 			c, calls, done := fragmentedRig(r, seed, 60), 0, make(chan struct{})
 			r.o.Meta = intercepted{r.o.Meta, func(do func() error) error {
 				err := do()
-				if calls++; calls == 4 {
+				if calls++; calls == 5 {
 					close(done)
 				}
-				for range c.rng.IntN(3) { // after the second scan, and after Repack
-					if names := slices.Sorted(maps.Keys(c.files)); (calls == 2 || calls == 3) && len(names) > 0 {
+				for range c.rng.IntN(3) { // after the second scan, the chunks, and Repack
+					if names := slices.Sorted(maps.Keys(c.files)); calls >= 2 && calls <= 4 && len(names) > 0 {
 						c.changeOne(names[c.rng.IntN(len(names))], c.rng.Int())
 					}
 				}

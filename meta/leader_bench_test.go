@@ -136,3 +136,25 @@ func BenchmarkLeaderFindFragments(b *testing.B) {
 	}
 	b.ReportMetric(float64(b.N)*extents/b.Elapsed().Seconds(), "extents/s")
 }
+
+// A range of a database, in which each page has a chunk of its own.
+func BenchmarkLeaderFragmentedRange(b *testing.B) {
+	l, s := benchLeader(b)
+	const pages, page = 512, 4096
+	ino := mustDo(b, l.Direct(), create("file")).Attr.Ino
+	for i := range uint64(pages) {
+		id := honeyant.NewChunkID(1, s, 1+i)
+		mustDo(b, l.Direct(), &meta.Commit{Volume: 1, Ino: ino,
+			Chunks:  []honeyant.ChunkRef{{ID: id, Sum: honeyant.ChunkSum{Length: page}, Replicas: []honeyant.Replica{{Store: 1, Generation: 1}}}},
+			Extents: []honeyant.Extent{{Offset: i * page, Length: page, Chunk: id}}})
+	}
+	for _, movable := range []bool{false, true} {
+		b.Run(fmt.Sprint("movable=", movable), func(b *testing.B) {
+			for b.Loop() {
+				if r := mustDo(b, l.Direct(), &meta.FindFragments{Volume: 1, Movable: movable}); len(r.Found) != pages {
+					b.Fatalf("%d fragments", len(r.Found))
+				}
+			}
+		})
+	}
+}

@@ -15,6 +15,9 @@ type FindFragments struct {
 	Volume honeyant.VolumeID
 	From   DataID // with Offset, the position at which the scan starts
 	Offset uint64
+	// Movable adds the chunks, and leaves out the fragments that must stay. That costs far more
+	// than the scan.
+	Movable bool
 }
 
 // A range has the fragments that begin in one aligned window of a file. Its rewrite must remove
@@ -38,6 +41,7 @@ func (o *FindFragments) Fields(c *wire.Codec) {
 	wire.Uint(c, &o.Volume)
 	wire.Uint(c, &o.From)
 	wire.Uint(c, &o.Offset)
+	c.Bool(&o.Movable)
 }
 
 func (o *FindFragments) eval(tx *Tx) (Reply, error) {
@@ -66,10 +70,10 @@ func (o *FindFragments) eval(tx *Tx) (Reply, error) {
 		}
 		return true
 	})
-	if r.Worthwhile() && !tx.queued(o.Volume, first.Data) {
+	if o.Movable && r.Worthwhile() {
 		o.keepMovable(tx, r)
 	}
-	if len(r.Chunks) == 0 || !r.Worthwhile() {
+	if !r.Worthwhile() || tx.queued(o.Volume, first.Data) {
 		r.Found, r.Chunks = nil, nil
 	}
 	return r, cmp.Or(err, tx.err)
