@@ -17,10 +17,16 @@ import (
 // waits until a range is the same in two scans, because a busy one would only be split again.
 type defragmenter struct {
 	packWriter
-	seen    map[fragmented]bool // found by the last scan, and not rewritten
+	last    defragPass
+	changes uint64    // Options.Changes when that pass began
+	next    time.Time // no scan before
+}
+
+// defragPass is the result of one scan of all extents.
+type defragPass struct {
+	seen    map[fragmented]bool // found, and not rewritten
 	settled bool                // none of those can be rewritten until a file changes
-	changes uint64              // Options.Changes when that scan began
-	next    time.Time           // no scan before
+	took    time.Duration       // without the rewrites
 }
 
 // fragmented identifies the state of a range. A write into it adds a chunk.
@@ -43,33 +49,17 @@ func (d *defragmenter) step(ctx context.Context, p *worker.Pace) (bool, error) {
 		return false, nil
 	}
 	changes := d.s.o.Changes()
-	if d.settled && changes == d.changes {
+	if d.last.settled && changes == d.changes {
 		return false, nil
 	}
-	seen, settled, scanning := map[fragmented]bool{}, true, time.Duration(0)
+	pass := defragPass{seen: map[fragmented]bool{}, settled: true}
 	for scan := (meta.FindFragments{Volume: d.s.o.Volume}); ; {
 		page, took, err := d.find(ctx, scan)
+		if pass.took += took; err == nil && len(page.Found) > 0 {
+			err = d.visit(ctx, p, &pass, scan, stateOf(page))
+		}
 		if err != nil {
 			return false, err
-		}
-		scanning += took
-		if len(page.Found) > 0 {
-			state, movable, rewritten := stateOf(page), true, false
-			if d.seen[state] {
-				again := scan
-				again.Movable = true
-				r, took, err := d.find(ctx, again)
-				if err != nil {
-					return false, err
-				}
-				movable = len(r.Found) > 0
-				if rewritten = movable && d.try(ctx, p, r); !rewritten {
-					scanning += took
-				}
-			}
-			if !rewritten && len(seen) < defragKept {
-				seen[state], settled = true, settled && !movable
-			}
 		}
 		if page.EOF {
 			break
@@ -79,8 +69,29 @@ func (d *defragmenter) step(ctx context.Context, p *worker.Pace) (bool, error) {
 			return false, err
 		}
 	}
-	d.seen, d.settled, d.changes, d.next = seen, settled, changes, time.Now().Add(defragShare*scanning)
+	d.last, d.changes, d.next = pass, changes, time.Now().Add(defragShare*pass.took)
 	return false, nil
+}
+
+// visit rewrites the range that scan has found, if the last pass saw it in the same state.
+// Otherwise it notes the range for the next pass.
+func (d *defragmenter) visit(ctx context.Context, p *worker.Pace, pass *defragPass, scan meta.FindFragments, state fragmented) error {
+	movable := true
+	if d.last.seen[state] {
+		scan.Movable = true
+		r, took, err := d.find(ctx, scan)
+		if err != nil {
+			return err
+		}
+		if movable = len(r.Found) > 0; movable && d.try(ctx, p, r) {
+			return nil
+		}
+		pass.took += took
+	}
+	if len(pass.seen) < defragKept {
+		pass.seen[state], pass.settled = true, pass.settled && !movable
+	}
+	return nil
 }
 
 func (d *defragmenter) find(ctx context.Context, op meta.FindFragments) (*meta.FragmentsReply, time.Duration, error) {
