@@ -74,21 +74,23 @@ func (d *defragmenter) step(ctx context.Context, p *worker.Pace) (bool, error) {
 }
 
 // visit rewrites the range that scan has found, if the last pass saw it in the same state.
-// Otherwise it notes the range for the next pass.
+// Otherwise it notes the range for the next pass. Half of the notes are kept for ranges that are
+// known to be movable, so that those which snapshots share cannot crowd them out.
 func (d *defragmenter) visit(ctx context.Context, p *worker.Pace, pass *defragPass, scan meta.FindFragments, state fragmented) error {
+	calm, crowded, full := d.last.seen[state], len(pass.seen) >= defragKept/2, len(pass.seen) == defragKept
 	movable := true
-	if d.last.seen[state] {
+	if calm || crowded && !full {
 		scan.Movable = true
 		r, took, err := d.find(ctx, scan)
 		if err != nil {
 			return err
 		}
-		if movable = len(r.Found) > 0; movable && d.try(ctx, p, r) {
+		if movable = len(r.Found) > 0; movable && calm && d.try(ctx, p, r) {
 			return nil
 		}
 		pass.took += took
 	}
-	if len(pass.seen) < defragKept {
+	if !full && (movable || !crowded) {
 		pass.seen[state], pass.settled = true, pass.settled && !movable
 	}
 	return nil

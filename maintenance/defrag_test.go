@@ -187,6 +187,34 @@ func TestDefragRestsBesideSharedFragments(t *testing.T) {
 	})
 }
 
+// behindShared shows a scan so many ranges that cannot move, before those of the real files.
+type behindShared struct {
+	meta.Doer
+	ranges uint64
+}
+
+func (d behindShared) Do(ctx context.Context, op meta.Op) (meta.Reply, error) {
+	scan, ok := op.(*meta.FindFragments)
+	if !ok || scan.From != 0 || scan.Offset == d.ranges {
+		return d.Doer.Do(ctx, op)
+	}
+	r := &meta.FragmentsReply{}
+	if r.Offset = scan.Offset + 1; !scan.Movable {
+		r.Found = []meta.PlacedExtent{{Offset: scan.Offset, Length: page}}
+	}
+	return r, nil
+}
+
+func TestDefragPassesManySharedFragments(t *testing.T) {
+	run(t, 3, func(r *rig) {
+		c := fragmentedRig(r, 6, 40)
+		r.o.Meta = behindShared{r.o.Meta, 40_000} // more than the job remembers
+		r.start()
+		r.eventually("one extent", 5*time.Minute, func() bool { return c.extents("db") == 1 })
+		c.check()
+	})
+}
+
 // The leader dies at each step of a rewrite, before or after it. The next one finishes the work.
 func TestDefragCrash(t *testing.T) {
 	const steps = 9 // two scans, the chunks, two writes, two checks, Repack, MergeExtents
