@@ -46,7 +46,7 @@ PARTS = {
     'faults': Part(90, 'MooseFS GlusterFS SeaweedFS', f'{LAB} --tables faults {SHARED},seaweedfs', '--patience 3'),
     'programs': Part(60, '', f'{COSTS} programs', '--sources 50'),
     'databases': Part(70, 'PostgreSQL', f"{COSTS} postgres && HONEYANT_SETTING='lazy_mtime = true' {COSTS} postgres"),
-    'aged': Part(900, '', 'test/on-colony.sh python3 -B test/lab/aged.py', '--commits 2000 --mib 8'),
+    'aged': Part(1200, '', 'test/on-colony.sh python3 -B test/lab/aged.py', '--commits 2000 --mib 8'),
     'idle': Part(65, '', f'{COSTS} idle'),
     'gateway': Part(90, 'Caddy nginx HAProxy', 'python3 -B test/gateway/sidebyside.py --no-faults --seconds 1', '--rounds 1'),
     'doors': Part(90, 'versitygw rclone OpenSSH', 'test/on-colony.sh test/doors/speed.sh'),
