@@ -99,7 +99,7 @@ stored: ## store a directory with a released program, for the tests of all later
 	HONEYANT_STORED=$(STORED) $(TEST) -count=1 -v -timeout 15m -run MakeStored ./test/upgrade
 
 mounts: build ## the tests on real mounts that make test leaves out (needs root and /dev/fuse)
-	$(TEST) -count=1 -timeout 15m ./frontend/fuse/uring ./test/fuseceiling ./test/locks ./test/restore ./test/failover ./internal/testcolony
+	HONEYANT_BIN=$(abspath bin/honeyant) $(TEST) -count=1 -timeout 15m ./frontend/fuse/uring ./test/fuseceiling ./test/locks ./test/restore ./test/failover ./internal/testcolony
 	HONEYANT_BIN=$(abspath bin/honeyant) $(TEST) -count=1 -timeout 15m ./internal/csi
 	HONEYANT_BIN=$(abspath bin/honeyant) $(TEST) -count=1 -timeout 15m -run Mount -skip MountsOutliveKills ./node
 	HONEYANT_BIN=$(abspath bin/honeyant) $(TEST) -count=1 -timeout 15m ./test/inotify
