@@ -52,9 +52,10 @@ func status(c *clustertest.Cluster) (s admin.Status) {
 	return s
 }
 
+// whole reports whether the copies are counted, under the newest policies, and none is missing.
 func whole(c *clustertest.Cluster) bool {
 	s := status(c)
-	return s.Chunks.Total > 0 && s.Chunks.UnderReplicated == 0 && s.Chunks.Lost == 0 && s.Heal.Pending == 0
+	return s.Heal.Counted && s.Chunks.Total > 0 && s.Chunks.UnderReplicated == 0 && s.Chunks.Lost == 0 && s.Heal.Pending == 0
 }
 
 func usedOn(c *clustertest.Cluster, id honeyant.NodeID) (used int64) {
