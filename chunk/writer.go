@@ -99,6 +99,51 @@ func (w *Writer) WriteFrame(data []byte, crc uint32) error {
 		return err
 	}
 	defer w.store.wg.Done()
+	if err := w.verify(op, data, crc); err != nil {
+		return err
+	}
+	return w.take(data)
+}
+
+// RelayFrame is WriteFrame for a chunk that passes from store to store, so that only one of them
+// compresses it. The chunk must have exactly the announced length. data is the next frame, or its
+// compressed form if it is shorter. RelayFrame may compress data in place. It returns what to pass
+// on, even with an error.
+func (w *Writer) RelayFrame(data []byte, crc uint32) ([]byte, error) {
+	const op = "chunk.RelayFrame"
+	if err := w.admit(op, len(data)); err != nil {
+		return data, err
+	}
+	defer w.store.wg.Done()
+	spare := w.store.frames.get()
+	defer w.store.frames.put(spare)
+	size, stored := min(honeyant.FrameSize, w.most-w.length), data
+	if len(data) < int(size) {
+		stored = spare[:size]
+		if err := w.store.codecs.expand(stored, data); err != nil {
+			return data, w.stick(corrupt(op, w.rec.id.String(), "frame %d: %v", len(w.rec.crcs), err))
+		}
+	}
+	if err := w.verify(op, stored, crc); err != nil {
+		return data, err
+	}
+	if len(data) == int(size) && w.sample.due() {
+		data = data[:w.store.codecs.compress(data)]
+	}
+	if w.sample.on {
+		stored = data
+	}
+	if w.rec.flags&flagEncrypted != 0 {
+		w.store.options.Key.XOR(spare[:len(stored)], stored, w.rec.iv, int64(w.rec.stored))
+		stored = spare[:len(stored)]
+	}
+	w.length, w.inFrame = w.length+size, size
+	w.recordFrame(uint32(len(stored)))
+	return data, w.gather(stored)
+}
+
+// verify checks that data is the whole next frame.
+func (w *Writer) verify(op string, data []byte, crc uint32) error {
 	if w.inFrame != 0 || len(data) == 0 || len(data) > honeyant.FrameSize {
 		return w.stick(honeyant.E(op, honeyant.Invalid, w.rec.id.String(), fmt.Errorf("a frame of %d bytes at %d", len(data), w.length)))
 	}
@@ -106,7 +151,7 @@ func (w *Writer) WriteFrame(data []byte, crc uint32) error {
 	if w.frame != crc {
 		return w.stick(corrupt(op, w.rec.id.String(), "frame %d does not match its checksum", len(w.rec.crcs)))
 	}
-	return w.take(data)
+	return nil
 }
 
 // admit refuses what cannot be taken; after nil the caller owes a wg.Done.
@@ -167,6 +212,12 @@ func (w *Writer) endFrame() (err error) {
 		w.store.frames.put((*[honeyant.FrameSize]byte)(w.held[:honeyant.FrameSize]))
 		w.held = nil
 	}
+	w.recordFrame(stored)
+	return err
+}
+
+// recordFrame enters the frame being filled into the record, and begins the next.
+func (w *Writer) recordFrame(stored uint32) {
 	w.rec.stored += stored
 	if stored < w.inFrame {
 		w.rec.flags |= flagCompressed
@@ -178,7 +229,6 @@ func (w *Writer) endFrame() (err error) {
 	w.rec.crcs = append(w.rec.crcs, w.frame)
 	w.inFrame = 0
 	w.frame = frameSeed(w.rec.id, uint32(len(w.rec.crcs)))
-	return err
 }
 
 // gather moves bytes into the slab, and the slab to the file whenever it is full and more comes.

@@ -29,6 +29,8 @@ type colony struct {
 	nodes map[honeyant.NodeID]*node
 	inc   atomic.Uint32
 	down  atomic.Uint32 // the node that the map shows as down
+	level atomic.Uint32 // the format level
+	zstd  atomic.Bool   // stores compress
 
 	mu  sync.Mutex
 	bad []honeyant.Replica // told to the client's OnBad
@@ -108,7 +110,7 @@ func (c *colony) start(id honeyant.NodeID, network rpc.Network, d *disk.Memory) 
 		if n.disk == nil {
 			n.disk = disk.NewMemory(0)
 		}
-		s, err := chunk.Open(n.disk, chunk.Options{Capacity: 1 << 30})
+		s, err := chunk.Open(n.disk, chunk.Options{Capacity: 1 << 30, Compress: c.zstd.Load})
 		if err != nil {
 			c.t.Fatal(err)
 		}
@@ -150,7 +152,7 @@ func (c *colony) end() {
 
 // address overrides where nodes are; nil means in memory.
 func (c *colony) clusterMap() *honeyant.Map {
-	m := &honeyant.Map{Incarnation: c.inc.Load()}
+	m := &honeyant.Map{Incarnation: c.inc.Load(), FeatureLevel: c.level.Load()}
 	for _, id := range []honeyant.NodeID{1, 2, 3, 4, 9} {
 		m.Nodes = append(m.Nodes, honeyant.Node{ID: id, Address: addrOf(id), State: honeyant.NodeUp})
 		if id == honeyant.NodeID(c.down.Load()) {

@@ -12,6 +12,10 @@ import (
 // aheadFrames is how many frames a hop queues for the next hop, besides the one being sent.
 const aheadFrames = 1
 
+// compressedFramesLevel is the format level from which a hop forwards frames as it has compressed
+// them.
+const compressedFramesLevel = 3
+
 // put writes a chunk to a local store and forwards it along the chain. A failure of any one store
 // is reported in the reply and does not affect the others [P3]. An error from put ends the
 // connection.
@@ -77,6 +81,8 @@ func (s *Server) begin(ctx context.Context, r *request) (Writer, error) {
 // receive reads the frames, writes them to w and passes them to f. Errors of the local store go to
 // own.
 func (s *Server) receive(st *stream, r *request, w Writer, own *outcome, f *forwarding) error {
+	relay, _ := w.(relayer)
+	compressing := s.o.level() >= compressedFramesLevel
 	for n := uint32(0); ; n++ {
 		size := expectedFrame(n, r.length)
 		if size == 0 {
@@ -90,18 +96,26 @@ func (s *Server) receive(st *stream, r *request, w Writer, own *outcome, f *forw
 		if err != nil {
 			return err
 		}
-		if h.kind != msgData || h.arg != n || int(h.length) != size {
+		if h.kind != msgData || h.arg != n || int(h.length) > size || h.length == 0 {
 			return corrupt("message %d, frame %d of %d bytes; frame %d of %d bytes is due", h.kind, h.arg, h.length, n, size)
 		}
 		buf := framePool.Get().(*[honeyant.FrameSize]byte)
-		if own.err != nil {
-			err = st.frame(h, r.chunk, buf[:size])
+		data := buf[:h.length]
+		compressed := len(data) < size
+		if own.err != nil && !compressed {
+			err = st.frame(h, r.chunk, data)
 			st.hungry.Store(false)
-		} else if _, err = io.ReadFull(st.conn, buf[:size]); err == nil {
+		} else if _, err = io.ReadFull(st.conn, data); err == nil {
 			st.hungry.Store(false)
 			// If this disk hangs, the next hop waits for data. Do not report that as a slow link.
 			st.behind.Store(nil)
-			own.err = w.WriteFrame(buf[:size], h.crc) // verifies the CRC
+			switch {
+			case own.err != nil: // the next store verifies it
+			case relay != nil && (compressed || compressing):
+				data, own.err = relay.RelayFrame(data, h.crc)
+			default:
+				own.err = w.WriteFrame(data, h.crc) // verifies the CRC
+			}
 			st.behind.Store(f)
 			if errors.Is(own.err, honeyant.Corrupt) {
 				err = own.err // damaged in transit: do not forward it
@@ -111,7 +125,7 @@ func (s *Server) receive(st *stream, r *request, w Writer, own *outcome, f *forw
 			framePool.Put(buf)
 			return err
 		}
-		f.give(heldFrame{buf: buf, size: size, crc: h.crc})
+		f.give(heldFrame{buf: buf, size: len(data), crc: h.crc})
 	}
 }
 

@@ -37,6 +37,13 @@ type Writer interface {
 	Abort()
 }
 
+// relayer is a Writer that takes and yields compressed frames.
+type relayer interface {
+	RelayFrame(data []byte, crc uint32) ([]byte, error)
+}
+
+var _ relayer = (*chunk.Writer)(nil)
+
 // Local finds the stores of this process.
 type Local interface {
 	Store(id honeyant.StoreID) (ChunkStore, bool)
