@@ -33,11 +33,17 @@ func sizeOf(version int64) (int, io.Reader) {
 	return 8 + chance.IntN(most), source
 }
 
-// content is the file of a version: the version, then bytes that follow from it.
+// content is the file of a version: the version, then bytes that follow from it. Stores can
+// compress the second half of every other large file.
 func content(version int64) []byte {
 	size, source := sizeOf(version)
 	data := make([]byte, size)
 	source.Read(data)
+	if size > 64<<10 && size%2 == 0 {
+		for i := size / 2; i < size; i++ {
+			data[i] = data[i-1000]
+		}
+	}
 	binary.LittleEndian.PutUint64(data, uint64(version))
 	return data
 }
