@@ -113,6 +113,15 @@ func (d *Disk) Slow(each time.Duration) {
 	d.undo = append(d.undo, d.chunks.Inject(disk.Fault{Op: disk.OpSync, Delay: each}))
 }
 
+// SetSyncTime makes each sync take exactly so long, in the log and in the store, until Undo. Slow
+// adds to the time of a healthy store.
+func (d *Disk) SetSyncTime(each time.Duration) {
+	d.Slow(each - syncTime)
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.slow = each
+}
+
 // Undo takes all faults back.
 func (d *Disk) Undo() {
 	d.mu.Lock()

@@ -134,7 +134,7 @@ func TestEachSyncOfAJournalWaitsOnce(t *testing.T) {
 	withJournal(t, func(c *clustertest.Cluster, j *journaled) {
 		awaitTrash(c)
 		for _, h := range c.Hosts() {
-			h.Disk.Slow(sync - time.Millisecond)
+			h.Disk.SetSyncTime(sync)
 		}
 		j.warm()
 		began := time.Now()

@@ -150,7 +150,7 @@ func TestCommitsOnRentedMachines(t *testing.T) {
 	clustertest.Run(t, clustertest.Options{Nodes: 4, Tune: onlyMounts("n1", "n2", "n3")}, func(c *clustertest.Cluster) {
 		spreadOut(c, trip)
 		for _, h := range c.Hosts() {
-			h.Disk.Slow(sync - time.Millisecond) // a simulated store takes the rest anyway
+			h.Disk.SetSyncTime(sync)
 			c.World.Limit(h.ID, rate)
 		}
 		d := newDatabase(c, 4)
