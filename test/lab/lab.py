@@ -87,6 +87,7 @@ def speed(system, m, args):
     memory = []
 
     def measure(workload, cold):
+        m.rest()  # or this row would pay for the background work of the last one
         if cold:
             system.restart_client('n4')
             if not args.warm:

@@ -147,6 +147,15 @@ class Machines(Colony):
                 ticks, pages = ticks + int(fields[11]) + int(fields[12]), pages + int(fields[21])
         return ticks / os.sysconf('SC_CLK_TCK'), pages * os.sysconf('SC_PAGESIZE')
 
+    def rest(self, most: float = 10) -> None:
+        """Waits until all processes together have used under 5 % of a processor for 1.5 s."""
+        used: list[float] = []
+        for _ in range(int(2 * most)):
+            used.append(sum(self.usage(node)[0] for node in NODES))
+            if len(used) > 3 and used[-1] - used[-4] < 0.075:
+                return
+            time.sleep(0.5)
+
     def kill(self, node):
         self.order('kill', node)
 
