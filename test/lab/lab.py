@@ -32,6 +32,8 @@ LARGE = [
     ('visible', False, 'new file visible on another mount, median ms'),
     ('stale', False, 'old content read after a rewrite, %'),
 ]
+# multiples of the time limit; tar must reach its end, because its files differ in size
+LONGER = {'write': 2, 'untar': 60}
 # rows of ../sharing
 SHARING = {
     'unlink alone': 'remove files that only this machine has seen',
@@ -94,7 +96,7 @@ def speed(system, m, args):
                 sh(['sync', '-f', *map(m.disk, NODES)])
                 drop_caches()
             sh(['stat', '-f', m.mount_point('n4')])
-        result = load(m, args, workload, args.seconds * (2 if workload == 'write' else 1))
+        result = load(m, args, workload, args.seconds * LONGER.get(workload, 1))
         memory.append(sum(m.usage(node)[1] for node in NODES))
         return figure(result)
     for workload, cold, row in SMALL + (LARGE if system.shared else []):
@@ -231,7 +233,7 @@ def main():
     p.add_argument('--passes', type=int, default=1, help='print the medians of so many passes; faults have one')
     p.add_argument('--files', type=int, default=5000, help='small files per row; a fifth of it for sharing')
     p.add_argument('--mib', type=int, default=1024, help='size of the large file')
-    p.add_argument('--seconds', type=float, default=3, help='time per row; twice this for the large write, a third for sharing')
+    p.add_argument('--seconds', type=float, default=3, help='time per row; twice this for the large write, 60 times for tar, a third for sharing')
     p.add_argument('--patience', type=float, default=15, help='seconds beyond that until a row counts as stuck')
     p.add_argument('--warm', action='store_true', help="leave this machine's page cache alone, to try the driver")
     p.add_argument('--child', help=argparse.SUPPRESS)
