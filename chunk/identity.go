@@ -141,7 +141,7 @@ func (s *Store) RaiseIncarnation(n uint32) error {
 }
 
 // Key names this store forever: 32 hexadecimal digits made at its creation.
-func (s *Store) Key() string { return hex.EncodeToString(s.ident.key[:]) }
+func (s *Store) Key() string { return hex.EncodeToString(s.key[:]) }
 
 // changeIdentity writes the identity as change leaves it, one change after another.
 func (s *Store) changeIdentity(op string, change func(*identity) (bool, error)) error {

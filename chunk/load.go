@@ -33,6 +33,7 @@ func (s *Store) load() error {
 	if s.ident, err = readIdentity(s.fs, len(numbers)); err != nil {
 		return err
 	}
+	s.key = s.ident.key
 	if err := s.checkKey(); err != nil {
 		return err
 	}
@@ -86,7 +87,7 @@ func (s *Store) loadSegment(number uint64, hasSidecar bool, doubles map[honeyant
 		hint, good = s.readSidecar(number)
 		if good && !ok {
 			s.log.Error("segment header is bad, its sidecar has the salt", "segment", name)
-			header, ok = segmentHeader{key: s.ident.key, number: number, salt: hint.salt}, true
+			header, ok = segmentHeader{key: s.key, number: number, salt: hint.salt}, true
 		}
 		hasSidecar = good && hint.salt == header.salt
 	}
@@ -98,7 +99,7 @@ func (s *Store) loadSegment(number uint64, hasSidecar bool, doubles map[honeyant
 			return err
 		}
 		return s.fs.Remove(name)
-	case !ok || header.key != s.ident.key || header.number != number:
+	case !ok || header.key != s.key || header.number != number:
 		s.log.Error("file is no segment of this store: left alone", "segment", name, "bytes", size)
 		s.used += size
 		return f.Close()

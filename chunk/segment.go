@@ -87,7 +87,7 @@ func (s *Store) newSegment(number, salt uint64, file disk.File) *segment {
 func (s *Store) createSegment(number uint64, sectors uint32, fill bool) (seg *segment, blame bool, err error) {
 	var salt [8]byte
 	_, _ = rand.Read(salt[:]) // never fails
-	h := segmentHeader{key: s.ident.key, number: number, salt: binary.BigEndian.Uint64(salt[:])}
+	h := segmentHeader{key: s.key, number: number, salt: binary.BigEndian.Uint64(salt[:])}
 	name := segmentName(number)
 	f, err := s.fs.Create(name)
 	if err != nil {

@@ -105,6 +105,8 @@ type Store struct {
 	copying     bool        // see copying.go
 	unballasted atomic.Bool // the room for dead marks was needed
 
+	key [16]byte // of ident, for readers without mu
+
 	// mu guards the rest and what segment.go says.
 	mu       sync.RWMutex
 	ident    identity // its key never changes
