@@ -104,13 +104,18 @@ func (ev *evictor) idle(s *session.Session) []honeyant.Ino {
 		return nil
 	}
 	old := ev.held.shadow.ByUse()
-	return slices.DeleteFunc(old[:len(old)/2], func(ino honeyant.Ino) bool { return ev.journal.pending[ino] > 0 || ev.o.Files.InUse(ino) })
+	return slices.DeleteFunc(old[:len(old)/2], ev.needed)
+}
+
+// needed reports whether an inode must stay held. mu is held.
+func (ev *evictor) needed(ino honeyant.Ino) bool {
+	return ev.journal.needs(ino) || ev.o.Files.InUse(ino)
 }
 
 // evictIdle drops those inodes that nobody uses, and returns them. mu is held.
 func (ev *evictor) evictIdle(s *session.Session, inos []honeyant.Ino) (gone []honeyant.Ino) {
 	for _, ino := range inos {
-		if ev.held.owner == s && ev.journal.pending[ino] == 0 && !ev.o.Files.InUse(ino) {
+		if ev.held.owner == s && !ev.needed(ino) {
 			ev.held.shadow.Drop(ino)
 			delete(ev.held.base, ino)
 			ev.held.returning[ino]++

@@ -216,3 +216,33 @@ func TestRemovalOrderFollowsTheProgram(t *testing.T) {
 		}
 	})
 }
+
+// The leader checks the ancestors of a moved directory, so the record needs their leases too.
+func TestEvictorSparesWhatARecordHasRead(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := newMachine(t)
+		m.create("file")
+		a := m.mkdir(root, "a")
+		b := m.mkdir(m.mkdir(a, "between"), "b")
+		from := m.mkdir(root, "from")
+		m.mkdir(from, "moved")
+		var files []honeyant.Ino
+		for n := range 40 {
+			files = append(files, m.create(fmt.Sprint(n)))
+		}
+		m.flushNow()
+		m.apply(&meta.Rename{Volume: honeyant.MainVolume, OldParent: from, OldName: "moved", NewParent: b, NewName: "moved"})
+		for _, ino := range files {
+			m.apply(&meta.GetAttr{Volume: honeyant.MainVolume, Ino: ino})
+		}
+		m.o.Memory = m.Stats().Memory / 2
+		m.evictor.evict(m.s)
+		if m.Holds(files[0]) {
+			t.Error("nothing was evicted")
+		}
+		m.flushNow()
+		if _, err := m.other.Do(t.Context(), lookup(b, "moved")); err != nil || len(m.fake.losses) > 0 {
+			t.Errorf("the rename is lost: %v, %v", err, m.fake.losses)
+		}
+	})
+}

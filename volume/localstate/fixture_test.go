@@ -108,6 +108,22 @@ func (m *machine) create(name string) honeyant.Ino {
 	return r.(*meta.EntryReply).Attr.Ino
 }
 
+// apply runs an operation under the leases that are held.
+func (m *machine) apply(op meta.Op) meta.Reply {
+	m.t.Helper()
+	r, done, err := m.applier.Apply(m.t.Context(), m.s, op)
+	if !done || err != nil {
+		m.t.Fatalf("%v: done %v, error %v", op.Code(), done, err)
+	}
+	return r
+}
+
+func (m *machine) mkdir(parent honeyant.Ino, name string) honeyant.Ino {
+	m.t.Helper()
+	op := &meta.Make{Volume: honeyant.MainVolume, Parent: parent, Name: name, Mode: honeyant.ModeDir | 0o755}
+	return m.apply(op).(*meta.EntryReply).Attr.Ino
+}
+
 // flushNow is one round of flusher.Run.
 func (m *machine) flushNow() {
 	m.StartFlush()

@@ -24,6 +24,7 @@ type journal struct {
 	mu      *spin.Mutex          // the State's lock; guards what follows
 	records []*record            // in order
 	pending map[honeyant.Ino]int // number of records that change each inode
+	reads   map[honeyant.Ino]int // number of records that only read each inode
 	bytes   int64                // approximate size of the records
 	sent    int                  // number of records in the Flush in flight
 	// Number of records that an earlier process had in flight; sent first.
@@ -57,7 +58,7 @@ func newJournal(o *Options, mu *spin.Mutex) *journal {
 // clear discards all records and wakes their waiters.
 func (j *journal) clear() {
 	j.records, j.pending, j.bytes, j.sent, j.resend = nil, map[honeyant.Ino]int{}, 0, 0, 0
-	j.awaited = nil
+	j.reads, j.awaited = map[honeyant.Ino]int{}, nil
 	j.notes.clear()
 	j.setOldest(time.Time{})
 	j.done = j.made
@@ -103,16 +104,10 @@ const (
 
 // begin returns the record for a change, or nil if it changed nothing. The caller must push it.
 func (j *journal) begin(s *session.Session, l meta.Local, touched []meta.Touched) *record {
-	changed := false
-	for _, t := range touched {
-		if t.Changed {
-			changed = true
-			j.pending[t.Ino]++
-		}
-	}
-	if !changed {
+	if !slices.ContainsFunc(touched, func(t meta.Touched) bool { return t.Changed }) {
 		return nil
 	}
+	j.count(touched, 1)
 	j.made++
 	r := &record{
 		rec: meta.JournalRecord{Now: l.Now, Ino: l.Ino, Op: l.Op}, seq: j.made, at: time.Now(), bytes: recordCost, touched: touched,
@@ -140,6 +135,23 @@ func (j *journal) begin(s *session.Session, l meta.Local, touched []meta.Touched
 	}
 	return r
 }
+
+// count adds n records to the counts of the inodes that they touch.
+func (j *journal) count(touched []meta.Touched, n int) {
+	for _, t := range touched {
+		counts := j.reads
+		if t.Changed {
+			counts = j.pending
+		}
+		if counts[t.Ino] += n; counts[t.Ino] <= 0 {
+			delete(counts, t.Ino)
+		}
+	}
+}
+
+// needs reports whether the leader would refuse a record without the inode's lease. That includes
+// inodes that it only reads, such as the ancestors of a moved directory.
+func (j *journal) needs(ino honeyant.Ino) bool { return j.pending[ino] > 0 || j.reads[ino] > 0 }
 
 // push appends the record that begin returned, and wakes the flusher if its timing changes.
 func (j *journal) push(r *record) {
@@ -269,13 +281,7 @@ func (j *journal) settle(s *session.Session, r *record) {
 	for _, id := range r.chunks {
 		s.Settle(id)
 	}
-	for _, t := range r.touched {
-		if t.Changed {
-			if j.pending[t.Ino]--; j.pending[t.Ino] <= 0 {
-				delete(j.pending, t.Ino)
-			}
-		}
-	}
+	j.count(r.touched, -1)
 	j.bytes -= r.bytes
 	j.notes.settle(r)
 }

@@ -140,10 +140,8 @@ func (st *State) resume(s *session.Session, l *handover.Journal, records []*reco
 	st.holdings.base, j.made, j.done = l.Base, l.Done, l.Done
 	var inos []honeyant.Ino
 	for _, r := range records {
+		j.count(r.touched, 1)
 		for _, t := range r.touched {
-			if t.Changed {
-				j.pending[t.Ino]++
-			}
 			j.notes.rests[t.Ino]++
 			inos = append(inos, t.Ino)
 		}

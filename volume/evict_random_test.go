@@ -1,0 +1,146 @@
+package volume_test
+
+import (
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/volume"
+	"github.com/honeyant/honeyant/volume/volumetest"
+)
+
+// A machine that keeps evicting what it holds loses none of its changes, whatever they are.
+func TestEvictionLosesNoChange(t *testing.T) {
+	seeds := uint64(200)
+	if testing.Short() {
+		seeds = 4
+	}
+	for seed := range seeds {
+		synctest.Test(t, func(t *testing.T) {
+			c := volumetest.NewCluster(t, 2, 1<<30)
+			v, _ := c.OpenLeased(t, func(o *volume.Options) {
+				o.JournalMemory, o.FlushInterval = 100_000<<(seed%2), 100*time.Millisecond
+			})
+			c.SlowCommits(40 * time.Millisecond)
+			top := &treeNode{ino: mkdir(t, v, honeyant.RootIno, "top"), children: map[string]*treeNode{}}
+			g := &treeChurn{t: t, v: v, r: rand.New(rand.NewPCG(seed, 0)), dirs: []*treeNode{top}}
+			for n := range 3000 {
+				g.step(n)
+				time.Sleep(100 * time.Microsecond)
+			}
+			if err := v.Sync(bg); err != nil {
+				t.Error(err)
+			}
+			if s := v.Stats().Journal; s.Lost > 0 || s.Held > (len(g.dirs)+len(g.files))/2 {
+				t.Fatalf("%d changes are lost, %d inodes are held", s.Lost, s.Held)
+			}
+			other, _ := c.OpenLeased(t, nil)
+			top.check(t, other)
+		})
+		if t.Failed() {
+			t.Fatalf("seed %d", seed)
+		}
+	}
+}
+
+// treeNode is the model of a name.
+type treeNode struct {
+	parent   *treeNode
+	name     string
+	ino      honeyant.Ino
+	data     []byte
+	children map[string]*treeNode // nil for a file
+}
+
+func (n *treeNode) moveTo(dir *treeNode, name string) *treeNode {
+	if n.parent != nil {
+		delete(n.parent.children, n.name)
+	}
+	n.parent, n.name, dir.children[name] = dir, name, n
+	return n
+}
+
+func (n *treeNode) within(dir *treeNode) bool { return n != nil && (n == dir || n.parent.within(dir)) }
+
+func (n *treeNode) check(t *testing.T, v *volume.Volume) {
+	var got []string
+	for _, entry := range names(t, v, n.ino) {
+		got = append(got, first(entry))
+	}
+	if slices.Sort(got); !slices.Equal(got, slices.Sorted(maps.Keys(n.children))) {
+		t.Fatalf("%s has %v, want %v", n.name, got, slices.Sorted(maps.Keys(n.children)))
+	}
+	for name, child := range n.children {
+		if child.children != nil {
+			child.check(t, v)
+		} else {
+			sees(t, v, n.ino, name, child.data)
+		}
+	}
+}
+
+// treeChurn makes random changes that must succeed.
+type treeChurn struct {
+	t           *testing.T
+	v           *volume.Volume
+	r           *rand.Rand
+	dirs, files []*treeNode
+}
+
+// pick returns the index of a node. Most are recent, so that the changes stay local.
+func (g *treeChurn) pick(of []*treeNode) int {
+	if g.r.IntN(500) == 0 {
+		return g.r.IntN(len(of))
+	}
+	return len(of) - 1 - g.r.IntN(min(len(of), 6))
+}
+
+func (g *treeChurn) step(n int) {
+	t, v, name, dir := g.t, g.v, fmt.Sprint("n", n), g.dirs[g.pick(g.dirs)]
+	var err error
+	switch kind := g.r.IntN(100); {
+	case kind < 5:
+		if g.r.IntN(4) == 0 { // a new branch keeps the tree shallow
+			dir = g.dirs[0]
+		}
+		made := &treeNode{ino: mkdir(t, v, dir.ino, name), children: map[string]*treeNode{}}
+		g.dirs = append(g.dirs, made.moveTo(dir, name))
+	case kind < 8:
+		if moved := g.dirs[g.pick(g.dirs)]; !dir.within(moved) {
+			err = g.rename(moved, dir, name)
+		}
+	case kind < 75 || len(g.files) == 0:
+		data := pattern(g.r.IntN(1<<g.r.IntN(14)), n)
+		made := &treeNode{ino: save(t, v, dir.ino, name, data), data: data}
+		g.files = append(g.files, made.moveTo(dir, name))
+	case kind < 83:
+		err = g.rename(g.files[g.pick(g.files)], dir, name)
+	case kind < 88:
+		file := g.files[g.pick(g.files)]
+		_, err = v.Link(bg, file.ino, dir.ino, name)
+		g.files = append(g.files, (&treeNode{ino: file.ino, data: file.data}).moveTo(dir, name))
+	case kind < 93:
+		_, err = v.SetAttr(bg, &meta.SetAttr{Ino: g.files[g.pick(g.files)].ino, Valid: meta.SetMode, Mode: 0o600})
+	default:
+		i := g.pick(g.files)
+		file := g.files[i]
+		err = v.Unlink(bg, file.parent.ino, file.name)
+		delete(file.parent.children, file.name)
+		g.files = slices.Delete(g.files, i, i+1)
+	}
+	if err != nil {
+		t.Fatalf("step %d: %v", n, err)
+	}
+}
+
+func (g *treeChurn) rename(n, to *treeNode, name string) error {
+	op := &meta.Rename{OldParent: n.parent.ino, OldName: n.name, NewParent: to.ino, NewName: name}
+	n.moveTo(to, name)
+	return g.v.Rename(bg, op)
+}
