@@ -15,6 +15,7 @@ func (wr *writer) flush(ctx context.Context, in *inode) error {
 	w := wr.startWriteback(in)
 	in.mu.Unlock()
 	if w != nil {
+		wr.packer.hurry(in)
 		select {
 		case <-w.done:
 		case <-ctx.Done():

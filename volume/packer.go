@@ -80,6 +80,33 @@ func (p *packer) add(w *writeback) bool {
 	return false
 }
 
+// hurry takes the inode's writebacks out of the queue if more than a pack is ahead of them. A
+// program that waits for one file then does not wait for another program's thousands.
+func (p *packer) hurry(in *inode) {
+	var behind []*writeback
+	var ahead int64
+	p.mu.Lock()
+	p.waiting = slices.DeleteFunc(p.waiting, func(w *writeback) bool {
+		if w.in == in && ahead > int64(p.uploader.packMax) {
+			behind = append(behind, w)
+			return true
+		}
+		ahead += w.bytes
+		return false
+	})
+	p.mu.Unlock()
+	for _, w := range behind {
+		p.runAlone(w)
+	}
+}
+
+// runAlone uploads and commits a writeback without a pack.
+func (p *packer) runAlone(w *writeback) {
+	if !p.bg.start(func() { p.uploader.run(w) }) {
+		p.uploader.run(w)
+	}
+}
+
 // work processes writebacks until the queue is empty.
 func (p *packer) work() {
 	worker.GrowStack()
@@ -132,9 +159,7 @@ func (p *packer) process(batch []*writeback, alone bool) {
 		case time.Since(w.began) > p.o.Deadline: // it timed out in the queue
 			w.uploadDone(ctx, session.ErrDeadline)
 		case !p.state.TakesCommits(w.in.ino):
-			if !p.bg.start(func() { p.uploader.run(w) }) {
-				p.uploader.run(w)
-			}
+			p.runAlone(w)
 		case w.inline() && (w.bytes < minPacked || alone && p.flusher.quiet() || p.admission.shortOfRoom(ctx, w.in)):
 			w.putInline()
 			w.uploadDone(ctx, nil)

@@ -77,6 +77,38 @@ func TestManySmallFilesTravelTogether(t *testing.T) {
 	})
 }
 
+// A sync does not wait for the packs of other files that are queued before it.
+func TestSyncPassesQueuedPacks(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, a, b, d := settled(t)
+		const storeTime, files = 100 * time.Millisecond, 120
+		slow := func(context.Context, honeyant.ChunkID, int) error { time.Sleep(storeTime); return nil }
+		c.Chunks.BeforeWrite.Store(&slow)
+		for n := range files {
+			save(t, a, d, fmt.Sprint("f", n), pattern(64<<10, n))
+		}
+		for a.Stats().DirtyBytes > 0 {
+			time.Sleep(time.Millisecond)
+		}
+		_, f, err := a.Create(bg, volume.NewNode{Parent: d, Name: "urgent", Mode: 0o644}, volume.OpenFlags{Write: true}, false)
+		if err != nil {
+			t.Fatal(err)
+		}
+		write(t, f, pattern(8<<10, 1), 0)
+		began := time.Now()
+		if err := errors.Join(f.Fsync(bg, false), f.Release(bg, 0)); err != nil {
+			t.Fatal(err)
+		}
+		if took, left := time.Since(began), a.Stats().FlyingBytes; took != storeTime || left == 0 {
+			t.Errorf("the sync took %v, and %d bytes of other files are left", took, left)
+		}
+		sees(t, b, d, "urgent", pattern(8<<10, 1))
+		for n := range files {
+			sees(t, b, d, fmt.Sprint("f", n), pattern(64<<10, n))
+		}
+	})
+}
+
 // Closing a file that nobody else can see does not wait for bytes that happen to be on their way.
 func TestCloseDoesNotWaitForAFlight(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

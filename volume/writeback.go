@@ -34,6 +34,7 @@ type writer struct {
 	flusher   *flusher
 	placer    *placer
 	uploader  *uploader
+	packer    *packer
 	committer committer
 	logs      *syncLogs
 
@@ -54,11 +55,11 @@ func newWriter(bg *background, t *inodeTable, ad *admission, cache *readcache.Ca
 	wr.placer = &placer{o: o, policies: ad.policies, pool: wr.pool}
 	wr.uploader = newUploader(o, bg, t.link, wr.placer)
 	wr.logs = &syncLogs{o: o, bg: bg, link: t.link, state: t.state, placer: wr.placer, commit: wr.commitAll, kept: map[*inode]*keeper{}}
-	p := &packer{
+	wr.packer = &packer{
 		o: o, bg: bg, link: t.link, state: t.state, policies: ad.policies, admission: ad,
 		placer: wr.placer, uploader: wr.uploader, flusher: wr.flusher, cache: cache,
 	}
-	t.steps = writebackSteps{upload: p.dispatch, commit: wr.commitBatch, lose: wr.lose, release: wr.release, start: bg.start}
+	t.steps = writebackSteps{upload: wr.packer.dispatch, commit: wr.commitBatch, lose: wr.lose, release: wr.release, start: bg.start}
 	return wr
 }
 
