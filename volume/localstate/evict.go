@@ -6,6 +6,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/spin"
+	"github.com/honeyant/honeyant/internal/turn"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/volume/session"
 )
@@ -33,15 +34,31 @@ type evictor struct {
 	cache    *cache
 	watchers *watchers
 	returner *returner
+	running  turn.Turn // of the eviction in the background
+}
+
+// over reports whether the held state exceeds a multiple of its limits.
+func (ev *evictor) over(s *session.Session, times int) bool {
+	ev.mu.Lock()
+	defer ev.mu.Unlock()
+	return ev.held.owner == s && (ev.held.shadow.Bytes() > int64(times)*ev.o.Memory || ev.held.shadow.Len() > times*maxHeld)
+}
+
+// start evicts in the background. Dropping thousands of inodes takes about 0.1 s, and each fsync
+// would wait for that. It blocks only if the programs have outrun the previous eviction.
+func (ev *evictor) start(s *session.Session) {
+	if !ev.over(s, 1) || len(ev.running) > 0 && !ev.over(s, 2) || ev.running.Take(ev.o.Context) != nil {
+		return
+	}
+	if !ev.o.Start(func() { defer ev.running.Give(); ev.evict(s) }) {
+		ev.running.Give()
+	}
 }
 
 // evict drops the least recently used state if too much is held. It drops extents first, since they
 // can be fetched again. Then it drops whole inodes and returns their leases.
 func (ev *evictor) evict(s *session.Session) {
-	ev.mu.Lock()
-	much := ev.held.owner == s && (ev.held.shadow.Bytes() > ev.o.Memory || ev.held.shadow.Len() > maxHeld)
-	ev.mu.Unlock()
-	if !much {
+	if !ev.over(s, 1) {
 		return
 	}
 	ev.evictExtents(s)

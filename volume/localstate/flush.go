@@ -141,7 +141,7 @@ func (fl *flusher) acknowledge(s *session.Session, batch []*record, reply *meta.
 		fl.returner.startReturn(s, fl.inodesOf(lost))
 	}
 	fl.returner.returnLeasesAsync(s, deleted, func() { fl.cache.leasesReturned(deleted) })
-	fl.evictor.evict(s)
+	fl.evictor.start(s)
 }
 
 // takeOffDecided removes a batch from the journal. If it finds lost records that have not been

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"math/rand/v2"
 	"slices"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -47,6 +48,43 @@ func TestEvictionLosesNoChange(t *testing.T) {
 			t.Fatalf("seed %d", seed)
 		}
 	}
+}
+
+// A sync does not wait for an eviction. Changes do once they outrun it, so memory stays bounded.
+func TestSyncPassesAnEviction(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const memory, returnTime = 1 << 20, 3 * time.Second
+		c := volumetest.NewCluster(t, 2, 1<<30)
+		v, s := c.OpenLeased(t, func(o *volume.Options) { o.JournalMemory = memory })
+		var returning atomic.Bool
+		slow := func([]meta.OpenFile) { returning.Store(true); time.Sleep(returnTime) }
+		s.Returning.Store(&slow)
+		made := 0
+		fill := func() {
+			made++
+			dir := mkdir(t, v, honeyant.RootIno, fmt.Sprint("d", made))
+			for n := range 100 {
+				save(t, v, dir, fmt.Sprint("f", n), nil)
+			}
+			if err := v.Sync(bg); err != nil {
+				t.Fatal(err)
+			}
+			synctest.Wait()
+		}
+		for !returning.Load() {
+			fill()
+		}
+		began := time.Now()
+		if fill(); time.Since(began) > 0 {
+			t.Errorf("changes and their sync waited for %v", time.Since(began))
+		}
+		for range 200 {
+			if fill(); v.Stats().Journal.Memory > 3*memory {
+				t.Fatalf("%d bytes are held", v.Stats().Journal.Memory)
+			}
+		}
+		s.Returning.Store(nil)
+	})
 }
 
 // treeNode is the model of a name.
