@@ -35,11 +35,12 @@ type journal struct {
 	inherited bool            // the records come from an earlier process; none was sent yet
 	revoked   []meta.OpenFile // leases that they need but that were lost meanwhile
 
-	made     uint64        // seq of the newest record
-	named    uint64        // seq of the newest record that is no Commit
-	done     uint64        // all records up to this seq are acknowledged or lost
-	wanted   uint64        // a caller waits for the records up to this seq
-	progress chan struct{} // closed when done grows; nil if nobody waits
+	made       uint64        // seq of the newest record
+	named      uint64        // seq of the newest record that is no Commit
+	done       uint64        // all records up to this seq are acknowledged or lost
+	wanted     uint64        // a caller waits for the records up to this seq
+	shortUntil time.Time     // until then, shortJournal records are due
+	progress   chan struct{} // closed when done grows; nil if nobody waits
 
 	oldest  time.Time        // the earliest at of any record; zero if there is none
 	backlog *backlog.Backlog // holds item, which has the age of oldest
@@ -98,6 +99,10 @@ const (
 	maxRecordBytes = 4 << 20   // changes wait while the records exceed this size
 	minFlushBytes  = 512 << 10 // lower bound of journal.flushFrom
 	recordCost     = 160       // fixed cost of a record in bytes
+	// A caller that waits behind bulk work will probably wait again. So for shortFor, the journal
+	// is flushed at shortJournal records. Always doing so would make tar a sixth slower.
+	shortJournal = 128
+	shortFor     = 250 * time.Millisecond
 	// MostLate is the backlog, in flush intervals, beyond which new changes and writes must wait.
 	MostLate = 2
 )
@@ -161,15 +166,20 @@ func (j *journal) push(r *record) {
 	if older {
 		j.setOldest(r.at)
 	}
-	if older || j.bytes >= j.flushFrom {
+	if older || j.full() {
 		j.wakeFlusher()
 	}
+}
+
+// full reports whether there are enough records for a flush.
+func (j *journal) full() bool {
+	return j.bytes >= j.flushFrom || len(j.records) >= shortJournal && time.Now().Before(j.shortUntil)
 }
 
 // nextBatch returns the records for the next Flush, or how long to wait until they are due. The
 // journal must not be empty.
 func (j *journal) nextBatch() (batch []*record, wait time.Duration) {
-	if age, limit := time.Since(j.oldest), maxRecordAge(j.interval); j.wanted <= j.done && j.bytes < j.flushFrom && age < limit {
+	if age, limit := time.Since(j.oldest), maxRecordAge(j.interval); j.wanted <= j.done && !j.full() && age < limit {
 		return nil, limit - age
 	}
 	// Resend exactly the batch that an earlier process sent, under the same sequence number.
@@ -239,6 +249,9 @@ func (j *journal) FlushNames(ctx context.Context) error {
 func (j *journal) flushUpTo(ctx context.Context, seq uint64) error {
 	j.mu.Lock()
 	want := min(j.wantAll(), seq)
+	if len(j.records) > shortJournal/8 {
+		j.shortUntil = time.Now().Add(shortFor)
+	}
 	for j.done < want {
 		moved := j.whenChanged(true)
 		j.mu.Unlock()

@@ -80,6 +80,34 @@ func TestJournal(t *testing.T) {
 			t.Errorf("pending %v, %d bytes", j.pending, j.bytes)
 		}
 	})
+	inFakeTime(t, "stays short while callers wait behind bulk work", func(t *testing.T) {
+		j := testJournal(t)
+		due := func() bool {
+			for range shortJournal {
+				j.chmod(7)
+			}
+			batch, _ := j.nextBatch()
+			return batch != nil
+		}
+		wait := func() {
+			go func() { _ = j.Flush(t.Context()) }()
+			synctest.Wait()
+			j.mu.Lock()
+			j.takeOff(len(j.records))
+			j.mu.Unlock()
+		}
+		j.chmod(7)
+		if wait(); due() {
+			t.Error("due after a wait for one record")
+		}
+		if wait(); !due() {
+			t.Error("not due after a wait behind many records")
+		}
+		wait()
+		if time.Sleep(shortFor); due() {
+			t.Error("due although nobody waits any more")
+		}
+	})
 	inFakeTime(t, "loses what depends on a refused record", func(t *testing.T) {
 		j := testJournal(t)
 		refused := j.chmod(7)
