@@ -31,9 +31,10 @@ LARGE = [
     ('randwrite', False, 'random 4 KiB writes, fsync every 32, /s'),
     ('visible', False, 'new file visible on another mount, median ms'),
     ('stale', False, 'old content read after a rewrite, %'),
+    ('beside', False, 'new file of 8 KiB and fsync beside `tar x`, 90th percentile ms'),
 ]
 # multiples of the time limit; tar must reach its end, because its files differ in size
-LONGER = {'write': 2, 'untar': 60}
+LONGER = {'write': 2, 'untar': 60, 'beside': 2}
 # rows of ../sharing
 SHARING = {
     'unlink alone': 'remove files that only this machine has seen',

@@ -49,7 +49,8 @@ var workloads = map[string]func() float64{
 	"stat":      func() float64 { return walk(func(path string) { must(os.Lstat(path)) }) },
 	"read":      func() float64 { return walk(func(path string) { same(get(path, page), noise[:page]) }) },
 	"remove":    func() float64 { return walk(func(path string) { check(os.Remove(path)) }) },
-	"untar":     untar,
+	"untar":     func() float64 { return untar(archive(), ".") },
+	"beside":    beside,
 	"write":     write,
 	"scan":      scan,
 	"randread":  func() float64 { return random(os.O_RDONLY) },
@@ -173,9 +174,8 @@ func walk(visit func(path string)) float64 {
 	return rate(n, began)
 }
 
-// untar feeds tar through a pipe, so that the archive can end at the time limit.
-func untar() float64 {
-	var entries [][]byte
+// archive returns the entries of a tar archive of the sources.
+func archive() (entries [][]byte) {
 	check(fs.WalkDir(os.DirFS(*sources), ".", func(path string, d fs.DirEntry, err error) error {
 		if err != nil || !d.Type().IsRegular() || !strings.HasSuffix(path, ".go") || len(entries) == *files {
 			return err
@@ -188,13 +188,35 @@ func untar() float64 {
 		entries = append(entries, b.Bytes())
 		return nil
 	}))
-	c := exec.Command("tar", "xf", "-")
+	return entries
+}
+
+// untar feeds tar through a pipe, so that the archive can end at the time limit.
+func untar(entries [][]byte, dir string) float64 {
+	c := exec.Command("tar", "xf", "-", "-C", dir)
 	c.Stderr = os.Stderr
 	in, began := must(c.StdinPipe()), time.Now()
 	check(c.Start())
 	n := repeat(len(entries), func(i int) { must(in.Write(entries[i])) })
 	check(errors.Join(tar.NewWriter(in).Close(), in.Close(), c.Wait()))
 	return rate(n, began)
+}
+
+// beside writes and syncs a new file every 50 ms while tar runs in another directory. It returns
+// the 90th percentile of the times, in ms.
+func beside() float64 {
+	check(errors.Join(os.Mkdir("service", 0o755), os.Mkdir("bulk", 0o755)))
+	entries, done := archive(), make(chan float64, 1)
+	go func() { done <- untar(entries, "bulk") }()
+	var ms []float64
+	for i := 0; i == 0 || len(done) == 0; i++ {
+		began := time.Now()
+		put(fmt.Sprint("service/", i), noise[:2*page], true)
+		ms = append(ms, time.Since(began).Seconds()*1000)
+		time.Sleep(50 * time.Millisecond)
+	}
+	slices.Sort(ms)
+	return ms[len(ms)*9/10]
 }
 
 // numbered returns block i of the large file. It is valid until the next call.
