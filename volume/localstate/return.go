@@ -191,9 +191,9 @@ func (rt *returner) leave(ino honeyant.Ino) {
 	rt.held.returning[ino]++
 }
 
-// returnLeasesAsync calls returnLeases and then after, on behalf of the flushing goroutine. If
-// programs hold locks on the files, it uses another goroutine: the locks must be sent to the leader
-// first, which needs a flush.
+// returnLeasesAsync calls returnLeases and then after, for the flusher or an eviction that it may
+// wait for. If programs hold locks on the files, it uses another goroutine: the locks must be sent
+// to the leader first, which needs a flush.
 func (rt *returner) returnLeasesAsync(s *session.Session, inos []honeyant.Ino, after func()) {
 	do := func() { rt.returnLeases(s, inos); after() }
 	if !rt.o.Files.HasLocks(inos) || !rt.o.Start(do) {
