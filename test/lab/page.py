@@ -38,7 +38,7 @@ SHARED = '--systems honeyant,moosefs,glusterfs'
 COSTS = 'test/on-colony.sh python3 -B test/lab/costs.py --tables'
 STORAGE = 'unshare --net --pid --kill-child --mount-proc python3 -B test/lab/storage.py'
 PARTS = {
-    'peers': Part(1600, 'MooseFS GlusterFS SeaweedFS',
+    'peers': Part(1900, 'MooseFS GlusterFS SeaweedFS',
                   f'{LAB} --tables speed --passes 3 --seconds 2 --systems honeyant,honeyant-96mib,moosefs,glusterfs,seaweedfs,ext4,ceiling', SMALL),
     'commits': Part(600, 'MooseFS GlusterFS PostgreSQL',
                     f'{LAB} --tables commits --passes 3 --systems honeyant,moosefs-sync,glusterfs,ext4,ceiling,ceiling-sync', SMALL),
