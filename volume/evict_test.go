@@ -50,6 +50,33 @@ func TestEvictionLosesNoChange(t *testing.T) {
 	}
 }
 
+// A removed file takes no more changes, also if its lease came without its extents. The leader
+// would refuse them, and a sync would report that as a loss.
+func TestRemovedFileWithoutExtentsIsGone(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := volumetest.NewCluster(t, 2, 1<<30)
+		a := c.Open(t, nil)
+		b, _ := c.OpenLeased(t, nil)
+		d := mkdir(t, a, honeyant.RootIno, "d")
+		var inos []honeyant.Ino
+		for n := range 20 { // enough for bulk work
+			inos = append(inos, save(t, a, d, fmt.Sprint("f", n), pattern(8<<10, n)))
+		}
+		for n, ino := range inos {
+			if err := b.Unlink(bg, d, fmt.Sprint("f", n)); err != nil {
+				t.Fatal(err)
+			}
+			_, err := b.SetAttr(bg, &meta.SetAttr{Ino: ino, Valid: meta.SetMode, Mode: 0o600})
+			if honeyant.KindOf(err) != honeyant.NotExist {
+				t.Errorf("chmod of the removed file %d: %v", n, err)
+			}
+		}
+		if err := b.Sync(bg); err != nil {
+			t.Error(err)
+		}
+	})
+}
+
 // A sync does not wait for an eviction. Changes do once they outrun it, so memory stays bounded.
 func TestSyncPassesAnEviction(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

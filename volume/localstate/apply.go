@@ -174,6 +174,9 @@ func (ap *applier) append(s *session.Session, l meta.Local, touched []meta.Touch
 		return nil
 	}
 	r.rec.Closed = ap.held.allClosed(touched)
+	if r.rec.Closed && l.Op.Code() == meta.CodeUnlink {
+		ap.held.dropUnlinked(touched)
+	}
 	ap.journal.notes.record(r, ap.held.base, request)
 	ap.requests.ring.Add(handover.Request{Number: request, Value: uint64(r.rec.Ino)})
 	ap.journal.push(r)

@@ -274,6 +274,17 @@ func (h *holdings) allClosed(touched []meta.Touched) bool {
 	return true
 }
 
+// dropUnlinked drops a file that the leader will delete with its last name. The shadow keeps an
+// orphan if it lacks the extents, and would accept changes that the leader refuses. mu is held.
+func (h *holdings) dropUnlinked(touched []meta.Touched) {
+	for _, t := range touched {
+		// An inode with marks becomes an orphan at the leader too.
+		if i, ok := h.shadow.Inode(h.volume, t.Ino); ok && t.Deleted && i.Marks == 0 {
+			h.shadow.Drop(t.Ino)
+		}
+	}
+}
+
 // deletedInode returns an inode that op names and that was deleted locally, or 0. Its lease must
 // not be requested: the leader may not know the inode yet, or would lease an inode that the next
 // flush deletes. mu is held.
