@@ -18,13 +18,23 @@ const (
 	bulkDirs  = 30
 	bulkFiles = 50 // in each directory
 	bulkHome  = "a/b/c"
+	bulkLarge = 4 // directories whose files fill packs before the flusher comes
 )
+
+// prepareBulk puts the trees under a quota that they never reach. Their changes then spend credit.
+func prepareBulk(p *program) error {
+	return errors.Join(p.honeyant("quota", "set", p.path(p.key()), "1TB"), machineDirs(p))
+}
 
 // eachBulkFile visits the files of one directory of a tree's version.
 func eachBulkFile(version int64, dir int, visit func(name string, data []byte) error) error {
 	chance := rand.New(rand.NewPCG(uint64(version), uint64(dir)))
 	for n := range bulkFiles {
-		data := make([]byte, chance.IntN(1<<chance.IntN(14)))
+		most := 1 << chance.IntN(14)
+		if dir < bulkLarge {
+			most = 24 << 10
+		}
+		data := make([]byte, chance.IntN(most))
 		for i := range data {
 			data[i] = byte(chance.Uint32())
 		}
@@ -36,14 +46,17 @@ func eachBulkFile(version int64, dir int, visit func(name string, data []byte) e
 }
 
 // unpack writes a tree as fast as tar would, and only then syncs it. The tree gets its name last,
-// so one that has its name must be whole.
+// so one that has its name must be whole. Every other time, a snapshot meets the unsynced tree.
 func unpack(p *program) {
-	version := unique()
+	version, snapshot, taken := unique(), fmt.Sprint("bulk-", unique()), false
 	p.do(op{Do: put, Key: p.key(p.Machine, version), Value: version}, func(o *op) error {
 		fresh := p.path(o.Key) + ".part"
 		if err := writeTree(fresh, version); err != nil {
 			return err
 		}
+		taken = p.steps%2 == 0 && p.do(op{Do: other, Key: snapshot}, func(*op) error {
+			return p.honeyant("snapshot", "create", p.path(p.key()), "--name", snapshot)
+		})
 		if err := filepath.WalkDir(fresh, func(path string, _ fs.DirEntry, err error) error {
 			return errors.Join(err, syncPath(path))
 		}); err != nil {
@@ -54,6 +67,9 @@ func unpack(p *program) {
 		}
 		return durably(filepath.Dir(fresh), func() error { return os.Rename(fresh, p.path(o.Key)) })
 	})
+	if taken {
+		p.do(op{Do: other, Key: snapshot}, func(*op) error { return p.honeyant("snapshot", "rm", snapshot, "--yes") })
+	}
 	p.rest(500 * time.Millisecond)
 }
 

@@ -47,7 +47,7 @@ var workloads = []workload{
 	{name: "quota", prepare: prepareQuota, step: replaceAndRead, audit: auditQuota},
 	{name: "snapshots", prepare: machineDirs, step: snapshot, audit: auditFiles},
 	{name: "trash", prepare: machineDirs, step: writeAndRemove, audit: auditTrash},
-	{name: "bulk", prepare: machineDirs, step: unpack, audit: auditTrees, single: true},
+	{name: "bulk", prepare: prepareBulk, step: unpack, audit: auditTrees, single: true},
 	{name: "mixed", prepare: prepareMixed, step: mix, audit: auditMixed, settled: auditSettled, bucket: true},
 	{name: "git", needs: []string{"git"}, prepare: prepareGit, step: commit, audit: auditGit},
 	{name: "sqlite", needs: []string{"sqlite3"}, prepare: prepareShared, step: insertShared, audit: auditSQLite},
