@@ -29,6 +29,7 @@ LARGE = [
     ('scan', True, 'cold sequential read, MB/s'),
     ('randread', True, 'random 4 KiB reads in 256 MiB, starting cold, /s'),
     ('randwrite', False, 'random 4 KiB writes, fsync every 32, /s'),
+    ('mkdir', False, 'take a lock with mkdir, median ms'),
     ('visible', False, 'new file visible on another mount, median ms'),
     ('stale', False, 'old content read after a rewrite, %'),
     ('beside', False, 'new file of 8 KiB and fsync beside `tar x`, 90th percentile ms'),

@@ -39,7 +39,7 @@ const (
 	page   = 4 << 10
 	block  = 1 << 20
 	perDir = 100
-	rounds = 50 // of visible and stale
+	rounds = 50 // of mkdir, visible and stale
 )
 
 var workloads = map[string]func() float64{
@@ -57,6 +57,7 @@ var workloads = map[string]func() float64{
 	"randwrite": func() float64 { return random(os.O_RDWR) },
 	"append":    appends,
 	"mixed":     mixed,
+	"mkdir":     lockDir,
 	"visible":   visible,
 	"stale":     stale,
 	"stall":     stall,
@@ -294,6 +295,19 @@ func mixed() float64 {
 }
 
 func other(path string) string { return filepath.Join(flag.Arg(2), path) }
+
+// lockDir takes locks with mkdir, and returns the median in ms. Each costs Honeyant one commit.
+func lockDir() float64 {
+	check(os.Mkdir("locks", 0o755))
+	var ms []float64
+	repeat(rounds, func(i int) {
+		began := time.Now()
+		check(os.Mkdir(fmt.Sprint("locks/", i, ".lock"), 0o755))
+		ms = append(ms, time.Since(began).Seconds()*1000)
+	})
+	slices.Sort(ms)
+	return ms[len(ms)/2]
+}
 
 func visible() float64 {
 	var ms []float64
