@@ -79,6 +79,9 @@ func BenchmarkSmallFile(b *testing.B) {
 // besides requests.
 func BenchmarkSmallFileHeld(b *testing.B) { benchmarkHeld(b, 4<<10) }
 
+// Such files are stored as soon as they fill a pack.
+func BenchmarkPackedFileHeld(b *testing.B) { benchmarkHeld(b, 12<<10) }
+
 // A tiny file is committed at its close.
 func BenchmarkTinyFileHeld(b *testing.B) { benchmarkHeld(b, 100) }
 

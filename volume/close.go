@@ -33,8 +33,20 @@ func (wr *writer) mayDeferCommit(in *inode) bool {
 	if !in.deferred {
 		in.deferred = true
 		in.retain()
+		wr.writeBehind(in)
 	}
 	return true
+}
+
+// writeBehind notes a deferred file, and starts the writeback of the earlier ones once they fill a
+// pack. in.mu is held.
+func (wr *writer) writeBehind(in *inode) {
+	if in.log != nil {
+		return // a commit would keep its next sync out of the log
+	}
+	if full := wr.closed.add(in.ino, in.dirtyBytes); full != nil {
+		wr.bg.start(func() { wr.packer.gather(func() { wr.writeBackTogether(full) }) })
+	}
 }
 
 // flushAtClose is flush, unless the commit may be deferred.

@@ -20,7 +20,7 @@ var layers = map[string][][]string{
 		{"call"},
 		{"inode inode_attr inode_open epoch expect queue synclog_file"},
 		{"policies credit admission quota"},
-		{"loader neighbours reader", "place upload flusher packer commit writeback flush buffer append close synclog synclog_keeper synclog_journal"},
+		{"loader neighbours reader", "place upload flusher closed_files packer commit writeback flush buffer append close synclog synclog_keeper synclog_journal"},
 	},
 	"localstate": {
 		{"options ops inodes"},

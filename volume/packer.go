@@ -32,11 +32,10 @@ type packer struct {
 	flusher   *flusher
 	cache     *readcache.Cache // gets the stored packs
 
-	mu sync.Mutex // guards below
-	// Writebacks arrive here in one batch per flush. Sending each pack as soon as it is full would
-	// make smaller batches, and file creation a fifth slower.
-	waiting []*writeback
-	running int
+	mu        sync.Mutex // guards below
+	waiting   []*writeback
+	running   int // workers
+	gathering int // calls of gather, during which add starts no worker
 }
 
 // minPacked is the size in bytes below which a writeback within the inline limit is always stored
@@ -61,10 +60,7 @@ func (p *packer) dispatch(w *writeback) bool {
 func (p *packer) add(w *writeback) bool {
 	p.mu.Lock()
 	p.waiting = append(p.waiting, w)
-	begin := p.running < maxPacking
-	if begin {
-		p.running++
-	}
+	begin := p.gathering == 0 && p.addWorker()
 	p.mu.Unlock()
 	if !begin || p.bg.start(p.work) {
 		return true
@@ -78,6 +74,31 @@ func (p *packer) add(w *writeback) bool {
 	}
 	p.waiting = slices.Delete(p.waiting, i, i+1)
 	return false
+}
+
+// addWorker counts one more worker, and reports whether it may start. p.mu is held.
+func (p *packer) addWorker() bool {
+	if p.running == maxPacking {
+		return false
+	}
+	p.running++
+	return true
+}
+
+// gather calls start, and then processes the writebacks that it has queued. Otherwise the first of
+// them would leave in a pack of its own.
+func (p *packer) gather(start func()) {
+	p.mu.Lock()
+	p.gathering++
+	p.mu.Unlock()
+	start()
+	p.mu.Lock()
+	p.gathering--
+	begin := p.addWorker()
+	p.mu.Unlock()
+	if begin {
+		p.work()
+	}
 }
 
 // hurry takes the inode's writebacks out of the queue if more than a pack is ahead of them. A

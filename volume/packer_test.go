@@ -87,7 +87,7 @@ func TestSyncPassesQueuedPacks(t *testing.T) {
 		for n := range files {
 			save(t, a, d, fmt.Sprint("f", n), pattern(64<<10, n))
 		}
-		for a.Stats().DirtyBytes > 0 {
+		for a.Stats().FlyingBytes < 6<<20 {
 			time.Sleep(time.Millisecond)
 		}
 		_, f, err := a.Create(bg, volume.NewNode{Parent: d, Name: "urgent", Mode: 0o644}, volume.OpenFlags{Write: true}, false)

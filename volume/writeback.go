@@ -32,6 +32,7 @@ type writer struct {
 	pool      *buffers.Pool // buffers for written bytes
 	unstored  *unstoredBytes
 	flusher   *flusher
+	closed    *closedFiles
 	placer    *placer
 	uploader  *uploader
 	packer    *packer
@@ -54,6 +55,7 @@ func newWriter(bg *background, t *inodeTable, ad *admission, cache *readcache.Ca
 	wr.pool.Pace(o.Deadline / 4)
 	wr.placer = &placer{o: o, policies: ad.policies, pool: wr.pool}
 	wr.uploader = newUploader(o, bg, t.link, wr.placer)
+	wr.closed = &closedFiles{packMax: int64(wr.uploader.packMax)}
 	wr.logs = &syncLogs{o: o, bg: bg, link: t.link, state: t.state, placer: wr.placer, commit: wr.commitAll, kept: map[*inode]*keeper{}}
 	wr.packer = &packer{
 		o: o, bg: bg, link: t.link, state: t.state, policies: ad.policies, admission: ad,
