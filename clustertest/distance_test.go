@@ -103,6 +103,8 @@ func TestDistanceCostsRoundTrips(t *testing.T) {
 					_, err := s.at.Stat(context.Background(), ".trash")
 					return err == nil
 				})
+				// The file that was overwritten has a sync log, whose end takes two commits.
+				s.saveFor(10 * time.Second)
 				wantTrips(t, "the same with a rename", s.saveFor(20*time.Second), trip, 5, 8)
 				if !first.Node().Leads() {
 					t.Error("the leader has changed, although no voter is nearer to the writer")
