@@ -72,6 +72,8 @@ func (fs *FS) SetAttr(cancel <-chan struct{}, in *gofuse.SetAttrIn, out *gofuse.
 	}
 	if in.Valid&gofuse.FATTR_SIZE == 0 { // during a truncation the kernel writes no page back
 		fs.beforeAttrs(c, a.Ino)
+	} else {
+		fs.inodes.cut(a.Ino, a.Size)
 	}
 	fs.fill(&a, &out.Attr)
 	out.SetTimeout(0) // F8

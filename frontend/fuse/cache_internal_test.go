@@ -4,12 +4,14 @@ import (
 	"errors"
 	"slices"
 	"sync"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/mountinfo"
+	"github.com/honeyant/honeyant/internal/sizeprobe"
 	"github.com/honeyant/honeyant/volume"
 )
 
@@ -20,6 +22,8 @@ type fakeKernel struct {
 	attrs []uint64
 	lists []uint64
 	sizes []uint64
+	// probe answers the probes, which come from the thread prober. nil: none is possible.
+	probe func(sizeprobe.Probe) error
 
 	stored, unstored [][2]int64
 	hang             chan struct{}
@@ -76,6 +80,17 @@ func (f *fakeKernel) raiseSize(_, size uint64, _ bool) error {
 	f.sizes = append(f.sizes, size)
 	return f.err
 }
+
+const prober = 1<<30 + 100
+
+func (f *fakeKernel) probeSize(p sizeprobe.Probe) error {
+	if f.probe == nil {
+		return syscall.ENOENT
+	}
+	return f.probe(p)
+}
+
+func (f *fakeKernel) probes(thread uint32) bool { return thread == prober }
 
 func (f *fakeKernel) told() (names, attrs int) {
 	f.mu.Lock()

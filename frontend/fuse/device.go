@@ -15,6 +15,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/honeyant/honeyant/frontend/fuse/holder"
+	"github.com/honeyant/honeyant/internal/sizeprobe"
 	"github.com/honeyant/honeyant/volume"
 )
 
@@ -22,11 +23,13 @@ import (
 // FUSE_NOTIFY_INC_EPOCH. Each write is a whole message.
 type device struct {
 	fd     int
+	path   string
 	mu     sync.RWMutex // held while a message is written
 	closed bool         // guarded by mu
 
 	notifier func() (*holder.Notifier, error) // nil if no holder has the connection
 	idle     chan *holder.Notifier
+	holder   atomic.Int64 // the process ID of the latest notifier
 	refused  atomic.Int64 // the instant when the holder last refused a notifier
 }
 
@@ -122,6 +125,7 @@ func (d *device) relay(notice []byte) (answered bool, err error) {
 			d.refused.Store(int64(currentInstant()))
 			return false, err
 		}
+		d.holder.Store(int64(n.Pid))
 	}
 	if answered, err = n.Write(notice); answered {
 		select {
@@ -143,6 +147,20 @@ func (d *device) raiseSize(ino, size uint64, busy bool) error {
 	m := notifyStore{ino: ino, off: size - 1, size: 1}
 	m.length, m.code = uint32(unsafe.Sizeof(m))+m.size, notifyStoreCode
 	return raised(d.notify(unsafe.Slice((*byte)(unsafe.Pointer(&m)), unsafe.Sizeof(m)), busy))
+}
+
+// probeSize has the holder run the probe where possible, for the same reason as notify.
+func (d *device) probeSize(p sizeprobe.Probe) error {
+	if d.notifier != nil {
+		if answered, err := d.relay(p.Encode()); answered {
+			return err
+		}
+	}
+	return p.Run(d.path)
+}
+
+func (d *device) probes(thread uint32) bool {
+	return threadOfProcess(thread, int(d.holder.Load())) || ownThread(thread)
 }
 
 // raised filters out the expected errors of raiseSize: the failed copy, and an unknown inode.
@@ -223,7 +241,7 @@ func (fs *FS) keep(fd int, path string, held *Outlive, forget func(), log *slog.
 	if err != nil {
 		return nil, err
 	}
-	d := &device{fd: dup, idle: make(chan *holder.Notifier, mostIdleNotifiers)}
+	d := &device{fd: dup, path: path, idle: make(chan *holder.Notifier, mostIdleNotifiers)}
 	if held != nil {
 		d.notifier = func() (*holder.Notifier, error) {
 			if client := held.Holder(); client != nil {

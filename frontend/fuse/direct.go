@@ -9,6 +9,7 @@ import (
 
 	"github.com/honeyant/honeyant/frontend/fuse/holder"
 	"github.com/honeyant/honeyant/internal/fence"
+	"github.com/honeyant/honeyant/internal/sizeprobe"
 	"github.com/honeyant/honeyant/volume"
 )
 
@@ -79,6 +80,10 @@ func (n pageNotices) raiseSize(ino, size uint64, _ bool) error {
 	}
 	return nil
 }
+
+func (pageNotices) probeSize(p sizeprobe.Probe) error { return p.Run("") }
+
+func (pageNotices) probes(thread uint32) bool { return ownThread(thread) }
 
 // direct reports whether a file with these flags should bypass the page cache.
 func (fs *FS) direct(f volume.OpenFlags) bool {

@@ -18,7 +18,8 @@
 //	F4  The writeback cache is never requested, and O_APPEND files bypass the page cache, so
 //	    that offsets come from the leader and not from the kernel's cached size. [16]
 //	F5  This package never accesses files on its own mounts. It inspects mounts through
-//	    /proc/self/mountinfo, and probes them only with a deadline.
+//	    /proc/self/mountinfo, and probes them only with a deadline. The one exception is the
+//	    probe of F13, if no holder can run it.
 //	F6  Each Kind has one errno (errors.go).
 //	F7  A reply gets a timeout only if a lease covers it and nothing in it was invalidated since
 //	    the request began. The timeout never outlasts the lease. An invalidation returns when the
@@ -34,12 +35,13 @@
 //	F10 Pages are pushed to the kernel only if nothing can have changed them since they were
 //	    read. Writers wait for a push in progress (cache_store.go, doc/decisions/0020).
 //	F11 A write that bypasses the page cache runs after the dirty pages of mappings are written
-//	    back, and returns after the stale pages are dropped (direct.go).
+//	    back, and returns after the stale pages are dropped (direct.go). A write through the
+//	    cache drops the pages that a READ may have loaded ahead of it (pages_overtaken.go).
 //	F12 Capabilities come from the kernel's INIT, never from build-time headers.
 //	F13 Pages and size do not depend on a reply that the kernel may discard. Before an open, a
 //	    lock or attributes show a change from elsewhere, the daemon drops the pages, waits for
-//	    readers of the last one, and raises the size (fresh.go). READ, WRITE and truncation never
-//	    wait for that.
+//	    readers of the last one, and raises the size (fresh.go), or has a probe lower it
+//	    (fresh_shrunk.go). READ, WRITE and truncation never wait for that.
 //	F14 No request of an inotify helper changes the volume, whichever daemon started it. What it is
 //	    told about a name expires at once (echo_front.go, doc/internals/inotify.md).
 //

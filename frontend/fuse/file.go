@@ -34,10 +34,20 @@ func openFlags(flags uint32) volume.OpenFlags {
 // unchanged since the last open.
 func (fs *FS) openOut(c *call, f *volume.File, eager bool, out *gofuse.OpenOut) {
 	h := &handle{File: f, direct: fs.direct(f.Flags()), noFlush: eager, request: c.number()}
-	keep := fs.beforeOpen(c, h, fs.admit(h, f.Content(fs)))
-	// Before Linux 6.6 a direct descriptor cannot be mapped shared.
-	h.direct = h.direct || !f.Flags().Write && fs.dropsPages && fs.inodes.restless(f.Ino())
-	fs.noteReader(h, c.thread)
+	if f.Flags().Truncate {
+		fs.inodes.cut(f.Ino(), 0)
+	}
+	first, keep := fs.admit(h, f.Content(fs)), false
+	if fs.inodes.lowering(f.Ino()) && fs.cache.probes(c.thread) {
+		// The probe must find no last page, and load it into the cache.
+		h.noFlush = true
+	} else {
+		fs.inodes.with(f.Ino(), func(in *openInode) { in.opener = c.thread })
+		keep = fs.beforeOpen(c, h, first)
+		// Before Linux 6.6 a direct descriptor cannot be mapped shared.
+		h.direct = h.direct || !f.Flags().Write && fs.dropsPages && fs.inodes.restless(f.Ino())
+		fs.noteReader(h, c.thread)
+	}
 	h.number = fs.files.add(h)
 	h.mu.Lock()
 	fs.guard(c, h)
@@ -202,12 +212,16 @@ func (fs *FS) Read(cancel <-chan struct{}, in *gofuse.ReadIn, buf []byte) (gofus
 		return nil, fs.noHandle()
 	}
 	buf = buf[:min(len(buf), int(in.Size))]
+	paged := in.ReadFlags&gofuse.READ_LOCKOWNER == 0 // only direct reads name an owner
+	if paged {
+		fs.inodes.reading(f.Ino(), in)
+	}
 	n, err := fs.read(c, f.File, buf, int64(in.Offset))
 	if err != nil {
 		return nil, status(err)
 	}
 	fs.inodes.loaded(f.Ino(), in.Offset, n)
-	if n < len(buf) && in.ReadFlags&gofuse.READ_LOCKOWNER == 0 { // only direct reads name an owner
+	if n < len(buf) && paged {
 		fs.inodes.ended(f.Ino(), in.Offset+uint64(n))
 	}
 	return gofuse.ReadResultData(buf[:n]), gofuse.OK
@@ -281,8 +295,15 @@ func (fs *FS) Write(cancel <-chan struct{}, in *gofuse.WriteIn, data []byte) (ui
 		fs.written.forget(f.Ino())
 		fs.inodes.ended(f.Ino(), f.Content(fs).Size)
 	}
-	if f.direct && !cached {
+	if !cached && done+n > 0 {
+		fs.inodes.shown(f.Ino(), in.Offset+uint64(done+n))
+	}
+	switch {
+	case cached:
+	case f.direct:
 		fs.afterDirectWrite(f, in, done+n, end, privileged)
+	default:
+		fs.inodes.afterPagedWrite(fs.cache, f.Ino(), in)
 	}
 	if n > 0 || err == nil {
 		return uint32(done + n), gofuse.OK

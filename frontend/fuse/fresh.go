@@ -1,6 +1,7 @@
 package fuse
 
 import (
+	"cmp"
 	"errors"
 	"sync"
 	"time"
@@ -18,29 +19,35 @@ import (
 
 // openInodes tracks what the kernel has cached of the open files.
 type openInodes struct {
-	mu sync.Mutex // guards of, and its entries
-	of map[honeyant.Ino]*openInode
+	mu     sync.Mutex // guards what follows, and the entries
+	of     map[honeyant.Ino]*openInode
+	closed [cacheSlots]shownSize
 }
 
 type openInode struct {
-	file  *volume.File // any of its open files
-	opens int
-	paged int // open files that use the page cache
+	file   *volume.File // any of its open files
+	opens  int
+	paged  int    // open files that use the page cache
+	opener uint32 // the thread of the latest open
 
 	// cached is the oldest state that the kernel's pages can have. They are valid up to its Size;
 	// zeros may follow.
 	cached   volume.Content
+	largest  uint64 // the largest size that the kernel may have (fresh_shrunk.go)
 	running  *refresh
 	restless instant // until then it is expected to change again
 	readers  tailReaders
+	reads    pageReads
 
 	truncation truncation
 }
 
 // refresh drops an inode's pages and raises its size.
 type refresh struct {
-	done chan struct{}
-	err  error
+	partial bool // it does less, so a whole refresh may have to follow
+	lowers  bool // it only lowers the size
+	done    chan struct{}
+	err     error
 }
 
 // restlessFor is how long after a change from elsewhere a file is expected to change again.
@@ -63,7 +70,7 @@ func (o *openInodes) begin(h *handle, cached volume.Content) (first bool) {
 	}
 	in := o.of[h.Ino()]
 	if in == nil {
-		in = &openInode{file: h.File, cached: cached}
+		in = &openInode{file: h.File, cached: cached, largest: max(cached.Size, *o.largest(h.Ino()))}
 		in.readers.tails, in.readers.unseen = 1, true
 		o.of[h.Ino()] = in
 	}
@@ -80,6 +87,7 @@ func (o *openInodes) end(h *handle) {
 		}
 		if in.opens--; in.opens == 0 {
 			delete(o.of, h.Ino())
+			*o.largest(h.Ino()) = in.largest
 		}
 	})
 }
@@ -129,6 +137,7 @@ func (fs *FS) changing(ino honeyant.Ino) (done func()) {
 	return func() {
 		fs.inodes.with(ino, func(in *openInode) {
 			now := in.file.Content(fs)
+			in.largest = max(in.largest, now.Size)
 			if current && in.running == nil && in.cached.Changes == before.Changes && now.Changes == before.Changes+1 && in.file.Private() {
 				in.cached = now
 			}
@@ -145,7 +154,10 @@ func (in *openInode) stir() { in.restless = currentInstant().add(restlessFor) }
 func (fs *FS) mayCache(ino honeyant.Ino) bool {
 	may := true
 	fs.inodes.with(ino, func(in *openInode) {
-		may = in.running == nil && in.restless.age() >= 0 && (in.paged == 0 || in.file.Content(fs).Size <= in.cached.Size)
+		if may = in.running == nil && in.reads.dropping == nil && in.restless.age() >= 0; may && in.paged > 0 {
+			size := in.file.Content(fs).Size
+			may = size <= in.cached.Size && !in.oversized(size)
+		}
 		in.readers.unseen = in.readers.unseen || may
 	})
 	return may
@@ -156,9 +168,9 @@ func (in *openInode) behind(now volume.Content) bool {
 	return now.Changes != in.cached.Changes || now.Size > in.cached.Size
 }
 
-// behindForAttrs is behind for a reply with attributes. Only that reply can lower the size, and a
-// refresh would make the kernel discard it. So for a file that has shrunk, the refresh is left to
-// the next reply.
+// behindForAttrs is behind for a reply with attributes. Where no probe can lower the size, only
+// that reply can, and a refresh would make the kernel discard it. So for a file that has shrunk,
+// the refresh is left to the next reply.
 func (in *openInode) behindForAttrs(now volume.Content) bool {
 	switch {
 	case in.paged == 0 || !in.behind(now):
@@ -195,7 +207,15 @@ func (fs *FS) beforeOpen(c *call, h *handle, first bool) (keep bool) {
 	if !first {
 		return fs.refresh(c, h.Ino(), (*openInode).behind, notifyDeadline) == nil && keep
 	}
-	if keep || h.Made() || !fs.cache.canNotify.Load() {
+	if !fs.cache.canNotify.Load() {
+		return keep
+	}
+	oversized := false
+	fs.inodes.with(h.Ino(), func(in *openInode) { oversized = in.oversized(in.cached.Size) })
+	if oversized { // an earlier reply must not lower the size while this descriptor writes
+		_, _ = fs.cache.expireAttrs(uint64(h.Ino())) // fails only if the connection has ended
+	}
+	if keep || h.Made() {
 		return keep
 	}
 	// This is the first open, so no page is in use and the kernel drops the pages itself. Only
@@ -241,15 +261,20 @@ func (fs *FS) refresh(c *call, ino honeyant.Ino, needed func(*openInode, volume.
 	for earlier := true; ; earlier = false {
 		var r *refresh
 		fs.inodes.with(ino, func(in *openInode) {
-			if r = in.running; r != nil {
+			if r = cmp.Or(in.running, in.reads.dropping); r != nil {
 				return
 			}
-			if now := in.file.Content(fs); needed == nil || needed(in, now) {
+			if now := in.file.Content(fs); in.oversized(now.Size) {
+				r = in.startLowering(fs, c.thread)
+			} else if needed == nil || needed(in, now) {
 				r, earlier = fs.startRefresh(in, now, c.thread), false
 			}
 		})
 		if r == nil {
 			return nil
+		}
+		if r.lowers && fs.cache.probes(c.thread) {
+			return errProbe
 		}
 		if late == nil {
 			late = time.After(patience)
@@ -261,7 +286,7 @@ func (fs *FS) refresh(c *call, ino honeyant.Ino, needed func(*openInode, volume.
 		case <-late:
 			return honeyant.E("fuse.Refresh", honeyant.Unavailable, "", errRefreshLate)
 		}
-		if !earlier {
+		if !earlier && !r.partial {
 			return r.err
 		}
 	}
@@ -275,7 +300,7 @@ func (fs *FS) startRefresh(in *openInode, now volume.Content, caller uint32) *re
 	if in.paged > 0 && (grew || !in.file.Private()) {
 		in.stir()
 	}
-	in.running, in.cached = r, now
+	in.running, in.cached, in.largest = r, now, max(in.largest, now.Size)
 	go func() {
 		fs.cache.blockStores(ino)
 		if r.err = fs.dropBefore(grew, ino, 0, 0, caller); r.err == nil {

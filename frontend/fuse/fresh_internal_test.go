@@ -11,6 +11,8 @@ import (
 	gofuse "github.com/hanwen/go-fuse/v2/fuse"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/sizeprobe"
+	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/volume"
 )
 
@@ -133,6 +135,10 @@ func TestLockWaitsForThePages(t *testing.T) {
 // A file that only this kernel changes needs no notification, except for its size at a first open.
 func TestOwnChangesNeedNoRefresh(t *testing.T) {
 	f := newSharedFile(t)
+	f.k.probe = func(sizeprobe.Probe) error {
+		t.Error("a probe after this kernel's own truncation")
+		return nil
+	}
 	for n := range uint64(5) {
 		if _, s := f.fs.Write(nil, &gofuse.WriteIn{InHeader: f.header(0), Fh: f.fh, Offset: 100 * n, Size: 100}, make([]byte, 100)); s != gofuse.OK {
 			t.Fatal(s)
@@ -164,4 +170,68 @@ func TestLookAtThread(t *testing.T) {
 	if _, listed := withSiblings(map[uint32]struct{}{uint32(syscall.Getpid()): {}})[self]; !listed {
 		t.Error("a thread is missing from its process")
 	}
+}
+
+// A reply shows a smaller size only after a probe has lowered the kernel's. The probe's own
+// requests do not wait for it.
+func TestSizeFallsBeforeAReply(t *testing.T) {
+	f := newSharedFile(t)
+	f.writeElsewhere(90)
+	f.revalidate(1)
+	var probed []uint64
+	f.k.probe = func(p sizeprobe.Probe) error {
+		in, out := gofuse.OpenIn{InHeader: f.header(prober)}, gofuse.OpenOut{}
+		if s := f.fs.Open(nil, &in, &out); s != gofuse.OK || out.OpenFlags != gofuse.FOPEN_NOFLUSH {
+			t.Errorf("the probe's open: %v, flags %#x", s, out.OpenFlags)
+		}
+		_, before := f.k.told()
+		attrs := f.revalidate(prober)
+		if _, after := f.k.told(); after == before || attrs.Timeout() != 0 {
+			t.Error("the kernel may take the size from the probe's GETATTR")
+		}
+		f.fs.Release(nil, &gofuse.ReleaseIn{InHeader: f.header(0), Fh: out.Fh})
+		if probed = append(probed, p.Size); len(probed) < 3 {
+			return sizeprobe.ErrLarger
+		}
+		return nil
+	}
+	if _, err := f.fs.volume.SetAttr(t.Context(), &meta.SetAttr{Ino: honeyant.Ino(f.node), Valid: meta.SetSize, Size: 30}); err != nil {
+		t.Fatal(err)
+	}
+	for range 2 {
+		if out := f.revalidate(1); out.Size != 30 || !slices.Equal(probed, []uint64{30, 30, 30}) {
+			t.Errorf("size %d after the probes %v, want 30 after three", out.Size, probed)
+		}
+	}
+}
+
+// A write drops its pages only if another thread's READ may have overtaken it.
+func TestWriteDropsOvertakenPages(t *testing.T) {
+	const writer, other = 1 << 30, 1<<30 + 1
+	f, page := newSharedFile(t), uint32(pageSize)
+	read := func(thread, at uint32) {
+		in := gofuse.ReadIn{InHeader: f.header(thread), Fh: f.fh, Offset: uint64(at), Size: page}
+		if _, s := f.fs.Read(nil, &in, make([]byte, page)); s != gofuse.OK {
+			t.Fatal(s)
+		}
+	}
+	write := func(at uint32, drops int) {
+		t.Helper()
+		in := gofuse.WriteIn{InHeader: f.header(writer), Fh: f.fh, Offset: uint64(at), Size: page}
+		if _, s := f.fs.Write(nil, &in, make([]byte, page)); s != gofuse.OK {
+			t.Fatal(s)
+		}
+		f.expect(drops)
+	}
+	write(100*page, 0)
+	read(writer, 0)
+	read(other, page)
+	write(0, 0)
+	write(page, 0)
+	read(other, 0)
+	write(0, 1)
+	for n := range uint32(2 * mostPageReads) {
+		read(other, n*page)
+	}
+	write((mostPageReads+5)*page, 2)
 }

@@ -73,7 +73,7 @@ func expectContent(t *testing.T, f *os.File, want []byte) {
 	t.Helper()
 	var known unix.Statx_t
 	succeed(t, unix.Statx(int(f.Fd()), "", unix.AT_EMPTY_PATH|unix.AT_STATX_DONT_SYNC, unix.STATX_SIZE, &known))
-	if known.Size < uint64(len(want)) {
+	if known.Size != uint64(len(want)) {
 		t.Fatalf("the kernel knows %d bytes of %d", known.Size, len(want))
 	}
 	mapped, err := unix.Mmap(int(f.Fd()), 0, len(want), unix.PROT_READ, unix.MAP_SHARED)

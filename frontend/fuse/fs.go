@@ -165,8 +165,11 @@ func (fs *FS) InUse() (files, dirs, requests int) {
 	return fs.files.len(), fs.dirs.len(), int(fs.under.Load())
 }
 
-// fill converts attributes to the protocol's format.
+// fill puts attributes into a reply.
 func (fs *FS) fill(a *honeyant.Attr, out *gofuse.Attr) {
+	if a.Mode&honeyant.ModeType == honeyant.ModeFile && a.Size > 0 {
+		fs.inodes.shown(a.Ino, a.Size)
+	}
 	*out = gofuse.Attr{
 		Ino:       uint64(a.Ino),
 		Size:      a.Size,

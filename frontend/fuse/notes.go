@@ -3,6 +3,7 @@ package fuse
 import (
 	"context"
 	"errors"
+	"math"
 	"sync"
 	"syscall"
 
@@ -129,6 +130,7 @@ func (fs *FS) reopenFile(ctx context.Context, number uint64, n *handover.File) e
 	}
 	h := &handle{File: f, direct: n.Has(handover.FilePastCache), noFlush: n.Has(handover.FileNoFlush), owners: n.Owners, request: n.Request, flock: n.Flock}
 	fs.admit(h, volume.Content{})
+	fs.inodes.shown(n.Ino, math.MaxUint64) // the kernel's size is unknown
 	h.number = number
 	h.mu.Lock()
 	if fs.guardAgain(h, n); h.FenceState() != fence.Clear { // its tree may have been taken meanwhile

@@ -2,7 +2,6 @@ package inotify
 
 import (
 	"context"
-	"encoding/binary"
 	"encoding/json"
 	"errors"
 	"io"
@@ -14,6 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/mountinfo"
 )
 
 const (
@@ -198,20 +198,13 @@ func (m *clone) walk(path string) (fd int, err error) {
 	return fd, err
 }
 
-// fuseHandle is the type of FUSE's file handles (fuse_encode_fh in fs/fuse/inode.c).
-const fuseHandle = 0x81
-
 func (m *clone) byHandle(ino honeyant.Ino) (int, error) {
-	var handle []byte
-	for _, part := range []uint32{uint32(ino >> 32), uint32(ino), m.Generation} {
-		handle = binary.NativeEndian.AppendUint32(handle, part)
-	}
 	// The call takes no O_PATH descriptor for the mount, but the working directory.
 	if err := unix.Fchdir(m.root); err != nil {
 		return -1, err
 	}
 	defer unix.Chdir("/")
-	return unix.OpenByHandleAt(unix.AT_FDCWD, unix.NewFileHandle(fuseHandle, handle), unix.O_PATH|unix.O_CLOEXEC)
+	return unix.OpenByHandleAt(unix.AT_FDCWD, mountinfo.FuseHandle(uint64(ino), m.Generation), unix.O_PATH|unix.O_CLOEXEC)
 }
 
 // verify passes on the result of an open if it is the given inode of this file system. The daemon
@@ -220,9 +213,7 @@ func (m *clone) verify(fd int, err error, ino honeyant.Ino) (int, error) {
 	if err != nil {
 		return -1, err
 	}
-	var s unix.Statx_t
-	err = unix.Statx(fd, "", unix.AT_EMPTY_PATH|unix.AT_SYMLINK_NOFOLLOW|unix.AT_STATX_DONT_SYNC, unix.STATX_INO, &s)
-	if err != nil || s.Dev_major != 0 || s.Dev_minor != m.Minor || s.Ino != uint64(ino) {
+	if !mountinfo.IsInode(fd, m.Minor, uint64(ino)) {
 		_ = unix.Close(fd) // nothing is buffered
 		return -1, unix.ESTALE
 	}

@@ -2,10 +2,14 @@ package locks
 
 import (
 	"bytes"
+	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"testing"
 	"time"
+
+	"golang.org/x/sys/unix"
 
 	"github.com/honeyant/honeyant/internal/testcolony"
 )
@@ -43,4 +47,52 @@ func TestCrashWhileDroppingPages(t *testing.T) {
 		}
 		victim.Start()
 	}
+}
+
+// The holder lowers the kernel's size of a file that shrank elsewhere, and waits for the daemon's
+// replies while it does. A daemon that is killed meanwhile must end too.
+func TestCrashWhileLoweringASize(t *testing.T) {
+	const crashes = 2
+	c := testcolony.Start(t, testcolony.Options{Machines: 1, Clients: 1})
+	there, victim := filepath.Join(c.Machines[0].Mount, "f"), c.Machines[1]
+	p := start(t, "resizer", "", "")
+	for range crashes {
+		must(t, os.WriteFile(there, nil, 0o644))
+		p.send("resize " + there + " " + filepath.Join(victim.Mount, "f"))
+		c.Until(time.Minute, "the file to change its size", func() bool {
+			info, err := os.Stat(there)
+			return err == nil && info.Size() > 0
+		})
+		if victim.Crash(); t.Failed() {
+			return
+		}
+		victim.Start()
+		if answer := p.answer(); answer != "ok" {
+			t.Fatal(answer)
+		}
+	}
+}
+
+// resize truncates a file on one machine, again and again. After a lock, the other machine's kernel
+// must have that size without asking.
+func resize(there, here string) error {
+	writer, err := os.OpenFile(there, os.O_WRONLY, 0)
+	if err != nil {
+		return err
+	}
+	defer writer.Close()
+	fd, err := unix.Open(here, unix.O_RDWR, 0)
+	if err != nil {
+		return err
+	}
+	defer unix.Close(fd)
+	for n := int64(0); n < 300 && err == nil; n++ {
+		size, known := 10_000-n%10*1000, unix.Statx_t{}
+		err = errors.Join(writer.Truncate(size), writer.Sync(), unix.Flock(fd, unix.LOCK_SH), unix.Flock(fd, unix.LOCK_UN),
+			unix.Statx(fd, "", unix.AT_EMPTY_PATH|unix.AT_STATX_DONT_SYNC, unix.STATX_SIZE, &known))
+		if err == nil && known.Size != uint64(size) {
+			err = fmt.Errorf("after a lock the kernel has the size %d, want %d", known.Size, size)
+		}
+	}
+	return err
 }

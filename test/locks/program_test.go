@@ -91,6 +91,9 @@ func (s *script) do(call, path string) (err error) {
 		copy(s.maps[path], "old")
 	case "truncate":
 		err = unix.Truncate(path, 0)
+	case "resize":
+		there, here, _ := strings.Cut(path, " ")
+		err = resize(there, here)
 	case "unlink":
 		err = unix.Unlink(path)
 	case "rename":

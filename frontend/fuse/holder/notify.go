@@ -8,11 +8,14 @@ import (
 	"sync"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/honeyant/honeyant/internal/sizeprobe"
 )
 
 // A notification that drops pages waits for the READs that have them locked, and no signal ends
 // that wait. A daemon that is killed meanwhile could never exit, so the next one could not start
-// and answer those READs. The holder therefore writes these notifications.
+// and answer those READs. The holder therefore writes these notifications. It also runs the probes
+// that lower a file's size, which wait likewise.
 
 // mostNotice is the maximum size of a notification.
 const mostNotice = 64
@@ -63,7 +66,9 @@ func (c *custody) notify(e event) error {
 				return
 			}
 			var errno unix.Errno
-			if device.Control(func(fd uintptr) { errors.As(WriteNotice(int(fd), notice[:n]), &errno) }) != nil {
+			if probe, ok := sizeprobe.Decode(notice[:n]); ok {
+				errors.As(probe.Run(e.Name), &errno)
+			} else if device.Control(func(fd uintptr) { errors.As(WriteNotice(int(fd), notice[:n]), &errno) }) != nil {
 				return // it is no longer held
 			}
 			if _, err := e.file.Write([]byte{byte(errno)}); err != nil {
@@ -75,7 +80,10 @@ func (c *custody) notify(e event) error {
 }
 
 // A Notifier makes the holder write notifications to a mount's connection, one at a time.
-type Notifier struct{ socket *os.File }
+type Notifier struct {
+	Pid    int // of the holder; 0 if it is outside the caller's PID namespace
+	socket *os.File
+}
 
 // Notifier returns a Notifier for the mount at path. It fails if the holder is too old.
 func (c *Client) Notifier(path string) (*Notifier, error) {
@@ -88,7 +96,20 @@ func (c *Client) Notifier(path string) (*Notifier, error) {
 	if _, err := c.ask(message{Do: doNotify, Name: path}, theirs, nil); err != nil {
 		return nil, errors.Join(err, mine.Close())
 	}
-	return &Notifier{mine}, nil
+	return &Notifier{Pid: c.pid(), socket: mine}, nil
+}
+
+func (c *Client) pid() (pid int) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if raw, err := c.conn.SyscallConn(); err == nil {
+		_ = raw.Control(func(fd uintptr) { // fails only if the holder is gone
+			if peer, err := unix.GetsockoptUcred(int(fd), unix.SOL_SOCKET, unix.SO_PEERCRED); err == nil {
+				pid = int(peer.Pid)
+			}
+		})
+	}
+	return pid
 }
 
 // Write makes the holder call WriteNotice. If answered is false, the holder is gone and n is

@@ -1,0 +1,127 @@
+// Package sizeprobe makes the kernel lower its size of a file on a FUSE mount, by reading at the
+// file's true end. doc/internals/fuse.md says why nothing else does that safely.
+//
+// A probe waits for the mount's daemon, and no signal ends that wait. So the holder runs it where
+// there is one.
+package sizeprobe
+
+import (
+	"encoding/binary"
+	"fmt"
+	"os"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/honeyant/honeyant/internal/mountinfo"
+)
+
+// Probe is one read at the end of a file.
+type Probe struct {
+	Ino, Size         uint64
+	Minor, Generation uint32 // of the mount's device, and of its inodes
+	// Threads may have the file open. Their descriptors serve a process that may not open by
+	// handle.
+	Threads [2]uint32
+}
+
+// ErrLarger means that the kernel still has a larger size. It is an errno to pass between
+// processes.
+const ErrLarger = unix.EFBIG
+
+// A message begins with a length of 0, which no FUSE notification has. A holder that knows no
+// probes passes it on, and the kernel refuses it.
+type message struct {
+	Length uint32
+	Probe
+}
+
+// Encode returns p as a message for a holder's notifier.
+func (p Probe) Encode() []byte {
+	raw, _ := binary.Append(nil, binary.NativeEndian, message{Probe: p}) // its size is fixed
+	return raw
+}
+
+// Decode reports whether raw is a probe.
+func Decode(raw []byte) (p Probe, ok bool) {
+	var m message
+	if len(raw) < 4 || binary.NativeEndian.Uint32(raw) != 0 {
+		return p, false
+	}
+	_, err := binary.Decode(raw, binary.NativeEndian, &m)
+	return m.Probe, err == nil
+}
+
+// Run returns nil if the kernel's size is at most p.Size afterwards. mount is the mount point, or
+// "". Errors are errnos.
+func (p Probe) Run(mount string) error {
+	at, err := p.byHandle(mount)
+	for _, thread := range p.Threads {
+		if err != nil && thread != 0 {
+			at, err = p.byDescriptor(thread)
+		}
+	}
+	if err != nil {
+		return err
+	}
+	file, err := reopen(at, unix.O_NONBLOCK) // never wait for a program's F_SETLEASE
+	if err != nil {
+		return err
+	}
+	// Before Linux 5.16 a close takes the inode's lock, whose holder may be waiting for this probe.
+	defer func() { go unix.Close(file) }()
+	n, err := unix.Pread(file, make([]byte, 1), int64(p.Size))
+	if n > 0 {
+		return ErrLarger
+	}
+	return err
+}
+
+const (
+	onlyPath = unix.O_PATH | unix.O_CLOEXEC
+	rootIno  = 1
+)
+
+// byHandle finds the file without a lookup, which would wait for its directory's lock.
+func (p Probe) byHandle(mount string) (int, error) {
+	root, err := unix.Open(mount, onlyPath, 0)
+	if root, err = p.verify(root, err, rootIno); err == nil {
+		root, err = reopen(root, unix.O_DIRECTORY)
+	}
+	if err != nil {
+		return -1, err
+	}
+	defer unix.Close(root)
+	file, err := unix.OpenByHandleAt(root, mountinfo.FuseHandle(p.Ino, p.Generation), onlyPath)
+	return p.verify(file, err, p.Ino)
+}
+
+// byDescriptor finds the file among those that a thread has open.
+func (p Probe) byDescriptor(thread uint32) (int, error) {
+	dir := fmt.Sprintf("/proc/%d/fd/", thread)
+	all, _ := os.ReadDir(dir) // empty if the thread has exited, or is another user's
+	for _, e := range all {
+		file, err := unix.Open(dir+e.Name(), onlyPath, 0)
+		if file, err = p.verify(file, err, p.Ino); err == nil {
+			return file, nil
+		}
+	}
+	return -1, unix.ENOENT
+}
+
+// verify passes on the result of an open if it is the given inode of the mount.
+func (p Probe) verify(fd int, err error, ino uint64) (int, error) {
+	if err != nil {
+		return -1, err
+	}
+	if !mountinfo.IsInode(fd, p.Minor, ino) {
+		_ = unix.Close(fd) // nothing is buffered
+		return -1, unix.ESTALE
+	}
+	return fd, nil
+}
+
+// reopen replaces an O_PATH descriptor by one for reading.
+func reopen(fd, flags int) (int, error) {
+	defer unix.Close(fd)
+	return unix.Open(fmt.Sprint("/proc/self/fd/", fd), flags|unix.O_RDONLY|unix.O_CLOEXEC, 0)
+}
