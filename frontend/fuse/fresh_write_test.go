@@ -9,10 +9,13 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"syscall"
 	"testing"
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/honeyant/honeyant/frontend/fuse"
 )
 
 // stalledWrite writes up to two pages at the start of f, and runs meanwhile when the kernel has
@@ -58,63 +61,107 @@ func stalledWrite(t *testing.T, slow *daemon, f *os.File, size int, meanwhile fu
 	return data
 }
 
+// looks are the ways in which a thread can make the kernel update or load a file.
+var looks = map[string]func(t *testing.T, f *os.File){
+	"stat": func(t *testing.T, f *os.File) {
+		_, err := f.Stat()
+		succeed(t, err)
+	},
+	"stat by name": func(t *testing.T, f *os.File) {
+		_, err := os.Stat(f.Name())
+		succeed(t, err)
+	},
+	"list": func(t *testing.T, f *os.File) {
+		_, err := os.ReadDir(filepath.Dir(f.Name()))
+		succeed(t, err)
+	},
+	"stat and read": func(t *testing.T, f *os.File) {
+		_, err := f.Stat()
+		succeed(t, err)
+		_, err = f.ReadAt(make([]byte, 10), 0)
+		succeed(t, err)
+	},
+	"open and read": func(t *testing.T, f *os.File) {
+		_, err := openFor(t, f.Name(), os.O_RDWR).ReadAt(make([]byte, 10), 0)
+		succeed(t, err)
+	},
+	"lock and map": func(t *testing.T, f *os.File) {
+		succeed(t, lockKinds["flock"](f, true))
+		mapped, err := unix.Mmap(int(f.Fd()), 0, 10, unix.PROT_READ, unix.MAP_SHARED|unix.MAP_POPULATE)
+		succeed(t, err, unix.Munmap(mapped))
+	},
+}
+
+// pasts are what may have happened to a file of 100 pages that is open here and there. Each returns
+// the descriptor to write through.
+var pasts = map[string]func(t *testing.T, here, there *os.File) *os.File{
+	"written here": func(t *testing.T, here, _ *os.File) *os.File {
+		for range 2 {
+			_, err := here.WriteAt([]byte("a"), 0)
+			succeed(t, err)
+			looks["stat and read"](t, here)
+		}
+		return here
+	},
+	"written there": func(t *testing.T, here, there *os.File) *os.File {
+		_, err := there.WriteAt([]byte("a"), 0)
+		succeed(t, err, there.Sync())
+		return here
+	},
+	"grown there": func(t *testing.T, here, there *os.File) *os.File {
+		succeed(t, here.Truncate(50), here.Sync(), there.Truncate(100), there.Sync())
+		return here
+	},
+	"shrunk there": func(t *testing.T, here, there *os.File) *os.File {
+		succeed(t, there.Truncate(100), there.Sync())
+		return here
+	},
+	"shrunk there, then locked": func(t *testing.T, here, there *os.File) *os.File {
+		succeed(t, there.Truncate(100), there.Sync(), lockKinds["OFD"](here, true))
+		return here
+	},
+	"shrunk there, then opened": func(t *testing.T, here, there *os.File) *os.File {
+		succeed(t, here.Close(), there.Truncate(100), there.Sync())
+		return openFor(t, here.Name(), os.O_RDWR)
+	},
+}
+
 // A thread that looks at a file changes nothing in another thread's write.
 func TestWriteSurvivesALook(t *testing.T) {
-	page := os.Getpagesize()
-	looks := map[string]func(t *testing.T, f *os.File){
-		"stat": func(t *testing.T, f *os.File) {
-			_, err := f.Stat()
-			succeed(t, err)
-		},
-		"stat and read": func(t *testing.T, f *os.File) {
-			_, err := f.Stat()
-			succeed(t, err)
-			_, err = f.ReadAt(make([]byte, 10), 0)
-			succeed(t, err)
-		},
-	}
-	befores := map[string]func(t *testing.T, here, there *os.File){
-		"written here": func(t *testing.T, here, _ *os.File) {
-			for range 2 {
-				_, err := here.WriteAt([]byte("a"), 0)
-				succeed(t, err)
-				_, err = here.ReadAt(make([]byte, 10), 0)
-				succeed(t, err)
+	page, slow := os.Getpagesize(), serve(t, 1)
+	try := func(t *testing.T, d *daemon, past, look string, size int) {
+		dir := fmt.Sprint(rand.Uint64())
+		succeed(t, os.Mkdir(filepath.Join(d.paths[0], dir), 0o755))
+		here := openFor(t, filepath.Join(d.paths[0], dir, "f"), os.O_RDWR|os.O_CREATE)
+		replaceContent(t, here, bytes.Repeat([]byte("a"), 100*page))
+		succeed(t, here.Sync())
+		there := openFor(t, filepath.Join(d.paths[1], dir, "f"), os.O_RDWR)
+		here = pasts[past](t, here, there)
+		want := stalledWrite(t, slow, here, size, func() { looks[look](t, here) })
+		expect := func(where string, f *os.File) {
+			got, err := io.ReadAll(io.NewSectionReader(f, 0, int64(size)))
+			if succeed(t, err); !bytes.Equal(got, want) {
+				t.Errorf("%s, %d bytes of %d are the written ones", where, bytes.Count(got, want[:1]), size)
 			}
-		},
-		"written elsewhere": func(t *testing.T, _, there *os.File) {
-			_, err := there.WriteAt([]byte("a"), 0)
-			succeed(t, err, there.Sync())
-		},
-		"shrunk elsewhere": func(t *testing.T, _, there *os.File) { succeed(t, there.Truncate(100), there.Sync()) },
-		"shrunk elsewhere, then locked": func(t *testing.T, here, there *os.File) {
-			succeed(t, there.Truncate(100), there.Sync(), lockKinds["OFD"](here, true))
-		},
+		}
+		if size%page == 0 { // a mapping asks nothing first
+			mapped, err := unix.Mmap(int(here.Fd()), 0, size, unix.PROT_READ, unix.MAP_SHARED)
+			if succeed(t, err); !bytes.Equal(mapped, want) {
+				t.Error("a mapping lacks written bytes")
+			}
+			succeed(t, unix.Munmap(mapped))
+		}
+		expect("here", here)
+		succeed(t, here.Sync())
+		expect("there", openFor(t, there.Name(), os.O_RDONLY))
 	}
-	slow := serve(t, 1)
 	for mode, env := range cacheModes {
 		t.Run(mode, func(t *testing.T) {
 			d := serve(t, 2, env...)
-			for how, before := range befores {
-				for with, look := range looks {
+			for past := range pasts {
+				for look := range looks {
 					for _, size := range []int{2 * page, page + 10} {
-						name := fmt.Sprint(how, ", ", with, ", ", size)
-						t.Run(name, func(t *testing.T) {
-							here := openFor(t, filepath.Join(d.paths[0], name), os.O_RDWR|os.O_CREATE)
-							old := bytes.Repeat([]byte("a"), 100*page)
-							replaceContent(t, here, old)
-							succeed(t, here.Sync())
-							there := openFor(t, filepath.Join(d.paths[1], name), os.O_RDWR)
-							before(t, here, there)
-							want := stalledWrite(t, slow, here, size, func() { look(t, here) })
-							succeed(t, here.Sync())
-							for where, f := range map[string]*os.File{"here": here, "elsewhere": openFor(t, there.Name(), os.O_RDONLY)} {
-								got, err := io.ReadAll(io.NewSectionReader(f, 0, int64(len(want))))
-								if succeed(t, err); !bytes.Equal(got, want) {
-									t.Errorf("%s, %d bytes of %d are the written ones", where, bytes.Count(got, want[:1]), len(want))
-								}
-							}
-						})
+						t.Run(fmt.Sprint(past, "/", look, "/", size), func(t *testing.T) { try(t, d, past, look, size) })
 					}
 				}
 			}
@@ -161,4 +208,45 @@ func TestSizeFallsBesideABusyWriter(t *testing.T) {
 		}
 		return err
 	})
+}
+
+// No signal ends a probe's wait for a reply. If the process that runs it is the last to have the
+// device, its death must end the connection all the same.
+func TestKillDuringAProbe(t *testing.T) {
+	for n := range 20 {
+		t.Run(fmt.Sprint(n), func(t *testing.T) {
+			d := serve(t, 2)
+			here := openFor(t, filepath.Join(d.paths[0], "f"), os.O_RDWR|os.O_CREATE)
+			there := openFor(t, filepath.Join(d.paths[1], "f"), os.O_RDWR)
+			info, err := here.Stat()
+			succeed(t, err, there.Truncate(1<<30))
+			probing, ended := make(chan struct{}), make(chan struct{})
+			go func() {
+				defer close(ended)
+				for step := range int64(1 << 30) {
+					if there.Truncate(1<<30-step) != nil {
+						return
+					}
+					if _, err := here.Stat(); err != nil {
+						return
+					}
+					if step == 10 {
+						close(probing)
+					}
+				}
+			}()
+			select {
+			case <-probing:
+			case <-ended:
+				t.Fatal("a call has failed before the kill")
+			}
+			time.Sleep(time.Duration(n) * 100 * time.Microsecond)
+			hung := time.AfterFunc(20*time.Second, func() {
+				t.Error("the daemon outlives SIGKILL", fuse.Abort(unix.Minor(info.Sys().(*syscall.Stat_t).Dev)))
+			})
+			defer hung.Stop()
+			d.kill()
+			<-ended
+		})
+	}
 }

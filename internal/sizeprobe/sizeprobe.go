@@ -54,6 +54,25 @@ func Decode(raw []byte) (p Probe, ok bool) {
 // Run returns nil if the kernel's size is at most p.Size afterwards. mount is the mount point, or
 // "". Errors are errnos.
 func (p Probe) Run(mount string) error {
+	result := make(chan error, 1)
+	go apart(func() {
+		file, err := p.open(mount)
+		if err != nil {
+			result <- err
+			return
+		}
+		// Before Linux 5.16 a close takes the inode's lock, whose holder may wait for the result.
+		defer unix.Close(file)
+		n, err := unix.Pread(file, make([]byte, 1), int64(p.Size))
+		if n > 0 {
+			err = ErrLarger
+		}
+		result <- err
+	})
+	return <-result
+}
+
+func (p Probe) open(mount string) (int, error) {
 	at, err := p.byHandle(mount)
 	for _, thread := range p.Threads {
 		if err != nil && thread != 0 {
@@ -61,19 +80,9 @@ func (p Probe) Run(mount string) error {
 		}
 	}
 	if err != nil {
-		return err
+		return -1, err
 	}
-	file, err := reopen(at, unix.O_NONBLOCK) // never wait for a program's F_SETLEASE
-	if err != nil {
-		return err
-	}
-	// Before Linux 5.16 a close takes the inode's lock, whose holder may be waiting for this probe.
-	defer func() { go unix.Close(file) }()
-	n, err := unix.Pread(file, make([]byte, 1), int64(p.Size))
-	if n > 0 {
-		return ErrLarger
-	}
-	return err
+	return reopen(at, unix.O_NONBLOCK) // never wait for a program's F_SETLEASE
 }
 
 const (
@@ -123,5 +132,5 @@ func (p Probe) verify(fd int, err error, ino uint64) (int, error) {
 // reopen replaces an O_PATH descriptor by one for reading.
 func reopen(fd, flags int) (int, error) {
 	defer unix.Close(fd)
-	return unix.Open(fmt.Sprint("/proc/self/fd/", fd), flags|unix.O_RDONLY|unix.O_CLOEXEC, 0)
+	return unix.Open(fmt.Sprint(ownFiles, fd), flags|unix.O_RDONLY|unix.O_CLOEXEC, 0)
 }
