@@ -55,7 +55,7 @@ func Decode(raw []byte) (p Probe, ok bool) {
 // "". Errors are errnos.
 func (p Probe) Run(mount string) error {
 	result := make(chan error, 1)
-	go apart(func() {
+	apart(func() {
 		file, err := p.open(mount)
 		if err != nil {
 			result <- err

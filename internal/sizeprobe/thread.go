@@ -10,16 +10,30 @@ import (
 
 const ownFiles = "/proc/thread-self/fd/"
 
-// apart runs fn on a thread that has none of the process's files open, and then ends that thread.
-// If the process is killed while fn waits for a reply, the FUSE device is closed all the same. That
-// ends the connection and the wait, unless another process can still answer.
+// idle reaches the threads that wait for work. They never end: that would kill the children that
+// they started earlier with a Pdeathsig.
+var idle = make(chan func())
+
+// apart starts fn on a thread that has none of the process's files open. If the process is killed
+// while fn waits for a reply, the FUSE device is closed all the same. That ends the connection and
+// the wait, unless another process can still answer.
 func apart(fn func()) {
+	select {
+	case idle <- fn:
+	default:
+		go work(fn, func() {})
+	}
+}
+
+// work takes a thread for good, calls locked, and then runs fn and further work.
+func work(fn, locked func()) {
 	runtime.LockOSThread()
-	if unix.Gettid() == os.Getpid() { // the first thread cannot end, and /proc/self shows its files
+	locked()
+	if unix.Gettid() == os.Getpid() { // /proc/self shows the files of the first thread
 		defer runtime.UnlockOSThread()
-		done := make(chan struct{})
-		go func() { defer close(done); apart(fn) }()
-		<-done
+		elsewhere := make(chan struct{})
+		go work(fn, func() { close(elsewhere) })
+		<-elsewhere
 		return
 	}
 	if unix.Unshare(unix.CLONE_FILES) == nil { // a sandbox may forbid it
@@ -33,5 +47,7 @@ func apart(fn func()) {
 			}
 		}
 	}
-	fn()
+	for ; ; fn = <-idle {
+		fn()
+	}
 }
