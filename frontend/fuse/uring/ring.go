@@ -1,7 +1,9 @@
 package uring
 
 import (
+	"errors"
 	"fmt"
+	"math/bits"
 	"os"
 	"sync/atomic"
 	"unsafe"
@@ -13,14 +15,12 @@ import (
 const (
 	setupSQE128      = 1 << 10 // a command of FUSE takes 80 bytes, a plain entry has room for 16
 	setupCoopTaskrun = 1 << 8  // a thread that computes is not interrupted to work for the ring
+	setupNoMmap      = 1 << 14 // the caller provides the memory
 
 	enterGetEvents = 1 << 0
 
 	opRead     = 22
 	opURingCmd = 46
-
-	offsetRings = 0
-	offsetSQEs  = 0x10000000
 )
 
 // sqe is struct io_uring_sqe with setupSQE128.
@@ -73,9 +73,8 @@ var (
 
 // ring is one io_uring. One thread at a time may use it.
 type ring struct {
-	fd    int
-	rings []byte // both queues
-	slots []byte
+	fd     int
+	memory []byte // the slots, and then both queues
 
 	sqHead, sqTail *atomic.Uint32
 	sqMask         uint32
@@ -87,28 +86,31 @@ type ring struct {
 }
 
 // newRing makes a ring with room for at least entries unsent commands.
+//
+// Its queues are plain memory. A mapping of the ring would keep it and the FUSE device open while
+// any thread of a killed process waits for a reply.
 func newRing(entries int) (*ring, error) {
-	p := params{flags: setupSQE128 | setupCoopTaskrun}
-	fd, _, errno := unix.Syscall(unix.SYS_IO_URING_SETUP, uintptr(entries), uintptr(unsafe.Pointer(&p)), 0)
-	if errno != 0 {
-		return nil, os.NewSyscallError("io_uring_setup", errno)
-	}
-	r := &ring{fd: int(fd)}
-	size := max(int(p.sq.array)+4*int(p.sqEntries), int(p.cq.cqes)+int(p.cqEntries)*int(unsafe.Sizeof(cqe{})))
-	var err error
-	r.rings, err = unix.Mmap(r.fd, offsetRings, size, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_SHARED|unix.MAP_POPULATE)
-	if err == nil {
-		r.slots, err = unix.Mmap(r.fd, offsetSQEs, int(p.sqEntries)*int(unsafe.Sizeof(sqe{})), unix.PROT_READ|unix.PROT_WRITE, unix.MAP_SHARED|unix.MAP_POPULATE)
-	}
+	// The kernel rounds up to a power of two, and makes room for twice as many completions. The
+	// queues' heads take less than a page.
+	n, page := 1<<bits.Len(uint(entries-1)), os.Getpagesize()
+	slots := (n*int(unsafe.Sizeof(sqe{})) + page - 1) / page * page
+	memory, err := unix.Mmap(-1, 0, slots+page+n*(4+2*int(unsafe.Sizeof(cqe{}))), unix.PROT_READ|unix.PROT_WRITE, unix.MAP_SHARED|unix.MAP_ANON)
 	if err != nil {
-		r.close()
 		return nil, fmt.Errorf("mapping an io_uring: %w", err)
 	}
-	number := func(offset uint32) *atomic.Uint32 { return (*atomic.Uint32)(unsafe.Pointer(&r.rings[offset])) }
+	rings := memory[slots:]
+	p := params{flags: setupSQE128 | setupCoopTaskrun | setupNoMmap}
+	p.sq.userAddr, p.cq.userAddr = uint64(uintptr(unsafe.Pointer(&memory[0]))), uint64(uintptr(unsafe.Pointer(&rings[0])))
+	fd, _, errno := unix.Syscall(unix.SYS_IO_URING_SETUP, uintptr(entries), uintptr(unsafe.Pointer(&p)), 0)
+	if errno != 0 {
+		return nil, errors.Join(os.NewSyscallError("io_uring_setup", errno), unix.Munmap(memory))
+	}
+	r := &ring{fd: int(fd), memory: memory}
+	number := func(offset uint32) *atomic.Uint32 { return (*atomic.Uint32)(unsafe.Pointer(&rings[offset])) }
 	r.sqHead, r.sqTail, r.sqMask = number(p.sq.head), number(p.sq.tail), number(p.sq.mask).Load()
 	r.cqHead, r.cqTail, r.cqMask = number(p.cq.head), number(p.cq.tail), number(p.cq.mask).Load()
-	r.sqes = unsafe.Slice((*sqe)(unsafe.Pointer(&r.slots[0])), p.sqEntries)
-	r.cqes = unsafe.Slice((*cqe)(unsafe.Pointer(&r.rings[p.cq.cqes])), p.cqEntries)
+	r.sqes = unsafe.Slice((*sqe)(unsafe.Pointer(&memory[0])), p.sqEntries)
+	r.cqes = unsafe.Slice((*cqe)(unsafe.Pointer(&rings[p.cq.cqes])), p.cqEntries)
 	for i := range p.sqEntries { // each place of the queue is its own slot
 		number(p.sq.array + 4*i).Store(i)
 	}
@@ -165,11 +167,6 @@ func (r *ring) refused() error {
 }
 
 func (r *ring) close() {
-	if r.slots != nil {
-		_ = unix.Munmap(r.slots) // cannot fail: it is what Mmap gave
-	}
-	if r.rings != nil {
-		_ = unix.Munmap(r.rings)
-	}
-	_ = unix.Close(r.fd) // nothing is buffered
+	_ = unix.Munmap(r.memory) // cannot fail: it is what Mmap gave
+	_ = unix.Close(r.fd)      // nothing is buffered
 }
