@@ -28,7 +28,7 @@ var layers = map[string][][]string{
 		{"runs", "used", "removals", "record journal ledger request"},
 		{"held"},
 		{"cache contents answer learn change"},
-		{"leases", "prefetch tree", "return recall"},
+		{"leases", "prefetch tree", "return return_deleted recall"},
 		{"evict", "take ahead await"},
 		{"flusher lost retake full flush"},
 		{"apply"},

@@ -140,7 +140,7 @@ func (fl *flusher) acknowledge(s *session.Session, batch []*record, reply *meta.
 	if len(lost) > 0 {
 		fl.returner.startReturn(s, fl.inodesOf(lost))
 	}
-	fl.returner.returnLeasesAsync(s, deleted, func() { fl.cache.leasesReturned(deleted) })
+	fl.returner.returnDeleted(s, deleted)
 	fl.evictor.start(s)
 }
 

@@ -24,12 +24,13 @@ type returner struct {
 	turns    *turns
 	used     *usedDirs
 
-	mu *spin.Mutex // the State's lock; guards writebacks and unused
+	mu *spin.Mutex // the State's lock; guards writebacks, unused and deleted
 	// writebacks has the inodes that were dropped for a change at the leader while they had bytes
 	// in flight. The leader still counts them as held. Each function reports whether that writeback
 	// has ended.
 	writebacks map[honeyant.Ino]func() bool
 	unused     unusedLeases
+	deleted    map[*session.Session][]honeyant.Ino // leases that wait for gatherDeleted
 
 	recalls atomic.Uint64 // inodes that the leader recalled
 }

@@ -68,7 +68,7 @@ func New(options Options) *State {
 	j := newJournal(o, mu)
 	h := newHoldings(o, j)
 	n := newCache(o, h, ws, q)
-	rt := &returner{o: o, mu: mu, journal: j, held: h, cache: n, watchers: ws, turns: t, used: used}
+	rt := &returner{o: o, mu: mu, journal: j, held: h, cache: n, watchers: ws, turns: t, used: used, deleted: map[*session.Session][]honeyant.Ino{}}
 	ev := &evictor{o: o, mu: mu, journal: j, held: h, cache: n, watchers: ws, returner: rt, running: turn.New(1)}
 	tk := &taker{o: o, mu: mu, journal: j, held: h, cache: n, turns: t, used: used, returner: rt}
 	fl := &flusher{o: o, mu: mu, journal: j, requests: q, held: h, cache: n, turns: t, returner: rt, evictor: ev, taker: tk}
