@@ -2,6 +2,7 @@ package volume
 
 import (
 	"context"
+	"runtime"
 	"strings"
 	"time"
 
@@ -70,6 +71,7 @@ func (ls *syncLogs) inherit(in *inode) {
 	if k := ls.keeperOf(name); k != nil {
 		if listing := ls.pass(k, in); listing != nil {
 			ls.list(in, listing)
+			runtime.Gosched() // or the flusher may not run until this thread waits for the fsync
 		}
 	}
 }
