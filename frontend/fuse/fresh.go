@@ -22,6 +22,7 @@ type openInodes struct {
 	mu     sync.Mutex // guards what follows, and the entries
 	of     map[honeyant.Ino]*openInode
 	closed [cacheSlots]shownSize
+	warned instant // when a failed probe was last logged as a warning
 }
 
 type openInode struct {

@@ -1,8 +1,10 @@
 package fuse
 
 import (
+	"log/slog"
 	"runtime"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"syscall"
 	"testing"
@@ -201,6 +203,21 @@ func TestSizeFallsBeforeAReply(t *testing.T) {
 	for range 2 {
 		if out := f.revalidate(1); out.Size != 30 || !slices.Equal(probed, []uint64{30, 30, 30}) {
 			t.Errorf("size %d after the probes %v, want 30 after three", out.Size, probed)
+		}
+	}
+}
+
+func TestFailedProbesWarnOnce(t *testing.T) {
+	f, log := newSharedFile(t), new(strings.Builder)
+	f.fs.options.Log = slog.New(slog.NewTextHandler(log, nil))
+	f.writeElsewhere(90)
+	f.revalidate(1)
+	for _, size := range []uint64{30, 20} {
+		if _, err := f.fs.volume.SetAttr(t.Context(), &meta.SetAttr{Ino: honeyant.Ino(f.node), Valid: meta.SetSize, Size: size}); err != nil {
+			t.Fatal(err)
+		}
+		if out := f.revalidate(1); out.Size != size || strings.Count(log.String(), "level=WARN") != 1 {
+			t.Errorf("size %d, want %d and one warning:\n%s", out.Size, size, log)
 		}
 	}
 }

@@ -1,7 +1,9 @@
 package fuse
 
 import (
+	"context"
 	"errors"
+	"log/slog"
 	"os"
 	"time"
 
@@ -94,7 +96,7 @@ func (in *openInode) startLowering(fs *FS, caller uint32) *refresh {
 			err = fs.cache.probeSize(p)
 		}
 		if err != nil {
-			fs.options.Log.Debug("fuse: cannot lower the kernel's size of a file", "inode", p.Ino, "error", err)
+			fs.options.Log.Log(context.Background(), fs.inodes.levelOfFailedProbe(in), probeFailed, "inode", p.Ino, "error", err)
 		}
 		fs.inodes.mu.Lock()
 		defer fs.inodes.mu.Unlock()
@@ -102,4 +104,23 @@ func (in *openInode) startLowering(fs *FS, caller uint32) *refresh {
 		close(r.done)
 	}()
 	return r
+}
+
+const (
+	probeFailed = "fuse: cannot lower the kernel's size of a file that another machine shortened, so a stat can damage " +
+		"another thread's write; check that the daemon has CAP_DAC_READ_SEARCH"
+	// warnOfProbesEvery bounds the warnings of a daemon whose probes all fail.
+	warnOfProbesEvery = time.Hour
+)
+
+// levelOfFailedProbe returns how to log a failure. That of a file which was closed meanwhile does
+// no harm.
+func (o *openInodes) levelOfFailedProbe(in *openInode) slog.Level {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if in.paged == 0 || o.warned.age() < warnOfProbesEvery {
+		return slog.LevelDebug
+	}
+	o.warned = currentInstant()
+	return slog.LevelWarn
 }
