@@ -11,7 +11,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/clustertest"
-	"github.com/honeyant/honeyant/node"
+	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/volume"
 )
 
@@ -41,6 +41,11 @@ func (j *journaled) begin() (*volume.File, error) {
 	if err != nil {
 		return nil, err
 	}
+	if j.rng.IntN(2) == 0 { // as SQLite does for root
+		if _, err := j.v.SetAttr(ctx, &meta.SetAttr{Ino: f.Ino(), Valid: meta.SetUID, UID: uint32(f.Ino())}); err != nil {
+			return nil, errors.Join(err, f.Release(ctx, 0))
+		}
+	}
 	pages := bytes.Repeat(fmt.Appendf(nil, "page %016x;", j.rng.Uint64()), 200+j.rng.IntN(400))
 	for _, step := range [][2][]byte{{pages, pages}, {[]byte("valid"), slices.Concat([]byte("valid"), pages[5:])}} {
 		j.may = append(j.may, step[1])
@@ -56,11 +61,16 @@ func (j *journaled) begin() (*volume.File, error) {
 }
 
 func (j *journaled) transaction() error {
-	ctx := context.Background()
 	f, err := j.begin()
 	if err != nil {
 		return err
 	}
+	return j.finish(f)
+}
+
+// finish changes the database, and deletes its journal.
+func (j *journaled) finish(f *volume.File) error {
+	ctx := context.Background()
 	if err := errors.Join(j.try(), f.Flush(ctx, 0), f.Release(ctx, 0)); err != nil {
 		return err
 	}
@@ -173,6 +183,7 @@ func TestJournalSurvives(t *testing.T) {
 		// one's deletion.
 		"before its listing": func(c *clustertest.Cluster, j *journaled) {
 			c.World.CutOneWay(4, c.Leader().ID)
+			mustAll(c, claimantOn(c, 4).create("db", "other")) // so the log cannot carry the pass
 			last, ended := j.may[0], make(chan error)
 			go func() { _, err := j.begin(); ended <- err }()
 			clustertest.Sleep(50 * time.Millisecond)
@@ -182,8 +193,7 @@ func TestJournalSurvives(t *testing.T) {
 		},
 		"in a snapshot": func(c *clustertest.Cluster, j *journaled) {
 			hot(c, j)
-			mustAll(c, c.Leader().Command("snapshot.begin", node.SnapshotRequest{Path: "/", Name: "one"}, nil))
-			c.Eventually("the snapshot", time.Minute, func() bool { return len(snapshots(c)) == 1 })
+			takeSnapshot(c)
 			j.checkJournal(1, ".snapshots/one/"+journalPath)
 		},
 		"a deletion that is lost": func(c *clustertest.Cluster, j *journaled) {

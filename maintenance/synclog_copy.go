@@ -22,25 +22,30 @@ func (r *replayer) copyRecords(ctx context.Context, m *honeyant.Map, l *meta.Syn
 		return err
 	}
 	defer r.copies.Give()
-	last, records, err := r.s.o.SyncLogs.Read(ctx, l.ID, found.best)
+	last, raw, err := r.s.o.SyncLogs.Read(ctx, l.ID, found.best)
 	if err == nil && last != found.last {
 		err = honeyant.E("maintenance.replay", honeyant.Corrupt, l.ID.String(), errors.New("the sealed log has changed"))
 	}
 	if err != nil {
 		return err
 	}
-	if last-l.Done > uint64(len(records)) { // it continues a state that a restore has undone
+	if last-l.Done > uint64(len(raw)) { // it continues a state that a restore has undone
 		return r.commit(ctx, l, meta.Commit{}, true)
+	}
+	records, err := decodeRecords(raw[uint64(len(raw))-(last-l.Done):])
+	if err == nil {
+		err = r.replayPass(ctx, l, records)
+	}
+	if err != nil {
+		return err
 	}
 	id, err := r.own.begin(ctx, r.s.o.Meta)
 	if err != nil {
 		return err
 	}
 	defer r.own.end()
-	op, data, err := mergeRecords(records[uint64(len(records))-(last-l.Done):], l.File.Ino, id)
-	if err != nil {
-		return err
-	} else if len(data) == 0 {
+	op, data := mergeRecords(records, l.File.Ino, id)
+	if len(data) == 0 {
 		return r.commit(ctx, l, meta.Commit{}, true)
 	}
 	ref, err := r.put(ctx, m, l, found.silent, id, data)
@@ -54,15 +59,45 @@ func (r *replayer) copyRecords(ctx context.Context, m *honeyant.Map, l *meta.Syn
 	return err
 }
 
+func decodeRecords(raw [][]byte) ([]meta.LogRecord, error) {
+	records := make([]meta.LogRecord, len(raw))
+	for n := range raw {
+		if err := wire.Unmarshal(raw[n], records[n].Fields); err != nil {
+			return nil, err
+		}
+	}
+	return records, nil
+}
+
+// replayPass makes the newest journal whose pass the records carry, and moves l to it. It does so
+// once: the first store that it reads has all acknowledged records.
+func (r *replayer) replayPass(ctx context.Context, l *meta.SyncLog, records []meta.LogRecord) error {
+	var newest meta.LogRecord
+	for _, record := range records {
+		if meta.PassLen(record.Pass) > 0 {
+			newest = record
+		}
+	}
+	if newest.Pass == nil || newest.Ino == l.File.Ino || l.Passed.Dir != 0 {
+		return nil
+	}
+	_, err := meta.Do(ctx, r.s.o.Meta, &meta.ReplayLog{Log: l.ID, Done: l.Done, Commit: meta.Commit{Volume: l.File.Volume, Ino: l.File.Ino}, Pass: newest.Pass})
+	switch {
+	case err == nil:
+		l.File.Ino, l.Done = newest.Ino, newest.Pass[len(newest.Pass)-1].Op.(*meta.Commit).Log.Done
+	case errors.Is(err, honeyant.Stale):
+		r.s.o.Log.Error("a database's newest journal cannot be replayed", "inode", uint64(newest.Ino), "error", err)
+		return nil
+	}
+	return err
+}
+
 // mergeRecords returns the bytes that a file's records leave, as the content of chunk id and its
 // commit.
-func mergeRecords(records [][]byte, ino honeyant.Ino, id honeyant.ChunkID) (op meta.Commit, data []byte, err error) {
+func mergeRecords(records []meta.LogRecord, ino honeyant.Ino, id honeyant.ChunkID) (op meta.Commit, data []byte) {
 	var writes []meta.LoggedWrite
-	for _, raw := range records {
-		var r meta.LogRecord
-		if err := wire.Unmarshal(raw, r.Fields); err != nil {
-			return op, nil, err
-		} else if r.Ino != ino { // the next journal, whose fsync has not returned
+	for _, r := range records {
+		if r.Ino != ino { // a deleted journal, or the next one, whose fsync has not returned
 			continue
 		}
 		writes, op.At, op.KillPriv = append(writes, r.Writes...), r.At, op.KillPriv || r.KillPriv
@@ -83,7 +118,7 @@ func mergeRecords(records [][]byte, ino honeyant.Ino, id honeyant.ChunkID) (op m
 		i, _ := slices.BinarySearchFunc(op.Extents, w.Offset, func(e honeyant.Extent, off uint64) int { return cmp.Compare(e.End()-1, off) })
 		copy(data[op.Extents[i].ChunkOffset+uint32(w.Offset-op.Extents[i].Offset):], w.Data)
 	}
-	return op, data, nil
+	return op, data
 }
 
 // put stores a chunk with as many of the policy's copies as it can. Healing adds the rest.

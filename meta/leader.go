@@ -130,8 +130,9 @@ type Call struct {
 	Cover []OpenFile
 	Op    Op
 
-	leases lease.Call
-	yields bool // the call may return Busy instead of waiting for a recall
+	leases  lease.Call
+	actsFor honeyant.SessionID // Tx.actsFor of the last evaluation
+	yields  bool               // the call may return Busy instead of waiting for a recall
 }
 
 // Do runs a call. The op must not be modified until Do returns. A successful change is on stable

@@ -12,13 +12,17 @@ import (
 func (c *Call) leaseCall() *lease.Call {
 	l := &c.leases
 	l.Session, l.Stamp, l.Lease, l.Cover = c.Session, c.Stamp, c.Lease, c.Cover
-	switch c.Op.(type) {
+	switch op := c.Op.(type) {
 	case *Flush:
 		l.Kind = lease.Flush
 	case *Reap:
 		l.Kind = lease.Reap
-	case *OpenSession, *CloseSession, *ReplayLog:
+	case *OpenSession, *CloseSession:
 		l.Kind = lease.Session
+	case *ReplayLog:
+		if l.Kind = lease.Session; len(op.Pass) > 0 {
+			l.Kind, l.Session = lease.Proxy, c.actsFor
+		}
 	}
 	return l
 }

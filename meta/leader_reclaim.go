@@ -46,6 +46,7 @@ func (l *Leader) Reclaim(ctx context.Context, s honeyant.SessionID, c Claim) (lo
 	var fault error
 	e := l.state.consistent(func(r kv.Reader) {
 		tx := newTx(r, Env{})
+		c.Files = claimPassed(tx, s, c.Files)
 		lost = t.leases.Reclaim(s, &c, func(f OpenFile) (*honeyant.Attr, bool) {
 			var i Inode
 			ok := tx.load(record.InoKey(record.TabInode, f.Volume, f.Ino), i.Fields)

@@ -54,6 +54,7 @@ func (t *leadership) run(p *pending) {
 func (t *leadership) tryEvaluate(p *pending, s *session) (again bool) {
 	call := p.call
 	ev := t.evaluateCall(call, s)
+	call.actsFor = ev.tx.actsFor
 	if wait := t.awaitLogs(call, ev); len(wait) > 0 {
 		p.done <- outcome{wait: wait}
 		return false

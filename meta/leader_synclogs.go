@@ -3,7 +3,6 @@ package meta
 import (
 	"context"
 	"errors"
-	"maps"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -102,10 +101,25 @@ func (o *openLogs) pause() (resume func()) {
 	return sync.OnceFunc(func() { o.pauses.Add(-1) })
 }
 
-func (o *openLogs) files() []OpenFile {
+// files lists the files that have one of the logs.
+func (o *openLogs) files(ids []honeyant.ChunkID) (files []OpenFile) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	return slices.Collect(maps.Keys(o.of))
+	for f, l := range o.of {
+		if slices.Contains(ids, l.id) {
+			files = append(files, f)
+		}
+	}
+	return files
+}
+
+func (o *openLogs) ids() (ids []honeyant.ChunkID) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	for _, l := range o.of {
+		ids = append(ids, l.id)
+	}
+	return ids
 }
 
 // hiding returns those of the files whose logs have bytes that a session may not know.
@@ -150,7 +164,7 @@ func (t *leadership) awaitLogs(call *Call, ev *evaluated) (wait []<-chan struct{
 	case *Flush, *EndLog, *ReplayLog, *OpenSession, *CloseSession:
 		return nil
 	case *OpenView: // a log may have been listed just as the pause began
-		return t.logs.want(t.logs.files())
+		return t.logs.want(t.logs.files(t.logs.ids()))
 	}
 	hidden := t.logs.hiding(call.Session, ev.tx.read.files)
 	if len(hidden) == 0 {
@@ -164,17 +178,11 @@ func (t *leadership) awaitLogs(call *Call, ev *evaluated) (wait []<-chan struct{
 
 // replayLogs returns when the logs that are open now have ended.
 func (t *leadership) replayLogs(ctx context.Context) error {
-	wait := t.logs.want(t.logs.files())
+	ids := t.logs.ids()
 	done, err := t.poll(ctx, t.l.o.RecallLimit, func() bool {
-		wait = slices.DeleteFunc(wait, func(ended <-chan struct{}) bool {
-			select {
-			case <-ended:
-				return true
-			default:
-				return false
-			}
-		})
-		return len(wait) == 0
+		left := t.logs.files(ids) // a log may have passed to another file
+		t.logs.want(left)
+		return len(left) == 0
 	})
 	if err == nil && !done {
 		err = honeyant.E("meta.FlushSessions", honeyant.Conflict, "", errors.New("the stores with a file's newest data do not answer; see `honeyant status`"))

@@ -96,7 +96,7 @@ func (o *Flush) eval(tx *Tx) (Reply, error) {
 	f.unused = f.numbersUnused(o.Records)
 	tx.changes = slices.Grow(tx.changes, 2*len(o.Records))
 	reply := &FlushReply{Full: tx.Full}
-	for n := range o.Records {
+	for n := f.skipReplayed(o.Records); n < len(o.Records); n++ {
 		if len(reply.Refused) == maxRefused {
 			reply.Rest = true
 			break

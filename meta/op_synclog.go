@@ -54,25 +54,31 @@ func (t *Tx) markLog(v honeyant.VolumeID, ino honeyant.Ino, m *LogMark) (noLogs 
 		return false, t.err
 	case there && l.Open():
 		return false, honeyant.E("meta.Commit", honeyant.Internal, record.InoString(ino), errors.New("the file has another sync log"))
-	case t.NoLogs || m.From != 0 && !m.take(t, v):
+	case m.From != 0: // even in a pause: fsync may have acknowledged this file's records
+		abandoned, ok := m.take(t, v)
+		if !ok {
+			return true, t.err
+		}
+		l, noLogs = record.SyncLog{ID: m.ID, Stores: m.Stores, Done: m.Done, Abandoned: abandoned}, t.NoLogs || abandoned
+	case t.NoLogs:
 		return true, t.err
 	default:
 		l = record.SyncLog{ID: m.ID, Stores: m.Stores, Done: m.Done}
 	}
 	t.store(k, l.Fields)
-	return false, t.err
+	return noLogs, t.err
 }
 
 // take takes the log from its last file, and reports whether it could. After a replay it cannot:
 // the stores may have deleted the log, with the first record of the next file.
-func (m *LogMark) take(t *Tx, v honeyant.VolumeID) bool {
+func (m *LogMark) take(t *Tx, v honeyant.VolumeID) (abandoned, ok bool) {
 	k := record.InoKey(record.TabSyncLog, v, m.From)
 	var l record.SyncLog
-	if !t.load(k, l.Fields) || l.ID != m.ID || !l.Open() || l.Abandoned {
-		return false
+	if !t.load(k, l.Fields) || l.ID != m.ID || !l.Open() {
+		return false, false
 	}
 	t.del(k)
-	return true
+	return l.Abandoned, true
 }
 
 // replayedFrom reports whether only a replay of the session's own log has changed the content that
@@ -110,28 +116,22 @@ func (o *EndLog) Fields(c *wire.Codec) {
 }
 
 func (o *EndLog) eval(tx *Tx) (Reply, error) {
-	abandon := func(l *SyncLog) {
-		if l.Open() {
+	if o.Ino != 0 && !o.Lost {
+		if l := (SyncLog{File: OpenFile{Volume: o.Volume, Ino: o.Ino}}); tx.load(l.key(), l.Fields) && l.ID == o.Log && !l.Abandoned {
+			tx.del(l.key())
+		}
+		return &Done{}, tx.err
+	}
+	for _, l := range syncLogs(tx) { // a log that passes may be listed for an earlier journal
+		if l.ID != o.Log && (o.Ino != 0 || l.ID.Session() != tx.Session) {
+			continue
+		}
+		if l.losePass(tx); l.Open() {
 			l.Abandoned = true
 			tx.store(l.key(), l.Fields)
 		}
 	}
 	if o.Ino == 0 {
-		for _, l := range syncLogs(tx) {
-			if l.ID.Session() == tx.Session {
-				abandon(&l)
-			}
-		}
-		return &Done{}, tx.err
-	}
-	l := SyncLog{File: OpenFile{Volume: o.Volume, Ino: o.Ino}}
-	switch listed := tx.load(l.key(), l.Fields) && l.ID == o.Log; {
-	case listed && o.Lost:
-		abandon(&l)
-	case listed && !l.Abandoned:
-		tx.del(l.key())
-	}
-	if !o.Lost {
 		return &Done{}, tx.err
 	}
 	if i, err := tx.file("meta.EndLog", o.Volume, o.Ino); err == nil {
@@ -152,6 +152,9 @@ type ReplayLog struct {
 	Done   uint64 // as the metadata had it when the records were chosen
 	Last   bool   // this part ends the log
 	Commit Commit // may have no extents
+	// Pass, if set, is applied instead of a part. The log then belongs to the journal that it
+	// makes. The result is Stale if the log's file has lost its name.
+	Pass []JournalRecord
 }
 
 // Code implements Op.
@@ -165,6 +168,7 @@ func (o *ReplayLog) Fields(c *wire.Codec) {
 	wire.Uint(c, &o.Done)
 	c.Bool(&o.Last)
 	o.Commit.Fields(c)
+	wire.Slice(c, &o.Pass, MaxJournalRecords, journalRecord)
 }
 
 // keepReplayed is how long the metadata remembers a replay. It outlasts a silent session.
@@ -187,6 +191,8 @@ func (o *ReplayLog) eval(tx *Tx) (Reply, error) {
 		return &Done{}, tx.err
 	case l.Done != o.Done:
 		return nil, honeyant.E(op, honeyant.Conflict, record.InoString(ino), errors.New("its session has committed meanwhile"))
+	case len(o.Pass) > 0:
+		return &Done{}, l.replayPass(tx, o.Pass)
 	}
 	if err := o.write(tx, &l.SyncLog); err != nil {
 		return nil, err
@@ -273,6 +279,7 @@ type LogRecord struct {
 	At       honeyant.Time // of the last write
 	KillPriv bool          // as in Commit
 	Writes   []LoggedWrite
+	Pass     []JournalRecord // in a journal's first record, if the leader may lack it
 }
 
 // LoggedWrite is a range of a file with its bytes.
@@ -290,4 +297,5 @@ func (r *LogRecord) Fields(c *wire.Codec) {
 		wire.Uint(c, &w.Offset)
 		c.View(&w.Data, honeyant.ChunkSize)
 	})
+	wire.Slice(c, &r.Pass, MaxJournalRecords, journalRecord)
 }

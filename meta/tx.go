@@ -92,6 +92,8 @@ type Tx struct {
 	born  []OpenFile // Flush: new inodes, which the session then holds exclusively
 	needs []OpenFile // Flush: exclusive leases that the accepted records depend on
 
+	actsFor honeyant.SessionID // ReplayLog: this session keeps its leases, and gets those of born
+
 	// Memory that begin reuses for the next operation.
 	slots []*Inode // backing store of slot
 	taken int

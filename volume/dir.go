@@ -35,13 +35,13 @@ type Dir struct {
 	closing sync.Once
 }
 
-// Sync is fsync on a directory. On return, earlier changes to its entries are durable on a quorum.
+// Sync is fsync on a directory. On return, earlier changes to its entries are durable.
 // It returns an error, once, if changes to the directory were lost since it was opened, or were
 // lost earlier and never reported.
 func (d *Dir) Sync(ctx context.Context) error {
 	ctx, cancel := d.v.o.within(ctx)
 	defer cancel()
-	if err := d.v.state.Flush(ctx); err != nil {
+	if err := d.v.state.FlushUnlogged(ctx); err != nil {
 		return fault(ctx, "volume.SyncDir", "", err)
 	}
 	return d.v.losses.TellSync(d.ino, &d.told)

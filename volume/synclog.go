@@ -64,8 +64,8 @@ func (ls *syncLogs) append(ctx context.Context, in *inode) bool {
 	if l.listing == nil {
 		return ls.addRecord(ctx, in, l)
 	}
-	if ls.addRecord(ctx, in, l) { // while the leader commits the listing
-		return ls.awaitListing(ctx, in, l)
+	if ls.addRecord(ctx, in, l) { // while the leader commits the listing, unless the record has it
+		return ls.logsPass(in, l) || ls.awaitListing(ctx, in, l)
 	}
 	return ls.awaitListing(ctx, in, l) && ls.addRecord(ctx, in, l)
 }
@@ -185,7 +185,10 @@ func (ls *syncLogs) nextRecord(in *inode, l *syncLog) (record []byte, restart, o
 		}
 		in.noteContent()
 	}
-	record = wire.Marshal(r.Fields)
+	if !l.carried {
+		r.Pass = l.pass.Records
+	}
+	record = wire.LevelOf(ls.o.Map()).Marshal(r.Fields)
 	space, at := chunk.LogSpace(len(record)), l.length
 	if restart = settled && l.used == 0; restart {
 		at = 0
@@ -194,7 +197,7 @@ func (ls *syncLogs) nextRecord(in *inode, l *syncLog) (record []byte, restart, o
 		return nil, false, false
 	}
 	l.seq, l.used, l.length = l.seq+1, l.used+space, at+space
-	l.written, l.writtenBytes = l.written[:0], 0
+	l.written, l.writtenBytes, l.carried = l.written[:0], 0, l.pass.Records != nil
 	return record, restart, true
 }
 

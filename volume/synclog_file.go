@@ -10,6 +10,7 @@ import (
 	"github.com/honeyant/honeyant/internal/turn"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/volume/dirty"
+	"github.com/honeyant/honeyant/volume/localstate"
 	"github.com/honeyant/honeyant/volume/session"
 )
 
@@ -43,6 +44,9 @@ type syncLog struct {
 	listedAt  uint64 // the file's version after listing, if the first record need not wait for that
 	confirmed bool   // the leader has moved it to this file
 	spent     bool   // the file was deleted as a journal, and its bytes dropped
+
+	pass    localstate.Pass // for the first record to carry
+	carried bool            // that record is made, so fsync does not wait for the leader
 }
 
 // fileRange is the bytes of a file in [from, to).

@@ -58,8 +58,8 @@ func (t *inodeTable) spend(ino, dir honeyant.Ino, name string) {
 	}
 }
 
-// inherit is called after a write. It gives a new journal the log of the last one, and starts to
-// tell the leader, while the program goes on writing. in.write is held.
+// inherit is called after a write. It gives a new journal the log of the last one. If the log
+// cannot carry that pass, the leader is told while the program goes on writing. in.write is held.
 func (ls *syncLogs) inherit(in *inode) {
 	in.mu.Lock()
 	name, ok := in.journalName()
@@ -69,23 +69,39 @@ func (ls *syncLogs) inherit(in *inode) {
 		return
 	}
 	if k := ls.keeperOf(name); k != nil {
-		if listing := ls.pass(k, in); listing != nil {
-			ls.list(in, listing)
+		if listing := ls.pass(k, in); listing != nil && !ls.list(in, listing) {
+			ls.state.StartFlush()
 			runtime.Gosched() // or the flusher may not run until this thread waits for the fsync
 		}
 	}
 }
 
-// list commits the writeback from pass. in.write is held.
-func (ls *syncLogs) list(in *inode, listing *writeback) {
+// list commits the writeback from pass, and reports whether the log can carry the pass. in.write
+// is held.
+func (ls *syncLogs) list(in *inode, listing *writeback) bool {
 	listing.commitHere()
-	ls.state.StartFlush()
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	// The leader checks that the last file still has the log. Without one, the log might be swept.
-	if l := in.log; l != nil && listing.log.From != 0 && listing.ended() && in.attr.Size == 0 {
-		l.listedAt = in.attr.Version
+	l := in.log
+	if l == nil || listing.log.From == 0 || !listing.ended() || in.attr.Size != 0 {
+		return false
 	}
+	if l.listedAt = in.attr.Version; l.length < chunk.MaxLogSize/2 {
+		l.pass = ls.state.PassTo(in.ino)
+	}
+	return l.pass.Records != nil
+}
+
+// logsPass reports whether the log's stores have the pass to this file. l.turn is held, and the
+// last record has been added.
+func (ls *syncLogs) logsPass(in *inode, l *syncLog) bool {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	if l.carried {
+		ls.state.Logged(l.pass)
+	}
+	return l.carried
 }
 
 // onlyListingLacks reports whether a journal's first record may go ahead of the listing. It must
@@ -147,7 +163,7 @@ func (ls *syncLogs) pass(k *keeper, in *inode) *writeback {
 }
 
 // successor returns the log for the next journal, and the mark that lists it. next is nil if this
-// file may still need its records.
+// file may still need its records. confirmed means that no replay goes to an earlier file.
 func (u logUser) successor() (next *syncLog, mark meta.LogMark, confirmed bool) {
 	in, l := u.in, u.log
 	in.mu.Lock()
@@ -164,7 +180,7 @@ func (u logUser) successor() (next *syncLog, mark meta.LogMark, confirmed bool) 
 	return &syncLog{
 		id: l.id, session: l.session, stores: l.stores, policy: l.policy, stop: l.stop, end: l.end, passes: true,
 		turn: l.turn, listed: true, seq: l.seq, length: l.length,
-	}, mark, l.confirmed
+	}, mark, l.confirmed || l.carried
 }
 
 // forget drops a file for which the leader no longer lists the log.

@@ -31,6 +31,7 @@ const (
 	Flush         // replays changes made under exclusive leases; never waits for a recall
 	Reap          // deletes orphans, and recalls the leases on them
 	Session       // opens or closes a session, or acts for one; never waits
+	Proxy         // makes a change from a session's journal; waits only for other sessions
 )
 
 // Access lists the inodes that the evaluation of a call used.
@@ -200,6 +201,9 @@ func (t *Table) conflicts(call *Call, lists ...[]OpenFile) (wait []<-chan struct
 // in Call.Cover, and returns the channels to wait for. The change cannot run first: to return a
 // file the session must commit its data, and that commit would wait for the change.
 func (t *Table) ownConflicts(call *Call, touched []OpenFile) (wait []<-chan struct{}) {
+	if call.Kind == Proxy {
+		return nil
+	}
 	for _, f := range touched {
 		if x := t.x.sessions[call.Session][f]; x != nil && !slices.Contains(call.Cover, f) && t.recallExclusive(x, false) {
 			wait = append(wait, x.ended)

@@ -19,7 +19,15 @@ type SyncLog struct {
 	Replayed      honeyant.Time // when the replay ended; zero before
 	Before, After Stamp         // the file around the replay
 
+	Passed Pass // set while the session has not flushed a pass that the replay has applied
+
 	rest string
+}
+
+// Pass is what a replay has left when it made a database's journal.
+type Pass struct {
+	Dir                 honeyant.Ino // 0: it has made none
+	DirVersion, Version uint64
 }
 
 // Stamp identifies a file's content.
@@ -46,5 +54,8 @@ func (l *SyncLog) Fields(c *wire.Codec) {
 		wire.Uint(c, &s.Size)
 		wire.Time(c, &s.Mtime)
 	}
+	wire.Uint(c, &l.Passed.Dir)
+	wire.Uint(c, &l.Passed.DirVersion)
+	wire.Uint(c, &l.Passed.Version)
 	c.Keep(&l.rest)
 }

@@ -2,8 +2,14 @@ package locks
 
 import (
 	"bytes"
+	"errors"
+	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
+	"runtime"
+	"slices"
+	"syscall"
 	"testing"
 	"time"
 
@@ -63,3 +69,69 @@ func TestCrashWithASyncLog(t *testing.T) {
 		check("after the crash", func(got []byte) bool { return bytes.Equal(got, want) })
 	}
 }
+
+// A daemon crashes while its newest journals are only in a sync log. The next one must not bring a
+// deleted journal back, even if the replay has made it: SQLite would undo that transaction.
+func TestCrashWithLoggedJournals(t *testing.T) {
+	if testing.Short() {
+		t.Skip("not with -short")
+	}
+	runtime.LockOSThread() // only one thread's deletions are bulk work
+	defer runtime.UnlockOSThread()
+	c := testcolony.Start(t, testcolony.Options{})
+	other, m := c.Leader(c.Machines[0]), c.Machines[2]
+	if m == other {
+		m = c.Machines[1]
+	}
+	for _, name := range []string{"at once", "after the replay", "seen", "rolled back"} {
+		next, journal := m.Standby(), filepath.Join(name, "db-journal")
+		must(t, os.Mkdir(filepath.Join(m.Mount, name), 0o755))
+		db, err := os.Create(filepath.Join(m.Mount, name, "db"))
+		must(t, err)
+		begin := func() *os.File {
+			f, err := os.Create(filepath.Join(m.Mount, journal))
+			must(t, err)
+			for _, to := range []*os.File{f, f, db} {
+				_, err = to.WriteAt(fmt.Appendf(make([]byte, 5000), "%d", time.Now().UnixNano()), 0)
+				must(t, errors.Join(err, to.Sync()))
+			}
+			return f
+		}
+		var last os.FileInfo
+		for range 300 {
+			f := begin()
+			last, err = f.Stat()
+			must(t, errors.Join(err, f.Close(), os.Remove(f.Name())))
+		}
+		if name == "rolled back" {
+			must(t, begin().Close())
+		}
+		m.Crash()
+		switch name {
+		case "after the replay":
+			c.Until(time.Minute, "the replay", func() bool {
+				return !slices.ContainsFunc(c.Machines, func(on *testcolony.Machine) bool {
+					logs, err := filepath.Glob(filepath.Join(on.Dir, "store", "*.sync"))
+					return on != m && (err != nil || len(logs) > 0)
+				})
+			})
+		case "seen":
+			got, err := os.Stat(filepath.Join(other.Mount, journal))
+			if !errors.Is(err, fs.ErrNotExist) && (err != nil || inode(got) != inode(last) || got.Size() != last.Size()) {
+				t.Errorf("the journal is %+v (%v), and the last synced one %+v", got, err, last)
+			}
+		case "rolled back":
+			must(t, os.Remove(filepath.Join(other.Mount, journal)))
+		}
+		next.Launch()
+		must(t, errors.Join(db.Sync(), db.Close()))
+		for _, on := range []*testcolony.Machine{m, other} {
+			if _, err := os.Stat(filepath.Join(on.Mount, journal)); !errors.Is(err, fs.ErrNotExist) {
+				t.Errorf("%s: the deleted journal is back on %s: %v", name, on.Name, err)
+			}
+		}
+		must(t, os.RemoveAll(filepath.Join(m.Mount, name)))
+	}
+}
+
+func inode(of os.FileInfo) uint64 { return of.Sys().(*syscall.Stat_t).Ino }

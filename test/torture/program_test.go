@@ -54,6 +54,7 @@ var workloads = []workload{
 	{name: "sqlite", needs: []string{"sqlite3"}, prepare: prepareShared, step: insertShared, audit: auditSQLite},
 	{name: "sqlite-wal", needs: []string{"sqlite3"}, prepare: prepareOwn("wal"), step: insertAlone, audit: auditSQLite, parts: ownAndNext},
 	{name: "sqlite-journal", needs: []string{"sqlite3"}, prepare: prepareOwn("delete"), step: insertAlone, audit: auditSQLite, parts: ownAndNext},
+	{name: "sqlite-full", needs: []string{"sqlite3"}, prepare: machineDirs, step: insertInBursts, audit: auditSQLite},
 	{name: "postgres", needs: []string{postgresProgram("postgres")}, prepare: preparePostgres, step: insertPostgres, audit: auditPostgres, single: true},
 }
 

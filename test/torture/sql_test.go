@@ -65,7 +65,8 @@ func (s *shell) close() {
 	s.cmd.Wait()
 }
 
-// insert adds rows until the round ends or errors persist. statement takes an ID and a size.
+// insert adds rows until the round ends or errors persist. statement takes an ID and a size, and
+// must print nothing.
 func (p *program) insert(s *shell, key, statement string) {
 	for errs := 0; errs < stubborn && !p.stopped(); p.rest(100 * time.Millisecond) {
 		size := 500
@@ -125,7 +126,7 @@ func prepareOwn(journal string) func(*program) error {
 	}
 }
 
-func (p *program) insertSQLite(key string, inherit ...*os.File) {
+func (p *program) insertSQLite(key, statement string, inherit ...*os.File) {
 	var s *shell
 	opened := p.do(op{Do: other, Key: key}, func(*op) (err error) {
 		s, err = p.sqlite(key, inherit...)
@@ -133,16 +134,33 @@ func (p *program) insertSQLite(key string, inherit ...*os.File) {
 	})
 	defer s.close()
 	if opened {
-		p.insert(s, key, sqliteInsert)
+		p.insert(s, key, statement)
 	}
 }
 
 // insertShared uses one database from all machines, with the rollback journal.
-func insertShared(p *program) { p.insertSQLite(p.key("db")) }
+func insertShared(p *program) { p.insertSQLite(p.key("db"), sqliteInsert) }
 
 // insertAlone uses a database from the machine that holds its lock.
 func insertAlone(p *program) {
-	p.underLock(func(lock *os.File) { p.insertSQLite(p.key(p.Part), lock) })
+	p.underLock(func(lock *os.File) { p.insertSQLite(p.key(p.Part), sqliteInsert, lock) })
+}
+
+// insertInBursts commits as SQLite does by default, in a directory that no other machine has seen.
+// It does not sync the deletion of a journal, so a sync log carries the next ones. A crash may undo
+// the last transaction. So others follow the one that counts, and a query looks for its row.
+func insertInBursts(p *program) {
+	dir := p.key(p.Machine, unique())
+	if !p.do(op{Do: other, Key: dir}, func(*op) error {
+		if err := os.Mkdir(p.path(dir), 0o755); err != nil {
+			return err
+		}
+		return p.createSQLite(dir+"/db", "delete")
+	}) {
+		return
+	}
+	others := strings.Repeat("pragma user_version=1; pragma user_version=2;", 8)
+	p.insertSQLite(dir+"/db", "pragma synchronous=full;"+sqliteInsert+others+"select 'undone' where not exists (select * from t where id = %[1]d);")
 }
 
 func auditSQLite(p *program) {

@@ -69,6 +69,9 @@ func (fl *flusher) send(s *session.Session, batch []*record) {
 	if took := int64(time.Since(began)); took > fl.slowest.Load() {
 		fl.slowest.Store(took)
 	}
+	fl.mu.Lock()
+	least := max(1, fl.journal.passes)
+	fl.mu.Unlock()
 	switch kind := honeyant.KindOf(err); {
 	case err == nil:
 		fl.acknowledge(s, batch, reply)
@@ -76,10 +79,10 @@ func (fl *flusher) send(s *session.Session, batch []*record) {
 		fl.o.Files.Fence(s)
 	case session.OutcomeUnknown(err) || kind == honeyant.NoSpace:
 		fl.giveUp(s, err)
-	case len(batch) > 1: // the batch is too large, or one record is bad
-		fl.send(s, batch[:len(batch)/2])
+	case len(batch) > least: // the batch is too large, or one record is bad
+		fl.send(s, batch[:max(least, len(batch)/2)])
 	default:
-		fl.acknowledge(s, batch, &meta.FlushReply{Refused: []meta.Refusal{{Kind: kind}}})
+		fl.acknowledge(s, batch[:1], &meta.FlushReply{Refused: []meta.Refusal{{Kind: kind}}})
 	}
 }
 

@@ -27,6 +27,8 @@ type journal struct {
 	reads   map[honeyant.Ino]int // number of records that only read each inode
 	bytes   int64                // approximate size of the records
 	sent    int                  // number of records in the Flush in flight
+	taken   bool                 // the flusher has a batch, which it may not have sent yet
+	passes  int                  // number of first records that a sync log may carry
 	// Number of records that an earlier process had in flight; sent first.
 	resend  int
 	awaited []*record // the records whose callers wait for the leader
@@ -38,6 +40,7 @@ type journal struct {
 	made       uint64        // seq of the newest record
 	named      uint64        // seq of the newest record that is no Commit
 	done       uint64        // all records up to this seq are acknowledged or lost
+	logged     uint64        // the later ones up to this seq are in a sync log
 	wanted     uint64        // a caller waits for the records up to this seq
 	shortUntil time.Time     // until then, shortJournal records are due
 	progress   chan struct{} // closed when done grows; nil if nobody waits
@@ -59,7 +62,7 @@ func newJournal(o *Options, mu *spin.Mutex) *journal {
 // clear discards all records and wakes their waiters.
 func (j *journal) clear() {
 	j.records, j.pending, j.bytes, j.sent, j.resend = nil, map[honeyant.Ino]int{}, 0, 0, 0
-	j.reads, j.awaited = map[honeyant.Ino]int{}, nil
+	j.reads, j.awaited, j.taken, j.passes = map[honeyant.Ino]int{}, nil, false, 0
 	j.notes.clear()
 	j.setOldest(time.Time{})
 	j.done = j.made
@@ -182,6 +185,7 @@ func (j *journal) nextBatch() (batch []*record, wait time.Duration) {
 	if age, limit := time.Since(j.oldest), maxRecordAge(j.interval); j.wanted <= j.done && !j.full() && age < limit {
 		return nil, limit - age
 	}
+	j.taken = true
 	// Resend exactly the batch that an earlier process sent, under the same sequence number.
 	if n := j.resend; n > 0 {
 		j.resend = 0
@@ -215,7 +219,7 @@ func (j *journal) takeOff(n int) {
 	left := len(j.records)
 	j.records = append(j.records[:0], slices.DeleteFunc(j.records[n:], func(r *record) bool { return r.lost })...)
 	clear(j.records[len(j.records):left])
-	j.done = j.made
+	j.done, j.taken, j.passes = j.made, false, 0
 	if len(j.records) > 0 {
 		j.done = j.records[0].seq - 1
 	}
@@ -234,10 +238,10 @@ func (j *journal) takeOff(n int) {
 // (Files.Lose) before it returns.
 func (j *journal) Flush(ctx context.Context) error { return j.flushUpTo(ctx, math.MaxUint64) }
 
-// FlushNames is Flush, but need not wait for commits of data that no other change follows.
+// FlushNames is FlushUnlogged, but need not wait for commits of data that no other change follows.
 func (j *journal) FlushNames(ctx context.Context) error {
 	j.mu.Lock()
-	behind := j.named > j.done
+	behind := j.named > max(j.done, j.logged)
 	j.mu.Unlock()
 	if !behind {
 		return nil

@@ -79,5 +79,5 @@ func (fl *flusher) unchanged(ctx context.Context, s *session.Session, ino honeya
 			}
 		}
 	}
-	return r.Attr.IsDir() || r.Attr.Version == fl.held.base[ino]
+	return r.Attr.IsDir() || r.Attr.Version == fl.held.base[ino] || r.Attr.Version == fl.journal.passedAt(ino)
 }

@@ -170,6 +170,7 @@ func (st *State) resume(s *session.Session, l *handover.Journal, records []*reco
 	j.setOldest(j.records[0].at)
 	j.sent = int(l.Flush.Changes)
 	j.resend = j.sent
+	j.findPasses()
 	st.returner.noteUnused(s, inos) // only the journal needs these leases
 	st.journal.wakeFlusher()
 }
