@@ -307,3 +307,20 @@ func TestCountsInTurnsWithQuotaAndTrash(t *testing.T) {
 		fsck(c)
 	})
 }
+
+// The lease was granted while another machine had the file open. Nothing tells its holder of the
+// close, and a database that takes no more locks would keep that lease for good.
+func TestLogBeginsAfterTheOthersHaveClosed(t *testing.T) {
+	clustertest.Run(t, clustertest.Options{}, func(c *clustertest.Cluster) {
+		ctx, d := context.Background(), newDatabase(c, 2)
+		other, lock := claimantOn(c, 1).open(databasePath), meta.FileLock{Kind: meta.LockPosix, Write: true, Owner: 1, End: math.MaxInt64}
+		for range 20 {
+			d.f.Locking(lock)
+			mustAll(c, d.h.Volume().SetLock(ctx, d.f.Ino(), lock, true), d.try(), d.h.Volume().Unlock(d.f.Through(ctx), d.f.Ino(), lock))
+		}
+		mustAll(c, other.Release(ctx, 0))
+		d.fillLog()
+		c.PowerOff(2)
+		d.check(1, databasePath)
+	})
+}

@@ -113,6 +113,9 @@ func (ls *syncLogs) logOf(ctx context.Context, in *inode) *syncLog {
 // count counts a sync. It returns the file's log, or reports whether one is due.
 func (ls *syncLogs) count(in *inode) (l *syncLog, journal journalName, due bool) {
 	shared := ls.state.Holds(in.ino) && !ls.state.Private(in.ino)
+	if shared {
+		ls.state.AskAgainIfShared(in.ino)
+	}
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	h, now := ls.historyOf(in), time.Now()

@@ -123,10 +123,7 @@ func (rt *returner) AfterLock(ino honeyant.Ino) {
 	rt.mu.Lock()
 	rt.turns.noteUnlock(ino)
 	rt.held.shadow.Touch(ino)
-	s := rt.held.owner
-	granted, _ := rt.held.shadow.Turn(ino)
-	// The others may have closed the file by now; the next grant will tell.
-	stale := rt.held.shadow.UsedElsewhere(ino) && rt.held.shadow.Holds(ino) && time.Since(granted) > rt.o.FlushInterval
+	s, stale := rt.held.owner, rt.sharedLongAgo(ino)
 	_, recalled := rt.turns.recalled[ino]
 	rt.mu.Unlock()
 	switch files := []meta.OpenFile{{Volume: rt.o.Volume, Ino: ino}}; {
@@ -136,6 +133,24 @@ func (rt *returner) AfterLock(ino honeyant.Ino) {
 	case stale:
 		rt.startReturn(s, files)
 	}
+}
+
+// AskAgainIfShared returns the lease on a file that others had open at the grant, unless programs
+// lock it: AfterLock then finds a better moment.
+func (rt *returner) AskAgainIfShared(ino honeyant.Ino) {
+	rt.mu.Lock()
+	s, stale := rt.held.owner, rt.sharedLongAgo(ino) && !rt.turns.locking(ino)
+	rt.mu.Unlock()
+	if s != nil && stale {
+		rt.startReturn(s, []meta.OpenFile{{Volume: rt.o.Volume, Ino: ino}})
+	}
+}
+
+// sharedLongAgo reports whether the others may have closed a file since its grant. Only the next
+// grant can tell. mu is held.
+func (rt *returner) sharedLongAgo(ino honeyant.Ino) bool {
+	granted, _ := rt.held.shadow.Turn(ino)
+	return rt.held.shadow.UsedElsewhere(ino) && rt.held.shadow.Holds(ino) && time.Since(granted) > rt.o.FlushInterval
 }
 
 // lostLeases handles the leases that the session lost while it could not reach the leader. The
