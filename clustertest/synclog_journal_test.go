@@ -37,9 +37,11 @@ func newJournaled(c *clustertest.Cluster, id honeyant.NodeID) *journaled {
 func (j *journaled) begin() (*volume.File, error) {
 	ctx := context.Background()
 	j.may = append(j.may, []byte{})
-	_, f, err := j.v.Create(ctx, volume.NewNode{Parent: j.dir, Name: "data-journal", Mode: 0o644}, volume.OpenFlags{Read: true, Write: true}, false)
+	a, f, err := j.v.Create(ctx, volume.NewNode{Parent: j.dir, Name: "data-journal", Mode: 0o644}, volume.OpenFlags{Read: true, Write: true}, false)
 	if err != nil {
 		return nil, err
+	} else if a.Size > 0 {
+		return nil, errors.Join(errors.New("the last journal is back"), f.Release(ctx, 0))
 	}
 	if j.rng.IntN(2) == 0 { // as SQLite does for root
 		if _, err := j.v.SetAttr(ctx, &meta.SetAttr{Ino: f.Ino(), Valid: meta.SetUID, UID: uint32(f.Ino())}); err != nil {

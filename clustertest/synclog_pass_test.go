@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -320,5 +321,42 @@ func TestJournalsThroughCuts(t *testing.T) {
 			c.Settle()
 		}
 		j.checkNoLoss()
+	})
+}
+
+// The writer is cut off at any step, and another machine uses the directory meanwhile. Calls may
+// fail, but the journal is the last synced one, or gone if the writer has deleted it.
+func TestJournalsThroughRefusals(t *testing.T) {
+	withJournal(t, func(c *clustertest.Cluster, j *journaled) {
+		ctx, m := context.Background(), claimantOn(c, 1)
+		for round := range 8 {
+			j.regain()
+			stop, stopped := j.run(), make(chan error)
+			clustertest.Sleep(time.Duration(c.Rand.IntN(500_000)) * time.Microsecond)
+			if c.Rand.IntN(2) == 0 {
+				c.World.Isolate(4)
+			} else {
+				c.World.CutOneWay(4, c.Leader().ID)
+				clustertest.Sleep(time.Duration(c.Rand.IntN(1000)) * time.Millisecond)
+			}
+			go func() { stopped <- stop() }()
+			clustertest.Sleep(time.Duration(c.Rand.IntN(2)*c.Rand.IntN(5000)) * time.Millisecond)
+			if c.Rand.IntN(2) == 0 {
+				mustAll(c, m.create("db", strconv.Itoa(round)))
+			} else if _, err := m.Stat(ctx, journalPath); !errors.Is(err, honeyant.NotExist) {
+				mustAll(c, err)
+			}
+			clustertest.Sleep(time.Duration(c.Rand.IntN(2)*c.Rand.IntN(5000)) * time.Millisecond)
+			c.Heal()
+			<-stopped
+			j.check(4)
+			j.check(1)
+			if err := m.Remove(ctx, journalPath); !errors.Is(err, honeyant.NotExist) {
+				mustAll(c, err)
+			}
+			_ = j.f.Fsync(ctx, true) // it reports a loss once
+			j.may = [][]byte{nil}
+		}
+		fsck(c)
 	})
 }
