@@ -292,7 +292,8 @@ func (j *journaled) checkNoLoss() {
 	fsck(j.c)
 }
 
-// The writer is cut off at any step, and leaders come and go. No call may fail.
+// At any step the writer is cut off or a backup replays its log, and leaders come and go. No call
+// may fail.
 func TestJournalsThroughCuts(t *testing.T) {
 	withJournal(t, func(c *clustertest.Cluster, j *journaled) {
 		for range 12 {
@@ -301,10 +302,13 @@ func TestJournalsThroughCuts(t *testing.T) {
 			stop := j.run()
 			clustertest.Sleep(time.Duration(c.Rand.IntN(500_000)) * time.Microsecond)
 			leader := c.Leader().ID
-			if c.Rand.IntN(2) == 0 {
+			switch c.Rand.IntN(3) {
+			case 0:
 				c.World.Isolate(4)
-			} else {
+			case 1:
 				c.World.CutOneWay(4, leader)
+			case 2:
+				mustAll(c, c.Leader().Command("backup.make", nil, new(admin.BackupStatus)))
 			}
 			clustertest.Sleep(time.Duration(c.Rand.IntN(7000)) * time.Millisecond)
 			if c.Rand.IntN(2) == 0 {

@@ -90,7 +90,7 @@ func (f *flushing) skipReplayed(records []JournalRecord) int {
 	}
 	needs := []OpenFile{l.File, {Volume: f.v, Ino: first.Parent}}
 	held := l.Passed.Dir != 0 && t.Leases.Holds(needs[0]) && t.Leases.Holds(needs[1]) && f.load(first.Parent, dir)
-	for done := 0; n > 0; done, n = done+n, PassLen(records[done+n:]) {
+	for done := 0; n > 0 && records[done+n-1].Op.(*Commit).Log.ID == mark.ID; done, n = done+n, PassLen(records[done+n:]) {
 		if held && records[done+1].Ino == named.Ino {
 			l.Passed, t.needs = record.Pass{}, append(t.needs, needs...)
 			t.store(l.key(), l.Fields)

@@ -8,7 +8,7 @@ import (
 	"github.com/honeyant/honeyant/meta"
 )
 
-// A sync log can carry the passes at the head of the journal (meta.PassLen), so that they are
+// A sync log can carry its passes at the head of the journal (meta.PassLen), so that they are
 // durable without a Flush. The leader must then always have one of their files under the name: a
 // lookup of that file starts the replay. So one Flush takes all of them or none.
 
@@ -22,7 +22,7 @@ type Pass struct {
 	seq     uint64               // of the last record
 }
 
-// PassTo returns the pass that made a file, if the leader lacks only passes before it.
+// PassTo returns the pass that made a file, if the leader lacks only that log's passes.
 func (j *journal) PassTo(ino honeyant.Ino) Pass {
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -46,6 +46,9 @@ func (j *journal) findPasses() (last []meta.JournalRecord) {
 		from := rest[n-1].Op.(*meta.Commit).Log.From
 		if !slices.ContainsFunc(j.records[j.passes].touched, func(t meta.Touched) bool { return t.Ino == from }) {
 			break // it deletes another file than the one with the log
+		}
+		if j.passes > 0 && j.records[j.passes-1].rec.Op.(*meta.Commit).Ino != from {
+			break // it is another log's
 		}
 		last, rest, j.passes = rest[:n], rest[n:], j.passes+n
 	}

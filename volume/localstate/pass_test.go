@@ -10,14 +10,14 @@ import (
 
 const journalName = "db-journal"
 
-func (m *machine) deleteJournal() {
-	m.apply(&meta.Unlink{Volume: honeyant.MainVolume, Parent: root, Name: journalName, Discard: true, Spent: true})
+func (m *machine) deleteJournal(name string) {
+	m.apply(&meta.Unlink{Volume: honeyant.MainVolume, Parent: root, Name: name, Discard: true, Spent: true})
 }
 
 // nextJournal creates a journal, and lists the log of an earlier one for it.
-func (m *machine) nextJournal(from honeyant.Ino) honeyant.Ino {
-	ino := m.create(journalName)
-	mark := meta.LogMark{ID: honeyant.NewChunkID(1, 9, 1), Stores: []honeyant.StoreID{1}, From: from}
+func (m *machine) nextJournal(name string, from honeyant.Ino) honeyant.Ino {
+	ino := m.create(name)
+	mark := meta.LogMark{ID: honeyant.NewChunkID(1, 9, uint64(len(name))), Stores: []honeyant.StoreID{1}, From: from}
 	m.apply(&meta.Commit{Volume: honeyant.MainVolume, Ino: ino, Log: mark})
 	return ino
 }
@@ -35,16 +35,16 @@ func TestWhichPassesALogCarries(t *testing.T) {
 		"after a journal without the log": {func(m *machine) {
 			m.create(journalName)
 			m.flushNow()
-			m.deleteJournal()
+			m.deleteJournal(journalName)
 		}, false},
 	} {
 		inFakeTime(t, name, func(t *testing.T) {
 			m := newMachine(t)
-			last := m.nextJournal(0)
+			last := m.nextJournal(journalName, 0)
 			m.flushNow()
-			m.deleteJournal()
+			m.deleteJournal(journalName)
 			test.between(m)
-			if pass := m.PassTo(m.nextJournal(last)); (pass.Records != nil) != test.carried {
+			if pass := m.PassTo(m.nextJournal(journalName, last)); (pass.Records != nil) != test.carried {
 				t.Errorf("the log gets %d records", len(pass.Records))
 			}
 		})
@@ -53,10 +53,10 @@ func TestWhichPassesALogCarries(t *testing.T) {
 
 func TestCarriedPasses(t *testing.T) {
 	carry := func(m *machine, most int) (passes int) {
-		last := m.nextJournal(0)
+		last := m.nextJournal(journalName, 0)
 		for m.flushNow(); passes < most; passes++ {
-			m.deleteJournal()
-			if last = m.nextJournal(last); m.PassTo(last).Records == nil {
+			m.deleteJournal(journalName)
+			if last = m.nextJournal(journalName, last); m.PassTo(last).Records == nil {
 				break
 			}
 		}
@@ -65,6 +65,15 @@ func TestCarriedPasses(t *testing.T) {
 	inFakeTime(t, "fit in one batch", func(t *testing.T) {
 		if passes := carry(newMachine(t), maxBatch); passes != maxPassRecords/3 {
 			t.Errorf("the log carries %d", passes)
+		}
+	})
+	inFakeTime(t, "belong to one database", func(t *testing.T) {
+		m, other := newMachine(t), "other-journal"
+		last := m.nextJournal(other, 0)
+		carry(m, 3)
+		m.deleteJournal(other)
+		if pass := m.PassTo(m.nextJournal(other, last)); pass.Records != nil {
+			t.Error("a log carries its pass after those of another")
 		}
 	})
 	inFakeTime(t, "are not split", func(t *testing.T) {
