@@ -167,8 +167,8 @@ func (o *ReplayLog) Fields(c *wire.Codec) {
 	wire.Chunk(c, &o.Log)
 	wire.Uint(c, &o.Done)
 	c.Bool(&o.Last)
-	o.Commit.Fields(c)
 	wire.Slice(c, &o.Pass, MaxJournalRecords, journalRecord)
+	o.Commit.Fields(c)
 }
 
 // keepReplayed is how long the metadata remembers a replay. It outlasts a silent session.

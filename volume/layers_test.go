@@ -25,7 +25,7 @@ var layers = map[string][][]string{
 	"localstate": {
 		{"options ops inodes"},
 		{"turn", "invalidate", "hitrate cached"},
-		{"runs", "used", "removals", "record journal ledger request"},
+		{"runs", "used", "removals", "record journal pass ledger request"},
 		{"held"},
 		{"cache contents answer learn change"},
 		{"leases", "prefetch tree", "return return_deleted recall"},
