@@ -203,7 +203,7 @@ func (c *Client) begin(ctx context.Context, to hop, r *request, limit time.Durat
 	if len(r.record) > smallRecord {
 		watch()
 	}
-	err = s.send(msgRequest, c.o.marshal(r.fields), c.o.Silence)
+	err = s.request(c.o.level(), r, c.o.Silence)
 	return func() (answer []byte, _ error) {
 		stop := watch()
 		if err == nil {

@@ -107,7 +107,7 @@ func (c *Client) putStream(s *stream, node honeyant.NodeID, r *request, src sour
 	// A chain takes longer, because each hop adds its own timeouts for the next.
 	p := newPatience(c.o.Patience + time.Duration(len(r.hops))*2*c.o.Silence)
 	p.from, _ = src.(*forwarding)
-	if err := s.send(msgRequest, c.o.marshal(r.fields), c.o.Silence); err != nil {
+	if err := s.request(c.o.level(), r, c.o.Silence); err != nil {
 		return nil, false, err
 	}
 	if !r.eager {

@@ -218,7 +218,7 @@ func (rd *reading) local(s ChunkStore, rep honeyant.Replica) error {
 func (rd *reading) stream(s *stream, peer *peer, limit time.Duration) (heard bool, err error) {
 	start := time.Now()
 	r := &rd.r
-	if err := s.send(msgRequest, rd.c.o.marshal(r.fields), limit); err != nil {
+	if err := s.request(rd.c.o.level(), r, limit); err != nil {
 		return false, err
 	}
 	for n := r.first; n < r.first+r.length; n++ {

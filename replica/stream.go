@@ -11,6 +11,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/chunk"
 	"github.com/honeyant/honeyant/rpc"
+	"github.com/honeyant/honeyant/rpc/wire"
 )
 
 // stream is a connection that carries one request at a time. One goroutine reads from it. mu
@@ -52,6 +53,23 @@ func (s *stream) sendArg(kind messageKind, arg uint32, payload []byte, limit tim
 		return err
 	}
 	return rpc.WriteBuffers(s.conn, s.out[:headSize], payload)
+}
+
+// request is send for r. Head and payload share a buffer, and so a TLS record.
+func (s *stream) request(level wire.Level, r *request, limit time.Duration) error {
+	room := framePool.Get().(*[honeyant.FrameSize]byte)
+	defer framePool.Put(room)
+	message := level.Append(room[:headSize], r.fields)
+	payload := message[headSize:]
+	h := head{length: uint32(len(payload)), kind: msgRequest, crc: payloadCRC(payload)}
+	h.put(message)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if err := s.conn.SetWriteDeadline(time.Now().Add(limit)); err != nil {
+		return err
+	}
+	_, err := s.conn.Write(message)
+	return err
 }
 
 // framesAtOnce is how many frames are sent per Write: as many as the transport coalesces.

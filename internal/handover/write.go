@@ -1,6 +1,7 @@
 package handover
 
 import (
+	"sync"
 	"sync/atomic"
 
 	"github.com/honeyant/honeyant"
@@ -26,9 +27,16 @@ func (w Writer) key(kind uint16, id uint64) ledger.Key {
 
 func (w Writer) set(kind uint16, id uint64, fields func(*wire.Codec)) {
 	if w.l != nil {
-		w.l.Set(w.key(kind, id), wire.Newest.Marshal(fields))
+		room := scratch.Get().(*[scratchSize]byte)
+		w.l.Set(w.key(kind, id), wire.Newest.Append(room[:0], fields))
+		scratch.Put(room)
 	}
 }
+
+// scratch has room to encode most records. The ledger copies them.
+var scratch = sync.Pool{New: func() any { return new([scratchSize]byte) }}
+
+const scratchSize = 4 << 10
 
 func (w Writer) drop(kind uint16, id uint64) { w.l.Delete(w.key(kind, id)) }
 

@@ -33,6 +33,18 @@ func LevelOf(m *honeyant.Map) Level {
 // never grow.
 func (l Level) Marshal(fields func(*Codec)) []byte { return marshal(max(l, First), fields) }
 
+// Append is Marshal, but appends to buf.
+func (l Level) Append(buf []byte, fields func(*Codec)) []byte {
+	c := codecs.Get().(*Codec)
+	kept := c.buf
+	*c = Codec{buf: buf, level: max(l, First)}
+	fields(c)
+	c.ended()
+	buf, *c = c.buf, Codec{buf: kept}
+	codecs.Put(c)
+	return buf
+}
+
 // Receive decodes a message. What follows the fields that are known here comes from a newer program
 // and is skipped. Errors have Kind Corrupt.
 func Receive(b []byte, fields func(*Codec)) error { return unmarshal(b, fields, (*Codec).Err) }

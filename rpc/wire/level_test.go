@@ -69,6 +69,18 @@ func TestWritersWriteExactlyTheLevel(t *testing.T) {
 	}
 }
 
+func TestAppendAddsWhatMarshalWrites(t *testing.T) {
+	for l := range wire.Newest + 1 {
+		for _, room := range []int{0, 100} {
+			got := l.Append(append(make([]byte, 0, room), "head"...), sample(3).fields)
+			wire.Newest.Marshal(sample(1).fields) // must not reuse that buffer
+			if want := append([]byte("head"), l.Marshal(sample(3).fields)...); !bytes.Equal(got, want) {
+				t.Errorf("level %d is % x, not % x", l, got, want)
+			}
+		}
+	}
+}
+
 func TestReadersOfAnotherLevel(t *testing.T) {
 	want := sample(3)
 	want.rest = ""
