@@ -91,7 +91,7 @@ func (l *List) Lock(s honeyant.SessionID, want Lock) (conflict Lock, granted boo
 	if c, ok := l.conflict(&want); ok {
 		return c, false, nil
 	}
-	kept := slices.Clone(*l)
+	kept := *l
 	kept.release(&want)
 	kept.add(want)
 	if len(kept) > Max {
@@ -108,7 +108,7 @@ func (l *List) Unlock(s honeyant.SessionID, give Lock) (changed bool, err error)
 	if give, err = give.normal(op, s); err != nil {
 		return false, err
 	}
-	kept := slices.Clone(*l)
+	kept := *l
 	changed = kept.release(&give)
 	if len(kept) > max(len(*l), Max) {
 		return false, honeyant.E(op, honeyant.NoLocks, "", fmt.Errorf("cutting a lock in two would make more than %d", Max))
@@ -154,10 +154,10 @@ func (l List) conflict(want *Lock) (Lock, bool) {
 }
 
 // release removes a range from the owner's locks, splitting them as needed. It reports whether
-// anything changed.
+// anything changed. It leaves the old array alone, so that a caller can go back to it.
 func (l *List) release(give *Lock) bool {
-	changed := false
-	var kept List
+	changed, split := false, false
+	kept := make(List, 0, len(*l)+1)
 	for _, h := range *l {
 		if !h.Same(give) || !h.Overlaps(give) {
 			kept = append(kept, h)
@@ -172,11 +172,12 @@ func (l *List) release(give *Lock) bool {
 		if h.End > give.End {
 			right := h
 			right.Start = give.End + 1
-			kept = append(kept, right)
+			kept, split = append(kept, right), true
 		}
 	}
-	*l = kept
-	l.sort()
+	if *l = kept; split {
+		l.sort()
+	}
 	return changed
 }
 
@@ -191,14 +192,17 @@ func (l *List) add(want Lock) {
 		}
 		kept = append(kept, h)
 	}
-	*l = append(kept, want)
-	l.sort()
+	at := len(kept)
+	for at > 0 && compare(kept[at-1], want) > 0 {
+		at--
+	}
+	*l = slices.Insert(kept, at, want)
 }
 
-func (l List) sort() {
-	slices.SortStableFunc(l, func(a, b Lock) int {
-		return cmp.Or(cmp.Compare(a.Start, b.Start), cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Session, b.Session), cmp.Compare(a.Owner, b.Owner))
-	})
+func (l List) sort() { slices.SortStableFunc(l, compare) }
+
+func compare(a, b Lock) int {
+	return cmp.Or(cmp.Compare(a.Start, b.Start), cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Session, b.Session), cmp.Compare(a.Owner, b.Owner))
 }
 
 // Holds reports whether a session has any lock in the list.
