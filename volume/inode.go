@@ -151,12 +151,15 @@ func (t *inodeTable) all() []*inode {
 // place that decides this (V5). The state is fresh under a lease, or for FlushInterval after the
 // leader confirmed it, while the session lives. in.mu is held.
 func (in *inode) fresh() bool {
-	// Compare versions: others may have changed it before the lease was taken.
-	if in.known && in.t.state.HoldsAt(in.ino, in.attr.Version) {
+	if in.current() {
 		return true
 	}
 	return in.known && (time.Since(in.checked) < in.t.o.FlushInterval && !in.t.link.Current().Over() || in.t.state.SharedAt(in.ino, in.attr.Version))
 }
+
+// current reports whether the cached state is that of an exclusive lease. It compares versions:
+// others may have changed the file before the lease was taken. in.mu is held.
+func (in *inode) current() bool { return in.known && in.t.state.HoldsAt(in.ino, in.attr.Version) }
 
 // learn caches attributes from the reply to a request made at the time sent. A newer Version drops
 // the cached extents. in.mu is held.

@@ -108,7 +108,7 @@ func (in *inode) ownEnd(ctx context.Context) (end int64, ok bool) {
 	}
 	for range 2 {
 		in.mu.Lock()
-		end, ok = in.size(), in.known && in.t.state.HoldsAt(in.ino, in.attr.Version)
+		end, ok = in.size(), in.current()
 		in.mu.Unlock()
 		if ok || !in.t.state.Holds(in.ino) {
 			break

@@ -334,6 +334,54 @@ func countUnderLocks(t *testing.T, seed uint64) {
 	closeFile(t, f)
 }
 
+// A front end skips GetAttr after a lock if the file is Current.
+func TestCurrentFilesShowTheLastHoldersWrites(t *testing.T) {
+	var current, behind int
+	for seed := range uint64(10) {
+		synctest.Test(t, func(t *testing.T) {
+			c, r := volumetest.NewCluster(t, 3, 1<<30), rand.New(rand.NewPCG(seed, 0))
+			var volumes [2]*volume.Volume
+			var files [2]*volume.File
+			for n := range volumes {
+				volumes[n], _, _ = openOverRoad(t, c, [2]uint64{seed, uint64(n)}, nil)
+			}
+			files[0] = create(t, volumes[0], "f")
+			files[1] = open(t, volumes[1], "f", readWrite)
+			size, n := uint64(0), 0
+			for range 200 {
+				if r.IntN(10) == 0 {
+					n = 1 - n
+					time.Sleep(time.Duration(r.Int64N(int64(20 * time.Second))))
+				}
+				v, f := volumes[n], files[n]
+				if err := v.SetLock(bg, f.Ino(), posixLock(1, true), true); err != nil {
+					t.Fatal(err)
+				}
+				switch cached := f.Content(nil).Size; {
+				case f.Current() && cached != size:
+					t.Fatalf("seed %d: a current file has %d of %d bytes", seed, cached, size)
+				case f.Current():
+					current++
+				case cached != size:
+					behind++
+				}
+				if r.IntN(4) == 0 { // locks alone also bring the lease
+					write(t, f, []byte{1}, int64(size))
+					size++
+				}
+				if err := v.Unlock(bg, f.Ino(), posixLock(1, false)); err != nil {
+					t.Fatal(err)
+				}
+			}
+			closeFile(t, files[0])
+			closeFile(t, files[1])
+		})
+	}
+	if current == 0 || behind == 0 {
+		t.Errorf("the file was current after %d locks, and behind after %d", current, behind)
+	}
+}
+
 // countOn adds one to the number in a file, under a lock.
 func countOn(t *testing.T, v *volume.Volume, f *volume.File) {
 	if err := v.SetLock(bg, f.Ino(), posixLock(1, true), true); err != nil {

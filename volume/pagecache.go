@@ -37,5 +37,13 @@ func (f *File) Content(by any) Content {
 	return Content{Changes: e.number - e.switches + e.writes - e.writesBy[by], Size: a.Size, Mtime: a.Mtime}
 }
 
+// Current reports whether Content needs no GetAttr first: the file is held exclusively, and has not
+// changed since its state was cached.
+func (f *File) Current() bool {
+	f.in.mu.Lock()
+	defer f.in.mu.Unlock()
+	return f.in.current()
+}
+
 // Private reports whether no other machine uses the file.
 func (f *File) Private() bool { return f.v.state.Private(f.in.ino) }

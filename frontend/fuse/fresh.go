@@ -245,8 +245,10 @@ func (fs *FS) granted(c *call, in *gofuse.LkIn) gofuse.Status {
 	steady := fs.begin(nil, &gofuse.InHeader{Unique: c.unique, Caller: in.Caller})
 	defer steady.done()
 	ino := honeyant.Ino(in.NodeId)
-	if _, err := fs.volume.GetAttr(steady.ctx, ino); err != nil {
-		return status(err)
+	if h, ok := fs.files.get(in.Fh); !ok || !h.Current() {
+		if _, err := fs.volume.GetAttr(steady.ctx, ino); err != nil {
+			return status(err)
+		}
 	}
 	return status(fs.refresh(steady, ino, (*openInode).behind, fs.options.Deadline))
 }

@@ -229,6 +229,20 @@ func BenchmarkMount(b *testing.B) {
 		}
 		b.ReportMetric(float64(b.N)/b.Elapsed().Seconds(), "op/s")
 	})
+	b.Run("lock", func(b *testing.B) {
+		f, err := os.Create(filepath.Join(dir, "locked"))
+		if err != nil {
+			b.Fatal(err)
+		}
+		defer f.Close()
+		for b.Loop() {
+			for _, kind := range []int16{unix.F_WRLCK, unix.F_UNLCK} {
+				if err := unix.FcntlFlock(f.Fd(), unix.F_SETLK, &unix.Flock_t{Type: kind, Len: 1}); err != nil {
+					b.Fatal(err)
+				}
+			}
+		}
+	})
 	b.Run("read4K", func(b *testing.B) {
 		for b.Loop() {
 			if _, err := os.ReadFile(filepath.Join(dir, "a/b/small")); err != nil {

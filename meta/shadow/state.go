@@ -162,10 +162,11 @@ func (s *State) Turn(ino honeyant.Ino) (granted, changed time.Time) {
 	return time.Time{}, time.Time{}
 }
 
-// Touch sets the time of a held inode's last change, as Turn reports it, to now.
+// Touch marks a held inode as used, and sets the time of its last change, as Turn reports it.
 func (s *State) Touch(ino honeyant.Ino) {
 	if h := s.held[ino]; h != nil {
 		h.changed = time.Now()
+		s.use(h)
 	}
 }
 
