@@ -1,6 +1,7 @@
 package clustertest_test
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"slices"
@@ -9,7 +10,9 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/chunk"
 	"github.com/honeyant/honeyant/clustertest"
+	"github.com/honeyant/honeyant/config"
 	"github.com/honeyant/honeyant/node"
 	"github.com/honeyant/honeyant/node/commands"
 	"github.com/honeyant/honeyant/rpc"
@@ -22,7 +25,8 @@ const databasePage = 8192
 // rewritePage changes some bytes of a page, and writes all of it, as PostgreSQL does with its log.
 func (d *database) rewritePage(page, changes int) {
 	end := (page + 1) * databasePage
-	d.tried = append(d.tried, make([]byte, max(0, end-len(d.tried)))...)
+	d.tried = append(d.tried, make([]byte, max(0, end-databasePage-len(d.tried)))...)
+	d.tried = append(d.tried, bytes.Repeat([]byte{'-'}, max(0, end-len(d.tried)))...)
 	p := d.tried[end-databasePage : end]
 	for range changes {
 		p[d.rng.IntN(databasePage)]++
@@ -112,18 +116,24 @@ func TestRewrittenPagesWithOtherFeatures(t *testing.T) {
 	}
 }
 
+// countSent counts the bytes that the database's machine sends to a store from now on.
+func (d *database) countSent(store honeyant.NodeID) *atomic.Int64 {
+	sent := new(atomic.Int64)
+	d.c.World.Tap(d.h.ID, store, func(p rpc.Proto, b []byte) []byte {
+		if p == rpc.ProtoChunk {
+			sent.Add(int64(len(b)))
+		}
+		return b
+	})
+	return sent
+}
+
 func TestOnlyTheChangesOfAPageAreLogged(t *testing.T) {
 	clustertest.Run(t, clustertest.Options{Nodes: 4, Tune: onlyMounts("n1", "n2", "n3")}, func(c *clustertest.Cluster) {
 		d := newDatabase(c, 4)
 		store := d.fillLog()[0]
 		clustertest.Sleep(2 * time.Second) // for the writeback
-		var sent atomic.Int64
-		c.World.Tap(4, store, func(p rpc.Proto, b []byte) []byte {
-			if p == rpc.ProtoChunk {
-				sent.Add(int64(len(b)))
-			}
-			return b
-		})
+		sent := d.countSent(store)
 		for range 100 {
 			d.rewritePage(0, 1)
 			d.sync()
@@ -142,6 +152,56 @@ func TestOnlyTheChangesOfAPageAreLogged(t *testing.T) {
 			t.Errorf("after a write of the same bytes at %v, the mtime is %v: %v", before, mtime, err)
 		}
 	})
+}
+
+// put writes data and syncs it.
+func (d *database) put(off int, data []byte) {
+	d.tried = append(d.tried, make([]byte, max(0, off+len(data)-len(d.tried)))...)
+	copy(d.tried[off:], data)
+	_, err := d.f.WriteAt(context.Background(), data, int64(off), volume.WriteFlags{})
+	mustAll(d.c, err)
+	d.sync()
+}
+
+func TestLoggedZeros(t *testing.T) {
+	const part = 200 << 10
+	ones, zeros := bytes.Repeat([]byte{1}, part), make([]byte, part)
+	roomy := func(c *config.Config) { // or a full write buffer would commit first
+		c.Memory = 1 << 30
+		onlyMounts("n1", "n2", "n3")(c)
+	}
+	for name, write := range map[string]func(d *database, sent *atomic.Int64){
+		"replace committed bytes without being sent": func(d *database, sent *atomic.Int64) {
+			if d.put(0, zeros); sent.Load() > 1000 {
+				d.c.TB.Errorf("a store got %d bytes", sent.Load())
+			}
+		},
+		"keep their order among other records": func(d *database, _ *atomic.Int64) {
+			d.put(100, bytes.Repeat([]byte{2}, 9000))
+			d.put(1000, zeros[:5000])
+			d.put(2000, ones[:1000])
+		},
+		"extend the file by more than a chunk": func(d *database, _ *atomic.Int64) {
+			for range chunk.MaxLength/part + 10 {
+				d.put(len(d.tried)+1, zeros) // a gap, so that no buffer fills
+			}
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			clustertest.Run(t, clustertest.Options{Nodes: 4, Tune: roomy}, func(c *clustertest.Cluster) {
+				d := newDatabase(c, 4)
+				store := d.fillLog()[0]
+				d.put(0, ones)
+				clustertest.Sleep(2 * time.Second) // for the writeback
+				if write(d, d.countSent(store)); d.h.Volume().Stats().DirtyBytes == 0 {
+					t.Error("the last fsync has committed")
+				}
+				c.PowerOff(4)
+				d.check(1, databasePath)
+				fsck(c)
+			})
+		})
+	}
 }
 
 // The profile of doc/reference/benchmarks.md. The mean includes the writebacks.

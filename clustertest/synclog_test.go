@@ -60,6 +60,10 @@ func (d *database) try() error {
 		off = d.rng.IntN(off + 1)
 	}
 	data := bytes.Repeat(fmt.Appendf(nil, "row %016x;", d.rng.Uint64()), 1+d.rng.IntN(400))
+	if d.rng.IntN(2) == 0 { // records leave out zeros
+		gap := data[d.rng.IntN(len(data)):]
+		clear(gap[:d.rng.IntN(len(gap)+1)])
+	}
 	d.tried = slices.Concat(d.acked[:off], data, d.acked[min(off+len(data), len(d.acked)):])
 	_, err := d.f.WriteAt(ctx, data, int64(off), volume.WriteFlags{})
 	if err == nil {

@@ -100,7 +100,7 @@ func mergeRecords(records []meta.LogRecord, ino honeyant.Ino, id honeyant.ChunkI
 		if r.Ino != ino { // a deleted journal, or the next one, whose fsync has not returned
 			continue
 		}
-		writes, op.At, op.KillPriv = append(writes, r.Writes...), r.At, op.KillPriv || r.KillPriv
+		writes, op.At, op.KillPriv = append(writes, r.Writes()...), r.At, op.KillPriv || r.KillPriv
 	}
 	// If the session returns, its own commit then gives the file the mtime that it expects.
 	op.At = honeyant.TimeOf(time.Unix(op.At.Sec, int64(op.At.Nsec)-1))

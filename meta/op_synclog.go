@@ -272,30 +272,3 @@ func decodeSyncLog(key, value []byte) (l SyncLog, err error) {
 	}
 	return l, nil
 }
-
-// LogRecord is one record of a sync log: what a file's programs wrote between two syncs.
-type LogRecord struct {
-	Ino      honeyant.Ino
-	At       honeyant.Time // of the last write
-	KillPriv bool          // as in Commit
-	Writes   []LoggedWrite
-	Pass     []JournalRecord // in a journal's first record, if the leader may lack it
-}
-
-// LoggedWrite is a range of a file with its bytes.
-type LoggedWrite struct {
-	Offset uint64
-	Data   []byte
-}
-
-// Fields encodes or decodes a record. Decoded Data shares the memory of the input.
-func (r *LogRecord) Fields(c *wire.Codec) {
-	wire.Uint(c, &r.Ino)
-	wire.Time(c, &r.At)
-	c.Bool(&r.KillPriv)
-	wire.Slice(c, &r.Writes, honeyant.ChunkSize, func(c *wire.Codec, w *LoggedWrite) {
-		wire.Uint(c, &w.Offset)
-		c.View(&w.Data, honeyant.ChunkSize)
-	})
-	wire.Slice(c, &r.Pass, MaxJournalRecords, journalRecord)
-}

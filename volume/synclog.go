@@ -168,17 +168,18 @@ func (ls *syncLogs) nextRecord(in *inode, l *syncLog) (record []byte, restart, o
 	if !settled && !ls.onlyListingLacks(in, l) {
 		return nil, false, false
 	}
-	r := meta.LogRecord{Ino: in.ino, At: in.lastWrite, KillPriv: in.killPriv}
+	r, written := meta.LogRecord{Ino: in.ino, At: in.lastWrite, KillPriv: in.killPriv}, 0
 	for _, w := range l.written {
 		for _, run := range in.dirty[in.dirty.After(w.from):] {
 			if run.Off >= w.to {
 				break
 			}
 			from, to := max(w.from, run.Off), min(w.to, run.End())
-			r.Writes = append(r.Writes, meta.LoggedWrite{Offset: uint64(from), Data: run.Bytes()[from-run.Off : to-run.Off]})
+			r.Add(uint64(from), run.Bytes()[from-run.Off:to-run.Off])
+			written += int(to - from)
 		}
 	}
-	if len(r.Writes) == 0 {
+	if written == 0 {
 		return nil, false, true
 	}
 	// The commit must not repeat these bytes over what another machine writes after a replay.
@@ -192,7 +193,8 @@ func (ls *syncLogs) nextRecord(in *inode, l *syncLog) (record []byte, restart, o
 		r.Pass = l.pass.Records
 	}
 	record = wire.LevelOf(ls.o.Map()).Marshal(r.Fields)
-	space, at := chunk.LogSpace(len(record)), l.length
+	// Zeros count too: a replay must fit all bytes into one chunk.
+	space, at := max(chunk.LogSpace(len(record)), written), l.length
 	if restart = settled && l.used == 0; restart {
 		at = 0
 	}

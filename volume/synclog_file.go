@@ -34,8 +34,8 @@ type syncLog struct {
 	// Guarded by inode.mu.
 	listed       bool        // a writeback has been started that tells the leader of it
 	seq          uint64      // of the last record
-	used         int         // bytes of the records since the last writeback began
-	length       int         // bytes of all records since the log last started again
+	used         int         // space of the records since the last writeback began
+	length       int         // space of all records since the log last started again
 	written      []fileRange // since the last record or writeback
 	writtenBytes int64
 	overflow     bool // written is incomplete
