@@ -40,8 +40,8 @@ STORAGE = 'unshare --net --pid --kill-child --mount-proc python3 -B test/lab/sto
 PARTS = {
     'peers': Part(1900, 'MooseFS GlusterFS SeaweedFS',
                   f'{LAB} --tables speed --passes 3 --seconds 2 --systems honeyant,honeyant-96mib,moosefs,glusterfs,seaweedfs,ext4,ceiling', SMALL),
-    'commits': Part(600, 'MooseFS GlusterFS PostgreSQL',
-                    f'{LAB} --tables commits --passes 3 --systems honeyant,moosefs-sync,glusterfs,ext4,ceiling,ceiling-sync', SMALL),
+    'commits': Part(1000, 'MooseFS GlusterFS PostgreSQL',
+                    f'{LAB} --tables commits --passes 5 --systems honeyant,moosefs-sync,glusterfs,ext4,ceiling,ceiling-sync', SMALL),
     'sharing': Part(210, 'MooseFS GlusterFS', f'{LAB} --tables sharing --passes 3 {SHARED}', SMALL),
     'faults': Part(90, 'MooseFS GlusterFS SeaweedFS', f'{LAB} --tables faults {SHARED},seaweedfs', '--patience 3'),
     'programs': Part(60, '', f'{COSTS} programs', '--sources 50'),
