@@ -27,8 +27,10 @@ const (
 	logSeal   = 64 // at least what encryption adds to a record
 )
 
-// logZeros extend a log ahead of its records.
-var logZeros [128 << 10]byte
+// logZeros extend a log ahead of its records. Each step doubles it, from leastLogFill on.
+var logZeros [1 << 20]byte
+
+const leastLogFill = 128 << 10
 
 // LogSpace returns how many bytes of a log a record of n bytes takes.
 func LogSpace(n int) int { return (logHead + logSeal + n + sectorSize - 1) &^ (sectorSize - 1) }
@@ -138,7 +140,7 @@ func (l *syncLog) write(id honeyant.ChunkID, seq uint64, at, size int, body []by
 	}
 	if end := at + size; end > l.filled {
 		// Later records then overwrite blocks, which needs no journal (decision 0022).
-		l.filled = min(end+len(logZeros), MaxLogSize)
+		l.filled = min(end+min(max(end, leastLogFill), len(logZeros)), MaxLogSize)
 		if _, err := l.file.WriteAt(logZeros[:l.filled-end], int64(end)); err != nil {
 			return err
 		}
