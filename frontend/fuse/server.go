@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"runtime"
 	"sync"
 	"sync/atomic"
 	"unsafe"
@@ -36,6 +37,7 @@ type server struct {
 	room      turn.Turn // bounds the large buffers in use
 	answers   [answerSizes]sync.Pool
 	role      *readerRole
+	poller    poller
 	spare     atomic.Int32 // goroutines in standBy
 	needed    chan struct{}
 
@@ -67,6 +69,7 @@ const (
 	opForget      = 2
 	opGetAttr     = 3
 	opRead        = 15
+	opFsync       = 20
 	opGetXattr    = 22
 	opListXattr   = 23
 	opInit        = 26
@@ -80,6 +83,7 @@ func newServer(fd int, fs *FS, with *gofuse.MountOptions, box *inbox.Inbox, log 
 	room := min(mostLarge, max(leastLarge, with.MaxInflightRequestBytes/largeRequest(with.MaxWrite)))
 	s := &server{fd: fd, protocol: gofuse.NewProtocolServer(served(fs), with), fs: fs, gone: fs.interruptAll, log: log, needed: make(chan struct{}), over: make(chan struct{}), inbox: box, room: turn.New(room)}
 	s.role = newReaderRole(s.addReader)
+	s.poller.on = runtime.NumCPU() > 1
 	fs.blocked = s.role.pass
 	for i := range s.answers {
 		size := smallAnswer<<i + answerHead
@@ -209,7 +213,12 @@ func (s *server) loop() {
 		if large != nil {
 			s.putLarge(large)
 		}
-		if !s.role.end(h.Unique) && !s.standBy() {
+		if h.Opcode == opFsync {
+			s.poller.synced.Store(int64(currentInstant()))
+		}
+		if s.role.end(h.Unique) {
+			s.poller.await(s.fd)
+		} else if !s.standBy() {
 			break
 		}
 	}

@@ -1,0 +1,65 @@
+package fuse
+
+import (
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/sys/unix"
+)
+
+// poller keeps the reader of /dev/fuse awake between the requests of a database's commit. They
+// follow each other within microseconds, and waking the reader costs as much as answering one.
+// Other programs gain nothing: their changes keep the daemon's other threads busy.
+type poller struct {
+	on     bool         // there is a second processor, for the program
+	synced atomic.Int64 // the instant of the last reply to an fsync
+
+	// Only the reader uses these.
+	pause int // replies without a poll after the next miss
+	skip  int // what is left of the last pause
+}
+
+const (
+	pollTime      = 30 * time.Microsecond
+	pollAfterSync = 5 * time.Millisecond
+	mostPollPause = 255
+)
+
+// await returns when fd has a request, or when it is better to sleep.
+func (p *poller) await(fd int) {
+	if p.on && p.due(currentInstant()) {
+		p.note(pollFor(fd, pollTime))
+	}
+}
+
+// due counts a reply, and reports whether to poll after it.
+func (p *poller) due(now instant) bool {
+	if now > instant(p.synced.Load()).add(pollAfterSync) {
+		return false
+	}
+	if p.skip > 0 {
+		p.skip--
+		return false
+	}
+	return true
+}
+
+// note backs off after a poll in vain. The program is slow, or needs this processor.
+func (p *poller) note(ready bool) {
+	if ready {
+		p.pause /= 2
+	} else {
+		p.skip, p.pause = p.pause, min(2*p.pause+1, mostPollPause)
+	}
+}
+
+// pollFor reports whether fd becomes ready within limit. It does not sleep.
+func pollFor(fd int, limit time.Duration) bool {
+	fds := []unix.PollFd{{Fd: int32(fd), Events: unix.POLLIN}}
+	for began := currentInstant(); ; {
+		n, _ := unix.Poll(fds, 0) // the read reports errors
+		if n > 0 || began.age() >= limit {
+			return n > 0
+		}
+	}
+}
