@@ -9,7 +9,7 @@ import (
 
 // poller keeps the reader of /dev/fuse awake between the requests of a database's commit. They
 // follow each other within microseconds, and waking the reader costs as much as answering one.
-// Other programs gain nothing: their changes keep the daemon's other threads busy.
+// It polls only after an fsync, because copying files gains nothing from it.
 type poller struct {
 	on     bool         // there is a second processor, for the program
 	synced atomic.Int64 // the instant of the last reply to an fsync
