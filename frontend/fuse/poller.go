@@ -15,14 +15,14 @@ type poller struct {
 	synced atomic.Int64 // the instant of the last reply to an fsync
 
 	// Only the reader uses these.
-	pause int // replies without a poll after the next miss
-	skip  int // what is left of the last pause
+	misses int // polls in vain, less the later hits
+	skip   int // replies until the next poll
 }
 
 const (
 	pollTime      = 30 * time.Microsecond
 	pollAfterSync = 5 * time.Millisecond
-	mostPollPause = 255
+	mostMisses    = 8
 )
 
 // await returns when fd has a request, or when it is better to sleep.
@@ -47,9 +47,9 @@ func (p *poller) due(now instant) bool {
 // note backs off after a poll in vain. The program is slow, or needs this processor.
 func (p *poller) note(ready bool) {
 	if ready {
-		p.pause /= 2
+		p.misses = max(p.misses-1, 0)
 	} else {
-		p.skip, p.pause = p.pause, min(2*p.pause+1, mostPollPause)
+		p.skip, p.misses = 1<<p.misses-1, min(p.misses+1, mostMisses)
 	}
 }
 

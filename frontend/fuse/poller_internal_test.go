@@ -33,7 +33,7 @@ func TestPollsFollowAnFsyncAndBackOff(t *testing.T) {
 	if n := polls(&p, 10_000, 0, never); n > 50 {
 		t.Errorf("%d of 10000 replies are followed by a poll in vain", n)
 	}
-	if n := polls(&p, 1000, 0, always); n < 1000-mostPollPause {
+	if n := polls(&p, 1000, 0, always); n < 1000-255 {
 		t.Errorf("%d of 1000 polls once the program is quick again", n)
 	}
 }
