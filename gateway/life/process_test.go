@@ -8,6 +8,7 @@ import (
 	"net"
 	"os"
 	"os/exec"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -218,6 +219,8 @@ func TestHoldersNamesThisProcess(t *testing.T) {
 		defer ln.Close()
 		at := ln.Addr().(*net.TCPAddr).AddrPort()
 		holders, err := Holders(at.Port())
+		// The kernel may give the same port to a listener on another address.
+		holders = slices.DeleteFunc(holders, func(h Holder) bool { return h.Address != at && h.Address.Port() == at.Port() })
 		if err != nil || len(holders) != 1 {
 			t.Fatalf("%s: %v, %v", at, holders, err)
 		}
