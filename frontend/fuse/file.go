@@ -221,6 +221,9 @@ func (fs *FS) Read(cancel <-chan struct{}, in *gofuse.ReadIn, buf []byte) (gofus
 		return nil, status(err)
 	}
 	fs.inodes.loaded(f.Ino(), in.Offset, n)
+	if paged {
+		fs.written.loaded(f.Ino(), n)
+	}
 	if n < len(buf) && paged {
 		fs.inodes.ended(f.Ino(), in.Offset+uint64(n))
 	}
@@ -288,7 +291,7 @@ func (fs *FS) Write(cancel <-chan struct{}, in *gofuse.WriteIn, data []byte) (ui
 	flags := volume.WriteFlags{Append: end, At: !end, KillPriv: kill, Cached: cached, By: fs}
 	if !f.direct && !end && in.Flags&syscall.O_DIRECT == 0 && f.Flags().Read {
 		flags.Through = fs
-		fs.written.wrote(f.Ino())
+		fs.written.wrote(f.Ino(), len(data))
 	}
 	n, err := f.WriteAt(c.ctx, data[done:], int64(in.Offset), flags)
 	if done+n < len(data) { // the kernel's pages have bytes that the file lacks

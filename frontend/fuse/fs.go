@@ -169,6 +169,7 @@ func (fs *FS) InUse() (files, dirs, requests int) {
 func (fs *FS) fill(a *honeyant.Attr, out *gofuse.Attr) {
 	if a.Mode&honeyant.ModeType == honeyant.ModeFile && a.Size > 0 {
 		fs.inodes.shown(a.Ino, a.Size)
+		fs.written.shown(a)
 	}
 	*out = gofuse.Attr{
 		Ino:       uint64(a.Ino),

@@ -326,6 +326,59 @@ func TestOwnWritesKeepPages(t *testing.T) {
 	}
 }
 
+// After the last write, reads soon need no request if few of the file's pages are cached. That is so
+// after a stat, which drops them all.
+func TestReadsRestAfterWrites(t *testing.T) {
+	const page, size, reads = 8 << 10, 16 << 20, 1000
+	d := serve(t, 1)
+	check := func(_ any, err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	f, err := os.Create(filepath.Join(d.paths[0], "table"))
+	check(nil, err)
+	defer f.Close()
+	all, want, got := make([]byte, size), make([]byte, page), make([]byte, page)
+	check(f.Write(all))
+	check(nil, f.Sync())
+	write := func() {
+		want[0]++
+		check(f.WriteAt(want, 0))
+	}
+	read := func() {
+		if check(f.ReadAt(got, 0)); !bytes.Equal(got, want) {
+			t.Fatalf("read byte %d, want %d", got[0], want[0])
+		}
+	}
+	checks := func() int {
+		return int(d.requests(func() {
+			for range reads {
+				read()
+			}
+		})["GETATTR"])
+	}
+	write()
+	read()
+	write()
+	if n := checks(); n > reads/2 {
+		t.Errorf("with one cached page, %d reads sent %d GETATTRs", reads, n)
+	}
+	check(f.ReadAt(all, 0))
+	write()
+	check(f.Stat())
+	write()
+	if n := checks(); n > reads/2 {
+		t.Errorf("after a stat, %d reads sent %d GETATTRs", reads, n)
+	}
+	check(f.ReadAt(all, 0))
+	write()
+	if n := checks(); n < reads/10 {
+		t.Errorf("with all pages cached, they were dropped after %d GETATTRs", n)
+	}
+}
+
 const lazyMtimeEnv = "HONEYANT_TEST_LAZY_MTIME"
 
 // With LazyMtime, reads between writes need no request. Bytes stay coherent, and close shows the

@@ -24,30 +24,58 @@ type writtenPages struct {
 }
 
 type writtenFile struct {
-	epoch uint64 // volume.File.Epoch when mtime was current, or 0
-	mtime honeyant.Time
-	reads uint64 // revalidations since the last write
-	wrote instant
+	epoch  uint64        // volume.File.Epoch when the true mtime was last shown to a read, or 0
+	mtime  honeyant.Time // in the last reply
+	cached uint64        // bytes read and written since the kernel dropped the pages
+	reads  uint64        // revalidations since the last write
+	wrote  instant
 }
 
 // restTime is how long after the last write the true mtime is shown.
 const restTime = 10 * time.Second
 
 // revalidationCost is roughly how many bytes can be fetched in the time of one GETATTR. Once a file
-// is no longer written, dropping its pages eventually costs less than more GETATTRs.
+// is no longer written, fetching its cached pages again eventually costs less than more GETATTRs.
 const revalidationCost = 4 << 10
 
-func (w *writtenPages) wrote(ino honeyant.Ino) {
+// wrote notes a write of n bytes through the pages.
+func (w *writtenPages) wrote(ino honeyant.Ino, n int) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	f := w.files[ino]
+	if f == nil {
+		if w.files == nil {
+			w.files = map[honeyant.Ino]*writtenFile{}
+		}
+		f = new(writtenFile)
+		w.files[ino] = f
+	}
+	f.cached, f.reads, f.wrote = f.cached+uint64(n), 0, currentInstant()
+}
+
+// loaded notes a READ of n bytes into the pages.
+func (w *writtenPages) loaded(ino honeyant.Ino, n int) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if f := w.files[ino]; f != nil {
-		f.reads, f.wrote = 0, currentInstant()
-		return
+		f.cached += uint64(n)
 	}
-	if w.files == nil {
-		w.files = map[honeyant.Ino]*writtenFile{}
+}
+
+// shown notes any reply with attributes. A new mtime makes the kernel drop the pages, and so would
+// going back to the previous one.
+func (w *writtenPages) shown(a *honeyant.Attr) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if f := w.files[a.Ino]; f != nil {
+		f.show(a.Mtime)
 	}
-	w.files[ino] = &writtenFile{wrote: currentInstant()}
+}
+
+func (f *writtenFile) show(mtime honeyant.Time) {
+	if f.mtime != mtime {
+		f.mtime, f.cached = mtime, 0
+	}
 }
 
 // forget lets the next revalidation see the true mtime.
@@ -67,9 +95,10 @@ func (w *writtenPages) keep(a *honeyant.Attr, before, after uint64) bool {
 		return false
 	}
 	f.reads++
-	rests := f.reads > a.Size/revalidationCost || f.wrote.age() > restTime
+	rests := f.reads > min(f.cached, a.Size)/revalidationCost || f.wrote.age() > restTime
 	if after == 0 || after != f.epoch || rests || a.Mtime == f.mtime {
-		f.epoch, f.mtime = before, a.Mtime
+		f.epoch = before
+		f.show(a.Mtime)
 		return false
 	}
 	a.Mtime = f.mtime
