@@ -9,7 +9,7 @@ type Window struct {
 	mu     sync.Mutex // guards what follows
 	began  int64      // offset where the sequential reads began
 	next   int64      // expected offset of the next read
-	streak int        // sequential reads in a row
+	streak int        // weight of the sequential reads in a row
 	window int64      // bytes to read ahead; grows with the bytes read
 	until  int64      // end of the range requested so far
 }
@@ -24,6 +24,14 @@ const (
 	once  = 1 << 20 // minimum step: one piece of the cache, so that loads start one by one
 )
 
+// Random reads of a small file often fall within the slack by chance. So read-ahead starts after
+// two reads that are at most nearReads of their own lengths out of place, or after eight others.
+const (
+	nearReads  = 4
+	nearWeight = 4
+	startAt    = 8
+)
+
 // Step records a read, and returns the range [from, to) to load now, which may be empty. The range
 // includes the read itself unless that was requested earlier. Otherwise the read and the load of
 // the surrounding piece would fetch those bytes twice.
@@ -35,8 +43,12 @@ func (w *Window) Step(off int64, n int, most int64) (from, to int64) {
 		w.began, w.next, w.streak, w.window, w.until = off, end, 0, 0, 0
 		return 0, 0
 	}
-	w.next = max(w.next, end)
-	if w.streak++; w.streak < 2 {
+	if max(off-w.next, w.next-off) <= nearReads*int64(n) {
+		w.streak += nearWeight
+	} else {
+		w.streak++
+	}
+	if w.next = max(w.next, end); w.streak < startAt {
 		return 0, 0
 	}
 	window := min(max(2*w.window, first), max(waste*(w.next-w.began), first), min(most, Most))

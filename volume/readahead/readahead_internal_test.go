@@ -1,6 +1,9 @@
 package readahead
 
-import "testing"
+import (
+	"math/rand/v2"
+	"testing"
+)
 
 // A long sequential reader gets as much ahead as there is memory for; a short one costs at most
 // twice what it read.
@@ -26,5 +29,40 @@ func TestReadAheadGrowsWithWhatWasRead(t *testing.T) {
 	}
 	if Most < 32<<20 {
 		t.Error("less than it takes to keep several stores at work")
+	}
+}
+
+// A database reads its index so. Each false start makes a read of 8 KiB wait for 1 MiB.
+func TestRandomReadsRarelyStartReadAhead(t *testing.T) {
+	const page, pages, reads = 8 << 10, 1024, 10_000
+	var w Window
+	rng, loads := rand.New(rand.NewPCG(1, 1)), 0
+	for range reads {
+		if from, to := w.Step(rng.Int64N(pages)*page, page, Most); from < to {
+			loads++
+		}
+	}
+	if loads > reads/500 {
+		t.Errorf("%d random reads of 8 MiB caused %d loads", reads, loads)
+	}
+}
+
+func TestReadAheadStarts(t *testing.T) {
+	const kib = 1 << 10
+	for name, reader := range map[string]struct {
+		length  int
+		offsets []int64
+	}{
+		"in order":     {4, []int64{0, 4}},
+		"after a seek": {4, []int64{5000, 5004, 5008}},
+		"out of order": {128, []int64{256, 0}},
+		"in strides":   {4, []int64{100, 200, 300, 400, 500, 600, 700, 800}},
+	} {
+		var w Window
+		for i, off := range reader.offsets {
+			if from, to := w.Step(off*kib, reader.length*kib, Most); (from < to) != (i == len(reader.offsets)-1) {
+				t.Errorf("%s: read %d loads [%d, %d)", name, i, from, to)
+			}
+		}
 	}
 }
