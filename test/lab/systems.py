@@ -190,7 +190,7 @@ class Local(System):
 
 
 class Ceiling(Local):
-    """A file system in memory: the most that FUSE allows."""
+    """A file system in memory: the cost of FUSE's requests alone."""
     name, programs, install = 'ceiling', ['uname', BIN / 'fuseceiling'], 'make bench-peers'
     transport = 'dev'
     mount = System.mount
@@ -204,7 +204,7 @@ class CeilingURing(Ceiling):
 
 
 class CeilingSync(Ceiling):
-    """The most that FUSE allows with two copies: each fsync waits for the floor, and each lock is a request."""
+    """The ceiling with two copies: each fsync waits for the floor, and each lock is a request."""
     name = 'ceiling-sync'
 
     def start(self) -> None:
