@@ -1,9 +1,17 @@
 package fuse
 
 import (
+	"log/slog"
 	"os"
 	"testing"
+	"testing/synctest"
 	"time"
+	"unsafe"
+
+	gofuse "github.com/hanwen/go-fuse/v2/fuse"
+	"golang.org/x/sys/unix"
+
+	"github.com/honeyant/honeyant/internal/handover/inbox"
 )
 
 // polls counts the polls after so many replies, a moment after an fsync.
@@ -52,4 +60,39 @@ func TestPollEndsWithoutARequest(t *testing.T) {
 	if !pollFor(fd, time.Minute) {
 		t.Error("a closed pipe is not ready")
 	}
+}
+
+// All requests wait in a socket, so each poll is a hit. The clock stands still.
+func TestServerPollsFromAnFsyncOn(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		check := func(err error) {
+			t.Helper()
+			if err != nil {
+				t.Fatal(err)
+			}
+		}
+		fds, err := unix.Socketpair(unix.AF_UNIX, unix.SOCK_SEQPACKET|unix.SOCK_CLOEXEC, 0)
+		check(err)
+		defer unix.Close(fds[0])
+		defer unix.Close(fds[1])
+		const size = uint32(unsafe.Sizeof(gofuse.FsyncIn{})) // as long as a GETATTR
+		for i, op := range []uint32{opGetAttr, opGetAttr, opFsync, opGetAttr} {
+			in := gofuse.FsyncIn{InHeader: gofuse.InHeader{Length: size, Opcode: op, Unique: uint64(1 + i), NodeId: 1}}
+			_, err := unix.Write(fds[1], unsafe.Slice((*byte)(unsafe.Pointer(&in)), size))
+			check(err)
+		}
+		check(unix.Shutdown(fds[1], unix.SHUT_WR))
+
+		with := &gofuse.MountOptions{MaxWrite: bulkBytes}
+		box, err := inbox.New(largeRequest(with.MaxWrite))
+		check(err)
+		defer box.Close()
+		s := newServer(fds[0], new(FS), with, box, slog.New(slog.DiscardHandler))
+		s.protocol = gofuse.NewProtocolServer(gofuse.NewDefaultRawFileSystem(), with)
+		s.poller.on, s.poller.misses = true, mostMisses
+		s.loop()
+		if hits := mostMisses - s.poller.misses; hits != 2 {
+			t.Errorf("%d polls, want one after the fsync and one after the next reply", hits)
+		}
+	})
 }
