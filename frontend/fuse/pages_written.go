@@ -24,10 +24,10 @@ type writtenPages struct {
 }
 
 type writtenFile struct {
-	epoch  uint64        // volume.File.Epoch when the true mtime was last shown to a read, or 0
-	mtime  honeyant.Time // in the last reply
-	cached uint64        // bytes read and written since the kernel dropped the pages
-	reads  uint64        // revalidations since the last write
+	epoch  uint64 // volume.File.Epoch when mtime was current, or 0
+	mtime  honeyant.Time
+	cached uint64 // bytes read and written since the kernel dropped the pages
+	reads  uint64 // revalidations since the last write
 	wrote  instant
 }
 
@@ -62,19 +62,13 @@ func (w *writtenPages) loaded(ino honeyant.Ino, n int) {
 	}
 }
 
-// shown notes any reply with attributes. A new mtime makes the kernel drop the pages, and so would
-// going back to the previous one.
+// shown notes any reply with attributes. Another mtime makes the kernel drop the pages. It is not
+// kept: the reply may be older than the file's epoch.
 func (w *writtenPages) shown(a *honeyant.Attr) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if f := w.files[a.Ino]; f != nil {
-		f.show(a.Mtime)
-	}
-}
-
-func (f *writtenFile) show(mtime honeyant.Time) {
-	if f.mtime != mtime {
-		f.mtime, f.cached = mtime, 0
+	if f := w.files[a.Ino]; f != nil && f.mtime != a.Mtime {
+		f.cached = 0
 	}
 }
 
@@ -97,8 +91,9 @@ func (w *writtenPages) keep(a *honeyant.Attr, before, after uint64) bool {
 	f.reads++
 	rests := f.reads > min(f.cached, a.Size)/revalidationCost || f.wrote.age() > restTime
 	if after == 0 || after != f.epoch || rests || a.Mtime == f.mtime {
-		f.epoch = before
-		f.show(a.Mtime)
+		if f.epoch = before; f.mtime != a.Mtime {
+			f.mtime, f.cached = a.Mtime, 0
+		}
 		return false
 	}
 	a.Mtime = f.mtime
