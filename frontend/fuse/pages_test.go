@@ -326,8 +326,8 @@ func TestOwnWritesKeepPages(t *testing.T) {
 	}
 }
 
-// After the last write, reads soon need no request if few of the file's pages are cached. That is so
-// after a stat, which drops them all.
+// After the last write, reads soon need no request if few of the file's pages are cached. That is
+// so after a stat, which drops them all.
 func TestReadsRestAfterWrites(t *testing.T) {
 	const page, size, reads = 8 << 10, 16 << 20, 1000
 	d := serve(t, 1)
