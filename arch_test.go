@@ -25,7 +25,7 @@ var layers = []struct {
 	{0, "internal/human"}, {0, "internal/socket"}, {3, "internal/setting"},
 	{2, "internal/volumes"}, {0, "internal/fitness"}, {0, "internal/freeport"},
 	{0, "internal/guard"}, {6, "internal/failover"},
-	{1, "kv"}, {1, "rpc"}, {1, "config"}, {1, "disk"}, {1, "bucket"}, {1, "internal/inotify"}, {1, "internal/sizeprobe"},
+	{1, "kv"}, {1, "rpc"}, {1, "config"}, {1, "disk"}, {1, "bucket"}, {1, "internal/inotify"}, {1, "internal/fileprobe"},
 	{2, "meta"}, {2, "chunk"}, {2, "placement"}, {2, "bench"},
 	{3, "consensus"}, {3, "cluster"}, {3, "replica"}, {3, "diskcache"}, {3, "linked"}, {3, "backup"}, {3, "internal/fence"}, {3, "internal/handover"},
 	{4, "volume"}, {4, "maintenance"}, {4, "advice"}, {4, "transfer"}, {4, "snapshot"}, {4, "trash"}, {4, "internal/nat"},

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/sizeprobe"
+	"github.com/honeyant/honeyant/internal/fileprobe"
 	"github.com/honeyant/honeyant/internal/spin"
 	"github.com/honeyant/honeyant/internal/wait"
 	"github.com/honeyant/honeyant/volume"
@@ -97,8 +97,8 @@ type kernel interface {
 	// raiseSize makes a file's size at least size. It waits for requests on the last page, which
 	// can exist only if busy is set.
 	raiseSize(ino, size uint64, busy bool) error
-	// probeSize runs a probe, and probes reports whether a thread may be running one.
-	probeSize(p sizeprobe.Probe) error
+	// runProbe runs a probe, and probes reports whether a thread may be running one.
+	runProbe(p fileprobe.Probe) error
 	probes(thread uint32) bool
 }
 

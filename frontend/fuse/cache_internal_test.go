@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/fileprobe"
 	"github.com/honeyant/honeyant/internal/mountinfo"
-	"github.com/honeyant/honeyant/internal/sizeprobe"
 	"github.com/honeyant/honeyant/volume"
 )
 
@@ -23,7 +23,7 @@ type fakeKernel struct {
 	lists []uint64
 	sizes []uint64
 	// probe answers the probes, which come from the thread prober. nil: none is possible.
-	probe func(sizeprobe.Probe) error
+	probe func(fileprobe.Probe) error
 
 	stored, unstored [][2]int64
 	hang             chan struct{}
@@ -83,7 +83,7 @@ func (f *fakeKernel) raiseSize(_, size uint64, _ bool) error {
 
 const prober = 1<<30 + 100
 
-func (f *fakeKernel) probeSize(p sizeprobe.Probe) error {
+func (f *fakeKernel) runProbe(p fileprobe.Probe) error {
 	if f.probe == nil {
 		return syscall.ENOENT
 	}

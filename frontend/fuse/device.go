@@ -15,7 +15,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/honeyant/honeyant/frontend/fuse/holder"
-	"github.com/honeyant/honeyant/internal/sizeprobe"
+	"github.com/honeyant/honeyant/internal/fileprobe"
 	"github.com/honeyant/honeyant/volume"
 )
 
@@ -149,8 +149,8 @@ func (d *device) raiseSize(ino, size uint64, busy bool) error {
 	return raised(d.notify(unsafe.Slice((*byte)(unsafe.Pointer(&m)), unsafe.Sizeof(m)), busy))
 }
 
-// probeSize has the holder run the probe where possible, for the same reason as notify.
-func (d *device) probeSize(p sizeprobe.Probe) error {
+// runProbe has the holder run the probe where possible, for the same reason as notify.
+func (d *device) runProbe(p fileprobe.Probe) error {
 	if d.notifier != nil {
 		if answered, err := d.relay(p.Encode()); answered {
 			return err

@@ -9,7 +9,7 @@ import (
 
 	"github.com/honeyant/honeyant/frontend/fuse/holder"
 	"github.com/honeyant/honeyant/internal/fence"
-	"github.com/honeyant/honeyant/internal/sizeprobe"
+	"github.com/honeyant/honeyant/internal/fileprobe"
 	"github.com/honeyant/honeyant/volume"
 )
 
@@ -81,7 +81,7 @@ func (n pageNotices) raiseSize(ino, size uint64, _ bool) error {
 	return nil
 }
 
-func (pageNotices) probeSize(p sizeprobe.Probe) error { return p.Run("") }
+func (pageNotices) runProbe(p fileprobe.Probe) error { return p.Run("") }
 
 func (pageNotices) probes(thread uint32) bool { return ownThread(thread) }
 

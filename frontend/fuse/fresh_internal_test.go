@@ -13,7 +13,7 @@ import (
 	gofuse "github.com/hanwen/go-fuse/v2/fuse"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/sizeprobe"
+	"github.com/honeyant/honeyant/internal/fileprobe"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/volume"
 )
@@ -137,7 +137,7 @@ func TestLockWaitsForThePages(t *testing.T) {
 // A file that only this kernel changes needs no notification, except for its size at a first open.
 func TestOwnChangesNeedNoRefresh(t *testing.T) {
 	f := newSharedFile(t)
-	f.k.probe = func(sizeprobe.Probe) error {
+	f.k.probe = func(fileprobe.Probe) error {
 		t.Error("a probe after this kernel's own truncation")
 		return nil
 	}
@@ -181,7 +181,7 @@ func TestSizeFallsBeforeAReply(t *testing.T) {
 	f.writeElsewhere(90)
 	f.revalidate(1)
 	var probed []uint64
-	f.k.probe = func(p sizeprobe.Probe) error {
+	f.k.probe = func(p fileprobe.Probe) error {
 		in, out := gofuse.OpenIn{InHeader: f.header(prober)}, gofuse.OpenOut{}
 		if s := f.fs.Open(nil, &in, &out); s != gofuse.OK || out.OpenFlags != gofuse.FOPEN_NOFLUSH {
 			t.Errorf("the probe's open: %v, flags %#x", s, out.OpenFlags)
@@ -193,7 +193,7 @@ func TestSizeFallsBeforeAReply(t *testing.T) {
 		}
 		f.fs.Release(nil, &gofuse.ReleaseIn{InHeader: f.header(0), Fh: out.Fh})
 		if probed = append(probed, p.Size); len(probed) < 3 {
-			return sizeprobe.ErrLarger
+			return fileprobe.ErrLarger
 		}
 		return nil
 	}

@@ -10,7 +10,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/sizeprobe"
+	"github.com/honeyant/honeyant/internal/fileprobe"
 	"github.com/honeyant/honeyant/internal/wait"
 )
 
@@ -80,20 +80,20 @@ func ownThread(thread uint32) bool { return threadOfProcess(thread, os.Getpid())
 // lowers the size. fs.inodes.mu is held.
 func (in *openInode) startLowering(fs *FS, caller uint32) *refresh {
 	r := &refresh{done: make(chan struct{}), partial: true, lowers: true}
-	p := sizeprobe.Probe{
+	p := fileprobe.Probe{
 		Ino: uint64(in.file.Ino()), Minor: fs.minor.Load(), Generation: fs.options.Incarnation,
 		Threads: [2]uint32{caller, in.opener},
 	}
 	in.running = r
 	go func() {
-		began, err := currentInstant(), error(sizeprobe.ErrLarger)
-		for pause := time.Duration(0); err == sizeprobe.ErrLarger && began.age() < notifyDeadline; pause = wait.Next(pause, threadPoll, replyRetry) {
+		began, err := currentInstant(), error(fileprobe.ErrLarger)
+		for pause := time.Duration(0); err == fileprobe.ErrLarger && began.age() < notifyDeadline; pause = wait.Next(pause, threadPoll, replyRetry) {
 			time.Sleep(pause)
 			fs.inodes.mu.Lock()
 			in.largest = in.file.Content(fs).Size
 			p.Size = in.largest
 			fs.inodes.mu.Unlock()
-			err = fs.cache.probeSize(p)
+			err = fs.cache.runProbe(p)
 		}
 		if err != nil {
 			fs.options.Log.Log(context.Background(), fs.inodes.levelOfFailedProbe(in), probeFailed, "inode", p.Ino, "error", err)

@@ -9,7 +9,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/honeyant/honeyant/internal/sizeprobe"
+	"github.com/honeyant/honeyant/internal/fileprobe"
 )
 
 // A notification that drops pages waits for the READs that have them locked, and no signal ends
@@ -66,7 +66,7 @@ func (c *custody) notify(e event) error {
 				return
 			}
 			var errno unix.Errno
-			if probe, ok := sizeprobe.Decode(notice[:n]); ok {
+			if probe, ok := fileprobe.Decode(notice[:n]); ok {
 				errors.As(probe.Run(e.Name), &errno)
 			} else if device.Control(func(fd uintptr) { errors.As(WriteNotice(int(fd), notice[:n]), &errno) }) != nil {
 				return // it is no longer held

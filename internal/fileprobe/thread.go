@@ -1,4 +1,4 @@
-package sizeprobe
+package fileprobe
 
 import (
 	"os"

@@ -1,9 +1,9 @@
-// Package sizeprobe makes the kernel lower its size of a file on a FUSE mount, by reading at the
+// Package fileprobe makes the kernel lower its size of a file on a FUSE mount, by reading at the
 // file's true end. doc/internals/fuse.md says why nothing else does that safely.
 //
 // A probe waits for the mount's daemon, and no signal ends that wait. So the holder runs it where
 // there is one.
-package sizeprobe
+package fileprobe
 
 import (
 	"encoding/binary"
