@@ -24,6 +24,9 @@ type Content struct {
 	Changes uint64
 	Size    uint64
 	Mtime   honeyant.Time
+	// Tentative means that the newest version counts as that of this volume's commit, whose reply
+	// has not arrived. If it is another machine's, Changes rises then.
+	Tentative bool
 }
 
 // Content returns the file's state, from which the front end identified by by (WriteFlags.By) can
@@ -34,7 +37,8 @@ func (f *File) Content(by any) Content {
 	defer in.mu.Unlock()
 	in.noteVersion()
 	e, a := &in.epoch, in.merged(in.attr)
-	return Content{Changes: e.number - e.switches + e.writes - e.writesBy[by], Size: a.Size, Mtime: a.Mtime}
+	changes := e.number - e.switches + e.writes - e.writesBy[by]
+	return Content{Changes: changes, Size: a.Size, Mtime: a.Mtime, Tentative: in.attr.Version != e.version}
 }
 
 // Current reports whether Content needs no GetAttr first: the file is held exclusively, and has not

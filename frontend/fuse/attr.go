@@ -13,7 +13,6 @@ func (fs *FS) GetAttr(cancel <-chan struct{}, in *gofuse.GetAttrIn, out *gofuse.
 	c := fs.begin(cancel, &in.InHeader)
 	defer c.done()
 	c.looks()
-	before := fs.epoch(in)
 	a, err := fs.volume.GetAttr(c.ctx, honeyant.Ino(in.NodeId))
 	if err != nil {
 		return status(c.told(err))
@@ -22,14 +21,15 @@ func (fs *FS) GetAttr(cancel <-chan struct{}, in *gofuse.GetAttrIn, out *gofuse.
 		return status(err)
 	}
 	fs.beforeAttrs(c, a.Ino)
+	shown, timeout := a, true
 	if in.Flags()&gofuse.FUSE_GETATTR_FH != 0 {
 		if h, ok := fs.files.get(in.Fh()); ok {
 			fs.noteReader(h, in.Pid)
+			timeout = fs.inodes.keepMtime(fs, &shown, in.Pid)
 		}
 	}
 	out.SetTimeout(0)
-	shown := a
-	if before == 0 || !fs.written.keep(&shown, before, fs.epoch(in)) || fs.options.LazyMtime {
+	if timeout {
 		out.SetTimeout(fs.keepAttr(&a, requester{since: since, thread: in.Pid}))
 	}
 	fs.fill(&shown, &out.Attr)
@@ -56,6 +56,9 @@ var attrMasks = [...]struct {
 func (fs *FS) SetAttr(cancel <-chan struct{}, in *gofuse.SetAttrIn, out *gofuse.AttrOut) gofuse.Status {
 	c := fs.begin(cancel, &in.InHeader)
 	defer c.done()
+	if isMtimeProbe(in) {
+		return fs.inodes.answerProbe(fs, c, honeyant.Ino(in.NodeId), out)
+	}
 	if ino := honeyant.Ino(in.NodeId); in.Valid&gofuse.FATTR_SIZE != 0 {
 		fs.cache.beginWrite(ino)
 		defer fs.cache.endWrite(ino)
@@ -75,6 +78,7 @@ func (fs *FS) SetAttr(cancel <-chan struct{}, in *gofuse.SetAttrIn, out *gofuse.
 	} else {
 		fs.inodes.cut(a.Ino, a.Size)
 	}
+	fs.inodes.with(a.Ino, func(in *openInode) { in.written.set(&a) })
 	fs.fill(&a, &out.Attr)
 	out.SetTimeout(0) // F8
 	return gofuse.OK

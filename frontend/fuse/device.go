@@ -154,6 +154,8 @@ func (d *device) runProbe(p fileprobe.Probe) error {
 	if d.notifier != nil {
 		if answered, err := d.relay(p.Encode()); answered {
 			return err
+		} else if p.Mtime { // speed is not worth a daemon that cannot exit
+			return unix.ENOTSUP
 		}
 	}
 	return p.Run(d.path)

@@ -53,7 +53,7 @@ func (fs *FS) fenced(h *handle) {
 // unmap drops the kernel's pages of a file, so that the next access to a mapping needs a request.
 // It works in the background, because the kernel first waits for requests on these pages.
 func (fs *FS) unmap(h *handle) {
-	fs.written.forget(h.Ino())
+	fs.inodes.unguard(h.Ino())
 	if fs.cache.canNotify.Load() {
 		// Fails only if the connection has ended.
 		go func() { _ = fs.cache.expirePages(uint64(h.Ino()), 0, 0) }()

@@ -222,7 +222,7 @@ func (fs *FS) Read(cancel <-chan struct{}, in *gofuse.ReadIn, buf []byte) (gofus
 	}
 	fs.inodes.loaded(f.Ino(), in.Offset, n)
 	if paged {
-		fs.written.loaded(f.Ino(), n)
+		fs.inodes.read(fs, in, n)
 	}
 	if n < len(buf) && paged {
 		fs.inodes.ended(f.Ino(), in.Offset+uint64(n))
@@ -290,12 +290,13 @@ func (fs *FS) Write(cancel <-chan struct{}, in *gofuse.WriteIn, data []byte) (ui
 	privileged := kill && f.direct && f.Mode()&(honeyant.ModeSetuid|honeyant.ModeSetgid) != 0
 	flags := volume.WriteFlags{Append: end, At: !end, KillPriv: kill, Cached: cached, By: fs}
 	if !f.direct && !end && in.Flags&syscall.O_DIRECT == 0 && f.Flags().Read {
-		flags.Through = fs
-		fs.written.wrote(f.Ino(), len(data))
+		fs.inodes.wrote(fs, in, len(data))
+	} else {
+		fs.inodes.unguard(f.Ino())
 	}
 	n, err := f.WriteAt(c.ctx, data[done:], int64(in.Offset), flags)
 	if done+n < len(data) { // the kernel's pages have bytes that the file lacks
-		fs.written.forget(f.Ino())
+		fs.inodes.with(f.Ino(), func(in *openInode) { in.cached.Changes-- })
 		fs.inodes.ended(f.Ino(), f.Content(fs).Size)
 	}
 	if !cached && done+n > 0 {
@@ -325,6 +326,7 @@ func (fs *FS) Flush(cancel <-chan struct{}, in *gofuse.FlushIn) gofuse.Status {
 	fs.inodes.flushed(f.File)
 	fs.closedBy(f, in.LockOwner)
 	fs.showMtime(f)
+	fs.inodes.awaitProbe(c, f.Ino())
 	return status(f.Flush(c.ctx, in.LockOwner))
 }
 
@@ -353,6 +355,8 @@ func (fs *FS) Release(cancel <-chan struct{}, in *gofuse.ReleaseIn) {
 	defer fs.forgetFile(f)
 	if f.FenceState() != fence.Clear { // its mappings may have left bytes that the file lacks
 		defer fs.unmap(f)
+	} else {
+		fs.closed.note(fs, f.File)
 	}
 	fs.pages.used(f.File)
 	if f.Made() {
@@ -361,7 +365,6 @@ func (fs *FS) Release(cancel <-chan struct{}, in *gofuse.ReleaseIn) {
 	fs.inodes.flushed(f.File)
 	fs.inodes.end(f)
 	if f.Flags().Write {
-		fs.written.forget(f.Ino())
 		defer fs.cache.endWrite(f.Ino())
 	}
 	fs.giveBackLocks(c.ctx, f)

@@ -39,6 +39,8 @@ type openInode struct {
 	restless instant // until then it is expected to change again
 	readers  tailReaders
 	reads    pageReads
+	written  writtenPages
+	probe    mtimeProbe
 
 	truncation truncation
 }
@@ -47,6 +49,7 @@ type openInode struct {
 type refresh struct {
 	partial bool // it does less, so a whole refresh may have to follow
 	lowers  bool // it only lowers the size
+	keeps   bool // it only brings the mtime
 	done    chan struct{}
 	err     error
 }
@@ -73,6 +76,7 @@ func (o *openInodes) begin(h *handle, cached volume.Content) (first bool) {
 	if in == nil {
 		in = &openInode{file: h.File, cached: cached, largest: max(cached.Size, *o.largest(h.Ino()))}
 		in.readers.tails, in.readers.unseen = 1, true
+		in.written.mtime = cached.Mtime
 		o.of[h.Ino()] = in
 	}
 	if in.opens++; h.paged() {
@@ -201,7 +205,13 @@ func (fs *FS) beforeOpen(c *call, h *handle, first bool) (keep bool) {
 	changing := false
 	if !h.Flags().Append && !h.Made() { // a new file has no pages
 		keep, changing = fs.pages.keep(fs.volume, h.File)
+		keep = fs.inodes.reopened(fs, h.File) || keep
 	}
+	defer func() {
+		if !keep {
+			fs.inodes.with(h.Ino(), func(in *openInode) { in.written.cached = 0 })
+		}
+	}()
 	if changing && !h.Private() {
 		fs.inodes.with(h.Ino(), (*openInode).stir)
 	}
@@ -304,6 +314,7 @@ func (fs *FS) startRefresh(in *openInode, now volume.Content, caller uint32) *re
 		in.stir()
 	}
 	in.running, in.cached, in.largest = r, now, max(in.largest, now.Size)
+	in.written.wrote, in.written.cached = 0, 0
 	go func() {
 		fs.cache.blockStores(ino)
 		if r.err = fs.dropBefore(grew, ino, 0, 0, caller); r.err == nil {

@@ -53,14 +53,14 @@ type FS struct {
 	calls map[*call]struct{} // requests that may block; guarded by mu
 	under atomic.Int64       // all requests in progress
 
-	counts  [opCount]atomic.Uint64
-	outage  outage
-	cache   *kernelCache
-	pages   pages
-	written writtenPages
-	names   *names
-	inodes  openInodes
-	echo    *echoer // may be nil
+	counts [opCount]atomic.Uint64
+	outage outage
+	cache  *kernelCache
+	pages  pages
+	closed closedPages
+	names  *names
+	inodes openInodes
+	echo   *echoer // may be nil
 
 	lookAtThread func(thread uint32) (runtime string, runnable bool) // tests replace it
 
@@ -169,9 +169,13 @@ func (fs *FS) InUse() (files, dirs, requests int) {
 func (fs *FS) fill(a *honeyant.Attr, out *gofuse.Attr) {
 	if a.Mode&honeyant.ModeType == honeyant.ModeFile && a.Size > 0 {
 		fs.inodes.shown(a.Ino, a.Size)
-		fs.written.shown(a)
+		fs.inodes.hideMtime(fs, a)
 	}
-	*out = gofuse.Attr{
+	*out = kernelAttr(a)
+}
+
+func kernelAttr(a *honeyant.Attr) gofuse.Attr {
+	return gofuse.Attr{
 		Ino:       uint64(a.Ino),
 		Size:      a.Size,
 		Blocks:    a.Blocks,

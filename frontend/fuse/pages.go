@@ -40,6 +40,10 @@ type fileVersion struct {
 	mtime, ctime  honeyant.Time
 }
 
+func versionOf(a *honeyant.Attr) fileVersion {
+	return fileVersion{version: a.Version, size: a.Size, mtime: a.Mtime, ctime: a.Ctime}
+}
+
 // maxPagedFiles bounds the files remembered.
 const maxPagedFiles = 8 << 10
 
@@ -48,7 +52,7 @@ const maxPagedFiles = 8 << 10
 func (p *pages) keep(v *volume.Volume, f *volume.File) (good, changing bool) {
 	lost := v.Lost() // read before the state
 	a, settled := f.Settled()
-	as := fileVersion{version: a.Version, size: a.Size, mtime: a.Mtime, ctime: a.Ctime}
+	as := versionOf(&a)
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.lost != lost || p.of == nil {

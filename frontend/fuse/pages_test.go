@@ -326,8 +326,7 @@ func TestOwnWritesKeepPages(t *testing.T) {
 	}
 }
 
-// After the last write, reads soon need no request if few of the file's pages are cached. That is
-// so after a stat, which drops them all.
+// After the last write, reads soon need no request. Many cached pages survive that.
 func TestReadsRestAfterWrites(t *testing.T) {
 	const page, size, reads = 8 << 10, 16 << 20, 1000
 	d := serve(t, 1)
@@ -374,8 +373,11 @@ func TestReadsRestAfterWrites(t *testing.T) {
 	}
 	check(f.ReadAt(all, 0))
 	write()
-	if n := checks(); n < reads/10 {
-		t.Errorf("with all pages cached, they were dropped after %d GETATTRs", n)
+	if n := checks(); n > reads/2 {
+		t.Errorf("with all pages cached, %d reads sent %d GETATTRs", reads, n)
+	}
+	if sent := d.requests(func() { check(f.ReadAt(all, 0)) }); sent["READ"] > size>>20/4 {
+		t.Errorf("the cached pages were dropped: %v", sent)
 	}
 }
 

@@ -1,121 +1,193 @@
 package fuse
 
 import (
-	"sync"
 	"time"
 
 	gofuse "github.com/hanwen/go-fuse/v2/fuse"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/volume"
 )
 
-// Before read(2) the kernel revalidates attributes, and drops all pages of the file if the mtime
-// has changed, even by its own write. A database would lose its cache at each write.
+// The kernel drops all pages of a file when a reply shows a new mtime, even that of its own write.
+// A database would lose its cache at each write. So while the pages are good, the kernel does not
+// learn the mtime that way:
 //
-// That GETATTR names an open file, which one for stat(2) never does (fuse_update_attributes and
-// fuse_getattr in fs/fuse/dir.c). So while all changes went through the kernel's pages, it gets the
-// previous mtime. Such a reply has no timeout, so stat asks again and gets the true mtime. With
-// Options.LazyMtime the reply has a timeout, and stat gets the earlier mtime too.
+//   - The GETATTR before read(2) names an open file, which one for stat(2) never does
+//     (fuse_update_attributes and fuse_getattr in fs/fuse/dir.c). It gets the previous mtime
+//     without a timeout, so stat asks again. With Options.LazyMtime it gets a timeout.
+//   - Other replies have the true mtime, but the kernel is made to discard them. stat shows their
+//     values all the same.
+//
+// Each read and stat then costs a request, until a probe brings the mtime (pages_mtime.go).
 
-// writtenPages tracks the open files that are written through the page cache.
+// writtenPages is the state of a file that is written through the page cache.
 type writtenPages struct {
-	mu    sync.Mutex // guards files
-	files map[honeyant.Ino]*writtenFile
+	wrote  instant       // the last such write; 0 if none counts
+	mtime  honeyant.Time // that the kernel has
+	cached uint64        // bytes read and written since the kernel dropped the pages
+	checks uint64        // requests for attributes since the last write or probe
+	seen   bool          // stat must show a later mtime than the kernel has
+
+	// access is what the kernel is known to check permissions with, or zero. Only the reply to a
+	// SETATTR sets it, because the kernel may discard any other.
+	access access
 }
 
-type writtenFile struct {
-	epoch  uint64 // volume.File.Epoch when mtime was current, or 0
-	mtime  honeyant.Time
-	cached uint64 // bytes read and written since the kernel dropped the pages
-	reads  uint64 // revalidations since the last write
-	wrote  instant
+type access struct{ mode, uid, gid uint32 }
+
+func accessOf(a *honeyant.Attr) access { return access{a.Mode, a.UID, a.GID} }
+
+const (
+	// checkCost is roughly how many bytes can be fetched in the time of one GETATTR. When the
+	// checks have cost as much as fetching the pages again, the kernel gets the true mtime.
+	checkCost = 4 << 10
+	// leastGuarded is how many cached bytes are worth keeping through stat and open.
+	leastGuarded = 1 << 20
+	// lazyFor is how long after the last write an earlier mtime may get a timeout.
+	lazyFor = 10 * time.Second
+)
+
+// guarded reports whether the pages are to be kept through stat and open.
+func (w *writtenPages) guarded() bool {
+	return w.wrote != 0 && w.access != access{} && w.cached >= leastGuarded
 }
 
-// restTime is how long after the last write the true mtime is shown.
-const restTime = 10 * time.Second
-
-// revalidationCost is roughly how many bytes can be fetched in the time of one GETATTR. Once a file
-// is no longer written, fetching its cached pages again eventually costs less than more GETATTRs.
-const revalidationCost = 4 << 10
-
-// wrote notes a write of n bytes through the pages.
-func (w *writtenPages) wrote(ino honeyant.Ino, n int) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	f := w.files[ino]
-	if f == nil {
-		if w.files == nil {
-			w.files = map[honeyant.Ino]*writtenFile{}
-		}
-		f = new(writtenFile)
-		w.files[ino] = f
+// hides notes a reply with attributes, and reports whether the kernel must discard it. good tells
+// whether the pages are.
+func (w *writtenPages) hides(a *honeyant.Attr, good func() bool) bool {
+	if w.access != accessOf(a) {
+		w.access = access{}
 	}
-	f.cached, f.reads, f.wrote = f.cached+uint64(n), 0, currentInstant()
-}
-
-// loaded notes a READ of n bytes into the pages.
-func (w *writtenPages) loaded(ino honeyant.Ino, n int) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if f := w.files[ino]; f != nil {
-		f.cached += uint64(n)
-	}
-}
-
-// shown notes any reply with attributes. Another mtime makes the kernel drop the pages. It is not
-// kept: the reply may be older than the file's epoch.
-func (w *writtenPages) shown(a *honeyant.Attr) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if f := w.files[a.Ino]; f != nil && f.mtime != a.Mtime {
-		f.cached = 0
-	}
-}
-
-// forget lets the next revalidation see the true mtime.
-func (w *writtenPages) forget(ino honeyant.Ino) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	delete(w.files, ino)
-}
-
-// keep puts an earlier mtime into a if the pages are still good, and reports whether it did. before
-// and after are the file's epochs around the fetch of a.
-func (w *writtenPages) keep(a *honeyant.Attr, before, after uint64) bool {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	f := w.files[a.Ino]
-	if f == nil {
+	if a.Mtime == w.mtime {
 		return false
 	}
-	f.reads++
-	rests := f.reads > min(f.cached, a.Size)/revalidationCost || f.wrote.age() > restTime
-	if after == 0 || after != f.epoch || rests || a.Mtime == f.mtime {
-		if f.epoch = before; f.mtime != a.Mtime {
-			f.mtime, f.cached = a.Mtime, 0
-		}
+	if w.guarded() && good() {
+		// A stat costs this request whether or not anyone reads the pages again.
+		w.cached, w.checks, w.seen = w.cached-checkCost, w.checks+1, true
+		return true
+	}
+	if w.cached = 0; w.mtime.Before(a.Mtime) { // else the reply may be late
+		w.mtime, w.seen = a.Mtime, false
+	}
+	return false
+}
+
+// keep puts the previous mtime into a, and reports whether it did.
+func (w *writtenPages) keep(a *honeyant.Attr, good bool) bool {
+	if a.Mtime == w.mtime {
 		return false
 	}
-	a.Mtime = f.mtime
+	if w.checks++; !good || w.checks > min(w.cached, a.Size)/checkCost {
+		w.mtime, w.cached, w.seen = a.Mtime, 0, false
+		return false
+	}
+	a.Mtime = w.mtime
 	return true
 }
 
-// epoch returns the epoch of the open file that a GETATTR names, or 0 if it names none.
-func (fs *FS) epoch(in *gofuse.GetAttrIn) uint64 {
-	if in.Flags()&gofuse.FUSE_GETATTR_FH == 0 {
-		return 0
+// set notes the reply to a SETATTR. The kernel always takes it, and drops no page for its mtime.
+func (w *writtenPages) set(a *honeyant.Attr) {
+	w.mtime, w.access, w.checks, w.seen = a.Mtime, accessOf(a), 0, false
+}
+
+// pagesGood reports whether the file was written through its pages, and changed in no other way.
+func (in *openInode) pagesGood(fs *FS) bool {
+	if in.written.wrote == 0 {
+		return false
 	}
-	h, ok := fs.files.get(in.Fh())
-	if !ok {
-		return 0
+	now := in.file.Content(fs)
+	return !in.behind(now) && !in.oversized(now.Size)
+}
+
+// guardedPages returns the state of an open file if its pages are guarded and good.
+func (o *openInodes) guardedPages(fs *FS, ino honeyant.Ino) (w writtenPages, ok bool) {
+	o.with(ino, func(in *openInode) {
+		if w = in.written; w.guarded() && in.reads.dropping == nil && (in.running == nil || in.running.keeps) {
+			ok = in.pagesGood(fs)
+		}
+	})
+	return w, ok
+}
+
+// reopened reports whether an open finds guarded pages that are good. Those of the last close are
+// guarded again.
+func (o *openInodes) reopened(fs *FS, f *volume.File) bool {
+	if f.Content(fs).Tentative { // an open must see all that other machines have closed
+		return false
 	}
-	return h.Epoch(fs)
+	if _, ok := o.guardedPages(fs, f.Ino()); ok {
+		return true
+	}
+	w, ok := fs.closed.reopened(fs, f)
+	if ok {
+		o.with(f.Ino(), func(in *openInode) {
+			if in.written.wrote == 0 {
+				in.written = w
+			}
+		})
+	}
+	return ok
+}
+
+// wrote notes a write of n bytes through the pages.
+func (o *openInodes) wrote(fs *FS, w *gofuse.WriteIn, n int) {
+	o.with(honeyant.Ino(w.NodeId), func(in *openInode) {
+		// If the write is lost, the file gets its old mtime back, but needs a refresh.
+		in.cached.Mtime = honeyant.Time{}
+		in.written.wrote, in.written.checks = currentInstant(), 0
+		in.written.cached += uint64(n)
+		in.considerProbe(fs, w.Pid)
+	})
+}
+
+// read notes a READ of n bytes into the pages.
+func (o *openInodes) read(fs *FS, r *gofuse.ReadIn, n int) {
+	o.with(honeyant.Ino(r.NodeId), func(in *openInode) {
+		in.written.cached += uint64(n)
+		in.considerProbe(fs, r.Pid)
+	})
+}
+
+// unguard lets the next reply show the true mtime.
+func (o *openInodes) unguard(ino honeyant.Ino) {
+	o.with(ino, func(in *openInode) { in.written.wrote = 0 })
+}
+
+// keepMtime puts the previous mtime into the reply to the GETATTR before a read, if the pages are
+// good. It reports whether the reply may have a timeout.
+func (o *openInodes) keepMtime(fs *FS, a *honeyant.Attr, thread uint32) (timeout bool) {
+	timeout = true
+	o.with(a.Ino, func(in *openInode) {
+		if w := &in.written; w.keep(a, in.pagesGood(fs)) {
+			timeout = fs.options.LazyMtime && !w.seen && w.wrote.age() < lazyFor
+			in.considerProbe(fs, thread)
+		}
+	})
+	return timeout
+}
+
+// hideMtime makes the kernel discard a reply with attributes that would cost it good pages.
+func (o *openInodes) hideMtime(fs *FS, a *honeyant.Attr) {
+	hide, known := false, false
+	o.with(a.Ino, func(in *openInode) {
+		known = in.written.wrote != 0
+		if hide = in.written.hides(a, func() bool { return in.pagesGood(fs) }); hide {
+			in.considerProbe(fs, 0)
+		}
+	})
+	if !known && a.Size >= leastGuarded {
+		hide = fs.closed.hides(fs, a)
+	}
+	if hide {
+		_, _ = fs.cache.expireAttrs(uint64(a.Ino)) // fails only if the connection has ended
+	}
 }
 
 // showMtime makes the true mtime visible under Options.LazyMtime, before a writer's close returns.
 func (fs *FS) showMtime(h *handle) {
 	if fs.options.LazyMtime && h.Flags().Write && !h.direct && fs.cache.canNotify.Load() {
-		fs.written.forget(h.Ino())
+		fs.inodes.with(h.Ino(), func(in *openInode) { in.written.seen = true })
 		_, _ = fs.cache.expireAttrs(uint64(h.Ino())) // fails only if the connection has ended
 	}
 }

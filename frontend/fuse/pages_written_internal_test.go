@@ -1,25 +1,279 @@
 package fuse
 
 import (
+	"context"
+	"sync/atomic"
+	"syscall"
 	"testing"
+	"testing/synctest"
+	"time"
+
+	gofuse "github.com/hanwen/go-fuse/v2/fuse"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/fileprobe"
+	"github.com/honeyant/honeyant/internal/turn"
+	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/volume/volumetest"
 )
 
-// The kernel may have discarded the reply with the new mtime. It would keep its pages from before
-// another machine's write if it got the old mtime again.
+// The kernel may have discarded the reply with the new mtime, and would take the old one again.
 func TestLateReplyBringsNoOldMtimeBack(t *testing.T) {
 	at := func(sec int64) *honeyant.Attr {
 		return &honeyant.Attr{Ino: 2, Size: 1 << 20, Mtime: honeyant.Time{Sec: sec}}
 	}
 	var w writtenPages
-	w.wrote(2, 1<<20)
-	w.keep(at(1), 1, 1)
-	w.keep(at(2), 2, 2) // another machine has written
-	w.shown(at(1))
-	w.wrote(2, 1<<20)
+	w.keep(at(1), false)
+	w.keep(at(2), false) // another machine has written
+	w.hides(at(1), nil)
+	w.cached = 1 << 20
 	a := at(3)
-	if !w.keep(a, 2, 2) || a.Mtime.Sec != 2 {
+	if !w.keep(a, true) || a.Mtime.Sec != 2 {
 		t.Errorf("a read gets the mtime %d, want 2", a.Mtime.Sec)
 	}
+}
+
+// guardedFile is a file whose pages are guarded. Use it in a synctest bubble.
+type guardedFile struct {
+	*sharedFile
+	cluster *volumetest.Cluster
+	inode   turn.Turn // the kernel's lock
+	probes  atomic.Int32
+	taken   chan struct{} // if not nil, a probe ends only when this is closed
+}
+
+const guardedSize = 2 * leastGuarded
+
+func newGuardedFile(t *testing.T) *guardedFile {
+	c := volumetest.NewCluster(t, 1, 1<<30)
+	v, _ := c.OpenLeased(t, nil)
+	fs, k := New(v, Options{}), &fakeKernel{}
+	t.Cleanup(fs.OnUnmount)
+	fs.cache = newFake(k)
+	fs.offered(gofuse.CAP_DIRECT_IO_ALLOW_MMAP)
+	out := create(t, fs, "f", syscall.O_RDWR)
+	f := &guardedFile{sharedFile: &sharedFile{t, fs, k, out.NodeId, out.Fh}, cluster: c, inode: turn.New(1)}
+	k.probe = func(fileprobe.Probe) error {
+		f.probes.Add(1)
+		if s := f.setMark(); s != gofuse.OK {
+			return syscall.Errno(s)
+		}
+		if f.taken != nil {
+			<-f.taken
+		}
+		return nil
+	}
+	f.write(guardedSize)
+	f.sync()
+	f.write(10)
+	return f
+}
+
+func (f *guardedFile) setMark() gofuse.Status {
+	in := gofuse.SetAttrInCommon{InHeader: f.header(prober), Valid: gofuse.FATTR_ATIME, Atimensec: fileprobe.MarkNsec}
+	f.inode <- struct{}{}
+	defer f.inode.Give()
+	sec := int64(fileprobe.MarkSec)
+	in.Atime = uint64(sec)
+	return f.fs.SetAttr(nil, &gofuse.SetAttrIn{SetAttrInCommon: in}, new(gofuse.AttrOut))
+}
+
+func (f *guardedFile) write(n int) {
+	f.t.Helper()
+	time.Sleep(time.Millisecond) // for a new mtime
+	f.inode <- struct{}{}
+	_, s := f.fs.Write(nil, &gofuse.WriteIn{InHeader: f.header(1), Fh: f.fh, Size: uint32(n)}, make([]byte, n))
+	if f.inode.Give(); s != gofuse.OK {
+		f.t.Fatal(s)
+	}
+	synctest.Wait()
+}
+
+func (f *guardedFile) sync() gofuse.Status {
+	return f.fs.Fsync(nil, &gofuse.FsyncIn{InHeader: f.header(1), Fh: f.fh})
+}
+
+func (f *guardedFile) close() {
+	f.fs.Flush(nil, &gofuse.FlushIn{InHeader: f.header(1), Fh: f.fh})
+	f.fs.Release(nil, &gofuse.ReleaseIn{InHeader: f.header(1), Fh: f.fh})
+}
+
+// reopen reports whether the kernel may keep its pages.
+func (f *guardedFile) reopen() bool {
+	out := open(f.t, f.fs, f.node, syscall.O_RDWR)
+	f.fh = out.Fh
+	return out.OpenFlags&gofuse.FOPEN_KEEP_CACHE != 0
+}
+
+// hidden reports whether the kernel is made to discard the reply to a stat.
+func (f *guardedFile) hidden() bool {
+	f.t.Helper()
+	_, before := f.k.told()
+	if s := f.fs.GetAttr(nil, &gofuse.GetAttrIn{InHeader: f.header(1)}, new(gofuse.AttrOut)); s != gofuse.OK {
+		f.t.Fatal(s)
+	}
+	_, after := f.k.told()
+	return after > before
+}
+
+func (f *guardedFile) attr() honeyant.Attr {
+	f.t.Helper()
+	a, err := f.fs.volume.GetAttr(f.t.Context(), honeyant.Ino(f.node))
+	if err != nil {
+		f.t.Fatal(err)
+	}
+	return a
+}
+
+// The kernel keeps the pages only while nothing but writes through them has changed the file.
+func TestGuardedPagesOfAClosedFile(t *testing.T) {
+	for name, change := range map[string]func(*guardedFile){
+		"nothing": nil,
+		"a write": func(f *guardedFile) { f.writeElsewhere(0) },
+		"a direct write": func(f *guardedFile) {
+			f.fh = open(f.t, f.fs, f.node, syscall.O_WRONLY|syscall.O_APPEND).Fh
+			f.write(10)
+			f.close()
+		},
+		"a write that keeps the mtime": func(f *guardedFile) {
+			a := f.attr()
+			f.writeElsewhere(0)
+			if _, err := f.fs.volume.SetAttr(f.t.Context(), &meta.SetAttr{Ino: a.Ino, Valid: meta.SetMtime, Mtime: a.Mtime}); err != nil {
+				f.t.Fatal(err)
+			}
+		},
+	} {
+		for _, pause := range []time.Duration{0, time.Minute} { // before and after the commit
+			t.Run(name+" after "+pause.String(), func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) {
+					f := newGuardedFile(t)
+					f.close()
+					if time.Sleep(pause); change != nil {
+						change(f)
+					}
+					if hidden, kept := f.hidden(), f.reopen(); hidden != (change == nil) || kept != (change == nil) {
+						t.Errorf("the kernel keeps its pages at a stat: %v; at an open: %v", hidden, kept)
+					}
+				})
+			})
+		}
+	}
+}
+
+// A lost write brings back the mtime that the kernel has, but its bytes are still in the pages.
+func TestLostWriteDropsGuardedPages(t *testing.T) {
+	for _, closed := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			f := newGuardedFile(t)
+			f.sync()
+			f.close()
+			time.Sleep(time.Minute)
+			f.reopen()
+			f.cluster.Chunks.BeforeWrite.Store(new(func(context.Context, honeyant.ChunkID, int) error { return honeyant.NoSpace }))
+			if f.write(100_000); closed {
+				f.close()
+			}
+			time.Sleep(time.Hour)
+			if f.fs.volume.Lost() == 0 {
+				t.Fatal("no write was lost")
+			}
+			if !closed {
+				f.revalidate(1)
+				f.expect(1, guardedSize)
+			} else if f.reopen() {
+				t.Error("an open keeps the pages")
+			}
+		})
+	}
+}
+
+// The kernel checks permissions with the last reply that it took.
+func TestNewModeIsNeverHidden(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newGuardedFile(t)
+		if !f.hidden() {
+			t.Fatal("a stat costs the pages")
+		}
+		f.k.probe = nil
+		if _, err := f.fs.volume.SetAttr(t.Context(), &meta.SetAttr{Ino: honeyant.Ino(f.node), Valid: meta.SetMode, Mode: 0o600}); err != nil {
+			t.Fatal(err)
+		}
+		for range 3 { // the kernel may discard any of these by itself
+			if f.write(guardedSize); f.hidden() {
+				t.Fatal("the kernel may keep the old mode")
+			}
+		}
+	})
+}
+
+// Where probes fail, reads keep the pages until their checks have cost as much as fetching them.
+func TestChecksWithoutProbes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newGuardedFile(t)
+		f.probes.Store(0)
+		f.k.probe = func(fileprobe.Probe) error { f.probes.Add(1); return syscall.EPERM }
+		checks := 0
+		for want := f.attr().Mtime; f.revalidate(1).Mtimensec != want.Nsec; checks++ {
+			synctest.Wait()
+		}
+		if checks != guardedSize/checkCost || f.probes.Load() != 1 {
+			t.Errorf("the pages were dropped after %d checks and %d probes", checks, f.probes.Load())
+		}
+	})
+}
+
+// The kernel takes the size from the probe's reply at any time. So nothing may show a newer one
+// before that. A close waits too.
+func TestRequestsWaitForTheProbe(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newGuardedFile(t)
+		f.taken = make(chan struct{})
+		for range probeAfter {
+			f.revalidate(1)
+		}
+		synctest.Wait()
+		var replies atomic.Int32
+		go func() { f.fs.Flush(nil, &gofuse.FlushIn{InHeader: f.header(1), Fh: f.fh}); replies.Add(1) }()
+		f.writeElsewhere(guardedSize)
+		go func() { f.revalidate(1); replies.Add(1) }()
+		time.Sleep(time.Second)
+		if f.expect(0); replies.Load() != 0 {
+			t.Error("a request did not wait")
+		}
+		close(f.taken)
+		time.Sleep(time.Second)
+		if f.expect(1, guardedSize+10); replies.Load() != 2 {
+			t.Error("a request still waits")
+		}
+	})
+}
+
+// A probe of an earlier daemon, or one that a change has overtaken, is refused. No probe changes
+// the file.
+func TestProbeChangesNothing(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newGuardedFile(t)
+		before := f.attr()
+		for range probeAfter {
+			f.revalidate(1)
+		}
+		synctest.Wait()
+		if out := f.revalidate(1); out.Mtimensec != before.Mtime.Nsec || out.Timeout() == 0 {
+			t.Errorf("after the probe, a read gets %v", out)
+		}
+		if s := f.setMark(); s == gofuse.OK || f.attr() != before {
+			t.Errorf("an unknown probe: %v, %+v, want %+v", s, f.attr(), before)
+		}
+		f.k.probe = func(fileprobe.Probe) error {
+			if f.writeElsewhere(0); f.setMark() == gofuse.OK {
+				t.Error("the kernel takes the mtime of another's write")
+			}
+			return syscall.ECANCELED
+		}
+		f.write(10)
+		for range probeAfter {
+			f.revalidate(1)
+		}
+		synctest.Wait()
+	})
 }

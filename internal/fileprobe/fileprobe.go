@@ -1,5 +1,6 @@
-// Package fileprobe makes the kernel lower its size of a file on a FUSE mount, by reading at the
-// file's true end. doc/internals/fuse.md says why nothing else does that safely.
+// Package fileprobe corrects the kernel's attributes of a file on a FUSE mount by system calls. A
+// read at the file's true end lowers the size. A utimensat brings the mtime, and keeps the pages.
+// doc/internals/fuse.md says why no notification can do either.
 //
 // A probe waits for the mount's daemon, and no signal ends that wait. So the holder runs it where
 // there is one.
@@ -15,14 +16,22 @@ import (
 	"github.com/honeyant/honeyant/internal/mountinfo"
 )
 
-// Probe is one read at the end of a file.
+// Probe is one system call on a file.
 type Probe struct {
 	Ino, Size         uint64
 	Minor, Generation uint32 // of the mount's device, and of its inodes
 	// Threads may have the file open. Their descriptors serve a process that may not open by
 	// handle.
 	Threads [2]uint32
+	// Mtime asks for the mtime, by a SETATTR with the mark as its atime. Size is then unused.
+	Mtime bool
 }
+
+// The mark is an atime that no program sets. So even the next daemon recognizes a probe.
+const (
+	MarkSec  = -1_887_436_801
+	MarkNsec = 104_111_110
+)
 
 // ErrLarger means that the kernel still has a larger size. It is an errno to pass between
 // processes.
@@ -51,12 +60,19 @@ func Decode(raw []byte) (p Probe, ok bool) {
 	return m.Probe, err == nil
 }
 
-// Run returns nil if the kernel's size is at most p.Size afterwards. mount is the mount point, or
-// "". Errors are errnos.
+// Run returns nil if the kernel has the mtime, or a size of at most p.Size, afterwards. mount is
+// the mount point, or "". Errors are errnos.
 func (p Probe) Run(mount string) error {
 	result := make(chan error, 1)
 	apart(func() {
-		file, err := p.open(mount)
+		file, err := p.find(mount)
+		if err == nil && p.Mtime {
+			result <- setMark(file)
+			return
+		}
+		if err == nil {
+			file, err = reopen(file, unix.O_NONBLOCK) // never wait for a program's F_SETLEASE
+		}
 		if err != nil {
 			result <- err
 			return
@@ -72,17 +88,22 @@ func (p Probe) Run(mount string) error {
 	return <-result
 }
 
-func (p Probe) open(mount string) (int, error) {
+// setMark sets the atime through an O_PATH descriptor, and closes it.
+func setMark(fd int) error {
+	defer unix.Close(fd)
+	times := []unix.Timespec{{Sec: MarkSec, Nsec: MarkNsec}, {Nsec: unix.UTIME_OMIT}}
+	return unix.UtimesNanoAt(unix.AT_FDCWD, fmt.Sprint(ownFiles, fd), times, 0)
+}
+
+// find returns an O_PATH descriptor of the file.
+func (p Probe) find(mount string) (int, error) {
 	at, err := p.byHandle(mount)
 	for _, thread := range p.Threads {
 		if err != nil && thread != 0 {
 			at, err = p.byDescriptor(thread)
 		}
 	}
-	if err != nil {
-		return -1, err
-	}
-	return reopen(at, unix.O_NONBLOCK) // never wait for a program's F_SETLEASE
+	return at, err
 }
 
 const (

@@ -15,7 +15,7 @@ import (
 // A notification that drops pages waits for the READs that have them locked, and no signal ends
 // that wait. A daemon that is killed meanwhile could never exit, so the next one could not start
 // and answer those READs. The holder therefore writes these notifications. It also runs the probes
-// that lower a file's size, which wait likewise.
+// of package fileprobe, which wait likewise.
 
 // mostNotice is the maximum size of a notification.
 const mostNotice = 64
