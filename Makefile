@@ -155,7 +155,7 @@ failover: $(PROGRAM) ## SQLite and PostgreSQL under honeyant run, through FAILOV
 torture-kernel: DURATION = 1m
 torture-kernel: MACHINES = 2
 torture-kernel: FAULTS = none,crash,restart,kill,pause,cut
-torture-kernel: WORKLOADS = files,moves,growing,counters,rewrites,services,names,sqlite
+torture-kernel: WORKLOADS = files,moves,growing,counters,rewrites,pages,services,names,sqlite
 torture-kernel: LENGTHS = short
 torture-kernel: $(PROGRAM) ## a part of it on Linux 6.1 (needs what kernels needs)
 	$(GO) test -c -o bin/ ./test/torture

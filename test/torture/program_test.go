@@ -41,6 +41,7 @@ var workloads = []workload{
 	{name: "counters", prepare: prepareCounters, step: increment, audit: auditCounters, parts: lockKinds},
 	{name: "turns", prepare: prepareCounters, step: incrementInTurns, audit: auditCounters, parts: lockKinds},
 	{name: "rewrites", prepare: prepareRewrites, step: rewrite, audit: auditRewrites},
+	{name: "pages", prepare: prepareTables, step: updateTable, audit: auditTables},
 	{name: "services", prepare: prepareCounters, step: serve, audit: auditCounters, parts: ownAndNext},
 	{name: "names", prepare: prepareNames, step: claimSlowly, audit: auditNames},
 	{name: "bursts", prepare: prepareBursts, step: claimQuickly, audit: auditNames},
