@@ -25,7 +25,7 @@ func (fs *FS) GetAttr(cancel <-chan struct{}, in *gofuse.GetAttrIn, out *gofuse.
 	if in.Flags()&gofuse.FUSE_GETATTR_FH != 0 {
 		if h, ok := fs.files.get(in.Fh()); ok {
 			fs.noteReader(h, in.Pid)
-			timeout = fs.inodes.keepMtime(fs, &shown, in.Pid)
+			timeout = fs.inodes.keepMtime(fs, &shown)
 		}
 	}
 	out.SetTimeout(0)

@@ -222,7 +222,7 @@ func (fs *FS) Read(cancel <-chan struct{}, in *gofuse.ReadIn, buf []byte) (gofus
 	}
 	fs.inodes.loaded(f.Ino(), in.Offset, n)
 	if paged {
-		fs.inodes.read(fs, in, n)
+		fs.inodes.read(fs, f.Ino(), n)
 	}
 	if n < len(buf) && paged {
 		fs.inodes.ended(f.Ino(), in.Offset+uint64(n))
@@ -290,7 +290,7 @@ func (fs *FS) Write(cancel <-chan struct{}, in *gofuse.WriteIn, data []byte) (ui
 	privileged := kill && f.direct && f.Mode()&(honeyant.ModeSetuid|honeyant.ModeSetgid) != 0
 	flags := volume.WriteFlags{Append: end, At: !end, KillPriv: kill, Cached: cached, By: fs}
 	if !f.direct && !end && in.Flags&syscall.O_DIRECT == 0 && f.Flags().Read {
-		fs.inodes.wrote(fs, in, len(data))
+		fs.inodes.wrote(fs, f.Ino(), len(data))
 	} else {
 		fs.inodes.unguard(f.Ino())
 	}

@@ -75,19 +75,15 @@ func threadOfProcess(thread uint32, pid int) bool {
 
 func ownThread(thread uint32) bool { return threadOfProcess(thread, os.Getpid()) }
 
-func (in *openInode) newProbe(fs *FS, caller uint32) fileprobe.Probe {
-	return fileprobe.Probe{
-		Ino: uint64(in.file.Ino()), Minor: fs.minor.Load(), Generation: fs.options.Incarnation,
-		Threads: [2]uint32{caller, in.opener},
-	}
-}
-
 // startLowering probes in the background until the kernel has the file's size. The kernel ignores a
 // READ that a write has overtaken, so it may take several probes. If none succeeds, the next reply
 // lowers the size. fs.inodes.mu is held.
 func (in *openInode) startLowering(fs *FS, caller uint32) *refresh {
 	r := &refresh{done: make(chan struct{}), partial: true, lowers: true}
-	p := in.newProbe(fs, caller)
+	p := fileprobe.Probe{
+		Ino: uint64(in.file.Ino()), Minor: fs.minor.Load(), Generation: fs.options.Incarnation,
+		Threads: [2]uint32{caller, in.opener},
+	}
 	in.running = r
 	go func() {
 		began, err := currentInstant(), error(fileprobe.ErrLarger)

@@ -93,6 +93,12 @@ func (p *closedPages) reopened(fs *FS, f *volume.File) (w writtenPages, ok bool)
 	return c.written, true
 }
 
+func (p *closedPages) forget(ino honeyant.Ino) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	delete(p.of, ino)
+}
+
 // hides is writtenPages.hides for a closed file.
 func (p *closedPages) hides(fs *FS, a *honeyant.Attr) bool {
 	p.mu.Lock()

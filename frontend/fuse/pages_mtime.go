@@ -1,6 +1,7 @@
 package fuse
 
 import (
+	"context"
 	"syscall"
 	"time"
 
@@ -8,6 +9,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/fileprobe"
+	"github.com/honeyant/honeyant/internal/lazy"
 )
 
 // Only the reply to a SETATTR gives the kernel a new mtime without costing it the file's pages
@@ -20,6 +22,8 @@ const (
 	probeAfter = 32
 	// probePause follows a probe that failed.
 	probePause = time.Second
+	// probeDeadline bounds the answer to a probe, during which the file's writers wait.
+	probeDeadline = time.Second
 )
 
 // mtimeProbe is the state of a file's probes for the mtime.
@@ -31,17 +35,19 @@ type mtimeProbe struct {
 	attr   honeyant.Attr
 }
 
-// considerProbe starts a probe if the writes have paused, or if the pages need one to be guarded.
-// fs.inodes.mu is held.
-func (in *openInode) considerProbe(fs *FS, caller uint32) {
+func (p *mtimeProbe) paused() bool { return p.failed.age() < probePause }
+
+// considerProbe starts a probe if the writes have paused, if the pages need one to be guarded, or
+// if a lazy mtime needs one to get timeouts. fs.inodes.mu is held.
+func (in *openInode) considerProbe(fs *FS) {
 	w, p := &in.written, &in.probe
-	due := w.wrote != 0 && (w.checks >= probeAfter || w.cached >= leastGuarded && w.access == access{})
-	if !due || p.running != nil || p.failed.age() < probePause || !fs.cache.canNotify.Load() || !in.pagesGood(fs) {
+	due := w.checks >= probeAfter || w.cached >= leastGuarded && w.access == access{} || w.seen && fs.options.LazyMtime
+	if !due || w.wrote == 0 || p.running != nil || p.paused() || !fs.cache.canNotify.Load() || !in.pagesGood(fs) {
 		return
 	}
 	p.running = make(chan struct{})
-	probe := in.newProbe(fs, caller)
-	probe.Mtime = true
+	// It names no threads: searching their descriptors may cost more than the checks.
+	probe := fileprobe.Probe{Ino: uint64(in.file.Ino()), Minor: fs.minor.Load(), Generation: fs.options.Incarnation, Mtime: true}
 	go func() {
 		err := fs.cache.runProbe(probe)
 		if err != nil {
@@ -83,7 +89,9 @@ func isMtimeProbe(in *gofuse.SetAttrIn) bool {
 // answerProbe answers the SETATTR of a probe. The kernel takes the size too, so other replies and
 // refreshes wait until it has done so.
 func (o *openInodes) answerProbe(fs *FS, c *call, ino honeyant.Ino, out *gofuse.AttrOut) gofuse.Status {
-	a, err := fs.volume.GetAttr(c.ctx, ino)
+	ctx := lazy.WithTimeoutCause(c.ctx, probeDeadline, context.DeadlineExceeded)
+	defer ctx.End()
+	a, err := fs.volume.GetAttr(ctx, ino)
 	s := gofuse.Status(syscall.ECANCELED) // the kernel then takes nothing
 	o.with(ino, func(in *openInode) {
 		p := &in.probe

@@ -336,11 +336,12 @@ func TestReadsRestAfterWrites(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	f, err := os.Create(filepath.Join(d.paths[0], "table"))
+	path := filepath.Join(d.paths[0], "table")
+	all, want, got := make([]byte, size), make([]byte, page), make([]byte, page)
+	check(nil, os.WriteFile(path, all, 0o644))
+	f, err := os.OpenFile(path, os.O_RDWR, 0)
 	check(nil, err)
 	defer f.Close()
-	all, want, got := make([]byte, size), make([]byte, page), make([]byte, page)
-	check(f.Write(all))
 	check(nil, f.Sync())
 	write := func() {
 		want[0]++
@@ -358,6 +359,13 @@ func TestReadsRestAfterWrites(t *testing.T) {
 			}
 		})["GETATTR"])
 	}
+	rest := func() { // starts a probe, and waits for it
+		for range 50 {
+			read()
+		}
+		fd, err := unix.Dup(int(f.Fd()))
+		check(nil, errors.Join(err, unix.Close(fd)))
+	}
 	write()
 	read()
 	write()
@@ -368,11 +376,13 @@ func TestReadsRestAfterWrites(t *testing.T) {
 	write()
 	check(f.Stat())
 	write()
+	rest()
 	if n := checks(); n > reads/2 {
 		t.Errorf("after a stat, %d reads sent %d GETATTRs", reads, n)
 	}
 	check(f.ReadAt(all, 0))
 	write()
+	rest()
 	if n := checks(); n > reads/2 {
 		t.Errorf("with all pages cached, %d reads sent %d GETATTRs", reads, n)
 	}

@@ -3,8 +3,6 @@ package fuse
 import (
 	"time"
 
-	gofuse "github.com/hanwen/go-fuse/v2/fuse"
-
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/volume"
 )
@@ -29,14 +27,14 @@ type writtenPages struct {
 	checks uint64        // requests for attributes since the last write or probe
 	seen   bool          // stat must show a later mtime than the kernel has
 
-	// access is what the kernel is known to check permissions with, or zero. Only the reply to a
+	// access is what the kernel is known to allow or refuse calls by, or zero. Only the reply to a
 	// SETATTR sets it, because the kernel may discard any other.
 	access access
 }
 
-type access struct{ mode, uid, gid uint32 }
+type access struct{ mode, uid, gid, links uint32 }
 
-func accessOf(a *honeyant.Attr) access { return access{a.Mode, a.UID, a.GID} }
+func accessOf(a *honeyant.Attr) access { return access{a.Mode, a.UID, a.GID, a.Nlink} }
 
 const (
 	// checkCost is roughly how many bytes can be fetched in the time of one GETATTR. When the
@@ -131,21 +129,21 @@ func (o *openInodes) reopened(fs *FS, f *volume.File) bool {
 }
 
 // wrote notes a write of n bytes through the pages.
-func (o *openInodes) wrote(fs *FS, w *gofuse.WriteIn, n int) {
-	o.with(honeyant.Ino(w.NodeId), func(in *openInode) {
+func (o *openInodes) wrote(fs *FS, ino honeyant.Ino, n int) {
+	o.with(ino, func(in *openInode) {
 		// If the write is lost, the file gets its old mtime back, but needs a refresh.
 		in.cached.Mtime = honeyant.Time{}
 		in.written.wrote, in.written.checks = currentInstant(), 0
 		in.written.cached += uint64(n)
-		in.considerProbe(fs, w.Pid)
+		in.considerProbe(fs)
 	})
 }
 
 // read notes a READ of n bytes into the pages.
-func (o *openInodes) read(fs *FS, r *gofuse.ReadIn, n int) {
-	o.with(honeyant.Ino(r.NodeId), func(in *openInode) {
+func (o *openInodes) read(fs *FS, ino honeyant.Ino, n int) {
+	o.with(ino, func(in *openInode) {
 		in.written.cached += uint64(n)
-		in.considerProbe(fs, r.Pid)
+		in.considerProbe(fs)
 	})
 }
 
@@ -156,12 +154,14 @@ func (o *openInodes) unguard(ino honeyant.Ino) {
 
 // keepMtime puts the previous mtime into the reply to the GETATTR before a read, if the pages are
 // good. It reports whether the reply may have a timeout.
-func (o *openInodes) keepMtime(fs *FS, a *honeyant.Attr, thread uint32) (timeout bool) {
+func (o *openInodes) keepMtime(fs *FS, a *honeyant.Attr) (timeout bool) {
 	timeout = true
 	o.with(a.Ino, func(in *openInode) {
-		if w := &in.written; w.keep(a, in.pagesGood(fs)) {
-			timeout = fs.options.LazyMtime && !w.seen && w.wrote.age() < lazyFor
-			in.considerProbe(fs, thread)
+		w, lazy := &in.written, fs.options.LazyMtime
+		stuck := lazy && w.seen && in.probe.paused() // only the true mtime brings timeouts back
+		if w.keep(a, !stuck && in.pagesGood(fs)) {
+			timeout = lazy && !w.seen && w.wrote.age() < lazyFor
+			in.considerProbe(fs)
 		}
 	})
 	return timeout
@@ -169,18 +169,21 @@ func (o *openInodes) keepMtime(fs *FS, a *honeyant.Attr, thread uint32) (timeout
 
 // hideMtime makes the kernel discard a reply with attributes that would cost it good pages.
 func (o *openInodes) hideMtime(fs *FS, a *honeyant.Attr) {
-	hide, known := false, false
+	hide, written := false, false
 	o.with(a.Ino, func(in *openInode) {
-		known = in.written.wrote != 0
+		written = in.written.wrote != 0
 		if hide = in.written.hides(a, func() bool { return in.pagesGood(fs) }); hide {
-			in.considerProbe(fs, 0)
+			in.considerProbe(fs)
 		}
 	})
-	if !known && a.Size >= leastGuarded {
+	if !written && a.Size >= leastGuarded {
 		hide = fs.closed.hides(fs, a)
 	}
-	if hide {
-		_, _ = fs.cache.expireAttrs(uint64(a.Ino)) // fails only if the connection has ended
+	if !hide {
+		return
+	}
+	if known, _ := fs.cache.expireAttrs(uint64(a.Ino)); !known { // the kernel has evicted the file
+		fs.closed.forget(a.Ino)
 	}
 }
 

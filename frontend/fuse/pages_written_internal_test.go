@@ -277,3 +277,39 @@ func TestProbeChangesNothing(t *testing.T) {
 		synctest.Wait()
 	})
 }
+
+// After a stat, a lazy mtime must not go back. Reads get timeouts again, even without probes.
+func TestLazyMtimeAfterAStat(t *testing.T) {
+	for _, probes := range []bool{true, false} {
+		synctest.Test(t, func(t *testing.T) {
+			f := newGuardedFile(t)
+			if f.fs.options.LazyMtime = true; !probes {
+				f.k.probe = nil
+			}
+			shown := f.attr().Mtime
+			f.hidden()
+			var out gofuse.AttrOut
+			for range 3 {
+				f.write(10)
+				if out = f.revalidate(1); out.Timeout() > 0 && out.Mtimensec < shown.Nsec {
+					t.Errorf("stat would go back from %v to %v", shown, out.Mtimensec)
+				}
+			}
+			if out.Timeout() == 0 {
+				t.Errorf("probes %v: reads get no timeout", probes)
+			}
+		})
+	}
+}
+
+// A file that the kernel has evicted has no pages to guard.
+func TestEvictedFileIsNotGuarded(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newGuardedFile(t)
+		f.close()
+		f.k.unknown = []uint64{f.node}
+		if f.hidden(); f.hidden() {
+			t.Error("the kernel still discards its attributes")
+		}
+	})
+}
