@@ -15,7 +15,10 @@ import (
 
 // newDirect is a file system over an exclusive lease, with a kernel that notes what it is told.
 func newDirect(t *testing.T) (*FS, *fakeKernel) {
-	c := volumetest.NewCluster(t, 1, 1<<30)
+	return newDirectOn(t, volumetest.NewCluster(t, 1, 1<<30))
+}
+
+func newDirectOn(t *testing.T, c *volumetest.Cluster) (*FS, *fakeKernel) {
 	v, _ := c.OpenLeased(t, nil)
 	fs, k := New(v, Options{}), &fakeKernel{}
 	t.Cleanup(fs.OnUnmount)

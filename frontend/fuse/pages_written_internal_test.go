@@ -46,11 +46,7 @@ const guardedSize = 2 * leastGuarded
 
 func newGuardedFile(t *testing.T) *guardedFile {
 	c := volumetest.NewCluster(t, 1, 1<<30)
-	v, _ := c.OpenLeased(t, nil)
-	fs, k := New(v, Options{}), &fakeKernel{}
-	t.Cleanup(fs.OnUnmount)
-	fs.cache = newFake(k)
-	fs.offered(gofuse.CAP_DIRECT_IO_ALLOW_MMAP)
+	fs, k := newDirectOn(t, c)
 	out := create(t, fs, "f", syscall.O_RDWR)
 	f := &guardedFile{sharedFile: &sharedFile{t, fs, k, out.NodeId, out.Fh}, cluster: c, inode: turn.New(1)}
 	k.probe = func(fileprobe.Probe) error {
