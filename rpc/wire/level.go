@@ -15,10 +15,11 @@ type Level uint32
 const (
 	First  Level = 1 // what the first release reads and writes
 	Longer Level = 2 // messages and records may be longer than their reader knows
-	Third  Level = 3 // open: no release has it yet
+	Third  Level = 3 // what the third release reads and writes
+	Fourth Level = 4 // open: no release has it yet
 
 	// Newest is the highest level that this program knows.
-	Newest = Third
+	Newest = Fourth
 )
 
 // LevelOf returns the level of a colony by its map; First without one.
