@@ -281,6 +281,10 @@ fuzz: ## every decoder for FUZZTIME
 bench: ## benchmarks of the hot paths
 	$(TEST) -run '^$$' -bench . -benchtime 1s ./meta/... ./kv/... ./chunk/... ./rpc/... ./replica/... ./consensus/... ./volume/... ./clustertest
 
+.PHONY: bench-scale
+bench-scale: ## each cost at two sizes a factor of ten apart, up to ten million files, 4 TB and 30 machines
+	HONEYANT_SCALE=full $(TEST) -count=1 -p 1 -v -timeout 4h -run '^TestScale' $$(git grep -l '^func TestScale' -- '*_test.go' | sed 's|^|./|; s|/[^/]*$$||' | sort -u)
+
 bench-check: ## honeyant bench against fio, sysbench, openssl and iperf3, on a quiet machine
 	HONEYANT_BENCH_CHECK=yes $(TEST) -count=1 -v -timeout 40m -run AgainstOtherTools ./test/bench
 

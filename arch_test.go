@@ -32,7 +32,7 @@ var layers = []struct {
 	{5, "frontend"}, {5, "gateway"}, {5, "admin"}, {5, "alerts"}, {5, "vm"}, {5, "internal/door"},
 	{6, "node"}, {6, "doctor"}, {6, "fleet"}, {6, "internal/mounts"}, {6, "internal/docker"},
 	{7, "internal/csi"}, {7, "internal/ociimage"},
-	{7, "clustertest"}, {7, "internal/testcolony"}, {7, "internal/strict"}, {7, "cmd"}, {7, "test"},
+	{7, "clustertest"}, {7, "internal/testcolony"}, {7, "internal/strict"}, {7, "internal/scaletest"}, {7, "cmd"}, {7, "test"},
 }
 
 const module = "github.com/honeyant/honeyant"
