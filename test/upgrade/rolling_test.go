@@ -24,13 +24,17 @@ func TestRollingUpgrade(t *testing.T) {
 		c := testcolony.Start(t, testcolony.Options{Program: released.Program(t, released.Level1), NoMounts: true})
 		upgradeAll(t, c, 1, (*machine).Stop, (*machine).Stop, func() {})
 	})
-	t.Run("0.2.0", func(t *testing.T) {
-		c := testcolony.Start(t, testcolony.Options{Program: released.Program(t, released.Level2)})
-		whole(c.Machines[0])
-		u := startUsers(c)
-		upgradeAll(t, c, 2, hangUp, (*machine).Crash, u.check)
-		u.finish()
-	})
+	withMounts := func(commit string, level wire.Level) func(*testing.T) {
+		return func(t *testing.T) {
+			c := testcolony.Start(t, testcolony.Options{Program: released.Program(t, commit)})
+			whole(c.Machines[0])
+			u := startUsers(c)
+			upgradeAll(t, c, level, hangUp, (*machine).Crash, u.check)
+			u.finish()
+		}
+	}
+	t.Run("0.2.0", withMounts(released.Level2, 2))
+	t.Run("0.3.0", withMounts(released.Level3, 3))
 }
 
 // upgradeAll ends the daemons with stop, but those of the release the second time with again. It
@@ -45,7 +49,7 @@ func upgradeAll(t *testing.T, c *testcolony.Colony, from wire.Level, stop, again
 	roll(c, now, stop, func(m *machine) {
 		check()
 		if !held {
-			version := map[wire.Level]string{1: "an older version", 2: "runs released"}[from]
+			version := map[wire.Level]string{1: "an older version", 2: "runs released", 3: "runs released"}[from]
 			if out := m.OK("upgrade", "--hold").Out; !strings.Contains(out, version) {
 				t.Errorf("with an old leader: %s", out)
 			}
@@ -90,7 +94,7 @@ func TestOldProgramIsRefused(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it builds the released programs: make upgrade")
 	}
-	c := testcolony.Start(t, testcolony.Options{Program: present(t), Machines: 5, Later: 2, NoMounts: true})
+	c := testcolony.Start(t, testcolony.Options{Program: present(t), Machines: 6, Later: 3, NoMounts: true})
 	one, m := c.Machines[0], c.Machines[1]
 	whole(one)
 	finish(one)
@@ -103,7 +107,7 @@ func TestOldProgramIsRefused(t *testing.T) {
 			t.Errorf("%s %s: %+v, %v", m.Program, args[0], r, err)
 		}
 	}
-	for i, commit := range []string{released.Level1, released.Level2} {
+	for i, commit := range []string{released.Level1, released.Level2, released.Level3} {
 		newcomer := c.Machines[3+i]
 		m.Program = released.Program(t, commit)
 		newcomer.Program = m.Program

@@ -16,6 +16,7 @@ import (
 const (
 	Level1 = "a2577472e8c0f7ff00940c89e5c0aa5a1134e6e1" // 0.1.0
 	Level2 = "0854be5dac1fb818599767a715096ee3449f1a00" // 0.2.0
+	Level3 = "4541d7a5492b8ed61cdd52a6c0df71db3e24abe8" // 0.3.0
 )
 
 // Program builds honeyant as of a commit, once for all later runs on this machine.
