@@ -9,7 +9,7 @@
 //	A1  The socket is mode 0600: only the daemon's user (root) may command it. Other users get
 //	    a few methods on the UserSocket.
 //	A2  Names of JSON keys are a contract with scripts: only ever added, unit in the name.
-//	A3  Every call ends with its context or CallDeadline.
+//	A3  Every call ends with its context or CallDeadline. Longer work is a Job.
 package admin
 
 import (

@@ -11,6 +11,7 @@ import (
 	"github.com/honeyant/honeyant/alerts"
 	"github.com/honeyant/honeyant/backup"
 	"github.com/honeyant/honeyant/internal/fitness"
+	longjob "github.com/honeyant/honeyant/internal/job"
 	"github.com/honeyant/honeyant/internal/worker"
 	"github.com/honeyant/honeyant/maintenance"
 	"github.com/honeyant/honeyant/snapshot"
@@ -53,6 +54,7 @@ type staff struct {
 	keeper  *snapshot.Keeper
 	watcher *alerts.Watcher
 	voters  *worker.Group
+	long    *longjob.Table // of commands
 }
 
 func (l *leadership) begin(term uint64) {
@@ -112,6 +114,7 @@ func (l *leadership) monitorEpoch(ctx context.Context) {
 // employ starts the jobs of an epoch.
 func (l *leadership) employ(ctx context.Context) error {
 	hired, err := l.hire(ctx)
+	hired.long = longjob.NewTable(ctx)
 	l.mu.Lock()
 	l.staff = hired
 	l.mu.Unlock()
@@ -121,10 +124,13 @@ func (l *leadership) employ(ctx context.Context) error {
 // retire ends the jobs of an epoch.
 func (l *leadership) retire() {
 	l.mu.Lock()
-	service, group := l.service, l.voters
+	service, group, long := l.service, l.voters, l.long
 	l.staff = staff{}
 	l.mu.Unlock()
 	l.tracker.Resign()
+	if long != nil {
+		long.Close()
+	}
 	if service != nil {
 		service.Close()
 	}
@@ -138,6 +144,13 @@ func (l *leadership) Jobs() (*maintenance.Service, bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.service, l.service != nil
+}
+
+// longCommands returns the table of long commands, or nil if this node does not lead.
+func (l *leadership) longCommands() *longjob.Table {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.long
 }
 
 // Backups returns the backup job if this node leads.

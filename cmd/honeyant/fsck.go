@@ -36,7 +36,7 @@ func newFsck(o *options) *cobra.Command {
 				return confirmIncarnation(cmd.Context(), o, yes)
 			}
 			var r admin.FsckReport
-			if err := o.client().Call(cmd.Context(), "fsck", nil, &r); err != nil {
+			if err := o.runJob(cmd.Context(), "fsck", nil, &r); err != nil {
 				return err
 			}
 			if err := showLost(cmd.Context(), o, &r, giveUp); err != nil {

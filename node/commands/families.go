@@ -3,6 +3,7 @@ package commands
 // families holds one value of each family of commands, and of the helpers that they share. Each
 // depends only on those above it.
 type families struct {
+	jobs            *jobCommands
 	roster          *roster
 	voters          *voters
 	trees           *treeReport
@@ -47,6 +48,7 @@ type families struct {
 // wireLeader makes the families that run on the leader.
 func (f *families) wireLeader(n *Node) {
 	self, direct := n.Identity.Self(), n.Leader.Direct()
+	f.jobs = &jobCommands{table: n.Long}
 	f.roster = &roster{tracker: n.Tracker, known: n.Agent.Map}
 	f.voters = &voters{self: self, quorum: n.Quorum, fitness: n.Fitness}
 	f.trees = &treeReport{state: n.State, tracker: n.Tracker, retags: n.Leader.Retags}
@@ -64,7 +66,7 @@ func (f *families) wireLeader(n *Node) {
 		bucketReport: f.bucketReport}
 	f.backups = &backupCommands{began: n.Began, every: n.Config.BackupEvery, direct: direct, state: n.State,
 		leading: n.Leading, bucketReport: f.bucketReport}
-	f.workers = &workerCommands{log: n.Log, direct: direct, state: n.State, leading: n.Leading}
+	f.workers = &workerCommands{log: n.Log, direct: direct, state: n.State, leading: n.Leading, jobs: f.jobs}
 	f.fsck = &fsckCommands{memoryCap: n.Config.MemoryBytes(), direct: direct, state: n.State, tracker: n.Tracker,
 		leading: n.Leading, mounts: n.Mounts, verify: n.Verify, bucketReport: f.bucketReport}
 	f.leaderSnapshots = &leaderSnapshots{leading: n.Leading}

@@ -43,6 +43,10 @@ func (f *families) leaderMethods() admin.Methods {
 		"alerts.set":    admin.Typed(f.alerts.changeAlerts),
 		"alerts.test":   admin.Typed(f.alerts.testAlerts),
 
+		"job.get":           admin.Typed(f.jobs.get),
+		"fsck.start":        f.jobs.starter("fsck", admin.Typed(f.fsck.fsck)),
+		"backup.make.start": f.jobs.starter("backup now", admin.Typed(f.backups.makeBackup)),
+
 		"colony.contents": admin.Typed(f.contents.contents),
 
 		"service.attend":   admin.Typed(f.leaderServices.attend),

@@ -20,6 +20,7 @@ import (
 	"github.com/honeyant/honeyant/config"
 	"github.com/honeyant/honeyant/consensus"
 	"github.com/honeyant/honeyant/internal/fitness"
+	"github.com/honeyant/honeyant/internal/job"
 	"github.com/honeyant/honeyant/internal/turn"
 	"github.com/honeyant/honeyant/internal/worker"
 	"github.com/honeyant/honeyant/meta"
@@ -52,6 +53,8 @@ type Node struct {
 	Leading Leading
 	Mounts  Mounts
 	Buckets *buckets.Table
+	// Long returns the table of long commands, or nil if this node does not lead.
+	Long func() *job.Table
 	// Resumed is Mounts.Use, but fails until the open files of the last daemon are open again.
 	Resumed func(context.Context) (*volume.Volume, error)
 

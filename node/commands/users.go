@@ -30,7 +30,7 @@ type userCommands struct {
 // forUser returns the commands that any user of the machine may run, within that user's
 // permissions. Nobody can empty the trash through them: it must outlast a user's mistakes.
 func (uc *userCommands) forUser(who acl.Caller, local admin.Methods) admin.Methods {
-	all := admin.Methods{"ping": local["ping"], "status": admin.Typed(uc.userStatus)}
+	all := admin.Methods{"ping": local["ping"], "job.get": local["job.get"], "status": admin.Typed(uc.userStatus)}
 	for name, method := range (admin.Methods{
 		"why": admin.Typed(uc.userWhy), "quota.ls": admin.Typed(uc.userQuotas), "trash.undelete": admin.Typed(uc.trash.continueRestore),
 		"trash.ls": local["trash.ls"], "trash.restore": local["trash.restore"], "trash.door.ls": local["trash.door.ls"], "trash.door.restore": local["trash.door.restore"],

@@ -18,6 +18,7 @@ type workerCommands struct {
 	direct  meta.Doer // this node's own leader
 	state   State
 	leading Leading
+	jobs    *jobCommands
 }
 
 func (wc *workerCommands) listWorkers(context.Context, admin.None) ([]admin.WorkerStatus, error) {
@@ -36,7 +37,7 @@ func (wc *workerCommands) listWorkers(context.Context, admin.None) ([]admin.Work
 		}
 		list = append(list, one)
 	}
-	return list, nil
+	return append(list, wc.jobs.asWorkers()...), nil
 }
 
 func (wc *workerCommands) scrubNow(ctx context.Context, _ admin.None) (admin.None, error) {

@@ -1,0 +1,73 @@
+package job
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/honeyant/honeyant"
+)
+
+func forever(ctx context.Context) (any, error) {
+	<-ctx.Done()
+	return nil, ctx.Err()
+}
+
+func TestAJobIsJoinedOnlyWhileItRuns(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		jobs := NewTable(t.Context())
+		defer jobs.Close()
+		count := func(ctx context.Context) (any, error) {
+			for hour := range uint64(10) {
+				Tell(ctx, "counting", hour, 10)
+				time.Sleep(time.Hour)
+			}
+			return 10, ctx.Err()
+		}
+		first, _, _ := jobs.Start("count", "", count)
+		time.Sleep(4 * time.Hour)
+		synctest.Wait()
+		if s, joined, err := jobs.Start("count", "", count); err != nil || !joined || s.ID != first.ID || s.Done != 4 || s.Left != 6*time.Hour {
+			t.Errorf("after four hours: %+v, %v, %v", s, joined, err)
+		}
+		if _, joined, _ := jobs.Start("count", "other", forever); joined {
+			t.Error("it joined a job with another key")
+		}
+		time.Sleep(7 * time.Hour)
+		if s := jobs.List()[0]; s.Result != 10 || s.Err != nil {
+			t.Errorf("at the end: %+v", s)
+		}
+		if _, joined, _ := jobs.Start("count", "", forever); joined {
+			t.Error("it joined a job that had ended")
+		}
+	})
+}
+
+func TestTheTableIsBounded(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		jobs := NewTable(t.Context())
+		for range 3 * maxEnded {
+			jobs.Start("short", "", func(context.Context) (any, error) { return nil, nil })
+			synctest.Wait()
+		}
+		if n := len(jobs.List()); n != maxEnded {
+			t.Errorf("%d outcomes are kept", n)
+		}
+		for i := range MaxRunning + 1 {
+			if _, _, err := jobs.Start("long", fmt.Sprint(i), forever); errors.Is(err, honeyant.Conflict) != (i == MaxRunning) {
+				t.Errorf("job %d: %v", i, err)
+			}
+		}
+		time.Sleep(2 * keepEnded)
+		jobs.Close()
+		if all := jobs.List(); len(all) > 0 {
+			t.Errorf("left: %+v", all)
+		}
+		if _, _, err := jobs.Start("late", "", forever); !errors.Is(err, honeyant.Unavailable) {
+			t.Errorf("after Close: %v", err)
+		}
+	})
+}
