@@ -88,6 +88,7 @@ func (w *Writer) commit() (honeyant.Generation, error) {
 	s.mu.Lock()
 	s.index.insert(hashID(w.rec.id), w.rec.gen)
 	w.place.seg.live++
+	s.payload += int64(w.rec.stored)
 	s.mu.Unlock()
 	rec := w.rec
 	s.remember(&rec)

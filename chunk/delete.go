@@ -75,6 +75,7 @@ func (s *Store) erase(rec *record) error {
 	s.renewBallast()
 	s.mu.Lock()
 	seg.live--
+	s.payload -= int64(rec.stored)
 	seg.erasing--
 	s.mu.Unlock()
 	s.settle(seg)

@@ -199,6 +199,7 @@ func (s *Store) adoptSidecar(seg *segment, x *sidecar, doubles map[honeyant.Chun
 	seg.end, seg.allocated, seg.punched, seg.sidecar = x.end, x.end, x.punched, true
 	s.used += seg.footprint()
 	for _, e := range x.entries {
+		s.payload += int64(e.sum.Length)
 		s.enroll(seg, e.id, generation(seg.number, e.sector), doubles)
 	}
 }
@@ -220,6 +221,7 @@ func (s *Store) adopt(seg *segment, found *scanned, future bool, doubles map[hon
 		switch r.status {
 		case live:
 			body = sectorsFor(r.stored)
+			s.payload += int64(r.stored)
 			s.enroll(seg, r.id, r.gen, doubles)
 		case suspect:
 			s.log.Error("record whose state cannot be read", "chunk", r.id.String(), "segment", segmentName(seg.number))

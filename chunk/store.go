@@ -116,6 +116,7 @@ type Store struct {
 	next     uint64                             // number of the next segment
 	busy     map[honeyant.ChunkID]chan struct{} // put or delete in progress; closed at its end
 	used     int64                              // sum of footprints, and of files not understood
+	payload  int64                              // what of it live chunks need
 	spare    int64                              // bytes reserved ahead
 	failing  error
 	readOnly error // set by Open only
@@ -229,6 +230,7 @@ func (s *Store) Close() error {
 type Usage struct {
 	Capacity    int64 // what it may hold at all
 	Used        int64 // what its records occupy
+	Waste       int64 // the part of Used that no live chunk needs
 	Available   int64 // what new chunks of any size may still take, the reserve kept
 	Chunks      int
 	Failing     bool
@@ -242,6 +244,7 @@ func (s *Store) Usage() Usage {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	u := Usage{Capacity: s.capacity(free), Used: s.used, Chunks: s.index.count, Failing: s.failing != nil, ReadOnly: s.readOnly != nil}
+	u.Waste = max(0, s.used-max(0, s.payload))
 	if !u.Failing && !u.ReadOnly {
 		u.Available = max(0, limit(u.Capacity)-s.used)
 	}
