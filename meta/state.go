@@ -32,6 +32,7 @@ type State struct {
 	mu      sync.Mutex   // guards applied
 	applied appliedRecord
 	level   atomic.Uint32 // see Level
+	watches []*ChunkWatch // guarded by apply
 }
 
 // EpochOpened is Apply's result for an epoch-open command that took effect.
@@ -153,7 +154,7 @@ func (s *State) write(batch *kv.Batch, next appliedRecord) error {
 	batch.Put(appliedKey, s.Level().Marshal(next.fields))
 	s.apply.Lock()
 	defer s.apply.Unlock()
-	if err := s.db.Load().db.Apply(batch); err != nil {
+	if err := s.applyWatched(s.db.Load().db, batch); err != nil {
 		return err
 	}
 	s.mu.Lock()
@@ -193,6 +194,9 @@ func (s *State) Restore(dir string) error {
 	}
 	s.apply.Lock()
 	defer s.apply.Unlock()
+	for _, w := range s.watches {
+		w.fail(honeyant.E(op, honeyant.NotLeader, "", errors.New("the state was replaced")))
+	}
 	if err := s.adopt(db); err != nil {
 		return honeyant.E(op, honeyant.Other, dir, err)
 	}

@@ -29,6 +29,14 @@ func (p *Pace) Wait(ctx context.Context) error {
 	return nil
 }
 
+// Rests reports whether Wait would sleep. A job whose work goes on in other goroutines must end
+// that first.
+func (p *Pace) Rests() bool {
+	p.job.mu.Lock()
+	defer p.job.mu.Unlock()
+	return p.job.paused || p.job.status.Pace > 0
+}
+
 // Progress tells how far the work is, in words and as done of total in any one unit (total
 // 0: unknown). The ETA follows from the speed since done was first told or last fell.
 func (p *Pace) Progress(text string, done, total uint64) {
