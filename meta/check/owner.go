@@ -26,14 +26,8 @@ func (c *checker) checkTrees() {
 }
 
 // nameTree checks that an entry in a tree with an owner belongs to that tree.
-func (c *checker) nameTree(object func() string, parent honeyant.Ino, d *record.Dentry, n *checkedInode) {
-	if len(c.marked) == 0 || d.Ino.InSnapshot() {
-		return
-	}
-	if c.lastDir.Attr.Ino != parent && !c.db.load(record.InoKey(record.TabInode, c.v, parent), c.lastDir.Fields) {
-		return
-	}
-	if id := c.lastDir.Attr.Tree; c.marked[id] && n.tree != id {
-		c.fault(object(), "is not protected by the owner of its directory; run `honeyant owner rm` there, and take it again")
+func (c *checker) nameTree(n *checkedInode, r *inodeRef) {
+	if c.marked[r.tree] && n.tree != r.tree {
+		c.nameFault(n.ino, r, "is not protected by the owner of its directory; run `honeyant owner rm` there, and take it again")
 	}
 }

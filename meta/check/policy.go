@@ -6,6 +6,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/meta/record"
+	"github.com/honeyant/honeyant/rpc/wire"
 )
 
 // policiesSettled reports whether the formats record the policies of all users, and no policy is on
@@ -19,31 +20,33 @@ func (c *checker) policiesSettled() bool {
 }
 
 // namePolicy checks that the name of a file has the policy of its directory.
-func (c *checker) namePolicy(object func() string, parent honeyant.Ino, d *record.Dentry, n *checkedInode) {
-	if !c.settled || d.Type != honeyant.ModeFile || d.Ino.InSnapshot() {
+func (c *checker) namePolicy(n *checkedInode, r *inodeRef) {
+	if !c.settled || r.mode != honeyant.ModeFile {
 		return
 	}
-	if c.lastDir.Attr.Ino != parent && !c.db.load(record.InoKey(record.TabInode, c.v, parent), c.lastDir.Fields) {
-		return
-	}
-	if at := d.Tag.Or(n.policyAt); !slices.Contains(at, c.lastDir.PolicyAt) && !slices.Contains(at, record.AnyPolicy) {
-		c.fault(object(), "lacks the policy of its directory; set that policy again")
+	if at := r.tag.Or(n.policyAt); !slices.Contains(at, r.policyAt) && !slices.Contains(at, record.AnyPolicy) {
+		c.nameFault(n.ino, r, "lacks the policy of its directory; set that policy again")
 	}
 }
 
+// filePolicies are the fields of an inode that give its policies.
+type filePolicies struct {
+	at    honeyant.Ino
+	names record.Tags
+}
+
+func (p *filePolicies) fields(c *wire.Codec) {
+	wire.Uint(c, &p.at)
+	p.names.Fields(c)
+}
+
 // extentPolicy checks that an extent has the policies of its file.
-func (c *checker) extentPolicy(object func() string, p *record.PlacedExtent, n *checkedData) {
-	if !c.settled || p.Inline != nil || n.owner.InSnapshot() {
+func (c *checker) extentPolicy(n *checkedChunk, r *extentRef) {
+	if !c.settled || r.owner == 0 || r.owner.InSnapshot() {
 		return
 	}
-	if c.lastChunk != p.Chunk {
-		var r record.Chunk
-		if !c.db.load(record.ChunkKey(record.TabChunk, c.v, p.Chunk), r.Fields) {
-			return
-		}
-		c.lastChunk, c.lastPolicy = p.Chunk, r.PolicyAt
-	}
-	if have := p.Tags.Or(c.lastPolicy); !slices.Equal(have, n.policies) && !slices.Contains(have, record.AnyPolicy) {
-		c.fault(object(), "has the policies %v, but %s has %v; set the policy of its directory again", have, record.InoString(n.owner), n.policies)
+	have, want := r.tags.Or(n.said.PolicyAt), (&record.Inode{PolicyAt: r.policies.at, Names: r.policies.names}).Policies()
+	if !slices.Equal(have, want) && !slices.Contains(have, record.AnyPolicy) {
+		c.fault(extentString(r.data, r.offset), "has the policies %v, but %s has %v; set the policy of its directory again", have, record.InoString(r.owner), want)
 	}
 }

@@ -7,15 +7,18 @@ import (
 	"github.com/honeyant/honeyant/rpc/wire"
 )
 
-// reader keeps the first error of the database, so that the checks need not test each read.
+// reader keeps the first error of the database or a sorter, so that the checks need not test each
+// read.
 type reader struct {
 	kv.Reader
 	err error
 }
 
+func (r *reader) fail(err error) { r.err = cmp.Or(r.err, err) }
+
 func (r *reader) get(key []byte) ([]byte, bool) {
 	value, ok, err := r.Get(key)
-	r.err = cmp.Or(r.err, err)
+	r.fail(err)
 	return value, ok && err == nil
 }
 
@@ -26,6 +29,5 @@ func (r *reader) load(key []byte, fields func(*wire.Codec)) bool {
 }
 
 func (r *reader) scan(lower, upper []byte, fn func(key, value []byte) bool) {
-	err := r.Scan(lower, upper, fn)
-	r.err = cmp.Or(r.err, err)
+	r.fail(r.Scan(lower, upper, fn))
 }

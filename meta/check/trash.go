@@ -12,7 +12,9 @@ func (c *checker) scanTrash() {
 	var said record.Trash
 	var counted record.TrashUsage
 	c.db.load(record.TrashKey(c.v), said.Fields)
+	c.begin("checking the trash", said.Used.Files)
 	c.table(record.TabDeleted, 8, func(rest, value []byte) {
+		c.step()
 		id := binary.BigEndian.Uint64(rest)
 		object := fmt.Sprintf("trash entry %d", id)
 		var d record.Deleted
@@ -20,21 +22,29 @@ func (c *checker) scanTrash() {
 			return
 		}
 		counted.Add(d.Usage(), 1)
-		ino := d.Ino.ForSnapshot()
-		if d.Link || !c.ownsInode(ino) {
+		if d.Link {
 			return
 		}
+		ino, ref := d.Ino.ForSnapshot(), inodeRef{kind: refTrash, n: id}
 		var e record.Dentry
-		switch n := c.inodes[ino]; {
-		case n == nil || id > said.Last:
-			c.fault(object, "%s is missing, or the ID was never given out", record.InoString(ino))
+		switch {
+		case id > said.Last:
+			c.fault(object, "its ID was never given out")
 		case d.Dir == 0:
-			n.unnamed = true
+			ref.kind = refUnnamed
 		case !c.db.load(record.DentryKey(c.v, d.Dir, d.Name), e.Fields) || e.Ino != ino:
 			c.fault(object, "its name %q in %s does not lead to it", d.Name, record.InoString(d.Dir))
 		}
+		c.refer(ino, ref)
 	})
-	if c.share == 0 && said.Used != counted {
+	if said.Used != counted {
 		c.fault("trash", "says %+v, counted %+v", said.Used, counted)
+	}
+}
+
+// trashed checks that an entry of the trash has its inode.
+func (c *checker) trashed(n *checkedInode, r *inodeRef) {
+	if n.unnamed = n.unnamed || r.kind == refUnnamed; !n.exists {
+		c.fault(fmt.Sprintf("trash entry %d", r.n), "%s is missing", record.InoString(n.ino))
 	}
 }
