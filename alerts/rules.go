@@ -95,6 +95,7 @@ func Judge(s *Snapshot, set *Settings, standing []string) []Finding {
 	v.far()
 	v.pausedJobs()
 	v.heldFormats()
+	v.limits()
 	v.voters()
 	v.backup()
 	v.snapshots()

@@ -6,6 +6,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/advice"
 	"github.com/honeyant/honeyant/internal/fitness"
+	"github.com/honeyant/honeyant/internal/limit"
 )
 
 // Snapshot is the colony at one moment, as far as the rules are concerned.
@@ -21,6 +22,7 @@ type Snapshot struct {
 	Far       []Far
 	Paused    []string // background jobs
 	Trees     []Tree
+	Limits    []limit.Use
 	Kept      string  // why a scheduled snapshot cannot be made; empty: all are
 	Outage    *Outage // nobody leads: then only the Machines that are unfit are known
 	HeldLevel int     // the format level in force, if newer ones are held back

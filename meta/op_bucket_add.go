@@ -4,6 +4,7 @@ import (
 	"errors"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/limit"
 	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
@@ -30,13 +31,17 @@ func (o *AddBucket) eval(tx *Tx) (Reply, error) {
 	if tx.Level < 2 {
 		return nil, honeyant.E("meta.AddBucket", honeyant.Unsupported, "", errBucketLevel)
 	}
-	rec := storeRecord{Key: o.Key}
+	rec, added := storeRecord{Key: o.Key}, 0
 	tx.eachStore(func(s *storeRecord) {
+		added++
 		if s.Key == o.Key && s.Store.IsBucket() && s.Store.State != honeyant.StoreRemoved {
 			rec = *s
 		}
 	})
 	if rec.Store.ID == 0 {
+		if added >= limit.MaxStores {
+			return nil, limit.Stores.Refusal("meta.AddBucket")
+		}
 		id := honeyant.StoreID(tx.next(record.CounterStore))
 		rec.Store = honeyant.Store{ID: id, Node: honeyant.BucketNode(id), State: honeyant.StoreActive, Capacity: bucketCapacity, Available: bucketCapacity}
 		tx.store(record.StoreKey(id), rec.fields)

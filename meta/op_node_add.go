@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/limit"
 	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
@@ -35,10 +36,10 @@ func (o *AddNode) Fields(c *wire.Codec) {
 
 func (o *AddNode) eval(tx *Tx) (Reply, error) {
 	const op = "meta.AddNode"
-	first := true
+	joined := 0
 	var known *nodeRecord
 	tx.eachNode(func(n *nodeRecord) {
-		first = false
+		joined++
 		if len(o.PublicKey) > 0 && bytes.Equal(n.PublicKey, o.PublicKey) {
 			known = n
 		}
@@ -49,7 +50,10 @@ func (o *AddNode) eval(tx *Tx) (Reply, error) {
 		}
 		return &NodeReply{Node: known.Node}, tx.err
 	}
-	if !first || len(o.TokenHash) > 0 {
+	if joined >= limit.MaxMachines {
+		return nil, limit.Machines.Refusal(op)
+	}
+	if joined > 0 || len(o.TokenHash) > 0 {
 		if err := tx.useToken(o.TokenHash); err != nil {
 			return nil, err
 		}

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/limit"
 	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
@@ -27,7 +28,7 @@ type TakeOwner struct {
 }
 
 // maxTrees bounds the trees of a volume, so that one reply lists them all.
-const maxTrees = 4000
+const maxTrees = limit.MaxOwners
 
 // Code implements Op.
 func (*TakeOwner) Code() Code { return CodeTakeOwner }
@@ -114,7 +115,7 @@ func (o *TakeOwner) plant(op string, ts trees, t *tree) error {
 	case outer.id != 0:
 		return errNested(ts, "lies in", outer)
 	case len(all) >= maxTrees || t.Epoch > math.MaxUint32:
-		return honeyant.E(op, honeyant.Invalid, "", fmt.Errorf("the colony has %d trees with owners; remove some with `honeyant owner rm`", len(all)))
+		return limit.Owners.Refusal(op)
 	}
 	for _, inner := range all {
 		top, _ := ts.peek(inner.Dir)

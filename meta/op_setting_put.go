@@ -6,6 +6,7 @@ import (
 	"strconv"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/limit"
 	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
@@ -113,7 +114,7 @@ func RaiseLevel(l wire.Level) Op {
 func formatLevel(l wire.Level) []byte { return strconv.AppendUint(nil, uint64(l), 10) }
 
 // MaxSetting is the largest value of a setting, in bytes.
-const MaxSetting = 64 << 10
+const MaxSetting = limit.MaxSetting
 
 // Settings that this package reads itself.
 const (

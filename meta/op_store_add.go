@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/limit"
 	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
@@ -37,12 +38,16 @@ func (o *AddStore) eval(tx *Tx) (Reply, error) {
 		return nil, honeyant.E(op, honeyant.Invalid, o.Key, fmt.Errorf("capacity %d", o.Capacity))
 	}
 	var known *storeRecord
+	added := 0
 	tx.eachStore(func(s *storeRecord) {
+		added++
 		if s.Key == o.Key {
 			known = s
 		}
 	})
 	switch {
+	case known == nil && added >= limit.MaxStores:
+		return nil, limit.Stores.Refusal(op)
 	case known == nil:
 	case known.Store.Node != o.Node || known.Store.State == honeyant.StoreRemoved:
 		return nil, honeyant.E(op, honeyant.Stale, known.Store.ID.String(), fmt.Errorf("the store belongs to %v and is %v", known.Store.Node, known.Store.State))

@@ -12,12 +12,13 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/limit"
 	"github.com/honeyant/honeyant/internal/setting"
 	"github.com/honeyant/honeyant/internal/typed"
 )
 
-// settingSchedules is the setting that holds the schedules, as JSON.
-const settingSchedules = "snapshot_schedules"
+// SettingSchedules is the setting that holds the schedules, as JSON.
+const SettingSchedules = "snapshot_schedules"
 
 // Schedule describes periodic snapshots of a tree.
 type Schedule struct {
@@ -91,7 +92,7 @@ func ParseAge(text string) (time.Duration, error) {
 
 // Schedules lists the schedules.
 func (k *Keeper) Schedules(ctx context.Context) ([]Schedule, error) {
-	list, err := setting.LoadJSON[[]Schedule](ctx, k.o.Meta, settingSchedules)
+	list, err := setting.LoadJSON[[]Schedule](ctx, k.o.Meta, SettingSchedules)
 	if list == nil {
 		list = []Schedule{} // [] in JSON
 	}
@@ -100,8 +101,8 @@ func (k *Keeper) Schedules(ctx context.Context) ([]Schedule, error) {
 
 // change edits the schedules. edit runs again after a concurrent change.
 func (k *Keeper) change(ctx context.Context, edit func([]Schedule) ([]Schedule, error)) error {
-	return setting.Update(ctx, k.o.Meta, settingSchedules, func(old []byte) ([]byte, error) {
-		list, err := setting.Decode[[]Schedule](settingSchedules, old)
+	return setting.Update(ctx, k.o.Meta, SettingSchedules, func(old []byte) ([]byte, error) {
+		list, err := setting.Decode[[]Schedule](SettingSchedules, old)
 		if err != nil {
 			return nil, err
 		}
@@ -130,6 +131,9 @@ func (k *Keeper) SetSchedule(ctx context.Context, s Schedule) error {
 		list[n].Keep = s.Keep
 		return list, nil
 	})
+	if errors.Is(err, setting.ErrFull) {
+		return limit.Schedules.Refusal("snapshot.Schedule")
+	}
 	k.wake()
 	return err
 }

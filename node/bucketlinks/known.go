@@ -14,7 +14,7 @@ import (
 
 // Known lists the links without testing them, since each request to a bucket may cost money.
 func Known(ctx context.Context, d meta.Doer) ([]admin.LinkStatus, error) {
-	all, err := setting.LoadJSON[records](ctx, d, linksSetting)
+	all, err := setting.LoadJSON[records](ctx, d, Setting)
 	if err != nil {
 		return nil, err
 	}

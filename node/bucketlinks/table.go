@@ -13,15 +13,18 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/bucket"
 	"github.com/honeyant/honeyant/cluster"
+	"github.com/honeyant/honeyant/internal/limit"
 	"github.com/honeyant/honeyant/internal/setting"
 	"github.com/honeyant/honeyant/linked"
 	"github.com/honeyant/honeyant/meta"
 )
 
+// Setting names the list of links among the colony's settings.
+const Setting = "bucket_links"
+
 const (
-	op           = "node.Link"
-	linksSetting = "bucket_links"
-	purpose      = "credentials of a linked bucket"
+	op      = "node.Link"
+	purpose = "credentials of a linked bucket"
 
 	// reloadAfter is how long a node uses a link's settings before it reads them again.
 	reloadAfter = 10 * time.Second
@@ -58,13 +61,13 @@ type openLink struct {
 }
 
 func (t *Table) load(ctx context.Context) (records, error) {
-	return setting.LoadJSON[records](ctx, t.Meta, linksSetting)
+	return setting.LoadJSON[records](ctx, t.Meta, Setting)
 }
 
 // store sets a link's record, or removes it if r is nil.
 func (t *Table) store(ctx context.Context, root honeyant.Ino, r *record) error {
 	defer t.open.Delete(root)
-	err := setting.UpdateJSON(ctx, t.Meta, linksSetting, func(all *records) {
+	err := setting.UpdateJSON(ctx, t.Meta, Setting, func(all *records) {
 		if *all == nil {
 			*all = records{}
 		}
@@ -73,7 +76,7 @@ func (t *Table) store(ctx context.Context, root honeyant.Ino, r *record) error {
 		}
 	})
 	if errors.Is(err, setting.ErrFull) {
-		return honeyant.E(op, honeyant.Invalid, "", errors.New("the list of links is full; remove one with `honeyant volume unlink`"))
+		return limit.Links.Refusal(op)
 	}
 	return err
 }

@@ -16,13 +16,11 @@ import (
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/bucket"
 	"github.com/honeyant/honeyant/cluster"
+	"github.com/honeyant/honeyant/internal/limit"
 	"github.com/honeyant/honeyant/internal/setting"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/replica/objects"
 )
-
-// maxBuckets keeps the targets of a backup within those of one write.
-const maxBuckets = 8
 
 var validName = regexp.MustCompile(`^[\pL\pN][\pL\pM\pN._-]*$`) // a counted repeat would take 1 MB
 
@@ -192,8 +190,8 @@ func (all Configs) admit(c *Config) error {
 		return fmt.Errorf("%q cannot name a bucket in a policy; choose one word, such as --name archive", c.Name)
 	case all.find(func(other Config) bool { return other.ID != c.ID && strings.EqualFold(other.Name, c.Name) }) != nil:
 		return fmt.Errorf("another bucket is called %s; choose a name with --name", c.Name)
-	case c.Store == 0 && len(all) >= maxBuckets:
-		return fmt.Errorf("a colony can have %d buckets; remove one with honeyant store rm", maxBuckets)
+	case c.Store == 0 && len(all) >= limit.Buckets.Max:
+		return limit.Buckets.Refusal("")
 	}
 	return nil
 }

@@ -96,11 +96,14 @@ func (fr *farReport) status(ctx context.Context, m *honeyant.Map, place honeyant
 	return s, nil
 }
 
+// maxFarPaths bounds the directories that status names for one far place.
+const maxFarPaths = 64
+
 // paths lists the directories whose policies name a place.
 func (fr *farReport) paths(ctx context.Context, policies []meta.PolicyReply, place honeyant.FarPlace) []string {
 	paths := []string{}
 	for _, p := range policies {
-		if p.Policy.Far != place || len(paths) == maxTrees {
+		if p.Policy.Far != place || len(paths) == maxFarPaths {
 			continue
 		}
 		at, err := meta.Do(ctx, applied{fr.state}, &meta.Path{Volume: honeyant.MainVolume, Ino: cmp.Or(p.At, honeyant.RootIno)})

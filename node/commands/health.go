@@ -116,6 +116,9 @@ func (h *health) look(ctx context.Context, fresh bool) (*picture, error) {
 		s.Kept = keeper.Trouble()
 	}
 	s.HeldLevel = h.heldLevel(ctx, p.m)
+	if s.Limits, err = limitsInUse(ctx, applied{h.trees.state}, p.m); err != nil {
+		return nil, err
+	}
 	p.now = s
 	if err := h.farReport.addTo(ctx, p); err != nil {
 		return nil, err

@@ -20,9 +20,6 @@ type tree struct {
 	honeyant.Keeping
 }
 
-// maxTrees bounds how many different policies status looks at.
-const maxTrees = 64
-
 // treeReport tells what the policies ask for, and how far that is met. It runs on the leader.
 type treeReport struct {
 	state   State
@@ -39,9 +36,6 @@ func (tr *treeReport) list(ctx context.Context, m *honeyant.Map) ([]tree, error)
 	}
 	var all []tree
 	for _, p := range list {
-		if len(all) == maxTrees {
-			break
-		}
 		if slices.ContainsFunc(all, func(t tree) bool { return t.policy.Equal(p.Policy) }) {
 			continue
 		}

@@ -20,6 +20,7 @@ import (
 	"sync"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/limit"
 )
 
 // Codec is an encoder or a decoder, depending on how it was made. Not for concurrent use.
@@ -393,8 +394,8 @@ func Map(c *Codec, m *honeyant.Map) {
 	Uint(c, &m.FeatureLevel)
 	Uint(c, &m.Epoch)
 	Uint(c, &m.Leader)
-	Slice(c, &m.Nodes, 10000, Node)
-	Slice(c, &m.Stores, 100000, Store)
+	Slice(c, &m.Nodes, limit.MaxMachines, Node)
+	Slice(c, &m.Stores, limit.MaxStores, Store)
 }
 
 // withBuckets is a flag in a policy's placement: three more fields follow. A policy stands inside

@@ -1,0 +1,52 @@
+// Package limit names the fixed limits that a colony can grow into. The refusal at a limit and the
+// warning before it both come from here. doc/reference/limits.md lists them.
+package limit
+
+import (
+	"fmt"
+
+	"github.com/honeyant/honeyant"
+)
+
+// Limit is the most that a colony can have of something.
+type Limit struct {
+	Key  string // of its alert
+	What string // in the plural
+	Max  int
+	Do   string // how to get below it, as a clause
+}
+
+// The bounds of lists that travel whole.
+const (
+	MaxMachines = 10_000
+	MaxStores   = 100_000
+	MaxOwners   = 4000
+	MaxSetting  = 64 << 10
+)
+
+const newColony = "copy the files to a new colony with `honeyant cp -r`"
+
+// The limits.
+var (
+	Machines  = Limit{"machines", "machines that ever joined", MaxMachines, newColony}
+	Stores    = Limit{"stores", "stores that were ever added", MaxStores, newColony}
+	Owners    = Limit{"owners", "trees with owners", MaxOwners, "remove some with `honeyant owner rm`"}
+	Schedules = Limit{"schedules", "bytes of snapshot schedules", MaxSetting, "replace several schedules by one for a directory above them"}
+	Links     = Limit{"links", "bytes in the list of links", MaxSetting, "remove one with `honeyant volume unlink`"}
+	// Buckets keeps the targets of a backup within those of one write.
+	Buckets = Limit{"buckets", "buckets", 8, "remove one with `honeyant store rm`"}
+)
+
+// Refusal returns the error for a call that would pass the limit. Its kind is Invalid.
+func (l Limit) Refusal(op string) error {
+	return honeyant.E(op, honeyant.Invalid, "", fmt.Errorf("a colony can have %d %s; %s", l.Max, l.What, l.Do))
+}
+
+// Use is how much of a limit is taken.
+type Use struct {
+	Limit
+	Used int
+}
+
+// Near reports whether four fifths are taken.
+func (u Use) Near() bool { return 5*u.Used >= 4*u.Max }
