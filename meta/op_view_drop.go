@@ -38,7 +38,7 @@ func (o *DropView) eval(tx *Tx) (Reply, error) {
 	tx.del(record.ViewKey(o.Volume, o.Base))
 	head := tx.viewsOf(o.Volume)
 	head.Open = head.Open && head.Base != o.Base
-	head.StartSweep(o.Volume)
+	head.SweepFrom(o.Volume, o.Base) // what was saved before it, it has never read
 	tx.putViews()
 	return &Done{}, err
 }
@@ -60,7 +60,10 @@ type SweepViews struct {
 	Limit  uint32 // records to examine; 0: maxSweepViews
 }
 
-const maxSweepViews = 600 // each may change five keys
+const (
+	maxSweepViews = 600 // each may change five keys
+	sweepSkips    = 32  // keys that are stepped over in the time of one that is examined
+)
 
 // Code implements Op.
 func (*SweepViews) Code() Code { return CodeSweepViews }
@@ -80,9 +83,15 @@ func (o *SweepViews) eval(tx *Tx) (Reply, error) {
 	}
 	table, limit := head.Sweep[0], int(min(cmp.Or(o.Limit, maxSweepViews), maxSweepViews))
 	var keys [][]byte
+	left := limit * sweepSkips
 	tx.scan(append(bytes.Clone(head.Sweep), 0), kv.PrefixEnd(record.VolumeKey(table, o.Volume, 0)), func(k, _ []byte) bool {
-		keys = append(keys, bytes.Clone(k))
-		return len(keys) < limit
+		if left--; history.PageBase(k) >= head.Floor { // the keys of both tables end with a base
+			keys, left = append(keys, bytes.Clone(k)), left+1-sweepSkips
+		}
+		if left <= 0 {
+			head.Sweep = bytes.Clone(k)
+		}
+		return left > 0
 	})
 	for _, k := range keys {
 		if table == record.TabSaved {
@@ -90,10 +99,9 @@ func (o *SweepViews) eval(tx *Tx) (Reply, error) {
 		} else if _, exists := tx.get(record.ViewKey(o.Volume, history.PageBase(k))); !exists {
 			tx.del(k)
 		}
-		head.Sweep = k
 	}
 	switch {
-	case len(keys) == limit:
+	case left <= 0:
 	case table == record.TabMembers:
 		head.Sweep = record.VolumeKey(record.TabSaved, o.Volume, 0)
 	default:

@@ -129,6 +129,7 @@ type PublishView struct {
 	Name, Placeholder string
 	Note              []byte
 	Files, Bytes      uint64
+	Outside           uint64 // from level 4 on
 }
 
 // Code implements Op.
@@ -146,6 +147,9 @@ func (o *PublishView) Fields(c *wire.Codec) {
 	c.Bytes(&o.Note, honeyant.MaxXattr)
 	wire.Uint(c, &o.Files)
 	wire.Uint(c, &o.Bytes)
+	if c.Since(4) {
+		wire.Uint(c, &o.Outside)
+	}
 }
 
 func (o *PublishView) eval(tx *Tx) (Reply, error) {
@@ -162,6 +166,6 @@ func (o *PublishView) eval(tx *Tx) (Reply, error) {
 	}
 	tx.viewsOf(o.Volume).Open = false
 	tx.putViews()
-	w.Home, w.Note, w.Files, w.Bytes = o.Home, o.Note, o.Files, o.Bytes
+	w.Home, w.Note, w.Files, w.Bytes, w.Outside = o.Home, o.Note, o.Files, o.Bytes, o.Outside
 	return &Done{}, tx.nameView(op, o.Volume, w, o.Name)
 }

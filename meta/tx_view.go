@@ -98,7 +98,7 @@ func (t *Tx) save(v honeyant.VolumeID, key []byte, base uint64) {
 		t.put(history.Key(key, base), history.Value(old))
 	}
 	if head := t.viewsOf(v); head.Open { // the key may turn out to lie outside the tree
-		head.StartSweep(v)
+		head.SweepFrom(v, base)
 		t.putViews()
 	}
 	for _, ch := range t.changes[before:] {

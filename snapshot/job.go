@@ -128,21 +128,18 @@ func (k *Keeper) make(ctx context.Context, p *worker.Pace, home honeyant.Ino, f 
 		}
 	}
 	s.Began, s.Files, s.Bytes = k.o.Now(), 0, 0
-	if err := k.makeView(ctx, home, f.name, s); !errors.Is(err, honeyant.Unsupported) {
+	if err := k.makeView(ctx, p, home, f.name, s); !errors.Is(err, honeyant.Unsupported) {
 		return err
 	}
 	if err := k.record(ctx, top, &s); err != nil {
 		return err
 	}
-	at := new(progress)
-	k.mu.Lock()
-	k.making[s.Name] = at
-	k.mu.Unlock()
+	at := k.track(s.Name)
 	told := func(files, bytes uint64) {
 		k.mu.Lock()
 		defer k.mu.Unlock()
 		at.files, at.bytes = at.files+files, at.bytes+bytes
-		p.Progress(fmt.Sprintf("%s: %d files and directories", s.Name, at.files), 0, 0)
+		at.tell(p, s.Name)
 	}
 	var err error
 	if s.Mixed, err = k.fill(ctx, top, &s, told); err != nil {
@@ -156,6 +153,14 @@ func (k *Keeper) make(ctx context.Context, p *worker.Pace, home honeyant.Ino, f 
 	}
 	_, err = meta.Do(ctx, k.o.Meta, &meta.Rename{Volume: k.o.Volume, OldParent: home, OldName: f.name, NewParent: home, NewName: s.Name, NoReplace: true})
 	return err
+}
+
+// track returns where List finds the progress of a snapshot. k.mu guards it.
+func (k *Keeper) track(name string) *progress {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	k.making[name] = new(progress)
+	return k.making[name]
 }
 
 // fill clones the snapshot's tree into top, including the directories on the path to it.

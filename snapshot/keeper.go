@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -27,8 +28,8 @@ type Options struct {
 	Volume honeyant.VolumeID
 	// Now is the clock for snapshot names and expiry, in the machine's time zone. Default time.Now.
 	Now func() time.Time
-	// MaxInodes is how many files and directories the volume may have, snapshots included. Default
-	// 10 million (rule 38).
+	// MaxInodes is how many files and directories the volume may have, with all clones. By default
+	// only the disk of the metadata bounds them.
 	MaxInodes uint64
 	// State is the leader's applied state. With it, snapshots are copy-on-write from level 2 on.
 	State kv.Reader
@@ -51,8 +52,12 @@ type Keeper struct {
 	restore Restored
 }
 
-// progress counts what has been cloned of a tree.
+// progress counts what has been read or cloned of a tree.
 type progress struct{ files, bytes uint64 }
+
+func (at *progress) tell(p *worker.Pace, name string) {
+	p.Progress(fmt.Sprintf("%s: %d files and directories", name, at.files), 0, 0)
+}
 
 // New makes a Keeper. It does nothing until its Job runs.
 func New(o Options) *Keeper {
@@ -60,7 +65,7 @@ func New(o Options) *Keeper {
 		o.Now = time.Now
 	}
 	if o.MaxInodes == 0 {
-		o.MaxInodes = 10_000_000
+		o.MaxInodes = math.MaxUint64
 	}
 	return &Keeper{o: o, turn: turn.New(1), wake: func() {}, begun: map[string]bool{}, making: map[string]*progress{}, failed: map[string]string{}, resting: map[scheduled]rest{}}
 }

@@ -2,10 +2,10 @@ package snapshot
 
 import (
 	"context"
-	"slices"
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/worker"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/history"
 	"github.com/honeyant/honeyant/meta/record"
@@ -14,7 +14,7 @@ import (
 
 // makeView creates a copy-on-write snapshot in place of its placeholder. It returns Unsupported if
 // the snapshot must be made of clones instead.
-func (k *Keeper) makeView(ctx context.Context, home honeyant.Ino, placeholder string, s Snapshot) error {
+func (k *Keeper) makeView(ctx context.Context, p *worker.Pace, home honeyant.Ino, placeholder string, s Snapshot) error {
 	if k.o.State == nil || s.From != "" { // a view shows a tree only under its own path
 		return honeyant.Unsupported
 	}
@@ -26,14 +26,19 @@ func (k *Keeper) makeView(ctx context.Context, home honeyant.Ino, placeholder st
 	if err != nil {
 		return err
 	}
-	c, err := w.Census(ctx)
+	at := k.track(s.Name)
+	defer p.Progress("", 0, 0)
+	c, err := w.Tally(ctx, func(files, bytes uint64) {
+		k.mu.Lock()
+		defer k.mu.Unlock()
+		at.files, at.bytes = files, bytes
+		at.tell(p, s.Name)
+	})
+	if err == nil {
+		err = k.addMembers(ctx, w.Base, c)
+	}
 	if err != nil {
 		return err
-	}
-	for pages := range slices.Chunk(c.Members.Pages(), meta.MaxPages) {
-		if _, err := k.o.Meta.Do(ctx, &meta.AddMembers{Volume: k.o.Volume, Base: w.Base, Pages: pages}); err != nil {
-			return err
-		}
 	}
 	s.State, s.Ended, s.Files, s.Bytes = Ready, k.o.Now(), c.Files, c.Bytes
 	note, err := k.noteOf(ctx, s)
@@ -41,8 +46,24 @@ func (k *Keeper) makeView(ctx context.Context, home honeyant.Ino, placeholder st
 		return err
 	}
 	_, err = k.o.Meta.Do(ctx, &meta.PublishView{
-		Volume: k.o.Volume, Base: w.Base, Home: home, Name: s.Name, Placeholder: placeholder, Note: note, Files: c.Files, Bytes: c.Bytes,
+		Volume: k.o.Volume, Base: w.Base, Home: home, Name: s.Name, Placeholder: placeholder, Note: note, Files: c.Files, Bytes: c.Bytes, Outside: c.Outside,
 	})
+	return err
+}
+
+// addMembers stores the members of the open view.
+func (k *Keeper) addMembers(ctx context.Context, base uint64, c *history.Tally) error {
+	op := &meta.AddMembers{Volume: k.o.Volume, Base: base}
+	for page := range c.Pages() {
+		if len(op.Pages) == meta.MaxPages {
+			if _, err := k.o.Meta.Do(ctx, op); err != nil {
+				return err
+			}
+			op = &meta.AddMembers{Volume: k.o.Volume, Base: base}
+		}
+		op.Pages = append(op.Pages, page)
+	}
+	_, err := k.o.Meta.Do(ctx, op)
 	return err
 }
 

@@ -14,13 +14,10 @@ import (
 // are saved, so a snapshot of one directory does not retain what is deleted elsewhere.
 type Members map[uint64]uint64
 
-func (m Members) has(id uint64) bool { return m[id/64]>>(id%64)&1 != 0 }
-
-func (m Members) set(id uint64, member bool) {
-	if member {
-		m[id/64] |= 1 << (id % 64)
-	} else if m[id/64] &^= 1 << (id % 64); m[id/64] == 0 {
-		delete(m, id/64)
+// add takes in a stored page.
+func (m Members) add(p Page) {
+	for words := p.Words; len(words) >= 9; words = words[9:] {
+		m[p.First/64+uint64(words[0])] = binary.BigEndian.Uint64(words[1:])
 	}
 }
 
@@ -59,10 +56,16 @@ func (m Members) Pages() (pages []Page) {
 
 // LoadMembers reads the stored members of a view.
 func LoadMembers(db kv.Reader, v honeyant.VolumeID, base uint64) (Members, error) {
-	m, table := Members{}, record.VolumeKey(record.TabMembers, v, 0)
-	return m, db.Scan(table, kv.PrefixEnd(table), func(k, words []byte) bool {
-		for ; PageBase(k) == base && len(words) >= 9; words = words[9:] {
-			m[binary.BigEndian.Uint64(k[5:])/64+uint64(words[0])] = binary.BigEndian.Uint64(words[1:])
+	m := Members{}
+	return m, eachPage(db, v, base, m.add)
+}
+
+// eachPage visits the stored pages of a view. fn must not keep their words.
+func eachPage(db kv.Reader, v honeyant.VolumeID, base uint64, fn func(Page)) error {
+	table := record.VolumeKey(record.TabMembers, v, 0)
+	return db.Scan(table, kv.PrefixEnd(table), func(k, words []byte) bool {
+		if PageBase(k) == base {
+			fn(Page{binary.BigEndian.Uint64(k[5:]), words})
 		}
 		return true
 	})

@@ -68,9 +68,12 @@ func (v *viewer) step() {
 		if err != nil {
 			w.t.Fatal(err)
 		}
+		if all, err := v.open.Walk(w.t.Context()); err != nil || c.Outside != all.Outside {
+			w.t.Fatalf("%d names outside the tree; a walk finds %+v, %v", c.Outside, all, err)
+		}
 		own(w, &meta.AddMembers{Volume: vol, Base: v.open.Base, Pages: c.Members.Pages()})
 		own(w, &meta.Make{Volume: vol, Parent: v.home, Name: "new", Mode: honeyant.ModeDir})
-		own(w, &meta.PublishView{Volume: vol, Base: v.open.Base, Home: v.home, Name: fmt.Sprint(v.open.Base), Placeholder: "new", Files: c.Files, Bytes: c.Bytes})
+		own(w, &meta.PublishView{Volume: vol, Base: v.open.Base, Home: v.home, Name: fmt.Sprint(v.open.Base), Placeholder: "new", Files: c.Files, Bytes: c.Bytes, Outside: c.Outside})
 		v.views, v.open = append(v.views, v.open), nil
 		w.sound() // compares the census with a walk
 	case v.open != nil:

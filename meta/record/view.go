@@ -16,6 +16,9 @@ type View struct {
 	Name         string
 	Note         []byte // the value of XattrSnapshot on its root
 	Files, Bytes uint64 // of the tree, without the volume's root
+	// Outside is 1 more than the names that the tree's files have outside it; 0: not known, as
+	// before level 4.
+	Outside uint64
 
 	rest string // see wire.Codec.Keep
 }
@@ -64,6 +67,9 @@ func (w *View) Fields(c *wire.Codec) {
 	c.Bytes(&w.Note, honeyant.MaxXattr)
 	wire.Uint(c, &w.Files)
 	wire.Uint(c, &w.Bytes)
+	if c.Since(4) {
+		wire.Uint(c, &w.Outside)
+	}
 	c.Keep(&w.rest)
 }
 
@@ -73,12 +79,21 @@ type Views struct {
 	Base, Span uint64 // of the newest view, even if that was dropped
 	Open       bool   // that view's members are not known yet, so every inode counts as one
 	Sweep      []byte // the last key that the sweep has seen; empty: there is no garbage
+	Floor      uint64 // no garbage has a lower base; 0 before level 4
 
 	rest string // see wire.Codec.Keep
 }
 
 // StartSweep makes the sweep begin again.
-func (h *Views) StartSweep(v honeyant.VolumeID) { h.Sweep = VolumeKey(TabMembers, v, 0) }
+func (h *Views) StartSweep(v honeyant.VolumeID) { h.SweepFrom(v, 0) }
+
+// SweepFrom is StartSweep for garbage that has at least that base.
+func (h *Views) SweepFrom(v honeyant.VolumeID, base uint64) {
+	if len(h.Sweep) == 0 || base < h.Floor {
+		h.Floor = base
+	}
+	h.Sweep = VolumeKey(TabMembers, v, 0)
+}
 
 // Fields encodes or decodes.
 func (h *Views) Fields(c *wire.Codec) {
@@ -87,6 +102,9 @@ func (h *Views) Fields(c *wire.Codec) {
 	wire.Uint(c, &h.Span)
 	c.Bool(&h.Open)
 	c.Bytes(&h.Sweep, 1<<10)
+	if c.Since(4) {
+		wire.Uint(c, &h.Floor)
+	}
 	c.Keep(&h.rest)
 }
 
