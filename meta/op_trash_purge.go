@@ -12,6 +12,8 @@ type PurgeTrash struct {
 	Volume honeyant.VolumeID
 	IDs    []uint64 // at most MaxTrashBatch
 	Evict  bool     // for lack of space: writers wait for these bytes
+	// Early is why entries go that have not expired. Their loss is noted, from level 4 on.
+	Early record.Early
 }
 
 // MaxTrashBatch bounds the entries of one operation on the trash.
@@ -30,6 +32,9 @@ func (o *PurgeTrash) Fields(c *wire.Codec) {
 	wire.Uint(c, &o.Volume)
 	wire.Slice(c, &o.IDs, MaxTrashBatch, wire.Uint)
 	c.Bool(&o.Evict)
+	if c.Since(4) {
+		wire.Uint(c, &o.Early)
+	}
 }
 
 func (o *PurgeTrash) eval(tx *Tx) (Reply, error) {
@@ -55,6 +60,7 @@ func (o *PurgeTrash) eval(tx *Tx) (Reply, error) {
 		if o.Evict && d.Bytes > 0 {
 			s.Evicted, s.EvictedAt = tx.evicted(&s)+d.Bytes, tx.Now.Sec
 		}
+		trashIndex{tx, o.Volume}.lose(&s, &d, o.Early)
 		tx.store(record.TrashKey(o.Volume), s.Fields)
 	}
 	return r, nil

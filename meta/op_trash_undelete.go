@@ -57,6 +57,9 @@ func (o *Undelete) eval(tx *Tx) (Reply, error) {
 		return (&Link{Volume: o.Volume, Ino: o.Link, Parent: o.Parent, Name: o.Name}).eval(tx)
 	}
 	tx.renumber(o.Volume, i, honeyant.Ino(tx.next(record.CounterInode)))
+	if s.Index.On {
+		trashIndex{tx, o.Volume}.restored(&d, i.Attr.Ino)
+	}
 	i.PolicyAt, i.Attr.Quota, i.Attr.Tree = dir.PolicyAt, dir.Attr.Quota, dir.Attr.Tree
 	tx.retagFile(o.Volume, i)
 	if i.Attr.IsDir() {

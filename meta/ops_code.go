@@ -52,6 +52,9 @@ const (
 	CodeEndLog
 	CodeReplayLog    // leader: commit what a sync log holds
 	CodeMergeExtents // leader: join extents that continue each other
+	CodeIndexTrash
+	CodeSweepTrash
+	CodeMarkRestore
 )
 
 // Changes of the cluster.

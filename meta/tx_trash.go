@@ -29,11 +29,11 @@ const (
 // deletion returns the trash entry for a name that a program deletes, or nil if the trash will not
 // keep it.
 func (t *Tx) deletion(v honeyant.VolumeID, dir *Inode, name string, i *Inode) *record.Deleted {
-	if t.Shadow || t.Session == 0 || t.Full {
+	if t.Shadow || t.Session == 0 {
 		return nil
 	}
 	var s record.Trash
-	if !t.load(record.TrashKey(v), s.Fields) || s.Used.Files+s.Dirs >= s.MaxFiles {
+	if !t.load(record.TrashKey(v), s.Fields) {
 		return nil
 	}
 	at, keep, depth := "/"+name, i.Retention, 0
@@ -60,7 +60,19 @@ func (t *Tx) deletion(v honeyant.VolumeID, dir *Inode, name string, i *Inode) *r
 	if origin != nil {
 		origin.LimitGates()
 	}
-	return &record.Deleted{Path: at, At: t.Now, Expires: t.Now.Sec + cmp.Or(keep, int64(DefaultRetention/time.Second)), Origin: origin}
+	d := &record.Deleted{Path: at, At: t.Now, Expires: t.Now.Sec + cmp.Or(keep, int64(DefaultRetention/time.Second)), Origin: origin}
+	why := record.EarlyCount
+	if t.Full {
+		why = record.EarlyMetadata
+	} else if s.Used.Files+s.Dirs < s.MaxFiles {
+		return d
+	}
+	if t.Level >= 4 {
+		d.Mode, d.UID = i.Attr.Mode, i.Attr.UID
+		trashIndex{t, v}.lose(&s, d, why)
+		t.store(record.TrashKey(v), s.Fields)
+	}
+	return nil
 }
 
 // origin notes where an inode was, and the settings that end with it if it is a directory.
@@ -181,6 +193,7 @@ func (t *Tx) pendingDeletion(v honeyant.VolumeID, i *Inode) *record.Deleted {
 func (t *Tx) takeFromTrash(op string, v honeyant.VolumeID, s *record.Trash, id uint64, d *record.Deleted) (*Inode, error) {
 	t.del(record.DeletedKey(v, id))
 	s.Used.Add(d.Usage(), -1)
+	trashIndex{t, v}.remove(s, id, d)
 	if d.Link {
 		return nil, nil
 	}

@@ -28,7 +28,8 @@ type carrying struct {
 	drive   string // the directory that has the page's trash
 	daemon  uint32
 	room    record.TrashUsage       // what carried entries may still take
-	oldDirs map[string][]item       // the deleted directories
+	oldDirs map[string][]item       // the deleted directories that are not in the index
+	index   *finder                 // has the others
 	stayed  []string                // paths; what was deleted from them stays too, since their gates are unknown
 	until   time.Time               // set by the first move, so that each call gets on
 	moves   []*meta.Carry           // of the present deletion; a directory follows its contents
@@ -54,7 +55,7 @@ func (b Bin) Carry(ctx context.Context, dir string) (more bool, err error) {
 		}
 		defer b.Listing.Give()
 	}
-	if err := c.survey(); err != nil || !c.trusts(top) {
+	if err := c.survey(ctx); err != nil || !c.trusts(top) {
 		return false, err
 	}
 	slots, err := c.entries(ctx, top.Ino)
@@ -89,10 +90,13 @@ func (c *carrying) trusts(dir honeyant.Attr) bool {
 
 func (c *carrying) late() bool { return !c.until.IsZero() && time.Now().After(c.until) }
 
-// survey reads the trash. Carried entries get half of it, so that new deletions are kept too.
-func (c *carrying) survey() error {
-	s, err := c.Status()
-	c.daemon, c.room = s.UID, record.TrashUsage{Files: s.MaxFiles / hardLimit / 2, Inline: maxInline / 2}
+// survey reads the trash. Carried entries get half of what it keeps in any case, so that new
+// deletions are kept too.
+func (c *carrying) survey(ctx context.Context) error {
+	s, err := c.catchUp(ctx)
+	c.daemon, c.room = s.UID, record.TrashUsage{Files: min(s.MaxFiles/hardLimit, leastFiles) / 2, Inline: leastInline / 2}
+	c.index = &finder{Bin: c.Bin, state: s, places: new(places)}
+	c.take(s.Index.Carried)
 	note := func(_ uint64, d *record.Deleted) bool {
 		if carried(d) {
 			c.take(d.Usage())
@@ -102,7 +106,18 @@ func (c *carrying) survey() error {
 		}
 		return true
 	}
-	return cmp.Or(err, c.scan(record.TabOrphan, note), c.scan(record.TabDeleted, note))
+	return cmp.Or(err, c.scan(record.TabOrphan, note), c.scanAfter(record.TabDeleted, s.Index.Last, note))
+}
+
+// deletedDirs returns the directories that were deleted at a path.
+func (c *carrying) deletedDirs(ctx context.Context, at string) []item {
+	dirs := slices.Clone(c.oldDirs[at])
+	for it := range c.index.at(ctx, at) {
+		if it.dir() {
+			dirs = append(dirs, it)
+		}
+	}
+	return dirs
 }
 
 func carried(d *record.Deleted) bool { return d.Origin != nil && d.Origin.Carried }
@@ -181,13 +196,16 @@ func (c *carrying) place(ctx context.Context, d *record.Deleted) error {
 			dirs, nearest = append(dirs, live.Ino), live.Ino
 		}
 		first := int64(0)
-		for _, old := range c.oldDirs[at] {
+		for _, old := range c.deletedDirs(ctx, at) {
 			if old.at < d.At.Std().UnixNano() {
 				continue
 			}
 			if dirs = append(dirs, old.ino); first == 0 || old.at < first {
 				first, o.Parent = old.at, old.ino
 			}
+		}
+		if c.index.err != nil {
+			return c.index.err
 		}
 		if len(dirs) == 0 {
 			o.Gates = o.Gates.With(acl.Gate{Mode: 0o700})

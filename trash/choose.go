@@ -22,142 +22,173 @@ var (
 	errDenied   = honeyant.E("", honeyant.Permission, "", errors.New("you may not write to that directory; choose another place with --to"))
 )
 
-// choose selects one version of each path, and sorts out what programs deleted in their work.
-func (r *restoring) choose() (err error) {
-	all, err := r.gather()
-	if err != nil {
-		return err
-	}
-	r.items = r.versions(all, &err)
-	for n := range r.items {
-		if it := &r.items[n]; it.leftOver() && it.path != r.w.Path {
-			r.unwanted[it.id] = true
-		}
-	}
-	r.pairSidecars(&err)
-	if r.w.Since.IsZero() && r.w.Run.IsZero() && len(r.items) > 0 {
-		r.w.Run = time.Unix(0, r.latestRun(&err))
-	}
-	from := cmp.Or(r.w.Since, r.w.Run)
-	r.items = slices.DeleteFunc(r.items, func(it item) bool {
-		earlier := time.Unix(0, it.at).Before(from)
-		if earlier && !r.unwanted[it.id] && r.w.After == nil {
-			r.report.Earlier++
-		}
-		return earlier
-	})
-	names := map[honeyant.Ino][]item{}
-	for _, it := range r.items {
-		if it.link && !r.unwanted[it.id] {
-			names[it.ino] = append(names[it.ino], it)
-		}
-	}
-	for _, it := range r.items {
-		if it.dir() {
-			r.oldDirs[it.path] = it
-		} else if !it.link && !r.unwanted[it.id] && names[it.ino] != nil {
-			r.links[it.ino] = names[it.ino]
-		}
-	}
-	return err
+// A chooser selects one version of each path, a batch at a time, and sorts out what programs
+// deleted in their work.
+type chooser struct {
+	*finder
+	w    Wanted
+	only uint64 // the one entry that is wanted, or 0
+	live liveTree
+
+	items       []item // the batch, by path
+	after, last string // it has all paths after the one and up to the other
 }
 
-// gather returns the entries at and below the path, with its sidecars. It fills oldDirs.
-func (r *restoring) gather() (all []item, err error) {
-	beside := func(at string) bool {
-		suffix, ok := strings.CutPrefix(at, r.w.Path)
-		return ok && slices.Contains(sidecars, suffix)
+// batchSize bounds the paths of a batch.
+const batchSize = 1024
+
+// near selects what a restore of top may ask for: its tree, its sidecars and the directories above.
+func near(top string) func(string) bool {
+	return func(at string) bool {
+		suffix, ok := strings.CutPrefix(at, top)
+		return within(at, top) || within(top, at) || ok && slices.Contains(sidecars, suffix)
 	}
-	err = r.each(func(at string) bool { return within(at, r.w.Path) || within(r.w.Path, at) || beside(at) }, func(it item) {
-		at, inside := time.Unix(0, it.at), within(it.path, r.w.Path)
-		if inside && (!r.w.Until.IsZero() && at.After(r.w.Until) || r.only != 0 && it.id != r.only) {
-			return
-		}
-		if it.dir() && it.at >= r.oldDirs[it.path].at {
-			r.oldDirs[it.path] = it
-		}
-		if (inside || beside(it.path)) && !at.Before(r.w.Since) {
-			all = append(all, it)
-		}
-	})
-	return all, err
 }
 
-// versions keeps the last version of each path. A file that still exists was only replaced: then
+func (c *chooser) typeAt(at string) uint32 { return c.live.typeAt(c.Bin, at, &c.err) }
+
+// read reads the batch that follows a path, and reports whether there is another.
+func (c *chooser) read(ctx context.Context, after string) (more bool) {
+	c.items, c.after, c.last, c.live = c.items[:0], after, "", liveTree{}
+	var v versions
+	paths := 0
+	for it := range c.tree(ctx, c.w.Path, after+"\x01") {
+		if it.path != c.last {
+			if more = paths == batchSize; more {
+				break
+			}
+			c.items, v = c.pick(c.items, &v), versions{}
+			c.last, paths = it.path, paths+1
+		}
+		c.offer(&v, it)
+	}
+	c.items = c.pick(c.items, &v)
+	return more && c.err == nil
+}
+
+// versions is what matters of the entries of one path.
+type versions struct {
+	count                  int
+	newest, second, oldest item
+}
+
+// excluded reports whether an entry is too late, or not the one that is wanted.
+func (c *chooser) excluded(it *item) bool {
+	return within(it.path, c.w.Path) && (!c.w.Until.IsZero() && time.Unix(0, it.at).After(c.w.Until) || c.only != 0 && it.id != c.only)
+}
+
+func (c *chooser) offer(v *versions, it item) {
+	if c.excluded(&it) || time.Unix(0, it.at).Before(c.w.Since) {
+		return
+	}
+	switch v.count++; {
+	case v.count == 1 || newestFirst(it, v.newest) < 0:
+		v.newest, v.second = it, v.newest
+	case v.count == 2 || newestFirst(it, v.second) < 0:
+		v.second = it
+	}
+	if v.count == 1 || newestFirst(it, v.oldest) > 0 {
+		v.oldest = it
+	}
+}
+
+// pick appends the last version, if there is any. A file that still exists was only replaced: then
 // Since asks for the version of that time.
-func (r *restoring) versions(all []item, failed *error) (chosen []item) {
-	slices.SortFunc(all, func(a, b item) int { return cmp.Or(cmp.Compare(a.path, b.path), newestFirst(a, b)) })
-	chosen = all[:0]
-	for len(all) > 0 {
-		it, n := all[0], 1
-		for n < len(all) && all[n].path == it.path {
-			n++
-		}
-		if n > 1 {
-			it.before = all[1].at
-		}
-		if n > 1 && !r.w.Since.IsZero() && it.file() && r.typeAt(it.path, failed) == honeyant.ModeFile {
-			it = all[n-1]
-		}
-		chosen, all = append(chosen, it), all[n:]
+func (c *chooser) pick(list []item, v *versions) []item {
+	switch it := v.newest; {
+	case v.count == 0:
+		return list
+	case v.count > 1 && !c.w.Since.IsZero() && it.file() && c.typeAt(it.path) == honeyant.ModeFile:
+		return append(list, v.oldest)
+	default:
+		it.before = v.second.at
+		return append(list, it)
 	}
-	return chosen
 }
 
-// pairSidecars lets each sidecar come back only together with its database.
-func (r *restoring) pairSidecars(failed *error) {
-	paired := map[uint64]bool{}
-	for _, it := range r.items {
-		at := it.database()
-		if at == "" || it.path == r.w.Path {
-			continue
+// chosen returns the version of a path that was selected, or nil.
+func (c *chooser) chosen(ctx context.Context, at string) *item {
+	list := c.items
+	if at <= c.after || at > c.last || !within(at, c.w.Path) {
+		var v versions
+		for it := range c.at(ctx, at) {
+			c.offer(&v, it)
 		}
-		n, deleted := slices.BinarySearchFunc(r.items, at, func(it item, at string) int { return cmp.Compare(it.path, at) })
-		switch deleted = deleted && r.items[n].file(); {
-		case deleted && it.belongsTo(&r.items[n]):
-			r.sidecars[at], paired[it.id] = append(r.sidecars[at], it), true
-		case deleted || r.typeAt(at, failed) == honeyant.ModeFile:
-			r.unwanted[it.id] = true
-		}
+		list = c.pick(nil, &v)
 	}
-	r.items = slices.DeleteFunc(r.items, func(it item) bool { return paired[it.id] || !within(it.path, r.w.Path) })
+	if n, found := slices.BinarySearchFunc(list, at, func(it item, at string) int { return cmp.Compare(it.path, at) }); found {
+		return &list[n]
+	}
+	return nil
 }
 
-// latestRun returns when the latest run of deletions began. What could not come back anyway neither
-// begins a run nor joins two: a program that is still at work would hide the user's deletion.
-func (r *restoring) latestRun(failed *error) int64 {
-	var latest run
-	var previous int64 // when the directory was deleted the time before
-	if top := r.items[0]; top.path == r.w.Path && top.dir() {
-		previous = top.before
+// oldDir returns the newest deleted directory of a path, from any run.
+func (c *chooser) oldDir(ctx context.Context, at string) (dir item, found bool) {
+	if !within(at, c.w.Path) && !within(c.w.Path, at) {
+		return dir, false
 	}
-	order := slices.SortedFunc(slices.Values(r.items), newestFirst)
-	for _, it := range order {
-		if r.unwanted[it.id] || !r.moved && it.path != r.w.Path && r.typeAt(it.path, failed) != 0 {
-			continue
+	for it := range c.at(ctx, at) {
+		if it.dir() && !c.excluded(&it) && it.at >= dir.at {
+			dir, found = it, true
 		}
-		if latest.began != 0 && (!latest.takes(&it) || it.at <= previous && it.at < latest.began) {
-			break
-		}
-		latest.add(&it)
 	}
-	return cmp.Or(latest.began, order[0].at)
+	return dir, found
+}
+
+// The roles of a chosen entry.
+const (
+	ordinary = iota
+	unwanted // a program deleted it in its work
+	paired   // a sidecar that comes back only together with its database
+)
+
+func (c *chooser) roleOf(ctx context.Context, it *item) int {
+	if it.path == c.w.Path {
+		return ordinary
+	}
+	if at := it.database(); at != "" {
+		db := c.chosen(ctx, at)
+		switch deleted := db != nil && db.file(); {
+		case deleted && it.belongsTo(db) && !it.leftOver():
+			return paired
+		case deleted || c.typeAt(at) == honeyant.ModeFile:
+			return unwanted
+		}
+	}
+	if it.leftOver() {
+		return unwanted
+	}
+	return ordinary
+}
+
+// sidecarsOf returns the sidecars that are paired with a file.
+func (c *chooser) sidecarsOf(ctx context.Context, db *item) (list []item) {
+	for _, suffix := range sidecars {
+		if side := c.chosen(ctx, db.path+suffix); side != nil && db.file() && c.roleOf(ctx, side) == paired {
+			list = append(list, *side)
+		}
+	}
+	return list
+}
+
+// nothingThere is the error for a path without entries.
+func (r *restoring) nothingThere() error {
+	what := "nothing"
+	if r.As != nil {
+		what = "nothing of yours"
+	}
+	if what += " to restore there"; r.purged() > 0 {
+		what += ": what was deleted there has been purged early"
+	}
+	return honeyant.E("", honeyant.NotExist, r.w.Path, errors.New("the trash has "+what+"; see `honeyant trash ls` and `honeyant snapshot ls`"))
 }
 
 // chooseTarget sets To. Only a directory is restored into something that exists.
-func (r *restoring) chooseTarget(ctx context.Context) error {
-	if len(r.items) == 0 {
-		what := "nothing"
-		if r.As != nil {
-			what = "nothing of yours"
-		}
-		return honeyant.E("", honeyant.NotExist, r.w.Path, errors.New("the trash has "+what+" to restore there; see `honeyant trash ls` and `honeyant snapshot ls`"))
-	}
-	first := r.items[0]
+func (r *restoring) chooseTarget(ctx context.Context, first *item) error {
 	tree := first.dir() || first.path != r.w.Path
 	to := clean(cmp.Or(r.w.To, r.w.Path))
 	a, taken, err := r.walk(ctx, to)
-	if db := first.database(); db != "" && !tree && !r.moved && r.typeAt(db, &err) == honeyant.ModeFile {
+	if db := first.database(); db != "" && !tree && !r.moved && r.typeAt(db) == honeyant.ModeFile {
 		taken = true // under its own name it would change the database
 	}
 	switch {

@@ -1,8 +1,10 @@
 package trash
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"maps"
 	"path"
 	"slices"
 	"strings"
@@ -22,6 +24,7 @@ type Deletion struct {
 	Expires time.Time `json:"expires"`
 
 	entries []uint64
+	partial bool // it has more entries, which Size lacks too
 }
 
 // Deletions lists the deletions below a directory, the newest first. If name is not empty, it lists
@@ -38,11 +41,11 @@ func (b Bin) Deletions(ctx context.Context, dir, name string) ([]*Deletion, erro
 		}
 		defer b.Listing.Give()
 	}
-	var all []item
-	if err := b.each(below(top), func(it item) { all = append(all, it) }); err != nil {
+	f, err := b.find(ctx, top, below(top))
+	if err != nil {
 		return nil, err
 	}
-	slices.SortFunc(all, newestFirst)
+	all, partial := f.gather(ctx, dir, top)
 	type tree struct {
 		*Deletion
 		run
@@ -61,7 +64,7 @@ func (b Bin) Deletions(ctx context.Context, dir, name string) ([]*Deletion, erro
 		case it.leftOver() || it.path == dir:
 			continue
 		case t == nil:
-			t = &tree{Deletion: &Deletion{ID: it.id, Name: strings.TrimPrefix(it.path[len(dir):], "/"), Dir: it.dir(), Deleted: time.Unix(0, it.at), Expires: time.Unix(it.expires, 0)}}
+			t = &tree{Deletion: &Deletion{ID: it.id, Name: strings.TrimPrefix(it.path[len(dir):], "/"), Dir: it.dir(), Deleted: time.Unix(0, it.at), Expires: time.Unix(it.expires, 0), partial: partial && it.dir()}}
 			if name == "" || it.path == top {
 				list = append(list, t.Deletion)
 			}
@@ -73,7 +76,42 @@ func (b Bin) Deletions(ctx context.Context, dir, name string) ([]*Deletion, erro
 			t.Size += it.size
 		}
 	}
-	return list, nil
+	return list, f.err
+}
+
+// maxGathered bounds the entries that Deletions holds.
+var maxGathered = 100_000
+
+// gather returns the entries at and below top, the newest first. If they are too many, it leaves
+// out the contents of deleted directories below dir, and then the oldest entries.
+func (f *finder) gather(ctx context.Context, dir, top string) (all []item, partial bool) {
+	var live liveTree
+	gone := map[string]bool{}
+	for from := "/"; from != ""; {
+		entries := f.tree(ctx, top, from)
+		from = ""
+		for it := range entries {
+			if parent := asDir(path.Dir(it.path)); gone[parent] {
+				from = end(parent)
+				break
+			}
+			if partial && it.dir() && it.path != dir && live.typeAt(f.Bin, it.path, &f.err) == 0 {
+				maps.DeleteFunc(gone, func(at string, _ bool) bool { return end(at) <= it.path })
+				gone[asDir(it.path)] = true
+			}
+			if all = append(all, it); len(all) <= maxGathered {
+				continue
+			}
+			if !partial {
+				all, partial, from = all[:0], true, "/"
+				break
+			}
+			slices.SortFunc(all, newestFirst)
+			all = all[:maxGathered/2]
+		}
+	}
+	slices.SortFunc(all, newestFirst)
+	return all, partial
 }
 
 func (b Bin) deletion(ctx context.Context, dir string, id uint64) (*Deletion, error) {
@@ -110,7 +148,7 @@ func (b Bin) Undo(ctx context.Context, dir string, id uint64, name string) (Rest
 	if d.Dir {
 		id = 0
 	}
-	r, err := b.restore(ctx, w, id)
+	r, err := b.restore(ctx, &restoring{chooser: chooser{w: w, only: id}})
 	if err == nil && r.Files == 0 && r.Next == nil {
 		err = honeyant.E("", honeyant.NotExist, "", errors.Unwrap(errGone))
 	}
@@ -123,5 +161,13 @@ func (b Bin) Purge(ctx context.Context, dir string, id uint64) error {
 	if err != nil {
 		return err
 	}
-	return b.purge(ctx, d.entries, false)
+	if d.partial { // the others may be what is too many
+		list, err := b.Deletions(ctx, dir, Escape(d.Name))
+		n := slices.IndexFunc(list, func(d *Deletion) bool { return d.ID == id })
+		if err != nil || n < 0 || list[n].partial {
+			return cmp.Or[error](err, honeyant.E("", honeyant.Conflict, "", errors.New("it is too large to be purged here; use `honeyant trash empty PATH`")))
+		}
+		d = list[n]
+	}
+	return b.purge(ctx, d.entries, 0)
 }

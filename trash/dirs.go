@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"path"
-	"slices"
 	"strings"
 
 	"github.com/honeyant/honeyant"
@@ -82,7 +81,12 @@ func (r *restoring) findDir(ctx context.Context, parent *target, at string) (ino
 	if within(at, r.w.To) {
 		was = path.Join(r.w.Path, strings.TrimPrefix(at, r.w.To))
 	}
-	old, known := r.oldDirs[was]
+	r.reading.Lock()
+	old, known := r.oldDir(ctx, was)
+	err = r.err
+	if r.reading.Unlock(); err != nil {
+		return 0, false, err
+	}
 	e, err := meta.Do(ctx, r.Meta, &meta.Lookup{Volume: r.Volume, Parent: parent.ino, Name: path.Base(at)})
 	switch {
 	case errors.Is(err, honeyant.NotExist):
@@ -145,8 +149,8 @@ func (r *restoring) makeDir(ctx context.Context, parent *target, at, was string)
 	owner, group := r.actor(), uint32(0)
 	if r.As != nil && len(r.As.Groups) > 0 {
 		group = r.As.Groups[len(r.As.Groups)-1]
-	} else if r.As == nil && !slices.ContainsFunc(r.items, func(it item) bool { return it.uid != r.items[0].uid }) {
-		owner = r.items[0].uid
+	} else if r.As == nil {
+		owner = r.owner
 	}
 	e, err := meta.Do(ctx, r.Meta, &meta.Make{Volume: r.Volume, Parent: parent.ino, Name: path.Base(at), Mode: honeyant.ModeDir | 0o700, UID: owner, GID: group, Exclusive: true})
 	if err != nil {
@@ -175,7 +179,7 @@ func (r *restoring) gatesAbove(ctx context.Context, at string) (gates acl.Gates,
 	for at != "/" {
 		at = path.Dir(at)
 		a, exists, err := r.walk(ctx, at)
-		if old, deleted := r.oldDirs[at]; !exists && deleted {
+		if old, deleted := r.oldDir(ctx, at); !exists && deleted {
 			a.Ino, exists = old.ino.ForSnapshot(), true
 		}
 		if exists && err == nil {
@@ -187,5 +191,5 @@ func (r *restoring) gatesAbove(ctx context.Context, at string) (gates acl.Gates,
 			return nil, err
 		}
 	}
-	return gates, nil
+	return gates, r.err
 }

@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
+	"encoding/binary"
 	"log/slog"
+	"math"
 	"os"
 	"strings"
 	"time"
@@ -21,19 +23,39 @@ type JobOptions struct {
 	Level func() wire.Level
 	Map   func() *honeyant.Map
 	Full  func() bool // reports whether the disk of the metadata is full
-	// MaxFiles bounds the inodes in the trash. Default 200,000.
+	// Lacks returns how many bytes the fullest disk with metadata is short of. It may be nil.
+	Lacks func(context.Context) int64
+	// MaxFiles bounds the inodes in the trash. Default MaxInodes, and 200,000 below level 4.
 	MaxFiles uint64
 	// Now is the clock that entries expire by. Default time.Now.
 	Now func() time.Time
 	Log *slog.Logger // default: discards
+
+	leastFiles uint64 // tests set less
 }
 
+// MaxInodes bounds the entries and the directories of .trash, from level 4 on. It has room for ten
+// million files that each had a directory of their own.
+const MaxInodes = 30_000_000
+
 const (
-	// maxInline bounds what the trash keeps in the metadata: paths, small files, attributes.
-	maxInline = 128 << 20
+	// However short a disk with metadata is of space, the trash keeps so many inodes and bytes of
+	// paths, small files and attributes, until the disk is full. Below level 4 it keeps no more.
+	leastFiles  = 200_000
+	leastInline = 128 << 20
+	// entryBytes is about what an entry takes in the metadata besides its Inline bytes.
+	entryBytes = 256
+	// lookEvery is how often the disks with metadata are looked at, while the trash is large.
+	lookEvery = 15 * time.Second
+	// compactLag is how long purged metadata may take to show as free space on a disk.
+	compactLag = 10 * time.Minute
+	// stepEntries bounds the entries that one step reads for each of its tasks.
+	stepEntries = 4096
+	// indexLag is how many entries may wait for the index while programs keep deleting.
+	indexLag = 50_000
 	// Beyond hardLimit times MaxFiles deletions bypass the trash, should the job be paused or slow.
 	hardLimit = 2
-	// expireEvery is how often all entries are read to find the expired ones.
+	// expireEvery is how often expired entries are looked for.
 	expireEvery = 10 * time.Minute
 	// reclaimLag is how long purged data takes to show as free space in the map.
 	reclaimLag = 90 * time.Second
@@ -41,110 +63,230 @@ const (
 	showDelay = time.Minute
 )
 
-type job struct {
+type tender struct {
 	Bin
 	o JobOptions
 
-	expired   time.Time // when that was last checked
+	expired time.Time       // when that was last checked to the end
+	due     map[byte]string // how far the present check has come, for each kind of key
+	oldest  uint64          // the entries up to this one are gone or carried
+
 	evicted   int64     // bytes that the map may not show as free yet
 	evictedAt time.Time // when the first of them were
 	spared    spared
 
+	looked    time.Time // at the disks with metadata
+	owed      int64     // bytes that they lacked then, less those that were purged since
+	trimmed   int64     // bytes that they may not show as free yet
+	trimmedAt time.Time // when the first of them were
+
 	last      uint64    // the newest entry at the step before
-	showUntil uint64    // the entries up to this one are being shown
+	showUntil uint64    // the entries up to this one are being indexed and shown
 	quiet     time.Time // when that was decided
 }
 
 // Job returns the job that enables the trash and keeps it within its bounds. While nothing is
 // deleted it reads only local state.
 func (b Bin) Job(o JobOptions) worker.Job {
-	o.MaxFiles = cmp.Or(o.MaxFiles, 200_000)
-	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
+	o.Log, o.leastFiles = cmp.Or(o.Log, slog.New(slog.DiscardHandler)), cmp.Or(o.leastFiles, leastFiles)
 	if o.Now == nil {
 		o.Now = time.Now
 	}
-	return worker.Job{Name: "trash", Every: time.Second, Pace: 1, MaxBackoff: 5 * time.Second, Run: (&job{Bin: b, o: o}).step}
+	j := &tender{Bin: b, o: o, due: map[byte]string{}}
+	return worker.Job{Name: "trash", Every: time.Second, Pace: 1, MaxBackoff: 5 * time.Second, Run: j.step}
 }
 
-func (j *job) step(ctx context.Context, p *worker.Pace) (more bool, err error) {
+func (j *tender) step(ctx context.Context, p *worker.Pace) (more bool, err error) {
 	s, err := j.Status()
 	if err != nil || j.o.Level() < 2 {
 		return false, err
 	}
-	if hard := hardLimit * j.o.MaxFiles; s.MaxFiles != hard {
-		_, err := j.Meta.Do(ctx, &meta.EnableTrash{Volume: j.Volume, MaxFiles: hard, UID: uint32(os.Geteuid()), Suffix: strings.ToLower(rand.Text()[:12])})
+	most := cmp.Or(j.o.MaxFiles, leastFiles)
+	if s.Index.On {
+		most = cmp.Or(j.o.MaxFiles, MaxInodes)
+	}
+	if s.MaxFiles != hardLimit*most {
+		_, err := j.Meta.Do(ctx, &meta.EnableTrash{Volume: j.Volume, MaxFiles: hardLimit * most, UID: uint32(os.Geteuid()), Suffix: strings.ToLower(rand.Text()[:12])})
 		return true, err
 	}
+	if !s.Index.On && j.o.Level() >= 4 && !j.o.Full() {
+		_, err := j.Meta.Do(ctx, &meta.IndexTrash{Volume: j.Volume})
+		return true, err
+	}
+	for _, task := range []func(context.Context, *worker.Pace, *record.Trash) (bool, error){j.expire, j.trim, j.yield, j.show} {
+		again, err := task(ctx, p, &s)
+		if err == nil {
+			s, err = j.Status()
+		}
+		if more = more || again; err != nil {
+			return false, err
+		}
+	}
+	return more, nil
+}
+
+// show adds new entries to the index and to .trash. That costs as much as deleting, so it waits for
+// a pause.
+func (j *tender) show(ctx context.Context, _ *worker.Pace, s *record.Trash) (more bool, err error) {
 	if s.Used.Files == 0 {
 		j.quiet = time.Now()
 		return false, nil
 	}
-	if err := j.trim(ctx, p, &s); err != nil {
-		return false, err
-	}
-	if err := j.yield(ctx, p, &s); err != nil {
-		return false, err
-	}
 	if s.Shown >= j.showUntil {
-		// Showing costs as much as deleting, so it waits for a pause.
 		if s.Last == j.last || time.Since(j.quiet) > showDelay {
 			j.showUntil, j.quiet = s.Last, time.Now()
 		}
 		j.last = s.Last
 	}
-	if s.Shown >= j.showUntil || j.o.Full() {
-		return false, nil
+	switch {
+	case j.o.Full():
+	case s.Index.On && (s.Index.Last < j.showUntil || s.Last-s.Index.Last > indexLag):
+		_, err := j.Meta.Do(ctx, &meta.IndexTrash{Volume: j.Volume})
+		return err == nil, err
+	case s.Shown < j.showUntil:
+		r, err := meta.Do(ctx, j.Meta, &meta.ShowTrash{Volume: j.Volume})
+		return err == nil && r.More, err
 	}
-	r, err := meta.Do(ctx, j.Meta, &meta.ShowTrash{Volume: j.Volume})
-	return err == nil && r.More, err
+	return false, nil
 }
 
-// trim purges expired entries, and the oldest ones while the trash is too large.
-func (j *job) trim(ctx context.Context, p *worker.Pace, s *record.Trash) error {
-	files, inline := int64(s.Used.Files+s.Dirs)-int64(j.o.MaxFiles), int64(s.Used.Inline)-maxInline
-	if files > 0 { // directories go with their last entry
-		files = files*int64(s.Used.Files)/int64(s.Used.Files+s.Dirs) + 1
-	}
-	if j.o.Full() {
-		files = int64(s.Used.Files)
-	}
+// expire purges the entries and the notes whose time is up.
+func (j *tender) expire(ctx context.Context, p *worker.Pace, s *record.Trash) (more bool, err error) {
 	now := j.o.Now()
-	expire := now.Sub(j.expired) >= expireEvery
-	wanted := func() bool { return expire || files > 0 || inline > 0 }
-	if !wanted() {
-		return nil
+	if now.Sub(j.expired) < expireEvery {
+		return false, nil
 	}
 	var ids []uint64
-	err := j.scan(record.TabDeleted, func(id uint64, d *record.Deleted) bool {
-		if d.Expires <= now.Unix() || (files > 0 || inline > 0) && !carried(d) {
-			ids = append(ids, id)
-			files, inline = files-1, inline-int64(d.Inline)
-			j.evicted += int64(d.Bytes)
-		}
-		return wanted()
-	})
-	if err != nil {
-		return err
+	entries, err1 := j.dueKeys(record.TrashByExpiry, now)
+	notes, err2 := j.dueKeys(record.TrashDue, now)
+	if err = cmp.Or(err1, err2); err == nil && !s.Index.On {
+		err = j.scan(record.TabDeleted, func(id uint64, d *record.Deleted) bool {
+			if d.Expires <= now.Unix() {
+				ids = append(ids, id)
+			}
+			return true
+		})
 	}
-	if expire {
+	for _, key := range entries {
+		ids = append(ids, binary.BigEndian.Uint64([]byte(key[8:])))
+	}
+	if err == nil {
+		err = j.drop(ctx, p, ids, 0)
+	}
+	for rest := notes; err == nil && len(rest) > 0; {
+		var r *meta.PurgedReply
+		if r, err = meta.Do(ctx, j.Meta, &meta.SweepTrash{Volume: j.Volume, Now: now.Unix(), Due: rest[:min(len(rest), meta.MaxTrashBatch)]}); err == nil {
+			rest = rest[r.Done:]
+		}
+	}
+	if more = err == nil && max(len(entries), len(notes)) == stepEntries; !more {
+		clear(j.due)
+	}
+	if err == nil && !more {
 		j.expired = now
 	}
-	p.Count("purged", uint64(len(ids)))
-	return j.purge(ctx, ids, false)
+	return more, err
+}
+
+// dueKeys returns the rests of the next keys of a kind that begin with a time up to now. It does
+// not start anew each time, because deleted keys are slow to step over.
+func (j *tender) dueKeys(kind byte, now time.Time) (rests []string, err error) {
+	err = j.State.Scan(j.key(kind, j.due[kind]), j.key(kind, record.Number(now.Unix()+1)), func(k, _ []byte) bool {
+		rests = append(rests, string(k[record.TrashIndexHead:]))
+		j.due[kind] = rests[len(rests)-1] + "\x00"
+		return len(rests) < stepEntries
+	})
+	return rests, err
+}
+
+// trim purges the oldest entries while the trash is too large for its limit or for the metadata.
+func (j *tender) trim(ctx context.Context, p *worker.Pace, s *record.Trash) (more bool, err error) {
+	over := func(inodes uint64) int64 { // in entries: directories go with their last one
+		if all := s.Used.Files + s.Dirs; all > inodes {
+			return int64((all-inodes)*s.Used.Files/all) + 1
+		}
+		return 0
+	}
+	// Files must go. So must bytes, but only while the trash has more than it keeps in any case.
+	why, files, bytes := record.EarlyCount, over(s.MaxFiles/hardLimit), int64(0)
+	spareFiles, spareInline := over(j.o.leastFiles), int64(s.Used.Inline)-leastInline
+	switch {
+	case s.Used.Files == 0:
+		return false, nil
+	case j.o.Full():
+		why, files = record.EarlyMetadata, int64(s.Used.Files)
+	case !s.Index.On && j.o.Level() < 4:
+		bytes, spareFiles = math.MaxInt64, 0
+	case files == 0 && (spareFiles > 0 || spareInline > 0):
+		why, bytes = record.EarlyMetadata, j.lacks(ctx)
+	}
+	wanted := func() bool { return files > 0 || bytes > 0 && (spareFiles > 0 || spareInline > 0) }
+	if !wanted() {
+		return false, nil
+	}
+	var ids []uint64
+	oldest, freed := j.oldest, int64(0)
+	err = j.scanAfter(record.TabDeleted, j.oldest, func(id uint64, d *record.Deleted) bool {
+		if oldest = id; !carried(d) {
+			ids, freed = append(ids, id), freed+int64(d.Inline)+entryBytes
+			files, spareFiles, spareInline, bytes = files-1, spareFiles-1, spareInline-int64(d.Inline), bytes-int64(d.Inline)-entryBytes
+			j.evicted += int64(d.Bytes)
+		}
+		return wanted() && len(ids) < stepEntries
+	})
+	if err == nil {
+		err = j.drop(ctx, p, ids, why)
+	}
+	if err != nil {
+		return false, err
+	}
+	j.oldest, j.owed, j.trimmed = oldest, j.owed-freed, j.trimmed+freed
+	return len(ids) == stepEntries, nil
+}
+
+// lacks returns how many bytes the trash should still free on the disks with metadata.
+func (j *tender) lacks(ctx context.Context) int64 {
+	if j.o.Lacks != nil && time.Since(j.looked) >= lookEvery {
+		if j.trimmed == 0 || time.Since(j.trimmedAt) > compactLag {
+			j.trimmed, j.trimmedAt = 0, time.Now()
+		}
+		j.looked, j.owed = time.Now(), j.o.Lacks(ctx)-j.trimmed
+	}
+	return j.owed
 }
 
 // yield purges what frees the stores that are short of space.
-func (j *job) yield(ctx context.Context, p *worker.Pace, s *record.Trash) error {
+func (j *tender) yield(ctx context.Context, p *worker.Pace, s *record.Trash) (more bool, err error) {
 	bytes, stores, err := j.shortage(int64(s.Used.Bytes))
 	if err != nil || bytes == 0 {
-		return err
+		return false, err
 	}
-	ids, freed, err := j.evict(bytes, stores)
-	if err != nil || len(ids) == 0 {
-		return err
+	ids, freed, more, err := j.evict(s, bytes, stores)
+	if err == nil {
+		j.evicted += freed
+		err = j.drop(ctx, p, ids, record.EarlyStores, "stores", stores, "bytes", freed)
 	}
-	j.evicted += freed
-	j.o.Log.Warn("stores are short of space; purging their oldest files from the trash", "stores", stores, "files", len(ids), "bytes", freed)
+	if err != nil {
+		j.spared = spared{}
+	}
+	return more, err
+}
+
+// earlyText has what the log says of an early purge.
+var earlyText = map[record.Early]string{
+	record.EarlyStores:   "stores are short of space; purging their oldest files from the trash",
+	record.EarlyMetadata: "a disk with metadata is short of space; purging the oldest files from the trash",
+	record.EarlyCount:    "the trash is at its limit; purging its oldest files",
+}
+
+// drop purges entries for the job.
+func (j *tender) drop(ctx context.Context, p *worker.Pace, ids []uint64, why record.Early, details ...any) error {
+	if len(ids) == 0 {
+		return nil
+	}
+	if why != 0 {
+		j.o.Log.Warn(earlyText[why], append(details, "files", len(ids))...)
+	}
 	p.Count("purged", uint64(len(ids)))
-	return j.purge(ctx, ids, true)
+	return j.purge(ctx, ids, why)
 }

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"maps"
+	"math"
 	"path"
 	"slices"
 	"strings"
@@ -13,6 +15,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/job"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/acl"
 	"github.com/honeyant/honeyant/meta/record"
@@ -28,6 +31,7 @@ type Wanted struct {
 	Until time.Time `json:"until,omitzero"` // later deletions are ignored
 
 	// A restore that takes several calls continues after this path, in the run that began then.
+	// In its second pass, for the further names of files, the path follows a linksMark.
 	After []byte    `json:"after,omitempty"`
 	Run   time.Time `json:"run,omitzero"`
 }
@@ -40,9 +44,12 @@ type Restored struct {
 	Skipped uint64  `json:"skipped"`          // still in the trash, mostly because the name is taken
 	Report  *Report `json:"report,omitempty"` // nil from an older leader
 	Next    *Wanted `json:"next,omitempty"`   // the call that continues it
+	// Purged is at least how many entries of the deletion have left the trash early, so that the
+	// restore is incomplete. The last call tells it.
+	Purged uint64 `json:"purged,omitempty"`
 }
 
-// Report lists what a restore did.
+// Report lists what a restore did. RestoreAll lists only the first paths.
 type Report struct {
 	Restored []string  `json:"restored"` // the new paths
 	LeftOut  []LeftOut `json:"left_out"`
@@ -64,63 +71,72 @@ const (
 	restoreAtOnce = 64
 )
 
+// linksMark: see Wanted.After.
+const linksMark = "\xff"
+
 // restoring is one call of Restore.
 type restoring struct {
-	Bin
-	w        Wanted
-	moved    bool                    // to a place that the caller has chosen
-	only     uint64                  // the one entry that is wanted, or 0
-	items    []item                  // by path
-	unwanted map[uint64]bool         // IDs of those that programs deleted in their work
-	oldDirs  map[string]item         // the newest deleted directory of each path, from any run
-	links    map[honeyant.Ino][]item // further names of the files in items
-	sidecars map[string][]item       // of the files in items
-	above    acl.Gates               // above Path, for entries that have none recorded
-	daemon   uint32                  // its user
+	chooser
+	reading sync.Mutex // guards the chooser while a batch is brought
+	moved   bool       // to a place that the caller has chosen
+	whole   bool       // it does not stop after a slice
+	above   acl.Gates  // above Path, for entries that have none recorded
+	daemon  uint32     // its user
+	owner   uint32     // of the directories that it has to make
+	total   uint64     // entries that are to come back
+	began   time.Time  // of the slice
+	planned int        // bytes of the paths that it has set out to restore
+
+	// With an index, the further names of files come in a second pass, which finds the files' new
+	// numbers there. Without one they come with their files.
+	linksLeft bool
+	links     map[honeyant.Ino][]item
 
 	mu      sync.Mutex // guards what follows
 	dirs    map[string]*target
 	result  Restored
 	report  Report
+	listed  int   // bytes of paths in the report
 	refusal error // the first that is more than a taken name
 }
 
 // Restore moves a file, or the deleted contents of a directory, out of the trash. It never replaces
-// anything. Each file moves atomically, so an interrupted restore can simply be repeated.
+// anything. Each file moves atomically, so an interrupted restore can simply be repeated. It stops
+// after a few seconds of that, and Restored.Next continues it.
 func (b Bin) Restore(ctx context.Context, w Wanted) (Restored, error) {
-	if err := b.settle(ctx, clean(w.Path)); err != nil {
-		return Restored{}, err
-	}
-	return b.restore(ctx, w, 0)
+	return b.restore(ctx, &restoring{chooser: chooser{w: w}})
 }
 
-func (b Bin) restore(ctx context.Context, w Wanted, only uint64) (Restored, error) {
+// RestoreAll is Restore for a job: it tells its progress, and goes on to the end.
+func (b Bin) RestoreAll(ctx context.Context, w Wanted) (Restored, error) {
+	return b.restore(ctx, &restoring{chooser: chooser{w: w}, whole: true})
+}
+
+func (b Bin) restore(ctx context.Context, r *restoring) (_ Restored, err error) {
+	w := &r.w
 	w.Path = clean(w.Path)
-	r := &restoring{
-		Bin: b, w: w, only: only, moved: w.To != "" && (w.After == nil || clean(w.To) != w.Path), unwanted: map[uint64]bool{}, oldDirs: map[string]item{},
-		links: map[honeyant.Ino][]item{}, sidecars: map[string][]item{}, dirs: map[string]*target{},
-		report: Report{Restored: []string{}, LeftOut: []LeftOut{}},
+	r.moved = w.To != "" && (w.After == nil || clean(w.To) != w.Path)
+	r.dirs, r.report = map[string]*target{}, Report{Restored: []string{}, LeftOut: []LeftOut{}}
+	if err = b.settle(ctx, w.Path); err == nil {
+		r.finder, err = b.find(ctx, w.Path, near(w.Path))
 	}
-	if err := r.prepare(ctx); err != nil {
+	if err == nil {
+		err = r.prepare(ctx)
+	}
+	if err != nil {
 		return Restored{}, err
 	}
-	group, running := errgroup.WithContext(ctx)
-	group.SetLimit(restoreAtOnce)
-	began, listed := time.Now(), 0
-	for n, it := range r.items {
-		if _, follows := r.links[it.ino]; it.path <= string(w.After) || it.link && follows && !r.unwanted[it.id] {
-			continue
-		}
-		group.Go(func() error { return r.bring(running, it) })
-		listed += (len(r.w.To) + len(it.path)) * (1 + len(r.links[it.ino]))
-		if running.Err() != nil || (time.Since(began) > restoreSlice || listed > reportBytes) && n < len(r.items)-1 {
-			next := r.w
-			next.Path, next.To = Escape(next.Path), Escape(next.To)
-			next.After, r.result.Next = []byte(it.path), &next
-			break
-		}
+	after, second := strings.CutPrefix(string(w.After), linksMark)
+	if r.began = time.Now(); !second {
+		err, after = r.pass(ctx, after, false), ""
 	}
-	err := group.Wait()
+	if err == nil && r.result.Next == nil && r.state.Index.On && (r.linksLeft || w.After != nil) {
+		err = r.pass(ctx, after, true)
+	}
+	if err == nil && r.result.Next == nil {
+		r.result.Purged = r.purged()
+		err = cmp.Or(r.err, r.mark(ctx, record.TrashNote{}))
+	}
 	slices.Sort(r.report.Restored)
 	slices.SortFunc(r.report.LeftOut, func(a, b LeftOut) int { return cmp.Compare(a.Path, b.Path) })
 	if r.result.Report = &r.report; r.result.Files == 0 && w.After == nil && r.result.Next == nil {
@@ -129,20 +145,180 @@ func (b Bin) restore(ctx context.Context, w Wanted, only uint64) (Restored, erro
 	return r.result, err
 }
 
-func (r *restoring) prepare(ctx context.Context) error {
-	s, err := r.Status()
-	if r.daemon = s.UID; err == nil {
-		err = r.choose()
-	}
-	if err == nil && r.w.After == nil {
-		err = r.chooseTarget(ctx)
+func (r *restoring) prepare(ctx context.Context) (err error) {
+	if r.daemon, r.owner = r.state.UID, r.state.UID; r.w.After == nil {
+		err = r.plan(ctx)
 	}
 	if err == nil && r.moved {
 		r.above, err = r.gatesAbove(ctx, r.w.Path)
 	}
+	if !r.state.Index.On {
+		r.pairLinks(ctx)
+	}
 	r.w.To = clean(r.w.To)
 	r.result.Path = r.w.To
+	return cmp.Or(r.err, err)
+}
+
+// plan chooses the run and the target. What an interrupted restore has left has gaps in time, so
+// its run and its target are taken from its note.
+func (r *restoring) plan(ctx context.Context) error {
+	s, err := r.look(ctx)
+	if err != nil {
+		return err
+	}
+	if s.entries == 0 {
+		return r.nothingThere()
+	}
+	if !s.manyOwners {
+		r.owner = s.first.uid
+	}
+	var begun record.TrashNote
+	asked := r.w.To
+	again := r.load(r.key(record.NoteRestore, r.name()), begun.Fields, &r.err) && begun.Asked == asked
+	if again {
+		s.deleted.add(span{begun.First, begun.Last, 0})
+	}
+	run := s.latestRun()
+	if from := cmp.Or(r.w.Since, r.w.Run); !from.IsZero() {
+		run = span{from.UnixNano(), s.newest, s.wanted}
+	} else if again = again && run.first <= begun.Last; again {
+		run.first = begun.First
+	}
+	if r.total = run.count; r.w.Since.IsZero() {
+		r.w.Run = time.Unix(0, run.first)
+	}
+	if again {
+		r.w.To = begun.To
+	} else if err := r.chooseTarget(ctx, &s.first); err != nil || s.entries == 1 {
+		return err
+	}
+	return r.mark(ctx, record.TrashNote{Expires: s.expires, First: run.first, Last: run.last, Asked: asked, To: r.w.To})
+}
+
+// name returns the rest of the key of this restore's note.
+func (r *restoring) name() string { return record.Numbered(r.w.Path, uint64(r.actor())) }
+
+// mark stores the note of this restore. An empty one removes it.
+func (r *restoring) mark(ctx context.Context, n record.TrashNote) error {
+	if !r.state.Index.On || n.Expires == 0 && !r.load(r.key(record.NoteRestore, r.name()), new(record.TrashNote).Fields, &r.err) {
+		return r.err
+	}
+	_, err := r.Meta.Do(ctx, &meta.MarkRestore{Volume: r.Volume, Rest: r.name(), Note: n})
 	return err
+}
+
+// purged returns at least how many entries the restore lacks, because they have left early.
+func (r *restoring) purged() uint64 {
+	from, until := int64(0), int64(math.MaxInt64)
+	if !r.w.Since.IsZero() {
+		from = r.w.Since.UnixNano()
+	} else if !r.w.Run.IsZero() {
+		from = r.w.Run.Add(-runGap).UnixNano()
+	}
+	if !r.w.Until.IsZero() {
+		until = r.w.Until.UnixNano()
+	}
+	return r.lost(r.w.Path, from, until)
+}
+
+func (r *restoring) earlier(it *item) bool {
+	return time.Unix(0, it.at).Before(cmp.Or(r.w.Since, r.w.Run))
+}
+
+// pairLinks fills links.
+func (r *restoring) pairLinks(ctx context.Context) {
+	names, files := map[honeyant.Ino][]item{}, map[honeyant.Ino]bool{}
+	for after, more := "", true; more; after = r.last {
+		more = r.read(ctx, after)
+		for _, it := range r.items {
+			switch {
+			case r.earlier(&it) || r.roleOf(ctx, &it) != ordinary:
+			case it.link:
+				names[it.ino] = append(names[it.ino], it)
+			default:
+				files[it.ino] = true
+			}
+		}
+	}
+	maps.DeleteFunc(names, func(ino honeyant.Ino, _ []item) bool { return !files[ino] })
+	r.links = names
+}
+
+// pass restores the entries after a path: the further names of files, or all others.
+func (r *restoring) pass(ctx context.Context, after string, links bool) error {
+	for more := true; more && r.result.Next == nil; after = r.last {
+		reached := r.newPath(after)
+		maps.DeleteFunc(r.dirs, func(at string, _ *target) bool { return !strings.HasPrefix(reached, at) })
+		more = r.read(ctx, after)
+		if err := r.bringBatch(ctx, links, more); err != nil {
+			return err
+		}
+		done := r.result.Files + r.result.Skipped
+		job.Tell(ctx, "restoring", min(done, r.total), r.total)
+	}
+	return r.err
+}
+
+// A task is an entry that a pass deals with.
+type task struct {
+	item
+	role     int
+	sidecars []item
+}
+
+// tasks returns what a pass does with the batch.
+func (r *restoring) tasks(ctx context.Context, links bool) (list []task) {
+	for _, it := range r.items {
+		t := task{item: it, role: r.roleOf(ctx, &it)}
+		isLink := it.link && t.role == ordinary
+		switch {
+		case t.role == paired:
+		case r.earlier(&it):
+			if t.role == ordinary && !links {
+				r.report.Earlier++
+			}
+		case isLink && !links && (r.state.Index.On || r.links[it.ino] != nil):
+			r.linksLeft = true
+		case isLink || !links:
+			t.sidecars = r.sidecarsOf(ctx, &it)
+			list = append(list, t)
+		}
+	}
+	return list
+}
+
+// bringBatch works through the batch, or sets Next where the slice ends.
+func (r *restoring) bringBatch(ctx context.Context, links, more bool) error {
+	list := r.tasks(ctx, links)
+	if r.err != nil {
+		return r.err
+	}
+	stops := func(at string) bool {
+		if r.whole || time.Since(r.began) <= restoreSlice && r.planned <= reportBytes {
+			return false
+		}
+		if links {
+			at = linksMark + at
+		}
+		next := r.w
+		next.Path, next.To, next.After = Escape(next.Path), Escape(next.To), []byte(at)
+		r.result.Next = &next
+		return true
+	}
+	group, running := errgroup.WithContext(ctx)
+	group.SetLimit(restoreAtOnce)
+	for n, t := range list {
+		group.Go(func() error { return r.bring(running, t) })
+		r.planned += (len(r.w.To) + len(t.path)) * (1 + len(r.links[t.ino]))
+		if running.Err() != nil || n < len(list)-1 && stops(t.path) {
+			return cmp.Or(group.Wait(), ctx.Err())
+		}
+	}
+	if more {
+		stops(r.last)
+	}
+	return group.Wait()
 }
 
 // newPath returns where an entry goes.
@@ -154,8 +330,9 @@ func (r *restoring) newPath(at string) string {
 }
 
 // bring restores an item with its sidecars and its other names.
-func (r *restoring) bring(ctx context.Context, it item) error {
-	if r.unwanted[it.id] {
+func (r *restoring) bring(ctx context.Context, t task) error {
+	it := t.item
+	if t.role == unwanted {
 		return r.leave(it, errLeftOver)
 	}
 	if it.dir() {
@@ -167,7 +344,7 @@ func (r *restoring) bring(ctx context.Context, it item) error {
 		}
 	}
 	// Sidecars come first, so that no program finds the database without them.
-	for _, side := range r.sidecars[it.path] {
+	for _, side := range t.sidecars {
 		_, taken, err := r.walk(ctx, r.newPath(it.path))
 		if err == nil && taken {
 			err = errLeftOver
@@ -208,7 +385,9 @@ func (r *restoring) leave(it item, err error) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.result.Skipped++
-	r.report.LeftOut = append(r.report.LeftOut, LeftOut{it.path, errors.Unwrap(why).Error()})
+	if text := errors.Unwrap(why).Error(); r.lists(len(it.path)+len(text), len(r.report.LeftOut)) {
+		r.report.LeftOut = append(r.report.LeftOut, LeftOut{it.path, text})
+	}
 	if kind := honeyant.KindOf(why); kind != honeyant.Exist && r.refusal == nil {
 		r.refusal = honeyant.E("", kind, it.path, errors.Unwrap(why))
 	}
@@ -233,6 +412,13 @@ func (r *restoring) file(ctx context.Context, it item, link honeyant.Ino) (honey
 			}
 			r.note(noteClosed)
 		}
+	}
+	var restored record.TrashNote
+	if it.link && r.load(r.key(record.NoteLink, record.Number(link)), restored.Fields, &err) {
+		link = cmp.Or(restored.Ino, link)
+	}
+	if err != nil {
+		return 0, err
 	}
 	a, err := r.undelete(ctx, it, parent.ino, to, link)
 	return a.Ino, err
@@ -262,8 +448,19 @@ func (r *restoring) undelete(ctx context.Context, it item, parent honeyant.Ino, 
 	if r.result.Files++; !it.link {
 		r.result.Bytes += it.size
 	}
-	r.report.Restored = append(r.report.Restored, to)
+	if r.lists(len(to), len(r.report.Restored)) {
+		r.report.Restored = append(r.report.Restored, to)
+	}
 	return e.Attr, nil
+}
+
+// leastListed is how many paths each list of a report has room for in any case.
+const leastListed = 20
+
+// lists reports whether a list of the report, which has n paths, has room for more bytes.
+func (r *restoring) lists(bytes, n int) bool {
+	r.listed += bytes
+	return !r.whole || r.listed <= reportBytes || n < leastListed
 }
 
 func (r *restoring) note(text string) {

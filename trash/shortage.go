@@ -14,7 +14,7 @@ import (
 
 // shortage returns how many of the held bytes must go, and the stores that are short. It keeps a
 // tenth of the space free under every policy, and asks for all once less than a twentieth is free.
-func (j *job) shortage(held int64) (bytes int64, stores []honeyant.StoreID, err error) {
+func (j *tender) shortage(held int64) (bytes int64, stores []honeyant.StoreID, err error) {
 	m := j.o.Map()
 	if held == 0 || m == nil {
 		return 0, nil, nil
@@ -55,7 +55,7 @@ func (j *job) shortage(held int64) (bytes int64, stores []honeyant.StoreID, err 
 }
 
 // bytesOn returns how many bytes of a file in the trash have a copy on one of the stores.
-func (j *job) bytesOn(ino honeyant.Ino, stores []honeyant.StoreID) (bytes int64, err error) {
+func (j *tender) bytesOn(ino honeyant.Ino, stores []honeyant.StoreID) (bytes int64, err error) {
 	for op := (&meta.Extents{Volume: j.Volume, Ino: ino.ForSnapshot(), Length: math.MaxInt64}); ; {
 		reply, _, err := meta.Eval(j.State, meta.Env{Level: wire.Newest}, op)
 		if honeyant.KindOf(err) == honeyant.Stale { // it was restored meanwhile
@@ -78,36 +78,45 @@ func (j *job) bytesOn(ino honeyant.Ino, stores []honeyant.StoreID) (bytes int64,
 	}
 }
 
-// spared remembers how far the entries have no data on the short stores, so that a lasting shortage
-// does not read all extents every second.
+// spared remembers up to where the entries have no data on the short stores, so that a lasting
+// shortage does not read all extents every second.
 type spared struct {
 	stores []honeyant.StoreID
 	until  uint64    // an ID
-	since  time.Time // copies move, so it is forgotten after reclaimLag
+	since  time.Time // copies move, so it is forgotten after a while
 }
 
-// evict chooses the oldest entries that free so many bytes on the short stores.
-func (j *job) evict(bytes int64, stores []honeyant.StoreID) (ids []uint64, freed int64, err error) {
-	if !slices.Equal(j.spared.stores, stores) || time.Since(j.spared.since) > reclaimLag {
-		j.spared = spared{stores: stores, since: time.Now()}
+// rereadEntries is how many entries a lasting shortage may read again in each reclaimLag.
+const rereadEntries = 50_000
+
+// evict chooses the oldest entries that free so many bytes on the short stores. more is set if it
+// has stopped short of that, and of the end of the trash.
+func (j *tender) evict(s *record.Trash, bytes int64, stores []honeyant.StoreID) (ids []uint64, freed int64, more bool, err error) {
+	if !slices.Equal(j.spared.stores, stores) || time.Since(j.spared.since) > reclaimLag*time.Duration(1+s.Used.Files/rereadEntries) {
+		j.spared = spared{stores: stores, until: j.oldest, since: time.Now()}
 	}
 	var files []item
-	err = j.scanAfter(record.TabDeleted, j.spared.until, func(id uint64, d *record.Deleted) bool {
-		if d.Bytes > 0 && !carried(d) {
+	last, read := j.spared.until, 0
+	err = j.scanAfter(record.TabDeleted, last, func(id uint64, d *record.Deleted) bool {
+		if last, read = id, read+1; d.Bytes > 0 && !carried(d) {
 			files = append(files, item{id: id, ino: d.Ino})
 		}
-		return true
+		more = len(files) == stepEntries || read == 64*stepEntries
+		return !more
 	})
 	for _, it := range files {
-		if err != nil || freed >= bytes {
+		var n int64
+		if err == nil {
+			n, err = j.bytesOn(it.ino, stores)
+		}
+		if n > 0 {
+			ids, freed = append(ids, it.id), freed+n
+		}
+		if freed >= bytes {
+			last, more = it.id, false
 			break
 		}
-		var n int64
-		if n, err = j.bytesOn(it.ino, stores); n > 0 {
-			ids, freed = append(ids, it.id), freed+n
-		} else if ids == nil && err == nil {
-			j.spared.until = it.id
-		}
 	}
-	return ids, freed, err
+	j.spared.until = last
+	return ids, freed, more, err
 }

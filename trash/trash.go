@@ -33,76 +33,10 @@ type Bin struct {
 	Listing turn.Turn
 }
 
-// Entry is a deleted file or directory.
-type Entry struct {
-	Path    string    `json:"path"` // from the root of the volume
-	Deleted time.Time `json:"deleted"`
-	Expires time.Time `json:"expires"`
-	Dir     bool      `json:"dir,omitempty"`
-	Size    uint64    `json:"size"`
-	UID     uint32    `json:"uid"`
-}
-
-// Listing is the trash at and below a path.
-type Listing struct {
-	Entries []Entry `json:"entries"` // the newest ones, oldest first
-	Files   uint64  `json:"files"`   // of all entries
-	Bytes   uint64  `json:"bytes"`
-	// Evicted is when files last left the trash early, for lack of space.
-	Evicted time.Time `json:"evicted,omitzero"`
-}
-
-func (l *Listing) count(it *item) {
-	if l.Files++; !it.link {
-		l.Bytes += it.size
-	}
-}
-
-// List returns up to limit entries at and below a path, and the totals.
-func (b Bin) List(ctx context.Context, at string, limit int) (Listing, error) {
-	l, at := Listing{Entries: []Entry{}}, clean(at)
-	if err := b.settle(ctx, at); err != nil {
-		return l, err
-	}
-	s, err := b.Status()
-	if s.EvictedAt != 0 {
-		l.Evicted = time.Unix(s.EvictedAt, 0)
-	}
-	cut := func() { // an entry may enter the trash long after its deletion
-		slices.SortStableFunc(l.Entries, func(a, b Entry) int { return a.Deleted.Compare(b.Deleted) })
-		l.Entries = l.Entries[max(len(l.Entries)-max(limit, 0), 0):]
-	}
-	err = cmp.Or(err, b.each(below(at), func(it item) {
-		l.count(&it)
-		l.Entries = append(l.Entries, Entry{it.path, time.Unix(0, it.at).UTC(), time.Unix(it.expires, 0), it.dir(), it.size, it.uid})
-		if len(l.Entries) > 2*limit {
-			cut()
-		}
-	}))
-	cut()
-	return l, err
-}
-
-// Empty deletes the entries at and below a path for good, and returns their totals.
-func (b Bin) Empty(ctx context.Context, at string) (Listing, error) {
-	l, at := Listing{Entries: []Entry{}}, clean(at)
-	if err := b.settle(ctx, at); err != nil {
-		return l, err
-	}
-	var ids []uint64
-	err := b.each(below(at), func(it item) {
-		l.count(&it)
-		ids = append(ids, it.id)
-	})
-	if err != nil {
-		return l, err
-	}
-	return l, b.purge(ctx, ids, false)
-}
-
-func (b Bin) purge(ctx context.Context, ids []uint64, evict bool) error {
+// purge deletes entries for good. early is why they cannot stay until they expire, or 0.
+func (b Bin) purge(ctx context.Context, ids []uint64, early record.Early) error {
 	for len(ids) > 0 {
-		r, err := meta.Do(ctx, b.Meta, &meta.PurgeTrash{Volume: b.Volume, IDs: ids[:min(len(ids), meta.MaxTrashBatch)], Evict: evict})
+		r, err := meta.Do(ctx, b.Meta, &meta.PurgeTrash{Volume: b.Volume, IDs: ids[:min(len(ids), meta.MaxTrashBatch)], Evict: early == record.EarlyStores, Early: early})
 		if err != nil {
 			return err
 		}

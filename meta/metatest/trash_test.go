@@ -60,6 +60,8 @@ func TestTrashStaysSound(t *testing.T) {
 				w.reap()
 			case n < 6:
 				own(w, &meta.ShowTrash{Volume: vol})
+			case n > 36:
+				own(w, &meta.IndexTrash{Volume: vol})
 			case n == 6 && len(ids) > 0:
 				own(w, &meta.PurgeTrash{Volume: vol, IDs: ids[w.rng.IntN(len(ids)):][:1]})
 			case n < 11 && len(ids) > 0 && e.Attr.IsFile():
@@ -70,6 +72,13 @@ func TestTrashStaysSound(t *testing.T) {
 		w.reap()
 		w.emptyTrash()
 		w.sound()
+		prefix := record.VolumeKey(record.TabTrashIndex, vol, 0)
+		w.DB.Scan(prefix, kv.PrefixEnd(prefix), func(k, _ []byte) bool {
+			if k[5] == record.TrashByPath || k[5] == record.TrashByExpiry {
+				w.t.Errorf("%q is left in the index", k)
+			}
+			return true
+		})
 		live := own(w, &meta.GetQuotas{Volume: vol}).Quotas[0].Used.Files
 		if all := own(w, &meta.StatFS{Volume: vol}).Inodes; int64(all) != live+2 {
 			w.t.Errorf("%d inodes for %d files, the root and .trash", all, live)

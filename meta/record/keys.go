@@ -48,6 +48,8 @@ const (
 	TabSetting = 'z' // name -> value
 	TabCounter = 'a' // name -> last number used
 	TabApplied = 'A' // -> appliedRecord: index, epoch, seq (M1, M3)
+
+	TabTrashIndex = 'N' // volume, kind, rest -> see TrashByPath
 )
 
 // NewKey starts a key in a table, with capacity for size more bytes.

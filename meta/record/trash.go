@@ -23,6 +23,11 @@ type Trash struct {
 	Evicted   uint64 // bytes recently purged for lack of space
 	EvictedAt int64  // Unix seconds
 
+	// From level 4 on.
+	Index    TrashIndex
+	EarlyAt  int64 // when an entry last left early, in Unix seconds
+	EarlyWhy Early
+
 	rest string // see wire.Codec.Keep
 }
 
@@ -55,6 +60,11 @@ func (t *Trash) Fields(c *wire.Codec) {
 	wire.Uint(c, &t.Dirs)
 	wire.Uint(c, &t.Evicted)
 	wire.Int(c, &t.EvictedAt)
+	if c.Since(4) {
+		t.Index.fields(c)
+		wire.Int(c, &t.EarlyAt)
+		wire.Uint(c, &t.EarlyWhy)
+	}
 	c.Keep(&t.rest)
 }
 
