@@ -2,11 +2,9 @@ package node
 
 import (
 	"bytes"
-	"context"
 	"errors"
 	"fmt"
 	"log/slog"
-	"path/filepath"
 	"sync"
 	"sync/atomic"
 
@@ -17,7 +15,6 @@ import (
 	"github.com/honeyant/honeyant/kv"
 	"github.com/honeyant/honeyant/kv/pebblekv"
 	"github.com/honeyant/honeyant/meta"
-	"github.com/honeyant/honeyant/meta/check"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
 
@@ -38,6 +35,8 @@ type database struct {
 	policies atomic.Uint64 // changes of them that were applied
 	files    atomic.Uint64 // likewise of files
 	checking sync.Mutex    // held by Check, whose copy has one place
+
+	room func() (full, tight bool) // of the disk; nil: unknown
 }
 
 // DatabaseFailed passes Pebble's failure on to whoever watches the state.
@@ -135,32 +134,6 @@ func (d *database) watch(b *kv.Batch) {
 			d.files.Add(1)
 		}
 	}
-}
-
-// checkBytes is the approximate memory that the check needs per inode and chunk.
-const checkBytes = 200
-
-// Check copies the state aside (by hard links) and checks the copy, so that nothing waits. It takes
-// about memory bytes. Conflict: a check is in progress.
-func (d *database) Check(ctx context.Context, memory int64) ([]meta.Fault, error) {
-	if !d.checking.TryLock() {
-		return nil, honeyant.E("node.check", honeyant.Conflict, "metadata", errors.New("another fsck is running; wait until it finishes"))
-	}
-	defer d.checking.Unlock()
-	path := filepath.Join(d.dir, "db-check") // left over from a crash, OpenHome removes it
-	if err := d.o.FS.RemoveAll(path); err != nil {
-		return nil, honeyant.E("node.check", honeyant.Internal, path, err)
-	}
-	defer d.o.FS.RemoveAll(path)
-	if err := d.State.Checkpoint(path); err != nil {
-		return nil, err
-	}
-	db, err := pebblekv.Open(path, d.o)
-	if err != nil {
-		return nil, err
-	}
-	faults, err := check.Run(ctx, db, int(memory/checkBytes))
-	return faults, errors.Join(err, db.Close())
 }
 
 // PolicyChanges counts the changes of policies that were applied.

@@ -28,7 +28,7 @@ func TestChecksGoOneByOne(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if faults, err := home.Check(t.Context(), 5*checkBytes); err != nil || len(faults) > 0 {
+	if faults, err := home.Check(t.Context(), 1000); err != nil || len(faults) > 0 {
 		t.Errorf("with little memory: %v, %v", faults, err)
 	}
 	home.checking.Lock()

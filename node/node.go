@@ -289,6 +289,7 @@ func (n *Node) openCopy(last *honeyant.Map) (err error) {
 	if n.database, err = openDatabase(n.parts.FS, n.dir.Meta(), n.pools, n.log); err != nil {
 		return err
 	}
+	n.database.room = n.disk.room
 	n.leader = meta.NewLeader(n.database.State, lateProposer{n}, meta.LeaderOptions{
 		StoreUp: n.storeUp, Full: n.disk.isFull, RenewPatience: renewPatience, Log: n.log,
 		MaxLeases: int(n.pools.Names / 48), // 64 Ki with the least memory

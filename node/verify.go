@@ -5,28 +5,20 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"slices"
-	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/cluster"
-	"github.com/honeyant/honeyant/internal/wait"
 	"github.com/honeyant/honeyant/internal/worker"
 	"github.com/honeyant/honeyant/kv/pebblekv"
 	"github.com/honeyant/honeyant/rpc"
 )
-
-// methodVerify asks a node to verify its metadata now. The reply says what is wrong, if anything.
-const methodVerify = cluster.MethodFree + 9
 
 const (
 	verifyFirst = 10 * time.Second // after the start
 	verifyPause = time.Minute      // at least, between two passes
 	verifyMean  = 32 << 10         // bytes per second over passes and pauses
 	verifySpeed = 8 << 20          // bytes per second within a pass
-	verifyWait  = 5 * time.Minute  // for a node that fsck has asked
 	handWait    = time.Second      // for another voter to take over
 )
 
@@ -70,6 +62,7 @@ type verifier struct {
 	verifyState func(pebblekv.Pace) error
 	home        *home
 	trust       *trust
+	asked       askedPasses
 }
 
 // monitorDatabase ends the metadata role when the database fails, not only at the next write.
@@ -89,6 +82,7 @@ func (v *verifier) monitorDatabase(ctx context.Context) {
 // verifyAlways reads all metadata again and again. A follower reads hardly any by itself, and would
 // find damage only once it leads.
 func (v *verifier) verifyAlways(ctx context.Context) {
+	defer v.asked.close()
 	if trouble := v.trust.troubleText(); trouble != "" {
 		v.log.Error("this machine cannot trust its metadata", "why", trouble)
 	}
@@ -129,51 +123,4 @@ func (v *verifier) verify(pace pebblekv.Pace) error {
 		return v.home.unmark(damagedFile)
 	}
 	return err
-}
-
-// serve answers methodVerify.
-func (v *verifier) serve(ctx context.Context, _ honeyant.NodeID, _ rpc.Method, _ []byte) ([]byte, error) {
-	err := v.verify(func(int64) error { return ctx.Err() })
-	if trouble := v.trust.troubleText(); trouble != "" || err == nil {
-		return []byte(trouble), nil
-	}
-	if errors.Is(err, honeyant.Corrupt) {
-		return []byte("Its metadata is damaged. Its daemon restarts and repairs it. Then run fsck again."), nil
-	}
-	return nil, err
-}
-
-// redialAfter outlasts the time for which calls to a node that has just restarted repeat the last
-// connection's error.
-const redialAfter = time.Second
-
-// verifyCopies is commands.Node.Verify: it lists what is wrong with the copies of the metadata.
-// Status reports the nodes that are down.
-func (v *verifier) verifyCopies(ctx context.Context) []string {
-	ctx, cancel := context.WithTimeout(ctx, verifyWait)
-	defer cancel()
-	m := v.known()
-	if m == nil {
-		return nil
-	}
-	faults := make([]string, len(m.Nodes))
-	var asking sync.WaitGroup
-	for i, one := range m.Nodes {
-		if one.Role == honeyant.RoleNone || one.State != honeyant.NodeUp {
-			continue
-		}
-		asking.Go(func() {
-			text, err := v.control.Call(ctx, one.ID, methodVerify, nil)
-			if errors.Is(err, honeyant.Unavailable) && wait.For(ctx, redialAfter) == nil {
-				text, err = v.control.Call(ctx, one.ID, methodVerify, nil)
-			}
-			if len(text) > 0 {
-				faults[i] = fmt.Sprintf("%s: %s", nameOf(m, one.ID), text)
-			} else if err != nil && !errors.Is(err, honeyant.Unsupported) { // an older program cannot
-				faults[i] = fmt.Sprintf("%s: its metadata was not verified: %s", nameOf(m, one.ID), honeyant.Plain(err))
-			}
-		})
-	}
-	asking.Wait()
-	return slices.DeleteFunc(faults, func(s string) bool { return s == "" })
 }

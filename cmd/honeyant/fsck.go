@@ -17,7 +17,8 @@ func newFsck(o *options) *cobra.Command {
 	confirmed, giveUp, yes := false, false, false
 	c := &cobra.Command{
 		Use: "fsck", Short: "Compare the metadata with what is on the disks", Args: cobra.NoArgs,
-		Long: "Checks the metadata and compares it with every store. Checks that each bucket can restore the colony.\n\n" +
+		Long: "Checks the metadata and compares it with every store. Checks that each bucket can restore the colony. " +
+			"It goes on if you interrupt the command; run it again to follow it.\n\n" +
 			"  lost      a file has data without a sound copy; reading that part fails\n" +
 			"  missing   an expected copy is absent; it is recreated automatically\n" +
 			"  unknown   no file uses this copy; it is quarantined for a day, then deleted\n\n" +
@@ -29,7 +30,7 @@ func newFsck(o *options) *cobra.Command {
 			"Exit codes:\n" +
 			"  0  no problems\n" +
 			"  1  data is missing or damaged\n" +
-			"  3  a store did not answer",
+			"  3  a store did not answer, or the leader changed",
 		Example: "  honeyant fsck\n  honeyant fsck --give-up\n  honeyant fsck --confirm-incarnation",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if confirmed {
@@ -59,10 +60,10 @@ func newFsck(o *options) *cobra.Command {
 }
 
 // eachLost calls a command for page after page of lost files.
-func eachLost(ctx context.Context, o *options, name string, req admin.LostRequest, each func([]admin.LostFile)) error {
+func eachLost(ctx context.Context, call func(context.Context, string, any, any) error, name string, req admin.LostRequest, each func([]admin.LostFile)) error {
 	for {
 		var page admin.LostPage
-		if err := o.client().Call(ctx, name, req, &page); err != nil {
+		if err := call(ctx, name, req, &page); err != nil {
 			return err
 		}
 		each(page.Files)
@@ -84,7 +85,7 @@ func showLost(ctx context.Context, o *options, r *admin.FsckReport, giveUp bool)
 		each(r.LostFiles)
 	}
 	if len(r.MoreLost) > 0 {
-		if err := eachLost(ctx, o, "fsck.lost", admin.LostRequest{After: r.MoreLost, Chunks: r.LostChunks}, each); err != nil {
+		if err := eachLost(ctx, o.client().Call, "fsck.lost", admin.LostRequest{After: r.MoreLost, Chunks: r.LostChunks}, each); err != nil {
 			return err
 		}
 		r.MoreLost = nil
@@ -109,7 +110,7 @@ func giveUpLost(ctx context.Context, o *options, r *admin.FsckReport, yes bool) 
 		if err != nil {
 			return err
 		}
-		err = eachLost(ctx, o, "fsck.giveup", admin.LostRequest{Chunks: r.LostChunks}, func(files []admin.LostFile) {
+		err = eachLost(ctx, o.runJob, "fsck.giveup", admin.LostRequest{Chunks: r.LostChunks}, func(files []admin.LostFile) {
 			if count += len(files); o.json {
 				deleted.Files = append(deleted.Files, files...)
 			}

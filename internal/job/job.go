@@ -76,7 +76,7 @@ type Table struct {
 	running sync.WaitGroup
 
 	mu   sync.Mutex
-	jobs []*job // oldest first
+	jobs []*job // in the order in which they began or ended
 }
 
 // NewTable returns a table whose jobs end with ctx.
@@ -110,34 +110,36 @@ func (t *Table) Start(name, key string, run func(context.Context) (any, error)) 
 		result, err := run(context.WithValue(t.ctx, contextKey{}, j))
 		t.mu.Lock()
 		defer t.mu.Unlock()
-		t.forget()
-		if err != nil && t.ctx.Err() != nil {
-			t.jobs = slices.DeleteFunc(t.jobs, func(other *job) bool { return other == j })
-			return // the error is only an echo of the end
+		t.jobs = slices.DeleteFunc(t.jobs, func(other *job) bool { return other == j })
+		if t.ctx.Err() != nil {
+			return // the outcome may be only an echo of the end
 		}
 		j.mu.Lock()
-		defer j.mu.Unlock()
 		j.status.Ended, j.status.Result, j.status.Err = time.Now(), result, err
+		j.mu.Unlock()
+		t.jobs = append(t.jobs, j)
+		t.forget()
 	})
 	return j.now(), false, nil
 }
 
-// forget drops old outcomes, and makes room for one more.
+// forget drops the oldest outcomes.
 func (t *Table) forget() {
 	kept := 0
 	for i, j := range slices.Backward(t.jobs) {
 		if ended := j.now().Ended; !ended.IsZero() {
-			if kept++; kept >= maxEnded || time.Since(ended) > keepEnded {
+			if kept++; kept > maxEnded || time.Since(ended) > keepEnded {
 				t.jobs = slices.Delete(t.jobs, i, i+1)
 			}
 		}
 	}
 }
 
-// List returns the jobs that run or have ended lately, oldest first.
+// List returns the jobs that run or have ended lately.
 func (t *Table) List() []Status {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	t.forget()
 	var all []Status
 	for _, j := range t.jobs {
 		all = append(all, j.now())

@@ -36,8 +36,8 @@ func TestAJobIsJoinedOnlyWhileItRuns(t *testing.T) {
 		if _, joined, _ := jobs.Start("count", "other", forever); joined {
 			t.Error("it joined a job with another key")
 		}
-		time.Sleep(7 * time.Hour)
-		if s := jobs.List()[0]; s.Result != 10 || s.Err != nil {
+		time.Sleep(6*time.Hour + time.Minute)
+		if s := jobs.List()[1]; s.Result != 10 || s.Err != nil {
 			t.Errorf("at the end: %+v", s)
 		}
 		if _, joined, _ := jobs.Start("count", "", forever); joined {
@@ -49,12 +49,18 @@ func TestAJobIsJoinedOnlyWhileItRuns(t *testing.T) {
 func TestTheTableIsBounded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		jobs := NewTable(t.Context())
-		for range 3 * maxEnded {
+		first, _, _ := jobs.Start("first", "", func(context.Context) (any, error) {
+			time.Sleep(time.Minute)
+			return nil, nil
+		})
+		for n := range 3 * maxEnded {
 			jobs.Start("short", "", func(context.Context) (any, error) { return nil, nil })
-			synctest.Wait()
+			if synctest.Wait(); n == 3*maxEnded-2 {
+				time.Sleep(2 * time.Minute)
+			}
 		}
-		if n := len(jobs.List()); n != maxEnded {
-			t.Errorf("%d outcomes are kept", n)
+		if all := jobs.List(); len(all) != maxEnded || all[maxEnded-2].ID != first.ID {
+			t.Errorf("%d outcomes are kept, or not the latest", len(all))
 		}
 		for i := range MaxRunning + 1 {
 			if _, _, err := jobs.Start("long", fmt.Sprint(i), forever); errors.Is(err, honeyant.Conflict) != (i == MaxRunning) {

@@ -2,10 +2,12 @@ package commands
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
+	"github.com/honeyant/honeyant/internal/job"
 	"github.com/honeyant/honeyant/meta"
 )
 
@@ -19,6 +21,7 @@ type fsckCommands struct {
 	mounts       Mounts
 	verify       func(context.Context) []string
 	bucketReport *bucketReport
+	counted      lossCount
 }
 
 // fsck checks the metadata in themselves on the leader's applied state, then against the stores.
@@ -32,6 +35,9 @@ func (fc *fsckCommands) fsck(ctx context.Context, _ admin.None) (admin.FsckRepor
 		return report, nil // the rest would rely on a copy that may be the damaged one
 	}
 	faults, err := fc.state.Check(ctx, fc.memoryCap/checkShare)
+	if errors.Is(err, honeyant.NoSpace) { // what is lost must be told on a full disk too
+		report.StoresSkipped, err = []string{noRoomToCheck}, nil
+	}
 	if err != nil {
 		return report, err
 	}
@@ -42,12 +48,13 @@ func (fc *fsckCommands) fsck(ctx context.Context, _ admin.None) (admin.FsckRepor
 		}
 		report.Faults = append(report.Faults, f.String())
 	}
+	job.Tell(ctx, "comparing the stores", 0, 0)
 	stock, err := s.Inventory(ctx)
 	if err != nil {
 		return report, err
 	}
 	report.Replicas, report.ReplicaBytes, report.Missing = stock.Replicas, stock.Bytes, stock.Missing+stock.Bad
-	report.Unknown, report.Quarantined, report.StoresSkipped = stock.Unknown, stock.Quarantined, stock.Skipped
+	report.Unknown, report.Quarantined, report.StoresSkipped = stock.Unknown, stock.Quarantined, append(report.StoresSkipped, stock.Skipped...)
 	if stock.Refused != "" {
 		report.Faults = append(report.Faults, stock.Refused)
 	}
@@ -57,6 +64,7 @@ func (fc *fsckCommands) fsck(ctx context.Context, _ admin.None) (admin.FsckRepor
 	if report.LostChunks > 0 {
 		s.Recount() // so that status agrees
 	}
+	job.Tell(ctx, "reading the backups in buckets", 0, 0)
 	broken, unreached := fc.bucketReport.faults(ctx)
 	report.Faults, report.StoresSkipped = append(report.Faults, broken...), append(report.StoresSkipped, unreached...)
 	counts, err := meta.Do(ctx, fc.direct, &meta.StatFS{Volume: honeyant.MainVolume})
@@ -77,6 +85,9 @@ func (fc *fsckCommands) confirmIncarnation(ctx context.Context, _ admin.None) (u
 	}
 	return s.ConfirmIncarnation(ctx)
 }
+
+const noRoomToCheck = "the links between records of the metadata: the leader's disk lacks room to sort them; " +
+	"free 50 bytes for each file there, and run fsck again"
 
 // maxFaults is how many faults a report names; the rest is counted.
 const maxFaults = 200

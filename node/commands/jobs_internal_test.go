@@ -37,8 +37,9 @@ func TestAJobOutlivesItsCallThroughTheRelay(t *testing.T) {
 		}
 		short, _ := ask("sleep.start", 2)
 		long, _ := ask("sleep.start", 9)
-		bad, _ := ask("sleep.start", -1)
 		time.Sleep(time.Hour)
+		bad, _ := ask("sleep.start", -1)
+		synctest.Wait()
 		if j, err := ask("sleep.start", 2); err != nil || !j.Joined || j.ID != short.ID || j.Stage != "sleeping" || j.Ended {
 			t.Errorf("the second call: %+v, %v", j, err)
 		}
@@ -47,7 +48,7 @@ func TestAJobOutlivesItsCallThroughTheRelay(t *testing.T) {
 		}
 		bad, _ = ask("job.get", admin.JobRequest{ID: bad.ID})
 		wantError(t, bad.Outcome(nil), honeyant.Invalid, "no such time")
-		time.Sleep(2 * time.Hour)
+		time.Sleep(time.Hour + time.Minute)
 		hours := 0
 		if j, err := ask("job.get", admin.JobRequest{ID: short.ID}); err != nil || !j.Ended || j.Outcome(&hours) != nil || hours != 2 {
 			t.Errorf("the end: %+v, %v", j, err)

@@ -4,9 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
+	"time"
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
+	"github.com/honeyant/honeyant/internal/job"
+	"github.com/honeyant/honeyant/kv"
 	"github.com/honeyant/honeyant/maintenance"
 	"github.com/honeyant/honeyant/meta"
 )
@@ -16,8 +20,23 @@ import (
 
 const (
 	walkAtOnce    = 20_000    // names that one call looks at
+	walkStep      = 200       // names between two looks at the clock
 	lostPageBytes = 256 << 10 // of the paths in one answer
 )
+
+// walkTime ends a page early on a slow disk, so that the call does not meet its deadline.
+const walkTime = 10 * time.Second
+
+// walkPage runs a walk for one answer: walkAtOnce names, or until walkTime is over or it is full.
+func walkPage(w *meta.Walk, db kv.Reader, after []byte, full func() bool) (next []byte, err error) {
+	began := time.Now()
+	for range walkAtOnce / walkStep {
+		if after, err = w.Run(db, after, walkStep); err != nil || len(after) == 0 || full() || time.Since(began) > walkTime {
+			break
+		}
+	}
+	return after, err
+}
 
 // lostName is where a lost file is.
 type lostName struct {
@@ -48,7 +67,7 @@ func (fc *fsckCommands) findLost(after []byte, past bool) (page admin.LostPage, 
 		}
 		return size < lostPageBytes
 	}
-	page.Next, err = w.Run(fc.state.View(), after, walkAtOnce)
+	page.Next, err = walkPage(&w, fc.state.View(), after, func() bool { return size >= lostPageBytes })
 	return page, names, err
 }
 
@@ -59,11 +78,17 @@ func (fc *fsckCommands) listLost(_ context.Context, req admin.LostRequest) (admi
 
 // checkLosses adds what is lost to a report, with the first page of files that has any.
 func (fc *fsckCommands) checkLosses(ctx context.Context, s *maintenance.Service, r *admin.FsckReport) error {
-	l, err := s.Losses(ctx, fc.tracker.Map())
+	m := fc.tracker.Map()
+	if m == nil {
+		return errNewLeader("")
+	}
+	job.Tell(ctx, "counting copies", 0, 0)
+	l, err := s.Losses(ctx, m)
 	if r.LostChunks, r.ShortChunks = l.Gone, l.Short; err != nil || l.Gone+l.GivenUp == 0 {
 		return err
 	}
-	for ctx.Err() == nil {
+	for pages := uint64(0); ctx.Err() == nil; pages++ {
+		job.Tell(ctx, "looking for lost files", pages*walkAtOnce, 0)
 		page, _, err := fc.findLost(r.MoreLost, l.Gone > 0)
 		if r.LostFiles, r.MoreLost = page.Files, page.Next; err != nil || len(page.Files) > 0 || len(page.Next) == 0 {
 			return err
@@ -83,7 +108,11 @@ func (fc *fsckCommands) giveUpLost(ctx context.Context, req admin.LostRequest) (
 		return page, err
 	}
 	m := fc.tracker.Map()
-	switch l, err := s.Losses(ctx, m); {
+	if m == nil {
+		return page, errNewLeader("")
+	}
+	between := len(req.After) > 0 && len(page.Next) > 0
+	switch l, err := fc.counted.get(m, between, func() (maintenance.Losses, error) { return s.Losses(ctx, m) }); {
 	case err != nil:
 		return page, err
 	case l.Missing != 0:
@@ -97,6 +126,39 @@ func (fc *fsckCommands) giveUpLost(ctx context.Context, req admin.LostRequest) (
 	return page, s.GiveUp(ctx, m)
 }
 
+// lossCount remembers the last count of losses. A count reads all chunks, so one for each page of
+// lost files would be quadratic.
+type lossCount struct {
+	mu     sync.Mutex
+	losses maintenance.Losses
+	stores string // the ones that were gone or missing
+	until  time.Time
+}
+
+// countShare is how many times its own duration a count stays in use.
+const countShare = 10
+
+// get counts, unless an old count may serve, is recent, and no store has gone or come since.
+func (c *lossCount) get(m *honeyant.Map, old bool, count func() (maintenance.Losses, error)) (maintenance.Losses, error) {
+	stores := ""
+	for _, s := range m.Stores {
+		if maintenance.Gone(m, &meta.ChunkInfo{Replicas: []meta.ReplicaInfo{{Replica: honeyant.Replica{Store: s.ID}}}}) {
+			stores += fmt.Sprintln(s.ID, s.Missing())
+		}
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	began := time.Now()
+	if old && stores == c.stores && began.Before(c.until) {
+		return c.losses, nil
+	}
+	l, err := count()
+	if err == nil {
+		c.losses, c.stores, c.until = l, stores, time.Now().Add(countShare*time.Since(began))
+	}
+	return l, err
+}
+
 // deleteLost deletes names as a program does, so that the trash keeps what is left of the files. It
 // returns those that were still there.
 func (fc *fsckCommands) deleteLost(ctx context.Context, files []admin.LostFile, names []lostName) (deleted []admin.LostFile, err error) {
@@ -105,6 +167,7 @@ func (fc *fsckCommands) deleteLost(ctx context.Context, files []admin.LostFile, 
 		return nil, err
 	}
 	for i, one := range names {
+		job.Tell(ctx, "deleting lost files", uint64(i), uint64(len(names)))
 		attr, err := v.Lookup(ctx, one.parent, one.name)
 		if err == nil && attr.Ino == one.ino {
 			if err = v.Unlink(ctx, one.parent, one.name); err == nil {

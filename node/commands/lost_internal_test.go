@@ -3,9 +3,11 @@ package commands
 import (
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
+	"github.com/honeyant/honeyant/maintenance"
 	"github.com/honeyant/honeyant/volume/volumetest"
 )
 
@@ -26,6 +28,34 @@ func TestOnlyFilesWithoutACopyAreLost(t *testing.T) {
 		page, err := fc.listLost(r.ctx, admin.LostRequest{})
 		if want := []admin.LostFile{{Path: "/large", SizeBytes: 100_000, LostBytes: 100_000}}; err != nil || !slices.Equal(page.Files, want) {
 			r.t.Errorf("without any: %+v, %v", page, err)
+		}
+	})
+}
+
+func TestLossesAreNotCountedForEachPage(t *testing.T) {
+	withRig(t, func(r *rig) {
+		var c lossCount
+		counts := 0
+		page := func(between bool) {
+			r.ok(c.get(r.tracker.m, between, func() (maintenance.Losses, error) {
+				counts++
+				time.Sleep(time.Minute)
+				return maintenance.Losses{}, nil
+			}))
+			time.Sleep(time.Second)
+		}
+		for range 1000 {
+			page(true)
+		}
+		if counts != 2 {
+			r.t.Errorf("%d counts for 1,000 pages", counts)
+		}
+		page(false)
+		gone := *r.tracker.m
+		gone.Stores = slices.Clone(gone.Stores)
+		gone.Stores[0].State, r.tracker.m = honeyant.StoreRemoved, &gone
+		if page(true); counts != 4 {
+			r.t.Errorf("the last page or the loss of a store was not counted anew: %d", counts)
 		}
 	})
 }

@@ -45,6 +45,7 @@ func (f *families) leaderMethods() admin.Methods {
 
 		"job.get":           admin.Typed(f.jobs.get),
 		"fsck.start":        f.jobs.starter("fsck", admin.Typed(f.fsck.fsck)),
+		"fsck.giveup.start": f.jobs.starter("fsck --give-up", admin.Typed(f.fsck.giveUpLost)),
 		"backup.make.start": f.jobs.starter("backup now", admin.Typed(f.backups.makeBackup)),
 
 		"colony.contents": admin.Typed(f.contents.contents),
