@@ -1,0 +1,233 @@
+package snapshot_test
+
+import (
+	"context"
+	"fmt"
+	"runtime"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/scaletest"
+	"github.com/honeyant/honeyant/kv"
+	"github.com/honeyant/honeyant/kv/pebblekv"
+	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/metatest"
+	"github.com/honeyant/honeyant/meta/record"
+	"github.com/honeyant/honeyant/rpc/wire"
+	"github.com/honeyant/honeyant/snapshot"
+)
+
+// bare is a Keeper without machines or a leader, for which many files are cheap.
+type bare struct {
+	rig
+	reads, ops atomic.Int64
+	dirs       []honeyant.Ino // below /d; file n is in dirs[n/1000]
+
+	mu     sync.Mutex // guards what follows
+	bare   *metatest.Bare
+	before func(meta.Op)
+}
+
+// countedDB counts the records that the Keeper and its operations read.
+type countedDB struct {
+	kv.DB
+	n *atomic.Int64
+}
+
+func (c countedDB) Get(key []byte) ([]byte, bool, error) {
+	c.n.Add(1)
+	return c.DB.Get(key)
+}
+
+func (c countedDB) Scan(lower, upper []byte, fn func(key, value []byte) bool) error {
+	return c.DB.Scan(lower, upper, func(k, v []byte) bool { c.n.Add(1); return fn(k, v) })
+}
+
+// Do implements meta.Doer.
+func (r *bare) Do(_ context.Context, op meta.Op) (meta.Reply, error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if !meta.ReadOnly(op) {
+		r.ops.Add(1)
+	}
+	if r.before != nil {
+		r.before(op)
+	}
+	return r.bare.Do(op)
+}
+
+func must[R meta.Reply](r *bare, op meta.Request[R]) R {
+	reply, err := meta.Do(r.t.Context(), r, op)
+	r.ok(err)
+	return reply
+}
+
+// withFiles runs a test on a directory /d with so many files.
+func withFiles(t *testing.T, files int, test func(r *bare)) {
+	synctest.Test(t, func(t *testing.T) {
+		var db kv.DB
+		if scaletest.Full() {
+			disk, err := pebblekv.Open(t.TempDir(), pebblekv.Options{})
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer disk.Close()
+			db = disk
+		}
+		r := &bare{rig: rig{t: t}, bare: metatest.NewBare(t, db)}
+		r.bare.DB, r.bare.Env.Level, r.bare.Env.Session = countedDB{r.bare.DB, &r.reads}, wire.Newest, 0
+		r.state = r.bare.DB
+		top := must(r, &meta.Make{Volume: vol, Parent: honeyant.RootIno, Name: "d", Mode: honeyant.ModeDir | 0o755}).Attr.Ino
+		for n := range files {
+			if n%1000 == 0 {
+				r.dirs = append(r.dirs, must(r, &meta.Make{Volume: vol, Parent: top, Name: fmt.Sprint(n), Mode: honeyant.ModeDir | 0o755}).Attr.Ino)
+			}
+			r.add(n, fmt.Sprint(n))
+		}
+		r.lead(r)
+		defer func() { r.group.Close() }()
+		test(r)
+	})
+}
+
+func (r *bare) add(beside int, name string) honeyant.Ino {
+	return must(r, &meta.Make{Volume: vol, Parent: r.dirs[beside/1000], Name: name, Mode: honeyant.ModeFile | 0o644}).Attr.Ino
+}
+
+func (r *bare) unlink(beside int, name string) {
+	must(r, &meta.Unlink{Volume: vol, Parent: r.dirs[beside/1000], Name: name})
+}
+
+// measure adds the costs of some work, with all that the job does after it.
+func (r *bare) measure(c scaletest.Costs, what string, work func()) {
+	synctest.Wait()
+	r.reads.Store(0)
+	r.ops.Store(0)
+	c[scaletest.Seconds] += scaletest.Processor(func() {
+		work()
+		synctest.Wait()
+	})
+	c[what+": records read"], c[what+": changes"] = float64(r.reads.Load()), float64(r.ops.Load())
+}
+
+func heap() int64 {
+	var m runtime.MemStats
+	runtime.GC()
+	runtime.ReadMemStats(&m)
+	return int64(m.HeapAlloc)
+}
+
+var manyFiles = scaletest.Sizes{Unit: "files", Short: 400, Full: 1_000_000, Synthesised: "empty files, made by operations on a database without Raft"}
+
+func TestScaleFirstSnapshotRestoreAndRemoval(t *testing.T) {
+	scaletest.Linear(t, manyFiles, func(t *testing.T, files int) scaletest.Costs {
+		c := scaletest.Costs{}
+		withFiles(t, files, func(r *bare) {
+			before, held := heap(), int64(0)
+			r.before = func(op meta.Op) {
+				if op.Code() == meta.CodeAddMembers {
+					held = max(held, heap()-before)
+				}
+			}
+			r.measure(c, "first snapshot", func() { r.create("d", "one") })
+			if t.Logf("%d files: %d bytes of memory", files, held); held > 4<<20+int64(files)/2 {
+				t.Error("that is too much")
+			}
+			for n := range files {
+				r.unlink(n, fmt.Sprint(n))
+			}
+			r.measure(c, "snapshot after all have changed", func() {
+				if s := r.create("d", "two"); int(s.Files) != 1+len(r.dirs) {
+					t.Errorf("%+v", s)
+				}
+			})
+			r.measure(c, "restore", func() {
+				if done, err := r.restore(snapshot.Wanted{Path: "d", Name: "one"}); err != nil || done.Error != "" || int(done.Files) != 1+len(r.dirs)+files {
+					t.Errorf("%+v, %v", done, err)
+				}
+			})
+			r.measure(c, "removal", func() { r.ok(r.keeper.Remove(t.Context(), "one")) })
+			if keys, _ := r.size(record.TabSaved); keys > 3 { // "two" keeps what the restore has changed in the root
+				t.Errorf("%d saved values are left", keys)
+			}
+		})
+		return c
+	})
+}
+
+func TestScaleSnapshotAfterARemovedHardLink(t *testing.T) {
+	scaletest.Flat(t, manyFiles, func(t *testing.T, files int) scaletest.Costs {
+		c := scaletest.Costs{}
+		withFiles(t, files, func(r *bare) {
+			must(r, &meta.Link{Volume: vol, Ino: r.add(0, "file"), Parent: r.dirs[0], Name: "link"})
+			first := r.create("d", "one")
+			r.unlink(0, "file")
+			r.measure(c, "snapshot", func() {
+				if s := r.create("d", "two"); s.Files != first.Files {
+					t.Errorf("%d files, want %d", s.Files, first.Files)
+				}
+			})
+			// The members are copied: a page for 4,096 files.
+			pages, _ := r.size(record.TabMembers)
+			c["snapshot: records read"] -= float64(pages)
+			c["snapshot: changes"] -= float64(pages / 2 / meta.MaxPages)
+		})
+		delete(c, scaletest.Seconds)
+		return c
+	})
+}
+
+// size returns the keys and the bytes of a table, or of all if that is 0.
+func (r *bare) size(table byte) (keys, bytes int) {
+	upper := []byte{table + 1}
+	if table == 0 {
+		upper = nil
+	}
+	r.ok(r.state.Scan([]byte{table}, upper, func(k, v []byte) bool {
+		keys, bytes = keys+1, bytes+len(k)+len(v)
+		return true
+	}))
+	return keys, bytes
+}
+
+// Each day replaces some files, takes a snapshot and expires one.
+func TestYearsOfDailySnapshotsLeaveNothing(t *testing.T) {
+	days := 3653
+	if testing.Short() {
+		days = 365
+	}
+	withFiles(t, 20, func(r *bare) {
+		r.ok(r.keeper.SetSchedule(t.Context(), snapshot.Schedule{Path: "/d", Every: "daily", Keep: "7"}))
+		var first, last scaletest.Costs
+		for day := range days {
+			for n := range 3 {
+				r.unlink(n, fmt.Sprint(n))
+				r.add(n, fmt.Sprint(n))
+			}
+			last = scaletest.Costs{}
+			r.measure(last, "day", func() {
+				r.ahead.Add(int64(24 * time.Hour))
+				r.ok(r.group.Wake(snapshot.JobName))
+			})
+			must(r, &meta.Reap{Volume: vol}) // as the leader does
+			keys, bytes := r.size(0)
+			last["keys"], last["bytes"] = float64(keys), float64(bytes)
+			if delete(last, scaletest.Seconds); day == 30 {
+				first = last
+			}
+		}
+		for cost, was := range first {
+			if t.Logf("%s: %v after a month, %v after %d days", cost, was, last[cost], days); last[cost] > 1.15*was {
+				t.Error("it grows")
+			}
+		}
+		if names := r.list(); len(names) != 7 {
+			t.Errorf("%q", names)
+		}
+		r.ok(metatest.Sound(r.state))
+	})
+}
