@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/limit"
 	"github.com/honeyant/honeyant/internal/worker"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/record"
@@ -25,7 +26,7 @@ type JobOptions struct {
 	Full  func() bool // reports whether the disk of the metadata is full
 	// Lacks returns how many bytes the fullest disk with metadata is short of. It may be nil.
 	Lacks func(context.Context) int64
-	// MaxFiles bounds the inodes in the trash. Default MaxInodes, and 200,000 below level 4.
+	// MaxFiles bounds the inodes in the trash. Default limit.MaxTrash, and 200,000 below level 4.
 	MaxFiles uint64
 	// Now is the clock that entries expire by. Default time.Now.
 	Now func() time.Time
@@ -33,10 +34,6 @@ type JobOptions struct {
 
 	leastFiles uint64 // tests set less
 }
-
-// MaxInodes bounds the entries and the directories of .trash, from level 4 on. It has room for ten
-// million files that each had a directory of their own.
-const MaxInodes = 30_000_000
 
 const (
 	// However short a disk with metadata is of space, the trash keeps so many inodes and bytes of
@@ -103,7 +100,7 @@ func (j *tender) step(ctx context.Context, p *worker.Pace) (more bool, err error
 	}
 	most := cmp.Or(j.o.MaxFiles, leastFiles)
 	if s.Index.On {
-		most = cmp.Or(j.o.MaxFiles, MaxInodes)
+		most = cmp.Or(j.o.MaxFiles, limit.MaxTrash)
 	}
 	if s.MaxFiles != hardLimit*most {
 		_, err := j.Meta.Do(ctx, &meta.EnableTrash{Volume: j.Volume, MaxFiles: hardLimit * most, UID: uint32(os.Geteuid()), Suffix: strings.ToLower(rand.Text()[:12])})

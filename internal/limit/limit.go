@@ -24,6 +24,10 @@ const (
 	MaxSetting  = 64 << 10
 )
 
+// MaxTrash bounds the entries of the trash and the directories of .trash. It has room for ten
+// million files that each had a directory of their own.
+const MaxTrash = 30_000_000
+
 const newColony = "copy the files to a new colony with `honeyant cp -r`"
 
 // The limits.
@@ -33,6 +37,7 @@ var (
 	Owners    = Limit{"owners", "trees with owners", MaxOwners, "remove some with `honeyant owner rm`"}
 	Schedules = Limit{"schedules", "bytes of snapshot schedules", MaxSetting, "replace several schedules by one for a directory above them"}
 	Links     = Limit{"links", "bytes in the list of links", MaxSetting, "remove one with `honeyant volume unlink`"}
+	Trash     = Limit{"trash", "inodes in the trash", MaxTrash, "run `honeyant trash empty PATH`, or the oldest leave early"}
 	// Buckets keeps the targets of a backup within those of one write.
 	Buckets = Limit{"buckets", "buckets", 8, "remove one with `honeyant store rm`"}
 )
