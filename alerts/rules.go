@@ -94,6 +94,7 @@ func Judge(s *Snapshot, set *Settings, standing []string) []Finding {
 	v.buckets()
 	v.far()
 	v.pausedJobs()
+	v.earlyPurge()
 	v.heldFormats()
 	v.limits()
 	v.voters()

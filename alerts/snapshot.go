@@ -18,6 +18,7 @@ type Snapshot struct {
 	Weakest   Path
 	Backup    Backup
 	Room      Room
+	Early     EarlyPurge
 	Buckets   []Bucket
 	Far       []Far
 	Paused    []string // background jobs

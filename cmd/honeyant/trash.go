@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/cmd/command"
 	"github.com/honeyant/honeyant/config"
 	"github.com/honeyant/honeyant/internal/human"
@@ -30,6 +31,28 @@ func newTrash(o *options) *cobra.Command {
 	return c
 }
 
+// trashJob runs a command as a job, and returns the mount to which the paths in its result are
+// relative. ran is false if the daemon or the leader is too old for that.
+func (o *options) trashJob(ctx context.Context, method string, req commands.TrashJobRequest, result any) (root string, ran bool, err error) {
+	var j commands.TrashJob
+	switch err := o.client().Call(ctx, method+admin.StartSuffix, req, &j); {
+	case errors.Is(err, honeyant.Unsupported), errors.Is(err, honeyant.Permission): // as it tells ordinary users
+		return "", false, nil
+	case err != nil:
+		return "", true, err
+	}
+	return j.Root, true, o.awaitJob(ctx, j.Job, result)
+}
+
+// onTrash lists or empties a part of the trash.
+func (o *options) onTrash(ctx context.Context, method string, req commands.TrashRequest, r *commands.TrashReply) error {
+	root, ran, err := o.trashJob(ctx, method, commands.TrashJobRequest{Wanted: trash.Wanted{Path: req.Path}, Limit: req.Limit}, &r.Listing)
+	if r.Root = root; !ran {
+		return o.client().Call(ctx, method, req, r)
+	}
+	return err
+}
+
 func trashList(o *options) *cobra.Command {
 	var req commands.TrashRequest
 	c := &cobra.Command{
@@ -44,7 +67,7 @@ func trashList(o *options) *cobra.Command {
 			}
 			req.Path = trash.Escape(req.Path)
 			var r commands.TrashReply
-			if err := o.client().Call(cmd.Context(), "trash.ls", req, &r); err != nil {
+			if err := o.onTrash(cmd.Context(), "trash.ls", req, &r); err != nil {
 				return err
 			}
 			if o.json {
@@ -59,8 +82,11 @@ func trashList(o *options) *cobra.Command {
 }
 
 func printTrash(r *commands.TrashReply) {
-	if !r.Evicted.IsZero() && time.Since(r.Evicted) < meta.DefaultRetention {
-		defer fmt.Printf("Some files were purged early because their disks were nearly full, last on %s.\n", r.Evicted.Local().Format("2006-01-02 15:04"))
+	switch when := r.Evicted.Local().Format("2006-01-02 15:04"); {
+	case r.Purged > 0:
+		defer fmt.Printf("This list is incomplete. Purged early for lack of space: at least %s. The last early purge was on %s.\n", countText(r.Purged), when)
+	case !r.Evicted.IsZero() && time.Since(r.Evicted) < meta.DefaultRetention:
+		defer fmt.Printf("Some files of the colony were purged early for lack of space, last on %s.\n", when)
 	}
 	if r.Files == 0 {
 		fmt.Println("No deleted files.")
@@ -88,7 +114,8 @@ func trashRestore(o *options) *cobra.Command {
 		Long: "Undoes the latest run of deletions at and below PATH; a pause of 30 seconds separates two " +
 			"runs. With --since, undoes all deletions in that time. Nothing is overwritten: a file whose " +
 			"name is taken comes back as PATH@trash, or stays in the trash if it is part of a directory. " +
-			"Lock files and old journals of databases stay too. Ordinary users get their own files.",
+			"Lock files and old journals of databases stay too. Ordinary users get their own files.\n\n" +
+			"Exits with 1 if a part of the deletion was purged early for lack of space.",
 		Example: "  honeyant trash restore /srv/colony/photos\n  honeyant trash restore /srv/colony --since 2h --to /srv/colony/rescued",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			w := trash.Wanted{Path: args[0], To: to}
@@ -118,19 +145,30 @@ func restoreDeleted(ctx context.Context, o *options, w trash.Wanted) (err error)
 	var r commands.UndeleteReply
 	sent := w
 	sent.Path, sent.To = trash.Escape(w.Path), trash.Escape(w.To)
-	if err := o.client().Call(ctx, "trash.restore", sent, &r); err != nil {
+	root, ran, err := o.trashJob(ctx, "trash.restore", commands.TrashJobRequest{Wanted: sent, Sliced: o.json}, &r.Restored)
+	if r.Root = root; !ran {
+		err = o.client().Call(ctx, "trash.restore", sent, &r)
+	}
+	if err != nil {
 		return err
 	}
 	for r.Next != nil {
 		var more trash.Restored
 		if err := o.client().Call(ctx, "trash.undelete", r.Next, &more); err != nil {
-			return fmt.Errorf("stopped after %s; the rest is still in the trash: %w", countText(r.Files), err)
+			return fmt.Errorf("stopped after %s; run the command again for the rest: %w", countText(r.Files), err)
 		}
 		if r.Report != nil && more.Report != nil {
 			all, m := r.Report, more.Report
 			all.Restored, all.LeftOut, all.Notes = append(all.Restored, m.Restored...), append(all.LeftOut, m.LeftOut...), append(all.Notes, m.Notes...)
+			all.Earlier += m.Earlier
 		}
 		r.Files, r.Bytes, r.Skipped, r.Next = r.Files+more.Files, r.Bytes+more.Bytes, r.Skipped+more.Skipped, more.Next
+		r.Purged = more.Purged
+	}
+	if r.Purged > 0 {
+		defer func() {
+			err = fmt.Errorf("the restore is incomplete. Purged early for lack of space, and not restored: at least %s. A snapshot may have them: honeyant snapshot ls", countText(r.Purged))
+		}()
 	}
 	if r.Files == 0 {
 		if !o.json {
@@ -149,13 +187,14 @@ func restoreDeleted(ctx context.Context, o *options, w trash.Wanted) (err error)
 // shownPaths is how many paths of a list are printed for people; --json has all.
 const shownPaths = 20
 
-// printPaths prints the first lines of a list.
-func printPaths(total int, line func(n int) string) {
-	for n := range min(total, shownPaths) {
+// printPaths prints the first of the lines that are known of a list.
+func printPaths(total uint64, known int, line func(n int) string) {
+	known = min(known, shownPaths)
+	for n := range known {
 		command.Printf(os.Stdout, "  %s\n", command.Clean(line(n)))
 	}
-	if total > shownPaths {
-		fmt.Printf("  and %d more\n", total-shownPaths)
+	if total > uint64(known) {
+		fmt.Printf("  and %d more\n", total-uint64(known))
 	}
 }
 
@@ -168,14 +207,14 @@ func printUndeleted(r *commands.UndeleteReply) {
 		return
 	}
 	if !slices.Equal(report.Restored, []string{r.Path}) {
-		printPaths(len(report.Restored), func(n int) string { return filepath.Join(r.Root, report.Restored[n]) })
+		printPaths(r.Files, len(report.Restored), func(n int) string { return filepath.Join(r.Root, report.Restored[n]) })
 	}
 	for _, note := range report.Notes {
 		command.Printf(os.Stdout, "%s\n", command.Clean(note))
 	}
 	if r.Skipped > 0 {
 		fmt.Printf("Left in the trash: %d\n", r.Skipped)
-		printPaths(len(report.LeftOut), func(n int) string {
+		printPaths(r.Skipped, len(report.LeftOut), func(n int) string {
 			return filepath.Join(r.Root, report.LeftOut[n].Path) + ": " + report.LeftOut[n].Why
 		})
 	}
@@ -199,7 +238,7 @@ func trashEmpty(o *options) *cobra.Command {
 				return err
 			}
 			var r commands.TrashReply
-			if err := o.client().Call(cmd.Context(), "trash.empty", commands.TrashRequest{Path: trash.Escape(at)}, &r); err != nil {
+			if err := o.onTrash(cmd.Context(), "trash.empty", commands.TrashRequest{Path: trash.Escape(at)}, &r); err != nil {
 				return err
 			}
 			if o.json {

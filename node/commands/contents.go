@@ -11,6 +11,7 @@ import (
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/node/bucketlinks"
+	"github.com/honeyant/honeyant/trash"
 )
 
 // shownQuotas bounds the answer: a colony may have a quota for each user.
@@ -45,9 +46,7 @@ func (cr *contentsReport) contents(ctx context.Context, _ admin.None) (c Content
 	}
 	if bin.MaxFiles > 0 {
 		c.Trash = &TrashSummary{Files: bin.Used.Files, Bytes: bin.Used.Bytes + bin.Used.Inline}
-		if bin.EvictedAt != 0 {
-			c.Trash.Evicted = time.Unix(bin.EvictedAt, 0)
-		}
+		c.Trash.Evicted, _ = trash.LastEarly(&bin)
 	}
 	if c.Links, err = bucketlinks.Known(ctx, applied{cr.state}); err != nil {
 		return c, err

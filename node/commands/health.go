@@ -12,10 +12,12 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/alerts"
+	"github.com/honeyant/honeyant/internal/limit"
 	"github.com/honeyant/honeyant/maintenance"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/placement"
 	"github.com/honeyant/honeyant/rpc/wire"
+	"github.com/honeyant/honeyant/trash"
 )
 
 // picture is the colony as its leader sees it at one moment: what status prints, and what
@@ -87,10 +89,14 @@ func (h *health) look(ctx context.Context, fresh bool) (*picture, error) {
 	p.doubts, p.spare.Doubt = list, cmp.Or(list...)
 	weakest := p.countRelays(seen, fit, h.tracker.Reports())
 	p.measure(&trees[0])
+	var early alerts.EarlyPurge
+	trashed := limit.Use{Limit: limit.Trash}
 	if bin, err := h.leaderTrash.bin().Status(); err == nil { // else the colony has none
+		early.At, early.Why = trash.LastEarly(&bin)
+		trashed.Used = int(bin.Used.Files + bin.Dirs)
 		p.room.Trash = int64(bin.Used.Bytes)
 	}
-	s := &alerts.Snapshot{Now: time.Now(), Room: p.roomFor(&trees[0]), Backup: h.backups.backupFacts(), Paused: paused}
+	s := &alerts.Snapshot{Now: time.Now(), Room: p.roomFor(&trees[0]), Backup: h.backups.backupFacts(), Paused: paused, Early: early}
 	for _, one := range p.m.Nodes {
 		if one.State != honeyant.NodeRemoved {
 			m := h.machineFacts(p.m, one, silent[one.ID])
@@ -119,6 +125,7 @@ func (h *health) look(ctx context.Context, fresh bool) (*picture, error) {
 	if s.Limits, err = limitsInUse(ctx, applied{h.trees.state}, p.m); err != nil {
 		return nil, err
 	}
+	s.Limits = append(s.Limits, trashed)
 	p.now = s
 	if err := h.farReport.addTo(ctx, p); err != nil {
 		return nil, err

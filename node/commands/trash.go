@@ -117,11 +117,17 @@ func (tc *trashCommands) onTrash(name string) admin.Method {
 	})
 }
 
-func (tc *trashCommands) restoreDeleted(ctx context.Context, w trash.Wanted) (r UndeleteReply, err error) {
-	if r.Root, w.Path, err = tc.paths.within(w.Path); err == nil && w.To != "" {
-		r.Root, w.To, err = tc.paths.within(w.To)
+// inVolume turns this machine's paths into those of the volume, and returns their mount.
+func (tc *trashCommands) inVolume(w trash.Wanted) (root string, _ trash.Wanted, err error) {
+	if root, w.Path, err = tc.paths.within(w.Path); err == nil && w.To != "" {
+		root, w.To, err = tc.paths.within(w.To)
 		w.To = "/" + w.To
 	}
+	return root, w, err
+}
+
+func (tc *trashCommands) restoreDeleted(ctx context.Context, w trash.Wanted) (r UndeleteReply, err error) {
+	r.Root, w, err = tc.inVolume(w)
 	if err = cmp.Or(err, tc.trashLevel(ctx), tc.paths.flushLocal(ctx)); err == nil {
 		r.Restored, err = tc.continueRestore(ctx, w)
 		err = mountedAt(r.Root, err)

@@ -34,6 +34,7 @@ func (uc *userCommands) forUser(who acl.Caller, local admin.Methods) admin.Metho
 	for name, method := range (admin.Methods{
 		"why": admin.Typed(uc.userWhy), "quota.ls": admin.Typed(uc.userQuotas), "trash.undelete": admin.Typed(uc.trash.continueRestore),
 		"trash.ls": local["trash.ls"], "trash.restore": local["trash.restore"], "trash.door.ls": local["trash.door.ls"], "trash.door.restore": local["trash.door.restore"],
+		"trash.ls.start": local["trash.ls.start"], "trash.restore.start": local["trash.restore.start"],
 	}) {
 		all[name] = func(ctx context.Context, params json.RawMessage) (any, error) {
 			if !slices.ContainsFunc(uc.mounts.Status(), func(m admin.MountStatus) bool { return reachesMount(who, m.Path) }) {
