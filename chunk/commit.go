@@ -46,7 +46,7 @@ func (w *Writer) Commit(ctx context.Context) (honeyant.Generation, honeyant.Chun
 	gen, sum := honeyant.Generation(0), w.rec.sum
 	err = detached(ctx, op, w.rec.id, func() error {
 		defer s.wg.Done()
-		defer s.unclaim(w.rec.id)
+		defer s.unclaim(hashID(w.rec.id))
 		var err error
 		gen, err = w.commit()
 		return err
@@ -85,17 +85,20 @@ func (w *Writer) commit() (honeyant.Generation, error) {
 		w.drop()
 		return 0, err
 	}
+	key := hashID(w.rec.id)
+	e := slot{key, uint64(w.rec.gen)}
 	s.mu.Lock()
-	s.index.insert(hashID(w.rec.id), w.rec.gen)
-	w.place.seg.live++
-	s.payload += int64(w.rec.stored)
+	s.index.insert(entry{e, w.rec.at})
+	s.segments.count(w.place.seg.row, e, w.rec.weight(), 1)
+	delete(s.writing, w.rec.at)
+	s.keeper.note(0)
 	s.mu.Unlock()
 	rec := w.rec
 	s.remember(&rec)
 	s.finish(w.place)
 	if stale != nil {
 		// The present one was bad; ours takes its place, and only now may it go.
-		if err := s.erase(stale); err != nil {
+		if err := s.erase(slot{key, uint64(stale.gen)}, w.rec.id); err != nil {
 			s.log.Warn("bad record not erased", "chunk", stale.id.String(), "error", err)
 		}
 	}
@@ -106,7 +109,7 @@ func (w *Writer) commit() (honeyant.Generation, error) {
 func (w *Writer) publish() error {
 	defer w.giveSlab()
 	w.rec.status = live
-	w.store.trim(&w.place, metaSectors+sectorsFor(w.rec.stored), w.written)
+	w.store.trim(&w.place, w.size(w.rec.stored), w.written)
 	if err := w.writeRest(); err != nil {
 		return err
 	}
@@ -118,7 +121,7 @@ func (w *Writer) writeRest() error {
 	if !w.written {
 		w.most = w.rec.stored
 		if w.slab == nil { // an empty chunk
-			return w.writeMeta(make([]byte, metaSize))
+			return w.writeMeta(make([]byte, w.meta()))
 		}
 		return w.flush()
 	}
@@ -129,10 +132,11 @@ func (w *Writer) writeRest() error {
 		}
 		state = w.slab.buf[:0]
 	}
-	state = state[:sectorSize]
+	from, to := w.state()
+	state = state[:to-from]
 	clear(state)
-	w.rec.masked(w.store.options.Key).encodeState(state, w.place.seg.seed)
-	return w.writeAt(state, w.place.offset()+sectorSize)
+	w.encodeState(state)
+	return w.writeAt(state, w.place.off+from)
 }
 
 // present looks whether the chunk is there already: with the same sum and whole, its
@@ -153,7 +157,10 @@ func (s *Store) present(op string, id honeyant.ChunkID, sum honeyant.ChunkSum) (
 		s.log.Error("chunk put again with other content: refused", "chunk", id.String(), "present", rec.sum, "offered", sum)
 		return nil, 0, honeyant.E(op, honeyant.Exist, id.String(), fmt.Errorf("it is here with other content"))
 	}
-	if err := s.verify(context.Background(), op, seg, rec); err != nil {
+	if err := seg.verify(context.Background(), op, rec); err != nil {
+		if s.readError(op, id, 0, rec, err) == errMoved {
+			return s.present(op, id, sum)
+		}
 		s.log.Warn("chunk put again while the present record is bad: replaced", "chunk", id.String(), "error", err)
 		return rec, 0, nil
 	}

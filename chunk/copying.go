@@ -18,11 +18,11 @@ const (
 )
 
 // openCopying finds out what the file system does.
-func (s *Store) openCopying() {
-	fs, ok := s.fs.(interface{ CopiesOnWrite() bool })
-	if s.copying = ok && fs.CopiesOnWrite(); s.copying {
-		s.noReserve.Store(true)
-		s.keepBallast()
+func (l *loader) openCopying() {
+	fs, ok := l.fs.(interface{ CopiesOnWrite() bool })
+	if l.copying = ok && fs.CopiesOnWrite(); l.copying {
+		l.noReserve.Store(true)
+		l.keepBallast()
 	}
 }
 
@@ -57,20 +57,11 @@ func (s *Store) dropBallast() bool {
 	return s.fs.Remove(ballastName) == nil && s.fs.SyncDir() == nil
 }
 
-// markCopied writes the state of the record at a sector, with the header as it is.
-func (s *Store) markCopied(seg *segment, sector uint32, state []byte) error {
-	at := int64(sector) * sectorSize
-	both := make([]byte, sectorSize, metaSize)
-	if n, err := readFull(seg.file, both, at); err != nil || n < sectorSize {
-		both, at = both[:0], at+sectorSize // what cannot be read is not made worse
+// withHeader puts the header as it is before a state that is to be written at off.
+func (seg *segment) withHeader(state []byte, off int64) ([]byte, int64) {
+	header := make([]byte, sectorSize, metaSize)
+	if n, err := readFull(seg.file, header, off-sectorSize); err != nil || n < sectorSize {
+		return state, off // what cannot be read is not made worse
 	}
-	both = append(both, state...)
-	_, err := seg.file.WriteAt(both, at)
-	if errors.Is(err, honeyant.NoSpace) && s.dropBallast() {
-		_, err = seg.file.WriteAt(both, at)
-	}
-	if err != nil {
-		return s.writeError(seg, err)
-	}
-	return s.sync(seg)
+	return append(header, state...), off - sectorSize
 }

@@ -1,5 +1,5 @@
 // Package chunk keeps immutable chunks of bytes in one directory: append-only segment
-// files, an index in memory, and nothing acknowledged before it is on stable storage.
+// files, an index, and nothing acknowledged before it is on stable storage.
 // doc/format/segment.md is the format and the order of writes and syncs.
 //
 // It does not know which chunks somebody needs: it keeps what was put until a Delete
@@ -14,16 +14,21 @@
 //	C4  A place is found again after a crash whatever happened to its neighbours; bytes of
 //	    users are never taken for records [7].
 //	C5  A dead mark is on stable storage before the body is punched; header and state are
-//	    never punched [8].
+//	    never punched, but go with their segment [8].
 //	C6  After a failed write or sync nothing is retried, all that waited fail, and the store
 //	    is failing until it is opened anew [9].
 //	C7  A read gives bytes that passed their frame's CRC, seeded with chunk ID and frame
 //	    number, or an error [36].
-//	C8  Never more than the capacity is allocated, a twentieth of it stays free, and deletes
-//	    need no space.
+//	C8  Never more than the capacity is allocated, puts leave a twentieth of it free for
+//	    compaction, and deletes need no space.
 //	C9  Records with flags or versions from the future make the store read-only [34].
+//	C10 The index lacks no live record. It is a hint: a checkpoint and the records put since
+//	    give it, and so do the segments alone [35].
+//	C11 Compaction keeps generations, bytes and checksums as they are. A record's copy and its
+//	    original never differ in whether they are dead.
 //
 // Locks: Store.mu guards all that is in memory and is never held across I/O; syncGroup.mu is a leaf
 // and never held together with Store.mu. The grow, identity and sidecar tokens each put one kind of
-// I/O in a row; they are taken without any lock held, in the order sidecar, grow, identity.
+// I/O in a row; they are taken without any lock held, in the order sidecar, grow, identity. Before
+// them come the keeper's turn or a claim, then the gate erasing; the gate reading is innermost.
 package chunk

@@ -8,11 +8,11 @@ import (
 )
 
 // checkKey refuses a store whose key is not the one given. Its chunks would all seem damaged.
-func (s *Store) checkKey() error {
-	if s.ident.diskKey == (diskkey.ID{}) {
+func (l *loader) checkKey() error {
+	if l.ident.diskKey == (diskkey.ID{}) {
 		return nil
 	}
-	if err := s.options.Key.Check(s.ident.diskKey); err != nil {
+	if err := l.options.Key.Check(l.ident.diskKey); err != nil {
 		return honeyant.E("chunk.Open", honeyant.Permission, "", err)
 	}
 	return nil

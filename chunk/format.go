@@ -1,6 +1,7 @@
 package chunk
 
 import (
+	"crypto/rand"
 	"encoding/binary"
 	"fmt"
 	"hash/crc32"
@@ -31,11 +32,17 @@ const (
 
 	flagCompressed = 1 // of a state
 	flagEncrypted  = 2 // of a state, and of STORE
+	flagUpgraded   = 4 // of STORE
+	flagPacked     = 4 // of a segment
 )
 
 // MaxLength is the most bytes one chunk may hold in a store: room above honeyant.ChunkSize for
 // what is put around the data.
 const MaxLength = 16 << 20
+
+// address is where a record lies: a segment and a unit in it. The generation of a record is the
+// address at which it was put.
+type address = honeyant.Generation
 
 func generation(segment uint64, sector uint32) honeyant.Generation {
 	return honeyant.Generation(segment<<sectorBits | uint64(sector))
@@ -94,12 +101,22 @@ type segmentHeader struct {
 	key    [16]byte
 	number uint64
 	salt   uint64
+	packed bool
 	future bool
+}
+
+func newSegmentHeader(key [16]byte, number uint64, packed bool) segmentHeader {
+	var salt [8]byte
+	_, _ = rand.Read(salt[:]) // never fails
+	return segmentHeader{key: key, number: number, salt: binary.BigEndian.Uint64(salt[:]), packed: packed}
 }
 
 func (h *segmentHeader) encode() []byte {
 	b := make([]byte, sectorSize)
 	putPrefix(b, magicSegment)
+	if h.packed {
+		binary.BigEndian.PutUint16(b[10:], flagPacked)
+	}
 	copy(b[16:], h.key[:])
 	binary.BigEndian.PutUint64(b[32:], h.number)
 	binary.BigEndian.PutUint64(b[40:], h.salt)
@@ -115,7 +132,8 @@ func decodeSegmentHeader(b []byte) (segmentHeader, bool) {
 	copy(h.key[:], b[16:])
 	h.number = binary.BigEndian.Uint64(b[32:])
 	h.salt = binary.BigEndian.Uint64(b[40:])
-	h.future = fromFuture(b, 0)
+	h.packed = binary.BigEndian.Uint16(b[10:])&flagPacked != 0
+	h.future = fromFuture(b, flagPacked)
 	return h, true
 }
 
@@ -133,6 +151,8 @@ const (
 type record struct {
 	id      honeyant.ChunkID // zero: neither header nor state is readable
 	gen     honeyant.Generation
+	at      address
+	head    uint32 // bytes before the body of a packed record, else 0
 	sectors uint32 // reserved, header and state included
 	most    uint32 // bytes the body may hold
 	sum     honeyant.ChunkSum
@@ -154,7 +174,20 @@ func (r *record) storedAt(frame uint32) uint32 {
 }
 
 // bodyOffset returns where in the segment the bytes begin.
-func (r *record) bodyOffset() int64 { return int64(sectorOf(r.gen)+metaSectors) * sectorSize }
+func (r *record) bodyOffset() int64 {
+	if r.head > 0 {
+		return int64(sectorOf(r.at))*packUnit + int64(r.head)
+	}
+	return int64(sectorOf(r.at)+metaSectors) * sectorSize
+}
+
+// room returns the bytes from there on that are known to be the record's.
+func (r *record) room() int64 {
+	if r.head > 0 {
+		return int64(r.stored)
+	}
+	return int64(max(r.sectors, metaSectors)-metaSectors) * sectorSize
+}
 
 // encodeHeader fills the header sector b, which is zero.
 func (r *record) encodeHeader(b []byte, seed uint32) {
@@ -187,11 +220,17 @@ func (r *record) encodeState(b []byte, seed uint32) {
 	binary.BigEndian.PutUint32(b[48:], r.sum.Length)
 	binary.BigEndian.PutUint32(b[52:], r.sum.CRC)
 	binary.BigEndian.PutUint32(b[56:], uint32(len(r.crcs)))
-	for i, c := range r.crcs {
-		binary.BigEndian.PutUint32(b[64+4*i:], c)
-	}
 	binary.BigEndian.PutUint16(b[10:], r.flags)
-	rest := b[64+4*len(r.crcs):]
+	r.encodeFrames(b[64:])
+	sealCRC(b[:sectorSize], seed)
+}
+
+// encodeFrames writes the frame CRCs, and what the flags add.
+func (r *record) encodeFrames(b []byte) {
+	for i, c := range r.crcs {
+		binary.BigEndian.PutUint32(b[4*i:], c)
+	}
+	rest := b[4*len(r.crcs):]
 	if r.flags&flagEncrypted != 0 {
 		rest = rest[copy(rest, r.iv[:]):]
 	}
@@ -200,7 +239,6 @@ func (r *record) encodeState(b []byte, seed uint32) {
 			binary.BigEndian.PutUint32(rest[4*i:], end)
 		}
 	}
-	sealCRC(b[:sectorSize], seed)
 }
 
 // headerOf decodes the header sector of the record at gen.
@@ -248,22 +286,23 @@ func stateOf(b []byte, gen honeyant.Generation, seed uint32) (record, bool) {
 	r.sum.CRC = binary.BigEndian.Uint32(b[52:])
 	frames := binary.BigEndian.Uint32(b[56:])
 	if r.status == dead {
+		r.stored = min(r.sum.Length, uint32(min(r.room(), MaxLength)))
 		return r, frames == 0
 	}
 	if frames > maxFrames || int(frames) != Frames(r.sum.Length) {
 		return r, false
 	}
-	r.crcs = make([]uint32, frames)
-	for i := range r.crcs {
-		r.crcs[i] = binary.BigEndian.Uint32(b[64+4*i:])
-	}
 	r.flags = binary.BigEndian.Uint16(b[10:])
-	ok := r.decodeLayout(b[64+4*frames:])
+	ok := r.decodeFrames(b[64:])
 	return r, ok && sectorsFor(r.stored)+metaSectors <= r.sectors && SumOfCRCs(r.sum.Length, r.crcs) == r.sum
 }
 
-// decodeLayout reads what the flags add after the frame CRCs, and reports whether it is valid.
-func (r *record) decodeLayout(b []byte) bool {
+// decodeFrames reads what encodeFrames wrote, and reports whether it is valid.
+func (r *record) decodeFrames(b []byte) bool {
+	r.crcs = make([]uint32, Frames(r.sum.Length))
+	for i := range r.crcs {
+		r.crcs[i], b = binary.BigEndian.Uint32(b), b[4:]
+	}
 	if r.flags&flagEncrypted != 0 {
 		b = b[copy(r.iv[:], b):]
 	}
@@ -290,13 +329,14 @@ func joinRecord(header, state []byte, gen honeyant.Generation, seed uint32) (*re
 	if sOK && hOK && (h.id != s.id || h.sectors != s.sectors) {
 		sOK = false
 	}
+	h.at, s.at = gen, gen
 	switch {
 	case sOK:
 		s.most = h.most
 		s.future = s.future || hOK && h.future
 		return &s, true
 	case !hOK:
-		return &record{gen: gen, status: suspect}, false
+		return &record{gen: gen, at: gen, status: suspect}, false
 	case state != nil && isZero(state):
 		h.status = unfinished
 	default:

@@ -106,7 +106,7 @@ func FuzzScan(f *testing.F) {
 	r.encodeState(seg[18*sectorSize:], seed)
 	f.Add(seg[:20*sectorSize])
 	f.Fuzz(func(t *testing.T, b []byte) {
-		found := scanRecords(bytes.NewReader(b), int64(len(b)), number, seed)
+		found := scanRecords(bytes.NewReader(b), sectorSize, int64(len(b)), number, seed)
 		next := uint32(1)
 		for _, r := range found.records {
 			if sectorOf(r.gen) < next || segmentOf(r.gen) != number {
@@ -114,7 +114,7 @@ func FuzzScan(f *testing.F) {
 			}
 			next = sectorOf(r.gen) + r.sectors
 		}
-		if found.end != next {
+		if found.end != int64(next)*sectorSize {
 			t.Fatal(found.end, next)
 		}
 	})

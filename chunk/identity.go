@@ -25,6 +25,7 @@ type identity struct {
 	incarnation uint32
 	floor       uint64     // segment numbers from it on were never used
 	diskKey     diskkey.ID // of its encrypted chunks; zero if it never had any
+	upgraded    bool       // it has the formats of level 4
 	future      bool
 }
 
@@ -37,6 +38,9 @@ func (id *identity) encode() []byte {
 	if id.diskKey != (diskkey.ID{}) {
 		binary.BigEndian.PutUint16(b[10:], flagEncrypted)
 		copy(b[48:], id.diskKey[:])
+	}
+	if id.upgraded {
+		b[11] |= flagUpgraded
 	}
 	sealCRC(b, 0)
 	return b
@@ -51,7 +55,8 @@ func decodeIdentity(b []byte) (identity, bool) {
 	id.incarnation = binary.BigEndian.Uint32(b[32:])
 	id.floor = binary.BigEndian.Uint64(b[40:])
 	copy(id.diskKey[:], b[48:])
-	id.future = fromFuture(b, flagEncrypted)
+	id.upgraded = b[11]&flagUpgraded != 0
+	id.future = fromFuture(b, flagEncrypted|flagUpgraded)
 	return id, id.floor <= maxSegment
 }
 
@@ -91,10 +96,21 @@ func writeIdentity(fs disk.FS, id *identity) error {
 // replaceFile writes data under the name temp, then renames it to name; on stable storage
 // when it returns nil.
 func replaceFile(fs disk.FS, temp, name string, data []byte) error {
-	if err := fs.Remove(temp); err != nil && !errors.Is(err, honeyant.NotExist) {
+	if err := writeFile(fs, temp, data); err != nil {
 		return err
 	}
-	f, err := fs.Create(temp)
+	if err := fs.Rename(temp, name); err != nil {
+		return err
+	}
+	return fs.SyncDir()
+}
+
+// writeFile makes a file anew, and syncs its content.
+func writeFile(fs disk.FS, name string, data []byte) error {
+	if err := ignoreMissing(fs.Remove(name)); err != nil {
+		return err
+	}
+	f, err := fs.Create(name)
 	if err != nil {
 		return err
 	}
@@ -103,12 +119,9 @@ func replaceFile(fs disk.FS, temp, name string, data []byte) error {
 		err = f.Sync()
 	}
 	if err = errors.Join(err, f.Close()); err != nil {
-		return errors.Join(err, ignoreMissing(fs.Remove(temp)))
+		return errors.Join(err, ignoreMissing(fs.Remove(name)))
 	}
-	if err := fs.Rename(temp, name); err != nil {
-		return err
-	}
-	return fs.SyncDir()
+	return nil
 }
 
 func ignoreMissing(err error) error {
@@ -159,9 +172,7 @@ func (s *Store) changeIdentity(op string, change func(*identity) (bool, error)) 
 	}
 	if err := writeIdentity(s.fs, &id); err != nil {
 		if diskDied(err) {
-			err = failed(identityName, err)
-			s.giveUp(err)
-			return err
+			return s.failFile(identityName, err)
 		}
 		return honeyant.E(op, honeyant.Other, identityName, err)
 	}

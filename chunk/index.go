@@ -16,7 +16,6 @@ type slot struct{ key, gen uint64 } // gen 0: free
 type table struct {
 	slots []slot
 	used  int
-	xor   uint64
 }
 
 // home returns where key belongs in a table of n slots: the low 32 bits scaled, as the high
@@ -31,7 +30,6 @@ func (x *index) insert(key uint64, gen honeyant.Generation) {
 	}
 	t.place(slot{key, uint64(gen)})
 	t.used++
-	t.xor ^= inventoryHash(key, uint64(gen))
 	x.count++
 }
 
@@ -75,9 +73,6 @@ func (x *index) generations(key uint64, buf []honeyant.Generation) []honeyant.Ge
 	return buf
 }
 
-// has reports whether the pair is there.
-func (x *index) has(key uint64, gen honeyant.Generation) bool { return x.find(key, gen) >= 0 }
-
 func (x *index) find(key uint64, gen honeyant.Generation) int {
 	t := &x.tables[key>>52]
 	if len(t.slots) == 0 {
@@ -114,7 +109,6 @@ func (x *index) remove(key uint64, gen honeyant.Generation) bool {
 	}
 	t.slots[hole] = slot{}
 	t.used--
-	t.xor ^= inventoryHash(key, uint64(gen))
 	x.count--
 	if len(t.slots) > 8 && t.used*4 < len(t.slots) {
 		x.shrink(t)

@@ -18,7 +18,7 @@ func TestIndexAgainstMap(t *testing.T) {
 			key := uint64(rng.IntN(3))<<52 | uint64(rng.IntN(8))<<29 | uint64(rng.IntN(40))
 			gen := honeyant.Generation(rng.IntN(4) + 1)
 			s := slot{key, uint64(gen)}
-			if has := x.has(key, gen); has != model[s] {
+			if has := x.find(key, gen) >= 0; has != model[s] {
 				t.Fatalf("seed %d: has %v, want %v", seed, has, model[s])
 			}
 			switch grow := rng.IntN(5) > 1; {
@@ -47,7 +47,7 @@ func TestIndexAgainstMap(t *testing.T) {
 			x.remove(s.key, honeyant.Generation(s.gen))
 		}
 		for n := range x.tables {
-			if x.tables[n].xor != 0 || x.tables[n].used != 0 {
+			if len(x.tables[n].entries(nil)) != 0 || x.tables[n].used != 0 {
 				t.Fatalf("seed %d: table %d is not empty", seed, n)
 			}
 		}

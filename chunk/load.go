@@ -3,6 +3,7 @@ package chunk
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -11,160 +12,203 @@ import (
 	"github.com/honeyant/honeyant/disk"
 )
 
-// load brings the store up from its directory; only Open calls it.
-func (s *Store) load() error {
-	names, err := s.fs.List()
+// loader brings a store up from its directory. Nobody else uses the store meanwhile.
+type loader struct {
+	*Store
+	files   map[string][]uint64 // the numbers in the directory, in order, by suffix
+	doubles map[uint64]bool     // keys with several records
+}
+
+func (l *loader) has(suffix string, number uint64) bool {
+	_, ok := slices.BinarySearch(l.files[suffix], number)
+	return ok
+}
+
+func (l *loader) list() error {
+	names, err := l.fs.List()
 	if err != nil {
 		return err
 	}
-	var numbers []uint64
-	sidecars := map[uint64]bool{}
+	l.files, l.doubles = map[string][]uint64{}, map[uint64]bool{}
 	for _, name := range names {
-		if number, ok := parseName(name, ".seg"); ok {
-			numbers = append(numbers, number)
-		} else if number, ok := parseName(name, ".idx"); ok {
-			sidecars[number] = true
-		} else if _, ok := parseName(strings.TrimSuffix(name, ".tmp"), ".idx"); ok || name == identityTemp {
-			if err := s.fs.Remove(name); err != nil {
+		if _, ok := parseName(name, ".idx.tmp"); ok || name == identityTemp || name == checkpointTemp {
+			if err := l.fs.Remove(name); err != nil {
 				return err
 			}
-		}
-	}
-	if s.ident, err = readIdentity(s.fs, len(numbers)); err != nil {
-		return err
-	}
-	s.key = s.ident.key
-	if err := s.checkKey(); err != nil {
-		return err
-	}
-	if s.ident.future {
-		s.setReadOnly(identityName)
-	}
-	slices.Sort(numbers)
-	s.next = s.ident.floor
-	doubles := map[honeyant.ChunkID]bool{}
-	for _, number := range numbers {
-		s.next = max(s.next, number+1)
-		if err := s.loadSegment(number, sidecars[number], doubles); err != nil {
-			return err
-		}
-	}
-	for id := range doubles {
-		if err := s.settleDouble(id); err != nil {
-			return err
+		} else if i := strings.IndexByte(name, '.'); i >= 0 {
+			if number, ok := parseName(name, name[i:]); ok {
+				l.files[name[i:]] = append(l.files[name[i:]], number)
+			}
 		}
 	}
 	return nil
 }
 
-func (s *Store) setReadOnly(name string) {
-	if s.readOnly == nil {
-		s.readOnly = fmt.Errorf("%s was written by a later version", name)
-		s.log.Error("store is read-only", "error", s.readOnly)
+func (l *loader) load() (err error) {
+	if err := l.list(); err != nil {
+		return err
+	}
+	if l.ident, err = readIdentity(l.fs, len(l.files[".seg"])); err != nil {
+		return err
+	}
+	l.key = l.ident.key
+	if err := l.checkKey(); err != nil {
+		return err
+	}
+	l.next = l.ident.floor
+	if l.ident.future {
+		l.setReadOnly(identityName)
+	} else if l.upgraded.Store(l.ident.upgraded); l.ident.upgraded {
+		if err := l.resume(); err != nil {
+			return err
+		}
+	}
+	for _, number := range l.files[".seg"] {
+		l.next = max(l.next, number+1)
+		if l.segments.row(number) != nil {
+			continue
+		}
+		if err := l.loadSegment(number); err != nil {
+			return err
+		}
+		if err := l.relieve(); err != nil {
+			return err
+		}
+	}
+	if err := l.settleDoubles(); err != nil || l.sound() != nil {
+		return err
+	}
+	return l.unlink(l.segments.where(func(r *row) bool { return r.live == 0 && !r.broken })...)
+}
+
+// relieve keeps the memory bounded while an upgraded store is scanned.
+func (l *loader) relieve() error {
+	if !l.upgraded.Load() || l.index.unsaved() < maxUnsaved || l.keeper.blocked || l.sound() != nil {
+		return nil
+	}
+	if err := l.settleDoubles(); err != nil {
+		return err
+	}
+	_, err := l.keeper.checkpoint()
+	if err == nil {
+		err = l.keeper.merge()
+	}
+	l.keeper.report(err)
+	return nil
+}
+
+func (l *loader) setReadOnly(name string) {
+	if l.readOnly == nil {
+		l.readOnly = fmt.Errorf("%s was written by a later version", name)
+		l.log.Error("store is read-only", "error", l.readOnly)
 	}
 }
 
-// loadSegment brings up one segment, by its sidecar or by a scan.
-func (s *Store) loadSegment(number uint64, hasSidecar bool, doubles map[honeyant.ChunkID]bool) error {
+// loadSegment brings up a segment that no checkpoint knows, by its sidecar or by a scan.
+func (l *loader) loadSegment(number uint64) error {
 	name := segmentName(number)
-	f, err := s.fs.Open(name)
+	f, err := l.fs.Open(name)
 	if err != nil {
 		return err
 	}
 	size, err := f.Size()
 	if err != nil {
-		return err
+		return errors.Join(err, f.Close())
 	}
 	first := make([]byte, sectorSize)
 	n, err := readFull(f, first, 0)
 	if err != nil {
-		s.log.Error("segment header cannot be read", "segment", name, "error", err)
+		l.log.Error("segment header cannot be read", "segment", name, "error", err)
 	}
 	header, ok := decodeSegmentHeader(first[:n])
-	var hint sidecar
-	if hasSidecar {
-		var good bool
-		hint, good = s.readSidecar(number)
-		if good && !ok {
-			s.log.Error("segment header is bad, its sidecar has the salt", "segment", name)
-			header, ok = segmentHeader{key: s.key, number: number, salt: hint.salt}, true
-		}
-		hasSidecar = good && hint.salt == header.salt
+	hint, good := l.readSidecar(number)
+	if good && !ok {
+		l.log.Error("segment header is bad, its sidecar has the salt", "segment", name)
+		header, ok = segmentHeader{key: l.key, number: number, salt: hint.salt}, true
 	}
 	switch {
 	case !ok && err == nil && size <= sectorSize:
 		// Made, not yet synced: nothing in it was ever acknowledged.
-		s.log.Info("segment never used: removed", "segment", name)
+		l.log.Info("segment never used: removed", "segment", name)
 		if err := f.Close(); err != nil {
 			return err
 		}
-		return s.fs.Remove(name)
-	case !ok || header.key != s.key || header.number != number:
-		s.log.Error("file is no segment of this store: left alone", "segment", name, "bytes", size)
-		s.used += size
+		return l.fs.Remove(name)
+	case !ok || header.key != l.key || header.number != number:
+		l.log.Error("file is no segment of this store: left alone", "segment", name, "bytes", size)
+		l.foreign += size
 		return f.Close()
 	}
-	seg := s.newSegment(number, header.salt, f)
-	seg.sealed = true
-	s.segments[number] = seg
+	seg := l.newSegment(&row{number: number, salt: header.salt, end: sectorSize, packed: header.packed, sealed: true}, f)
+	l.segments.add(seg.row)
+	l.segments.keep(seg).release()
+	l.keeper.dirty = true
 	if header.future {
-		s.setReadOnly(name)
+		l.setReadOnly(name)
 	}
-	if hasSidecar {
-		s.adoptSidecar(seg, &hint, doubles)
-		if seg.live == 0 && s.readOnly == nil {
-			return s.unlink(seg)
-		}
-		return nil
+	if good && hint.salt == header.salt {
+		return l.adoptSidecar(seg, &hint)
 	}
-	return s.recover(seg, header.future, doubles)
+	defer l.segments.hold(number).release()
+	return l.recover(seg, nil)
 }
 
-// recover brings up a segment without a sidecar.
-func (s *Store) recover(seg *segment, future bool, doubles map[honeyant.ChunkID]bool) error {
+// recover scans a segment from its known end on, and looks at the places before it that were being
+// written. A segment that could not be read whole is scanned whole.
+func (l *loader) recover(seg *segment, writing []address) error {
 	// What a killed process left in the page cache is not durable, and what a failed sync left
 	// there never will be: only what comes from the disk now counts.
-	if err := s.sync(seg); err == nil {
+	again := seg.broken
+	seg.broken, seg.sealed, l.keeper.dirty = false, true, true
+	if err := l.sync(seg); err == nil {
 		if err := seg.file.DropCache(0, 0); err != nil {
-			s.log.Warn("page cache not dropped", "error", err)
+			l.log.Warn("page cache not dropped", "error", err)
 		}
 	}
-	found, err := s.scan(seg)
+	from := seg.end
+	if again {
+		from, writing = sectorSize, nil
+	}
+	found, err := seg.scan(from)
 	if err != nil {
 		return err
 	}
-	future = future || found.future
-	if future {
-		s.setReadOnly(segmentName(seg.number))
+	for _, at := range writing {
+		if segmentOf(at) == seg.number {
+			found.add(seg, at)
+		}
 	}
-	s.adopt(seg, found, future, doubles)
-	if found.holes {
-		// What the disk does not show now may be there tomorrow: keep the file as it is [8].
-		s.log.Error("segment cannot be read whole: it is neither cut nor removed", "segment", segmentName(seg.number))
-		s.mu.Lock()
-		seg.broken = true
-		s.mu.Unlock()
+	if found.future {
+		l.setReadOnly(segmentName(seg.number))
 	}
-	if future || seg.broken || s.readOnly != nil {
-		return nil
-	}
-	if seg.live == 0 {
-		return s.unlink(seg)
-	}
-	if err := seg.file.Truncate(int64(seg.end) * sectorSize); err != nil {
+	if err := l.adopt(seg, found, again); err != nil {
 		return err
 	}
-	if err := s.writeSidecar(seg, found, seg.erased); err != nil {
-		s.log.Warn("sidecar not written", "segment", segmentName(seg.number), "error", err) // a hint; the disk may be full
+	if found.holes {
+		// What the disk does not show now may be there tomorrow: keep the file as it is [8].
+		l.log.Error("segment cannot be read whole: it is neither cut nor removed", "segment", segmentName(seg.number))
+		seg.broken = true
+	}
+	if seg.broken || l.sound() != nil || seg.live == 0 {
+		return nil
+	}
+	if err := seg.file.Truncate(seg.end); err != nil || l.upgraded.Load() {
+		return err
+	}
+	if err := l.writeSidecar(seg, found, seg.erased); err != nil {
+		l.log.Warn("sidecar not written", "segment", segmentName(seg.number), "error", err) // a hint; the disk may be full
 	}
 	return nil
 }
 
-// readSidecar gives the sidecar of a segment if it is good.
-func (s *Store) readSidecar(number uint64) (sidecar, bool) {
-	b, err := readFile(s.fs, sidecarName(number), sidecarHeader+sidecarEntry*(maxSector/metaSectors))
+// readSidecar gives the sidecar of a segment if it has a good one.
+func (l *loader) readSidecar(number uint64) (sidecar, bool) {
+	if !l.has(".idx", number) {
+		return sidecar{}, false
+	}
+	b, err := readFile(l.fs, sidecarName(number), sidecarHeader+sidecarEntry*(maxSector/metaSectors))
 	if err != nil {
-		s.log.Warn("sidecar not read: the segment is scanned", "segment", segmentName(number), "error", err)
+		l.log.Warn("sidecar not read: the segment is scanned", "segment", segmentName(number), "error", err)
 		return sidecar{}, false
 	}
 	x, ok := decodeSidecar(b)
@@ -195,88 +239,126 @@ func readFile(fs disk.FS, name string, most int64) ([]byte, error) {
 }
 
 // adoptSidecar enters what a sidecar lists.
-func (s *Store) adoptSidecar(seg *segment, x *sidecar, doubles map[honeyant.ChunkID]bool) {
-	seg.end, seg.allocated, seg.punched, seg.sidecar = x.end, x.end, x.punched, true
-	s.used += seg.footprint()
+func (l *loader) adoptSidecar(seg *segment, x *sidecar) error {
+	l.segments.change(seg.row, func() { seg.end, seg.punched, seg.sidecar = int64(x.end)*sectorSize, x.punched, true })
 	for _, e := range x.entries {
-		s.payload += int64(e.sum.Length)
-		s.enroll(seg, e.id, generation(seg.number, e.sector), doubles)
+		gen := generation(seg.number, e.sector)
+		if err := l.enroll(seg, &record{id: e.id, gen: gen, at: gen, sum: e.sum, stored: e.sum.Length}, false); err != nil {
+			return err
+		}
 	}
+	// It does not tell what compression has saved.
+	l.segments.change(seg.row, func() { seg.payload = max(0, min(seg.payload, seg.footprint()-int64(seg.live)*metaSize)) })
+	return nil
 }
 
-// adopt enters what a scan found, and frees what no live record needs.
-func (s *Store) adopt(seg *segment, found *scanned, future bool, doubles map[honeyant.ChunkID]bool) {
-	seg.end, seg.allocated = found.end, found.end
-	s.used += seg.footprint()
-	free := func(sector, n uint32) {
-		if !future {
-			s.punch(seg, sector, n)
+// adopt enters what a scan found, and frees what no live record needs, except in the part that is
+// accounted for. again: the catalog may have some of the records.
+func (l *loader) adopt(seg *segment, found *scanned, again bool) error {
+	known := seg.end
+	l.segments.change(seg.row, func() { seg.end = max(known, found.end) })
+	free := func(off, n int64) {
+		if l.readOnly == nil && off >= known {
+			l.punch(seg, off, n)
 		}
 	}
 	for _, g := range found.gaps {
-		free(g.sector, g.n)
+		free(int64(g.sector)*sectorSize, int64(g.n)*sectorSize)
 	}
 	for _, r := range found.records {
-		body := uint32(0) // sectors of it that are needed
+		needed := int64(0) // bytes of its body
 		switch r.status {
 		case live:
-			body = sectorsFor(r.stored)
-			s.payload += int64(r.stored)
-			s.enroll(seg, r.id, r.gen, doubles)
+			needed = int64(r.stored)
 		case suspect:
-			s.log.Error("record whose state cannot be read", "chunk", r.id.String(), "segment", segmentName(seg.number))
-			body = r.sectors - metaSectors
-			s.enroll(seg, r.id, r.gen, doubles)
+			l.log.Error("record whose state cannot be read", "chunk", r.id.String(), "segment", segmentName(seg.number))
+			needed = r.room()
 		}
-		free(sectorOf(r.gen)+metaSectors+body, r.sectors-metaSectors-body)
+		if r.status == live || r.status == suspect {
+			if err := l.enroll(seg, r, again || r.at != r.gen); err != nil {
+				return err
+			}
+		}
+		free(r.bodyOffset()+needed, r.room()-needed)
 	}
+	return nil
 }
 
-// enroll puts one record into the index and notes a chunk that is there twice.
-func (s *Store) enroll(seg *segment, id honeyant.ChunkID, gen honeyant.Generation, doubles map[honeyant.ChunkID]bool) {
-	key := hashID(id)
+// enroll puts one record into the catalog and notes a chunk that is there twice. With check, the
+// catalog may have that generation.
+func (l *loader) enroll(seg *segment, rec *record, check bool) error {
+	e := entry{slot{hashID(rec.id), uint64(rec.gen)}, rec.at}
+	if check {
+		at, err := l.index.where(e.slot)
+		if at != 0 && at != e.at && l.sound() == nil {
+			// Compaction was cut short and its checkpoint lost. Both records are the same.
+			return l.markDead(seg, rec)
+		}
+		if err != nil || at != 0 {
+			return err
+		}
+	}
 	var room [4]honeyant.Generation
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if len(s.index.generations(key, room[:0])) > 0 {
-		doubles[id] = true
+	if len(l.index.added.generations(e.key, room[:0])) > 0 {
+		l.doubles[e.key] = true
 	}
-	s.index.insert(key, gen)
-	seg.live++
+	l.index.insert(e)
+	l.segments.count(seg.row, e.slot, rec.weight(), 1)
+	return nil
 }
 
-// settleDouble leaves one record of a chunk that has two: the newest that is whole.
-func (s *Store) settleDouble(id honeyant.ChunkID) error {
-	key := hashID(id)
-	var mine []*record
-	for _, gen := range s.index.generations(key, nil) {
-		seg, rec, err := s.record(gen)
+func (l *loader) settleDoubles() error {
+	for key := range l.doubles {
+		entries, err := l.index.withKey(key, nil)
 		if err != nil {
 			return err
 		}
-		seg.release()
-		if rec.id == id && (rec.status == live || rec.status == suspect) {
-			mine = append(mine, rec)
+		byID := map[honeyant.ChunkID][]double{}
+		for _, e := range entries {
+			seg, rec, err := l.record(e)
+			if errors.Is(err, honeyant.Corrupt) {
+				continue // its segment is missing
+			}
+			if err != nil {
+				return err
+			}
+			if rec.status == live || rec.status == suspect { // else a sidecar was too old
+				whole := rec.status == live && seg.verify(context.Background(), "chunk.Open", rec) == nil
+				byID[rec.id] = append(byID[rec.id], double{rec, whole})
+			}
+			seg.release()
+		}
+		for id, all := range byID {
+			if !id.IsZero() {
+				if err := l.settleDouble(key, all); err != nil {
+					return err
+				}
+			}
 		}
 	}
-	if len(mine) < 2 {
-		return nil // another ID with the same hash, or a sidecar that was too old
-	}
-	slices.SortFunc(mine, func(a, b *record) int { return cmp.Compare(b.gen, a.gen) })
-	best := slices.IndexFunc(mine, func(r *record) bool {
-		seg := s.segments[segmentOf(r.gen)]
-		return r.status == live && s.verify(context.Background(), "chunk.Open", seg, r) == nil
-	})
-	for i, r := range mine {
-		switch {
+	clear(l.doubles)
+	return nil
+}
+
+type double struct {
+	*record
+	whole bool
+}
+
+// settleDouble leaves one record of a chunk that has several: the newest that is whole.
+func (l *loader) settleDouble(key uint64, all []double) error {
+	slices.SortFunc(all, func(a, b double) int { return cmp.Compare(b.gen, a.gen) })
+	best := slices.IndexFunc(all, func(d double) bool { return d.whole })
+	for i, d := range all {
+		switch e := (slot{key, uint64(d.gen)}); {
 		case i == max(best, 0):
-		case best < 0 || s.readOnly != nil || s.failing != nil:
-			s.mu.Lock()
-			s.index.remove(key, r.gen) // hidden, not deleted: none of them is proven
-			s.mu.Unlock()
+		case best < 0 && l.upgraded.Load(): // none is proven: the leader decides on each
+		case best < 0 || l.sound() != nil:
+			l.index.remove(e) // hidden, not deleted: it still keeps its segment
+			l.segments.row(segmentOf(d.at)).broken = true
 		default:
-			s.log.Warn("chunk was there twice: the other record is erased", "chunk", id.String())
-			if err := s.erase(r); err != nil {
+			l.log.Warn("chunk was there twice: the other record is erased", "chunk", d.id.String())
+			if err := l.erase(e, d.id); err != nil {
 				return err
 			}
 		}

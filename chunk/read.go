@@ -1,10 +1,12 @@
 package chunk
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"sync"
 
 	"github.com/honeyant/honeyant"
@@ -20,17 +22,13 @@ type Info struct {
 	Suspect bool
 }
 
-// claim makes the caller the only one to put or delete the chunk, until unclaim.
+// claim makes the caller the only one to put or delete chunks of the ID's hash, until unclaim.
 func (s *Store) claim(ctx context.Context, op string, id honeyant.ChunkID) error {
 	for {
-		s.mu.Lock()
-		other := s.busy[id]
+		other := s.tryClaim(hashID(id))
 		if other == nil {
-			s.busy[id] = make(chan struct{})
-			s.mu.Unlock()
 			return nil
 		}
-		s.mu.Unlock()
 		select {
 		case <-other:
 		case <-ctx.Done():
@@ -39,32 +37,39 @@ func (s *Store) claim(ctx context.Context, op string, id honeyant.ChunkID) error
 	}
 }
 
-func (s *Store) unclaim(id honeyant.ChunkID) {
+// tryClaim returns nil if it has claimed the key, else what is closed when the present claim ends.
+func (s *Store) tryClaim(key uint64) chan struct{} {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	close(s.busy[id])
-	delete(s.busy, id)
+	other := s.busy[key]
+	if other == nil {
+		s.busy[key] = make(chan struct{})
+	}
+	return other
+}
+
+func (s *Store) unclaim(key uint64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	close(s.busy[key])
+	delete(s.busy, key)
 }
 
 // find gives the record of a chunk and keeps its segment open; the caller releases it.
 // Generation 0 means any. The record may be suspect.
 func (s *Store) find(op string, id honeyant.ChunkID, gen honeyant.Generation) (*segment, *record, error) {
-	key := hashID(id)
-	var room [4]honeyant.Generation
-	s.mu.RLock()
-	if s.closed {
-		s.mu.RUnlock()
-		return nil, nil, errClosed(op)
+	var room [4]entry
+	found, err := s.index.withKey(hashID(id), room[:0])
+	if err != nil {
+		return nil, nil, honeyant.E(op, honeyant.Other, id.String(), err)
 	}
-	found := s.index.generations(key, room[:0])
-	s.mu.RUnlock()
 	kind := honeyant.NotExist
-	for _, g := range found {
-		if gen != 0 && g != gen {
+	for _, e := range found {
+		if gen != 0 && e.gen != uint64(gen) {
 			kind = honeyant.Stale
 			continue
 		}
-		seg, rec, err := s.record(g)
+		seg, rec, err := s.record(e)
 		if errors.Is(err, honeyant.NotExist) {
 			continue // deleted meanwhile
 		}
@@ -74,67 +79,72 @@ func (s *Store) find(op string, id honeyant.ChunkID, gen honeyant.Generation) (*
 		if rec.status == suspect && (rec.id.IsZero() || rec.id == id) || rec.status == live && rec.id == id {
 			return seg, rec, nil
 		}
-		if rec.status != live && rec.status != suspect {
-			s.forget(key, g, seg, rec)
-		}
 		seg.release()
+		if rec.status != live && rec.status != suspect {
+			s.forget(e.slot)
+		}
 	}
 	return nil, nil, honeyant.E(op, kind, id.String(), nil)
 }
 
-// forget takes an entry out of the index that a sidecar listed and the record denies.
-func (s *Store) forget(key uint64, gen honeyant.Generation, seg *segment, rec *record) {
-	s.mu.Lock()
-	gone := s.failing == nil && s.index.remove(key, gen) // failing: the denial may not be durable
-	if gone {
-		seg.live--
-	}
-	s.mu.Unlock()
-	if gone {
-		s.log.Warn("sidecar listed a chunk that is not there", "chunk", rec.id.String(), "segment", segmentName(seg.number))
-		s.settle(seg)
+// record gives header and state of an entry's record, from memory if it can, and keeps its segment
+// open. It follows a record that compaction has moved meanwhile. Kind NotExist: it was deleted.
+func (s *Store) record(e entry) (*segment, *record, error) {
+	for {
+		seg, err := s.segments.acquire(segmentOf(e.at))
+		var rec *record
+		if err == nil {
+			if rec = s.cache[cacheSlot(e.at)].Load(); rec != nil && rec.at == e.at {
+				return seg, rec, nil
+			}
+			if rec = seg.read(e.at, honeyant.Generation(e.gen)); rec.status == live {
+				s.remember(rec)
+				return seg, rec, nil
+			}
+		}
+		now, lookupErr := s.index.where(e.slot)
+		if now == e.at {
+			return seg, rec, err
+		}
+		seg.release()
+		if e.at = now; now == 0 {
+			return nil, nil, cmp.Or[error](lookupErr, honeyant.E("chunk.Store", honeyant.NotExist, "", nil))
+		}
 	}
 }
 
-// record gives header and state of the record at gen, from memory if it can.
-func (s *Store) record(gen honeyant.Generation) (*segment, *record, error) {
-	s.mu.RLock()
-	seg := s.segments[segmentOf(gen)]
-	ok := seg != nil && seg.acquire()
-	s.mu.RUnlock()
-	if !ok {
-		return nil, nil, honeyant.E("chunk.Store", honeyant.NotExist, "", nil)
+func cacheSlot(at address) int { return int(mix64(uint64(at)) % recordsKept) }
+
+func (s *Store) remember(rec *record) { s.cache[cacheSlot(rec.at)].Store(rec) }
+
+// read takes header and state of a generation from the file. What cannot be read makes the record
+// suspect.
+func (seg *segment) read(at address, gen honeyant.Generation) *record {
+	rec, ok := seg.readStored(seg.file, at)
+	if ok && rec.gen != gen {
+		rec, _ = headOf(nil, at, seg.seed)
 	}
-	if rec := s.cache[cacheSlot(gen)].Load(); rec != nil && rec.gen == gen {
-		return seg, rec, nil
-	}
-	rec := seg.read(gen)
-	if rec.status == live {
-		s.remember(rec)
-	}
-	return seg, rec, nil
+	rec.gen = gen
+	return rec.masked(seg.key)
 }
 
-func cacheSlot(gen honeyant.Generation) int { return int(mix64(uint64(gen)) % recordsKept) }
-
-func (s *Store) remember(rec *record) { s.cache[cacheSlot(rec.gen)].Store(rec) }
-
-// read takes header and state from the file. What cannot be read makes the record suspect.
-func (seg *segment) read(gen honeyant.Generation) *record {
-	b := make([]byte, metaSize)
-	off := int64(sectorOf(gen)) * sectorSize
+// readStored reports false if there is no sign of a record.
+func (seg *segment) readStored(f io.ReaderAt, at address) (*record, bool) {
+	if seg.packed {
+		return readPacked(f, at, seg.seed)
+	}
+	b, off := make([]byte, metaSize), seg.offset(at)
 	header, state := b[:sectorSize], b[sectorSize:]
-	if n, err := readFull(seg.file, b, off); err != nil || n < len(b) {
+	if n, err := readFull(f, b, off); err != nil || n < len(b) {
 		// One bad sector must not hide the other.
-		if n, err := readFull(seg.file, header, off); err != nil || n < sectorSize {
+		if n, err := readFull(f, header, off); err != nil || n < sectorSize {
 			header = nil
 		}
-		if n, err := readFull(seg.file, state, off+sectorSize); err != nil || n < sectorSize {
+		if n, err := readFull(f, state, off+sectorSize); err != nil || n < sectorSize {
 			state = nil
 		}
 	}
-	rec, _ := joinRecord(header, state, gen, seg.seed)
-	return rec.masked(seg.key)
+	return joinRecord(header, state, at, seg.seed)
 }
 
 // Stat returns what the store has of a chunk; generation 0 means any. Kinds: NotExist; Stale
@@ -171,7 +181,10 @@ func (s *Store) ReadAt(id honeyant.ChunkID, gen honeyant.Generation, p []byte, o
 	}
 	n := int(min(uint64(len(p)), uint64(rec.sum.Length-off)))
 	if err := seg.readBody(rec, p[:n], off); err != nil {
-		return 0, s.readError(op, id, gen, rec, err)
+		if err = s.readError(op, id, gen, rec, err); err == errMoved {
+			return s.ReadAt(id, gen, p, off)
+		}
+		return 0, err
 	}
 	if n < len(p) {
 		return n, io.EOF
@@ -179,17 +192,21 @@ func (s *Store) ReadAt(id honeyant.ChunkID, gen honeyant.Generation, p []byte, o
 	return n, nil
 }
 
-// readError tells damage from a chunk that was deleted while it was read.
+// errMoved tells that a read is to be repeated.
+var errMoved = errors.New("the record has moved")
+
+// readError tells damage from a chunk that was deleted or moved while it was read.
 func (s *Store) readError(op string, id honeyant.ChunkID, gen honeyant.Generation, rec *record, err error) error {
-	key := hashID(id)
-	s.mu.RLock()
-	here := s.index.has(key, rec.gen)
-	other := len(s.index.generations(key, nil)) > 0
-	s.mu.RUnlock()
+	entries, lookupErr := s.index.withKey(hashID(id), nil)
+	i := slices.IndexFunc(entries, func(e entry) bool { return e.gen == uint64(rec.gen) })
 	switch {
-	case here:
+	case lookupErr != nil:
+		return lookupErr
+	case i >= 0 && entries[i].at != rec.at:
+		return errMoved
+	case i >= 0:
 		return honeyant.E(op, honeyant.Corrupt, id.String(), err)
-	case other && gen != 0:
+	case len(entries) > 0 && gen != 0:
 		return honeyant.E(op, honeyant.Stale, id.String(), nil)
 	}
 	return honeyant.E(op, honeyant.NotExist, id.String(), nil)
@@ -309,7 +326,10 @@ func (s *Store) ReadFrames(id honeyant.ChunkID, gen honeyant.Generation, first u
 		return r, honeyant.E(op, honeyant.Invalid, id.String(), errors.New("the buffer is shorter than a frame"))
 	}
 	if err := seg.readFrames(rec, first, p[:r.N]); err != nil {
-		return FrameRange{}, s.readError(op, id, gen, rec, err)
+		if err = s.readError(op, id, gen, rec, err); err == errMoved {
+			return s.ReadFrames(id, gen, first, p)
+		}
+		return FrameRange{}, err
 	}
 	r.CRCs = rec.crcs[first:last:last]
 	return r, nil
@@ -340,20 +360,23 @@ func (s *Store) Verify(ctx context.Context, id honeyant.ChunkID, gen honeyant.Ge
 	}
 	defer seg.release()
 	// The state in memory must not vouch for the one on disk.
-	_ = seg.file.DropCache(int64(sectorOf(rec.gen))*sectorSize, int64(rec.sectors)*sectorSize) // a hint
-	if fresh := seg.read(rec.gen); fresh.status != live || fresh.id != id {
-		return honeyant.ChunkSum{}, s.readError(op, id, gen, rec, errors.New("the record's state cannot be read"))
+	from := seg.offset(rec.at) &^ (sectorSize - 1)
+	to := (rec.bodyOffset() + rec.room() + sectorSize - 1) &^ (sectorSize - 1)
+	_ = seg.file.DropCache(from, to-from) // a hint
+	if fresh := seg.read(rec.at, rec.gen); fresh.status != live || fresh.id != id || rec.status != live {
+		err = errors.New("the record's state cannot be read")
+	} else if err = seg.verify(ctx, op, rec); err == nil {
+		return rec.sum, nil
+	} else if honeyant.KindOf(err) == honeyant.Interrupted {
+		return honeyant.ChunkSum{}, err
 	}
-	if err := s.verify(ctx, op, seg, rec); err != nil {
-		if honeyant.KindOf(err) == honeyant.Interrupted {
-			return honeyant.ChunkSum{}, err
-		}
-		return honeyant.ChunkSum{}, s.readError(op, id, gen, rec, err)
+	if err = s.readError(op, id, gen, rec, err); err == errMoved {
+		return s.Verify(ctx, id, gen)
 	}
-	return rec.sum, nil
+	return honeyant.ChunkSum{}, err
 }
 
-func (s *Store) verify(ctx context.Context, op string, seg *segment, rec *record) error {
+func (seg *segment) verify(ctx context.Context, op string, rec *record) error {
 	b := seg.frames.get()
 	defer seg.frames.put(b)
 	for frame := range rec.crcs {

@@ -8,8 +8,8 @@ const scanWindow = 256 << 10 // bytes read at once where records are small
 
 // scanned is what a scan found in a segment.
 type scanned struct {
-	records []*record // in order of place; without their frame CRCs
-	end     uint32    // first sector after the last record
+	records []*record // in order of place, as they are stored
+	end     int64     // first byte after the last record
 	gaps    []gap     // runs of zero sectors between records
 	future  bool      // something of a later version is in it
 	holes   bool      // sectors could not be read: records may be missing
@@ -18,20 +18,47 @@ type scanned struct {
 // gap is a run of sectors.
 type gap struct{ sector, n uint32 }
 
-// scan looks at every record of a segment [C4].
-func (s *Store) scan(seg *segment) (*scanned, error) {
+// scan looks at every record of a segment from a byte on [C4].
+func (seg *segment) scan(from int64) (*scanned, error) {
 	size, err := seg.file.Size()
 	if err != nil {
 		return nil, err
 	}
-	return scanRecords(seg.file, size, seg.number, seg.seed), nil
+	return seg.scanUpTo(seg.file, from, size), nil
+}
+
+func (seg *segment) scanUpTo(r io.ReaderAt, from, size int64) *scanned {
+	if seg.packed {
+		return scanPacked(r, from, size, seg.number, seg.seed)
+	}
+	return scanRecords(r, from, size, seg.number, seg.seed)
+}
+
+// add enters the record that may be at an address.
+func (out *scanned) add(seg *segment, at address) {
+	r := watchedReader{ReaderAt: seg.file}
+	if rec, ok := seg.readStored(&r, at); ok {
+		out.records, out.future = append(out.records, rec), out.future || rec.future
+	}
+	out.holes = out.holes || r.failed
+}
+
+type watchedReader struct {
+	io.ReaderAt
+	failed bool
+}
+
+func (r *watchedReader) ReadAt(p []byte, off int64) (int, error) {
+	n, err := r.ReaderAt.ReadAt(p, off)
+	r.failed = r.failed || err != nil && err != io.EOF
+	return n, err
 }
 
 // scanRecords hops from record to record by reserved length; where there is none it looks at the
 // next sector. Sectors that cannot be read count as no record, or as an unreadable state.
-func scanRecords(r io.ReaderAt, size int64, number uint64, seed uint32) *scanned {
+func scanRecords(r io.ReaderAt, from, size int64, number uint64, seed uint32) *scanned {
 	w := window{r: r}
-	out := &scanned{end: 1}
+	out := &scanned{end: from}
 	total := uint32(min((size+sectorSize-1)/sectorSize, maxSector+1))
 	var zero gap
 	closeGap := func() {
@@ -40,7 +67,7 @@ func scanRecords(r io.ReaderAt, size int64, number uint64, seed uint32) *scanned
 		}
 		zero = gap{}
 	}
-	for at := uint32(1); at < total; {
+	for at := uint32(from / sectorSize); at < total; {
 		gen := generation(number, at)
 		header, state := w.sector(at), w.sector(at+1)
 		rec, ok := joinRecord(header, state, gen, seed)
@@ -61,12 +88,11 @@ func scanRecords(r io.ReaderAt, size int64, number uint64, seed uint32) *scanned
 			continue
 		}
 		closeGap()
-		rec.crcs, rec.ends = nil, nil
 		out.records = append(out.records, rec)
 		out.future = out.future || rec.future
 		w.small = rec.sectors*sectorSize < scanWindow/2
 		at += rec.sectors
-		out.end = at
+		out.end = int64(at) * sectorSize
 	}
 	return out // a gap at the end is the tail
 }

@@ -82,101 +82,136 @@ func decodeSidecar(b []byte) (sidecar, bool) {
 	return x, true
 }
 
-// settle seals or unlinks a segment that takes no more records, in the background.
+// settle seals or unlinks a segment that takes no more records, in the background. The caller holds
+// the segment.
 func (s *Store) settle(seg *segment) {
+	if s.mayRetire(seg) {
+		go s.retireClaimed(seg) // Close waits for it
+	}
+}
+
+// mayRetire reports whether the caller is to call retireClaimed.
+func (s *Store) mayRetire(seg *segment) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	due := !seg.active && seg.writers == 0 && !seg.retiring && !seg.broken && (seg.live == 0 || !seg.sealed)
-	if !due || s.closed || s.readOnly != nil || s.segments[seg.number] != seg {
-		return
+	if !due || s.closed || s.readOnly != nil || s.segments.open[seg.number] != seg || s.loading {
+		return false
+	}
+	if seg.sealed && s.upgraded.Load() { // a checkpoint comes first
+		s.keeper.emptied = true
+		s.keeper.nudge()
+		return false
 	}
 	seg.retiring = true
-	s.wg.Go(func() {
-		if err := s.retire(seg); err != nil {
-			// Sealing only makes the next start quick; what it could not sync is failing already.
-			s.log.Warn("segment not sealed", "segment", segmentName(seg.number), "error", err)
-		}
-		s.mu.Lock()
-		seg.retiring = false
-		again := seg.live == 0
-		s.mu.Unlock()
-		if again {
-			s.settle(seg)
-		}
-	})
+	seg.refs.Add(1)
+	s.wg.Add(1)
+	return true
 }
 
-// retire unlinks a segment without live records and seals one with.
+func (s *Store) retireClaimed(seg *segment) {
+	defer s.wg.Done()
+	defer seg.release()
+	if err := s.retire(seg); err != nil {
+		// Sealing only makes the next start quick; what it could not sync is failing already.
+		s.log.Warn("segment not sealed", "segment", segmentName(seg.number), "error", err)
+	}
+	s.mu.Lock()
+	seg.retiring = false
+	again := seg.live == 0
+	s.mu.Unlock()
+	if again {
+		s.settle(seg)
+	}
+}
+
+// retire seals a segment: it cuts it to its end. Before the upgrade it also writes its sidecar, or
+// unlinks it if it has no live record.
 func (s *Store) retire(seg *segment) error {
 	s.mu.RLock()
-	empty := seg.live == 0
+	empty, end := seg.live == 0, seg.end
 	s.mu.RUnlock()
-	if empty {
-		return s.unlink(seg)
+	if empty && !s.upgraded.Load() {
+		return s.unlink(seg.row)
 	}
-	return s.seal(seg)
-}
-
-// unlink removes a segment and its sidecar.
-func (s *Store) unlink(seg *segment) error {
-	err := s.dropSidecar(seg)
-	if err == nil {
-		err = s.fs.Remove(segmentName(seg.number))
-	}
-	if err == nil {
-		err = s.fs.SyncDir()
-	}
-	if err != nil {
+	if err := seg.file.Truncate(end); err != nil {
 		return s.fail(seg, err)
 	}
-	s.mu.Lock()
-	delete(s.segments, seg.number)
-	s.used -= seg.footprint()
-	s.spare -= int64(seg.allocated-seg.end) * sectorSize
-	s.mu.Unlock()
-	seg.release()
-	return nil
-}
-
-// seal cuts a segment to its end and writes its sidecar.
-func (s *Store) seal(seg *segment) error {
-	seg.sidecarToken <- struct{}{}
-	defer func() { <-seg.sidecarToken }()
-	s.mu.RLock()
-	end := seg.end
-	s.mu.RUnlock()
-	if err := seg.file.Truncate(int64(end) * sectorSize); err != nil {
-		return s.fail(seg, err)
-	}
-	s.mu.Lock()
-	s.spare -= int64(seg.allocated-end) * sectorSize
-	seg.allocated, seg.sealed = end, true
-	s.mu.Unlock()
 	if err := s.sync(seg); err != nil {
 		return err
 	}
-	s.mu.RLock()
+	s.mu.Lock()
+	s.spare -= seg.ahead
+	seg.ahead, seg.sealed = 0, true
+	s.keeper.note(0)
 	erased := seg.erased
-	s.mu.RUnlock()
-	found, err := s.scan(seg)
+	s.mu.Unlock()
+	if s.upgraded.Load() {
+		return nil
+	}
+	found, err := seg.scan(sectorSize)
 	if err != nil {
 		return err
 	}
 	return s.writeSidecar(seg, found, erased)
 }
 
-// writeSidecar needs the sidecar token. erased is seg.erased before the scan: a sidecar must not
+// unlink removes segments and their sidecars.
+func (s *Store) unlink(rows ...*row) error {
+	if len(rows) == 0 {
+		return nil
+	}
+	err := s.dropSidecars(rows...)
+	for i := 0; i < len(rows) && err == nil; i++ {
+		err = ignoreMissing(s.fs.Remove(segmentName(rows[i].number)))
+	}
+	if err == nil {
+		err = s.fs.SyncDir()
+	}
+	if err != nil {
+		err = s.failFile(segmentName(rows[0].number), err)
+	}
+	for _, r := range rows {
+		var seg *segment
+		s.mu.Lock()
+		if r.broken = err != nil; err == nil {
+			if seg = s.segments.drop(r); seg != nil {
+				s.spare -= seg.ahead
+			}
+		}
+		s.mu.Unlock()
+		seg.release()
+	}
+	return err
+}
+
+// cut shortens a segment's file to what compaction has left of it, for good.
+func (s *Store) cut(r *row) error {
+	seg, err := s.segments.acquire(r.number)
+	if err != nil {
+		return s.failFile(segmentName(r.number), err)
+	}
+	defer seg.release()
+	if err := seg.file.Truncate(r.end); err != nil {
+		return s.fail(seg, err)
+	}
+	return s.sync(seg)
+}
+
+// writeSidecar writes what a scan found. erased is seg.erased before the scan: a sidecar must not
 // list what a delete in progress is about to mark, nor hide it.
 func (s *Store) writeSidecar(seg *segment, found *scanned, erased int) error {
 	if found.future {
 		return nil
 	}
+	s.sidecarToken <- struct{}{}
+	defer func() { <-s.sidecarToken }()
 	s.mu.Lock()
-	if seg.erasing > 0 || seg.erased != erased {
+	if seg.erasing > 0 || seg.erased != erased || s.upgraded.Load() {
 		s.mu.Unlock()
 		return nil
 	}
-	x := sidecar{number: seg.number, salt: seg.salt, end: seg.end, punched: seg.punched}
+	x := sidecar{number: seg.number, salt: seg.salt, end: uint32(seg.end / sectorSize), punched: seg.punched}
 	seg.sidecar = true
 	s.mu.Unlock()
 	for _, r := range found.records {
@@ -191,25 +226,35 @@ func (s *Store) writeSidecar(seg *segment, found *scanned, erased int) error {
 	return replaceFile(s.fs, name+".tmp", name, x.encode())
 }
 
-// dropSidecar makes sure that no sidecar will be found after a crash. Once for each segment.
-func (s *Store) dropSidecar(seg *segment) error {
-	seg.sidecarToken <- struct{}{}
-	defer func() { <-seg.sidecarToken }()
+// dropSidecars makes sure that none of these segments' sidecars will be found after a crash.
+func (s *Store) dropSidecars(rows ...*row) error {
+	var there []*row
 	s.mu.RLock()
-	there := seg.sidecar
+	for _, r := range rows {
+		if r.sidecar {
+			there = append(there, r)
+		}
+	}
 	s.mu.RUnlock()
-	if !there {
+	if len(there) == 0 {
 		return nil
 	}
-	err := ignoreMissing(s.fs.Remove(sidecarName(seg.number)))
+	s.sidecarToken <- struct{}{}
+	defer func() { <-s.sidecarToken }()
+	var err error
+	for i := 0; i < len(there) && err == nil; i++ {
+		err = ignoreMissing(s.fs.Remove(sidecarName(there[i].number)))
+	}
 	if err == nil {
 		err = s.fs.SyncDir()
 	}
 	if err != nil {
-		return s.fail(seg, err)
+		return s.failFile(sidecarName(there[0].number), err)
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	seg.sidecar = false
+	for _, r := range there {
+		r.sidecar = false
+	}
 	return nil
 }

@@ -1,8 +1,6 @@
 package chunk
 
 import (
-	"crypto/rand"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
@@ -15,33 +13,27 @@ import (
 	"github.com/honeyant/honeyant/internal/diskkey"
 )
 
-// segment is one segment file.
+// segment is a segment whose file is open.
 type segment struct {
-	number uint64
-	file   disk.File
-	seed   uint32 // of record CRCs, from the salt
-	salt   uint64
-	frames *framePool
-	codecs *codecs
-	key    *diskkey.Key
-	refs   atomic.Int64 // one of the store and one per I/O in progress; 0 closes the file
+	*row
+	file    disk.File
+	seed    uint32 // of record CRCs, from the salt
+	frames  *framePool
+	codecs  *codecs
+	key     *diskkey.Key
+	refs    atomic.Int64 // one of the table and one per user; 0 closes the file
+	lastUse atomic.Int64
 
 	// Guarded by Store.mu.
-	end       uint32 // sectors given out
-	allocated uint32 // sectors reserved on disk, >= end
-	punched   int64  // bytes before end that are freed
-	live      int    // records in the index
-	writers   int    // places given out and not finished
-	active    bool   // new places come from it
-	broken    bool   // a write or sync failed, or parts cannot be read: neither appended to, cut, sealed nor unlinked
-	sealed    bool   // cut to its end, never appended to again
-	sidecar   bool   // an .idx file may be there
-	retiring  bool   // a goroutine seals or unlinks it
-	erasing   int    // deletes in progress
-	erased    int    // deletes ever begun
+	ahead    int64 // bytes reserved on disk beyond end
+	places   int   // given out
+	writers  int   // places not finished
+	active   bool  // new places come from it
+	retiring bool  // it is being sealed or unlinked
+	erasing  int   // deletes in progress
+	erased   int   // deletes begun since it was opened
 
-	sidecarToken chan struct{} // held while the sidecar is written or removed
-	group        syncGroup
+	group syncGroup
 }
 
 // syncGroup is those who wait for the next sync of a segment.
@@ -75,25 +67,40 @@ func parseName(name, suffix string) (uint64, bool) {
 	return number, number > 0 && number <= maxSegment
 }
 
-func (s *Store) newSegment(number, salt uint64, file disk.File) *segment {
-	seg := &segment{number: number, salt: salt, seed: saltSeed(salt), file: file, frames: &s.frames, codecs: &s.codecs, key: s.options.Key, sidecarToken: make(chan struct{}, 1)}
+func (s *Store) newSegment(r *row, file disk.File) *segment {
+	seg := &segment{row: r, seed: saltSeed(r.salt), file: file, frames: &s.frames, codecs: &s.codecs, key: s.options.Key}
 	seg.refs.Store(1)
 	return seg
 }
 
-// createSegment makes a segment with room for sectors, filled if wanted; on stable storage when it
-// returns. blame tells an error that makes the store failing from one that leaves it as it was (a
-// full disk, no file to be had).
-func (s *Store) createSegment(number uint64, sectors uint32, fill bool) (seg *segment, blame bool, err error) {
-	var salt [8]byte
-	_, _ = rand.Read(salt[:]) // never fails
-	h := segmentHeader{key: s.key, number: number, salt: binary.BigEndian.Uint64(salt[:])}
-	name := segmentName(number)
+// newNumber returns a segment number that was never used.
+func (s *Store) newNumber() (uint64, error) {
+	s.mu.Lock()
+	number := s.next
+	s.next++
+	s.mu.Unlock()
+	if number > maxSegment {
+		return 0, honeyant.E("chunk.Store", honeyant.NoSpace, "", errors.New("segment numbers are used up"))
+	}
+	return number, s.changeIdentity("chunk.Store", func(id *identity) (bool, error) {
+		if number < id.floor {
+			return false, nil
+		}
+		id.floor = min(number+floorStep, maxSegment)
+		return true, nil
+	})
+}
+
+// createSegment makes a segment with room for size bytes, filled if wanted; on stable storage when
+// it returns. blame tells an error that makes the store failing from one that leaves it as it was
+// (a full disk, no file to be had).
+func (s *Store) createSegment(h segmentHeader, size int64, fill bool) (seg *segment, blame bool, err error) {
+	name := segmentName(h.number)
 	f, err := s.fs.Create(name)
 	if err != nil {
 		return nil, diskDied(err), err
 	}
-	if err = s.reserveRoom(f, 0, sectors, fill); err == nil {
+	if err = s.reserveRoom(f, 0, size, fill); err == nil {
 		_, err = f.WriteAt(h.encode(), 0)
 	}
 	if err == nil {
@@ -109,8 +116,8 @@ func (s *Store) createSegment(number uint64, sectors uint32, fill bool) (seg *se
 		}
 		return nil, blame, err
 	}
-	seg = s.newSegment(number, h.salt, f)
-	seg.end, seg.allocated, seg.active = 1, sectors, true
+	seg = s.newSegment(&row{number: h.number, salt: h.salt, end: sectorSize, packed: h.packed}, f)
+	seg.ahead, seg.active = size-sectorSize, true
 	return seg, false, nil
 }
 
@@ -128,28 +135,13 @@ func (s *Store) reserveBlocks(f disk.File, off, n int64) error {
 	return err
 }
 
-// acquire keeps the file open until release; false if the segment is gone.
-func (seg *segment) acquire() bool {
-	for {
-		n := seg.refs.Load()
-		if n == 0 {
-			return false
-		}
-		if seg.refs.CompareAndSwap(n, n+1) {
-			return true
-		}
-	}
-}
-
-// release gives acquire back. The error of closing a file that was synced or is gone says nothing.
+// release gives a hold on the file back; nil is fine. The error of closing a file that was synced
+// or is gone says nothing.
 func (seg *segment) release() {
-	if seg.refs.Add(-1) == 0 {
+	if seg != nil && seg.refs.Add(-1) == 0 {
 		_ = seg.file.Close()
 	}
 }
-
-// footprint returns what it occupies without what is reserved ahead, in bytes; Store.mu.
-func (seg *segment) footprint() int64 { return int64(seg.end)*sectorSize - seg.punched }
 
 // sync returns when everything written to the segment before the call is on stable
 // storage. All who wait meanwhile share the next fdatasync [C1].
@@ -218,6 +210,13 @@ func (s *Store) fail(seg *segment, cause error) error {
 
 func failed(file string, cause error) error {
 	return honeyant.E("chunk.Store", honeyant.Unavailable, file, fmt.Errorf("the store is failing: %w", cause))
+}
+
+// failFile is fail for another file than a segment.
+func (s *Store) failFile(name string, cause error) error {
+	err := failed(name, cause)
+	s.giveUp(err)
+	return err
 }
 
 // giveUp makes the store failing: it takes no more data.

@@ -14,6 +14,7 @@ import (
 const (
 	classSmall = iota
 	classLarge
+	classPacked // instead of classSmall, once the store is upgraded
 	classes
 
 	smallChunk = 256 << 10 // bytes; up to here a chunk is small
@@ -34,19 +35,18 @@ const stepPart = 8
 
 // place is room for one record.
 type place struct {
-	seg     *segment
-	sector  uint32
-	sectors uint32
+	seg       *segment
+	off, size int64 // bytes
 }
 
-func (p place) offset() int64 { return int64(p.sector) * sectorSize }
+func (p place) address() address { return p.seg.address(p.off) }
 
 // limit returns how much of a capacity may be filled [C8].
 func limit(capacity int64) int64 { return capacity - capacity/reservePart }
 
 // capacity returns the configured one, or what the disk gives if that is less; mu is held.
 func (s *Store) capacity(free int64) int64 {
-	reach := s.used + free
+	reach := s.used() + s.copied + free
 	if !s.noReserve.Load() {
 		reach += s.spare // not in free any more
 	}
@@ -56,20 +56,23 @@ func (s *Store) capacity(free int64) int64 {
 	return s.options.Capacity
 }
 
+// used returns the bytes on disk without what is reserved ahead; mu is held.
+func (s *Store) used() int64 { return s.segments.used + s.foreign + s.keeper.bytes() }
+
 // giveBack frees what is reserved ahead for chunks of a class, since one of another class needs it;
 // growToken is held. Writers have their places before the end.
 func (s *Store) giveBack(class int) error {
 	s.mu.Lock()
 	seg := s.active[class]
-	if seg == nil || seg.allocated == seg.end || !seg.acquire() {
+	if seg == nil || seg.ahead == 0 {
 		s.mu.Unlock()
 		return nil
 	}
-	defer seg.release()
-	end, ahead := seg.end, int64(seg.allocated-seg.end)*sectorSize
-	seg.allocated = end
+	defer s.segments.hold(seg.number).release()
+	end, ahead := seg.end, seg.ahead
+	seg.ahead = 0
 	s.mu.Unlock()
-	if err := seg.file.Truncate(int64(end) * sectorSize); err != nil {
+	if err := seg.file.Truncate(end); err != nil {
 		return s.fail(seg, err)
 	}
 	s.mu.Lock()
@@ -88,12 +91,8 @@ func (s *Store) diskFree() int64 {
 	return space.Free
 }
 
-// reserve finds room for a record of n sectors and keeps its segment open; finish ends that.
-func (s *Store) reserve(op string, n uint32) (place, error) {
-	class := classLarge
-	if int64(n)*sectorSize <= smallChunk {
-		class = classSmall
-	}
+// reserve finds room for a record of n bytes and keeps its segment open; finish ends that.
+func (s *Store) reserve(op string, class int, n int64) (place, error) {
 	for {
 		s.mu.Lock()
 		if err := s.mayChange(op); err != nil {
@@ -115,23 +114,27 @@ func (s *Store) reserve(op string, n uint32) (place, error) {
 }
 
 // take gives out room that is already reserved on disk; mu is held.
-func (s *Store) take(class int, n uint32) (place, bool) {
+func (s *Store) take(class int, n int64) (place, bool) {
 	seg := s.active[class]
-	if seg == nil || seg.end+n > seg.allocated {
+	if seg == nil || n > seg.ahead || seg.full() {
 		return place{}, false
 	}
-	p := place{seg, seg.end, n}
-	seg.end += n
+	p := place{s.segments.hold(seg.number), seg.end, n}
+	s.segments.change(seg.row, func() { seg.end += n })
+	seg.ahead -= n
+	s.spare -= n
+	seg.places++
 	seg.writers++
-	seg.acquire()
-	s.used += int64(n) * sectorSize
-	s.spare -= int64(n) * sectorSize
+	s.writing[p.address()] = false
+	s.keeper.note(n)
 	return p, true
 }
 
-// grow reserves room for at least n more sectors of a class. What is reserved for others is given
+func (seg *segment) full() bool { return seg.packed && seg.places >= packedMost }
+
+// grow reserves room for at least n more bytes of a class. What is reserved for others is given
 // back before there is none.
-func (s *Store) grow(class int, n uint32) error {
+func (s *Store) grow(class int, n int64) error {
 	timeout := time.NewTimer(waitForPlace)
 	defer timeout.Stop()
 	select {
@@ -141,7 +144,7 @@ func (s *Store) grow(class int, n uint32) error {
 		return honeyant.E("chunk.Store", honeyant.Unavailable, "", fmt.Errorf("no space reserved within %v", waitForPlace))
 	}
 	g := s.plan(class, n)
-	if g.need > 0 && int64(g.need)*sectorSize > g.room {
+	if g.need > 0 && g.need > g.room {
 		for other := range classes {
 			if other != class || g.seg == nil {
 				if err := s.giveBack(other); err != nil {
@@ -154,14 +157,14 @@ func (s *Store) grow(class int, n uint32) error {
 	if g.need == 0 {
 		return nil // somebody else did it meanwhile
 	}
-	if int64(g.need)*sectorSize > g.room {
-		return honeyant.E("chunk.Store", honeyant.NoSpace, "", fmt.Errorf("want %d bytes, have %d", int64(g.need)*sectorSize, max(0, g.room)))
+	if g.need > g.room {
+		return honeyant.E("chunk.Store", honeyant.NoSpace, "", fmt.Errorf("want %d bytes, have %d", g.need, max(0, g.room)))
 	}
-	step := max(g.need, uint32(min(s.options.ReserveStep, g.room/stepPart)/sectorSize))
+	step := max(g.need, min(s.options.ReserveStep, g.room/stepPart)&^(sectorSize-1))
 	step = min(step, g.most)
-	fill := class == classSmall && !s.copying
+	fill := class != classLarge && !s.copying
 	if fill {
-		step = max(g.need, min(step, fillStep/sectorSize))
+		step = max(g.need, min(step, fillStep))
 	}
 	if g.seg != nil {
 		return s.extend(g.seg, step, g.need, fill)
@@ -169,34 +172,36 @@ func (s *Store) grow(class int, n uint32) error {
 	return s.roll(class, step, g.need, fill)
 }
 
-// growth is how n more sectors can be had.
+// growth is how n more bytes can be had.
 type growth struct {
 	seg  *segment // the one to extend; nil: a new one
-	need uint32   // sectors to reserve at least; 0: there are enough
-	most uint32   // that the segment may get
-	room int64    // bytes that may be reserved
+	need int64    // to reserve at least; 0: there are enough
+	most int64    // that the segment may get
+	room int64    // that may be reserved
 }
 
-func (s *Store) plan(class int, n uint32) growth {
+func (s *Store) plan(class int, n int64) growth {
 	free := s.diskFree()
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	most := uint32(s.options.SegmentSize / sectorSize)
-	g := growth{need: n + 1, most: most, room: limit(s.capacity(free)) - s.used - s.spare}
+	most := s.options.SegmentSize
+	if class == classPacked {
+		most = min(most, maxPacked)
+	}
+	g := growth{need: n + sectorSize, most: most, room: limit(s.capacity(free)) - s.used() - s.spare}
 	switch seg := s.active[class]; {
-	case seg == nil || seg.end+n > max(seg.allocated, most):
-	case seg.end+n <= seg.allocated:
+	case seg == nil || seg.full() || n > seg.ahead && seg.end+n > most:
+	case n <= seg.ahead:
 		g.need = 0
 	default:
-		g.seg, g.need, g.most = seg, seg.end+n-seg.allocated, most-seg.allocated
+		g.seg, g.need, g.most = seg, n-seg.ahead, most-seg.end-seg.ahead
 	}
 	return g
 }
 
-// reserveRoom reserves sectors of a segment for the records to come, and fills them if wanted; not
+// reserveRoom reserves bytes of a segment for the records to come, and fills them if wanted; not
 // synced.
-func (s *Store) reserveRoom(f disk.File, sector, n uint32, fill bool) error {
-	off, size := int64(sector)*sectorSize, int64(n)*sectorSize
+func (s *Store) reserveRoom(f disk.File, off, size int64, fill bool) error {
 	if err := s.reserveBlocks(f, off, size); err != nil || !fill {
 		return err
 	}
@@ -210,58 +215,39 @@ func (s *Store) reserveRoom(f disk.File, sector, n uint32, fill bool) error {
 	return nil
 }
 
-// extend makes the active segment's reservation longer by step sectors, at least by need.
-func (s *Store) extend(seg *segment, step, need uint32, fill bool) error {
-	// Only the holder of the token changes allocated while the segment is active.
-	err := s.reserveRoom(seg.file, seg.allocated, step, fill)
+// extend makes the active segment's reservation longer by step bytes, at least by need.
+func (s *Store) extend(seg *segment, step, need int64, fill bool) error {
+	s.mu.RLock()
+	from := seg.end + seg.ahead // only the holder of the token changes that while it is active
+	s.mu.RUnlock()
+	err := s.reserveRoom(seg.file, from, step, fill)
 	if errors.Is(err, honeyant.NoSpace) && step > need {
 		step = need
-		err = s.reserveRoom(seg.file, seg.allocated, step, fill)
+		err = s.reserveRoom(seg.file, from, step, fill)
 	}
 	if err != nil {
-		return s.growError(seg, err)
+		return s.writeError(seg, err)
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	seg.allocated += step
-	s.spare += int64(step) * sectorSize
+	seg.ahead += step
+	s.spare += step
 	return nil
 }
 
-// growError turns all but a full disk into a failing store.
-func (s *Store) growError(seg *segment, err error) error {
-	if errors.Is(err, honeyant.NoSpace) {
-		return err
-	}
-	return s.fail(seg, err)
-}
-
 // roll makes a new active segment; the old one is sealed when its last writer is done.
-func (s *Store) roll(class int, step, need uint32, fill bool) error {
-	s.mu.Lock()
-	number := s.next
-	s.next++
-	s.mu.Unlock()
-	if number > maxSegment {
-		return honeyant.E("chunk.Store", honeyant.NoSpace, "", errors.New("segment numbers are used up"))
-	}
-	err := s.changeIdentity("chunk.Store", func(id *identity) (bool, error) {
-		if number < id.floor {
-			return false, nil
-		}
-		id.floor = min(number+floorStep, maxSegment)
-		return true, nil
-	})
+func (s *Store) roll(class int, step, need int64, fill bool) error {
+	number, err := s.newNumber()
 	if err != nil {
 		return err
 	}
-	seg, blame, err := s.createSegment(number, step, fill)
+	h := newSegmentHeader(s.key, number, class == classPacked)
+	seg, blame, err := s.createSegment(h, step, fill)
 	if errors.Is(err, honeyant.NoSpace) && step > need {
-		step = need
-		seg, blame, err = s.createSegment(number, step, fill)
+		seg, blame, err = s.createSegment(h, need, fill)
 	}
 	if blame {
-		return s.fail(s.newSegment(number, 0, nil), err)
+		return s.failFile(segmentName(number), err)
 	}
 	if err != nil {
 		return err
@@ -269,68 +255,100 @@ func (s *Store) roll(class int, step, need uint32, fill bool) error {
 	s.mu.Lock()
 	old := s.active[class]
 	s.active[class] = seg
-	s.segments[number] = seg
-	s.used += seg.footprint()
-	s.spare += int64(step-seg.end) * sectorSize
+	s.segments.add(seg.row)
+	idle := s.segments.keep(seg)
+	s.spare += seg.ahead
 	if old != nil {
-		old.active = false
+		s.segments.hold(old.number).active = false
 	}
 	s.mu.Unlock()
+	idle.release()
 	if old != nil {
 		s.settle(old)
+		old.release()
 	}
 	return nil
 }
 
-// trim frees what of the place p lies beyond keep sectors. written reports whether anything of the
-// record may be on disk already.
-func (s *Store) trim(p *place, keep uint32, written bool) {
+// deactivate makes the active segments that f chooses take no more records, and seals those without
+// writers.
+func (s *Store) deactivate(f func(class int, seg *segment) bool) {
+	var ended []*segment
+	s.growToken <- struct{}{}
 	s.mu.Lock()
-	back := p.sectors - keep
-	last := !written && p.seg.active && p.seg.end == p.sector+p.sectors
+	for class, seg := range s.active {
+		if seg != nil && f(class, seg) {
+			s.active[class], seg.active = nil, false
+			ended = append(ended, s.segments.hold(seg.number))
+		}
+	}
+	s.mu.Unlock()
+	<-s.growToken
+	for _, seg := range ended {
+		if s.mayRetire(seg) {
+			s.retireClaimed(seg)
+		}
+		seg.release()
+	}
+}
+
+// trim frees what of the place p lies beyond keep bytes. written reports whether anything of the
+// record may be on disk already.
+func (s *Store) trim(p *place, keep int64, written bool) {
+	seg, back := p.seg, p.size-keep
+	s.mu.Lock()
+	last := !written && seg.active && seg.end == p.off+p.size && !s.writing[p.address()]
 	if last {
 		// Nobody knows of the room: give it out again.
-		p.seg.end -= back
-		s.used -= int64(back) * sectorSize
-		s.spare += int64(back) * sectorSize
+		s.segments.change(seg.row, func() { seg.end -= back })
+		seg.ahead += back
+		s.spare += back
+		if keep == 0 {
+			delete(s.writing, p.address())
+			p.off = 0 // the next writer's from now on
+		}
 	}
 	s.mu.Unlock()
 	if !last && back > 0 {
-		if !s.noReserve.Load() {
+		if !s.noReserve.Load() && !seg.packed {
 			// ext4 does not punch reserved blocks beyond the end of the file, so move the end. If
 			// this fails, so does the sync, or the blocks stay until the segment goes.
-			_, _ = p.seg.file.WriteAt(zeros[:sectorSize], p.offset()+int64(p.sectors-1)*sectorSize)
+			_, _ = seg.file.WriteAt(zeros[:sectorSize], p.off+p.size-sectorSize)
 		}
-		s.punch(p.seg, p.sector+keep, back)
+		s.punch(seg, p.off+keep, back)
 	}
-	p.sectors = keep
+	p.size = keep
 }
 
 // finish ends a writer's hold on its place.
 func (s *Store) finish(p place) {
 	s.mu.Lock()
 	p.seg.writers--
+	delete(s.writing, p.address())
 	s.mu.Unlock()
 	s.settle(p.seg)
 	p.seg.release()
 }
 
-// punch frees sectors of a segment that hold nothing and counts them. Where that cannot be done
-// the space comes back when the segment goes.
-func (s *Store) punch(seg *segment, sector, n uint32) {
-	if n == 0 || s.noPunch.Load() {
+// punch frees the whole sectors among n bytes of a segment that hold nothing, and counts them. What
+// it leaves is for compaction.
+func (s *Store) punch(seg *segment, off, n int64) {
+	if seg.packed && (n < punchFrom || s.copying) { // there the neighbours keep the extent
 		return
 	}
-	err := seg.file.Punch(int64(sector)*sectorSize, int64(n)*sectorSize)
-	if err != nil {
+	end := (off + n) &^ (sectorSize - 1)
+	off = (off + sectorSize - 1) &^ (sectorSize - 1)
+	if end <= off || s.noPunch.Load() {
+		return
+	}
+	if err := seg.file.Punch(off, end-off); err != nil {
 		if errors.Is(err, honeyant.Unsupported) {
 			s.noPunch.Store(true)
 		}
-		s.log.Warn("space not freed: it comes back when the segment is empty", "segment", segmentName(seg.number), "error", err)
+		s.log.Warn("space not freed: it comes back with its segment", "segment", segmentName(seg.number), "error", err)
 		return
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	seg.punched += int64(n) * sectorSize
-	s.used -= int64(n) * sectorSize
+	s.segments.change(seg.row, func() { seg.punched += end - off })
 }

@@ -1,6 +1,7 @@
 package chunk
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -97,29 +98,35 @@ type Store struct {
 	logs    SyncLogs
 	cache   [recordsKept]atomic.Pointer[record]
 
-	growToken  chan struct{} // held while segments are made or made longer
-	identToken chan struct{} // held while STORE is written
-	noReserve  atomic.Bool
-	noPunch    atomic.Bool
+	growToken    chan struct{} // held while segments are made or made longer
+	identToken   chan struct{} // held while STORE is written
+	sidecarToken chan struct{} // held while a sidecar is written or removed
+	erasing      gate          // entered by deletes; shut to see or move records while none dies
+	noReserve    atomic.Bool
+	noPunch      atomic.Bool
+	upgraded     atomic.Bool
 
 	copying     bool        // see copying.go
 	unballasted atomic.Bool // the room for dead marks was needed
 
 	key [16]byte // of ident, for readers without mu
 
-	// mu guards the rest and what segment.go says.
+	// mu guards the rest, as far as their types say so.
 	mu       sync.RWMutex
 	ident    identity // its key never changes
-	index    index
-	segments map[uint64]*segment
+	index    catalog
+	segments segmentTable
+	keeper   keeper
 	active   [classes]*segment
-	next     uint64                             // number of the next segment
-	busy     map[honeyant.ChunkID]chan struct{} // put or delete in progress; closed at its end
-	used     int64                              // sum of footprints, and of files not understood
-	payload  int64                              // what of it live chunks need
-	spare    int64                              // bytes reserved ahead
+	next     uint64                   // number of the next segment
+	busy     map[uint64]chan struct{} // by key: put or delete in progress; closed at its end
+	writing  map[address]bool         // places not yet in the catalog; true if a checkpoint has it
+	foreign  int64                    // bytes of files not understood
+	spare    int64                    // bytes reserved ahead
+	copied   int64                    // bytes that the compaction in progress has written
 	failing  error
 	readOnly error // set by Open only
+	loading  bool
 	closed   bool
 }
 
@@ -139,18 +146,25 @@ func Open(fs disk.FS, o Options) (*Store, error) {
 	s := &Store{
 		fs: fs, options: o, log: o.Log, lock: lock,
 		slabs: make(chan *slab, o.Streams), growToken: make(chan struct{}, 1), identToken: make(chan struct{}, 1),
-		segments: map[uint64]*segment{}, busy: map[honeyant.ChunkID]chan struct{}{},
+		sidecarToken: make(chan struct{}, 1), busy: map[uint64]chan struct{}{}, writing: map[address]bool{}, loading: true,
 	}
 	s.logs = SyncLogs{s: s, reading: turn.New(1), open: map[honeyant.ChunkID]*syncLog{}}
-	s.openCopying()
+	s.index.s, s.index.changed = s, map[slot]address{}
+	s.segments.s, s.segments.open = s, map[uint64]*segment{}
+	s.keeper = keeper{s: s, wake: make(chan struct{}, 1), stop: make(chan struct{}), turn: turn.New(1), postponed: map[uint64]postponement{}, resumed: time.Now()}
 	for range o.Streams {
 		s.slabs <- nil
 	}
-	if err := s.load(); err != nil {
-		for _, seg := range s.segments {
-			seg.release()
-		}
+	l := loader{Store: s}
+	l.openCopying()
+	if err := l.load(); err != nil {
+		s.segments.close()
+		s.index.close()
 		return nil, errors.Join(honeyant.E(op, honeyant.Other, "", err), lock.Close())
+	}
+	if s.loading = false; s.upgraded.Load() && s.readOnly == nil {
+		s.keeper.blocked = false
+		s.wg.Go(s.keeper.run)
 	}
 	return s, nil
 }
@@ -170,6 +184,13 @@ func (s *Store) mayChange(op string) error {
 		return honeyant.E(op, honeyant.Unsupported, "", s.readOnly)
 	}
 	return nil
+}
+
+// sound is nil if the store's files may be changed, be it by Close.
+func (s *Store) sound() error {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	return cmp.Or(s.failing, s.readOnly)
 }
 
 // begin counts an operation that Close has to wait for; end it with wg.Done.
@@ -194,7 +215,7 @@ func (s *Store) enter() bool {
 	return true
 }
 
-// Close waits for what is in progress, writes sidecars so that the next Open is quick, and
+// Close waits for what is in progress, saves the index so that the next Open is quick, and
 // gives the directory free. Writers that are open lose their chunk. Twice is harmless.
 func (s *Store) Close() error {
 	s.mu.Lock()
@@ -204,21 +225,29 @@ func (s *Store) Close() error {
 	}
 	s.closed = true
 	s.mu.Unlock()
+	close(s.keeper.stop)
 	s.wg.Wait()
 	var errs []error
-	for _, seg := range s.sorted() {
-		s.mu.Lock()
-		seg.active, seg.writers = false, 0
-		seal := !seg.broken && !seg.sidecar && s.readOnly == nil && s.failing == nil // a failing disk is left alone: the next Open scans
-		s.mu.Unlock()
-		if seal {
-			// A disk that fails only now loses nothing either: all that was acknowledged is synced.
-			if err := s.retire(seg); err != nil && !s.Usage().Failing {
-				errs = append(errs, err)
-			}
+	upgraded := s.upgraded.Load()
+	for _, r := range s.segments.where(func(r *row) bool { return !r.broken && (!r.sealed || !upgraded && !r.sidecar) }) {
+		if s.sound() != nil {
+			break // a failing disk is left alone: the next Open scans
 		}
-		seg.release()
+		seg, err := s.segments.acquire(r.number)
+		if err == nil {
+			err = s.retire(seg)
+			seg.release()
+		}
+		// A disk that fails only now loses nothing either: all that was acknowledged is synced.
+		if err != nil && s.sound() == nil {
+			errs = append(errs, err)
+		}
 	}
+	if upgraded {
+		s.keeper.close()
+	}
+	s.segments.close()
+	s.index.close()
 	errs = append(errs, s.logs.close(), s.lock.Close())
 	if err := errors.Join(errs...); err != nil {
 		return honeyant.E("chunk.Close", honeyant.Other, "", err)
@@ -243,12 +272,12 @@ func (s *Store) Usage() Usage {
 	free := s.diskFree()
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	u := Usage{Capacity: s.capacity(free), Used: s.used, Chunks: s.index.count, Failing: s.failing != nil, ReadOnly: s.readOnly != nil}
-	u.Waste = max(0, s.used-max(0, s.payload))
+	u := Usage{Capacity: s.capacity(free), Used: s.used(), Chunks: s.index.count, Failing: s.failing != nil, ReadOnly: s.readOnly != nil}
+	u.Waste = max(0, u.Used-s.segments.payload)
 	if !u.Failing && !u.ReadOnly {
-		u.Available = max(0, limit(u.Capacity)-s.used)
+		u.Available = max(0, limit(u.Capacity)-u.Used)
 	}
-	u.MemoryBytes = s.index.bytes() + int64(s.options.Streams)*slabSize
+	u.MemoryBytes = s.index.bytes() + rowMemory*int64(len(s.segments.rows)) + int64(s.options.Streams)*slabSize
 	for i := range s.cache {
 		if r := s.cache[i].Load(); r != nil {
 			u.MemoryBytes += 128 + 4*int64(len(r.crcs)+len(r.ends))

@@ -98,7 +98,7 @@ func TestPutReadDeleteReopen(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if u := s.Usage(); u.Chunks != len(lengths)-1 || u.Waste < 11*8192 || u.Waste > 12*12288 {
+	if u := s.Usage(); u.Chunks != len(lengths)-1 || u.Waste < 10*8192 || u.Waste > 12*12288 {
 		t.Fatalf("%+v", u)
 	}
 }

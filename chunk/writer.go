@@ -57,20 +57,44 @@ func (s *Store) Create(id honeyant.ChunkID, length uint32) (*Writer, error) {
 			return nil, err
 		}
 	}
-	p, err := s.reserve(op, sectors)
-	if err != nil {
-		return nil, err
-	}
-	w := &Writer{
-		store: s, place: p, most: length, frame: frameSeed(id, 0),
-		rec: record{id: id, gen: generation(p.seg.number, p.sector), crcs: make([]uint32, 0, Frames(length))},
-	}
+	w := &Writer{store: s, most: length, frame: frameSeed(id, 0), rec: record{id: id, crcs: make([]uint32, 0, Frames(length))}}
 	// The room that compression saves is freed by punching.
 	w.sample.on = length >= compressFrom && s.options.Compress != nil && s.options.Compress() && !s.noPunch.Load()
 	if s.options.Key != nil {
 		w.rec.flags, w.rec.iv = flagEncrypted, diskkey.NewIV()
 	}
+	class := classLarge
+	if sectors*sectorSize <= smallChunk {
+		if class = classSmall; s.upgraded.Load() {
+			flags := w.rec.flags
+			if w.sample.on {
+				flags |= flagCompressed
+			}
+			class, w.rec.head = classPacked, headSize(length, flags)
+		}
+	}
+	var err error
+	if w.place, err = s.reserve(op, class, w.size(length)); err != nil {
+		return nil, err
+	}
+	w.rec.gen, w.rec.at = w.place.address(), w.place.address()
 	return w, nil
+}
+
+// meta returns the bytes before the body.
+func (w *Writer) meta() int64 {
+	if w.rec.head > 0 {
+		return int64(w.rec.head)
+	}
+	return metaSize
+}
+
+// size returns the bytes of the record with a body of n.
+func (w *Writer) size(n uint32) int64 {
+	if w.rec.head > 0 {
+		return packedSize(w.meta() + int64(n))
+	}
+	return metaSize + int64(sectorsFor(n))*sectorSize
 }
 
 // Write appends bytes; they may be in a buffer until Commit. Kinds: TooLarge (more than Create
@@ -277,11 +301,11 @@ func (w *Writer) giveSlab() {
 // direct writes body bytes without a slab.
 func (w *Writer) direct(p []byte) error {
 	if !w.written {
-		if err := w.writeMeta(make([]byte, metaSize)); err != nil {
+		if err := w.writeMeta(make([]byte, w.meta())); err != nil {
 			return err
 		}
 	}
-	at := w.place.offset() + metaSize + int64(w.flushed)
+	at := w.rec.bodyOffset() + int64(w.flushed)
 	w.flushed += uint32(len(p))
 	return w.writeAt(p, at)
 }
@@ -292,23 +316,41 @@ func (w *Writer) flush() error {
 	w.slab.used = 0
 	if !w.written {
 		w.flushed += uint32(len(body))
-		return w.writeMeta(w.slab.buf[:metaSize+len(body)])
+		return w.writeMeta(w.slab.buf[metaSize-w.meta() : metaSize+len(body)])
 	}
-	at := w.place.offset() + metaSize + int64(w.flushed)
+	at := w.rec.bodyOffset() + int64(w.flushed)
 	w.flushed += uint32(len(body))
 	return w.writeAt(body, at)
 }
 
 // writeMeta writes header, state and the bytes of body that follow them in b.
 func (w *Writer) writeMeta(b []byte) error {
-	clear(b[:metaSize])
-	w.rec.sectors, w.rec.most = w.place.sectors, w.most
-	w.rec.encodeHeader(b[:sectorSize], w.place.seg.seed)
-	if w.rec.status == live {
-		w.rec.masked(w.store.options.Key).encodeState(b[sectorSize:metaSize], w.place.seg.seed)
+	clear(b[:w.meta()])
+	if w.rec.head == 0 {
+		w.rec.sectors, w.rec.most = uint32(w.place.size/sectorSize), w.most
+		w.rec.encodeHeader(b[:sectorSize], w.place.seg.seed)
+	}
+	if from, to := w.state(); w.rec.status == live {
+		w.encodeState(b[from:to])
 	}
 	w.written = true
-	return w.writeAt(b, w.place.offset())
+	return w.writeAt(b, w.place.off)
+}
+
+// state returns which bytes of the record say that it is live.
+func (w *Writer) state() (from, to int64) {
+	if w.rec.head > 0 {
+		return 0, w.meta()
+	}
+	return sectorSize, metaSize
+}
+
+func (w *Writer) encodeState(b []byte) {
+	if rec := w.rec.masked(w.store.options.Key); rec.head > 0 {
+		rec.encodeHead(b, w.place.seg.seed)
+	} else {
+		rec.encodeState(b, w.place.seg.seed)
+	}
 }
 
 // writeAt writes to the segment, and syncs when much has gathered.
@@ -356,14 +398,15 @@ func (w *Writer) Abort() {
 // drop frees the place: all of it, or what is behind header and state if they may be on disk.
 func (w *Writer) drop() {
 	w.giveSlab()
-	keep := uint32(0)
+	keep := int64(0)
 	if w.written {
-		keep = metaSectors
+		keep = w.size(0)
 	}
 	if w.written && w.rec.status == live {
 		// The live state may have been written. Nobody was told, and a read would fail, but
 		// the record is not to be listed after a restart if that can be helped.
-		_, _ = w.place.seg.file.WriteAt(make([]byte, sectorSize), w.place.offset()+sectorSize)
+		from, to := w.state()
+		_, _ = w.place.seg.file.WriteAt(zeros[:to-from], w.place.off+from)
 	}
 	w.store.trim(&w.place, keep, w.written)
 	w.store.finish(w.place)

@@ -10,6 +10,7 @@ import (
 	"github.com/honeyant/honeyant/config"
 	"github.com/honeyant/honeyant/consensus"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/rpc/wire"
 )
 
 // What consensus, the agent and the client of chunks tell the node.
@@ -66,7 +67,7 @@ func (n *Node) superseded(incarnation uint32) {
 	n.fault.set(honeyant.E("node.Run", honeyant.Stale, "", fmt.Errorf("the colony was promoted to incarnation %d without this node; its old metadata must not be used", incarnation)))
 }
 
-// mapChanged follows the map: removed nodes are cut off, stores follow the incarnation.
+// mapChanged follows the map: removed nodes are cut off, stores follow incarnation and level.
 func (n *Node) mapChanged(_, now *honeyant.Map) {
 	n.net.Recheck()
 	n.hub.MapChanged()
@@ -77,6 +78,9 @@ func (n *Node) mapChanged(_, now *honeyant.Map) {
 	}
 	if err := n.stores.raise(now.Incarnation); err != nil {
 		n.log.Error("cannot record the incarnation in a store", "error", err)
+	}
+	if wire.LevelOf(now) >= wire.Fourth {
+		n.stores.upgrading.Do(func() { n.start(n.stores.upgrade) })
 	}
 	if self, ok := now.Node(n.identity.Self()); ok && self.State == honeyant.NodeRemoved {
 		n.fault.set(honeyant.E("node.Run", honeyant.Permission, self.ID.String(), errRemoved))

@@ -6,12 +6,14 @@ import (
 	"fmt"
 	"log/slog"
 	"sync"
+	"time"
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/chunk"
 	"github.com/honeyant/honeyant/cluster"
 	"github.com/honeyant/honeyant/config"
 	"github.com/honeyant/honeyant/disk"
+	"github.com/honeyant/honeyant/internal/wait"
 	"github.com/honeyant/honeyant/replica"
 )
 
@@ -22,6 +24,8 @@ type stores struct {
 	open []*chunk.Store // in the order of the configuration
 	path map[*chunk.Store]string
 	test map[*chunk.Store]*probe
+
+	upgrading sync.Once
 
 	mu   sync.Mutex // guards ids and byID
 	ids  map[*chunk.Store]honeyant.StoreID
@@ -127,6 +131,21 @@ func (s *stores) raise(incarnation uint32) error {
 		}
 	}
 	return errors.Join(faults...)
+}
+
+// upgrade lets all stores use the formats of level 4. It waits for those whose disks are full.
+func (s *stores) upgrade(ctx context.Context) {
+	for again := true; again; {
+		again = false
+		for _, store := range s.open {
+			if err := store.Upgrade(); err != nil && ctx.Err() == nil {
+				s.log.Warn("a store is not upgraded yet", "path", s.path[store], "error", err)
+				u := store.Usage()
+				again = again || !u.Failing && !u.ReadOnly
+			}
+		}
+		again = again && wait.For(ctx, time.Minute) == nil
+	}
 }
 
 // usage returns the stores' figures for the heartbeat. It leaves out those that are gone.
