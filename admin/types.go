@@ -86,7 +86,8 @@ type BackupStatus struct {
 	Chunks      uint64    `json:"chunks"`
 	Bytes       int64     `json:"bytes"`  // one copy
 	Copies      int       `json:"copies"` // stores that hold all of it
-	// Warning names the buckets that cannot restore a backup that was just made.
+	// Warning names the buckets that cannot restore a backup that was just made. In a status it
+	// says that a later attempt has failed, or that older backups were deleted early.
 	Warning string `json:"warning,omitempty"`
 }
 

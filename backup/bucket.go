@@ -14,6 +14,9 @@ type objectChecker interface {
 
 // In reports whether a store holds all chunks of the backup.
 func (k *Kept) In(store honeyant.StoreID) bool {
+	if k.paged.chunks > 0 {
+		return slices.Contains(k.paged.whole, store)
+	}
 	for _, ref := range k.Refs {
 		if !slices.ContainsFunc(ref.Replicas, func(r honeyant.Replica) bool { return r.Store == store }) {
 			return false
@@ -22,11 +25,24 @@ func (k *Kept) In(store honeyant.StoreID) bool {
 	return true
 }
 
+// holders returns the stores that hold all chunks of the backup.
+func (k *Kept) holders() (stores []honeyant.StoreID) {
+	if len(k.Refs) == 0 {
+		return k.paged.whole
+	}
+	for _, r := range k.Refs[0].Replicas {
+		if k.In(r.Store) {
+			stores = append(stores, r.Store)
+		}
+	}
+	return stores
+}
+
 // NewestIn returns the newest backup that can be restored from one store alone, or nil.
 func (l *List) NewestIn(store honeyant.StoreID) *Kept {
 	all := l.All()
-	for i, k := range all {
-		if k.In(store) && (k.Base == 0 || slices.ContainsFunc(all, func(base Kept) bool { return base.isBaseOf(k) && base.In(store) })) {
+	for i := range all {
+		if chain := chainOf(all[i:]); chain != nil && !slices.ContainsFunc(chain, func(k Kept) bool { return !k.In(store) }) {
 			return &all[i]
 		}
 	}
@@ -35,7 +51,7 @@ func (l *List) NewestIn(store honeyant.StoreID) *Kept {
 
 // Names reports whether a chunk belongs to a listed backup.
 func (l *List) Names(id honeyant.ChunkID) bool {
-	return slices.ContainsFunc(l.All(), func(k Kept) bool {
-		return slices.ContainsFunc(k.Refs, func(ref honeyant.ChunkRef) bool { return ref.ID == id })
+	return slices.ContainsFunc(l.entries(), func(k *Kept) bool {
+		return partOf(id) < k.Chunks() && id == chunkID(k.Holds.Incarnation, k.Number, partOf(id))
 	})
 }

@@ -3,26 +3,19 @@ package backup
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"iter"
 	"slices"
-	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/rpc/wire"
+	"github.com/honeyant/honeyant/meta"
 )
 
-// A differential backup holds what has changed since a full one, its base. It is the same kind of
+// A differential backup holds what has changed since another one, its base. It is the same kind of
 // stream, with one of these bytes before each value.
 const (
 	pairDeleted = iota
 	pairPut
-)
-
-const (
-	fullEvery = 7 * 24 * time.Hour
-	// maxDifference is the part of its base that a differential backup may grow to. Each repeats
-	// the changes of the one before.
-	maxDifference = 4
 )
 
 // source hands out pairs in the order of their keys. each must not keep its arguments.
@@ -100,53 +93,42 @@ func patched(base, changes source) source {
 	}
 }
 
-// chooseBase makes the backup a differential one if the last full one is recent, readable, and
-// intact on as many stores as a new one would get. It then goes to the same stores, so that each of
-// them is enough for a restore. These must include needed, and be fit. earlier is newest first.
-func (w *writer) chooseBase(earlier []Kept, needed []honeyant.StoreID, fit func(honeyant.Store) bool) {
-	m := w.m.o.Map()
-	if len(earlier) == 0 || wire.LevelOf(m) < 2 || earlier[0].Holds.Incarnation != m.Incarnation {
-		return
-	}
-	i := slices.IndexFunc(earlier, func(k Kept) bool { return k.Base == 0 })
-	if i < 0 {
-		return
-	}
-	base, last := &earlier[i], &earlier[0]
-	small := base.Length < uint64(w.m.o.PartSize)/16 // then independent backups are worth more
-	if small || w.kept.Made.Sub(base.Made).Abs() > fullEvery || last.Base != 0 && last.Length > base.Length/maxDifference {
-		return
-	}
-	var stores []honeyant.StoreID
-	for _, r := range base.Refs[0].Replicas {
-		if s, ok := m.Store(r.Store); ok && fit(s) && s.Takes() && s.Available >= 2*partSize && w.intact(base, s.ID) {
-			stores = append(stores, s.ID)
+// overlaid returns the changes of some differential backups, oldest first, followed by more.
+func overlaid(links []link, more source) source {
+	for _, l := range slices.Backward(links) {
+		newer := more
+		more = func(each func(key, value []byte) error) error {
+			return join(newer, l.pairs, func(key, is, was []byte, changed, _ bool) error {
+				if changed {
+					return each(key, is)
+				}
+				return each(key, was)
+			})
 		}
 	}
-	if len(stores) < len(w.stores) || slices.ContainsFunc(needed, func(b honeyant.StoreID) bool { return !slices.Contains(stores, b) }) {
-		return
-	}
-	if manifest, pairs, err := w.open(base, nil); err == nil {
-		w.stores, w.base, w.kept.Base, w.manifest.BaseDigest = stores, pairs, base.Number, manifest.Digest
-	}
+	return more
 }
 
-// intact reports whether a store reads all of a backup back from its disk.
-func (w *writer) intact(k *Kept, store honeyant.StoreID) bool {
-	for _, ref := range k.Refs {
-		i := slices.IndexFunc(ref.Replicas, func(r honeyant.Replica) bool { return r.Store == store })
-		if i < 0 {
-			return false
-		}
-		if c, ok := w.m.o.Chunks.(objectChecker); ok && w.m.o.Map().IsBucket(store) {
-			if c.CheckObject(w.ctx, ref.ID, ref.Replicas[i]) != nil {
-				return false
-			}
-			continue
-		}
-		if sum, err := w.m.o.Chunks.Verify(w.ctx, store, ref.ID, ref.Replicas[i].Generation); err != nil || sum != ref.Sum {
-			return false
-		}
+// stateOf returns the state that a chain holds, and compares it with the last manifest. Errors:
+// Corrupt, those of the links' load and of each.
+func stateOf(links []link) source {
+	last := links[len(links)-1]
+	pairs := source(last.pairs)
+	if len(links) > 1 {
+		pairs = patched(links[0].pairs, overlaid(links[1:len(links)-1], pairs))
 	}
-	return true
+	return func(each func(key, value []byte) error) error {
+		got := meta.Holdings{Cluster: last.Holds.Cluster, Incarnation: last.Holds.Incarnation, Applied: last.Holds.Applied}
+		err := pairs(func(key, value []byte) error {
+			got.Count(key, value)
+			if each == nil {
+				return nil
+			}
+			return each(key, value)
+		})
+		if err == nil && got != last.Holds {
+			err = honeyant.E("backup.read", honeyant.Corrupt, fmt.Sprintf("backup %d", last.Number), fmt.Errorf("it holds %+v, and its manifest says %+v", got, last.Holds))
+		}
+		return err
+	}
 }

@@ -3,8 +3,9 @@
 //
 // A backup is the whole replicated state of one moment as a compressed stream of keys and values,
 // cut into chunks whose IDs have honeyant.BackupSession as their session, and a manifest, which is
-// a chunk too. Which backups there are, and which stores hold their chunks, is one setting of the
-// metadata; a scan of the stores finds them without it.
+// a chunk too. Which backups there are, and which stores hold their chunks, stands in settings of
+// the metadata; a scan of the stores finds them without these. Most backups hold only changes, and
+// form a chain with earlier ones.
 //
 // The order in which a backup gets onto stable storage, each step before the next: its number, in
 // the list (so that no number is used twice); all parts (Chunks.Write syncs every replica); the
@@ -15,23 +16,25 @@
 // goes within a deadline of its own. The order of a restore is that of node.Restore and
 // consensus.Restore.
 //
-// Memory is bounded by a part (4 MiB), the window of the compression, and the manifest. No lock
-// that a call of anybody else waits for is held during any of it: the state is read from a copy
-// aside.
+// Memory is bounded by a part (4 MiB), a compression window for each link of a chain, the
+// references of one backup, and the Journal. No lock that a call of anybody else waits for is held
+// during any of it: the state is read from a copy aside.
 //
 // Invariants (numbers of doc/internals/invariants.md in brackets):
 //
 //	B1  The manifest is written last, when all other chunks are on stable storage: what was interrupted has none, and
 //	    Find takes no backup of which a chunk is not there. [6]
 //	B2  A backup counts, and an older one may go, only when each of its replicas has been read back from its disk and
-//	    the whole has been read, decoded and counted again.
+//	    the whole has been read, decoded and counted again. Of a chain that this leader knows, that is the new link.
 //	B3  A backup that holds less than half of the files or names of the newest one, snapshots left out, replaces nothing
 //	    and is not even written: an alarm stands until a person accepts it or the next backup is as large again.
 //	B4  The newest backup is never deleted. Numbers, and so chunk IDs, are never used twice. [6]
 //	B5  No secret is in a backup. [33]
 //	B6  A far place gets only recovery points: backups that are written after all their file data has arrived there.
 //	    So its newest whole backup can always be restored. [43]
+//	B7  A backup reads only some keys if the last link's state is saved, and each change since before that was copied
+//	    is noted. In any doubt it compares all of the state with the chain.
 //
-// Backups are not healed chunk by chunk: the next one, an hour later, goes to the stores that are
-// there then.
+// Backups are not healed chunk by chunk: when one is found damaged or on too few stores, a full one
+// goes to the stores that are there then.
 package backup

@@ -18,6 +18,9 @@ type Store interface {
 	ReadAt(id honeyant.ChunkID, gen honeyant.Generation, p []byte, off uint32) (int, error)
 }
 
+// Progress is told what is being done, and how far that is. total is 0 if it is not known.
+type Progress func(stage string, done, total uint64)
+
 // Found is a backup in stores, without any metadata that would name it.
 type Found struct {
 	Manifest
@@ -25,6 +28,9 @@ type Found struct {
 
 	parts map[int][]place
 	base  *Found // of a differential backup, if it is in the stores
+
+	checked bool
+	fault   error // that Check found
 }
 
 type place struct {
@@ -67,25 +73,25 @@ func Find(stores []Store) []*Found {
 		}
 		found = append(found, f)
 	}
-	for _, f := range found {
-		if f.Base != 0 {
-			f.findBase(found)
-		}
-	}
 	slices.SortFunc(found, func(a, b *Found) int {
 		return cmp.Or(cmp.Compare(b.Holds.Incarnation, a.Holds.Incarnation), cmp.Compare(b.Number, a.Number))
 	})
+	for i, f := range slices.Backward(found) {
+		if f.Base != 0 {
+			f.findBase(found[i+1:])
+		}
+	}
 	return found
 }
 
-// findBase counts what is missing of the base as missing of f.
-func (f *Found) findBase(all []*Found) {
-	i := slices.IndexFunc(all, func(b *Found) bool { return b.Base == 0 && b.Number == f.Base && b.Digest == f.BaseDigest })
+// findBase counts what is missing of the base, and of those below it, as missing of f.
+func (f *Found) findBase(older []*Found) {
+	i := slices.IndexFunc(older, func(b *Found) bool { return b.Number == f.Base && b.Digest == f.BaseDigest })
 	if i < 0 {
 		f.Missing++
 		return
 	}
-	f.base = all[i]
+	f.base = older[i]
 	f.Missing += f.base.Missing
 }
 
@@ -107,28 +113,67 @@ func (f *Found) manifest() *Manifest {
 // must not keep its arguments. Only when Read returns without an error is the backup what it was
 // when it was made. Kinds: Corrupt, NotExist (parts are missing), those of each.
 func (f *Found) Read(each func(key, value []byte) error) error {
-	const op = "backup.Read"
-	var base source
-	if f.base != nil {
-		base = f.base.Read
-	} else if f.Base != 0 {
-		return honeyant.E(op, honeyant.NotExist, fmt.Sprintf("backup %d", f.Number), fmt.Errorf("it needs backup %d, which is in none of these stores", f.Base))
+	var links []link
+	for at := f; at != nil; at = at.base {
+		if err := at.lacksBase(); err != nil {
+			return err
+		}
+		links = slices.Insert(links, 0, link{&at.Manifest, at.load})
 	}
-	return f.Manifest.read(base, func(part int, p []byte) error {
-		var faults []error
-		for _, at := range f.parts[part] {
-			if at.info.Sum != f.Parts[part-1] {
-				continue
-			}
-			_, err := at.store.ReadAt(at.info.ID, at.info.Generation, p, 0)
-			if err == nil {
-				return nil
-			}
-			faults = append(faults, err)
+	return stateOf(links)(each)
+}
+
+// Check reads the backup and those below it, each at most once however many are checked. It finds
+// all damage in the stores, but does not count the state of a differential backup as Read does.
+// progress may be nil.
+func (f *Found) Check(progress Progress) error {
+	if f.checked {
+		return f.fault
+	}
+	f.checked, f.fault = true, f.lacksBase()
+	if f.base != nil {
+		f.fault = f.base.Check(progress)
+	}
+	if f.fault != nil {
+		return f.fault
+	}
+	own := link{&f.Manifest, func(part int, p []byte, off uint32) error {
+		if progress != nil {
+			progress(fmt.Sprintf("reading backup %d", f.Number), uint64(part), uint64(len(f.Parts)))
 		}
-		if len(faults) == 0 {
-			return honeyant.E(op, honeyant.NotExist, fmt.Sprintf("backup %d", f.Number), fmt.Errorf("part %d of %d is in none of these stores", part, len(f.Parts)))
+		return f.load(part, p, off)
+	}}
+	if f.Base == 0 {
+		f.fault = stateOf([]link{own})(nil)
+	} else {
+		f.fault = own.pairs(nil)
+	}
+	return f.fault
+}
+
+func (f *Found) lacksBase() error {
+	if f.Base == 0 || f.base != nil {
+		return nil
+	}
+	return honeyant.E("backup.Read", honeyant.NotExist, fmt.Sprintf("backup %d", f.Number), fmt.Errorf("it needs backup %d, which is in none of these stores", f.Base))
+}
+
+// load reads from the first store that has the part intact.
+func (f *Found) load(part int, p []byte, off uint32) error {
+	const op = "backup.Read"
+	var faults []error
+	for _, at := range f.parts[part] {
+		if at.info.Sum != f.Parts[part-1] {
+			continue
 		}
-		return honeyant.E(op, honeyant.Corrupt, fmt.Sprintf("backup %d", f.Number), errors.Join(faults...))
-	}, each)
+		_, err := at.store.ReadAt(at.info.ID, at.info.Generation, p, off)
+		if err == nil {
+			return nil
+		}
+		faults = append(faults, err)
+	}
+	if len(faults) == 0 {
+		return honeyant.E(op, honeyant.NotExist, fmt.Sprintf("backup %d", f.Number), fmt.Errorf("part %d of %d is in none of these stores", part, len(f.Parts)))
+	}
+	return honeyant.E(op, honeyant.Corrupt, fmt.Sprintf("backup %d", f.Number), errors.Join(faults...))
 }

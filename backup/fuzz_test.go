@@ -62,6 +62,17 @@ func FuzzStream(f *testing.F) {
 	})
 }
 
+func TestThinKeepsTheNewestInABucket(t *testing.T) {
+	var all []Kept
+	for number := uint32(5); number > 0; number-- {
+		store := honeyant.StoreID(1 + 2/number) // only the two oldest have reached another store
+		all = append(all, Kept{Number: number, Refs: []honeyant.ChunkRef{{Replicas: []honeyant.Replica{{Store: min(store, 2)}}}}})
+	}
+	if stay, _ := thin(all, 2); len(stay) != 3 || stay[2].Number != 2 {
+		t.Errorf("stay %v", stay)
+	}
+}
+
 func TestThin(t *testing.T) {
 	at := func(day, hour int) Kept { return Kept{Made: time.Date(2026, 5, day, hour, 0, 0, 0, time.UTC)} }
 	for name, c := range map[string]struct{ all, stay []Kept }{

@@ -1,7 +1,9 @@
 package backup
 
 import (
+	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -20,11 +22,13 @@ type Kept struct {
 	Made   time.Time // UTC, to the second
 	Length uint64    // bytes in the stores, one copy counted
 	Holds  meta.Holdings
-	Refs   []honeyant.ChunkRef // the manifest, then the parts
+	Refs   []honeyant.ChunkRef // the manifest, then the parts; see Summary
 	Base   uint32              // see Manifest
+
+	paged paging
 }
 
-func (k *Kept) fields(c *wire.Codec) {
+func (k *Kept) fields(c *wire.Codec, version uint8) {
 	made := k.Made.Unix()
 	wire.Uint(c, &k.Number)
 	wire.Int(c, &made)
@@ -34,7 +38,15 @@ func (k *Kept) fields(c *wire.Codec) {
 		wire.Uint(c, n)
 	}
 	wire.Uint(c, &k.Holds.Incarnation)
-	wire.Slice(c, &k.Refs, maxParts+1, wire.ChunkRef)
+	if version >= versionPages {
+		k.paged.fields(c)
+	}
+	if k.paged.chunks == 0 {
+		wire.Slice(c, &k.Refs, maxParts+1, wire.ChunkRef)
+	}
+	if version >= versionDifferential {
+		wire.Uint(c, &k.Base)
+	}
 }
 
 func (k *Kept) isBaseOf(other Kept) bool {
@@ -42,21 +54,7 @@ func (k *Kept) isBaseOf(other Kept) bool {
 }
 
 // Copies is on how many stores all of it is.
-func (k *Kept) Copies() int {
-	on := map[honeyant.StoreID]int{}
-	for _, ref := range k.Refs {
-		for _, r := range ref.Replicas {
-			on[r.Store]++
-		}
-	}
-	whole := 0
-	for _, n := range on {
-		if n == len(k.Refs) {
-			whole++
-		}
-	}
-	return whole
-}
+func (k *Kept) Copies() int { return len(k.holders()) }
 
 // List is what the metadata know of their backups.
 type List struct {
@@ -64,7 +62,7 @@ type List struct {
 	Alarm string // why the newest attempt was refused, as a sentence; empty: it was not
 	Kept  []Kept // newest first
 
-	Points []Point // of each far place the newest one, followed by its base
+	Points []Point // of each far place the newest one, followed by those below it
 
 	raw []byte // what was read
 }
@@ -77,23 +75,35 @@ func (l *List) fields(c *wire.Codec) {
 	if len(l.Points) > 0 {
 		version = versionPoints
 	}
+	if slices.ContainsFunc(l.entries(), func(k *Kept) bool { return k.paged.chunks > 0 }) {
+		version = versionPages
+	}
 	wire.Uint(c, &version)
-	if version < versionFull || version > versionPoints {
+	if version < versionFull || version > versionPages {
 		c.Failf("list of backups version %d", version)
 		return
 	}
 	wire.Uint(c, &l.Last)
 	c.String(&l.Alarm, 1000)
-	wire.Slice(c, &l.Kept, 100, func(c *wire.Codec, k *Kept) {
-		k.fields(c)
-		if version >= versionDifferential {
-			wire.Uint(c, &k.Base)
-		}
-	})
-	if version == versionPoints {
-		wire.Slice(c, &l.Points, 1000, func(c *wire.Codec, p *Point) { p.fields(c) })
+	wire.Slice(c, &l.Kept, 1000, func(c *wire.Codec, k *Kept) { k.fields(c, version) })
+	if version >= versionPoints {
+		wire.Slice(c, &l.Points, 1000, func(c *wire.Codec, p *Point) { p.fields(c, version) })
 	}
 }
+
+// entries returns the backups and the recovery points.
+func (l *List) entries() (all []*Kept) {
+	for i := range l.Kept {
+		all = append(all, &l.Kept[i])
+	}
+	for i := range l.Points {
+		all = append(all, &l.Points[i].Kept)
+	}
+	return all
+}
+
+// Fill returns how many bytes the list takes, and how many it may take.
+func (l *List) Fill() (used, most int) { return len(l.raw), meta.MaxSetting }
 
 // Newest returns the newest backup, nil if there is none.
 func (l *List) Newest() *Kept {
@@ -112,12 +122,30 @@ func (l *List) Garbage(id honeyant.ChunkID, confirmed uint32) bool {
 	if n == nil {
 		return false
 	}
-	newest := n.Refs[0].ID.Incarnation()
+	newest := n.Holds.Incarnation
 	return id.Incarnation() == newest && numberOf(id) < n.Number || id.Incarnation() < min(newest, confirmed)
 }
 
-// Load reads the list from the metadata.
+// Load reads the list from the metadata, with the references of all chunks.
 func Load(ctx context.Context, d meta.Doer) (*List, error) {
+	var before []byte
+	for {
+		l, err := Summary(ctx, d)
+		if err == nil {
+			err = l.fill(ctx, d)
+		}
+		switch {
+		case err == nil:
+			return l, nil
+		case !errors.Is(err, errNoPage) || bytes.Equal(l.raw, before):
+			return nil, err
+		}
+		before = l.raw // a backup may have gone meanwhile
+	}
+}
+
+// Summary is Load at a cost that does not grow with the metadata: large backups have no Refs.
+func Summary(ctx context.Context, d meta.Doer) (*List, error) {
 	r, err := meta.Do(ctx, d, &meta.GetSetting{Name: setting})
 	if err != nil {
 		return nil, err
@@ -129,9 +157,9 @@ func Load(ctx context.Context, d meta.Doer) (*List, error) {
 	if err := wire.Unmarshal(r.Value, l.fields); err != nil {
 		return nil, honeyant.E("backup.Load", honeyant.Corrupt, setting, err)
 	}
-	for _, k := range l.All() {
-		if len(k.Refs) < 2 {
-			return nil, honeyant.E("backup.Load", honeyant.Corrupt, setting, fmt.Errorf("backup %d has %d chunks", k.Number, len(k.Refs)))
+	for _, k := range l.entries() {
+		if k.Chunks() < 2 {
+			return nil, honeyant.E("backup.Load", honeyant.Corrupt, setting, fmt.Errorf("backup %d has %d chunks", k.Number, k.Chunks()))
 		}
 	}
 	return l, nil
@@ -139,11 +167,18 @@ func Load(ctx context.Context, d meta.Doer) (*List, error) {
 
 // save puts the list in the place of the one that was loaded. Conflict: somebody else has changed
 // it meanwhile.
-func (l *List) save(ctx context.Context, d meta.Doer) error {
+func (l *List) save(ctx context.Context, d meta.Doer, level wire.Level) error {
 	const op = "backup.save"
+	advice := "upgrade all machines"
+	if level >= wire.Fourth {
+		advice = "use fewer far places or buckets"
+		if err := l.spill(ctx, d); err != nil {
+			return honeyant.E(op, honeyant.Other, setting, err)
+		}
+	}
 	raw := wire.Marshal(l.fields)
 	if len(raw) > meta.MaxSetting {
-		return honeyant.E(op, honeyant.TooLarge, setting, fmt.Errorf("the places of %d backups take %d bytes: the metadata are too large to be backed up into the stores", len(l.Kept), len(raw)))
+		return honeyant.E(op, honeyant.TooLarge, setting, fmt.Errorf("the list of %d backups is too long with %d bytes; %s", len(l.entries()), len(raw), advice))
 	}
 	if _, err := meta.Do(ctx, d, &meta.PutSetting{Name: setting, Value: raw, Compare: true, Expect: l.raw}); err != nil {
 		return honeyant.E(op, honeyant.Other, setting, err)
@@ -161,6 +196,12 @@ const (
 // thin parts backups, newest first, into those that stay and those that may go. The newest in each
 // bucket stays, however old it is.
 func thin(all []Kept, buckets ...honeyant.StoreID) (stay, gone []Kept) {
+	var newest []uint32
+	for _, b := range buckets {
+		if k := (&List{Kept: all}).NewestIn(b); k != nil {
+			newest = append(newest, k.Number)
+		}
+	}
 	var days []string
 	for i, k := range all {
 		day := k.Made.Format(time.DateOnly)
@@ -174,8 +215,7 @@ func thin(all []Kept, buckets ...honeyant.StoreID) (stay, gone []Kept) {
 		case first:
 			days = append(days, day)
 			stay = append(stay, k)
-		case slices.ContainsFunc(stay, k.isBaseOf),
-			slices.ContainsFunc(buckets, func(b honeyant.StoreID) bool { return (&List{Kept: all}).NewestIn(b) == &all[i] }):
+		case slices.ContainsFunc(stay, k.isBaseOf), slices.Contains(newest, k.Number):
 			stay = append(stay, k)
 		default:
 			gone = append(gone, k)

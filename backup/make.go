@@ -10,11 +10,13 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/job"
 	"github.com/honeyant/honeyant/internal/turn"
 	"github.com/honeyant/honeyant/internal/worker"
 	"github.com/honeyant/honeyant/kv"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/placement"
+	"github.com/honeyant/honeyant/rpc/wire"
 )
 
 // Chunks is what a Maker does to stores; replica.Client implements it. Safe for concurrent use.
@@ -39,6 +41,11 @@ type Options struct {
 	// Copy calls use with a private copy of the state of one moment, on which others do not wait.
 	// For recovery points it must be a kv.DB.
 	Copy func(use func(kv.Reader) error) error
+	// Journal notes the changes of that state. With it, and copies that are Keepers, a backup reads
+	// only what has changed. It may be nil.
+	Journal *Journal
+	// Tight reports whether the disk of the state has no room for kept copies. Default: never.
+	Tight func() bool
 	// Before is called before each backup, to put into the state what belongs into it. Default:
 	// nothing.
 	Before func(ctx context.Context)
@@ -46,7 +53,7 @@ type Options struct {
 
 	Every    time.Duration // (1 h)
 	First    time.Duration // after this leader began, at the soonest (5 min)
-	Deadline time.Duration // of one backup (30 min)
+	Deadline time.Duration // for a backup to make any progress (30 min)
 	PartSize int           // bytes of a chunk (honeyant.ChunkSize, which is the most)
 }
 
@@ -62,6 +69,9 @@ func (o Options) withDefaults() Options {
 	if o.PartSize <= 0 || o.PartSize > partSize {
 		o.PartSize = partSize
 	}
+	if o.Tight == nil {
+		o.Tight = func() bool { return false }
+	}
 	if o.Log == nil {
 		o.Log = slog.New(slog.DiscardHandler)
 	}
@@ -74,15 +84,36 @@ const mostCopies = 5
 // Maker makes backups while this node leads. Safe for concurrent use.
 type Maker struct {
 	o       Options
-	turn    sync.Mutex // held while a backup is made, or waits for a recovery point
-	writing turn.Turn  // held while either is made
+	life    context.Context // ends with Close
+	stop    context.CancelFunc
+	turn    sync.Mutex                   // held while a backup is made, or waits for a recovery point
+	writing turn.Turn                    // held while either is made; guards tracks
+	tracks  map[honeyant.FarPlace]*track // the zero place is that of the hourly backups
 
-	mu   sync.Mutex // guards next
-	next time.Time  // when the next one is due; zero: not known yet
+	mu      sync.Mutex // guards the rest
+	next    time.Time  // when the next one is due; zero: not known yet
+	problem string
 }
 
-// NewMaker makes a Maker for one leadership.
-func NewMaker(o Options) *Maker { return &Maker{o: o.withDefaults(), writing: turn.New(1)} }
+// NewMaker makes a Maker for one leadership. Close it if it has a Journal.
+func NewMaker(o Options) *Maker {
+	m := &Maker{o: o.withDefaults(), writing: turn.New(1), tracks: map[honeyant.FarPlace]*track{}}
+	m.life, m.stop = context.WithCancel(context.Background())
+	return m
+}
+
+// Problem says in a sentence that the last backup failed, or pushed older ones out; or is empty.
+func (m *Maker) Problem() string {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.problem
+}
+
+func (m *Maker) report(problem string) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.problem = problem
+}
 
 // Job returns the background job that makes a backup when one is due.
 func (m *Maker) Job() worker.Job {
@@ -90,6 +121,7 @@ func (m *Maker) Job() worker.Job {
 }
 
 func (m *Maker) step(ctx context.Context, p *worker.Pace) (bool, error) {
+	m.relieve()
 	due, err := m.due(ctx)
 	if err != nil || !due {
 		return false, err
@@ -113,7 +145,7 @@ func (m *Maker) due(ctx context.Context) (bool, error) {
 	next := m.next
 	m.mu.Unlock()
 	if next.IsZero() {
-		list, err := Load(ctx, m.o.Meta)
+		list, err := Summary(ctx, m.o.Meta)
 		if err != nil {
 			return false, err
 		}
@@ -140,51 +172,100 @@ func (m *Maker) Make(ctx context.Context, smaller bool) (*Kept, error) {
 	k, err := m.make(ctx, nil, smaller)
 	if err == nil && k == nil {
 		var list *List
-		if list, err = Load(ctx, m.o.Meta); err == nil {
+		if list, err = Summary(ctx, m.o.Meta); err == nil {
 			err = honeyant.E("backup.Make", honeyant.Conflict, "", errors.New(list.Alarm))
 		}
 	}
 	return k, err
 }
 
-// make answers nil without an error if the backup was refused: an alarm tells why. life is that of
-// the caller.
-func (m *Maker) make(life context.Context, p *worker.Pace, smaller bool) (*Kept, error) {
+// make answers nil without an error if the backup was refused: an alarm tells why.
+func (m *Maker) make(ctx context.Context, p *worker.Pace, smaller bool) (made *Kept, _ error) {
 	const op = "backup.Make"
 	if !m.turn.TryLock() {
 		return nil, honeyant.E(op, honeyant.Conflict, "", errors.New("a backup is running; wait until it ends"))
 	}
 	defer m.turn.Unlock()
-	if err := m.writing.Take(life); err != nil {
+	job.Tell(ctx, "preparing", 0, 0)
+	if err := m.writing.Take(ctx); err != nil {
 		return nil, honeyant.E(op, honeyant.Unavailable, "", fmt.Errorf("a far copy is being brought up to date: %w", err))
 	}
 	defer m.writing.Give()
-	ctx, cancel := context.WithTimeout(life, m.o.Deadline)
-	defer cancel()
-	list, err := Load(ctx, m.o.Meta)
+	err := m.attempt(ctx, func(life context.Context, w *writer, list *List) (err error) {
+		w.pace = p
+		made, err = w.backUp(life, list, smaller)
+		return err
+	})
 	if err != nil {
-		return nil, err
+		m.report(fmt.Sprintf("The last attempt failed: %s.", honeyant.Plain(err)))
+	}
+	return made, err
+}
+
+var errStalled = errors.New("the backup has stopped making progress")
+
+// attempt calls run with a new writer, and tidies up. life outlasts the writer's deadline. The
+// caller has the turn to write.
+func (m *Maker) attempt(life context.Context, run func(life context.Context, w *writer, list *List) error) error {
+	if m.life.Err() != nil {
+		return honeyant.E("backup.Make", honeyant.NotLeader, "", nil)
+	}
+	life, end := context.WithCancel(life)
+	defer end()
+	defer context.AfterFunc(m.life, end)()
+	ctx, cancel := context.WithCancelCause(life)
+	defer cancel(nil)
+	w := &writer{m: m, ctx: ctx, began: time.Now(), stall: time.AfterFunc(m.o.Deadline, func() { cancel(errStalled) })}
+	defer w.stall.Stop()
+	list, err := Summary(ctx, m.o.Meta)
+	if err != nil {
+		return err
 	}
 	if m.o.Before != nil {
 		m.o.Before(ctx)
 	}
-	w, err := m.begin(ctx, p, list)
+	if w.colony = m.o.Map(); w.colony == nil || w.colony.Incarnation == 0 {
+		return honeyant.E("backup.begin", honeyant.Unavailable, "", errors.New("no cluster map yet"))
+	}
+	w.level = wire.LevelOf(w.colony)
+	err = run(life, w, list)
+	if w.next.drop(); w.lost { // the next attempt relies on less
+		w.track.doubt = w.since == nil
+		w.track.forget()
+	}
+	if err != nil && context.Cause(ctx) == errStalled {
+		return honeyant.E("backup.Make", honeyant.Unavailable, "", errors.Join(errStalled, err))
+	}
+	return err
+}
+
+// backUp makes an hourly backup, or without a pace one that a person has asked for.
+func (w *writer) backUp(life context.Context, list *List, smaller bool) (*Kept, error) {
+	const op = "backup.Make"
+	m := w.m
+	err := w.chooseStores(list)
+	if err == nil {
+		err = w.begin(list)
+	}
+	if w.follow(honeyant.FarPlace{}, list.Kept); err == nil && w.pace != nil {
+		err = w.findChain(list.Kept, needs{fit: func(s honeyant.Store) bool { return !s.Far }, wanted: nearBuckets(w.colony)})
+	}
 	if err != nil {
 		return nil, honeyant.E(op, honeyant.Other, "", err)
 	}
-	if p != nil { // one that a person asks for is a full one
-		w.chooseBase(list.Kept, nearBuckets(m.o.Map()), func(s honeyant.Store) bool { return !s.Far })
-	}
 	alarm := ""
-	err = m.o.Copy(func(db kv.Reader) error {
-		holds, err := meta.Export(db, func(_, _ []byte) error { return ctx.Err() })
-		if err != nil {
+	err = w.copyState(func(db kv.Reader) error {
+		if err := w.count(db); err != nil {
 			return err
 		}
-		if alarm = shrunk(list.Newest(), &holds); alarm != "" && !smaller {
+		if alarm = shrunk(list.Newest(), &w.kept.Holds); alarm != "" && !smaller {
 			return nil
 		}
-		alarm, w.kept.Holds = "", holds
+		if alarm = ""; w.links == 0 {
+			if err := list.sweep(w.ctx, m.o.Meta, db); err != nil {
+				return err
+			}
+		}
 		return w.write(db)
 	})
 	switch {
@@ -192,26 +273,38 @@ func (m *Maker) make(life context.Context, p *worker.Pace, smaller bool) (*Kept,
 		m.later(time.Now().Add(m.o.Every))
 		m.o.Log.Error("no backup of the metadata was made", "why", alarm)
 		list.Alarm = alarm
-		return nil, list.save(ctx, m.o.Meta)
+		return nil, list.save(w.ctx, m.o.Meta, w.level)
 	case err == nil:
 		err = w.verify()
 	}
 	if err != nil {
-		m.discard(life, w.kept.Refs) // nothing names it
+		m.discard(life, w.kept) // nothing names it
 		return nil, honeyant.E(op, honeyant.Other, fmt.Sprintf("backup %d", w.kept.Number), err)
 	}
-	gone, err := m.take(w, list)
-	m.discard(life, gone)
+	gone, err := w.take(list)
 	if err != nil {
+		m.discard(life, gone...)
 		return nil, err
+	}
+	w.remember()
+	m.discard(life, gone...)
+	for place, t := range m.tracks {
+		switch {
+		case place.IsZero():
+		case !slices.Contains(w.colony.FarPlaces(), place):
+			t.forget()
+			delete(m.tracks, place)
+		case w.pace == nil: // a person who doubts the backups gets the recovery points checked too
+			t.checked = time.Time{}
+		}
 	}
 	return &w.kept, nil
 }
 
-// take makes the backup the newest one, and answers the chunks that nothing names any more: those
-// of older ones, or with an error its own.
-func (m *Maker) take(w *writer, list *List) (unnamed []honeyant.ChunkRef, err error) {
-	now := m.o.Map()
+// take makes the backup the newest one, and answers the backups that nothing names any more: older
+// ones, or with an error itself.
+func (w *writer) take(list *List) (unnamed []Kept, err error) {
+	m, now := w.m, w.m.o.Map()
 	if now != nil { // a bucket keeps its point until it has a backup again
 		unnamed = list.dropPoints(func(p *Point) bool {
 			return !slices.Contains(now.FarPlaces(), p.Place) && (!now.IsBucket(p.Place.Bucket) || w.kept.In(p.Place.Bucket))
@@ -220,7 +313,8 @@ func (m *Maker) take(w *writer, list *List) (unnamed []honeyant.ChunkRef, err er
 	buckets := slices.DeleteFunc(now.Buckets(), func(id honeyant.StoreID) bool { return list.PointAt(honeyant.FarPlace{Bucket: id}) != nil })
 	stay, gone := thin(append([]Kept{w.kept}, list.Kept...), buckets...)
 	list.Kept, list.Alarm = stay, ""
-	err = list.save(w.ctx, m.o.Meta)
+	problem := ""
+	err = list.save(w.ctx, m.o.Meta, w.level)
 	for errors.Is(err, honeyant.TooLarge) { // rather fewer backups than none
 		last := len(list.Kept) - 1
 		for last > 0 && slices.ContainsFunc(list.Kept, list.Kept[last].isBaseOf) {
@@ -229,62 +323,77 @@ func (m *Maker) take(w *writer, list *List) (unnamed []honeyant.ChunkRef, err er
 		if last == 0 {
 			break
 		}
+		problem = fmt.Sprintf("Older backups were deleted early: %s.", honeyant.Plain(err))
 		gone = append(gone, list.Kept[last])
 		list.Kept = slices.Delete(list.Kept, last, last+1)
-		err = list.save(w.ctx, m.o.Meta)
+		err = list.save(w.ctx, m.o.Meta, w.level)
 	}
 	switch {
 	case errors.Is(err, honeyant.Conflict), errors.Is(err, honeyant.TooLarge):
-		return w.kept.Refs, err
+		return []Kept{w.kept}, err
 	case err != nil: // it may have been taken: what is not listed in the end, the inventory finds
 		return nil, err
 	}
 	m.later(time.Now().Add(m.o.Every))
+	m.report(problem)
 	m.o.Log.Info("the metadata were backed up", "number", w.kept.Number, "inodes", w.kept.Holds.Inodes, "bytes", w.kept.Length, "copies", w.kept.Copies())
-	for _, k := range gone {
-		unnamed = append(unnamed, k.Refs...)
-	}
-	return unnamed, nil
+	return append(unnamed, gone...), nil
 }
 
-// discardDeadline bounds the deletion of what is not wanted any more: what remains, the inventory
-// finds.
+// discardDeadline bounds the deletion of one chunk that is not wanted any more.
 const discardDeadline = time.Minute
 
-// discard deletes chunks that nothing names any more, the manifest first, so that a scan does not
-// take the rest for a backup. It has a deadline of its own: a backup that was not through at its
-// deadline is to leave nothing either.
-func (m *Maker) discard(life context.Context, refs []honeyant.ChunkRef) {
-	ctx, cancel := context.WithTimeout(life, discardDeadline)
-	defer cancel()
-	for _, ref := range refs {
-		for _, r := range ref.Replicas {
-			if err := m.o.Chunks.Delete(ctx, r.Store, ref.ID, r.Generation); err != nil {
-				m.o.Log.Debug("a chunk of an old backup stays for now", "chunk", ref.ID, "store", r.Store, "error", err)
+// discard deletes backups that nothing names any more, of each the manifest first, so that a scan
+// does not take the rest for a backup. A store that fails is not asked again: the inventory finds
+// what remains. life is not the writer's context: a backup that has stalled is to leave nothing.
+func (m *Maker) discard(life context.Context, all ...Kept) {
+	failed := map[honeyant.StoreID]bool{}
+	for i := range all {
+		k := &all[i]
+		refs := refReader{d: m.o.Meta, k: k}
+		for part := 0; part < k.Chunks() && life.Err() == nil; part++ {
+			ctx, cancel := context.WithTimeout(life, discardDeadline)
+			ref, _ := refs.get(ctx, part) // an error leaves it without replicas
+			for _, r := range ref.Replicas {
+				if failed[r.Store] || ctx.Err() != nil {
+					continue
+				}
+				if err := m.o.Chunks.Delete(ctx, r.Store, ref.ID, r.Generation); err != nil {
+					failed[r.Store] = true
+					m.o.Log.Debug("chunks of an old backup stay for now", "store", r.Store, "error", err)
+				}
 			}
+			cancel()
 		}
+		ctx, cancel := context.WithTimeout(life, discardDeadline)
+		_ = dropPages(ctx, m.o.Meta, k) // or the next full backup does
+		cancel()
 	}
 }
 
-// begin takes a number that was never used, and chooses the stores.
-func (m *Maker) begin(ctx context.Context, p *worker.Pace, list *List) (*writer, error) {
-	now := m.o.Map()
-	if now == nil || now.Incarnation == 0 {
-		return nil, honeyant.E("backup.begin", honeyant.Unavailable, "", errors.New("no cluster map yet"))
+// chooseStores chooses those of a full backup. It prefers stores with room for one like the last.
+func (w *writer) chooseStores(list *List) error {
+	keep, size := honeyant.Policy{}.On(w.colony), int64(2*partSize)
+	choose := func(size int64) ([]honeyant.StoreID, error) {
+		return placement.Choose(w.colony, honeyant.Policy{}, max(keep.Copies, min(len(keep.Holders), mostCopies)), placement.Options{Size: size})
 	}
-	keep := honeyant.Policy{}.On(now)
-	least := keep.Least
-	stores, err := placement.Choose(now, honeyant.Policy{}, max(keep.Copies, min(len(keep.Holders), mostCopies)), placement.Options{Size: 2 * partSize})
-	if stores = append(stores, nearBuckets(now)...); len(stores) == 0 {
-		return nil, err
+	stores, err := choose(max(size, int64(lengthOf(chainOf(list.Kept)))))
+	if len(stores) < keep.Least {
+		stores, err = choose(size)
 	}
-	if len(stores) < least {
-		return nil, honeyant.E("backup.begin", honeyant.Unavailable, "", fmt.Errorf("%d stores can take it, and it needs %d", len(stores), least))
+	if w.stores, w.least = append(stores, nearBuckets(w.colony)...), keep.Least; len(w.stores) == 0 {
+		return err
 	}
+	if len(w.stores) < w.least {
+		return honeyant.E("backup.begin", honeyant.Unavailable, "", fmt.Errorf("%d stores can take it, and it needs %d", len(w.stores), w.least))
+	}
+	return nil
+}
+
+// begin takes a number that was never used. The commit proves that the state has all that was
+// acknowledged before the backup's time.
+func (w *writer) begin(list *List) error {
 	list.Last++
-	if err := list.save(ctx, m.o.Meta); err != nil {
-		return nil, err
-	}
-	return &writer{m: m, ctx: ctx, pace: p, stores: stores, least: least,
-		kept: Kept{Number: list.Last, Made: time.Now().UTC().Truncate(time.Second)}}, nil
+	w.kept = Kept{Number: list.Last, Made: time.Now().UTC().Truncate(time.Second)}
+	return list.save(w.ctx, w.m.o.Meta, w.level)
 }

@@ -35,7 +35,7 @@ type Manifest struct {
 	Holds  meta.Holdings
 	Parts  []honeyant.ChunkSum // in order
 
-	Base       uint32 // number of the full backup that this one differs from; 0: it is a full one
+	Base       uint32 // number of the backup that this one differs from; 0: it is a full one
 	BaseDigest [32]byte
 }
 
@@ -44,6 +44,7 @@ const (
 	versionFull         uint8 = 1
 	versionDifferential uint8 = 2
 	versionPoints       uint8 = 3 // of a list with recovery points
+	versionPages        uint8 = 4 // of a list that names pages
 )
 
 func (m *Manifest) fields(c *wire.Codec) {

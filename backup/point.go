@@ -1,11 +1,11 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/kv"
@@ -23,9 +23,8 @@ type Point struct {
 	Scope  meta.FarScope
 }
 
-func (p *Point) fields(c *wire.Codec) {
-	p.Kept.fields(c)
-	wire.Uint(c, &p.Base)
+func (p *Point) fields(c *wire.Codec, version uint8) {
+	p.Kept.fields(c, version)
 	wire.FarPlace(c, &p.Place)
 	wire.Slice(c, &p.Stores, meta.MaxSetting, func(c *wire.Codec, s *honeyant.StoreID) { wire.Uint(c, s) })
 	wire.Uint(c, &p.Scope.Since)
@@ -59,11 +58,11 @@ func (l *List) All() []Kept {
 	return all
 }
 
-// dropPoints takes points off the list, and returns their chunks.
-func (l *List) dropPoints(drop func(*Point) bool) (gone []honeyant.ChunkRef) {
+// dropPoints takes points off the list, and returns them.
+func (l *List) dropPoints(drop func(*Point) bool) (gone []Kept) {
 	l.Points = slices.DeleteFunc(l.Points, func(p Point) bool {
 		if drop(&p) {
-			gone = append(gone, p.Refs...)
+			gone = append(gone, p.Kept)
 			return true
 		}
 		return false
@@ -89,60 +88,68 @@ func (m *Maker) MakePoint(life context.Context, plan PointPlan) error {
 		return err
 	}
 	defer m.writing.Give()
-	ctx, cancel := context.WithTimeout(life, m.o.Deadline)
-	defer cancel()
-	list, err := Load(ctx, m.o.Meta)
-	if err != nil {
-		return err
-	}
-	if m.o.Before != nil {
-		m.o.Before(ctx)
-	}
-	w, far, err := m.beginPoint(ctx, list, &plan)
-	if err != nil {
-		return err
-	}
-	return m.o.Copy(func(copied kv.Reader) error {
-		db, ok := copied.(kv.DB)
-		if !ok {
-			return honeyant.E("backup.MakePoint", honeyant.Internal, "", errors.New("the copy of the state is read-only"))
-		}
-		scope, err := plan.Complete(ctx, db)
+	return m.attempt(life, func(life context.Context, w *writer, list *List) error {
+		far, err := w.beginPoint(list, &plan)
 		if err != nil {
 			return err
 		}
-		if err := w.writePoint(db, list, far); err != nil {
-			m.discard(life, w.kept.Refs)
-			return err
-		}
-		made := Point{w.kept, plan.Place, plan.Stores, scope}
-		gone := list.dropPoints(func(p *Point) bool { return p.Place == plan.Place && !p.isBaseOf(w.kept) })
-		list.Points = slices.Insert(list.Points, 0, made)
-		if err := list.save(ctx, m.o.Meta); err != nil {
-			if errors.Is(err, honeyant.TooLarge) { // after other errors it may be listed
-				m.discard(life, w.kept.Refs)
+		listed := false
+		var tidied error
+		err = w.copyState(func(copied kv.Reader) error {
+			db, ok := copied.(kv.DB)
+			if !ok {
+				return honeyant.E("backup.MakePoint", honeyant.Internal, "", errors.New("the copy of the state is read-only"))
 			}
-			return err
+			if m.o.Journal != nil {
+				db = edited{db, m.o.Journal}
+			}
+			if err := w.point(life, db, list, &plan, far); err != nil {
+				return err
+			}
+			w.stall.Reset(m.o.Deadline)
+			listed, tidied = true, plan.Made(w.ctx, db)
+			return nil
+		})
+		if listed && err == nil { // only now is the copy on the disk as it was read
+			w.remember()
 		}
-		m.discard(life, gone)
-		return plan.Made(ctx, db)
+		return cmp.Or(err, tidied)
 	})
 }
 
-// beginPoint takes a number and chooses the stores: the far ones that must get the point, and near
-// ones, from which the next point reads its base.
-func (m *Maker) beginPoint(ctx context.Context, list *List, plan *PointPlan) (w *writer, far []honeyant.StoreID, err error) {
-	now := m.o.Map()
-	if now == nil {
-		return nil, nil, honeyant.E("backup.MakePoint", honeyant.NotLeader, "", nil)
+// point completes a copy of the state, writes it, and lists it in place of the older point.
+func (w *writer) point(life context.Context, db kv.DB, list *List, plan *PointPlan, far []honeyant.StoreID) error {
+	scope, err := plan.Complete(w.ctx, db)
+	if err != nil {
+		return err
 	}
+	if err := w.writePoint(db, list, far); err != nil {
+		w.m.discard(life, w.kept)
+		return err
+	}
+	gone := list.dropPoints(func(p *Point) bool {
+		return p.Place == plan.Place && !slices.ContainsFunc(w.chain[:w.links], func(k Kept) bool { return k.Number == p.Number })
+	})
+	list.Points = slices.Insert(list.Points, 0, Point{w.kept, plan.Place, plan.Stores, scope})
+	if err := list.save(w.ctx, w.m.o.Meta, w.level); err != nil {
+		if errors.Is(err, honeyant.TooLarge) { // after other errors it may be listed
+			w.m.discard(life, w.kept)
+		}
+		return err
+	}
+	w.stall.Stop() // each deletion has its own deadline
+	w.m.discard(life, gone...)
+	return nil
+}
+
+// beginPoint takes a number and chooses the stores: the far ones that must get the point, and near
+// ones, from which later points read it.
+func (w *writer) beginPoint(list *List, plan *PointPlan) (far []honeyant.StoreID, err error) {
 	far = plan.Stores[:min(len(plan.Stores), mostCopies)]
-	near, _ := placement.Choose(now, honeyant.Policy{}, honeyant.Policy{}.Asked(), placement.Options{Size: 2 * partSize})
-	// The commit proves that the state has all that was acknowledged before this time.
-	w = &writer{m: m, ctx: ctx, stores: append(near, far...), least: 1, kept: Kept{Number: list.Last + 1, Made: time.Now().UTC().Truncate(time.Second)}}
-	list.Last++
-	if err := list.save(ctx, m.o.Meta); err != nil {
-		return nil, nil, err
+	near, _ := placement.Choose(w.colony, honeyant.Policy{}, honeyant.Policy{}.Asked(), placement.Options{Size: 2 * partSize})
+	w.stores, w.least = append(near, far...), 1
+	if err := w.begin(list); err != nil {
+		return nil, err
 	}
 	var earlier []Kept
 	for _, p := range list.Points {
@@ -150,14 +157,14 @@ func (m *Maker) beginPoint(ctx context.Context, list *List, plan *PointPlan) (w 
 			earlier = append(earlier, p.Kept)
 		}
 	}
-	w.chooseBase(earlier, far, func(s honeyant.Store) bool { return now.StoreUp(s.ID) && (!s.Far || slices.Contains(far, s.ID)) })
-	return w, far, nil
+	w.follow(plan.Place, earlier)
+	return far, w.findChain(earlier, needs{fit: func(s honeyant.Store) bool { return !s.Far || slices.Contains(far, s.ID) }, wanted: far, must: true})
 }
 
 // writePoint writes and verifies the backup. Each of the far stores must hold all of it.
-func (w *writer) writePoint(db kv.Reader, list *List, far []honeyant.StoreID) (err error) {
+func (w *writer) writePoint(db kv.Reader, list *List, far []honeyant.StoreID) error {
 	const op = "backup.MakePoint"
-	if w.kept.Holds, err = meta.Export(db, func(_, _ []byte) error { return w.ctx.Err() }); err != nil {
+	if err := w.count(db); err != nil {
 		return err
 	}
 	if alarm := shrunk(list.Newest(), &w.kept.Holds); alarm != "" {

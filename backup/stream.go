@@ -192,36 +192,47 @@ func noEOF(err error) error {
 	return err
 }
 
-// partReader reads the parts of a backup one after another and checks them against its manifest.
+// link is one backup of a chain, open for reading.
+type link struct {
+	*Manifest
+	load func(part int, p []byte, off uint32) error // fills p from part 1, 2, ...
+}
+
+// linkPiece is how much of a differential backup is read at once: several are open together.
+const linkPiece = 1 << 20
+
+// partReader reads the parts of a backup one after another.
 type partReader struct {
-	m      *Manifest
-	load   func(part int, p []byte) error // fills p with part 1, 2, ...
-	next   int
+	link
+	next   int    // parts that were read to their end
+	off    uint32 // in the one after them
 	buf    []byte
 	left   []byte
 	digest hash.Hash
 }
 
-func newPartReader(m *Manifest, load func(int, []byte) error) *partReader {
-	return &partReader{m: m, load: load, digest: sha256.New()}
-}
-
 // Read implements io.Reader.
 func (r *partReader) Read(p []byte) (int, error) {
 	for len(r.left) == 0 {
-		if r.next == len(r.m.Parts) {
+		if r.next == len(r.Parts) {
 			return 0, io.EOF
 		}
-		n := r.m.Parts[r.next].Length
-		if n > partSize {
-			return 0, honeyant.E("backup.read", honeyant.Corrupt, "", fmt.Errorf("part %d of %d bytes", r.next+1, n))
+		length := r.Parts[r.next].Length
+		if length > partSize {
+			return 0, honeyant.E("backup.read", honeyant.Corrupt, "", fmt.Errorf("part %d of %d bytes", r.next+1, length))
+		}
+		n := length - r.off
+		if r.Base != 0 {
+			n = min(n, linkPiece)
 		}
 		if cap(r.buf) < int(n) {
 			r.buf = make([]byte, n)
 		}
-		r.next++
-		if err := r.load(r.next, r.buf[:n]); err != nil {
+		if err := r.load(r.next+1, r.buf[:n], r.off); err != nil {
 			return 0, err
+		}
+		if r.off += n; r.off == length {
+			r.next, r.off = r.next+1, 0
 		}
 		r.left = r.buf[:n]
 		r.digest.Write(r.left)
@@ -231,30 +242,15 @@ func (r *partReader) Read(p []byte) (int, error) {
 	return n, nil
 }
 
-// read hands out the state that a backup holds, and compares it with the manifest. base is nil for
-// a full backup. Errors: Corrupt, those of base, load and each.
-func (m *Manifest) read(base source, load func(part int, p []byte) error, each func(key, value []byte) error) error {
-	r := newPartReader(m, load)
-	pairs := func(each func(key, value []byte) error) error {
-		_, err := unpack(r, each)
+// pairs hands out the backup's own stream, and compares it with the manifest; each may be nil.
+// Errors: Corrupt, those of load and each.
+func (l link) pairs(each func(key, value []byte) error) error {
+	r := &partReader{link: l, digest: sha256.New()}
+	if _, err := unpack(r, each); err != nil {
 		return err
 	}
-	if base != nil {
-		pairs = patched(base, pairs)
-	}
-	got := meta.Holdings{Cluster: m.Holds.Cluster, Incarnation: m.Holds.Incarnation, Applied: m.Holds.Applied}
-	err := pairs(func(key, value []byte) error {
-		got.Count(key, value)
-		if each == nil {
-			return nil
-		}
-		return each(key, value)
-	})
-	if err != nil {
-		return err
-	}
-	if r.next != len(m.Parts) || len(r.left) > 0 || [32]byte(r.digest.Sum(nil)) != m.Digest || got != m.Holds {
-		return honeyant.E("backup.read", honeyant.Corrupt, fmt.Sprintf("backup %d", m.Number), fmt.Errorf("it holds %+v, and its manifest says %+v", got, m.Holds))
+	if r.next != len(l.Parts) || len(r.left) > 0 || [32]byte(r.digest.Sum(nil)) != l.Digest {
+		return honeyant.E("backup.read", honeyant.Corrupt, fmt.Sprintf("backup %d", l.Number), errors.New("its parts are not those that its manifest names"))
 	}
 	return nil
 }

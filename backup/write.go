@@ -7,50 +7,151 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/job"
 	"github.com/honeyant/honeyant/internal/wait"
 	"github.com/honeyant/honeyant/internal/worker"
 	"github.com/honeyant/honeyant/kv"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/rpc/wire"
 )
 
 // writer is one backup being written; for one goroutine.
 type writer struct {
-	m        *Maker
-	ctx      context.Context
-	pace     *worker.Pace // nil: at once
-	stores   []honeyant.StoreID
-	least    int    // copies of each chunk
-	base     source // of a differential backup; nil: it is a full one
+	m      *Maker
+	ctx    context.Context
+	stall  *time.Timer  // ends ctx, unless there is progress
+	pace   *worker.Pace // nil: at once
+	began  time.Time
+	colony *honeyant.Map
+	level  wire.Level
+	stores []honeyant.StoreID
+	least  int // copies of each chunk
+
+	track       *track
+	chain       []Kept // that it could continue
+	links       int    // how many of them stay below it
+	chainStores []honeyant.StoreID
+	since       *mark  // the last backup, if only the changes since then need to be read
+	spans       []Span // these changes
+	next        *mark  // this backup, for the next one
+	lost        bool   // what the track knows has proved useless
+
 	manifest Manifest
-	kept     Kept // Refs without the manifest until the end
+	kept     Kept   // Refs without the manifest until the end
+	pairs    uint64 // read in this pass
+	pass     string // what it is for
+}
+
+// advance reports progress, and rests as the pace wants.
+func (w *writer) advance(text string, done, total uint64) error {
+	w.stall.Reset(w.m.o.Deadline)
+	job.Tell(w.ctx, text, done, total)
+	if w.pace != nil {
+		w.pace.Progress(text, done, total)
+		return w.pace.Wait(w.ctx)
+	}
+	return context.Cause(w.ctx)
+}
+
+// tellEvery is after how many pairs a pass reports progress.
+const tellEvery = 1 << 14
+
+// tick counts a pair that was read. total is 0 if it is not known.
+func (w *writer) tick(total uint64) error {
+	if w.pairs++; w.pairs%tellEvery != 0 {
+		return w.ctx.Err()
+	}
+	return w.advance(w.pass, w.pairs, total)
+}
+
+// export returns the pairs of db that belong in a backup, and counts them in holds.
+func (w *writer) export(db kv.Reader, holds *meta.Holdings) source {
+	var total uint64
+	if _, some := db.(within); !some {
+		total = w.kept.Holds.Pairs
+	}
+	return func(each func(key, value []byte) error) (err error) {
+		*holds, err = meta.Export(db, func(key, value []byte) error {
+			if err := w.tick(total); err != nil {
+				return err
+			}
+			return each(key, value)
+		})
+		return err
+	}
+}
+
+// count finds what db holds, and chooses what the backup is to build on.
+func (w *writer) count(db kv.Reader) (err error) {
+	var holds meta.Holdings
+	var fresh uint64
+	w.pass, w.pairs = "counting the metadata", 0
+	if w.since == nil {
+		err = w.export(db, &holds)(func(_, _ []byte) error { return nil })
+	} else {
+		w.spans = w.since.changes.Spans()
+		holds, err = w.changes(db, func(key, value []byte) error {
+			fresh += uint64(len(key) + len(value))
+			return nil
+		})
+	}
+	w.kept.Holds = holds
+	w.chooseBase(fresh)
+	return err
+}
+
+// contents returns the pairs of the backup. Reading them counts db again in holds.
+func (w *writer) contents(db kv.Reader, holds *meta.Holdings) (source, error) {
+	if w.links == 0 {
+		return w.export(db, holds), nil
+	}
+	read := w.chain[:w.links]
+	if w.since != nil {
+		read = w.chain[w.links-1:]
+	}
+	links, err := w.openAll(read)
+	if err != nil {
+		return nil, err
+	}
+	if w.since == nil {
+		w.manifest.BaseDigest = links[len(links)-1].Digest
+		return difference(stateOf(links), w.export(db, holds)), nil
+	}
+	w.manifest.BaseDigest = links[0].Digest
+	return overlaid(links[1:], func(each func(key, value []byte) error) (err error) {
+		*holds, err = w.changes(db, each)
+		return err
+	}), nil
 }
 
 // write writes the parts, and when all of them are on stable storage the manifest (B1).
 func (w *writer) write(db kv.Reader) error {
 	w.manifest.Number, w.manifest.Base = w.kept.Number, w.kept.Base
 	w.manifest.Made, w.manifest.Holds = w.kept.Made, w.kept.Holds
+	w.pass, w.pairs = "writing the backup", 0
 	p, err := newPacker(w.m.o.PartSize, w.part)
 	if err != nil {
 		return err
 	}
 	defer p.stop()
 	var holds meta.Holdings
-	pairs := func(each func(key, value []byte) error) (err error) {
-		holds, err = meta.Export(db, each)
-		return err
-	}
-	if w.base != nil {
-		pairs = difference(w.base, pairs)
-	}
-	err = pairs(p.add)
+	var refused error // by the stores, and so no fault of what is read
+	pairs, err := w.contents(db, &holds)
 	if err == nil {
-		err = p.finish()
+		err = pairs(func(key, value []byte) error {
+			refused = p.add(key, value)
+			return refused
+		})
+	}
+	if err == nil && holds != w.kept.Holds {
+		err = honeyant.E("backup.write", honeyant.Internal, "", fmt.Errorf("the copy of the state holds %+v instead of %+v", holds, w.kept.Holds))
 	}
 	if err != nil {
+		w.lost = w.lost || refused == nil && w.ctx.Err() == nil && (w.since != nil || honeyant.KindOf(err) != honeyant.Unavailable)
 		return err
 	}
-	if holds != w.kept.Holds {
-		return honeyant.E("backup.write", honeyant.Internal, "", fmt.Errorf("the copy of the state changed from %+v to %+v", w.kept.Holds, holds))
+	if err := p.finish(); err != nil {
+		return err
 	}
 	w.manifest.Length, w.manifest.Digest = p.length, [32]byte(p.digest.Sum(nil))
 	w.kept.Length = p.length
@@ -63,7 +164,7 @@ func (w *writer) write(db kv.Reader) error {
 func (w *writer) part(data []byte) error {
 	n := len(w.manifest.Parts) + 1
 	if n > maxParts {
-		return honeyant.E("backup.write", honeyant.TooLarge, "", fmt.Errorf("more than %d parts", maxParts))
+		return honeyant.E("backup.write", honeyant.TooLarge, "", errors.New("the compressed metadata exceed 256 GiB; delete small files or snapshots, or move some to another colony"))
 	}
 	ref, err := w.put(n, data)
 	w.kept.Refs = append(w.kept.Refs, ref)
@@ -71,11 +172,11 @@ func (w *writer) part(data []byte) error {
 		return err
 	}
 	w.manifest.Parts = append(w.manifest.Parts, ref.Sum)
-	if w.pace != nil {
-		w.pace.Progress("writing a backup of the metadata", uint64(n), 0)
-		return w.pace.Wait(w.ctx)
+	var total uint64
+	if w.since == nil || w.links == 0 {
+		total = w.kept.Holds.Pairs
 	}
-	return nil
+	return w.advance(w.pass, w.pairs, total)
 }
 
 // storeStart is how long after an election a node that has just started may still refuse chunks.
@@ -119,31 +220,55 @@ func (w *writer) verify() error {
 			return honeyant.E(op, honeyant.Unavailable, ref.ID.String(), errors.Join(append(faults, fmt.Errorf("%d stores hold it, and it needs %d", len(good), w.least))...))
 		}
 		ref.Replicas = good
-		if w.pace != nil {
-			if err := w.pace.Wait(w.ctx); err != nil {
-				return err
-			}
+		if err := w.advance("reading each copy back", uint64(i+1), uint64(len(w.kept.Refs))); err != nil {
+			return err
 		}
 	}
-	_, pairs, err := w.open(&w.kept, w.base)
+	w.pass, w.pairs = "decoding the backup", 0
+	if w.since != nil && w.links > 0 { // the links below were decoded when they were made
+		own, err := w.open(&w.kept)
+		if err != nil {
+			return err
+		}
+		return own.pairs(func(_, _ []byte) error { return w.tick(0) })
+	}
+	links, err := w.openAll(append(w.chain[:w.links:w.links], w.kept))
 	if err != nil {
 		return err
 	}
-	return pairs(nil)
+	return stateOf(links)(func(_, _ []byte) error { return w.tick(w.kept.Holds.Pairs) })
+}
+
+func (w *writer) openAll(chain []Kept) ([]link, error) {
+	links := make([]link, len(chain))
+	for i := range chain {
+		var err error
+		if links[i], err = w.open(&chain[i]); err != nil {
+			return nil, err
+		}
+	}
+	return links, nil
 }
 
 // open reads the manifest of a backup from the stores.
-func (w *writer) open(k *Kept, base source) (*Manifest, source, error) {
-	load := func(part int, p []byte) error {
-		if part >= len(k.Refs) {
-			return honeyant.E("backup.verify", honeyant.Corrupt, "", fmt.Errorf("no part %d", part))
+func (w *writer) open(k *Kept) (link, error) {
+	refs := &refReader{d: w.m.o.Meta, k: k}
+	load := func(part int, p []byte, off uint32) error {
+		ref, err := refs.get(w.ctx, part)
+		if err != nil {
+			return err
 		}
-		return w.m.o.Chunks.Read(w.ctx, k.Refs[part], p, 0)
+		w.stall.Reset(w.m.o.Deadline)
+		return w.m.o.Chunks.Read(w.ctx, ref, p, off)
 	}
-	raw := make([]byte, k.Refs[0].Sum.Length)
-	if err := load(0, raw); err != nil {
-		return nil, nil, err
+	ref, err := refs.get(w.ctx, 0)
+	if err != nil {
+		return link{}, err
+	}
+	raw := make([]byte, ref.Sum.Length)
+	if err := load(0, raw, 0); err != nil {
+		return link{}, err
 	}
 	m, err := decodeManifest(raw)
-	return m, func(each func(key, value []byte) error) error { return m.read(base, load, each) }, err
+	return link{m, load}, err
 }

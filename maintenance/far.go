@@ -16,6 +16,7 @@ import (
 	"github.com/honeyant/honeyant/internal/worker"
 	"github.com/honeyant/honeyant/kv"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/rpc/wire"
 )
 
 const (
@@ -23,6 +24,7 @@ const (
 	farSlice   = time.Minute     // of copying to one place, before the others get their turn
 	farRetry   = 2 * time.Second // after a failure, twice as long each time, up to FarEvery
 	farShare   = 5               // writing the metadata takes at most one part of so many
+	farRest    = 5 * time.Minute // at most for that share, once long points are the exception
 	farIntents = 3 * time.Second // for the healer to give up what failed copies have left
 )
 
@@ -62,6 +64,7 @@ func (f *farCopier) step(ctx context.Context, p *worker.Pace) (more bool, err er
 	if f.s.o.Points == nil || m == nil || m.Incarnation < f.s.o.Incarnation {
 		return false, nil
 	}
+	f.forgetOthers(m.FarPlaces())
 	for _, place := range m.FarPlaces() {
 		if f.rounds[place] == nil {
 			f.rounds[place] = &farRound{}
@@ -151,7 +154,7 @@ func (f *farCopier) needed(ctx context.Context, m *honeyant.Map, place honeyant.
 	if lag := f.s.FarLag(place); r.unsaved || !lag.Current || lag.Bytes > 0 {
 		return true, nil
 	}
-	list, err := backup.Load(ctx, f.s.o.Meta)
+	list, err := backup.Summary(ctx, f.s.o.Meta)
 	if err != nil {
 		return false, err
 	}
@@ -162,7 +165,7 @@ func (f *farCopier) needed(ctx context.Context, m *honeyant.Map, place honeyant.
 // catchUp copies live chunks for one slice of time.
 func (f *farCopier) catchUp(ctx context.Context, p *worker.Pace, m *honeyant.Map, place honeyant.FarPlace, r *farRound) error {
 	began, copies := time.Now(), f.newCopies(ctx, m, place, r)
-	err := f.s.chunks(ctx, meta.ListChunks{After: r.after}, func(c meta.ChunkInfo) error {
+	err := f.chunks(ctx, f.s.o.Meta, f.scope(m, place), r.after, func(c meta.ChunkInfo) error {
 		if !copies.lacks(&c) {
 			return nil
 		}
@@ -190,11 +193,20 @@ func (f *farCopier) point(ctx context.Context, place honeyant.FarPlace, r *farRo
 	began, changes := time.Now(), f.s.o.Changes() // both before the state is copied
 	f.holding.Store(&began)
 	defer f.holding.Store(nil)
+	next := farWatch{keys: f.watch(), shape: shapeOf(m)}
+	defer func() { next.keys.Close() }() // or the one that it has replaced
+	f.with(place, func(l *farLag) { next.whole = l.watch.whole })
+	var look farScope
 	var writing time.Time
 	rest := func() {
-		if !writing.IsZero() {
-			r.next, writing = later(began.Add(f.s.o.FarEvery), time.Now().Add((farShare-1)*time.Since(writing))), time.Time{}
+		if writing.IsZero() {
+			return
 		}
+		pause := (farShare - 1) * time.Since(writing)
+		if wire.LevelOf(m) >= wire.Fourth {
+			pause = min(pause, farRest)
+		}
+		r.next, writing = later(began.Add(f.s.o.FarEvery), time.Now().Add(pause)), time.Time{}
 	}
 	defer rest()
 	return f.s.o.Points.MakePoint(ctx, backup.PointPlan{Place: place, Stores: m.FarStores(place),
@@ -206,8 +218,11 @@ func (f *farCopier) point(ctx context.Context, place honeyant.FarPlace, r *farRo
 			if err == nil && !settled {
 				err = errUnsettled
 			}
+			if look = f.scope(m, place); look.all || time.Since(next.whole) > farWholeEvery {
+				look, next.whole = farScope{all: true}, began
+			}
 			if err == nil {
-				err = f.complete(ctx, m, place, r, newPast(db, m))
+				err = f.complete(ctx, f.newCopies(ctx, m, place, r), look, newPast(db, m))
 			}
 			if f.holding.Store(nil); err == nil {
 				writing = time.Now()
@@ -217,9 +232,10 @@ func (f *farCopier) point(ctx context.Context, place honeyant.FarPlace, r *farRo
 		Made: func(ctx context.Context, db kv.DB) error {
 			rest()
 			f.with(place, func(l *farLag) { l.made, l.changes, l.AsOf = true, changes, began })
-			err := f.free(ctx, m, place, newPast(db, m))
+			err := f.free(ctx, m, place, look, newPast(db, m))
 			if r.unsaved = err != nil; err == nil {
 				r.retry = 0
+				f.with(place, func(l *farLag) { l.watch, next = next, l.watch })
 			}
 			return err
 		}})
@@ -227,9 +243,8 @@ func (f *farCopier) point(ctx context.Context, place honeyant.FarPlace, r *farRo
 
 // complete copies all that a past state needs, be it dead by now, and records it there too. A
 // restore then finds the copies without a search.
-func (f *farCopier) complete(ctx context.Context, m *honeyant.Map, place honeyant.FarPlace, r *farRound, then *past) error {
-	copies := f.newCopies(ctx, m, place, r)
-	return copies.wait(f.s.chunksOf(ctx, then, meta.ListChunks{}, func(c meta.ChunkInfo) error {
+func (f *farCopier) complete(ctx context.Context, copies *farCopies, look farScope, then *past) error {
+	return copies.wait(f.chunks(ctx, then, look, honeyant.ChunkID{}, func(c meta.ChunkInfo) error {
 		if !copies.lacks(&c) {
 			return nil
 		}

@@ -21,7 +21,7 @@ func inFarZone(m *honeyant.Map, id honeyant.StoreID) bool {
 
 // free deletes the copies in a far zone that its new recovery point does not need. m is the map by
 // which that was made.
-func (f *farCopier) free(ctx context.Context, m *honeyant.Map, place honeyant.FarPlace, then *past) error {
+func (f *farCopier) free(ctx context.Context, m *honeyant.Map, place honeyant.FarPlace, look farScope, then *past) error {
 	if place.Bucket != 0 {
 		return nil
 	}
@@ -43,7 +43,7 @@ func (f *farCopier) free(ctx context.Context, m *honeyant.Map, place honeyant.Fa
 	}
 	err := f.s.chunksOf(ctx, then, meta.ListChunks{Dead: true}, each)
 	if err == nil {
-		err = f.s.chunksOf(ctx, then, meta.ListChunks{}, each)
+		err = f.chunks(ctx, then, look, honeyant.ChunkID{}, each)
 	}
 	return cmp.Or(deletes.Wait(), err)
 }

@@ -26,6 +26,7 @@ type farLag struct {
 	FarLag
 	made    bool   // this leader has made a point
 	changes uint64 // Options.Changes before it
+	watch   farWatch
 }
 
 // farCount is the last count of the bytes. It belongs to the goroutine of the job lag.
@@ -65,28 +66,25 @@ func (f *farCopier) count(ctx context.Context, _ *worker.Pace) (bool, error) {
 	if len(places) == 0 {
 		return false, nil
 	}
-	stores, bytes := make([][]honeyant.StoreID, len(places)), make([]int64, len(places))
-	for i, place := range places {
+	for _, place := range places {
 		f.s.FarLag(place) // or the first change after a quiet hour would seem an hour old
-		stores[i] = m.FarStores(place)
 	}
 	shape := shapeOf(m)
 	if began.Before(f.counted.next) || applied != 0 && applied == f.counted.applied && shape == f.counted.shape {
 		return false, nil
 	}
-	err := f.s.chunks(ctx, meta.ListChunks{}, func(c meta.ChunkInfo) error {
-		for i, place := range places {
-			if lacksFar(&c, place, stores[i]) {
-				bytes[i] += int64(c.Sum.Length)
+	for _, place := range places {
+		stores, bytes := m.FarStores(place), int64(0)
+		err := f.chunks(ctx, f.s.o.Meta, f.scope(m, place), honeyant.ChunkID{}, func(c meta.ChunkInfo) error {
+			if lacksFar(&c, place, stores) {
+				bytes += int64(c.Sum.Length)
 			}
+			return nil
+		})
+		if err != nil {
+			return false, err
 		}
-		return nil
-	})
-	if err != nil {
-		return false, err
-	}
-	for i, place := range places {
-		f.with(place, func(l *farLag) { l.Bytes, l.Counted = bytes[i], true })
+		f.with(place, func(l *farLag) { l.Bytes, l.Counted = bytes, true })
 	}
 	f.counted = farCount{applied, shape, time.Now().Add(lookShare * time.Since(began))}
 	return false, nil

@@ -3,6 +3,7 @@ package node
 import (
 	"cmp"
 	"context"
+	"crypto/rand"
 	"errors"
 	"log/slog"
 	"path/filepath"
@@ -10,6 +11,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/backup"
 	"github.com/honeyant/honeyant/cluster"
 	"github.com/honeyant/honeyant/kv"
 	"github.com/honeyant/honeyant/kv/pebblekv"
@@ -128,24 +130,62 @@ const (
 	asideMemtable = 256 << 10
 )
 
-// aside passes a hard-linked checkpoint of the state to use, so that nothing blocks. It must not be
-// called concurrently.
+// aside passes a hard-linked checkpoint of the state to use, so that nothing blocks. It is a
+// backup.Keeper.
 func (d *database) aside(use func(kv.Reader) error) error {
-	path := filepath.Join(d.dir, "db-backup") // left over from a crash, OpenHome removes it
-	if err := d.o.FS.RemoveAll(path); err != nil {
-		return honeyant.E("node.backup", honeyant.Internal, path, err)
-	}
-	defer d.o.FS.RemoveAll(path)
-	if err := d.State.Checkpoint(path); err != nil {
+	c := &checkpoint{d: d, path: filepath.Join(d.dir, "db-backup-"+rand.Text())} // after a crash, OpenHome removes it
+	defer func() {
+		if !c.kept {
+			c.Drop()
+		}
+	}()
+	if err := d.State.Checkpoint(c.path); err != nil {
 		return err
 	}
-	o := d.o
-	o.CacheBytes, o.MemtableBytes = asideCache, asideMemtable
-	db, err := pebblekv.Open(path, o)
+	return c.open(false, use)
+}
+
+// checkpoint is a copy of the state that is open only while it is read.
+type checkpoint struct {
+	d    *database
+	path string
+	kept bool
+}
+
+type openCheckpoint struct {
+	kv.DB
+	*checkpoint
+}
+
+// Keep implements backup.Keeper.
+func (c *checkpoint) Keep() backup.Saved {
+	c.kept = true
+	return c
+}
+
+// Read implements backup.Saved.
+func (c *checkpoint) Read(use func(kv.Reader) error) error { return c.open(true, use) }
+
+func (c *checkpoint) open(readOnly bool, use func(kv.Reader) error) error {
+	o := c.d.o
+	o.CacheBytes, o.MemtableBytes, o.Brief, o.ReadOnly = asideCache, asideMemtable, true, readOnly
+	db, err := pebblekv.Open(c.path, o)
 	if err != nil {
 		return err
 	}
-	return errors.Join(use(db), db.Close())
+	return errors.Join(use(openCheckpoint{db, c}), db.Close())
+}
+
+// Drop implements backup.Saved.
+func (c *checkpoint) Drop() {
+	if err := c.d.o.FS.RemoveAll(c.path); err != nil {
+		c.d.o.Log.Warn("a copy of the metadata stays until the next start", "path", c.path, "error", err)
+	}
+}
+
+// Restore implements consensus.StateMachine.
+func (d *database) Restore(dir string) error {
+	return d.journal.Replace(func() error { return d.State.Restore(dir) })
 }
 
 // appliedState answers reads from this replica's applied state, which is committed but may be old.

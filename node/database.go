@@ -11,6 +11,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/backup"
 	"github.com/honeyant/honeyant/config"
 	"github.com/honeyant/honeyant/kv"
 	"github.com/honeyant/honeyant/kv/pebblekv"
@@ -31,6 +32,8 @@ type database struct {
 
 	db     atomic.Pointer[pebblekv.DB] // the one in force
 	failed atomic.Pointer[func(error)] // told when it fails
+
+	journal backup.Journal
 
 	policies atomic.Uint64 // changes of them that were applied
 	files    atomic.Uint64 // likewise of files
@@ -58,12 +61,13 @@ func openDatabase(fs vfs.FS, dir string, pools config.Pools, log *slog.Logger) (
 	d.db.Store(db)
 	adopt := func(from string) (kv.DB, error) {
 		db, err := home.Adopt(from)
-		if err == nil {
-			d.db.Store(db)
+		if err != nil {
+			return nil, err
 		}
-		return db, err
+		d.db.Store(db)
+		return d.journal.Wrap(db), nil
 	}
-	if d.State, err = meta.OpenState(db, meta.StateOptions{Reopen: adopt, Applied: d.watch}); err != nil {
+	if d.State, err = meta.OpenState(d.journal.Wrap(db), meta.StateOptions{Reopen: adopt, Applied: d.watch}); err != nil {
 		return nil, errors.Join(err, db.Close())
 	}
 	if err := d.understood(); err != nil {

@@ -124,7 +124,7 @@ func (l *leadership) employ(ctx context.Context) error {
 // retire ends the jobs of an epoch.
 func (l *leadership) retire() {
 	l.mu.Lock()
-	service, group, long := l.service, l.voters, l.long
+	service, group, long, maker := l.service, l.voters, l.long, l.backup
 	l.staff = staff{}
 	l.mu.Unlock()
 	l.tracker.Resign()
@@ -134,6 +134,7 @@ func (l *leadership) retire() {
 	if service != nil {
 		service.Close()
 	}
+	maker.Close()
 	if group != nil {
 		group.Close()
 	}

@@ -137,7 +137,7 @@ func (e *exporter) leaseMetrics(w io.Writer, gauge func(string, uint64)) {
 
 // backupMetrics tells when the newest backup was made, as far as this node's state knows.
 func (e *exporter) backupMetrics(gauge func(string, uint64)) {
-	list, err := backup.Load(context.Background(), appliedState{e.database})
+	list, err := backup.Summary(context.Background(), appliedState{e.database})
 	if err != nil {
 		return
 	}

@@ -27,6 +27,9 @@ type Search struct {
 	Stores  []string // directories of stores besides that node's own
 	KeyFile string   // unlocks the stores; default: the key_file of Dir
 	Parts   Parts
+
+	Progress backup.Progress    // may be nil
+	Backup   *admin.BackupFound // the one to restore; nil: the newest complete one
 }
 
 // opened is a search with its stores open.
@@ -53,6 +56,7 @@ func (s *Search) open(own []config.Store) (*opened, error) {
 	}
 	var from []backup.Store
 	for _, path := range paths {
+		s.tell("searching "+path, 0, 0)
 		fs, err := s.Parts.Disk(path)
 		if err == nil {
 			var one *chunk.Store
@@ -72,6 +76,12 @@ func (s *Search) open(own []config.Store) (*opened, error) {
 	return o, nil
 }
 
+func (s Search) tell(stage string, done, total uint64) {
+	if s.Progress != nil {
+		s.Progress(stage, done, total)
+	}
+}
+
 func (o *opened) close() error {
 	var faults []error
 	for _, s := range o.stores {
@@ -80,10 +90,10 @@ func (o *opened) close() error {
 	return errors.Join(faults...)
 }
 
-// newest returns the newest complete backup.
-func (o *opened) newest() (*backup.Found, error) {
+// newest returns the newest complete backup, or only the one that is wanted.
+func (o *opened) newest(want *admin.BackupFound) (*backup.Found, error) {
 	for _, f := range o.found {
-		if f.Missing == 0 {
+		if f.Missing == 0 && (want == nil || want.Number == f.Number && want.Incarnation == f.Holds.Incarnation) {
 			return f, nil
 		}
 	}
@@ -96,7 +106,12 @@ func (o *opened) newest() (*backup.Found, error) {
 
 // FindBackups looks for backups of the metadata in stores alone, and reads each one that is whole,
 // newest first.
-func FindBackups(s Search) ([]admin.BackupFound, error) {
+func FindBackups(s Search) ([]admin.BackupFound, error) { return s.find(false) }
+
+// FindNewestBackup is FindBackups that ends with the first backup that can be read.
+func FindNewestBackup(s Search) ([]admin.BackupFound, error) { return s.find(true) }
+
+func (s Search) find(one bool) ([]admin.BackupFound, error) {
 	s.Parts = s.Parts.withDefaults()
 	var own []config.Store
 	if s.Dir != "" {
@@ -115,25 +130,56 @@ func FindBackups(s Search) ([]admin.BackupFound, error) {
 	if err != nil {
 		return nil, err
 	}
-	return VerifyBackups(o.found), o.close()
+	return s.verify(o.found, one), o.close()
 }
 
 // VerifyBackups describes backups, and reads those that are complete.
-func VerifyBackups(found []*backup.Found) []admin.BackupFound {
-	list := []admin.BackupFound{}
+func VerifyBackups(found []*backup.Found) []admin.BackupFound { return Search{}.Verify(found) }
+
+// Verify is VerifyBackups with the search's Progress.
+func (s Search) Verify(found []*backup.Found) []admin.BackupFound { return s.verify(found, false) }
+
+func (s Search) verify(found []*backup.Found, one bool) []admin.BackupFound {
+	list, counted := []admin.BackupFound{}, one // a restore counts the state itself
 	for _, f := range found {
-		one := backupFound(f)
+		this := backupFound(f)
 		if f.Missing == 0 {
-			if err := f.Read(nil); err != nil {
-				one.Fault = err.Error()
-			} else {
-				one.Verified = true
+			err := f.Check(s.Progress)
+			if err == nil && !counted && f.Base != 0 {
+				err = telling(s.Progress, "counting the newest backup", f, f.Read)(func(_, _ []byte) error { return nil })
+			}
+			if this.Verified = err == nil; err != nil {
+				this.Fault = err.Error()
 			}
 		}
-		list = append(list, one)
+		if list, counted = append(list, this), counted || this.Verified; one && this.Verified {
+			break
+		}
 	}
 	return list
 }
+
+// pairs hands out the keys and values of a state.
+type pairs = func(put func(key, value []byte) error) error
+
+// telling reports how much of a backup's state has been read.
+func telling(progress backup.Progress, stage string, f *backup.Found, read pairs) pairs {
+	if progress == nil {
+		return read
+	}
+	return func(put func(key, value []byte) error) error {
+		var done, told uint64
+		return read(func(key, value []byte) error {
+			if done += uint64(len(key) + len(value)); told == 0 || done-told >= fillBatch {
+				told = done
+				progress(stage, done, f.Holds.Bytes)
+			}
+			return put(key, value)
+		})
+	}
+}
+
+const stageRestoring = "restoring the metadata"
 
 func backupFound(f *backup.Found) admin.BackupFound {
 	return admin.BackupFound{Cluster: f.Holds.Cluster, Incarnation: f.Holds.Incarnation, Number: f.Number, Made: f.Made,
@@ -166,9 +212,9 @@ func Restore(s Search) (admin.BackupFound, error) {
 	if err != nil {
 		return fail(err)
 	}
-	from, err := o.newest()
+	from, err := o.newest(s.Backup)
 	if err == nil {
-		err = r.run(s.Dir, from, o.highest)
+		err = r.run(s.Dir, from, o.highest, s.Progress)
 	}
 	if err = errors.Join(err, o.close()); err != nil {
 		return fail(err)
@@ -193,11 +239,11 @@ func newRestoring(parts Parts) *restoring {
 // run restores in durable steps, so that a start or retry can continue from any of them. It unpacks
 // the backup, writes the marker, moves the old log and then the old state aside (a log never exists
 // without its state), moves the new state into place, and installs the log from consensus.Restore.
-func (r *restoring) run(path string, from *backup.Found, highest uint32) error {
+func (r *restoring) run(path string, from *backup.Found, highest uint32, progress backup.Progress) error {
 	if err := r.checkCluster(path, from); err != nil {
 		return err
 	}
-	if err := r.unpack(r.whole(from)); err != nil {
+	if err := r.unpack(telling(progress, stageRestoring, from, r.whole(from))); err != nil {
 		return err
 	}
 	return r.install(path, r.id.Self(), r.nextIncarnation(path, highest))

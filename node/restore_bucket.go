@@ -10,6 +10,7 @@ import (
 	"github.com/honeyant/honeyant/backup"
 	"github.com/honeyant/honeyant/cluster"
 	"github.com/honeyant/honeyant/config"
+	longjob "github.com/honeyant/honeyant/internal/job"
 	"github.com/honeyant/honeyant/kv/pebblekv"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/node/buckets"
@@ -47,7 +48,8 @@ func RestoreFromBucket(ctx context.Context, p Place, source *buckets.Recovery, f
 	if member {
 		records, self = r.whole(from), r.id.Self()
 	}
-	if err := r.unpack(records); err != nil {
+	tell := func(stage string, done, total uint64) { longjob.Tell(ctx, stage, done, total) }
+	if err := r.unpack(telling(tell, stageRestoring, from, records)); err != nil {
 		return done, err
 	}
 	to := r.nextIncarnation(p.Dir, source.Incarnation)

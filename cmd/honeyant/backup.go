@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"os"
@@ -13,6 +14,7 @@ import (
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/cmd/command"
 	"github.com/honeyant/honeyant/internal/human"
+	longjob "github.com/honeyant/honeyant/internal/job"
 	"github.com/honeyant/honeyant/node"
 )
 
@@ -29,10 +31,11 @@ func backupNow(o *options) *cobra.Command {
 	var req node.BackupRequest
 	c := &cobra.Command{
 		Use: "now", Short: "Back up the metadata now and verify the copy", Args: cobra.NoArgs,
+		Long:    "Makes a full backup. It goes on if you interrupt the command; run that again to follow it.",
 		Example: "  honeyant backup now",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			var made admin.BackupStatus
-			if err := o.client().Call(cmd.Context(), "backup.make", req, &made); err != nil {
+			if err := o.runJob(cmd.Context(), "backup.make", req, &made); err != nil {
 				return err
 			}
 			if o.json {
@@ -91,7 +94,7 @@ func backupFind(o *options) *cobra.Command {
 			if only {
 				s.Dir = ""
 			}
-			found, err := from.find(cmd.Context(), s)
+			found, err := from.find(cmd.Context(), o, s)
 			if err != nil {
 				return err
 			}
@@ -113,7 +116,7 @@ func backupFind(o *options) *cobra.Command {
 }
 
 // findBackups looks into stores that are there: what does not exist would become an empty one.
-func findBackups(s node.Search) ([]admin.BackupFound, error) {
+func findBackups(ctx context.Context, o *options, s node.Search, find func(node.Search) ([]admin.BackupFound, error)) ([]admin.BackupFound, error) {
 	for _, path := range s.Stores {
 		if info, err := os.Stat(path); err != nil {
 			return nil, command.Usage(err)
@@ -121,11 +124,43 @@ func findBackups(s node.Search) ([]admin.BackupFound, error) {
 			return nil, command.Usagef("%s is not a directory; name a store, such as DIR/store", path)
 		}
 	}
-	found, err := node.FindBackups(s)
+	found, err := locally(ctx, o, func(ctx context.Context) ([]admin.BackupFound, error) { return find(shown(ctx, s)) })
 	if err != nil {
 		return nil, stopFirst(err)
 	}
 	return found, nil
+}
+
+// locally runs long work in this process, and shows what it tells with job.Tell. After an interrupt
+// it returns at once: the work must bear the end of the process at any point.
+func locally[T any](ctx context.Context, o *options, run func(context.Context) (T, error)) (result T, _ error) {
+	jobs := longjob.NewTable(context.WithoutCancel(ctx))
+	s, _, err := jobs.Start("", "", func(ctx context.Context) (any, error) { return run(ctx) })
+	if err == nil {
+		err = follow(ctx, o, func() (string, bool, error) {
+			s = jobs.List()[0]
+			return jobLine(&admin.Job{Stage: s.Stage, Done: s.Done, Total: s.Total, LeftSeconds: s.Left.Seconds()}, command.Width(os.Stderr)), !s.Ended.IsZero(), nil
+		})
+	}
+	if err != nil {
+		return result, errors.New("interrupted; the command can be run again")
+	}
+	result, _ = s.Result.(T)
+	return result, s.Err
+}
+
+// shown lets a search tell its progress to locally.
+func shown(ctx context.Context, s node.Search) node.Search {
+	s.Progress = func(stage string, done, total uint64) { longjob.Tell(ctx, stage, done, total) }
+	return s
+}
+
+// warnPassedOver names the newest of the backups that a restore cannot use.
+func warnPassedOver(newer []admin.BackupFound) {
+	if len(newer) > 0 {
+		command.PrintText(os.Stderr, "Warning: ", fmt.Sprintf("the newer backup of %s is incomplete or damaged here, so an older one is used. "+
+			"Other machines or buckets may hold it whole; see `honeyant backup find`.", newer[0].Made.Format("2006-01-02 15:04 MST")))
+	}
 }
 
 func verified(f admin.BackupFound) bool { return f.Verified }
@@ -175,7 +210,7 @@ func backupRestore(o *options) *cobra.Command {
 				return command.Usagef("--trial and the flags that set up a new machine need --from")
 			}
 			s := node.Search{Dir: o.dir, Stores: args}
-			found, err := findBackups(s)
+			found, err := findBackups(cmd.Context(), o, s, node.FindNewestBackup)
 			if err != nil {
 				return err
 			}
@@ -183,6 +218,7 @@ func backupRestore(o *options) *cobra.Command {
 			if newest < 0 {
 				return errors.New("no complete backup was found; run `honeyant backup find`, or name more stores")
 			}
+			warnPassedOver(found[:newest])
 			plan := fmt.Sprintf("This restores the metadata of %s: %d files and directories.\n"+
 				"Everything changed since then IS LOST. This machine becomes the only voter.\n"+
 				"Keep all other daemons stopped until this one runs again.",
@@ -190,7 +226,8 @@ func backupRestore(o *options) *cobra.Command {
 			if err := confirm(plan, yes); err != nil {
 				return err
 			}
-			done, err := node.Restore(s)
+			s.Backup = &found[newest]
+			done, err := locally(cmd.Context(), o, func(ctx context.Context) (admin.BackupFound, error) { return node.Restore(shown(ctx, s)) })
 			if err != nil {
 				return stopFirst(err)
 			}

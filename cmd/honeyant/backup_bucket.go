@@ -41,7 +41,7 @@ func (f *fromFlags) add(c *cobra.Command) {
 	}
 }
 
-func (f *fromFlags) open(ctx context.Context) (_ *buckets.Recovery, err error) {
+func (f *fromFlags) open(ctx context.Context, o *options) (_ *buckets.Recovery, err error) {
 	s := buckets.Source{Trial: f.trial}
 	if s.Location, s.Credentials, err = f.resolve(ctx, f.url); err != nil {
 		return nil, err
@@ -56,21 +56,23 @@ func (f *fromFlags) open(ctx context.Context) (_ *buckets.Recovery, err error) {
 	if s.Key, err = cluster.ParseRecoveryKey(key); err != nil {
 		return nil, err
 	}
-	return buckets.Recover(ctx, s)
+	return locally(ctx, o, func(ctx context.Context) (*buckets.Recovery, error) { return buckets.Recover(ctx, s) })
 }
 
 // find verifies the backups in the bucket, or without one those in the stores of s.
-func (f *fromFlags) find(ctx context.Context, s node.Search) ([]admin.BackupFound, error) {
+func (f *fromFlags) find(ctx context.Context, o *options, s node.Search) ([]admin.BackupFound, error) {
 	if f.url == "" {
-		return findBackups(s)
+		return findBackups(ctx, o, s, node.FindBackups)
 	}
 	f.transient = true
-	source, err := f.open(ctx)
+	source, err := f.open(ctx, o)
 	if err != nil {
 		return nil, err
 	}
 	defer source.Close()
-	return node.VerifyBackups(source.Backups), nil
+	return locally(ctx, o, func(ctx context.Context) ([]admin.BackupFound, error) {
+		return shown(ctx, s).Verify(source.Backups), nil
+	})
 }
 
 func (f *fromFlags) restore(ctx context.Context, o *options, flags *placeFlags, yes bool) error {
@@ -81,7 +83,7 @@ func (f *fromFlags) restore(ctx context.Context, o *options, flags *placeFlags, 
 	if node.IsMember(o.dir) && *flags != (placeFlags{}) {
 		return command.Usagef("this machine is set up already; change its settings in honeyant.toml")
 	}
-	source, err := f.open(ctx)
+	source, err := f.open(ctx, o)
 	if err != nil {
 		return err
 	}
@@ -91,6 +93,7 @@ func (f *fromFlags) restore(ctx context.Context, o *options, flags *placeFlags, 
 		return errors.New("the bucket holds no complete backup; `honeyant backup find --from` lists what is there")
 	}
 	newest := source.Backups[i]
+	warnPassedOver(node.VerifyBackups(source.Backups[:i])) // it reads none of them
 	members := "This machine becomes the only voter. Keep all other daemons stopped until it runs again."
 	if !node.IsMember(o.dir) {
 		members = "This machine REPLACES ALL MACHINES of the colony, and files without a copy in a\nbucket are lost. If one of them survives, run this there instead."
@@ -103,7 +106,9 @@ func (f *fromFlags) restore(ctx context.Context, o *options, flags *placeFlags, 
 		newest.Made.Format("2006-01-02 15:04 MST"), newest.Holds.Inodes, effect), yes); err != nil {
 		return err
 	}
-	done, err := node.RestoreFromBucket(ctx, place, source, newest)
+	done, err := locally(ctx, o, func(ctx context.Context) (admin.BackupFound, error) {
+		return node.RestoreFromBucket(ctx, place, source, newest)
+	})
 	if err != nil {
 		return stopFirst(err)
 	}

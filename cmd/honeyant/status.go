@@ -188,6 +188,9 @@ func showColony(w io.Writer, s *admin.Status) {
 	}
 	if b := s.Backup; b != nil {
 		line(w, "backup", "metadata saved %s ago on %d stores, %s", human.Duration(seconds(b.AgeSeconds)), b.Copies, human.Size(b.Bytes))
+		if b.Warning != "" {
+			line(w, "", "%s", b.Warning)
+		}
 	} else {
 		line(w, "backup", "no metadata backup yet")
 	}

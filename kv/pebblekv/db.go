@@ -50,6 +50,11 @@ type Options struct {
 	// Strict, with WAL, syncs each batch before it writes the next. Open can then tell damage near
 	// the end of the log from a torn write (P4).
 	Strict bool
+	// Brief suits a checkpoint that is open for a moment: opening it reads no tables, and compacts
+	// only when that is urgent.
+	Brief bool
+	// ReadOnly opens a database that exists, and writes nothing to it.
+	ReadOnly bool
 	// Owner, if set, is told the error that makes the database fail. It must not block.
 	Owner interface{ DatabaseFailed(error) }
 	FS    vfs.FS       // the real disk if nil
@@ -140,6 +145,9 @@ func (d *DB) pebbleOptions(o Options) *pebble.Options {
 		LBaseMaxBytes:               16 << 20,
 		Logger:                      d.fault,
 		EventListener:               d.fault.listener(),
+	}
+	if p.ReadOnly = o.ReadOnly; o.Brief {
+		p.DisableTableStats, p.L0CompactionThreshold = true, 8
 	}
 	// Pebble takes the memory of its memtables out of the block cache, of which nothing was left.
 	p.CacheSize += int64(p.MemTableSize) * int64(p.MemTableStopWritesThreshold)

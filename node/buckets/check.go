@@ -34,12 +34,12 @@ func (t *Table) Restorable(ctx context.Context, leader meta.Doer, id honeyant.St
 		return err
 	}
 	for {
-		before, err := backup.Load(ctx, leader)
+		before, err := backup.Summary(ctx, leader)
 		if err != nil {
 			return err
 		}
 		err = conn.tryRestore(ctx, key, before.NewestIn(id))
-		if after, _ := backup.Load(ctx, leader); err == nil || after == nil || sameBackups(before, after) {
+		if after, _ := backup.Summary(ctx, leader); err == nil || after == nil || sameBackups(before, after) {
 			return err
 		} // a backup has replaced what was being read
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/honeyant/honeyant/bucket"
 	"github.com/honeyant/honeyant/chunk"
 	"github.com/honeyant/honeyant/cluster"
+	"github.com/honeyant/honeyant/internal/job"
 	"github.com/honeyant/honeyant/internal/setting"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/replica/objects"
@@ -74,6 +75,7 @@ func (r *Recovery) open(ctx context.Context, s Source) (err error) {
 		if err != nil {
 			return err
 		}
+		job.Tell(ctx, "reading the backups in the bucket, chunk", uint64(len(b.chunks)+1), 0)
 		sum, err := b.store.Verify(ctx, o.Name)
 		if err != nil && !objects.Damaged(err) {
 			return err

@@ -48,7 +48,7 @@ func backupStatus(k *backup.Kept) admin.BackupStatus {
 
 // listBackups lists the backups that are kept, newest first.
 func (bc *backupCommands) listBackups(ctx context.Context, _ admin.None) ([]admin.BackupStatus, error) {
-	list, err := backup.Load(ctx, bc.direct)
+	list, err := backup.Summary(ctx, bc.direct)
 	if err != nil {
 		return nil, err
 	}
@@ -64,11 +64,14 @@ const backupLate = 2
 
 // newestBackup returns the newest that this node's state knows, nil if there is none.
 func (bc *backupCommands) newestBackup() *admin.BackupStatus {
-	list, err := backup.Load(context.Background(), applied{bc.state})
+	list, err := backup.Summary(context.Background(), applied{bc.state})
 	if err != nil || list.Newest() == nil {
 		return nil
 	}
 	newest := backupStatus(list.Newest())
+	if maker, ok := bc.leading.Backups(); ok {
+		newest.Warning = maker.Problem()
+	}
 	return &newest
 }
 
@@ -86,7 +89,7 @@ func (bc *backupCommands) backupFault() error {
 
 // backupFacts returns how the backups stand, for the alerts.
 func (bc *backupCommands) backupFacts() (b alerts.Backup) {
-	list, err := backup.Load(context.Background(), applied{bc.state})
+	list, err := backup.Summary(context.Background(), applied{bc.state})
 	if err != nil {
 		b.Late = fmt.Sprintf("The list of backups cannot be read: %s.", honeyant.Plain(err))
 		return b

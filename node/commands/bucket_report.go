@@ -44,7 +44,7 @@ func (br *bucketReport) status(ctx context.Context, m *honeyant.Map) (list []adm
 	if err != nil {
 		return nil, err
 	}
-	backups, err := backup.Load(ctx, applied{br.state})
+	backups, err := backup.Summary(ctx, applied{br.state})
 	if err != nil {
 		backups = &backup.List{} // backupFacts reports it
 	}

@@ -75,7 +75,7 @@ func (fr *farReport) status(ctx context.Context, m *honeyant.Map, place honeyant
 		return s, nil
 	}
 	s.LagBytes, s.Counted, s.Problem = lag.Bytes, lag.Counted, lag.Problem
-	list, err := backup.Load(ctx, applied{fr.state})
+	list, err := backup.Summary(ctx, applied{fr.state})
 	if err != nil {
 		return s, nil // backupFacts reports it
 	}

@@ -16,7 +16,7 @@ import (
 
 const (
 	logFiles   = "raft/log/*.log"
-	tableFiles = "meta/*/*.sst"
+	tableFiles = "meta/db-[0-9]*/*.sst" // not those that only a backup's checkpoint holds
 )
 
 // damage is a flipped bit that the victim must notice.
