@@ -405,6 +405,18 @@ func TestTheIndexAgreesWithTheLog(t *testing.T) {
 	}
 }
 
+func TestACheckFindsAHoleInTheIndex(t *testing.T) {
+	r := newBare(t, wire.Newest, nil)
+	r.make("/f")
+	r.remove("/f", 0)
+	r.pass(0)
+	r.ok(metatest.Sound(r.b.DB))
+	r.ok(r.b.DB.Apply(kv.BatchOf([]kv.Change{{Key: record.TrashIndexKey(r.Volume, record.TrashByPath, record.Numbered("/f", 1)), Delete: true}})))
+	if err := metatest.Sound(r.b.DB); err == nil || !strings.Contains(err.Error(), "index") {
+		t.Error(err)
+	}
+}
+
 func TestEarlyPurgesAreTold(t *testing.T) {
 	for name, c := range map[string]struct {
 		why  record.Early

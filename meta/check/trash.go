@@ -3,6 +3,7 @@ package check
 import (
 	"encoding/binary"
 	"fmt"
+	"hash/maphash"
 
 	"github.com/honeyant/honeyant/meta/record"
 )
@@ -11,6 +12,7 @@ import (
 func (c *checker) scanTrash() {
 	var said record.Trash
 	var counted record.TrashUsage
+	var index indexSum
 	c.db.load(record.TrashKey(c.v), said.Fields)
 	c.begin("checking the trash", said.Used.Files)
 	c.table(record.TabDeleted, 8, func(rest, value []byte) {
@@ -21,7 +23,9 @@ func (c *checker) scanTrash() {
 		if !c.decode(object, value, d.Fields) {
 			return
 		}
-		counted.Add(d.Usage(), 1)
+		if counted.Add(d.Usage(), 1); id <= said.Index.Last {
+			index.expect(id, &d)
+		}
 		if d.Link {
 			return
 		}
@@ -39,6 +43,33 @@ func (c *checker) scanTrash() {
 	})
 	if said.Used != counted {
 		c.fault("trash", "says %+v, counted %+v", said.Used, counted)
+	}
+	c.compareIndex(said.Index, &index)
+}
+
+// indexSum sums up what the trash's index must hold, so that no key has to be looked up.
+type indexSum struct {
+	record.TrashIndex
+	keys uint64 // the sum of their hashes
+}
+
+var indexSeed = maphash.MakeSeed()
+
+func (s *indexSum) expect(id uint64, d *record.Deleted) {
+	s.Add(d, 1)
+	s.keys += maphash.String(indexSeed, string(record.TrashByPath)+record.Numbered(d.Path, id))
+	s.keys += maphash.String(indexSeed, string(record.TrashByExpiry)+record.Number(d.Expires)+record.Number(id))
+}
+
+func (c *checker) compareIndex(said record.TrashIndex, want *indexSum) {
+	found := uint64(0)
+	c.table(record.TabTrashIndex, 1, func(rest, _ []byte) {
+		if rest[0] == record.TrashByPath || rest[0] == record.TrashByExpiry {
+			found += maphash.Bytes(indexSeed, rest)
+		}
+	})
+	if found != want.keys || said.Size != want.Size || said.Carried != want.Carried {
+		c.fault("trash", "its index differs from its entries")
 	}
 }
 

@@ -3,7 +3,6 @@ package check
 import (
 	"errors"
 	"fmt"
-	"maps"
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/meta/history"
@@ -58,12 +57,12 @@ func (c *checker) checkViews() {
 }
 
 func (c *checker) compareMembers(w *history.View) error {
-	said, err := history.LoadMembers(c.db, c.v, w.Base)
+	found, err := w.TallyAll(c.ctx, nil)
 	if err != nil {
 		return err
 	}
-	found, err := w.Walk(c.ctx)
-	if err == nil && (!maps.Equal(said, found.Members) || w.Files != found.Files || w.Bytes != found.Bytes) {
+	same, err := w.Has(found)
+	if err == nil && (!same || w.Files != found.Files || w.Bytes != found.Bytes || w.Outside != 0 && w.Outside != found.Outside) {
 		err = fmt.Errorf("its members differ from its tree: says %d files, %d bytes; counted %d, %d", w.Files, w.Bytes, found.Files, found.Bytes)
 	}
 	return err

@@ -40,6 +40,19 @@ type Tally struct {
 // Pages encodes the members.
 func (c *Tally) Pages() iter.Seq[Page] { return c.members.pages() }
 
+// Has reports whether the view's stored members are exactly those of a tally.
+func (w *View) Has(c *Tally) (bool, error) {
+	next, stop := iter.Pull(c.Pages())
+	defer stop()
+	same := true
+	err := eachPage(w.db, w.v, w.Base, func(stored Page) {
+		p, _ := next()
+		same = same && p.First == stored.First && bytes.Equal(p.Words, stored.Words)
+	})
+	_, more := next()
+	return same && !more, err
+}
+
 func (c *Tally) census(err error) (*Census, error) {
 	if err != nil {
 		return nil, err
