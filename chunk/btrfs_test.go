@@ -101,12 +101,20 @@ func TestDeletingFreesBtrfs(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes long: run it without -short")
 	}
+	deleteOnBtrfs(t, false)
+	deleteOnBtrfs(t, true)
+}
+
+func deleteOnBtrfs(t *testing.T, upgrade bool) {
 	at := btrfs(t, 640)
 	fs, err := disk.OpenDir(filepath.Join(at, "store"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	s := open(t, fs, chunk.Options{})
+	if upgrade {
+		must(t, s.Upgrade())
+	}
 	rng := rand.New(rand.NewPCG(1, 2))
 	const count = 150
 	length := func(i int) int { return []int{20 << 10, 200 << 10, 1 << 20, 3 << 20}[i%4] + i }

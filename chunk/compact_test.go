@@ -148,6 +148,55 @@ func TestSpaceComesBack(t *testing.T) {
 	}
 }
 
+// More chunks than a segment takes or memory keeps are found without the index, which shrinks with
+// them.
+func TestManyTinyChunks(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const chunks, kept = 50_000, 1000
+		fs := disk.NewMemory(0)
+		s := upgraded(t, fs, chunk.Options{})
+		for i := range chunks {
+			mustPut(t, s, idOf(i), []byte("a line"))
+		}
+		sums := s.Buckets()
+		must(t, s.Close())
+		must(t, fs.Remove("INDEX"))
+		s = open(t, fs, chunk.Options{})
+		if u := s.Usage(); u.Chunks != chunks || s.Buckets() != sums || u.MemoryBytes > 5<<20 {
+			t.Fatalf("%+v, or the inventory has changed", u)
+		}
+		for i := range chunks {
+			if i%kept != 0 {
+				must(t, s.Delete(ctx, idOf(i), 0))
+			}
+		}
+		rest()
+		for i := 0; i < chunks; i += kept {
+			check(t, s, idOf(i), 0, []byte("a line"))
+		}
+		if u := s.Usage(); u.Chunks != chunks/kept || fs.Used() > 1200<<10 {
+			t.Errorf("%d bytes on disk: %+v", fs.Used(), u)
+		}
+	})
+}
+
+// Until the upgrade, a machine may go back to a release that knows only these files.
+func TestNothingNewBeforeTheUpgrade(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		fs := disk.NewMemory(0)
+		s := open(t, fs, small)
+		populate(t, s, 300, func(int) int { return 100 }).thin(s, 10)
+		rest()
+		must(t, s.Close())
+		for _, name := range filesOf(t, fs, "") {
+			known := name == "STORE" || strings.HasSuffix(name, ".seg") || strings.HasSuffix(name, ".idx")
+			if !known || string(raw(t, fs, name)[8:12]) != "\x00\x01\x00\x00" {
+				t.Errorf("%s has another format", name)
+			}
+		}
+	})
+}
+
 func TestSegmentsOfManyStartsAreJoined(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		fs := disk.NewMemory(0)

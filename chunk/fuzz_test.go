@@ -97,6 +97,39 @@ func FuzzSegmentHeaderAndIdentity(f *testing.F) {
 	})
 }
 
+// FuzzPacked: a scan ends and gives records that do not overlap, and a head says the same when
+// written again.
+func FuzzPacked(f *testing.F) {
+	const seed = 77
+	r := sampleRecord()
+	r.at, r.head = generation(9, sectorSize/packUnit), headSize(r.sum.Length, 0)
+	b := make([]byte, r.head)
+	r.encodeHead(b, seed)
+	f.Add(b, true)
+	f.Add(b[:20], false)
+	f.Fuzz(func(t *testing.T, b []byte, repair bool) {
+		if n := claimedHead(b); repair && n > 0 && n <= len(b) {
+			b = bytes.Clone(b)
+			binary.BigEndian.PutUint32(b[12:], 0)
+			sealCRC(b[:n], headSeed(seed, r.at))
+		}
+		b = append(make([]byte, sectorSize), b...)
+		next := int64(sectorSize)
+		for _, rec := range scanPacked(bytes.NewReader(b), sectorSize, int64(len(b)), 9, seed).records {
+			if rec.bodyOffset()-int64(rec.head) < next {
+				t.Fatalf("%+v before %d", rec, next)
+			}
+			if next = rec.bodyOffset() + rec.room(); rec.status == live {
+				again := make([]byte, rec.head)
+				rec.encodeHead(again, seed)
+				if back, ok := headOf(again, rec.at, seed); !ok || back.sum != rec.sum || back.id != rec.id || back.stored != rec.stored {
+					t.Fatal("not the same when written again")
+				}
+			}
+		}
+	})
+}
+
 // FuzzScan: a scan ends, whatever the segment is, and gives places in order that do not overlap.
 func FuzzScan(f *testing.F) {
 	const number, seed = 9, 77

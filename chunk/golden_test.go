@@ -66,6 +66,15 @@ func TestGoldenVersion1(t *testing.T) {
 			}
 		}
 		mustPut(t, s, idOf(2), text(2))
+		sums := s.Buckets()
+		must(t, s.Upgrade())
+		must(t, chunk.CompactAll(s, 1<<20))
+		for i := range 5 {
+			check(t, s, idOf(i), 0, text(i))
+		}
+		if s.Buckets() != sums {
+			t.Fatal("compaction has changed the inventory")
+		}
 		if got := s.Key(); got != "a666544e7dc4ffb320c31fa922910409" {
 			t.Fatal(got)
 		}

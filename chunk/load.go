@@ -354,8 +354,10 @@ func (l *loader) settleDouble(key uint64, all []double) error {
 		case i == max(best, 0):
 		case best < 0 && l.upgraded.Load(): // none is proven: the leader decides on each
 		case best < 0 || l.sound() != nil:
-			l.index.remove(e) // hidden, not deleted: it still keeps its segment
-			l.segments.row(segmentOf(d.at)).broken = true
+			r := l.segments.row(segmentOf(d.at))
+			l.index.remove(e)
+			l.segments.count(r, e, d.weight(), -1)
+			r.broken = true // it is hidden, not deleted
 		default:
 			l.log.Warn("chunk was there twice: the other record is erased", "chunk", d.id.String())
 			if err := l.erase(e, d.id); err != nil {

@@ -3,6 +3,7 @@ package chunk_test
 import (
 	"testing"
 
+	"github.com/honeyant/honeyant/chunk"
 	"github.com/honeyant/honeyant/chunk/chunktest"
 	"github.com/honeyant/honeyant/disk"
 )
@@ -13,6 +14,15 @@ func TestSuite(t *testing.T) {
 	})
 	t.Run("memory without holes", func(t *testing.T) {
 		chunktest.Suite(t, func(testing.TB) disk.FS { return disk.NewMemory(0).WithoutHoles() })
+	})
+	t.Run("upgraded", func(t *testing.T) {
+		chunktest.Suite(t, func(t testing.TB) disk.FS {
+			fs := disk.NewMemory(0)
+			s := upgraded(t, fs, chunk.Options{})
+			must(t, chunk.Checkpoint(s))
+			must(t, s.Close())
+			return fs
+		})
 	})
 	t.Run("dir", func(t *testing.T) {
 		chunktest.Suite(t, func(t testing.TB) disk.FS {

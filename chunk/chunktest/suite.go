@@ -7,6 +7,7 @@ import (
 	"errors"
 	"io"
 	"math/rand/v2"
+	"strings"
 	"sync"
 	"testing"
 
@@ -342,6 +343,29 @@ func punches(t *testing.T, fs disk.FS) bool {
 	return !errors.Is(f.Punch(0, disk.SectorSize), honeyant.Unsupported)
 }
 
+// indexBytes returns the size of the index that an upgraded store keeps on disk.
+func indexBytes(t *testing.T, fs disk.FS) (sum int64) {
+	names, err := fs.List()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, name := range names {
+		if name != "INDEX" && !strings.HasSuffix(name, ".run") {
+			continue
+		}
+		f, err := fs.Open(name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		size, err := f.Size()
+		if err = errors.Join(err, f.Close()); err != nil {
+			t.Fatal(err)
+		}
+		sum += size
+	}
+	return sum
+}
+
 func reopen(t *testing.T, fs disk.FS) {
 	s, err := chunk.Open(fs, chunk.Options{})
 	if err != nil {
@@ -357,6 +381,7 @@ func reopen(t *testing.T, fs disk.FS) {
 		}
 	}
 	buckets, usage, key := s.Buckets(), s.Usage(), s.Key()
+	index := indexBytes(t, fs)
 	if err := s.Close(); err != nil {
 		t.Fatal(err)
 	}
@@ -364,7 +389,7 @@ func reopen(t *testing.T, fs disk.FS) {
 	if s.Buckets() != buckets || s.Key() != key {
 		t.Fatal("the inventory or the key changed")
 	}
-	if u := s.Usage(); u.Chunks != 30 || u.Used != usage.Used {
+	if u := s.Usage(); u.Chunks != 30 || u.Used-indexBytes(t, fs) != usage.Used-index {
 		t.Fatalf("%+v, was %+v", u, usage)
 	}
 	for i := 20; i < 50; i++ {
