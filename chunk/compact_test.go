@@ -395,6 +395,9 @@ func TestCompactionKeepsDamage(t *testing.T) {
 			if _, err := s.ReadAt(idOf(4), p.gens[4], make([]byte, 1), 0); !errors.Is(err, honeyant.Corrupt) {
 				t.Fatalf("read: %v", err)
 			}
+			if list := s.Bucket(chunk.BucketOf(idOf(4))); len(list) != 1 || list[0].Suspect == c.copied || list[0].ID.IsZero() != (name == "head") {
+				t.Fatalf("listed as %+v", list)
+			}
 			p.gens[4] = mustPut(t, s, idOf(4), mixed(4, 3000))
 			must(t, chunk.CompactAll(s, 1<<20))
 			if now, _ := chunk.Where(s, idOf(2)); now == file {

@@ -73,6 +73,9 @@ func headOf(b []byte, at address, seed uint32) (*record, bool) {
 	if len(b) >= 8 && string(b[:8]) == magicDead {
 		unknown.status = dead
 	}
+	if len(b) >= packedFixed {
+		copy(unknown.id[:], b[24:]) // the catalog can tell whether it is right
+	}
 	n := claimedHead(b)
 	if n == 0 || n > len(b) {
 		return unknown, false

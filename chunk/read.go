@@ -101,6 +101,9 @@ func (s *Store) record(e entry) (*segment, *record, error) {
 				s.remember(rec)
 				return seg, rec, nil
 			}
+			if seg.packed && hashID(rec.id) != e.key {
+				rec.id = honeyant.ChunkID{}
+			}
 		}
 		now, lookupErr := s.index.where(e.slot)
 		if now == e.at {
