@@ -11,13 +11,16 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
+	"github.com/honeyant/honeyant/internal/human"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
 
 const (
-	// maxWhyExtents bounds how much of a file `why` looks at.
+	// These bound how much of a file `why` looks at. Each chunk costs a round trip to the leader.
 	maxWhyExtents = 100_000
+	maxWhyChunks  = 20_000
+	whyTime       = 20 * time.Second
 	// publishDeadline bounds how long `why` waits until the leader knows what this node has
 	// changed.
 	publishDeadline = 2 * time.Second
@@ -83,11 +86,13 @@ func (wc *whyCommands) explain(ctx context.Context, root, rel string) (admin.Why
 	policies := append([]honeyant.Policy{policy.Policy}, policy.Also...)
 	r.Policy = policyText(wc.known(), policies)
 	if attr.IsFile() {
-		if err := wc.whyChunks(ctx, &r, attr); err != nil {
+		if seen, err := wc.whyChunks(ctx, &r, attr); err != nil {
 			return r, err
+		} else if seen < attr.Size {
+			r.Sentences = []string{fmt.Sprintf("It is too large to look at whole. What follows is about its first %s; `honeyant fsck` checks all of it.", human.Size(int64(seen)))}
 		}
 	}
-	r.Sentences = append(whySentences(&r, wc.known(), policies), leaseSentences(r.Leases, wc.self.String())...)
+	r.Sentences = slices.Concat(r.Sentences, whySentences(&r, wc.known(), policies), leaseSentences(r.Leases, wc.self.String()))
 	if attr.Tree != 0 {
 		if err := wc.owners.explain(ctx, &r, root, rel); err != nil {
 			return r, err
@@ -204,19 +209,23 @@ type ReadRequest struct {
 	Op []byte `json:"op"`
 }
 
-// whyChunks lists the chunks of a file and what is known of their copies.
-func (wc *whyCommands) whyChunks(ctx context.Context, r *admin.WhyReport, attr honeyant.Attr) error {
+// whyChunks lists the chunks of a file and what is known of their copies. It returns up to which
+// offset it has looked.
+func (wc *whyCommands) whyChunks(ctx context.Context, r *admin.WhyReport, attr honeyant.Attr) (until uint64, _ error) {
 	index := map[honeyant.ChunkID]int{}
-	covered := uint64(0)
+	covered, seen, began := uint64(0), 0, time.Now()
 	m := wc.known()
-	for offset, seen := uint64(0), 0; offset < attr.Size && seen < maxWhyExtents; {
+	defer func() { r.Holes = until - min(until, covered) }()
+	for offset := uint64(0); offset < attr.Size; {
 		x, err := meta.Do(ctx, wc.atLeader, &meta.Extents{Volume: honeyant.MainVolume, Ino: attr.Ino, Offset: offset, Length: attr.Size - offset})
 		if err != nil {
-			return err
+			return 0, err
 		}
 		for _, e := range x.Extents {
+			if seen++; seen > maxWhyExtents || len(r.Chunks) == maxWhyChunks || time.Since(began) > whyTime {
+				return e.Offset, nil
+			}
 			covered += uint64(e.Length)
-			seen++
 			if e.Chunk.IsZero() {
 				r.Inline += uint64(e.Length)
 				continue
@@ -227,7 +236,7 @@ func (wc *whyCommands) whyChunks(ctx context.Context, r *admin.WhyReport, attr h
 			}
 			one, err := wc.whyChunk(ctx, m, e.Chunk)
 			if err != nil {
-				return err
+				return 0, err
 			}
 			index[e.Chunk] = len(r.Chunks)
 			r.Chunks = append(r.Chunks, one)
@@ -237,8 +246,7 @@ func (wc *whyCommands) whyChunks(ctx context.Context, r *admin.WhyReport, attr h
 		}
 		offset = x.Until
 	}
-	r.Holes = attr.Size - min(attr.Size, covered)
-	return nil
+	return attr.Size, nil
 }
 
 func (wc *whyCommands) whyChunk(ctx context.Context, m *honeyant.Map, id honeyant.ChunkID) (admin.WhyChunk, error) {

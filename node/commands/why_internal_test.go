@@ -1,8 +1,10 @@
 package commands
 
 import (
+	"context"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
@@ -29,4 +31,27 @@ func TestWhyShowsWhichCopyIsDown(t *testing.T) {
 		_, err = wc.atLeader.Do(r.ctx, &meta.GetSetting{Name: "any"})
 		wantError(r.t, err, honeyant.NotPermitted, "")
 	})
+}
+
+func TestWhySaysWhenItHasSeenOnlyAPartOfAFile(t *testing.T) {
+	withRig(t, func(r *rig) {
+		r.put("a", volumetest.Bytes(honeyant.ChunkSize+100_000, 1))
+		in := &inspector{state: r, tracker: r.tracker, leases: r.colony.Leader, level: r.levelNow}
+		ask := askOf(admin.Methods{"lease.holders": admin.Typed(in.leaseHolders)})
+		wc := &whyCommands{self: 1, mounts: r.mounts, ask: ask, atLeader: slowChunks{applied{r}}, known: r.colony.Map}
+		got, err := wc.why(r.ctx, PathRequest{Path: "/mnt/a"})
+		if err != nil || len(got.Chunks) != 1 || got.Holes != 0 || !strings.Contains(got.Sentences[0], "about its first") {
+			r.t.Errorf("got %+v, %v", got, err)
+		}
+	})
+}
+
+// slowChunks takes all the time of `why` for one chunk.
+type slowChunks struct{ meta.Doer }
+
+func (s slowChunks) Do(ctx context.Context, op meta.Op) (meta.Reply, error) {
+	if _, ok := op.(*meta.GetChunk); ok {
+		time.Sleep(whyTime + 1)
+	}
+	return s.Doer.Do(ctx, op)
 }
