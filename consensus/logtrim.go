@@ -59,3 +59,11 @@ func (n *Node) Snapshot() error {
 	n.log.snapshotTaken()
 	return nil
 }
+
+// SnapshotBytes returns the size of the snapshot that a new member would get; 0 if there is none.
+func (n *Node) SnapshotBytes() int64 {
+	if snap := n.snapshots.current(); snap != nil {
+		return snap.size
+	}
+	return 0
+}

@@ -12,6 +12,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/config"
 	"github.com/honeyant/honeyant/disk"
 	"github.com/honeyant/honeyant/internal/fitness"
 )
@@ -53,7 +54,7 @@ func (p *probe) run() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.ended, p.err = time.Now(), err
-	p.last.Full, p.last.Tight, p.last.Error = found.Full, found.Tight, found.Error
+	p.last.Full, p.last.Tight, p.last.Free, p.last.Error = found.Full, found.Tight, found.Free, found.Error
 	if took := p.ended.Sub(p.began); took >= p.last.Slowest || p.ended.Sub(p.slowAt) > probeMemory {
 		p.last.Slowest, p.slowAt = took, p.ended
 	}
@@ -124,6 +125,9 @@ func metadataProbe(fs vfs.FS, dir string, room func() (full, tight bool)) *probe
 			d.Error = errno.Error()
 		}
 		d.Full, d.Tight = room()
+		if use, err := fs.GetDiskUsage(config.Layout(dir).Meta()); err == nil {
+			d.Free = int64(use.AvailBytes)
+		}
 		return d, err
 	}}
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/consensus"
 	"github.com/honeyant/honeyant/internal/fitness"
+	"github.com/honeyant/honeyant/internal/human"
 	"github.com/honeyant/honeyant/internal/turn"
 	"github.com/honeyant/honeyant/internal/worker"
 	"github.com/honeyant/honeyant/meta"
@@ -23,6 +24,7 @@ const voterStep = 30 * time.Second
 type voterQuorum interface {
 	Members() ([]consensus.Member, error)
 	SetMirror(honeyant.NodeID)
+	SnapshotBytes() int64
 	AddLearner(context.Context, honeyant.NodeID) error
 	Promote(context.Context, honeyant.NodeID) error
 	Demote(context.Context, honeyant.NodeID) error
@@ -49,6 +51,7 @@ type voterController struct {
 	changed time.Time
 	mirror  honeyant.NodeID
 	spoilt  map[honeyant.NodeID]time.Time // since when a voter's disk is full or has failed
+	cramped map[honeyant.NodeID]bool      // the metadata would not fit, as was logged
 }
 
 // step makes at most one change to the set of voters (rules 3, 31).
@@ -147,7 +150,7 @@ func (a *voterController) preferFit(ctx context.Context, nodes []honeyant.Node) 
 		switch v := found[one.ID]; {
 		case v.Fault == fitness.DiskFull, v.Fault == fitness.DiskFailed:
 			spoilt[one.ID] = cmp.Or(a.spoilt[one.ID], time.Now())
-		case one.State == honeyant.NodeUp && !one.Far && !v.Unfit() && !v.NoRoom && !v.Tight:
+		case one.State == honeyant.NodeUp && !one.Far && !v.Unfit() && !v.NoRoom && !v.Tight && !a.tooSmall(one, v):
 			fit++
 		}
 	}
@@ -157,13 +160,30 @@ func (a *voterController) preferFit(ctx context.Context, nodes []honeyant.Node) 
 		v, since := found[one.ID], spoilt[one.ID]
 		switch {
 		case one.State != honeyant.NodeUp, one.ID == a.self:
-		case one.Role == honeyant.RoleNone && (v.Unfit() || v.Unproven || v.NoRoom || v.Tight && enough):
+		case one.Role == honeyant.RoleNone && (v.Unfit() || v.Unproven || v.NoRoom || v.Tight && enough || a.tooSmall(one, v)):
 			nodes[i].State = honeyant.NodeDown
 		case enough && !replacing && !since.IsZero() && time.Since(since) >= a.outAfter:
 			nodes[i].State, replacing = honeyant.NodeOut, true
 		}
 	}
 	return nodes
+}
+
+// tooSmall reports whether a machine without metadata lacks the room for a copy, with a quarter
+// more for compactions. It would fill its disk, drop what it has received, and begin again.
+func (a *voterController) tooSmall(one honeyant.Node, v fitness.Verdict) bool {
+	if one.Role != honeyant.RoleNone || v.Free == 0 {
+		return false
+	}
+	needs := a.quorum.SnapshotBytes() / 4 * 5
+	if v.Free < needs && !a.cramped[one.ID] {
+		if a.cramped == nil {
+			a.cramped = map[honeyant.NodeID]bool{}
+		}
+		a.cramped[one.ID] = true
+		a.log.Info("a machine cannot become a voter, because the metadata would not fit", "node", one.ID, "free", human.Size(v.Free), "needs", human.Size(needs))
+	}
+	return v.Free < needs
 }
 
 func shapeOf(members []consensus.Member) string {

@@ -56,3 +56,24 @@ func TestLaptopsAreNoCandidates(t *testing.T) {
 		}
 	}
 }
+
+// largeQuorum has 50 GB of metadata.
+type largeQuorum struct{ voterQuorum }
+
+func (largeQuorum) SnapshotBytes() int64 { return 50e9 }
+
+func TestOnlyMachinesWithRoomForTheMetadataGetThem(t *testing.T) {
+	reported := func(free int64) fitness.Verdict {
+		return fitness.Judge(fitness.Facts{Stores: true, Heard: true, Examined: true, Links: []fitness.Link{{From: 1}},
+			Report: fitness.Report{Disks: []fitness.Disk{{Metadata: true, Free: free}, {}}}})
+	}
+	found := map[honeyant.NodeID]fitness.Verdict{2: reported(5e9), 3: reported(55e9), 4: reported(70e9), 5: reported(0)}
+	a := &voterController{self: 1, log: discard, quorum: largeQuorum{}, fitness: func(context.Context, bool) map[honeyant.NodeID]fitness.Verdict { return found }}
+	var got []string
+	for _, one := range a.preferFit(t.Context(), colonyOf("v", "v", "", "", "").Nodes) {
+		got = append(got, one.State.String())
+	}
+	if strings.Join(got, " ") != "up up down up up" {
+		t.Errorf("two voters, one machine too small, one large enough and an older program: %v", got)
+	}
+}

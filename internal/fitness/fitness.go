@@ -41,6 +41,7 @@ type Disk struct {
 	Error    string        `json:"error,omitempty"`      // of the last one
 	Full     bool          `json:"full,omitempty"`       // the metadata reserve is used up
 	Tight    bool          `json:"tight,omitempty"`      // it nearly is
+	Free     int64         `json:"free_bytes,omitempty"` // for the metadata; 0: unknown
 }
 
 // Misses are attempts to connect that failed in a row.
@@ -110,6 +111,8 @@ type Verdict struct {
 	// NoRoom means that it could not write the metadata, whether it keeps them or not. Tight means
 	// that it soon cannot.
 	NoRoom, Tight bool
+	// Free is the free space of its disk for the metadata, in bytes; 0: unknown.
+	Free int64
 
 	// Doubt says what is not known, as the end of a sentence that starts with the machine's name.
 	Doubt string
@@ -147,6 +150,7 @@ func Judge(f Facts) Verdict {
 	v.Unproven = !f.Examined || f.bestLink().Count > 0
 	for _, d := range f.Report.Disks {
 		v.NoRoom, v.Tight = v.NoRoom || d.Full || d.Error != "", v.Tight || d.Tight
+		v.Free = max(v.Free, d.Free)
 	}
 	if !v.Unfit() {
 		v.Doubt, v.Older = f.doubt()
