@@ -111,10 +111,10 @@ func drained(ctx context.Context, o *options, target string, say io.Writer, pati
 	last, left, moved := "", uint64(math.MaxUint64), time.Now()
 	for {
 		var p node.DrainProgress
-		if err := o.client().Call(ctx, "node.drained", node.Target{Node: target}, &p); err != nil {
+		if err := o.runJob(ctx, "node.drained", node.Target{Node: target}, &p); err != nil && ctx.Err() == nil { // its proof reads all chunks
 			return p, err
 		}
-		if line := p.String(); line != last {
+		if line := p.String(); line != last && ctx.Err() == nil {
 			fmt.Fprintln(say, line)
 			last = line
 		}

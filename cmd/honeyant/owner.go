@@ -2,10 +2,12 @@ package main
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -35,7 +37,7 @@ func ownerTake(o *options) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			got, err := o.client().TakeOwnership(cmd.Context(), dir, holder, force)
+			got, err := takeOwnership(cmd.Context(), o.client(), dir, holder, force)
 			if err != nil {
 				return err
 			}
@@ -49,6 +51,23 @@ func ownerTake(o *options) *cobra.Command {
 	c.Flags().StringVar(&holder, "holder", "", "a label that tells others what uses the directory")
 	c.Flags().BoolVar(&force, "force", false, "take it from an owner that still answers; its programs get errors")
 	return c
+}
+
+// takeOwnership calls again for as long as the files of a new tree are being marked. With millions
+// of them that takes longer than a call may.
+func takeOwnership(ctx context.Context, c *admin.Client, dir, holder string, force bool) (admin.Ownership, error) {
+	for {
+		began := time.Now()
+		got, err := c.TakeOwnership(ctx, dir, holder, force)
+		if err == nil || time.Since(began) < admin.CallDeadline {
+			return got, err
+		}
+		if now, unknown := c.Ownership(ctx, dir); unknown != nil || !now.Mine || !now.Marking {
+			return got, err
+		}
+		force = false // it was taken
+		fmt.Fprintln(os.Stderr, "The directory's files are still being marked. This is needed only once.")
+	}
 }
 
 func ownerRelease(o *options) *cobra.Command {

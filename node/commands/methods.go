@@ -43,10 +43,11 @@ func (f *families) leaderMethods() admin.Methods {
 		"alerts.set":    admin.Typed(f.alerts.changeAlerts),
 		"alerts.test":   admin.Typed(f.alerts.testAlerts),
 
-		"job.get":           admin.Typed(f.jobs.get),
-		"fsck.start":        f.jobs.starter("fsck", admin.Typed(f.fsck.fsck)),
-		"fsck.giveup.start": f.jobs.starter("fsck --give-up", admin.Typed(f.fsck.giveUpLost)),
-		"backup.make.start": f.jobs.starter("backup now", admin.Typed(f.backups.makeBackup)),
+		"job.get":            admin.Typed(f.jobs.get),
+		"fsck.start":         f.jobs.starter("fsck", admin.Typed(f.fsck.fsck)),
+		"fsck.giveup.start":  f.jobs.starter("fsck --give-up", admin.Typed(f.fsck.giveUpLost)),
+		"node.drained.start": f.jobs.starter("node drain", admin.Typed(f.nodes.drainProgress)),
+		"backup.make.start":  f.jobs.starter("backup now", admin.Typed(f.backups.makeBackup)),
 
 		"colony.contents": admin.Typed(f.contents.contents),
 
