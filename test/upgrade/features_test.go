@@ -26,7 +26,7 @@ import (
 )
 
 // An archive testdata/features-*.tar.gz is the directory of an encrypted node that has used what
-// level 2 brought. These lie in it beside the node's own files.
+// its level brought. These lie in it beside the node's own files.
 const (
 	diskKey     = "test/disk.key"
 	recoveryKey = "test/recovery.key"
@@ -136,7 +136,8 @@ func (m featured) describe() string {
 
 // TestStoredFeatures serves what released programs have stored, at their level and then at the
 // newest: an encrypted disk, compression, the trash, a quota, a copy-on-write snapshot, encrypted
-// and plain buckets, a linked one, the disk cache and a differential backup.
+// and plain buckets, a linked one, the disk cache and a differential backup. Level 3 adds an owner,
+// durable names, a file with two policies, a database and a far copy.
 func TestStoredFeatures(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it builds the program: make upgrade")
@@ -150,6 +151,9 @@ func TestStoredFeatures(t *testing.T) {
 			m := newFeatured(t, present(t))
 			unpack(t, archive, m.Dir)
 			checkFeatures(t, m)
+			if archive != "testdata/features-2.tar.gz" {
+				checkThirdLevel(t, m)
+			}
 		})
 	}
 }
@@ -235,9 +239,15 @@ func TestMakeStoredFeatures(t *testing.T) {
 	m.OK("init", "--name", m.Name, "--listen", m.Address, "--advertise", m.Address, "--capacity", "1GiB", "--memory", "96MiB", "--key-file", key)
 	m.set("backup_every", "1m")
 	m.set("cache", "64MiB")
+	if name != "2" {
+		m.set("far_every", "10s")
+	}
 	m.Start()
 	m.OK("mount", m.Mount)
 	useFeatures(m)
+	if name != "2" {
+		useThirdLevel(m)
+	}
 
 	var full, backups []admin.BackupStatus
 	m.OK("backup", "now")
