@@ -64,19 +64,14 @@ func (s *Session) Return(ctx context.Context, files []meta.OpenFile) error {
 	}
 	s.exclusives.noteGone(files, true)
 	stamp := s.opens.next()
-	for len(files) > 0 {
-		r := returnRequest{session: s.id, stamp: stamp, files: files[:min(len(files), maxOpens)]}
-		files = files[len(r.files):]
-		err := s.control.ask(ctx, &rpcCall{
+	return inParts(files, func(part []meta.OpenFile) error {
+		r := returnRequest{session: s.id, stamp: stamp, files: part}
+		return s.noteFenced(s.control.ask(ctx, &rpcCall{
 			method: methodReturn,
 			direct: func(ctx context.Context, l *meta.Leader) error { return l.Return(ctx, r.session, r.stamp, r.files) },
 			encode: func() []byte { return s.o.marshal(r.fields) },
-		})
-		if s.noteFenced(err) != nil {
-			return err
-		}
-	}
-	return nil
+		}))
+	})
 }
 
 // recalledNow passes a recall of exclusive leases to the handler.
@@ -216,20 +211,20 @@ func (s *Session) claim() {
 	if h == nil {
 		return // the session is being closed
 	}
-	files := h.Held()
-	said := files
+	said := h.Held()
+	var mu sync.Mutex // guards lost
 	var lost []meta.OpenFile
-	for first := true; first || len(files) > 0; first = false {
-		r := reclaimRequest{session: s.id, epoch: epoch, stamp: s.opens.next(), files: files[:min(len(files), maxOpens)]}
-		files = files[len(r.files):]
-		r.last = len(files) == 0
-		gone, err := s.reclaim(&r)
-		if err != nil {
-			x.doubtful.CompareAndSwap(0, doubtful)
-			s.kick()
-			return // after Stale, the next renewal learns the new epoch
-		}
+	err := inPartsToLast(said, func(part []meta.ReclaimedFile, last bool) error {
+		gone, err := s.reclaim(&reclaimRequest{session: s.id, epoch: epoch, stamp: s.opens.next(), files: part, last: last})
+		mu.Lock()
+		defer mu.Unlock()
 		lost = append(lost, gone...)
+		return err
+	})
+	if err != nil {
+		x.doubtful.CompareAndSwap(0, doubtful)
+		s.kick()
+		return // after Stale, the next renewal learns the new epoch
 	}
 	if x.anyReturned(said, began) {
 		s.doubt()

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 
+	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/meta"
 )
 
@@ -73,6 +74,34 @@ func (s *Session) OpenLeased(f meta.OpenFile) { s.opens.openedUnsaid(f) }
 // CloseLeased releases an open like meta.Release, whether or not the leader knows about it.
 func (s *Session) CloseLeased(f meta.OpenFile) { s.opens.close(f) }
 
+// OpenAll counts an open of each file, and tells the leader in one round trip. Unlike meta.Open, it
+// neither checks that a file exists nor recalls other sessions' leases on it. After an error,
+// nothing is counted.
+func (s *Session) OpenAll(ctx context.Context, files []meta.OpenFile) error {
+	if err := s.dead(); err != nil {
+		return err
+	}
+	for _, f := range files {
+		s.opens.openedUnsaid(f)
+	}
+	saying := s.opens.unsaid(files)
+	if saying == nil {
+		return nil
+	}
+	// The leader of any later epoch hears of them from assert.
+	err := s.reassert(ctx, s.epoch.Load(), 0, saying, false)
+	if saying.end(err == nil); err == nil {
+		return nil
+	}
+	for _, f := range files {
+		s.opens.close(f)
+	}
+	if errors.Is(err, honeyant.Stale) {
+		return honeyant.E("remote.OpenAll", honeyant.Unavailable, "", errors.New("the leader has changed"))
+	}
+	return err
+}
+
 // reportOpens tells the leader which of the files are open, unless it already knows.
 func (s *Session) reportOpens(ctx context.Context, files []meta.OpenFile) error {
 	saying := s.opens.unsaid(files)
@@ -87,21 +116,19 @@ func (s *Session) reportOpens(ctx context.Context, files []meta.OpenFile) error 
 // reassert sends a report of open files to the leader of an epoch (0: any). last means that the
 // report has all open files. It returns Stale if the epoch has changed.
 func (s *Session) reassert(ctx context.Context, epoch, term uint64, saying *saying, last bool) error {
-	files := saying.files
-	for {
-		part := files[:min(len(files), maxOpens)]
-		files = files[len(part):]
+	send := func(part []meta.OpenFile, last bool) error {
 		as := meta.Reasserted{Epoch: epoch, Term: term, Stamp: saying.stamp}
-		r := reassertRequest{session: s.id, as: as, open: part, last: last && len(files) == 0}
+		r := reassertRequest{session: s.id, as: as, open: part, last: last}
 		ctx, cancel := context.WithTimeoutCause(ctx, s.o.Deadline, errors.New("reassert: no answer"))
-		err := s.c.ask(ctx, &rpcCall{
+		defer cancel()
+		return s.noteFenced(s.c.ask(ctx, &rpcCall{
 			method: methodReassert,
 			direct: func(_ context.Context, l *meta.Leader) error { return l.Reassert(r.session, r.as, r.open, r.last) },
 			encode: func() []byte { return s.o.marshal(r.fields) },
-		})
-		cancel()
-		if s.noteFenced(err) != nil || len(files) == 0 {
-			return err
-		}
+		}))
 	}
+	if last {
+		return inPartsToLast(saying.files, send)
+	}
+	return inParts(saying.files, func(part []meta.OpenFile) error { return send(part, false) })
 }

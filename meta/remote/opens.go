@@ -111,7 +111,7 @@ func (o *openFiles) settle(f meta.OpenFile, e *fileOpens) {
 	}
 }
 
-// takeReleased removes and returns up to maxOpens queued releases.
+// takeReleased removes and returns the queued releases.
 func (o *openFiles) takeReleased() []meta.ReleasedFile {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -119,11 +119,8 @@ func (o *openFiles) takeReleased() []meta.ReleasedFile {
 		return nil
 	}
 	o.stamp++
-	list := make([]meta.ReleasedFile, 0, min(len(o.released), maxOpens))
+	list := make([]meta.ReleasedFile, 0, len(o.released))
 	for f := range o.released {
-		if len(list) == maxOpens {
-			break
-		}
 		list = append(list, meta.ReleasedFile{OpenFile: f, Stamp: o.stamp})
 		delete(o.released, f)
 	}

@@ -7,6 +7,8 @@ import (
 	"sync"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/filelock"
@@ -53,10 +55,11 @@ func (s *Session) Saved() (saved Saved, ok bool) {
 // FirstChunk returns this process's first chunk counter. Lower ones belong to earlier processes.
 func (s *Session) FirstChunk() uint64 { return uint64(s.generation) << chunkBits }
 
-// Resume continues a session after its process, and with it the use of its leases, has ended. open
-// lists the session's open files, which count as open until Settled is called. flush identifies the
-// Flush that was in flight, or is nil. This process's first Flush must repeat that one, and is sent
-// with the same slot and seq. Resume returns Fenced if the session is dead.
+// Resume continues a session after its process has ended. Nothing may use that process's leases any
+// more when Watch is called, or after watchWithin. open lists the session's open files, which count
+// as open until Settled is called. flush identifies the Flush that was in flight, or is nil. This
+// process's first Flush must repeat that one, and is sent with the same slot and seq. Resume
+// returns Fenced if the session is dead.
 func Resume(ctx context.Context, o Options, from Saved, open []meta.OpenFile, flush *Sent, sent ...Unanswered) (*Session, error) {
 	o = o.withDefaults()
 	c := &client{o: o}
@@ -92,6 +95,7 @@ func Resume(ctx context.Context, o Options, from Saved, open []meta.OpenFile, fl
 		case <-s.watched:
 		case <-time.After(watchWithin):
 		case <-s.ctx.Done():
+			return
 		}
 		s.keepAlive()
 	})
@@ -153,12 +157,8 @@ func (s *Session) takeOver(ctx context.Context, sent []Unanswered) error {
 	if err := s.reportOpens(ctx, s.inherited); err != nil {
 		return err
 	}
-	for _, u := range sent {
-		r, err := s.c.do(ctx, &meta.Call{Session: s.id, Slot: u.Slot, Seq: u.Seq, Retry: true, Op: u.Probe})
-		if unknown(err) {
-			return err
-		}
-		u.Outcome(r, err)
+	if err := s.probe(ctx, sent); err != nil {
+		return err
 	}
 	// Send a no-op in each slot, so that any later arrival with a lower seq is refused.
 	nothing := &meta.Unlock{Volume: honeyant.MainVolume, Ino: honeyant.RootIno, Lock: meta.FileLock{Kind: meta.LockPosix, End: filelock.MaxEnd}}
@@ -175,6 +175,29 @@ func (s *Session) takeOver(ctx context.Context, sent []Unanswered) error {
 	}
 	all.Wait()
 	return s.noteFenced(errors.Join(faults...))
+}
+
+// probe learns the outcomes of changes. There may be one in each slot, so it asks for all at once.
+func (s *Session) probe(ctx context.Context, sent []Unanswered) error {
+	replies, faults := make([]meta.Reply, len(sent)), make([]error, len(sent))
+	var all errgroup.Group
+	all.SetLimit(meta.MaxSlots)
+	for n, u := range sent {
+		all.Go(func() error {
+			replies[n], faults[n] = s.c.do(ctx, &meta.Call{Session: s.id, Slot: u.Slot, Seq: u.Seq, Retry: true, Op: u.Probe})
+			if unknown(faults[n]) {
+				return faults[n]
+			}
+			return nil
+		})
+	}
+	err := all.Wait()
+	for n, u := range sent {
+		if !unknown(faults[n]) {
+			u.Outcome(replies[n], faults[n])
+		}
+	}
+	return err
 }
 
 // repeated returns the slot and seq of the earlier process's unfinished Flush, if op is this

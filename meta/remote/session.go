@@ -400,24 +400,20 @@ func (s *Session) renew(ttl time.Duration) (again bool) {
 func (s *Session) reportReleases(ctx context.Context, ttl time.Duration) {
 	ctx, cancel := context.WithTimeoutCause(ctx, ttl, errors.New("release: no answer within a TTL"))
 	defer cancel()
-	for {
-		list := s.opens.takeReleased()
-		if len(list) == 0 {
-			return
-		}
+	_ = inParts(s.opens.takeReleased(), func(part []meta.ReleasedFile) error { // the next call retries
 		err := s.control.ask(ctx, &rpcCall{
 			method: methodRelease,
-			direct: func(_ context.Context, l *meta.Leader) error { return l.ReleaseOpens(s.id, list) },
+			direct: func(_ context.Context, l *meta.Leader) error { return l.ReleaseOpens(s.id, part) },
 			encode: func() []byte {
-				r := releaseRequest{session: s.id, files: list}
+				r := releaseRequest{session: s.id, files: part}
 				return s.o.marshal(r.fields)
 			},
 		})
 		if s.noteFenced(err) != nil {
-			s.opens.keepReleased(list)
-			return
+			s.opens.keepReleased(part)
 		}
-	}
+		return err
+	})
 }
 
 // assert reports all open files to the leader of a new epoch or term (W2). After a failure,
