@@ -148,16 +148,19 @@ func (t *leadership) repeated(p *pending, s *session) bool {
 // evaluateCall evaluates the operation against the overlay. If it conflicts with a lock of a
 // suspect session, that session is closed and the operation is evaluated again (rule 18).
 func (t *leadership) evaluateCall(call *Call, s *session) *evaluated {
-	for range 16 { // up to this many sessions may hold parts of the range
+	for closed := 0; ; closed++ {
 		ev := &evaluated{tx: newTx(t.view, t.env(call, s))}
 		ev.reply, ev.changes, ev.err = evaluate(ev.tx, call.Op)
 		lock, ok := ev.reply.(*LockReply)
-		if ev.err != nil || !ok || lock.Granted || lock.Conflict.IsOrphan() || !t.endSuspect(lock.Conflict.Session) {
+		if ev.err != nil || !ok || lock.Granted || lock.Conflict.IsOrphan() || closed == maxCloses || !t.endSuspect(lock.Conflict.Session) {
 			return ev
 		}
 	}
-	return &evaluated{tx: newTx(t.view, Env{}), err: honeyant.E("meta.Do", honeyant.Conflict, call.Op.Code().String(), nil)}
 }
+
+// maxCloses bounds the CloseSessions of one call. A session with thousands of locks needs more. The
+// lock is then not granted yet, and watchSessions removes the rest.
+const maxCloses = 16
 
 func (t *leadership) env(call *Call, s *session) Env {
 	env := Env{

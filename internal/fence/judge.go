@@ -27,6 +27,7 @@ type judge struct {
 	locks     []lostLock
 	clear     map[file][]Users    // of the other descriptors of the locked files
 	processes map[uint32]*process // by thread; nil: gone
+	verdicts  map[uint32]bool     // of bars: a thread may have thousands of descriptors
 	barred    []*process          // all of the machine, once listed
 	listed    bool
 }
@@ -55,13 +56,19 @@ func (j *judge) bars(thread uint32) bool {
 	if len(j.locks) == 0 {
 		return false
 	}
-	line := j.lineage(thread)
-	for i := range line {
-		if slices.ContainsFunc(j.locks, func(l lostLock) bool { return j.holds(line[i:], l) }) {
-			return true
-		}
+	barred, known := j.verdicts[thread]
+	if known {
+		return barred
 	}
-	return false
+	line := j.lineage(thread)
+	for i := 0; i < len(line) && !barred; i++ {
+		barred = slices.ContainsFunc(j.locks, func(l lostLock) bool { return j.holds(line[i:], l) })
+	}
+	if j.verdicts == nil {
+		j.verdicts = map[uint32]bool{}
+	}
+	j.verdicts[thread] = barred
+	return barred
 }
 
 // holds reports whether the first process of a lineage has the descriptor of a lost lock open.
