@@ -23,6 +23,8 @@ const (
 	// lockBatch is how many inodes are dropped per acquisition of the lock, which blocks the
 	// programs' changes.
 	lockBatch = 64
+	// manyOpen is from how many idle open files on their leases are returned.
+	manyOpen = 1024
 )
 
 // evictor keeps the held state within Options.Memory.
@@ -64,6 +66,7 @@ func (ev *evictor) evict(s *session.Session) {
 	ev.evictExtents(s)
 	defer ev.evictDirectories(s, maxOverBudget)
 	gone := ev.evictInodes(s)
+	ev.evictOpen(s)
 	if len(gone) == 0 {
 		return
 	}
@@ -107,6 +110,26 @@ func (ev *evictor) evictInodes(s *session.Session) (gone []honeyant.Ino) {
 		gone = append(gone, ev.cache.handOver(func() []honeyant.Ino { return ev.evictIdle(s, some) })...)
 	}
 	return gone
+}
+
+// evictOpen returns the leases on the least recently used open files, if many of them keep the held
+// state over its limits. Otherwise each flush would start another eviction, in vain.
+func (ev *evictor) evictOpen(s *session.Session) {
+	if !ev.over(s, 1) {
+		return
+	}
+	var files []meta.OpenFile
+	ev.mu.Lock()
+	old := ev.held.shadow.ByUse()
+	for _, ino := range old[:len(old)/2] {
+		if ev.held.shadow.Holds(ino) && !ev.journal.needs(ino) && ev.o.Files.IsOpen(ino) {
+			files = append(files, meta.OpenFile{Volume: ev.o.Volume, Ino: ino})
+		}
+	}
+	ev.mu.Unlock()
+	if len(files) >= manyOpen {
+		ev.returner.startReturn(s, files)
+	}
 }
 
 // idle lists the inodes to drop.

@@ -70,7 +70,7 @@ func New(options Options) *State {
 	n := newCache(o, h, ws, q)
 	rt := &returner{o: o, mu: mu, journal: j, held: h, cache: n, watchers: ws, turns: t, used: used, deleted: map[*session.Session][]honeyant.Ino{}}
 	ev := &evictor{o: o, mu: mu, journal: j, held: h, cache: n, watchers: ws, returner: rt, running: turn.New(1)}
-	tk := &taker{o: o, mu: mu, journal: j, held: h, cache: n, turns: t, used: used, returner: rt}
+	tk := &taker{o: o, mu: mu, journal: j, held: h, cache: n, turns: t, used: used, returner: rt, reserving: turn.New(1)}
 	fl := &flusher{o: o, mu: mu, journal: j, requests: q, held: h, cache: n, turns: t, returner: rt, evictor: ev, taker: tk}
 	st := &State{
 		o: o, mu: mu, turns: t, watchers: ws, requests: q, journal: j, holdings: h, cache: n, returner: rt, taker: tk, flusher: fl,

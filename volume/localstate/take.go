@@ -8,6 +8,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/spin"
+	"github.com/honeyant/honeyant/internal/turn"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/volume/refusals"
 	"github.com/honeyant/honeyant/volume/session"
@@ -29,7 +30,8 @@ type taker struct {
 	fragmented refusals.Table
 	removals   removalOrder // predicts which directory is removed next
 
-	taken atomic.Uint64 // leases granted on request
+	reserving turn.Turn     // see reserveOnce
+	taken     atomic.Uint64 // leases granted on request
 }
 
 const (
@@ -43,6 +45,17 @@ func (tk *taker) refill(s *session.Session) bool {
 	few := tk.held.owner == s && tk.held.shadow.Len() > 0 && tk.held.inodes.left() < fewInodes
 	tk.mu.Unlock()
 	return few && tk.reserve(tk.o.Context, s)
+}
+
+// reserveOnce is reserve for operations that lack inode numbers. They share one request.
+func (tk *taker) reserveOnce(ctx context.Context, s *session.Session) bool {
+	ctx, cancel := session.Within(ctx, tk.o.Deadline)
+	defer cancel()
+	if tk.reserving.Take(ctx) != nil {
+		return false
+	}
+	defer tk.reserving.Give()
+	return !tk.needsInodes(s) || tk.reserve(ctx, s)
 }
 
 func (tk *taker) reserve(ctx context.Context, s *session.Session) bool {
@@ -76,7 +89,7 @@ type missingLease struct {
 func (tk *taker) takeFor(ctx context.Context, s *session.Session, op meta.Op) bool {
 	l, ok := tk.missingForOp(s, op)
 	if tk.needsInodes(s) {
-		return tk.reserve(ctx, s)
+		return tk.reserveOnce(ctx, s)
 	}
 	return ok && tk.takeMissing(ctx, s, l)
 }
