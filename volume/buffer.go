@@ -133,6 +133,7 @@ func (wr *writer) grow(in *inode, grown int, killPriv bool) {
 	if in.dirtyBytes == 0 {
 		in.dirtyLeased = false
 		in.dirtySince = time.Now()
+		in.noteWritten()
 		wr.flusher.noticeDirty()
 		in.noteContent()
 	}

@@ -151,11 +151,13 @@ func (v *Volume) fence(s *session.Session) {
 	for _, ino := range unclaimed { // their descriptors may be in a handover between two daemons
 		v.locks.Forfeit(ino, locks[ino])
 	}
+	slices.Sort(unclaimed)
 	for _, in := range v.inodes.all() {
 		l := changed[in.ino]
 		delete(changed, in.ino)
 		l.Err = lost
-		v.writer.loseSession(in, l, locks[in.ino] != nil, slices.Contains(unclaimed, in.ino))
+		_, unfenced := slices.BinarySearch(unclaimed, in.ino)
+		v.writer.loseSession(in, l, locks[in.ino] != nil, unfenced)
 	}
 	for _, l := range changed {
 		l.Err = lost

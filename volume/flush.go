@@ -79,7 +79,7 @@ func (wr *writer) commitData(ctx context.Context, ino honeyant.Ino) error {
 
 // commitDeferred commits the bytes of all files whose close skipped the commit.
 func (wr *writer) commitDeferred(ctx context.Context) error {
-	for _, in := range wr.inodes.all() {
+	for _, in := range wr.inodes.written() {
 		in.mu.Lock()
 		deferred := in.deferred
 		in.mu.Unlock()
@@ -95,7 +95,7 @@ func (wr *writer) commitDeferred(ctx context.Context) error {
 // drain waits until all writes are stored or lost, and returns the first loss of written bytes.
 func (wr *writer) drain(ctx context.Context) (first, err error) {
 	var last []*writeback
-	for _, in := range wr.inodes.all() {
+	for _, in := range wr.inodes.written() {
 		in.mu.Lock()
 		if f := wr.startWriteback(in); f != nil {
 			last = append(last, f)
@@ -156,7 +156,7 @@ func (wr *writer) flushDue() (next time.Time, any bool) {
 		company = interval * 2 / 3
 	}
 	soon := time.Now().Add(company)
-	all := wr.inodes.all()
+	all := wr.inodes.written()
 	due := int64(0)
 	for _, in := range all {
 		in.mu.Lock()
@@ -216,7 +216,7 @@ func (wr *writer) writeBackTogether(inos []honeyant.Ino) {
 
 // writeBackAll starts the writeback of all dirty bytes, to free memory.
 func (wr *writer) writeBackAll() {
-	all := wr.inodes.all()
+	all := wr.inodes.written()
 	wr.flusher.noteBatch(int64(len(all)))
 	for _, in := range all {
 		in.mu.Lock()

@@ -88,8 +88,9 @@ type inodeTable struct {
 	losses *lossLog
 	steps  writebackSteps // of each inode's queue; set by the writer
 
-	mu    *spin.Mutex // the volume's lock; guards byIno, and each inode's refs and opens
+	mu    *spin.Mutex // the volume's lock; guards the maps, and each inode's refs and opens
 	byIno map[honeyant.Ino]*inode
+	wrote map[honeyant.Ino]*inode // includes all with uncommitted bytes; see written
 }
 
 // hold finds or creates the inode's state, and takes a reference that release drops.
@@ -131,15 +132,42 @@ func (in *inode) release() {
 	in.refs--
 	if in.refs == 0 {
 		delete(in.t.byIno, in.ino)
+		delete(in.t.wrote, in.ino)
 	}
 }
 
 // all lists the inodes by number, which is their order of creation. Writing them back in that
 // order packs files of the same age into the same chunks.
-func (t *inodeTable) all() []*inode {
+func (t *inodeTable) all() []*inode { return t.sorted(t.byIno) }
+
+// written is all for the inodes with uncommitted bytes. Its cost does not follow the open files.
+func (t *inodeTable) written() []*inode {
+	return slices.DeleteFunc(t.sorted(t.wrote), func(in *inode) bool {
+		in.mu.Lock()
+		defer in.mu.Unlock()
+		if _, any := in.unflushed(); any {
+			return false
+		}
+		t.mu.Lock()
+		defer t.mu.Unlock()
+		if t.wrote[in.ino] == in {
+			delete(t.wrote, in.ino)
+		}
+		return true
+	})
+}
+
+// noteWritten lists the inode for written. in.mu is held.
+func (in *inode) noteWritten() {
+	in.t.mu.Lock()
+	defer in.t.mu.Unlock()
+	in.t.wrote[in.ino] = in
+}
+
+func (t *inodeTable) sorted(of map[honeyant.Ino]*inode) []*inode {
 	t.mu.Lock()
-	all := make([]*inode, 0, len(t.byIno))
-	for _, in := range t.byIno {
+	all := make([]*inode, 0, len(of))
+	for _, in := range of {
 		all = append(all, in)
 	}
 	t.mu.Unlock()

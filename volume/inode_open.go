@@ -99,39 +99,6 @@ func (in *inode) learnOpen(r *meta.ExtentsReply, sent time.Time) {
 	}
 }
 
-// reregister registers an open inode under a new session that is not in use yet. It does not take
-// in.reg, whose holder may be waiting for that session.
-func (in *inode) reregister(ctx context.Context, s *session.Session) error {
-	in.mu.Lock()
-	// An inode that was open under a lease is not registered, and that lease is gone.
-	needed := in.registered != s && (in.registered != nil || in.t.isOpen(in.ino))
-	in.mu.Unlock()
-	if !needed || meta.IsLinked(in.ino) {
-		return nil
-	}
-	sent := time.Now()
-	r, err := meta.Do(ctx, s.Meta, in.openOp())
-	switch honeyant.KindOf(err) {
-	case honeyant.NotExist, honeyant.Stale:
-		return nil
-	}
-	if err != nil {
-		return err
-	}
-	in.opened(r, s, sent)
-	in.t.mu.Lock()
-	open := in.opens > 0
-	in.t.mu.Unlock()
-	if open {
-		return nil
-	}
-	in.mu.Lock() // the last File was released meanwhile
-	in.registered = nil
-	in.mu.Unlock()
-	_, err = meta.Do(ctx, s.Meta, &meta.Release{Volume: in.t.o.Volume, Ino: in.ino})
-	return err
-}
-
 // openLeased opens the inode under a lease, without asking the leader. It returns false if there is
 // no lease. in.reg is held.
 func (in *inode) openLeased() bool {

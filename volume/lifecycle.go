@@ -35,7 +35,7 @@ func New(o Options) (*Volume, error) {
 	v.client.state = v.state
 	v.inodes = &inodeTable{
 		o: v.o, client: v.client, link: v.link, state: v.state, fences: &v.fences, losses: &v.losses,
-		mu: &v.mu, byIno: map[honeyant.Ino]*inode{},
+		mu: &v.mu, byIno: map[honeyant.Ino]*inode{}, wrote: map[honeyant.Ino]*inode{},
 	}
 	v.admission = &admission{
 		o: v.o, leader: v.client, metadataFull: v.state.Full, credit: &spaceCredit{o: v.o, unstored: &v.unstored},
@@ -70,11 +70,7 @@ func (v *Volume) Close(ctx context.Context) error {
 // Leave is Close for a session that another process will resume. Open files and locks stay
 // registered.
 func (v *Volume) Leave(ctx context.Context) error {
-	err := v.Drain(ctx)
-	if err == nil {
-		v.locks.ReturnAll(ctx)
-	}
-	return v.end(ctx, err)
+	return v.end(ctx, HandoverOf(v).Prepare(ctx))
 }
 
 // end stops background work and waits for it. It returns err, the result of the final flush, unless
@@ -124,14 +120,13 @@ func (v *Volume) Reset(ctx context.Context, m Meta) error {
 	ctx, cancel := v.o.within(ctx)
 	defer cancel()
 	v.fence(v.link.Current())
-	s := session.New(m)
-	for _, in := range v.inodes.all() {
-		if err := in.reregister(ctx, s); err != nil {
-			return fault(ctx, "volume.Reset", in.object(), err)
-		}
+	s, inodes := session.New(m), v.inodes.all()
+	if err := registerAll(ctx, s, inodes); err != nil {
+		return fault(ctx, "volume.Reset", "", err)
 	}
 	v.state.Adopt(s)
 	v.link.Replace(s)
 	v.watchSession(s)
+	v.inodes.revisit(ctx, v.bg, s, inodes)
 	return nil
 }

@@ -7,8 +7,10 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/handover"
 	"github.com/honeyant/honeyant/internal/wait"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/rpc/wire"
 	"github.com/honeyant/honeyant/volume/locks"
 )
 
@@ -169,14 +171,20 @@ func (v *Volume) unlock(ctx context.Context, name string, in *inode, lock meta.F
 func (v *Volume) ResumeLocks(ctx context.Context, ino honeyant.Ino, list meta.Locks) (granted bool, release func(), err error) {
 	ctx, cancel := v.o.within(ctx)
 	defer cancel()
-	in := v.inodes.hold(ino)
-	in.mu.Lock()
-	in.locks += len(list)
-	in.mu.Unlock()
+	in := v.inodes.holdLocked(ino, list)
 	if granted, err = v.locks.Resume(ctx, ino, list); err != nil {
 		err = fault(ctx, "volume.ResumeLocks", in.object(), err)
 	}
 	return granted, in.release, err
+}
+
+// holdLocked is hold for an inode whose locks are taken over from an earlier process.
+func (t *inodeTable) holdLocked(ino honeyant.Ino, list meta.Locks) *inode {
+	in := t.hold(ino)
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	in.locks += len(list)
+	return in
 }
 
 func (v *Volume) newLocks() *locks.Table {
@@ -193,7 +201,12 @@ func (v *Volume) newLocks() *locks.Table {
 			defer in.release()
 			return v.writer.flush(ctx, in)
 		},
-		Changed:  v.o.OnLocks,
+		Changed: v.o.OnLocks,
+		Agreed: func(ino honeyant.Ino, list meta.Locks) {
+			if v.o.OnLocks != nil && v.o.Ledger != nil && wire.LevelOf(v.o.Map()) >= wire.Fourth {
+				handover.To(v.o.Ledger).AgreedLocks(ino, list)
+			}
+		},
 		Start:    func(run func(context.Context)) { v.bg.start(func() { run(v.bg.ctx) }) },
 		Deadline: v.o.Deadline,
 		Log:      v.o.Log,

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"maps"
 	"slices"
+	"sync"
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/fence"
@@ -47,6 +48,21 @@ func verdict(tree *meta.Owner, self honeyant.NodeID) fence.State {
 		return fence.LostLock
 	}
 	return fence.Fenced
+}
+
+// foreign asks for the trees that do not admit this machine, and returns the verdict on each.
+func (ow *Owners) foreign(ctx context.Context) (map[honeyant.TreeID]fence.State, error) {
+	all, err := ow.fetch(ctx)
+	if err != nil {
+		return nil, err
+	}
+	trees := map[honeyant.TreeID]fence.State{}
+	for _, tree := range all.Owners {
+		if !tree.Admits(all.Self) {
+			trees[tree.ID] = verdict(&tree, all.Self)
+		}
+	}
+	return trees, nil
 }
 
 func (in *inode) tree() honeyant.TreeID {
@@ -196,15 +212,24 @@ func (ow *Owners) shut(ctx context.Context, trees map[honeyant.TreeID]fence.Stat
 	}
 	raise()
 	sure := len(files)
-	for _, in := range unsure { // it may have entered the tree since its attributes were cached
+	var mu sync.Mutex // guards files
+	// They may have entered a tree since their attributes were cached.
+	err := visit(ctx, unsure, visitsAtOnce, func(ctx context.Context, in *inode) error {
 		a, err := v.inodes.getAttr(ctx, in.ino)
-		if err != nil && !errors.Is(err, honeyant.Stale) && !errors.Is(err, honeyant.NotExist) {
-			return nil, err
+		if err != nil && !gone(err) {
+			return err
 		}
+		v.steps.Add(1)
+		mu.Lock()
+		defer mu.Unlock()
 		sort(in, a.Tree)
-	}
+		return nil
+	})
 	if len(files) > sure {
 		raise()
+	}
+	if err != nil {
+		return nil, err
 	}
 	// Under a lease, the machine would go on making changes that the leader refuses.
 	v.state.ReturnTrees(v.link.Current(), func(id honeyant.TreeID) bool { return trees[id] != fence.Clear })

@@ -46,7 +46,7 @@ func withParts(t *testing.T, name string, test func(*testing.T, *parts)) {
 			defer p.bg.stop()
 			state := localstate.New(localstate.Options{Files: struct{ localstate.Files }{}, Context: p.bg.ctx, FlushInterval: time.Second})
 			cl := &client{o: p.o, link: session.NewLink(session.New(p)), state: state, fences: new(fence.Table)}
-			p.inodes = &inodeTable{o: p.o, client: cl, link: cl.link, state: state, losses: new(lossLog), mu: mu, byIno: map[honeyant.Ino]*inode{}}
+			p.inodes = &inodeTable{o: p.o, client: cl, link: cl.link, state: state, losses: new(lossLog), mu: mu, byIno: map[honeyant.Ino]*inode{}, wrote: map[honeyant.Ino]*inode{}}
 			p.admission = &admission{
 				o: p.o, leader: p, metadataFull: state.Full, credit: &spaceCredit{o: p.o, unstored: new(unstoredBytes)},
 				policies: &policies{o: p.o, leader: p, policyDir: state.PolicyAt, mu: mu, byDir: map[honeyant.Ino]policyAt{}},

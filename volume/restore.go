@@ -4,17 +4,21 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"maps"
 	"slices"
+	"time"
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/handover"
 	"github.com/honeyant/honeyant/internal/handover/ledger"
+	"github.com/honeyant/honeyant/internal/wait"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/remote"
 	"github.com/honeyant/honeyant/rpc/wire"
 	"github.com/honeyant/honeyant/volume/buffers"
 	"github.com/honeyant/honeyant/volume/localstate"
 	"github.com/honeyant/honeyant/volume/losses"
+	"github.com/honeyant/honeyant/volume/session"
 )
 
 var (
@@ -35,20 +39,21 @@ func (v *Volume) Resume(ctx context.Context, left *handover.State) (reopened fun
 	if left.Locks.Err != nil {
 		return nil, left.Locks.Err
 	}
-	open, releases := left.Open(), []func(){}
-	for ino, list := range left.Locks.ByFile {
-		if _, ok := slices.BinarySearch(open, ino); !ok { // its mount has ended
-			list = nil
+	open, locks := left.Open(), maps.Clone(left.Locks.ByFile)
+	var locked []*inode
+	for ino, list := range locks {
+		if _, ok := slices.BinarySearch(open, ino); ok {
+			locked = append(locked, v.inodes.holdLocked(ino, list))
+		} else { // its mount has ended
+			locks[ino] = nil
 		}
-		_, release, err := v.ResumeLocks(ctx, ino, list) // FenceResumed fences who lost them
-		if err != nil {
-			return nil, err
-		}
-		releases = append(releases, release)
+	}
+	if err := v.locks.ResumeAll(ctx, locks, left.Locks.Agreed); err != nil { // FenceResumed fences who lost them
+		return nil, fault(ctx, "volume.Resume", "", err)
 	}
 	return func() {
-		for _, release := range releases {
-			release()
+		for _, in := range locked {
+			in.release()
 		}
 	}, nil
 }
@@ -73,21 +78,61 @@ func (v *Volume) restore(ctx context.Context, left *handover.State) error {
 			handover.To(v.o.Ledger).DropContent(ino)
 		}
 	}
-	for ino, runs := range byFile {
+	s, inos := v.link.Current(), slices.Sorted(maps.Keys(byFile))
+	together := len(inos) > meta.MaxSlots && s.Resumed() && awaitLeases(ctx, s)
+	opened := make(chan *File, len(inos))
+	defer func() { // at the end, so that small files are stored together
+		for close(opened); len(opened) > 0; {
+			_ = (<-opened).Release(ctx, 0) // a loss is on record
+		}
+	}()
+	err := visit(ctx, inos, restoresAtOnce, func(ctx context.Context, ino honeyant.Ino) error {
+		if together { // under leases, one flush carries the commits of all files
+			v.state.TakeFile(ctx, s, ino)
+		}
 		f, err := v.Open(ctx, ino, OpenFlags{Write: true})
 		if err == nil {
-			defer f.Release(ctx, 0) // at the end, so that small files are stored together
-			err = f.restore(ctx, runs, left.Content)
+			if opened <- f; together {
+				v.admission.policies.refreshPolicy(ctx, f.in) // the packer would ask for one after another
+			}
+			err = f.restore(ctx, byFile[ino], left.Content)
 		}
-		switch kind := honeyant.KindOf(err); {
-		case err == nil, kind == honeyant.NotExist, kind == honeyant.Stale: // deleted, and not open
-		case kind == honeyant.Unavailable, ctx.Err() != nil:
+		switch {
+		case err == nil, gone(err): // deleted, and not open
+		case honeyant.KindOf(err) == honeyant.Unavailable, ctx.Err() != nil:
 			return err
 		default:
-			v.loseRuns(ino, runs, err)
+			v.loseRuns(ino, byFile[ino], err)
 		}
+		v.steps.Add(1)
+		return nil
+	})
+	if err != nil {
+		return err
 	}
 	return v.Drain(ctx)
+}
+
+const (
+	// restoresAtOnce bounds the files whose bytes are restored concurrently. The least write memory
+	// has buffers for four times as many.
+	restoresAtOnce = 512
+	leaseWait      = 2 * time.Second
+	leasePoll      = 5 * time.Millisecond
+)
+
+// awaitLeases waits up to leaseWait until a session can take exclusive leases, and reports whether
+// it can.
+func awaitLeases(ctx context.Context, s *session.Session) bool {
+	for began := time.Now(); s.Exclusive && time.Since(began) < leaseWait; {
+		if _, ok := s.Leases.ExclusiveEra(); ok {
+			return true
+		}
+		if wait.For(ctx, leasePoll) != nil {
+			break
+		}
+	}
+	return false
 }
 
 // checkContent returns errOvertaken unless the file has the expected content, or had it before the

@@ -40,7 +40,8 @@ type Volume struct {
 	copies    *buffers.Spare // for copyBytes
 
 	bytesRead atomic.Uint64
-	openings  atomic.Int64 // Files
+	openings  atomic.Int64  // Files
+	steps     atomic.Uint64 // files dealt with, for Handover.Progress
 
 	hooks   sync.WaitGroup // running calls of Options.OnFenced
 	fencing sync.Mutex     // held while a dead session is cleaned up

@@ -27,10 +27,22 @@ import (
 	"github.com/honeyant/honeyant/volume/volumetest"
 )
 
-const (
-	simConnection  = 7
-	simWriteMemory = 1 << 20
-)
+const simConnection = 7
+
+// simSetup is what the daemons of a machine share.
+type simSetup struct {
+	c           *volumetest.Cluster
+	writeMemory int64
+	level       wire.Level   // of the map; the leader has the newest
+	roundTrip   atomic.Int64 // to the leader, in nanoseconds
+	messages    atomic.Int64 // sent to the leader
+}
+
+func (s *simSetup) clusterMap() *honeyant.Map {
+	m := s.c.Map()
+	m.FeatureLevel = uint32(s.level)
+	return m
+}
 
 // memory is a copy of a memfd.
 type memory struct {
@@ -90,7 +102,7 @@ type crashPoint struct {
 // simDaemon is a daemon with one mount and no kernel. When it crashes, its shared memory is copied
 // and its calls to the leader hang, so nothing that it does afterwards has an effect.
 type simDaemon struct {
-	c       *volumetest.Cluster
+	*simSetup
 	ledger  *ledger.Ledger
 	arena   *buffers.Arena
 	held    atomic.Pointer[os.File] // the write buffers that the holder has
@@ -106,8 +118,8 @@ type simDaemon struct {
 }
 
 // newSimDaemon prepares the successor of earlier, which may be nil.
-func newSimDaemon(c *volumetest.Cluster, earlier *simDaemon, at crashPoint) *simDaemon {
-	d := &simDaemon{c: c, arena: sure(buffers.NewArena(simWriteMemory)), crashed: make(chan struct{}), over: make(chan struct{})}
+func newSimDaemon(s *simSetup, earlier *simDaemon, at crashPoint) *simDaemon {
+	d := &simDaemon{simSetup: s, arena: sure(buffers.NewArena(s.writeMemory)), crashed: make(chan struct{}), over: make(chan struct{})}
 	if earlier == nil {
 		d.ledger = sure(ledger.New())
 		d.held.Store(d.arena.File())
@@ -139,6 +151,10 @@ func (d *simDaemon) crash(records memory) {
 }
 
 func (d *simDaemon) leader() (*meta.Leader, bool) {
+	if !d.dead.Load() {
+		d.messages.Add(1)
+		time.Sleep(time.Duration(d.roundTrip.Load()))
+	}
 	if d.dead.Load() {
 		<-d.over
 		return nil, false
@@ -181,7 +197,7 @@ func (d *simDaemon) start() error {
 	}
 	d.session = session
 	v := sure(volume.New(volume.Options{
-		Meta: session, Chunks: d.c.Chunks, Map: d.c.Map, Node: 1, WriteMemory: simWriteMemory,
+		Meta: session, Chunks: d.c.Chunks, Map: d.clusterMap, Node: 1, WriteMemory: d.writeMemory,
 		Ledger: d.ledger, Left: left, Arena: d.arena, OnLocks: handover.To(d.ledger).Locks,
 	}))
 	d.fs = New(v, Options{})
@@ -227,7 +243,7 @@ func (d *simDaemon) end() {
 
 // simMachine is a series of daemons, and another machine of the colony.
 type simMachine struct {
-	c       *volumetest.Cluster
+	*simSetup
 	other   *volume.Volume
 	daemons []*simDaemon
 	crashes []crashPoint // of the next daemons
@@ -237,7 +253,12 @@ type simMachine struct {
 
 // newSimMachine must run in fake time.
 func newSimMachine(t *testing.T, crashes ...crashPoint) *simMachine {
-	m := &simMachine{c: volumetest.NewCluster(t, 3, 1<<30), crashes: crashes, absent: func() {}}
+	return newSimMachineWith(t, &simSetup{writeMemory: 1 << 20, level: wire.Newest}, crashes...)
+}
+
+func newSimMachineWith(t *testing.T, s *simSetup, crashes ...crashPoint) *simMachine {
+	s.c = volumetest.NewCluster(t, 3, 1<<30)
+	m := &simMachine{simSetup: s, crashes: crashes, absent: func() {}}
 	m.other = m.c.Open(t, nil)
 	t.Cleanup(func() {
 		for _, d := range m.daemons {
@@ -265,7 +286,7 @@ func (m *simMachine) restart() error {
 		if len(m.crashes) > 0 {
 			at, m.crashes = m.crashes[0], m.crashes[1:]
 		}
-		d := newSimDaemon(m.c, earlier, at)
+		d := newSimDaemon(m.simSetup, earlier, at)
 		m.daemons = append(m.daemons, d)
 		if err := d.run(d.start); err != errCrashed {
 			if err == nil {

@@ -20,13 +20,15 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/rpc/wire"
 	"github.com/honeyant/honeyant/volume/volumetest"
 )
 
 // A program makes random calls. For each record that the daemon writes meanwhile, the calls are
 // made once more, and the daemon crashes after that record: at once with even seeds, and just
 // before the next record with odd ones. Its successor resumes from a copy of the shared memory, and
-// the program must notice nothing. Every third successor crashes too.
+// the program must notice nothing. Every third successor crashes too. Half of the seeds run at format
+// level 2, where the ledger says less.
 func TestCrashAfterEveryRecord(t *testing.T) {
 	seeds := 2
 	if n, err := strconv.Atoi(os.Getenv("HONEYANT_CRASH_SEEDS")); err == nil {
@@ -62,9 +64,39 @@ func TestCrashWhileTinyFilesAreClosed(t *testing.T) {
 	}
 }
 
+// The next daemon trusts a record which says that the leader has the same locks.
+func TestCrashWhileLocksChange(t *testing.T) {
+	lockTwice := func(p *program) error {
+		if err := errors.Join(p.makeHome(), p.create("f")); err != nil {
+			return err
+		}
+		f := p.open[0]
+		posix := func(typ uint32, at uint64) error {
+			return p.m.send(f.ino, func(fs *FS, h gofuse.InHeader) gofuse.Status {
+				return fs.SetLk(nil, &gofuse.LkIn{InHeader: h, Fh: f.fh, Owner: programOwner, Lk: gofuse.FileLock{Start: at, End: at, Typ: typ}})
+			})
+		}
+		err := errors.Join(posix(syscall.F_WRLCK, 0), p.lookElsewhere("f"), posix(syscall.F_WRLCK, 2), posix(syscall.F_WRLCK, 4), posix(syscall.F_UNLCK, 2))
+		p.m.daemon().ledger.Watch(nil)
+		time.Sleep(time.Second)
+		for at, want := range []bool{false, true, true, true, false} {
+			free, _, e := p.m.other.GetLock(context.Background(), f.ino, meta.FileLock{Kind: meta.LockPosix, Write: true, Start: uint64(at), End: uint64(at)})
+			if e != nil || free != want {
+				err = errors.Join(err, fmt.Errorf("byte %d is free: %v, %v", at, free, e))
+			}
+		}
+		return err
+	}
+	for seed := range uint64(4) {
+		if records := crashAfterEveryRecord(t, seed, lockTwice); records < 15 {
+			t.Errorf("the locks wrote only %d records", records)
+		}
+	}
+}
+
 // crashAfterEveryRecord returns the number of records that the calls of run write.
 func crashAfterEveryRecord(t *testing.T, seed uint64, run func(*program) error) (records int) {
-	late := seed%2 == 1
+	late, level := seed%2 == 1, []wire.Level{wire.Newest, 2, 2, wire.Newest}[seed%4]
 	for crashed := true; crashed && !t.Failed(); {
 		records++
 		crashes := []crashPoint{{records, late}}
@@ -72,7 +104,7 @@ func crashAfterEveryRecord(t *testing.T, seed uint64, run func(*program) error) 
 			crashes = append(crashes, crashPoint{1 + records/3%12, late})
 		}
 		synctest.Test(t, func(t *testing.T) {
-			p := newProgram(newSimMachine(t, crashes...), seed)
+			p := newProgram(newSimMachineWith(t, &simSetup{writeMemory: 1 << 20, level: level}, crashes...), seed)
 			if err := run(p); err != nil {
 				t.Errorf("crashes at %+v: %v\nthe calls: %q", crashes, err, p.calls)
 			}
@@ -357,7 +389,7 @@ func (p *program) compareOpen(fs *FS, f *modelHandle) error {
 	}
 	lockedIs := func(want bool) error {
 		free, _, err := p.m.other.GetLock(context.Background(), f.ino, meta.FileLock{Kind: meta.LockPosix, Write: true, Owner: 1, End: toEnd})
-		if vanished(err) && !want {
+		if (errors.Is(err, honeyant.NotExist) || errors.Is(err, honeyant.Stale)) && !want {
 			return nil
 		}
 		if err != nil || free == want {

@@ -31,7 +31,8 @@ type handle struct {
 	direct  bool   // it bypasses the page cache
 	noFlush bool   // the kernel sends no FLUSH
 
-	request uint64 // the request that opened it
+	request   uint64 // the request that opened it
+	inherited bool   // an earlier daemon opened it
 
 	mu       sync.Mutex // guards what follows
 	owners   []uint64   // owners of requested POSIX locks, which Release frees (lock.go)

@@ -207,9 +207,9 @@ func (fs *FS) Tmpfile(cancel <-chan struct{}, in *gofuse.CreateIn, out *gofuse.C
 func (fs *FS) Read(cancel <-chan struct{}, in *gofuse.ReadIn, buf []byte) (gofuse.ReadResult, gofuse.Status) {
 	c := fs.begin(cancel, &in.InHeader)
 	defer c.done()
-	f, ok := fs.file(in.Fh)
-	if !ok {
-		return nil, fs.noHandle()
+	f, s := fs.loaded(c, in.Fh)
+	if s != gofuse.OK {
+		return nil, s
 	}
 	buf = buf[:min(len(buf), int(in.Size))]
 	paged := in.ReadFlags&gofuse.READ_LOCKOWNER == 0 // only direct reads name an owner
@@ -260,9 +260,9 @@ func (fs *FS) read(c *call, f *volume.File, p []byte, off int64) (n int, err err
 func (fs *FS) Write(cancel <-chan struct{}, in *gofuse.WriteIn, data []byte) (uint32, gofuse.Status) {
 	c := fs.begin(cancel, &in.InHeader)
 	defer c.done()
-	f, ok := fs.file(in.Fh)
-	if !ok {
-		return 0, fs.noHandle()
+	f, s := fs.loaded(c, in.Fh)
+	if s != gofuse.OK {
+		return 0, s
 	}
 	// Use the request's flag: fcntl(2) may have changed it since the open.
 	end := in.Flags&syscall.O_APPEND != 0
@@ -334,9 +334,9 @@ func (fs *FS) Flush(cancel <-chan struct{}, in *gofuse.FlushIn) gofuse.Status {
 func (fs *FS) Fsync(cancel <-chan struct{}, in *gofuse.FsyncIn) gofuse.Status {
 	c := fs.begin(cancel, &in.InHeader)
 	defer c.done()
-	f, ok := fs.file(in.Fh)
-	if !ok {
-		return fs.noHandle()
+	f, s := fs.loaded(c, in.Fh)
+	if s != gofuse.OK {
+		return s
 	}
 	return status(f.Fsync(c.ctx, in.FsyncFlags&1 != 0))
 }
@@ -382,9 +382,9 @@ func (fs *FS) Release(cancel <-chan struct{}, in *gofuse.ReleaseIn) {
 func (fs *FS) Fallocate(cancel <-chan struct{}, in *gofuse.FallocateIn) gofuse.Status {
 	c := fs.begin(cancel, &in.InHeader)
 	defer c.done()
-	f, ok := fs.file(in.Fh)
-	if !ok {
-		return fs.noHandle()
+	f, s := fs.loaded(c, in.Fh)
+	if s != gofuse.OK {
+		return s
 	}
 	if in.Offset > math.MaxInt64 || in.Length > math.MaxInt64-in.Offset {
 		return gofuse.Status(syscall.EFBIG)
@@ -420,10 +420,13 @@ func (fs *FS) Lseek(cancel <-chan struct{}, in *gofuse.LseekIn, out *gofuse.Lsee
 func (fs *FS) CopyFileRange(cancel <-chan struct{}, in *gofuse.CopyFileRangeIn) (uint32, gofuse.Status) {
 	c := fs.begin(cancel, &in.InHeader)
 	defer c.done()
-	src, ok1 := fs.file(in.FhIn)
-	dst, ok2 := fs.file(in.FhOut)
-	if !ok1 || !ok2 {
-		return 0, fs.noHandle()
+	src, s := fs.loaded(c, in.FhIn)
+	if s != gofuse.OK {
+		return 0, s
+	}
+	dst, s := fs.loaded(c, in.FhOut)
+	if s != gofuse.OK {
+		return 0, s
 	}
 	if in.OffIn > math.MaxInt64 || in.OffOut > math.MaxInt64 {
 		return 0, gofuse.EINVAL

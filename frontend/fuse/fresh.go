@@ -269,6 +269,14 @@ func (fs *FS) refresh(c *call, ino honeyant.Ino, needed func(*openInode, volume.
 	if !fs.cache.canNotify.Load() {
 		return nil
 	}
+	if fs.relisted.on { // the size of an inherited file may be unknown
+		var f *volume.File
+		if fs.inodes.with(ino, func(in *openInode) { f = in.file }); f != nil {
+			if err := f.Load(c.ctx); err != nil {
+				return err
+			}
+		}
+	}
 	var late <-chan time.Time
 	// A refresh that is already running may be for an earlier state.
 	for earlier := true; ; earlier = false {

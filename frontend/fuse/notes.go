@@ -2,13 +2,11 @@ package fuse
 
 import (
 	"context"
-	"errors"
 	"math"
 	"sync"
 	"syscall"
 
 	gofuse "github.com/hanwen/go-fuse/v2/fuse"
-	"golang.org/x/sync/errgroup"
 	"golang.org/x/sys/unix"
 
 	"github.com/honeyant/honeyant"
@@ -77,11 +75,8 @@ func (fs *FS) forgetDir(number uint64) {
 	}
 }
 
-// atOnce is how many files are reopened concurrently.
-const atOnce = 32
-
-// takeOver reopens the files and directories that the kernel has open. Those that no longer exist
-// return ESTALE from now on. Any other error fails the takeover.
+// takeOver reopens the files and directories that the kernel has open. It asks the leader nothing
+// about a file: its first use does (see loaded), and returns ESTALE if it no longer exists.
 func (fs *FS) takeOver(ctx context.Context, l *ledger.Ledger, connection uint32, left *handover.MountState) error {
 	if left.Err != nil {
 		return left.Err
@@ -97,38 +92,41 @@ func (fs *FS) takeOver(ctx context.Context, l *ledger.Ledger, connection uint32,
 	}
 	fs.files.skip(uint64(now.Nano() / 1000))
 	fs.dirs.skip(uint64(now.Nano() / 1000))
-	var group errgroup.Group
-	group.SetLimit(atOnce)
-	for number, f := range left.Files {
-		group.Go(func() error { return fs.reopenFile(ctx, number, f) })
+	numbers, list := make([]uint64, 0, len(left.Files)), make([]volume.Reopening, 0, len(left.Files))
+	for number, n := range left.Files {
+		numbers, list = append(numbers, number), append(list, volume.Reopening{Ino: n.Ino, Flags: volume.OpenFlags{
+			Read: n.Has(handover.FileRead), Write: n.Has(handover.FileWrite), Append: n.Has(handover.FileAppend),
+			Sync: n.Has(handover.FileSync), Direct: n.Has(handover.FileDirect),
+		}})
+	}
+	files, err := volume.HandoverOf(fs.volume).Reopen(ctx, list)
+	if err != nil {
+		return err
+	}
+	for i, number := range numbers {
+		fs.inherit(number, left.Files[number], files[i])
 	}
 	for number, ino := range left.Dirs {
-		group.Go(func() error { return fs.reopenDir(ctx, number, ino) })
+		d, err := fs.volume.OpenDir(ctx, ino)
+		if err != nil {
+			return err
+		}
+		fs.dirs.put(number, &dir{open: d})
 	}
-	if err := group.Wait(); err != nil {
+	if err := volume.HandoverOf(fs.volume).FenceForeign(ctx); err != nil {
 		return err
 	}
 	fs.volume.FenceResumed(fs.device())
 	return nil
 }
 
-func (fs *FS) reopenFile(ctx context.Context, number uint64, n *handover.File) error {
-	f, err := fs.volume.Open(ctx, n.Ino, volume.OpenFlags{
-		Read: n.Has(handover.FileRead), Write: n.Has(handover.FileWrite), Append: n.Has(handover.FileAppend),
-		Sync: n.Has(handover.FileSync), Direct: n.Has(handover.FileDirect), OrFenced: true,
-	})
-	if vanished(err) {
-		fs.notes.DropFile(number)
-		return nil
-	}
-	if err != nil {
-		return err
-	}
+// inherit gives a reopened file the handle that it had.
+func (fs *FS) inherit(number uint64, n *handover.File, f *volume.File) {
 	f.Resumed(n.Has(handover.FileNoFlush))
 	if n.Has(handover.FileUnnamed) {
 		fs.unnamed.Store(n.Ino, nil)
 	}
-	h := &handle{File: f, direct: n.Has(handover.FilePastCache), noFlush: n.Has(handover.FileNoFlush), owners: n.Owners, request: n.Request, flock: n.Flock}
+	h := &handle{File: f, direct: n.Has(handover.FilePastCache), noFlush: n.Has(handover.FileNoFlush), owners: n.Owners, request: n.Request, flock: n.Flock, inherited: true}
 	fs.admit(h, volume.Content{})
 	fs.inodes.shown(n.Ino, math.MaxUint64) // the kernel's size is unknown
 	h.number = number
@@ -139,24 +137,18 @@ func (fs *FS) reopenFile(ctx context.Context, number uint64, n *handover.File) e
 	h.mu.Unlock()
 	fs.files.put(number, h)
 	fs.openedBy.Store(n.Request, number)
-	return nil
 }
 
-func (fs *FS) reopenDir(ctx context.Context, number uint64, ino honeyant.Ino) error {
-	d, err := fs.volume.OpenDir(ctx, ino)
-	if vanished(err) {
-		fs.notes.DropDir(number)
-		return nil
+// loaded is file for a request that needs the file's contents or attributes.
+func (fs *FS) loaded(c *call, fh uint64) (*handle, gofuse.Status) {
+	h, ok := fs.file(fh)
+	switch {
+	case !ok:
+		return nil, fs.noHandle()
+	case !h.inherited:
+		return h, gofuse.OK
 	}
-	if err != nil {
-		return err
-	}
-	fs.dirs.put(number, &dir{open: d})
-	return nil
-}
-
-func vanished(err error) bool {
-	return errors.Is(err, honeyant.NotExist) || errors.Is(err, honeyant.Stale)
+	return h, status(h.Load(c.ctx))
 }
 
 // noHandle returns the status for an unknown handle. On a resumed mount that is ESTALE, since the

@@ -104,7 +104,7 @@ type Held struct {
 
 // FindHeld looks up a held connection in the ledger. On success the Held owns fd and requests.
 func FindHeld(l *ledger.Ledger, connection uint32, fd int, requests *os.File) (*Held, error) {
-	left := handover.LoadMount(l, connection)
+	left := handover.PeekMount(l, connection)
 	if left.Mount == nil || requests == nil {
 		return nil, errors.New("the last daemon left no record of it")
 	}

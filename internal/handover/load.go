@@ -72,20 +72,22 @@ func (s *State) Open() (all []honeyant.Ino) {
 // delegation.
 type Locks struct {
 	ByFile map[honeyant.Ino]meta.Locks
+	Agreed map[honeyant.Ino]bool // the leader has exactly these locks
 	Err    error
 }
 
 // LoadLocks reads State.Locks.
 func LoadLocks(l *ledger.Ledger) Locks {
-	all := map[honeyant.Ino]meta.Locks{}
+	all := Locks{ByFile: map[honeyant.Ino]meta.Locks{}, Agreed: map[honeyant.Ino]bool{}}
 	for ino, value := range l.All(kindLocks, 0) {
 		var list meta.Locks
-		if err := wire.Receive(value, lockFields(&list)); err != nil {
+		var agreed bool
+		if err := wire.Receive(value, lockFields(&list, &agreed)); err != nil {
 			return Locks{Err: fmt.Errorf("locks in the ledger: %w", err)}
 		}
-		all[honeyant.Ino(ino)] = list
+		all.ByFile[honeyant.Ino(ino)], all.Agreed[honeyant.Ino(ino)] = list, agreed
 	}
-	return Locks{ByFile: all}
+	return all
 }
 
 // Journal is the changes that programs made under exclusive leases.
@@ -195,13 +197,19 @@ type MountState struct {
 	Err    error                   // Files or Dirs is incomplete
 }
 
-// LoadMount reads one of State.Mounts.
-func LoadMount(l *ledger.Ledger, connection uint32) *MountState {
+// PeekMount is LoadMount without the open files and directories.
+func PeekMount(l *ledger.Ledger, connection uint32) *MountState {
 	m := &MountState{Mount: new(Mount), Files: map[uint64]*File{}, Dirs: map[uint64]honeyant.Ino{}}
 	if value, ok := l.Get(ledger.Key{Kind: kindMount, Of: connection}); !ok || wire.Receive(value, m.Mount.fields) != nil {
 		m.Mount = nil
 	}
 	_, m.Parked = l.Get(ledger.Key{Kind: kindParked, Of: connection})
+	return m
+}
+
+// LoadMount reads one of State.Mounts.
+func LoadMount(l *ledger.Ledger, connection uint32) *MountState {
+	m := PeekMount(l, connection)
 	for handle, value := range l.All(kindFile, connection) {
 		f := new(File)
 		if err := wire.Receive(value, f.fields); err != nil {

@@ -112,9 +112,13 @@ func sessionFields(s *remote.Saved) func(*wire.Codec) {
 	}
 }
 
-func lockFields(list *meta.Locks) func(*wire.Codec) {
+// lockFields is the record of a file's locks. It ends with agreed only if that is set.
+func lockFields(list *meta.Locks, agreed *bool) func(*wire.Codec) {
 	return func(c *wire.Codec) {
 		wire.Slice(c, (*[]meta.FileLock)(list), maxList, func(c *wire.Codec, l *meta.FileLock) { l.Fields(c) })
+		if *agreed || c.Decoding() && c.More() {
+			c.Bool(agreed)
+		}
 	}
 }
 

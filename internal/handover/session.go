@@ -8,9 +8,9 @@ import (
 	"github.com/honeyant/honeyant/meta/remote"
 )
 
-// ResumeSession continues the earlier daemon's session, once that daemon's leases have expired. It
-// returns nil, nil if there is none, and Fenced if the leader has ended it. It adds the outcomes
-// that it learns to s.Requests.
+// ResumeSession continues the earlier daemon's session. No volume may use it until that daemon's
+// leases have expired. It returns nil, nil if there is none, and Fenced if the leader has ended it.
+// It adds the outcomes that it learns to s.Requests.
 func (s *State) ResumeSession(ctx context.Context, o remote.Options) (*remote.Session, error) {
 	next := s.Session
 	next.Generation++

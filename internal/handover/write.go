@@ -63,8 +63,13 @@ func (w Writer) Locks(ino honeyant.Ino, list meta.Locks) {
 	if list == nil {
 		w.drop(kindLocks, uint64(ino))
 	} else {
-		w.set(kindLocks, uint64(ino), lockFields(&list))
+		w.set(kindLocks, uint64(ino), lockFields(&list, new(false)))
 	}
+}
+
+// AgreedLocks is Locks for a list that the leader has too. It needs format level 4.
+func (w Writer) AgreedLocks(ino honeyant.Ino, list meta.Locks) {
+	w.set(kindLocks, uint64(ino), lockFields(&list, new(true)))
 }
 
 // Change records a change in the journal.

@@ -17,6 +17,7 @@ import (
 	"github.com/honeyant/honeyant/frontend/fuse/holder"
 	"github.com/honeyant/honeyant/internal/handover"
 	"github.com/honeyant/honeyant/internal/handover/ledger"
+	"github.com/honeyant/honeyant/internal/wait"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/remote"
 	"github.com/honeyant/honeyant/volume"
@@ -39,6 +40,7 @@ type outliving struct {
 	// expected is set when another daemon will follow. That one must not start before this process
 	// has exited, because threads here may still read requests.
 	expected atomic.Bool
+	takeover takeover
 
 	mu     sync.Mutex // guards what follows
 	holder *holder.Client
@@ -71,6 +73,7 @@ func (m *Table) findLeft() {
 	if o.served = time.Now().Add(-found.Away); !found.Orderly {
 		o.leasesEnd = time.Now().Add(LeasesLast - found.Away)
 	}
+	o.takeover.extended = o.served
 	requests := map[string]*os.File{}
 	for _, h := range found.Held {
 		requests[h.Name] = h.File
@@ -282,20 +285,23 @@ func (m *Table) resumeSession(ctx context.Context, left *handover.State) (*remot
 	if left.Session.ID == 0 {
 		return nil, nil
 	}
-	m.outliving.mu.Lock()
-	end := m.outliving.leasesEnd
-	m.outliving.mu.Unlock()
-	select {
-	case <-time.After(time.Until(end)):
-	case <-ctx.Done():
-		return nil, context.Cause(ctx)
-	}
 	session, err := left.ResumeSession(ctx, m.sessionOptions())
 	if errors.Is(err, honeyant.Fenced) {
 		m.o.Log.Warn("the last daemon's session has expired; its locks are lost", "session", uint64(left.Session.ID))
 		return nil, nil
 	}
 	return session, err
+}
+
+// awaitLeases waits until the kernel has stopped using the earlier daemon's leases.
+func (o *outliving) awaitLeases(ctx context.Context) error {
+	o.mu.Lock()
+	left := time.Until(o.leasesEnd)
+	o.mu.Unlock()
+	if left <= 0 {
+		return nil
+	}
+	return wait.For(ctx, left)
 }
 
 // resumeVolume restores the earlier daemon's unstored changes and its locks, before any request is
@@ -352,27 +358,31 @@ func (m *Table) closeBytes() {
 func (m *Table) resumeMount(ctx context.Context, v *volume.Volume, fs *fuse.FS, h *fuse.Held, with fuse.MountOptions) (*fuse.Mount, error) {
 	o := &m.outliving
 	began := time.Now()
+	ctx, stop := m.patiently(ctx)
+	defer stop()
 	mount, err := fuse.Resume(ctx, fs, h, with, func() {
 		o.mu.Lock()
 		defer o.mu.Unlock()
+		if len(o.lost) == 0 {
+			return
+		}
 		for _, ino := range h.Open(with.Outlive.Ledger) {
 			if o.lost[ino] {
 				v.TellLost(ino)
 			}
 		}
 	})
-	if errors.Is(err, honeyant.Unavailable) {
+	if err = cutShort(ctx, err); errors.Is(err, honeyant.Unavailable) {
 		o.putBack(h)
 		return nil, err
 	}
 	if err != nil {
 		err = errors.Join(fmt.Errorf("programs must reopen their files: %w", err), h.Drop())
-		for _, ino := range h.Open(with.Outlive.Ledger) {
-			_, release, fault := v.ResumeLocks(ctx, ino, nil) // they end with the mount
-			release()
+		open := h.Open(with.Outlive.Ledger)
+		for _, ino := range open {
 			v.TellLost(ino) // it may be open on another one
-			err = errors.Join(err, fault)
 		}
+		err = errors.Join(err, volume.HandoverOf(v).DropLocks(ctx, open))
 	} else {
 		m.o.Log.Info("resumed a mount", "path", h.Path, "took", time.Since(began))
 	}
@@ -421,7 +431,7 @@ func (m *Table) Leave(ctx context.Context) error {
 	if v == nil {
 		return o.expectNext(client) // none was resumed yet
 	}
-	faults := []error{v.Drain(ctx)} // most of it while programs go on
+	faults := []error{volume.HandoverOf(v).Prepare(ctx)} // most of it while programs go on
 	var stay []*mounted
 	for _, one := range list {
 		if one.fuse.CanLeave() {

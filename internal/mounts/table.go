@@ -143,20 +143,34 @@ func (m *Table) useLocked(ctx context.Context) (*volume.Volume, error) {
 	if v != nil {
 		return v, nil
 	}
+	m.outliving.takeover.volume.Store(nil)
+	ctx, stop := m.patiently(ctx)
+	defer stop()
+	v, err := m.open(ctx)
+	return v, cutShort(ctx, err)
+}
+
+// open opens the volume, with all that an earlier daemon has left. opening is held.
+func (m *Table) open(ctx context.Context) (*volume.Volume, error) {
 	m.keep()
 	left := m.outliving.load()
 	session, err := m.resumeSession(ctx, left)
+	giveUp := (*remote.Session).Leave // the next attempt needs its locks
 	if session == nil && err == nil {
+		giveUp = (*remote.Session).Close
 		session, err = m.newSession(ctx)
 	}
 	if err != nil {
 		return nil, err
 	}
-	if err := m.endEarlier(ctx, session.ID()); err != nil {
-		return nil, errors.Join(err, session.Close(ctx))
+	if err = m.endEarlier(ctx, session.ID()); err == nil {
+		err = m.outliving.awaitLeases(ctx)
+	}
+	if err != nil {
+		return nil, errors.Join(err, giveUp(session, ctx))
 	}
 	data := m.o.Node.Data()
-	v, err = volume.New(volume.Options{
+	v, err := volume.New(volume.Options{
 		Meta: session, Chunks: data.Chunks, SyncLogs: data.SyncLogs, Linked: data.Linked, Map: m.o.Node.Map, Node: m.sessionOptions().Node, Links: data.Links,
 		Socket:      filepath.Join(m.o.Dir, admin.SocketName),
 		WriteMemory: m.o.Pools.Write, ReadMemory: m.o.Pools.ReadAhead, NameMemory: m.o.Pools.Names, JournalMemory: m.o.Pools.Journal,
@@ -165,8 +179,9 @@ func (m *Table) useLocked(ctx context.Context) (*volume.Volume, error) {
 		Ledger: m.outliving.ledger.Load(), Left: left, Arena: m.outliving.arena, OnLocks: m.outliving.record().Locks,
 	})
 	if err != nil {
-		return nil, errors.Join(err, session.Close(ctx))
+		return nil, errors.Join(err, giveUp(session, ctx))
 	}
+	m.outliving.takeover.volume.Store(v)
 	if err := m.resumeVolume(ctx, v, left); err != nil {
 		return nil, errors.Join(err, v.Leave(ctx), session.Leave(ctx), m.outliving.dropArena())
 	}
@@ -273,6 +288,10 @@ func (m *Table) Add(ctx context.Context, req Request) error {
 	v, err := m.useLocked(ctx)
 	if err != nil {
 		return err
+	}
+	if ctx.Err() != nil { // a long takeover has outlasted it
+		ctx, cancel = context.WithTimeout(m.life, mountDeadline)
+		defer cancel()
 	}
 	wanted, before := m.want(path)
 	made := os.Mkdir(path, 0o755) == nil // what else is the matter with it, NewMount tells

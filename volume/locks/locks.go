@@ -44,6 +44,8 @@ type Options struct {
 	// lock held. A list that is empty but not nil means that the leader may have a delegation: a
 	// later process must call Resume for it.
 	Changed func(ino honeyant.Ino, list meta.Locks)
+	// Agreed is called after Changed if the leader has exactly these locks. It may be nil.
+	Agreed func(ino honeyant.Ino, list meta.Locks)
 	// Start runs a function in the background until its context ends. It is called with a lock
 	// held.
 	Start    func(func(ctx context.Context))
@@ -54,9 +56,9 @@ type Options struct {
 var errTaken = errors.New("another session was granted a lock that is held here")
 
 const (
-	maxDelegations  = 1024        // beyond this many, each lock is requested from the leader
-	checkEvery      = time.Second // interval for retrying locks that the leader lacks
-	parallelReturns = 16          // inodes whose locks are sent concurrently
+	maxDelegations  = 1024              // beyond this many, each lock is requested from the leader
+	checkEvery      = time.Second       // interval for retrying locks that the leader lacks
+	parallelReturns = meta.MaxSlots / 2 // inodes whose locks are sent concurrently
 )
 
 // Table holds the locks of a volume's programs. It is safe for concurrent use.
@@ -68,6 +70,7 @@ type Table struct {
 	forfeited   map[honeyant.Ino]meta.Locks // see Forfeit
 	delegations int
 	unsupported bool // the leader is too old to support delegations
+	leaving     bool // see Leave
 	watch       bool // retryReports is running
 }
 
@@ -85,6 +88,9 @@ type file struct {
 	unsure bool
 	// The leader is being told of an unlock. A later process must check that it arrived.
 	unlocking bool
+	// As unsure, but from an earlier process. Returning a lease does not wait for these, since
+	// there may be very many. The next enter makes it unsure.
+	inherited bool
 }
 
 // New makes a Table without locks.
@@ -139,7 +145,7 @@ func (t *Table) Unlock(ctx context.Context, ino honeyant.Ino, give meta.FileLock
 	changed := false
 	t.change(f, func() {
 		changed, err = f.list.Unlock(f.session.ID(), give)
-		f.unlocking = changed && f.resumable() == nil
+		f.unlocking = changed && !f.delegated && !f.unsure
 	})
 	if f.unlocking {
 		defer t.change(f, func() { f.unlocking = false })
@@ -174,12 +180,19 @@ func (t *Table) Get(ctx context.Context, ino honeyant.Ino, want meta.FileLock) (
 // Return replaces the delegations on inos with the real locks. It first commits what was written
 // under them. Failures are retried in the background.
 func (t *Table) Return(ctx context.Context, inos []honeyant.Ino) {
+	inos = slices.DeleteFunc(slices.Clone(inos), func(ino honeyant.Ino) bool { return !t.has(ino) })
+	t.returnWhile(ctx, inos, func() bool { return true })
+}
+
+// returnWhile calls returnOne for the inodes, as long as more returns true.
+func (t *Table) returnWhile(ctx context.Context, inos []honeyant.Ino, more func() bool) {
 	var group errgroup.Group
 	group.SetLimit(parallelReturns)
 	for _, ino := range inos {
-		if t.has(ino) {
-			group.Go(func() error { return t.returnOne(ctx, ino) })
+		if ctx.Err() != nil || !more() {
+			break
 		}
+		group.Go(func() error { return t.returnOne(ctx, ino) })
 	}
 	if err := group.Wait(); err != nil {
 		t.o.Log.Warn("cannot report locks to the leader yet", "error", err)
@@ -327,7 +340,13 @@ func (t *Table) enter(ctx context.Context, ino honeyant.Ino) (*file, error) {
 	if f.session != s {
 		t.change(f, func() {
 			t.setDelegated(f, false)
-			f.session, f.list, f.unsure = s, nil, false
+			f.session, f.list, f.unsure, f.inherited = s, nil, false, false
+		})
+	}
+	if f.inherited {
+		t.change(f, func() {
+			f.inherited = false
+			t.markUnsure(f)
 		})
 	}
 	return f, nil
@@ -342,7 +361,7 @@ func (t *Table) leave(f *file) {
 func (t *Table) forget(f *file) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if f.users--; f.users == 0 && len(f.list) == 0 && !f.delegated && !f.unsure {
+	if f.users--; f.users == 0 && f.resumable() == nil {
 		delete(t.files, f.ino)
 	}
 }
@@ -355,14 +374,20 @@ func (t *Table) change(f *file, do func()) {
 	if do(); had || f.resumable() != nil {
 		t.notify(f.ino, f.resumable())
 	}
+	if len(f.list) > 0 && !f.differs() && t.o.Agreed != nil {
+		t.o.Agreed(f.ino, f.list)
+	}
 }
+
+// differs reports whether the leader may have other locks than list. Table.mu is held.
+func (f *file) differs() bool { return f.delegated || f.unsure || f.unlocking || f.inherited }
 
 // resumable returns what Options.Changed is told about f. Table.mu is held.
 func (f *file) resumable() meta.Locks {
 	switch {
 	case len(f.list) > 0:
 		return f.list
-	case f.delegated || f.unsure || f.unlocking:
+	case f.differs():
 		return meta.Locks{}
 	}
 	return nil
@@ -372,25 +397,6 @@ func (t *Table) notify(ino honeyant.Ino, list meta.Locks) {
 	if t.o.Changed != nil {
 		t.o.Changed(ino, list)
 	}
-}
-
-// Resume takes over an earlier process's locks. If they belong to another session, granted is false
-// and they are forfeited (see Forfeit).
-func (t *Table) Resume(ctx context.Context, ino honeyant.Ino, list meta.Locks) (granted bool, err error) {
-	f, err := t.enter(ctx, ino)
-	if err != nil {
-		return false, err
-	}
-	defer t.leave(f)
-	if slices.ContainsFunc(list, func(l meta.FileLock) bool { return l.Session != f.session.ID() }) {
-		t.Forfeit(ino, list)
-		return false, nil
-	}
-	t.change(f, func() { f.list = list })
-	if err = t.swap(ctx, f, false); err == nil && len(list) == 0 {
-		t.notify(ino, nil)
-	}
-	return true, err
 }
 
 // Forfeit keeps lost locks whose programs may not be fenced yet.
@@ -439,7 +445,7 @@ func (t *Table) settle(ctx context.Context, f *file, want meta.FileLock, taking 
 func (t *Table) mayDelegate() bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return !t.unsupported && t.delegations < maxDelegations
+	return !t.unsupported && !t.leaving && t.delegations < maxDelegations
 }
 
 // swap gives the leader the delegation if lend is set, and otherwise the real locks.

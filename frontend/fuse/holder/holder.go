@@ -1,6 +1,7 @@
 // Package holder is a small process that keeps the connections of mounts open while no daemon runs,
 // so that programs wait instead of getting ENOTCONN. If no new daemon serves within Patience, it
-// aborts the connections, so that no program waits for ever.
+// aborts the connections, so that no program waits for ever. A daemon that makes progress can
+// extend that time.
 //
 // The daemon talks to it over a socket in its directory (doc/format/ledger.md). A holder from an
 // older version also serves a newer daemon. It exits when it has nothing left to hold.
