@@ -171,6 +171,9 @@ func (c *chooser) sidecarsOf(ctx context.Context, db *item) (list []item) {
 	return list
 }
 
+// PurgedEarly is in the text of a restore's NotExist if the trash has had something there.
+const PurgedEarly = "what was deleted there has been purged early"
+
 // nothingThere is the error for a path without entries.
 func (r *restoring) nothingThere() error {
 	what := "nothing"
@@ -178,7 +181,7 @@ func (r *restoring) nothingThere() error {
 		what = "nothing of yours"
 	}
 	if what += " to restore there"; r.purged() > 0 {
-		what += ": what was deleted there has been purged early"
+		what += ": " + PurgedEarly
 	}
 	return honeyant.E("", honeyant.NotExist, r.w.Path, errors.New("the trash has "+what+"; see `honeyant trash ls` and `honeyant snapshot ls`"))
 }

@@ -40,7 +40,7 @@ func newRestore(o *options) *cobra.Command {
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if !strings.Contains(args[0], "@") && !yes {
 				err := restoreDeleted(cmd.Context(), o, trash.Wanted{Path: args[0], To: to})
-				if errors.Is(err, honeyant.NotExist) || errors.Is(err, honeyant.Unsupported) {
+				if errors.Is(err, honeyant.NotExist) && !strings.Contains(err.Error(), trash.PurgedEarly) || errors.Is(err, honeyant.Unsupported) {
 					return command.Usagef("%s. For a snapshot a time is required: honeyant restore %s@yesterday", honeyant.Plain(err), args[0])
 				}
 				return err
