@@ -71,6 +71,7 @@ func (f *families) leaderMethods() admin.Methods {
 		"trash.undo":      admin.Typed(f.leaderTrash.undoDeletion),
 		"trash.forget":    admin.Typed(f.leaderTrash.purgeDeletion),
 		"trash.carry":     admin.Typed(f.leaderTrash.carryDeletions),
+		"trash.start":     admin.Typed((&trashJobs{trash: f.leaderTrash, jobs: f.jobs}).start),
 	}
 }
 
@@ -106,6 +107,10 @@ func (f *families) localMethods() admin.Methods {
 		"trash.restore": admin.Typed(f.trash.restoreDeleted),
 		"quota.set":     admin.Typed(f.quotas.setQuota),
 		"quota.ls":      admin.Typed(f.quotas.listQuotas),
+
+		"trash.ls.start":      f.trash.startJob("ls"),
+		"trash.empty.start":   f.trash.startJob("empty"),
+		"trash.restore.start": f.trash.startJob("restore"),
 
 		"owner.take":    admin.Typed(f.owners.take),
 		"owner.release": admin.Typed(f.owners.release),
