@@ -57,12 +57,12 @@ func (w *writer) findChain(earlier []Kept, n needs) error {
 	if chain == nil || w.level < 2 || w.track.doubt || earlier[0].Holds.Incarnation != w.colony.Incarnation {
 		return nil
 	}
-	full, limit := &chain[0], chain[0].Length/2
+	full, most := &chain[0], chain[0].Length/2
 	above := lengthOf(chain[1:])
 	if w.level < wire.Fourth {
-		chain, maxAge, limit = chain[:1], fullEveryEarly, full.Length/linkRatio
+		chain, maxAge, most = chain[:1], fullEveryEarly, full.Length/linkRatio
 	}
-	if w.m.small(full) || w.kept.Made.Sub(full.Made).Abs() > maxAge || above > limit {
+	if w.m.small(full) || w.kept.Made.Sub(full.Made).Abs() > maxAge || above > most {
 		return nil
 	}
 	holders, up, err := w.soundStores(chain, n.fit)
@@ -104,7 +104,7 @@ func (w *writer) chooseBase(fresh uint64) {
 		return
 	}
 	if full := &w.chain[0]; w.level >= wire.Fourth {
-		size := lengthOf(w.chain[w.links:]) + uint64(float64(fresh)*float64(full.Length)/float64(max(1, full.Holds.Bytes)))
+		size := lengthOf(w.chain[w.links:]) + full.packed(fresh)
 		for w.links > 0 && (w.links >= maxLinks || w.chain[w.links-1].Length <= linkRatio*size) {
 			w.links--
 			size += w.chain[w.links].Length

@@ -1,6 +1,7 @@
 package backup_test
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"math/rand/v2"
@@ -102,7 +103,7 @@ func TestChainsRestoreTheState(t *testing.T) {
 }
 
 // Wherever a backup that takes links in stops, the listed ones stay whole, and the next one has all
-// changes without reading all of the state.
+// changes.
 func TestChainSurvivesAFailureAtEachStep(t *testing.T) {
 	inColony(t, wire.Fourth, 3, func(c *colony) {
 		c.digests = true
@@ -119,7 +120,7 @@ func TestChainSurvivesAFailureAtEachStep(t *testing.T) {
 			}
 			c.change(2)
 			k := c.hour()
-			if c.wantRestores(k, 1); k.Base == 0 || c.maker.Problem() != "" {
+			if c.wantRestores(k, 1); k.Base == 0 || c.maker.Problem() != "" || c.list().Unfinished() != 0 {
 				t.Errorf("after %d steps: base %d, %q", budget, k.Base, c.maker.Problem())
 			}
 			c.wantTidy(false)
@@ -129,23 +130,21 @@ func TestChainSurvivesAFailureAtEachStep(t *testing.T) {
 
 // More changes than a journal tells apart lose nothing.
 func TestManyChanges(t *testing.T) {
-	inColony(t, wire.Fourth, 1, func(c *colony) {
-		c.grow(40_000)
-		c.lead()
-		w := c.maker.Watch()
-		changes := c.someChanges(100_000)
-		c.must(c.db.Apply(changes))
-		spans := w.Spans()
-		for _, change := range changes.Changes() {
-			i, _ := slices.BinarySearchFunc(spans, string(change.Key)+"\x00", func(s backup.Span, key string) int { return strings.Compare(s.Upper, key) })
-			if i == len(spans) || spans[i].Lower > string(change.Key) {
-				c.t.Fatalf("%q is in none of %d spans", change.Key, len(spans))
-			}
+	j, c := &backup.Journal{}, &colony{rand: rand.New(rand.NewPCG(1, 1)), files: 1_000_000}
+	m := backup.NewMaker(backup.Options{Journal: j})
+	defer m.Close()
+	w, changes := m.Watch(), c.someChanges(80_000)
+	err := j.Wrap(slowDB{before: func() {}}).Apply(changes)
+	spans := w.Spans()
+	for _, change := range changes.Changes() {
+		i, _ := slices.BinarySearchFunc(spans, string(change.Key)+"\x00", func(s backup.Span, key string) int { return strings.Compare(s.Upper, key) })
+		if i == len(spans) || spans[i].Lower > string(change.Key) {
+			t.Fatalf("%q is in none of %d spans", change.Key, len(spans))
 		}
-		if len(spans) < 1<<13 || len(spans) > 1<<15 {
-			t.Errorf("%d spans", len(spans))
-		}
-	})
+	}
+	if err != nil || len(spans) < 1<<14 || len(spans) > 1<<15 {
+		t.Errorf("%d spans, %v", len(spans), err)
+	}
 }
 
 type slowDB struct {
@@ -205,7 +204,7 @@ func TestChainOutlastsTrouble(t *testing.T) {
 			func() { c.down = 2 },
 			func() {},
 			func() { c.down = 0 },
-			func() { c.must(c.fs.RemoveAll("copies")) },
+			func() { c.must(c.fs.RemoveAll(c.dir + "copies")) },
 			func() { c.tight = true },
 		} {
 			c.set(trouble)
@@ -256,7 +255,7 @@ func TestListHasRoomFor50GB(t *testing.T) {
 		c.wantRestores(c.list().Newest(), 5)
 		c.must(c.point())
 		c.wantRestores(&c.list().PointAt(osaka).Kept, c.far())
-		if used, _ := c.list().Fill(); used > 500 {
+		if used := c.list().Used(); used > 500 {
 			t.Errorf("the list takes %d bytes", used)
 		}
 		c.wantTidy(true)
@@ -283,22 +282,20 @@ func TestBackupThatMakesProgressHasNoDeadline(t *testing.T) {
 	})
 }
 
-var backupSizes = scaletest.Sizes{Unit: "files", Short: 3000, Full: 1_000_000, Synthesised: "two records a file, and stores in memory"}
+var backupSizes = scaletest.Sizes{Unit: "files", Short: 1200, Full: 1_000_000, Synthesised: "two records a file, and stores in memory"}
 
 // spend returns what work costs.
-func (c *colony) spend(name string, into scaletest.Costs, work func()) costs {
+func (c *colony) spend(work func()) (_ costs, seconds float64) {
 	c.set(func() { c.costs = costs{} })
-	into[scaletest.Seconds] += scaletest.Processor(work)
-	spent := locked(c, &c.costs)
-	into[name+": keys read"], into[name+": bytes written"], into[name+": bytes read"] = float64(spent.keys), float64(spent.written), float64(spent.read)
-	return spent
+	seconds = scaletest.Processor(work)
+	return locked(c, &c.costs), seconds
 }
 
 func TestScaleBackupOfFewChanges(t *testing.T) {
 	scaletest.Flat(t, backupSizes, func(t *testing.T, files int) scaletest.Costs {
 		all := scaletest.Costs{}
 		inColony(t, wire.Fourth, 3, func(c *colony) {
-			c.o.PartSize = 64 << 10
+			c.o.PartSize = 32 << 10
 			if scaletest.Full() {
 				c.o.PartSize = 0
 			}
@@ -311,18 +308,26 @@ func TestScaleBackupOfFewChanges(t *testing.T) {
 				c.must(c.point())
 			}
 			const hours = 6
-			repeat := func(changes int, work func()) func() {
-				return func() {
+			repeat := func(name string, changes int, work func()) costs {
+				spent, seconds := c.spend(func() {
 					for range hours {
 						c.change(changes)
 						work()
 					}
+				})
+				// The bytes depend on which links are taken in, so they get a bound of their own.
+				t.Logf("%s at %d files: %d bytes written, %d read, %.2f processor seconds", name, files, spent.written, spent.read, seconds)
+				if all[name+": keys read"] = float64(spent.keys); spent.written+spent.read > hours*(16<<10+changes<<11) {
+					t.Errorf("%s move too many bytes", name)
 				}
+				return spent
 			}
-			idle := c.spend("six idle hours", all, repeat(0, func() { c.hour() }))
-			c.spend("six hours of 20 changes", all, repeat(20, func() { c.hour() }))
-			c.spend("six points of 20 changes", all, repeat(20, func() { c.must(c.point()) }))
-			if share := 3 * (int(full.Length)*(hours+2)/(7*24) + hours*full.Chunks()*10); idle.verified > share+3*max(c.o.PartSize, 64<<10)+idle.written && !scaletest.Full() {
+			idle := repeat("six idle hours", 0, func() { c.hour() })
+			repeat("six hours of 20 changes", 20, func() { c.hour() })
+			repeat("six points of 20 changes", 20, func() { c.must(c.point()) })
+			// The share of the hours, a part that was due earlier, the manifests, and what is new.
+			share := int(full.Length)*hours/(7*24) + cmp.Or(c.o.PartSize, honeyant.ChunkSize) + hours*(200+10*full.Chunks())
+			if idle.verified > 3*share+idle.written {
 				t.Errorf("%d bytes were read back, of %d", idle.verified, full.Length)
 			}
 		})
@@ -337,11 +342,12 @@ func TestScaleFullBackupAndRestore(t *testing.T) {
 			c.o.PartSize = 0
 			c.grow(files)
 			c.maker = backup.NewMaker(c.o)
-			c.spend("backup", all, func() {
+			spent, seconds := c.spend(func() {
 				_, err := c.maker.Make(c.t.Context(), false)
 				c.must(err)
 				c.must(backup.Find([]backup.Store{c.stores[0]})[0].Read(nil))
 			})
+			all = scaletest.Costs{"keys read": float64(spent.keys), "bytes written": float64(spent.written), "bytes read": float64(spent.read + spent.verified), scaletest.Seconds: seconds}
 		})
 		return all
 	})

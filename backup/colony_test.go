@@ -20,6 +20,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/backup"
 	"github.com/honeyant/honeyant/chunk"
+	"github.com/honeyant/honeyant/internal/scaletest"
 	"github.com/honeyant/honeyant/internal/worker"
 	"github.com/honeyant/honeyant/kv"
 	"github.com/honeyant/honeyant/kv/pebblekv"
@@ -35,6 +36,7 @@ type colony struct {
 	t       *testing.T
 	rand    *rand.Rand
 	fs      vfs.FS
+	dir     string
 	db      kv.DB
 	journal backup.Journal
 	o       backup.Options
@@ -62,7 +64,10 @@ var osaka = honeyant.FarPlace{Zone: "osaka"}
 func inColony(t *testing.T, level wire.Level, near int, test func(*colony)) {
 	synctest.Test(t, func(t *testing.T) {
 		c := &colony{t: t, rand: rand.New(rand.NewPCG(1, 1)), fs: vfs.NewMem(), budget: -1, meddle: func() {}}
-		db, err := pebblekv.Open("live", c.options())
+		if scaletest.Full() {
+			c.fs, c.dir = vfs.Default, t.TempDir()+"/"
+		}
+		db, err := pebblekv.Open(c.dir+"live", c.options())
 		c.must(err)
 		c.db = c.journal.Wrap(db)
 		metatest.Found(t, c, "c0ffee", near+1, 1<<40)
@@ -107,7 +112,7 @@ func (c *colony) options() pebblekv.Options {
 func (c *colony) far() honeyant.StoreID { return honeyant.StoreID(len(c.stores)) }
 
 func (c *colony) checkpoints() []string {
-	names, _ := c.fs.List("copies")
+	names, _ := c.fs.List(c.dir + "copies")
 	return names
 }
 
@@ -246,7 +251,7 @@ type copied struct {
 
 func (c *colony) copy(use func(kv.Reader) error) error {
 	c.copies++
-	one := &copied{c: c, dir: fmt.Sprint("copies/", c.copies)}
+	one := &copied{c: c, dir: fmt.Sprint(c.dir, "copies/", c.copies)}
 	c.meddle()
 	c.must(c.db.Checkpoint(one.dir))
 	c.meddle()

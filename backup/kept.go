@@ -102,8 +102,31 @@ func (l *List) entries() (all []*Kept) {
 	return all
 }
 
-// Fill returns how many bytes the list takes, and how many it may take.
-func (l *List) Fill() (used, most int) { return len(l.raw), meta.MaxSetting }
+// Used returns how many bytes the list takes in its setting.
+func (l *List) Used() int { return len(l.raw) }
+
+// Unfinished returns how many backups and recovery points were begun after the newest of them.
+func (l *List) Unfinished() int {
+	newest := uint32(0)
+	for _, k := range l.entries() {
+		newest = max(newest, k.Number)
+	}
+	return int(l.Last - newest)
+}
+
+// FullLength estimates the bytes of a full backup of the newest one's state.
+func (l *List) FullLength() uint64 {
+	chain := chainOf(l.Kept)
+	if chain == nil {
+		return 0
+	}
+	return chain[0].packed(l.Kept[0].Holds.Bytes)
+}
+
+// packed estimates to what so many bytes of keys and values compress, from a full backup.
+func (k *Kept) packed(bytes uint64) uint64 {
+	return uint64(float64(bytes) * float64(k.Length) / float64(max(1, k.Holds.Bytes)))
+}
 
 // Newest returns the newest backup, nil if there is none.
 func (l *List) Newest() *Kept {

@@ -377,7 +377,7 @@ func (w *writer) chooseStores(list *List) error {
 	choose := func(size int64) ([]honeyant.StoreID, error) {
 		return placement.Choose(w.colony, honeyant.Policy{}, max(keep.Copies, min(len(keep.Holders), mostCopies)), placement.Options{Size: size})
 	}
-	stores, err := choose(max(size, int64(lengthOf(chainOf(list.Kept)))))
+	stores, err := choose(max(size, int64(list.FullLength())))
 	if len(stores) < keep.Least {
 		stores, err = choose(size)
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/job"
+	"github.com/honeyant/honeyant/internal/limit"
 	"github.com/honeyant/honeyant/internal/wait"
 	"github.com/honeyant/honeyant/internal/worker"
 	"github.com/honeyant/honeyant/kv"
@@ -164,7 +165,7 @@ func (w *writer) write(db kv.Reader) error {
 func (w *writer) part(data []byte) error {
 	n := len(w.manifest.Parts) + 1
 	if n > maxParts {
-		return honeyant.E("backup.write", honeyant.TooLarge, "", errors.New("the compressed metadata exceed 256 GiB; delete small files or snapshots, or move some to another colony"))
+		return honeyant.E("backup.write", honeyant.TooLarge, "", fmt.Errorf("a backup holds at most %d %s; %s", limit.Backup.Max, limit.Backup.What, limit.Backup.Do))
 	}
 	ref, err := w.put(n, data)
 	w.kept.Refs = append(w.kept.Refs, ref)

@@ -38,6 +38,8 @@ var (
 	Schedules = Limit{"schedules", "bytes of snapshot schedules", MaxSetting, "replace several schedules by one for a directory above them"}
 	Links     = Limit{"links", "bytes in the list of links", MaxSetting, "remove one with `honeyant volume unlink`"}
 	Trash     = Limit{"trash", "inodes in the trash", MaxTrash, "run `honeyant trash empty PATH`, or the oldest leave early"}
+	Backup    = Limit{"backup", "GiB of compressed metadata", 256, "delete small files or snapshots, or move some to a new colony"}
+	Backups   = Limit{"backups", "bytes in the list of backups", MaxSetting, "upgrade all machines, or name fewer far places"}
 	// Buckets keeps the targets of a backup within those of one write.
 	Buckets = Limit{"buckets", "buckets", 8, "remove one with `honeyant store rm`"}
 )

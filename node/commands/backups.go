@@ -102,8 +102,13 @@ func (bc *backupCommands) backupFacts() (b alerts.Backup) {
 	if since.IsZero() {
 		since = bc.began
 	}
-	if fault := bc.backupFault(); fault != nil && time.Since(since) > backupLate*bc.every {
+	late := backupLate * bc.every
+	switch fault := bc.backupFault(); {
+	case time.Since(since) <= late:
+	case fault != nil:
 		b.Late = fmt.Sprintf("Every attempt since then has failed: %s.", honeyant.Plain(fault))
+	case b.Alarm == "" && time.Since(bc.began) > late && list.Unfinished() > backupLate:
+		b.Late = "Several attempts since then have not finished. A change of leader makes a backup begin anew."
 	}
 	return b
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/backup"
 	"github.com/honeyant/honeyant/internal/limit"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/node/bucketlinks"
@@ -24,6 +25,10 @@ func limitsInUse(ctx context.Context, state meta.Doer, m *honeyant.Map) ([]limit
 	if err != nil {
 		return nil, err
 	}
+	var backupList, backupGiB int
+	if list, err := backup.Summary(ctx, state); err == nil { // else backupFacts reports it
+		backupList, backupGiB = list.Used(), int(list.FullLength()>>30)
+	}
 	buckets := 0
 	for _, s := range m.Stores {
 		if s.IsBucket() && s.State != honeyant.StoreRemoved {
@@ -37,5 +42,7 @@ func limitsInUse(ctx context.Context, state meta.Doer, m *honeyant.Map) ([]limit
 		{Limit: limit.Owners, Used: len(owners.Owners)},
 		{Limit: limit.Schedules, Used: len(schedules.Value)},
 		{Limit: limit.Links, Used: len(links.Value)},
+		{Limit: limit.Backup, Used: backupGiB},
+		{Limit: limit.Backups, Used: backupList},
 	}, nil
 }
