@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/kv"
@@ -30,6 +31,7 @@ type ChunkWatch struct {
 	prefix []byte // of the keys
 	volume honeyant.VolumeID
 	tell   func(before, after *ChunkInfo)
+	closed atomic.Bool
 
 	mu       sync.Mutex       // guards what follows; taken after State.apply
 	upTo     honeyant.ChunkID // Load has told the chunks up to this one,
@@ -48,12 +50,8 @@ func (d direct) WatchChunks(v honeyant.VolumeID, tell func(before, after *ChunkI
 	return w
 }
 
-// Close ends the watch.
-func (w *ChunkWatch) Close() {
-	w.s.apply.Lock()
-	defer w.s.apply.Unlock()
-	w.s.watches = slices.DeleteFunc(w.s.watches, func(o *ChunkWatch) bool { return o == w })
-}
+// Close ends the watch with the next batch. It does not wait for a disk that hangs.
+func (w *ChunkWatch) Close() { w.closed.Store(true) }
 
 // Load tells the next chunks, at most limit, and reports whether those were the last.
 func (w *ChunkWatch) Load(limit int) (whole bool, err error) {
@@ -165,6 +163,7 @@ type watchedChange struct {
 
 // applyWatched applies a batch, and tells the watches. s.apply is held.
 func (s *State) applyWatched(db kv.DB, batch *kv.Batch) error {
+	s.watches = slices.DeleteFunc(s.watches, func(w *ChunkWatch) bool { return w.closed.Load() })
 	if len(s.watches) == 0 {
 		return db.Apply(batch)
 	}
