@@ -105,8 +105,8 @@ func candidates(m *honeyant.Map, p honeyant.Policy, o *Options) ([]candidate, zo
 // pass 1 for certain [L3].
 //
 // It samples systematically: n marks at equal distances on the line of all weights, the first at
-// the fraction start of that distance. The order on the line is fixed, so there are at most
-// len(all) different results [L7].
+// the fraction start of that distance. One order on the line has at most len(all) different
+// results [L7].
 func draw(all []candidate, n int, start float64) (chosen []candidate) {
 	if n >= len(all) {
 		return all

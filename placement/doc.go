@@ -13,7 +13,8 @@
 //	L5  Copies go to different zones first: no zone gets a second one while another with room for the
 //	    chunk has none. L3 then holds among the zones, and within each.
 //	L6  Nodes behind links measured as slow get less than L3 says, but only while they can catch up.
-//	L7  The copies of new chunks go to few sets of nodes (copysets), about one set a node. So most
-//	    pairs of nodes share no chunk, and may die together. Copies that are added singly, by
-//	    policy local, healing or rebalancing, go anywhere.
+//	L7  The copies of new chunks go to few sets of nodes (copysets): a node shares them with about
+//	    four others. So in a large colony most pairs of nodes share no chunk, and may die together,
+//	    and yet a repair has several sources. Copies that are added singly, by policy local, healing
+//	    or rebalancing, go anywhere.
 package placement

@@ -279,3 +279,29 @@ func TestCopysetsAreFew(t *testing.T) {
 		}
 	}
 }
+
+// L7: the other copies of a node's chunks are spread, so that no single node has to send them all.
+func TestCopysetsGiveARepairSeveralSources(t *testing.T) {
+	for _, zones := range [][]string{{""}, {"a", "b"}, {"a", "b", "c"}} {
+		for _, nodes := range []int{6, 7, 12} {
+			m := cluster(slices.Repeat([]int64{10_000}, nodes)...)
+			for i := range m.Nodes {
+				m.Nodes[i].Zone = zones[i%len(zones)]
+			}
+			random := rand.New(rand.NewPCG(1, 2))
+			held, shared := map[honeyant.StoreID]int{}, map[[2]honeyant.StoreID]int{}
+			for range 300 * nodes {
+				ids, _ := placement.Choose(m, honeyant.Policy{}, 2, placement.Options{Rand: random.Uint64})
+				held[ids[0]]++
+				held[ids[1]]++
+				shared[[2]honeyant.StoreID{ids[0], ids[1]}]++
+				shared[[2]honeyant.StoreID{ids[1], ids[0]}]++
+			}
+			for pair, n := range shared {
+				if 5*n > 2*held[pair[0]] {
+					t.Errorf("%d nodes in zones %q: %v shares %d of %d chunks with %v", nodes, zones, pair[0], n, held[pair[0]], pair[1])
+				}
+			}
+		}
+	}
+}

@@ -24,10 +24,32 @@ func (z *zones) find(n honeyant.Node) int {
 	return i
 }
 
+// partners is with how many others a node shares its chunks [L7]. When it is lost, they send the
+// copies: with one partner, a repair has one link and one disk, however large the colony is.
+const partners = 4
+
+// rotate puts a list into one of some orders, which differ by a step. order in [0, 1) says which.
+func rotate(list []candidate, step int, order float64, orders int) {
+	if len(list) > 1 {
+		by := step * int(order*float64(min(orders, len(list)))) % len(list)
+		slices.Reverse(list[:by])
+		slices.Reverse(list[by:])
+		slices.Reverse(list)
+	}
+}
+
 // draw picks n of all: as evenly over the zones as they have nodes [L5], and within that by weight.
 func (z zones) draw(all []candidate, n int, random func() uint64) (chosen []candidate) {
 	start := unit(random) // the same in all zones, which pairs their nodes [L7]
+	order := unit(random)
 	if len(z) == 1 || n >= len(all) {
+		if n > 1 && n < len(all) {
+			// As in a tournament, each order gives each node another partner. With this step, those
+			// are the neighbours that unequal weights give it anyway.
+			circle := all[:len(all)-1+len(all)%2]
+			rotate(circle, len(circle)/2+1, order, max(1, partners/(n-1)))
+			slices.Reverse(all[len(all)/2:])
+		}
 		chosen = draw(all, n, start)
 		shuffle(chosen, random)
 		return chosen
@@ -66,6 +88,7 @@ func (z zones) draw(all []candidate, n int, random func() uint64) (chosen []cand
 		}
 	}
 	for i := range z {
+		rotate(members[i], len(chosen), order, max(1, partners/(len(z)-1)))
 		chosen = append(chosen, draw(members[i], quota[i], start)...)
 	}
 	shuffle(chosen, random)
