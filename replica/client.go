@@ -10,6 +10,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/chunk"
+	"github.com/honeyant/honeyant/internal/turn"
 	"github.com/honeyant/honeyant/replica/objects"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
@@ -20,6 +21,8 @@ type Client struct {
 	o  Options
 	wg sync.WaitGroup // writes to local stores
 
+	fetching, storing turn.Turn // the stages of CopyAll
+
 	mu     sync.Mutex // guards what follows
 	peers  map[honeyant.NodeID]*peer
 	closed bool
@@ -27,7 +30,7 @@ type Client struct {
 
 // New returns a client that connects on first use.
 func New(o Options) *Client {
-	return &Client{o: o.withDefaults(), peers: map[honeyant.NodeID]*peer{}}
+	return &Client{o: o.withDefaults(), peers: map[honeyant.NodeID]*peer{}, fetching: turn.New(stagePlaces), storing: turn.New(stagePlaces)}
 }
 
 // Close closes idle connections and waits for writes to local stores. It does not interrupt calls
@@ -114,6 +117,9 @@ func (c *Client) Bucket(ctx context.Context, store honeyant.StoreID, n int) ([]c
 		func(s ChunkStore) ([]chunk.Info, error) { return s.Bucket(n), nil }, infoFields)
 }
 
+// listTimes is the timeout of Bucket as a multiple of Patience.
+const listTimes = 12
+
 // small runs a request that has a short reply. For a local store it calls here instead of sending
 // r.
 func small[T any](ctx context.Context, c *Client, r *request, here func(ChunkStore) (T, error), fields func(*T) func(*wire.Codec)) (T, error) {
@@ -131,7 +137,11 @@ func small[T any](ctx context.Context, c *Client, r *request, here func(ChunkSto
 	if err != nil {
 		return v, err
 	}
-	answer, err := c.ask(ctx, to, r, c.o.Patience)
+	limit := c.o.Patience
+	if r.op == opBucket { // a seek for each chunk
+		limit *= listTimes
+	}
+	answer, err := c.ask(ctx, to, r, limit)
 	if err == nil && fields != nil {
 		err = wire.Receive(answer, fields(&v))
 	}

@@ -11,6 +11,9 @@ import (
 // copyTimes is a copy's timeout as a multiple of Patience: it reads, writes and reads back.
 const copyTimes = 3
 
+// CopiesAtOnce is how many calls of Copy and CopyAll a node serves at once, at least.
+const CopiesAtOnce = 4
+
 // bucketBatch is how much a copy reads from a bucket at once: requests there are slow and billed.
 const bucketBatch = 1 << 20
 
@@ -67,13 +70,26 @@ func (c *Client) copyAt(ctx context.Context, h hop, r *request) (honeyant.Genera
 	return all[0].generation, all[0].sum, nil
 }
 
-// pull copies a chunk into a local store, a few frames at a time.
+// pull copies a chunk into a local store.
 func (c *Client) pull(ctx context.Context, ref honeyant.ChunkRef, to ChunkStore) (honeyant.Generation, honeyant.ChunkSum, error) {
-	w, err := to.Create(ref.ID, ref.Sum.Length)
+	w, err := c.gather(ctx, ref, to)
 	if err != nil {
 		return 0, honeyant.ChunkSum{}, err
 	}
-	defer w.Abort()
+	gen, sum, err := w.Commit(ctx)
+	if err != nil {
+		return 0, honeyant.ChunkSum{}, err
+	}
+	sum, err = readBack(ctx, ref, to, gen, sum)
+	return gen, sum, err
+}
+
+// gather reads a chunk into a new Writer, a few frames at a time. The caller commits that.
+func (c *Client) gather(ctx context.Context, ref honeyant.ChunkRef, to ChunkStore) (Writer, error) {
+	w, err := to.Create(ref.ID, ref.Sum.Length)
+	if err != nil {
+		return nil, err
+	}
 	buf := readPool.Get().(*[readBatch]byte)
 	defer readPool.Put(buf)
 	batch := buf[:]
@@ -83,17 +99,19 @@ func (c *Client) pull(ctx context.Context, ref honeyant.ChunkRef, to ChunkStore)
 	}
 	for off := uint32(0); off < ref.Sum.Length; off += uint32(len(batch)) {
 		p := batch[:min(uint32(len(batch)), ref.Sum.Length-off)]
-		if err := c.Read(ctx, ref, p, off); err != nil {
-			return 0, honeyant.ChunkSum{}, err
+		if err = c.Read(ctx, ref, p, off); err == nil {
+			_, err = w.Write(p)
 		}
-		if _, err := w.Write(p); err != nil {
-			return 0, honeyant.ChunkSum{}, err
+		if err != nil {
+			w.Abort()
+			return nil, err
 		}
 	}
-	gen, sum, err := w.Commit(ctx)
-	if err != nil {
-		return 0, honeyant.ChunkSum{}, err
-	}
+	return w, nil
+}
+
+// readBack verifies a new copy that was committed with the given sum, and deletes a wrong one.
+func readBack(ctx context.Context, ref honeyant.ChunkRef, to ChunkStore, gen honeyant.Generation, sum honeyant.ChunkSum) (_ honeyant.ChunkSum, err error) {
 	if sum == ref.Sum {
 		sum, err = to.Verify(ctx, ref.ID, gen)
 	}
@@ -104,5 +122,5 @@ func (c *Client) pull(ctx context.Context, ref honeyant.ChunkRef, to ChunkStore)
 		// Deleting is safe: the metadata does not list this copy yet.
 		err = errors.Join(err, to.Delete(ctx, ref.ID, gen))
 	}
-	return gen, sum, err
+	return sum, err
 }

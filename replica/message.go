@@ -87,6 +87,9 @@ const (
 	opLogRead
 	opLogRemove
 	opLogList
+	opCopyAll // this and the following need level 4
+	opVerifyAll
+	opDeleteAll
 	opLimit
 )
 
@@ -109,7 +112,8 @@ type request struct {
 	eager       bool                // put: the data follows without waiting for msgReady; append: restart
 	hops        []hop               // put: the rest of the chain
 	ref         honeyant.ChunkRef
-	record      []byte // append
+	record      []byte              // append
+	refs        []honeyant.ChunkRef // of a batch
 }
 
 func (r *request) fields(c *wire.Codec) {
@@ -130,6 +134,9 @@ func (r *request) fields(c *wire.Codec) {
 	if r.op == opLogAppend {
 		c.View(&r.record, maxMessage)
 	}
+	if r.op >= opCopyAll {
+		wire.Slice(c, &r.refs, MaxBatch, wire.ChunkRef)
+	}
 }
 
 func decodeRequest(b []byte) (*request, error) {
@@ -143,7 +150,7 @@ func decodeRequest(b []byte) (*request, error) {
 	return &r, nil
 }
 
-// outcome is the result of a put in one store: a replica, or an error.
+// outcome is the result of a put in one store, or of one chunk of a batch: a replica, or an error.
 type outcome struct {
 	store      honeyant.StoreID
 	generation honeyant.Generation
@@ -153,7 +160,7 @@ type outcome struct {
 
 func encodeOutcomes(l wire.Level, all []outcome) []byte {
 	return l.Marshal(func(c *wire.Codec) {
-		wire.Slice(c, &all, maxHops+1, func(c *wire.Codec, o *outcome) {
+		wire.Slice(c, &all, max(maxHops+1, MaxBatch), func(c *wire.Codec, o *outcome) {
 			wire.Uint(c, &o.store)
 			wire.Uint(c, &o.generation)
 			wire.Sum(c, &o.sum)
@@ -170,7 +177,7 @@ func encodeOutcomes(l wire.Level, all []outcome) []byte {
 func decodeOutcomes(b []byte, from honeyant.NodeID) ([]outcome, error) {
 	var all []outcome
 	err := wire.Receive(b, func(c *wire.Codec) {
-		wire.Slice(c, &all, maxHops+1, func(c *wire.Codec, o *outcome) {
+		wire.Slice(c, &all, max(maxHops+1, MaxBatch), func(c *wire.Codec, o *outcome) {
 			wire.Uint(c, &o.store)
 			wire.Uint(c, &o.generation)
 			wire.Sum(c, &o.sum)

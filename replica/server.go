@@ -25,7 +25,7 @@ type Server struct {
 
 // NewServer returns a server for c's local stores.
 func NewServer(c *Client) *Server {
-	s := &Server{c: c, o: c.o, reads: make(chan struct{}, c.o.Streams), pulls: make(chan struct{}, max(c.o.Streams/4, 1))}
+	s := &Server{c: c, o: c.o, reads: make(chan struct{}, c.o.Streams), pulls: make(chan struct{}, max(c.o.Streams/4, CopiesAtOnce))}
 	for i := range s.puts {
 		n := c.o.Streams
 		if i > 0 {
@@ -107,7 +107,7 @@ func (s *Server) answer(ctx context.Context, st *stream, r *request) error {
 	}
 	quiet := s.alive(st)
 	var answer []byte
-	if r.op >= opLogCreate {
+	if r.op >= opLogCreate && r.op <= opLogList {
 		answer, err = serveLog(s.o.level(), store, r)
 	} else {
 		answer, err = s.small(ctx, r, store)
@@ -131,6 +131,18 @@ func (s *Server) small(ctx context.Context, r *request, store ChunkStore) ([]byt
 		defer release(s.pulls)
 		gen, sum, err := s.c.pull(ctx, r.ref, store)
 		return encodeOutcomes(s.o.level(), []outcome{{store: r.store, generation: gen, sum: sum, err: err}}), nil
+	case opCopyAll, opVerifyAll, opDeleteAll:
+		if err := r.checkBatch(); err != nil {
+			return nil, err
+		}
+		if r.op == opCopyAll {
+			if err := acquire(ctx, s.pulls, s.o.Patience); err != nil {
+				return nil, err
+			}
+			defer release(s.pulls)
+		}
+		all, err := s.c.runBatch(ctx, r, store)
+		return encodeOutcomes(s.o.level(), all), err
 	case opDelete:
 		return nil, store.Delete(ctx, r.chunk, r.generation)
 	case opVerify:
