@@ -62,7 +62,7 @@ func (a *audit) run(ctx context.Context, p *worker.Pace) error {
 	if err != nil {
 		return err
 	}
-	list, err := backup.Load(ctx, a.s.o.Meta)
+	list, err := backup.Summary(ctx, a.s.o.Meta)
 	if err != nil {
 		return err
 	}

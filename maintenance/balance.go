@@ -17,8 +17,7 @@ import (
 const (
 	balanceBegin = 0.05            // chunks begin to move when the fullest store is fuller than the emptiest by so much of its room,
 	balanceEnd   = 0.025           // and no chunk moves for less than this
-	balancePage  = 256             // chunks looked at in one step
-	balanceSlice = 2 * time.Second // of work between two looks at what the stores hold
+	balanceSlice = 5 * time.Second // of work between two looks at what the stores hold, unless it is paced
 	balanceRest  = time.Hour       // until all are looked at again when none could move
 )
 
@@ -30,7 +29,7 @@ type balancer struct {
 	moved uint64           // in this pass
 	until time.Time        // nothing could be moved: rest, unless
 	shape string           // the conditions change
-	rate  float64          // bytes a second, rests included
+	speed speed
 
 	fills map[honeyant.StoreID]*fill
 }
@@ -49,51 +48,124 @@ type BalanceState struct {
 	ETA  time.Duration // 0: not known
 }
 
-// step goes through a page of chunks and moves those that lie on the fuller stores.
+// step moves chunks that lie on the fuller stores, for a while.
 func (b *balancer) step(ctx context.Context, p *worker.Pace) (more bool, err error) {
 	m := b.s.o.Map()
 	if m == nil || !b.calm(m) || !b.uneven(m) {
 		b.tell(0)
 		return false, nil
 	}
-	r, err := meta.Do(ctx, b.s.o.Meta, &meta.ListChunks{Volume: b.s.o.Volume, After: b.after, Limit: balancePage})
-	if err != nil {
-		return false, err
+	fresh, end := b.after.IsZero(), true
+	if fresh {
+		b.moved = 0
 	}
-	began, bytes := time.Now(), int64(0)
-	for i := range r.Chunks {
-		c := &r.Chunks[i]
-		b.after = c.ID
-		target, ok := b.better(m, c)
-		if !ok {
-			continue
-		}
-		if err := b.move(ctx, m, c, target); err != nil {
+	if !fresh || b.hopeful(m) {
+		if end, err = b.slice(ctx, m, p); err != nil {
 			return false, err
 		}
-		b.moved++
-		bytes += int64(c.Sum.Length)
-		p.Count("moved", 1)
-		if err := p.Wait(ctx); err != nil {
-			return false, err
-		}
-		if time.Since(began) > balanceSlice {
-			break // the map has newer sizes by now
-		}
 	}
-	if took := time.Since(began).Seconds(); bytes > 0 && took > 0 {
-		b.rate = cmp.Or(b.rate, float64(bytes)/took)*0.9 + float64(bytes)/took*0.1
-	}
-	if len(r.Chunks) == 0 || r.EOF && b.after == r.Chunks[len(r.Chunks)-1].ID {
-		if b.moved == 0 {
-			b.until, b.shape, b.after = time.Now().Add(balanceRest), b.conditions(m), honeyant.ChunkID{}
+	if end {
+		if b.after = (honeyant.ChunkID{}); b.moved == 0 {
+			b.until, b.shape = time.Now().Add(balanceRest), b.conditions(m)
 			b.tell(0)
 			return false, nil
 		}
-		b.after, b.moved = honeyant.ChunkID{}, 0
 	}
 	b.tell(b.left())
 	return true, nil
+}
+
+// hopeful reports whether any kind of chunk can move. If none can, no chunk need be read.
+func (b *balancer) hopeful(m *honeyant.Map) bool {
+	ks := b.s.heal.kinds.Load()
+	return ks == nil || slices.ContainsFunc(ks.all(), func(k counted) bool {
+		c := k.like
+		c.Sum.Length = uint32(k.bytes / k.count)
+		_, _, ok := b.better(m, &c)
+		return ok
+	})
+}
+
+// move is one chunk on its way.
+type move struct {
+	chunk    *meta.ChunkInfo
+	after    honeyant.ChunkID // the chunk before it
+	from, to honeyant.StoreID
+	now      []meta.ReplicaInfo // where it is afterwards
+	err      error
+}
+
+// slice goes on through the chunks, and moves many at once. It reports whether it saw the last one.
+func (b *balancer) slice(ctx context.Context, m *honeyant.Map, p *worker.Pace) (end bool, err error) {
+	limit := balanceSlice
+	if p.Rests() {
+		limit = pacedSlice
+	}
+	recall, stop := context.WithTimeout(ctx, limit)
+	defer stop()
+	began, done, running, bytes := time.Now(), make(chan *move, healAtOnce), 0, int64(0)
+	var recalled []honeyant.ChunkID
+	book := func() {
+		mv := <-done
+		running--
+		b.plan(mv, -1)
+		size := int64(mv.chunk.Sum.Length)
+		switch {
+		case errors.Is(mv.err, errRecalled):
+			recalled = append(recalled, mv.after)
+		case mv.err != nil:
+			err = cmp.Or(err, mv.err)
+			stop()
+		case mv.now != nil:
+			b.shift(mv.chunk.Replicas, -size)
+			b.shift(mv.now, size)
+			b.moved, bytes = b.moved+1, bytes+size
+			p.Count("moved", 1)
+		}
+	}
+	for !end && recall.Err() == nil && b.calm(m) {
+		r, failed := meta.Do(ctx, b.s.o.Meta, &meta.ListChunks{Volume: b.s.o.Volume, After: b.after, Limit: healAtOnce})
+		if failed != nil {
+			err = failed
+			break
+		}
+		end = r.EOF || len(r.Chunks) == 0
+		for i := range r.Chunks {
+			for running == healAtOnce || len(done) > 0 {
+				book()
+			}
+			if recall.Err() != nil {
+				end = false
+				break
+			}
+			mv, ok := &move{chunk: &r.Chunks[i], after: b.after}, false
+			b.after = mv.chunk.ID
+			if mv.from, mv.to, ok = b.better(m, mv.chunk); ok {
+				b.plan(mv, 1)
+				running++
+				go func() { // book waits for it
+					mv.now, mv.err = b.move(onTrip(ctx, rankMove, recall.Done()), m, mv.chunk, mv.to)
+					done <- mv
+				}()
+			}
+		}
+	}
+	for running > 0 {
+		book()
+	}
+	if len(recalled) > 0 {
+		b.after, end = slices.MinFunc(recalled, compareIDs), false
+	}
+	if bytes > 0 {
+		b.speed.add(float64(bytes), time.Since(began))
+	}
+	return end, err
+}
+
+// plan counts a move as done while it runs (sign 1), so that those after it do not overshoot.
+func (b *balancer) plan(mv *move, sign int64) {
+	b.fills[mv.from].used -= sign * int64(mv.chunk.Sum.Length)
+	b.fills[mv.to].used += sign * int64(mv.chunk.Sum.Length)
 }
 
 // conditions describes what decides whether chunks can move.
@@ -163,22 +235,21 @@ func (b *balancer) left() (bytes int64) {
 }
 
 // better finds the emptiest store that may take the place of the fullest one that has the chunk.
-func (b *balancer) better(m *honeyant.Map, c *meta.ChunkInfo) (target honeyant.StoreID, ok bool) {
+func (b *balancer) better(m *honeyant.Map, c *meta.ChunkInfo) (from, target honeyant.StoreID, ok bool) {
 	if c.Count == 0 || c.Policy.Placement == honeyant.PlaceLocal || len(c.Also) > 0 {
-		return 0, false // dying, kept where it was written, or bound by several policies
+		return 0, 0, false // dying, kept where it was written, or bound by several policies
 	}
 	v := judge(m, c)
 	if v.present != v.wanted || v.missing > 0 || len(v.surplus)+len(v.dropping) > 0 {
-		return 0, false // that is for the healer
+		return 0, 0, false // that is for the healer
 	}
 	stores := make([]honeyant.StoreID, 0, len(v.counting))
-	var from honeyant.StoreID
 	for _, r := range v.counting {
 		if m.IsBucket(r.Store) {
 			continue
 		}
 		if b.fills[r.Store] == nil {
-			return 0, false
+			return 0, 0, false
 		}
 		if from == 0 || b.fills[r.Store].part() > b.fills[from].part() {
 			from = r.Store
@@ -186,7 +257,7 @@ func (b *balancer) better(m *honeyant.Map, c *meta.ChunkInfo) (target honeyant.S
 		stores = append(stores, r.Store)
 	}
 	if from == 0 {
-		return 0, false
+		return 0, 0, false
 	}
 	throttled := b.s.throttled(m)
 	best := b.fills[from].part() - balanceEnd
@@ -205,34 +276,31 @@ func (b *balancer) better(m *honeyant.Map, c *meta.ChunkInfo) (target honeyant.S
 			target, best, ok = s.ID, f.part(), true
 		}
 	}
-	return target, ok
+	return from, target, ok
 }
 
 // move makes the copy on target, and lets the healer drop what is too many then: the one on the
-// fullest store.
-func (b *balancer) move(ctx context.Context, m *honeyant.Map, c *meta.ChunkInfo, target honeyant.StoreID) error {
+// fullest store. It returns the replicas afterwards, or nil if the chunk has changed or gone.
+func (b *balancer) move(ctx context.Context, m *honeyant.Map, c *meta.ChunkInfo, target honeyant.StoreID) ([]meta.ReplicaInfo, error) {
 	v := judge(m, c)
 	defer b.s.heal.claim(c.ID)()
-	err := b.s.heal.copyTo(ctx, c, &v, target)
+	_, err := b.s.heal.send(ctx, c, &v, target)
 	switch {
 	case changed(err):
-		return nil
+		return nil, nil
 	case err != nil:
-		return err
+		return nil, err
 	}
-	if done := b.s.heal.mend(ctx, task{id: c.ID}); done.err != nil {
-		return done.err
+	if done := b.s.heal.mend(ctx, c.ID); done.err != nil {
+		return nil, done.err
 	}
 	r, err := meta.Do(ctx, b.s.o.Meta, &meta.GetChunk{Volume: b.s.o.Volume, Chunk: c.ID})
 	if errors.Is(err, honeyant.NotExist) || err == nil && r.Dead {
-		return nil
+		return nil, nil
 	} else if err != nil {
-		return err
+		return nil, err
 	}
-	size := int64(c.Sum.Length)
-	b.shift(c.Replicas, -size)
-	b.shift(r.Chunk.Replicas, size)
-	return nil
+	return r.Chunk.Replicas, nil
 }
 
 // shift notes what the map does not know yet.
@@ -246,8 +314,8 @@ func (b *balancer) shift(on []meta.ReplicaInfo, bytes int64) {
 
 func (b *balancer) tell(left int64) {
 	st := BalanceState{Left: left}
-	if left > 0 && b.rate > 0 {
-		st.ETA = time.Duration(float64(left) / b.rate * float64(time.Second))
+	if left > 0 {
+		st.ETA = b.speed.takes(float64(left), b.s.paceOf("balance"))
 	}
 	b.s.update(func(s *State) { s.Balance = st })
 }

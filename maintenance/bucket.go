@@ -171,7 +171,7 @@ func (c *collector) expired(ctx context.Context, store honeyant.StoreID) (names 
 			}
 		}
 	})
-	list, err := backup.Load(ctx, c.s.o.Meta)
+	list, err := backup.Summary(ctx, c.s.o.Meta)
 	if err != nil {
 		return nil, err
 	}

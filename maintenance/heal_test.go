@@ -296,3 +296,53 @@ func TestUnfinishedDropMakesWay(t *testing.T) {
 		r.eventually("two sound copies", 3*time.Minute, func() bool { return len(r.on(id)) == 2 && r.well(2) })
 	})
 }
+
+// A chunk that cannot be asked for now still counts as it was found.
+func TestCountsOutliveAnOutage(t *testing.T) {
+	run(t, 3, func(r *rig) {
+		r.write(1)
+		r.o.Meta = &spy{Doer: r.o.Meta, before: func(op meta.Op) error {
+			if op.Code() == meta.CodeGetChunk {
+				return honeyant.E("test", honeyant.NotLeader, "", nil)
+			}
+			return nil
+		}}
+		r.start()
+		<-time.After(time.Minute)
+		st := r.jobs.State()
+		if fewest, _ := st.Fewest(); st.Short != 1 || st.Pending != 1 || fewest != 1 || st.Stuck == "" {
+			t.Errorf("%+v", st)
+		}
+	})
+}
+
+// spy is a leader whose operations a test sees first.
+type spy struct {
+	meta.Doer
+	before func(meta.Op) error
+}
+
+func (s *spy) Do(ctx context.Context, op meta.Op) (meta.Reply, error) {
+	if err := s.before(op); err != nil {
+		return nil, err
+	}
+	return s.Doer.Do(ctx, op)
+}
+
+func (s *spy) WatchChunks(v honeyant.VolumeID, tell func(before, after *meta.ChunkInfo)) *meta.ChunkWatch {
+	return s.Doer.(meta.ChunkWatcher).WatchChunks(v, tell)
+}
+
+// The jobs also work with a leader that tells no changes.
+func TestWithoutAWatch(t *testing.T) {
+	run(t, 3, func(r *rig) {
+		r.o.Meta = struct{ meta.Doer }{r.o.Meta}
+		r.start()
+		<-time.After(time.Minute)
+		r.write(1)
+		r.eventually("the second copy", 10*time.Second, func() bool { return r.well(2) })
+		id := r.write(1, 2)
+		r.stores.Delete(r.t.Context(), 2, id, r.chunk(id).Chunk.Replicas[1].Generation)
+		r.eventually("the missing copy", 15*time.Minute, func() bool { return r.well(2) && r.jobs.State().Short == 0 })
+	})
+}

@@ -4,10 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"reflect"
 	"slices"
 	"strconv"
 	"sync/atomic"
 	"time"
+
+	"golang.org/x/sync/errgroup"
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/backup"
@@ -21,7 +24,36 @@ type inventory struct {
 	s          *Service
 	quarantine map[suspect]time.Time     // unknown replicas that may go, since when
 	backups    *backup.List              // those of the metadata when the stock was taken; no chunk of them is listed otherwise
+	summary    *backup.List              // of these
 	running    atomic.Pointer[time.Time] // when the step in progress began; nil if there is none
+	asked      atomic.Bool               // somebody waits for the next step
+	stock      *stock                    // nil before the first step
+	odd        map[shelf]oddity          // as the last step found them
+}
+
+func newInventory(s *Service) *inventory {
+	return &inventory{s: s, quarantine: map[suspect]time.Time{}}
+}
+
+// loadBackups reads the references of the backups again if their list has changed.
+func (v *inventory) loadBackups(ctx context.Context) error {
+	summary, err := backup.Summary(ctx, v.s.o.Meta)
+	if err != nil || reflect.DeepEqual(summary, v.summary) {
+		return err
+	}
+	list, err := backup.Load(ctx, v.s.o.Meta)
+	if err == nil {
+		v.backups, v.summary = list, summary
+	}
+	return err
+}
+
+// close ends the feed. No step may be running.
+func (v *inventory) close() {
+	if v.stock != nil {
+		v.stock.feed.Close()
+		v.stock = nil
+	}
 }
 
 // writers are the sessions of an incarnation at one moment.
@@ -47,6 +79,12 @@ type suspect struct {
 	gen   honeyant.Generation
 }
 
+func (s suspect) hash() uint64 { return chunk.InventoryHash(s.id, s.gen) }
+
+func (s suspect) replica() honeyant.Replica {
+	return honeyant.Replica{Store: s.store, Generation: s.gen}
+}
+
 // InventoryState is what the last inventory found.
 type InventoryState struct {
 	At          time.Time
@@ -70,13 +108,6 @@ const (
 	unknownFloor = 64
 )
 
-// expected is what metadata say that a store holds.
-type expected struct {
-	sums     [chunk.Buckets]uint64
-	replicas uint64
-	bytes    uint64
-}
-
 func (v *inventory) step(ctx context.Context, p *worker.Pace) (bool, error) {
 	m := v.s.o.Map()
 	if m == nil {
@@ -85,7 +116,7 @@ func (v *inventory) step(ctx context.Context, p *worker.Pace) (bool, error) {
 	began := time.Now()
 	v.running.Store(&began)
 	defer v.running.Store(nil)
-	state, err := v.take(ctx, m, p)
+	state, err := v.take(ctx, m, p, v.asked.Swap(false))
 	if err != nil {
 		return false, err
 	}
@@ -116,8 +147,9 @@ func (s *Service) Inventory(ctx context.Context) (InventoryState, error) {
 	if m == nil {
 		return InventoryState{}, honeyant.E("maintenance.Inventory", honeyant.Unavailable, "", errors.New("no cluster map yet"))
 	}
-	look := &inventory{s: s, quarantine: map[suspect]time.Time{}}
-	state, err := look.take(ctx, m, nil)
+	look := newInventory(s) // it relies on nothing that is remembered
+	defer look.close()
+	state, err := look.take(ctx, m, nil, true)
 	if err != nil {
 		return state, err
 	}
@@ -131,159 +163,25 @@ func (s *Service) Inventory(ctx context.Context) (InventoryState, error) {
 	return state, nil
 }
 
-// take compares all stores that are up.
-func (v *inventory) take(ctx context.Context, m *honeyant.Map, p *worker.Pace) (InventoryState, error) {
-	state := InventoryState{At: time.Now()}
-	want := map[honeyant.StoreID]*expected{}
-	count := func(c meta.ChunkInfo) error {
-		for _, r := range c.Replicas {
-			e := want[r.Store]
-			if e == nil {
-				e = &expected{}
-				want[r.Store] = e
-			}
-			e.sums[chunk.BucketOf(c.ID)] ^= chunk.InventoryHash(c.ID, r.Generation)
-			if r.Bad && !r.Dropping && c.Count > 0 {
-				state.Bad++
-			}
-			e.replicas++
-			e.bytes += uint64(c.Sum.Length)
-		}
-		return nil
-	}
-	for _, dead := range []bool{false, true} {
-		if err := v.s.chunks(ctx, meta.ListChunks{Dead: dead}, count); err != nil {
-			return state, err
-		}
-	}
-	var err error
-	if v.backups, err = backup.Load(ctx, v.s.o.Meta); err != nil {
-		return state, err
-	}
-	for _, k := range v.backups.All() {
-		for _, ref := range k.Refs {
-			info := meta.ChunkInfo{ID: ref.ID, Sum: ref.Sum}
-			for _, r := range ref.Replicas {
-				info.Replicas = append(info.Replicas, meta.ReplicaInfo{Replica: r})
-			}
-			_ = count(info)
-		}
-	}
-	for _, st := range m.Stores {
-		if st.State == honeyant.StoreRemoved {
-			continue
-		}
-		e := want[st.ID]
-		if e == nil {
-			e = &expected{}
-		}
-		state.Replicas += e.replicas
-		state.Bytes += e.bytes
-		if st.IsBucket() {
-			continue // listings cost money: the collector audits it once a day
-		}
-		if st.Missing() {
-			state.Skipped = append(state.Skipped, fmt.Sprintf("%s on %s is missing; if it is gone for good: honeyant store rm %s", st.ID, st.Node, st.ID))
-			continue
-		}
-		if !m.StoreUp(st.ID) {
-			state.Skipped = append(state.Skipped, fmt.Sprintf("%s on %s is not up", st.ID, st.Node))
-			continue
-		}
-		if err := v.compare(ctx, st.ID, e, &state); err != nil {
-			if ctx.Err() != nil {
-				return state, err
-			}
-			state.Skipped = append(state.Skipped, fmt.Sprintf("%s on %s: %v", st.ID, st.Node, err))
-		} else {
-			state.compared = append(state.compared, st.ID)
-		}
-		if p != nil {
-			if err := p.Wait(ctx); err != nil {
-				return state, err
-			}
-		}
-	}
-	return state, nil
-}
+// confirmAtOnce is how many missing replicas are confirmed at the same time, to share commits.
+const confirmAtOnce = 8
 
-// compare looks closer at the buckets of one store that differ.
-func (v *inventory) compare(ctx context.Context, store honeyant.StoreID, e *expected, state *InventoryState) error {
-	have, err := v.s.o.Chunks.Buckets(ctx, store)
-	if err != nil {
-		return err
-	}
-	if len(have) != chunk.Buckets {
-		return honeyant.E("maintenance.inventory", honeyant.Corrupt, store.String(), fmt.Errorf("%d buckets", len(have)))
-	}
-	differ := map[int]bool{}
-	for n := range have {
-		if have[n] != e.sums[n] {
-			differ[n] = true
-		}
-	}
-	if len(differ) == 0 {
-		return nil
-	}
-	held := map[suspect]bool{}
-	for n := range differ {
-		list, err := v.s.o.Chunks.Bucket(ctx, store, n)
-		if err != nil {
-			return err
-		}
-		for _, i := range list {
-			held[suspect{store, i.ID, i.Generation}] = true
-		}
-	}
-	missing, err := v.strike(ctx, store, differ, held)
-	if err != nil {
-		return err
-	}
+// confirmAll returns how many of the replicas it has reported.
+func (v *inventory) confirmAll(ctx context.Context, missing []suspect) (uint64, error) {
+	var reported atomic.Uint64
+	var g errgroup.Group
+	g.SetLimit(confirmAtOnce)
 	for _, s := range missing {
-		gone, err := v.confirmMissing(ctx, s)
-		if err != nil {
+		g.Go(func() error {
+			gone, err := v.confirmMissing(ctx, s)
+			if gone {
+				reported.Add(1)
+			}
 			return err
-		}
-		if gone {
-			state.Missing++
-		}
-	}
-	return v.judgeUnknown(ctx, store, e, held, state)
-}
-
-// strike takes what metadata list out of held, and answers what is listed but not held.
-func (v *inventory) strike(ctx context.Context, store honeyant.StoreID, differ map[int]bool, held map[suspect]bool) ([]suspect, error) {
-	var missing []suspect
-	for _, k := range v.backups.All() { // one that is missing is not healed: the next backup will have it
-		for _, ref := range k.Refs {
-			for _, r := range ref.Replicas {
-				delete(held, suspect{r.Store, ref.ID, r.Generation})
-			}
-		}
-	}
-	for _, dead := range []bool{false, true} {
-		err := v.s.chunks(ctx, meta.ListChunks{Dead: dead}, func(c meta.ChunkInfo) error {
-			if !differ[chunk.BucketOf(c.ID)] {
-				return nil
-			}
-			for _, r := range c.Replicas {
-				if r.Store != store {
-					continue
-				}
-				s := suspect{store, c.ID, r.Generation}
-				if held[s] {
-					delete(held, s)
-				} else if !dead && !r.Bad && !r.Dropping {
-					missing = append(missing, s)
-				}
-			}
-			return nil
 		})
-		if err != nil {
-			return nil, err
-		}
 	}
-	return missing, nil
+	err := g.Wait()
+	return reported.Load(), err
 }
 
 // confirmMissing asks again: the chunk may have been dropped or made in between.
@@ -309,8 +207,9 @@ func (v *inventory) confirmMissing(ctx context.Context, s suspect) (bool, error)
 }
 
 // judgeUnknown quarantines replicas whose writer will never commit them (J4).
-func (v *inventory) judgeUnknown(ctx context.Context, store honeyant.StoreID, e *expected, held map[suspect]bool, state *InventoryState) error {
-	if len(held) == 0 {
+func (v *inventory) judgeUnknown(ctx context.Context, st *compared, state *InventoryState) error {
+	store := st.ID
+	if len(st.strays) == 0 {
 		return nil
 	}
 	live, next, err := v.liveSessions(ctx)
@@ -328,7 +227,7 @@ func (v *inventory) judgeUnknown(ctx context.Context, store honeyant.StoreID, e 
 	}
 	present, unsure := m.Incarnation, v.s.o.Unsure()
 	sessions := &writers{present, live, next}
-	for s := range held {
+	for _, s := range st.strays {
 		if v.s.writing(s.id) || unsure && (s.id.IsBackup() || s.id.Incarnation() == present) {
 			continue
 		}
@@ -359,7 +258,7 @@ func (v *inventory) judgeUnknown(ctx context.Context, store honeyant.StoreID, e 
 		// given up.
 		if known, err := v.listed(ctx, s); err != nil {
 			return err
-		} else if !known && v.s.released.Load().abandoned(s.id) {
+		} else if !known && (v.s.released.Load().abandoned(s.id) || v.superfluous(m, s.id, state)) {
 			state.Unknown++
 			looked = append(looked, s)
 		} else if !known {
@@ -367,7 +266,7 @@ func (v *inventory) judgeUnknown(ctx context.Context, store honeyant.StoreID, e 
 		}
 	}
 	state.Unknown += uint64(len(unknown))
-	if limit := max(unknownFloor, e.replicas/unknownShare); uint64(len(unknown)) > limit {
+	if limit := max(unknownFloor, st.replicas/unknownShare); uint64(len(unknown)) > limit {
 		state.Refused = fmt.Sprintf("%s holds %d replicas that no file refers to, more than %d: nothing of them is deleted; crashes leave such replicas, so if your files are all there, run honeyant fsck --confirm-incarnation", store, len(unknown), limit)
 		return nil
 	}
@@ -378,6 +277,20 @@ func (v *inventory) judgeUnknown(ctx context.Context, store honeyant.StoreID, e 
 		}
 	}
 	return nil
+}
+
+// superfluous reports whether a chunk has all its copies in stores where this inventory has just
+// found them. One more is what a repair leaves that is cut short, and no sign of lost metadata.
+func (v *inventory) superfluous(m *honeyant.Map, id honeyant.ChunkID, state *InventoryState) bool {
+	c, _ := v.stock.feed.Get(id)
+	if c == nil || c.Count == 0 {
+		return false
+	}
+	verdict := judge(m, c)
+	unseen := func(r honeyant.Replica) bool {
+		return !m.IsBucket(r.Store) && !slices.Contains(state.compared, r.Store)
+	}
+	return !verdict.short() && !verdict.lost() && !slices.ContainsFunc(verdict.counting, unseen)
 }
 
 // confirmedSetting is the incarnation, in decimal, below which a person has confirmed that replicas

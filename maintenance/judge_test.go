@@ -1,8 +1,6 @@
 package maintenance
 
 import (
-	"context"
-	"reflect"
 	"slices"
 	"testing"
 
@@ -94,20 +92,23 @@ func TestJudge(t *testing.T) {
 	}
 }
 
-// The most urgent work comes first, and no more than a batch of it is kept.
+// The most urgent work comes first, and what has no room in the queue is searched for.
 func TestUrgentTakesFewestCopiesFirst(t *testing.T) {
-	var tasks []task
-	for i := range healBatch + 100 {
-		tasks = append(tasks, task{copies: (i + 1) % 3})
+	ks := newKinds(colony(up, up, up, up))
+	for i := range 2 * (queueMost + 100) {
+		ks.tell(nil, &meta.ChunkInfo{ID: honeyant.NewChunkID(1, 1, uint64(i+1)), Count: 1, Policy: honeyant.Policy{Copies: 3}, Replicas: replicas(1, 2)[:2-i%2]})
 	}
-	got := urgent(tasks)
-	if len(got) != healBatch {
-		t.Fatalf("%d tasks kept", len(got))
+	b := &ks.backlog
+	if len(b.tasks) != 2*queueMost {
+		t.Fatalf("%d tasks kept", len(b.tasks))
 	}
-	for i := 1; i < len(got); i++ {
-		if got[i].copies < got[i-1].copies {
-			t.Fatalf("task %d has %d copies after one with %d", i, got[i].copies, got[i-1].copies)
-		}
+	rank, _ := b.urgent()
+	taken := b.take(rank, 2*queueMost)
+	if len(taken) != queueMost || slices.ContainsFunc(taken, func(t *task) bool { return len(t.kind.like.Replicas) != 1 }) {
+		t.Fatalf("the first %d tasks are not those with one copy", len(taken))
+	}
+	if rank, search := b.urgent(); rank != 1 || !search {
+		t.Errorf("rank %d, search %t, while 100 chunks with one copy are left", rank, search)
 	}
 }
 
@@ -123,21 +124,5 @@ func TestExcludedStores(t *testing.T) {
 	}
 	if !got[1] || !got[4] || got[2] || got[3] {
 		t.Errorf("excluded %v", got)
-	}
-}
-
-// noAnswer is a leader that is not reached.
-type noAnswer struct{}
-
-func (noAnswer) Do(context.Context, meta.Op) (meta.Reply, error) {
-	return nil, honeyant.E("test", honeyant.NotLeader, "", nil)
-}
-
-// A chunk that cannot be asked for now still counts as it was found.
-func TestCountsOutliveAnOutage(t *testing.T) {
-	h := newHealer(&Service{o: Options{Meta: noAnswer{}, Map: func() *honeyant.Map { return nil }}.withDefaults()})
-	found := tally{known: 1, short: 1, pending: 1, safe: 1}
-	if r := h.mend(t.Context(), task{counts: found}); r.err == nil || !reflect.DeepEqual(r.counts, found) {
-		t.Errorf("%+v", r)
 	}
 }

@@ -71,7 +71,7 @@ func (s *Service) GiveUp(ctx context.Context, m *honeyant.Map) error {
 	return commit()
 }
 
-// Recount makes the healer look at all chunks now.
+// Recount makes the healer read all chunks again now.
 func (s *Service) Recount() {
 	s.heal.rescan.Store(true)
 	s.MapChanged()

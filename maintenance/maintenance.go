@@ -33,7 +33,8 @@ type Chunks interface {
 
 // Options of a Service. Zero durations mean the defaults in parentheses.
 type Options struct {
-	Meta   meta.Doer // the leader's own
+	// Meta is the leader's own. Unless it is a meta.ChunkWatcher, the jobs scan for what has changed.
+	Meta   meta.Doer
 	Chunks Chunks
 	// Data moves the bytes of sparse chunks; nil: these are not rewritten.
 	Data Data
@@ -128,10 +129,9 @@ type Service struct {
 	state State
 }
 
-// State is what the jobs know, for status. The counts follow from a whole scan and what was done
-// since.
+// State is what the jobs know, for status. The counts are at most about a second old.
 type State struct {
-	Scanned      bool   // a whole scan has been made under this leader
+	Scanned      bool   // all chunks have been counted under this leader
 	Total        uint64 // chunks alive
 	Short        uint64 // with fewer copies on nodes that are up than their policy wants
 	Lost         uint64 // with no readable copy on a node that is up
@@ -143,17 +143,16 @@ type State struct {
 	Inventory    InventoryState
 	Packs        PackState
 	Balance      BalanceState
-	Buckets      map[honeyant.StoreID]BucketState // as of the last scan; never change it
+	Buckets      map[honeyant.StoreID]BucketState // never change it
 	Rezoning     int64                            // bytes to move into other zones
 	RezoningETA  time.Duration
-	Policies     uint64 // Options.Policies when the scan began: what was written under others since is not in it
+	Policies     uint64 // Options.Policies when the chunks were last judged
 
 	few [8]uint64 // all chunks, by machines that are up and have a copy on a sound disk
 
 	dataBytes, copyBytes int64 // of the chunks on machines: each once, and all copies
 
-	waits string // what drains wait for
-	shape string // of the map that the scan followed
+	shape string // of the map by which the chunks were judged
 }
 
 // Fewest returns the least number of copies that a chunk has now, wherever they are: one that its
@@ -176,7 +175,7 @@ func Start(ctx context.Context, o Options) (*Service, error) {
 	s.reclaim = &reclaimer{s: s, seen: newSightings[deadChunk](reclaimKept)}
 	s.repack = &repacker{packWriter: packWriter{s: s}, seen: newSightings[sparse](repackKept)}
 	s.defrag = &defragmenter{packWriter: packWriter{s: s}}
-	s.inventory = &inventory{s: s, quarantine: map[suspect]time.Time{}}
+	s.inventory = newInventory(s)
 	s.scrub = &scrubber{s: s}
 	s.balance = &balancer{s: s}
 	s.tier = &tierer{s: s}
@@ -211,7 +210,10 @@ func Start(ctx context.Context, o Options) (*Service, error) {
 func (s *Service) Close() error {
 	s.stop()
 	s.replay.wg.Wait()
-	return s.group.Close()
+	err := s.group.Close()
+	s.heal.adopt(nil)
+	s.inventory.close()
+	return err
 }
 
 // Workers returns the group of jobs, to list, pause and pace.
@@ -233,11 +235,14 @@ func (s *Service) update(change func(*State)) {
 }
 
 // MapChanged tells that the map has changed: if states of nodes or stores did, all chunks are
-// looked at now.
+// judged again now.
 func (s *Service) MapChanged() { _ = s.group.Wake("heal") } // it fails only when the service is closed
 
 // TakeStock starts an inventory at once.
-func (s *Service) TakeStock() error { return s.group.Wake("inventory") }
+func (s *Service) TakeStock() error {
+	s.inventory.asked.Store(true)
+	return s.group.Wake("inventory")
+}
 
 // ScrubNow starts a scrub at once.
 func (s *Service) ScrubNow(ctx context.Context) error {
@@ -295,20 +300,14 @@ func (s *Service) CountOn(ctx context.Context, node honeyant.NodeID) (uint64, er
 		return 0, honeyant.E("maintenance.CountOn", honeyant.Unavailable, node.String(), errors.New("no cluster map yet"))
 	}
 	var held uint64
-	for _, dead := range []bool{false, true} {
-		err := s.chunks(ctx, meta.ListChunks{Dead: dead}, func(c meta.ChunkInfo) error {
-			for _, r := range c.Replicas {
-				if st, ok := m.Store(r.Store); ok && st.Node == node {
-					held++
-				}
+	err := s.eachKind(ctx, func(c *meta.ChunkInfo, count, _ int64) {
+		for _, r := range c.Replicas {
+			if st, ok := m.Store(r.Store); ok && st.Node == node {
+				held += uint64(count)
 			}
-			return nil
-		})
-		if err != nil {
-			return 0, err
 		}
-	}
-	return held, nil
+	})
+	return held, err
 }
 
 // applied returns Options.Applied, or 0 if it is unknown.

@@ -39,15 +39,17 @@ type rig struct {
 
 // run makes n nodes with a store each, of the same numbers, in a bubble.
 func run(t *testing.T, n int, test func(r *rig)) {
-	synctest.Test(t, func(t *testing.T) {
-		r := &rig{t: t, log: metatest.NewReplicas(t), stores: newStores(), state: map[honeyant.NodeID]honeyant.NodeState{}}
-		r.leader, _ = r.log.Lead(t, 0, meta.LeaderOptions{DeadAfter: 1000 * time.Hour, StoreUp: func(id honeyant.StoreID) bool { return r.theMap().StoreUp(id) }})
-		metatest.Found(t, r.leader.Direct(), "x", n, 1<<40)
-		r.ino = r.ok(&meta.Make{Volume: 1, Parent: honeyant.RootIno, Name: "f", Mode: honeyant.ModeFile | 0o644}).(*meta.EntryReply).Attr.Ino
-		r.o = maintenance.Options{Meta: r.leader.Direct(), Chunks: r.stores, Map: r.theMap, Policies: r.leader.Retags, Volume: 1}
-		t.Cleanup(r.stop)
-		test(r)
-	})
+	synctest.Test(t, func(t *testing.T) { test(newRig(t, metatest.NewReplicas(t), n)) })
+}
+
+func newRig(t *testing.T, log *metatest.Replicas, n int) *rig {
+	r := &rig{t: t, log: log, stores: newStores(), state: map[honeyant.NodeID]honeyant.NodeState{}}
+	r.leader, _ = r.log.Lead(t, 0, meta.LeaderOptions{DeadAfter: 1000 * time.Hour, StoreUp: func(id honeyant.StoreID) bool { return r.theMap().StoreUp(id) }})
+	metatest.Found(t, r.leader.Direct(), "x", n, 1<<40)
+	r.ino = r.ok(&meta.Make{Volume: 1, Parent: honeyant.RootIno, Name: "f", Mode: honeyant.ModeFile | 0o644}).(*meta.EntryReply).Attr.Ino
+	r.o = maintenance.Options{Meta: r.leader.Direct(), Chunks: r.stores, Map: r.theMap, Policies: r.leader.Retags, Volume: 1}
+	t.Cleanup(r.stop)
+	return r
 }
 
 func (r *rig) ok(op meta.Op) meta.Reply {
@@ -99,14 +101,28 @@ func (r *rig) stop() {
 // write commits a chunk that the stores hold.
 func (r *rig) write(on ...honeyant.StoreID) honeyant.ChunkID {
 	r.t.Helper()
+	ref := r.stored(on...)
+	r.commit(ref)
+	return ref.ID
+}
+
+// stored puts a new chunk into stores.
+func (r *rig) stored(on ...honeyant.StoreID) honeyant.ChunkRef {
 	r.next++
-	id := honeyant.NewChunkID(1, 0, r.next)
-	ref := honeyant.ChunkRef{ID: id, Sum: sum}
+	ref := honeyant.ChunkRef{ID: honeyant.NewChunkID(1, 0, r.next), Sum: sum}
 	for _, s := range on {
-		ref.Replicas = append(ref.Replicas, honeyant.Replica{Store: s, Generation: r.stores.put(s, id)})
+		ref.Replicas = append(ref.Replicas, honeyant.Replica{Store: s, Generation: r.stores.put(s, ref.ID)})
 	}
-	r.ok(&meta.Commit{Volume: 1, Ino: r.ino, Chunks: []honeyant.ChunkRef{ref}, Extents: []honeyant.Extent{{Offset: uint64(sum.Length) * r.next, Length: sum.Length, Chunk: id}}})
-	return id
+	return ref
+}
+
+func (r *rig) commit(ref honeyant.ChunkRef) {
+	r.t.Helper()
+	r.ok(&meta.Commit{Volume: 1, Ino: r.ino, Chunks: []honeyant.ChunkRef{ref}, Extents: []honeyant.Extent{extentOf(ref)}})
+}
+
+func extentOf(ref honeyant.ChunkRef) honeyant.Extent {
+	return honeyant.Extent{Offset: uint64(sum.Length) * ref.ID.Counter(), Length: sum.Length, Chunk: ref.ID}
 }
 
 func (r *rig) chunk(id honeyant.ChunkID) *meta.ChunkReply {

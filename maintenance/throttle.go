@@ -1,12 +1,10 @@
 package maintenance
 
 import (
-	"context"
 	"slices"
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/wait"
 )
 
 // throttledRest is the scrub's pause after a full chunk on a throttled machine. Its pace
@@ -43,27 +41,23 @@ func (s *Service) rested(m *honeyant.Map, sources []honeyant.Replica) []honeyant
 	return slices.DeleteFunc(slices.Clone(sources), func(r honeyant.Replica) bool { return spare(r) || m.IsBucket(r.Store) || inFarZone(m, r.Store) })
 }
 
-// maxMoveRest bounds how long a rest between moves can delay a repair.
-const maxMoveRest = 10 * time.Second
+// maxMoveRest bounds a rest, so that one slow move cannot stop the others.
+const maxMoveRest = time.Minute
 
-// restAfterMoves gives the moves for a drain, a zone or a policy the pace of the job balance. A
-// change of the machines ends the rest, because copies may be missing then.
-func (h *healer) restAfterMoves(ctx context.Context, worked time.Duration) error {
-	for began := time.Now(); shapeOf(h.s.o.Map()) == h.shape; {
-		left := min(time.Duration(h.s.balancePace()*float64(worked)), maxMoveRest) - time.Since(began)
-		if left <= 0 {
-			break
-		}
-		if err := wait.For(ctx, min(left, time.Second)); err != nil {
-			return err
-		}
-	}
-	return nil
+// moveRest gives the moves for a drain, a zone or a policy the pace of the job balance. It holds up
+// no repair.
+type moveRest struct {
+	began, ended time.Time // the last slice of moves
+	copied       bool      // drops alone need no rest
 }
 
-func (s *Service) balancePace() float64 {
+func (r *moveRest) lasts(pace float64) bool {
+	return r.copied && time.Since(r.ended) < min(time.Duration(pace*float64(r.ended.Sub(r.began))), maxMoveRest)
+}
+
+func (s *Service) paceOf(name string) float64 {
 	for _, job := range s.group.List() {
-		if job.Name == "balance" {
+		if job.Name == name {
 			return job.Pace
 		}
 	}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -17,9 +16,12 @@ import (
 
 // tierer moves idle chunks to their policy's tier, and brings back those that were read (J9).
 type tierer struct {
-	s   *Service
-	due atomic.Bool // the healer's scan has found work, so an idle colony needs no scan of its own
+	s         *Service
+	scanAfter time.Time // no sooner, after a scan that could do nothing
 }
+
+// tierAtOnce is how many chunks move at the same time.
+const tierAtOnce = 3
 
 // tierAction is what a chunk needs from the tierer.
 type tierAction uint8
@@ -44,44 +46,89 @@ func tierActionOf(c *meta.ChunkInfo, now time.Time) tierAction {
 	return tierNothing
 }
 
-// step goes through all chunks once. One that fails is tried again after the next scan.
+// step works on the chunks that the kinds have noted. Only if these are too many does it go through
+// all. One that fails is tried again when the healer next wakes this job.
 func (t *tierer) step(ctx context.Context, p *worker.Pace) (bool, error) {
-	if !t.due.Swap(false) {
+	ks := t.s.heal.kinds.Load()
+	if ks == nil {
 		return false, nil
 	}
-	var unmarked, batch []honeyant.ChunkID
-	var failure error
-	moveBatch := func() error {
+	ids, all := ks.toTier()
+	r := &tierRound{t: t, ks: ks, p: p}
+	if !all && time.Now().After(t.scanAfter) {
+		err := scan(ctx, ks.feed, r.note, func() error { return r.work(ctx) })
+		if r.done == 0 {
+			t.scanAfter = time.Now().Add(lookShare * ks.took)
+		}
+		return false, errors.Join(err, r.failure)
+	}
+	for page := range slices.Chunk(ids, feedPage) {
+		for _, id := range page {
+			c, err := ks.feed.Get(id)
+			if err != nil {
+				return false, err
+			}
+			if c != nil {
+				r.note(c)
+			}
+		}
+		if err := r.work(ctx); err != nil {
+			return false, err
+		}
+	}
+	return false, r.failure
+}
+
+// tierRound is one step.
+type tierRound struct {
+	t  *tierer
+	ks *kinds
+	p  *worker.Pace
+
+	noted   []*meta.ChunkInfo
+	done    int
+	failure error // of a move
+}
+
+func (r *tierRound) note(c *meta.ChunkInfo) {
+	if r.ks.tierAction(c) != tierNothing {
+		r.noted = append(r.noted, c)
+	}
+}
+
+// work does what the noted chunks need.
+func (r *tierRound) work(ctx context.Context) error {
+	var unmarked, moving []honeyant.ChunkID
+	for _, c := range r.noted {
+		if r.ks.tierAction(c) == tierMark {
+			unmarked = append(unmarked, c.ID)
+		} else if r.t.s.o.Buckets.Failure(c.Policy.Tier) == nil {
+			moving = append(moving, c.ID)
+		}
+	}
+	r.noted = nil
+	for ids := range slices.Chunk(unmarked, meta.MaxMarked) {
+		if err := r.t.mark(ctx, meta.MarkRead, ids...); err != nil {
+			return err
+		}
+		r.done += len(ids)
+	}
+	for ids := range slices.Chunk(moving, tierAtOnce) {
 		var moves errgroup.Group
-		for _, id := range batch {
-			moves.Go(func() error { return t.move(ctx, id) })
+		for _, id := range ids {
+			moves.Go(func() error { return r.t.move(ctx, id) })
 		}
 		if err := moves.Wait(); err != nil && !changed(err) {
-			failure = err
+			r.failure = err
 		}
-		batch = batch[:0]
-		return p.Wait(ctx)
-	}
-	err := t.s.chunks(ctx, meta.ListChunks{}, func(c meta.ChunkInfo) (err error) {
-		switch tierActionOf(&c, time.Now()) {
-		case tierMark:
-			if unmarked = append(unmarked, c.ID); len(unmarked) == meta.MaxMarked {
-				err, unmarked = t.mark(ctx, meta.MarkRead, unmarked...), nil
-			}
-		case tierOffload, tierRecall:
-			if t.s.o.Buckets.Failure(c.Policy.Tier) != nil {
-				break
-			}
-			if batch = append(batch, c.ID); len(batch) == healParallel {
-				err = moveBatch()
-			}
+		if c, _ := r.ks.feed.Get(ids[0]); c == nil || r.ks.tierAction(c) == tierNothing {
+			r.done++
 		}
-		return err
-	})
-	if err == nil {
-		err = errors.Join(t.mark(ctx, meta.MarkRead, unmarked...), moveBatch())
+		if err := r.p.Wait(ctx); err != nil {
+			return err
+		}
 	}
-	return false, errors.Join(err, failure)
+	return nil
 }
 
 func (t *tierer) mark(ctx context.Context, mark meta.Mark, ids ...honeyant.ChunkID) error {
@@ -113,7 +160,7 @@ func (t *tierer) move(ctx context.Context, id honeyant.ChunkID) error {
 		if err := t.mark(ctx, meta.MarkCold, id); err != nil {
 			return err
 		}
-		return h.mend(ctx, task{id: id}).err
+		return h.mend(ctx, id).err
 	}
 	return nil
 }
