@@ -35,7 +35,7 @@ const (
 	gathering = time.Millisecond // for chunks that come together to find each other
 )
 
-// lanes spreads the work on replicas over the machines (J11). Each chunk waits until its machines
+// lanes spreads the work on replicas over the machines. Each chunk waits until its machines
 // have room for a call, and chunks that wait for the same machines share one. Those then also reach
 // the metadata together, and share commits. Safe for concurrent use.
 type lanes struct {
