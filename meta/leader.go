@@ -133,6 +133,7 @@ type Call struct {
 	leases  lease.Call
 	actsFor honeyant.SessionID // Tx.actsFor of the last evaluation
 	yields  bool               // the call may return Busy instead of waiting for a recall
+	survey  *survey            // if it removesStores
 }
 
 // Do runs a call. The op must not be modified until Do returns. A successful change is on stable
@@ -163,6 +164,13 @@ func (l *Leader) serve(ctx context.Context, call *Call) (Reply, error) {
 	}
 	if call.Session != 0 && (call.Slot >= MaxSlots || call.Seq == 0) {
 		return nil, honeyant.E("meta.Do", honeyant.Invalid, call.Op.Code().String(), fmt.Errorf("slot %d seq %d", call.Slot, call.Seq))
+	}
+	if removesStores(call.Op) {
+		end, err := beginSurvey(ctx, t, call)
+		defer end()
+		if err != nil {
+			return nil, err
+		}
 	}
 	switch op := call.Op.(type) {
 	case *OpenView:

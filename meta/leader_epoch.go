@@ -30,6 +30,7 @@ type leadership struct {
 	fresh         freshOrphans
 	leases        *lease.Table
 	logs          openLogs
+	surveys       surveys
 	ttls          *leaseTTLs
 	policyChanges atomic.Uint32 // applied batches for which changesPolicies holds
 	owners        atomic.Uint64 // the applied record.CounterOwners

@@ -166,7 +166,7 @@ func (t *leadership) env(call *Call, s *session) Env {
 	env := Env{
 		Now: honeyant.TimeOf(t.l.o.Now()), Session: call.Session, Epoch: t.epoch, Level: t.l.state.Level(),
 		StoreUp: t.l.o.StoreUp, Opens: leaderOpens{t.leases, call.Stamp},
-		Incarnation: t.incarnation.Load(), NoLogs: t.logs.pauses.Load() > 0,
+		Incarnation: t.incarnation.Load(), NoLogs: t.logs.pauses.Load() > 0, survey: call.survey,
 	}
 	switch call.Op.(type) {
 	case *Reap:
@@ -241,6 +241,7 @@ func (t *leadership) join(call *Call, ev *evaluated, b *lease.Barrier) {
 	}
 	t.fresh.note(ev.tx.fresh)
 	t.logs.learn(ev.changes, f)
+	t.surveys.learn(ev.changes)
 	if feedsReaper(ev.changes, len(ev.tx.fresh)) {
 		f.effects = append(f.effects, t.wakeReaper)
 	}

@@ -2,7 +2,6 @@ package meta
 
 import (
 	"fmt"
-	"slices"
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/meta/record"
@@ -44,10 +43,7 @@ func (o *RemoveNode) eval(tx *Tx) (Reply, error) {
 		}
 	})
 	if !o.Force {
-		on := func(id honeyant.StoreID) bool {
-			return slices.ContainsFunc(gone, func(s storeRecord) bool { return s.Store.ID == id })
-		}
-		if id, last := tx.lastReplica(on); last {
+		if id, last := lastReplica(tx, o); last {
 			return nil, honeyant.E(op, honeyant.Conflict, o.ID.String(), fmt.Errorf("it has the last good replica of chunk %v", id))
 		}
 	}

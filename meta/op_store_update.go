@@ -47,7 +47,7 @@ func (o *UpdateStore) eval(tx *Tx) (Reply, error) {
 		return nil, honeyant.E(op, honeyant.Stale, o.ID.String(), errors.New("the store was removed"))
 	}
 	if o.State == honeyant.StoreRemoved {
-		if id, last := tx.lastReplica(func(s honeyant.StoreID) bool { return s == o.ID }); last {
+		if id, last := lastReplica(tx, o); last {
 			return nil, honeyant.E(op, honeyant.Conflict, o.ID.String(), fmt.Errorf("it has the last good replica of chunk %v", id))
 		}
 	}

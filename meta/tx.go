@@ -46,6 +46,8 @@ type Env struct {
 	NoLogs bool
 	// Silent reports whether a machine may lose the trees that it owns. If nil, none may.
 	Silent func(honeyant.NodeID) bool
+
+	survey *survey // see lastReplica; may be nil
 }
 
 // LeaseView describes the exclusive leases as the calling session sees them.

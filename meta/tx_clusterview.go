@@ -63,37 +63,6 @@ func (t *Tx) eachChunk(table byte, v honeyant.VolumeID, after honeyant.ChunkID, 
 	})
 }
 
-// lastReplica finds a live chunk that would have no sound replica without the stores for which on
-// is true. It scans the whole chunk table, which stalls the leader for about a microsecond per
-// chunk. Use it only for rare commands.
-func (t *Tx) lastReplica(on func(honeyant.StoreID) bool) (id honeyant.ChunkID, found bool) {
-	for _, v := range t.volumes() {
-		t.scan(record.VolumeKey(record.TabChunk, v, 0), kv.PrefixEnd(record.VolumeKey(record.TabChunk, v, 0)), func(k, raw []byte) bool {
-			var r record.Chunk
-			if err := wire.Unmarshal(raw, r.Fields); err != nil {
-				t.fail(honeyant.E("meta.lastReplica", honeyant.Corrupt, record.KeyString(k), err))
-				return false
-			}
-			here, elsewhere := false, false
-			for _, i := range r.Replicas {
-				if on(i.Store) {
-					here = true
-				} else if _, ok := t.storeOf(i.Store); ok && sound(i) {
-					elsewhere = true
-				}
-			}
-			if found = r.Count > 0 && here && !elsewhere; found {
-				id = honeyant.ChunkID(k[5:])
-			}
-			return !found
-		})
-		if found {
-			break
-		}
-	}
-	return id, found
-}
-
 // up reports whether a store is reachable.
 func (t *Tx) up(s honeyant.StoreID) bool { return t.StoreUp == nil || t.StoreUp(s) }
 
