@@ -130,9 +130,12 @@ func TestScaleOfTheCheck(t *testing.T) {
 	}
 	sizes := scaletest.Sizes{Unit: "files", Short: 3000, Full: 1_000_000, Synthesised: "the records of the metadata"}
 	scaletest.Linear(t, sizes, func(t *testing.T, files int) scaletest.Costs {
-		db, err := pebblekv.Open(t.TempDir(), pebblekv.Options{})
-		if err != nil {
-			t.Fatal(err)
+		var db kv.DB = kvtest.NewMem() // Pebble's cache and compactions would hide so little memory
+		if scaletest.Full() {
+			var err error
+			if db, err = pebblekv.Open(t.TempDir(), pebblekv.Options{}); err != nil {
+				t.Fatal(err)
+			}
 		}
 		defer db.Close()
 		synthesise(t, db, files)
@@ -146,7 +149,7 @@ func TestScaleOfTheCheck(t *testing.T) {
 			}
 		})
 		t.Logf("%d files: at most %d KiB of heap, and %d bytes a file on the disk", files, m.mostHeap>>10, m.mostOnDisk/files)
-		if m.mostHeap > int64(memory)+2<<20 || m.mostOnDisk > 50*files || m.onDisk != 0 { // Pebble has its own buffers
+		if m.mostHeap > int64(memory)+512<<10 || m.mostOnDisk > 50*files || m.onDisk != 0 {
 			t.Errorf("that is too much, or files are left: %d bytes", m.onDisk)
 		}
 		return scaletest.Costs{"records read": float64(m.records), "temporary bytes": float64(m.written), scaletest.Seconds: seconds}
