@@ -213,7 +213,7 @@ func (l *lanes) dispatch() {
 
 func (s *seat) gone() bool { return s.left || s.call != nil }
 
-// fill returns the first seat and those that can go with it. full: that is worth a call at any time.
+// fill returns the first seat and those that can go with it. full: they are always worth a call.
 func (r route) fill(waiting []*seat) (seats []*seat, full bool) {
 	seats, size := []*seat{waiting[0]}, waiting[0].size
 	if !seats[0].shares {

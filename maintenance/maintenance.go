@@ -33,7 +33,7 @@ type Chunks interface {
 
 // Options of a Service. Zero durations mean the defaults in parentheses.
 type Options struct {
-	// Meta is the leader's own. Unless it is a meta.ChunkWatcher, the jobs scan for what has changed.
+	// Meta is the leader's own. Unless it is a meta.ChunkWatcher, the jobs scan for changes.
 	Meta   meta.Doer
 	Chunks Chunks
 	// Data moves the bytes of sparse chunks; nil: these are not rewritten.

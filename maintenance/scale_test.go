@@ -233,7 +233,7 @@ func TestInventoryFindsAllWithOneScan(t *testing.T) {
 	})
 }
 
-// A stray that the metadata come to list, and that the store then loses, leaves the same difference.
+// A stray that the metadata come to list, and that the store then loses, makes the same difference.
 func TestStrayThatGoesMissing(t *testing.T) {
 	run(t, 2, func(r *rig) {
 		ref := r.stored(1, 2)

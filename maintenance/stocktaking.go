@@ -142,7 +142,7 @@ func (t *stocktaking) begin(ctx context.Context) (err error) {
 	return nil
 }
 
-// compareSums takes one more look at each store that is not settled. It reports whether any is left.
+// compareSums takes one more look at each store that is not settled. It reports if any is left.
 func (t *stocktaking) compareSums(ctx context.Context) (left bool) {
 	for _, st := range t.stores {
 		if st.err == nil && (st.differ == nil || len(st.differ) > 0) {
