@@ -28,7 +28,8 @@ const (
 	laneCalls = replica.CopiesAtOnce
 	// laneSingles is the same for calls that cannot be shared. Older programs serve fewer.
 	laneSingles = 3
-	// callSeats is how many chunks share a call. More would save syncs, but leave lanes empty.
+	// callSeats is how many chunks share a call, unless a full batch waits. More would save syncs,
+	// but leave lanes empty.
 	callSeats = replica.MaxBatch / 2
 	// slowCall is when a lane begins to narrow, so that calls on a slow link still end in time.
 	slowCall  = 8 * time.Second
@@ -220,9 +221,12 @@ func (r route) fill(waiting []*seat) (seats []*seat, full bool) {
 		return seats, true
 	}
 	for _, s := range waiting[1:] {
-		if len(seats) < callSeats && size+s.size <= honeyant.ChunkSize && !s.gone() && r.fits(s) {
+		if len(seats) < replica.MaxBatch && size+s.size <= honeyant.ChunkSize && !s.gone() && r.fits(s) {
 			seats, size = append(seats, s), size+s.size
 		}
+	}
+	if len(seats) < replica.MaxBatch {
+		seats = seats[:min(len(seats), callSeats)]
 	}
 	return seats, len(seats) >= callSeats/2 || size >= honeyant.ChunkSize/4
 }
