@@ -127,13 +127,14 @@ func TestScaleFirstSnapshotRestoreAndRemoval(t *testing.T) {
 	scaletest.Linear(t, manyFiles, func(t *testing.T, files int) scaletest.Costs {
 		c := scaletest.Costs{}
 		withFiles(t, files, func(r *bare) {
-			before, held := heap(), int64(0)
+			held := int64(0)
 			r.before = func(op meta.Op) {
 				if op.Code() == meta.CodeAddMembers {
-					held = max(held, heap()-before)
+					held = max(held, heap())
 				}
 			}
 			r.measure(c, "first snapshot", func() { r.create("d", "one") })
+			held, r.before = held-heap(), nil // the database's cache, which the walk has filled, stays
 			if t.Logf("%d files: %d bytes of memory", files, held); held > 4<<20+int64(files)/2 {
 				t.Error("that is too much")
 			}

@@ -23,7 +23,7 @@ type Census struct {
 	Outside      uint64 // see record.View
 }
 
-// Tally is the members of a view's tree, in at most two bytes for each.
+// Tally is the members of a view's tree, in at most three bytes for each.
 type Tally struct {
 	Files, Bytes uint64 // without the volume's root
 	Outside      uint64 // see record.View
