@@ -11,13 +11,14 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/rpc/wire"
 )
 
 const page = 8 << 10
 
 // fragmentedRig returns a rig's content with the file "db" of so many pages, each in its own chunk.
 func fragmentedRig(r *rig, seed uint64, pages int) *content {
-	r.ok(meta.RaiseLevel(3))
+	r.ok(meta.RaiseLevel(max(3, wire.LevelOf(r.theMap()))))
 	var changes atomic.Uint64
 	r.o.Changes = func() uint64 { return changes.Add(1) }
 	c := newContent(r, seed)
@@ -34,7 +35,7 @@ func (c *content) extents(file string) int {
 }
 
 func TestDefrag(t *testing.T) {
-	run(t, 3, func(r *rig) {
+	runLevels(t, 3, func(r *rig) {
 		c := fragmentedRig(r, 1, 300)
 		before := r.ok(&meta.GetAttr{Volume: 1, Ino: c.ino("db")}).(*meta.AttrReply).Attr
 		r.start()
@@ -58,7 +59,7 @@ func TestDefrag(t *testing.T) {
 }
 
 func TestDefragWaits(t *testing.T) {
-	run(t, 3, func(r *rig) {
+	runLevels(t, 3, func(r *rig) {
 		const pages = 40
 		c := fragmentedRig(r, 2, pages)
 		untouched := func(why string, each func()) {
@@ -76,7 +77,7 @@ func TestDefragWaits(t *testing.T) {
 			m := r.theMap()
 			if full.Load() {
 				m.Stores = slices.Clone(m.Stores)
-				m.Stores[2].Available = m.Stores[2].Capacity / 5
+				m.Stores[1].Available, m.Stores[2].Available = pages*page-1, pages*page-1
 			}
 			return m
 		}
@@ -86,7 +87,7 @@ func TestDefragWaits(t *testing.T) {
 		untouched("a store is down", func() {})
 		full.Store(true)
 		r.set(3, honeyant.NodeUp)
-		untouched("a store is nearly full", func() {})
+		untouched("only one store has room", func() {})
 		c.clone("db", "clone")
 		full.Store(false)
 		untouched("a clone shares the bytes", func() {})
@@ -98,7 +99,7 @@ func TestDefragWaits(t *testing.T) {
 
 // A session may add extents to a chunk until its low-water mark has passed it (rule 10).
 func TestDefragLeavesUnsettledChunks(t *testing.T) {
-	run(t, 2, func(r *rig) {
+	runLevels(t, 2, func(r *rig) {
 		c := fragmentedRig(r, 3, 40)
 		live := r.ok(&meta.OpenSession{Node: 1, Name: "mount"}).(*meta.SessionReply).Session
 		id, data := honeyant.NewChunkID(1, live, 7), c.random(2*page)
@@ -153,7 +154,7 @@ func (d slowChunks) Do(ctx context.Context, op meta.Op) (meta.Reply, error) {
 
 // The pause between scans grows with their cost. A busy file must not lengthen it.
 func TestDefragFollowsTheLastWriteSoon(t *testing.T) {
-	run(t, 3, func(r *rig) {
+	runLevels(t, 3, func(r *rig) {
 		const pages = 250
 		c := fragmentedRig(r, 4, pages)
 		r.o.Meta = slowChunks{r.o.Meta, new(atomic.Int64)}
@@ -220,7 +221,7 @@ func TestDefragCrash(t *testing.T) {
 	const steps = 9 // two scans, the chunks, two writes, two checks, Repack, MergeExtents
 	for cut := 2; cut < 2*(steps+1); cut++ {
 		t.Run(fmt.Sprintf("step=%d,done=%t", cut/2, cut%2 == 0), func(t *testing.T) {
-			run(t, 3, func(r *rig) {
+			runLevels(t, 3, func(r *rig) {
 				c, whole := fragmentedRig(r, uint64(cut), 20), r.o.Meta
 				crash := &crashing{left: cut / 2, done: cut%2 == 0, dead: make(chan struct{})}
 				r.o.Meta = intercepted{whole, crash.step}
@@ -252,6 +253,7 @@ func TestDefragCrash(t *testing.T) {
 func TestDefragRace(t *testing.T) {
 	for seed := range uint64(20) {
 		run(t, 3, func(r *rig) {
+			r.ok(meta.RaiseLevel(wire.Level(3 + seed%2)))
 			c, calls, done := fragmentedRig(r, seed, 60), 0, make(chan struct{})
 			r.o.Meta = intercepted{r.o.Meta, func(do func() error) error {
 				err := do()

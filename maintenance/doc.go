@@ -20,7 +20,7 @@
 //	    they exceed 1 % of a store and 64, nothing goes and a person is asked. [10]
 //	J5  A node that is merely down keeps its replicas; only out, removed, failing or
 //	    draining ones are replaced.
-//	J6  A chunk that is mostly unused is rewritten by storing what is used as a new chunk, on as many
+//	J6  A chunk that is partly unused is rewritten by storing what is used as a new chunk, on as many
 //	    nodes as its policy wants and read back there, and then moving the extents, each by
 //	    compare-and-swap. The old one dies with its last extent, and goes like any dead one.
 //	    The fragments of a file are rewritten in the same way, and then merged. [13]

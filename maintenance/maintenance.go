@@ -68,7 +68,7 @@ type Options struct {
 	Steer func(worker.Job) (paused bool, pace float64)
 
 	DeadDelay      time.Duration // how long dead chunks stay (60 s)
-	SparseDelay    time.Duration // how long chunks are sparse before they are rewritten (5 min)
+	SparseDelay    time.Duration // how long chunks are sparse before they are rewritten (2 min)
 	Quarantine     time.Duration // how long unknown replicas stay (24 h)
 	InventoryEvery time.Duration // (10 min)
 	ScrubPeriod    time.Duration // everything is read within it (30 days)
@@ -86,7 +86,7 @@ func (o Options) withDefaults() Options {
 		}
 	}
 	def(&o.DeadDelay, time.Minute)
-	def(&o.SparseDelay, 5*time.Minute)
+	def(&o.SparseDelay, 2*time.Minute)
 	def(&o.Quarantine, 24*time.Hour)
 	def(&o.InventoryEvery, 10*time.Minute)
 	def(&o.ScrubPeriod, 30*24*time.Hour)
@@ -123,6 +123,7 @@ type Service struct {
 	far       *farCopier
 	replay    *replayer
 
+	cramped  atomic.Int64            // when a rewrite last waited for room, in Unix nanoseconds
 	released atomic.Pointer[writers] // as they were when a person confirmed; nil if nobody has
 
 	mu    sync.Mutex // guards state

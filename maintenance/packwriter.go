@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"time"
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/meta"
@@ -13,8 +14,9 @@ import (
 
 // packWriter stores one job's new chunks, one at a time, and moves extents into them (J6).
 type packWriter struct {
-	s   *Service
-	own ownChunks
+	s    *Service
+	own  ownChunks
+	lent []loan // oldest first
 }
 
 // newPack is a chunk that is being put together.
@@ -52,6 +54,7 @@ func (w *packWriter) move(ctx context.Context, m *honeyant.Map, pack *newPack) (
 	if err != nil {
 		return 0, errors.Join(err, w.giveUp(ctx, ref))
 	}
+	w.lent = append(w.lent, loan{time.Now(), len(pack.data)})
 	for left := pack.moves; len(left) > 0; {
 		n := min(len(left), meta.MaxMoves)
 		reply, err := meta.Do(ctx, w.s.o.Meta, &meta.Repack{Volume: w.s.o.Volume, Chunk: ref, PolicyAt: pack.policyAt, Moves: left[:n]})

@@ -1,14 +1,12 @@
 package maintenance
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
-
-	"golang.org/x/sync/errgroup"
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/worker"
@@ -29,9 +27,9 @@ type deadChunk struct {
 
 const (
 	reclaimPage = 1024
-	// reclaimAtOnce chunks are deleted side by side: a delete waits for a sync, and the store does
-	// many in one.
-	reclaimAtOnce = 16
+	// reclaimAtOnce chunks are deleted side by side, and then forgotten side by side. The stores
+	// and the leader do many in one sync.
+	reclaimAtOnce = 64
 	reclaimKept   = 1 << 16 // dead chunks remembered
 )
 
@@ -106,48 +104,39 @@ func storeGone(m *honeyant.Map, id honeyant.StoreID) bool {
 
 // page deletes chunks, many at once, and answers how many are gone. One store that does not answer
 // must not hold up the others: its chunks stay listed.
-func (r *reclaimer) page(ctx context.Context, p *worker.Pace, m *honeyant.Map, due []meta.ChunkInfo) (int, error) {
-	var gone atomic.Int64
-	var mu sync.Mutex // guards r.seen
-	for len(due) > 0 {
-		batch := due[:min(len(due), 4*reclaimAtOnce)]
-		due = due[len(batch):]
-		var g errgroup.Group
-		g.SetLimit(reclaimAtOnce)
+func (r *reclaimer) page(ctx context.Context, p *worker.Pace, m *honeyant.Map, due []meta.ChunkInfo) (gone int, err error) {
+	for batch := range slices.Chunk(due, reclaimAtOnce) {
+		deleted, errs := make([][]honeyant.Replica, len(batch)), make([]error, len(batch))
+		var all sync.WaitGroup
 		for i := range batch {
-			c := &batch[i]
-			mu.Lock()
-			body := &r.seen.of[c.ID].notes
-			mu.Unlock()
-			g.Go(func() error {
-				err := r.delete(ctx, m, c, body)
-				if err != nil {
-					if ctx.Err() == nil {
-						r.s.o.Log.Debug("a dead chunk stays for now", "chunk", c.ID, "error", err)
-					}
-					return nil
-				}
-				gone.Add(1)
-				mu.Lock()
-				defer mu.Unlock()
+			body := &r.seen.of[batch[i].ID].notes
+			all.Go(func() { deleted[i], errs[i] = r.delete(ctx, m, &batch[i], body) })
+		}
+		all.Wait()
+		for i := range batch {
+			if errs[i] == nil {
+				all.Go(func() { errs[i] = r.forget(ctx, &batch[i], deleted[i]) })
+			}
+		}
+		all.Wait()
+		for i, c := range batch {
+			if errs[i] == nil {
+				gone++
 				delete(r.seen.of, c.ID)
-				return nil
-			})
+			} else if ctx.Err() == nil {
+				r.s.o.Log.Debug("a dead chunk stays for now", "chunk", c.ID, "error", errs[i])
+			}
 		}
-		g.Wait()
-		if err := ctx.Err(); err != nil {
-			return int(gone.Load()), err
-		}
-		if err := p.Wait(ctx); err != nil {
-			return int(gone.Load()), err
+		if err := cmp.Or(ctx.Err(), p.Wait(ctx)); err != nil {
+			return gone, err
 		}
 	}
-	return int(gone.Load()), nil
+	return gone, nil
 }
 
-// delay shortens a time when space runs out (rule 25).
+// delay shortens a time when space runs out, also for rewrites (rule 25).
 func (s *Service) delay(m *honeyant.Map, usual time.Duration) time.Duration {
-	if shortOfSpace(m) {
+	if shortOfSpace(m) || time.Since(time.Unix(0, s.cramped.Load())) < reclaimTime {
 		return usual / 10
 	}
 	return usual
@@ -159,14 +148,12 @@ func shortOfSpace(m *honeyant.Map) bool {
 	})
 }
 
-// delete removes all replicas of a dead chunk and then its record. A replica on a store that
-// cannot be reached keeps the record, so that it is deleted when the store is back. One in a far
-// zone keeps it too (J10).
-func (r *reclaimer) delete(ctx context.Context, m *honeyant.Map, c *meta.ChunkInfo, body *deadChunk) error {
+// delete removes the replicas of a dead chunk, and returns them. It fails if a store cannot be
+// reached: the record stays until that is back. It leaves replicas in far zones alone (J10).
+func (r *reclaimer) delete(ctx context.Context, m *honeyant.Map, c *meta.ChunkInfo, body *deadChunk) (deleted []honeyant.Replica, err error) {
 	ctx, cancel := r.s.step(ctx)
 	defer cancel()
 	var problems []error
-	forget := &meta.ForgetChunk{Volume: r.s.o.Volume, Chunk: c.ID}
 	for _, rep := range c.Replicas {
 		switch {
 		case slices.Contains(body.gone, rep.Replica), storeGone(m, rep.Store):
@@ -182,19 +169,23 @@ func (r *reclaimer) delete(ctx context.Context, m *honeyant.Map, c *meta.ChunkIn
 			}
 			body.gone = append(body.gone, rep.Replica)
 		}
-		forget.Deleted = append(forget.Deleted, rep.Replica)
+		deleted = append(deleted, rep.Replica)
 	}
-	if len(problems) > 0 {
-		return errors.Join(problems...)
+	return deleted, errors.Join(problems...)
+}
+
+// forget takes deleted replicas out of a chunk's record, and removes that with the last one.
+func (r *reclaimer) forget(ctx context.Context, c *meta.ChunkInfo, deleted []honeyant.Replica) error {
+	ctx, cancel := r.s.step(ctx)
+	defer cancel()
+	if len(deleted) == len(c.Replicas) {
+		_, err := meta.Do(ctx, r.s.o.Meta, &meta.ForgetChunk{Volume: r.s.o.Volume, Chunk: c.ID, Deleted: deleted})
+		return err
 	}
-	if len(forget.Deleted) < len(c.Replicas) {
-		for _, rep := range forget.Deleted {
-			if _, err := meta.Do(ctx, r.s.o.Meta, &meta.DropEnd{Volume: r.s.o.Volume, Chunk: c.ID, Replica: rep}); err != nil {
-				return err
-			}
+	for _, rep := range deleted {
+		if _, err := meta.Do(ctx, r.s.o.Meta, &meta.DropEnd{Volume: r.s.o.Volume, Chunk: c.ID, Replica: rep}); err != nil {
+			return err
 		}
-		return nil
 	}
-	_, err := meta.Do(ctx, r.s.o.Meta, forget)
-	return err
+	return nil
 }

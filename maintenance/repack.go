@@ -1,6 +1,7 @@
 package maintenance
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -9,6 +10,8 @@ import (
 	"github.com/honeyant/honeyant/internal/wait"
 	"github.com/honeyant/honeyant/internal/worker"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/record"
+	"github.com/honeyant/honeyant/rpc/wire"
 )
 
 // Data reads and writes the bytes of chunks; replica.Client implements it. Safe for concurrent use.
@@ -22,25 +25,31 @@ type Data interface {
 		next func(bad []honeyant.StoreID) (honeyant.StoreID, bool)) (honeyant.ChunkRef, error)
 }
 
-// repacker moves what is used of sparse chunks, of which extents use less than half, into new ones
-// (J6): packs of small files most of which are deleted, and chunks that were overwritten in many
-// places. It keeps nothing that must last: the metadata list what is sparse, and a rewrite that was
-// broken off leaves a chunk that nobody lists.
+// repacker moves what is used of sparse chunks into new ones (J6): packs of small files of which
+// some are deleted, and chunks that were overwritten in places. It keeps nothing that must last:
+// the metadata list what is sparse, and a rewrite that was broken off leaves a chunk that nobody
+// lists.
 type repacker struct {
 	packWriter
-	seen *sightings[sparse]
+	seen    *sightings[sparse]
+	left    PackState // the sparse chunks that this pass has seen and not rewritten
+	indexed bool      // nothing from before level 4 is left to index
+	none    uint64    // Options.Applied when no chunk was sparse
 }
 
-// sparse is what is noted of a chunk that is worth a rewrite.
+// sparse is what is noted of a chunk on that list.
 type sparse struct {
-	rest time.Time // not to be tried before
-	wait time.Duration
+	unused   int64     // as last listed
+	changed  time.Time // when that was first seen
+	measured time.Time
+	rest     time.Time // not to be tried before
+	wait     time.Duration
 }
 
 const (
-	repackKept = 1 << 14 // sparse chunks remembered
-	// repackAtOnce chunks are rewritten after one scan of the extents, of which at most
-	// repackExtents are remembered.
+	repackKept = 1 << 14 // sparse chunks remembered; further ones do not wait
+	// A new chunk takes from at most repackAtOnce old ones. As many are found by one scan if they
+	// do not list their extents. At most repackExtents extents are remembered.
 	repackAtOnce  = 256
 	repackExtents = 16 << 10
 
@@ -50,79 +59,167 @@ const (
 
 // PackState is what is known of sparse chunks.
 type PackState struct {
-	Sparse      uint64 // chunks of which extents use less than half
+	Sparse      uint64 // chunks that are worth a rewrite
 	SparseBytes uint64 // of these chunks, used by no extent: one copy counted
 	Rewritten   uint64 // chunks rewritten under this leader
 	Freed       uint64 // bytes of them that nothing used: one copy counted
 	Stuck       string // why some cannot be rewritten
 }
 
-// step looks at what is sparse, and rewrites some of what has been so for SparseDelay.
-func (r *repacker) step(ctx context.Context, p *worker.Pace) (bool, error) {
-	m := r.s.o.Map()
-	if m == nil || r.s.o.Data == nil {
-		return false, nil
-	}
-	due, err := r.look(ctx, m)
-	if err != nil || len(due) == 0 {
-		return false, err
-	}
-	unsettled, err := r.s.unsettled(ctx)
-	if err != nil {
-		return false, err
-	}
-	if due = slices.DeleteFunc(due, func(c meta.ChunkInfo) bool { return unsettled(c.ID) }); len(due) == 0 {
-		return false, nil
-	}
-	batch := []meta.ChunkInfo{due[0]}
-	for _, c := range due[1:] { // what shares a chunk has one policy
-		if c.PolicyAt == batch[0].PolicyAt && c.Policy.Equal(batch[0].Policy) && len(batch) < repackAtOnce {
-			batch = append(batch, c)
-		}
-	}
-	p.Progress("rewriting sparse chunks", 0, uint64(len(due)))
-	done, err := r.rewrite(ctx, p, m, batch)
-	p.Count("rewritten", uint64(done))
-	return err == nil && done > 0 && len(due) > len(batch), err
+// less takes rewritten chunks off the counts.
+func (s *PackState) less(chunks, bytes uint64) {
+	s.Sparse, s.SparseBytes = s.Sparse-min(s.Sparse, chunks), s.SparseBytes-min(s.SparseBytes, bytes)
 }
 
-// look goes through the list of sparse chunks, publishes how many there are, and answers those that
-// are due.
-func (r *repacker) look(ctx context.Context, m *honeyant.Map) (due []meta.ChunkInfo, err error) {
-	r.seen.begin()
-	now, delay := time.Now(), r.s.delay(m, r.s.o.SparseDelay)
-	state := PackState{}
-	list := &meta.ListChunks{Volume: r.s.o.Volume, Sparse: true}
-	for {
-		page, err := meta.Do(ctx, r.s.o.Meta, list)
-		if err != nil {
-			return nil, err
+// step goes through the list of sparse chunks once, and rewrites those whose time has come.
+func (r *repacker) step(ctx context.Context, p *worker.Pace) (bool, error) {
+	m, applied := r.s.o.Map(), r.s.applied()
+	if m == nil || r.s.o.Data == nil || applied != 0 && applied == r.none && (r.indexed || wire.LevelOf(m) < 4) {
+		return false, nil
+	}
+	if !r.indexed && wire.LevelOf(m) >= 4 {
+		reply, err := meta.Do(ctx, r.s.o.Meta, &meta.IndexExtents{Volume: r.s.o.Volume})
+		if r.indexed = err == nil && !reply.More; !r.indexed {
+			p.Progress("indexing the extents of an earlier version", 0, 0)
+			return err == nil, err
 		}
-		state.Sparse += uint64(len(page.Chunks))
-		state.SparseBytes += page.Unused
-		for _, c := range page.Chunks {
-			list.After = c.ID
-			one := r.seen.see(c.ID, now)
-			if len(c.Also) > 0 {
-				continue // a new chunk would satisfy only one of its policies at first
-			}
-			if one != nil && now.Sub(one.since) >= delay && !now.Before(one.notes.rest) && len(due) < 4*repackAtOnce {
-				due = append(due, c)
-			}
+	}
+	r.seen.begin()
+	r.left = PackState{}
+	failed := map[honeyant.Ino]bool{} // policies
+	for list := (meta.ListChunks{Volume: r.s.o.Volume, Sparse: true}); ; {
+		page, err := meta.Do(ctx, r.s.o.Meta, &list)
+		if err == nil {
+			err = r.measure(ctx, page)
+		}
+		if err != nil {
+			return false, err
+		}
+		if err := r.rewriteAll(ctx, p, r.note(page), failed); err != nil {
+			return false, err
 		}
 		if page.EOF || len(page.Chunks) == 0 {
 			break
 		}
-	}
-	r.seen.end()
-	r.s.update(func(st *State) {
-		state.Rewritten, state.Freed = st.Packs.Rewritten, st.Packs.Freed
-		if state.Sparse > 0 {
-			state.Stuck = st.Packs.Stuck
+		list.After = page.Chunks[len(page.Chunks)-1].ID
+		if err := p.Wait(ctx); err != nil {
+			return false, err
 		}
-		st.Packs = state
+	}
+	if r.seen.end(); len(r.seen.of) == 0 {
+		r.none = applied
+	}
+	r.s.update(func(st *State) {
+		if st.Packs.Sparse, st.Packs.SparseBytes = r.left.Sparse, r.left.SparseBytes; r.left.Sparse == 0 {
+			st.Packs.Stuck = ""
+		}
 	})
-	return due, nil
+	return false, nil
+}
+
+// measure measures the shared chunks of a page that have changed, so that the next pass can judge
+// them. One that keeps changing is measured four times in SparseDelay.
+func (r *repacker) measure(ctx context.Context, page *meta.ChunksReply) error {
+	var changed []honeyant.ChunkID
+	for i, c := range page.Chunks {
+		if page.Uses[i].Use != record.UseChanged {
+			continue
+		}
+		if one := r.seen.see(c.ID, time.Now()); one == nil {
+			changed = append(changed, c.ID)
+		} else if time.Since(one.notes.measured) >= r.s.o.SparseDelay/4 {
+			changed, one.notes.measured = append(changed, c.ID), time.Now()
+		}
+	}
+	for len(changed) > 0 {
+		reply, err := meta.Do(ctx, r.s.o.Meta, &meta.MeasureChunks{Volume: r.s.o.Volume, Chunks: changed[:min(len(changed), meta.MaxMeasured)]})
+		if err != nil {
+			return err
+		}
+		changed = changed[reply.Done:]
+	}
+	return nil
+}
+
+// note counts the sparse chunks of a page, and returns those that are due. A chunk that is still
+// being overwritten waits until half of it is unused: a copy would soon be sparse again.
+func (r *repacker) note(page *meta.ChunksReply) (due []sparseChunk) {
+	m := r.s.o.Map()
+	if m == nil {
+		return nil
+	}
+	now, delay := time.Now(), r.s.delay(m, r.s.o.SparseDelay)
+	for i, c := range page.Chunks {
+		use, one := page.Uses[i], r.seen.see(c.ID, now)
+		if !record.Wasteful(use.Waste, c.Sum.Length) {
+			continue // it waits to be measured
+		}
+		r.left.Sparse++
+		r.left.SparseBytes += use.Waste
+		if one != nil {
+			n := &one.notes
+			if n.changed.IsZero() || n.unused != use.Unused {
+				n.unused, n.changed = use.Unused, now
+			}
+			since := n.changed
+			if 2*use.Waste > uint64(c.Sum.Length) {
+				since = one.since
+			}
+			if now.Sub(since) < delay || now.Before(n.rest) {
+				continue
+			}
+		}
+		if len(c.Also) == 0 { // else a new chunk would satisfy only one of its policies at first
+			due = append(due, sparseChunk{c, use})
+		}
+	}
+	return due
+}
+
+// sparseChunk is a chunk that is to be rewritten.
+type sparseChunk struct {
+	meta.ChunkInfo
+	use meta.ChunkUse
+}
+
+// rewriteAll rewrites the chunks that are settled. The emptiest come first, because they make room
+// for the others. A policy that has failed, perhaps on a full pinned store, holds up no other.
+func (r *repacker) rewriteAll(ctx context.Context, p *worker.Pace, due []sparseChunk, failed map[honeyant.Ino]bool) error {
+	if len(due) == 0 {
+		return nil
+	}
+	unsettled, err := r.s.unsettled(ctx)
+	if err != nil {
+		return err
+	}
+	due = slices.DeleteFunc(due, func(c sparseChunk) bool { return unsettled(c.ID) })
+	if m := r.s.o.Map(); m != nil && shortOfSpace(m) { // otherwise what was written together stays together
+		slices.SortStableFunc(due, func(a, b sparseChunk) int {
+			return cmp.Compare(b.use.Waste*uint64(a.Sum.Length), a.use.Waste*uint64(b.Sum.Length))
+		})
+	}
+	for len(due) > 0 {
+		p.Progress("rewriting sparse chunks", 0, uint64(len(due)))
+		var batch []sparseChunk
+		first := due[0]
+		due = slices.DeleteFunc(due, func(c sparseChunk) bool { // what shares a chunk has one policy
+			fits := c.PolicyAt == first.PolicyAt && c.Policy.Equal(first.Policy) && len(batch) < repackAtOnce
+			if fits {
+				batch = append(batch, c)
+			}
+			return fits
+		})
+		if failed[first.PolicyAt] {
+			continue
+		}
+		if err := r.rewrite(ctx, p, batch); ctx.Err() != nil {
+			return err
+		} else if err != nil {
+			failed[first.PolicyAt] = true
+			r.s.update(func(st *State) { st.Packs.Stuck = honeyant.Plain(err) })
+		}
+	}
+	return nil
 }
 
 // rest lets a chunk alone for a while, longer each time.

@@ -9,92 +9,98 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/worker"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/record"
 )
 
-// repackSize bounds a new chunk and the memory for it: what is used of one sparse chunk always
-// fits.
+// A new chunk is full at repackSize. It is larger only if it comes from a single old one.
 const repackSize = honeyant.ChunkSize / 2
 
-// rewrite moves what is used of chunks, which have one policy, and tells how many are empty now.
-func (r *repacker) rewrite(ctx context.Context, p *worker.Pace, m *honeyant.Map, batch []meta.ChunkInfo) (done int, err error) {
-	batch, found, err := r.find(ctx, p, batch)
-	if err != nil || len(batch) == 0 {
-		return 0, err
-	}
-	all := 0
-	for _, extents := range found {
-		for _, e := range extents {
-			all += int(e.Length)
+// rewrite moves what is used of chunks, which have one policy.
+func (r *repacker) rewrite(ctx context.Context, p *worker.Pace, batch []sparseChunk) error {
+	var unlisted []honeyant.ChunkID
+	for _, c := range batch {
+		if c.use.Use == record.UseUnlisted {
+			unlisted = append(unlisted, c.ID)
 		}
 	}
-	pack := &newPack{policy: batch[0].Policy, policyAt: batch[0].PolicyAt, data: make([]byte, 0, min(all, repackSize))}
+	scanned, err := r.find(ctx, p, unlisted)
+	if err != nil {
+		return err
+	}
+	pack := &newPack{policy: batch[0].Policy, policyAt: batch[0].PolicyAt}
 	for i := range batch {
-		c := &batch[i]
-		extents := found[c.ID]
-		parts := usedParts(extents)
-		used := 0
-		for _, part := range parts {
-			used += int(part.to - part.from)
-		}
-		if used == 0 || 2*used > int(c.Sum.Length) { // gone meanwhile, or clones that share much
-			r.rest(c.ID)
-			continue
-		}
-		if len(pack.data)+used > repackSize {
-			n, err := r.finish(ctx, m, pack)
-			done += n
-			if err != nil {
-				return done, err
-			}
-			if err := p.Wait(ctx); err != nil {
-				return done, err
+		c, found := &batch[i], scanned
+		if c.use.Use != record.UseUnlisted {
+			if found, err = r.find(ctx, p, []honeyant.ChunkID{c.ID}); err != nil {
+				return err
 			}
 		}
-		if err := r.gather(ctx, m, pack, c, extents, parts); err != nil {
-			if ctx.Err() != nil {
-				return done, err
+		if extents := found[c.ID]; len(extents) > 0 {
+			if err := r.add(ctx, p, pack, &c.ChunkInfo, extents); err != nil {
+				return err
 			}
-			r.rest(c.ID)
-			r.s.o.Log.Debug("a sparse chunk was not read", "chunk", c.ID, "error", err)
 		}
 	}
-	n, err := r.finish(ctx, m, pack)
-	return done + n, err
+	return r.finish(ctx, p, pack)
 }
 
-// find goes through all extents once and gathers those that refer to the chunks. If they are too
-// many to remember, it goes on with fewer chunks, which it answers.
-func (r *repacker) find(ctx context.Context, p *worker.Pace, batch []meta.ChunkInfo) ([]meta.ChunkInfo, map[honeyant.ChunkID][]meta.PlacedExtent, error) {
-	scan := &meta.FindExtents{Volume: r.s.o.Volume}
-	for _, c := range batch {
-		scan.Chunks = append(scan.Chunks, c.ID)
+// add puts what is used of a chunk into the pack. It first stores a pack that is full.
+func (r *repacker) add(ctx context.Context, p *worker.Pace, pack *newPack, c *meta.ChunkInfo, extents []meta.PlacedExtent) error {
+	parts, used := usedParts(extents), 0
+	for _, part := range parts {
+		used += int(part.to - part.from)
 	}
+	if !record.Wasteful(uint64(max(0, int(c.Sum.Length)-used)), c.Sum.Length) { // it has new extents
+		r.rest(c.ID)
+		return nil
+	}
+	if size := len(pack.data) + used; size > repackSize || len(pack.moves) > repackExtents || !r.fits(pack.policy, size) {
+		if err := r.finish(ctx, p, pack); err != nil {
+			return err
+		}
+		if err := r.awaitRoom(ctx, p, pack.policy, used); err != nil {
+			return err
+		}
+	}
+	if err := r.gather(ctx, pack, c, extents, parts); ctx.Err() != nil {
+		return context.Cause(ctx)
+	} else if err != nil {
+		r.rest(c.ID)
+		r.s.o.Log.Debug("a sparse chunk was not read", "chunk", c.ID, "error", err)
+	}
+	return nil
+}
+
+// find gathers the extents that refer to chunks. If they are too many to remember, it goes on with
+// fewer chunks.
+func (r *repacker) find(ctx context.Context, p *worker.Pace, ids []honeyant.ChunkID) (map[honeyant.ChunkID][]meta.PlacedExtent, error) {
+	scan := &meta.FindExtents{Volume: r.s.o.Volume, Chunks: ids}
 	found, n := map[honeyant.ChunkID][]meta.PlacedExtent{}, 0
-	for {
+	for len(scan.Chunks) > 0 {
 		page, err := meta.Do(ctx, r.s.o.Meta, scan)
 		if err != nil {
-			return nil, nil, err
+			return nil, err
 		}
 		for _, e := range page.Found {
 			found[e.Chunk] = append(found[e.Chunk], e)
 		}
 		for n += len(page.Found); n > repackExtents; {
-			last := batch[len(batch)-1].ID
+			last := scan.Chunks[len(scan.Chunks)-1]
 			n -= len(found[last])
 			delete(found, last)
-			if batch = batch[:len(batch)-1]; len(batch) == 0 {
+			if scan.Chunks = scan.Chunks[:len(scan.Chunks)-1]; len(scan.Chunks) == 0 {
 				r.rest(last) // clones without number
 			}
-			scan.Chunks = scan.Chunks[:len(batch)]
 		}
-		if page.EOF || len(batch) == 0 {
-			return batch, found, nil
+		if page.EOF {
+			break
 		}
 		scan.From, scan.Offset = page.Next, page.Offset
 		if err := p.Wait(ctx); err != nil {
-			return nil, nil, err
+			return nil, err
 		}
 	}
+	return found, nil
 }
 
 // part is a range of a chunk.
@@ -117,62 +123,75 @@ func usedParts(extents []meta.PlacedExtent) (parts []part) {
 
 // gather reads what is used of a chunk to the end of the pack. After an error the pack is as
 // before.
-func (r *repacker) gather(ctx context.Context, m *honeyant.Map, pack *newPack, c *meta.ChunkInfo, extents []meta.PlacedExtent, parts []part) error {
+func (r *repacker) gather(ctx context.Context, pack *newPack, c *meta.ChunkInfo, extents []meta.PlacedExtent, parts []part) error {
 	ctx, cancel := r.s.step(ctx)
 	defer cancel()
+	m := r.s.o.Map()
+	if m == nil {
+		return errNoMap
+	}
 	v := judge(m, c)
 	if v.lost() {
 		return honeyant.E("maintenance.repack", honeyant.Unavailable, c.ID.String(), errors.New("no copy can be read now"))
 	}
-	ref := v.ref(c)
-	begin := len(pack.data)
+	ref, data := v.ref(c), pack.data
 	moves := make([]meta.Move, 0, len(extents))
-	for _, part := range parts {
-		at := len(pack.data)
-		pack.data = slices.Grow(pack.data, int(part.to-part.from))[:at+int(part.to-part.from)]
-		if err := r.s.o.Data.Read(ctx, ref, pack.data[at:], part.from); err != nil {
-			pack.data = pack.data[:begin]
+	for len(parts) > 0 {
+		n := 1 // a store reads whole frames, so the gaps within them come along
+		for n < len(parts) && parts[n].from-parts[n-1].to < honeyant.FrameSize {
+			n++
+		}
+		from, size := parts[0].from, int(parts[n-1].to-parts[0].from)
+		data = slices.Grow(data, size)
+		run := data[len(data):][:size]
+		if err := r.s.o.Data.Read(ctx, ref, run, from); err != nil {
 			return err
 		}
-		for len(extents) > 0 && extents[0].ChunkOffset < part.to {
-			moves = append(moves, meta.Move{PlacedExtent: extents[0], To: uint32(at) + extents[0].ChunkOffset - part.from})
-			extents = extents[1:]
+		for _, part := range parts[:n] {
+			for ; len(extents) > 0 && extents[0].ChunkOffset < part.to; extents = extents[1:] {
+				moves = append(moves, meta.Move{PlacedExtent: extents[0], To: uint32(len(data)) + extents[0].ChunkOffset - part.from})
+			}
+			data = append(data, run[part.from-from:part.to-from]...)
 		}
+		parts = parts[n:]
 	}
-	pack.moves = append(pack.moves, moves...)
-	pack.from = append(pack.from, *c)
+	pack.data, pack.moves, pack.from = data, append(pack.moves, moves...), append(pack.from, *c)
 	return nil
 }
 
-// finish stores a pack, commits it, and empties it for the next one. It tells how many chunks it
-// has emptied.
-func (r *repacker) finish(ctx context.Context, m *honeyant.Map, pack *newPack) (emptied int, err error) {
+var errNoMap = honeyant.E("maintenance.repack", honeyant.Unavailable, "", errors.New("no cluster map"))
+
+// finish stores a pack, commits it, and empties it for the next one.
+func (r *repacker) finish(ctx context.Context, p *worker.Pace, pack *newPack) error {
 	defer func() { pack.data, pack.moves, pack.from = pack.data[:0], nil, nil }()
 	if len(pack.moves) == 0 {
-		return 0, nil
+		return nil
+	}
+	m := r.s.o.Map()
+	if m == nil {
+		return errNoMap
 	}
 	moved, err := r.move(ctx, m, pack)
-	if err != nil {
-		for _, c := range pack.from {
-			r.rest(c.ID)
-		}
-		if ctx.Err() == nil {
-			r.s.update(func(st *State) { st.Packs.Stuck = honeyant.Plain(err) })
-		}
-		return 0, err
-	}
 	freed := -int64(len(pack.data))
 	for _, c := range pack.from {
 		r.rest(c.ID) // what of it has changed meanwhile is looked at later
 		freed += int64(c.Sum.Length)
 	}
+	if err != nil {
+		return err
+	}
+	emptied := uint64(0)
+	if moved == len(pack.moves) {
+		emptied = uint64(len(pack.from))
+	}
+	p.Count("rewritten", emptied)
 	r.s.update(func(st *State) {
-		st.Packs.Stuck = ""
-		if moved == len(pack.moves) {
-			emptied = len(pack.from)
-			st.Packs.Rewritten += uint64(emptied)
+		if st.Packs.Stuck = ""; emptied > 0 {
+			r.left.less(emptied, uint64(max(0, freed)))
+			st.Packs.less(emptied, uint64(max(0, freed)))
+			st.Packs.Rewritten += emptied
 			st.Packs.Freed += uint64(max(0, freed))
 		}
 	})
-	return emptied, nil
+	return p.Wait(ctx)
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/maintenance"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/rpc/wire"
 )
 
 // content is a maintenance.Data over the stores of a rig: the bytes of chunks, and of the files
@@ -204,7 +205,7 @@ func TestRepack(t *testing.T) {
 		c.clone("p1-0", "clone")
 		c.check()
 		r.start()
-		<-time.After(4 * time.Minute)
+		<-time.After(110 * time.Second)
 		if st := r.packs(); st.Sparse != 5 || st.SparseBytes != 5*32*fileSize-fileSize || st.Rewritten != 0 {
 			t.Errorf("before its time: %+v", st)
 		}
@@ -232,7 +233,7 @@ func TestRepack(t *testing.T) {
 // What a session may still commit to stays; so does a chunk for which there is no room, or of which
 // no copy can be read.
 func TestRepackWaits(t *testing.T) {
-	run(t, 2, func(r *rig) {
+	runLevels(t, 2, func(r *rig) {
 		c := newContent(r, 2)
 		c.pack("a", 10)
 		for i := range 8 {
@@ -274,10 +275,17 @@ func TestRepackWaits(t *testing.T) {
 // A crash at any step of a rewrite, before it is done or before its answer is heard, loses nothing,
 // leaves metadata sound, and the next leader does the rewrite.
 func TestRepackCrash(t *testing.T) {
+	for _, level := range []wire.Level{wire.Third, wire.Fourth} {
+		t.Run(fmt.Sprint("level=", level), func(t *testing.T) { crashRepack(t, level) })
+	}
+}
+
+func crashRepack(t *testing.T, level wire.Level) {
 	last := false
 	for cut := 2; ; cut++ {
 		t.Run(fmt.Sprintf("step=%d,done=%t", cut/2, cut%2 == 0), func(t *testing.T) {
 			run(t, 3, func(r *rig) {
+				r.ok(meta.RaiseLevel(level))
 				c := newContent(r, uint64(cut))
 				for n := range 3 {
 					name := fmt.Sprintf("p%d-", n)
@@ -357,7 +365,7 @@ func (d *crashing) step(do func() error) error {
 
 func (d *crashing) Do(ctx context.Context, op meta.Op) (reply meta.Reply, err error) {
 	switch op.(type) {
-	case *meta.Repack, *meta.FindExtents, *meta.OpenSession, *meta.CloseSession:
+	case *meta.Repack, *meta.FindExtents, *meta.IndexExtents, *meta.OpenSession, *meta.CloseSession:
 		err = d.step(func() (err error) {
 			reply, err = d.Doer.Do(ctx, op)
 			return err
@@ -376,6 +384,9 @@ func TestRepackRace(t *testing.T) {
 	changes, moved, skipped := 0, 0, 0
 	for seed := range uint64(6) {
 		run(t, 3, func(r *rig) {
+			if seed%2 == 1 {
+				r.ok(meta.RaiseLevel(wire.Fourth))
+			}
 			c := newContent(r, seed)
 			for n := range 4 {
 				c.pack(fmt.Sprintf("p%d-", n), 20)

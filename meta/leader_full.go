@@ -14,7 +14,7 @@ func Grows(op Op) bool {
 	switch op := op.(type) {
 	case *Rename:
 		return !op.OldParent.InSnapshot() // a snapshot is renamed before it is deleted
-	case *Make, *Link, *SetXattr, *Commit, *Allocate, *Clone, *CloneEntries, *Follow, *ShowTrash, *OpenView, *AddMembers, *Repack, *MergeExtents, *ReserveInodes, *HealBegin, *AddNode, *AddStore, *AddToken:
+	case *Make, *Link, *SetXattr, *Commit, *Allocate, *Clone, *CloneEntries, *Follow, *ShowTrash, *OpenView, *AddMembers, *Repack, *MergeExtents, *IndexExtents, *ReserveInodes, *HealBegin, *AddNode, *AddStore, *AddToken:
 		return true
 	case *SetPolicy:
 		return !op.Remove

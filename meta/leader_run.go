@@ -59,7 +59,7 @@ func (t *leadership) tryEvaluate(p *pending, s *session) (again bool) {
 		p.done <- outcome{wait: wait}
 		return false
 	}
-	if (ev.err != nil || ev.changes.Len() == 0) && (s == nil || !call.Retry) {
+	if (ev.err != nil || ev.changes.Len() == 0) && (s == nil || !call.Retry && call.Op.Code() != CodeSettle) {
 		if d := t.leases.Unchanged(call.leaseCall(), ev.access(call.Op)); len(d.Wait) > 0 {
 			p.done <- outcome{wait: d.Wait}
 		} else {
@@ -212,6 +212,8 @@ func lowWaterOf(op Op) uint64 {
 	case *Flush:
 		return op.LowWater
 	case *EndLog:
+		return op.LowWater
+	case *Settle:
 		return op.LowWater
 	}
 	return 0

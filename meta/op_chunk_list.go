@@ -15,7 +15,7 @@ type ListChunks struct {
 	Limit  uint32 // 0: 1024
 	Short  bool   // only chunks marked as having too few copies
 	Dead   bool   // only the dead ones
-	Sparse bool   // only chunks that are less than half used
+	Sparse bool   // only chunks that need a rewrite or a measurement
 }
 
 // Code implements Op.
@@ -75,7 +75,10 @@ func (o *ListChunks) eval(tx *Tx) (Reply, error) {
 			all = append(all, demand{p, at})
 		}
 		*info = infoOf(info.ID, &rec, strictest(all))
-		r.Unused += uint64(max(0, rec.Unused))
+		r.Unused += rec.Waste()
+		if o.Sparse {
+			r.Uses = append(r.Uses, ChunkUse{Use: rec.Use, Unused: rec.Unused, Waste: rec.Waste()})
+		}
 	}
 	return r, nil
 }
@@ -87,8 +90,16 @@ const maxListed = 8192
 type ChunksReply struct {
 	Chunks []ChunkInfo
 	EOF    bool
-	Nodes  uint32 // nodes not removed; limits the copies that a policy gets
-	Unused uint64 // bytes of these chunks that no extent uses
+	Nodes  uint32     // nodes not removed; limits the copies that a policy gets
+	Unused uint64     // bytes of these chunks that no extent uses
+	Uses   []ChunkUse // with Sparse: one for each chunk
+}
+
+// ChunkUse tells how much of a sparse chunk is used.
+type ChunkUse struct {
+	Use    record.Use
+	Unused int64  // as in its record; it changes with the extents
+	Waste  uint64 // bytes that no extent covers, as far as that is known
 }
 
 // Fields implements Reply.
@@ -101,5 +112,12 @@ func (r *ChunksReply) Fields(c *wire.Codec) {
 	}
 	if c.Since(2) {
 		wire.Extend(c, r.Chunks, func(c *wire.Codec, i *ChunkInfo) { i.lastFields(c) })
+	}
+	if c.Since(4) {
+		wire.Slice(c, &r.Uses, maxListed, func(c *wire.Codec, u *ChunkUse) {
+			wire.Uint(c, &u.Use)
+			wire.Int(c, &u.Unused)
+			wire.Uint(c, &u.Waste)
+		})
 	}
 }

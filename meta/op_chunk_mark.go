@@ -57,7 +57,7 @@ func (o *MarkChunks) eval(tx *Tx) (Reply, error) {
 			tx.giveUp(o.Volume, id, &r)
 			continue
 		}
-		was := r.Tiering
+		old := r
 		switch p := tx.policiesAt(o.Volume, r.Policies())[0]; {
 		case p.Tier == 0:
 			r.Tiering = record.Tiering{}
@@ -66,8 +66,9 @@ func (o *MarkChunks) eval(tx *Tx) (Reply, error) {
 		case r.LastRead == 0 || now.Sub(time.Unix(r.LastRead, 0)).Abs() >= p.After/readResolution:
 			r.LastRead = now.Unix()
 		}
-		if r.Tiering != was {
+		if r.Tiering != old.Tiering {
 			tx.store(k, r.Fields)
+			noteUse(tx, o.Volume, id, &old, &r)
 			tx.judgeShort(o.Volume, id, &r)
 		}
 	}

@@ -65,6 +65,7 @@ func (o *Clone) eval(tx *Tx) (Reply, error) {
 		return nil, honeyant.E(op, honeyant.Unsupported, record.InoString(o.Src), fmt.Errorf("inline data can only be copied to the start of a file"))
 	}
 	m := tx.fileMap(o.Volume, dst)
+	m.shares = true
 	if over := m.overlapping(o.DstOffset, o.DstOffset+length, cutDirectly+1); len(over) > cutDirectly {
 		length = over[cutDirectly].Offset - o.DstOffset
 	}

@@ -11,8 +11,7 @@ import (
 )
 
 // FindExtents scans part of the volume's extents, in order of data ID and offset, and returns those
-// that refer to one of Chunks. This is the only way from a chunk to its files: a chunk's record has
-// just a reference count (rule 13).
+// that refer to one of Chunks. For a single chunk that lists its extents, it reads only that list.
 type FindExtents struct {
 	Volume honeyant.VolumeID
 	From   DataID // with Offset, the position at which the scan starts
@@ -51,6 +50,18 @@ func (o *FindExtents) eval(tx *Tx) (Reply, error) {
 		left = maxFindSeen
 	}
 	r := &FoundReply{EOF: true}
+	var c record.Chunk
+	if len(o.Chunks) == 1 && indexed(tx) && (!tx.load(record.ChunkKey(record.TabChunk, o.Volume, o.Chunks[0]), c.Fields) || c.Use != record.UseUnlisted) {
+		eachUse(tx, o.Volume, PlacedExtent{Chunk: o.Chunks[0], Data: o.From, Offset: o.Offset}, func(e PlacedExtent) bool {
+			if r.EOF = uint32(len(r.Found)) < left; r.EOF {
+				r.Found = append(r.Found, e)
+			} else {
+				r.Next, r.Offset = e.Data, e.Offset
+			}
+			return r.EOF
+		})
+		return r, tx.err
+	}
 	lower, upper := record.ExtentKey(o.Volume, o.From, o.Offset), kv.PrefixEnd(record.VolumeKey(record.TabExtent, o.Volume, 0))
 	err := tx.reader().Scan(lower, upper, func(k, value []byte) bool {
 		data, offset := DataID(binary.BigEndian.Uint64(k[5:])), binary.BigEndian.Uint64(k[13:])

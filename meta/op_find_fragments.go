@@ -1,10 +1,10 @@
 package meta
 
 import (
-	"cmp"
 	"encoding/binary"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/kv"
 	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
@@ -18,6 +18,8 @@ type FindFragments struct {
 	// Movable adds the chunks, and leaves out the fragments that must stay. That costs far more
 	// than the scan.
 	Movable bool
+	// Marked limits the scan to the marked windows, from level 4 on.
+	Marked bool
 }
 
 // A range has the fragments that begin in one aligned window of a file. Its rewrite must remove
@@ -29,6 +31,7 @@ const (
 	maxFragments   = 512       // of a range; each may empty a chunk, which changes five keys
 	leastGain      = 16
 	bytesPerGain   = 32 << 10
+	marksAtOnce    = 128 // windows in one scan
 )
 
 // Code implements Op.
@@ -42,14 +45,65 @@ func (o *FindFragments) Fields(c *wire.Codec) {
 	wire.Uint(c, &o.From)
 	wire.Uint(c, &o.Offset)
 	c.Bool(&o.Movable)
+	if c.Since(4) {
+		c.Bool(&o.Marked)
+	}
 }
 
 func (o *FindFragments) eval(tx *Tx) (Reply, error) {
 	r := &FragmentsReply{}
-	r.EOF = true
+	if o.Marked {
+		o.scanMarked(tx, r)
+	} else {
+		o.scan(tx, r, record.ExtentKey(o.Volume, o.From, o.Offset), record.DataKey(record.TabExtent, o.Volume, record.SavedData))
+	}
+	if o.Movable && r.Worthwhile() {
+		o.keepMovable(tx, r)
+	}
+	if !r.Worthwhile() || tx.queued(o.Volume, r.Found[0].Data) {
+		r.Found, r.Chunks = nil, nil
+	}
+	return r, tx.err
+}
+
+// scanMarked is scan for the marked windows. It lists those that it has come to the end of.
+func (o *FindFragments) scanMarked(tx *Tx, r *FragmentsReply) {
+	var marks []WindowMark
+	from := (&PlacedExtent{Data: o.From, Offset: o.Offset}).Window()
+	tx.scan(record.WindowKey(o.Volume, from.Data, from.Offset), kv.PrefixEnd(record.VolumeKey(record.TabWindows, o.Volume, 0)), func(k, value []byte) bool {
+		version, _ := binary.Uvarint(value)
+		marks = append(marks, WindowMark{Window{DataID(binary.BigEndian.Uint64(k[5:])), binary.BigEndian.Uint64(k[13:])}, version})
+		return len(marks) <= marksAtOnce
+	})
 	seen := 0
+	for n, m := range marks {
+		start := m.Offset
+		if m.Window == from {
+			start = o.Offset
+		}
+		if n == marksAtOnce || seen >= maxFindSeen {
+			r.EOF, r.Next, r.Offset = false, m.Data, start
+			return
+		}
+		seen += o.scan(tx, r, record.ExtentKey(o.Volume, m.Data, start), record.ExtentKey(o.Volume, m.Data, m.Offset+fragmentWindow))
+		if r.Worthwhile() {
+			r.EOF, r.Next, r.Offset = false, m.Data, r.Found[len(r.Found)-1].Offset+1
+		}
+		if !r.EOF {
+			return
+		}
+		if r.Found = nil; !tx.queued(o.Volume, m.Data) {
+			r.Passed = append(r.Passed, m)
+		}
+	}
+	r.EOF = true
+}
+
+// scan leaves in r the first range between two keys that is worthwhile, or else the last one that
+// it has seen. It returns how many extents it has read.
+func (o *FindFragments) scan(tx *Tx, r *FragmentsReply, lower, upper []byte) (seen int) {
+	r.EOF = true
 	var first PlacedExtent // of the current range
-	lower, upper := record.ExtentKey(o.Volume, o.From, o.Offset), record.DataKey(record.TabExtent, o.Volume, record.SavedData)
 	err := tx.reader().Scan(lower, upper, func(k, value []byte) bool {
 		data, offset := DataID(binary.BigEndian.Uint64(k[5:])), binary.BigEndian.Uint64(k[13:])
 		if data != first.Data || offset/fragmentWindow != first.Offset/fragmentWindow || len(r.Found) == maxFragments {
@@ -70,13 +124,8 @@ func (o *FindFragments) eval(tx *Tx) (Reply, error) {
 		}
 		return true
 	})
-	if o.Movable && r.Worthwhile() {
-		o.keepMovable(tx, r)
-	}
-	if !r.Worthwhile() || tx.queued(o.Volume, first.Data) {
-		r.Found, r.Chunks = nil, nil
-	}
-	return r, cmp.Or(err, tx.err)
+	tx.fail(err)
+	return seen
 }
 
 // keepMovable adds the fragments' chunks and policy to the reply. It drops the fragments of chunks
@@ -98,7 +147,7 @@ func (o *FindFragments) keepMovable(tx *Tx, r *FragmentsReply) {
 
 func (o *FindFragments) addChunk(tx *Tx, r *FragmentsReply, id honeyant.ChunkID) bool {
 	var c record.Chunk
-	if !tx.load(record.ChunkKey(record.TabChunk, o.Volume, id), c.Fields) || c.Cold || c.Unused < 0 {
+	if !tx.load(record.ChunkKey(record.TabChunk, o.Volume, id), c.Fields) || c.Cold || c.Overlaps() {
 		return false
 	}
 	policies := tx.policiesAt(o.Volume, c.Policies())
@@ -116,6 +165,7 @@ type FragmentsReply struct {
 	Chunks   []honeyant.ChunkRef
 	PolicyAt honeyant.Ino
 	Policy   honeyant.Policy
+	Passed   []WindowMark // with Marked: the windows before that range
 }
 
 // Fields implements Reply.
@@ -124,6 +174,9 @@ func (r *FragmentsReply) Fields(c *wire.Codec) {
 	wire.Slice(c, &r.Chunks, maxFragments, wire.ChunkRef)
 	wire.Uint(c, &r.PolicyAt)
 	wire.Policy(c, &r.Policy)
+	if c.Since(4) {
+		wire.Slice(c, &r.Passed, MaxWindows, windowMark)
+	}
 }
 
 // Worthwhile reports whether the fragments merge into far fewer.

@@ -70,6 +70,7 @@ const (
 // the offset at which to continue, or 0 if it reached the end. The caller stores the inode.
 func (t *Tx) follow(op string, v honeyant.VolumeID, src, dst *Inode, from uint64) (next uint64, err error) {
 	m := t.fileMap(v, dst)
+	m.shares = true
 	at, end := from, from
 	for changed, seen := 0, 0; end != ^uint64(0); at = end {
 		if changed >= followAtOnce || seen >= followSeen {

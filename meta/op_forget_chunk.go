@@ -46,6 +46,7 @@ func (o *ForgetChunk) eval(tx *Tx) (Reply, error) {
 		}
 	}
 	tx.del(k)
+	noteUse(tx, o.Volume, o.Chunk, &r, &record.Chunk{})
 	tx.del(record.ChunkKey(record.TabDead, o.Volume, o.Chunk))
 	for _, i := range tx.intents(o.Volume, o.Chunk) {
 		tx.del(record.IntentKey(o.Volume, o.Chunk, i.Store))

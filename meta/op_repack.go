@@ -130,7 +130,10 @@ func (o *Repack) swap(tx *Tx, m *Move, from, to *chunkUse) bool {
 	from.tag(e.Tags, -1)
 	e.Tags = fresh.Tags.Plus(to.tags, 1).For(e.Tags.Or(old.PolicyAt), fresh.PolicyAt)
 	to.tag(e.Tags, 1)
+	to.shared = to.shared || old.Use != record.UsePlain
+	unlistExtent(tx, o.Volume, m.Data, &record.PlacedExtent{Offset: m.Offset, Extent: e})
 	e.Chunk, e.ChunkOffset = o.Chunk.ID, m.To
+	listExtent(tx, o.Volume, m.Data, &record.PlacedExtent{Offset: m.Offset, Extent: e})
 	// Bypass put: the bytes are the same, so snapshots need no copy of the old extent.
 	tx.change(kv.Change{Key: k, Value: tx.Level.Marshal(e.Fields)})
 	return true

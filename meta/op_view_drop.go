@@ -136,7 +136,7 @@ func (o *SweepViews) sweepSaved(tx *Tx, saved []byte) {
 	if tx.del(saved); key[0] == record.TabExtent {
 		if extent, ok := tx.get(history.ExtentKey(key, base)); ok {
 			tx.del(history.ExtentKey(key, base))
-			tx.refExtent(o.Volume, extent, -1)
+			tx.refExtent(history.ExtentKey(key, base), extent, -1)
 		}
 	}
 }

@@ -36,5 +36,10 @@ func clusterOps() []entry {
 		of(func() *Repack { return new(Repack) }),
 		of(func() *FindFragments { return new(FindFragments) }),
 		of(func() *MergeExtents { return new(MergeExtents) }),
+		of(func() *Settle { return new(Settle) }),
+		of(func() *MeasureChunks { return new(MeasureChunks) }),
+		of(func() *IndexExtents { return new(IndexExtents) }),
+		of(func() *UnmarkWindows { return new(UnmarkWindows) }),
+		of(func() *GetSpace { return new(GetSpace) }),
 	}
 }

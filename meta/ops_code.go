@@ -81,6 +81,10 @@ const (
 	CodeAddBucket
 	CodeMarkChunks
 	CodeSkipNumbers
+	CodeSettle        // raise a session's low-water mark
+	CodeMeasureChunks // leader: find out how much of shared chunks is used
+	CodeIndexExtents  // leader: index the extents of earlier levels, in steps
+	CodeUnmarkWindows // leader: windows of files need no defragmenting
 )
 
 const firstRead Code = 128
@@ -117,6 +121,7 @@ const (
 	CodeGetOwner
 	CodeListOwners
 	CodeFindFragments // leader: scan with a cursor for ranges of many small extents
+	CodeGetSpace
 )
 
 // String returns the operation's name.

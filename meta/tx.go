@@ -83,6 +83,9 @@ type Tx struct {
 	used   []*usageChange   // usage read or changed, written by finish
 	added  []volumeChunk    // chunks recorded by this operation
 	stores []honeyant.Store // cache of storeOf
+	// index holds the changes of the indexes of extents. They are written last and do not count
+	// towards the limits, because a session may already have acknowledged the operation.
+	index []kv.Change
 
 	charges []quotaChange // written by finish
 	leaving quotaChange   // of a file that the operation replaces
@@ -302,5 +305,6 @@ func (t *Tx) result(reply Reply, err error) (Reply, *kv.Batch, error) {
 	if t.finish(); t.err != nil {
 		return nil, nil, t.err
 	}
+	writeIndex(t)
 	return reply, kv.BatchOf(t.changes), nil
 }

@@ -203,6 +203,9 @@ func (t *Tx) addChunk(v honeyant.VolumeID, ref honeyant.ChunkRef, policyAt honey
 		t.store(k, rec.Fields)
 		return t.err
 	}
+	if indexed(t) {
+		rec.Use = record.UsePlain
+	}
 	policy := t.policyAt(v, policyAt)
 	have := t.spread(rec.Replicas, sound)
 	switch {
@@ -214,6 +217,7 @@ func (t *Tx) addChunk(v honeyant.VolumeID, ref honeyant.ChunkRef, policyAt honey
 		}
 	}
 	t.store(k, rec.Fields)
+	noteUse(t, v, ref.ID, &record.Chunk{}, &rec)
 	t.added = append(t.added, volumeChunk{v, ref.ID})
 	t.usage(v, func(u *StatFSReply) { u.Chunks++; u.ChunkBytes += uint64(ref.Sum.Length) })
 	if have < t.wants(policy, have) {
@@ -227,6 +231,7 @@ type chunkUse struct {
 	extents, bytes int64
 	tagged         int64       // how many of these extents have tags
 	tags           record.Tags // their tags
+	shared         bool        // new extents may overlap others, or belong to a snapshot
 }
 
 func deadChunk(op string, id honeyant.ChunkID) error {
@@ -256,7 +261,7 @@ func (t *Tx) refChunk(v honeyant.VolumeID, id honeyant.ChunkID, change chunkUse)
 	if n < 0 {
 		return honeyant.E(op, honeyant.Internal, id.String(), fmt.Errorf("count %d%+d", r.Count, change.extents))
 	}
-	was := r.Sparse()
+	old := r
 	var policies []honeyant.Ino // nil: they cannot change
 	if !t.Shadow && (r.Tags != "" || change.tags != "") {
 		policies = r.Policies()
@@ -264,7 +269,11 @@ func (t *Tx) refChunk(v honeyant.VolumeID, id honeyant.ChunkID, change chunkUse)
 	}
 	r.Count = uint64(n)
 	r.Unused -= change.bytes
-	t.setSparse(v, id, was, n > 0 && r.Sparse())
+	if r.Use == record.UseShared || r.Use == record.UsePlain && (change.shared || r.Unused < 0) {
+		r.Use, r.Measured = record.UseChanged, old.Space()
+		r.Measured.Dead = 0 // a new chunk has no extents yet
+	}
+	noteUse(t, v, id, &old, &r)
 	if n == 0 {
 		t.killChunk(v, id, &r)
 		return t.err

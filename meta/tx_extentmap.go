@@ -21,6 +21,7 @@ type fileMap struct {
 	v       honeyant.VolumeID
 	ino     *Inode
 	version uint64 // of new extents
+	shares  bool   // new extents may cover bytes that others cover
 
 	refs   []chunkChange            // in order of first use, so that batches are deterministic
 	at     map[honeyant.ChunkID]int // indexes of refs, but for the last
@@ -114,6 +115,13 @@ func (m *fileMap) ref(p *record.PlacedExtent, delta int64) {
 	use.extents += delta
 	use.bytes += delta * int64(p.Length)
 	use.tag(p.Tags, delta)
+	if delta < 0 {
+		unlistExtent(m.tx, m.v, m.ino.Data, p)
+		return
+	}
+	use.shared = use.shared || m.shares
+	listExtent(m.tx, m.v, m.ino.Data, p)
+	markWindow(m.tx, m.v, &PlacedExtent{Data: m.ino.Data, Offset: p.Offset, Length: p.Length, Chunk: p.Chunk}, m.version)
 }
 
 // put stores an extent, which must not overlap another.

@@ -162,7 +162,7 @@ func ChangesFiles(c *kv.Change) bool {
 	switch c.Key[0] {
 	case record.TabApplied, record.TabCounter, record.TabSetting, record.TabToken, record.TabNode, record.TabStore,
 		record.TabSession, record.TabSlot, record.TabLocks, record.TabHeld, record.TabUsage,
-		record.TabChunk, record.TabDead, record.TabShort, record.TabSparse, record.TabIntent:
+		record.TabChunk, record.TabDead, record.TabShort, record.TabSparse, record.TabIntent, record.TabUses, record.TabWindows:
 		return false
 	}
 	return true

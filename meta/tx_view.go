@@ -1,6 +1,8 @@
 package meta
 
 import (
+	"encoding/binary"
+
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/meta/history"
 	"github.com/honeyant/honeyant/meta/record"
@@ -15,7 +17,7 @@ type viewing struct {
 
 	id, base uint64 // the owner of the last changed key, and the newest view that contains it
 
-	// The keys and bytes that save has added. They do not count towards the operation's limits,
+	// The keys and bytes that save and writeIndex have added. They do not count towards the limits,
 	// because a session may already have acknowledged the operation.
 	keys, bytes int
 }
@@ -93,7 +95,7 @@ func (t *Tx) save(v honeyant.VolumeID, key []byte, base uint64) {
 	case key[0] == record.TabExtent:
 		t.put(history.Key(key, base), history.Value(nil))
 		t.put(history.ExtentKey(key, base), old)
-		t.refExtent(v, old, 1)
+		t.refExtent(history.ExtentKey(key, base), old, 1)
 	default:
 		t.put(history.Key(key, base), history.Value(old))
 	}
@@ -109,10 +111,12 @@ func (t *Tx) save(v honeyant.VolumeID, key []byte, base uint64) {
 
 // refExtent adds a saved extent to its chunk's count and to the usage (delta 1), or removes it
 // (delta -1).
-func (t *Tx) refExtent(v honeyant.VolumeID, extent []byte, delta int64) {
-	var p record.PlacedExtent
+func (t *Tx) refExtent(key, extent []byte, delta int64) {
+	v, data, _ := history.Owner(key)
+	p := record.PlacedExtent{Offset: binary.BigEndian.Uint64(key[13:])}
 	t.fail(wire.Unmarshal(extent, p.Fields))
-	m := t.fileMap(v, new(Inode))
+	m := t.fileMap(v, &Inode{Data: DataID(data)})
+	m.shares = true
 	m.ref(&p, delta)
 	t.fail(m.close())
 }

@@ -51,6 +51,7 @@ func New(o Options) (*Volume, error) {
 	v.state.Adopt(v.link.Current())
 	v.watchSession(v.link.Current())
 	v.bg.start(v.writer.runFlusher)
+	v.bg.start(v.writer.runSettler)
 	v.bg.start(v.state.Run)
 	return v, nil
 }

@@ -37,6 +37,17 @@ func (p *Pace) Rests() bool {
 	return p.job.paused || p.job.status.Pace > 0
 }
 
+// Sleep waits for something else than the job's own work, so the pace adds no rest for that time.
+func (p *Pace) Sleep(ctx context.Context, d time.Duration) error {
+	began := time.Now()
+	if !p.job.throttle(ctx, d) {
+		return context.Cause(ctx)
+	}
+	p.job.set(func() { p.job.status.State, p.job.status.Next = Busy, time.Time{} })
+	p.begin = p.begin.Add(time.Since(began))
+	return nil
+}
+
 // Progress tells how far the work is, in words and as done of total in any one unit (total
 // 0: unknown). The ETA follows from the speed since done was first told or last fell.
 func (p *Pace) Progress(text string, done, total uint64) {

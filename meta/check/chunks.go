@@ -33,7 +33,7 @@ type checkedChunk struct {
 	id           honeyant.ChunkID
 	exists       bool
 	said         record.Chunk
-	refs         uint64
+	refs, listed uint64      // its extents, and the entries of its list
 	dead, sparse bool        // has that mark
 	used         int64       // counted
 	tags         record.Tags // its recorded tags, minus those found on extents
@@ -82,6 +82,7 @@ func (c *checker) checkChunks() {
 				c.chunkFault(&n, "is marked sparse, but dead or missing")
 			}
 		}),
+		c.records(record.TabUses, chunkBytes, chunkBytes+16, func(_, _ []byte) { n.listed++ }),
 		c.references(&c.toChunks, r.fields, func() { c.reference(&n, &r) }),
 	)
 }
@@ -111,6 +112,10 @@ func (c *checker) compareChunk(n *checkedChunk) {
 	if said.Count != n.refs {
 		c.chunkFault(n, "count %d, but %d extents", said.Count, n.refs)
 	}
+	if n.listed > n.refs || n.listed < n.refs && said.Use != record.UseUnlisted {
+		c.chunkFault(n, "lists %d of its %d extents", n.listed, n.refs)
+	}
+	c.usage.Space.Replace(record.Space{}, said.Space())
 	if n.tags != "" || n.tagged != 0 {
 		c.chunkFault(n, "miscounts its extents under the policies %v", n.tags.Policies())
 	}

@@ -170,6 +170,8 @@ func TestViewsKeepData(t *testing.T) {
 			return r, want
 		}
 		metatest.Run(w.t, seed, target, metatest.Options{Every: 400})
+		w.checkUses()
 		v.end()
+		w.checkUses()
 	})
 }

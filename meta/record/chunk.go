@@ -19,6 +19,9 @@ type Chunk struct {
 	Tags   Tags   // of all its extents
 	Tagged uint64 // extents that have any; the others have PolicyAt
 
+	Use      Use
+	Measured Space // unless Use is UseUnlisted or UsePlain
+
 	rest string // see wire.Codec.Keep
 }
 
@@ -35,12 +38,18 @@ func (r *Chunk) Fields(c *wire.Codec) {
 	if c.More() { // old records lack it, and count from 0
 		wire.Int(c, &r.Unused)
 	}
-	if (c.Decoding() || r.Tiering != Tiering{} || r.Tags != "" || r.rest != "") && c.Since(2) { // most have none
+	later := c.Decoding() || r.Use != UseUnlisted || r.rest != ""
+	if (later || r.Tiering != Tiering{} || r.Tags != "") && c.Since(2) {
 		r.Tiering.Fields(c)
 	}
-	if (c.Decoding() || r.Tags != "" || r.rest != "") && c.Since(3) {
+	if (later || r.Tags != "") && c.Since(3) {
 		r.Tags.Fields(c)
 		wire.Uint(c, &r.Tagged)
+	}
+	if later && c.Since(4) {
+		if wire.Uint(c, &r.Use); r.Use >= UseShared {
+			r.Measured.Fields(c)
+		}
 	}
 	c.Keep(&r.rest)
 }
@@ -74,11 +83,20 @@ type ReplicaInfo struct {
 
 func (r *Chunk) Find(is func(ReplicaInfo) bool) int { return slices.IndexFunc(r.Replicas, is) }
 
-// sparseLeast is the minimum of unused bytes in a sparse chunk. Less is not worth a new chunk.
+// sparseLeast is the minimum of unused bytes in a sparse chunk that is cold or unlisted.
 const sparseLeast = 16 << 10
 
-// Sparse reports whether a live chunk is less than half used, and so worth repacking. This is an
-// estimate: bytes that several files share count once for each.
+// Sparse reports whether a live chunk is worth repacking, or must be measured to know that. Where
+// a rewrite takes a scan of all extents or a download from a tier, half of it must be unused.
 func (r *Chunk) Sparse() bool {
-	return r.Count > 0 && r.Unused >= sparseLeast && 2*r.Unused > int64(r.Sum.Length)
+	switch waste := r.Waste(); {
+	case r.Count == 0:
+		return false
+	case r.Use == UseChanged:
+		return true
+	case r.Use == UseUnlisted || r.Cold:
+		return waste >= sparseLeast && 2*waste > uint64(r.Sum.Length)
+	default:
+		return Wasteful(waste, r.Sum.Length)
+	}
 }

@@ -23,7 +23,9 @@ const (
 	TabChunk   = 'c' // volume, chunk ID -> Chunk
 	TabDead    = 'D' // volume, chunk ID -> empty: count is 0, not yet reclaimed
 	TabShort   = 'w' // volume, chunk ID -> empty: fewer copies than wanted
-	TabSparse  = 'W' // volume, chunk ID -> empty: extents use less than half of it
+	TabSparse  = 'W' // volume, chunk ID -> empty: it needs a rewrite or a measurement
+	TabUses    = 'B' // volume, chunk ID, data ID, offset -> Part: an extent of the chunk
+	TabWindows = 'F' // volume, data ID, offset -> version: that window has new fragments
 	TabIntent  = 'h' // volume, chunk ID, store -> intent: a replica being made
 	TabRetag   = 'R' // volume, ino -> cursor of Retag: a tree whose policy has changed
 	TabQuota   = 'Q' // volume, quota ID -> Quota

@@ -8,6 +8,7 @@ import (
 type Usage struct {
 	StatFS StatFS
 	Counts Counts // without Chunks, which StatFS has
+	Space  Space  // from level 4 on
 
 	rest string // see wire.Codec.Keep
 }
@@ -17,6 +18,9 @@ func (r *Usage) Fields(c *wire.Codec) {
 	Version(c, "usage")
 	r.StatFS.Fields(c)
 	r.Counts.Fields(c)
+	if c.Since(4) {
+		r.Space.Fields(c)
+	}
 	c.Keep(&r.rest)
 }
 

@@ -21,6 +21,9 @@ func TestSecretSettingsStay(t *testing.T) {
 			&meta.PutSetting{Name: meta.SettingSecret + "x", Value: []byte("mine")},
 			&meta.ReplayLog{},
 			&meta.MergeExtents{},
+			&meta.MeasureChunks{},
+			&meta.IndexExtents{},
+			&meta.UnmarkWindows{},
 			&meta.Repack{Volume: honeyant.MainVolume}, // only the leader runs it
 		} {
 			if _, err := admin.Do(t.Context(), op); !errors.Is(err, honeyant.NotPermitted) {

@@ -143,7 +143,7 @@ func (s *server) do(ctx context.Context, l *meta.Leader, peer honeyant.NodeID, g
 		*meta.Repack, *meta.Recount, *meta.EnableTrash, *meta.ShowTrash, *meta.PurgeTrash, *meta.Undelete, *meta.Carry,
 		*meta.IndexTrash, *meta.SweepTrash, *meta.MarkRestore,
 		*meta.OpenView, *meta.AddMembers, *meta.PublishView, *meta.DropView, *meta.SweepViews, *meta.ReplayLog,
-		*meta.FindFragments, *meta.MergeExtents:
+		*meta.FindFragments, *meta.MergeExtents, *meta.MeasureChunks, *meta.IndexExtents, *meta.UnmarkWindows:
 		return nil, honeyant.E("remote.Serve", honeyant.NotPermitted, op.Code().String(), fmt.Errorf("the leader does it by itself"))
 	}
 	r.call.Op = op
