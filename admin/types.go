@@ -120,7 +120,7 @@ type ChunkStatus struct {
 	Lost            uint64 `json:"lost"` // no replica on any store that is up
 	Dead            uint64 `json:"dead"`
 
-	Sparse    uint64 `json:"sparse"`          // of which files use less than half; they are rewritten
+	Sparse    uint64 `json:"sparse"`          // with so many unused bytes that they are rewritten
 	Unused    int64  `json:"unused"`          // bytes of these that no file uses, one copy counted
 	Rewritten uint64 `json:"rewritten"`       // under the present leader
 	Freed     int64  `json:"freed"`           // by these, one copy counted
@@ -132,7 +132,10 @@ type ByteStatus struct {
 	Capacity  int64 `json:"capacity"`
 	Used      int64 `json:"used"`
 	Available int64 `json:"available"`
-	Trash     int64 `json:"trash,omitempty"` // of Used
+	Trash     int64 `json:"trash,omitempty"`     // of Used
+	Files     int64 `json:"files,omitempty"`     // what files need, before compression; from format level 4 on
+	Snapshots int64 `json:"snapshots,omitempty"` // what only snapshots need; likewise
+	Waste     int64 `json:"waste,omitempty"`     // what is stored, and nothing needs; likewise
 }
 
 // BalanceStatus is the progress of moving data to emptier machines.

@@ -35,6 +35,7 @@ type StoreUsage struct {
 	Available int64
 	Failing   bool
 	Path      string // of its directory on the node; of level 2
+	Waste     int64  // the part of Used that no chunk needs; of level 4
 }
 
 func (u *StoreUsage) fields(c *wire.Codec) {
@@ -73,7 +74,12 @@ func (r *Report) fields(c *wire.Codec) {
 	wire.Slice(c, &r.Stores, mostStores, func(c *wire.Codec, u *StoreUsage) { u.fields(c) })
 	if c.Since(2) {
 		wire.Uint(c, &r.Level)
-		wire.Extend(c, r.Stores, func(c *wire.Codec, u *StoreUsage) { c.String(&u.Path, 4096) })
+		wire.Extend(c, r.Stores, func(c *wire.Codec, u *StoreUsage) {
+			c.String(&u.Path, 4096)
+			if c.Since(4) {
+				wire.Int(c, &u.Waste)
+			}
+		})
 	}
 	if c.Since(3) {
 		wire.Slice(c, &r.Lines, mostLines, func(c *wire.Codec, id *honeyant.NodeID) { wire.Uint(c, id) })

@@ -160,7 +160,7 @@ func (s *stores) usage() []cluster.StoreUsage {
 		if _, refused := diskRefuses(err); refused {
 			u.Failing, u.Available = true, 0
 		}
-		list = append(list, cluster.StoreUsage{ID: id, Capacity: u.Capacity, Used: u.Used, Available: u.Available, Failing: u.Failing, Path: s.path[store]})
+		list = append(list, cluster.StoreUsage{ID: id, Capacity: u.Capacity, Used: u.Used, Available: u.Available, Failing: u.Failing, Path: s.path[store], Waste: u.Waste})
 	}
 	return list
 }

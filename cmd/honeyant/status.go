@@ -162,10 +162,14 @@ func showFindings(w io.Writer, s *admin.Status) {
 // showColony prints the leader's figures.
 func showColony(w io.Writer, s *admin.Status) {
 	used := human.Size(s.Bytes.Used) + " used"
-	if s.Bytes.Trash > 0 {
+	divided := s.Bytes.Files+s.Bytes.Snapshots+s.Bytes.Waste > 0 // an older leader tells only the trash
+	if s.Bytes.Trash > 0 && !divided {
 		used += " (" + human.Size(s.Bytes.Trash) + " by the trash)"
 	}
 	line(w, "space", "%s, %s available of %s", used, human.Size(s.Bytes.Available), human.Size(s.Bytes.Capacity))
+	if b := &s.Bytes; divided {
+		line(w, "", "files %s, trash %s, snapshots %s, waste %s", human.Size(b.Files), human.Size(b.Trash), human.Size(b.Snapshots), human.Size(b.Waste))
+	}
 	if b := &s.Balance; b.Bytes > 0 {
 		text := human.Size(b.Bytes) + " move to emptier machines or other zones"
 		if b.Paused {

@@ -27,6 +27,7 @@ type picture struct {
 	counts  *meta.CountsReply
 	jobs    maintenance.State
 	room    admin.ByteStatus
+	copies  int // of the root's policy
 	spare   alerts.Spare
 	doubts  []string
 	found   verdicts
@@ -170,7 +171,8 @@ func (p *picture) measure(t *tree) {
 			p.room.Used += st.Used
 		}
 	}
-	p.room.Used /= int64(policy.On(m).Copies)
+	p.copies = policy.On(m).Copies
+	p.room.Used /= int64(p.copies)
 }
 
 // roomLeft counts as df does.

@@ -70,6 +70,9 @@ func (ls *leaderStatus) colonyStatus(ctx context.Context, _ admin.None) (admin.S
 	}
 	m, jobs, counts := p.m, &p.jobs, p.counts
 	s := admin.Status{Cluster: m.Cluster, Leader: m.Leader.String(), Nodes: []admin.NodeStatus{}, Waits: ls.inspector.leaseWaits(ctx), Bytes: p.space(), CanLose: p.spare.Machines, Doubt: p.doubts}
+	if err := ls.health.divideSpace(ctx, p, &s.Bytes); err != nil {
+		return admin.Status{}, err
+	}
 	if !p.spare.Counted {
 		s.Doubt = append(s.Doubt, "The copies are still being counted.")
 	}
