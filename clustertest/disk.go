@@ -25,6 +25,7 @@ type Disk struct {
 	hang   chan struct{} // not nil: syncs wait until it is closed
 	broken error         // what the probe's sync fails with
 	undo   []func()
+	syncs  int64
 }
 
 // syncTime is what each sync of a healthy store takes.
@@ -77,6 +78,7 @@ func (d *Disk) Files() vfs.FS {
 		if sync && (strings.HasSuffix(op.Path, ".log") || filepath.Base(op.Path) == "PROBE") {
 			d.mu.Lock()
 			slow, hang, broken := d.slow, d.hang, d.broken
+			d.syncs++
 			d.mu.Unlock()
 			if hang != nil {
 				<-hang
@@ -90,6 +92,13 @@ func (d *Disk) Files() vfs.FS {
 		}
 		return nil
 	}))
+}
+
+// Syncs counts the syncs of the log and of the metadata's probe.
+func (d *Disk) Syncs() int64 {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.syncs
 }
 
 // closingLog reports whether Pebble calls to close a log. It holds a lock for that, which its

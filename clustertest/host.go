@@ -43,6 +43,8 @@ type Host struct {
 	stores int // as configured
 	node   atomic.Pointer[node.Node]
 	dead   atomic.Bool
+
+	handshakes atomic.Int64
 }
 
 func (c *Cluster) newHost(id honeyant.NodeID) *Host {
@@ -62,6 +64,10 @@ func (h *Host) Node() *node.Node {
 
 // Lives counts how often the node died. Safe for concurrent use.
 func (h *Host) Lives() int { return int(h.life.Load()) }
+
+// Handshakes counts the connections that were tried from and to the machine. Safe for concurrent
+// use.
+func (h *Host) Handshakes() int64 { return h.handshakes.Load() }
 
 // Volume returns the node's volume; the test fails if there is none within a minute.
 func (h *Host) Volume() *volume.Volume {
@@ -243,6 +249,7 @@ func (n *network) Dial(ctx context.Context, addr string, to honeyant.NodeID, p r
 			return nil, err
 		}
 	}
+	n.host.handshakes.Add(1)
 	if err := n.host.c.distances.handshake(ctx, n.host.ID, to); err != nil {
 		return nil, err
 	}
@@ -250,17 +257,21 @@ func (n *network) Dial(ctx context.Context, addr string, to honeyant.NodeID, p r
 }
 
 // Listen implements rpc.Network.
-func (n *network) Listen(p rpc.Proto) rpc.Listener { return &listener{n.rpcNode.Listen(p), n.id} }
+func (n *network) Listen(p rpc.Proto) rpc.Listener {
+	return &listener{n.rpcNode.Listen(p), n.id, n.host}
+}
 
 type listener struct {
 	rpc.Listener
-	id *cluster.Identity
+	id   *cluster.Identity
+	host *Host
 }
 
 // Accept hands out connections of members only.
 func (l *listener) Accept() (rpc.Conn, error) {
 	for {
 		conn, err := l.Listener.Accept()
+		l.host.handshakes.Add(1)
 		if err != nil || conn.Peer() == 0 || l.id.Authorize(conn.Peer()) == nil {
 			return conn, err
 		}

@@ -39,6 +39,10 @@ type examiner struct {
 	work  sync.WaitGroup
 	found map[honeyant.NodeID]fitness.Fault // as last logged; used by run alone
 
+	// The last round of the ring, and the newest log entry then; used by run alone.
+	round time.Time
+	index uint64
+
 	mu      sync.Mutex // guards all below, and the records
 	records map[honeyant.NodeID]*record
 	ended   bool
@@ -72,6 +76,9 @@ type record struct {
 	asked    time.Time
 	index    uint64 // the newest log entry then
 	answered time.Time
+	proved   time.Time     // when it last answered an exam outside the ring
+	round    time.Time     // when it was last asked in the ring
+	vouched  time.Time     // the last round in which another machine reached it
 	quickest time.Duration // of its exams, which take five round trips
 	older    bool
 	report   fitness.Report
@@ -226,6 +233,7 @@ func (e *examiner) schedule(all []fitness.Facts) {
 	troubled := slices.ContainsFunc(all, func(f fitness.Facts) bool { return f.Node.Role != honeyant.RoleNone && suspect(&f) })
 	e.mu.Lock()
 	defer e.mu.Unlock()
+	ring, busy := ringOf(all, troubled), max(examBusy, time.Duration(len(all))*examSpacing)
 	for i := range all {
 		f, pause := &all[i], examIdle
 		r := e.record(f.Node.ID)
@@ -233,16 +241,22 @@ func (e *examiner) schedule(all []fitness.Facts) {
 		case !f.Needed(), away(f):
 			r.misses, r.reach, r.asked = misses{}, nil, time.Time{}
 			continue
+		case r.unvouched():
+			pause = 0
 		case suspect(f), troubled && f.Node.Role != honeyant.RoleNone:
 			pause = examTick
 		case i == 0:
 			pause = examBusy
-		case index != r.index:
-			pause = max(examBusy, time.Duration(len(all))*examSpacing)
+		case index != r.index && !slices.Contains(ring, f):
+			pause = busy
 		}
 		if time.Since(r.asked) >= pause-examSlack {
 			e.start(f.Node.ID, partners(f, all), index)
 		}
+	}
+	if index != e.index && time.Since(e.round) >= busy-examSlack {
+		e.round, e.index = time.Now(), index
+		e.askRing(ring, all)
 	}
 }
 
@@ -283,14 +297,21 @@ func (e *examiner) start(id honeyant.NodeID, connect []honeyant.NodeID, index ui
 		} else if spareErr == nil {
 			r.take(&spare, false, connect, began)
 		}
+		if err == nil || older || spareErr == nil {
+			r.proved, r.quickest = r.answered, min(cmp.Or(r.quickest, examWait), time.Since(began))
+		}
 		close(r.running)
 		r.running = nil
-		select {
-		case e.wake <- struct{}{}:
-		default:
-		}
+		e.wakeUp()
 	})
 	return r.running
+}
+
+func (e *examiner) wakeUp() {
+	select {
+	case e.wake <- struct{}{}:
+	default:
+	}
 }
 
 // take books the answer to an exam.
@@ -301,13 +322,12 @@ func (r *record) take(answer *examCall, older bool, connect []honeyant.NodeID, b
 		m.note(began, answer.Reached[i])
 		reach[id] = m
 	}
-	r.quickest = min(cmp.Or(r.quickest, examWait), time.Since(began))
 	r.answered, r.older, r.report, r.reach = time.Now(), older, answer.Report, reach
 }
 
 // fresh returns the facts after examining the machines whose reports are not recent or not final.
 func (e *examiner) fresh(ctx context.Context) []fitness.Facts {
-	all, index := e.facts(), e.quorum.Stats().LastIndex
+	all, index := e.provedFacts(), e.quorum.Stats().LastIndex
 	var ends []<-chan struct{}
 	var distance time.Duration
 	e.mu.Lock()
@@ -327,7 +347,19 @@ func (e *examiner) fresh(ctx context.Context) []fitness.Facts {
 		case <-ctx.Done():
 		}
 	}
-	return e.facts()
+	return e.provedFacts()
+}
+
+// provedFacts is facts without the ring's word: status counts on no machine that the leader has not
+// connected to itself.
+func (e *examiner) provedFacts() []fitness.Facts {
+	all := e.facts()
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	for i := range all {
+		all[i].Age = time.Since(e.record(all[i].Node.ID).proved)
+	}
+	return all
 }
 
 // hurry has this node examined at once.
