@@ -13,6 +13,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"runtime"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -173,7 +174,8 @@ func checkFeatures(t *testing.T, m featured) {
 	for _, from := range [][]string{nil, {"--from", "s3://test/sealed", "--endpoint", "http://" + bucketAddress, "--recovery-key", "@" + m.own(recoveryKey)}} {
 		var found []admin.BackupFound
 		m.JSON(&found, append([]string{"backup", "find"}, from...)...)
-		if len(found) < 2 || !found[0].Verified || found[0].Bytes > found[1].Bytes/4 {
+		unverified := slices.ContainsFunc(found, func(f admin.BackupFound) bool { return !f.Verified })
+		if len(found) < 2 || unverified || found[0].Bytes > found[len(found)-1].Bytes/4 { // the oldest is a full one
 			t.Errorf("backup find %s has no verified differential backup: %+v", from, found)
 		}
 	}
