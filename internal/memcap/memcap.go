@@ -5,10 +5,12 @@ package memcap
 import (
 	"context"
 	"fmt"
+	"math"
 	"os"
 	"runtime"
 	"runtime/debug"
 	"runtime/metrics"
+	"sync"
 	"time"
 )
 
@@ -30,6 +32,32 @@ func Resident() (all, mapped int64) {
 // and after each garbage collection until ctx ends. An idle process pays nothing for it.
 func Keep(ctx context.Context, limit int64) { (&keeper{ctx: ctx, limit: limit}).adjust() }
 
+// growth serializes the changes of the collector's settings.
+var growth struct {
+	sync.Mutex
+	expected bool
+}
+
+// Expect lets the heap grow by so many bytes without a collection, until done is called. It is for
+// building up data that stays: collections would read it again and again, and free nothing.
+func Expect(bytes int64) (done func()) {
+	growth.Lock()
+	defer growth.Unlock()
+	limit := debug.SetMemoryLimit(-1)
+	if growth.expected || limit > math.MaxInt64-bytes { // without Keep, nothing else would bound the heap
+		return func() {}
+	}
+	growth.expected = true
+	debug.SetMemoryLimit(limit + bytes)
+	percent := debug.SetGCPercent(-1)
+	return func() {
+		growth.Lock()
+		defer growth.Unlock()
+		growth.expected = false
+		debug.SetGCPercent(percent) // the keeper sets the limit after the next collection
+	}
+}
+
 type keeper struct {
 	ctx      context.Context
 	limit    int64
@@ -42,6 +70,12 @@ const releaseEvery = time.Second
 
 func (k *keeper) adjust() {
 	if k.ctx.Err() != nil {
+		return
+	}
+	defer func() { runtime.AddCleanup(new(*byte), (*keeper).adjust, k) }()
+	growth.Lock()
+	defer growth.Unlock()
+	if growth.expected {
 		return
 	}
 	_, mapped := Resident()
@@ -58,7 +92,6 @@ func (k *keeper) adjust() {
 		ReleaseText() // the code of earlier work makes room for the heap
 		k.released, k.mapped = time.Now(), mapped
 	}
-	runtime.AddCleanup(new(*byte), (*keeper).adjust, k)
 }
 
 // usage is the memory that a collection cannot free.

@@ -17,6 +17,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/frontend/fuse"
+	"github.com/honeyant/honeyant/internal/memcap"
 	"github.com/honeyant/honeyant/internal/turn"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/remote"
@@ -29,6 +30,13 @@ const partingDeadline = 3 * time.Second
 
 // mountDeadline bounds mounting and unmounting, which wait for the cluster.
 const mountDeadline = 30 * time.Second
+
+// From manyNotes in the ledger on, the takeover of a mount defers garbage collection. An open file
+// takes up to memoryPerNote bytes.
+const (
+	manyNotes     = 10_000
+	memoryPerNote = 3 << 10
+)
 
 // Table has the mounts of a node and the volume behind them: one session, one write buffer and one
 // read cache for all of them. It is safe for concurrent use.
@@ -284,6 +292,9 @@ func (m *Table) Add(ctx context.Context, req Request) error {
 	}
 	if inside(m.o.Dir, path) {
 		return honeyant.E(op, honeyant.Invalid, path, fmt.Errorf("the mount would hide the node's own directory %s; choose another mount point", m.o.Dir))
+	}
+	if notes := m.outliving.ledger.Load().Len(); notes >= manyNotes && m.outliving.isLeft(path) {
+		defer memcap.Expect(int64(notes) * memoryPerNote)()
 	}
 	v, err := m.useLocked(ctx)
 	if err != nil {

@@ -280,6 +280,16 @@ func (l *Ledger) tidy() {
 	_ = unix.Fallocate(int(l.file.Fd()), unix.FALLOC_FL_PUNCH_HOLE|unix.FALLOC_FL_KEEP_SIZE, int64(start(old)), half)
 }
 
+// Len returns the number of notes that count.
+func (l *Ledger) Len() int {
+	if l == nil {
+		return 0
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return len(l.at)
+}
+
 // Get returns a copy of a note's value.
 func (l *Ledger) Get(key Key) (value []byte, ok bool) {
 	if l == nil {
