@@ -157,7 +157,7 @@ func (s *Session) takeOver(ctx context.Context, sent []Unanswered) error {
 	if err := s.reportOpens(ctx, s.inherited); err != nil {
 		return err
 	}
-	if err := s.probe(ctx, sent); err != nil {
+	if err := s.c.probe(ctx, s.id, sent); err != nil {
 		return err
 	}
 	// Send a no-op in each slot, so that any later arrival with a lower seq is refused.
@@ -178,13 +178,13 @@ func (s *Session) takeOver(ctx context.Context, sent []Unanswered) error {
 }
 
 // probe learns the outcomes of changes. There may be one in each slot, so it asks for all at once.
-func (s *Session) probe(ctx context.Context, sent []Unanswered) error {
+func (c *client) probe(ctx context.Context, id honeyant.SessionID, sent []Unanswered) error {
 	replies, faults := make([]meta.Reply, len(sent)), make([]error, len(sent))
 	var all errgroup.Group
 	all.SetLimit(meta.MaxSlots)
 	for n, u := range sent {
 		all.Go(func() error {
-			replies[n], faults[n] = s.c.do(ctx, &meta.Call{Session: s.id, Slot: u.Slot, Seq: u.Seq, Retry: true, Op: u.Probe})
+			replies[n], faults[n] = c.do(ctx, &meta.Call{Session: id, Slot: u.Slot, Seq: u.Seq, Retry: true, Op: u.Probe})
 			if unknown(faults[n]) {
 				return faults[n]
 			}
@@ -237,7 +237,13 @@ func (s *Session) Leave(ctx context.Context) error {
 	err := s.dead()
 	if err == nil {
 		saying := s.opens.list()
-		err = s.reassertWithin(ctx, saying)
+		said := make(chan error, 1) // buffered: the report has a longer deadline than ctx
+		go func() { said <- s.reassert(s.ctx, 0, 0, saying, false) }()
+		select {
+		case err = <-said:
+		case <-ctx.Done():
+			err = ended(ctx, errors.New("no leader answers"))
+		}
 		saying.end(err == nil)
 		s.reportReleases(s.ctx, time.Duration(s.ttl.Load()))
 		s.returnAllLeases()
@@ -245,17 +251,4 @@ func (s *Session) Leave(ctx context.Context) error {
 	s.end(errors.New("the session is left to another process"))
 	s.work.Wait()
 	return err
-}
-
-// reassertWithin reports open files, but returns when ctx ends. The report itself continues until
-// its own, longer deadline.
-func (s *Session) reassertWithin(ctx context.Context, saying *saying) error {
-	said := make(chan error, 1) // buffered: the receiver may be gone
-	go func() { said <- s.reassert(s.ctx, 0, 0, saying, false) }()
-	select {
-	case err := <-said:
-		return err
-	case <-ctx.Done():
-		return ended(ctx, errors.New("no leader answers"))
-	}
 }
