@@ -192,8 +192,12 @@ func (l *loader) recover(seg *segment, writing []address) error {
 	if seg.broken || l.sound() != nil || seg.live == 0 {
 		return nil
 	}
-	if err := seg.file.Truncate(seg.end); err != nil || l.upgraded.Load() {
+	if err := seg.file.Truncate(seg.end); err != nil {
 		return err
+	}
+	if l.upgraded.Load() {
+		_ = l.sync(seg) // no later start looks at it again; an error makes the store failing
+		return nil
 	}
 	if err := l.writeSidecar(seg, found, seg.erased); err != nil {
 		l.log.Warn("sidecar not written", "segment", segmentName(seg.number), "error", err) // a hint; the disk may be full

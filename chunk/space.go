@@ -160,7 +160,7 @@ func (s *Store) grow(class int, n int64) error {
 	if g.need > g.room {
 		return honeyant.E("chunk.Store", honeyant.NoSpace, "", fmt.Errorf("want %d bytes, have %d", g.need, max(0, g.room)))
 	}
-	step := max(g.need, min(s.options.ReserveStep, g.room/stepPart)&^(sectorSize-1))
+	step := max(g.need, min(g.ahead, g.room/stepPart)&^(sectorSize-1))
 	step = min(step, g.most)
 	fill := class != classLarge && !s.copying
 	if fill {
@@ -174,10 +174,11 @@ func (s *Store) grow(class int, n int64) error {
 
 // growth is how n more bytes can be had.
 type growth struct {
-	seg  *segment // the one to extend; nil: a new one
-	need int64    // to reserve at least; 0: there are enough
-	most int64    // that the segment may get
-	room int64    // that may be reserved
+	seg   *segment // the one to extend; nil: a new one
+	need  int64    // to reserve at least; 0: there are enough
+	most  int64    // that the segment may get
+	room  int64    // that may be reserved
+	ahead int64    // to reserve if there is room
 }
 
 func (s *Store) plan(class int, n int64) growth {
@@ -188,7 +189,10 @@ func (s *Store) plan(class int, n int64) growth {
 	if class == classPacked {
 		most = min(most, maxPacked)
 	}
-	g := growth{need: n + sectorSize, most: most, room: limit(s.capacity(free)) - s.used() - s.spare}
+	g := growth{need: n + sectorSize, most: most, room: limit(s.capacity(free)) - s.used() - s.spare, ahead: s.options.ReserveStep}
+	if class == classLarge && s.upgraded.Load() { // one chunk must not double a small store
+		g.ahead = min(g.ahead, s.used()/stepPart)
+	}
 	switch seg := s.active[class]; {
 	case seg == nil || seg.full() || n > seg.ahead && seg.end+n > most:
 	case n <= seg.ahead:
