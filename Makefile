@@ -54,7 +54,7 @@ test-root: ## real mounts, kills, upgrades, Linux 6.1 and three minutes of tortu
 
 test-all: ## everything, at length: before a release (takes hours; needs what each target needs)
 	$(MAKE) lint lint-scripts xterm-check test race test-root test-long fuse promises kills kernels nfs programs pjdfstest
-	$(MAKE) model
+	$(MAKE) model years bench-scale
 	$(MAKE) torture-kernel failover refill systemd mixed recipes compose gateway webdav doors browser release-check
 	$(MAKE) inotify-kernel csi-sanity kubernetes
 	$(MAKE) torture DURATION=2h
@@ -83,6 +83,11 @@ cluster: build ## real processes in network namespaces: kill, partition, full di
 COLONIES ?= 100
 promises: ## random colonies that lose as many machines as status says they may: COLONIES of them
 	$(TEST) -count=1 -v -timeout 2h -run Promises ./clustertest/promises -rapid.checks=$(COLONIES)
+
+YEARS ?= 10
+.PHONY: years
+years: ## a small business for YEARS simulated years: space, metadata, memory, starts and idle hours must stay flat
+	$(TEST) -count=1 -v -timeout 2h ./clustertest/internal/years -years=$(YEARS)
 
 STEPS ?= 1000
 mix: ## random copies, links, policies, restores and snapshots against a model: ten colonies, STEPS each
