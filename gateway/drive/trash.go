@@ -12,6 +12,7 @@ import (
 	"strings"
 	"syscall"
 
+	"github.com/honeyant/honeyant/gateway/dav"
 	"github.com/honeyant/honeyant/gateway/internal/access"
 	"github.com/honeyant/honeyant/gateway/served"
 	"github.com/honeyant/honeyant/internal/door"
@@ -218,7 +219,9 @@ func (c *call) restore() error {
 	err = c.freeName(access.Overwritten(b.prefix+e.Name), func(name string) error {
 		return b.Restore(c.r.Context(), e.ID, strings.TrimPrefix(name, b.prefix))
 	})
-	if c.Resume(); err != nil {
+	if c.Resume(); errors.Is(err, door.ErrIncomplete) {
+		return &dav.Failure{Status: http.StatusGone, Err: err}
+	} else if err != nil {
 		return err
 	}
 	return c.done()

@@ -74,6 +74,7 @@ const words = {
   401: ["Log in first.", "Bitte zuerst anmelden.", "ログインしてください。"],
   403: ["This is not allowed.", "Das ist nicht erlaubt.", "許可されていません。"],
   404: ["It is no longer there.", "Das ist nicht mehr vorhanden.", "見つかりません。"],
+  410: ["Only a part is back. The rest was deleted early for lack of space.", "Nur ein Teil ist zurück. Der Rest wurde aus Platzmangel vorzeitig gelöscht.", "一部だけ元に戻りました。残りは容量不足のため先に削除されました。"],
   412: ["The name is taken. Choose another.", "Der Name ist vergeben. Bitte einen anderen wählen.", "その名前は使われています。別の名前にしてください。"],
   413: ["The folder has too many files. Download its parts.", "Der Ordner hat zu viele Dateien. Bitte in Teilen herunterladen.", "ファイルが多すぎます。分けてダウンロードしてください。"],
   423: ["A program has locked it. Close it there first.", "Ein Programm sperrt die Datei. Bitte dort schließen.", "ほかのプログラムがロックしています。先に閉じてください。"],

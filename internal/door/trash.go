@@ -22,6 +22,9 @@ import (
 // ErrNoTrash means that a directory is in no colony, or in one that has no trash for the gateway.
 var ErrNoTrash = errors.New("this directory has no trash")
 
+// ErrIncomplete means that a restore has brought back only what was left of a deletion.
+var ErrIncomplete = errors.New("the restore is incomplete: some files were purged early for lack of space")
+
 // Trash is the colony's trash below a directory. Its errors match fs.ErrNotExist, fs.ErrExist,
 // fs.ErrPermission, syscall.EDQUOT or ErrNoTrash, and read as sentences.
 type Trash struct {
@@ -108,14 +111,21 @@ func (t *Trash) list(ctx context.Context, req Request) ([]Entry, bool, error) {
 	return r.Entries, r.More, err
 }
 
-// Restore puts an entry back, under a new name if that is not empty.
+// Restore puts an entry back, under a new name if that is not empty. It may end with
+// ErrIncomplete.
 func (t *Trash) Restore(ctx context.Context, id, name string) error {
-	var r struct{ Next json.RawMessage }
+	var r struct {
+		Next   json.RawMessage
+		Purged uint64
+	}
 	err := t.call(ctx, "trash.door.restore", Request{Dir: t.dir, ID: parseID(id), Name: name}, &r)
 	for err == nil && r.Next != nil {
 		next := r.Next
 		r.Next = nil
 		err = t.call(ctx, "trash.undelete", next, &r)
+	}
+	if err == nil && r.Purged > 0 {
+		return ErrIncomplete
 	}
 	return err
 }
