@@ -5,6 +5,8 @@ import (
 	"maps"
 	"slices"
 	"time"
+
+	"github.com/honeyant/honeyant/internal/wait"
 )
 
 // Waste is left alone up to a part of the live bytes plus a slack. A busy store with room allows
@@ -39,8 +41,8 @@ type postponement struct {
 }
 
 func (k *keeper) postpone(number uint64) {
-	wait := min(max(2*k.postponed[number].wait, firstRetry), lastRetry)
-	k.postponed[number] = postponement{time.Now().Add(wait), wait}
+	pause := wait.Next(k.postponed[number].wait, firstRetry, lastRetry)
+	k.postponed[number] = postponement{time.Now().Add(pause), pause}
 }
 
 // roomNow takes a step out of the part of the capacity that puts leave free [C8]; Store.mu.

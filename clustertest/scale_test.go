@@ -37,7 +37,7 @@ func TestScaleMachines(t *testing.T) {
 				costs["bytes sent for a log line"] = during(func() { w.log("log", seconds) }) / seconds
 				clustertest.Sleep(seconds * time.Second)
 				costs["bytes sent in an idle second"] = during(func() { clustertest.Sleep(seconds * time.Second) }) / seconds
-				// The leader examines itself without the network, which would favour the small colony.
+				// The leader examines itself without the network, which favours a small colony.
 				costs["bytes for status, as if all were remote"] = during(func() { status(c) }) * float64(machines) / float64(machines-1)
 			})
 		})
