@@ -327,13 +327,15 @@ func (r *record) take(answer *examCall, older bool, connect []honeyant.NodeID, b
 
 // fresh returns the facts after examining the machines whose reports are not recent or not final.
 func (e *examiner) fresh(ctx context.Context) []fitness.Facts {
-	all, index := e.provedFacts(), e.quorum.Stats().LastIndex
+	all, index, uptimes := e.provedFacts(), e.quorum.Stats().LastIndex, e.uptimes()
 	var ends []<-chan struct{}
 	var distance time.Duration
 	e.mu.Lock()
 	for i := range all {
 		f := &all[i]
-		if v := fitness.Judge(*f); f.Needed() && !v.Unfit() && (f.Age >= examBusy || v.Doubt != "" && !v.Older) {
+		uptime, heard := uptimes[f.Node.ID]
+		old := f.Age >= examBusy || heard && f.Age > uptime // a daemon may come back without its metadata
+		if v := fitness.Judge(*f); f.Needed() && !v.Unfit() && (old || v.Doubt != "" && !v.Older) {
 			ends = append(ends, e.start(f.Node.ID, partners(f, all), index))
 			distance = max(distance, e.record(f.Node.ID).quickest)
 		}
@@ -348,6 +350,17 @@ func (e *examiner) fresh(ctx context.Context) []fitness.Facts {
 		}
 	}
 	return e.provedFacts()
+}
+
+// uptimes returns how long each daemon has run at least, by its heartbeats.
+func (e *examiner) uptimes() map[honeyant.NodeID]time.Duration {
+	all := map[honeyant.NodeID]time.Duration{}
+	for _, beat := range e.tracker.Reports() {
+		if beat.Heard {
+			all[beat.Node] = beat.Silent + time.Duration(beat.Report.UptimeSecs)*time.Second
+		}
+	}
+	return all
 }
 
 // provedFacts is facts without the ring's word: status counts on no machine that the leader has not
