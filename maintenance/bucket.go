@@ -34,6 +34,8 @@ type BucketState struct {
 const (
 	auditEvery = 24 * time.Hour
 	maxGarbage = 1 << 15 // objects remembered for each bucket; an audit finds the rest
+
+	deletesAtOnce = 16 // requests to one bucket
 )
 
 // collector audits buckets and deletes the objects that nothing refers to (J8).
@@ -131,7 +133,7 @@ func (c *collector) visit(ctx context.Context, p *worker.Pace, a *audit) error {
 		return err
 	}
 	deletes, ctx := errgroup.WithContext(ctx)
-	deletes.SetLimit(reclaimAtOnce)
+	deletes.SetLimit(deletesAtOnce)
 	for _, n := range expired {
 		if ctx.Err() != nil || p.Wait(ctx) != nil {
 			break
