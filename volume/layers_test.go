@@ -26,7 +26,7 @@ var layers = map[string][][]string{
 		{"options ops inodes"},
 		{"turn", "invalidate", "hitrate cached"},
 		{"runs", "used", "removals", "record journal pass ledger request"},
-		{"held"},
+		{"held opening"},
 		{"cache contents answer learn change"},
 		{"leases", "prefetch tree", "return return_deleted recall"},
 		{"evict", "take ahead await"},

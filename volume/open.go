@@ -52,6 +52,11 @@ func (v *Volume) Open(ctx context.Context, ino honeyant.Ino, f OpenFlags) (*File
 // exclusive is set, and otherwise opens the existing file.
 func (v *Volume) Create(ctx context.Context, n NewNode, f OpenFlags, exclusive bool) (honeyant.Attr, *File, error) {
 	n.Mode = n.Mode&^honeyant.ModeType | honeyant.ModeFile
+	if exclusive {
+		var opened func()
+		ctx, opened = v.state.Opening(ctx)
+		defer opened()
+	}
 	sent, s := time.Now(), v.link.Current()
 	r, err := ask(ctx, v.client, "volume.Create", v.makeOp(n, exclusive, true))
 	if err != nil {

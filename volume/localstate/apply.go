@@ -49,8 +49,8 @@ func (ap *applier) apply(ctx context.Context, s *session.Session, op meta.Op, is
 		}
 	}
 	lost, request := ap.flusher.Lost(), ap.requests.requestOf(ctx)
-	e := ap.evaluate(s, op, request, isolated)
-	for ; e.early; e = ap.evaluate(s, op, request, isolated) {
+	e := ap.evaluate(ctx, s, op, request, isolated)
+	for ; e.early; e = ap.evaluate(ctx, s, op, request, isolated) {
 		if err := ap.journal.Flush(ctx); err != nil {
 			return nil, true, err
 		}
@@ -111,7 +111,7 @@ type evaluation struct {
 	awaited *record        // the record that the leader must confirm, or nil
 }
 
-func (ap *applier) evaluate(s *session.Session, op meta.Op, request uint64, isolated bool) evaluation {
+func (ap *applier) evaluate(ctx context.Context, s *session.Session, op meta.Op, request uint64, isolated bool) evaluation {
 	ap.mu.Lock()
 	defer ap.mu.Unlock()
 	if ap.journal.seesUnconfirmed(op) {
@@ -161,6 +161,9 @@ func (ap *applier) evaluate(s *session.Session, op meta.Op, request uint64, isol
 		}
 		if e, ok := r.(*meta.EntryReply); ok && l.Ino != 0 && e.Attr.Ino == l.Ino {
 			ap.held.inodes.take()
+			if result.awaited != nil {
+				ap.held.keep(ctx, s, l.Ino)
+			}
 		}
 	}
 	ap.local.Add(1)

@@ -194,7 +194,7 @@ func (fl *flusher) dropDeleted(s *session.Session, batch []*record) (gone []hone
 			if !t.Changed || fl.journal.pending[t.Ino] > 0 {
 				continue
 			}
-			if fl.held.shadow.Unlinked(t.Ino) && !fl.o.Files.IsOpen(t.Ino) {
+			if fl.held.shadow.Unlinked(t.Ino) && !fl.held.isOpen(t.Ino) {
 				fl.held.shadow.Drop(t.Ino)
 			}
 			if !fl.held.shadow.Has(t.Ino) {

@@ -28,10 +28,11 @@ type holdings struct {
 	// unreturned are the leases that this volume has stopped using but the leader may still list. A
 	// reply that the leader marks as covered by one loses that cover when it is returned.
 	unreturned map[honeyant.Ino]int
+	opening    map[honeyant.Ino]bool // see Opening
 }
 
 func newHoldings(o *Options, j *journal) *holdings {
-	h := &holdings{volume: o.Volume, files: o.Files, credit: o.Credit, journal: j, mu: j.mu, taking: map[honeyant.Ino]chan struct{}{}}
+	h := &holdings{volume: o.Volume, files: o.Files, credit: o.Credit, journal: j, mu: j.mu, taking: map[honeyant.Ino]chan struct{}{}, opening: map[honeyant.Ino]bool{}}
 	h.clear()
 	return h
 }
@@ -267,7 +268,7 @@ func (h *holdings) allClosed(touched []meta.Touched) bool {
 		if !t.Changed {
 			continue
 		}
-		if (t.Version == 0 || h.shadow.Unlinked(t.Ino)) && (h.files.IsOpen(t.Ino) || h.shadow.Shared(t.Ino)) {
+		if (t.Version == 0 || h.shadow.Unlinked(t.Ino)) && (h.isOpen(t.Ino) || h.shadow.Shared(t.Ino)) {
 			return false
 		}
 	}
