@@ -23,7 +23,7 @@ const (
 func (a *Agent) beatLoop() {
 	var renewAt time.Time
 	for {
-		tick := time.After(a.beatPause())
+		next := time.Now().Add(a.beatPause())
 		leader, ok := a.beatOnce()
 		if ok && !time.Now().Before(renewAt) {
 			renewAt = time.Now().Add(renewEvery)
@@ -31,15 +31,15 @@ func (a *Agent) beatLoop() {
 				a.o.Log.Warn("certificate not renewed", "ends", a.o.Identity.NotAfter(), "error", err)
 			}
 		}
-		var again <-chan time.Time
+		// Under the race detector, Go 1.26 can crash when simulated timers have expired at a select.
+		pause := max(time.Until(next), time.Nanosecond)
 		if !ok { // a leader may just be coming
-			again = time.After(a.o.Every / 4)
+			pause = min(pause, a.o.Every/4)
 		}
 		select {
 		case <-a.ctx.Done():
 			return
-		case <-again:
-		case <-tick:
+		case <-time.After(pause):
 		case <-a.wake:
 		}
 	}
