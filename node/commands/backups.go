@@ -52,9 +52,19 @@ func (bc *backupCommands) listBackups(ctx context.Context, _ admin.None) ([]admi
 	if err != nil {
 		return nil, err
 	}
+	members, err := meta.Do(ctx, bc.direct, &meta.ListNodes{})
+	if err != nil {
+		return nil, err
+	}
 	all := []admin.BackupStatus{}
-	for i := range list.Kept {
-		all = append(all, backupStatus(&list.Kept[i]))
+	for _, k := range list.Kept {
+		one := backupStatus(&k)
+		for _, s := range members.Map.Stores {
+			if s.State == honeyant.StoreRemoved && k.In(s.ID) {
+				one.Copies--
+			}
+		}
+		all = append(all, one)
 	}
 	return all, nil
 }

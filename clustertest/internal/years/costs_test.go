@@ -17,14 +17,17 @@ import (
 	"github.com/honeyant/honeyant/rpc"
 )
 
+func (b *business) backups() (all []admin.BackupStatus) {
+	b.must(b.c.Leader().Command("backup.ls", nil, &all))
+	return all
+}
+
 // storedBytes returns what the stores occupy, less the backups of the metadata.
 func (b *business) storedBytes() (used int) {
 	for _, h := range b.c.Hosts() {
 		used += int(h.Disk.Chunks().Used())
 	}
-	var backups []admin.BackupStatus
-	b.must(b.c.Leader().Command("backup.ls", nil, &backups))
-	for _, one := range backups {
+	for _, one := range b.backups() {
 		used -= int(one.Bytes) * one.Copies
 	}
 	return used

@@ -132,12 +132,18 @@ func (b *business) year(cal calendar, unlucky honeyant.NodeID) {
 func (b *business) replaceDisk(id honeyant.NodeID) {
 	stores := b.c.Leader().Node().Map().Stores
 	old := stores[slices.IndexFunc(stores, func(s honeyant.Store) bool { return s.Node == id && s.State != honeyant.StoreRemoved })]
+	swapped := time.Now()
 	b.c.Stop(id)
 	b.c.Host(id).Disk.SwapStore(disk.NewMemory(0))
 	b.c.Start(id)
 	b.recover()
 	b.must(b.c.Leader().Command("store.rm", admin.StoreRequest{Store: old.ID.String()}, nil))
 	b.recover()
+	for _, one := range b.backups() {
+		if one.Made.Before(swapped.Add(-time.Second)) && one.Copies > 2 {
+			b.c.TB.Errorf("a backup counts its copy on the old disk: %+v", one)
+		}
+	}
 }
 
 func (b *business) status() (s admin.Status) {
