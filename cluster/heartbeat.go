@@ -31,7 +31,7 @@ func (a *Agent) beatLoop() {
 				a.o.Log.Warn("certificate not renewed", "ends", a.o.Identity.NotAfter(), "error", err)
 			}
 		}
-		// Under the race detector, Go 1.26 can crash when simulated timers have expired at a select.
+		// The race detector of Go 1.26 can crash on a simulated timer that has expired.
 		pause := max(time.Until(next), time.Nanosecond)
 		if !ok { // a leader may just be coming
 			pause = min(pause, a.o.Every/4)
