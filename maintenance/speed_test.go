@@ -40,7 +40,7 @@ func (l *lab) allowed(refs []honeyant.ChunkRef) (least time.Duration) {
 // A lost machine is replaced at 0.7 of what links and disks allow, and more machines are faster.
 func TestRepairUsesTheWholeColony(t *testing.T) {
 	for name, hw := range map[string]hardware{"slow links": slowLinks, "slow disks": slowDisks} {
-		for size, n := range map[uint32]int{honeyant.ChunkSize: 16, small: 600} {
+		for size, n := range map[uint32]int{honeyant.ChunkSize: 40, small: 600} {
 			t.Run(fmt.Sprint(name, "/", size), func(t *testing.T) {
 				if scaletest.Full() {
 					n *= 10
