@@ -23,7 +23,7 @@ const (
 func (a *Agent) beatLoop() {
 	var renewAt time.Time
 	for {
-		next := time.Now().Add(a.beatPause())
+		tick := time.After(a.beatPause())
 		leader, ok := a.beatOnce()
 		if ok && !time.Now().Before(renewAt) {
 			renewAt = time.Now().Add(renewEvery)
@@ -31,15 +31,15 @@ func (a *Agent) beatLoop() {
 				a.o.Log.Warn("certificate not renewed", "ends", a.o.Identity.NotAfter(), "error", err)
 			}
 		}
-		// The race detector of Go 1.26 can crash on a simulated timer that has expired.
-		pause := max(time.Until(next), time.Nanosecond)
+		var again <-chan time.Time
 		if !ok { // a leader may just be coming
-			pause = min(pause, a.o.Every/4)
+			again = time.After(a.o.Every / 4)
 		}
 		select {
 		case <-a.ctx.Done():
 			return
-		case <-time.After(pause):
+		case <-again:
+		case <-tick:
 		case <-a.wake:
 		}
 	}
