@@ -31,23 +31,23 @@ func (c *colony) links(k *backup.Kept) int {
 // Whatever happens between and during them, each backup and recovery point restores exactly the
 // state that it was made of. It begins with the backups of level 3.
 func TestChainsRestoreTheState(t *testing.T) {
-	seed := rand.Uint64()
+	seed, steps := rand.Uint64(), 400
+	if testing.Short() {
+		seed, steps = 1465092630228414281, 70 // the stores fail just before the level rises
+	}
 	t.Log("seed", seed)
 	inColony(t, 3, 3, func(c *colony) {
 		c.rand, c.digests = rand.New(rand.NewPCG(seed, 0)), true
 		c.grow(2500)
 		c.meddle = func() { c.change(1) }
 		c.lead()
-		longest, steps := 0, 400
-		if testing.Short() {
-			steps = 70
-		}
+		longest := 0
 		for step := range steps {
+			c.set(func() { c.down, c.tight, c.budget = 0, false, -1 })
 			if step == 4 {
 				metatest.OK(c.t, c, meta.RaiseLevel(wire.Fourth))
 			}
 			c.change([]int{0, 0, 1, 3, 10, 30, 150}[c.rand.IntN(7)])
-			c.set(func() { c.down, c.tight, c.budget = 0, false, -1 })
 			failing := false
 			switch c.rand.IntN(20) {
 			case 0:
