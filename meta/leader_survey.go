@@ -44,11 +44,11 @@ func (ss *surveys) learn(b *kv.Batch) {
 	}
 }
 
-// removesStores reports whether an operation is refused while a store has a last replica.
+// removesStores reports whether an operation must know if a store has a last replica.
 func removesStores(op Op) bool {
 	switch op := op.(type) {
 	case *RemoveNode:
-		return !op.Force
+		return true
 	case *UpdateStore:
 		return op.State == honeyant.StoreRemoved
 	}

@@ -47,7 +47,7 @@ func TestARemovalLetsOtherChangesPassAndSeesThem(t *testing.T) {
 		"its own copy goes bad":      {during: bad(1), scans: 1},
 		"the other copy goes bad":    {during: bad(2), want: honeyant.Conflict, scans: 1},
 		"the other copy was bad":     {before: bad(2), during: &meta.PutSetting{Name: "x", Value: []byte{1}}, want: honeyant.Conflict, scans: 1},
-		"the other store is removed": {during: &meta.RemoveNode{ID: 2, Force: true}, want: honeyant.Conflict, scans: 2},
+		"the other store is removed": {during: &meta.RemoveNode{ID: 2, Force: true}, want: honeyant.Conflict, scans: 3}, // one is its own
 	} {
 		for _, removal := range []meta.Op{&meta.RemoveNode{ID: 1}, &meta.UpdateStore{ID: 1, State: honeyant.StoreRemoved}} {
 			synctest.Test(t, func(t *testing.T) {

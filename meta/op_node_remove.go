@@ -10,7 +10,7 @@ import (
 
 // RemoveNode removes a node for good. Its sessions end, and its stores are removed with all their
 // replicas, so healing starts. Unless Force is set, it returns Conflict while the node has the last
-// good replica of a chunk.
+// good replica of a chunk. With Force, that goes into the record of losses.
 type RemoveNode struct {
 	ID    honeyant.NodeID
 	Force bool
@@ -42,10 +42,10 @@ func (o *RemoveNode) eval(tx *Tx) (Reply, error) {
 			gone = append(gone, *s)
 		}
 	})
-	if !o.Force {
-		if id, last := lastReplica(tx, o); last {
-			return nil, honeyant.E(op, honeyant.Conflict, o.ID.String(), fmt.Errorf("it has the last good replica of chunk %v", id))
-		}
+	if id, last := lastReplica(tx, o); last && !o.Force {
+		return nil, honeyant.E(op, honeyant.Conflict, o.ID.String(), fmt.Errorf("it has the last good replica of chunk %v", id))
+	} else if last {
+		tx.noteLoss(Loss{Kind: LossStore, Node: o.ID, Detail: "the machine was removed by force with the last copy of some data"})
 	}
 	for i := range gone {
 		gone[i].Store.State = honeyant.StoreRemoved

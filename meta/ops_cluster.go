@@ -41,5 +41,8 @@ func clusterOps() []entry {
 		of(func() *IndexExtents { return new(IndexExtents) }),
 		of(func() *UnmarkWindows { return new(UnmarkWindows) }),
 		of(func() *GetSpace { return new(GetSpace) }),
+		of(func() *NoteLosses { return new(NoteLosses) }),
+		of(func() *ListLosses { return new(ListLosses) }),
+		of(func() *AckLosses { return new(AckLosses) }),
 	}
 }

@@ -85,6 +85,8 @@ const (
 	CodeMeasureChunks // leader: find out how much of shared chunks is used
 	CodeIndexExtents  // leader: index the extents of earlier levels, in steps
 	CodeUnmarkWindows // leader: windows of files need no defragmenting
+	CodeNoteLosses
+	CodeAckLosses
 )
 
 const firstRead Code = 128
@@ -122,6 +124,7 @@ const (
 	CodeListOwners
 	CodeFindFragments // leader: scan with a cursor for ranges of many small extents
 	CodeGetSpace
+	CodeListLosses
 )
 
 // String returns the operation's name.

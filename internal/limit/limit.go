@@ -28,6 +28,9 @@ const (
 // million files that each had a directory of their own.
 const MaxTrash = 30_000_000
 
+// MaxLosses bounds the entries of each kind that the record of losses lists. It counts the rest.
+const MaxLosses = 1000
+
 const newColony = "copy the files to a new colony with `honeyant cp -r`"
 
 // The limits.

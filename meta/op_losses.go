@@ -1,0 +1,217 @@
+package meta
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+	"path"
+	"slices"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/limit"
+	"github.com/honeyant/honeyant/meta/record"
+	"github.com/honeyant/honeyant/rpc/wire"
+)
+
+// The record of losses lists what the colony has given up, until a person acknowledges it. It is
+// small and bounded, so a full disk does not stop it. All of this needs level 4.
+
+// Loss is an entry of the record of losses.
+type Loss = record.Loss
+
+// LossKind tells what was given up.
+type LossKind = record.LossKind
+
+// The kinds of losses; package record describes them.
+const (
+	LossWrite    = record.LossWrite
+	LossLog      = record.LossLog
+	LossTrash    = record.LossTrash
+	LossFile     = record.LossFile
+	LossStore    = record.LossStore
+	LossRollback = record.LossRollback
+	LossRestore  = record.LossRestore
+)
+
+// MaxLossBatch bounds the losses in one call or reply.
+const MaxLossBatch = 128
+
+func lossList(c *wire.Codec, list *[]Loss) {
+	wire.Slice(c, list, MaxLossBatch, func(c *wire.Codec, l *Loss) { l.Listed(c) })
+}
+
+// NoteLosses adds to the record of losses. A loss whose entry already has its time is skipped, so
+// that a call may be repeated.
+type NoteLosses struct {
+	Losses []Loss // at most MaxLossBatch
+	// Sought adds nothing. It ends the search for the paths of these entries, with what was found.
+	Sought bool
+}
+
+// Code implements Op.
+func (*NoteLosses) Code() Code { return CodeNoteLosses }
+
+func (*NoteLosses) newReply() *Done { return new(Done) }
+
+// Fields implements Op.
+func (o *NoteLosses) Fields(c *wire.Codec) {
+	lossList(c, &o.Losses)
+	c.Bool(&o.Sought)
+}
+
+func (o *NoteLosses) eval(tx *Tx) (Reply, error) {
+	for _, l := range o.Losses {
+		if !l.Kind.Known() {
+			return nil, honeyant.E("meta.NoteLosses", honeyant.Invalid, l.Path, fmt.Errorf("a loss of %v", l.Kind))
+		}
+		var old Loss
+		switch there := tx.load(l.Key(), old.Fields); {
+		case o.Sought && there:
+			old.Path, old.Sought = cmp.Or(l.Path, old.Path), true
+			old.Complete(tx.Now)
+			tx.store(l.Key(), old.Fields)
+		case !o.Sought && (!there || old.At != l.At):
+			tx.noteLoss(l)
+		}
+	}
+	return &Done{}, NeedLevel(tx.Level, 4)
+}
+
+// noteLoss adds a loss to the record. Below level 4 it does nothing.
+func (t *Tx) noteLoss(l Loss) {
+	if t.Level < 4 || t.Shadow {
+		return
+	}
+	if l.Ino != 0 {
+		locateLoss(t, &l)
+	}
+	l.Complete(t.Now)
+	var old Loss
+	there := t.load(l.Key(), old.Fields)
+	if !there && !l.Rest {
+		if listed := record.CounterListed(l.Kind); t.count(listed) < limit.MaxLosses {
+			t.next(listed)
+		} else {
+			l.Fold()
+			there = t.load(l.Key(), old.Fields)
+		}
+	}
+	if there {
+		l.Merge(&old)
+	}
+	l.Number = t.next(record.CounterLoss)
+	t.store(l.Key(), l.Fields)
+}
+
+// locateLoss finds the path of a loss as far as that needs no search. It recalls no lease: the
+// machine that holds one may be the one in trouble.
+func locateLoss(tx *Tx, l *Loss) {
+	const v = honeyant.MainVolume
+	quiet := newTx(tx.base, Env{})
+	var d record.Dentry
+	if l.Dir != 0 {
+		quiet.load(record.DentryKey(v, l.Dir, l.Path), d.Fields)
+		dir := Loss{Kind: l.Kind, Node: l.Node, Ino: l.Dir}
+		if dir.Path = pathOfDir(quiet, l.Dir); dir.Path == "" {
+			tx.load(dir.Key(), dir.Fields) // it was lost too
+		}
+		l.Path, l.Dir = path.Join(dir.Path, l.Path), 0
+	}
+	var i Inode
+	named := quiet.loadInode(v, l.Ino, &i) && i.Attr.Nlink > 0
+	if named && i.Attr.IsDir() {
+		l.Path = pathOfDir(quiet, l.Ino)
+	}
+	l.Sought = !named || i.Attr.IsDir() || d.Ino == l.Ino
+}
+
+// pathOfDir returns the path of a directory of the main volume, or "" if it has none.
+func pathOfDir(tx *Tx, ino honeyant.Ino) string {
+	reply, _ := (&Path{Volume: honeyant.MainVolume, Ino: ino}).eval(tx)
+	if r, ok := reply.(*PathReply); ok {
+		return r.Path
+	}
+	return ""
+}
+
+// eachLoss calls fn for the entries whose keys follow after, until it returns false.
+func eachLoss(tx *Tx, after []byte, fn func(key []byte, l *Loss) bool) {
+	tx.scan(slices.Concat([]byte{record.TabLoss}, after, []byte{0}), []byte{record.TabLoss + 1}, func(k, raw []byte) bool {
+		var l Loss
+		if err := wire.Unmarshal(raw, l.Fields); err != nil {
+			tx.fail(honeyant.E("meta.Losses", honeyant.Corrupt, record.KeyString(k), err))
+			return false
+		}
+		return fn(k, &l)
+	})
+}
+
+// ListLosses returns a page of the record of losses. Below level 4 it is empty.
+type ListLosses struct {
+	After []byte // LossesReply.Next; empty at first
+}
+
+// Code implements Op.
+func (*ListLosses) Code() Code { return CodeListLosses }
+
+func (*ListLosses) newReply() *LossesReply { return new(LossesReply) }
+
+// Fields implements Op.
+func (o *ListLosses) Fields(c *wire.Codec) { c.Bytes(&o.After, 64) }
+
+func (o *ListLosses) eval(tx *Tx) (Reply, error) {
+	r := &LossesReply{Number: tx.count(record.CounterLoss)}
+	eachLoss(tx, o.After, func(key []byte, l *Loss) bool {
+		if r.Losses = append(r.Losses, *l); len(r.Losses) == MaxLossBatch {
+			r.Next = bytes.Clone(key[1:])
+		}
+		return r.Next == nil
+	})
+	return r, nil
+}
+
+// LossesReply is a page of the record of losses.
+type LossesReply struct {
+	Losses []Loss
+	Next   []byte // empty at the end
+	Number uint64 // of the record's last change
+}
+
+// Fields implements Reply.
+func (r *LossesReply) Fields(c *wire.Codec) {
+	lossList(c, &r.Losses)
+	c.Bytes(&r.Next, 64)
+	wire.Uint(c, &r.Number)
+}
+
+// AckLosses removes the entries that a person has seen, in steps. An entry that has changed since
+// then stays.
+type AckLosses struct {
+	Seen uint64 // LossesReply.Number of the first page
+}
+
+// Code implements Op.
+func (*AckLosses) Code() Code { return CodeAckLosses }
+
+func (*AckLosses) newReply() *MoreReply { return new(MoreReply) }
+
+// Fields implements Op.
+func (o *AckLosses) Fields(c *wire.Codec) { wire.Uint(c, &o.Seen) }
+
+func (o *AckLosses) eval(tx *Tx) (Reply, error) {
+	const most = MaxTouched / 4
+	var seen []Loss
+	eachLoss(tx, nil, func(_ []byte, l *Loss) bool {
+		if l.Number <= o.Seen {
+			seen = append(seen, *l)
+		}
+		return len(seen) < most
+	})
+	for _, l := range seen {
+		tx.del(l.Key())
+		if listed := record.CounterListed(l.Kind); !l.Rest {
+			tx.setCount(listed, max(1, tx.count(listed))-1)
+		}
+	}
+	return &MoreReply{More: len(seen) == most}, nil
+}
