@@ -76,8 +76,8 @@ func (o *ListChunks) eval(tx *Tx) (Reply, error) {
 		}
 		*info = infoOf(info.ID, &rec, strictest(all))
 		r.Unused += rec.Waste()
-		if o.Sparse {
-			r.Uses = append(r.Uses, ChunkUse{Use: rec.Use, Unused: rec.Unused, Waste: rec.Waste()})
+		if o.Sparse || o.Dead {
+			r.Uses = append(r.Uses, ChunkUse{Use: rec.Use, Unused: rec.Unused, Waste: rec.Waste(), Rewritten: rec.Rewritten})
 		}
 	}
 	return r, nil
@@ -92,14 +92,16 @@ type ChunksReply struct {
 	EOF    bool
 	Nodes  uint32     // nodes not removed; limits the copies that a policy gets
 	Unused uint64     // bytes of these chunks that no extent uses
-	Uses   []ChunkUse // with Sparse: one for each chunk
+	Uses   []ChunkUse // with Sparse or Dead: one for each chunk
 }
 
-// ChunkUse tells how much of a sparse chunk is used.
+// ChunkUse tells how much of a chunk is used.
 type ChunkUse struct {
 	Use    record.Use
 	Unused int64  // as in its record; it changes with the extents
 	Waste  uint64 // bytes that no extent covers, as far as that is known
+
+	Rewritten bool // see record.Chunk
 }
 
 // Fields implements Reply.
@@ -118,6 +120,7 @@ func (r *ChunksReply) Fields(c *wire.Codec) {
 			wire.Uint(c, &u.Use)
 			wire.Int(c, &u.Unused)
 			wire.Uint(c, &u.Waste)
+			c.Bool(&u.Rewritten)
 		})
 	}
 }

@@ -3,6 +3,8 @@ package meta
 import (
 	"errors"
 	"fmt"
+	"math"
+	"slices"
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/meta/record"
@@ -11,7 +13,7 @@ import (
 
 // HealEnd records the replica that a heal created. It returns Stale if the chunk is dead or the
 // intent is no longer current; the copy is then reclaimed like any unknown one. Generation 0
-// cancels the intent.
+// cancels the intent. With the intent Found, it records a copy that the store had already.
 type HealEnd struct {
 	Volume     honeyant.VolumeID
 	Chunk      honeyant.ChunkID
@@ -20,6 +22,11 @@ type HealEnd struct {
 	Generation honeyant.Generation
 	Sum        honeyant.ChunkSum // read back at the target; must equal the committed one
 }
+
+// Found stands for the intent of a copy that was made after the state which a restore brought back.
+// The copy takes the place of a damaged or dropped one in its store. Conflict: the store has a
+// sound copy, or is getting one.
+const Found = math.MaxUint64
 
 // Code implements Op.
 func (*HealEnd) Code() Code { return CodeHealEnd }
@@ -43,7 +50,13 @@ func (o *HealEnd) eval(tx *Tx) (Reply, error) {
 	var r record.Chunk
 	known := tx.load(ck, r.Fields)
 	var i intentRecord
-	if !tx.load(ik, i.fields) || i.Intent != o.Intent {
+	intended := tx.load(ik, i.fields)
+	if o.Intent == Found && o.Generation != 0 {
+		r.Replicas = slices.DeleteFunc(r.Replicas, func(i ReplicaInfo) bool { return i.Store == o.Store && i.Replica != made && !sound(i) })
+		if intended || r.Find(func(i ReplicaInfo) bool { return i.Store == o.Store }) >= 0 {
+			return nil, honeyant.E(op, honeyant.Conflict, o.Chunk.String(), errors.New("the store has a copy, or is getting one"))
+		}
+	} else if !intended || i.Intent != o.Intent {
 		if tx.err == nil && (o.Generation == 0 || known && r.Count > 0 && r.Find(func(i ReplicaInfo) bool { return i.Replica == made && !i.Dropping }) >= 0) {
 			return &Done{}, nil // already done
 		}

@@ -269,6 +269,10 @@ func (t *Tx) refChunk(v honeyant.VolumeID, id honeyant.ChunkID, change chunkUse)
 	}
 	r.Count = uint64(n)
 	r.Unused -= change.bytes
+	switch t.op.(type) {
+	case *Repack, *ReplayLog:
+		r.Rewritten = r.Rewritten || change.bytes < 0 && t.Level >= 4
+	}
 	if r.Use == record.UseShared || r.Use == record.UsePlain && (change.shared || r.Unused < 0) {
 		r.Use, r.Measured = record.UseChanged, old.Space()
 		r.Measured.Dead = 0 // a new chunk has no extents yet

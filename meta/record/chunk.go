@@ -22,6 +22,10 @@ type Chunk struct {
 	Use      Use
 	Measured Space // unless Use is UseUnlisted or UsePlain
 
+	// Rewritten is set once the colony itself has taken bytes of a file out of the chunk. A backup
+	// may then need it for a file that nobody has changed.
+	Rewritten bool
+
 	rest string // see wire.Codec.Keep
 }
 
@@ -38,7 +42,7 @@ func (r *Chunk) Fields(c *wire.Codec) {
 	if c.More() { // old records lack it, and count from 0
 		wire.Int(c, &r.Unused)
 	}
-	later := c.Decoding() || r.Use != UseUnlisted || r.rest != ""
+	later := c.Decoding() || r.Use != UseUnlisted || r.Rewritten || r.rest != ""
 	if (later || r.Tiering != Tiering{} || r.Tags != "") && c.Since(2) {
 		r.Tiering.Fields(c)
 	}
@@ -49,6 +53,9 @@ func (r *Chunk) Fields(c *wire.Codec) {
 	if later && c.Since(4) {
 		if wire.Uint(c, &r.Use); r.Use >= UseShared {
 			r.Measured.Fields(c)
+		}
+		if c.Decoding() || r.Rewritten || r.rest != "" {
+			c.Bool(&r.Rewritten)
 		}
 	}
 	c.Keep(&r.rest)
