@@ -148,6 +148,7 @@ func TestScaleRepair(t *testing.T) {
 			fixed := m.theMap()
 			fixed.Nodes[0].State = honeyant.NodeOut
 			m.o.Map = func() *honeyant.Map { return fixed }
+			m.o.Steer = only("heal") // in a long repair the inventory would begin too, with a scan of its own
 			heap, seconds := heapInUse(), 0.0
 			costs = m.during(func() {
 				m.start()
