@@ -144,6 +144,9 @@ func Promote(path string, parts Parts) error {
 		return err
 	}
 	log := slog.New(slog.DiscardHandler)
+	if err := noteOffline(parts.FS, path, p.losses()...); err != nil {
+		return err
+	}
 	// The marker comes first: from now on the node raises the incarnation before it serves. One
 	// that is there already keeps its number: that promotion was interrupted.
 	to, err := promotedTo(path)

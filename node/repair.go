@@ -90,7 +90,10 @@ func (rp *repairer) open() error {
 	switch mark, _ := os.ReadFile(rp.home.marker(damagedFile)); string(mark) {
 	case "":
 	case markDiverged:
-		err = rp.home.moveAside(".diverged-", rp.dir.Raft(), rp.dir.Meta())
+		lost := rollback(rp.self, fmt.Sprintf("%s had metadata that the leader lacks, and has moved it aside", rp.self))
+		if err = noteOffline(rp.fs, rp.path, lost); err == nil {
+			err = rp.home.moveAside(".diverged-", rp.dir.Raft(), rp.dir.Meta())
+		}
 	default:
 		err = rp.repair(last, true)
 	}

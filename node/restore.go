@@ -246,7 +246,7 @@ func (r *restoring) run(path string, from *backup.Found, highest uint32, progres
 	if err := r.unpack(telling(progress, stageRestoring, from, r.whole(from))); err != nil {
 		return err
 	}
-	return r.install(path, r.id.Self(), r.nextIncarnation(path, highest))
+	return r.install(path, r.id.Self(), r.nextIncarnation(path, highest), from.Made)
 }
 
 func (r *restoring) checkCluster(path string, from *backup.Found) error {
@@ -279,8 +279,11 @@ func (r *restoring) nextIncarnation(path string, highest uint32) uint32 {
 }
 
 // install puts the unpacked state in place, with a log of which self is the only voter.
-func (r *restoring) install(path string, self honeyant.NodeID, to uint32) error {
+func (r *restoring) install(path string, self honeyant.NodeID, to uint32, made time.Time) error {
 	log := slog.New(slog.DiscardHandler)
+	if err := noteOffline(r.parts.FS, path, backTo(self, made)); err != nil {
+		return err
+	}
 	// From here on the node raises the incarnation before it serves.
 	if err := markPromoted(path, to); err != nil {
 		return err

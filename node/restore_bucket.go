@@ -65,7 +65,7 @@ func RestoreFromBucket(ctx context.Context, p Place, source *buckets.Recovery, f
 		return source.Claim(ctx, db, to)
 	})
 	if err == nil {
-		err = r.install(p.Dir, self, to)
+		err = r.install(p.Dir, self, to, from.Made)
 	}
 	if err == nil && !member {
 		err = source.Authority.Certify(r.dir.Identity(), r.parts.key, self)

@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"math"
 	"os"
+	"path"
 	"strings"
 	"time"
 
@@ -26,6 +27,8 @@ type JobOptions struct {
 	Full  func() bool // reports whether the disk of the metadata is full
 	// Lacks returns how many bytes the fullest disk with metadata is short of. It may be nil.
 	Lacks func(context.Context) int64
+	// Lost takes early purges below level 4, where the metadata does not note them. It may be nil.
+	Lost func(...meta.Loss)
 	// MaxFiles bounds the inodes in the trash. Default limit.MaxTrash, and 200,000 below level 4.
 	MaxFiles uint64
 	// Now is the clock that entries expire by. Default time.Now.
@@ -276,6 +279,30 @@ var earlyText = map[record.Early]string{
 	record.EarlyCount:    "the trash is at its limit; purging its oldest files",
 }
 
+// noteEarly does for Lost what PurgeTrash does from level 4 on.
+func (j *tender) noteEarly(ids []uint64, why record.Early) error {
+	if j.o.Lost == nil || j.o.Level() >= 4 {
+		return nil
+	}
+	for _, id := range ids {
+		var d record.Deleted
+		raw, there, err := j.State.Get(record.DeletedKey(j.Volume, id))
+		if there && err == nil {
+			err = wire.Unmarshal(raw, d.Fields)
+		}
+		if err != nil {
+			return err
+		}
+		if there && d.Expires > j.o.Now().Unix() {
+			if !d.IsDir() {
+				d.Path = path.Dir(d.Path)
+			}
+			j.o.Lost(meta.Loss{Kind: meta.LossTrash, Path: d.Path, Bytes: d.Size, Detail: why.Cause()})
+		}
+	}
+	return nil
+}
+
 // drop purges entries for the job.
 func (j *tender) drop(ctx context.Context, p *worker.Pace, ids []uint64, why record.Early, details ...any) error {
 	if len(ids) == 0 {
@@ -283,6 +310,9 @@ func (j *tender) drop(ctx context.Context, p *worker.Pace, ids []uint64, why rec
 	}
 	if why != 0 {
 		j.o.Log.Warn(earlyText[why], append(details, "files", len(ids))...)
+		if err := j.noteEarly(ids, why); err != nil {
+			return err
+		}
 	}
 	p.Count("purged", uint64(len(ids)))
 	return j.purge(ctx, ids, why)

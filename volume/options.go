@@ -54,6 +54,7 @@ type Options struct {
 	Node   honeyant.NodeID        // this node, 0 if it has no store; for placement near the writer
 	Links  func() placement.Links // measured from this node; may be nil
 	OnRead func(honeyant.ChunkID) // called for the chunks that programs read; may be nil
+	OnLoss func(Loss)             // called for lost bytes and changes; must not block; may be nil
 	Socket string                 // of the daemon, for programs that ask a mount; may be empty
 
 	// SyncLogs needs a leader that replays them. If it is nil, each fsync commits.

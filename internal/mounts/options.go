@@ -38,7 +38,8 @@ type Node interface {
 	Map() *honeyant.Map
 	Meta() meta.Doer
 	SessionOptions(name string) remote.Options
-	// Data returns where file data comes from: the fields Chunks, Linked, Links and OnRead.
+	// Data returns where file data comes from: the fields Chunks, Linked, SyncLogs, Links,
+	// OnRead and OnLoss.
 	Data() volume.Options
 }
 

@@ -334,6 +334,16 @@ func (m *Table) resumeVolume(ctx context.Context, v *volume.Volume, left *handov
 	return nil
 }
 
+// unread returns an error if a part of what the earlier daemon had not stored could not be read.
+func (o *outliving) unread(left *handover.State) error {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.unreadable || left.Journal.Err != nil {
+		return errors.New("the daemon crashed, and its unsynced changes could not be read")
+	}
+	return nil
+}
+
 // dropArena frees the write buffers of a closed volume.
 func (o *outliving) dropArena() error {
 	o.mu.Lock()
@@ -454,6 +464,7 @@ func (m *Table) Leave(ctx context.Context) error {
 		err = o.expectNext(client)
 	}
 	if err != nil { // programs must hear that something is lost, or was not answered
+		volume.HandoverOf(v).Abandon()
 		return errors.Join(fmt.Errorf("the mounts end with the daemon: %w", err), client.End())
 	}
 	return nil

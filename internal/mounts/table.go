@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/honeyant/honeyant"
@@ -178,12 +179,18 @@ func (m *Table) open(ctx context.Context) (*volume.Volume, error) {
 		return nil, errors.Join(err, giveUp(session, ctx))
 	}
 	data := m.o.Node.Data()
+	var again atomic.Bool // the next attempt gets the written bytes once more
+	onLoss := func(l volume.Loss) {
+		if data.OnLoss != nil && (!again.Load() || l.Changes > 0) {
+			data.OnLoss(l)
+		}
+	}
 	v, err := volume.New(volume.Options{
 		Meta: session, Chunks: data.Chunks, SyncLogs: data.SyncLogs, Linked: data.Linked, Map: m.o.Node.Map, Node: m.sessionOptions().Node, Links: data.Links,
 		Socket:      filepath.Join(m.o.Dir, admin.SocketName),
 		WriteMemory: m.o.Pools.Write, ReadMemory: m.o.Pools.ReadAhead, NameMemory: m.o.Pools.Names, JournalMemory: m.o.Pools.Journal,
 		FlushInterval: m.o.Config.FlushInterval, Deadline: m.o.Config.CallDeadline,
-		OnFenced: m.renew, OnRead: data.OnRead, Log: m.o.Log,
+		OnFenced: m.renew, OnRead: data.OnRead, OnLoss: onLoss, Log: m.o.Log,
 		Ledger: m.outliving.ledger.Load(), Left: left, Arena: m.outliving.arena, OnLocks: m.outliving.record().Locks,
 	})
 	if err != nil {
@@ -191,7 +198,11 @@ func (m *Table) open(ctx context.Context) (*volume.Volume, error) {
 	}
 	m.outliving.takeover.volume.Store(v)
 	if err := m.resumeVolume(ctx, v, left); err != nil {
+		again.Store(true)
 		return nil, errors.Join(err, v.Leave(ctx), session.Leave(ctx), m.outliving.dropArena())
+	}
+	if err := m.outliving.unread(left); err != nil {
+		onLoss(volume.Loss{Err: err})
 	}
 	m.mu.Lock()
 	m.volume, m.session = v, session
@@ -491,7 +502,10 @@ func (m *Table) Close(ctx context.Context) error {
 		m.files.Close(ctx)
 	}
 	if v != nil {
-		faults = append(faults, v.Close(ctx))
+		if err := v.Close(ctx); err != nil {
+			faults = append(faults, err)
+			volume.HandoverOf(v).Abandon()
+		}
 	}
 	if session != nil {
 		if err := session.Close(ctx); err != nil {
