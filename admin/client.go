@@ -65,8 +65,12 @@ func (c *Client) Call(ctx context.Context, method string, params, result any) er
 	return nil
 }
 
-// unreached tells why no daemon took a call. Starting one does not help while it lacks its key.
+// unreached tells why no daemon took a call. Starting one does not help while it lacks its key, or
+// after a removal.
 func (c *Client) unreached(ctx context.Context, err error) error {
+	if ctx.Err() == nil && config.WasRemoved(c.dir) {
+		return &honeyant.Error{Kind: honeyant.Unavailable, Err: config.ErrRemoved}
+	}
 	if errors.Is(err, os.ErrNotExist) || errors.Is(err, syscall.ECONNREFUSED) {
 		if locked := config.AwaitedKey(c.dir); locked != nil {
 			return &honeyant.Error{Kind: honeyant.Unavailable, Err: locked}

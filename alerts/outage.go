@@ -2,6 +2,7 @@ package alerts
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -17,6 +18,7 @@ type Outage struct {
 	Missed  int       // so many of Keepers must come back; 0: enough are there
 	Blocked bool      // even with all of them, too few voters could trust their metadata
 	Heirs   []string  // who answers and has the metadata
+	Relays  []string  // all of Silent that are not behind NAT, if the others cannot be asked without them
 	Since   time.Time // a leader was heard last; zero: not since this daemon began
 	Reason  string    // why nobody leads, as far as it is known
 }
@@ -29,7 +31,7 @@ func (v *view) outage() {
 	if o.Blocked {
 		f.Title = "The colony cannot elect a leader."
 		f.Cause = "Too few voters can trust their metadata."
-		f.Do = "No machine that answers has the metadata. Only if there is no other, run: honeyant backup restore"
+		f.Do = "No machine that answers has the metadata. Only if there is no other, run on a machine with a store: honeyant backup restore"
 		if len(o.Heirs) > 0 {
 			f.Do = fmt.Sprintf("To go on with the metadata of %s, run there: systemctl stop honeyant && honeyant node promote && systemctl start honeyant", o.Heirs[0])
 		}
@@ -66,9 +68,22 @@ func (v *view) outage() {
 		f.Do += fmt.Sprintf(". Only if %s gone for good, run on %s: systemctl stop honeyant && honeyant node promote && systemctl start honeyant",
 			plural(uint64(len(o.Keepers)), "it is", "they are"), o.Heirs[0])
 	} else {
-		f.Do += ". No remaining machine has the metadata. Only if the others are gone for good, run: honeyant backup restore"
+		f.Do += ". No remaining machine has the metadata. Only if the others are gone for good, run on a machine with a store: honeyant backup restore"
 	}
+	o.withoutRelays(&f, since)
 	o.lockedOut(&f)
+}
+
+// withoutRelays rewrites the finding of an outage in which machines behind NAT may well be running.
+// A promotion would then lose changes for nothing.
+func (o *Outage) withoutRelays(f *Finding, since string) {
+	if len(o.Relays) == 0 {
+		return
+	}
+	hidden := slices.DeleteFunc(slices.Clone(o.Silent), func(name string) bool { return slices.Contains(o.Relays, name) })
+	f.Title = fmt.Sprintf("%s %s not answer%s.", and(o.Relays), plural(uint64(len(o.Relays)), "does", "do"), since)
+	f.Cause = fmt.Sprintf("This machine is behind NAT, and cannot reach %s without a relay. The colony resumes automatically as soon as enough machines reach each other.", and(hidden))
+	f.Do = fmt.Sprintf("Start %s, using the provider's console if needed. If no relay will come back, forward a port to another machine: honeyant help nat", strings.Join(o.Relays, " or "))
 }
 
 // pastOutage reports an outage once it is over, since there may have been no Survivor. It shows

@@ -78,6 +78,9 @@ func (a *Agent) serveJoinConn(ctx context.Context, conn rpc.Conn) {
 		if isNotice(raw) {
 			return nil, a.serveNotice(ctx, raw)
 		}
+		if isQuestion(raw) {
+			return a.serveQuestion(raw)
+		}
 		req := new(joinRequest)
 		if err := wire.Receive(raw, req.fields); err != nil {
 			return nil, err

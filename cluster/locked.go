@@ -25,14 +25,18 @@ import (
 // only the words about a node that is down (doc/format/identity.md).
 
 const (
-	fileNotice  = "locked"
-	noticeMagic = "LOCKED1" // no join request begins so
+	fileNotice = "locked"
 
 	noticeWait = 3 * time.Second  // for all members to take a notice
 	lockedFor  = 30 * time.Second // a notice counts so long; the service repeats it at each attempt to start
 )
 
-// notice follows noticeMagic.
+// noticeKind is what a notice begins with, as no join request does, and what its signature means.
+type noticeKind struct{ magic, meaning string }
+
+var lockedNotice = noticeKind{"LOCKED1", "honeyant waits for its disk key"}
+
+// notice follows the magic of its kind.
 type notice struct{ Certificate, Signature []byte }
 
 func (n *notice) fields(c *wire.Codec) {
@@ -41,12 +45,12 @@ func (n *notice) fields(c *wire.Codec) {
 }
 
 // digest is what the node signs.
-func (n *notice) digest() []byte {
-	sum := sha256.Sum256(append([]byte("honeyant waits for its disk key\x00"), n.Certificate...))
+func (n *notice) digest(kind noticeKind) []byte {
+	sum := sha256.Sum256(append([]byte(kind.meaning+"\x00"), n.Certificate...))
 	return sum[:]
 }
 
-func isNotice(raw []byte) bool { return bytes.HasPrefix(raw, []byte(noticeMagic)) }
+func isNotice(raw []byte) bool { return bytes.HasPrefix(raw, []byte(lockedNotice.magic)) }
 
 // PrepareNotice leaves what TellLocked will send, unless it is there.
 func (i *Identity) PrepareNotice() error {
@@ -54,25 +58,36 @@ func (i *Identity) PrepareNotice() error {
 	if raw, err := os.ReadFile(path); err == nil && i.noticeFrom(raw) == i.self {
 		return nil
 	}
-	n := &notice{Certificate: i.cert.Load().Leaf.Raw}
-	var err error
-	if n.Signature, err = i.key.Sign(rand.Reader, n.digest(), crypto.SHA256); err != nil {
+	raw, err := i.sign(lockedNotice)
+	if err != nil {
 		return err
 	}
-	return config.WriteFile(path, append([]byte(noticeMagic), wire.First.Marshal(n.fields)...), 0o600)
+	return config.WriteFile(path, raw, 0o600)
 }
 
-// noticeFrom returns the node of this colony that has signed a notice, or 0.
-func (i *Identity) noticeFrom(raw []byte) honeyant.NodeID {
+// sign returns a notice from this node.
+func (i *Identity) sign(kind noticeKind) (raw []byte, err error) {
+	n := &notice{Certificate: i.cert.Load().Leaf.Raw}
+	if n.Signature, err = i.key.Sign(rand.Reader, n.digest(kind), crypto.SHA256); err != nil {
+		return nil, err
+	}
+	return append([]byte(kind.magic), wire.First.Marshal(n.fields)...), nil
+}
+
+// noticeFrom returns the node that says in a notice that it waits for its key, or 0.
+func (i *Identity) noticeFrom(raw []byte) honeyant.NodeID { return i.signer(lockedNotice, raw) }
+
+// signer returns the node of this colony that has signed a notice of that kind, or 0.
+func (i *Identity) signer(kind noticeKind, raw []byte) honeyant.NodeID {
 	n := new(notice)
-	if !isNotice(raw) || wire.Receive(raw[len(noticeMagic):], n.fields) != nil {
+	if body, ok := bytes.CutPrefix(raw, []byte(kind.magic)); !ok || wire.Receive(body, n.fields) != nil {
 		return 0
 	}
 	cert, err := x509.ParseCertificate(n.Certificate)
 	if err != nil || cert.CheckSignatureFrom(i.ca) != nil {
 		return 0
 	}
-	if key, ok := cert.PublicKey.(*ecdsa.PublicKey); !ok || !ecdsa.VerifyASN1(key, n.digest(), n.Signature) {
+	if key, ok := cert.PublicKey.(*ecdsa.PublicKey); !ok || !ecdsa.VerifyASN1(key, n.digest(kind), n.Signature) {
 		return 0
 	}
 	node, _ := rpc.NodeOf(cert) // 0 if it names none

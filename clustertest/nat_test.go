@@ -220,8 +220,10 @@ func TestOnlyRelayIsReplaced(t *testing.T) {
 		awaitOnlyRelay(c)
 		c.PowerOff(1)
 		clustertest.Sleep(noticed)
-		if s := statusOn(c, c.Host(3)); s.Health != "critical" {
-			t.Errorf("without the relay: %s", s.Headline)
+		s := statusOn(c, c.Host(3))
+		if text := strings.Join(s.Summary, " "); s.Health != "critical" || !strings.HasPrefix(s.Headline, "n1 does not answer") ||
+			!strings.Contains(text, "cannot reach n2 without a relay") || strings.Contains(text, "promote") {
+			t.Errorf("without the relay: %s %s", s.Headline, text)
 		}
 		_ = c.TryStop(2) // it cannot flush
 		c.World.Hide(2, false)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/clustertest"
+	"github.com/honeyant/honeyant/config"
 	"github.com/honeyant/honeyant/node"
 )
 
@@ -54,4 +55,43 @@ func TestRemoveWhileVotersChange(t *testing.T) {
 			fill(c, c.Leader().ID, "g", 1, 100_000)
 		})
 	}
+}
+
+func TestAMachineLearnsThatItWasRemovedWhileOff(t *testing.T) {
+	clustertest.Run(t, clustertest.Options{Nodes: 3, Seed: 1}, func(c *clustertest.Cluster) {
+		c.PowerOff(1)
+		clustertest.Sleep(15 * time.Second)
+		if err := c.Leader().Command("node.remove", node.RemoveRequest{Node: "n1"}, nil); err != nil {
+			t.Fatal(err)
+		}
+		h := c.Start(1)
+		c.Eventually("it stops", 10*time.Second, func() bool { return h.Node().Fault() != nil })
+		if err := h.Node().Fault(); !errors.Is(err, config.ErrRemoved) || !node.Lasting(err) || !config.WasRemoved(h.Dir()) {
+			t.Errorf("it stops with %v", err)
+		}
+		c.Stop(1)
+
+		// Silence is no answer.
+		c.PowerOff(2, 3)
+		c.Start(1)
+		clustertest.Sleep(30 * time.Second)
+		if err := h.Node().Fault(); err != nil || config.WasRemoved(h.Dir()) {
+			t.Errorf("while nobody answers: %v", err)
+		}
+	})
+}
+
+// The only voter hands over to its mirror.
+func TestTheLeaderOfTwoIsRemoved(t *testing.T) {
+	clustertest.Run(t, clustertest.Options{Nodes: 2, Seed: 1}, func(c *clustertest.Cluster) {
+		made := fill(c, 1, "f", 3, 100_000)
+		c.Settle()
+		c.Eventually("it is removed", time.Minute, func() bool {
+			return c.Host(2).Command("node.remove", node.RemoveRequest{Node: "n1"}, nil) == nil
+		})
+		c.PowerOff(1)
+		clustertest.Sleep(15 * time.Second)
+		same(c, 2, made)
+		fill(c, 2, "g", 1, 100_000)
+	})
 }

@@ -6,6 +6,7 @@ import (
 	"net"
 	"net/netip"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -176,6 +177,36 @@ func (c *Config) addressDoubts(ctx context.Context, v view) (doubts []string) {
 	}
 	return append(doubts, "This machine has no address "+list[0].String()+" (--advertise "+c.Advertise+"): the others reach it only if a router passes that port on to it.")
 }
+
+// carrierNAT is the range of providers' NAT, which netip does not count as private.
+var carrierNAT = netip.MustParsePrefix("100.64.0.0/10")
+
+// SeemsBehindNAT reports whether this node has detected a private address, while the member at peer
+// has only public ones.
+func (c *Config) SeemsBehindNAT(ctx context.Context, peer string) bool {
+	private := func(ip netip.Addr) bool { return ip.IsPrivate() || carrierNAT.Contains(ip) }
+	own, noAddress := netip.ParseAddrPort(c.Address())
+	peer, noPeer := ParseAddress(peer, DefaultPort)
+	if c.Advertise != "" || noAddress != nil || noPeer != nil || !private(own.Addr()) {
+		return false
+	}
+	theirs := resolve(ctx, peer)
+	return len(theirs) > 0 && !slices.ContainsFunc(theirs, func(ip netip.Addr) bool { return private(ip) || !ip.IsGlobalUnicast() })
+}
+
+// resolveAdvertise lets the file say what the flag may. faults reports what remains wrong.
+func (c *Config) resolveAdvertise() {
+	port := DefaultPort
+	if _, fault := hostPort(c.Listen); fault == "" {
+		_, port, _ = net.SplitHostPort(c.Listen)
+	}
+	if advertise, err := ParseAdvertise(c.Advertise, port); err == nil && c.Advertise != seen {
+		c.Advertise = advertise
+	}
+}
+
+// seen is a word for the flag of join, and no host.
+const seen = "seen"
 
 // ParseAdvertise is ParseAddress for the setting advertise, which may also be honeyant.NAT.
 func ParseAdvertise(text, port string) (string, error) {

@@ -57,6 +57,7 @@ func Parse(dir, source string) (*Config, error) {
 	faults := found.faults
 	c.Unknown = found.unknown
 	c.resolve()
+	c.resolveAdvertise()
 	told := map[string]bool{}
 	for _, f := range faults {
 		told[f.Key] = true

@@ -18,7 +18,7 @@ func fields() []field[Config] {
 	return []field[Config]{
 		text("name", "This machine's display name. Default: its host name.", func(c *Config) *string { return &c.Name }),
 		text("listen", "The address and port on which the daemon listens for other machines.", func(c *Config) *string { return &c.Listen }),
-		text("advertise", "The address that other machines connect to. Set it with a forwarded port or several networks.\n\"nat\": nobody can connect to this machine, so it opens all connections itself.\nDefault: detected by init or join, and kept in the file \"address\" while the machine has it.", func(c *Config) *string { return &c.Advertise }),
+		text("advertise", "The address that other machines connect to. Set it with a forwarded port or several networks.\nA host, an IP address or a URL. Without a port, it has that of listen.\n\"nat\": nobody can connect to this machine, so it opens all connections itself.\nDefault: detected by init or join, and kept in the file \"address\" while the machine has it.", func(c *Config) *string { return &c.Advertise }),
 		text("zone", "Give machines that fail together (one host, rack or data centre) the same zone.\nCopies go to different zones where possible.", func(c *Config) *string { return &c.Zone }),
 		size("memory", "Memory cap of the daemon. \"auto\": 20 % of the machine's RAM, at least 96MiB.", func(c *Config) *Size { return &c.Memory }),
 		size("metadata_reserve", "Disk space that stores leave free for metadata. \"auto\": 5 % of the disk, at least 512MiB.", func(c *Config) *Size { return &c.MetadataReserve }),

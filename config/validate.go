@@ -31,7 +31,9 @@ func (c *Config) faults() Faults {
 	if _, fault := hostPort(c.Listen); fault != "" {
 		f.add("listen", "%s", fault)
 	}
-	if c.Advertise != "" && c.Advertise != honeyant.NAT {
+	if c.Advertise == seen {
+		f.add("advertise", "only honeyant join can find the address that the colony sees: write that address, or \"nat\"")
+	} else if c.Advertise != "" && c.Advertise != honeyant.NAT {
 		host, fault := hostPort(c.Advertise)
 		if ip, err := netip.ParseAddr(host); fault == "" && (host == "" || err == nil && ip.IsUnspecified()) {
 			fault = fmt.Sprintf("other machines cannot connect to %q: use this machine's own address", c.Advertise)

@@ -184,7 +184,7 @@ func checkPort(listen string, now daemonNow) Finding {
 			return n.ID == now.status.Self && n.Fault == string(fitness.Unreachable)
 		}) {
 			f.Level, f.Text = Bad, f.Text+", but the other machines cannot connect to it"
-			f.Mend = "open or forward the port, set advertise in honeyant.toml, or use a VPN: honeyant help addresses"
+			f.Mend = `open or forward the port, or use a VPN: honeyant help addresses. Behind NAT it needs --advertise nat: set advertise = "nat" in honeyant.toml and restart the daemon`
 		}
 		return f
 	}
@@ -282,6 +282,9 @@ func checkDaemon(dir string, now daemonNow) Finding {
 	s := &now.status
 	if now.err != nil && config.AwaitedKey(dir) != nil {
 		return Finding{Subject: "colony", Level: Bad, Text: "the daemon cannot start without its key; the service retries until that is there"}
+	}
+	if errors.Is(now.err, config.ErrRemoved) {
+		return Finding{Subject: "colony", Level: Bad, Text: config.ErrRemoved.Error()}
 	}
 	if now.err != nil {
 		return Finding{Subject: "colony", Level: Bad, Text: now.err.Error(), Mend: "systemctl start honeyant   (journalctl -u honeyant says why it stopped)"}

@@ -83,7 +83,7 @@ func (n *Node) mapChanged(_, now *honeyant.Map) {
 		n.stores.upgrading.Do(func() { n.start(n.stores.upgrade) })
 	}
 	if self, ok := now.Node(n.identity.Self()); ok && self.State == honeyant.NodeRemoved {
-		n.fault.set(honeyant.E("node.Run", honeyant.Permission, self.ID.String(), errRemoved))
+		newRemoval(n).stop()
 		return
 	}
 	n.trust.yield()

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"log/slog"
 	"os/exec"
+	"path/filepath"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -202,6 +203,7 @@ func Open(ctx context.Context, path string, o Options) (n *Node, err error) {
 	n.start(n.verifier.monitorDatabase)
 	n.start(n.verifier.verifyAlways)
 	n.start(n.peers.seek)
+	n.start(newRemoval(n).monitor)
 	n.start(n.buckets.Run)
 	n.start(n.commands.NewSurvivor(appliedState{n.database}).Run)
 	if o.Quiet {
@@ -264,7 +266,10 @@ func (n *Node) openDir(ctx context.Context) (err error) {
 	}
 	n.pools = config.PoolsFor(n.cfg.MemoryBytes())
 	n.stores, err = openStores(n.cfg, n.parts.Disk, chunk.Options{Streams: n.streams(), Log: n.log, Key: n.parts.key, Compress: n.compresses})
-	return err
+	if err != nil {
+		return err
+	}
+	return n.home.unmark(filepath.Base(n.dir.RemovedFile())) // it asks again: a restore may have undone that
 }
 
 // openNetwork listens on the node's one port.

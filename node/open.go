@@ -9,6 +9,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/cluster"
+	"github.com/honeyant/honeyant/config"
 	"github.com/honeyant/honeyant/internal/version"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/remote"
@@ -17,15 +18,11 @@ import (
 	"github.com/honeyant/honeyant/rpc/wire"
 )
 
-// Restarting the daemon does not cure these errors.
-var (
-	errAlone   = errors.New("this machine is in no colony yet: run honeyant init, or honeyant join ... with the line that `honeyant token create` prints on a machine of the colony")
-	errRemoved = errors.New("this machine was removed from the colony; to use it again, empty its directory and join as a new one")
-)
+var errAlone = errors.New("this machine is in no colony yet: run honeyant init, or honeyant join ... with the line that `honeyant token create` prints on a machine of the colony")
 
 // Lasting reports whether an error from Open or Fault needs an operator.
 func Lasting(err error) bool {
-	return errors.Is(err, errAlone) || errors.Is(err, errRemoved) || errors.Is(err, errOnlyCopy) || errors.Is(err, errDiverged)
+	return errors.Is(err, errAlone) || errors.Is(err, config.ErrRemoved) || errors.Is(err, errOnlyCopy) || errors.Is(err, errDiverged)
 }
 
 const (

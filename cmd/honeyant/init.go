@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -116,6 +117,13 @@ func newJoin(o *options) *cobra.Command {
 			if err != nil {
 				return err
 			}
+			aside, err := node.SetAsideRemoved(o.dir)
+			if len(aside) > 0 {
+				fmt.Fprintf(os.Stderr, "This machine was removed from its colony. Its old data is now in %s. Delete that once honeyant fsck finds all well.\n", strings.Join(aside, " and "))
+			}
+			if err != nil {
+				return stopFirst(err)
+			}
 			joined, err := node.Join(cmd.Context(), place, admin.Join{Address: args[0], Token: saved.Trim(token)})
 			if errors.Is(err, honeyant.Unavailable) {
 				return fmt.Errorf("%w\nIs `honeyant serve` running there, and its port open to this machine?", err)
@@ -129,6 +137,7 @@ func newJoin(o *options) *cobra.Command {
 			warnKey(o.dir)
 			if flags.advertise != node.SeenAddress {
 				warnAddress(cmd.Context(), o.dir)
+				warnNAT(cmd.Context(), o.dir, args[0])
 			}
 			if o.json {
 				return command.PrintJSON(os.Stdout, joined)
@@ -151,5 +160,13 @@ func warnAddress(ctx context.Context, dir string) {
 	}
 	for _, doubt := range c.AddressDoubts(ctx) {
 		fmt.Fprintln(os.Stderr, "WARNING: "+doubt)
+	}
+}
+
+// warnNAT tells a machine that has joined through door what to do if it is behind NAT.
+func warnNAT(ctx context.Context, dir, door string) {
+	if c, err := config.Load(dir); err == nil && c.SeemsBehindNAT(ctx, door) {
+		fmt.Fprintf(os.Stderr, "WARNING: This machine announces the private address %s to a colony at a public one. If the others cannot connect to it there, "+
+			"it needs --advertise nat: set advertise = \"nat\" in %s before you start the daemon.\n", c.Address(), config.Layout(dir).ConfigFile())
 	}
 }

@@ -166,7 +166,8 @@ func (f *Facts) fault() Verdict {
 	} else if best.certain() {
 		return Verdict{Fault: Unreachable, Useless: best.For,
 			Cause: fmt.Sprintf("It runs, but other machines cannot connect to it at %s.", f.Node.Address),
-			Do:    "Open that port in the firewalls of the machine and the provider. If it is open, check the MTU: large packets may get lost."}
+			Do: "Open that port in the firewalls of the machine and the provider. If it is open, check the MTU: large packets may get lost. " +
+				`A machine behind NAT needs --advertise nat: set advertise = "nat" in its honeyant.toml and restart its daemon.`}
 	}
 	if d, ok := f.disk(func(d Disk) bool { return d.Waiting >= HungAfter }); ok {
 		_, stalled := f.disk(func(d Disk) bool { return d.Metadata && d.Waiting >= HungAfter/2 })

@@ -23,7 +23,8 @@ type nodeCommands struct {
 	fitness  func(ctx context.Context, fresh bool) verdicts
 	locked   func(honeyant.NodeID) bool // it waits for its disk key
 	handOver func(context.Context) error
-	flush    func(context.Context) error // all sessions
+	promote  func(context.Context, honeyant.NodeID) error // a learner to a voter
+	flush    func(context.Context) error                  // all sessions
 	roster   *roster
 	voters   *voters
 }
@@ -124,14 +125,7 @@ func (nc *nodeCommands) removeNode(ctx context.Context, req RemoveRequest) (admi
 		return admin.None{}, err
 	}
 	if one.ID == nc.self {
-		if nc.voters.spare(ctx) == 0 {
-			return admin.None{}, honeyant.E("node.Remove", honeyant.Conflict, one.ID.String(), errors.New("too few metadata voters would remain; first add machines or start those that are down (to end the whole colony, stop the daemons and delete their directories)"))
-		}
-		// The leader cannot lock itself out: another one has to do it.
-		if err := nc.handOver(ctx); err != nil {
-			return admin.None{}, honeyant.E("node.Remove", honeyant.Conflict, one.ID.String(), fmt.Errorf("it is the leader and cannot transfer leadership: %w", err))
-		}
-		return admin.None{}, honeyant.E("node.Remove", honeyant.Unavailable, one.ID.String(), errors.New("it led the metadata and has handed that over; run the command again"))
+		return admin.None{}, nc.abdicate(ctx)
 	}
 	if !req.Force { // files that were just closed may need its stores
 		if err := nc.flush(ctx); err != nil {
@@ -164,6 +158,51 @@ func (nc *nodeCommands) removeNode(ctx context.Context, req RemoveRequest) (admi
 	nc.tracker.Refresh()
 	nc.leading.MapChanged()
 	return admin.None{}, nil
+}
+
+// abdicate hands the leadership over, since a leader cannot lock itself out. The only voter first
+// makes its mirror vote, and the next leader takes the old one's vote. The error says what to do.
+func (nc *nodeCommands) abdicate(ctx context.Context) error {
+	fail := func(kind honeyant.Kind, err error) error {
+		return honeyant.E("node.Remove", kind, nc.self.String(), err)
+	}
+	if err := nc.roll.Take(ctx); err != nil {
+		return err
+	}
+	defer nc.roll.Give()
+	if nc.voters.spare(ctx) == 0 {
+		heir := nc.heir(ctx)
+		if heir == 0 {
+			return fail(honeyant.Conflict, errors.New("too few metadata voters would remain; first add machines or start those that are down. To end the whole colony, name all its machines in honeyant down --force"))
+		}
+		if err := nc.promote(ctx, heir); err != nil {
+			return err
+		}
+	}
+	if err := nc.handOver(ctx); err != nil {
+		return fail(honeyant.Conflict, fmt.Errorf("it is the leader and cannot transfer leadership: %w", err))
+	}
+	return fail(honeyant.Unavailable, errors.New("it led the metadata and has handed that over; run the command again"))
+}
+
+// heir returns a learner that can take over from the only voter, or 0.
+func (nc *nodeCommands) heir(ctx context.Context) (heir honeyant.NodeID) {
+	members, _ := nc.voters.members(ctx)                         // none: consensus has stopped
+	committed, err := meta.Do(ctx, nc.direct, &meta.ListNodes{}) // a removed learner is locked out
+	if err != nil {
+		return 0
+	}
+	for _, one := range members {
+		known, ok := committed.Map.Node(one.Node)
+		switch {
+		case one.Node == nc.self:
+		case one.Role == honeyant.RoleVoter:
+			return 0
+		case one.Healthy && one.CaughtUp && ok && known.State != honeyant.NodeRemoved:
+			heir = one.Node
+		}
+	}
+	return heir
 }
 
 func (nc *nodeCommands) labelNode(ctx context.Context, req LabelRequest) (admin.None, error) {

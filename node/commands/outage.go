@@ -164,9 +164,31 @@ func (o *outage) facts(cause error) *alerts.Outage {
 			voters++
 		}
 	}
+	a.Relays = o.missedRelays()
 	if voters > 0 {
 		need := max(0, voters/2+1-(voters-len(a.Keepers)-abstain))
 		a.Missed, a.Blocked = min(need, len(a.Keepers)), need > len(a.Keepers)
 	}
 	return a
+}
+
+// missedRelays names the machines that are not behind NAT, if none of them answers and this node
+// therefore cannot ask a voter that is.
+func (o *outage) missedRelays() (names []string) {
+	cutOff := false
+	for _, one := range o.m.Nodes {
+		switch {
+		case one.State == honeyant.NodeRemoved, o.m.IsLaptop(one):
+		case one.BehindNAT():
+			cutOff = cutOff || one.Role == honeyant.RoleVoter && !o.answers[one.ID]
+		case o.answers[one.ID]:
+			return nil
+		default:
+			names = append(names, nodeText(one.ID.String(), one.Name))
+		}
+	}
+	if !cutOff {
+		return nil
+	}
+	return names
 }
