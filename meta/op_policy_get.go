@@ -33,7 +33,12 @@ func (o *GetPolicy) eval(tx *Tx) (Reply, error) {
 		dirs = i.Policies()
 	}
 	list := tx.policiesAt(o.Volume, dirs)
-	return &PolicyReply{Policy: list[0].Policy, At: tx.policyDir(o.Volume, list[0].at), Also: others(list)}, nil
+	at := tx.policyDir(o.Volume, list[0].at)
+	var own ownPolicy
+	if at != 0 {
+		tx.load(record.InoKey(record.TabPolicy, o.Volume, at), own.fields)
+	}
+	return &PolicyReply{Policy: list[0].Policy, At: at, Also: others(list), Named: own.named}, nil
 }
 
 // policyDir resolves an inode's PolicyAt to a directory that still has a policy, following PolicyAt
@@ -60,6 +65,7 @@ type PolicyReply struct {
 	Policy honeyant.Policy
 	At     honeyant.Ino      // 0: the default of the volume
 	Also   []honeyant.Policy // of a file's other names, as far as Policy does not cover them
+	Named  Naming            // by the directory At
 }
 
 // Fields implements Reply.
@@ -68,5 +74,8 @@ func (r *PolicyReply) Fields(c *wire.Codec) {
 	wire.Uint(c, &r.At)
 	if c.Since(3) {
 		wire.Slice(c, &r.Also, 2*record.MaxTags, wire.Policy)
+	}
+	if c.Since(4) {
+		wire.Uint(c, &r.Named)
 	}
 }

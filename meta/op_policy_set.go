@@ -17,6 +17,7 @@ type SetPolicy struct {
 	Ino    honeyant.Ino
 	Remove bool
 	Policy honeyant.Policy
+	Named  Naming // from level 4 on; the other keys are inherited, whatever Policy says
 }
 
 // Code implements Op.
@@ -30,13 +31,8 @@ func (o *SetPolicy) Fields(c *wire.Codec) {
 	wire.Uint(c, &o.Ino)
 	c.Bool(&o.Remove)
 	wire.Policy(c, &o.Policy)
-}
-
-// policyFields returns the codec of a directory's policy record, which is always rewritten whole.
-func policyFields(p *honeyant.Policy) func(*wire.Codec) {
-	return func(c *wire.Codec) {
-		wire.Policy(c, p)
-		c.Keep(new(string))
+	if c.Since(4) {
+		wire.Uint(c, &o.Named)
 	}
 }
 
@@ -54,11 +50,19 @@ func (o *SetPolicy) eval(tx *Tx) (Reply, error) {
 	if err := tx.checkBuckets(&o.Policy); err != nil {
 		return nil, err
 	}
+	was := heirsIn(tx, o.Volume).inside(o.Ino).heritage
 	reply, err := o.set(op, tx)
-	if err == nil && (!o.Policy.Far.IsZero() || len(tx.far().entries()) > 0) {
+	if err != nil {
+		return nil, err
+	}
+	if h := heirsIn(tx, o.Volume); tx.Level >= 4 && h.inside(o.Ino).heritage != was {
+		queueHeirs(tx, o.Volume)
+		h.step(nil) // most colonies need no second one
+	}
+	if !o.Policy.Far.IsZero() || len(tx.far().entries()) > 0 {
 		tx.far().update()
 	}
-	return reply, err
+	return reply, nil
 }
 
 func (o *SetPolicy) set(op string, tx *Tx) (Reply, error) {
@@ -95,7 +99,10 @@ func (o *SetPolicy) set(op string, tx *Tx) (Reply, error) {
 			dir.PolicyAt = parent.PolicyAt
 		}
 	} else {
-		tx.store(k, policyFields(&o.Policy))
+		h := heirsIn(tx, o.Volume)
+		parent, _ := h.parent(o.Ino)
+		own := h.settle(ownPolicy{o.Policy, o.Named}, parent)
+		tx.store(k, own.fields)
 		dir.PolicyAt = o.Ino
 	}
 	tx.changed(dir)

@@ -41,6 +41,9 @@ func (o *Retag) eval(tx *Tx) (Reply, error) {
 		tx.retagged(o.Volume, o.Ino, o.After, nil)
 		return &RetagReply{}, nil
 	}
+	if o.Ino == allHeirs {
+		return heirsIn(tx, o.Volume).step(o.After), nil
+	}
 	w := &retagging{tx: tx, op: o, left: int(o.Limit)}
 	if w.left == 0 || w.left > maxRetag {
 		w.left = maxRetag

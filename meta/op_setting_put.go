@@ -51,8 +51,12 @@ func (o *PutSetting) eval(tx *Tx) (Reply, error) {
 	}
 	if o.Name == SettingFeatureLevel { // both values were checked
 		was, _ := tx.level()
-		if level, _ := parseLevel(o.Value); was < 3 && level >= 3 {
+		level, _ := parseLevel(o.Value)
+		if was < 3 && level >= 3 {
 			tx.retagOlderFiles()
+		}
+		if was < 4 && level >= 4 {
+			queueOlderHeirs(tx)
 		}
 	}
 	switch {

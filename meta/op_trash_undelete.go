@@ -63,7 +63,7 @@ func (o *Undelete) eval(tx *Tx) (Reply, error) {
 	i.PolicyAt, i.Attr.Quota, i.Attr.Tree = dir.PolicyAt, dir.Attr.Quota, dir.Attr.Tree
 	tx.retagFile(o.Volume, i)
 	if i.Attr.IsDir() {
-		tx.resettle(o.Volume, i, &d)
+		tx.resettle(o.Volume, i, o.Parent, &d)
 		i.Parent, i.Name, i.Attr.Nlink = o.Parent, o.Name, 2
 		if dir.Attr.Nlink++; dir.Attr.Nlink > MaxLinks {
 			return nil, honeyant.E(op, honeyant.TooManyLinks, o.Name, nil)
@@ -78,15 +78,19 @@ func (o *Undelete) eval(tx *Tx) (Reply, error) {
 }
 
 // resettle gives a restored directory the policy and the quota that it had.
-func (t *Tx) resettle(v honeyant.VolumeID, dir *Inode, d *record.Deleted) {
-	p := t.bucketPolicy(v, d.Ino)
+func (t *Tx) resettle(v honeyant.VolumeID, dir *Inode, parent honeyant.Ino, d *record.Deleted) {
+	var p ownPolicy
+	had := t.bucketPolicy(v, d.Ino) != nil && t.load(record.InoKey(record.TabPolicy, v, d.Ino), p.fields)
 	if d.Origin != nil && d.Origin.Policy != "" {
-		p = new(honeyant.Policy)
-		t.fail(wire.Unmarshal([]byte(d.Origin.Policy), policyFields(p)))
+		had = true
+		t.fail(wire.Unmarshal([]byte(d.Origin.Policy), p.fields))
 	}
-	if p != nil && t.hasStores(p) {
+	if had {
+		p = heirsIn(t, v).settle(p, parent)
+	}
+	if had && t.hasStores(&p.Policy) {
 		dir.PolicyAt = dir.Attr.Ino
-		t.store(record.InoKey(record.TabPolicy, v, dir.PolicyAt), policyFields(p))
+		t.store(record.InoKey(record.TabPolicy, v, dir.PolicyAt), p.fields)
 		if !p.Far.IsZero() {
 			t.far().update()
 		}

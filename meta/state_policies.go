@@ -19,12 +19,12 @@ func Policies(db kv.Reader, v honeyant.VolumeID) ([]PolicyReply, error) {
 	}
 	lower := record.VolumeKey(record.TabPolicy, v, 0)
 	tx.scan(lower, kv.PrefixEnd(lower), func(k, raw []byte) bool {
-		p := PolicyReply{At: honeyant.Ino(binary.BigEndian.Uint64(k[5:]))}
-		if err := wire.Unmarshal(raw, func(c *wire.Codec) { wire.Policy(c, &p.Policy) }); err != nil {
+		var own ownPolicy
+		if err := wire.Unmarshal(raw, own.fields); err != nil {
 			tx.fail(honeyant.E("meta.Policies", honeyant.Corrupt, record.KeyString(k), err))
 			return false
 		}
-		all = append(all, p)
+		all = append(all, PolicyReply{Policy: own.Policy, At: honeyant.Ino(binary.BigEndian.Uint64(k[5:])), Named: own.named})
 		return true
 	})
 	return all, tx.err

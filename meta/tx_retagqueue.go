@@ -46,6 +46,11 @@ func (t *Tx) retagOlderFiles() {
 
 // nextRetag returns the next queued Retag step.
 func nextRetag(tx *Tx) (job *Retag, ok bool, err error) {
+	for _, v := range tx.volumes() {
+		if after, ok := tx.get(record.InoKey(record.TabRetag, v, allHeirs)); ok {
+			return &Retag{Volume: v, Ino: allHeirs, After: bytes.Clone(after)}, true, nil
+		}
+	}
 	prefix := []byte{record.TabRetag}
 	tx.scan(prefix, kv.PrefixEnd(prefix), func(k, v []byte) bool {
 		if ok = len(k) == 13; ok {

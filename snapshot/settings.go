@@ -31,7 +31,8 @@ const maxSettingBytes = 8 << 10
 // dirSetting is the policy or the quota of one directory.
 type dirSetting struct {
 	Dir    honeyant.Ino `json:"d"`
-	Policy []byte       `json:"p,omitempty"` // in wire form
+	Policy []byte       `json:"p,omitempty"` // in wire form, without what it inherits
+	Named  meta.Naming  `json:"n,omitempty"`
 	Bytes  int64        `json:"b,omitempty"`
 	Files  int64        `json:"f,omitempty"`
 
@@ -50,7 +51,8 @@ func (k *Keeper) settingsAround(ctx context.Context, top string) ([]dirSetting, 
 		}
 		for _, p := range policies {
 			if p.At != 0 {
-				all = append(all, dirSetting{Dir: p.At, Policy: wire.Newest.Marshal(func(c *wire.Codec) { wire.Policy(c, &p.Policy) })})
+				own := p.Named.Own(p.Policy)
+				all = append(all, dirSetting{Dir: p.At, Named: p.Named, Policy: wire.Newest.Marshal(func(c *wire.Codec) { wire.Policy(c, &own) })})
 			}
 		}
 	}
@@ -148,7 +150,7 @@ func (k *Keeper) apply(ctx context.Context, settings []dirSetting, from string, 
 		}
 		var op meta.Op = &meta.SetQuota{Volume: k.o.Volume, Ino: a.Ino, Limit: meta.Amount{Bytes: s.Bytes, Files: s.Files}}
 		if s.Policy != nil {
-			set := &meta.SetPolicy{Volume: k.o.Volume, Ino: a.Ino}
+			set := &meta.SetPolicy{Volume: k.o.Volume, Ino: a.Ino, Named: s.Named}
 			if err := wire.Unmarshal(s.Policy, func(c *wire.Codec) { wire.Policy(c, &set.Policy) }); err != nil {
 				return err
 			}

@@ -1,0 +1,275 @@
+package meta
+
+import (
+	"encoding/binary"
+	"slices"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/kv"
+	"github.com/honeyant/honeyant/meta/record"
+	"github.com/honeyant/honeyant/rpc/wire"
+)
+
+// From level 4 on, a policy inherits its far place and its bucket, each unless it names that key.
+// Its record holds the values that apply, so nothing looks further up for a chunk. This file keeps
+// those values current.
+
+// Naming tells which of the inherited keys a policy names. The zero value, which is all that
+// earlier levels have, stands for the keys that have a value.
+type Naming uint8
+
+// The bits of a Naming.
+const (
+	NamingTold Naming = 1 << iota // the other bits count
+	NamesFar
+	NamesBucket
+)
+
+// For resolves the zero value for a policy.
+func (n Naming) For(p honeyant.Policy) Naming {
+	if n&NamingTold != 0 {
+		return n
+	}
+	if !p.Far.IsZero() {
+		n |= NamesFar
+	}
+	if p.Bucket != 0 {
+		n |= NamesBucket
+	}
+	return n | NamingTold
+}
+
+// Own returns a policy without what it has inherited.
+func (n Naming) Own(p honeyant.Policy) honeyant.Policy {
+	return ownPolicy{p, n}.under(heritage{}).Policy
+}
+
+// ownPolicy is the record of a directory's policy. It is always rewritten whole.
+type ownPolicy struct {
+	honeyant.Policy
+	named Naming
+}
+
+func (o *ownPolicy) fields(c *wire.Codec) {
+	wire.Policy(c, &o.Policy)
+	if c.Since(4) {
+		wire.Uint(c, &o.named)
+	}
+	c.Keep(new(string))
+}
+
+// policyFields decodes a policy record for those who need only what applies.
+func policyFields(p *honeyant.Policy) func(*wire.Codec) {
+	return func(c *wire.Codec) {
+		var own ownPolicy
+		own.fields(c)
+		*p = own.Policy
+	}
+}
+
+// heritage is what a directory passes on: of each key, the value that is named nearest above.
+type heritage struct {
+	far    honeyant.FarPlace
+	bucket honeyant.StoreID
+}
+
+// then adds what a policy further down names. A bucket cannot be far and waited for at once, so
+// the nearer of the two holds.
+func (h heritage) then(o ownPolicy) heritage {
+	named := o.named.For(o.Policy)
+	if named&NamesFar != 0 {
+		if h.far = o.Far; h.bucket == o.Far.Bucket {
+			h.bucket = 0
+		}
+	}
+	if named&NamesBucket != 0 {
+		if h.bucket = o.Bucket; o.Bucket != 0 && o.Bucket == h.far.Bucket {
+			h.far = honeyant.FarPlace{}
+		}
+	}
+	return h
+}
+
+// under returns the policy as it is below a heritage. It takes no bucket that checkBuckets would
+// refuse.
+func (o ownPolicy) under(h heritage) ownPolicy {
+	h, o.named = h.then(o), o.named.For(o.Policy)
+	if o.Far, o.Bucket = h.far, h.bucket; o.Copies == 1 || o.Tier != 0 && o.Tier != h.bucket {
+		o.Bucket = 0
+	}
+	return o
+}
+
+// heirs works out heritages. It follows the parents, since PolicyAt lags behind while Retag runs,
+// and it recalls no leases. It is outdated once a named key or a parent changes.
+type heirs struct {
+	tx    *Tx
+	v     honeyant.VolumeID
+	known map[honeyant.Ino]lineage
+}
+
+// lineage is what holds inside a directory.
+type lineage struct {
+	heritage
+	at honeyant.Ino // the nearest directory with a policy; 0: none
+}
+
+func heirsIn(tx *Tx, v honeyant.VolumeID) heirs { return heirs{tx, v, map[honeyant.Ino]lineage{}} }
+
+// parent returns the directory above, or 0 for the root. ok is false if dir was deleted.
+func (h heirs) parent(dir honeyant.Ino) (_ honeyant.Ino, ok bool) {
+	var i Inode
+	if dir == honeyant.RootIno || !h.tx.peek(record.InoKey(record.TabInode, h.v, dir), i.Fields) || i.Attr.Nlink == 0 {
+		return 0, dir == honeyant.RootIno
+	}
+	return i.Parent, true
+}
+
+// inside returns the lineage of a directory's entries. 0 stands for the volume's default.
+func (h heirs) inside(dir honeyant.Ino) lineage {
+	l, ok := h.known[dir]
+	if ok {
+		return l
+	}
+	h.known[dir] = l // ends a loop in damaged metadata
+	var own ownPolicy
+	if dir == 0 {
+		l.heritage = l.then(ownPolicy{Policy: h.tx.policyAt(h.v, 0)})
+	} else {
+		parent, _ := h.parent(dir)
+		if l = h.inside(parent); h.tx.load(record.InoKey(record.TabPolicy, h.v, dir), own.fields) {
+			l = lineage{l.then(own), dir}
+		}
+	}
+	h.known[dir] = l
+	return l
+}
+
+// settle returns a policy as it is in a directory with that parent.
+func (h heirs) settle(own ownPolicy, parent honeyant.Ino) ownPolicy {
+	if h.tx.Level < 4 {
+		return own
+	}
+	return own.under(h.inside(parent).heritage)
+}
+
+// allHeirs is where a Retag begins that goes through the policies, and gives each what it inherits.
+// It runs before the other trees: it is short, and protects the most.
+const allHeirs = allInodes - 1
+
+// queueHeirs queues that Retag.
+func queueHeirs(tx *Tx, v honeyant.VolumeID) { tx.queueRetag(v, allHeirs) }
+
+// moveHeirs is called when a directory moves from one parent to another.
+func moveHeirs(tx *Tx, v honeyant.VolumeID, from, to honeyant.Ino) {
+	if tx.Level < 4 || tx.Shadow || from == to {
+		return
+	}
+	if h := heirsIn(tx, v); h.inside(from).heritage != h.inside(to).heritage {
+		queueHeirs(tx, v)
+	}
+}
+
+// queueOlderHeirs is called when level 4 comes.
+func queueOlderHeirs(tx *Tx) {
+	for _, v := range tx.volumes() {
+		all, err := Policies(tx.reader(), v)
+		if tx.fail(err); slices.ContainsFunc(all, func(p PolicyReply) bool { return p.Policy.Bucket != 0 || !p.Policy.Far.IsZero() }) {
+			queueHeirs(tx, v)
+		}
+	}
+}
+
+// step is one step of that Retag. The cursor is the last directory done.
+func (h heirs) step(after []byte) *RetagReply {
+	tx, reply := h.tx, &RetagReply{}
+	var dirs []honeyant.Ino
+	table := record.VolumeKey(record.TabPolicy, h.v, 0)
+	tx.scan(slices.Concat(table, after, []byte{0}), kv.PrefixEnd(table), func(k, _ []byte) bool {
+		dirs = append(dirs, honeyant.Ino(binary.BigEndian.Uint64(k[5:])))
+		return len(dirs) <= maxRetag
+	})
+	var far bool
+	for n, dir := range dirs {
+		if n == maxRetag || n > 0 && tx.large() {
+			reply.Next = binary.BigEndian.AppendUint64(nil, uint64(dirs[n-1]))
+			break
+		}
+		var was ownPolicy
+		k := record.InoKey(record.TabPolicy, h.v, dir)
+		tx.load(k, was.fields)
+		if now := h.current(dir, was); !now.Equal(was.Policy) {
+			tx.store(k, now.fields)
+			reply.Changed, far = reply.Changed+1, far || now.Far != was.Far
+		}
+	}
+	if far {
+		tx.far().update()
+	}
+	tx.retagged(h.v, allHeirs, after, reply.Next)
+	return reply
+}
+
+// current returns what a stored policy should be. One that has outlived its directory stays as it
+// was, but an inherited place does not stay far for its sake alone.
+func (h heirs) current(dir honeyant.Ino, own ownPolicy) ownPolicy {
+	if parent, alive := h.parent(dir); alive {
+		return h.settle(own, parent)
+	}
+	if !own.Far.IsZero() && own.named.For(own.Policy)&NamesFar == 0 {
+		all, err := Policies(h.tx.reader(), h.v)
+		if h.tx.fail(err); !slices.ContainsFunc(all, func(p PolicyReply) bool { return p.Named.Own(p.Policy).Far == own.Far }) {
+			own.Far = honeyant.FarPlace{}
+		}
+	}
+	return own
+}
+
+// PolicyDir is a policy with its place in the tree.
+type PolicyDir struct {
+	PolicyReply
+	Above   honeyant.Ino // the nearest directory above that has a policy; 0: none
+	Deleted bool         // the policy has outlived its directory
+}
+
+// PolicyTree is Policies with the place of each. settled is false while policies are on their way
+// to the chunks.
+func PolicyTree(db kv.Reader, v honeyant.VolumeID) (tree []PolicyDir, settled bool, err error) {
+	h := heirsIn(newTx(db, Env{}), v)
+	tree, settled = h.tree(), !h.tx.retagging(v)
+	return tree, settled, h.tx.err
+}
+
+// PolicyTreeAfter returns the tree as it will be once an operation has reached all heirs. It
+// changes nothing.
+func PolicyTreeAfter(db kv.Reader, op *SetPolicy) (_ []PolicyDir, err error) {
+	tx := newTx(db, Env{})
+	if tx.Level, err = tx.level(); err == nil {
+		_, err = op.eval(tx)
+	}
+	if err != nil {
+		return nil, err
+	}
+	h := heirsIn(tx, op.Volume)
+	tree := h.tree()
+	for n, d := range tree {
+		if d.At != 0 {
+			tree[n].Policy = h.current(d.At, ownPolicy{d.Policy, d.Named}).Policy
+		}
+	}
+	return tree, tx.err
+}
+
+func (h heirs) tree() (tree []PolicyDir) {
+	all, err := Policies(h.tx.reader(), h.v)
+	h.tx.fail(err)
+	for _, p := range all {
+		d := PolicyDir{PolicyReply: p}
+		if p.At != 0 {
+			parent, alive := h.parent(p.At)
+			d.Above, d.Deleted = h.inside(parent).at, !alive
+		}
+		tree = append(tree, d)
+	}
+	return tree
+}
