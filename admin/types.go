@@ -283,6 +283,11 @@ type PolicyStatus struct {
 	Trash           string   `json:"trash,omitempty"`        // how long deleted files are kept, or "off"
 	Names           string   `json:"names,omitempty"`        // "sync" if the leader makes every change of a name
 	BackgroundMoves bool     `json:"moves_existing_data,omitempty"`
+
+	Inherited     []string          `json:"inherited,omitempty"` // of far and bucket, those that From has from further up
+	Off           []string          `json:"off,omitempty"`       // and those that it has set to off
+	Unreached     []UnreachedPolicy `json:"unreached,omitempty"` // only after a change
+	MoreUnreached int               `json:"more_unreached,omitempty"`
 }
 
 // WhyReport explains one path.

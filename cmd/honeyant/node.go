@@ -7,6 +7,7 @@ import (
 	"io"
 	"math"
 	"os"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -72,8 +73,9 @@ func nodeDrain(o *options) *cobra.Command {
 		Example: "  honeyant node drain n3\n  honeyant node drain n3 --undo",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if !undo {
+				warning := o.warningOf(cmd.Context(), admin.NodeChange{Node: args[0], Drain: true})
 				plan := fmt.Sprintf("All chunks of %s will be copied onto the other machines, and then dropped there.", args[0])
-				if err := confirm(plan, yes); err != nil {
+				if err := confirm(strings.TrimSpace(plan+"\n"+warning), yes); err != nil {
 					return err
 				}
 			}
@@ -148,14 +150,18 @@ func nodeRemove(o *options) *cobra.Command {
 			if force {
 				plan += "\nWith --force: chunks whose only copy is there are LOST."
 			}
+			warning := o.warningOf(cmd.Context(), admin.NodeChange{Node: args[0], Remove: true})
 			if !yes { // otherwise announce nothing that the leader may still refuse
-				if err := confirm(plan, false); err != nil {
+				if err := confirm(strings.TrimSpace(plan+"\n"+warning), false); err != nil {
 					return err
 				}
 			}
 			err := o.client().Call(cmd.Context(), "node.remove", node.RemoveRequest{Node: args[0], Force: force}, nil)
 			if err == nil {
 				fmt.Fprintf(os.Stderr, "%s is locked out permanently.\n", args[0])
+			}
+			if err == nil && yes {
+				warn(warning)
 			}
 			return err
 		},
@@ -177,9 +183,11 @@ func nodeLabel(o *options) *cobra.Command {
 			if name == "" && zone == "" {
 				return command.Usagef("--name or --zone is required")
 			}
+			warning := o.warningOf(cmd.Context(), admin.NodeChange{Node: args[0], Zone: zone})
 			if err := o.client().Call(cmd.Context(), "node.label", node.LabelRequest{Node: args[0], Name: name, Zone: zone}, nil); err != nil {
 				return err
 			}
+			defer warn(warning)
 			return o.done(args[0] + " is changed; honeyant node ls shows it.")
 		},
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -22,7 +23,8 @@ import (
 func newPolicy(o *options) *cobra.Command {
 	c := &cobra.Command{Use: "policy", Short: "Set how many copies a directory has, and where",
 		Long: "By default each file is stored on two machines. A policy changes that for a directory and " +
-			"everything below it that has no policy of its own."}
+			"everything below it that has no policy of its own. far= and bucket= also reach those that have one, " +
+			"unless they have named that key."}
 	c.AddCommand(policyGet(o), policySet(o), policyRemove(o))
 	return c
 }
@@ -70,21 +72,45 @@ func (o *options) showPolicy(p *admin.PolicyStatus) error {
 	if p.Far != "" {
 		placement += " far=" + p.Far
 	}
+	for _, key := range p.Off {
+		placement += " " + key + "=off"
+	}
 	least := fmt.Sprint(p.MinCopies)
 	if p.MinAuto {
 		least = "auto"
 	}
 	command.Printf(os.Stdout, "copies=%s min_copies=%s placement=%s, set at %s\n", copies, least, placement, p.From)
+	for _, key := range p.Inherited {
+		command.Printf(os.Stdout, "%s= is inherited from further up.\n", key)
+	}
 	if p.Trash != "" {
 		command.Printf(os.Stdout, "trash=%s\n", p.Trash)
 	}
 	if p.Names != "" {
 		command.Printf(os.Stdout, "names=%s\n", p.Names)
 	}
-	for _, note := range p.Notes {
-		command.Printf(os.Stdout, "%s\n", note)
-	}
+	showRemarks(os.Stdout, p)
 	return nil
+}
+
+// showRemarks prints what a policy does not reach, and what it means.
+func showRemarks(w io.Writer, p *admin.PolicyStatus) {
+	if len(p.Unreached) > 0 {
+		fmt.Fprintln(w, "The change does not reach these directories below:")
+	}
+	for _, u := range p.Unreached {
+		text := u.Path + " keeps " + strings.Join(u.Keeps, " ")
+		if u.Reason != "" {
+			text += " (" + u.Reason + ")"
+		}
+		command.Printf(w, "  %s\n", text)
+	}
+	if p.MoreUnreached > 0 {
+		fmt.Fprintf(w, "  and %d more\n", p.MoreUnreached)
+	}
+	for _, note := range p.Notes {
+		command.Printf(w, "%s\n", note)
+	}
 }
 
 // policyFlags are those of the commands that change a policy.
@@ -117,7 +143,7 @@ func (f *policyFlags) allow(ctx context.Context, o *options, req node.PolicyRequ
 		return false, command.PrintJSON(os.Stdout, cost)
 	}
 	err = o.showPolicy(&cost.Policy)
-	cost.Policy.Notes = nil
+	cost.Policy.Notes, cost.Policy.Unreached, cost.Policy.MoreUnreached = nil, nil, 0
 	command.Printf(os.Stdout, "%s\nNothing was changed.\n", costText(&cost))
 	return false, err
 }
@@ -132,10 +158,9 @@ func costText(c *admin.PolicyCost) string {
 	if c.Partial {
 		text += "\nThe directory is large: this counts only a part of it."
 	}
-	for _, note := range c.Policy.Notes {
-		text += "\n" + command.Clean(note)
-	}
-	return text
+	var remarks strings.Builder
+	showRemarks(&remarks, &c.Policy)
+	return strings.TrimSuffix(text+"\n"+remarks.String(), "\n")
 }
 
 func policySet(o *options) *cobra.Command {
@@ -154,6 +179,8 @@ func policySet(o *options) *cobra.Command {
 			"  bucket=NAME             keep one of the copies in this bucket (honeyant store add), or off\n" +
 			"  tier=NAME after=30d     move data that nobody reads for so long to this bucket, or tier=off\n" +
 			"  placement=pinned:s1,s2  use only these stores or buckets (honeyant store ls)\n\n" +
+			"far= and bucket= reach all directories below, except those that have named that key; off names it, and " +
+			"auto inherits again. The command lists the directories that it does not reach.\n\n" +
 			"Other settings stay unchanged. New files follow the policy within 5 s. Existing data is moved " +
 			"in the background. At a terminal, a change that removes copies asks first.",
 		Example: "  honeyant policy set /srv/colony/photos copies=3\n  honeyant policy set /srv/colony placement=pinned:s1,s2",

@@ -34,6 +34,8 @@ func (f *families) leaderMethods() admin.Methods {
 		"fsck.lost":     admin.Typed(f.fsck.listLost),
 		"fsck.giveup":   admin.Typed(f.fsck.giveUpLost),
 		"policy.cost":   admin.Typed(f.trees.policyCost),
+		"policy.reach":  admin.Typed(f.trees.policyReach),
+		"node.try":      admin.Typed(f.trees.tryNode),
 		"lease.holders": admin.Typed(f.inspector.leaseHolders),
 		"file.read":     admin.Typed(f.inspector.readApplied),
 		"backup.make":   admin.Typed(f.backups.makeBackup),

@@ -40,6 +40,7 @@ func (pc *policyCommands) getPolicy(ctx context.Context, req PathRequest) (admin
 		return admin.PolicyStatus{}, err
 	}
 	s := pc.policyStatus(req.Path, r.Policy, names)
+	noteNaming(&s, r.Policy, r.Named)
 	if s.Trash, err = pc.retention(ctx, req, attr); err != nil {
 		return s, err
 	}
@@ -83,74 +84,140 @@ func (pc *policyCommands) policyStatus(path string, p honeyant.Policy, names buc
 	return s
 }
 
-// resolvePolicy checks a request, completes its Policy, and returns its directory.
-func (pc *policyCommands) resolvePolicy(ctx context.Context, req *PolicyRequest) (honeyant.Ino, error) {
+// noteNaming tells which keys a directory's policy inherits, and which it has set to off.
+func noteNaming(s *admin.PolicyStatus, p honeyant.Policy, named meta.Naming) {
+	for _, key := range []string{"bucket", "far"} {
+		set := key == "far" && !p.Far.IsZero() || key == "bucket" && p.Bucket != 0
+		if own := named.For(p)&inheritedKeys[key] != 0; own && !set {
+			s.Off = append(s.Off, key)
+		} else if set && !own {
+			s.Inherited = append(s.Inherited, key)
+		}
+	}
+}
+
+// resolvePolicy checks a request, and completes its policy.
+func (pc *policyCommands) resolvePolicy(ctx context.Context, req PolicyRequest) (*policyChange, error) {
 	const op = "node.SetPolicy"
 	_, attr, err := pc.paths.find(ctx, PathRequest{Path: req.Path, InVolume: req.InVolume})
 	if err != nil {
-		return 0, err
+		return nil, err
 	}
 	if !attr.IsDir() {
-		return 0, honeyant.E(op, honeyant.NotDir, req.Path, errors.New("a policy can be set only on a directory"))
+		return nil, honeyant.E(op, honeyant.NotDir, req.Path, errors.New("a policy can be set only on a directory"))
 	}
 	if attr.Ino.InSnapshot() {
-		return 0, honeyant.E(op, honeyant.ReadOnly, req.Path, errors.New("a snapshot has no policy of its own; set it on the original directory"))
+		return nil, honeyant.E(op, honeyant.ReadOnly, req.Path, errors.New("a snapshot has no policy of its own; set it on the original directory"))
 	}
+	c := &policyChange{Dir: attr.Ino, Policy: req.Policy, Remove: req.Remove}
 	var was honeyant.FarPlace
 	if len(req.Set) > 0 {
-		now, err := meta.Do(ctx, pc.meta, &meta.GetPolicy{Volume: honeyant.MainVolume, Ino: attr.Ino})
-		if err != nil {
-			return 0, err
+		if was, err = pc.applyWords(ctx, c, req.Set); err != nil {
+			return nil, err
 		}
-		was = now.Policy.Far
-		names, err := bucketConfigs(ctx, pc.meta, pc.level())
-		if err != nil {
-			return 0, err
-		}
-		if req.Policy, err = ResolvePolicy(now.Policy, req.Set, names.Resolve); err != nil {
-			return 0, err
-		}
+	} else if !req.Remove {
+		c.Keys = []string{"copies", "min_copies", "placement", "bucket", "tier", "far", "names"}
 	}
-	m := pc.known()
-	if p := req.Policy; (p.Bucket != 0 || p.Tier != 0 || p.After != 0) && pc.level() < 2 {
-		return 0, honeyant.E(op, honeyant.Invalid, "", errors.New("the colony has no bucket; add one with honeyant store add s3://BUCKET"))
-	}
-	if req.Policy.SyncNames && pc.level() < 3 {
-		return 0, honeyant.E(op, honeyant.Unsupported, "", errors.New("names=sync needs format level 3; upgrade all machines, then run `honeyant upgrade --finish`"))
-	}
-	if !req.Policy.Far.IsZero() && pc.level() < 3 {
-		return 0, honeyant.E(op, honeyant.Unsupported, "", errors.New("far needs format level 3; upgrade all machines, then run `honeyant upgrade --finish`"))
-	}
-	if far := req.Policy.Far; far.Zone != "" && far != was && m != nil {
-		if err := checkFarZone(m, far.Zone); err != nil {
-			return 0, err
-		}
-	}
-	for _, id := range req.Policy.Pinned {
-		if s, ok := m.Store(id); !ok || s.State == honeyant.StoreRemoved {
-			return 0, honeyant.E(op, honeyant.Invalid, id.String(), errors.New("no such store; `honeyant store ls` lists them"))
-		}
-	}
-	return attr.Ino, nil
+	return c, pc.checkPolicy(c.Policy, was)
 }
 
-// setPolicy changes the given keys of the policy at a path, and returns the result.
-func (pc *policyCommands) setPolicy(ctx context.Context, req PolicyRequest) (admin.PolicyStatus, error) {
-	none := admin.PolicyStatus{}
-	dir, err := pc.resolvePolicy(ctx, &req)
+// applyWords makes a change from what applies to its directory and from KEY=VALUE words. was is the
+// far place so far.
+func (pc *policyCommands) applyWords(ctx context.Context, c *policyChange, words []string) (was honeyant.FarPlace, err error) {
+	now, err := meta.Do(ctx, pc.meta, &meta.GetPolicy{Volume: honeyant.MainVolume, Ino: c.Dir})
 	if err != nil {
-		return none, err
+		return was, err
 	}
-	if only, err := pc.setRetention(ctx, dir, req); err != nil {
-		return none, err
-	} else if only {
-		return pc.getPolicy(ctx, PathRequest{Path: req.Path, InVolume: req.InVolume})
+	names, err := bucketConfigs(ctx, pc.meta, pc.level())
+	if err != nil {
+		return was, err
+	}
+	if c.Named = meta.NamingTold; now.At == c.Dir {
+		c.Named = now.Named.For(now.Policy)
+	}
+	words = slices.Clone(words)
+	for i, word := range words {
+		key, value, _ := strings.Cut(word, "=")
+		bit := inheritedKeys[key]
+		c.Keys, c.Named = append(c.Keys, key), c.Named|bit
+		if bit == 0 || value != "auto" || pc.hasPlace(key, value, names) {
+			continue
+		}
+		if pc.level() < wire.Fourth {
+			return was, honeyant.E("node.SetPolicy", honeyant.Unsupported, "", fmt.Errorf("%s needs format level 4; upgrade all machines, then run `honeyant upgrade --finish`", word))
+		}
+		words[i], c.Named = key+"=off", c.Named&^bit // the leader fills it in
+	}
+	c.Policy, err = ResolvePolicy(now.Policy, words, names.Resolve)
+	return now.Policy.Far, err
+}
+
+// hasPlace reports whether a key's value is the name of a bucket, or for far of a zone.
+func (pc *policyCommands) hasPlace(key, value string, names buckets.Configs) bool {
+	_, err := names.Resolve(value)
+	m := pc.known()
+	return err == nil || key == "far" && m != nil && slices.ContainsFunc(m.Nodes, func(n honeyant.Node) bool {
+		return n.State != honeyant.NodeRemoved && strings.EqualFold(n.Zone, value)
+	})
+}
+
+// checkPolicy refuses what the colony cannot do. was is the far place so far.
+func (pc *policyCommands) checkPolicy(p honeyant.Policy, was honeyant.FarPlace) error {
+	const op = "node.SetPolicy"
+	m := pc.known()
+	if (p.Bucket != 0 || p.Tier != 0 || p.After != 0) && pc.level() < 2 {
+		return honeyant.E(op, honeyant.Invalid, "", errors.New("the colony has no bucket; add one with honeyant store add s3://BUCKET"))
+	}
+	if p.SyncNames && pc.level() < 3 {
+		return honeyant.E(op, honeyant.Unsupported, "", errors.New("names=sync needs format level 3; upgrade all machines, then run `honeyant upgrade --finish`"))
+	}
+	if !p.Far.IsZero() && pc.level() < 3 {
+		return honeyant.E(op, honeyant.Unsupported, "", errors.New("far needs format level 3; upgrade all machines, then run `honeyant upgrade --finish`"))
+	}
+	if far := p.Far; far.Zone != "" && far != was && m != nil {
+		if err := checkFarZone(m, far.Zone); err != nil {
+			return err
+		}
+	}
+	for _, id := range p.Pinned {
+		if s, ok := m.Store(id); !ok || s.State == honeyant.StoreRemoved {
+			return honeyant.E(op, honeyant.Invalid, id.String(), errors.New("no such store; `honeyant store ls` lists them"))
+		}
+	}
+	return nil
+}
+
+// change changes the given keys of the policy at a path. It returns nil if that was only trash=.
+func (pc *policyCommands) change(ctx context.Context, req PolicyRequest) (*policyChange, error) {
+	c, err := pc.resolvePolicy(ctx, req)
+	if err != nil {
+		return nil, err
+	}
+	if only, err := pc.setRetention(ctx, c.Dir, req); err != nil || only {
+		return nil, err
 	}
 	// In the background, the leader propagates it down the tree and then migrates existing data.
-	if _, err = meta.Do(ctx, pc.meta, &meta.SetPolicy{Volume: honeyant.MainVolume, Ino: dir, Remove: req.Remove, Policy: req.Policy}); err != nil {
-		return none, err
+	_, err = meta.Do(ctx, pc.meta, c.op())
+	return c, err
+}
+
+// setPolicy is change that returns the result, with what it has left out.
+func (pc *policyCommands) setPolicy(ctx context.Context, req PolicyRequest) (admin.PolicyStatus, error) {
+	before := pc.known()
+	c, err := pc.change(ctx, req)
+	if err != nil {
+		return admin.PolicyStatus{}, err
 	}
-	return pc.getPolicy(ctx, PathRequest{Path: req.Path, InVolume: req.InVolume})
+	s, err := pc.getPolicy(ctx, PathRequest{Path: req.Path, InVolume: req.InVolume})
+	if err != nil || c == nil || c.Remove {
+		return s, err
+	}
+	r, note, _ := pc.reach(ctx, before, c) // the change is made; the note has the error
+	if note != "" {
+		s.Notes = append(s.Notes, note)
+	}
+	pc.explain(ctx, &s, before, c, &r)
+	return s, nil
 }
 
 // setRetention applies the trash key of a policy request, and reports whether it has no other key.

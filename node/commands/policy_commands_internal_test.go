@@ -11,7 +11,7 @@ import (
 func (r *rig) policies() *policyCommands {
 	trees := &treeReport{state: r, tracker: r.tracker}
 	return &policyCommands{meta: r.direct, known: r.tracker.Map, level: r.levelNow, paths: r.paths,
-		ask: askOf(admin.Methods{"policy.cost": admin.Typed(trees.policyCost)})}
+		ask: askOf(admin.Methods{"policy.cost": admin.Typed(trees.policyCost), "policy.reach": admin.Typed(trees.policyReach)})}
 }
 
 func TestPolicyChangesOnlyTheGivenKeys(t *testing.T) {

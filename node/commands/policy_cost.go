@@ -9,46 +9,56 @@ import (
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/maintenance"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/rpc/wire"
 )
 
 // costDeadline is how long a person waits for the files to be counted.
 const costDeadline = 5 * time.Second
 
-// costRequest asks the leader what another policy would do to a tree.
-type costRequest struct {
-	Dir    honeyant.Ino    `json:"dir"`
-	Policy honeyant.Policy `json:"policy"`
-}
-
 // tryPolicy is setPolicy that changes nothing. It is a command of its own because an older daemon
 // would ignore a flag.
 func (pc *policyCommands) tryPolicy(ctx context.Context, req PolicyRequest) (cost admin.PolicyCost, err error) {
-	dir, err := pc.resolvePolicy(ctx, &req)
+	c, err := pc.resolvePolicy(ctx, req)
 	if err != nil {
 		return cost, err
 	}
 	from := req.Path
 	if req.Remove {
-		if req.Policy, err = pc.inherited(ctx, dir); err != nil {
+		if c.Policy, err = pc.inherited(ctx, c.Dir); err != nil {
 			return cost, err
 		}
 		from = "its parent"
 	}
-	now, err := meta.Do(ctx, pc.meta, &meta.GetPolicy{Volume: honeyant.MainVolume, Ino: dir})
+	now, err := meta.Do(ctx, pc.meta, &meta.GetPolicy{Volume: honeyant.MainVolume, Ino: c.Dir})
 	if err != nil {
 		return cost, err
 	}
-	was, p := now.Policy, req.Policy
-	elsewhere := was.Bucket != p.Bucket || was.Tier != p.Tier || was.Far != p.Far || !slices.Equal(was.Pinned, p.Pinned)
+	before := pc.known()
+	r, note, err := pc.reach(ctx, before, c)
+	if err != nil {
+		return cost, err
+	}
+	was, p := now.Policy, r.Policy
+	elsewhere := r.Heirs || was.Bucket != p.Bucket || was.Tier != p.Tier || was.Far != p.Far || !slices.Equal(was.Pinned, p.Pinned)
 	if elsewhere || was.Asked() != p.Asked() {
-		if err := pc.ask(ctx, "policy.cost", costRequest{dir, p}, &cost); err != nil {
+		if err := pc.ask(ctx, "policy.cost", c, &cost); err != nil {
 			return cost, err
 		}
 	}
 	cost.Removes = cost.DroppedBytes > 0 || cost.Partial && (elsewhere || p.Asked() < was.Asked())
 	names, err := bucketConfigs(ctx, pc.meta, pc.level())
-	cost.Policy = pc.policyStatus(req.Path, p, names)
-	cost.Policy.From = from
+	s := &cost.Policy
+	*s = pc.policyStatus(req.Path, p, names)
+	if s.From = from; req.Remove {
+		return cost, err
+	}
+	if note != "" {
+		s.Notes = append(s.Notes, note)
+	}
+	if pc.level() >= wire.Fourth {
+		noteNaming(s, p, c.Named)
+	}
+	pc.explain(ctx, s, before, c, &r)
 	return cost, err
 }
 
@@ -69,18 +79,23 @@ func (pc *policyCommands) inherited(ctx context.Context, dir honeyant.Ino) (hone
 	return r.Policy, nil
 }
 
-// policyCost counts on the leader.
-func (tr *treeReport) policyCost(ctx context.Context, req costRequest) (cost admin.PolicyCost, err error) {
+// policyCost counts on the leader, in the directory and in its heirs.
+func (tr *treeReport) policyCost(ctx context.Context, c policyChange) (cost admin.PolicyCost, err error) {
 	m, end := tr.tracker.Map(), time.Now().Add(costDeadline)
 	if m == nil {
 		return cost, errNewLeader("")
 	}
-	w := meta.Walk{Volume: honeyant.MainVolume, Top: req.Dir}
+	f, err := tr.forecast(&c)
+	if err != nil {
+		return cost, err
+	}
+	trees := append([]meta.PolicyDir{{PolicyReply: meta.PolicyReply{At: c.Dir, Policy: f.own}}}, f.heirs()...)
+	w := meta.Walk{Volume: honeyant.MainVolume}
 	w.Skip = func(i *meta.Inode) bool { return i.PolicyAt == i.Attr.Ino || i.Attr.Ino.InSnapshot() }
 	w.File = func(f *meta.WalkedFile) bool {
 		before := cost.Bytes
 		f.Extents(func(c *meta.ChunkInfo, length uint32) {
-			made, dropped := maintenance.Moves(m, c, req.Policy)
+			made, dropped := maintenance.Moves(m, c, trees[0].Policy)
 			cost.Bytes += uint64(length)
 			cost.CopiedBytes += uint64(made) * uint64(length)
 			cost.DroppedBytes += uint64(dropped) * uint64(length)
@@ -91,8 +106,11 @@ func (tr *treeReport) policyCost(ctx context.Context, req costRequest) (cost adm
 		return time.Now().Before(end)
 	}
 	for next := []byte(nil); ; {
-		next, err = w.Run(tr.state.View(), next, walkAtOnce)
-		if cost.Partial = len(next) > 0; err != nil || !cost.Partial || ctx.Err() != nil || !time.Now().Before(end) {
+		w.Top = trees[0].At
+		if next, err = w.Run(tr.state.View(), next, walkAtOnce); len(next) == 0 {
+			trees = trees[1:]
+		}
+		if cost.Partial = len(trees) > 0; err != nil || !cost.Partial || ctx.Err() != nil || !time.Now().Before(end) {
 			return cost, err
 		}
 	}

@@ -202,7 +202,7 @@ func (vc *volumeCommands) configure(ctx context.Context, d *volumeDir, o volumes
 	at := volumePath(d.name)
 	err := d.mark(ctx)
 	if err == nil && o.Copies > 0 {
-		_, err = vc.policies.setPolicy(ctx, PolicyRequest{Path: at.Path, InVolume: true, Set: []string{fmt.Sprint("copies=", o.Copies)}})
+		_, err = vc.policies.change(ctx, PolicyRequest{Path: at.Path, InVolume: true, Set: []string{fmt.Sprint("copies=", o.Copies)}})
 	}
 	if err == nil && o.Size > 0 {
 		_, err = vc.quotas.setQuota(ctx, QuotaRequest{PathRequest: at, Bytes: &o.Size})

@@ -1,0 +1,30 @@
+package main
+
+import (
+	"context"
+	"os"
+	"time"
+
+	"github.com/honeyant/honeyant/admin"
+	"github.com/honeyant/honeyant/cmd/command"
+)
+
+// warningDeadline bounds the wait for a warning, which must not hold up its command.
+const warningDeadline = 10 * time.Second
+
+// warningOf asks whether a step would end fail-over. An older leader does not know the question,
+// and any other fault comes again with the step itself.
+func (o *options) warningOf(ctx context.Context, step admin.NodeChange) string {
+	ctx, cancel := context.WithTimeout(ctx, warningDeadline)
+	defer cancel()
+	var w admin.Warning
+	_ = o.client().Call(ctx, "node.try", step, &w)
+	return w.Warning
+}
+
+// warn prints a warning, if there is one.
+func warn(text string) {
+	if text != "" {
+		command.Printf(os.Stderr, "%s\n", text)
+	}
+}

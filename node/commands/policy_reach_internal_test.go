@@ -1,0 +1,173 @@
+package commands
+
+import (
+	"fmt"
+	"reflect"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/admin"
+	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/volume/volumetest"
+)
+
+// setWords runs `policy set` on a directory of the volume, which it makes first.
+func (r *rig) setWords(dir, words string) admin.PolicyStatus {
+	r.t.Helper()
+	r.put(dir+"/.keep", nil)
+	s, err := r.policies().setPolicy(r.ctx, PolicyRequest{Path: "/mnt" + strings.TrimSuffix("/"+dir, "/"), Set: strings.Fields(words)})
+	r.ok(s, err)
+	return s
+}
+
+func (r *rig) policyOf(dir string) admin.PolicyStatus {
+	r.t.Helper()
+	s, err := r.policies().getPolicy(r.ctx, PathRequest{Path: "/mnt/" + dir})
+	r.ok(s, err)
+	return s
+}
+
+func (r *rig) addBucket() string {
+	reply, err := meta.Do(r.ctx, r.direct, &meta.AddBucket{Key: "k"})
+	r.ok(reply, err)
+	return reply.Store.ID.String()
+}
+
+func noted(s admin.PolicyStatus, text string) bool {
+	return slices.ContainsFunc(s.Notes, func(note string) bool { return strings.Contains(note, text) })
+}
+
+func wantUnreached(t *testing.T, s admin.PolicyStatus, want ...string) {
+	t.Helper()
+	var got []string
+	for _, u := range s.Unreached {
+		got = append(got, strings.TrimSpace(fmt.Sprint(u.Path, " ", strings.Join(u.Keeps, " "), " ", u.Reason)))
+	}
+	if !slices.Equal(got, want) {
+		t.Errorf("not reached: %q, want %q", got, want)
+	}
+}
+
+func TestFarAndBucketAreInheritedUnlessNamed(t *testing.T) {
+	for _, key := range []string{"far", "bucket"} {
+		withRig(t, func(r *rig) {
+			cold := r.addBucket()
+			want := func(when string, values ...string) {
+				t.Helper()
+				for i, dir := range []string{"photos", "later", "scratch"} {
+					if s := r.policyOf(dir); s.Far+s.Bucket != values[i] {
+						t.Errorf("%s: %s has %+v, want %s=%s", when, dir, s, key, values[i])
+					}
+				}
+			}
+			r.setWords("photos", "copies=3")
+			r.setWords("scratch", key+"=off")
+			wantUnreached(t, r.setWords("", key+"="+cold), "/mnt/scratch "+key+"=off it has named that; "+key+"=auto there makes it inherit")
+			if s := r.setWords("later", "copies=3"); !slices.Equal(s.Inherited, []string{key}) {
+				t.Errorf("a later policy: %+v", s)
+			}
+			if s := r.setWords("scratch", "placement=local"); !slices.Equal(s.Off, []string{key}) {
+				t.Errorf("another key has changed what is named: %+v", s)
+			}
+			want("after the root", cold, cold, "")
+			r.setWords("scratch", key+"=auto")
+			want("after auto", cold, cold, cold)
+			r.setWords("later", key+"="+cold)
+			if s := r.setWords("", key+"=off"); len(s.Unreached) != 1 || s.Unreached[0].Path != "/mnt/later" {
+				t.Errorf("off at the root: %+v", s)
+			}
+			want("after off", "", cold, "")
+		})
+	}
+}
+
+func TestPolicySetListsWhatItDoesNotReach(t *testing.T) {
+	withRig(t, func(r *rig) {
+		cold := r.addBucket()
+		r.setWords("a/same", "copies=2")
+		r.setWords("a/one", "copies=1")
+		r.setWords("a/one/deep", "copies=3 placement=pinned:s1,s2")
+		r.setWords("ab", "copies=3")
+		wantUnreached(t, r.setWords("a", "copies=2 placement=spread"), "/mnt/a/one copies=1 placement=spread",
+			"/mnt/a/one/deep copies=3 placement=pinned:s1,s2", "/mnt/a/same copies=2 placement=spread")
+		wantUnreached(t, r.setWords("a", "bucket="+cold), "/mnt/a/one bucket=off bucket= needs copies=2 or more")
+		wantUnreached(t, r.setWords("a", "trash=1d"))
+		for n := range maxNamedDirs + 2 {
+			r.setWords(fmt.Sprint("many/", n), "copies=3")
+		}
+		if s := r.setWords("many", "copies=2"); len(s.Unreached) != maxNamedDirs || s.MoreUnreached != 2 {
+			t.Errorf("%d are named, and %d more", len(s.Unreached), s.MoreUnreached)
+		}
+	})
+}
+
+func TestDryRunCountsTheHeirs(t *testing.T) {
+	withRig(t, func(r *rig) {
+		const size = 100_000
+		cold := r.addBucket()
+		r.setWords("photos", "copies=3")
+		r.setWords("scratch", "far=off")
+		r.put("photos/a", volumetest.Bytes(size, 1))
+		r.put("scratch/a", volumetest.Bytes(size, 2))
+		req := PolicyRequest{Path: "/mnt", Set: []string{"far=" + cold}}
+		cost, err := r.policies().tryPolicy(r.ctx, req)
+		if err != nil || cost.Files != 1 || cost.CopiedBytes != size || cost.Partial || r.policyOf("photos").Far != "" {
+			t.Errorf("got %+v, %v", cost, err)
+		}
+		if s := r.setWords("", req.Set[0]); !reflect.DeepEqual(s.Unreached, cost.Policy.Unreached) {
+			t.Errorf("the trial said %+v, the command %+v", cost.Policy.Unreached, s.Unreached)
+		}
+	})
+}
+
+func TestOlderLeaderCannotListAndSaysSo(t *testing.T) {
+	withRig(t, func(r *rig) {
+		pc := r.policies()
+		pc.ask = askOf(nil)
+		if s, err := pc.setPolicy(r.ctx, PolicyRequest{Path: "/mnt", Set: []string{"copies=3"}}); err != nil || !noted(s, "older honeyant") {
+			t.Errorf("got %+v, %v", s, err)
+		}
+	})
+}
+
+func TestCommandsSayWhenTheyEndFailover(t *testing.T) {
+	const ends = "ends automatic fail-over"
+	withRig(t, func(r *rig) {
+		m, trees := r.tracker.m, &treeReport{state: r, tracker: r.tracker}
+		try := func(step admin.NodeChange, want bool) {
+			t.Helper()
+			if w, err := trees.tryNode(r.ctx, step); err != nil || strings.Contains(w.Warning, ends) != want {
+				t.Errorf("%+v among %d machines: %q, %v", step, len(m.Nodes), w.Warning, err)
+			}
+		}
+		try(admin.NodeChange{Node: "n3", Zone: "osaka"}, false) // no policy names it yet
+		try(admin.NodeChange{Node: "n3", Drain: true}, false)
+		try(admin.NodeChange{Node: "n3", Remove: true}, true)
+		if s := r.setWords("db", "copies=3 min_copies=3"); !noted(s, "no fail-over for writes") || noted(r.setWords("db", "min_copies=2"), "fail-over") {
+			t.Errorf("min_copies=3: %+v", s)
+		}
+		m.Nodes[2].Zone = "Osaka"
+		if s := r.setWords("", "far=osaka"); !noted(s, "only n1 and n2 can still vote") {
+			t.Errorf("a far zone among three: %+v", s)
+		}
+
+		m.Nodes = append(m.Nodes, honeyant.Node{ID: 4, State: honeyant.NodeUp}) // a witness
+		if s := r.setWords("", "far=osaka"); noted(s, ends) {
+			t.Errorf("a far zone among four: %+v", s)
+		}
+		m.MarkFar([]honeyant.FarPlace{{Zone: "osaka"}})
+		try(admin.NodeChange{Node: "n2", Zone: "OSAKA"}, true)
+		try(admin.NodeChange{Node: "n2", Zone: "attic"}, false)
+		try(admin.NodeChange{Node: "n4", Zone: "laptop"}, true)
+		try(admin.NodeChange{Node: "n2", Drain: true}, true)
+		try(admin.NodeChange{Node: "n3", Remove: true}, false)
+
+		m.Nodes[3].Zone = "quito"
+		m.Stores = append(m.Stores, honeyant.Store{ID: 4, Node: 4, State: honeyant.StoreActive})
+		if s := r.setWords("", "far=quito"); noted(s, ends) {
+			t.Errorf("one far zone for another: %+v", s)
+		}
+	})
+}
