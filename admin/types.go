@@ -28,6 +28,7 @@ type Status struct {
 	Exports   []ExportStatus `json:"exports,omitempty"`        // of this node
 	Missing   []MissingMount `json:"missing_mounts,omitempty"` // of this node
 	Lost      []LostWrite    `json:"lost_writes,omitempty"`    // of this node, in the last day, the newest first
+	Losses    uint64         `json:"losses"`                   // that nobody has acknowledged
 	Memory    MemoryStatus   `json:"memory"`                   // of this node
 	UptimeSec float64        `json:"uptime_seconds"`
 
@@ -376,6 +377,7 @@ type FsckReport struct {
 	ShortChunks uint64     `json:"short_chunks"` // with fewer copies than a policy asks for
 	LostChunks  uint64     `json:"lost_chunks"`  // without a sound copy
 	LostFiles   []LostFile `json:"lost_files,omitempty"`
+	Losses      uint64     `json:"losses"`              // on record, and not acknowledged; OK does not depend on them
 	MoreLost    []byte     `json:"more_lost,omitempty"` // LostRequest.After for the rest of LostFiles
 }
 

@@ -39,7 +39,8 @@ type Facts struct {
 	Cache  advice.CacheUse `json:"cache,omitzero"`         // since the daemon was started, for a month at most
 
 	Missing *[]MissingMount `json:"missing_mounts,omitempty"` // a pointer keeps Facts comparable
-	Lost    *Losses         `json:"lost_writes,omitempty"`    // of the last day
+	Lost    *Losses         `json:"lost_writes,omitempty"`    // of Held, written data of the last day
+	Held    *Losses         `json:"held_losses,omitempty"`    // not in the record of losses yet
 }
 
 // ReadFacts reads them from the kernel; what cannot be read stays empty.

@@ -94,7 +94,7 @@ func Judge(s *Snapshot, set *Settings, standing []string) []Finding {
 	v.buckets()
 	v.far()
 	v.pausedJobs()
-	v.earlyPurge()
+	v.losses()
 	v.heldFormats()
 	v.limits()
 	v.voters()

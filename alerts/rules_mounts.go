@@ -2,7 +2,6 @@ package alerts
 
 import (
 	"fmt"
-	"math/bits"
 	"strings"
 	"time"
 
@@ -64,10 +63,5 @@ func (v *view) mounts(m *Machine) {
 			Title: fmt.Sprintf("%s %s not mounted on %s.", strings.Join(paths, ", "), plural(uint64(len(paths)), "is", "are"), m.displayName()),
 			Cause: strings.Join(reasons, " "), Do: again})
 	}
-	if l := m.Facts.Lost; l != nil && l.Count > 0 {
-		v.add(Finding{Key: lost, Level: Critical, Stage: bits.Len(uint(l.Count)), Effect: Lost, // told again when it has doubled
-			Title: fmt.Sprintf("Data that programs had written on %s are lost.", m.displayName()),
-			Cause: fmt.Sprintf("It concerns %s, the newest is %s: %s.", count(uint64(l.Count), "file"), l.Newest, l.Reason),
-			Do:    "Run honeyant status on that machine to see what is missing, and write it again. This alert lasts a day."})
-	}
+	v.held(lost, m)
 }

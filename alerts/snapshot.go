@@ -18,7 +18,7 @@ type Snapshot struct {
 	Weakest   Path
 	Backup    Backup
 	Room      Room
-	Early     EarlyPurge
+	Losses    []Recorded
 	Buckets   []Bucket
 	Far       []Far
 	Paused    []string // background jobs

@@ -72,8 +72,11 @@ func Sum(found []Finding, spare Spare) Verdict {
 		worst = v.Findings[0].Effect
 	}
 	v.Health = worst.health()
+	loss := slices.IndexFunc(v.Findings, isLoss)
 	if worst == None {
-		v.Headline = spare.text()
+		if v.Headline = spare.text(); loss >= 0 {
+			v.Headline = v.Findings[loss].Title + " " + despiteLoss.Replace(v.Headline)
+		}
 		return v
 	}
 	v.Headline = v.title(worst)
@@ -85,6 +88,9 @@ func Sum(found []Finding, spare Spare) Verdict {
 		v.Headline += " " + means
 	} else {
 		v.Headline = means
+	}
+	if loss >= 0 && v.Findings[0].Effect != Lost {
+		v.Headline = strings.Replace(v.Headline, "All files are there", "Apart from the losses on record, all files are there", 1)
 	}
 	return v
 }

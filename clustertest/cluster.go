@@ -10,7 +10,9 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -336,7 +338,7 @@ func (c *Cluster) unsettled() string {
 		return fmt.Sprintf("%d of %d nodes, %d stores are up", up, running, stores)
 	case voters != want:
 		return fmt.Sprintf("%d voters, not %d", voters, want)
-	case running == 2 && s.Health != "ok":
+	case running == 2 && slices.ContainsFunc(s.Findings, func(f admin.Finding) bool { return f.Effect != "" && !strings.HasPrefix(f.Key, "loss/") }):
 		return "the mirror is not in sync"
 	}
 	return ""

@@ -60,6 +60,12 @@ func TestFsckNamesLostFilesUntilTheyAreGivenUp(t *testing.T) {
 			t.Errorf("%s: %q", s.Health, s.Summary)
 		}
 
+		if _, lines := onRecord(c, c.Host(2)); !slices.Contains(lines, "store") || !slices.Contains(lines, "store /d/f0") || !slices.Contains(lines, "store /.snapshots/s/d/f2") {
+			t.Errorf("on record: %q", lines)
+		}
+		list, _ := onRecord(c, c.Host(2))
+		mustAll(c, c.Host(2).Command("losses.ack", list.Seen, nil))
+
 		var page admin.LostPage
 		if err := c.Host(2).Command("fsck.giveup", admin.LostRequest{Chunks: r.LostChunks - 1}, &page); !errors.Is(err, honeyant.Conflict) {
 			t.Errorf("more is given up than was shown: %v", err)
@@ -70,6 +76,10 @@ func TestFsckNamesLostFilesUntilTheyAreGivenUp(t *testing.T) {
 		}
 		c.Eventually("the end of the alarm", time.Minute, func() bool { return status(c).Health == "ok" && whole(c) })
 		fsck(c)
+		for i := range paths {
+			paths[i] = "file " + paths[i]
+		}
+		shownUntilAcknowledged(c, c.Host(3), paths...)
 		same(c, 3, kept)
 		if data, err := (clustertest.Files{Host: c.Host(3)}).Get(ctx, ".snapshots/s/d/f0"); err == nil { // n1 has it cached
 			t.Errorf("a lost file reads as %d bytes", len(data))

@@ -33,6 +33,9 @@ func TestAnEarlyPurgeIsNeverSilent(t *testing.T) {
 		if s := status(c); !says(s, notice) || l.Files == 0 || l.Files+l.Purged != 16 {
 			t.Fatalf("%d kept, %d purged: %q", l.Files, l.Purged, s.Summary)
 		}
+		if list, lines := onRecord(c, c.Leader()); fmt.Sprint(lines) != "[trash /d]" || list.Losses[0].Count < l.Purged {
+			t.Errorf("%d purged: %+v", l.Purged, list)
+		}
 		var j admin.Job
 		mustAll(c, c.Leader().Command("trash.start", map[string]string{"command": "restore", "path": "d"}, &j))
 		c.Eventually("the restore ends", time.Minute, func() bool {

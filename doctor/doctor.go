@@ -290,7 +290,7 @@ func checkDaemon(dir string, now daemonNow) Finding {
 		return Finding{Subject: "colony", Level: Bad, Text: now.err.Error(), Mend: "systemctl start honeyant   (journalctl -u honeyant says why it stopped)"}
 	}
 	f := Finding{Subject: "colony", Level: Good, Text: s.Headline}
-	if s.Health != "ok" {
+	if s.Health != "ok" || s.Losses > 0 {
 		f.Level, f.Mend = Note, "honeyant status"
 	}
 	if slices.ContainsFunc(s.Findings, func(one admin.Finding) bool { return one.Effect == "stopped" || one.Effect == "unreadable" }) {

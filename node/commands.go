@@ -15,7 +15,7 @@ func (n *Node) newCommands() *commands.Node {
 		Dir: n.path, Log: n.log, Began: n.began, Config: n.cfg, Identity: n.identity,
 		Agent: n.agent, Control: n.calls.control, Buckets: n.buckets,
 		Tracker: n.tracker, Quorum: n.quorum, Roll: n.roll, Verify: n.verifier.verifyCopies, Leader: n.leader, State: n.database, Meta: n.doer,
-		Leading: n.leadership, Long: n.leadership.longCommands, Fitness: n.leadership.Fitness, HandOver: n.leadership.HandOver,
+		Losses: n.losses, Leading: n.leadership, Long: n.leadership.longCommands, Fitness: n.leadership.Fitness, HandOver: n.leadership.HandOver,
 		Mounts: n.mounts, Resumed: n.mounts.Resumed, Exports: n.exported.own, TrashListing: turn.New(1),
 		LeaderNow: n.locator.leaderNow, Level: n.level, Address: n.address.get, Facts: n.facts, Memory: n.memoryStatus, Examine: n.exams.reportOf,
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/honeyant/honeyant/config"
 	"github.com/honeyant/honeyant/consensus"
 	"github.com/honeyant/honeyant/internal/docker"
+	"github.com/honeyant/honeyant/internal/lossbook"
 	"github.com/honeyant/honeyant/internal/memcap"
 	"github.com/honeyant/honeyant/internal/mounts"
 	"github.com/honeyant/honeyant/internal/nat"
@@ -116,6 +117,7 @@ type Node struct {
 
 	// What programs and people use.
 	commands   *commands.Node
+	losses     *lossbook.Book
 	mounts     *mounts.Table
 	exports    *exports.Table
 	docker     *docker.Plugin // nil if it is off
@@ -200,6 +202,7 @@ func Open(ctx context.Context, path string, o Options) (n *Node, err error) {
 	n.metrics = n.newExporter()
 	n.start(n.monitorStores)
 	n.start(n.monitorFault)
+	n.start(n.losses.Run)
 	n.start(n.verifier.monitorDatabase)
 	n.start(n.verifier.verifyAlways)
 	n.start(n.peers.seek)

@@ -10,6 +10,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/cluster"
 	"github.com/honeyant/honeyant/config"
+	"github.com/honeyant/honeyant/internal/lossbook"
 	"github.com/honeyant/honeyant/internal/version"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/remote"
@@ -37,6 +38,7 @@ func (n *Node) openMembership(context.Context) (err error) {
 	metaHandler := remote.NewServer(remote.ServerOptions{Leader: n.locator.localLeader, Hint: n.locator.leaderHint, Level: n.level})
 	n.calls.meta = rpc.NewClient(n.net, n.colony.resolve, rpc.ProtoMeta, rpc.Options{Self: self, Local: metaHandler, Log: n.log})
 	n.doer = remote.NewAdmin(n.sessionOptions("daemon"))
+	n.losses = lossbook.Open(lossbook.Options{FS: n.parts.FS, Dir: n.path, Meta: n.doer, Level: n.level, Log: n.log})
 	n.agent, err = cluster.NewAgent(cluster.AgentOptions{
 		Identity: n.identity, Calls: n.colony, Doer: n.doer, Tracker: n.tracker, Self: n.member(), MapFile: n.dir.MapFile(),
 		Methods:   n.controlMethods(),

@@ -123,7 +123,7 @@ func (n *Node) hire(ctx context.Context) (staff, error) {
 	if err := errors.Join(service.Workers().Start(ctx, maker.Job()), service.Workers().Start(ctx, watcher.Job()), keeper.Start(ctx, service.Workers())); err != nil {
 		return staff{}, errors.Join(err, service.Close())
 	}
-	bin := n.commands.Trash().Job(trash.JobOptions{Level: n.commands.Level, Map: n.tracker.Map, Full: n.disk.isFull, Lacks: n.commands.MetadataLacks, Log: n.log})
+	bin := n.commands.Trash().Job(trash.JobOptions{Level: n.commands.Level, Map: n.tracker.Map, Full: n.disk.isFull, Lacks: n.commands.MetadataLacks, Lost: n.losses.Note, Log: n.log})
 	if err := service.Workers().Start(ctx, bin); err != nil {
 		return staff{}, errors.Join(err, service.Close())
 	}
@@ -133,7 +133,7 @@ func (n *Node) hire(ctx context.Context) (staff, error) {
 	err = group.Start(ctx, worker.Job{Name: "voters", Every: time.Second, Run: voters.step})
 	seat := &leaderSeat{self: n.identity.Self(), log: n.log, writers: n.leader.TakeWriters, tracked: n.tracker.Map,
 		measure: n.distances.from, fitness: n.leadership.Fitness, handOver: n.quorum.HandOver}
-	err = errors.Join(err, group.Start(ctx, worker.Job{Name: "seat", Every: seatEvery, Run: seat.step}))
+	err = errors.Join(err, group.Start(ctx, worker.Job{Name: "seat", Every: seatEvery, Run: seat.step}), group.Start(ctx, n.commands.LossJob()))
 	return staff{service: service, backup: maker, keeper: keeper, watcher: watcher, voters: group}, err
 }
 

@@ -125,6 +125,9 @@ func giveUpLost(ctx context.Context, o *options, r *admin.FsckReport, yes bool) 
 		return command.PrintJSON(os.Stdout, deleted)
 	}
 	command.Printf(os.Stdout, "Files given up: %d.\n", count)
+	if r.LostChunks > 0 || count > 0 {
+		command.Printf(os.Stdout, "They stay on record until you run: honeyant losses ack\n")
+	}
 	return nil
 }
 
@@ -158,6 +161,9 @@ func showFsck(r *admin.FsckReport) {
 	for _, s := range r.StoresSkipped {
 		command.Printf(os.Stdout, "not reached: %s\n", s)
 	}
+	if r.Losses > 0 {
+		command.Printf(os.Stdout, "Losses on record that nobody has acknowledged: %d. To list them: honeyant losses\n", r.Losses)
+	}
 	if text, _ := fsckVerdict(r); text != "" {
 		command.Printf(os.Stdout, "%s\n", text)
 	}
@@ -170,6 +176,10 @@ func fsckVerdict(r *admin.FsckReport) (text string, code int) {
 		return "", command.Failed
 	case len(r.StoresSkipped) > 0:
 		return "The reachable stores are fine. Start the other machines and run this again to check theirs.", command.Unreachable
+	case r.Losses > 0 && r.ShortChunks > 0:
+		return fmt.Sprintf("Nothing else is lost. Chunks with fewer copies than their files ask for: %d; honeyant status shows the progress.", r.ShortChunks), command.Done
+	case r.Losses > 0:
+		return "The files that are there are sound.", command.Done
 	case r.ShortChunks > 0:
 		return fmt.Sprintf("Nothing is lost. Chunks with fewer copies than their files ask for: %d; honeyant status shows the progress.", r.ShortChunks), command.Done
 	}

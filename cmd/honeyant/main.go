@@ -70,7 +70,7 @@ func newRoot() *cobra.Command {
 	bench.AddCommand(newBenchReport(o), newBenchCompare(o), newBenchHistory(o))
 	command.AddGroups(root,
 		command.Group{Title: "Begin", Commands: []*cobra.Command{newDemo(o), newUp(o), newDoctor(o), newInit(o), newJoin(o), newServe(o), newMount(o), newUmount(o)}},
-		command.Group{Title: "Monitor", Commands: []*cobra.Command{newStatus(o), newDashboard(o), newAlerts(o), newWhy(o), newFsck(o), newScrub(o)}},
+		command.Group{Title: "Monitor", Commands: []*cobra.Command{newStatus(o), newDashboard(o), newAlerts(o), newWhy(o), newFsck(o), newLosses(o), newScrub(o)}},
 		command.Group{Title: "Files", Commands: []*cobra.Command{newCp(o), newSnapshot(o), newRestore(o), newTrash(o), newQuota(o), newOwner(o), newPolicy(o), newExport(o), newGateway(o)}},
 		command.Group{Title: "Services", Commands: []*cobra.Command{newRun(o), newService(o)}},
 		command.Group{Title: "Machines", Commands: []*cobra.Command{newNode(o), newUpgrade(o), newDown(o), newToken(o), newKey(o), newStore(o), newCache(o), newVolume(o), newWorker(o), newBackup(o)}},

@@ -17,7 +17,7 @@ import (
 
 // colonyWide are the commands that mean the same on every machine, and use no local file.
 var colonyWide = []string{
-	"alerts", "backup ls", "backup now", "fsck", "node drain", "node label", "node ls", "node remove", "node show",
+	"alerts", "backup ls", "backup now", "fsck", "losses", "node drain", "node label", "node ls", "node remove", "node show",
 	"policy", "quota", "restore", "scrub", "service ls", "snapshot", "status", "store ls", "token", "trash", "volume links", "volume ls", "why", "worker",
 }
 

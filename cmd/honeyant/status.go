@@ -28,7 +28,7 @@ func newStatus(o *options) *cobra.Command {
 			"  journal   local changes not yet sent to the leader\n\n" +
 			"Exit codes:\n" +
 			"  0  the colony is ok or degraded\n" +
-			"  1  critical: files cannot be read or written\n" +
+			"  1  critical: files cannot be read or written, or written data was lost in the last day\n" +
 			"  3  this machine's daemon does not answer",
 		Example: "  honeyant status\n  honeyant status --watch\n  honeyant status --json | jq .health",
 		Args:    cobra.NoArgs,
@@ -118,10 +118,10 @@ func line(w io.Writer, name, format string, args ...any) {
 // showHealth says whether the files are safe and people can work, and what to do.
 func showHealth(w io.Writer, s *admin.Status) {
 	colour, coloured := command.Bad, command.Colours(w)
-	switch s.Health {
-	case "ok":
+	switch {
+	case s.Health == "ok" && s.Losses == 0:
 		colour = command.Good
-	case "degraded":
+	case s.Health == "ok", s.Health == "degraded":
 		colour = command.Warn
 	}
 	if coloured {

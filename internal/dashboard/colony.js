@@ -9,11 +9,12 @@ const tab = (word, color) => {
   $("icon").href = `data:image/svg+xml,${encodeURIComponent(`<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 100 100"><path fill="${fill}" d="${comb}"/></svg>`)}`;
 };
 const health = (s) => {
-  tab(s.health, s.health);
+  const state = s.health === "ok" && s.losses > 0 ? "degraded" : s.health;
+  tab(state, state);
   const verdict = el("h1", "", s.headline || s.summary[0]);
   verdict.ariaLive = "polite";
   show("health",
-    svg("svg", { class: `comb ${s.health}`, viewBox: "0 0 100 100", "aria-hidden": "true" }, svg("path", { d: comb }), svg("path", { class: "sign", d: signs[s.health] ?? "" })),
+    svg("svg", { class: `comb ${state}`, viewBox: "0 0 100 100", "aria-hidden": "true" }, svg("path", { d: comb }), svg("path", { class: "sign", d: signs[state] ?? "" })),
     el("div", "words", verdict));
 };
 
@@ -78,7 +79,7 @@ const mounts = (s) => show("mounts", el("h2", "", "Mounts of this machine"),
     el("span", "", `${count(m.open_files, "file")} open, ${m.dirty_bytes + m.journal_bytes ? bytes(m.dirty_bytes + m.journal_bytes) + " on their way to the others" : "everything stored"}`))),
   (s.missing_mounts ?? []).map((m) => el("div", "row top critical", el("b", "", m.path), el("span", "", `not mounted: ${m.reason}`))),
   s.mounts.length + (s.missing_mounts ?? []).length === 0 && el("p", "", "None. ", el("code", "", "honeyant mount /srv/colony"), " makes the files appear there."),
-  s.mounts[0]?.lost_changes > 0 && el("p", "critical", `${count(s.mounts[0].lost_changes, "change")} of this machine could not be stored, or were lost to others while it was cut off; its log says which.`),
+  s.mounts[0]?.lost_changes > 0 && el("p", "critical", `${count(s.mounts[0].lost_changes, "change")} of this machine could not be stored, or were lost to others while it was cut off; honeyant losses lists them until they are acknowledged.`),
   (s.lease_waits ?? []).map((w) => el("p", "degraded", `${w.name} has kept others waiting for ${lasting(w.waited_seconds)}: ${w.path || `inode ${w.ino}`}`)));
 
 const snapshots = (all) => {

@@ -1,6 +1,7 @@
 package commands
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"log/slog"
@@ -44,14 +45,23 @@ func (fs *factSource) mountFacts(ctx context.Context, f *alerts.Facts) {
 	for _, m := range fs.mounts.Missing() {
 		f.AddMissingMount(alerts.MissingMount{Path: m.Path, Reason: m.Reason, Unmounted: m.Unmounted})
 	}
-	if newest := fs.losses.list(ctx, 1); len(newest) > 0 {
-		f.Lost = &alerts.Losses{Count: len(fs.losses.recent()), Newest: newest[0].Path, Reason: newest[0].Reason}
-	}
+	fs.losses.addHeld(ctx, f)
 }
 
 // serve answers MethodFacts.
 func (fs *factSource) serve(ctx context.Context, _ honeyant.NodeID, _ rpc.Method, _ []byte) ([]byte, error) {
 	return json.Marshal(fs.own(ctx))
+}
+
+// holders counts the losses that each machine holds, of those that are up and answer.
+func (fs *factSource) holders(ctx context.Context, m *honeyant.Map) map[honeyant.NodeID]int {
+	held := map[honeyant.NodeID]int{}
+	for id, f := range fs.gather(ctx, cmp.Or(m, &honeyant.Map{})) {
+		if l := cmp.Or(f.Held, f.Lost); l != nil {
+			held[id] = l.Count
+		}
+	}
+	return held
 }
 
 // gather asks every machine that is up.

@@ -15,7 +15,7 @@ func TestFactsComeFromThoseThatAnswer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		source := func(self honeyant.NodeID, missing ...admin.MissingMount) *factSource {
 			mounts := &fakeMounts{missing: missing}
-			return &factSource{self: self, log: discard, mounts: mounts, losses: &losses{mounts: mounts}, machine: func() alerts.Facts { return alerts.Facts{} }}
+			return &factSource{self: self, log: discard, mounts: mounts, losses: noLosses(), machine: func() alerts.Facts { return alerts.Facts{} }}
 		}
 		leader := source(1)
 		leader.control = callerFunc(func(ctx context.Context, to honeyant.NodeID, m rpc.Method, req []byte) ([]byte, error) {

@@ -1,5 +1,11 @@
 package commands
 
+import (
+	"context"
+
+	"github.com/honeyant/honeyant"
+)
+
 // families holds one value of each family of commands, and of the helpers that they share. Each
 // depends only on those above it.
 type families struct {
@@ -55,7 +61,8 @@ func (f *families) wireLeader(n *Node) {
 	f.bucketReport = &bucketReport{direct: direct, meta: n.Meta, state: n.State, leading: n.Leading, buckets: n.Buckets,
 		known: n.Agent.Map, level: n.Level}
 	f.inspector = &inspector{state: n.State, tracker: n.Tracker, leases: n.Leader, level: n.Level}
-	f.losses = &losses{meta: n.Meta, mounts: n.Mounts}
+	f.losses = &losses{self: self, log: n.Log, meta: n.Meta, level: n.Level, book: n.Losses,
+		holders: func(ctx context.Context) map[honeyant.NodeID]int { return f.facts.holders(ctx, n.Agent.Map()) }}
 	f.facts = &factSource{self: self, log: n.Log, mounts: n.Mounts, control: n.Control, machine: n.Facts,
 		losses: f.losses, encryption: n.encryption()}
 	f.nodes = &nodeCommands{self: self, direct: direct, tracker: n.Tracker, leading: n.Leading, roll: n.Roll,
@@ -68,7 +75,7 @@ func (f *families) wireLeader(n *Node) {
 		leading: n.Leading, bucketReport: f.bucketReport}
 	f.workers = &workerCommands{log: n.Log, direct: direct, state: n.State, leading: n.Leading, jobs: f.jobs}
 	f.fsck = &fsckCommands{memoryCap: n.Config.MemoryBytes(), direct: direct, state: n.State, tracker: n.Tracker,
-		leading: n.Leading, mounts: n.Mounts, verify: n.Verify, bucketReport: f.bucketReport}
+		leading: n.Leading, mounts: n.Mounts, verify: n.Verify, losses: f.losses, bucketReport: f.bucketReport}
 	f.leaderSnapshots = &leaderSnapshots{leading: n.Leading}
 	f.leaderTrash = &leaderTrash{direct: direct, state: n.State, listing: n.TrashListing}
 	f.leaderUpgrade = &leaderUpgrade{tracker: n.Tracker}

@@ -21,6 +21,7 @@ type fsckCommands struct {
 	mounts       Mounts
 	verify       func(context.Context) []string
 	bucketReport *bucketReport
+	losses       *losses
 	counted      lossCount
 }
 
@@ -31,8 +32,10 @@ func (fc *fsckCommands) fsck(ctx context.Context, _ admin.None) (admin.FsckRepor
 		return admin.FsckReport{}, err
 	}
 	report := admin.FsckReport{Faults: append([]string{}, fc.verify(ctx)...)}
-	if len(report.Faults) > 0 {
+	if report.Losses, err = fc.losses.count(ctx); len(report.Faults) > 0 {
 		return report, nil // the rest would rely on a copy that may be the damaged one
+	} else if err != nil {
+		return report, err
 	}
 	faults, err := fc.state.Check(ctx, fc.memoryCap/checkShare)
 	if errors.Is(err, honeyant.NoSpace) { // what is lost must be told on a full disk too

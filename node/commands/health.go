@@ -17,7 +17,6 @@ import (
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/placement"
 	"github.com/honeyant/honeyant/rpc/wire"
-	"github.com/honeyant/honeyant/trash"
 )
 
 // picture is the colony as its leader sees it at one moment: what status prints, and what
@@ -30,6 +29,7 @@ type picture struct {
 	copies  int // of the root's policy
 	spare   alerts.Spare
 	doubts  []string
+	losses  uint64
 	found   verdicts
 	now     *alerts.Snapshot
 	buckets []admin.BucketStatus
@@ -90,14 +90,15 @@ func (h *health) look(ctx context.Context, fresh bool) (*picture, error) {
 	p.doubts, p.spare.Doubt = list, cmp.Or(list...)
 	weakest := p.countRelays(seen, fit, h.tracker.Reports())
 	p.measure(&trees[0])
-	var early alerts.EarlyPurge
 	trashed := limit.Use{Limit: limit.Trash}
 	if bin, err := h.leaderTrash.bin().Status(); err == nil { // else the colony has none
-		early.At, early.Why = trash.LastEarly(&bin)
 		trashed.Used = int(bin.Used.Files + bin.Dirs)
 		p.room.Trash = int64(bin.Used.Bytes)
 	}
-	s := &alerts.Snapshot{Now: time.Now(), Room: p.roomFor(&trees[0]), Backup: h.backups.backupFacts(), Paused: paused, Early: early}
+	s := &alerts.Snapshot{Now: time.Now(), Room: p.roomFor(&trees[0]), Backup: h.backups.backupFacts(), Paused: paused}
+	if s.Losses, p.losses, err = sumLosses(ctx, applied{h.trees.state}); err != nil {
+		return nil, err
+	}
 	for _, one := range p.m.Nodes {
 		if one.State != honeyant.NodeRemoved {
 			m := h.machineFacts(p.m, one, silent[one.ID])
@@ -244,8 +245,8 @@ func told(s *admin.Status) (found []alerts.Finding) {
 }
 
 // judgeHere adds what only this machine knows, or knows better than the leader.
-func judgeHere(s *admin.Status, lost int) {
-	here := alerts.Here{Machine: alerts.Machine{State: honeyant.NodeUp, Name: s.Self, Facts: &alerts.Facts{}}}
+func judgeHere(s *admin.Status, facts *alerts.Facts) {
+	here := alerts.Here{Machine: alerts.Machine{State: honeyant.NodeUp, Name: s.Self, Facts: facts}}
 	here.Machine.ID, _ = honeyant.ParseNodeID(s.Self)
 	if i := slices.IndexFunc(s.Nodes, func(one admin.NodeStatus) bool { return one.ID == s.Self }); i >= 0 {
 		here.Machine.Name = s.Nodes[i].Name
@@ -253,8 +254,8 @@ func judgeHere(s *admin.Status, lost int) {
 	for _, m := range s.Missing {
 		here.Machine.Facts.AddMissingMount(alerts.MissingMount{Path: m.Path, Reason: m.Reason, Unmounted: m.Unmounted})
 	}
-	if len(s.Lost) > 0 {
-		here.Machine.Facts.Lost = &alerts.Losses{Count: lost, Newest: s.Lost[0].Path, Reason: s.Lost[0].Reason}
+	if facts.Held != nil {
+		s.Losses += uint64(facts.Held.Count)
 	}
 	root := ""
 	if len(s.Mounts) > 0 {

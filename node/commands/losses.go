@@ -1,8 +1,11 @@
 package commands
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"log/slog"
+	"maps"
 	"path"
 	"slices"
 	"strings"
@@ -10,61 +13,203 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
+	"github.com/honeyant/honeyant/alerts"
+	"github.com/honeyant/honeyant/internal/lossbook"
+	"github.com/honeyant/honeyant/internal/wait"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/rpc/wire"
 	"github.com/honeyant/honeyant/volume"
 )
 
 const (
-	// lossAge is how long a loss is reported.
+	// lossAge is how long `status` lists a lost write.
 	lossAge = 24 * time.Hour
-	// shownLosses is how many of them `status` lists.
+	// shownLosses is how many of them it lists.
 	shownLosses = 3
+	// recordDeadline bounds the wait for the record of losses.
+	recordDeadline = 10 * time.Second
+	// searchPatience is how long a list waits for paths that the leader is looking for.
+	searchPatience = 3 * time.Second
 )
 
-// losses reports the writes that this machine has lost.
+// losses lists and acknowledges the colony's record of losses, and those that this machine holds.
 type losses struct {
-	meta   meta.Doer // wherever the leader is
-	mounts Mounts
+	self  honeyant.NodeID
+	log   *slog.Logger
+	meta  meta.Doer // wherever the leader is
+	level func() wire.Level
+	book  *lossbook.Book
+	// holders counts the losses that each machine holds, of those that answer.
+	holders func(context.Context) map[honeyant.NodeID]int
 }
 
-// list lists recent losses, the newest first.
-func (lo *losses) list(ctx context.Context, most int) (list []admin.LostWrite) {
-	ctx, cancel := context.WithTimeout(ctx, leaderDeadline)
+// recorded reads the colony's record, as lossbook.Read does.
+func (lo *losses) recorded(ctx context.Context, upTo meta.LossKind) ([]meta.Loss, uint64, error) {
+	if lo.level() < wire.Fourth {
+		return nil, 0, nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, recordDeadline)
 	defer cancel()
-	for _, l := range lo.recent() {
-		if len(list) == most {
+	return lossbook.Read(ctx, lo.meta, upTo)
+}
+
+func (lo *losses) list(ctx context.Context, _ admin.None) (admin.LossList, error) {
+	list := admin.LossList{Losses: []admin.Loss{}}
+	// What is delivered meanwhile must show, so the holders come before the record.
+	for _, id := range slices.Sorted(maps.Keys(lo.holders(ctx))) {
+		if id != lo.self {
+			list.Elsewhere = append(list.Elsewhere, id.String())
+		}
+	}
+	var held, all []meta.Loss
+	for began := time.Now(); ; {
+		var err error
+		held, list.Seen.Held = lo.book.Held()
+		if all, list.Seen.Record, err = lo.recorded(ctx, 0); err != nil {
+			list.Unreached = honeyant.Plain(err)
 			break
 		}
-		list = append(list, admin.LostWrite{Path: lo.path(ctx, l), At: l.At, Bytes: l.Bytes, Changes: l.Changes,
-			Reason: strings.TrimPrefix(honeyant.Plain(l.Err), fmt.Sprintf("inode %d: ", l.Ino))})
+		moving := len(held) > 0 && lo.level() >= wire.Fourth || slices.ContainsFunc(all, func(l meta.Loss) bool { return l.Unsought() })
+		if !moving || time.Since(began) > searchPatience || wait.For(ctx, searchPatience/10) != nil {
+			break
+		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, leaderDeadline)
+	defer cancel()
+	for i, l := range append(all, held...) {
+		one := admin.Loss{Kind: l.Kind.String(), Path: lo.locate(ctx, &l), Inode: uint64(l.Ino), First: l.First.Std(), Last: l.At.Std(),
+			Count: l.Count, Bytes: l.Bytes, Changes: l.Changes, Detail: l.Detail, Rest: l.Rest, Held: i >= len(all), Searching: i < len(all) && l.Unsought()}
+		if l.Node != 0 {
+			one.Node = l.Node.String()
+		}
+		list.Losses = append(list.Losses, one)
+	}
+	slices.SortFunc(list.Losses, func(a, b admin.Loss) int { return cmp.Or(a.Last.Compare(b.Last), cmp.Compare(a.Path, b.Path)) })
+	return list, nil
+}
+
+// count counts the losses on record and those that machines hold.
+func (lo *losses) count(ctx context.Context) (n uint64, err error) {
+	for _, held := range lo.holders(ctx) {
+		n += uint64(held)
+	}
+	all, _, err := lo.recorded(ctx, 0)
+	return n + countLosses(all), err
+}
+
+// acknowledge removes the losses of a list. Those that came or changed since then stay.
+func (lo *losses) acknowledge(ctx context.Context, seen admin.LossMark) (admin.None, error) {
+	for more := seen.Record > 0; more; {
+		r, err := meta.Do(ctx, lo.meta, &meta.AckLosses{Seen: seen.Record})
+		if err != nil {
+			return admin.None{}, err
+		}
+		more = r.More
+	}
+	lo.log.Info("a person has acknowledged the losses")
+	return admin.None{}, lo.book.Ack(ctx, seen.Held)
+}
+
+// addHeld adds what this machine holds to its facts.
+func (lo *losses) addHeld(ctx context.Context, f *alerts.Facts) {
+	held, _ := lo.book.Held()
+	ctx, cancel := context.WithTimeout(ctx, factsDeadline/3) // the leader must get the facts in time
+	defer cancel()
+	sum := func(all []meta.Loss) *alerts.Losses {
+		if len(all) == 0 {
+			return nil
+		}
+		l := newestLoss(all)
+		return &alerts.Losses{Count: int(countLosses(all)), Newest: orInode(lo.locate(ctx, &l), l.Ino), Reason: l.Detail}
+	}
+	f.Held = sum(held)
+	f.Lost = sum(slices.DeleteFunc(held, func(l meta.Loss) bool {
+		return !(&alerts.Recorded{Kind: l.Kind, Last: l.At.Std()}).Critical(time.Now())
+	}))
+}
+
+// lostWrites lists this machine's recent lost writes, the newest first. It reads the colony's
+// record only if s says that it has any.
+func (lo *losses) lostWrites(ctx context.Context, s *admin.Status) (list []admin.LostWrite) {
+	ctx, cancel := context.WithTimeout(ctx, leaderDeadline)
+	defer cancel()
+	all, _ := lo.book.Held()
+	if slices.ContainsFunc(s.Findings, func(f admin.Finding) bool { return f.Key == "loss/"+meta.LossWrite.String() }) {
+		recorded, _, _ := lo.recorded(ctx, meta.LossWrite) // the finding says enough without them
+		all = append(all, recorded...)
+	}
+	slices.SortStableFunc(all, func(a, b meta.Loss) int { return b.At.Std().Compare(a.At.Std()) })
+	for _, l := range all {
+		if len(list) < shownLosses && l.Kind == meta.LossWrite && l.Node == lo.self && time.Since(l.At.Std()) <= lossAge {
+			list = append(list, admin.LostWrite{Path: orInode(lo.locate(ctx, &l), l.Ino), At: l.At.Std(), Bytes: int64(l.Bytes), Changes: int(l.Changes), Reason: l.Detail})
+		}
 	}
 	return list
 }
 
-func (lo *losses) recent() []volume.Loss {
-	v := lo.mounts.Current()
-	if v == nil {
-		return nil
+// locate returns the path of a loss, as far as it is known. The leader has not yet looked for that
+// of a held one.
+func (lo *losses) locate(ctx context.Context, l *meta.Loss) string {
+	if !l.Sought && (l.Dir != 0 || l.Ino != 0 && l.Path == "") {
+		if p, err := meta.Do(ctx, lo.meta, &meta.Path{Volume: honeyant.MainVolume, Ino: cmp.Or(l.Dir, l.Ino)}); err == nil && !p.Orphan {
+			return path.Join(p.Path, l.Path)
+		}
 	}
-	all := v.LostWrites()
-	if old := slices.IndexFunc(all, func(l volume.Loss) bool { return time.Since(l.At) > lossAge }); old >= 0 {
-		all = all[:old]
-	}
-	return all
+	return knownPath(l)
 }
 
-// path returns the path of a loss, if known. A file that was lost entirely has none.
-func (lo *losses) path(ctx context.Context, l volume.Loss) string {
-	name := l.Name
-	at := l.Dir
-	if name == "" {
-		at = l.Ino
+// knownPath marks a path whose beginning is not known.
+func knownPath(l *meta.Loss) string {
+	if l.Ino != 0 && l.Path != "" && !path.IsAbs(l.Path) {
+		return ".../" + l.Path
 	}
-	if p, err := meta.Do(ctx, lo.meta, &meta.Path{Volume: honeyant.MainVolume, Ino: at}); err == nil {
-		return path.Join(p.Path, name)
+	return l.Path
+}
+
+func orInode(path string, ino honeyant.Ino) string {
+	if ino == 0 {
+		return cmp.Or(path, "not known")
 	}
-	if name == "" {
-		return fmt.Sprintf("inode %d", l.Ino)
+	return cmp.Or(path, fmt.Sprintf("inode %d", ino))
+}
+
+// LostWrite turns what a volume of this node has lost into an entry for the record.
+func LostWrite(self honeyant.NodeID, l volume.Loss) meta.Loss {
+	one := meta.Loss{Kind: meta.LossWrite, Node: self, Ino: l.Ino, Bytes: uint64(l.Bytes), Changes: uint64(l.Changes)}
+	if l.Name != "" {
+		one.Dir, one.Path = l.Dir, l.Name
 	}
-	return name
+	if l.Err != nil {
+		one.Detail = strings.TrimPrefix(honeyant.Plain(l.Err), fmt.Sprintf("inode %d: ", l.Ino))
+	}
+	return one
+}
+
+func countLosses(all []meta.Loss) (n uint64) {
+	for i := range all {
+		n += all[i].Count
+	}
+	return n
+}
+
+func newestLoss(all []meta.Loss) meta.Loss {
+	return slices.MaxFunc(all, func(a, b meta.Loss) int {
+		return cmp.Or(a.At.Std().Compare(b.At.Std()), cmp.Compare(a.Number, b.Number))
+	})
+}
+
+// sumLosses sums up the colony's record by kind.
+func sumLosses(ctx context.Context, d meta.Doer) (sums []alerts.Recorded, total uint64, err error) {
+	all, _, err := lossbook.Read(ctx, d, 0)
+	total = countLosses(all)
+	for len(all) > 0 {
+		n := slices.IndexFunc(all, func(l meta.Loss) bool { return l.Kind != all[0].Kind })
+		if n < 0 {
+			n = len(all)
+		}
+		l := newestLoss(all[:n])
+		sums = append(sums, alerts.Recorded{Kind: l.Kind, Count: countLosses(all[:n]), Last: l.At.Std(), Newest: knownPath(&l), Detail: l.Detail})
+		all = all[n:]
+	}
+	return sums, total, err
 }

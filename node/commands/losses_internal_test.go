@@ -3,10 +3,15 @@ package commands
 import (
 	"strings"
 	"testing"
-	"time"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/honeyant/honeyant/admin"
+	"github.com/honeyant/honeyant/alerts"
+	"github.com/honeyant/honeyant/internal/lossbook"
 )
+
+func noLosses() *losses { return &losses{book: lossbook.Open(lossbook.Options{FS: vfs.NewMem()})} }
 
 // What only this machine knows comes first, is critical, and is not said twice if the leader has
 // noticed, too.
@@ -16,12 +21,12 @@ func TestWhatAMachineMissesIsCritical(t *testing.T) {
 	}
 	s := admin.Status{Health: "ok", Headline: "All is well.", Self: "n2", Nodes: []admin.NodeStatus{{ID: "n1", Name: "ada"}, {ID: "n2", Name: "bob"}},
 		Findings: []admin.Finding{mount("n2"), mount("n1")},
-		Missing:  []admin.MissingMount{{Path: "/srv/colony", Reason: "somebody has unmounted it", Unmounted: true}},
-		Lost:     []admin.LostWrite{{Path: "/photos/a.jpg", At: time.Date(2026, 12, 23, 7, 8, 9, 0, time.UTC), Reason: "no space left"}}}
-	judgeHere(&s, 1)
+		Missing:  []admin.MissingMount{{Path: "/srv/colony", Reason: "somebody has unmounted it", Unmounted: true}}}
+	lost := &alerts.Losses{Count: 1, Newest: "/photos/a.jpg", Reason: "no space left"}
+	judgeHere(&s, &alerts.Facts{Lost: lost, Held: lost})
 	want := []string{
 		"Data that programs had written on n2 (bob) are lost. It concerns 1 file, the newest is /photos/a.jpg: no space left. " +
-			"Run honeyant status on that machine to see what is missing, and write it again. This alert lasts a day.",
+			"On that machine, to list them: honeyant losses. When you have dealt with them: honeyant losses ack",
 		"/srv/colony is not mounted on n2 (bob). /srv/colony: somebody has unmounted it. " +
 			"On that machine: honeyant mount /srv/colony, or, if it is not wanted any more, honeyant umount /srv/colony",
 		"/srv/colony is not mounted on n1.",
@@ -37,7 +42,7 @@ func TestWhatAMachineMissesIsCritical(t *testing.T) {
 // A leader of version 0.1.0 tells sentences only.
 func TestSentencesOfAnOlderLeaderStay(t *testing.T) {
 	s := admin.Status{Health: "degraded", Self: "n1", Summary: []string{"n2 (bob) is down.", "Something else."}}
-	judgeHere(&s, 0)
+	judgeHere(&s, &alerts.Facts{})
 	if s.Health != "degraded" || len(s.Summary) != 2 || !strings.HasPrefix(s.Headline, "n2 (bob) is down. ") {
 		t.Errorf("%s, %q, %q", s.Health, s.Headline, s.Summary)
 	}

@@ -97,13 +97,14 @@ func (fc *fsckCommands) checkLosses(ctx context.Context, s *maintenance.Service,
 	return context.Cause(ctx)
 }
 
-// giveUpLost deletes a page of lost files. After the last one it gives up their chunks.
+// giveUpLost puts a page of lost files on record, and deletes the live ones. After the last page it
+// gives up their chunks.
 func (fc *fsckCommands) giveUpLost(ctx context.Context, req admin.LostRequest) (admin.LostPage, error) {
 	s, err := jobsOf(fc.leading)
 	if err != nil {
 		return admin.LostPage{}, err
 	}
-	page, names, err := fc.findLost(req.After, false)
+	page, names, err := fc.findLost(req.After, req.Chunks > 0)
 	if err != nil || len(names) == 0 && len(page.Next) > 0 {
 		return page, err
 	}
@@ -119,6 +120,13 @@ func (fc *fsckCommands) giveUpLost(ctx context.Context, req admin.LostRequest) (
 		return page, honeyant.E("node.giveUp", honeyant.Conflict, "", fmt.Errorf("the missing store %s may still hold the data; bring its disk back, or remove it first: honeyant store rm %s", l.Missing, l.Missing))
 	case l.Gone > req.Chunks:
 		return page, honeyant.E("node.giveUp", honeyant.Conflict, "", errors.New("more data was lost since the check; run honeyant fsck again"))
+	}
+	var given []meta.Loss
+	for _, f := range page.Files {
+		given = append(given, meta.Loss{Kind: meta.LossFile, Path: f.Path, Bytes: f.LostBytes, Detail: "it had data without a sound copy, and was given up"})
+	}
+	if err := fc.losses.book.Record(ctx, given...); err != nil {
+		return page, err
 	}
 	if page.Files, err = fc.deleteLost(ctx, page.Files, names); err != nil || len(page.Next) > 0 {
 		return page, err
@@ -168,6 +176,9 @@ func (fc *fsckCommands) deleteLost(ctx context.Context, files []admin.LostFile, 
 	}
 	for i, one := range names {
 		job.Tell(ctx, "deleting lost files", uint64(i), uint64(len(names)))
+		if one.ino.InSnapshot() {
+			continue
+		}
 		attr, err := v.Lookup(ctx, one.parent, one.name)
 		if err == nil && attr.Ino == one.ino {
 			if err = v.Unlink(ctx, one.parent, one.name); err == nil {

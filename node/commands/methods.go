@@ -92,6 +92,9 @@ func (f *families) localMethods() admin.Methods {
 		"file.why":   admin.Typed(f.why.whyFile),
 		"upgrade":    admin.Typed(f.upgrade.upgrade),
 
+		"losses.ls":  admin.Typed(f.losses.list),
+		"losses.ack": admin.Typed(f.losses.acknowledge),
+
 		"volumes.create": admin.Typed(f.volumes.create),
 		"volumes.adopt":  admin.Typed(f.volumes.adopt),
 		"volumes.get":    admin.Typed(f.volumes.get),

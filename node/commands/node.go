@@ -10,6 +10,7 @@ import (
 	"context"
 	"log/slog"
 	"path/filepath"
+	"strings"
 	"sync"
 	"time"
 
@@ -21,6 +22,7 @@ import (
 	"github.com/honeyant/honeyant/consensus"
 	"github.com/honeyant/honeyant/internal/fitness"
 	"github.com/honeyant/honeyant/internal/job"
+	"github.com/honeyant/honeyant/internal/lossbook"
 	"github.com/honeyant/honeyant/internal/turn"
 	"github.com/honeyant/honeyant/internal/worker"
 	"github.com/honeyant/honeyant/meta"
@@ -51,6 +53,7 @@ type Node struct {
 	Meta    *remote.Admin // operations, wherever the leader is
 
 	Leading Leading
+	Losses  *lossbook.Book
 	Mounts  Mounts
 	Buckets *buckets.Table
 	// Long returns the table of long commands, or nil if this node does not lead.
@@ -158,7 +161,8 @@ func (n *Node) PolicyChanges() uint64 { return n.families().trees.policyChanges(
 
 // LossPath returns the path of a loss, if known.
 func (n *Node) LossPath(ctx context.Context, l volume.Loss) string {
-	return n.families().losses.path(ctx, l)
+	one := LostWrite(0, l)
+	return strings.TrimPrefix(orInode(n.families().losses.locate(ctx, &one), l.Ino), ".../")
 }
 
 // NewWatcher returns a watcher of the colony's health, for one leadership.

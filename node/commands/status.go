@@ -45,8 +45,10 @@ func (sc *statusCommands) status(ctx context.Context, _ admin.None) (admin.Statu
 	s.Missing = sc.mounts.Missing()
 	s.Mounts = sc.mounts.Status()
 	s.Exports, _ = sc.exports(ctx, admin.None{}) // `export ls` reports the error
-	s.Lost = sc.losses.list(ctx, shownLosses)
-	judgeHere(&s, len(sc.losses.recent()))
+	s.Lost = sc.losses.lostWrites(ctx, &s)
+	var facts alerts.Facts
+	sc.losses.addHeld(ctx, &facts)
+	judgeHere(&s, &facts)
 	s.Memory = sc.memory()
 	s.UptimeSec = time.Since(sc.began).Seconds()
 	return s, nil
@@ -90,6 +92,7 @@ func (ls *leaderStatus) colonyStatus(ctx context.Context, _ admin.None) (admin.S
 	s.Heal = admin.HealStatus{Pending: max(jobs.Pending, counts.Short), ETASeconds: jobs.ETA.Seconds(), Stuck: jobs.Stuck, Current: p.spare.Checked, Counted: p.spare.Counted}
 	s.Balance = admin.BalanceStatus{Bytes: jobs.Balance.Left + jobs.Rezoning, ETASeconds: (jobs.Balance.ETA + jobs.RezoningETA).Seconds(), Paused: ls.workers.paused("balance") && jobs.Rezoning == 0}
 	s.Buckets, s.Links, s.Far = p.buckets, p.links, p.far
+	s.Losses = p.losses
 	s.Paths, s.BesidesRelays = p.paths, p.besidesRelays
 	s.Backup = ls.backups.newestBackup()
 	if keeper, ok := ls.leading.Snapshots(); ok {

@@ -14,7 +14,7 @@ import (
 
 func TestStatusWithoutALeaderShowsWhoAnswers(t *testing.T) {
 	m, mounts := machines("up vs", "up vs", "up vs"), &fakeMounts{}
-	sc := &statusCommands{self: 1, mounts: mounts, losses: &losses{mounts: mounts},
+	sc := &statusCommands{self: 1, mounts: mounts, losses: noLosses(),
 		ask:     func(context.Context, string, any, any) error { return errNewLeader("") },
 		exports: func(context.Context, admin.None) ([]admin.ExportStatus, error) { return nil, nil },
 		memory:  func() admin.MemoryStatus { return admin.MemoryStatus{} },

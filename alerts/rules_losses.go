@@ -1,0 +1,93 @@
+package alerts
+
+import (
+	"cmp"
+	"fmt"
+	"math/bits"
+	"strings"
+	"time"
+
+	"github.com/honeyant/honeyant/meta"
+)
+
+// Recorded sums up the losses of one kind that nobody has acknowledged.
+type Recorded struct {
+	Kind   meta.LossKind
+	Count  uint64
+	Last   time.Time
+	Newest string // its path, if it has one
+	Detail string
+}
+
+// Critical reports whether the losses make the colony's health critical: programs had written the
+// data, and it is recent. Older ones would hide a new outage from scripts, and the other kinds are
+// a person's decision or the price of a full trash.
+func (r *Recorded) Critical(now time.Time) bool {
+	return (r.Kind == meta.LossWrite || r.Kind == meta.LossLog) && now.Sub(r.Last) < day
+}
+
+var lossTitles = map[meta.LossKind]string{
+	meta.LossWrite:    "Data that programs had written is lost.",
+	meta.LossLog:      "Data that programs had synced may be lost.",
+	meta.LossTrash:    "Deleted files were purged from the trash early.",
+	meta.LossFile:     "Damaged files were given up.",
+	meta.LossStore:    "A machine was removed with the last copy of some data.",
+	meta.LossRollback: "The colony may have lost changes when it went back to older metadata.",
+	meta.LossRestore:  "A restore could not bring everything back.",
+}
+
+const listLosses = "To list them: honeyant losses. When you have dealt with them: honeyant losses ack"
+
+// losses shows the record of losses, until a person acknowledges it.
+func (v *view) losses() {
+	found := map[meta.LossKind]bool{}
+	for _, r := range v.Losses {
+		found[r.Kind] = true
+		newest := ""
+		if r.Newest != "" && r.Newest != "/" {
+			newest = " of " + r.Newest
+		}
+		f := Finding{Key: "loss/" + r.Kind.String(), Level: Warning, Title: cmp.Or(lossTitles[r.Kind], "Something was lost."), Do: listLosses,
+			Cause: fmt.Sprintf("Losses on record: %d. The last was%s at %s: %s.", r.Count, newest, clock(r.Last, v.Now), r.Detail),
+			Stage: int(r.Last.Unix()/86400)<<7 + bits.Len64(r.Count)} // told again on another day, or when it has doubled
+		switch {
+		case r.Critical(v.Now):
+			f.Level, f.Effect = Critical, Lost
+		case r.Kind == meta.LossTrash: // a colony that is always short of space says so once
+			f.Level, f.Stage = Notice, 0
+			f.Do += ". If it goes on, add space, or keep less with the policy trash=."
+		}
+		v.add(f)
+	}
+	for kind := meta.LossWrite; kind.Known(); kind++ {
+		if key := "loss/" + kind.String(); !found[kind] && v.standing(key) {
+			v.add(Finding{Key: key, Drop: true}) // so that the next loss is told at once
+		}
+	}
+}
+
+// held is about the losses that only a machine itself knows of.
+func (v *view) held(key string, m *Machine) {
+	const do = "On that machine, to list them: honeyant losses. When you have dealt with them: honeyant losses ack"
+	switch l, all := m.Facts.Lost, m.Facts.Held; {
+	case l != nil && l.Count > 0:
+		f := Finding{Key: key, Level: Critical, Stage: bits.Len(uint(l.Count)), Effect: Lost, Do: do, // told again when it has doubled
+			Title: fmt.Sprintf("Data that programs had written on %s are lost.", m.displayName()),
+			Cause: fmt.Sprintf("It concerns %s, the newest is %s: %s.", count(uint64(l.Count), "file"), l.Newest, l.Reason)}
+		if all == nil { // an older program
+			f.Do = "Run honeyant status on that machine to see what is missing, and write it again. This alert lasts a day."
+		}
+		v.add(f)
+	case all != nil:
+		v.add(Finding{Key: key, Level: Warning, Hold: missedAfter, Title: m.displayName() + " has noted losses.", Do: do,
+			Cause: fmt.Sprintf("Losses that are not in the colony's record yet: %d. The last: %s.", all.Count, all.Reason)})
+	}
+}
+
+// isLoss reports whether a finding stands until a person acknowledges it.
+func isLoss(f Finding) bool {
+	return strings.HasPrefix(f.Key, "loss/") || strings.HasPrefix(f.Key, "lost/")
+}
+
+// despiteLoss rewords a headline that would say that nothing is lost.
+var despiteLoss = strings.NewReplacer("All is well.", "Everything works now.", ", and all files are still there.", " without further loss.")

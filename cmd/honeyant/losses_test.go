@@ -1,0 +1,34 @@
+package main
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/honeyant/honeyant/admin"
+	"github.com/honeyant/honeyant/cmd/command"
+)
+
+func TestLossesAreShownBeforeTheyAreAcknowledged(t *testing.T) {
+	some := admin.LossList{Losses: []admin.Loss{{Kind: "write", Path: "/a\x1b[2J", Node: "n2", Count: 1, Bytes: 2048, Detail: "why"}, {Kind: "trash", Rest: true, Count: 7}}}
+	for _, c := range []struct {
+		args, says string
+		list       admin.LossList
+		acks       bool
+		code       int
+	}{
+		{args: "losses", says: "No loss is on record."},
+		{args: "losses", list: some, says: "(n2, 2.0 KiB): why"},
+		{args: "losses ack", list: some, says: "no room for (7 files", acks: true},
+		{args: "losses ack --json", list: some, says: `"write"`, acks: true},
+		{args: "losses ack", list: admin.LossList{Elsewhere: []string{"n3"}}, says: "held by n3"},
+		{args: "losses", list: admin.LossList{Unreached: "no leader"}, says: "cannot be read now: no leader", code: command.Unreachable},
+		{args: "fsck", says: "nobody has acknowledged: 2"},
+	} {
+		answers := map[string]any{"losses.ls": c.list, "losses.ack": admin.None{}, "fsck": admin.FsckReport{OK: true, Losses: 2}}
+		called, text, code := converse(t, answers, "", c.args)
+		if code != c.code || slices.Contains(called, "losses.ack") != c.acks || !strings.Contains(text, c.says) || strings.Contains(text, "\x1b") || strings.Contains(text, "All is well") {
+			t.Errorf("%s: exit code %d after %q:\n%s", c.args, code, called, text)
+		}
+	}
+}
