@@ -92,7 +92,8 @@ func (s *Store) diskFree() int64 {
 }
 
 // reserve finds room for a record of n bytes and keeps its segment open; finish ends that.
-func (s *Store) reserve(op string, class int, n int64) (place, error) {
+// With must, only the disk can refuse.
+func (s *Store) reserve(op string, class int, n int64, must bool) (place, error) {
 	for {
 		s.mu.Lock()
 		if err := s.mayChange(op); err != nil {
@@ -105,7 +106,7 @@ func (s *Store) reserve(op string, class int, n int64) (place, error) {
 		}
 		s.wg.Add(1)
 		s.mu.Unlock()
-		err := s.grow(class, n)
+		err := s.grow(class, n, must)
 		s.wg.Done()
 		if err != nil {
 			return place{}, honeyant.E(op, honeyant.Other, "", err)
@@ -134,7 +135,7 @@ func (seg *segment) full() bool { return seg.packed && seg.places >= packedMost 
 
 // grow reserves room for at least n more bytes of a class. What is reserved for others is given
 // back before there is none.
-func (s *Store) grow(class int, n int64) error {
+func (s *Store) grow(class int, n int64, must bool) error {
 	timeout := time.NewTimer(waitForPlace)
 	defer timeout.Stop()
 	select {
@@ -157,7 +158,7 @@ func (s *Store) grow(class int, n int64) error {
 	if g.need == 0 {
 		return nil // somebody else did it meanwhile
 	}
-	if g.need > g.room {
+	if g.need > g.room && !must {
 		return honeyant.E("chunk.Store", honeyant.NoSpace, "", fmt.Errorf("want %d bytes, have %d", g.need, max(0, g.room)))
 	}
 	step := max(g.need, min(g.ahead, g.room/stepPart)&^(sectorSize-1))

@@ -148,7 +148,7 @@ func Open(fs disk.FS, o Options) (*Store, error) {
 		slabs: make(chan *slab, o.Streams), growToken: make(chan struct{}, 1), identToken: make(chan struct{}, 1),
 		sidecarToken: make(chan struct{}, 1), busy: map[uint64]chan struct{}{}, writing: map[address]bool{}, loading: true,
 	}
-	s.logs = SyncLogs{s: s, reading: turn.New(1), open: map[honeyant.ChunkID]*syncLog{}}
+	s.logs = SyncLogs{s: s, reading: turn.New(1), open: map[honeyant.ChunkID]*syncLog{}, sealed: map[honeyant.ChunkID]sealedLog{}}
 	s.index.s, s.index.changed = s, map[slot]address{}
 	s.segments.s, s.segments.open = s, map[uint64]*segment{}
 	s.keeper = keeper{s: s, wake: make(chan struct{}, 1), stop: make(chan struct{}), turn: turn.New(1), postponed: map[uint64]postponement{}, resumed: time.Now()}

@@ -1,10 +1,8 @@
 package chunk
 
 import (
-	"encoding/binary"
 	"errors"
 	"fmt"
-	"hash/crc32"
 	"strings"
 	"sync"
 
@@ -23,17 +21,12 @@ const (
 	logReserve = 8 * MaxLogSize
 
 	logSuffix = ".sync"
-	logHead   = 16 // checksum, length, sequence number
-	logSeal   = 64 // at least what encryption adds to a record
 )
 
 // logZeros extend a log ahead of its records. Each step doubles it, from leastLogFill on.
 var logZeros [1 << 20]byte
 
 const leastLogFill = 128 << 10
-
-// LogSpace returns how many bytes of a log a record of n bytes takes.
-func LogSpace(n int) int { return (logHead + logSeal + n + sectorSize - 1) &^ (sectorSize - 1) }
 
 // SyncLogs are a store's sync logs: files of numbered records, each synced before it is
 // acknowledged. A log takes records from Create until Seal, an error, or the store's Close, and
@@ -42,16 +35,19 @@ type SyncLogs struct {
 	s       *Store
 	reading turn.Turn // bounds the memory of Seal when a writer of many logs dies
 
-	mu   sync.Mutex // guards open
-	open map[honeyant.ChunkID]*syncLog
+	mu     sync.Mutex // guards the maps
+	open   map[honeyant.ChunkID]*syncLog
+	sealed map[honeyant.ChunkID]sealedLog // until Remove
 }
 
 // syncLog is a log that takes records.
 type syncLog struct {
 	turn   turn.Turn // held across I/O; guards what follows
 	file   disk.File // nil once it is sealed
+	cells  bool
 	last   uint64
-	end    int
+	space  int // of its records, by LogSpace
+	end    int // of them in the file
 	filled int // the file's size
 	buf    []byte
 }
@@ -83,12 +79,12 @@ func (ls *SyncLogs) Create(id honeyant.ChunkID) error {
 	if err != nil {
 		return err
 	}
-	if err := ls.s.fs.SyncDir(); err != nil {
+	if err := errors.Join(ls.s.reserveBlocks(f, maxLogFile, replayRoom), ls.s.fs.SyncDir()); err != nil {
 		return errors.Join(err, f.Close())
 	}
 	ls.mu.Lock()
 	defer ls.mu.Unlock()
-	ls.open[id] = &syncLog{turn: turn.New(1), file: f}
+	ls.open[id] = &syncLog{turn: turn.New(1), file: f, cells: ls.s.upgraded.Load()}
 	return nil
 }
 
@@ -108,17 +104,21 @@ func (ls *SyncLogs) Append(id honeyant.ChunkID, seq uint64, restart bool, record
 	if seq == l.last {
 		return nil
 	}
-	at, size := l.end, LogSpace(len(record))
+	at, space := l.end, l.space
 	if restart {
-		at = 0
+		at, space = 0, 0
 	}
-	if seq != l.last+1 || at+size > MaxLogSize {
+	if seq != l.last+1 || space+LogSpace(len(record)) > MaxLogSize {
 		return honeyant.E(op, honeyant.Invalid, id.String(), fmt.Errorf("record %d at byte %d, after record %d", seq, at, l.last))
 	}
-	if err := l.write(id, seq, at, size, ls.s.options.Key.Seal(record)); err != nil {
+	body, size := ls.s.options.Key.Seal(record), LogSpace(len(record))
+	if l.cells {
+		size = cellSpace(len(body))
+	}
+	if err := l.write(id, seq, at, size, body); err != nil {
 		return errors.Join(err, ls.seal(id, l)) // a failed sync is never retried (rule 9)
 	}
-	l.last, l.end = seq, at+size
+	l.last, l.end, l.space = seq, at+size, space+LogSpace(len(record))
 	return nil
 }
 
@@ -130,27 +130,20 @@ func (l *syncLog) write(id honeyant.ChunkID, seq uint64, at, size int, body []by
 	if b = b[:size]; size <= honeyant.FrameSize {
 		l.buf = b
 	}
-	binary.BigEndian.PutUint32(b[4:], uint32(len(body)))
-	binary.BigEndian.PutUint64(b[8:], seq)
-	end := logHead + copy(b[logHead:], body)
-	clear(b[end:])
-	binary.BigEndian.PutUint32(b, logCRC(id, b[4:end]))
+	if encodeRecord(b, id, seq, body); l.cells {
+		spread(b, id, seq, at)
+	}
 	if _, err := l.file.WriteAt(b, int64(at)); err != nil {
 		return err
 	}
 	if end := at + size; end > l.filled {
 		// Later records then overwrite blocks, which needs no journal (decision 0022).
-		l.filled = min(end+min(max(end, leastLogFill), len(logZeros)), MaxLogSize)
+		l.filled = min(end+min(max(end, leastLogFill), len(logZeros)), max(end, MaxLogSize))
 		if _, err := l.file.WriteAt(logZeros[:l.filled-end], int64(end)); err != nil {
 			return err
 		}
 	}
 	return l.file.Sync()
-}
-
-func logCRC(id honeyant.ChunkID, b []byte) uint32 {
-	table := crc32.MakeTable(crc32.Castagnoli)
-	return crc32.Update(crc32.Checksum(id[:], table), table, b)
 }
 
 // lock returns a log with its turn held. One that takes no records has no file.
@@ -167,66 +160,15 @@ func (ls *SyncLogs) lock(id honeyant.ChunkID) *syncLog {
 
 // seal ends a log's writing. l.turn is held.
 func (ls *SyncLogs) seal(id honeyant.ChunkID, l *syncLog) error {
-	ls.mu.Lock()
-	delete(ls.open, id)
-	ls.mu.Unlock()
 	f := l.file
 	if l.file = nil; f == nil {
 		return nil
 	}
+	ls.mu.Lock()
+	delete(ls.open, id)
+	ls.sealed[id] = sealedLog{witnessed: true, last: l.last}
+	ls.mu.Unlock()
 	return f.Close()
-}
-
-// Seal makes a log refuse further records, and returns those that it has, which count from first.
-// Kind NotExist: there is no such log.
-func (ls *SyncLogs) Seal(id honeyant.ChunkID) (first uint64, records [][]byte, err error) {
-	if !ls.s.enter() {
-		return 0, nil, errClosed("chunk.SealLog")
-	}
-	defer ls.s.wg.Done()
-	l := ls.lock(id)
-	defer l.turn.Give()
-	if err := ls.seal(id, l); err != nil {
-		return 0, nil, err
-	}
-	ls.reading <- struct{}{}
-	defer ls.reading.Give()
-	content, err := ls.read(id)
-	if err != nil {
-		return 0, nil, err
-	}
-	for len(content) >= logHead {
-		n, seq := uint64(binary.BigEndian.Uint32(content[4:])), binary.BigEndian.Uint64(content[8:])
-		if len(records) == 0 {
-			first = seq
-		}
-		if n > uint64(len(content)-logHead) || seq != first+uint64(len(records)) || binary.BigEndian.Uint32(content) != logCRC(id, content[4:logHead+n]) {
-			break // torn, or from before a restart
-		}
-		record, err := ls.s.options.Key.Open(content[logHead : logHead+n])
-		if err != nil {
-			return 0, nil, err
-		}
-		records, content = append(records, record), content[min(LogSpace(len(record)), len(content)):]
-	}
-	if len(records) == 0 {
-		first = 0
-	}
-	return first, records, nil
-}
-
-func (ls *SyncLogs) read(id honeyant.ChunkID) ([]byte, error) {
-	f, err := ls.s.fs.Open(logName(id))
-	if err != nil {
-		return nil, err
-	}
-	size, err := f.Size()
-	if err != nil {
-		return nil, errors.Join(err, f.Close())
-	}
-	content := make([]byte, min(size, MaxLogSize))
-	n, err := readFull(f, content, 0)
-	return content[:n], errors.Join(err, f.Close())
 }
 
 // Remove deletes a log. A missing one is no error.
@@ -238,6 +180,11 @@ func (ls *SyncLogs) Remove(id honeyant.ChunkID) error {
 	l := ls.lock(id)
 	defer l.turn.Give()
 	closed := ls.seal(id, l)
+	defer func() {
+		ls.mu.Lock()
+		defer ls.mu.Unlock()
+		delete(ls.sealed, id)
+	}()
 	if err := ls.s.fs.Remove(logName(id)); !errors.Is(err, honeyant.NotExist) {
 		return errors.Join(closed, err)
 	}

@@ -74,7 +74,10 @@ func (s *Store) Create(id honeyant.ChunkID, length uint32) (*Writer, error) {
 		}
 	}
 	var err error
-	if w.place, err = s.reserve(op, class, w.size(length)); err != nil {
+	if w.place, err = s.reserve(op, class, w.size(length), false); errors.Is(err, honeyant.NoSpace) && s.logs.yield(id) {
+		w.place, err = s.reserve(op, class, w.size(length), true)
+	}
+	if err != nil {
 		return nil, err
 	}
 	w.rec.gen, w.rec.at = w.place.address(), w.place.address()

@@ -42,6 +42,13 @@ func (ls SyncLogs) Seal(ctx context.Context, id honeyant.ChunkID, store honeyant
 	return r.last, err
 }
 
+// Check is Seal, but fails unless the copy has all acknowledged records after record done. A store
+// of version 0.3.0 does not check that.
+func (ls SyncLogs) Check(ctx context.Context, id honeyant.ChunkID, store honeyant.StoreID, done uint64) (last uint64, err error) {
+	r, err := ls.read(ctx, request{op: opLogSeal, chunk: id, store: store, generation: honeyant.Generation(done), eager: true})
+	return r.last, err
+}
+
 // Read is Seal, but also returns the records, which end with number last.
 func (ls SyncLogs) Read(ctx context.Context, id honeyant.ChunkID, store honeyant.StoreID) (last uint64, records [][]byte, err error) {
 	r, err := ls.read(ctx, request{op: opLogRead, chunk: id, store: store})
@@ -143,6 +150,10 @@ func serveLog(level wire.Level, store ChunkStore, r *request) ([]byte, error) {
 	case opLogList:
 		reply.logs, err = logs.List()
 	default:
+		if r.op == opLogSeal && r.eager {
+			reply.last, err = logs.Check(r.chunk, uint64(r.generation))
+			break
+		}
 		var first uint64
 		if first, reply.records, err = logs.Seal(r.chunk); first > 0 {
 			reply.last = first + uint64(len(reply.records)) - 1
