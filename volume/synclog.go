@@ -9,6 +9,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/chunk"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/placement"
 	"github.com/honeyant/honeyant/rpc/wire"
 	"github.com/honeyant/honeyant/volume/localstate"
 	"github.com/honeyant/honeyant/volume/session"
@@ -206,7 +207,8 @@ func (ls *syncLogs) nextRecord(in *inode, l *syncLog) (record []byte, restart, o
 	return record, restart, true
 }
 
-// stillFits reports whether the log's stores satisfy the file's policy. l.turn is held.
+// stillFits reports whether the log's stores satisfy the file's policy, in as many zones as a new
+// log would have. l.turn is held.
 func (ls *syncLogs) stillFits(ctx context.Context, in *inode, l *syncLog) bool {
 	policy, err := ls.placer.policies.policyOf(ctx, in)
 	if err != nil || !policy.Equal(l.policy) || l.session.Over() {
@@ -221,6 +223,9 @@ func (ls *syncLogs) stillFits(ctx context.Context, in *inode, l *syncLog) bool {
 		return !ok || !s.Takes() || !m.StoreUp(id) || !policy.Allows(&s)
 	}
 	if slices.ContainsFunc(l.stores, unfit) || len(l.stores) < logCopies(m, policy) {
+		return false
+	}
+	if placement.Zones(m, l.stores) < placement.Zones(m, ls.choose(m, policy)) {
 		return false
 	}
 	l.checked = m

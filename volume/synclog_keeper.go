@@ -102,12 +102,8 @@ func (ls *syncLogs) create(in *inode) *syncLog {
 	if err != nil || policy.Bucket != 0 {
 		return nil
 	}
-	o := placement.Options{Local: ls.o.Node, Size: chunk.MaxLogSize}
-	if ls.o.Links != nil {
-		o.Links = ls.o.Links()
-	}
-	stores, _ := placement.Choose(m, policy, logCopies(m, policy), o)
-	if stores = ls.placer.avoidSilent(m, policy, stores, o); len(stores) < logCopies(m, policy) || slices.ContainsFunc(stores, m.IsBucket) {
+	stores := ls.choose(m, policy)
+	if len(stores) < logCopies(m, policy) || slices.ContainsFunc(stores, m.IsBucket) {
 		return nil
 	}
 	l := newSyncLog(s, stores, policy)
@@ -117,6 +113,16 @@ func (ls *syncLogs) create(in *inode) *syncLog {
 		return nil
 	}
 	return l
+}
+
+// choose returns the stores for a new log. They may be too few.
+func (ls *syncLogs) choose(m *honeyant.Map, policy honeyant.Policy) []honeyant.StoreID {
+	o := placement.Options{Local: ls.o.Node, Size: chunk.MaxLogSize}
+	if ls.o.Links != nil {
+		o.Links = ls.o.Links()
+	}
+	stores, _ := placement.Choose(m, policy, logCopies(m, policy), o)
+	return ls.placer.avoidSilent(m, policy, stores, o)
 }
 
 func (ls *syncLogs) awaitEnd(k *keeper, l *syncLog) {
