@@ -33,6 +33,8 @@ type database struct {
 	rng   *rand.Rand
 	acked []byte
 	tried []byte // with the write whose sync has not returned
+
+	committed []byte // set by restartLog
 }
 
 const databasePath = "db/data"

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/chunk"
 	"github.com/honeyant/honeyant/internal/turn"
 	"github.com/honeyant/honeyant/internal/wait"
 	"github.com/honeyant/honeyant/meta"
@@ -36,10 +37,22 @@ type replayer struct {
 	copies turn.Turn // held while a log is in memory; guards own
 	own    ownChunks
 
-	mu      sync.Mutex // guards running
+	finding turn.Turn // held during a search for paths
+
+	mu      sync.Mutex // guards the maps, and their entries
 	running map[honeyant.ChunkID]bool
+	replays map[honeyant.ChunkID]*replaying
 
 	strays map[strayLog]bool // seen by the last sweep
+}
+
+// replaying is a log whose replay has begun.
+type replaying struct {
+	WaitingFile // Why is nil unless it is late
+
+	turn         turn.Turn // held during an attempt
+	told, sought bool      // the daemon's log has its wait; its path was looked for
+	ended        bool
 }
 
 type strayLog struct {
@@ -48,8 +61,8 @@ type strayLog struct {
 }
 
 const (
-	// sealDeadline bounds the wait for a log's stores. Once one has answered, the others get
-	// sealGrace: any one has all acknowledged records, unless its disk has damaged them.
+	// sealDeadline bounds the wait for a log's stores. Once one has a sound copy, the others get
+	// sealGrace, against the damage that a copy does not show.
 	sealDeadline = 3 * time.Second
 	sealGrace    = 250 * time.Millisecond
 	// sweepLogsEvery is also how long a log may be on a store before the metadata lists it.
@@ -58,12 +71,15 @@ const (
 
 // run starts the replays that are due, until the service ends.
 func (r *replayer) run(ctx context.Context) {
+	r.mu.Lock()
+	r.finding, r.own.next, r.replays = turn.New(1), chunk.ReplayCounters, map[honeyant.ChunkID]*replaying{}
+	r.mu.Unlock()
 	for swept := time.Now(); ctx.Err() == nil; {
 		next := sweepLogsEvery
 		all, err := r.s.o.Logs.SyncLogs()
 		for _, l := range all {
 			if l.Due {
-				r.start(ctx, l.ID)
+				r.start(ctx, l.ID, l.File)
 			}
 		}
 		if err != nil || slices.ContainsFunc(all, func(l meta.SyncLog) bool { return l.Open() }) {
@@ -82,43 +98,68 @@ func (r *replayer) run(ctx context.Context) {
 }
 
 // start replays a log in the background, and retries until it has ended.
-func (r *replayer) start(ctx context.Context, id honeyant.ChunkID) {
+func (r *replayer) start(ctx context.Context, id honeyant.ChunkID, file meta.OpenFile) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.running[id] {
 		return
 	}
-	r.running[id] = true
+	run := &replaying{turn: turn.New(1), WaitingFile: WaitingFile{Log: id, Ino: file.Ino, Since: time.Now()}}
+	r.running[id], r.replays[id] = true, run
 	r.wg.Go(func() {
-		began, told := time.Now(), false
-		for pause := 5 * time.Millisecond; ; pause = wait.Next(pause, pause, time.Second) {
-			err := r.replay(ctx, id)
-			if err == nil || wait.For(ctx, pause) != nil {
+		for pause, first := 5*time.Millisecond, true; ; pause, first = wait.Next(pause, pause, time.Second), false {
+			l := &attempt{first: first}
+			err := r.replay(ctx, run, l)
+			if err == nil {
 				break
 			}
-			if !told && time.Since(began) > sealDeadline {
-				told = true
-				r.s.o.Log.Warn("a file is blocked until its sync log is replayed", "log", id, "error", err)
+			if errors.As(err, new(lateStores)) || time.Since(run.Since) > sealDeadline {
+				r.noteWait(ctx, run, l.File.Ino, err)
+			}
+			if wait.For(ctx, pause) != nil {
+				break
 			}
 		}
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		delete(r.running, id)
+		delete(r.replays, id)
 	})
 }
 
-// replay is one attempt.
-func (r *replayer) replay(ctx context.Context, id honeyant.ChunkID) error {
+// attempt is one try to replay a log.
+type attempt struct {
+	meta.SyncLog
+	first   bool
+	givenUp bool   // a person accepts a loss
+	lost    string // why the file may lack acknowledged bytes afterwards
+}
+
+// listed returns the metadata's entry of an open log, or nil.
+func (r *replayer) listed(id honeyant.ChunkID) (*meta.SyncLog, error) {
 	all, err := r.s.o.Logs.SyncLogs()
 	i := slices.IndexFunc(all, func(l meta.SyncLog) bool { return l.ID == id && l.Open() })
 	if err != nil || i < 0 {
+		return nil, err
+	}
+	return &all[i], nil
+}
+
+// replay makes one attempt.
+func (r *replayer) replay(ctx context.Context, run *replaying, l *attempt) error {
+	if err := run.turn.Take(ctx); err != nil {
 		return err
 	}
-	l, m := &all[i], r.s.o.Map()
-	if m == nil {
+	defer run.turn.Give()
+	entry, err := r.listed(run.Log)
+	if entry == nil {
+		return err
+	}
+	m := r.s.o.Map()
+	if l.SyncLog = *entry; m == nil {
 		return errors.New("the cluster's map is not known yet")
 	}
-	found, err := r.seal(ctx, m, l)
+	found, err := r.choose(ctx, m, l)
 	if err != nil {
 		return err
 	}
@@ -127,61 +168,34 @@ func (r *replayer) replay(ctx context.Context, id honeyant.ChunkID) error {
 	} else {
 		err = r.commit(ctx, l, meta.Commit{}, true)
 	}
+	if l.givenUp && (errors.Is(err, honeyant.NoSpace) || errors.Is(err, honeyant.Corrupt) || errors.Is(err, honeyant.Invalid)) {
+		l.lost = "a person gave up its sync log: " + honeyant.Plain(err)
+		err = r.commit(ctx, l, meta.Commit{}, true)
+	}
 	if err == nil {
+		r.mu.Lock()
+		run.ended = true
+		r.mu.Unlock()
 		ctx, cancel := context.WithTimeout(ctx, sealDeadline)
 		defer cancel()
-		_ = r.s.o.SyncLogs.Remove(ctx, id, l.Stores) // the sweep finds what stays
+		_ = r.s.o.SyncLogs.Remove(ctx, l.ID, l.Stores) // the sweep finds what stays
 	}
 	return err
 }
 
-// sealed is what the stores of a log have said.
-type sealed struct {
-	best   honeyant.StoreID // has the records up to last
-	last   uint64
-	silent []honeyant.StoreID
-}
-
-// seal ends a log on its stores. Its writer needs all of them, so one is enough to stop it.
-func (r *replayer) seal(ctx context.Context, m *honeyant.Map, l *meta.SyncLog) (found sealed, err error) {
-	ctx, cancel := context.WithTimeout(ctx, sealDeadline)
-	defer cancel()
-	lasts, errs := make([]uint64, len(l.Stores)), make([]error, len(l.Stores))
-	grace := time.AfterFunc(sealDeadline, cancel)
-	defer grace.Stop()
-	var wg sync.WaitGroup
-	for i, store := range l.Stores {
-		wg.Go(func() {
-			if lasts[i], errs[i] = r.s.o.SyncLogs.Seal(ctx, l.ID, store); errs[i] == nil {
-				grace.Reset(sealGrace)
-			}
-		})
-	}
-	wg.Wait()
-	for i, store := range l.Stores {
-		s, listed := m.Store(store)
-		switch {
-		case errs[i] == nil && (found.best == 0 || lasts[i] > found.last):
-			found.best, found.last = store, lasts[i]
-		case errs[i] == nil, errors.Is(errs[i], honeyant.NotExist), !listed, s.State == honeyant.StoreRemoved:
-		case l.ID.Incarnation() < m.Incarnation && !m.StoreUp(store): // a restore cannot wait for it
-		default:
-			found.silent, err = append(found.silent, store), errs[i]
-		}
-	}
-	if found.best != 0 {
-		return found, nil
-	}
-	if err == nil {
-		r.s.o.Log.Error("a sync log is on no store any more; its file may lack its last second", "inode", uint64(l.File.Ino))
-	}
-	return found, err
-}
-
-// commit sends one part of a replay.
-func (r *replayer) commit(ctx context.Context, l *meta.SyncLog, part meta.Commit, last bool) error {
+// commit sends one part of a replay. The last one records a loss.
+func (r *replayer) commit(ctx context.Context, l *attempt, part meta.Commit, last bool) error {
 	part.Volume, part.Ino = l.File.Volume, l.File.Ino
-	_, err := meta.Do(ctx, r.s.o.Meta, &meta.ReplayLog{Log: l.ID, Done: l.Done, Last: last, Commit: part})
+	op := &meta.ReplayLog{Log: l.ID, Done: l.Done, Last: last, Commit: part}
+	if last && l.lost != "" {
+		// A writer that has committed everything removes its log, but only after the entry.
+		if entry, err := r.listed(l.ID); entry == nil {
+			return err
+		}
+		r.s.o.Log.Error("a file may lack its last second", "inode", uint64(l.File.Ino), "reason", l.lost)
+		op.Lost = &meta.Loss{Kind: meta.LossLog, Ino: l.File.Ino, Node: l.Writer, Detail: l.lost}
+	}
+	_, err := meta.Do(ctx, r.s.o.Meta, op)
 	return err
 }
 
@@ -209,7 +223,7 @@ func (r *replayer) sweep(ctx context.Context) {
 	}
 	for _, l := range all {
 		if l.Forgettable(honeyant.TimeOf(time.Now())) {
-			_ = r.commit(ctx, &l, meta.Commit{}, true) // or the next sweep does
+			_ = r.commit(ctx, &attempt{SyncLog: l}, meta.Commit{}, true) // or the next sweep does
 		}
 		for _, store := range l.Stores {
 			if l.Open() {

@@ -15,7 +15,7 @@ import (
 )
 
 // copyRecords stores the bytes of a sealed log that are not committed in one chunk, and commits it.
-func (r *replayer) copyRecords(ctx context.Context, m *honeyant.Map, l *meta.SyncLog, found sealed) error {
+func (r *replayer) copyRecords(ctx context.Context, m *honeyant.Map, l *attempt, found sealed) error {
 	ctx, cancel := r.s.step(ctx)
 	defer cancel()
 	if err := r.copies.Take(ctx); err != nil {
@@ -29,7 +29,8 @@ func (r *replayer) copyRecords(ctx context.Context, m *honeyant.Map, l *meta.Syn
 	if err != nil {
 		return err
 	}
-	if last-l.Done > uint64(len(raw)) { // it continues a state that a restore has undone
+	if last-l.Done > uint64(len(raw)) {
+		l.lost = "its sync log continues changes that a restore or a promotion has undone"
 		return r.commit(ctx, l, meta.Commit{}, true)
 	}
 	records, err := decodeRecords(raw[uint64(len(raw))-(last-l.Done):])
@@ -48,7 +49,7 @@ func (r *replayer) copyRecords(ctx context.Context, m *honeyant.Map, l *meta.Syn
 	if len(data) == 0 {
 		return r.commit(ctx, l, meta.Commit{}, true)
 	}
-	ref, err := r.put(ctx, m, l, found.silent, id, data)
+	ref, err := r.put(ctx, m, l, found, id, data)
 	if err != nil {
 		return err
 	}
@@ -71,7 +72,7 @@ func decodeRecords(raw [][]byte) ([]meta.LogRecord, error) {
 
 // replayPass makes the newest journal whose pass the records carry, and moves l to it. It does so
 // once: the first store that it reads has all acknowledged records.
-func (r *replayer) replayPass(ctx context.Context, l *meta.SyncLog, records []meta.LogRecord) error {
+func (r *replayer) replayPass(ctx context.Context, l *attempt, records []meta.LogRecord) error {
 	var newest meta.LogRecord
 	for _, record := range records {
 		if meta.PassLen(record.Pass) > 0 {
@@ -86,7 +87,7 @@ func (r *replayer) replayPass(ctx context.Context, l *meta.SyncLog, records []me
 	case err == nil:
 		l.File.Ino, l.Done = newest.Ino, newest.Pass[len(newest.Pass)-1].Op.(*meta.Commit).Log.Done
 	case errors.Is(err, honeyant.Stale):
-		r.s.o.Log.Error("a database's newest journal cannot be replayed", "inode", uint64(newest.Ino), "error", err)
+		l.lost = "the database's newest journal cannot be replayed"
 		return nil
 	}
 	return err
@@ -122,8 +123,8 @@ func mergeRecords(records []meta.LogRecord, ino honeyant.Ino, id honeyant.ChunkI
 }
 
 // put stores a chunk with as many of the policy's copies as it can. Healing adds the rest.
-func (r *replayer) put(ctx context.Context, m *honeyant.Map, l *meta.SyncLog, silent []honeyant.StoreID, id honeyant.ChunkID, data []byte) (honeyant.ChunkRef, error) {
-	o, copies := placement.Options{Size: int64(len(data)), Exclude: silent, Rand: rand.Uint64}, max(1, l.Policy.On(m).Copies)
+func (r *replayer) put(ctx context.Context, m *honeyant.Map, l *attempt, found sealed, id honeyant.ChunkID, data []byte) (honeyant.ChunkRef, error) {
+	o, copies := placement.Options{Size: int64(len(data)), Exclude: slices.Clone(found.silent), Rand: rand.Uint64}, max(1, l.Policy.On(m).Copies)
 	for _, s := range m.Stores {
 		if s.Node == l.Writer && !slices.Contains(l.Stores, s.ID) { // it is probably dead
 			o.Exclude = append(o.Exclude, s.ID)
@@ -134,14 +135,25 @@ func (r *replayer) put(ctx context.Context, m *honeyant.Map, l *meta.SyncLog, si
 		o.Exclude, o.Draining = nil, true
 		targets, err = placement.Choose(m, l.Policy, copies, o)
 	}
+	for _, store := range found.holders { // they have kept room for it, however full they are
+		s, _ := m.Store(store)
+		beside := func(id honeyant.StoreID) bool { other, _ := m.Store(id); return other.Node == s.Node }
+		if len(targets) < copies && !slices.ContainsFunc(targets, beside) {
+			targets = append(targets, store)
+		}
+	}
 	if len(targets) == 0 {
 		return honeyant.ChunkRef{}, honeyant.E("maintenance.replay", honeyant.NoSpace, id.String(), err)
 	}
-	return r.s.o.Data.Write(ctx, id, data, targets, nil)
+	ref, err := r.s.o.Data.Write(ctx, id, data, targets, nil)
+	if errors.Is(err, honeyant.NoSpace) && !slices.Equal(targets, found.holders) { // the map was wrong
+		return r.s.o.Data.Write(ctx, id, data, found.holders, nil)
+	}
+	return ref, err
 }
 
 // commitParts commits the extents, in halves if they replace too many at once.
-func (r *replayer) commitParts(ctx context.Context, l *meta.SyncLog, op meta.Commit, last bool) error {
+func (r *replayer) commitParts(ctx context.Context, l *attempt, op meta.Commit, last bool) error {
 	err := r.commit(ctx, l, op, last)
 	if kind := honeyant.KindOf(err); kind != honeyant.OutOfRange && kind != honeyant.TooLarge || len(op.Extents) == 1 && op.Extents[0].Length == 1 {
 		return err

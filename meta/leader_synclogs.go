@@ -237,5 +237,16 @@ func (l *Leader) SyncLogs() ([]SyncLog, error) {
 	return all, tx.err
 }
 
+// FindPaths fills in the paths of files from the applied state. It waits for no lease or sync log.
+func (l *Leader) FindPaths(ctx context.Context, paths map[honeyant.Ino]string) (err error) {
+	const namesAtOnce = 20_000
+	for from := []byte(nil); len(paths) > 0 && ctx.Err() == nil; {
+		if from, err = FindPaths(l.state.View(), paths, from, namesAtOnce); len(from) == 0 || err != nil {
+			return err
+		}
+	}
+	return ctx.Err()
+}
+
 // SyncLogsChanged wakes one receiver when a sync log is new or wanted.
 func (l *Leader) SyncLogsChanged() <-chan struct{} { return l.logsChanged }

@@ -155,6 +155,8 @@ type ReplayLog struct {
 	// Pass, if set, is applied instead of a part. The log then belongs to the journal that it
 	// makes. The result is Stale if the log's file has lost its name.
 	Pass []JournalRecord
+	// Lost, if set, is recorded when this part ends the log. It is not encoded.
+	Lost *Loss
 }
 
 // Code implements Op.
@@ -198,7 +200,9 @@ func (o *ReplayLog) eval(tx *Tx) (Reply, error) {
 		return nil, err
 	}
 	if o.Last {
-		l.Replayed = tx.Now
+		if l.Replayed = tx.Now; o.Lost != nil {
+			tx.noteLoss(*o.Lost)
+		}
 	}
 	tx.store(l.key(), l.Fields)
 	return &Done{}, tx.err
