@@ -36,7 +36,7 @@ var lossTitles = map[meta.LossKind]string{
 	meta.LossRestore:  "A restore could not bring everything back.",
 }
 
-const listLosses = "To list them: honeyant losses. When you have dealt with them: honeyant losses ack"
+const listLosses = "List them: honeyant losses. When you have dealt with them: honeyant losses ack"
 
 // losses shows the record of losses, until a person acknowledges it.
 func (v *view) losses() {
@@ -68,7 +68,7 @@ func (v *view) losses() {
 
 // held is about the losses that only a machine itself knows of.
 func (v *view) held(key string, m *Machine) {
-	const do = "On that machine, to list them: honeyant losses. When you have dealt with them: honeyant losses ack"
+	const do = "List them on that machine: honeyant losses. When you have dealt with them: honeyant losses ack"
 	switch l, all := m.Facts.Lost, m.Facts.Held; {
 	case l != nil && l.Count > 0:
 		f := Finding{Key: key, Level: Critical, Stage: bits.Len(uint(l.Count)), Effect: Lost, Do: do, // told again when it has doubled

@@ -56,15 +56,15 @@ func listLosses(ctx context.Context, o *options, ack bool) error {
 	if _, err := io.WriteString(os.Stdout, text.String()); err != nil { // what nobody got stays on record
 		return err
 	}
-	last := "When you have dealt with them: honeyant losses ack\n"
+	last := "When you have dealt with them: honeyant losses ack"
 	if ack && len(list.Losses) > 0 {
 		if err := o.client().Call(ctx, "losses.ack", list.Seen, nil); err != nil {
 			return err
 		}
-		last = "The losses above are acknowledged.\n"
+		last = "The losses above are acknowledged."
 	}
 	if !o.json && len(list.Losses) > 0 {
-		command.Printf(os.Stdout, "%s", last)
+		fmt.Println(last)
 	}
 	if list.Unreached != "" {
 		return command.Silent(command.Unreachable)

@@ -19,6 +19,7 @@ func TestLossesAreShownBeforeTheyAreAcknowledged(t *testing.T) {
 	}{
 		{args: "losses", says: "No loss is on record."},
 		{args: "losses", list: some, says: "(n2, 2.0 KiB): why"},
+		{args: "losses", list: some, says: "honeyant losses ack\n"},
 		{args: "losses ack", list: some, says: "no room for (7 files", acks: true},
 		{args: "losses ack --json", list: some, says: `"write"`, acks: true},
 		{args: "losses ack", list: admin.LossList{Elsewhere: []string{"n3"}}, says: "held by n3"},

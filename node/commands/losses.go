@@ -3,6 +3,7 @@ package commands
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"maps"
@@ -66,7 +67,9 @@ func (lo *losses) list(ctx context.Context, _ admin.None) (admin.LossList, error
 		var err error
 		held, list.Seen.Held = lo.book.Held()
 		if all, list.Seen.Record, err = lo.recorded(ctx, 0); err != nil {
-			list.Unreached = honeyant.Plain(err)
+			if list.Unreached = honeyant.Plain(err); errors.Is(err, context.DeadlineExceeded) {
+				list.Unreached = "no leader answers"
+			}
 			break
 		}
 		moving := len(held) > 0 && lo.level() >= wire.Fourth || slices.ContainsFunc(all, func(l meta.Loss) bool { return l.Unsought() })

@@ -26,7 +26,7 @@ func TestWhatAMachineMissesIsCritical(t *testing.T) {
 	judgeHere(&s, &alerts.Facts{Lost: lost, Held: lost})
 	want := []string{
 		"Data that programs had written on n2 (bob) are lost. It concerns 1 file, the newest is /photos/a.jpg: no space left. " +
-			"On that machine, to list them: honeyant losses. When you have dealt with them: honeyant losses ack",
+			"List them on that machine: honeyant losses. When you have dealt with them: honeyant losses ack",
 		"/srv/colony is not mounted on n2 (bob). /srv/colony: somebody has unmounted it. " +
 			"On that machine: honeyant mount /srv/colony, or, if it is not wanted any more, honeyant umount /srv/colony",
 		"/srv/colony is not mounted on n1.",
