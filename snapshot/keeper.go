@@ -33,6 +33,8 @@ type Options struct {
 	MaxInodes uint64
 	// State is the leader's applied state. With it, snapshots are copy-on-write from level 2 on.
 	State kv.Reader
+	// Gone tells a restore which chunks are lost. It needs State, and may be nil.
+	Gone func(*meta.ChunkInfo) bool
 }
 
 // Keeper creates, lists, expires and restores snapshots, for as long as one node leads. Safe for

@@ -43,6 +43,9 @@ type Restored struct {
 	Bytes    uint64        `json:"bytes"`
 	Mixed    []string      `json:"mixed,omitempty"`
 	Notes    []string      `json:"notes,omitempty"` // what is not as in the snapshot
+	// Missing counts the files that are not back whole. MissingFiles names the first.
+	Missing      uint64        `json:"missing,omitempty"`
+	MissingFiles []MissingFile `json:"missing_files,omitempty"`
 }
 
 // restoringPrefix starts the temporary name of an incomplete restore. Anything with such a name may
@@ -246,6 +249,9 @@ func (k *Keeper) bring(ctx context.Context, p *worker.Pace, b *bringing) (before
 	}
 	if err == nil {
 		err = k.finishClone(ctx, b, dir, part)
+	}
+	if err == nil {
+		err = checkData(ctx, k, b, dir, part)
 	}
 	if err == nil {
 		before, err = k.place(ctx, p, dir, part, b.to, b.replace)

@@ -37,6 +37,7 @@ type rig struct {
 	ahead  atomic.Int64 // of the Keeper's clock: a month of heartbeats would take long
 	most   uint64       // MaxInodes
 	state  kv.Reader    // nil: snapshots are made of clones
+	gone   func(*meta.ChunkInfo) bool
 }
 
 func (r *rig) now() time.Time { return time.Now().Add(time.Duration(r.ahead.Load())) }
@@ -75,7 +76,7 @@ func (r *rig) lead(m meta.Doer) {
 	if r.group != nil {
 		r.group.Close()
 	}
-	r.keeper = snapshot.New(snapshot.Options{Meta: m, Volume: honeyant.MainVolume, Now: r.now, MaxInodes: r.most, State: r.state})
+	r.keeper = snapshot.New(snapshot.Options{Meta: m, Volume: honeyant.MainVolume, Now: r.now, MaxInodes: r.most, State: r.state, Gone: r.gone})
 	r.group = new(worker.Group)
 	if err := r.keeper.Start(context.Background(), r.group); err != nil {
 		r.t.Fatal(err)

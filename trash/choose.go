@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"maps"
 	"path"
 	"slices"
 	"strings"
@@ -16,6 +17,7 @@ import (
 var (
 	errLeftOver = honeyant.E("", honeyant.Exist, "", errors.New("it is a lock, an old journal or a part of an upload"))
 	errTaken    = honeyant.E("", honeyant.Exist, "", errors.New("its name is taken"))
+	errTwin     = honeyant.E("", honeyant.Exist, "", errors.New("another directory has had that name; restore the directory by its own path, or with --to"))
 	errGone     = honeyant.E("", honeyant.Exist, "", errors.New("it was a hard link to a file that is gone or has another quota, or it has left the trash"))
 	errOpen     = honeyant.E("", honeyant.Conflict, "", errors.New("users who could not reach it before could reach it there; choose a new name with --to"))
 	errOwner    = honeyant.E("", honeyant.Conflict, "", errors.New("its directory now belongs to another user; choose a new name with --to"))
@@ -26,11 +28,16 @@ var (
 // deleted in their work.
 type chooser struct {
 	*finder
-	w    Wanted
-	only uint64 // the one entry that is wanted, or 0
-	live liveTree
+	w      Wanted
+	only   uint64 // the one entry that is wanted, or 0
+	moved  bool   // to another place than the old one
+	placed bool   // w.To is final
+
+	live, target liveTree // at Path, and at To
+	twins        map[string]*twins
 
 	items       []item // the batch, by path
+	strangers   []item // the newest of each of its paths; see stranger
 	after, last string // it has all paths after the one and up to the other
 }
 
@@ -45,24 +52,40 @@ func near(top string) func(string) bool {
 	}
 }
 
-func (c *chooser) typeAt(at string) uint32 { return c.live.typeAt(c.Bin, at, &c.err) }
+// typeAt returns the type bits of what has an entry's name, or 0.
+func (c *chooser) typeAt(at string) uint32 {
+	if c.apart() && within(at, c.w.Path) {
+		return 0
+	}
+	return c.live.typeAt(c.Bin, at, &c.err)
+}
 
 // read reads the batch that follows a path, and reports whether there is another.
 func (c *chooser) read(ctx context.Context, after string) (more bool) {
-	c.items, c.after, c.last, c.live = c.items[:0], after, "", liveTree{}
+	c.items, c.strangers, c.after, c.last, c.live, c.target = c.items[:0], c.strangers[:0], after, "", liveTree{}, liveTree{}
+	if after == "" || c.twins == nil {
+		c.twins = map[string]*twins{}
+	}
+	maps.DeleteFunc(c.twins, func(at string, _ *twins) bool { return !strings.HasPrefix(after, at) })
 	var v versions
 	paths := 0
+	finish := func() {
+		if v.stranger.id != 0 {
+			c.strangers = append(c.strangers, v.stranger)
+		}
+		c.items, v = c.pick(c.items, &v), versions{}
+	}
 	for it := range c.tree(ctx, c.w.Path, after+"\x01") {
 		if it.path != c.last {
 			if more = paths == batchSize; more {
 				break
 			}
-			c.items, v = c.pick(c.items, &v), versions{}
+			finish()
 			c.last, paths = it.path, paths+1
 		}
-		c.offer(&v, it)
+		c.offer(ctx, &v, it)
 	}
-	c.items = c.pick(c.items, &v)
+	finish()
 	return more && c.err == nil
 }
 
@@ -70,6 +93,7 @@ func (c *chooser) read(ctx context.Context, after string) (more bool) {
 type versions struct {
 	count                  int
 	newest, second, oldest item
+	stranger               item // the newest that does not count
 }
 
 // excluded reports whether an entry is too late, or not the one that is wanted.
@@ -77,8 +101,14 @@ func (c *chooser) excluded(it *item) bool {
 	return within(it.path, c.w.Path) && (!c.w.Until.IsZero() && time.Unix(0, it.at).After(c.w.Until) || c.only != 0 && it.id != c.only)
 }
 
-func (c *chooser) offer(v *versions, it item) {
+func (c *chooser) offer(ctx context.Context, v *versions, it item) {
 	if c.excluded(&it) || time.Unix(0, it.at).Before(c.w.Since) {
+		return
+	}
+	if c.stranger(ctx, &it) {
+		if it.at >= v.stranger.at {
+			v.stranger = it
+		}
 		return
 	}
 	switch v.count++; {
@@ -112,7 +142,7 @@ func (c *chooser) chosen(ctx context.Context, at string) *item {
 	if at <= c.after || at > c.last || !within(at, c.w.Path) {
 		var v versions
 		for it := range c.at(ctx, at) {
-			c.offer(&v, it)
+			c.offer(ctx, &v, it)
 		}
 		list = c.pick(nil, &v)
 	}
@@ -122,13 +152,13 @@ func (c *chooser) chosen(ctx context.Context, at string) *item {
 	return nil
 }
 
-// oldDir returns the newest deleted directory of a path, from any run.
+// oldDir returns the deleted directory of a path that a restore would use, from any run.
 func (c *chooser) oldDir(ctx context.Context, at string) (dir item, found bool) {
 	if !within(at, c.w.Path) && !within(c.w.Path, at) {
 		return dir, false
 	}
 	for it := range c.at(ctx, at) {
-		if it.dir() && !c.excluded(&it) && it.at >= dir.at {
+		if it.dir() && !c.excluded(&it) && it.at >= dir.at && !c.stranger(ctx, &it) {
 			dir, found = it, true
 		}
 	}
@@ -140,6 +170,7 @@ const (
 	ordinary = iota
 	unwanted // a program deleted it in its work
 	paired   // a sidecar that comes back only together with its database
+	ofTwin   // see stranger
 )
 
 func (c *chooser) roleOf(ctx context.Context, it *item) int {
@@ -183,12 +214,20 @@ func (r *restoring) nothingThere() error {
 	if what += " to restore there"; r.purged() > 0 {
 		what += ": " + PurgedEarly
 	}
+	open := ""
+	r.w.To = r.w.Path
+	if err := r.eachOpen(func(at string) { open = at }); err != nil {
+		return err
+	} else if open != "" {
+		return honeyant.E("", honeyant.Conflict, open, errors.New(stillOpen))
+	}
 	return honeyant.E("", honeyant.NotExist, r.w.Path, errors.New("the trash has "+what+"; see `honeyant trash ls` and `honeyant snapshot ls`"))
 }
 
-// chooseTarget sets To. Only a directory is restored into something that exists.
+// chooseTarget sets To. Only the contents of a directory that was not deleted itself are restored
+// into one that exists.
 func (r *restoring) chooseTarget(ctx context.Context, first *item) error {
-	tree := first.dir() || first.path != r.w.Path
+	tree := first.path != r.w.Path
 	to := clean(cmp.Or(r.w.To, r.w.Path))
 	a, taken, err := r.walk(ctx, to)
 	if db := first.database(); db != "" && !tree && !r.moved && r.typeAt(db) == honeyant.ModeFile {

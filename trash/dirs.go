@@ -99,6 +99,8 @@ func (r *restoring) findDir(ctx context.Context, parent *target, at string) (ino
 		return 0, false, honeyant.E("", honeyant.ReadOnly, at, errors.New("nothing can be restored there"))
 	case !e.Attr.IsDir():
 		return 0, false, honeyant.NotDir
+	case known && within(at, r.w.To): // so new that the choice has missed it
+		return 0, false, errTwin
 	case known && e.Attr.UID != old.uid && old.at >= cmp.Or(r.w.Since, r.w.Run).UnixNano() && (!r.moved || e.Attr.UID != r.actor()):
 		return 0, false, errOwner
 	default:

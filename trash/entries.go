@@ -13,11 +13,11 @@ import (
 // item is what is remembered of an entry while many are compared.
 type item struct {
 	id, size    uint64
-	path        string // follows renames of the directories above, if those are known
-	at, written int64  // Unix nanoseconds; written is 0 if it is not known
-	before      int64  // when the version before it was deleted, or 0
-	expires     int64  // Unix seconds
-	ino         honeyant.Ino
+	path        string       // follows renames of the directories above, if those are known
+	at, written int64        // Unix nanoseconds; written is 0 if it is not known
+	before      int64        // when the version before it was deleted, or 0
+	expires     int64        // Unix seconds
+	ino, parent honeyant.Ino // parent is 0 if it is not known
 	uid, mode   uint32
 	rank        int // of entries that were carried together, a directory counts as deleted last
 	link        bool
@@ -36,7 +36,7 @@ func (it *item) position() string { return record.Numbered(it.path, it.id) }
 func itemOf(id uint64, d *record.Deleted, at string) item {
 	it := item{id: id, size: d.Size, path: at, at: d.At.Std().UnixNano(), expires: d.Expires, ino: d.Ino, uid: d.UID, mode: d.Mode, link: d.Link}
 	if o := d.Origin; o != nil {
-		it.written, it.spent = o.Mtime.Std().UnixNano(), o.Spent
+		it.parent, it.written, it.spent = o.Parent, o.Mtime.Std().UnixNano(), o.Spent
 		if o.Carried {
 			it.rank = len(d.Path)
 		}
@@ -71,7 +71,20 @@ type liveTree struct {
 }
 
 // typeAt returns the type bits of what has a name, or 0.
-func (t *liveTree) typeAt(b Bin, at string, failed *error) uint32 {
+func (t *liveTree) typeAt(b Bin, at string, failed *error) uint32 { return t.find(b, at, failed).Type }
+
+// dirAt returns the directory that has a name, or 0.
+func (t *liveTree) dirAt(b Bin, at string, failed *error) honeyant.Ino {
+	if at == "/" {
+		return honeyant.RootIno
+	}
+	if e := t.find(b, at, failed); e.Type == honeyant.ModeDir {
+		return e.Ino
+	}
+	return 0
+}
+
+func (t *liveTree) find(b Bin, at string, failed *error) record.Dentry {
 	step := func(dir record.Dentry, name string) (e record.Dentry) {
 		if dir.Ino != 0 {
 			b.load(record.DentryKey(b.Volume, dir.Ino, name), e.Fields, failed)
@@ -85,5 +98,5 @@ func (t *liveTree) typeAt(b Bin, at string, failed *error) uint32 {
 			t.entry = step(t.entry, name)
 		}
 	}
-	return step(t.entry, name).Type
+	return step(t.entry, name)
 }

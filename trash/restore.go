@@ -34,6 +34,8 @@ type Wanted struct {
 	// In its second pass, for the further names of files, the path follows a linksMark.
 	After []byte    `json:"after,omitempty"`
 	Run   time.Time `json:"run,omitzero"`
+	// Apart is when the directory at Path was deleted, if another one has its name now.
+	Apart time.Time `json:"apart,omitzero"`
 }
 
 // Restored is the result of one call of Restore.
@@ -47,6 +49,8 @@ type Restored struct {
 	// Purged is at least how many entries of the deletion have left the trash early, so that the
 	// restore is incomplete. The last call tells it.
 	Purged uint64 `json:"purged,omitempty"`
+	// Missing counts the other entries of the deletion that are not back whole.
+	Missing uint64 `json:"missing,omitempty"`
 }
 
 // Report lists what a restore did. RestoreAll lists only the first paths.
@@ -55,6 +59,7 @@ type Report struct {
 	LeftOut  []LeftOut `json:"left_out"`
 	Earlier  uint64    `json:"earlier"` // files of earlier runs, which stay in the trash
 	Notes    []string  `json:"notes,omitempty"`
+	Missing  []LeftOut `json:"missing,omitempty"` // see Restored.Missing
 }
 
 // LeftOut is an entry that a restore left in the trash.
@@ -78,7 +83,6 @@ const linksMark = "\xff"
 type restoring struct {
 	chooser
 	reading sync.Mutex // guards the chooser while a batch is brought
-	moved   bool       // to a place that the caller has chosen
 	whole   bool       // it does not stop after a slice
 	above   acl.Gates  // above Path, for entries that have none recorded
 	daemon  uint32     // its user
@@ -116,7 +120,7 @@ func (b Bin) restore(ctx context.Context, r *restoring) (_ Restored, err error) 
 	w := &r.w
 	w.Path = clean(w.Path)
 	r.moved = w.To != "" && (w.After == nil || clean(w.To) != w.Path)
-	r.dirs, r.report = map[string]*target{}, Report{Restored: []string{}, LeftOut: []LeftOut{}}
+	r.twins, r.dirs, r.report = map[string]*twins{}, map[string]*target{}, Report{Restored: []string{}, LeftOut: []LeftOut{}}
 	if err = b.settle(ctx, w.Path); err == nil {
 		r.finder, err = b.find(ctx, w.Path, near(w.Path))
 	}
@@ -135,10 +139,12 @@ func (b Bin) restore(ctx context.Context, r *restoring) (_ Restored, err error) 
 	}
 	if err == nil && r.result.Next == nil {
 		r.result.Purged = r.purged()
-		err = cmp.Or(r.err, r.mark(ctx, record.TrashNote{}))
+		err = cmp.Or(r.eachOpen(func(at string) { r.miss(at, stillOpen) }), r.err, r.mark(ctx, record.TrashNote{}))
 	}
 	slices.Sort(r.report.Restored)
-	slices.SortFunc(r.report.LeftOut, func(a, b LeftOut) int { return cmp.Compare(a.Path, b.Path) })
+	for _, list := range [][]LeftOut{r.report.LeftOut, r.report.Missing} {
+		slices.SortFunc(list, func(a, b LeftOut) int { return cmp.Compare(a.Path, b.Path) })
+	}
 	if r.result.Report = &r.report; r.result.Files == 0 && w.After == nil && r.result.Next == nil {
 		err = cmp.Or(err, r.refusal)
 	}
@@ -152,48 +158,80 @@ func (r *restoring) prepare(ctx context.Context) (err error) {
 	if err == nil && r.moved {
 		r.above, err = r.gatesAbove(ctx, r.w.Path)
 	}
-	if !r.state.Index.On {
+	r.w.To, r.placed = clean(r.w.To), true
+	if r.result.Path = r.w.To; !r.state.Index.On {
 		r.pairLinks(ctx)
 	}
-	r.w.To = clean(r.w.To)
-	r.result.Path = r.w.To
 	return cmp.Or(r.err, err)
 }
 
-// plan chooses the run and the target. What an interrupted restore has left has gaps in time, so
-// its run and its target are taken from its note.
+// plan chooses the directory, the run and the target.
 func (r *restoring) plan(ctx context.Context) error {
+	if resumed, err := r.resume(ctx); resumed || err != nil {
+		return err
+	}
 	s, err := r.look(ctx)
+	// Of two directories of this name, the deleted one is meant, unless the other has a later run.
+	if old, found := r.displaced(ctx); err == nil && found && (s.wanted == 0 || !r.w.Since.IsZero() || old.at > s.latestRun().first-int64(runGap)) {
+		r.w.Apart = time.Unix(0, old.at)
+		s, err = r.look(ctx)
+	}
 	if err != nil {
 		return err
 	}
-	if s.entries == 0 {
+	if s.entries+s.strangers == 0 {
 		return r.nothingThere()
 	}
-	if !s.manyOwners {
+	asked, run := r.w.To, r.chooseRun(s, s.latestRun())
+	if err := r.chooseTarget(ctx, &s.first); err != nil {
+		return err
+	}
+	if r.apart() && !r.moved {
+		r.moved = true
+		r.note("A new directory has its name, and is unchanged.")
+	}
+	if err := r.part(ctx, s.expires); err != nil || s.entries <= 1 {
+		return err
+	}
+	return r.mark(ctx, record.TrashNote{Expires: s.expires, First: run.first, Last: run.last, Asked: asked, To: r.w.To})
+}
+
+// resume plans the rest of an interrupted restore. What that has left has gaps in time, so its run
+// and its target are taken from its note.
+func (r *restoring) resume(ctx context.Context) (bool, error) {
+	var begun, parted record.TrashNote
+	if !r.load(r.key(record.NoteRestore, r.name()), begun.Fields, &r.err) || begun.Asked != r.w.To {
+		return false, r.err
+	}
+	w, moved := r.w, r.moved
+	if r.load(r.key(record.NoteRestore, partedName(w.Path)), parted.Fields, &r.err) && parted.To == begun.To {
+		r.w.Apart = time.Unix(0, parted.Last)
+	}
+	r.w.To, r.moved, r.placed = begun.To, moved || r.apart(), true
+	s, err := r.look(ctx)
+	s.deleted.add(span{begun.First, begun.Last, 0})
+	run := s.latestRun()
+	if err != nil || s.entries == 0 || run.first > begun.Last && cmp.Or(w.Since, w.Run).IsZero() {
+		r.w, r.moved, r.placed = w, moved, false
+		return false, err
+	}
+	run.first = begun.First
+	run = r.chooseRun(s, run)
+	return true, r.mark(ctx, record.TrashNote{Expires: s.expires, First: run.first, Last: run.last, Asked: w.To, To: begun.To})
+}
+
+// chooseRun takes the latest run, unless the caller has named a time.
+func (r *restoring) chooseRun(s *survey, run span) span {
+	if !s.manyOwners && s.entries > 0 {
 		r.owner = s.first.uid
 	}
-	var begun record.TrashNote
-	asked := r.w.To
-	again := r.load(r.key(record.NoteRestore, r.name()), begun.Fields, &r.err) && begun.Asked == asked
-	if again {
-		s.deleted.add(span{begun.First, begun.Last, 0})
-	}
-	run := s.latestRun()
 	if from := cmp.Or(r.w.Since, r.w.Run); !from.IsZero() {
 		run = span{from.UnixNano(), s.newest, s.wanted}
-	} else if again = again && run.first <= begun.Last; again {
-		run.first = begun.First
 	}
 	if r.total = run.count; r.w.Since.IsZero() {
 		r.w.Run = time.Unix(0, run.first)
 	}
-	if again {
-		r.w.To = begun.To
-	} else if err := r.chooseTarget(ctx, &s.first); err != nil || s.entries == 1 {
-		return err
-	}
-	return r.mark(ctx, record.TrashNote{Expires: s.expires, First: run.first, Last: run.last, Asked: asked, To: r.w.To})
+	return run
 }
 
 // name returns the rest of the key of this restore's note.
@@ -274,7 +312,7 @@ func (r *restoring) tasks(ctx context.Context, links bool) (list []task) {
 		isLink := it.link && t.role == ordinary
 		switch {
 		case t.role == paired:
-		case r.earlier(&it):
+		case r.earlier(&it) && !(r.justBefore(&it) && !r.moved && t.role == ordinary && r.typeAt(it.path) != 0):
 			if t.role == ordinary && !links {
 				r.report.Earlier++
 			}
@@ -285,6 +323,16 @@ func (r *restoring) tasks(ctx context.Context, links bool) (list []task) {
 			list = append(list, t)
 		}
 	}
+	for _, it := range r.strangers {
+		switch {
+		case links:
+		case !r.earlier(&it) || r.justBefore(&it):
+			list = append(list, task{item: it, role: ofTwin})
+		case !it.leftOver():
+			r.report.Earlier++
+		}
+	}
+	slices.SortStableFunc(list, func(a, b task) int { return cmp.Compare(a.path, b.path) })
 	return list
 }
 
@@ -311,7 +359,7 @@ func (r *restoring) bringBatch(ctx context.Context, links, more bool) error {
 	for n, t := range list {
 		group.Go(func() error { return r.bring(running, t) })
 		r.planned += (len(r.w.To) + len(t.path)) * (1 + len(r.links[t.ino]))
-		if running.Err() != nil || n < len(list)-1 && stops(t.path) {
+		if running.Err() != nil || n < len(list)-1 && list[n+1].path != t.path && stops(t.path) {
 			return cmp.Or(group.Wait(), ctx.Err())
 		}
 	}
@@ -322,25 +370,28 @@ func (r *restoring) bringBatch(ctx context.Context, links, more bool) error {
 }
 
 // newPath returns where an entry goes.
-func (r *restoring) newPath(at string) string {
-	if !within(at, r.w.Path) { // a sidecar of Path
-		return r.w.To + strings.TrimPrefix(at, r.w.Path)
+func (c *chooser) newPath(at string) string {
+	if !within(at, c.w.Path) { // a sidecar of Path
+		return c.w.To + strings.TrimPrefix(at, c.w.Path)
 	}
-	return path.Join(r.w.To, strings.TrimPrefix(at, r.w.Path))
+	return path.Join(c.w.To, strings.TrimPrefix(at, c.w.Path))
 }
 
 // bring restores an item with its sidecars and its other names.
 func (r *restoring) bring(ctx context.Context, t task) error {
 	it := t.item
-	if t.role == unwanted {
-		return r.leave(it, errLeftOver)
+	switch t.role {
+	case unwanted:
+		return r.leave(ctx, it, errLeftOver)
+	case ofTwin:
+		return r.leave(ctx, it, errTwin)
 	}
 	if it.dir() {
-		return r.leave(it, r.dir(ctx, r.newPath(it.path)).err)
+		return r.leave(ctx, it, r.dir(ctx, r.newPath(it.path)).err)
 	}
 	if db := it.database(); db != "" && it.path != r.w.Path { // it has none in the trash
 		if a, _, err := r.walk(ctx, path.Join(path.Dir(r.newPath(it.path)), path.Base(db))); err != nil || a.IsFile() {
-			return r.leave(it, cmp.Or[error](err, errLeftOver))
+			return r.leave(ctx, it, cmp.Or[error](err, errLeftOver))
 		}
 	}
 	// Sidecars come first, so that no program finds the database without them.
@@ -351,7 +402,7 @@ func (r *restoring) bring(ctx context.Context, t task) error {
 		} else if err == nil {
 			_, err = r.file(ctx, side, side.ino)
 		}
-		if err := r.leave(side, err); err != nil {
+		if err := r.leave(ctx, side, err); err != nil {
 			return err
 		}
 	}
@@ -361,7 +412,7 @@ func (r *restoring) bring(ctx context.Context, t task) error {
 	}
 	for _, name := range names {
 		made, err := r.file(ctx, name, ino)
-		if ino = cmp.Or(made, ino); r.leave(name, err) != nil {
+		if ino = cmp.Or(made, ino); r.leave(ctx, name, err) != nil {
 			return err
 		}
 	}
@@ -369,12 +420,12 @@ func (r *restoring) bring(ctx context.Context, t task) error {
 }
 
 // leave notes why an entry stays in the trash. It returns err if that must stop the restore.
-func (r *restoring) leave(it item, err error) error {
+func (r *restoring) leave(ctx context.Context, it item, err error) error {
 	why := err
 	switch kind := honeyant.KindOf(err); {
 	case err == nil:
 		return nil
-	case slices.Contains([]error{errLeftOver, errOpen, errOwner, errDenied}, err):
+	case slices.Contains([]error{errLeftOver, errTwin, errOpen, errOwner, errDenied}, err):
 	case kind == honeyant.Exist, kind == honeyant.NotDir:
 		why = errTaken
 	case kind == honeyant.NotExist, kind == honeyant.Stale, kind == honeyant.CrossDevice:
@@ -382,10 +433,13 @@ func (r *restoring) leave(it item, err error) error {
 	default:
 		return err
 	}
+	text := errors.Unwrap(why).Error()
+	if r.missed(ctx, &it, why) {
+		r.miss(it.path, text)
+	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.result.Skipped++
-	if text := errors.Unwrap(why).Error(); r.lists(len(it.path)+len(text), len(r.report.LeftOut)) {
+	if r.result.Skipped++; r.lists(len(it.path)+len(text), len(r.report.LeftOut)) {
 		r.report.LeftOut = append(r.report.LeftOut, LeftOut{it.path, text})
 	}
 	if kind := honeyant.KindOf(why); kind != honeyant.Exist && r.refusal == nil {
@@ -420,7 +474,14 @@ func (r *restoring) file(ctx context.Context, it item, link honeyant.Ino) (honey
 	if err != nil {
 		return 0, err
 	}
+	lost, err := r.lostData(&it)
+	if err != nil {
+		return 0, err
+	}
 	a, err := r.undelete(ctx, it, parent.ino, to, link)
+	if err == nil && lost != "" {
+		r.miss(to, lost)
+	}
 	return a.Ino, err
 }
 

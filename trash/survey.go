@@ -13,6 +13,7 @@ import (
 type survey struct {
 	first      item
 	entries    uint64
+	strangers  uint64 // not among the entries
 	wanted     uint64 // those that could come back
 	manyOwners bool
 	newest     int64 // Unix nanoseconds
@@ -30,6 +31,9 @@ func (r *restoring) look(ctx context.Context) (*survey, error) {
 		more = r.read(ctx, after)
 		for n := range r.items {
 			r.see(ctx, s, &r.items[n])
+		}
+		for _, it := range r.strangers {
+			s.strangers, s.newest = s.strangers+1, max(s.newest, it.at)
 		}
 		job.Tell(ctx, "looking for what was deleted", s.entries, 0)
 	}
@@ -50,9 +54,6 @@ func (r *restoring) see(ctx context.Context, s *survey, it *item) {
 		return
 	}
 	s.wanted++
-	if top := &s.first; top.path == r.w.Path && top.dir() && it.at <= top.before && it.at < top.at {
-		return // it went when the directory was deleted the time before
-	}
 	if s.deleted.add(span{it.at, it.at, 1}); !it.dir() && it.written < it.at { // deletions change the time of a directory
 		s.written.add(span{it.written, it.written, 1})
 	}

@@ -37,6 +37,11 @@ async function call(url, query, signal) {
 
 // Says why a request has failed: a response, or {status, quota}.
 function reason(e) {
+  const missing = new URLSearchParams(e.headers?.get("Honeyant-Missing") ?? "");
+  if (missing.has("name")) {
+    const names = missing.getAll("name").map(visible), more = missing.get("count") - names.length;
+    return say("missing", names.join(", ") + (more > 0 ? ` (+${more})` : ""));
+  }
   const quota = e.quota ?? e.headers?.get("Honeyant-Quota");
   return quota ? say(e.status === 507 ? "quota" : "border", visible(decode(quota))) : say(e.status);
 }

@@ -219,7 +219,9 @@ func (c *call) restore() error {
 	err = c.freeName(access.Overwritten(b.prefix+e.Name), func(name string) error {
 		return b.Restore(c.r.Context(), e.ID, strings.TrimPrefix(name, b.prefix))
 	})
-	if c.Resume(); errors.Is(err, door.ErrIncomplete) {
+	c.Resume()
+	if missing, ok := errors.AsType[*door.Incomplete](err); ok {
+		c.w.Header().Set("Honeyant-Missing", url.Values{"count": {fmt.Sprint(missing.Count)}, "name": missing.Names}.Encode())
 		return &dav.Failure{Status: http.StatusGone, Err: err}
 	} else if err != nil {
 		return err

@@ -23,6 +23,7 @@ const words = {
   up: ["Parent folder", "Übergeordneter Ordner", "上のフォルダ"],
   remove: ["Delete", "Löschen", "削除"],
   restore: ["Restore", "Wiederherstellen", "元に戻す"],
+  missing: ["Only a part is back. Missing or damaged: %", "Nur ein Teil ist zurück. Es fehlt oder ist beschädigt: %", "一部だけ元に戻りました。欠落または破損: %"],
   purge: ["Delete forever", "Endgültig löschen", "完全に削除"],
   filter: ["Filter by name", "Nach Namen filtern", "名前で絞り込む"],
   all: ["Select all", "Alle auswählen", "すべて選択"],

@@ -23,7 +23,19 @@ import (
 var ErrNoTrash = errors.New("this directory has no trash")
 
 // ErrIncomplete means that a restore has brought back only what was left of a deletion.
-var ErrIncomplete = errors.New("the restore is incomplete: some files were purged early for lack of space")
+var ErrIncomplete = errors.New("the restore is incomplete: some files are not back, or not with all their data")
+
+// Incomplete is ErrIncomplete with what is missing.
+type Incomplete struct {
+	Count uint64   // at least
+	Names []string // the last parts of the first paths; what was purged early has none
+}
+
+// maxNames bounds the names of an Incomplete.
+const maxNames = 5
+
+func (e *Incomplete) Error() string { return ErrIncomplete.Error() }
+func (e *Incomplete) Unwrap() error { return ErrIncomplete }
 
 // Trash is the colony's trash below a directory. Its errors match fs.ErrNotExist, fs.ErrExist,
 // fs.ErrPermission, syscall.EDQUOT or ErrNoTrash, and read as sentences.
@@ -111,23 +123,31 @@ func (t *Trash) list(ctx context.Context, req Request) ([]Entry, bool, error) {
 	return r.Entries, r.More, err
 }
 
-// Restore puts an entry back, under a new name if that is not empty. It may end with
-// ErrIncomplete.
+// Restore puts an entry back, under a new name if that is not empty. It may end with an
+// *Incomplete.
 func (t *Trash) Restore(ctx context.Context, id, name string) error {
-	var r struct {
-		Next   json.RawMessage
-		Purged uint64
+	var missing Incomplete
+	for method, params := "trash.door.restore", any(Request{Dir: t.dir, ID: parseID(id), Name: name}); ; {
+		var r struct {
+			Next            json.RawMessage
+			Purged, Missing uint64
+			Report          struct{ Missing []struct{ Path string } }
+		}
+		if err := t.call(ctx, method, params, &r); err != nil {
+			return err
+		}
+		missing.Count += r.Purged + r.Missing
+		for _, one := range r.Report.Missing[:min(len(r.Report.Missing), maxNames-len(missing.Names))] {
+			missing.Names = append(missing.Names, filepath.Base(one.Path))
+		}
+		if method, params = "trash.undelete", r.Next; r.Next == nil {
+			break
+		}
 	}
-	err := t.call(ctx, "trash.door.restore", Request{Dir: t.dir, ID: parseID(id), Name: name}, &r)
-	for err == nil && r.Next != nil {
-		next := r.Next
-		r.Next = nil
-		err = t.call(ctx, "trash.undelete", next, &r)
+	if missing.Count > 0 {
+		return &missing
 	}
-	if err == nil && r.Purged > 0 {
-		return ErrIncomplete
-	}
-	return err
+	return nil
 }
 
 // Purge deletes an entry for good.

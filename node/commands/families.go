@@ -77,7 +77,7 @@ func (f *families) wireLeader(n *Node) {
 	f.fsck = &fsckCommands{memoryCap: n.Config.MemoryBytes(), direct: direct, state: n.State, tracker: n.Tracker,
 		leading: n.Leading, mounts: n.Mounts, verify: n.Verify, losses: f.losses, bucketReport: f.bucketReport}
 	f.leaderSnapshots = &leaderSnapshots{leading: n.Leading}
-	f.leaderTrash = &leaderTrash{direct: direct, state: n.State, listing: n.TrashListing}
+	f.leaderTrash = &leaderTrash{direct: direct, state: n.State, tracker: n.Tracker, listing: n.TrashListing}
 	f.leaderUpgrade = &leaderUpgrade{tracker: n.Tracker}
 	f.leaderServices = &leaderServices{direct: direct, epoch: n.Leader.Epoch, roster: f.roster}
 	f.health = &health{dir: n.Dir, log: n.Log, outAfter: n.Config.OutAfter, direct: direct, tracker: n.Tracker,

@@ -10,6 +10,7 @@ import (
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/config"
 	"github.com/honeyant/honeyant/internal/turn"
+	"github.com/honeyant/honeyant/maintenance"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/acl"
 	"github.com/honeyant/honeyant/rpc/wire"
@@ -38,12 +39,18 @@ type UndeleteReply struct {
 type leaderTrash struct {
 	direct  meta.Doer // this node's own leader
 	state   State
+	tracker tracker
 	listing turn.Turn
 }
 
 // bin returns the trash, on the leader.
 func (lt *leaderTrash) bin() trash.Bin {
-	return trash.Bin{Meta: lt.direct, State: lt.state.View(), Volume: honeyant.MainVolume, Listing: lt.listing}
+	return trash.Bin{Meta: lt.direct, State: lt.state.View(), Volume: honeyant.MainVolume, Listing: lt.listing, Gone: lt.gone}
+}
+
+func (lt *leaderTrash) gone(c *meta.ChunkInfo) bool {
+	m := lt.tracker.Map()
+	return m != nil && maintenance.Gone(m, c) // without a map the restore fails anyway
 }
 
 // The leader's commands also learn which ordinary user asks.
