@@ -112,6 +112,8 @@ type BackupFound struct {
 	Missing     int       `json:"parts_missing"` // in none of the stores that were searched
 	Verified    bool      `json:"verified"`      // read whole, and as it was made
 	Fault       string    `json:"fault,omitempty"`
+
+	Report *RestoreReport `json:"report,omitempty"` // of a restore
 }
 
 // ChunkStatus counts chunks.

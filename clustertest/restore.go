@@ -78,26 +78,37 @@ func (h *Host) RestoreInterrupted(nth int) error {
 
 // RestoreFromBucket restores a bucket's newest backup on a machine whose node does not run.
 func (h *Host) RestoreFromBucket(s buckets.Source) error {
+	_, err := h.restoreFromBucket(s)
+	return err
+}
+
+func (h *Host) restoreFromBucket(s buckets.Source) (admin.BackupFound, error) {
 	source, err := buckets.Recover(h.c.TB.Context(), s)
 	if err != nil {
-		return err
+		return admin.BackupFound{}, err
 	}
 	defer source.Close()
-	_, err = node.RestoreFromBucket(h.c.TB.Context(), node.Place{Dir: h.dir, Parts: h.parts()}, source, source.Backups[0])
-	return err
+	return node.RestoreFromBucket(h.c.TB.Context(), node.Place{Dir: h.dir, Parts: h.parts()}, source, source.Backups[0])
 }
 
 // Rebuild restores a bucket's newest backup on a new machine, and starts it.
 func (c *Cluster) Rebuild(s buckets.Source) *Host {
+	h, _ := c.RebuildWithReport(s)
+	return h
+}
+
+// RebuildWithReport is Rebuild, and also returns what the restore has not brought back.
+func (c *Cluster) RebuildWithReport(s buckets.Source) (*Host, *admin.RestoreReport) {
 	h := c.newHost(honeyant.NodeID(len(c.hosts) + 1))
 	_, err := h.place()
 	c.check(err)
-	c.check(h.RestoreFromBucket(s))
+	done, err := h.restoreFromBucket(s)
+	c.check(err)
 	id, err := cluster.LoadIdentity(config.Layout(h.dir).Identity())
 	c.check(err)
 	h.ID = id.Self()
 	c.check(h.start())
-	return h
+	return h, done.Report
 }
 
 // JoinAs is Join after a restore, when IDs have skipped ahead to the given one.

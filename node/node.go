@@ -212,7 +212,7 @@ func Open(ctx context.Context, path string, o Options) (n *Node, err error) {
 	if o.Quiet {
 		return n, nil
 	}
-	if n.socket, err = admin.Listen(path, n.methods(), n.log, append(n.measurer.routes(), n.fileRoute(), admin.Route{Pattern: metricsRoute, Serve: n.metrics.serveMetrics})...); err != nil {
+	if n.socket, err = admin.Listen(path, n.keepSetup(n.methods(), o.Daemon), n.log, append(n.measurer.routes(), n.fileRoute(), admin.Route{Pattern: metricsRoute, Serve: n.metrics.serveMetrics})...); err != nil {
 		return nil, err
 	}
 	if users, err := admin.ListenUsers(path, n.commands.ForUser, n.log); err != nil {

@@ -3,6 +3,7 @@ package node
 import (
 	"bytes"
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -214,13 +215,13 @@ func Restore(s Search) (admin.BackupFound, error) {
 	}
 	from, err := o.newest(s.Backup)
 	if err == nil {
-		err = r.run(s.Dir, from, o.highest, s.Progress)
+		err = r.run(s, from, o)
 	}
 	if err = errors.Join(err, o.close()); err != nil {
 		return fail(err)
 	}
 	done := backupFound(from)
-	done.Verified = true
+	done.Verified, done.Report = true, r.report
 	return done, nil
 }
 
@@ -230,6 +231,8 @@ type restoring struct {
 	dir   *config.Dir
 	id    *cluster.Identity
 	stamp string
+
+	report *admin.RestoreReport
 }
 
 func newRestoring(parts Parts) *restoring {
@@ -239,14 +242,23 @@ func newRestoring(parts Parts) *restoring {
 // run restores in durable steps, so that a start or retry can continue from any of them. It unpacks
 // the backup, writes the marker, moves the old log and then the old state aside (a log never exists
 // without its state), moves the new state into place, and installs the log from consensus.Restore.
-func (r *restoring) run(path string, from *backup.Found, highest uint32, progress backup.Progress) error {
-	if err := r.checkCluster(path, from); err != nil {
+func (r *restoring) run(s Search, from *backup.Found, o *opened) error {
+	if err := r.checkCluster(s.Dir, from); err != nil {
 		return err
 	}
-	if err := r.unpack(telling(progress, stageRestoring, from, r.whole(from))); err != nil {
+	if err := r.unpack(telling(s.Progress, stageRestoring, from, r.whole(from))); err != nil {
 		return err
 	}
-	return r.install(path, r.id.Self(), r.nextIncarnation(path, highest), from.Made)
+	err := r.amend(func(db offline) error {
+		ctx := context.Background() // nothing here waits
+		err := unsealAlerts(ctx, db)
+		r.report = (&restoreCheck{offline: db, self: r.id.Self(), tell: s.tell, stores: o.stores}).run(ctx)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	return r.install(s.Dir, r.id.Self(), r.nextIncarnation(s.Dir, o.highest), from.Made)
 }
 
 func (r *restoring) checkCluster(path string, from *backup.Found) error {

@@ -55,13 +55,24 @@ func RestoreFromBucket(ctx context.Context, p Place, source *buckets.Recovery, f
 	to := r.nextIncarnation(p.Dir, source.Incarnation)
 	err = r.amend(func(db offline) (err error) {
 		if !member {
-			if self, err = r.replaceMembers(db, c, to); err != nil {
-				return err
-			}
+			self, err = r.replaceMembers(db, c, to)
+		} else {
+			err = restoredAlready(ctx, db, p.Dir, self)
 		}
-		if err := source.Authority.Save(ctx, db); err != nil {
+		if err == nil {
+			err = source.Authority.Save(ctx, db)
+		}
+		if err == nil && !source.Trial { // its alerts would pass for those of the real colony
+			err = unsealAlerts(ctx, db)
+		}
+		check := &restoreCheck{offline: db, self: self, tell: tell}
+		if err == nil {
+			check.bucket, check.objects, err = source.Chunks(ctx, db)
+		}
+		if err != nil {
 			return err
 		}
+		r.report = check.run(ctx)
 		return source.Claim(ctx, db, to)
 	})
 	if err == nil {
@@ -71,8 +82,22 @@ func RestoreFromBucket(ctx context.Context, p Place, source *buckets.Recovery, f
 		err = source.Authority.Certify(r.dir.Identity(), r.parts.key, self)
 	}
 	done = backupFound(from)
-	done.Verified = err == nil
+	done.Verified, done.Report = err == nil, r.report
 	return done, err
+}
+
+// restoredAlready refuses a machine that an earlier restore has made a member, if the backup does
+// not know it. A restore that was incomplete invites a second try.
+func restoredAlready(ctx context.Context, db offline, dir string, self honeyant.NodeID) error {
+	r, err := meta.Do(ctx, db, &meta.ListNodes{})
+	if err != nil {
+		return err
+	}
+	to, err := promotedTo(dir)
+	if _, known := r.Map.Node(self); err == nil && !known && to > 0 {
+		err = honeyant.E("node.Restore", honeyant.Exist, dir, errors.New("this machine is restored already; start its daemon, or empty this directory to begin again"))
+	}
+	return err
 }
 
 // IsMember reports whether a node directory belongs to a colony.

@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
+	"iter"
 	"net/http"
 	"slices"
 
@@ -90,6 +91,22 @@ func (r *Recovery) open(ctx context.Context, s Source) (err error) {
 	slices.SortStableFunc(r.Backups, func(a, b *backup.Found) int { return b.Made.Compare(a.Made) })
 	r.Incarnation, err = b.store.Incarnation(ctx, r.Incarnation)
 	return err
+}
+
+// Chunks returns which of the restored stores the bucket is, and lists the chunks that it
+// has, in order.
+func (r *Recovery) Chunks(ctx context.Context, restored meta.Doer) (store honeyant.StoreID, _ iter.Seq2[honeyant.ChunkID, error], _ error) {
+	all, err := Load(ctx, restored)
+	if i := slices.IndexFunc(all, func(c Config) bool { return c.ID == r.marker.ID }); i >= 0 {
+		store = all[i].Store
+	}
+	return store, func(yield func(honeyant.ChunkID, error) bool) {
+		for o, err := range objects.New(r.client, objects.Options{Key: r.secrets.Key, Plain: r.secrets.Plain}).List(ctx, objects.Chunks) {
+			if (err != nil || o.Whole) && !yield(o.ID, err) {
+				return
+			}
+		}
+	}, err
 }
 
 // Claim puts the location and credentials that worked into the restored metadata, and gives the

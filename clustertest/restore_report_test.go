@@ -1,0 +1,114 @@
+package clustertest_test
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/admin"
+	"github.com/honeyant/honeyant/clustertest"
+	"github.com/honeyant/honeyant/node"
+	"github.com/honeyant/honeyant/snapshot"
+	"github.com/honeyant/honeyant/trash"
+)
+
+func lacks(t *testing.T, r *admin.RestoreReport, unchecked uint64, want ...string) {
+	t.Helper()
+	var got []string
+	for _, f := range r.LostFiles {
+		got = append(got, f.Path)
+	}
+	if slices.Sort(got); !slices.Equal(got, want) || int(r.Lost) != len(want) || r.Unchecked != unchecked || r.Fault != "" {
+		t.Errorf("%+v, want %q lost and %d unchecked", r, want, unchecked)
+	}
+}
+
+func TestARestoreFromABucketNamesWhatItLacks(t *testing.T) {
+	withBucket(t, 1, func(b *bucketColony) {
+		b.must(b.policy("d", "placement=pinned:cold"))
+		b.must(b.write("d/expired"))
+		expired := b.objects()[0]
+		for _, name := range []string{"d/whole", "local"} {
+			b.must(b.write(name))
+		}
+		b.must(b.Leader().Command("alerts.set", node.AlertChange{Set: []string{"webhook=http://127.0.0.1:0/hook"}}, nil))
+		b.must(b.Leader().Command("snapshot.begin", node.SnapshotRequest{Path: "/", Name: "s"}, nil))
+		b.await("the snapshot", func() bool {
+			var all []snapshot.Snapshot
+			return b.Leader().Command("snapshot.ls", nil, &all) == nil && len(all) == 1 && all[0].State == snapshot.Ready
+		})
+		b.must(b.Leader().Command("backup.make", node.BackupRequest{}, nil))
+		source := b.source()
+		b.Kill(1)
+		b.s3.Delete(expired)
+
+		var h *clustertest.Host
+		for _, trial := range []bool{true, false} {
+			var report *admin.RestoreReport
+			source.Trial = trial
+			h, report = b.RebuildWithReport(source)
+			lacks(t, report, 0, "/d/expired", "/local")
+			var alerts json.RawMessage
+			b.await("the alerts", func() bool { return h.Command("alerts.ls", nil, &alerts) == nil })
+			if strings.Contains(string(alerts), "webhook") == trial || strings.Contains(fmt.Sprint(report.Again), "alerts set") != trial {
+				t.Errorf("trial: %v; %s, %+v", trial, alerts, report.Again)
+			}
+		}
+
+		// The snapshot and the trash have the name of a lost file, and say that this is all.
+		var old snapshot.Restored
+		b.must(h.Command("snapshot.bring", snapshot.Wanted{Path: "/local", Name: "s", To: "/old"}, &old))
+		b.await("the restore", func() bool {
+			return h.Command("snapshot.restored", node.RestoredRequest{ID: old.ID}, &old) == nil && old.Done
+		})
+		b.must(h.Volume().Unlink(b.TB.Context(), honeyant.RootIno, "local"))
+		b.must(h.Volume().Sync(b.TB.Context()))
+		var deleted trash.Restored
+		b.must(h.Command("trash.undelete", trash.Wanted{Path: "/local"}, &deleted))
+		if old.Missing != 1 || deleted.Missing != 1 || deleted.Files != 1 {
+			t.Errorf("%+v, %+v", old, deleted)
+		}
+	})
+}
+
+func TestARestoreFromStoresTellsLostFromUnchecked(t *testing.T) {
+	restore := func(b *bucketColony, h *clustertest.Host) *admin.RestoreReport {
+		done, err := h.Restore()
+		b.must(err)
+		return done.Report
+	}
+	t.Run("a far zone", func(t *testing.T) {
+		withFar(t, ids(1), ids(2), func(f *farColony) {
+			f.start("d", "")
+			f.must(f.policy("near", "copies=1"))
+			f.must(f.write("d/f"))
+			f.must(f.write("near/f"))
+			clustertest.Sleep(3 * farEvery)
+			f.awaitCurrent()
+			f.Kill(1)
+			f.Stop(2)
+			report := restore(f.bucketColony, f.Host(2))
+			if lacks(t, report, 0, "/near/f"); len(report.Again) != 1 || report.Again[0].Command != "honeyant node remove n1 --force" {
+				t.Errorf("%+v", report.Again)
+			}
+		})
+	})
+	t.Run("one of two", func(t *testing.T) {
+		clustertest.Run(t, clustertest.Options{Nodes: 2}, func(c *clustertest.Cluster) {
+			b := &bucketColony{Cluster: c, files: map[string][]byte{}}
+			b.must(b.policy("other", "placement=pinned:s2"))
+			b.must(b.write("other/f"))
+			b.must(b.write("both"))
+			b.must(b.Leader().Command("backup.make", node.BackupRequest{}, nil))
+			b.Kill(2)
+			b.Kill(1)
+			report := restore(b, b.Host(1))
+			if lacks(t, report, 1); !slices.Equal(report.UncheckedOn, []string{"n2"}) {
+				t.Errorf("%+v", report)
+			}
+		})
+	})
+}
