@@ -38,6 +38,9 @@ type Facts struct {
 	Stored int64           `json:"stored_bytes,omitempty"` // in its stores, after compression
 	Cache  advice.CacheUse `json:"cache,omitzero"`         // since the daemon was started, for a month at most
 
+	OpenFiles int `json:"open_files,omitempty"`   // estimated from the room that their notes take
+	Chunks    int `json:"store_chunks,omitempty"` // in the store that has the most
+
 	Missing *[]MissingMount `json:"missing_mounts,omitempty"` // a pointer keeps Facts comparable
 	Lost    *Losses         `json:"lost_writes,omitempty"`    // of Held, written data of the last day
 	Held    *Losses         `json:"held_losses,omitempty"`    // not in the record of losses yet

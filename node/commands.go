@@ -55,6 +55,7 @@ func (n *Node) facts() alerts.Facts {
 	for _, u := range n.stores.usage() {
 		f.Stored += u.Used
 	}
+	f.OpenFiles, f.Chunks = n.mounts.OpenFiles(), n.stores.mostChunks()
 	f.Cache = n.cached.total().Monthly(time.Since(n.began))
 	return f
 }

@@ -165,6 +165,14 @@ func (s *stores) usage() []cluster.StoreUsage {
 	return list
 }
 
+// mostChunks returns the chunks of the store that has the most.
+func (s *stores) mostChunks() (chunks int) {
+	for _, store := range s.open {
+		chunks = max(chunks, store.Usage().Chunks)
+	}
+	return chunks
+}
+
 // memory returns how many bytes the indexes hold.
 func (s *stores) memory() (bytes int64) {
 	for _, store := range s.open {

@@ -47,6 +47,14 @@ var (
 	Buckets = Limit{"buckets", "buckets", 8, "remove one with `honeyant store rm`"}
 )
 
+// The limits of one machine. Nothing is refused at them.
+var (
+	// OpenFiles is about what a ledger holds.
+	OpenFiles = Limit{"files", "open files", 1_300_000, "stop the program that keeps them open"}
+	// Chunks is what a hard disk lists within the deadline of the inventory.
+	Chunks = Limit{"chunks", "chunks in one store", 25_000_000, "add a store or a machine, or delete small files"}
+)
+
 // Refusal returns the error for a call that would pass the limit. Its kind is Invalid.
 func (l Limit) Refusal(op string) error {
 	return honeyant.E(op, honeyant.Invalid, "", fmt.Errorf("a colony can have %d %s; %s", l.Max, l.What, l.Do))

@@ -17,6 +17,7 @@ import (
 	"github.com/honeyant/honeyant/frontend/fuse/holder"
 	"github.com/honeyant/honeyant/internal/handover"
 	"github.com/honeyant/honeyant/internal/handover/ledger"
+	"github.com/honeyant/honeyant/internal/limit"
 	"github.com/honeyant/honeyant/internal/wait"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/remote"
@@ -203,6 +204,11 @@ func (m *Table) keep() {
 		return
 	}
 	o.ledger.Store(l)
+}
+
+// OpenFiles estimates the open files from the room that their notes take in the ledger.
+func (m *Table) OpenFiles() int {
+	return int(m.outliving.ledger.Load().Taken() * float64(limit.OpenFiles.Max))
 }
 
 func (m *Table) beginHolder(ctx context.Context) error { return m.outliving.begin(ctx, m.o.Dir) }

@@ -244,6 +244,19 @@ func (l *Ledger) fail(err error) {
 	clear(l.mem[:len(magic)])
 }
 
+// Taken returns the share of the room that notes take, from 0 to 1.
+func (l *Ledger) Taken() float64 {
+	if l == nil {
+		return 0
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.fault != nil {
+		return 1
+	}
+	return float64(l.live) / half
+}
+
 // Err tells why nobody can go on with it, nil if somebody can.
 func (l *Ledger) Err() error {
 	if l == nil {

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"math"
 	"math/rand/v2"
 	"os"
 	"testing"
@@ -85,6 +86,9 @@ func TestNoHalfLedgers(t *testing.T) {
 	defer l.Close()
 	for id := range uint64(70) {
 		l.Set(ledger.Key{Kind: 1, ID: id}, make([]byte, 1<<20))
+		if want := min(1, float64(id+1)/64); math.Abs(l.Taken()-want) > 0.001 {
+			t.Fatalf("%d MiB take %f of the room", id+1, l.Taken())
+		}
 	}
 	if l.Err() == nil {
 		t.Error("more fits than there is room for")
