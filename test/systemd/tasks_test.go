@@ -19,28 +19,28 @@ import (
 // taskChecks has a check for each row of the README's table, by its first column. A check runs all
 // code of the second column, and looks at the effect.
 var taskChecks = map[string]func(*tasks){
-	"see the colony in a browser":                    (*tasks).dashboard,
-	"get alerts on your phone":                       (*tasks).alerts,
-	"keep three copies of a directory":               (*tasks).threeCopies,
-	"store everything on one large machine":          (*tasks).pinned,
-	"keep a copy or cold files in an S3 bucket":      (*tasks).bucket,
-	"keep a copy far away, without slowing writes":   (*tasks).far,
-	"see where a file's copies are and who uses it":  (*tasks).why,
-	"recover a deleted file":                         (*tasks).trash,
-	"limit a directory":                              (*tasks).quota,
-	"let one machine at a time write to a directory": (*tasks).owner,
-	"keep older versions":                            (*tasks).snapshots,
-	"copy a tree from or to another machine":         (*tasks).copy,
-	"show an existing bucket as a directory":         (*tasks).link,
-	"encrypt the disks of new machines":              (*tasks).encrypt,
-	"upgrade the machines one by one":                (*tasks).upgrade,
-	"remove a machine":                               (*tasks).down,
-	"compare machines by speed and price":            (*tasks).bench,
-	"rent a machine that joins by itself":            (*tasks).rent,
-	"serve a site or proxy an application":           (*tasks).site,
-	"open the files on a laptop or phone":            (*tasks).drive,
-	"serve NFS or SMB":                               (*tasks).export,
-	"serve S3 or SFTP":                               (*tasks).s3,
+	"see the colony in a browser":                                       (*tasks).dashboard,
+	"get alerts on your phone":                                          (*tasks).alerts,
+	"keep three copies of a directory":                                  (*tasks).threeCopies,
+	"store everything on one large machine":                             (*tasks).pinned,
+	"keep a copy or cold files in an S3 bucket":                         (*tasks).bucket,
+	"keep a copy far away, on a fourth machine, without slowing writes": (*tasks).far,
+	"see where a file's copies are and who uses it":                     (*tasks).why,
+	"recover a deleted file":                                            (*tasks).trash,
+	"limit a directory":                                                 (*tasks).quota,
+	"let one machine at a time write to a directory":                    (*tasks).owner,
+	"keep older versions":                                               (*tasks).snapshots,
+	"copy a tree from or to another machine":                            (*tasks).copy,
+	"show an existing bucket as a directory":                            (*tasks).link,
+	"encrypt the disks of new machines":                                 (*tasks).encrypt,
+	"upgrade the machines one by one":                                   (*tasks).upgrade,
+	"remove a machine":                                                  (*tasks).down,
+	"compare machines by speed and price":                               (*tasks).bench,
+	"rent a machine that joins by itself":                               (*tasks).rent,
+	"serve a site or proxy an application":                              (*tasks).site,
+	"open the files on a laptop or phone":                               (*tasks).drive,
+	"serve NFS or SMB":                                                  (*tasks).export,
+	"serve S3 or SFTP":                                                  (*tasks).s3,
 }
 
 // save writes a file that is too large to be kept with the metadata.
@@ -112,8 +112,8 @@ func (u *tasks) bucket() {
 
 func (u *tasks) far() {
 	u.save("/srv/colony/far")
-	u.run()
-	u.run()
+	u.sh(strings.ReplaceAll(u.next(), "n4", "n3")) // there are only three so far
+	u.find(u.run(), "ends automatic fail-over")
 	defer u.sh("honeyant policy set /srv/colony far=off") // that machine leaves in a later row
 	u.c.until(3*time.Minute, "a far copy that can be restored", func() bool {
 		far := u.c.status().Far
