@@ -123,6 +123,10 @@ func (f *runFlags) run(ctx context.Context, o *options, spec guard.Spec, stop sy
 		return 0, err
 	}
 	say := func(text string) { fmt.Fprintln(os.Stderr, command.Clean("honeyant: "+dir+": "+text)) }
+	if place.Warning != "" {
+		say(place.Warning)
+		place.Warning = "" // the place is part of each report
+	}
 	lock, err := guard.TakeLock(ctx, filepath.Join(o.dir, "run", fmt.Sprintf("%d.lock", place.Dir)), func() {
 		say("waiting for another honeyant run on this machine, or for the processes that it has left")
 	})

@@ -40,6 +40,8 @@ type Place struct {
 	Path string       `json:"path"` // from the root of the volume
 	// Local is its path on the runner's machine, or empty if the runner needs no mount.
 	Local string `json:"local,omitempty"`
+	// Warning is set by the daemon that finds the directory, if the colony has no fail-over.
+	Warning string `json:"warning,omitempty"`
 }
 
 // Report is a runner's sign of life.

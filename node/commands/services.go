@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net"
 	"path"
+	"strings"
 	"sync"
 	"time"
 
@@ -153,6 +154,9 @@ func (sc *serviceCommands) find(ctx context.Context, req admin.OwnerRequest) (fa
 	p := failover.Place{Dir: f.Ino, Path: path.Clean("/" + path.Clean(req.Path)[len(f.root):])}
 	if !req.InVolume {
 		p.Local = req.Path
+	}
+	if m := sc.known(); m != nil && !hasFailover(m) {
+		p.Warning = "no automatic fail-over: it takes three near machines, and only " + strings.Join(mayVote(m, true), " and ") + " can vote; a small witness will do"
 	}
 	return p, nil
 }
