@@ -19,3 +19,26 @@ type NodeChange struct {
 type Warning struct {
 	Warning string `json:"warning,omitempty"`
 }
+
+// OffSiteStatus tells how much of the file data has a copy in a far zone or a bucket. The sizes
+// count each byte once, with the trash and snapshots.
+type OffSiteStatus struct {
+	Counted        bool  `json:"counted"`            // else the sizes are not known yet, and 0
+	Applying       bool  `json:"applying,omitempty"` // a policy has not reached all its files yet
+	Bytes          int64 `json:"bytes"`
+	CoveredBytes   int64 `json:"covered_bytes"`   // the copy is there, and so is metadata to restore from
+	PendingBytes   int64 `json:"pending_bytes"`   // a policy asks for it
+	UncoveredBytes int64 `json:"uncovered_bytes"` // none does
+
+	// In the volume: the directories at which the cover begins, and those at which it ends.
+	Covered       []string       `json:"covered"`
+	MoreCovered   int            `json:"more_covered,omitempty"`
+	Uncovered     []UncoveredDir `json:"uncovered"`
+	MoreUncovered int            `json:"more_uncovered,omitempty"`
+}
+
+// UncoveredDir is a directory whose files get no copy in a far zone or a bucket.
+type UncoveredDir struct {
+	Path   string `json:"path"`
+	Reason string `json:"reason"`
+}

@@ -23,6 +23,7 @@ type Status struct {
 	Buckets   []BucketStatus `json:"buckets,omitempty"`
 	Links     []LinkUsage    `json:"linked_buckets,omitempty"`
 	Far       []FarStatus    `json:"far_copies,omitempty"`
+	OffSite   *OffSiteStatus `json:"off_site,omitempty"`
 	Waits     []LeaseWait    `json:"lease_waits,omitempty"`    // of the whole colony, the longest first
 	Mounts    []MountStatus  `json:"mounts"`                   // of this node
 	Exports   []ExportStatus `json:"exports,omitempty"`        // of this node

@@ -182,6 +182,7 @@ func showColony(w io.Writer, s *admin.Status) {
 	showBuckets(w, s.Buckets)
 	showLinks(w, s.Links)
 	showFar(w, s.Far)
+	showOffSite(w, s)
 	line(w, "chunks", "%d, %d short of copies, %d unreadable now", s.Chunks.Total, s.Chunks.UnderReplicated, s.Chunks.Lost)
 	if c := &s.Chunks; c.Sparse+c.Rewritten > 0 {
 		line(w, "", "%d sparse, %s reclaimable by compaction; %d compacted under this leader, %s freed",

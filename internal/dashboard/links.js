@@ -1,4 +1,4 @@
-// What lies between the machines: paths, round trips, and how far the far copies lag.
+// What lies between the machines: paths, round trips, what has a copy off site, and how far it lags.
 const shownPaths = 12, pathRank = { none: 2, relay: 1 };
 const milliseconds = (seconds) => `${(1000 * seconds).toFixed(seconds < 0.01 ? 1 : 0)} ms`;
 
@@ -16,6 +16,25 @@ const paths = (s) => {
     heading(`${name(p.a.id)} ↔ ${name(p.b.id)}`, p.trip === undefined ? "" : milliseconds(p.trip)), aside(joined(way(p), p.trip === undefined && p.kind !== "none" && "not measured"), p.kind === "none" ? "critical" : "muted")));
   list("paths", "Links and round trips", rows.length > 0 ? [el("div", "pairs", rows)] : [],
     aside(pairs.length > shownPaths && `and ${count(pairs.length - shownPaths, "other link")}; the broken, relayed and slowest ones are shown`));
+};
+
+// An older leader does not tell. The share is rounded down, since it is a promise.
+const offsite = (o) => {
+  if (!o) return show("offsite");
+  if (o.covered.length + o.covered_bytes + o.pending_bytes === 0) {
+    return list("offsite", "Off-site copy", [el("p", "", "Nothing has a copy in a far zone or a bucket.")], el("p", "muted small", el("code", "", "honeyant help far")));
+  }
+  const share = bar(o.covered_bytes, o.bytes), more = (n) => n > 0 ? [`and ${n} more`] : [];
+  share.classList.remove("full"); // here that is good
+  list("offsite", "Off-site copy", [
+    !o.counted ? el("p", "", "Counting what has a copy there.") : !o.bytes ? el("p", "", "No file data yet.") :
+      el("div", "", heading(`${bytes(o.covered_bytes)} of ${bytes(o.bytes)} covered`, `${Math.floor(100 * o.covered_bytes / o.bytes)} %`), share),
+    aside(joined(o.pending_bytes > 0 && `${bytes(o.pending_bytes)} on its way`, o.uncovered_bytes > 0 && `${bytes(o.uncovered_bytes)} left out`,
+      o.applying && o.uncovered_bytes > 0 && "a policy has not reached all its files yet")),
+    ...o.uncovered.map((u) => aside(`Not covered: ${u.path} (${u.reason})` +
+      (u.path === "/" && o.covered.length > 0 ? `, except ${[...o.covered, ...more(o.more_covered)].join(", ")}` : ""), "degraded")),
+    aside(more(o.more_uncovered)[0], "degraded"),
+    aside(o.uncovered.length === 0 && o.uncovered_bytes > 0 && !o.applying && "Not covered: some data that only the trash or a snapshot has.", "degraded")]);
 };
 
 const farKey = (f) => `far ${f.kind} ${f.name}`;

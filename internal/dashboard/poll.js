@@ -52,11 +52,12 @@ const draw = (s) => {
   machines(s);
   mounts(s);
   exported(s);
-  for (const id of ["paths", "alerts", "space", "far", "buckets", "linked", "quotas", "trash", "backup", "work", "snapshots"]) $(id).classList.toggle("old", !s.leader);
+  for (const id of ["paths", "alerts", "space", "offsite", "far", "buckets", "linked", "quotas", "trash", "backup", "work", "snapshots"]) $(id).classList.toggle("old", !s.leader);
   if (s.leader) { // who knows these things
     remember({ used: s.bytes.used, short: s.chunks.under_replicated, ...Object.fromEntries((s.far_copies ?? []).map((f) => [farKey(f), f.lag_seconds])) });
     paths(s);
     space(s);
+    offsite(s.off_site);
     far(s);
     buckets(s);
     linked(s);

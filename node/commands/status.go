@@ -93,6 +93,9 @@ func (ls *leaderStatus) colonyStatus(ctx context.Context, _ admin.None) (admin.S
 	s.Balance = admin.BalanceStatus{Bytes: jobs.Balance.Left + jobs.Rezoning, ETASeconds: (jobs.Balance.ETA + jobs.RezoningETA).Seconds(), Paused: ls.workers.paused("balance") && jobs.Rezoning == 0}
 	s.Buckets, s.Links, s.Far = p.buckets, p.links, p.far
 	s.Losses = p.losses
+	if s.OffSite, err = ls.health.offSite(ctx, p); err != nil {
+		return admin.Status{}, err
+	}
 	s.Paths, s.BesidesRelays = p.paths, p.besidesRelays
 	s.Backup = ls.backups.newestBackup()
 	if keeper, ok := ls.leading.Snapshots(); ok {

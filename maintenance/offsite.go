@@ -1,0 +1,63 @@
+package maintenance
+
+import (
+	"slices"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/meta"
+)
+
+// OffSite divides the bytes of the live chunks by their copy away from the near machines.
+type OffSite struct {
+	Far       map[honeyant.FarPlace]int64 // have arrived in the far place of a policy
+	Buckets   map[honeyant.StoreID]int64  // or else in its bucket
+	Pending   int64                       // a policy asks for such a copy, and there is none yet
+	Uncovered int64                       // no policy asks for one
+}
+
+// AsksOffSite reports whether a policy keeps a copy of all its data in a far place or a bucket.
+func AsksOffSite(m *honeyant.Map, p honeyant.Policy) bool {
+	if !p.Far.IsZero() || p.Bucket != 0 {
+		return true
+	}
+	if !slices.ContainsFunc(p.Pinned, m.IsBucket) {
+		return false
+	}
+	k := p.On(m)
+	return len(slices.DeleteFunc(k.Holders, honeyant.NodeID.IsBucket)) < k.Copies
+}
+
+// OffSite adds up the kinds of chunks, and so reads none. ok is false until they are counted.
+func (s *Service) OffSite(m *honeyant.Map) (o OffSite, ok bool) {
+	ks := s.heal.kinds.Load()
+	if ks == nil {
+		return o, false
+	}
+	o.Far, o.Buckets = map[honeyant.FarPlace]int64{}, map[honeyant.StoreID]int64{}
+	for _, k := range ks.all() {
+		if k.like.Count > 0 && !k.like.GivenUp() {
+			o.add(m, &k.like, k.bytes)
+		}
+	}
+	return o, true
+}
+
+func (o *OffSite) add(m *honeyant.Map, c *meta.ChunkInfo, bytes int64) {
+	sum := &o.Uncovered
+	for _, p := range append([]honeyant.Policy{c.Policy}, c.Also...) {
+		if p = c.Apply(p); !AsksOffSite(m, p) {
+			continue
+		}
+		sum = &o.Pending
+		buckets := slices.DeleteFunc(append([]honeyant.StoreID{p.Bucket}, p.Pinned...), func(id honeyant.StoreID) bool { return !m.IsBucket(id) })
+		if _, there := farCopy(c, m.FarStores(p.Far)); there {
+			o.Far[p.Far] += bytes
+			return
+		}
+		if r, there := farCopy(c, buckets); there {
+			o.Buckets[r.Store] += bytes
+			return
+		}
+	}
+	*sum += bytes
+}

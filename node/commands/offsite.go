@@ -1,0 +1,99 @@
+package commands
+
+import (
+	"context"
+	"slices"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/admin"
+	"github.com/honeyant/honeyant/maintenance"
+	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/node/buckets"
+	"github.com/honeyant/honeyant/rpc/wire"
+)
+
+// offSite tells what would outlive the near machines. Its work follows the number of policies.
+func (h *health) offSite(ctx context.Context, p *picture) (*admin.OffSiteStatus, error) {
+	s, err := h.trees.offSiteDirs(ctx, p.m)
+	jobs, ok := h.leading.Jobs()
+	if err != nil || !ok {
+		return s, err
+	}
+	sums, counted := jobs.OffSite(p.m)
+	if s.Counted = counted && p.spare.Counted; !s.Counted {
+		return s, nil
+	}
+	names, err := buckets.Load(ctx, applied{h.trees.state})
+	s.PendingBytes, s.UncoveredBytes = sums.Pending, sums.Uncovered
+	add := func(bytes int64, restores bool) { // data is of no use where there is no metadata for it
+		if restores {
+			s.CoveredBytes += bytes
+		} else {
+			s.PendingBytes += bytes
+		}
+	}
+	for place, bytes := range sums.Far {
+		kind, name := farName(place, names)
+		add(bytes, slices.ContainsFunc(p.far, func(f admin.FarStatus) bool { return f.Kind == kind && f.Name == name && f.LagSeconds != nil }))
+	}
+	for id, bytes := range sums.Buckets {
+		add(bytes, slices.ContainsFunc(p.buckets, func(b admin.BucketStatus) bool { return b.Name == names.Name(id) && b.BackupAge != nil }))
+	}
+	s.Bytes = s.CoveredBytes + s.PendingBytes + s.UncoveredBytes
+	return s, err
+}
+
+// offSiteDirs names the directories where the cover begins, and those where it ends.
+func (tr *treeReport) offSiteDirs(ctx context.Context, m *honeyant.Map) (*admin.OffSiteStatus, error) {
+	tree, settled, err := meta.PolicyTree(tr.state.View(), honeyant.MainVolume)
+	if err != nil {
+		return nil, err
+	}
+	s := &admin.OffSiteStatus{Applying: !settled, Covered: []string{}, Uncovered: []admin.UncoveredDir{}}
+	policies := map[honeyant.Ino]honeyant.Policy{}
+	for _, d := range tree {
+		policies[d.At] = d.Policy
+	}
+	for _, d := range tree {
+		above, covered, root := policies[d.Above], maintenance.AsksOffSite(m, d.Policy), d.At <= honeyant.RootIno
+		switch {
+		case d.Deleted, !root && covered == maintenance.AsksOffSite(m, above):
+			continue
+		case covered && len(s.Covered) == maxNamedDirs:
+			s.MoreCovered++
+			continue
+		case !covered && len(s.Uncovered) == maxNamedDirs:
+			s.MoreUncovered++
+			continue
+		}
+		at, err := tr.pathOf(ctx, d.At)
+		if err != nil {
+			return nil, err
+		}
+		if covered {
+			s.Covered = append(s.Covered, at)
+		} else {
+			s.Uncovered = append(s.Uncovered, admin.UncoveredDir{Path: at, Reason: whyUncovered(wire.LevelOf(m), &d, above)})
+		}
+	}
+	return s, nil
+}
+
+// whyUncovered says why a directory lacks the copy that the policy above it has.
+func whyUncovered(level wire.Level, d *meta.PolicyDir, above honeyant.Policy) string {
+	named := d.Named.For(d.Policy)
+	switch {
+	case d.At <= honeyant.RootIno:
+		return "it has no far= or bucket="
+	case above.Far.IsZero() && above.Bucket == 0:
+	case level < wire.Fourth:
+		return "its policy inherits far= and bucket= only from format level 4"
+	case !above.Far.IsZero() && named&meta.NamesFar != 0:
+		return "far=off"
+	case above.Bucket != 0 && named&meta.NamesBucket != 0:
+		return "bucket=off"
+	case noBucket(d.Policy, above.Bucket) != "":
+		return noBucket(d.Policy, above.Bucket)
+	}
+	return "it has a policy of its own"
+}
