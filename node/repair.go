@@ -91,7 +91,7 @@ func (rp *repairer) open() error {
 	case "":
 	case markDiverged:
 		lost := rollback(rp.self, fmt.Sprintf("%s had metadata that the leader lacks, and has moved it aside", rp.self))
-		if err = noteOffline(rp.fs, rp.path, lost); err == nil {
+		if err = noteOffline(rp.home.fs, rp.path, lost); err == nil {
 			err = rp.home.moveAside(".diverged-", rp.dir.Raft(), rp.dir.Meta())
 		}
 	default:

@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/lossbook"
+	"github.com/honeyant/honeyant/meta"
 )
 
 func TestDivergedMetadataMovesBeforeItIsOpened(t *testing.T) {
@@ -27,5 +29,8 @@ func TestDivergedMetadataMovesBeforeItIsOpened(t *testing.T) {
 	fault = nil
 	if err := rp.open(); err != nil || exists(h.marker(damagedFile)) {
 		t.Errorf("the marker stays: %v", err)
+	}
+	if held, _ := lossbook.Open(lossbook.Options{FS: h.fs, Dir: h.path}).Held(); len(held) != 1 || held[0].Kind != meta.LossRollback {
+		t.Errorf("on record: %+v", held)
 	}
 }
