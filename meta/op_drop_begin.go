@@ -63,7 +63,7 @@ func (o *DropBegin) eval(tx *Tx) (Reply, error) {
 		// fewer good ones, but at least one.
 		homes := 0
 		for _, d := range tx.policiesAt(o.Volume, r.Policies()) {
-			homes = max(homes, tx.homes(r.Apply(d.Policy), o.Replica.Store))
+			homes = max(homes, tx.homes(r.Apply(d.Policy), r.Replicas))
 		}
 		need = max(1, min(need, homes))
 	} else if tx.Level >= 3 && tx.retagging(o.Volume) {

@@ -56,3 +56,16 @@ func TestFoundCopyIsRecorded(t *testing.T) {
 	b.ok(&meta.ForgetChunk{Volume: 1, Chunk: id, Deleted: []honeyant.Replica{rep(1, 5), rep(2, 5)}})
 	b.fails(honeyant.Stale, found(rep(2, 5), sum))
 }
+
+// Each of two bad copies stands where the other one's replacement could go.
+func TestTwoBadCopiesInTheWay(t *testing.T) {
+	b, ino := newBare(t, 3)
+	id, commit := b.write(ino, 1, rep(1, 1), rep(2, 1), rep(3, 1))
+	b.ok(commit)
+	drop := &meta.DropBegin{Volume: 1, Chunk: id, Replica: rep(1, 1), Verified: []honeyant.Replica{rep(3, 1)}}
+	b.ok(&meta.ReportBad{Volume: 1, Chunk: id, Replica: rep(1, 1)})
+	b.fails(honeyant.Conflict, drop)
+	b.ok(&meta.ReportBad{Volume: 1, Chunk: id, Replica: rep(2, 1)})
+	b.fails(honeyant.Conflict, &meta.DropBegin{Volume: 1, Chunk: id, Replica: rep(1, 1)})
+	b.ok(drop)
+}

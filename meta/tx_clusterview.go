@@ -66,10 +66,11 @@ func (t *Tx) eachChunk(table byte, v honeyant.VolumeID, after honeyant.ChunkID, 
 // up reports whether a store is reachable.
 func (t *Tx) up(s honeyant.StoreID) bool { return t.StoreUp == nil || t.StoreUp(s) }
 
-// homes counts the nodes that could take a copy under p, leaving out the store but.
-func (t *Tx) homes(p honeyant.Policy, but honeyant.StoreID) int {
+// homes counts the nodes that could take a copy under p, leaving out the stores in which a
+// bad replica stands in the way.
+func (t *Tx) homes(p honeyant.Policy, replicas []ReplicaInfo) int {
 	return len(p.Holders(slices.DeleteFunc(t.allStores(), func(s honeyant.Store) bool {
-		return s.ID == but || !s.Takes()
+		return !s.Takes() || slices.ContainsFunc(replicas, func(r ReplicaInfo) bool { return r.Store == s.ID && r.Bad })
 	})))
 }
 
