@@ -62,7 +62,7 @@ func (w *writer) findChain(earlier []Kept, n needs) error {
 	if w.level < wire.Fourth {
 		chain, maxAge, most = chain[:1], fullEveryEarly, full.Length/linkRatio
 	}
-	if w.m.small(full) || w.kept.Made.Sub(full.Made).Abs() > maxAge || above > most {
+	if w.m.small(full) || !w.tight && (w.kept.Made.Sub(full.Made).Abs() > maxAge || above > most) {
 		return nil
 	}
 	holders, up, err := w.soundStores(chain, n.fit)
@@ -75,7 +75,7 @@ func (w *writer) findChain(earlier []Kept, n needs) error {
 	if n.must && covers(holders, n.wanted) && !covers(up, n.wanted) { // a full one would fail too
 		return honeyant.E("backup.MakePoint", honeyant.Unavailable, "", errors.New("a store there does not answer"))
 	}
-	lacking := len(holders) < len(w.stores) || !covers(holders, n.wanted)
+	lacking := !w.tight && (len(holders) < len(w.stores) || !covers(holders, n.wanted))
 	if len(up) < w.least || n.must && !covers(up, n.wanted) || lacking && !time.Now().Before(w.track.renew) {
 		return nil
 	}
@@ -105,11 +105,11 @@ func (w *writer) chooseBase(fresh uint64) {
 	}
 	if full := &w.chain[0]; w.level >= wire.Fourth {
 		size := lengthOf(w.chain[w.links:]) + full.packed(fresh)
-		for w.links > 0 && (w.links >= maxLinks || w.chain[w.links-1].Length <= linkRatio*size) {
+		for w.links > 0 && (w.links >= maxLinks || !w.tight && w.chain[w.links-1].Length <= linkRatio*size) {
 			w.links--
 			size += w.chain[w.links].Length
 		}
-		if w.kept.Holds.Bytes < full.Holds.Bytes/2 { // its space is to come back
+		if !w.tight && w.kept.Holds.Bytes < full.Holds.Bytes/2 { // its space is to come back
 			w.links = 0
 		}
 	}
@@ -125,7 +125,7 @@ func (w *writer) soundStores(chain []Kept, fit func(honeyant.Store) bool) (holde
 	t := w.track
 	for _, id := range chain[0].holders() {
 		s, ok := w.colony.Store(id)
-		if n, _ := w.colony.Node(s.Node); ok && fit(s) && s.Takes() && n.State != honeyant.NodeOut && s.Available >= 2*partSize {
+		if n, _ := w.colony.Node(s.Node); ok && fit(s) && s.Takes() && n.State != honeyant.NodeOut && s.Available >= w.room {
 			if holders = append(holders, id); w.colony.StoreUp(id) {
 				up = append(up, id)
 			}

@@ -35,6 +35,8 @@
 //	B7  A backup reads only some keys if the last link's state is saved, and each change since before that was copied
 //	    is noted. In any doubt it compares all of the state with the chain.
 //
+// Jobs that hold old chunks for the newest backup Ask for the next one.
+//
 // Backups are not healed chunk by chunk: when one is found damaged or on too few stores, a full one
 // goes to the stores that are there then.
 package backup

@@ -93,6 +93,8 @@ type Maker struct {
 	mu      sync.Mutex // guards the rest
 	next    time.Time  // when the next one is due; zero: not known yet
 	problem string
+	newest  uint32 // the number of the last backup that this Maker has listed
+	ask     asking
 }
 
 // NewMaker makes a Maker for one leadership. Close it if it has a Journal.
@@ -123,7 +125,7 @@ func (m *Maker) Job() worker.Job {
 func (m *Maker) step(ctx context.Context, p *worker.Pace) (bool, error) {
 	m.relieve()
 	due, err := m.due(ctx)
-	if err != nil || !due {
+	if _, asked := m.asked(); err != nil || !due && !asked {
 		return false, err
 	}
 	made, err := m.make(ctx, p, false)
@@ -182,10 +184,12 @@ func (m *Maker) Make(ctx context.Context, smaller bool) (*Kept, error) {
 // make answers nil without an error if the backup was refused: an alarm tells why.
 func (m *Maker) make(ctx context.Context, p *worker.Pace, smaller bool) (made *Kept, _ error) {
 	const op = "backup.Make"
-	if !m.turn.TryLock() {
-		return nil, honeyant.E(op, honeyant.Conflict, "", errors.New("a backup is running; wait until it ends"))
+	if asked, _ := m.asked(); p == nil || !asked { // one that a job has asked for turns no person away
+		if !m.turn.TryLock() {
+			return nil, honeyant.E(op, honeyant.Conflict, "", errors.New("a backup is running; wait until it ends"))
+		}
+		defer m.turn.Unlock()
 	}
-	defer m.turn.Unlock()
 	job.Tell(ctx, "preparing", 0, 0)
 	if err := m.writing.Take(ctx); err != nil {
 		return nil, honeyant.E(op, honeyant.Unavailable, "", fmt.Errorf("a far copy is being brought up to date: %w", err))
@@ -193,7 +197,9 @@ func (m *Maker) make(ctx context.Context, p *worker.Pace, smaller bool) (made *K
 	defer m.writing.Give()
 	err := m.attempt(ctx, func(life context.Context, w *writer, list *List) (err error) {
 		w.pace = p
+		w.asked, _ = m.asked()
 		made, err = w.backUp(life, list, smaller)
+		w.answer(life, made, err)
 		return err
 	})
 	if err != nil {
@@ -215,7 +221,7 @@ func (m *Maker) attempt(life context.Context, run func(life context.Context, w *
 	defer context.AfterFunc(m.life, end)()
 	ctx, cancel := context.WithCancelCause(life)
 	defer cancel(nil)
-	w := &writer{m: m, ctx: ctx, began: time.Now(), stall: time.AfterFunc(m.o.Deadline, func() { cancel(errStalled) })}
+	w := &writer{m: m, ctx: ctx, began: time.Now(), room: 2 * partSize, stall: time.AfterFunc(m.o.Deadline, func() { cancel(errStalled) })}
 	defer w.stall.Stop()
 	list, err := Summary(ctx, m.o.Meta)
 	if err != nil {
@@ -265,6 +271,9 @@ func (w *writer) backUp(life context.Context, list *List, smaller bool) (*Kept, 
 			if err := list.sweep(w.ctx, m.o.Meta, db); err != nil {
 				return err
 			}
+		}
+		if err := w.fitsTight(); err != nil {
+			return err
 		}
 		return w.write(db)
 	})
@@ -372,14 +381,21 @@ func (m *Maker) discard(life context.Context, all ...Kept) {
 }
 
 // chooseStores chooses those of a full backup. It prefers stores with room for one like the last.
+// One that is to free space makes do with less.
 func (w *writer) chooseStores(list *List) error {
-	keep, size := honeyant.Policy{}.On(w.colony), int64(2*partSize)
+	keep := honeyant.Policy{}.On(w.colony)
 	choose := func(size int64) ([]honeyant.StoreID, error) {
 		return placement.Choose(w.colony, honeyant.Policy{}, max(keep.Copies, min(len(keep.Holders), mostCopies)), placement.Options{Size: size})
 	}
-	stores, err := choose(max(size, int64(list.FullLength())))
+	w.full = int64(list.FullLength())
+	stores, err := choose(max(w.room, w.full))
 	if len(stores) < keep.Least {
-		stores, err = choose(size)
+		w.tight = w.asked
+		stores, err = choose(w.room)
+	}
+	if len(stores) < keep.Least && w.asked {
+		w.room = TightRoom
+		stores, err = choose(w.room)
 	}
 	if w.stores, w.least = append(stores, nearBuckets(w.colony)...), keep.Least; len(w.stores) == 0 {
 		return err

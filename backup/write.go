@@ -28,6 +28,11 @@ type writer struct {
 	stores []honeyant.StoreID
 	least  int // copies of each chunk
 
+	asked bool  // a job waits for it
+	tight bool  // and there is little room: it continues its chain if it can
+	room  int64 // that a store must have
+	full  int64 // about the bytes of a full backup
+
 	track       *track
 	chain       []Kept // that it could continue
 	links       int    // how many of them stay below it

@@ -27,7 +27,7 @@ type audit struct {
 	nextSession honeyant.SessionID
 
 	missing uint64
-	again   bool // a far copy in progress kept an object from before a restore from being adopted
+	again   bool // a far copy in progress or a lost object kept another one from being adopted
 }
 
 func (s *Service) newAudit(ctx context.Context, m *honeyant.Map, store honeyant.StoreID) (a *audit, err error) {
@@ -84,14 +84,14 @@ func (a *audit) compare(ctx context.Context, unknown func(objects.Name, *meta.Ch
 	o, listErr, more := next()
 	err := a.s.chunks(ctx, meta.ListChunks{}, func(c meta.ChunkInfo) error {
 		r, listed := replicaIn(&c, a.store)
-		want, found := objects.Name{ID: c.ID, Generation: r.Generation}, false
+		want, found, other := objects.Name{ID: c.ID, Generation: r.Generation}, false, false
 		for ; more && listErr == nil && bytes.Compare(o.ID[:], c.ID[:]) <= 0; o, listErr, more = next() {
 			var err error
 			switch {
 			case o.Name == want:
 				found = o.Whole
 			case o.ID == c.ID:
-				err = unknown(o.Name, &c)
+				other, err = true, unknown(o.Name, &c)
 			default:
 				err = unknown(o.Name, nil)
 			}
@@ -108,7 +108,7 @@ func (a *audit) compare(ctx context.Context, unknown func(objects.Name, *meta.Ch
 		}
 		err := a.objects.Check(ctx, want) // it may be newer than the page of objects
 		if objects.Damaged(err) {
-			a.missing++
+			a.missing, a.again = a.missing+1, a.again || other
 			_, err = a.s.report(ctx, c.ID, r.Replica, err)
 		}
 		return err
@@ -126,30 +126,6 @@ func replicaIn(c *meta.ChunkInfo, store honeyant.StoreID) (meta.ReplicaInfo, boo
 		return c.Replicas[i], true
 	}
 	return meta.ReplicaInfo{}, false
-}
-
-// adopt lists an unknown object as a replica if its chunk needs it. After a restore, that recovers
-// what moved to the bucket since the backup.
-func (a *audit) adopt(ctx context.Context, n objects.Name, c *meta.ChunkInfo) (bool, error) {
-	if c == nil {
-		return false, nil
-	}
-	far := lacksFar(c, honeyant.FarPlace{Bucket: a.store}, []honeyant.StoreID{a.store})
-	if v := judge(a.m, c); !far && !v.lost() && v.missing == 0 && v.upload != a.store && c.Policy.Tier != a.store {
-		return false, nil
-	}
-	h := a.s.heal
-	h.moving.RLock()
-	defer h.moving.RUnlock()
-	err := h.addReplica(ctx, c, a.store, func(ctx context.Context) (honeyant.Generation, honeyant.ChunkSum, error) {
-		sum, err := a.objects.Verify(ctx, n)
-		return n.Generation, sum, err
-	})
-	a.again = a.again || far && a.held(n) && changed(err)
-	if changed(err) || objects.Damaged(err) {
-		return false, nil
-	}
-	return err == nil, err
 }
 
 // held reports whether an object is from another incarnation, which may still need it (J4).

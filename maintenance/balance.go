@@ -186,7 +186,7 @@ func (b *balancer) calm(m *honeyant.Map) bool {
 			return false
 		}
 	}
-	return st.Current(m) && st.Short+st.Lost+st.Pending == 0
+	return st.Current(m) && st.Short+st.Lost+st.Pending == 0 && !b.s.keep.blocksDrops()
 }
 
 // uneven records what the stores hold, and reports whether chunks should move.
@@ -291,7 +291,7 @@ func (b *balancer) move(ctx context.Context, m *honeyant.Map, c *meta.ChunkInfo,
 	case err != nil:
 		return nil, err
 	}
-	if done := b.s.heal.mend(ctx, c.ID); done.err != nil {
+	if done := b.s.heal.mend(ctx, c.ID); done.err != nil && done.err != errNewStore { // the healer ends that move
 		return nil, done.err
 	}
 	r, err := meta.Do(ctx, b.s.o.Meta, &meta.GetChunk{Volume: b.s.o.Volume, Chunk: c.ID})

@@ -189,6 +189,9 @@ func (d *defragmenter) rewrite(ctx context.Context, m *honeyant.Map, r *meta.Fra
 	reads.SetLimit(defragReads)
 	for _, move := range pack.moves {
 		ref := r.Chunks[slices.IndexFunc(r.Chunks, func(c honeyant.ChunkRef) bool { return c.ID == move.Chunk })]
+		for _, r := range ref.Replicas {
+			pack.follow(r.Store)
+		}
 		reads.Go(func() error {
 			return d.s.o.Data.Read(reading, ref, pack.data[move.To:][:move.Length], move.ChunkOffset)
 		})

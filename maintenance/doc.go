@@ -31,4 +31,9 @@
 //	J9  A chunk becomes cold only after its tier has a copy, and warm only after the machines do.
 //	J10 A far place loses a sound copy only once it has a recovery point that does not need it. Near
 //	    copies of dead chunks wait only for a point in progress, and only while there is space. [43]
+//	J11 A dead chunk from which the colony itself took bytes stays until a newer backup is listed. A
+//	    sound copy is dropped only if one that stays is in a store that the newest backup knows.
+//	    Neither holds while the stores have no room for a backup, and an alarm says so. [46]
+//	J12 An unlisted copy is read back and listed, never deleted, if its chunk has no other one, or
+//	    is from before a restore and lacks some. [46]
 package maintenance

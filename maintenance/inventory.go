@@ -120,7 +120,7 @@ func (v *inventory) step(ctx context.Context, p *worker.Pace) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	if err := v.expire(ctx, &state); err != nil {
+	if err := v.expire(ctx, m, &state); err != nil {
 		return false, err
 	}
 	v.s.update(func(st *State) { st.Inventory = state })
@@ -370,9 +370,9 @@ func (v *inventory) liveSessions(ctx context.Context) (map[honeyant.SessionID]ui
 }
 
 // expire deletes what has been in quarantine long enough, after asking once more.
-func (v *inventory) expire(ctx context.Context, state *InventoryState) error {
+func (v *inventory) expire(ctx context.Context, m *honeyant.Map, state *InventoryState) error {
 	for s, since := range v.quarantine {
-		if time.Since(since) < v.s.o.Quarantine || state.Refused != "" {
+		if time.Since(since) < v.s.o.Quarantine || state.Refused != "" || v.oldPointNeeds(m, s) {
 			state.Quarantined++
 			continue
 		}
@@ -391,4 +391,14 @@ func (v *inventory) expire(ctx context.Context, state *InventoryState) error {
 		delete(v.quarantine, s)
 	}
 	return nil
+}
+
+// oldPointNeeds reports whether a stray may belong to a far zone's recovery point from before a
+// restore, which is the zone's newest until this incarnation has made one (J10).
+func (v *inventory) oldPointNeeds(m *honeyant.Map, s suspect) bool {
+	if !inFarZone(m, s.store) || s.id.Incarnation() == m.Incarnation {
+		return false
+	}
+	p := v.backups.PointAt(m.FarPlaceOf(s.store))
+	return p == nil || p.Holds.Incarnation != m.Incarnation
 }

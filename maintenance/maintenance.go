@@ -57,7 +57,8 @@ type Options struct {
 	Unsure func() bool
 	// Incarnation is the one that a promotion or restore is about to begin, or 0.
 	Incarnation uint32
-	// Points makes recovery points; nil: no far copies are made.
+	// Points makes recovery points and backups; its Job belongs among the Workers. nil: no far
+	// copies are made, and no deletion waits for a backup.
 	Points *backup.Maker
 	// Changes is a number that changes whenever a file does. It must be set with Points.
 	// nil: no file is defragmented.
@@ -111,6 +112,7 @@ type Service struct {
 	ctx   context.Context
 	stop  context.CancelFunc
 
+	keep      *keeper
 	heal      *healer
 	reclaim   *reclaimer
 	repack    *repacker
@@ -172,6 +174,7 @@ func Start(ctx context.Context, o Options) (*Service, error) {
 	s := &Service{o: o.withDefaults()}
 	s.ctx, s.stop = context.WithCancel(ctx)
 	s.group.Steer = o.Steer
+	s.keep = newKeeper(s)
 	s.heal = newHealer(s)
 	s.reclaim = &reclaimer{s: s, seen: newSightings[deadChunk](reclaimKept)}
 	s.repack = &repacker{packWriter: packWriter{s: s}, seen: newSightings[sparse](repackKept)}
@@ -294,7 +297,7 @@ func (s *Service) chunksOf(ctx context.Context, state meta.Doer, list meta.ListC
 }
 
 // CountOn counts the replicas that metadata list on the stores of a node, dead chunks
-// included: the proof at the end of a drain.
+// included, and the newest backup if it is nowhere else: the proof at the end of a drain.
 func (s *Service) CountOn(ctx context.Context, node honeyant.NodeID) (uint64, error) {
 	m := s.o.Map()
 	if m == nil {
@@ -308,7 +311,10 @@ func (s *Service) CountOn(ctx context.Context, node honeyant.NodeID) (uint64, er
 			}
 		}
 	})
-	return held, err
+	if held > 0 || err != nil {
+		return held, err
+	}
+	return s.keep.onlyOn(ctx, m, node)
 }
 
 // applied returns Options.Applied, or 0 if it is unknown.

@@ -248,11 +248,18 @@ func (h *healer) drop(ctx context.Context, c *meta.ChunkInfo, v *verdict, victim
 	begin := &meta.DropBegin{Volume: h.s.o.Volume, Chunk: c.ID, Replica: victim}
 	staying := slices.Concat(v.counting, v.also)
 	if len(staying) == 0 { // the victim blocks the only store that the policy allows
-		staying = v.sources
+		staying = slices.Clone(v.sources)
+	}
+	// The metadata counts only verified ones on stores that are up.
+	staying = slices.DeleteFunc(staying, func(r honeyant.Replica) bool { return !v.m.StoreUp(r.Store) || r == victim })
+	if !slices.Contains(v.bad, victim) {
+		if err := h.s.keep.mayDrop(ctx, v.m, staying); err != nil {
+			return err
+		}
 	}
 	for _, r := range staying {
-		if !v.m.StoreUp(r.Store) || r == victim || slices.Contains(begin.Verified, r) {
-			continue // metadata count only verified ones on stores that are up
+		if slices.Contains(begin.Verified, r) {
+			continue
 		}
 		sum, err := h.readBack(ctx, v.m, c, r, func(ctx context.Context) (honeyant.ChunkSum, error) { return h.verify(ctx, c, v, r) })
 		if errors.Is(err, honeyant.Corrupt) || v.m.IsBucket(r.Store) && objects.Damaged(err) || err == nil && sum != c.Sum {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"time"
 
 	"github.com/honeyant/honeyant"
@@ -25,7 +26,16 @@ type newPack struct {
 	policyAt honeyant.Ino
 	data     []byte
 	moves    []meta.Move
-	from     []meta.ChunkInfo // whose bytes it has
+	from     []meta.ChunkInfo   // whose bytes it has
+	buckets  []honeyant.StoreID // that must get it
+}
+
+// follow sends the pack to a store that holds some of its bytes, if that is its policy's bucket or
+// tier. A restore from there would lack them otherwise.
+func (p *newPack) follow(store honeyant.StoreID) {
+	if (store == p.policy.Bucket || store == p.policy.Tier) && !slices.Contains(p.buckets, store) {
+		p.buckets = append(p.buckets, store)
+	}
 }
 
 // unsettled returns a test for chunks to which their writer may still add extents. Moving the
@@ -41,7 +51,8 @@ func (s *Service) unsettled(ctx context.Context) (func(honeyant.ChunkID) bool, e
 
 // move is one rewrite: the new chunk on the disks of as many nodes as the policy wants and read
 // back there, then the extents, each compared and swapped by itself. Until then the old chunks are
-// as they were, and afterwards they stay for DeadDelay: a crash anywhere in between loses nothing.
+// as they were, and afterwards they stay for DeadDelay and a backup: a crash in between loses
+// nothing.
 func (w *packWriter) move(ctx context.Context, m *honeyant.Map, pack *newPack) (moved int, err error) {
 	ctx, cancel := w.s.step(ctx)
 	defer cancel()
@@ -55,6 +66,7 @@ func (w *packWriter) move(ctx context.Context, m *honeyant.Map, pack *newPack) (
 		return 0, errors.Join(err, w.giveUp(ctx, ref))
 	}
 	w.lent = append(w.lent, loan{time.Now(), len(pack.data)})
+	w.s.keep.rewriting(m, pack.moves)
 	for left := pack.moves; len(left) > 0; {
 		n := min(len(left), meta.MaxMoves)
 		reply, err := meta.Do(ctx, w.s.o.Meta, &meta.Repack{Volume: w.s.o.Volume, Chunk: ref, PolicyAt: pack.policyAt, Moves: left[:n]})
@@ -86,12 +98,17 @@ func (w *packWriter) put(ctx context.Context, m *honeyant.Map, pack *newPack, id
 	if err != nil {
 		return honeyant.ChunkRef{}, err
 	}
+	for _, b := range pack.buckets {
+		if m.IsBucket(b) && !slices.Contains(targets, b) {
+			targets = append(targets, b)
+		}
+	}
 	ref, err := w.s.o.Data.Write(ctx, id, pack.data, targets, nil)
 	if err != nil {
 		return ref, err
 	}
-	if len(ref.Replicas) < copies {
-		return ref, honeyant.E("maintenance.repack", honeyant.Unavailable, id.String(), fmt.Errorf("%d of %d stores took it", len(ref.Replicas), copies))
+	if len(ref.Replicas) < len(targets) {
+		return ref, honeyant.E("maintenance.repack", honeyant.Unavailable, id.String(), fmt.Errorf("%d of %d stores took it", len(ref.Replicas), len(targets)))
 	}
 	for _, rep := range ref.Replicas {
 		sum, err := w.s.o.Chunks.Verify(ctx, rep.Store, id, rep.Generation)

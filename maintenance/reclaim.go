@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/backup"
 	"github.com/honeyant/honeyant/internal/worker"
 	"github.com/honeyant/honeyant/meta"
 )
@@ -40,6 +41,7 @@ func (r *reclaimer) step(ctx context.Context, p *worker.Pace) (bool, error) {
 		return false, nil
 	}
 	r.seen.begin()
+	r.s.keep.begin()
 	var deleted, left int
 	list := &meta.ListChunks{Volume: r.s.o.Volume, Dead: true, Limit: reclaimPage}
 	for {
@@ -47,7 +49,10 @@ func (r *reclaimer) step(ctx context.Context, p *worker.Pace) (bool, error) {
 		if err != nil {
 			return false, err
 		}
-		due := r.note(m, page.Chunks)
+		due, err := r.note(ctx, m, page)
+		if err != nil {
+			return false, err
+		}
 		n, err := r.page(ctx, p, m, due)
 		deleted, left = deleted+n, left+len(page.Chunks)-n
 		if err != nil {
@@ -59,6 +64,9 @@ func (r *reclaimer) step(ctx context.Context, p *worker.Pace) (bool, error) {
 		list.After = page.Chunks[len(page.Chunks)-1].ID
 	}
 	r.seen.end()
+	if err := r.s.keep.end(ctx, m); err != nil {
+		return false, err
+	}
 	if deleted+left == 0 {
 		r.noneDead = applied
 	}
@@ -67,19 +75,27 @@ func (r *reclaimer) step(ctx context.Context, p *worker.Pace) (bool, error) {
 	return false, nil
 }
 
-// note remembers dead chunks and answers those that are to be deleted now (J3).
-func (r *reclaimer) note(m *honeyant.Map, chunks []meta.ChunkInfo) (due []meta.ChunkInfo) {
-	now, delay := time.Now(), r.s.delay(m, r.s.o.DeadDelay)
-	for _, c := range chunks {
+// note remembers dead chunks and answers those that are to be deleted now (J3, J11).
+func (r *reclaimer) note(ctx context.Context, m *honeyant.Map, page *meta.ChunksReply) (due []meta.ChunkInfo, _ error) {
+	delay := r.s.delay(m, r.s.o.DeadDelay)
+	backups := sync.OnceValues(func() (*backup.List, error) { return backup.Summary(ctx, r.s.o.Meta) })
+	for i, c := range page.Chunks {
 		near := func(rep meta.ReplicaInfo) bool { return !inFarZone(m, rep.Store) }
 		if len(c.Replicas) > 0 && !slices.ContainsFunc(c.Replicas, near) {
 			continue // it may wait for long, and must not take the place of another one
 		}
-		if one := r.seen.see(c.ID, now); one != nil && now.Sub(one.since) >= delay && !r.s.far.holds(m, one.since) && one.notes.possible(m, &c) {
+		held, since, err := r.s.keep.holds(m, c.ID, page.Uses[i].Rewritten, backups)
+		if err != nil {
+			return nil, err
+		}
+		if held {
+			continue // likewise
+		}
+		if one := r.seen.see(c.ID, since); one != nil && time.Since(one.since) >= delay && !r.s.far.holds(m, one.since) && one.notes.possible(m, &c) {
 			due = append(due, c)
 		}
 	}
-	return due
+	return due, nil
 }
 
 // possible reports whether something can be done: a replica that can be reached, or none left.
@@ -123,6 +139,7 @@ func (r *reclaimer) page(ctx context.Context, p *worker.Pace, m *honeyant.Map, d
 			if errs[i] == nil {
 				gone++
 				delete(r.seen.of, c.ID)
+				r.s.keep.forget(c.ID)
 			} else if ctx.Err() == nil {
 				r.s.o.Log.Debug("a dead chunk stays for now", "chunk", c.ID, "error", errs[i])
 			}

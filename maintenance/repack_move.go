@@ -156,6 +156,9 @@ func (r *repacker) gather(ctx context.Context, pack *newPack, c *meta.ChunkInfo,
 		parts = parts[n:]
 	}
 	pack.data, pack.moves, pack.from = data, append(pack.moves, moves...), append(pack.from, *c)
+	for _, r := range v.sources {
+		pack.follow(r.Store)
+	}
 	return nil
 }
 
@@ -163,7 +166,7 @@ var errNoMap = honeyant.E("maintenance.repack", honeyant.Unavailable, "", errors
 
 // finish stores a pack, commits it, and empties it for the next one.
 func (r *repacker) finish(ctx context.Context, p *worker.Pace, pack *newPack) error {
-	defer func() { pack.data, pack.moves, pack.from = pack.data[:0], nil, nil }()
+	defer func() { pack.data, pack.moves, pack.from, pack.buckets = pack.data[:0], nil, nil, nil }()
 	if len(pack.moves) == 0 {
 		return nil
 	}

@@ -286,6 +286,9 @@ func (t *stocktaking) end(ctx context.Context) error {
 	}
 	for _, st := range t.stores {
 		if st.err == nil {
+			if err := t.v.adoptStrays(ctx, t.m, st, &t.state); err != nil {
+				return err
+			}
 			if err := t.v.judgeUnknown(ctx, st, &t.state); err != nil {
 				return err
 			}

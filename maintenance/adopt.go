@@ -1,0 +1,104 @@
+package maintenance
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/replica/objects"
+)
+
+// adoptAtOnce is how many copies are read back at the same time, to share commits.
+const adoptAtOnce = 8
+
+// adopt reads back a copy that the metadata does not list, and lists it (J12).
+func (s *Service) adopt(ctx context.Context, one suspect, verify func(context.Context) (honeyant.ChunkSum, error)) error {
+	ctx, cancel := s.step(ctx)
+	defer cancel()
+	sum, err := verify(ctx)
+	if err != nil {
+		return err
+	}
+	return s.commit(ctx, &meta.HealEnd{Volume: s.o.Volume, Chunk: one.id, Store: one.store, Intent: meta.Found, Generation: one.gen, Sum: sum})
+}
+
+// adoptStrays lists those of a store's strays whose chunks need them. They cease to be strays, also
+// if that has failed for now, so that no quarantine ends in their deletion.
+func (v *inventory) adoptStrays(ctx context.Context, m *honeyant.Map, st *compared, state *InventoryState) error {
+	needed := make([]bool, len(st.strays))
+	var all errgroup.Group
+	all.SetLimit(adoptAtOnce)
+	for i, s := range st.strays {
+		c, err := v.stock.feed.Get(s.id)
+		if err != nil {
+			return errors.Join(err, all.Wait())
+		}
+		if c == nil || c.Count == 0 || v.superfluous(m, s.id, state) {
+			continue
+		}
+		if verdict := judge(m, c); s.id.Incarnation() == m.Incarnation && !verdict.lost() {
+			continue // a repair has left it, and the healer has a source
+		}
+		all.Go(func() error {
+			err := v.s.adopt(ctx, s, func(ctx context.Context) (honeyant.ChunkSum, error) {
+				return v.s.o.Chunks.Verify(ctx, s.store, s.id, s.gen)
+			})
+			needed[i] = !errors.Is(err, honeyant.Corrupt) && !errors.Is(err, honeyant.NotExist) && !errors.Is(err, honeyant.Conflict)
+			return ctx.Err()
+		})
+	}
+	err := all.Wait()
+	var left []suspect
+	for i, s := range st.strays {
+		if needed[i] {
+			delete(v.quarantine, s)
+		} else {
+			left = append(left, s)
+		}
+	}
+	st.strays = left
+	return err
+}
+
+// adopt lists an unknown object as a replica if its chunk needs it. After a restore, that recovers
+// what moved to the bucket since the backup.
+func (a *audit) adopt(ctx context.Context, n objects.Name, c *meta.ChunkInfo) (bool, error) {
+	if c == nil {
+		return false, nil
+	}
+	far := lacksFar(c, honeyant.FarPlace{Bucket: a.store}, []honeyant.StoreID{a.store})
+	v := judge(a.m, c)
+	wanted := far || v.lost() || v.missing > 0 || v.upload == a.store || c.Policy.Tier == a.store
+	if !wanted && (!a.held(n) || a.readable(ctx, c, &v)) {
+		return false, nil
+	}
+	if r, listed := replicaIn(c, a.store); listed && !r.Bad && !r.Dropping {
+		return false, nil
+	}
+	err := a.s.adopt(ctx, suspect{a.store, n.ID, n.Generation}, func(ctx context.Context) (honeyant.ChunkSum, error) {
+		return a.objects.Verify(ctx, n)
+	})
+	a.again = a.again || far && a.held(n) && changed(err)
+	if changed(err) || objects.Damaged(err) {
+		return false, nil
+	}
+	return err == nil, err
+}
+
+// readable reports whether a chunk is in a bucket, or on a machine that can prove it. Just after a
+// restore, the inventory has not found out yet which copies are gone.
+func (a *audit) readable(ctx context.Context, c *meta.ChunkInfo, v *verdict) bool {
+	ctx, cancel := a.s.step(ctx)
+	defer cancel()
+	return slices.ContainsFunc(v.sources, func(r honeyant.Replica) bool {
+		if a.m.IsBucket(r.Store) {
+			return true
+		}
+		sum, err := a.s.o.Chunks.Verify(ctx, r.Store, c.ID, r.Generation)
+		return err == nil && sum == c.Sum
+	})
+}
