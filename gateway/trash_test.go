@@ -57,6 +57,7 @@ func TestTheDoorsOnAMount(t *testing.T) {
 	defer stopCaddy(t)
 	for name, test := range map[string]func(office){
 		"one trash": office.shareOneTrash, "old trash": office.carryTheOldTrash, "others' trash": office.hideOthersTrash, "quota": office.workInAQuota,
+		"a part": office.restoreAPart,
 	} {
 		t.Run(name, func(t *testing.T) { test(office{t, h, m}) })
 	}
@@ -163,6 +164,18 @@ func (o office) carryTheOldTrash() {
 	}
 	for _, name := range oldTrash {
 		o.holds(name, "kept")
+	}
+}
+
+func (o office) restoreAPart() {
+	o.want("200", anna, "POST", "/team/part/in&use?drive=upload&size=3&offset=0&time=1", "old")
+	f, err := os.Open(o.top + "/team/part/in&use")
+	check(o.T, err)
+	defer f.Close()
+	check(o.T, os.RemoveAll(o.top+"/team/part"))
+	status, _, header := client(o.T, "POST", "http://"+anna+":secret@"+o.drive+"/?drive=restore&id="+o.await(anna, "team/part"), "", "X-Drive", "1")
+	if got := header.Get("Honeyant-Missing"); status != 410 || got != "count=1&name=in%26use" {
+		o.Errorf("%d, missing: %q", status, got)
 	}
 }
 

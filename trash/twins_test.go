@@ -92,7 +92,8 @@ func TestANewDirectoryBelowIsLeftAlone(t *testing.T) {
 }
 
 func TestTwoDeletedDirectoriesStayApart(t *testing.T) {
-	levels(t, func(t *testing.T, r *bare) {
+	for _, level := range []wire.Level{2, wire.Third, wire.Newest} {
+		r := newBare(t, level, nil)
 		since := r.b.Env.Now.Std()
 		for _, name := range []string{"first", "second"} {
 			r.make("/d/", "/d/sub/", "/d/sub/"+name)
@@ -103,7 +104,7 @@ func TestTwoDeletedDirectoriesStayApart(t *testing.T) {
 		misses(t, r.restoreAll(trash.Wanted{Path: "/d", Since: since}))
 		r.has("/d@trash/sub", "first")
 		r.has("/d/sub", "second")
-	})
+	}
 }
 
 // Once the directory is back, only a note tells whose entries are left.
