@@ -91,7 +91,7 @@ func (r *reaper) orphan(ino honeyant.Ino) {
 		return
 	}
 	r.left -= tx.clearLocks(r.v, ino)
-	if i.Attr.IsDir() && tx.bucketPolicy(r.v, ino) == nil {
+	if i.Attr.IsDir() && tx.bucketPolicy(r.v, ino) == nil && !staysNear(tx, r.v, ino) {
 		tx.dropPolicy(r.v, ino)
 	}
 	tx.discard(r.v, &i, d)

@@ -102,7 +102,7 @@ type volumeChunk struct {
 }
 
 // policyAt returns the policy set on directory ino. If ino no longer has one, it follows PolicyAt
-// upwards. For 0, or if it finds none, it returns the volume's default.
+// upwards. For 0, or if it finds none, it returns the volume's default; see farOfDeleted.
 func (t *Tx) policyAt(v honeyant.VolumeID, ino honeyant.Ino) honeyant.Policy {
 	if ino == record.AnyPolicy {
 		return t.mostCopies(v)
@@ -123,6 +123,9 @@ func (t *Tx) policyAt(v honeyant.VolumeID, ino honeyant.Ino) honeyant.Policy {
 	}
 	var vol volumeRecord
 	t.load(record.VolumeKey(record.TabVolume, v, 0), vol.fields)
+	if ino != 0 {
+		vol.Policy.Far = farOfDeleted(t, v, vol.Policy.Far)
+	}
 	return vol.Policy
 }
 

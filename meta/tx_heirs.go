@@ -225,6 +225,26 @@ func (h heirs) current(dir honeyant.Ino, own ownPolicy) ownPolicy {
 	return own
 }
 
+// farOfDeleted returns the far place for what the trash and snapshots have of a directory whose
+// policy has gone with it: from level 4 on that of the root. Readers have no level in their Env.
+func farOfDeleted(tx *Tx, v honeyant.VolumeID, older honeyant.FarPlace) honeyant.FarPlace {
+	level, err := tx.level()
+	if tx.fail(err); level < 4 {
+		return older
+	}
+	return heirsIn(tx, v).inside(honeyant.RootIno).far
+}
+
+// staysNear reports whether a deleted directory's policy must stay, because it keeps its data from
+// that place.
+func staysNear(tx *Tx, v honeyant.VolumeID, dir honeyant.Ino) bool {
+	var own ownPolicy
+	if tx.Level < 4 || !tx.load(record.InoKey(record.TabPolicy, v, dir), own.fields) || !own.Far.IsZero() {
+		return false
+	}
+	return own.named&NamesFar != 0 || !farOfDeleted(tx, v, own.Far).IsZero()
+}
+
 // PolicyDir is a policy with its place in the tree.
 type PolicyDir struct {
 	PolicyReply

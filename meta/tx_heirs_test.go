@@ -129,6 +129,31 @@ func TestDeletedHeirKeepsNoPlaceFar(t *testing.T) {
 	}
 }
 
+// The trash and snapshots keep the far copy of a deleted directory, and get none that it refused.
+func TestDataOfDeletedHeirsStaysCovered(t *testing.T) {
+	for level, want := range map[wire.Level]honeyant.FarPlace{3: {}, 4: osaka} {
+		b, kept := newBare(t, 3)
+		b.raise(level)
+		b.set(honeyant.RootIno, honeyant.Policy{Far: osaka}, 0)
+		b.retag()
+		for n, named := range []meta.Naming{meta.NamingTold, meta.NamingTold | meta.NamesFar} {
+			dir := b.dirIn(honeyant.RootIno, "gone")
+			b.set(dir, honeyant.Policy{Copies: 3}, named)
+			b.ok(&meta.Rename{Volume: 1, OldParent: honeyant.RootIno, OldName: "file", NewParent: dir, NewName: "file"})
+			chunk, commit := b.write(kept, uint64(n+1), rep(1, 1))
+			b.ok(commit)
+			b.ok(&meta.Unlink{Volume: 1, Parent: dir, Name: "file"})
+			b.ok(&meta.Rmdir{Volume: 1, Parent: honeyant.RootIno, Name: "gone"})
+			b.ok(&meta.Reap{Volume: 1, Limit: 100})
+			all, _ := meta.Policies(b.db, 1)
+			if got := b.info(chunk).Policy.Far; got != want || n == 0 && len(all) != 1 {
+				t.Errorf("level %d, naming %d: far is %v, want %v; policies: %+v", level, named, got, want, all)
+			}
+			kept, want = b.fileIn(honeyant.RootIno, "file"), honeyant.FarPlace{}
+		}
+	}
+}
+
 // After any sets, removals and moves, each key has the value that is named nearest above.
 func TestHeirsFollowTheTree(t *testing.T) {
 	b, _ := newBare(t, 3)
