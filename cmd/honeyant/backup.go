@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/cmd/command"
 	"github.com/honeyant/honeyant/internal/human"
@@ -34,6 +35,9 @@ func backupNow(o *options) *cobra.Command {
 		Long:    "Makes a full backup. It goes on if you interrupt the command; run that again to follow it.",
 		Example: "  honeyant backup now",
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			if err := o.client().Call(cmd.Context(), "setup.save", nil, nil); err != nil && !errors.Is(err, honeyant.Unsupported) && !admin.Unreachable(err) {
+				command.PrintText(os.Stderr, "Warning: ", "the backup may lack this machine's newest exports and sites: "+honeyant.Plain(err))
+			}
 			var made admin.BackupStatus
 			if err := o.runJob(cmd.Context(), "backup.make", req, &made); err != nil {
 				return err

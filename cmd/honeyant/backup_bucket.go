@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"slices"
 
 	"github.com/spf13/cobra"
@@ -113,12 +112,4 @@ func (f *fromFlags) restore(ctx context.Context, o *options, flags *placeFlags, 
 		return stopFirst(err)
 	}
 	return showRestored(ctx, o, done)
-}
-
-func showRestored(ctx context.Context, o *options, done admin.BackupFound) error {
-	if o.json {
-		return command.PrintJSON(os.Stdout, done)
-	}
-	fmt.Printf("Restored backup %s: %d files and directories.\n%s\n", backupName(done.Incarnation, done.Number), done.Inodes, startHint(ctx, o))
-	return nil
 }

@@ -40,7 +40,7 @@ func newRestore(o *options) *cobra.Command {
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if !strings.Contains(args[0], "@") && !yes {
 				err := restoreDeleted(cmd.Context(), o, trash.Wanted{Path: args[0], To: to})
-				if errors.Is(err, honeyant.NotExist) && !strings.Contains(err.Error(), trash.PurgedEarly) || errors.Is(err, honeyant.Unsupported) {
+				if neverInTrash(err) {
 					return command.Usagef("%s. For a snapshot a time is required: honeyant restore %s@yesterday", honeyant.Plain(err), args[0])
 				}
 				return err
@@ -72,15 +72,35 @@ func newRestore(o *options) *cobra.Command {
 				return err
 			}
 			if o.json {
-				return command.PrintJSON(os.Stdout, r)
+				return errors.Join(command.PrintJSON(os.Stdout, r), incomplete(r.Missing, 0))
 			}
 			printRestored(&r, w.Path)
-			return nil
+			return incomplete(r.Missing, 0)
 		},
 	}
 	c.Flags().StringVar(&to, "to", "", "destination: a new name or a directory")
 	c.Flags().BoolVar(&yes, "yes", false, "replace the current version after taking a snapshot of it")
 	return c
+}
+
+// neverInTrash reports whether a restore has failed because the trash knows nothing of its path.
+func neverInTrash(err error) bool {
+	return errors.Is(err, honeyant.NotExist) && !strings.Contains(err.Error(), trash.PurgedEarly) || errors.Is(err, honeyant.Unsupported)
+}
+
+// incomplete returns the error of a restore that lacks something, or nil.
+func incomplete(missing, purged uint64) error {
+	var parts []string
+	if missing > 0 {
+		parts = append(parts, fmt.Sprintf("Missing: %s.", countText(missing)))
+	}
+	if purged > 0 {
+		parts = append(parts, fmt.Sprintf("Purged early for lack of space, and not restored: at least %s.", countText(purged)))
+	}
+	if parts == nil {
+		return nil
+	}
+	return fmt.Errorf("the restore is incomplete. %s Snapshots may have other versions: honeyant snapshot ls", strings.Join(parts, " "))
 }
 
 // fallBackToTrash restores a deleted path that no snapshot has. It returns failed, the error from
@@ -99,7 +119,7 @@ func fallBackToTrash(ctx context.Context, o *options, w snapshot.Wanted, failed 
 	if _, err := os.Lstat(deleted.Path); err == nil {
 		return failed
 	}
-	if err := restoreDeleted(ctx, o, deleted); !errors.Is(err, honeyant.NotExist) && !errors.Is(err, honeyant.Unsupported) {
+	if err := restoreDeleted(ctx, o, deleted); !neverInTrash(err) {
 		return err
 	}
 	return failed
@@ -115,6 +135,12 @@ func printRestored(r *node.RestoreReply, wanted string) {
 	}
 	for _, note := range r.Notes {
 		command.Printf(os.Stdout, "%s\n", command.Clean(note))
+	}
+	if r.Missing > 0 {
+		fmt.Println("Missing:")
+		printPaths(r.Missing, len(r.MissingFiles), func(n int) string {
+			return filepath.Join(r.Root, r.MissingFiles[n].Path) + ": " + r.MissingFiles[n].Why
+		})
 	}
 	switch {
 	case r.Before != "":

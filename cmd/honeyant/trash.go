@@ -160,28 +160,25 @@ func restoreDeleted(ctx context.Context, o *options, w trash.Wanted) (err error)
 		if r.Report != nil && more.Report != nil {
 			all, m := r.Report, more.Report
 			all.Restored, all.LeftOut, all.Notes = append(all.Restored, m.Restored...), append(all.LeftOut, m.LeftOut...), append(all.Notes, m.Notes...)
-			all.Earlier += m.Earlier
+			all.Earlier, all.Missing = all.Earlier+m.Earlier, append(all.Missing, m.Missing...)
 		}
 		r.Files, r.Bytes, r.Skipped, r.Next = r.Files+more.Files, r.Bytes+more.Bytes, r.Skipped+more.Skipped, more.Next
-		r.Purged = more.Purged
+		r.Purged, r.Missing = more.Purged, r.Missing+more.Missing
 	}
-	if r.Purged > 0 {
-		defer func() {
-			err = fmt.Errorf("the restore is incomplete. Purged early for lack of space, and not restored: at least %s. A snapshot may have them: honeyant snapshot ls", countText(r.Purged))
-		}()
-	}
-	if r.Files == 0 {
+	if r.Files == 0 && r.Purged == 0 {
 		if !o.json {
 			printUndeleted(&r)
+		} else if err := command.PrintJSON(os.Stdout, r); err != nil {
+			return err
 		}
 		return honeyant.E("", honeyant.Exist, w.Path, errors.New("nothing was restored. `honeyant trash restore` takes --to for another place, and --since for earlier deletions"))
 	}
 	if o.json {
-		return command.PrintJSON(os.Stdout, r)
+		return errors.Join(command.PrintJSON(os.Stdout, r), incomplete(r.Missing, r.Purged))
 	}
 	command.Printf(os.Stdout, "Restored %s from the trash: %s, %s.\n", filepath.Join(r.Root, r.Path), countText(r.Files), human.Size(int64(r.Bytes)))
 	printUndeleted(&r)
-	return nil
+	return incomplete(r.Missing, r.Purged)
 }
 
 // shownPaths is how many paths of a list are printed for people; --json has all.
@@ -212,11 +209,13 @@ func printUndeleted(r *commands.UndeleteReply) {
 	for _, note := range report.Notes {
 		command.Printf(os.Stdout, "%s\n", command.Clean(note))
 	}
-	if r.Skipped > 0 {
-		fmt.Printf("Left in the trash: %d\n", r.Skipped)
-		printPaths(r.Skipped, len(report.LeftOut), func(n int) string {
-			return filepath.Join(r.Root, report.LeftOut[n].Path) + ": " + report.LeftOut[n].Why
-		})
+	title, total, list := "Left in the trash", r.Skipped, report.LeftOut
+	if r.Missing > 0 { // they must not hide among locks and journals
+		title, total, list = "Missing", r.Missing, report.Missing
+	}
+	if total > 0 {
+		fmt.Printf("%s: %d\n", title, total)
+		printPaths(total, len(list), func(n int) string { return filepath.Join(r.Root, list[n].Path) + ": " + list[n].Why })
 	}
 	if report.Earlier > 0 {
 		fmt.Printf("Deleted earlier, and also left: %d. `honeyant trash restore --since` takes those too.\n", report.Earlier)

@@ -1,5 +1,5 @@
-// Package restore tests the trash and quotas on a real mount, as ordinary users and the gateway use
-// them.
+// Package restore tests restores on real mounts: from the trash as ordinary users and the gateway
+// use it, and of a whole colony.
 package restore
 
 import (
@@ -45,6 +45,9 @@ func TestOrdinaryUsers(t *testing.T) {
 		{uid: 4711, script: `h restore team/f; cat team/f`, has: "mine"},
 		{uid: 4711, script: `a=$(printf 'team/\377') b=$(printf 'team/\376'); echo one >$a; echo two >$b; sync $a $b; rm $a $b; h restore $a; cat $a`, has: "one"},
 		{uid: 0, script: `h trash empty --yes "$(printf 'team/\376')"; h trash ls team`, has: "No deleted files"},
+		{uid: 4711, script: `mkdir team/d; echo old >team/d/f; sync team/d/f; rm -r team/d; mkdir team/d; h restore team/d; rmdir team/d; cat team/d@trash/f`, has: "old"},
+		{uid: 4711, script: `cd team/d@trash; echo x | tee g new; sync g new; rm g; mv new f; h restore .`, has: "f: its name is taken", hasNone: "incomplete"},
+		{uid: 4711, script: `cd team/d@trash; rm g f; sync .; touch f; h restore .`, fails: true, has: "incomplete. Missing: 1 "},
 		{uid: 4711, script: `h quota ls`, has: "team", hasNone: "secret"},
 		{uid: 4711, script: `h why team/f`, has: "inode"},
 		{uid: 4711, script: `h why hr/secret`, fails: true, has: "closed to you"},

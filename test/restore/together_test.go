@@ -114,7 +114,10 @@ func TestRemovedDuringTheirUpload(t *testing.T) {
 		c.Must(os.Remove(filepath.Join(dir, name(count-1-n))))
 	}
 	awaitInTrash(m, dir, stored...)
-	m.OK("trash", "restore", dir, "--since", "1h")
+	r, err := m.Call(testcolony.CallLimit, "trash", "restore", dir, "--since", "1h")
+	if uploading := r.Code == 1 && strings.Contains(r.Out, "still has it open"); err != nil || r.Code != 0 && !uploading {
+		t.Fatalf("%+v, %v", r, err)
+	}
 
 	restored := 0
 	for n := range count {

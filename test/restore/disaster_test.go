@@ -1,0 +1,166 @@
+package restore
+
+import (
+	"context"
+	"encoding/json"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/honeyant/honeyant/admin"
+	"github.com/honeyant/honeyant/bucket/buckettest"
+	"github.com/honeyant/honeyant/internal/testcolony"
+)
+
+// programsEnv names the directory of both programs, for the test's process inside its namespaces.
+const programsEnv = "HONEYANT_DISASTER_PROGRAMS"
+
+// bare makes the namespaces a machine without Honeyant, whose address is $1. It has no way out.
+const bare = `
+for dir in /etc /run /srv /var/lib /var/log /usr/local/bin; do mount -t tmpfs -o mode=755 none $dir; done
+cp -a "$HOME"/etc/. /etc
+ip link set lo up
+ip addr flush dev lo scope global
+ip addr add $1/32 dev lo
+ip route replace default dev lo src $1
+`
+
+// standIns replace what the page needs of other machines and of systemd.
+var standIns = map[string]string{
+	"make": `ln -s programs bin`,
+	"scp":  `to=${2#*:}; [ -z "$to" ] || cp "$1" "$to"`,
+	"ssh":  `for line; do :; done; case " $* " in *" -G "*) echo hostname 10.0.0.1; exit;; *" -O "*) exit;; esac; exec sh -c "$line"`,
+	"systemctl": `[ "$*" = "enable --now honeyant" ]
+honeyant serve >>"$HOME/daemon.log" 2>&1 </dev/null &
+echo $! >"$HOME/pid"
+until honeyant node ls >/dev/null 2>&1; do kill -0 $!; sleep 0.2; done`,
+}
+
+// served sets up all that lies outside the files, and prints it.
+const (
+	served = `
+mkdir "/srv/colony/it's here" /srv/colony/db /etc/samba
+head -c 300000 /dev/urandom >/srv/colony/photo
+sync /srv/colony/photo
+honeyant export "/srv/colony/it's here" --to 10.0.0.0/24 --read-only
+honeyant export /srv/colony --smb --name all
+honeyant gateway add --site files.example.org --internal --dav "/srv/colony/it's here" --admin anna
+honeyant alerts set webhook=http://127.0.0.1:9/hook
+honeyant snapshot schedule /srv/colony daily
+honeyant owner take /srv/colony/db
+mkdir -p /etc/systemd/system
+echo 'ExecStart=honeyant run --one /srv/colony/db -- true' >/etc/systemd/system/db.service`
+	shown = `
+sha256sum /srv/colony/photo /etc/honeyant/gateway-users
+honeyant gateway list
+honeyant export ls | sed 's/10\.0\.0\.[19]\b/HOST/g'
+honeyant alerts --json | grep -c webhook
+honeyant snapshot schedule --json | grep daily`
+)
+
+// The commands of the page lose a colony and bring it back, on one machine.
+func TestThePageOnDisasters(t *testing.T) {
+	if os.Getenv(programsEnv) == "" {
+		runInNamespaces(t)
+		return
+	}
+	page, err := os.ReadFile("../../doc/guides/disaster.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	home := os.Getenv("HOME")
+	sh := func(script string, args ...string) string {
+		t.Helper()
+		ctx, cancel := context.WithTimeout(t.Context(), 4*time.Minute)
+		defer cancel()
+		cmd := exec.CommandContext(ctx, "sh", append([]string{"-ec", script, "sh"}, args...)...)
+		cmd.Dir, cmd.WaitDelay = home, time.Minute
+		out, err := cmd.CombinedOutput()
+		if t.Logf("$ %s\n%s", script, out); err != nil {
+			log, _ := os.ReadFile(filepath.Join(home, "daemon.log"))
+			t.Fatalf("%v\n%s", err, log)
+		}
+		return string(out)
+	}
+	sh(`mkdir programs; mount --bind "$` + programsEnv + `" programs`) // bare may hide their place
+	sh(`mkdir etc path; for f in passwd group hosts os-release alternatives ld.so.cache; do [ ! -e /etc/$f ] || cp -a /etc/$f etc; done`)
+	for name, script := range standIns {
+		sh(`printf '#!/bin/sh -e\n%s\n' "$2" >"path/$1"; chmod +x "path/$1"`, name, script)
+	}
+	sh(bare+`cp programs/honeyant programs/honeyant-gateway /usr/local/bin
+honeyant init --name old; systemctl enable --now honeyant; honeyant mount /srv/colony`+served, "10.0.0.9")
+	want := sh(shown)
+
+	here := strings.NewReplacer("s3://archive", "s3://"+buckettest.Name, "far=archive", "far="+buckettest.Name, "s3.example.com", buckettest.New().Listen(t),
+		" root@10.0.0.2 root@10.0.0.3", "", "@key.txt", "@key.txt --yes", "--confirm-incarnation", "--confirm-incarnation --yes")
+	said := ""
+	for i, block := range strings.Split(string(page), "```\n") {
+		if i == 3 { // the first block has prepared for this
+			sh(`kill $(cat pid); while flock -n /var/lib/honeyant/lock true; [ $? != 0 ]; do sleep 0.1; done`)
+			sh(bare+"mkdir /etc/samba", "10.0.0.1")
+		}
+		for line := range strings.Lines(block) {
+			if i%2 == 0 {
+				break
+			}
+			if said += sh(here.Replace(line)); strings.Contains(line, "far=") {
+				awaitFarCopy(t)
+			}
+		}
+	}
+	if got := sh(shown); got != want {
+		t.Errorf("the colony has\n%s\nand had\n%s", got, want)
+	}
+	for _, text := range []string{"The data of every file was found", "honeyant node restore n1\n", "honeyant owner take /srv/colony/db\n", "restored/n1/services/db.service", "smbpasswd"} {
+		if !strings.Contains(said, text) {
+			t.Errorf("no command has said %q", text)
+		}
+	}
+	var kept []struct{ Removed bool }
+	if err := json.Unmarshal([]byte(sh("honeyant node restore --json")), &kept); err != nil || len(kept) != 1 || kept[0].Removed {
+		t.Errorf("the colony should keep only the new machine's files: %+v, %v", kept, err)
+	}
+	sh(`kill $(cat pid)`)
+}
+
+func awaitFarCopy(t *testing.T) {
+	for began := time.Now(); time.Since(began) < 4*time.Minute; time.Sleep(200 * time.Millisecond) {
+		var s struct {
+			Far []struct {
+				Lag *float64 `json:"lag_seconds"`
+			} `json:"far_copies"`
+		}
+		if admin.NewClient("/var/lib/honeyant").Call(t.Context(), "status", nil, &s) == nil && len(s.Far) == 1 && s.Far[0].Lag != nil {
+			return
+		}
+	}
+	t.Fatal("the bucket got no recovery point")
+}
+
+// runInNamespaces runs the test again where it can have the page's paths, ports and addresses. All
+// its processes and mounts end with it.
+func runInNamespaces(t *testing.T) {
+	if err := (testcolony.Options{Namespaces: true}).Check(); err != nil {
+		t.Skip(err)
+	}
+	programs := filepath.Dir(os.Getenv(testcolony.ProgramEnv))
+	if _, err := os.Stat(filepath.Join(programs, "honeyant-gateway")); err != nil {
+		programs = t.TempDir()
+		if err := testcolony.Run("go", "build", "-o", programs, "../../cmd/honeyant", "../../cmd/honeyant-gateway"); err != nil {
+			t.Fatal(err)
+		}
+	}
+	home := t.TempDir()
+	cmd := exec.CommandContext(t.Context(), "unshare", "--mount", "--net", "--pid", "--fork", "--kill-child", "--mount-proc", os.Args[0], "-test.v", "-test.run=^"+t.Name()+"$")
+	cmd.Env = []string{
+		programsEnv + "=" + programs, "HOME=" + home, "PATH=" + home + "/path:/usr/local/bin:/usr/bin:/usr/sbin:/bin:/sbin", "HONEYANT_DOCKER=off",
+		"AWS_ACCESS_KEY_ID=" + buckettest.Credentials.AccessKey, "AWS_SECRET_ACCESS_KEY=" + buckettest.Credentials.SecretKey,
+	}
+	out, err := cmd.CombinedOutput()
+	if t.Logf("%s", out); err != nil {
+		t.Fatal(err)
+	}
+}
