@@ -225,7 +225,7 @@ func (v *view) chunks() {
 		f.Cause = fmt.Sprintf("%s They cannot be copied now: %s.", which, strings.ReplaceAll(v.Chunks.Stuck, "\n", "; "))
 		f.Do = "Start the machines that are down, delete files, or let another machine join (honeyant token create)."
 		if len(away) == 0 {
-			f.Do = "Check with honeyant doctor that the machines reach each other. If they are full, delete files or let another one join (honeyant token create)."
+			f.Do = "Check with honeyant doctor on each machine that they reach each other. If they are full, delete files or let another one join (honeyant token create)."
 		}
 	case v.Chunks.ETA > 0:
 		f.Cause = fmt.Sprintf("%s They are being copied again, which takes about %s.", which, human.About(v.Chunks.ETA))

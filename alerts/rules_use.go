@@ -87,7 +87,7 @@ func (v *view) traffic(m *Machine) {
 	f := Finding{Key: "traffic/" + m.ID.String() + "/" + v.Now.UTC().Format(monthFormat), Level: Warning, Stage: 1, Repeat: 7 * day,
 		Title: fmt.Sprintf("%s has %s %s this month: %s of %s.", m.displayName(), how, human.Billed(sent), percent(float64(sent)/float64(limit)), whose),
 		Cause: fmt.Sprintf("%s are included; more may be billed. This count includes traffic within the colony, which some providers do not charge for.", human.Billed(limit)),
-		Do:    "Find the source (honeyant gateway ps, iftop), or raise the limit: honeyant alerts set traffic=2TB"}
+		Do:    "Find the source on that machine (honeyant gateway ps, iftop), or raise the limit: honeyant alerts set traffic=2TB"}
 	if sent > limit {
 		f.Stage = 2
 	}
@@ -169,9 +169,9 @@ func (v *view) budget() {
 	if most <= limit.Amount {
 		return
 	}
-	what, save := "machines", "Drop a machine (honeyant plan suggests which)"
+	what, save := "machines", "Drop a machine (honeyant plan on any of them suggests which)"
 	if len(v.Buckets) > 0 {
-		what, save = "machines and buckets", "Compare the options with honeyant plan"
+		what, save = "machines and buckets", "Compare the options with honeyant plan on any machine of the colony"
 	}
 	f := Finding{Key: "budget/" + v.Now.UTC().Format(monthFormat), Level: Warning, Stage: 1, Repeat: 7 * day, Over: "The " + what + " stay within the month's budget again.",
 		Title: fmt.Sprintf("The %s cost %s a month: more than the budget of %s.", what, b.Monthly, limit),

@@ -189,6 +189,10 @@ func checkPort(listen string, now daemonNow) Finding {
 		return f
 	}
 	ln, err := net.Listen("tcp", listen)
+	if err != nil && errors.Is(now.err, config.ErrRemoved) {
+		f.Level, f.Text = Note, listen+" is in use, probably by this node's daemon, which is stopping"
+		return f
+	}
 	if err != nil && now.hidden() {
 		f.Level, f.Text, f.Mend = Note, listen+" is in use, probably by this node's daemon", "sudo honeyant doctor"
 		return f

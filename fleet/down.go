@@ -2,26 +2,26 @@ package fleet
 
 import (
 	"context"
-	"errors"
+	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"time"
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
 )
 
-const (
-	nodeDir   = "/var/lib/honeyant/"
-	drainTime = 24 * time.Hour  // for a whole machine
-	stuckTime = 2 * time.Minute // for which a drain may move nothing
-)
+const nodeDir = "/var/lib/honeyant/"
+
+// settleTime is for an election, or a change of voters. Tests shorten it.
+var settleTime = 15 * time.Second
 
 // Down drains each machine, removes it from its colony, and uninstalls everything that Up
-// installed. With force it uninstalls even if the colony is unreachable or this is its last
-// machine; data stored only there is lost.
+// installed. With force it also ends a colony, uninstalls machines that cannot hand over their
+// data, and leaves a colony weaker than it should be. It tells o.Confirm each cost beforehand. It
+// never takes the last copy of a file from a colony that works and goes on. Errors: NotPermitted if
+// nothing was changed.
 func Down(ctx context.Context, o Options, force bool) error {
 	f, err := newFleet(o)
 	if err != nil {
@@ -31,25 +31,58 @@ func Down(ctx context.Context, o Options, force bool) error {
 	if err := f.look(ctx); err != nil {
 		return err
 	}
-	relays := slices.DeleteFunc(slices.Clone(f.hosts), (*host).hidden) // last: the others need them to leave
-	for _, h := range append(slices.DeleteFunc(slices.Clone(f.hosts), func(h *host) bool { return !h.hidden() }), relays...) {
-		if err := f.down(ctx, h, force); err != nil {
+	silent, err := f.survey(ctx)
+	if err != nil {
+		return err
+	}
+	p := f.planDown(silent)
+	if len(p.refusal) > 0 && !force {
+		return honeyant.E("fleet", honeyant.NotPermitted, "", fmt.Errorf("%s.\nNothing was changed. To go on all the same, add --force", strings.Join(p.refusal, ".\n")))
+	}
+	if err := f.agree(strings.Join(p.costs, "\n")); err != nil {
+		return err
+	}
+	for _, h := range p.leave {
+		if err = (&departure{f, h, force}).leave(ctx); err == nil {
+			err = f.uninstall(ctx, h)
+		}
+		if err != nil {
 			return fmt.Errorf("%s: %w", h.name, err)
 		}
-		f.forget(h)
+	}
+	// All stop at once, so that none waits for a leader that has gone.
+	f.each(func(h *host) error {
+		if !h.member || !slices.Contains(p.abandon, h) {
+			return nil
+		}
+		return f.halt(ctx, h)
+	})
+	for _, h := range p.abandon {
+		if err = h.err; err == nil {
+			err = f.uninstall(ctx, h)
+		}
+		if err != nil {
+			return fmt.Errorf("%s: %w", h.name, err)
+		}
 	}
 	return nil
 }
 
-func (f *fleet) down(ctx context.Context, h *host, force bool) error {
-	switch {
-	case h.sum == "" && !h.member:
-		f.say(h, "has no honeyant")
+// agree tells the person a cost, and fails unless they accept it.
+func (f *fleet) agree(cost string) error {
+	if f.o.Confirm == nil {
+		f.say(nil, "%s", cost)
 		return nil
-	case h.member && !h.removed:
-		if err := f.leave(ctx, h, force); err != nil {
-			return err
-		}
+	}
+	return f.o.Confirm(cost)
+}
+
+// uninstall deletes the program and the node's directory.
+func (f *fleet) uninstall(ctx context.Context, h *host) error {
+	if h.sum == "" && !h.member {
+		f.say(h, "has no honeyant")
+		f.forget(h)
+		return nil
 	}
 	if err := f.removeGateway(ctx, h); err != nil {
 		return err
@@ -60,117 +93,40 @@ func (f *fleet) down(ctx context.Context, h *host, force bool) error {
 	}
 	if name, ok := strings.CutPrefix(strings.TrimSpace(said), "package "); ok {
 		f.say(h, "uninstalled, except for the package %s: remove that with your package manager", name)
-		return nil
+	} else {
+		f.say(h, "honeyant is uninstalled")
 	}
-	f.say(h, "honeyant is uninstalled")
+	f.forget(h)
 	return nil
 }
 
-// leave takes a machine out of the colony.
-func (f *fleet) leave(ctx context.Context, h *host, force bool) error {
-	s, err := h.status(ctx)
-	if err != nil && !errors.Is(err, honeyant.Unavailable) {
-		s, err = h.start(ctx, "start")
-	}
-	if err != nil {
-		if force {
-			f.say(h, "uninstalling without the colony's consent: %s", honeyant.Plain(err))
-			return nil
-		}
-		return fmt.Errorf("cannot reach the colony from there: %w\nIf the machine is already removed, or you are ending the colony, use honeyant down --force", err)
-	}
-	if len(s.Nodes) == 1 {
-		if !force {
-			return honeyant.E("fleet", honeyant.NotPermitted, "", errors.New("it is the last machine of the colony, so all files would be lost. Copy them out (honeyant help copying), then run honeyant down --force"))
-		}
-		return f.unmount(ctx, h, &s)
-	}
-	if err := f.drain(ctx, h, s.Self); err != nil {
-		return err
-	}
-	if err := f.unmount(ctx, h, &s); err != nil {
-		return err
-	}
-	f.say(h, "leaves the colony")
-	err = h.until(ctx, joinTime, func() error { // a leader hands over first
-		_, err := h.do(ctx, call{words: []string{"present", "node", "remove", s.Self, "--yes"}})
-		return err
-	})
-	if err != nil {
-		return err
-	}
-	_, err = h.do(ctx, call{words: []string{"note", "removed"}})
-	return err
-}
-
-func (f *fleet) unmount(ctx context.Context, h *host, s *admin.Status) error {
+// halt stops a daemon and frees its mount points, which needs no colony.
+func (f *fleet) halt(ctx context.Context, h *host) error {
 	if err := f.stopGateway(ctx, h); err != nil {
 		return err
 	}
-	var paths []string
+	f.say(h, "stopping honeyant")
+	if err := h.stop(ctx); err != nil {
+		return err
+	}
+	var saved []admin.MountStatus
+	text, _ := h.do(ctx, call{words: []string{"mounts"}}) // there may be none
+	_ = json.Unmarshal([]byte(text), &saved)
+	for _, path := range mountPoints(&admin.Status{Mounts: append(saved, h.view.Mounts...), Missing: h.view.Missing}) {
+		if _, err := h.do(ctx, call{words: []string{"present", "umount", path}}); err != nil {
+			f.say(h, "%s may still be a mount point: %s", path, honeyant.Plain(err))
+		}
+	}
+	return ctx.Err()
+}
+
+func mountPoints(s *admin.Status) (paths []string) {
 	for _, m := range s.Mounts {
 		paths = append(paths, m.Path)
 	}
 	for _, m := range s.Missing {
 		paths = append(paths, m.Path)
 	}
-	for _, path := range paths {
-		if _, err := h.do(ctx, call{words: []string{"present", "umount", path}}); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// drain moves a machine's data to the others and waits until that is complete.
-func (f *fleet) drain(ctx context.Context, h *host, node string) error {
-	var show struct{ Stores []admin.StoreStatus }
-	if err := h.ask(ctx, &show, call{words: []string{"present", "node", "show", node, "--json"}}); err != nil {
-		return err
-	}
-	if len(show.Stores) > 0 {
-		f.say(h, "copying its data to the other machines")
-		if err := f.watchDrain(ctx, h, node); err != nil {
-			_, _ = h.do(context.WithoutCancel(ctx), call{words: []string{"present", "node", "drain", node, "--undo"}}) // else it stays empty, which costs nothing but room
-			return fmt.Errorf("%w\nIt stays in the colony as it was", err)
-		}
-	}
-	for _, store := range show.Stores {
-		if store.Path != "" && !strings.HasPrefix(store.Path, nodeDir) {
-			f.say(h, "%s was left in place; it holds no file data and can be deleted", store.Path)
-		}
-	}
-	return h.until(ctx, wholeTime, func() error {
-		s, err := h.status(ctx)
-		switch {
-		case err != nil:
-			return err
-		case !s.Heal.Current:
-			return errors.New("the colony is still verifying the copies; run the command again in a while")
-		case s.Health != "ok":
-			return fmt.Errorf("the colony may still need this machine. %s", strings.Join(s.Summary, " "))
-		}
-		return nil
-	})
-}
-
-// watchDrain reports a drain's progress, and gives up when it stalls.
-func (f *fleet) watchDrain(ctx context.Context, h *host, node string) error {
-	ctx, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
-	var last atomic.Value
-	last.Store("")
-	stuck := time.AfterFunc(stuckTime, func() {
-		cancel(fmt.Errorf("the drain has stalled. Add a machine, make room, or keep fewer copies (honeyant policy set PATH copies=1). Last progress: %s", last.Load()))
-	})
-	defer stuck.Stop()
-	_, err := h.do(ctx, call{words: []string{"present", "node", "drain", node, "--yes"}, limit: drainTime, each: func(line string) {
-		stuck.Reset(stuckTime)
-		last.Store(line)
-		f.say(h, "%s", line)
-	}})
-	if why := context.Cause(ctx); why != nil && !errors.Is(why, context.Canceled) {
-		return why
-	}
-	return err
+	slices.Sort(paths)
+	return slices.Compact(paths)
 }

@@ -15,6 +15,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/honeyant/honeyant/admin"
 )
@@ -34,6 +35,7 @@ func TestMain(m *testing.M) {
 	case "honeyant":
 		os.Exit(actHoneyant(os.Args[1:]))
 	}
+	settleTime, headStart = 0, time.Hour
 	os.Exit(m.Run())
 }
 
@@ -52,6 +54,9 @@ func actSSH(args []string) int {
 	if forced := (fakeMachine{root}).read("forced command"); forced != "" && !strings.HasPrefix(host, "ubuntu@") {
 		fmt.Println(forced)
 		return 142
+	}
+	if (fakeMachine{root}).has(off) {
+		time.Sleep(time.Hour) // until it is killed
 	}
 	if _, err := os.Stat(root); err != nil {
 		fmt.Fprintf(os.Stderr, "ssh: connect to host %s port 22: No route to host\n", host)
@@ -111,6 +116,16 @@ const (
 	secret     = "hat1-secret"
 )
 
+// Files that make a machine or its colony unhealthy.
+const (
+	off        = "off"        // its packets are dropped
+	trouble    = "trouble"    // the key of a finding in its status
+	leaderless = "leaderless" // it reaches no leader
+	ousted     = "ousted"     // the others have removed it
+	draining   = "var/lib/honeyant/draining"
+	setAside   = "var/lib/honeyant/removed-1/colony"
+)
+
 func (m fakeMachine) runs() bool {
 	pid, err := strconv.Atoi(m.read(pidFile))
 	return err == nil && m.read(readyFile) == m.read(pidFile) && syscall.Kill(pid, 0) == nil
@@ -153,7 +168,7 @@ func (m fakeMachine) other(name string) fakeMachine {
 func (m fakeMachine) fleetOf() (all []fakeMachine) {
 	dirs, _ := filepath.Glob(filepath.Join(filepath.Dir(m.root), "*", member))
 	for _, dir := range dirs {
-		if one := (fakeMachine{strings.TrimSuffix(dir, "/"+member)}); one.read(member) == m.read(member) {
+		if one := (fakeMachine{strings.TrimSuffix(dir, "/"+member)}); one.read(member) == m.read(member) && (one == m || !one.has(ousted)) {
 			all = append(all, one)
 		}
 	}
@@ -171,6 +186,12 @@ func (m fakeMachine) status() admin.Status {
 			s.Health = "degraded"
 		}
 		s.Nodes = append(s.Nodes, n)
+	}
+	if key := m.read(trouble); key != "" {
+		s.Health, s.Findings = "critical", []admin.Finding{{Key: key, Effect: "unreadable", Title: "Trouble."}}
+	}
+	if m.has(leaderless) || m.has(ousted) {
+		s.Health, s.Leader = "critical", ""
 	}
 	if path := m.read(mounted); path != "" {
 		s.Mounts = []admin.MountStatus{{Path: path}}
@@ -218,6 +239,16 @@ func actHoneyant(args []string) int {
 	}
 	if m.has("fails/" + word) {
 		return refuse(1, m.read("fails/"+word))
+	}
+	if m.has("refuses/" + word) {
+		return refuse(2, m.read("refuses/"+word))
+	}
+	if word == "join" && m.has(cert) {
+		if m.runs() || os.Remove(m.at(removedFile)) != nil {
+			return refuse(2, "this directory is a node of a colony already")
+		}
+		m.write(setAside, m.read(member))
+		os.Remove(m.at(ousted))
 	}
 	if word == "init" || word == "join" {
 		m.write(settings, "name = 'fake'\n")
@@ -303,6 +334,10 @@ func actHoneyant(args []string) int {
 	case "node show":
 		return print(map[string]any{"stores": []admin.StoreStatus{{}}})
 	case "node drain":
+		if slices.Contains(args, "--undo") {
+			return fail(os.Remove(m.at(draining)))
+		}
+		m.write(draining, "")
 		fmt.Println("3 replicas left")
 		return 0
 	case "node remove":

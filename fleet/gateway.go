@@ -156,7 +156,7 @@ func (f *fleet) replaceGateways(ctx context.Context, back bool) error {
 		case g.before:
 			var said string
 			if said, err = h.doGateway(ctx, "back", g.program); said != "" {
-				f.say(h, "keeps the new gateway: the old one would not serve what `honeyant gateway add` has added")
+				f.say(h, "keeps the new gateway: the old one would not serve what `honeyant gateway add` has added there")
 			} else if err == nil {
 				f.say(h, "has the old gateway")
 			}

@@ -29,6 +29,9 @@ type Options struct {
 	// Say receives progress messages; host "" means the whole fleet. The text may come from a
 	// remote machine and is untrusted.
 	Say func(host, text string)
+	// Confirm is told what Down is about to do and what that costs. An error stops it. The text is
+	// untrusted too. Nil: it goes to Say.
+	Confirm func(cost string) error
 }
 
 // host is one machine.
@@ -38,11 +41,14 @@ type host struct {
 	ssh   *ssh   // nil for this machine itself
 	say   func(text string)
 	facts
-	staged    bool   // a new program waits there beside the present one
-	joined    bool   // in this run
-	advertise string // the address that the user or findNAT has chosen for it, or ""
-	node      string // which it is in the colony
-	err       error  // why nothing more is done there
+	staged    bool         // a new program waits there beside the present one
+	joined    bool         // in this run
+	advertise string       // the address that the user or findNAT has chosen for it, or ""
+	node      string       // which it is in the colony
+	batch     bool         // ssh must not ask for a password
+	woken     bool         // its daemon was started in this run
+	view      admin.Status // what it said at the beginning
+	err       error        // why nothing more is done there
 }
 
 // facts are what `look` finds on a machine.
@@ -52,7 +58,9 @@ type facts struct {
 	manager, unit                string // what starts honeyant, and its file there; "" if it is not installed
 	program, sum, owner          string // where honeyant is or belongs; "" if it is not there; the package that has brought it
 	member                       bool   // of a colony
-	removed                      bool   // from it, by Down
+	removed                      bool   // from it; it still has its old identity
+	drained                      bool   // and then removed, by a Down that was interrupted
+	aside                        bool   // it keeps the data from before a removal
 	keyFile                      string // where a member reads its disk key; "" if it is not encrypted
 	port                         string
 	pinned                       bool   // its configuration names the address to announce
@@ -170,7 +178,7 @@ func (f *fleet) failed() (names []string) {
 }
 
 func (h *host) look(ctx context.Context) error {
-	text, err := h.do(ctx, call{words: []string{"look"}, limit: loginTime, asks: true})
+	text, err := h.do(ctx, call{words: []string{"look"}, limit: loginTime, asks: true, batch: h.batch})
 	if user := askedUser(err); user != "" && h.login == h.name {
 		h.say("refuses this user: logging in as " + user)
 		h.login = user + "@" + withoutUser(h.name)
@@ -190,7 +198,9 @@ func (h *host) look(ctx context.Context) error {
 	h.facts = facts{
 		keyFile: found["key"], arch: archOf(found["processor"]), distribution: found["distribution"], hostname: found["host"], machine: found["machine"],
 		manager: found["manager"], unit: found["unit"], program: found["program"], sum: found["sum"], owner: found["package"],
-		member: found["member"] != "", removed: found["removed"] != "", pinned: found["pinned"] != "", nat: found["nat"] != "", port: found["port"], before: found["before"]}
+		member: found["member"] != "", removed: found["removed"] != "", drained: found["drained"] != "", aside: found["aside"] != "",
+		pinned: found["pinned"] != "", nat: found["nat"] != "", port: found["port"], before: found["before"]}
+	h.removed, h.drained = h.member && (h.removed || h.drained), h.member && h.drained
 	if h.distribution == "" {
 		h.distribution = "Linux"
 	}
@@ -234,6 +244,18 @@ func (h *host) service(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// Markers on a machine. The first lies in the identity, so that it ends with that.
+const (
+	drainedFile = nodeDir + "identity/drained"
+	removedFile = nodeDir + "removed"
+)
+
+// write makes an empty file on a machine.
+func (h *host) write(ctx context.Context, path string) error {
+	_, err := h.do(ctx, call{words: []string{"file", path, "644"}, input: strings.NewReader("")})
+	return err
 }
 
 // status runs `honeyant status` on a machine.
@@ -295,6 +317,15 @@ func (h *host) start(ctx context.Context, how string) (s admin.Status, err error
 		return s, fmt.Errorf("honeyant does not start: %s", strings.TrimSpace(said))
 	}
 	return s, fmt.Errorf("honeyant does not start: %w", err)
+}
+
+// stop stops the daemon. A service manager fails at that if it has no such service.
+func (h *host) stop(ctx context.Context) error {
+	if h.manager != "none" && h.unit == "" {
+		return nil
+	}
+	_, err := h.do(ctx, call{words: []string{"stop"}})
+	return err
 }
 
 // unlessItRests makes an error final if the daemon has exited and will not restart.

@@ -67,11 +67,13 @@ look() {
     echo "package $(owner "$file")"
   fi
   [ -e $dir/identity/node.crt ] && [ ! -e $dir/identity/ca.key ] && echo "member yes"
-  grep -q '^removed' "$added" 2>/dev/null && echo "removed yes"
+  [ -e $dir/removed ] && echo "removed yes"
+  [ -e $dir/identity/drained ] && echo "drained yes"
+  ls -d $dir/removed-* >/dev/null 2>&1 && echo "aside yes"
   echo "port $(sed -n 's/^listen *=.*:\([0-9]*\)".*/\1/p' $dir/honeyant.toml 2>/dev/null | head -n 1)"
   echo "key $(sed -n 's/^key_file *= *"\(.*\)".*/\1/p' $dir/honeyant.toml 2>/dev/null | head -n 1)"
   grep -q '^advertise *= *"[^"]' $dir/honeyant.toml 2>/dev/null && echo "pinned yes"
-  grep -q '^advertise *= *"nat"' $dir/honeyant.toml 2>/dev/null && echo "nat yes"
+  grep -qi '^advertise *= *"nat"' $dir/honeyant.toml 2>/dev/null && echo "nat yes"
   [ -e "$before/honeyant" ] && echo "before $(cat "$before/level")"
   return 0
 }
@@ -109,6 +111,8 @@ key() {
 fits() { cat | "$(program)" key check -; }
 
 there() { [ -e "$1" ]; }
+
+mounts() { cat $dir/mounts.json; }
 
 addresses() { ip -o addr show scope global; }
 

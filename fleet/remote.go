@@ -1,6 +1,7 @@
 package fleet
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -9,7 +10,11 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
+	"strings"
+	"sync"
+	"time"
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/config"
@@ -68,14 +73,49 @@ func (f *fleet) forget(h *host) {
 	}
 }
 
-// Run runs honeyant with args on the first remembered machine that answers, with this process's
-// input and output, and returns its exit code. It uses o.Remember and o.Say only. terminal lets the
-// command ask questions. Errors: NotExist if no colony is remembered, Unavailable.
-func Run(ctx context.Context, o Options, terminal bool, args []string) (code int, err error) {
-	r, err := recall(o.Remember)
-	if errors.Is(err, fs.ErrNotExist) {
-		return 0, honeyant.E("fleet.Run", honeyant.NotExist, o.Remember, nil)
+// CommandLine returns the shell line by which a person runs honeyant with args on the first machine
+// that o.Remember names. flags are for ssh. Errors: NotExist if no colony is remembered.
+func CommandLine(o Options, flags, args []string) (string, error) {
+	r, err := recallColony(o.Remember)
+	if err != nil {
+		return "", err
 	}
+	if len(r.SSH) == 0 {
+		r.SSH = []string{"ssh"}
+	}
+	there := append([]string{"honeyant"}, args...)
+	if user, _, named := strings.Cut(r.Hosts[0], "@"); named && user != "root" {
+		there = slices.Insert(there, 0, "sudo")
+	}
+	return strings.Join(shellWords(slices.Concat(r.SSH, flags, r.Hosts[:1], shellWords(there))), " "), nil // two shells read it
+}
+
+var plainWord = regexp.MustCompile(`^[\w@%+=:,./-]+$`)
+
+// shellWords quotes the words that need it.
+func shellWords(words []string) (quoted []string) {
+	for _, w := range words {
+		if !plainWord.MatchString(w) {
+			w = quote(w)
+		}
+		quoted = append(quoted, w)
+	}
+	return quoted
+}
+
+func recallColony(path string) (remembered, error) {
+	r, err := recall(path)
+	if errors.Is(err, fs.ErrNotExist) || err == nil && len(r.Hosts) == 0 {
+		return r, honeyant.E("fleet.Run", honeyant.NotExist, path, nil)
+	}
+	return r, err
+}
+
+// Run runs honeyant with args on a remembered machine that answers, with this process's input and
+// output, and returns its exit code. It uses o.Remember and o.Say only. terminal lets the command
+// ask questions. Errors: NotExist if no colony is remembered, Unavailable.
+func Run(ctx context.Context, o Options, terminal bool, args []string) (code int, err error) {
+	r, err := recallColony(o.Remember)
 	if err != nil {
 		return 0, err
 	}
@@ -83,24 +123,90 @@ func Run(ctx context.Context, o Options, terminal bool, args []string) (code int
 	if err != nil {
 		return 0, err
 	}
-	var tried []*host
-	defer func() { s.close(tried) }()
-	for _, login := range r.Hosts {
-		h := &host{name: login, login: login, ssh: s, say: func(text string) { o.Say(login, text) }}
-		tried = append(tried, h)
-		switch err := h.look(ctx); {
-		case ctx.Err() != nil:
-			return 0, context.Canceled
-		case err != nil:
-			h.say(honeyant.Plain(err))
-		case !h.member || h.removed:
-			h.say("is no longer in a colony")
-		default:
-			o.Say("", "On "+login+":")
-			return h.attach(ctx, terminal, args)
+	c := &contest{ssh: s, say: o.Say}
+	defer c.close()
+	h := c.pick(ctx, r.Hosts)
+	switch {
+	case ctx.Err() != nil:
+		return 0, context.Canceled
+	case h == nil:
+		return 0, honeyant.E("fleet.Run", honeyant.Unavailable, "", fmt.Errorf("no machine in %s answers. Run honeyant up with the present ones", o.Remember))
+	case h.name != r.Hosts[0]:
+		r.Hosts = slices.Insert(slices.DeleteFunc(r.Hosts, func(login string) bool { return login == h.name }), 0, h.name)
+		_ = r.save(o.Remember) // it only saves time
+	}
+	o.Say("", "On "+h.name+":")
+	return h.attach(ctx, terminal, args)
+}
+
+// headStart is how long a login may take before the next machine is tried beside it.
+var headStart = 2 * time.Second
+
+// contest finds a member that answers, without waiting for one that is off.
+type contest struct {
+	ssh   *ssh
+	say   func(host, text string)
+	tried []*host
+	all   sync.WaitGroup
+}
+
+func (c *contest) close() {
+	c.all.Wait()
+	c.ssh.close(c.tried)
+}
+
+// pick returns a member whose daemon runs, or else any member, or nil. Only one login at a time may
+// ask for a password. One that fails without asking is repeated in its turn.
+func (c *contest) pick(ctx context.Context, logins []string) (stopped *host) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	type result struct {
+		*host
+		runs bool
+	}
+	results := make(chan result, 2*len(logins))
+	try := func(login string, batch bool) {
+		h := &host{name: login, login: login, ssh: c.ssh, batch: batch, say: func(string) {}}
+		c.tried = append(c.tried, h)
+		c.all.Go(func() {
+			pid := ""
+			if h.err = h.look(ctx); h.err == nil && h.member && !h.removed {
+				pid, _ = h.do(ctx, call{words: []string{"daemon"}}) // without an answer it is the last resort
+			}
+			results <- result{h, pid != ""}
+		})
+	}
+	late := time.NewTicker(headStart)
+	defer late.Stop()
+	try(logins[0], false)
+	for turn, ahead := 0, 1; turn < len(logins); {
+		select {
+		case <-late.C:
+			if ahead = max(ahead, turn+1); ahead < len(logins) {
+				try(logins[ahead], true)
+				ahead++
+			}
+			continue
+		case r := <-results:
+			switch {
+			case r.runs, ctx.Err() != nil:
+				return r.host
+			case r.batch:
+				continue
+			case r.err != nil:
+				c.say(r.name, honeyant.Plain(r.err))
+			case !r.member || r.removed:
+				c.say(r.name, "is no longer in a colony")
+			default:
+				c.say(r.name, "its daemon does not run")
+				stopped = cmp.Or(stopped, r.host)
+			}
+		}
+		if turn++; turn < len(logins) {
+			try(logins[turn], false)
 		}
 	}
-	return 0, honeyant.E("fleet.Run", honeyant.Unavailable, "", fmt.Errorf("no machine in %s answers. Run honeyant up with the present ones", o.Remember))
+	return stopped
 }
 
 // attach runs the machine's honeyant. It is not repeated elsewhere after a broken connection, since

@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/honeyant/honeyant"
 )
@@ -30,6 +31,20 @@ func TestRunUsesTheMachinesOfTheLastUp(t *testing.T) {
 	if err := os.Rename(machines[0].root+"-away", machines[0].root); err != nil {
 		t.Fatal(err)
 	}
+	// The one that answered is asked first now. While it is off, nothing waits for its login.
+	if r, err := recall(o.Remember); err != nil || strings.Join(r.Hosts, " ") != "two one" {
+		t.Errorf("it remembers %q, %v", r.Hosts, err)
+	}
+	machines[1].write(off, "")
+	headStart = time.Millisecond
+	defer func() { headStart = time.Hour }()
+	said := record(&o)
+	if code, err := Run(t.Context(), o, false, []string{"status"}); code != 0 || err != nil || said.String() != "On one:\n" {
+		t.Errorf("exit code %d, %v; it said:\n%s", code, err, said)
+	}
+	if err := os.Remove(machines[1].at(off)); err != nil {
+		t.Fatal(err)
+	}
 	if code, err := Run(t.Context(), o, false, []string{"nonsense"}); code != refused || err != nil {
 		t.Errorf("exit code %d, %v", code, err)
 	}
@@ -39,5 +54,14 @@ func TestRunUsesTheMachinesOfTheLastUp(t *testing.T) {
 	}
 	if r, err := recall(o.Remember); err != nil || strings.Join(r.Hosts, " ") != "one" {
 		t.Errorf("after Down it remembers %q, %v", r.Hosts, err)
+	}
+}
+
+func TestTheAdviceToFinishNamesAMachine(t *testing.T) {
+	for ssh, want := range map[string]string{"ssh": " root@one", "ssh -p 2222": " --ssh 'ssh -p 2222' root@one"} {
+		const advice = "To use them: honeyant upgrade --finish"
+		if got := nameMachine(advice, Options{Hosts: []string{"root@one", "two"}, SSH: strings.Fields(ssh)}); got != advice+want {
+			t.Error(got)
+		}
 	}
 }

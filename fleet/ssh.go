@@ -15,6 +15,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/honeyant/honeyant"
@@ -139,6 +140,7 @@ type call struct {
 	limit time.Duration
 	each  func(line string) // is told of each line of the answer when it comes; nil: nobody is
 	asks  bool              // ssh may ask for a password, so nothing else is printed meanwhile
+	batch bool              // ssh must not ask for anything
 	again bool              // this is the second try
 
 	script string // "": machine.sh
@@ -185,7 +187,12 @@ func (h *host) do(ctx context.Context, c call) (string, error) {
 	defer cancel()
 	cmd := exec.CommandContext(limited, "sh", "-c", line)
 	if h.ssh != nil {
-		cmd = h.ssh.on(limited, h.login, line)
+		var flags []string
+		if c.batch && h.ssh.sockets != "" {
+			flags = []string{"-o", "BatchMode=yes"}
+		}
+		cmd = h.ssh.on(limited, h.login, line, flags...)
+		cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) } // at a prompt, it then restores the terminal
 	}
 	var out, errs bytes.Buffer
 	cmd.Stdin, cmd.Stdout, cmd.Stderr, cmd.WaitDelay = c.input, &out, &errs, farewell

@@ -122,38 +122,39 @@ func Up(ctx context.Context, o Options, plan Plan) (s admin.Status, err error) {
 }
 
 // colony starts installed daemons and returns a member for the others to join, or nil if there is
-// no colony yet.
+// no colony yet. Machines that were removed count as new ones from here on.
 func (f *fleet) colony(ctx context.Context) (first *host, err error) {
-	cluster := ""
-	for _, h := range f.hosts {
+	f.each(func(h *host) error {
 		if !h.member {
-			continue
+			return nil
 		}
-		s, err := h.status(ctx)
-		if errors.Is(err, honeyant.Unavailable) || ctx.Err() != nil {
-			h.err = err
-			continue
-		}
-		if err != nil && h.encrypted() && !h.has(ctx, h.keyFile) {
-			h.err = errors.New("its disks are encrypted, and it waits for the key. Send that with honeyant up --key-file")
-			continue
-		}
-		if err != nil {
-			f.say(h, "honeyant is installed, but does not run: starting it")
-			if s, err = h.start(ctx, "start"); err != nil {
-				h.err = err
-				continue
-			}
-		}
+		return h.wake(ctx)
+	})
+	f.findRemoved()
+	// New machines enter through first, so it should reach the leader, and be reachable.
+	better := func(h *host) bool {
+		led, firstLed := h.view.Leader != "", first.view.Leader != ""
+		return led && !firstLed || led == firstLed && first.nat
+	}
+	for _, h := range f.hosts {
 		switch {
-		case cluster == "", cluster == s.Cluster && first.nat: // new machines enter through first
-			cluster, first = s.Cluster, h
-		case cluster != s.Cluster:
+		case h.removed:
+			f.say(h, "was removed from its colony")
+			h.member, h.node = false, ""
+		case !h.member || h.err != nil:
+		case first != nil && first.view.Cluster != h.view.Cluster:
 			return nil, honeyant.E("fleet", honeyant.Conflict, "", fmt.Errorf("%s and %s are in different colonies; nothing was changed. Name the machines of one, or take one out with honeyant down", first.name, h.name))
+		case first == nil, better(h):
+			first = h
 		}
 	}
 	if first == nil && f.o.Here {
 		first, err = f.here(ctx)
+	}
+	for _, h := range f.hosts {
+		if h.removed && first == nil {
+			h.err = fmt.Errorf("to take it back, also name a machine of the colony. To begin anew, first run: honeyant down --force %s", h.name)
+		}
 	}
 	return first, errors.Join(f.refused(), err)
 }
@@ -195,7 +196,8 @@ func (f *fleet) examine(ctx context.Context, h *host) error {
 	}
 	var bad []string
 	for _, one := range findings {
-		if one.Level == "BAD" && one.Subject != "mounting" { // it can still store
+		// Without mounts it can still store. The old daemon of a removed machine fails most checks.
+		if one.Level == "BAD" && one.Subject != "mounting" && (!h.removed || one.Subject == "disk") {
 			bad = append(bad, strings.TrimSuffix(fmt.Sprintf("%s: %s (%s)", one.Subject, one.Text, one.Mend), " ()"))
 		}
 	}
@@ -223,6 +225,8 @@ func (f *fleet) tell(first *host, dead string, plan Plan) {
 		switch {
 		case h.member:
 			f.say(h, "is in the colony")
+		case h.removed:
+			f.say(h, "would set its old data aside, and join again")
 		case begin && !h.hidden():
 			f.say(h, "would begin a colony")
 			begin = false
@@ -240,6 +244,14 @@ func (f *fleet) tell(first *host, dead string, plan Plan) {
 
 // install puts the key and the staged program in place, installs the service and opens the port.
 func (f *fleet) install(ctx context.Context, h *host, plan Plan) error {
+	if h.removed { // with the marker, join sets the old data aside
+		if err := h.stop(ctx); err != nil {
+			return err
+		}
+		if err := h.write(ctx, removedFile); err != nil {
+			return err
+		}
+	}
 	if plan.Key != "" && !h.member {
 		if err := h.sendKey(ctx, keyFile, plan.Key); err != nil {
 			return err
@@ -318,6 +330,12 @@ func (f *fleet) join(ctx context.Context, first *host, plan Plan) {
 			h.member, h.joined = true, true
 			_, h.err = h.start(ctx, "start")
 		}
+		switch {
+		case h.removed && h.member:
+			f.say(h, "its old data is in the directories removed-* in %s and in its stores. Delete them there once honeyant fsck finds all well", nodeDir)
+		case h.removed && strings.Contains(h.err.Error(), "of a colony already"):
+			h.err = errors.New("its honeyant is too old to join again: install the new version there")
+		}
 	}
 }
 
@@ -392,7 +410,7 @@ func (f *fleet) whole(ctx context.Context, first *host) (s admin.Status, err err
 				return fmt.Errorf("the leader does not hear from %s (%s)", n.ID, h.name)
 			}
 		}
-		if s.Leader == "" || s.Health == "critical" && !slices.ContainsFunc(s.Nodes, isDown) {
+		if s.Leader == "" { // other trouble, such as lost files, does not pass by waiting
 			return errors.New(strings.Join(s.Summary, " "))
 		}
 		return nil
@@ -423,7 +441,7 @@ func (f *fleet) awaitVoters(ctx context.Context, first *host) (s admin.Status, e
 		s, err = first.status(ctx)
 		servers, voters := 0, 0
 		for _, n := range s.Nodes {
-			if !isDown(n) && !isLaptop(n) {
+			if !isDown(n) && !isLaptop(n) && !n.Far && n.Fault == "" {
 				servers++
 			}
 			if n.Voter {
@@ -432,6 +450,9 @@ func (f *fleet) awaitVoters(ctx context.Context, first *host) (s admin.Status, e
 		}
 		if servers >= 3 && voters < 3 {
 			return errors.New("the third machine is still copying the metadata")
+		}
+		if s.Chunks.Lost > 0 && !s.Heal.Current && slices.ContainsFunc(f.hosts, func(h *host) bool { return h.woken }) {
+			return errors.New("the copies on the machines that were started are still being counted")
 		}
 		return err
 	})

@@ -40,8 +40,8 @@ func Upgrade(ctx context.Context, o Options, change Change) (string, error) {
 		return "", err
 	}
 	for _, h := range f.hosts {
-		if !h.member {
-			h.err = errors.New("it is in no colony: honeyant up adds it to one")
+		if !h.member || h.removed {
+			h.err = errNoMember
 		}
 	}
 	if err := f.refused(); err != nil {
@@ -49,6 +49,11 @@ func Upgrade(ctx context.Context, o Options, change Change) (string, error) {
 	}
 	if _, err := f.colony(ctx); err != nil {
 		return "", err
+	}
+	for _, h := range f.hosts {
+		if h.removed { // without knowing it
+			h.err = errNoMember
+		}
 	}
 	left := slices.DeleteFunc(slices.Clone(f.hosts), func(h *host) bool { return !change.Back && f.isNew(h) })
 	f.each(func(h *host) error { return f.prepare(ctx, h, change) })
@@ -88,8 +93,21 @@ func Upgrade(ctx context.Context, o Options, change Change) (string, error) {
 	if change.Finish || !before.Held && len(now.Waits) == 0 && now.Next == now.Level { // there is nothing to hold back
 		one.formats(ctx, "--finish")
 	}
-	return one.do(ctx, call{words: []string{"present", "upgrade"}})
+	text, err := one.do(ctx, call{words: []string{"present", "upgrade"}})
+	return nameMachine(text, o), err
 }
+
+// nameMachine makes the advice to finish fit this machine, which may know no colony, or another.
+func nameMachine(text string, o Options) string {
+	const finish = "honeyant upgrade --finish"
+	words := o.Hosts[:1]
+	if ssh := strings.Join(o.SSH, " "); ssh != "" && ssh != "ssh" {
+		words = []string{"--ssh", ssh, o.Hosts[0]}
+	}
+	return strings.ReplaceAll(text, finish, finish+" "+strings.Join(shellWords(words), " "))
+}
+
+var errNoMember = errors.New("it is in no colony: honeyant up adds it to one")
 
 func names(hosts []*host) string {
 	var all []string

@@ -13,6 +13,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/cluster"
 	"github.com/honeyant/honeyant/config"
+	"github.com/honeyant/honeyant/internal/wait"
 	"github.com/honeyant/honeyant/internal/worker"
 )
 
@@ -36,7 +37,7 @@ func newRemoval(n *Node) *removal {
 
 // monitor asks the members in turn while this node hears no leader.
 func (r *removal) monitor(ctx context.Context) {
-	for pause, next := time.Second, 0; ; pause = min(2*pause, seekSeldom) {
+	for pause, next := time.Second, 0; ; pause = wait.Next(pause, time.Second, seekSeldom) {
 		select {
 		case <-ctx.Done():
 			return

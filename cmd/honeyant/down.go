@@ -1,11 +1,12 @@
 package main
 
 import (
-	"fmt"
+	"os"
 	"strings"
 
 	"github.com/spf13/cobra"
 
+	"github.com/honeyant/honeyant/cmd/command"
 	"github.com/honeyant/honeyant/fleet"
 )
 
@@ -17,26 +18,33 @@ func newDown(o *options) *cobra.Command {
 		Long: "Moves a machine's data to the others, verifies it, and removes the machine from the colony. " +
 			"Then deletes the program, the service, the firewall rule, the node directory and a gateway that up has installed. Repeat the " +
 			"command to resume after an interruption.\n\n" +
-			"Use --force for the last machine, or for one that was already removed. Data stored only on " +
-			"that machine is lost.",
-		Example: "  honeyant down root@10.0.0.3",
+			"It says what that costs, and asks. With --force it also goes on where it would refuse:\n\n" +
+			"  all machines are named   the colony ends, and all its files are deleted\n" +
+			"  there is no leader       what is only on the named machines is lost\n" +
+			"  too few machines remain  files keep fewer copies than their policy asks for\n" +
+			"  it was already removed   its old data is deleted\n\n" +
+			"It never takes the last copy of a file from a colony that works and goes on.",
+		Example: "  honeyant down root@10.0.0.3\n  honeyant down --force root@10.0.0.1 root@10.0.0.2",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			plan := fmt.Sprintf("These machines will leave their colony, and honeyant will be uninstalled: %s", strings.Join(args, ", "))
-			if force {
-				plan += "\nWith --force, data stored only on them is LOST."
-			}
-			if err := confirm(plan, yes); err != nil {
-				return err
+			if !yes && !command.IsTerminal(os.Stdin) { // nobody could agree
+				return confirm("These machines would leave their colony, and honeyant would be uninstalled: "+strings.Join(args, ", "), false)
 			}
 			opts, err := flags.options(args)
 			if err != nil {
 				return err
 			}
+			opts.Confirm = func(cost string) error {
+				lines := strings.Split(cost, "\n")
+				for i := range lines {
+					lines[i] = command.Clean(lines[i])
+				}
+				return confirm(strings.Join(lines, "\n"), yes)
+			}
 			return fleet.Down(cmd.Context(), opts, force)
 		},
 	}
 	c.Flags().BoolVar(&yes, "yes", false, "do not ask")
-	c.Flags().BoolVar(&force, "force", false, "proceed even if the colony is unreachable or these are its last machines")
+	c.Flags().BoolVar(&force, "force", false, "proceed even if the colony is unreachable, gets too small, or ends")
 	flags.add(c.Flags())
 	return c
 }

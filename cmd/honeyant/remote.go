@@ -2,6 +2,7 @@ package main
 
 import (
 	"errors"
+	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -13,17 +14,36 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/cmd/command"
 	"github.com/honeyant/honeyant/fleet"
+	"github.com/honeyant/honeyant/internal/socket"
 )
 
-// colonyWide are the commands that mean the same on every machine, and use no local file.
+// colonyWide are the commands that mean the same on every machine. needsThisMachine has the
+// exceptions.
 var colonyWide = []string{
-	"alerts", "backup ls", "backup now", "fsck", "losses", "node drain", "node label", "node ls", "node remove", "node show",
-	"policy", "quota", "restore", "scrub", "service ls", "snapshot", "status", "store ls", "token", "trash", "volume links", "volume ls", "why", "worker",
+	"alerts", "backup ls", "backup now", "fsck", "losses", "node drain", "node label", "node ls", "node remove", "node show", "owner ls", "owner rm",
+	"policy", "price set", "quota", "restore", "scrub", "service", "snapshot", "status", "store", "token", "trash", "upgrade", "volume", "why", "worker",
+}
+
+// pathOf returns a command's words after the program's name.
+func pathOf(cmd *cobra.Command) string {
+	return strings.TrimPrefix(cmd.CommandPath(), cmd.Root().Name()+" ")
 }
 
 func isColonyWide(cmd *cobra.Command) bool {
-	path := strings.TrimPrefix(cmd.CommandPath(), cmd.Root().Name()+" ") + " "
-	return slices.ContainsFunc(colonyWide, func(name string) bool { return strings.HasPrefix(path, name+" ") })
+	return slices.ContainsFunc(colonyWide, func(name string) bool { return strings.HasPrefix(pathOf(cmd)+" ", name+" ") })
+}
+
+// needsThisMachine reports whether a colony-wide command would mean something else over ssh.
+func needsThisMachine(cmd *cobra.Command, args []string, terminal bool) bool {
+	switch pathOf(cmd) {
+	case "upgrade":
+		return len(args) > 0
+	case "service handover":
+		return len(args) == 0
+	case "store add", "volume link": // the other machine can ask for keys, but does not see those of this one
+		return !terminal || cmd.Flags().Changed("profile") || slices.ContainsFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "AWS_") })
+	}
+	return false
 }
 
 // colonyFile is where `up` remembers its machines, or "" for a user without a home.
@@ -37,13 +57,17 @@ func colonyFile() string {
 
 // runOnColony runs a command over ssh if this machine is no node, but has set up a colony. An error
 // keeps the command from running here too.
-func runOnColony(cmd *cobra.Command, _ []string) error {
+func runOnColony(cmd *cobra.Command, args []string) error {
 	_, err := os.Stat(serviceDir)
-	if !errors.Is(err, fs.ErrNotExist) || cmd.Root().PersistentFlags().Changed("dir") || os.Getenv("HONEYANT_DIR") != "" || !isColonyWide(cmd) {
+	if !errors.Is(err, fs.ErrNotExist) || cmd.Root().PersistentFlags().Changed("dir") || os.Getenv("HONEYANT_DIR") != "" {
 		return nil
 	}
+	opts := fleet.Options{Remember: colonyFile(), Say: sayOnStderr(0)}
 	terminal := command.IsTerminal(os.Stdin) && command.IsTerminal(os.Stdout)
-	code, err := fleet.Run(cmd.Context(), fleet.Options{Remember: colonyFile(), Say: sayOnStderr(0)}, terminal, os.Args[1:])
+	if !isColonyWide(cmd) || needsThisMachine(cmd, args, terminal) {
+		return pointToColony(cmd, opts, os.Args[1:])
+	}
+	code, err := fleet.Run(cmd.Context(), opts, terminal, os.Args[1:])
 	switch {
 	case honeyant.KindOf(err) == honeyant.NotExist:
 		return nil
@@ -51,4 +75,32 @@ func runOnColony(cmd *cobra.Command, _ []string) error {
 		return err
 	}
 	return command.Silent(code)
+}
+
+// pointToColony makes a command that misses the daemon say how to run it on a member. Starting a
+// daemon on this machine would not help.
+func pointToColony(cmd *cobra.Command, opts fleet.Options, typed []string) error {
+	flags := []string{"-t"}
+	if pathOf(cmd) == "dashboard" {
+		listen := cmd.Flag("listen").Value.String()
+		flags = append(flags, "-L", listen+":"+listen)
+		typed = slices.DeleteFunc(slices.Clone(typed), func(word string) bool { return word == "--open" })
+	}
+	line, err := fleet.CommandLine(opts, flags, typed)
+	if err != nil || cmd.RunE == nil {
+		return nil // it knows of no colony
+	}
+	elsewhere := honeyant.E("", honeyant.Unavailable, "", fmt.Errorf("this machine is not in the colony. Run the command on one that is, such as:\n  %s", line))
+	if pathOf(cmd) == "node promote" { // it asks no daemon, and would make a node's directory here
+		return elsewhere
+	}
+	run := cmd.RunE
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		err := run(cmd, args)
+		if err != nil && strings.Contains(err.Error(), socket.NoDaemon) {
+			return elsewhere
+		}
+		return err
+	}
+	return nil
 }

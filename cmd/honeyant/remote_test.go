@@ -6,7 +6,7 @@ import (
 )
 
 func TestOnlyColonyWideCommandsRunElsewhere(t *testing.T) {
-	want := map[string]bool{"trash empty": true, "node promote": false, "backup restore": false, "store add": false, "mount": false, "up": false}
+	want := map[string]bool{"trash empty": true, "node promote": false, "backup restore": false, "owner take": false, "mount": false, "up": false}
 	for _, path := range colonyWide {
 		want[path] = true
 	}

@@ -63,7 +63,7 @@ func newUp(o *options) *cobra.Command {
 			"changed.\n\n" +
 			"Run it again after a failure or with more machines: it only does what is missing. New " +
 			"machines join the colony of the other named machines, or else this machine's colony. If " +
-			"there is none, they form a new one.\n\n" +
+			"there is none, they form a new one. A machine that was removed joins again, and sets its old data aside.\n\n" +
 			"Each machine gets an address at which all others reach it: a private one, that of a VPN, or " +
 			"the one that you gave to ssh. One such machine is enough: the others may be behind NAT. Afterwards status, node ls, policy and the like work on this " +
 			"machine too, over ssh.\n\n" +

@@ -56,6 +56,9 @@ func (c *Client) Do(ctx context.Context, method, target string, body []byte) (*h
 	return c.http.Do(req)
 }
 
+// NoDaemon begins the text of Unanswered if nobody listens.
+const NoDaemon = "no daemon answers"
+
 // Unanswered tells a person why the daemon gave no answer. err is from Do or from reading a body.
 // Kinds: Permission, Unavailable; none if the caller gave up.
 func (c *Client) Unanswered(ctx context.Context, err error) error {
@@ -68,7 +71,7 @@ func (c *Client) Unanswered(ctx context.Context, err error) error {
 	case errors.Is(err, os.ErrPermission):
 		return &honeyant.Error{Kind: honeyant.Permission, Err: fmt.Errorf("cannot use %s: permission denied; run it with sudo", c.path)}
 	case errors.As(err, &failed) && failed.Op == "dial":
-		err = fmt.Errorf("no daemon answers at %s; start it with: honeyant serve", c.path)
+		err = fmt.Errorf("%s at %s; start it with: honeyant serve", NoDaemon, c.path)
 	default:
 		err = fmt.Errorf("the daemon at %s ended before it answered", c.path)
 	}

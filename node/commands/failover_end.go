@@ -32,7 +32,7 @@ func failoverEnd(before, after *honeyant.Map) string {
 	for _, withOut := range []bool{true, false} {
 		if left := mayVote(after, withOut); len(mayVote(before, withOut)) >= failoverVoters && len(left) < failoverVoters {
 			return fmt.Sprintf("This ends automatic fail-over: it takes three near machines, and only %s can still vote. "+
-				"If one fails, the colony and its services may stop until you run `honeyant node promote`. "+
+				"If one fails, the colony and its services may stop until you run `honeyant node promote` on a survivor. "+
 				"Add a near machine; a small witness will do.", strings.Join(left, " and "))
 		}
 	}
