@@ -13,7 +13,6 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/backup"
 	"github.com/honeyant/honeyant/chunk"
-	"github.com/honeyant/honeyant/internal/turn"
 	"github.com/honeyant/honeyant/internal/worker"
 	"github.com/honeyant/honeyant/meta"
 )
@@ -41,6 +40,8 @@ type Options struct {
 	// Logs and SyncLogs, with Data, replay sync logs; nil: none are.
 	Logs     LogLister
 	SyncLogs SyncLogs
+	// Lost records a sync log that is given up below format level 4; may be nil.
+	Lost func(context.Context, ...meta.Loss) error
 	// Buckets must be set if the map has any. OnStored, if set, is told how much each holds.
 	Buckets  BucketStores
 	OnStored func(honeyant.StoreID, int64)
@@ -185,7 +186,7 @@ func Start(ctx context.Context, o Options) (*Service, error) {
 	s.tier = &tierer{s: s}
 	s.collect = &collector{s: s, buckets: map[honeyant.StoreID]*garbage{}}
 	s.far = &farCopier{s: s, began: time.Now(), rounds: map[honeyant.FarPlace]*farRound{}, lags: map[honeyant.FarPlace]*farLag{}}
-	s.replay = &replayer{s: s, copies: turn.New(1), running: map[honeyant.ChunkID]bool{}}
+	s.replay = newReplayer(s)
 	if o.Logs != nil {
 		s.replay.wg.Go(func() { s.replay.run(s.ctx) })
 	}

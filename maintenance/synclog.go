@@ -12,6 +12,7 @@ import (
 	"github.com/honeyant/honeyant/internal/turn"
 	"github.com/honeyant/honeyant/internal/wait"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/rpc/wire"
 )
 
 // SyncLogs reaches the sync logs on the stores; replica.SyncLogs implements it. Safe for concurrent
@@ -39,9 +40,8 @@ type replayer struct {
 
 	finding turn.Turn // held during a search for paths
 
-	mu      sync.Mutex // guards the maps, and their entries
-	running map[honeyant.ChunkID]bool
-	replays map[honeyant.ChunkID]*replaying
+	mu      sync.Mutex // guards running, and its entries
+	running map[honeyant.ChunkID]*replaying
 
 	strays map[strayLog]bool // seen by the last sweep
 }
@@ -52,7 +52,7 @@ type replaying struct {
 
 	turn         turn.Turn // held during an attempt
 	told, sought bool      // the daemon's log has its wait; its path was looked for
-	ended        bool
+	ended, lost  bool
 }
 
 type strayLog struct {
@@ -69,11 +69,12 @@ const (
 	sweepLogsEvery = 10 * time.Minute
 )
 
+func newReplayer(s *Service) *replayer {
+	return &replayer{s: s, copies: turn.New(1), finding: turn.New(1), own: ownChunks{next: chunk.ReplayCounters}, running: map[honeyant.ChunkID]*replaying{}}
+}
+
 // run starts the replays that are due, until the service ends.
 func (r *replayer) run(ctx context.Context) {
-	r.mu.Lock()
-	r.finding, r.own.next, r.replays = turn.New(1), chunk.ReplayCounters, map[honeyant.ChunkID]*replaying{}
-	r.mu.Unlock()
 	for swept := time.Now(); ctx.Err() == nil; {
 		next := sweepLogsEvery
 		all, err := r.s.o.Logs.SyncLogs()
@@ -101,11 +102,11 @@ func (r *replayer) run(ctx context.Context) {
 func (r *replayer) start(ctx context.Context, id honeyant.ChunkID, file meta.OpenFile) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.running[id] {
+	if r.running[id] != nil {
 		return
 	}
 	run := &replaying{turn: turn.New(1), WaitingFile: WaitingFile{Log: id, Ino: file.Ino, Since: time.Now()}}
-	r.running[id], r.replays[id] = true, run
+	r.running[id] = run
 	r.wg.Go(func() {
 		for pause, first := 5*time.Millisecond, true; ; pause, first = wait.Next(pause, pause, time.Second), false {
 			l := &attempt{first: first}
@@ -123,7 +124,6 @@ func (r *replayer) start(ctx context.Context, id honeyant.ChunkID, file meta.Ope
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		delete(r.running, id)
-		delete(r.replays, id)
 	})
 }
 
@@ -131,6 +131,7 @@ func (r *replayer) start(ctx context.Context, id honeyant.ChunkID, file meta.Ope
 type attempt struct {
 	meta.SyncLog
 	first   bool
+	path    string // if it is known
 	givenUp bool   // a person accepts a loss
 	lost    string // why the file may lack acknowledged bytes afterwards
 }
@@ -159,6 +160,11 @@ func (r *replayer) replay(ctx context.Context, run *replaying, l *attempt) error
 	if l.SyncLog = *entry; m == nil {
 		return errors.New("the cluster's map is not known yet")
 	}
+	r.mu.Lock()
+	if run.Ino == l.File.Ino {
+		l.path = run.Path
+	}
+	r.mu.Unlock()
 	found, err := r.choose(ctx, m, l)
 	if err != nil {
 		return err
@@ -174,7 +180,7 @@ func (r *replayer) replay(ctx context.Context, run *replaying, l *attempt) error
 	}
 	if err == nil {
 		r.mu.Lock()
-		run.ended = true
+		run.ended, run.lost = true, l.lost != ""
 		r.mu.Unlock()
 		ctx, cancel := context.WithTimeout(ctx, sealDeadline)
 		defer cancel()
@@ -193,7 +199,13 @@ func (r *replayer) commit(ctx context.Context, l *attempt, part meta.Commit, las
 			return err
 		}
 		r.s.o.Log.Error("a file may lack its last second", "inode", uint64(l.File.Ino), "reason", l.lost)
-		op.Lost = &meta.Loss{Kind: meta.LossLog, Ino: l.File.Ino, Node: l.Writer, Detail: l.lost}
+		op.Lost = &meta.Loss{Kind: meta.LossLog, Ino: l.File.Ino, Path: l.path, Node: l.Writer, Detail: l.lost}
+		if m := r.s.o.Map(); r.s.o.Lost != nil && wire.LevelOf(m) < 4 { // the metadata has no record yet
+			if err := r.s.o.Lost(ctx, *op.Lost); err != nil {
+				return err
+			}
+			op.Lost = nil
+		}
 	}
 	_, err := meta.Do(ctx, r.s.o.Meta, op)
 	return err

@@ -45,7 +45,7 @@ func (r *replayer) findPaths(ctx context.Context) {
 	defer r.finding.Give()
 	paths := map[honeyant.Ino]string{}
 	r.mu.Lock()
-	for _, run := range r.replays {
+	for _, run := range r.running {
 		if run.told && !run.sought {
 			paths[run.Ino], run.sought = "", true
 		}
@@ -56,7 +56,7 @@ func (r *replayer) findPaths(ctx context.Context) {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	for _, run := range r.replays {
+	for _, run := range r.running {
 		run.Path = cmp.Or(run.Path, paths[run.Ino])
 	}
 }
@@ -65,7 +65,7 @@ func (r *replayer) findPaths(ctx context.Context) {
 func (s *Service) WaitingFiles() (files []WaitingFile) {
 	s.replay.mu.Lock()
 	defer s.replay.mu.Unlock()
-	for _, run := range s.replay.replays {
+	for _, run := range s.replay.running {
 		if run.Why != nil && !run.ended {
 			files = append(files, run.WaitingFile)
 		}
@@ -78,12 +78,13 @@ func (s *Service) WaitingFiles() (files []WaitingFile) {
 // all, the loss is recorded. Kind NotExist: it does not wait.
 func (s *Service) GiveUpLog(ctx context.Context, id honeyant.ChunkID) (lost bool, err error) {
 	s.replay.mu.Lock()
-	run := s.replay.replays[id]
+	run := s.replay.running[id]
 	s.replay.mu.Unlock()
 	if run == nil {
 		return false, honeyant.E("maintenance.GiveUpLog", honeyant.NotExist, id.String(), errors.New("the file does not wait any more"))
 	}
-	l := &attempt{givenUp: true}
-	err = s.replay.replay(ctx, run, l)
-	return l.lost != "", err
+	err = s.replay.replay(ctx, run, &attempt{givenUp: true})
+	s.replay.mu.Lock()
+	defer s.replay.mu.Unlock()
+	return run.lost, err // also if another attempt has ended it
 }
