@@ -415,6 +415,7 @@ func TestRestoreAfterMovesToABucket(t *testing.T) {
 		b.must(b.policy("tier", "tier=cold after=1m"))
 		b.must(b.write("pinned/f"))
 		b.must(b.write("tier/f"))
+		b.job("pause", "inventory") // in a large colony it ends long after the audit
 		first := b.backUpNow()
 		b.must(b.policy("pinned", "placement=pinned:cold"))
 		b.awaitCopies("pinned/f", 0, 1)
