@@ -2,6 +2,7 @@ package clustertest_test
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -55,6 +56,12 @@ func TestARestoreFromABucketNamesWhatItLacks(t *testing.T) {
 			b.await("the alerts", func() bool { return h.Command("alerts.ls", nil, &alerts) == nil })
 			if strings.Contains(string(alerts), "webhook") == trial || strings.Contains(fmt.Sprint(report.Again), "alerts set") != trial {
 				t.Errorf("trial: %v; %s, %+v", trial, alerts, report.Again)
+			}
+			if source.Trial = false; trial {
+				b.Stop(2)
+				if err := h.RestoreFromBucket(source); !errors.Is(err, honeyant.Exist) {
+					t.Errorf("a second restore on a machine that the backup does not know: %v", err)
+				}
 			}
 		}
 

@@ -94,8 +94,11 @@ func restoredAlready(ctx context.Context, db offline, dir string, self honeyant.
 		return err
 	}
 	to, err := promotedTo(dir)
-	if _, known := r.Map.Node(self); err == nil && !known && to > 0 {
-		err = honeyant.E("node.Restore", honeyant.Exist, dir, errors.New("this machine is restored already; start its daemon, or empty this directory to begin again"))
+	if last, _ := cluster.LoadMap(config.Layout(dir).MapFile()); last != nil { // it has run since
+		to = max(to, last.Incarnation)
+	}
+	if _, known := r.Map.Node(self); err == nil && !known && to > r.Map.Incarnation {
+		err = honeyant.E("node.Restore", honeyant.Exist, dir, errors.New("this machine belongs to a restored colony that is newer than the backup; start its daemon, or restore on an empty machine"))
 	}
 	return err
 }
