@@ -46,7 +46,7 @@ func (p DrainProgress) String() string {
 	case !p.Scanned:
 		return "looking at all chunks"
 	case p.Waiting:
-		return fmt.Sprintf("%d replicas left on %s; waiting, since deleted and overwritten data is kept for a minute", p.Left, p.Node)
+		return fmt.Sprintf("%d replicas left on %s; waiting, since old data is kept for a minute, and some until the next backup (honeyant backup now)", p.Left, p.Node)
 	case p.Stuck != "":
 		return fmt.Sprintf("%d replicas left on %s; some cannot be moved: %s", p.Left, p.Node, p.Stuck)
 	}
