@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/cluster"
 	"github.com/honeyant/honeyant/clustertest"
 	"github.com/honeyant/honeyant/config"
 	"github.com/honeyant/honeyant/node"
@@ -64,12 +65,16 @@ func TestAMachineLearnsThatItWasRemovedWhileOff(t *testing.T) {
 		if err := c.Leader().Command("node.remove", node.RemoveRequest{Node: "n1"}, nil); err != nil {
 			t.Fatal(err)
 		}
+		clustertest.Sleep(5 * time.Second) // until all refuse it, it could still get the new map
 		h := c.Start(1)
 		c.Eventually("it stops", 10*time.Second, func() bool { return h.Node().Fault() != nil })
 		if err := h.Node().Fault(); !errors.Is(err, config.ErrRemoved) || !node.Lasting(err) || !config.WasRemoved(h.Dir()) {
 			t.Errorf("it stops with %v", err)
 		}
 		c.Stop(1)
+		if m, err := cluster.LoadMap(config.Layout(h.Dir()).MapFile()); err != nil || m.Nodes[0].State == honeyant.NodeRemoved {
+			t.Fatalf("it has learnt that from a map: %v", err)
+		}
 
 		// Silence is no answer.
 		c.PowerOff(2, 3)
