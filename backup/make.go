@@ -89,6 +89,7 @@ type Maker struct {
 	turn    sync.Mutex                   // held while a backup is made, or waits for a recovery point
 	writing turn.Turn                    // held while either is made; guards tracks
 	tracks  map[honeyant.FarPlace]*track // the zero place is that of the hourly backups
+	hold    hold
 
 	mu      sync.Mutex // guards the rest
 	next    time.Time  // when the next one is due; zero: not known yet
@@ -296,7 +297,7 @@ func (w *writer) backUp(life context.Context, list *List, smaller bool) (*Kept, 
 		return nil, err
 	}
 	w.remember()
-	m.discard(life, gone...)
+	m.retire(life, gone)
 	for place, t := range m.tracks {
 		switch {
 		case place.IsZero():

@@ -138,7 +138,7 @@ func (w *writer) point(life context.Context, db kv.DB, list *List, plan *PointPl
 		return err
 	}
 	w.stall.Stop() // each deletion has its own deadline
-	w.m.discard(life, gone...)
+	w.m.retire(life, gone)
 	return nil
 }
 

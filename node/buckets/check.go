@@ -14,10 +14,31 @@ import (
 	"github.com/honeyant/honeyant/meta"
 )
 
+// restorableTries bounds the checks of a bucket whose backups are replaced while they are read.
+const restorableTries = 4
+
 // Restorable checks that a bucket can restore the colony, by reading all that a restore reads.
 // leader must be the local leader. Kinds: Unavailable if the bucket does not answer; any other
 // error says what is wrong and what to do.
 func (t *Table) Restorable(ctx context.Context, leader meta.Doer, id honeyant.StoreID) error {
+	for try := 1; ; try++ {
+		before, err := backup.Summary(ctx, leader)
+		if err != nil {
+			return err
+		}
+		err = t.Rehearse(ctx, leader, id, before.NewestIn(id), func(f *backup.Found) error { return f.Read(nil) })
+		if after, _ := backup.Summary(ctx, leader); err == nil || after == nil || sameBackups(before, after) {
+			return err
+		}
+		if try == restorableTries {
+			return honeyant.E("buckets.Restorable", honeyant.Unavailable, "", errors.New("its backups were replaced while they were read; run honeyant backup verify"))
+		}
+	}
+}
+
+// Rehearse opens a bucket as a restore does, and passes the backup that it would take to read. That
+// must not be older than want, which may be nil. The errors are those of Restorable.
+func (t *Table) Rehearse(ctx context.Context, leader meta.Doer, id honeyant.StoreID, want *backup.Kept, read func(*backup.Found) error) error {
 	conn, err := t.connect(ctx, t.entry(id))
 	if err != nil {
 		return err
@@ -33,16 +54,7 @@ func (t *Table) Restorable(ctx context.Context, leader meta.Doer, id honeyant.St
 	if err != nil {
 		return err
 	}
-	for {
-		before, err := backup.Summary(ctx, leader)
-		if err != nil {
-			return err
-		}
-		err = conn.tryRestore(ctx, key, before.NewestIn(id))
-		if after, _ := backup.Summary(ctx, leader); err == nil || after == nil || sameBackups(before, after) {
-			return err
-		} // a backup has replaced what was being read
-	}
+	return conn.tryRestore(ctx, key, want, read)
 }
 
 func sameBackups(a, b *backup.List) bool {
@@ -50,7 +62,7 @@ func sameBackups(a, b *backup.List) bool {
 }
 
 // tryRestore reads the newest complete backup, which must not be older than want.
-func (c *connection) tryRestore(ctx context.Context, key cluster.RecoveryKey, want *backup.Kept) error {
+func (c *connection) tryRestore(ctx context.Context, key cluster.RecoveryKey, want *backup.Kept, read func(*backup.Found) error) error {
 	r := &Recovery{client: c.client}
 	if err := r.open(ctx, Source{Key: key}); err != nil {
 		return c.config.explain(err)
@@ -64,7 +76,7 @@ func (c *connection) tryRestore(ctx context.Context, key cluster.RecoveryKey, wa
 	if want != nil && found.Made.Before(want.Made) {
 		return fmt.Errorf("it has lost its newest backup, so a restore would go back to %s; %s", found.Made.Format(time.DateTime+" MST"), again)
 	}
-	if err := found.Read(nil); errors.Is(err, honeyant.Unavailable) {
+	if err := read(found); errors.Is(err, honeyant.Unavailable) {
 		return c.config.explain(err)
 	} else if err != nil {
 		return fmt.Errorf("its newest backup cannot be read (%s); %s", honeyant.Plain(err), again)
