@@ -16,6 +16,7 @@ type Status struct {
 	Nodes     []NodeStatus   `json:"nodes"`
 	Chunks    ChunkStatus    `json:"chunks"`
 	Backup    *BackupStatus  `json:"backup,omitempty"` // the newest one
+	Drill     *DrillStatus   `json:"drill,omitempty"`  // the last one
 	Snapshots SnapshotState  `json:"snapshots"`
 	Bytes     ByteStatus     `json:"bytes"`
 	Heal      HealStatus     `json:"heal"`

@@ -99,6 +99,7 @@ func Judge(s *Snapshot, set *Settings, standing []string) []Finding {
 	v.limits()
 	v.voters()
 	v.backup()
+	v.drill()
 	v.snapshots()
 	v.budget()
 	v.reminders()

@@ -9,6 +9,7 @@ import (
 var pauseRisks = map[string]string{
 	"heal":    "Missing copies are neither counted nor replaced.",
 	"backup":  "The metadata is not backed up.",
+	"drill":   "Nothing checks that the backups would restore.",
 	"far":     "Far copies fall behind.",
 	"scrub":   "Damaged copies are found only when they are read.",
 	"reclaim": "Deleted data keeps its space.",

@@ -17,6 +17,7 @@ type Snapshot struct {
 	Voters    Voters
 	Weakest   Path
 	Backup    Backup
+	Drill     Drill
 	Room      Room
 	Losses    []Recorded
 	Buckets   []Bucket

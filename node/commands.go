@@ -7,6 +7,7 @@ import (
 	"github.com/honeyant/honeyant/alerts"
 	"github.com/honeyant/honeyant/internal/turn"
 	"github.com/honeyant/honeyant/node/commands"
+	"github.com/honeyant/honeyant/node/internal/drill"
 )
 
 // newCommands gives commands the parts of the node that they work on.
@@ -18,6 +19,8 @@ func (n *Node) newCommands() *commands.Node {
 		Losses: n.losses, Leading: n.leadership, Long: n.leadership.longCommands, Fitness: n.leadership.Fitness, HandOver: n.leadership.HandOver,
 		Mounts: n.mounts, Resumed: n.mounts.Resumed, Exports: n.exported.own, TrashListing: turn.New(1),
 		LeaderNow: n.locator.leaderNow, Level: n.level, Address: n.address.get, Facts: n.facts, Memory: n.memoryStatus, Examine: n.exams.reportOf,
+		Drill: drill.New(drill.Options{Leader: n.leader.Direct(), Applied: appliedState{n.database}, View: n.database.View, Map: n.tracker.Map,
+			Backups: n.leadership.Backups, Chunks: n.chunks, Buckets: n.buckets, Unpack: n.database.unpack, Log: n.log}),
 	}
 }
 

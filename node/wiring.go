@@ -124,7 +124,7 @@ func (n *Node) hire(ctx context.Context) (staff, error) {
 		return staff{}, errors.Join(err, service.Close())
 	}
 	bin := n.commands.Trash().Job(trash.JobOptions{Level: n.commands.Level, Map: n.tracker.Map, Full: n.disk.isFull, Lacks: n.commands.MetadataLacks, Lost: n.losses.Note, Log: n.log})
-	if err := service.Workers().Start(ctx, bin); err != nil {
+	if err := errors.Join(service.Workers().Start(ctx, bin), service.Workers().Start(ctx, n.commands.Drill.Job())); err != nil {
 		return staff{}, errors.Join(err, service.Close())
 	}
 	voters := &voterController{self: n.identity.Self(), log: n.log, outAfter: n.cfg.OutAfter, direct: n.leader.Direct(), tracker: n.tracker,

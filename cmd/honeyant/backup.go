@@ -24,7 +24,7 @@ func newBackup(o *options) *cobra.Command {
 		Long: "Every hour (backup_every in honeyant.toml) the leader writes a copy of the metadata to up " +
 			"to five machines and to every bucket, and verifies it. `honeyant status` shows the newest backup.\n\n" +
 			"A backup holds names, attributes and data locations. It does not hold file data."}
-	c.AddCommand(backupNow(o), backupList(o), backupFind(o), backupRestore(o))
+	c.AddCommand(backupNow(o), backupList(o), backupVerify(o), backupFind(o), backupRestore(o))
 	return c
 }
 

@@ -199,6 +199,9 @@ func showColony(w io.Writer, s *admin.Status) {
 	} else {
 		line(w, "backup", "no metadata backup yet")
 	}
+	if s.Drill != nil {
+		line(w, "drill", "%s", drillText(s.Drill))
+	}
 	if n := &s.Snapshots; n.Count > 0 {
 		line(w, "kept", "%d snapshots of %s, the newest %s old (honeyant snapshot ls)", n.Count, countText(n.Inodes), human.Duration(time.Since(n.Newest)))
 	}

@@ -58,7 +58,7 @@ const machines = (s) => show("machines", s.nodes.toSorted((a, b) => troubled(b) 
 
 const does = {
   heal: "makes missing copies", reclaim: "frees the space of what was deleted", repack: "rewrites what is mostly unused", inventory: "compares the disks with the metadata",
-  scrub: "reads every copy again", backup: "keeps copies of the metadata", snapshots: "makes snapshots, and deletes old ones", restore: "brings files back", alerts: "looks for what needs you", voters: "arranges who keeps the metadata",
+  scrub: "reads every copy again", backup: "keeps copies of the metadata", drill: "checks that the backups would restore", snapshots: "makes snapshots, and deletes old ones", restore: "brings files back", alerts: "looks for what needs you", voters: "arranges who keeps the metadata",
 };
 const work = (workers) => {
   const resting = workers.filter((w) => ["idle", "done"].includes(w.state) && !w.last_error);
@@ -91,8 +91,12 @@ const snapshots = (all) => {
     all.length === 0 && el("p", "", "None yet. ", el("code", "", "honeyant snapshot schedule /srv/colony daily"), " makes one every day."));
 };
 
-const backup = (b) => show("backup", el("h2", "", "Backup of the metadata"),
+const drill = (d) => el("p", d?.state === "failed" ? "degraded" : "",
+  d ? `Restore drill: ${{ ok: "passed", failed: "failed" }[d.state] ?? "not complete"} on ${new Date(d.at).toLocaleDateString([], { dateStyle: "medium" })}. ` : "No restore drill yet. ",
+  d?.state !== "ok" && el("code", "", "honeyant backup verify"));
+const backup = (b, d) => show("backup", el("h2", "", "Backup of the metadata"),
   b ? el("p", "", `${lasting(b.age_seconds)} old, whole on ${count(b.copies, "store")}, ${bytes(b.bytes)}`) : el("p", "", "None yet; one is made every hour."),
+  (b || d) && drill(d),
   el("p", "muted small", "Names and attributes, in the colony's own stores. Also keep a backup of important files elsewhere."));
 
 const alerts = (r) => {

@@ -61,7 +61,7 @@ const draw = (s) => {
     far(s);
     buckets(s);
     linked(s);
-    backup(s.backup);
+    backup(s.backup, s.drill);
   }
   show("foot", el("p", "", `Seen from ${s.self}, whose daemon has been up for ${lasting(s.uptime_seconds)} and uses ${bytes(s.memory.rss_bytes)} of memory.`));
 };

@@ -1,5 +1,7 @@
 package commands
 
+import "github.com/honeyant/honeyant/node/internal/drill"
+
 import (
 	"context"
 
@@ -21,6 +23,7 @@ type families struct {
 	tokens          *tokenCommands
 	stores          *storeCommands
 	backups         *backupCommands
+	drill           *drill.Drill
 	workers         *workerCommands
 	fsck            *fsckCommands
 	leaderSnapshots *leaderSnapshots
@@ -73,6 +76,7 @@ func (f *families) wireLeader(n *Node) {
 		bucketReport: f.bucketReport}
 	f.backups = &backupCommands{began: n.Began, every: n.Config.BackupEvery, direct: direct, state: n.State,
 		leading: n.Leading, bucketReport: f.bucketReport}
+	f.drill = n.Drill
 	f.workers = &workerCommands{log: n.Log, direct: direct, state: n.State, leading: n.Leading, jobs: f.jobs}
 	f.fsck = &fsckCommands{memoryCap: n.Config.MemoryBytes(), direct: direct, state: n.State, tracker: n.Tracker,
 		leading: n.Leading, mounts: n.Mounts, verify: n.Verify, losses: f.losses, bucketReport: f.bucketReport}

@@ -35,6 +35,7 @@ type picture struct {
 	buckets []admin.BucketStatus
 	links   []admin.LinkUsage
 	far     []admin.FarStatus
+	drill   *admin.DrillStatus
 
 	paths         []admin.PathStatus
 	besidesRelays int // machines that may fail, if the relays allow fewer
@@ -128,6 +129,9 @@ func (h *health) look(ctx context.Context, fresh bool) (*picture, error) {
 		return nil, err
 	}
 	s.Limits = append(s.Limits, trashed)
+	if p.drill, s.Drill, err = h.backups.lastDrill(ctx); err != nil {
+		return nil, err
+	}
 	p.now = s
 	if err := h.farReport.addTo(ctx, p); err != nil {
 		return nil, err

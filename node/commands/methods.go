@@ -51,6 +51,9 @@ func (f *families) leaderMethods() admin.Methods {
 		"node.drained.start": f.jobs.starter("node drain", admin.Typed(f.nodes.drainProgress)),
 		"backup.make.start":  f.jobs.starter("backup now", admin.Typed(f.backups.makeBackup)),
 
+		"backup.verify":       admin.Typed(f.drill.Verify),
+		"backup.verify.start": f.jobs.starter("backup verify", admin.Typed(f.drill.Verify)),
+
 		"colony.contents": admin.Typed(f.contents.contents),
 
 		"service.attend":   admin.Typed(f.leaderServices.attend),

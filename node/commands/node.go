@@ -29,6 +29,7 @@ import (
 	"github.com/honeyant/honeyant/meta/acl"
 	"github.com/honeyant/honeyant/meta/remote"
 	"github.com/honeyant/honeyant/node/buckets"
+	"github.com/honeyant/honeyant/node/internal/drill"
 	"github.com/honeyant/honeyant/rpc"
 	"github.com/honeyant/honeyant/rpc/wire"
 	"github.com/honeyant/honeyant/trash"
@@ -56,6 +57,7 @@ type Node struct {
 	Losses  *lossbook.Book
 	Mounts  Mounts
 	Buckets *buckets.Table
+	Drill   *drill.Drill
 	// Long returns the table of long commands, or nil if this node does not lead.
 	Long func() *job.Table
 	// Resumed is Mounts.Use, but fails until the open files of the last daemon are open again.

@@ -97,7 +97,7 @@ func (ls *leaderStatus) colonyStatus(ctx context.Context, _ admin.None) (admin.S
 		return admin.Status{}, err
 	}
 	s.Paths, s.BesidesRelays = p.paths, p.besidesRelays
-	s.Backup = ls.backups.newestBackup()
+	s.Backup, s.Drill = ls.backups.newestBackup(), p.drill
 	if keeper, ok := ls.leading.Snapshots(); ok {
 		for _, one := range keeper.There() {
 			s.Snapshots.Count++

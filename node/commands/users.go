@@ -94,7 +94,7 @@ func (uc *userCommands) userStatus(ctx context.Context, _ admin.None) (admin.Sta
 		Cluster: all.Cluster, Self: all.Self, Leader: all.Leader, CanLose: all.CanLose, Doubt: slices.Clone(all.Doubt),
 		Nodes: slices.Clone(all.Nodes), Chunks: all.Chunks, Backup: all.Backup, Snapshots: all.Snapshots, Bytes: all.Bytes, Heal: all.Heal,
 		Balance: all.Balance, Mounts: all.Mounts, Memory: all.Memory, UptimeSec: all.UptimeSec,
-		Paths: all.Paths, BesidesRelays: all.BesidesRelays, Losses: all.Losses,
+		Paths: all.Paths, BesidesRelays: all.BesidesRelays, Drill: all.Drill, Losses: all.Losses,
 	}
 	texts := []*string{&s.Headline, &s.Heal.Stuck}
 	for i := range s.Nodes {

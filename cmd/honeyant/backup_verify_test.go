@@ -1,0 +1,48 @@
+package main
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/honeyant/honeyant/admin"
+	"github.com/honeyant/honeyant/cmd/command"
+)
+
+func TestVerifyReportInWords(t *testing.T) {
+	for _, c := range []struct {
+		source admin.VerifySource
+		code   int
+		want   []string
+	}{
+		{admin.VerifySource{Kind: "colony", State: admin.VerifyOK, Backup: 1, ChunksFound: 200, ChunksRead: 100, Changed: 2}, command.Done,
+			[]string{"own stores: would restore", "old data is gone: 2", "--all reads the rest"}},
+		{admin.VerifySource{Kind: "zone", Name: "osaka", State: admin.VerifyUnchecked, Problem: "silence", SilentStores: []string{"s3 on n3"}}, command.Unreachable,
+			[]string{"zone osaka: NOT CHECKED: silence", "s3 on n3", "not complete"}},
+		{admin.VerifySource{Kind: "bucket", Name: "b", State: admin.VerifyFailed, Lost: 3, LostFiles: []admin.LostFile{{Path: "/a\n\x1b[2Jb"}}}, command.Failed,
+			[]string{"bucket b: FAILED", "lost: /a", "lost: 2 more", "honeyant fsck.\nWhen"}},
+	} {
+		r := admin.VerifyReport{State: c.source.State, Sources: []admin.VerifySource{c.source}}
+		var out strings.Builder
+		showVerified(&out, &r)
+		_, code := verifyVerdict(&r)
+		for _, want := range c.want {
+			if text := out.String(); code != c.code || !strings.Contains(text, want) || strings.Contains(text, "\x1b") || strings.Contains(text, "/a\n") {
+				t.Errorf("exit code %d, want %d and %q in:\n%s", code, c.code, want, text)
+			}
+		}
+	}
+}
+
+func TestDrillInStatus(t *testing.T) {
+	at := time.Date(2026, 12, 30, 12, 0, 0, 0, time.Local)
+	for state, want := range map[string]string{
+		admin.VerifyOK:        "passed on 30 December 2026, the next on 29 January 2027",
+		admin.VerifyFailed:    "FAILED on 30 December 2026",
+		admin.VerifyUnchecked: "not complete on 30 December 2026",
+	} {
+		if got := drillText(&admin.DrillStatus{State: state, At: at, Next: at.AddDate(0, 0, 30)}); !strings.HasPrefix(got, want) {
+			t.Errorf("%q, want %q", got, want)
+		}
+	}
+}
