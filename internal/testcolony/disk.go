@@ -11,6 +11,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"time"
 
 	"golang.org/x/sys/unix"
 )
@@ -90,16 +91,30 @@ func (m *Machine) FillDisk(full bool) {
 	}
 }
 
-// LoseUnsynced drops what a dead machine had not synced to its disk, as a power cut does.
-func (m *Machine) LoseUnsynced() {
-	const shutdown = 0x8004587d // EXT4_IOC_SHUTDOWN: nothing more is written, not even by umount
+// StopDisk lets nothing more reach the disk of a paused machine, not even by umount. A busy host
+// writes back within seconds. LoseUnsynced must follow.
+func (m *Machine) StopDisk() error {
+	const shutdown = 0x8004587d // EXT4_IOC_SHUTDOWN
 	m.needDisk()
 	disk, err := os.Open(m.Disk)
-	m.Colony.Must(err)
+	if err != nil {
+		return err
+	}
 	err = unix.IoctlSetPointerInt(int(disk.Fd()), shutdown, unix.FS_SHUTDOWN_FLAGS_NOLOGFLUSH)
-	m.Colony.Must(errors.Join(err, disk.Close()))
+	return errors.Join(err, disk.Close())
+}
+
+// LoseUnsynced drops what a dead machine had not synced to its disk, as a power cut does.
+func (m *Machine) LoseUnsynced() {
+	m.Colony.Must(m.StopDisk())
 	// The kernel closes the files of killed processes in its own time.
 	m.Colony.Until(deathLimit, "the disk of "+m.Name+" to be unused", func() bool { return Run("umount", m.Disk) == nil })
+	// A command such as ip -n has a copy of all mounts while it runs, and writes when it lets go.
+	for began := time.Now(); time.Since(began) < endLimit; time.Sleep(50 * time.Millisecond) {
+		if out, _ := exec.Command("losetup", "--associated", m.Image).Output(); len(out) == 0 {
+			break
+		}
+	}
 	m.Colony.Must(m.AttachDisk(m.Image))
 }
 
