@@ -54,7 +54,7 @@ test-root: ## real mounts, kills, upgrades, Linux 6.1 and three minutes of tortu
 
 test-all: ## everything, at length: before a release (takes hours; needs what each target needs)
 	$(MAKE) lint lint-scripts xterm-check test race test-root test-long fuse promises kills kernels nfs programs pjdfstest
-	$(MAKE) model years bench-scale
+	$(MAKE) model safeguards years bench-scale
 	$(MAKE) torture-kernel failover refill systemd mixed recipes compose gateway webdav doors browser release-check
 	$(MAKE) inotify-kernel csi-sanity kubernetes
 	$(MAKE) torture DURATION=2h
@@ -148,7 +148,16 @@ TORTURE = -duration=$(DURATION) $(SEED:%=-seed=%) $(FAULTS:%=-faults=%) $(WORKLO
   $(MACHINES:%=-machines=%) $(VICTIMS:%=-victims=%) $(LENGTHS:%=-lengths=%) $(NAT:%=-nat=%) $(FAR:%=-far=%)
 .PHONY: torture torture-kernel
 torture: $(PROGRAM) ## checked programs on machines that fail at random, for DURATION; see doc/internals/testing.md (needs root, /dev/fuse)
-	HONEYANT_BIN=$(abspath $(PROGRAM)) unshare --mount $(TEST) -count=1 -v -timeout 0 ./test/torture $(TORTURE)
+	HONEYANT_BIN=$(abspath $(PROGRAM)) unshare --mount $(TEST) -count=1 -v -timeout 0 -run Torture ./test/torture $(TORTURE)
+
+STOPS ?= all
+SAFEGUARDS ?= all
+.PHONY: tour safeguards
+tour: $(PROGRAM) ## each fault once, with the workloads that would show it; STOPS for some (needs what torture needs)
+	HONEYANT_BIN=$(abspath $(PROGRAM)) unshare --mount $(TEST) -count=1 -v -timeout 30m -run 'TestTour$$' ./test/torture -stops=$(STOPS)
+
+safeguards: ## the tour must fail with each of SAFEGUARDS taken out of the program (needs what torture needs)
+	unshare --mount $(TEST) -count=1 -v -timeout 1h -run WithoutSafeguards ./test/torture -safeguards=$(SAFEGUARDS)
 
 FAILOVERS ?= 100
 AT_ONCE ?= 3

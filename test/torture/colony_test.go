@@ -47,6 +47,8 @@ type colony struct {
 	daemons  []*testcolony.Process // the first of each machine
 	prepared []workload
 	timeline []string
+	maimed   bool   // it has lost more machines than its files have copies
+	endpoint string // of its bucket
 }
 
 func newColony(t *testing.T, r *run, size int) *colony {
@@ -55,8 +57,13 @@ func newColony(t *testing.T, r *run, size int) *colony {
 	o := needs
 	o.Machines, o.Program = size, r.program
 	o.NAT = min(*behindNAT, max(1, size-2)) // with one relay, no machine may fail
-	if size > 3 {                           // so that it heals around a machine that never returns
-		o.Prepare = func(m *machine) { m.Configure(func(cfg *config.Config) { cfg.OutAfter = 15 * time.Second }) }
+	o.Prepare = func(m *machine) {
+		m.Configure(func(cfg *config.Config) {
+			if size > 3 { // so that it heals around a machine that never returns
+				cfg.OutAfter = 15 * time.Second
+			}
+			cfg.FarEvery = 5 * time.Second
+		})
 	}
 	c.Colony = testcolony.New(t, o)
 	c.living, c.history.path = c.Machines, filepath.Join(c.work, "history")
@@ -100,7 +107,7 @@ func (c *colony) end() {
 func (c *colony) note(format string, args ...any) {
 	line := fmt.Sprintf("%s %.3f %s", time.Now().Format("15:04:05.000"), now().Seconds(), fmt.Sprintf(format, args...))
 	c.timeline = append(c.timeline, line)
-	if testing.Verbose() {
+	if testing.Verbose() && !c.quiet {
 		fmt.Println(line)
 	}
 }
@@ -149,6 +156,16 @@ func (c *colony) await(limit time.Duration, what string, ready func() bool) {
 
 func (c *colony) pass(d time.Duration) { c.within(d, func() bool { return false }) }
 
+// slowDown saves a thrifty run the processor time of programs, until end is called.
+func (c *colony) slowDown() (end func()) {
+	slow := filepath.Join(c.work, slowFile)
+	if !c.thrifty || exists(slow) {
+		return func() {}
+	}
+	c.Must(os.WriteFile(slow, nil, 0o644))
+	return func() { os.Remove(slow) }
+}
+
 // powerOff kills a machine, and its disk loses what was not synced. Its cable is out meanwhile, so
 // nobody hears its connections close.
 func (c *colony) powerOff(m *machine) {
@@ -177,11 +194,11 @@ func (c *colony) lacks() string {
 				up++
 			}
 		}
-		safe := s.CanLose >= 1 || c.oneRelay() && s.BesidesRelays >= 1
+		safe := s.CanLose >= 1 || c.oneRelay() && s.BesidesRelays >= 1 || len(c.living) == 1
 		if len(c.living) == 2 {
 			safe = strings.Contains(strings.Join(s.Summary, " "), "has everything that is acknowledged")
 		}
-		if !safe || up < len(c.living) || len(s.Mounts) == 0 || s.Chunks.Lost+s.Chunks.UnderReplicated > 0 || !s.Heal.Current {
+		if !safe || up < len(c.living) || len(s.Mounts) == 0 || !c.maimed && s.Chunks.Lost+s.Chunks.UnderReplicated > 0 || !s.Heal.Current {
 			return fmt.Sprintf("%s: %d up, %d mounts, %+v: %s %q", m.Name, up, len(s.Mounts), s.Chunks, s.Headline, s.Summary)
 		}
 	}
@@ -198,9 +215,11 @@ func (c *colony) oneRelay() bool {
 func (c *colony) lacksAfter(limit time.Duration) (lack string) {
 	hush := filepath.Join(c.work, hushFile)
 	defer os.Remove(hush)
+	defer c.slowDown()()
 	c.within(limit, func() bool {
 		if lack = c.lacks(); lack != "" {
 			c.Must(os.WriteFile(hush, nil, 0o644))
+			time.Sleep(3 * tick) // status costs the daemons time
 		}
 		return lack == ""
 	})
@@ -216,21 +235,44 @@ func (c *colony) awaitWhole() {
 
 // addBucket gives the colony a bucket as a store. It never fails, but a cut hides it.
 func (c *colony) addBucket() {
-	endpoint := c.Serve(buckettest.New())
+	c.endpoint = c.Serve(buckettest.New())
 	m := c.living[0]
 	c.await(healLimit, "a bucket with a backup", func() bool { // the leader may change meanwhile
-		ctx, cancel := context.WithTimeout(c.t.Context(), callsEnd)
-		defer cancel()
-		add := m.Command(ctx, m.Program, "store", "add", "s3://"+buckettest.Name, "--endpoint", endpoint, "--dir", m.Dir)
-		add.Env = []string{"AWS_ACCESS_KEY_ID=" + buckettest.Credentials.AccessKey, "AWS_SECRET_ACCESS_KEY=" + buckettest.Credentials.SecretKey,
-			"AWS_SHARED_CREDENTIALS_FILE=" + os.DevNull, "AWS_CONFIG_FILE=" + os.DevNull, "HOME=" + c.work}
-		if out, err := add.CombinedOutput(); err != nil {
-			c.note("store add: %v: %s", err, out)
+		if err := c.onBucket(m, "store", "add", bucketURL); err != nil {
+			c.note("%v", err)
 			return false
 		}
 		r, err := m.Call(testcolony.CallLimit, "backup", "now") // store add does not wait long for one
 		return err == nil && r.Code == 0
 	})
+}
+
+const bucketURL = "s3://" + buckettest.Name
+
+// onBucket runs a command that needs the bucket's address and access key.
+func (c *colony) onBucket(m *machine, args ...string) error {
+	ctx, cancel := context.WithTimeout(c.t.Context(), callsEnd)
+	defer cancel()
+	cmd := m.Command(ctx, m.Program, append(args, "--endpoint", c.endpoint, "--dir", m.Dir)...)
+	cmd.Env = []string{"AWS_ACCESS_KEY_ID=" + buckettest.Credentials.AccessKey, "AWS_SECRET_ACCESS_KEY=" + buckettest.Credentials.SecretKey,
+		"AWS_SHARED_CREDENTIALS_FILE=" + os.DevNull, "AWS_CONFIG_FILE=" + os.DevNull, "HOME=" + c.work}
+	if out, err := cmd.CombinedOutput(); err != nil {
+		return fmt.Errorf("%s %s: %w: %s", args[0], args[1], err, out)
+	}
+	return nil
+}
+
+// insist repeats a command until it succeeds: the leader may change, or not be elected yet.
+func (c *colony) insist(m *machine, args ...string) (r testcolony.Result) {
+	c.t.Helper()
+	var err error
+	if !c.within(healLimit, func() bool {
+		r, err = m.Call(callsEnd, args...)
+		return err == nil && r.Code == 0
+	}) {
+		c.found("honeyant %s on %s keeps failing: %v: %s%s", strings.Join(args, " "), m.Name, err, r.Out, r.Errs)
+	}
+	return r
 }
 
 // spawn starts a checked program on a machine. under is put before its command line.

@@ -1,6 +1,7 @@
 package torture
 
 import (
+	"bytes"
 	"encoding/binary"
 	"errors"
 	"os"
@@ -15,8 +16,9 @@ import (
 )
 
 const (
-	logFiles   = "raft/log/*.log"
-	tableFiles = "meta/db-[0-9]*/*.sst" // not those that only a backup's checkpoint holds
+	segmentFiles = "store/*.seg"
+	logFiles     = "raft/log/*.log"
+	tableFiles   = "meta/db-[0-9]*/*.sst" // not those that only a backup's checkpoint holds
 )
 
 // damage is a flipped bit that the victim must notice.
@@ -46,7 +48,7 @@ func (r *round) victimFiles(pattern string) []string {
 }
 
 // aimed decides whether to damage what matters. Of more than three machines, some keep no metadata.
-func (r *round) aimed() bool { return r.chance.IntN(4) > 0 && len(r.Machines) <= 3 }
+func (r *round) aimed() bool { return (r.sharp || r.chance.IntN(4) > 0) && len(r.Machines) <= 3 }
 
 // flipLog damages one of the last writes that were synced: the easiest to take for a torn one.
 func flipLog(r *round) {
@@ -60,6 +62,26 @@ func flipLog(r *round) {
 		}
 	}
 	flipAnywhere(r, logFiles)
+}
+
+// flipFiles damages the victim's copies of some files that only the audit will read.
+func (r *round) flipFiles() (flipped bool) {
+	const most, sample = 5, 32
+	r.Must(r.history.update())
+	left := most
+	for _, path := range r.victimFiles(segmentFiles) {
+		data, _ := os.ReadFile(path) // the daemon may have removed it
+		for _, o := range r.history.ops[r.first:] {
+			if size, _ := sizeOf(o.Value); left == 0 || o.Workload != steady.name || !o.succeeded() || size < leastSmall {
+				continue
+			}
+			if at := bytes.Index(data, content(o.Value)[:sample]); at >= 0 {
+				r.note("flipped in %s: %s", o.Key, r.victim.FlipBitAt(path, at+sample, r.chance))
+				left--
+			}
+		}
+	}
+	return left < most
 }
 
 type span struct{ at, size int }
@@ -183,12 +205,13 @@ func (r *round) askFsck() {
 // awaitNotice lets the time pass in which status need not know of a damaged disk. A machine with
 // damaged metadata must say so, with or without fsck. The audit then shows that it was refilled.
 func (r *round) awaitNotice() {
+	defer r.slowDown()()
 	began := now()
-	if r.chance.IntN(2) == 0 && !r.noticed() {
+	if (r.sharp || r.chance.IntN(2) == 0) && !r.noticed() {
 		r.askFsck()
 	}
 	r.pass(notice + slack - r.clock.since(began))
-	if !r.within(notice, r.noticed) {
+	if !r.within(notice+r.grace-slack, r.noticed) {
 		r.found("%s goes on with damaged metadata, and does not say so", r.victim.Name)
 	}
 }

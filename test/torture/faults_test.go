@@ -24,6 +24,7 @@ const (
 type fault struct {
 	name   string
 	strike func(r *round) (heal func())
+	setUp  func(r *round) // before the workloads are prepared
 	before func(r *round) // while no program runs
 
 	delay   time.Duration // the longest wait of the other machines; 0: no promise
@@ -31,6 +32,10 @@ type fault struct {
 	forever bool          // it may never heal
 	stops   bool          // the daemon may stop, and its mount with it
 	damages bool          // the victim's disk loses something for good
+
+	// A disaster gets a new colony of so many machines, and ends it.
+	machines int
+	suits    string // the workloads whose audits hold after it; it needs the first
 }
 
 var faults = []fault{
@@ -81,25 +86,44 @@ func whileOff(damage func(*round)) func(*round) func() {
 	return func(r *round) func() {
 		r.powerOff(r.victim)
 		damage(r)
-		return func() {
-			r.boot(r.victim)
-			r.startPrograms(r.victim)
-		}
+		return func() { r.resume(r.victim) }
 	}
 }
 
 func killAll(r *round) func() {
+	r.blackOut()
+	return func() { r.resume(r.living...) }
+}
+
+// blackOut cuts the power of all machines at one moment.
+func (r *round) blackOut() {
+	r.freeze(true)
 	for _, m := range r.living {
-		m.Pause(true)
+		r.Must(m.StopDisk())
 	}
 	for _, m := range r.living {
 		r.powerOff(m)
 	}
-	return func() {
-		for _, m := range r.living {
-			r.boot(m)
-			r.startPrograms(m)
+	r.blackedOut = now()
+}
+
+// freeze pauses all machines, or lets them go on. The daemons come first, since that is quick.
+func (r *round) freeze(frozen bool) {
+	for _, m := range r.living {
+		if frozen {
+			m.Signal(syscall.SIGSTOP)
 		}
+	}
+	for _, m := range r.living {
+		m.Pause(frozen)
+	}
+}
+
+// resume starts machines and their programs after a power cut.
+func (r *round) resume(machines ...*machine) {
+	for _, m := range machines {
+		r.boot(m)
+		r.startPrograms(m)
 	}
 }
 
@@ -147,7 +171,9 @@ func fillDisk(r *round) func() {
 
 // flipStore heals with a scrub: status cannot know of a copy that nobody has read.
 func flipStore(r *round) func() {
-	flipAnywhere(r, "store/*.seg")
+	if !r.sharp || !r.flipFiles() {
+		flipAnywhere(r, segmentFiles)
+	}
 	return func() {
 		ask := r.victim
 		scrub := func() admin.WorkerStatus {

@@ -90,9 +90,11 @@ func (p *program) getFile(key string) {
 }
 
 // replace writes a new version beside the file and renames it.
-func (p *program) replace(key string) bool {
+func (p *program) replace(key string) bool { return p.replaceBy(key, unique()) }
+
+func (p *program) replaceBy(key string, version int64) bool {
 	path := p.path(key)
-	return p.do(op{Do: put, Key: key, Value: unique()}, func(o *op) error {
+	return p.do(op{Do: put, Key: key, Value: version}, func(o *op) error {
 		return durably(filepath.Dir(path), func() error {
 			fresh := fmt.Sprint(path, ".", o.Value)
 			if err := writeSynced(fresh, content(o.Value)); err != nil {

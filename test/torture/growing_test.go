@@ -62,6 +62,31 @@ func growAndRead(p *program) {
 	}
 }
 
+// appendAndSync fills a new file line by line. Nobody else looks at it, so it gets a sync log. It
+// begins in the metadata, and outgrows that.
+func appendAndSync(p *program) {
+	const lines = 160
+	key := p.key(p.Machine, unique())
+	var f *os.File
+	defer func() { f.Close() }()
+	for n := 0; n < lines && !p.stopped(); n++ {
+		if !p.do(op{Do: add, Key: key, Value: unique()}, func(o *op) (err error) {
+			if f == nil {
+				if f, err = os.Create(p.path(key)); err != nil {
+					return err
+				}
+			}
+			if _, err = f.Write(line(o.Value)); err != nil {
+				return err
+			}
+			return f.Sync()
+		}) {
+			return
+		}
+		p.rest(40 * time.Millisecond)
+	}
+}
+
 // readLines returns the IDs in a file. Appends are atomic, so each line must be whole. Like
 // tail -f, it goes on reading at the end for a while.
 func readLines(path string, follow time.Duration) (ids []int64, err error) {

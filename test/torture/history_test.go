@@ -25,6 +25,9 @@ const (
 	count = "count" // its size
 	other = "other" // anything that the history need not check
 	wrong = "wrong" // the program itself saw a broken promise, which Err describes
+	// undo is the test's own line. Changes from Begin to End may be gone: those of Key, whose loss
+	// the colony has reported, or without a key all that followed some moment.
+	undo = "undo"
 )
 
 // op is one line of the history. A put or add also has a line without End before it begins.
@@ -89,21 +92,33 @@ type changes struct {
 	tried map[int64]time.Duration // when each value was first tried
 	acked []op                    // by End
 	most  []op                    // most[i] has the largest value of acked[:i+1]
+
+	unsure []op // acknowledged, and then perhaps undone
 }
 
 // judge returns the broken promises in ops. A change that failed or never ended may or may not
 // have happened.
 func judge(ops []op) (findings []string) {
 	keys := map[string]*changes{}
+	undone := slices.DeleteFunc(slices.Clone(ops), func(o op) bool { return o.Do != undo })
 	for _, o := range ops {
 		if keys[o.Key] == nil {
 			keys[o.Key] = &changes{tried: map[int64]time.Duration{}}
 		}
 		if c := keys[o.Key]; o.Do == put || o.Do == add {
 			c.tried[o.Value] = min(o.Begin, cmp.Or(c.tried[o.Value], o.Begin))
-			if o.succeeded() {
+			switch {
+			case !o.succeeded():
+			case slices.ContainsFunc(undone, func(u op) bool { return (u.Key == "" || u.Key == o.Key) && o.End >= u.Begin && o.Begin < u.End }):
+				c.unsure = append(c.unsure, o)
+			default:
 				c.acked = append(c.acked, o)
 			}
+		}
+	}
+	for _, u := range undone {
+		if u.Key == "" {
+			findings = append(findings, oneMoment(ops, keys, u)...)
 		}
 	}
 	for _, c := range keys {
@@ -117,6 +132,28 @@ func judge(ops []op) (findings []string) {
 		}
 	}
 	return findings
+}
+
+// oneMoment demands that a restore shows no change without all that were acknowledged before it.
+func oneMoment(ops []op, keys map[string]*changes, restore op) []string {
+	var gone, kept op
+	for _, read := range ops {
+		if read.Begin < restore.End || !read.succeeded() || read.Do != get && read.Do != list {
+			continue
+		}
+		for _, o := range keys[read.Key].unsure {
+			there := read.Do == get && read.Value >= o.Value || slices.Contains(read.Values, o.Value)
+			if there && o.Begin > kept.Begin {
+				kept = o
+			} else if !there && (gone.End == 0 || o.End < gone.End) {
+				gone = o
+			}
+		}
+	}
+	if gone.End != 0 && kept.Begin > gone.End {
+		return []string{fmt.Sprintf("no single moment: the restore has %s, but not %s", kept, gone)}
+	}
+	return nil
 }
 
 // index sorts the acknowledged changes, and reports those that succeeded twice.
@@ -177,6 +214,10 @@ func TestJudge(t *testing.T) {
 		return op{Do: do, Value: v, Values: vs, Begin: begin, End: end}
 	}
 	failed := op{Do: put, Value: 2, Begin: 3, End: 4, Err: "EIO"}
+	of := func(key string, o op) op { o.Key = key; return o }
+	rows := func(last ...op) []op {
+		return append([]op{of("a", at(1, 2, add, 1)), of("a", at(4, 5, add, 2)), of("a", at(6, 7, add, 3))}, last...)
+	}
 	for name, c := range map[string]struct {
 		want string
 		ops  []op
@@ -191,6 +232,13 @@ func TestJudge(t *testing.T) {
 		"doubled row":          {"invented", []op{at(1, 2, add, 1), at(3, 4, list, 0, 1, 1)}},
 		"missing row":          {"lost", []op{at(1, 2, add, 1), at(1, 2, add, 2), at(3, 4, list, 0, 2)}},
 		"one value, two locks": {"two owners", []op{at(1, 2, put, 1), at(3, 4, put, 1)}},
+
+		"restore":           {"", rows(at(3, 8, undo, 0), of("a", at(9, 10, list, 0, 1, 2)))},
+		"too old a restore": {"lost", rows(at(3, 8, undo, 0), of("a", at(9, 10, list, 0)))},
+		"restore with gap":  {"no single moment", rows(at(3, 8, undo, 0), of("a", at(9, 10, list, 0, 1, 3)))},
+		"loss after it":     {"lost", rows(at(3, 4, undo, 0), of("a", at(9, 10, list, 0, 1, 2)))},
+		"reported loss":     {"", rows(of("a", at(0, 8, undo, 0)), of("a", at(9, 10, list, 0, 1)))},
+		"another's report":  {"lost", rows(of("b", at(0, 8, undo, 0)), of("a", at(9, 10, list, 0, 1)))},
 	} {
 		if got, _, _ := strings.Cut(strings.Join(judge(c.ops), "\n"), ":"); got != c.want {
 			t.Errorf("%s: found %q, want %q", name, got, c.want)

@@ -38,6 +38,9 @@ var workloads = []workload{
 	{name: "files", prepare: machineDirs, step: replaceAndRead, audit: auditFiles},
 	{name: "moves", prepare: prepareMoves, step: moveAndLook, audit: auditMoves},
 	{name: "growing", step: growAndRead, audit: auditGrowing},
+	{name: "appends", prepare: machineDirs, step: appendAndSync, audit: auditGrowing},
+	{name: "scraps", prepare: withoutTrash, step: leaveScraps, audit: auditNew},
+	{name: "churn", prepare: prepareChurn, step: churn, audit: auditFiles},
 	{name: "counters", prepare: prepareCounters, step: increment, audit: auditCounters, parts: lockKinds},
 	{name: "turns", prepare: prepareCounters, step: incrementInTurns, audit: auditCounters, parts: lockKinds},
 	{name: "rewrites", prepare: prepareRewrites, step: rewrite, audit: auditRewrites},
@@ -67,7 +70,7 @@ func ownAndNext(self, next string) []string { return []string{self, next} }
 
 // program is one process of a workload.
 type program struct {
-	Workload, Task, Part string // Task: prepare, work, serve, settled or audit
+	Workload, Task, Part string // Task: prepare, work, serve, list, settled or audit
 	Machine, Next        string
 	Machines             []string
 	Mount, NodeDir       string
@@ -78,6 +81,7 @@ type program struct {
 	Living               int  // machines
 	Unbroken             bool // all machines still run their first daemon
 	Seed                 uint64
+	Unreadable           []string // files that fsck has called lost
 
 	chance  *rand.Rand
 	history *os.File
@@ -108,6 +112,13 @@ func (p *program) main() (err error) {
 			err = w.prepare(p)
 		}
 		return errors.Join(err, syncPath(p.path(w.name)))
+	case "list":
+		return filepath.Walk(p.path(w.name), func(_ string, _ os.FileInfo, err error) error {
+			if errors.Is(err, os.ErrNotExist) {
+				return nil
+			}
+			return err
+		})
 	case "audit":
 		w.audit(p)
 		return nil
@@ -131,6 +142,7 @@ func (p *program) main() (err error) {
 const (
 	fullFile = "full" // a disk of this colony has been full
 	hushFile = "hush" // status can vouch for the copies only while no policy changes
+	slowFile = "slow" // the test only waits
 )
 
 func (p *program) wasFull() bool { return exists(filepath.Join(p.Work, fullFile)) }
@@ -186,7 +198,7 @@ func (p *program) do(o op, call func(*op) error) bool {
 	}
 	if err != nil {
 		o.Err = err.Error()
-		if _, broken := errors.AsType[violation](err); broken || p.audits() {
+		if _, broken := errors.AsType[violation](err); broken || p.audits() && !slices.Contains(p.Unreadable, o.Key) {
 			o.Do = wrong
 		}
 	}
@@ -196,6 +208,9 @@ func (p *program) do(o op, call func(*op) error) bool {
 	}
 	if err != nil {
 		time.Sleep(50 * time.Millisecond) // errors can come at once
+	}
+	if p.Task == "work" && exists(filepath.Join(p.Work, slowFile)) {
+		time.Sleep(300 * time.Millisecond)
 	}
 	return err == nil
 }

@@ -22,6 +22,9 @@ type plan struct {
 	role      string // of the victim: leader or follower
 	length    string // of the fault: short, long or forever
 	chance    *rand.Rand
+
+	lasts time.Duration // a short fault
+	sharp bool          // where chance would choose, the fault strikes what is most easily lost
 }
 
 // round is one fault under load, and the checks after it.
@@ -37,6 +40,9 @@ type round struct {
 	restore  func()
 	damage   *damage
 	running  map[*testcolony.Process]*machine
+
+	blackedOut time.Duration
+	unreadable []string // files that fsck has called lost
 
 	first         int // its first line in the history
 	began, struck time.Duration
@@ -55,13 +61,13 @@ func (c *colony) play(p plan) bool {
 	}
 	r.note("%s on %s (leader: %t), %s", p.fault.name, r.victim.Name, r.leads, r.length)
 	r.defragment()
-	if r.chance.IntN(2) == 0 {
+	if r.sharp || r.chance.IntN(2) == 0 {
 		r.aim()
 	}
 	r.harmed[r.victim], r.struck = true, now()
 	heal := p.fault.strike(r)
 	if r.length == "short" {
-		r.pass(pick(r.chance, []time.Duration{300, 2500, 5000, 9000}) * time.Millisecond)
+		r.endure(r.lasts)
 	} else {
 		r.watchStatus()
 	}
@@ -79,6 +85,19 @@ func (c *colony) play(p plan) bool {
 	return r.audit() && !c.oneRelay()
 }
 
+// endure lets a fault last. Programs have their full speed while the colony reacts.
+func (r *round) endure(d time.Duration) {
+	const reaction = 3 * time.Second
+	r.pass(min(d, reaction))
+	r.wait(d - reaction)
+}
+
+// wait passes time in which little depends on the programs.
+func (r *round) wait(d time.Duration) {
+	defer r.slowDown()()
+	r.pass(d)
+}
+
 // defragment starts a scan of the job defrag. The second of a round rewrites the files that have
 // not changed since the first, while the fault strikes. A released program has no such job.
 func (r *round) defragment() {
@@ -87,16 +106,24 @@ func (r *round) defragment() {
 
 // begin starts the programs, and waits until each workload has got something done.
 func (r *round) begin() {
+	if r.fault.setUp != nil {
+		r.fault.setUp(r)
+		r.awaitWhole()
+	}
 	var names []string
 	for _, w := range append([]workload{steady}, r.workloads...) {
-		names = append(names, w.name)
-		r.prepare(w)
+		if w.name != steady.name || r.size > 1 {
+			names = append(names, w.name)
+			r.prepare(w)
+		}
 	}
 	r.note("round %d: %s", r.number, strings.Join(names, ", "))
 	if r.victim = r.Leader(r.living[0]); r.role == "follower" {
 		r.victim = pick(r.chance, without(r.living, r.victim))
 	}
-	r.host = pick(r.chance, append([]*machine{r.victim}, r.living...))
+	if r.host = r.victim; !r.sharp {
+		r.host = pick(r.chance, append([]*machine{r.victim}, r.living...))
+	}
 	if r.fault.before != nil {
 		r.fault.before(r)
 		r.awaitWhole()
@@ -106,7 +133,9 @@ func (r *round) begin() {
 	for _, m := range r.living {
 		r.startPrograms(m)
 	}
-	r.pass(2*time.Second + time.Duration(r.chance.IntN(2000))*time.Millisecond)
+	if r.pass(2 * time.Second); !r.thrifty {
+		r.pass(time.Duration(r.chance.IntN(2000)) * time.Millisecond)
+	}
 	for _, name := range names {
 		r.await(callsEnd, name+" to get anything done", func() bool {
 			return r.recorded(func(o op) bool {
@@ -148,7 +177,8 @@ func (r *round) recorded(match func(op) bool) bool {
 }
 
 func (r *round) start(m *machine, task string, w workload, part string) *testcolony.Process {
-	return r.spawn(m, program{Workload: w.name, Task: task, Part: part, Round: r.number, RoundBegan: r.began, Seed: r.chance.Uint64()})
+	return r.spawn(m, program{Workload: w.name, Task: task, Part: part, Round: r.number, RoundBegan: r.began,
+		Seed: r.chance.Uint64(), Unreadable: r.unreadable})
 }
 
 // task runs a program to its end.
@@ -169,7 +199,7 @@ func (r *round) task(m *machine, task string, w workload) {
 func (r *round) checkReads(since time.Duration) {
 	r.recorded(func(o op) bool {
 		if o.Begin > since && o.Do == get && o.Workload == steady.name && len(r.living) > 2 {
-			if took := r.clock.between(o.Begin, o.End); took > failOver+slack {
+			if took := r.clock.between(o.Begin, o.End); took > failOver+r.grace {
 				r.found("a read waited %s, but %s are promised: %s", took, failOver, o)
 			}
 		}
@@ -215,19 +245,26 @@ func (r *round) watchStatus() {
 		r.running[r.start(r.victim, "work", steady, "")] = r.victim
 	}
 	since := now()
-	r.pass(notice + slack)
+	r.endure(notice + slack)
 	if !r.fault.unfit {
 		return
 	}
+	defer r.slowDown()()
 	ask := pick(r.chance, r.healthy())
-	var s admin.Status
-	ask.JSON(&s, "status")
-	r.note("status on %s: %d can fail: %s", ask.Name, s.CanLose, s.Headline)
-	if s.CanLose > 0 && r.size <= 3 {
-		r.found("%s after %s on %s, status says that a machine can fail: %s", notice+slack, r.fault.name, r.victim.Name, s.Headline)
-	}
-	if r.size >= 3 && (s.Leader == "" || s.Leader == r.victim.Name) {
-		r.found("%s after %s on %s, no healthy machine leads", notice+slack, r.fault.name, r.victim.Name)
+	var lie string
+	if !r.within(r.grace-slack-tick, func() bool {
+		var s admin.Status
+		ask.JSON(&s, "status")
+		r.note("status on %s: %d can fail: %s", ask.Name, s.CanLose, s.Headline)
+		switch lie = ""; {
+		case s.CanLose > 0 && r.size <= 3:
+			lie = "status says that a machine can fail: " + s.Headline
+		case r.size >= 3 && (s.Leader == "" || s.Leader == r.victim.Name):
+			lie = "no healthy machine leads"
+		}
+		return lie == ""
+	}) {
+		r.found("%s after %s on %s, %s", notice+r.grace, r.fault.name, r.victim.Name, lie)
 	}
 	r.awaitProgress(since)
 	if s, _ := ask.Status(); s.CanLose > 0 && r.size > 3 && r.chance.IntN(2) == 0 {
@@ -259,13 +296,17 @@ func (r *round) promised() time.Duration {
 func (r *round) awaitProgress(since time.Duration) {
 	for _, m := range r.healthy() {
 		if r.promised() > 0 {
-			r.await(r.promised()+slack, m.Name+" to go on", func() bool {
-				return r.recorded(func(o op) bool {
-					return o.Machine == m.Name && o.Workload == steady.name && o.succeeded() && o.Begin > since
-				})
-			})
+			r.awaitWrite(r.promised()+r.grace, m, since)
 		}
 	}
+}
+
+func (r *round) awaitWrite(limit time.Duration, m *machine, since time.Duration) {
+	r.await(limit, m.Name+" to go on", func() bool {
+		return r.recorded(func(o op) bool {
+			return o.Machine == m.Name && o.Workload == steady.name && o.succeeded() && o.Begin > since
+		})
+	})
 }
 
 // takeAtWord kills one more machine, because status says that one can fail.
@@ -305,10 +346,15 @@ func (r *round) promote() {
 	r.promoted = true
 	r.powerOff(mirror)
 	mirror.OK("node", "promote", "--yes")
-	r.boot(mirror)
-	r.await(healLimit, "the promoted machine to serve", func() bool {
-		s, _ := mirror.Status()
-		return s.Leader == mirror.Name && len(s.Mounts) > 0
+	r.bootAlone(mirror)
+}
+
+// bootAlone starts the only voter.
+func (r *round) bootAlone(m *machine) {
+	r.boot(m)
+	r.await(healLimit, m.Name+" to lead and serve", func() bool {
+		s, _ := m.Status()
+		return s.Leader == m.Name && len(s.Mounts) > 0
 	})
 }
 
@@ -352,13 +398,13 @@ func (r *round) checkHealthy() {
 		if r.promised() == 0 || o.Machine == r.victim.Name || r.second != nil && o.Machine == r.second.Name {
 			continue
 		}
-		mayBeFull := r.fault.name == "fill-disk" && r.clock.between(r.struck, o.Begin) < notice+slack
+		mayBeFull := r.fault.name == "fill-disk" && r.clock.between(r.struck, o.Begin) < notice+r.grace
 		mustSucceed := o.Workload == steady.name && o.Do == put || o.Do == count || o.Do == get && o.Workload == "files"
 		if mustSucceed && o.Err != "" && !(mayBeFull && strings.Contains(o.Err, syscall.ENOSPC.Error())) {
 			r.found("a healthy machine got an error: %s", o)
 		}
 		if took := r.clock.between(o.Begin, o.End); o.Workload == steady.name {
-			if longest = max(longest, took); took > r.promised()+slack {
+			if longest = max(longest, took); took > r.promised()+r.grace {
 				r.found("a healthy machine waited %s, but %s are promised: %s", took, r.promised(), o)
 			}
 		}
@@ -394,11 +440,14 @@ func (r *round) audit() bool {
 				r.awaitWhole()
 			}
 		}
-		if r.second = nil; len(r.living) >= 3 && (r.fault.damages || r.chance.IntN(4) == 0) {
+		if r.second = nil; len(r.living) >= 3 && (r.fault.damages || !r.thrifty && r.chance.IntN(4) == 0) {
 			r.takeAtWord()
 		}
 	}
-	auditors := []*machine{pick(r.chance, r.healthy())}
+	var auditors []*machine
+	if others := r.healthy(); len(others) > 0 {
+		auditors = append(auditors, pick(r.chance, others))
+	}
 	if slices.Contains(r.living, r.victim) {
 		auditors = append(auditors, r.victim)
 	}

@@ -56,6 +56,9 @@ type run struct {
 	dir, program string
 	again        string // the command that repeats it
 	clock        *fairClock
+	grace        time.Duration // is added to each promise about time before it counts as broken
+	thrifty      bool          // programs slow down while the test only waits
+	quiet        bool          // timelines are printed only with a finding
 }
 
 func TestTorture(t *testing.T) {
@@ -64,7 +67,10 @@ func TestTorture(t *testing.T) {
 	}
 	*seed = cmp.Or(*seed, 1+rand.Uint64N(1e9))
 	chance := rand.New(rand.NewPCG(*seed, 0))
-	faults := deck[fault]{all: choose(t, *onlyFaults, faults, func(f fault) string { return f.name })}
+	faults := deck[fault]{all: choose(t, *onlyFaults, slices.Concat(faults, disasters), func(f fault) string { return f.name })}
+	if *behindNAT > 0 && *onlyFaults == "" { // the machine that is left may be one that nobody reaches
+		faults.all = slices.DeleteFunc(faults.all, func(f fault) bool { return f.machines > 0 })
+	}
 	work := deck[workload]{all: choose(t, *onlyWork, workloads, func(w workload) string { return w.name })}
 	r := newRun(t, faults.all, work.all)
 	fmt.Println(r.again)
@@ -82,8 +88,12 @@ func TestTorture(t *testing.T) {
 			for i := 1; ; i++ {
 				number++
 				p := draw(chance, number, &faults, &work)
-				p.last = i == roundsPerColony
-				if !c.play(p) || p.last || time.Since(began) > *duration {
+				if p.fault.machines > 0 {
+					t.Run(fmt.Sprint("round", number), func(t *testing.T) { newColony(t, r, p.fault.machines).play(p) })
+				} else if p.last = i >= roundsPerColony; !c.play(p) {
+					return
+				}
+				if p.last || t.Failed() || time.Since(began) > *duration {
 					return
 				}
 			}
@@ -121,7 +131,8 @@ func newRun(t *testing.T, faults []fault, work []workload) *run {
 	if *far {
 		os.Setenv(farEnv, "1")
 	}
-	r := &run{dir: dir, program: os.Getenv(testcolony.ProgramEnv), clock: &fairClock{}, again: fmt.Sprint("make torture SEED=", *seed)}
+	r := &run{dir: dir, program: os.Getenv(testcolony.ProgramEnv), clock: &fairClock{}, grace: slack}
+	r.again = fmt.Sprint("make torture SEED=", *seed)
 	flag.Visit(func(f *flag.Flag) {
 		if f.Name != "seed" && !strings.HasPrefix(f.Name, "test.") {
 			r.again += fmt.Sprintf(" %s=%s", strings.ToUpper(f.Name), f.Value)
@@ -148,18 +159,31 @@ func newRun(t *testing.T, faults []fault, work []workload) *run {
 func draw(chance *rand.Rand, number int, faults *deck[fault], work *deck[workload]) plan {
 	p := plan{number: number, fault: faults.deal(chance), chance: rand.New(rand.NewPCG(chance.Uint64(), 0)),
 		role: pick(chance, strings.Split(*onlyVictims, ",")), length: pick(chance, strings.Split(*onlyLengths, ","))}
+	if p.fault.suits != "" {
+		work = &deck[workload]{all: named(p.fault.suits)}
+		p.workloads = work.all[:1:1]
+	}
 	for range 1 + chance.IntN(4) {
 		if w := work.deal(chance); !slices.ContainsFunc(p.workloads, func(o workload) bool { return o.name == w.name }) {
 			p.workloads = append(p.workloads, w)
 		}
 	}
+	p.lasts = pick(chance, []time.Duration{300, 2500, 5000, 9000}) * time.Millisecond
 	switch {
-	case p.fault.damages:
+	case p.fault.damages || p.fault.machines > 0:
 		p.length = "short"
 	case p.length == "forever" && !p.fault.forever:
 		p.length = "long"
 	}
 	return p
+}
+
+// named returns the workloads in a list with commas.
+func named(list string) (all []workload) {
+	for name := range strings.SplitSeq(list, ",") {
+		all = append(all, workloads[slices.IndexFunc(workloads, func(w workload) bool { return w.name == name })])
+	}
+	return all
 }
 
 // deck deals each of its cards once before any comes again.
