@@ -203,6 +203,9 @@ func backupRestore(o *options) *cobra.Command {
 			"kept under names containing .lost-.\n\n" +
 			"Choose a machine that was a voter or learner at the time of the backup. Only those can " +
 			"decrypt the colony's CA key, which is needed to add machines and to use buckets.\n\n" +
+			"It looks for the data of every file in the stores or the bucket, and lists what is left to do. " +
+			"If files lack data, it names them and exits with 1; the metadata is restored all the same. " +
+			"Data that only other machines can have is left to `honeyant fsck`.\n\n" +
 			"With --from, the backup and the keys come from a bucket, and any machine will do. A new one " +
 			"takes the flags of `honeyant init` and replaces all others. It takes the buckets over, unless you pass --trial. " + credentialsHelp,
 		Example: "  systemctl stop honeyant\n  honeyant backup restore\n  systemctl start honeyant\n  honeyant backup restore --from s3://archive/colony --recovery-key @key.txt",

@@ -31,7 +31,7 @@ import (
 func nodeRestore(o *options) *cobra.Command {
 	var forget bool
 	c := &cobra.Command{
-		Use: "restore [NODE]", Short: "Give this machine the exports, sites and users of a lost one", Args: cobra.MaximumNArgs(1), Hidden: true,
+		Use: "restore [NODE]", Short: "Give this machine the exports, sites and users of a lost one", Args: cobra.MaximumNArgs(1),
 		Long: "The colony keeps each machine's exports, the sites and users of its gateway, and the systemd units of its services. " +
 			"This command sets those of NODE up here, with their mounts, and lists what is left to do. It overwrites nothing, " +
 			"and you can run it again. Without NODE it lists what the colony keeps.\n\n" +

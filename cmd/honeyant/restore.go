@@ -35,7 +35,8 @@ func newRestore(o *options) *cobra.Command {
 			"  2026-12-17T15:00  that time\n" +
 			"  2h, 3d            that long ago\n\n" +
 			"If PATH exists, the old version is written to PATH@SNAPSHOT or to --to. With --yes it " +
-			"replaces PATH atomically, and the replaced version is kept in a snapshot.",
+			"replaces PATH atomically, and the replaced version is kept in a snapshot.\n\n" +
+			"Exits with 1 if the restore is incomplete, and lists what is missing.",
 		Example: "  honeyant restore /srv/colony/photos\n  honeyant restore /srv/colony/photos@yesterday\n  honeyant restore report.odt@2h --yes\n  honeyant restore photos/2026@daily-2026-12-18 --to /srv/colony/rescued",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if !strings.Contains(args[0], "@") && !yes {

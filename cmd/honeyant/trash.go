@@ -112,10 +112,10 @@ func trashRestore(o *options) *cobra.Command {
 	c := &cobra.Command{
 		Use: "restore PATH", Short: "Restore a deleted file, or what was deleted in a directory", Args: cobra.ExactArgs(1),
 		Long: "Undoes the latest run of deletions at and below PATH; a pause of 30 seconds separates two " +
-			"runs. With --since, undoes all deletions in that time. Nothing is overwritten: a file whose " +
-			"name is taken comes back as PATH@trash, or stays in the trash if it is part of a directory. " +
+			"runs. With --since, undoes all deletions in that time. Nothing is overwritten or mixed: a file or " +
+			"directory whose name is taken comes back as PATH@trash, or stays in the trash if it lies below PATH. " +
 			"Lock files and old journals of databases stay too. Ordinary users get their own files.\n\n" +
-			"Exits with 1 if a part of the deletion was purged early for lack of space.",
+			"Exits with 1 if a part of the deletion is not back whole, and lists what is missing.",
 		Example: "  honeyant trash restore /srv/colony/photos\n  honeyant trash restore /srv/colony --since 2h --to /srv/colony/rescued",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			w := trash.Wanted{Path: args[0], To: to}
