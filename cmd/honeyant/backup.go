@@ -163,7 +163,7 @@ func shown(ctx context.Context, s node.Search) node.Search {
 func warnPassedOver(newer []admin.BackupFound) {
 	if len(newer) > 0 {
 		command.PrintText(os.Stderr, "Warning: ", fmt.Sprintf("the newer backup of %s is incomplete or damaged here, so an older one is used. "+
-			"Other machines or buckets may hold it whole; see `honeyant backup find`.", newer[0].Made.Format("2006-01-02 15:04 MST")))
+			"That may also lack files that nobody has changed. Other machines or buckets may hold the newer one whole; see `honeyant backup find`.", newer[0].Made.Format("2006-01-02 15:04 MST")))
 	}
 }
 
@@ -201,7 +201,9 @@ func backupRestore(o *options) *cobra.Command {
 			"\nChanges made after the backup are lost. New files disappear. Files overwritten or deleted " +
 			"since then reappear, without any data that was already reclaimed. The previous metadata is " +
 			"kept under names containing .lost-.\n\n" +
-			"Choose a machine that was a voter or learner at the time of the backup. Only those can " +
+			"The newest backup restores all unchanged files. An older one may lack those that the colony has " +
+			"defragmented, repacked or moved since, so choose a machine that ran until the end.\n\n" +
+			"It should have been a voter or learner at the time of the backup. Only those can " +
 			"decrypt the colony's CA key, which is needed to add machines and to use buckets.\n\n" +
 			"It looks for the data of every file in the stores or the bucket, and lists what is left to do. " +
 			"If files lack data, it names them and exits with 1; the metadata is restored all the same. " +
