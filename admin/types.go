@@ -37,6 +37,8 @@ type Status struct {
 	Paths []PathStatus `json:"paths,omitempty"` // of machines behind NAT; all other pairs connect directly
 	// BesidesRelays is what CanLose would be if no relay could fail. It is 0 unless that is more.
 	BesidesRelays int `json:"can_lose_besides_relays,omitempty"`
+
+	Waiting []WaitingFile `json:"waiting_files,omitempty"`
 }
 
 // Finding is a problem or a note about the colony's health.
@@ -383,6 +385,8 @@ type FsckReport struct {
 	LostFiles   []LostFile `json:"lost_files,omitempty"`
 	Losses      uint64     `json:"losses"`              // on record, and not acknowledged; OK does not depend on them
 	MoreLost    []byte     `json:"more_lost,omitempty"` // LostRequest.After for the rest of LostFiles
+
+	Waiting []WaitingFile `json:"waiting_files,omitempty"`
 }
 
 // Bad reports whether the check found a fault.

@@ -88,6 +88,7 @@ func Judge(s *Snapshot, set *Settings, standing []string) []Finding {
 		v.mounts(m)
 	}
 	v.disks()
+	v.waitingFiles()
 	v.chunks()
 	v.copies()
 	v.relays()

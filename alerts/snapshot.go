@@ -14,6 +14,7 @@ type Snapshot struct {
 	Now       time.Time
 	Machines  []Machine // those that were removed are not among them
 	Chunks    Chunks
+	Waiting   []WaitingFile
 	Voters    Voters
 	Weakest   Path
 	Backup    Backup

@@ -9,9 +9,12 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/clustertest"
 	"github.com/honeyant/honeyant/config"
 	"github.com/honeyant/honeyant/disk"
+	"github.com/honeyant/honeyant/node"
+	"github.com/honeyant/honeyant/node/commands"
 	"github.com/honeyant/honeyant/volume"
 )
 
@@ -26,13 +29,15 @@ func withLog(t *testing.T, test func(c *clustertest.Cluster, d *database, a, b, 
 	})
 }
 
+var lateRow = strings.Repeat("late row;", 100)
+
 // restartLog waits for a writeback, and then leaves five appends in the log alone.
 func (d *database) restartLog() []honeyant.NodeID {
 	d.c.TB.Helper()
 	clustertest.Sleep(2 * time.Second)
 	d.committed = d.acked
 	for range 5 {
-		ctx, row := context.Background(), []byte(strings.Repeat("late row;", 100))
+		ctx, row := context.Background(), []byte(lateRow)
 		_, err := d.f.WriteAt(ctx, row, int64(len(d.acked)), volume.WriteFlags{})
 		mustAll(d.c, err, d.f.Fsync(ctx, true))
 		d.acked = slices.Concat(d.acked, row)
@@ -74,11 +79,13 @@ func TestLogWaitsForItsStoresAfterAPromotion(t *testing.T) {
 		c.Promote(third)
 		c.Start(third)
 		d.waits(third)
+		wantWaiting(c, a.String())
 		back := c.Start(a).Node()
 		c.Eventually("it learns of the promotion", time.Minute, func() bool { return back.Fault() != nil })
 		_ = c.TryStop(a)
 		c.Start(a)
 		d.check(third, databasePath)
+		wantLogLost(c, false)
 	})
 }
 
@@ -93,6 +100,7 @@ func TestDamagedLogWaitsForTheSoundCopy(t *testing.T) {
 				d.waits(third)
 				c.Start(sound)
 				d.check(third, databasePath)
+				wantLogLost(c, false)
 			})
 		})
 	}
@@ -128,6 +136,7 @@ func TestTornLogNeedsNoOtherCopy(t *testing.T) {
 		if took := d.check(third, databasePath); took > 5*time.Second {
 			t.Errorf("the read took %v", took)
 		}
+		wantLogLost(c, false)
 	})
 }
 
@@ -195,5 +204,115 @@ func TestFullDisksDoNotBlockAReplay(t *testing.T) {
 		if _, err := files.Stat(ctx, databasePath); !errors.Is(err, honeyant.NotExist) {
 			t.Errorf("after the removal: %v", err)
 		}
+	})
+}
+
+// wantWaiting fails unless status and fsck name the database as waiting.
+func wantWaiting(c *clustertest.Cluster, reason string) {
+	c.TB.Helper()
+	s, report := status(c), admin.FsckReport{}
+	if s.Health != "critical" || len(s.Waiting) != 1 || !strings.Contains(s.Waiting[0].Reason, reason) || !says(s, "/"+databasePath+" waits") {
+		c.TB.Errorf("status: %s %q %+v", s.Health, s.Summary, s.Waiting)
+	}
+	if mustAll(c, c.Leader().Command("fsck", nil, &report)); report.OK || len(report.Waiting) != 1 || report.Waiting[0].Path != "/"+databasePath {
+		c.TB.Errorf("fsck: %+v", report)
+	}
+}
+
+// wantLogLost fails unless the record has the database's log, or with false no log at all.
+func wantLogLost(c *clustertest.Cluster, want bool) {
+	c.TB.Helper()
+	clustertest.Sleep(5 * time.Second) // for its path
+	list, lines := onRecord(c, c.Leader())
+	lines = slices.DeleteFunc(lines, func(line string) bool { return !strings.HasPrefix(line, "sync-log") })
+	if want != (len(lines) > 0) || want && !slices.Equal(lines, []string{"sync-log /" + databasePath}) {
+		c.TB.Errorf("on record: %+v", list)
+	}
+	if s := status(c); len(s.Waiting) > 0 || want && strings.Contains(s.Headline, "All is well") {
+		c.TB.Errorf("status: %s %+v", s.Headline, s.Waiting)
+	}
+}
+
+// Both copies are damaged in the third of five appends, or the sound one never returns.
+func TestLogThatIsGivenUpIsOnRecord(t *testing.T) {
+	for name, end := range map[string]func(c *clustertest.Cluster, other honeyant.NodeID){
+		"the other copy is damaged too": func(c *clustertest.Cluster, other honeyant.NodeID) {
+			flipInLog(c, other, 4096+100)
+			c.Start(other)
+		},
+		"its machine is removed": func(c *clustertest.Cluster, other honeyant.NodeID) {
+			mustAll(c, c.Leader().Command("node.remove", node.RemoveRequest{Node: other.String(), Force: true}, nil))
+		},
+		"a person gives it up": func(c *clustertest.Cluster, _ honeyant.NodeID) {
+			var r admin.Released
+			if err := c.Leader().Command("fsck.release", admin.ReleaseRequest{Path: "/db"}, &r); !errors.Is(err, honeyant.NotExist) {
+				c.TB.Errorf("another path: %v", err)
+			}
+			if mustAll(c, c.Leader().Command("fsck.release", admin.ReleaseRequest{Path: databasePath}, &r)); !r.Lost {
+				c.TB.Errorf("%+v", r)
+			}
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withLog(t, func(c *clustertest.Cluster, d *database, damaged, other, third honeyant.NodeID) {
+				c.PowerOff(1, 2, 3)
+				flipInLog(c, damaged, 2*4096+100)
+				c.Start(damaged)
+				c.Start(third)
+				d.waits(third)
+				wantWaiting(c, other.String())
+				end(c, other)
+				d.acked = d.acked[:len(d.committed)+2*len(lateRow)]
+				d.tried = d.acked
+				d.check(third, databasePath)
+				wantLogLost(c, true)
+			})
+		})
+	}
+}
+
+// The backup was made while the log waited, so its stores still have what it lacks.
+func TestLogWaitsForItsStoresAfterARestore(t *testing.T) {
+	clustertest.Run(t, clustertest.Options{Seed: 1, Nodes: 5}, func(c *clustertest.Cluster) {
+		setPolicy(c, "/", "placement=pinned:s4,s5")
+		d := newDatabase(c, 4)
+		d.fillLog()
+		d.restartLog()
+		c.PowerOff(4, 5)
+		clustertest.Sleep(15 * time.Second)
+		mustAll(c, c.Leader().Node().Command(c.TB.Context(), "backup.make", nil, new(admin.BackupStatus)))
+		c.PowerOff(1, 2, 3)
+		for _, h := range c.Hosts() {
+			h.LoseMetadata()
+		}
+		_, err := c.Host(1).Restore()
+		mustAll(c, err)
+		c.Start(1)
+		d.waits(1)
+		c.Start(5)
+		d.check(1, databasePath)
+		wantLogLost(c, false)
+	})
+}
+
+// Logs have no cells then, and the metadata no record of losses.
+func TestLogIsGivenUpBelowLevel4(t *testing.T) {
+	clustertest.Run(t, clustertest.Options{Seed: 1, Level: 3}, func(c *clustertest.Cluster) {
+		mustAll(c, c.Leader().Command("upgrade", commands.UpgradeRequest{Hold: true}, nil))
+		awaitSafe(c)
+		d := newDatabase(c, 1)
+		d.fillLog()
+		on := d.restartLog()
+		third := another(c, on...)
+		c.PowerOff(1, 2, 3)
+		flipInLog(c, on[0], 100)
+		flipInLog(c, on[1], 100)
+		c.Start(on[0])
+		c.Start(third)
+		d.waits(third)
+		c.Start(on[1])
+		d.acked, d.tried = d.committed, d.committed
+		d.check(third, databasePath)
+		wantLogLost(c, true)
 	})
 }

@@ -113,7 +113,7 @@ func (n *Node) hire(ctx context.Context) (staff, error) {
 	service, err := maintenance.Start(ctx, maintenance.Options{
 		Meta: n.leader.Direct(), Chunks: n.chunks, Data: n.chunks, Map: n.tracker.Map, Policies: n.commands.PolicyChanges, Volume: honeyant.MainVolume, Log: n.log,
 		Applied: n.database.applied, Unsure: n.trust.unsure, Buckets: n.buckets, OnStored: n.tracker.SetStored, Throttled: watcher.Throttled, Steer: n.commands.Steer,
-		Logs: n.leader, SyncLogs: n.chunks.SyncLogs(),
+		Logs: n.leader, SyncLogs: n.chunks.SyncLogs(), Lost: n.losses.Record,
 		Points: maker, Changes: n.database.files.Load, FarEvery: n.cfg.FarEvery, Incarnation: incarnation,
 	})
 	if err != nil {

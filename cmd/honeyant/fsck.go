@@ -16,24 +16,35 @@ import (
 func newFsck(o *options) *cobra.Command {
 	confirmed, giveUp, yes := false, false, false
 	c := &cobra.Command{
-		Use: "fsck", Short: "Compare the metadata with what is on the disks", Args: cobra.NoArgs,
+		Use: "fsck [--give-up PATH]", Short: "Compare the metadata with what is on the disks",
+		Args: func(cmd *cobra.Command, args []string) error {
+			if giveUp {
+				return cobra.MaximumNArgs(1)(cmd, args)
+			}
+			return cobra.NoArgs(cmd, args)
+		},
 		Long: "Checks the metadata and compares it with every store. Checks that each bucket can restore the colony. " +
 			"It goes on if you interrupt the command; run it again to follow it.\n\n" +
 			"  lost      a file has data without a sound copy; reading that part fails\n" +
+			"  waiting   a file cannot be used until the sync log with its last second is back\n" +
 			"  missing   an expected copy is absent; it is recreated automatically\n" +
 			"  unknown   no file uses this copy; it is quarantined for a day, then deleted\n\n" +
 			"--give-up deletes the lost files and ends the alarm. Copy what you need of them first. Their " +
-			"versions in snapshots and in the trash stay unreadable.\n\n" +
+			"versions in snapshots and in the trash stay unreadable. With the PATH of a waiting file, it only " +
+			"ends that wait: the file stays, without its last second.\n\n" +
 			"Unknown copies from before a promotion or metadata restore are kept, because a returning " +
 			"machine may still know their files. So are more than 64 that exceed 1 % of a store, which many " +
 			"crashes in a day can leave. --confirm-incarnation releases both kinds.\n\n" +
 			"Exit codes:\n" +
 			"  0  no problems\n" +
 			"  1  data is missing or damaged\n" +
-			"  3  a store did not answer, or the leader changed",
-		Example: "  honeyant fsck\n  honeyant fsck --give-up\n  honeyant fsck --confirm-incarnation",
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			if confirmed {
+			"  3  a store did not answer, a file waits, or the leader changed",
+		Example: "  honeyant fsck\n  honeyant fsck --give-up\n  honeyant fsck --give-up /db/shop.db\n  honeyant fsck --confirm-incarnation",
+		RunE: func(cmd *cobra.Command, args []string) error {
+			switch {
+			case len(args) > 0:
+				return releaseWaiting(cmd.Context(), o, args[0], yes)
+			case confirmed:
 				return confirmIncarnation(cmd.Context(), o, yes)
 			}
 			var r admin.FsckReport
@@ -118,6 +129,8 @@ func giveUpLost(ctx context.Context, o *options, r *admin.FsckReport, yes bool) 
 		if err != nil {
 			return err
 		}
+	case len(r.Waiting) > 0:
+		return fmt.Errorf("no file is lost, but %s waits; to give up its last second, name it: honeyant fsck --give-up PATH", command.Clean(r.Waiting[0].Path))
 	case r.Bad():
 		return errors.New("no file is known to be lost, but there are other faults; run honeyant fsck")
 	}
@@ -158,6 +171,9 @@ func showFsck(r *admin.FsckReport) {
 		command.Printf(os.Stdout, "Data is lost. The paths above begin at the root of the volume. Replace these files from a backup,\n"+
 			"then delete the rest and end the alarm: honeyant fsck --give-up\n")
 	}
+	for _, w := range r.Waiting {
+		command.Printf(os.Stdout, "waiting: %s (%s)\n", command.Clean(w.Path), command.Clean(w.Reason))
+	}
 	for _, s := range r.StoresSkipped {
 		command.Printf(os.Stdout, "not reached: %s\n", s)
 	}
@@ -174,6 +190,8 @@ func fsckVerdict(r *admin.FsckReport) (text string, code int) {
 	switch {
 	case r.Bad():
 		return "", command.Failed
+	case len(r.Waiting) > 0:
+		return "Files wait for their newest writes; honeyant status says what to do.", command.Unreachable
 	case len(r.StoresSkipped) > 0:
 		return "The reachable stores are fine. Start the other machines and run this again to check theirs.", command.Unreachable
 	case r.Losses > 0 && r.ShortChunks > 0:

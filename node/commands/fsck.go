@@ -75,7 +75,8 @@ func (fc *fsckCommands) fsck(ctx context.Context, _ admin.None) (admin.FsckRepor
 		return report, err
 	}
 	report.Inodes, report.Chunks = counts.Inodes, counts.Chunks
-	report.OK = !report.Bad() && len(report.StoresSkipped) == 0
+	report.Waiting, _ = waitingFiles(s)
+	report.OK = !report.Bad() && len(report.StoresSkipped) == 0 && len(report.Waiting) == 0
 	return report, nil
 }
 

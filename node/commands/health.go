@@ -30,6 +30,7 @@ type picture struct {
 	spare   alerts.Spare
 	doubts  []string
 	losses  uint64
+	waiting []admin.WaitingFile
 	found   verdicts
 	now     *alerts.Snapshot
 	buckets []admin.BucketStatus
@@ -73,8 +74,10 @@ func (h *health) look(ctx context.Context, fresh bool) (*picture, error) {
 		return nil, err
 	}
 	var paused []string
+	var waiting []alerts.WaitingFile
 	if service, ok := h.leading.Jobs(); ok {
 		p.jobs, paused = service.State(), pausedJobs(service)
+		p.waiting, waiting = waitingFiles(service)
 	}
 	seen, silent := heard(p.m, h.tracker.Reports(), p.found)
 	trees, err := h.trees.list(ctx, seen)
@@ -96,7 +99,7 @@ func (h *health) look(ctx context.Context, fresh bool) (*picture, error) {
 		trashed.Used = int(bin.Used.Files + bin.Dirs)
 		p.room.Trash = int64(bin.Used.Bytes)
 	}
-	s := &alerts.Snapshot{Now: time.Now(), Room: p.roomFor(&trees[0]), Backup: h.backups.backupFacts(), Paused: paused}
+	s := &alerts.Snapshot{Now: time.Now(), Room: p.roomFor(&trees[0]), Backup: h.backups.backupFacts(), Paused: paused, Waiting: waiting}
 	if s.Losses, p.losses, err = sumLosses(ctx, applied{h.trees.state}); err != nil {
 		return nil, err
 	}

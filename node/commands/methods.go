@@ -31,6 +31,7 @@ func (f *families) leaderMethods() admin.Methods {
 		"stock":         admin.Typed(f.stores.takeStock),
 		"fsck":          admin.Typed(f.fsck.fsck),
 		"fsck.confirm":  admin.Typed(f.fsck.confirmIncarnation),
+		"fsck.release":  admin.Typed(f.fsck.release),
 		"fsck.lost":     admin.Typed(f.fsck.listLost),
 		"fsck.giveup":   admin.Typed(f.fsck.giveUpLost),
 		"policy.cost":   admin.Typed(f.trees.policyCost),

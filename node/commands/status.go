@@ -92,7 +92,7 @@ func (ls *leaderStatus) colonyStatus(ctx context.Context, _ admin.None) (admin.S
 	s.Heal = admin.HealStatus{Pending: max(jobs.Pending, counts.Short), ETASeconds: jobs.ETA.Seconds(), Stuck: jobs.Stuck, Current: p.spare.Checked, Counted: p.spare.Counted}
 	s.Balance = admin.BalanceStatus{Bytes: jobs.Balance.Left + jobs.Rezoning, ETASeconds: (jobs.Balance.ETA + jobs.RezoningETA).Seconds(), Paused: ls.workers.paused("balance") && jobs.Rezoning == 0}
 	s.Buckets, s.Links, s.Far = p.buckets, p.links, p.far
-	s.Losses = p.losses
+	s.Losses, s.Waiting = p.losses, p.waiting
 	if s.OffSite, err = ls.health.offSite(ctx, p); err != nil {
 		return admin.Status{}, err
 	}
