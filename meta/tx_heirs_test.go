@@ -91,6 +91,7 @@ func TestHeirsTakeOnlyWhatCanWork(t *testing.T) {
 func TestManyHeirsAreReachedInSteps(t *testing.T) {
 	b, _ := newBare(t, 1)
 	b.raise(4)
+	b.retag()
 	far := honeyant.FarPlace{Bucket: b.bucket("cold")}
 	var dirs []honeyant.Ino
 	for n := range 720 {
@@ -100,7 +101,9 @@ func TestManyHeirsAreReachedInSteps(t *testing.T) {
 	}
 	for _, place := range []honeyant.FarPlace{far, {}} {
 		b.set(honeyant.RootIno, honeyant.Policy{Far: place}, meta.NamingTold|meta.NamesFar)
-		b.ok(&meta.Retag{Volume: 1, Ino: honeyant.RootIno, GiveUp: true})
+		for walk, more := (&meta.Retag{Volume: 1, Ino: honeyant.RootIno}), true; more; more = len(walk.After) > 0 {
+			walk.After = b.ok(walk).(*meta.RetagReply).Next
+		}
 		if _, settled, err := meta.FarScopeOf(b.db, 1, far); settled || err != nil {
 			t.Errorf("a recovery point could be made before the last heir has its place: %v", err)
 		}
