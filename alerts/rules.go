@@ -272,8 +272,12 @@ func (v *view) voters() {
 // backup is about the copies of the metadata in the stores.
 func (v *view) backup() {
 	if v.Backup.Alarm != "" {
+		do := "If you deleted that much yourself: honeyant backup now --accept-smaller"
+		if strings.Contains(v.Backup.Alarm, "no room") {
+			do = "Delete files or add a store, and then run: honeyant backup now"
+		}
 		v.add(Finding{Key: "backup/shrunk", Level: Warning, Effect: Weaker, Repeat: day, Over: "The metadata is backed up again.",
-			Title: "The metadata was not backed up.", Cause: v.Backup.Alarm, Do: "If you deleted that much yourself: honeyant backup now --accept-smaller"})
+			Title: "The metadata was not backed up.", Cause: v.Backup.Alarm, Do: do})
 	}
 	if v.Backup.Late != "" {
 		f := Finding{Key: "backup/late", Level: Warning, Effect: Weaker, Repeat: day, Over: "The metadata is backed up again.",

@@ -76,6 +76,7 @@ func TestJudge(t *testing.T) {
 			}},
 		{name: "two machines", change: func(s *snapshot, _ *settings) { s.Machines, s.Voters = s.Machines[:2], alerts.Voters{} }},
 		{name: "backup shrunk", want: "backup/shrunk 0", change: func(s *snapshot, _ *settings) { s.Backup.Alarm = "It holds less than half." }, says: "It holds less than half."},
+		{name: "backup without room", want: "backup/shrunk 0", change: func(s *snapshot, _ *settings) { s.Backup.Alarm = "The stores have no room for a backup." }, says: "Delete files or add a store"},
 		{name: "backup late", want: "backup/late 0", change: func(s *snapshot, _ *settings) { s.Backup.Late, s.Backup.Made = "No room.", now.Add(-50*time.Hour) }, says: "is 2 days old"},
 
 		{name: "other programs fill a disk", want: "disk/n1 2", change: func(s *snapshot, _ *settings) { s.Machines[0].Habits.Disk = filled(92, 4, 5*time.Hour) },
