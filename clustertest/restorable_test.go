@@ -114,7 +114,9 @@ func (b *bucketColony) restoreAndRead() admin.BackupFound {
 		b.Host(id).LoseMetadata()
 	}
 	found, err := b.Host(running[0]).Restore()
-	b.must(err)
+	if b.must(err); found.Report.Lost > 0 {
+		b.TB.Errorf("the restore calls files lost: %+v", found.Report)
+	}
 	for _, id := range running {
 		b.Start(id)
 	}

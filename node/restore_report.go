@@ -127,8 +127,8 @@ func (c *restoreCheck) checkFiles(ctx context.Context) error {
 		holders := slices.DeleteFunc(slices.Clone(unseen), func(s honeyant.Store) bool {
 			return !slices.ContainsFunc(info.Replicas, func(r meta.ReplicaInfo) bool { return r.Store == s.ID && !r.Bad })
 		})
-		if len(holders) == 0 && !c.far && !maintenance.Gone(c.m, info) { // it may have moved to any machine
-			holders = slices.DeleteFunc(slices.Clone(unseen), func(s honeyant.Store) bool { return s.IsBucket() })
+		if len(holders) == 0 && !c.far && !maintenance.Gone(c.m, info) { // it may have moved to any store
+			holders = unseen
 		}
 		for _, s := range holders {
 			asked[s.ID], unchecked = true, true
