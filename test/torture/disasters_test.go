@@ -240,11 +240,14 @@ func (r *round) backUp() time.Duration {
 
 // drill demands that backup verify raises no false alarm. The restore shows whether it missed one.
 func (r *round) drill() {
-	var report struct{ State string }
-	out, err := r.living[0].Ask(callsEnd, &report, "backup", "verify", "--all")
-	if r.note("the drill says: %s, %v", report.State, err); report.State == "failed" {
-		r.found("the drill fails: %s", out.Out)
-	}
+	r.await(healLimit, "an answer of backup verify", func() bool { // the leader may change
+		var report struct{ State string }
+		out, err := r.living[0].Ask(callsEnd, &report, "backup", "verify", "--all")
+		if r.note("the drill says: %s, %v", report.State, err); report.State == "failed" {
+			r.found("the drill fails: %s", out.Out)
+		}
+		return report.State != ""
+	})
 }
 
 func restoreBackup(r *round) func() {
