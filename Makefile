@@ -42,7 +42,7 @@ test: ## unit tests and simulated colonies: after every change
 	$(TEST) -short -timeout $(PATIENCE) $(TESTFLAGS) $(PACKAGES)
 
 .PHONY: mounts test-root test-all test-long pjdfstest lint-scripts
-test-root: ## real mounts, kills, upgrades, Linux 6.1 and three minutes of torture: before a merge (needs root, /dev/fuse and the packages in .ci/run)
+test-root: ## real mounts, kills, upgrades, Linux 6.1 and the tour of faults: before a merge (needs root, /dev/fuse and the packages in .ci/run)
 	$(MAKE) test PACKAGES=./frontend/fuse
 	$(MAKE) mounts posix upgrade
 	$(MAKE) nat
@@ -50,7 +50,7 @@ test-root: ## real mounts, kills, upgrades, Linux 6.1 and three minutes of tortu
 	$(MAKE) kills KILLS=3
 	$(MAKE) kernels KERNELS=6.1 SUITES='100 mmap xattr/file'
 	$(MAKE) nfs NFS='-test.short -test.skip Speed'
-	$(MAKE) torture DURATION=3m
+	$(MAKE) tour
 
 test-all: ## everything, at length: before a release (takes hours; needs what each target needs)
 	$(MAKE) lint lint-scripts xterm-check test race test-root test-long fuse promises kills kernels nfs programs pjdfstest
