@@ -131,8 +131,8 @@ func flipSyncLogs(r *round) func() {
 	}
 }
 
-// promoteLeader cuts all power, and promotes the leader, which has all acknowledged metadata. A sync
-// log is on the others alone.
+// promoteLeader cuts all power, and promotes the leader, which has all acknowledged metadata. A
+// sync log is on the others alone.
 func (r *round) promoteLeader() {
 	var leader *machine
 	r.blackOutWith(func(log []logCopy) bool {
