@@ -124,3 +124,35 @@ func TestUpAndDownInAnUnhealthyColony(t *testing.T) {
 		t.Errorf("the end: %v", err)
 	}
 }
+
+func TestDownByForceWhenTheColonyObjects(t *testing.T) {
+	_, machines := newMachines(t, "one", "two", "three", "four")
+	o := options(t, machines)
+	if _, err := Up(t.Context(), o, Plan{}); err != nil {
+		t.Fatal(err)
+	}
+	for i, c := range []struct{ file, answer, cost string }{
+		{"fails/node drain", "no room", "Some files then have fewer copies"},
+		{"refuses/node remove", "it is the only relay", "the colony STOPS without it"},
+	} {
+		m, no := machines[3-i], errors.New("no")
+		m.write(c.file, c.answer)
+		o.Hosts = []string{m.name()}
+		o.Confirm = func(cost string) error {
+			if strings.Contains(cost, c.cost) && strings.Contains(cost, c.answer) {
+				return no
+			}
+			return nil
+		}
+		if err := Down(t.Context(), o, false); err == nil || errors.Is(err, no) || !m.has(cert) {
+			t.Fatalf("%s, without force: %v", c.answer, err)
+		}
+		if err := Down(t.Context(), o, true); !errors.Is(err, no) || !m.has(cert) || m.has(draining) {
+			t.Fatalf("%s, without consent: %v", c.answer, err)
+		}
+		o.Confirm = func(string) error { return nil }
+		if err := Down(t.Context(), o, true); err != nil || m.has(cert) || m.runs() {
+			t.Fatalf("%s: %v", c.answer, err)
+		}
+	}
+}
