@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/turn"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
@@ -255,8 +256,11 @@ func TestDefragRace(t *testing.T) {
 		run(t, 3, func(r *rig) {
 			r.ok(meta.RaiseLevel(wire.Level(3 + seed%2)))
 			c, calls, done := fragmentedRig(r, seed, 60), 0, make(chan struct{})
+			changing := turn.New(1) // repack may call beside defrag
 			r.o.Meta = intercepted{r.o.Meta, func(do func() error) error {
 				err := do()
+				changing <- struct{}{}
+				defer changing.Give()
 				if calls++; calls == 5 {
 					close(done)
 				}
