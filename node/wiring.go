@@ -119,7 +119,7 @@ func (n *Node) hire(ctx context.Context) (staff, error) {
 	if err != nil {
 		return staff{}, err
 	}
-	keeper := snapshot.New(snapshot.Options{Meta: n.leader.Direct(), State: n.commands.State.View(), Volume: honeyant.MainVolume, Gone: n.commands.Trash().Gone})
+	keeper := snapshot.New(snapshot.Options{Meta: n.leader.Direct(), State: n.commands.State.View(), Volume: honeyant.MainVolume, Gone: n.commands.Trash().Chunks.Gone})
 	if err := errors.Join(service.Workers().Start(ctx, maker.Job()), service.Workers().Start(ctx, watcher.Job()), keeper.Start(ctx, service.Workers())); err != nil {
 		return staff{}, errors.Join(err, service.Close())
 	}

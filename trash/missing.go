@@ -45,10 +45,10 @@ func (r *restoring) justBefore(it *item) bool {
 
 // lostData returns why a file cannot be read whole, or "".
 func (r *restoring) lostData(it *item) (why string, _ error) {
-	if r.Gone == nil || !it.file() || it.link || it.size == 0 {
+	if r.Chunks == nil || !it.file() || it.link || it.size == 0 {
 		return "", nil
 	}
-	lost, err := unreadable.Bytes(r.State, r.Volume, it.ino.ForSnapshot(), r.Gone)
+	lost, err := unreadable.Bytes(r.State, r.Volume, it.ino.ForSnapshot(), r.Chunks.Gone)
 	if lost == 0 {
 		return "", err
 	}

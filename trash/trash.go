@@ -31,8 +31,8 @@ type Bin struct {
 	As     *acl.Caller // an ordinary user, who sees only that user's entries; nil: the daemon's user
 	// Listing is held by Deletions and Carry, which have many entries in memory. It may be nil.
 	Listing turn.Turn
-	// Gone tells a restore which chunks are lost. It may be nil.
-	Gone func(*meta.ChunkInfo) bool
+	// Chunks tells a restore which are lost. It may be nil. A func would make Bin incomparable.
+	Chunks interface{ Gone(*meta.ChunkInfo) bool }
 }
 
 // purge deletes entries for good. early is why they cannot stay until they expire, or 0.

@@ -178,7 +178,7 @@ func TestWhatIsNotBackIsMissing(t *testing.T) {
 		r.add("d/again", "new", true)
 		r.add("d/draft", "new", true)
 		r.ok(r.a.Rename("d/draft", "d/saved"))
-		r.Gone = func(*meta.ChunkInfo) bool { return true }
+		r.Chunks = allGone{}
 		done, err := r.Restore(t.Context(), trash.Wanted{Path: "d"})
 		r.ok(err)
 		misses(t, done, "/d/again", "/d/lost", "/d/open")
@@ -188,3 +188,7 @@ func TestWhatIsNotBackIsMissing(t *testing.T) {
 		r.restore(trash.Wanted{Path: "d/open"})
 	})
 }
+
+type allGone struct{}
+
+func (allGone) Gone(*meta.ChunkInfo) bool { return true }

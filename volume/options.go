@@ -12,8 +12,12 @@ import (
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/placement"
 	"github.com/honeyant/honeyant/volume/buffers"
+	"github.com/honeyant/honeyant/volume/losses"
 	"github.com/honeyant/honeyant/volume/session"
 )
+
+// A Loss describes lost writes or changes of one file or directory.
+type Loss = losses.Loss
 
 // Meta is a session with the metadata leader.
 type Meta = session.Meta

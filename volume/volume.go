@@ -100,9 +100,6 @@ func (v *Volume) Opens() []honeyant.Ino {
 	return open
 }
 
-// A Loss describes lost writes or changes of one file or directory.
-type Loss = losses.Loss
-
 // LostWrites returns the losses since the volume was opened, by file and directory, newest first.
 // Data of deleted files is not reported.
 func (v *Volume) LostWrites() []Loss { return v.losses.List() }

@@ -45,10 +45,11 @@ type leaderTrash struct {
 
 // bin returns the trash, on the leader.
 func (lt *leaderTrash) bin() trash.Bin {
-	return trash.Bin{Meta: lt.direct, State: lt.state.View(), Volume: honeyant.MainVolume, Listing: lt.listing, Gone: lt.gone}
+	return trash.Bin{Meta: lt.direct, State: lt.state.View(), Volume: honeyant.MainVolume, Listing: lt.listing, Chunks: lt}
 }
 
-func (lt *leaderTrash) gone(c *meta.ChunkInfo) bool {
+// Gone reports whether a chunk has no copy left.
+func (lt *leaderTrash) Gone(c *meta.ChunkInfo) bool {
 	m := lt.tracker.Map()
 	return m != nil && maintenance.Gone(m, c) // without a map the restore fails anyway
 }
