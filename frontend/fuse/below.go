@@ -2,7 +2,6 @@ package fuse
 
 import (
 	"fmt"
-	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -11,10 +10,6 @@ import (
 	"github.com/honeyant/honeyant/internal/mountinfo"
 )
 
-// initialPIDNamespace is the PID namespace that shows all processes. Its number is fixed
-// (linux/proc_ns.h).
-const initialPIDNamespace = "pid:[4026531836]"
-
 // mountsBelow reports whether any mount namespace has something mounted inside the file system with
 // this minor device number, or an overlayfs with layers there. An overlayfs keeps its layers' names
 // for as long as it is mounted, and returns ESTALE once one has expired. layered means that an
@@ -22,29 +17,13 @@ const initialPIDNamespace = "pid:[4026531836]"
 //
 // In doubt the result is true, for example in a PID namespace that hides some processes.
 func mountsBelow(minor uint32, layered bool) bool {
-	if ns, err := os.Readlink("/proc/self/ns/pid"); err != nil || ns != initialPIDNamespace {
+	if !mountinfo.SeesAllProcesses() {
 		return true
 	}
-	seen := map[string]bool{}
-	all, err := processes()
-	if err != nil {
-		return true
-	}
+	var covered bool
 	var points, layers []string
-	for _, pid := range all {
-		ns, err := os.Readlink("/proc/" + pid + "/ns/mnt")
-		if err != nil || seen[ns] {
-			continue // the process has exited, or its namespace was checked
-		}
-		raw, err := os.ReadFile("/proc/" + pid + "/mountinfo")
-		if err != nil || len(raw) == 0 {
-			continue // it has exited; another process in the namespace will do
-		}
-		seen[ns] = true
-		table := mountinfo.Parse(string(raw))
-		if coversPartOf(table, minor) {
-			return true
-		}
+	err := mountinfo.Walk(func(table []mountinfo.Mount) {
+		covered = covered || coversPartOf(table, minor)
 		for _, m := range table {
 			switch {
 			case m.Major == 0 && m.Minor == minor:
@@ -53,20 +32,8 @@ func mountsBelow(minor uint32, layered bool) bool {
 				layers = append(layers, layersOf(m)...)
 			}
 		}
-	}
-	return len(seen) == 0 || len(layers) > 0 && (layered || anyBelow(layers, points))
-}
-
-// processes lists the IDs of all processes. Unlike filepath.Glob, it reads nothing below their
-// directories, which would be most of the cost.
-func processes() ([]string, error) {
-	proc, err := os.Open("/proc")
-	if err != nil {
-		return nil, err
-	}
-	defer proc.Close()
-	all, err := proc.Readdirnames(-1)
-	return slices.DeleteFunc(all, func(name string) bool { return name[0] < '0' || name[0] > '9' }), err
+	})
+	return err != nil || covered || len(layers) > 0 && (layered || anyBelow(layers, points))
 }
 
 // coversPartOf reports whether any mount has a mount of this device as its parent.

@@ -13,6 +13,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/inotify"
+	"github.com/honeyant/honeyant/internal/mountinfo"
 	"github.com/honeyant/honeyant/internal/wait"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/volume"
@@ -98,7 +99,7 @@ func (e *echoer) start(m *Mount) {
 		return
 	}
 	// Elsewhere the daemon sees neither all watches nor all mounts.
-	if ns, _ := os.Readlink("/proc/self/ns/pid"); ns != initialPIDNamespace {
+	if !mountinfo.SeesAllProcesses() {
 		e.fs.options.Log.Info("inotify: the daemon runs in a container, so changes from other machines raise no events")
 		return
 	}

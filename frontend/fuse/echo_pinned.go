@@ -1,7 +1,6 @@
 package fuse
 
 import (
-	"os"
 	"slices"
 	"strings"
 	"time"
@@ -22,18 +21,9 @@ type pinnedNames struct {
 // has reports whether any of the names is pinned, in whatever directory.
 func (p *pinnedNames) has(minor uint32, names ...string) bool {
 	if time.Since(p.read) > pinnedFor {
-		pids, err := processes()
-		if err != nil {
-			return true
-		}
 		p.names = map[string]bool{}
-		seen := map[string]bool{}
-		for _, pid := range pids {
-			if ns, err := os.Readlink("/proc/" + pid + "/ns/mnt"); err == nil && !seen[ns] {
-				raw, _ := os.ReadFile("/proc/" + pid + "/mountinfo") // empty if the process has exited
-				seen[ns] = len(raw) > 0
-				p.add(mountinfo.Parse(string(raw)), minor)
-			}
+		if mountinfo.Walk(func(table []mountinfo.Mount) { p.add(table, minor) }) != nil {
+			return true
 		}
 		p.read = time.Now()
 	}

@@ -17,26 +17,15 @@ func boundVolumes(mount string) (map[string]bool, error) {
 	if err != nil {
 		return nil, err
 	}
-	processes, err := os.ReadDir("/proc")
-	if err != nil {
-		return nil, err
-	}
-	bound, looked := map[string]bool{}, map[string]bool{}
-	for _, p := range processes {
-		namespace, err := os.Readlink("/proc/" + p.Name() + "/ns/mnt")
-		if err != nil || looked[namespace] {
-			continue
-		}
-		raw, _ := os.ReadFile("/proc/" + p.Name() + "/mountinfo") // empty if it has just ended
-		looked[namespace] = len(raw) > 0
-		for _, m := range mountinfo.Parse(string(raw)) {
+	bound := map[string]bool{}
+	return bound, mountinfo.Walk(func(table []mountinfo.Mount) {
+		for _, m := range table {
 			if below, ok := strings.CutPrefix(m.Root, "/"+volumes.Dir+"/"); ok && m.Device() == device {
 				name, _, _ := strings.Cut(below, "/") // a part of it, or the kernel's "//deleted"
 				bound[name] = true
 			}
 		}
-	}
-	return bound, nil
+	})
 }
 
 // deviceAt returns the device of the topmost mount at path, which may be a symbolic link. It does

@@ -1,5 +1,6 @@
-// Package mountinfo reads what is mounted from /proc/self/mountinfo, proc_pid_mountinfo(5). No
-// mounted file system is touched: one whose daemon is dead or hung is listed like the others.
+// Package mountinfo reads what is mounted, in this mount namespace or in all, from
+// proc_pid_mountinfo(5). No mounted file system is touched: one whose daemon is dead or hung is
+// listed like the others.
 package mountinfo
 
 import (

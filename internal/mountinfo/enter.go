@@ -1,0 +1,73 @@
+package mountinfo
+
+import (
+	"io"
+	"os"
+	"runtime"
+	"sync"
+
+	"golang.org/x/sys/unix"
+)
+
+// traveller returns the way to the one thread that enters other namespaces. It never ends: that
+// would kill the children that it started earlier with a Pdeathsig.
+var traveller = sync.OnceValue(func() chan func() {
+	work := make(chan func())
+	go travel(work, func() {})
+	return work
+})
+
+func travel(work chan func(), locked func()) {
+	runtime.LockOSThread()
+	locked()
+	if unix.Gettid() == os.Getpid() { // /proc/self follows the first thread
+		defer runtime.UnlockOSThread()
+		elsewhere := make(chan struct{})
+		go travel(work, func() { close(elsewhere) })
+		<-elsewhere
+		return
+	}
+	for f := range work {
+		f()
+	}
+}
+
+// readInside reads the table of a process's namespace, as it looks from the namespace's root.
+func readInside(process string) (raw []byte, err error) {
+	done := make(chan struct{})
+	traveller() <- func() {
+		defer close(done)
+		raw, err = enterAndRead(process)
+	}
+	<-done
+	return raw, err
+}
+
+func enterAndRead(process string) ([]byte, error) {
+	var fds [3]int // opened first, since the namespace may have no /proc
+	for i, path := range []string{"/proc/thread-self", "/proc/self/ns/mnt", process + "/ns/mnt"} {
+		fd, err := unix.Open(path, unix.O_RDONLY|unix.O_CLOEXEC, 0)
+		if err != nil {
+			return nil, &os.PathError{Op: "open", Path: path, Err: err}
+		}
+		defer unix.Close(fd)
+		fds[i] = fd
+	}
+	self, home, there := fds[0], fds[1], fds[2]
+	if err := unix.Unshare(unix.CLONE_FS); err != nil {
+		return nil, os.NewSyscallError("unshare", err)
+	}
+	for _, ns := range []int{home, there} { // it leaves only if it may return
+		if err := unix.Setns(ns, unix.CLONE_NEWNS); err != nil {
+			return nil, os.NewSyscallError("setns", err)
+		}
+	}
+	defer unix.Setns(home, unix.CLONE_NEWNS) // or the thread would keep the namespace alive
+	fd, err := unix.Openat(self, "mountinfo", unix.O_RDONLY|unix.O_CLOEXEC, 0)
+	if err != nil {
+		return nil, os.NewSyscallError("openat", err)
+	}
+	table := os.NewFile(uintptr(fd), "mountinfo")
+	defer table.Close()
+	return io.ReadAll(table)
+}
