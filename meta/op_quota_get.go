@@ -28,7 +28,8 @@ func (o *GetQuotas) Fields(c *wire.Codec) {
 	wire.Uint(c, &o.After)
 }
 
-const quotasPerPage = 1024
+// QuotasPerPage is how many quotas a list has, unless it is the last page.
+const QuotasPerPage = 1024
 
 func (o *GetQuotas) eval(tx *Tx) (Reply, error) {
 	list := tx.quotaChain(o.Volume, o.Quota)
@@ -38,7 +39,7 @@ func (o *GetQuotas) eval(tx *Tx) (Reply, error) {
 			if tx.fail(wire.Unmarshal(value, q.Fields)); q.Dir != 0 {
 				list = append(list, q)
 			}
-			return len(list) < quotasPerPage
+			return len(list) < QuotasPerPage
 		})
 	}
 	r := &QuotasReply{Counting: tx.recounting(o.Volume)}

@@ -125,6 +125,7 @@ const (
 	CodeFindFragments // leader: scan with a cursor for ranges of many small extents
 	CodeGetSpace
 	CodeListLosses
+	CodeReadDirXattr
 )
 
 // String returns the operation's name.

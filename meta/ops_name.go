@@ -30,6 +30,7 @@ func nameOps() []entry {
 		of(func() *ReadDir { return new(ReadDir) }),
 		of(func() *ReadLink { return new(ReadLink) }),
 		of(func() *GetXattr { return new(GetXattr) }),
+		of(func() *ReadDirXattr { return new(ReadDirXattr) }),
 		of(func() *ListXattr { return new(ListXattr) }),
 		of(func() *Extents { return new(Extents) }),
 		of(func() *StatFS { return new(StatFS) }),

@@ -90,6 +90,9 @@ func (d *Driver) CreateVolume(ctx context.Context, req *spec.CreateVolumeRequest
 	}
 	defer unlock()
 	v, err := d.volumes.Get(ctx, id)
+	if err == nil {
+		err = d.checkOrigin(ctx, v, source.GetSnapshot().GetSnapshotId())
+	}
 	switch most := req.CapacityRange.GetLimitBytes(); {
 	case errors.Is(err, honeyant.NotExist) && source != nil:
 		err = d.restore(ctx, source.GetSnapshot().SnapshotId, id, o)
@@ -103,6 +106,25 @@ func (d *Driver) CreateVolume(ctx context.Context, req *spec.CreateVolumeRequest
 		return nil, err
 	}
 	return &spec.CreateVolumeResponse{Volume: &spec.Volume{VolumeId: id, CapacityBytes: v.Size, ContentSource: source}}, nil
+}
+
+// checkOrigin refuses a volume that was not made from that snapshot; "" stands for none. If its
+// origin is unknown, it can only rule out a snapshot that is missing, or is of the volume itself.
+func (d *Driver) checkOrigin(ctx context.Context, v volumes.Volume, from string) error {
+	fits := v.Origin == volumes.FromSnapshot(from)
+	if from == "" {
+		fits = v.Origin == "" || v.Origin == volumes.MadeEmpty
+	} else if v.Origin == "" {
+		s, err := d.snapshot(ctx, from)
+		if err != nil {
+			return err
+		}
+		fits = sourceOf(s) != "" && sourceOf(s) != v.Name
+	}
+	if !fits {
+		return status.Errorf(codes.AlreadyExists, "there is a volume %s with another source; choose another name", v.Name)
+	}
+	return nil
 }
 
 // DeleteVolume moves a volume to the trash.

@@ -186,6 +186,14 @@ func snapshots(t *testing.T, a, b *machine) {
 		}
 		holds(t, v.Path+"/f", before)
 	}
+	must(t, a.create(request("empty", many, 0)))
+	for _, req := range []*spec.CreateVolumeRequest{restoring("empty", id, many, 0), restoring("empty", "missing", many, 0),
+		restoring("unlimited", "missing", many, 0), request("unlimited", many, 0)} {
+		refused(t, b.create(req), codes.AlreadyExists, "another source")
+	}
+	older := volumes.Volume{Name: "older"} // from before level 4
+	must(t, errors.Join(b.driver.checkOrigin(t.Context(), older, id), b.driver.checkOrigin(t.Context(), older, "")))
+	refused(t, b.driver.checkOrigin(t.Context(), older, "missing"), codes.AlreadyExists, "another source")
 	a.OK("snapshot", "create", a.Mount, "--name", "everything")
 	refused(t, b.create(restoring("stolen", "everything", once, 0)), codes.NotFound, "no volume has a snapshot")
 	for _, name := range []string{id, id, "everything"} {

@@ -140,7 +140,7 @@ func (d *Driver) restore(ctx context.Context, from, id string, o volumes.Options
 			if err = unless(honeyant.NotExist, err); r.Error != "" {
 				err = &honeyant.Error{Kind: r.Kind, Err: fmt.Errorf("restoring the snapshot %s: %s", from, r.Error)}
 			}
-		} else if err = d.volumes.Adopt(ctx, id, o); !errors.Is(err, honeyant.NotExist) {
+		} else if err = d.volumes.Adopt(ctx, id, o, volumes.FromSnapshot(from)); !errors.Is(err, honeyant.NotExist) {
 			return err
 		} else if err = d.daemon.Call(ctx, "snapshot.restore", wanted, &r); err == nil {
 			d.restores.Store(id, r.ID)

@@ -14,6 +14,7 @@ type Caller interface {
 type Request struct {
 	Name string `json:"name"`
 	Options
+	Origin string `json:"origin,omitempty"` // for Adopt
 }
 
 // Client manages the volumes of a colony. Its errors have a honeyant.Kind: Invalid for a bad name
@@ -32,7 +33,7 @@ func (c *Client) Path(name string) string { return filepath.Join(c.mount, Dir, n
 // Create makes a volume, or returns the one that exists with the same options. It returns Exist if
 // the name is taken otherwise.
 func (c *Client) Create(ctx context.Context, name string, o Options) (Volume, error) {
-	return c.one(ctx, "volumes.create", Request{name, o})
+	return c.one(ctx, "volumes.create", Request{Name: name, Options: o})
 }
 
 // Get returns a volume with its usage.
@@ -42,7 +43,7 @@ func (c *Client) Get(ctx context.Context, name string) (Volume, error) {
 
 // Resize sets the size of a volume; 0 lifts the limit.
 func (c *Client) Resize(ctx context.Context, name string, size int64) (Volume, error) {
-	return c.one(ctx, "volumes.resize", Request{name, Options{Size: size}})
+	return c.one(ctx, "volumes.resize", Request{Name: name, Options: Options{Size: size}})
 }
 
 // Remove moves a volume to the trash. It returns Conflict while the volume has an owner that is

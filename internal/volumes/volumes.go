@@ -48,6 +48,7 @@ type Volume struct {
 	Name string `json:"name"`
 	Options
 	Created  time.Time `json:"created"`
+	Origin   string    `json:"origin,omitempty"`   // MadeEmpty or FromSnapshot; unknown before level 4
 	Removing bool      `json:"removing,omitempty"` // do not use it; Remove finishes the removal
 
 	// Usage is counted only in a volume that has a size.

@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/internal/volumes"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/volume"
@@ -32,6 +31,7 @@ type volumeMarker struct {
 	Copies  int       `json:"copies,omitempty"`
 	Shared  bool      `json:"shared,omitempty"`
 	Created time.Time `json:"created"`
+	Origin  string    `json:"origin,omitempty"`
 	// Removing is the directory's inode number during a removal. The trash keeps the marker too,
 	// but a restored directory has a new number.
 	Removing honeyant.Ino `json:"removing,omitempty"`
@@ -79,16 +79,36 @@ func (vc *volumeCommands) find(ctx context.Context, name string) (d *volumeDir, 
 	if err == nil && d.attr.IsDir() {
 		value, err = d.v.GetXattr(ctx, d.attr.Ino, volumes.Marker)
 	}
-	absent := []honeyant.Kind{honeyant.NotExist, honeyant.NotDir, honeyant.NoAttr, honeyant.Stale}
 	switch {
-	case err == nil && !d.attr.IsDir() || slices.Contains(absent, honeyant.KindOf(err)):
+	case err == nil && !d.attr.IsDir() || noVolume(err):
 		return nil, volumeError(honeyant.NotExist, name, "no such volume")
 	case err != nil:
 		return nil, err
-	case json.Unmarshal(value, &d.marker) != nil:
-		return nil, volumeError(honeyant.Corrupt, name, "its attribute %s is not readable", volumes.Marker)
 	}
-	return d, nil
+	return d, d.readMarker(value)
+}
+
+// noVolume reports whether the search for a marker has ended because there is none.
+func noVolume(err error) bool {
+	return slices.Contains([]honeyant.Kind{honeyant.NotExist, honeyant.NotDir, honeyant.NoAttr, honeyant.Stale}, honeyant.KindOf(err))
+}
+
+func (d *volumeDir) readMarker(value []byte) error {
+	if json.Unmarshal(value, &d.marker) != nil {
+		return volumeError(honeyant.Corrupt, d.name, "its attribute %s is not readable", volumes.Marker)
+	}
+	return nil
+}
+
+// describe returns what the marker tells.
+func (d *volumeDir) describe() volumes.Volume {
+	m := d.marker
+	return volumes.Volume{Name: d.name, Options: volumes.Options{Copies: m.Copies, Shared: m.Shared}, Created: m.Created, Origin: m.Origin,
+		Removing: m.Removing == d.attr.Ino}
+}
+
+func noteQuota(v *volumes.Volume, q meta.QuotaState) {
+	v.Size, v.UsedBytes, v.UsedFiles = q.Limit.Bytes, q.Used.Bytes, q.Used.Files
 }
 
 func (vc *volumeCommands) get(ctx context.Context, req volumes.Request) (volumes.Volume, error) {
@@ -96,51 +116,25 @@ func (vc *volumeCommands) get(ctx context.Context, req volumes.Request) (volumes
 	if err != nil {
 		return volumes.Volume{}, err
 	}
-	m := d.marker
-	found := volumes.Volume{Name: d.name, Options: volumes.Options{Copies: m.Copies, Shared: m.Shared}, Created: m.Created, Removing: m.Removing == d.attr.Ino}
+	found := d.describe()
 	if d.attr.Quota == 0 {
 		return found, nil
 	}
 	r, err := meta.Do(ctx, vc.meta, &meta.GetQuotas{Volume: honeyant.MainVolume, Quota: d.attr.Quota})
 	if err == nil && len(r.Quotas) > 0 && r.Quotas[0].Dir == d.attr.Ino {
-		q := r.Quotas[0]
-		found.Size, found.UsedBytes, found.UsedFiles = q.Limit.Bytes, q.Used.Bytes, q.Used.Files
+		noteQuota(&found, r.Quotas[0])
 	}
 	return found, err
 }
 
-func (vc *volumeCommands) list(ctx context.Context, _ admin.None) ([]volumes.Volume, error) {
-	all := []volumes.Volume{}
-	v, err := vc.paths.mounts.Use(ctx)
-	if err != nil {
-		return nil, err
+// newMarker returns the marker of a volume that is made now.
+func (vc *volumeCommands) newMarker(o volumes.Options, origin string) volumeMarker {
+	m := volumeMarker{Copies: o.Copies, Shared: o.Shared, Created: time.Now().UTC().Truncate(time.Second)}
+	if vc.owners.level() >= 4 {
+		m.Origin = origin
 	}
-	above, err := v.Lookup(ctx, honeyant.RootIno, volumes.Dir)
-	if errors.Is(err, honeyant.NotExist) || err == nil && !above.IsDir() {
-		return all, nil
-	} else if err != nil {
-		return nil, err
-	}
-	entries, err := firstEntries(ctx, v, above.Ino, mostVolumes)
-	if err != nil {
-		return nil, err
-	}
-	for _, e := range entries {
-		switch one, err := vc.get(ctx, volumes.Request{Name: e.Name}); honeyant.KindOf(err) {
-		case honeyant.NotExist, honeyant.Invalid: // somebody's own directory, or an unfinished volume
-		default:
-			if err != nil {
-				return nil, err
-			}
-			all = append(all, one)
-		}
-	}
-	slices.SortFunc(all, func(a, b volumes.Volume) int { return cmp.Compare(a.Name, b.Name) })
-	return all, nil
+	return m
 }
-
-// mostVolumes bounds a listing, so that it fits into the daemon's memory and into one answer.
-const mostVolumes = 20_000
 
 func (vc *volumeCommands) create(ctx context.Context, req volumes.Request) (volumes.Volume, error) {
 	if err := req.Check(); err != nil {
@@ -183,8 +177,7 @@ func (vc *volumeCommands) build(ctx context.Context, req volumes.Request) error 
 	if !above.IsDir() {
 		return volumeError(honeyant.NotDir, req.Name, "%s, at the root of the colony, must be a directory; move it away", volumes.Dir)
 	}
-	d := &volumeDir{v: v, parent: above.Ino, name: ".new-" + rand.Text(),
-		marker: volumeMarker{Copies: req.Copies, Shared: req.Shared, Created: time.Now().UTC().Truncate(time.Second)}}
+	d := &volumeDir{v: v, parent: above.Ino, name: ".new-" + rand.Text(), marker: vc.newMarker(req.Options, volumes.MadeEmpty)}
 	if d.attr, err = v.Make(ctx, volume.NewNode{Parent: d.parent, Name: d.name, Mode: honeyant.ModeDir | 0o755}); err != nil {
 		return err
 	}

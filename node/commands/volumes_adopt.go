@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"time"
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
@@ -17,8 +16,7 @@ func (vc *volumeCommands) adopt(ctx context.Context, req volumes.Request) (none 
 	if err := cmp.Or(volumes.CheckName(req.Name), req.Check()); err != nil {
 		return none, err
 	}
-	d := &volumeDir{name: volumes.StagingPrefix + req.Name,
-		marker: volumeMarker{Copies: req.Copies, Shared: req.Shared, Created: time.Now().UTC().Truncate(time.Second)}}
+	d := &volumeDir{name: volumes.StagingPrefix + req.Name, marker: vc.newMarker(req.Options, req.Origin)}
 	if d.v, d.attr, err = vc.paths.find(ctx, volumePath(d.name)); err != nil {
 		return none, err
 	}
