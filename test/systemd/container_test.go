@@ -19,17 +19,19 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant/dist"
+	"github.com/honeyant/honeyant/test/internal/engine"
 )
 
 // container is a machine whose first process is systemd. It sees this one's files; what it changes
 // goes away with it.
 type container struct {
-	t    *testing.T
-	root string
-	what []string // arguments of systemd-nspawn
-	log  string
-	init int    // systemd's number here
-	halt func() // shuts it down in order
+	t     *testing.T
+	root  string
+	what  []string // arguments of systemd-nspawn
+	log   string
+	group string // how the names of its control groups begin
+	init  int    // systemd's number here
+	halt  func() // shuts it down in order
 }
 
 // booted counts the containers of this process: each has a name of its own.
@@ -88,7 +90,7 @@ func bootIn(t *testing.T, lower string, what []string, prepare func(root string)
 		check(t, os.RemoveAll(at("root/etc/systemd/system/"+wants+".target.wants")))
 	}
 
-	c := &container{t: t, root: at("root"), what: what, log: at("log"), halt: func() {}}
+	c := &container{t: t, root: at("root"), what: what, log: at("log"), group: engine.Group(t), halt: func() {}}
 	t.Cleanup(func() {
 		c.halt()
 		if text, err := os.ReadFile(c.log); err == nil && t.Failed() {
@@ -111,8 +113,9 @@ func (c *container) start() {
 	log, err := os.OpenFile(c.log, os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o644)
 	check(c.t, err)
 	defer log.Close()
-	cmd := exec.Command("systemd-nspawn", append([]string{"--directory=" + c.root, "--register=no", "--keep-unit", "--settings=no",
-		"--machine=honeyant-" + strconv.Itoa(os.Getpid()) + "-" + strconv.Itoa(int(booted.Add(1))), "--console=pipe", "--bind=/dev/fuse", "--property=DeviceAllow=/dev/fuse rw"}, c.what...)...)
+	number := strconv.Itoa(int(booted.Add(1)))
+	cmd := commandInGroup(c.t, c.group+"-"+number, append([]string{"systemd-nspawn", "--directory=" + c.root, "--register=no", "--keep-unit", "--settings=no",
+		"--machine=honeyant-" + strconv.Itoa(os.Getpid()) + "-" + number, "--console=pipe", "--bind=/dev/fuse", "--property=DeviceAllow=/dev/fuse rw"}, c.what...)...)
 	cmd.Stdout, cmd.Stderr = log, log
 	check(c.t, cmd.Start())
 	c.halt = sync.OnceFunc(func() {
@@ -160,7 +163,11 @@ func (c *container) parts(all ...part) {
 
 // try runs a command in the container; out is what it said.
 func (c *container) try(args ...string) (out string, err error) {
-	ctx, stop := context.WithTimeout(context.Background(), 3*time.Minute)
+	return c.tryFor(3*time.Minute, args...)
+}
+
+func (c *container) tryFor(limit time.Duration, args ...string) (out string, err error) {
+	ctx, stop := context.WithTimeout(context.Background(), limit)
 	defer stop()
 	raw, err := exec.CommandContext(ctx, "nsenter", append([]string{"-t", strconv.Itoa(c.init), "-m", "-u", "-i", "-n", "-p", "--"}, args...)...).CombinedOutput()
 	return string(raw), err
