@@ -59,6 +59,11 @@ func (f *fakeCommand) Signal(s syscall.Signal) {
 	}
 }
 
+func (f *fakeCommand) Stop() {
+	f.Signal(syscall.SIGINT)
+	time.AfterFunc(failover.DefaultStopTimeout, func() { f.end(guard.Outcome{Code: 137, Overdue: true}) })
+}
+
 func (s *oneService) start(id honeyant.NodeID, d time.Duration) *fakeCommand {
 	f := &fakeCommand{node: id, started: make(chan struct{}), ended: make(chan guard.Outcome, 1)}
 	var once sync.Once
@@ -86,8 +91,10 @@ func (s *oneService) run(id honeyant.NodeID) *serviceRunner {
 		return honeyant.Unavailable
 	}}
 	mustAll(s.c, h.Command("service.find", serviceDir, &client.Place))
-	runner := failover.Runner{Colony: client, Timeout: client.Timeout, StopSignal: syscall.SIGINT, Signals: r.signals,
-		Say:   func(text string) { s.c.TB.Logf("%s %s: %s", time.Now().Format("04:05.00"), id, text) },
+	runner := failover.Runner{Colony: client, Timeout: client.Timeout, StopSignal: syscall.SIGINT, StopTimeout: failover.DefaultStopTimeout, Signals: r.signals,
+		Say: func(text string) {
+			s.c.TB.Logf("%s %s: %s", time.Now().Format("04:05.00"), id, text)
+		},
 		Start: func(_ uint64, d time.Duration) (failover.Process, error) { return s.start(id, d), nil }}
 	go func() {
 		defer close(r.done)

@@ -7,9 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"os/signal"
-	"os/user"
 	"path/filepath"
-	"strconv"
 	"strings"
 	"syscall"
 	"time"
@@ -25,7 +23,8 @@ import (
 // runFlags are those of honeyant run.
 type runFlags struct {
 	one, user, up, down, stopSignal string
-	timeout                         time.Duration
+	timeout, stopTimeout            time.Duration
+	patient                         bool // --stop-timeout is not given
 }
 
 func newRun(o *options) *cobra.Command {
@@ -35,7 +34,9 @@ func newRun(o *options) *cobra.Command {
 		Long: "Start the same line on several machines. One becomes the owner of DIR and runs the command; the others stand by. " +
 			"If that machine fails, another runs the command within 10 s. The old command and its descendants are killed, " +
 			"and nothing that they write reaches DIR.\n\n" +
-			"Signals are passed to the command. When it ends, DIR is released, and this program exits with its exit code. " +
+			"Signals are passed to the command. TERM, INT, QUIT and a hand-over stop its descendants too, and those that " +
+			"outlast --stop-timeout are killed. Without that flag, only a hand-over limits the time of the command itself.\n\n" +
+			"The command must stay in the foreground. When it ends, DIR is released, and this program exits with its exit code. " +
 			"`honeyant help failover` has a systemd unit.",
 		Example: "  honeyant run --one /srv/colony/app -- /usr/local/bin/app --data /srv/colony/app\n" +
 			"  honeyant run --one /srv/colony/app --user app \\\n" +
@@ -43,11 +44,12 @@ func newRun(o *options) *cobra.Command {
 			"    --down 'ip address del 10.0.0.50/24 dev eth0' -- /usr/local/bin/app",
 		DisableFlagsInUseLine: true,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			spec, stop, err := f.check(args)
+			f.patient = !cmd.Flags().Changed("stop-timeout")
+			spec, err := f.check(args)
 			if err != nil {
 				return err
 			}
-			code, err := f.run(cmd.Context(), o, spec, stop)
+			code, err := f.run(cmd.Context(), o, spec)
 			if err == nil && code != 0 {
 				return command.Silent(code)
 			}
@@ -56,59 +58,41 @@ func newRun(o *options) *cobra.Command {
 	}
 	c.Flags().SetInterspersed(false) // what follows the command's name is the command's
 	c.Flags().StringVar(&f.one, "one", "", "directory on a mount that holds the service's data")
-	c.Flags().StringVar(&f.user, "user", "", "run the command as this user")
+	c.Flags().StringVar(&f.user, "user", "", "run the command as USER or USER:GROUP, by name or number")
 	c.Flags().StringVar(&f.up, "up", "", "shell command to run before the command starts, such as adding an address")
 	c.Flags().StringVar(&f.down, "down", "", "shell command to run after it has ended or was killed")
-	c.Flags().StringVar(&f.stopSignal, "stop-signal", "TERM", "signal that stops the command for a hand-over")
+	c.Flags().StringVar(&f.stopSignal, "stop-signal", "TERM", "signal for a hand-over, and for processes that the command leaves behind")
+	command.DurationVar(c.Flags(), &f.stopTimeout, "stop-timeout", failover.DefaultStopTimeout, "time that a process gets to stop before it is killed")
 	c.Flags().DurationVar(&f.timeout, "timeout", failover.DefaultTimeout, "silence after which another machine takes over; the same on all machines")
 	return c
 }
 
 // check finds mistakes now, and not when a machine that has stood by for months is needed.
-func (f *runFlags) check(args []string) (s guard.Spec, stop syscall.Signal, err error) {
-	stop = unix.SignalNum("SIG" + strings.TrimPrefix(strings.ToUpper(f.stopSignal), "SIG"))
+func (f *runFlags) check(args []string) (s guard.Spec, err error) {
+	stop := unix.SignalNum("SIG" + strings.TrimPrefix(strings.ToUpper(f.stopSignal), "SIG"))
 	switch {
 	case f.one == "" || len(args) == 0:
-		return s, 0, command.Usagef("name a directory and a command: honeyant run --one DIR -- COMMAND")
+		return s, command.Usagef("name a directory and a command: honeyant run --one DIR -- COMMAND")
 	case stop == 0:
-		return s, 0, command.Usagef("--stop-signal %q: want the name of a signal, such as TERM or INT", f.stopSignal)
+		return s, command.Usagef("--stop-signal %q: want the name of a signal, such as TERM or INT", f.stopSignal)
 	case f.timeout < failover.LeastTimeout || f.timeout > time.Hour:
-		return s, 0, command.Usagef("--timeout %s: want %s to 1h; less would stop the service at each change of leader", f.timeout, failover.LeastTimeout)
+		return s, command.Usagef("--timeout %s: want %s to 1h; less would stop the service at each change of leader", f.timeout, failover.LeastTimeout)
+	case f.stopTimeout < time.Second || f.stopTimeout > 24*time.Hour:
+		return s, command.Usagef("--stop-timeout %s: want 1s to 24h", f.stopTimeout)
 	}
-	s = guard.Spec{Args: args, Up: f.up, Down: f.down}
+	s = guard.Spec{Args: args, Up: f.up, Down: f.down, StopSignal: stop, StopTimeout: f.stopTimeout, Patient: f.patient}
 	if s.Path, err = exec.LookPath(args[0]); err != nil {
-		return s, 0, command.Usagef("cannot run %q: %w. Install it on this machine, or give its full path", args[0], errors.Unwrap(err))
+		return s, command.Usagef("cannot run %q: %w. Install it on this machine, or give its full path", args[0], errors.Unwrap(err))
 	}
 	if f.user != "" {
 		if s.User, s.UserEnv, err = credential(f.user); err != nil {
-			return s, 0, command.Usagef("--user: %w. Create the user, with the same ID on all machines", err)
+			return s, command.Usagef("--user: %w", err)
 		}
 	}
-	return s, stop, nil
+	return s, nil
 }
 
-// credential returns the IDs of a user, and the environment that names the user.
-func credential(name string) (*syscall.Credential, []string, error) {
-	u, err := user.Lookup(name)
-	if err != nil {
-		return nil, nil, err
-	}
-	groups, err := u.GroupIds()
-	if err != nil {
-		return nil, nil, err
-	}
-	var ids []uint32
-	for _, text := range append([]string{u.Uid, u.Gid}, groups...) {
-		id, err := strconv.ParseUint(text, 10, 32)
-		if err != nil {
-			return nil, nil, err
-		}
-		ids = append(ids, uint32(id))
-	}
-	return &syscall.Credential{Uid: ids[0], Gid: ids[1], Groups: ids[2:]}, []string{"HOME=" + u.HomeDir, "USER=" + u.Username, "LOGNAME=" + u.Username}, nil
-}
-
-func (f *runFlags) run(ctx context.Context, o *options, spec guard.Spec, stop syscall.Signal) (code int, err error) {
+func (f *runFlags) run(ctx context.Context, o *options, spec guard.Spec) (code int, err error) {
 	signals := make(chan os.Signal, 16)
 	signal.Notify(signals, guard.Signals...)
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE) // a log that has gone is no reason to move
@@ -142,7 +126,7 @@ func (f *runFlags) run(ctx context.Context, o *options, spec guard.Spec, stop sy
 		guard.Down(spec)
 	}
 	colony := failover.Client{Call: daemon.Call, Place: place, Timeout: f.timeout}
-	r := failover.Runner{Colony: colony, Timeout: f.timeout, StopSignal: stop, Signals: signals, Say: say,
+	r := failover.Runner{Colony: colony, Timeout: f.timeout, StopSignal: spec.StopSignal, StopTimeout: spec.StopTimeout, Signals: signals, Say: say,
 		Start: func(epoch uint64, d time.Duration) (failover.Process, error) {
 			spec.Env = []string{fmt.Sprint("HONEYANT_EPOCH=", epoch)}
 			return guard.Start(spec, lock, d)

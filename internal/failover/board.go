@@ -69,10 +69,14 @@ type Order struct {
 	Verb  Verb   `json:"verb"`
 	Epoch uint64 `json:"epoch,omitempty"`
 	Owner string `json:"owner,omitempty"` // its name, for messages
+	// Board is the Epoch of the board. It is 0 if the leader is too old to take an End.
+	Board uint64 `json:"board,omitempty"`
 }
 
 // Board knows the runners of one leadership. The zero value is ready. Safe for concurrent use.
 type Board struct {
+	Epoch uint64 // of the leadership
+
 	mu       sync.Mutex
 	services map[honeyant.Ino]*service
 }
@@ -88,6 +92,8 @@ type service struct {
 	chosen  time.Time
 	next    honeyant.NodeID // of a hand-over
 	leaving bool            // the owner is to hand over
+
+	history
 }
 
 type heard struct {
@@ -99,6 +105,8 @@ func (s *service) present(id honeyant.NodeID) bool {
 	r, ok := s.runners[id]
 	return ok && time.Since(r.at) < presentFor
 }
+
+func (s *service) runs() bool { return s.present(s.owner.Node) && s.runners[s.owner.Node].Running }
 
 // Report notes a runner. The caller began to read the owner from the metadata at asked.
 func (b *Board) Report(r Report, owner Owner, asked time.Time) (Verb, Owner) {
@@ -121,6 +129,7 @@ func (b *Board) Report(r Report, owner Owner, asked time.Time) (Verb, Owner) {
 	}
 	s.last = heard{r, now}
 	s.runners[r.Node] = s.last
+	s.expire()
 	return s.order(r), s.owner
 }
 
@@ -154,7 +163,7 @@ func (s *service) order(r Report) Verb {
 
 func (b *Board) forget() {
 	maps.DeleteFunc(b.services, func(_ honeyant.Ino, s *service) bool {
-		return time.Since(s.last.at) > forgetAfter+s.last.Timeout
+		return time.Since(s.last.at) > forgetAfter+s.last.Timeout && len(s.problems()) == 0
 	})
 }
 
@@ -192,33 +201,37 @@ const (
 	Stopping = "stopping" // for a hand-over
 	Silent   = "silent"   // the owner's runner does not report
 	Waiting  = "waiting"  // nobody owns the directory
+	Ended    = "ended"    // nor does a runner stand by
 )
 
 // Service is what the board knows of a directory.
 type Service struct {
 	Place
-	State   string
-	Owner   Owner
-	Standby []honeyant.NodeID
+	State    string
+	Owner    Owner
+	Standby  []honeyant.NodeID
+	Problems []Problem
 }
 
-// List returns the services by path, except those whose runners have all ended.
+// List returns the services by path, except those that have ended without a problem.
 func (b *Board) List() (all []Service) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.forget()
 	for _, s := range b.services {
-		one := Service{Place: s.last.Place, State: Starting, Owner: s.owner, Standby: s.standby()}
+		one := Service{Place: s.last.Place, State: Starting, Owner: s.owner, Standby: s.standby(), Problems: s.problems()}
 		switch {
-		case s.owner.Node == 0 && len(one.Standby) == 0:
+		case s.owner.Node == 0 && len(one.Standby)+len(one.Problems) == 0:
 			continue
+		case s.owner.Node == 0 && len(one.Standby) == 0:
+			one.State = Ended
 		case s.owner.Node == 0:
 			one.State = Waiting
 		case !s.present(s.owner.Node):
 			one.State = Silent
 		case s.leaving:
 			one.State = Stopping
-		case s.runners[s.owner.Node].Running:
+		case s.runs():
 			one.State = Running
 		}
 		all = append(all, one)

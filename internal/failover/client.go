@@ -55,3 +55,10 @@ func (c Client) Release(ctx context.Context, epoch uint64) error {
 		}
 	}
 }
+
+// Ended implements Colony.
+func (c Client) Ended(ctx context.Context, e End) (exits int, err error) {
+	e.Dir = c.Place.Dir
+	err = c.Call(ctx, "service.ended", e, &exits)
+	return exits, err
+}

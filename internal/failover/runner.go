@@ -20,13 +20,13 @@ const (
 	DefaultTimeout = 6 * time.Second
 	// LeastTimeout outlasts an election.
 	LeastTimeout = 4 * time.Second
+	// DefaultStopTimeout is how long a process may take to stop.
+	DefaultStopTimeout = 30 * time.Second
 
 	// pace is the pause between reports.
 	pace = 250 * time.Millisecond
 	// margin is how long before the timeout the command is killed, so that it is gone by then.
 	margin = 500 * time.Millisecond
-	// stopDeadline is how long a command may take to stop for a hand-over.
-	stopDeadline = 30 * time.Second
 	// releaseDeadline bounds the release. If that fails, another runner takes over by force.
 	releaseDeadline = 10 * time.Second
 )
@@ -37,12 +37,15 @@ type Colony interface {
 	// Take returns 0 without an error if another machine owns the directory.
 	Take(ctx context.Context, force bool) (epoch uint64, err error)
 	Release(ctx context.Context, epoch uint64) error
+	// Ended returns how often the command has now exited in a row, on all machines.
+	Ended(ctx context.Context, e End) (exits int, err error)
 }
 
 // Process is a started command. See guard.Process.
 type Process interface {
 	Extend(time.Duration)
 	Signal(syscall.Signal)
+	Stop()
 	Kill()
 	Started() <-chan struct{}
 	Ended() <-chan guard.Outcome
@@ -50,14 +53,17 @@ type Process interface {
 
 // Runner is one machine's part of a service.
 type Runner struct {
-	Colony     Colony
-	Start      func(epoch uint64, d time.Duration) (Process, error) // for d, unless it is extended
-	Timeout    time.Duration
-	StopSignal syscall.Signal   // for a hand-over
-	Signals    <-chan os.Signal // to pass on
-	Say        func(string)
+	Colony      Colony
+	Start       func(epoch uint64, d time.Duration) (Process, error) // for d, unless it is extended
+	Timeout     time.Duration
+	StopSignal  syscall.Signal // of the command's guard.Spec, as is StopTimeout
+	StopTimeout time.Duration
+	Signals     <-chan os.Signal // to pass on
+	Say         func(string)
 
-	said string
+	said   string
+	kill   End    // the latest
+	toldTo uint64 // the board that knows of it
 }
 
 // say does not repeat itself.
@@ -80,7 +86,9 @@ func (r *Runner) Run(ctx context.Context) (code int, err error) {
 		switch {
 		case err != nil:
 			return 0, err
-		case t.stopping || !out.Killed && !t.lost && !t.leaving:
+		case t.stopping && out.Overdue:
+			return guard.KilledCode, nil
+		case t.stopping || t.exited(out):
 			return out.Code, nil
 		}
 	}
@@ -137,6 +145,7 @@ func (r *Runner) standBy(ctx context.Context) (t *turn, err error) {
 func (r *Runner) awaitTurn(ctx context.Context, epoch *uint64) (*turn, error) {
 	for {
 		a := r.report(ctx, false)
+		r.tellKill(ctx, a)
 		err := a.err
 		switch {
 		case err != nil:
@@ -192,7 +201,9 @@ func (r *Runner) release(ctx context.Context, epoch uint64) {
 	defer cancel()
 	if err := r.Colony.Release(ctx, epoch); err != nil {
 		r.say("cannot release the directory, so the next machine waits %s: %s", r.Timeout, honeyant.Plain(err))
+		return
 	}
+	r.report(ctx, false) // if no other runner does, the board would go on naming this owner
 }
 
 // turn is one run of the command.
@@ -215,27 +226,36 @@ func (t *turn) serve(ctx context.Context) (out guard.Outcome, err error) {
 		t.release(ctx, t.epoch)
 		return out, err
 	}
+	began := time.Now()
 	out = t.follow(ctx, p)
-	if out.Stuck { // only another machine's fence stops them, so there is no release
-		return out, errors.New("some processes of the command outlive SIGKILL; look for them with ps")
-	}
+	ran := time.Since(began)
 	expired := out.Killed && !t.leaving
+	var last answer
 	if !expired && !t.lost { // the board must know of the end; the cause may have been the fence
-		a := t.report(ctx, false)
-		t.lost = a.err == nil && !a.owns(t.epoch)
+		last = t.report(ctx, false)
+		t.lost = last.err == nil && !last.owns(t.epoch)
 	}
+	t.account(ctx, out, ran, last) // before the release, so that a hand-over learns of a kill
 	switch {
+	case out.Stuck: // only another machine's fence stops them, so there is no release
+		return out, errors.New("some processes of the command outlive SIGKILL; look for them with ps")
 	case t.lost:
 		t.say("the command has ended: another machine takes over")
-	case expired:
-		t.say("the command was killed: the colony has not confirmed the ownership for %s", t.Timeout-margin)
-	default:
+	case !expired:
 		t.release(ctx, t.epoch)
 	}
-	if out.Error != "" {
+	switch {
+	case out.Error != "":
 		return out, errors.New(out.Error)
+	case out.Forked && t.exited(out):
+		return out, errors.New("the command went into the background, so its processes were stopped. " + StayInForeground)
 	}
 	return out, nil
+}
+
+// exited reports whether the command has ended although nobody asked for that.
+func (t *turn) exited(out guard.Outcome) bool {
+	return !out.Killed && !t.stopping && !t.leaving && !t.lost
 }
 
 // follow passes signals and orders to the command until it has ended.
@@ -251,7 +271,6 @@ func (t *turn) follow(ctx context.Context, p Process) guard.Outcome {
 			}
 		}
 	}()
-	var late <-chan time.Time
 	for started := p.Started(); ; {
 		select {
 		case out := <-p.Ended():
@@ -262,9 +281,6 @@ func (t *turn) follow(ctx context.Context, p Process) guard.Outcome {
 		case s := <-t.Signals:
 			t.stopping = t.stopping || guard.Stops(s.(syscall.Signal))
 			p.Signal(s.(syscall.Signal))
-		case <-late:
-			t.say("the command did not stop within %s, and is killed", stopDeadline)
-			p.Kill()
 		case a := <-answers:
 			switch {
 			case a.err != nil:
@@ -275,8 +291,8 @@ func (t *turn) follow(ctx context.Context, p Process) guard.Outcome {
 				p.Extend(time.Until(a.until))
 				if a.Verb == Leave && !t.leaving {
 					t.say("stopping the command for a hand-over")
-					t.leaving, late = true, time.After(stopDeadline)
-					p.Signal(t.StopSignal)
+					t.leaving = true
+					p.Stop()
 				}
 			}
 		}

@@ -31,20 +31,30 @@ type Spec struct {
 	UserEnv  []string // added to the command's environment
 	Env      []string // added to that of the command and the hooks
 	Up, Down string   // shell commands that run before and after it, as the caller's user
+
+	StopSignal  syscall.Signal // for Stop, and for the processes that the command leaves behind
+	StopTimeout time.Duration  // from a process's stop signal to SIGKILL; twice that for all
+	Patient     bool           // after Signal, that time counts only from the command's end
 }
 
 // Outcome is how a command ended. Its descendants are gone by then, and Spec.Down has run.
 type Outcome struct {
-	Code   int    // as a shell reports it
-	Killed bool   // its time ran out, or Kill was called
-	Error  string // why it did not run properly
-	Stuck  bool   // some descendants outlive SIGKILL
+	Code    int    // as a shell reports it
+	Killed  bool   // its permission ran out, or Kill was called
+	Overdue bool   // some processes did not stop within Spec.StopTimeout, and were killed
+	Forked  bool   // unasked, it exited with 0 and left processes behind
+	Error   string // why it did not run properly
+	Stuck   bool   // some descendants outlive SIGKILL
 }
+
+// KilledCode is what a shell reports of a killed process.
+const KilledCode = 128 + int(syscall.SIGKILL)
 
 // order is a message to the guard. Messages are in gob, since arguments need not be UTF-8.
 type order struct {
 	Extend time.Duration
 	Signal syscall.Signal
+	Stop   bool
 	Kill   bool
 }
 
@@ -109,10 +119,14 @@ func (p *Process) send(message any) { _ = p.orders.Encode(message) }
 // Extend lets the command run for d from now on.
 func (p *Process) Extend(d time.Duration) { p.send(order{Extend: max(d, 1)}) }
 
-// Signal passes a signal to the command, but not to its descendants.
+// Signal passes a signal to the command. One that Stops reaches its descendants too, as with Stop.
 func (p *Process) Signal(s syscall.Signal) { p.send(order{Signal: s}) }
 
-// Kill ends the command and its descendants.
+// Stop sends the command and its descendants Spec.StopSignal, and kills those that take too long.
+// Their permission must be extended meanwhile.
+func (p *Process) Stop() { p.send(order{Stop: true}) }
+
+// Kill ends the command and its descendants at once.
 func (p *Process) Kill() { p.send(order{Kill: true}) }
 
 // Started is closed once Spec.Up has succeeded and the command runs.

@@ -46,7 +46,8 @@ orphan=$(setsid sh -c 'sleep 600 >/dev/null & echo $!')
 echo $PPID $$ $child $orphan >new; mv new pids; wait`
 
 func shell(script string) Spec {
-	return Spec{Path: "/bin/sh", Args: []string{"sh", "-c", script}, Up: "echo up $EPOCH >>log", Down: "echo down $EPOCH >>log", Env: []string{"EPOCH=7"}}
+	return Spec{Path: "/bin/sh", Args: []string{"sh", "-c", script}, Up: "echo up $EPOCH >>log", Down: "echo down $EPOCH >>log", Env: []string{"EPOCH=7"},
+		StopSignal: syscall.SIGTERM, StopTimeout: time.Hour}
 }
 
 const bothHooks = "up 7\ndown 7\n"

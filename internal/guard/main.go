@@ -12,10 +12,15 @@ import (
 	"slices"
 	"syscall"
 	"time"
+
+	"github.com/honeyant/honeyant/internal/wait"
 )
 
-// killedCode is what a shell reports of a killed process.
-const killedCode = 128 + int(syscall.SIGKILL)
+// forkAfter is how long processes must outlive a successful command to count as its daemon. The
+// end of a pipe takes a moment to notice.
+const forkAfter = time.Second
+
+var killed = Outcome{Code: KilledCode, Killed: true}
 
 // Main is the guard process.
 func Main() error {
@@ -49,6 +54,24 @@ type watch struct {
 	until  time.Time
 	orders chan order
 	deaths chan os.Signal
+	looks  chan []process // not nil while one is due
+}
+
+// event is an order, a deadline or the outcome of a look. It is empty after a child's end.
+type event struct {
+	order
+	late, looked bool
+	seen         []process
+}
+
+// look lists the descendants after a pause, unless that is due already. It takes long on a busy
+// machine, and must hold up neither a kill nor the orders, which would then extend too far.
+func (w *watch) look(pause time.Duration) {
+	if w.looks == nil {
+		looks := make(chan []process, 1)
+		w.looks = looks
+		time.AfterFunc(pause, func() { looks <- descendants() })
+	}
 }
 
 // listen takes the caller's death for an order to kill.
@@ -63,23 +86,34 @@ func (w *watch) listen(from *gob.Decoder) {
 	}
 }
 
-// run returns when the command has ended, or must be killed.
+// next waits for an event, and reports whether the processes may go on. All of the guard's waits
+// are this one, so none outlasts the permission.
+func (w *watch) next(deadline <-chan time.Time) (e event, allowed bool) {
+	select {
+	case e.order = <-w.orders:
+	case e.seen = <-w.looks:
+		e.looked, w.looks = true, nil
+	case <-w.deaths:
+	case <-deadline:
+		e.late = true
+	case <-time.After(time.Until(w.until)):
+	}
+	// After a paused machine goes on, the command may die of an I/O error before the timer fires.
+	allowed = !e.Kill && time.Now().Before(w.until)
+	if allowed && e.Extend > 0 {
+		w.until = time.Now().Add(e.Extend)
+	}
+	return e, allowed
+}
+
+// run returns when all processes have ended, or must be killed.
 func (w *watch) run(s Spec, lock *os.File, started func()) Outcome {
 	if !time.Now().Before(w.until) { // a slow disk has used the time up
-		return Outcome{Code: killedCode, Killed: true}
+		return killed
 	}
-	if s.Up != "" {
-		up := hook(s, s.Up)
-		if err := up.Start(); err != nil {
-			return Outcome{Error: "--up: " + err.Error()}
-		}
-		out, ended := w.await(up.Process.Pid, time.After(hookDeadline))
-		if ended && out.Code != 0 && !out.Killed {
-			out.Error = fmt.Sprint("--up has failed with exit code ", out.Code)
-		}
-		if out != (Outcome{}) {
-			return out
-		}
+	helpers, out := w.up(s)
+	if out != (Outcome{}) {
+		return out
 	}
 	cmd := &exec.Cmd{Path: s.Path, Args: s.Args, Env: slices.Concat(os.Environ(), s.Env, s.UserEnv),
 		Stdin: os.Stdin, Stdout: os.Stdout, Stderr: os.Stderr, ExtraFiles: []*os.File{lock},
@@ -88,35 +122,83 @@ func (w *watch) run(s Spec, lock *os.File, started func()) Outcome {
 		return Outcome{Error: err.Error()}
 	}
 	started()
-	out, _ := w.await(cmd.Process.Pid, nil)
-	return out
+	return w.follow(s, cmd.Process.Pid, helpers)
 }
 
-// await follows orders while a child runs, and reports whether that ended. Only a hook has a
-// deadline. It gets no signals, but one that stops ends the wait.
-func (w *watch) await(pid int, deadline <-chan time.Time) (_ Outcome, ended bool) {
+// up runs the hook, and returns the processes that it leaves running. It gets no signals, but a
+// stop ends the wait for it.
+func (w *watch) up(s Spec) (helpers []process, _ Outcome) {
+	if s.Up == "" {
+		return nil, Outcome{}
+	}
+	cmd := hook(s, s.Up)
+	if err := cmd.Start(); err != nil {
+		return nil, Outcome{Error: "--up: " + err.Error()}
+	}
+	for deadline := time.After(hookDeadline); ; {
+		e, allowed := w.next(deadline)
+		switch code, ended := reap(cmd.Process.Pid); {
+		case !allowed:
+			return nil, killed
+		case e.Stop || Stops(e.Signal):
+			return nil, Outcome{Code: 128 + int(cmp.Or(e.Signal, s.StopSignal))}
+		case e.late:
+			return nil, Outcome{Error: fmt.Sprint("--up did not end within ", hookDeadline)}
+		case ended && code != 0:
+			return nil, Outcome{Code: code, Error: fmt.Sprint("--up has failed with exit code ", code)}
+		case e.looked || ended && childless():
+			return e.seen, Outcome{}
+		case ended:
+			w.look(0)
+		}
+	}
+}
+
+// follow carries out orders while the command or one of its descendants runs.
+func (w *watch) follow(s Spec, pid int, helpers []process) (out Outcome) {
+	all := stop{command: pid, timeout: s.StopTimeout}
+	isDaemon := func(p process) bool {
+		return !slices.ContainsFunc(helpers, func(h process) bool { return h.group == p.group })
+	}
+	var exited time.Time
+	var pause time.Duration
 	for {
-		select {
-		case <-w.deaths:
-			if code, ended := reap(pid); ended {
-				// After a pause, the command may die of an I/O error before the timer fires.
-				return Outcome{Code: code, Killed: !time.Now().Before(w.until)}, true
+		e, allowed := w.next(nil)
+		if !allowed {
+			return killed
+		}
+		if code, ended := reap(pid); ended && exited.IsZero() {
+			out.Code, exited = code, time.Now()
+		}
+		runs := exited.IsZero()
+		switch {
+		case !runs && childless():
+			return out
+		case e.Stop || Stops(e.Signal):
+			if all.begin(cmp.Or(e.Signal, s.StopSignal)); runs {
+				all.tell(pid, time.Now())
 			}
-		case <-time.After(time.Until(w.until)):
-			return Outcome{Code: killedCode, Killed: true}, false
-		case <-deadline:
-			return Outcome{Error: fmt.Sprint("--up did not end within ", hookDeadline)}, false
-		case o := <-w.orders:
-			switch {
-			case o.Kill || !time.Now().Before(w.until):
-				return Outcome{Code: killedCode, Killed: true}, false
-			case o.Extend > 0:
-				w.until = time.Now().Add(o.Extend)
-			case deadline == nil:
-				_ = syscall.Kill(pid, o.Signal) // it is not reaped yet, so the number is still its own
-			case Stops(o.Signal):
-				return Outcome{Code: 128 + int(o.Signal)}, false
+		case e.Signal != 0 && runs:
+			_ = syscall.Kill(pid, e.Signal) // it is not reaped yet, so the number is still its own
+		case e.looked && all.signal == 0: // the command has ended unasked
+			forked := out.Code == 0 && slices.ContainsFunc(e.seen, isDaemon)
+			if !forked || time.Since(exited) >= forkAfter {
+				out.Forked = forked
+				all.begin(s.StopSignal)
 			}
+		}
+		if all.signal != 0 && (e.Stop || !s.Patient || !runs) {
+			all.startClock()
+		}
+		if all.signal != 0 && e.looked && all.step(e.seen) {
+			out.Code, out.Overdue = cmp.Or(out.Code, KilledCode), true
+			return out
+		}
+		if e.looked {
+			pause = wait.Next(pause, stopPace/16, stopPace)
+		}
+		if all.signal != 0 || !runs {
+			w.look(pause)
 		}
 	}
 }

@@ -74,16 +74,20 @@ func reap(pid int) (code int, ended bool) {
 	}
 }
 
+func childless() bool {
+	_, err := syscall.Wait4(-1, nil, syscall.WNOHANG, nil)
+	return err == syscall.ECHILD
+}
+
 // killAll repeats until no child is left, because they may fork meanwhile. It reports whether that
 // took less than limit.
 func killAll(limit time.Duration) bool {
 	for began, pause := time.Now(), time.Duration(0); ; time.Sleep(pause) {
-		reap(0)
-		if _, err := syscall.Wait4(-1, nil, syscall.WNOHANG, nil); err == syscall.ECHILD {
+		if reap(0); childless() {
 			return true
 		}
-		for _, pid := range descendants() {
-			_ = syscall.Kill(pid, syscall.SIGKILL) // it may have ended
+		for _, p := range descendants() {
+			_ = syscall.Kill(p.pid, syscall.SIGKILL) // it may have ended
 		}
 		if time.Since(began) > limit {
 			return false
@@ -92,9 +96,16 @@ func killAll(limit time.Duration) bool {
 	}
 }
 
+type process struct {
+	pid, parent, group int
+	ignored            uint64 // a bit for each signal
+}
+
+func (p process) ignores(s syscall.Signal) bool { return p.ignored>>(s-1)&1 != 0 }
+
 // descendants lists parents before their children, so that none starts a dead child again.
-func descendants() []int {
-	children := map[int][]int{}
+func descendants() []process {
+	children := map[int][]process{}
 	entries, _ := os.ReadDir("/proc") // without it, killAll fails
 	for _, e := range entries {
 		pid, err := strconv.Atoi(e.Name())
@@ -103,16 +114,23 @@ func descendants() []int {
 		}
 		// Reading stat would wait for a process that is in execve on a cut-off mount.
 		status, _ := os.ReadFile("/proc/" + e.Name() + "/status") // it may have ended
-		_, rest, _ := bytes.Cut(status, []byte("\nPPid:\t"))
-		line, _, _ := bytes.Cut(rest, []byte("\n"))
-		if parent, err := strconv.Atoi(string(line)); err == nil {
-			children[parent] = append(children[parent], pid)
+		parent := int(field(status, "PPid", 10))
+		if group, err := syscall.Getpgid(pid); err == nil {
+			children[parent] = append(children[parent], process{pid, parent, group, field(status, "SigIgn", 16)})
 		}
 	}
-	all := []int{os.Getpid()}
+	all := []process{{pid: os.Getpid()}}
 	for i := 0; i < len(all); i++ {
-		all = append(all, children[all[i]]...)
-		delete(children, all[i])
+		all = append(all, children[all[i].pid]...)
+		delete(children, all[i].pid)
 	}
 	return all[1:]
+}
+
+// field returns a number from a process's status, or 0.
+func field(status []byte, name string, base int) uint64 {
+	_, rest, _ := bytes.Cut(status, []byte("\n"+name+":\t"))
+	line, _, _ := bytes.Cut(rest, []byte("\n"))
+	n, _ := strconv.ParseUint(string(line), base, 64)
+	return n
 }
