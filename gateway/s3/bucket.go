@@ -77,8 +77,8 @@ func (l *listing) choose(buckets []string) {
 	}
 }
 
-// createBucket succeeds if the bucket exists, and then sets only what the request names, as in the
-// region us-east-1.
+// createBucket never changes a bucket that exists: clients send it before an upload, with the ACL
+// that they want for the object.
 func (c *call) createBucket() error {
 	var config struct {
 		Tags []tag `xml:"Tags>Tag"`
@@ -91,22 +91,10 @@ func (c *call) createBucket() error {
 	if err := cmp.Or(err, checkTags(config.Tags, maxBucketTags)); err != nil {
 		return err
 	}
-	if public {
-		if err := c.checkOnlyWriter(); err != nil {
-			return err
-		}
-	}
+	made := false
 	root, err := c.openBucket(c.bucket)
 	if err != nil {
-		if gofakes3.ValidateBucketName(c.bucket) != nil {
-			return refuse(gofakes3.ErrInvalidBucketName, "A bucket's name has 3 to 63 lower-case letters, digits, dots and hyphens.")
-		}
-		if c.wantsPrivate() {
-			if err := c.checkPrivate(); err != nil {
-				return err
-			}
-		}
-		if err = c.top.MkdirAll(c.bucket, nil); err == nil {
+		if made, err = makeBucket(c, public); err == nil {
 			root, err = c.openBucket(c.bucket)
 		}
 		if err != nil {
@@ -118,21 +106,9 @@ func (c *call) createBucket() error {
 	if c.standing, err = standingIn(root, c.login.User); err != nil {
 		return err
 	}
-	if c.guest() {
-		return &failure{http.StatusConflict, gofakes3.ErrBucketAlreadyExists, explain(c.notPublic()).message}
-	}
-	if c.wantsPrivate() {
-		switch err := c.checkPrivate(); {
-		case err == errStillPublic, err == errShared: // clients that only make sure of the bucket go on after this code
-			return &failure{http.StatusConflict, "BucketAlreadyOwnedByYou", explain(err).message}
-		case err != nil:
-			return err
-		}
-	}
-	if c.r.Header.Get(aclHeader) != "" {
-		err = c.saveACL(root, public)
-	}
-	if err == nil && config.Tags != nil {
+	if !made {
+		err = checkAsAsked(c, public, config.Tags)
+	} else if err = c.saveACL(root, public); err == nil && config.Tags != nil {
 		err = tagsSetting.save(root, config.Tags)
 	}
 	if err != nil {
@@ -140,6 +116,54 @@ func (c *call) createBucket() error {
 	}
 	c.w.Header().Set("Location", "/"+c.bucket)
 	return c.done(http.StatusOK)
+}
+
+// makeBucket makes the directory. made is false if another request was first.
+func makeBucket(c *call, public bool) (made bool, err error) {
+	switch {
+	case gofakes3.ValidateBucketName(c.bucket) != nil:
+		err = refuse(gofakes3.ErrInvalidBucketName, "A bucket's name has 3 to 63 lower-case letters, digits, dots and hyphens.")
+	case public:
+		err = c.checkOnlyWriter()
+	case c.wantsPrivate():
+		err = c.checkPrivate()
+	}
+	if err == nil {
+		err = c.top.MkdirAll(c.bucket, func(*os.File) error {
+			made = true
+			return nil
+		})
+	}
+	return made, err
+}
+
+// checkAsAsked accepts a bucket that exists if it is what the request asks for, as the region
+// us-east-1 does. Clients that only make sure of the bucket go on after either refusal.
+func checkAsAsked(c *call, public bool, tags []tag) error {
+	if c.guest() {
+		return &failure{http.StatusConflict, gofakes3.ErrBucketAlreadyExists, explain(c.notPublic()).message}
+	}
+	differs := func(text string) error { return &failure{http.StatusConflict, "BucketAlreadyOwnedByYou", text} }
+	if public != (c.publisher != "") {
+		return differs("The bucket exists with another ACL, and stays as it is. To change that: aws s3api put-bucket-acl")
+	}
+	if tags != nil {
+		var has []tag
+		if err := tagsSetting.load(c.root, &has); err != nil {
+			return err
+		}
+		if !slices.Equal(has, tags) {
+			return differs("The bucket exists with other tags, and stays as it is. To change them: aws s3api put-bucket-tagging")
+		}
+	}
+	if !c.wantsPrivate() {
+		return nil
+	}
+	err := c.checkPrivate()
+	if err == errStillPublic || err == errShared {
+		return differs(explain(err).message)
+	}
+	return err
 }
 
 func (c *call) getLocation() error {

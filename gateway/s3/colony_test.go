@@ -205,7 +205,7 @@ func needNoDoubleRoom(t *testing.T, p pair) {
 		"parts":          {"", func(s *site) string { return s.putInParts("a", half, half) }, "OK"},
 		"put over":       {half + half, func(s *site) string { return s.refusal("a", 2*mib+1) }, "OK"},
 		"parts over":     {half + half, func(s *site) string { return s.putInParts("a", half, half+"!") }, "OK"},
-		"copy over":      {half + half, func(s *site) string { return s.signed("PUT /pot/a", "", copySource, "pot/a")[:3] }, "200"},
+		"copy over":      {half + half, func(s *site) string { return s.signed("PUT /pot/a", "", ontoItself...)[:3] }, "200"},
 		"parts too many": {half + half, func(s *site) string { return s.putInParts("b", half, half) + s.read("b") }, "InsufficientStorageNoSuchKey"},
 		"copy to a part": {half + half, func(s *site) string {
 			began := must(s.CreateMultipartUpload(t.Context(), &sdk.CreateMultipartUploadInput{Bucket: bucket, Key: new("a")}))

@@ -17,18 +17,24 @@ import (
 
 const copySource = "X-Amz-Copy-Source"
 
+// sourceOf returns what a request copies from.
+func sourceOf(h http.Header) (bucket, key string, err error) {
+	source, version, _ := strings.Cut(h.Get(copySource), "?versionId=")
+	source, err = url.PathUnescape(source)
+	if err != nil || version != "" && version != "null" {
+		return "", "", refuse(gofakes3.ErrInvalidArgument, "Write the source as BUCKET/KEY, URL-encoded and without a version.")
+	}
+	bucket, key, _ = strings.Cut(strings.TrimPrefix(source, "/"), "/")
+	return bucket, key, checkKey(key)
+}
+
 // openSource opens the object to copy from, if it meets the request's conditions.
 func (c *call) openSource() (*object, error) {
 	if c.r.ContentLength > 0 {
 		return nil, errBody
 	}
-	source, version, _ := strings.Cut(c.r.Header.Get(copySource), "?versionId=")
-	source, err := url.PathUnescape(source)
-	if err != nil || version != "" && version != "null" {
-		return nil, refuse(gofakes3.ErrInvalidArgument, "Write the source as BUCKET/KEY, URL-encoded and without a version.")
-	}
-	bucket, key, _ := strings.Cut(strings.TrimPrefix(source, "/"), "/")
-	if err := checkKey(key); err != nil {
+	bucket, key, err := sourceOf(c.r.Header)
+	if err != nil {
 		return nil, err
 	}
 	if err := c.mayUse(bucket); err != nil {
@@ -99,6 +105,10 @@ func (c *call) copyObject() error {
 		return err
 	}
 	defer o.Close()
+	changes := newHeaders || newTags || cmp.Or(whole.Header, c.r.Header.Get(aclHeader), c.r.Header.Get("X-Amz-Storage-Class")) != ""
+	if bucket, key, _ := sourceOf(c.r.Header); bucket == c.bucket && key == c.key && !changes {
+		return refuse(gofakes3.ErrInvalidRequest, "This copy of an object to itself changes nothing. To replace its headers, give the metadata directive REPLACE.")
+	}
 	r.ETag, r.Checksums, r.Parts = o.ETag, o.Checksums, o.Parts
 	if !newHeaders {
 		r.Headers = o.Headers

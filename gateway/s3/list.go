@@ -10,6 +10,7 @@ import (
 	"path"
 	"strconv"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/rclone/gofakes3"
 
@@ -192,6 +193,13 @@ func (c *call) encode(key string) string {
 	return respell.Replace(url.QueryEscape(key))
 }
 
+// readsAlike reports whether XML can hold a text, and URL decoding leaves it as it is.
+func readsAlike(text string) bool {
+	return !strings.ContainsFunc(text, func(r rune) bool {
+		return r == '%' || r == '+' || r < ' ' && r != '\t' && r != '\n' || r >= utf8.RuneError && r <= 0xffff
+	})
+}
+
 // number returns a parameter of the query, cut down to limit.
 func (c *call) number(name string, otherwise, limit int) (int, error) {
 	if c.query.Get(name) == "" {
@@ -240,7 +248,11 @@ func (c *call) listObjects() error {
 		return err
 	}
 	if c.query.Get("list-type") != "2" {
-		return c.reply("ListBucketResult", gofakes3.ListBucketResult{ListBucketResultBase: l.result(), Marker: c.encode(marker), NextMarker: c.encode(l.next)})
+		page := l.result()
+		if readsAlike(l.prefix) { // here some clients decode the prefix, and botocore does not
+			page.Prefix = l.prefix
+		}
+		return c.reply("ListBucketResult", gofakes3.ListBucketResult{ListBucketResultBase: page, Marker: c.encode(marker), NextMarker: c.encode(l.next)})
 	}
 	next := ""
 	if l.next != "" {

@@ -80,7 +80,7 @@ func TestPublicReadHoldsForOneKeyAndContent(t *testing.T) {
 		func() { s.put("a", "other") },
 		func() { s.write("a", "changed") },
 		func() { s.same(s.signed("PUT /pot/a?acl", "", aclHeader, "private"), "200") },
-		func() { s.signed("PUT /pot/a", "", copySource, "pot/a") },
+		func() { s.signed("PUT /pot/a", "", ontoItself...) },
 		func() { must(0, os.Rename(s.path("a"), s.path("b"))) },
 	} {
 		publish()
@@ -97,7 +97,7 @@ func TestPublicReadHoldsForOneKeyAndContent(t *testing.T) {
 	s.same(s.visit("GET /pot/b"), "AccessDenied")
 	acl.Grants[0].Permission = types.PermissionWrite
 	s.same(code(s.PutBucketAcl(ctx, grants)), "NotImplemented")
-	s.same(s.signed("PUT /pot", "", aclHeader, "private"), "200")
+	s.same(s.signed("PUT /pot?acl", "", aclHeader, "private"), "200")
 	s.same(s.seen(""), "AccessDenied")
 }
 
@@ -282,9 +282,7 @@ func TestPublicReadIsRefusedWhereOtherDoorsLetOthersWrite(t *testing.T) {
 	s.put("part/a", "honey")
 	answers := func(want string) {
 		t.Helper()
-		for _, line := range []string{"PUT /pot", "PUT /pot?acl"} {
-			s.same(line+s.signed(line, "", aclHeader, "public-read"), line+want)
-		}
+		s.same(s.signed("PUT /pot?acl", "", aclHeader, "public-read"), want)
 	}
 	for writes, want := range map[bool]string{false: "200", true: "NotImplemented"} {
 		ctx, end := context.WithCancel(t.Context())
