@@ -10,12 +10,10 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"syscall"
-	"time"
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/bench"
-	"github.com/honeyant/honeyant/internal/wait"
+	"github.com/honeyant/honeyant/internal/lockfile"
 )
 
 // suffix of the files of a history.
@@ -55,14 +53,18 @@ func Append(ctx context.Context, dir string, run *bench.Run) error {
 		return honeyant.E(op, kindOf(err), dir, err)
 	}
 	path := FileOf(dir, run.Host)
+	release, err := lockfile.Take(ctx, path)
+	if err != nil && ctx.Err() != nil {
+		return honeyant.E(op, honeyant.Unavailable, path, fmt.Errorf("another program holds the history: %w", err))
+	} else if err != nil {
+		return honeyant.E(op, kindOf(err), path, err)
+	}
+	defer release()
 	f, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE, 0o644)
 	if err != nil {
 		return honeyant.E(op, kindOf(err), path, err)
 	}
 	defer f.Close()
-	if err := lock(ctx, f); err != nil {
-		return honeyant.E(op, kindOf(err), path, err)
-	}
 	end, err := trimTail(f)
 	if err != nil {
 		return honeyant.E(op, kindOf(err), path, err)
@@ -83,19 +85,6 @@ func write(f *os.File, line []byte, at int64) error {
 		return err
 	}
 	return f.Sync()
-}
-
-// lock takes the file's lock for as long as f is open.
-func lock(ctx context.Context, f *os.File) error {
-	for pause := 5 * time.Millisecond; ; pause = wait.Next(pause, 0, 200*time.Millisecond) {
-		err := syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB)
-		if !errors.Is(err, syscall.EWOULDBLOCK) && !errors.Is(err, syscall.EINTR) {
-			return err
-		}
-		if err := wait.For(ctx, pause); err != nil {
-			return honeyant.E("", honeyant.Unavailable, "", fmt.Errorf("another program holds the history: %w", err))
-		}
-	}
 }
 
 // trimTail cuts off a line without its end, which only a crash in an Append leaves, and tells

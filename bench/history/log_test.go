@@ -15,6 +15,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/bench"
 	"github.com/honeyant/honeyant/bench/history"
+	"github.com/honeyant/honeyant/internal/lockfile"
 )
 
 func aRun(host, id string, began time.Time, results ...bench.Result) *bench.Run {
@@ -175,7 +176,10 @@ func TestAppendersDoNotMix(t *testing.T) {
 func TestAppendGivesUpOnALockedFile(t *testing.T) {
 	dir := t.TempDir()
 	mustAppend(t, dir, aRun("m", "1", day(1)))
-	release := hold(t, history.FileOf(dir, aRun("m", "", day(1)).Host))
+	release, err := lockfile.Take(t.Context(), history.FileOf(dir, aRun("m", "", day(1)).Host))
+	if err != nil {
+		t.Fatal(err)
+	}
 	defer release()
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Millisecond)
 	defer cancel()

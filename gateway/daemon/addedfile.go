@@ -16,7 +16,7 @@ import (
 
 	"github.com/honeyant/honeyant/config"
 	"github.com/honeyant/honeyant/gateway/internal/access"
-	"github.com/honeyant/honeyant/internal/wait"
+	"github.com/honeyant/honeyant/internal/lockfile"
 )
 
 // The additions to a Caddyfile lie beside it. A proposal takes their place only while its command
@@ -44,7 +44,7 @@ func Added(file string) ([]Addition, error) {
 
 // additionsInUse is Added, unless a change is being tried.
 func additionsInUse(file string) ([]Addition, error) {
-	access.Protect(file+addedSuffix, file+proposedSuffix, file+proposedSuffix+".new")
+	access.Protect(file+addedSuffix, file+addedSuffix+lockfile.Suffix, file+proposedSuffix, file+proposedSuffix+".new")
 	f, err := os.Open(file + proposedSuffix)
 	if err != nil {
 		return Added(file)
@@ -83,8 +83,9 @@ func decodeAdded(f *os.File) ([]Addition, error) {
 type Change struct {
 	Stored []Addition
 
-	file          string
-	dir, proposal *os.File // both locked
+	file     string
+	release  func()
+	proposal *os.File // locked
 }
 
 // BeginChange waits for other changes, and reads what is stored.
@@ -92,46 +93,42 @@ func BeginChange(ctx context.Context, file string) (*Change, error) {
 	if err := os.MkdirAll(filepath.Dir(file), 0o755); err != nil {
 		return nil, err
 	}
-	dir, err := openLocked(ctx, filepath.Dir(file))
-	if err != nil {
+	ctx, cancel := context.WithTimeout(ctx, lockDeadline)
+	defer cancel()
+	release, err := lockfile.Take(ctx, file+addedSuffix)
+	if err != nil && ctx.Err() != nil {
+		return nil, fmt.Errorf("another command is changing %s; try again when it has ended", file+addedSuffix)
+	} else if err != nil {
 		return nil, err
 	}
-	c := &Change{file: file, dir: dir}
+	c := &Change{file: file, release: release}
 	if c.Stored, err = Added(file); err != nil {
-		return nil, errors.Join(err, dir.Close())
+		release()
+		return nil, err
 	}
 	return c, nil
 }
 
-func openLocked(ctx context.Context, path string) (*os.File, error) {
-	f, err := os.Open(path)
-	if err != nil {
-		return nil, err
-	}
-	ctx, cancel := context.WithTimeout(ctx, lockDeadline)
-	defer cancel()
-	for {
-		switch err := unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB); {
-		case err == nil:
-			return f, nil
-		case err != unix.EWOULDBLOCK && err != unix.EINTR:
-			return nil, errors.Join(&fs.PathError{Op: "lock", Path: path, Err: err}, f.Close())
-		case wait.For(ctx, 20*time.Millisecond) != nil:
-			return nil, errors.Join(fmt.Errorf("another command is changing %s; try again when it has ended", path), f.Close())
-		}
-	}
-}
-
 // Propose makes gateways read these additions, until Keep or Withdraw.
-func (c *Change) Propose(ctx context.Context, all []Addition) error {
+func (c *Change) Propose(_ context.Context, all []Addition) error {
 	raw, err := json.MarshalIndent(append([]Addition{}, all...), "", "  ")
-	if err == nil {
-		err = config.WriteFile(c.file+proposedSuffix, append(raw, '\n'), 0o644)
+	if err != nil {
+		return err
 	}
-	if err == nil {
-		c.proposal, err = openLocked(ctx, c.file+proposedSuffix)
+	// It is locked before others can open it, since they could lock it first.
+	temp := c.file + proposedSuffix + ".new"
+	_ = os.Remove(temp) // of a killed command; OpenFile tells if it stays
+	if c.proposal, err = os.OpenFile(temp, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600); err != nil {
+		return err
 	}
-	return err
+	if err := unix.Flock(int(c.proposal.Fd()), unix.LOCK_EX|unix.LOCK_NB); err != nil {
+		return &fs.PathError{Op: "lock", Path: temp, Err: err}
+	}
+	_, err = c.proposal.Write(append(raw, '\n'))
+	if err = errors.Join(err, c.proposal.Chmod(0o644), c.proposal.Sync()); err != nil {
+		return err
+	}
+	return os.Rename(temp, c.file+proposedSuffix)
 }
 
 // Keep stores the proposal durably.
@@ -139,7 +136,7 @@ func (c *Change) Keep() error {
 	if err := os.Rename(c.file+proposedSuffix, c.file+addedSuffix); err != nil {
 		return err
 	}
-	return c.dir.Sync()
+	return config.SyncDir(filepath.Dir(c.file))
 }
 
 // Withdraw makes gateways read what is stored.
@@ -154,5 +151,5 @@ func (c *Change) Withdraw() {
 // Close withdraws what was not kept.
 func (c *Change) Close() {
 	c.Withdraw()
-	c.dir.Close()
+	c.release()
 }

@@ -5,6 +5,7 @@ import (
 	"os"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -39,6 +40,23 @@ func TestConcurrentChangesAllHold(t *testing.T) {
 	if keys, err := Keys(path); err != nil || len(keys) != n || strings.Contains(fmt.Sprint(keys), "old") {
 		t.Error(keys, err)
 	}
+}
+
+func TestReadersCannotHoldUpAChange(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		path := fileWith(t, "")
+		reader, err := os.Open(path)
+		if err == nil {
+			defer reader.Close()
+			err = syscall.Flock(int(reader.Fd()), syscall.LOCK_SH)
+		}
+		if err == nil {
+			_, err = AddS3Key(path, "anna", Scope{})
+		}
+		if err != nil {
+			t.Error(err)
+		}
+	})
 }
 
 func TestOddLinesAreNamed(t *testing.T) {

@@ -1,6 +1,7 @@
 package users
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -13,9 +14,9 @@ import (
 	"unicode"
 
 	"golang.org/x/crypto/bcrypt"
-	"golang.org/x/sys/unix"
 
 	"github.com/honeyant/honeyant/config"
+	"github.com/honeyant/honeyant/internal/lockfile"
 	"github.com/honeyant/honeyant/internal/typed/sheet"
 )
 
@@ -219,11 +220,24 @@ func change(path string, f func([]line) []line) error {
 	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
 		return err
 	}
-	locked, err := lock(path)
+	made, err := os.OpenFile(path, os.O_RDONLY|os.O_CREATE, 0o600)
 	if err != nil {
 		return err
 	}
-	defer locked.Close()
+	made.Close()
+	target, err := filepath.EvalSymlinks(path) // a gateway or command may know it by the other name
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), lockDeadline)
+	defer cancel()
+	release, err := lockfile.Take(ctx, target)
+	if errors.Is(err, context.DeadlineExceeded) {
+		return fmt.Errorf("another command has been changing %s for a minute; end it and try again", path)
+	} else if err != nil {
+		return err
+	}
+	defer release()
 	all, err := read(path)
 	if err != nil {
 		return err
@@ -232,35 +246,8 @@ func change(path string, f func([]line) []line) error {
 	for _, l := range f(all) {
 		text.WriteString(l.text + "\n")
 	}
-	if path, err = filepath.EvalSymlinks(path); err != nil { // a gateway may know it by the other name
-		return err
-	}
-	return config.WriteFile(path, []byte(text.String()), 0o600)
+	return config.WriteFile(target, []byte(text.String()), 0o600)
 }
 
-const (
-	lockDeadline = time.Minute
-	lockPause    = 10 * time.Millisecond
-)
-
-// lock takes the flock of the file that has the name now: each change replaces it.
-func lock(path string) (*os.File, error) {
-	for end := time.Now().Add(lockDeadline); time.Now().Before(end); time.Sleep(lockPause) {
-		f, err := os.OpenFile(path, os.O_RDONLY|os.O_CREATE, 0o600)
-		if err != nil {
-			return nil, err
-		}
-		if err = unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB); err == nil {
-			held, heldErr := f.Stat()
-			named, namedErr := os.Stat(path)
-			if heldErr == nil && namedErr == nil && os.SameFile(held, named) {
-				return f, nil
-			}
-		}
-		f.Close()
-		if err != nil && err != unix.EWOULDBLOCK && err != unix.EINTR {
-			return nil, &fs.PathError{Op: "lock", Path: path, Err: err}
-		}
-	}
-	return nil, fmt.Errorf("another command has been changing %s for a minute; end it and try again", path)
-}
+// lockDeadline bounds the wait for another command's change.
+const lockDeadline = time.Minute

@@ -12,6 +12,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/gateway/users"
+	"github.com/honeyant/honeyant/internal/lockfile"
 	"github.com/honeyant/honeyant/internal/mountinfo"
 )
 
@@ -42,10 +43,10 @@ func Protect(paths ...string) {
 	}
 }
 
-// ProtectUsers keeps a users file from all doors, and the new one while a command writes it.
+// ProtectUsers keeps a users file from all doors, and the files of a command that changes it.
 func ProtectUsers(f *users.File) {
 	if _, known := protected.usersFiles.Load(f.Path()); !known {
-		Protect(f.Path(), RealPath(f.Path())+".new")
+		Protect(f.Path(), RealPath(f.Path())+".new", RealPath(f.Path())+lockfile.Suffix)
 		protected.usersFiles.Store(f.Path(), true)
 	}
 }
