@@ -13,6 +13,8 @@ type Allocate struct {
 	Offset   uint64
 	Length   uint64
 	KeepSize bool
+	// KeepSetID leaves setuid and setgid alone, as for root. It counts from level 4 on.
+	KeepSetID bool
 }
 
 // Code implements Op.
@@ -27,6 +29,9 @@ func (o *Allocate) Fields(c *wire.Codec) {
 	wire.Uint(c, &o.Offset)
 	wire.Uint(c, &o.Length)
 	c.Bool(&o.KeepSize)
+	if c.Since(4) {
+		c.Bool(&o.KeepSetID)
+	}
 }
 
 func (o *Allocate) eval(tx *Tx) (Reply, error) {
@@ -39,7 +44,7 @@ func (o *Allocate) eval(tx *Tx) (Reply, error) {
 	if err != nil {
 		return nil, err
 	}
-	tx.killPriv(o.Volume, i)
+	tx.killPriv(o.Volume, i, o.KeepSetID)
 	if !o.KeepSize && end > i.Attr.Size {
 		i.Attr.Size = end
 		tx.written(i)

@@ -21,6 +21,8 @@ type Clone struct {
 	Dst       honeyant.Ino
 	DstOffset uint64
 	Length    uint64
+	// KeepSetID leaves setuid and setgid alone, as for root. It counts from level 4 on.
+	KeepSetID bool
 }
 
 // Code implements Op.
@@ -36,6 +38,9 @@ func (o *Clone) Fields(c *wire.Codec) {
 	wire.Uint(c, &o.Dst)
 	wire.Uint(c, &o.DstOffset)
 	wire.Uint(c, &o.Length)
+	if c.Since(4) {
+		c.Bool(&o.KeepSetID)
+	}
 }
 
 func (o *Clone) eval(tx *Tx) (Reply, error) {
@@ -86,7 +91,7 @@ func (o *Clone) eval(tx *Tx) (Reply, error) {
 		return nil, err
 	}
 	dst.Attr.Size = max(dst.Attr.Size, o.DstOffset+length)
-	tx.killPriv(o.Volume, dst)
+	tx.killPriv(o.Volume, dst, o.KeepSetID)
 	tx.written(dst)
 	tx.putInode(o.Volume, dst)
 	return &CloneReply{Attr: dst.Attr, Copied: length}, tx.bounded(op, dst)

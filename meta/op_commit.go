@@ -110,7 +110,7 @@ func (o *Commit) eval(tx *Tx) (Reply, error) {
 		return nil, err
 	}
 	if o.KillPriv {
-		tx.killPriv(o.Volume, i)
+		tx.killPriv(o.Volume, i, false)
 	}
 	if len(o.Extents) == 0 && end <= i.Attr.Size {
 		switch {

@@ -18,6 +18,8 @@ type Punch struct {
 	Offset   uint64
 	Length   uint64
 	KeepSize bool
+	// KeepSetID leaves setuid and setgid alone, as for root. It counts from level 4 on.
+	KeepSetID bool
 }
 
 // Code implements Op.
@@ -32,6 +34,9 @@ func (o *Punch) Fields(c *wire.Codec) {
 	wire.Uint(c, &o.Offset)
 	wire.Uint(c, &o.Length)
 	c.Bool(&o.KeepSize)
+	if c.Since(4) {
+		c.Bool(&o.KeepSetID)
+	}
 }
 
 func (o *Punch) eval(tx *Tx) (Reply, error) {
@@ -60,7 +65,7 @@ func (o *Punch) eval(tx *Tx) (Reply, error) {
 	if !o.KeepSize {
 		i.Attr.Size = max(i.Attr.Size, end)
 	}
-	tx.killPriv(o.Volume, i)
+	tx.killPriv(o.Volume, i, o.KeepSetID)
 	tx.written(i)
 	tx.putInode(o.Volume, i)
 	return &AttrReply{Attr: i.Attr}, tx.bounded(op, i)

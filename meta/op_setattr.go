@@ -62,7 +62,10 @@ func (o *SetAttr) eval(tx *Tx) (Reply, error) {
 		tx.changed(i)
 	}
 	if o.Valid&(SetUID|SetGID|KillPriv) != 0 {
-		tx.killPriv(o.Volume, i)
+		tx.killPriv(o.Volume, i, false)
+	}
+	if o.Valid&KillSetgid != 0 {
+		i.Attr.Mode &^= honeyant.ModeSetgid
 	}
 	if o.Valid&SetUID != 0 {
 		i.Attr.UID = o.UID
@@ -123,7 +126,8 @@ const maxNsec = 999_999_999
 type AttrMask uint16
 
 // Bits of AttrMask. The Now bits take the leader's clock instead of the given time.
-// KillPriv clears setuid, and setgid if group-executable (CAP_HANDLE_KILLPRIV_V2).
+// KillPriv clears setuid, and setgid if group-executable (CAP_HANDLE_KILLPRIV_V2). KillSetgid
+// clears setgid in any case. Older leaders ignore it, so it is sent only from level 4 on.
 const (
 	SetMode AttrMask = 1 << iota
 	SetUID
@@ -134,6 +138,7 @@ const (
 	SetAtimeNow
 	SetMtimeNow
 	KillPriv
+	KillSetgid
 )
 
 // AttrReply holds an inode's attributes, after any change that the operation made.

@@ -213,15 +213,17 @@ func (t *Tx) dropInode(v honeyant.VolumeID, i *Inode) {
 	t.del(record.InoKey(record.TabInode, v, i.Attr.Ino))
 }
 
-// killPriv clears the privileges that must not survive a modification: setuid, setgid on a
-// group-executable file, and file capabilities.
-func (t *Tx) killPriv(v honeyant.VolumeID, i *Inode) {
+// killPriv clears the privileges that must not survive a modification: file capabilities and,
+// unless keepSetID, setuid and the setgid of a group-executable file.
+func (t *Tx) killPriv(v honeyant.VolumeID, i *Inode, keepSetID bool) {
 	if i.Attr.IsDir() {
 		return
 	}
-	i.Attr.Mode &^= honeyant.ModeSetuid
-	if i.Attr.Mode&0o010 != 0 {
-		i.Attr.Mode &^= honeyant.ModeSetgid
+	if !keepSetID || t.Level < 4 {
+		i.Attr.Mode &^= honeyant.ModeSetuid
+		if i.Attr.Mode&0o010 != 0 {
+			i.Attr.Mode &^= honeyant.ModeSetgid
+		}
 	}
 	if i.Marks&record.MarkCaps != 0 {
 		t.removeXattr(v, i, record.XattrCaps)

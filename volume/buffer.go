@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/handover"
 	"github.com/honeyant/honeyant/volume/buffers"
 	"github.com/honeyant/honeyant/volume/dirty"
 )
@@ -53,6 +54,12 @@ func (wr *writer) buffer(ctx context.Context, in *inode, p []byte, off int64, w 
 	if err := ready(); err != nil {
 		return 0, err
 	}
+	if !in.entrusted && ctx.Value(RequestKey{}) != handover.Repeated {
+		in.entrusted = true
+		for _, r := range in.dirty {
+			r.Buf.SetRepeated(false)
+		}
+	}
 	n := 0
 	for n < len(p) {
 		at := off + int64(n)
@@ -70,6 +77,7 @@ func (wr *writer) buffer(ctx context.Context, in *inode, p []byte, off int64, w 
 			if b := pool.Try(r.Buf.Class + 1); b != nil {
 				copy(b.B, r.Bytes())
 				b.Begin(uint64(in.ino), r.Off)
+				b.SetRepeated(!in.entrusted)
 				b.Filled(r.N)
 				if in.killPriv || killPriv {
 					b.KillPriv()
@@ -95,6 +103,7 @@ func (wr *writer) buffer(ctx context.Context, in *inode, p []byte, off int64, w 
 			}
 		}
 		b.Begin(uint64(in.ino), at)
+		b.SetRepeated(!in.entrusted)
 		if killPriv {
 			b.KillPriv()
 		}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/handover"
 	"github.com/honeyant/honeyant/internal/lazy"
 	"github.com/honeyant/honeyant/internal/wait"
 	"github.com/honeyant/honeyant/meta"
@@ -44,6 +45,8 @@ type commit struct {
 	reply  *meta.CommitReply
 	err    error
 	doubt  bool // it failed, but the leader may still apply it
+
+	repeated bool // all its bytes come from calls that are handover.Repeated
 }
 
 // commitOp returns the operation that commits writebacks.
@@ -102,6 +105,9 @@ func (c *commit) apply(patient bool) (held bool) {
 		var cancel func()
 		ctx, cancel = c.within()
 		defer cancel()
+	}
+	if c.repeated {
+		ctx = context.WithValue(ctx, RequestKey{}, handover.Repeated)
 	}
 	r, held, err := c.by.state.Apply(ctx, c.s, c.next())
 	if held {

@@ -38,13 +38,19 @@ type Dir struct {
 // Sync is fsync on a directory. On return, earlier changes to its entries are durable.
 // It returns an error, once, if changes to the directory were lost since it was opened, or were
 // lost earlier and never reported.
-func (d *Dir) Sync(ctx context.Context) error {
+func (d *Dir) Sync(ctx context.Context) error { return d.sync(ctx, d.v.losses.TellSync) }
+
+// SyncSinceOpen is Sync for a caller that answers only for the changes since the directory was
+// opened. It leaves an earlier loss to the next Sync.
+func (d *Dir) SyncSinceOpen(ctx context.Context) error { return d.sync(ctx, d.v.losses.Tell) }
+
+func (d *Dir) sync(ctx context.Context, tell func(honeyant.Ino, *losses.Mark) error) error {
 	ctx, cancel := d.v.o.within(ctx)
 	defer cancel()
 	if err := d.v.state.FlushUnlogged(ctx); err != nil {
 		return fault(ctx, "volume.SyncDir", "", err)
 	}
-	return d.v.losses.TellSync(d.ino, &d.told)
+	return tell(d.ino, &d.told)
 }
 
 // OpenDir opens a directory for reading. No request is made.

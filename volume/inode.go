@@ -65,6 +65,7 @@ type inode struct {
 	dirtySince  time.Time
 	lastWrite   honeyant.Time
 	killPriv    bool
+	entrusted   bool  // not all its writes so far were handover.Repeated
 	timesSet    bool  // the times were set after the last dirty byte was written
 	deferred    bool  // closed with dirty bytes, which hold a reference
 	streamEnd   int64 // end of the last full run that was written back, or -1

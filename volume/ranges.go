@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/setid"
 	"github.com/honeyant/honeyant/meta"
 )
 
@@ -15,7 +16,7 @@ import (
 func (f *File) Allocate(ctx context.Context, mode uint32, off, length int64) error {
 	const name = "volume.Allocate"
 	in, v := f.in, f.v
-	keep := mode&FallocKeepSize != 0
+	keep, setID := mode&FallocKeepSize != 0, setid.Kept(ctx)
 	var op func(off, length uint64) meta.Request[*meta.AttrReply]
 	switch {
 	case !f.f.Write:
@@ -26,11 +27,11 @@ func (f *File) Allocate(ctx context.Context, mode uint32, off, length int64) err
 		return honeyant.E(name, honeyant.TooLarge, f.object(), nil)
 	case mode&^FallocKeepSize == 0:
 		op = func(off, length uint64) meta.Request[*meta.AttrReply] {
-			return &meta.Allocate{Volume: v.o.Volume, Ino: in.ino, Offset: off, Length: length, KeepSize: keep}
+			return &meta.Allocate{Volume: v.o.Volume, Ino: in.ino, Offset: off, Length: length, KeepSize: keep, KeepSetID: setID}
 		}
 	case mode == FallocPunchHole|FallocKeepSize, mode&^FallocKeepSize == FallocZeroRange:
 		op = func(off, length uint64) meta.Request[*meta.AttrReply] {
-			return &meta.Punch{Volume: v.o.Volume, Ino: in.ino, Offset: off, Length: length, KeepSize: keep}
+			return &meta.Punch{Volume: v.o.Volume, Ino: in.ino, Offset: off, Length: length, KeepSize: keep, KeepSetID: setID}
 		}
 	default:
 		return honeyant.E(name, honeyant.Unsupported, f.object(), fmt.Errorf("mode %#x", mode))
@@ -124,6 +125,7 @@ func (f *File) share(ctx context.Context, off int64, dst *File, dstOff, length i
 	sent := time.Now()
 	r, err := ask(dst.Through(ctx), v.client, name, &meta.Clone{
 		Volume: v.o.Volume, Src: f.in.ino, SrcOffset: uint64(off), Dst: to.ino, DstOffset: uint64(dstOff), Length: uint64(length),
+		KeepSetID: setid.Kept(ctx),
 	})
 	if err != nil {
 		return 0, err
@@ -144,7 +146,7 @@ func (f *File) copyBytes(ctx context.Context, off int64, dst *File, dstOff, leng
 	for done < length {
 		n, err := f.ReadAt(ctx, b[:min(length-done, copyStep)], off+done)
 		if err == nil && n > 0 {
-			n, err = dst.WriteAt(ctx, b[:n], dstOff+done, WriteFlags{At: true, KillPriv: true})
+			n, err = dst.WriteAt(ctx, b[:n], dstOff+done, WriteFlags{At: true, KillPriv: !setid.Kept(ctx)})
 		}
 		if err != nil && done == 0 {
 			return 0, err

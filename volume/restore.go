@@ -189,7 +189,12 @@ func (f *File) restore(ctx context.Context, runs []handover.Run, bases map[honey
 func (v *Volume) loseRuns(ino honeyant.Ino, runs []handover.Run, cause error) {
 	l := losses.Loss{Ino: ino, Err: honeyant.E("volume.Restore", honeyant.Unavailable, "", cause)}
 	for _, run := range runs {
-		l.Bytes += int64(len(run.Data))
+		if !run.Repeated {
+			l.Bytes += int64(len(run.Data))
+		}
+	}
+	if l.Bytes == 0 {
+		return
 	}
 	v.o.Log.Error("written bytes are lost", "inode", uint64(ino), "bytes", l.Bytes, "error", cause)
 	v.losses.record(l)

@@ -105,8 +105,10 @@ func (wr *writer) commitBatch(batch []*writeback, patient bool) (rest func()) {
 	in := batch[0].in
 	in.mu.Lock()
 	in.noteContent()
+	repeated := !in.entrusted
 	in.mu.Unlock()
 	c := wr.commitOf(in, batch)
+	c.repeated = repeated
 	held := c.apply(patient)
 	if held && c.err == nil {
 		wr.committed(in, batch, c)

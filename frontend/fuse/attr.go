@@ -67,8 +67,12 @@ func (fs *FS) SetAttr(cancel <-chan struct{}, in *gofuse.SetAttrIn, out *gofuse.
 	if in.Valid&gofuse.FATTR_FH != 0 {
 		ctx = fs.through(c, in.Fh)
 	}
+	op := setAttrOp(&in.SetAttrInCommon)
+	if err := c.addSetID(op); err != nil {
+		return status(err)
+	}
 	changed := fs.changing(honeyant.Ino(in.NodeId))
-	a, err := fs.volume.SetAttr(ctx, setAttrOp(&in.SetAttrInCommon))
+	a, err := fs.volume.SetAttr(ctx, op)
 	changed()
 	if err != nil {
 		return status(err)

@@ -19,6 +19,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/frontend/fuse"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/remote"
@@ -92,7 +93,14 @@ func TestServe(t *testing.T) {
 	var away atomic.Bool // the second volume cannot reach the leader
 	var v *volume.Volume
 	for _, path := range strings.Split(paths, ":") {
-		change := func(o *volume.Options) { o.Deadline = 5 * time.Second; o.Log = log }
+		change := func(o *volume.Options) {
+			o.Deadline, o.Log = 5*time.Second, log
+			o.Map = func() *honeyant.Map {
+				m := cluster.Map()
+				m.FeatureLevel = uint32(wire.Newest)
+				return m
+			}
+		}
 		switch {
 		case os.Getenv(oneEnv) != "" && v != nil:
 		case leased:

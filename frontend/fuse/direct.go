@@ -100,12 +100,8 @@ func (fs *FS) beforeDirectWrite(h *handle, in *gofuse.WriteIn, end bool) {
 	}
 }
 
-// afterDirectWrite drops the kernel's pages in the range of a direct write. If the write cleared
-// setuid or setgid, it also invalidates the attributes.
-func (fs *FS) afterDirectWrite(h *handle, in *gofuse.WriteIn, n int, end, privileged bool) {
-	if privileged && fs.cache.canNotify.Load() {
-		_, _ = fs.cache.expireAttrs(in.NodeId) // fails only if the connection has ended
-	}
+// afterDirectWrite drops the kernel's pages in the range of a direct write.
+func (fs *FS) afterDirectWrite(h *handle, in *gofuse.WriteIn, n int, end bool) {
 	size, rise := in.Offset+uint64(n), false
 	fs.inodes.with(h.Ino(), func(in *openInode) { rise = size > in.cached.Size })
 	fs.dropPages(h, in, end, rise)

@@ -115,23 +115,11 @@ func (fs *FS) open(c *call, in *gofuse.OpenIn) (f *volume.File, err error) {
 	if f, err = fs.volume.Open(c.ctx, ino, flags); err != nil {
 		return nil, err
 	}
-	if in.Mode&gofuse.OPEN_KILL_SUIDGID != 0 || !fs.asksKillPriv && in.Uid != 0 {
-		if err := fs.killPriv(c, ino); err != nil {
-			_ = f.Release(c.ctx, 0) // nothing was written; return the open's own error
-			return nil, err
-		}
+	if err := c.clearSetID(f, in.Mode&gofuse.OPEN_KILL_SUIDGID != 0 || !fs.asksKillPriv && in.Uid != 0); err != nil {
+		_ = f.Release(c.ctx, 0) // nothing was written; return the open's own error
+		return nil, err
 	}
 	return f, nil
-}
-
-// killPriv clears setuid and setgid if the file has them.
-func (fs *FS) killPriv(c *call, ino honeyant.Ino) error {
-	a, err := fs.volume.GetAttr(c.ctx, ino)
-	if err != nil || a.Mode&(honeyant.ModeSetuid|honeyant.ModeSetgid) == 0 {
-		return err
-	}
-	_, err = fs.volume.SetAttr(c.ctx, &meta.SetAttr{Ino: ino, Valid: meta.KillPriv})
-	return err
 }
 
 // Create makes a regular file and opens it.
@@ -274,6 +262,11 @@ func (fs *FS) Write(cancel <-chan struct{}, in *gofuse.WriteIn, data []byte) (ui
 		}
 	}
 	kill, cached := in.WriteFlags&gofuse.WRITE_KILL_SUIDGID != 0, in.WriteFlags&gofuse.WRITE_CACHE != 0
+	if !cached {
+		if err := c.clearSetID(f.File, kill); err != nil {
+			return 0, status(err)
+		}
+	}
 	switch {
 	case cached:
 		old, ended := fs.inodes.writingBack(f.Ino(), in.Offset)
@@ -287,7 +280,6 @@ func (fs *FS) Write(cancel <-chan struct{}, in *gofuse.WriteIn, data []byte) (ui
 		fs.inodes.grown(f.Ino(), in.Offset+uint64(len(data)))
 		fs.inodes.loaded(f.Ino(), in.Offset, len(data))
 	}
-	privileged := kill && f.direct && f.Mode()&(honeyant.ModeSetuid|honeyant.ModeSetgid) != 0
 	flags := volume.WriteFlags{Append: end, At: !end, KillPriv: kill, Cached: cached, By: fs}
 	if !f.direct && !end && in.Flags&syscall.O_DIRECT == 0 && f.Flags().Read {
 		fs.inodes.wrote(fs, f.Ino(), len(data))
@@ -305,7 +297,7 @@ func (fs *FS) Write(cancel <-chan struct{}, in *gofuse.WriteIn, data []byte) (ui
 	switch {
 	case cached:
 	case f.direct:
-		fs.afterDirectWrite(f, in, done+n, end, privileged)
+		fs.afterDirectWrite(f, in, done+n, end)
 	default:
 		fs.inodes.afterPagedWrite(fs.cache, f.Ino(), in)
 	}
@@ -390,7 +382,11 @@ func (fs *FS) Fallocate(cancel <-chan struct{}, in *gofuse.FallocateIn) gofuse.S
 		return gofuse.Status(syscall.EFBIG)
 	}
 	defer fs.changing(f.Ino())()
-	return status(f.Allocate(c.ctx, in.Mode, int64(in.Offset), int64(in.Length)))
+	ctx, err := c.beforeRange(f.File, in.Uid)
+	if err != nil {
+		return status(err)
+	}
+	return status(f.Allocate(ctx, in.Mode, int64(in.Offset), int64(in.Length)))
 }
 
 // Lseek is lseek(2) with SEEK_DATA and SEEK_HOLE.
@@ -433,7 +429,11 @@ func (fs *FS) CopyFileRange(cancel <-chan struct{}, in *gofuse.CopyFileRangeIn) 
 	}
 	length := min(in.Len, 1<<30) // the reply's count has 32 bits
 	defer fs.changing(dst.Ino())()
-	n, err := src.CopyRange(c.ctx, int64(in.OffIn), dst.File, int64(in.OffOut), int64(length))
+	ctx, err := c.beforeRange(dst.File, in.Uid)
+	if err != nil {
+		return 0, status(err)
+	}
+	n, err := src.CopyRange(ctx, int64(in.OffIn), dst.File, int64(in.OffOut), int64(length))
 	if n > 0 {
 		return uint32(n), gofuse.OK
 	}

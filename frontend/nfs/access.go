@@ -7,6 +7,7 @@ import (
 	"github.com/buildbarn/go-xdr/pkg/protocols/nfsv4"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/setid"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/acl"
 )
@@ -48,12 +49,30 @@ func (c *compound) userOf(o object) user {
 	return u
 }
 
-// killPriv returns meta.KillPriv if a write of the caller clears setuid and setgid.
-func (c *compound) killPriv() meta.AttrMask {
-	if c.userOf(c.cur).isRoot() {
+// towards judges the user for a file's setuid and setgid.
+func (u user) towards(a *honeyant.Attr) setid.Caller {
+	return setid.Caller{Privileged: u.isRoot(), Outsider: !u.in(a.GID)}
+}
+
+// killPriv returns the bits of SetAttr by which the caller's truncation clears setuid and setgid.
+func (c *compound) killPriv(a *honeyant.Attr) meta.AttrMask {
+	u := c.userOf(c.cur)
+	if u.isRoot() {
 		return 0
 	}
-	return meta.KillPriv
+	return meta.KillPriv | u.towards(a).Clears(a.Mode)
+}
+
+// clearSetID clears the bits that the current file loses when the caller changes its content.
+func (c *compound) clearSetID(f *openFile) error {
+	if f.Mode()&setid.Bits == 0 {
+		return nil
+	}
+	a, err := c.attr(c.cur)
+	if mask := c.userOf(c.cur).towards(&a).Clears(a.Mode); err == nil && mask != 0 {
+		_, err = c.v.SetAttr(f.Through(c.ctx), &meta.SetAttr{Ino: a.Ino, Valid: mask})
+	}
+	return err
 }
 
 // permit returns errAccess unless the caller has all the rights in want, by the rules of acl(5).

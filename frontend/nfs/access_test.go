@@ -2,6 +2,7 @@ package nfs
 
 import (
 	"crypto/tls"
+	"fmt"
 	"math/rand/v2"
 	"net/netip"
 	"slices"
@@ -12,6 +13,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/acl"
+	"github.com/honeyant/honeyant/volume"
 )
 
 func TestClientsStayInTheirExports(t *testing.T) {
@@ -133,4 +135,74 @@ func TestEarlierHandleDoesNotPassAnInnerExport(t *testing.T) {
 		r.export(&Export{Path: "/", NoRootSquash: true}, &Export{Path: "/ro", ReadOnly: true})
 		c.do(errStale, earlier, mkdirOp("d"))
 	})
+}
+
+func TestStateIDLendsNoPermission(t *testing.T) {
+	run(t, func(r *rig, c *testClient) {
+		r.put("f", "x", 0o666)
+		c.uid = 1000
+		id := c.open("f", shareBoth)
+		uses := []op{readOp(id), writeOp(id, v4.FILE_SYNC4, []byte("y"))}
+		try := func(uid uint32, want status) {
+			t.Helper()
+			for _, o := range uses {
+				c.uid = uid
+				c.at("f", want, o)
+			}
+		}
+		try(1001, 0)
+		r.ok(r.fs.Chmod("f", 0o600))
+		try(1001, errAccess)
+		try(1000, 0) // a descriptor outlives a chmod
+
+		r.ok(r.fs.Chmod("f", 0o644))
+		c.uid = 1001
+		c.at("f", errAccess, writeOp(c.open("f", shareRead), v4.FILE_SYNC4, []byte("y"))) // under the same owner
+	})
+}
+
+func TestOpenOfASpecialFileLetsTheClientLookItUp(t *testing.T) {
+	run(t, func(r *rig, c *testClient) {
+		older := r.mount40("b", 1)
+		for _, kind := range []v4.NfsFtype4{v4.NF4FIFO, v4.NF4SOCK, v4.NF4CHR, v4.NF4BLK} {
+			_, err := r.other.Make(r.Context(), volume.NewNode{Parent: honeyant.RootIno, Name: fmt.Sprint(kind), Mode: fileTypes[kind] | 0o666})
+			r.ok(err)
+			o := openOp(shareRead, 0)
+			o.Opopen.Claim = &v4.OpenClaim4_CLAIM_NULL{File: fmt.Sprint(kind)}
+			c.at("", errSymlink, o)
+			older.at("", errSymlink, older.mine(o))
+		}
+	})
+}
+
+func TestOnlyATruncationNeedsItsStateID(t *testing.T) {
+	run(t, func(r *rig, _ *testClient) {
+		r.put("f", "x", 0o644)
+		c := r.mount40("b", 1)
+		stray := func(o op) op {
+			o.(*v4.NfsArgop4_OP_SETATTR).Opsetattr.Stateid = stateID{Seqid: 7, Other: stateKey{7}}
+			return o
+		}
+		c.at("f", 0, stray(setAttrOp(v4.FATTR4_MODE, 0o600)))
+		c.at("f", errStaleStateID, stray(setAttrOp(v4.FATTR4_SIZE, 0, 0)))
+		is(r, "mode", r.stat("f").Mode&0o777, 0o600)
+		is(r, "size", r.stat("f").Size, 1)
+	})
+}
+
+// An older leader would ignore the change that this machine has already shown.
+func TestOutsiderClearsSetgidFromLevel4(t *testing.T) {
+	for level, want := range map[uint32]uint32{3: 0o2666, 4: 0o666} {
+		run(t, func(r *rig, _ *testClient) {
+			m := r.colony.Map()
+			m.FeatureLevel = level
+			v, _ := r.colony.OpenLeased(r, func(o *volume.Options) { o.Map = func() *honeyant.Map { return m } })
+			r.start(Options{Node: 1, Volume: v})
+			r.put("f", "x", 0o2666)
+			c := r.mount("a")
+			c.uid = 1000
+			c.at("f", 0, writeOp(anonymousID, v4.FILE_SYNC4, []byte("y")))
+			is(r, fmt.Sprint("the mode at level ", level), r.stat("f").Mode&0o7777, want)
+		})
+	}
 }

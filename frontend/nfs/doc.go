@@ -18,6 +18,8 @@
 //	N5  A delegation is recalled when the volume's lease on the file ends.
 //	N6  Requests and replies in flight stay within Options.Memory. All tables have a limit.
 //	N7  A retry of a change gets the first reply: by its session's slot, or in 4.0 by keptReply.
+//	N8  After a crash, clients repeat unanswered calls and unstable writes. So these are no loss,
+//	    and a change reports only what was lost while it ran.
 //
 // Server.mu guards all clients, sessions and states. It is never held across a call that waits.
 // state.locking and Server.sharing are taken before it.

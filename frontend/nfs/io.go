@@ -38,11 +38,12 @@ func (c *compound) fileFor(o object, id stateID, access uint32) (*openFile, erro
 	if st.kind == lockState {
 		st = st.open
 	}
-	f, opened := st.file.retain(), st.access&access != 0
+	f, opened, opener := st.file.retain(), st.access&access != 0, st.opener
 	c.s.mu.Unlock()
 	switch {
-	case opened:
-	case access == shareRead: // a client that writes part of a page reads the rest
+	case opened && opener == c.userOf(o).uid:
+	case opened, // by another user of the client
+		access == shareRead: // a client that writes part of a page reads the rest
 		err = c.mayOpen(o, access, true)
 	default:
 		err = errOpenMode
@@ -98,7 +99,10 @@ func (c *compound) write() error {
 		<-c.request.after // within the deadline of the volume's calls
 	}
 	verifier := c.s.verifier()
-	n, err := f.WriteAt(c.ctx, data, int64(off), volume.WriteFlags{KillPriv: c.killPriv() != 0})
+	if err := c.clearSetID(f); err != nil {
+		return err
+	}
+	n, err := f.WriteAt(c.ctx, data, int64(off), volume.WriteFlags{KillPriv: !c.userOf(c.cur).isRoot()})
 	c.request.letNextWrite()
 	if err == nil && stable != nfsv4.UNSTABLE4 {
 		stable, err = nfsv4.FILE_SYNC4, c.stabilize(f, verifier)

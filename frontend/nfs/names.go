@@ -1,6 +1,7 @@
 package nfs
 
 import (
+	"context"
 	"math"
 	"strings"
 
@@ -20,8 +21,13 @@ func (c *compound) durably(ino honeyant.Ino, change func() error) error {
 		return err
 	}
 	defer d.Close()
-	if err = change(); err == nil && !c.cur.export.LazyNames {
-		err = d.Sync(c.ctx)
+	if c.cur.export.LazyNames { // the client will not repeat what it has been answered
+		ctx := c.ctx
+		c.ctx = context.WithValue(ctx, volume.RequestKey{}, uint64(0))
+		defer func() { c.ctx = ctx }()
+		err = change()
+	} else if err = change(); err == nil {
+		err = d.SyncSinceOpen(c.ctx)
 	}
 	if honeyant.KindOf(err) == honeyant.Unavailable { // it may have happened, so a retry could mislead
 		return honeyant.E("nfs.Change", honeyant.Internal, "", err)

@@ -221,7 +221,9 @@ func (c *compound) openExisting(o *opening) (err error) {
 	if truncate {
 		access |= shareWrite
 	}
-	if err := c.mayOpen(c.cur, access, o.made || o.reclaim() || o.delegated()); err != nil {
+	if err := c.mayOpen(c.cur, access, o.made || o.reclaim() || o.delegated()); err == errWrongType {
+		return errSymlink // in all versions, Linux opens a pipe or device itself only after this status
+	} else if err != nil {
 		return err
 	}
 	if c.denied(c.cur.ino, o.owner, access, o.deny) {
@@ -240,7 +242,10 @@ func (c *compound) openExisting(o *opening) (err error) {
 	}
 	o.set.add(nfsv4.FATTR4_SIZE)
 	return c.durably(c.cur.ino, func() error {
-		_, err := c.v.SetAttr(c.ctx, &meta.SetAttr{Ino: c.cur.ino, Valid: meta.SetSize | c.killPriv()})
+		a, err := c.attr(c.cur)
+		if err == nil {
+			_, err = c.v.SetAttr(c.ctx, &meta.SetAttr{Ino: a.Ino, Valid: meta.SetSize | c.killPriv(&a)})
+		}
 		return err
 	})
 }
@@ -290,6 +295,9 @@ func (c *compound) share(o *opening) error {
 		if err := c.attach(mine, o.file); err != nil {
 			return err
 		}
+	}
+	if mine.opener != c.userOf(c.cur).uid {
+		mine.opener = several
 	}
 	mine.access |= o.access
 	mine.deny |= o.deny

@@ -1,10 +1,12 @@
 package nfs
 
 import (
+	"context"
+
 	"github.com/buildbarn/go-xdr/pkg/protocols/nfsv4"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/internal/setid"
 	"github.com/honeyant/honeyant/volume"
 )
 
@@ -29,7 +31,7 @@ func (c *compound) seek() error {
 }
 
 // changeRange changes a range of the current file and makes that stable.
-func (c *compound) changeRange(id stateID, off, length uint64, change func(*openFile) error) error {
+func (c *compound) changeRange(id stateID, off, length uint64, change func(context.Context, *openFile) error) error {
 	if length > honeyant.MaxFileSize || off > honeyant.MaxFileSize-length {
 		return errFBig
 	}
@@ -39,14 +41,13 @@ func (c *compound) changeRange(id stateID, off, length uint64, change func(*open
 	}
 	defer f.put()
 	verifier := c.s.verifier()
-	a, err := c.attr(c.cur)
-	if err == nil && a.Mode&(honeyant.ModeSetuid|honeyant.ModeSetgid) != 0 {
-		_, err = c.v.SetAttr(c.ctx, &meta.SetAttr{Ino: a.Ino, Valid: c.killPriv()})
-	}
-	if err != nil {
+	ctx := c.ctx
+	if c.userOf(c.cur).isRoot() {
+		ctx = setid.Keep(ctx)
+	} else if err := c.clearSetID(f); err != nil {
 		return err
 	}
-	if err := change(f); err != nil {
+	if err := change(ctx, f); err != nil {
 		return err
 	}
 	return c.stabilize(f, verifier)
@@ -59,7 +60,9 @@ func (c *compound) deallocate() error {
 
 func (c *compound) fallocate(mode uint32) error {
 	id, off, length := c.in.stateID(), c.in.uint64(), c.in.uint64()
-	return c.changeRange(id, off, length, func(f *openFile) error { return f.Allocate(c.ctx, mode, int64(off), int64(length)) })
+	return c.changeRange(id, off, length, func(ctx context.Context, f *openFile) error {
+		return f.Allocate(ctx, mode, int64(off), int64(length))
+	})
 }
 
 func (c *compound) clone() error {
@@ -106,9 +109,9 @@ func (c *compound) copyRange(args nfsv4.Clone4args, limit uint64) (done uint64, 
 		count = a.Size - from
 	}
 	count = min(count, limit)
-	err = c.changeRange(args.ClDstStateid, to, count, func(dst *openFile) error {
+	err = c.changeRange(args.ClDstStateid, to, count, func(ctx context.Context, dst *openFile) error {
 		for done < count {
-			n, err := src.CopyRange(c.ctx, int64(from+done), dst.File, int64(to+done), int64(count-done))
+			n, err := src.CopyRange(ctx, int64(from+done), dst.File, int64(to+done), int64(count-done))
 			if err != nil || n == 0 {
 				return err
 			}

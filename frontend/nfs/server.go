@@ -17,6 +17,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/handover"
 	"github.com/honeyant/honeyant/internal/turn"
 	"github.com/honeyant/honeyant/internal/wait"
 	"github.com/honeyant/honeyant/meta"
@@ -112,7 +113,7 @@ func New(ctx context.Context, o Options) (*Server, error) {
 	if err := s.beginGrace(ctx); err != nil {
 		return nil, err
 	}
-	s.ctx, s.stop = context.WithCancel(context.Background())
+	s.ctx, s.stop = context.WithCancel(context.WithValue(context.Background(), volume.RequestKey{}, handover.Repeated)) // N8
 	_, s.unwatch = s.v.Keep(s.invalidated)
 	s.jobs.Go(s.runGrace)
 	s.jobs.Go(s.expireClients)

@@ -82,7 +82,10 @@ func (c *compound) setAttr() error {
 			return err
 		}
 		defer f.put()
-		n.Valid |= c.killPriv()
+		n.Valid |= c.killPriv(&a)
+	}
+	if n.Valid&(meta.SetUID|meta.SetGID) != 0 {
+		n.Valid |= c.userOf(c.cur).towards(&a).ChownClears(a.Mode)
 	}
 	if err := c.maySet(&a, &n); err != nil {
 		return err

@@ -55,6 +55,7 @@ type state struct {
 	owner     uint64
 	file      *openFile
 	detached  bool
+	opener    uint32 // the user whose permission was checked, or several
 
 	access, deny uint32 // share modes
 	published    bool   // as share locks
@@ -66,6 +67,9 @@ type state struct {
 
 	*delegation
 }
+
+// several is the opener of a state that more than one user has opened. No user has that number.
+const several = math.MaxUint32
 
 // openFile is a File that states and calls in flight share.
 type openFile struct {
@@ -104,6 +108,7 @@ func (c *compound) attach(st *state, f *openFile) error {
 		return errNoSpc
 	}
 	st.client, st.root, st.ino, st.file = c.client, c.cur.root(), c.cur.ino, f.retain()
+	st.opener = c.userOf(c.cur).uid
 	c.client.assignID(st)
 	s.files[st.ino] = append(s.files[st.ino], st)
 	s.states++

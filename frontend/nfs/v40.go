@@ -30,7 +30,7 @@ var clientAt = map[nfsv4.NfsOpnum4]struct {
 // identify finds the client of an operation, without consuming its arguments.
 func (c *compound) identify(op nfsv4.NfsOpnum4) error {
 	at, named := clientAt[op]
-	if !named {
+	if !named || op == nfsv4.OP_SETATTR && !setsSize(c.in) {
 		// Such a call still belongs to the client that last used the connection, and must end
 		// with its locks.
 		if cl := c.conn.client.Load(); cl != nil && c.client == nil && c.join(cl.id) == errDelay {
@@ -57,6 +57,14 @@ func (c *compound) identify(op nfsv4.NfsOpnum4) error {
 		return err
 	}
 	return errStaleStateID
+}
+
+// setsSize reports whether a SETATTR needs its state ID. libnfs sends any bytes in one that does
+// not.
+func setsSize(args decoder) bool {
+	args.stateID()
+	given := args.bitmap()
+	return given.has(nfsv4.FATTR4_SIZE)
 }
 
 // join makes the call one of this client and renews its lease, as SEQUENCE does.

@@ -57,6 +57,7 @@ const headSize = int(unsafe.Sizeof(Head{}))
 const (
 	flagKeepTimes = 1 << iota
 	flagKillPriv
+	flagRepeated
 )
 
 // countOf returns the maximum number of buffers of a class.
@@ -143,6 +144,15 @@ func (h *Head) KeepTimes() { h.flags.Or(flagKeepTimes) }
 // KillPriv records that these bytes clear setuid and setgid.
 func (h *Head) KillPriv() { h.flags.Or(flagKillPriv) }
 
+// SetRepeated records whether all these bytes come from calls that are Repeated.
+func (h *Head) SetRepeated(all bool) {
+	if all {
+		h.flags.Or(flagRepeated)
+	} else {
+		h.flags.And(^uint64(flagRepeated))
+	}
+}
+
 // Clear stops the next process from restoring the buffer's bytes.
 func (h *Head) Clear() { h.ino.Store(0) }
 
@@ -152,6 +162,7 @@ type Run struct {
 	Off                 int64
 	Data                []byte // valid until Bytes.Close
 	KeepTimes, KillPriv bool
+	Repeated            bool // see Head.SetRepeated
 
 	order uint64
 }
@@ -197,7 +208,7 @@ func LoadBytes(f *os.File) (*Bytes, error) {
 			at, flags := data+int64(n)*ClassSize(class), h.flags.Load()
 			l.Runs = append(l.Runs, Run{
 				Ino: h.ino.Load(), Off: int64(h.off.Load()), Data: mem[at : at+size], order: h.order.Load(),
-				KeepTimes: flags&flagKeepTimes != 0, KillPriv: flags&flagKillPriv != 0,
+				KeepTimes: flags&flagKeepTimes != 0, KillPriv: flags&flagKillPriv != 0, Repeated: flags&flagRepeated != 0,
 			})
 		}
 	}

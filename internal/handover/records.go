@@ -128,11 +128,15 @@ func numberFields(n *uint64) func(*wire.Codec) { return func(c *wire.Codec) { wi
 type Change struct {
 	meta.JournalRecord
 	Touched []meta.Touched
-	Request uint64 // the program's call that made it
+	Request uint64 // the program's call that made it, or Repeated
 
 	Seq  uint64 // its number in the journal
 	Size int    // of its record in bytes; set by Load
 }
+
+// Repeated stands for the number of a call whose effect nobody relies on before it is durable.
+// After a crash its caller makes it again, as NFS clients do, so the crash loses nothing.
+const Repeated = ^uint64(0)
 
 func (ch *Change) fields(c *wire.Codec) {
 	ch.JournalRecord.Fields(c)

@@ -129,7 +129,7 @@ func (w Writer) Ring(left Requests) *Ring {
 
 // Add records the progress of a call, unless its number is 0.
 func (r *Ring) Add(q Request) {
-	if q.Number != 0 {
+	if q.Number != 0 && q.Number != Repeated {
 		r.w.set(kindRequest, r.last.Add(1)%keptRequests, q.fields)
 	}
 }

@@ -13,6 +13,7 @@ func TestKernelClient(t *testing.T) {
 	t.Run("files", l.files)
 	t.Run("options", l.options)
 	t.Run("printed command", l.printedCommand)
+	t.Run("pipes", l.pipes)
 	t.Run("acl", l.acl)
 	t.Run("locks", l.locks)
 	t.Run("delegations", l.delegations)
@@ -56,6 +57,16 @@ func (l *lab) printedCommand(t *testing.T) {
 	out := l.host.sh(t, "honeyant status --dir n1 | grep Linux | tail -1 || true")
 	_, command, _ := strings.Cut(out, "sudo ")
 	equal(t, command, l.guest.sh(t, "%s; cat /mnt/x; umount -i /mnt", command), "found")
+}
+
+// pipes opens special files that the client has not looked up.
+func (l *lab) pipes(t *testing.T) {
+	for _, version := range []string{"4.0", "4.1", "4.2"} {
+		l.host.sh(t, "mkdir m1/pipes%s; cd m1/pipes%[1]s; mkfifo pipe; mknod zero c 1 5; mknod null c 1 3", version)
+		l.mount(t, "/pipes"+version, "pipes"+version, "vers="+version)
+		got := l.guest.sh(t, "cd pipes%s; exec 3<>pipe; echo through >&3; head -1 <&3; head -c 3 zero | wc -c; echo gone >null", version)
+		equal(t, "over "+version, got, "through\n3")
+	}
 }
 
 func (l *lab) acl(t *testing.T) {
@@ -117,7 +128,7 @@ func (l *lab) delegations(t *testing.T) {
 func (l *lab) posix(t *testing.T) {
 	groups := "''"
 	if testing.Short() {
-		groups = "open/ xattr/ utimens/who mmap/"
+		groups = "open/ xattr/ utimens/who mmap/ setid/"
 	}
 	l.guest.sh(t, "mkdir nfs/p")
 	l.mount(t, "/p", "p", "vers=4.2,nosharecache,actimeo=0")

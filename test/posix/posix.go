@@ -82,6 +82,7 @@ func groups() []group {
 		{"truncate", truncateCases()}, {"utimens", utimensCases()}, {"fallocate", fallocateCases()},
 		{"copyrange", copyCases()}, {"seek", seekCases()}, {"statfs", statfsCases()}, {"xattr", xattrCases()},
 		{"acl", aclCases()}, {"lock", lockCases()}, {"readdir", readdirCases()}, {"mmap", mmapCases()},
+		{"setid", setIDCases()},
 	}
 }
 

@@ -79,6 +79,13 @@ func (b *Buffer) KillPriv() {
 	}
 }
 
+// SetRepeated records whether the writers of all these bytes send them again after a crash.
+func (b *Buffer) SetRepeated(all bool) {
+	if b.head != nil {
+		b.head.SetRepeated(all)
+	}
+}
+
 // Disown stops the next process from restoring the buffer's bytes.
 func (b *Buffer) Disown() {
 	if b.head != nil {

@@ -95,7 +95,7 @@ func (n *notes) clear() {
 func recordsOf(changes []handover.Change) (all []*record) {
 	for _, c := range changes {
 		r := &record{rec: c.JournalRecord, seq: c.Seq, at: time.Now(), bytes: recordCost + int64(c.Size), touched: c.Touched}
-		if mayLock(r.rec.Op) {
+		if r.repeated = c.Request == handover.Repeated; !r.repeated && mayLock(r.rec.Op) {
 			r.request = c.Request
 		}
 		all = append(all, r)

@@ -64,10 +64,13 @@ func (fl *flusher) inodesOf(records []*record) (files []meta.OpenFile) {
 	return files
 }
 
-// lossesOf adds up what records have changed, by inode.
+// lossesOf adds up what records have changed, by inode. It leaves out what callers make again.
 func lossesOf(lost []*record) map[honeyant.Ino]losses.Loss {
 	all := map[honeyant.Ino]losses.Loss{}
 	for _, r := range lost {
+		if r.repeated {
+			continue
+		}
 		commit, _ := r.rec.Op.(*meta.Commit)
 		mk, _ := r.rec.Op.(*meta.Make)
 		for i := range r.touched {
@@ -94,7 +97,7 @@ func lossesOf(lost []*record) map[honeyant.Ino]losses.Loss {
 	return all
 }
 
-var errOver = errors.New("the session of the last daemon is over")
+var errOver = honeyant.E("", honeyant.Unavailable, "", errors.New("the session of the last daemon is over"))
 
 var errRefused = errors.New("refused by the leader: the lease was lost to somebody else")
 

@@ -19,4 +19,6 @@ type record struct {
 	refused bool   // lost, and certainly not applied
 	awaited bool   // its caller waits for the leader
 	request uint64 // the program's call that may still await a reply, or 0
+
+	repeated bool // an earlier process made it, for a call that is handover.Repeated
 }

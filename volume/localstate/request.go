@@ -10,7 +10,7 @@ import (
 	"github.com/honeyant/honeyant/meta/remote"
 )
 
-// RequestKey is the context key for the number (uint64) of a program's call.
+// RequestKey is the context key for the number (uint64) of a program's call, or handover.Repeated.
 type RequestKey struct{}
 
 // ThreadKey is the context key for the thread (uint32) that makes a call.

@@ -1,0 +1,110 @@
+package fuse
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/honeyant/honeyant/internal/setid"
+	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/volume"
+)
+
+// The kernel leaves setuid and setgid to the daemon. It marks the writes and truncations of a
+// caller without CAP_FSETID, but not fallocate and copy_file_range, nor what an overlayfs passes
+// on. Nor does it tell the caller's groups. So the daemon reads /proc.
+
+// credentials are what /proc shows of a thread. The zero value stands for an unknown one.
+type credentials struct {
+	known  bool
+	fsetid bool     // it has CAP_FSETID in its own user namespace
+	nested bool     // which is not the initial one
+	groups []string // with its file system GID
+}
+
+func credentialsOf(thread uint32) (c credentials) {
+	raw, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", thread)) // an error leaves no line
+	line := func(name string) []string {
+		_, rest, _ := strings.Cut(string(raw), "\n"+name+":")
+		rest, _, _ = strings.Cut(rest, "\n")
+		return strings.Fields(rest)
+	}
+	gids, caps := line("Gid"), line("CapEff")
+	// A thread without memory is the kernel's, and acts for somebody else.
+	if len(gids) != 4 || len(caps) != 1 || len(line("VmSize")) == 0 {
+		return c
+	}
+	set, _ := strconv.ParseUint(caps[0], 16, 64) // 0 after an error
+	c = credentials{known: true, fsetid: set&(1<<unix.CAP_FSETID) != 0, groups: append(line("Groups"), gids[3])}
+	if c.fsetid {
+		ids, err := os.ReadFile(fmt.Sprintf("/proc/%d/uid_map", thread)) // missing without user namespaces
+		c.nested = err == nil && !slices.Equal(strings.Fields(string(ids)), []string{"0", "0", "4294967295"})
+	}
+	return c
+}
+
+func (c credentials) privileged() bool { return c.fsetid && !c.nested }
+
+// towards judges the thread for a file of the group gid. marked says that the kernel found it
+// unprivileged, and decides alone for an unknown thread.
+func (c credentials) towards(gid uint32, marked bool) setid.Caller {
+	return setid.Caller{
+		Privileged: !marked && (!c.known || c.privileged()),
+		Outsider:   c.known && !c.fsetid && !slices.Contains(c.groups, fmt.Sprint(gid)),
+	}
+}
+
+// clearSetID clears the bits that f loses when the caller changes its content.
+func (c *call) clearSetID(f *volume.File, marked bool) error {
+	if f.Mode()&setid.Bits == 0 {
+		return nil
+	}
+	a, err := c.fs.volume.GetAttr(c.ctx, f.Ino())
+	if err != nil {
+		return err
+	}
+	op := &meta.SetAttr{Ino: a.Ino, Valid: credentialsOf(c.thread).towards(a.GID, marked).Clears(a.Mode)}
+	if op.Valid == 0 {
+		return nil
+	}
+	// Without the request's number, or the next daemon would take the whole request for done.
+	if _, err := c.fs.volume.SetAttr(context.WithValue(f.Through(c.ctx), volume.RequestKey{}, uint64(0)), op); err != nil {
+		return err
+	}
+	if c.fs.cache.canNotify.Load() {
+		_, _ = c.fs.cache.expireAttrs(uint64(a.Ino)) // fails only if the connection has ended
+	}
+	return nil
+}
+
+// beforeRange returns the context for a fallocate of f or a copy into it. uid is the request's.
+func (c *call) beforeRange(f *volume.File, uid uint32) (context.Context, error) {
+	if who := credentialsOf(c.thread); who.privileged() || !who.known && uid == 0 {
+		return setid.Keep(c.ctx), nil
+	}
+	return c.ctx, c.clearSetID(f, true)
+}
+
+// addSetID adds to a truncation or a chown the bits that it clears beyond those that the kernel
+// asks for.
+func (c *call) addSetID(op *meta.SetAttr) error {
+	if op.Valid&(meta.SetSize|meta.SetUID|meta.SetGID) == 0 {
+		return nil
+	}
+	who := credentialsOf(c.thread)
+	if !who.known || who.privileged() { // which saves a request to the leader
+		return nil
+	}
+	a, err := c.fs.volume.GetAttr(c.ctx, op.Ino)
+	if caller := who.towards(a.GID, true); op.Valid&meta.SetSize != 0 {
+		op.Valid |= caller.Clears(a.Mode)
+	} else {
+		op.Valid |= caller.ChownClears(a.Mode)
+	}
+	return err
+}
