@@ -177,7 +177,7 @@ torture-kernel: $(PROGRAM) ## a part of it on Linux 6.1 (needs what kernels need
 
 DOCKER = $(abspath bin/docker)
 .PHONY: docker
-docker: bin/honeyant ## the volume driver with three real engines, Compose and Swarm (needs root, /dev/fuse; apt-get install docker-compose libdevmapper1.02.1 libseccomp2)
+docker: bin/honeyant ## the volume driver with three real engines, Compose and Swarm (needs root, /dev/fuse; apt-get install docker-compose libdevmapper1.02.1 libseccomp2 sqlite3)
 	test/docker/unpack.sh $(DOCKER)
 	HONEYANT_TEST_DOCKER=$(DOCKER) HONEYANT_BIN=$(abspath bin/honeyant) $(TEST) -count=1 -v -timeout 15m ./test/docker
 
@@ -209,9 +209,10 @@ systemd: build ## the units under a real systemd in a container, and a fleet of 
 	HONEYANT_SYSTEMD=yes $(TEST) -count=1 -v -timeout 40m ./test/systemd
 
 .PHONY: compose
-compose: bin/honeyant ## three bare machines to a Compose application in five commands, then a power cut (needs what systemd needs, and postgresql)
+compose: bin/honeyant ## three bare machines to a Compose application in five commands, a power cut, and a database through every command of Docker (needs what systemd and docker need, and postgresql)
 	test/docker/unpack.sh $(DOCKER)
 	HONEYANT_SYSTEMD=compose HONEYANT_TEST_DOCKER=$(DOCKER) $(TEST) -count=1 -v -timeout 30m -run TestCompose ./test/systemd
+	HONEYANT_DOCKER_TOUR=yes $(MAKE) docker
 
 # The Kubernetes project's own programs judge the CSI driver. They are built apart from this module.
 bin/csi-sanity:

@@ -18,6 +18,7 @@ func (n *Node) newCommands() *commands.Node {
 		Tracker: n.tracker, Quorum: n.quorum, Roll: n.roll, Verify: n.verifier.verifyCopies, Leader: n.leader, State: n.database, Meta: n.doer,
 		Losses: n.losses, Leading: n.leadership, Long: n.leadership.longCommands, Fitness: n.leadership.Fitness, HandOver: n.leadership.HandOver,
 		Mounts: n.mounts, Resumed: n.mounts.Resumed, Exports: n.exported.own, TrashListing: turn.New(1),
+		Devices: n.mounts.Devices, Counted: n.docker.Counted,
 		LeaderNow: n.locator.leaderNow, Level: n.level, Address: n.address.get, Facts: n.facts, Memory: n.memoryStatus, Examine: n.exams.reportOf,
 		Drill: drill.New(drill.Options{Leader: n.leader.Direct(), Applied: appliedState{n.database}, View: n.database.View, Map: n.tracker.Map,
 			Backups: n.leadership.Backups, Chunks: n.chunks, Buckets: n.buckets, Unpack: n.database.unpack, Log: n.log}),

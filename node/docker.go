@@ -16,7 +16,7 @@ const dockerEnv = "HONEYANT_DOCKER"
 // startDocker offers the volume driver. It needs only the node's directory and its saved mounts.
 func startDocker(n *Node) {
 	if n.cfg.Docker && os.Geteuid() == 0 && os.Getenv(dockerEnv) != "off" {
-		n.docker = docker.Start(docker.Options{Dir: n.path, Daemon: admin.NewClient(n.path), Mount: n.mounts.Preferred, Log: n.log})
+		n.docker = docker.Start(docker.Options{Dir: n.path, Daemon: admin.NewClient(n.path), Mount: n.mounts.Preferred, Devices: n.mounts.Devices, Log: n.log})
 	}
 }
 

@@ -86,6 +86,9 @@ func (n *Node) controlMethods() cluster.Methods {
 		commands.MethodFacts: func(ctx context.Context, peer honeyant.NodeID, m rpc.Method, req []byte) ([]byte, error) {
 			return n.commands.ServeFacts(ctx, peer, m, req)
 		},
+		commands.MethodUse: func(ctx context.Context, _ honeyant.NodeID, _ rpc.Method, req []byte) ([]byte, error) {
+			return n.commands.ServeUse(ctx, req)
+		},
 	}
 }
 

@@ -6,7 +6,7 @@
 //
 //	C1  The driver keeps no state that it needs: the colony and the table of mounts have it all.
 //	C2  The machine owns a volume before the first writable mount of it appears, unless the volume
-//	    is shared, and gives it up when the last one has gone.
+//	    is shared, and gives it up when the last one has gone and nothing else writes (volumes.Use).
 //	C3  It never takes a volume back while a mount that lost it is left: that would lift the fence.
 package csi
 
@@ -40,6 +40,7 @@ type Driver struct {
 	volumes     *volumes.Client
 
 	working  sync.Map // by volume: a channel that is closed when the present call on it ends
+	entered  sync.Map // by target: the colony lists this machine as a user, so a repeat costs nothing
 	restores sync.Map // by new volume: the ID of its restore, so that a later call hears of a failure
 }
 

@@ -39,6 +39,7 @@ func TestOnAColony(t *testing.T) {
 		run  func(t *testing.T, a, b *machine)
 	}{
 		{"ManyWriters", manyWriters}, {"OneWriter", oneWriter}, {"ALostVolumeStaysLost", aLostVolumeStaysLost}, {"OtherUsers", otherUsers},
+		{"MountsThatSeemDeleted", mountsThatSeemDeleted}, {"HiddenUses", hiddenUses}, {"UsedVolumesStay", usedVolumesStay},
 		{"SizeAndUsage", sizeAndUsage}, {"Snapshots", snapshots}, {"AnInterruptedRestore", anInterruptedRestore}, {"AStoppedDaemon", aStoppedDaemon},
 	} {
 		t.Run(test.name, func(t *testing.T) { test.run(t, all[0], all[1]) })

@@ -16,6 +16,8 @@ import (
 
 const colonyType = "fuse.honeyant"
 
+var readTable = mountinfo.Read // tests replace it
+
 // mounts is what the kernel's table says about a volume and a target path. A mount of the volume
 // is dead if the daemon has mounted the colony anew since: it has another device then.
 type mounts struct {
@@ -33,7 +35,7 @@ func (d *Driver) mountsOf(id, target string) (m mounts, _ error) {
 	if !filepath.IsAbs(target) {
 		return m, invalid("the path %.200q is not absolute", target)
 	}
-	all, err := mountinfo.Read()
+	all, err := readTable()
 	if err != nil {
 		return m, err
 	}
@@ -47,8 +49,8 @@ func (d *Driver) mountsOf(id, target string) (m mounts, _ error) {
 	m.target, m.colony = resolve(target), colony.Type == colonyType
 	root := "/" + volumes.Dir + "/" + id
 	for _, one := range all {
-		ours := one.Type == colonyType && (one.Root == root || one.Root == root+"//deleted")
-		alive := ours && one.Root == root && one.Device() == colony.Device()
+		ours := one.Type == colonyType && volumes.RootOf(one) == root
+		alive := ours && one.Device() == colony.Device()
 		if alive && !one.ReadOnly {
 			m.writers = append(m.writers, one.Point)
 		}

@@ -81,8 +81,11 @@ func (d *Driver) publish(ctx context.Context, v volumes.Volume, target string, a
 	default:
 		err = d.own(ctx, v, m.writers)
 	}
-	if err != nil || m.published {
+	if err != nil {
 		return err
+	}
+	if m.published {
+		return d.enter(ctx, v.Name, target)
 	}
 	if a.group >= 0 && !a.readOnly() {
 		err = grant(v.Path, a.group)
@@ -90,8 +93,27 @@ func (d *Driver) publish(ctx context.Context, v volumes.Volume, target string, a
 	if err == nil {
 		err = m.bind(v.Path, a.attrs)
 	}
+	if err == nil {
+		d.entered.Delete(target)
+		if err = d.enter(ctx, v.Name, target); err != nil && m.layers == 0 {
+			m.layers++
+			err = errors.Join(err, m.unbind())
+		}
+	}
 	if err != nil && len(m.writers) == 0 {
 		err = errors.Join(err, d.release(ctx, v.Name))
+	}
+	return err
+}
+
+// enter keeps a volume from being removed. It comes after the mount, and before the pod starts.
+func (d *Driver) enter(ctx context.Context, id, target string) error {
+	if _, done := d.entered.Load(target); done {
+		return nil
+	}
+	recorded, err := d.volumes.Enter(ctx, id)
+	if recorded && err == nil {
+		d.entered.Store(target, true)
 	}
 	return err
 }
@@ -123,13 +145,21 @@ func (d *Driver) own(ctx context.Context, v volumes.Volume, writers []string) er
 	}
 }
 
-// release gives up a volume if the driver has taken it.
+// release gives up a volume if the driver has taken it. It fails while anything on this machine
+// writes there (C2).
 func (d *Driver) release(ctx context.Context, id string) error {
-	o, err := d.daemon.Ownership(ctx, d.volumes.Path(id))
-	if err == nil && o.Mine && o.Holder == holder {
-		err = unless(honeyant.Stale, d.daemon.ReleaseOwnership(ctx, d.volumes.Path(id), o.Epoch))
+	left, err := d.volumes.Leave(ctx, id)
+	if err != nil {
+		return err
 	}
-	return unless(honeyant.NotExist, err)
+	o, err := d.daemon.Ownership(ctx, d.volumes.Path(id))
+	switch {
+	case err != nil || !o.Mine || o.Holder != holder:
+		return unless(honeyant.NotExist, err)
+	case left.Need == volumes.Ownership:
+		return status.Errorf(codes.FailedPrecondition, "the volume %s is still in use on this machine, by %s; stop that", id, left.By)
+	}
+	return unless(honeyant.NotExist, unless(honeyant.Stale, d.daemon.ReleaseOwnership(ctx, d.volumes.Path(id), o.Epoch)))
 }
 
 // grant lets a group write in a directory, and passes the group on to new files.
@@ -152,6 +182,7 @@ func (d *Driver) NodeUnpublishVolume(ctx context.Context, req *spec.NodeUnpublis
 		return nil, err
 	}
 	defer unlock()
+	d.entered.Delete(req.TargetPath)
 	m, err := d.mountsOf(req.VolumeId, req.TargetPath)
 	if err == nil {
 		err = m.unbind()

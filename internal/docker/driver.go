@@ -10,6 +10,7 @@
 //	D2  A volume is noted on the disk before it is taken, so that a later daemon releases it.
 //	D3  A volume is not taken back while a container from before its loss still has it.
 //	D4  The driver never touches the mount: a daemon that waits for itself cannot exit.
+//	D5  A volume is released only if the daemon finds no use of it (volumes.Use).
 package docker
 
 import (
@@ -18,7 +19,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"maps"
 	"slices"
 	"time"
 
@@ -38,6 +38,7 @@ const (
 	// unknown name only outlasts a change of leader.
 	namePatience = 15 * time.Second
 	askPatience  = 5 * time.Second // for a list, and for a volume that is known
+	endPatience  = 3 * time.Second // of a removal, for a use that is just ending
 	pollEvery    = 250 * time.Millisecond
 )
 
@@ -58,19 +59,22 @@ type Options struct {
 	Daemon Daemon
 	// Mount returns where the colony is or will be mounted, or "". It keeps to last if it can.
 	Mount func(last string) (path string, mounted bool)
-	Log   *slog.Logger
+	// Devices returns the minor device numbers of all the daemon's mounts.
+	Devices func(context.Context) ([]uint32, error)
+	Log     *slog.Logger
 }
 
 // driver answers the engine's calls.
 type driver struct {
 	Options
 	notes  *notes
-	owning turn.Turn                                   // held while an ownership or its notes change
-	bound  func(mount string) (map[string]bool, error) // see boundVolumes
+	owning turn.Turn // held while an ownership or its notes change
+	kernel func(context.Context) (volumes.Kernel, error)
 }
 
 func newDriver(o Options, boot string) *driver {
-	return &driver{Options: o, notes: loadNotes(o.Dir, boot, o.Log), owning: turn.New(1), bound: boundVolumes}
+	kernel := func(ctx context.Context) (volumes.Kernel, error) { return volumes.AskKernel(ctx, o.Devices) }
+	return &driver{Options: o, notes: loadNotes(o.Dir, boot, o.Log), owning: turn.New(1), kernel: kernel}
 }
 
 // once calls f if the colony is mounted, and returns Unavailable otherwise.
@@ -108,7 +112,7 @@ func (d *driver) patiently(ctx context.Context, patience time.Duration, f func(c
 
 func (d *driver) create(ctx context.Context, name string, given map[string]string) error {
 	o, err := volumes.ParseOptions(given)
-	if err := errors.Join(volumes.CheckName(name), err); err != nil {
+	if err := errors.Join(volumes.CheckName(name), notAClaim(name), err); err != nil {
 		return err
 	}
 	return d.patiently(ctx, mountPatience, func(ctx context.Context, _ string, c *volumes.Client) error {
@@ -162,20 +166,35 @@ func (d *driver) list(ctx context.Context) (all []volumes.Volume, err error) {
 		present[v.Name] = true
 	}
 	d.warn("", d.notes.forget(func(name string) bool { return !present[name] }))
-	return all, nil
+	return slices.DeleteFunc(all, func(v volumes.Volume) bool { return volumes.IsClaim(v.Name) }), nil
+}
+
+// notAClaim keeps Docker from making and removing Kubernetes' volumes. A container that names one
+// still gets it: otherwise the engine would make an empty local volume.
+func notAClaim(name string) error {
+	if volumes.IsClaim(name) {
+		return fmt.Errorf("volume %s: that is the name of a claim of Kubernetes; use kubectl", name)
+	}
+	return nil
 }
 
 // remove is called only if no container of this machine refers to the volume.
 func (d *driver) remove(ctx context.Context, name string) error {
-	if err := volumes.CheckName(name); err != nil {
+	if err := cmp.Or(volumes.CheckName(name), notAClaim(name)); err != nil {
 		return err
 	}
+	if n, _ := d.notes.of(name); n.counts() {
+		d.warn(name, d.notes.change(name, func(n *note) { n.Uses, n.Guests = nil, nil }))
+	}
+	began := time.Now()
 	return d.patiently(ctx, callPatience, func(ctx context.Context, _ string, c *volumes.Client) error {
-		err := d.exclusively(ctx, func() error { return d.release(ctx, c, name) })
+		err := d.release(ctx, c, name)
 		if err == nil {
 			err = c.Remove(ctx, name)
 		}
-		if err != nil && !errors.Is(err, honeyant.NotExist) {
+		if admin.Owned(err) && time.Since(began) >= endPatience {
+			return errors.New(honeyant.Plain(err))
+		} else if err != nil && !errors.Is(err, honeyant.NotExist) {
 			return err
 		}
 		return d.notes.forget(func(n string) bool { return n == name })
@@ -187,6 +206,12 @@ func (d *driver) mount(ctx context.Context, name, id string) (path string, err e
 	if err := volumes.CheckName(name); err != nil {
 		return "", err
 	}
+	var starting, entered bool
+	defer func() {
+		if starting {
+			d.warn(name, d.notes.change(name, func(n *note) { n.starting-- }))
+		}
+	}()
 	err = d.patiently(ctx, mountPatience, func(ctx context.Context, mount string, c *volumes.Client) error {
 		v, err := c.Get(ctx, name)
 		if err == nil && v.Removing {
@@ -195,10 +220,20 @@ func (d *driver) mount(ctx context.Context, name, id string) (path string, err e
 		if err == nil {
 			err = d.notes.setMount(mount)
 		}
-		if path = v.Path; err != nil || v.Shared {
+		if err == nil && !starting {
+			starting, err = true, d.notes.change(name, func(n *note) { n.Entered = true; n.starting++ })
+		}
+		if err == nil && !entered {
+			err = d.enter(ctx, c, name)
+			entered = err == nil
+		}
+		if path = v.Path; err != nil {
 			return err
 		}
-		return d.exclusively(ctx, func() error { return d.take(ctx, mount, v, id) })
+		if v.Shared {
+			return d.count(ctx, name, id, false)
+		}
+		return d.exclusively(ctx, func() error { return d.take(ctx, v, id) })
 	})
 	if err != nil {
 		return "", err
@@ -214,13 +249,21 @@ func (d *driver) exclusively(ctx context.Context, f func() error) error {
 	return f()
 }
 
-func (d *driver) take(ctx context.Context, mount string, v volumes.Volume, id string) error {
+func (d *driver) take(ctx context.Context, v volumes.Volume, id string) error {
 	now, err := d.Daemon.Ownership(ctx, v.Path)
 	if err != nil {
 		return err
 	}
+	elsewhere := busy("volume %s is in use on %s; stop its container there, or use a volume made with -o shared=true",
+		v.Name, cmp.Or(now.Name, "another machine"))
 	if !now.Mine {
-		if err := d.prepare(mount, v.Name); err != nil {
+		if err := d.checkLost(ctx, v.Name); err != nil {
+			return err
+		}
+		if now.Node != "" && !now.Silent {
+			return elsewhere
+		}
+		if err := d.notes.change(v.Name, func(n *note) { n.Held, n.Uses = true, nil }); err != nil { // D2
 			return err
 		}
 	}
@@ -228,104 +271,28 @@ func (d *driver) take(ctx context.Context, mount string, v volumes.Volume, id st
 		_, err = d.Daemon.TakeOwnership(ctx, v.Path, holder, false)
 	}
 	if admin.Owned(err) {
-		return busy("volume %s is in use on %s; stop its container there, or use a volume made with -o shared=true",
-			v.Name, cmp.Or(now.Name, "another machine"))
+		return elsewhere
 	} else if err != nil {
 		return err
 	}
-	return d.notes.change(v.Name, func(n *note) {
-		if n.Held, n.Seen = true, false; !slices.Contains(n.Uses, id) {
-			n.Uses = append(n.Uses, id)
-		}
-	})
+	return d.count(ctx, v.Name, id, true)
 }
 
-// prepare comes before taking a volume that this machine does not own (D2, D3).
-func (d *driver) prepare(mount, name string) error {
-	if n, _ := d.notes.of(name); len(n.Uses) > 0 {
-		bound, err := d.bound(mount)
-		if err != nil {
-			return err
-		}
-		if bound[name] {
-			return busy("this machine has lost volume %s, and a container from before still has it; stop that first: docker ps --filter volume=%[1]s", name)
-		}
+// checkLost comes before taking a volume that this machine does not own (D3).
+func (d *driver) checkLost(ctx context.Context, name string) error {
+	if n, _ := d.notes.of(name); !n.Held {
+		return nil
 	}
-	return d.notes.change(name, func(n *note) { *n = note{Held: true} })
+	k, err := d.kernel(ctx)
+	if k.Bound[name].Need == volumes.Ownership {
+		return busy("this machine has lost volume %s, and a container from before still has it; stop that first: docker ps --filter volume=%[1]s", name)
+	}
+	return err
 }
 
 // busy returns an error for which patiently waits as for another owner.
 func busy(format string, args ...any) error {
 	return &honeyant.Error{Kind: honeyant.Conflict, Err: fmt.Errorf(format, args...)}
-}
-
-// unmount ends a use. If the colony is away, sweep releases the volume later.
-func (d *driver) unmount(ctx context.Context, name, id string) error {
-	if n, _ := d.notes.of(name); !n.Held {
-		return nil // it is shared
-	}
-	err := d.notes.change(name, func(n *note) {
-		n.Seen, n.Uses = false, slices.DeleteFunc(n.Uses, func(use string) bool { return use == id })
-	})
-	ctx, cancel := context.WithTimeout(ctx, ownerPatience)
-	defer cancel()
-	d.warn(name, d.once(func(_ string, c *volumes.Client) error {
-		return d.exclusively(ctx, func() error {
-			if n, _ := d.notes.of(name); len(n.Uses) > 0 {
-				return nil
-			}
-			return d.release(ctx, c, name)
-		})
-	}))
-	return err
-}
-
-// release gives a volume up, unless somebody else on this machine has taken it, such as
-// `honeyant run` around the container.
-func (d *driver) release(ctx context.Context, c *volumes.Client, name string) error {
-	if n, _ := d.notes.of(name); !n.Held {
-		return nil
-	}
-	now, err := d.Daemon.Ownership(ctx, c.Path(name))
-	if err == nil && now.Mine && now.Holder == holder {
-		err = d.Daemon.ReleaseOwnership(ctx, c.Path(name), now.Epoch)
-	}
-	if err != nil && !errors.Is(err, honeyant.NotExist) {
-		return err
-	}
-	return d.notes.change(name, func(n *note) { *n = note{} })
-}
-
-// sweep releases what no container uses: after a boot, after a release that failed, and after a
-// container has ended without a word from the engine. A use counts as ended only if the kernel has
-// shown it before, since the container may still be starting.
-func (d *driver) sweep(ctx context.Context) {
-	if len(d.notes.held()) == 0 {
-		return
-	}
-	ctx, cancel := context.WithTimeout(ctx, ownerPatience)
-	defer cancel()
-	err := d.once(func(mount string, c *volumes.Client) error {
-		return d.exclusively(ctx, func() error {
-			bound, err := d.bound(mount)
-			if err != nil {
-				return err
-			}
-			held := d.notes.held()
-			for _, name := range slices.Sorted(maps.Keys(held)) {
-				switch n := held[name]; {
-				case len(n.Uses) > 0 && bound[name]:
-					err = errors.Join(err, d.notes.change(name, func(n *note) { n.Seen = true }))
-				case len(n.Uses) == 0 || n.Seen:
-					err = errors.Join(err, d.release(ctx, c, name))
-				}
-			}
-			return err
-		})
-	})
-	if err != nil && !errors.Is(err, honeyant.Unavailable) && ctx.Err() == nil {
-		d.warn("", err)
-	}
 }
 
 func (d *driver) warn(name string, err error) {

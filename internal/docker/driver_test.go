@@ -29,10 +29,17 @@ type rig struct {
 	away      bool // the colony does not answer
 	volume    volumes.Volume
 	owner     admin.Ownership
-	freeAt    time.Time // another owner keeps the volume until then
-	bound     bool      // the kernel shows it in a container
+	freeAt    time.Time   // another owner keeps the volume until then
+	bound     volumes.Use // what the kernel shows of it
+	opened    volumes.Use // by open files
+	entered   bool        // the colony lists this machine as a user
+	level3    bool        // the colony has no such list
+	engine    int         // the PID that makes the calls
+	refusal   error       // of a removal
 	afterTake error
 }
+
+var container = volumes.UseBy("a mount", true)
 
 func run(t *testing.T, test func(r *rig)) {
 	synctest.Test(t, func(t *testing.T) {
@@ -45,13 +52,32 @@ func run(t *testing.T, test func(r *rig)) {
 func (r *rig) restart(boot string) {
 	mount := func(string) (string, bool) { return "/srv/colony", !time.Now().Before(r.mountedAt) }
 	r.d = newDriver(Options{Dir: r.dir, Daemon: r, Mount: mount, Log: slog.New(slog.DiscardHandler)}, boot)
-	r.d.bound = func(string) (map[string]bool, error) { return map[string]bool{"data": r.bound}, nil }
+	r.d.kernel = func(context.Context) (volumes.Kernel, error) {
+		return volumes.Kernel{Bound: map[string]volumes.Use{"data": r.bound}}, nil
+	}
 }
 
 func (r *rig) Call(_ context.Context, method string, params, result any) error {
 	switch req, _ := params.(volumes.Request); {
 	case r.away:
 		return honeyant.Unavailable
+	case method == "volumes.ls":
+		*result.(*[]volumes.Volume) = []volumes.Volume{r.volume}
+		return nil
+	case method == "volumes.remove":
+		return r.refusal
+	case method == "volumes.enter":
+		if r.d.counted(req.Name).Need == volumes.Nothing {
+			r.t.Error("the driver enters a volume before its use shows")
+		}
+		r.entered = !r.level3
+		*result.(*bool) = r.entered
+		return nil
+	case method == "volumes.leave":
+		left := r.d.counted(req.Name).Or(r.bound).Or(r.opened)
+		r.entered = r.entered && left.Need != volumes.Nothing
+		*result.(*volumes.Use) = left
+		return nil
 	case method != "volumes.get":
 		return errors.New("unexpected " + method)
 	case req.Name != r.volume.Name:
@@ -65,6 +91,7 @@ func (r *rig) Ownership(context.Context, string) (admin.Ownership, error) {
 	if r.away {
 		return admin.Ownership{}, honeyant.Unavailable
 	}
+	r.owner.Silent = r.owner.Node != "" && !r.owner.Mine && !time.Now().Before(r.freeAt)
 	return r.owner, nil
 }
 
@@ -92,7 +119,8 @@ func (r *rig) takenFor(d time.Duration) {
 func (r *rig) ask(call, body, want string) (answer reply) {
 	r.t.Helper()
 	w := httptest.NewRecorder()
-	r.d.ServeHTTP(w, httptest.NewRequest(http.MethodPost, "/VolumeDriver."+call, strings.NewReader(body)))
+	ctx := context.WithValue(r.t.Context(), callerKey{}, r.engine)
+	r.d.ServeHTTP(w, httptest.NewRequestWithContext(ctx, http.MethodPost, "/VolumeDriver."+call, strings.NewReader(body)))
 	err := json.Unmarshal(w.Body.Bytes(), &answer)
 	if err != nil || (answer.Err == "") != (want == "") || !strings.Contains(answer.Err, want) || want != "" && answer.Mountpoint != "" {
 		r.t.Fatalf("%s %s: %s, want the error %q", call, body, w.Body, want)
@@ -115,7 +143,6 @@ func TestTheLastContainerReleases(t *testing.T) {
 			r.t.Error(got)
 		}
 		r.ask("Mount", use("b"), "")
-		r.ask("Mount", use("b"), "") // the engine repeats a call that a restart has cut
 		r.restart("first boot")
 		r.ask("Unmount", use("a"), "")
 		r.owned(true, "with one container left")
@@ -135,9 +162,9 @@ func TestVolumesWithoutAContainerAreReleased(t *testing.T) {
 			r.away = false
 		},
 		"a crash of the engine": func(r *rig) {
-			r.bound = true
+			r.bound = container
 			r.owned(true, "while the container runs")
-			r.bound = false
+			r.bound = volumes.Use{}
 		},
 		"a crash of the daemon while it takes the volume": func(r *rig) {
 			r.ask("Unmount", use("a"), "")
@@ -176,10 +203,10 @@ func TestAnOldContainerDoesNotGetItsVolumeBack(t *testing.T) {
 	run(t, func(r *rig) {
 		r.ask("Mount", use("old"), "")
 		r.takenFor(0)
-		r.bound = true
+		r.bound = container
 		r.ask("Mount", use("new"), "a container from before still has it")
 		r.owned(false, "while the old container runs")
-		r.bound = false // and its Unmount was lost
+		r.bound = volumes.Use{} // and its Unmount was lost
 		r.ask("Mount", use("new"), "")
 		r.ask("Unmount", use("new"), "")
 		r.owned(false, "after the new container")

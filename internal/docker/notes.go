@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/honeyant/honeyant/config"
 )
@@ -19,10 +20,25 @@ const notesFile = "docker.json"
 
 // note is what the driver knows of a volume that the engine has asked for.
 type note struct {
-	Held bool     `json:"held,omitempty"` // this machine may own it for the engine
-	Uses []string `json:"uses,omitempty"` // IDs of the engine's Mount calls without an Unmount
-	Seen bool     `json:"seen,omitempty"` // the kernel has shown it in a container since Uses changed
+	Held    bool `json:"held,omitempty"`    // this machine may own it for the engine
+	Entered bool `json:"entered,omitempty"` // the colony may list this machine as a user
+
+	// An ID for each Mount call without an Unmount. `docker cp` repeats that of its container.
+	Uses   []string `json:"uses,omitempty"`
+	Guests []string `json:"guests,omitempty"` // those that need no ownership
+	Engine string   `json:"engine,omitempty"` // that called Mount last; see processOf
+	Seen   bool     `json:"seen,omitempty"`   // the kernel has shown it in a container since the last call
+
+	starting int       // Mount calls in progress
+	shown    time.Time // when this daemon last had a sign of the counted uses
+	recorded bool      // the colony does list this machine
 }
+
+// counts reports whether the engine has a use that it has not ended.
+func (n note) counts() bool { return len(n.Uses)+len(n.Guests) > 0 }
+
+// open reports whether the volume is still to be given up.
+func (n note) open() bool { return n.Held || n.Entered }
 
 // notes outlive the daemon, as containers do. They are safe for concurrent use.
 type notes struct {
@@ -52,7 +68,7 @@ func loadNotes(dir, boot string, log *slog.Logger) *notes {
 	}
 	if n.all.Boot != boot {
 		for name, one := range n.all.Volumes {
-			n.all.Volumes[name] = note{Held: one.Held}
+			n.all.Volumes[name] = note{Held: one.Held, Entered: one.Entered}
 		}
 	}
 	n.all.Boot = boot
@@ -79,7 +95,7 @@ func (n *notes) edit(f func()) error {
 func (n *notes) change(name string, f func(*note)) error {
 	return n.edit(func() {
 		one := n.all.Volumes[name]
-		one.Uses = slices.Clone(one.Uses) // readers have the old ones
+		one.Uses, one.Guests = slices.Clone(one.Uses), slices.Clone(one.Guests) // readers have the old ones
 		f(&one)
 		n.all.Volumes[name] = one
 	})
@@ -88,7 +104,7 @@ func (n *notes) change(name string, f func(*note)) error {
 // forget drops the notes of volumes that are gone, unless they still have to be released.
 func (n *notes) forget(gone func(name string) bool) error {
 	return n.edit(func() {
-		maps.DeleteFunc(n.all.Volumes, func(name string, one note) bool { return !one.Held && gone(name) })
+		maps.DeleteFunc(n.all.Volumes, func(name string, one note) bool { return !one.open() && gone(name) })
 	})
 }
 
@@ -99,12 +115,11 @@ func (n *notes) of(name string) (_ note, known bool) {
 	return one, known
 }
 
-func (n *notes) held() map[string]note {
+// open returns the names of the volumes that are still to be given up, sorted.
+func (n *notes) open() []string {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	held := maps.Clone(n.all.Volumes)
-	maps.DeleteFunc(held, func(_ string, one note) bool { return !one.Held })
-	return held
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(n.all.Volumes)), func(name string) bool { return !n.all.Volumes[name].open() })
 }
 
 // mount is the one that containers got last. All need the same: two mounts do not share pages.

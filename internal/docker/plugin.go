@@ -139,7 +139,7 @@ func (p *Plugin) offer() (err error) {
 	if err := errors.Join(os.Chmod(hidden, 0o600), os.Rename(hidden, path)); err != nil {
 		return errors.Join(err, ln.Close())
 	}
-	p.server = &http.Server{Handler: p.driver, ReadHeaderTimeout: 10 * time.Second, ErrorLog: slog.NewLogLogger(p.driver.Log.Handler(), slog.LevelWarn)}
+	p.server = &http.Server{Handler: p.driver, ConnContext: withCaller, ReadHeaderTimeout: 10 * time.Second, ErrorLog: slog.NewLogLogger(p.driver.Log.Handler(), slog.LevelWarn)}
 	go p.server.Serve(ln)
 	p.complaint = ""
 	return nil

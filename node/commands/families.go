@@ -108,6 +108,8 @@ func (f *families) wireLocal(n *Node) {
 	f.quotas = &quotaCommands{meta: n.Meta, level: n.Level, paths: f.paths}
 	f.owners = &ownerCommands{self: self, meta: n.Meta, resumed: n.Resumed, level: n.Level, paths: f.paths}
 	f.volumes = &volumeCommands{meta: n.Meta, paths: f.paths, quotas: f.quotas, policies: f.policies, owners: f.owners}
+	f.volumes.uses = &volumeUses{self: self, counted: n.Counted, devices: n.Devices, control: n.Control, known: n.Agent.Map,
+		mounts: n.Mounts, owners: f.owners}
 	f.services = &serviceCommands{self: self, began: n.Began, ask: f.relay.ask, leaderNow: n.LeaderNow, known: n.Agent.Map,
 		paths: f.paths, owners: f.owners}
 	f.snapshots = &snapshotCommands{ask: f.relay.ask, paths: f.paths}

@@ -104,6 +104,8 @@ func (f *families) localMethods() admin.Methods {
 		"volumes.get":    admin.Typed(f.volumes.get),
 		"volumes.ls":     admin.Typed(f.volumes.list),
 		"volumes.resize": admin.Typed(f.volumes.resize),
+		"volumes.enter":  admin.Typed(f.volumes.enter),
+		"volumes.leave":  admin.Typed(f.volumes.leave),
 		"volumes.remove": admin.Typed(f.volumes.remove),
 
 		"snapshot.create":   admin.Typed(f.snapshots.createSnapshot),

@@ -24,6 +24,7 @@ import (
 	"github.com/honeyant/honeyant/internal/job"
 	"github.com/honeyant/honeyant/internal/lossbook"
 	"github.com/honeyant/honeyant/internal/turn"
+	"github.com/honeyant/honeyant/internal/volumes"
 	"github.com/honeyant/honeyant/internal/worker"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/acl"
@@ -62,6 +63,10 @@ type Node struct {
 	Long func() *job.Table
 	// Resumed is Mounts.Use, but fails until the open files of the last daemon are open again.
 	Resumed func(context.Context) (*volume.Volume, error)
+	// Devices returns the minor device numbers of the mounts.
+	Devices func(context.Context) ([]uint32, error)
+	// Counted returns the use of a named volume that the Docker engine has announced.
+	Counted func(name string) volumes.Use
 
 	TrashListing turn.Turn // see trash.Bin; many browsers may ask at once
 
@@ -128,6 +133,11 @@ func (n *Node) ServeForwarded() rpc.Handler {
 // ServeFacts answers MethodFacts.
 func (n *Node) ServeFacts(ctx context.Context, peer honeyant.NodeID, m rpc.Method, req []byte) ([]byte, error) {
 	return n.families().facts.serve(ctx, peer, m, req)
+}
+
+// ServeUse answers MethodUse.
+func (n *Node) ServeUse(ctx context.Context, name []byte) ([]byte, error) {
+	return n.families().volumes.uses.serve(ctx, name)
 }
 
 // AskLeader runs a leader's command from here.

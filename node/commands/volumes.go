@@ -24,6 +24,7 @@ type volumeCommands struct {
 	quotas   *quotaCommands
 	policies *policyCommands
 	owners   *ownerCommands
+	uses     *volumeUses
 }
 
 // volumeMarker is the value of volumes.Marker (doc/format/meta.md).

@@ -2,11 +2,15 @@ package commands
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
+	"slices"
+	"strconv"
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/internal/volumes"
+	"github.com/honeyant/honeyant/rpc/wire"
 	"github.com/honeyant/honeyant/volume"
 )
 
@@ -25,26 +29,58 @@ func (vc *volumeCommands) remove(ctx context.Context, req volumes.Request) (none
 	if err := vc.paths.flushLocal(ctx); err != nil { // the trash keeps only what is stored
 		return none, err
 	}
-	if vc.owners.level() < 3 { // nothing has an owner
-		return none, d.delete(ctx)
-	}
 	tree := admin.OwnerRequest{Path: volumePath(d.name).Path, InVolume: true, Holder: removalHolder}
-	now, err := vc.owners.get(ctx, tree)
+	var undo string // the change that has closed the volume, unless an earlier removal did that
+	err = vc.changeUsers(ctx, d.name, func(u *volumeUsers) (bool, error) {
+		if undo, u.Change = "", rand.Text(); u.Removing != d.attr.Ino {
+			undo, u.Removing = u.Change, d.attr.Ino
+		}
+		return true, vc.unused(ctx, d, tree, u.Machines)
+	})
 	if err != nil {
 		return none, err
 	}
-	if now.Node != "" && !now.Silent && !(now.Mine && now.Holder == removalHolder) {
-		return none, volumeError(honeyant.Conflict, d.name, "it is in use on %s, by %q; stop that first", now.Name, now.Holder)
+	owned := vc.owners.level() >= 3
+	if owned {
+		_, err = vc.owners.take(ctx, tree)
 	}
-	if _, err := vc.owners.take(ctx, tree); err != nil {
-		return none, err
+	began := err == nil
+	if began {
+		err = d.delete(ctx)
 	}
-	if err = d.delete(ctx); err != nil { // any machine may finish it
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), leaderDeadline)
-		defer cancel()
-		_, _ = vc.owners.release(ctx, tree) // if it stays, the next removal names this machine
+	// If one of these fails, the next removal or the next volume of that name mends it.
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), leaderDeadline)
+	defer cancel()
+	switch {
+	case err == nil:
+		_ = vc.changeUsers(ctx, d.name, func(u *volumeUsers) (bool, error) {
+			ours := u.Removing == d.attr.Ino
+			*u = volumeUsers{}
+			return ours, nil
+		})
+	case !began:
+		_ = vc.changeUsers(ctx, d.name, func(u *volumeUsers) (bool, error) { u.Removing = 0; return u.Change == undo, nil })
+	case owned: // any machine may finish it
+		_, _ = vc.owners.release(ctx, tree)
 	}
 	return none, err
+}
+
+// unused returns Conflict unless all machines are done with a volume. users have entered it.
+func (vc *volumeCommands) unused(ctx context.Context, d *volumeDir, tree admin.OwnerRequest, users []string) error {
+	now, err := vc.owners.get(ctx, tree)
+	if err != nil {
+		return err
+	}
+	removal := now.Holder == removalHolder
+	if now.Node != "" && !now.Silent && !(now.Mine && removal) {
+		return errInUse(d.name, now.Name, strconv.Quote(now.Holder))
+	}
+	unrecorded := d.marker.Shared && vc.owners.level() < wire.Fourth
+	return vc.uses.nowhere(ctx, d.name, func(id string) bool {
+		// A machine from which the volume was taken has lost it already.
+		return unrecorded || id == now.Node && !removal || slices.Contains(users, id) && !slices.Contains(now.KeptOut, id)
+	})
 }
 
 func (d *volumeDir) delete(ctx context.Context) error {

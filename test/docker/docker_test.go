@@ -4,11 +4,8 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
-	"strconv"
 	"strings"
-	"syscall"
 	"testing"
 
 	"github.com/honeyant/honeyant/admin"
@@ -50,21 +47,26 @@ func TestDocker(t *testing.T) {
 		}
 	})
 	c.Found()
-	image := engine.Image(t, root, "mkdir seed; echo from the image >seed/file; chown -R 999 seed")
+	image := engine.Image(t, root, "mkdir seed; echo from the image >seed/file; chown -R 999 seed"+sqlite)
 	for _, m := range all {
 		m.awaitEngine()
 		m.do("docker", "import", image, "box")
 	}
 	s := &site{colony: c, one: all[0], two: all[1], three: all[2]}
-	for _, part := range []struct {
+	type part struct {
 		name string
 		run  func()
-	}{
+	}
+	parts := []part{
 		{"swarm", s.swarm}, // first: nobody may have used the driver
 		{"options", s.options}, {"mapping", s.mapping}, {"trash", s.trash}, {"compose", s.compose}, {"shared", s.shared},
-		{"one machine", s.oneMachine}, {"crash", s.crash}, {"cut", s.cut}, {"engine dies", s.engineDies},
+		{"database", s.database}, {"one machine", s.oneMachine}, {"crash", s.crash}, {"cut", s.cut}, {"engine dies", s.engineDies},
 		{"engine first", s.engineFirst}, {"off", s.off}, {"released", s.released},
-	} {
+	}
+	if everyCommand {
+		parts = []part{{"database", s.database}, {"database in Compose", s.databaseInCompose}, {"confined", s.confined}}
+	}
+	for _, part := range parts {
 		if !t.Run(part.name, func(t *testing.T) { s.T, c.T = t, t; part.run() }) {
 			break
 		}
@@ -174,7 +176,9 @@ func (s *site) shared() {
 	s.one.await("both/log", "n1")
 	s.two.docker("run --rm -v both:/d", "hostname >>/d/log")
 	s.one.await("both/log", "n2\nn1")
+	s.two.refuses("in use on n1, by a", "volume rm both")
 	s.one.docker("rm -f shared")
+	s.two.docker("volume rm both")
 	s.one.docker("run -d --name orphan -v project_data:/d", "exec sleep 9999") // for engineDies
 }
 
@@ -238,17 +242,9 @@ func (s *site) cut() {
 
 // An engine that dies with its container never says Unmount.
 func (s *site) engineDies() {
-	s.colony.Until(limit, "the daemon to see the container", func() bool {
-		notes, _ := os.ReadFile(filepath.Join(s.one.Dir, "docker.json"))
-		return regexp.MustCompile(`"project_data":\{[^}]*"seen":true`).Match(notes)
-	})
-	pid, err := strconv.Atoi(s.one.docker("inspect -f {{.State.Pid}} orphan"))
-	s.colony.Must(err)
+	s.colony.Until(limit, "the daemon to see the container", func() bool { return s.one.hasSeen("project_data") })
 	s.want("the owner", s.owner("project_data"), "n1")
-	if s.one.engine.Signal(syscall.SIGKILL); pid <= 0 || !s.one.engine.Exited(limit) {
-		s.Fatalf("the container has PID %d, or the engine lives on", pid)
-	}
-	s.colony.Must(syscall.Kill(pid, syscall.SIGKILL))
+	s.one.killEngineAnd("orphan")
 }
 
 // released comes last, so that other parts fill the wait.

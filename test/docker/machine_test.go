@@ -6,7 +6,9 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"syscall"
 	"time"
@@ -123,6 +125,23 @@ func (m *machine) stopEngine() {
 	if m.engine.Signal(syscall.SIGTERM); !m.engine.Exited(limit) {
 		m.Colony.T.Fatalf("the engine of %s does not stop", m.Name)
 	}
+}
+
+// killEngineAnd kills the engine, and then one of its containers.
+func (m *machine) killEngineAnd(container string) {
+	m.Colony.T.Helper()
+	pid, err := strconv.Atoi(m.docker("inspect -f {{.State.Pid}} " + container))
+	m.Colony.Must(err)
+	if m.engine.Signal(syscall.SIGKILL); pid <= 0 || !m.engine.Exited(limit) {
+		m.Colony.T.Fatalf("the container has PID %d, or the engine lives on", pid)
+	}
+	m.Colony.Must(syscall.Kill(pid, syscall.SIGKILL))
+}
+
+// hasSeen reports whether the daemon has found a volume among the kernel's mounts.
+func (m *machine) hasSeen(volume string) bool {
+	notes, _ := os.ReadFile(filepath.Join(m.Dir, "docker.json"))
+	return regexp.MustCompile(`"` + volume + `":\{[^}]*"seen":true`).Match(notes)
 }
 
 func (m *machine) volume(name string) string { return filepath.Join(m.Mount, "volumes", name) }
