@@ -29,6 +29,7 @@ type Status struct {
 	Mounts    []MountStatus  `json:"mounts"`                   // of this node
 	Exports   []ExportStatus `json:"exports,omitempty"`        // of this node
 	Missing   []MissingMount `json:"missing_mounts,omitempty"` // of this node
+	Unwatched *Unwatched     `json:"unwatched,omitempty"`      // of this node
 	Lost      []LostWrite    `json:"lost_writes,omitempty"`    // of this node, in the last day, the newest first
 	Losses    uint64         `json:"losses"`                   // that nobody has acknowledged
 	Memory    MemoryStatus   `json:"memory"`                   // of this node

@@ -10,6 +10,8 @@ type Here struct {
 	Machine Machine  // with the facts of this moment
 	Waits   []string // who keeps others waiting; sentences
 	Hidden  []string // of files that lie below a mount; sentences
+
+	Unwatched string // of inotify watches that do not fit; sentences
 }
 
 // Judge adds to the leader's findings, and replaces what the leader has heard of the same.
@@ -21,6 +23,9 @@ func (h *Here) Judge(found []Finding) []Finding {
 	}
 	for i, text := range h.Hidden {
 		v.add(Finding{Key: fmt.Sprintf("hidden/%d", i+1), Level: Notice, Shown: true, Title: text})
+	}
+	if h.Unwatched != "" {
+		v.add(Finding{Key: "unwatched", Level: Notice, Shown: true, Title: h.Unwatched})
 	}
 	own := []string{"mount/" + h.Machine.ID.String(), "lost/" + h.Machine.ID.String()}
 	found = slices.DeleteFunc(slices.Clone(found), func(f Finding) bool { return slices.Contains(own, f.Key) })

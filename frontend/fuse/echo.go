@@ -5,6 +5,7 @@ import (
 	"errors"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -40,6 +41,12 @@ const (
 	mostHelperPause  = time.Minute
 )
 
+// Unwatched asks for this many paths, and for so long.
+const (
+	mostUnwatched     = 10
+	unwatchedDeadline = 2 * time.Second
+)
+
 // echoer raises a tracker's events, by steps of the helper.
 type echoer struct {
 	fs      *FS
@@ -55,14 +62,15 @@ type echoer struct {
 	script   atomic.Pointer[script] // for the step in progress
 	uncached atomic.Uint64          // a directory whose names get no timeout meanwhile
 	phantoms atomic.Uint64
+	yielded  atomic.Int64 // the instant at which a program last found a directory that had moved
 
 	// Only the tracker's goroutine uses the rest.
 	mount   *Mount
 	helper  *inotify.Helper
 	pause   time.Duration           // before the next start of a helper
-	paths   map[honeyant.Ino]string // of this round; nil between rounds
+	paths   map[honeyant.Ino][]byte // of this round; nil between rounds
 	mounted bool                    // at the start of this round
-	pinned  pinnedNames
+	pins    pins
 }
 
 // newEchoer returns nil if the mount raises no events, and no earlier daemon can have.
@@ -125,13 +133,30 @@ func (e *echoer) find() (inotify.Watches, time.Duration) {
 	return e.finder.Find()
 }
 
+// Unwatched returns the number of watches on the mount whose events are missing for lack of memory,
+// and the paths of some of their directories.
+func (m *Mount) Unwatched(ctx context.Context) (count int, paths []string) {
+	if m.fs.echo == nil {
+		return 0, nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, unwatchedDeadline)
+	defer cancel()
+	unfit := m.fs.echo.tracker.Unfit(ctx)
+	for _, ino := range unfit[:min(len(unfit), mostUnwatched)] {
+		if path, err := (volume.Observer{Volume: m.fs.volume}).Path(ctx, ino); err == nil {
+			paths = append(paths, filepath.Join(m.path, path))
+		}
+	}
+	return len(unfit), paths
+}
+
 // Rest implements inotify.Raiser.
 func (e *echoer) Rest() { e.paths = nil }
 
 // Raise implements inotify.Raiser.
 func (e *echoer) Raise(ctx context.Context, ev inotify.Event) error {
 	if e.paths == nil {
-		e.paths, e.mounted = map[honeyant.Ino]string{}, e.mount.Mounted()
+		e.paths, e.mounted = map[honeyant.Ino][]byte{}, e.mount.Mounted()
 	}
 	if !e.mounted { // the helper's copy of the mount would keep the connection alive
 		e.stopHelper()
@@ -146,73 +171,100 @@ func (e *echoer) Raise(ctx context.Context, ev inotify.Event) error {
 	if ev.Mask == unix.IN_DELETE_SELF {
 		return e.bury(ctx, ev)
 	}
-	s := inotify.Step{Dir: ev.Dir, Name: []byte(ev.Name), To: []byte(ev.To), Ino: ev.Ino}
-	if s.Dir == 0 && ev.Mode&honeyant.ModeType == honeyant.ModeDir {
+	s := inotify.Step{Dir: ev.Dir, Name: []byte(ev.Name), Ino: ev.Ino}
+	if ev.Mask == unix.IN_MOVE {
+		return e.move(ctx, ev, s)
+	}
+	if s.Dir == 0 && isDir(ev.Mode) {
 		s.Dir = ev.Ino
 	}
-	path, known := e.paths[s.Dir]
-	if !known && s.Dir != 0 {
-		var err error
-		if path, err = (volume.Observer{Volume: e.fs.volume}).Path(ctx, s.Dir); honeyant.KindOf(err) == honeyant.Stale {
-			return nil
-		} else if err != nil {
-			return err
-		}
-		e.paths[s.Dir] = path
-	}
-	s.Path = []byte(path)
-	switch {
-	case ev.Mask == unix.IN_MODIFY:
-		s.Op = inotify.Modify
-	case ev.Mask == unix.IN_ATTRIB:
-		s.Op = inotify.Attrib
-	case ev.Mask == unix.IN_CLOSE_WRITE && ev.Mode&0o111 == 0:
-		s.Op = inotify.Close
-	default: // also the close of a program, which could not be run while it is open for writing
-		return e.pretend(ctx, ev, s)
-	}
-	return e.do(ctx, &script{Step: s})
-}
-
-// pretend raises an event on a phantom: an inode that only the helper is shown.
-func (e *echoer) pretend(ctx context.Context, ev inotify.Event, s inotify.Step) error {
-	if ev.Name == "" || e.pinned.has(e.mount.minor, ev.Name, ev.To) {
-		return nil
-	}
-	e.uncached.Store(uint64(ev.Dir))
-	defer e.uncached.Store(0)
-	isDir := ev.Mode&honeyant.ModeType == honeyant.ModeDir
-	step := func(op inotify.Op, shown bool) error {
-		s.Op, s.Ino = op, phantomIno
-		return e.do(ctx, &script{Step: s, pretends: true, shown: shown, isDir: isDir, current: ev.Current})
-	}
-	if isDir { // a program's working directory gets its name back
-		defer func() {
-			look := inotify.Step{Op: inotify.Stat, Dir: s.Dir, Path: s.Path, Name: s.Name}
-			if ev.To != "" {
-				look.Name = s.To
-			}
-			_ = e.do(ctx, &script{Step: look}) // the name may be gone
-		}()
-	}
-	if ev.Mask == unix.IN_CREATE {
-		return step(either(isDir, inotify.Mkdir, inotify.Mknod), false)
-	}
-	// The kernel may have the name cached. Only a creation always asks.
-	if err := step(inotify.Mknod, true); err != unix.EEXIST {
+	var err error
+	if s.Path, err = e.path(ctx, s.Dir); s.Dir != 0 && s.Path == nil {
 		return err
 	}
 	switch ev.Mask {
+	case unix.IN_CREATE:
+		s.Op = either(ev.Mode, inotify.Mkdir, inotify.Mknod)
 	case unix.IN_DELETE:
-		return step(either(isDir, inotify.Rmdir, inotify.Unlink), true)
-	case unix.IN_MOVE:
-		return step(inotify.Rename, true)
+		s.Op = either(ev.Mode, inotify.Rmdir, inotify.Unlink)
+	case unix.IN_MODIFY:
+		s.Op = inotify.Modify
+	case unix.IN_ATTRIB:
+		s.Op = inotify.Attrib
+	case unix.IN_CLOSE_WRITE:
+		s.Op = inotify.Close
 	}
-	return step(inotify.Close, true)
+	// A program could not be run while it is open for writing.
+	itself := s.Op > inotify.Greet && (s.Op != inotify.Close || ev.Mode&0o111 == 0)
+	if itself && ev.To == "" {
+		return e.do(ctx, &script{Step: s})
+	}
+	if ev.Name == "" {
+		return nil
+	}
+	if pinned, err := e.pinned(ctx, s, true); pinned || err != nil {
+		return err
+	}
+	if isDir(ev.Mode) {
+		defer e.look(ctx, s) // a program's working directory gets its name back
+	}
+	return e.pretend(ctx, ev, s, itself)
 }
 
-func either(isDir bool, dir, file inotify.Op) inotify.Op {
-	if isDir {
+// path returns a directory's path, or nil if it is deleted or 0.
+func (e *echoer) path(ctx context.Context, dir honeyant.Ino) ([]byte, error) {
+	if path, known := e.paths[dir]; known || dir == 0 {
+		return path, nil
+	}
+	path, err := volume.Observer{Volume: e.fs.volume}.Path(ctx, dir)
+	if honeyant.KindOf(err) == honeyant.Stale {
+		return nil, nil
+	} else if err != nil {
+		return nil, err
+	}
+	e.paths[dir] = []byte(path)
+	return e.paths[dir], nil
+}
+
+// pretend makes a step on a name that only the helper is shown. It leads to a phantom, or to the
+// moved inode itself.
+func (e *echoer) pretend(ctx context.Context, ev inotify.Event, s inotify.Step, itself bool) error {
+	if itself {
+		a, err := e.fs.volume.GetAttr(ctx, ev.Ino)
+		if itself = err == nil && a.Nlink > 0; !itself && s.Op == inotify.Modify {
+			return nil
+		}
+	}
+	if !itself {
+		s.Ino = phantomIno
+	}
+	e.uncached.Store(uint64(s.Dir))
+	defer e.uncached.Store(0)
+	shown := ev.Mask != unix.IN_CREATE
+	step := func(s inotify.Step) error {
+		return e.do(ctx, &script{Step: s, pretends: true, shown: shown, isDir: isDir(ev.Mode), current: ev.Current})
+	}
+	if shown { // the kernel may have the name cached, and only a creation always asks
+		if err := step(inotify.Step{Op: inotify.Mknod, Dir: s.Dir, Path: s.Path, Name: s.Name, Ino: s.Ino}); err != unix.EEXIST {
+			return err
+		}
+	}
+	return step(s)
+}
+
+// look makes the kernel learn the truth about a step's name.
+func (e *echoer) look(ctx context.Context, s inotify.Step) error {
+	err := e.do(ctx, &script{Step: inotify.Step{Op: inotify.Stat, Dir: s.Dir, Path: s.Path, Name: s.Name}})
+	if err == unix.ENOENT {
+		return nil
+	}
+	return err
+}
+
+func isDir(mode uint32) bool { return mode&honeyant.ModeType == honeyant.ModeDir }
+
+func either(mode uint32, dir, file inotify.Op) inotify.Op {
+	if isDir(mode) {
 		return dir
 	}
 	return file
@@ -222,8 +274,8 @@ func either(isDir bool, dir, file inotify.Op) inotify.Op {
 // and loses its last dentry. So the helper looks up its old name, and removes it from limbo.
 func (e *echoer) bury(ctx context.Context, ev inotify.Event) error {
 	_ = e.do(ctx, &script{Step: inotify.Step{Op: inotify.Unname, Ino: ev.Ino}}) // ENOENT is its purpose
-	isDir := ev.Mode&honeyant.ModeType == honeyant.ModeDir
-	s := inotify.Step{Op: either(isDir, inotify.Rmdir, inotify.Unlink), Dir: phantomIno, Path: []byte(limboName), Name: []byte("x"), Ino: ev.Ino}
+	s := inLimbo("x")
+	s.Op, s.Ino = either(ev.Mode, inotify.Rmdir, inotify.Unlink), ev.Ino
 	return e.do(ctx, &script{Step: s, dead: ev.Mode})
 }
 

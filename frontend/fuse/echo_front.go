@@ -54,7 +54,11 @@ func (f front) Lookup(cancel <-chan struct{}, h *gofuse.InHeader, name string, o
 		return f.e.lookup(s, cancel, h, name, out)
 	}
 	defer f.t.Used()
+	moved := f.FS.names.movedDirs.Load()
 	st := f.FS.Lookup(cancel, h, name, out)
+	if isDir(out.Mode) && f.FS.names.movedDirs.Load() != moved {
+		f.e.yield()
+	}
 	if f.e.uncached.Load() == h.NodeId {
 		out.SetEntryTimeout(0)
 	}

@@ -51,7 +51,7 @@ func TestNoRequestOfAHelperChangesAnything(t *testing.T) {
 		}
 	}
 	// The second script has seen no lookup, so the kernel's dentry may be that of the real file.
-	unlink := &script{Step: inotify.Step{Op: inotify.Unlink, Dir: honeyant.RootIno, Name: []byte("f")}, thread: helperThread, pretends: true, shown: true}
+	unlink := &script{Step: inotify.Step{Op: inotify.Unlink, Dir: honeyant.RootIno, Name: []byte("f"), Ino: phantomIno}, thread: helperThread, pretends: true, shown: true}
 	for _, s := range []*script{nil, unlink} {
 		served.e.script.Store(s)
 		for i, status := range requests() {
@@ -112,5 +112,26 @@ func TestNoNewerSizeOvertakesAnEcho(t *testing.T) {
 		}
 		close(s.over)
 		<-replied
+	}
+}
+
+// The kernel would fail the lookup with ESTALE while the helper has the mutex for renames.
+func TestAMovedDirectoryWaitsForARenameBetweenDirectories(t *testing.T) {
+	f := newSharedFile(t)
+	served, _ := withHelper(t, f.fs)
+	root := f.header(0)
+	root.NodeId = uint64(honeyant.RootIno)
+	var entry gofuse.EntryOut
+	if s := served.Mkdir(nil, &gofuse.MkdirIn{InHeader: root}, "d", &entry); !s.Ok() {
+		t.Fatal(s)
+	}
+	served.e.script.Store(&script{Step: inotify.Step{Op: inotify.Rename, Dir: limboNode, ToDir: honeyant.RootIno}})
+	if served.Lookup(nil, &root, "d", &entry); served.e.yielded.Load() != 0 {
+		t.Error("a directory that has not moved holds up echoes")
+	}
+	f.fs.names.tell(honeyant.Ino(entry.NodeId), honeyant.RootIno, "before")
+	began := time.Now()
+	if s := served.Lookup(nil, &root, "d", &entry); !s.Ok() || time.Since(began) < yieldFor || served.e.yielded.Load() == 0 {
+		t.Errorf("%v after %v", s, time.Since(began))
 	}
 }

@@ -1,36 +1,65 @@
 package fuse
 
 import (
-	"slices"
+	"context"
+	"path"
 	"strings"
 	"time"
 
+	"github.com/honeyant/honeyant/internal/inotify"
 	"github.com/honeyant/honeyant/internal/mountinfo"
 )
 
 // pinnedFor is how long the mount tables count as unchanged.
 const pinnedFor = 50 * time.Millisecond
 
-// pinnedNames are the names on the way to anything that is mounted inside the volume, in any mount
+// pins are the names on the way to anything that is mounted inside the volume, in any mount
 // namespace. A phantom displaces the real dentry of its name, which would detach those mounts.
-type pinnedNames struct {
-	names map[string]bool
+type pins struct {
+	paths map[string]bool // from the volume's root, as the kernel last saw them
+	names map[string]bool // their last parts
 	read  time.Time
 }
 
-// has reports whether any of the names is pinned, in whatever directory.
-func (p *pinnedNames) has(minor uint32, names ...string) bool {
-	if time.Since(p.read) > pinnedFor {
-		p.names = map[string]bool{}
-		if mountinfo.Walk(func(table []mountinfo.Mount) { p.add(table, minor) }) != nil {
-			return true
-		}
-		p.read = time.Now()
+// pinned reports whether a step's name leads to a mount point. If verify is set, the kernel first
+// looks such a name up again, and drops the mounts on what has been deleted or replaced.
+func (e *echoer) pinned(ctx context.Context, s inotify.Step, verify bool) (bool, error) {
+	p := &e.pins
+	if s.Path == nil {
+		return false, nil
 	}
-	return slices.ContainsFunc(names, func(name string) bool { return p.names[name] })
+	if time.Since(p.read) > pinnedFor {
+		if err := p.load(e.mount.minor); err != nil {
+			return false, err
+		}
+	}
+	if !p.names[string(s.Name)] {
+		return false, nil
+	}
+	after := func(name []byte) (bool, error) {
+		err := e.look(ctx, inotify.Step{Dir: s.Dir, Path: s.Path, Name: name})
+		if err == nil {
+			err = p.load(e.mount.minor)
+		}
+		return p.paths[path.Join(string(s.Path), string(s.Name))], err
+	}
+	// The kernel may still have the directory under an older path.
+	if pinned, err := after([]byte(".")); !pinned || !verify || err != nil {
+		return pinned, err
+	}
+	return after(s.Name)
 }
 
-func (p *pinnedNames) add(table []mountinfo.Mount, minor uint32) {
+func (p *pins) load(minor uint32) error {
+	*p = pins{paths: map[string]bool{}, names: map[string]bool{}}
+	err := mountinfo.Walk(func(table []mountinfo.Mount) { p.add(table, minor) })
+	if err == nil {
+		p.read = time.Now()
+	}
+	return err
+}
+
+func (p *pins) add(table []mountinfo.Mount, minor uint32) {
 	ours := map[int]mountinfo.Mount{}
 	for _, m := range table {
 		if m.Major == 0 && m.Minor == minor {
@@ -39,9 +68,9 @@ func (p *pinnedNames) add(table []mountinfo.Mount, minor uint32) {
 	}
 	for _, m := range table {
 		if parent, ok := ours[m.Parent]; ok {
-			path := parent.Root + "/" + strings.TrimPrefix(m.Point, parent.Point)
-			for name := range strings.FieldsFuncSeq(path, func(r rune) bool { return r == '/' }) {
-				p.names[name] = true
+			at := path.Join("/", strings.TrimSuffix(parent.Root, "//deleted"), strings.TrimPrefix(m.Point, parent.Point))
+			for ; at != "/"; at = path.Dir(at) {
+				p.paths[at], p.names[path.Base(at)] = true, true
 			}
 		}
 	}

@@ -19,7 +19,7 @@ type script struct {
 	over   chan struct{} // closed when the kernel has processed all replies
 
 	pretends bool        // lookups of Name and To get no true answer
-	shown    bool        // Name leads to a phantom; To never exists
+	shown    bool        // Name leads to Ino, which may be phantomIno; To never exists
 	isDir    bool        // the phantom's type
 	current  func() bool // see inotify.Event; may be nil
 	dead     uint32      // the mode of Ino, if it is deleted and Name is its place in limbo
@@ -32,7 +32,8 @@ const (
 	// phantomNode marks the node IDs of phantoms, which all show phantomIno. No inode has that bit.
 	phantomNode = 1 << 63
 	phantomIno  = phantomNode
-	// limboNode is a phantom directory in the root, where deleted inodes get a last name.
+	// limboNode is a phantom directory in the root. Deleted inodes get a last name there, and it is
+	// the other end of a move that has only one.
 	limboNode = phantomNode
 	// echoDeadline bounds a request that the helper makes while it has an inode locked.
 	echoDeadline = time.Second
@@ -45,6 +46,11 @@ const (
 
 // limboName is too long for a real entry.
 var limboName = strings.Repeat("-", honeyant.MaxName+1)
+
+// inLimbo returns a step on a name in limbo.
+func inLimbo(name string) inotify.Step {
+	return inotify.Step{Dir: limboNode, Path: []byte(limboName), Name: []byte(name)}
+}
 
 // scriptFor reports whether a request comes from a helper. Its script is nil between steps, and if
 // the helper is an earlier one.
@@ -70,16 +76,18 @@ func (e *echoer) phantom(isDir bool, out *gofuse.EntryOut) {
 
 // lookup answers the helper's LOOKUP.
 func (e *echoer) lookup(s *script, cancel <-chan struct{}, h *gofuse.InHeader, name string, out *gofuse.EntryOut) gofuse.Status {
-	switch {
-	case s == nil:
+	if s == nil {
 		return notNow
-	case s.dead != 0 && name == limboName:
+	}
+	isName, isTo := h.NodeId == uint64(s.Dir) && name == string(s.Name), h.NodeId == uint64(s.ToDir) && name == string(s.To)
+	switch {
+	case name == limboName:
 		e.phantom(true, out)
 		out.NodeId = limboNode
 		return gofuse.OK
 	case s.dead != 0 && h.NodeId == limboNode:
 		return e.lookupDead(s, cancel, *h, out)
-	case !s.pretends || h.NodeId != uint64(s.Dir) || name != string(s.Name) && name != string(s.To):
+	case !s.pretends || !isName && !isTo:
 		st := e.fs.Lookup(cancel, h, name, out)
 		if st != gofuse.OK && st != gofuse.ENOENT {
 			return notNow
@@ -87,9 +95,16 @@ func (e *echoer) lookup(s *script, cancel <-chan struct{}, h *gofuse.InHeader, n
 		return st
 	case s.current != nil && !s.current(): // exact, since local changes need the directory's lock
 		return notNow
-	case name != string(s.Name):
+	case isTo:
 		s.sawTo.Store(true)
 		return gofuse.ENOENT
+	case s.shown && s.Ino != phantomIno:
+		own := *h
+		if own.NodeId = uint64(s.Ino); e.fs.Lookup(cancel, &own, ".", out) != gofuse.OK { // no timeouts
+			return notNow
+		}
+		s.saw.Store(true)
+		return gofuse.OK
 	}
 	if s.saw.Store(true); !s.shown {
 		return gofuse.ENOENT
@@ -132,7 +147,7 @@ func (e *echoer) make(s *script, op inotify.Op, h *gofuse.InHeader, name string,
 
 // on reports whether a request is the step's own, on its inode.
 func (s *script) on(op inotify.Op, h *gofuse.InHeader) bool {
-	return s != nil && s.Op == op && (h.NodeId == uint64(s.Ino) || s.pretends && h.NodeId&phantomNode != 0)
+	return s != nil && s.Op == op && (h.NodeId == uint64(s.Ino) || s.Ino == phantomIno && h.NodeId&phantomNode != 0)
 }
 
 // modify answers the helper's SETATTR with the true attributes. The kernel takes their size however

@@ -2,6 +2,7 @@ package fuse
 
 import (
 	"hash/maphash"
+	"sync/atomic"
 	"time"
 
 	gofuse "github.com/hanwen/go-fuse/v2/fuse"
@@ -32,7 +33,8 @@ const standIn = 1 << 62
 // size, so newer entries replace older ones. A rename that outlasts its entry is still exposed to
 // the race above.
 type names struct {
-	seed maphash.Seed
+	seed      maphash.Seed
+	movedDirs atomic.Uint64 // lookups that found a directory under a new name
 
 	mu      spin.Mutex // guards what follows
 	known   [namesKnown]knownName
@@ -99,6 +101,9 @@ func (n *names) needsStandIn(a *honeyant.Attr, dir honeyant.Ino, name string, th
 	n.mu.Unlock()
 	if !moved {
 		return false
+	}
+	if a.IsDir() {
+		n.movedDirs.Add(1)
 	}
 	retrying := r.thread == thread && r.began > k.told && r.began.age() < nameFor
 	if !retrying && mayRename(thread, name) {

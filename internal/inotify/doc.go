@@ -20,6 +20,8 @@ type Source interface {
 	Lookup(ctx context.Context, dir honeyant.Ino, name string) (honeyant.Attr, error)
 	// List calls each with the entries of a directory and their type bits, until it returns false.
 	List(ctx context.Context, dir honeyant.Ino, each func(name string, ino honeyant.Ino, kind uint32) bool) error
+	// Path returns a directory's path from the root.
+	Path(ctx context.Context, dir honeyant.Ino) (string, error)
 	// Leased reports whether the inode has these attributes, and cannot change unannounced.
 	Leased(a *honeyant.Attr) bool
 	// EraEnds returns a channel that is closed when all leases may have ended unannounced.
@@ -38,11 +40,15 @@ type Event struct {
 	// Mask is IN_CREATE, IN_DELETE, IN_MOVE, IN_MODIFY, IN_ATTRIB, IN_CLOSE_WRITE or
 	// IN_DELETE_SELF.
 	Mask uint32
-	Dir  honeyant.Ino // 0 if only the inode is known
+	Dir  honeyant.Ino // 0 if only the inode is known, or it has moved in from an unknown place
 	Name string
-	To   string // for IN_MOVE, in the same directory
-	Ino  honeyant.Ino
-	Mode uint32
+	// ToDir and To are where the inode has moved. With another Mask than IN_MOVE, the event dates
+	// from before that move.
+	ToDir honeyant.Ino
+	To    string
+	Ino   honeyant.Ino
+	Mode  uint32
+	Self  bool // the moved file's own watch waits for IN_MOVE_SELF
 	// Current reports, for an event about names, that no local program has changed them since.
 	Current func() bool
 }

@@ -3,9 +3,11 @@ package inotify
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"maps"
 	"os"
 	"runtime"
+	"slices"
 	"strconv"
 	"time"
 
@@ -19,20 +21,39 @@ type Watch struct {
 	Mask uint32
 	// OnlyMoves means that one of them learns of new files only by IN_MOVED_TO.
 	OnlyMoves bool
+	// NoMoves means that one of them hears of names that come or go, but not if they move.
+	NoMoves bool
+	// By lists, in order, the processes that have them, and their users. It must not be changed.
+	By []Watcher
+}
+
+// Watcher is a process, or with Process 0 all processes of a user.
+type Watcher struct {
+	User    uint32
+	Process int32
+}
+
+func (w Watch) equal(v Watch) bool {
+	return w.Mask == v.Mask && w.OnlyMoves == v.OnlyMoves && w.NoMoves == v.NoMoves && slices.Equal(w.By, v.By)
 }
 
 // Watches are those of one mount.
 type Watches map[honeyant.Ino]Watch
 
 // changes are the events that an echo can raise.
-const changes = unix.IN_CREATE | unix.IN_DELETE | unix.IN_MOVE | contents | unix.IN_DELETE_SELF
+const changes = unix.IN_CREATE | unix.IN_DELETE | unix.IN_MOVE | contents | unix.IN_DELETE_SELF | unix.IN_MOVE_SELF
 
 // contents are the events for which the files of a directory must be followed.
 const contents = unix.IN_MODIFY | unix.IN_ATTRIB | unix.IN_CLOSE_WRITE
 
 func (all Watches) add(ino honeyant.Ino, w Watch) {
 	had := all[ino]
-	all[ino] = Watch{had.Mask | w.Mask, had.OnlyMoves || w.OnlyMoves}
+	if had.By != nil {
+		w.By = slices.Concat(had.By, w.By)
+		slices.SortFunc(w.By, func(a, b Watcher) int { return cmp.Or(cmp.Compare(a.User, b.User), cmp.Compare(a.Process, b.Process)) })
+		w.By = slices.Compact(w.By)
+	}
+	all[ino] = Watch{had.Mask | w.Mask, had.OnlyMoves || w.OnlyMoves, had.NoMoves || w.NoMoves, w.By}
 }
 
 // Finder finds the watches on one file system. It is not safe for concurrent use.
@@ -79,7 +100,7 @@ func (f *Finder) Find() (all Watches, cost time.Duration) {
 		if f.processes[pid] = p; !runs {
 			delete(f.processes, pid)
 		}
-		changed = changed || !maps.Equal(p.watches, had.watches)
+		changed = changed || !maps.EqualFunc(p.watches, had.watches, Watch.equal)
 	}
 	if changed {
 		f.all = Watches{}
@@ -105,6 +126,7 @@ const instance = "anon_inode:inotify"
 func (f *Finder) of(pid int) (watches Watches, can bool) {
 	top := "/proc/" + strconv.Itoa(pid)
 	var link [len(instance) + 1]byte
+	var by []Watcher
 	dir, fds := numbered(top + "/fd")
 	defer unix.Close(dir)
 	for _, fd := range fds {
@@ -121,8 +143,11 @@ func (f *Finder) of(pid int) (watches Watches, can bool) {
 		for lines := bufio.NewScanner(info); len(watches) < f.Limit && lines.Scan(); {
 			if ino, w, ok := f.parse(lines.Bytes()); ok {
 				if watches == nil {
-					watches = Watches{}
+					var owner unix.Stat_t
+					_ = unix.Stat(top, &owner) // fails only if the process has ended
+					watches, by = Watches{}, []Watcher{{User: owner.Uid}, {owner.Uid, int32(pid)}}
 				}
+				w.By = by
 				watches.add(ino, w)
 			}
 		}
@@ -143,6 +168,9 @@ func (f *Finder) parse(line []byte) (ino honeyant.Ino, w Watch, ok bool) {
 		return 0, w, false
 	}
 	ino, w.Mask = honeyant.Ino(field(" ino:")), uint32(field(" mask:"))&changes
-	w.OnlyMoves = w.Mask&(unix.IN_MOVED_TO|unix.IN_CREATE|unix.IN_MODIFY|unix.IN_CLOSE_WRITE) == unix.IN_MOVED_TO
+	has := func(mask uint32) bool { return w.Mask&mask != 0 }
+	made := has(unix.IN_CREATE | unix.IN_MODIFY | unix.IN_CLOSE_WRITE)
+	w.OnlyMoves = has(unix.IN_MOVED_TO) && !made
+	w.NoMoves = made && !has(unix.IN_MOVED_TO) || has(unix.IN_DELETE) && !has(unix.IN_MOVED_FROM)
 	return ino, w, ino != 0 && w.Mask != 0 && f.Want(ino)
 }

@@ -5,6 +5,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"reflect"
 	"testing"
 	"time"
 
@@ -34,7 +35,9 @@ func watchProc(t testing.TB) (f *inotify.Finder, ino honeyant.Ino, stop func()) 
 
 func TestFind(t *testing.T) {
 	f, ino, stop := watchProc(t)
-	if all, _ := f.Find(); len(all) != 1 || all[ino] != (inotify.Watch{Mask: unix.IN_MOVED_TO, OnlyMoves: true}) {
+	user := uint32(os.Geteuid())
+	want := inotify.Watch{Mask: unix.IN_MOVED_TO, OnlyMoves: true, By: []inotify.Watcher{{User: user}, {User: user, Process: int32(os.Getpid())}}}
+	if all, _ := f.Find(); !reflect.DeepEqual(all, inotify.Watches{ino: want}) {
 		t.Errorf("found %v", all)
 	}
 	other := inotify.Finder{Minor: f.Minor + 1, Limit: 10, Want: f.Want}

@@ -158,10 +158,10 @@ func (c Call) endName(ctx context.Context, ok bool) {
 	}
 	switch e := (entry{a.Ino, a.Mode & honeyant.ModeType}); {
 	case !ok || c.dir.names != d || d.entries == nil:
-	case e.ino != 0 && t.size >= 2*t.o.Limit:
+	case e.ino != 0 && t.size >= 2*t.o.Limit && !t.room(c.dir, 1):
 		t.abandon(c.dir)
 	default:
-		if t.size >= t.o.Limit { // names may wait for room
+		if d.full { // names may wait for room
 			t.soil(c.dir)
 		}
 		if t.setName(c.dir, c.name, e); e.ino != 0 {

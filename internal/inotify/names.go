@@ -3,22 +3,19 @@ package inotify
 import (
 	"context"
 	"maps"
-	"slices"
 	"time"
-
-	"golang.org/x/sys/unix"
 
 	"github.com/honeyant/honeyant"
 )
-
-// retryLarge is the least time between two attempts to follow a directory that did not fit.
-const retryLarge = 10 * time.Second
 
 // names are the entries of a directory that its watchers know.
 type names struct {
 	entries map[string]entry // nil before the first listing, and if they do not fit
 	listed  bool
+	full    bool // some or all are left out for lack of room
 	retry   time.Time
+	stirred time.Time      // the changes that are not in entries are no older; zero: there are none
+	missed  map[string]int // entries whose inodes have left, and the round that first saw it
 
 	busy    map[string]int // names that local calls are changing
 	touched map[string]int // during a listing: the names that were busy since it began
@@ -27,6 +24,14 @@ type names struct {
 type entry struct {
 	ino  honeyant.Ino
 	kind uint32
+}
+
+func (e entry) isDir() bool { return e.kind == honeyant.ModeDir }
+
+// place is a name in a watched directory.
+type place struct {
+	dir  *node
+	name string
 }
 
 // list reads a watched directory, and queues the events for what has changed.
@@ -47,9 +52,9 @@ func (t *Tracker) list(ctx context.Context, n *node) {
 	}
 	d.touched = maps.Clone(d.busy)
 	// A flood may exceed the limit for a while: its names wait until others are gone.
-	first, since, most := !d.listed, n.since, 2*t.o.Limit
+	first, most := !d.listed, 2*t.o.Limit
 	if first {
-		most = t.o.Limit - t.size + len(d.entries)
+		most = t.o.Limit
 	}
 	t.mu.Unlock()
 
@@ -59,45 +64,69 @@ func (t *Tracker) list(ctx context.Context, n *node) {
 		return len(now) <= most
 	})
 	var news map[string]bool
-	if err == nil && first && !since.IsZero() && len(now) <= most {
-		news = t.newNames(ctx, n.ino, now, since)
+	if err == nil && first && len(now) <= most {
+		news = t.newNames(ctx, n.ino, now, t.firstSince(ctx, n))
 	}
+	later := err != nil || t.inTransit(ctx, n)
 
 	t.mu.Lock()
-	touched := d.touched
-	d.touched = nil
+	defer t.mu.Unlock()
+	defer func() { d.touched = nil }()
+	ended := func() bool { return n.names != d || d.entries == nil } // by a local call
 	switch {
-	case n.names != d || d.entries == nil: // a local call has ended it
-	case err != nil:
+	case ended():
+	case later:
 		t.soil(n)
-	case len(now) > most:
+	case len(now) > most || first && !t.room(n, len(now)-len(d.entries)):
 		t.abandon(n)
 	default:
-		for name := range touched { // the listing may be older than their entries
-			delete(now, name)
-			if e, ok := d.entries[name]; ok {
-				now[name] = e
-			}
+		t.merge(n, now, news)
+		plan := t.diff(n, now)
+		rest := len(plan) > dirEvents
+		plan = plan[:min(len(plan), dirEvents)]
+		t.mu.Unlock()
+		t.study(ctx, n, plan)
+		if t.mu.Lock(); ended() {
+			return
+		}
+		if t.apply(n, plan); rest && !d.full {
 			t.soil(n)
 		}
-		for name, e := range now {
-			if _, ok := d.entries[name]; first && !ok && !news[name] {
-				t.setName(n, name, e)
-			}
-		}
-		t.diff(n, now)
 		t.followFiles(n)
 		d.listed, n.since = true, time.Time{}
+		if _, dirty := t.dirty[n]; !dirty && !d.full {
+			d.stirred = time.Time{}
+		}
 	}
-	full := d.entries == nil && n.names == d || t.size >= t.o.Limit
-	t.mu.Unlock()
-	if full {
-		t.warnFull()
+}
+
+// merge makes a listing and the entries agree in all that is no news. mu is held.
+func (t *Tracker) merge(n *node, now map[string]entry, news map[string]bool) {
+	d := n.names
+	for name := range d.touched { // the listing may be older than their entries
+		delete(now, name)
+		if e, ok := d.entries[name]; ok {
+			now[name] = e
+		}
+		t.soil(n)
+	}
+	if d.listed {
+		return
+	}
+	d.stirred = n.since
+	for name, e := range now {
+		_, moved := t.homes[e.ino]
+		if _, ok := d.entries[name]; !ok && !news[name] && !(moved && e.isDir()) {
+			t.setName(n, name, e)
+		}
 	}
 }
 
 // newNames tells from their times which entries came between a watch and its discovery.
 func (t *Tracker) newNames(ctx context.Context, dir honeyant.Ino, all map[string]entry, since time.Time) map[string]bool {
+	if since.IsZero() {
+		return nil
+	}
 	// Read after the listing, which may have more than the last reading showed.
 	if a, err := t.o.Source.GetAttr(ctx, dir); err == nil && a.Ctime.Std().Before(since) {
 		return nil
@@ -113,127 +142,23 @@ func (t *Tracker) newNames(ctx context.Context, dir honeyant.Ino, all map[string
 	return news
 }
 
-// diff makes a directory's entries those of now, and queues the events. It leaves the directory
-// dirty if they are too many for one round. mu is held.
-func (t *Tracker) diff(n *node, now map[string]entry) {
-	entries, queued := n.names.entries, len(t.queue)
-	left := map[honeyant.Ino]string{} // inodes that have lost a name
-	for name, e := range entries {
-		if now[name] != e {
-			left[e.ino] = name
-		}
-	}
-	var came []string
-	goes := map[string]string{} // by old name
-	for name, e := range now {
-		if entries[name] == e {
-			continue
-		}
-		if from, ok := left[e.ino]; ok {
-			goes[from] = name
-			delete(left, e.ino)
-		} else {
-			came = append(came, name)
-		}
-	}
-	steps := 0
-	more := func() bool {
-		if steps++; steps > dirEvents {
-			t.soil(n)
-		}
-		return steps <= dirEvents
-	}
-	for _, from := range slices.Sorted(maps.Keys(goes)) {
-		if _, waits := goes[from]; waits && more() {
-			t.move(n, from, goes)
-		}
-	}
-	for name, e := range entries {
-		_, moves := goes[name]
-		if _, stays := now[name]; !stays && !moves && more() {
-			t.setName(n, name, entry{})
-			t.queue = append(t.queue, Event{Mask: unix.IN_DELETE, Name: name, Ino: e.ino, Mode: e.kind})
-		}
-	}
-	// Inode numbers rise, so this is nearly the order of creation.
-	slices.SortFunc(came, func(a, b string) int { return int(now[a].ino) - int(now[b].ino) })
-	for _, name := range came {
-		if _, replaces := entries[name]; (replaces || t.size < t.o.Limit) && more() {
-			t.arrive(n, name, now[name])
-		}
-	}
-	events := slices.Clone(t.queue[queued:])
-	t.queue = t.queue[:queued]
-	for _, e := range events {
-		t.enqueue(n, e)
-	}
-}
-
-// move notes a rename, after the one that frees its target. mu is held.
-func (t *Tracker) move(n *node, from string, goes map[string]string) {
-	to, e := goes[from], n.names.entries[from]
-	delete(goes, from)
-	if _, taken := goes[to]; taken {
-		t.move(n, to, goes)
-	}
-	t.setName(n, to, e)
-	if file := t.nodes[e.ino]; file != nil && file.dir == n {
-		file.name, file.moved = to, true
-	}
-	t.queue = append(t.queue, Event{Mask: unix.IN_MOVE, Name: from, To: to, Ino: e.ino, Mode: e.kind})
-	if other := n.names.entries[from]; other == e {
-		t.setName(n, from, entry{})
-	} else { // an exchange: the name is still there
-		t.queue = append(t.queue, Event{Mask: unix.IN_CREATE, Name: from, Ino: other.ino, Mode: other.kind})
-	}
-}
-
-// arrive notes a name for an inode that was not in the directory. A replaced file raises no
-// IN_DELETE, as after a rename: many programs stop watching at that. mu is held.
-func (t *Tracker) arrive(n *node, name string, e entry) {
-	if old, ok := n.names.entries[name]; ok && (old.kind == honeyant.ModeDir || e.kind == honeyant.ModeDir) {
-		t.queue = append(t.queue, Event{Mask: unix.IN_DELETE, Name: name, Ino: old.ino, Mode: old.kind})
-	}
-	t.setName(n, name, e)
-	t.queue = append(t.queue, Event{Mask: unix.IN_CREATE, Name: name, Ino: e.ino, Mode: e.kind})
-	if file := t.attach(n, name, e); file != nil {
-		file.fresh, file.arrived = true, n.watch.OnlyMoves
-		t.soil(file)
-	}
-	if n.watch.OnlyMoves && e.kind != honeyant.ModeFile {
-		t.queue = append(t.queue, Event{Mask: unix.IN_MOVE, Name: movedFrom, To: name, Ino: e.ino, Mode: e.kind})
-	}
-}
-
-// enqueue queues an event about names, if a watch wants it. mu is held.
-func (t *Tracker) enqueue(n *node, e Event) {
-	if n.watch.Mask&e.Mask == 0 {
-		return
-	}
-	d := n.names
-	name, to := d.entries[e.Name], d.entries[e.To]
-	e.Dir, e.Current = n.ino, func() bool {
-		t.mu.Lock()
-		defer t.mu.Unlock()
-		return d.entries[e.Name] == name && d.entries[e.To] == to
-	}
-	t.queue = append(t.queue, e)
-}
-
 // setName sets an entry, or removes it if e is zero. mu is held.
 func (t *Tracker) setName(n *node, name string, e entry) {
 	entries := n.names.entries
 	old, had := entries[name]
 	if file := t.nodes[old.ino]; old != e && file != nil && file.dir == n && file.name == name {
-		file.dir = nil
+		file.dir, file.astray = nil, false
 		t.release(file)
+	}
+	if t.homes[old.ino] == (place{n, name}) {
+		delete(t.homes, old.ino)
 	}
 	if had {
 		delete(entries, name)
 		t.size--
 	}
 	if e.ino != 0 {
-		entries[name] = e
+		entries[name], t.homes[e.ino] = e, place{n, name}
 		t.size++
 	}
 }
@@ -241,11 +166,11 @@ func (t *Tracker) setName(n *node, name string, e entry) {
 // attach follows a file under a name, if the directory's watch needs that. Directories are left
 // out: a lease on one slows down the machine that works in it. mu is held.
 func (t *Tracker) attach(n *node, name string, e entry) *node {
-	if e.kind == honeyant.ModeDir || n.watch.Mask&contents == 0 && !n.watch.OnlyMoves {
+	if e.isDir() || n.watch.Mask&contents == 0 && !n.watch.OnlyMoves {
 		return nil
 	}
 	file := t.node(e.ino, n.since)
-	file.dir, file.name = n, name
+	file.dir, file.name, file.astray = n, name, false
 	return file
 }
 
@@ -268,14 +193,5 @@ func (t *Tracker) dropNames(n *node) {
 	for name := range n.names.entries {
 		t.setName(n, name, entry{})
 	}
-	n.names.entries, n.names.listed = nil, false
-}
-
-// abandon gives up a directory that does not fit, until it changes. mu is held.
-func (t *Tracker) abandon(n *node) {
-	if n.since.IsZero() {
-		n.since = time.Now().Add(-mostRest)
-	}
-	t.dropNames(n)
-	n.names.retry = time.Now().Add(retryLarge)
+	n.names.entries, n.names.missed, n.names.listed = nil, nil, false
 }

@@ -31,12 +31,15 @@ type node struct {
 	since time.Time // changes from then on are news at the first reading; zero: none are
 	fresh bool      // the file has just got its name
 	moved bool      // a rename explains its next ctime
-	gone  bool
+	// astray means that it no longer has its name. Its events wait until the directory is listed.
+	astray bool
+	gone   bool
 
 	pending uint32    // events to raise
 	tries   int       // of those
 	written time.Time // the last change that no IN_CLOSE_WRITE has followed, or zero
 	arrived bool      // IN_MOVED_TO is to come with that
+	waited  uint8     // rounds that its move has waited for that
 
 	busy  int // local calls that are changing it
 	calls int // local calls that have begun
@@ -77,23 +80,19 @@ func (t *Tracker) node(ino honeyant.Ino, since time.Time) *node {
 	return n
 }
 
-// watch sets an inode's watch. It returns false if there is no room. mu is held.
-func (t *Tracker) watch(ino honeyant.Ino, w Watch, since time.Time) bool {
-	if n := t.nodes[ino]; n == nil || n.watch.Mask == 0 {
-		if t.size >= t.o.Limit {
-			return false
-		}
+// watch sets an inode's watch. mu is held.
+func (t *Tracker) watch(ino honeyant.Ino, w Watch, since time.Time) {
+	n := t.node(ino, since)
+	if n.watch.Mask == 0 {
 		t.size++
 	}
-	n := t.node(ino, since)
-	if n.watch != w && n.since.IsZero() {
+	differs := n.watch.Mask != w.Mask || n.watch.OnlyMoves != w.OnlyMoves
+	if differs && n.since.IsZero() {
 		n.since = since
 	}
-	if n.watch != w || n.names != nil && n.names.entries == nil { // it may fit now
-		n.watch = w
+	if n.watch = w; differs || n.names != nil && n.names.full { // it may fit now
 		t.soil(n)
 	}
-	return true
 }
 
 // unwatch ends an inode's own watch. mu is held.
@@ -138,6 +137,7 @@ func (t *Tracker) read(ctx context.Context, n *node) (ok bool) {
 	if dir != nil { // the volume then reads ahead in the directory
 		a, err = t.o.Source.Lookup(ctx, dir.ino, name)
 	}
+	astray := dir != nil && leadsElsewhere(&a, err, n.ino)
 	if a.Ino != n.ino {
 		a, err = t.o.Source.GetAttr(ctx, n.ino)
 	}
@@ -152,6 +152,7 @@ func (t *Tracker) read(ctx context.Context, n *node) (ok bool) {
 	case gone:
 		t.bury(n)
 	default:
+		n.astray, n.moved = astray, n.moved || astray
 		if t.compare(n, now); !leased {
 			t.soil(n)
 		}
@@ -164,6 +165,11 @@ func isGone(a *honeyant.Attr, err error) bool {
 		return a.Nlink == 0
 	}
 	return honeyant.KindOf(err) == honeyant.Stale || honeyant.KindOf(err) == honeyant.NotExist
+}
+
+// leadsElsewhere reports whether a lookup shows that its name does not lead to ino.
+func leadsElsewhere(a *honeyant.Attr, err error, ino honeyant.Ino) bool {
+	return a.Ino != ino && (err == nil || isGone(a, err))
 }
 
 // bury notes that an inode is deleted. mu is held.
@@ -208,6 +214,9 @@ func (t *Tracker) compare(n *node, now seen) {
 
 // flush raises a node's pending events, and reports whether none is left.
 func (t *Tracker) flush(ctx context.Context, n *node) bool {
+	if t.waitsForName(ctx, n) {
+		return false
+	}
 	for _, mask := range []uint32{unix.IN_MODIFY, unix.IN_ATTRIB, unix.IN_CLOSE_WRITE, unix.IN_DELETE_SELF} {
 		t.mu.Lock()
 		e := Event{Mask: mask, Ino: n.ino, Mode: n.mode}
@@ -236,7 +245,7 @@ func (t *Tracker) closed(ctx context.Context, n *node) bool {
 	if !n.is(honeyant.ModeFile) || n.writing || n.wanted()&unix.IN_CLOSE_WRITE == 0 && !n.arrived || time.Since(n.written) > askFor {
 		n.written = time.Time{}
 	}
-	written := n.written
+	written, mtime := n.written, n.mtime
 	t.mu.Unlock()
 	if written.IsZero() {
 		return false
@@ -246,16 +255,16 @@ func (t *Tracker) closed(ctx context.Context, n *node) bool {
 	defer t.mu.Unlock()
 	switch {
 	case t.nodes[n.ino] != n:
+	case alone && n.written == written && n.mtime == mtime:
+		if n.arrived && n.dir != nil && !n.astray {
+			t.enqueue(Event{Mask: unix.IN_MOVE, Dir: n.dir.ino, Name: movedFrom, ToDir: n.dir.ino, To: n.name, Ino: n.ino, Mode: n.mode})
+		}
+		n.pending, n.written, n.arrived = n.pending|unix.IN_CLOSE_WRITE, time.Time{}, false
+		return true
 	case n.pending != 0: // it has changed again
 		t.soil(n)
-	case !alone || n.written != written:
-		t.later[n] = time.Now().Add(min(time.Since(written)/4, askMost))
 	default:
-		if n.arrived && n.dir != nil {
-			t.enqueue(n.dir, Event{Mask: unix.IN_MOVE, Name: movedFrom, To: n.name, Ino: n.ino, Mode: n.mode})
-		}
-		n.pending, n.written, n.arrived = unix.IN_CLOSE_WRITE, time.Time{}, false
-		return true
+		t.later[n] = time.Now().Add(min(time.Since(written)/4, askMost))
 	}
 	return false
 }

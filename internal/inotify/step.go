@@ -50,8 +50,10 @@ type Step struct {
 	Dir  honeyant.Ino
 	Path []byte
 	Name []byte // empty: the directory itself
-	To   []byte
 	Ino  honeyant.Ino
+	// The same for the target of a rename.
+	ToDir      honeyant.Ino
+	ToPath, To []byte
 }
 
 // Target is the mount on which a helper works. It precedes the steps.
@@ -138,7 +140,12 @@ func (m *clone) do(s *Step) error {
 	case Rmdir:
 		return unix.Unlinkat(fd, name, unix.AT_REMOVEDIR)
 	case Rename:
-		return unix.Renameat(fd, name, fd, string(s.To))
+		to, err := m.find(&Step{Op: Rename, Dir: s.ToDir, Path: s.ToPath})
+		if err != nil {
+			return err
+		}
+		defer unix.Close(to)
+		return unix.Renameat(fd, name, to, string(s.To))
 	case Stat:
 		return closed(unix.Openat(fd, name, onlyPath, 0))
 	case Greet:

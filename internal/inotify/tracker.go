@@ -37,7 +37,6 @@ const (
 	dirEvents   = 256
 	// mostTries is the number of rounds in which an event is attempted.
 	mostTries = 5
-	warnEvery = 10 * time.Minute
 )
 
 // Options configure a Tracker.
@@ -59,24 +58,30 @@ type Tracker struct {
 
 	used     atomic.Int64 // the first request since the last search, counted from began; or 0
 	watching atomic.Bool
+	searches atomic.Int64 // that have ended
+	crowded  atomic.Bool  // something did not fit, and the log has yet to say so
 	own      ownChanges
 
 	// mu guards what follows and all nodes. It is never held during a request or a system call,
 	// because recalls take it.
 	mu      sync.Mutex
 	nodes   map[honeyant.Ino]*node
+	homes   map[honeyant.Ino]place // a name of each inode in the watched directories
 	watches Watches
+	shares  map[Watcher]int
 	dirty   map[*node]struct{}  // to be read in the next round
 	later   map[*node]time.Time // to be read then
 	first   time.Time           // when dirty got its first node
 	size    int                 // watched inodes and names
 
 	// Only Run uses the rest.
-	queue      []Event   // about names; raised in order
-	tries      int       // of its first event
-	raised     int       // in this phase
-	found      time.Time // the start of the last search
-	alertUntil time.Time // a watch may appear until then without a request
+	queue      []Event // about names; raised in order
+	tries      int     // of its first event
+	raised     int     // in this phase
+	rounds     int
+	arrivals   map[honeyant.Ino]arrival // of directories, within arrivalLife
+	found      time.Time                // the start of the last search
+	alertUntil time.Time                // a watch may appear until then without a request
 	unfollow   func()
 	warned     time.Time
 }
@@ -86,6 +91,7 @@ func NewTracker(o Options) *Tracker {
 	t := &Tracker{
 		o: o, began: time.Now(), wake: make(chan struct{}, 1), found: o.Since,
 		nodes: map[honeyant.Ino]*node{}, dirty: map[*node]struct{}{}, later: map[*node]time.Time{},
+		homes: map[honeyant.Ino]place{}, arrivals: map[honeyant.Ino]arrival{},
 	}
 	if t.own.seed = maphash.MakeSeed(); !o.Since.IsZero() {
 		t.alertUntil = time.Now().Add(cacheLife)
@@ -132,7 +138,9 @@ func (t *Tracker) soil(n *node) {
 		t.first = time.Now()
 		t.rouse()
 	}
-	t.dirty[n] = struct{}{}
+	if t.dirty[n] = struct{}{}; n.names != nil && n.names.stirred.IsZero() {
+		n.names.stirred = time.Now().Add(-clockSlack)
+	}
 }
 
 // Run finds watches and raises events until ctx ends. It sets no timer while the mount is unused
@@ -142,6 +150,7 @@ func (t *Tracker) Run(ctx context.Context) {
 	var nextFind, nextRound, paid time.Time
 	var era <-chan struct{}
 	for ctx.Err() == nil {
+		t.warnCrowded()
 		era = t.checkEra(era)
 		now := time.Now()
 		searching := t.found.Before(t.alertUntil)
@@ -224,12 +233,13 @@ func (t *Tracker) find() time.Duration {
 	t.found = began
 	watches, cost := t.o.Find()
 	t.setWatches(watches, since.Add(-clockSlack))
+	t.searches.Add(1)
 	return cost
 }
 
 // setWatches starts and stops following inodes. The new watches are not older than since.
 func (t *Tracker) setWatches(watches Watches, since time.Time) {
-	if maps.Equal(watches, t.watches) {
+	if maps.EqualFunc(watches, t.watches, Watch.equal) {
 		return
 	}
 	if t.unfollow == nil {
@@ -241,31 +251,20 @@ func (t *Tracker) setWatches(watches Watches, since time.Time) {
 			t.unwatch(n)
 		}
 	}
-	fits := true
-	for ino, w := range watches {
-		fits = t.watch(ino, w, since) && fits
-	}
 	t.watches = watches
+	t.admit(since)
 	t.mu.Unlock()
-	if !fits {
-		t.warnFull()
-	}
 	if t.watching.Store(len(watches) > 0); len(watches) == 0 {
 		t.unfollow()
 		t.unfollow, t.queue = nil, nil
 	}
 }
 
-func (t *Tracker) warnFull() {
-	if time.Since(t.warned) >= warnEvery {
-		t.warned = time.Now()
-		t.o.Log.Warn("inotify: too many files are watched, so some changes from other machines raise no event; watch less, or raise memory", "limit", t.o.Limit)
-	}
-}
-
 // round reads what may have changed, and raises the events.
 func (t *Tracker) round(ctx context.Context) {
 	defer t.o.Raiser.Rest()
+	t.rounds++
+	maps.DeleteFunc(t.arrivals, func(_ honeyant.Ino, a arrival) bool { return time.Since(a.told) > arrivalLife })
 	for _, dirs := range []bool{true, false} {
 		began := time.Now()
 		t.raised = 0

@@ -39,6 +39,8 @@ type rig struct {
 	cost    time.Duration
 	events  []string
 	stuck   chan struct{} // Raise waits for it, if set
+
+	prefixes map[honeyant.Ino]string // of the names in events, by directory
 }
 
 type source struct {
@@ -77,14 +79,20 @@ func (r *rig) Raise(ctx context.Context, e inotify.Event) error {
 	if e.Current == nil || e.Current() {
 		r.mu.Lock()
 		defer r.mu.Unlock()
-		r.events = append(r.events, strings.TrimSpace(maskNames[e.Mask]+" "+e.Name+" "+e.To))
+		text := maskNames[e.Mask] + " " + r.prefixes[e.Dir] + e.Name
+		if e.Mask == unix.IN_MOVE {
+			text += " " + r.prefixes[e.ToDir] + e.To
+		}
+		r.events = append(r.events, strings.TrimSpace(text))
 	}
 	return nil
 }
 
-func simulate(t *testing.T, test func(r *rig)) {
+func simulate(t *testing.T, test func(r *rig)) { simulateWith(t, limit, test) }
+
+func simulateWith(t *testing.T, limit int, test func(r *rig)) {
 	synctest.Test(t, func(t *testing.T) {
-		c, r := volumetest.NewCluster(t, 3, 1<<30), &rig{T: t}
+		c, r := volumetest.NewCluster(t, 3, 1<<30), &rig{T: t, prefixes: map[honeyant.Ino]string{}}
 		r.here, r.session = c.OpenLeased(t, nil)
 		r.there, _ = c.OpenLeased(t, nil)
 		r.cluster = c
@@ -425,6 +433,7 @@ func TestAFloodIsBounded(t *testing.T) {
 		if len(first) > 6*256 || len(got) >= limit || len(got) < limit-10 {
 			r.Fatalf("%d events in the first second, and %d in all", len(first), len(got))
 		}
+		r.unfit(r.dir)
 		for _, e := range got[:1000] { // the rest is heard once there is room
 			name := strings.TrimPrefix(e, "create ")
 			c := r.tracker.ChangeName(r.dir, name)
@@ -434,5 +443,6 @@ func TestAFloodIsBounded(t *testing.T) {
 		if got = append(got, r.heard(10*time.Second)...); len(got) != files {
 			r.Errorf("heard of %d files, want %d", len(got), files)
 		}
+		r.unfit()
 	})
 }

@@ -1,8 +1,12 @@
 package mounts
 
 import (
+	"context"
+	"maps"
+	"slices"
 	"time"
 
+	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/frontend/fuse"
 )
 
@@ -34,4 +38,23 @@ func (m *Table) echo(path string) *fuse.Echo {
 		e.Since = o.served.Add(-echoLag)
 	}
 	return e
+}
+
+// Unwatched returns the watches on all mounts that do not fit into memory, or nil.
+func (m *Table) Unwatched(ctx context.Context) *admin.Unwatched {
+	m.mu.Lock()
+	var mounts []*fuse.Mount
+	for _, path := range slices.Sorted(maps.Keys(m.list)) {
+		mounts = append(mounts, m.list[path].fuse)
+	}
+	m.mu.Unlock()
+	u := admin.Unwatched{Paths: []string{}}
+	for _, one := range mounts {
+		count, paths := one.Unwatched(ctx)
+		u.Count, u.Paths = u.Count+count, append(u.Paths, paths...)
+	}
+	if u.Count == 0 {
+		return nil
+	}
+	return &u
 }

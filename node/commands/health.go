@@ -253,7 +253,7 @@ func told(s *admin.Status) (found []alerts.Finding) {
 
 // judgeHere adds what only this machine knows, or knows better than the leader.
 func judgeHere(s *admin.Status, facts *alerts.Facts) {
-	here := alerts.Here{Machine: alerts.Machine{State: honeyant.NodeUp, Name: s.Self, Facts: facts}}
+	here := alerts.Here{Machine: alerts.Machine{State: honeyant.NodeUp, Name: s.Self, Facts: facts}, Unwatched: unwatchedText(s.Unwatched)}
 	here.Machine.ID, _ = honeyant.ParseNodeID(s.Self)
 	if i := slices.IndexFunc(s.Nodes, func(one admin.NodeStatus) bool { return one.ID == s.Self }); i >= 0 {
 		here.Machine.Name = s.Nodes[i].Name

@@ -29,6 +29,11 @@ type statusCommands struct {
 // status returns the leader's view of the colony with this node's own facts. Without a leader it
 // tells what this node knows.
 func (sc *statusCommands) status(ctx context.Context, _ admin.None) (admin.Status, error) {
+	return sc.statusHiding(ctx, func(string) bool { return false })
+}
+
+// statusHiding is status without the watched directories that hidden reports.
+func (sc *statusCommands) statusHiding(ctx context.Context, hidden func(path string) bool) (admin.Status, error) {
 	var s admin.Status
 	ask, cancel := context.WithTimeout(ctx, leaderDeadline)
 	defer cancel()
@@ -44,6 +49,7 @@ func (sc *statusCommands) status(ctx context.Context, _ admin.None) (admin.Statu
 	}
 	s.Missing = sc.mounts.Missing()
 	s.Mounts = sc.mounts.Status()
+	s.Unwatched = unwatched(ctx, sc.mounts, hidden)
 	s.Exports, _ = sc.exports(ctx, admin.None{}) // `export ls` reports the error
 	s.Lost = sc.losses.lostWrites(ctx, &s)
 	var facts alerts.Facts

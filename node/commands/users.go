@@ -30,7 +30,9 @@ type userCommands struct {
 // forUser returns the commands that any user of the machine may run, within that user's
 // permissions. Nobody can empty the trash through them: it must outlast a user's mistakes.
 func (uc *userCommands) forUser(who acl.Caller, local admin.Methods) admin.Methods {
-	all := admin.Methods{"ping": local["ping"], "job.get": local["job.get"], "status": admin.Typed(uc.userStatus)}
+	all := admin.Methods{"ping": local["ping"], "job.get": local["job.get"], "status": admin.Typed(func(ctx context.Context, _ admin.None) (admin.Status, error) {
+		return uc.userStatus(ctx, who)
+	})}
 	for name, method := range (admin.Methods{
 		"why": admin.Typed(uc.userWhy), "quota.ls": admin.Typed(uc.userQuotas), "trash.undelete": admin.Typed(uc.trash.continueRestore),
 		"trash.ls": local["trash.ls"], "trash.restore": local["trash.restore"], "trash.door.ls": local["trash.door.ls"], "trash.door.restore": local["trash.door.restore"],
@@ -87,14 +89,17 @@ var namesPath = regexp.MustCompile(`(^|[^\pL\pN])/`)
 
 // userStatus is status without the paths of other people's files, and without the addresses of
 // buckets and clients.
-func (uc *userCommands) userStatus(ctx context.Context, _ admin.None) (admin.Status, error) {
-	all, err := uc.status.status(ctx, admin.None{})
+func (uc *userCommands) userStatus(ctx context.Context, who acl.Caller) (admin.Status, error) {
+	all, err := uc.status.statusHiding(ctx, func(at string) bool { // unless listings lead there
+		root, rel, err := uc.paths.within(at)
+		return err != nil || !reachesMount(who, root) || uc.access.pass(context.WithValue(ctx, callerKey{}, &who), rel, acl.Read|acl.Search) != nil
+	})
 	s := admin.Status{ // a new part stays hidden until it is listed here
 		Health: all.Health, Headline: all.Headline, Findings: slices.Clone(all.Findings), Summary: slices.Clone(all.Summary),
 		Cluster: all.Cluster, Self: all.Self, Leader: all.Leader, CanLose: all.CanLose, Doubt: slices.Clone(all.Doubt),
 		Nodes: slices.Clone(all.Nodes), Chunks: all.Chunks, Backup: all.Backup, Snapshots: all.Snapshots, Bytes: all.Bytes, Heal: all.Heal,
 		Balance: all.Balance, Mounts: all.Mounts, Memory: all.Memory, UptimeSec: all.UptimeSec,
-		Paths: all.Paths, BesidesRelays: all.BesidesRelays, Drill: all.Drill, Losses: all.Losses,
+		Paths: all.Paths, BesidesRelays: all.BesidesRelays, Drill: all.Drill, Losses: all.Losses, Unwatched: all.Unwatched,
 	}
 	texts := []*string{&s.Headline, &s.Heal.Stuck}
 	for i := range s.Nodes {
@@ -112,7 +117,7 @@ func (uc *userCommands) userStatus(ctx context.Context, _ admin.None) (admin.Sta
 		texts = append(texts, &s.Summary[i])
 	}
 	for _, text := range texts {
-		if namesPath.MatchString(*text) {
+		if namesPath.MatchString(*text) && *text != unwatchedText(s.Unwatched) {
 			*text = "This names a path; `sudo honeyant status` shows it."
 		}
 	}

@@ -40,10 +40,11 @@ func TestInotify(t *testing.T) {
 	tests := []test{
 		{"inotifywait", withInotifywait}, {"recursive", recursive}, {"tail", withTail}, {"fsnotify", withFsnotify},
 		{"local changes", localChanges}, {"kernel caches", kernelCaches}, {"nested mounts", nestedMounts},
+		{"trees as on a local disk", trees}, {"the manual's inbox", inbox}, {"mounts of others", mountsOfOthers},
 		{"a helper outlives its daemon", helperOutlives},
 	}
 	if os.Getenv("HONEYANT_INOTIFY_LONG") != "" { // make fuse
-		tests = append(tests, test{"a helper hangs", helperHangs}, test{"crashes and umount in a flood", flood}, test{"switched off", switchedOff})
+		tests = append(tests, test{"too many files", tooMany}, test{"a helper hangs", helperHangs}, test{"crashes and umount in a flood", flood}, test{"switched off", switchedOff})
 	}
 	for i, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
