@@ -17,6 +17,7 @@ const DefaultPort = "7268"
 type Config struct {
 	Dir     string // where it was loaded from; not part of the file
 	Unknown Faults // keys of the file that this version does not have: misspelt, or of a newer one. They do nothing
+	Doubts  Faults // sizes of the file that are probably slips. They apply
 
 	Name      string // of this machine, for people
 	Listen    string // host:port

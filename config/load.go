@@ -55,7 +55,7 @@ func Parse(dir, source string) (*Config, error) {
 		c.Mounts = table(keyMounts, mountFields(), v, &found)
 	}
 	faults := found.faults
-	c.Unknown = found.unknown
+	c.Unknown, c.Doubts = found.unknown, found.doubts
 	c.resolve()
 	c.resolveAdvertise()
 	told := map[string]bool{}
@@ -71,7 +71,7 @@ func Parse(dir, source string) (*Config, error) {
 		faults = append(faults, c.Unknown...)
 	}
 	lines := linesOf(source)
-	for _, list := range []Faults{faults, c.Unknown} {
+	for _, list := range []Faults{faults, c.Unknown, c.Doubts} {
 		for i := range list {
 			list[i].File = FileName
 			list[i].Line = lines[list[i].Key]
@@ -84,8 +84,8 @@ func Parse(dir, source string) (*Config, error) {
 	return c, nil
 }
 
-// findings are what is wrong in a file: wrong values, and keys that this version does not have.
-type findings struct{ faults, unknown Faults }
+// findings are what is wrong in a file: wrong values, unknown keys and probable slips.
+type findings struct{ faults, unknown, doubts Faults }
 
 // fill sets the keys of one table and lists those that do not exist.
 func fill[T any](to *T, prefix string, known []field[T], others []string, tree map[string]any, found *findings) {
@@ -94,6 +94,8 @@ func fill[T any](to *T, prefix string, known []field[T], others []string, tree m
 		if i >= 0 {
 			if err := known[i].set(to, tree[key]); err != nil {
 				found.faults.add(prefix+key, "%v", err)
+			} else if doubt := known[i].doubt; doubt != nil && doubt(tree[key]) != "" {
+				found.doubts.add(prefix+key, "%s", doubt(tree[key]))
 			}
 			continue
 		}

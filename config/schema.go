@@ -1,8 +1,13 @@
 package config
 
 import (
+	"cmp"
+	"errors"
 	"fmt"
+	"strings"
 	"time"
+
+	"github.com/honeyant/honeyant/internal/typed"
 )
 
 // A field is one key of the file: how to explain, read and write it.
@@ -10,7 +15,8 @@ type field[T any] struct {
 	key     string
 	comment string // lines without #
 	set     func(*T, any) error
-	text    func(*T) string // as TOML
+	doubt   func(any) string // about a value that set has taken; may be nil
+	text    func(*T) string  // as TOML
 }
 
 // fields lists the keys of the file in the order in which Write shows them.
@@ -75,7 +81,7 @@ func capacity[T any](key, comment string, at func(*T) *Size) field[T] {
 	set, text := f.set, f.text
 	f.set = func(s *T, v any) error {
 		err := set(s, v)
-		if err == nil && *at(s) == 0 && v != "auto" {
+		if err == nil && *at(s) == 0 && !isAuto(v) {
 			*at(s) = NoCapacity
 		}
 		return err
@@ -110,24 +116,23 @@ func size[T any](key, comment string, at func(*T) *Size) field[T] {
 	return field[T]{
 		key: key, comment: comment,
 		set: func(c *T, v any) error {
-			switch v := v.(type) {
-			case int64:
-				if v < 0 {
-					return fmt.Errorf("a size cannot be negative: %d", v)
-				}
-				*at(c) = Size(v)
+			if isAuto(v) {
+				*at(c) = 0
 				return nil
-			case string:
-				if v == "auto" {
-					*at(c) = 0
-					return nil
-				}
-				if n, err := ParseSize(v); err == nil {
-					*at(c) = Size(n)
-					return nil
-				}
 			}
-			return fmt.Errorf(`%q is not a size: use "auto", "20GiB", "500MB" or a number of bytes`, fmt.Sprint(v))
+			if n, ok := v.(int64); ok && n < 0 {
+				return fmt.Errorf("a size cannot be negative: %d", n)
+			}
+			size, err := typed.ReadSize(fmt.Sprint(v))
+			if _, float := v.(float64); float || err != nil {
+				return errors.New(cmp.Or(size.Doubt, fmt.Sprintf(`%q is not a size: use "auto", "20GiB", "500MB" or a number of bytes`, fmt.Sprint(v))))
+			}
+			*at(c) = Size(size.Bytes)
+			return nil
+		},
+		doubt: func(v any) string { // even an absurd size must not stop a daemon that ran with it
+			size, _ := typed.ReadSize(fmt.Sprint(v))
+			return size.Doubt
 		},
 		text: func(c *T) string {
 			if *at(c) == 0 {
@@ -137,6 +142,8 @@ func size[T any](key, comment string, at func(*T) *Size) field[T] {
 		},
 	}
 }
+
+func isAuto(v any) bool { return strings.EqualFold(fmt.Sprint(v), "auto") }
 
 // duration is a key of time.
 func duration[T any](key, comment string, at func(*T) *time.Duration) field[T] {

@@ -66,7 +66,7 @@ func Look(ctx context.Context, dir string) []Finding {
 		checkClock(),
 		checkTools(distro),
 		checkDaemon(dir, now),
-	}, append(checkMachines(&now.status), checkMounts(&now.status)...)...)
+	}, slices.Concat(checkSettings(cfg), checkMachines(&now.status), checkMounts(&now.status))...)
 }
 
 // checkSystem describes the system. old is a warning about its kernel, if any.

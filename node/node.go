@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -252,7 +253,7 @@ func (n *Node) openDir(ctx context.Context) (err error) {
 	if n.cfg, err = config.Load(n.path); err != nil {
 		return err
 	}
-	for _, f := range n.cfg.Unknown {
+	for _, f := range slices.Concat(n.cfg.Unknown, n.cfg.Doubts) {
 		n.log.Warn(f.String())
 	}
 	plain := n.parts.FS

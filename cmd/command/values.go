@@ -1,6 +1,7 @@
 package command
 
 import (
+	"os"
 	"strconv"
 	"time"
 
@@ -29,6 +30,15 @@ func (d *duration) Set(text string) error {
 	return err
 }
 
+// ParseSize is config.ParseSize for what a person has just typed. It warns of a probable slip.
+func ParseSize(text string) (int64, error) {
+	bytes, err := config.ParseSize(text)
+	if size, _ := typed.ReadSize(text); err == nil && size.Doubt != "" {
+		PrintText(os.Stderr, "Warning: ", size.Doubt)
+	}
+	return bytes, err
+}
+
 // GigabytesVar defines a flag for an amount of data: a size, or a plain number of GB.
 func GigabytesVar(f *pflag.FlagSet, to *float64, name, usage string) {
 	f.Var((*gigabytes)(to), name, usage)
@@ -41,10 +51,13 @@ func (g *gigabytes) Type() string   { return "size" }
 
 func (g *gigabytes) Set(text string) error {
 	if v, err := typed.Number(text, typed.Point); err == nil {
+		if size, _ := typed.ReadSize(text + "GB"); size.Doubt != "" {
+			PrintText(os.Stderr, "Warning: ", size.Doubt)
+		}
 		*g = gigabytes(v)
 		return nil
 	}
-	bytes, err := config.ParseSize(text)
+	bytes, err := ParseSize(text)
 	if err == nil {
 		*g = gigabytes(float64(bytes) / 1e9)
 	}

@@ -104,6 +104,9 @@ func alertsSet(o *options) *cobra.Command {
 					}
 					args[i] = name + "=" + secret
 				}
+				if strings.EqualFold(name, "traffic") {
+					_, _ = command.ParseSize(value) // for its warning; the daemon refuses what is no size
+				}
 				if word == "ntfy=new" {
 					topic = "honeyant-" + strings.ToLower(rand.Text()) // who knows it can read along
 					args[i] = "ntfy=https://ntfy.sh/" + topic

@@ -20,7 +20,6 @@ import (
 	"github.com/honeyant/honeyant/bench"
 	"github.com/honeyant/honeyant/bench/history"
 	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/config"
 	"github.com/honeyant/honeyant/internal/version"
 	"github.com/honeyant/honeyant/node"
 )
@@ -182,7 +181,7 @@ func (b *benchOptions) arguments(args []string) error {
 		return command.Usagef("there is no group %q; the groups are %s", hosts[0], strings.Join(bench.Groups(), ", "))
 	}
 	if b.size != "" {
-		size, err := config.ParseSize(b.size)
+		size, err := command.ParseSize(b.size)
 		if err != nil {
 			return err
 		}

@@ -45,13 +45,13 @@ func (p *placeFlags) place(dir string) (node.Place, error) {
 		if s.text == "" || s.text == "auto" {
 			continue
 		}
-		size, err := config.ParseSize(s.text)
+		size, err := command.ParseSize(s.text)
 		if err != nil {
 			return place, command.Usagef("%s: %v", s.flag, err)
 		}
 		*s.to = size
 	}
-	place.NoStore = p.capacity != "" && place.Capacity == 0
+	place.NoStore = p.capacity != "" && p.capacity != "auto" && place.Capacity == 0
 	return place, nil
 }
 

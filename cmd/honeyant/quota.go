@@ -11,7 +11,6 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/config"
 	"github.com/honeyant/honeyant/internal/human"
 	"github.com/honeyant/honeyant/internal/typed"
 	"github.com/honeyant/honeyant/node/commands"
@@ -68,7 +67,7 @@ func parseLimits(words []string) (req commands.QuotaRequest, _ error) {
 			word, words = word+words[0], words[1:]
 		}
 		limit := &req.Bytes
-		n, err := config.ParseSize(word)
+		n, err := command.ParseSize(word)
 		if count, ok := strings.CutSuffix(strings.TrimSuffix(strings.ToLower(word), "s"), "file"); ok {
 			var f float64
 			if f, err = typed.Number(count, typed.Point); f < 0 || f > 1e15 || f != math.Trunc(f) {
@@ -76,7 +75,9 @@ func parseLimits(words []string) (req commands.QuotaRequest, _ error) {
 			}
 			limit, n = &req.Files, int64(f)
 		}
-		switch {
+		switch size, _ := typed.ReadSize(word); {
+		case size.Absurd:
+			return req, command.Usagef("%s", size.Doubt)
 		case err != nil:
 			return req, command.Usagef("%q: want a size such as 20GB, or a number of files such as 100000files", word)
 		case *limit != nil:

@@ -9,7 +9,6 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/config"
 	"github.com/honeyant/honeyant/fleet"
 )
 
@@ -73,7 +72,7 @@ func newUp(o *options) *cobra.Command {
 			"  honeyant up --advertise one=10.8.0.1 one two three\n  honeyant up --replace n3 one two four",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			for flag, size := range map[string]string{"--capacity": plan.Capacity, "--memory": plan.Memory} {
-				if _, err := config.ParseSize(size); size != "" && size != "auto" && err != nil {
+				if _, err := command.ParseSize(size); size != "" && size != "auto" && err != nil {
 					return command.Usagef("%s: %v", flag, err)
 				}
 			}

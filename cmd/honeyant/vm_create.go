@@ -88,7 +88,7 @@ func (f *createFlags) check() error {
 		return command.Usagef("--sha256 belongs to --program")
 	}
 	if f.capacity != "" {
-		if _, err := config.ParseSize(f.capacity); err != nil {
+		if _, err := command.ParseSize(f.capacity); err != nil {
 			return command.Usagef("--capacity: %v", err)
 		}
 	}

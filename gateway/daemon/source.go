@@ -196,6 +196,9 @@ func (s Source) read() (config []byte, warnings []string, err error) {
 		}
 		warnings = append(warnings, fmt.Sprintf("%s:%d: %s", w.File, w.Line, w.Message))
 	}
+	if name == "caddyfile" {
+		warnings = append(warnings, doubtfulSizes(s.Name(), text)...)
+	}
 	if err == nil {
 		config, err = mergeSFTP(s.File, config, added)
 	}
