@@ -108,7 +108,7 @@ func (o *TakeOwner) plant(op string, ts trees, t *tree) error {
 	if err != nil {
 		return err
 	}
-	all := ts.all()
+	all := ts.dropIdle(ts.all())
 	switch outer := ts.around(dir); {
 	case o.Ino == honeyant.RootIno:
 		return honeyant.E(op, honeyant.Invalid, "", errors.New("the whole volume cannot have an owner; choose a directory in it"))
@@ -116,6 +116,9 @@ func (o *TakeOwner) plant(op string, ts trees, t *tree) error {
 		return errNested(ts, "lies in", outer)
 	case len(all) >= maxTrees || t.Epoch > math.MaxUint32:
 		return limit.Owners.Refusal(op)
+	}
+	if dir.Attr.Nlink == 2 { // it has no subdirectory, like each new volume of a container
+		all = nil
 	}
 	for _, inner := range all {
 		top, _ := ts.peek(inner.Dir)

@@ -27,6 +27,9 @@ func (t *Tx) stage(op string, v honeyant.VolumeID, i *Inode, value []byte) error
 	}
 	limited := false
 	for _, q := range t.quotaChain(v, i.Attr.Quota) {
+		if (trees{t, v}).inContainerVolume(q.Dir) { // where root is anybody who runs a container
+			return refused
+		}
 		if q.Limit.Bytes == 0 {
 			continue
 		}

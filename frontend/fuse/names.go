@@ -203,6 +203,9 @@ func (fs *FS) Rmdir(cancel <-chan struct{}, h *gofuse.InHeader, name string) gof
 	if _, ok := c.doneBefore(); ok {
 		return gofuse.OK
 	}
+	if mvEndsVolume(c.ctx, fs.volume, h, honeyant.Ino(h.NodeId), name) {
+		return gofuse.EBUSY
+	}
 	return status(fs.volume.Rmdir(c.ctx, honeyant.Ino(h.NodeId), name))
 }
 
@@ -223,6 +226,9 @@ func (fs *FS) Rename(cancel <-chan struct{}, in *gofuse.RenameIn, oldName, newNa
 	}
 	switch in.Flags {
 	case 0:
+		if mvEndsVolume(c.ctx, fs.volume, &in.InHeader, op.NewParent, newName) {
+			return gofuse.EBUSY
+		}
 	case unix.RENAME_NOREPLACE:
 		op.NoReplace = true
 	case unix.RENAME_EXCHANGE:

@@ -9,6 +9,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/record"
 )
 
 const (
@@ -60,6 +61,7 @@ func (fs *FS) ListXAttr(cancel <-chan struct{}, h *gofuse.InHeader, dest []byte)
 	if err != nil {
 		return 0, status(err)
 	}
+	names = slices.DeleteFunc(slices.Clone(names), func(name string) bool { return !record.ListedXattr(name) })
 	var list strings.Builder
 	trusted := func(name string) bool { return strings.HasPrefix(name, "trusted.") }
 	all := !slices.ContainsFunc(names, trusted) || byRoot(h)
@@ -83,6 +85,9 @@ func (fs *FS) SetXAttr(cancel <-chan struct{}, in *gofuse.SetXAttrIn, name strin
 	if _, ok := c.doneBefore(); ok {
 		return gofuse.OK
 	}
+	if record.IgnoredXattr(name, in.Flags&unix.XATTR_REPLACE != 0) {
+		return gofuse.OK
+	}
 	if name == capsXattr {
 		if err := fs.volume.Publish(c.ctx, honeyant.Ino(in.NodeId)); err != nil {
 			return status(err)
@@ -102,6 +107,9 @@ func (fs *FS) RemoveXAttr(cancel <-chan struct{}, h *gofuse.InHeader, name strin
 	defer c.done()
 	if _, ok := c.doneBefore(); ok {
 		return gofuse.OK
+	}
+	if record.OwnXattr(name) {
+		return gofuse.EPERM
 	}
 	return status(fs.volume.RemoveXattr(c.ctx, honeyant.Ino(h.NodeId), name))
 }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/meta"
+	stored "github.com/honeyant/honeyant/meta/record"
 )
 
 // userPrefix is the only namespace that NFS carries. Names travel without it.
@@ -56,7 +57,12 @@ func (c *compound) setXattr() error {
 	}
 	// The journal keeps the value for longer than the request lives.
 	op := &meta.SetXattr{Ino: a.Ino, Name: name, Value: append([]byte{}, value...), Create: how == xattrCreate, Replace: how == xattrReplace}
-	return c.changeEntries(&a, func() error { return c.v.SetXattr(c.ctx, op) })
+	return c.changeEntries(&a, func() error {
+		if stored.IgnoredXattr(name, op.Replace) {
+			return nil
+		}
+		return c.v.SetXattr(c.ctx, op)
+	})
 }
 
 func (c *compound) removeXattr() error {
@@ -64,6 +70,9 @@ func (c *compound) removeXattr() error {
 	a, err := c.mayXattr(name, mayWrite)
 	if err != nil {
 		return err
+	}
+	if stored.OwnXattr(name) {
+		return errPerm
 	}
 	return c.changeEntries(&a, func() error { return c.v.RemoveXattr(c.ctx, a.Ino, name) })
 }
@@ -79,7 +88,7 @@ func (c *compound) listXattrs() (err error) {
 	var listed []string
 	used := 16 // cookie, count and eof
 	for ; cookie < uint64(len(names)); cookie++ {
-		if name, ok := strings.CutPrefix(names[cookie], userPrefix); ok {
+		if name, ok := strings.CutPrefix(names[cookie], userPrefix); ok && stored.ListedXattr(names[cookie]) {
 			if used+4+padded(len(name)) > size {
 				break
 			}
