@@ -55,7 +55,7 @@ test-root: ## real mounts, kills, upgrades, Linux 6.1 and the tour of faults: be
 test-all: ## everything, at length: before a release (takes hours; needs what each target needs)
 	$(MAKE) lint lint-scripts xterm-check test race test-root test-long fuse promises kills kernels nfs programs pjdfstest
 	$(MAKE) model safeguards years bench-scale
-	$(MAKE) torture-kernel failover refill systemd mixed recipes compose gateway webdav doors browser release-check
+	$(MAKE) torture-kernel failover refill systemd mixed recipes compose databases gateway webdav doors browser release-check
 	$(MAKE) inotify-kernel csi-sanity kubernetes
 	$(MAKE) torture DURATION=2h
 
@@ -205,7 +205,7 @@ bin/h2spec:
 gateway-tools: bin/h2spec ## h2spec, sslscan, testssl and slowhttptest against the gateway (apt-get install sslscan testssl.sh slowhttptest)
 	PATH=$(CURDIR)/bin:$$PATH HONEYANT_GATEWAY_TOOLS=yes $(TEST) -count=1 -v -timeout 40m -run 'H2spec|Sslscan|Testssl|Slowhttptest' ./test/gateway
 
-systemd: build ## the units under a real systemd in a container, and a fleet of them over ssh: up, upgrade, down, the README's table (needs root; apt-get install systemd-container openssh-server curl needrestart nftables sudo samba samba-vfs-modules smbclient libnfs-utils postgresql)
+systemd: build ## the units under a real systemd in a container, and a fleet of them over ssh: up, upgrade, down, the README's table (needs root; apt-get install systemd-container openssh-server curl needrestart nftables sudo samba samba-vfs-modules smbclient libnfs-utils postgresql sqlite3 dpkg-dev)
 	HONEYANT_SYSTEMD=yes $(TEST) -count=1 -v -timeout 40m ./test/systemd
 
 .PHONY: compose
@@ -213,6 +213,10 @@ compose: bin/honeyant ## three bare machines to a Compose application in five co
 	test/docker/unpack.sh $(DOCKER)
 	HONEYANT_SYSTEMD=compose HONEYANT_TEST_DOCKER=$(DOCKER) $(TEST) -count=1 -v -timeout 30m -run TestCompose ./test/systemd
 	HONEYANT_DOCKER_TOUR=yes $(MAKE) docker
+
+.PHONY: databases
+databases: bin/honeyant ## the commands of doc/guides/databases.md, then two power cuts (needs what systemd needs)
+	HONEYANT_SYSTEMD=databases $(TEST) -count=1 -v -timeout 40m -run TestDatabases ./test/systemd
 
 # The Kubernetes project's own programs judge the CSI driver. They are built apart from this module.
 bin/csi-sanity:

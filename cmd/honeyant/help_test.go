@@ -18,6 +18,7 @@ func TestHelpFindsWords(t *testing.T) {
 		"deleted a file": "deleted ", "undelete": "deleted ", "overwritten": "deleted ", "消した": "deleted ",
 		"tailscale": "wireguard ", "wireguard": "inside WireGuard", "vpn tunnel": "wireguard ", "mixed clouds": "clouds ", "cloud-init": "first boot", "user-data": "cloud-init ",
 		"docker": "Volumes for Docker", "compose": "docker ", "swarm": "docker ", "inotify": "Watching files",
+		"databases": "Databases that", "database": "databases ", "postgres": "databases ", "mariadb": "databases ", "mysql": "databases ", "redis": "databases ", "sqlite": "databases ",
 		"kubernetes": "Volumes for Kubernetes", "k8s": "kubernetes ", "csi": "kubernetes ", "ReadWriteMany": "kubernetes ",
 		"minio": "moving ", "gluster": "moving ", "glusterfs": "moving ", "migrate from nfs": "moving ", "witness": "laptop ", "laptop": "Laptops", "waits for its key": "encryption ",
 	} {

@@ -2,16 +2,12 @@ package systemd_test
 
 import (
 	"context"
-	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
-	"sync/atomic"
-	"syscall"
 	"testing"
 	"time"
 
@@ -39,19 +35,20 @@ END`
 const composeLimit = 5 * time.Minute // for each step; it measures nothing
 
 // TestCompose runs the five commands of `honeyant help docker` on bare machines, and pulls the plug
-// of the one with the database. The packages come from apt's cache and the image from a registry
+// of the one with the database. The packages and the image come from a repository and a registry
 // of the test. The containers use the machines' own network, since not every kernel has IPVS.
 func TestCompose(t *testing.T) {
 	root := engine.Root(t, "compose")
 	needContainers(t)
-	group := engine.Group(t)
 	f := newFleet(t, 3)
 	registry := strings.TrimPrefix(f.person.Colony.Serve(engine.Registry(t, engine.Image(t, root, postgresImage), map[string]any{
 		"User": "999:999", "Cmd": []string{"sh", "/start"}, "Env": []string{"PATH=/bin", "TZ=UTC", "PGDATA=/var/lib/postgresql/data"},
 	})), "http://")
-	packages := dockerPackages(t)
-	for i := range 3 {
-		f.addBareForDocker(packages, registry, fmt.Sprint("/", group, "-", i))
+	packages := repository(t, "docker.io")
+	for range 3 {
+		c := f.addSystem("/", "--boot", "--capability=CAP_NET_ADMIN", "--system-call-filter=@keyring bpf")
+		c.offerDocker(packages, "--insecure-registry="+registry)
+		c.do("systemctl", "start", "ssh")
 	}
 	hosts := strings.Join(f.hosts, ",")
 	blocks := recipe(t, "docker", 3, "10.0.0.", subnet+".", "honeyant up", "honeyant up --capacity 1GiB", // their disks are memory
@@ -83,7 +80,10 @@ func TestCompose(t *testing.T) {
 	if out, err := f.sql(hosts, "create table acknowledged (n int primary key)"); err != nil {
 		t.Fatal(out)
 	}
-	w := f.writeRows(hosts)
+	w := writeRows(t, func(row string) error {
+		_, err := f.sql(hosts, "insert into acknowledged values ("+row+")")
+		return err
+	})
 	until("100 rows", func() bool { return w.count.Load() >= 100 })
 
 	first := slices.IndexFunc(f.hosts, func(host string) bool { _, err := f.sql(host, "select 1"); return err == nil })
@@ -91,9 +91,7 @@ func TestCompose(t *testing.T) {
 		t.Fatal("no machine runs the database")
 	}
 	dead := f.machines[first]
-	f.places[first].Cut(true)
-	check(t, syscall.Kill(dead.init, syscall.SIGKILL))
-	dead.halt()
+	f.cutPower(first)
 	before := w.count.Load()
 	took := until("rows on another machine", func() bool { return w.count.Load() >= before+2 })
 	t.Logf("box%d lost power after %d rows; the database took new ones %.0f s later", first+1, before, took.Seconds())
@@ -101,44 +99,28 @@ func TestCompose(t *testing.T) {
 	until("the application to go on", func() bool { return count("visits") > visits && w.count.Load() >= before+100 })
 
 	// The machine comes back, and disturbs nothing.
-	f.places[first].Cut(false)
-	dead.start()
+	f.restorePower(first)
 	if after := dead.property("docker", "After"); !strings.Contains(after, "honeyant.service") {
 		t.Errorf("the engine starts after %s", after)
 	}
 	until("the volume on the first machine", func() bool { _, err := dead.try("docker", "volume", "inspect", "app_db"); return err == nil })
-	acknowledged := w.stop()
+	w.stop()
 	out, err := f.sql(hosts, "select n from acknowledged")
 	check(t, err)
-	stored := strings.Fields(out)
-	if lost := slices.DeleteFunc(slices.Clone(acknowledged), func(n string) bool { return slices.Contains(stored, n) }); len(lost) > 0 {
-		t.Errorf("of %d acknowledged rows, these are lost: %v", len(acknowledged), lost)
-	}
-	t.Logf("%d rows are acknowledged, and %d stored", len(acknowledged), len(stored))
+	w.compare(t, "PostgreSQL", out)
 }
 
-// dockerPackages downloads what apt-get would install for docker.io.
-func dockerPackages(t *testing.T) (dir string) {
-	dir = t.TempDir()
-	check(t, os.Mkdir(filepath.Join(dir, "partial"), 0o755))
-	run(t, "apt-get", "install", "-qq", "--download-only", "--no-install-recommends", "-o", "Dir::Cache::archives="+dir,
-		"-o", "Debug::NoLocking=true", "-o", "APT::Sandbox::User=root", "docker.io")
-	return dir
-}
-
-// addBareForDocker boots a machine without Docker. Its settings keep a later engine in the test's
-// own control groups.
-func (f *fleet) addBareForDocker(packages, registry, group string) {
-	c := f.addSystem("/", "--boot", "--capability=CAP_NET_ADMIN", "--system-call-filter=@keyring bpf", "--bind-ro="+packages+":/packages")
-	c.write("/etc/apt/apt.conf.d/99test", `APT::Install-Recommends "false"; APT::Get::Download "false";`+"\n")
+// offerDocker lets apt install docker.io. The settings keep that engine in the test's own control
+// groups.
+func (c *container) offerDocker(packages string, flags ...string) {
+	c.t.Helper()
+	c.useRepository(packages)
 	c.write("/etc/systemd/system/docker.service.d/test.conf", `[Service]
 Environment=container=test
 ExecStartPre=sh -c 'findmnt -nt cgroup,cgroup2 -o target -l | xargs -n1 mount -o remount,bind,rw'
 ExecStart=
-ExecStart=/usr/sbin/dockerd -H fd:// --containerd=/run/containerd/containerd.sock --insecure-registry=`+registry+" "+strings.Join(engine.Flags(group), " ")+"\n")
-	c.do("sh", "-ec", `cp /packages/*.deb /var/cache/apt/archives/
-		rm -f /usr/sbin/policy-rc.d /usr/local/bin/docker /etc/apt/apt.conf.d/*needrestart
-		systemctl start ssh`)
+ExecStart=/usr/sbin/dockerd -H fd:// --containerd=/run/containerd/containerd.sock `+strings.Join(append(flags, engine.Flags("/"+c.group)...), " ")+"\n")
+	c.do("rm", "-f", "/usr/local/bin/docker")
 }
 
 // sql asks the first of the hosts that has the database, from the person's machine.
@@ -152,27 +134,4 @@ func (f *fleet) sql(hosts, query string) (string, error) {
 		out = failed.Stderr
 	}
 	return strings.TrimSpace(string(out)), err
-}
-
-// rowWriter commits rows one by one, and keeps those that the database has acknowledged.
-type rowWriter struct {
-	count atomic.Int64
-	stop  func() (acknowledged []string)
-}
-
-func (f *fleet) writeRows(hosts string) *rowWriter {
-	var rows []string
-	var writing sync.WaitGroup
-	ctx, cancel := context.WithCancel(context.Background())
-	w := &rowWriter{stop: func() []string { cancel(); writing.Wait(); return rows }}
-	f.t.Cleanup(func() { w.stop() })
-	writing.Go(func() {
-		for n := 1; ctx.Err() == nil; n++ {
-			if _, err := f.sql(hosts, fmt.Sprintf("insert into acknowledged values (%d)", n)); err == nil {
-				rows = append(rows, strconv.Itoa(n))
-				w.count.Add(1)
-			}
-		}
-	})
-	return w
 }

@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -83,6 +84,20 @@ func (f *fleet) addSystem(lower string, start ...string) *container {
 	f.machines = append(f.machines, c)
 	f.hosts = append(f.hosts, fmt.Sprint(subnet, ".", i))
 	return c
+}
+
+// cutPower ends a machine without a word to the others.
+func (f *fleet) cutPower(i int) {
+	f.t.Helper()
+	f.places[i].Cut(true)
+	check(f.t, syscall.Kill(f.machines[i].init, syscall.SIGKILL))
+	f.machines[i].halt()
+}
+
+func (f *fleet) restorePower(i int) {
+	f.t.Helper()
+	f.places[i].Cut(false)
+	f.machines[i].start()
 }
 
 // say runs a command of a program on the person's machine.

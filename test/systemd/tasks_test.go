@@ -29,6 +29,8 @@ var taskChecks = map[string]func(*tasks){
 	"recover a deleted file":                                            (*tasks).trash,
 	"limit a directory":                                                 (*tasks).quota,
 	"let one machine at a time write to a directory":                    (*tasks).owner,
+	"keep a database running when its machine fails":                    (*tasks).failOver,
+	"give Docker a volume that all machines have":                       (*tasks).docker,
 	"keep older versions":                                               (*tasks).snapshots,
 	"copy a tree from or to another machine":                            (*tasks).copy,
 	"show an existing bucket as a directory":                            (*tasks).link,
@@ -140,11 +142,43 @@ func (u *tasks) quota() {
 }
 
 func (u *tasks) owner() {
-	u.sh("mkdir /srv/colony/db")
+	u.run()
 	u.run()
 	u.sh("echo row >/srv/colony/db/table")
 	u.find(u.machines[1].do("sh", "-c", "cat /srv/colony/db/table && ! touch /srv/colony/db/other"), "Read-only")
 	u.sh("honeyant owner release /srv/colony/db")
+}
+
+// failOver has SQLite in the place of the row's COMMAND. TestDatabases pulls plugs.
+func (u *tasks) failOver() {
+	u.run()
+	const database = "/srv/colony/app/starts.db"
+	line := strings.Replace(u.next(), "COMMAND", "sh /run/app", 1)
+	for _, c := range u.machines[:2] {
+		c.write("/run/app", "sqlite3 -cmd '.timeout 60000' "+database+` "create table if not exists starts (machine); insert into starts values ('$(uname -n)')" && exec sleep infinity`)
+	}
+	started := func(want string) {
+		u.c.until(2*time.Minute, "the starts "+want, func() bool {
+			out, _ := u.machines[2].try("sqlite3", "-readonly", database, "select group_concat(machine) from starts")
+			return out == want+"\n"
+		})
+	}
+	u.sh("systemd-run --unit=app " + line)
+	started("box1")
+	u.machines[1].sh("systemd-run --unit=app " + line)
+	defer u.machines[1].sh("systemctl stop app")
+	u.c.until(time.Minute, "box2 to stand by", func() bool { return strings.Contains(u.sh("honeyant service ls"), "box2") })
+	u.sh("systemctl kill -s KILL app")
+	started("box1,box2")
+}
+
+func (u *tasks) docker() {
+	u.c.offerDocker(repository(u.t, "docker.io"))
+	u.sh("apt-get update; apt-get install -y docker.io")
+	defer u.sh("systemctl disable --now docker.socket docker containerd")
+	u.run()
+	u.sh("echo row >$(docker volume inspect -f '{{.Mountpoint}}' data)/table")
+	u.find(u.machines[1].do("cat", "/srv/colony/volumes/data/table"), "row")
 }
 
 func (u *tasks) snapshots() {
