@@ -182,7 +182,8 @@ func (e *Entry) sameMeta(there *Entry) bool {
 	return true
 }
 
-// unchanged reports whether a source file is still as it was when it was listed.
+// unchanged reports whether a source file is still as it was when it was listed. The ctime shows
+// a write whose mtime was set back, unless a new or lost name explains it.
 func (e *Entry) unchanged(now *Entry) bool {
-	return e.Ino == now.Ino && e.Size == now.Size && e.Mtime == now.Mtime
+	return e.Ino == now.Ino && e.Size == now.Size && e.Mtime == now.Mtime && (e.Ctime == now.Ctime || e.Links != now.Links)
 }

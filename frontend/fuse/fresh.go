@@ -187,7 +187,7 @@ func (in *openInode) behindForAttrs(now volume.Content) bool {
 		}
 		return false
 	}
-	return now.Size > in.cached.Size || now.Mtime != in.cached.Mtime
+	return true // also with the same size and mtime, which a program can set back
 }
 
 // beforeAttrs refreshes an inode before a reply with its attributes. If that takes too long, it

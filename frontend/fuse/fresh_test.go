@@ -234,3 +234,30 @@ func TestRewrittenFileHasNoZeros(t *testing.T) {
 	succeed(t, write(), read(), write(), read())
 	stress(t, write, read, read, read, read)
 }
+
+// Equal size and mtime do not mean equal bytes: tools can set the mtime back.
+func TestOverwriteThatKeepsTheMtime(t *testing.T) {
+	for name, env := range cacheModes {
+		t.Run(name, func(t *testing.T) {
+			d := serve(t, 2, env...)
+			here, there := filepath.Join(d.paths[0], "f"), filepath.Join(d.paths[1], "f")
+			overwrite := func(data []byte) {
+				f := openFor(t, there, os.O_WRONLY|os.O_CREATE)
+				_, err := f.Write(data)
+				succeed(t, err, f.Sync(), f.Close(), os.Chtimes(there, time.Time{}, time.Unix(1e9, 0)))
+			}
+			got := make([]byte, 100_000)
+			overwrite(got)
+			held := openFor(t, here, os.O_RDONLY)
+			for round := range byte(3) {
+				want := bytes.Repeat([]byte{round}, len(got))
+				if round > 0 {
+					overwrite(want)
+				}
+				if _, err := held.ReadAt(got, 0); err != nil || !bytes.Equal(got, want) {
+					t.Fatalf("after overwrite %d, the open descriptor reads %d: %v", round, got[0], err)
+				}
+			}
+		})
+	}
+}

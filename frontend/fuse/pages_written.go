@@ -131,8 +131,6 @@ func (o *openInodes) reopened(fs *FS, f *volume.File) bool {
 // wrote notes a write of n bytes through the pages.
 func (o *openInodes) wrote(fs *FS, ino honeyant.Ino, n int) {
 	o.with(ino, func(in *openInode) {
-		// If the write is lost, the file gets its old mtime back, but needs a refresh.
-		in.cached.Mtime = honeyant.Time{}
 		in.written.wrote, in.written.checks = currentInstant(), 0
 		in.written.cached += uint64(n)
 		in.considerProbe(fs)

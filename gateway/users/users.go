@@ -17,6 +17,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"syscall"
 	"time"
 
 	"golang.org/x/crypto/bcrypt"
@@ -226,6 +227,12 @@ func (f *File) hash(name string) (hash string, known bool, err error) {
 	return stranger, false, nil
 }
 
+// unchanged compares two states of a file. Only the ctime shows a copy that kept the mtime.
+func unchanged(was, now fs.FileInfo) bool {
+	ctime := func(i fs.FileInfo) syscall.Timespec { return i.Sys().(*syscall.Stat_t).Ctim }
+	return os.SameFile(was, now) && was.Size() == now.Size() && was.ModTime().Equal(now.ModTime()) && ctime(was) == ctime(now)
+}
+
 // refresh reads the file if it has changed. The caller holds mu.
 func (f *File) refresh() error {
 	info, err := os.Stat(f.path)
@@ -234,7 +241,7 @@ func (f *File) refresh() error {
 		clear(f.good)
 		return nil
 	}
-	if err != nil || f.hashes != nil && os.SameFile(info, f.info) && info.Size() == f.info.Size() && info.ModTime().Equal(f.info.ModTime()) {
+	if err != nil || f.hashes != nil && unchanged(f.info, info) {
 		return err
 	}
 	all, err := read(f.path)
