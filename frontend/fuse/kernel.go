@@ -2,6 +2,8 @@ package fuse
 
 import (
 	"fmt"
+	"os"
+	"strings"
 
 	"golang.org/x/sys/unix"
 )
@@ -9,6 +11,10 @@ import (
 // Linux versions for features that INIT does not announce.
 const (
 	oldestLinux = "5.4"
+	// discardsReplies is the first version in which INVAL_INODE makes the kernel discard earlier
+	// replies (F8). The stable series of oldestLinux got that in discardsRepliesPatch.
+	discardsReplies      = "5.8"
+	discardsRepliesPatch = 69
 	// nameEpochs is the first version that can expire names (FUSE_NOTIFY_INC_EPOCH).
 	nameEpochs = "6.16"
 )
@@ -16,8 +22,24 @@ const (
 // OldKernel returns a warning if the kernel is older than the oldest supported one, and otherwise
 // "".
 func OldKernel() string {
-	if release := linux(); !atLeast(release, oldestLinux) {
+	signature, _ := os.ReadFile("/proc/version_signature") // only Ubuntu has it
+	return oldKernel(linux(), string(signature))
+}
+
+// oldKernel is OldKernel for a release. Ubuntu's do not show their stable version, but the last
+// word of the signature does.
+func oldKernel(release, signature string) string {
+	stable := release
+	if words := strings.Fields(signature); len(words) > 0 {
+		stable = words[len(words)-1]
+	}
+	var patch int
+	_, _ = fmt.Sscanf(stable, "5.4.%d", &patch) // stays 0 for another series
+	switch {
+	case !atLeast(release, oldestLinux):
 		return fmt.Sprintf("Linux %s is older than %s, the oldest that mounts are made for: they work, but the kernel keeps no attributes, and nobody tests it", release, oldestLinux)
+	case !atLeast(release, discardsReplies) && patch < discardsRepliesPatch:
+		return fmt.Sprintf("Linux %s lacks a FUSE fix of %s.%d and %s: mounts work, but the kernel keeps no attributes, and a file that another machine changes may briefly show its old size", release, oldestLinux, discardsRepliesPatch, discardsReplies)
 	}
 	return ""
 }
