@@ -10,6 +10,7 @@ import (
 	"github.com/honeyant/honeyant/internal/fence"
 	"github.com/honeyant/honeyant/internal/wait"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/rpc/wire"
 )
 
 // Handover has the steps of a restart besides Volume.Leave and Volume.Resume. None of them makes
@@ -32,6 +33,9 @@ func (h Handover) Prepare(ctx context.Context) error {
 func (h Handover) Progress() uint64 {
 	return h.v.steps.Load() + h.v.writer.written.Load() + h.v.state.Stats().Flushes
 }
+
+// Level returns the format level in force, which limits the records for the next process.
+func (h Handover) Level() wire.Level { return wire.LevelOf(h.v.o.Map()) }
 
 // A Reopening is a file that an earlier process had open.
 type Reopening struct {

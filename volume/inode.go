@@ -32,6 +32,7 @@ type inode struct {
 	refs  int // calls, Files and writebacks that use it; guarded by inodeTable.mu
 	opens int // Files; guarded by inodeTable.mu
 
+	pins    atomic.Int32  // those of its Files that stand for a Pin
 	writers atomic.Int32  // Files that are open for writing
 	shuts   atomic.Uint32 // rises when those may no longer write; see Owners
 

@@ -6,34 +6,123 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
+	"time"
 
+	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/mountinfo"
 )
 
-// mountsBelow reports whether any mount namespace has something mounted inside the file system with
-// this minor device number, or an overlayfs with layers there. An overlayfs keeps its layers' names
-// for as long as it is mounted, and returns ESTALE once one has expired. layered means that an
-// overlayfs has been seen using the file system.
-//
-// In doubt the result is true, for example in a PID namespace that hides some processes.
-func mountsBelow(minor uint32, layered bool) bool {
-	if !mountinfo.SeesAllProcesses() {
-		return true
+// mountTables follows what all mount namespaces make of the file system with one minor device
+// number. It is safe for concurrent use.
+type mountTables struct {
+	minor uint32
+
+	mu      sync.Mutex // guards what follows; held while the tables are read
+	watcher *mountinfo.Watcher
+	last    *mountUse
+	read    instant // 0 if last is in doubt
+}
+
+// tablesLast is how long a reading counts if the watcher sees no change. It misses some moves.
+const tablesLast = 5 * time.Second
+
+func newMountTables(minor uint32) *mountTables {
+	return &mountTables{minor: minor, watcher: mountinfo.Watch()}
+}
+
+func (t *mountTables) close() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.watcher.Close()
+}
+
+// current reads the tables, unless they are known to be unchanged.
+func (t *mountTables) current() *mountUse {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if changed, all := t.watcher.Changed(); changed || !all || t.read == 0 || t.read.age() > tablesLast {
+		t.last, t.read = readMountUse(t.minor), currentInstant()
 	}
-	var covered bool
+	return t.last
+}
+
+// quickly reads the tables only if they are known to have changed, and says how many lines it read.
+func (t *mountTables) quickly() (use *mountUse, lines int) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if changed, _ := t.watcher.Changed(); changed || t.last == nil {
+		t.last, t.read = readMountUse(t.minor), currentInstant()
+		lines = t.last.lines
+	}
+	return t.last, lines
+}
+
+// distrust makes current read the tables again.
+func (t *mountTables) distrust() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.read = 0
+}
+
+// mountUse is one reading of all mount tables. It never changes.
+type mountUse struct {
+	lines    int
+	partial  bool // a table may be missing
+	confined bool // a PID namespace hides some processes
+
+	covered        bool // something is mounted inside
+	bound          bool // a part is bound elsewhere
+	overlays       bool // there is an overlayfs
+	overlaysInside bool // and it may have layers inside
+
+	files    map[honeyant.Ino]bool // the roots of bind mounts, other than directories
+	hidden   map[string]bool       // the paths of roots whose inodes cannot be seen
+	nameless bool                  // such a root has no path any more
+}
+
+func readMountUse(minor uint32) *mountUse {
+	u := &mountUse{confined: !mountinfo.SeesAllProcesses(), files: map[honeyant.Ino]bool{}, hidden: map[string]bool{}}
 	var points, layers []string
-	err := mountinfo.Walk(func(table []mountinfo.Mount) {
-		covered = covered || coversPartOf(table, minor)
+	err := mountinfo.WalkProcesses(func(process string, table []mountinfo.Mount) {
+		u.lines += len(table)
+		u.covered = u.covered || coversPartOf(table, minor)
 		for _, m := range table {
 			switch {
 			case m.Major == 0 && m.Minor == minor:
-				points = append(points, m.Point)
+				if points = append(points, m.Point); m.Root != "/" {
+					u.addBind(process, m)
+				}
 			case m.Type == "overlay":
 				layers = append(layers, layersOf(m)...)
 			}
 		}
 	})
-	return err != nil || covered || len(layers) > 0 && (layered || anyBelow(layers, points))
+	u.partial, u.overlays, u.overlaysInside = err != nil, len(layers) > 0, anyBelow(layers, points)
+	return u
+}
+
+func (u *mountUse) addBind(process string, m mountinfo.Mount) {
+	u.bound = true
+	switch ino, mode, ok := mountinfo.RootInode(process, m); {
+	case !ok && strings.HasSuffix(m.Root, "//deleted"):
+		u.nameless = true
+	case !ok:
+		u.hidden[m.Root] = true
+	case mode&honeyant.ModeType != honeyant.ModeDir:
+		u.files[honeyant.Ino(ino)] = true
+	}
+}
+
+// below reports whether expiring the names could harm a mount. In doubt it is true.
+//
+//   - The next lookup of an expired name detaches all that is mounted under it.
+//   - Paths through a bind mount never look up its root, so that would stay expired while more is
+//     mounted under it.
+//   - An overlayfs keeps its layers' names for as long as it is mounted, and returns ESTALE once
+//     one has expired. layered means that an overlayfs has been seen using the file system.
+func (u *mountUse) below(layered bool) bool {
+	return u.partial || u.confined || u.covered || u.bound || u.overlaysInside || u.overlays && layered
 }
 
 // coversPartOf reports whether any mount has a mount of this device as its parent.

@@ -2,6 +2,7 @@ package fuse
 
 import (
 	"testing"
+	"time"
 
 	"github.com/honeyant/honeyant/internal/mountinfo"
 )
@@ -25,10 +26,29 @@ func TestLayersBelow(t *testing.T) {
 	}
 }
 
-// What every recall costs that takes names from the kernel; it grows with the processes of the
-// machine.
-func BenchmarkMountsBelow(b *testing.B) {
+// What a recall or a removal costs after the mounts have changed. It grows with the processes of
+// the machine.
+func BenchmarkReadMountUse(b *testing.B) {
 	for b.Loop() {
-		mountsBelow(1<<20-1, false)
+		readMountUse(1<<20 - 1)
+	}
+}
+
+// While the mounts stay the same, recalls do not read their tables.
+func TestUnchangedTablesAreNotRead(t *testing.T) {
+	tables := newMountTables(1<<20 - 1)
+	defer tables.close()
+	look := tables.current
+	if _, all := tables.watcher.Changed(); !all {
+		look = func() *mountUse { use, _ := tables.quickly(); return use }
+	}
+	for end, before := time.Now().Add(time.Minute), look(); ; { // other tests mount too
+		now := look()
+		if now == before {
+			return
+		}
+		if before = now; time.Now().After(end) {
+			t.Fatal("each look reads the tables")
+		}
 	}
 }

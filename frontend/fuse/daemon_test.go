@@ -169,6 +169,8 @@ func TestServe(t *testing.T) {
 			fmt.Println("OK")
 		case "snapshot":
 			fmt.Println(snapshotOf(t, cluster))
+		case "open": // on the first volume
+			fmt.Println(volumes[0].Stats().OpenFiles)
 		case "inuse":
 			files, dirs, requests := file[0].InUse()
 			fmt.Println(files, dirs, requests)

@@ -255,10 +255,19 @@ func (fs *FS) keep(fd int, path string, held *Outlive, forget func(), log *slog.
 	k := fs.cache
 	k.kernel = d
 	k.canNotify.Store(true)
-	if !fs.options.KernelCache {
-		return d.close, nil
+	tables := newMountTables(minor)
+	leave := fs.bound.start(tables)
+	end := func() {
+		forget()
+		leave()
+		k.off()
+		tables.close()
+		d.close()
 	}
-	k.below = func() bool { return mountsBelow(minor, fs.layered.Load()) }
+	if !fs.options.KernelCache {
+		return end, nil
+	}
+	k.below = func() bool { return tables.current().below(fs.layered.Load()) }
 	// A resumed connection may have mounts below, which expiring names would detach.
 	if k.epochs = fs.relisted.on && k.below() && atLeast(linux(), nameEpochs); !k.epochs {
 		if err := d.expireNames(); err != nil { // EINVAL before Linux 6.16
@@ -268,13 +277,11 @@ func (fs *FS) keep(fd int, path string, held *Outlive, forget func(), log *slog.
 		}
 	}
 	// Older kernels take a late reply as newer than a notification (F8).
-	k.attrsOn.Store(atLeast(linux(), oldestLinux))
+	k.attrsOn.Store(OldKernel() == "")
 	k.checkSubmounts()
 	return func() {
 		// Programs may still use the mount.
 		k.invalidate(context.Background(), nil, volume.ChangedRemotely)
-		forget()
-		k.off()
-		d.close()
+		end()
 	}, nil
 }

@@ -3,13 +3,13 @@
 //
 // FS is a gofuse.RawFileSystem and is independent of the transport, so gofuse.NewProtocolServer can
 // also drive it over io_uring. A node ID is an inode number, or briefly a stand-in for one
-// (moved.go). So apart from bounded caches, only open files, open directories and requests in
-// progress need state. The kernel enforces permissions and ACLs (default_permissions, POSIX_ACL),
-// from the attributes and ACLs that it has cached or requests.
+// (moved.go). So apart from bounded caches, only open or bound files, open directories and requests
+// in progress need state. The kernel enforces permissions and ACLs (default_permissions,
+// POSIX_ACL), from the attributes and ACLs that it has cached or requests.
 //
 // Invariants (with the rules of doc/internals/invariants.md in brackets):
 //
-//	F1  There is no state per inode that is not open, and FORGET does nothing. [28]
+//	F1  There is no state per inode that is neither open nor bound, and FORGET does nothing. [28]
 //	F2  The kernel caches names and attributes only as F7 and F8 allow (cache.go), and listings
 //	    under the directory's lease (cache_list.go). An open keeps a file's pages only if the
 //	    file has not changed (pages.go). [15, 28]
@@ -31,7 +31,7 @@
 //	    file, get no timeout. These notifications take no lock that a request holds. [14]
 //	F9  After a local change under an exclusive lease only attributes are invalidated; the kernel
 //	    updates its names itself (doc/decisions/0006). Names are not invalidated while anything
-//	    is mounted below (below.go).
+//	    is mounted below, or a part is bound elsewhere (below.go).
 //	F10 Pages are pushed to the kernel only if nothing can have changed them since they were
 //	    read. Writers wait for a push in progress (cache_store.go, doc/decisions/0020).
 //	F11 A write that bypasses the page cache runs after the dirty pages of mappings are written
@@ -44,6 +44,7 @@
 //	    (fresh_shrunk.go). READ, WRITE and truncation never wait for that.
 //	F14 No request of an inotify helper changes the volume, whichever daemon started it. What it is
 //	    told about a name expires at once (echo_front.go, doc/internals/inotify.md).
+//	F15 A file that is the root of a bind mount counts as open (bound.go). [22]
 //
 // doc/reference/guarantees.md lists where the kernel makes a mount differ from a local file system.
 package fuse

@@ -60,6 +60,7 @@ type FS struct {
 	closed closedPages
 	names  *names
 	inodes openInodes
+	bound  *boundFiles
 	echo   *echoer // may be nil
 
 	lookAtThread func(thread uint32) (runtime string, runnable bool) // tests replace it
@@ -102,6 +103,7 @@ func New(v *volume.Volume, o Options) *FS {
 		lookAtThread:  lookAtThread,
 	}
 	fs.root, fs.stopAll = context.WithCancel(context.Background())
+	fs.bound = newBoundFiles(fs)
 	fs.echo = newEchoer(fs)
 	return fs
 }
@@ -152,6 +154,7 @@ func (fs *FS) releaseAll(unlock bool) {
 			fs.options.Log.Warn("fuse: a file left open could not be flushed", "inode", uint64(f.Ino()), "error", err)
 		}
 	}
+	fs.bound.end(ctx)
 	for _, d := range fs.dirs.drain() {
 		d.open.Close()
 	}
@@ -204,6 +207,7 @@ func (fs *FS) entry(a *honeyant.Attr, out *gofuse.EntryOut) {
 	out.SetEntryTimeout(0)
 	out.SetAttrTimeout(0)
 	fs.fill(a, &out.Attr)
+	fs.bound.stir()
 }
 
 // table assigns handle numbers to open files or directories.

@@ -20,6 +20,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/mountinfo"
 	periodic "github.com/honeyant/honeyant/internal/worker"
+	"github.com/honeyant/honeyant/volume"
 )
 
 // answerDeadline limits the check whether an existing mount is alive.
@@ -195,14 +196,8 @@ func noDirectory(path string) error {
 
 // connect mounts fs, and enables the kernel's caching if it is configured.
 func connect(fs *FS, path string, o MountOptions) (c *Connection, stop func(), err error) {
-	forget := func() {}
-	// Register before the first request, which may be served before Connect returns.
-	if fs.options.KernelCache {
-		o.plus = atLeast(linux(), nameEpochs)
-		var through func(context.Context) context.Context
-		through, forget = fs.volume.Keep(fs.cache.invalidate)
-		fs.root = through(fs.root)
-	}
+	forget := hearRecalls(fs) // before the first request, which may be served before Connect returns
+	o.plus = fs.options.KernelCache && atLeast(linux(), nameEpochs)
 	with := ConnectOptions{Transport: o.Transport, Allow: o.Allow, Notices: true, Offered: fs.offered, Gone: fs.interruptAll, Outlive: o.Outlive, Log: o.Log, cover: o.cover}
 	if o.Outlive != nil && os.Geteuid() == 0 {
 		c, err = connectHeld(fs, path, *ServerOptions(o), with)
@@ -222,6 +217,18 @@ func connect(fs *FS, path string, o MountOptions) (c *Connection, stop func(), e
 		return nil, nil, errors.Join(err, unix.Unmount(path, unix.MNT_DETACH))
 	}
 	return c, stop, nil
+}
+
+// hearRecalls makes the volume tell fs before it gives up a lease, until forget is called.
+func hearRecalls(fs *FS) (forget func()) {
+	through, forget := fs.volume.Keep(func(ctx context.Context, inos []honeyant.Ino, why volume.Cause) {
+		if why != volume.ChangedLocally {
+			fs.bound.check()
+		}
+		fs.cache.invalidate(ctx, inos, why)
+	})
+	fs.root = through(fs.root)
+	return forget
 }
 
 // lookEvery is the number of sweeps between checks for mounts below this one.

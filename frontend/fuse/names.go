@@ -182,6 +182,7 @@ func (fs *FS) Unlink(cancel <-chan struct{}, h *gofuse.InHeader, name string) go
 	if _, ok := c.doneBefore(); ok {
 		return gofuse.OK
 	}
+	fs.bound.beforeRemoval(c.ctx)
 	a, err := fs.volume.Remove(c.ctx, honeyant.Ino(h.NodeId), name)
 	if err != nil {
 		return status(err)
@@ -238,6 +239,7 @@ func (fs *FS) Rename(cancel <-chan struct{}, in *gofuse.RenameIn, oldName, newNa
 	default:
 		return gofuse.EINVAL
 	}
+	fs.bound.beforeRemoval(c.ctx)
 	r, err := fs.volume.Move(c.ctx, op)
 	if err != nil {
 		return status(err)

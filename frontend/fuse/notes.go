@@ -106,6 +106,9 @@ func (fs *FS) takeOver(ctx context.Context, l *ledger.Ledger, connection uint32,
 	for i, number := range numbers {
 		fs.inherit(number, left.Files[number], files[i])
 	}
+	for _, ino := range left.Bound {
+		fs.bound.pin(ino)
+	}
 	for number, ino := range left.Dirs {
 		d, err := fs.volume.OpenDir(ctx, ino)
 		if err != nil {

@@ -203,12 +203,7 @@ func (h *Held) resumeDevice(fs *FS, s *server) (c *Connection, err error) {
 
 // keepAgain enables the kernel's caching on a resumed mount, as connect does on a new one.
 func (fs *FS) keepAgain(fd int, path string, o MountOptions) (stop func(), err error) {
-	forget := func() {}
-	if fs.options.KernelCache {
-		var through func(context.Context) context.Context
-		through, forget = fs.volume.Keep(fs.cache.invalidate)
-		fs.root = through(fs.root)
-	}
+	forget := hearRecalls(fs)
 	if stop, err = fs.keep(fd, path, o.Outlive, forget, o.Log); err != nil {
 		forget()
 	}

@@ -194,6 +194,7 @@ type MountState struct {
 	Parked bool
 	Files  map[uint64]*File        // by handle
 	Dirs   map[uint64]honeyant.Ino // by handle
+	Bound  []honeyant.Ino          // roots of bind mounts
 	Err    error                   // Files or Dirs is incomplete
 }
 
@@ -226,13 +227,16 @@ func LoadMount(l *ledger.Ledger, connection uint32) *MountState {
 		}
 		m.Dirs[handle] = honeyant.Ino(ino)
 	}
+	for ino := range l.All(kindBound, connection) {
+		m.Bound = append(m.Bound, honeyant.Ino(ino))
+	}
 	return m
 }
 
-// Open lists the inode of each open file.
+// Open lists the inode of each open or bound file.
 func (m *MountState) Open() (all []honeyant.Ino) {
 	for _, f := range m.Files {
 		all = append(all, f.Ino)
 	}
-	return all
+	return append(all, m.Bound...)
 }

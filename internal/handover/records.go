@@ -7,12 +7,13 @@ import (
 	"github.com/honeyant/honeyant/rpc/wire"
 )
 
-// The kinds of records, each with its ID and its value. The first four belong to a mount.
+// The kinds of records, each with its ID and its value. The first five belong to a mount.
 const (
 	kindMount  = 1 // 0: Mount
 	kindFile   = 2 // file handle: File
 	kindDir    = 3 // file handle: the directory's inode
 	kindParked = 4 // 0: empty; every ring entry holds a request for the next daemon
+	kindBound  = 5 // inode: empty; it is the root of a bind mount (from level 4 on)
 
 	kindSession = 16 // 0: remote.Saved
 	kindLocks   = 17 // inode: the programs' locks

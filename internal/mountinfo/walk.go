@@ -23,6 +23,11 @@ func SeesAllProcesses() bool {
 // changed its root, or else from a thread that enters the namespace. Of other users' processes, an
 // ordinary user gets what they show.
 func Walk(visit func(table []Mount)) error {
+	return WalkProcesses(func(_ string, table []Mount) { visit(table) })
+}
+
+// WalkProcesses is Walk, but also tells the directory in /proc of a process in each namespace.
+func WalkProcesses(visit func(process string, table []Mount)) error {
 	pids, err := numbered("/proc")
 	w := walk{visit: visit, whole: map[string]bool{}, shown: map[[32]byte]bool{}, confined: map[string][]string{}}
 	for _, dir := range pids {
@@ -47,7 +52,7 @@ func Walk(visit func(table []Mount)) error {
 }
 
 type walk struct {
-	visit    func([]Mount)
+	visit    func(string, []Mount)
 	whole    map[string]bool     // namespaces that are done
 	shown    map[[32]byte]bool   // sums of the tables that were visited
 	confined map[string][]string // by namespace: processes that have changed their root
@@ -59,21 +64,21 @@ func (w *walk) look(dir string) bool {
 	ns, err := os.Readlink(dir + "/ns/mnt")
 	switch {
 	case errors.Is(err, fs.ErrPermission):
-		return w.show(os.ReadFile(dir + "/mountinfo"))
+		return w.showOwn(dir)
 	case err != nil:
-		return w.show(nil, err)
+		return w.show(dir, nil, err)
 	case w.whole[ns]:
 		return true
 	}
 	raw, err := os.ReadFile(dir + "/mountinfo")
 	if err != nil {
-		return w.show(nil, err)
+		return w.show(dir, nil, err)
 	}
 	// These come after the table, since the process may be on its way into a container.
 	root, _ := os.Readlink(dir + "/root")
 	now, _ := os.Readlink(dir + "/ns/mnt")
 	if root == "/" && now == ns && len(raw) > 0 {
-		w.whole[ns] = w.show(raw, nil)
+		w.whole[ns] = w.show(dir, raw, nil)
 	} else if now != "" {
 		w.confined[now] = append(w.confined[now], dir)
 	}
@@ -83,22 +88,28 @@ func (w *walk) look(dir string) bool {
 // enter visits the table of a namespace whose processes have all changed their root.
 func (w *walk) enter(dir, ns string) {
 	raw, err := readInside(dir)
-	if now, _ := os.Readlink(dir + "/ns/mnt"); w.show(raw, err) {
+	if now, _ := os.Readlink(dir + "/ns/mnt"); w.show(dir, raw, err) {
 		w.whole[ns] = now == ns
 	} else {
-		w.show(os.ReadFile(dir + "/mountinfo"))
+		w.showOwn(dir)
 	}
 }
 
+// showOwn visits what a process shows.
+func (w *walk) showOwn(dir string) bool {
+	raw, err := os.ReadFile(dir + "/mountinfo")
+	return w.show(dir, raw, err)
+}
+
 // show visits a table that could be read, and reports whether it could.
-func (w *walk) show(raw []byte, err error) bool {
+func (w *walk) show(dir string, raw []byte, err error) bool {
 	// The table of a process that is ending gives EINVAL.
 	if ended := errors.Is(err, fs.ErrNotExist) || errors.Is(err, unix.ESRCH) || errors.Is(err, unix.EINVAL); !ended && w.err == nil {
 		w.err = err
 	}
 	if sum := sha256.Sum256(raw); err == nil && !w.shown[sum] {
 		w.shown[sum] = true
-		w.visit(Parse(string(raw)))
+		w.visit(dir, Parse(string(raw)))
 	}
 	return err == nil
 }
