@@ -1,11 +1,13 @@
 package daemon
 
 import (
+	"context"
 	"os"
 	"path/filepath"
 	"syscall"
 	"testing"
 	"testing/synctest"
+	"time"
 )
 
 func TestReadersCannotHoldUpAChange(t *testing.T) {
@@ -33,7 +35,9 @@ func TestReadersCannotHoldUpAChange(t *testing.T) {
 		if all, err := additionsInUse(file); err != nil || len(all) != 1 {
 			t.Errorf("gateways read %v, %v", all, err)
 		}
-		if _, err := BeginChange(t.Context(), file); err == nil {
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		if _, err := BeginChange(ctx, file); err == nil {
 			t.Error("a second command did not wait")
 		}
 	})
