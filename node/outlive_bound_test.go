@@ -31,8 +31,8 @@ func TestBoundFileOutlivesTheDaemon(t *testing.T) {
 	defer unix.Unmount(point, unix.MNT_DETACH)
 	save(source, "new")
 	// Only the ledger tells the next daemon of a mount that is covered.
-	must(unix.Mount(os.DevNull, point, "", unix.MS_BIND, ""))
-	defer unix.Unmount(point, unix.MNT_DETACH)
+	must(unix.Mount("cover", filepath.Dir(point), "tmpfs", 0, ""))
+	defer unix.Unmount(filepath.Dir(point), unix.MNT_DETACH)
 	for _, how := range []syscall.Signal{syscall.SIGHUP, syscall.SIGKILL} {
 		p.end(how)
 		p.start()
@@ -47,7 +47,7 @@ func TestBoundFileOutlivesTheDaemon(t *testing.T) {
 			t.Fatal("a replaced file is not deleted")
 		}
 	}
-	must(unix.Unmount(point, unix.MNT_DETACH))
+	must(unix.Unmount(filepath.Dir(point), unix.MNT_DETACH))
 	if got, err := os.ReadFile(point); string(got) != "old" {
 		t.Errorf("the bound file has %q: %v", got, err)
 	}
