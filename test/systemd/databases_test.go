@@ -131,8 +131,8 @@ func TestDatabases(t *testing.T) {
 	}
 }
 
-// boot makes the colony. box1 has no database package. box2 already runs Debian's PostgreSQL, and
-// its later system users get other IDs.
+// boot makes the colony. box1 has no PostgreSQL. box2 already runs Debian's, and has another ID
+// for the user redis.
 func (s *site) boot(t *testing.T) {
 	packages := repository(t, "postgresql-15", "postgresql-common", "mariadb-server", "redis-server", "haproxy", "python3", "sqlite3", "curl")
 	s.fleet = newFleet(t, 4)
@@ -151,26 +151,15 @@ func (s *site) boot(t *testing.T) {
 		}
 	})
 	s.onServers(func(i int) string {
-		return []string{"apt-get purge -y postgresql-common", "adduser --system other; systemctl start postgresql@15-main"}[i]
+		return []string{
+			"apt-get purge -y postgresql-common",
+			"userdel redis || true; useradd --system --uid 600 --user-group redis; systemctl start postgresql@15-main",
+		}[i]
 	})
 	if s.servers[1].localServers() == nil {
 		t.Fatal("Debian's PostgreSQL does not run on box2")
 	}
 	s.shell("honeyant up --capacity 1GiB " + strings.Join(s.hosts[:3], " "))
-}
-
-// typed runs commands in root's shell, without this process's environment.
-func (c *container) typed(script string) (string, error) {
-	return c.tryFor(2*databaseLimit, "env", "-i", "PATH=/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "HOME=/root", "DEBIAN_FRONTEND=noninteractive", "bash", "-ec", script)
-}
-
-func (s *site) do(c *container, script string) string {
-	s.t.Helper()
-	out, err := c.typed(script)
-	if err != nil {
-		s.t.Fatalf("%s: %v: %s", script, err, out)
-	}
-	return out
 }
 
 // onServers runs a script on both at once.
@@ -193,23 +182,20 @@ func (s *site) onServers(script func(i int) string) {
 func (s *site) follow() {
 	for _, d := range s.databases {
 		s.onServers(func(i int) string { return strings.Replace(s.begin, s.hosts[0], s.hosts[i], 1) + d.each })
-		said := s.do(s.servers[0], d.once)
+		said := s.servers[0].mustType(d.once)
 		_, password, _ := strings.Cut(said, "PASSWORD=")
 		if d.password = strings.TrimSpace(password); len(d.password) < 32 {
 			s.t.Fatalf("%s: there is no password in: %s", d.name, said)
 		}
 		s.onServers(func(int) string { return d.start })
 	}
-	s.do(s.app, s.proxy)
+	s.app.mustType(s.proxy)
 	for _, d := range s.databases {
 		s.t.Logf("%s answers %q", d.name, s.answer(d, d.example))
 	}
 	s.moveTo(0)
-	s.do(s.servers[0], s.administer)
+	s.servers[0].mustType(s.administer)
 	s.noLocalServer()
-	if redis := []string{"id", "-u", "redis"}; s.servers[0].do(redis...) == s.servers[1].do(redis...) {
-		s.t.Error("the packages' users were meant to get different IDs")
-	}
 }
 
 // ask sends a request from the application's machine.
@@ -282,7 +268,7 @@ func (s *site) moveTo(i int) {
 
 // listens returns the addresses at which a server offers the database's port.
 func (s *site) listens(i int, d *database) string {
-	return strings.TrimSpace(s.do(s.servers[i], "ss -Hltn sport = :"+d.port+" | awk '{print $4}'"))
+	return strings.TrimSpace(s.servers[i].mustType("ss -Hltn sport = :"+d.port+" | awk '{print $4}'"))
 }
 
 // isClosed checks that box1 serves only the private network, and only with the password.

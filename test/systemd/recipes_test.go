@@ -51,7 +51,7 @@ func (f *fleet) shell(script string) string {
 	bin, err := filepath.Abs("../../bin")
 	check(f.t, err)
 	check(f.t, os.WriteFile(filepath.Join(dir, "ssh"), fmt.Appendf(nil, "#!/bin/sh\nexec %s -F %s \"$@\"\n", ssh, f.config), 0o755))
-	ctx, cancel := context.WithTimeout(f.t.Context(), 5*time.Minute)
+	ctx, cancel := context.WithTimeout(f.t.Context(), installLimit)
 	defer cancel()
 	cmd := f.person.Command(ctx, "env", "PATH="+dir+":"+bin+":"+os.Getenv("PATH"), "sh", "-ec", script)
 	cmd.Dir = dir

@@ -174,7 +174,7 @@ func (u *tasks) failOver() {
 
 func (u *tasks) docker() {
 	u.c.offerDocker(repository(u.t, "docker.io"))
-	u.sh("apt-get update; apt-get install -y docker.io")
+	u.c.mustType("apt-get update; apt-get install -y docker.io")
 	defer u.sh("systemctl disable --now docker.socket docker containerd")
 	u.run()
 	u.sh("echo row >$(docker volume inspect -f '{{.Mountpoint}}' data)/table")
