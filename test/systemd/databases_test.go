@@ -268,7 +268,7 @@ func (s *site) moveTo(i int) {
 
 // listens returns the addresses at which a server offers the database's port.
 func (s *site) listens(i int, d *database) string {
-	return strings.TrimSpace(s.servers[i].mustType("ss -Hltn sport = :"+d.port+" | awk '{print $4}'"))
+	return strings.TrimSpace(s.servers[i].mustType("ss -Hltn sport = :" + d.port + " | awk '{print $4}'"))
 }
 
 // isClosed checks that box1 serves only the private network, and only with the password.
