@@ -40,13 +40,15 @@ type Status struct {
 	BesidesRelays int `json:"can_lose_besides_relays,omitempty"`
 
 	Waiting []WaitingFile `json:"waiting_files,omitempty"`
+
+	Services []ServiceStatus `json:"services,omitempty"` // with paths from the root of the volume
 }
 
 // Finding is a problem or a note about the colony's health.
 type Finding struct {
 	Key    string    `json:"key"`              // the same as long as it is the same trouble
 	Level  string    `json:"level"`            // notice, warning, critical
-	Effect string    `json:"effect,omitempty"` // weaker, full, unmounted, unreadable, stopped, lost; empty: none now
+	Effect string    `json:"effect,omitempty"` // failing, weaker, full, unmounted, unreadable, stopped, lost; empty: none now
 	Title  string    `json:"title"`
 	Cause  string    `json:"cause,omitempty"`
 	Do     string    `json:"do,omitempty"`

@@ -89,6 +89,7 @@ func Judge(s *Snapshot, set *Settings, standing []string) []Finding {
 	}
 	v.disks()
 	v.waitingFiles()
+	v.services()
 	v.chunks()
 	v.copies()
 	v.relays()

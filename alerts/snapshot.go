@@ -15,6 +15,7 @@ type Snapshot struct {
 	Machines  []Machine // those that were removed are not among them
 	Chunks    Chunks
 	Waiting   []WaitingFile
+	Services  []ServiceProblem
 	Voters    Voters
 	Weakest   Path
 	Backup    Backup

@@ -14,6 +14,7 @@ type Effect string
 // From nothing to the worst.
 const (
 	None       Effect = ""           // it costs money or time, or may hurt later
+	Failing    Effect = "failing"    // the command of a service does not keep running
 	Weaker     Effect = "weaker"     // fewer machines or copies than wanted; files can be read and written
 	Full       Effect = "full"       // nothing new can be written
 	Unmounted  Effect = "unmounted"  // the programs of a machine do not reach the files
@@ -22,7 +23,7 @@ const (
 	Lost       Effect = "lost"       // what was written is gone
 )
 
-var effects = []Effect{None, Weaker, Full, Unmounted, Unreadable, Stopped, Lost}
+var effects = []Effect{None, Failing, Weaker, Full, Unmounted, Unreadable, Stopped, Lost}
 
 func (e Effect) worse(than Effect) bool {
 	return slices.Index(effects, e) > slices.Index(effects, than)
@@ -122,6 +123,8 @@ func (v *Verdict) title(worst Effect) string {
 // meaning says what an effect comes to.
 func meaning(e Effect, checked bool) string {
 	switch e {
+	case Failing:
+		return "The colony itself works."
 	case Weaker:
 		if checked {
 			return "All files are there, and you can go on working."

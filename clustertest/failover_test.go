@@ -28,6 +28,7 @@ type oneService struct {
 	c       *clustertest.Cluster
 	runners map[honeyant.NodeID]*serviceRunner
 	now     atomic.Pointer[fakeCommand]
+	older   atomic.Bool // the daemons answer as version 0.3.0 does
 }
 
 type serviceRunner struct {
@@ -36,6 +37,15 @@ type serviceRunner struct {
 	done    chan struct{}
 	code    int
 	err     error
+
+	mu   sync.Mutex
+	said string
+}
+
+func (r *serviceRunner) hasSaid(text string) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return strings.Contains(r.said, text)
 }
 
 // fakeCommand plays the guard and a command that ends at a signal, unless it is deaf.
@@ -86,6 +96,9 @@ func (s *oneService) run(id honeyant.NodeID) *serviceRunner {
 	h, r := s.c.Host(id), &serviceRunner{signals: make(chan os.Signal, 1), done: make(chan struct{})}
 	client := failover.Client{Timeout: failover.DefaultTimeout, Call: func(ctx context.Context, method string, params, result any) error {
 		if n := h.Node(); n != nil && !r.dead.Load() {
+			if s.older.Load() {
+				return s.asOlder(ctx, n.Command, method, params, result)
+			}
 			return n.Command(ctx, method, params, result)
 		}
 		return honeyant.Unavailable
@@ -94,6 +107,9 @@ func (s *oneService) run(id honeyant.NodeID) *serviceRunner {
 	runner := failover.Runner{Colony: client, Timeout: client.Timeout, StopSignal: syscall.SIGINT, StopTimeout: failover.DefaultStopTimeout, Signals: r.signals,
 		Say: func(text string) {
 			s.c.TB.Logf("%s %s: %s", time.Now().Format("04:05.00"), id, text)
+			r.mu.Lock()
+			defer r.mu.Unlock()
+			r.said += text + "\n"
 		},
 		Start: func(_ uint64, d time.Duration) (failover.Process, error) { return s.start(id, d), nil }}
 	go func() {

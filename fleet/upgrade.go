@@ -340,7 +340,7 @@ func lacks(s *admin.Status) error {
 		return errors.New("the colony has no metadata leader")
 	case s.Chunks.UnderReplicated+s.Chunks.Lost > 0:
 		return fmt.Errorf("%d chunks have too few copies", s.Chunks.UnderReplicated+s.Chunks.Lost)
-	case len(needed) > 2 && s.CanLose < 1 && (s.BesidesRelays < 1 || s.Health != "ok"): // waiting brings no second relay
+	case len(needed) > 2 && s.CanLose < 1 && (s.BesidesRelays < 1 || !s.Whole()): // waiting brings no second relay
 		return errors.New(strings.Join(s.Summary, " "))
 	}
 	return nil

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"slices"
 	"strings"
@@ -21,7 +22,8 @@ import (
 )
 
 const (
-	// handOverDeadline allows for a slow stop and both hooks, of 30 s each.
+	// handOverDeadline allows for both hooks, of 30 s each. It begins anew while the old machine
+	// reports that it is stopping, which its --stop-timeout bounds.
 	handOverDeadline = 2 * time.Minute
 	handOverPace     = 100 * time.Millisecond
 )
@@ -35,6 +37,7 @@ func newService(o *options) *cobra.Command {
 func serviceList(o *options) *cobra.Command {
 	return &cobra.Command{
 		Use: "ls", Short: "Show where each service runs, and which machines stand by", Args: cobra.NoArgs,
+		Long:    "Also reports a command that was killed in the last hour, that forks, or that keeps exiting.",
 		Example: "  honeyant service ls",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			all, err := o.services(cmd.Context())
@@ -61,10 +64,44 @@ func (o *options) showServices(all []admin.ServiceStatus, none string) error {
 	}
 	var rows [][]string
 	for _, s := range all {
-		rows = append(rows, []string{s.Path, s.State, cmp.Or(s.Name, "none"), cmp.Or(strings.Join(s.Standby, ", "), command.Paint(os.Stdout, command.Bad, "none"))})
+		rows = append(rows, []string{s.Path, serviceState(&s), cmp.Or(s.Name, "none"), cmp.Or(strings.Join(s.Standby, ", "), command.Paint(os.Stdout, command.Bad, "none"))})
 	}
 	command.PrintTable(os.Stdout, []string{"directory", "state", "machine", "standing by"}, rows)
+	for _, s := range all {
+		for _, p := range s.Problems {
+			fmt.Println()
+			command.PrintText(os.Stdout, command.Paint(os.Stdout, command.Warn, "! "), fmt.Sprintf("%s, at %s: %s", s.Path, p.At.Local().Format(time.TimeOnly), p.Text))
+			command.PrintText(os.Stdout, "  ", "What to do: "+p.Do)
+		}
+	}
 	return nil
+}
+
+var problemWords = map[string]string{failover.Killed: "was killed", failover.Forked: "forks", failover.Exits: "keeps exiting"}
+
+// serviceState adds the problems, since a command that keeps exiting is running now and then.
+func serviceState(s *admin.ServiceStatus) string {
+	words := []string{s.State}
+	for _, p := range s.Problems {
+		words = append(words, cmp.Or(problemWords[p.Kind], p.Kind))
+	}
+	return strings.Join(words, ", ")
+}
+
+// statusServices is how many services status lists.
+const statusServices = 10
+
+func showServiceLines(w io.Writer, all []admin.ServiceStatus) {
+	for _, s := range all[:min(len(all), statusServices)] {
+		where := ""
+		if s.Name != "" {
+			where = " on " + s.Name
+		}
+		line(w, "service", "%s%s: %s; standing by: %s", s.Path, where, serviceState(&s), cmp.Or(strings.Join(s.Standby, ", "), "none"))
+	}
+	if more := len(all) - statusServices; more > 0 {
+		line(w, "", "and %d more (honeyant service ls)", more)
+	}
 }
 
 func serviceHandOver(o *options) *cobra.Command {
@@ -72,14 +109,20 @@ func serviceHandOver(o *options) *cobra.Command {
 	c := &cobra.Command{
 		Use: "handover [DIR]", Short: "Move a service to a machine that stands by", Args: cobra.MaximumNArgs(1),
 		Long: "Stops the command with its --stop-signal, and waits until another machine has started it. " +
-			"Without DIR, it moves all services that run on this machine. The old machine then stands by.",
+			"Without DIR, it moves all services that run on this machine. The old machine then stands by.\n\n" +
+			"Exits with 1 if a command had to be killed, although its service has moved.",
 		Example: "  honeyant service handover\n  honeyant service handover /srv/colony/app --to n2",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			all, err := o.servicesToMove(cmd.Context(), args)
+			var kills []error // they do not hold up the other services
 			for i := 0; err == nil && i < len(all); i++ {
-				all[i], err = o.handOver(cmd.Context(), all[i], to)
+				old := all[i]
+				all[i], err = handOver(cmd.Context(), o.client().Call, old, to)
+				if p := newProblem(&old, &all[i], failover.Killed); p != nil {
+					kills = append(kills, fmt.Errorf("%s was not stopped cleanly. %s %s", old.Path, p.Text, p.Do))
+				}
 			}
-			if err != nil {
+			if err = errors.Join(append(kills, err)...); err != nil {
 				return err
 			}
 			return o.showServices(all, "No service runs on this machine.")
@@ -106,32 +149,55 @@ func (o *options) servicesToMove(ctx context.Context, args []string) ([]admin.Se
 	return all, err
 }
 
-// handOver repeats its request, since a new leader does not know of it.
-func (o *options) handOver(ctx context.Context, old admin.ServiceStatus, to string) (admin.ServiceStatus, error) {
+// newProblem returns a problem of one of the kinds that a service has got since it was old.
+func newProblem(old, now *admin.ServiceStatus, kinds ...string) *admin.ServiceProblem {
+	for _, p := range now.Problems {
+		known := slices.ContainsFunc(old.Problems, func(q admin.ServiceProblem) bool { return q.At.Equal(p.At) })
+		if !known && p.Epoch >= old.Epoch && slices.Contains(kinds, p.Kind) {
+			return &p
+		}
+	}
+	return nil
+}
+
+// handOver returns the service as it was last seen. It repeats its request, since a new leader
+// does not know of it.
+func handOver(ctx context.Context, call func(ctx context.Context, method string, params, result any) error, old admin.ServiceStatus, to string) (admin.ServiceStatus, error) {
 	if to != "" && (to == old.Name || to == old.Node) {
 		return old, nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, handOverDeadline)
-	defer cancel()
-	req := commands.HandOverRequest{Dir: honeyant.Ino(old.Inode), Epoch: old.Epoch, To: to}
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	late := time.AfterFunc(handOverDeadline, func() { cancel(context.DeadlineExceeded) })
+	defer late.Stop()
+	s, req := old, commands.HandOverRequest{Dir: honeyant.Ino(old.Inode), Epoch: old.Epoch, To: to}
 	for first := true; ; first = false {
-		if err := o.client().Call(ctx, "service.handover", req, nil); err != nil && first {
-			return old, fmt.Errorf("%s: %w", old.Path, err)
+		if err := call(ctx, "service.handover", req, nil); err != nil && first {
+			return s, fmt.Errorf("%s: %w", old.Path, err)
 		}
-		all, _ := o.services(ctx) // a change of leader passes
-		for _, s := range all {
-			switch {
-			case s.Inode != old.Inode || s.State != failover.Running || s.Epoch == old.Epoch && s.Node == old.Node:
+		var all []admin.ServiceStatus
+		_ = call(ctx, "service.ls", nil, &all) // a change of leader passes
+		if i := slices.IndexFunc(all, func(one admin.ServiceStatus) bool { return one.Inode == old.Inode }); i >= 0 {
+			s = all[i]
+			stays := s.Epoch == old.Epoch && s.Node == old.Node
+			switch p := newProblem(&old, &s, failover.Forked, failover.Exits); {
+			case p != nil:
+				return s, fmt.Errorf("%s does not keep running. %s %s", s.Path, p.Text, p.Do)
+			case stays && s.State == failover.Stopping:
+				late.Reset(handOverDeadline)
+			case stays || s.State != failover.Running:
 			case s.Node == old.Node || to != "" && to != s.Name && to != s.Node:
 				return s, fmt.Errorf("%s runs on %s, because the next machine did not keep it; see the log of honeyant run there", s.Path, s.Name)
 			default:
 				return s, nil
 			}
 		}
-		if err := wait.For(ctx, handOverPace); errors.Is(err, context.DeadlineExceeded) {
-			return old, fmt.Errorf("%s does not run on another machine after %s; see: honeyant service ls", old.Path, handOverDeadline)
-		} else if err != nil {
-			return old, errors.New("interrupted; the hand-over goes on")
+		if wait.For(ctx, handOverPace) == nil {
+			continue
 		}
+		if errors.Is(context.Cause(ctx), context.DeadlineExceeded) {
+			return s, fmt.Errorf("%s does not run on another machine after %s; see: honeyant service ls", old.Path, handOverDeadline)
+		}
+		return s, errors.New("interrupted; the hand-over goes on")
 	}
 }

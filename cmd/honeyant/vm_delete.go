@@ -286,7 +286,7 @@ func (e deletion) whole(ctx context.Context, o *options, without string) error {
 		if !s.Heal.Current {
 			return true, command.Usagef("the colony is still counting its copies. Try again later")
 		}
-		if s.Health == "ok" && !slices.ContainsFunc(s.Nodes, func(n admin.NodeStatus) bool { return n.ID == without }) {
+		if s.Whole() && !slices.ContainsFunc(s.Nodes, func(n admin.NodeStatus) bool { return n.ID == without }) {
 			return false, nil
 		}
 		return true, command.Usagef("the colony is degraded. %s Try again when `honeyant status` shows no problems", strings.Join(s.Summary, " "))

@@ -6,6 +6,7 @@ import (
 	"context"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/admin"
 )
 
 // families holds one value of each family of commands, and of the helpers that they share. Each
@@ -86,7 +87,7 @@ func (f *families) wireLeader(n *Node) {
 	f.leaderServices = &leaderServices{direct: direct, epoch: n.Leader.Epoch, roster: f.roster}
 	f.health = &health{dir: n.Dir, log: n.Log, outAfter: n.Config.OutAfter, direct: direct, tracker: n.Tracker,
 		leading: n.Leading, fitness: n.Fitness, locked: n.Agent.Locked, voters: f.voters, trees: f.trees, bucketReport: f.bucketReport,
-		facts: f.facts, backups: f.backups, leaderTrash: f.leaderTrash,
+		facts: f.facts, backups: f.backups, leaderTrash: f.leaderTrash, services: f.leaderServices,
 		farReport: &farReport{every: n.Config.FarEvery, state: n.State, leading: n.Leading}}
 	f.leaderStatus = &leaderStatus{leading: n.Leading, roster: f.roster, inspector: f.inspector, backups: f.backups,
 		workers: f.workers, health: f.health}
@@ -101,6 +102,7 @@ func (f *families) wireLocal(n *Node) {
 	self := n.Identity.Self()
 	f.relay = &relay{self: self, control: n.Control, methods: f.leaderMethods(), level: n.Level, leads: n.leads,
 		leaderNow: n.LeaderNow}
+	f.relay.methods["service.note"] = admin.Typed(f.leaderServices.note)
 	f.paths = &paths{mounts: n.Mounts}
 	f.access = &access{meta: n.Meta, paths: f.paths}
 	f.files = &fileCommands{mounts: n.Mounts}

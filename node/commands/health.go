@@ -38,6 +38,7 @@ type picture struct {
 	far     []admin.FarStatus
 	drill   *admin.DrillStatus
 
+	services      []admin.ServiceStatus
 	paths         []admin.PathStatus
 	besidesRelays int // machines that may fail, if the relays allow fewer
 }
@@ -59,6 +60,7 @@ type health struct {
 	facts        *factSource
 	backups      *backupCommands
 	leaderTrash  *leaderTrash
+	services     *leaderServices
 }
 
 // look builds a picture, without the facts that machines report themselves. With fresh it
@@ -136,6 +138,7 @@ func (h *health) look(ctx context.Context, fresh bool) (*picture, error) {
 		return nil, err
 	}
 	p.now = s
+	h.services.addTo(p)
 	if err := h.farReport.addTo(ctx, p); err != nil {
 		return nil, err
 	}

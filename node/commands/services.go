@@ -42,7 +42,6 @@ type leaderServices struct {
 
 	mu    sync.Mutex
 	board *failover.Board
-	of    uint64 // the board's epoch
 	made  time.Time
 }
 
@@ -54,8 +53,8 @@ func (ls *leaderServices) current() (*failover.Board, error) {
 	if !open {
 		return nil, errNewLeader("")
 	}
-	if ls.board == nil || ls.of != epoch {
-		ls.board, ls.of, ls.made = &failover.Board{}, epoch, time.Now()
+	if ls.board == nil || ls.board.Epoch != epoch {
+		ls.board, ls.made = &failover.Board{Epoch: epoch}, time.Now()
 	}
 	return ls.board, nil
 }
@@ -66,6 +65,14 @@ func (ls *leaderServices) name(id honeyant.NodeID) string {
 	}
 	n, _ := ls.roster.known().Node(id)
 	return cmp.Or(n.Name, id.String())
+}
+
+func (ls *leaderServices) names(ids []honeyant.NodeID) []string {
+	all := []string{}
+	for _, id := range ids {
+		all = append(all, ls.name(id))
+	}
+	return all
 }
 
 // attend answers a runner. Reading the owner also proves that this node still leads.
@@ -87,7 +94,7 @@ func (ls *leaderServices) attend(ctx context.Context, r failover.Report) (failov
 		owner = failover.Owner{Node: o.Node, Holder: o.Holder, Epoch: o.Epoch}
 	}
 	verb, owner := board.Report(r, owner, asked)
-	return failover.Order{Verb: verb, Epoch: owner.Epoch, Owner: ls.name(owner.Node)}, nil
+	return failover.Order{Verb: verb, Epoch: owner.Epoch, Owner: ls.name(owner.Node), Board: board.Epoch}, nil
 }
 
 // filled is current for people, who must not hear from a new leader that nothing runs.
@@ -102,24 +109,28 @@ func (ls *leaderServices) filled(ctx context.Context) (*failover.Board, error) {
 	return board, err
 }
 
-// list has paths from the volume's root.
 func (ls *leaderServices) list(ctx context.Context, _ admin.None) ([]admin.ServiceStatus, error) {
 	board, err := ls.filled(ctx)
 	if err != nil {
 		return nil, err
 	}
+	return ls.describe(board), nil
+}
+
+// describe has paths from the volume's root.
+func (ls *leaderServices) describe(board *failover.Board) []admin.ServiceStatus {
 	all := []admin.ServiceStatus{}
 	for _, s := range board.List() {
-		one := admin.ServiceStatus{Path: s.Path, Inode: uint64(s.Dir), State: s.State, Name: ls.name(s.Owner.Node), Epoch: s.Owner.Epoch, Standby: []string{}}
+		one := admin.ServiceStatus{Path: s.Path, Inode: uint64(s.Dir), State: s.State, Name: ls.name(s.Owner.Node), Epoch: s.Owner.Epoch, Standby: ls.names(s.Standby)}
 		if s.Owner.Node != 0 {
 			one.Node = s.Owner.Node.String()
 		}
-		for _, id := range s.Standby {
-			one.Standby = append(one.Standby, ls.name(id))
+		for _, p := range s.Problems {
+			one.Problems = append(one.Problems, ls.problem(p))
 		}
 		all = append(all, one)
 	}
-	return all, nil
+	return all
 }
 
 func (ls *leaderServices) handOver(ctx context.Context, req HandOverRequest) (none admin.None, _ error) {

@@ -47,6 +47,9 @@ func (sc *statusCommands) statusHiding(ctx context.Context, hidden func(path str
 			s.Nodes[i].Encryption = sc.encryption
 		}
 	}
+	for i := range s.Services {
+		s.Services[i].Here = s.Services[i].Node == s.Self
+	}
 	s.Missing = sc.mounts.Missing()
 	s.Mounts = sc.mounts.Status()
 	s.Unwatched = unwatched(ctx, sc.mounts, hidden)
@@ -98,7 +101,7 @@ func (ls *leaderStatus) colonyStatus(ctx context.Context, _ admin.None) (admin.S
 	s.Heal = admin.HealStatus{Pending: max(jobs.Pending, counts.Short), ETASeconds: jobs.ETA.Seconds(), Stuck: jobs.Stuck, Current: p.spare.Checked, Counted: p.spare.Counted}
 	s.Balance = admin.BalanceStatus{Bytes: jobs.Balance.Left + jobs.Rezoning, ETASeconds: (jobs.Balance.ETA + jobs.RezoningETA).Seconds(), Paused: ls.workers.paused("balance") && jobs.Rezoning == 0}
 	s.Buckets, s.Links, s.Far = p.buckets, p.links, p.far
-	s.Losses, s.Waiting = p.losses, p.waiting
+	s.Losses, s.Waiting, s.Services = p.losses, p.waiting, p.services
 	if s.OffSite, err = ls.health.offSite(ctx, p); err != nil {
 		return admin.Status{}, err
 	}

@@ -114,4 +114,46 @@ func TestRun(t *testing.T) {
 	if got := read(filepath.Join(c.Machines[0].Mount, "app/starts")); got != "n2\nn3\nn3\nn2\n" {
 		t.Errorf("the directory has %q", got)
 	}
+	reportsProblems(t, c)
+}
+
+// reportsProblems has a hand-over kill a command, and then runs one that forks.
+func reportsProblems(t *testing.T, c *testcolony.Colony) {
+	a, b := c.Machines[1], c.Machines[2]
+	c.Must(testcolony.Run("install", "-d", "-m", "777", a.Mount+"/deaf"))
+	run := func(m *testcolony.Machine, script string) []string {
+		return []string{"run", "--dir", m.Dir, "--one", m.Mount + "/deaf", "--timeout", "5m", "--stop-timeout", "1s", "--user", "54321:54322", "--", "sh", "-c", script, m.Mount + "/deaf"}
+	}
+	var runners []*testcolony.Process
+	for _, m := range []*testcolony.Machine{a, b} {
+		args := run(m, `trap '' TERM; echo $(id -u):$(id -G) >>"$0/ids"; sleep 600`)
+		runners = append(runners, m.Spawn(m.Command(context.Background(), m.Program, args...), m.Log))
+	}
+	started := func(ids string) {
+		c.Until(patience, "the command", func() bool { raw, _ := os.ReadFile(a.Mount + "/deaf/ids"); return string(raw) == ids })
+	}
+	started("54321:54322\n")
+	c.Until(patience, "a machine to stand by", func() bool {
+		var all []admin.ServiceStatus
+		a.Ask(patience, &all, "service", "ls")
+		return slices.ContainsFunc(all, func(s admin.ServiceStatus) bool { return s.State == "running" && len(s.Standby) == 1 })
+	})
+	says := func(code int, want string, args ...string) {
+		t.Helper()
+		if r, _ := a.Call(patience, args...); r.Code != code || !strings.Contains(strings.Join(strings.Fields(r.Out+r.Errs), " "), want) {
+			t.Errorf("%s: %+v; want %d and %q", args, r, code, want)
+		}
+	}
+	says(1, "did not stop within 1s", "service", "handover", a.Mount+"/deaf")
+	says(0, "running, was killed", "service", "ls")
+	started("54321:54322\n54321:54322\n")
+	for _, p := range runners {
+		p.Signal(syscall.SIGTERM)
+	}
+	killed := func(p *testcolony.Process) bool { return p.Exited(patience) && p.Cmd.ProcessState.ExitCode() == 137 }
+	if first, second := killed(runners[0]), killed(runners[1]); !first && !second {
+		t.Error("no runner tells of the kill by its exit code")
+	}
+	says(1, "Keep it in the foreground", run(a, "sleep 600 &")...)
+	says(0, "The service in /deaf was stopped, since its command forks.", "status")
 }

@@ -1,0 +1,31 @@
+package alerts
+
+import (
+	"time"
+
+	"github.com/honeyant/honeyant/internal/typed"
+)
+
+// ServiceProblem is something wrong with the command of `honeyant run`.
+type ServiceProblem struct {
+	Path      string
+	Kind      string // killed, forked, exits
+	Cause, Do string
+	At        time.Time
+}
+
+func (v *view) services() {
+	for _, p := range v.Services {
+		path := typed.Clean(p.Path)
+		f := Finding{Key: "service/" + path, Level: Warning, Effect: Failing, Repeat: day, Cause: typed.Clean(p.Cause), Do: p.Do,
+			Title: "The service in " + path + " keeps exiting.", Over: "The service in " + path + " has not exited lately."}
+		switch p.Kind {
+		case "forked":
+			f.Title = "The service in " + path + " was stopped, since its command forks."
+		case "killed": // each kill is told, and has no end to tell of
+			f.Key, f.Effect, f.Stage, f.Over = "killed/"+path, None, int(p.At.Unix()/60), ""
+			f.Title = "The service in " + path + " was killed."
+		}
+		v.add(f)
+	}
+}

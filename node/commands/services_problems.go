@@ -1,0 +1,59 @@
+package commands
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/honeyant/honeyant/admin"
+	"github.com/honeyant/honeyant/alerts"
+	"github.com/honeyant/honeyant/internal/failover"
+)
+
+// ended passes a runner's failover.End to the leader.
+func (sc *serviceCommands) ended(ctx context.Context, e failover.End) (exits int, err error) {
+	e.Node = sc.self
+	err = sc.ask(ctx, "service.note", e, &exits)
+	return exits, err
+}
+
+func (ls *leaderServices) note(_ context.Context, e failover.End) (exits int, _ error) {
+	board, err := ls.current()
+	if err != nil {
+		return 0, err
+	}
+	return board.Ended(e), nil
+}
+
+// problem has the words that all commands and the dashboard show.
+func (ls *leaderServices) problem(p failover.Problem) admin.ServiceProblem {
+	one := admin.ServiceProblem{Kind: p.Kind, Count: p.Count, At: p.At, Epoch: p.Epoch, Machines: ls.names(p.Nodes)}
+	where := ls.name(p.Node)
+	log := fmt.Sprintf("Read the log of its unit on %s: journalctl -u UNIT", where)
+	switch p.Kind {
+	case failover.Killed:
+		one.Text = fmt.Sprintf("Its command was killed on %s: %s.", where, p.Cause)
+		one.Do = "What it had not saved is lost. " + log
+	case failover.Forked:
+		one.Text = fmt.Sprintf("Its command forks on %s: %s.", where, p.Cause)
+		one.Do = failover.StayInForeground + "."
+	default:
+		one.Text = fmt.Sprintf("Its command has exited %d times in a row, on %s. The last time, on %s: %s.", p.Count, strings.Join(one.Machines, ", "), where, p.Cause)
+		one.Do = log
+	}
+	return one
+}
+
+// addTo does not wait for a new board to fill, since status must be quick.
+func (ls *leaderServices) addTo(p *picture) {
+	board, err := ls.current()
+	if err != nil { // it has just begun to lead
+		return
+	}
+	p.services = ls.describe(board)
+	for _, s := range p.services {
+		for _, one := range s.Problems {
+			p.now.Services = append(p.now.Services, alerts.ServiceProblem{Path: s.Path, Kind: one.Kind, Cause: one.Text, Do: one.Do, At: one.At})
+		}
+	}
+}
