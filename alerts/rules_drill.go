@@ -30,8 +30,8 @@ func (v *view) drill() {
 	switch open := v.Now.Sub(d.Since); {
 	case len(d.Failed) > 0:
 		f.Stage, f.Effect, f.Title = 2, Weaker, "A backup would not restore in full."
-		f.Cause = fmt.Sprintf("The last drill ran on %s. %s", d.At.UTC().Format(minuteFormat), strings.Join(d.Failed, " "))
-		f.Do = "List the files with honeyant backup verify. To replace missing copies, run honeyant fsck, and then honeyant backup now."
+		f.Cause = fmt.Sprintf("The last drill ran on %s UTC. %s", d.At.UTC().Format(minuteFormat), strings.Join(d.Failed, " "))
+		f.Do = "List the files: honeyant backup verify. To replace missing copies: honeyant fsck. Then make a new backup: honeyant backup now"
 	case d.Tries >= drillTries && open >= drillPatience || d.Tries > 0 && v.standing(f.Key):
 		f.Stage, f.Title = 1, fmt.Sprintf("No drill has shown for %s that the backups would restore.", human.About(open))
 		f.Cause = cmp.Or(strings.Join(d.Unchecked, " "), "The drills did not finish. A change of leader ends one.")

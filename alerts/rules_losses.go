@@ -48,7 +48,7 @@ func (v *view) losses() {
 			newest = " of " + r.Newest
 		}
 		f := Finding{Key: "loss/" + r.Kind.String(), Level: Warning, Title: cmp.Or(lossTitles[r.Kind], "Something was lost."), Do: listLosses,
-			Cause: fmt.Sprintf("Losses on record: %d. The last was%s at %s: %s.", r.Count, newest, clock(r.Last, v.Now), r.Detail),
+			Cause: fmt.Sprintf("Losses on record: %d. The last was%s at %s %s: %s.", r.Count, newest, clock(r.Last, v.Now), r.Last.Format("MST"), r.Detail),
 			Stage: int(r.Last.Unix()/86400)<<7 + bits.Len64(r.Count)} // told again on another day, or when it has doubled
 		switch {
 		case r.Critical(v.Now):

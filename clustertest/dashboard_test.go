@@ -10,6 +10,7 @@ import (
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/clustertest"
 	"github.com/honeyant/honeyant/internal/dashboard"
+	"github.com/honeyant/honeyant/internal/volumes"
 	"github.com/honeyant/honeyant/node/commands"
 )
 
@@ -44,6 +45,27 @@ func TestDashboardLearnsAllThatTheColonyHas(t *testing.T) {
 		}
 		if len(exports) != 3 || len(exports["n1"]) != 0 || len(exports["n2"]) != 1 || exports["n2"][0].Path != "/m/q0" {
 			t.Errorf("exports: %+v", exports)
+		}
+	})
+}
+
+func TestDashboardLearnsTheVolumes(t *testing.T) {
+	clustertest.Run(t, clustertest.Options{}, func(c *clustertest.Cluster) {
+		h := c.Host(2)
+		for i := range 14 {
+			mustAll(c, h.Command("volumes.create", volumes.Request{Name: fmt.Sprintf("v%02d", i), Options: volumes.Options{Size: int64(i) << 20, Shared: i == 1}}, nil))
+		}
+		files := clustertest.Files{Host: h}
+		mustAll(c, files.Mkdir(c.TB.Context(), "volumes/plain"), files.Create(c.TB.Context(), "volumes/v13/f", make([]byte, 8192)),
+			h.Command("owner.take", admin.OwnerRequest{Path: "/volumes/v13", InVolume: true, Holder: "docker"}, nil))
+		clustertest.Sleep(5 * time.Second)
+		var got commands.VolumeList
+		if mustAll(c, c.Host(3).Command("colony.volumes", nil, &got)); len(got.Shown) != 12 || got.More != 2 {
+			t.Fatalf("%+v", got)
+		}
+		if v := got.Shown[0]; v.Name != "v13" || v.Owner == "" || v.Holder != "docker" || v.SizeBytes != 13<<20 || v.UsedBytes < 8192 ||
+			got.Shown[1] != (commands.VolumeStatus{Name: "v00"}) || !got.Shown[2].Shared {
+			t.Errorf("%+v", got)
 		}
 	})
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/honeyant/honeyant/advice"
 	"github.com/honeyant/honeyant/alerts"
 	"github.com/honeyant/honeyant/bucket"
+	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/node/commands"
 	"github.com/honeyant/honeyant/test/browser"
 )
@@ -39,6 +40,7 @@ func richColony(tail string) map[string]any {
 	s.Nodes = append(s.Nodes, admin.NodeStatus{ID: "n4", Name: "travel", State: "out", Role: "none", Laptop: true, SilentSeconds: 7200},
 		admin.NodeStatus{ID: "n5", Name: "safe", State: "down", Role: "none", Locked: true, Encryption: "on"},
 		admin.NodeStatus{ID: "n6", Name: "old", State: "up", Role: "none", Fault: "disk-hung"})
+	s.Drill = &admin.DrillStatus{State: admin.VerifyOK, At: time.Date(2026, 1, 1, 12, 0, 0, 0, time.UTC), Next: time.Date(2026, 1, 31, 12, 0, 0, 0, time.UTC)}
 	all["status"] = s
 	all["colony.exports"] = map[string][]admin.ExportStatus{"n1": s.Exports,
 		"n3": {{Export: admin.Export{Protocol: "smb", Path: "/srv/colony/scans", To: []string{"192.168.0.0/16"}}, Problem: "not served yet" + tail}}}
@@ -53,6 +55,39 @@ func richColony(tail string) map[string]any {
 	days["n1"] = day
 	days["n2"] = alerts.Day{Until: noon, Step: 10, CPU: wave(24, 90), Memory: wave(24, 40), Network: wave(24, 3e6), Disk: wave(24, 1e5)}
 	days["n3"] = alerts.Day{Until: noon, Step: 10, CPU: []float64{12}, Memory: []float64{30}, Network: []float64{0}, Disk: []float64{0}}
+	return all
+}
+
+// troubledColony has services, volumes, losses and a failed drill, with the findings that the
+// rules make of them.
+func troubledColony(tail string) map[string]any {
+	all, now := sampleColony(), time.Now()
+	s := all["status"].(admin.Status)
+	s.Services = []admin.ServiceStatus{
+		{Path: "/app", State: "running", Name: "web", Standby: []string{"mail", "db"}},
+		{Path: "/cache", State: "running", Name: "mail", Standby: []string{}, Problems: []admin.ServiceProblem{{Kind: "killed", Count: 1, Machines: []string{"web"}, At: now}}},
+		{Path: "/db" + tail, State: "waiting", Standby: []string{"web"}, Problems: []admin.ServiceProblem{{Kind: "exits", Count: 12, Machines: []string{"web", "db" + tail}, At: now}}},
+		{Path: "/queue", State: "ended", Standby: []string{}, Problems: []admin.ServiceProblem{{Kind: "forked", Count: 1, Machines: []string{"db"}, At: now}}},
+	}
+	s.Losses, s.Lost = 41, []admin.LostWrite{{Path: "/photos/2026/beach.jpg" + tail, At: now, Bytes: 3 << 20, Reason: "no store had room"}}
+	s.Drill = &admin.DrillStatus{State: admin.VerifyFailed, At: now, Next: now.AddDate(0, 0, 1)}
+	s.Backup.Warning = "The last attempt failed: no room on db" + tail
+	v := alerts.Sum(alerts.Judge(&alerts.Snapshot{Now: now,
+		Services: []alerts.ServiceProblem{{Path: "/db", Kind: "exits", Do: "Read the log of its unit on db: journalctl -u UNIT",
+			Cause: "Its command has exited 12 times in a row, on web, db. The last time, on db: it exited with code 1 after 40ms."}},
+		Drill: alerts.Drill{At: now, Failed: []string{"Bucket archive would lose 3 files."}},
+		Losses: []alerts.Recorded{{Kind: meta.LossWrite, Count: 1, Last: now, Newest: "/photos/2026/beach.jpg", Detail: "no store had room"},
+			{Kind: meta.LossTrash, Count: 40, Last: now, Newest: "/builds", Detail: "the colony was short of space"}},
+	}, &alerts.Settings{}, nil), alerts.Spare{Machines: 1, Counted: true, Checked: true})
+	s.Health, s.Headline = v.Health, v.Headline
+	for _, f := range v.Findings {
+		s.Findings = append(s.Findings, admin.Finding{Level: string(f.Level), Title: f.Title, Cause: f.Cause, Do: f.Do, Since: now})
+	}
+	all["status"] = s
+	all["colony.volumes"] = commands.VolumeList{More: 2, Shown: []commands.VolumeStatus{
+		{Name: "shop_pgdata", Owner: "db", Holder: "docker", SizeBytes: 10 << 30, UsedBytes: 3 << 30},
+		{Name: "pvc-0f8c2a54-7d1e-4b7a-9c35-6e21d0a9b4f7", Owner: "web", Holder: "csi", SizeBytes: 1 << 30, UsedBytes: 990 << 20},
+		{Name: "notes", Owner: "mail", Holder: "anna" + tail}, {Name: "empty", SizeBytes: 1 << 30}, {Name: "old", Removing: true}, {Name: "uploads", Shared: true}}}
 	return all
 }
 
@@ -89,7 +124,8 @@ func TestAllThatTheColonyHasInABrowser(t *testing.T) {
 	}
 	fits := func(name string) {
 		t.Helper()
-		for width, scheme := range map[int]string{360: "dark", 1200: "light"} {
+		for i := range 4 {
+			width, scheme := []int{360, 1200}[i/2], []string{"light", "dark"}[i%2]
 			tab.Call("Emulation.setEmulatedMedia", browser.Params{"features": []any{browser.Params{"name": "prefers-color-scheme", "value": scheme}}})
 			size := browser.Params{"width": width, "height": 700, "deviceScaleFactor": 1, "mobile": false}
 			tab.Call("Emulation.setDeviceMetricsOverride", size)
@@ -97,7 +133,7 @@ func TestAllThatTheColonyHasInABrowser(t *testing.T) {
 				[...document.querySelectorAll(".axis span + span")].every((e) => e.previousSibling.getBoundingClientRect().right < e.getBoundingClientRect().left)`, width))
 			size["height"] = tab.Eval(`document.documentElement.scrollHeight`)
 			tab.Call("Emulation.setDeviceMetricsOverride", size)
-			tab.Picture(fmt.Sprint("dashboard-", name, "-", width))
+			tab.Picture(fmt.Sprint("dashboard-", name, "-", width, "-", scheme))
 		}
 	}
 
@@ -105,7 +141,7 @@ func TestAllThatTheColonyHasInABrowser(t *testing.T) {
 	shows("archive 12 GiB stored, 40 MiB to upload s3://archive · encrypted · backup 10 minutes old This month 4,200 writes, 1 read, 3.0 MiB downloaded: about $0.08 n2 reports: access denied",
 		"/old-photos s3://photos read-only · refreshed after 1 minute", "s3://photos at example.org. This month 7 listings, 90 reads, 1.0 GiB downloaded",
 		"/home/anna full 1.0 MiB · 1,000 of 1,000 files", "/projects 25 % 5.0 GiB of 20 GiB · 1 file · still counting", "and 3 emptier ones",
-		"1,234 deleted files 300 MiB", "for lack of space",
+		"1,234 deleted files 300 MiB", "for lack of space", "The restore drill passed on Jan 1, 2026. The next is on Jan 31, 2026.",
 		"Exports /srv/colony NFS on web to 10.0.0.0/24 · read-only · clients: 10.0.0.9 sudo mount -t nfs4 -o vers=4.2 10.0.0.1:/ /mntCopy /srv/colony/scans SMB on db to 192.168.0.0/16 not served yet",
 		"zone attic 42 s behind 7.0 MiB to copy · /photos, /mail · restores the state of", "A policy has changed since", "cannot be restored yet. lag 42 s",
 		"9.0 GiB of 10 GiB covered 90 % 24 MiB on its way · 1000 MiB left out Not covered: / (it has no far= or bucket=), except /photos, /letters Not covered: /photos/thumbs (far=off)",
@@ -131,6 +167,23 @@ func TestAllThatTheColonyHasInABrowser(t *testing.T) {
 	}
 	tab.Await(`!document.querySelector("img") && document.title === "ok · Honeyant"`)
 	fits("hostile")
+
+	set(troubledColony(""))
+	tab.Go(server.URL + "/?token=SECRET")
+	shows("Services /db keeps exiting on no machine · standing by: web 12 exits on web, db ·", "/cache running on mail · none stands by killed on web ·",
+		"/queue forks", "/app running on web · standing by: mail, db", "The service in /db keeps exiting.",
+		"Volumes shop_pgdata on db 3.0 GiB of 10 GiB · Docker", "990 MiB of 1.0 GiB · Kubernetes", "notes on mail no size limit · anna",
+		"empty no owner 0 B of 1.0 GiB", "old partly removed", "uploads shared", "and 2 others",
+		"nothing waits to be stored /photos/2026/beach.jpg 3.0 MiB lost", "The last attempt failed: no room on db The restore drill failed on", " UTC. Bucket archive", "new backup: honeyant backup nowCopy")
+	tab.Await(`getComputedStyle(document.querySelector(".finding.critical p")).color === getComputedStyle(document.body).color`)
+	fits("troubled")
+	set(troubledColony(tail))
+	tab.Go(server.URL + "/?token=SECRET")
+	for _, before := range []string{"/db", "web, db", "anna", "beach.jpg", "no room on db"} {
+		shows(before + `<img src=x onerror="document.title='owned'">\u202e\nWWW`)
+	}
+	tab.Await(`!document.querySelector("img")`)
+	fits("troubled-hostile")
 
 	// Questions that hang or that an older daemon refuses hold up nothing.
 	slow := richColony("")

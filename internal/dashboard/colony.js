@@ -76,10 +76,10 @@ const work = (workers) => {
 
 const mounts = (s) => show("mounts", el("h2", "", "Mounts of this machine"),
   s.mounts.map((m) => el("div", "row top", el("b", "", m.path),
-    el("span", "", `${count(m.open_files, "file")} open, ${m.dirty_bytes + m.journal_bytes ? bytes(m.dirty_bytes + m.journal_bytes) + " on their way to the others" : "everything stored"}`))),
+    el("span", "", `${count(m.open_files, "file")} open, ${m.dirty_bytes + m.journal_bytes ? bytes(m.dirty_bytes + m.journal_bytes) + " on their way to the others" : "nothing waits to be stored"}`))),
   (s.missing_mounts ?? []).map((m) => el("div", "row top critical", el("b", "", m.path), el("span", "", `not mounted: ${m.reason}`))),
   s.mounts.length + (s.missing_mounts ?? []).length === 0 && el("p", "", "None. ", el("code", "", "honeyant mount /srv/colony"), " makes the files appear there."),
-  s.mounts[0]?.lost_changes > 0 && el("p", "critical", `${count(s.mounts[0].lost_changes, "change")} of this machine could not be stored, or were lost to others while it was cut off; honeyant losses lists them until they are acknowledged.`),
+  (s.lost_writes ?? []).map((l) => el("div", "row", heading(l.path, l.bytes ? `${bytes(l.bytes)} lost` : "changes lost", "critical"), aside(joined(when(l.at), l.reason)))),
   (s.lease_waits ?? []).map((w) => el("p", "degraded", `${w.name} has kept others waiting for ${lasting(w.waited_seconds)}: ${w.path || `inode ${w.ino}`}`)));
 
 const snapshots = (all) => {
@@ -91,11 +91,13 @@ const snapshots = (all) => {
     all.length === 0 && el("p", "", "None yet. ", el("code", "", "honeyant snapshot schedule /srv/colony daily"), " makes one every day."));
 };
 
-const drill = (d) => el("p", d?.state === "failed" ? "degraded" : "",
-  d ? `Restore drill: ${{ ok: "passed", failed: "failed" }[d.state] ?? "not complete"} on ${new Date(d.at).toLocaleDateString([], { dateStyle: "medium" })}. ` : "No restore drill yet. ",
-  d?.state !== "ok" && el("code", "", "honeyant backup verify"));
+const day = (time) => new Date(time).toLocaleDateString([], { dateStyle: "medium" });
+const drill = (d) => d?.state === "ok" ? el("p", "", `The restore drill passed on ${day(d.at)}. The next is on ${day(d.next)}.`)
+  : el("p", "", d ? el("span", "degraded", `The restore drill ${d.state === "failed" ? "failed" : "was not complete"} on ${day(d.at)}. `) : "No restore drill yet. ",
+    el("code", "", "honeyant backup verify"), d ? " runs it again, and says why." : " runs one.");
 const backup = (b, d) => show("backup", el("h2", "", "Backup of the metadata"),
   b ? el("p", "", `${lasting(b.age_seconds)} old, whole on ${count(b.copies, "store")}, ${bytes(b.bytes)}`) : el("p", "", "None yet; one is made every hour."),
+  aside(b?.warning, "degraded"),
   (b || d) && drill(d),
   el("p", "muted small", "Names and attributes, in the colony's own stores. Also keep a backup of important files elsewhere."));
 

@@ -35,6 +35,7 @@ const questions = [
   { method: "alerts.ls", every: 10, leader: true, use: (r) => { alerts(r); machines(current); } },
   { method: "colony.trips", every: 30, leader: true, use: (all) => { known.trips = all; if (current.leader) paths(current); } },
   { method: "snapshot.ls", every: 20, leader: true, use: snapshots },
+  { method: "colony.volumes", every: 20, leader: true, use: volumes },
 ];
 const askOthers = () => {
   for (const q of questions) {
@@ -52,9 +53,10 @@ const draw = (s) => {
   machines(s);
   mounts(s);
   exported(s);
-  for (const id of ["paths", "alerts", "space", "offsite", "far", "buckets", "linked", "quotas", "trash", "backup", "work", "snapshots"]) $(id).classList.toggle("old", !s.leader);
+  for (const id of ["services", "volumes", "paths", "alerts", "space", "offsite", "far", "buckets", "linked", "quotas", "trash", "backup", "work", "snapshots"]) $(id).classList.toggle("old", !s.leader);
   if (s.leader) { // who knows these things
     remember({ used: s.bytes.used, short: s.chunks.under_replicated, ...Object.fromEntries((s.far_copies ?? []).map((f) => [farKey(f), f.lag_seconds])) });
+    services(s.services);
     paths(s);
     space(s);
     offsite(s.off_site);

@@ -11,6 +11,7 @@ import (
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/node/bucketlinks"
+	"github.com/honeyant/honeyant/rpc/wire"
 	"github.com/honeyant/honeyant/trash"
 )
 
@@ -36,6 +37,7 @@ type TrashSummary struct {
 // recalls no lease, walks no tree and sends no request to a bucket.
 type contentsReport struct {
 	state State
+	level func() wire.Level
 	trash *leaderTrash
 }
 

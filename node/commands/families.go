@@ -93,7 +93,7 @@ func (f *families) wireLeader(n *Node) {
 		workers: f.workers, health: f.health}
 	f.data = &dataCommands{tracker: n.Tracker, leading: n.Leading, trees: f.trees, facts: f.facts,
 		leaderTrash: f.leaderTrash}
-	f.contents = &contentsReport{state: n.State, trash: f.leaderTrash}
+	f.contents = &contentsReport{state: n.State, level: n.Level, trash: f.leaderTrash}
 	f.alerts = &alertCommands{dir: n.Dir, leading: n.Leading, roster: f.roster}
 }
 
@@ -103,6 +103,7 @@ func (f *families) wireLocal(n *Node) {
 	f.relay = &relay{self: self, control: n.Control, methods: f.leaderMethods(), level: n.Level, leads: n.leads,
 		leaderNow: n.LeaderNow}
 	f.relay.methods["service.note"] = admin.Typed(f.leaderServices.note)
+	f.relay.methods["colony.volumes"] = admin.Typed(f.contents.volumes)
 	f.paths = &paths{mounts: n.Mounts}
 	f.access = &access{meta: n.Meta, paths: f.paths}
 	f.files = &fileCommands{mounts: n.Mounts}
