@@ -45,6 +45,8 @@ var workloads = []workload{
 	{name: "turns", prepare: prepareCounters, step: incrementInTurns, audit: auditCounters, parts: lockKinds},
 	{name: "rewrites", prepare: prepareRewrites, step: rewrite, audit: auditRewrites},
 	{name: "pages", prepare: prepareTables, step: updateTable, audit: auditTables},
+	{name: "binds", prepare: machineDirs, step: bindAndRead, audit: auditBinds},
+	{name: "times", step: overwriteInDisguise, audit: func(*program) {}},
 	{name: "services", prepare: prepareCounters, step: serve, audit: auditCounters, parts: ownAndNext},
 	{name: "names", prepare: prepareNames, step: claimSlowly, audit: auditNames},
 	{name: "bursts", prepare: prepareBursts, step: claimQuickly, audit: auditNames},

@@ -59,11 +59,11 @@ var tour = []stop{
 	{"cut-link", 3, "follower", "5s", "moves,mixed"},
 	{"pause", 3, "leader", "9s", "services,sqlite"},
 	{"kill-all", 3, "leader", "300ms", "appends,bursts"},
-	{"restart", 3, "leader", "300ms", "turns"},
+	{"restart", 3, "leader", "300ms", "turns,binds"},
 	{"stop", 3, "follower", "300ms", "git"},
 	{"starve", 3, "leader", "2s", "pages"},
 	{"starve-programs", 2, "leader", "1s", "rewrites"},
-	{"none", 2, "leader", "0s", "growing"},
+	{"none", 2, "leader", "0s", "growing,times"},
 }
 
 // name has the size only where a fault has several stops.
