@@ -47,15 +47,15 @@ func (t *mountTables) current() *mountUse {
 	return t.last
 }
 
-// quickly reads the tables only if they are known to have changed, and says how many lines it read.
-func (t *mountTables) quickly() (use *mountUse, lines int) {
+// quickly reads the tables only if they are known to have changed, and reports whether it did.
+func (t *mountTables) quickly() (use *mountUse, read bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if changed, _ := t.watcher.Changed(); changed || t.last == nil {
+	changed, _ := t.watcher.Changed()
+	if read = changed || t.last == nil; read {
 		t.last, t.read = readMountUse(t.minor), currentInstant()
-		lines = t.last.lines
 	}
-	return t.last, lines
+	return t.last, read
 }
 
 // distrust makes current read the tables again.

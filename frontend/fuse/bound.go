@@ -29,10 +29,11 @@ const (
 	// reviewIdle is added to reviewEvery while only the end of a mount is expected.
 	reviewIdle = 2 * time.Second
 
-	// Checks that hold up a call are rationed. Each uses up checkCharge, and lineCharge for each
-	// line of the tables if it reads them. Up to checkBurst can be saved.
+	// Checks that hold up a call are rationed. Each uses up lineCharge for each line of the tables,
+	// readCharge times that if it reads them, and at least checkCharge. checkBurst can be saved.
 	checkCharge = 10 * time.Millisecond
-	lineCharge  = 25 * time.Microsecond
+	lineCharge  = 10 * time.Microsecond
+	readCharge  = 3
 	checkBurst  = 32 * checkCharge
 
 	registersAtOnce = 64
@@ -78,7 +79,9 @@ func (b *boundFiles) start(tables *mountTables) (leave func()) {
 	b.tables.Store(tables)
 	return func() {
 		b.stop()
-		b.pinFiles(tables.current())
+		if b.tables.Load() != nil { // the mount goes on
+			b.pinFiles(tables.current())
+		}
 	}
 }
 
@@ -121,9 +124,13 @@ func (b *boundFiles) check() *mountUse {
 	if tables == nil || instant(b.rations.Load()).age() < 0 {
 		return nil
 	}
-	use, lines := tables.quickly()
+	use, read := tables.quickly()
+	charge := time.Duration(use.lines) * lineCharge
+	if read {
+		charge *= readCharge
+	}
 	used := max(instant(b.rations.Load()), currentInstant().add(-checkBurst))
-	b.rations.Store(int64(used.add(checkCharge + time.Duration(lines)*lineCharge)))
+	b.rations.Store(int64(used.add(max(charge, checkCharge))))
 	b.pinFiles(use)
 	return use
 }

@@ -93,7 +93,8 @@ func TestBoundFileOutlivesItsName(t *testing.T) {
 				if editor == 1 { // otherwise the first machine keeps its exclusive lease
 					deleted = append(deleted, watchInode(t, filepath.Join(mount, name)))
 				}
-				if kind == "subpath" { // as a kubelet does
+				time.Sleep(200 * time.Millisecond) // checks are rationed, and the last case may have had many
+				if kind == "subpath" {             // as a kubelet does
 					f := openFor(t, source, unix.O_PATH)
 					ends, source = append(ends, bindHere(t, fmt.Sprint("/proc/self/fd/", f.Fd()), point)), point
 				}
