@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// stopPace is the longest pause between looks at processes that are to stop. No signal tells the guard
-// that it has adopted one.
+// stopPace is the longest pause between looks at processes that are to stop. No signal tells
+// the guard that it has adopted one.
 const stopPace = 250 * time.Millisecond
 
 // stop asks all descendants to end, one process group at a time.
