@@ -5,11 +5,12 @@ import (
 	"errors"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/typed"
 )
 
 // OwnerRequest is the parameter of the methods owner.take, owner.release, owner.rm and owner.get.
 type OwnerRequest struct {
-	Path     string `json:"path"`
+	Path     string `json:"path"`                // a byte that is not UTF-8 is written as NUL and two hex digits
 	InVolume bool   `json:"in_volume,omitempty"` // Path is from the volume's root, not on a mount
 	Holder   string `json:"holder,omitempty"`    // owner.take
 	Force    bool   `json:"force,omitempty"`     // owner.take
@@ -37,7 +38,7 @@ type Ownership struct {
 // tree has no owner, this machine owns it (the epoch stays), the owner is silent, or with force.
 // Otherwise it fails at once with an error for which Owned is true. holder is a label for people.
 func (c *Client) TakeOwnership(ctx context.Context, path, holder string, force bool) (o Ownership, err error) {
-	err = c.Call(ctx, "owner.take", OwnerRequest{Path: path, Holder: holder, Force: force}, &o)
+	err = c.Call(ctx, "owner.take", OwnerRequest{Path: typed.EscapePath(path), Holder: holder, Force: force}, &o)
 	return o, err
 }
 
@@ -49,13 +50,13 @@ func Owned(err error) bool { return errors.Is(err, honeyant.Conflict) }
 // are still open for writing give EIO from then on. epoch may be 0 for the present one. A second
 // release does nothing. If the tree was taken away, the error is Stale.
 func (c *Client) ReleaseOwnership(ctx context.Context, path string, epoch uint64) error {
-	return c.Call(ctx, "owner.release", OwnerRequest{Path: path, Epoch: epoch}, nil)
+	return c.Call(ctx, "owner.release", OwnerRequest{Path: typed.EscapePath(path), Epoch: epoch}, nil)
 }
 
 // Ownership asks the leader who owns the tree that a path lies in. That does not disturb the owner,
 // so it may be polled.
 func (c *Client) Ownership(ctx context.Context, path string) (o Ownership, err error) {
-	err = c.Call(ctx, "owner.get", OwnerRequest{Path: path}, &o)
+	err = c.Call(ctx, "owner.get", OwnerRequest{Path: typed.EscapePath(path)}, &o)
 	return o, err
 }
 

@@ -145,7 +145,7 @@ func ownerRemove(o *options) *cobra.Command {
 		Long:    "Deletes no file. Machines from which the directory was taken can write to it again, so stop their programs first.",
 		Example: "  honeyant owner rm /srv/colony/db",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			dir, err := filepath.Abs(args[0])
+			dir, err := daemonPath(args[0])
 			if err != nil {
 				return err
 			}

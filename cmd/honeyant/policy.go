@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"path/filepath"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -34,7 +33,7 @@ func policyGet(o *options) *cobra.Command {
 		Use: "get PATH", Short: "Show the policy that applies to a path", Args: cobra.ExactArgs(1),
 		Example: "  honeyant policy get /srv/colony/photos",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			path, err := filepath.Abs(args[0])
+			path, err := daemonPath(args[0])
 			if err != nil {
 				return err
 			}
@@ -185,7 +184,7 @@ func policySet(o *options) *cobra.Command {
 			"in the background. At a terminal, a change that removes copies asks first.",
 		Example: "  honeyant policy set /srv/colony/photos copies=3\n  honeyant policy set /srv/colony placement=pinned:s1,s2",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			path, err := filepath.Abs(args[0])
+			path, err := daemonPath(args[0])
 			if err != nil {
 				return err
 			}
@@ -215,7 +214,7 @@ func policyRemove(o *options) *cobra.Command {
 		Use: "rm PATH", Short: "Remove a directory's policy and inherit its parent's", Args: cobra.ExactArgs(1),
 		Example: "  honeyant policy rm /srv/colony/photos",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			path, err := filepath.Abs(args[0])
+			path, err := daemonPath(args[0])
 			if err != nil {
 				return err
 			}

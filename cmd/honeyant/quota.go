@@ -36,7 +36,7 @@ func quotaSet(o *options) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			if req.Path, err = filepath.Abs(args[0]); err != nil {
+			if req.Path, err = daemonPath(args[0]); err != nil {
 				return err
 			}
 			if err := o.client().Call(cmd.Context(), "quota.set", req, nil); err != nil {
@@ -106,12 +106,18 @@ func quotaList(o *options) *cobra.Command {
 	}
 }
 
+// daemonPath makes a path absolute, and lets it pass through JSON even if it is not UTF-8.
+func daemonPath(word string) (string, error) {
+	abs, err := filepath.Abs(word)
+	return typed.EscapePath(abs), err
+}
+
 // optionalPath makes the only argument absolute; "" if there is none.
 func optionalPath(args []string) (string, error) {
 	if len(args) == 0 {
 		return "", nil
 	}
-	return filepath.Abs(args[0])
+	return daemonPath(args[0])
 }
 
 func (o *options) showQuotas(list []commands.QuotaStatus) error {
@@ -148,7 +154,7 @@ func quotaRemove(o *options) *cobra.Command {
 		Example: "  honeyant quota rm /srv/colony/projects",
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			req := commands.QuotaRequest{Bytes: new(int64), Files: new(int64)}
-			if req.Path, err = filepath.Abs(args[0]); err != nil {
+			if req.Path, err = daemonPath(args[0]); err != nil {
 				return err
 			}
 			return o.client().Call(cmd.Context(), "quota.set", req, nil)

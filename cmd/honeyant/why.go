@@ -3,7 +3,6 @@ package main
 import (
 	"fmt"
 	"os"
-	"path/filepath"
 
 	"github.com/spf13/cobra"
 
@@ -20,7 +19,7 @@ func newWhy(o *options) *cobra.Command {
 			"others. Changes nothing and does not wait for those nodes.",
 		Example: "  honeyant why /srv/colony/film.mkv",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			path, err := filepath.Abs(args[0])
+			path, err := daemonPath(args[0])
 			if err != nil {
 				return err
 			}

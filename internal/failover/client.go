@@ -7,6 +7,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
+	"github.com/honeyant/honeyant/internal/typed"
 	"github.com/honeyant/honeyant/internal/wait"
 )
 
@@ -17,7 +18,7 @@ const findDeadline = 30 * time.Second
 func Find(ctx context.Context, daemon *admin.Client, path string) (p Place, err error) {
 	ctx, cancel := context.WithTimeout(ctx, findDeadline)
 	defer cancel()
-	err = daemon.Call(ctx, "service.find", admin.OwnerRequest{Path: path}, &p)
+	err = daemon.Call(ctx, "service.find", admin.OwnerRequest{Path: typed.EscapePath(path)}, &p)
 	return p, err
 }
 

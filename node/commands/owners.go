@@ -12,6 +12,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
+	"github.com/honeyant/honeyant/internal/typed"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/rpc/wire"
@@ -47,7 +48,7 @@ func (oc *ownerCommands) find(ctx context.Context, req admin.OwnerRequest) (f fo
 	if err != nil {
 		return f, err
 	}
-	f.owners = volume.OwnersOf(v)
+	f.owners, rel = volume.OwnersOf(v), typed.UnescapePath(rel)
 	f.OwnerReply, err = f.owners.Find(ctx, rel)
 	if errors.Is(err, honeyant.NotExist) || err == nil && f.Owner.ID == 0 { // the leader may lack new names
 		if _, _, err = oc.paths.find(ctx, PathRequest{Path: rel, InVolume: true}); err == nil {
@@ -78,7 +79,7 @@ func about(at string, err error) error {
 			err = e.Err
 		}
 	}
-	return honeyant.E("", kind, at, err)
+	return honeyant.E("", kind, typed.UnescapePath(at), err)
 }
 
 func (oc *ownerCommands) take(ctx context.Context, req admin.OwnerRequest) (admin.Ownership, error) {
@@ -93,7 +94,7 @@ func (oc *ownerCommands) take(ctx context.Context, req admin.OwnerRequest) (admi
 	if err != nil {
 		return admin.Ownership{}, about(req.Path, err)
 	}
-	if o.Path, f.root = path.Clean(req.Path), ""; req.InVolume {
+	if o.Path, f.root = path.Clean(typed.UnescapePath(req.Path)), ""; req.InVolume {
 		f.root = "/"
 	}
 	return oc.show(f.root, &o), nil

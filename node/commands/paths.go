@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/typed"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/volume"
 )
@@ -29,7 +30,7 @@ func (ps *paths) find(ctx context.Context, at PathRequest) (*volume.Volume, hone
 	if err != nil {
 		return nil, honeyant.Attr{}, err
 	}
-	attr, err := walk(ctx, v, rel)
+	attr, err := walk(ctx, v, typed.UnescapePath(rel))
 	if err == nil && meta.ShowsBucket(attr.Ino) {
 		err = errLinked(at.Path)
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/internal/failover"
+	"github.com/honeyant/honeyant/internal/typed"
 	"github.com/honeyant/honeyant/internal/wait"
 	"github.com/honeyant/honeyant/meta"
 )
@@ -78,7 +79,7 @@ func (ls *leaderServices) names(ids []honeyant.NodeID) []string {
 // attend answers a runner. Reading the owner also proves that this node still leads.
 func (ls *leaderServices) attend(ctx context.Context, r failover.Report) (failover.Order, error) {
 	asked := time.Now()
-	found, err := meta.Do(ctx, ls.direct, &meta.GetOwner{Volume: honeyant.MainVolume, Path: r.Path})
+	found, err := meta.Do(ctx, ls.direct, &meta.GetOwner{Volume: honeyant.MainVolume, Path: typed.UnescapePath(r.Path)})
 	if errors.Is(err, honeyant.NotExist) || err == nil && found.Ino != r.Dir {
 		err = honeyant.E("", honeyant.NotExist, r.Path, errors.New("the service's directory was moved, removed or replaced; start honeyant run again"))
 	}
@@ -121,7 +122,7 @@ func (ls *leaderServices) list(ctx context.Context, _ admin.None) ([]admin.Servi
 func (ls *leaderServices) describe(board *failover.Board) []admin.ServiceStatus {
 	all := []admin.ServiceStatus{}
 	for _, s := range board.List() {
-		one := admin.ServiceStatus{Path: s.Path, Inode: uint64(s.Dir), State: s.State, Name: ls.name(s.Owner.Node), Epoch: s.Owner.Epoch, Standby: ls.names(s.Standby)}
+		one := admin.ServiceStatus{Path: typed.UnescapePath(s.Path), Inode: uint64(s.Dir), State: s.State, Name: ls.name(s.Owner.Node), Epoch: s.Owner.Epoch, Standby: ls.names(s.Standby)}
 		if s.Owner.Node != 0 {
 			one.Node = s.Owner.Node.String()
 		}

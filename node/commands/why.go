@@ -12,6 +12,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/internal/human"
+	"github.com/honeyant/honeyant/internal/typed"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
@@ -45,7 +46,7 @@ func (wc *whyCommands) why(ctx context.Context, req PathRequest) (admin.WhyRepor
 	if err != nil {
 		return admin.WhyReport{}, err
 	}
-	return wc.explain(ctx, strings.TrimSuffix(at, rel), rel)
+	return wc.explain(ctx, strings.TrimSuffix(at, rel), typed.UnescapePath(rel))
 }
 
 // whyFile explains a path below the root of the volume.
