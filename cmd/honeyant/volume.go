@@ -32,6 +32,6 @@ func newVolume(o *options) *cobra.Command {
 			return nil
 		},
 	})
-	c.AddCommand(volumeLink(o), volumeUnlink(o), volumeLinks(o))
+	c.AddCommand(volumeLink(o), volumeUnlink(o), volumeLinks(o), volumeMark(o))
 	return c
 }

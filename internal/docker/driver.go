@@ -6,7 +6,7 @@
 // Invariants:
 //
 //	D1  The engine gets a path only while the colony is mounted there, and that of a volume that
-//	    is not shared only while this machine owns it.
+//	    is not shared only while this machine owns it, or for a container that cannot write.
 //	D2  A volume is noted on the disk before it is taken, so that a later daemon releases it.
 //	D3  A volume is not taken back while a container from before its loss still has it.
 //	D4  The driver never touches the mount: a daemon that waits for itself cannot exit.
@@ -20,6 +20,7 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/honeyant/honeyant"
@@ -70,6 +71,7 @@ type driver struct {
 	notes  *notes
 	owning turn.Turn // held while an ownership or its notes change
 	kernel func(context.Context) (volumes.Kernel, error)
+	fills  sync.Map // "NAME/ID" of a use that may be filling a volume, to what ends that
 }
 
 func newDriver(o Options, boot string) *driver {
@@ -118,10 +120,13 @@ func (d *driver) create(ctx context.Context, name string, given map[string]strin
 	return d.patiently(ctx, mountPatience, func(ctx context.Context, _ string, c *volumes.Client) error {
 		v, err := c.Get(ctx, name)
 		if err != nil || v.Removing || len(given) > 0 { // without options, any volume of that name will do
-			_, err = c.Create(ctx, name, o)
+			v, err = c.Create(ctx, name, o)
 		}
 		if err != nil {
 			return err
+		}
+		if v.Warning != "" {
+			d.Log.Warn("docker: check the options of a volume", "volume", name, "warning", v.Warning)
 		}
 		return d.notes.change(name, func(*note) {})
 	})
@@ -206,8 +211,11 @@ func (d *driver) mount(ctx context.Context, name, id string) (path string, err e
 	if err := volumes.CheckName(name); err != nil {
 		return "", err
 	}
-	var starting, entered bool
+	var starting, entered, filled bool
 	defer func() {
+		if err != nil {
+			d.endFill(name, id)
+		}
 		if starting {
 			d.warn(name, d.notes.change(name, func(n *note) { n.starting-- }))
 		}
@@ -227,10 +235,14 @@ func (d *driver) mount(ctx context.Context, name, id string) (path string, err e
 			err = d.enter(ctx, c, name)
 			entered = err == nil
 		}
+		if err == nil && !filled {
+			err = d.beginFill(ctx, c, name, id)
+			filled = err == nil
+		}
 		if path = v.Path; err != nil {
 			return err
 		}
-		if v.Shared {
+		if v.Shared || readsOnly(ctx, mount, name) {
 			return d.count(ctx, name, id, false)
 		}
 		return d.exclusively(ctx, func() error { return d.take(ctx, v, id) })

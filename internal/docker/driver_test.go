@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -37,6 +38,8 @@ type rig struct {
 	engine    int         // the PID that makes the calls
 	refusal   error       // of a removal
 	afterTake error
+	empty     atomic.Bool // the volume has no file
+	reserved  atomic.Bool // see volumes.Client.Fill
 }
 
 var container = volumes.UseBy("a mount", true)
@@ -77,6 +80,13 @@ func (r *rig) Call(_ context.Context, method string, params, result any) error {
 		left := r.d.counted(req.Name).Or(r.bound).Or(r.opened)
 		r.entered = r.entered && left.Need != volumes.Nothing
 		*result.(*volumes.Use) = left
+		return nil
+	case method == "volumes.fill":
+		r.reserved.CompareAndSwap(false, r.empty.Load())
+		*result.(*bool) = r.empty.Load()
+		return nil
+	case method == "volumes.filled":
+		r.reserved.Store(false)
 		return nil
 	case method != "volumes.get":
 		return errors.New("unexpected " + method)

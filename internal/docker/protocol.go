@@ -97,6 +97,9 @@ func describe(v volumes.Volume) *described {
 	if v.Size > 0 {
 		status["size"], status["used"] = human.Size(v.Size), human.Size(v.UsedBytes)
 	}
+	if v.Warning != "" {
+		status["warning"] = v.Warning
+	}
 	if v.Removing {
 		status["problem"] = "its removal is not finished"
 	}

@@ -96,6 +96,7 @@ func (n *note) compare(bound volumes.Use) {
 
 // unmount ends a use. If the colony is away, sweep releases the volume later.
 func (d *driver) unmount(ctx context.Context, name, id string) error {
+	d.endFill(name, id)
 	if n, _ := d.notes.of(name); !n.open() {
 		return nil
 	}

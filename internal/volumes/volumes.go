@@ -23,17 +23,19 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/config"
 	"github.com/honeyant/honeyant/internal/typed"
+	"github.com/honeyant/honeyant/meta/record"
 )
 
 const (
 	// Dir holds the volumes. It lies at the root of the colony.
 	Dir = "volumes"
-	// Marker makes a directory a volume. A container cannot change a "trusted." attribute.
-	Marker = "trusted.honeyant.volume"
+	// Marker makes a directory a volume. No program can list or change it through a mount.
+	Marker = record.XattrVolume
 
 	maxName   = 255
 	maxCopies = 8
 	maxSize   = 1<<50 - 1 // of a quota
+	minSize   = 4096      // without a unit; a smaller volume is of no use, and Docker shows no warning
 )
 
 // Options are the settings of a volume. The zero value is the default.
@@ -41,6 +43,8 @@ type Options struct {
 	Size   int64 `json:"size_bytes,omitempty"` // 0: no limit
 	Copies int   `json:"copies,omitempty"`     // 0: as the directory above
 	Shared bool  `json:"shared,omitempty"`     // several machines may write at once
+	// SizeText is Size as it was typed, if that was probably a slip. Only a request has it.
+	SizeText string `json:"size_text,omitempty"`
 }
 
 // Volume is a volume as it is now. Only Copies is the value of its creation.
@@ -50,6 +54,8 @@ type Volume struct {
 	Created  time.Time `json:"created"`
 	Origin   string    `json:"origin,omitempty"`   // MadeEmpty or FromSnapshot; unknown before level 4
 	Removing bool      `json:"removing,omitempty"` // do not use it; Remove finishes the removal
+
+	Warning string `json:"warning,omitempty"` // about its options; List leaves it out
 
 	// Usage is counted only in a volume that has a size.
 	UsedBytes int64 `json:"used_bytes,omitempty"`
@@ -77,8 +83,14 @@ func ParseOptions(given map[string]string) (o Options, _ error) {
 		want := ""
 		switch value := given[key]; key {
 		case "size":
-			if o.Size, err = config.ParseSize(value); err != nil || o.Size > maxSize {
+			size, err := typed.ReadSize(value)
+			switch o.Size = size.Bytes; {
+			case err != nil || o.Size > maxSize:
 				want = "a size below 1PiB, such as 10GB"
+			case size.Absurd || size.Doubt != "" && o.Size < minSize:
+				faults = append(faults, fmt.Sprintf("size: %.300s", size.Doubt))
+			case size.Doubt != "":
+				o.SizeText = value
 			}
 		case "copies":
 			if o.Copies, err = strconv.Atoi(value); err != nil || o.Copies < 1 || o.Copies > maxCopies {

@@ -28,6 +28,7 @@ func TestOptions(t *testing.T) {
 	}
 	for given, want := range map[string]string{
 		"sise=1GB": "did you mean size?", "type=nfs": "use size, copies or shared", "size=big": "such as 10GB", "size=-1": "such as 10GB",
+		"size=0.5": "as in 0.5GiB", "size=10": "it means 10 bytes",
 		"size=2000TB": "below 1PiB", "copies=0": "1 to 8", "copies=9": "1 to 8", "shared=": "shared=true", "shared=maybe": "shared=true",
 	} {
 		key, value, _ := strings.Cut(given, "=")

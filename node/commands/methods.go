@@ -106,6 +106,9 @@ func (f *families) localMethods() admin.Methods {
 		"volumes.resize": admin.Typed(f.volumes.resize),
 		"volumes.enter":  admin.Typed(f.volumes.enter),
 		"volumes.leave":  admin.Typed(f.volumes.leave),
+		"volumes.mark":   admin.Typed(f.volumes.mark),
+		"volumes.fill":   admin.Typed(f.volumes.fill),
+		"volumes.filled": admin.Typed(f.volumes.filled),
 		"volumes.remove": admin.Typed(f.volumes.remove),
 
 		"snapshot.create":   admin.Typed(f.snapshots.createSnapshot),

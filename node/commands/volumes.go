@@ -33,6 +33,8 @@ type volumeMarker struct {
 	Shared  bool      `json:"shared,omitempty"`
 	Created time.Time `json:"created"`
 	Origin  string    `json:"origin,omitempty"`
+	// SizeText is volumes.Options.SizeText.
+	SizeText string `json:"size_text,omitempty"`
 	// Removing is the directory's inode number during a removal. The trash keeps the marker too,
 	// but a restored directory has a new number.
 	Removing honeyant.Ino `json:"removing,omitempty"`
@@ -118,21 +120,24 @@ func (vc *volumeCommands) get(ctx context.Context, req volumes.Request) (volumes
 		return volumes.Volume{}, err
 	}
 	found := d.describe()
-	if d.attr.Quota == 0 {
-		return found, nil
+	if d.attr.Quota != 0 {
+		r, err := meta.Do(ctx, vc.meta, &meta.GetQuotas{Volume: honeyant.MainVolume, Quota: d.attr.Quota})
+		if err != nil {
+			return found, err
+		}
+		if len(r.Quotas) > 0 && r.Quotas[0].Dir == d.attr.Ino {
+			noteQuota(&found, r.Quotas[0])
+		}
 	}
-	r, err := meta.Do(ctx, vc.meta, &meta.GetQuotas{Volume: honeyant.MainVolume, Quota: d.attr.Quota})
-	if err == nil && len(r.Quotas) > 0 && r.Quotas[0].Dir == d.attr.Ino {
-		noteQuota(&found, r.Quotas[0])
-	}
-	return found, err
+	found.Warning = vc.doubts(ctx, d, found.Size)
+	return found, nil
 }
 
 // newMarker returns the marker of a volume that is made now.
 func (vc *volumeCommands) newMarker(o volumes.Options, origin string) volumeMarker {
 	m := volumeMarker{Copies: o.Copies, Shared: o.Shared, Created: time.Now().UTC().Truncate(time.Second)}
 	if vc.owners.level() >= 4 {
-		m.Origin = origin
+		m.Origin, m.SizeText = origin, o.SizeText
 	}
 	return m
 }
@@ -147,10 +152,11 @@ func (vc *volumeCommands) create(ctx context.Context, req volumes.Request) (volu
 			return found, err
 		}
 		if found, err = vc.get(ctx, req); errors.Is(err, honeyant.NotExist) {
-			return found, volumeError(honeyant.Exist, req.Name, "the colony's directory %s has something of that name that is no volume; move it away, or choose another name", volumes.Dir)
+			return found, volumeError(honeyant.Exist, req.Name, "the colony's directory %s has something of that name that is no volume; "+
+				"`honeyant volume mark %s` makes it one, or choose another name", volumes.Dir, req.Name)
 		}
 	}
-	switch {
+	switch req.SizeText = ""; {
 	case err != nil:
 	case found.Removing:
 		err = volumeError(honeyant.Exist, req.Name, "its removal is not finished; remove it again")

@@ -1,0 +1,41 @@
+package main
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/honeyant/honeyant/cmd/command"
+	"github.com/honeyant/honeyant/internal/volumes"
+)
+
+func volumeMark(o *options) *cobra.Command {
+	var req volumes.Request
+	c := &cobra.Command{
+		Use: "mark NAME|DIR", Short: "Make a directory in /srv/colony/volumes a volume for containers", Args: cobra.ExactArgs(1),
+		Long: "Use it for a directory that you have moved there, or for a volume that has lost its marker to " +
+			"rsync -X under Honeyant 0.3.0. The directory keeps its files, its quota and its policy.",
+		Example: "  honeyant volume mark data\n  honeyant volume mark /srv/colony/volumes/uploads --shared",
+		RunE: func(cmd *cobra.Command, args []string) (err error) {
+			if req.Name = args[0]; strings.Contains(req.Name, "/") {
+				if req.Name, err = filepath.Abs(req.Name); err != nil {
+					return err
+				}
+			}
+			var v volumes.Volume
+			if err := o.client().Call(cmd.Context(), "volumes.mark", req, &v); err != nil {
+				return err
+			}
+			if o.json {
+				return command.PrintJSON(os.Stdout, v)
+			}
+			command.Printf(os.Stdout, "%s is a volume with %s.\nAn engine may have made a local volume of that name meanwhile, which hides it. "+
+				"Run `honeyant doctor` on each machine to find out.\n", v.Name, v.Options)
+			return nil
+		},
+	}
+	c.Flags().BoolVar(&req.Shared, "shared", false, "let several machines write at once")
+	return c
+}
