@@ -70,7 +70,7 @@ func (r *rig) Call(_ context.Context, method string, params, result any) error {
 	case method == "volumes.remove":
 		return r.refusal
 	case method == "volumes.enter":
-		if r.d.counted(req.Name).Need == volumes.Nothing {
+		if r.d.counted(req.Name).Or(r.bound).Need == volumes.Nothing {
 			r.t.Error("the driver enters a volume before its use shows")
 		}
 		r.entered = !r.level3

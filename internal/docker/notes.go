@@ -10,9 +10,11 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/honeyant/honeyant/config"
+	"github.com/honeyant/honeyant/internal/volumes"
 )
 
 // notesFile is in the node's directory, once the engine has used a volume (doc/format/identity.md).
@@ -42,7 +44,8 @@ func (n note) open() bool { return n.Held || n.Entered }
 
 // notes outlive the daemon, as containers do. They are safe for concurrent use.
 type notes struct {
-	path string
+	path    string
+	adopted atomic.Bool
 
 	mu    sync.Mutex // guards all below
 	saved []byte
@@ -113,6 +116,20 @@ func (n *notes) of(name string) (_ note, known bool) {
 	defer n.mu.Unlock()
 	one, known := n.all.Volumes[name]
 	return one, known
+}
+
+// adopt opens the notes of the volumes that containers have, once. Version 0.3.0 did not count the
+// uses of shared ones.
+func (n *notes) adopt(bound map[string]volumes.Use) error {
+	if n.adopted.Swap(true) {
+		return nil
+	}
+	return n.edit(func() {
+		for name, one := range n.all.Volumes {
+			one.Entered = one.Entered || bound[name].Need != volumes.Nothing
+			n.all.Volumes[name] = one
+		}
+	})
 }
 
 // open returns the names of the volumes that are still to be given up, sorted.

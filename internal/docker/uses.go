@@ -88,8 +88,16 @@ func (n *note) compare(bound volumes.Use) {
 		n.Seen = n.counts()
 		return
 	}
-	absent, orphan := time.Since(n.shown), hasEnded(n.Engine)
-	if n.Seen && (restarted || orphan || n.Engine == "") || orphan && absent >= orphanLapseAfter || absent >= lapseAfter {
+	var lapsed bool
+	switch absent := time.Since(n.shown); {
+	case n.Engine == "": // its containers may be as invisible as it is
+		lapsed = n.Seen
+	case hasEnded(n.Engine):
+		lapsed = n.Seen || absent >= orphanLapseAfter
+	default:
+		lapsed = n.Seen && restarted || absent >= lapseAfter
+	}
+	if lapsed {
 		n.Uses, n.Guests, n.Seen = nil, nil, false
 	}
 }
@@ -143,8 +151,7 @@ func (d *driver) release(ctx context.Context, c *volumes.Client, name string) er
 // sweep releases what no container uses: after a boot, after a release that failed or had to wait,
 // and after a container has ended without a word from the engine.
 func (d *driver) sweep(ctx context.Context) {
-	names := d.notes.open()
-	if len(names) == 0 {
+	if len(d.notes.open()) == 0 && d.notes.adopted.Load() {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, ownerPatience)
@@ -154,13 +161,14 @@ func (d *driver) sweep(ctx context.Context) {
 		if err != nil {
 			return err
 		}
-		for _, name := range names {
+		err = d.notes.adopt(k.Bound)
+		for _, name := range d.notes.open() {
 			var now note
 			err = errors.Join(err, d.notes.change(name, func(n *note) { n.compare(k.Bound[name]); now = *n }))
 			if now.spare(k.Bound[name]) {
 				err = errors.Join(err, d.release(ctx, c, name))
 			}
-			if now.counts() && !now.recorded { // it began before format level 4, or before this daemon
+			if !now.recorded && (now.counts() || k.Bound[name].Need != volumes.Nothing) { // it began before format level 4, or before this daemon
 				_ = d.record(ctx, c, name) // the next sweep tries again
 			}
 		}

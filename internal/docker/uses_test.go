@@ -105,6 +105,33 @@ func TestASharedVolumeIsEntered(t *testing.T) {
 	})
 }
 
+func TestAContainerOfTheReleasedProgramIsEntered(t *testing.T) {
+	run(t, func(r *rig) {
+		const old = `{"boot":"first boot","mount":"/srv/colony","volumes":{"data":{}}}`
+		if err := os.WriteFile(r.d.notes.path, []byte(old), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		r.restart("first boot")
+		r.volume.Shared, r.bound = true, container
+		if r.d.sweep(r.t.Context()); !r.entered {
+			t.Error("the colony does not know of it")
+		}
+		r.bound = volumes.Use{}
+		if r.ask("Unmount", use("a"), ""); r.entered {
+			t.Error("the machine stays a user")
+		}
+	})
+}
+
+// A daemon in a PID namespace of its own sees neither the engine nor its containers.
+func TestTheCountOfAnInvisibleEngineStays(t *testing.T) {
+	run(t, func(r *rig) {
+		r.ask("Mount", use("a"), "")
+		pass(2 * lapseAfter)
+		r.owned(true, "without an Unmount")
+	})
+}
+
 func TestARefusedRemovalEndsSoon(t *testing.T) {
 	run(t, func(r *rig) {
 		r.refusal = busy("it is in use on there")
