@@ -131,6 +131,7 @@ func TestNamedVolumesAreWholeAfterACrash(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
+			after = time.Duration(i+2) * 35 * time.Millisecond // it first asks the machines
 			crash(after, func(ctx context.Context, dying *volumes.Client) { _ = dying.Remove(ctx, name) })
 			v, err := client.Get(ctx, name)
 			left, _ := files.List(ctx, "/volumes/"+name)

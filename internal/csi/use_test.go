@@ -81,25 +81,25 @@ func hiddenUses(t *testing.T, a, b *machine) {
 		},
 	} {
 		name := strings.ReplaceAll(by, " ", "-")
-		must(t, errors.Join(a.create(request(name, once, 0)), a.publish(name, "p", capability(once))))
+		must(t, errors.Join(a.create(request(name, once, 0)), a.publish(name, "h", capability(once))))
 		end := begin(t, a.driver.volumes.Path(name))
-		refused(t, a.unpublish(name, "p"), codes.FailedPrecondition, "still in use on this machine, by "+by)
+		refused(t, a.unpublish(name, "h"), codes.FailedPrecondition, "still in use on this machine, by "+by)
 		if owner := a.owner(t, name); owner != "n1" {
 			t.Errorf("with %s, the owner is %q", by, owner)
 		}
 		end()
-		must(t, errors.Join(a.unpublish(name, "p"), b.delete(t, name)))
+		must(t, errors.Join(a.unpublish(name, "h"), b.delete(t, name)))
 	}
 }
 
 func usedVolumesStay(t *testing.T, a, b *machine) {
 	for name, mode := range map[string]spec.VolumeCapability_AccessMode_Mode{"written": many, "read": readers} {
-		must(t, errors.Join(a.create(request(name, mode, 0)), a.publish(name, "p", capability(mode))))
+		must(t, errors.Join(a.create(request(name, mode, 0)), a.publish(name, "u", capability(mode))))
 		for _, m := range []*machine{a, b} {
 			refused(t, m.delete(t, name), codes.FailedPrecondition, "in use on n1, by a mount at")
 		}
 		dir, err := os.Open(a.driver.volumes.Path(name))
-		must(t, errors.Join(err, a.unpublish(name, "p")))
+		must(t, errors.Join(err, a.unpublish(name, "u")))
 		refused(t, b.delete(t, name), codes.FailedPrecondition, "in use on n1, by process")
 		must(t, errors.Join(dir.Close(), b.delete(t, name)))
 	}

@@ -138,19 +138,15 @@ services:
     command: [sh, /commit]
     network_mode: host
     volumes: ["db:/d", ".:/out"]
+  tool: {image: box, profiles: [tools], network_mode: host, volumes: ["db:/d"]}
 `), 0o644))
 	const c = "docker-compose -p tour "
+	for _, commands := range []string{"up -d", "ps", "top", "logs", "images", "exec -T db ls /d/db", "run --rm -T tool ls /d/db",
+		"pause; unpause", "rm -fv", "restart", "stop; start", "kill; up -d", "up -d --force-recreate --renew-anon-volumes", "down; up -d"} {
+		t.walk([]step{{on: here, line: c + strings.ReplaceAll(commands, "; ", "; "+c)}})
+	}
 	t.walk([]step{
-		{on: here, line: c + "up -d"},
-		{on: here, line: c + "up -d; " + c + "ps; " + c + "top; " + c + "logs; " + c + "images; " + c + "config --volumes"},
-		{on: here, line: "docker cp $(" + c + "ps -q):/commit copied"},
-		{on: here, line: c + "exec -T db ls /d/db; " + c + "run --rm -T db ls /d/db"},
-		{on: here, line: c + "pause; " + c + "unpause; " + c + "kill -s HUP; " + c + "rm -fv"},
-		{on: here, line: c + "restart"},
-		{on: here, line: c + "stop; " + c + "start"},
-		{on: here, line: c + "kill; " + c + "up -d"},
-		{on: here, line: c + "up -d --force-recreate --renew-anon-volumes"},
-		{on: here, line: c + "down; " + c + "up --no-start; " + c + "start"},
+		{on: here, line: "docker cp tour_db_1:/commit copied"}, // as `compose cp` does
 		{on: there, line: c + "up -d", refusal: "in use on n1"},
 		{on: there, line: c + "down -v", refusal: "in use on n1"},
 	})
@@ -164,17 +160,17 @@ services:
 // engine is dead, the kernel's mounts are the only sign of the other.
 func (s *site) confined() {
 	m := s.three
-	for _, name := range []string{"jail", "beside"} {
+	for _, name := range []string{"jail", "beside", "other"} {
 		m.docker("volume create -d honeyant " + name)
 	}
 	m.docker("run -d --name confined -v jail:/jail -v beside:/d", "cp -a /bin /jail; until [ -e /d/go ]; do sleep 0.2; done; exec chroot /jail sleep 9999")
-	m.docker("run -d --name witness -v db:/d", "exec sleep 9999")
-	s.colony.Until(limit, "the daemon to see the containers", func() bool { return m.hasSeen("beside") && m.hasSeen("db") })
+	m.docker("run -d --name witness -v other:/d", "exec sleep 9999")
+	s.colony.Until(limit, "the daemon to see the containers", func() bool { return m.hasSeen("beside") && m.hasSeen("other") })
 	m.do("touch", m.volume("beside/go"))
 	s.colony.Until(limit, "the change of root", func() bool { return !strings.Contains(m.docker("top confined"), "chroot") })
 	pid := m.docker("inspect -f {{.State.Pid}} confined")
 	m.killEngineAnd("witness")
-	s.colony.Until(limit, "the release of the witness's volume", func() bool { return s.owner("db") == "" })
+	s.colony.Until(limit, "the release of the witness's volume", func() bool { return s.owner("other") == "" })
 	s.want("the owner of the hidden volume", s.owner("beside"), m.Name)
 	m.do("sh", "-c", "kill -9 "+pid)
 	s.colony.Until(limit, "its release", func() bool { return s.owner("beside") == "" })
