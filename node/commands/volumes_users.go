@@ -5,13 +5,12 @@ import (
 	"crypto/rand"
 	"crypto/sha256"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"slices"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/setting"
 	"github.com/honeyant/honeyant/internal/volumes"
-	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
 
@@ -31,27 +30,20 @@ func (vc *volumeCommands) changeUsers(ctx context.Context, name string, change f
 		_, err := change(&volumeUsers{})
 		return err
 	}
-	setting := fmt.Sprintf("users.%.16x", sha256.Sum256([]byte(name))) // a name may be too long
-	for {
-		old, err := meta.Do(ctx, vc.meta, &meta.GetSetting{Name: setting})
+	key := fmt.Sprintf("users.%.16x", sha256.Sum256([]byte(name))) // a name may be too long
+	return setting.Update(ctx, vc.meta, key, func(old []byte) ([]byte, error) {
+		users, err := setting.Decode[volumeUsers](key, old)
 		if err != nil {
-			return err
-		}
-		var users volumeUsers
-		if len(old.Value) > 0 && json.Unmarshal(old.Value, &users) != nil {
-			return volumeError(honeyant.Corrupt, name, "the setting %s is not readable", setting)
+			return nil, err
 		}
 		if store, err := change(&users); err != nil || !store {
-			return err
+			return old, err
 		}
-		put := &meta.PutSetting{Name: setting, Compare: true, Expect: old.Value}
-		if len(users.Machines) > 0 || users.Removing != 0 {
-			put.Value, _ = json.Marshal(users) // strings and numbers always encode
+		if len(users.Machines) == 0 && users.Removing == 0 {
+			return nil, nil
 		}
-		if _, err = meta.Do(ctx, vc.meta, put); !errors.Is(err, honeyant.Conflict) {
-			return err
-		}
-	}
+		return json.Marshal(users)
+	})
 }
 
 // enter is volumes.Client.Enter.
