@@ -4,9 +4,14 @@ import (
 	"context"
 	"encoding/json"
 	"os"
+	"syscall"
+	"time"
 
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/internal/docker"
+	"github.com/honeyant/honeyant/internal/mounts"
+	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/rpc/wire"
 )
 
 // dockerEnv turns the Docker driver off like the setting, if it is "off". Tests and the demo set
@@ -14,10 +19,35 @@ import (
 const dockerEnv = "HONEYANT_DOCKER"
 
 // startDocker offers the volume driver. It needs only the node's directory and its saved mounts.
-func startDocker(n *Node) {
-	if n.cfg.Docker && os.Geteuid() == 0 && os.Getenv(dockerEnv) != "off" {
-		n.docker = docker.Start(docker.Options{Dir: n.path, Daemon: admin.NewClient(n.path), Mount: n.mounts.Preferred, Devices: n.mounts.Devices, Log: n.log})
+func startDocker(n *Node, standIn func(context.Context) error) {
+	o := docker.Options{Dir: n.path, Daemon: admin.NewClient(n.path), Mount: n.mounts.Preferred, Devices: n.mounts.Devices, Log: n.log}
+	h := docker.Host{Holder: forDocker{n.mounts, n.colony}, Left: n.mounts.Kept(), StandIn: standIn, Unheard: func() time.Duration {
+		if n.colony.joined() && !n.colony.heard().IsZero() {
+			return time.Since(n.colony.heard())
+		}
+		return time.Since(n.began)
+	}}
+	if !n.cfg.Docker || os.Geteuid() != 0 || os.Getenv(dockerEnv) == "off" {
+		if len(h.Left) == 0 {
+			return
+		}
+		o.Mount = func(string) (string, bool) { return "", false } // it ends what the last daemon offered
 	}
+	n.docker = docker.Start(o, h)
+}
+
+// forDocker is the holder as the driver sees it.
+type forDocker struct {
+	*mounts.Table
+	colony *membership
+}
+
+// Keep waits for level 4: until then the next daemon may be one that never answers what is kept.
+func (f forDocker) Keep(name string, c syscall.Conn) error {
+	if err := meta.NeedLevel(wire.LevelOf(f.colony.Map()), wire.Fourth); err != nil {
+		return err
+	}
+	return f.Table.Keep(name, c)
 }
 
 // tellingDocker makes the driver follow a command that changes the mounts.

@@ -49,6 +49,8 @@ type Options struct {
 	Hold func(ctx context.Context, dir string) error
 	// Echo returns the process that raises inotify events for changes made elsewhere; may be nil.
 	Echo func() *exec.Cmd
+	// StandIn starts the process that answers Docker once the volume driver has gone; may be nil.
+	StandIn func(context.Context) error
 }
 
 // Node is one machine's part of a colony, open. Safe for concurrent use.
@@ -191,7 +193,7 @@ func Open(ctx context.Context, path string, o Options) (n *Node, err error) {
 			n.mounts.Expect(ctx) // before what may take long
 		}
 		if o.Daemon && !o.Quiet {
-			startDocker(n)
+			startDocker(n, o.StandIn)
 		}
 		return nil
 	}

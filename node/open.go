@@ -187,7 +187,12 @@ func (n *Node) Close() error { return n.end(n.mounts.Close) }
 
 // Leave is Close for a restart: programs on held mounts wait for the next daemon. The process must
 // exit afterwards.
-func (n *Node) Leave() error { return n.end(n.mounts.Leave) }
+func (n *Node) Leave() error {
+	if n.docker != nil {
+		n.docker.Leave()
+	}
+	return n.end(n.mounts.Leave)
+}
 
 // end stops the node, using unmount for its mounts.
 func (n *Node) end(unmount func(context.Context) error) error {

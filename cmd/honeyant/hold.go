@@ -39,18 +39,22 @@ func newHold(o *options) *cobra.Command {
 // holderUnits begins the names of the holders' units. dist/honeyant-holder.conf applies to them.
 const holderUnits = "honeyant-holder-"
 
-// startHolder starts it outside of what ends with the daemon: under systemd in a unit of its own,
-// else in a session of its own.
 func startHolder(ctx context.Context, dir string) error {
+	return startApart(ctx, holderUnits, "keeps the mounts while the daemon restarts", "--dir", dir, "hold")
+}
+
+// startApart starts this program outside of what ends with the daemon: under systemd in a unit of
+// its own, else in a session of its own.
+func startApart(ctx context.Context, units, purpose string, args ...string) error {
 	self, err := os.Executable()
 	if err != nil {
 		return err
 	}
 	self = strings.TrimSuffix(self, " (deleted)") // replaced by an upgrade, which does as well
-	args := []string{self, "--dir", dir, "hold"}
+	args = append([]string{self}, args...)
 	if dist.Manager() == "systemd" {
 		args = append([]string{
-			"systemd-run", "--quiet", "--collect", fmt.Sprint("--unit=", holderUnits, time.Now().UnixMicro()), "--description=Honeyant: keeps the mounts while the daemon restarts",
+			"systemd-run", "--quiet", "--collect", fmt.Sprint("--unit=", units, time.Now().UnixMicro()), "--description=Honeyant: " + purpose,
 			"--property=OOMScoreAdjust=-900", "--setenv=GOMAXPROCS=1", "--",
 		}, args...)
 		if out, err := exec.CommandContext(ctx, args[0], args[1:]...).CombinedOutput(); err != nil {
@@ -64,6 +68,6 @@ func startHolder(ctx context.Context, dir string) error {
 	if err := c.Start(); err != nil {
 		return err
 	}
-	go func() { _ = c.Wait() }() // so that it is no zombie; it ends when there is nothing to hold
+	go func() { _ = c.Wait() }() // so that it is no zombie; it ends by itself
 	return nil
 }

@@ -77,7 +77,7 @@ func newRoot() *cobra.Command {
 		command.Group{Title: "Measure and pay", Commands: []*cobra.Command{bench, newPrice(o), newPlan(o), newVM(o)}},
 		command.Group{Title: "More", Commands: []*cobra.Command{command.NewVersion("honeyant", "honeyant", &o.json)}},
 	)
-	root.AddCommand(newHold(o), newEcho(), newGuard(), newSeal(o), newProbe(), newRefresh())
+	root.AddCommand(newHold(o), newStandIn(), newEcho(), newGuard(), newSeal(o), newProbe(), newRefresh())
 	root.SetHelpCommand(newHelp(o))
 	root.SetHelpCommandGroupID("More")
 	complete(root, o)

@@ -72,7 +72,7 @@ func stopOpenRC() error {
 // serve runs the daemon until ctx ends or it cannot go on.
 func serve(ctx context.Context, dir string, log *slog.Logger) error {
 	checkService(ctx, log)
-	n, err := node.Open(ctx, dir, node.Options{Log: log, Daemon: true, Hold: startHolder, Echo: echoCommand})
+	n, err := node.Open(ctx, dir, node.Options{Log: log, Daemon: true, Hold: startHolder, Echo: echoCommand, StandIn: startStandIn})
 	if err != nil {
 		return err
 	}

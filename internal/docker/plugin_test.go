@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 
@@ -18,7 +19,7 @@ func TestTheSocketFollowsTheMount(t *testing.T) {
 	var mounted atomic.Bool
 	begin := func() *Plugin {
 		mount := func(string) (string, bool) { return map[bool]string{true: "/srv/colony"}[mounted.Load()], true }
-		p := start(newDriver(Options{Dir: t.TempDir(), Mount: mount, Log: slog.New(slog.DiscardHandler)}, ""), run)
+		p := start(newDriver(Options{Dir: t.TempDir(), Mount: mount, Log: slog.New(slog.DiscardHandler)}, ""), Host{Holder: &shelf{}}, run)
 		t.Cleanup(p.Close)
 		return p
 	}
@@ -41,6 +42,11 @@ func TestTheSocketFollowsTheMount(t *testing.T) {
 	}
 	if os.MkdirAll(filepath.Dir(path), 0o700) != nil || os.WriteFile(path, nil, 0o600) != nil {
 		t.Fatal("cannot play a killed daemon")
+	}
+	if dir, err := os.Open(filepath.Dir(path)); err != nil || syscall.Flock(int(dir.Fd()), syscall.LOCK_SH) != nil {
+		t.Fatal("cannot lock the directory, as any user may")
+	} else {
+		defer dir.Close()
 	}
 	mounted.Store(true)
 	until("the driver", answers)

@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/honeyant/honeyant"
@@ -38,14 +40,42 @@ type (
 	}
 )
 
+const (
+	getCall  = "/VolumeDriver.Get"
+	listCall = "/VolumeDriver.List"
+)
+
+// Why a call ends early.
+var (
+	errStopped = errors.New("the daemon of this machine is stopped, or has no mount; see `honeyant status`")
+	errLeaving = errors.New("the daemon restarts")
+	errCut     = errors.New("the daemon of this machine ended during this call; try again")
+)
+
 // ServeHTTP answers one call of the engine.
 func (d *driver) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	var req request
 	var answer reply
+	call := r.URL.Path
 	err := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxRequest)).Decode(&req)
-	if err == nil || errors.Is(err, io.EOF) {
-		answer, err = d.answer(r.Context(), r.URL.Path, req)
+	switch empty := errors.Is(err, io.EOF); {
+	case empty && call == getCall && !d.unused():
+		panic(http.ErrAbortHandler) // the engine would take an error for "no such volume"
+	case empty && slices.Contains([]string{"Create", "Remove", "Mount", "Unmount", "Path", "Get"}, strings.TrimPrefix(call, "/VolumeDriver.")):
+		err = errCut // the engine repeats it without saying for which volume
+	case empty || err == nil:
+		answer, err = d.answer(r.Context(), call, req)
 	}
+	switch cause := context.Cause(r.Context()); {
+	case err != nil && cause == errLeaving:
+		panic(http.ErrAbortHandler) // the next daemon answers
+	case err != nil && cause == errStopped:
+		err = cause
+	}
+	respond(w, answer, err)
+}
+
+func respond(w http.ResponseWriter, answer reply, err error) {
 	w.Header().Set("Content-Type", "application/vnd.docker.plugins.v1+json")
 	if err != nil {
 		answer = reply{Err: honeyant.Plain(err)}
@@ -72,11 +102,11 @@ func (d *driver) answer(ctx context.Context, call string, req request) (r reply,
 		if err = volumes.CheckName(req.Name); err == nil {
 			err = d.once(func(_ string, c *volumes.Client) error { r.Mountpoint = c.Path(req.Name); return nil })
 		}
-	case "/VolumeDriver.Get":
+	case getCall:
 		var v volumes.Volume
 		v, err = d.get(ctx, req.Name)
 		r.Volume = describe(v)
-	case "/VolumeDriver.List":
+	case listCall:
 		var all []volumes.Volume
 		all, err = d.list(ctx)
 		for _, v := range all {

@@ -42,12 +42,13 @@ type outliving struct {
 	// has exited, because threads here may still read requests.
 	expected atomic.Bool
 	takeover takeover
+	holder   atomic.Pointer[holder.Client] // changed under mu, which a takeover holds for long
+	kept     map[string]*os.File           // see Kept
 
-	mu     sync.Mutex // guards what follows
-	holder *holder.Client
-	arena  *buffers.Arena        // what programs have written and nobody has stored yet
-	bytes  *handover.Bytes       // that of the earlier daemon, until it is stored
-	left   map[string]*fuse.Held // by path: not resumed yet
+	mu    sync.Mutex            // guards what follows
+	arena *buffers.Arena        // what programs have written and nobody has stored yet
+	bytes *handover.Bytes       // that of the earlier daemon, until it is stored
+	left  map[string]*fuse.Held // by path: not resumed yet
 	// leasesEnd is when the earlier daemon's leases and kernel cache timeouts have all expired.
 	leasesEnd time.Time
 	served    time.Time // when the earlier daemon last served
@@ -69,7 +70,8 @@ func (m *Table) findLeft() {
 	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	o.holder, o.left = client, map[string]*fuse.Held{}
+	o.holder.Store(client)
+	o.left, o.kept = map[string]*fuse.Held{}, map[string]*os.File{}
 	client.KeepAlive(m.beginHolder, m.o.Log)
 	if o.served = time.Now().Add(-found.Away); !found.Orderly {
 		o.leasesEnd = time.Now().Add(LeasesLast - found.Away)
@@ -78,6 +80,9 @@ func (m *Table) findLeft() {
 	requests := map[string]*os.File{}
 	for _, h := range found.Held {
 		requests[h.Name] = h.File
+		if name, ok := strings.CutPrefix(h.Name, keptPrefix); ok {
+			o.kept[name] = h.File
+		}
 		switch h.Name {
 		case bytesName:
 			if o.bytes, err = handover.LoadBytes(h.File); err != nil && !found.Orderly {
@@ -140,7 +145,7 @@ func (o *outliving) find(h holder.Held, requests *os.File) error {
 
 // release makes the holder close a mount's descriptors. o.mu is held.
 func (o *outliving) release(path string) error {
-	return errors.Join(o.holder.Drop(path), o.holder.Drop(requestsOf+path), o.holder.Drop(coverOf+path))
+	return errors.Join(o.client().Drop(path), o.client().Drop(requestsOf+path), o.client().Drop(coverOf+path))
 }
 
 // isLeft reports whether an earlier daemon has left a mount at path that is not resumed yet.
@@ -177,11 +182,7 @@ func (m *Table) outlive(ctx context.Context) *fuse.Outlive {
 	}}
 }
 
-func (o *outliving) client() *holder.Client {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	return o.holder
-}
+func (o *outliving) client() *holder.Client { return o.holder.Load() }
 
 // keep creates the ledger and shared write buffers if mounts can outlive the daemon. opening is
 // held.
@@ -228,12 +229,12 @@ func (m *Table) hold(ctx context.Context, path string, connection uint32, fd int
 	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if o.holder != nil {
-		if err = handOver(o.holder); err == nil {
+	if o.client() != nil {
+		if err = handOver(o.client()); err == nil {
 			return nil
 		}
-		_ = o.holder.Close() // it does not answer
-		o.holder = nil
+		_ = o.client().Close() // it does not answer
+		o.holder.Store(nil)
 	}
 	client, err := holder.Start(ctx, m.o.Dir, m.beginHolder)
 	if err != nil {
@@ -243,7 +244,7 @@ func (m *Table) hold(ctx context.Context, path string, connection uint32, fd int
 	if err != nil {
 		return errors.Join(err, client.Close())
 	}
-	o.holder = client
+	o.holder.Store(client)
 	client.KeepAlive(m.beginHolder, m.o.Log)
 	return nil
 }
@@ -328,10 +329,10 @@ func (m *Table) resumeVolume(ctx context.Context, v *volume.Volume, left *handov
 	for _, l := range v.LostWrites() {
 		o.lost[l.Ino] = true
 	}
-	if o.holder == nil {
+	if o.client() == nil {
 		return nil
 	}
-	if err := o.holder.Hold(bytesName, 0, o.arena.File()); err != nil { // in place of the former, which is stored
+	if err := o.client().Hold(bytesName, 0, o.arena.File()); err != nil { // in place of the former, which is stored
 		return err
 	}
 	if o.bytes != nil {
@@ -410,7 +411,7 @@ func (m *Table) resumed() {
 	o := &m.outliving
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if o.holder == nil || len(o.left) > 0 {
+	if o.client() == nil || len(o.left) > 0 {
 		return
 	}
 	m.mu.Lock()
@@ -426,7 +427,7 @@ func (m *Table) resumed() {
 		o.reopened()
 	}
 	o.reopened, o.lost = nil, nil
-	if err := o.holder.Serve(true); err != nil {
+	if err := o.client().Serve(true); err != nil {
 		m.o.Log.Warn("the mounts will end with the daemon", "error", err)
 	}
 }
@@ -487,11 +488,11 @@ func (o *outliving) expectNext(client *holder.Client) error {
 func (o *outliving) end() error {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if o.holder == nil {
+	if o.client() == nil {
 		return nil
 	}
-	client := o.holder
-	o.holder = nil
+	client := o.client()
+	o.holder.Store(nil)
 	return client.End()
 }
 

@@ -1,0 +1,41 @@
+package mounts
+
+import (
+	"errors"
+	"os"
+	"syscall"
+
+	"golang.org/x/sys/unix"
+)
+
+// keptPrefix begins the names of what the holder keeps for other parts of the daemon.
+const keptPrefix = "kept:"
+
+// Keep gives the holder a copy of a socket, which then lasts as long as the mounts.
+func (m *Table) Keep(name string, c syscall.Conn) error {
+	client := m.outliving.client()
+	if client == nil {
+		return errors.New("there is no holder")
+	}
+	raw, err := c.SyscallConn()
+	if err != nil {
+		return err
+	}
+	var copied int // the socket's own File method would make it blocking
+	if failed := raw.Control(func(fd uintptr) { copied, err = unix.FcntlInt(fd, unix.F_DUPFD_CLOEXEC, 0) }); failed != nil || err != nil {
+		return errors.Join(failed, err)
+	}
+	file := os.NewFile(uintptr(copied), name)
+	defer file.Close()
+	return client.Hold(keptPrefix+name, 0, file)
+}
+
+// Drop undoes Keep.
+func (m *Table) Drop(name string) {
+	if client := m.outliving.client(); client != nil {
+		_ = client.Drop(keptPrefix + name) // a holder that does not answer is replaced
+	}
+}
+
+// Kept returns what the last daemon gave to Keep, by name. Call it once, after Expect.
+func (m *Table) Kept() map[string]*os.File { return m.outliving.kept }
