@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant/advice"
+	"github.com/honeyant/honeyant/internal/kubelet"
 )
 
 // Facts are what a machine's own node knows of it, for the leader. Counters count since the machine
@@ -29,8 +30,9 @@ type Facts struct {
 	MemoryUsed int64         `json:"memory_used_bytes,omitempty"`
 	DiskAll    int64         `json:"disk_bytes"` // of the file system with the node's directory
 	DiskLow    int64         `json:"disk_free_bytes"`
-	DiskStall  float64       `json:"disk_stall,omitempty"` // share of the last minute that all programs waited for disks
-	Cloud      string        `json:"cloud,omitempty"`      // as the firmware and the cloud tell
+	DiskNeeds  int64         `json:"disk_needs_bytes,omitempty"` // with less free, a kubelet evicts pods
+	DiskStall  float64       `json:"disk_stall,omitempty"`       // share of the last minute that all programs waited for disks
+	Cloud      string        `json:"cloud,omitempty"`            // as the firmware and the cloud tell
 	Plan       string        `json:"plan,omitempty"`
 
 	Encryption string `json:"encryption,omitempty"` // on or off; an older program does not tell
@@ -71,6 +73,7 @@ func ReadFacts(dir string) Facts {
 	if syscall.Statfs(dir, &fs) == nil {
 		f.DiskLow = int64(fs.Bavail) * fs.Bsize
 		f.DiskAll = int64(fs.Blocks-fs.Bfree)*fs.Bsize + f.DiskLow // as df reckons: without what only root may use
+		f.DiskNeeds = kubelet.Here.Needs(dir, int64(fs.Blocks)*fs.Bsize)
 	}
 	return f
 }

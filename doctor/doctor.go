@@ -54,6 +54,7 @@ func Look(ctx context.Context, dir string) []Finding {
 		cfg = config.Default() // it need not be there yet
 	}
 	now := askDaemon(ctx, dir)
+	containers := &host{root: "/", dir: dir, cfg: cfg, now: now, daemon: admin.NewClient(dir)}
 	return append([]Finding{
 		checkSystem(distro, fuse.OldKernel()),
 		checkFUSE(distro),
@@ -66,7 +67,7 @@ func Look(ctx context.Context, dir string) []Finding {
 		checkClock(),
 		checkTools(distro),
 		checkDaemon(dir, now),
-	}, slices.Concat(checkSettings(cfg), checkMachines(&now.status), checkMounts(&now.status))...)
+	}, slices.Concat(checkSettings(cfg), checkMachines(&now.status), checkMounts(&now.status), containers.check(ctx))...)
 }
 
 // checkSystem describes the system. old is a warning about its kernel, if any.

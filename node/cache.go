@@ -17,6 +17,7 @@ import (
 	"github.com/honeyant/honeyant/config"
 	"github.com/honeyant/honeyant/disk"
 	"github.com/honeyant/honeyant/diskcache"
+	"github.com/honeyant/honeyant/internal/kubelet"
 	"github.com/honeyant/honeyant/linked"
 	"github.com/honeyant/honeyant/replica"
 	"github.com/honeyant/honeyant/rpc"
@@ -124,7 +125,7 @@ func cacheDisk(path string, cfg *config.Config, parts *Parts, log *slog.Logger) 
 	if hasStoreOn(cfg, path) {
 		o.KeepFree += max(space.Total/10, minStoreRoom)
 	}
-	return fs, o, nil
+	return reserved{fs, func(total int64) int64 { return kubelet.Here.Needs(path, total) }}, o, nil
 }
 
 // serve answers neighbours, unless this node may have missed the removal of one (rule 33).

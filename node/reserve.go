@@ -11,20 +11,32 @@ import (
 
 	"github.com/honeyant/honeyant/config"
 	"github.com/honeyant/honeyant/disk"
+	"github.com/honeyant/honeyant/internal/kubelet"
 )
 
-// reserved wraps the disk of a store that shares a file system with the metadata. It hides the
-// metadata reserve (rule 9), whatever the store's capacity.
+// reserved hides a part of a disk from a store, whatever its capacity, or from the cache.
 type reserved struct {
 	disk.FS
-	cfg *config.Config
+	kept func(total int64) int64
 }
 
 // Space implements disk.FS.
 func (r reserved) Space() (disk.Space, error) {
 	s, err := r.FS.Space()
-	kept := min(r.cfg.MetadataReserveOf(s.Total), s.Total)
+	kept := min(r.kept(s.Total), s.Total)
 	return disk.Space{Total: s.Total - kept, Free: max(0, s.Free-kept)}, err
+}
+
+// storeReserve returns what the store at path leaves free: the metadata reserve on their disk (rule
+// 9), and beside a kubelet that much above its limit. A kubelet may be installed at any time.
+func storeReserve(cfg *config.Config, path string, k kubelet.Machine) func(total int64) int64 {
+	metadata := sameDisk(cfg.Dir, path)
+	return func(total int64) int64 {
+		if needs := k.Needs(path, total); needs > 0 || metadata {
+			return needs + cfg.MetadataReserveOf(total)
+		}
+		return 0
+	}
 }
 
 // CopiesOnWrite passes on what the disk says, which embedding the interface would hide.

@@ -13,6 +13,7 @@ import (
 	"github.com/honeyant/honeyant/cluster"
 	"github.com/honeyant/honeyant/config"
 	"github.com/honeyant/honeyant/disk"
+	"github.com/honeyant/honeyant/internal/kubelet"
 	"github.com/honeyant/honeyant/internal/wait"
 	"github.com/honeyant/honeyant/replica"
 )
@@ -53,9 +54,7 @@ func openStores(cfg *config.Config, open func(path string) (disk.FS, error), all
 			c.Capacity = honeyant.NoShare
 			log.Info("a store has capacity 0; moving its data to other stores", "path", c.Path)
 		}
-		if sameDisk(cfg.Dir, c.Path) {
-			fs = reserved{fs, cfg}
-		}
+		fs = reserved{fs, storeReserve(cfg, c.Path, kubelet.Here)}
 		o, test := all, storeProbe(fs, c.Path)
 		o.Capacity, o.Streams = int64(c.Capacity), max(2, all.Streams/len(cfg.Stores))
 		o.OnFailing = func(err error) {

@@ -41,6 +41,7 @@ func TestOnAColony(t *testing.T) {
 		{"ManyWriters", manyWriters}, {"OneWriter", oneWriter}, {"ALostVolumeStaysLost", aLostVolumeStaysLost}, {"OtherUsers", otherUsers},
 		{"MountsThatSeemDeleted", mountsThatSeemDeleted}, {"HiddenUses", hiddenUses}, {"UsedVolumesStay", usedVolumesStay},
 		{"SizeAndUsage", sizeAndUsage}, {"Snapshots", snapshots}, {"AnInterruptedRestore", anInterruptedRestore}, {"AStoppedDaemon", aStoppedDaemon},
+		{"OwnCopiesInherit", ownCopiesInherit},
 	} {
 		t.Run(test.name, func(t *testing.T) { test.run(t, all[0], all[1]) })
 	}

@@ -61,7 +61,7 @@ func LocalVolumes(ctx context.Context, run string) (names []string, _ error) {
 	return names, err
 }
 
-// UsedVolumes returns the volumes of the colony that the engine beside the node in dir has asked for.
+// UsedVolumes returns the colony's volumes that the engine beside the node in dir has asked for.
 func UsedVolumes(dir string) []string {
 	return loadNotes(dir, "", slog.New(slog.DiscardHandler)).names()
 }

@@ -220,7 +220,7 @@ func newServer(h http.Handler) *http.Server {
 	return s
 }
 
-// retire withdraws the driver. If no daemon follows, an engine that does not need it gets a stand-in.
+// retire withdraws the driver. If no daemon follows, an engine without volumes gets a stand-in.
 func (p *Plugin) retire(why error) {
 	wanted := p.server != nil && why != errLeaving && p.host.StandIn != nil
 	if p.withdraw(why); !wanted || !p.driver.unused() || runningEngine(p.run) == 0 {

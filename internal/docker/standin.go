@@ -16,7 +16,7 @@ import (
 // standInLooks is how often a stand-in checks whether it is still needed.
 const standInLooks = 500 * time.Millisecond
 
-// StandIn answers in the driver's place that there are no volumes. An engine never forgets a driver,
+// StandIn answers for the driver that there are no volumes. An engine never forgets a driver,
 // and waits 15 s whenever one does not answer. It returns when the engine below run ends, when a
 // daemon offers the driver again, or when ctx ends.
 func StandIn(ctx context.Context, run string) error {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
+	"github.com/honeyant/honeyant/alerts"
 	"github.com/honeyant/honeyant/meta/acl"
 	"github.com/honeyant/honeyant/trash"
 )
@@ -95,8 +96,8 @@ func (tj *trashJobs) run(ctx context.Context, req *trashJobRequest) (any, error)
 	}
 }
 
-// MetadataLacks returns how many bytes the fullest disk with metadata lacks to have a tenth free.
-// A machine that does not answer is no reason to delete anything.
+// MetadataLacks returns how many bytes the fullest disk with metadata lacks. A machine that does
+// not answer is no reason to delete anything.
 func (n *Node) MetadataLacks(ctx context.Context) (bytes int64) {
 	h := n.families().health
 	m := h.tracker.Map()
@@ -106,8 +107,11 @@ func (n *Node) MetadataLacks(ctx context.Context) (bytes int64) {
 	facts := h.facts.gather(ctx, m)
 	for _, one := range m.Nodes {
 		if f := facts[one.ID]; f != nil && one.Role != honeyant.RoleNone {
-			bytes = max(bytes, f.DiskAll/10-f.DiskLow)
+			bytes = max(bytes, diskLacks(f))
 		}
 	}
 	return bytes
 }
+
+// diskLacks returns what a disk lacks to have 10 % free, and 5 % above a kubelet's limit.
+func diskLacks(f *alerts.Facts) int64 { return max(f.DiskAll/10, f.DiskNeeds+f.DiskAll/20) - f.DiskLow }

@@ -58,10 +58,10 @@ func TestDocker(t *testing.T) {
 		run  func()
 	}
 	parts := []part{
-		{"swarm", s.swarm}, // first: nobody may have used the driver
+		{"unused", s.unused}, {"swarm", s.swarm}, // first: nobody may have used the driver of their engines
 		{"options", s.options}, {"mapping", s.mapping}, {"trash", s.trash}, {"compose", s.compose}, {"shared", s.shared},
 		{"database", s.database}, {"one machine", s.oneMachine}, {"crash", s.crash}, {"cut", s.cut}, {"engine dies", s.engineDies},
-		{"engine first", s.engineFirst}, {"off", s.off}, {"released", s.released},
+		{"restart", s.restart}, {"engine first", s.engineFirst}, {"off", s.off}, {"released", s.released},
 	}
 	if everyCommand {
 		parts = []part{{"database", s.database}, {"database in Compose", s.databaseInCompose}, {"confined", s.confined}}

@@ -1,0 +1,84 @@
+package docker_test
+
+import (
+	"fmt"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+	"syscall"
+
+	"github.com/honeyant/honeyant/admin"
+	"github.com/honeyant/honeyant/internal/volumes"
+)
+
+// unused needs an engine that has asked for no volume of the colony yet.
+func (s *site) unused() {
+	m := s.three
+	m.docker("volume ls") // it has the driver from now on
+	m.Stop()
+	s.colony.Until(limit, "the stand-in", func() bool { return m.has(pluginSocket) })
+	m.docker("volume create hidden")
+	s.want("without the daemon", m.docker("volume ls -q"), "hidden")
+	if log, _ := os.ReadFile(m.engineLog()); strings.Contains(string(log), "Unable to connect to plugin") {
+		s.Error("the engine has waited for the driver")
+	}
+	m.refuses("is stopped", "volume create -d honeyant new")
+	m.Start()
+	s.colony.Until(limit, "the mount", func() bool { _, err := m.try("mountpoint", "-q", m.Mount); return err == nil })
+
+	_, err := volumes.New("", admin.NewClient(m.Dir)).Create(s.Context(), "hidden", volumes.Options{})
+	s.colony.Must(err)
+	if out, _ := m.try(m.Program, "doctor", "--dir", m.Dir); !strings.Contains(out, "have no copies: hidden\n") {
+		s.Errorf("doctor does not name the local volume:\n%s", out)
+	}
+	m.docker("volume rm hidden")
+	s.want("without the local volume", m.docker("volume inspect -f {{.Driver}} hidden"), "honeyant")
+	m.docker("volume rm hidden")
+}
+
+// calls returns the connections to the driver's socket, by inode.
+func (m *machine) calls() []string {
+	table, _ := os.ReadFile(fmt.Sprint("/proc/", m.keeper, "/net/unix"))
+	return regexp.MustCompile(`03 +\d+ `+pluginSocket).FindAllString(string(table), -1)
+}
+
+// Two starts wait for their volumes while the daemon restarts, and then crashes.
+func (s *site) restart() {
+	m, names := s.two, []string{"left", "right"}
+	started := make(chan string, len(names))
+	for _, name := range names {
+		m.docker("volume create -d honeyant " + name)
+		s.one.do("sh", "-c", "echo "+name+" >"+s.one.volume(name+"/name"))
+		m.docker("create --network host --name " + name + " -v " + name + ":/d:nocopy box cat /d/name")
+		s.one.OK("owner", "take", s.one.volume(name))
+	}
+	for _, name := range names {
+		go func() {
+			out, _ := m.try("docker", "start", "-a", name)
+			started <- name + " reads " + out
+		}()
+	}
+	var calls []string
+	same := 0
+	s.colony.Until(limit, "two calls that wait", func() bool {
+		before := calls
+		if calls, same = m.calls(), same+1; len(calls) != 2 || !slices.Equal(calls, before) {
+			same = 0
+		}
+		return same > 5
+	})
+	if m.Signal(syscall.SIGHUP); !m.Exited(limit) {
+		s.Fatal("the daemon does not end")
+	}
+	m.Start()
+	m.Crash()
+	for _, name := range names {
+		s.one.OK("owner", "release", s.one.volume(name))
+	}
+	m.Start()
+	got := []string{<-started, <-started}
+	slices.Sort(got)
+	s.want("the containers", strings.Join(got, ", "), "left reads left, right reads right")
+	m.docker("rm left right")
+}
