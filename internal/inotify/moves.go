@@ -15,9 +15,10 @@ import (
 // keeps the entry, and the events inside a moved directory wait.
 
 const (
-	// holdRounds is how long a name that has gone waits for its inode to turn up, and a move for a
-	// close.
+	// holdRounds is how long a name that has gone waits for its inode to turn up.
 	holdRounds = 2
+	// closeRounds is how long a move waits for a close: more than two renewals of leases.
+	closeRounds = 3
 	// arrivalLife exceeds the longest time between two searches for watches.
 	arrivalLife = 15 * time.Second
 	// recallLag is how long before the recall of its parent a directory may be dated.
@@ -108,7 +109,7 @@ func (t *Tracker) awaitsClose(ctx context.Context, c *change) bool {
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if file.written.IsZero() || file.mtime == file.ctime || file.waited >= holdRounds {
+	if file.written.IsZero() || file.mtime == file.ctime || file.waited >= closeRounds {
 		return false
 	}
 	if file.waited++; c.from.dir.names != nil {

@@ -121,7 +121,7 @@ func TestARenamedUploadUnderOtherMasks(t *testing.T) {
 			r.must(f.Flush(r.Context(), 0))
 			r.hears()
 			r.move(r.dir, "part", r.dir, "a")
-			time.Sleep(500 * time.Millisecond)
+			time.Sleep(700 * time.Millisecond)
 			r.close(f)
 			r.hears(want)
 		})
