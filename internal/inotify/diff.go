@@ -137,6 +137,9 @@ func (t *Tracker) overtaken(n *node, c *change) bool {
 func (t *Tracker) depart(n *node, c *change) (events []Event) {
 	t.setName(n, c.from.name, entry{})
 	if c.toDir != 0 {
+		a := t.arrivals[c.ino]
+		a.movedTo = c.toDir
+		t.remember(c.ino, a)
 		events = append(events, Event{Mask: unix.IN_MOVE, Dir: n.ino, Name: c.from.name, ToDir: c.toDir, To: c.to, Ino: c.ino, Mode: c.kind})
 	}
 	if c.toDir == 0 || n.watch.NoMoves {
@@ -152,8 +155,8 @@ func (t *Tracker) arrive(n *node, c *change) (events []Event) {
 		file.fresh, file.arrived = true, n.watch.OnlyMoves && c.kind == honeyant.ModeFile
 		t.soil(file)
 	}
-	if c.isDir() && len(t.arrivals) < t.o.Limit {
-		t.arrivals[c.ino] = arrival{told: time.Now(), since: c.since, to: n.watch.By}
+	if c.isDir() {
+		t.remember(c.ino, arrival{since: c.since, to: n.watch.By})
 	}
 	move := Event{Mask: unix.IN_MOVE, ToDir: n.ino, To: c.name, Ino: c.ino, Mode: c.kind}
 	if c.how&unix.IN_MOVED_TO != 0 {

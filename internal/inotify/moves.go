@@ -17,6 +17,8 @@ import (
 const (
 	// holdRounds is how long a name that has gone waits for its inode to turn up.
 	holdRounds = 2
+	// For lastRounds after that, its directory is read last. A busy round may not reach them all.
+	lastRounds = 5
 	// closeRounds is how long a move waits for a close: more than two renewals of leases.
 	closeRounds = 3
 	// arrivalLife exceeds the longest time between two searches for watches.
@@ -32,6 +34,13 @@ const (
 type arrival struct {
 	told, since time.Time
 	to          []Watcher
+	movedTo     honeyant.Ino // the parent that its move was raised in, before that was listed
+}
+
+func (t *Tracker) remember(dir honeyant.Ino, a arrival) {
+	if a.told = time.Now(); len(t.arrivals) < t.o.Limit {
+		t.arrivals[dir] = a
+	}
 }
 
 // holdDepartures puts the names back into a listing whose inodes may yet turn up in another watched
@@ -55,7 +64,7 @@ func (t *Tracker) holdDepartures(n *node, now map[string]entry) {
 	d.missed = map[string]int{}
 	for _, name := range left {
 		if d.missed[name] = missed[name]; missed[name] == 0 {
-			d.missed[name] = t.rounds
+			d.missed[name], d.lastUntil = t.rounds, t.rounds+lastRounds
 		}
 		if t.rounds-d.missed[name] < holdRounds && (unread || growing && d.entries[name].isDir()) {
 			for ; name != ""; name = comes[name] { // and the renames that need the name

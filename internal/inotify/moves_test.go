@@ -236,5 +236,7 @@ func TestARecursiveWatcherHearsWhatCameBeforeItsWatch(t *testing.T) {
 		fresh := r.mkdir(r.dir, "fresh")
 		r.move(r.dir, "old", fresh, "old")
 		r.hears("create fresh", "move old fresh/old")
+		r.addWatch(w, fresh) // found late
+		r.hears()
 	})
 }

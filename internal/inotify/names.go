@@ -17,6 +17,8 @@ type names struct {
 	stirred time.Time      // the changes that are not in entries are no older; zero: there are none
 	missed  map[string]int // entries whose inodes have left, and the round that first saw it
 
+	lastUntil int // the round until which other directories are read first
+
 	busy    map[string]int // names that local calls are changing
 	touched map[string]int // during a listing: the names that were busy since it began
 }
@@ -116,7 +118,8 @@ func (t *Tracker) merge(n *node, now map[string]entry, news map[string]bool) {
 	d.stirred = n.since
 	for name, e := range now {
 		_, moved := t.homes[e.ino]
-		if _, ok := d.entries[name]; !ok && !news[name] && !(moved && e.isDir()) {
+		isNews := news[name] && t.arrivals[e.ino].movedTo != n.ino || moved && e.isDir()
+		if _, ok := d.entries[name]; !ok && !isNews {
 			t.setName(n, name, e)
 		}
 	}

@@ -295,7 +295,7 @@ func (t *Tracker) pick(dirs bool) []*node {
 	for n := range t.dirty {
 		switch {
 		case dirs != (n.names != nil || !n.known && n.dir == nil): // a new watch may be on either
-		case n.watch.Mask != 0:
+		case n.watch.Mask != 0 && (n.names == nil || t.rounds > n.names.lastUntil):
 			watched = append(watched, n)
 		default:
 			others = append(others, n)

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"golang.org/x/sys/unix"
 )
@@ -82,9 +83,11 @@ func trees(p *pair) {
 		p.sh(disk, step)
 		want := p.upToMark(disk, local)
 		p.sh(there, step)
+		began := time.Now()
 		for i, o := range remote {
 			o.awaitAll(want[i]...)
 		}
+		p.Logf("%q: %v", step, time.Since(began).Round(time.Millisecond))
 		if got := p.upToMark(there, remote); !slices.EqualFunc(got, want, slices.Equal) {
 			p.Fatalf("%s: heard %q, but on a local disk %q", step, got, want)
 		}
