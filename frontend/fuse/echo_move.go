@@ -10,8 +10,8 @@ import (
 )
 
 // During a rename between directories the kernel cannot give a directory that has moved its new
-// parent. The lookup fails with ESTALE, and is repeated only once (moved.go). So such a lookup waits
-// for a running echo, and no other starts before its repetition.
+// parent. The lookup fails with ESTALE, and is repeated only once (moved.go). So such a lookup
+// waits for a running echo, and no other starts before its repetition.
 const (
 	yieldFor  = 100 * time.Millisecond
 	mostYield = time.Second // of one echo

@@ -36,7 +36,7 @@ func (t *Tracker) diff(n *node, now map[string]entry) (plan []change) {
 	t.holdDepartures(n, now)
 	goes, left, came := pair(entries, now)
 	for _, name := range left {
-		// A replaced file raises no IN_DELETE, as after a rename: many programs stop watching at that.
+		// A replaced file raises no IN_DELETE, as after a rename: many programs then stop watching.
 		if e, replaced := now[name]; !replaced || e.isDir() || entries[name].isDir() {
 			plan = append(plan, change{entry: entries[name], from: place{n, name}})
 		}
@@ -104,7 +104,7 @@ func (t *Tracker) apply(n *node, plan []change) {
 			t.room(n, len(plan)-i)
 		}
 		switch {
-		case c.waits || t.overtaken(n, c):
+		case c.waits || c.overtaken(n, t.homes[c.ino]):
 			if c.from.dir == n { // and the changes that need its name
 				n.names.touched[c.from.name]++
 			}
@@ -126,9 +126,9 @@ func (t *Tracker) apply(n *node, plan []change) {
 }
 
 // overtaken reports whether a name of a change has been in use since it was planned. mu is held.
-func (t *Tracker) overtaken(n *node, c *change) bool {
+func (c *change) overtaken(n *node, home place) bool {
 	if other := c.from.dir; other != nil && other != n {
-		return n.names.touched[c.name] > 0 || t.homes[c.ino] != c.from || other.names.busy[c.from.name] > 0
+		return n.names.touched[c.name] > 0 || home != c.from || other.names.busy[c.from.name] > 0
 	}
 	return n.names.touched[c.name]+n.names.touched[c.from.name] > 0
 }
@@ -139,7 +139,7 @@ func (t *Tracker) depart(n *node, c *change) (events []Event) {
 	if c.toDir != 0 {
 		a := t.arrivals[c.ino]
 		a.movedTo = c.toDir
-		t.remember(c.ino, a)
+		t.arrivals.add(c.ino, a, t.o.Limit)
 		events = append(events, Event{Mask: unix.IN_MOVE, Dir: n.ino, Name: c.from.name, ToDir: c.toDir, To: c.to, Ino: c.ino, Mode: c.kind})
 	}
 	if c.toDir == 0 || n.watch.NoMoves {
@@ -156,7 +156,7 @@ func (t *Tracker) arrive(n *node, c *change) (events []Event) {
 		t.soil(file)
 	}
 	if c.isDir() {
-		t.remember(c.ino, arrival{since: c.since, to: n.watch.By})
+		t.arrivals.add(c.ino, arrival{since: c.since, to: n.watch.By}, t.o.Limit)
 	}
 	move := Event{Mask: unix.IN_MOVE, ToDir: n.ino, To: c.name, Ino: c.ino, Mode: c.kind}
 	if c.how&unix.IN_MOVED_TO != 0 {
@@ -182,7 +182,7 @@ func (t *Tracker) enqueue(e Event) {
 	if (from|to|t.watches[e.Ino].Mask&contents)&e.Mask == 0 && !e.Self {
 		return
 	}
-	state := func() [2]entry { return [2]entry{t.entryAt(e.Dir, e.Name), t.entryAt(e.ToDir, e.To)} }
+	state := func() [2]entry { return [2]entry{t.nodes[e.Dir].entry(e.Name), t.nodes[e.ToDir].entry(e.To)} }
 	was := state()
 	e.Current = func() bool {
 		t.mu.Lock()
@@ -192,9 +192,9 @@ func (t *Tracker) enqueue(e Event) {
 	t.queue = append(t.queue, e)
 }
 
-// entryAt returns what the watchers know of a name. mu is held.
-func (t *Tracker) entryAt(dir honeyant.Ino, name string) entry {
-	if n := t.nodes[dir]; n != nil && n.names != nil {
+// entry returns what the watchers know of a name. n may be nil. mu is held.
+func (n *node) entry(name string) entry {
+	if n != nil && n.names != nil {
 		return n.names.entries[name]
 	}
 	return entry{}

@@ -2,6 +2,7 @@ package inotify
 
 import (
 	"context"
+	"maps"
 	"path"
 	"slices"
 	"time"
@@ -37,10 +38,17 @@ type arrival struct {
 	movedTo     honeyant.Ino // the parent that its move was raised in, before that was listed
 }
 
-func (t *Tracker) remember(dir honeyant.Ino, a arrival) {
-	if a.told = time.Now(); len(t.arrivals) < t.o.Limit {
-		t.arrivals[dir] = a
+// arrivals are those within arrivalLife.
+type arrivals map[honeyant.Ino]arrival
+
+func (all arrivals) add(dir honeyant.Ino, a arrival, limit int) {
+	if a.told = time.Now(); len(all) < limit {
+		all[dir] = a
 	}
+}
+
+func (all arrivals) expire() {
+	maps.DeleteFunc(all, func(_ honeyant.Ino, a arrival) bool { return time.Since(a.told) > arrivalLife })
 }
 
 // holdDepartures puts the names back into a listing whose inodes may yet turn up in another watched
@@ -85,8 +93,9 @@ func (t *Tracker) origin(n *node, e entry) place {
 	return from
 }
 
-func (t *Tracker) hasLeft(ctx context.Context, p place, ino honeyant.Ino) bool {
-	a, err := t.o.Source.Lookup(ctx, p.dir.ino, p.name)
+// hasLost reports whether the name no longer leads to ino.
+func (p place) hasLost(ctx context.Context, s Source, ino honeyant.Ino) bool {
+	a, err := s.Lookup(ctx, p.dir.ino, p.name)
 	return leadsElsewhere(&a, err, ino)
 }
 
@@ -95,11 +104,11 @@ func (t *Tracker) study(ctx context.Context, n *node, plan []change) {
 	for i := range plan {
 		switch c := &plan[i]; {
 		case c.isDir() && c.name == "":
-			c.toDir, c.to = t.whereIs(ctx, c.ino)
+			c.toDir, c.to = whereIs(ctx, t.o.Source, c.ino)
 		case c.isDir() && c.from.dir == nil:
 			c.how, c.since = t.cameHow(ctx, n, c.name)
 		case c.isDir() || c.name == "" || c.from.dir == nil:
-		case c.from.dir != n && !t.hasLeft(ctx, c.from, c.ino): // a further link
+		case c.from.dir != n && !c.from.hasLost(ctx, t.o.Source, c.ino): // a further link
 			c.from = place{}
 		default:
 			c.waits = t.awaitsClose(ctx, c)
@@ -136,12 +145,12 @@ func (t *Tracker) followed(c *change) *node {
 }
 
 // whereIs returns a directory's parent and name, or 0 if it is deleted.
-func (t *Tracker) whereIs(ctx context.Context, dir honeyant.Ino) (parent honeyant.Ino, name string) {
-	at, err := t.o.Source.Path(ctx, dir)
+func whereIs(ctx context.Context, s Source, dir honeyant.Ino) (parent honeyant.Ino, name string) {
+	at, err := s.Path(ctx, dir)
 	if err != nil {
 		return 0, ""
 	}
-	up, _ := t.o.Source.Lookup(ctx, dir, "..") // 0 after an error
+	up, _ := s.Lookup(ctx, dir, "..") // 0 after an error
 	return up.Ino, path.Base(at)
 }
 
@@ -248,7 +257,7 @@ func (t *Tracker) inTransit(ctx context.Context, n *node) bool {
 		home, ok := t.homes[n.ino]
 		_, unread := t.dirty[home.dir]
 		t.mu.Unlock()
-		if !ok || unread && t.hasLeft(ctx, home, n.ino) {
+		if !ok || unread && home.hasLost(ctx, t.o.Source, n.ino) {
 			return ok
 		}
 		n = home.dir

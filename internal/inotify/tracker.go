@@ -79,9 +79,9 @@ type Tracker struct {
 	tries      int     // of its first event
 	raised     int     // in this phase
 	rounds     int
-	arrivals   map[honeyant.Ino]arrival // of directories, within arrivalLife
-	found      time.Time                // the start of the last search
-	alertUntil time.Time                // a watch may appear until then without a request
+	arrivals   arrivals
+	found      time.Time // the start of the last search
+	alertUntil time.Time // a watch may appear until then without a request
 	unfollow   func()
 	warned     time.Time
 }
@@ -91,7 +91,7 @@ func NewTracker(o Options) *Tracker {
 	t := &Tracker{
 		o: o, began: time.Now(), wake: make(chan struct{}, 1), found: o.Since,
 		nodes: map[honeyant.Ino]*node{}, dirty: map[*node]struct{}{}, later: map[*node]time.Time{},
-		homes: map[honeyant.Ino]place{}, arrivals: map[honeyant.Ino]arrival{},
+		homes: map[honeyant.Ino]place{}, arrivals: arrivals{},
 	}
 	if t.own.seed = maphash.MakeSeed(); !o.Since.IsZero() {
 		t.alertUntil = time.Now().Add(cacheLife)
@@ -264,7 +264,7 @@ func (t *Tracker) setWatches(watches Watches, since time.Time) {
 func (t *Tracker) round(ctx context.Context) {
 	defer t.o.Raiser.Rest()
 	t.rounds++
-	maps.DeleteFunc(t.arrivals, func(_ honeyant.Ino, a arrival) bool { return time.Since(a.told) > arrivalLife })
+	t.arrivals.expire()
 	for _, dirs := range []bool{true, false} {
 		began := time.Now()
 		t.raised = 0
