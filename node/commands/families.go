@@ -6,7 +6,6 @@ import (
 	"context"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/admin"
 )
 
 // families holds one value of each family of commands, and of the helpers that they share. Each
@@ -102,8 +101,6 @@ func (f *families) wireLocal(n *Node) {
 	self := n.Identity.Self()
 	f.relay = &relay{self: self, control: n.Control, methods: f.leaderMethods(), level: n.Level, leads: n.leads,
 		leaderNow: n.LeaderNow}
-	f.relay.methods["service.note"] = admin.Typed(f.leaderServices.note)
-	f.relay.methods["colony.volumes"] = admin.Typed(f.contents.volumes)
 	f.paths = &paths{mounts: n.Mounts}
 	f.access = &access{meta: n.Meta, paths: f.paths}
 	f.files = &fileCommands{mounts: n.Mounts}

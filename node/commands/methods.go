@@ -56,8 +56,10 @@ func (f *families) leaderMethods() admin.Methods {
 		"backup.verify.start": f.jobs.starter("backup verify", admin.Typed(f.drill.Verify)),
 
 		"colony.contents": admin.Typed(f.contents.contents),
+		"colony.volumes":  admin.Typed(f.contents.volumes),
 
 		"service.attend":   admin.Typed(f.leaderServices.attend),
+		"service.note":     admin.Typed(f.leaderServices.note),
 		"service.list":     admin.Typed(f.leaderServices.list),
 		"service.handover": admin.Typed(f.leaderServices.handOver),
 
@@ -134,6 +136,7 @@ func (f *families) localMethods() admin.Methods {
 
 		"service.find":   admin.Typed(f.services.find),
 		"service.report": admin.Typed(f.services.report),
+		"service.ended":  admin.Typed(f.services.ended),
 		"service.ls":     admin.Typed(f.services.list),
 		"service.host":   admin.Typed(f.services.host),
 

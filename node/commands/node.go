@@ -116,11 +116,7 @@ func (n *Node) encryption() string {
 func (n *Node) Leaders() admin.Methods { return n.families().leaderMethods() }
 
 // Local are all commands of the socket: this node's, and the leader's, wherever it is.
-func (n *Node) Local() admin.Methods {
-	all := n.families().localMethods()
-	all["service.ended"] = admin.Typed(n.families().services.ended)
-	return all
-}
+func (n *Node) Local() admin.Methods { return n.families().localMethods() }
 
 // ForUser returns the commands that any user of the machine may run.
 func (n *Node) ForUser(who acl.Caller) admin.Methods {
