@@ -33,7 +33,8 @@ func (d *distant) Do(ctx context.Context, op meta.Op) (meta.Reply, error) {
 
 func (r *rig) volumeCommands() *volumeCommands {
 	return &volumeCommands{meta: r.direct, paths: r.paths, owners: &ownerCommands{level: r.levelNow},
-		quotas: &quotaCommands{meta: r.direct, level: r.levelNow, paths: r.paths}}
+		policies: &policyCommands{known: r.tracker.Map},
+		quotas:   &quotaCommands{meta: r.direct, level: r.levelNow, paths: r.paths}}
 }
 
 func TestAListOfVolumesTakesAFewRoundTrips(t *testing.T) {
