@@ -216,12 +216,12 @@ func (l *lab) program(file honeyant.ChunkRef) (read float64, write time.Duration
 
 // At full pace, a new machine fills at 0.7 of its link, and a drain uses the links of all.
 func TestMovesUseTheLinks(t *testing.T) {
-	const n, size = 1500, 64 << 10
+	const n, size = 2400, 256 << 10 // many batches: the first and the last cost half a second
 	inLab(t, 4, slowLinks, func(l *lab) {
 		l.fill(n, size, func() []honeyant.StoreID {
 			return []honeyant.StoreID{honeyant.StoreID(1 + l.next%3), honeyant.StoreID(1 + (l.next+1)%3)}
 		})
-		l.room = 100 << 20
+		l.room = 640 << 20
 		l.begin()
 		l.jobs.Workers().SetPace("balance", 0)
 		l.jobs.Workers().Wake("balance")
@@ -233,7 +233,7 @@ func TestMovesUseTheLinks(t *testing.T) {
 		l.jobs.Workers().Pause("balance")
 		time.Sleep(10 * time.Second)
 		held := float64(l.disks[1].used.Load())
-		l.room = 1 << 30
+		l.room = 4 << 30
 		l.ok(&meta.UpdateStore{ID: 1, State: honeyant.StoreDraining})
 		l.publish()
 		took = l.until(func() bool { return l.repaired() && l.jobs.State().Draining[1] == 0 })
