@@ -33,9 +33,12 @@ func checkData(ctx context.Context, k *Keeper, b *bringing, dir honeyant.Ino, pa
 		}
 	}
 	for _, mixed := range b.found.Mixed {
-		if at := path.Join(b.found.Path, mixed); within(at, b.from) {
+		if at := path.Join(path.Dir(b.found.Path), mixed); within(at, b.from) { // they begin with its last name
 			miss(strings.TrimPrefix(at, b.from), "it changed while the snapshot was made, and may mix several moments")
 		}
+	}
+	if len(b.found.Mixed) == maxMixed {
+		miss("", "more files changed while the snapshot was made than it lists")
 	}
 	if k.o.Gone == nil {
 		return nil
