@@ -133,7 +133,9 @@ func (x trashIndex) lose(s *record.Trash, d *record.Deleted, why record.Early) {
 	if x.tx.Level < 4 || why == 0 || d.Expires <= x.tx.Now.Sec {
 		return
 	}
-	s.EarlyAt, s.EarlyWhy = x.tx.Now.Sec, why
+	if why != record.EarlyUnfit { // which says nothing about space
+		s.EarlyAt, s.EarlyWhy = x.tx.Now.Sec, why
+	}
 	dir, at := path.Dir(d.Path), d.At.Std().UnixNano()
 	if d.IsDir() {
 		dir = d.Path

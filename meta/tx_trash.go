@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/binary"
+	"strings"
 	"time"
 
 	"github.com/honeyant/honeyant"
@@ -22,6 +23,7 @@ const DefaultRetention = 7 * 24 * time.Hour
 // Limits on what the trash keeps, so that each operation on it stays small (M5).
 const (
 	maxTrashDepth      = 256
+	maxLossDepth       = 4096 // how far the place of a deeper deletion is looked for
 	maxTrashXattrs     = 128
 	maxTrashXattrBytes = 128 << 10
 )
@@ -36,7 +38,7 @@ func (t *Tx) deletion(v honeyant.VolumeID, dir *Inode, name string, i *Inode) *r
 	if !t.load(record.TrashKey(v), s.Fields) {
 		return nil
 	}
-	at, keep, depth := "/"+name, i.Retention, 0
+	at, keep, depth, unfit := "/"+name, i.Retention, 0, false
 	var origin *record.Origin
 	if t.Level >= 3 {
 		origin = t.origin(v, dir, i)
@@ -46,8 +48,17 @@ func (t *Tx) deletion(v honeyant.VolumeID, dir *Inode, name string, i *Inode) *r
 			at = "/" + up.Name + at
 		}
 		keep = cmp.Or(keep, up.Retention)
-		if depth++; keep < 0 || depth > maxTrashDepth || len(at) > record.MaxTrashPath {
+		if depth++; depth > maxTrashDepth || len(at) > record.MaxTrashPath {
+			for unfit = true; len(at) > record.MaxTrashPath; { // the loss is noted further up
+				at = at[:strings.LastIndexByte(at, '/')]
+			}
+		}
+		if keep < 0 || unfit && t.Level < 4 {
 			return nil
+		}
+		if depth > maxLossDepth {
+			at = "/" + name
+			break
 		}
 		if origin == nil {
 			continue
@@ -62,17 +73,26 @@ func (t *Tx) deletion(v honeyant.VolumeID, dir *Inode, name string, i *Inode) *r
 	}
 	d := &record.Deleted{Path: at, At: t.Now, Expires: t.Now.Sec + cmp.Or(keep, int64(DefaultRetention/time.Second)), Origin: origin}
 	why := record.EarlyCount
-	if t.Full {
+	switch {
+	case unfit:
+		why = record.EarlyUnfit
+	case t.Full:
 		why = record.EarlyMetadata
-	} else if s.Used.Files+s.Dirs < s.MaxFiles {
+	case s.Used.Files+s.Dirs < s.MaxFiles:
 		return d
 	}
-	if t.Level >= 4 {
-		d.Mode, d.UID = i.Attr.Mode, i.Attr.UID
-		trashIndex{t, v}.lose(&s, d, why)
-		t.store(record.TrashKey(v), s.Fields)
-	}
+	trashIndex{t, v}.bypass(i, d, why)
 	return nil
+}
+
+// bypass notes, from level 4 on, that the trash should have kept a deletion.
+func (x trashIndex) bypass(i *Inode, d *record.Deleted, why record.Early) {
+	var s record.Trash
+	if x.tx.Level >= 4 && x.tx.load(record.TrashKey(x.v), s.Fields) {
+		d.Mode, d.UID = i.Attr.Mode, i.Attr.UID
+		x.lose(&s, d, why)
+		x.tx.store(record.TrashKey(x.v), s.Fields)
+	}
 }
 
 // origin notes where an inode was, and the settings that end with it if it is a directory.
@@ -179,12 +199,13 @@ func (t *Tx) pendingDeletion(v honeyant.VolumeID, i *Inode) *record.Deleted {
 	if len(raw) == 0 {
 		return nil
 	}
+	d := new(record.Deleted)
+	t.fail(wire.Unmarshal(raw, d.Fields))
 	if _, _, ok := t.movableXattrs(v, i); !ok {
+		trashIndex{t, v}.bypass(i, d, record.EarlyUnfit)
 		t.put(record.InoKey(record.TabOrphan, v, i.Attr.Ino), nil) // Reap deletes them in steps
 		return nil
 	}
-	d := new(record.Deleted)
-	t.fail(wire.Unmarshal(raw, d.Fields))
 	return d
 }
 

@@ -482,6 +482,46 @@ func TestEarlyPurgesAreTold(t *testing.T) {
 	}
 }
 
+func TestWhatIsTooLargeForTheTrashIsTold(t *testing.T) {
+	nested := func(name string, depth int) func(*bare) {
+		return func(r *bare) {
+			for dir, n := r.ino("/d"), 0; n < depth; n++ {
+				dir = program(r, &meta.Make{Volume: r.Volume, Parent: dir, Name: name, Mode: honeyant.ModeDir | 0o755}).Attr.Ino
+			}
+		}
+	}
+	for name, spoil := range map[string]func(*bare){
+		"a deep path": nested("x", 256),
+		"a long path": nested(strings.Repeat("x", 255), 16),
+		"many attributes": func(r *bare) {
+			for n := range 129 {
+				program(r, &meta.SetXattr{Volume: r.Volume, Ino: r.ino("/d/0/mail-1"), Name: fmt.Sprint("user.", n)})
+			}
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newBare(t, wire.Newest, nil)
+			r.fill("/d", 3)
+			spoil(r)
+			r.remove("/d", 0)
+			for program(r, &meta.Counts{Volume: r.Volume}).Orphans > 0 {
+				_, err := r.Do(t.Context(), &meta.Reap{Volume: r.Volume})
+				r.ok(err)
+			}
+			r.pass(0)
+			if all := program(r, &meta.ListLosses{}).Losses; len(all) != 1 || !strings.HasPrefix(all[0].Path, "/d/") || all[0].Count != 1 {
+				t.Errorf("on record: %+v", all)
+			}
+			if l := r.list("/d"); !l.Evicted.IsZero() {
+				t.Error("it passes for a lack of space")
+			}
+			if done := r.restoreAll(trash.Wanted{Path: "/d"}); done.Purged != 1 {
+				t.Errorf("%d restored, %d purged", done.Files, done.Purged)
+			}
+		})
+	}
+}
+
 func TestThePageListsBesideAHugeDeletion(t *testing.T) {
 	trash.GatherAtMost(t, 100)
 	r := newBare(t, wire.Newest, nil)

@@ -96,7 +96,7 @@ func incomplete(missing, purged uint64) error {
 		parts = append(parts, fmt.Sprintf("Missing: %s.", countText(missing)))
 	}
 	if purged > 0 {
-		parts = append(parts, fmt.Sprintf("Purged early for lack of space, and not restored: at least %s.", countText(purged)))
+		parts = append(parts, fmt.Sprintf("Purged early or too large for the trash, and not restored: at least %s.", countText(purged)))
 	}
 	if parts == nil {
 		return nil

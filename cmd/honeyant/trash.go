@@ -84,7 +84,7 @@ func trashList(o *options) *cobra.Command {
 func printTrash(r *commands.TrashReply) {
 	switch when := r.Evicted.Local().Format("2006-01-02 15:04"); {
 	case r.Purged > 0:
-		defer fmt.Printf("This list is incomplete. Purged early for lack of space: at least %s. The last early purge was on %s.\n", countText(r.Purged), when)
+		defer fmt.Printf("This list is incomplete. Purged early or too large for the trash: at least %s. `honeyant losses` says when and why.\n", countText(r.Purged))
 	case !r.Evicted.IsZero() && time.Since(r.Evicted) < meta.DefaultRetention:
 		defer fmt.Printf("Some files of the colony were purged early for lack of space, last on %s.\n", when)
 	}

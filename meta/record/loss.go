@@ -148,6 +148,8 @@ func (e Early) Cause() string {
 	switch e {
 	case EarlyStores:
 		return "a store was nearly full"
+	case EarlyUnfit:
+		return "a path or its extended attributes were too long for the trash"
 	case EarlyMetadata:
 		return "a disk with metadata was nearly full"
 	}

@@ -99,6 +99,7 @@ const (
 	EarlyStores   Early = iota + 1 // a store is short of space
 	EarlyMetadata                  // a disk with metadata is
 	EarlyCount                     // the trash has too many entries
+	EarlyUnfit                     // the entry is too large for the trash
 )
 
 // TrashNote is a note in the index. Each kind uses only some of the fields.
