@@ -267,7 +267,13 @@ func (c *Cluster) fell(process bool, ids []honeyant.NodeID) {
 // Leader waits for a node that leads and that knows the whole map.
 func (c *Cluster) Leader() *Host {
 	c.TB.Helper()
-	var found *Host
+	found, _ := c.LeaderStatus()
+	return found
+}
+
+// LeaderStatus is Leader with the status by which the leader was known.
+func (c *Cluster) LeaderStatus() (found *Host, status admin.Status) {
+	c.TB.Helper()
 	c.Eventually("a leader", time.Minute, func() bool {
 		found = nil
 		for _, h := range c.Hosts() {
@@ -280,12 +286,12 @@ func (c *Cluster) Leader() *Host {
 			err := n.Command(ctx, "status", nil, &s)
 			cancel()
 			if err == nil && s.Leader == h.ID.String() {
-				found = h
+				found, status = h, s
 			}
 		}
 		return found != nil
 	})
-	return found
+	return found, status
 }
 
 // Settle waits until all running nodes are up and the quorum is as the colony wants it.
@@ -309,11 +315,7 @@ func (c *Cluster) unsettled() string {
 			storing += h.stores
 		}
 	}
-	lead := c.Leader()
-	var s admin.Status
-	if err := lead.Command("status", nil, &s); err != nil {
-		return err.Error()
-	}
+	lead, s := c.LeaderStatus()
 	voters, up, stores := 0, 0, 0
 	for _, one := range s.Nodes {
 		if one.State == "up" && one.LastHeartbeatOK {

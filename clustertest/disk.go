@@ -73,7 +73,7 @@ func (d *Disk) Chunks() *disk.Memory {
 func (d *Disk) Files() vfs.FS {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return errorfs.Wrap(d.files, errorfs.InjectorFunc(func(op errorfs.Op) error {
+	return errorfs.Wrap(thinLogs{d.files}, errorfs.InjectorFunc(func(op errorfs.Op) error {
 		sync := op.Kind == errorfs.OpFileSync || op.Kind == errorfs.OpFileSyncData || op.Kind == errorfs.OpFileSyncTo
 		if sync && (strings.HasSuffix(op.Path, ".log") || filepath.Base(op.Path) == "PROBE") {
 			d.mu.Lock()

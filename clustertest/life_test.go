@@ -44,11 +44,9 @@ func same(c *clustertest.Cluster, id honeyant.NodeID, made map[string][]byte) {
 	}
 }
 
-func status(c *clustertest.Cluster) (s admin.Status) {
+func status(c *clustertest.Cluster) admin.Status {
 	c.TB.Helper()
-	if err := c.Leader().Command("status", nil, &s); err != nil {
-		c.TB.Logf("status: %v", err)
-	}
+	_, s := c.LeaderStatus()
 	return s
 }
 
