@@ -17,6 +17,9 @@ import (
 // A daemon that drops pages waits in the kernel for the READs that it has yet to answer. It must
 // end all the same when it is killed, so that the next one can answer them.
 func TestCrashWhileDroppingPages(t *testing.T) {
+	if testing.Short() {
+		t.Skip("not with -short")
+	}
 	const size, crashes, readers = 8 << 20, 3, 4
 	c := testcolony.Start(t, testcolony.Options{Machines: 1, Clients: 1})
 	writer, victim := c.Machines[0], c.Machines[1]
@@ -52,6 +55,9 @@ func TestCrashWhileDroppingPages(t *testing.T) {
 // The holder lowers the kernel's size of a file that shrank elsewhere, and waits for the daemon's
 // replies while it does. A daemon that is killed meanwhile must end too.
 func TestCrashWhileLoweringASize(t *testing.T) {
+	if testing.Short() {
+		t.Skip("not with -short")
+	}
 	const crashes = 2
 	c := testcolony.Start(t, testcolony.Options{Machines: 1, Clients: 1})
 	there, victim := filepath.Join(c.Machines[0].Mount, "f"), c.Machines[1]

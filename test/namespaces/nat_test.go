@@ -43,4 +43,11 @@ func TestBehindNAT(t *testing.T) {
 	relay.Start()
 	settled()
 	tree(office, "after", 4, 2<<20).whole(t, home)
+
+	var token struct{ Join admin.Join }
+	relay.JSON(&token, "token", "create")
+	out, err := home.Command(t.Context(), home.Program, "join", token.Join.Address, "--token", token.Join.Token, "--dir", t.TempDir(), "--listen", ":7269").CombinedOutput()
+	if err != nil || !strings.Contains(string(out), "--advertise nat") {
+		t.Errorf("a join by hand: %v\n%s", err, out)
+	}
 }

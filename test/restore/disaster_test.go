@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -13,6 +14,7 @@ import (
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/bucket/buckettest"
 	"github.com/honeyant/honeyant/internal/testcolony"
+	"github.com/honeyant/honeyant/replica/objects"
 )
 
 // programsEnv names the directory of both programs, for the test's process inside its namespaces.
@@ -61,6 +63,30 @@ honeyant alerts --json | grep -c webhook
 honeyant snapshot schedule --json | grep daily`
 )
 
+const (
+	trial = `programs/honeyant backup restore --dir "$HOME/trial" --trial --from s3://archive/colony --endpoint s3.example.com --recovery-key @key.txt || echo exit code $?`
+	login = `
+honeyant-gateway run --config /etc/honeyant/Caddyfile >gateway.log 2>&1 </dev/null &
+trap "kill $!" EXIT
+ask() { curl -sk -o /dev/null -w '%{http_code}' --resolve files.example.org:443:127.0.0.1 -X PROPFIND -H 'Depth: 0' -u "anna:$1" https://files.example.org/; }
+until ask "$1" >/dev/null; do kill -0 $!; sleep 0.2; done
+echo -n "$(ask wrong) $(ask "$1")"`
+)
+
+// withoutChunks takes the file data out of a bucket, until restore is called.
+func withoutChunks(s3 *buckettest.Server) (restore func()) {
+	taken := map[string][]byte{}
+	for _, key := range s3.Keys("colony/" + objects.Chunks) {
+		taken[key], _ = s3.Get(key)
+		s3.Delete(key)
+	}
+	return func() {
+		for key, data := range taken {
+			s3.Put(key, data)
+		}
+	}
+}
+
 // The commands of the page lose a colony and bring it back, on one machine.
 func TestThePageOnDisasters(t *testing.T) {
 	if os.Getenv(programsEnv) == "" {
@@ -90,17 +116,23 @@ func TestThePageOnDisasters(t *testing.T) {
 	for name, script := range standIns {
 		sh(`printf '#!/bin/sh -e\n%s\n' "$2" >"path/$1"; chmod +x "path/$1"`, name, script)
 	}
-	sh(bare+`cp programs/honeyant programs/honeyant-gateway /usr/local/bin
-honeyant init --name old; systemctl enable --now honeyant; honeyant mount /srv/colony`+served, "10.0.0.9")
+	anna := regexp.MustCompile(`password of anna is +(\S+)`).FindStringSubmatch(sh(bare+`cp programs/honeyant programs/honeyant-gateway /usr/local/bin
+honeyant init --name old; systemctl enable --now honeyant; honeyant mount /srv/colony`+served, "10.0.0.9"))
 	want := sh(shown)
 
-	here := strings.NewReplacer("s3://archive", "s3://"+buckettest.Name, "far=archive", "far="+buckettest.Name, "s3.example.com", buckettest.New().Listen(t),
+	s3 := buckettest.New()
+	here := strings.NewReplacer("s3://archive", "s3://"+buckettest.Name, "far=archive", "far="+buckettest.Name, "s3.example.com", s3.Listen(t),
 		" root@10.0.0.2 root@10.0.0.3", "", "@key.txt", "@key.txt --yes", "--confirm-incarnation", "--confirm-incarnation --yes")
 	said := ""
 	for i, block := range strings.Split(string(page), "```\n") {
 		if i == 3 { // the first block has prepared for this
 			sh(`kill $(cat pid); while flock -n /var/lib/honeyant/lock true; [ $? != 0 ]; do sleep 0.1; done`)
 			sh(bare+"mkdir /etc/samba", "10.0.0.1")
+			restore := withoutChunks(s3)
+			if out := sh(here.Replace(trial)); !strings.Contains(out, "/photo") || !strings.HasSuffix(out, "exit code 1\n") {
+				t.Error("a restore without the photo's data does not say so")
+			}
+			restore()
 		}
 		for line := range strings.Lines(block) {
 			if i%2 == 0 {
@@ -113,6 +145,9 @@ honeyant init --name old; systemctl enable --now honeyant; honeyant mount /srv/c
 	}
 	if got := sh(shown); got != want {
 		t.Errorf("the colony has\n%s\nand had\n%s", got, want)
+	}
+	if out := sh(login, anna[1]); !strings.HasSuffix(out, "401 207") {
+		t.Errorf("the restored gateway answers a wrong and the old password with %s", out)
 	}
 	for _, text := range []string{"The data of every file was found", "honeyant node restore n1\n", "honeyant owner take /srv/colony/db\n", "restored/n1/services/db.service", "smbpasswd"} {
 		if !strings.Contains(said, text) {
@@ -143,6 +178,7 @@ func awaitFarCopy(t *testing.T) {
 // runInNamespaces runs the test again where it can have the page's paths, ports and addresses. All
 // its processes and mounts end with it.
 func runInNamespaces(t *testing.T) {
+	notShort(t)
 	if err := (testcolony.Options{Namespaces: true}).Check(); err != nil {
 		t.Skip(err)
 	}

@@ -17,7 +17,14 @@ import (
 	"github.com/honeyant/honeyant/internal/testcolony"
 )
 
+func notShort(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it runs real daemons: make mounts")
+	}
+}
+
 func start(t *testing.T) (*testcolony.Colony, *testcolony.Machine) {
+	notShort(t)
 	c := testcolony.Start(t, testcolony.Options{Machines: 2})
 	return c, c.Machines[1] // not the leader
 }
