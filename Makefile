@@ -67,7 +67,8 @@ race: ## the same under the race detector (needs a C compiler)
 
 # These take minutes under the race detector. `make test` and `make race` run them.
 BULK_TESTS := ^Test(Suite|LargeDirectory|ManyFiles|SmallFiles|Walk|SlowLinks|ClosedBytes|LeasesAreHeld|$\
-  LocksHoldNo|WhatIsSynced|AttrsAreKept|RenameReplaces|AcceptedWrites|LetGoOf|NumbersDoNot|ChangesSurvive)
+  LocksHoldNo|WhatIsSynced|AttrsAreKept|RenameReplaces|AcceptedWrites|LetGoOf|NumbersDoNot|ChangesSurvive|$\
+  UnknownReplicas|RepairUsesTheWhole|DefragCrash|RepackCrash)
 
 # The packages whose goroutines share state, for CI.
 race-core: PACKAGES = ./frontend/... ./rpc/... ./internal/... ./meta ./meta/remote ./cluster ./replica ./consensus ./node/... ./volume ./maintenance ./chunk ./gateway/ledger ./gateway/serve ./gateway/origin ./gateway/life
