@@ -144,7 +144,7 @@ func checkAsAsked(c *call, public bool, tags []tag) error {
 		return &failure{http.StatusConflict, gofakes3.ErrBucketAlreadyExists, explain(c.notPublic()).message}
 	}
 	differs := func(text string) error { return &failure{http.StatusConflict, "BucketAlreadyOwnedByYou", text} }
-	if public != (c.publisher != "") {
+	if c.r.Header.Get(aclHeader) != "" && public != (c.publisher != "") {
 		return differs("The bucket exists with another ACL, and stays as it is. To change that: aws s3api put-bucket-acl")
 	}
 	if tags != nil {

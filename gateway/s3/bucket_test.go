@@ -30,14 +30,14 @@ func TestCreateBucketLeavesOneThatExists(t *testing.T) {
 		s.same(s.signed("PUT /www", tagged("first"), public...), "200")
 	}
 	s.same(s.signed("PUT /www", tagged("second"), public...), exists)
-	s.same(s.signed("PUT /www", "")+s.signed("PUT /www", "", aclHeader, "private"), exists+exists)
+	s.same(s.signed("PUT /www", "")+s.signed("PUT /www", "", aclHeader, "private"), "200"+exists)
 	s.same(s.visit("GET /www")[:3], "200")
 	if tags := s.signed("GET /www?tagging", ""); !strings.Contains(tags, "first") {
 		t.Error(tags)
 	}
 
 	must(0, users.Set(s.users, "otto", "a long password")) // so public-read could not hold
-	s.same(s.signed("PUT /pot", "", public...), exists)
+	s.same(s.signed("PUT /pot", "", public...)+s.signed("PUT /fresh", "", public...), exists+"NotImplemented")
 }
 
 func TestCopyToItselfMustChangeSomething(t *testing.T) {

@@ -59,7 +59,7 @@ func (c *call) selectPart(o *object, h http.Header) (map[string]string, error) {
 	number, err := c.number("partNumber", 0, maxParts+1)
 	switch {
 	case err != nil || number < 1 || number > max(len(parts), 1):
-		return nil, refuse(gofakes3.ErrInvalidPart, "The object has the parts 1 to %d.", max(len(parts), 1))
+		return nil, &failure{http.StatusRequestedRangeNotSatisfiable, "InvalidPartNumber", fmt.Sprintf("The object has the parts 1 to %d.", max(len(parts), 1))}
 	case len(parts) == 0:
 		return nil, nil
 	case c.r.Header.Get("Range") != "":

@@ -66,7 +66,7 @@ func TestChecksumsOfMultipartObjects(t *testing.T) {
 		s.same(s.get("a", sdk.GetObjectInput{ChecksumMode: "ENABLED"}), "honeycomb")
 		s.same(s.get("a", sdk.GetObjectInput{ChecksumMode: "ENABLED", PartNumber: new(int32(2))}), "comb")
 	}
-	s.same(s.get("a", sdk.GetObjectInput{PartNumber: new(int32(3))}), "InvalidPart")
+	s.same(s.get("a", sdk.GetObjectInput{PartNumber: new(int32(3))}), "InvalidPartNumber")
 	a := must(s.GetObjectAttributes(ctx, &sdk.GetObjectAttributesInput{Bucket: bucket, Key: key, ObjectAttributes: types.ObjectAttributes("").Values()}))
 	s.same(fmt.Sprint(*a.ObjectSize, *a.ObjectParts.TotalPartsCount, a.Checksum.ChecksumType, *a.ObjectParts.Parts[1].ChecksumSHA256), fmt.Sprint(9, 2, composite, sum("SHA256", "comb")))
 }
