@@ -178,7 +178,7 @@ torture-kernel: $(PROGRAM) ## a part of it on Linux 6.1 (needs what kernels need
 
 DOCKER = $(abspath bin/docker)
 .PHONY: docker
-docker: bin/honeyant ## the volume driver with three real engines, Compose and Swarm (needs root, /dev/fuse; apt-get install docker-compose rsync attr libdevmapper1.02.1 libseccomp2 sqlite3)
+docker: bin/honeyant ## the volume driver with three real engines, Compose and Swarm (needs root, /dev/fuse; apt-get install docker-compose rsync attr libdevmapper1.02.1 libseccomp2 sqlite3 rsync attr)
 	test/docker/unpack.sh $(DOCKER)
 	HONEYANT_TEST_DOCKER=$(DOCKER) HONEYANT_BIN=$(abspath bin/honeyant) $(TEST) -count=1 -v -timeout 15m ./test/docker
 
