@@ -23,7 +23,7 @@ var layers = []struct {
 }{
 	{0, ""}, {0, "internal/worker"}, {0, "internal/version"}, {0, "internal/mountinfo"}, {0, "internal/lazy"}, {0, "internal/diskkey"}, {0, "internal/memcap"}, {0, "internal/spin"}, {0, "internal/turn"}, {0, "internal/pagetrash"}, {0, "internal/wait"}, {0, "internal/faultpoint"}, {0, "internal/manual"}, {0, "internal/webpage"}, {0, "internal/dashboard"}, {0, "internal/typed"}, {0, "dist"},
 	{0, "internal/human"}, {0, "internal/limit"}, {0, "internal/job"}, {0, "internal/socket"}, {3, "internal/setting"}, {3, "internal/lossbook"}, {3, "internal/setid"}, {1, "internal/lockfile"},
-	{2, "internal/volumes"}, {0, "internal/fitness"}, {0, "internal/freeport"}, {0, "internal/kubelet"},
+	{3, "internal/volumes"}, {0, "internal/fitness"}, {0, "internal/freeport"}, {0, "internal/kubelet"},
 	{0, "internal/guard"}, {6, "internal/failover"},
 	{1, "kv"}, {1, "rpc"}, {1, "config"}, {1, "disk"}, {1, "bucket"}, {1, "internal/inotify"}, {1, "internal/fileprobe"},
 	{2, "meta"}, {2, "chunk"}, {2, "placement"}, {2, "bench"},

@@ -146,5 +146,5 @@ func errInUse(name, machine, by string) error {
 
 // byHand is the way out for a person who knows better.
 func (vu *volumeUses) byHand(name string) string {
-	return fmt.Sprintf("delete it yourself: honeyant owner take %s && rm -r %[1]s", path.Join(vu.owners.paths.anyMount(), volumes.Dir, name))
+	return fmt.Sprintf("delete it yourself on a machine with a mount: honeyant owner take %s && rm -r %[1]s", path.Join(vu.owners.paths.anyMount(), volumes.Dir, name))
 }
