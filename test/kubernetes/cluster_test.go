@@ -16,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/honeyant/honeyant/config"
 	"github.com/honeyant/honeyant/internal/testcolony"
 )
 
@@ -25,6 +26,7 @@ const (
 	apiHost  = "203.0.113.1"
 	services = "203.0.113.0/24"
 	busybox  = "docker.io/library/busybox:stable"
+	diskMiB  = 2048 // of each machine, for its kubelet and its store
 	pause    = "localhost/pause:1"
 )
 
@@ -48,7 +50,7 @@ func start(t *testing.T) *cluster {
 	}
 	k := &cluster{holders: map[*testcolony.Machine]int{}, kubelets: map[*testcolony.Machine]*testcolony.Process{}}
 	k.repository, _ = os.Getwd()
-	k.Colony = testcolony.New(t, testcolony.Options{Namespaces: true, NoMounts: true, Prepare: k.separate})
+	k.Colony = testcolony.New(t, testcolony.Options{Namespaces: true, NoMounts: true, DiskMiB: diskMiB, Prepare: k.separate})
 	k.n1, k.n2, k.n3 = k.Machines[0], k.Machines[1], k.Machines[2]
 	k.Found()
 	for _, m := range k.Machines {
@@ -71,6 +73,7 @@ func (k *cluster) separate(m *testcolony.Machine) {
 		mount --bind "$2.var" /var && mount --bind "$2" /var/lib/honeyant
 		mount -t tmpfs tmpfs /run && mount -t tmpfs tmpfs /srv
 		mount --make-rshared / && touch "$2.ready" && exec sleep infinity`
+	m.Configure(func(c *config.Config) { c.MetadataReserve = diskMiB << 20 / 20 }) // as on a large disk
 	p := m.Spawn(m.Command(context.Background(), "unshare", "--mount", "--uts", "sh", "-ec", script, "sh", m.Name, m.Dir), m.Log)
 	k.Until(patience, "the namespaces of "+m.Name, func() bool { _, err := os.Stat(m.Dir + ".ready"); return err == nil })
 	k.holders[m], m.Enter = p.Pid(), []string{"nsenter", "--target", strconv.Itoa(p.Pid()), "--mount", "--uts", "--"}
@@ -151,7 +154,7 @@ func (k *cluster) startControlPlane() {
 	k.Must(err)
 	key := k.write("accounts.key", string(pem.EncodeToMemory(&pem.Block{Type: "RSA PRIVATE KEY", Bytes: x509.MarshalPKCS1PrivateKey(private)})))
 	token, authority := rand.Text(), filepath.Join(k.Dir, "apiserver.crt")
-	config := "--kubeconfig=" + k.write("kubeconfig", fmt.Sprintf(`apiVersion: v1
+	access := "--kubeconfig=" + k.write("kubeconfig", fmt.Sprintf(`apiVersion: v1
 kind: Config
 current-context: test
 contexts: [{name: test, context: {cluster: test, user: admin}}]
@@ -163,9 +166,9 @@ users: [{name: admin, user: {token: %q}}]`, apiHost, authority, token))
 		"--authorization-mode=RBAC", "--token-auth-file="+k.write("tokens", token+",admin,admin,system:masters"), "--allow-privileged",
 		"--service-account-issuer=https://"+apiHost, "--service-account-key-file="+key, "--service-account-signing-key-file="+key)
 	k.await("the API server", "ok", "get", "--raw=/readyz")
-	k.spawn(k.n1, "kube-controller-manager", config, "--leader-elect=false", "--secure-port=0", "--root-ca-file="+authority,
+	k.spawn(k.n1, "kube-controller-manager", access, "--leader-elect=false", "--secure-port=0", "--root-ca-file="+authority,
 		"--flex-volume-plugin-dir=/run/flex")
-	k.spawn(k.n1, "kube-scheduler", config, "--leader-elect=false", "--secure-port=0")
+	k.spawn(k.n1, "kube-scheduler", access, "--leader-elect=false", "--secure-port=0")
 }
 
 // makeImages makes images of BusyBox for the pods and their sandboxes. Nothing can be pulled.
@@ -206,9 +209,7 @@ authentication: {anonymous: {enabled: true}, webhook: {enabled: false}}
 authorization: {mode: AlwaysAllow}
 cgroupsPerQOS: false
 enforceNodeAllocatable: []
-evictionHard: {nodefs.available: 0%}
 failSwapOn: false
-imageGCHighThresholdPercent: 100
 makeIPTablesUtilChains: false
 oomScoreAdj: 0
 resolvConf: ""

@@ -106,7 +106,9 @@ func TestPods(t *testing.T) {
 	k.step(t, "ReadWriteOnceIsFenced", k.readWriteOnce)
 	k.step(t, "AStoppedDaemon", k.aStoppedDaemon)
 	k.step(t, "ARestartedKubelet", k.aRestartedKubelet)
+	k.step(t, "DeletedFilesEvictNoPod", k.deletedFiles)
 	k.step(t, "ADeadNode", k.aDeadNode)
+	k.step(t, "OtherFilesDo", k.otherFiles)
 }
 
 // The examples are an application, a storage class, a snapshot, and a claim made from it.
