@@ -137,7 +137,11 @@ func (f front) Rename(cancel <-chan struct{}, in *gofuse.RenameIn, oldName, newN
 		if s == nil || !s.sawTo.Load() {
 			return refused
 		}
-		return s.names(inotify.Rename, h, oldName)
+		st := s.names(inotify.Rename, h, oldName)
+		if st == gofuse.OK && s.Ino != phantomIno { // or its next lookup may get a stand-in
+			f.FS.names.tell(s.Ino, s.ToDir, newName)
+		}
+		return st
 	}
 	// The new name ends first, so the tracker never loses the file.
 	return f.name(h, in.NodeId, oldName, nil, func() gofuse.Status {
