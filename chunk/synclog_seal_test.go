@@ -178,16 +178,21 @@ func TestFullSyncLogIsReadWhole(t *testing.T) {
 }
 
 func TestFullStoreTakesAReplay(t *testing.T) {
-	for _, length := range []int{10_000, chunk.MaxLogSize} {
+	for _, c := range []struct {
+		length   int
+		capacity int64 // of the store, if that is what is full
+	}{{10_000, 0}, {chunk.MaxLogSize, 0}, {chunk.MaxLogSize, 4096}} {
 		fs := disk.NewMemory(64 << 20)
 		s := open(t, fs, chunk.Options{})
 		if err := errors.Join(s.Upgrade(), s.SyncLogs().Create(idOf(1)), s.SyncLogs().Append(idOf(1), 1, false, []byte("one"))); err != nil {
 			t.Fatal(err)
 		}
 		fs = fs.Crash(rand.New(rand.NewPCG(1, 1)))
-		fs.SetCapacity(fs.Used())
-		s = open(t, fs, chunk.Options{})
-		replay, data := honeyant.NewChunkID(1, 7, chunk.ReplayCounters+1), content(1, length)
+		if c.capacity == 0 {
+			fs.SetCapacity(fs.Used())
+		}
+		s = open(t, fs, chunk.Options{Capacity: c.capacity})
+		replay, data := honeyant.NewChunkID(1, 7, chunk.ReplayCounters+1), content(1, c.length)
 		if _, err := put(s, replay, data); !errors.Is(err, honeyant.NoSpace) {
 			t.Errorf("without a sealed log: %v", err)
 		}
@@ -198,7 +203,7 @@ func TestFullStoreTakesAReplay(t *testing.T) {
 			t.Errorf("another chunk: %v", err)
 		}
 		if _, err := put(s, replay, data); err != nil {
-			t.Errorf("%d bytes: %v", length, err)
+			t.Errorf("%+v: %v", c, err)
 		}
 	}
 }
