@@ -181,7 +181,7 @@ func TestFullStoreTakesAReplay(t *testing.T) {
 	for _, c := range []struct {
 		length   int
 		capacity int64 // of the store, if that is what is full
-	}{{10_000, 0}, {chunk.MaxLogSize, 0}, {chunk.MaxLogSize, 4096}} {
+	}{{10_000, 0}, {chunk.MaxLogSize, 0}, {chunk.MaxLogSize, 1 << 20}} {
 		fs := disk.NewMemory(64 << 20)
 		s := open(t, fs, chunk.Options{})
 		if err := errors.Join(s.Upgrade(), s.SyncLogs().Create(idOf(1)), s.SyncLogs().Append(idOf(1), 1, false, []byte("one"))); err != nil {
