@@ -11,14 +11,56 @@ LDFLAGS := -s -w -X github.com/honeyant/honeyant/internal/version.linked=$(VERSI
 PREFIX ?= /usr/local
 # One package after another where tests share the machine's disk and clock.
 TEST ?= $(GO) test
+# The program that torture and its relatives test.
+PROGRAM ?= bin/honeyant
+
+# How to describe a target; makefile_test.go checks it:
+#   ##@ TITLE             begins a group of make help
+#   NAME: ## TIME | TEXT  is its line there. TIME is measured, or else seconds, minutes or hours
+#   NAME.needs            root, git-history, files in /dev or /proc, and programs
+#   NAME.packages         Debian packages; a program of the same name in PATH will do
+# make help-NAME prints both lists, and the comments and defaults in the target's paragraph.
+targets := $(shell sed -n 's/^\([a-z-]*\):.*/\1/p' $(MAKEFILE_LIST))
+known = $(if $(filter $1,$(targets)),,$(error There is no target $1; make help lists them))
+needs-of = $(sort $(foreach t,$1,$($t.needs)))
+packages-of = $(sort $(foreach t,$1,$($t.packages)))
+mounting = root /dev/fuse
 
 .DEFAULT_GOAL := help
-.PHONY: buckets buckets-speed help build test race race-core crash cluster promises mix upgrade stored fuse kills entries posix kernels nfs programs webdav gateway gateway-tools gateway-soak systemd fuzz bench bench-check bench-colony bench-sharing bench-peers docs browser lint demo release release-check install uninstall ci clean
+.PHONY: $(targets)
 
-help: ## list the targets
-	@grep -hE '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed 's/:.*## /\t/' | expand -t 12
+help-%:
+	@$(call known,$*)awk -F ' ## ' '/^$$/ { above = "" } sub(/^# /, "") || /^[A-Z_]+ \?=/ { above = above $$0 "\n" } \
+	  /^$*:.* ## / { split($$2, part, / \| /); printf "make $*: %s\nTime: %s\n%s", part[2], part[1], above }' $(MAKEFILE_LIST)
+	@{ $(if $(call needs-of,$*),echo 'Needs: $(call needs-of,$*)';) \
+	  $(if $(call packages-of,$*),echo 'Packages: $(call packages-of,$*)';) true; } | fold -s -w 100
 
-build: bin/honeyant bin/honeyant-gateway ## both programs in bin/, static
+needs-%:
+	@$(call known,$*)missing= packages=; \
+	for need in $(call needs-of,$*); do case $$need in \
+	  root) [ "$$(id -u)" = 0 ] ;; \
+	  git-history) git cat-file -e a257747 ;; \
+	  /dev/* | /proc/*) [ -e $$need ] ;; \
+	  *) command -v $$need ;; \
+	esac &>/dev/null || missing+=" $$need"; done; \
+	for p in $(call packages-of,$*); do \
+	  { command -v $$p || dpkg-query -Wf '$${db:Status-Status}\n' $$p | grep -x installed; } &>/dev/null || packages+=" $$p"; done; \
+	[ -n "$$missing$$packages" ] || exit 0; \
+	{ echo 'make $* needs what this machine lacks:'; \
+	  for need in $$missing; do echo "  $$need"; done; \
+	  [ -z "$$packages" ] || echo "  apt-get install$$packages"; } >&2; exit 1
+
+##@ Begin here
+
+help: ## seconds | list the targets
+	@awk -F ' ## ' 'sub(/^##@ /, "") { printf "%s%s\n", gap, $$0; gap = "\n" } /^[a-z-]+:.* ## / { \
+	  sub(/:.*/, "", $$1); split($$2, part, / \| /); printf "  %-14s  %7s  %s\n", $$1, part[1], part[2] }' $(MAKEFILE_LIST)
+	@echo
+	@echo 'Numbers hold for two shared 2 GHz Xeon cores and a warm build cache. Other times are estimates.'
+	@echo 'make help-TARGET prints what a target needs, and its variables.'
+	@echo 'make needs-TARGET says what this machine lacks for it.'
+
+build: bin/honeyant bin/honeyant-gateway ## minutes | both programs in bin/, static
 
 # The compiler knows what has changed: always ask it.
 .PHONY: bin/honeyant bin/honeyant-gateway
@@ -32,17 +74,23 @@ bin/honeyant-demo:
 	@echo "Building $@ (the first time downloads modules and takes a minute or two)" >&2
 	@GOGC=200 $(GO) build -tags demo -gcflags 'all=-l -dwarf=false -c=1' -ldflags '$(LDFLAGS)' -o $@ ./cmd/honeyant
 
-demo: bin/honeyant-demo ## a colony of three on this machine: copy files in, kill nodes, prove that nothing is lost
+demo: bin/honeyant-demo ## minutes | a colony of three here: copy files in, kill nodes, verify every file
 	bin/honeyant-demo demo
 
+##@ Tests: what to run when
+
+# TESTFLAGS go to go test. PATIENCE limits one package: the slowest takes a minute of processor
+# time, which may be half an hour on a machine that has other work.
 PACKAGES ?= ./...
-# Of one package: the slowest takes a minute of processor time, which may be half an hour on a machine that has other work.
 PATIENCE ?= 45m
-test: ## unit tests and simulated colonies: after every change
+test: ## minutes | after every change: unit tests and simulated colonies
 	$(TEST) -short -timeout $(PATIENCE) $(TESTFLAGS) $(PACKAGES)
 
-.PHONY: mounts test-root test-all test-long pjdfstest lint-scripts
-test-root: ## real mounts, kills, upgrades, Linux 6.1 and the tour of faults: before a merge (needs root, /dev/fuse and the packages in .ci/run)
+# With the packages in .ci/run, it runs the same tests as in CI.
+root-tests = mounts posix upgrade nat docker kills kernels tour
+test-root.needs = $(call needs-of,$(root-tests))
+test-root.packages = $(call packages-of,$(root-tests)) libnfs-utils
+test-root: ## minutes | before a merge: mounts, kills, upgrades, Docker, Linux 6.1, NFS, faults
 	$(MAKE) test PACKAGES=./frontend/fuse
 	$(MAKE) mounts posix upgrade
 	$(MAKE) nat
@@ -52,17 +100,68 @@ test-root: ## real mounts, kills, upgrades, Linux 6.1 and the tour of faults: be
 	$(MAKE) nfs NFS='-test.short -test.skip Speed'
 	$(MAKE) tour
 
-test-all: ## everything, at length: before a release (takes hours; needs what each target needs)
-	$(MAKE) lint lint-scripts xterm-check test race test-root test-long fuse promises kills kernels nfs programs pjdfstest
-	$(MAKE) model safeguards years bench-scale
-	$(MAKE) torture-kernel failover refill systemd mixed recipes compose databases gateway webdav doors browser release-check
-	$(MAKE) inotify-kernel csi-sanity kubernetes
+# It installs the Debian packages that it needs.
+ci.needs = $(mounting) git-history
+ci: ## 40 min | what a change must pass: lint, test, race-core and test-root
+	.ci/run
+
+# It first checks that this machine has all that the tests need.
+all-tests = lint lint-scripts xterm-check test race-core race test-root test-long crash cluster fuzz \
+  fuse promises mix entries kills kernels nfs programs pjdfstest model safeguards years bench-scale \
+  torture-kernel failover refill systemd mixed recipes compose databases buckets \
+  gateway gateway-tools gateway-soak webdav doors doors-limits browser release-check \
+  inotify-kernel csi-sanity kubernetes
+test-all.needs = $(call needs-of,$(all-tests) torture)
+test-all.packages = $(call packages-of,$(all-tests) torture)
+test-all: needs-test-all ## hours | before a release: test, test-root and all the tests below
+	$(MAKE) -j1 $(all-tests)
+	HONEYANT_ENTRIES=$(ENTRIES) $(MAKE) test-long PACKAGES=./gateway/s3 TESTFLAGS='-run ManyEntries'
+	$(MAKE) torture DURATION=20m NAT=2
+	$(MAKE) torture DURATION=20m FAR=true WORKLOADS=mixed
 	$(MAKE) torture DURATION=2h
 
-test-long: build ## the tests that make test leaves out or shortens
+##@ Tests of the source
+
+lint: ## 30 s | gofmt, vet, staticcheck
+	@test -z "$$(gofmt -l $$(git ls-files '*.go'))" || { echo 'not gofmt-ed:'; gofmt -l $$(git ls-files '*.go'); exit 1; }
+	$(GO) vet ./...
+	$(GO) build -tags demo -o /dev/null ./cmd/honeyant
+	$(GO) tool staticcheck ./...
+
+# The scripts of 0.2.0 are older than this check.
+new-files = git diff -z --name-only --diff-filter=A 0854be5dac1f -- $(1)
+# No rule on unused or undefined names: a page joins its scripts into one.
+ESLINT = npx --yes eslint@10.17.0 --no-config-lookup --rule '{eqeqeq: [2, smart], no-var: 2, prefer-const: 2, no-eval: 2, $\
+  no-unreachable: 2, no-fallthrough: 2, no-dupe-keys: 2, no-const-assign: 2, no-cond-assign: 2}'
+
+# ruff and npx are called only if there are files for them. conda-forge has ruff.
+lint-scripts.needs = git-history ruff npx
+lint-scripts.packages = shellcheck
+lint-scripts: ## 6 s | new shell, Python and JavaScript files
+	$(call new-files,'*.sh') | xargs -0 shellcheck .ci/run
+	$(call new-files,'*.py') | xargs -0r ruff check --no-cache --extend-select ANN
+	$(call new-files,'*.js' ':!*.min.js') | xargs -0r $(ESLINT)
+
+xterm-check.needs = npm
+xterm-check: ## seconds | compare the terminal's copy of xterm.js with npm's
+	gateway/terminal/xterm/build.sh --check
+
+model.packages = spin gcc
+model: ## minutes | the protocol of owners in all states, and without each safeguard
+	test/model/check.sh
+
+##@ Tests of packages and simulated colonies
+
+# It takes PACKAGES and TESTFLAGS. A test that lacks one of these needs is skipped.
+test-long.needs = $(mounting) /dev/loop-control git-history
+test-long.packages = btrfs-progs chromium curl e2fsprogs fuse3 haproxy inotify-tools iproute2 nftables \
+  nginx openssh-client openssh-server python3-watchdog samba-common-bin systemd
+test-long: build ## hours | the tests that make test leaves out or shortens
 	$(TEST) -count=1 -p 1 -timeout 2h $(TESTFLAGS) $(PACKAGES)
 
-race: ## the same under the race detector (needs a C compiler)
+# It takes PACKAGES, PATIENCE and TESTFLAGS.
+race.packages = gcc libc6-dev
+race: ## minutes | make test under the race detector
 	CGO_ENABLED=1 $(TEST) -race -short -timeout $(PATIENCE) $(TESTFLAGS) $(PACKAGES)
 
 # These take minutes under the race detector. `make test` and `make race` run them.
@@ -70,41 +169,44 @@ BULK_TESTS := ^Test(Suite|LargeDirectory|ManyFiles|SmallFiles|Walk|SlowLinks|Clo
   LocksHoldNo|WhatIsSynced|AttrsAreKept|RenameReplaces|AcceptedWrites|LetGoOf|NumbersDoNot|ChangesSurvive|$\
   UnknownReplicas|RepairUsesTheWhole|DefragCrash|RepackCrash)
 
-# The packages whose goroutines share state, for CI.
+# It takes PACKAGES, PATIENCE and TESTFLAGS.
+race-core.packages = $(race.packages)
 race-core: PACKAGES = ./frontend/... ./rpc/... ./internal/... ./meta ./meta/remote ./cluster ./replica ./consensus ./node/... ./volume ./maintenance ./chunk ./gateway/ledger ./gateway/serve ./gateway/origin ./gateway/life
-race-core:
+race-core: ## minutes | the part of it for CI: packages whose goroutines share state
 	CGO_ENABLED=1 $(TEST) -race -short -skip '$(BULK_TESTS)' -timeout $(PATIENCE) $(TESTFLAGS) $(PACKAGES)
 
-crash: ## power cuts: drop what was not synced, reopen, check; many seeds
+crash: ## minutes | power cuts: drop what was not synced, reopen, check; many seeds
 	$(TEST) -run 'Crash|Power|Recover' ./...
 
-cluster: build ## real processes in network namespaces: kill, partition, full disk, restart (needs root)
-	$(TEST) -count=1 -timeout 45m ./clustertest/... ./test/namespaces/...
+FUZZTIME ?= 20s
+fuzz: ## minutes | every fuzzer, each for FUZZTIME
+	@set -e; for pkg in $$($(GO) list ./...); do \
+	  for f in $$($(GO) test -list '^Fuzz' $$pkg 2>/dev/null | grep '^Fuzz' || true); do \
+	    echo "$$pkg $$f"; $(GO) test -run '^$$' -fuzz "^$$f$$" -fuzztime $(FUZZTIME) -fuzzminimizetime 0 $$pkg; done; done
 
 COLONIES ?= 100
-promises: ## random colonies that lose as many machines as status says they may: COLONIES of them
+promises: ## minutes | random colonies that lose as many machines as status says they may
 	$(TEST) -count=1 -v -timeout 2h -run Promises ./clustertest/promises -rapid.checks=$(COLONIES)
 
-YEARS ?= 10
-.PHONY: years
-years: ## a small business for YEARS simulated years: space, metadata, memory, starts and idle hours must stay flat
-	$(TEST) -count=1 -v -timeout 2h ./clustertest/internal/years -years=$(YEARS)
-
+# Ten colonies take STEPS steps each.
 STEPS ?= 1000
-mix: ## random copies, links, policies, restores and snapshots against a model: ten colonies, STEPS each
+mix: ## minutes | random copies, links, policies, restores and snapshots against a model
 	HONEYANT_STEPS=$(STEPS) $(TEST) -count=10 -v -timeout 2h -run FeaturesMixed ./clustertest
 
-upgrade: ## colonies of each release are upgraded under load, go back, and are upgraded again (needs root, /dev/fuse and the repository's history)
-	$(TEST) -count=1 -v -timeout 15m -run 'RollingUpgrade|OldProgram|^TestStoredFeatures' ./test/upgrade
+# Space, metadata, memory, starts and idle hours must stay flat.
+YEARS ?= 10
+years: ## 20 min | a small business for ten simulated years: no cost may grow
+	$(TEST) -count=1 -v -timeout 2h ./clustertest/internal/years -years=$(YEARS)
 
-.PHONY: refill
-refill: ## a machine loses its store or metadata in the middle of an upgrade (needs the repository's history)
-	$(TEST) -count=1 -v -timeout 30m -run RefillAmongVersions ./test/upgrade
+# Each cost is measured at two sizes a factor of ten apart, and fails if it grows too fast.
+bench-scale: ## hours | costs at full size: up to ten million files, 4 TB and 30 machines
+	HONEYANT_SCALE=full $(TEST) -count=1 -p 1 -v -timeout 4h -run '^TestScale' $$(git grep -l '^func TestScale' -- '*_test.go' | sed 's|^|./|; s|/[^/]*$$||' | sort -u)
 
-stored: ## store a directory with a released program, for the tests of all later ones: STORED=LEVEL=COMMIT
-	HONEYANT_STORED=$(STORED) $(TEST) -count=1 -v -timeout 15m -run MakeStored ./test/upgrade
+##@ Tests on real mounts (root)
 
-mounts: build ## the tests on real mounts that make test leaves out (needs root and /dev/fuse)
+mounts.needs = $(mounting)
+mounts.packages = fuse3 inotify-tools python3-watchdog sqlite3
+mounts: build ## 6 min | the tests on real mounts that make test leaves out
 	HONEYANT_BIN=$(abspath bin/honeyant) $(TEST) -count=1 -timeout 15m ./frontend/fuse/uring ./test/fuseceiling ./test/locks ./test/restore ./test/failover ./internal/testcolony
 	HONEYANT_BIN=$(abspath bin/honeyant) $(TEST) -count=1 -timeout 15m ./internal/csi
 	HONEYANT_BIN=$(abspath bin/honeyant) $(TEST) -count=1 -timeout 15m -run Mount -skip MountsOutliveKills ./node
@@ -112,112 +214,184 @@ mounts: build ## the tests on real mounts that make test leaves out (needs root 
 	HONEYANT_BIN=$(abspath bin/honeyant) $(TEST) -count=1 -timeout 15m -run Mounts ./gateway/s3
 	HONEYANT_BIN=$(abspath bin/honeyant) $(TEST) -count=1 -timeout 15m -run OnAMount ./gateway
 
-fuse: mounts ## the same, and the FUSE front end at length over both transports
+fuse.needs = $(mounts.needs)
+fuse.packages = $(mounts.packages)
+fuse: mounts ## minutes | the same, and the FUSE front end at length over both transports
 	$(TEST) -count=1 -timeout 15m ./frontend/fuse
 	HONEYANT_INOTIFY_LONG=yes HONEYANT_BIN=$(abspath bin/honeyant) $(TEST) -count=1 -timeout 15m ./test/inotify
 	test ! -e /sys/module/fuse/parameters/enable_uring || HONEYANT_FUSE_TRANSPORT=uring $(TEST) -count=1 -timeout 15m ./frontend/fuse
 
-KILLS ?= 100
-kills: bin/honeyant ## kill the daemon KILLS times per transport under PostgreSQL, an editor and a long copy (needs root, /dev/fuse; apt-get install postgresql)
-	HONEYANT_BIN=$(abspath bin/honeyant) HONEYANT_KILLS=$(KILLS) HONEYANT_POSTGRES=yes $(TEST) -count=1 -v -timeout 1h -run MountsOutliveKills ./node
-
-.PHONY: nat
-nat: bin/honeyant ## a colony with two machines behind routers that masquerade (needs root, /dev/fuse; apt-get install nftables)
-	HONEYANT_BIN=$(abspath bin/honeyant) $(TEST) -count=1 -timeout 10m -run BehindNAT ./test/namespaces
-
-.PHONY: model
-model: ## check the protocol of owners in all its states, and with each safeguard taken out (apt-get install spin gcc)
-	test/model/check.sh
-
-ENTRIES ?= 100000
-entries: build ## a directory of ENTRIES names in a colony of three, listed while it changes (needs root)
-	HONEYANT_ENTRIES=$(ENTRIES) $(TEST) -count=1 -v -timeout 2h -run ManyEntries ./test/namespaces
-
-posix: build ## the POSIX suite and random I/O on the mounts of a three-node colony (needs root and /dev/fuse)
+posix.needs = $(mounting)
+posix: build ## 1 min | the POSIX suite and random I/O on a colony of three
 	test/on-colony.sh sh -c 'mkdir $$COLONY/m1/p $$COLONY/m1/x && \
 	  HONEYANT_POSIX_DIR=$$COLONY/m1/p HONEYANT_POSIX_MOUNT=yes $(TEST) -count=1 -timeout 15m ./test/posix && \
 	  HONEYANT_FSX_DIRS=$$COLONY/m1/x:$$COLONY/m2/x HONEYANT_FSX_OPS=3000 $(TEST) -count=1 -timeout 15m ./test/fsx'
 
+# Build github.com/pjd/pjdfstest in PJDFSTEST. Without it this target says so and succeeds,
+# but make test-all fails.
 PJDFSTEST ?= /usr/local/lib/pjdfstest
-pjdfstest: build ## pjdfstest on a mount, if a built copy is in PJDFSTEST (needs root, /dev/fuse and prove)
+pjdfstest.needs = $(mounting) prove $(PJDFSTEST)/pjdfstest
+pjdfstest: build ## minutes | pjdfstest on a mount
 	@if [ ! -x '$(PJDFSTEST)/pjdfstest' ]; then echo 'LEFT OUT: no pjdfstest in $(PJDFSTEST). Build it and set PJDFSTEST.'; exit; fi; \
 	  HONEYANT_MOUNT_FLAGS='--suid --dev' test/on-colony.sh sh -c 'cd $$COLONY/m1 && prove -r "$$0/tests"' '$(abspath $(PJDFSTEST))'
 
-DURATION ?= 3m
-PROGRAM ?= bin/honeyant
-TORTURE = -duration=$(DURATION) $(SEED:%=-seed=%) $(FAULTS:%=-faults=%) $(WORKLOADS:%=-workloads=%) $\
-  $(MACHINES:%=-machines=%) $(VICTIMS:%=-victims=%) $(LENGTHS:%=-lengths=%) $(NAT:%=-nat=%) $(FAR:%=-far=%)
-.PHONY: torture torture-kernel
-torture: $(PROGRAM) ## checked programs on machines that fail at random, for DURATION; see doc/internals/testing.md (needs root, /dev/fuse)
-	HONEYANT_BIN=$(abspath $(PROGRAM)) unshare --mount $(TEST) -count=1 -v -timeout 0 -run Torture ./test/torture $(TORTURE)
+programs.needs = $(mounting) node npm python3
+programs: build ## minutes | git, go build, npm ci, tar and SQLite on mounts, beside a local disk
+	test/on-colony.sh test/programs/run.sh
 
-STOPS ?= all
-SAFEGUARDS ?= all
-.PHONY: tour safeguards
-tour: $(PROGRAM) ## each fault once, with the workloads that would show it; STOPS for some (needs what torture needs)
-	HONEYANT_BIN=$(abspath $(PROGRAM)) unshare --mount $(TEST) -count=1 -v -timeout 30m -run 'TestTour$$' ./test/torture -stops=$(STOPS)
+ENTRIES ?= 100000
+entries.needs = $(cluster.needs)
+entries.packages = $(cluster.packages)
+entries: build ## minutes | a directory of ENTRIES names, listed while it changes
+	HONEYANT_ENTRIES=$(ENTRIES) $(TEST) -count=1 -v -timeout 2h -run ManyEntries ./test/namespaces
 
-safeguards: ## the tour must fail with each of SAFEGUARDS taken out of the program (needs what torture needs)
-	unshare --mount $(TEST) -count=1 -v -timeout 1h -run WithoutSafeguards ./test/torture -safeguards=$(SAFEGUARDS)
-
-FAILOVERS ?= 100
-AT_ONCE ?= 3
-.PHONY: failover
-failover: $(PROGRAM) ## SQLite and PostgreSQL under honeyant run, through FAILOVERS cuts, pauses and kills (needs what torture needs)
-	HONEYANT_BIN=$(abspath $(PROGRAM)) unshare --mount $(TEST) -count=1 -v -timeout 0 -run FailOver ./test/torture \
-	  -failovers=$(FAILOVERS) -at_once=$(AT_ONCE) $(SEED:%=-seed=%) $(FAULTS:%=-faults=%) $(VICTIMS:%=-victims=%)
-
-torture-kernel: DURATION = 1m
-torture-kernel: MACHINES = 2
-torture-kernel: FAULTS = none,crash,restart,kill,pause,cut
-torture-kernel: WORKLOADS = files,moves,growing,counters,rewrites,pages,services,names,sqlite
-torture-kernel: LENGTHS = short
-torture-kernel: $(PROGRAM) ## a part of it on Linux 6.1 (needs what kernels needs)
-	$(GO) test -c -o bin/ ./test/torture
-	test/kernels/boot.sh 6.1 'HONEYANT_BIN=$(abspath $(PROGRAM)) test/kernels/torture.sh $(TORTURE)'
-
-DOCKER = $(abspath bin/docker)
-.PHONY: docker
-docker: bin/honeyant ## the volume driver with three real engines, Compose and Swarm (needs root, /dev/fuse; apt-get install docker-compose rsync attr libdevmapper1.02.1 libseccomp2 sqlite3 rsync attr)
-	test/docker/unpack.sh $(DOCKER)
-	HONEYANT_TEST_DOCKER=$(DOCKER) HONEYANT_BIN=$(abspath bin/honeyant) $(TEST) -count=1 -v -timeout 15m ./test/docker
-
+# The kernels are Debian's user-mode-linux, which test/kernels/boot.sh downloads. They need x86-64.
+# SUITES="OPS CASES..." runs less.
 KERNELS ?= 5.10 6.1
 SUITES ?=
-kernels: build ## the same with one node on older Linux: KERNELS, SUITES="OPS CASES..." for less (needs root; apt-get install e2fsprogs iproute2 kmod)
+kernels.needs = root
+kernels.packages = e2fsprogs iproute2 kmod
+kernels: build ## minutes | the POSIX suite and random I/O with one node on older Linux
 	$(GO) test -c -o bin/posix.test ./test/posix
 	$(GO) test -c -o bin/fsx.test ./test/fsx
 	$(GO) build -o bin/ ./test/on-colony
 	for k in $(KERNELS); do LIMIT=3600 test/kernels/boot.sh $$k 'test/kernels/suites.sh $(SUITES)' || exit 1; done
 
+inotify-kernel.needs = $(kernels.needs)
+inotify-kernel.packages = $(kernels.packages) inotify-tools python3-watchdog
+inotify-kernel: build ## minutes | inotify across machines on Linux 6.1
+	$(GO) test -c -o bin/ ./test/inotify
+	test/kernels/boot.sh 6.1 'HONEYANT_INOTIFY_LONG=yes HONEYANT_BIN=$(abspath bin/honeyant) TMPDIR=/tmp bin/inotify.test -test.v'
+
+# NFS=-test.short runs less, and NFS='-test.run Speed' measures.
 NFS ?= -test.skip Speed
-nfs: build ## exports with the NFS client of Linux 6.1 and smbclient; NFS=-test.short for less, NFS='-test.run Speed' for figures (needs what kernels needs)
+nfs.needs = $(kernels.needs)
+nfs.packages = $(kernels.packages) acl curl gcc libnfs-utils nfs-common nfs4-acl-tools openssh-client \
+  samba samba-vfs-modules smbclient sqlite3
+nfs: build ## minutes | exports with the NFS client of Linux 6.1, libnfs and smbclient
 	$(GO) test -c -o bin/ ./test/posix ./test/fsx ./test/nfs
 	test -d bin/kernels/6.1 || CACHE= test/kernels/boot.sh 6.1 true
 	HONEYANT_NFS=yes unshare --net --pid --kill-child --mount-proc bin/nfs.test -test.v -test.timeout 45m $(NFS)
 
-gateway: ## the gateway at length: 20 reloads, 5 swaps, 1,000 killed downloads, all faults
-	HONEYANT_GATEWAY_LONG=yes $(TEST) -count=1 -v -timeout 15m ./gateway/... ./test/gateway/...
+# The servers are versitygw and SeaweedFS (weed). test/lab/README.md says how to get them.
+buckets.needs = $(mounting) versitygw weed
+buckets: bin/honeyant ## minutes | a colony on real S3 servers, with faults and a restore
+	HONEYANT_PROGRAM=$(CURDIR)/bin/honeyant $(GO) test -count=1 -v -run Faults ./test/buckets
 
-# The modules of h2spec are newer than its go.mod says, so it is built apart from this one.
-bin/h2spec:
-	cd $$(mktemp -d) && GOFLAGS=-mod=mod GOBIN=$(CURDIR)/bin $(GO) install github.com/summerwind/h2spec/cmd/h2spec@v2.2.1+incompatible
+##@ Tests of faults and upgrades (root)
 
-gateway-tools: bin/h2spec ## h2spec, sslscan, testssl and slowhttptest against the gateway (apt-get install sslscan testssl.sh slowhttptest)
-	PATH=$(CURDIR)/bin:$$PATH HONEYANT_GATEWAY_TOOLS=yes $(TEST) -count=1 -v -timeout 40m -run 'H2spec|Sslscan|Testssl|Slowhttptest' ./test/gateway
+cluster.needs = $(mounting) /dev/loop-control
+cluster.packages = e2fsprogs iproute2 nftables
+cluster: build ## minutes | daemons in network namespaces: kill, partition, full disk, restart
+	$(TEST) -count=1 -timeout 45m ./clustertest/... ./test/namespaces/...
 
-systemd: build ## the units under a real systemd in a container, and a fleet of them over ssh: up, upgrade, down, the README's table (needs root; apt-get install systemd-container openssh-server curl needrestart nftables sudo samba samba-vfs-modules smbclient libnfs-utils postgresql sqlite3 dpkg-dev)
+nat.needs = $(mounting)
+nat.packages = iproute2 nftables
+nat: bin/honeyant ## 20 s | a colony with two machines behind routers that masquerade
+	HONEYANT_BIN=$(abspath bin/honeyant) $(TEST) -count=1 -timeout 10m -run BehindNAT ./test/namespaces
+
+# KILLS is for each transport.
+KILLS ?= 100
+kills.needs = $(mounting)
+kills.packages = postgresql
+kills: bin/honeyant ## minutes | kill the daemon KILLS times under PostgreSQL, an editor and a long copy
+	HONEYANT_BIN=$(abspath bin/honeyant) HONEYANT_KILLS=$(KILLS) HONEYANT_POSTGRES=yes $(TEST) -count=1 -v -timeout 1h -run MountsOutliveKills ./node
+
+# doc/internals/testing.md explains SEED, FAULTS, WORKLOADS, MACHINES, VICTIMS, LENGTHS, NAT, FAR
+# and PROGRAM.
+DURATION ?= 3m
+TORTURE = -duration=$(DURATION) $(SEED:%=-seed=%) $(FAULTS:%=-faults=%) $(WORKLOADS:%=-workloads=%) $\
+  $(MACHINES:%=-machines=%) $(VICTIMS:%=-victims=%) $(LENGTHS:%=-lengths=%) $(NAT:%=-nat=%) $(FAR:%=-far=%)
+torture.needs = $(cluster.needs)
+torture.packages = $(cluster.packages) postgresql sqlite3
+torture: $(PROGRAM) ## minutes | checked programs on machines that fail at random, for DURATION
+	HONEYANT_BIN=$(abspath $(PROGRAM)) unshare --mount $(TEST) -count=1 -v -timeout 0 -run Torture ./test/torture $(TORTURE)
+
+# It takes the variables of torture, with defaults of its own.
+torture-kernel.needs = $(kernels.needs)
+torture-kernel.packages = $(kernels.packages) sqlite3
+torture-kernel: DURATION = 1m
+torture-kernel: MACHINES = 2
+torture-kernel: FAULTS = none,crash,restart,kill,pause,cut
+torture-kernel: WORKLOADS = files,moves,growing,counters,rewrites,pages,services,names,sqlite
+torture-kernel: LENGTHS = short
+torture-kernel: $(PROGRAM) ## minutes | a part of it on Linux 6.1
+	$(GO) test -c -o bin/ ./test/torture
+	test/kernels/boot.sh 6.1 'HONEYANT_BIN=$(abspath $(PROGRAM)) test/kernels/torture.sh $(TORTURE)'
+
+# STOPS=cut,kill-all runs some. It takes PROGRAM too.
+STOPS ?= all
+tour.needs = $(torture.needs)
+tour.packages = $(torture.packages)
+tour: $(PROGRAM) ## 5 min | each fault once, with the workloads that would show it
+	HONEYANT_BIN=$(abspath $(PROGRAM)) unshare --mount $(TEST) -count=1 -v -timeout 30m -run 'TestTour$$' ./test/torture -stops=$(STOPS)
+
+# SAFEGUARDS=fence,checksum runs some.
+SAFEGUARDS ?= all
+safeguards.needs = $(torture.needs)
+safeguards.packages = $(torture.packages)
+safeguards: ## minutes | the tour must fail with each safeguard taken out of the program
+	unshare --mount $(TEST) -count=1 -v -timeout 1h -run WithoutSafeguards ./test/torture -safeguards=$(SAFEGUARDS)
+
+# AT_ONCE colonies share the rounds. It takes SEED, FAULTS, VICTIMS and PROGRAM too.
+FAILOVERS ?= 100
+AT_ONCE ?= 3
+failover.needs = $(torture.needs)
+failover.packages = $(torture.packages)
+failover: $(PROGRAM) ## minutes | SQLite and PostgreSQL under honeyant run, through cuts, pauses and kills
+	HONEYANT_BIN=$(abspath $(PROGRAM)) unshare --mount $(TEST) -count=1 -v -timeout 0 -run FailOver ./test/torture \
+	  -failovers=$(FAILOVERS) -at_once=$(AT_ONCE) $(SEED:%=-seed=%) $(FAULTS:%=-faults=%) $(VICTIMS:%=-victims=%)
+
+upgrade.needs = $(cluster.needs) git-history
+upgrade.packages = e2fsprogs iproute2
+upgrade: ## 4 min | colonies of each release upgrade under load, go back, and upgrade again
+	$(TEST) -count=1 -v -timeout 15m -run 'RollingUpgrade|OldProgram|^TestStoredFeatures' ./test/upgrade
+
+refill.needs = git-history
+refill: ## minutes | a machine loses its store or metadata in the middle of an upgrade
+	$(TEST) -count=1 -v -timeout 30m -run RefillAmongVersions ./test/upgrade
+
+##@ Tests of installations and containers (root)
+
+# The units run under a real systemd in containers. The fleet follows the README's table.
+systemd.needs = $(mounting)
+systemd.packages = curl dpkg-dev libnfs-utils needrestart nftables openssh-server postgresql samba \
+  samba-vfs-modules smbclient sqlite3 sudo systemd-container
+systemd: build ## minutes | the systemd units, and a fleet over ssh: up, upgrade, down
 	HONEYANT_SYSTEMD=yes $(TEST) -count=1 -v -timeout 40m ./test/systemd
 
-.PHONY: compose
-compose: bin/honeyant ## three bare machines to a Compose application in five commands, a power cut, and a database through every command of Docker (needs what systemd and docker need, and postgresql)
+# qemu-user-static must have registered itself with binfmt_misc.
+mixed.needs = $(systemd.needs) /proc/sys/fs/binfmt_misc/qemu-aarch64
+mixed.packages = $(systemd.packages) qemu-user-static
+mixed: bin/honeyant ## minutes | a fleet of Debian, BusyBox with OpenRC, and emulated arm64
+	GOARCH=arm64 $(GO) build -ldflags '$(LDFLAGS)' -o bin/honeyant-linux-arm64 ./cmd/honeyant
+	HONEYANT_SYSTEMD=mixed $(TEST) -count=1 -v -timeout 20m -run MixedFleet ./test/systemd
+
+recipes.needs = $(systemd.needs) minio
+recipes.packages = $(systemd.packages) acl attr glusterfs-server rclone rsync wireguard-go wireguard-tools
+recipes: bin/honeyant ## minutes | the commands of doc/guides/recipes.md
+	HONEYANT_SYSTEMD=recipes $(TEST) -count=1 -v -timeout 20m -run Recipes ./test/systemd
+
+databases.needs = $(systemd.needs)
+databases.packages = $(systemd.packages)
+databases: bin/honeyant ## 7 min | the commands of doc/guides/databases.md, then two power cuts
+	HONEYANT_SYSTEMD=databases $(TEST) -count=1 -v -timeout 40m -run TestDatabases ./test/systemd
+
+# It unpacks Debian's Docker into bin/docker, and starts no engine on the host.
+DOCKER = $(abspath bin/docker)
+docker.needs = $(mounting)
+docker.packages = attr docker-compose iproute2 libdevmapper1.02.1 libseccomp2 rsync sqlite3
+docker: bin/honeyant ## 40 s | the volume driver with three real engines, Compose and Swarm
+	test/docker/unpack.sh $(DOCKER)
+	HONEYANT_TEST_DOCKER=$(DOCKER) HONEYANT_BIN=$(abspath bin/honeyant) $(TEST) -count=1 -v -timeout 15m ./test/docker
+
+# Then it takes a database through every command of Docker.
+compose.needs = $(systemd.needs)
+compose.packages = $(systemd.packages) $(docker.packages)
+compose: bin/honeyant ## minutes | from three bare machines to a Compose application, and a power cut
 	test/docker/unpack.sh $(DOCKER)
 	HONEYANT_SYSTEMD=compose HONEYANT_TEST_DOCKER=$(DOCKER) $(TEST) -count=1 -v -timeout 30m -run TestCompose ./test/systemd
 	HONEYANT_DOCKER_TOUR=yes $(MAKE) docker
-
-.PHONY: databases
-databases: bin/honeyant ## the commands of doc/guides/databases.md, then two power cuts (needs what systemd needs)
-	HONEYANT_SYSTEMD=databases $(TEST) -count=1 -v -timeout 40m -run TestDatabases ./test/systemd
 
 # The Kubernetes project's own programs judge the CSI driver. They are built apart from this module.
 bin/csi-sanity:
@@ -233,151 +407,151 @@ bin/snapshot-controller:
 bin/kubernetes:
 	micromamba create -qy -p $(CURDIR)/$@ --override-channels -c conda-forge kubernetes-server=1.34 kubernetes-node=1.34 kubernetes-client=1.34 etcd
 
-.PHONY: csi-sanity kubernetes
-csi-sanity: bin/honeyant bin/csi-sanity ## the conformance tests of CSI against the driver (needs root and /dev/fuse)
+csi-sanity.needs = $(mounting)
+csi-sanity: bin/honeyant bin/csi-sanity ## minutes | the conformance tests of CSI against the driver
 	HONEYANT_BIN=$(abspath bin/honeyant) HONEYANT_CSI_SANITY=$(abspath bin/csi-sanity) $(TEST) -count=1 -v -timeout 15m -run Sanity ./internal/csi
 
-kubernetes: bin/honeyant bin/kubernetes bin/snapshot-controller ## the CSI driver's image and manifests with pods on two kubelets (needs root, /dev/fuse, micromamba; apt-get install containerd runc busybox-static iproute2)
+# TESTFLAGS go to the test program, such as -test.run=Pods/Install.
+kubernetes.needs = $(mounting) micromamba
+kubernetes.packages = busybox-static containerd iproute2 runc
+kubernetes: bin/honeyant bin/kubernetes bin/snapshot-controller ## 10 min | the CSI driver's image and manifests, with pods on two kubelets
 	VERSION='$(VERSION)' LDFLAGS='$(LDFLAGS)' ARCHS=$$($(GO) env GOHOSTARCH) dist/kubernetes/build.sh bin/csi
 	$(GO) build -o bin/ ./internal/ociimage
 	$(GO) test -c -o bin/ ./test/kubernetes
 	PATH=$(CURDIR)/bin:$$PATH:$(CURDIR)/bin/kubernetes/bin HONEYANT_BIN=$(abspath bin/honeyant) test/kubernetes/box.sh bin/kubernetes.test -test.v -test.timeout 30m $(TESTFLAGS)
 
-.PHONY: inotify-kernel
-inotify-kernel: build ## inotify across machines on Linux 6.1 (needs what kernels needs, and inotify-tools)
-	$(GO) test -c -o bin/ ./test/inotify
-	test/kernels/boot.sh 6.1 'HONEYANT_INOTIFY_LONG=yes HONEYANT_BIN=$(abspath bin/honeyant) TMPDIR=/tmp bin/inotify.test -test.v'
+release-check.needs = $(mounting)
+release-check.packages = debootstrap iproute2 openssh-client rpm
+release-check: ## minutes | make a release and use it: install.sh, the .deb and the demo in Debian
+	dist/packaging/check.sh
 
-.PHONY: recipes
-recipes: bin/honeyant ## the commands of doc/guides/recipes.md (needs what systemd needs, minio in PATH, and apt-get install wireguard-tools wireguard-go glusterfs-server rsync rclone libnfs-utils attr acl)
-	HONEYANT_SYSTEMD=recipes $(TEST) -count=1 -v -timeout 20m -run Recipes ./test/systemd
+##@ Tests of the gateway and the web pages
 
-.PHONY: mixed
-mixed: bin/honeyant ## a fleet of Debian, BusyBox with OpenRC, and emulated arm64 (needs what systemd needs, and qemu-user-static)
-	GOARCH=arm64 $(GO) build -ldflags '$(LDFLAGS)' -o bin/honeyant-linux-arm64 ./cmd/honeyant
-	HONEYANT_SYSTEMD=mixed $(TEST) -count=1 -v -timeout 20m -run MixedFleet ./test/systemd
+gateway.packages = chromium curl haproxy nginx systemd
+gateway: ## minutes | at length: 20 reloads, 5 swaps, 1,000 killed downloads, all faults
+	HONEYANT_GATEWAY_LONG=yes $(TEST) -count=1 -v -timeout 15m ./gateway/... ./test/gateway/...
+
+# The modules of h2spec are newer than its go.mod says, so it is built apart from this one.
+bin/h2spec:
+	cd $$(mktemp -d) && GOFLAGS=-mod=mod GOBIN=$(CURDIR)/bin $(GO) install github.com/summerwind/h2spec/cmd/h2spec@v2.2.1+incompatible
+
+gateway-tools.packages = slowhttptest sslscan testssl.sh
+gateway-tools: bin/h2spec ## minutes | h2spec, sslscan, testssl and slowhttptest against the gateway
+	PATH=$(CURDIR)/bin:$$PATH HONEYANT_GATEWAY_TOOLS=yes $(TEST) -count=1 -v -timeout 40m -run 'H2spec|Sslscan|Testssl|Slowhttptest' ./test/gateway
 
 SOAK ?= 5m
-gateway-soak: ## aborts and stalls of every kind for SOAK: nothing may stay behind, memory must not grow
+gateway-soak: ## minutes | aborts and stalls for SOAK: nothing may stay behind, nor memory grow
 	HONEYANT_GATEWAY_SOAK=$(SOAK) $(TEST) -count=1 -v -timeout 25h -run Soak ./test/gateway
 
-webdav: build ## the colony as a network drive: litmus, rclone, restic, cadaver and davfs2 (needs root, /dev/fuse; apt-get install litmus rclone restic cadaver davfs2)
+webdav.needs = $(mounting) python3
+webdav.packages = cadaver curl davfs2 litmus rclone restic
+webdav: build ## minutes | the colony as a network drive: litmus, rclone, restic, cadaver, davfs2
 	test/on-colony.sh test/webdav/run.sh
 
-.PHONY: xterm xterm-check
-xterm: ## rebuild the terminal's copy of xterm.js (needs npm)
-	gateway/terminal/xterm/build.sh
-
-xterm-check: ## compare that copy with npm's (needs npm)
-	gateway/terminal/xterm/build.sh --check
-
-.PHONY: doors doors-speed
-doors: build ## S3 and SFTP clients and a browser against a colony (needs root, /dev/fuse; apt-get install awscli rclone restic s3cmd sshfs chromium)
+doors.needs = $(mounting)
+doors.packages = awscli chromium curl openssh-client rclone restic s3cmd sshfs
+doors: build ## minutes | S3 and SFTP clients and a browser against a colony
 	$(GO) test -c -o bin/doors.test ./test/doors
 	test/on-colony.sh test/doors/clients.sh
 
-doors-speed: build ## S3 beside versitygw, SFTP beside OpenSSH (needs root, /dev/fuse, rclone, versitygw, sshd)
-	test/on-colony.sh test/doors/speed.sh
-
-.PHONY: doors-limits
-doors-limits: bin/honeyant-gateway ## the largest and deepest requests of each door, under a cap of 150 MiB (needs root and cgroups)
+# The cap is a cgroup.
+doors-limits.needs = root
+doors-limits: bin/honeyant-gateway ## minutes | the largest and deepest requests of each door, under a cap of 150 MiB
 	HONEYANT_GATEWAY_BIN=$(abspath bin/honeyant-gateway) $(TEST) -timeout 30m -run '^$$' -bench . -benchtime 1x ./test/doors
 
-buckets: bin/honeyant ## a colony on real S3 servers, with faults and a restore (needs root, /dev/fuse, versitygw or weed)
-	HONEYANT_PROGRAM=$(CURDIR)/bin/honeyant $(GO) test -count=1 -v -run Faults ./test/buckets
-
-buckets-speed: bin/honeyant ## a bucket store beside rclone mount and SeaweedFS (needs root, /dev/fuse, versitygw, rclone, weed)
-	HONEYANT_PROGRAM=$(CURDIR)/bin/honeyant $(GO) test -count=1 -v -run Speed ./test/buckets
-
-programs: build ## git, go build, npm ci, tar and SQLite on the mounts of a colony, beside a local disk (needs root and /dev/fuse)
-	test/on-colony.sh test/programs/run.sh
-
-FUZZTIME ?= 20s
-fuzz: ## every decoder for FUZZTIME
-	@set -e; for pkg in $$($(GO) list ./...); do \
-	  for f in $$($(GO) test -list '^Fuzz' $$pkg 2>/dev/null | grep '^Fuzz' || true); do \
-	    echo "$$pkg $$f"; $(GO) test -run '^$$' -fuzz "^$$f$$" -fuzztime $(FUZZTIME) -fuzzminimizetime 0 $$pkg; done; done
-
-bench: ## benchmarks of the hot paths
-	$(TEST) -run '^$$' -bench . -benchtime 1s ./meta/... ./kv/... ./chunk/... ./rpc/... ./replica/... ./consensus/... ./volume/... ./clustertest
-
-.PHONY: bench-scale
-bench-scale: ## each cost at two sizes a factor of ten apart, up to ten million files, 4 TB and 30 machines
-	HONEYANT_SCALE=full $(TEST) -count=1 -p 1 -v -timeout 4h -run '^TestScale' $$(git grep -l '^func TestScale' -- '*_test.go' | sed 's|^|./|; s|/[^/]*$$||' | sort -u)
-
-bench-check: ## honeyant bench against fio, sysbench, openssl and iperf3, on a quiet machine
-	HONEYANT_BENCH_CHECK=yes $(TEST) -count=1 -v -timeout 40m -run AgainstOtherTools ./test/bench
-
-browser: ## the report, dashboard, drive and terminal in headless Chromium, light and dark, phone and desk; a login through the gateway
+# Light and dark, phone and desk, and a login through the gateway.
+browser.packages = chromium
+browser: ## minutes | the report, dashboard, drive and terminal in headless Chromium
 	$(TEST) -count=1 -v -p 1 -run InABrowser ./advice/report ./cmd/honeyant ./gateway ./gateway/drive ./gateway/terminal
 
-bench-colony: build ## measure a colony of three on this machine, all pairs, and look for the runs on every node (needs root and /dev/fuse)
+##@ Benchmarks
+
+bench: ## minutes | the hot paths
+	$(TEST) -run '^$$' -bench . -benchtime 1s ./meta/... ./kv/... ./chunk/... ./rpc/... ./replica/... ./consensus/... ./volume/... ./clustertest
+
+# Run it on a quiet machine.
+bench-check.packages = fio iperf3 openssl sysbench
+bench-check: ## minutes | honeyant bench against fio, sysbench, openssl and iperf3
+	HONEYANT_BENCH_CHECK=yes $(TEST) -count=1 -v -timeout 40m -run AgainstOtherTools ./test/bench
+
+bench-colony.needs = $(mounting)
+bench-colony: build ## minutes | honeyant bench in a colony of three: all pairs, runs on every node
 	test/on-colony.sh $(TEST) -count=1 -v -timeout 30m -run 'Colony' ./test/bench
 
-bench-sharing: build ## what two and three machines do in one tree, in a colony on this machine (needs root and /dev/fuse)
+bench-sharing.needs = $(mounting)
+bench-sharing: build ## minutes | what two and three machines do in one tree
 	$(GO) build -o bin/sharing ./test/sharing
 	test/on-colony.sh sh -c 'bin/sharing $$COLONY/m1 $$COLONY/m2 $$COLONY/m3'
 
+# COSTS=--help lists the options.
 COSTS ?=
-.PHONY: bench-costs
-bench-costs: bin/honeyant ## idle cost, large trees, tar and PostgreSQL at 96 MiB; COSTS=--help lists the options (needs root, /dev/fuse, python3)
+bench-costs.needs = $(mounting) python3
+bench-costs: bin/honeyant ## minutes | idle cost, large trees, tar and PostgreSQL at 96 MiB
 	HONEYANT_MOUNT_FLAGS= unshare --net sh -c 'ip link set lo up && test/on-colony.sh python3 -B test/lab/costs.py $(COSTS)'
 
+# test/lab/README.md says how to get the peers. LAB=--help lists the options.
 LAB ?=
-bench-peers: bin/honeyant ## the tables of doc/reference/benchmarks.md, with MooseFS, GlusterFS and SeaweedFS (needs root; see test/lab/README.md)
+bench-peers.needs = $(mounting) python3
+bench-peers: bin/honeyant ## minutes | the manual's comparison with MooseFS, GlusterFS and SeaweedFS
 	$(GO) build -o bin/ ./test/sharing ./test/fuseceiling
 	$(GO) build -o bin/labload ./test/lab/load
 	$(GO) build -o bin/labfloor ./test/lab/floor
 	python3 -B test/lab/lab.py $(LAB)
 
-PAGE ?=
-.PHONY: bench-page bench-programs
-bench-page: ## measure, and rewrite the benchmarks in the manual; PAGE=--help lists the parts (needs root and make bench-programs)
-	python3 -B test/lab/page.py $(PAGE)
+buckets-speed.needs = $(buckets.needs)
+buckets-speed.packages = rclone
+buckets-speed: bin/honeyant ## minutes | a bucket store beside rclone mount and SeaweedFS
+	HONEYANT_PROGRAM=$(CURDIR)/bin/honeyant $(GO) test -count=1 -v -run Speed ./test/buckets
 
-bench-programs: build ## build what bench-page runs
+doors-speed.needs = $(mounting) versitygw
+doors-speed.packages = openssh-server rclone
+doors-speed: build ## minutes | S3 beside versitygw, SFTP beside OpenSSH
+	test/on-colony.sh test/doors/speed.sh
+
+bench-programs: build ## minutes | build what bench-page runs
 	$(GO) build -o bin/ ./test/sharing ./test/fuseceiling ./test/on-colony github.com/caddyserver/caddy/v2/cmd/caddy
 	$(GO) build -o bin/labload ./test/lab/load
 	$(GO) build -o bin/labfloor ./test/lab/floor
 	$(GO) test -c -o bin/ ./test/buckets ./test/nfs
 	test -d bin/kernels/6.1 || CACHE= test/kernels/boot.sh 6.1 true
 
-docs: ## generate the reference pages in doc/ from the help texts and config/schema.go
+# Run make bench-programs first, and see test/lab/README.md. PAGE=--help lists the parts.
+PAGE ?=
+bench-page.needs = $(mounting) python3
+bench-page: ## hours | measure, and rewrite the benchmarks in the manual
+	python3 -B test/lab/page.py $(PAGE)
+
+##@ Generated files
+
+docs: ## minutes | the reference pages in doc/, from the help texts and config/schema.go
 	HONEYANT_DOCS=write $(TEST) -count=1 -run GeneratedPage ./config ./cmd/honeyant ./cmd/honeyant-gateway
 
-.PHONY: picture
-picture: ## draw the README's picture of the dashboard (needs chromium)
+picture.packages = chromium
+picture: ## minutes | the README's picture of the dashboard
 	HONEYANT_DOCS=write $(TEST) -count=1 -v -run PictureInABrowser ./cmd/honeyant
 
-lint: ## gofmt, vet, staticcheck
-	@test -z "$$(gofmt -l $$(git ls-files '*.go'))" || { echo 'not gofmt-ed:'; gofmt -l $$(git ls-files '*.go'); exit 1; }
-	$(GO) vet ./...
-	$(GO) build -tags demo -o /dev/null ./cmd/honeyant
-	$(GO) tool staticcheck ./...
+xterm.needs = npm
+xterm: ## seconds | the terminal's copy of xterm.js
+	gateway/terminal/xterm/build.sh
 
-# The scripts of 0.2.0 are older than this check.
-new-files = git diff -z --name-only --diff-filter=A 0854be5dac1f -- $(1)
-# No rule on unused or undefined names: a page joins its scripts into one.
-ESLINT = npx --yes eslint@10.17.0 --no-config-lookup --rule '{eqeqeq: [2, smart], no-var: 2, prefer-const: 2, no-eval: 2, $\
-  no-unreachable: 2, no-fallthrough: 2, no-dupe-keys: 2, no-const-assign: 2, no-cond-assign: 2}'
-lint-scripts: ## new shell, Python and JavaScript files (needs shellcheck; ruff and npx if there are such files)
-	$(call new-files,'*.sh') | xargs -0 shellcheck .ci/run
-	$(call new-files,'*.py') | xargs -0r ruff check --no-cache --extend-select ANN
-	$(call new-files,'*.js' ':!*.min.js') | xargs -0r $(ESLINT)
+# STORED=LEVEL=COMMIT names the format level and the release.
+stored.needs = $(upgrade.needs)
+stored.packages = $(upgrade.packages)
+stored: ## minutes | a directory stored by a released program, for the tests of later ones
+	HONEYANT_STORED=$(STORED) $(TEST) -count=1 -v -timeout 15m -run MakeStored ./test/upgrade
 
-ci: ## what a change must pass; installs the Debian packages that it needs
-	.ci/run
+##@ Releasing and installing
 
+# KEY is the file of a private key from ssh-keygen, which signs the checksums.
 ARCHS ?= amd64 arm64
 KEY ?=
-release: ## programs for ARCHS, packages, the CSI driver, install.sh and checksums in bin/release, signed with KEY=FILE (a key of ssh-keygen)
+release: ## minutes | programs, packages, CSI driver, install.sh and checksums in bin/release
 	VERSION='$(VERSION)' LDFLAGS='$(LDFLAGS)' ARCHS='$(ARCHS)' KEY='$(KEY)' dist/packaging/release.sh
 
-release-check: ## make a release and use it: install.sh, the .deb in a clean Debian, the demo from there (needs root, /dev/fuse; apt-get install debootstrap openssh-client iproute2)
-	dist/packaging/check.sh
-
 UNITS = honeyant.service honeyant-mount@.service honeyant-gateway.service honeyant-gateway.socket
-install: ## install the programs in bin/ and the systemd units; run make build first
+
+# Run make build first. It takes PREFIX (/usr/local) and DESTDIR.
+install: ## seconds | install the programs in bin/ and the systemd units
 	@test -x bin/honeyant -a -x bin/honeyant-gateway || { echo "bin/ is empty; run make build first (without sudo)"; exit 1; }
 	install -D -m 0755 bin/honeyant $(DESTDIR)$(PREFIX)/bin/honeyant
 	install -D -m 0755 bin/honeyant-gateway $(DESTDIR)$(PREFIX)/bin/honeyant-gateway
@@ -388,9 +562,10 @@ install: ## install the programs in bin/ and the systemd units; run make build f
 	test -n "$(DESTDIR)" -o ! -d /run/systemd/system || systemctl daemon-reload
 	@echo "Next: honeyant init (or honeyant join ...), then: systemctl enable --now honeyant"
 
-uninstall: ## remove what make install installed; keeps /var/lib/honeyant
+# It takes PREFIX and DESTDIR, as make install does.
+uninstall: ## seconds | remove what make install installed; keeps /var/lib/honeyant
 	rm -f $(addprefix $(DESTDIR)$(PREFIX)/bin/,honeyant honeyant-gateway) $(addprefix $(DESTDIR)/etc/systemd/system/,$(UNITS))
 	rm -rf $(DESTDIR)/etc/systemd/system/honeyant-holder-.service.d $(DESTDIR)/etc/needrestart/conf.d/honeyant.conf
 
-clean: ## remove what was built
+clean: ## seconds | remove what was built
 	rm -rf bin
