@@ -6,7 +6,7 @@ import (
 )
 
 // Allocate extends a file to Offset+Length unless KeepSize is set (posix_fallocate). It reserves no
-// space: a later write may still fail with ENOSPC (doc/reference/guarantees.md).
+// space: a later write may still fail with ENOSPC (doc/reference/posix.md).
 type Allocate struct {
 	Volume   honeyant.VolumeID
 	Ino      honeyant.Ino

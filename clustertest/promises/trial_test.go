@@ -259,7 +259,7 @@ func (r *colony) mustHurt(t trial, chunks []holding, s *admin.Status) {
 		r.say("without %v: %s (%s)", id, cmp.Or(hurt, "all is well"), why)
 		if hurt != "" {
 			r.hurt = true
-			r.ledger.fell(r.up()) // what could not be stored for long is given up (doc/reference/guarantees.md)
+			r.ledger.fell(r.up()) // what could not be stored for long is given up (doc/reference/errors.md)
 		}
 		r.start(id)
 		if hurt != "" {

@@ -100,7 +100,7 @@ func TestBoundFileOutlivesItsName(t *testing.T) {
 				}
 				path, end := bindInContainer(t, source, point)
 				paths, ends = append(paths, path), append(ends, end)
-				if kind == "nested" && editor == 1 || kind != "subpath" && !seesAll { // see guarantees.md
+				if kind == "nested" && editor == 1 || kind != "subpath" && !seesAll { // see posix.md
 					until(t, "the daemon notices "+name, func() bool { return pins() >= len(paths) })
 				}
 				succeed(t, lose(filepath.Join(mount, name)))

@@ -46,5 +46,5 @@
 //	    told about a name expires at once (echo_front.go, doc/internals/inotify.md).
 //	F15 A file that is the root of a bind mount counts as open (bound.go). [22]
 //
-// doc/reference/guarantees.md lists where the kernel makes a mount differ from a local file system.
+// doc/reference/posix.md lists where the kernel makes a mount differ from a local file system.
 package fuse

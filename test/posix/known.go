@@ -1,7 +1,7 @@
 package posix
 
 // OnHoneyant are the steps in which a Honeyant mount is known to differ, with the reason; they
-// also stand in doc/reference/guarantees.md.
+// also stand in doc/reference/posix.md.
 func OnHoneyant() map[string]string {
 	return map[string]string{
 		"mkdir/a removed directory has no links": "a removed directory is gone even while a descriptor is open: fstat is ESTALE",

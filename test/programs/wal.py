@@ -2,7 +2,7 @@
 same database by another node, and by the first one again. PATH and ELSEWHERE are one file on the mounts of two nodes.
 
 WAL keeps an index in memory that all processes map (-shm): those of one node share it. Two nodes do not, so only one may
-have the database open at a time, which doc/reference/guarantees.md says."""
+have the database open at a time, which doc/reference/posix.md says."""
 import os, signal, sqlite3, subprocess, sys, time
 
 EACH, WRITERS = 150, 3
