@@ -14,7 +14,7 @@ import (
 type Manual []Page
 
 // Page is one page. A page's file begins with "# Title" and a line "Words: ..." of what people may
-// look for.
+// look for. Its text has error messages in double quotes, each on one line.
 type Page struct {
 	Name  string `json:"name"`
 	Title string `json:"title"`
@@ -81,10 +81,14 @@ const (
 	inTitle = 8
 	inText  = 1
 	mostIn  = 5 // how often a word counts in the text
+
+	// inMessage outweighs all the others, because most words of a pasted line mean nothing.
+	inMessage = inName + inWords + inTitle + mostIn*inText + 1
 )
 
 // Search finds pages by words, best first. A word counts where it is part of another ("keep" finds
 // "keep-alive"), and Japanese, which has no spaces, is looked for whole and in pairs of characters.
+// Pages that quote a message which the query contains come first.
 func (m Manual) Search(query string) []Hit {
 	terms := split(query)
 	var hits []Hit
@@ -103,12 +107,34 @@ func (m Manual) Search(query string) []Hit {
 				best, h.Line = n, strings.TrimSpace(line)
 			}
 		}
+		if line := p.quoting(query); line != "" {
+			h.Line = line
+			for _, t := range terms {
+				h.Score += t.weight * inMessage
+			}
+		}
 		if h.Score > 0 {
 			hits = append(hits, h)
 		}
 	}
 	slices.SortStableFunc(hits, func(a, b Hit) int { return cmp.Compare(b.Score, a.Score) })
 	return hits
+}
+
+// quoting returns the line with the longest quoted message that the query contains, or "". A single
+// word is no message.
+func (p Page) quoting(query string) (found string) {
+	query = strings.Join(strings.Fields(fold(query)), " ")
+	longest := 0
+	for line := range strings.Lines(p.Text) {
+		parts := strings.Split(line, `"`)
+		for i := 1; i < len(parts)-1; i += 2 {
+			if m := parts[i]; len(m) > longest && len(strings.Fields(m)) > 1 && strings.Contains(query, fold(m)) {
+				longest, found = len(m), strings.TrimSpace(line)
+			}
+		}
+	}
+	return found
 }
 
 type term struct {
