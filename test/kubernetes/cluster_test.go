@@ -45,7 +45,7 @@ func start(t *testing.T) *cluster {
 	}
 	for _, program := range []string{"containerd", "ctr", "runc", "busybox", "etcd", "kubelet", "ociimage", "snapshot-controller"} {
 		if _, err := exec.LookPath(program); err != nil {
-			t.Fatalf("%v; make help says what make kubernetes needs", err)
+			t.Fatalf("%v; make help-kubernetes says what it needs", err)
 		}
 	}
 	k := &cluster{holders: map[*testcolony.Machine]int{}, kubelets: map[*testcolony.Machine]*testcolony.Process{}}
