@@ -12,7 +12,7 @@ import (
 )
 
 // A bound file without a name outlives a restart and a crash of the daemon.
-func TestBoundFileOutlivesTheDaemon(t *testing.T) {
+func TestMountOfAFileOutlivesTheDaemon(t *testing.T) {
 	p := overTransport(t, 1, "dev")[0]
 	must := func(errs ...error) {
 		t.Helper()

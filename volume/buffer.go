@@ -8,6 +8,7 @@ import (
 	"github.com/honeyant/honeyant/internal/handover"
 	"github.com/honeyant/honeyant/volume/buffers"
 	"github.com/honeyant/honeyant/volume/dirty"
+	"github.com/honeyant/honeyant/volume/localstate"
 )
 
 // waitForBacklog throttles a writer while earlier writes are late in reaching stable storage. This
@@ -54,7 +55,7 @@ func (wr *writer) buffer(ctx context.Context, in *inode, p []byte, off int64, w 
 	if err := ready(); err != nil {
 		return 0, err
 	}
-	if !in.entrusted && ctx.Value(RequestKey{}) != handover.Repeated {
+	if !in.entrusted && ctx.Value(localstate.RequestKey{}) != handover.Repeated {
 		in.entrusted = true
 		for _, r := range in.dirty {
 			r.Buf.SetRepeated(false)

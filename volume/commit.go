@@ -107,7 +107,7 @@ func (c *commit) apply(patient bool) (held bool) {
 		defer cancel()
 	}
 	if c.repeated {
-		ctx = context.WithValue(ctx, RequestKey{}, handover.Repeated)
+		ctx = context.WithValue(ctx, localstate.RequestKey{}, handover.Repeated)
 	}
 	r, held, err := c.by.state.Apply(ctx, c.s, c.next())
 	if held {
