@@ -7,7 +7,7 @@ export GOFLAGS ?= -buildvcs=false -trimpath
 VERSION ?= $(or $(patsubst v%,%,$(shell git describe --tags --exact-match --match 'v[0-9]*' --dirty=.dirty 2>/dev/null)),$\
   $(shell sed -n 's/^## \([0-9.]*\) .*/\1/p' CHANGELOG.md | head -n 1)+$(shell git rev-list --count HEAD 2>/dev/null || echo 0).$(shell git describe --always --exclude '*' --dirty=.dirty 2>/dev/null || echo unknown))
 COMMIT ?= $(shell git rev-parse HEAD 2>/dev/null || echo unknown)
-LDFLAGS := -s -w -X github.com/honeyant/honeyant/internal/version.linked=$(VERSION) -X github.com/honeyant/honeyant/internal/version.commit=$(COMMIT)
+LDFLAGS := -s -w -X github.com/honeyant/honeyant/internal/util/version.linked=$(VERSION) -X github.com/honeyant/honeyant/internal/util/version.commit=$(COMMIT)
 PREFIX ?= /usr/local
 # One package after another where tests share the machine's disk and clock.
 TEST ?= $(GO) test
@@ -207,8 +207,8 @@ bench-scale: ## hours | costs at full size: up to ten million files, 4 TB and 30
 mounts.needs = $(mounting)
 mounts.packages = fuse3 inotify-tools python3-watchdog sqlite3
 mounts: build ## 6 min | the tests on real mounts that make test leaves out
-	HONEYANT_BIN=$(abspath bin/honeyant) $(TEST) -count=1 -timeout 15m ./frontend/fuse/uring ./test/fuseceiling ./test/locks ./test/restore ./test/failover ./internal/testcolony
-	HONEYANT_BIN=$(abspath bin/honeyant) $(TEST) -count=1 -timeout 15m ./internal/csi
+	HONEYANT_BIN=$(abspath bin/honeyant) $(TEST) -count=1 -timeout 15m ./frontend/fuse/uring ./test/fuseceiling ./test/locks ./test/restore ./test/failover ./internal/testing/testcolony
+	HONEYANT_BIN=$(abspath bin/honeyant) $(TEST) -count=1 -timeout 15m ./internal/deploy/csi
 	HONEYANT_BIN=$(abspath bin/honeyant) $(TEST) -count=1 -timeout 15m -run Mount -skip MountsOutliveKills ./node
 	HONEYANT_BIN=$(abspath bin/honeyant) $(TEST) -count=1 -timeout 15m ./test/inotify
 	HONEYANT_BIN=$(abspath bin/honeyant) $(TEST) -count=1 -timeout 15m -run Mounts ./gateway/s3
@@ -409,14 +409,14 @@ bin/kubernetes:
 
 csi-sanity.needs = $(mounting)
 csi-sanity: bin/honeyant bin/csi-sanity ## minutes | the conformance tests of CSI against the driver
-	HONEYANT_BIN=$(abspath bin/honeyant) HONEYANT_CSI_SANITY=$(abspath bin/csi-sanity) $(TEST) -count=1 -v -timeout 15m -run Sanity ./internal/csi
+	HONEYANT_BIN=$(abspath bin/honeyant) HONEYANT_CSI_SANITY=$(abspath bin/csi-sanity) $(TEST) -count=1 -v -timeout 15m -run Sanity ./internal/deploy/csi
 
 # TESTFLAGS go to the test program, such as -test.run=Pods/Install.
 kubernetes.needs = $(mounting) micromamba
 kubernetes.packages = busybox-static containerd iproute2 runc
 kubernetes: bin/honeyant bin/kubernetes bin/snapshot-controller ## 10 min | the CSI driver's image and manifests, with pods on two kubelets
 	VERSION='$(VERSION)' LDFLAGS='$(LDFLAGS)' ARCHS=$$($(GO) env GOHOSTARCH) dist/kubernetes/build.sh bin/csi
-	$(GO) build -o bin/ ./internal/ociimage
+	$(GO) build -o bin/ ./internal/deploy/ociimage
 	$(GO) test -c -o bin/ ./test/kubernetes
 	PATH=$(CURDIR)/bin:$$PATH:$(CURDIR)/bin/kubernetes/bin HONEYANT_BIN=$(abspath bin/honeyant) test/kubernetes/box.sh bin/kubernetes.test -test.v -test.timeout 30m $(TESTFLAGS)
 

@@ -14,13 +14,13 @@ var shared = []struct {
 	example   string
 	except    []string // directories
 }{
-	{"internal/wait", "wait.Next or wait.Nth",
+	{"internal/util/wait", "wait.Next or wait.Nth",
 		regexp.MustCompile(`(?i)(min|max)\(2 ?\* ?[\w.\[\]]*(pause|wait|backoff|delay|poll)(\[\w+\])?[,+]|(pause|wait|backoff|delay) (\*= 2|<<)`),
 		"pause = min(2*pause, time.Second)", nil},
-	{"internal/human", "human.Size or human.Billed", regexp.MustCompile(`"[kK]i?B", "Mi?B"`), `[]string{"KiB", "MiB"}`, nil},
-	{"internal/socket", "socket.Client", regexp.MustCompile(`DialContext\(\w+, "unix"`), `d.DialContext(ctx, "unix", path)`,
+	{"internal/ui/human", "human.Size or human.Billed", regexp.MustCompile(`"[kK]i?B", "Mi?B"`), `[]string{"KiB", "MiB"}`, nil},
+	{"internal/host/socket", "socket.Client", regexp.MustCompile(`DialContext\(\w+, "unix"`), `d.DialContext(ctx, "unix", path)`,
 		[]string{"admin"}}, // chooses between two sockets, for socket.Options.Dial
-	{"internal/setting", "setting.Update", regexp.MustCompile(`PutSetting\{.*Compare: +true`), "&meta.PutSetting{Name: n, Compare: true}",
+	{"internal/records/setting", "setting.Update", regexp.MustCompile(`PutSetting\{.*Compare: +true`), "&meta.PutSetting{Name: n, Compare: true}",
 		[]string{"alerts", "backup", "cluster"}}, // these swap once: a conflict means another leader
 }
 

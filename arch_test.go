@@ -21,33 +21,26 @@ var layers = []struct {
 	layer int
 	path  string // prefix of the import path below the module
 }{
-	{0, ""}, {0, "internal/worker"}, {0, "internal/version"}, {0, "internal/mountinfo"}, {0, "internal/lazy"}, {0, "internal/diskkey"}, {0, "internal/memcap"}, {0, "internal/spin"}, {0, "internal/turn"}, {0, "internal/pagetrash"}, {0, "internal/wait"}, {0, "internal/faultpoint"}, {0, "internal/manual"}, {0, "internal/webpage"}, {0, "internal/dashboard"}, {0, "internal/typed"}, {0, "dist"},
-	{0, "internal/human"}, {0, "internal/limit"}, {0, "internal/job"}, {0, "internal/socket"}, {3, "internal/setting"}, {3, "internal/lossbook"}, {3, "internal/setid"}, {1, "internal/lockfile"},
-	{3, "internal/volumes"}, {0, "internal/fitness"}, {0, "internal/freeport"}, {0, "internal/kubelet"},
-	{0, "internal/guard"}, {6, "internal/failover"},
-	{1, "kv"}, {1, "rpc"}, {1, "config"}, {1, "disk"}, {1, "bucket"}, {1, "internal/inotify"}, {1, "internal/fileprobe"},
+	{0, ""}, {0, "dist"}, {0, "internal/util"}, {0, "internal/ui"}, {0, "internal/host"},
+	{1, "kv"}, {1, "rpc"}, {1, "config"}, {1, "disk"}, {1, "bucket"},
 	{2, "meta"}, {2, "chunk"}, {2, "placement"}, {2, "bench"},
-	{3, "consensus"}, {3, "cluster"}, {3, "replica"}, {3, "diskcache"}, {3, "linked"}, {3, "backup"}, {3, "internal/fence"}, {3, "internal/handover"}, {3, "internal/unreadable"},
-	{4, "volume"}, {4, "maintenance"}, {4, "advice"}, {4, "transfer"}, {4, "snapshot"}, {4, "trash"}, {4, "internal/nat"}, {4, "internal/setup"},
+	{3, "consensus"}, {3, "cluster"}, {3, "replica"}, {3, "diskcache"}, {3, "linked"}, {3, "backup"}, {3, "internal/records"}, {3, "internal/mount"},
+	{4, "volume"}, {4, "maintenance"}, {4, "advice"}, {4, "transfer"}, {4, "snapshot"}, {4, "trash"},
 	{5, "frontend"}, {5, "gateway"}, {5, "admin"}, {5, "alerts"}, {5, "vm"}, {5, "internal/door"},
-	{6, "node"}, {6, "doctor"}, {6, "fleet"}, {6, "internal/mounts"}, {6, "internal/docker"},
-	{7, "internal/csi"}, {7, "internal/ociimage"},
-	{7, "clustertest"}, {7, "internal/testcolony"}, {7, "internal/strict"}, {7, "internal/scaletest"}, {7, "cmd"}, {7, "test"},
+	{6, "node"}, {6, "doctor"}, {6, "fleet"}, {6, "internal/daemon"},
+	{7, "clustertest"}, {7, "cmd"}, {7, "test"}, {7, "internal/deploy"}, {7, "internal/testing"},
 }
 
 const module = "github.com/honeyant/honeyant"
 
 // sideways lists the imports within a layer that are part of the design.
 var sideways = map[string]bool{
-	"internal/worker -> internal/wait": true,
-	"kv -> rpc/wire":                   true, // rpc/wire is the encoding everybody shares; it imports only the root
-	"gateway -> internal/door":         true, // the gateway is a client of the daemon
-	"internal/door -> admin":           true,
-	"node -> internal/failover":        true, // the leader keeps its board
-	"node -> internal/docker":          true, // a part of the node
-	"doctor -> internal/docker":        true, // it asks the engine
-	"internal/guard -> internal/wait":  true,
-	"node -> internal/mounts":          true, // a part of the node
+	"internal/host -> internal/util/wait": true,
+	"kv -> rpc/wire":                      true, // rpc/wire is the encoding everybody shares; it imports only the root
+	"gateway -> internal/door":            true, // the gateway is a client of the daemon
+	"internal/door -> admin":              true,
+	"node -> internal/daemon":             true, // its parts
+	"doctor -> internal/daemon/docker":    true, // it asks the engine
 }
 
 func layerOf(path string) (layer int, role string, ok bool) {
@@ -139,9 +132,18 @@ func TestImportsPointDown(t *testing.T) {
 				t.Errorf("%s imports %s, which is in no layer", f.path, target)
 			case toLayer > layer:
 				t.Errorf("%s (layer %d) imports %s (layer %d): arrows point down", f.path, layer, target, toLayer)
-			case toLayer == layer && toRole != role && toRole != "" && !sideways[role+" -> "+target] && layer != 7:
+			case toLayer == layer && toRole != role && toRole != "" && !sideways[role+" -> "+target] && !sideways[role+" -> "+toRole] && layer != 7:
 				t.Errorf("%s imports %s of the same layer: declare an interface and join the two in node", f.path, target)
 			}
+		}
+	}
+}
+
+// Each folder of internal/ is a group with one place among the layers.
+func TestGroupsHaveOneLayer(t *testing.T) {
+	for _, l := range layers {
+		if strings.HasPrefix(l.path, "internal/") && strings.Count(l.path, "/") > 1 {
+			t.Errorf("%s has a layer of its own: move it to a group of that layer", l.path)
 		}
 	}
 }

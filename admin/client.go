@@ -15,7 +15,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/config"
-	"github.com/honeyant/honeyant/internal/socket"
+	"github.com/honeyant/honeyant/internal/host/socket"
 )
 
 // Client calls a daemon through its socket. Safe for concurrent use.

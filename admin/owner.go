@@ -5,7 +5,7 @@ import (
 	"errors"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/typed"
+	"github.com/honeyant/honeyant/internal/ui/typed"
 )
 
 // OwnerRequest is the parameter of the methods owner.take, owner.release, owner.rm and owner.get.

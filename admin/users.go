@@ -18,7 +18,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/turn"
+	"github.com/honeyant/honeyant/internal/util/turn"
 	"github.com/honeyant/honeyant/meta/acl"
 )
 

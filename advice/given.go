@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/typed/sheet"
+	"github.com/honeyant/honeyant/internal/ui/typed/sheet"
 )
 
 // Given is the origin of figures that a person wrote down.

@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/typed/sheet"
+	"github.com/honeyant/honeyant/internal/ui/typed/sheet"
 )
 
 // Money is an amount in a currency, by its three-letter code.

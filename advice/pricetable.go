@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/honeyant/honeyant/internal/typed/sheet"
+	"github.com/honeyant/honeyant/internal/ui/typed/sheet"
 )
 
 var priceColumns = sheet.Columns{

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant/advice"
-	"github.com/honeyant/honeyant/internal/kubelet"
+	"github.com/honeyant/honeyant/internal/host/kubelet"
 )
 
 // Facts are what a machine's own node knows of it, for the leader. Counters count since the machine

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/honeyant/honeyant/internal/human"
+	"github.com/honeyant/honeyant/internal/ui/human"
 )
 
 // Outage is what a machine knows while nobody leads the colony.

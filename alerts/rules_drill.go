@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/honeyant/honeyant/internal/human"
+	"github.com/honeyant/honeyant/internal/ui/human"
 )
 
 // Drill reports how the checks of the backups stand.

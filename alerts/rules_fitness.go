@@ -3,7 +3,7 @@ package alerts
 import (
 	"time"
 
-	"github.com/honeyant/honeyant/internal/fitness"
+	"github.com/honeyant/honeyant/internal/util/fitness"
 )
 
 // faultTitles follow a machine's name.

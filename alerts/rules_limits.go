@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/honeyant/honeyant/internal/limit"
+	"github.com/honeyant/honeyant/internal/util/limit"
 )
 
 // limits is about fixed limits that are near.

@@ -3,7 +3,7 @@ package alerts
 import (
 	"time"
 
-	"github.com/honeyant/honeyant/internal/typed"
+	"github.com/honeyant/honeyant/internal/ui/typed"
 )
 
 // ServiceProblem is something wrong with the command of `honeyant run`.

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/honeyant/honeyant/internal/typed"
+	"github.com/honeyant/honeyant/internal/ui/typed"
 )
 
 // WaitingFile is a file whose sync log cannot be replayed now.

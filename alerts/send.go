@@ -13,8 +13,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/honeyant/honeyant/internal/human"
-	"github.com/honeyant/honeyant/internal/wait"
+	"github.com/honeyant/honeyant/internal/ui/human"
+	"github.com/honeyant/honeyant/internal/util/wait"
 )
 
 // sendDeadline bounds one attempt on one way. Mail servers may take minutes to greet and to look at

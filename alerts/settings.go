@@ -13,8 +13,8 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/advice"
 	"github.com/honeyant/honeyant/config"
-	"github.com/honeyant/honeyant/internal/human"
-	"github.com/honeyant/honeyant/internal/typed"
+	"github.com/honeyant/honeyant/internal/ui/human"
+	"github.com/honeyant/honeyant/internal/ui/typed"
 )
 
 // Settings are what a person wants to be told of, and when. The zero value is the default.

@@ -5,8 +5,8 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/advice"
-	"github.com/honeyant/honeyant/internal/fitness"
-	"github.com/honeyant/honeyant/internal/limit"
+	"github.com/honeyant/honeyant/internal/util/fitness"
+	"github.com/honeyant/honeyant/internal/util/limit"
 )
 
 // Snapshot is the colony at one moment, as far as the rules are concerned.

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/honeyant/honeyant/internal/typed"
-	"github.com/honeyant/honeyant/internal/wait"
+	"github.com/honeyant/honeyant/internal/ui/typed"
+	"github.com/honeyant/honeyant/internal/util/wait"
 )
 
 // Event is why a message is sent.

@@ -18,7 +18,7 @@ import (
 	"github.com/honeyant/honeyant/backup"
 	"github.com/honeyant/honeyant/chunk"
 	"github.com/honeyant/honeyant/disk"
-	"github.com/honeyant/honeyant/internal/worker"
+	"github.com/honeyant/honeyant/internal/util/worker"
 	"github.com/honeyant/honeyant/kv"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/metatest"

@@ -12,7 +12,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/backup"
-	"github.com/honeyant/honeyant/internal/scaletest"
+	"github.com/honeyant/honeyant/internal/testing/scaletest"
 	"github.com/honeyant/honeyant/kv"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/metatest"

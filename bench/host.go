@@ -16,7 +16,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/honeyant/honeyant/internal/mountinfo"
+	"github.com/honeyant/honeyant/internal/host/mountinfo"
 )
 
 // ReadHost collects what can be known about this machine and the disk below dir. It runs

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/worker"
+	"github.com/honeyant/honeyant/internal/util/worker"
 )
 
 // Profiles. Sample is for figures that were not measured here but shipped or imported.

@@ -11,7 +11,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/config"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/typed/saved"
+	"github.com/honeyant/honeyant/internal/ui/typed/saved"
 )
 
 // Credentials sign requests. The zero value sends them unsigned, for public buckets. Printing or

@@ -4,7 +4,7 @@ import (
 	"encoding/binary"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/diskkey"
+	"github.com/honeyant/honeyant/internal/util/diskkey"
 )
 
 // checkKey refuses a store whose key is not the one given. Its chunks would all seem damaged.

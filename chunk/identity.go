@@ -9,7 +9,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/disk"
-	"github.com/honeyant/honeyant/internal/diskkey"
+	"github.com/honeyant/honeyant/internal/util/diskkey"
 )
 
 const (

@@ -12,8 +12,8 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/disk"
-	"github.com/honeyant/honeyant/internal/diskkey"
-	"github.com/honeyant/honeyant/internal/turn"
+	"github.com/honeyant/honeyant/internal/util/diskkey"
+	"github.com/honeyant/honeyant/internal/util/turn"
 )
 
 // The defaults of Options, in bytes, and fixed numbers.

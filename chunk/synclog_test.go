@@ -11,7 +11,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/chunk"
 	"github.com/honeyant/honeyant/disk"
-	"github.com/honeyant/honeyant/internal/diskkey"
+	"github.com/honeyant/honeyant/internal/util/diskkey"
 )
 
 func newLog(t *testing.T, fs disk.FS, o chunk.Options) *chunk.SyncLogs {

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/honeyant/honeyant/internal/wait"
+	"github.com/honeyant/honeyant/internal/util/wait"
 )
 
 // Waste is left alone up to a part of the live bytes plus a slack. A busy store with room allows

@@ -6,7 +6,7 @@ import (
 	"hash/crc32"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/diskkey"
+	"github.com/honeyant/honeyant/internal/util/diskkey"
 )
 
 const (

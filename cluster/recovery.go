@@ -11,7 +11,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/config"
-	"github.com/honeyant/honeyant/internal/diskkey"
+	"github.com/honeyant/honeyant/internal/util/diskkey"
 )
 
 // RecoveryKey decrypts the copy of the authority that is kept in buckets. With both, a new machine

@@ -9,8 +9,8 @@ import (
 
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/clustertest"
-	"github.com/honeyant/honeyant/internal/dashboard"
-	"github.com/honeyant/honeyant/internal/volumes"
+	"github.com/honeyant/honeyant/internal/records/volumes"
+	"github.com/honeyant/honeyant/internal/ui/dashboard"
 	"github.com/honeyant/honeyant/node/commands"
 )
 

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/wait"
+	"github.com/honeyant/honeyant/internal/util/wait"
 )
 
 // SetRoundTrip puts two nodes the given round trip apart, until Heal. Unlike World.Delay, it also

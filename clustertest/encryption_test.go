@@ -14,7 +14,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/clustertest"
 	"github.com/honeyant/honeyant/config"
-	"github.com/honeyant/honeyant/internal/diskkey"
+	"github.com/honeyant/honeyant/internal/util/diskkey"
 	"github.com/honeyant/honeyant/node"
 )
 

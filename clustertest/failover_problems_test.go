@@ -10,8 +10,8 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/clustertest"
-	"github.com/honeyant/honeyant/internal/failover"
-	"github.com/honeyant/honeyant/internal/guard"
+	"github.com/honeyant/honeyant/internal/daemon/failover"
+	"github.com/honeyant/honeyant/internal/host/guard"
 	"github.com/honeyant/honeyant/node/commands"
 )
 

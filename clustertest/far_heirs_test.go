@@ -10,7 +10,7 @@ import (
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/bucket/buckettest"
 	"github.com/honeyant/honeyant/clustertest"
-	"github.com/honeyant/honeyant/internal/volumes"
+	"github.com/honeyant/honeyant/internal/records/volumes"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/node"
 	"github.com/honeyant/honeyant/node/commands"

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant/clustertest"
-	"github.com/honeyant/honeyant/internal/faultpoint"
-	"github.com/honeyant/honeyant/internal/faultpoint/faulttest"
+	"github.com/honeyant/honeyant/internal/util/faultpoint"
+	"github.com/honeyant/honeyant/internal/util/faultpoint/faulttest"
 )
 
 // Each fault point strikes by itself, and files stay linearizable.

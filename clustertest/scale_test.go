@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant/clustertest"
-	"github.com/honeyant/honeyant/internal/scaletest"
+	"github.com/honeyant/honeyant/internal/testing/scaletest"
 	"github.com/honeyant/honeyant/rpc"
 )
 

@@ -17,7 +17,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/clustertest"
-	"github.com/honeyant/honeyant/internal/fence"
+	"github.com/honeyant/honeyant/internal/mount/fence"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/node/commands"
 	"github.com/honeyant/honeyant/trash"

@@ -13,7 +13,7 @@ import (
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/clustertest"
 	"github.com/honeyant/honeyant/config"
-	"github.com/honeyant/honeyant/internal/volumes"
+	"github.com/honeyant/honeyant/internal/records/volumes"
 	"github.com/honeyant/honeyant/rpc/wire"
 	"github.com/honeyant/honeyant/volume"
 )

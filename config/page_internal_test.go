@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/honeyant/honeyant/internal/manual/manualtest"
+	"github.com/honeyant/honeyant/internal/ui/manual/manualtest"
 )
 
 func TestGeneratedPageIsCurrent(t *testing.T) {

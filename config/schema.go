@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/honeyant/honeyant/internal/typed"
+	"github.com/honeyant/honeyant/internal/ui/typed"
 )
 
 // A field is one key of the file: how to explain, read and write it.

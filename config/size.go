@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/typed"
+	"github.com/honeyant/honeyant/internal/ui/typed"
 )
 
 // Size is a number of bytes.

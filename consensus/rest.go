@@ -8,7 +8,7 @@ import (
 	hraft "github.com/hashicorp/raft"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/worker"
+	"github.com/honeyant/honeyant/internal/util/worker"
 )
 
 // While the log does not grow, members rest: the requests of the progress protocol, which lease

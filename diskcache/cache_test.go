@@ -14,7 +14,7 @@ import (
 	"github.com/honeyant/honeyant/chunk/chunktest"
 	"github.com/honeyant/honeyant/disk"
 	"github.com/honeyant/honeyant/diskcache"
-	"github.com/honeyant/honeyant/internal/diskkey"
+	"github.com/honeyant/honeyant/internal/util/diskkey"
 	"github.com/honeyant/honeyant/rpc"
 )
 

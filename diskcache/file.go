@@ -9,7 +9,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/chunk"
 	"github.com/honeyant/honeyant/disk"
-	"github.com/honeyant/honeyant/internal/diskkey"
+	"github.com/honeyant/honeyant/internal/util/diskkey"
 )
 
 // A file is a table with a slot for each frame, followed by frames in the order of their arrival.

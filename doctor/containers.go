@@ -15,9 +15,9 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/config"
-	"github.com/honeyant/honeyant/internal/docker"
-	"github.com/honeyant/honeyant/internal/kubelet"
-	"github.com/honeyant/honeyant/internal/volumes"
+	"github.com/honeyant/honeyant/internal/daemon/docker"
+	"github.com/honeyant/honeyant/internal/host/kubelet"
+	"github.com/honeyant/honeyant/internal/records/volumes"
 )
 
 // host is a machine that may run containers. It gets findings only for the engines that it has.

@@ -19,8 +19,8 @@ import (
 	"github.com/honeyant/honeyant/config"
 	"github.com/honeyant/honeyant/frontend/fuse"
 	"github.com/honeyant/honeyant/frontend/fuse/uring"
-	"github.com/honeyant/honeyant/internal/fitness"
-	"github.com/honeyant/honeyant/internal/human"
+	"github.com/honeyant/honeyant/internal/ui/human"
+	"github.com/honeyant/honeyant/internal/util/fitness"
 )
 
 // Level is how bad a finding is.

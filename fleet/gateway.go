@@ -12,7 +12,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/dist"
-	"github.com/honeyant/honeyant/internal/version"
+	"github.com/honeyant/honeyant/internal/util/version"
 )
 
 const gatewayName = "honeyant-gateway"

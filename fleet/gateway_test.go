@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/version"
+	"github.com/honeyant/honeyant/internal/util/version"
 )
 
 const (

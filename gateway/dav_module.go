@@ -25,7 +25,7 @@ import (
 	"github.com/honeyant/honeyant/gateway/internal/access"
 	"github.com/honeyant/honeyant/gateway/terminal"
 	"github.com/honeyant/honeyant/gateway/users"
-	"github.com/honeyant/honeyant/internal/wait"
+	"github.com/honeyant/honeyant/internal/util/wait"
 )
 
 // davModule gives a directory to WebDAV clients who say a name and password.

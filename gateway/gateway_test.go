@@ -22,7 +22,7 @@ import (
 
 	"github.com/honeyant/honeyant/gateway"
 	"github.com/honeyant/honeyant/gateway/ledger"
-	"github.com/honeyant/honeyant/internal/freeport"
+	"github.com/honeyant/honeyant/internal/host/freeport"
 )
 
 // book is the ledger of this process: Caddy has one set of modules in a process.

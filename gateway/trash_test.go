@@ -15,7 +15,7 @@ import (
 	"github.com/caddyserver/caddy/v2"
 
 	"github.com/honeyant/honeyant/gateway/users"
-	"github.com/honeyant/honeyant/internal/testcolony"
+	"github.com/honeyant/honeyant/internal/testing/testcolony"
 )
 
 // office is a house on a colony's mount. anna has her folder and team, boss has everything.

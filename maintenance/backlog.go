@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/wait"
+	"github.com/honeyant/honeyant/internal/util/wait"
 )
 
 // A chunk that lacks a sound copy has the rank of how many can be read, up to three. The lowest

@@ -12,7 +12,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/backup"
 	"github.com/honeyant/honeyant/bucket"
-	"github.com/honeyant/honeyant/internal/worker"
+	"github.com/honeyant/honeyant/internal/util/worker"
 	"github.com/honeyant/honeyant/replica"
 	"github.com/honeyant/honeyant/replica/objects"
 )

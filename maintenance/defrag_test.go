@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/turn"
+	"github.com/honeyant/honeyant/internal/util/turn"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/rpc/wire"
 )

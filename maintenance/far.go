@@ -12,8 +12,8 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/backup"
-	"github.com/honeyant/honeyant/internal/wait"
-	"github.com/honeyant/honeyant/internal/worker"
+	"github.com/honeyant/honeyant/internal/util/wait"
+	"github.com/honeyant/honeyant/internal/util/worker"
 	"github.com/honeyant/honeyant/kv"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/rpc/wire"

@@ -15,7 +15,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/backup"
 	"github.com/honeyant/honeyant/chunk"
-	"github.com/honeyant/honeyant/internal/worker"
+	"github.com/honeyant/honeyant/internal/util/worker"
 	"github.com/honeyant/honeyant/meta"
 )
 

@@ -7,8 +7,8 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/backup"
-	"github.com/honeyant/honeyant/internal/human"
-	"github.com/honeyant/honeyant/internal/worker"
+	"github.com/honeyant/honeyant/internal/ui/human"
+	"github.com/honeyant/honeyant/internal/util/worker"
 	"github.com/honeyant/honeyant/placement"
 )
 

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/wait"
-	"github.com/honeyant/honeyant/internal/worker"
+	"github.com/honeyant/honeyant/internal/util/wait"
+	"github.com/honeyant/honeyant/internal/util/worker"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/rpc/wire"

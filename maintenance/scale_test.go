@@ -12,8 +12,8 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/chunk"
-	"github.com/honeyant/honeyant/internal/scaletest"
-	"github.com/honeyant/honeyant/internal/worker"
+	"github.com/honeyant/honeyant/internal/testing/scaletest"
+	"github.com/honeyant/honeyant/internal/util/worker"
 	"github.com/honeyant/honeyant/kv"
 	"github.com/honeyant/honeyant/kv/kvtest"
 	"github.com/honeyant/honeyant/maintenance"

@@ -9,9 +9,9 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/chunk"
-	"github.com/honeyant/honeyant/internal/job"
-	"github.com/honeyant/honeyant/internal/wait"
-	"github.com/honeyant/honeyant/internal/worker"
+	"github.com/honeyant/honeyant/internal/util/job"
+	"github.com/honeyant/honeyant/internal/util/wait"
+	"github.com/honeyant/honeyant/internal/util/worker"
 	"github.com/honeyant/honeyant/meta"
 )
 

@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/faultpoint"
+	"github.com/honeyant/honeyant/internal/util/faultpoint"
 	"github.com/honeyant/honeyant/kv"
 	"github.com/honeyant/honeyant/meta/lease"
 	"github.com/honeyant/honeyant/meta/record"

@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/honeyant/honeyant/internal/wait"
+	"github.com/honeyant/honeyant/internal/util/wait"
 	"github.com/honeyant/honeyant/meta/record"
 )
 

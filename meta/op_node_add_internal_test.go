@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/limit"
+	"github.com/honeyant/honeyant/internal/util/limit"
 	"github.com/honeyant/honeyant/kv"
 	"github.com/honeyant/honeyant/kv/kvtest"
 	"github.com/honeyant/honeyant/meta/record"

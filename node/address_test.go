@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/internal/freeport"
+	"github.com/honeyant/honeyant/internal/host/freeport"
 )
 
 // freePort is host with a port that nobody listens on. It skips the test if the machine lacks host.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/cluster"
-	"github.com/honeyant/honeyant/internal/setting"
+	"github.com/honeyant/honeyant/internal/records/setting"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/rpc/wire"
 )

@@ -23,7 +23,7 @@ import (
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/bench"
 	"github.com/honeyant/honeyant/bench/pair"
-	"github.com/honeyant/honeyant/internal/version"
+	"github.com/honeyant/honeyant/internal/util/version"
 	"github.com/honeyant/honeyant/node/commands"
 	"github.com/honeyant/honeyant/rpc"
 )

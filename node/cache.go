@@ -17,7 +17,7 @@ import (
 	"github.com/honeyant/honeyant/config"
 	"github.com/honeyant/honeyant/disk"
 	"github.com/honeyant/honeyant/diskcache"
-	"github.com/honeyant/honeyant/internal/kubelet"
+	"github.com/honeyant/honeyant/internal/host/kubelet"
 	"github.com/honeyant/honeyant/linked"
 	"github.com/honeyant/honeyant/replica"
 	"github.com/honeyant/honeyant/rpc"

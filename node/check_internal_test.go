@@ -10,7 +10,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/config"
-	"github.com/honeyant/honeyant/internal/diskkey"
+	"github.com/honeyant/honeyant/internal/util/diskkey"
 	"github.com/honeyant/honeyant/kv/cryptfs"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/metatest"

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/internal/docker"
-	"github.com/honeyant/honeyant/internal/mounts"
+	"github.com/honeyant/honeyant/internal/daemon/docker"
+	"github.com/honeyant/honeyant/internal/daemon/mounts"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/rpc/wire"
 )

@@ -6,7 +6,7 @@ import (
 	"testing/synctest"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/fitness"
+	"github.com/honeyant/honeyant/internal/util/fitness"
 )
 
 func TestExamReportsDisksLinksAndPast(t *testing.T) {

@@ -12,8 +12,8 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/cluster"
 	"github.com/honeyant/honeyant/consensus"
-	"github.com/honeyant/honeyant/internal/fitness"
-	"github.com/honeyant/honeyant/internal/worker"
+	"github.com/honeyant/honeyant/internal/util/fitness"
+	"github.com/honeyant/honeyant/internal/util/worker"
 	"github.com/honeyant/honeyant/rpc"
 )
 

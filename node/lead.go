@@ -10,9 +10,9 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/alerts"
 	"github.com/honeyant/honeyant/backup"
-	"github.com/honeyant/honeyant/internal/fitness"
-	longjob "github.com/honeyant/honeyant/internal/job"
-	"github.com/honeyant/honeyant/internal/worker"
+	"github.com/honeyant/honeyant/internal/util/fitness"
+	longjob "github.com/honeyant/honeyant/internal/util/job"
+	"github.com/honeyant/honeyant/internal/util/worker"
 	"github.com/honeyant/honeyant/maintenance"
 	"github.com/honeyant/honeyant/snapshot"
 )

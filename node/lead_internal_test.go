@@ -12,7 +12,7 @@ import (
 	"github.com/honeyant/honeyant/backup"
 	"github.com/honeyant/honeyant/cluster"
 	"github.com/honeyant/honeyant/consensus"
-	"github.com/honeyant/honeyant/internal/fitness"
+	"github.com/honeyant/honeyant/internal/util/fitness"
 )
 
 // stage plays the leader of package meta, the tracker and consensus for a leadership of node 1.

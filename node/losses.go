@@ -8,7 +8,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/lossbook"
+	"github.com/honeyant/honeyant/internal/records/lossbook"
 	"github.com/honeyant/honeyant/meta"
 )
 

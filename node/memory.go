@@ -5,7 +5,7 @@ import (
 	"syscall"
 
 	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/internal/memcap"
+	"github.com/honeyant/honeyant/internal/host/memcap"
 )
 
 // memoryStatus returns the daemon's memory use by pool.

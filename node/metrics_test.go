@@ -15,7 +15,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/frontend/fuse"
-	"github.com/honeyant/honeyant/internal/freeport"
+	"github.com/honeyant/honeyant/internal/host/freeport"
 	"github.com/honeyant/honeyant/volume"
 )
 

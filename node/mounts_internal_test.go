@@ -8,7 +8,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/config"
-	"github.com/honeyant/honeyant/internal/mounts"
+	"github.com/honeyant/honeyant/internal/daemon/mounts"
 )
 
 func TestMountCommandsRefuseWithoutAColony(t *testing.T) {

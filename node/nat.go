@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/nat"
+	"github.com/honeyant/honeyant/internal/daemon/nat"
 	"github.com/honeyant/honeyant/rpc"
 )
 

@@ -17,7 +17,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/honeyant/honeyant/internal/mounts"
+	"github.com/honeyant/honeyant/internal/daemon/mounts"
 )
 
 // kills is how often a test ends the daemon.

@@ -17,7 +17,7 @@ import (
 	"github.com/honeyant/honeyant/config"
 	"github.com/honeyant/honeyant/frontend/fuse"
 	"github.com/honeyant/honeyant/frontend/fuse/uring"
-	"github.com/honeyant/honeyant/internal/testcolony"
+	"github.com/honeyant/honeyant/internal/testing/testcolony"
 )
 
 // endDeadline bounds the end of a daemon, which may wait 20 s for a quorum.

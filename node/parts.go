@@ -18,7 +18,7 @@ import (
 	"github.com/honeyant/honeyant/cluster"
 	"github.com/honeyant/honeyant/config"
 	"github.com/honeyant/honeyant/disk"
-	"github.com/honeyant/honeyant/internal/diskkey"
+	"github.com/honeyant/honeyant/internal/util/diskkey"
 	"github.com/honeyant/honeyant/rpc"
 	"github.com/honeyant/honeyant/rpc/wire"
 )

@@ -13,7 +13,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/cluster"
 	"github.com/honeyant/honeyant/config"
-	"github.com/honeyant/honeyant/internal/worker"
+	"github.com/honeyant/honeyant/internal/util/worker"
 	"github.com/honeyant/honeyant/rpc"
 )
 

@@ -14,7 +14,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/config"
 	"github.com/honeyant/honeyant/disk"
-	"github.com/honeyant/honeyant/internal/fitness"
+	"github.com/honeyant/honeyant/internal/util/fitness"
 )
 
 const (

@@ -13,8 +13,8 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/cluster"
 	"github.com/honeyant/honeyant/config"
-	"github.com/honeyant/honeyant/internal/wait"
-	"github.com/honeyant/honeyant/internal/worker"
+	"github.com/honeyant/honeyant/internal/util/wait"
+	"github.com/honeyant/honeyant/internal/util/worker"
 )
 
 // askedAtOnce is how many members a node without a leader asks in one round.

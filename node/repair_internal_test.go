@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/lossbook"
+	"github.com/honeyant/honeyant/internal/records/lossbook"
 	"github.com/honeyant/honeyant/meta"
 )
 

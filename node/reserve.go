@@ -11,7 +11,7 @@ import (
 
 	"github.com/honeyant/honeyant/config"
 	"github.com/honeyant/honeyant/disk"
-	"github.com/honeyant/honeyant/internal/kubelet"
+	"github.com/honeyant/honeyant/internal/host/kubelet"
 )
 
 // reserved hides a part of a disk from a store, whatever its capacity, or from the cache.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/honeyant/honeyant/config"
 	"github.com/honeyant/honeyant/disk"
-	"github.com/honeyant/honeyant/internal/kubelet"
+	"github.com/honeyant/honeyant/internal/host/kubelet"
 )
 
 // Rule 9: a store on the disk of the metadata never sees what is kept for these.

@@ -10,7 +10,7 @@ import (
 	"github.com/honeyant/honeyant/backup"
 	"github.com/honeyant/honeyant/cluster"
 	"github.com/honeyant/honeyant/config"
-	longjob "github.com/honeyant/honeyant/internal/job"
+	longjob "github.com/honeyant/honeyant/internal/util/job"
 	"github.com/honeyant/honeyant/kv/pebblekv"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/node/buckets"

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/honeyant/honeyant/internal/freeport"
+	"github.com/honeyant/honeyant/internal/host/freeport"
 )
 
 // An ordinary Prometheus gets the metrics over HTTP, in its format, until the daemon ends.

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/internal/setup"
+	"github.com/honeyant/honeyant/internal/daemon/setup"
 )
 
 // keepSetup adds the commands about machines' exports and sites. A daemon also keeps its own up to

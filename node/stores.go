@@ -13,8 +13,8 @@ import (
 	"github.com/honeyant/honeyant/cluster"
 	"github.com/honeyant/honeyant/config"
 	"github.com/honeyant/honeyant/disk"
-	"github.com/honeyant/honeyant/internal/kubelet"
-	"github.com/honeyant/honeyant/internal/wait"
+	"github.com/honeyant/honeyant/internal/host/kubelet"
+	"github.com/honeyant/honeyant/internal/util/wait"
 	"github.com/honeyant/honeyant/replica"
 )
 

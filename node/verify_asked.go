@@ -14,9 +14,9 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/cluster"
-	"github.com/honeyant/honeyant/internal/human"
-	longjob "github.com/honeyant/honeyant/internal/job"
-	"github.com/honeyant/honeyant/internal/wait"
+	"github.com/honeyant/honeyant/internal/ui/human"
+	longjob "github.com/honeyant/honeyant/internal/util/job"
+	"github.com/honeyant/honeyant/internal/util/wait"
 	"github.com/honeyant/honeyant/kv/pebblekv"
 	"github.com/honeyant/honeyant/rpc"
 )

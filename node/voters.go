@@ -10,10 +10,10 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/consensus"
-	"github.com/honeyant/honeyant/internal/fitness"
-	"github.com/honeyant/honeyant/internal/human"
-	"github.com/honeyant/honeyant/internal/turn"
-	"github.com/honeyant/honeyant/internal/worker"
+	"github.com/honeyant/honeyant/internal/ui/human"
+	"github.com/honeyant/honeyant/internal/util/fitness"
+	"github.com/honeyant/honeyant/internal/util/turn"
+	"github.com/honeyant/honeyant/internal/util/worker"
 	"github.com/honeyant/honeyant/meta"
 )
 

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/fitness"
+	"github.com/honeyant/honeyant/internal/util/fitness"
 )
 
 func TestUnfitVotersAreReplacedOneAtATime(t *testing.T) {

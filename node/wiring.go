@@ -13,7 +13,7 @@ import (
 	"github.com/honeyant/honeyant/alerts"
 	"github.com/honeyant/honeyant/backup"
 	"github.com/honeyant/honeyant/cluster"
-	"github.com/honeyant/honeyant/internal/worker"
+	"github.com/honeyant/honeyant/internal/util/worker"
 	"github.com/honeyant/honeyant/kv"
 	"github.com/honeyant/honeyant/maintenance"
 	"github.com/honeyant/honeyant/node/commands"

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/faultpoint"
+	"github.com/honeyant/honeyant/internal/util/faultpoint"
 )
 
 // reading is one Read in progress.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/chunk"
-	"github.com/honeyant/honeyant/internal/faultpoint"
+	"github.com/honeyant/honeyant/internal/util/faultpoint"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
 

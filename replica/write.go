@@ -10,7 +10,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/chunk"
-	"github.com/honeyant/honeyant/internal/faultpoint"
+	"github.com/honeyant/honeyant/internal/util/faultpoint"
 )
 
 // maxRounds bounds how often failed stores are replaced for one chunk.

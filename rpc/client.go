@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/faultpoint"
-	"github.com/honeyant/honeyant/internal/wait"
+	"github.com/honeyant/honeyant/internal/util/faultpoint"
+	"github.com/honeyant/honeyant/internal/util/wait"
 )
 
 // Client is a Caller that keeps one connection to each node it was asked for and shares it

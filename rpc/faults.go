@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/faultpoint"
-	"github.com/honeyant/honeyant/internal/wait"
+	"github.com/honeyant/honeyant/internal/util/faultpoint"
+	"github.com/honeyant/honeyant/internal/util/wait"
 )
 
 // faultDelay is how late a late request or reply is: many round trips, but less than a lease lasts.

@@ -34,7 +34,7 @@ const (
 	ProtoMirror  Proto = "honeyant-mirror/1"  // consensus: durable index of a mirroring learner
 	ProtoJoin    Proto = "honeyant-join/1"    // cluster: without a client certificate
 	ProtoBench   Proto = "honeyant-bench/1"   // bench/pair: measuring the way between nodes
-	ProtoRelay   Proto = "honeyant-relay/1"   // internal/nat: reaching machines behind NAT
+	ProtoRelay   Proto = "honeyant-relay/1"   // internal/daemon/nat: reaching machines behind NAT
 	ProtoProgram Proto = "http/1.1"           // node: the program for machines that are to join, without a client certificate
 )
 

@@ -9,7 +9,7 @@ import (
 	"syscall"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/worker"
+	"github.com/honeyant/honeyant/internal/util/worker"
 )
 
 // tlsConn is a Conn over TLS. Each Write reaches the wire before it returns, all its

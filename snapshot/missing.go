@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/human"
-	"github.com/honeyant/honeyant/internal/unreadable"
+	"github.com/honeyant/honeyant/internal/records/unreadable"
+	"github.com/honeyant/honeyant/internal/ui/human"
 	"github.com/honeyant/honeyant/meta"
 )
 

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/scaletest"
+	"github.com/honeyant/honeyant/internal/testing/scaletest"
 	"github.com/honeyant/honeyant/kv"
 	"github.com/honeyant/honeyant/kv/pebblekv"
 	"github.com/honeyant/honeyant/meta"

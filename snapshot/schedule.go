@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/limit"
-	"github.com/honeyant/honeyant/internal/setting"
-	"github.com/honeyant/honeyant/internal/typed"
+	"github.com/honeyant/honeyant/internal/records/setting"
+	"github.com/honeyant/honeyant/internal/ui/typed"
+	"github.com/honeyant/honeyant/internal/util/limit"
 )
 
 // SettingSchedules is the setting that holds the schedules, as JSON.

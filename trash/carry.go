@@ -12,7 +12,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/pagetrash"
+	"github.com/honeyant/honeyant/internal/util/pagetrash"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/acl"
 	"github.com/honeyant/honeyant/meta/record"

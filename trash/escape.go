@@ -1,6 +1,6 @@
 package trash
 
-import "github.com/honeyant/honeyant/internal/typed"
+import "github.com/honeyant/honeyant/internal/ui/typed"
 
 // Escape lets a path that is not UTF-8 pass through JSON. All methods of Bin take escaped paths.
 func Escape(path string) string { return typed.EscapePath(path) }

@@ -15,9 +15,9 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/limit"
-	"github.com/honeyant/honeyant/internal/scaletest"
-	"github.com/honeyant/honeyant/internal/worker"
+	"github.com/honeyant/honeyant/internal/testing/scaletest"
+	"github.com/honeyant/honeyant/internal/util/limit"
+	"github.com/honeyant/honeyant/internal/util/worker"
 	"github.com/honeyant/honeyant/kv"
 	"github.com/honeyant/honeyant/kv/pebblekv"
 	"github.com/honeyant/honeyant/meta"

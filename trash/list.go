@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/honeyant/honeyant/internal/job"
+	"github.com/honeyant/honeyant/internal/util/job"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/rpc/wire"

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/honeyant/honeyant/internal/human"
-	"github.com/honeyant/honeyant/internal/unreadable"
+	"github.com/honeyant/honeyant/internal/records/unreadable"
+	"github.com/honeyant/honeyant/internal/ui/human"
 	"github.com/honeyant/honeyant/meta/record"
 )
 

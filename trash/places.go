@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/pagetrash"
+	"github.com/honeyant/honeyant/internal/util/pagetrash"
 	"github.com/honeyant/honeyant/meta/acl"
 	"github.com/honeyant/honeyant/meta/record"
 )

@@ -15,7 +15,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/job"
+	"github.com/honeyant/honeyant/internal/util/job"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/acl"
 	"github.com/honeyant/honeyant/meta/record"

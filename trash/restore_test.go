@@ -10,7 +10,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/turn"
+	"github.com/honeyant/honeyant/internal/util/turn"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/acl"
 	"github.com/honeyant/honeyant/meta/record"

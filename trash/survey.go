@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/honeyant/honeyant/internal/job"
+	"github.com/honeyant/honeyant/internal/util/job"
 )
 
 // A survey is what a restore learns from one pass over the chosen entries.

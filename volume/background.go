@@ -5,7 +5,7 @@ import (
 	"errors"
 	"sync"
 
-	"github.com/honeyant/honeyant/internal/spin"
+	"github.com/honeyant/honeyant/internal/util/spin"
 )
 
 // background runs the goroutines that a volume waits for when it closes. It is safe for concurrent

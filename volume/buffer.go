@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/handover"
+	"github.com/honeyant/honeyant/internal/mount/handover"
 	"github.com/honeyant/honeyant/volume/buffers"
 	"github.com/honeyant/honeyant/volume/dirty"
 	"github.com/honeyant/honeyant/volume/localstate"

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/fence"
-	"github.com/honeyant/honeyant/internal/wait"
+	"github.com/honeyant/honeyant/internal/mount/fence"
+	"github.com/honeyant/honeyant/internal/util/wait"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/volume/localstate"
 	"github.com/honeyant/honeyant/volume/session"

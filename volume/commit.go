@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/handover"
-	"github.com/honeyant/honeyant/internal/lazy"
-	"github.com/honeyant/honeyant/internal/wait"
+	"github.com/honeyant/honeyant/internal/mount/handover"
+	"github.com/honeyant/honeyant/internal/util/lazy"
+	"github.com/honeyant/honeyant/internal/util/wait"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/volume/extents"
 	"github.com/honeyant/honeyant/volume/localstate"

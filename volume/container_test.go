@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/volumes"
+	"github.com/honeyant/honeyant/internal/records/volumes"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/volume"
 )

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/faultpoint/faulttest"
+	"github.com/honeyant/honeyant/internal/util/faultpoint/faulttest"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/volume"
 	"github.com/honeyant/honeyant/volume/volumetest"

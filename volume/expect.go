@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/handover"
+	"github.com/honeyant/honeyant/internal/mount/handover"
 	"github.com/honeyant/honeyant/meta"
 )
 

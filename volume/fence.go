@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/fence"
+	"github.com/honeyant/honeyant/internal/mount/fence"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/volume/localstate"
 	"github.com/honeyant/honeyant/volume/session"

@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/fence"
+	"github.com/honeyant/honeyant/internal/mount/fence"
 	"github.com/honeyant/honeyant/volume/losses"
 	"github.com/honeyant/honeyant/volume/readahead"
 )

@@ -13,7 +13,7 @@ import (
 	"github.com/anishathalye/porcupine"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/faultpoint/faulttest"
+	"github.com/honeyant/honeyant/internal/util/faultpoint/faulttest"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/rpc/rpctest"
 	"github.com/honeyant/honeyant/volume"

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/turn"
-	"github.com/honeyant/honeyant/internal/wait"
+	"github.com/honeyant/honeyant/internal/util/turn"
+	"github.com/honeyant/honeyant/internal/util/wait"
 	"github.com/honeyant/honeyant/volume/extents"
 	"github.com/honeyant/honeyant/volume/readcache"
 	"github.com/honeyant/honeyant/volume/session"

@@ -3,7 +3,7 @@ package volume
 import (
 	"sync"
 
-	"github.com/honeyant/honeyant/internal/turn"
+	"github.com/honeyant/honeyant/internal/util/turn"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/volume/extents"
 	"github.com/honeyant/honeyant/volume/readcache"

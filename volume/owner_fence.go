@@ -8,7 +8,7 @@ import (
 	"sync"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/fence"
+	"github.com/honeyant/honeyant/internal/mount/fence"
 	"github.com/honeyant/honeyant/meta"
 )
 

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/worker"
+	"github.com/honeyant/honeyant/internal/util/worker"
 	"github.com/honeyant/honeyant/volume/localstate"
 	"github.com/honeyant/honeyant/volume/readcache"
 	"github.com/honeyant/honeyant/volume/session"

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/setid"
+	"github.com/honeyant/honeyant/internal/mount/setid"
 	"github.com/honeyant/honeyant/meta"
 )
 

@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/handover"
-	"github.com/honeyant/honeyant/internal/handover/ledger"
-	"github.com/honeyant/honeyant/internal/wait"
+	"github.com/honeyant/honeyant/internal/mount/handover"
+	"github.com/honeyant/honeyant/internal/mount/handover/ledger"
+	"github.com/honeyant/honeyant/internal/util/wait"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/remote"
 	"github.com/honeyant/honeyant/rpc/wire"

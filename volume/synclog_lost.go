@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/turn"
+	"github.com/honeyant/honeyant/internal/util/turn"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/volume/localstate"
 	"github.com/honeyant/honeyant/volume/session"

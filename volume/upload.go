@@ -6,7 +6,7 @@ import (
 	"sync"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/turn"
+	"github.com/honeyant/honeyant/internal/util/turn"
 	"github.com/honeyant/honeyant/volume/buffers"
 	"github.com/honeyant/honeyant/volume/session"
 )

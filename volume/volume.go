@@ -7,8 +7,8 @@ import (
 	"sync/atomic"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/fence"
-	"github.com/honeyant/honeyant/internal/spin"
+	"github.com/honeyant/honeyant/internal/mount/fence"
+	"github.com/honeyant/honeyant/internal/util/spin"
 	"github.com/honeyant/honeyant/volume/buffers"
 	"github.com/honeyant/honeyant/volume/localstate"
 	"github.com/honeyant/honeyant/volume/locks"

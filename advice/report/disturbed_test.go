@@ -8,7 +8,7 @@ import (
 
 	"github.com/honeyant/honeyant/advice/report"
 	"github.com/honeyant/honeyant/bench"
-	"github.com/honeyant/honeyant/internal/dashboard"
+	"github.com/honeyant/honeyant/internal/ui/dashboard"
 )
 
 // disturb marks the results whose names begin with one of the prefixes.

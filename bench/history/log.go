@@ -13,7 +13,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/bench"
-	"github.com/honeyant/honeyant/internal/lockfile"
+	"github.com/honeyant/honeyant/internal/host/lockfile"
 )
 
 // suffix of the files of a history.

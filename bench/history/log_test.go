@@ -15,7 +15,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/bench"
 	"github.com/honeyant/honeyant/bench/history"
-	"github.com/honeyant/honeyant/internal/lockfile"
+	"github.com/honeyant/honeyant/internal/host/lockfile"
 )
 
 func aRun(host, id string, began time.Time, results ...bench.Result) *bench.Run {

@@ -9,7 +9,7 @@ import (
 	"testing/iotest"
 	"time"
 
-	"github.com/honeyant/honeyant/internal/wait"
+	"github.com/honeyant/honeyant/internal/util/wait"
 )
 
 // Fault is what goes wrong with one request. The zero value is nothing.

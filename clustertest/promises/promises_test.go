@@ -9,7 +9,7 @@ import (
 	"go.uber.org/goleak"
 	"pgregory.net/rapid"
 
-	"github.com/honeyant/honeyant/internal/faultpoint/faulttest"
+	"github.com/honeyant/honeyant/internal/util/faultpoint/faulttest"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/honeyant/honeyant/internal/typed"
+	"github.com/honeyant/honeyant/internal/ui/typed"
 )
 
 // Clean escapes what would steer a terminal: escape codes, newlines and direction marks.

@@ -15,7 +15,7 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
 
-	"github.com/honeyant/honeyant/internal/version"
+	"github.com/honeyant/honeyant/internal/util/version"
 )
 
 // The exit codes are a contract with scripts.

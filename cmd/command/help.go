@@ -7,7 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/honeyant/honeyant/internal/manual"
+	"github.com/honeyant/honeyant/internal/ui/manual"
 )
 
 // Help is a help command in place of cobra's: besides commands it knows the pages of a manual, and

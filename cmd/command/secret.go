@@ -9,7 +9,7 @@ import (
 	"golang.org/x/text/encoding/unicode"
 	"golang.org/x/text/transform"
 
-	"github.com/honeyant/honeyant/internal/typed/saved"
+	"github.com/honeyant/honeyant/internal/ui/typed/saved"
 )
 
 // mostSecret is the longest that a password or address may be.

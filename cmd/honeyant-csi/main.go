@@ -13,8 +13,8 @@ import (
 
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/csi"
-	"github.com/honeyant/honeyant/internal/csi/kube"
+	"github.com/honeyant/honeyant/internal/deploy/csi"
+	"github.com/honeyant/honeyant/internal/deploy/csi/kube"
 )
 
 func main() { program().Main() }

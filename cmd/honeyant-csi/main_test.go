@@ -16,7 +16,7 @@ func TestWhatTheProgramsLink(t *testing.T) {
 		}
 		return regexp.MustCompile(`(?m)^.*(`+pattern+`).*$`).FindAllString(string(out), -1)
 	}
-	const kubernetes, csi = `k8s\.io/|kubernetes`, `grpc|container-storage-interface|internal/csi`
+	const kubernetes, csi = `k8s\.io/|kubernetes`, `grpc|container-storage-interface|internal/deploy/csi`
 	if found := links("../honeyant", kubernetes+"|"+csi); found != nil {
 		t.Errorf("the daemon links %v", found)
 	}

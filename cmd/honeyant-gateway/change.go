@@ -13,7 +13,7 @@ import (
 	"github.com/honeyant/honeyant/dist"
 	"github.com/honeyant/honeyant/gateway/control"
 	"github.com/honeyant/honeyant/gateway/daemon"
-	"github.com/honeyant/honeyant/internal/version"
+	"github.com/honeyant/honeyant/internal/util/version"
 )
 
 // change is one `add` or `rm`. It is stored only after the gateway has accepted it.

@@ -5,7 +5,7 @@ import (
 
 	"github.com/honeyant/honeyant/cmd/command"
 	"github.com/honeyant/honeyant/gateway/manual"
-	pages "github.com/honeyant/honeyant/internal/manual"
+	pages "github.com/honeyant/honeyant/internal/ui/manual"
 )
 
 func newHelp(o *options) *cobra.Command {

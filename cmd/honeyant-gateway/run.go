@@ -20,7 +20,7 @@ import (
 	"github.com/honeyant/honeyant/gateway/daemon"
 	"github.com/honeyant/honeyant/gateway/ledger"
 	"github.com/honeyant/honeyant/gateway/life"
-	"github.com/honeyant/honeyant/internal/version"
+	"github.com/honeyant/honeyant/internal/util/version"
 )
 
 // sourceFlags say where the configuration comes from.

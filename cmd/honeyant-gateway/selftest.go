@@ -23,7 +23,7 @@ import (
 	"github.com/honeyant/honeyant/gateway/control"
 	"github.com/honeyant/honeyant/gateway/life"
 	"github.com/honeyant/honeyant/gateway/selftest"
-	"github.com/honeyant/honeyant/internal/freeport"
+	"github.com/honeyant/honeyant/internal/host/freeport"
 )
 
 // selftestFlags are what selftest asks.

@@ -16,7 +16,7 @@ import (
 
 	"github.com/honeyant/honeyant/dist"
 	"github.com/honeyant/honeyant/gateway/daemon"
-	"github.com/honeyant/honeyant/internal/mountinfo"
+	"github.com/honeyant/honeyant/internal/host/mountinfo"
 )
 
 // service is the gateway's service, by the name of its manager: systemd or openrc.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/honeyant/honeyant/dist"
 	"github.com/honeyant/honeyant/gateway/daemon"
-	"github.com/honeyant/honeyant/internal/mountinfo"
+	"github.com/honeyant/honeyant/internal/host/mountinfo"
 )
 
 func TestRightsOfTheService(t *testing.T) {

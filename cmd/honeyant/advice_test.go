@@ -20,7 +20,7 @@ import (
 )
 
 // advisers are the packages whose texts a person reads on their own machine, or in an alert.
-var advisers = []string{"alerts", "fleet", "internal/fitness", "internal/limit", "node/commands"}
+var advisers = []string{"alerts", "fleet", "internal/util/fitness", "internal/util/limit", "node/commands"}
 
 // anywhere are the commands that need no daemon.
 var anywhere = []string{"up", "down", "help", "price", "cp"}

@@ -18,7 +18,7 @@ import (
 	"github.com/honeyant/honeyant/advice"
 	"github.com/honeyant/honeyant/alerts"
 	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/typed"
+	"github.com/honeyant/honeyant/internal/ui/typed"
 	"github.com/honeyant/honeyant/node"
 )
 

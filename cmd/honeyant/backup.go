@@ -14,8 +14,8 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/human"
-	longjob "github.com/honeyant/honeyant/internal/job"
+	"github.com/honeyant/honeyant/internal/ui/human"
+	longjob "github.com/honeyant/honeyant/internal/util/job"
 	"github.com/honeyant/honeyant/node"
 )
 

@@ -10,7 +10,7 @@ import (
 
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/human"
+	"github.com/honeyant/honeyant/internal/ui/human"
 )
 
 func backupVerify(o *options) *cobra.Command {

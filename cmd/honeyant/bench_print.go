@@ -12,7 +12,7 @@ import (
 	"github.com/honeyant/honeyant/bench/history"
 	"github.com/honeyant/honeyant/bench/pair"
 	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/human"
+	"github.com/honeyant/honeyant/internal/ui/human"
 )
 
 // announce says before anything is measured what a run will do, and what it will not.

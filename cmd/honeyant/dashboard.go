@@ -17,8 +17,8 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/dashboard"
-	"github.com/honeyant/honeyant/internal/webpage"
+	"github.com/honeyant/honeyant/internal/ui/dashboard"
+	"github.com/honeyant/honeyant/internal/ui/webpage"
 )
 
 func newDashboard(o *options) *cobra.Command {

@@ -11,7 +11,7 @@ import (
 
 	"github.com/honeyant/honeyant/cmd/command"
 	"github.com/honeyant/honeyant/cmd/honeyant/demo"
-	"github.com/honeyant/honeyant/internal/human"
+	"github.com/honeyant/honeyant/internal/ui/human"
 )
 
 func newDemo(o *options) *cobra.Command {

@@ -9,8 +9,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/honeyant/honeyant/dist"
-	"github.com/honeyant/honeyant/internal/inotify"
-	"github.com/honeyant/honeyant/internal/memcap"
+	"github.com/honeyant/honeyant/internal/host/inotify"
+	"github.com/honeyant/honeyant/internal/host/memcap"
 )
 
 // newEcho returns the process that raises inotify events. The daemon starts it.

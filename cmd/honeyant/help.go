@@ -8,7 +8,7 @@ import (
 
 	"github.com/honeyant/honeyant/cmd/command"
 	gateway "github.com/honeyant/honeyant/gateway/manual"
-	"github.com/honeyant/honeyant/internal/manual"
+	"github.com/honeyant/honeyant/internal/ui/manual"
 )
 
 //go:embed pages/*.md

@@ -11,7 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/manual"
+	"github.com/honeyant/honeyant/internal/ui/manual"
 )
 
 // Who looks for words finds the page, whichever of the two programs it belongs to.

@@ -16,7 +16,7 @@ import (
 	"github.com/honeyant/honeyant/dist"
 	"github.com/honeyant/honeyant/frontend/fuse"
 	"github.com/honeyant/honeyant/frontend/fuse/holder"
-	"github.com/honeyant/honeyant/internal/memcap"
+	"github.com/honeyant/honeyant/internal/host/memcap"
 )
 
 // newHold returns the process that keeps mounts open while the daemon restarts. The daemon starts

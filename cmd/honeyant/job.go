@@ -11,7 +11,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/human"
+	"github.com/honeyant/honeyant/internal/ui/human"
 )
 
 // runJob is Call for a long method. Daemons that are too old for jobs get the plain call.

@@ -12,8 +12,8 @@ import (
 	"github.com/honeyant/honeyant/cluster"
 	"github.com/honeyant/honeyant/cmd/command"
 	"github.com/honeyant/honeyant/config"
-	"github.com/honeyant/honeyant/internal/diskkey"
-	"github.com/honeyant/honeyant/internal/typed/sheet"
+	"github.com/honeyant/honeyant/internal/ui/typed/sheet"
+	"github.com/honeyant/honeyant/internal/util/diskkey"
 	"github.com/honeyant/honeyant/node"
 )
 

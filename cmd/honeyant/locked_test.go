@@ -12,7 +12,7 @@ import (
 	"github.com/honeyant/honeyant/cluster"
 	"github.com/honeyant/honeyant/cmd/command"
 	"github.com/honeyant/honeyant/config"
-	"github.com/honeyant/honeyant/internal/diskkey"
+	"github.com/honeyant/honeyant/internal/util/diskkey"
 )
 
 func TestALockedMachineSaysSoOnEveryScreen(t *testing.T) {

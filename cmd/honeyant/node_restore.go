@@ -23,7 +23,7 @@ import (
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/cmd/command"
 	"github.com/honeyant/honeyant/config"
-	"github.com/honeyant/honeyant/internal/setup"
+	"github.com/honeyant/honeyant/internal/daemon/setup"
 	"github.com/honeyant/honeyant/node"
 	"github.com/honeyant/honeyant/node/exports"
 )

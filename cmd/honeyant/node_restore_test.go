@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/internal/setup"
+	"github.com/honeyant/honeyant/internal/daemon/setup"
 )
 
 func TestAnHeirOverwritesNothingAndListsTheRest(t *testing.T) {

@@ -14,7 +14,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/cmd/command"
 	"github.com/honeyant/honeyant/fleet"
-	"github.com/honeyant/honeyant/internal/socket"
+	"github.com/honeyant/honeyant/internal/host/socket"
 )
 
 // colonyWide are the commands that mean the same on every machine. needsThisMachine has the

@@ -16,8 +16,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/failover"
-	"github.com/honeyant/honeyant/internal/guard"
+	"github.com/honeyant/honeyant/internal/daemon/failover"
+	"github.com/honeyant/honeyant/internal/host/guard"
 )
 
 // runFlags are those of honeyant run.

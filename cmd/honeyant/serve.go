@@ -17,8 +17,8 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/cmd/command"
 	"github.com/honeyant/honeyant/frontend/fuse/uring"
-	"github.com/honeyant/honeyant/internal/memcap"
-	"github.com/honeyant/honeyant/internal/worker"
+	"github.com/honeyant/honeyant/internal/host/memcap"
+	"github.com/honeyant/honeyant/internal/util/worker"
 	"github.com/honeyant/honeyant/node"
 )
 

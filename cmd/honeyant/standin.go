@@ -5,8 +5,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/honeyant/honeyant/internal/docker"
-	"github.com/honeyant/honeyant/internal/memcap"
+	"github.com/honeyant/honeyant/internal/daemon/docker"
+	"github.com/honeyant/honeyant/internal/host/memcap"
 )
 
 const standInCommand = "docker-stand-in"

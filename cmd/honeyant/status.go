@@ -14,7 +14,7 @@ import (
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/cmd/command"
 	"github.com/honeyant/honeyant/frontend/fuse"
-	"github.com/honeyant/honeyant/internal/human"
+	"github.com/honeyant/honeyant/internal/ui/human"
 )
 
 func newStatus(o *options) *cobra.Command {

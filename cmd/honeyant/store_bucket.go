@@ -16,7 +16,7 @@ import (
 	"github.com/honeyant/honeyant/advice"
 	"github.com/honeyant/honeyant/bucket"
 	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/human"
+	"github.com/honeyant/honeyant/internal/ui/human"
 )
 
 // s3Flags say how to reach a bucket.

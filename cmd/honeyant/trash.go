@@ -16,7 +16,7 @@ import (
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/cmd/command"
 	"github.com/honeyant/honeyant/config"
-	"github.com/honeyant/honeyant/internal/human"
+	"github.com/honeyant/honeyant/internal/ui/human"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/node/commands"
 	"github.com/honeyant/honeyant/trash"

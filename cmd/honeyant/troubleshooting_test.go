@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/honeyant/honeyant/internal/manual/manualtest"
+	"github.com/honeyant/honeyant/internal/ui/manual/manualtest"
 )
 
 // symptoms names the built-in pages that start from a problem. The others repeat the manual.

@@ -18,8 +18,8 @@ import (
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/cmd/command"
 	"github.com/honeyant/honeyant/config"
-	"github.com/honeyant/honeyant/internal/typed/saved"
-	"github.com/honeyant/honeyant/internal/typed/sheet"
+	"github.com/honeyant/honeyant/internal/ui/typed/saved"
+	"github.com/honeyant/honeyant/internal/ui/typed/sheet"
 	"github.com/honeyant/honeyant/vm"
 )
 

@@ -21,7 +21,7 @@ import (
 	"github.com/honeyant/honeyant/advice"
 	"github.com/honeyant/honeyant/cmd/command"
 	"github.com/honeyant/honeyant/config"
-	"github.com/honeyant/honeyant/internal/typed/sshkey"
+	"github.com/honeyant/honeyant/internal/ui/typed/sshkey"
 	"github.com/honeyant/honeyant/vm"
 )
 

@@ -18,7 +18,7 @@ import (
 	"github.com/honeyant/honeyant/advice"
 	"github.com/honeyant/honeyant/cmd/command"
 	"github.com/honeyant/honeyant/config"
-	"github.com/honeyant/honeyant/internal/human"
+	"github.com/honeyant/honeyant/internal/ui/human"
 	"github.com/honeyant/honeyant/node"
 	"github.com/honeyant/honeyant/rpc"
 	"github.com/honeyant/honeyant/vm"

@@ -17,7 +17,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/advice"
 	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/human"
+	"github.com/honeyant/honeyant/internal/ui/human"
 	"github.com/honeyant/honeyant/vm"
 )
 

@@ -21,7 +21,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/freeport"
+	"github.com/honeyant/honeyant/internal/host/freeport"
 	"github.com/honeyant/honeyant/node"
 	"github.com/honeyant/honeyant/vm"
 	"github.com/honeyant/honeyant/vm/vmtest"

@@ -16,5 +16,5 @@ for arch in $ARCHS; do
   [ -z "$licences" ] || "$licences" licences "$work/$arch/honeyant-csi" "$work/$arch/licences.txt"
   layers+=("$arch=$work/$arch")
 done
-go run ./internal/ociimage "$out/honeyant-csi.tar" "$image" /honeyant-csi "${layers[@]}"
+go run ./internal/deploy/ociimage "$out/honeyant-csi.tar" "$image" /honeyant-csi "${layers[@]}"
 sed "s|@IMAGE@|$image|" dist/kubernetes/honeyant-csi.yaml >"$out/honeyant-csi.yaml"

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/mountinfo"
+	"github.com/honeyant/honeyant/internal/host/mountinfo"
 )
 
 // mountTables follows what all mount namespaces make of the file system with one minor device

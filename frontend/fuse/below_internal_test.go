@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/honeyant/honeyant/internal/mountinfo"
+	"github.com/honeyant/honeyant/internal/host/mountinfo"
 )
 
 // An overlayfs with a layer on the mount is found by what it says of itself; a relative directory

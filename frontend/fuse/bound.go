@@ -12,8 +12,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/wait"
-	periodic "github.com/honeyant/honeyant/internal/worker"
+	"github.com/honeyant/honeyant/internal/util/wait"
+	periodic "github.com/honeyant/honeyant/internal/util/worker"
 	"github.com/honeyant/honeyant/rpc/wire"
 	"github.com/honeyant/honeyant/volume"
 )

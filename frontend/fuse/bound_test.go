@@ -16,7 +16,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/honeyant/honeyant/internal/mountinfo"
+	"github.com/honeyant/honeyant/internal/host/mountinfo"
 )
 
 // until waits for a condition.

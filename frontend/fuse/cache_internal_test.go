@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/fileprobe"
-	"github.com/honeyant/honeyant/internal/mountinfo"
+	"github.com/honeyant/honeyant/internal/host/fileprobe"
+	"github.com/honeyant/honeyant/internal/host/mountinfo"
 	"github.com/honeyant/honeyant/volume"
 )
 

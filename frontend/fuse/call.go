@@ -10,7 +10,7 @@ import (
 
 	gofuse "github.com/hanwen/go-fuse/v2/fuse"
 
-	"github.com/honeyant/honeyant/internal/lazy"
+	"github.com/honeyant/honeyant/internal/util/lazy"
 	"github.com/honeyant/honeyant/volume"
 )
 

@@ -17,8 +17,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/handover"
-	"github.com/honeyant/honeyant/internal/handover/ledger"
+	"github.com/honeyant/honeyant/internal/mount/handover"
+	"github.com/honeyant/honeyant/internal/mount/handover/ledger"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/remote"
 	"github.com/honeyant/honeyant/rpc/wire"

@@ -15,7 +15,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/honeyant/honeyant/frontend/fuse/holder"
-	"github.com/honeyant/honeyant/internal/fileprobe"
+	"github.com/honeyant/honeyant/internal/host/fileprobe"
 	"github.com/honeyant/honeyant/volume"
 )
 

@@ -8,8 +8,8 @@ import (
 	gofuse "github.com/hanwen/go-fuse/v2/fuse"
 
 	"github.com/honeyant/honeyant/frontend/fuse/holder"
-	"github.com/honeyant/honeyant/internal/fence"
-	"github.com/honeyant/honeyant/internal/fileprobe"
+	"github.com/honeyant/honeyant/internal/host/fileprobe"
+	"github.com/honeyant/honeyant/internal/mount/fence"
 	"github.com/honeyant/honeyant/volume"
 )
 

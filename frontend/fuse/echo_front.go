@@ -6,7 +6,7 @@ import (
 	gofuse "github.com/hanwen/go-fuse/v2/fuse"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/inotify"
+	"github.com/honeyant/honeyant/internal/host/inotify"
 )
 
 // front stands between the kernel and an FS that raises inotify events. It has every request that

@@ -11,7 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/inotify"
+	"github.com/honeyant/honeyant/internal/host/inotify"
 )
 
 const helperThread = 1<<30 + 7

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/inotify"
-	"github.com/honeyant/honeyant/internal/wait"
+	"github.com/honeyant/honeyant/internal/host/inotify"
+	"github.com/honeyant/honeyant/internal/util/wait"
 )
 
 // During a rename between directories the kernel cannot give a directory that has moved its new

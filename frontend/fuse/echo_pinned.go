@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/honeyant/honeyant/internal/inotify"
-	"github.com/honeyant/honeyant/internal/mountinfo"
+	"github.com/honeyant/honeyant/internal/host/inotify"
+	"github.com/honeyant/honeyant/internal/host/mountinfo"
 )
 
 // pinnedFor is how long the mount tables count as unchanged.

@@ -9,7 +9,7 @@ import (
 	gofuse "github.com/hanwen/go-fuse/v2/fuse"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/inotify"
+	"github.com/honeyant/honeyant/internal/host/inotify"
 )
 
 // script says how to answer the helper during one step. No answer changes the volume (F14).

@@ -6,8 +6,8 @@ import (
 	gofuse "github.com/hanwen/go-fuse/v2/fuse"
 	"golang.org/x/sys/unix"
 
-	"github.com/honeyant/honeyant/internal/fence"
-	"github.com/honeyant/honeyant/internal/handover"
+	"github.com/honeyant/honeyant/internal/mount/fence"
+	"github.com/honeyant/honeyant/internal/mount/handover"
 	"github.com/honeyant/honeyant/meta"
 )
 

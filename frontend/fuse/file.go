@@ -9,7 +9,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/fence"
+	"github.com/honeyant/honeyant/internal/mount/fence"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/volume"
 )

@@ -13,7 +13,7 @@ import (
 	gofuse "github.com/hanwen/go-fuse/v2/fuse"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/fileprobe"
+	"github.com/honeyant/honeyant/internal/host/fileprobe"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/volume"
 )

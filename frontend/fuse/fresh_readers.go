@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/wait"
+	"github.com/honeyant/honeyant/internal/util/wait"
 )
 
 // read(2) takes a page, then checks the size, then copies (filemap_read in mm/filemap.c). If a

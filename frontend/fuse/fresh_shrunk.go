@@ -10,8 +10,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/fileprobe"
-	"github.com/honeyant/honeyant/internal/wait"
+	"github.com/honeyant/honeyant/internal/host/fileprobe"
+	"github.com/honeyant/honeyant/internal/util/wait"
 )
 
 // No notification lowers a file's size, and a reply must not. The kernel would zero the rest of the

@@ -18,8 +18,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/mountinfo"
-	periodic "github.com/honeyant/honeyant/internal/worker"
+	"github.com/honeyant/honeyant/internal/host/mountinfo"
+	periodic "github.com/honeyant/honeyant/internal/util/worker"
 	"github.com/honeyant/honeyant/volume"
 )
 

@@ -8,7 +8,7 @@ import (
 	gofuse "github.com/hanwen/go-fuse/v2/fuse"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/spin"
+	"github.com/honeyant/honeyant/internal/util/spin"
 )
 
 // rename(2) succeeds and changes nothing if both names refer to one file. The kernel checks that

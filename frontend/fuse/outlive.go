@@ -13,9 +13,9 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/frontend/fuse/holder"
-	"github.com/honeyant/honeyant/internal/handover"
-	"github.com/honeyant/honeyant/internal/handover/inbox"
-	"github.com/honeyant/honeyant/internal/handover/ledger"
+	"github.com/honeyant/honeyant/internal/mount/handover"
+	"github.com/honeyant/honeyant/internal/mount/handover/inbox"
+	"github.com/honeyant/honeyant/internal/mount/handover/ledger"
 )
 
 // A connection ends when its last descriptor is closed, and programs on the mount then get

@@ -11,7 +11,7 @@ import (
 
 	"github.com/honeyant/honeyant/frontend/fuse/holder"
 	"github.com/honeyant/honeyant/frontend/fuse/uring"
-	"github.com/honeyant/honeyant/internal/handover"
+	"github.com/honeyant/honeyant/internal/mount/handover"
 )
 
 // Plug fills the ring entries of the mount at path with harmless requests; see uring.Server.Leave.

@@ -8,8 +8,8 @@ import (
 	gofuse "github.com/hanwen/go-fuse/v2/fuse"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/fileprobe"
-	"github.com/honeyant/honeyant/internal/lazy"
+	"github.com/honeyant/honeyant/internal/host/fileprobe"
+	"github.com/honeyant/honeyant/internal/util/lazy"
 )
 
 // Only the reply to a SETATTR gives the kernel a new mtime without costing it the file's pages

@@ -11,7 +11,7 @@ import (
 	gofuse "github.com/hanwen/go-fuse/v2/fuse"
 	"golang.org/x/sys/unix"
 
-	"github.com/honeyant/honeyant/internal/handover/inbox"
+	"github.com/honeyant/honeyant/internal/mount/handover/inbox"
 )
 
 // polls counts the polls after so many replies, a moment after an fsync.

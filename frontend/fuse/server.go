@@ -14,8 +14,8 @@ import (
 	gofuse "github.com/hanwen/go-fuse/v2/fuse"
 	"golang.org/x/sys/unix"
 
-	"github.com/honeyant/honeyant/internal/handover/inbox"
-	"github.com/honeyant/honeyant/internal/turn"
+	"github.com/honeyant/honeyant/internal/mount/handover/inbox"
+	"github.com/honeyant/honeyant/internal/util/turn"
 )
 
 // server answers the requests of a /dev/fuse connection that outlives the process. It reads them

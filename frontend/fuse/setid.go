@@ -10,7 +10,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/honeyant/honeyant/internal/setid"
+	"github.com/honeyant/honeyant/internal/mount/setid"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/volume"
 )

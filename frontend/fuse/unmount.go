@@ -14,7 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/mountinfo"
+	"github.com/honeyant/honeyant/internal/host/mountinfo"
 )
 
 // umountDeadline limits one umount(2). After it the connection is aborted, which makes all hung

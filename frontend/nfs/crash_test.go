@@ -11,8 +11,8 @@ import (
 	v4 "github.com/buildbarn/go-xdr/pkg/protocols/nfsv4"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/handover"
-	"github.com/honeyant/honeyant/internal/handover/ledger"
+	"github.com/honeyant/honeyant/internal/mount/handover"
+	"github.com/honeyant/honeyant/internal/mount/handover/ledger"
 	"github.com/honeyant/honeyant/volume"
 	"github.com/honeyant/honeyant/volume/buffers"
 	"github.com/honeyant/honeyant/volume/volumetest"

@@ -6,7 +6,7 @@ import (
 	"github.com/buildbarn/go-xdr/pkg/protocols/nfsv4"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/setid"
+	"github.com/honeyant/honeyant/internal/mount/setid"
 	"github.com/honeyant/honeyant/volume"
 )
 

@@ -12,7 +12,7 @@ import (
 
 	"github.com/honeyant/honeyant/gateway/ledger"
 	"github.com/honeyant/honeyant/gateway/life"
-	"github.com/honeyant/honeyant/internal/socket"
+	"github.com/honeyant/honeyant/internal/host/socket"
 )
 
 // Client asks the gateway processes of a directory.

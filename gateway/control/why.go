@@ -6,7 +6,7 @@ import (
 
 	"github.com/honeyant/honeyant/gateway/code"
 	"github.com/honeyant/honeyant/gateway/ledger"
-	"github.com/honeyant/honeyant/internal/human"
+	"github.com/honeyant/honeyant/internal/ui/human"
 )
 
 // Why says in one line what an entry waits for, since when, and how long it may: "waiting for

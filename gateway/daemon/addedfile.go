@@ -16,7 +16,7 @@ import (
 
 	"github.com/honeyant/honeyant/config"
 	"github.com/honeyant/honeyant/gateway/internal/access"
-	"github.com/honeyant/honeyant/internal/lockfile"
+	"github.com/honeyant/honeyant/internal/host/lockfile"
 )
 
 // The additions to a Caddyfile lie beside it. A proposal takes their place only while its command

@@ -18,7 +18,7 @@ import (
 	"github.com/honeyant/honeyant/gateway/control"
 	"github.com/honeyant/honeyant/gateway/ledger"
 	"github.com/honeyant/honeyant/gateway/life"
-	"github.com/honeyant/honeyant/internal/wait"
+	"github.com/honeyant/honeyant/internal/util/wait"
 )
 
 // Options say how the process is to run. Zero times mean the defaults.

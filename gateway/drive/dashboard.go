@@ -6,9 +6,9 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/honeyant/honeyant/internal/dashboard"
-	"github.com/honeyant/honeyant/internal/socket"
-	"github.com/honeyant/honeyant/internal/webpage"
+	"github.com/honeyant/honeyant/internal/host/socket"
+	"github.com/honeyant/honeyant/internal/ui/dashboard"
+	"github.com/honeyant/honeyant/internal/ui/webpage"
 )
 
 // DashboardPath is the dashboard's address below the drive's. The dot keeps it clear of people's

@@ -15,7 +15,7 @@ import (
 	"github.com/honeyant/honeyant/gateway/dav"
 	"github.com/honeyant/honeyant/gateway/internal/access"
 	"github.com/honeyant/honeyant/gateway/served"
-	"github.com/honeyant/honeyant/internal/webpage"
+	"github.com/honeyant/honeyant/internal/ui/webpage"
 )
 
 var (

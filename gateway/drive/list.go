@@ -16,7 +16,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/honeyant/honeyant/gateway/served"
-	"github.com/honeyant/honeyant/internal/webpage"
+	"github.com/honeyant/honeyant/internal/ui/webpage"
 )
 
 // maxEntries is what a phone can sort. Beyond it the page asks with a filter.

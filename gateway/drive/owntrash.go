@@ -14,7 +14,7 @@ import (
 	"github.com/honeyant/honeyant/gateway/internal/access"
 	"github.com/honeyant/honeyant/gateway/served"
 	"github.com/honeyant/honeyant/internal/door"
-	"github.com/honeyant/honeyant/internal/pagetrash"
+	"github.com/honeyant/honeyant/internal/util/pagetrash"
 )
 
 // The page's own trash is for directories outside a colony, and has what version 0.2.0 deleted.

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/honeyant/honeyant/internal/human"
+	"github.com/honeyant/honeyant/internal/ui/human"
 )
 
 // QUIC follows the QUIC connections of one UDP socket by the datagrams that pass, which it can

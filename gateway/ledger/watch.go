@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant/gateway/code"
-	"github.com/honeyant/honeyant/internal/human"
+	"github.com/honeyant/honeyant/internal/ui/human"
 )
 
 // watch runs the deadlines of one connection or request with one timer. The timer is set for

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/honeyant/honeyant/internal/wait"
+	"github.com/honeyant/honeyant/internal/util/wait"
 )
 
 // held is an open socket. One goroutine accepts from it and gives each connection to whichever

@@ -8,7 +8,7 @@ import (
 	"io/fs"
 
 	"github.com/honeyant/honeyant/gateway/code"
-	"github.com/honeyant/honeyant/internal/manual"
+	"github.com/honeyant/honeyant/internal/ui/manual"
 )
 
 //go:embed pages/*.md

@@ -15,7 +15,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/honeyant/honeyant/gateway/life"
-	"github.com/honeyant/honeyant/internal/freeport"
+	"github.com/honeyant/honeyant/internal/host/freeport"
 )
 
 // processFaults are the operating system's doing. They are tried with what the gateway has for

@@ -20,7 +20,7 @@ import (
 	"github.com/coder/websocket"
 
 	"github.com/honeyant/honeyant/gateway/users"
-	"github.com/honeyant/honeyant/internal/webpage"
+	"github.com/honeyant/honeyant/internal/ui/webpage"
 )
 
 const (

@@ -9,7 +9,7 @@ import (
 
 	"golang.org/x/crypto/ssh"
 
-	"github.com/honeyant/honeyant/internal/typed/sshkey"
+	"github.com/honeyant/honeyant/internal/ui/typed/sshkey"
 )
 
 // The kinds of keys. Their lines are "NAME s3:ID:SECRET[:SCOPE]" and "NAME ssh:PUBLIC KEY". No

@@ -16,8 +16,8 @@ import (
 	"golang.org/x/crypto/bcrypt"
 
 	"github.com/honeyant/honeyant/config"
-	"github.com/honeyant/honeyant/internal/lockfile"
-	"github.com/honeyant/honeyant/internal/typed/sheet"
+	"github.com/honeyant/honeyant/internal/host/lockfile"
+	"github.com/honeyant/honeyant/internal/ui/typed/sheet"
 )
 
 // line is one of the file; those without a name, such as comments, stay as they are.

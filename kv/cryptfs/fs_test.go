@@ -9,7 +9,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/honeyant/honeyant/internal/diskkey"
+	"github.com/honeyant/honeyant/internal/util/diskkey"
 	"github.com/honeyant/honeyant/kv"
 	"github.com/honeyant/honeyant/kv/cryptfs"
 	"github.com/honeyant/honeyant/kv/pebblekv"

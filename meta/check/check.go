@@ -16,7 +16,7 @@ import (
 	"os"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/job"
+	"github.com/honeyant/honeyant/internal/util/job"
 	"github.com/honeyant/honeyant/kv"
 	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/rpc/wire"

@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/scaletest"
+	"github.com/honeyant/honeyant/internal/testing/scaletest"
 	"github.com/honeyant/honeyant/kv"
 	"github.com/honeyant/honeyant/kv/kvtest"
 	"github.com/honeyant/honeyant/kv/pebblekv"

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/faultpoint"
+	"github.com/honeyant/honeyant/internal/util/faultpoint"
 )
 
 // A Grant lists the shared leases that come with a reply. The session may cache every inode that

@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/honeyant/honeyant/internal/worker"
+	"github.com/honeyant/honeyant/internal/util/worker"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/rpc"
 	"github.com/honeyant/honeyant/rpc/wire"

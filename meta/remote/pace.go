@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/honeyant/honeyant/internal/worker"
+	"github.com/honeyant/honeyant/internal/util/worker"
 )
 
 // idleRenewals is the number of renewals without any use of a lease after which a session is idle.

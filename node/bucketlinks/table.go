@@ -13,8 +13,8 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/bucket"
 	"github.com/honeyant/honeyant/cluster"
-	"github.com/honeyant/honeyant/internal/limit"
-	"github.com/honeyant/honeyant/internal/setting"
+	"github.com/honeyant/honeyant/internal/records/setting"
+	"github.com/honeyant/honeyant/internal/util/limit"
 	"github.com/honeyant/honeyant/linked"
 	"github.com/honeyant/honeyant/meta"
 )

@@ -11,8 +11,8 @@ import (
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/advice"
 	"github.com/honeyant/honeyant/bucket"
-	"github.com/honeyant/honeyant/internal/setting"
-	"github.com/honeyant/honeyant/internal/wait"
+	"github.com/honeyant/honeyant/internal/records/setting"
+	"github.com/honeyant/honeyant/internal/util/wait"
 	"github.com/honeyant/honeyant/meta"
 )
 

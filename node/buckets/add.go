@@ -16,8 +16,8 @@ import (
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/bucket"
 	"github.com/honeyant/honeyant/cluster"
-	"github.com/honeyant/honeyant/internal/limit"
-	"github.com/honeyant/honeyant/internal/setting"
+	"github.com/honeyant/honeyant/internal/records/setting"
+	"github.com/honeyant/honeyant/internal/util/limit"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/replica/objects"
 )

@@ -13,7 +13,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/advice"
 	"github.com/honeyant/honeyant/bucket"
-	"github.com/honeyant/honeyant/internal/setting"
+	"github.com/honeyant/honeyant/internal/records/setting"
 	"github.com/honeyant/honeyant/meta"
 )
 

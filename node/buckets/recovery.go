@@ -14,8 +14,8 @@ import (
 	"github.com/honeyant/honeyant/bucket"
 	"github.com/honeyant/honeyant/chunk"
 	"github.com/honeyant/honeyant/cluster"
-	"github.com/honeyant/honeyant/internal/job"
-	"github.com/honeyant/honeyant/internal/setting"
+	"github.com/honeyant/honeyant/internal/records/setting"
+	"github.com/honeyant/honeyant/internal/util/job"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/replica/objects"
 )

@@ -14,7 +14,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/bucket"
 	"github.com/honeyant/honeyant/cluster"
-	"github.com/honeyant/honeyant/internal/setting"
+	"github.com/honeyant/honeyant/internal/records/setting"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/replica/objects"
 )

@@ -9,7 +9,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/cluster"
 	"github.com/honeyant/honeyant/consensus"
-	"github.com/honeyant/honeyant/internal/fitness"
+	"github.com/honeyant/honeyant/internal/util/fitness"
 )
 
 // verdicts are those of the judge, by machine.

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/fitness"
+	"github.com/honeyant/honeyant/internal/util/fitness"
 )
 
 func TestUnfitVotersAreNoSpare(t *testing.T) {

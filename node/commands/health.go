@@ -12,7 +12,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/alerts"
-	"github.com/honeyant/honeyant/internal/limit"
+	"github.com/honeyant/honeyant/internal/util/limit"
 	"github.com/honeyant/honeyant/maintenance"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/placement"

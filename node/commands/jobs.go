@@ -9,7 +9,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/internal/job"
+	"github.com/honeyant/honeyant/internal/util/job"
 )
 
 // jobCommands run long commands as jobs, on the leader.

@@ -5,7 +5,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/backup"
-	"github.com/honeyant/honeyant/internal/limit"
+	"github.com/honeyant/honeyant/internal/util/limit"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/node/bucketlinks"
 	"github.com/honeyant/honeyant/snapshot"

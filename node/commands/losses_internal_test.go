@@ -8,7 +8,7 @@ import (
 
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/alerts"
-	"github.com/honeyant/honeyant/internal/lossbook"
+	"github.com/honeyant/honeyant/internal/records/lossbook"
 )
 
 func noLosses() *losses { return &losses{book: lossbook.Open(lossbook.Options{FS: vfs.NewMem()})} }

@@ -6,8 +6,8 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/cluster"
-	"github.com/honeyant/honeyant/internal/fitness"
-	"github.com/honeyant/honeyant/internal/turn"
+	"github.com/honeyant/honeyant/internal/util/fitness"
+	"github.com/honeyant/honeyant/internal/util/turn"
 )
 
 func (r *rig) roster() *roster { return &roster{tracker: r.tracker, known: r.tracker.Map} }

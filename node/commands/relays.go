@@ -8,7 +8,7 @@ import (
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/alerts"
 	"github.com/honeyant/honeyant/cluster"
-	"github.com/honeyant/honeyant/internal/nat"
+	"github.com/honeyant/honeyant/internal/daemon/nat"
 )
 
 // countRelays lowers the machines that may fail to what the relays allow. seen is the map without

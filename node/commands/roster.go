@@ -8,8 +8,8 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/cluster"
-	"github.com/honeyant/honeyant/internal/fitness"
-	"github.com/honeyant/honeyant/internal/wait"
+	"github.com/honeyant/honeyant/internal/util/fitness"
+	"github.com/honeyant/honeyant/internal/util/wait"
 )
 
 // roster is the leader's list of nodes and stores.

@@ -13,9 +13,9 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/internal/failover"
-	"github.com/honeyant/honeyant/internal/typed"
-	"github.com/honeyant/honeyant/internal/wait"
+	"github.com/honeyant/honeyant/internal/daemon/failover"
+	"github.com/honeyant/honeyant/internal/ui/typed"
+	"github.com/honeyant/honeyant/internal/util/wait"
 	"github.com/honeyant/honeyant/meta"
 )
 

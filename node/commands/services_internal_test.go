@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/failover"
+	"github.com/honeyant/honeyant/internal/daemon/failover"
 )
 
 func TestARunnerWithoutItsMountIsNotHeard(t *testing.T) {

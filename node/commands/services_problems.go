@@ -7,7 +7,7 @@ import (
 
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/alerts"
-	"github.com/honeyant/honeyant/internal/failover"
+	"github.com/honeyant/honeyant/internal/daemon/failover"
 )
 
 // ended passes a runner's failover.End to the leader.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/internal/turn"
+	"github.com/honeyant/honeyant/internal/util/turn"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/node/buckets"
 	"github.com/honeyant/honeyant/rpc/wire"

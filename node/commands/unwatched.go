@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/internal/typed"
+	"github.com/honeyant/honeyant/internal/ui/typed"
 )
 
 // namedUnwatched is how many directories the finding names.

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/volumes"
+	"github.com/honeyant/honeyant/internal/records/volumes"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/volume"
 )

@@ -9,8 +9,8 @@ import (
 	"slices"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/setting"
-	"github.com/honeyant/honeyant/internal/volumes"
+	"github.com/honeyant/honeyant/internal/records/setting"
+	"github.com/honeyant/honeyant/internal/records/volumes"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
 

@@ -19,8 +19,8 @@ import (
 	"github.com/honeyant/honeyant/config"
 	"github.com/honeyant/honeyant/frontend/nfs"
 	"github.com/honeyant/honeyant/frontend/samba"
-	"github.com/honeyant/honeyant/internal/turn"
-	"github.com/honeyant/honeyant/internal/wait"
+	"github.com/honeyant/honeyant/internal/util/turn"
+	"github.com/honeyant/honeyant/internal/util/wait"
 	"github.com/honeyant/honeyant/rpc/wire"
 	"github.com/honeyant/honeyant/volume"
 )

@@ -20,7 +20,7 @@ import (
 	"sync"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/limit"
+	"github.com/honeyant/honeyant/internal/util/limit"
 )
 
 // Codec is an encoder or a decoder, depending on how it was made. Not for concurrent use.

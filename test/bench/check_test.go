@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant/bench"
-	"github.com/honeyant/honeyant/internal/freeport"
+	"github.com/honeyant/honeyant/internal/host/freeport"
 )
 
 // within is how far apart two tools may be.

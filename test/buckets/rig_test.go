@@ -21,7 +21,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant/bucket"
-	"github.com/honeyant/honeyant/internal/testcolony"
+	"github.com/honeyant/honeyant/internal/testing/testcolony"
 )
 
 const patience = 3 * time.Minute

@@ -9,7 +9,7 @@ import (
 	"syscall"
 
 	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/internal/volumes"
+	"github.com/honeyant/honeyant/internal/records/volumes"
 )
 
 // unused needs an engine that has asked for no volume of the colony yet.

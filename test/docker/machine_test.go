@@ -13,7 +13,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/honeyant/honeyant/internal/testcolony"
+	"github.com/honeyant/honeyant/internal/testing/testcolony"
 	"github.com/honeyant/honeyant/test/internal/engine"
 )
 

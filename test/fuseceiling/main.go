@@ -26,7 +26,7 @@ import (
 
 	"github.com/honeyant/honeyant/frontend/fuse"
 	"github.com/honeyant/honeyant/frontend/fuse/uring"
-	"github.com/honeyant/honeyant/internal/worker"
+	"github.com/honeyant/honeyant/internal/util/worker"
 	"github.com/honeyant/honeyant/test/internal/floor"
 )
 

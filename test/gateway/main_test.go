@@ -20,7 +20,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant/gateway/control"
-	"github.com/honeyant/honeyant/internal/freeport"
+	"github.com/honeyant/honeyant/internal/host/freeport"
 )
 
 // program is the gateway, built by TestMain.

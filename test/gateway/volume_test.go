@@ -18,7 +18,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/honeyant/honeyant/internal/testcolony"
+	"github.com/honeyant/honeyant/internal/testing/testcolony"
 )
 
 const page = `<!DOCTYPE html>

@@ -13,10 +13,10 @@ import (
 
 	"github.com/fsnotify/fsnotify"
 
-	"github.com/honeyant/honeyant/internal/testcolony"
+	"github.com/honeyant/honeyant/internal/testing/testcolony"
 )
 
-// patience bounds each wait. The simulated tests of internal/inotify check the second.
+// patience bounds each wait. The simulated tests of internal/host/inotify check the second.
 const patience = time.Minute
 
 // pair is a directory as two machines see it. Programs watch it here.

@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant/config"
-	"github.com/honeyant/honeyant/internal/testcolony"
+	"github.com/honeyant/honeyant/internal/testing/testcolony"
 )
 
 const (

@@ -7,7 +7,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/honeyant/honeyant/internal/testcolony"
+	"github.com/honeyant/honeyant/internal/testing/testcolony"
 )
 
 // free returns the percentage of a machine's disk that is free.

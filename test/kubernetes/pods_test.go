@@ -11,7 +11,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/honeyant/honeyant/internal/testcolony"
+	"github.com/honeyant/honeyant/internal/testing/testcolony"
 )
 
 // A writer appends its name and a rising number to two files: one that it keeps open, and one that

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/honeyant/honeyant/internal/testcolony"
+	"github.com/honeyant/honeyant/internal/testing/testcolony"
 )
 
 func TestNameUsedAsALockHasOneHolder(t *testing.T) {

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/honeyant/honeyant/internal/testcolony"
+	"github.com/honeyant/honeyant/internal/testing/testcolony"
 )
 
 // A daemon crashes while the newest commits are only in a sync log. The replay is no change by

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/honeyant/honeyant/internal/testcolony"
+	"github.com/honeyant/honeyant/internal/testing/testcolony"
 )
 
 func ip(args string) error { return testcolony.Run("ip", strings.Fields(args)...) }

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant/config"
-	"github.com/honeyant/honeyant/internal/testcolony"
+	"github.com/honeyant/honeyant/internal/testing/testcolony"
 )
 
 // callDeadline is what the machines of the cuts are configured to.

@@ -5,7 +5,7 @@ import (
 	"os"
 	"testing"
 
-	"github.com/honeyant/honeyant/internal/testcolony"
+	"github.com/honeyant/honeyant/internal/testing/testcolony"
 )
 
 // TestMain builds the program once for all colonies.

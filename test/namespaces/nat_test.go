@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/internal/testcolony"
+	"github.com/honeyant/honeyant/internal/testing/testcolony"
 )
 
 // TestBehindNAT: two of three machines are behind routers that masquerade. They store, vote and

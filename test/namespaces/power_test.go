@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/honeyant/honeyant/internal/testcolony"
+	"github.com/honeyant/honeyant/internal/testing/testcolony"
 )
 
 // volatileColony is a colony whose disks have write caches.

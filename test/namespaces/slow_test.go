@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant/config"
-	"github.com/honeyant/honeyant/internal/testcolony"
+	"github.com/honeyant/honeyant/internal/testing/testcolony"
 )
 
 // TestSlowLink: a machine with much memory behind a slow link copies a large file into the colony.

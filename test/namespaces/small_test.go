@@ -13,8 +13,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/honeyant/honeyant/internal/freeport"
-	"github.com/honeyant/honeyant/internal/testcolony"
+	"github.com/honeyant/honeyant/internal/host/freeport"
+	"github.com/honeyant/honeyant/internal/testing/testcolony"
 )
 
 // TestSmallMachine: a machine of 512 MiB stores, votes, mounts, publishes a site from the mount,

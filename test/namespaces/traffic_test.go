@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/honeyant/honeyant/internal/testcolony"
+	"github.com/honeyant/honeyant/internal/testing/testcolony"
 )
 
 // pattern is size bytes that follow from seed and do not compress.

@@ -13,8 +13,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/honeyant/honeyant/internal/testcolony"
-	"github.com/honeyant/honeyant/internal/wait"
+	"github.com/honeyant/honeyant/internal/testing/testcolony"
+	"github.com/honeyant/honeyant/internal/util/wait"
 )
 
 // The addresses exist only in the test's namespace.

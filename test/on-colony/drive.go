@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/internal/testcolony"
+	"github.com/honeyant/honeyant/internal/testing/testcolony"
 )
 
 // order asks for one step on one machine.

@@ -12,7 +12,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/honeyant/honeyant/internal/testcolony"
+	"github.com/honeyant/honeyant/internal/testing/testcolony"
 )
 
 func main() {

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant/internal/door"
-	"github.com/honeyant/honeyant/internal/testcolony"
+	"github.com/honeyant/honeyant/internal/testing/testcolony"
 )
 
 func notShort(t *testing.T) {

@@ -13,7 +13,7 @@ import (
 
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/dist"
-	"github.com/honeyant/honeyant/internal/testcolony"
+	"github.com/honeyant/honeyant/internal/testing/testcolony"
 	"github.com/honeyant/honeyant/test/internal/released"
 )
 
@@ -169,7 +169,7 @@ func (f *fleet) rest() (errors [][]string) {
 func laterProgram(t *testing.T) string {
 	t.Helper()
 	program := filepath.Join(t.TempDir(), "honeyant")
-	run(t, "go", "build", "-ldflags=-s -w -X github.com/honeyant/honeyant/internal/version.linked=later", "-o", program, "github.com/honeyant/honeyant/cmd/honeyant")
+	run(t, "go", "build", "-ldflags=-s -w -X github.com/honeyant/honeyant/internal/util/version.linked=later", "-o", program, "github.com/honeyant/honeyant/cmd/honeyant")
 	return program
 }
 

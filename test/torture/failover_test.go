@@ -18,7 +18,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/internal/testcolony"
+	"github.com/honeyant/honeyant/internal/testing/testcolony"
 )
 
 // movesWithin is the promise of honeyant run: from a failure to the command's start elsewhere.

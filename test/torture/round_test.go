@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/internal/testcolony"
+	"github.com/honeyant/honeyant/internal/testing/testcolony"
 )
 
 // plan is what the seed decides about a round.

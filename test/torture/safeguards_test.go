@@ -14,7 +14,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/honeyant/honeyant/internal/testcolony"
+	"github.com/honeyant/honeyant/internal/testing/testcolony"
 )
 
 var onlySafeguards = flag.String("safeguards", "", "safeguards to take out, with commas, or all")
@@ -40,7 +40,7 @@ var safeguards = []safeguard{
 	{"metadata-fsync", "kv/pebblekv/db.go", "batch.Commit(w)", "batch.Commit(pebble.NoSync)", "kill-all", lostData + "|not whole"},
 	{"compaction-fsync", "chunk/compact.go", "if err := c.file.Sync(); err != nil {", "if err := error(nil); err != nil {", "kill-compaction", lostData},
 	{"checksum", "chunk/read.go", "if FrameCRC(rec.id, frame, p[:size]) != rec.crcs[frame] {", "if false {", "flip-store", lostData},
-	{"fence", "internal/fence/fence.go", "return LostLock", "return Clear", "cut", "two owners|lost or stale"},
+	{"fence", "internal/mount/fence/fence.go", "return LostLock", "return Clear", "cut", "two owners|lost or stale"},
 	{"mirror-is-ahead", "consensus/past.go", "if mark.before(answer.end()) || answer.applied > mark.index {", "if mark.before(mark) {", "restore-disk", lostData + "|n2 ended for no reason"},
 	{"late-stores", "maintenance/synclog_seal.go", "case len(found.silent) > 0 && !l.givenUp:", "case false:", "promote-late", `lost: .* appends/`},
 	{"damaged-log", "maintenance/synclog_seal.go", "r.check(ctx, l, store)", "r.s.o.SyncLogs.Seal(ctx, l.ID, store)", "flip-sync-log", `lost: .* appends/`},

@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/internal/testcolony"
+	"github.com/honeyant/honeyant/internal/testing/testcolony"
 	"github.com/honeyant/honeyant/node/commands"
 	"github.com/honeyant/honeyant/rpc/wire"
 )

@@ -22,7 +22,7 @@ import (
 
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/bucket/buckettest"
-	"github.com/honeyant/honeyant/internal/testcolony"
+	"github.com/honeyant/honeyant/internal/testing/testcolony"
 	"github.com/honeyant/honeyant/test/internal/released"
 )
 

@@ -6,7 +6,7 @@ import (
 
 	"github.com/honeyant/honeyant/config"
 	"github.com/honeyant/honeyant/frontend/fuse/uring"
-	"github.com/honeyant/honeyant/internal/testcolony"
+	"github.com/honeyant/honeyant/internal/testing/testcolony"
 	"github.com/honeyant/honeyant/test/internal/released"
 )
 

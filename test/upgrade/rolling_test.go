@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/internal/testcolony"
+	"github.com/honeyant/honeyant/internal/testing/testcolony"
 	"github.com/honeyant/honeyant/rpc/wire"
 	"github.com/honeyant/honeyant/test/internal/released"
 )

@@ -12,7 +12,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/honeyant/honeyant/internal/testcolony"
+	"github.com/honeyant/honeyant/internal/testing/testcolony"
 )
 
 // userEnv makes this test program a user of a mount. Users are processes of their own, because a

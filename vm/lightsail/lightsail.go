@@ -25,7 +25,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/advice"
-	"github.com/honeyant/honeyant/internal/typed/saved"
+	"github.com/honeyant/honeyant/internal/ui/typed/saved"
 	"github.com/honeyant/honeyant/vm"
 )
 

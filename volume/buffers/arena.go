@@ -3,7 +3,7 @@ package buffers
 import (
 	"os"
 
-	"github.com/honeyant/honeyant/internal/handover"
+	"github.com/honeyant/honeyant/internal/mount/handover"
 )
 
 // Arena hands out a Pool's buffers from memory that outlives the process.

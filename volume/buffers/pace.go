@@ -3,7 +3,7 @@ package buffers
 import (
 	"time"
 
-	"github.com/honeyant/honeyant/internal/handover"
+	"github.com/honeyant/honeyant/internal/mount/handover"
 )
 
 const (

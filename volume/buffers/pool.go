@@ -8,8 +8,8 @@ import (
 	"sync/atomic"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/faultpoint"
-	"github.com/honeyant/honeyant/internal/handover"
+	"github.com/honeyant/honeyant/internal/mount/handover"
+	"github.com/honeyant/honeyant/internal/util/faultpoint"
 )
 
 // Buffer sizes come in classes, each four times the previous one. A run of dirty bytes starts in

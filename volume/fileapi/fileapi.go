@@ -28,7 +28,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/socket"
+	"github.com/honeyant/honeyant/internal/host/socket"
 )
 
 // Prefix is the URL path under which the daemon serves these calls.

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/handover"
-	"github.com/honeyant/honeyant/internal/spin"
+	"github.com/honeyant/honeyant/internal/mount/handover"
+	"github.com/honeyant/honeyant/internal/util/spin"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/volume/session"
 )

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/spin"
+	"github.com/honeyant/honeyant/internal/util/spin"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/volume/losses"
 	"github.com/honeyant/honeyant/volume/session"

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/handover"
-	"github.com/honeyant/honeyant/internal/handover/ledger"
+	"github.com/honeyant/honeyant/internal/mount/handover"
+	"github.com/honeyant/honeyant/internal/mount/handover/ledger"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/volume/losses"
 	"github.com/honeyant/honeyant/volume/session"

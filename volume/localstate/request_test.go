@@ -4,8 +4,8 @@ import (
 	"context"
 	"testing"
 
-	"github.com/honeyant/honeyant/internal/handover"
-	"github.com/honeyant/honeyant/internal/handover/ledger"
+	"github.com/honeyant/honeyant/internal/mount/handover"
+	"github.com/honeyant/honeyant/internal/mount/handover/ledger"
 	"github.com/honeyant/honeyant/meta"
 )
 

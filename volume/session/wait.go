@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/lazy"
+	"github.com/honeyant/honeyant/internal/util/lazy"
 )
 
 // ErrDeadline is the cause of a call that timed out waiting for other nodes.

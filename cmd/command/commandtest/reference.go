@@ -8,7 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/honeyant/honeyant/internal/manual/manualtest"
+	"github.com/honeyant/honeyant/internal/ui/manual/manualtest"
 )
 
 // Reference checks that the page at path holds the help of all visible commands.

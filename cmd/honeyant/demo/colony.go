@@ -10,7 +10,7 @@ import (
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/config"
 	"github.com/honeyant/honeyant/frontend/fuse"
-	"github.com/honeyant/honeyant/internal/testcolony"
+	"github.com/honeyant/honeyant/internal/testing/testcolony"
 )
 
 // daemon is one machine of the demo.

@@ -9,7 +9,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/honeyant/honeyant/internal/fileprobe"
+	"github.com/honeyant/honeyant/internal/host/fileprobe"
 )
 
 // A notification that drops pages waits for the READs that have them locked, and no signal ends

@@ -6,7 +6,7 @@ package inbox
 import (
 	"os"
 
-	"github.com/honeyant/honeyant/internal/handover/inbox"
+	"github.com/honeyant/honeyant/internal/mount/handover/inbox"
 )
 
 // SmallSize is the size of the buffers for requests without file data.

@@ -7,7 +7,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/honeyant/honeyant/internal/pagetrash"
+	"github.com/honeyant/honeyant/internal/util/pagetrash"
 )
 
 // Honeyant's own names. Only mounts show them.

@@ -12,8 +12,8 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/gateway/users"
-	"github.com/honeyant/honeyant/internal/lockfile"
-	"github.com/honeyant/honeyant/internal/mountinfo"
+	"github.com/honeyant/honeyant/internal/host/lockfile"
+	"github.com/honeyant/honeyant/internal/host/mountinfo"
 )
 
 // ColonyType is the type of a colony's mount.

@@ -9,7 +9,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/turn"
+	"github.com/honeyant/honeyant/internal/util/turn"
 	"github.com/honeyant/honeyant/kv"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/rpc/wire"

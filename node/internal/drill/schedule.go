@@ -9,9 +9,9 @@ import (
 
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/backup"
-	"github.com/honeyant/honeyant/internal/setting"
-	"github.com/honeyant/honeyant/internal/wait"
-	"github.com/honeyant/honeyant/internal/worker"
+	"github.com/honeyant/honeyant/internal/records/setting"
+	"github.com/honeyant/honeyant/internal/util/wait"
+	"github.com/honeyant/honeyant/internal/util/worker"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/rpc/wire"
 )

@@ -39,7 +39,7 @@ func Program(t *testing.T, commit string) string {
 	run(t, top, "sh", "-c", `git archive "$1" | tar -x -C "$2"`, "sh", commit, source)
 	fresh := fmt.Sprintf("%s.%d", program, os.Getpid())
 	run(t, source, "go", "build", "-trimpath", "-buildvcs=false", "-o", fresh,
-		"-ldflags=-s -w -X github.com/honeyant/honeyant/internal/version.linked=released", "./cmd/honeyant")
+		"-ldflags=-s -w -X github.com/honeyant/honeyant/internal/version.linked=released", "./cmd/honeyant") // its path in the releases
 	if err := os.Rename(fresh, program); err != nil { // whole or not at all, also with another run beside this one
 		t.Fatal(err)
 	}

@@ -1,0 +1,283 @@
+package docker
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"maps"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/host/socket"
+	"github.com/honeyant/honeyant/internal/records/volumes"
+)
+
+// shelf is a holder in this process.
+type shelf struct {
+	mu    sync.Mutex
+	files map[string]*os.File
+}
+
+func duplicate(c syscall.Conn) (file *os.File) {
+	raw, _ := c.SyscallConn()
+	_ = raw.Control(func(fd uintptr) {
+		copied, _ := unix.FcntlInt(fd, unix.F_DUPFD_CLOEXEC, 0)
+		file = os.NewFile(uintptr(copied), "kept")
+	})
+	return file
+}
+
+func (s *shelf) Keep(name string, c syscall.Conn) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.files == nil {
+		s.files = map[string]*os.File{}
+	}
+	s.files[name] = duplicate(c)
+	return nil
+}
+
+func (s *shelf) Drop(name string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.files[name].Close()
+	delete(s.files, name)
+}
+
+func (s *shelf) copies() map[string]*os.File {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	all := map[string]*os.File{}
+	for name, file := range s.files {
+		all[name] = duplicate(file)
+	}
+	return all
+}
+
+func (s *shelf) names() []string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return slices.Sorted(maps.Keys(s.files))
+}
+
+// site is a machine with a running engine, on which daemons follow each other. Its colony has
+// every volume.
+type site struct {
+	*testing.T
+	Daemon
+	dir, run string
+	holder   shelf
+	away     atomic.Bool
+	waiting  atomic.Int32 // calls to the colony while it is away
+	standIns chan error   // their ends
+}
+
+func newSite(t *testing.T) *site {
+	t.Chdir(t.TempDir()) // a socket's path must be short
+	s := &site{T: t, dir: t.TempDir(), run: ".", standIns: make(chan error, 9)}
+	if err := os.WriteFile(enginePID, fmt.Append(nil, os.Getpid()), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return s
+}
+
+func (s *site) Call(ctx context.Context, _ string, params, result any) error {
+	if s.away.Load() {
+		s.waiting.Add(1)
+		defer s.waiting.Add(-1)
+		<-ctx.Done()
+		return honeyant.Unavailable
+	}
+	if v, ok := result.(*volumes.Volume); ok {
+		v.Name = params.(volumes.Request).Name
+	}
+	return nil
+}
+
+func (s *site) daemon(mount string) *Plugin {
+	o := Options{Dir: s.dir, Daemon: s, Log: slog.New(slog.DiscardHandler), Mount: func(string) (string, bool) { return mount, true }}
+	p := start(newDriver(o, ""), Host{Holder: &s.holder, Left: s.holder.copies(), Unheard: func() time.Duration { return 0 },
+		StandIn: func(context.Context) error {
+			go func() { s.standIns <- StandIn(s.Context(), s.run) }()
+			return nil
+		}}, s.run)
+	s.Cleanup(p.Leave)
+	s.until("the first look", func() bool {
+		select {
+		case p.nudge <- struct{}{}:
+			return true
+		default:
+			return false
+		}
+	})
+	return p
+}
+
+func (s *site) until(what string, ok func() bool) {
+	s.Helper()
+	for began := time.Now(); !ok(); <-time.After(time.Millisecond) {
+		if time.Since(began) > time.Minute {
+			s.Fatal("waited in vain for " + what)
+		}
+	}
+}
+
+// ask makes a call, once. It returns the answer, or why there is none.
+func (s *site) ask(call, body string) string {
+	ctx, cancel := context.WithTimeout(s.Context(), time.Minute)
+	defer cancel()
+	resp, err := socket.New(pluginSocket, socket.Options{}).Do(ctx, http.MethodPost, call, []byte(body))
+	if err != nil {
+		return "broken: " + err.Error()
+	}
+	defer resp.Body.Close()
+	answer, _ := io.ReadAll(resp.Body)
+	return string(answer)
+}
+
+// begin makes a call in the background. Its answer must contain want.
+func (s *site) begin(calls *sync.WaitGroup, name, want string) {
+	calls.Go(func() {
+		if got := s.ask(getCall, fmt.Sprintf(`{"Name":%q}`, name)); !strings.Contains(got, want) {
+			s.Errorf("%s: %s, want %s", name, got, want)
+		}
+	})
+}
+
+func TestTheNextDaemonAnswersTheCalls(t *testing.T) {
+	s := newSite(t)
+	var calls sync.WaitGroup
+	s.away.Store(true)
+	p := s.daemon("/srv")
+	s.begin(&calls, "one", `"/srv/volumes/one"`)
+	s.begin(&calls, "two", `"/srv/volumes/two"`)
+	s.until("two calls", func() bool { return s.waiting.Load() == 2 })
+	p.Leave()
+	s.begin(&calls, "between", `"/srv/volumes/between"`)
+	gone, err := net.Dial("unix", pluginSocket)
+	if err != nil {
+		t.Fatal("between two daemons:", err)
+	}
+	p = s.daemon("/srv")
+	fmt.Fprint(gone, "POST /VolumeDriver.Get HTTP/1.0\r\nContent-Length: 15\r\n\r\n", `{"Name":"gone"}`)
+	s.until("four calls", func() bool { return s.waiting.Load() == 4 })
+	p.Leave()
+	gone.Close()
+	s.away.Store(false)
+	s.daemon("/srv")
+	calls.Wait()
+	s.until("the holder to have only the socket", func() bool { return slices.Equal(s.holder.names(), []string{socketName}) })
+	if used := UsedVolumes(s.dir); !slices.Equal(used, []string{"between", "one", "two"}) {
+		t.Errorf("the driver was asked for %v", used)
+	}
+}
+
+func TestCallsEndIfNoDriverFollows(t *testing.T) {
+	for name, end := range map[string]func(*site, *Plugin){
+		"stop": func(_ *site, p *Plugin) { p.Close() },
+		"off":  func(s *site, p *Plugin) { p.Leave(); s.daemon("") },
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newSite(t)
+			p := s.daemon("/srv")
+			s.ask(getCall, `{"Name":"used"}`)
+			s.away.Store(true)
+			var calls sync.WaitGroup
+			s.begin(&calls, "one", map[string]string{"stop": "is stopped"}[name])
+			s.until("the call", func() bool { return s.waiting.Load() == 1 })
+			end(s, p)
+			s.until("an empty holder", func() bool { return len(s.holder.names()) == 0 })
+			calls.Wait()
+			if _, err := os.Lstat(pluginSocket); err == nil {
+				t.Error("the socket is left behind")
+			}
+		})
+	}
+}
+
+func TestARepeatedCallHasNoBody(t *testing.T) {
+	s := newSite(t)
+	s.daemon("/srv")
+	for _, call := range []string{"Create", "Remove", "Mount", "Unmount", "Path", "Get"} {
+		if got := s.ask("/VolumeDriver."+call, ""); !strings.Contains(got, "try again") {
+			t.Errorf("%s: %s", call, got)
+		}
+	}
+	s.ask(getCall, `{"Name":"used"}`)
+	if got := s.ask(getCall, ""); !strings.HasPrefix(got, "broken") {
+		t.Errorf("the engine would forget a volume: %s", got)
+	}
+}
+
+func TestAStandInAnswersAnEngineWithoutVolumes(t *testing.T) {
+	s := newSite(t)
+	stop := func() {
+		t.Helper()
+		s.daemon("/srv").Close()
+		s.until("the stand-in", func() bool { return strings.Contains(s.ask(getCall, `{"Name":"local"}`), "is stopped") })
+	}
+	stop()
+	if list, hello := s.ask(listCall, "{}"), s.ask("/Plugin.Activate", ""); list != "{}\n" || !strings.Contains(hello, "is stopped") {
+		t.Errorf("List: %s, Activate: %s", list, hello)
+	}
+	p := s.daemon("/srv")
+	if err := errors.Join(<-s.standIns, StandIn(t.Context(), s.run)); err != nil || !strings.Contains(s.ask("/Plugin.Activate", ""), "VolumeDriver") {
+		t.Fatalf("stand-ins do not give way to the daemon: %v", err)
+	}
+	p.Leave()
+	stop()
+	if err := errors.Join(os.Remove(enginePID), <-s.standIns); err != nil {
+		t.Fatal(err)
+	}
+	if left, _ := filepath.Glob(pluginSocket + "*"); len(left) > 0 {
+		t.Errorf("left after the engine's end: %v", left)
+	}
+}
+
+func TestAnEngineWithoutVolumesDoesNotWaitForTheColony(t *testing.T) {
+	s := newSite(t)
+	synctest.Test(t, func(t *testing.T) {
+		mounted, unheard := true, time.Duration(0)
+		o := Options{Dir: s.dir, Daemon: s, Log: slog.New(slog.DiscardHandler), Mount: func(string) (string, bool) { return "/srv", mounted }}
+		p := &Plugin{driver: newDriver(o, ""), host: Host{Unheard: func() time.Duration { return unheard }}}
+		takes := func(when, call, name string, want time.Duration) {
+			t.Helper()
+			began := time.Now()
+			p.ServeHTTP(httptest.NewRecorder(), httptest.NewRequest(http.MethodPost, call, strings.NewReader(`{"Name":"`+name+`"}`)))
+			if took := time.Since(began); took != want {
+				t.Errorf("%s: %s takes %v, want %v", when, call, took, want)
+			}
+		}
+		s.away.Store(true)
+		unheard = time.Second
+		takes("during an election", getCall, "local", namePatience-time.Second)
+		unheard = time.Minute
+		takes("in an outage", getCall, "local", 0)
+		takes("in an outage", listCall, "", 0)
+		mounted, unheard = false, 0
+		p.missing.Store(20)
+		takes("when the mount fails", getCall, "local", 0)
+		mounted = true
+		s.away.Store(false)
+		takes("afterwards", getCall, "data", 0)
+		s.away.Store(true)
+		unheard = time.Minute
+		takes("with a volume of the colony", getCall, "other", namePatience)
+	})
+}

@@ -1,0 +1,268 @@
+package docker
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"log/slog"
+	"net"
+	"net/http"
+	"os"
+	"path/filepath"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/honeyant/honeyant/internal/util/worker"
+)
+
+const (
+	lookEvery  = 3 * time.Second // for a new engine, and at the socket
+	sweepEvery = 3               // looks
+	endCalls   = 2 * time.Second // for cancelled calls to return
+)
+
+// Host is what a Plugin needs beside its driver's Options.
+type Host struct {
+	Holder  Holder
+	Left    map[string]*os.File         // what the last daemon gave to Holder
+	Unheard func() time.Duration        // for how long no leader has answered
+	StandIn func(context.Context) error // starts a process that runs StandIn; may be nil
+}
+
+// Plugin offers the driver on the engine's plugin socket while the node has a mount.
+type Plugin struct {
+	driver  *driver
+	host    Host
+	run     string // /run
+	nudge   chan struct{}
+	stop    context.CancelCauseFunc
+	done    chan struct{}
+	missing atomic.Int64 // looks since the colony was last mounted
+
+	// These belong to the goroutine of Start.
+	lock      *os.File // a machine has one driver
+	server    *http.Server
+	listener  *listener
+	cancel    context.CancelCauseFunc // the calls
+	held      bool                    // the holder has the socket
+	greeted   time.Time               // when the engine that knows the driver wrote its PID
+	complaint string
+}
+
+// Start offers the driver until Close. Calls wait for the mount, so start it early.
+func Start(o Options, h Host) *Plugin {
+	boot, _ := os.ReadFile("/proc/sys/kernel/random/boot_id") // without it, sweep finds the ended uses
+	return start(newDriver(o, string(bytes.TrimSpace(boot))), h, "/run")
+}
+
+func start(d *driver, h Host, run string) *Plugin {
+	ctx, stop := context.WithCancelCause(context.Background())
+	p := &Plugin{driver: d, host: h, run: run, nudge: make(chan struct{}), stop: stop, done: make(chan struct{})}
+	go p.keep(ctx)
+	return p
+}
+
+// Refresh offers or withdraws the driver after a change of the mounts. If the plugin is at work,
+// that happens at its next look.
+func (p *Plugin) Refresh() {
+	for range 2 { // the second is taken when the first has had its effect
+		select {
+		case p.nudge <- struct{}{}:
+		case <-time.After(time.Second):
+			return
+		}
+	}
+}
+
+// Close removes the socket. Calls in progress fail.
+func (p *Plugin) Close() { p.end(errStopped) }
+
+// Leave is Close for a restart: the socket and the calls in progress wait for the next daemon.
+func (p *Plugin) Leave() { p.end(errLeaving) }
+
+func (p *Plugin) end(why error) {
+	p.stop(why)
+	<-p.done
+}
+
+func (p *Plugin) keep(ctx context.Context) {
+	defer close(p.done)
+	for looks := 0; ctx.Err() == nil; {
+		path, mounted := p.driver.Mount("")
+		var err error
+		if path != "" || len(p.host.Left) > 0 {
+			err = p.offer()
+		}
+		if errors.Is(err, unix.EWOULDBLOCK) {
+			// Taking over later would give containers the volumes of another colony.
+			p.driver.Log.Warn("docker: another daemon on this machine offers the volume driver; set docker = false for one of them")
+			return
+		} else if err != nil && err.Error() != p.complaint {
+			p.complaint = err.Error()
+			p.driver.Log.Warn("docker: cannot offer the volume driver; docker = false turns it off", "error", err)
+		}
+		if path == "" {
+			p.retire(errStopped)
+		}
+		if mounted {
+			p.missing.Store(0)
+		}
+		select {
+		case <-ctx.Done():
+		case <-p.nudge:
+		case <-worker.After(lookEvery):
+			if p.server != nil {
+				p.missing.Add(1)
+				p.greet(ctx)
+				if looks++; looks%sweepEvery == 1 {
+					p.driver.sweep(ctx)
+				}
+			}
+		}
+	}
+	p.retire(context.Cause(ctx))
+}
+
+// ServeHTTP spares an engine without volumes of the colony the wait for a colony that is away. The
+// engine asks every driver before it lists volumes or makes one of its own.
+func (p *Plugin) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	if (r.URL.Path == getCall || r.URL.Path == listCall) && p.driver.unused() {
+		away := p.host.Unheard()
+		if _, mounted := p.driver.Mount(""); !mounted {
+			away = max(away, time.Duration(p.missing.Load())*lookEvery)
+		}
+		ctx, cancel := context.WithTimeout(r.Context(), namePatience-away)
+		defer cancel()
+		r = r.WithContext(ctx)
+	}
+	p.driver.ServeHTTP(w, r)
+}
+
+// offer listens, also again if somebody has cleaned the engine's directory.
+func (p *Plugin) offer() error {
+	path := filepath.Join(p.run, pluginSocket)
+	if _, err := os.Lstat(path); err != nil || p.server == nil {
+		p.withdraw(errStopped)
+		if err := p.listen(path); err != nil {
+			p.withdraw(errStopped)
+			return err
+		}
+	}
+	p.held = p.held || p.host.Holder.Keep(socketName, p.listener) == nil // the holder comes with a mount
+	return nil
+}
+
+func (p *Plugin) listen(path string) (err error) {
+	defer func() {
+		for name, file := range p.host.Left {
+			p.host.Holder.Drop(name)
+			_ = file.Close() // nothing is buffered
+		}
+		p.host.Left = nil
+	}()
+	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
+		return err
+	}
+	if p.lock, err = os.OpenFile(filepath.Join(p.run, pluginLock), os.O_RDWR|os.O_CREATE, 0o600); err != nil {
+		return err
+	}
+	if err := unix.Flock(int(p.lock.Fd()), unix.LOCK_EX|unix.LOCK_NB); err != nil {
+		return err
+	}
+	var ln net.Listener
+	if _, err = os.Lstat(path); err == nil && p.host.Left[socketName] != nil {
+		if ln, err = net.FileListener(p.host.Left[socketName]); err == nil {
+			_ = p.host.Left[socketName].Close() // ln has a copy
+			delete(p.host.Left, socketName)
+			p.held = true
+		}
+	} else {
+		ln, _, err = listenAt(path, ".1", 0) // in place of a killed daemon's socket, or a stand-in's
+	}
+	if err != nil {
+		return err
+	}
+	calls, cancel := context.WithCancelCause(context.Background())
+	p.server, p.listener, p.cancel = newServer(p), newListener(ln.(*net.UnixListener), p.host.Holder, p.host.Left), cancel
+	p.server.BaseContext = func(net.Listener) context.Context { return calls }
+	p.server.ConnContext = withCaller
+	p.server.ErrorLog = slog.NewLogLogger(p.driver.Log.Handler(), slog.LevelWarn)
+	go p.server.Serve(p.listener)
+	p.complaint = ""
+	return nil
+}
+
+// listenAt gives a new socket its name only when it is closed to other users. Until then the name
+// has the suffix. flags are those of renameat2.
+func listenAt(path, suffix string, flags uint) (net.Listener, os.FileInfo, error) {
+	hidden := path + suffix
+	_ = os.Remove(hidden) // Listen tells if it stays
+	ln, err := net.Listen("unix", hidden)
+	if err != nil {
+		return nil, nil, err
+	}
+	own, err := os.Lstat(hidden)
+	if err = errors.Join(err, os.Chmod(hidden, 0o600)); err == nil {
+		err = os.NewSyscallError("renameat2", unix.Renameat2(unix.AT_FDCWD, hidden, unix.AT_FDCWD, path, flags))
+	}
+	if err != nil {
+		return nil, nil, errors.Join(err, ln.Close())
+	}
+	return ln, own, nil
+}
+
+// newServer returns a server that takes one call on each connection.
+func newServer(h http.Handler) *http.Server {
+	s := &http.Server{Handler: h, ReadHeaderTimeout: 10 * time.Second}
+	s.SetKeepAlivesEnabled(false)
+	return s
+}
+
+// retire withdraws the driver. If no daemon follows, an engine without volumes gets a stand-in.
+func (p *Plugin) retire(why error) {
+	wanted := p.server != nil && why != errLeaving && p.host.StandIn != nil
+	if p.withdraw(why); !wanted || !p.driver.unused() || runningEngine(p.run) == 0 {
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), askPatience)
+	defer cancel()
+	if err := p.host.StandIn(ctx); err != nil {
+		p.driver.Log.Warn("docker: the engine will wait for the volume driver until it is restarted", "error", err)
+	}
+}
+
+func (p *Plugin) withdraw(why error) {
+	if p.server != nil {
+		p.listener.leaving.Store(why == errLeaving)
+		if why != errLeaving || !p.held {
+			_ = os.Remove(filepath.Join(p.run, pluginSocket)) // it may be gone
+			p.host.Holder.Drop(socketName)
+		}
+		p.cancel(why)
+		ctx, cancel := context.WithTimeout(context.Background(), endCalls)
+		defer cancel()
+		if p.server.Shutdown(ctx) != nil {
+			_ = p.server.Close() // nothing is buffered
+		}
+	}
+	if p.lock != nil {
+		_ = p.lock.Close() // nothing is written
+	}
+	p.server, p.lock, p.held = nil, nil, false
+}
+
+// greet makes each new engine list its volumes. An engine loads a driver at its first use, and
+// until then Swarm gives it no task that names the driver.
+func (p *Plugin) greet(ctx context.Context) {
+	info, err := os.Stat(filepath.Join(p.run, enginePID))
+	if err != nil || info.ModTime().Equal(p.greeted) || runningEngine(p.run) == 0 {
+		return
+	}
+	if _, err := LocalVolumes(ctx, p.run); err != nil { // only the question matters
+		p.driver.Log.Debug("docker: the engine does not answer yet", "error", err)
+		return
+	}
+	p.greeted = info.ModTime()
+}

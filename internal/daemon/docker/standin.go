@@ -1,0 +1,51 @@
+package docker
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"os"
+	"path/filepath"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/honeyant/honeyant/internal/util/wait"
+)
+
+// standInLooks is how often a stand-in checks whether it is still needed.
+const standInLooks = 500 * time.Millisecond
+
+// StandIn answers for the driver that there are no volumes. An engine never forgets a driver,
+// and waits 15 s whenever one does not answer. It returns when the engine below run ends, when a
+// daemon offers the driver again, or when ctx ends.
+func StandIn(ctx context.Context, run string) error {
+	engine, path := runningEngine(run), filepath.Join(run, pluginSocket)
+	if engine == 0 {
+		return nil
+	}
+	ln, own, err := listenAt(path, ".2", unix.RENAME_NOREPLACE)
+	if errors.Is(err, os.ErrExist) {
+		return nil
+	} else if err != nil {
+		return err
+	}
+	server := newServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == listCall {
+			respond(w, reply{}, nil)
+		} else { // also to Activate, so that no other engine loads the driver
+			respond(w, reply{}, errStopped)
+		}
+	}))
+	go server.Serve(ln)
+	defer server.Close()
+	for {
+		needed := wait.For(ctx, standInLooks) == nil && runningEngine(run) == engine
+		if now, err := os.Lstat(path); err != nil || !os.SameFile(own, now) {
+			return nil
+		}
+		if !needed {
+			return os.Remove(path)
+		}
+	}
+}

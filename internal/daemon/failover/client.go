@@ -1,0 +1,65 @@
+package failover
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/admin"
+	"github.com/honeyant/honeyant/internal/ui/typed"
+	"github.com/honeyant/honeyant/internal/util/wait"
+)
+
+// findDeadline bounds Find.
+const findDeadline = 30 * time.Second
+
+// Find asks a daemon for the directory at an absolute path on one of its mounts.
+func Find(ctx context.Context, daemon *admin.Client, path string) (p Place, err error) {
+	ctx, cancel := context.WithTimeout(ctx, findDeadline)
+	defer cancel()
+	err = daemon.Call(ctx, "service.find", admin.OwnerRequest{Path: typed.EscapePath(path)}, &p)
+	return p, err
+}
+
+// Client is the Colony of a directory. It names that from the volume's root, because a daemon that
+// has just started does not know its mounts yet.
+type Client struct {
+	// Call is admin.Client.Call.
+	Call    func(ctx context.Context, method string, params, result any) error
+	Place   Place
+	Timeout time.Duration
+}
+
+// Report implements Colony.
+func (c Client) Report(ctx context.Context, running bool) (o Order, err error) {
+	err = c.Call(ctx, "service.report", Report{Place: c.Place, Running: running, Timeout: c.Timeout}, &o)
+	return o, err
+}
+
+// Take implements Colony.
+func (c Client) Take(ctx context.Context, force bool) (uint64, error) {
+	var o admin.Ownership
+	err := c.Call(ctx, "owner.take", admin.OwnerRequest{Path: c.Place.Path, InVolume: true, Holder: Holder, Force: force}, &o)
+	if admin.Owned(err) {
+		return 0, nil
+	}
+	return o.Epoch, err
+}
+
+// Release implements Colony. It waits for a daemon that restarts.
+func (c Client) Release(ctx context.Context, epoch uint64) error {
+	for {
+		err := c.Call(ctx, "owner.release", admin.OwnerRequest{Path: c.Place.Path, InVolume: true, Epoch: epoch}, nil)
+		if !errors.Is(err, honeyant.Unavailable) || wait.For(ctx, pace) != nil {
+			return err
+		}
+	}
+}
+
+// Ended implements Colony.
+func (c Client) Ended(ctx context.Context, e End) (exits int, err error) {
+	e.Dir = c.Place.Dir
+	err = c.Call(ctx, "service.ended", e, &exits)
+	return exits, err
+}

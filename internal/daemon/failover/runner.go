@@ -1,0 +1,300 @@
+package failover
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"sync/atomic"
+	"syscall"
+	"time"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/host/guard"
+	"github.com/honeyant/honeyant/internal/util/wait"
+)
+
+const (
+	// DefaultTimeout outlasts a restart of the daemon and an election. With an election before it,
+	// a fail-over still takes less than 10 s.
+	DefaultTimeout = 6 * time.Second
+	// LeastTimeout outlasts an election.
+	LeastTimeout = 4 * time.Second
+	// DefaultStopTimeout is how long a process may take to stop.
+	DefaultStopTimeout = 30 * time.Second
+
+	// pace is the pause between reports.
+	pace = 250 * time.Millisecond
+	// margin is how long before the timeout the command is killed, so that it is gone by then.
+	margin = 500 * time.Millisecond
+	// releaseDeadline bounds the release. If that fails, another runner takes over by force.
+	releaseDeadline = 10 * time.Second
+)
+
+// Colony is what a runner needs of its daemon, for one directory.
+type Colony interface {
+	Report(ctx context.Context, running bool) (Order, error)
+	// Take returns 0 without an error if another machine owns the directory.
+	Take(ctx context.Context, force bool) (epoch uint64, err error)
+	Release(ctx context.Context, epoch uint64) error
+	// Ended returns how often the command has now exited in a row, on all machines.
+	Ended(ctx context.Context, e End) (exits int, err error)
+}
+
+// Process is a started command. See guard.Process.
+type Process interface {
+	Extend(time.Duration)
+	Signal(syscall.Signal)
+	Stop()
+	Kill()
+	Started() <-chan struct{}
+	Ended() <-chan guard.Outcome
+}
+
+// Runner is one machine's part of a service.
+type Runner struct {
+	Colony      Colony
+	Start       func(epoch uint64, d time.Duration) (Process, error) // for d, unless it is extended
+	Timeout     time.Duration
+	StopSignal  syscall.Signal // of the command's guard.Spec, as is StopTimeout
+	StopTimeout time.Duration
+	Signals     <-chan os.Signal // to pass on
+	Say         func(string)
+
+	said   string
+	kill   End    // the latest
+	toldTo uint64 // the board that knows of it
+}
+
+// say does not repeat itself.
+func (r *Runner) say(format string, args ...any) {
+	if text := fmt.Sprintf(format, args...); text != r.said {
+		r.said = text
+		r.Say(text)
+	}
+}
+
+// Run stands by and runs the command in turns. It returns the exit code when the command ends by
+// itself or after a signal, and 0 if a signal stops it on standby.
+func (r *Runner) Run(ctx context.Context) (code int, err error) {
+	for {
+		t, err := r.standBy(ctx)
+		if t == nil {
+			return 0, err
+		}
+		out, err := t.serve(ctx)
+		switch {
+		case err != nil:
+			return 0, err
+		case t.stopping && out.Overdue:
+			return guard.KilledCode, nil
+		case t.stopping || t.exited(out):
+			return out.Code, nil
+		}
+	}
+}
+
+// answer is the outcome of a report.
+type answer struct {
+	Order
+	err   error
+	until time.Time // how long the command may run if the order allows it
+}
+
+func (r *Runner) report(ctx context.Context, running bool) (a answer) {
+	a.until = time.Now().Add(r.Timeout - margin)
+	ctx, cancel := context.WithTimeout(ctx, r.Timeout/2)
+	defer cancel()
+	a.Order, a.err = r.Colony.Report(ctx, running)
+	return a
+}
+
+// owns reports whether the machine is still the owner of an epoch.
+func (o Order) owns(epoch uint64) bool {
+	return (o.Verb == Keep || o.Verb == Leave) && o.Epoch == epoch
+}
+
+// standBy returns when it is this machine's turn, or nil after a signal that stops.
+func (r *Runner) standBy(ctx context.Context) (t *turn, err error) {
+	waiting, cancel := context.WithCancel(ctx)
+	defer cancel()
+	done := make(chan struct{})
+	var epoch uint64
+	go func() {
+		defer close(done)
+		t, err = r.awaitTurn(waiting, &epoch)
+	}()
+	for {
+		select {
+		case <-done:
+			return t, err
+		case s := <-r.Signals:
+			if !guard.Stops(s.(syscall.Signal)) {
+				continue
+			}
+			cancel()
+			if <-done; epoch != 0 {
+				r.release(ctx, epoch)
+			}
+			return nil, nil
+		}
+	}
+}
+
+// awaitTurn notes in epoch what it has taken. A report must confirm that before the command starts.
+func (r *Runner) awaitTurn(ctx context.Context, epoch *uint64) (*turn, error) {
+	for {
+		a := r.report(ctx, false)
+		r.tellKill(ctx, a)
+		err := a.err
+		switch {
+		case err != nil:
+		case *epoch != 0 && a.owns(*epoch):
+			return &turn{Runner: r, epoch: *epoch, until: a.until}, nil
+		case a.Verb == Wait && a.Owner != "":
+			r.say("standing by; the owner is %s", a.Owner)
+		case a.Verb != Wait:
+			before := *epoch
+			*epoch, err = r.take(ctx, a.Verb == Force)
+			if err == nil && *epoch != 0 && before == 0 {
+				continue
+			}
+			if err == nil && *epoch == 0 && a.Owner != "" {
+				r.say("standing by; the owner is %s", a.Owner)
+			}
+		}
+		if lasting(err) {
+			return nil, err
+		}
+		if err != nil && ctx.Err() == nil {
+			r.say("waiting for the colony: %s", honeyant.Plain(err))
+		}
+		if err := wait.For(ctx, pace); err != nil {
+			return nil, err
+		}
+	}
+}
+
+// take ends in time for the next report. The first take of a large tree needs several calls.
+func (r *Runner) take(ctx context.Context, force bool) (uint64, error) {
+	limit := r.Timeout / 2
+	if force { // the board waits that long for its heir
+		limit = r.Timeout
+	}
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	return r.Colony.Take(ctx, force)
+}
+
+// lasting reports whether trying again cannot help.
+func lasting(err error) bool {
+	for _, kind := range []honeyant.Kind{honeyant.NotExist, honeyant.NotDir, honeyant.Invalid, honeyant.ReadOnly, honeyant.Permission, honeyant.NotPermitted, honeyant.Unsupported} {
+		if errors.Is(err, kind) {
+			return true
+		}
+	}
+	return false
+}
+
+func (r *Runner) release(ctx context.Context, epoch uint64) {
+	ctx, cancel := context.WithTimeout(ctx, releaseDeadline)
+	defer cancel()
+	if err := r.Colony.Release(ctx, epoch); err != nil {
+		r.say("cannot release the directory, so the next machine waits %s: %s", r.Timeout, honeyant.Plain(err))
+		return
+	}
+	r.report(ctx, false) // if no other runner does, the board would go on naming this owner
+}
+
+// turn is one run of the command.
+type turn struct {
+	*Runner
+	epoch   uint64
+	until   time.Time
+	running atomic.Bool
+
+	stopping bool // a signal has asked for it
+	leaving  bool // a hand-over has
+	lost     bool // the machine is no longer the owner
+}
+
+// serve runs the command, and releases the directory unless it had to kill it.
+func (t *turn) serve(ctx context.Context) (out guard.Outcome, err error) {
+	t.say("starting the command, epoch %d", t.epoch)
+	p, err := t.Start(t.epoch, time.Until(t.until))
+	if err != nil {
+		t.release(ctx, t.epoch)
+		return out, err
+	}
+	began := time.Now()
+	out = t.follow(ctx, p)
+	ran := time.Since(began)
+	expired := out.Killed && !t.leaving
+	var last answer
+	if !expired && !t.lost { // the board must know of the end; the cause may have been the fence
+		last = t.report(ctx, false)
+		t.lost = last.err == nil && !last.owns(t.epoch)
+	}
+	t.account(ctx, out, ran, last) // before the release, so that a hand-over learns of a kill
+	switch {
+	case out.Stuck: // only another machine's fence stops them, so there is no release
+		return out, errors.New("some processes of the command outlive SIGKILL; look for them with ps")
+	case t.lost:
+		t.say("the command has ended: another machine takes over")
+	case !expired:
+		t.release(ctx, t.epoch)
+	}
+	switch {
+	case out.Error != "":
+		return out, errors.New(out.Error)
+	case out.Forked && t.exited(out):
+		return out, errors.New("the command went into the background, so its processes were stopped. " + StayInForeground)
+	}
+	return out, nil
+}
+
+// exited reports whether the command has ended although nobody asked for that.
+func (t *turn) exited(out guard.Outcome) bool {
+	return !out.Killed && !t.stopping && !t.leaving && !t.lost
+}
+
+// follow passes signals and orders to the command until it has ended.
+func (t *turn) follow(ctx context.Context, p Process) guard.Outcome {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	answers := make(chan answer)
+	go func() {
+		for wait.For(ctx, pace) == nil {
+			select {
+			case answers <- t.report(ctx, t.running.Load()):
+			case <-ctx.Done():
+			}
+		}
+	}()
+	for started := p.Started(); ; {
+		select {
+		case out := <-p.Ended():
+			return out
+		case <-started:
+			started = nil
+			t.running.Store(true)
+		case s := <-t.Signals:
+			t.stopping = t.stopping || guard.Stops(s.(syscall.Signal))
+			p.Signal(s.(syscall.Signal))
+		case a := <-answers:
+			switch {
+			case a.err != nil:
+			case !a.owns(t.epoch):
+				t.lost = true
+				p.Kill()
+			default:
+				p.Extend(time.Until(a.until))
+				if a.Verb == Leave && !t.leaving {
+					t.say("stopping the command for a hand-over")
+					t.leaving = true
+					p.Stop()
+				}
+			}
+		}
+	}
+}

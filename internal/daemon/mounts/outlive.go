@@ -1,0 +1,506 @@
+package mounts
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/frontend/fuse"
+	"github.com/honeyant/honeyant/frontend/fuse/holder"
+	"github.com/honeyant/honeyant/internal/mount/handover"
+	"github.com/honeyant/honeyant/internal/mount/handover/ledger"
+	"github.com/honeyant/honeyant/internal/util/limit"
+	"github.com/honeyant/honeyant/internal/util/wait"
+	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/remote"
+	"github.com/honeyant/honeyant/volume"
+	"github.com/honeyant/honeyant/volume/buffers"
+)
+
+// Names of descriptors at the holder. A mount's connection is named by its path.
+const (
+	ledgerName = "ledger"
+	bytesName  = "bytes"
+	requestsOf = "requests:" // followed by the path of a mount
+	coverOf    = "cover:"    // likewise; see Cover
+)
+
+// outliving lets this daemon's mounts continue under the next one. It manages the holder process,
+// the ledger and the shared write buffers.
+type outliving struct {
+	begin  func(context.Context, string) error // starts a holder; nil: nothing outlives this daemon
+	ledger atomic.Pointer[ledger.Ledger]
+	// expected is set when another daemon will follow. That one must not start before this process
+	// has exited, because threads here may still read requests.
+	expected atomic.Bool
+	takeover takeover
+	holder   atomic.Pointer[holder.Client] // changed under mu, which a takeover holds for long
+	kept     map[string]*os.File           // see Kept
+
+	mu    sync.Mutex            // guards what follows
+	arena *buffers.Arena        // what programs have written and nobody has stored yet
+	bytes *handover.Bytes       // that of the earlier daemon, until it is stored
+	left  map[string]*fuse.Held // by path: not resumed yet
+	// leasesEnd is when the earlier daemon's leases and kernel cache timeouts have all expired.
+	leasesEnd time.Time
+	served    time.Time // when the earlier daemon last served
+
+	unreadable bool                  // the earlier daemon left written bytes in an unknown format
+	lost       map[honeyant.Ino]bool // inodes whose written bytes are gone with the earlier daemon
+	reopened   func()                // from Volume.Resume; nil once it was called
+}
+
+// findLeft takes over what an earlier daemon has left with a holder.
+func (m *Table) findLeft() {
+	o := &m.outliving
+	if o.begin == nil {
+		return
+	}
+	client, found, err := holder.Connect(m.o.Dir)
+	if err != nil {
+		return // there is none, as after a start of the machine
+	}
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.holder.Store(client)
+	o.left, o.kept = map[string]*fuse.Held{}, map[string]*os.File{}
+	client.KeepAlive(m.beginHolder, m.o.Log)
+	if o.served = time.Now().Add(-found.Away); !found.Orderly {
+		o.leasesEnd = time.Now().Add(LeasesLast - found.Away)
+	}
+	o.takeover.extended = o.served
+	requests := map[string]*os.File{}
+	for _, h := range found.Held {
+		requests[h.Name] = h.File
+		if name, ok := strings.CutPrefix(h.Name, keptPrefix); ok {
+			o.kept[name] = h.File
+		}
+		switch h.Name {
+		case bytesName:
+			if o.bytes, err = handover.LoadBytes(h.File); err != nil && !found.Orderly {
+				o.unreadable = true
+				m.o.Log.Warn("cannot read the last daemon's write buffers; unsynced writes are lost", "error", err)
+			}
+		case ledgerName:
+			l, err := ledger.Open(h.File)
+			if err != nil {
+				m.o.Log.Warn("cannot read the last daemon's ledger of open files", "error", err)
+			}
+			o.ledger.Store(l)
+		}
+	}
+	for _, h := range found.Held {
+		if h.Connection == 0 {
+			continue
+		}
+		if err := o.find(h, requests[requestsOf+h.Name]); err != nil {
+			m.o.Log.Warn("cannot resume a mount; its programs must reopen their files", "path", h.Name, "error", err)
+		}
+	}
+}
+
+// dropBut ends the inherited mounts that are no longer configured.
+func (o *outliving) dropBut(wanted func(path string) bool) error {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	var faults []error
+	for path, h := range o.left {
+		if !wanted(path) {
+			delete(o.left, path)
+			faults = append(faults, h.Drop(), o.release(path))
+		}
+	}
+	return errors.Join(faults...)
+}
+
+// find registers a held mount, or ends it if it cannot be resumed. o.mu is held.
+func (o *outliving) find(h holder.Held, requests *os.File) error {
+	fd, err := unix.FcntlInt(h.File.Fd(), unix.F_DUPFD_CLOEXEC, 0)
+	if err := errors.Join(err, h.File.Close()); err != nil {
+		return err
+	}
+	if path, ok := strings.CutPrefix(h.Name, coverOf); ok {
+		o.left[path] = fuse.Covered(path, h.Connection, fd)
+		return nil
+	}
+	left, err := fuse.FindHeld(o.ledger.Load(), h.Connection, fd, requests)
+	if err == nil {
+		o.left[left.Path] = left
+		return nil
+	}
+	_ = requests.Close()      // it may be nil
+	if holder.Connected(fd) { // otherwise its number may belong to another mount by now
+		err = errors.Join(err, fuse.Abort(h.Connection))
+	}
+	return errors.Join(err, unix.Close(fd), o.release(h.Name))
+}
+
+// release makes the holder close a mount's descriptors. o.mu is held.
+func (o *outliving) release(path string) error {
+	return errors.Join(o.client().Drop(path), o.client().Drop(requestsOf+path), o.client().Drop(coverOf+path))
+}
+
+// isLeft reports whether an earlier daemon has left a mount at path that is not resumed yet.
+func (o *outliving) isLeft(path string) bool {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.left[path] != nil
+}
+
+// taken removes and returns the inherited mount at path, or nil.
+func (o *outliving) taken(path string) *fuse.Held {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	h := o.left[path]
+	delete(o.left, path)
+	return h
+}
+
+func (o *outliving) putBack(h *fuse.Held) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.left[h.Path] = h
+}
+
+// outlive lets a mount outlive the daemon; nil if nobody can hold it.
+func (m *Table) outlive(ctx context.Context) *fuse.Outlive {
+	o := &m.outliving
+	l := o.ledger.Load()
+	if l == nil {
+		return nil
+	}
+	return &fuse.Outlive{Ledger: l, Holder: o.client, Hold: func(path string, connection uint32, fd int, requests *os.File) error {
+		return m.hold(ctx, path, connection, fd, requests)
+	}}
+}
+
+func (o *outliving) client() *holder.Client { return o.holder.Load() }
+
+// keep creates the ledger and shared write buffers if mounts can outlive the daemon. opening is
+// held.
+func (m *Table) keep() {
+	o := &m.outliving
+	if o.begin == nil || os.Geteuid() != 0 {
+		return
+	}
+	l, err := o.ledger.Load(), error(nil)
+	if l == nil {
+		l, err = ledger.New()
+	}
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if err == nil && o.arena == nil {
+		o.arena, err = buffers.NewArena(m.o.Pools.Write)
+	}
+	if err != nil {
+		m.o.Log.Info("the mounts will end with the daemon", "error", err)
+		return
+	}
+	o.ledger.Store(l)
+}
+
+// OpenFiles estimates the open files from the room that their notes take in the ledger.
+func (m *Table) OpenFiles() int {
+	return int(m.outliving.ledger.Load().Taken() * float64(limit.OpenFiles.Max))
+}
+
+func (m *Table) beginHolder(ctx context.Context) error { return m.outliving.begin(ctx, m.o.Dir) }
+
+// hold gives a connection to the holder, and starts one if none answers.
+func (m *Table) hold(ctx context.Context, path string, connection uint32, fd int, requests *os.File) error {
+	o := &m.outliving
+	fd, err := unix.FcntlInt(uintptr(fd), unix.F_DUPFD_CLOEXEC, 0)
+	if err != nil {
+		return err
+	}
+	f := os.NewFile(uintptr(fd), path)
+	defer f.Close()
+	handOver := func(c *holder.Client) error {
+		return errors.Join(c.Hold(ledgerName, 0, o.ledger.Load().File()), c.Hold(bytesName, 0, o.arena.File()),
+			c.Drop(coverOf+path), c.Hold(requestsOf+path, 0, requests), c.Hold(path, connection, f))
+	}
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.client() != nil {
+		if err = handOver(o.client()); err == nil {
+			return nil
+		}
+		_ = o.client().Close() // it does not answer
+		o.holder.Store(nil)
+	}
+	client, err := holder.Start(ctx, m.o.Dir, m.beginHolder)
+	if err != nil {
+		return err
+	}
+	err = errors.Join(handOver(client), client.Serve(true))
+	if err != nil {
+		return errors.Join(err, client.Close())
+	}
+	o.holder.Store(client)
+	client.KeepAlive(m.beginHolder, m.o.Log)
+	return nil
+}
+
+// record returns the writer of the ledger, if there is one.
+func (o *outliving) record() handover.Writer { return handover.To(o.ledger.Load()) }
+
+// noteSession records the present session.
+func (m *Table) noteSession() {
+	m.mu.Lock()
+	session := m.session
+	m.mu.Unlock()
+	if session != nil {
+		m.outliving.record().Session(session)
+	}
+}
+
+// Locks returns the locks that the ledger records, including those of the last daemon.
+func (m *Table) Locks() (map[honeyant.Ino]meta.Locks, error) {
+	all := handover.LoadLocks(m.outliving.ledger.Load())
+	return all.ByFile, all.Err
+}
+
+// load reads what the earlier daemon has left, for one attempt to resume it.
+func (o *outliving) load() *handover.State {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	var connections []uint32
+	for _, h := range o.left {
+		connections = append(connections, h.Connection())
+	}
+	return handover.Load(o.ledger.Load(), o.bytes, connections...)
+}
+
+// HandedOver reports whether Leave has left the mounts to another daemon. That one must not start
+// before this process has exited.
+func (m *Table) HandedOver() bool { return m.outliving.expected.Load() }
+
+// LeasesLast is the longest timeout of the kernel's caches, which outlive a daemon.
+const LeasesLast = 2 * time.Second
+
+// resumeSession resumes the earlier daemon's session. It returns nil, nil if there is none or it
+// has expired.
+func (m *Table) resumeSession(ctx context.Context, left *handover.State) (*remote.Session, error) {
+	if left.Session.ID == 0 {
+		return nil, nil
+	}
+	session, err := left.ResumeSession(ctx, m.sessionOptions())
+	if errors.Is(err, honeyant.Fenced) {
+		m.o.Log.Warn("the last daemon's session has expired; its locks are lost", "session", uint64(left.Session.ID))
+		return nil, nil
+	}
+	return session, err
+}
+
+// awaitLeases waits until the kernel has stopped using the earlier daemon's leases.
+func (o *outliving) awaitLeases(ctx context.Context) error {
+	o.mu.Lock()
+	left := time.Until(o.leasesEnd)
+	o.mu.Unlock()
+	if left <= 0 {
+		return nil
+	}
+	return wait.For(ctx, left)
+}
+
+// resumeVolume restores the earlier daemon's unstored changes and its locks, before any request is
+// served.
+func (m *Table) resumeVolume(ctx context.Context, v *volume.Volume, left *handover.State) (err error) {
+	o := &m.outliving
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.lost = map[honeyant.Ino]bool{}
+	if o.unreadable {
+		for _, ino := range left.Open() {
+			o.lost[ino] = true
+		}
+	}
+	if o.reopened, err = v.Resume(ctx, left); err != nil {
+		return err
+	}
+	for _, l := range v.LostWrites() {
+		o.lost[l.Ino] = true
+	}
+	if o.client() == nil {
+		return nil
+	}
+	if err := o.client().Hold(bytesName, 0, o.arena.File()); err != nil { // in place of the former, which is stored
+		return err
+	}
+	if o.bytes != nil {
+		m.closeBytes()
+	}
+	return nil
+}
+
+// unread returns an error if a part of what the earlier daemon had not stored could not be read.
+func (o *outliving) unread(left *handover.State) error {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.unreadable || left.Journal.Err != nil {
+		return errors.New("the daemon crashed, and its unsynced changes could not be read")
+	}
+	return nil
+}
+
+// dropArena frees the write buffers of a closed volume.
+func (o *outliving) dropArena() error {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	a := o.arena
+	if o.arena = nil; a == nil {
+		return nil
+	}
+	return a.Close()
+}
+
+// closeBytes frees the earlier daemon's write buffers. o.mu is held.
+func (m *Table) closeBytes() {
+	if err := m.outliving.bytes.Close(); err != nil {
+		m.o.Log.Warn("cannot free the last daemon's write buffers", "error", err)
+	}
+	m.outliving.bytes = nil
+}
+
+// resumeMount resumes an inherited mount. After Unavailable it stays held for another try. After
+// any other error it is ended and can be mounted again.
+func (m *Table) resumeMount(ctx context.Context, v *volume.Volume, fs *fuse.FS, h *fuse.Held, with fuse.MountOptions) (*fuse.Mount, error) {
+	o := &m.outliving
+	began := time.Now()
+	ctx, stop := m.patiently(ctx)
+	defer stop()
+	mount, err := fuse.Resume(ctx, fs, h, with, func() {
+		o.mu.Lock()
+		defer o.mu.Unlock()
+		if len(o.lost) == 0 {
+			return
+		}
+		for _, ino := range h.Open(with.Outlive.Ledger) {
+			if o.lost[ino] {
+				v.TellLost(ino)
+			}
+		}
+	})
+	if err = cutShort(ctx, err); errors.Is(err, honeyant.Unavailable) {
+		o.putBack(h)
+		return nil, err
+	}
+	if err != nil {
+		err = errors.Join(fmt.Errorf("programs must reopen their files: %w", err), h.Drop())
+		open := h.Open(with.Outlive.Ledger)
+		for _, ino := range open {
+			v.TellLost(ino) // it may be open on another one
+		}
+		err = errors.Join(err, volume.HandoverOf(v).DropLocks(ctx, open))
+	} else {
+		m.o.Log.Info("resumed a mount", "path", h.Path, "took", time.Since(began))
+	}
+	return mount, err
+}
+
+// resumed completes the takeover once no inherited mount remains.
+func (m *Table) resumed() {
+	o := &m.outliving
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.client() == nil || len(o.left) > 0 {
+		return
+	}
+	m.mu.Lock()
+	v, session := m.volume, m.session
+	m.mu.Unlock()
+	if session != nil {
+		session.Settled()
+	}
+	if v != nil {
+		v.MountsResumed()
+	}
+	if o.reopened != nil {
+		o.reopened()
+	}
+	o.reopened, o.lost = nil, nil
+	if err := o.client().Serve(true); err != nil {
+		m.o.Log.Warn("the mounts will end with the daemon", "error", err)
+	}
+}
+
+// Leave hands the held mounts to the next daemon and unmounts the others.
+func (m *Table) Leave(ctx context.Context) error {
+	o := &m.outliving
+	client := o.client()
+	if client == nil {
+		return m.Close(ctx)
+	}
+	v, session, list, again := m.shut()
+	defer m.opening.Give()
+	if again {
+		return nil
+	}
+	defer close(m.gone)
+	if v == nil {
+		return o.expectNext(client) // none was resumed yet
+	}
+	faults := []error{volume.HandoverOf(v).Prepare(ctx)} // most of it while programs go on
+	var stay []*mounted
+	for _, one := range list {
+		if one.fuse.CanLeave() {
+			stay = append(stay, one)
+		} else {
+			faults = append(faults, one.fuse.Close())
+		}
+	}
+	if m.files != nil {
+		m.files.Close(ctx)
+	}
+	for _, one := range stay {
+		faults = append(faults, one.leave(ctx))
+	}
+	err := errors.Join(append(faults, v.Leave(ctx))...)
+	if err == nil {
+		err = session.Leave(ctx)
+	}
+	if err == nil {
+		err = o.expectNext(client)
+	}
+	if err != nil { // programs must hear that something is lost, or was not answered
+		volume.HandoverOf(v).Abandon()
+		return errors.Join(fmt.Errorf("the mounts end with the daemon: %w", err), client.End())
+	}
+	return nil
+}
+
+// expectNext tells the holder that another daemon will follow.
+func (o *outliving) expectNext(client *holder.Client) error {
+	err := client.Leave()
+	o.expected.Store(err == nil)
+	return err
+}
+
+// end stops the holder after everything is unmounted.
+func (o *outliving) end() error {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.client() == nil {
+		return nil
+	}
+	client := o.client()
+	o.holder.Store(nil)
+	return client.End()
+}
+
+// leaveDeadline bounds finishing the requests in progress.
+const leaveDeadline = 10 * time.Second
+
+func (one *mounted) leave(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, leaveDeadline)
+	defer cancel()
+	return one.fuse.Leave(ctx)
+}

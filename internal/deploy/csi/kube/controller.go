@@ -1,0 +1,143 @@
+// Package kube does for the CSI driver what Kubernetes leaves to sidecars: it creates, expands and
+// deletes the volumes of claims, and makes their snapshots. It speaks plain HTTP to the API server.
+//
+// It keeps no state. Each pass compares what is asked for with what exists, and each step can be
+// repeated. So it may be killed at any moment, and two of it may run at once.
+package kube
+
+import (
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net/http"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	spec "github.com/container-storage-interface/spec/lib/go/csi"
+	"golang.org/x/sync/errgroup"
+	"google.golang.org/grpc/status"
+
+	"github.com/honeyant/honeyant/internal/util/wait"
+)
+
+const (
+	leastPause   = 500 * time.Millisecond // between passes
+	retryPause   = 5 * time.Second        // after a pass in which something failed
+	longestPause = time.Minute
+	// stepDeadline keeps a slow step, such as a large restore, from holding up the next pass.
+	stepDeadline  = 15 * time.Second
+	parallelSteps = 8
+)
+
+// Controller serves the claims and snapshots of one driver.
+type Controller struct {
+	API    *API
+	Name   string // of the driver
+	Driver spec.ControllerServer
+	Log    *slog.Logger
+}
+
+// Run works until ctx ends.
+func (c *Controller) Run(ctx context.Context) {
+	for {
+		versions, done := c.pass(ctx)
+		if wait.For(ctx, leastPause) != nil {
+			return
+		}
+		pause := longestPause
+		if !done {
+			pause = retryPause
+		}
+		idle, wake := context.WithTimeout(ctx, pause)
+		var watches sync.WaitGroup
+		for path, version := range versions {
+			watches.Go(func() {
+				c.API.awaitChange(idle, path, version)
+				wake()
+			})
+		}
+		<-idle.Done()
+		wake()
+		watches.Wait()
+	}
+}
+
+// pass takes every step that is due. It returns the versions of the collections that it saw.
+func (c *Controller) pass(ctx context.Context) (versions map[string]string, done bool) {
+	var (
+		claims   list[claim]
+		volumes  list[volume]
+		contents list[content]
+	)
+	// Claims come first: then the volumes include every one that was made for them.
+	if err := errors.Join(c.API.get(ctx, claimsPath, &claims), c.API.get(ctx, volumesPath, &volumes)); err != nil {
+		c.Log.Warn("cannot list claims and volumes", "error", err)
+		return nil, false
+	}
+	versions = map[string]string{claimsPath: claims.Metadata.ResourceVersion, volumesPath: volumes.Metadata.ResourceVersion}
+	if err := c.API.get(ctx, contentsPath, &contents); err == nil {
+		versions[contentsPath] = contents.Metadata.ResourceVersion
+	} else if unless(http.StatusNotFound, err) != nil { // snapshots are an optional part of Kubernetes
+		c.Log.Warn("cannot list snapshots", "error", err)
+	}
+
+	var steps errgroup.Group
+	var failed atomic.Bool
+	steps.SetLimit(parallelSteps)
+	do := func(about reference, reason string, step func(context.Context) error) {
+		steps.Go(func() error {
+			limited, cancel := context.WithTimeout(ctx, stepDeadline)
+			defer cancel()
+			if err := step(limited); err != nil {
+				failed.Store(true)
+				c.report(ctx, about, reason, err)
+			}
+			return nil
+		})
+	}
+	ours := map[string]*volume{}
+	for _, v := range volumes.Items {
+		if v.Spec.CSI.Driver == c.Name {
+			ours[v.Metadata.Name] = v
+			do(v.Metadata.as("v1", "PersistentVolume"), "VolumeFailedDelete", func(ctx context.Context) error { return c.reclaim(ctx, v) })
+		}
+	}
+	for _, cl := range claims.Items {
+		if v := ours[cl.Spec.VolumeName]; v != nil {
+			do(cl.reference(), "VolumeResizeFailed", func(ctx context.Context) error { return c.expand(ctx, cl, v) })
+		} else if c.awaits(cl) && ours[cl.volumeName()] == nil {
+			do(cl.reference(), "ProvisioningFailed", func(ctx context.Context) error { return c.provision(ctx, cl) })
+		}
+	}
+	for _, s := range contents.Items {
+		if s.Spec.Driver == c.Name {
+			do(s.Spec.VolumeSnapshotRef, "SnapshotFailed", func(ctx context.Context) error { return c.snapshot(ctx, s) })
+		}
+	}
+	_ = steps.Wait() // they have reported their errors
+	return versions, !failed.Load()
+}
+
+// report shows an error in kubectl describe. The event is named after its text, so that a
+// repeated error makes no further one.
+func (c *Controller) report(ctx context.Context, about reference, reason string, cause error) {
+	if unless(http.StatusConflict, cause) == nil || ctx.Err() != nil {
+		return // the object has changed, and the next pass sees how
+	}
+	text, now := status.Convert(cause).Message(), time.Now().UTC().Format(time.RFC3339)
+	namespace := about.Namespace
+	if namespace == "" {
+		namespace = "default"
+	}
+	err := c.API.call(ctx, http.MethodPost, "/api/v1/namespaces/"+namespace+"/events", fields{
+		"metadata":       fields{"name": fmt.Sprintf("%s.%.12x", c.Name, sha256.Sum256([]byte(about.UID+text)))},
+		"involvedObject": about, "type": "Warning", "reason": reason, "message": text, "count": 1,
+		"source": fields{"component": c.Name}, "firstTimestamp": now, "lastTimestamp": now,
+	}, nil)
+	if err == nil || unless(http.StatusConflict, err) != nil {
+		c.Log.Warn(reason, "kind", about.Kind, "namespace", about.Namespace, "name", about.Name, "error", text)
+	}
+}
