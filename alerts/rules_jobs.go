@@ -3,6 +3,8 @@ package alerts
 import (
 	"fmt"
 	"time"
+
+	"github.com/honeyant/honeyant/internal/util/feature"
 )
 
 // pauseRisks lists the jobs that are dangerous to forget.
@@ -35,7 +37,7 @@ func (v *view) heldFormats() {
 	}
 	f := Finding{Key: "upgrade/held", Level: Notice, Shown: true, Title: "The upgrade is not finished: new formats are held back.",
 		Cause: "Each machine can still go back to its old version. The features that need the new formats are off.", Do: "honeyant upgrade --finish"}
-	if v.HeldLevel == 1 {
+	if v.HeldLevel < feature.Trash {
 		f.Cause += " There is no trash: deleted files are gone at once."
 	}
 	v.add(f)

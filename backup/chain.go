@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/rpc/wire"
+	"github.com/honeyant/honeyant/internal/util/feature"
 )
 
 // A chain is a full backup and differential ones, each on top of the one before. Below level 4 it
@@ -54,12 +54,12 @@ type needs struct {
 // them is enough for a restore.
 func (w *writer) findChain(earlier []Kept, n needs) error {
 	chain, maxAge := chainOf(earlier), fullEvery
-	if chain == nil || w.level < 2 || w.track.doubt || earlier[0].Holds.Incarnation != w.colony.Incarnation {
+	if chain == nil || w.level < feature.DifferentialBackups || w.track.doubt || earlier[0].Holds.Incarnation != w.colony.Incarnation {
 		return nil
 	}
 	full, most := &chain[0], chain[0].Length/2
 	above := lengthOf(chain[1:])
-	if w.level < wire.Fourth {
+	if w.level < feature.BackupChains {
 		chain, maxAge, most = chain[:1], fullEveryEarly, full.Length/linkRatio
 	}
 	if w.m.small(full) || !w.tight && (w.kept.Made.Sub(full.Made).Abs() > maxAge || above > most) {
@@ -69,7 +69,7 @@ func (w *writer) findChain(earlier []Kept, n needs) error {
 	if err != nil {
 		return err
 	}
-	if w.level < wire.Fourth {
+	if w.level < feature.BackupChains {
 		holders = up
 	}
 	if n.must && covers(holders, n.wanted) && !covers(up, n.wanted) { // a full one would fail too
@@ -103,7 +103,7 @@ func (w *writer) chooseBase(fresh uint64) {
 	if w.links == 0 {
 		return
 	}
-	if full := &w.chain[0]; w.level >= wire.Fourth {
+	if full := &w.chain[0]; w.level >= feature.BackupChains {
 		size := lengthOf(w.chain[w.links:]) + full.packed(fresh)
 		for w.links > 0 && (w.links >= maxLinks || !w.tight && w.chain[w.links-1].Length <= linkRatio*size) {
 			w.links--

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
@@ -193,7 +194,7 @@ func Summary(ctx context.Context, d meta.Doer) (*List, error) {
 func (l *List) save(ctx context.Context, d meta.Doer, level wire.Level) error {
 	const op = "backup.save"
 	advice := "upgrade all machines"
-	if level >= wire.Fourth {
+	if level >= feature.BackupChains {
 		advice = "use fewer far places or buckets"
 		if err := l.spill(ctx, d); err != nil {
 			return honeyant.E(op, honeyant.Other, setting, err)

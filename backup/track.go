@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/kv"
 	"github.com/honeyant/honeyant/meta"
-	"github.com/honeyant/honeyant/rpc/wire"
 )
 
 // Keeper is a copy of the state that can outlast the call of Options.Copy.
@@ -85,7 +85,7 @@ func (w *writer) follow(place honeyant.FarPlace, earlier []Kept) {
 // copyState calls use with a copy of the state. If that makes the backup the newest of its chain,
 // call remember. In any case drop w.next afterwards.
 func (w *writer) copyState(use func(kv.Reader) error) error {
-	if w.m.o.Journal != nil && w.level >= wire.Fourth && !w.m.o.Tight() {
+	if w.m.o.Journal != nil && w.level >= feature.BackupChains && !w.m.o.Tight() {
 		w.next = &mark{changes: w.m.Watch()} // first, so that it misses nothing that the copy lacks
 	}
 	return w.m.o.Copy(func(db kv.Reader) error {
@@ -101,7 +101,7 @@ func (w *writer) remember() {
 	t := w.track
 	if t.forget(); w.kept.Base == 0 {
 		*t = track{checked: time.Now()}
-		if w.level >= wire.Fourth {
+		if w.level >= feature.BackupChains {
 			t.renew = time.Now().Add((renewShare - 1) * time.Since(w.began))
 		}
 	}

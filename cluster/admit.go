@@ -13,6 +13,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/config"
+	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/rpc"
 	"github.com/honeyant/honeyant/rpc/wire"
@@ -120,7 +121,7 @@ func told(err error) error {
 }
 
 // NATLevel is the level from which all members can reach a machine behind NAT.
-const NATLevel = 3
+const NATLevel = feature.NAT
 
 var errNoNAT = errors.New("a machine behind NAT needs format level 3; upgrade all machines, and run honeyant upgrade --finish")
 

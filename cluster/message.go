@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/rpc"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
@@ -72,16 +73,16 @@ func (r *Report) fields(c *wire.Codec) {
 	wire.Int(c, &r.MemUsed)
 	wire.Uint(c, &r.UptimeSecs)
 	wire.Slice(c, &r.Stores, mostStores, func(c *wire.Codec, u *StoreUsage) { u.fields(c) })
-	if c.Since(2) {
+	if c.Since(feature.StoreReports) {
 		wire.Uint(c, &r.Level)
 		wire.Extend(c, r.Stores, func(c *wire.Codec, u *StoreUsage) {
 			c.String(&u.Path, 4096)
-			if c.Since(4) {
+			if c.Since(feature.Uses) {
 				wire.Int(c, &u.Waste)
 			}
 		})
 	}
-	if c.Since(3) {
+	if c.Since(feature.NAT) {
 		wire.Slice(c, &r.Lines, mostLines, func(c *wire.Codec, id *honeyant.NodeID) { wire.Uint(c, id) })
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/internal/util/worker"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/rpc/wire"
@@ -51,10 +52,10 @@ const (
 // step scans once, unless nothing has changed.
 func (d *defragmenter) step(ctx context.Context, p *worker.Pace) (bool, error) {
 	m := d.s.o.Map()
-	if m == nil || d.s.o.Data == nil || d.s.o.Changes == nil || wire.LevelOf(m) < 3 || time.Now().Before(d.next) {
+	if m == nil || d.s.o.Data == nil || d.s.o.Changes == nil || wire.LevelOf(m) < feature.Defragmenting || time.Now().Before(d.next) {
 		return false, nil
 	}
-	scan := meta.FindFragments{Volume: d.s.o.Volume, Marked: wire.LevelOf(m) >= 4}
+	scan := meta.FindFragments{Volume: d.s.o.Volume, Marked: wire.LevelOf(m) >= feature.Uses}
 	changes, share := d.s.o.Changes(), time.Duration(defragShare)
 	if scan.Marked { // measuring a chunk marks windows too
 		changes, share = changes+d.s.applied(), markedShare

@@ -12,6 +12,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/backup"
+	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/internal/util/wait"
 	"github.com/honeyant/honeyant/internal/util/worker"
 	"github.com/honeyant/honeyant/kv"
@@ -203,7 +204,7 @@ func (f *farCopier) point(ctx context.Context, place honeyant.FarPlace, r *farRo
 			return
 		}
 		pause := (farShare - 1) * time.Since(writing)
-		if wire.LevelOf(m) >= wire.Fourth {
+		if wire.LevelOf(m) >= feature.BackupChains {
 			pause = min(pause, farRest)
 		}
 		r.next, writing = later(began.Add(f.s.o.FarEvery), time.Now().Add(pause)), time.Time{}

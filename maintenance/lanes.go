@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/replica"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
@@ -128,7 +129,7 @@ func onTrip(ctx context.Context, rank int, recall <-chan struct{}) context.Conte
 // newSeat returns a wish for a call to one of some stores.
 func (l *lanes) newSeat(m *honeyant.Map, e errand, size uint32, stores ...honeyant.StoreID) *seat {
 	_, batches := l.s.o.Chunks.(batcher)
-	s := &seat{errand: e, size: size, shares: batches && wire.LevelOf(m) >= wire.Fourth, seated: make(chan struct{}), at: -1}
+	s := &seat{errand: e, size: size, shares: batches && wire.LevelOf(m) >= feature.Batches, seated: make(chan struct{}), at: -1}
 	use := tidying
 	if e == copying {
 		use = receiving

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/internal/util/wait"
 	"github.com/honeyant/honeyant/internal/util/worker"
 	"github.com/honeyant/honeyant/meta"
@@ -74,10 +75,10 @@ func (s *PackState) less(chunks, bytes uint64) {
 // step goes through the list of sparse chunks once, and rewrites those whose time has come.
 func (r *repacker) step(ctx context.Context, p *worker.Pace) (bool, error) {
 	m, applied := r.s.o.Map(), r.s.applied()
-	if m == nil || r.s.o.Data == nil || applied != 0 && applied == r.none && (r.indexed || wire.LevelOf(m) < 4) {
+	if m == nil || r.s.o.Data == nil || applied != 0 && applied == r.none && (r.indexed || wire.LevelOf(m) < feature.Uses) {
 		return false, nil
 	}
-	if !r.indexed && wire.LevelOf(m) >= 4 {
+	if !r.indexed && wire.LevelOf(m) >= feature.Uses {
 		reply, err := meta.Do(ctx, r.s.o.Meta, &meta.IndexExtents{Volume: r.s.o.Volume})
 		if r.indexed = err == nil && !reply.More; !r.indexed {
 			p.Progress("indexing the extents of an earlier version", 0, 0)

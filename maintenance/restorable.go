@@ -9,6 +9,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/backup"
+	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
@@ -78,7 +79,7 @@ func (k *keeper) ask(m *honeyant.Map, after uint32, urgent bool) {
 
 // rewriting notes the chunks that a rewrite is about to take from.
 func (k *keeper) rewriting(m *honeyant.Map, moves []meta.Move) {
-	if k.s.o.Points == nil || wire.LevelOf(m) >= wire.Fourth {
+	if k.s.o.Points == nil || wire.LevelOf(m) >= feature.Rewrites {
 		return
 	}
 	k.mu.Lock()
@@ -109,7 +110,7 @@ func (k *keeper) needs(m *honeyant.Map, id honeyant.ChunkID, marked bool) (neede
 	if marked || k.rewritten[id] {
 		return true, false
 	}
-	guessed = k.held.of[id] != nil || wire.LevelOf(m) < wire.Fourth && (!k.passed || len(k.rewritten) == rewrittenKept)
+	guessed = k.held.of[id] != nil || wire.LevelOf(m) < feature.Rewrites && (!k.passed || len(k.rewritten) == rewrittenKept)
 	return guessed, guessed
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/chunk"
+	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/internal/util/turn"
 	"github.com/honeyant/honeyant/internal/util/wait"
 	"github.com/honeyant/honeyant/meta"
@@ -200,7 +201,7 @@ func (r *replayer) commit(ctx context.Context, l *attempt, part meta.Commit, las
 		}
 		r.s.o.Log.Error("a file may lack its last second", "inode", uint64(l.File.Ino), "reason", l.lost)
 		op.Lost = &meta.Loss{Kind: meta.LossLog, Ino: l.File.Ino, Path: l.path, Node: l.Writer, Detail: l.lost}
-		if m := r.s.o.Map(); r.s.o.Lost != nil && wire.LevelOf(m) < 4 { // the metadata has no record yet
+		if m := r.s.o.Map(); r.s.o.Lost != nil && wire.LevelOf(m) < feature.Losses { // the metadata has no record yet
 			if err := r.s.o.Lost(ctx, *op.Lost); err != nil {
 				return err
 			}
@@ -216,7 +217,7 @@ func (r *replayer) sweep(ctx context.Context) {
 	ctx, cancel := r.s.step(ctx)
 	defer cancel()
 	m := r.s.o.Map()
-	if m == nil || m.FeatureLevel < 3 || r.s.o.Unsure() {
+	if m == nil || m.FeatureLevel < feature.SyncLogs || r.s.o.Unsure() {
 		return
 	}
 	strays := map[strayLog]bool{}

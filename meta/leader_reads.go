@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/kv"
 	"github.com/honeyant/honeyant/meta/lease"
 	"github.com/honeyant/honeyant/meta/record"
@@ -152,8 +153,8 @@ func (t *leadership) take(ctx context.Context, call *Call, op *Take) (Reply, err
 	round := t.verifier.Join()
 	t.leases.Enqueue(call.leaseCall(), lease.Request{
 		File:   OpenFile{Volume: op.Volume, Ino: op.Ino},
-		Open:   op.Open && t.l.state.Level() >= 2,
-		Silent: t.l.state.Level() >= 3,
+		Open:   op.Open && t.l.state.Level() >= feature.OpenOnTake,
+		Silent: t.l.state.Level() >= feature.SilentTakes,
 		Held:   op.Held,
 	})
 	defer t.leases.Dequeue(call.leaseCall())

@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/internal/util/wait"
 	"github.com/honeyant/honeyant/meta/record"
 )
@@ -127,7 +128,7 @@ func (t *leadership) keepLeaseLimit() {
 // commitLeaseLimit reports whether the limit is committed. Below level 3 it cannot be: an older
 // program could lead next, and would not wait for longer leases.
 func (t *leadership) commitLeaseLimit(limit time.Duration) bool {
-	if level, err := newTx(t.l.state.View(), Env{}).level(); err != nil || level < 3 {
+	if level, err := newTx(t.l.state.View(), Env{}).level(); err != nil || level < feature.LongLeases {
 		return false
 	}
 	put := &PutSetting{Name: settingLeaseLimit}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/internal/util/worker"
 	"github.com/honeyant/honeyant/kv"
 	"github.com/honeyant/honeyant/meta/record"
@@ -124,7 +125,7 @@ func (t *leadership) reapAll() error {
 func (t *leadership) retagAll() error {
 	for t.ctx.Err() == nil {
 		job, ok, err := nextRetag(newTx(t.l.state.View(), Env{}))
-		if err != nil || !ok || job.Ino == allInodes && t.l.state.Level() < 3 {
+		if err != nil || !ok || job.Ino == allInodes && t.l.state.Level() < feature.Tags {
 			return err
 		}
 		began := time.Now()

@@ -7,13 +7,14 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/internal/util/wait"
 	"github.com/honeyant/honeyant/meta/history"
 )
 
 // prepareView makes the sessions flush their closed files, so that the snapshot includes them.
 func (t *leadership) prepareView(ctx context.Context) error {
-	if err := NeedLevel(t.l.state.Level(), 2); err != nil {
+	if err := NeedLevel(t.l.state.Level(), feature.Views); err != nil {
 		return err
 	}
 	return t.flushSessions(ctx)

@@ -2,6 +2,7 @@ package meta
 
 import (
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
 
@@ -29,7 +30,7 @@ func (o *Allocate) Fields(c *wire.Codec) {
 	wire.Uint(c, &o.Offset)
 	wire.Uint(c, &o.Length)
 	c.Bool(&o.KeepSize)
-	if c.Since(4) {
+	if c.Since(feature.SetID) {
 		c.Bool(&o.KeepSetID)
 	}
 }

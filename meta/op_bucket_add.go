@@ -4,6 +4,7 @@ import (
 	"errors"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/internal/util/limit"
 	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/rpc/wire"
@@ -28,7 +29,7 @@ func (*AddBucket) newReply() *StoreReply { return new(StoreReply) }
 func (o *AddBucket) Fields(c *wire.Codec) { c.String(&o.Key, 64) }
 
 func (o *AddBucket) eval(tx *Tx) (Reply, error) {
-	if tx.Level < 2 {
+	if tx.Level < feature.Buckets {
 		return nil, honeyant.E("meta.AddBucket", honeyant.Unsupported, "", errBucketLevel)
 	}
 	rec, added := storeRecord{Key: o.Key}, 0

@@ -2,6 +2,7 @@ package meta
 
 import (
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
@@ -45,7 +46,7 @@ func (r *ChunkReply) Fields(c *wire.Codec) {
 	r.Chunk.Fields(c)
 	c.Bool(&r.Dead)
 	wire.Slice(c, &r.Intents, 1<<10, func(c *wire.Codec, i *Intent) { i.Fields(c) })
-	if c.Since(2) {
+	if c.Since(feature.Buckets) {
 		r.Chunk.lastFields(c)
 	}
 }

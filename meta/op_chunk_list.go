@@ -4,6 +4,7 @@ import (
 	"errors"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
@@ -112,10 +113,10 @@ func (r *ChunksReply) Fields(c *wire.Codec) {
 	if c.More() {
 		wire.Uint(c, &r.Unused)
 	}
-	if c.Since(2) {
+	if c.Since(feature.Buckets) {
 		wire.Extend(c, r.Chunks, func(c *wire.Codec, i *ChunkInfo) { i.lastFields(c) })
 	}
-	if c.Since(4) {
+	if c.Since(feature.Uses) {
 		wire.Slice(c, &r.Uses, maxListed, func(c *wire.Codec, u *ChunkUse) {
 			wire.Uint(c, &u.Use)
 			wire.Int(c, &u.Unused)

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
@@ -38,7 +39,7 @@ func (o *Clone) Fields(c *wire.Codec) {
 	wire.Uint(c, &o.Dst)
 	wire.Uint(c, &o.DstOffset)
 	wire.Uint(c, &o.Length)
-	if c.Since(4) {
+	if c.Since(feature.SetID) {
 		c.Bool(&o.KeepSetID)
 	}
 }

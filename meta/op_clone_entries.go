@@ -2,6 +2,7 @@ package meta
 
 import (
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
@@ -37,7 +38,7 @@ func (o *CloneEntries) Fields(c *wire.Codec) {
 	c.String(&o.Name, honeyant.MaxName+1)
 	c.String(&o.As, honeyant.MaxName+1)
 	wire.Uint(c, &o.Link)
-	if c.Since(3) {
+	if c.Since(feature.QuotaCredit) {
 		c.Bool(&o.BeyondQuota)
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
@@ -80,12 +81,12 @@ func (o *Commit) Fields(c *wire.Codec) {
 	wire.Uint(c, &o.LowWater)
 	c.Bool(&o.KeepTimes)
 	wire.Time(c, &o.At)
-	if c.Since(2) {
+	if c.Since(feature.ExpectingCommits) {
 		c.Bool(&o.Expect.Known)
 		wire.Uint(c, &o.Expect.Size)
 		wire.Time(c, &o.Expect.Mtime)
 	}
-	if c.Since(3) {
+	if c.Since(feature.SyncLogs) {
 		o.Log.fields(c)
 	}
 }
@@ -275,7 +276,7 @@ type CommitReply struct {
 func (r *CommitReply) Fields(c *wire.Codec) {
 	wire.Attr(c, &r.Attr)
 	wire.Uint(c, &r.Offset)
-	if c.Since(3) {
+	if c.Since(feature.SyncLogs) {
 		c.Bool(&r.NoLogs)
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
@@ -66,7 +67,7 @@ func (o *DropBegin) eval(tx *Tx) (Reply, error) {
 			homes = max(homes, tx.homes(r.Apply(d.Policy), r.Replicas))
 		}
 		need = max(1, min(need, homes))
-	} else if tx.Level >= 3 && tx.retagging(o.Volume) {
+	} else if tx.Level >= feature.Tags && tx.retagging(o.Volume) {
 		return conflict("policies are still being applied to their files, which may need this copy")
 	}
 	if remain < need {

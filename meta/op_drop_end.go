@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
@@ -39,7 +40,7 @@ func (o *DropEnd) eval(tx *Tx) (Reply, error) {
 	if at < 0 {
 		return &Done{}, nil // already done
 	}
-	dead := r.Count == 0 && tx.Level >= 3
+	dead := r.Count == 0 && tx.Level >= feature.Tags
 	if _, there := tx.storeOf(o.Replica.Store); there && !r.Replicas[at].Dropping && !dead {
 		return nil, honeyant.E("meta.DropEnd", honeyant.Conflict, o.Chunk.String(), errors.New("no drop was begun"))
 	}

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/kv"
 	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/rpc/wire"
@@ -45,7 +46,7 @@ func (o *FindFragments) Fields(c *wire.Codec) {
 	wire.Uint(c, &o.From)
 	wire.Uint(c, &o.Offset)
 	c.Bool(&o.Movable)
-	if c.Since(4) {
+	if c.Since(feature.Uses) {
 		c.Bool(&o.Marked)
 	}
 }
@@ -174,7 +175,7 @@ func (r *FragmentsReply) Fields(c *wire.Codec) {
 	wire.Slice(c, &r.Chunks, maxFragments, wire.ChunkRef)
 	wire.Uint(c, &r.PolicyAt)
 	wire.Policy(c, &r.Policy)
-	if c.Since(4) {
+	if c.Since(feature.Uses) {
 		wire.Slice(c, &r.Passed, MaxWindows, windowMark)
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/kv"
 	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/rpc/wire"
@@ -351,7 +352,7 @@ func (r *FlushReply) Fields(c *wire.Codec) {
 	if c.More() {
 		c.Bool(&r.Full)
 	}
-	if c.Since(3) {
+	if c.Since(feature.SyncLogs) {
 		c.Bool(&r.NoLogs)
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
@@ -34,7 +35,7 @@ func (o *Follow) Fields(c *wire.Codec) {
 	wire.Uint(c, &o.Dst)
 	wire.Uint(c, &o.From)
 	wire.Uint(c, &o.Version)
-	if c.Since(3) {
+	if c.Since(feature.QuotaCredit) {
 		c.Bool(&o.BeyondQuota)
 	}
 }

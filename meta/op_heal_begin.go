@@ -4,6 +4,7 @@ import (
 	"errors"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
@@ -67,7 +68,7 @@ type HealReply struct {
 func (r *HealReply) Fields(c *wire.Codec) {
 	wire.Uint(c, &r.Intent)
 	r.Chunk.Fields(c)
-	if c.Since(2) {
+	if c.Since(feature.Buckets) {
 		r.Chunk.lastFields(c)
 	}
 }
@@ -90,7 +91,7 @@ type ChunkInfo struct {
 // lastFields encodes or decodes what later levels have added.
 func (i *ChunkInfo) lastFields(c *wire.Codec) {
 	i.Tiering.Fields(c)
-	if c.Since(3) {
+	if c.Since(feature.Tags) {
 		wire.Slice(c, &i.Also, 2*record.MaxTags, wire.Policy)
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"errors"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
@@ -43,7 +44,7 @@ func (o *RaiseIncarnation) eval(tx *Tx) (Reply, error) {
 	for _, counter := range []string{record.CounterNode, record.CounterStore} {
 		tx.setCount(counter, tx.count(counter)+memberGap)
 	}
-	if tx.Level >= 2 {
+	if tx.Level >= feature.Quotas {
 		tx.setCount(record.CounterQuota, tx.count(record.CounterQuota)+1<<16)
 		tx.setCount(record.CounterView, tx.count(record.CounterView)+1000*tx.count(record.CounterInode))
 	}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
@@ -29,7 +30,7 @@ func (o *Link) Fields(c *wire.Codec) {
 	wire.Uint(c, &o.Ino)
 	wire.Uint(c, &o.Parent)
 	c.String(&o.Name, honeyant.MaxName+1)
-	if c.Since(2) {
+	if c.Since(feature.Tmpfiles) {
 		c.Bool(&o.Unnamed)
 	}
 }

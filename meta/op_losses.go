@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/internal/util/limit"
 	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/rpc/wire"
@@ -74,12 +75,12 @@ func (o *NoteLosses) eval(tx *Tx) (Reply, error) {
 			tx.noteLoss(l)
 		}
 	}
-	return &Done{}, NeedLevel(tx.Level, 4)
+	return &Done{}, NeedLevel(tx.Level, feature.Losses)
 }
 
 // noteLoss adds a loss to the record. Below level 4 it does nothing.
 func (t *Tx) noteLoss(l Loss) {
-	if t.Level < 4 || t.Shadow {
+	if t.Level < feature.Losses || t.Shadow {
 		return
 	}
 	if l.Ino != 0 {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
@@ -49,7 +50,7 @@ func (o *Make) Fields(c *wire.Codec) {
 	c.String(&o.Target, honeyant.MaxSymlink+1)
 	c.Bool(&o.Exclusive)
 	c.Bool(&o.Open)
-	if c.Since(2) {
+	if c.Since(feature.Tmpfiles) {
 		c.Bool(&o.Unnamed)
 		c.Bool(&o.LinkRoot)
 	}

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/internal/util/limit"
 	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/rpc/wire"
@@ -47,7 +48,7 @@ func (o *TakeOwner) Fields(c *wire.Codec) {
 
 func (o *TakeOwner) eval(tx *Tx) (Reply, error) {
 	const op = "meta.TakeOwner"
-	if err := NeedLevel(tx.Level, 3); err != nil {
+	if err := NeedLevel(tx.Level, feature.Owners); err != nil {
 		return nil, err
 	}
 	ts := trees{tx, o.Volume}

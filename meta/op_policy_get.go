@@ -2,6 +2,7 @@ package meta
 
 import (
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
@@ -72,10 +73,10 @@ type PolicyReply struct {
 func (r *PolicyReply) Fields(c *wire.Codec) {
 	wire.Policy(c, &r.Policy)
 	wire.Uint(c, &r.At)
-	if c.Since(3) {
+	if c.Since(feature.Tags) {
 		wire.Slice(c, &r.Also, 2*record.MaxTags, wire.Policy)
 	}
-	if c.Since(4) {
+	if c.Since(feature.Heirs) {
 		wire.Uint(c, &r.Named)
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
@@ -31,7 +32,7 @@ func (o *SetPolicy) Fields(c *wire.Codec) {
 	wire.Uint(c, &o.Ino)
 	c.Bool(&o.Remove)
 	wire.Policy(c, &o.Policy)
-	if c.Since(4) {
+	if c.Since(feature.Heirs) {
 		wire.Uint(c, &o.Named)
 	}
 }
@@ -41,10 +42,10 @@ func (o *SetPolicy) eval(tx *Tx) (Reply, error) {
 	if err := o.check(op); err != nil {
 		return nil, err
 	}
-	if o.Policy.SyncNames && tx.Level < 3 {
+	if o.Policy.SyncNames && tx.Level < feature.SyncNames {
 		return nil, honeyant.E(op, honeyant.Unsupported, "", errSyncNames)
 	}
-	if !o.Policy.Far.IsZero() && tx.Level < 3 {
+	if !o.Policy.Far.IsZero() && tx.Level < feature.FarCopies {
 		return nil, honeyant.E(op, honeyant.Unsupported, "", errFar)
 	}
 	if err := tx.checkBuckets(&o.Policy); err != nil {
@@ -55,7 +56,7 @@ func (o *SetPolicy) eval(tx *Tx) (Reply, error) {
 	if err != nil {
 		return nil, err
 	}
-	if h := heirsIn(tx, o.Volume); tx.Level >= 4 && h.inside(o.Ino).heritage != was {
+	if h := heirsIn(tx, o.Volume); tx.Level >= feature.Heirs && h.inside(o.Ino).heritage != was {
 		queueHeirs(tx, o.Volume)
 		h.step(nil) // most colonies need no second one
 	}

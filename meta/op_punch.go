@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
@@ -34,7 +35,7 @@ func (o *Punch) Fields(c *wire.Codec) {
 	wire.Uint(c, &o.Offset)
 	wire.Uint(c, &o.Length)
 	c.Bool(&o.KeepSize)
-	if c.Since(4) {
+	if c.Since(feature.SetID) {
 		c.Bool(&o.KeepSetID)
 	}
 }

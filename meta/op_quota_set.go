@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
@@ -65,7 +66,7 @@ func (o *SetQuota) eval(tx *Tx) (Reply, error) {
 
 // configurable loads a live, writable directory for an operation that needs format level 2.
 func (t *Tx) configurable(op string, v honeyant.VolumeID, ino honeyant.Ino) (*Inode, error) {
-	if err := NeedLevel(t.Level, 2); err != nil {
+	if err := NeedLevel(t.Level, feature.Quotas); err != nil {
 		return nil, err
 	}
 	if ino.InSnapshot() {

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
@@ -227,7 +228,7 @@ func (l lifted) move(tx *Tx, v honeyant.VolumeID, to *Inode, name string) {
 	tx.moveQuota(v, i, from, to)
 	tx.unstage(v, i, to, name)
 	tx.putEntry(v, to.Attr.Ino, name, &i.Attr)
-	if tx.Level >= 3 && !i.Attr.IsDir() {
+	if tx.Level >= feature.Tags && !i.Attr.IsDir() {
 		if tx.tagName(v, to, name, i); !slices.Equal(l.policies, i.Policies()) {
 			tx.retagFile(v, i)
 		}

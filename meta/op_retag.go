@@ -6,6 +6,7 @@ import (
 	"math"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
@@ -108,7 +109,7 @@ func (w *retagging) step(op string) error {
 	}
 	var i Inode
 	if !w.tx.load(record.InoKey(record.TabInode, w.op.Volume, level.Ino), i.Fields) {
-		if len(w.stack) == 1 && w.tx.Level >= 3 {
+		if len(w.stack) == 1 && w.tx.Level >= feature.Tags {
 			w.pop() // whatever was below has gone or moved
 			return w.tx.err
 		}
@@ -122,7 +123,7 @@ func (w *retagging) step(op string) error {
 	case i.Attr.IsDir():
 		w.directory(level, &i)
 		return nil
-	case i.Attr.IsFile() && w.tx.Level >= 3:
+	case i.Attr.IsFile() && w.tx.Level >= feature.Tags:
 		next, seen, changed := w.tx.retagExtents(w.op.Volume, &i, level.Next, max(w.left, 1))
 		w.left, w.changed = w.left-seen, w.changed+uint32(changed)
 		if level.Next = next; next != 0 {
@@ -208,7 +209,7 @@ func (w *retagging) directory(level *retagLevel, dir *Inode) {
 // retagName gives a name the policy of its directory.
 func (w *retagging) retagName(dir *Inode, name string, i *Inode) {
 	tx, v := w.tx, w.op.Volume
-	if tx.Level < 3 || i.Attr.IsDir() {
+	if tx.Level < feature.Tags || i.Attr.IsDir() {
 		i.PolicyAt = dir.PolicyAt
 	} else {
 		if i.Names != "" {

@@ -6,6 +6,7 @@ import (
 	"strconv"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/internal/util/limit"
 	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/rpc/wire"
@@ -52,10 +53,10 @@ func (o *PutSetting) eval(tx *Tx) (Reply, error) {
 	if o.Name == SettingFeatureLevel { // both values were checked
 		was, _ := tx.level()
 		level, _ := parseLevel(o.Value)
-		if was < 3 && level >= 3 {
+		if was < feature.Tags && level >= feature.Tags {
 			tx.retagOlderFiles()
 		}
-		if was < 4 && level >= 4 {
+		if was < feature.Heirs && level >= feature.Heirs {
 			queueOlderHeirs(tx)
 		}
 	}

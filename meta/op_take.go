@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/kv"
 	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/rpc/wire"
@@ -60,7 +61,7 @@ func (o *Take) Fields(c *wire.Codec) {
 		wire.Uint(c, &o.From)
 		wire.Uint(c, &o.Names)
 	}
-	if c.Since(2) {
+	if c.Since(feature.OpenOnTake) {
 		c.Bool(&o.Open)
 		c.Bool(&o.Held)
 	}
@@ -75,7 +76,7 @@ func (o *Take) eval(tx *Tx) (Reply, error) {
 	if i.FloorVersion != 0 || i.Attr.Nlink == 0 || record.InView(o.Ino) || !tx.mayTake(OpenFile{Volume: o.Volume, Ino: o.Ino}, i, false) {
 		return &TakeReply{}, nil
 	}
-	if i.Attr.IsDir() && tx.Level >= 3 && tx.policyAt(o.Volume, i.PolicyAt).SyncNames {
+	if i.Attr.IsDir() && tx.Level >= feature.SyncNames && tx.policyAt(o.Volume, i.PolicyAt).SyncNames {
 		return &TakeReply{}, tx.err
 	}
 	t := taking{tx: tx, v: o.Volume, reply: TakeReply{Granted: true, Complete: true, Held: []honeyant.Ino{o.Ino}, From: o.From, Until: AllNames}}
@@ -252,14 +253,14 @@ func (r *TakeReply) Fields(c *wire.Codec) {
 	switch whole := r.From == 0 && r.Until == AllNames; {
 	case c.Decoding() && !c.More(): // the whole directory; older leaders send no range
 		r.Until = AllNames
-	case c.Decoding() || !whole || c.Since(wire.Longer): // so that fields can follow
+	case c.Decoding() || !whole || c.Since(feature.OpenOnTake): // so that fields can follow
 		wire.Uint(c, &r.From)
 		wire.Uint(c, &r.Until)
 	}
-	if c.Since(2) {
+	if c.Since(feature.OpenOnTake) {
 		c.Bool(&r.Open)
 	}
-	if c.Since(3) {
+	if c.Since(feature.SilentTakes) {
 		c.Bool(&r.Wanted)
 		c.Bool(&r.Silent)
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
@@ -38,7 +39,7 @@ func (o *Carry) eval(tx *Tx) (Reply, error) {
 	const op = "meta.Carry"
 	// Reading Within makes its holder flush a rename out of it.
 	_, err := tx.configurable(op, o.Volume, o.Within)
-	if err = cmp.Or(NeedLevel(tx.Level, 3), err); err != nil {
+	if err = cmp.Or(NeedLevel(tx.Level, feature.TrashOrigins), err); err != nil {
 		return nil, err
 	}
 	dir, i, err := tx.named(op, o.Volume, o.Parent, o.Name)

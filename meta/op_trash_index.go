@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/kv"
 	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/rpc/wire"
@@ -29,7 +30,7 @@ func (o *IndexTrash) Fields(c *wire.Codec) { wire.Uint(c, &o.Volume) }
 
 func (o *IndexTrash) eval(tx *Tx) (Reply, error) {
 	var s record.Trash
-	if err := NeedLevel(tx.Level, 4); err != nil || !tx.load(record.TrashKey(o.Volume), s.Fields) {
+	if err := NeedLevel(tx.Level, feature.TrashIndex); err != nil || !tx.load(record.TrashKey(o.Volume), s.Fields) {
 		return &MoreReply{}, err
 	}
 	x, ids := trashIndex{tx, o.Volume}, []uint64{}
@@ -130,7 +131,7 @@ const lossGap = 30 * time.Second
 
 // lose notes that the trash lacks an entry which has not expired.
 func (x trashIndex) lose(s *record.Trash, d *record.Deleted, why record.Early) {
-	if x.tx.Level < 4 || why == 0 || d.Expires <= x.tx.Now.Sec {
+	if x.tx.Level < feature.TrashIndex || why == 0 || d.Expires <= x.tx.Now.Sec {
 		return
 	}
 	if why != record.EarlyUnfit { // which says nothing about space
@@ -184,7 +185,7 @@ func (o *SweepTrash) eval(tx *Tx) (Reply, error) {
 			x.note(due[8], due[9:], old.Expires, func(n *record.TrashNote) { *n, n.Due = old, old.Expires })
 		}
 	}
-	return r, cmp.Or(NeedLevel(tx.Level, 4), tx.err)
+	return r, cmp.Or(NeedLevel(tx.Level, feature.TrashIndex), tx.err)
 }
 
 // MarkRestore notes that a restore has begun, so that it can be finished after an interruption.
@@ -215,5 +216,5 @@ func (o *MarkRestore) eval(tx *Tx) (Reply, error) {
 	if x.forget(record.NoteRestore, o.Rest); o.Note.Expires != 0 {
 		x.note(record.NoteRestore, o.Rest, o.Note.Expires, func(n *record.TrashNote) { *n, n.Due = o.Note, o.Note.Expires })
 	}
-	return &Done{}, NeedLevel(tx.Level, 4)
+	return &Done{}, NeedLevel(tx.Level, feature.TrashIndex)
 }

@@ -2,6 +2,7 @@ package meta
 
 import (
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
@@ -32,7 +33,7 @@ func (o *PurgeTrash) Fields(c *wire.Codec) {
 	wire.Uint(c, &o.Volume)
 	wire.Slice(c, &o.IDs, MaxTrashBatch, wire.Uint)
 	c.Bool(&o.Evict)
-	if c.Since(4) {
+	if c.Since(feature.TrashIndex) {
 		wire.Uint(c, &o.Early)
 	}
 }
@@ -97,7 +98,7 @@ func (*TrashRoom) newReply() *Amount { return new(Amount) }
 // Fields implements Op.
 func (o *TrashRoom) Fields(c *wire.Codec) {
 	wire.Uint(c, &o.Volume)
-	if c.Since(3) {
+	if c.Since(feature.TrashOrigins) {
 		c.Bool(&o.Given)
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
@@ -36,7 +37,7 @@ func (o *EnableTrash) eval(tx *Tx) (Reply, error) {
 	tx.load(record.TrashKey(o.Volume), s.Fields)
 	s.MaxFiles = o.MaxFiles
 	tx.store(record.TrashKey(o.Volume), s.Fields)
-	return &Done{}, cmp.Or(NeedLevel(tx.Level, 2), record.CheckName("meta.EnableTrash", "-"+o.Suffix))
+	return &Done{}, cmp.Or(NeedLevel(tx.Level, feature.Trash), record.CheckName("meta.EnableTrash", "-"+o.Suffix))
 }
 
 // SetRetention sets how long the trash keeps what is deleted below a directory from now on.

@@ -2,6 +2,7 @@ package meta
 
 import (
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
@@ -28,10 +29,10 @@ func (o *Unlink) Fields(c *wire.Codec) {
 	wire.Uint(c, &o.Volume)
 	wire.Uint(c, &o.Parent)
 	c.String(&o.Name, honeyant.MaxName+1)
-	if c.Since(2) {
+	if c.Since(feature.Trash) {
 		c.Bool(&o.Discard)
 	}
-	if c.Since(3) {
+	if c.Since(feature.TrashOrigins) {
 		c.Bool(&o.Spent)
 	}
 }

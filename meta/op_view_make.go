@@ -6,6 +6,7 @@ import (
 	"errors"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/meta/history"
 	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/rpc/wire"
@@ -36,7 +37,7 @@ func (o *OpenView) eval(tx *Tx) (Reply, error) {
 	w := record.View{Base: record.FirstView + tx.count(record.CounterView), Span: tx.count(record.CounterInode) + 1}
 	head := tx.viewsOf(o.Volume)
 	switch {
-	case tx.Level < 2 || !record.InView(w.Base+w.Span) || len(o.Path) > record.MaxSteps:
+	case tx.Level < feature.Views || !record.InView(w.Base+w.Span) || len(o.Path) > record.MaxSteps:
 		return nil, honeyant.E(op, honeyant.Unsupported, "", nil)
 	case head.Open:
 		return nil, honeyant.E(op, honeyant.Conflict, "", errors.New("another snapshot is being made"))
@@ -147,7 +148,7 @@ func (o *PublishView) Fields(c *wire.Codec) {
 	c.Bytes(&o.Note, honeyant.MaxXattr)
 	wire.Uint(c, &o.Files)
 	wire.Uint(c, &o.Bytes)
-	if c.Since(4) {
+	if c.Since(feature.ViewOutsiders) {
 		wire.Uint(c, &o.Outside)
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/meta/acl"
 	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/rpc/wire"
@@ -55,7 +56,7 @@ func (o *SetXattr) eval(tx *Tx) (Reply, error) {
 	if err := xattrWritable(op, o.Name, i); err != nil {
 		return nil, err
 	}
-	staging := o.Name == record.XattrStage && o.Replace && tx.Level >= 3
+	staging := o.Name == record.XattrStage && o.Replace && tx.Level >= feature.Staging
 	if o.Create || o.Replace && !staging {
 		_, had := tx.get(record.XattrKey(o.Volume, o.Ino, o.Name))
 		if had && o.Create {

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/meta/record"
 )
 
@@ -274,7 +275,7 @@ func (t *Tx) refChunk(v honeyant.VolumeID, id honeyant.ChunkID, change chunkUse)
 	r.Unused -= change.bytes
 	switch t.op.(type) {
 	case *Repack, *ReplayLog:
-		r.Rewritten = r.Rewritten || change.bytes < 0 && t.Level >= 4
+		r.Rewritten = r.Rewritten || change.bytes < 0 && t.Level >= feature.Rewrites
 	}
 	if r.Use == record.UseShared || r.Use == record.UsePlain && (change.shared || r.Unused < 0) {
 		r.Use, r.Measured = record.UseChanged, old.Space()

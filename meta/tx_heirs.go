@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/kv"
 	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/rpc/wire"
@@ -52,7 +53,7 @@ type ownPolicy struct {
 
 func (o *ownPolicy) fields(c *wire.Codec) {
 	wire.Policy(c, &o.Policy)
-	if c.Since(4) {
+	if c.Since(feature.Heirs) {
 		wire.Uint(c, &o.named)
 	}
 	c.Keep(new(string))
@@ -147,7 +148,7 @@ func (h heirs) inside(dir honeyant.Ino) lineage {
 
 // settle returns a policy as it is in a directory with that parent.
 func (h heirs) settle(own ownPolicy, parent honeyant.Ino) ownPolicy {
-	if h.tx.Level < 4 {
+	if h.tx.Level < feature.Heirs {
 		return own
 	}
 	return own.under(h.inside(parent).heritage)
@@ -162,7 +163,7 @@ func queueHeirs(tx *Tx, v honeyant.VolumeID) { tx.queueRetag(v, allHeirs) }
 
 // moveHeirs is called when a directory moves from one parent to another.
 func moveHeirs(tx *Tx, v honeyant.VolumeID, from, to honeyant.Ino) {
-	if tx.Level < 4 || tx.Shadow || from == to {
+	if tx.Level < feature.Heirs || tx.Shadow || from == to {
 		return
 	}
 	if h := heirsIn(tx, v); h.inside(from).heritage != h.inside(to).heritage {
@@ -229,7 +230,7 @@ func (h heirs) current(dir honeyant.Ino, own ownPolicy) ownPolicy {
 // policy has gone with it: from level 4 on that of the root. Readers have no level in their Env.
 func farOfDeleted(tx *Tx, v honeyant.VolumeID, older honeyant.FarPlace) honeyant.FarPlace {
 	level, err := tx.level()
-	if tx.fail(err); level < 4 {
+	if tx.fail(err); level < feature.Heirs {
 		return older
 	}
 	return heirsIn(tx, v).inside(honeyant.RootIno).far
@@ -239,7 +240,7 @@ func farOfDeleted(tx *Tx, v honeyant.VolumeID, older honeyant.FarPlace) honeyant
 // that place.
 func staysNear(tx *Tx, v honeyant.VolumeID, dir honeyant.Ino) bool {
 	var own ownPolicy
-	if tx.Level < 4 || !tx.load(record.InoKey(record.TabPolicy, v, dir), own.fields) || !own.Far.IsZero() {
+	if tx.Level < feature.Heirs || !tx.load(record.InoKey(record.TabPolicy, v, dir), own.fields) || !own.Far.IsZero() {
 		return false
 	}
 	return own.named&NamesFar != 0 || !farOfDeleted(tx, v, own.Far).IsZero()

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/meta/record"
 )
 
@@ -128,7 +129,7 @@ func (t *Tx) replaced(v honeyant.VolumeID, i *Inode, d *record.Deleted) {
 	t.putNameless(v, i, d)
 	if i.Attr.Nlink == 0 {
 		t.fresh = append(t.fresh, OpenFile{Volume: v, Ino: i.Attr.Ino})
-		if t.Level >= 3 {
+		if t.Level >= feature.QuotaCredit {
 			t.leaving = quotaChange{v, i.Attr.Quota, i.Charge()}
 		}
 	}
@@ -219,7 +220,7 @@ func (t *Tx) killPriv(v honeyant.VolumeID, i *Inode, keepSetID bool) {
 	if i.Attr.IsDir() {
 		return
 	}
-	if !keepSetID || t.Level < 4 {
+	if !keepSetID || t.Level < feature.SetID {
 		i.Attr.Mode &^= honeyant.ModeSetuid
 		if i.Attr.Mode&0o010 != 0 {
 			i.Attr.Mode &^= honeyant.ModeSetgid

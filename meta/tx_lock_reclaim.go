@@ -4,6 +4,7 @@ import (
 	"errors"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/meta/filelock"
 )
 
@@ -11,14 +12,14 @@ import (
 // reclaim fails with NotPermitted unless the client has held the lock without interruption.
 func (t *Tx) grant(list *Locks, want FileLock) (conflict FileLock, granted bool, err error) {
 	const op = "meta.Lock"
-	if t.Level < 2 && want.Kind == filelock.Share {
+	if t.Level < feature.LockReclaim && want.Kind == filelock.Share {
 		return conflict, false, honeyant.E(op, honeyant.Invalid, "", errors.New("share modes need format level 2"))
 	}
 	var former Locks
 	if want.OfClient() {
 		former = list.Former(want)
 	}
-	reclaim := t.Level >= 2 && want.PID == filelock.MovingPID
+	reclaim := t.Level >= feature.LockReclaim && want.PID == filelock.MovingPID
 	if !reclaim { // an expired orphan can be reclaimed until someone else takes a lock
 		*list = list.Expire(t.Now)
 	} else if !former.Covers(want) {
@@ -39,8 +40,8 @@ func (t *Tx) grant(list *Locks, want FileLock) (conflict FileLock, granted bool,
 // orphanLocks turns the matching locks of NFS clients into orphans, which they can reclaim. It
 // reports whether the format level allows that.
 func (t *Tx) orphanLocks(list *Locks, match func(FileLock) bool) bool {
-	if t.Level >= 2 {
+	if t.Level >= feature.LockReclaim {
 		list.Orphan(t.Now, match)
 	}
-	return t.Level >= 2
+	return t.Level >= feature.LockReclaim
 }

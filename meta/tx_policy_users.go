@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/kv"
 	"github.com/honeyant/honeyant/meta/record"
 )
@@ -16,7 +17,7 @@ import (
 // includes the name. The caller stores the inode.
 func (t *Tx) tagName(v honeyant.VolumeID, dir *Inode, name string, i *Inode) {
 	switch {
-	case t.Level < 3 || i.PolicyAt == dir.PolicyAt || i.Attr.Ino.InSnapshot():
+	case t.Level < feature.Tags || i.PolicyAt == dir.PolicyAt || i.Attr.Ino.InSnapshot():
 	case int64(i.Attr.Nlink)-i.Names.Total() == 1: // no other name relies on PolicyAt
 		i.PolicyAt = dir.PolicyAt
 	default:
@@ -71,7 +72,7 @@ func (t *Tx) retagFile(v honeyant.VolumeID, i *Inode) {
 	if t.Shadow || i.Covered == 0 {
 		return
 	}
-	if t.Level < 3 {
+	if t.Level < feature.Tags {
 		t.queueRetag(v, i.Attr.Ino)
 	} else if next, _, _ := t.retagExtents(v, i, 0, retagAtOnce); next != 0 {
 		t.queueRetag(v, i.Attr.Ino)
@@ -121,7 +122,7 @@ func (t *Tx) retagExtents(v honeyant.VolumeID, i *Inode, from uint64, limit int)
 // tagExtent gives a new extent the policies of its file.
 func (m *fileMap) tagExtent(p *record.PlacedExtent) {
 	p.Tags = ""
-	if m.tx.Level < 3 || m.tx.Shadow || p.Inline != nil {
+	if m.tx.Level < feature.Tags || m.tx.Shadow || p.Inline != nil {
 		return
 	}
 	var r record.Chunk
@@ -207,7 +208,7 @@ func covers(p, q honeyant.Policy) bool {
 
 // mayShare reports whether the data of src already has the copies that dst needs.
 func (t *Tx) mayShare(v honeyant.VolumeID, src, dst *Inode) bool {
-	if t.Level < 3 || slices.Equal(src.Policies(), dst.Policies()) {
+	if t.Level < feature.Tags || slices.Equal(src.Policies(), dst.Policies()) {
 		return true
 	}
 	have := t.policiesAt(v, src.Policies())

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/kv"
 	"github.com/honeyant/honeyant/meta/acl"
 	"github.com/honeyant/honeyant/meta/record"
@@ -40,7 +41,7 @@ func (t *Tx) deletion(v honeyant.VolumeID, dir *Inode, name string, i *Inode) *r
 	}
 	at, keep, depth, unfit := "/"+name, i.Retention, 0, false
 	var origin *record.Origin
-	if t.Level >= 3 {
+	if t.Level >= feature.TrashOrigins {
 		origin = t.origin(v, dir, i)
 	}
 	for up := range t.ancestors(v, dir) {
@@ -53,7 +54,7 @@ func (t *Tx) deletion(v honeyant.VolumeID, dir *Inode, name string, i *Inode) *r
 				at = at[:strings.LastIndexByte(at, '/')]
 			}
 		}
-		if keep < 0 || unfit && t.Level < 4 {
+		if keep < 0 || unfit && t.Level < feature.TrashIndex {
 			return nil
 		}
 		if depth > maxLossDepth {
@@ -88,7 +89,7 @@ func (t *Tx) deletion(v honeyant.VolumeID, dir *Inode, name string, i *Inode) *r
 // bypass notes, from level 4 on, that the trash should have kept a deletion.
 func (x trashIndex) bypass(i *Inode, d *record.Deleted, why record.Early) {
 	var s record.Trash
-	if x.tx.Level >= 4 && x.tx.load(record.TrashKey(x.v), s.Fields) {
+	if x.tx.Level >= feature.TrashIndex && x.tx.load(record.TrashKey(x.v), s.Fields) {
 		d.Mode, d.UID = i.Attr.Mode, i.Attr.UID
 		x.lose(&s, d, why)
 		x.tx.store(record.TrashKey(x.v), s.Fields)

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/kv"
 	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/rpc/wire"
@@ -13,7 +14,7 @@ import (
 // chunk lists its extents, and each window of a file that gets a fragment is marked. Both only tell
 // where to look. An extent moves by compare-and-swap on its own record.
 
-func indexed(t *Tx) bool { return t.Level >= 4 && !t.Shadow }
+func indexed(t *Tx) bool { return t.Level >= feature.Uses && !t.Shadow }
 
 // listExtent enters an extent in the list of its chunk.
 func listExtent(t *Tx, v honeyant.VolumeID, data DataID, p *record.PlacedExtent) {

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/meta/history"
 	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/rpc/wire"
@@ -58,7 +59,7 @@ func (t *Tx) preserve(key []byte) {
 	}
 	head := t.viewsOf(v)
 	counted := id
-	if t.Level >= 3 {
+	if t.Level >= feature.LinksInViews {
 		counted &^= record.LinkRoot
 	}
 	if counted >= head.Span || t.own(key) >= 0 {

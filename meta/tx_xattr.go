@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/meta/record"
 )
 
@@ -75,7 +76,7 @@ func (t *Tx) putXattr(v honeyant.VolumeID, i *Inode, name string, value []byte) 
 
 // countXattr updates XattrBytes for an attribute that is about to take size bytes.
 func (t *Tx) countXattr(v honeyant.VolumeID, i *Inode, name string, size int) {
-	if t.Level < 3 {
+	if t.Level < feature.Staging {
 		return
 	}
 	if i.Marks&record.MarkXattr != 0 {

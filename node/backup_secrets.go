@@ -7,6 +7,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/cluster"
 	"github.com/honeyant/honeyant/internal/records/setting"
+	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
@@ -32,7 +33,7 @@ func recoveryVault(ctx context.Context, d meta.Doer) (*cluster.Vault, error) {
 
 // sealAlerts brings the copy up to date, from level 4 on.
 func sealAlerts(ctx context.Context, d meta.Doer, m *honeyant.Map) error {
-	if wire.LevelOf(m) < wire.Fourth {
+	if wire.LevelOf(m) < feature.Setups {
 		return nil
 	}
 	secret, err := meta.Do(ctx, d, &meta.GetSetting{Name: secretAlerts})

@@ -18,6 +18,7 @@ import (
 	"github.com/honeyant/honeyant/disk"
 	"github.com/honeyant/honeyant/diskcache"
 	"github.com/honeyant/honeyant/internal/host/kubelet"
+	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/linked"
 	"github.com/honeyant/honeyant/replica"
 	"github.com/honeyant/honeyant/rpc"
@@ -25,8 +26,6 @@ import (
 )
 
 const (
-	// cacheLevel is the format level from which all nodes answer rpc.ProtoCache.
-	cacheLevel wire.Level = 2
 	// maxAutoCache bounds the size "auto", which is a tenth of the disk.
 	maxAutoCache = 10 << 30
 	// minStoreRoom is the least free space that the cache leaves to a store on its disk. The cache
@@ -152,7 +151,7 @@ func (c *diskCache) Read(ctx context.Context, ref honeyant.ChunkRef, p []byte, o
 func (c *diskCache) read(ctx context.Context, ref honeyant.ChunkRef, d distance, origin linked.ReadFunc, p []byte, off uint32) error {
 	s := diskcache.Source{Name: diskcache.NameOf(c.cluster, ref), Length: ref.Sum.Length}
 	s.Cheap = d == inZone && c.auto
-	if d > inZone && c.level() >= cacheLevel {
+	if d > inZone && c.level() >= feature.SharedCache {
 		s.Neighbours = c.neighbours()
 	}
 	var fetched int

@@ -10,6 +10,7 @@ import (
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/internal/daemon/docker"
 	"github.com/honeyant/honeyant/internal/daemon/mounts"
+	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
@@ -44,7 +45,7 @@ type forDocker struct {
 
 // Keep waits for level 4: until then the next daemon may be one that never answers what is kept.
 func (f forDocker) Keep(name string, c syscall.Conn) error {
-	if err := meta.NeedLevel(wire.LevelOf(f.colony.Map()), wire.Fourth); err != nil {
+	if err := meta.NeedLevel(wire.LevelOf(f.colony.Map()), feature.HeldDockerSocket); err != nil {
 		return err
 	}
 	return f.Table.Keep(name, c)

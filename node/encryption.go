@@ -10,12 +10,10 @@ import (
 	"github.com/honeyant/honeyant/cluster"
 	"github.com/honeyant/honeyant/config"
 	"github.com/honeyant/honeyant/internal/util/diskkey"
+	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/kv/cryptfs"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
-
-// encodingLevel is the format level that brought compression and encryption at rest.
-const encodingLevel wire.Level = 2
 
 // loadKey reads a disk key. An empty path gives nil.
 func loadKey(path string) (*diskkey.Key, error) {
@@ -66,23 +64,23 @@ func (n *Node) tellOfKey(ctx context.Context, unlocked error) {
 	}
 }
 
-// beginEncryption turns encryption on for a node that ran without it. Below encodingLevel, the
+// beginEncryption turns encryption on for a node that ran without it. Below its format level, the
 // node must stay readable for the program that it ran before.
 func beginEncryption(dir *config.Dir, id *cluster.Identity) error {
 	m, err := cluster.LoadMap(dir.MapFile())
 	if err != nil {
 		return err
 	}
-	if level := wire.LevelOf(m); level < encodingLevel {
+	if level := wire.LevelOf(m); level < feature.Encoding {
 		return honeyant.E("node.Open", honeyant.Unsupported, dir.ConfigFile(), fmt.Errorf(
-			"key_file needs format level %d, and the colony is at %d: remove the line until all machines have run this version for a minute", encodingLevel, level))
+			"key_file needs format level %d, and the colony is at %d: remove the line until all machines have run this version for a minute", feature.Encoding, level))
 	}
 	return id.Encrypt()
 }
 
 // compresses reports whether the stores may compress new chunks.
 func (n *Node) compresses() bool {
-	return n.cfg.Compress && n.colony.joined() && n.level() >= encodingLevel
+	return n.cfg.Compress && n.colony.joined() && n.level() >= feature.Encoding
 }
 
 // KeyBesideData reports whether the key file is on a file system that it is meant to protect.

@@ -9,6 +9,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/config"
 	"github.com/honeyant/honeyant/consensus"
+	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
@@ -79,7 +80,7 @@ func (n *Node) mapChanged(_, now *honeyant.Map) {
 	if err := n.stores.raise(now.Incarnation); err != nil {
 		n.log.Error("cannot record the incarnation in a store", "error", err)
 	}
-	if wire.LevelOf(now) >= wire.Fourth {
+	if wire.LevelOf(now) >= feature.PackedStores {
 		n.stores.upgrading.Do(func() { n.start(n.stores.upgrade) })
 	}
 	if self, ok := now.Node(n.identity.Self()); ok && self.State == honeyant.NodeRemoved {

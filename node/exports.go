@@ -8,6 +8,7 @@ import (
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/cluster"
 	"github.com/honeyant/honeyant/frontend/nfs"
+	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/node/exports"
 	"github.com/honeyant/honeyant/rpc"
 	"github.com/honeyant/honeyant/volume"
@@ -28,7 +29,7 @@ func (n *Node) newNFSServer(ctx context.Context, v *volume.Volume) (*nfs.Server,
 	}
 	return nfs.New(ctx, nfs.Options{
 		Volume: v, Settings: n.doer, Cluster: n.identity.Cluster(), Node: n.identity.Self(),
-		Memory: n.pools.FUSE, Inherited: inherited, Log: n.log, KeepsLocks: func() bool { return n.level() >= 2 },
+		Memory: n.pools.FUSE, Inherited: inherited, Log: n.log, KeepsLocks: func() bool { return n.level() >= feature.LockReclaim },
 	})
 }
 

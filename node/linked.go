@@ -14,13 +14,11 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
+	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/linked"
 	"github.com/honeyant/honeyant/node/bucketlinks"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
-
-// linkLevel is the format level that brought linked buckets.
-const linkLevel wire.Level = 2
 
 // openLinked prepares the linked buckets. Nothing is read until a program looks into one.
 func (n *Node) openLinked(context.Context) error {
@@ -74,7 +72,7 @@ func (lc *linkCommands) link(ctx context.Context, req admin.LinkRequest) (s admi
 	if req.Path, err = lc.linkPath(req); err != nil {
 		return s, err
 	}
-	if !lc.reachLevel(ctx, linkLevel) {
+	if !lc.reachLevel(ctx, feature.LinkedBuckets) {
 		return s, honeyant.E("node.Link", honeyant.Unsupported, "", errors.New("links need all machines on this version; `honeyant upgrade` shows what is missing"))
 	}
 	return lc.table.Link(ctx, req)

@@ -8,11 +8,12 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
+	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
 
 func TestLinkNeedsItsFormatLevel(t *testing.T) {
-	lc := &linkCommands{reachLevel: func(_ context.Context, l wire.Level) bool { return l < linkLevel },
+	lc := &linkCommands{reachLevel: func(_ context.Context, l wire.Level) bool { return l < feature.LinkedBuckets },
 		locate: func(path string) (string, error) { return strings.TrimPrefix(path, "/mnt/"), nil }}
 	req := admin.LinkRequest{Path: "/mnt/a/../b/"}
 	if at, err := lc.linkPath(req); err != nil || at != "/b" {

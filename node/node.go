@@ -23,6 +23,7 @@ import (
 	"github.com/honeyant/honeyant/internal/daemon/nat"
 	"github.com/honeyant/honeyant/internal/host/memcap"
 	"github.com/honeyant/honeyant/internal/records/lossbook"
+	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/internal/util/turn"
 	"github.com/honeyant/honeyant/linked"
 	"github.com/honeyant/honeyant/meta"
@@ -311,7 +312,7 @@ func (n *Node) openCopy(last *honeyant.Map) (err error) {
 		Progress: n.progress, Reaches: reaches, DownAfter: n.cfg.DownAfter, OutAfter: n.cfg.OutAfter, Log: n.log,
 	})
 	o := n.quorumOptions(last, n.database)
-	o.Level, o.MayRest = n.database.Level(), func() bool { return n.database.Level() >= 2 }
+	o.Level, o.MayRest = n.database.Level(), func() bool { return n.database.Level() >= feature.RestingQuorum }
 	if n.quorum, err = consensus.Open(o); err != nil {
 		return errors.Join(err, n.tracker.Close(), n.database.Close())
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/honeyant/honeyant/cluster"
 	"github.com/honeyant/honeyant/internal/daemon/setup"
 	"github.com/honeyant/honeyant/internal/records/unreadable"
+	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/maintenance"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/rpc/wire"
@@ -182,7 +183,7 @@ func (c *restoreCheck) listSteps(ctx context.Context) (err error) {
 			step(fmt.Sprintf("Bring back the exports, sites, users and services of %s, on the machine that takes its place.", one.Name), "honeyant", "node", "restore", one.ID.String())
 		}
 	}
-	if level < wire.Fourth && (c.far || c.objects != nil) {
+	if level < feature.Setups && (c.far || c.objects != nil) {
 		step("A backup from before format level 4 has no exports, and no sites and users of gateways. Make those of lost machines again.")
 	}
 	if !has(cluster.SettingCAKey) {
@@ -191,7 +192,7 @@ func (c *restoreCheck) listSteps(ctx context.Context) (err error) {
 	if has(settingAlerts) && !has(meta.SettingSecret+settingAlerts) {
 		step("Alerts go nowhere. Set their addresses again.", "honeyant", "alerts", "set", "ntfy=new")
 	}
-	if err != nil || level < 3 {
+	if err != nil || level < feature.Owners {
 		return err
 	}
 	trees, err := meta.Do(ctx, c, &meta.ListOwners{Volume: honeyant.MainVolume, Paths: true})

@@ -6,7 +6,7 @@ import (
 	"sync"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/rpc/wire"
+	"github.com/honeyant/honeyant/internal/util/feature"
 )
 
 // MaxBatch is the most chunks in one call of CopyAll, VerifyAll or DeleteAll. A call has the time
@@ -99,7 +99,7 @@ func (c *Client) sendBatch(ctx context.Context, r *request) ([]outcome, error) {
 	if err := errors.Join(r.checkBatch(), c.stamp(r)); err != nil {
 		return nil, err
 	}
-	if c.o.level() < wire.Fourth || c.isBucket(r.store) {
+	if c.o.level() < feature.Batches || c.isBucket(r.store) {
 		return nil, honeyant.E("replica.Batch", honeyant.Unsupported, r.store.String(), nil)
 	}
 	if s, ok := c.o.Local.Store(r.store); ok {

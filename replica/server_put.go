@@ -7,14 +7,11 @@ import (
 	"sync/atomic"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/feature"
 )
 
 // aheadFrames is how many frames a hop queues for the next hop, besides the one being sent.
 const aheadFrames = 1
-
-// compressedFramesLevel is the format level from which a hop forwards frames as it has compressed
-// them.
-const compressedFramesLevel = 3
 
 // put writes a chunk to a local store and forwards it along the chain. A failure of any one store
 // is reported in the reply and does not affect the others [P3]. An error from put ends the
@@ -82,7 +79,7 @@ func (s *Server) begin(ctx context.Context, r *request) (Writer, error) {
 // own.
 func (s *Server) receive(st *stream, r *request, w Writer, own *outcome, f *forwarding) error {
 	relay, _ := w.(relayer)
-	compressing := s.o.level() >= compressedFramesLevel
+	compressing := s.o.level() >= feature.CompressedHops
 	for n := uint32(0); ; n++ {
 		size := expectedFrame(n, r.length)
 		if size == 0 {

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/internal/util/limit"
 	"github.com/honeyant/honeyant/internal/util/worker"
 	"github.com/honeyant/honeyant/meta"
@@ -98,7 +99,7 @@ func (b Bin) Job(o JobOptions) worker.Job {
 
 func (j *tender) step(ctx context.Context, p *worker.Pace) (more bool, err error) {
 	s, err := j.Status()
-	if err != nil || j.o.Level() < 2 {
+	if err != nil || j.o.Level() < feature.Trash {
 		return false, err
 	}
 	most := cmp.Or(j.o.MaxFiles, leastFiles)
@@ -109,7 +110,7 @@ func (j *tender) step(ctx context.Context, p *worker.Pace) (more bool, err error
 		_, err := j.Meta.Do(ctx, &meta.EnableTrash{Volume: j.Volume, MaxFiles: hardLimit * most, UID: uint32(os.Geteuid()), Suffix: strings.ToLower(rand.Text()[:12])})
 		return true, err
 	}
-	if !s.Index.On && j.o.Level() >= 4 && !j.o.Full() {
+	if !s.Index.On && j.o.Level() >= feature.TrashIndex && !j.o.Full() {
 		_, err := j.Meta.Do(ctx, &meta.IndexTrash{Volume: j.Volume})
 		return true, err
 	}
@@ -215,7 +216,7 @@ func (j *tender) trim(ctx context.Context, p *worker.Pace, s *record.Trash) (mor
 		return false, nil
 	case j.o.Full():
 		why, files = record.EarlyMetadata, int64(s.Used.Files)
-	case !s.Index.On && j.o.Level() < 4:
+	case !s.Index.On && j.o.Level() < feature.TrashIndex:
 		bytes, spareFiles = math.MaxInt64, 0
 	case files == 0 && (spareFiles > 0 || spareInline > 0):
 		why, bytes = record.EarlyMetadata, j.lacks(ctx)
@@ -281,7 +282,7 @@ var earlyText = map[record.Early]string{
 
 // noteEarly does for Lost what PurgeTrash does from level 4 on.
 func (j *tender) noteEarly(ids []uint64, why record.Early) error {
-	if j.o.Lost == nil || j.o.Level() >= 4 {
+	if j.o.Lost == nil || j.o.Level() >= feature.Losses {
 		return nil
 	}
 	for _, id := range ids {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/rpc/wire"
 	"github.com/honeyant/honeyant/volume/losses"
@@ -27,7 +28,7 @@ func (v *Volume) SetAttr(ctx context.Context, op *meta.SetAttr) (honeyant.Attr, 
 	if with.Valid&meta.SetSize != 0 && with.Size > honeyant.MaxFileSize {
 		return honeyant.Attr{}, honeyant.E(name, honeyant.TooLarge, fmt.Sprintf("inode %d", op.Ino), nil)
 	}
-	if with.Valid&meta.KillSetgid != 0 && wire.LevelOf(v.o.Map()) < 4 {
+	if with.Valid&meta.KillSetgid != 0 && wire.LevelOf(v.o.Map()) < feature.SetID {
 		if with.Valid &^= meta.KillSetgid; with.Valid == 0 { // each write asks again, so flush nothing
 			return v.GetAttr(ctx, op.Ino)
 		}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/mount/handover"
+	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/internal/util/wait"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/rpc/wire"
@@ -203,7 +204,7 @@ func (v *Volume) newLocks() *locks.Table {
 		},
 		Changed: v.o.OnLocks,
 		Agreed: func(ino honeyant.Ino, list meta.Locks) {
-			if v.o.OnLocks != nil && v.o.Ledger != nil && wire.LevelOf(v.o.Map()) >= wire.Fourth {
+			if v.o.OnLocks != nil && v.o.Ledger != nil && wire.LevelOf(v.o.Map()) >= feature.AgreedLocks {
 				handover.To(v.o.Ledger).AgreedLocks(ino, list)
 			}
 		},

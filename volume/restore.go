@@ -11,6 +11,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/mount/handover"
 	"github.com/honeyant/honeyant/internal/mount/handover/ledger"
+	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/internal/util/wait"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/remote"
@@ -142,7 +143,7 @@ func (f *File) checkContent(ctx context.Context, expected handover.Content) erro
 	if err != nil || handover.ContentOf(&a) == expected {
 		return err
 	}
-	if wire.LevelOf(f.v.o.Map()) < 3 {
+	if wire.LevelOf(f.v.o.Map()) < feature.SyncLogs {
 		return errOvertaken
 	}
 	ctx, cancel := f.v.o.within(ctx)

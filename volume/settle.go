@@ -3,6 +3,7 @@ package volume
 import (
 	"time"
 
+	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/internal/util/worker"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/rpc/wire"
@@ -28,7 +29,7 @@ func (wr *writer) runSettler() {
 			of, last, told = s, 0, 1
 		}
 		mark := s.Chunks.LowWater()
-		if mark == last && mark > told && !s.Over() && wire.LevelOf(wr.o.Map()) >= 4 {
+		if mark == last && mark > told && !s.Over() && wire.LevelOf(wr.o.Map()) >= feature.Settling {
 			ctx, cancel := wr.o.within(wr.bg.ctx)
 			if _, err := s.Meta.Do(ctx, &meta.Settle{LowWater: mark}); err == nil {
 				told = mark

@@ -9,6 +9,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/chunk"
+	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/internal/util/wait"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/placement"
@@ -34,7 +35,7 @@ type logUser struct {
 
 // mayStart reports whether a file can get a keeper. ls.mu is held.
 func (ls *syncLogs) mayStart(in *inode) bool {
-	return ls.kept[in] == nil && len(ls.kept) < maxSyncLogs && wire.LevelOf(ls.o.Map()) >= 3
+	return ls.kept[in] == nil && len(ls.kept) < maxSyncLogs && wire.LevelOf(ls.o.Map()) >= feature.SyncLogs
 }
 
 // start runs keep for a file, if it may. in.mu is held.
@@ -238,7 +239,7 @@ func (ls *syncLogs) closeAll(ctx context.Context) {
 // which of the bytes they hold.
 func (ls *syncLogs) abandonAll(ctx context.Context) error {
 	s := ls.link.Current()
-	if ls.o.SyncLogs == nil || !s.Resumed() || wire.LevelOf(ls.o.Map()) < 3 {
+	if ls.o.SyncLogs == nil || !s.Resumed() || wire.LevelOf(ls.o.Map()) < feature.SyncLogs {
 		return nil
 	}
 	ctx, cancel := ls.o.within(ctx)

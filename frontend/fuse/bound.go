@@ -12,9 +12,9 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/internal/util/wait"
 	periodic "github.com/honeyant/honeyant/internal/util/worker"
-	"github.com/honeyant/honeyant/rpc/wire"
 	"github.com/honeyant/honeyant/volume"
 )
 
@@ -204,7 +204,7 @@ func (b *boundFiles) pinLocked(ino honeyant.Ino) {
 
 // note tells the next daemon of a pin. b.mu is held.
 func (b *boundFiles) note(ino honeyant.Ino) {
-	if f := b.pins[ino]; !f.noted && b.fs.notes != nil && volume.HandoverOf(b.fs.volume).Level() >= wire.Fourth {
+	if f := b.pins[ino]; !f.noted && b.fs.notes != nil && volume.HandoverOf(b.fs.volume).Level() >= feature.BoundFiles {
 		b.fs.notes.Bound(ino, true)
 		f.noted = true
 	}

@@ -5,6 +5,7 @@ import (
 	"strconv"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
@@ -14,7 +15,7 @@ import (
 func (c *checker) policiesSettled() bool {
 	value, _ := c.db.get(record.NameKey(record.TabSetting, "feature_level"))
 	level, _ := strconv.Atoi(string(value))
-	settled := level >= 3
+	settled := level >= feature.Tags
 	c.table(record.TabRetag, 8, func(_, _ []byte) { settled = false })
 	return settled
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
 
@@ -43,14 +44,14 @@ func (r *Chunk) Fields(c *wire.Codec) {
 		wire.Int(c, &r.Unused)
 	}
 	later := c.Decoding() || r.Use != UseUnlisted || r.Rewritten || r.rest != ""
-	if (later || r.Tiering != Tiering{} || r.Tags != "") && c.Since(2) {
+	if (later || r.Tiering != Tiering{} || r.Tags != "") && c.Since(feature.Buckets) {
 		r.Tiering.Fields(c)
 	}
-	if (later || r.Tags != "") && c.Since(3) {
+	if (later || r.Tags != "") && c.Since(feature.Tags) {
 		r.Tags.Fields(c)
 		wire.Uint(c, &r.Tagged)
 	}
-	if later && c.Since(4) {
+	if later && c.Since(feature.Uses) {
 		if wire.Uint(c, &r.Use); r.Use >= UseShared {
 			r.Measured.Fields(c)
 		}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/meta/filelock"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
@@ -59,11 +60,11 @@ func (i *Inode) Fields(c *wire.Codec) {
 	wire.Uint(c, &i.Covered)
 	wire.Uint(c, &i.FloorOffset)
 	wire.Uint(c, &i.FloorVersion)
-	if c.Since(2) {
+	if c.Since(feature.Quotas) {
 		c.Bool(&i.QuotaRoot)
 		wire.Int(c, &i.Retention)
 	}
-	if (c.Decoding() || i.Names != "" || i.XattrBytes != 0 || i.Staged != 0 || i.rest != "") && c.Since(3) {
+	if (c.Decoding() || i.Names != "" || i.XattrBytes != 0 || i.Staged != 0 || i.rest != "") && c.Since(feature.Tags) {
 		i.Names.Fields(c)
 		wire.Uint(c, &i.XattrBytes)
 		wire.Uint(c, &i.Staged)

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
 
@@ -108,7 +109,7 @@ func (q *Quota) Fields(c *wire.Codec) {
 		r.Left.Fields(c)
 		wire.Int(c, &r.Expires)
 	})
-	if c.Since(3) {
+	if c.Since(feature.Staging) {
 		wire.Int(c, &q.Used.Staged)
 	}
 	c.Keep(&q.rest)

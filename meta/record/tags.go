@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
 
@@ -128,7 +129,7 @@ func (t *Tags) Fields(c *wire.Codec) { c.String((*string)(t), 1<<10) }
 
 // last encodes or decodes tags that end a record, which omits them if it can.
 func (t *Tags) last(c *wire.Codec, rest string) {
-	if (c.Decoding() || *t != "" || rest != "") && c.Since(3) {
+	if (c.Decoding() || *t != "" || rest != "") && c.Since(feature.Tags) {
 		t.Fields(c)
 	}
 }

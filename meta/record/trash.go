@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/meta/acl"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
@@ -60,7 +61,7 @@ func (t *Trash) Fields(c *wire.Codec) {
 	wire.Uint(c, &t.Dirs)
 	wire.Uint(c, &t.Evicted)
 	wire.Int(c, &t.EvictedAt)
-	if c.Since(4) {
+	if c.Since(feature.TrashIndex) {
 		t.Index.fields(c)
 		wire.Int(c, &t.EarlyAt)
 		wire.Uint(c, &t.EarlyWhy)
@@ -112,7 +113,7 @@ func (d *Deleted) Fields(c *wire.Codec) {
 	wire.Uint(c, &d.Inline)
 	wire.Uint(c, &d.Dir)
 	c.String(&d.Name, honeyant.MaxName)
-	if c.Since(3) {
+	if c.Since(feature.TrashOrigins) {
 		known := d.Origin != nil
 		if c.Bool(&known); c.Decoding() {
 			d.Origin = nil

@@ -1,6 +1,7 @@
 package record
 
 import (
+	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
 
@@ -18,7 +19,7 @@ func (r *Usage) Fields(c *wire.Codec) {
 	Version(c, "usage")
 	r.StatFS.Fields(c)
 	r.Counts.Fields(c)
-	if c.Since(4) {
+	if c.Since(feature.Uses) {
 		r.Space.Fields(c)
 	}
 	c.Keep(&r.rest)

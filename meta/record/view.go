@@ -2,6 +2,7 @@ package record
 
 import (
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
 
@@ -67,7 +68,7 @@ func (w *View) Fields(c *wire.Codec) {
 	c.Bytes(&w.Note, honeyant.MaxXattr)
 	wire.Uint(c, &w.Files)
 	wire.Uint(c, &w.Bytes)
-	if c.Since(4) {
+	if c.Since(feature.ViewOutsiders) {
 		wire.Uint(c, &w.Outside)
 	}
 	c.Keep(&w.rest)
@@ -102,7 +103,7 @@ func (h *Views) Fields(c *wire.Codec) {
 	wire.Uint(c, &h.Span)
 	c.Bool(&h.Open)
 	c.Bytes(&h.Sweep, 1<<10)
-	if c.Since(4) {
+	if c.Since(feature.ViewOutsiders) {
 		wire.Uint(c, &h.Floor)
 	}
 	c.Keep(&h.rest)

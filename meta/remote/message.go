@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/rpc"
 	"github.com/honeyant/honeyant/rpc/wire"
@@ -96,7 +97,7 @@ func (r *renewRequest) fields(c *wire.Codec) {
 	wire.Uint(c, &r.session)
 	wire.Uint(c, &r.epoch)
 	c.Bool(&r.want)
-	if c.Since(3) {
+	if c.Since(feature.LongLeases) {
 		wire.Int(c, &r.takes)
 	}
 }
@@ -106,7 +107,7 @@ func renewalFields(c *wire.Codec, r *meta.Renewal) {
 	wire.Int(c, &r.TTL)
 	wire.Uint(c, &r.LeaseTerm)
 	wire.Int(c, &r.LeaseTTL)
-	if c.Since(3) {
+	if c.Since(feature.LongLeases) {
 		wire.Uint(c, &r.Policies)
 		wire.Uint(c, &r.Owners)
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/honeyant/honeyant/bucket"
 	"github.com/honeyant/honeyant/cluster"
 	"github.com/honeyant/honeyant/internal/records/setting"
+	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/internal/util/limit"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/replica/objects"
@@ -25,7 +26,6 @@ import (
 var validName = regexp.MustCompile(`^[\pL\pN][\pL\pM\pN._-]*$`) // a counted repeat would take 1 MB
 
 const (
-	moveLevel     = 3 // from this format level on, all nodes look at the settings after each upload
 	formerTimeout = 5 * time.Second
 )
 
@@ -142,7 +142,7 @@ func (t *Table) noteMove(ctx context.Context, c *Config, s *secrets, to bucket.L
 	case c.Store == 0 || c.Location == to || !answers(c.Location, s.Credentials):
 	case c.Former != nil:
 		return fmt.Errorf("the store is still moving from %s; try again when honeyant status shows that it has finished", c.Former)
-	case t.o.Map().FeatureLevel < moveLevel:
+	case t.o.Map().FeatureLevel < feature.BucketMoves:
 		return fmt.Errorf("older versions would go on writing to %s; upgrade all machines before you move it (honeyant upgrade)", c.Location)
 	default:
 		c.Former, s.Former = new(c.Location), s.Credentials

@@ -12,6 +12,7 @@ import (
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/bucket"
 	"github.com/honeyant/honeyant/cluster"
+	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/node/buckets"
 	"github.com/honeyant/honeyant/rpc/wire"
@@ -54,10 +55,10 @@ func (sc *storeCommands) addBucket(ctx context.Context, req admin.BucketRequest)
 func locationText(l bucket.Location) string { return l.String() + " at " + l.Host() }
 
 func (sc *storeCommands) registerBucket(ctx context.Context, req admin.BucketRequest) (honeyant.StoreID, error) {
-	if sc.level() < 2 {
+	if sc.level() < feature.Buckets {
 		sc.tracker.SkipCalm()
 	}
-	if !sc.roster.await(ctx, func(m *honeyant.Map) bool { return m.FeatureLevel >= 2 }) {
+	if !sc.roster.await(ctx, func(m *honeyant.Map) bool { return m.FeatureLevel >= feature.Buckets }) {
 		return 0, honeyant.E("node.AddBucket", honeyant.Unsupported, "", errors.New("buckets need all machines on this version; `honeyant upgrade` shows what is missing"))
 	}
 	ctx, cancel := context.WithTimeout(ctx, addTimeout)
@@ -141,7 +142,7 @@ func (sc *storeCommands) recoveryKey(ctx context.Context, _ admin.None) (string,
 
 // bucketConfigs returns the buckets' settings on any node.
 func bucketConfigs(ctx context.Context, d meta.Doer, level wire.Level) (buckets.Configs, error) {
-	if level < 2 {
+	if level < feature.Buckets {
 		return nil, nil
 	}
 	return buckets.Load(ctx, d)

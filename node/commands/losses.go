@@ -16,6 +16,7 @@ import (
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/alerts"
 	"github.com/honeyant/honeyant/internal/records/lossbook"
+	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/internal/util/wait"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/rpc/wire"
@@ -46,7 +47,7 @@ type losses struct {
 
 // recorded reads the colony's record, as lossbook.Read does.
 func (lo *losses) recorded(ctx context.Context, upTo meta.LossKind) ([]meta.Loss, uint64, error) {
-	if lo.level() < wire.Fourth {
+	if lo.level() < feature.Losses {
 		return nil, 0, nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, recordDeadline)
@@ -72,7 +73,7 @@ func (lo *losses) list(ctx context.Context, _ admin.None) (admin.LossList, error
 			}
 			break
 		}
-		moving := len(held) > 0 && lo.level() >= wire.Fourth || slices.ContainsFunc(all, func(l meta.Loss) bool { return l.Unsought() })
+		moving := len(held) > 0 && lo.level() >= feature.Losses || slices.ContainsFunc(all, func(l meta.Loss) bool { return l.Unsought() })
 		if !moving || time.Since(began) > searchPatience || wait.For(ctx, searchPatience/10) != nil {
 			break
 		}

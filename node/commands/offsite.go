@@ -6,6 +6,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
+	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/maintenance"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/node/buckets"
@@ -86,7 +87,7 @@ func whyUncovered(level wire.Level, d *meta.PolicyDir, above honeyant.Policy) st
 	case d.At <= honeyant.RootIno:
 		return "it has no far= or bucket="
 	case above.Far.IsZero() && above.Bucket == 0:
-	case level < wire.Fourth:
+	case level < feature.Heirs:
 		return "its policy inherits far= and bucket= only from format level 4"
 	case !above.Far.IsZero() && named&meta.NamesFar != 0:
 		return "far=off"

@@ -13,6 +13,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/internal/ui/typed"
+	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/rpc/wire"
@@ -41,7 +42,7 @@ func (oc *ownerCommands) find(ctx context.Context, req admin.OwnerRequest) (f fo
 	if !req.InVolume {
 		f.root, rel, err = oc.paths.within(req.Path)
 	}
-	if err = cmp.Or(err, meta.NeedLevel(oc.level(), 3)); err != nil {
+	if err = cmp.Or(err, meta.NeedLevel(oc.level(), feature.Owners)); err != nil {
 		return f, err
 	}
 	v, err := oc.resumed(ctx)
@@ -120,7 +121,7 @@ func (oc *ownerCommands) forget(ctx context.Context, req admin.OwnerRequest) (no
 }
 
 func (oc *ownerCommands) get(ctx context.Context, req admin.OwnerRequest) (admin.Ownership, error) {
-	if oc.level() < 3 {
+	if oc.level() < feature.Owners {
 		return admin.Ownership{}, nil
 	}
 	f, err := oc.find(ctx, req)
@@ -132,7 +133,7 @@ func (oc *ownerCommands) get(ctx context.Context, req admin.OwnerRequest) (admin
 
 func (oc *ownerCommands) list(ctx context.Context, _ admin.None) ([]admin.Ownership, error) {
 	list := []admin.Ownership{}
-	if oc.level() < 3 {
+	if oc.level() < feature.Owners {
 		return list, nil
 	}
 	r, err := meta.Do(ctx, oc.meta, &meta.ListOwners{Volume: honeyant.MainVolume, Paths: true})

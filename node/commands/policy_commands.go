@@ -12,6 +12,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/config"
+	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/node/buckets"
 	"github.com/honeyant/honeyant/rpc/wire"
@@ -143,7 +144,7 @@ func (pc *policyCommands) applyWords(ctx context.Context, c *policyChange, words
 		if bit == 0 || value != "auto" || pc.hasPlace(key, value, names) {
 			continue
 		}
-		if pc.level() < wire.Fourth {
+		if pc.level() < feature.Heirs {
 			return was, honeyant.E("node.SetPolicy", honeyant.Unsupported, "", fmt.Errorf("%s needs format level 4; upgrade all machines, then run `honeyant upgrade --finish`", word))
 		}
 		words[i], c.Named = key+"=off", c.Named&^bit // the leader fills it in
@@ -165,13 +166,13 @@ func (pc *policyCommands) hasPlace(key, value string, names buckets.Configs) boo
 func (pc *policyCommands) checkPolicy(p honeyant.Policy, was honeyant.FarPlace) error {
 	const op = "node.SetPolicy"
 	m := pc.known()
-	if (p.Bucket != 0 || p.Tier != 0 || p.After != 0) && pc.level() < 2 {
+	if (p.Bucket != 0 || p.Tier != 0 || p.After != 0) && pc.level() < feature.Buckets {
 		return honeyant.E(op, honeyant.Invalid, "", errors.New("the colony has no bucket; add one with honeyant store add s3://BUCKET"))
 	}
-	if p.SyncNames && pc.level() < 3 {
+	if p.SyncNames && pc.level() < feature.SyncNames {
 		return honeyant.E(op, honeyant.Unsupported, "", errors.New("names=sync needs format level 3; upgrade all machines, then run `honeyant upgrade --finish`"))
 	}
-	if !p.Far.IsZero() && pc.level() < 3 {
+	if !p.Far.IsZero() && pc.level() < feature.FarCopies {
 		return honeyant.E(op, honeyant.Unsupported, "", errors.New("far needs format level 3; upgrade all machines, then run `honeyant upgrade --finish`"))
 	}
 	if far := p.Far; far.Zone != "" && far != was && m != nil {
@@ -227,7 +228,7 @@ func (pc *policyCommands) setRetention(ctx context.Context, dir honeyant.Ino, re
 	at := slices.IndexFunc(req.Set, func(w string) bool { return strings.HasPrefix(w, "trash=") })
 	if at >= 0 {
 		op.Seconds, err = parseRetention(strings.TrimPrefix(req.Set[at], "trash="))
-	} else if !req.Remove || pc.level() < 2 {
+	} else if !req.Remove || pc.level() < feature.Trash {
 		return false, nil
 	}
 	if err == nil {
@@ -238,7 +239,7 @@ func (pc *policyCommands) setRetention(ctx context.Context, dir honeyant.Ino, re
 
 // retention returns the trash key of the policy at a path; "" while the colony has no trash.
 func (pc *policyCommands) retention(ctx context.Context, at PathRequest, a honeyant.Attr) (_ string, err error) {
-	if pc.level() < 2 || a.Ino.InSnapshot() {
+	if pc.level() < feature.Trash || a.Ino.InSnapshot() {
 		return "", nil
 	}
 	if !a.IsDir() {

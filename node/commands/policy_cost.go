@@ -7,9 +7,9 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
+	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/maintenance"
 	"github.com/honeyant/honeyant/meta"
-	"github.com/honeyant/honeyant/rpc/wire"
 )
 
 // costDeadline is how long a person waits for the files to be counted.
@@ -55,7 +55,7 @@ func (pc *policyCommands) tryPolicy(ctx context.Context, req PolicyRequest) (cos
 	if note != "" {
 		s.Notes = append(s.Notes, note)
 	}
-	if pc.level() >= wire.Fourth {
+	if pc.level() >= feature.Heirs {
 		noteNaming(s, p, c.Named)
 	}
 	pc.explain(ctx, s, before, c, &r)

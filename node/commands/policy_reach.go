@@ -11,9 +11,9 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/config"
+	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/node/buckets"
-	"github.com/honeyant/honeyant/rpc/wire"
 )
 
 // maxNamedDirs bounds a list of directories in an answer. The rest is counted.
@@ -243,7 +243,7 @@ func (pc *policyCommands) explain(ctx context.Context, s *admin.PolicyStatus, be
 		s.Unreached = append(s.Unreached, u)
 	}
 	s.MoreUnreached = r.More
-	if pc.level() < wire.Fourth {
+	if pc.level() < feature.Heirs {
 		s.Notes = append(s.Notes, pc.notesBelowFourth(ctx, c, r)...)
 	}
 	if before == nil {

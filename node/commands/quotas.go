@@ -9,6 +9,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
+	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
@@ -39,7 +40,7 @@ type quotaCommands struct {
 
 func (qc *quotaCommands) setQuota(ctx context.Context, req QuotaRequest) (none admin.None, _ error) {
 	_, a, err := qc.paths.find(ctx, req.PathRequest)
-	if err = cmp.Or(err, meta.NeedLevel(qc.level(), 2)); err != nil {
+	if err = cmp.Or(err, meta.NeedLevel(qc.level(), feature.Quotas)); err != nil {
 		return none, err
 	}
 	if !a.IsDir() {
@@ -63,7 +64,7 @@ func (qc *quotaCommands) setQuota(ctx context.Context, req QuotaRequest) (none a
 // listQuotas lists the quotas that count a path, or all of them if it is empty.
 func (qc *quotaCommands) listQuotas(ctx context.Context, req PathRequest) ([]QuotaStatus, error) {
 	list, op := []QuotaStatus{}, &meta.GetQuotas{Volume: honeyant.MainVolume}
-	if err := qc.paths.flushLocal(ctx); err != nil || qc.level() < 2 {
+	if err := qc.paths.flushLocal(ctx); err != nil || qc.level() < feature.Quotas {
 		return list, err
 	}
 	if req.Path != "" {

@@ -5,13 +5,14 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
+	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
 
 // divideSpace tells what the stored bytes are needed for. It reads counters only.
 func (h *health) divideSpace(ctx context.Context, p *picture, s *admin.ByteStatus) error {
-	if wire.LevelOf(p.m) < 4 {
+	if wire.LevelOf(p.m) < feature.Uses {
 		return nil
 	}
 	r, err := meta.Do(ctx, h.direct, &meta.GetSpace{Volume: honeyant.MainVolume})

@@ -9,6 +9,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/config"
+	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/internal/util/turn"
 	"github.com/honeyant/honeyant/maintenance"
 	"github.com/honeyant/honeyant/meta"
@@ -107,9 +108,9 @@ func (tc *trashCommands) continueRestore(ctx context.Context, w trash.Wanted) (r
 // trashLevel refuses a colony whose trash cannot serve the caller.
 func (tc *trashCommands) trashLevel(ctx context.Context) error {
 	if caller(ctx) != nil {
-		return meta.NeedLevel(tc.level(), 3)
+		return meta.NeedLevel(tc.level(), feature.TrashOrigins)
 	}
-	return meta.NeedLevel(tc.level(), 2)
+	return meta.NeedLevel(tc.level(), feature.Trash)
 }
 
 // onTrash makes a leader's command take local paths.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/internal/door"
+	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/acl"
 	"github.com/honeyant/honeyant/trash"
@@ -39,7 +40,7 @@ func (tc *trashCommands) forDoor(name string) admin.Method {
 }
 
 func (tc *trashCommands) carry(ctx context.Context, params json.RawMessage) (any, error) {
-	if err := meta.NeedLevel(tc.level(), 3); err != nil {
+	if err := meta.NeedLevel(tc.level(), feature.TrashOrigins); err != nil {
 		return nil, err
 	}
 	return tc.forDoor("trash.carry")(ctx, params)

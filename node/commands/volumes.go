@@ -13,6 +13,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/records/volumes"
+	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/volume"
 )
@@ -136,7 +137,7 @@ func (vc *volumeCommands) get(ctx context.Context, req volumes.Request) (volumes
 // newMarker returns the marker of a volume that is made now.
 func (vc *volumeCommands) newMarker(o volumes.Options, origin string) volumeMarker {
 	m := volumeMarker{Copies: o.Copies, Shared: o.Shared, Created: time.Now().UTC().Truncate(time.Second)}
-	if vc.owners.level() >= 4 {
+	if vc.owners.level() >= feature.VolumeUsers {
 		m.Origin, m.SizeText = origin, o.SizeText
 	}
 	return m

@@ -10,6 +10,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/internal/records/volumes"
+	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/meta"
 )
 
@@ -45,7 +46,7 @@ func (vc *volumeCommands) list(ctx context.Context, _ admin.None) ([]volumes.Vol
 			break
 		}
 	}
-	for op := (&meta.GetQuotas{Volume: honeyant.MainVolume}); len(all) > 0 && vc.owners.level() >= 2; {
+	for op := (&meta.GetQuotas{Volume: honeyant.MainVolume}); len(all) > 0 && vc.owners.level() >= feature.Quotas; {
 		page, err := meta.Do(ctx, vc.meta, op)
 		if err != nil {
 			return nil, err
@@ -69,7 +70,7 @@ const markersAtOnce = 128
 
 // markers runs op. A leader of an earlier level may lack it, and gets a call for each entry.
 func (vc *volumeCommands) markers(ctx context.Context, op *meta.ReadDirXattr) (*meta.DirXattrReply, error) {
-	if vc.owners.level() >= 4 {
+	if vc.owners.level() >= feature.VolumeUsers {
 		return meta.Do(ctx, vc.meta, op)
 	}
 	names, err := meta.Do(ctx, vc.meta, &meta.ReadDir{Volume: op.Volume, Dir: op.Dir, Cookie: op.Cookie, After: op.After})

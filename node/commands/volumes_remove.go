@@ -10,7 +10,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/internal/records/volumes"
-	"github.com/honeyant/honeyant/rpc/wire"
+	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/volume"
 )
 
@@ -40,7 +40,7 @@ func (vc *volumeCommands) remove(ctx context.Context, req volumes.Request) (none
 	if err != nil {
 		return none, err
 	}
-	owned := vc.owners.level() >= 3
+	owned := vc.owners.level() >= feature.Owners
 	if owned {
 		_, err = vc.owners.take(ctx, tree)
 	}
@@ -76,7 +76,7 @@ func (vc *volumeCommands) unused(ctx context.Context, d *volumeDir, tree admin.O
 	if now.Node != "" && !now.Silent && !(now.Mine && removal) {
 		return errInUse(d.name, now.Name, strconv.Quote(now.Holder))
 	}
-	unrecorded := d.marker.Shared && vc.owners.level() < wire.Fourth
+	unrecorded := d.marker.Shared && vc.owners.level() < feature.VolumeUsers
 	return vc.uses.nowhere(ctx, d.name, func(id string) bool {
 		// A machine from which the volume was taken has lost it already.
 		return unrecorded || id == now.Node && !removal || slices.Contains(users, id) && !slices.Contains(now.KeptOut, id)

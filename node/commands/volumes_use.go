@@ -14,6 +14,7 @@ import (
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/cluster"
 	"github.com/honeyant/honeyant/internal/records/volumes"
+	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/internal/util/wait"
 	"github.com/honeyant/honeyant/rpc"
 )
@@ -58,7 +59,7 @@ func (vu *volumeUses) here(ctx context.Context, name string, closing time.Durati
 	if use = use.Or(opened); use.Need == volumes.Ownership {
 		return use, nil
 	}
-	if unsure = cmp.Or(unsure, err); vu.mounts.Current() == nil || vu.owners.level() < 3 {
+	if unsure = cmp.Or(unsure, err); vu.mounts.Current() == nil || vu.owners.level() < feature.Owners {
 		return use, unsure
 	}
 	// Mappings, exports and detached mounts have files open too. Only the daemon knows them.

@@ -11,7 +11,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/records/setting"
 	"github.com/honeyant/honeyant/internal/records/volumes"
-	"github.com/honeyant/honeyant/rpc/wire"
+	"github.com/honeyant/honeyant/internal/util/feature"
 )
 
 // volumeUsers is the setting that lists the machines that may use a volume (doc/format/meta.md). It
@@ -26,7 +26,7 @@ type volumeUsers struct {
 // changeUsers stores what change makes of a volume's users, and calls it again if they have changed
 // meanwhile. Before level 4 there are none, and nothing is stored.
 func (vc *volumeCommands) changeUsers(ctx context.Context, name string, change func(*volumeUsers) (store bool, _ error)) error {
-	if vc.owners.level() < wire.Fourth {
+	if vc.owners.level() < feature.VolumeUsers {
 		_, err := change(&volumeUsers{})
 		return err
 	}
@@ -48,7 +48,7 @@ func (vc *volumeCommands) changeUsers(ctx context.Context, name string, change f
 
 // enter is volumes.Client.Enter.
 func (vc *volumeCommands) enter(ctx context.Context, req volumes.Request) (recorded bool, _ error) {
-	recorded = vc.owners.level() >= wire.Fourth
+	recorded = vc.owners.level() >= feature.VolumeUsers
 	d, err := vc.find(ctx, req.Name)
 	if err != nil {
 		return false, err

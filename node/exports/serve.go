@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"github.com/honeyant/honeyant/frontend/nfs"
+	"github.com/honeyant/honeyant/internal/util/feature"
 )
 
 type listener struct {
@@ -25,7 +26,7 @@ func (t *Table) prepare(ctx context.Context, e *entry) error {
 	switch {
 	case e.ShareModes && e.DelegateAll:
 		return refuse("--share-modes", errors.New("it turns delegations off; leave out --delegate-all"))
-	case e.ShareModes && t.o.Level() < 2:
+	case e.ShareModes && t.o.Level() < feature.LockReclaim:
 		return refuse("--share-modes", errors.New("it needs the new formats; upgrade all machines, then run: honeyant upgrade --finish"))
 	}
 	served := &nfs.Export{Path: e.Name, Root: e.Root, Listen: e.Listen, To: to,

@@ -52,7 +52,7 @@ func Receive(b []byte, fields func(*Codec)) error { return unmarshal(b, fields, 
 
 // Since begins the fields that came with a level:
 //
-//	if c.Since(3) {
+//	if c.Since(feature.Tags) {
 //		wire.Uint(c, &r.Added)
 //	}
 //

@@ -8,6 +8,7 @@ import (
 
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/frontend/fuse"
+	"github.com/honeyant/honeyant/internal/util/feature"
 )
 
 const (
@@ -26,7 +27,7 @@ func (m *Table) echo(path string) *fuse.Echo {
 	// Even if it is switched off, the helper of the last daemon must be recognised.
 	e := &fuse.Echo{Command: m.o.Echo, Limit: int(m.o.Pools.Names / watchedBytes), Enabled: func() bool {
 		// Below level 3 a daemon may follow that would take an echo for a program's call.
-		return m.o.Config.Inotify && m.o.Node.Level() >= 3
+		return m.o.Config.Inotify && m.o.Node.Level() >= feature.Echoes
 	}}
 	o := &m.outliving
 	if l := o.ledger.Load(); l != nil {

@@ -19,6 +19,7 @@ import (
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/frontend/fuse"
 	"github.com/honeyant/honeyant/internal/host/memcap"
+	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/internal/util/turn"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/remote"
@@ -318,9 +319,9 @@ func (m *Table) Add(ctx context.Context, req Request) error {
 	wanted, before := m.want(path)
 	made := os.Mkdir(path, 0o755) == nil // what else is the matter with it, NewMount tells
 	fs := fuse.New(v, fuse.Options{Incarnation: m.incarnation(), Deadline: m.o.Config.CallDeadline, KernelCache: m.o.Config.KernelCache, LazyMtime: m.o.Config.LazyMtime, Echo: m.echo(path), Log: m.o.Log})
-	fs.EnableTmpfile(func() bool { return m.o.Node.Level() >= 2 })
+	fs.EnableTmpfile(func() bool { return m.o.Node.Level() >= feature.Tmpfiles })
 	with := fuse.MountOptions{MaxInflight: int(m.o.Pools.FUSE), Transport: transport, Allow: req.Allow, Log: m.o.Log, Guard: !req.Once, Force: before}
-	with.IDMap = m.o.Node.Level() >= 3 // before that, version 0.2.0 may have to resume it
+	with.IDMap = m.o.Node.Level() >= feature.IDMaps // before that, version 0.2.0 may have to resume it
 	if !req.Once {
 		with.Outlive = m.outlive(ctx)
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/cluster"
 	"github.com/honeyant/honeyant/internal/records/setting"
+	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/internal/util/turn"
 	"github.com/honeyant/honeyant/internal/util/wait"
 	"github.com/honeyant/honeyant/meta"
@@ -64,7 +65,7 @@ func (k *Keeper) Run(ctx context.Context) {
 
 // Save stores the Setup now. It does nothing below level 4.
 func (k *Keeper) Save(ctx context.Context) error {
-	if wire.LevelOf(k.o.Map()) < wire.Fourth {
+	if wire.LevelOf(k.o.Map()) < feature.Setups {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, saveDeadline)
@@ -143,7 +144,7 @@ func (k *Keeper) List(ctx context.Context, _ struct{}) ([]Machine, error) {
 			list = append(list, Machine{one.ID.String(), one.Name, one.State == honeyant.NodeRemoved})
 		}
 	}
-	return list, meta.NeedLevel(wire.LevelOf(&r.Map), 4)
+	return list, meta.NeedLevel(wire.LevelOf(&r.Map), feature.Setups)
 }
 
 // Get returns the stored Setup of a machine.

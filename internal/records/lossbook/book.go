@@ -15,6 +15,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/internal/util/limit"
 	"github.com/honeyant/honeyant/internal/util/turn"
 	"github.com/honeyant/honeyant/internal/util/wait"
@@ -119,7 +120,7 @@ func (b *Book) Record(ctx context.Context, losses ...meta.Loss) error {
 }
 
 func (b *Book) send(ctx context.Context, batch []meta.Loss) error {
-	if err := meta.NeedLevel(b.o.Level(), wire.Fourth); err != nil {
+	if err := meta.NeedLevel(b.o.Level(), feature.Losses); err != nil {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx, deliverDeadline)
@@ -202,7 +203,7 @@ func repeat(ctx context.Context, due chan struct{}, step func(context.Context) e
 }
 
 func (b *Book) deliver(ctx context.Context) error {
-	if err := meta.NeedLevel(b.o.Level(), wire.Fourth); err != nil {
+	if err := meta.NeedLevel(b.o.Level(), feature.Losses); err != nil {
 		return err
 	}
 	all, _ := b.Held()

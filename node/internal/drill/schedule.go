@@ -10,6 +10,7 @@ import (
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/backup"
 	"github.com/honeyant/honeyant/internal/records/setting"
+	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/internal/util/wait"
 	"github.com/honeyant/honeyant/internal/util/worker"
 	"github.com/honeyant/honeyant/meta"
@@ -115,7 +116,7 @@ func (r *Record) end(report *admin.VerifyReport) {
 }
 
 func (d *Drill) update(ctx context.Context, edit func(*Record)) error {
-	if wire.LevelOf(d.o.Map()) < wire.Fourth {
+	if wire.LevelOf(d.o.Map()) < feature.Drills {
 		return nil
 	}
 	return setting.Update(ctx, d.o.Leader, settingName, func(old []byte) ([]byte, error) {
@@ -173,7 +174,7 @@ func (d *Drill) step(life context.Context, p *worker.Pace) (bool, error) {
 
 // due needs no quorum, and so wakes no idle colony.
 func (d *Drill) due(ctx context.Context) (bool, error) {
-	if wire.LevelOf(d.o.Map()) < wire.Fourth {
+	if wire.LevelOf(d.o.Map()) < feature.Drills {
 		return false, nil
 	}
 	r, err := Load(ctx, d.o.Applied)

@@ -1,0 +1,63 @@
+// Package feature names the format level that brought each feature. Compare a colony's level with
+// these, never with a number. doc/format/README.md describes them.
+package feature
+
+// Level 2, closed.
+const (
+	Encoding            = 2 // compressed and encrypted frames
+	StoreReports        = 2 // heartbeats tell the level and the stores' directories
+	RestingQuorum       = 2 // an idle quorum may rest
+	Tmpfiles            = 2 // files without a name
+	OpenOnTake          = 2 // a Take may open its file
+	ExpectingCommits    = 2 // a Commit may name the size and mtime that it expects
+	Quotas              = 2
+	Trash               = 2
+	Views               = 2 // copy-on-write snapshots
+	Buckets             = 2 // buckets as stores, and tiers
+	LinkedBuckets       = 2
+	SharedCache         = 2 // machines answer calls to their disk caches
+	DifferentialBackups = 2
+	LockReclaim         = 2 // locks outlive a session, and share modes
+)
+
+// Level 3, closed.
+const (
+	NAT            = 3
+	SyncNames      = 3 // the policy names=sync
+	SilentTakes    = 3 // a Take's reply says whether its file is wanted, or its holder silent
+	Tags           = 3 // names, inodes, extents and chunks list their policies
+	LinksInViews   = 3 // snapshots save the directories of linked buckets
+	BucketMoves    = 3 // a store can move from a bucket that still answers
+	Staging        = 3 // inodes and quotas count staged bytes and extended attributes
+	TrashOrigins   = 3 // entries of the trash have an origin, and can be carried into it
+	QuotaCredit    = 3 // a rename or a restore may pass a quota
+	LongLeases     = 3
+	FarCopies      = 3
+	Owners         = 3
+	Echoes         = 3 // a daemon may leave an inotify helper to the next one
+	IDMaps         = 3 // mounts may be idmapped
+	SyncLogs       = 3
+	Defragmenting  = 3
+	CompressedHops = 3 // a put may carry compressed frames from one store to the next
+)
+
+// Level 4, open.
+const (
+	BackupChains     = 4 // a differential backup may build on another, and the list has pages
+	Drills           = 4
+	PackedStores     = 4 // stores pack small chunks, keep their index on disk and compact
+	Batches          = 4 // stores copy, verify and delete chunks in batches
+	Uses             = 4 // chunks list their extents, and the usage counts waste
+	Rewrites         = 4 // a chunk's record says whether the colony has rewritten a part of it
+	Settling         = 4 // an idle session tells the leader which chunks it has finished with
+	TrashIndex       = 4
+	Losses           = 4 // the record of losses
+	ViewOutsiders    = 4 // a view counts its files' names outside its tree
+	Heirs            = 4 // far= and bucket= are inherited each by itself
+	VolumeUsers      = 4 // named volumes record their users and their origin
+	HeldDockerSocket = 4 // the holder keeps the socket of the Docker driver
+	AgreedLocks      = 4 // the ledger notes that the leader has the same locks
+	BoundFiles       = 4 // the ledger lists the roots of bind mounts
+	SetID            = 4 // operations say when setuid and setgid stay
+	Setups           = 4 // settings hold exports, sites, users and alerts
+)
