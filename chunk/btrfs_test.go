@@ -1,6 +1,7 @@
 package chunk_test
 
 import (
+	"errors"
 	"math/rand/v2"
 	"os"
 	"os/exec"
@@ -103,6 +104,7 @@ func TestDeletingFreesBtrfs(t *testing.T) {
 	}
 	deleteOnBtrfs(t, false)
 	deleteOnBtrfs(t, true)
+	t.Run("room behind a sync log", replayOnBtrfs)
 }
 
 func deleteOnBtrfs(t *testing.T, upgrade bool) {
@@ -153,4 +155,29 @@ func deleteOnBtrfs(t *testing.T, upgrade bool) {
 		deleted++
 	}
 	t.Logf("%d deleted on the full disk, %d MiB free then", deleted, freeOn(t, at)>>20)
+}
+
+// replayOnBtrfs lets another program fill the disk while a sync log is open.
+func replayOnBtrfs(t *testing.T) {
+	at := btrfs(t, 256)
+	fs, err := disk.OpenDir(filepath.Join(at, "store"))
+	must(t, err)
+	s := open(t, fs, chunk.Options{})
+	must(t, errors.Join(s.Upgrade(), s.SyncLogs().Create(idOf(1)), s.SyncLogs().Append(idOf(1), 1, false, []byte("one"))))
+	filler, err := os.Create(filepath.Join(at, "filler"))
+	must(t, err)
+	defer filler.Close()
+	for size := 1 << 20; size >= 4096; {
+		if _, err := filler.Write(content(2, size)); errors.Is(errors.Join(err, filler.Sync()), syscall.ENOSPC) {
+			size /= 16
+		}
+	}
+	_, _, err = s.SyncLogs().Seal(idOf(1))
+	must(t, err)
+	replay, data := honeyant.NewChunkID(1, 7, chunk.ReplayCounters+1), content(1, chunk.MaxLogSize)
+	if _, err := put(s, idOf(2), data); !errors.Is(err, honeyant.NoSpace) {
+		t.Errorf("another chunk: %v", err)
+	}
+	check(t, s, replay, mustPut(t, s, replay, data), data)
+	must(t, s.Close())
 }

@@ -8,9 +8,9 @@ import (
 
 // On a file system that copies on write (btrfs) an extent stays as long as any part of it is in
 // use, and also a write into what is there takes new room. So three things are otherwise there:
-// nothing is reserved or filled ahead, since all records in it would be one extent; a dead mark is
-// written together with the header before it, so that both leave the extent of the body; and a file
-// holds the room that dead marks take on a full disk.
+// no segment is reserved or filled ahead, since all records in it would be one extent; a dead mark
+// is written together with the header before it, so that both leave the extent of the body; and a
+// file holds the room that dead marks take on a full disk.
 
 const (
 	ballastName  = "BALLAST"

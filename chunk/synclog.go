@@ -79,7 +79,10 @@ func (ls *SyncLogs) Create(id honeyant.ChunkID) error {
 	if err != nil {
 		return err
 	}
-	if err := errors.Join(ls.s.reserveBlocks(f, maxLogFile, replayRoom), ls.s.fs.SyncDir()); err != nil {
+	if err = f.Reserve(maxLogFile, replayRoom); errors.Is(err, honeyant.Unsupported) {
+		err = nil
+	}
+	if err := errors.Join(err, ls.s.fs.SyncDir()); err != nil {
 		return errors.Join(err, f.Close())
 	}
 	ls.mu.Lock()

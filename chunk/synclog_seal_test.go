@@ -181,9 +181,16 @@ func TestFullStoreTakesAReplay(t *testing.T) {
 	for _, c := range []struct {
 		length   int
 		capacity int64 // of the store, if that is what is full
-	}{{10_000, 0}, {chunk.MaxLogSize, 0}, {chunk.MaxLogSize, 1 << 20}} {
+		btrfs    bool
+	}{{10_000, 0, false}, {chunk.MaxLogSize, 0, false}, {chunk.MaxLogSize, 1 << 20, false}, {chunk.MaxLogSize, 0, true}} {
 		fs := disk.NewMemory(64 << 20)
-		s := open(t, fs, chunk.Options{})
+		openStore := func(o chunk.Options) *chunk.Store {
+			if c.btrfs {
+				return open(t, copying{fs}, o)
+			}
+			return open(t, fs, o)
+		}
+		s := openStore(chunk.Options{})
 		if err := errors.Join(s.Upgrade(), s.SyncLogs().Create(idOf(1)), s.SyncLogs().Append(idOf(1), 1, false, []byte("one"))); err != nil {
 			t.Fatal(err)
 		}
@@ -191,7 +198,7 @@ func TestFullStoreTakesAReplay(t *testing.T) {
 		if c.capacity == 0 {
 			fs.SetCapacity(fs.Used())
 		}
-		s = open(t, fs, chunk.Options{Capacity: c.capacity})
+		s = openStore(chunk.Options{Capacity: c.capacity})
 		replay, data := honeyant.NewChunkID(1, 7, chunk.ReplayCounters+1), content(1, c.length)
 		if _, err := put(s, replay, data); !errors.Is(err, honeyant.NoSpace) {
 			t.Errorf("without a sealed log: %v", err)
