@@ -267,6 +267,7 @@ func TestAnEngineWithoutVolumesDoesNotWaitForTheColony(t *testing.T) {
 		s.away.Store(true)
 		unheard = time.Second
 		takes("during an election", getCall, "local", namePatience-time.Second)
+		takes("during an election", getCall, strings.Repeat("0f", 32), 0)
 		unheard = time.Minute
 		takes("in an outage", getCall, "local", 0)
 		takes("in an outage", listCall, "", 0)

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -45,6 +46,9 @@ const (
 	listCall = "/VolumeDriver.List"
 )
 
+// anonymous matches the random names of volumes that nobody has named.
+var anonymous = regexp.MustCompile(`^[0-9a-f]{64}$`)
+
 // Why a call ends early.
 var (
 	errStopped = errors.New("the daemon of this machine is stopped, or has no mount; see `honeyant status`")
@@ -63,6 +67,8 @@ func (d *driver) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		panic(http.ErrAbortHandler) // the engine would take an error for "no such volume"
 	case empty && slices.Contains([]string{"Create", "Remove", "Mount", "Unmount", "Path", "Get"}, strings.TrimPrefix(call, "/VolumeDriver.")):
 		err = errCut // the engine repeats it without saying for which volume
+	case call == getCall && anonymous.MatchString(req.Name) && d.unused():
+		err = honeyant.NotExist // the engine has just drawn this name
 	case empty || err == nil:
 		answer, err = d.answer(r.Context(), call, req)
 	}
