@@ -31,7 +31,7 @@ type Loss struct {
 	Changes uint64    `json:"changes,omitempty"` // of names or attributes
 	Detail  string    `json:"detail,omitempty"`
 
-	Rest      bool `json:"rest,omitempty"`      // further losses of the kind, without their paths
+	Rest      bool `json:"rest,omitempty"`      // further losses of the kind, all at or below path
 	Held      bool `json:"held,omitempty"`      // only this machine knows of it so far
 	Searching bool `json:"searching,omitempty"` // the leader is still looking for paths
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -93,7 +94,7 @@ func lossText(l *admin.Loss) string {
 	what := l.Path
 	switch {
 	case l.Rest:
-		what = "further ones, whose paths the record has no room for"
+		what = "further ones in " + cmp.Or(what, "/")
 	case what == "" && l.Inode != 0:
 		what = fmt.Sprintf("inode %d", l.Inode)
 	case what == "":

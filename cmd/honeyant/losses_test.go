@@ -10,7 +10,7 @@ import (
 )
 
 func TestLossesAreShownBeforeTheyAreAcknowledged(t *testing.T) {
-	some := admin.LossList{Losses: []admin.Loss{{Kind: "write", Path: "/a\x1b[2J", Node: "n2", Count: 1, Bytes: 2048, Detail: "why"}, {Kind: "trash", Rest: true, Count: 7}}}
+	some := admin.LossList{Losses: []admin.Loss{{Kind: "write", Path: "/a\x1b[2J", Node: "n2", Count: 1, Bytes: 2048, Detail: "why"}, {Kind: "trash", Rest: true, Path: "/mail", Count: 7}}}
 	for _, c := range []struct {
 		args, says string
 		list       admin.LossList
@@ -20,7 +20,7 @@ func TestLossesAreShownBeforeTheyAreAcknowledged(t *testing.T) {
 		{args: "losses", says: "No loss is on record."},
 		{args: "losses", list: some, says: "(n2, 2.0 KiB): why"},
 		{args: "losses", list: some, says: "honeyant losses ack\n"},
-		{args: "losses ack", list: some, says: "no room for (7 files", acks: true},
+		{args: "losses ack", list: some, says: "further ones in /mail (7 files", acks: true},
 		{args: "losses ack --json", list: some, says: `"write"`, acks: true},
 		{args: "losses ack", list: admin.LossList{Elsewhere: []string{"n3"}}, says: "held by n3"},
 		{args: "losses", list: admin.LossList{Unreached: "no leader"}, says: "cannot be read now: no leader", code: command.Unreachable},

@@ -69,7 +69,7 @@ func TestAFloodOfLossesIsCountedAndHidesNoOtherKind(t *testing.T) {
 		long := "/" + strings.Repeat("é", record.MaxLossPath)
 		w.note(meta.Loss{Kind: meta.LossLog, Path: "/db"}, meta.Loss{Kind: meta.LossFile, Path: long, Detail: long})
 		all, seen := w.losses()
-		if rest := all["trash "]; len(all) != limit.MaxLosses+3 || !rest.Rest || rest.Count != 1_000_000 || rest.Bytes != 100 {
+		if rest := all[fmt.Sprint("trash /", round)]; len(all) != limit.MaxLosses+3 || !rest.Rest || rest.Count != 1_000_000 || rest.Bytes != 100 {
 			t.Fatalf("%d entries, and the rest is %+v", len(all), rest)
 		}
 		if all["sync-log /db"].Count != 1 || all[fmt.Sprint("trash /", round, "/0")].Count != 10_000 {

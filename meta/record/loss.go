@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"crypto/sha256"
 	"fmt"
+	"path"
 	"strings"
 
 	"github.com/honeyant/honeyant"
@@ -57,7 +58,7 @@ type Loss struct {
 	Changes   uint64        // of names and attributes
 	Detail    string        // the cause of the last loss
 
-	Rest   bool   // it only counts the losses of its kind that the record has no room to list
+	Rest   bool   // it counts the losses that the record has no room for; all are below Path
 	Sought bool   // the leader's search for paths has ended
 	Number uint64 // of the entry's last change
 
@@ -117,8 +118,13 @@ func (l *Loss) Key() []byte {
 	return append(key, sum[:16]...)
 }
 
-// Fold turns the loss into one that only counts.
-func (l *Loss) Fold() { l.Rest, l.Path, l.Ino, l.Dir, l.Node = true, "", 0, 0, 0 }
+// Fold turns the loss into a part of its kind's rest.
+func (l *Loss) Fold() {
+	if !path.IsAbs(l.Path) {
+		l.Path = "/"
+	}
+	l.Rest, l.Ino, l.Dir, l.Node = true, 0, 0, 0
+}
 
 // Merge adds an earlier entry with the same key.
 func (l *Loss) Merge(old *Loss) {
@@ -134,6 +140,9 @@ func (l *Loss) Merge(old *Loss) {
 	}
 	if l.Path == "" {
 		l.Path, l.Dir = old.Path, old.Dir
+	}
+	for l.Rest && len(l.Path) > 1 && !strings.HasPrefix(old.Path+"/", l.Path+"/") {
+		l.Path = path.Dir(l.Path)
 	}
 }
 

@@ -113,10 +113,10 @@ func TestTheBookIsBoundedAndForgetsOnlyWhatWasSeen(t *testing.T) {
 	fs := vfs.NewCrashableMem()
 	b := Open(Options{FS: fs, Dir: "/"})
 	for i := range 3 * limit.MaxLosses {
-		b.Note(meta.Loss{Kind: meta.LossTrash, Path: fmt.Sprint("/", i)})
+		b.Note(meta.Loss{Kind: meta.LossTrash, Path: fmt.Sprint("/mail/", i/100, "/", i)})
 	}
 	all, seen := b.Held()
-	if rest := all[len(all)-1]; len(all) != limit.MaxLosses+1 || !rest.Rest || rest.Count != 2*limit.MaxLosses {
+	if rest := all[len(all)-1]; len(all) != limit.MaxLosses+1 || !rest.Rest || rest.Path != "/mail" || rest.Count != 2*limit.MaxLosses {
 		t.Errorf("%d entries, the last is %+v", len(all), rest)
 	}
 	b.Note(meta.Loss{Kind: meta.LossWrite, Path: "/late"})
