@@ -14,7 +14,7 @@
 //
 //	op_     one operation, or a few that belong together
 //	ops_    the codes and lists of all operations
-//	tx_     Tx, and the steps that operations share
+//	tx_     Tx, and the tables through which it changes chunks, policies, quotas and so on
 //	leader_ Leader: evaluation, sessions and group commit
 //	state_  State, which runs on every replica, its records, and tools that read it
 //	client_ what runs in a session

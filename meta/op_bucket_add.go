@@ -72,16 +72,16 @@ func (t *Tx) checkBuckets(p *honeyant.Policy) error {
 	return nil
 }
 
-// bucketPolicy returns a directory's own policy if it names a bucket, or else nil. Such a policy
+// ofBucket returns a directory's own policy if it names a bucket, or else nil. Such a policy
 // outlives its directory. Otherwise the data that the trash and snapshots still hold would be
 // downloaded to the machines.
-func (t *Tx) bucketPolicy(v honeyant.VolumeID, dir honeyant.Ino) *honeyant.Policy {
+func (x policyTable) ofBucket(dir honeyant.Ino) *honeyant.Policy {
 	var p honeyant.Policy
-	if !t.load(record.InoKey(record.TabPolicy, v, dir), policyFields(&p)) {
+	if !x.tx.load(record.InoKey(record.TabPolicy, x.v, dir), policyFields(&p)) {
 		return nil
 	}
 	for _, id := range append([]honeyant.StoreID{p.Bucket, p.Tier}, p.Pinned...) {
-		if s, ok := t.storeOf(id); ok && s.IsBucket() {
+		if s, ok := x.tx.storeOf(id); ok && s.IsBucket() {
 			return &p
 		}
 	}

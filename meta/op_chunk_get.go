@@ -30,7 +30,7 @@ func (o *GetChunk) eval(tx *Tx) (Reply, error) {
 		return nil, honeyant.E("meta.GetChunk", honeyant.NotExist, o.Chunk.String(), tx.err)
 	}
 	return &ChunkReply{
-		Chunk: tx.chunkInfo(o.Volume, o.Chunk, &r), Dead: tx.isDead(o.Volume, o.Chunk), Intents: tx.intents(o.Volume, o.Chunk),
+		Chunk: tx.chunks(o.Volume).info(o.Chunk, &r), Dead: tx.chunks(o.Volume).isDead(o.Chunk), Intents: tx.chunks(o.Volume).intents(o.Chunk),
 	}, nil
 }
 

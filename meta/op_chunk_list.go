@@ -50,9 +50,9 @@ func (o *ListChunks) eval(tx *Tx) (Reply, error) {
 	if limit == 0 {
 		limit = 1024
 	}
-	r := &ChunksReply{EOF: true, Nodes: uint32(tx.nodeCount())}
+	r := &ChunksReply{EOF: true, Nodes: uint32(max(1, tx.count(record.CounterNodes)))}
 	policies := map[honeyant.Ino]honeyant.Policy{}
-	tx.eachChunk(table, o.Volume, o.After, func(id honeyant.ChunkID) bool {
+	tx.chunks(o.Volume).each(table, o.After, func(id honeyant.ChunkID) bool {
 		if uint64(len(r.Chunks)) == limit {
 			r.EOF = false
 			return false
@@ -70,7 +70,7 @@ func (o *ListChunks) eval(tx *Tx) (Reply, error) {
 		for _, at := range rec.Policies() {
 			p, ok := policies[at]
 			if !ok {
-				p = tx.policyAt(o.Volume, at)
+				p = tx.policies(o.Volume).at(at)
 				policies[at] = p
 			}
 			all = append(all, demand{p, at})

@@ -54,11 +54,11 @@ func (o *MarkChunks) eval(tx *Tx) (Reply, error) {
 			continue
 		}
 		if o.Mark == MarkGivenUp {
-			tx.giveUp(o.Volume, id, &r)
+			tx.chunks(o.Volume).giveUp(id, &r)
 			continue
 		}
 		old := r
-		switch p := tx.policiesAt(o.Volume, r.Policies())[0]; {
+		switch p := tx.policies(o.Volume).resolve(r.Policies())[0]; {
 		case p.Tier == 0:
 			r.Tiering = record.Tiering{}
 		case o.Mark != MarkRead:
@@ -68,8 +68,8 @@ func (o *MarkChunks) eval(tx *Tx) (Reply, error) {
 		}
 		if r.Tiering != old.Tiering {
 			tx.store(k, r.Fields)
-			noteUse(tx, o.Volume, id, &old, &r)
-			tx.judgeShort(o.Volume, id, &r)
+			tx.chunks(o.Volume).noteUse(id, &old, &r)
+			tx.chunks(o.Volume).judgeShort(id, &r)
 		}
 	}
 	return &Done{}, tx.err

@@ -63,7 +63,7 @@ func measureChunks(tx *Tx, v honeyant.VolumeID, ids []honeyant.ChunkID, state re
 	for i := range all {
 		m := &all[i]
 		tx.store(record.ChunkKey(record.TabChunk, v, m.id), m.r.Fields)
-		noteUse(tx, v, m.id, &m.old, &m.r)
+		tx.chunks(v).noteUse(m.id, &m.old, &m.r)
 	}
 	return done
 }

@@ -41,7 +41,7 @@ func (o *SweepChunks) eval(tx *Tx) (Reply, error) {
 	}
 	r := &SweepReply{EOF: true}
 	var ids []honeyant.ChunkID
-	tx.eachChunk(record.TabChunk, o.Volume, o.After, func(id honeyant.ChunkID) bool {
+	tx.chunks(o.Volume).each(record.TabChunk, o.After, func(id honeyant.ChunkID) bool {
 		if len(ids) == limit {
 			r.EOF = false
 			return false
@@ -66,7 +66,7 @@ func (o *SweepChunks) eval(tx *Tx) (Reply, error) {
 			r.Removed += uint32(before - len(left))
 		}
 		if rec.Count > 0 {
-			tx.judgeShort(o.Volume, id, &rec)
+			tx.chunks(o.Volume).judgeShort(id, &rec)
 		}
 		r.Last = id
 	}

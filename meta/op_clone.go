@@ -63,7 +63,7 @@ func (o *Clone) eval(tx *Tx) (Reply, error) {
 	if length == 0 {
 		return &CloneReply{Attr: dst.Attr}, nil
 	}
-	if !tx.mayShare(o.Volume, src, dst) {
+	if !tx.policies(o.Volume).mayShare(src, dst) {
 		return nil, honeyant.E(op, honeyant.CrossDevice, record.InoString(o.Dst), fmt.Errorf("its policy asks for other copies"))
 	}
 	found, length := o.collect(tx, src, length)

@@ -118,7 +118,7 @@ func (o *CloneEntries) clone(op string, tx *Tx, dst *Inode, name string, r *Clon
 			err = honeyant.E(op, honeyant.TooManyLinks, name, nil)
 		}
 		if err == nil {
-			tx.addName(o.Volume, dst, name, i)
+			tx.policies(o.Volume).addName(dst, name, i)
 			i.Attr.Version++
 			tx.putInode(o.Volume, i)
 		}
@@ -147,7 +147,7 @@ func (o *CloneEntries) clone(op string, tx *Tx, dst *Inode, name string, r *Clon
 	default:
 		i.Data = 0
 	}
-	tx.cloneXattrs(o.Volume, src, ino)
+	tx.xattrs(o.Volume).clone(src, ino)
 	tx.putInode(o.Volume, i)
 	tx.putEntry(o.Volume, o.Dst, name, &i.Attr)
 	tx.usage(o.Volume, func(u *StatFSReply) { u.Inodes++ })
@@ -156,17 +156,6 @@ func (o *CloneEntries) clone(op string, tx *Tx, dst *Inode, name string, r *Clon
 		r.Left = append(r.Left, done)
 	}
 	return nil
-}
-
-func (t *Tx) cloneXattrs(v honeyant.VolumeID, src *Inode, to honeyant.Ino) {
-	var names []string
-	if src.Marks&record.MarkXattr != 0 {
-		t.xattrNames(v, src.Attr.Ino, func(name string) bool { names = append(names, name); return true })
-	}
-	for _, name := range names {
-		value, _ := t.get(record.XattrKey(v, src.Attr.Ino, name))
-		t.put(record.XattrKey(v, to, name), value)
-	}
 }
 
 // ClonedReply reports what CloneEntries created.

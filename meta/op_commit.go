@@ -126,7 +126,7 @@ func (o *Commit) eval(tx *Tx) (Reply, error) {
 	}
 	// Any write removes file capabilities, whoever writes (FUSE_HANDLE_KILLPRIV_V2).
 	if i.Marks&record.MarkCaps != 0 {
-		tx.removeXattr(o.Volume, i, record.XattrCaps)
+		tx.xattrs(o.Volume).remove(i, record.XattrCaps)
 	}
 	if err := o.write(op, tx, i, base); err != nil {
 		return nil, err
@@ -188,7 +188,7 @@ func (o *Commit) write(op string, tx *Tx, i *Inode, base uint64) error {
 	length := make(map[honeyant.ChunkID]uint32, len(o.Chunks))
 	for _, ref := range o.Chunks {
 		known := len(tx.added)
-		if err := tx.addChunk(o.Volume, ref, i.PolicyAt); err != nil {
+		if err := tx.chunks(o.Volume).add(ref, i.PolicyAt); err != nil {
 			return err
 		}
 		length[ref.ID] = ref.Sum.Length
@@ -234,7 +234,7 @@ func (o *Commit) inChunk(op string, tx *Tx, e *honeyant.Extent, length map[honey
 	}
 	have, ok := length[e.Chunk]
 	if !ok {
-		ref, known := tx.chunkRef(o.Volume, e.Chunk)
+		ref, known := tx.chunks(o.Volume).ref(e.Chunk)
 		if !known {
 			return honeyant.E(op, honeyant.Stale, e.Chunk.String(), tx.err)
 		}

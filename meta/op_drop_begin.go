@@ -58,16 +58,16 @@ func (o *DropBegin) eval(tx *Tx) (Reply, error) {
 	remain := tx.spread(r.Replicas, func(i ReplicaInfo) bool {
 		return i.Replica != o.Replica && sound(i) && slices.Contains(o.Verified, i.Replica) && tx.up(i.Store)
 	})
-	need := tx.chunkWants(o.Volume, &r, remain)
+	need := tx.chunks(o.Volume).wants(&r, remain)
 	if r.Replicas[at].Bad {
 		// A damaged copy may block its own replacement. If no other node could take a copy, accept
 		// fewer good ones, but at least one.
 		homes := 0
-		for _, d := range tx.policiesAt(o.Volume, r.Policies()) {
+		for _, d := range tx.policies(o.Volume).resolve(r.Policies()) {
 			homes = max(homes, tx.homes(r.Apply(d.Policy), r.Replicas))
 		}
 		need = max(1, min(need, homes))
-	} else if tx.Level >= feature.Tags && tx.retagging(o.Volume) {
+	} else if tx.Level >= feature.Tags && tx.policies(o.Volume).retagging() {
 		return conflict("policies are still being applied to their files, which may need this copy")
 	}
 	if remain < need {
@@ -75,6 +75,6 @@ func (o *DropBegin) eval(tx *Tx) (Reply, error) {
 	}
 	r.Replicas[at].Dropping = true
 	tx.store(k, r.Fields)
-	tx.judgeShort(o.Volume, o.Chunk, &r)
+	tx.chunks(o.Volume).judgeShort(o.Chunk, &r)
 	return &Done{}, nil
 }

@@ -47,7 +47,7 @@ func (o *DropEnd) eval(tx *Tx) (Reply, error) {
 	r.Replicas = slices.Delete(r.Replicas, at, at+1)
 	tx.store(k, r.Fields)
 	if r.Count > 0 {
-		tx.judgeShort(o.Volume, o.Chunk, &r)
+		tx.chunks(o.Volume).judgeShort(o.Chunk, &r)
 	}
 	return &Done{}, nil
 }

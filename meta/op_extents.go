@@ -67,7 +67,7 @@ func (t *Tx) extents(v honeyant.VolumeID, i *Inode, offset, length uint64, limit
 			continue
 		}
 		seen[e.Chunk] = true
-		ref, ok := t.chunkRef(v, e.Chunk)
+		ref, ok := t.chunks(v).ref(e.Chunk)
 		if !ok {
 			t.fail(honeyant.E("meta.extents", honeyant.Corrupt, e.Chunk.String(), fmt.Errorf("%s uses a chunk that is not known", record.InoString(i.Attr.Ino))))
 			return nil

@@ -151,11 +151,11 @@ func (o *FindFragments) addChunk(tx *Tx, r *FragmentsReply, id honeyant.ChunkID)
 	if !tx.load(record.ChunkKey(record.TabChunk, o.Volume, id), c.Fields) || c.Cold || c.Overlaps() {
 		return false
 	}
-	policies := tx.policiesAt(o.Volume, c.Policies())
+	policies := tx.policies(o.Volume).resolve(c.Policies())
 	if len(policies) != 1 || len(r.Chunks) > 0 && policies[0].at != r.PolicyAt {
 		return false
 	}
-	ref, _ := tx.chunkRef(o.Volume, id)
+	ref, _ := tx.chunks(o.Volume).ref(id)
 	r.Chunks, r.PolicyAt, r.Policy = append(r.Chunks, ref), policies[0].at, policies[0].Policy
 	return true
 }

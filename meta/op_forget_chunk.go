@@ -37,7 +37,7 @@ func (o *ForgetChunk) eval(tx *Tx) (Reply, error) {
 	if !tx.load(k, r.Fields) {
 		return &Done{}, nil // already done
 	}
-	if r.Count > 0 || !tx.isDead(o.Volume, o.Chunk) {
+	if r.Count > 0 || !tx.chunks(o.Volume).isDead(o.Chunk) {
 		return nil, honeyant.E(op, honeyant.Conflict, o.Chunk.String(), errors.New("the chunk is alive"))
 	}
 	for _, i := range r.Replicas {
@@ -46,9 +46,9 @@ func (o *ForgetChunk) eval(tx *Tx) (Reply, error) {
 		}
 	}
 	tx.del(k)
-	noteUse(tx, o.Volume, o.Chunk, &r, &record.Chunk{})
+	tx.chunks(o.Volume).noteUse(o.Chunk, &r, &record.Chunk{})
 	tx.del(record.ChunkKey(record.TabDead, o.Volume, o.Chunk))
-	for _, i := range tx.intents(o.Volume, o.Chunk) {
+	for _, i := range tx.chunks(o.Volume).intents(o.Chunk) {
 		tx.del(record.IntentKey(o.Volume, o.Chunk, i.Store))
 	}
 	tx.counts(o.Volume, func(c *CountsReply) { c.Dead-- })

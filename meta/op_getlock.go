@@ -28,6 +28,6 @@ func (o *GetLock) eval(tx *Tx) (Reply, error) {
 	if _, err := tx.inode("meta.GetLock", o.Volume, o.Ino); err != nil {
 		return nil, err
 	}
-	c, ok, err := tx.loadLocks(o.Volume, o.Ino).Expire(tx.Now).Conflict(tx.Session, o.Lock)
+	c, ok, err := tx.locks(o.Volume).load(o.Ino).Expire(tx.Now).Conflict(tx.Session, o.Lock)
 	return &LockReply{Granted: !ok, Conflict: c}, err
 }

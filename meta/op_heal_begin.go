@@ -50,12 +50,12 @@ func (o *HealBegin) eval(tx *Tx) (Reply, error) {
 		return conflict("the target holds a replica")
 	}
 	k := record.IntentKey(o.Volume, o.Chunk, o.Store)
-	if _, ok := tx.get(k); ok {
+	if tx.has(k) {
 		return conflict("a replica is being made there")
 	}
 	i := intentRecord{Intent: tx.next(record.CounterIntent)}
 	tx.store(k, i.fields)
-	return &HealReply{Intent: i.Intent, Chunk: tx.chunkInfo(o.Volume, o.Chunk, &r)}, nil
+	return &HealReply{Intent: i.Intent, Chunk: tx.chunks(o.Volume).info(o.Chunk, &r)}, nil
 }
 
 // HealReply identifies the new intent and describes its chunk.
@@ -109,3 +109,6 @@ func (i *ChunkInfo) Fields(c *wire.Codec) {
 		c.Bool(&r.Bad)
 	})
 }
+
+// GivenUp reports whether the chunk is lost and a person has accepted that.
+func (i *ChunkInfo) GivenUp() bool { return len(i.Replicas) == 0 }

@@ -79,7 +79,7 @@ func (o *HealEnd) eval(tx *Tx) (Reply, error) {
 	r.Replicas = append(r.Replicas, ReplicaInfo{Replica: made})
 	tx.store(ck, r.Fields)
 	if r.Count > 0 {
-		tx.judgeShort(o.Volume, o.Chunk, &r)
+		tx.chunks(o.Volume).judgeShort(o.Chunk, &r)
 	}
 	return &Done{}, nil
 }

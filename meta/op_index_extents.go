@@ -71,7 +71,7 @@ func (o *IndexExtents) measure(tx *Tx, after []byte) (last []byte) {
 	var from honeyant.ChunkID
 	copy(from[:], after[min(5, len(after)):])
 	var ids []honeyant.ChunkID
-	tx.eachChunk(record.TabChunk, o.Volume, from, func(id honeyant.ChunkID) bool {
+	tx.chunks(o.Volume).each(record.TabChunk, from, func(id honeyant.ChunkID) bool {
 		ids = append(ids, id)
 		return len(ids) <= MaxMeasured
 	})

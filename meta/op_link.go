@@ -63,12 +63,12 @@ func (o *Link) eval(tx *Tx) (Reply, error) {
 		return nil, honeyant.E(op, honeyant.TooManyLinks, o.Name, nil)
 	}
 	trees{tx, o.Volume}.link(i, dir)
-	tx.linkQuota(o.Volume, i, dir)
-	tx.unstage(o.Volume, i, dir, o.Name)
+	tx.quotas(o.Volume).link(i, dir)
+	tx.quotas(o.Volume).unstage(i, dir, o.Name)
 	if i.Attr.Nlink == 0 {
 		tx.adopt(o.Volume, o.Ino)
 	}
-	tx.addName(o.Volume, dir, o.Name, i)
+	tx.policies(o.Volume).addName(dir, o.Name, i)
 	tx.changed(i)
 	tx.putInode(o.Volume, i)
 	tx.dirChanged(dir)

@@ -31,12 +31,12 @@ func (o *Lock) eval(tx *Tx) (Reply, error) {
 	if _, err := tx.inode("meta.Lock", o.Volume, o.Ino); err != nil {
 		return nil, err
 	}
-	list := tx.loadLocks(o.Volume, o.Ino)
+	list := tx.locks(o.Volume).load(o.Ino)
 	conflict, granted, err := tx.grant(&list, o.Lock)
 	if err != nil || !granted {
 		return &LockReply{Conflict: conflict}, err
 	}
-	tx.storeLocks(o.Volume, o.Ino, list)
+	tx.locks(o.Volume).store(o.Ino, list)
 	tx.put(record.HeldKey(tx.Session, o.Volume, o.Ino), nil)
 	return &LockReply{Granted: true}, nil
 }

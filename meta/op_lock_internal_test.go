@@ -27,7 +27,7 @@ func TestUnlockDoesNotOutgrowTheList(t *testing.T) {
 	v := newVolume(t)
 	ino := v.mk(1, "f", honeyant.ModeFile)
 	v.edit(func(tx *Tx) {
-		tx.storeLocks(1, ino, manyLocks(9, filelock.Max, false))
+		tx.locks(1).store(ino, manyLocks(9, filelock.Max, false))
 		tx.put(record.HeldKey(9, 1, ino), nil)
 		rec := sessionRecord{}
 		tx.store(record.SessionKey(9), rec.fields)
@@ -54,7 +54,7 @@ func TestCloseSessionBesideLongLockLists(t *testing.T) {
 		ino := v.mk(1, fmt.Sprint(n), honeyant.ModeFile)
 		v.edit(func(tx *Tx) {
 			own := FileLock{Kind: LockPosix, Session: 9, Owner: 1, End: 1}
-			tx.storeLocks(1, ino, append(Locks{own}, manyLocks(8, others, true)...))
+			tx.locks(1).store(ino, append(Locks{own}, manyLocks(8, others, true)...))
 			tx.put(record.HeldKey(9, 1, ino), nil)
 			tx.put(record.HeldKey(8, 1, ino), nil)
 		})

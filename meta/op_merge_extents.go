@@ -60,6 +60,5 @@ func (o *MergeExtents) eval(tx *Tx) (Reply, error) {
 
 // queued reports whether Reap still has extents of a data ID to free.
 func (t *Tx) queued(v honeyant.VolumeID, data DataID) bool {
-	_, ok := t.get(record.DataKey(record.TabQueue, v, data))
-	return ok
+	return t.has(record.DataKey(record.TabQueue, v, data))
 }

@@ -215,9 +215,9 @@ func TestDropLocks(t *testing.T) {
 	lock(1, 0)
 	lock(1, 5)
 	lock(2, 9)
-	v.edit(func(tx *Tx) { tx.dropLocks(1, 1, ino) })
+	v.edit(func(tx *Tx) { tx.locks(1).drop(1, ino) })
 	tx := newTx(v.db, Env{})
-	if l := tx.loadLocks(1, ino); len(l) != 1 || l[0].Session != 2 {
+	if l := tx.locks(1).load(ino); len(l) != 1 || l[0].Session != 2 {
 		t.Fatalf("%+v", l)
 	}
 	if faults, err := Check(v.db); err != nil || len(faults) > 0 {

@@ -33,8 +33,8 @@ func (o *GetPolicy) eval(tx *Tx) (Reply, error) {
 		}
 		dirs = i.Policies()
 	}
-	list := tx.policiesAt(o.Volume, dirs)
-	at := tx.policyDir(o.Volume, list[0].at)
+	list := tx.policies(o.Volume).resolve(dirs)
+	at := tx.policies(o.Volume).dirOf(list[0].at)
 	var own ownPolicy
 	if at != 0 {
 		tx.load(record.InoKey(record.TabPolicy, o.Volume, at), own.fields)
@@ -42,18 +42,18 @@ func (o *GetPolicy) eval(tx *Tx) (Reply, error) {
 	return &PolicyReply{Policy: list[0].Policy, At: at, Also: others(list), Named: own.named}, nil
 }
 
-// policyDir resolves an inode's PolicyAt to a directory that still has a policy, following PolicyAt
+// dirOf resolves an inode's PolicyAt to a directory that still has a policy, following PolicyAt
 // upwards. It returns 0 for the volume's default.
-func (t *Tx) policyDir(v honeyant.VolumeID, at honeyant.Ino) honeyant.Ino {
+func (x policyTable) dirOf(at honeyant.Ino) honeyant.Ino {
 	for range 64 {
 		if at == 0 {
 			break
 		}
-		if _, ok := t.get(record.InoKey(record.TabPolicy, v, at)); ok {
+		if x.tx.has(record.InoKey(record.TabPolicy, x.v, at)) {
 			return at
 		}
 		var i Inode
-		if !t.load(record.InoKey(record.TabInode, v, at), i.Fields) || i.PolicyAt == at {
+		if !x.tx.load(record.InoKey(record.TabInode, x.v, at), i.Fields) || i.PolicyAt == at {
 			break
 		}
 		at = i.PolicyAt

@@ -57,7 +57,7 @@ func (o *SetPolicy) eval(tx *Tx) (Reply, error) {
 		return nil, err
 	}
 	if h := heirsIn(tx, o.Volume); tx.Level >= feature.Heirs && h.inside(o.Ino).heritage != was {
-		queueHeirs(tx, o.Volume)
+		tx.policies(o.Volume).queueRetag(allHeirs)
 		h.step(nil) // most colonies need no second one
 	}
 	if !o.Policy.Far.IsZero() || len(tx.far().entries()) > 0 {
@@ -77,11 +77,11 @@ func (o *SetPolicy) set(op string, tx *Tx) (Reply, error) {
 			vol.Policy = honeyant.Policy{}
 		}
 		tx.store(record.VolumeKey(record.TabVolume, o.Volume, 0), vol.fields)
-		tx.queueRetag(o.Volume, o.Ino)
+		tx.policies(o.Volume).queueRetag(o.Ino)
 		return &Done{}, nil
 	}
 	dir, err := tx.liveDirectory(op, o.Volume, o.Ino)
-	if err != nil && o.Remove && tx.bucketPolicy(o.Volume, o.Ino) != nil { // a deleted directory
+	if err != nil && o.Remove && tx.policies(o.Volume).ofBucket(o.Ino) != nil { // a deleted directory
 		tx.del(record.InoKey(record.TabPolicy, o.Volume, o.Ino))
 		return &Done{}, nil
 	}
@@ -108,7 +108,7 @@ func (o *SetPolicy) set(op string, tx *Tx) (Reply, error) {
 	}
 	tx.changed(dir)
 	tx.putInode(o.Volume, dir)
-	tx.queueRetag(o.Volume, o.Ino)
+	tx.policies(o.Volume).queueRetag(o.Ino)
 	return &Done{}, nil
 }
 

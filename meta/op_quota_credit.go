@@ -36,12 +36,12 @@ func (o *ReserveQuota) Fields(c *wire.Codec) {
 
 func (o *ReserveQuota) eval(tx *Tx) (Reply, error) {
 	need, extra := o.Need.Positive(), o.Extra.Positive()
-	chain := tx.quotaChain(o.Volume, o.Quota)
+	chain := tx.quotas(o.Volume).chain(o.Quota)
 	for _, q := range chain {
-		tx.dropDeadCredits(o.Volume, q)
+		tx.quotas(o.Volume).dropDeadCredits(q)
 		rest := q.free().Minus(need)
 		if rest != rest.Positive() {
-			return nil, tx.errOverQuota(o.Volume, q, need)
+			return nil, tx.quotas(o.Volume).errOver(q, need)
 		}
 		extra = extra.Min(Amount{Bytes: rest.Bytes / 8, Files: rest.Files / 8})
 	}
@@ -52,7 +52,7 @@ func (o *ReserveQuota) eval(tx *Tx) (Reply, error) {
 			n, q.Credits = len(q.Credits), append(q.Credits, record.Credit{Session: tx.Session, Quota: o.Quota})
 		}
 		q.Credits[n].Left, q.Credits[n].Expires = q.Credits[n].Left.Plus(granted), tx.Now.Sec+creditSeconds
-		tx.putQuota(o.Volume, q)
+		tx.quotas(o.Volume).put(q)
 	}
 	return &granted, nil
 }
@@ -80,10 +80,10 @@ func (o *ReleaseQuota) Fields(c *wire.Codec) {
 func (o *ReleaseQuota) eval(tx *Tx) (Reply, error) {
 	ended := func(c record.Credit) bool { return c.Session == tx.Session && slices.Contains(o.Quotas, c.Quota) }
 	for _, id := range o.Quotas {
-		for _, q := range tx.quotaChain(o.Volume, id) {
+		for _, q := range tx.quotas(o.Volume).chain(id) {
 			if slices.ContainsFunc(q.Credits, ended) {
 				q.Credits = slices.DeleteFunc(q.Credits, ended)
-				tx.putQuota(o.Volume, q)
+				tx.quotas(o.Volume).put(q)
 			}
 		}
 	}

@@ -32,7 +32,7 @@ func (o *GetQuotas) Fields(c *wire.Codec) {
 const QuotasPerPage = 1024
 
 func (o *GetQuotas) eval(tx *Tx) (Reply, error) {
-	list := tx.quotaChain(o.Volume, o.Quota)
+	list := tx.quotas(o.Volume).chain(o.Quota)
 	if o.Quota == 0 {
 		tx.scan(append(record.QuotaKey(o.Volume, o.After), 0), kv.PrefixEnd(record.VolumeKey(record.TabQuota, o.Volume, 0)), func(k, value []byte) bool {
 			q := &quota{id: honeyant.QuotaID(binary.BigEndian.Uint32(k[5:]))}
@@ -42,12 +42,12 @@ func (o *GetQuotas) eval(tx *Tx) (Reply, error) {
 			return len(list) < QuotasPerPage
 		})
 	}
-	r := &QuotasReply{Counting: tx.recounting(o.Volume)}
+	r := &QuotasReply{Counting: tx.quotas(o.Volume).recounting()}
 	for _, q := range list {
 		if q.Dir == 0 {
 			continue
 		}
-		tx.dropDeadCredits(o.Volume, q)
+		tx.quotas(o.Volume).dropDeadCredits(q)
 		s := QuotaState{ID: q.id, Dir: q.Dir, Limit: q.Limit, Used: q.Contents(), Free: q.free(), Unsettled: q.Used.Orphans > 0}
 		for _, c := range q.Credits {
 			if c.Session == tx.Session {

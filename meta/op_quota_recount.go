@@ -49,7 +49,7 @@ func (*Recount) eval(tx *Tx) (Reply, error) {
 		page := r.(*ReadDirReply)
 		for _, e := range page.Entries {
 			var i Inode
-			if tx.loadInode(v, e.Ino, &i) && tx.assignQuota(v, &i, dir.Attr.Quota) {
+			if tx.loadInode(v, e.Ino, &i) && tx.quotas(v).assign(&i, dir.Attr.Quota) {
 				i.Attr.Version++
 				tx.putInode(v, &i)
 			}
@@ -62,30 +62,30 @@ func (*Recount) eval(tx *Tx) (Reply, error) {
 }
 
 // recounting reports whether some inodes still wait for their quota.
-func (t *Tx) recounting(v honeyant.VolumeID) bool {
-	key, _ := t.first(record.VolumeKey(record.TabRecount, v, 0))
+func (x quotaTable) recounting() bool {
+	key, _ := x.tx.first(record.VolumeKey(record.TabRecount, x.v, 0))
 	return key != nil
 }
 
-// queuedLookedAt bounds the queued directories that mayShareQuota reads.
+// queuedLookedAt bounds the queued directories that mayShare reads.
 const queuedLookedAt = 10_000
 
-// mayShareQuota reports whether a recount may yet give a file the quota of dir. Files do not know
+// mayShare reports whether a recount may yet give a file the quota of dir. Files do not know
 // their directories, so that is assumed while this one quota is counted.
-func (t *Tx) mayShareQuota(v honeyant.VolumeID, file, dir *Inode) (may bool) {
-	if !t.recounting(v) {
+func (x quotaTable) mayShare(file, dir *Inode) (may bool) {
+	if !x.recounting() {
 		return false
 	}
-	id := t.quotaAbove(v, dir)
+	id := x.above(dir)
 	if id == file.Attr.Quota || id == 0 {
 		return id == file.Attr.Quota
 	}
-	queue, left := record.VolumeKey(record.TabRecount, v, 0), queuedLookedAt
-	t.scan(queue, kv.PrefixEnd(queue), func(key, _ []byte) bool {
+	queue, left := record.VolumeKey(record.TabRecount, x.v, 0), queuedLookedAt
+	x.tx.scan(queue, kv.PrefixEnd(queue), func(key, _ []byte) bool {
 		var queued Inode
 		ino := honeyant.Ino(binary.BigEndian.Uint64(key[5:]))
 		left--
-		may = left == 0 || t.peek(record.InoKey(record.TabInode, v, ino), queued.Fields) && queued.Attr.Quota == id
+		may = left == 0 || x.tx.peek(record.InoKey(record.TabInode, x.v, ino), queued.Fields) && queued.Attr.Quota == id
 		return !may
 	})
 	return may

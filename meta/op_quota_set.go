@@ -37,7 +37,7 @@ func (o *SetQuota) eval(tx *Tx) (Reply, error) {
 		return nil, err
 	}
 	remove := o.Limit == Amount{}
-	chain := tx.quotaChain(o.Volume, dir.Attr.Quota)
+	chain := tx.quotas(o.Volume).chain(dir.Attr.Quota)
 	tx.prepaid = true
 	switch {
 	case o.Limit != o.Limit.Positive() || max(o.Limit.Bytes, o.Limit.Files) >= record.MaxCharge:
@@ -46,17 +46,17 @@ func (o *SetQuota) eval(tx *Tx) (Reply, error) {
 		q := chain[0]
 		if q.Limit = o.Limit; remove {
 			q.Dir, dir.QuotaRoot = 0, false
-			tx.assignQuota(o.Volume, dir, q.Parent)
+			tx.quotas(o.Volume).assign(dir, q.Parent)
 		}
-		tx.putQuota(o.Volume, q)
+		tx.quotas(o.Volume).put(q)
 	case remove:
 		return nil, honeyant.E(op, honeyant.NotExist, "", errors.New("the directory has no quota of its own; `honeyant quota ls` lists them"))
 	case len(chain) >= maxQuotaDepth:
 		return nil, honeyant.E(op, honeyant.Invalid, "", fmt.Errorf("the directory is already inside %d quotas", len(chain)))
 	default:
 		q := &quota{honeyant.QuotaID(tx.next(record.CounterQuota)), record.Quota{Dir: o.Ino, Parent: dir.Attr.Quota, Limit: o.Limit}}
-		tx.putQuota(o.Volume, q)
-		tx.assignQuota(o.Volume, dir, q.id)
+		tx.quotas(o.Volume).put(q)
+		tx.quotas(o.Volume).assign(dir, q.id)
 		dir.QuotaRoot = true
 	}
 	dir.Attr.Version++

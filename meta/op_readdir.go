@@ -123,7 +123,7 @@ func (t *Tx) onlyExtent(v honeyant.VolumeID, i *Inode, chunks map[honeyant.Chunk
 	}
 	ref, ok := chunks[p.Chunk]
 	if !ok {
-		if ref, ok = t.chunkRef(v, p.Chunk); !ok {
+		if ref, ok = t.chunks(v).ref(p.Chunk); !ok {
 			return nil // the slow path reports the error
 		}
 		chunks[p.Chunk] = ref

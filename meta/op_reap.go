@@ -86,15 +86,15 @@ func (r *reaper) orphan(ino honeyant.Ino) {
 		tx.fail(honeyant.E("meta.Reap", honeyant.Corrupt, record.InoString(ino), nil))
 		return
 	}
-	d := tx.pendingDeletion(r.v, &i)
+	d := tx.trash(r.v).pending(&i)
 	if d == nil && i.Marks&record.MarkXattr != 0 && !r.xattrs(ino) {
 		return
 	}
-	r.left -= tx.clearLocks(r.v, ino)
-	if i.Attr.IsDir() && tx.bucketPolicy(r.v, ino) == nil && !staysNear(tx, r.v, ino) {
-		tx.dropPolicy(r.v, ino)
+	r.left -= tx.locks(r.v).clear(ino)
+	if i.Attr.IsDir() && tx.policies(r.v).ofBucket(ino) == nil && !staysNear(tx, r.v, ino) {
+		tx.policies(r.v).drop(ino)
 	}
-	tx.discard(r.v, &i, d)
+	tx.trash(r.v).discard(&i, d)
 	tx.del(record.InoKey(record.TabOrphan, r.v, ino))
 	tx.counts(r.v, func(c *CountsReply) { c.Orphans-- })
 	r.reply.Orphans++
@@ -108,7 +108,7 @@ func (r *reaper) orphan(ino honeyant.Ino) {
 func (r *reaper) xattrs(ino honeyant.Ino) bool {
 	var names []string
 	more := false
-	r.tx.xattrNames(r.v, ino, func(name string) bool {
+	r.tx.xattrs(r.v).each(ino, func(name string, _ []byte) bool {
 		more = len(names) >= r.left
 		if !more {
 			names = append(names, name)

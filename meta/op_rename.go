@@ -71,8 +71,8 @@ func (o *Rename) eval(tx *Tx) (Reply, error) {
 		if m.target.Attr.IsDir() {
 			m.newDir.Attr.Nlink--
 		}
-		tx.dropName(o.Volume, o.NewParent, o.NewName, m.target)
-		tx.replaced(o.Volume, m.target, tx.deletion(o.Volume, m.newDir, o.NewName, m.target))
+		tx.policies(o.Volume).dropName(o.NewParent, o.NewName, m.target)
+		tx.replaced(o.Volume, m.target, tx.trash(o.Volume).entryFor(m.newDir, o.NewName, m.target))
 		reply.Other = m.target.Attr
 	}
 	source := lift(tx, o.Volume, m.source, m.oldDir, o.OldName)
@@ -216,7 +216,7 @@ type lifted struct {
 
 func lift(tx *Tx, v honeyant.VolumeID, i, from *Inode, name string) lifted {
 	l := lifted{i, from, i.Policies()}
-	tx.untagName(v, from.Attr.Ino, name, i)
+	tx.policies(v).untagName(from.Attr.Ino, name, i)
 	return l
 }
 
@@ -225,17 +225,17 @@ func lift(tx *Tx, v honeyant.VolumeID, i, from *Inode, name string) lifted {
 func (l lifted) move(tx *Tx, v honeyant.VolumeID, to *Inode, name string) {
 	i, from := l.i, l.from
 	trees{tx, v}.move(i, from, to)
-	tx.moveQuota(v, i, from, to)
-	tx.unstage(v, i, to, name)
+	tx.quotas(v).move(i, from, to)
+	tx.quotas(v).unstage(i, to, name)
 	tx.putEntry(v, to.Attr.Ino, name, &i.Attr)
 	if tx.Level >= feature.Tags && !i.Attr.IsDir() {
-		if tx.tagName(v, to, name, i); !slices.Equal(l.policies, i.Policies()) {
-			tx.retagFile(v, i)
+		if tx.policies(v).tagName(to, name, i); !slices.Equal(l.policies, i.Policies()) {
+			tx.policies(v).retagFile(i)
 		}
 	} else if i.PolicyAt != i.Attr.Ino && i.PolicyAt != to.PolicyAt {
 		i.PolicyAt = to.PolicyAt
 		if i.Attr.IsDir() || i.Covered > 0 {
-			tx.queueRetag(v, i.Attr.Ino)
+			tx.policies(v).queueRetag(i.Attr.Ino)
 		}
 	}
 	if i.Attr.IsDir() {

@@ -57,7 +57,7 @@ func (o *Repack) eval(tx *Tx) (Reply, error) {
 	if len(o.Moves) > MaxMoves {
 		return nil, honeyant.E(op, honeyant.TooLarge, o.Chunk.ID.String(), fmt.Errorf("%d extents", len(o.Moves)))
 	}
-	if err := tx.addChunk(o.Volume, o.Chunk, o.PolicyAt); err != nil {
+	if err := tx.chunks(o.Volume).add(o.Chunk, o.PolicyAt); err != nil {
 		return nil, err
 	}
 	// Repacking is not urgent, so require all copies: moving data must not reduce its redundancy.
@@ -66,7 +66,7 @@ func (o *Repack) eval(tx *Tx) (Reply, error) {
 		copies = append(copies, ReplicaInfo{Replica: r})
 	}
 	have := tx.spread(copies, sound)
-	if want := tx.wants(tx.policyAt(o.Volume, o.PolicyAt), have); have < want {
+	if want := tx.wants(tx.policies(o.Volume).at(o.PolicyAt), have); have < want {
 		return nil, honeyant.E(op, honeyant.Conflict, o.Chunk.ID.String(), fmt.Errorf("on %d nodes, needs %d", have, want))
 	}
 	r := &RepackReply{}
@@ -79,7 +79,7 @@ func (o *Repack) eval(tx *Tx) (Reply, error) {
 		}
 		use, seen := moved[m.Chunk]
 		if !seen {
-			if !tx.samePolicy(o.Volume, m.Chunk, o.PolicyAt) {
+			if !tx.policies(o.Volume).same(m.Chunk, o.PolicyAt) {
 				continue
 			}
 			order = append(order, m.Chunk)
@@ -98,20 +98,20 @@ func (o *Repack) eval(tx *Tx) (Reply, error) {
 		moved[o.Chunk.ID] = to
 	}
 	for _, id := range append(order, o.Chunk.ID) {
-		if err := tx.refChunk(o.Volume, id, moved[id]); err != nil {
+		if err := tx.chunks(o.Volume).addRefs(id, moved[id]); err != nil {
 			return nil, err
 		}
 	}
 	return r, tx.err
 }
 
-// samePolicy reports whether a chunk is alive and still has the given PolicyAt.
-func (t *Tx) samePolicy(v honeyant.VolumeID, id honeyant.ChunkID, policyAt honeyant.Ino) bool {
+// same reports whether a chunk is alive and still has the given PolicyAt.
+func (x policyTable) same(id honeyant.ChunkID, policyAt honeyant.Ino) bool {
 	var r record.Chunk
-	if !t.load(record.ChunkKey(record.TabChunk, v, id), r.Fields) || r.Count == 0 {
+	if !x.tx.load(record.ChunkKey(record.TabChunk, x.v, id), r.Fields) || r.Count == 0 {
 		return false
 	}
-	list := t.policiesAt(v, r.Policies())
+	list := x.resolve(r.Policies())
 	return len(list) == 1 && list[0].at == policyAt
 }
 

@@ -41,7 +41,7 @@ func (o *ReportBad) eval(tx *Tx) (Reply, error) {
 	r.Replicas[at].Bad = !o.Good
 	tx.store(k, r.Fields)
 	if r.Count > 0 {
-		tx.judgeShort(o.Volume, o.Chunk, &r)
+		tx.chunks(o.Volume).judgeShort(o.Chunk, &r)
 	}
 	return &Done{}, nil
 }

@@ -39,7 +39,7 @@ func (o *Retag) Fields(c *wire.Codec) {
 func (o *Retag) eval(tx *Tx) (Reply, error) {
 	const op = "meta.Retag"
 	if o.GiveUp {
-		tx.retagged(o.Volume, o.Ino, o.After, nil)
+		tx.policies(o.Volume).retagged(o.Ino, o.After, nil)
 		return &RetagReply{}, nil
 	}
 	if o.Ino == allHeirs {
@@ -67,7 +67,7 @@ func (o *Retag) eval(tx *Tx) (Reply, error) {
 			return nil, honeyant.E(op, honeyant.Loop, record.InoString(o.Ino), fmt.Errorf("directories nested too deep"))
 		}
 	}
-	tx.retagged(o.Volume, o.Ino, o.After, reply.Next)
+	tx.policies(o.Volume).retagged(o.Ino, o.After, reply.Next)
 	return reply, nil
 }
 
@@ -124,7 +124,7 @@ func (w *retagging) step(op string) error {
 		w.directory(level, &i)
 		return nil
 	case i.Attr.IsFile() && w.tx.Level >= feature.Tags:
-		next, seen, changed := w.tx.retagExtents(w.op.Volume, &i, level.Next, max(w.left, 1))
+		next, seen, changed := w.tx.policies(w.op.Volume).retagExtents(&i, level.Next, max(w.left, 1))
 		w.left, w.changed = w.left-seen, w.changed+uint32(changed)
 		if level.Next = next; next != 0 {
 			return w.tx.err
@@ -213,10 +213,10 @@ func (w *retagging) retagName(dir *Inode, name string, i *Inode) {
 		i.PolicyAt = dir.PolicyAt
 	} else {
 		if i.Names != "" {
-			tx.untagName(v, dir.Attr.Ino, name, i)
+			tx.policies(v).untagName(dir.Attr.Ino, name, i)
 			tx.putEntry(v, dir.Attr.Ino, name, &i.Attr)
 		}
-		tx.tagName(v, dir, name, i)
+		tx.policies(v).tagName(dir, name, i)
 	}
 	tx.putInode(v, i)
 	w.changed++
@@ -248,7 +248,7 @@ func (w *retagging) file(level *retagLevel, i *Inode) error {
 			w.tx.store(k, r.Fields)
 			w.changed++
 		}
-		w.tx.judgeShort(w.op.Volume, id, &r) // the policy itself may have changed
+		w.tx.chunks(w.op.Volume).judgeShort(id, &r) // the policy itself may have changed
 	}
 	if done {
 		w.pop()

@@ -41,7 +41,7 @@ func (o *Rmdir) eval(tx *Tx) (Reply, error) {
 		return nil, honeyant.E(op, honeyant.NotEmpty, o.Name, nil)
 	}
 	tx.del(record.DentryKey(o.Volume, o.Parent, o.Name))
-	tx.unlinked(o.Volume, i, tx.deletion(o.Volume, dir, o.Name, i))
+	tx.unlinked(o.Volume, i, tx.trash(o.Volume).entryFor(dir, o.Name, i))
 	dir.Attr.Nlink--
 	tx.dirChanged(dir)
 	tx.putInode(o.Volume, dir)

@@ -43,7 +43,7 @@ func (o *CloseSession) eval(tx *Tx) (Reply, error) {
 			files = files[:n]
 			break
 		}
-		tx.dropLocks(id, f.Volume, f.Ino)
+		tx.locks(f.Volume).drop(id, f.Ino)
 	}
 	if more {
 		if !rec.Dead || len(files) > 0 {

@@ -75,7 +75,7 @@ func (o *SetAttr) eval(tx *Tx) (Reply, error) {
 	}
 	if o.Valid&SetMode != 0 {
 		i.Attr.Mode = i.Attr.Mode&honeyant.ModeType | o.Mode&0o7777
-		if err := tx.chmodACL(op, o.Volume, i); err != nil {
+		if err := tx.xattrs(o.Volume).chmodACL(op, i); err != nil {
 			return nil, err
 		}
 	}

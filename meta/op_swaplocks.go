@@ -51,7 +51,7 @@ func (o *SwapLocks) eval(tx *Tx) (Reply, error) {
 			return nil, err
 		}
 	}
-	list := tx.loadLocks(o.Volume, o.Ino).Expire(tx.Now)
+	list := tx.locks(o.Volume).load(o.Ino).Expire(tx.Now)
 	had := list.Holds(tx.Session)
 	// Keep the locks of NFS clients for a reclaim: a restarted daemon does not list them.
 	tx.orphanLocks(&list, func(h FileLock) bool { return h.Session == tx.Session })
@@ -66,7 +66,7 @@ func (o *SwapLocks) eval(tx *Tx) (Reply, error) {
 		}
 	}
 	if had || len(o.Locks) > 0 {
-		tx.storeLocks(o.Volume, o.Ino, list)
+		tx.locks(o.Volume).store(o.Ino, list)
 	}
 	switch {
 	case len(o.Locks) > 0:

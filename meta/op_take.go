@@ -76,7 +76,7 @@ func (o *Take) eval(tx *Tx) (Reply, error) {
 	if i.FloorVersion != 0 || i.Attr.Nlink == 0 || record.InView(o.Ino) || !tx.mayTake(OpenFile{Volume: o.Volume, Ino: o.Ino}, i, false) {
 		return &TakeReply{}, nil
 	}
-	if i.Attr.IsDir() && tx.Level >= feature.SyncNames && tx.policyAt(o.Volume, i.PolicyAt).SyncNames {
+	if i.Attr.IsDir() && tx.Level >= feature.SyncNames && tx.policies(o.Volume).at(i.PolicyAt).SyncNames {
 		return &TakeReply{}, tx.err
 	}
 	t := taking{tx: tx, v: o.Volume, reply: TakeReply{Granted: true, Complete: true, Held: []honeyant.Ino{o.Ino}, From: o.From, Until: AllNames}}

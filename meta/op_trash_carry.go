@@ -50,19 +50,19 @@ func (o *Carry) eval(tx *Tx) (Reply, error) {
 	for up := range tx.ancestors(o.Volume, dir) {
 		inside = inside || up.Attr.Ino == o.Within
 	}
-	switch _, _, fits := tx.movableXattrs(o.Volume, i); {
+	switch _, _, fits := tx.xattrs(o.Volume).movable(i); {
 	case !inside:
 		return nil, honeyant.E(op, honeyant.Stale, o.Name, nil)
 	case !fits, o.As.Origin == nil, i.Attr.Ino.InSnapshot(), !tx.load(record.TrashKey(o.Volume), new(record.Trash).Fields):
 		return nil, honeyant.E(op, honeyant.Invalid, o.Name, errors.New("the trash cannot keep it"))
 	case !i.Attr.IsDir():
-		tx.dropName(o.Volume, o.Parent, o.Name, i)
+		tx.policies(o.Volume).dropName(o.Parent, o.Name, i)
 	case !tx.empty(o.Volume, i.Attr.Ino):
 		return nil, honeyant.E(op, honeyant.NotEmpty, o.Name, nil)
 	default:
 		dir.Attr.Nlink--
 	}
-	from, was := tx.origin(o.Volume, dir, i), o.As.Origin
+	from, was := tx.trash(o.Volume).origin(dir, i), o.As.Origin
 	from.Parent, from.ParentUID, from.Gates, from.Carried = was.Parent, was.ParentUID, was.Gates, true
 	tx.del(record.DentryKey(o.Volume, o.Parent, o.Name))
 	tx.unlinked(o.Volume, i, &record.Deleted{Path: o.As.Path, At: o.As.At, Expires: o.As.Expires, Origin: from})

@@ -53,10 +53,7 @@ func (o *IndexTrash) eval(tx *Tx) (Reply, error) {
 }
 
 // trashIndex changes the index of a volume's trash.
-type trashIndex struct {
-	tx *Tx
-	v  honeyant.VolumeID
-}
+type trashIndex inVolume
 
 func (x trashIndex) keysOf(id uint64, d *record.Deleted) (byPath, byExpiry []byte) {
 	return record.TrashIndexKey(x.v, record.TrashByPath, record.Numbered(d.Path, id)),
@@ -120,7 +117,7 @@ func (x trashIndex) forget(kind byte, rest string) (n record.TrashNote, found bo
 
 // restored tells the further names of a file which number it has now.
 func (x trashIndex) restored(d *record.Deleted, ino honeyant.Ino) {
-	if _, named := x.tx.get(record.TrashIndexKey(x.v, record.NoteLink, record.Number(d.Ino))); named {
+	if x.tx.has(record.TrashIndexKey(x.v, record.NoteLink, record.Number(d.Ino))) {
 		x.note(record.NoteLink, record.Number(d.Ino), d.Expires, func(n *record.TrashNote) { n.Ino = ino })
 	}
 }

@@ -47,12 +47,12 @@ func (o *PurgeTrash) eval(tx *Tx) (Reply, error) {
 		if !tx.load(record.DeletedKey(o.Volume, o.IDs[r.Done]), d.Fields) {
 			continue
 		}
-		i, err := tx.takeFromTrash("meta.PurgeTrash", o.Volume, &s, o.IDs[r.Done], &d)
+		i, err := tx.trash(o.Volume).take("meta.PurgeTrash", &s, o.IDs[r.Done], &d)
 		if err != nil {
 			return nil, err
 		}
 		if i != nil {
-			list, _, _ := tx.movableXattrs(o.Volume, i)
+			list, _, _ := tx.xattrs(o.Volume).movable(i)
 			for _, x := range list {
 				tx.del(x.Key)
 			}

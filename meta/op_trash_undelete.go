@@ -48,7 +48,7 @@ func (o *Undelete) eval(tx *Tx) (Reply, error) {
 	if _, taken := tx.entry(o.Volume, o.Parent, o.Name); taken {
 		return nil, honeyant.E(op, honeyant.Exist, o.Name, nil)
 	}
-	i, err := tx.takeFromTrash(op, o.Volume, &s, o.ID, &d)
+	i, err := tx.trash(o.Volume).take(op, &s, o.ID, &d)
 	if err != nil {
 		return nil, err
 	}
@@ -56,14 +56,14 @@ func (o *Undelete) eval(tx *Tx) (Reply, error) {
 	if d.Link {
 		return (&Link{Volume: o.Volume, Ino: o.Link, Parent: o.Parent, Name: o.Name}).eval(tx)
 	}
-	tx.renumber(o.Volume, i, honeyant.Ino(tx.next(record.CounterInode)))
+	tx.trash(o.Volume).renumber(i, honeyant.Ino(tx.next(record.CounterInode)))
 	if s.Index.On {
 		trashIndex{tx, o.Volume}.restored(&d, i.Attr.Ino)
 	}
 	i.PolicyAt, i.Attr.Quota, i.Attr.Tree = dir.PolicyAt, dir.Attr.Quota, dir.Attr.Tree
-	tx.retagFile(o.Volume, i)
+	tx.policies(o.Volume).retagFile(i)
 	if i.Attr.IsDir() {
-		tx.resettle(o.Volume, i, o.Parent, &d)
+		tx.trash(o.Volume).resettle(i, o.Parent, &d)
 		i.Parent, i.Name, i.Attr.Nlink = o.Parent, o.Name, 2
 		if dir.Attr.Nlink++; dir.Attr.Nlink > MaxLinks {
 			return nil, honeyant.E(op, honeyant.TooManyLinks, o.Name, nil)
@@ -78,26 +78,26 @@ func (o *Undelete) eval(tx *Tx) (Reply, error) {
 }
 
 // resettle gives a restored directory the policy and the quota that it had.
-func (t *Tx) resettle(v honeyant.VolumeID, dir *Inode, parent honeyant.Ino, d *record.Deleted) {
+func (x trashLog) resettle(dir *Inode, parent honeyant.Ino, d *record.Deleted) {
 	var p ownPolicy
-	had := t.bucketPolicy(v, d.Ino) != nil && t.load(record.InoKey(record.TabPolicy, v, d.Ino), p.fields)
+	had := x.tx.policies(x.v).ofBucket(d.Ino) != nil && x.tx.load(record.InoKey(record.TabPolicy, x.v, d.Ino), p.fields)
 	if d.Origin != nil && d.Origin.Policy != "" {
 		had = true
-		t.fail(wire.Unmarshal([]byte(d.Origin.Policy), p.fields))
+		x.tx.fail(wire.Unmarshal([]byte(d.Origin.Policy), p.fields))
 	}
 	if had {
-		p = heirsIn(t, v).settle(p, parent)
+		p = heirsIn(x.tx, x.v).settle(p, parent)
 	}
-	if had && t.hasStores(&p.Policy) {
+	if had && x.tx.hasStores(&p.Policy) {
 		dir.PolicyAt = dir.Attr.Ino
-		t.store(record.InoKey(record.TabPolicy, v, dir.PolicyAt), p.fields)
+		x.tx.store(record.InoKey(record.TabPolicy, x.v, dir.PolicyAt), p.fields)
 		if !p.Far.IsZero() {
-			t.far().update()
+			x.tx.far().update()
 		}
 	}
 	if d.Origin != nil && d.Origin.Limit != (Amount{}) {
-		q := &quota{honeyant.QuotaID(t.next(record.CounterQuota)), record.Quota{Dir: dir.Attr.Ino, Parent: dir.Attr.Quota, Limit: d.Origin.Limit}}
-		t.putQuota(v, q)
+		q := &quota{honeyant.QuotaID(x.tx.next(record.CounterQuota)), record.Quota{Dir: dir.Attr.Ino, Parent: dir.Attr.Quota, Limit: d.Origin.Limit}}
+		x.tx.quotas(x.v).put(q)
 		dir.Attr.Quota, dir.QuotaRoot = q.id, true
 	}
 }

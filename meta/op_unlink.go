@@ -46,11 +46,11 @@ func (o *Unlink) eval(tx *Tx) (Reply, error) {
 	if i.Attr.IsDir() {
 		return nil, honeyant.E(op, honeyant.IsDir, o.Name, nil)
 	}
-	tx.dropName(o.Volume, o.Parent, o.Name, i)
+	tx.policies(o.Volume).dropName(o.Parent, o.Name, i)
 	tx.del(record.DentryKey(o.Volume, o.Parent, o.Name))
 	var d *record.Deleted
 	if !o.Discard {
-		d = tx.deletion(o.Volume, dir, o.Name, i)
+		d = tx.trash(o.Volume).entryFor(dir, o.Name, i)
 	}
 	if d != nil && d.Origin != nil {
 		d.Origin.Spent = o.Spent

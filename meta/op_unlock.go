@@ -28,7 +28,7 @@ func (o *Unlock) Fields(c *wire.Codec) {
 }
 
 func (o *Unlock) eval(tx *Tx) (Reply, error) {
-	list := tx.loadLocks(o.Volume, o.Ino)
+	list := tx.locks(o.Volume).load(o.Ino)
 	moved := o.Lock.PID == filelock.MovingPID &&
 		tx.orphanLocks(&list, func(h FileLock) bool {
 			return h.Session == tx.Session && h.Owner == o.Lock.Owner && h.Overlaps(&o.Lock)
@@ -37,7 +37,7 @@ func (o *Unlock) eval(tx *Tx) (Reply, error) {
 	if err != nil || !changed && !moved {
 		return &Done{}, err
 	}
-	tx.storeLocks(o.Volume, o.Ino, list)
+	tx.locks(o.Volume).store(o.Ino, list)
 	if !list.Holds(tx.Session) {
 		tx.del(record.HeldKey(tx.Session, o.Volume, o.Ino))
 	}

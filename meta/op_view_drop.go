@@ -96,7 +96,7 @@ func (o *SweepViews) eval(tx *Tx) (Reply, error) {
 	for _, k := range keys {
 		if table == record.TabSaved {
 			o.sweepSaved(tx, k)
-		} else if _, exists := tx.get(record.ViewKey(o.Volume, history.PageBase(k))); !exists {
+		} else if !tx.has(record.ViewKey(o.Volume, history.PageBase(k))) {
 			tx.del(k)
 		}
 	}

@@ -30,7 +30,7 @@ func (o *ListXattr) eval(tx *Tx) (Reply, error) {
 	}
 	reply := &XattrListReply{}
 	if i.Marks&record.MarkXattr != 0 {
-		tx.xattrNames(o.Volume, o.Ino, func(name string) bool {
+		tx.xattrs(o.Volume).each(o.Ino, func(name string, _ []byte) bool {
 			reply.Names = append(reply.Names, name)
 			return true
 		})

@@ -36,7 +36,7 @@ func (o *RemoveXattr) eval(tx *Tx) (Reply, error) {
 	if err := xattrWritable(op, o.Name, i); err != nil {
 		return nil, err
 	}
-	if !tx.removeXattr(o.Volume, i, o.Name) {
+	if !tx.xattrs(o.Volume).remove(i, o.Name) {
 		return nil, honeyant.E(op, honeyant.NoAttr, o.Name, tx.err)
 	}
 	tx.changed(i)

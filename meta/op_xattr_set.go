@@ -68,11 +68,11 @@ func (o *SetXattr) eval(tx *Tx) (Reply, error) {
 	}
 	switch {
 	case staging:
-		err = tx.stage(op, o.Volume, i, o.Value)
+		err = tx.quotas(o.Volume).stage(op, i, o.Value)
 	case o.Name == record.XattrAccess, o.Name == record.XattrDefault:
 		err = o.setACL(op, tx, i)
 	default:
-		err = tx.setXattr(op, o.Volume, i, o.Name, o.Value)
+		err = tx.xattrs(o.Volume).set(op, i, o.Name, o.Value)
 	}
 	if err != nil {
 		return nil, err
@@ -105,8 +105,8 @@ func (o *SetXattr) setACL(op string, tx *Tx, i *Inode) error {
 		}
 	}
 	if keep {
-		return tx.setXattr(op, o.Volume, i, o.Name, list.Bytes())
+		return tx.xattrs(o.Volume).set(op, i, o.Name, list.Bytes())
 	}
-	tx.removeXattr(o.Volume, i, o.Name)
+	tx.xattrs(o.Volume).remove(i, o.Name)
 	return nil
 }

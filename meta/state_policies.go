@@ -14,8 +14,8 @@ import (
 func Policies(db kv.Reader, v honeyant.VolumeID) ([]PolicyReply, error) {
 	tx := newTx(db, Env{})
 	var all []PolicyReply
-	if _, own := tx.get(record.InoKey(record.TabPolicy, v, honeyant.RootIno)); !own {
-		all = append(all, PolicyReply{Policy: tx.policyAt(v, 0)})
+	if !tx.has(record.InoKey(record.TabPolicy, v, honeyant.RootIno)) {
+		all = append(all, PolicyReply{Policy: tx.policies(v).at(0)})
 	}
 	lower := record.VolumeKey(record.TabPolicy, v, 0)
 	tx.scan(lower, kv.PrefixEnd(lower), func(k, raw []byte) bool {

@@ -62,7 +62,7 @@ func (f *WalkedFile) Extents(fn func(c *ChunkInfo, length uint32)) {
 			if !tx.load(record.ChunkKey(record.TabChunk, v, p.Chunk), r.Fields) {
 				return tx.err == nil
 			}
-			c = tx.chunkInfo(v, p.Chunk, &r)
+			c = tx.chunks(v).info(p.Chunk, &r)
 		}
 		fn(&c, p.Length)
 		return true

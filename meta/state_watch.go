@@ -82,7 +82,7 @@ func (w *ChunkWatch) Get(id honeyant.ChunkID) (c *ChunkInfo, err error) {
 func (w *ChunkWatch) Outdated() (is bool) {
 	err := w.read(func(tx *Tx) {
 		for at, p := range w.policies {
-			is = is || !p.Equal(tx.policyAt(w.volume, at))
+			is = is || !p.Equal(tx.policies(w.volume).at(at))
 		}
 	})
 	return is || err != nil
@@ -145,7 +145,7 @@ func (w *ChunkWatch) decode(tx *Tx, id honeyant.ChunkID, raw []byte) *ChunkInfo 
 	for _, at := range r.Policies() {
 		p, known := w.policies[at]
 		if !known {
-			p = tx.policyAt(w.volume, at)
+			p = tx.policies(w.volume).at(at)
 			w.policies[at] = p
 		}
 		all = append(all, demand{p, at})

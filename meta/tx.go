@@ -106,6 +106,12 @@ type Tx struct {
 	ofOne usageChange // first result of usageOf
 }
 
+// inVolume is an operation's access to one volume. Each kind of record has a type of this shape.
+type inVolume struct {
+	tx *Tx
+	v  honeyant.VolumeID
+}
+
 // manyChanges is the number of changes above which a map is faster than a linear search.
 const manyChanges = 16
 
@@ -195,6 +201,11 @@ func (t *Tx) get(key []byte) ([]byte, bool) {
 	v, ok, err := from.Get(key)
 	t.fail(err)
 	return v, ok && t.err == nil
+}
+
+func (t *Tx) has(key []byte) bool {
+	_, ok := t.get(key)
+	return ok
 }
 
 // peek is like load, but does not record the inode as read, so it involves no leases. Use it only

@@ -7,10 +7,10 @@ import (
 )
 
 // loadACL reads the ACL in the extended attribute name. It returns nil if there is none.
-func (t *Tx) loadACL(op string, v honeyant.VolumeID, ino honeyant.Ino, name string) (acl.List, error) {
-	raw, ok := t.get(record.XattrKey(v, ino, name))
+func (x xattrTable) loadACL(op string, ino honeyant.Ino, name string) (acl.List, error) {
+	raw, ok := x.tx.get(record.XattrKey(x.v, ino, name))
 	if !ok {
-		return nil, t.err
+		return nil, x.tx.err
 	}
 	list, err := acl.Parse(raw)
 	if err != nil {
@@ -20,16 +20,16 @@ func (t *Tx) loadACL(op string, v honeyant.VolumeID, ino honeyant.Ino, name stri
 }
 
 // chmodACL updates an inode's access ACL to match its mode.
-func (t *Tx) chmodACL(op string, v honeyant.VolumeID, i *Inode) error {
+func (x xattrTable) chmodACL(op string, i *Inode) error {
 	if i.Marks&record.MarkAccessACL == 0 {
 		return nil
 	}
-	list, err := t.loadACL(op, v, i.Attr.Ino, record.XattrAccess)
+	list, err := x.loadACL(op, i.Attr.Ino, record.XattrAccess)
 	if err != nil || list == nil {
 		return err
 	}
 	list.Chmod(i.Attr.Mode)
-	t.put(record.XattrKey(v, i.Attr.Ino, record.XattrAccess), list.Bytes())
+	x.tx.put(record.XattrKey(x.v, i.Attr.Ino, record.XattrAccess), list.Bytes())
 	return nil
 }
 
@@ -41,7 +41,7 @@ func (o *Make) inheritACL(op string, tx *Tx, dir, i *Inode) error {
 	var list acl.List
 	if dir.Marks&record.MarkDefaultACL != 0 {
 		var err error
-		if list, err = tx.loadACL(op, o.Volume, o.Parent, record.XattrDefault); err != nil {
+		if list, err = tx.xattrs(o.Volume).loadACL(op, o.Parent, record.XattrDefault); err != nil {
 			return err
 		}
 	}
@@ -50,11 +50,11 @@ func (o *Make) inheritACL(op string, tx *Tx, dir, i *Inode) error {
 		return nil
 	}
 	if i.Attr.IsDir() {
-		tx.putXattr(o.Volume, i, record.XattrDefault, list.Bytes())
+		tx.xattrs(o.Volume).put(i, record.XattrDefault, list.Bytes())
 	}
 	i.Attr.Mode = list.Create(i.Attr.Mode)
 	if _, all := list.Mode(); !all {
-		tx.putXattr(o.Volume, i, record.XattrAccess, list.Bytes())
+		tx.xattrs(o.Volume).put(i, record.XattrAccess, list.Bytes())
 	}
 	return nil
 }

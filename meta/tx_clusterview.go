@@ -52,13 +52,13 @@ func (t *Tx) volumes() (ids []honeyant.VolumeID) {
 	return ids
 }
 
-// eachChunk calls fn for the chunk IDs in table that follow after, until fn returns false.
-func (t *Tx) eachChunk(table byte, v honeyant.VolumeID, after honeyant.ChunkID, fn func(honeyant.ChunkID) bool) {
-	lower := record.ChunkKey(table, v, after)
+// each calls fn for the chunk IDs in table that follow after, until fn returns false.
+func (x chunkTable) each(table byte, after honeyant.ChunkID, fn func(honeyant.ChunkID) bool) {
+	lower := record.ChunkKey(table, x.v, after)
 	if !after.IsZero() {
 		lower = append(lower, 0)
 	}
-	t.scan(lower, kv.PrefixEnd(record.VolumeKey(table, v, 0)), func(k, _ []byte) bool {
+	x.tx.scan(lower, kv.PrefixEnd(record.VolumeKey(table, x.v, 0)), func(k, _ []byte) bool {
 		return fn(honeyant.ChunkID(k[5:]))
 	})
 }
@@ -105,8 +105,8 @@ func (t *Tx) wants(p honeyant.Policy, have int) int {
 	return copies
 }
 
-func (t *Tx) chunkInfo(v honeyant.VolumeID, id honeyant.ChunkID, r *record.Chunk) ChunkInfo {
-	return infoOf(id, r, t.policiesAt(v, r.Policies()))
+func (x chunkTable) info(id honeyant.ChunkID, r *record.Chunk) ChunkInfo {
+	return infoOf(id, r, x.tx.policies(x.v).resolve(r.Policies()))
 }
 
 func infoOf(id honeyant.ChunkID, r *record.Chunk, policies []demand) ChunkInfo {
@@ -129,9 +129,9 @@ func (i *Intent) Fields(c *wire.Codec) {
 }
 
 // intents lists the intents of one chunk.
-func (t *Tx) intents(v honeyant.VolumeID, id honeyant.ChunkID) (list []Intent) {
-	prefix := record.ChunkKey(record.TabIntent, v, id)
-	t.scanIntents(prefix, kv.PrefixEnd(prefix), func(i Intent) bool {
+func (x chunkTable) intents(id honeyant.ChunkID) (list []Intent) {
+	prefix := record.ChunkKey(record.TabIntent, x.v, id)
+	x.tx.scanIntents(prefix, kv.PrefixEnd(prefix), func(i Intent) bool {
 		list = append(list, i)
 		return true
 	})

@@ -231,7 +231,7 @@ func (m *fileMap) join(p *record.PlacedExtent) {
 // close applies the accumulated changes to the chunks' reference counts, the inode and the usage.
 func (m *fileMap) close() error {
 	for _, ref := range m.refs {
-		if err := m.tx.refChunk(m.v, ref.id, ref.chunkUse); err != nil {
+		if err := m.tx.chunks(m.v).addRefs(ref.id, ref.chunkUse); err != nil {
 			return err
 		}
 	}

@@ -90,13 +90,13 @@ func (f farList) interrupt(left string) {
 	f.tx.store(farKey, farFields(&list))
 }
 
-// dropPolicy deletes the policy of a directory.
-func (t *Tx) dropPolicy(v honeyant.VolumeID, dir honeyant.Ino) {
+// drop deletes the policy of a directory.
+func (x policyTable) drop(dir honeyant.Ino) {
 	var p honeyant.Policy
-	k := record.InoKey(record.TabPolicy, v, dir)
-	t.load(k, policyFields(&p))
-	if t.del(k); !p.Far.IsZero() && !t.Shadow {
-		t.far().update()
+	k := record.InoKey(record.TabPolicy, x.v, dir)
+	x.tx.load(k, policyFields(&p))
+	if x.tx.del(k); !p.Far.IsZero() && !x.tx.Shadow {
+		x.tx.far().update()
 	}
 }
 
@@ -149,7 +149,7 @@ func FarScopeOf(db kv.Reader, v honeyant.VolumeID, place honeyant.FarPlace) (sco
 		}
 		sum.Write(binary.BigEndian.AppendUint64([]byte{named}, uint64(p.At)))
 	}
-	scope.Dirs, settled = sum.Sum64(), !tx.retagging(v)
+	scope.Dirs, settled = sum.Sum64(), !tx.policies(v).retagging()
 	return scope, settled, tx.err
 }
 

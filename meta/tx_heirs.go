@@ -135,7 +135,7 @@ func (h heirs) inside(dir honeyant.Ino) lineage {
 	h.known[dir] = l // ends a loop in damaged metadata
 	var own ownPolicy
 	if dir == 0 {
-		l.heritage = l.then(ownPolicy{Policy: h.tx.policyAt(h.v, 0)})
+		l.heritage = l.then(ownPolicy{Policy: h.tx.policies(h.v).at(0)})
 	} else {
 		parent, _ := h.parent(dir)
 		if l = h.inside(parent); h.tx.load(record.InoKey(record.TabPolicy, h.v, dir), own.fields) {
@@ -158,16 +158,13 @@ func (h heirs) settle(own ownPolicy, parent honeyant.Ino) ownPolicy {
 // It runs before the other trees: it is short, and protects the most.
 const allHeirs = allInodes - 1
 
-// queueHeirs queues that Retag.
-func queueHeirs(tx *Tx, v honeyant.VolumeID) { tx.queueRetag(v, allHeirs) }
-
 // moveHeirs is called when a directory moves from one parent to another.
 func moveHeirs(tx *Tx, v honeyant.VolumeID, from, to honeyant.Ino) {
 	if tx.Level < feature.Heirs || tx.Shadow || from == to {
 		return
 	}
 	if h := heirsIn(tx, v); h.inside(from).heritage != h.inside(to).heritage {
-		queueHeirs(tx, v)
+		tx.policies(v).queueRetag(allHeirs)
 	}
 }
 
@@ -176,7 +173,7 @@ func queueOlderHeirs(tx *Tx) {
 	for _, v := range tx.volumes() {
 		all, err := Policies(tx.reader(), v)
 		if tx.fail(err); slices.ContainsFunc(all, func(p PolicyReply) bool { return p.Policy.Bucket != 0 || !p.Policy.Far.IsZero() }) {
-			queueHeirs(tx, v)
+			tx.policies(v).queueRetag(allHeirs)
 		}
 	}
 }
@@ -207,7 +204,7 @@ func (h heirs) step(after []byte) *RetagReply {
 	if far {
 		tx.far().update()
 	}
-	tx.retagged(h.v, allHeirs, after, reply.Next)
+	tx.policies(h.v).retagged(allHeirs, after, reply.Next)
 	return reply
 }
 
@@ -257,7 +254,7 @@ type PolicyDir struct {
 // to the chunks.
 func PolicyTree(db kv.Reader, v honeyant.VolumeID) (tree []PolicyDir, settled bool, err error) {
 	h := heirsIn(newTx(db, Env{}), v)
-	tree, settled = h.tree(), !h.tx.retagging(v)
+	tree, settled = h.tree(), !h.tx.policies(v).retagging()
 	return tree, settled, h.tx.err
 }
 

@@ -64,8 +64,8 @@ func (t *Tx) putInode(v honeyant.VolumeID, i *Inode) {
 		trees{t, v}.guard(i)
 	}
 	if i.Attr.Quota != 0 {
-		t.refund(v, i.Attr.Ino)
-		t.charge(v, i, 1)
+		t.quotas(v).refund(i.Attr.Ino)
+		t.quotas(v).charge(i, 1)
 	}
 	t.store(record.InoKey(record.TabInode, v, i.Attr.Ino), i.Fields)
 	if t.Inodes != nil {
@@ -115,7 +115,7 @@ func (t *Tx) dirChanged(i *Inode) {
 func (t *Tx) unlinked(v honeyant.VolumeID, i *Inode, d *record.Deleted) {
 	t.loseName(i)
 	if i.Attr.Nlink == 0 && t.deletable(v, i) {
-		t.discard(v, i, d)
+		t.trash(v).discard(i, d)
 		return
 	}
 	t.putNameless(v, i, d)
@@ -151,7 +151,7 @@ func (t *Tx) putNameless(v honeyant.VolumeID, i *Inode, d *record.Deleted) {
 		}
 	} else if d != nil {
 		d.Link = true
-		t.logDeletion(v, i, d)
+		t.trash(v).add(i, d)
 	}
 	t.putInode(v, i)
 }
@@ -174,8 +174,7 @@ func (t *Tx) deletable(v honeyant.VolumeID, i *Inode) bool {
 	if i.Marks != 0 || i.PolicyAt == i.Attr.Ino || t.isOpen(v, i.Attr.Ino) {
 		return false
 	}
-	_, locked := t.get(record.InoKey(record.TabLocks, v, i.Attr.Ino))
-	return !locked
+	return !t.has(record.InoKey(record.TabLocks, v, i.Attr.Ino))
 }
 
 // deleteInode deletes an inode and its data. If there are many extents, they are queued for Reap.
@@ -203,13 +202,13 @@ func (t *Tx) dropInode(v honeyant.VolumeID, i *Inode) {
 		trees{t, v}.guard(i)
 	}
 	if i.Attr.Quota != 0 {
-		t.refund(v, i.Attr.Ino)
+		t.quotas(v).refund(i.Attr.Ino)
 	}
 	if i.QuotaRoot && !t.Shadow {
 		q := &quota{id: i.Attr.Quota}
 		t.load(record.QuotaKey(v, q.id), q.Fields)
 		q.Dir, q.Limit = 0, Amount{} // the quota may still count orphans and files linked elsewhere
-		t.putQuota(v, q)
+		t.quotas(v).put(q)
 	}
 	t.del(record.InoKey(record.TabInode, v, i.Attr.Ino))
 }
@@ -227,7 +226,7 @@ func (t *Tx) killPriv(v honeyant.VolumeID, i *Inode, keepSetID bool) {
 		}
 	}
 	if i.Marks&record.MarkCaps != 0 {
-		t.removeXattr(v, i, record.XattrCaps)
+		t.xattrs(v).remove(i, record.XattrCaps)
 	}
 }
 

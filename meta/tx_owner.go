@@ -15,10 +15,7 @@ import (
 // of other machines (M15). An inode without a tree costs one comparison.
 
 // trees are the steps of an operation that concern the owners in a volume.
-type trees struct {
-	tx *Tx
-	v  honeyant.VolumeID
-}
+type trees inVolume
 
 // tree is a tree's record with its ID. The zero value is no tree.
 type tree struct {

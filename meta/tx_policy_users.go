@@ -13,52 +13,57 @@ import (
 // From level 3 on, a name has the policy of its directory, a file those of all its names, and a
 // chunk those of all files that use it. This file keeps the counts (record.Tags).
 
+// policyTable finds the policies of a volume, and passes them on to files and chunks.
+type policyTable inVolume
+
+func (t *Tx) policies(v honeyant.VolumeID) policyTable { return policyTable{t, v} }
+
 // tagName gives the policy of its directory to a name of i that carries no tag. i.Attr.Nlink
 // includes the name. The caller stores the inode.
-func (t *Tx) tagName(v honeyant.VolumeID, dir *Inode, name string, i *Inode) {
+func (x policyTable) tagName(dir *Inode, name string, i *Inode) {
 	switch {
-	case t.Level < feature.Tags || i.PolicyAt == dir.PolicyAt || i.Attr.Ino.InSnapshot():
+	case x.tx.Level < feature.Tags || i.PolicyAt == dir.PolicyAt || i.Attr.Ino.InSnapshot():
 	case int64(i.Attr.Nlink)-i.Names.Total() == 1: // no other name relies on PolicyAt
 		i.PolicyAt = dir.PolicyAt
 	default:
 		d := record.Dentry{Ino: i.Attr.Ino, Type: i.Attr.Mode & honeyant.ModeType}
 		d.Tag = i.Names.For([]honeyant.Ino{dir.PolicyAt}, i.PolicyAt)
 		i.Names = i.Names.Plus(d.Tag, 1)
-		t.store(record.DentryKey(v, dir.Attr.Ino, name), d.Fields)
+		x.tx.store(record.DentryKey(x.v, dir.Attr.Ino, name), d.Fields)
 	}
 }
 
 // untagName takes the tag of a name off the counts of i. The caller replaces or removes the name.
-func (t *Tx) untagName(v honeyant.VolumeID, dir honeyant.Ino, name string, i *Inode) {
+func (x policyTable) untagName(dir honeyant.Ino, name string, i *Inode) {
 	if i.Names != "" {
-		d, _ := t.entry(v, dir, name)
+		d, _ := x.tx.entry(x.v, dir, name)
 		i.Names = i.Names.Plus(d.Tag, -1)
 	}
 }
 
 // addName makes one more name of what is no directory. The caller stores the inode.
-func (t *Tx) addName(v honeyant.VolumeID, dir *Inode, name string, i *Inode) {
+func (x policyTable) addName(dir *Inode, name string, i *Inode) {
 	was := i.Policies()
 	i.Attr.Nlink++
-	t.putEntry(v, dir.Attr.Ino, name, &i.Attr)
-	t.tagName(v, dir, name, i)
+	x.tx.putEntry(x.v, dir.Attr.Ino, name, &i.Attr)
+	x.tagName(dir, name, i)
 	if !slices.Equal(was, i.Policies()) {
-		t.retagFile(v, i)
+		x.retagFile(i)
 	}
 }
 
 // dropName is called before i loses a name. The caller stores the inode.
-func (t *Tx) dropName(v honeyant.VolumeID, dir honeyant.Ino, name string, i *Inode) {
+func (x policyTable) dropName(dir honeyant.Ino, name string, i *Inode) {
 	if i.Names == "" {
 		return
 	}
 	was := i.Policies()
-	t.untagName(v, dir, name, i)
+	x.untagName(dir, name, i)
 	if left := i.Names.Policies(); len(left) > 0 && i.Names.Total() == int64(i.Attr.Nlink)-1 {
 		i.PolicyAt = left[0] // it is always the policy of some name
 	}
 	if !slices.Equal(was, i.Policies()) {
-		t.retagFile(v, i)
+		x.retagFile(i)
 	}
 }
 
@@ -68,22 +73,22 @@ const retagAtOnce = 16
 
 // retagFile gives a file's extents the policies that it has now: at once if they are few, otherwise
 // by Retag.
-func (t *Tx) retagFile(v honeyant.VolumeID, i *Inode) {
-	if t.Shadow || i.Covered == 0 {
+func (x policyTable) retagFile(i *Inode) {
+	if x.tx.Shadow || i.Covered == 0 {
 		return
 	}
-	if t.Level < feature.Tags {
-		t.queueRetag(v, i.Attr.Ino)
-	} else if next, _, _ := t.retagExtents(v, i, 0, retagAtOnce); next != 0 {
-		t.queueRetag(v, i.Attr.Ino)
+	if x.tx.Level < feature.Tags {
+		x.queueRetag(i.Attr.Ino)
+	} else if next, _, _ := x.retagExtents(i, 0, retagAtOnce); next != 0 {
+		x.queueRetag(i.Attr.Ino)
 	}
 }
 
 // retagExtents gives up to limit extents from an offset on the policies of their file. next is
 // where to go on, or 0 at the end.
-func (t *Tx) retagExtents(v honeyant.VolumeID, i *Inode, from uint64, limit int) (next uint64, seen, changed int) {
+func (x policyTable) retagExtents(i *Inode, from uint64, limit int) (next uint64, seen, changed int) {
 	var found []record.PlacedExtent
-	t.scanExtents(v, i.Data, from, ^uint64(0), func(p record.PlacedExtent) bool {
+	x.tx.scanExtents(x.v, i.Data, from, ^uint64(0), func(p record.PlacedExtent) bool {
 		if len(found) == limit {
 			next = p.Offset
 			return false
@@ -94,8 +99,8 @@ func (t *Tx) retagExtents(v honeyant.VolumeID, i *Inode, from uint64, limit int)
 	needs := i.Policies()
 	for _, p := range found {
 		var r record.Chunk
-		k := record.ChunkKey(record.TabChunk, v, p.Chunk)
-		if p.Inline != nil || !t.load(k, r.Fields) {
+		k := record.ChunkKey(record.TabChunk, x.v, p.Chunk)
+		if p.Inline != nil || !x.tx.load(k, r.Fields) {
 			continue
 		}
 		was, old := r.Policies(), p.Tags
@@ -108,12 +113,12 @@ func (t *Tx) retagExtents(v honeyant.VolumeID, i *Inode, from uint64, limit int)
 			change.tag(p.Tags, 1)
 			change.retag(&r)
 			// The same bytes: views need no copy.
-			t.change(kv.Change{Key: record.ExtentKey(v, i.Data, p.Offset), Value: t.Level.Marshal(p.Fields)})
+			x.tx.change(kv.Change{Key: record.ExtentKey(x.v, i.Data, p.Offset), Value: x.tx.Level.Marshal(p.Fields)})
 		} else if slices.Equal(was, r.Policies()) {
 			continue
 		}
-		t.store(k, r.Fields)
-		t.judgeUsers(v, p.Chunk, &r, was)
+		x.tx.store(k, r.Fields)
+		x.tx.chunks(x.v).judgeUsers(p.Chunk, &r, was)
 		changed++
 	}
 	return next, len(found), changed
@@ -145,21 +150,21 @@ func (u *chunkUse) retag(r *record.Chunk) {
 
 // judgeUsers sets the short mark if the chunk's policies are not what they were. The mark also
 // counts copies that are in the wrong place, so that the healer comes at once.
-func (t *Tx) judgeUsers(v honeyant.VolumeID, id honeyant.ChunkID, r *record.Chunk, was []honeyant.Ino) {
+func (x chunkTable) judgeUsers(id honeyant.ChunkID, r *record.Chunk, was []honeyant.Ino) {
 	if slices.Equal(was, r.Policies()) || len(r.Replicas) == 0 {
 		return
 	}
-	far := t.far().stores()
-	t.setShort(v, id, slices.ContainsFunc(t.policiesAt(v, r.Policies()), func(d demand) bool {
+	far := x.tx.far().stores()
+	x.setShort(id, slices.ContainsFunc(x.tx.policies(x.v).resolve(r.Policies()), func(d demand) bool {
 		p, inBucket := r.Apply(d.Policy), false
-		have := t.spread(r.Replicas, func(i ReplicaInfo) bool {
-			s, _ := t.storeOf(i.Store)
+		have := x.tx.spread(r.Replicas, func(i ReplicaInfo) bool {
+			s, _ := x.tx.storeOf(i.Store)
 			s.Far = far(i.Store)
 			inBucket = inBucket || i.Store == p.Bucket
 			return sound(i) && p.Allows(&s)
 		})
-		_, there := t.storeOf(p.Bucket)
-		return have < t.wants(p, have) || there && !inBucket
+		_, there := x.tx.storeOf(p.Bucket)
+		return have < x.tx.wants(p, have) || there && !inBucket
 	}))
 }
 
@@ -169,12 +174,12 @@ type demand struct {
 	at honeyant.Ino
 }
 
-// policiesAt resolves the policies of something's users. It leaves out those that another one
+// resolve resolves the policies of something's users. It leaves out those that another one
 // covers. The one with the most copies comes first.
-func (t *Tx) policiesAt(v honeyant.VolumeID, dirs []honeyant.Ino) []demand {
+func (x policyTable) resolve(dirs []honeyant.Ino) []demand {
 	all := make([]demand, len(dirs))
 	for n, at := range dirs {
-		all[n] = demand{t.policyAt(v, at), at}
+		all[n] = demand{x.at(at), at}
 	}
 	return strictest(all)
 }
@@ -207,12 +212,12 @@ func covers(p, q honeyant.Policy) bool {
 }
 
 // mayShare reports whether the data of src already has the copies that dst needs.
-func (t *Tx) mayShare(v honeyant.VolumeID, src, dst *Inode) bool {
-	if t.Level < feature.Tags || slices.Equal(src.Policies(), dst.Policies()) {
+func (x policyTable) mayShare(src, dst *Inode) bool {
+	if x.tx.Level < feature.Tags || slices.Equal(src.Policies(), dst.Policies()) {
 		return true
 	}
-	have := t.policiesAt(v, src.Policies())
-	for _, need := range t.policiesAt(v, dst.Policies()) {
+	have := x.resolve(src.Policies())
+	for _, need := range x.resolve(dst.Policies()) {
 		if !slices.ContainsFunc(have, func(h demand) bool { return covers(h.Policy, need.Policy) }) {
 			return false
 		}
@@ -221,9 +226,9 @@ func (t *Tx) mayShare(v honeyant.VolumeID, src, dst *Inode) bool {
 }
 
 // mostCopies returns what record.AnyPolicy stands for.
-func (t *Tx) mostCopies(v honeyant.VolumeID) (most honeyant.Policy) {
-	all, err := Policies(t.reader(), v)
-	t.fail(err)
+func (x policyTable) mostCopies() (most honeyant.Policy) {
+	all, err := Policies(x.tx.reader(), x.v)
+	x.tx.fail(err)
 	for _, p := range all {
 		most.Copies, most.Far = max(most.Copies, uint8(p.Policy.Asked())), cmp.Or(most.Far, p.Policy.Far)
 	}

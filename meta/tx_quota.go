@@ -33,17 +33,22 @@ func addChange(list []quotaChange, c quotaChange, sign int64) []quotaChange {
 	return list
 }
 
-func (t *Tx) charge(v honeyant.VolumeID, i *Inode, sign int64) {
+// quotaTable keeps the quotas of a volume.
+type quotaTable inVolume
+
+func (t *Tx) quotas(v honeyant.VolumeID) quotaTable { return quotaTable{t, v} }
+
+func (x quotaTable) charge(i *Inode, sign int64) {
 	if i.Attr.Quota != 0 {
-		t.charges = addChange(t.charges, quotaChange{v, i.Attr.Quota, i.Charge()}, sign)
+		x.tx.charges = addChange(x.tx.charges, quotaChange{x.v, i.Attr.Quota, i.Charge()}, sign)
 	}
 }
 
 // refund subtracts an inode's stored size and count from its quota.
-func (t *Tx) refund(v honeyant.VolumeID, ino honeyant.Ino) {
+func (x quotaTable) refund(ino honeyant.Ino) {
 	var old Inode
-	if ino != t.NewIno && t.loadInode(v, ino, &old) {
-		t.charge(v, &old, -1)
+	if ino != x.tx.NewIno && x.tx.loadInode(x.v, ino, &old) {
+		x.charge(&old, -1)
 	}
 }
 
@@ -53,11 +58,11 @@ type quota struct {
 	record.Quota
 }
 
-// quotaChain loads a quota and the enclosing ones, the innermost first.
-func (t *Tx) quotaChain(v honeyant.VolumeID, id honeyant.QuotaID) (chain []*quota) {
+// chain loads a quota and the enclosing ones, the innermost first.
+func (x quotaTable) chain(id honeyant.QuotaID) (chain []*quota) {
 	for id != 0 && !slices.ContainsFunc(chain, func(q *quota) bool { return q.id == id }) {
 		q := &quota{id: id}
-		if !t.load(record.QuotaKey(v, id), q.Fields) {
+		if !x.tx.load(record.QuotaKey(x.v, id), q.Fields) {
 			break
 		}
 		chain, id = append(chain, q), q.Parent
@@ -65,14 +70,13 @@ func (t *Tx) quotaChain(v honeyant.VolumeID, id honeyant.QuotaID) (chain []*quot
 	return chain
 }
 
-func (t *Tx) putQuota(v honeyant.VolumeID, q *quota) { t.store(record.QuotaKey(v, q.id), q.Fields) }
+func (x quotaTable) put(q *quota) { x.tx.store(record.QuotaKey(x.v, q.id), q.Fields) }
 
 // dropDeadCredits removes the credits that no session can use any more.
-func (t *Tx) dropDeadCredits(v honeyant.VolumeID, q *quota) {
+func (x quotaTable) dropDeadCredits(q *quota) {
 	q.Credits = slices.DeleteFunc(q.Credits, func(c record.Credit) bool {
-		_, alive := t.get(record.SessionKey(c.Session))
-		_, exists := t.get(record.QuotaKey(v, c.Quota))
-		return !exists || c.Expires < t.Now.Sec || !alive && c.Session != t.Session
+		alive, exists := x.tx.has(record.SessionKey(c.Session)), x.tx.has(record.QuotaKey(x.v, c.Quota))
+		return !exists || c.Expires < x.tx.Now.Sec || !alive && c.Session != x.tx.Session
 	})
 }
 
@@ -99,15 +103,15 @@ func (q *quota) credit(s honeyant.SessionID, id honeyant.QuotaID) int {
 	return slices.IndexFunc(q.Credits, func(c record.Credit) bool { return c.Session == s && c.Quota == id })
 }
 
-// errOverQuota names the directory of a quota that has no room for need.
-func (t *Tx) errOverQuota(v honeyant.VolumeID, q *quota, need Amount) error {
+// errOver names the directory of a quota that has no room for need.
+func (x quotaTable) errOver(q *quota, need Amount) error {
 	limit := fmt.Sprintf("%d bytes", q.Limit.Bytes)
 	if q.free().Bytes >= need.Bytes {
 		limit = fmt.Sprintf("%d files", q.Limit.Files)
 	}
 	at, dir := "", new(Inode)
-	if t.peek(record.InoKey(record.TabInode, v, q.Dir), dir.Fields) && dir.Attr.Nlink > 0 {
-		for up := range t.ancestors(v, dir) {
+	if x.tx.peek(record.InoKey(record.TabInode, x.v, q.Dir), dir.Fields) && dir.Attr.Nlink > 0 {
+		for up := range x.tx.ancestors(x.v, dir) {
 			if up.Attr.Ino == honeyant.RootIno || len(at) > record.MaxTrashPath {
 				break
 			}
@@ -127,11 +131,11 @@ func (t *Tx) settleQuotas() {
 		if c.Charge == (record.Charge{}) {
 			continue
 		}
-		for _, q := range t.quotaChain(c.volume, c.id) {
+		for _, q := range t.quotas(c.volume).chain(c.id) {
 			sums = addChange(sums, quotaChange{c.volume, q.id, c.Charge}, 1)
 			if n := q.credit(t.Session, c.id); paid && n >= 0 {
 				q.Credits[n].Left = q.Credits[n].Left.Minus(c.Positive()).Positive()
-				t.putQuota(c.volume, q)
+				t.quotas(c.volume).put(q)
 			}
 		}
 	}
@@ -139,66 +143,66 @@ func (t *Tx) settleQuotas() {
 		q := &quota{id: c.id}
 		t.load(record.QuotaKey(c.volume, c.id), q.Fields)
 		if !paid {
-			if t.dropDeadCredits(c.volume, q); !t.fits(q, c) {
-				t.fail(t.errOverQuota(c.volume, q, c.Amount))
+			if t.quotas(c.volume).dropDeadCredits(q); !t.fits(q, c) {
+				t.fail(t.quotas(c.volume).errOver(q, c.Amount))
 			}
 		}
 		if q.Used.Add(c.Charge, 1); q.Used.Files == 0 {
 			t.del(record.QuotaKey(c.volume, c.id))
 		} else {
-			t.putQuota(c.volume, q)
+			t.quotas(c.volume).put(q)
 		}
 	}
 }
 
-// assignQuota moves an inode into a quota, and reports whether that changed the inode. The caller
+// assign moves an inode into a quota, and reports whether that changed the inode. The caller
 // then stores it. A directory's contents follow in the background.
-func (t *Tx) assignQuota(v honeyant.VolumeID, i *Inode, id honeyant.QuotaID) bool {
+func (x quotaTable) assign(i *Inode, id honeyant.QuotaID) bool {
 	if i.QuotaRoot {
-		t.nestQuota(v, i.Attr.Quota, id)
+		x.nest(i.Attr.Quota, id)
 		return false
 	}
 	if i.Attr.Quota == id || i.Attr.Ino.InSnapshot() {
 		return false
 	}
 	if i.Attr.Quota = id; id == 0 { // putInode skips inodes without a quota
-		t.refund(v, i.Attr.Ino)
+		x.refund(i.Attr.Ino)
 	}
 	if i.Attr.IsDir() {
-		t.put(record.InoKey(record.TabRecount, v, i.Attr.Ino), nil)
+		x.tx.put(record.InoKey(record.TabRecount, x.v, i.Attr.Ino), nil)
 	}
 	return true
 }
 
-// nestQuota gives a quota another parent, which takes over its usage and credits.
-func (t *Tx) nestQuota(v honeyant.VolumeID, id, parent honeyant.QuotaID) {
-	old := t.quotaChain(v, id)
+// nest gives a quota another parent, which takes over its usage and credits.
+func (x quotaTable) nest(id, parent honeyant.QuotaID) {
+	old := x.chain(id)
 	if len(old) == 0 || old[0].Parent == parent {
 		return
 	}
 	q := old[0]
 	// A directory that is not recounted yet may name a quota that now lies below this one.
-	if slices.ContainsFunc(t.quotaChain(v, parent), func(up *quota) bool { return up.id == id }) {
+	if slices.ContainsFunc(x.chain(parent), func(up *quota) bool { return up.id == id }) {
 		return
 	}
 	for _, up := range old[1:] {
 		up.Credits = slices.DeleteFunc(up.Credits, func(c record.Credit) bool { return q.credit(c.Session, c.Quota) >= 0 })
-		t.putQuota(v, up)
+		x.put(up)
 	}
-	for _, up := range t.quotaChain(v, parent) {
+	for _, up := range x.chain(parent) {
 		up.Credits = append(up.Credits, q.Credits...)
-		t.putQuota(v, up)
+		x.put(up)
 	}
-	t.charges = addChange(t.charges, quotaChange{v, q.Parent, q.Used}, -1)
-	t.charges = addChange(t.charges, quotaChange{v, parent, q.Used}, 1)
+	x.tx.charges = addChange(x.tx.charges, quotaChange{x.v, q.Parent, q.Used}, -1)
+	x.tx.charges = addChange(x.tx.charges, quotaChange{x.v, parent, q.Used}, 1)
 	q.Parent = parent
-	t.putQuota(v, q)
+	x.put(q)
 }
 
-// quotaAbove finds a directory's quota by walking up its path. During a recount, Attr.Quota may
+// above finds a directory's quota by walking up its path. During a recount, Attr.Quota may
 // differ from the result.
-func (t *Tx) quotaAbove(v honeyant.VolumeID, dir *Inode) honeyant.QuotaID {
-	for up := range t.ancestors(v, dir) {
+func (x quotaTable) above(dir *Inode) honeyant.QuotaID {
+	for up := range x.tx.ancestors(x.v, dir) {
 		if up.QuotaRoot {
 			return up.Attr.Quota
 		}
@@ -210,33 +214,33 @@ func errCrossQuota(i *Inode) error {
 	return honeyant.E("meta.Quota", honeyant.CrossDevice, record.InoString(i.Attr.Ino), errors.New("the directories have different quotas; copy it instead"))
 }
 
-// moveQuota accounts for a rename. As with project quotas in XFS, a directory cannot move to
+// move accounts for a rename. As with project quotas in XFS, a directory cannot move to
 // another quota: its usage is not known without a walk. Nor can one of several names of a file.
-func (t *Tx) moveQuota(v honeyant.VolumeID, i, from, to *Inode) {
+func (x quotaTable) move(i, from, to *Inode) {
 	switch {
 	case i.Attr.Quota == to.Attr.Quota && !i.QuotaRoot || i.Attr.Ino.InSnapshot():
 		return
-	case t.Shadow:
-		t.fail(ErrNotHeld)
-	case t.quotaAbove(v, from) == t.quotaAbove(v, to):
-		t.prepaid = true // same quota: a pending recount would make this change anyway
+	case x.tx.Shadow:
+		x.tx.fail(ErrNotHeld)
+	case x.above(from) == x.above(to):
+		x.tx.prepaid = true // same quota: a pending recount would make this change anyway
 	case i.Attr.Nlink > 1:
-		t.fail(errCrossQuota(i))
+		x.tx.fail(errCrossQuota(i))
 	}
-	t.assignQuota(v, i, to.Attr.Quota)
+	x.assign(i, to.Attr.Quota)
 }
 
-// linkQuota accounts for a new name of an inode. All its names must lie in one quota.
-func (t *Tx) linkQuota(v honeyant.VolumeID, i, dir *Inode) {
+// link accounts for a new name of an inode. All its names must lie in one quota.
+func (x quotaTable) link(i, dir *Inode) {
 	switch {
 	case i.Attr.Quota == dir.Attr.Quota || i.Attr.Ino.InSnapshot():
 		return
-	case t.Shadow:
-		t.fail(ErrNotHeld)
-	case i.Attr.Nlink > 0 && !t.mayShareQuota(v, i, dir):
-		if own := t.quotaChain(v, i.Attr.Quota); len(own) == 0 || own[0].Dir != 0 {
-			t.fail(errCrossQuota(i))
+	case x.tx.Shadow:
+		x.tx.fail(ErrNotHeld)
+	case i.Attr.Nlink > 0 && !x.mayShare(i, dir):
+		if own := x.chain(i.Attr.Quota); len(own) == 0 || own[0].Dir != 0 {
+			x.tx.fail(errCrossQuota(i))
 		}
 	}
-	t.assignQuota(v, i, dir.Attr.Quota)
+	x.assign(i, dir.Attr.Quota)
 }

@@ -16,8 +16,8 @@ import (
 const stagedLimits = 3
 
 // stage stages the first bytes of an empty file. NoAttr or Quota: it counts as usual.
-func (t *Tx) stage(op string, v honeyant.VolumeID, i *Inode, value []byte) error {
-	if t.Shadow {
+func (x quotaTable) stage(op string, i *Inode, value []byte) error {
+	if x.tx.Shadow {
 		return ErrNotHeld
 	}
 	refused := honeyant.E(op, honeyant.NoAttr, record.XattrStage, nil)
@@ -26,8 +26,8 @@ func (t *Tx) stage(op string, v honeyant.VolumeID, i *Inode, value []byte) error
 		return honeyant.E(op, honeyant.Invalid, record.XattrStage, errors.New("it takes a number of bytes, and an empty file"))
 	}
 	limited := false
-	for _, q := range t.quotaChain(v, i.Attr.Quota) {
-		if (trees{t, v}).inContainerVolume(q.Dir) { // where root is anybody who runs a container
+	for _, q := range x.chain(i.Attr.Quota) {
+		if (trees{x.tx, x.v}).inContainerVolume(q.Dir) { // where root is anybody who runs a container
 			return refused
 		}
 		if q.Limit.Bytes == 0 {
@@ -35,7 +35,7 @@ func (t *Tx) stage(op string, v honeyant.VolumeID, i *Inode, value []byte) error
 		}
 		if limited = true; max(q.Used.Bytes, q.Limit.Bytes)+q.Used.Staged+int64(n) > stagedLimits*q.Limit.Bytes {
 			if q.Used.Orphans > 0 { // the session waits for the reaper
-				return t.errOverQuota(v, q, Amount{Bytes: record.MaxCharge})
+				return x.errOver(q, Amount{Bytes: record.MaxCharge})
 			}
 			return refused
 		}
@@ -48,15 +48,15 @@ func (t *Tx) stage(op string, v honeyant.VolumeID, i *Inode, value []byte) error
 }
 
 // unstage makes a file count in full, unless its new name is a scratch name.
-func (t *Tx) unstage(v honeyant.VolumeID, i, dir *Inode, name string) {
+func (x quotaTable) unstage(i, dir *Inode, name string) {
 	if i.Staged == 0 || record.Scratch(name) {
 		return
 	}
-	if t.Shadow {
-		t.fail(ErrNotHeld) // only the leader knows whether it fits
+	if x.tx.Shadow {
+		x.tx.fail(ErrNotHeld) // only the leader knows whether it fits
 		return
 	}
-	for up := range t.ancestors(v, dir) {
+	for up := range x.tx.ancestors(x.v, dir) {
 		if record.Scratch(up.Name) {
 			return
 		}
@@ -70,7 +70,7 @@ func (t *Tx) fits(q *quota, c quotaChange) bool {
 	if q.free().Covers(c.Amount) {
 		return true
 	}
-	for _, up := range t.quotaChain(c.volume, t.leaving.id) {
+	for _, up := range t.quotas(c.volume).chain(t.leaving.id) {
 		if up.id == q.id {
 			net := c.Minus(t.leaving.Amount)
 			// While earlier ones are open, only real room counts. Else usage would have no bound.

@@ -11,27 +11,27 @@ import (
 )
 
 // queueRetag queues the tree at ino for Retag. 0 stands for the volume's default policy.
-func (t *Tx) queueRetag(v honeyant.VolumeID, ino honeyant.Ino) {
-	t.put(record.InoKey(record.TabRetag, v, ino), nil)
+func (x policyTable) queueRetag(ino honeyant.Ino) {
+	x.tx.put(record.InoKey(record.TabRetag, x.v, ino), nil)
 }
 
 // retagged saves a Retag's cursor, or dequeues the tree when it is done. It does neither if the
 // policy was set again meanwhile, which reset the cursor.
-func (t *Tx) retagged(v honeyant.VolumeID, ino honeyant.Ino, after, next []byte) {
-	k := record.InoKey(record.TabRetag, v, ino)
-	cursor, queued := t.get(k)
+func (x policyTable) retagged(ino honeyant.Ino, after, next []byte) {
+	k := record.InoKey(record.TabRetag, x.v, ino)
+	cursor, queued := x.tx.get(k)
 	switch {
 	case !queued || !bytes.Equal(cursor, after):
 	case len(next) == 0:
-		t.del(k)
+		x.tx.del(k)
 	default:
-		t.put(k, bytes.Clone(next))
+		x.tx.put(k, bytes.Clone(next))
 	}
 }
 
 // retagging reports whether a policy is on its way to the files of a volume.
-func (t *Tx) retagging(v honeyant.VolumeID) bool {
-	key, _ := t.first(record.VolumeKey(record.TabRetag, v, 0))
+func (x policyTable) retagging() bool {
+	key, _ := x.tx.first(record.VolumeKey(record.TabRetag, x.v, 0))
 	return key != nil
 }
 
@@ -39,7 +39,7 @@ func (t *Tx) retagging(v honeyant.VolumeID) bool {
 func (t *Tx) retagOlderFiles() {
 	for _, v := range t.volumes() {
 		if t.usageOf(v).record.StatFS.Inodes > 1 {
-			t.queueRetag(v, allInodes)
+			t.policies(v).queueRetag(allInodes)
 		}
 	}
 }

@@ -66,9 +66,14 @@ func eachUse(t *Tx, v honeyant.VolumeID, from PlacedExtent, fn func(PlacedExtent
 }
 
 // noteUse brings the sparse mark and the usage in line with a chunk's record, which was old before.
-func noteUse(t *Tx, v honeyant.VolumeID, id honeyant.ChunkID, old, r *record.Chunk) {
-	t.setSparse(v, id, old.Sparse(), r.Sparse())
-	if was, is := old.Space(), r.Space(); was != is && !t.Shadow {
-		t.usageOf(v).record.Space.Replace(was, is)
+func (x chunkTable) noteUse(id honeyant.ChunkID, old, r *record.Chunk) {
+	switch k := record.ChunkKey(record.TabSparse, x.v, id); {
+	case r.Sparse() && !old.Sparse():
+		x.tx.put(k, nil)
+	case old.Sparse() && !r.Sparse():
+		x.tx.del(k)
+	}
+	if was, is := old.Space(), r.Space(); was != is && !x.tx.Shadow {
+		x.tx.usageOf(x.v).record.Space.Replace(was, is)
 	}
 }

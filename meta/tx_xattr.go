@@ -7,6 +7,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/util/feature"
+	"github.com/honeyant/honeyant/kv"
 	"github.com/honeyant/honeyant/meta/record"
 )
 
@@ -48,67 +49,97 @@ func xattrWritable(op, name string, i *Inode) error {
 	return nil
 }
 
-// xattrNames calls fn for an inode's attribute names, in order, until fn returns false.
-func (t *Tx) xattrNames(v honeyant.VolumeID, ino honeyant.Ino, fn func(name string) bool) {
-	from := record.XattrKey(v, ino, "")
-	t.scan(from, record.InoKey(record.TabXattr, v, ino+1), func(k, _ []byte) bool { return fn(string(k[len(from):])) })
+// xattrTable keeps the extended attributes and ACLs of a volume's inodes.
+type xattrTable inVolume
+
+func (t *Tx) xattrs(v honeyant.VolumeID) xattrTable { return xattrTable{t, v} }
+
+// each calls fn for an inode's attributes, in order, until fn returns false.
+func (x xattrTable) each(ino honeyant.Ino, fn func(name string, value []byte) bool) {
+	from := record.XattrKey(x.v, ino, "")
+	x.tx.scan(from, record.InoKey(record.TabXattr, x.v, ino+1), func(k, value []byte) bool { return fn(string(k[len(from):]), value) })
 }
 
-// setXattr stores a value that has passed all checks.
-func (t *Tx) setXattr(op string, v honeyant.VolumeID, i *Inode, name string, value []byte) error {
-	k := record.XattrKey(v, i.Attr.Ino, name)
-	if _, had := t.get(k); !had && i.Marks&record.MarkXattr != 0 {
+// set stores a value that has passed all checks.
+func (x xattrTable) set(op string, i *Inode, name string, value []byte) error {
+	k := record.XattrKey(x.v, i.Attr.Ino, name)
+	if _, had := x.tx.get(k); !had && i.Marks&record.MarkXattr != 0 {
 		total := len(name) + 1
-		t.xattrNames(v, i.Attr.Ino, func(n string) bool { total += len(n) + 1; return true })
+		x.each(i.Attr.Ino, func(n string, _ []byte) bool { total += len(n) + 1; return true })
 		if total > maxXattrNames {
 			return honeyant.E(op, honeyant.NoSpace, name, fmt.Errorf("too many extended attributes"))
 		}
 	}
-	t.putXattr(v, i, name, bytes.Clone(value))
+	x.put(i, name, bytes.Clone(value))
 	return nil
 }
 
-func (t *Tx) putXattr(v honeyant.VolumeID, i *Inode, name string, value []byte) {
-	t.countXattr(v, i, name, len(name)+len(value))
-	t.put(record.XattrKey(v, i.Attr.Ino, name), value)
+func (x xattrTable) put(i *Inode, name string, value []byte) {
+	x.count(i, name, len(name)+len(value))
+	x.tx.put(record.XattrKey(x.v, i.Attr.Ino, name), value)
 	i.Marks |= record.MarkXattr | record.XattrMark(name)
 }
 
-// countXattr updates XattrBytes for an attribute that is about to take size bytes.
-func (t *Tx) countXattr(v honeyant.VolumeID, i *Inode, name string, size int) {
-	if t.Level < feature.Staging {
+// count updates XattrBytes for an attribute that is about to take size bytes.
+func (x xattrTable) count(i *Inode, name string, size int) {
+	if x.tx.Level < feature.Staging {
 		return
 	}
 	if i.Marks&record.MarkXattr != 0 {
 		if i.XattrBytes == 0 { // they are from before level 3
-			from := record.XattrKey(v, i.Attr.Ino, "")
-			t.scan(from, record.InoKey(record.TabXattr, v, i.Attr.Ino+1), func(k, value []byte) bool {
-				i.XattrBytes += uint64(len(k) - len(from) + len(value))
+			x.each(i.Attr.Ino, func(name string, value []byte) bool {
+				i.XattrBytes += uint64(len(name) + len(value))
 				return true
 			})
 		}
-		if old, had := t.get(record.XattrKey(v, i.Attr.Ino, name)); had {
+		if old, had := x.tx.get(record.XattrKey(x.v, i.Attr.Ino, name)); had {
 			i.XattrBytes -= min(i.XattrBytes, uint64(len(name)+len(old)))
 		}
 	}
 	i.XattrBytes += uint64(size)
 }
 
-// removeXattr removes an attribute, and reports whether it existed.
-func (t *Tx) removeXattr(v honeyant.VolumeID, i *Inode, name string) bool {
-	k := record.XattrKey(v, i.Attr.Ino, name)
-	if _, ok := t.get(k); !ok {
+// remove removes an attribute, and reports whether it existed.
+func (x xattrTable) remove(i *Inode, name string) bool {
+	k := record.XattrKey(x.v, i.Attr.Ino, name)
+	if !x.tx.has(k) {
 		return false
 	}
 	if i.XattrBytes > 0 { // removing never adds to a quota
-		t.countXattr(v, i, name, 0)
+		x.count(i, name, 0)
 	}
-	t.del(k)
+	x.tx.del(k)
 	i.Marks &^= record.XattrMark(name)
 	left := false
-	t.xattrNames(v, i.Attr.Ino, func(string) bool { left = true; return false })
+	x.each(i.Attr.Ino, func(string, []byte) bool { left = true; return false })
 	if !left {
 		i.Marks &^= record.MarkXattr
 	}
 	return true
+}
+
+func (x xattrTable) clone(src *Inode, to honeyant.Ino) {
+	var names []string
+	if src.Marks&record.MarkXattr != 0 {
+		x.each(src.Attr.Ino, func(name string, _ []byte) bool { names = append(names, name); return true })
+	}
+	for _, name := range names {
+		value, _ := x.tx.get(record.XattrKey(x.v, src.Attr.Ino, name))
+		x.tx.put(record.XattrKey(x.v, to, name), value)
+	}
+}
+
+// movable lists an inode's extended attributes. ok is false if there are too many to move in
+// one operation.
+func (x xattrTable) movable(i *Inode) (list []RawRecord, size int, ok bool) {
+	if ok = true; i.Marks&record.MarkXattr == 0 {
+		return nil, 0, ok
+	}
+	prefix := record.InoKey(record.TabXattr, x.v, i.Attr.Ino)
+	x.tx.scan(prefix, kv.PrefixEnd(prefix), func(k, value []byte) bool {
+		list, size = append(list, RawRecord{Key: bytes.Clone(k), Value: bytes.Clone(value)}), size+len(k)+len(value)
+		ok = len(list) <= maxTrashXattrs && size <= maxTrashXattrBytes
+		return ok
+	})
+	return list, size, ok
 }
