@@ -221,6 +221,22 @@ func TestServices(t *testing.T) {
 			c.saved("documented")
 			c.startSavers()
 		}},
+		part{"stand-in for the Docker driver", func(*container) {
+			lists := func() bool {
+				out, err := c.try("curl", "-sf", "-d{}", "--unix-socket", "/run/docker/plugins/honeyant.sock", "http://plugin/VolumeDriver.List")
+				return err == nil && strings.TrimSpace(out) == "{}"
+			}
+			c.write("/run/docker.pid", "1") // an engine is running
+			c.until(backDeadline, "the driver", lists)
+			c.do("systemctl", "stop", "after", "unordered")
+			c.do("systemctl", "stop", nodeUnit)
+			c.until(backDeadline, "an answer without the daemon", lists)
+			c.do("rm", "/run/docker.pid")
+			c.until(backDeadline, "the stand-in to end", func() bool { return c.do("systemctl", "list-units", "--no-legend", "honeyant-docker-*") == "" })
+			c.do("systemctl", "start", nodeUnit)
+			c.saved("documented")
+			c.startSavers()
+		}},
 		part{"reboot", (*container).rebootSaves},
 		part{"warning", func(*container) {
 			c.do("systemd-run", "--unit=bound", "--property=Requires="+nodeUnit, "sleep", "infinity")
