@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/testing/synclogtest"
 	"github.com/honeyant/honeyant/volume"
-	"github.com/honeyant/honeyant/volume/volumetest"
 )
 
 // A daemon that has no time left closes its volume with changes that were never sent.
@@ -17,7 +17,7 @@ func TestWhatAFailedCloseLeavesIsPublishedOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var mu sync.Mutex
 		lost := map[string]int64{}
-		c := volumetest.NewCluster(t, 2, 1<<30)
+		c := synclogtest.NewCluster(t, 2, 1<<30)
 		v, _ := c.OpenLeased(t, func(o *volume.Options) {
 			o.OnLoss = func(l volume.Loss) {
 				mu.Lock()

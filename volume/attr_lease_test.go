@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/testing/synclogtest"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/volume"
 	"github.com/honeyant/honeyant/volume/volumetest"
@@ -28,7 +29,7 @@ func TestAttrsAreKeptOverCommits(t *testing.T) {
 }
 
 func keepAttrs(t *testing.T, rng *rand.Rand) {
-	c := volumetest.NewCluster(t, 1, 1<<30)
+	c := synclogtest.NewCluster(t, 1, 1<<30)
 	v, _ := c.OpenLeased(t, nil)
 	other, _ := c.OpenLeased(t, nil)
 	var mu sync.Mutex // guards ino and told
@@ -142,7 +143,7 @@ func keepAttrs(t *testing.T, rng *rand.Rand) {
 // Who was told of size and times with bytes that are lost then is told that they are not so.
 func TestLostBytesAreToldOf(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := volumetest.NewCluster(t, 1, 1<<30)
+		c := synclogtest.NewCluster(t, 1, 1<<30)
 		v, _ := c.OpenLeased(t, nil)
 		var mu sync.Mutex // guards told
 		told := map[honeyant.Ino]bool{}
@@ -255,7 +256,7 @@ func TestOwnChangesAreSeenWhileTheyAreFlushed(t *testing.T) {
 // knows.
 func twoNodes(t *testing.T) (a *volume.Volume, asked *volumetest.Leased, b *volume.Volume, d honeyant.Ino) {
 	t.Helper()
-	c := volumetest.NewCluster(t, 2, 1<<30)
+	c := synclogtest.NewCluster(t, 2, 1<<30)
 	a, asked = c.OpenLeased(t, nil)
 	b, _ = c.OpenLeased(t, nil)
 	d = mkdir(t, a, honeyant.RootIno, "d")

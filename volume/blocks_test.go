@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/testing/synclogtest"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/volume"
 	"github.com/honeyant/honeyant/volume/volumetest"
@@ -132,7 +133,7 @@ func TestAllNodesTellTheSameBlocks(t *testing.T) {
 
 func sameBlocks(t *testing.T, seed uint64) {
 	rng := rand.New(rand.NewPCG(seed, 1))
-	c := volumetest.NewCluster(t, 2, 1<<30)
+	c := synclogtest.NewCluster(t, 2, 1<<30)
 	var mounts []*keepingMount
 	for range 3 {
 		v, _ := c.OpenLeased(t, nil)

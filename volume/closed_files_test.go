@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/testing/synclogtest"
 	"github.com/honeyant/honeyant/volume"
-	"github.com/honeyant/honeyant/volume/volumetest"
 )
 
 // Closed files are stored as soon as they fill a pack. No time passes here, so the flusher is idle.
@@ -56,7 +56,7 @@ func TestCrashAmongQueuedPacks(t *testing.T) {
 	const storeTime, files, size = 100 * time.Millisecond, 120, 64 << 10
 	for _, synced := range []int{0, files / 2, files - 20, files - 1} { // stored, queued, last in the queue, dirty
 		synctest.Test(t, func(t *testing.T) {
-			c := volumetest.NewCluster(t, 3, 1<<30)
+			c := synclogtest.NewCluster(t, 3, 1<<30)
 			a, cut := wire(t, c)
 			d := mkdir(t, a, honeyant.RootIno, "d")
 			slow := func(context.Context, honeyant.ChunkID, int) error { time.Sleep(storeTime); return nil }

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/testing/synclogtest"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/volume"
 	"github.com/honeyant/honeyant/volume/volumetest"
@@ -32,7 +33,7 @@ type closed struct {
 // to be stored.
 func closeSlowly(t *testing.T, change func(*volume.Options)) *closed {
 	t.Helper()
-	r := &closed{c: volumetest.NewCluster(t, 2, 1<<30), data: pattern(100_000, 1)}
+	r := &closed{c: synclogtest.NewCluster(t, 2, 1<<30), data: pattern(100_000, 1)}
 	r.v, r.s = r.c.OpenLeased(t, change)
 	r.d = mkdir(t, r.v, honeyant.RootIno, "d")
 	save(t, r.v, r.d, "other", nil)

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/testing/synclogtest"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/rpc/rpctest"
 	"github.com/honeyant/honeyant/volume"
@@ -44,7 +45,7 @@ func readFile(t testing.TB, v *volume.Volume, dir honeyant.Ino, name string) []b
 // Reading many small files costs a few requests, reading them again none.
 func TestSmallFilesAreReadFromPages(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := volumetest.NewCluster(t, 1, 1<<30)
+		c := synclogtest.NewCluster(t, 1, 1<<30)
 		w := c.Open(t, nil)
 		const files = 100
 		dir := mkdir(t, w, honeyant.RootIno, "d")
@@ -88,7 +89,7 @@ func TestSmallFilesAreReadFromPages(t *testing.T) {
 // only lists soon gets only names again.
 func TestTreeIsReadByListings(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := volumetest.NewCluster(t, 1, 1<<30)
+		c := synclogtest.NewCluster(t, 1, 1<<30)
 		w := c.Open(t, nil)
 		const dirs, files = 20, 50
 		var all []honeyant.Ino
@@ -137,7 +138,7 @@ func TestTreeIsReadByListings(t *testing.T) {
 // What lies in chunks is loaded for the files that are read next, a chunk that several share once.
 func TestNeighboursAreLoaded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := volumetest.NewCluster(t, 1, 1<<30)
+		c := synclogtest.NewCluster(t, 1, 1<<30)
 		w := c.Open(t, nil)
 		const files, size = 60, 10_000
 		dir := mkdir(t, w, honeyant.RootIno, "d")
@@ -170,7 +171,7 @@ func TestNeighboursAreLoaded(t *testing.T) {
 // Contents that are remembered name chunks; when these are gone newer extents are asked for.
 func TestRememberedChunkIsGone(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := volumetest.NewCluster(t, 1, 1<<30)
+		c := synclogtest.NewCluster(t, 1, 1<<30)
 		w := c.Open(t, nil)
 		ino := makeFile(t, w, honeyant.RootIno, "f", pattern(10_000, 1))
 		v, s := c.OpenLeased(t, nil)
@@ -216,7 +217,7 @@ func TestUnlinkWhileOpenElsewhere(t *testing.T) {
 		for _, same := range []bool{false, true} {
 			t.Run(fmt.Sprint(c.name, same), func(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) {
-					cl := volumetest.NewCluster(t, 1, 1<<30)
+					cl := synclogtest.NewCluster(t, 1, 1<<30)
 					v, s, way := openOverRoad(t, cl, [2]uint64{1, 2}, func(o *volume.Options) { o.NoJournal = !c.journal })
 					content := pattern(10_000, 7)
 					dir := mkdir(t, v, honeyant.RootIno, "d")
@@ -290,7 +291,7 @@ func outlive(t *testing.T, seed uint64, journal bool) {
 	if journal { // who is cut off for longer than its leases last counts as crashed
 		longest, most, slow = 300*time.Millisecond, 10*time.Millisecond, 20
 	}
-	c := volumetest.NewCluster(t, 1, 1<<30)
+	c := synclogtest.NewCluster(t, 1, 1<<30)
 	var volumes []*volume.Volume
 	var roads []*rpctest.Road
 	var sessions []*volumetest.Leased

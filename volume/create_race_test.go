@@ -10,13 +10,14 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/testing/synclogtest"
 	"github.com/honeyant/honeyant/volume/volumetest"
 )
 
 // An exclusive create waits for the leader. Its file counts as open meanwhile, whoever removes it.
 func TestCreateOpensAFileThatIsRemovedAtOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := volumetest.NewCluster(t, 2, 1<<30)
+		c := synclogtest.NewCluster(t, 2, 1<<30)
 		v, _, _ := openOverBoundedRoad(t, c, [2]uint64{1, 2}, 20*time.Millisecond, 20, nil)
 		fs := volumetest.OverVolume(v)
 		for n := range 300 {

@@ -11,10 +11,10 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/testing/synclogtest"
 	"github.com/honeyant/honeyant/internal/util/faultpoint/faulttest"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/volume"
-	"github.com/honeyant/honeyant/volume/volumetest"
 )
 
 // However long a machine is cut off, and whatever another one does in the same directory meanwhile:
@@ -34,7 +34,7 @@ func TestWhatIsSyncedOutlivesCuts(t *testing.T) {
 }
 
 func cutRun(t *testing.T, seed uint64) {
-	c := volumetest.NewCluster(t, 2, 1<<30)
+	c := synclogtest.NewCluster(t, 2, 1<<30)
 	faulttest.On(t, seed, faulttest.Random(seed)...)
 	a, cut := wire(t, c)
 	b, _ := c.OpenLeased(t, nil)

@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/testing/synclogtest"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/volume"
-	"github.com/honeyant/honeyant/volume/volumetest"
 )
 
 // A machine that keeps evicting what it holds loses none of its changes, whatever they are.
@@ -24,7 +24,7 @@ func TestEvictionLosesNoChange(t *testing.T) {
 	}
 	for seed := range seeds {
 		synctest.Test(t, func(t *testing.T) {
-			c := volumetest.NewCluster(t, 2, 1<<30)
+			c := synclogtest.NewCluster(t, 2, 1<<30)
 			v, _ := c.OpenLeased(t, func(o *volume.Options) {
 				o.JournalMemory, o.FlushInterval = 100_000<<(seed%2), 100*time.Millisecond
 			})
@@ -54,7 +54,7 @@ func TestEvictionLosesNoChange(t *testing.T) {
 // would refuse them, and a sync would report that as a loss.
 func TestRemovedFileWithoutExtentsIsGone(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := volumetest.NewCluster(t, 2, 1<<30)
+		c := synclogtest.NewCluster(t, 2, 1<<30)
 		a := c.Open(t, nil)
 		b, _ := c.OpenLeased(t, nil)
 		d := mkdir(t, a, honeyant.RootIno, "d")
@@ -81,7 +81,7 @@ func TestRemovedFileWithoutExtentsIsGone(t *testing.T) {
 func TestSyncPassesAnEviction(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const memory, returnTime = 1 << 20, 3 * time.Second
-		c := volumetest.NewCluster(t, 2, 1<<30)
+		c := synclogtest.NewCluster(t, 2, 1<<30)
 		v, s := c.OpenLeased(t, func(o *volume.Options) { o.JournalMemory = memory })
 		var returning atomic.Bool
 		slow := func([]meta.OpenFile) { returning.Store(true); time.Sleep(returnTime) }

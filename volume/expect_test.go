@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/testing/synclogtest"
 	"github.com/honeyant/honeyant/volume"
-	"github.com/honeyant/honeyant/volume/volumetest"
 )
 
 // A machine writes under a lease and is cut off before the commit. Its late commit overwrites
@@ -26,7 +26,7 @@ func TestLateCommitOverwritesNothing(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				cluster := volumetest.NewCluster(t, 2, 1<<30)
+				cluster := synclogtest.NewCluster(t, 2, 1<<30)
 				a, cut := wire(t, cluster)
 				b, _ := cluster.OpenLeased(t, nil)
 				ino := save(t, a, honeyant.RootIno, "f", []byte("original."))

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/testing/synclogtest"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/volume"
 	"github.com/honeyant/honeyant/volume/volumetest"
@@ -38,7 +39,7 @@ func failWrites(c *volumetest.Cluster, err error) {
 // opened later, since somebody knows.
 func TestLostWriteIsToldOncePerDescriptor(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := volumetest.NewCluster(t, 2, 1<<30)
+		c := synclogtest.NewCluster(t, 2, 1<<30)
 		v := c.Open(t, nil)
 		f := create(t, v, "f")
 		g, idle := open(t, v, "f", readWrite), open(t, v, "f", readWrite)
@@ -75,7 +76,7 @@ func TestLostWriteIsToldOncePerDescriptor(t *testing.T) {
 // A store that fails in the middle is replaced by another; a short outage of all is waited for.
 func TestStoresFailAndComeBack(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := volumetest.NewCluster(t, 4, 1<<30)
+		c := synclogtest.NewCluster(t, 4, 1<<30)
 		v := c.Open(t, nil)
 		f := create(t, v, "f")
 		c.Chunks.Fail(1, true)
@@ -101,7 +102,7 @@ func TestStoresFailAndComeBack(t *testing.T) {
 
 func TestFullClusterIsNoSpace(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := volumetest.NewCluster(t, 2, 3<<20)
+		c := synclogtest.NewCluster(t, 2, 3<<20)
 		v := c.Open(t, nil)
 		f := create(t, v, "f")
 		var err error
@@ -130,7 +131,7 @@ func TestFullClusterIsNoSpace(t *testing.T) {
 // Dirty bytes are sent after FlushInterval without anybody asking.
 func TestFlushInterval(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := volumetest.NewCluster(t, 2, 1<<30)
+		c := synclogtest.NewCluster(t, 2, 1<<30)
 		v, w := c.Open(t, nil), c.Open(t, nil)
 		f := create(t, v, "f")
 		size := func() uint64 {
@@ -163,7 +164,7 @@ func TestFlushInterval(t *testing.T) {
 // V4: writers block when the memory is used up, and go on when the stores do.
 func TestWritersWaitForMemory(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := volumetest.NewCluster(t, 2, 1<<30)
+		c := synclogtest.NewCluster(t, 2, 1<<30)
 		v := c.Open(t, func(o *volume.Options) { o.WriteMemory = 1 << 20 })
 		gate := make(chan struct{})
 		fn := func(ctx context.Context, _ honeyant.ChunkID, _ int) error {
@@ -214,7 +215,7 @@ func TestWritersWaitForMemory(t *testing.T) {
 // not lost if the outage was short.
 func TestNoQuorum(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := volumetest.NewCluster(t, 2, 1<<30)
+		c := synclogtest.NewCluster(t, 2, 1<<30)
 		v := c.Open(t, nil)
 		f := create(t, v, "f")
 		write(t, f, []byte("before"), 0)
@@ -249,7 +250,7 @@ func TestNoQuorum(t *testing.T) {
 // goes on.
 func TestFencedSession(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := volumetest.NewCluster(t, 2, 1<<30)
+		c := synclogtest.NewCluster(t, 2, 1<<30)
 		first := c.NewSession(t)
 		fenced := make(chan volume.Meta, 10)
 		v := c.Open(t, func(o *volume.Options) {
@@ -297,7 +298,7 @@ func TestFencedSession(t *testing.T) {
 
 // V6: a chunk that is gone makes the reader ask for newer extents [25].
 func TestReaderRacesWithReclaim(t *testing.T) {
-	c := volumetest.NewCluster(t, 2, 1<<30)
+	c := synclogtest.NewCluster(t, 2, 1<<30)
 	a, b := c.Open(t, nil), c.Open(t, nil)
 	f := create(t, a, "f")
 	write(t, f, pattern(50_000, 1), 0)
@@ -328,7 +329,7 @@ func TestReaderRacesWithReclaim(t *testing.T) {
 // A read waits for stores that restart, and ends at its deadline if they do not.
 func TestReadWaitsForStores(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := volumetest.NewCluster(t, 2, 1<<30)
+		c := synclogtest.NewCluster(t, 2, 1<<30)
 		v := c.Open(t, nil)
 		f := create(t, v, "f")
 		write(t, f, pattern(50_000, 1), 0)
@@ -356,7 +357,7 @@ func TestReadWaitsForStores(t *testing.T) {
 // What is written while there is no live session waits for the next one.
 func TestWritesWaitForTheNextSession(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := volumetest.NewCluster(t, 2, 1<<30)
+		c := synclogtest.NewCluster(t, 2, 1<<30)
 		first := c.NewSession(t)
 		v := c.Open(t, func(o *volume.Options) { o.Meta = first })
 		f := create(t, v, "f")
@@ -383,7 +384,7 @@ func TestWritesWaitForTheNextSession(t *testing.T) {
 
 // V7: the low-water mark stays below every chunk on its way, and follows what is settled [10].
 func TestLowWaterMark(t *testing.T) {
-	c := volumetest.NewCluster(t, 2, 1<<30)
+	c := synclogtest.NewCluster(t, 2, 1<<30)
 	s := c.NewSession(t)
 	v := c.Open(t, func(o *volume.Options) { o.Meta = s })
 	var mu sync.Mutex
@@ -438,7 +439,7 @@ func TestLowWaterMark(t *testing.T) {
 // A policy that asks for more copies than it did when a chunk was placed makes the leader refuse
 // the commit: the chunk is placed anew, nothing is lost.
 func TestPolicyRaisedDuringWrite(t *testing.T) {
-	c := volumetest.NewCluster(t, 3, 1<<30)
+	c := synclogtest.NewCluster(t, 3, 1<<30)
 	s := c.NewSession(t)
 	v := c.Open(t, func(o *volume.Options) { o.Meta = s })
 	set := func(copies uint8) {
@@ -473,7 +474,7 @@ func TestRandomIOOverFailingStores(t *testing.T) {
 	seed := uint64(time.Now().UnixNano()) // outside: inside the clock starts at a fixed moment
 	synctest.Test(t, func(t *testing.T) {
 		t.Logf("seed %d", seed)
-		c := volumetest.NewCluster(t, 3, 1<<30)
+		c := synclogtest.NewCluster(t, 3, 1<<30)
 		small := func(o *volume.Options) { o.WriteMemory, o.ReadMemory = 256<<10, 256<<10 }
 		a, b := c.Open(t, small), c.Open(t, small)
 		var mu sync.Mutex // guards r
@@ -527,7 +528,7 @@ type slowMeta struct {
 
 // openSlow opens a volume over one.
 func openSlow(t *testing.T) (*volumetest.Cluster, *slowMeta, *volume.Volume) {
-	c := volumetest.NewCluster(t, 2, 1<<30)
+	c := synclogtest.NewCluster(t, 2, 1<<30)
 	s := &slowMeta{Session: c.NewSession(t)}
 	return c, s, c.Open(t, func(o *volume.Options) { o.Meta = s })
 }
@@ -548,7 +549,7 @@ func (s *slowMeta) Do(ctx context.Context, op meta.Op) (meta.Reply, error) {
 // under the next.
 func TestOpensDuringResetBelongToTheNewSession(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := volumetest.NewCluster(t, 2, 1<<30)
+		c := synclogtest.NewCluster(t, 2, 1<<30)
 		first := &slowMeta{Session: c.NewSession(t)}
 		var v *volume.Volume
 		reset := func() {
@@ -660,7 +661,7 @@ func TestWriteDuringCloseAndCommit(t *testing.T) {
 // for all its tries.
 func TestLastingConflictIsUnavailable(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := volumetest.NewCluster(t, 2, 1<<30)
+		c := synclogtest.NewCluster(t, 2, 1<<30)
 		s := c.NewSession(t)
 		v := c.Open(t, func(o *volume.Options) { o.Meta = s })
 		before := func(op meta.Op) error {
@@ -688,7 +689,7 @@ func TestLastingConflictIsUnavailable(t *testing.T) {
 // A store that fails while it is written to is never replaced by another one of a node that has a
 // copy.
 func TestReplacementIsOnAnotherNode(t *testing.T) {
-	c := volumetest.NewCluster(t, 4, 1<<30)
+	c := synclogtest.NewCluster(t, 4, 1<<30)
 	twoDisks := func() *honeyant.Map { // store 3 is in node 1, too
 		m := c.Map()
 		m.Stores[2].Node = 1
@@ -740,7 +741,7 @@ func (w *watchedChunks) Write(ctx context.Context, id honeyant.ChunkID, data []b
 // neither is the program's business.
 func TestCutsWaitAndAreDivided(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := volumetest.NewCluster(t, 2, 1<<30)
+		c := synclogtest.NewCluster(t, 2, 1<<30)
 		s := c.NewSession(t)
 		v := c.Open(t, func(o *volume.Options) { o.Meta = s })
 		f := create(t, v, "f")
@@ -778,7 +779,7 @@ func TestCutsWaitAndAreDivided(t *testing.T) {
 // A truncation drops what is dirty behind the new size; if it fails that must not go unsaid.
 func TestFailedTruncationTellsWhatItDropped(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := volumetest.NewCluster(t, 2, 1<<30)
+		c := synclogtest.NewCluster(t, 2, 1<<30)
 		s := c.NewSession(t)
 		v := c.Open(t, func(o *volume.Options) { o.Meta = s })
 		f := create(t, v, "f")

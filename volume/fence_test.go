@@ -12,6 +12,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/mount/fence"
 	"github.com/honeyant/honeyant/internal/mount/handover"
+	"github.com/honeyant/honeyant/internal/testing/synclogtest"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/volume"
 	"github.com/honeyant/honeyant/volume/buffers"
@@ -52,7 +53,7 @@ func stallUploads(c *volumetest.Cluster) (resume func()) {
 
 func TestWaitingWriteEndsWithItsLock(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := volumetest.NewCluster(t, 3, 1<<30)
+		c := synclogtest.NewCluster(t, 3, 1<<30)
 		v := c.Open(t, func(o *volume.Options) { o.WriteMemory = buffers.MinPool })
 		f := create(t, v, "f")
 		lockThrough(t, v, f)
@@ -75,7 +76,7 @@ func TestWaitingWriteEndsWithItsLock(t *testing.T) {
 
 func TestMappedPagesStayOutWhileAFencedFileIsOpen(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := volumetest.NewCluster(t, 3, 1<<30)
+		c := synclogtest.NewCluster(t, 3, 1<<30)
 		v := c.Open(t, nil)
 		f := create(t, v, "f")
 		lockThrough(t, v, f)
@@ -155,7 +156,7 @@ func TestBytesOfADeadSessionAreNotRestored(t *testing.T) {
 			defer left.Close()
 			return len(left.Runs)
 		}
-		c := volumetest.NewCluster(t, 3, 1<<30)
+		c := synclogtest.NewCluster(t, 3, 1<<30)
 		v := c.Open(t, func(o *volume.Options) { o.Arena = arena })
 		defer stallUploads(c)()
 		write(t, create(t, v, "f"), pattern(1<<20, 1), 0)

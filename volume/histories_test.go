@@ -11,6 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/honeyant/honeyant/internal/testing/synclogtest"
 	"github.com/honeyant/honeyant/rpc/rpctest"
 	"github.com/honeyant/honeyant/volume"
 	"github.com/honeyant/honeyant/volume/historytest"
@@ -45,7 +46,7 @@ func TestHistoriesAreLinearizable(t *testing.T) {
 }
 
 func historyRun(t *testing.T, seed uint64) *historytest.History {
-	c := volumetest.NewCluster(t, 2, 1<<30)
+	c := synclogtest.NewCluster(t, 2, 1<<30)
 	start := func(i int, stream uint64) *node {
 		n := &node{}
 		n.v, n.s, n.road = openOverBoundedRoad(t, c, [2]uint64{seed, stream}, 20*time.Millisecond, 20, func(o *volume.Options) { o.TakeNames = i }) // 0: as many as fit

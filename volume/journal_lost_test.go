@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/testing/synclogtest"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/volume"
 	"github.com/honeyant/honeyant/volume/volumetest"
@@ -20,7 +21,7 @@ import (
 // is told so by that very call: a file whose fsync returned nothing is there.
 func TestSyncNeverAnswersBeforeItsResult(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := volumetest.NewCluster(t, 2, 1<<30)
+		c := synclogtest.NewCluster(t, 2, 1<<30)
 		a, cut := wire(t, c)
 		b, _ := c.OpenLeased(t, nil)
 		told, kept := 0, 0
@@ -75,7 +76,7 @@ func TestSyncNeverAnswersBeforeItsResult(t *testing.T) {
 // else.
 func TestRefusalsConcernTheirFilesOnly(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := volumetest.NewCluster(t, 2, 1<<30)
+		c := synclogtest.NewCluster(t, 2, 1<<30)
 		a, cut := wire(t, c)
 		b, _ := c.OpenLeased(t, nil)
 		lost, kept := mkdir(t, a, honeyant.RootIno, "lost"), mkdir(t, a, honeyant.RootIno, "kept")
@@ -146,7 +147,7 @@ func TestRefusalsConcernTheirFilesOnly(t *testing.T) {
 // the one that took its name.
 func TestNothingIsBuiltOnWhatWasRefused(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := volumetest.NewCluster(t, 2, 1<<30)
+		c := synclogtest.NewCluster(t, 2, 1<<30)
 		a, cut := wire(t, c)
 		b, _ := c.OpenLeased(t, nil)
 		d, lost, kept := mkdir(t, a, honeyant.RootIno, "d"), mkdir(t, a, honeyant.RootIno, "lost"), mkdir(t, a, honeyant.RootIno, "kept")
@@ -186,7 +187,7 @@ func TestNothingIsBuiltOnWhatWasRefused(t *testing.T) {
 // fsync hears of it.
 func TestDeletedFilesTakeNoChanges(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := volumetest.NewCluster(t, 2, 1<<30)
+		c := synclogtest.NewCluster(t, 2, 1<<30)
 		v, _ := c.OpenLeased(t, nil)
 		d, other := mkdir(t, v, honeyant.RootIno, "d"), mkdir(t, v, honeyant.RootIno, "other")
 		for n := range 20 {
@@ -219,7 +220,7 @@ func TestDeletedFilesTakeNoChanges(t *testing.T) {
 // waits, so that programs hear of it themselves.
 func TestCloseTellsAfterALoss(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := volumetest.NewCluster(t, 2, 1<<30)
+		c := synclogtest.NewCluster(t, 2, 1<<30)
 		v, _ := c.OpenLeased(t, nil)
 		d := mkdir(t, v, honeyant.RootIno, "d")
 		kept := save(t, v, d, "kept", pattern(10_000, 1))
@@ -264,7 +265,7 @@ func TestCloseTellsAfterALoss(t *testing.T) {
 // A new file whose bytes are lost does not take the place of an old one: the rename fails.
 func TestLostFileReplacesNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := volumetest.NewCluster(t, 2, 1<<30)
+		c := synclogtest.NewCluster(t, 2, 1<<30)
 		v, _ := c.OpenLeased(t, nil)
 		d := mkdir(t, v, honeyant.RootIno, "d")
 		save(t, v, d, "config", pattern(10_000, 1))
@@ -294,7 +295,7 @@ func TestNothingLandsBehindALoss(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				c := volumetest.NewCluster(t, 2, 1<<30)
+				c := synclogtest.NewCluster(t, 2, 1<<30)
 				v := c.Open(t, nil)
 				from, f := create(t, v, "from"), create(t, v, "f")
 				write(t, from, pattern(300_000, 0), 0)
@@ -346,7 +347,7 @@ func (p *picky) DoLeased(ctx context.Context, op meta.Op, w meta.Want) (meta.Rep
 // A change that the leader cannot take at all is lost alone.
 func TestOneBadRecordIsLostAlone(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := volumetest.NewCluster(t, 2, 1<<30)
+		c := synclogtest.NewCluster(t, 2, 1<<30)
 		s := &picky{c.NewLeased(t, nil), 0o707}
 		v := c.Open(t, func(o *volume.Options) { o.Meta = s })
 		time.Sleep(3 * time.Second) // it has leases by then

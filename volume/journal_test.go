@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/testing/synclogtest"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/remote"
 	"github.com/honeyant/honeyant/volume"
@@ -50,7 +51,7 @@ func load(t testing.TB, v *volume.Volume, ino honeyant.Ino) []byte {
 // same.
 func TestSoleUserMakesFilesLocally(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := volumetest.NewCluster(t, 3, 1<<30)
+		c := synclogtest.NewCluster(t, 3, 1<<30)
 		a, sa := c.OpenLeased(t, nil)
 		b, _ := c.OpenLeased(t, nil)
 		d := mkdir(t, a, honeyant.RootIno, "d")
@@ -84,7 +85,7 @@ func TestSoleUserMakesFilesLocally(t *testing.T) {
 // goes on by itself.
 func TestNumbersDoNotRunOut(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := volumetest.NewCluster(t, 2, 1<<30)
+		c := synclogtest.NewCluster(t, 2, 1<<30)
 		a, s := c.OpenLeased(t, nil)
 		d := mkdir(t, a, honeyant.RootIno, "d")
 		save(t, a, d, "first", nil)
@@ -133,7 +134,7 @@ func TestChangesSurviveInOrder(t *testing.T) {
 		r := rand.New(rand.NewPCG(seed, 1))
 		t.Logf("seed %d", seed)
 		for round := range 20 {
-			c := volumetest.NewCluster(t, 2, 1<<30)
+			c := synclogtest.NewCluster(t, 2, 1<<30)
 			a, cut := wire(t, c)
 			d := mkdir(t, a, honeyant.RootIno, "d")
 			if err := a.Sync(bg); err != nil {
@@ -191,7 +192,7 @@ func TestRenameReplacesWholeFiles(t *testing.T) {
 		r := rand.New(rand.NewPCG(seed, 2))
 		t.Logf("seed %d", seed)
 		for range 30 {
-			c := volumetest.NewCluster(t, 2, 1<<30)
+			c := synclogtest.NewCluster(t, 2, 1<<30)
 			a, cut := wire(t, c)
 			d := mkdir(t, a, honeyant.RootIno, "d")
 			save(t, a, d, "config", pattern(20_000, 0))
@@ -242,7 +243,7 @@ func TestRenameReplacesWholeFiles(t *testing.T) {
 // descriptor and by the next Sync, and goes on.
 func TestLostLeaseIsTold(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := volumetest.NewCluster(t, 2, 1<<30)
+		c := synclogtest.NewCluster(t, 2, 1<<30)
 		a, cut := wire(t, c)
 		b, _ := c.OpenLeased(t, nil)
 		d := mkdir(t, a, honeyant.RootIno, "d")
@@ -292,7 +293,7 @@ func TestLostLeaseIsTold(t *testing.T) {
 // What stat tells of a file's times does not change when its bytes are committed.
 func TestTimesStayAtCommit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := volumetest.NewCluster(t, 2, 1<<30)
+		c := synclogtest.NewCluster(t, 2, 1<<30)
 		leased, _ := c.OpenLeased(t, nil)
 		for name, v := range map[string]*volume.Volume{"leased": leased, "plain": c.Open(t, nil)} {
 			d := mkdir(t, v, honeyant.RootIno, name)
@@ -328,7 +329,7 @@ func TestTimesStayAtCommit(t *testing.T) {
 // page at a time.
 func TestGivenBackFilesAreFoundByPages(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := volumetest.NewCluster(t, 2, 1<<30)
+		c := synclogtest.NewCluster(t, 2, 1<<30)
 		v, s := c.OpenLeased(t, func(o *volume.Options) { o.JournalMemory = 200_000 })
 		d := mkdir(t, v, honeyant.RootIno, "d")
 		const files = 2000
@@ -360,7 +361,7 @@ func TestGivenBackFilesAreFoundByPages(t *testing.T) {
 func TestLargeDirectoryIsTakenInParts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const files = 9000
-		c := volumetest.NewCluster(t, 2, 1<<30)
+		c := synclogtest.NewCluster(t, 2, 1<<30)
 		a, _ := c.OpenLeased(t, nil)
 		root := honeyant.Ino(honeyant.RootIno)
 		name := func(n int) string { return fmt.Sprintf("f%05d", n) }
@@ -439,7 +440,7 @@ func TestLeasesComeBesideDeletions(t *testing.T) {
 		t.Run(fmt.Sprintf("told=%v", told), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				const files = 500
-				c := volumetest.NewCluster(t, 2, 1<<30)
+				c := synclogtest.NewCluster(t, 2, 1<<30)
 				a, _ := c.OpenLeased(t, nil)
 				v, s := c.OpenLeased(t, nil)
 				d := mkdir(t, a, honeyant.RootIno, "d")
@@ -504,7 +505,7 @@ func first(entry string) string { name, _, _ := strings.Cut(entry, " "); return 
 // deleted.
 func TestLargeDirectoryStaysHeld(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := volumetest.NewCluster(t, 2, 1<<30)
+		c := synclogtest.NewCluster(t, 2, 1<<30)
 		v, s := c.OpenLeased(t, func(o *volume.Options) { o.JournalMemory = 400_000 })
 		d := mkdir(t, v, honeyant.RootIno, "d")
 		const files = 4500 // more names than one Take tells
@@ -552,7 +553,7 @@ func TestOpenFlushComesFirst(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		t.Logf("seed %d", seed)
 		r := rand.New(rand.NewPCG(seed, 4))
-		c := volumetest.NewCluster(t, 2, 1<<30)
+		c := synclogtest.NewCluster(t, 2, 1<<30)
 		b, _ := c.OpenLeased(t, nil)
 		for round := range 30 {
 			cut := &atomic.Bool{}
@@ -602,7 +603,7 @@ func TestOpenFlushComesFirst(t *testing.T) {
 // went to the leader before it was deleted, nor if the answer to its deletion is not there yet.
 func TestDeletedFilesAreClaimed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := volumetest.NewCluster(t, 2, 1<<30)
+		c := synclogtest.NewCluster(t, 2, 1<<30)
 		a, s := c.OpenLeased(t, nil)
 		d := mkdir(t, a, honeyant.RootIno, "d")
 		beginRun(t, a, d)
@@ -643,7 +644,7 @@ func TestDeletedFilesAreClaimed(t *testing.T) {
 // be covered by that one: it is not remembered, since nobody would be recalled when it changes.
 func TestAnswersUnderAReturningLease(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := volumetest.NewCluster(t, 2, 1<<30)
+		c := synclogtest.NewCluster(t, 2, 1<<30)
 		a, s := c.OpenLeased(t, nil)
 		b, _ := c.OpenLeased(t, nil)
 		d := mkdir(t, a, honeyant.RootIno, "d")
@@ -683,7 +684,7 @@ func TestAnswersUnderAReturningLease(t *testing.T) {
 // Who asks the leader by number finds what was published.
 func TestPublish(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := volumetest.NewCluster(t, 2, 1<<30)
+		c := synclogtest.NewCluster(t, 2, 1<<30)
 		v, _ := c.OpenLeased(t, nil)
 		d := mkdir(t, v, honeyant.RootIno, "d")
 		beginRun(t, v, d)

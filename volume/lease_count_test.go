@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/testing/synclogtest"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/rpc/rpctest"
 	"github.com/honeyant/honeyant/volume"
@@ -38,7 +39,7 @@ func TestLeasesAreHeldWhereTheyAreCounted(t *testing.T) {
 			seed := rand.Uint64()
 			synctest.Test(t, func(t *testing.T) {
 				t.Logf("seed %d", seed)
-				c := volumetest.NewCluster(t, 2, 1<<30)
+				c := synclogtest.NewCluster(t, 2, 1<<30)
 				var volumes []*volume.Volume
 				var roads []*rpctest.Road
 				for i := range 3 {
@@ -133,7 +134,7 @@ func disorder(v *volume.Volume, r *rand.Rand) {
 // that are held, not all that were.
 func TestManyFilesLeaveNoLeases(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := volumetest.NewCluster(t, 2, 1<<30)
+		c := synclogtest.NewCluster(t, 2, 1<<30)
 		v, _ := c.OpenLeased(t, func(o *volume.Options) { o.JournalMemory = 300_000 })
 		d := mkdir(t, v, honeyant.RootIno, "d")
 		const files = 2000
@@ -158,7 +159,7 @@ func TestManyFilesLeaveNoLeases(t *testing.T) {
 // A directory that grows past the memory for held records is returned.
 func TestGrowingDirectoryIsEvicted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := volumetest.NewCluster(t, 1, 1<<30)
+		c := synclogtest.NewCluster(t, 1, 1<<30)
 		v, _ := c.OpenLeased(t, func(o *volume.Options) { o.JournalMemory = 100_000 })
 		d := mkdir(t, v, honeyant.RootIno, "d")
 		for n := range 2000 {

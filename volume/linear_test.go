@@ -13,11 +13,11 @@ import (
 	"github.com/anishathalye/porcupine"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/testing/synclogtest"
 	"github.com/honeyant/honeyant/internal/util/faultpoint/faulttest"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/rpc/rpctest"
 	"github.com/honeyant/honeyant/volume"
-	"github.com/honeyant/honeyant/volume/volumetest"
 )
 
 // linearOp is an operation on a name, or on the size of the file "reg".
@@ -82,7 +82,7 @@ func TestNamesAreLinearizable(t *testing.T) {
 
 func linearRun(t *testing.T, seed uint64) {
 	t.Logf("seed %d", seed)
-	c := volumetest.NewCluster(t, 1, 1<<30)
+	c := synclogtest.NewCluster(t, 1, 1<<30)
 	faulttest.On(t, seed, faulttest.Random(seed)...)
 	var volumes []*volume.Volume
 	var roads []*rpctest.Road

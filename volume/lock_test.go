@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/testing/synclogtest"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/volume"
 	"github.com/honeyant/honeyant/volume/volumetest"
@@ -23,7 +24,7 @@ import (
 // error.
 func TestLocksOfAFileThatTheLeaderDoesNotKnow(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := volumetest.NewCluster(t, 3, 1<<30)
+		c := synclogtest.NewCluster(t, 3, 1<<30)
 		v, _ := c.OpenLeased(t, nil)
 		dir := mkdir(t, v, honeyant.RootIno, "d")
 		made := func(name string) *volume.File {
@@ -72,7 +73,7 @@ func posixLock(owner uint64, write bool) meta.FileLock {
 // with what was written under them.
 func TestLocksUnderALease(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := volumetest.NewCluster(t, 3, 1<<30)
+		c := synclogtest.NewCluster(t, 3, 1<<30)
 		a, asked := c.OpenLeased(t, nil)
 		b, _ := c.OpenLeased(t, nil)
 		f := create(t, a, "f")
@@ -125,7 +126,7 @@ func TestLocksUnderALease(t *testing.T) {
 // written to it.
 func TestLockedFilesAreTaken(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := volumetest.NewCluster(t, 3, 1<<30)
+		c := synclogtest.NewCluster(t, 3, 1<<30)
 		a, sa := c.OpenLeased(t, nil)
 		closeFile(t, create(t, a, "f"))
 		if err := errors.Join(a.Close(bg), sa.Close(bg)); err != nil {
@@ -158,7 +159,7 @@ func TestLockedFilesAreTaken(t *testing.T) {
 // any, and those that there are stay.
 func TestLocksAreToldLater(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := volumetest.NewCluster(t, 3, 1<<30)
+		c := synclogtest.NewCluster(t, 3, 1<<30)
 		a, asked := c.OpenLeased(t, nil)
 		b, _ := c.OpenLeased(t, nil)
 		f := create(t, a, "f")
@@ -193,7 +194,7 @@ func TestLocksHoldNoFlushUp(t *testing.T) {
 		t.Run(fmt.Sprintf("deleted %v", deleted), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				const files = 1000
-				c := volumetest.NewCluster(t, 3, 1<<30)
+				c := synclogtest.NewCluster(t, 3, 1<<30)
 				v, asked := c.OpenLeased(t, func(o *volume.Options) { o.JournalMemory = 400_000 })
 				d := mkdir(t, v, honeyant.RootIno, "d")
 				slow := func(op meta.Op, do func()) {
@@ -254,7 +255,7 @@ func TestLocksHoldNoFlushUp(t *testing.T) {
 // else can change the file: steps of a counter under locks were lost.
 func TestLeaseOnAnOpenFile(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := volumetest.NewCluster(t, 3, 1<<30)
+		c := synclogtest.NewCluster(t, 3, 1<<30)
 		a, asked := c.OpenLeased(t, nil)
 		b, sb := c.OpenLeased(t, nil)
 		closeFile(t, create(t, a, "f"))
@@ -302,7 +303,7 @@ func TestCountingUnderLocks(t *testing.T) {
 }
 
 func countUnderLocks(t *testing.T, seed uint64) {
-	c := volumetest.NewCluster(t, 3, 1<<30)
+	c := synclogtest.NewCluster(t, 3, 1<<30)
 	const nodes, bursts, steps = 3, 10, 20
 	var group sync.WaitGroup
 	var swapped atomic.Int64
@@ -339,7 +340,7 @@ func TestCurrentFilesShowTheLastHoldersWrites(t *testing.T) {
 	var current, behind int
 	for seed := range uint64(10) {
 		synctest.Test(t, func(t *testing.T) {
-			c, r := volumetest.NewCluster(t, 3, 1<<30), rand.New(rand.NewPCG(seed, 0))
+			c, r := synclogtest.NewCluster(t, 3, 1<<30), rand.New(rand.NewPCG(seed, 0))
 			var volumes [2]*volume.Volume
 			var files [2]*volume.File
 			for n := range volumes {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/testing/synclogtest"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/volume"
 	"github.com/honeyant/honeyant/volume/volumetest"
@@ -22,7 +23,7 @@ func TestSuiteLeased(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			volumetest.Suite(t, func(t *testing.T) (a, b volumetest.FS) {
-				cluster := volumetest.NewCluster(t, 3, 1<<30)
+				cluster := synclogtest.NewCluster(t, 3, 1<<30)
 				va, _ := cluster.OpenLeased(t, change)
 				vb, _ := cluster.OpenLeased(t, change)
 				return volumetest.OverVolume(va), volumetest.OverVolume(vb)
@@ -60,7 +61,7 @@ func names(t testing.TB, v *volume.Volume, dir honeyant.Ino) (list []string) {
 // Everything that a does is seen by b's next call and by a's own, whatever both remember.
 func TestEveryChangeIsSeen(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := volumetest.NewCluster(t, 1, 1<<30)
+		c := synclogtest.NewCluster(t, 1, 1<<30)
 		a, _ := c.OpenLeased(t, nil)
 		b, _ := c.OpenLeased(t, nil)
 		fresh := c.Open(t, nil) // remembers nothing
@@ -176,7 +177,7 @@ func TestEveryChangeIsSeen(t *testing.T) {
 // What is known costs no request, and neither does what a directory is known not to have.
 func TestWarmTreeCostsNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := volumetest.NewCluster(t, 1, 1<<30)
+		c := synclogtest.NewCluster(t, 1, 1<<30)
 		v, s := c.OpenLeased(t, nil)
 		d := mkdir(t, v, honeyant.RootIno, "d")
 		for i := range 100 {
@@ -229,7 +230,7 @@ func TestWarmTreeCostsNothing(t *testing.T) {
 
 // Many at once over little memory; the race detector looks on.
 func TestManyAtOnceOverLittleMemory(t *testing.T) {
-	c := volumetest.NewCluster(t, 1, 1<<30)
+	c := synclogtest.NewCluster(t, 1, 1<<30)
 	a, _ := c.OpenLeased(t, func(o *volume.Options) { o.NameMemory = 8000 })
 	b, _ := c.OpenLeased(t, nil)
 	var all sync.WaitGroup
@@ -261,7 +262,7 @@ func TestManyAtOnceOverLittleMemory(t *testing.T) {
 // directory, knows that there are none, until somebody sets one.
 func TestNoXattrsAreKnown(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := volumetest.NewCluster(t, 1, 1<<30)
+		c := synclogtest.NewCluster(t, 1, 1<<30)
 		a, asked := c.OpenLeased(t, nil)
 		b, _ := c.OpenLeased(t, nil)
 		d := mkdir(t, b, honeyant.RootIno, "d")

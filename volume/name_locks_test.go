@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/testing/synclogtest"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/volume"
 	"github.com/honeyant/honeyant/volume/volumetest"
@@ -77,7 +78,7 @@ type rivals struct {
 func withRivals(t *testing.T, name string, test func(*rivals)) {
 	t.Run(name, func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
-			r := &rivals{T: t, c: volumetest.NewCluster(t, 2, 1<<30)}
+			r := &rivals{T: t, c: synclogtest.NewCluster(t, 2, 1<<30)}
 			r.a, r.cut = wire(t, r.c)
 			defer r.cut.Store(false)
 			r.b, _ = r.c.OpenLeased(t, nil)
@@ -203,7 +204,7 @@ func TestNameThatWasTakenMeanwhileExists(t *testing.T) {
 
 func TestUnpackingStaysLocal(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := volumetest.NewCluster(t, 2, 1<<30)
+		c := synclogtest.NewCluster(t, 2, 1<<30)
 		v, _ := c.OpenLeased(t, nil)
 		const commit = time.Millisecond
 		c.SlowCommits(commit)
@@ -231,7 +232,7 @@ func TestSlowRemovalLosesNothing(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				c := volumetest.NewCluster(t, 2, 1<<30)
+				c := synclogtest.NewCluster(t, 2, 1<<30)
 				v, _ := c.OpenLeased(t, nil)
 				beginRun(t, v, honeyant.RootIno)
 				closeFile(t, create(t, v, "new"))

@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/testing/synclogtest"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/volume"
-	"github.com/honeyant/honeyant/volume/volumetest"
 )
 
 // V3: whatever order the uploads end in, what is committed at any moment is a prefix of what was
@@ -23,7 +23,7 @@ func TestCommitsKeepTheOrderOfWrites(t *testing.T) {
 			seed += round
 			t.Logf("seed %d", seed)
 			r := rand.New(rand.NewPCG(seed, 3))
-			c := volumetest.NewCluster(t, 2, 1<<40)
+			c := synclogtest.NewCluster(t, 2, 1<<40)
 			s := c.NewSession(t)
 			v := c.Open(t, func(o *volume.Options) { o.Meta, o.WriteMemory, o.FlushInterval = s, 2<<20, 50*time.Millisecond })
 			delays := make(chan time.Duration, 10_000)
@@ -112,7 +112,7 @@ func fillGaps(order []int) []int {
 // A commit that replaces more extents than one operation may is divided, down to parts of one
 // extent.
 func TestOverwriteOfManySmallExtents(t *testing.T) {
-	c := volumetest.NewCluster(t, 2, 1<<40)
+	c := synclogtest.NewCluster(t, 2, 1<<40)
 	v := c.Open(t, nil)
 	f := create(t, v, "f")
 	const step, pieces = 512, 8000

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/testing/synclogtest"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/check"
 	"github.com/honeyant/honeyant/meta/remote"
@@ -30,7 +31,7 @@ type claimant struct {
 // withClaimants runs a test with two machines and the directory db, and then checks the metadata.
 func withClaimants(t *testing.T, test func(t *testing.T, a, b claimant)) {
 	synctest.Test(t, func(t *testing.T) {
-		c := volumetest.NewCluster(t, 3, 1<<30)
+		c := synclogtest.NewCluster(t, 3, 1<<30)
 		on := func(node honeyant.NodeID) claimant {
 			s := c.NewLeased(t, func(o *remote.Options) { o.Node = node })
 			v := c.Open(t, func(o *volume.Options) { o.Meta, o.Node = s, node })

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/testing/synclogtest"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/volume"
 	"github.com/honeyant/honeyant/volume/volumetest"
@@ -21,7 +22,7 @@ import (
 // nothing.
 func settled(t *testing.T) (c *volumetest.Cluster, a, b *volume.Volume, d honeyant.Ino) {
 	t.Helper()
-	c = volumetest.NewCluster(t, 3, 1<<30)
+	c = synclogtest.NewCluster(t, 3, 1<<30)
 	a, _ = c.OpenLeased(t, nil)
 	b, _ = c.OpenLeased(t, nil)
 	d = mkdir(t, a, honeyant.RootIno, "d")
@@ -184,7 +185,7 @@ func TestClosedWithoutFlush(t *testing.T) {
 // each of their writers is told.
 func TestSmallFilesGiveUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := volumetest.NewCluster(t, 3, 1<<30)
+		c := synclogtest.NewCluster(t, 3, 1<<30)
 		const deadline = 20 * time.Second
 		a, _ := c.OpenLeased(t, func(o *volume.Options) { o.Deadline = deadline })
 		d := mkdir(t, a, honeyant.RootIno, "d")
@@ -228,7 +229,7 @@ func TestSmallFilesGiveUp(t *testing.T) {
 // them without any.
 func TestPacksAreReadByDirectory(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := volumetest.NewCluster(t, 3, 1<<30)
+		c := synclogtest.NewCluster(t, 3, 1<<30)
 		little := func(o *volume.Options) { o.ReadMemory = 2 << 20 }
 		a, _ := c.OpenLeased(t, nil)
 		b, _ := c.OpenLeased(t, little)
@@ -278,6 +279,9 @@ func TestRecalledFilesTravelTogether(t *testing.T) {
 		c, a, b, d := settled(t)
 		slow := func(context.Context, honeyant.ChunkID, int) error { time.Sleep(20 * time.Millisecond); return nil }
 		c.Chunks.BeforeWrite.Store(&slow)
+		// If a lease is returned in no time, that can overtake the commits of its file's pack. The
+		// others are then stored again.
+		c.SlowCommits(time.Microsecond)
 		stored := c.Chunks.Writes.Load()
 		const files = 100
 		for n := range files {
@@ -298,7 +302,7 @@ func TestRecalledFilesTravelTogether(t *testing.T) {
 // Stores that refuse chunks now and then delay packs, and lose nothing of them.
 func TestPacksOfUnwillingStores(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := volumetest.NewCluster(t, 3, 1<<30)
+		c := synclogtest.NewCluster(t, 3, 1<<30)
 		a, _ := c.OpenLeased(t, nil)
 		b, _ := c.OpenLeased(t, nil)
 		d := mkdir(t, a, honeyant.RootIno, "d")
@@ -330,7 +334,7 @@ func TestPacksOfUnwillingStores(t *testing.T) {
 // A volume that is closed while stores hang gives up in time, and tells what is lost.
 func TestCloseWithHangingPacks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := volumetest.NewCluster(t, 3, 1<<30)
+		c := synclogtest.NewCluster(t, 3, 1<<30)
 		a, _ := c.OpenLeased(t, nil)
 		d := mkdir(t, a, honeyant.RootIno, "d")
 		save(t, a, d, "first", pattern(100, 1))
@@ -361,7 +365,7 @@ func TestCloseWithHangingPacks(t *testing.T) {
 // Who reads small files waits for what is loaded around them no longer than its caller does.
 func TestCompanyIsNotWaitedForTooLong(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := volumetest.NewCluster(t, 3, 1<<30)
+		c := synclogtest.NewCluster(t, 3, 1<<30)
 		a, _ := c.OpenLeased(t, func(o *volume.Options) { o.ReadMemory = 128 << 10 })
 		d := mkdir(t, a, honeyant.RootIno, "d")
 		const files = 60

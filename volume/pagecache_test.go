@@ -3,14 +3,14 @@ package volume_test
 import (
 	"testing"
 
+	"github.com/honeyant/honeyant/internal/testing/synclogtest"
 	"github.com/honeyant/honeyant/volume"
-	"github.com/honeyant/honeyant/volume/volumetest"
 )
 
 // An epoch lasts through the writes and commits of one cache, and no longer.
 func TestEpoch(t *testing.T) {
 	const cache = "pages"
-	f := create(t, volumetest.NewCluster(t, 1, 1<<30).Open(t, nil), "f")
+	f := create(t, synclogtest.NewCluster(t, 1, 1<<30).Open(t, nil), "f")
 	defer closeFile(t, f)
 	after := func(through any) uint64 {
 		t.Helper()

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/testing/synclogtest"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/metatest"
 	"github.com/honeyant/honeyant/volume"
@@ -29,7 +30,7 @@ type quotaRig struct {
 
 func withQuota(t *testing.T, limit meta.Amount, test func(r *quotaRig)) {
 	synctest.Test(t, func(t *testing.T) {
-		r := &quotaRig{t: t, c: volumetest.NewCluster(t, 3, 1<<30)}
+		r := &quotaRig{t: t, c: synclogtest.NewCluster(t, 3, 1<<30)}
 		r.c.SlowCommits(time.Millisecond)
 		for n := range r.v {
 			r.v[n], r.s[n] = r.c.OpenLeased(t, nil)

@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/testing/synclogtest"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/volume"
-	"github.com/honeyant/honeyant/volume/volumetest"
 )
 
 // Rule 18: who lives loses nothing because a chunk needs long to find a store, while somebody looks
@@ -22,7 +22,7 @@ import (
 func TestLookWaitsForBytes(t *testing.T) {
 	for _, patience := range []time.Duration{30 * time.Second, 4 * time.Second} {
 		synctest.Test(t, func(t *testing.T) {
-			c := volumetest.NewCluster(t, 2, 1<<30)
+			c := synclogtest.NewCluster(t, 2, 1<<30)
 			a, _ := c.OpenLeased(t, func(o *volume.Options) { o.Deadline = 30 * time.Second })
 			b, _ := c.OpenLeased(t, func(o *volume.Options) { o.Deadline = patience })
 			d := mkdir(t, a, honeyant.RootIno, "d")
@@ -71,7 +71,7 @@ func TestLookWaitsForBytes(t *testing.T) {
 // first. The commit waits for nothing that waits for the file.
 func TestRemovedFileIsCommittedFirst(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := volumetest.NewCluster(t, 2, 1<<30)
+		c := synclogtest.NewCluster(t, 2, 1<<30)
 		a, s := c.OpenLeased(t, func(o *volume.Options) { o.Deadline = 30 * time.Second })
 		b, _ := c.OpenLeased(t, nil)
 		d := mkdir(t, a, honeyant.RootIno, "d")

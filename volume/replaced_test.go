@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/testing/synclogtest"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/volume"
-	"github.com/honeyant/honeyant/volume/volumetest"
 )
 
 // A program that has looked a name up finds the file, with its bytes, though another program of the
@@ -31,7 +31,7 @@ func TestReplacedFileCanStillBeOpened(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				cl := volumetest.NewCluster(t, 1, 1<<30)
+				cl := synclogtest.NewCluster(t, 1, 1<<30)
 				v, _, _ := openOverRoad(t, cl, [2]uint64{1, 2}, func(o *volume.Options) { o.NoJournal = !c.journal })
 				dir := mkdir(t, v, honeyant.RootIno, "d")
 				old := pattern(100_000, 7)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/testing/synclogtest"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/volume"
 	"github.com/honeyant/honeyant/volume/volumetest"
@@ -26,7 +27,7 @@ func BenchmarkTogether(b *testing.B) {
 	} {
 		for _, machines := range []int{1, 2, 6} {
 			b.Run(fmt.Sprint(work.name, "/", machines), func(b *testing.B) {
-				c := volumetest.NewCluster(b, 1, 1<<40)
+				c := synclogtest.NewCluster(b, 1, 1<<40)
 				c.Chunks.Discard(true)
 				var volumes []*volume.Volume
 				var sessions []*volumetest.Leased

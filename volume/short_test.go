@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/testing/synclogtest"
 	"github.com/honeyant/honeyant/volume"
-	"github.com/honeyant/honeyant/volume/volumetest"
 )
 
 // brokenLink lets the first write reach one store only, which dies while the other is waited for.
@@ -33,7 +33,7 @@ func (*brokenLink) Verify(context.Context, honeyant.StoreID, honeyant.ChunkID, h
 func TestOnlyCopyOnAStoreThatDiedIsWrittenAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		link := &brokenLink{}
-		v, _ := volumetest.NewCluster(t, 2, 1<<30).OpenLeased(t, func(o *volume.Options) { link.Chunks, o.Chunks = o.Chunks, link })
+		v, _ := synclogtest.NewCluster(t, 2, 1<<30).OpenLeased(t, func(o *volume.Options) { link.Chunks, o.Chunks = o.Chunks, link })
 		if err := saveSynced(v, honeyant.RootIno, "file", pattern(70_000, 1), false); err != nil || link.writes != 2 {
 			t.Errorf("%d writes, %v; want 2", link.writes, err)
 		}

@@ -7,14 +7,14 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/testing/synclogtest"
 	"github.com/honeyant/honeyant/volume"
-	"github.com/honeyant/honeyant/volume/volumetest"
 )
 
 // A new colony's map lists its stores before their first heartbeat.
 func TestANewColonyDoesNotLookFull(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := volumetest.NewCluster(t, 3, 1<<30)
+		c := synclogtest.NewCluster(t, 3, 1<<30)
 		silent, reported := *c.Map(), time.Now().Add(500*time.Millisecond)
 		silent.Stores = slices.Clone(silent.Stores)
 		for i := range silent.Stores {

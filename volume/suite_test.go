@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/honeyant/honeyant/internal/testing/synclogtest"
 	"github.com/honeyant/honeyant/volume"
 	"github.com/honeyant/honeyant/volume/volumetest"
 )
@@ -19,7 +20,7 @@ func TestSuite(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			volumetest.Suite(t, func(t *testing.T) (a, b volumetest.FS) {
-				cluster := volumetest.NewCluster(t, 3, 1<<30)
+				cluster := synclogtest.NewCluster(t, 3, 1<<30)
 				return volumetest.OverVolume(cluster.Open(t, c.change)), volumetest.OverVolume(cluster.Open(t, c.change))
 			})
 		})
@@ -28,7 +29,7 @@ func TestSuite(t *testing.T) {
 
 func TestSuiteOneVolume(t *testing.T) {
 	volumetest.Suite(t, func(t *testing.T) (a, b volumetest.FS) {
-		fs := volumetest.OverVolume(volumetest.NewCluster(t, 1, 1<<30).Open(t, nil))
+		fs := volumetest.OverVolume(synclogtest.NewCluster(t, 1, 1<<30).Open(t, nil))
 		return fs, fs
 	})
 }

@@ -10,15 +10,15 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/testing/synclogtest"
 	"github.com/honeyant/honeyant/meta"
-	"github.com/honeyant/honeyant/volume/volumetest"
 )
 
 // Over a slow link a small tree costs a few round trips, not some for each directory.
 func TestTreeOverASlowLink(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const roundTrip, files = 100 * time.Millisecond, 166
-		c := volumetest.NewCluster(t, 2, 1<<30)
+		c := synclogtest.NewCluster(t, 2, 1<<30)
 		near, _ := c.OpenLeased(t, nil)
 		dirs := []honeyant.Ino{mkdir(t, near, honeyant.RootIno, "top")}
 		for n := range 30 {

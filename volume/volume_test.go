@@ -6,9 +6,9 @@ import (
 	"testing"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/testing/synclogtest"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/volume"
-	"github.com/honeyant/honeyant/volume/volumetest"
 )
 
 var bg = context.Background()
@@ -81,7 +81,7 @@ func pattern(n, seed int) []byte {
 }
 
 func TestWhatIsClosedIsSeenByTheNextOpen(t *testing.T) {
-	c := volumetest.NewCluster(t, 3, 1<<30)
+	c := synclogtest.NewCluster(t, 3, 1<<30)
 	a, b := c.Open(t, nil), c.Open(t, nil)
 	for _, size := range []int{0, 1, 100, 4096, 4097, 100_000, 4 << 20, 4<<20 + 1, 13_000_000} {
 		data := pattern(size, size)

@@ -19,6 +19,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/mount/handover"
 	"github.com/honeyant/honeyant/internal/mount/handover/ledger"
+	"github.com/honeyant/honeyant/internal/testing/synclogtest"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/remote"
 	"github.com/honeyant/honeyant/rpc/wire"
@@ -162,6 +163,26 @@ func (d *simDaemon) leader() (*meta.Leader, bool) {
 	return d.c.Leader, true
 }
 
+// simLogs are the sync logs as a daemon reaches them: not at all once it has crashed.
+type simLogs struct {
+	volume.SyncLogs
+	d *simDaemon
+}
+
+func (l simLogs) Append(ctx context.Context, id honeyant.ChunkID, stores []honeyant.StoreID, seq uint64, restart bool, record []byte) error {
+	if l.d.dead.Load() {
+		return errCrashed
+	}
+	return l.SyncLogs.Append(ctx, id, stores, seq, restart, record)
+}
+
+func (l simLogs) Remove(ctx context.Context, id honeyant.ChunkID, stores []honeyant.StoreID) error {
+	if l.d.dead.Load() {
+		return errCrashed
+	}
+	return l.SyncLogs.Remove(ctx, id, stores)
+}
+
 // run calls f. It returns errCrashed if the daemon crashes first, or in the background work that
 // follows.
 func (d *simDaemon) run(f func() error) error {
@@ -197,7 +218,7 @@ func (d *simDaemon) start() error {
 	}
 	d.session = session
 	v := sure(volume.New(volume.Options{
-		Meta: session, Chunks: d.c.Chunks, Map: d.clusterMap, Node: 1, WriteMemory: d.writeMemory,
+		Meta: session, Chunks: d.c.Chunks, SyncLogs: simLogs{d.c.SyncLogs, d}, Map: d.clusterMap, Node: 1, WriteMemory: d.writeMemory,
 		Ledger: d.ledger, Left: left, Arena: d.arena, OnLocks: handover.To(d.ledger).Locks,
 	}))
 	d.fs = New(v, Options{})
@@ -257,7 +278,7 @@ func newSimMachine(t *testing.T, crashes ...crashPoint) *simMachine {
 }
 
 func newSimMachineWith(t *testing.T, s *simSetup, crashes ...crashPoint) *simMachine {
-	s.c = volumetest.NewCluster(t, 3, 1<<30)
+	s.c = synclogtest.NewCluster(t, 3, 1<<30)
 	m := &simMachine{simSetup: s, crashes: crashes, absent: func() {}}
 	m.other = m.c.Open(t, nil)
 	t.Cleanup(func() {

@@ -19,6 +19,8 @@ import (
 	gofuse "github.com/hanwen/go-fuse/v2/fuse"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/testing/synclogtest"
+	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/rpc/wire"
 	"github.com/honeyant/honeyant/volume/volumetest"
@@ -28,7 +30,7 @@ import (
 // made once more, and the daemon crashes after that record: at once with even seeds, and just
 // before the next record with odd ones. Its successor resumes from a copy of the shared memory, and
 // the program must notice nothing. Every third successor crashes too. Half of the seeds run at
-// format level 2, where the ledger says less.
+// format level 2, where the ledger says less. At the others, a file has a sync log.
 func TestCrashAfterEveryRecord(t *testing.T) {
 	seeds := 2
 	if n, err := strconv.Atoi(os.Getenv("HONEYANT_CRASH_SEEDS")); err == nil {
@@ -36,7 +38,14 @@ func TestCrashAfterEveryRecord(t *testing.T) {
 	}
 	for seed := range uint64(seeds) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
-			records := crashAfterEveryRecord(t, seed, (*program).run)
+			var replays int64
+			records := crashAfterEveryRecord(t, seed, func(p *program) error {
+				defer func() { replays += synclogtest.Of(p.m.c).Replays.Load() }()
+				return p.run()
+			})
+			if levelOf(seed) >= feature.SyncLogs && replays == 0 {
+				t.Error("no crash has left a sync log to replay")
+			}
 			if t.Logf("%d records", records); records < programSteps/2 && !t.Failed() {
 				t.Error("the calls write too few records to show anything")
 			}
@@ -94,9 +103,37 @@ func TestCrashWhileLocksChange(t *testing.T) {
 	}
 }
 
+// SQLite's rollback journals pass a sync log on, and the leader hears of that later.
+func TestCrashWhileJournalsPassALog(t *testing.T) {
+	seeds := []uint64{0, 3}
+	if testing.Short() {
+		seeds = seeds[:1]
+	}
+	for _, seed := range seeds {
+		var replays int64
+		crashAfterEveryRecord(t, seed, func(p *program) error {
+			defer func() { replays += synclogtest.Of(p.m.c).Replays.Load() }()
+			err := p.makeDatabase()
+			for n := 0; err == nil && n < 4 && len(p.m.daemons) == 1; n++ {
+				if err = p.create("db-journal"); err == nil {
+					j := p.open[1]
+					err = errors.Join(p.commit(j, 2), p.commit(p.open[0], 1), p.close(j), p.remove("db-journal"))
+				}
+			}
+			p.m.daemon().ledger.Watch(nil)
+			return errors.Join(err, p.compare())
+		})
+		if replays == 0 {
+			t.Error("no crash has left a sync log to replay")
+		}
+	}
+}
+
+func levelOf(seed uint64) wire.Level { return []wire.Level{wire.Newest, 2, 2, wire.Newest}[seed%4] }
+
 // crashAfterEveryRecord returns the number of records that the calls of run write.
 func crashAfterEveryRecord(t *testing.T, seed uint64, run func(*program) error) (records int) {
-	late, level := seed%2 == 1, []wire.Level{wire.Newest, 2, 2, wire.Newest}[seed%4]
+	late, level := seed%2 == 1, levelOf(seed)
 	for crashed := true; crashed && !t.Failed(); {
 		records++
 		crashes := []crashPoint{{records, late}}
@@ -153,9 +190,29 @@ func (p *program) makeHome() error {
 	return err
 }
 
+// makeDatabase opens home/db, and syncs it until it has a sync log.
+func (p *program) makeDatabase() error {
+	if err := errors.Join(p.makeHome(), p.create("db")); err != nil {
+		return err
+	}
+	return p.commit(p.open[0], 6)
+}
+
+// commit writes and syncs n times.
+func (p *program) commit(f *modelHandle, n int) (err error) {
+	for ; err == nil && n > 0; n-- {
+		err = errors.Join(p.write(f, p.r.IntN(len(f.data)+1), volumetest.Bytes(600, p.r.Uint64()), 0), p.fsync(f))
+	}
+	return err
+}
+
 // run makes calls until the daemon has crashed, and compares with the model.
 func (p *program) run() error {
-	if err := p.makeHome(); err != nil {
+	begin := p.makeHome
+	if p.m.level >= feature.SyncLogs {
+		begin = p.makeDatabase
+	}
+	if err := begin(); err != nil {
 		return err
 	}
 	for step := 0; step < programSteps && len(p.m.daemons) == 1; step++ {

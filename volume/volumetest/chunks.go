@@ -58,6 +58,13 @@ func (c *Chunks) Fail(id honeyant.StoreID, failing bool) {
 	c.stores[id-1].failing = failing
 }
 
+// Failing reports whether a store fails.
+func (c *Chunks) Failing(id honeyant.StoreID) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.stores[id-1].failing
+}
+
 // Lie makes every store overstate its free space by the given bytes.
 func (c *Chunks) Lie(bytes int64) { c.lie.Store(bytes) }
 

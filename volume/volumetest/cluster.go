@@ -23,6 +23,9 @@ type Cluster struct {
 	Chunks *Chunks
 	// Full simulates a full metadata disk, on which only deletes succeed.
 	Full atomic.Bool
+	// The format level in Map, and the sync logs that Open gives a volume. Set them before use.
+	Level    wire.Level
+	SyncLogs volume.SyncLogs
 
 	log   *log
 	nodes int
@@ -128,7 +131,7 @@ func must[R meta.Reply](tb testing.TB, d meta.Doer, op meta.Request[R]) R {
 
 // Map returns the cluster as its nodes know it.
 func (c *Cluster) Map() *honeyant.Map {
-	m := &honeyant.Map{Cluster: "volumetest", Version: 1, Incarnation: 1, Leader: 1}
+	m := &honeyant.Map{Cluster: "volumetest", Version: 1, Incarnation: 1, Leader: 1, FeatureLevel: uint32(c.Level)}
 	for i := range c.nodes {
 		id := honeyant.NodeID(i + 1)
 		n := honeyant.Node{ID: id, Name: fmt.Sprintf("node%d", id), State: honeyant.NodeUp}
@@ -163,7 +166,7 @@ func (c *Cluster) SlowCommits(d time.Duration) { c.log.sync.Store(int64(d)) }
 // options, or be nil.
 func (c *Cluster) Open(tb testing.TB, change func(*volume.Options)) *volume.Volume {
 	tb.Helper()
-	o := volume.Options{Chunks: c.Chunks, Map: c.Map, Node: 1, Deadline: 10 * time.Second, MapAge: time.Millisecond, SpaceWait: 50 * time.Millisecond}
+	o := volume.Options{Chunks: c.Chunks, SyncLogs: c.SyncLogs, Map: c.Map, Node: 1, Deadline: 10 * time.Second, MapAge: time.Millisecond, SpaceWait: 50 * time.Millisecond}
 	if change != nil {
 		change(&o)
 	}

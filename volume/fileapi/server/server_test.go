@@ -17,6 +17,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/testing/synclogtest"
 	"github.com/honeyant/honeyant/volume"
 	"github.com/honeyant/honeyant/volume/fileapi"
 	"github.com/honeyant/honeyant/volume/fileapi/server"
@@ -66,7 +67,7 @@ func get(t *testing.T, c *fileapi.Client, p string, version uint64, offset, leng
 }
 
 func TestWriteReadListRemove(t *testing.T) {
-	c := start(t, volumetest.NewCluster(t, 1, 1<<30))
+	c := start(t, synclogtest.NewCluster(t, 1, 1<<30))
 	ctx := t.Context()
 	big := strings.Repeat("0123456789abcdef", 200_000) // 3.2 MB: more than one piece
 	s, err := c.Write(ctx, "/www/a/big.bin", []byte(big))
@@ -120,7 +121,7 @@ func TestWriteReadListRemove(t *testing.T) {
 }
 
 func TestErrorsHaveKinds(t *testing.T) {
-	c := start(t, volumetest.NewCluster(t, 1, 1<<30))
+	c := start(t, synclogtest.NewCluster(t, 1, 1<<30))
 	ctx := t.Context()
 	if _, err := c.Write(ctx, "/f", []byte("x")); err != nil {
 		t.Fatal(err)
@@ -151,7 +152,7 @@ func second[T any](_ T, err error) error { return err }
 // Two daemons of one colony: a lock is held by one process at a time, renewed by its owner, and
 // free again when it is given back or runs out (F4).
 func TestLocksExcludeAndRunOut(t *testing.T) {
-	cluster := volumetest.NewCluster(t, 1, 1<<30)
+	cluster := synclogtest.NewCluster(t, 1, 1<<30)
 	a, b := start(t, cluster), start(t, cluster)
 	ctx := t.Context()
 	take := func(c *fileapi.Client, owner string, ttl time.Duration, want bool) {
@@ -188,7 +189,7 @@ func TestLocksExcludeAndRunOut(t *testing.T) {
 
 // A server that is closed gives back what its processes hold, and takes nothing more.
 func TestLostLockIsNotRenewed(t *testing.T) {
-	cluster := volumetest.NewCluster(t, 1, 1<<30)
+	cluster := synclogtest.NewCluster(t, 1, 1<<30)
 	session := cluster.NewSession(t)
 	v := cluster.Open(t, func(o *volume.Options) { o.Meta = session })
 	a, b := startOver(t, v), start(t, cluster)
@@ -208,7 +209,7 @@ func TestLostLockIsNotRenewed(t *testing.T) {
 }
 
 func TestCloseGivesLocksBack(t *testing.T) {
-	c := volumetest.NewCluster(t, 1, 1<<30)
+	c := synclogtest.NewCluster(t, 1, 1<<30)
 	v := c.Open(t, nil)
 	files := server.New(func(context.Context) (*volume.Volume, error) { return v, nil })
 	lock := func() *httptest.ResponseRecorder {
@@ -257,7 +258,7 @@ func TestSilentDaemonIsAnErrorInTime(t *testing.T) {
 }
 
 func TestAWriteThatBreaksOffChangesNothing(t *testing.T) {
-	v := volumetest.NewCluster(t, 1, 1<<30).Open(t, nil)
+	v := synclogtest.NewCluster(t, 1, 1<<30).Open(t, nil)
 	c := startOver(t, v)
 	if _, err := c.Write(t.Context(), "/key", []byte("whole")); err != nil {
 		t.Fatal(err)
