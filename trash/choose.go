@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/companion"
 )
 
 // Why a restore leaves an entry in the trash.
@@ -48,7 +49,7 @@ const batchSize = 1024
 func near(top string) func(string) bool {
 	return func(at string) bool {
 		suffix, ok := strings.CutPrefix(at, top)
-		return within(at, top) || within(top, at) || ok && slices.Contains(sidecars, suffix)
+		return within(at, top) || within(top, at) || ok && slices.Contains(companion.Suffixes, suffix)
 	}
 }
 
@@ -194,7 +195,7 @@ func (c *chooser) roleOf(ctx context.Context, it *item) int {
 
 // sidecarsOf returns the sidecars that are paired with a file.
 func (c *chooser) sidecarsOf(ctx context.Context, db *item) (list []item) {
-	for _, suffix := range sidecars {
+	for _, suffix := range companion.Suffixes {
 		if side := c.chosen(ctx, db.path+suffix); side != nil && db.file() && c.roleOf(ctx, side) == paired {
 			list = append(list, *side)
 		}

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/honeyant/honeyant/internal/util/companion"
 	"github.com/honeyant/honeyant/meta/record"
 )
 
@@ -55,13 +56,10 @@ func (it *item) leftOver() bool {
 	return lock || it.spent || slices.ContainsFunc(strings.Split(it.path, "/"), record.Scratch)
 }
 
-// sidecars are the endings of the files that decide how the database beside them reads.
-var sidecars = []string{"-journal", "-wal", "-shm"}
-
 // database returns the path of the file that an entry would be a sidecar of, or "".
 func (it *item) database() string {
-	for _, suffix := range sidecars {
-		if db, ok := strings.CutSuffix(it.path, suffix); ok && it.file() && !strings.HasSuffix(db, "/") {
+	for _, suffix := range companion.Suffixes {
+		if db, ok := companion.Database(it.path, suffix); ok && it.file() {
 			return db
 		}
 	}
@@ -71,7 +69,7 @@ func (it *item) database() string {
 // belongsTo reports whether a sidecar holds a part of that version of its database.
 func (it *item) belongsTo(db *item) bool {
 	switch {
-	case it.spent, it.written == 0 && strings.HasSuffix(it.path, "-journal"): // nearly all of them are spent
+	case it.spent, it.written == 0 && strings.HasSuffix(it.path, companion.Rollback): // nearly all of them are spent
 		return false
 	case it.at < db.written && db.written <= db.at, it.at < db.before: // it went on without the sidecar
 		return false
