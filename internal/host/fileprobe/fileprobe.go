@@ -64,7 +64,7 @@ func Decode(raw []byte) (p Probe, ok bool) {
 // the mount point, or "". Errors are errnos.
 func (p Probe) Run(mount string) error {
 	result := make(chan error, 1)
-	apart(func() {
+	goWithoutOpenFiles(func() {
 		file, err := p.find(mount)
 		if err == nil && p.Mtime {
 			result <- setMark(file)

@@ -14,10 +14,10 @@ const ownFiles = "/proc/thread-self/fd/"
 // they started earlier with a Pdeathsig.
 var idle = make(chan func())
 
-// apart starts fn on a thread that has none of the process's files open. If the process is killed
+// goWithoutOpenFiles starts fn on a thread that has no open files. If the process is killed
 // while fn waits for a reply, the FUSE device is closed all the same. That ends the connection and
 // the wait, unless another process can still answer.
-func apart(fn func()) {
+func goWithoutOpenFiles(fn func()) {
 	select {
 	case idle <- fn:
 	default:

@@ -58,8 +58,8 @@ type order struct {
 	Kill   bool
 }
 
-// news is a message from the guard. It tells of the start, and then of the end.
-type news struct {
+// guardMessage comes from the guard: one for the start, and one for the end.
+type guardMessage struct {
 	Ended   bool
 	Outcome Outcome
 }
@@ -100,7 +100,7 @@ func Start(s Spec, lock *Lock, d time.Duration) (*Process, error) {
 	p.send(d - time.Since(began))
 	go func() {
 		defer ours.Close()
-		var n news
+		var n guardMessage
 		for from := gob.NewDecoder(ours); from.Decode(&n) == nil && !n.Ended; {
 			close(p.started)
 		}

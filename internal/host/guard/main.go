@@ -43,9 +43,9 @@ func Main() error {
 	w := &watch{until: time.Now().Add(d), orders: make(chan order), deaths: make(chan os.Signal, 1)}
 	signal.Notify(w.deaths, syscall.SIGCHLD)
 	go w.listen(from)
-	out := w.run(s, lock, func() { _ = to.Encode(news{}) }) // listen notices a caller that has died
+	out := w.run(s, lock, func() { _ = to.Encode(guardMessage{}) }) // listen notices a caller that has died
 	out.Stuck = !finish(s)
-	_ = to.Encode(news{Ended: true, Outcome: out}) // as above
+	_ = to.Encode(guardMessage{Ended: true, Outcome: out}) // as above
 	return nil
 }
 

@@ -14,7 +14,7 @@ const (
 	listEvery = 10 * time.Second
 	// The IDs cannot go all the way round within roundAfter.
 	roundAfter = time.Second
-	// mostNew is the number of new IDs that take as long to try as a listing.
+	// Above mostNew new IDs, a listing of all processes is faster than trying each.
 	mostNew = 1024
 )
 
