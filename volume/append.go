@@ -10,12 +10,10 @@ import (
 	"github.com/honeyant/honeyant/volume/session"
 )
 
-// append commits p at the end of the file, at the offset that the leader assigns. in.write is held.
+// append commits p at the end of the file, at the offset that the leader assigns. The dirty bytes
+// are committed, and in.write is held.
 func (wr *writer) append(ctx context.Context, in *inode, p []byte, killPriv bool) error {
 	const name = "volume.Append"
-	if err := wr.flush(ctx, in); err != nil {
-		return fault(ctx, name, in.object(), err)
-	}
 	ctx, cancel := wr.o.within(ctx)
 	defer cancel()
 	s, err := wr.link.Live(ctx)

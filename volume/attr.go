@@ -54,7 +54,7 @@ func (v *Volume) SetAttr(ctx context.Context, op *meta.SetAttr) (honeyant.Attr, 
 	}
 	var err error
 	if !in.keepDirty(&with) {
-		err = v.writer.flush(ctx, in)
+		err = v.writer.flush(ctx, in, committed)
 	}
 	sent := time.Now()
 	var r *meta.AttrReply

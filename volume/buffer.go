@@ -38,7 +38,7 @@ func (wr *writer) buffer(ctx context.Context, in *inode, p []byte, off int64, w 
 	pool, killPriv := wr.pool, w.KillPriv
 	in.mu.Lock()
 	defer in.mu.Unlock()
-	in.epoch.noteWrite(w)
+	in.changes.noteWrite(w)
 	in.lastWrite = honeyant.TimeOf(time.Now())
 	if in.timesSet { // a program set the times after the dirty bytes were written
 		wr.startWriteback(in)

@@ -1,7 +1,6 @@
 package volume
 
 import (
-	"context"
 	"time"
 
 	"github.com/honeyant/honeyant"
@@ -49,8 +48,8 @@ func (wr *writer) writeBehind(in *inode) {
 	}
 }
 
-// flushAtClose is flush, unless the commit may be deferred.
-func (wr *writer) flushAtClose(ctx context.Context, in *inode) error {
+// atClose commits what needs no upload, and returns what a close needs beyond that.
+func (wr *writer) atClose(in *inode) durability {
 	in.mu.Lock()
 	parent, written := in.parent, len(in.dirty) > 0
 	in.mu.Unlock()
@@ -59,12 +58,12 @@ func (wr *writer) flushAtClose(ctx context.Context, in *inode) error {
 		wr.state.StartFlush()
 	}
 	if wr.mayDeferCommit(in) {
-		return nil
+		return buffered
 	}
 	if written {
 		wr.commitInline(in, minPacked-1)
 	}
-	return wr.flush(ctx, in)
+	return committed
 }
 
 // commitInline commits a private file's bytes to the journal, if they end within limit. It uses the

@@ -7,6 +7,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/util/turn"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/volume/localstate"
 	"github.com/honeyant/honeyant/volume/losses"
 )
 
@@ -47,7 +48,7 @@ func (d *Dir) SyncSinceOpen(ctx context.Context) error { return d.sync(ctx, d.v.
 func (d *Dir) sync(ctx context.Context, tell func(honeyant.Ino, *losses.Mark) error) error {
 	ctx, cancel := d.v.o.within(ctx)
 	defer cancel()
-	if err := d.v.state.FlushUnlogged(ctx); err != nil {
+	if err := d.v.state.FlushFor(ctx, localstate.DurableChanges, 0); err != nil {
 		return fault(ctx, "volume.SyncDir", "", err)
 	}
 	return tell(d.ino, &d.told)

@@ -104,25 +104,6 @@ func (f *File) recheckWrite(ctx context.Context, w WriteFlags, era *uint64) (err
 	return err
 }
 
-// loseLocks fences the descriptors that relied on locks. It returns the files whose locks were not
-// taken through any guarded File. See fence.Table.Lose.
-func (v *Volume) loseLocks(locks map[honeyant.Ino]meta.Locks, device uint64) (unclaimed []honeyant.Ino) {
-	fenced, unclaimed := v.fences.Lose(locks, device)
-	if len(fenced) > 0 {
-		v.o.Log.Error("programs lost their file locks; they get EIO until they close their files", "descriptors", len(fenced))
-		slices.Sort(fenced)
-		v.bg.start(func() { v.state.Invalidate(slices.Compact(fenced), ChangedRemotely) })
-	}
-	return unclaimed
-}
-
-// FenceResumed fences the descriptors that relied on locks which ResumeLocks could not take over.
-// Call it for each mount after reopening its files and before serving it.
-func (v *Volume) FenceResumed(device uint64) { v.loseLocks(v.locks.Forfeited(), device) }
-
-// MountsResumed tells the volume that FenceResumed has been called for all mounts.
-func (v *Volume) MountsResumed() { v.locks.ForgetForfeited() }
-
 // watchSession fences as soon as the session is found dead. A program that only uses a memory
 // mapping makes no call that would detect it.
 func (v *Volume) watchSession(s *session.Session) {
@@ -145,9 +126,9 @@ func (v *Volume) fence(s *session.Session) {
 	v.o.Log.Error("metadata session is dead; what it had not committed is lost", "session", uint64(s.Meta.ID()))
 	lost := honeyant.E("volume.Flush", honeyant.Unavailable, fmt.Sprintf("session %d", s.Meta.ID()), honeyant.Fenced)
 	changed := v.state.LoseAll(s)
-	locks := v.locks.Of(lockSession{v, s})
+	locks := v.locks.Of(lockSession{v.client, s})
 	unclaimed := v.loseLocks(locks, 0) // before the ledger forgets the locks and bytes are dropped
-	v.locks.Abandon(lockSession{v, s})
+	v.locks.Abandon(lockSession{v.client, s})
 	for _, ino := range unclaimed { // their descriptors may be in a handover between two daemons
 		v.locks.Forfeit(ino, locks[ino])
 	}
@@ -167,22 +148,4 @@ func (v *Volume) fence(s *session.Session) {
 	if v.o.OnFenced != nil {
 		v.hooks.Go(func() { v.o.OnFenced(s.Meta) })
 	}
-}
-
-// lockSession adapts a session to package locks.
-type lockSession struct {
-	v *Volume
-	s *session.Session
-}
-
-// ID implements locks.Session.
-func (l lockSession) ID() honeyant.SessionID { return l.s.Meta.ID() }
-
-// Do implements locks.Session. It never retries under another session.
-func (l lockSession) Do(ctx context.Context, op meta.Op) (meta.Reply, error) {
-	r, err := l.v.state.Do(ctx, l.s, op)
-	if honeyant.KindOf(err) == honeyant.Fenced {
-		l.v.fence(l.s)
-	}
-	return r, err
 }

@@ -64,3 +64,6 @@ func (f *File) WithoutFlush() bool {
 // Resumed marks the File as taken over from an earlier process. without is what WithoutFlush
 // returned there.
 func (f *File) Resumed(without bool) { f.eager.Store(without) }
+
+// Locked reports whether this node may hold a lock on the file, through any File.
+func (f *File) Locked() bool { return f.in.locked() }

@@ -89,24 +89,3 @@ func (f files) PageCached(page *meta.ReadDirReply) { f.v.reader.loader.loadSmall
 
 // Fence implements localstate.Files.
 func (f files) Fence(s *session.Session) { f.v.fence(s) }
-
-// commitRenamed commits the bytes of a file that is about to replace another, or to become visible
-// to other machines under its new name. After a crash, a program that replaced a file then finds
-// either the old or the new one complete (rule 20).
-func (v *Volume) commitRenamed(ctx context.Context, op *meta.Rename) error {
-	source, exposed := v.state.Renamed(op)
-	var err error
-	switch {
-	case !exposed:
-		return nil
-	case source != 0:
-		err = v.writer.commitData(ctx, source)
-	default:
-		err = v.writer.commitDeferred(ctx)
-		source = v.state.CachedChild(op.OldParent, op.OldName)
-	}
-	if err != nil {
-		return err
-	}
-	return v.losses.Untold(source) // if the source lost data, keep the old file
-}

@@ -6,11 +6,28 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/volume/localstate"
 )
 
-// flush commits the bytes that are dirty at the time of the call. It returns no error for a lost
-// writeback: File.report does that, once per File.
-func (wr *writer) flush(ctx context.Context, in *inode) error {
+// durability says how far a call must take a file's written bytes.
+type durability uint8
+
+const (
+	buffered  durability = iota // no further
+	committed                   // to the journal if the file is private, else to the leader
+	durable                     // to a sync log or the leader, with all earlier changes of names
+	atLeader                    // to the leader, with the whole journal
+)
+
+// flush takes the bytes that are dirty at the time of the call as far as wanted. It returns no
+// error for a lost writeback: File.report does that, once per File.
+func (wr *writer) flush(ctx context.Context, in *inode, want durability) error {
+	if want == buffered {
+		return nil
+	}
+	if want == durable && !wr.reportsEarly(in) && wr.logs.append(ctx, in) {
+		return wr.state.FlushFor(ctx, localstate.DurableNames, 0)
+	}
 	in.mu.Lock()
 	w := wr.startWriteback(in)
 	in.mu.Unlock()
@@ -22,44 +39,31 @@ func (wr *writer) flush(ctx context.Context, in *inode) error {
 			return context.Cause(ctx)
 		}
 	}
-	return wr.state.FlushShared(ctx, in.ino)
-}
-
-// sync returns when the file's bytes and attributes, and all earlier changes of names, are on
-// stable storage.
-func (wr *writer) sync(ctx context.Context, in *inode) error {
-	if !wr.reportsEarly(in) && wr.logs.append(ctx, in) {
-		return wr.state.FlushNames(ctx)
-	}
-	return wr.commitAll(ctx, in)
-}
-
-// commitAll is flush, but also waits for the journal to reach the leader.
-func (wr *writer) commitAll(ctx context.Context, in *inode) error {
-	if err := wr.flush(ctx, in); err != nil {
-		return err
+	if want == committed {
+		return wr.state.FlushFor(ctx, localstate.SharedFile, in.ino)
 	}
 	return wr.state.Flush(ctx)
 }
 
-// flushShared makes the file's bytes durable if other machines use it.
-func (wr *writer) flushShared(ctx context.Context, in *inode) error {
+// atLock returns what a lock or unlock needs: the bytes must be durable if other machines use the
+// file.
+func (wr *writer) atLock(ctx context.Context, in *inode) durability {
 	if !wr.state.Private(in.ino) {
-		return wr.flush(ctx, in)
+		return committed
 	}
 	if !wr.state.LockedInTurns(in.ino) {
-		return nil
+		return buffered
 	}
 	in.mu.Lock()
 	l, logged := in.log, in.allLogged()
 	in.mu.Unlock()
-	if logged && l.turn.Take(ctx) == nil { // another thread's append may be on its way, and fail
-		l.turn.Give()
+	if logged && l.appending.Take(ctx) == nil { // another thread's append may be under way, and fail
+		l.appending.Give()
 		if !l.ended() {
-			return nil
+			return buffered
 		}
 	}
-	return wr.commitAll(ctx, in)
+	return atLeader
 }
 
 // commitData commits the written bytes of a file, to the journal if it is held.
@@ -74,7 +78,7 @@ func (wr *writer) commitData(ctx context.Context, ino honeyant.Ino) error {
 		return err
 	}
 	in.write.Give()
-	return wr.flush(ctx, in)
+	return wr.flush(ctx, in, committed)
 }
 
 // commitDeferred commits the bytes of all files whose close skipped the commit.
@@ -238,7 +242,7 @@ func (wr *writer) flushCharged(ctx context.Context) error {
 	}
 	wr.writeBackTogether(files)
 	for _, in := range all {
-		if err := wr.flush(ctx, in); err != nil && ctx.Err() != nil { // the file reports other errors
+		if err := wr.flush(ctx, in, committed); err != nil && ctx.Err() != nil { // the file reports other errors
 			return err
 		}
 	}

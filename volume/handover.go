@@ -52,7 +52,7 @@ func (h Handover) Reopen(ctx context.Context, list []Reopening) ([]*File, error)
 		in := v.inodes.hold(r.Ino)
 		files[n], inodes[n] = v.newFile(in, r.Flags), in
 		in.mu.Lock()
-		in.epoch.number++ // nothing that a front end has cached counts as current
+		in.changes.number++ // nothing that a front end has cached counts as current
 		in.mu.Unlock()
 	}
 	for {
@@ -142,7 +142,7 @@ func (h Handover) FenceForeign(ctx context.Context) error {
 
 // DropLocks releases the locks that Volume.Resume took over for files whose mount has ended.
 func (h Handover) DropLocks(ctx context.Context, inos []honeyant.Ino) error {
-	held, none := h.v.locks.Of(lockSession{h.v, h.v.link.Current()}), map[honeyant.Ino]meta.Locks{}
+	held, none := h.v.locks.Of(lockSession{h.v.client, h.v.link.Current()}), map[honeyant.Ino]meta.Locks{}
 	for _, ino := range inos {
 		if held[ino] != nil {
 			none[ino] = nil

@@ -47,7 +47,7 @@ type inode struct {
 	checked   time.Time // send time of the last request that confirmed attr
 	forgotten time.Time // requests sent before this confirm nothing
 	ext       extents.Cache
-	epoch     contentEpoch
+	changes   changeCounts
 	policy    policyAt
 	parent    honeyant.Ino // where this volume created it, for its policy; 0 if unknown
 	name      string       // the name it was created with
@@ -72,6 +72,7 @@ type inode struct {
 	streamEnd   int64 // end of the last full run that was written back, or -1
 
 	log     *syncLog     // may be nil
+	spent   *syncLog     // its log when it was deleted as a rollback journal
 	syncs   *syncHistory // nil before the first sync
 	logLost bool         // a replay may still change the file
 
@@ -281,7 +282,7 @@ func (in *inode) timesKept() bool {
 // those who wait for the lost data (V9). in.mu is held.
 func (in *inode) recordLoss(l losses.Loss) {
 	l.Ino, l.Dir, l.Name = in.ino, in.parent, in.name
-	in.epoch.number++
+	in.changes.number++
 	in.t.losses.record(l)
 }
 

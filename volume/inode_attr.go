@@ -205,14 +205,14 @@ func (in *inode) granted() {
 	defer in.mu.Unlock()
 	in.checked, in.forgotten = time.Time{}, time.Now()
 	if in.commitUnderway() { // the commit could hide the previous holder's change; see Epoch
-		in.epoch.number++
+		in.changes.number++
 	}
 	in.locks++ // count again: the death of a session since the request resets the count
 }
 
-// noteVersion raises the epoch if the file has a version that is not accounted for. in.mu is held.
+// noteVersion counts a change if the file has a version that is not accounted for. in.mu is held.
 func (in *inode) noteVersion() {
-	e := &in.epoch
+	e := &in.changes
 	// The version from our own commit is visible shortly before the commit's reply arrives. If the
 	// version is really another machine's, the reply will reveal that.
 	own := in.attr.Version == e.version+1 && in.commitUnderway() && time.Since(in.queue.list[0].began) < in.t.o.FlushInterval

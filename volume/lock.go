@@ -4,15 +4,19 @@ import (
 	"context"
 	"errors"
 	"math"
+	"slices"
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/mount/fence"
 	"github.com/honeyant/honeyant/internal/mount/handover"
 	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/internal/util/wait"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/rpc/wire"
+	"github.com/honeyant/honeyant/volume/localstate"
 	"github.com/honeyant/honeyant/volume/locks"
+	"github.com/honeyant/honeyant/volume/session"
 )
 
 // The first and the longest interval at which a blocking SetLock polls.
@@ -40,18 +44,31 @@ func (d *delegationDoubt) waited(ctx context.Context, conflict meta.FileLock, pa
 	return time.Since(d.since) < delegationWait && wait.For(ctx, pause) == nil
 }
 
+// lockCalls is the part of a Volume that takes, releases and loses file locks.
+type lockCalls struct {
+	o      *Options
+	bg     *background
+	link   *session.Link
+	client *client
+	state  *localstate.State
+	inodes *inodeTable
+	writer *writer
+	fences *fence.Table
+	locks  *locks.Table
+}
+
 // GetLock reports whether lock would be granted. If not, it returns a conflicting lock (F_GETLK).
-func (v *Volume) GetLock(ctx context.Context, ino honeyant.Ino, lock meta.FileLock) (granted bool, conflict meta.FileLock, err error) {
+func (lc *lockCalls) GetLock(ctx context.Context, ino honeyant.Ino, lock meta.FileLock) (granted bool, conflict meta.FileLock, err error) {
 	const name = "volume.GetLock"
 	if meta.IsLinked(ino) {
 		return true, conflict, nil
 	}
-	if err := v.client.checkCaller(ctx); err != nil {
+	if err := lc.client.checkCaller(ctx); err != nil {
 		return false, conflict, err
 	}
-	bounded, cancel := v.o.within(ctx)
+	bounded, cancel := lc.o.within(ctx)
 	defer cancel()
-	if r, known, err := v.locks.Get(bounded, ino, lock); known || err != nil {
+	if r, known, err := lc.locks.Get(bounded, ino, lock); known || err != nil {
 		if err != nil {
 			err = fault(bounded, name, "", err)
 		}
@@ -59,7 +76,7 @@ func (v *Volume) GetLock(ctx context.Context, ino honeyant.Ino, lock meta.FileLo
 	}
 	var doubt delegationDoubt
 	for poll := lockPollFirst; ; poll = wait.Next(poll, lockPollFirst, lockPollMost) {
-		r, err := ask(ctx, v.client, name, &meta.GetLock{Volume: v.o.Volume, Ino: ino, Lock: lock})
+		r, err := ask(ctx, lc.client, name, &meta.GetLock{Volume: lc.o.Volume, Ino: ino, Lock: lock})
 		if err != nil {
 			return false, meta.FileLock{}, err
 		}
@@ -70,8 +87,8 @@ func (v *Volume) GetLock(ctx context.Context, ino honeyant.Ino, lock meta.FileLo
 }
 
 // OwnLocks returns the locks that the owner of lock has in its range.
-func (v *Volume) OwnLocks(ino honeyant.Ino, lock meta.FileLock) meta.Locks {
-	return v.locks.Own(ino, lock)
+func (lc *lockCalls) OwnLocks(ino honeyant.Ino, lock meta.FileLock) meta.Locks {
+	return lc.locks.Own(ino, lock)
 }
 
 // SetLock takes a lock or changes its type. It first commits the file's dirty bytes, unless the
@@ -80,14 +97,14 @@ func (v *Volume) OwnLocks(ino honeyant.Ino, lock meta.FileLock) meta.Locks {
 // Without block, a conflicting lock returns Conflict. With block, the call waits until it gets the
 // lock or ctx ends (Interrupted). Options.Deadline does not limit that wait, since F_SETLKW has no
 // timeout.
-func (v *Volume) SetLock(ctx context.Context, ino honeyant.Ino, lock meta.FileLock, block bool) error {
+func (lc *lockCalls) SetLock(ctx context.Context, ino honeyant.Ino, lock meta.FileLock, block bool) error {
 	const name = "volume.SetLock"
 	if meta.IsLinked(ino) {
 		return lockLinked(lock)
 	}
-	in := v.inodes.hold(ino)
+	in := lc.inodes.hold(ino)
 	defer in.release()
-	if err := v.writer.flushShared(ctx, in); err != nil {
+	if err := lc.writer.flush(ctx, in, lc.writer.atLock(ctx, in)); err != nil {
 		return fault(ctx, name, in.object(), err)
 	}
 	in.mu.Lock()
@@ -97,7 +114,7 @@ func (v *Volume) SetLock(ctx context.Context, ino honeyant.Ino, lock meta.FileLo
 	for poll := lockPollFirst; ; poll = wait.Next(poll, lockPollFirst, lockPollMost) {
 		// Only the pauses end with ctx. An abandoned request could still be granted, and nobody
 		// would release that lock.
-		r, err := v.tryLock(context.WithoutCancel(ctx), ino, lock)
+		r, err := lc.tryLock(context.WithoutCancel(ctx), ino, lock)
 		switch {
 		case err != nil:
 			return fault(ctx, name, in.object(), err)
@@ -115,20 +132,20 @@ func (v *Volume) SetLock(ctx context.Context, ino honeyant.Ino, lock meta.FileLo
 	}
 }
 
-func (v *Volume) tryLock(ctx context.Context, ino honeyant.Ino, lock meta.FileLock) (r meta.LockReply, err error) {
-	ctx, cancel := v.o.within(ctx)
+func (lc *lockCalls) tryLock(ctx context.Context, ino honeyant.Ino, lock meta.FileLock) (r meta.LockReply, err error) {
+	ctx, cancel := lc.o.within(ctx)
 	defer cancel()
 	for {
-		s, err := v.link.Live(ctx)
+		s, err := lc.link.Live(ctx)
 		if err == nil {
-			err = v.client.checkCaller(ctx)
+			err = lc.client.checkCaller(ctx)
 		}
 		if err != nil {
 			return r, err
 		}
-		v.state.BeforeLock(ctx, s, ino)
-		if r, err = v.locks.Try(ctx, lockSession{v, s}, ino, lock); !r.Granted {
-			v.state.AfterLock(ino)
+		lc.state.BeforeLock(ctx, s, ino)
+		if r, err = lc.locks.Try(ctx, lockSession{lc.client, s}, ino, lock); !r.Granted {
+			lc.state.AfterLock(ino)
 		}
 		// If the session ended meanwhile, retry: the fence may have missed the grant, or the caller
 		// had no lock to lose.
@@ -140,24 +157,24 @@ func (v *Volume) tryLock(ctx context.Context, ino honeyant.Ino, lock meta.FileLo
 
 // Unlock makes the file's bytes durable if other machines use the file, and releases the owner's
 // locks in the range. It then returns an error if the caller has lost a lock.
-func (v *Volume) Unlock(ctx context.Context, ino honeyant.Ino, lock meta.FileLock) error {
-	in := v.inodes.hold(ino)
+func (lc *lockCalls) Unlock(ctx context.Context, ino honeyant.Ino, lock meta.FileLock) error {
+	in := lc.inodes.hold(ino)
 	defer in.release()
-	if err := v.unlock(ctx, "volume.Unlock", in, lock); err != nil {
+	if err := lc.unlock(ctx, "volume.Unlock", in, lock); err != nil {
 		return err
 	}
-	return v.client.checkCaller(ctx)
+	return lc.client.checkCaller(ctx)
 }
 
-func (v *Volume) unlock(ctx context.Context, name string, in *inode, lock meta.FileLock) error {
+func (lc *lockCalls) unlock(ctx context.Context, name string, in *inode, lock meta.FileLock) error {
 	if meta.IsLinked(in.ino) {
 		return nil
 	}
-	defer v.state.AfterLock(in.ino)
-	flushed := v.writer.flushShared(ctx, in)
-	ctx, cancel := v.o.within(ctx)
+	defer lc.state.AfterLock(in.ino)
+	flushed := lc.writer.flush(ctx, in, lc.writer.atLock(ctx, in))
+	ctx, cancel := lc.o.within(ctx)
 	defer cancel()
-	if err := v.locks.Unlock(ctx, in.ino, lock); err != nil {
+	if err := lc.locks.Unlock(ctx, in.ino, lock); err != nil {
 		return fault(ctx, name, in.object(), err)
 	}
 	if flushed != nil {
@@ -169,11 +186,11 @@ func (v *Volume) unlock(ctx context.Context, name string, in *inode, lock meta.F
 // ResumeLocks takes over a file's locks, as Options.OnLocks reported them to an earlier process.
 // granted is false if that process had another session, so the locks are lost. Call release once
 // the file is open again.
-func (v *Volume) ResumeLocks(ctx context.Context, ino honeyant.Ino, list meta.Locks) (granted bool, release func(), err error) {
-	ctx, cancel := v.o.within(ctx)
+func (lc *lockCalls) ResumeLocks(ctx context.Context, ino honeyant.Ino, list meta.Locks) (granted bool, release func(), err error) {
+	ctx, cancel := lc.o.within(ctx)
 	defer cancel()
-	in := v.inodes.holdLocked(ino, list)
-	if granted, err = v.locks.Resume(ctx, ino, list); err != nil {
+	in := lc.inodes.holdLocked(ino, list)
+	if granted, err = lc.locks.Resume(ctx, ino, list); err != nil {
 		err = fault(ctx, "volume.ResumeLocks", in.object(), err)
 	}
 	return granted, in.release, err
@@ -188,29 +205,29 @@ func (t *inodeTable) holdLocked(ino honeyant.Ino, list meta.Locks) *inode {
 	return in
 }
 
-func (v *Volume) newLocks() *locks.Table {
+func (lc *lockCalls) newLocks() *locks.Table {
 	return locks.New(locks.Options{
-		Volume: v.o.Volume,
+		Volume: lc.o.Volume,
 		Live: func(ctx context.Context) (locks.Session, error) {
-			s, err := v.link.Live(ctx)
-			return lockSession{v, s}, err
+			s, err := lc.link.Live(ctx)
+			return lockSession{lc.client, s}, err
 		},
-		Exclusive: v.state.Holds,
-		Held:      v.state.Keeps,
+		Exclusive: lc.state.Holds,
+		Held:      lc.state.Keeps,
 		Commit: func(ctx context.Context, ino honeyant.Ino) error {
-			in := v.inodes.hold(ino)
+			in := lc.inodes.hold(ino)
 			defer in.release()
-			return v.writer.flush(ctx, in)
+			return lc.writer.flush(ctx, in, committed)
 		},
-		Changed: v.o.OnLocks,
+		Changed: lc.o.OnLocks,
 		Agreed: func(ino honeyant.Ino, list meta.Locks) {
-			if v.o.OnLocks != nil && v.o.Ledger != nil && wire.LevelOf(v.o.Map()) >= feature.AgreedLocks {
-				handover.To(v.o.Ledger).AgreedLocks(ino, list)
+			if lc.o.OnLocks != nil && lc.o.Ledger != nil && wire.LevelOf(lc.o.Map()) >= feature.AgreedLocks {
+				handover.To(lc.o.Ledger).AgreedLocks(ino, list)
 			}
 		},
-		Start:    func(run func(context.Context)) { v.bg.start(func() { run(v.bg.ctx) }) },
-		Deadline: v.o.Deadline,
-		Log:      v.o.Log,
+		Start:    func(run func(context.Context)) { lc.bg.start(func() { run(lc.bg.ctx) }) },
+		Deadline: lc.o.Deadline,
+		Log:      lc.o.Log,
 	})
 }
 
@@ -219,13 +236,47 @@ func wholeFile(kind meta.LockKind, owner uint64) meta.FileLock {
 	return meta.FileLock{Kind: kind, Owner: owner, End: math.MaxInt64}
 }
 
-// Locked reports whether this node may hold a lock on the file, through any File.
-func (f *File) Locked() bool { return f.in.locked() }
-
 // lockLinked grants every shared lock and no exclusive one, so no lock has to be recorded.
 func lockLinked(lock meta.FileLock) error {
 	if lock.Write {
 		return honeyant.E("volume.SetLock", honeyant.ReadOnly, "", errors.New("a linked bucket has only shared locks"))
 	}
 	return nil
+}
+
+// loseLocks fences the descriptors that relied on locks. It returns the files whose locks were not
+// taken through any guarded File. See fence.Table.Lose.
+func (lc *lockCalls) loseLocks(locks map[honeyant.Ino]meta.Locks, device uint64) (unclaimed []honeyant.Ino) {
+	fenced, unclaimed := lc.fences.Lose(locks, device)
+	if len(fenced) > 0 {
+		lc.o.Log.Error("programs lost their file locks; they get EIO until they close their files", "descriptors", len(fenced))
+		slices.Sort(fenced)
+		lc.bg.start(func() { lc.state.Invalidate(slices.Compact(fenced), localstate.ChangedRemotely) })
+	}
+	return unclaimed
+}
+
+// FenceResumed fences the descriptors that relied on locks which ResumeLocks could not take over.
+// Call it for each mount after reopening its files and before serving it.
+func (lc *lockCalls) FenceResumed(device uint64) { lc.loseLocks(lc.locks.Forfeited(), device) }
+
+// MountsResumed tells the volume that FenceResumed has been called for all mounts.
+func (lc *lockCalls) MountsResumed() { lc.locks.ForgetForfeited() }
+
+// lockSession adapts a session to package locks.
+type lockSession struct {
+	c *client
+	s *session.Session
+}
+
+// ID implements locks.Session.
+func (l lockSession) ID() honeyant.SessionID { return l.s.Meta.ID() }
+
+// Do implements locks.Session. It never retries under another session.
+func (l lockSession) Do(ctx context.Context, op meta.Op) (meta.Reply, error) {
+	r, err := l.c.state.Do(ctx, l.s, op)
+	if honeyant.KindOf(err) == honeyant.Fenced {
+		l.c.fence(l.s)
+	}
+	return r, err
 }

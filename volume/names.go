@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/companion"
 	"github.com/honeyant/honeyant/meta"
 )
 
@@ -160,12 +161,12 @@ const trashCommitWait = 2 * time.Second
 // and no silent machine may have it open, it counts as a temporary file and is discarded.
 func (v *Volume) unlinkOp(ctx context.Context, parent honeyant.Ino, name string) *meta.Unlink {
 	op := &meta.Unlink{Volume: v.o.Volume, Parent: parent, Name: name}
-	if db, ok := databaseOf(name); ok {
-		// SQLite commits by deleting its journal. A restore must tell that from rm.
+	if db, ok := companion.Database(name, companion.Rollback); ok {
+		// SQLite commits by deleting its rollback journal. A restore must tell that from rm.
 		a, err := v.Lookup(ctx, parent, db)
 		op.Spent = err == nil && a.IsFile() && v.inodes.isOpen(a.Ino)
 	}
-	if !op.Spent && v.unstored.dirty.Load() == 0 && v.unstored.inWriteback.Load() == 0 {
+	if !op.Spent && v.writer.unstored.dirty.Load() == 0 && v.writer.unstored.inWriteback.Load() == 0 {
 		return op
 	}
 	in := v.inodes.peek(knownChild(v.state, parent, name))
@@ -175,7 +176,7 @@ func (v *Volume) unlinkOp(ctx context.Context, parent honeyant.Ino, name string)
 	defer in.release()
 	in.mu.Lock()
 	_, pending := in.unflushed()
-	a, logged, passes := in.attr, in.logged(), in.log != nil && in.log.passes
+	a, logged, passes := in.attr, in.logged(), in.log != nil && in.log.series != rollbackSeries{}
 	in.mu.Unlock()
 	switch {
 	case op.Spent && passes && a.Nlink == 1:
@@ -186,7 +187,28 @@ func (v *Volume) unlinkOp(ctx context.Context, parent honeyant.Ino, name string)
 	default:
 		ctx, cancel := context.WithTimeout(ctx, trashCommitWait)
 		defer cancel()
-		_ = v.writer.flush(ctx, in) // deleting must work in any case; the trash keeps what was committed
+		_ = v.writer.flush(ctx, in, committed) // deleting must work in any case; the trash keeps what was committed
 	}
 	return op
+}
+
+// commitRenamed commits the bytes of a file that is about to replace another, or to become visible
+// to other machines under its new name. After a crash, a program that replaced a file then finds
+// either the old or the new one complete (rule 20).
+func (v *Volume) commitRenamed(ctx context.Context, op *meta.Rename) error {
+	source, exposed := v.state.Renamed(op)
+	var err error
+	switch {
+	case !exposed:
+		return nil
+	case source != 0:
+		err = v.writer.commitData(ctx, source)
+	default:
+		err = v.writer.commitDeferred(ctx)
+		source = v.state.CachedChild(op.OldParent, op.OldName)
+	}
+	if err != nil {
+		return err
+	}
+	return v.inodes.losses.Untold(source) // if the source lost data, keep the old file
 }

@@ -24,16 +24,16 @@ func (ld *loader) loadSmallFiles(r *meta.ReadDirReply) {
 		return
 	}
 	ld.bg.start(func() {
-		turns := turn.New(neighbourLoads)
+		places := turn.New(neighbourLoads)
 		var loads sync.WaitGroup
 		for _, n := range all {
 			ld.entries(n, func(e *readcache.Entry) {
-				if turns.Take(ld.bg.ctx) != nil {
+				if places.Take(ld.bg.ctx) != nil {
 					ld.cache.Loaded(e, errClosed)
 					return
 				}
 				loads.Go(func() {
-					defer turns.Give()
+					defer places.Give()
 					ld.fetchEntry(n.Ref, e)
 				})
 			})

@@ -128,7 +128,7 @@ func (v *Volume) newFile(in *inode, f OpenFlags) *File {
 // releases lockOwner's POSIX locks (0: none), and returns any loss that this File has not reported
 // yet. It sends no request if there is nothing to do.
 func (f *File) Flush(ctx context.Context, lockOwner uint64) error {
-	err := f.v.writer.flushAtClose(ctx, f.in)
+	err := f.v.writer.flush(ctx, f.in, f.v.writer.atClose(f.in))
 	if err != nil {
 		err = fault(ctx, "volume.Flush", f.object(), err)
 	}
@@ -147,7 +147,7 @@ func (f *File) Flush(ctx context.Context, lockOwner uint64) error {
 // Fsync commits or logs the file's dirty bytes. On return, data and attributes are on stable
 // storage. dataOnly (fdatasync) makes no difference.
 func (f *File) Fsync(ctx context.Context, dataOnly bool) error {
-	if err := f.v.writer.sync(ctx, f.in); err != nil {
+	if err := f.v.writer.flush(ctx, f.in, durable); err != nil {
 		return fault(ctx, "volume.Fsync", f.object(), err)
 	}
 	if err := f.checkRead(ctx); err != nil {
@@ -168,7 +168,7 @@ func (f *File) Release(ctx context.Context, flockOwner uint64) error {
 	}
 	f.v.fences.Remove(f.guard)
 	ctx = context.WithoutCancel(ctx)
-	err := f.v.writer.flushAtClose(ctx, f.in)
+	err := f.v.writer.flush(ctx, f.in, f.v.writer.atClose(f.in))
 	if flockOwner != 0 && f.in.locked() {
 		if e := f.v.unlock(ctx, "volume.Release", f.in, wholeFile(meta.LockFlock, flockOwner)); err == nil {
 			err = e

@@ -242,7 +242,7 @@ func (ow *Owners) dropLocks(ctx context.Context, files map[honeyant.Ino]fence.St
 		return nil
 	}
 	v := ow.v
-	locks := v.locks.Of(lockSession{v, v.link.Current()})
+	locks := v.locks.Of(lockSession{v.client, v.link.Current()})
 	maps.DeleteFunc(locks, func(ino honeyant.Ino, _ meta.Locks) bool { return files[ino] != fence.LostLock })
 	if len(locks) == 0 {
 		return nil

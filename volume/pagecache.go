@@ -10,10 +10,10 @@ func (f *File) Epoch(cache any) uint64 {
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	in.noteVersion()
-	if in.epoch.cache != cache {
+	if in.changes.cache != cache {
 		return 0
 	}
-	return in.epoch.number
+	return in.changes.number
 }
 
 // Content is the newest state of a file that this volume knows. Later reads return that state or a
@@ -36,7 +36,7 @@ func (f *File) Content(by any) Content {
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	in.noteVersion()
-	e, a := &in.epoch, in.merged(in.attr)
+	e, a := &in.changes, in.merged(in.attr)
 	changes := e.number - e.switches + e.writes - e.writesBy[by]
 	return Content{Changes: changes, Size: a.Size, Mtime: a.Mtime, Tentative: in.attr.Version != e.version}
 }

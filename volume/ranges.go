@@ -43,7 +43,7 @@ func (f *File) Allocate(ctx context.Context, mode uint32, off, length int64) err
 		return fault(ctx, name, f.object(), err)
 	}
 	defer in.write.Give()
-	if err := f.settle(ctx, name); err != nil {
+	if err := f.settle(ctx, name, committed); err != nil {
 		return err
 	}
 	ctx, cancel := v.o.within(f.Through(ctx))
@@ -58,7 +58,7 @@ func (f *File) Seek(ctx context.Context, off int64, hole bool) (int64, error) {
 	if off < 0 {
 		return 0, honeyant.E(name, honeyant.NoDevice, f.object(), nil)
 	}
-	if err := f.v.writer.flush(ctx, f.in); err != nil {
+	if err := f.v.writer.flush(ctx, f.in, committed); err != nil {
 		return 0, fault(ctx, name, f.object(), err)
 	}
 	r, err := ask(ctx, f.v.client, name, &meta.Seek{Volume: f.v.o.Volume, Ino: f.in.ino, Offset: uint64(off), Hole: hole})
@@ -113,10 +113,10 @@ func (f *File) share(ctx context.Context, off int64, dst *File, dstOff, length i
 		return 0, fault(ctx, name, dst.object(), err)
 	}
 	defer to.write.Give()
-	if err := v.writer.flush(ctx, f.in); err != nil {
+	if err := v.writer.flush(ctx, f.in, committed); err != nil {
 		return 0, fault(ctx, name, f.object(), err)
 	}
-	if err := dst.settle(ctx, name); err != nil {
+	if err := dst.settle(ctx, name, committed); err != nil {
 		return 0, err
 	}
 	if err := f.checkRead(ctx); err != nil {

@@ -24,8 +24,7 @@ type syncLogs struct {
 	link   *session.Link
 	state  *localstate.State
 	placer *placer
-	// commit takes a file's dirty bytes to the leader.
-	commit func(context.Context, *inode) error
+	flush  func(context.Context, *inode, durability) error // writer.flush
 
 	mu        sync.Mutex         // guards the maps
 	kept      map[*inode]*keeper // by the file that has the log now
@@ -49,10 +48,10 @@ const (
 // append makes the file's writes durable in its log, and reports whether it could.
 func (ls *syncLogs) append(ctx context.Context, in *inode) bool {
 	l := ls.logOf(ctx, in)
-	if l == nil || l.turn.Take(ctx) != nil {
+	if l == nil || l.appending.Take(ctx) != nil {
 		return false
 	}
-	defer l.turn.Give()
+	defer l.appending.Give()
 	ctx, cancel := session.Within(ctx, logDeadline)
 	defer cancel()
 	if l.ended() || !ls.stillFits(ctx, in, l) {
@@ -62,16 +61,21 @@ func (ls *syncLogs) append(ctx context.Context, in *inode) bool {
 	if !ls.state.TakeFile(ctx, l.session, in.ino) {
 		return false
 	}
-	if l.listing == nil {
-		return ls.addRecord(ctx, in, l)
+	added := ls.addRecord(ctx, in, l) // while the leader commits the listing of a passed log
+	in.mu.Lock()
+	state, pass := l.state, l.pass
+	in.mu.Unlock()
+	switch {
+	case state == logUnlisted, state == logListed:
+		return added
+	case state == logCarried && added:
+		ls.state.Logged(pass)
+		return true
 	}
-	if ls.addRecord(ctx, in, l) { // while the leader commits the listing, unless the record has it
-		return ls.logsPass(in, l) || ls.awaitListing(ctx, in, l)
-	}
-	return ls.awaitListing(ctx, in, l) && ls.addRecord(ctx, in, l)
+	return ls.awaitListing(ctx, in, l) && (added || ls.addRecord(ctx, in, l))
 }
 
-// addRecord reports whether the log's stores have all writes so far. l.turn is held.
+// addRecord reports whether the log's stores have all writes so far. l.appending is held.
 func (ls *syncLogs) addRecord(ctx context.Context, in *inode, l *syncLog) bool {
 	in.mu.Lock()
 	record, restart, ok := ls.nextRecord(in, l)
@@ -93,7 +97,7 @@ func (ls *syncLogs) logOf(ctx context.Context, in *inode) *syncLog {
 	if ls.o.SyncLogs == nil {
 		return nil
 	}
-	l, journal, due := ls.count(in)
+	l, series, due := ls.count(in)
 	if !due {
 		return l
 	}
@@ -104,7 +108,7 @@ func (ls *syncLogs) logOf(ctx context.Context, in *inode) *syncLog {
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	if private {
-		ls.start(in, journal)
+		ls.start(in, series)
 	} else {
 		in.syncs.backOff()
 	}
@@ -112,7 +116,7 @@ func (ls *syncLogs) logOf(ctx context.Context, in *inode) *syncLog {
 }
 
 // count counts a sync. It returns the file's log, or reports whether one is due.
-func (ls *syncLogs) count(in *inode) (l *syncLog, journal journalName, due bool) {
+func (ls *syncLogs) count(in *inode) (l *syncLog, series rollbackSeries, due bool) {
 	shared := ls.state.Holds(in.ino) && !ls.state.Private(in.ino)
 	if shared {
 		ls.state.AskAgainIfShared(in.ino)
@@ -127,8 +131,8 @@ func (ls *syncLogs) count(in *inode) (l *syncLog, journal journalName, due bool)
 	if in.log == nil && in.dirtyBytes > 0 && in.dirtyBytes <= maxLogRecord && !in.logLost && !shared {
 		if h.inRow++; h.inRow >= max(h.needed, firstLogAfter) {
 			h.inRow, due = 0, true
-		} else if name, ok := in.journalName(); ok && h.inRow == 1 && ls.wantsLog(name) {
-			journal, due = name, true
+		} else if name, ok := in.rollbackSeries(); ok && h.inRow == 1 && ls.wantsLog(name) {
+			series, due = name, true
 		}
 	}
 	if due {
@@ -136,7 +140,7 @@ func (ls *syncLogs) count(in *inode) (l *syncLog, journal journalName, due bool)
 		defer ls.mu.Unlock()
 		due = ls.mayStart(in)
 	}
-	return in.log, journal, due
+	return in.log, series, due
 }
 
 func (h *syncHistory) backOff() { h.needed = min(2*max(h.needed, firstLogAfter), lastLogAfter) }
@@ -162,7 +166,7 @@ func (ls *syncLogs) historyOf(in *inode) *syncHistory {
 // A record is only added while the leader has all of the file but its dirty bytes and the listing.
 // So the next commit includes every record, and none can come between two commits. in.mu is held.
 func (ls *syncLogs) nextRecord(in *inode, l *syncLog) (record []byte, restart, ok bool) {
-	if in.log != l || !l.listed || l.ended() || l.overflow || len(in.queue.list) > 0 || in.timesSet {
+	if in.log != l || l.state == logUnlisted || l.ended() || l.overflows() || len(in.queue.list) > 0 || in.timesSet {
 		return nil, false, false
 	}
 	settled := ls.state.Settled(l.session, in.ino)
@@ -190,7 +194,7 @@ func (ls *syncLogs) nextRecord(in *inode, l *syncLog) (record []byte, restart, o
 		}
 		in.noteContent()
 	}
-	if !l.carried {
+	if l.state == logAhead {
 		r.Pass = l.pass.Records
 	}
 	record = wire.LevelOf(ls.o.Map()).Marshal(r.Fields)
@@ -203,12 +207,14 @@ func (ls *syncLogs) nextRecord(in *inode, l *syncLog) (record []byte, restart, o
 		return nil, false, false
 	}
 	l.seq, l.used, l.length = l.seq+1, l.used+space, at+space
-	l.written, l.writtenBytes, l.carried = l.written[:0], 0, l.pass.Records != nil
+	if l.written, l.writtenBytes = l.written[:0], 0; r.Pass != nil {
+		l.state = logCarried
+	}
 	return record, restart, true
 }
 
 // stillFits reports whether the log's stores satisfy the file's policy, in as many zones as a new
-// log would have. l.turn is held.
+// log would have. l.appending is held.
 func (ls *syncLogs) stillFits(ctx context.Context, in *inode, l *syncLog) bool {
 	policy, err := ls.placer.policies.policyOf(ctx, in)
 	if err != nil || !policy.Equal(l.policy) || l.session.Over() {

@@ -17,36 +17,52 @@ import (
 // maxLogRecord bounds the written bytes of a record. More are cheaper to upload once.
 const maxLogRecord = 256 << 10
 
-// syncLog is a file's sync log, as its writer knows it.
-type syncLog struct {
+// storedLog is a sync log on its stores.
+type storedLog struct {
 	id      honeyant.ChunkID
 	session *session.Session
 	stores  []honeyant.StoreID
 	policy  honeyant.Policy
-	stop    chan struct{} // closed by end: it takes no more records
+	series  rollbackSeries // the files that hand it on; zero if it belongs to one file
+	stop    chan struct{}  // closed by end: it takes no more records
 	end     func()
-	passes  bool // from one journal to the next
 
-	turn    turn.Turn     // held during an append, so that waiting syncs share the next one
-	checked *honeyant.Map // the last map in which the stores fit; guarded by turn
-	listing *writeback    // of a log that was passed on, until the leader has it; guarded by turn
+	appending turn.Turn     // held during an append, so that waiting syncs share the next one
+	checked   *honeyant.Map // the last map in which the stores fit; guarded by appending
+}
 
-	// Guarded by inode.mu.
-	listed       bool        // a writeback has been started that tells the leader of it
+// rollbackSeries is the rollback journals of one SQLite database.
+type rollbackSeries struct {
+	dir      honeyant.Ino
+	database string
+}
+
+// logState says how far the leader is told that a file has a log. A new log goes from logUnlisted
+// to logListed. One that was passed on starts at logPassed, and may skip any state but the last.
+type logState uint8
+
+const (
+	logUnlisted logState = iota // no writeback names it, so it takes no record
+	logPassed                   // its listing is queued, and records wait for the leader
+	logAhead                    // its listing is in the journal, and records need not wait
+	logCarried                  // a record has the pass, so fsync does not wait for the leader
+	logListed                   // a writeback names it, or the leader has moved it to this file
+)
+
+// syncLog is one file's use of a storedLog. It is guarded by inode.mu.
+type syncLog struct {
+	*storedLog
+	state logState
+
 	seq          uint64      // of the last record
 	used         int         // space of the records since the last writeback began
 	length       int         // space of all records since the log last started again
-	written      []fileRange // since the last record or writeback
+	written      []fileRange // since the last record or writeback; incomplete if it overflows
 	writtenBytes int64
-	overflow     bool // written is incomplete
 
-	// Of a log that passes; guarded by inode.mu.
-	listedAt  uint64 // the file's version after listing, if the first record need not wait for that
-	confirmed bool   // the leader has moved it to this file
-	spent     bool   // the file was deleted as a journal, and its bytes dropped
-
-	pass    localstate.Pass // for the first record to carry
-	carried bool            // that record is made, so fsync does not wait for the leader
+	listing  *writeback      // set with logPassed
+	listedAt uint64          // set with logAhead: the file's version after the listing
+	pass     localstate.Pass // set with logAhead: for the first record to carry
 }
 
 // fileRange is the bytes of a file in [from, to).
@@ -59,14 +75,17 @@ type syncHistory struct {
 	needed int
 }
 
-func newSyncLog(s *session.Session, stores []honeyant.StoreID, policy honeyant.Policy) *syncLog {
-	l := &syncLog{id: s.NewChunk(), session: s, stores: stores, policy: policy, stop: make(chan struct{}), turn: turn.New(1)}
+func newSyncLog(s *session.Session, stores []honeyant.StoreID, policy honeyant.Policy, series rollbackSeries) *syncLog {
+	l := &storedLog{id: s.NewChunk(), session: s, stores: stores, policy: policy, series: series, stop: make(chan struct{}), appending: turn.New(1)}
 	l.end = sync.OnceFunc(func() { close(l.stop) })
 	s.Settle(l.id) // no commit lists it as a chunk
-	return l
+	return &syncLog{storedLog: l}
 }
 
-func (l *syncLog) ended() bool {
+// overflows reports whether the writes since the last record are too much for the next.
+func (l *syncLog) overflows() bool { return l.writtenBytes > maxLogRecord }
+
+func (l *storedLog) ended() bool {
 	select {
 	case <-l.stop:
 		return true
@@ -82,8 +101,8 @@ func (l *syncLog) noteWrite(off int64, n int) {
 	}
 	last := len(l.written) - 1
 	switch l.writtenBytes += int64(n); {
-	case l.writtenBytes > maxLogRecord || last >= maxRuns:
-		l.overflow = true
+	case l.overflows() || last >= maxRuns:
+		l.writtenBytes = maxLogRecord + 1
 	case last >= 0 && l.written[last].to == off:
 		l.written[last].to += int64(n)
 	default:
@@ -103,7 +122,7 @@ func (l *syncLog) noteOverwrite(runs dirty.Runs, p []byte, off int64) {
 	}
 	old := runs.From(off)
 	n := min(len(old), len(p))
-	for at := 0; at < n && !l.overflow; at += compareBlock {
+	for at := 0; at < n && !l.overflows(); at += compareBlock {
 		if end := min(at+compareBlock, n); !bytes.Equal(old[at:end], p[at:end]) {
 			l.noteWrite(off+int64(at), end-at)
 		}
@@ -120,12 +139,12 @@ func (l *syncLog) mark() (m meta.LogMark) {
 		return m
 	}
 	switch {
-	case !l.listed && !l.ended():
-		m, l.listed = meta.LogMark{ID: l.id, Stores: l.stores}, true
+	case l.state == logUnlisted && !l.ended():
+		m, l.state = meta.LogMark{ID: l.id, Stores: l.stores}, logListed
 	case l.used > 0:
 		m = meta.LogMark{ID: l.id, Done: l.seq}
 	}
-	l.used, l.written, l.writtenBytes, l.overflow = 0, l.written[:0], 0, false
+	l.used, l.written, l.writtenBytes = 0, l.written[:0], 0
 	return m
 }
 

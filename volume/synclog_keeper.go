@@ -19,8 +19,8 @@ import (
 // keeper is the goroutine that creates a log and closes it.
 type keeper struct {
 	done     chan struct{}
-	unlisted chan struct{} // closed before done, when only the stores may still have the log
-	journal  journalName   // set if the log passes from one journal to the next
+	unlisted chan struct{}  // closed before done, when only the stores may still have the log
+	series   rollbackSeries // see storedLog
 
 	mu sync.Mutex // guards users; taken before any inode's lock
 	// users ends with the file that has the log now. The leader may still list it for the others.
@@ -39,13 +39,13 @@ func (ls *syncLogs) mayStart(in *inode) bool {
 }
 
 // start runs keep for a file, if it may. in.mu is held.
-func (ls *syncLogs) start(in *inode, journal journalName) {
+func (ls *syncLogs) start(in *inode, series rollbackSeries) {
 	ls.mu.Lock()
 	defer ls.mu.Unlock()
 	if in.log != nil || !ls.mayStart(in) {
 		return
 	}
-	k := &keeper{done: make(chan struct{}), unlisted: make(chan struct{}), journal: journal}
+	k := &keeper{done: make(chan struct{}), unlisted: make(chan struct{}), series: series}
 	in.retain()
 	if !ls.bg.start(func() {
 		defer close(k.done)
@@ -66,10 +66,9 @@ func (ls *syncLogs) start(in *inode, journal journalName) {
 // keep creates a file's log, waits until it is idle or has ended, and closes it. It returns the
 // files whose references it still has.
 func (ls *syncLogs) keep(k *keeper, in *inode) []logUser {
-	l := ls.create(in)
+	l := ls.create(in, k.series)
 	users, served := []logUser{{in, l}}, 0
 	if l != nil {
-		l.passes = k.journal != journalName{}
 		k.mu.Lock()
 		in.mu.Lock()
 		if k.users = users; !in.logLost {
@@ -95,7 +94,7 @@ func (ls *syncLogs) keep(k *keeper, in *inode) []logUser {
 }
 
 // create makes a log on stores that satisfy the file's policy, or returns nil.
-func (ls *syncLogs) create(in *inode) *syncLog {
+func (ls *syncLogs) create(in *inode, series rollbackSeries) *syncLog {
 	ctx, cancel := context.WithTimeout(ls.bg.ctx, logDeadline)
 	defer cancel()
 	s, m := ls.link.Current(), ls.o.Map()
@@ -107,7 +106,7 @@ func (ls *syncLogs) create(in *inode) *syncLog {
 	if len(stores) < logCopies(m, policy) || slices.ContainsFunc(stores, m.IsBucket) {
 		return nil
 	}
-	l := newSyncLog(s, stores, policy)
+	l := newSyncLog(s, stores, policy, series)
 	if err := ls.o.SyncLogs.Create(ctx, l.id, stores); err != nil {
 		ls.o.Log.Debug("no sync log was created", "inode", uint64(in.ino), "error", err)
 		ls.remove(l)
@@ -163,9 +162,9 @@ func (ls *syncLogs) close(k *keeper, users []logUser) (records int) {
 
 // unlist commits a file's bytes, and reports whether the leader may still list the log for it.
 func (ls *syncLogs) unlist(in *inode, l *syncLog) (listed bool) {
-	err := ls.commit(ls.bg.ctx, in)
+	err := ls.flush(ls.bg.ctx, in, atLeader)
 	in.mu.Lock()
-	listed, lost := l.listed, in.log != l
+	listed, lost := l.state != logUnlisted, in.log != l
 	in.mu.Unlock()
 	for backoff := wait.Backoff(50 * time.Millisecond); err == nil && listed && !lost && !l.session.Over(); {
 		if ls.tellClosed(in, l) == nil {

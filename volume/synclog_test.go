@@ -10,6 +10,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/testing/synclogtest"
+	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/volume"
 	"github.com/honeyant/honeyant/volume/volumetest"
 )
@@ -158,5 +159,31 @@ func TestThreadsShareSyncLogs(t *testing.T) {
 		}
 		cut.Store(true)
 		sees(t, b, d.dir, "db", d.synced)
+	})
+}
+
+// An unlock is durable if another machine has just asked for the file, even if locks are rare.
+func TestUnlockOfAWantedFileSurvives(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := synclogtest.NewCluster(t, 3, 1<<30)
+		a, cut := wire(t, c)
+		b := c.Open(t, nil)
+		d, lock := newDatabase(t, a, 1), meta.FileLock{Kind: meta.LockPosix, Write: true, Owner: 1}
+		ino, last := d.f.Ino(), pattern(dbPage, 1)
+		err := errors.Join(a.SetLock(bg, ino, lock, false), a.Unlock(bg, ino, lock), d.f.Release(bg, 0))
+		sees(t, b, d.dir, "db", d.synced)
+		time.Sleep(300 * time.Millisecond)
+		_, e := a.SetAttr(bg, &meta.SetAttr{Ino: ino, Valid: meta.SetSize}) // the second takes the lease
+		_, e2 := a.SetAttr(bg, &meta.SetAttr{Ino: ino, Valid: meta.SetSize})
+		f, e3 := a.Open(bg, ino, readWrite)
+		if err := errors.Join(err, e, e2, e3, a.SetLock(bg, ino, lock, false)); err != nil || !f.Private() {
+			t.Fatalf("the file is not private: %v", err)
+		}
+		write(t, f, last, 0)
+		if err := a.Unlock(bg, ino, lock); err != nil {
+			t.Fatal(err)
+		}
+		cut.Store(true)
+		sees(t, b, d.dir, "db", last)
 	})
 }

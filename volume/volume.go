@@ -11,7 +11,6 @@ import (
 	"github.com/honeyant/honeyant/internal/util/spin"
 	"github.com/honeyant/honeyant/volume/buffers"
 	"github.com/honeyant/honeyant/volume/localstate"
-	"github.com/honeyant/honeyant/volume/locks"
 	"github.com/honeyant/honeyant/volume/losses"
 	"github.com/honeyant/honeyant/volume/session"
 )
@@ -20,13 +19,14 @@ import (
 // ends within Options.Deadline. Errors are *honeyant.Error: the leader's error, Unavailable after a
 // timeout, or Interrupted if the caller canceled its context.
 type Volume struct {
+	*lockCalls
+
 	o      *Options
 	bg     *background
 	link   *session.Link
 	state  *localstate.State
 	client *client
 	inodes *inodeTable
-	locks  *locks.Table
 	fences fence.Table
 	owners *Owners
 	losses lossLog

@@ -14,30 +14,9 @@ import (
 // private, it waits for the commit. If an earlier write to the file was lost, it returns that
 // error, once per File.
 func (f *File) WriteAt(ctx context.Context, p []byte, off int64, w WriteFlags) (int, error) {
-	switch {
-	case !f.f.Write && !w.Cached:
-		return 0, honeyant.E("volume.Write", honeyant.BadHandle, f.object(), nil)
-	case off < 0:
-		return 0, honeyant.E("volume.Write", honeyant.Invalid, f.object(), fmt.Errorf("negative offset"))
-	case off > honeyant.MaxFileSize-int64(len(p)):
-		return 0, honeyant.E("volume.Write", honeyant.TooLarge, f.object(), nil)
-	}
 	era := f.v.fences.Era()
-	if err := f.checkWrite(ctx, w); err != nil {
+	if err := f.beginWrite(ctx, off, int64(len(p)), w); err != nil || len(p) == 0 {
 		return 0, err
-	}
-	if !w.Cached {
-		if !f.f.Sync {
-			if err := f.v.writer.waitForBacklog(ctx, f.in, int64(len(p))); err != nil {
-				return 0, err
-			}
-		}
-		if err := f.report(); err != nil {
-			return 0, err
-		}
-	}
-	if len(p) == 0 {
-		return 0, nil
 	}
 	in := f.in
 	admitted, err := f.v.admission.admitWrite(ctx, in, off, int64(len(p)))
@@ -57,13 +36,7 @@ func (f *File) WriteAt(ctx context.Context, p []byte, off int64, w WriteFlags) (
 	if (f.f.Append || w.Append) && !w.Cached && !w.At {
 		end, ok := in.ownEnd(ctx)
 		if !ok {
-			if err := f.settle(ctx, "volume.Append"); err != nil {
-				return 0, err
-			}
-			if err := f.v.writer.append(f.Through(ctx), in, p, w.KillPriv); err != nil {
-				return 0, err
-			}
-			return len(p), nil
+			return f.appendAtLeader(ctx, p, w)
 		}
 		off = end
 		f.v.state.Appending(ctx, off)
@@ -76,29 +49,61 @@ func (f *File) WriteAt(ctx context.Context, p []byte, off int64, w WriteFlags) (
 	if f.made && !w.Cached {
 		f.v.writer.logs.inherit(in)
 	}
-	switch {
-	case f.f.Sync:
-		err = f.v.writer.sync(ctx, in)
-	case f.eager.Load() && !f.v.writer.private(in):
-		// No Flush will come (see WithoutFlush). Check after buffering, because a recall commits
-		// only what was dirty when it began.
-		err = f.v.writer.flush(ctx, in)
-	default:
-		return n, nil
-	}
-	if err != nil {
-		return 0, fault(ctx, "volume.Write", f.object(), err)
-	}
-	if err := f.report(); err != nil {
-		return 0, err
+	if want := f.atWrite(); want != buffered {
+		if err := f.settle(ctx, "volume.Write", want); err != nil {
+			return 0, err
+		}
 	}
 	return n, nil
 }
 
-// settle commits the dirty bytes before a change that the leader runs. If any were lost, it returns
-// an error and the change must not be made.
-func (f *File) settle(ctx context.Context, op string) error {
-	if err := f.v.writer.flush(ctx, f.in); err != nil {
+// beginWrite refuses a write that must not be made, and delays one that comes too fast.
+func (f *File) beginWrite(ctx context.Context, off, n int64, w WriteFlags) error {
+	switch {
+	case !f.f.Write && !w.Cached:
+		return honeyant.E("volume.Write", honeyant.BadHandle, f.object(), nil)
+	case off < 0:
+		return honeyant.E("volume.Write", honeyant.Invalid, f.object(), fmt.Errorf("negative offset"))
+	case off > honeyant.MaxFileSize-n:
+		return honeyant.E("volume.Write", honeyant.TooLarge, f.object(), nil)
+	}
+	if err := f.checkWrite(ctx, w); err != nil || w.Cached {
+		return err
+	}
+	if !f.f.Sync {
+		if err := f.v.writer.waitForBacklog(ctx, f.in, n); err != nil {
+			return err
+		}
+	}
+	return f.report()
+}
+
+// appendAtLeader appends to a file whose end only the leader knows. in.write is held.
+func (f *File) appendAtLeader(ctx context.Context, p []byte, w WriteFlags) (int, error) {
+	if err := f.settle(ctx, "volume.Append", committed); err != nil {
+		return 0, err
+	}
+	if err := f.v.writer.append(f.Through(ctx), f.in, p, w.KillPriv); err != nil {
+		return 0, err
+	}
+	return len(p), nil
+}
+
+// atWrite returns what a write needs. Ask after buffering, because a recall commits only what was
+// dirty when it began.
+func (f *File) atWrite() durability {
+	switch {
+	case f.f.Sync:
+		return durable
+	case f.eager.Load() && !f.v.writer.private(f.in): // no Flush will come; see WithoutFlush
+		return committed
+	}
+	return buffered
+}
+
+// settle is writer.flush, but returns an error if bytes were lost.
+func (f *File) settle(ctx context.Context, op string, want durability) error {
+	if err := f.v.writer.flush(ctx, f.in, want); err != nil {
 		return fault(ctx, op, f.object(), err)
 	}
 	return f.report()

@@ -56,7 +56,7 @@ func newWriter(bg *background, t *inodeTable, ad *admission, cache *readcache.Ca
 	wr.placer = &placer{o: o, policies: ad.policies, pool: wr.pool}
 	wr.uploader = newUploader(o, bg, t.link, wr.placer)
 	wr.closed = &closedFiles{packMax: int64(wr.uploader.packMax)}
-	wr.logs = &syncLogs{o: o, bg: bg, link: t.link, state: t.state, placer: wr.placer, commit: wr.commitAll, kept: map[*inode]*keeper{}}
+	wr.logs = &syncLogs{o: o, bg: bg, link: t.link, state: t.state, placer: wr.placer, flush: wr.flush, kept: map[*inode]*keeper{}}
 	wr.packer = &packer{
 		o: o, bg: bg, link: t.link, state: t.state, policies: ad.policies, admission: ad,
 		placer: wr.placer, uploader: wr.uploader, flusher: wr.flusher, cache: cache,
@@ -157,7 +157,7 @@ func (wr *writer) learnCommit(in *inode, batch []*writeback, c *commit) (changes
 		in.attr.Version++
 	}
 	in.learn(c.reply.Attr, c.sent)
-	in.epoch.noteCommit(c.reply.Attr.Version)
+	in.changes.noteCommit(c.reply.Attr.Version)
 	in.expected = in.expected.After(&c.reply.Attr)
 	for _, w := range batch {
 		wr.written.Add(uint64(w.bytes))

@@ -25,7 +25,7 @@ func (p *parts) written(t *testing.T, offsets ...int64) (*writer, *inode) {
 // flushed flushes the inode, and checks that nothing of the writeback is left.
 func flushed(t *testing.T, wr *writer, in *inode) {
 	t.Helper()
-	if err := wr.flush(t.Context(), in); err != nil {
+	if err := wr.flush(t.Context(), in, committed); err != nil {
 		t.Fatal(err)
 	}
 	time.Sleep(time.Millisecond) // the buffers go back after the waiters wake

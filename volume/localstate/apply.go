@@ -22,8 +22,7 @@ type applier struct {
 	requests *requests
 	held     *holdings
 	watchers *watchers
-	turns    *turns
-	used     *usedDirs
+	usage    *usage
 	taker    *taker
 	flusher  *flusher
 
@@ -150,11 +149,11 @@ func (ap *applier) evaluate(ctx context.Context, s *session.Session, op meta.Op,
 	result := evaluation{done: true, reply: r, err: err}
 	if err == nil && !meta.ReadOnly(op) {
 		rec := ap.append(s, l, touched, request)
-		if rec != nil && (isolated || mayLock(op) && ap.used.has(op)) {
+		if rec != nil && (isolated || mayLock(op) && ap.usage.shared(op)) {
 			ap.journal.await(rec, request)
 			result.awaited = rec
 		}
-		ap.turns.noteChange(op)
+		ap.usage.noteChange(op)
 		// For commits, learnCommit in package volume decides.
 		if _, commit := op.(*meta.Commit); !commit && ap.watchers.watched() {
 			result.changed = touched

@@ -14,9 +14,11 @@ import (
 // locally.
 func (tk *taker) BeforeLock(ctx context.Context, s *session.Session, ino honeyant.Ino) {
 	tk.mu.Lock()
-	run := tk.turns.noteLock(ino)
+	u := tk.usage.edit(ino)
+	u.holding = true
+	run := u.locks.add()
 	wanted := tk.held.leasesValid(s) && s.Unsettled.Load() == 0 && !tk.held.shadow.Holds(ino) &&
-		(tk.refused.Again(ino) || tk.turns.locking(ino)) && (tk.mayTake(ino) || run == lockRun)
+		(tk.refused.Again(ino) || u.locking()) && (tk.mayTake(ino) || run == lockRun)
 	tk.mu.Unlock()
 	if wanted {
 		tk.takeMissing(ctx, s, missingLease{ino: ino})
@@ -27,15 +29,15 @@ func (tk *taker) BeforeLock(ctx context.Context, s *session.Session, ino honeyan
 func (tk *taker) Locking(ino honeyant.Ino) bool {
 	tk.mu.Lock()
 	defer tk.mu.Unlock()
-	return tk.turns.locking(ino)
+	return tk.usage.of(ino).locking()
 }
 
-// LockedInTurns reports whether other machines use a file that programs open for each lock. It may
-// be Private nevertheless: they wait before they open it.
+// LockedInTurns reports whether other machines have just asked for a file that programs lock here.
+// It may be Private nevertheless: they wait before they open it.
 func (tk *taker) LockedInTurns(ino honeyant.Ino) bool {
 	tk.mu.Lock()
 	defer tk.mu.Unlock()
-	return tk.turns.locking(ino) && tk.turns.appending(ino) && time.Since(tk.turns.appended[ino].wanted) < tk.o.FlushInterval
+	return time.Since(tk.usage.of(ino).wanted) < tk.o.FlushInterval
 }
 
 // BeforeAppend lets machines take turns on a file that they open for each line or lock. It is
@@ -43,9 +45,9 @@ func (tk *taker) LockedInTurns(ino honeyant.Ino) bool {
 // it opens the file.
 func (tk *taker) BeforeAppend(ctx context.Context, s *session.Session, ino honeyant.Ino) {
 	tk.mu.Lock()
-	tk.turns.noteAppend(ino)
+	tk.usage.edit(ino).opens.add()
 	tk.held.shadow.Touch(ino)
-	_, recalled := tk.turns.recalled[ino]
+	_, recalled := tk.held.recalled[ino]
 	tk.mu.Unlock()
 	if recalled {
 		tk.returner.returnIdle(s, []meta.OpenFile{{Volume: tk.o.Volume, Ino: ino}})
@@ -59,7 +61,7 @@ func (tk *taker) BeforeAppend(ctx context.Context, s *session.Session, ino honey
 		// mean that the file stays open, so cap what one attempt counts.
 		if waited += min(time.Since(began), closeWait/3); waited >= closeWait {
 			tk.mu.Lock()
-			tk.turns.noteKeptOpen(ino)
+			tk.usage.edit(ino).noteKeptOpen()
 			tk.mu.Unlock()
 		}
 	}
@@ -69,5 +71,5 @@ func (tk *taker) awaitsAppendTurn(s *session.Session, ino honeyant.Ino) bool {
 	tk.mu.Lock()
 	defer tk.mu.Unlock()
 	return tk.held.leasesValid(s) && s.Unsettled.Load() == 0 && !tk.held.shadow.Holds(ino) &&
-		tk.turns.appending(ino) && time.Now().After(tk.turns.appended[ino].retry)
+		tk.usage.of(ino).appending() && time.Now().After(tk.usage.of(ino).retry)
 }

@@ -14,7 +14,7 @@ type flusher struct {
 	requests *requests
 	held     *holdings
 	cache    *cache
-	turns    *turns
+	usage    *usage
 	returner *returner
 	evictor  *evictor
 	taker    *taker

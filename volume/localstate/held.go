@@ -2,6 +2,7 @@ package localstate
 
 import (
 	"context"
+	"time"
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/util/spin"
@@ -24,6 +25,7 @@ type holdings struct {
 	base   map[honeyant.Ino]uint64 // Version at the leader of held and locally deleted inodes
 
 	taking    map[honeyant.Ino]chan struct{} // lease requests in flight; closed when they end
+	recalled  map[honeyant.Ino]time.Time     // leases that others wait for, and since when
 	returning map[honeyant.Ino]int           // leases being returned, which must not be taken meanwhile
 	// unreturned are the leases that this volume has stopped using but the leader may still list. A
 	// reply that the leader marks as covered by one loses that cover when it is returned.
@@ -42,7 +44,7 @@ func (h *holdings) clear() {
 	h.shadow = meta.NewShadow(h.volume, h.files.IsOpen, h.inodes.take)
 	h.shadow.Credit = h.credit
 	h.returning, h.unreturned = map[honeyant.Ino]int{}, map[honeyant.Ino]int{}
-	h.base = map[honeyant.Ino]uint64{}
+	h.base, h.recalled = map[honeyant.Ino]uint64{}, map[honeyant.Ino]time.Time{}
 }
 
 // leasesValid reports whether s is the owner and its exclusive leases may be used. mu is held.
@@ -91,15 +93,40 @@ func (h *holdings) PrivateAttr(ino honeyant.Ino) (honeyant.Attr, bool) {
 	return a, held && !h.shadow.UsedElsewhere(ino)
 }
 
-// FlushShared calls Flush if the journal has changes to a file that other machines use.
-func (h *holdings) FlushShared(ctx context.Context, ino honeyant.Ino) error {
+// Need is what a caller of FlushFor waits for.
+type Need uint8
+
+const (
+	SharedFile     Need = iota // the leader has a file's changes, if other machines use it
+	DurableNames               // the leader or a sync log has all changes but commits of data
+	DurableChanges             // the leader or a sync log has all changes
+)
+
+// FlushFor calls Flush unless the need is met. Only SharedFile uses ino.
+func (h *holdings) FlushFor(ctx context.Context, need Need, ino honeyant.Ino) error {
 	h.mu.Lock()
-	needed := h.shadow.UsedElsewhere(ino) && h.journal.pending[ino] > 0
+	j := h.journal
+	met := need == SharedFile && (j.pending[ino] == 0 || !h.shadow.UsedElsewhere(ino)) ||
+		need == DurableNames && j.named <= max(j.done, j.logged) ||
+		need == DurableChanges && j.made == j.logged
 	h.mu.Unlock()
-	if !needed {
+	if met {
 		return nil
 	}
-	return h.journal.Flush(ctx)
+	return j.Flush(ctx)
+}
+
+// FlushShared is FlushFor with SharedFile.
+func (h *holdings) FlushShared(ctx context.Context, ino honeyant.Ino) error {
+	return h.FlushFor(ctx, SharedFile, ino)
+}
+
+// FlushNames is FlushFor with DurableNames.
+func (h *holdings) FlushNames(ctx context.Context) error { return h.FlushFor(ctx, DurableNames, 0) }
+
+// FlushUnlogged is FlushFor with DurableChanges.
+func (h *holdings) FlushUnlogged(ctx context.Context) error {
+	return h.FlushFor(ctx, DurableChanges, 0)
 }
 
 // HoldsAt reports whether an inode is held exclusively and has the given Version.

@@ -238,17 +238,6 @@ func (j *journal) takeOff(n int) {
 // (Files.Lose) before it returns.
 func (j *journal) Flush(ctx context.Context) error { return j.flushUpTo(ctx, math.MaxUint64) }
 
-// FlushNames is FlushUnlogged, but need not wait for commits of data that no other change follows.
-func (j *journal) FlushNames(ctx context.Context) error {
-	j.mu.Lock()
-	behind := j.named > max(j.done, j.logged)
-	j.mu.Unlock()
-	if !behind {
-		return nil
-	}
-	return j.Flush(ctx)
-}
-
 // flushUpTo is Flush, but waits only for the records up to seq.
 func (j *journal) flushUpTo(ctx context.Context, seq uint64) error {
 	j.mu.Lock()

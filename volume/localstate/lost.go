@@ -182,7 +182,8 @@ func (fl *flusher) Reset(s *session.Session) {
 // discard drops the journal and all state under exclusive leases. mu is held.
 func (fl *flusher) discard() {
 	fl.held.clear()
-	fl.taker.refused, *fl.turns = refusals.Table{}, newTurns()
+	fl.taker.refused = refusals.Table{}
+	fl.usage.forgetGuesses()
 	fl.returner.writebacks = map[honeyant.Ino]func() bool{}
 	fl.returner.unused = unusedLeases{inos: map[honeyant.Ino]struct{}{}}
 	fl.journal.clear()

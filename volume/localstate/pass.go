@@ -1,7 +1,6 @@
 package localstate
 
 import (
-	"context"
 	"slices"
 
 	"github.com/honeyant/honeyant"
@@ -60,17 +59,6 @@ func (j *journal) Logged(p Pass) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	j.logged = max(j.logged, p.seq)
-}
-
-// FlushUnlogged is Flush, but returns at once if a sync log has all that the leader lacks.
-func (j *journal) FlushUnlogged(ctx context.Context) error {
-	j.mu.Lock()
-	logged := j.made == j.logged
-	j.mu.Unlock()
-	if logged {
-		return nil
-	}
-	return j.Flush(ctx)
 }
 
 // passedAt returns the version at which a replay of its pass would create a file, or 0.

@@ -13,7 +13,10 @@ import (
 func (rt *returner) recalled(s *session.Session, files []meta.OpenFile) {
 	rt.mu.Lock()
 	for _, f := range files {
-		rt.turns.noteRecall(f.Ino)
+		rt.held.recalled[f.Ino] = time.Now()
+		if u := rt.usage.of(f.Ino); u.locks.n > 0 {
+			u.wanted = time.Now()
+		}
 	}
 	rt.noteWanted(files)
 	rt.mu.Unlock()
@@ -36,24 +39,18 @@ func (rt *returner) returnIdle(s *session.Session, files []meta.OpenFile) (busy 
 	var idle []meta.OpenFile
 	rt.mu.Lock()
 	for _, f := range files {
-		switch since, recalled := rt.turns.recalled[f.Ino]; {
+		switch since, recalled := rt.held.recalled[f.Ino]; {
 		case !recalled: // returned meanwhile
 		case time.Since(since) < turnMost && rt.inTurn(f.Ino):
 			busy = append(busy, f)
 		default:
 			idle = append(idle, f)
 			granted, changed := rt.held.shadow.Turn(f.Ino)
-			if changed.Equal(granted) { // it was only read, so there is no reason to take it again
+			if changed.Equal(granted) {
 				changed = time.Time{}
-				delete(rt.turns.withFiles, f.Ino)
 			}
-			rt.turns.note(f.Ino, changed)
-			if rt.held.shadow.IsDir(f.Ino) && !changed.IsZero() && changed.Before(since) {
-				rt.turns.brief[f.Ino]++
-			} else {
-				delete(rt.turns.brief, f.Ino)
-			}
-			delete(rt.turns.recalled, f.Ino)
+			rt.usage.noteTurn(f.Ino, changed, rt.held.shadow.IsDir(f.Ino) && !changed.IsZero() && changed.Before(since))
+			delete(rt.held.recalled, f.Ino)
 		}
 	}
 	rt.mu.Unlock()
@@ -66,10 +63,10 @@ func (rt *returner) returnIdle(s *session.Session, files []meta.OpenFile) (busy 
 // inTurn reports whether a recalled lease is still in use. mu is held.
 func (rt *returner) inTurn(ino honeyant.Ino) bool {
 	granted, changed := rt.held.shadow.Turn(ino)
-	if rt.held.shadow.Holds(ino) && rt.turns.locking(ino) && rt.turns.locked[ino].holding {
+	if rt.held.shadow.Holds(ino) && rt.usage.of(ino).locking() && rt.usage.of(ino).holding {
 		return true // the next holder could only wait for the lock
 	}
-	if rt.held.shadow.Holds(ino) && rt.turns.appending(ino) && rt.o.Files.IsOpen(ino) {
+	if rt.held.shadow.Holds(ino) && rt.usage.of(ino).appending() && rt.o.Files.IsOpen(ino) {
 		return true // the next machine would be refused while the file is open
 	}
 	if rt.held.taking[ino] != nil && !rt.held.shadow.Has(ino) {
@@ -85,15 +82,15 @@ func (rt *returner) inTurn(ino honeyant.Ino) bool {
 			return true
 		}
 	}
-	if rt.turns.brief[ino] >= briefTurns && changed.After(granted) {
+	if rt.usage.of(ino).brief >= briefTurns && changed.After(granted) {
 		return false
 	}
-	turn := min(max(turnParts*(rt.turns.handOver+rt.turns.fetch), turnLeast), turnMost)
-	if rt.turns.locking(ino) {
+	turn := min(max(turnParts*(rt.usage.handOver+rt.usage.fetch), turnLeast), turnMost)
+	if rt.usage.of(ino).locking() {
 		turn = max(turn, lockTurn)
 	}
-	pause := max(rt.turns.handOver/2, turnIdle)
-	sinceGrant := time.Since(rt.turns.granted)
+	pause := max(rt.usage.handOver/2, turnIdle)
+	sinceGrant := time.Since(rt.usage.granted)
 	return sinceGrant < turn && min(time.Since(changed), sinceGrant) < pause
 }
 
@@ -102,10 +99,10 @@ func (rt *returner) inTurn(ino honeyant.Ino) bool {
 func (rt *returner) ExpectRecall(dir honeyant.Ino) bool {
 	rt.mu.Lock()
 	defer rt.mu.Unlock()
-	if rt.turns.expected || rt.turns.brief[dir] < briefTurns || !rt.held.shadow.Holds(dir) {
+	if rt.usage.expected || rt.usage.of(dir).brief < briefTurns || !rt.held.shadow.Holds(dir) {
 		return false
 	}
-	rt.turns.expected = true
+	rt.usage.expected = true
 	return true
 }
 
@@ -113,7 +110,7 @@ func (rt *returner) ExpectRecall(dir honeyant.Ino) bool {
 func (rt *returner) noteWanted(files []meta.OpenFile) {
 	for _, f := range files {
 		if rt.held.shadow.IsDir(f.Ino) || !rt.held.shadow.Has(f.Ino) {
-			rt.used.note(f.Ino)
+			rt.usage.noteShared(f.Ino)
 		}
 	}
 }
@@ -121,10 +118,12 @@ func (rt *returner) noteWanted(files []meta.OpenFile) {
 // AfterLock is called when a lock was released or refused. That is the best moment to end a turn.
 func (rt *returner) AfterLock(ino honeyant.Ino) {
 	rt.mu.Lock()
-	rt.turns.noteUnlock(ino)
+	if u := rt.usage.of(ino); u.locks.n > 0 {
+		u.locks.last, u.holding = time.Now(), false
+	}
 	rt.held.shadow.Touch(ino)
 	s, stale := rt.held.owner, rt.sharedLongAgo(ino)
-	_, recalled := rt.turns.recalled[ino]
+	_, recalled := rt.held.recalled[ino]
 	rt.mu.Unlock()
 	switch files := []meta.OpenFile{{Volume: rt.o.Volume, Ino: ino}}; {
 	case s == nil:
@@ -139,7 +138,7 @@ func (rt *returner) AfterLock(ino honeyant.Ino) {
 // lock it: AfterLock then finds a better moment.
 func (rt *returner) AskAgainIfShared(ino honeyant.Ino) {
 	rt.mu.Lock()
-	s, stale := rt.held.owner, rt.sharedLongAgo(ino) && !rt.turns.locking(ino)
+	s, stale := rt.held.owner, rt.sharedLongAgo(ino) && !rt.usage.of(ino).locking()
 	rt.mu.Unlock()
 	if s != nil && stale {
 		rt.startReturn(s, []meta.OpenFile{{Volume: rt.o.Volume, Ino: ino}})

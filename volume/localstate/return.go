@@ -21,8 +21,7 @@ type returner struct {
 	held     *holdings
 	cache    *cache
 	watchers *watchers
-	turns    *turns
-	used     *usedDirs
+	usage    *usage
 
 	mu *spin.Mutex // the State's lock; guards writebacks, unused and deleted
 	// writebacks has the inodes that were dropped for a change at the leader while they had bytes
@@ -56,7 +55,7 @@ func (rt *returner) startReturn(s *session.Session, files []meta.OpenFile) {
 		rt.mu.Lock()
 		defer rt.mu.Unlock()
 		if changed {
-			rt.turns.noteHandOver(time.Since(began))
+			rt.usage.handOver += (time.Since(began) - rt.usage.handOver) / 8
 		}
 		rt.held.clearReturning(left)
 	})

@@ -11,7 +11,7 @@ import (
 )
 
 // runs distinguishes bulk work, such as unpacking an archive, from taking a lock. A run is a
-// thread's series of name changes without a pause of rareChange. It is safe for concurrent use.
+// thread's series of name changes without a pause of runPause. It is safe for concurrent use.
 type runs struct {
 	mu sync.Mutex
 	of map[uint32]*run // by thread
@@ -24,11 +24,14 @@ type run struct {
 	next    int
 }
 
+// A run is bulk work after runStart changes. These two define which changes are durable on return
+// (doc/reference/posix.md), so they are no means of tuning.
 const (
-	// runStart is how many changes a run needs to count as bulk work.
 	runStart = 8
-	maxRuns  = 256
+	runPause = 250 * time.Millisecond
 )
+
+const maxRuns = 256
 
 // bulk reports whether a change continues a long run. Creating one of the run's names again starts
 // a new run, since that is what a loop around a lock does. Names that end in ".lock" never count as
@@ -40,7 +43,7 @@ func (rs *runs) bulk(thread uint32, op meta.Op) bool {
 	if r == nil {
 		return false
 	}
-	if n, ok := nameMadeBy(op); time.Since(r.last) >= rareChange || ok && slices.Contains(r.made[:], n) {
+	if n, ok := nameMadeBy(op); time.Since(r.last) >= runPause || ok && slices.Contains(r.made[:], n) {
 		r.changes = 0
 	}
 	return r.changes >= runStart && !slices.ContainsFunc(namedBy(op), func(n named) bool { return strings.HasSuffix(n.name, ".lock") })
@@ -53,7 +56,7 @@ func (rs *runs) note(thread uint32, op meta.Op) {
 	r := rs.of[thread]
 	if r == nil {
 		if len(rs.of) >= maxRuns {
-			maps.DeleteFunc(rs.of, func(_ uint32, r *run) bool { return r.changes < runStart || time.Since(r.last) >= rareChange })
+			maps.DeleteFunc(rs.of, func(_ uint32, r *run) bool { return r.changes < runStart || time.Since(r.last) >= runPause })
 		}
 		if rs.of == nil {
 			rs.of = map[uint32]*run{}

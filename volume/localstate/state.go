@@ -18,7 +18,7 @@
 //	cache        the state under shared leases
 //	holdings     the state under exclusive leases
 //	journal      the changes that the leader has not acknowledged
-//	turns        when a wanted lease is handed over
+//	usage        how inodes were used, and so when a lease is taken or handed over
 //	watchers     the front ends' caches
 package localstate
 
@@ -43,7 +43,7 @@ type State struct {
 	mu *spin.Mutex // the one lock of all parts; held for microseconds
 
 	// Each part uses only those above it. Embedding exports their exported methods.
-	turns *turns
+	usage *usage
 	runs  runs
 	*watchers
 	*requests
@@ -64,20 +64,20 @@ type State struct {
 // New returns a State without leases. Call Adopt with a session, and then Run.
 func New(options Options) *State {
 	o, mu := &options, new(spin.Mutex)
-	ws, q, t, used := new(watchers), new(requests), new(turns), new(usedDirs)
+	ws, q, us := new(watchers), new(requests), new(usage)
 	j := newJournal(o, mu)
 	h := newHoldings(o, j)
 	n := newCache(o, h, ws, q)
-	rt := &returner{o: o, mu: mu, journal: j, held: h, cache: n, watchers: ws, turns: t, used: used, deleted: map[*session.Session][]honeyant.Ino{}}
+	rt := &returner{o: o, mu: mu, journal: j, held: h, cache: n, watchers: ws, usage: us, deleted: map[*session.Session][]honeyant.Ino{}}
 	ev := &evictor{o: o, mu: mu, journal: j, held: h, cache: n, watchers: ws, returner: rt, running: turn.New(1)}
-	tk := &taker{o: o, mu: mu, journal: j, held: h, cache: n, turns: t, used: used, returner: rt, reserving: turn.New(1)}
-	fl := &flusher{o: o, mu: mu, journal: j, requests: q, held: h, cache: n, turns: t, returner: rt, evictor: ev, taker: tk}
+	tk := &taker{o: o, mu: mu, journal: j, held: h, cache: n, usage: us, returner: rt, reserving: turn.New(1)}
+	fl := &flusher{o: o, mu: mu, journal: j, requests: q, held: h, cache: n, usage: us, returner: rt, evictor: ev, taker: tk}
 	st := &State{
-		o: o, mu: mu, turns: t, watchers: ws, requests: q, journal: j, holdings: h, cache: n, returner: rt, taker: tk, flusher: fl,
+		o: o, mu: mu, usage: us, watchers: ws, requests: q, journal: j, holdings: h, cache: n, returner: rt, taker: tk, flusher: fl,
 		leaseView:  &leaseView{mu: mu, held: h, cache: n},
 		prefetcher: &prefetcher{mu: mu, held: h, cache: n, pageCached: o.Files.PageCached},
 		tree:       &treePrefetcher{o: o, mu: mu, cache: n, treePages: turn.New(treePagesAtOnce)},
-		applier:    &applier{mu: mu, journal: j, requests: q, held: h, watchers: ws, turns: t, used: used, taker: tk, flusher: fl},
+		applier:    &applier{mu: mu, journal: j, requests: q, held: h, watchers: ws, usage: us, taker: tk, flusher: fl},
 	}
 	left := handover.Take(&o.Left, o.Ledger)
 	st.inherited = left.Journal
@@ -345,7 +345,7 @@ func (st *State) endChange(op meta.Op, inos []honeyant.Ino) {
 		st.mu.Lock()
 		defer st.mu.Unlock()
 		st.holdings.clearReturning(inos)
-		st.turns.noteChange(op)
+		st.usage.noteChange(op)
 	}
 }
 

@@ -20,8 +20,7 @@ type taker struct {
 	journal  *journal
 	held     *holdings
 	cache    *cache
-	turns    *turns
-	used     *usedDirs
+	usage    *usage
 	returner *returner
 
 	mu      *spin.Mutex // the State's lock; guards refused, fragmented and removals
@@ -178,7 +177,7 @@ func (tk *taker) take(ctx context.Context, s *session.Session, l missingLease) b
 		names = min(names, takeChildren)
 	}
 	tk.mu.Lock()
-	open, held := tk.turns.locking(l.ino), tk.held.shadow.Holds(l.ino) && tk.held.shadow.IsDir(l.ino)
+	open, held := tk.usage.of(l.ino).locking(), tk.held.shadow.Holds(l.ino) && tk.held.shadow.IsDir(l.ino)
 	tk.mu.Unlock()
 	since, err := tk.awaitReturned(ctx, l.ino)
 	if err != nil {
@@ -192,7 +191,7 @@ func (tk *taker) take(ctx context.Context, s *session.Session, l missingLease) b
 	}
 	if take.Wanted {
 		tk.mu.Lock()
-		tk.used.note(l.ino) // before the lease is used
+		tk.usage.noteShared(l.ino) // before the lease is used
 		tk.mu.Unlock()
 	}
 	granted := slices.Clone(take.Held)
@@ -241,7 +240,7 @@ func (tk *taker) missingForLookup(s *session.Session, lookup *meta.Lookup) (l mi
 	tk.mu.Lock()
 	defer tk.mu.Unlock()
 	dir := lookup.Parent
-	if !tk.held.leasesValid(s) || s.Unsettled.Load() != 0 || tk.journal.pending[dir] == 0 && !tk.turns.busy(dir) || !tk.held.shadow.Holds(dir) {
+	if !tk.held.leasesValid(s) || s.Unsettled.Load() != 0 || tk.journal.pending[dir] == 0 && !tk.usage.of(dir).busy() || !tk.held.shadow.Holds(dir) {
 		return missingLease{}, false
 	}
 	if !tk.held.shadow.Knows(dir, lookup.Name) {
@@ -293,10 +292,10 @@ func (tk *taker) missingForOp(s *session.Session, op meta.Op) (l missingLease, o
 	}
 	for i, n := range namedBy(op) {
 		if !tk.held.shadow.Has(n.ino) || n.name != "" && !tk.held.shadow.Holds(n.ino) {
-			if tk.held.returning[n.ino] > 0 {
-				delete(tk.turns.brief, n.ino) // the turn ended too early
+			if u := tk.usage.of(n.ino); u.brief > 0 && tk.held.returning[n.ino] > 0 {
+				u.brief = 0 // the turn ended too early
 			}
-			if tk.turns.isRare(n.ino) && (n.name == "" || tk.used.leaveToLeader(n.ino)) {
+			if tk.usage.leaveToLeader(n) {
 				return missingLease{}, false
 			}
 			return missingLease{ino: n.ino, withFiles: removes(op, i)}, tk.mayTake(n.ino)
@@ -351,11 +350,7 @@ func (tk *taker) install(s *session.Session, r *meta.TakeReply) bool {
 		tk.o.Log.Error("cannot use a lease that was granted", "error", err)
 		return false
 	}
-	tk.turns.noteGrant(len(r.Records))
-	if u, ok := tk.turns.locked[r.Held[0]]; ok { // waiting for the turn does not count as a pause
-		u.at = tk.turns.granted
-		tk.turns.locked[r.Held[0]] = u
-	}
+	tk.usage.noteGrant(r.Held[0], len(r.Records))
 	further := tk.held.shadow.Until(r.Held[0]) > known
 	for _, ino := range fresh {
 		tk.held.base[ino] = tk.held.shadow.Version(ino)
@@ -369,7 +364,7 @@ func (tk *taker) install(s *session.Session, r *meta.TakeReply) bool {
 func (tk *taker) missingInTurn(s *session.Session, op meta.Op) (l missingLease, ok bool) {
 	tk.mu.Lock()
 	defer tk.mu.Unlock()
-	if len(tk.turns.contested) == 0 || !tk.held.leasesValid(s) || s.Unsettled.Load() != 0 {
+	if !tk.usage.contested || !tk.held.leasesValid(s) || s.Unsettled.Load() != 0 {
 		return missingLease{}, false
 	}
 	for _, n := range namedBy(op) {
@@ -377,11 +372,11 @@ func (tk *taker) missingInTurn(s *session.Session, op meta.Op) (l missingLease, 
 		if dir := tk.cache.inodes[n.ino]; child == 0 && dir != nil {
 			child = dir.entries[n.name].ino
 		}
-		switch {
-		case tk.turns.changing(n.ino) && !tk.held.shadow.Holds(n.ino) && tk.mayTake(n.ino):
-			return missingLease{ino: n.ino, withFiles: tk.turns.withFiles[n.ino]}, true
-		case (tk.turns.changing(child) || tk.turns.locking(child) || tk.turns.appending(child)) && !tk.held.shadow.Holds(child) && tk.mayTake(child):
-			return missingLease{ino: child, withFiles: tk.turns.withFiles[child]}, true
+		switch c := tk.usage.of(child); {
+		case tk.usage.of(n.ino).changing() && !tk.held.shadow.Holds(n.ino) && tk.mayTake(n.ino):
+			return missingLease{ino: n.ino, withFiles: tk.usage.of(n.ino).withFiles}, true
+		case (c.changing() || c.locking() || c.appending()) && !tk.held.shadow.Holds(child) && tk.mayTake(child):
+			return missingLease{ino: child, withFiles: c.withFiles}, true
 		}
 	}
 	return missingLease{}, false
@@ -412,7 +407,7 @@ func (tk *taker) awaitReturned(ctx context.Context, ino honeyant.Ino) (generatio
 func (tk *taker) crowded(op meta.Op) bool {
 	tk.mu.Lock()
 	defer tk.mu.Unlock()
-	return slices.ContainsFunc(namedBy(op), func(n named) bool { return n.name != "" && time.Since(tk.used.at[n.ino].seen) < crowdedFor })
+	return slices.ContainsFunc(namedBy(op), func(n named) bool { return n.name != "" && time.Since(tk.usage.of(n.ino).wanted) < crowdedFor })
 }
 
 // TakePrivate requests a file's exclusive lease, and reports whether no other machine can have the

@@ -1,4 +1,4 @@
-// Package synclogtest makes clusters in memory whose volumes use sync logs, as those of a daemon do.
+// Package synclogtest makes clusters in memory whose volumes use sync logs, as in a daemon.
 package synclogtest
 
 import (

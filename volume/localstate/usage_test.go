@@ -10,40 +10,39 @@ import (
 	"github.com/honeyant/honeyant/meta"
 )
 
-func TestTurns(t *testing.T) {
+func TestUsage(t *testing.T) {
 	inFakeTime(t, "only a run of locks or appends counts", func(t *testing.T) {
-		tn := newTurns()
+		var u inodeUse
 		for n := 1; n <= max(lockRun, appendRun); n++ {
-			tn.noteLock(7)
-			tn.noteUnlock(7)
-			tn.noteAppend(7)
-			if tn.locking(7) != (n >= lockRun) || tn.appending(7) != (n >= appendRun) {
-				t.Errorf("after %d: locking %v, appending %v", n, tn.locking(7), tn.appending(7))
+			u.locks.add()
+			u.opens.add()
+			if u.locking() != (n >= lockRun) || u.appending() != (n >= appendRun) {
+				t.Errorf("after %d: locking %v, appending %v", n, u.locking(), u.appending())
 			}
 		}
-		if time.Sleep(rareChange); tn.locking(7) || tn.appending(7) || tn.noteLock(7) != 1 {
+		if time.Sleep(rareChange); u.locking() || u.appending() || u.locks.add() != 1 {
 			t.Error("the run outlasts a pause")
 		}
 	})
 	inFakeTime(t, "a rare change of a contested inode is not worth its lease", func(t *testing.T) {
-		tn := newTurns()
-		tn.note(7, time.Time{})
-		if tn.isRare(8) || !tn.isRare(7) || tn.isRare(7) {
+		var us usage
+		us.noteTurn(7, time.Time{}, false)
+		if us.leaveToLeader(named{ino: 8}) || !us.leaveToLeader(named{ino: 7}) || us.leaveToLeader(named{ino: 7}) {
 			t.Error("want just the first change of the contested inode to be rare")
 		}
-		if tn.changing(7) {
+		if us.of(7).changing() {
 			t.Error("changing before any change")
 		}
-		if tn.noteChange(&meta.SetAttr{Ino: 7}); !tn.changing(7) {
+		if us.noteChange(&meta.SetAttr{Ino: 7}); !us.of(7).changing() {
 			t.Error("not changing after a change")
 		}
 	})
 	inFakeTime(t, "the pause for a file that stays open is bounded", func(t *testing.T) {
-		tn := newTurns()
+		var u inodeUse
 		for range 20 {
-			tn.noteKeptOpen(7)
+			u.noteKeptOpen()
 		}
-		if left := time.Until(tn.appended[7].retry); left != maxClosePause {
+		if left := time.Until(u.retry); left != maxClosePause {
 			t.Errorf("the pause is %v", left)
 		}
 	})
@@ -51,17 +50,20 @@ func TestTurns(t *testing.T) {
 
 func TestUsedDirsForgetNothingEarly(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var u usedDirs
-		if u.note(root); !u.has(mkfile("a")) || u.has(lookup(2, "a")) {
+		var us usage
+		us.noteShared(root)
+		for file := range honeyant.Ino(2 * maxUses) {
+			us.edit(100 + file).locks.add()
+		}
+		if us.forgetGuesses(); !us.shared(mkfile("a")) || us.shared(lookup(2, "a")) {
 			t.Error("want just the noted directory used")
 		}
-		for dir := range honeyant.Ino(maxUsed) {
-			u.note(100 + dir)
+		for dir := range honeyant.Ino(2 * maxUses) {
+			if us.noteShared(100 + dir); !us.shared(mkfile("a")) || len(us.by) > maxUses {
+				t.Fatalf("after %d others: used %v, %d entries", dir, us.shared(mkfile("a")), len(us.by))
+			}
 		}
-		if !u.has(mkfile("a")) || len(u.at) > maxUsed {
-			t.Errorf("after an overflow: used %v, %d entries", u.has(mkfile("a")), len(u.at))
-		}
-		if time.Sleep(usedFor); u.has(mkfile("a")) {
+		if time.Sleep(usedFor); us.shared(mkfile("a")) {
 			t.Error("used for ever")
 		}
 	})
@@ -74,7 +76,7 @@ func TestRunsTellBulkWorkFromLocks(t *testing.T) {
 		thread uint32
 		pause  time.Duration
 		bulk   bool
-	}{{"new", 1, 0, true}, {"thread", 2, 0, false}, {"pause", 1, rareChange, false}, {"x.lock", 1, 0, false}, {"3", 1, 0, false}} {
+	}{{"new", 1, 0, true}, {"thread", 2, 0, false}, {"pause", 1, 250 * time.Millisecond, false}, {"x.lock", 1, 0, false}, {"3", 1, 0, false}} {
 		inFakeTime(t, c.name, func(t *testing.T) {
 			var rs runs
 			for n := range runStart {

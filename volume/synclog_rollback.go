@@ -3,44 +3,34 @@ package volume
 import (
 	"context"
 	"runtime"
-	"strings"
 	"time"
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/chunk"
+	"github.com/honeyant/honeyant/internal/util/companion"
 	"github.com/honeyant/honeyant/meta"
 )
 
-// SQLite makes a new journal for each transaction, syncs it twice, and deletes it. No such file
-// lives long enough to get a sync log of its own. So one log passes from each journal to the next.
+// SQLite makes a new rollback journal for each transaction, syncs it twice, and deletes it. No such
+// file lives long enough to get a sync log of its own. So one log passes from each to the next.
 
-// journalName is where the journals of one database are made.
-type journalName struct {
-	dir      honeyant.Ino
-	database string
-}
-
-// maxLogUsers bounds the journals in a row that take a log and are never synced.
+// maxLogUsers bounds the files in a row that take a log and are never synced.
 const maxLogUsers = 8
 
-func databaseOf(journal string) (name string, ok bool) {
-	name, ok = strings.CutSuffix(journal, "-journal")
-	return name, ok && name != ""
+// rollbackSeries reports whether this volume created the file as a rollback journal. in.mu
+// is held.
+func (in *inode) rollbackSeries() (rollbackSeries, bool) {
+	database, ok := companion.Database(in.name, companion.Rollback)
+	return rollbackSeries{in.parent, database}, ok
 }
 
-// journalName reports whether this volume created the file as a journal. in.mu is held.
-func (in *inode) journalName() (journalName, bool) {
-	database, ok := databaseOf(in.name)
-	return journalName{in.parent, database}, ok
-}
-
-// wantsLog reports whether a database has a log, and its journals have none.
-func (ls *syncLogs) wantsLog(name journalName) (wants bool) {
+// wantsLog reports whether a database has a log, and its rollback journals have none.
+func (ls *syncLogs) wantsLog(name rollbackSeries) (wants bool) {
 	database := knownChild(ls.state, name.dir, name.database)
 	ls.mu.Lock()
 	defer ls.mu.Unlock()
 	for in, k := range ls.kept {
-		if k.journal == name {
+		if k.series == name {
 			return false
 		}
 		wants = wants || in.ino == database
@@ -48,21 +38,21 @@ func (ls *syncLogs) wantsLog(name journalName) (wants bool) {
 	return wants
 }
 
-// spend notes that a journal was deleted for good. It must have had the name that its successor
-// will get: the leader then accepts that one only after the deletion.
+// spend notes that a rollback journal was deleted for good. It must have had the name that its
+// successor will get: the leader then accepts that one only after the deletion.
 func (t *inodeTable) spend(ino, dir honeyant.Ino, name string) {
 	in, done := t.peekLocked(ino)
 	defer done()
 	if in != nil && in.log != nil && in.parent == dir && in.name == name {
-		in.log.spent = true
+		in.spent = in.log
 	}
 }
 
-// inherit is called after a write. It gives a new journal the log of the last one. If the log
-// cannot carry that pass, the leader is told while the program goes on writing. in.write is held.
+// inherit is called after a write. It gives a new rollback journal the log of the last one. If the
+// log cannot carry that pass, the leader is told while the program goes on. in.write is held.
 func (ls *syncLogs) inherit(in *inode) {
 	in.mu.Lock()
-	name, ok := in.journalName()
+	name, ok := in.rollbackSeries()
 	ok = ok && in.log == nil && in.attr.Size == 0
 	in.mu.Unlock()
 	if !ok || !ls.state.Private(in.ino) {
@@ -84,37 +74,26 @@ func (ls *syncLogs) list(in *inode, listing *writeback) bool {
 	defer in.mu.Unlock()
 	// The leader checks that the last file still has the log. Without one, the log might be swept.
 	l := in.log
-	if l == nil || listing.log.From == 0 || !listing.ended() || in.attr.Size != 0 {
+	if l == nil || l.state != logPassed || listing.log.From == 0 || !listing.ended() || in.attr.Size != 0 {
 		return false
 	}
-	if l.listedAt = in.attr.Version; l.length < chunk.MaxLogSize/2 {
+	if l.state, l.listedAt = logAhead, in.attr.Version; l.length < chunk.MaxLogSize/2 {
 		l.pass = ls.state.PassTo(in.ino)
 	}
 	return l.pass.Records != nil
 }
 
-// logsPass reports whether the log's stores have the pass to this file. l.turn is held, and the
-// last record has been added.
-func (ls *syncLogs) logsPass(in *inode, l *syncLog) bool {
-	in.mu.Lock()
-	defer in.mu.Unlock()
-	if l.carried {
-		ls.state.Logged(l.pass)
-	}
-	return l.carried
-}
-
-// onlyListingLacks reports whether a journal's first record may go ahead of the listing. It must
-// leave the last journal's records in place, and room for its own later ones. in.mu is held.
+// onlyListingLacks reports whether a file's records may go ahead of its listing. They must
+// leave the last file's records in place, and room for its own later ones. in.mu is held.
 func (ls *syncLogs) onlyListingLacks(in *inode, l *syncLog) bool {
-	return l.listedAt != 0 && !l.confirmed && l.length < chunk.MaxLogSize/2 && ls.state.HoldsAt(in.ino, l.listedAt)
+	return (l.state == logAhead || l.state == logCarried) && l.length < chunk.MaxLogSize/2 && ls.state.HoldsAt(in.ino, l.listedAt)
 }
 
-func (ls *syncLogs) keeperOf(name journalName) *keeper {
+func (ls *syncLogs) keeperOf(name rollbackSeries) *keeper {
 	ls.mu.Lock()
 	defer ls.mu.Unlock()
 	for _, k := range ls.kept {
-		if k.journal == name {
+		if k.series == name {
 			return k
 		}
 	}
@@ -162,25 +141,22 @@ func (ls *syncLogs) pass(k *keeper, in *inode) *writeback {
 	return next.listing
 }
 
-// successor returns the log for the next journal, and the mark that lists it. next is nil if this
+// successor returns the log for the next file, and the mark that lists it. next is nil if this
 // file may still need its records. confirmed means that no replay goes to an earlier file.
 func (u logUser) successor() (next *syncLog, mark meta.LogMark, confirmed bool) {
 	in, l := u.in, u.log
 	in.mu.Lock()
 	defer in.mu.Unlock()
-	if in.log != l || len(in.dirty) > 0 || len(in.queue.list) > 0 || l.listed && !l.spent {
+	if in.log != l || len(in.dirty) > 0 || len(in.queue.list) > 0 || l.state != logUnlisted && in.spent != l {
 		return nil, mark, false
 	}
 	mark = meta.LogMark{ID: l.id, Stores: l.stores, Done: l.seq}
-	if l.listed {
+	if l.state != logUnlisted {
 		mark.From = in.ino // it keeps its log: if the deletion is lost, so is that
 	} else {
 		in.log = nil
 	}
-	return &syncLog{
-		id: l.id, session: l.session, stores: l.stores, policy: l.policy, stop: l.stop, end: l.end, passes: true,
-		turn: l.turn, listed: true, seq: l.seq, length: l.length,
-	}, mark, l.confirmed || l.carried
+	return &syncLog{storedLog: l.storedLog, state: logPassed, seq: l.seq, length: l.length}, mark, l.state >= logCarried
 }
 
 // forget drops a file for which the leader no longer lists the log.
@@ -193,7 +169,7 @@ func (u logUser) forget() {
 	u.in.release()
 }
 
-// awaitListing reports whether the leader has listed a log that was passed on. l.turn is held.
+// awaitListing reports whether the leader has listed a log that was passed on. l.appending is held.
 func (ls *syncLogs) awaitListing(ctx context.Context, in *inode, l *syncLog) bool {
 	select {
 	case <-l.listing.done:
@@ -205,6 +181,6 @@ func (ls *syncLogs) awaitListing(ctx context.Context, in *inode, l *syncLog) boo
 	}
 	in.mu.Lock()
 	defer in.mu.Unlock()
-	l.listing, l.confirmed = nil, true
+	l.state = logListed
 	return true
 }

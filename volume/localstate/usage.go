@@ -1,0 +1,240 @@
+package localstate
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/wait"
+	"github.com/honeyant/honeyant/meta"
+)
+
+// usage records how this machine and others have lately used each inode. It lets machines that
+// change the same ones take turns: a machine that still uses a recalled lease keeps it for a while,
+// so that one flush hands over many changes. It is guarded by State.mu.
+type usage struct {
+	by        map[honeyant.Ino]*inodeUse
+	sweepAt   int       // size of by
+	overflown time.Time // all directories count as used by others at that time
+	contested bool      // an inode has been
+
+	granted  time.Time     // when the last lease was granted
+	expected bool          // ExpectRecall has returned true since then
+	handOver time.Duration // moving average of the time to return leases
+	fetch    time.Duration // estimated time to fetch this turn's records
+}
+
+// inodeUse is the record of one inode.
+type inodeUse struct {
+	guess
+	// When others last wanted the directory or the locked file. Guarantees depend on these.
+	wanted time.Time
+	shared time.Time // of a directory: that, or our later change that recalled their leases unnoticed
+}
+
+// guess is what only decides when a lease is taken or returned.
+type guess struct {
+	contested bool      // a turn has ended because others wanted it
+	changed   time.Time // the last local change since then
+	inTurn    bool      // the last turn changed it
+	withFiles bool      // and needed its files
+	brief     int       // turns in a row that made no change after their recall
+
+	locks   streak
+	holding bool // the last call took a lock
+
+	opens streak        // for appending, or for one more lock
+	retry time.Time     // another machine keeps the file open: do not wait until then
+	pause time.Duration // length of the last such pause
+}
+
+// streak counts calls without a pause of rareChange.
+type streak struct {
+	last time.Time
+	n    int
+}
+
+func (s *streak) add() int {
+	if !s.reaches(0) {
+		s.n = 0
+	}
+	s.last, s.n = time.Now(), s.n+1
+	return s.n
+}
+
+func (s *streak) reaches(n int) bool { return s.n >= n && time.Since(s.last) < rareChange }
+
+// These constants only tune the speed.
+const (
+	turnLeast = 20 * time.Millisecond
+	turnMost  = 80 * time.Millisecond
+	turnParts = 8 // length of a turn, in handovers
+	// lockTurn is the minimum turn for a locked file, whose handover takes two more commits.
+	lockTurn = 50 * time.Millisecond
+	// turnIdle is the pause in changes that ends a turn early, or half a handover if that is
+	// longer.
+	turnIdle = 4 * time.Millisecond
+	// briefTurns in a row show that changes come singly. Further turns do not wait for a pause.
+	briefTurns = 3
+	// rareChange is the pause after which a change to a contested inode goes to the leader. Taking
+	// the lease from others would cost more.
+	rareChange = 250 * time.Millisecond
+	// recordFetch is the time to read, send and install one record.
+	recordFetch = 10 * time.Microsecond
+	// lockRun locks in a row take a file's lease, even if others have it open.
+	lockRun   = 3
+	appendRun = 3 // opens in a row after which a file takes turns
+	// closeWait is how long an open waits for other machines to close the file. After each failed
+	// wait, the pause before the next one doubles, up to maxClosePause.
+	closeWait     = 60 * time.Millisecond
+	maxClosePause = 8 * time.Second
+	// crowdedFor is how long after others wanted a directory its names are changed at the leader. A
+	// lease would be recalled after each change, and each grant transfers all its names.
+	crowdedFor = time.Second
+)
+
+// Programs take and release locks by creating, moving and removing names. A change in the journal
+// is lost if its lease is revoked, and another machine may then create the same name. So such a
+// change returns only when the leader has confirmed it, except for bulk work in a directory that no
+// other machine has wanted for usedFor. That is a guarantee (V17).
+const usedFor = time.Minute
+
+const (
+	maxUses    = 8192
+	sweepEvery = 1024 // new records
+)
+
+var unknownUse inodeUse
+
+// of returns an inode's record for reading.
+func (us *usage) of(ino honeyant.Ino) *inodeUse {
+	if u := us.by[ino]; u != nil {
+		return u
+	}
+	return &unknownUse
+}
+
+// edit returns an inode's record, which it makes if there is none.
+func (us *usage) edit(ino honeyant.Ino) *inodeUse {
+	if us.by[ino] == nil {
+		if len(us.by) >= us.sweepAt {
+			us.sweep()
+		}
+		us.by[ino] = new(inodeUse)
+	}
+	return us.by[ino]
+}
+
+// sweep keeps only the inodes that others have wanted within usedFor, if those leave room.
+func (us *usage) sweep() {
+	maps.DeleteFunc(us.by, func(_ honeyant.Ino, u *inodeUse) bool {
+		return time.Since(u.wanted) >= usedFor && time.Since(u.shared) >= usedFor
+	})
+	if len(us.by)+sweepEvery > maxUses {
+		us.by, us.overflown = nil, time.Now()
+	}
+	if us.sweepAt = len(us.by) + sweepEvery; us.by == nil {
+		us.by = map[honeyant.Ino]*inodeUse{}
+	}
+}
+
+// forgetGuesses is for a new session.
+func (us *usage) forgetGuesses() {
+	*us = usage{by: us.by, sweepAt: us.sweepAt, overflown: us.overflown}
+	for _, u := range us.by {
+		u.guess = guess{}
+	}
+}
+
+// locking reports whether programs lock a file again and again.
+func (u *inodeUse) locking() bool { return u.locks.reaches(lockRun) }
+
+// appending reports whether programs open a file again and again, to append or to lock.
+func (u *inodeUse) appending() bool { return u.opens.reaches(appendRun) }
+
+// busy reports whether this volume is changing an inode that others use too.
+func (u *inodeUse) busy() bool { return time.Since(u.changed) < rareChange }
+
+// changing reports whether a read of an inode will probably be followed by a change. It is false
+// for a directory that was changed once and now only lies on the path: its lease would block all
+// other machines.
+func (u *inodeUse) changing() bool { return u.inTurn && u.busy() }
+
+// noteChange records a change by this volume to contested inodes.
+func (us *usage) noteChange(op meta.Op) {
+	// An op that may act as a lock waits for the leader, and gains nothing from a turn.
+	if !us.contested || mayLock(op) {
+		return
+	}
+	for i, n := range namedBy(op) {
+		if u := us.of(n.ino); u.contested {
+			u.changed, u.inTurn, u.withFiles = time.Now(), true, removes(op, i) || i > 0 && u.withFiles
+		}
+	}
+}
+
+// noteTurn records that a turn ends. changed is its last change, or zero if it only read.
+func (us *usage) noteTurn(ino honeyant.Ino, changed time.Time, brief bool) {
+	u := us.edit(ino)
+	us.contested, u.contested = true, true
+	if changed.IsZero() { // there is no reason to take it again
+		u.inTurn, u.withFiles = false, false
+	} else if changed.After(u.changed) {
+		u.changed = changed
+	}
+	if u.brief++; !brief {
+		u.brief = 0
+	}
+}
+
+// noteGrant records that an inode's lease arrived with the given number of records. It estimates
+// the time to fetch them, because the request's own duration includes other machines' turns.
+func (us *usage) noteGrant(ino honeyant.Ino, records int) {
+	if time.Since(us.granted) > turnMost {
+		us.fetch = 0
+	}
+	us.expected = false
+	us.granted, us.fetch = time.Now(), max(us.fetch*7/8, time.Duration(records)*recordFetch)
+	if u := us.of(ino); u.locks.n > 0 { // waiting for the turn does not count as a pause
+		u.locks.last = us.granted
+	}
+}
+
+// noteKeptOpen notes that another machine did not close a file. The first pause is shorter than a
+// wait, so that two machines that missed each other then wait at the same time.
+func (u *inodeUse) noteKeptOpen() {
+	if time.Since(u.retry) > time.Second {
+		u.pause = 0
+	}
+	u.pause = wait.Next(u.pause, closeWait/2, maxClosePause)
+	u.retry = time.Now().Add(u.pause)
+}
+
+// noteShared records that another machine wants a directory.
+func (us *usage) noteShared(dir honeyant.Ino) {
+	u := us.edit(dir)
+	u.wanted, u.shared = time.Now(), time.Now()
+}
+
+// leaveToLeader counts a change of an inode that is not held, and reports whether it is too rare to
+// be worth the lease. If no other machine has wanted a directory for usedFor, the caller takes the
+// lease all the same: the grant reveals whether others use it.
+func (us *usage) leaveToLeader(n named) bool {
+	u := us.of(n.ino)
+	if !u.contested {
+		return false
+	}
+	rare := time.Since(u.changed) > rareChange && (n.name == "" || time.Since(u.wanted) < usedFor)
+	if u.changed = time.Now(); rare && n.name != "" {
+		u.shared = u.changed
+	}
+	return rare
+}
+
+// shared reports whether other machines may be using a directory that op names.
+func (us *usage) shared(op meta.Op) bool {
+	return time.Since(us.overflown) < usedFor || slices.ContainsFunc(namedBy(op), func(n named) bool {
+		return n.name != "" && time.Since(us.of(n.ino).shared) < usedFor
+	})
+}
