@@ -294,7 +294,7 @@ func TestVerifyOfABusyColony(t *testing.T) {
 	})
 }
 
-// The numbers are those of doc/guides/drills.md.
+// The numbers are those of doc/guides/backups.md#drills.
 func TestVerifyCostsFewRequests(t *testing.T) {
 	sameSeedIfShort(t)
 	withBucket(t, 1, func(b *bucketColony) {
