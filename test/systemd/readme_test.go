@@ -59,6 +59,24 @@ func TestEveryCommonTaskHasACheck(t *testing.T) {
 	}
 }
 
+// These rows would end the colony of the other rows, so they quote the pages that lead through them.
+func TestTheTasksAfterAFailureQuoteTheirPages(t *testing.T) {
+	_, section, _ := strings.Cut(readme(t), "\n### After a failure\n")
+	section, _, _ = strings.Cut(section, "\n## ")
+	commands := regexp.MustCompile("`([^`]+)`").FindAllStringSubmatch(section, -1)
+	pages := []string{"cmd/honeyant/pages/dead.md", "doc/guides/disaster.md"}
+	if len(commands) != len(pages) {
+		t.Fatalf("the README has %q after a failure, for the pages %q", commands, pages)
+	}
+	for i, page := range pages {
+		text, err := os.ReadFile("../../" + page)
+		check(t, err)
+		if !strings.Contains(string(text), commands[i][1]) {
+			t.Errorf("%s does not have the README's %q", page, commands[i][1])
+		}
+	}
+}
+
 // TestCommonTasks: after the README's one `up`, every row of its table works as written.
 func TestCommonTasks(t *testing.T) {
 	needContainers(t)
