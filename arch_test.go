@@ -200,6 +200,22 @@ func TestOnlyCommandsExit(t *testing.T) {
 	}
 }
 
+var procPath = regexp.MustCompile("^[\"`]/?proc[/\"`]")
+
+// What /proc shows differs between machines. One package reads it, and can say what is missing.
+func TestOnePackageReadsProc(t *testing.T) {
+	for _, f := range goFiles(t) {
+		if isTest(f) || isTestPackage(f.dir) || f.dir == "internal/host/proc" || strings.HasPrefix(f.dir, "internal/testing/") {
+			continue
+		}
+		for n := range ast.Preorder(f.ast) {
+			if text, ok := n.(*ast.BasicLit); ok && procPath.MatchString(text.Value) {
+				t.Errorf("%s names %s: add a function to internal/host/proc", f.fset.Position(n.Pos()), text.Value)
+			}
+		}
+	}
+}
+
 // The budgets of the house rules: beyond them a thing is two things.
 const (
 	maxFileLines     = 800

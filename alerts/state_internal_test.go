@@ -239,17 +239,3 @@ func TestCostOfMachinesThatAreAway(t *testing.T) {
 		t.Errorf("in January: %+v", b)
 	}
 }
-
-func TestFactsFromTheKernel(t *testing.T) {
-	var f Facts
-	f.readTimes(strings.NewReader("cpu  100 20 30 5000 40 5 6 700 80 0\ncpu0 1 1 1 1 1 1 1 1 1 1\nbtime 1765000000\n"))
-	if f.Busy != 1610*time.Millisecond || f.Stolen != 7*time.Second || f.Booted.Unix() != 1765000000 {
-		t.Errorf("%+v", f)
-	}
-	const dev = "Inter-|   Receive                                                |  Transmit\n" +
-		" face |bytes    packets errs drop fifo frame compressed multicast|bytes    packets errs drop fifo colls carrier compressed\n" +
-		"    lo: 500 5 0 0 0 0 0 0 500 5 0 0 0 0 0 0\n  eth0: 1000 10 0 0 0 0 0 0 2000 20 0 0 0 0 0 0\n"
-	if sent, received := netBytes(strings.NewReader(dev), func(name string) bool { return name != "lo" }); sent != 2000 || received != 1000 {
-		t.Errorf("%d bytes sent", sent)
-	}
-}

@@ -1,12 +1,6 @@
 package alerts
 
-import (
-	"fmt"
-	"os"
-	"strings"
-
-	"github.com/honeyant/honeyant"
-)
+import "github.com/honeyant/honeyant"
 
 // stalledDisk is the share of time that all programs wait for the disk from which it counts as
 // throttled. That is how spent disk credits look from inside a machine.
@@ -22,13 +16,4 @@ func (w *Watcher) Throttled() (nodes []honeyant.NodeID) {
 		}
 	}
 	return nodes
-}
-
-// readDiskStall returns the kernel's I/O pressure of the last minute, or 0 if it reports none.
-func readDiskStall() float64 {
-	text, _ := os.ReadFile("/proc/pressure/io")
-	_, full, _ := strings.Cut(string(text), "full ")
-	var tenSeconds, minute float64
-	fmt.Sscanf(full, "avg10=%f avg60=%f", &tenSeconds, &minute)
-	return minute / 100
 }

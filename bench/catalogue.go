@@ -60,7 +60,7 @@ func cpuSpecs() []Spec {
 		{"cpu.syscall", g, "system call", "µs", Lower, "getppid in a loop"},
 		{"cpu.switch", g, "context switch", "µs", Lower, "a byte back and forth through two pipes between two threads, half a round trip"},
 		{"cpu.jitter", g, "timer overrun", "µs", Lower, "99.9th percentile of how much later than asked a sleep of 1 ms ends"},
-		{"cpu.steal", g, "time stolen by the host", "%", Lower, "/proc/stat before and after all of the above"},
+		{"cpu.steal", g, "time stolen by the host", "%", Lower, "the kernel's count before and after all of the above"},
 		{"cpu.clock", g, "clock's correction", "ppm", Lower, "by how much the kernel speeds up or slows down this machine's clock to keep time (adjtimex), without its sign"},
 	}
 }

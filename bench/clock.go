@@ -2,12 +2,12 @@ package bench
 
 import (
 	"math"
-	"os"
-	"path/filepath"
 	"strconv"
-	"strings"
+	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/honeyant/honeyant/internal/host/proc"
 )
 
 // clock reports how this machine keeps time: adjtimex(2).
@@ -46,7 +46,8 @@ func (s *session) boot() {
 		skip("a container does not boot")
 		return
 	}
-	at, ok := oldestStart("/proc", "sshd")
+	all, _ := proc.Stats() // then none is found
+	at, ok := oldestStart(all, "sshd")
 	switch {
 	case !ok:
 		skip("no sshd runs here (or it is started for each connection)")
@@ -57,29 +58,11 @@ func (s *session) boot() {
 	}
 }
 
-// oldestStart returns when the oldest process of that name began, in seconds after the boot:
-// field 22 of /proc/PID/stat, proc(5).
-func oldestStart(proc, name string) (seconds float64, found bool) {
-	files, err := filepath.Glob(filepath.Join(proc, "[0-9]*", "stat"))
-	if err != nil {
-		return 0, false
-	}
-	for _, file := range files {
-		text, err := os.ReadFile(file)
-		if err != nil {
-			continue
-		}
-		_, rest, _ := strings.Cut(string(text), "(")
-		at := strings.LastIndexByte(rest, ')')
-		if at < 0 || rest[:at] != name {
-			continue
-		}
-		fields := strings.Fields(rest[at+1:]) // from field 3 on
-		if len(fields) < 20 {
-			continue
-		}
-		if v, err := strconv.ParseFloat(fields[19], 64); err == nil && (!found || v/userHZ < seconds) {
-			seconds, found = v/userHZ, true
+// oldestStart returns when the oldest process of that name began, in seconds after the boot.
+func oldestStart(all map[int]proc.Stat, name string) (seconds float64, found bool) {
+	for _, s := range all {
+		if at := float64(s.Start) / float64(time.Second/proc.Tick); s.Name == name && (!found || at < seconds) {
+			seconds, found = at, true
 		}
 	}
 	return seconds, found

@@ -16,17 +16,18 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/honeyant/honeyant/internal/host/mountinfo"
+	"github.com/honeyant/honeyant/internal/host/proc"
 )
 
 // ReadHost collects what can be known about this machine and the disk below dir. It runs
 // short commands (go version, cc --version) and never fails: what is unknown stays empty.
 func ReadHost(ctx context.Context, dir string) Host {
-	h := Host{Arch: runtime.GOARCH, Cores: runtime.NumCPU(), MemoryBytes: memInfo("MemTotal")}
+	h := Host{Arch: runtime.GOARCH, Cores: runtime.NumCPU()}
+	h.MemoryBytes, _ = proc.Memory()
 	h.Name, _ = os.Hostname()
 	h.Machine = machineHash()
 	h.readCPU()
-	h.Kernel = readLine("/proc/sys/kernel/osrelease")
+	h.Kernel = proc.Sysctl("kernel/osrelease")
 	h.readOS("/etc/os-release")
 	h.Libc = libc(ctx)
 	h.Disk = readDisk(dir)
@@ -80,14 +81,9 @@ var flagsThatMatter = map[string]bool{
 }
 
 func (h *Host) readCPU() {
-	f, err := os.Open("/proc/cpuinfo")
-	if err != nil {
-		return
-	}
-	defer f.Close()
 	arm := ""
-	for s := bufio.NewScanner(f); s.Scan(); {
-		key, value, _ := strings.Cut(s.Text(), ":")
+	for line := range strings.Lines(proc.CPUInfo()) {
+		key, value, _ := strings.Cut(line, ":")
 		key, value = strings.TrimSpace(key), strings.TrimSpace(value)
 		switch key {
 		case "model name", "Model":
@@ -193,8 +189,12 @@ func (h *Host) readVirtualisation() {
 	case slices.Contains(h.Flags, "hypervisor"):
 		h.Virtualisation = someHypervisor
 	}
-	for _, sign := range []struct{ path, kind string }{{"/.dockerenv", "docker"}, {"/run/.containerenv", "podman"}, {"/proc/vz", "openvz"}, {"/dev/lxd", "lxd"}} {
-		if _, err := os.Stat(sign.path); err == nil {
+	has := func(path string) bool { _, err := os.Stat(path); return err == nil }
+	for _, sign := range []struct {
+		found bool
+		kind  string
+	}{{has("/.dockerenv"), "docker"}, {has("/run/.containerenv"), "podman"}, {proc.OpenVZ(), "openvz"}, {has("/dev/lxd"), "lxd"}} {
+		if sign.found {
 			h.Containerised = true
 			h.Virtualisation += ", " + sign.kind
 		}
@@ -204,8 +204,8 @@ func (h *Host) readVirtualisation() {
 // readLimits reads those of the control group (version 2).
 func (h *Host) readLimits() {
 	group := "/"
-	if text := readLine("/proc/self/cgroup"); strings.HasPrefix(text, "0::") {
-		group = strings.TrimPrefix(text, "0::")
+	if own := proc.Self.Cgroups(); len(own) > 0 && own[0].Controllers == "" {
+		group = own[0].Path
 	}
 	for dir := filepath.Join("/sys/fs/cgroup", group); strings.HasPrefix(dir, "/sys/fs/cgroup"); dir = filepath.Dir(dir) {
 		if v, err := strconv.ParseInt(readLine(filepath.Join(dir, "memory.max")), 10, 64); err == nil && (h.MemoryLimit == 0 || v < h.MemoryLimit) {
@@ -250,7 +250,7 @@ func readDisk(dir string) Disk {
 
 // mountOf returns the type and source of the mount that holds dir; empty where that cannot be told.
 func mountOf(dir, number string) (kind, source string) {
-	all, err := mountinfo.Read()
+	all, err := proc.Mounts()
 	if err != nil {
 		return "", ""
 	}

@@ -9,6 +9,8 @@ import (
 	"unsafe"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/honeyant/honeyant/internal/host/proc"
 )
 
 const (
@@ -20,7 +22,7 @@ const (
 // mem measures the memory in a buffer of 256 MiB, or a quarter of what is available.
 func (s *session) mem(ctx context.Context) error {
 	size := int64(wantMemory)
-	if free := memInfo("MemAvailable"); free > 0 {
+	if _, free := proc.Memory(); free > 0 {
 		size = min(size, free/4)
 	}
 	if s.host.MemoryLimit > 0 {

@@ -2,11 +2,11 @@ package bench
 
 import (
 	"errors"
-	"os"
-	"strconv"
 	"syscall"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/honeyant/honeyant/internal/host/proc"
 )
 
 // The low priorities of a gentle run: nice(1) and ionice(1) numbers.
@@ -20,16 +20,12 @@ const (
 // yieldToOthers lowers the priority of every thread of this process; later threads and
 // children inherit it.
 func yieldToOthers() error {
-	entries, err := os.ReadDir("/proc/self/task")
-	if err != nil {
-		return err
+	threads := proc.Self.Threads()
+	if len(threads) == 0 {
+		return errors.New("the threads of this process cannot be listed")
 	}
 	var faults []error
-	for _, e := range entries {
-		tid, err := strconv.Atoi(e.Name())
-		if err != nil {
-			continue
-		}
+	for _, tid := range threads {
 		if err := syscall.Setpriority(syscall.PRIO_PROCESS, tid, gentleNice); err != nil && !errors.Is(err, syscall.ESRCH) {
 			faults = append(faults, err)
 		}

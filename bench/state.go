@@ -1,51 +1,25 @@
 package bench
 
 import (
-	"bufio"
 	"context"
 	"fmt"
 	"os"
-	"path/filepath"
-	"strconv"
-	"strings"
 	"syscall"
 	"time"
+
+	"github.com/honeyant/honeyant/internal/host/proc"
 )
 
-// ticks are the processor times of /proc/stat, in clock ticks over all processors, and
-// what this process and its finished children used of them.
+// ticks are the seconds that all processors have spent, and what this process and its finished
+// children used of them.
 type ticks struct {
 	total, idle, iowait, steal float64
 	own                        float64
 }
 
-// userHZ is the unit of /proc/stat; Linux shows 100 to programs on every architecture we build for.
-const userHZ = 100
-
 func readTicks() ticks {
-	t := ticks{own: ownSeconds() * userHZ}
-	text, err := os.ReadFile("/proc/stat")
-	if err != nil {
-		return t
-	}
-	line, _, _ := strings.Cut(string(text), "\n")
-	// user nice system idle iowait irq softirq steal; guest time is in user already.
-	for i, f := range strings.Fields(strings.TrimPrefix(line, "cpu")) {
-		v, err := strconv.ParseFloat(f, 64)
-		if err != nil || i > 7 {
-			break
-		}
-		t.total += v
-		switch i {
-		case 3:
-			t.idle = v
-		case 4:
-			t.iowait = v
-		case 7:
-			t.steal = v
-		}
-	}
-	return t
+	t := proc.ReadTimes()
+	return ticks{(t.Busy + t.Idle + t.IOWait + t.Stolen).Seconds(), t.Idle.Seconds(), t.IOWait.Seconds(), t.Stolen.Seconds(), ownSeconds()}
 }
 
 // ownSeconds returns the processor time of this process and of the children it has waited for.
@@ -77,16 +51,16 @@ func (t ticks) since(from ticks) During {
 
 // quickState returns the cheap part of a State.
 func quickState() State {
-	s := State{Time: time.Now().UTC(), MemFree: memInfo("MemAvailable")}
-	if text, err := os.ReadFile("/proc/loadavg"); err == nil {
-		fmt.Sscanf(string(text), "%g", &s.Load1)
-	}
+	s := State{Time: time.Now().UTC()}
+	_, s.MemFree = proc.Memory()
+	s.Load1, _ = proc.Load()
 	return s
 }
 
 // watch looks at the machine for d.
 func watch(ctx context.Context, d time.Duration) State {
-	from, procs, disks, began := readTicks(), processTimes(), diskTimes(), time.Now()
+	before, _ := proc.Stats() // then no process is named
+	from, disks, began := readTicks(), proc.DiskTimes(), time.Now()
 	select {
 	case <-ctx.Done():
 	case <-time.After(d):
@@ -95,95 +69,23 @@ func watch(ctx context.Context, d time.Duration) State {
 	s := quickState()
 	s.BusyPct, s.StealPct, s.IOWaitPct = to.OthersPct, to.StealPct, to.IOWaitPct
 	passed := time.Since(began)
-	for name, ms := range diskTimes() {
+	for name, busy := range proc.DiskTimes() {
 		if was, ok := disks[name]; ok {
-			s.DiskBusy = max(s.DiskBusy, min(100*float64(ms-was)/float64(passed.Milliseconds()+1), 100))
+			s.DiskBusy = max(s.DiskBusy, min(100*float64((busy-was).Milliseconds())/float64(passed.Milliseconds()+1), 100))
 		}
 	}
 	best := 0.0
-	for pid, now := range processTimes() {
-		used := now.ticks - procs[pid].ticks
+	after, _ := proc.Stats()
+	for pid, now := range after {
+		used := (float64(now.Used) - float64(before[pid].Used)) * proc.Tick.Seconds()
 		if pid == os.Getpid() || used <= best {
 			continue
 		}
-		if share := 100 * used / userHZ / passed.Seconds(); share >= 1 {
-			best, s.TopProcess = used, fmt.Sprintf("%s (%.0f %%)", now.name, share)
+		if share := 100 * used / passed.Seconds(); share >= 1 {
+			best, s.TopProcess = used, fmt.Sprintf("%s (%.0f %%)", now.Name, share)
 		}
 	}
 	return s
-}
-
-type processTime struct {
-	name  string
-	ticks float64
-}
-
-// processTimes are the processor times of all processes that can be seen.
-func processTimes() map[int]processTime {
-	all := map[int]processTime{}
-	entries, err := os.ReadDir("/proc")
-	if err != nil {
-		return all
-	}
-	for _, e := range entries {
-		pid, err := strconv.Atoi(e.Name())
-		if err != nil {
-			continue
-		}
-		text, err := os.ReadFile(filepath.Join("/proc", e.Name(), "stat"))
-		if err != nil {
-			continue
-		}
-		open, shut := strings.IndexByte(string(text), '('), strings.LastIndexByte(string(text), ')')
-		if open < 0 || shut < open {
-			continue
-		}
-		fields := strings.Fields(string(text[shut+1:]))
-		if len(fields) < 13 {
-			continue
-		}
-		user, _ := strconv.ParseFloat(fields[11], 64)
-		system, _ := strconv.ParseFloat(fields[12], 64)
-		all[pid] = processTime{name: string(text[open+1 : shut]), ticks: user + system}
-	}
-	return all
-}
-
-// diskTimes are the milliseconds that each disk has been busy, of /proc/diskstats.
-func diskTimes() map[string]int64 {
-	all := map[string]int64{}
-	f, err := os.Open("/proc/diskstats")
-	if err != nil {
-		return all
-	}
-	defer f.Close()
-	for s := bufio.NewScanner(f); s.Scan(); {
-		fields := strings.Fields(s.Text())
-		if len(fields) < 13 || strings.HasPrefix(fields[2], "loop") || strings.HasPrefix(fields[2], "ram") {
-			continue
-		}
-		if ms, err := strconv.ParseInt(fields[12], 10, 64); err == nil {
-			all[fields[2]] = ms
-		}
-	}
-	return all
-}
-
-// memInfo is a line of /proc/meminfo in bytes, 0 if unknown.
-func memInfo(key string) int64 {
-	f, err := os.Open("/proc/meminfo")
-	if err != nil {
-		return 0
-	}
-	defer f.Close()
-	for s := bufio.NewScanner(f); s.Scan(); {
-		name, rest, _ := strings.Cut(s.Text(), ":")
-		if fields := strings.Fields(rest); name == key && len(fields) > 0 {
-			kb, _ := strconv.ParseInt(fields[0], 10, 64)
-			return kb << 10
-		}
-	}
-	return 0
 }
 
 // The bounds beyond which a machine was not idle. Below, the clock ticks of /proc/stat

@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/honeyant/honeyant/internal/host/proc"
 )
 
 // dnsServer returns every question over UDP with one name server, and returns its address.
@@ -71,25 +73,11 @@ func TestNameServer(t *testing.T) {
 }
 
 func TestBootIsTheOldestProcessOfItsName(t *testing.T) {
-	proc := t.TempDir()
-	for pid, stat := range map[string]string{
-		"1":   "1 (systemd) S 0 1 1 0 -1 0 0 0 0 0 0 0 0 0 20 0 1 0 12 0 0",
-		"700": "700 (sshd) S 1 700 700 0 -1 0 0 0 0 0 0 0 0 0 20 0 1 0 1234 0 0",
-		"900": "900 (sshd) S 700 900 900 0 -1 0 0 0 0 0 0 0 0 0 20 0 1 0 9999 0 0",
-		"901": "901 (odd (sshd) S) S 700 900 900 0 -1 0 0 0 0 0 0 0 0 0 20 0 1 0 1 0 0",
-		"902": "902 (sshd) S",
-	} {
-		if err := os.Mkdir(filepath.Join(proc, pid), 0o700); err != nil {
-			t.Fatal(err)
-		}
-		if err := os.WriteFile(filepath.Join(proc, pid, "stat"), []byte(stat), 0o600); err != nil {
-			t.Fatal(err)
-		}
-	}
-	if at, ok := oldestStart(proc, "sshd"); !ok || at != 12.34 {
+	all := map[int]proc.Stat{1: {Name: "systemd", Start: 12}, 700: {Name: "sshd", Start: 1234}, 900: {Name: "sshd", Start: 9999}, 901: {Name: "odd (sshd) S", Start: 1}}
+	if at, ok := oldestStart(all, "sshd"); !ok || at != 12.34 {
 		t.Errorf("%g %v, want 12.34 s", at, ok)
 	}
-	if _, ok := oldestStart(proc, "dropbear"); ok {
+	if _, ok := oldestStart(all, "dropbear"); ok {
 		t.Error("found what is not there")
 	}
 }
@@ -186,19 +174,6 @@ func TestSSHIsKnownByItsName(t *testing.T) {
 }
 
 func TestSpent(t *testing.T) {
-	r, w := diskBytes(strings.NewReader("rchar: 9\nwchar: 8\nsyscr: 7\nsyscw: 6\nread_bytes: 4096\nwrite_bytes: 8192\ncancelled_write_bytes: 1\n"))
-	if r != 4096 || w != 8192 {
-		t.Errorf("%d read, %d written", r, w)
-	}
-	sent := sentBytes(strings.NewReader(`Inter-|   Receive                                                |  Transmit
- face |bytes    packets errs drop fifo frame compressed multicast|bytes    packets errs drop fifo colls carrier compressed
-    lo: 1 1 0 0 0 0 0 0 999 1 0 0 0 0 0 0
-  eth0: 5 1 0 0 0 0 0 0 100 1 0 0 0 0 0 0
-  eth1:5 1 0 0 0 0 0 0 20 1 0 0 0 0 0 0
-`))
-	if sent != 120 {
-		t.Errorf("%d sent", sent)
-	}
 	if got := *(&Spent{10, 20, 30}).since(&Spent{1, 2, 3}); got != (Spent{9, 18, 27}) {
 		t.Errorf("%+v", got)
 	}

@@ -9,6 +9,8 @@ import (
 	"strings"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/honeyant/honeyant/internal/host/proc"
 )
 
 const mib = 1 << 20
@@ -31,31 +33,23 @@ func machineMemory() int64 {
 	if err := unix.Sysinfo(&info); err != nil {
 		return 0
 	}
-	return min(int64(uint64(info.Totalram)*uint64(info.Unit)), groupMemory("/"))
+	return min(int64(uint64(info.Totalram)*uint64(info.Unit)), groupMemory(proc.Self, "/"))
 }
 
-// groupMemory returns the least memory limit of this process's cgroup and those above it, of
-// version 1 or 2. root is where /proc and /sys are. In a container the group's own directory is
-// often what is mounted as the topmost one, whatever /proc calls it: so that one counts, too.
-func groupMemory(root string) int64 {
+// groupMemory returns the least memory limit of a process's cgroup and those above it, of version 1
+// or 2. root is where /sys is. In a container the group's own directory is often what is mounted as
+// the topmost one, whatever /proc calls it: so that one counts, too.
+func groupMemory(p proc.Process, root string) int64 {
 	limit := int64(math.MaxInt64)
-	own, err := os.ReadFile(filepath.Join(root, "proc/self/cgroup"))
-	if err != nil {
-		return limit
-	}
-	for line := range strings.Lines(string(own)) {
-		part := strings.SplitN(strings.TrimSpace(line), ":", 3) // cgroups(7): ID:controllers:path
-		if len(part) != 3 {
-			continue
-		}
+	for _, group := range p.Cgroups() {
 		top, file := "sys/fs/cgroup", "memory.max"
-		if part[1] != "" {
-			if !slices.Contains(strings.Split(part[1], ","), "memory") {
+		if group.Controllers != "" {
+			if !slices.Contains(strings.Split(group.Controllers, ","), "memory") {
 				continue
 			}
 			top, file = "sys/fs/cgroup/memory", "memory.limit_in_bytes"
 		}
-		for path := filepath.Clean("/" + part[2]); ; path = filepath.Dir(path) {
+		for path := filepath.Clean("/" + group.Path); ; path = filepath.Dir(path) {
 			raw, err := os.ReadFile(filepath.Join(root, top, path, file))
 			if err == nil {
 				if n, err := strconv.ParseInt(strings.TrimSpace(string(raw)), 10, 64); err == nil { // else "max"

@@ -5,6 +5,8 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+
+	"github.com/honeyant/honeyant/internal/host/proc"
 )
 
 // The limit of a container counts as it is seen from inside, and from outside, with both versions
@@ -42,7 +44,7 @@ func TestGroupMemory(t *testing.T) {
 			for at, text := range c.files {
 				write(filepath.Join(root, "sys/fs/cgroup", at), text)
 			}
-			if got := groupMemory(root); got != c.want {
+			if got := groupMemory(proc.Process(root+"/proc/self"), root); got != c.want {
 				t.Errorf("got %d, want %d", got, c.want)
 			}
 		})

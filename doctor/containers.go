@@ -11,12 +11,11 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/moby/sys/mountinfo"
-
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/config"
 	"github.com/honeyant/honeyant/internal/daemon/docker"
 	"github.com/honeyant/honeyant/internal/host/kubelet"
+	"github.com/honeyant/honeyant/internal/host/proc"
 	"github.com/honeyant/honeyant/internal/records/volumes"
 )
 
@@ -148,14 +147,14 @@ func (h *host) checkPropagation() []Finding {
 	if mounts := h.now.status.Mounts; len(mounts) == 1 {
 		above = filepath.Dir(mounts[0].Path)
 	}
-	table, _ := mountinfo.GetMountsFromReader(strings.NewReader(strings.TrimSpace(h.read("proc/self/mountinfo"))), nil) // then nothing is known
-	var top *mountinfo.Info
+	table, _ := proc.Process(filepath.Join(h.root, string(proc.Self))).Mounts() // then nothing is known
+	var top proc.Mount
 	for _, m := range table {
-		if strings.HasPrefix(above+"/", strings.TrimSuffix(m.Mountpoint, "/")+"/") && (top == nil || len(m.Mountpoint) >= len(top.Mountpoint)) {
+		if strings.HasPrefix(above+"/", strings.TrimSuffix(m.Point, "/")+"/") && len(m.Point) >= len(top.Point) {
 			top = m
 		}
 	}
-	if kubelet.Machine(h.root).Home() == "" || top == nil || strings.Contains(top.Optional, "shared:") {
+	if kubelet.Machine(h.root).Home() == "" || top.Point == "" || top.Shared {
 		return nil
 	}
 	return []Finding{{Subject: "kubelet", Level: Note, Text: above + " is not on a shared mount, which the CSI driver's pod needs",

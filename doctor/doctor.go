@@ -3,6 +3,7 @@
 package doctor
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -19,6 +20,7 @@ import (
 	"github.com/honeyant/honeyant/config"
 	"github.com/honeyant/honeyant/frontend/fuse"
 	"github.com/honeyant/honeyant/frontend/fuse/uring"
+	"github.com/honeyant/honeyant/internal/host/proc"
 	"github.com/honeyant/honeyant/internal/ui/human"
 	"github.com/honeyant/honeyant/internal/util/fitness"
 )
@@ -67,24 +69,16 @@ func Look(ctx context.Context, dir string) []Finding {
 		checkClock(),
 		checkTools(distro),
 		checkDaemon(dir, now),
-	}, slices.Concat(checkSettings(cfg), checkMachines(&now.status), checkMounts(&now.status), containers.check(ctx))...)
+	}, slices.Concat(checkProc(proc.Check()), checkSettings(cfg), checkMachines(&now.status), checkMounts(&now.status), containers.check(ctx))...)
 }
 
 // checkSystem describes the system. old is a warning about its kernel, if any.
 func checkSystem(d distribution, old string) Finding {
-	f := Finding{Subject: "system", Level: Good, Text: fmt.Sprintf("%s, kernel %s", d.name, kernelRelease())}
+	f := Finding{Subject: "system", Level: Good, Text: fmt.Sprintf("%s, kernel %s", d.name, cmp.Or(proc.Sysctl("kernel/osrelease"), "unknown"))}
 	if old != "" {
 		f.Level, f.Text, f.Mend = Note, f.Text+"; "+old, "install a newer kernel, unless this machine only stores data"
 	}
 	return f
-}
-
-func kernelRelease() string {
-	text, err := os.ReadFile("/proc/sys/kernel/osrelease")
-	if err != nil {
-		return "unknown"
-	}
-	return strings.TrimSpace(string(text))
 }
 
 func checkFUSE(d distribution) Finding {
@@ -93,7 +87,7 @@ func checkFUSE(d distribution) Finding {
 	switch {
 	case err == nil:
 		dev.Close()
-		return checkRequests(f, requestLimits)
+		return checkRequests(f, proc.Sysctl)
 	case os.IsNotExist(err):
 		f.Level, f.Text, f.Mend = Bad, "there is no /dev/fuse, so nothing can be mounted (a store works without)", "modprobe fuse   (in a container: run it with --device /dev/fuse --cap-add SYS_ADMIN)"
 	case os.IsPermission(err):
@@ -104,14 +98,10 @@ func checkFUSE(d distribution) Finding {
 	return f
 }
 
-// requestLimits has the kernel's FUSE request timeouts, in seconds. 0 or a missing file means none.
-const requestLimits = "/proc/sys/fs/fuse"
-
 // checkRequests warns about a request timeout, which a wait for a lock would trigger.
-func checkRequests(f Finding, dir string) Finding {
+func checkRequests(f Finding, sysctl func(string) string) Finding {
 	for _, name := range []string{"default_request_timeout", "max_request_timeout"} {
-		raw, err := os.ReadFile(filepath.Join(dir, name))
-		if limit := strings.TrimSpace(string(raw)); err == nil && limit != "0" {
+		if limit := sysctl("fs/fuse/" + name); limit != "" && limit != "0" {
 			f.Level, f.Mend = Note, "sysctl fs.fuse."+name+"=0"
 			f.Text = fmt.Sprintf("/dev/fuse is there, but the kernel ends a mount when a program has waited for a lock for %s s", limit)
 		}

@@ -2,8 +2,6 @@ package doctor
 
 import (
 	"errors"
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 
@@ -74,16 +72,15 @@ func TestDoctorKnowsTheConfiguredTransport(t *testing.T) {
 // A limit for requests, which is off as a rule, would end a mount with the first long wait for a
 // lock.
 func TestDoctorWarnsOfALimitForRequests(t *testing.T) {
-	dir := t.TempDir()
+	limits := map[string]string{}
+	sysctl := func(name string) string { return limits[name] }
 	good := Finding{Subject: "mounting", Level: Good, Text: "fine"}
-	if f := checkRequests(good, dir); f != good {
+	if f := checkRequests(good, sysctl); f != good {
 		t.Errorf("an older kernel: %+v", f)
 	}
-	for text, want := range map[string]Level{"0\n": Good, "600\n": Note} {
-		if err := os.WriteFile(filepath.Join(dir, "max_request_timeout"), []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
-		if f := checkRequests(good, dir); f.Level != want || want == Note && !strings.Contains(f.Text, "600 s") {
+	for text, want := range map[string]Level{"0": Good, "600": Note} {
+		limits["fs/fuse/max_request_timeout"] = text
+		if f := checkRequests(good, sysctl); f.Level != want || want == Note && !strings.Contains(f.Text, "600 s") {
 			t.Errorf("%q: %+v", text, f)
 		}
 	}

@@ -1,19 +1,19 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
 	"log/slog"
-	"os"
 	"path"
 	"path/filepath"
-	"strings"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
+	"github.com/honeyant/honeyant/internal/host/proc"
 	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/linked"
 	"github.com/honeyant/honeyant/node/bucketlinks"
@@ -36,10 +36,7 @@ func (n *Node) openLinked(context.Context) error {
 
 // catalogDir returns the directory for this boot's catalog, and removes those of earlier boots.
 func catalogDir(fs vfs.FS, home string, log *slog.Logger) string {
-	boot := rand.Text()
-	if id, err := os.ReadFile("/proc/sys/kernel/random/boot_id"); err == nil {
-		boot = strings.TrimSpace(string(id))
-	}
+	boot := cmp.Or(proc.BootID(), rand.Text())
 	dir := filepath.Join(home, "linked")
 	names, _ := fs.List(dir) // missing until a link is used
 	for _, name := range names {

@@ -5,7 +5,7 @@ import (
 	"syscall"
 
 	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/internal/host/memcap"
+	"github.com/honeyant/honeyant/internal/host/proc"
 )
 
 // memoryStatus returns the daemon's memory use by pool.
@@ -28,6 +28,6 @@ func memoryTotal() int64 {
 
 // residentBytes is this process's resident set, 0 if unknown.
 func residentBytes() int64 {
-	all, _ := memcap.Resident()
+	all, _ := proc.Self.Resident()
 	return all
 }

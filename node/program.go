@@ -16,11 +16,11 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
+	"github.com/honeyant/honeyant/internal/host/proc"
 	"github.com/honeyant/honeyant/rpc"
 )
 
 const (
-	programFile = "/proc/self/exe" // the program that runs, even after another took its name
 	programTime = 24 * time.Hour   // longest offer
 	programSend = 30 * time.Minute // for one machine to take it
 )
@@ -45,9 +45,9 @@ func (p *program) offer(_ context.Context, req admin.ProgramRequest) (admin.Prog
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.path == "" {
-		sum, err := sumOfFile(programFile)
+		sum, err := sumOfFile(proc.Self.Program())
 		if err != nil {
-			return admin.ProgramOffer{}, honeyant.E("node.Program", honeyant.Internal, programFile, err)
+			return admin.ProgramOffer{}, honeyant.E("node.Program", honeyant.Internal, proc.Self.Program(), err)
 		}
 		p.path, p.sum = "/"+rand.Text(), sum
 	}
@@ -80,7 +80,7 @@ func (p *program) serve(ctx context.Context) {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET "+p.path, func(w http.ResponseWriter, r *http.Request) {
 		p.log.Info("a machine is downloading the program", "from", r.RemoteAddr)
-		http.ServeFile(w, r, programFile)
+		http.ServeFile(w, r, proc.Self.Program())
 	})
 	server := &http.Server{Handler: mux, ReadHeaderTimeout: 10 * time.Second, WriteTimeout: programSend, MaxHeaderBytes: 8 << 10,
 		ErrorLog: slog.NewLogLogger(p.log.Handler(), slog.LevelDebug)}

@@ -2,12 +2,13 @@ package transfer
 
 import (
 	"errors"
-	"fmt"
 	"os"
 	"slices"
 	"strings"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/honeyant/honeyant/internal/host/proc"
 )
 
 // Notes are what could not be kept, without the content being wrong.
@@ -25,10 +26,10 @@ type object struct {
 	follow int // 0 follows /proc's link to the open file; AT_SYMLINK_NOFOLLOW does not
 }
 
-func byFile(f *os.File) object { return object{fmt.Sprintf("/proc/self/fd/%d", f.Fd()), 0} }
+func byFile(f *os.File) object { return object{proc.Self.FD(int(f.Fd())), 0} }
 
 func byName(dir *os.File, name string) object {
-	return object{fmt.Sprintf("/proc/self/fd/%d/%s", dir.Fd(), name), unix.AT_SYMLINK_NOFOLLOW}
+	return object{byFile(dir).path + "/" + name, unix.AT_SYMLINK_NOFOLLOW}
 }
 
 // readXattrs reads all extended attributes that a copy keeps, sorted by name.

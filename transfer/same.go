@@ -2,15 +2,13 @@ package transfer
 
 import (
 	"errors"
-	"fmt"
 	"os"
 	"path/filepath"
-	"strconv"
 	"strings"
 
 	"golang.org/x/sys/unix"
 
-	"github.com/honeyant/honeyant/internal/host/mountinfo"
+	"github.com/honeyant/honeyant/internal/host/proc"
 )
 
 // place is where a path of this machine really is: a file system, and the path in it.
@@ -31,17 +29,17 @@ func below(path, dir string) bool {
 }
 
 // placeOf finds the place of a path that exists, following symbolic links.
-func placeOf(path string, mounts []mountinfo.Mount) (place, error) {
+func placeOf(path string, mounts []proc.Mount) (place, error) {
 	fd, err := unix.Open(path, unix.O_PATH|unix.O_CLOEXEC, 0)
 	if err != nil {
 		return place{}, fault("open", path, err)
 	}
 	defer unix.Close(fd)
-	real, err := os.Readlink(fmt.Sprintf("/proc/self/fd/%d", fd))
+	real, err := os.Readlink(proc.Self.FD(fd))
 	if err != nil {
 		return place{}, fault("resolve", path, err)
 	}
-	id, err := mountID(fd)
+	id, _, err := proc.Self.MountOf(fd)
 	if err != nil {
 		return place{}, fault("resolve", path, err)
 	}
@@ -50,21 +48,7 @@ func placeOf(path string, mounts []mountinfo.Mount) (place, error) {
 			return place{m.Device(), filepath.Join(m.Root, strings.TrimPrefix(real, m.Point)), real}, nil
 		}
 	}
-	return place{}, fault("resolve", path, errors.New("its mount is not in "+mountinfo.Path))
-}
-
-// mountID reads the mount of an open file from fdinfo, proc_pid_fdinfo(5).
-func mountID(fd int) (int, error) {
-	b, err := os.ReadFile(fmt.Sprintf("/proc/self/fdinfo/%d", fd))
-	if err != nil {
-		return 0, err
-	}
-	for line := range strings.Lines(string(b)) {
-		if v, ok := strings.CutPrefix(line, "mnt_id:"); ok {
-			return strconv.Atoi(strings.TrimSpace(v))
-		}
-	}
-	return 0, errors.New("no mnt_id in fdinfo")
+	return place{}, fault("resolve", path, errors.New("its mount is not in "+proc.MountTable))
 }
 
 // refuseSame refuses to copy src to dst, both paths of this machine, if dst is src or lies
@@ -72,9 +56,9 @@ func mountID(fd int) (int, error) {
 // exist, its directory must. What this cannot see (a network file system mounted twice)
 // the probe finds (probe.go).
 func refuseSame(src, dst string) error {
-	mounts, err := mountinfo.Read()
+	mounts, err := proc.Mounts()
 	if err != nil {
-		return fault("read", mountinfo.Path, err)
+		return fault("read", proc.MountTable, err)
 	}
 	a, err := os.Lstat(src)
 	if err != nil {

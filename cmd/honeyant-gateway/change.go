@@ -13,6 +13,7 @@ import (
 	"github.com/honeyant/honeyant/dist"
 	"github.com/honeyant/honeyant/gateway/control"
 	"github.com/honeyant/honeyant/gateway/daemon"
+	"github.com/honeyant/honeyant/internal/host/proc"
 	"github.com/honeyant/honeyant/internal/util/version"
 )
 
@@ -93,8 +94,7 @@ func (c *change) running(ctx context.Context) (pid int, err error) {
 		return 0, command.Usagef("the running gateway takes its sites from the flags of `run`. End it with `honeyant gateway stop`, and repeat those flags with `add`")
 	}
 	if !filepath.IsAbs(s.Config) {
-		dir, _ := os.Readlink(fmt.Sprintf("/proc/%d/cwd", s.PID)) // without it the names differ
-		s.Config = filepath.Join(dir, s.Config)
+		s.Config = filepath.Join(proc.Of(s.PID).WorkingDir(), s.Config)
 	}
 	if filepath.Clean(s.Config) != c.config {
 		return 0, command.Usagef("the running gateway reads %s: name that with --config, or stop it", s.Config)

@@ -8,7 +8,6 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -16,7 +15,7 @@ import (
 
 	"github.com/honeyant/honeyant/dist"
 	"github.com/honeyant/honeyant/gateway/daemon"
-	"github.com/honeyant/honeyant/internal/host/mountinfo"
+	"github.com/honeyant/honeyant/internal/host/proc"
 )
 
 // service is the gateway's service, by the name of its manager: systemd or openrc.
@@ -88,7 +87,7 @@ func (s service) install(ctx context.Context, all []daemon.Addition) error {
 	if err != nil || s != "systemd" {
 		return err
 	}
-	mounts, err := mountinfo.Read()
+	mounts, err := proc.Mounts()
 	if err != nil {
 		return err
 	}
@@ -125,7 +124,7 @@ func within(path string, dirs ...string) bool {
 
 // writable returns where the service may write. That includes the colony from the first addition
 // on, so that a later drive needs no restart. The daemon's socket gives it as much anyway.
-func writable(all []daemon.Addition, mounts []mountinfo.Mount) (dirs []string) {
+func writable(all []daemon.Addition, mounts []proc.Mount) (dirs []string) {
 	if len(all) == 0 {
 		return nil
 	}
@@ -161,25 +160,20 @@ func capabilitiesFor(all []daemon.Addition, writes bool) (names []string) {
 	return names
 }
 
-var boundingSet = regexp.MustCompile(`(?m)^CapBnd:\s*(\w+)`)
-
 // confines reports whether the service's process lacks a right that the additions need. It asks
 // the kernel, since the unit's files may have changed after the start.
 func (s service) confines(pid int, adds []daemon.Addition) bool {
-	proc := "/proc/" + strconv.Itoa(pid)
-	if group, _ := os.ReadFile(proc + "/cgroup"); s != "systemd" || !strings.Contains(string(group), "/"+serviceName+".service") {
+	p := proc.Of(pid)
+	inUnit := func(group proc.Cgroup) bool { return strings.Contains(group.Path, "/"+serviceName+".service") }
+	if s != "systemd" || !slices.ContainsFunc(p.Cgroups(), inUnit) {
 		return false
 	}
 	dirs := doors(adds)
-	var has uint64
-	status, _ := os.ReadFile(proc + "/status") // a process that is gone has no rights
-	if found := boundingSet.FindSubmatch(status); found != nil {
-		has, _ = strconv.ParseUint(string(found[1]), 16, 64)
-	}
+	has := p.Status().Number("CapBnd", 16) // a process that is gone has no rights
 	lacks := func(name string) bool { return has&(1<<capabilityBits[name]) == 0 }
 	readOnly := func(dir string) bool {
 		var fs unix.Statfs_t
-		return unix.Statfs(proc+"/root"+dir, &fs) != nil || fs.Flags&unix.ST_RDONLY != 0
+		return unix.Statfs(p.Root()+dir, &fs) != nil || fs.Flags&unix.ST_RDONLY != 0
 	}
 	return slices.ContainsFunc(capabilitiesFor(adds, len(dirs) > 0), lacks) || slices.ContainsFunc(dirs, readOnly)
 }

@@ -8,11 +8,11 @@ import (
 
 	"github.com/honeyant/honeyant/dist"
 	"github.com/honeyant/honeyant/gateway/daemon"
-	"github.com/honeyant/honeyant/internal/host/mountinfo"
+	"github.com/honeyant/honeyant/internal/host/proc"
 )
 
 func TestRightsOfTheService(t *testing.T) {
-	mounts := []mountinfo.Mount{{Point: "/", Type: "ext4"}, {Point: "/srv/colony", Type: "fuse.honeyant"}, {Point: "/all", Type: "fuse.honeyant"}}
+	mounts := []proc.Mount{{Point: "/", Type: "ext4"}, {Point: "/srv/colony", Type: "fuse.honeyant"}, {Point: "/all", Type: "fuse.honeyant"}}
 	all := []daemon.Addition{{Root: "/www"}, {Dav: "/srv/colony/a", S3: "/allotment", Terminal: "anna"}, {SFTP: `/a "b" 5%`}}
 	dirs := writable(all, mounts)
 	if want := []string{`/a "b" 5%`, "/all", "/allotment", "/srv"}; !slices.Equal(dirs, want) || writable(nil, mounts) != nil {

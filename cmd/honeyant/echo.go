@@ -1,7 +1,6 @@
 package main
 
 import (
-	"fmt"
 	"os"
 	"os/exec"
 	"strings"
@@ -11,6 +10,7 @@ import (
 	"github.com/honeyant/honeyant/dist"
 	"github.com/honeyant/honeyant/internal/host/inotify"
 	"github.com/honeyant/honeyant/internal/host/memcap"
+	"github.com/honeyant/honeyant/internal/host/proc"
 )
 
 // newEcho returns the process that raises inotify events. The daemon starts it.
@@ -30,7 +30,7 @@ func newEcho() *cobra.Command {
 // systemd it gets a scope of its own: after a crash it may wait for the next daemon, and systemd
 // would not start that one while the unit has a process left.
 func echoCommand() *exec.Cmd {
-	c := exec.Command(fmt.Sprintf("/proc/%d/exe", os.Getpid()), "echo")
+	c := exec.Command(proc.Of(os.Getpid()).Program(), "echo")
 	if dist.Manager() == "systemd" {
 		c = exec.Command("systemd-run", "--scope", "--quiet", "--collect", "--description=Honeyant: raises inotify events", "--", c.Path, "echo")
 	} else {

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/honeyant/honeyant/internal/host/proc"
 	"github.com/honeyant/honeyant/internal/util/wait"
 	"github.com/honeyant/honeyant/node"
 )
@@ -30,9 +31,8 @@ func ownUnit() string {
 	if os.Getenv("NOTIFY_SOCKET") == "" || os.Geteuid() != 0 {
 		return ""
 	}
-	raw, _ := os.ReadFile("/proc/self/cgroup") // without it there is no systemd
-	for line := range strings.Lines(string(raw)) {
-		if unit := path.Base(strings.TrimSpace(line)); strings.HasSuffix(unit, ".service") {
+	for _, group := range proc.Self.Cgroups() {
+		if unit := path.Base(group.Path); strings.HasSuffix(unit, ".service") {
 			return unit
 		}
 	}

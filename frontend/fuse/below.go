@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/host/mountinfo"
+	"github.com/honeyant/honeyant/internal/host/proc"
 )
 
 // mountTables follows what all mount namespaces make of the file system with one minor device
@@ -19,7 +19,7 @@ type mountTables struct {
 	minor uint32
 
 	mu      sync.Mutex // guards what follows; held while the tables are read
-	watcher *mountinfo.Watcher
+	watcher *proc.Watcher
 	last    *mountUse
 	read    instant // 0 if last is in doubt
 }
@@ -28,7 +28,7 @@ type mountTables struct {
 const tablesLast = 5 * time.Second
 
 func newMountTables(minor uint32) *mountTables {
-	return &mountTables{minor: minor, watcher: mountinfo.Watch()}
+	return &mountTables{minor: minor, watcher: proc.WatchMounts()}
 }
 
 func (t *mountTables) close() {
@@ -82,29 +82,24 @@ type mountUse struct {
 }
 
 func readMountUse(minor uint32) *mountUse {
-	u := &mountUse{confined: !mountinfo.SeesAllProcesses(), files: map[honeyant.Ino]bool{}, hidden: map[string]bool{}}
+	found, err := proc.MountsOf(minor)
+	u := &mountUse{lines: found.Lines, confined: !proc.SeesAllProcesses(), covered: len(found.Inside) > 0, files: map[honeyant.Ino]bool{}, hidden: map[string]bool{}}
 	var points, layers []string
-	err := mountinfo.WalkProcesses(func(process string, table []mountinfo.Mount) {
-		u.lines += len(table)
-		u.covered = u.covered || coversPartOf(table, minor)
-		for _, m := range table {
-			switch {
-			case m.Major == 0 && m.Minor == minor:
-				if points = append(points, m.Point); m.Root != "/" {
-					u.addBind(process, m)
-				}
-			case m.Type == "overlay":
-				layers = append(layers, layersOf(m)...)
-			}
+	for _, m := range found.Mounts {
+		if points = append(points, m.Point); m.Root != "/" {
+			u.addBind(m)
 		}
-	})
+	}
+	for _, m := range found.Overlays {
+		layers = append(layers, layersOf(m)...)
+	}
 	u.partial, u.overlays, u.overlaysInside = err != nil, len(layers) > 0, anyBelow(layers, points)
 	return u
 }
 
-func (u *mountUse) addBind(process string, m mountinfo.Mount) {
+func (u *mountUse) addBind(m proc.Mount) {
 	u.bound = true
-	switch ino, mode, ok := mountinfo.RootInode(process, m); {
+	switch ino, mode, ok := m.RootInode(); {
 	case !ok && strings.HasSuffix(m.Root, "//deleted"):
 		u.nameless = true
 	case !ok:
@@ -125,17 +120,8 @@ func (u *mountUse) below(layered bool) bool {
 	return u.partial || u.confined || u.covered || u.bound || u.overlaysInside || u.overlays && layered
 }
 
-// coversPartOf reports whether any mount has a mount of this device as its parent.
-func coversPartOf(all []mountinfo.Mount, minor uint32) bool {
-	ours := map[int]bool{}
-	for _, m := range all {
-		ours[m.ID] = m.Major == 0 && m.Minor == minor
-	}
-	return slices.ContainsFunc(all, func(m mountinfo.Mount) bool { return ours[m.Parent] })
-}
-
 // layersOf lists the directories of an overlayfs, as given in its mount options.
-func layersOf(m mountinfo.Mount) (dirs []string) {
+func layersOf(m proc.Mount) (dirs []string) {
 	for option := range strings.SplitSeq(m.Options, ",") {
 		switch name, value, _ := strings.Cut(option, "="); name {
 		case "lowerdir", "lowerdir+", "datadir+":

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/honeyant/honeyant/internal/host/mountinfo"
+	"github.com/honeyant/honeyant/internal/host/proc"
 )
 
 // An overlayfs with a layer on the mount is found by what it says of itself; a relative directory
@@ -20,7 +20,7 @@ func TestLayersBelow(t *testing.T) {
 		"rw,lowerdir=/srv/colony2:/b,upperdir=/var/lib/docker/1,workdir=/c": false,
 		"rw": false,
 	} {
-		if got := anyBelow(layersOf(mountinfo.Mount{Type: "overlay", Options: options}), points); got != want {
+		if got := anyBelow(layersOf(proc.Mount{Type: "overlay", Options: options}), points); got != want {
 			t.Errorf("%s: %v", options, got)
 		}
 	}

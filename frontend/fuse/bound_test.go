@@ -16,7 +16,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/honeyant/honeyant/internal/host/mountinfo"
+	"github.com/honeyant/honeyant/internal/host/proc"
 )
 
 // until waits for a condition.
@@ -73,7 +73,7 @@ func saveByRename(path string) error {
 // A bound file keeps its content when it loses its name, and goes with its last mount.
 func TestBoundFileOutlivesItsName(t *testing.T) {
 	d, outside := serve(t, 2), t.TempDir()
-	mounts := mountinfo.Watch()
+	mounts := proc.WatchMounts()
 	defer mounts.Close()
 	_, seesAll := mounts.Changed()
 	old := bytes.Repeat([]byte("old "), 20_000)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/host/fileprobe"
+	"github.com/honeyant/honeyant/internal/host/proc"
 	"github.com/honeyant/honeyant/internal/util/spin"
 	"github.com/honeyant/honeyant/internal/util/wait"
 	"github.com/honeyant/honeyant/volume"
@@ -466,7 +467,7 @@ func (k *kernelCache) take(inos []honeyant.Ino) (names bool, attrs []givenAttr, 
 func (k *kernelCache) awaitInode(ino honeyant.Ino, found entryReplies) bool {
 	for {
 		processed := !slices.ContainsFunc(found[:], func(r entryReply) bool {
-			return !k.threads.processed(r) && !threadIsIdle(r.thread)
+			return !k.threads.processed(r) && !proc.Idle(r.thread)
 		})
 		if known, err := k.expireAttrs(uint64(ino)); known || processed || err != nil {
 			return err == nil

@@ -11,7 +11,6 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/host/fileprobe"
-	"github.com/honeyant/honeyant/internal/host/mountinfo"
 	"github.com/honeyant/honeyant/volume"
 )
 
@@ -328,29 +327,6 @@ func TestKeptBelowMounts(t *testing.T) {
 			t.Errorf("timeout %v when nothing is mounted below any more", d)
 		}
 	})
-}
-
-// TestCoversPartOf reads mountinfo of a mount in a mount, beside it, and of a bind mount of a part
-// elsewhere.
-func TestCoversPartOf(t *testing.T) {
-	const root = "22 1 254:0 / / rw - ext4 /dev/vda rw\n30 22 0:51 / /mnt/colony rw - fuse.honeyant honeyant rw\n"
-	for _, c := range []struct {
-		more string
-		want bool
-	}{
-		{"", false},
-		{"31 22 0:52 / /mnt/other rw - tmpfs none rw\n", false},
-		{"31 30 0:52 / /mnt/colony/a/b rw - tmpfs none rw\n", true},
-		{"31 22 0:51 /a /srv rw - fuse.honeyant honeyant rw\n", false},
-		{"31 22 0:51 /a /srv rw - fuse.honeyant honeyant rw\n32 31 0:52 / /srv/b rw - tmpfs none rw\n", true},
-	} {
-		if got := coversPartOf(mountinfo.Parse(root+c.more), 51); got != c.want {
-			t.Errorf("%q: %v, want %v", c.more, got, c.want)
-		}
-	}
-	if coversPartOf(mountinfo.Parse(root), 52) {
-		t.Error("a device that is not there is covered")
-	}
 }
 
 // What the volume lets go of for room may be kept again at once; what others want may not for a

@@ -1,13 +1,6 @@
 package fuse
 
-import (
-	"fmt"
-	"os"
-	"slices"
-	"strings"
-	"sync"
-	"syscall"
-)
+import "sync"
 
 // threadProgress records when each thread of a program last began a request that it waits for. A
 // thread makes one such request at a time, so the kernel has processed all earlier replies to it.
@@ -68,19 +61,4 @@ func (p *threadProgress) add(earlier entryReplies, next entryReply) entryReplies
 		}
 	}
 	return all
-}
-
-// threadIsIdle reports whether a thread has ended, or sleeps in a system call that looks up no
-// path. Either way it has processed all replies.
-func threadIsIdle(thread uint32) bool {
-	if thread == 0 {
-		return false
-	}
-	raw, err := os.ReadFile(fmt.Sprintf("/proc/%d/wchan", thread))
-	if err != nil {
-		return syscall.Kill(int(thread), 0) == syscall.ESRCH
-	}
-	return slices.ContainsFunc([]string{"futex", "poll", "nanosleep", "do_wait", "pipe_read"}, func(sleep string) bool {
-		return strings.Contains(string(raw), sleep)
-	})
 }

@@ -1,15 +1,12 @@
 package fuse
 
 import (
-	"bytes"
 	"context"
-	"fmt"
-	"os"
-	"strconv"
 	"sync/atomic"
 
 	gofuse "github.com/hanwen/go-fuse/v2/fuse"
 
+	"github.com/honeyant/honeyant/internal/host/proc"
 	"github.com/honeyant/honeyant/internal/util/lazy"
 	"github.com/honeyant/honeyant/volume"
 )
@@ -119,25 +116,8 @@ func (fs *FS) Sweep() {
 	}
 	fs.mu.Unlock()
 	for _, c := range interrupted {
-		if c.thread != 0 && dying(c.thread) {
+		if c.thread != 0 && proc.Dying(c.thread) {
 			c.end()
 		}
 	}
-}
-
-// dying reports whether the thread has SIGKILL pending or has exited.
-func dying(thread uint32) bool {
-	raw, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", thread))
-	if err != nil {
-		return os.IsNotExist(err)
-	}
-	for _, field := range []string{"\nSigPnd:", "\nShdPnd:"} {
-		_, rest, _ := bytes.Cut(raw, []byte(field))
-		line, _, _ := bytes.Cut(rest, []byte("\n"))
-		pending, err := strconv.ParseUint(string(bytes.TrimSpace(line)), 16, 64)
-		if err == nil && pending&(1<<(9-1)) != 0 {
-			return true
-		}
-	}
-	return false
 }

@@ -14,7 +14,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/host/inotify"
-	"github.com/honeyant/honeyant/internal/host/mountinfo"
+	"github.com/honeyant/honeyant/internal/host/proc"
 	"github.com/honeyant/honeyant/internal/util/wait"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/volume"
@@ -107,7 +107,7 @@ func (e *echoer) start(m *Mount) {
 		return
 	}
 	// Elsewhere the daemon sees neither all watches nor all mounts.
-	if !mountinfo.SeesAllProcesses() {
+	if !proc.SeesAllProcesses() {
 		e.fs.options.Log.Info("inotify: the daemon runs in a container, so changes from other machines raise no events")
 		return
 	}

@@ -3,11 +3,10 @@ package fuse
 import (
 	"context"
 	"path"
-	"strings"
 	"time"
 
 	"github.com/honeyant/honeyant/internal/host/inotify"
-	"github.com/honeyant/honeyant/internal/host/mountinfo"
+	"github.com/honeyant/honeyant/internal/host/proc"
 )
 
 // pinnedFor is how long the mount tables count as unchanged.
@@ -52,26 +51,14 @@ func (e *echoer) pinned(ctx context.Context, s inotify.Step, verify bool) (bool,
 
 func (p *pins) load(minor uint32) error {
 	*p = pins{paths: map[string]bool{}, names: map[string]bool{}}
-	err := mountinfo.Walk(func(table []mountinfo.Mount) { p.add(table, minor) })
+	found, err := proc.MountsOf(minor)
+	for _, at := range found.Inside {
+		for ; at != "/"; at = path.Dir(at) {
+			p.paths[at], p.names[path.Base(at)] = true, true
+		}
+	}
 	if err == nil {
 		p.read = time.Now()
 	}
 	return err
-}
-
-func (p *pins) add(table []mountinfo.Mount, minor uint32) {
-	ours := map[int]mountinfo.Mount{}
-	for _, m := range table {
-		if m.Major == 0 && m.Minor == minor {
-			ours[m.ID] = m
-		}
-	}
-	for _, m := range table {
-		if parent, ok := ours[m.Parent]; ok {
-			at := path.Join("/", strings.TrimSuffix(parent.Root, "//deleted"), strings.TrimPrefix(m.Point, parent.Point))
-			for ; at != "/"; at = path.Dir(at) {
-				p.paths[at], p.names[path.Base(at)] = true, true
-			}
-		}
-	}
 }

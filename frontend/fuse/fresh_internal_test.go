@@ -14,6 +14,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/host/fileprobe"
+	"github.com/honeyant/honeyant/internal/host/proc"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/volume"
 )
@@ -164,9 +165,9 @@ func TestLookAtThread(t *testing.T) {
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
 	self := uint32(syscall.Gettid())
-	before, runnable := lookAtThread(self)
+	before, runnable := proc.Runtime(self)
 	time.Sleep(time.Millisecond) // the kernel counts the time when a thread stops running
-	if after, _ := lookAtThread(self); !runnable || after == before {
+	if after, _ := proc.Runtime(self); !runnable || after == before {
 		t.Errorf("runnable: %v; has run for %q, then for %q", runnable, before, after)
 	}
 	if _, listed := withSiblings(map[uint32]struct{}{uint32(syscall.Getpid()): {}})[self]; !listed {

@@ -1,15 +1,12 @@
 package fuse
 
 import (
-	"bytes"
-	"fmt"
 	"maps"
-	"os"
-	"strconv"
 	"sync"
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/host/proc"
 	"github.com/honeyant/honeyant/internal/util/wait"
 )
 
@@ -82,12 +79,8 @@ func withSiblings(threads map[uint32]struct{}) map[uint32]struct{} {
 		if _, listed := all[thread]; listed {
 			continue
 		}
-		// An error means that the thread has exited.
-		siblings, _ := os.ReadDir(fmt.Sprintf("/proc/%d/task", thread))
-		for _, s := range siblings {
-			if id, err := strconv.ParseUint(s.Name(), 10, 32); err == nil {
-				all[uint32(id)] = struct{}{}
-			}
+		for _, id := range proc.Of(thread).Threads() {
+			all[uint32(id)] = struct{}{}
 		}
 	}
 	return all
@@ -112,17 +105,4 @@ func (fs *FS) awaitThreads(threads map[uint32]struct{}) {
 			return !runnable || runtime != before
 		})
 	}
-}
-
-// lookAtThread returns the processor time of a runnable thread. It avoids /proc/TID/stat, which
-// needs a lock that execve holds while it waits for the daemon.
-func lookAtThread(thread uint32) (runtime string, runnable bool) {
-	// An error means that the thread has exited.
-	status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", thread))
-	if !bytes.Contains(status, []byte("\nState:\tR")) {
-		return "", false
-	}
-	times, err := os.ReadFile(fmt.Sprintf("/proc/%d/schedstat", thread))
-	first, _, _ := bytes.Cut(times, []byte(" "))
-	return string(first), err == nil
 }

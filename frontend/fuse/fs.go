@@ -10,6 +10,7 @@ import (
 	gofuse "github.com/hanwen/go-fuse/v2/fuse"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/host/proc"
 	"github.com/honeyant/honeyant/volume"
 )
 
@@ -100,7 +101,7 @@ func New(v *volume.Volume, o Options) *FS {
 		calls:         make(map[*call]struct{}),
 		cache:         newKernelCache(o.Calm),
 		names:         newNames(),
-		lookAtThread:  lookAtThread,
+		lookAtThread:  proc.Runtime,
 	}
 	fs.root, fs.stopAll = context.WithCancel(context.Background())
 	fs.bound = newBoundFiles(fs)

@@ -12,7 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/host/mountinfo"
+	"github.com/honeyant/honeyant/internal/host/proc"
 )
 
 // A guarded mount point shows the volume or an error, never the bare directory. A reader would
@@ -130,14 +130,14 @@ func prepare(ctx context.Context, path string, o MountOptions) (fresh bool, err 
 func beneath(path string) (*os.File, error) {
 	const op = "fuse.Mount"
 	const flags = unix.O_RDONLY | unix.O_DIRECTORY | unix.O_CLOEXEC
-	all, err := mountinfo.Read()
+	all, err := proc.Mounts()
 	if err != nil {
-		return nil, honeyant.E(op, honeyant.Internal, mountinfo.Path, err)
+		return nil, honeyant.E(op, honeyant.Internal, proc.MountTable, err)
 	}
-	lowest := slices.IndexFunc(all, func(m mountinfo.Mount) bool { return m.Point == path && ours(m) })
+	lowest := slices.IndexFunc(all, func(m proc.Mount) bool { return m.Point == path && ours(m) })
 	at, name := unix.AT_FDCWD, path
 	if lowest >= 0 {
-		if slices.ContainsFunc(all, func(m mountinfo.Mount) bool { return m.ID == all[lowest].Parent && m.Point == path }) {
+		if slices.ContainsFunc(all, func(m proc.Mount) bool { return m.ID == all[lowest].Parent && m.Point == path }) {
 			return nil, honeyant.E(op, honeyant.Unsupported, path, errors.New("the root of another file system lies below"))
 		}
 		// A clone of the parent's mount has nothing mounted on it.

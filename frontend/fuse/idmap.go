@@ -1,11 +1,11 @@
 package fuse
 
 import (
-	"bytes"
-	"fmt"
-	"os"
+	"strings"
 
 	gofuse "github.com/hanwen/go-fuse/v2/fuse"
+
+	"github.com/honeyant/honeyant/internal/host/proc"
 )
 
 // unknownID is FUSE_INVALID_UIDGID. Once ID-mapped mounts are allowed, it is the caller of every
@@ -18,9 +18,6 @@ func byRoot(h *gofuse.InHeader) bool {
 	if h.Uid != unknownID {
 		return h.Uid == 0
 	}
-	raw, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", h.Pid)) // an error leaves no line
-	_, rest, _ := bytes.Cut(raw, []byte("\nUid:"))
-	line, _, _ := bytes.Cut(rest, []byte("\n"))
-	ids := bytes.Fields(line) // real, effective, saved, file system
-	return len(ids) != 4 || string(ids[3]) == "0"
+	ids := strings.Fields(proc.Of(h.Pid).Status().Text("Uid")) // real, effective, saved, file system
+	return len(ids) != 4 || ids[3] == "0"
 }

@@ -2,10 +2,11 @@ package fuse
 
 import (
 	"fmt"
-	"os"
 	"strings"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/honeyant/honeyant/internal/host/proc"
 )
 
 // Linux versions for features that INIT does not announce.
@@ -21,10 +22,7 @@ const (
 
 // OldKernel returns a warning if the kernel is older than the oldest supported one, and otherwise
 // "".
-func OldKernel() string {
-	signature, _ := os.ReadFile("/proc/version_signature") // only Ubuntu has it
-	return oldKernel(linux(), string(signature))
-}
+func OldKernel() string { return oldKernel(linux(), proc.UbuntuSignature()) }
 
 // oldKernel is OldKernel for a release. Ubuntu's do not show their stable version, but the last
 // word of the signature does.

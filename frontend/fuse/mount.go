@@ -18,7 +18,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/host/mountinfo"
+	"github.com/honeyant/honeyant/internal/host/proc"
 	periodic "github.com/honeyant/honeyant/internal/util/worker"
 	"github.com/honeyant/honeyant/volume"
 )
@@ -288,8 +288,8 @@ func (m *Mount) Path() string { return m.path }
 // Mounted reports whether the mount is in the mount table. umount(8) can remove it while programs
 // or other mount namespaces still use it.
 func (m *Mount) Mounted() bool {
-	all, err := mountinfo.Read()
-	return err != nil || slices.ContainsFunc(all, func(e mountinfo.Mount) bool { return e.Point == m.path && ours(e) && e.Minor == m.minor })
+	all, err := proc.Mounts()
+	return err != nil || slices.ContainsFunc(all, func(e proc.Mount) bool { return e.Point == m.path && ours(e) && e.Minor == m.minor })
 }
 
 // Done returns a channel that is closed when the mount has ended, for any reason, and no request is

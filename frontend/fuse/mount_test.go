@@ -204,7 +204,7 @@ func TestMountRefuses(t *testing.T) {
 func TestMountInThisProcess(t *testing.T) {
 	needFuse(t)
 	defer goleak.VerifyNone(t, goleak.IgnoreCurrent(),
-		goleak.IgnoreAnyFunction("github.com/honeyant/honeyant/internal/host/mountinfo.travel")) // one for the process
+		goleak.IgnoreAnyFunction("github.com/honeyant/honeyant/internal/host/proc.travel")) // one for the process
 	t.Run("run", mountInThisProcess) // so that the volume is closed when goroutines are counted
 }
 

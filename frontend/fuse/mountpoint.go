@@ -9,24 +9,24 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/host/mountinfo"
+	"github.com/honeyant/honeyant/internal/host/proc"
 )
 
 // fsType is what mount(8) and df -T show.
 const fsType = "fuse.honeyant"
 
 // topmost returns the mount that covers path itself, the last one if several are stacked.
-func topmost(path string) (mountinfo.Mount, bool, error) {
-	all, err := mountinfo.Read()
+func topmost(path string) (proc.Mount, bool, error) {
+	all, err := proc.Mounts()
 	if err != nil {
-		return mountinfo.Mount{}, false, honeyant.E("fuse.mounts", honeyant.Internal, mountinfo.Path, err)
+		return proc.Mount{}, false, honeyant.E("fuse.mounts", honeyant.Internal, proc.MountTable, err)
 	}
 	for _, m := range slices.Backward(all) {
 		if m.Point == path {
 			return m, true, nil
 		}
 	}
-	return mountinfo.Mount{}, false, nil
+	return proc.Mount{}, false, nil
 }
 
 // canonical returns path as mountinfo would show it. It does not access a mount point at path,

@@ -8,6 +8,7 @@ import (
 	gofuse "github.com/hanwen/go-fuse/v2/fuse"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/host/proc"
 	"github.com/honeyant/honeyant/internal/util/spin"
 )
 
@@ -106,7 +107,7 @@ func (n *names) needsStandIn(a *honeyant.Attr, dir honeyant.Ino, name string, th
 		n.movedDirs.Add(1)
 	}
 	retrying := r.thread == thread && r.began > k.told && r.began.age() < nameFor
-	if !retrying && mayRename(thread, name) {
+	if !retrying && proc.MayRename(thread, name) {
 		return true
 	}
 	n.tell(a.Ino, dir, name)
@@ -134,7 +135,7 @@ func (n *names) asked(h *gofuse.InHeader) {
 	if h.NodeId&standIn == 0 {
 		return
 	}
-	if (h.Opcode == opGetAttr || h.Opcode == opGetXattr) && renaming(h.Pid) {
+	if (h.Opcode == opGetAttr || h.Opcode == opGetXattr) && proc.Renaming(h.Pid) {
 		h.NodeId &^= standIn
 		return
 	}

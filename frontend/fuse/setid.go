@@ -3,13 +3,12 @@ package fuse
 import (
 	"context"
 	"fmt"
-	"os"
 	"slices"
-	"strconv"
 	"strings"
 
 	"golang.org/x/sys/unix"
 
+	"github.com/honeyant/honeyant/internal/host/proc"
 	"github.com/honeyant/honeyant/internal/mount/setid"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/volume"
@@ -28,23 +27,14 @@ type credentials struct {
 }
 
 func credentialsOf(thread uint32) (c credentials) {
-	raw, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", thread)) // an error leaves no line
-	line := func(name string) []string {
-		_, rest, _ := strings.Cut(string(raw), "\n"+name+":")
-		rest, _, _ = strings.Cut(rest, "\n")
-		return strings.Fields(rest)
-	}
-	gids, caps := line("Gid"), line("CapEff")
+	status := proc.Of(thread).Status()
+	gids := strings.Fields(status.Text("Gid"))
 	// A thread without memory is the kernel's, and acts for somebody else.
-	if len(gids) != 4 || len(caps) != 1 || len(line("VmSize")) == 0 {
+	if len(gids) != 4 || status.Text("CapEff") == "" || status.Text("VmSize") == "" {
 		return c
 	}
-	set, _ := strconv.ParseUint(caps[0], 16, 64) // 0 after an error
-	c = credentials{known: true, fsetid: set&(1<<unix.CAP_FSETID) != 0, groups: append(line("Groups"), gids[3])}
-	if c.fsetid {
-		ids, err := os.ReadFile(fmt.Sprintf("/proc/%d/uid_map", thread)) // missing without user namespaces
-		c.nested = err == nil && !slices.Equal(strings.Fields(string(ids)), []string{"0", "0", "4294967295"})
-	}
+	c = credentials{known: true, fsetid: status.Number("CapEff", 16)&(1<<unix.CAP_FSETID) != 0, groups: append(strings.Fields(status.Text("Groups")), gids[3])}
+	c.nested = c.fsetid && proc.Of(thread).Nested()
 	return c
 }
 

@@ -14,7 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/host/mountinfo"
+	"github.com/honeyant/honeyant/internal/host/proc"
 )
 
 // umountDeadline limits one umount(2). After it the connection is aborted, which makes all hung
@@ -77,7 +77,7 @@ func takeOff(ctx context.Context, path string, connection uint32) error {
 }
 
 // ours reports whether a mount has this package's file system type.
-func ours(m mountinfo.Mount) bool { return m.Type == fsType }
+func ours(m proc.Mount) bool { return m.Type == fsType }
 
 // umount is umount2(2) with a deadline; as an ordinary user it asks fusermount.
 func umount(ctx context.Context, path string, flags int) error {

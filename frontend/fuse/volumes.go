@@ -2,12 +2,11 @@ package fuse
 
 import (
 	"context"
-	"fmt"
-	"os"
 
 	gofuse "github.com/hanwen/go-fuse/v2/fuse"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/host/proc"
 	"github.com/honeyant/honeyant/internal/records/volumes"
 	"github.com/honeyant/honeyant/volume"
 )
@@ -16,7 +15,7 @@ import (
 // `mv data /srv/colony/volumes/` would put an ordinary directory, without a quota, in the place of
 // the empty volume data. Only the program's name tells that from an rm, which is allowed.
 func mvEndsVolume(ctx context.Context, v *volume.Volume, h *gofuse.InHeader, parent honeyant.Ino, name string) bool {
-	if program, _ := os.ReadFile(fmt.Sprintf("/proc/%d/comm", h.Pid)); string(program) != "mv\n" {
+	if proc.Of(h.Pid).Name() != "mv" {
 		return false
 	}
 	if above, err := v.Lookup(ctx, honeyant.RootIno, volumes.Dir); err != nil || above.Ino != parent {

@@ -8,10 +8,11 @@ import (
 	"os/exec"
 	"path/filepath"
 	"runtime"
-	"strings"
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/honeyant/honeyant/internal/host/proc"
 )
 
 // Child is a program that runs for its parent and never outlives it. Start starts it, and one
@@ -124,13 +125,9 @@ func (c *Child) removeCgroup() error {
 // makeCgroup makes a group below this process's own, which works where systemd (Delegate=yes) or
 // root allows it.
 func makeCgroup() (string, error) {
-	own, err := os.ReadFile("/proc/self/cgroup")
-	if err != nil {
-		return "", err
-	}
-	for line := range strings.Lines(string(own)) {
-		if path, ok := strings.CutPrefix(strings.TrimSpace(line), "0::"); ok {
-			parent := filepath.Join("/sys/fs/cgroup", path)
+	for _, group := range proc.Self.Cgroups() {
+		if group.Controllers == "" {
+			parent := filepath.Join("/sys/fs/cgroup", group.Path)
 			if _, err := os.Stat(filepath.Join(parent, "cgroup.kill")); err != nil {
 				return "", err // the root has none, and kernels before 5.14 neither
 			}

@@ -1,7 +1,6 @@
 package life
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -10,10 +9,12 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/honeyant/honeyant/internal/host/proc"
 )
 
 // ErrGone tells that the process meant is no longer there, be its number in use again or not.
-var ErrGone = errors.New("the process has ended")
+var ErrGone = proc.ErrGone
 
 // Process is one process for good: the number alone is used again by later ones.
 type Process struct {
@@ -25,77 +26,23 @@ func (p Process) String() string { return fmt.Sprintf("pid %d (start %d)", p.PID
 
 // Identify finds out when the process of that number began. ErrGone if there is none.
 func Identify(pid int) (Process, error) {
-	now, err := readStat(pid)
+	now, err := proc.Of(pid).Stat()
 	if err != nil {
 		return Process{}, err
 	}
-	return Process{PID: pid, Start: now.start}, nil
+	return Process{PID: pid, Start: now.Start}, nil
 }
 
 // PIDMax returns the number below which the kernel gives process numbers before it begins anew
 // (proc_sys_kernel(5)), 0 if it does not say. A number may come again after so many processes, so
 // it alone names nobody.
 func PIDMax() int {
-	text, err := os.ReadFile("/proc/sys/kernel/pid_max")
-	if err != nil {
-		return 0
-	}
-	n, err := strconv.Atoi(string(bytes.TrimSpace(text)))
-	if err != nil {
-		return 0
-	}
+	n, _ := strconv.Atoi(proc.Sysctl("kernel/pid_max")) // 0 after an error
 	return n
 }
 
 // Self returns the calling process.
 func Self() (Process, error) { return Identify(os.Getpid()) }
-
-// stat is what matters here of /proc/PID/stat.
-type stat struct {
-	parent, group int
-	start         uint64
-}
-
-func readStat(pid int) (stat, error) {
-	text, err := os.ReadFile("/proc/" + strconv.Itoa(pid) + "/stat")
-	if errors.Is(err, os.ErrNotExist) || errors.Is(err, unix.ESRCH) {
-		return stat{}, ErrGone
-	}
-	if err != nil {
-		return stat{}, err
-	}
-	return parseStat(text)
-}
-
-// parseStat reads the line of proc(5). The command's name, in brackets, may itself have brackets
-// and spaces: what follows the last one counts. A process of which only the exit code is left has
-// ended.
-func parseStat(text []byte) (stat, error) {
-	const afterName, fieldState, fieldParent, fieldGroup, fieldStart = 3, 3, 4, 5, 22 // numbered as in proc(5)
-	_, rest, found := cutLast(text, []byte(") "))
-	fields := bytes.Fields(rest)
-	if !found || len(fields) <= fieldStart-afterName {
-		return stat{}, fmt.Errorf("unreadable process state %q", text)
-	}
-	if s := fields[fieldState-afterName]; len(s) == 1 && (s[0] == 'Z' || s[0] == 'X') {
-		return stat{}, ErrGone
-	}
-	parent, err1 := strconv.Atoi(string(fields[fieldParent-afterName]))
-	group, err2 := strconv.Atoi(string(fields[fieldGroup-afterName]))
-	start, err3 := strconv.ParseUint(string(fields[fieldStart-afterName]), 10, 64)
-	if err := errors.Join(err1, err2, err3); err != nil {
-		return stat{}, fmt.Errorf("unreadable process state %q: %w", text, err)
-	}
-	return stat{parent, group, start}, nil
-}
-
-func cutLast(s, sep []byte) (before, after []byte, found bool) {
-	i := bytes.LastIndex(s, sep)
-	if i < 0 {
-		return s, nil, false
-	}
-	return s[:i], s[i+len(sep):], true
-}
 
 // Handle holds on to one process: as long as it is open, signals reach that process or none.
 // Methods may be called from several goroutines; Close after all of them.
@@ -202,32 +149,17 @@ func (h *Handle) Close() error {
 // Family lists the processes that came from p, nearest first, and those of the process group that p
 // leads, although their parents, or p itself, have died. It is a moment's picture.
 func Family(p Process) ([]Process, error) {
-	entries, err := os.ReadDir("/proc")
-	if err != nil {
+	all, err := proc.Stats()
+	if now, ok := all[p.PID]; err != nil || ok && now.Start != p.Start { // then the number is another's, and so is that group
 		return nil, err
-	}
-	all := map[Process]stat{}
-	for _, e := range entries {
-		pid, err := strconv.Atoi(e.Name())
-		if err != nil {
-			continue
-		}
-		if now, err := readStat(pid); err == nil { // else it has ended meanwhile
-			all[Process{pid, now.start}] = now
-		}
-	}
-	for q := range all {
-		if q.PID == p.PID && q != p { // the number is another's now, and so is the group of that number
-			return nil, nil
-		}
 	}
 	var family []Process
 	for queue := []int{p.PID}; len(queue) > 0; queue = queue[1:] {
-		for q, now := range all {
-			if q != p && (now.parent == queue[0] || now.group == p.PID) {
-				family = append(family, q)
-				queue = append(queue, q.PID)
-				delete(all, q)
+		for pid, now := range all {
+			if pid != p.PID && (now.Parent == queue[0] || now.Group == p.PID) {
+				family = append(family, Process{pid, now.Start})
+				queue = append(queue, pid)
+				delete(all, pid)
 			}
 		}
 	}

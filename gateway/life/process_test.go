@@ -39,27 +39,6 @@ func part(t *testing.T, name string, more ...string) (*exec.Cmd, Process) {
 	return cmd, p
 }
 
-func TestParseStat(t *testing.T) {
-	const rest = " 1 77 77 0 -1 4194304 0 0 0 0 0 0 0 0 20 0 1 0 12345 0 0"
-	for _, c := range []struct {
-		name, text string
-		want       stat
-		err        bool
-	}{
-		{"plain", "9 (sh) S" + rest, stat{1, 77, 12345}, false},
-		{"brackets and spaces in the name", "9 (a) R (b) S" + rest, stat{1, 77, 12345}, false},
-		{"zombie", "9 (sh) Z" + rest, stat{}, true},
-		{"cut", "9 (sh) S 1 77", stat{}, true},
-		{"no name", "9 S 1", stat{}, true},
-		{"empty", "", stat{}, true},
-	} {
-		got, err := parseStat([]byte(c.text))
-		if got != c.want || (err != nil) != c.err {
-			t.Errorf("%s: %+v, %v", c.name, got, err)
-		}
-	}
-}
-
 // A number that belongs to another process now is not held and so never signalled.
 func TestAnotherProcessWithTheSameNumberIsNotHeld(t *testing.T) {
 	_, p := part(t, "polite")
@@ -204,11 +183,6 @@ func FuzzParseSteps(f *testing.F) {
 	})
 }
 
-func FuzzParseStat(f *testing.F) {
-	f.Add([]byte("9 (a) R (b) S 1 77 77 0 -1 4194304 0 0 0 0 0 0 0 0 20 0 1 0 12345 0 0"))
-	f.Fuzz(func(_ *testing.T, text []byte) { parseStat(text) })
-}
-
 func TestHoldersNamesThisProcess(t *testing.T) {
 	for _, address := range []string{"127.0.0.1:0", "[::1]:0"} {
 		ln, err := net.Listen("tcp", address)
@@ -226,26 +200,6 @@ func TestHoldersNamesThisProcess(t *testing.T) {
 		}
 		if h := holders[0]; h.PID != os.Getpid() || h.Address != at || !strings.Contains(h.Command, "life") {
 			t.Errorf("%s: %+v", at, h)
-		}
-	}
-}
-
-func TestParseHexAddress(t *testing.T) {
-	for text, want := range map[string]string{
-		"0100007F:1F90":                         "127.0.0.1:8080",
-		"00000000000000000000000001000000:01BB": "[::1]:443",
-		"0000000000000000FFFF00000100007F:01BB": "127.0.0.1:443",
-		"0100007F":                              "",
-		"01:1F90":                               "",
-		"0100007F:x":                            "",
-		"0100007F:FFFFF":                        "",
-	} {
-		got, err := parseHexAddress(text)
-		if err != nil && want == "" {
-			continue
-		}
-		if err != nil || got.String() != want {
-			t.Errorf("%s: %s, %v, want %s", text, got, err, want)
 		}
 	}
 }

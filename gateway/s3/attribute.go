@@ -2,13 +2,13 @@ package s3
 
 import (
 	"errors"
-	"fmt"
 	"os"
 
 	"github.com/rclone/gofakes3"
 	"golang.org/x/sys/unix"
 
 	"github.com/honeyant/honeyant/gateway/served"
+	"github.com/honeyant/honeyant/internal/host/proc"
 )
 
 const (
@@ -25,7 +25,7 @@ func attribute(f *os.File, name, key string) ([]byte, error) {
 			if name == "" {
 				n, err = unix.Fgetxattr(int(f.Fd()), key, buf)
 			} else { // lists need not open each file
-				n, err = unix.Lgetxattr(fmt.Sprintf("/proc/self/fd/%d/%s", f.Fd(), name), key, buf)
+				n, err = unix.Lgetxattr(proc.Self.FD(int(f.Fd()))+"/"+name, key, buf)
 			}
 			return err
 		})

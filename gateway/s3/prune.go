@@ -7,7 +7,6 @@ import (
 	"io/fs"
 	"os"
 	"path"
-	"regexp"
 	"strconv"
 	"strings"
 	"sync"
@@ -16,6 +15,7 @@ import (
 	"github.com/honeyant/honeyant/gateway/internal/access"
 	"github.com/honeyant/honeyant/gateway/served"
 	"github.com/honeyant/honeyant/internal/door"
+	"github.com/honeyant/honeyant/internal/host/proc"
 )
 
 // prune removes a directory and its parents while they are empty, implied and plain. It returns
@@ -108,11 +108,9 @@ func checkPlain(in *access.View, dir *os.File) error {
 
 // umask is read from /proc: the system call would change it for a moment.
 var umask = sync.OnceValue(func() fs.FileMode {
-	status, _ := os.ReadFile("/proc/self/status")
-	m := regexp.MustCompile(`Umask:\s*([0-7]{1,4})`).FindSubmatch(status)
-	if m == nil {
+	mask, err := strconv.ParseUint(proc.Self.Status().Text("Umask"), 8, 32)
+	if err != nil {
 		return 0o022
 	}
-	mask, _ := strconv.ParseUint(string(m[1]), 8, 32)
 	return fs.FileMode(mask)
 })

@@ -15,7 +15,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/honeyant/honeyant/gateway/internal/access"
-	"github.com/honeyant/honeyant/internal/host/mountinfo"
+	"github.com/honeyant/honeyant/internal/host/proc"
 )
 
 const (
@@ -83,7 +83,7 @@ func (d *Dir) checkMounted(dir *os.File, dev uint64) error {
 	if was != nil && was.number == dev {
 		return nil
 	}
-	mounts, err := mountinfo.Read()
+	mounts, err := proc.Mounts()
 	if err != nil {
 		return err
 	}

@@ -9,6 +9,8 @@ import (
 
 	gofuse "github.com/hanwen/go-fuse/v2/fuse"
 	"golang.org/x/sys/unix"
+
+	"github.com/honeyant/honeyant/internal/host/proc"
 )
 
 // lane serves the requests of the programs on one CPU. One thread of that CPU leads: it waits in
@@ -163,7 +165,7 @@ func (l *lane) apart(e *entry, op uint32) {
 func (l *lane) relieve(now time.Duration) {
 	state := l.state.Load()
 	stuck := now - time.Duration(l.since.Load())
-	if state&1 == 0 || stuck < patience || stuck < patienceBusy && runs(l.thread.Load()) || !l.state.CompareAndSwap(state, (state>>1+1)<<1) {
+	if state&1 == 0 || stuck < patience || stuck < patienceBusy && proc.Runnable(uint32(l.thread.Load())) || !l.state.CompareAndSwap(state, (state>>1+1)<<1) {
 		return
 	}
 	turn := state>>1 + 1

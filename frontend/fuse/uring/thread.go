@@ -1,9 +1,6 @@
 package uring
 
 import (
-	"bytes"
-	"fmt"
-	"os"
 	"syscall"
 	"unsafe"
 
@@ -22,15 +19,4 @@ func sleeps() int64 {
 		return 0
 	}
 	return u.Nvcsw
-}
-
-// runs reports whether a thread of this process has work to do, on a CPU or waiting for one
-// (proc_pid_stat(5)); false if that cannot be told.
-func runs(tid int32) bool {
-	stat, err := os.ReadFile(fmt.Sprintf("/proc/self/task/%d/stat", tid))
-	if err != nil {
-		return false
-	}
-	_, after, ok := bytes.Cut(stat, []byte(") ")) // what stands in the brackets is "honeyant"
-	return ok && len(after) > 0 && after[0] == 'R'
 }

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/honeyant/honeyant/internal/host/proc"
 )
 
 // A thread that works, however long, does not sleep; one that waits does.
@@ -34,14 +36,14 @@ func TestThreadsThatWaitAreKnown(t *testing.T) {
 			}
 		}
 	}
-	eventually("a thread at work does not run", func() bool { return tid.Load() > 0 && runs(tid.Load()) })
+	eventually("a thread at work does not run", func() bool { return tid.Load() > 0 && proc.Runnable(uint32(tid.Load())) })
 	stop.Store(true)
-	eventually("a thread that waits runs", func() bool { return tid.Load() < 0 && !runs(-tid.Load()) })
+	eventually("a thread that waits runs", func() bool { return tid.Load() < 0 && !proc.Runnable(uint32(-tid.Load())) })
 	close(wait)
 	if n := <-done; n[1] == 0 {
 		t.Errorf("slept %d times at work, %d in waiting", n[0], n[1])
 	}
-	if runs(1 << 30) {
+	if proc.Runnable(1 << 30) {
 		t.Error("a thread that is not there runs")
 	}
 }

@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/honeyant/honeyant/internal/host/proc"
 )
 
 // Open opens a file or directory for reading.
@@ -135,7 +137,7 @@ func (v *View) Readlink(name string) (target string, err error) {
 // Attribute reads an extended attribute of the name itself, without opening it.
 func (v *View) Attribute(name, key string, value []byte) (n int, err error) {
 	err = v.at("getxattr", name, pass, false, func(p place) (err error) {
-		n, err = unix.Lgetxattr(fdPath(p.dir)+"/"+p.name, key, value)
+		n, err = unix.Lgetxattr(proc.Self.FD(p.dir)+"/"+p.name, key, value)
 		return err
 	})
 	return n, err

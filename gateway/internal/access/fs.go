@@ -13,6 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/honeyant/honeyant/internal/host/proc"
 	"github.com/honeyant/honeyant/volume/fileapi"
 )
 
@@ -71,7 +72,7 @@ func (s *Site) openLocal(name string) (fs.File, error) {
 	}
 	f, err := s.view.Open(name)
 	if name == "." && errors.Is(err, unix.ENOTDIR) {
-		f, err = os.Open(fdPath(s.view.home))
+		f, err = os.Open(proc.Self.FD(s.view.home))
 	}
 	if err != nil {
 		return nil, err

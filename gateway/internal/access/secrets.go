@@ -13,7 +13,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/gateway/users"
 	"github.com/honeyant/honeyant/internal/host/lockfile"
-	"github.com/honeyant/honeyant/internal/host/mountinfo"
+	"github.com/honeyant/honeyant/internal/host/proc"
 )
 
 // ColonyType is the type of a colony's mount.
@@ -86,8 +86,8 @@ func (g *registry) current() (*secrets, error) {
 	defer g.mu.Unlock()
 	if !g.watching {
 		var err error
-		if g.mounts, err = unix.Open(mountinfo.Path, unix.O_RDONLY|unix.O_CLOEXEC, 0); err != nil {
-			return nil, fmt.Errorf("%s: %w", mountinfo.Path, err)
+		if g.mounts, err = unix.Open(proc.MountTable, unix.O_RDONLY|unix.O_CLOEXEC, 0); err != nil {
+			return nil, fmt.Errorf("%s: %w", proc.MountTable, err)
 		}
 		g.watching = true
 	}
@@ -96,7 +96,7 @@ func (g *registry) current() (*secrets, error) {
 		g.now = nil
 	}
 	if g.now == nil {
-		mounts, err := mountinfo.Read()
+		mounts, err := proc.Mounts()
 		if err != nil {
 			return nil, err
 		}
@@ -113,7 +113,7 @@ type secrets struct {
 	inVolume []string
 }
 
-func newSecrets(local, inVolume []string, mounts []mountinfo.Mount) *secrets {
+func newSecrets(local, inVolume []string, mounts []proc.Mount) *secrets {
 	s := &secrets{paths: map[string]bool{}, pinned: map[string]bool{}, colonies: map[string]string{}, inVolume: slices.Clone(inVolume)}
 	for _, p := range local {
 		s.hide(p)
@@ -129,7 +129,7 @@ func newSecrets(local, inVolume []string, mounts []mountinfo.Mount) *secrets {
 			}
 		}
 	}
-	for _, m := range append(mounts, mountinfo.Mount{Root: "/", Point: volumePoint, Type: ColonyType}) {
+	for _, m := range append(mounts, proc.Mount{Root: "/", Point: volumePoint, Type: ColonyType}) {
 		if m.Type == ColonyType {
 			s.colonies[m.Point] = m.Root
 			s.pin(m.Point)
@@ -141,7 +141,7 @@ func newSecrets(local, inVolume []string, mounts []mountinfo.Mount) *secrets {
 	return s
 }
 
-func mountOf(p string, mounts []mountinfo.Mount) (on mountinfo.Mount) {
+func mountOf(p string, mounts []proc.Mount) (on proc.Mount) {
 	for _, m := range mounts {
 		if within(p, m.Point) && len(m.Point) >= len(on.Point) {
 			on = m
@@ -151,7 +151,7 @@ func mountOf(p string, mounts []mountinfo.Mount) (on mountinfo.Mount) {
 }
 
 // hideIn hides what a mount shows of a path in its file system.
-func (s *secrets) hideIn(m mountinfo.Mount, p string) {
+func (s *secrets) hideIn(m proc.Mount, p string) {
 	if rest, ok := below(p, m.Root); ok {
 		s.hide(join(m.Point, rest))
 	} else if within(m.Root, p) {

@@ -8,12 +8,12 @@ import (
 	"path"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 
 	"golang.org/x/sys/unix"
 
 	"github.com/honeyant/honeyant/gateway/users"
+	"github.com/honeyant/honeyant/internal/host/proc"
 )
 
 // View is a directory as one visitor may use it, for one request. Its methods are like those of
@@ -34,7 +34,7 @@ func Open(ctx context.Context, dir *os.File, who Visitor) (*View, error) {
 	if err != nil {
 		return nil, err
 	}
-	top, err := os.Readlink(fdPath(int(dir.Fd())))
+	top, err := os.Readlink(proc.Self.FD(int(dir.Fd())))
 	if err != nil {
 		return nil, err
 	}
@@ -56,8 +56,6 @@ func Open(ctx context.Context, dir *os.File, who Visitor) (*View, error) {
 }
 
 var errSecret = errors.New("this holds Honeyant's keys or users, and is never served")
-
-func fdPath(fd int) string { return "/proc/self/fd/" + strconv.Itoa(fd) }
 
 // Close ends the view. Files stay open.
 func (v *View) Close() error {

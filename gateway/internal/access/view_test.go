@@ -11,7 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/honeyant/honeyant/gateway/users"
-	"github.com/honeyant/honeyant/internal/host/mountinfo"
+	"github.com/honeyant/honeyant/internal/host/proc"
 )
 
 func must(t *testing.T, err error) {
@@ -139,7 +139,7 @@ func TestChangesStayWithinOwnFolders(t *testing.T) {
 }
 
 func TestSecretsAreKnownUnderEveryMount(t *testing.T) {
-	s := newSecrets([]string{"/etc/users", "/srv/colony/conf/users"}, []string{"/certs/pki"}, []mountinfo.Mount{
+	s := newSecrets([]string{"/etc/users", "/srv/colony/conf/users"}, []string{"/certs/pki"}, []proc.Mount{
 		{Major: 8, Root: "/", Point: "/"}, {Major: 8, Root: "/etc", Point: "/www/bound"}, {Major: 9, Root: "/", Point: "/other"},
 		{Minor: 1, Root: "/", Point: "/srv/colony", Type: ColonyType}, {Minor: 2, Root: "/", Point: "/mnt", Type: ColonyType},
 	})

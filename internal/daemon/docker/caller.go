@@ -2,14 +2,13 @@ package docker
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"io/fs"
 	"net"
-	"os"
 	"strconv"
 	"strings"
 	"syscall"
+
+	"github.com/honeyant/honeyant/internal/host/proc"
 )
 
 type callerKey struct{}
@@ -37,16 +36,13 @@ func callerOf(ctx context.Context) int {
 // processOf returns the PID and the start time of a live process, which no other has in this boot.
 // It returns "" if there is none, with an error if that is not certain.
 func processOf(pid int) (string, error) {
-	raw, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
-	if errors.Is(err, fs.ErrNotExist) {
+	s, err := proc.Of(pid).Stat()
+	if err == proc.ErrGone {
 		return "", nil
-	}
-	const state, started = 0, 19 // after the name, which may contain anything; proc_pid_stat(5)
-	fields := strings.Fields(string(raw[strings.LastIndexByte(string(raw), ')')+1:]))
-	if len(fields) <= started || fields[state] == "Z" {
+	} else if err != nil {
 		return "", err
 	}
-	return fmt.Sprint(pid, "@", fields[started]), nil
+	return fmt.Sprint(pid, "@", s.Start), nil
 }
 
 // hasEnded reports whether a result of processOf is certainly gone.

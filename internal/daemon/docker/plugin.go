@@ -1,7 +1,6 @@
 package docker
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"log/slog"
@@ -14,6 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/honeyant/honeyant/internal/host/proc"
 	"github.com/honeyant/honeyant/internal/util/worker"
 )
 
@@ -53,8 +53,7 @@ type Plugin struct {
 
 // Start offers the driver until Close. Calls wait for the mount, so start it early.
 func Start(o Options, h Host) *Plugin {
-	boot, _ := os.ReadFile("/proc/sys/kernel/random/boot_id") // without it, sweep finds the ended uses
-	return start(newDriver(o, string(bytes.TrimSpace(boot))), h, "/run")
+	return start(newDriver(o, proc.BootID()), h, "/run") // without an ID, sweep finds the ended uses
 }
 
 func start(d *driver, h Host, run string) *Plugin {

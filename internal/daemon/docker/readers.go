@@ -5,7 +5,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"io/fs"
 	"net/http"
 	"os"
@@ -13,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/honeyant/honeyant/internal/host/proc"
 	"github.com/honeyant/honeyant/internal/host/socket"
 )
 
@@ -26,19 +26,19 @@ const (
 
 // readsOnly reports whether a Mount call is certainly for a container that cannot write.
 func readsOnly(ctx context.Context, mount, name string) bool {
-	engine := fmt.Sprint("/proc/", callerOf(ctx))
+	engine := proc.Of(callerOf(ctx))
 	data := dataRoot(engine)
 	if data == "" || strings.HasPrefix(data+"/", mount+"/") { // D4
 		return false
 	}
-	readers, writers, err := containersOf(filepath.Join(engine, "root", data, "containers"), name)
+	readers, writers, err := containersOf(filepath.Join(engine.Root(), data, "containers"), name)
 	if err != nil || len(readers) == 0 {
 		return false
 	}
 	if len(writers) == 0 {
 		return true
 	}
-	api := socket.New(filepath.Join(engine, "root/run/docker.sock"), socket.Options{})
+	api := socket.New(filepath.Join(engine.Root(), "run/docker.sock"), socket.Options{})
 	return readerIsLocked(ctx, readers, writers, func(ctx context.Context, id string) bool {
 		resp, err := api.Do(ctx, http.MethodGet, "/containers/"+id+"/json", nil)
 		if err != nil {
@@ -49,11 +49,9 @@ func readsOnly(ctx context.Context, mount, name string) bool {
 	})
 }
 
-// dataRoot returns where the Docker engine at /proc/PID keeps its state; "" for another program.
-func dataRoot(process string) string {
-	open, _ := os.ReadDir(process + "/fd") // then there is none
-	for _, fd := range open {
-		file, _ := os.Readlink(process + "/fd/" + fd.Name()) // it may be closed by now
+// dataRoot returns where a Docker engine keeps its state; "" for another program.
+func dataRoot(engine proc.Process) string {
+	for _, file := range engine.Files() {
 		if root, ok := strings.CutSuffix(file, "/volumes/metadata.db"); ok {
 			return root
 		}

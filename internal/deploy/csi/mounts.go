@@ -10,13 +10,13 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/honeyant/honeyant/internal/host/mountinfo"
+	"github.com/honeyant/honeyant/internal/host/proc"
 	"github.com/honeyant/honeyant/internal/records/volumes"
 )
 
 const colonyType = "fuse.honeyant"
 
-var readTable = mountinfo.Read // tests replace it
+var readTable = proc.Mounts // tests replace it
 
 // mounts is what the kernel's table says about a volume and a target path. A mount of the volume
 // is dead if the daemon has mounted the colony anew since: it has another device then.
@@ -39,7 +39,7 @@ func (d *Driver) mountsOf(id, target string) (m mounts, _ error) {
 	if err != nil {
 		return m, err
 	}
-	var colony mountinfo.Mount
+	var colony proc.Mount
 	point := resolve(d.mount)
 	for _, one := range all {
 		if one.Point == point {
@@ -49,7 +49,7 @@ func (d *Driver) mountsOf(id, target string) (m mounts, _ error) {
 	m.target, m.colony = resolve(target), colony.Type == colonyType
 	root := "/" + volumes.Dir + "/" + id
 	for _, one := range all {
-		ours := one.Type == colonyType && volumes.RootOf(one) == root
+		ours := one.Type == colonyType && one.PathOf(one.Point) == root
 		alive := ours && one.Device() == colony.Device()
 		if alive && !one.ReadOnly {
 			m.writers = append(m.writers, one.Point)

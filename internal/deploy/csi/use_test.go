@@ -11,7 +11,7 @@ import (
 	spec "github.com/container-storage-interface/spec/lib/go/csi"
 	"google.golang.org/grpc/codes"
 
-	"github.com/honeyant/honeyant/internal/host/mountinfo"
+	"github.com/honeyant/honeyant/internal/host/proc"
 )
 
 func (m *machine) delete(t *testing.T, volume string) error {
@@ -22,8 +22,8 @@ func (m *machine) delete(t *testing.T, volume string) error {
 // The kernel calls a live mount deleted while it looks its name up again.
 func mountsThatSeemDeleted(t *testing.T, a, b *machine) {
 	must(t, errors.Join(a.create(request("seems", once, 0)), a.publish("seems", "p", capability(once)), a.publish("seems", "q", capability(once))))
-	readTable = func() ([]mountinfo.Mount, error) {
-		all, err := mountinfo.Read()
+	readTable = func() ([]proc.Mount, error) {
+		all, err := proc.Mounts()
 		for i := range all {
 			if all[i].Root == "/volumes/seems" {
 				all[i].Root += "//deleted"
@@ -31,7 +31,7 @@ func mountsThatSeemDeleted(t *testing.T, a, b *machine) {
 		}
 		return all, err
 	}
-	defer func() { readTable = mountinfo.Read }()
+	defer func() { readTable = proc.Mounts }()
 	f, err := os.Create(a.at("p", "f"))
 	must(t, errors.Join(err, a.unpublish("seems", "q")))
 	_, err = f.WriteString("row")

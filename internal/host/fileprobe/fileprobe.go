@@ -8,12 +8,10 @@ package fileprobe
 
 import (
 	"encoding/binary"
-	"fmt"
-	"os"
 
 	"golang.org/x/sys/unix"
 
-	"github.com/honeyant/honeyant/internal/host/mountinfo"
+	"github.com/honeyant/honeyant/internal/host/proc"
 )
 
 // Probe is one system call on a file.
@@ -92,7 +90,7 @@ func (p Probe) Run(mount string) error {
 func setMark(fd int) error {
 	defer unix.Close(fd)
 	times := []unix.Timespec{{Sec: MarkSec, Nsec: MarkNsec}, {Nsec: unix.UTIME_OMIT}}
-	return unix.UtimesNanoAt(unix.AT_FDCWD, fmt.Sprint(ownFiles, fd), times, 0)
+	return unix.UtimesNanoAt(unix.AT_FDCWD, proc.ThisThread.FD(fd), times, 0)
 }
 
 // find returns an O_PATH descriptor of the file.
@@ -121,16 +119,14 @@ func (p Probe) byHandle(mount string) (int, error) {
 		return -1, err
 	}
 	defer unix.Close(root)
-	file, err := unix.OpenByHandleAt(root, mountinfo.FuseHandle(p.Ino, p.Generation), onlyPath)
+	file, err := unix.OpenByHandleAt(root, FuseHandle(p.Ino, p.Generation), onlyPath)
 	return p.verify(file, err, p.Ino)
 }
 
 // byDescriptor finds the file among those that a thread has open.
 func (p Probe) byDescriptor(thread uint32) (int, error) {
-	dir := fmt.Sprintf("/proc/%d/fd/", thread)
-	all, _ := os.ReadDir(dir) // empty if the thread has exited, or is another user's
-	for _, e := range all {
-		file, err := unix.Open(dir+e.Name(), onlyPath, 0)
+	for fd := range proc.Of(thread).Files() {
+		file, err := unix.Open(proc.Of(thread).FD(fd), onlyPath, 0)
 		if file, err = p.verify(file, err, p.Ino); err == nil {
 			return file, nil
 		}
@@ -143,7 +139,7 @@ func (p Probe) verify(fd int, err error, ino uint64) (int, error) {
 	if err != nil {
 		return -1, err
 	}
-	if !mountinfo.IsInode(fd, p.Minor, ino) {
+	if !IsInode(fd, p.Minor, ino) {
 		_ = unix.Close(fd) // nothing is buffered
 		return -1, unix.ESTALE
 	}
@@ -153,5 +149,5 @@ func (p Probe) verify(fd int, err error, ino uint64) (int, error) {
 // reopen replaces an O_PATH descriptor by one for reading.
 func reopen(fd, flags int) (int, error) {
 	defer unix.Close(fd)
-	return unix.Open(fmt.Sprint(ownFiles, fd), flags|unix.O_RDONLY|unix.O_CLOEXEC, 0)
+	return unix.Open(proc.ThisThread.FD(fd), flags|unix.O_RDONLY|unix.O_CLOEXEC, 0)
 }

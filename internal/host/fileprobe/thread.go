@@ -1,14 +1,14 @@
 package fileprobe
 
 import (
+	"maps"
 	"os"
 	"runtime"
-	"strconv"
 
 	"golang.org/x/sys/unix"
-)
 
-const ownFiles = "/proc/thread-self/fd/"
+	"github.com/honeyant/honeyant/internal/host/proc"
+)
 
 // idle reaches the threads that wait for work. They never end: that would kill the children that
 // they started earlier with a Pdeathsig.
@@ -37,12 +37,9 @@ func work(fn, locked func()) {
 		return
 	}
 	if unix.Unshare(unix.CLONE_FILES) == nil { // a sandbox may forbid it
-		all, _ := os.ReadDir(ownFiles) // without /proc the probe fails too
-		for _, e := range all {
-			fd, _ := strconv.Atoi(e.Name())
+		for fd, kind := range maps.Collect(proc.ThisThread.Files()) {
 			// Go's runtime may use its poller on any thread.
-			kind, err := os.Readlink(ownFiles + e.Name())
-			if err == nil && fd > 2 && kind != "anon_inode:[eventpoll]" && kind != "anon_inode:[eventfd]" {
+			if fd > 2 && kind != "anon_inode:[eventpoll]" && kind != "anon_inode:[eventfd]" {
 				_ = unix.Close(fd) // only this thread's copy
 			}
 		}

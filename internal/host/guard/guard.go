@@ -15,6 +15,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/honeyant/honeyant/internal/host/proc"
 )
 
 // Argument is the argument with which this program must call Main.
@@ -90,7 +92,7 @@ func Start(s Spec, lock *Lock, d time.Duration) (*Process, error) {
 	defer theirs.Close()
 	// After an upgrade, the program on disk is another one. In a session of its own, the guard
 	// survives a signal to the caller's process group.
-	cmd := &exec.Cmd{Path: "/proc/self/exe", Args: []string{os.Args[0], Argument}, ExtraFiles: []*os.File{theirs, lock.file},
+	cmd := &exec.Cmd{Path: proc.Self.Program(), Args: []string{os.Args[0], Argument}, ExtraFiles: []*os.File{theirs, lock.file},
 		Stdin: os.Stdin, Stdout: os.Stdout, Stderr: os.Stderr, SysProcAttr: &syscall.SysProcAttr{Setsid: true}}
 	if err := cmd.Start(); err != nil {
 		return nil, errors.Join(err, ours.Close())

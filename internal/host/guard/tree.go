@@ -1,16 +1,15 @@
 package guard
 
 import (
-	"bytes"
 	"fmt"
 	"os"
 	"os/exec"
-	"strconv"
 	"syscall"
 	"time"
 
 	"golang.org/x/sys/unix"
 
+	"github.com/honeyant/honeyant/internal/host/proc"
 	"github.com/honeyant/honeyant/internal/util/wait"
 )
 
@@ -106,17 +105,12 @@ func (p process) ignores(s syscall.Signal) bool { return p.ignored>>(s-1)&1 != 0
 // descendants lists parents before their children, so that none starts a dead child again.
 func descendants() []process {
 	children := map[int][]process{}
-	entries, _ := os.ReadDir("/proc") // without it, killAll fails
-	for _, e := range entries {
-		pid, err := strconv.Atoi(e.Name())
-		if err != nil {
-			continue
-		}
-		// Reading stat would wait for a process that is in execve on a cut-off mount.
-		status, _ := os.ReadFile("/proc/" + e.Name() + "/status") // it may have ended
-		parent := int(field(status, "PPid", 10))
+	pids, _ := proc.All() // without it, killAll fails
+	for _, pid := range pids {
+		status := proc.Of(pid).Status() // Stat would wait for an execve on a cut-off mount
+		parent := int(status.Number("PPid", 10))
 		if group, err := syscall.Getpgid(pid); err == nil {
-			children[parent] = append(children[parent], process{pid, parent, group, field(status, "SigIgn", 16)})
+			children[parent] = append(children[parent], process{pid, parent, group, status.Number("SigIgn", 16)})
 		}
 	}
 	all := []process{{pid: os.Getpid()}}
@@ -125,12 +119,4 @@ func descendants() []process {
 		delete(children, all[i].pid)
 	}
 	return all[1:]
-}
-
-// field returns a number from a process's status, or 0.
-func field(status []byte, name string, base int) uint64 {
-	_, rest, _ := bytes.Cut(status, []byte("\n"+name+":\t"))
-	line, _, _ := bytes.Cut(rest, []byte("\n"))
-	n, _ := strconv.ParseUint(string(line), base, 64)
-	return n
 }

@@ -1,19 +1,16 @@
 package inotify
 
 import (
-	"bufio"
-	"bytes"
 	"cmp"
 	"maps"
-	"os"
 	"runtime"
 	"slices"
-	"strconv"
 	"time"
 
 	"golang.org/x/sys/unix"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/host/proc"
 )
 
 // Watch is the sum of the watches on one inode.
@@ -82,7 +79,7 @@ func (f *Finder) Find() (all Watches, cost time.Duration) {
 	if f.processes == nil {
 		f.processes = map[int]process{}
 	}
-	for _, pid := range f.census.news(time.Now()) {
+	for _, pid := range f.census.started(time.Now()) {
 		if _, known := f.processes[pid]; !known && pid != f.Skip {
 			f.processes[pid] = process{}
 		}
@@ -119,58 +116,28 @@ func threadTime() time.Duration {
 	return time.Duration(t.Nano())
 }
 
-const instance = "anon_inode:inotify"
-
-// of reads the watches of a process, and reports whether it can have any. Neither a link nor fdinfo
-// sends a request to any file system.
+// of reads the watches of a process, and reports whether it can have any.
 func (f *Finder) of(pid int) (watches Watches, can bool) {
-	top := "/proc/" + strconv.Itoa(pid)
-	var link [len(instance) + 1]byte
+	p := proc.Of(pid)
 	var by []Watcher
-	dir, fds := numbered(top + "/fd")
-	defer unix.Close(dir)
-	for _, fd := range fds {
-		n, err := unix.Readlinkat(dir, strconv.Itoa(fd), link[:])
-		if err == unix.EACCES { // a security module hides the whole process
+	for found := range p.Watches() {
+		if len(watches) >= f.Limit {
 			break
-		} else if err != nil || string(link[:n]) != instance {
+		}
+		ino, mask := honeyant.Ino(found.Ino), found.Mask&changes
+		if found.Device != uint64(f.Minor) || mask == 0 || !f.Want(ino) {
 			continue
 		}
-		info, err := os.Open(top + "/fdinfo/" + strconv.Itoa(fd))
-		if err != nil {
-			continue
+		if watches == nil {
+			user := p.Owner()
+			watches, by = Watches{}, []Watcher{{User: user}, {user, int32(pid)}}
 		}
-		for lines := bufio.NewScanner(info); len(watches) < f.Limit && lines.Scan(); {
-			if ino, w, ok := f.parse(lines.Bytes()); ok {
-				if watches == nil {
-					var owner unix.Stat_t
-					_ = unix.Stat(top, &owner) // fails only if the process has ended
-					watches, by = Watches{}, []Watcher{{User: owner.Uid}, {owner.Uid, int32(pid)}}
-				}
-				w.By = by
-				watches.add(ino, w)
-			}
-		}
-		_ = info.Close() // only read
+		has := func(events uint32) bool { return mask&events != 0 }
+		made := has(unix.IN_CREATE | unix.IN_MODIFY | unix.IN_CLOSE_WRITE)
+		watches.add(ino, Watch{
+			Mask: mask, By: by, OnlyMoves: has(unix.IN_MOVED_TO) && !made,
+			NoMoves: made && !has(unix.IN_MOVED_TO) || has(unix.IN_DELETE) && !has(unix.IN_MOVED_FROM),
+		})
 	}
-	return watches, len(fds) > 0 || !inKernel(top)
-}
-
-// parse reads a line such as "inotify wd:1 ino:2a sdev:34 mask:3ce ignored_mask:0 ...".
-func (f *Finder) parse(line []byte) (ino honeyant.Ino, w Watch, ok bool) {
-	field := func(key string) uint64 {
-		_, rest, _ := bytes.Cut(line, []byte(key))
-		text, _, _ := bytes.Cut(rest, []byte(" "))
-		n, _ := strconv.ParseUint(string(text), 16, 64) // 0 is no device, inode or mask
-		return n
-	}
-	if field(" sdev:") != uint64(f.Minor) {
-		return 0, w, false
-	}
-	ino, w.Mask = honeyant.Ino(field(" ino:")), uint32(field(" mask:"))&changes
-	has := func(mask uint32) bool { return w.Mask&mask != 0 }
-	made := has(unix.IN_CREATE | unix.IN_MODIFY | unix.IN_CLOSE_WRITE)
-	w.OnlyMoves = has(unix.IN_MOVED_TO) && !made
-	w.NoMoves = made && !has(unix.IN_MOVED_TO) || has(unix.IN_DELETE) && !has(unix.IN_MOVED_FROM)
-	return ino, w, ino != 0 && w.Mask != 0 && f.Want(ino)
+	return watches, watches != nil || !p.InKernel()
 }

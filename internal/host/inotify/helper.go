@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/honeyant/honeyant/internal/host/proc"
 )
 
 const (
@@ -76,7 +78,7 @@ var ErrHelper = errors.New("the helper does not answer")
 // Start runs cmd, which must call Serve. The helper is marked before it gets any step.
 func (m *Marks) Start(ctx context.Context, cmd *exec.Cmd, target Target) (*Helper, error) {
 	// Opened anew, since the lock belongs to the open file and must end with the helper.
-	mark, err := os.Open(fmt.Sprint("/proc/self/fd/", m.file.Fd()))
+	mark, err := os.Open(proc.Self.FD(int(m.file.Fd())))
 	if err != nil {
 		return nil, err
 	}

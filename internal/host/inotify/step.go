@@ -6,14 +6,14 @@ import (
 	"errors"
 	"io"
 	"runtime"
-	"strconv"
 	"strings"
 	"time"
 
 	"golang.org/x/sys/unix"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/host/mountinfo"
+	"github.com/honeyant/honeyant/internal/host/fileprobe"
+	"github.com/honeyant/honeyant/internal/host/proc"
 )
 
 const (
@@ -129,7 +129,7 @@ func (m *clone) do(s *Step) error {
 		return err
 	}
 	defer unix.Close(fd)
-	name, self := string(s.Name), "/proc/self/fd/"+strconv.Itoa(fd)
+	name, self := string(s.Name), proc.Self.FD(fd)
 	switch s.Op {
 	case Mknod:
 		return unix.Mknodat(fd, name, unix.S_IFREG, 0)
@@ -211,7 +211,7 @@ func (m *clone) byHandle(ino honeyant.Ino) (int, error) {
 		return -1, err
 	}
 	defer unix.Chdir("/")
-	return unix.OpenByHandleAt(unix.AT_FDCWD, mountinfo.FuseHandle(uint64(ino), m.Generation), unix.O_PATH|unix.O_CLOEXEC)
+	return unix.OpenByHandleAt(unix.AT_FDCWD, fileprobe.FuseHandle(uint64(ino), m.Generation), unix.O_PATH|unix.O_CLOEXEC)
 }
 
 // verify passes on the result of an open if it is the given inode of this file system. The daemon
@@ -220,7 +220,7 @@ func (m *clone) verify(fd int, err error, ino honeyant.Ino) (int, error) {
 	if err != nil {
 		return -1, err
 	}
-	if !mountinfo.IsInode(fd, m.Minor, uint64(ino)) {
+	if !fileprobe.IsInode(fd, m.Minor, uint64(ino)) {
 		_ = unix.Close(fd) // nothing is buffered
 		return -1, unix.ESTALE
 	}

@@ -4,7 +4,6 @@ package memcap
 
 import (
 	"context"
-	"fmt"
 	"math"
 	"os"
 	"runtime"
@@ -12,21 +11,9 @@ import (
 	"runtime/metrics"
 	"sync"
 	"time"
-)
 
-// Resident returns the size of the resident set, and the part of it that is mapped files or shared
-// memory; 0 if unknown (proc(5), statm).
-func Resident() (all, mapped int64) {
-	text, err := os.ReadFile("/proc/self/statm")
-	if err != nil {
-		return 0, 0
-	}
-	if _, err := fmt.Sscan(string(text), new(int64), &all, &mapped); err != nil {
-		return 0, 0
-	}
-	page := int64(os.Getpagesize())
-	return all * page, mapped * page
-}
+	"github.com/honeyant/honeyant/internal/host/proc"
+)
 
 // Keep sets Go's memory limit to what the mappings leave of the cap, and paces the collector: now,
 // and after each garbage collection until ctx ends. An idle process pays nothing for it.
@@ -78,7 +65,7 @@ func (k *keeper) adjust() {
 	if growth.expected {
 		return
 	}
-	_, mapped := Resident()
+	_, mapped := proc.Self.Resident()
 	if time.Since(k.released) < releaseEvery {
 		mapped = max(mapped, k.mapped) // the text in use is still coming back
 	}

@@ -1,18 +1,18 @@
 package memcap
 
 import (
-	"fmt"
 	"os"
-	"strings"
 	"sync"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/honeyant/honeyant/internal/host/proc"
 )
 
 // ReleaseText unmaps the program's read-only pages. Starting up touches most of them once; those
 // that are needed again come back from the page cache.
 func ReleaseText() {
-	if status, err := os.ReadFile("/proc/self/status"); err != nil || !strings.Contains(string(status), "TracerPid:\t0\n") {
+	if proc.Self.Status().Text("TracerPid") != "0" {
 		return // a debugger would lose its breakpoints
 	}
 	for _, s := range text() {
@@ -43,23 +43,10 @@ var text = sync.OnceValue(func() (all []span) {
 	if err != nil {
 		return nil
 	}
-	maps, _ := os.ReadFile("/proc/self/smaps") // without it nothing is released
-	var s span
-	readOnly := false
-	for line := range strings.Lines(string(maps)) {
-		if strings.HasSuffix(line, " "+program+"\n") {
-			var mode string
-			_, err := fmt.Sscanf(line, "%x-%x %s", &s.from, &s.to, &mode)
-			readOnly = err == nil && !strings.Contains(mode, "w")
-		}
-		if size, ok := strings.CutPrefix(line, "Anonymous:"); ok {
-			// Anonymous pages were relocated, and cannot be read again.
-			if readOnly && strings.TrimSpace(size) == "0 kB" {
-				s.split()
-				all = append(all, s)
-			}
-			readOnly = false
-		}
+	for _, m := range proc.Self.CleanMappings(program) {
+		s := span{m[0], m[1]}
+		s.split()
+		all = append(all, s)
 	}
 	return all
 })

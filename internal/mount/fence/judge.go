@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/host/proc"
 )
 
 // file is an inode on one mount.
@@ -111,9 +112,10 @@ func (j *judge) barsDescriptor(f file, u Users) bool {
 		return j.bars(u.Opener)
 	case !j.listed:
 		j.listed = true
-		for _, id := range allProcesses() {
-			if j.bars(id) {
-				j.barred = append(j.barred, j.process(id))
+		all, _ := proc.All() // without it no process is known
+		for _, id := range all {
+			if j.bars(uint32(id)) {
+				j.barred = append(j.barred, j.process(uint32(id)))
 			}
 		}
 	}

@@ -1,7 +1,4 @@
-// Package mountinfo reads what is mounted, in this mount namespace or in all, from
-// proc_pid_mountinfo(5). No mounted file system is touched: one whose daemon is dead or hung is
-// listed like the others.
-package mountinfo
+package proc
 
 import (
 	"bufio"
@@ -12,10 +9,10 @@ import (
 	"github.com/moby/sys/mountinfo"
 )
 
-// Path is the file that Read reads.
-const Path = "/proc/self/mountinfo"
+// MountTable is the file that Mounts reads. poll(2) on it reports changes.
+const MountTable = "/proc/self/mountinfo"
 
-// Mount is one mount of this process's namespace.
+// Mount is a line of proc_pid_mountinfo(5). One whose daemon is dead or hung is listed too.
 type Mount struct {
 	ID           int    // mnt_id of fdinfo
 	Parent       int    // ID of the mount that it is on
@@ -26,22 +23,28 @@ type Mount struct {
 	Source       string // a device, or what the file system calls itself
 	Options      string // of the file system, separated by commas, as it writes them
 	ReadOnly     bool   // this mount of it
+	Shared       bool   // mounts below it propagate to other namespaces
+
+	process Process // one in its namespace; only from MountsOf
 }
 
 // Device returns the device as sysfs names it, such as 254:0.
 func (m Mount) Device() string { return fmt.Sprintf("%d:%d", m.Major, m.Minor) }
 
-// Read lists what is mounted, in the order of mounting. Its error names the file.
-func Read() ([]Mount, error) {
-	raw, err := os.ReadFile(Path)
+// Mounts lists what is mounted, in the order of mounting. Its error names the file.
+func Mounts() ([]Mount, error) { return Self.Mounts() }
+
+// Mounts lists what is mounted below p's root.
+func (p Process) Mounts() ([]Mount, error) {
+	raw, err := os.ReadFile(p.path("mountinfo"))
 	if err != nil {
 		return nil, err
 	}
-	return Parse(string(raw)), nil
+	return parseMounts(string(raw)), nil
 }
 
-// Parse reads the lines of the file; what is not a mount is passed over.
-func Parse(text string) []Mount {
+// parseMounts passes over lines that are no mounts.
+func parseMounts(text string) []Mount {
 	var all []Mount
 	// The library gives up at the first bad line, so it gets one at a time, through one buffer.
 	buffer := bufio.NewReader(nil)
@@ -53,7 +56,8 @@ func Parse(text string) []Mount {
 		}
 		i := found[0]
 		m := Mount{ID: i.ID, Parent: i.Parent, Major: uint32(i.Major), Minor: uint32(i.Minor), Root: i.Root, Point: i.Mountpoint,
-			Type: i.FSType, Source: i.Source, Options: unescape.Replace(i.VFSOptions), ReadOnly: strings.HasPrefix(i.Options, "ro")}
+			Type: i.FSType, Source: i.Source, Options: unescape.Replace(i.VFSOptions), ReadOnly: strings.HasPrefix(i.Options, "ro"),
+			Shared: strings.Contains(i.Optional, "shared:")}
 		numbers := fmt.Sprintf("%d %d %s ", m.ID, m.Parent, m.Device()) // the library takes a bad number for 0
 		if strings.HasPrefix(line, numbers) && m.Root != "" && m.Point != "" && m.Type != "" {
 			all = append(all, m)

@@ -1,4 +1,4 @@
-package mountinfo_test
+package proc
 
 import (
 	"bufio"
@@ -7,8 +7,6 @@ import (
 	"slices"
 	"syscall"
 	"testing"
-
-	"github.com/honeyant/honeyant/internal/host/mountinfo"
 )
 
 func TestWalkSeesWhatNoProcessShows(t *testing.T) {
@@ -47,7 +45,7 @@ def outlive():
 				t.Fatal(err)
 			}
 			var points []string
-			err := mountinfo.Walk(func(table []mountinfo.Mount) {
+			err := walkMounts(func(_ Process, table []Mount) {
 				for _, m := range table {
 					if m.Source == cmd.Dir {
 						points = append(points, m.Point)

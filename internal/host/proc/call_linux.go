@@ -1,8 +1,7 @@
-package fuse
+package proc
 
 import (
 	"bytes"
-	"fmt"
 	"os"
 	"path"
 	"slices"
@@ -15,6 +14,9 @@ import (
 
 // A LOOKUP does not say what it is for. So the daemon inspects the system call in which its thread
 // is waiting.
+
+// A thread that has sent a request goes to sleep within sleepDeadline.
+const sleepDeadline, sleepPoll = 3 * time.Second, 50 * time.Microsecond
 
 // renamePaths returns the indexes of the path arguments if a system call is a rename, and otherwise
 // nil. The literal numbers are those of rename on amd64 and of 32-bit programs. Where they denote
@@ -33,13 +35,13 @@ func renamePaths(call []string) []int {
 	return nil
 }
 
-// renaming reports whether a thread that waits for a reply is known to be in a rename.
-func renaming(thread uint32) bool { return renamePaths(systemCall(thread)) != nil }
+// Renaming reports whether a thread that waits for a reply is known to be in a rename.
+func Renaming(thread uint32) bool { return renamePaths(systemCall(thread)) != nil }
 
-// mayRename reports whether a thread may be looking up name as the last component of a rename's
+// MayRename reports whether a thread may be looking up name as the last component of a rename's
 // path. It is true if the thread cannot be inspected, for lack of permission or in another PID
 // namespace.
-func mayRename(thread uint32, name string) bool {
+func MayRename(thread uint32, name string) bool {
 	call := systemCall(thread)
 	if len(call) < 7 || call[0] == strconv.Itoa(unix.SYS_IO_URING_ENTER) {
 		return true
@@ -48,7 +50,7 @@ func mayRename(thread uint32, name string) bool {
 	if paths == nil {
 		return false
 	}
-	memory, err := os.Open(fmt.Sprintf("/proc/%d/mem", thread))
+	memory, err := os.Open(Of(thread).path("mem"))
 	if err != nil {
 		return true
 	}
@@ -58,11 +60,9 @@ func mayRename(thread uint32, name string) bool {
 
 // systemCall waits until a thread sleeps, and returns the number and arguments of its system call.
 func systemCall(thread uint32) []string {
-	for began := time.Now(); time.Since(began) < notifyDeadline; time.Sleep(threadPoll) {
-		// If unreadable, the call is unknown.
-		raw, _ := os.ReadFile(fmt.Sprintf("/proc/%d/syscall", thread))
-		if string(raw) != "running\n" {
-			return strings.Fields(string(raw))
+	for began := time.Now(); time.Since(began) < sleepDeadline; time.Sleep(sleepPoll) {
+		if call := read(Of(thread).path("syscall")); call != "running\n" {
+			return strings.Fields(call) // none if it is unreadable
 		}
 	}
 	return nil

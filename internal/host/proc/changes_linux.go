@@ -1,4 +1,4 @@
-package mountinfo
+package proc
 
 import (
 	"slices"
@@ -7,9 +7,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// A Watcher tells whether a Walk would find other mounts than before. That takes three system calls
-// for each namespace, whatever the number of processes and mounts. It keeps no other namespace
-// alive, and is not safe for concurrent use.
+// A Watcher tells whether MountsOf would find other mounts than before. That takes three system
+// calls for each namespace, whatever the number of processes and mounts. It keeps no other
+// namespace alive, and is not safe for concurrent use.
 type Watcher struct {
 	table int // this namespace's, or -1
 	last  []namespace
@@ -21,9 +21,9 @@ type namespace struct {
 	mounts     uint32
 }
 
-// Watch returns a Watcher, which the caller must close.
-func Watch() *Watcher {
-	table, _ := unix.Open(Path, unix.O_RDONLY|unix.O_CLOEXEC, 0) // poll ignores -1
+// WatchMounts returns a Watcher, which the caller must close.
+func WatchMounts() *Watcher {
+	table, _ := unix.Open(MountTable, unix.O_RDONLY|unix.O_CLOEXEC, 0) // poll ignores -1
 	return &Watcher{table: table}
 }
 

@@ -1,4 +1,4 @@
-package mountinfo
+package proc
 
 import (
 	"io"
@@ -33,19 +33,19 @@ func travel(work chan func(), locked func()) {
 }
 
 // readInside reads the table of a process's namespace, as it looks from the namespace's root.
-func readInside(process string) (raw []byte, err error) {
+func readInside(p Process) (raw []byte, err error) {
 	done := make(chan struct{})
 	traveller() <- func() {
 		defer close(done)
-		raw, err = enterAndRead(process)
+		raw, err = enterAndRead(p)
 	}
 	<-done
 	return raw, err
 }
 
-func enterAndRead(process string) ([]byte, error) {
+func enterAndRead(p Process) ([]byte, error) {
 	var fds [3]int // opened first, since the namespace may have no /proc
-	for i, path := range []string{"/proc/thread-self", "/proc/self/ns/mnt", process + "/ns/mnt"} {
+	for i, path := range []string{string(ThisThread), Self.path("ns/mnt"), p.path("ns/mnt")} {
 		fd, err := unix.Open(path, unix.O_RDONLY|unix.O_CLOEXEC, 0)
 		if err != nil {
 			return nil, &os.PathError{Op: "open", Path: path, Err: err}

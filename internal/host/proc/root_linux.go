@@ -1,15 +1,15 @@
-package mountinfo
+package proc
 
 import "golang.org/x/sys/unix"
 
 // resolveCached is RESOLVE_CACHED (Linux 5.12): a lookup fails instead of asking a file system.
 const resolveCached = 0x20
 
-// RootInode returns the inode number and the mode of what a mount shows, even if that has lost its
-// name. process is the directory that WalkProcesses gave for the mount's table. It waits for no
-// file system, so ok is false if the mount point lies on a remote one, or is covered.
-func RootInode(process string, m Mount) (ino uint64, mode uint32, ok bool) {
-	root, err := unix.Open(process+"/root", unix.O_PATH|unix.O_CLOEXEC, 0)
+// RootInode returns the inode number and the mode of what a mount from MountsOf shows, even if that
+// has lost its name. It waits for no file system, so ok is false if the mount point lies on a
+// remote one, or is covered.
+func (m Mount) RootInode() (ino uint64, mode uint32, ok bool) {
+	root, err := unix.Open(m.process.Root(), unix.O_PATH|unix.O_CLOEXEC, 0)
 	if err != nil {
 		return 0, 0, false
 	}

@@ -1,4 +1,4 @@
-package mountinfo
+package proc
 
 import (
 	"bufio"
@@ -11,7 +11,7 @@ import (
 )
 
 func TestWatcherSeesOtherNamespaces(t *testing.T) {
-	w := Watch()
+	w := WatchMounts()
 	defer w.Close()
 	settle := func() { // other tests mount too
 		for end := time.Now().Add(time.Minute); ; time.Sleep(time.Millisecond) {
@@ -48,7 +48,7 @@ func TestWatcherSeesOtherNamespaces(t *testing.T) {
 }
 
 func BenchmarkChanged(b *testing.B) {
-	w := Watch()
+	w := WatchMounts()
 	defer w.Close()
 	for b.Loop() {
 		w.Changed()

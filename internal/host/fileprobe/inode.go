@@ -1,4 +1,4 @@
-package mountinfo
+package fileprobe
 
 import (
 	"encoding/binary"
