@@ -13,7 +13,7 @@
 // Dependencies point one way, and no part refers to Volume. From the top:
 //
 //	Volume, File, Dir   the calls of programs; New joins the parts
-//	lockCalls           the part of Volume for file locks
+//	nameCalls           the part of Volume for names; lockCalls is the one for locks
 //	writer              the write path: buffer, uploader, packer, placer, commit, syncLogs
 //	reader              the read path; its loader reads chunks through the cache
 //	admission           free space (spaceCredit, policies); quotaCredit does the same for quotas

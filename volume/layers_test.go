@@ -21,7 +21,7 @@ var layers = map[string][][]string{
 		{"inode inode_attr inode_open changes expect queue synclog_file"},
 		{"policies credit admission quota"},
 		{"loader neighbours reader", "place upload flusher closed_files packer commit writeback flush buffer append close synclog synclog_keeper synclog_rollback"},
-		{"lock"},
+		{"names", "lock"},
 	},
 	"localstate": {
 		{"options ops inodes"},

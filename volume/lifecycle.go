@@ -45,6 +45,7 @@ func New(o Options) (*Volume, error) {
 	v.reader = &reader{o: v.o, state: v.state, cache: cache, loader: &loader{o: v.o, bg: v.bg, cache: cache}}
 	v.writer = newWriter(v.bg, v.inodes, v.admission, cache)
 	v.quota.flush = v.writer.flushCharged
+	v.nameCalls = &nameCalls{o: v.o, client: v.client, state: v.state, inodes: v.inodes, writer: v.writer}
 	v.lockCalls = &lockCalls{o: v.o, bg: v.bg, link: v.link, client: v.client, state: v.state, inodes: v.inodes, writer: v.writer, fences: &v.fences}
 	v.locks = v.newLocks()
 	v.owners = newOwners(v)

@@ -19,6 +19,7 @@ import (
 // ends within Options.Deadline. Errors are *honeyant.Error: the leader's error, Unavailable after a
 // timeout, or Interrupted if the caller canceled its context.
 type Volume struct {
+	*nameCalls
 	*lockCalls
 
 	o      *Options
