@@ -36,7 +36,7 @@ func (o *ReleaseOwner) eval(tx *Tx) (Reply, error) {
 	switch t := ts.load(o.Tree); {
 	case t.id == 0:
 	case t.Epoch != o.Epoch || t.Node != 0 && t.Node != ts.caller():
-		return nil, honeyant.E("meta.ReleaseOwner", honeyant.Stale, "", errors.New("the directory has changed its owner"))
+		return nil, honeyant.E("meta.ReleaseOwner", honeyant.Stale, "", errors.New("the directory has been taken again since"))
 	case o.Forget:
 		ts.drop(t.id)
 	case t.Node != 0:

@@ -112,7 +112,7 @@ func (x policyTable) retagExtents(i *Inode, from uint64, limit int) (next uint64
 			change.tag(old, -1)
 			change.tag(p.Tags, 1)
 			change.retag(&r)
-			// The same bytes: views need no copy.
+			// Only the tags change, so snapshots need not save this record.
 			x.tx.change(kv.Change{Key: record.ExtentKey(x.v, i.Data, p.Offset), Value: x.tx.Level.Marshal(p.Fields)})
 		} else if slices.Equal(was, r.Policies()) {
 			continue

@@ -23,7 +23,7 @@ func (x quotaTable) stage(op string, i *Inode, value []byte) error {
 	refused := honeyant.E(op, honeyant.NoAttr, record.XattrStage, nil)
 	n, err := strconv.ParseUint(string(value), 10, 50)
 	if err != nil || !i.Attr.IsFile() || i.Attr.Size > 0 || i.Attr.Nlink > 1 {
-		return honeyant.E(op, honeyant.Invalid, record.XattrStage, errors.New("it takes a number of bytes, and an empty file"))
+		return honeyant.E(op, honeyant.Invalid, record.XattrStage, errors.New("staging needs a size and an empty file"))
 	}
 	limited := false
 	for _, q := range x.chain(i.Attr.Quota) {
