@@ -27,7 +27,7 @@ func (x quotaTable) stage(op string, i *Inode, value []byte) error {
 	}
 	limited := false
 	for _, q := range x.chain(i.Attr.Quota) {
-		if (trees{x.tx, x.v}).inContainerVolume(q.Dir) { // where root is anybody who runs a container
+		if (trees(x)).inContainerVolume(q.Dir) { // where root is anybody who runs a container
 			return refused
 		}
 		if q.Limit.Bytes == 0 {

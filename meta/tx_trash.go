@@ -85,7 +85,7 @@ func (x trashLog) entryFor(dir *Inode, name string, i *Inode) *record.Deleted {
 	case s.Used.Files+s.Dirs < s.MaxFiles:
 		return d
 	}
-	trashIndex{x.tx, x.v}.bypass(i, d, why)
+	trashIndex(x).bypass(i, d, why)
 	return nil
 }
 
@@ -191,7 +191,7 @@ func (x trashLog) pending(i *Inode) *record.Deleted {
 	d := new(record.Deleted)
 	x.tx.fail(wire.Unmarshal(raw, d.Fields))
 	if _, _, ok := x.tx.xattrs(x.v).movable(i); !ok {
-		trashIndex{x.tx, x.v}.bypass(i, d, record.EarlyUnfit)
+		trashIndex(x).bypass(i, d, record.EarlyUnfit)
 		x.tx.put(record.InoKey(record.TabOrphan, x.v, i.Attr.Ino), nil) // Reap deletes them in steps
 		return nil
 	}
@@ -203,7 +203,7 @@ func (x trashLog) pending(i *Inode) *record.Deleted {
 func (x trashLog) take(op string, s *record.Trash, id uint64, d *record.Deleted) (*Inode, error) {
 	x.tx.del(record.DeletedKey(x.v, id))
 	s.Used.Add(d.Usage(), -1)
-	trashIndex{x.tx, x.v}.remove(s, id, d)
+	trashIndex(x).remove(s, id, d)
 	if d.Link {
 		return nil, nil
 	}

@@ -59,7 +59,7 @@ func TestEveryCommonTaskHasACheck(t *testing.T) {
 	}
 }
 
-// These rows would end the colony of the other rows, so they quote the pages that lead through them.
+// These rows would end the colony of the other rows, so they quote the pages that explain them.
 func TestTheTasksAfterAFailureQuoteTheirPages(t *testing.T) {
 	_, section, _ := strings.Cut(readme(t), "\n### After a failure\n")
 	section, _, _ = strings.Cut(section, "\n## ")
