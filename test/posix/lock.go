@@ -100,7 +100,7 @@ func lockCases() []testCase {
 				c.eventually("the lock is free after the last close", func() bool {
 					return fcntlLock(b, unix.F_OFD_SETLK, unix.F_WRLCK, 0, 0) == nil
 				})
-				// The next round locks at once, and a close may release its lock after it has returned.
+				// The next round locks at once, and close may return before its lock is free.
 				c.ok(fcntlLock(b, unix.F_OFD_SETLK, unix.F_UNLCK, 0, 0), "unlock b")
 				c.ok(unix.Close(b), "close b")
 			}
