@@ -452,7 +452,7 @@ doors.needs = $(mounting)
 doors.packages = awscli chromium curl openssh-client rclone restic s3cmd sshfs
 doors: build ## minutes | S3 and SFTP clients and a browser against a colony
 	$(GO) test -c -o bin/doors.test ./test/doors
-	test/on-colony.sh test/doors/clients.sh
+	HONEYANT_MOUNT_FLAGS=--once test/on-colony.sh test/doors/clients.sh
 
 # The cap is a cgroup.
 doors-limits.needs = root
@@ -487,7 +487,7 @@ bench-sharing: build ## minutes | what two and three machines do in one tree
 COSTS ?=
 bench-costs.needs = $(mounting) python3
 bench-costs: bin/honeyant ## minutes | idle cost, large trees, tar and PostgreSQL at 96 MiB
-	HONEYANT_MOUNT_FLAGS= unshare --net sh -c 'ip link set lo up && test/on-colony.sh python3 -B test/lab/costs.py $(COSTS)'
+	unshare --net sh -c 'ip link set lo up && test/on-colony.sh python3 -B test/lab/costs.py $(COSTS)'
 
 # test/lab/README.md says how to get the peers. LAB=--help lists the options.
 LAB ?=

@@ -199,8 +199,8 @@ func connect(fs *FS, path string, o MountOptions) (c *Connection, stop func(), e
 	forget := hearRecalls(fs) // before the first request, which may be served before Connect returns
 	o.plus = fs.options.KernelCache && atLeast(linux(), nameEpochs)
 	with := ConnectOptions{Transport: o.Transport, Allow: o.Allow, Notices: true, Offered: fs.offered, Gone: fs.interruptAll, Outlive: o.Outlive, Log: o.Log, cover: o.cover}
-	if o.Outlive != nil && os.Geteuid() == 0 {
-		c, err = connectHeld(fs, path, *ServerOptions(o), with)
+	if os.Geteuid() == 0 && (o.Outlive != nil || !o.Transport.URing()) {
+		c, err = connectRoot(fs, path, *ServerOptions(o), with)
 	} else {
 		c, err = Connect(served(fs), path, ServerOptions(o), with)
 	}

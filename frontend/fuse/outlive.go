@@ -32,11 +32,11 @@ type Outlive struct {
 	Holder func() *holder.Client
 }
 
-// connectHeld mounts at path and gives the connection to the holder.
-func connectHeld(fs *FS, path string, with gofuse.MountOptions, o ConnectOptions) (*Connection, error) {
+// connectRoot mounts at path, and gives the connection to the holder if o.Outlive is set.
+func connectRoot(fs *FS, path string, with gofuse.MountOptions, o ConnectOptions) (*Connection, error) {
 	note := handover.Mount{Path: path, Generation: fs.options.Incarnation, Salt: rand.Uint64() | 1}
 	if o.Transport == TransportURingDirect {
-		layout, err := rings(&with, o.Transport, o.Log)
+		layout, err := rings(&with, o.Log)
 		if err != nil {
 			return nil, err
 		}
@@ -51,8 +51,10 @@ func connectHeld(fs *FS, path string, with gofuse.MountOptions, o ConnectOptions
 	if err != nil {
 		return nil, errors.Join(err, unix.Unmount(path, unix.MNT_DETACH), unix.Close(fd))
 	}
-	fs.notes = &notes{MountWriter: handover.ToMount(o.Outlive.Ledger, minor), of: minor, salt: note.Salt}
-	fs.notes.Clear()
+	if o.Outlive != nil {
+		fs.notes = &notes{MountWriter: handover.ToMount(o.Outlive.Ledger, minor), of: minor, salt: note.Salt}
+		fs.notes.Clear()
+	}
 	open := openDevice
 	if o.Transport == TransportURingDirect {
 		open = openRings
@@ -60,6 +62,10 @@ func connectHeld(fs *FS, path string, with gofuse.MountOptions, o ConnectOptions
 	c, requests, err := open(fs, fd, &with, &note, o)
 	if err != nil {
 		return nil, errors.Join(err, unix.Unmount(path, unix.MNT_DETACH))
+	}
+	if o.Outlive == nil {
+		c.leave = nil
+		return c, nil
 	}
 	if err := o.Outlive.Hold(path, minor, fd, requests); err != nil {
 		o.Log.Warn("fuse: the mount will end with the daemon", "path", path, "error", err)

@@ -18,9 +18,9 @@ import (
 	"github.com/honeyant/honeyant/internal/util/turn"
 )
 
-// server answers the requests of a /dev/fuse connection that outlives the process. It reads them
-// into an inbox, where the next server finds the unanswered ones. go-fuse's server cannot do that:
-// it reads INIT itself, and stops only when the connection ends.
+// server answers the requests of root's /dev/fuse connections. It reads them into an inbox, where
+// the next server finds the unanswered ones if the connection outlives the process. go-fuse's
+// server cannot do that: it reads INIT itself, and stops only when the connection ends.
 //
 // Each goroutine answers the request it has read, which saves waking another thread. See
 // readerRole.

@@ -19,8 +19,7 @@ type Transport string
 
 // Transports.
 const (
-	// TransportAuto uses /dev/fuse for a mount with a holder. Otherwise it uses io_uring where the
-	// machine supports it.
+	// TransportAuto is TransportDev.
 	TransportAuto Transport = "auto"
 	// TransportURing uses /dev/fuse for a mount with a holder, so that it survives a crash of the
 	// daemon. Otherwise it is TransportURingDirect.
@@ -109,22 +108,17 @@ type Connection struct {
 func (c *Connection) Serve() { c.serve() }
 
 // Connect mounts fs at path over the requested transport. with.MaxInflightRequestBytes limits the
-// memory for requests in progress. It returns the kernel's errors unwrapped.
+// memory for requests in progress. It returns the kernel's errors unwrapped. Over /dev/fuse it uses
+// go-fuse's request loop, which serves any file system, and mounts without root too.
 func Connect(fs gofuse.RawFileSystem, path string, with *gofuse.MountOptions, o ConnectOptions) (*Connection, error) {
-	layout, why := rings(with, o.Transport, o.Log)
-	switch {
-	case why == nil:
-		c, err := connectRings(fs, path, *with, layout, o)
-		if err == nil || o.Transport.URing() {
-			return c, err
-		}
-		o.Log.Warn("fuse: no connection over io_uring, taking /dev/fuse", "error", err)
-	case o.Transport.URing():
-		return nil, why
-	case o.Transport != TransportDev:
-		o.Log.Info("fuse: requests come over /dev/fuse", "because", why)
+	if !o.Transport.URing() {
+		return connectDevice(fs, path, *with, o)
 	}
-	return connectDevice(fs, path, *with, o)
+	layout, err := rings(with, o.Log)
+	if err != nil {
+		return nil, err
+	}
+	return connectRings(fs, path, *with, layout, o)
 }
 
 func connectDevice(fs gofuse.RawFileSystem, path string, with gofuse.MountOptions, o ConnectOptions) (*Connection, error) {
@@ -167,10 +161,7 @@ func connectRings(fs gofuse.RawFileSystem, path string, with gofuse.MountOptions
 
 // rings returns the memory layout for FUSE over io_uring, or the reason why that cannot be used. It
 // turns on the kernel's parameter if necessary.
-func rings(with *gofuse.MountOptions, t Transport, log *slog.Logger) (uring.Layout, error) {
-	if t == TransportDev {
-		return uring.Layout{}, errors.New("it was asked for")
-	}
+func rings(with *gofuse.MountOptions, log *slog.Logger) (uring.Layout, error) {
 	state := uring.Look()
 	switch {
 	case os.Geteuid() != 0:

@@ -10,7 +10,8 @@ fi
 top=$COLONY
 "$bin/honeyant" doctor --dir "$top/n1" || true # tells of this machine, which may be small
 mkdir "$top/m2"
-"$bin/honeyant" mount --once "$top/m2" --dir "$top/n1"
+"$bin/honeyant" mount "$top/m2" --dir "$top/n1"
+trap '"$bin/honeyant" umount "$top/m2" --dir "$top/n1"' EXIT
 mkdir "$top/m1/p" "$top/m1/x"
 
 ops=${1:-2000}

@@ -114,7 +114,7 @@ def run(name: str, trial: bool) -> str:
     part, out = PARTS[name], LOGS / f'{name}.out'
     line = f'ip link set lo up && {part.command} {part.trial if trial else ""}'
     # Without flags, mounts are the ones that users get.
-    env = os.environ | {'HONEYANT_MOUNT_FLAGS': '', 'PATH': f'{TOP}/bin:{os.environ["PATH"]}'}
+    env = os.environ | {'PATH': f'{TOP}/bin:{os.environ["PATH"]}'}
     with out.open('w') as results, out.with_suffix('.log').open('w') as log:
         child = subprocess.Popen(['unshare', '--net', 'sh', '-c', line], env=env, stdin=subprocess.DEVNULL,
                                  stdout=results, stderr=log, start_new_session=True)

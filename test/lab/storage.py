@@ -104,7 +104,8 @@ def honeyant(name, settings=""):
     pid = colony.join("n1", settings)
     os.symlink(colony.places["n1"]["Dir"], f"{name}.node")
     os.mkdir(name)
-    retry(lambda: run(f"honeyant --dir {name}.node mount --once {name}"))
+    retry(lambda: run(f"honeyant --dir {name}.node mount {name}"))
+    cleanup.callback(run, f"honeyant --dir {os.path.abspath(name)}.node umount {os.path.abspath(name)}")
     await_mount(name)
     run(f"honeyant --dir {name}.node upgrade --finish")
     time.sleep(2)  # until the format level has risen

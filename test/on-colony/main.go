@@ -36,12 +36,8 @@ func run(s *testcolony.Script) (code int) {
 	if err != nil || machines < 1 || len(os.Args) < 2 {
 		s.Fatalf("usage: [HONEYANT_NODES=3] on-colony COMMAND...")
 	}
-	flags, set := os.LookupEnv("HONEYANT_MOUNT_FLAGS")
-	if !set {
-		flags = "--once"
-	}
 	c := testcolony.Start(s, testcolony.Options{Machines: machines, Memory: os.Getenv("HONEYANT_MEMORY"),
-		MountFlags: strings.Fields(flags), Prepare: addSetting})
+		MountFlags: strings.Fields(os.Getenv("HONEYANT_MOUNT_FLAGS")), Prepare: addSetting})
 	var daemons []string
 	for _, m := range c.Machines {
 		daemons = append(daemons, strconv.Itoa(m.Daemon().Pid()))
