@@ -17,7 +17,7 @@ import (
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/clustertest"
 	"github.com/honeyant/honeyant/internal/daemon/failover"
-	"github.com/honeyant/honeyant/internal/host/guard"
+	"github.com/honeyant/honeyant/internal/host/killer"
 	"github.com/honeyant/honeyant/node/commands"
 )
 
@@ -53,31 +53,31 @@ type fakeCommand struct {
 	node    honeyant.NodeID
 	timer   *time.Timer
 	deaf    atomic.Bool
-	end     func(guard.Outcome)
+	end     func(killer.Outcome)
 	started chan struct{}
-	ended   chan guard.Outcome
+	ended   chan killer.Outcome
 }
 
-func (f *fakeCommand) Extend(d time.Duration)      { f.timer.Reset(d) }
-func (f *fakeCommand) Kill()                       { f.end(guard.Outcome{Code: 137, Killed: true}) }
-func (f *fakeCommand) Started() <-chan struct{}    { return f.started }
-func (f *fakeCommand) Ended() <-chan guard.Outcome { return f.ended }
+func (f *fakeCommand) Extend(d time.Duration)       { f.timer.Reset(d) }
+func (f *fakeCommand) Kill()                        { f.end(killer.Outcome{Code: 137, Killed: true}) }
+func (f *fakeCommand) Started() <-chan struct{}     { return f.started }
+func (f *fakeCommand) Ended() <-chan killer.Outcome { return f.ended }
 
 func (f *fakeCommand) Signal(s syscall.Signal) {
 	if !f.deaf.Load() {
-		f.end(guard.Outcome{Code: 128 + int(s)})
+		f.end(killer.Outcome{Code: 128 + int(s)})
 	}
 }
 
 func (f *fakeCommand) Stop() {
 	f.Signal(syscall.SIGINT)
-	time.AfterFunc(failover.DefaultStopTimeout, func() { f.end(guard.Outcome{Code: 137, Overdue: true}) })
+	time.AfterFunc(failover.DefaultStopTimeout, func() { f.end(killer.Outcome{Code: 137, Overdue: true}) })
 }
 
 func (s *oneService) start(id honeyant.NodeID, d time.Duration) *fakeCommand {
-	f := &fakeCommand{node: id, started: make(chan struct{}), ended: make(chan guard.Outcome, 1)}
+	f := &fakeCommand{node: id, started: make(chan struct{}), ended: make(chan killer.Outcome, 1)}
 	var once sync.Once
-	f.end = func(out guard.Outcome) {
+	f.end = func(out killer.Outcome) {
 		once.Do(func() {
 			s.now.CompareAndSwap(f, nil)
 			f.ended <- out
@@ -294,7 +294,7 @@ func TestServicePassesSignalsAndExitCodes(t *testing.T) {
 	withService(t, false, func(s *oneService, first *fakeCommand) {
 		s.runners[first.node%3+1].signals <- syscall.SIGHUP // a standby ignores it
 		s.runners[(first.node+1)%3+1].signals <- syscall.SIGHUP
-		first.end(guard.Outcome{Code: 42})
+		first.end(killer.Outcome{Code: 42})
 		second := s.awaitOther(first, time.Second)
 		s.runners[second.node].signals <- syscall.SIGUSR1
 		third := s.awaitOther(second, time.Second)

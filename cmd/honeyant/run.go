@@ -17,7 +17,7 @@ import (
 
 	"github.com/honeyant/honeyant/cmd/command"
 	"github.com/honeyant/honeyant/internal/daemon/failover"
-	"github.com/honeyant/honeyant/internal/host/guard"
+	"github.com/honeyant/honeyant/internal/host/killer"
 )
 
 // runFlags are those of honeyant run.
@@ -68,7 +68,7 @@ func newRun(o *options) *cobra.Command {
 }
 
 // check finds mistakes now, and not when a machine that has stood by for months is needed.
-func (f *runFlags) check(args []string) (s guard.Spec, err error) {
+func (f *runFlags) check(args []string) (s killer.Spec, err error) {
 	stop := unix.SignalNum("SIG" + strings.TrimPrefix(strings.ToUpper(f.stopSignal), "SIG"))
 	switch {
 	case f.one == "" || len(args) == 0:
@@ -80,7 +80,7 @@ func (f *runFlags) check(args []string) (s guard.Spec, err error) {
 	case f.stopTimeout < time.Second || f.stopTimeout > 24*time.Hour:
 		return s, command.Usagef("--stop-timeout %s: want 1s to 24h", f.stopTimeout)
 	}
-	s = guard.Spec{Args: args, Up: f.up, Down: f.down, StopSignal: stop, StopTimeout: f.stopTimeout, Patient: f.patient}
+	s = killer.Spec{Args: args, Up: f.up, Down: f.down, StopSignal: stop, StopTimeout: f.stopTimeout, Patient: f.patient}
 	if s.Path, err = exec.LookPath(args[0]); err != nil {
 		return s, command.Usagef("cannot run %q: %w. Install it on this machine, or give its full path", args[0], errors.Unwrap(err))
 	}
@@ -92,9 +92,9 @@ func (f *runFlags) check(args []string) (s guard.Spec, err error) {
 	return s, nil
 }
 
-func (f *runFlags) run(ctx context.Context, o *options, spec guard.Spec) (code int, err error) {
+func (f *runFlags) run(ctx context.Context, o *options, spec killer.Spec) (code int, err error) {
 	signals := make(chan os.Signal, 16)
-	signal.Notify(signals, guard.Signals...)
+	signal.Notify(signals, killer.Signals...)
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE) // a log that has gone is no reason to move
 	defer signal.Stop(signals)
 	dir, err := serviceDirectory(f.one)
@@ -111,7 +111,7 @@ func (f *runFlags) run(ctx context.Context, o *options, spec guard.Spec) (code i
 		say(place.Warning)
 		place.Warning = "" // the place is part of each report
 	}
-	lock, err := guard.TakeLock(ctx, filepath.Join(o.dir, "run", fmt.Sprintf("%d.lock", place.Dir)), func() {
+	lock, err := killer.TakeLock(ctx, filepath.Join(o.dir, "run", fmt.Sprintf("%d.lock", place.Dir)), func() {
 		say("waiting for another honeyant run on this machine, or for the processes that it has left")
 	})
 	if err == nil {
@@ -123,13 +123,13 @@ func (f *runFlags) run(ctx context.Context, o *options, spec guard.Spec) (code i
 		return 0, err
 	}
 	if lock.Unclean {
-		guard.Down(spec)
+		killer.Down(spec)
 	}
 	colony := failover.Client{Call: daemon.Call, Place: place, Timeout: f.timeout}
 	r := failover.Runner{Colony: colony, Timeout: f.timeout, StopSignal: spec.StopSignal, StopTimeout: spec.StopTimeout, Signals: signals, Say: say,
 		Start: func(epoch uint64, d time.Duration) (failover.Process, error) {
 			spec.Env = []string{fmt.Sprint("HONEYANT_EPOCH=", epoch)}
-			return guard.Start(spec, lock, d)
+			return killer.Start(spec, lock, d)
 		}}
 	return r.Run(context.WithoutCancel(ctx))
 }
@@ -146,8 +146,8 @@ func serviceDirectory(path string) (string, error) {
 // newGuard returns the process between honeyant run and its command.
 func newGuard() *cobra.Command {
 	return &cobra.Command{
-		Use: guard.Argument, Short: "kill a command when its runner dies; honeyant run starts this", Args: cobra.NoArgs, Hidden: true,
-		Example: "  honeyant " + guard.Argument,
-		RunE:    func(*cobra.Command, []string) error { return guard.Main() },
+		Use: killer.Argument, Short: "kill a command when its runner dies; honeyant run starts this", Args: cobra.NoArgs, Hidden: true,
+		Example: "  honeyant " + killer.Argument,
+		RunE:    func(*cobra.Command, []string) error { return killer.Main() },
 	}
 }

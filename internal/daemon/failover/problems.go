@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/host/guard"
+	"github.com/honeyant/honeyant/internal/host/killer"
 	"github.com/honeyant/honeyant/internal/ui/human"
 )
 
@@ -48,7 +48,7 @@ type End struct {
 
 // account tells the log and the board what was wrong with a turn's end. last is the report that
 // followed the end, if there was one.
-func (t *turn) account(ctx context.Context, out guard.Outcome, ran time.Duration, last answer) {
+func (t *turn) account(ctx context.Context, out killer.Outcome, ran time.Duration, last answer) {
 	e := End{Epoch: t.epoch, Kind: Killed, Cause: t.whyKilled(out), At: time.Now(), Ran: ran}
 	if e.Cause != "" {
 		t.say("the command was killed: %s", e.Cause)
@@ -71,7 +71,7 @@ func (t *turn) account(ctx context.Context, out guard.Outcome, ran time.Duration
 }
 
 // whyKilled returns "" if nothing was.
-func (t *turn) whyKilled(out guard.Outcome) string {
+func (t *turn) whyKilled(out killer.Outcome) string {
 	switch {
 	case out.Overdue:
 		return fmt.Sprintf("some of its processes did not stop within %s (--stop-timeout)", t.StopTimeout)
@@ -79,7 +79,7 @@ func (t *turn) whyKilled(out guard.Outcome) string {
 		return "the machine has lost the directory"
 	case out.Killed:
 		return fmt.Sprintf("the colony has not confirmed the ownership for %s (--timeout)", t.Timeout-margin)
-	case out.Code == guard.KilledCode && t.StopSignal != syscall.SIGKILL:
+	case out.Code == killer.KilledCode && t.StopSignal != syscall.SIGKILL:
 		return "another program sent SIGKILL, or the kernel did for lack of memory"
 	}
 	return ""

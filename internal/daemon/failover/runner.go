@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/host/guard"
+	"github.com/honeyant/honeyant/internal/host/killer"
 	"github.com/honeyant/honeyant/internal/util/wait"
 )
 
@@ -41,14 +41,14 @@ type Colony interface {
 	Ended(ctx context.Context, e End) (exits int, err error)
 }
 
-// Process is a started command. See guard.Process.
+// Process is a started command. See killer.Process.
 type Process interface {
 	Extend(time.Duration)
 	Signal(syscall.Signal)
 	Stop()
 	Kill()
 	Started() <-chan struct{}
-	Ended() <-chan guard.Outcome
+	Ended() <-chan killer.Outcome
 }
 
 // Runner is one machine's part of a service.
@@ -56,7 +56,7 @@ type Runner struct {
 	Colony      Colony
 	Start       func(epoch uint64, d time.Duration) (Process, error) // for d, unless it is extended
 	Timeout     time.Duration
-	StopSignal  syscall.Signal // of the command's guard.Spec, as is StopTimeout
+	StopSignal  syscall.Signal // of the command's killer.Spec, as is StopTimeout
 	StopTimeout time.Duration
 	Signals     <-chan os.Signal // to pass on
 	Say         func(string)
@@ -87,7 +87,7 @@ func (r *Runner) Run(ctx context.Context) (code int, err error) {
 		case err != nil:
 			return 0, err
 		case t.stopping && out.Overdue:
-			return guard.KilledCode, nil
+			return killer.KilledCode, nil
 		case t.stopping || t.exited(out):
 			return out.Code, nil
 		}
@@ -129,7 +129,7 @@ func (r *Runner) standBy(ctx context.Context) (t *turn, err error) {
 		case <-done:
 			return t, err
 		case s := <-r.Signals:
-			if !guard.Stops(s.(syscall.Signal)) {
+			if !killer.Stops(s.(syscall.Signal)) {
 				continue
 			}
 			cancel()
@@ -219,7 +219,7 @@ type turn struct {
 }
 
 // serve runs the command, and releases the directory unless it had to kill it.
-func (t *turn) serve(ctx context.Context) (out guard.Outcome, err error) {
+func (t *turn) serve(ctx context.Context) (out killer.Outcome, err error) {
 	t.say("starting the command, epoch %d", t.epoch)
 	p, err := t.Start(t.epoch, time.Until(t.until))
 	if err != nil {
@@ -254,12 +254,12 @@ func (t *turn) serve(ctx context.Context) (out guard.Outcome, err error) {
 }
 
 // exited reports whether the command has ended although nobody asked for that.
-func (t *turn) exited(out guard.Outcome) bool {
+func (t *turn) exited(out killer.Outcome) bool {
 	return !out.Killed && !t.stopping && !t.leaving && !t.lost
 }
 
 // follow passes signals and orders to the command until it has ended.
-func (t *turn) follow(ctx context.Context, p Process) guard.Outcome {
+func (t *turn) follow(ctx context.Context, p Process) killer.Outcome {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	answers := make(chan answer)
@@ -279,7 +279,7 @@ func (t *turn) follow(ctx context.Context, p Process) guard.Outcome {
 			started = nil
 			t.running.Store(true)
 		case s := <-t.Signals:
-			t.stopping = t.stopping || guard.Stops(s.(syscall.Signal))
+			t.stopping = t.stopping || killer.Stops(s.(syscall.Signal))
 			p.Signal(s.(syscall.Signal))
 		case a := <-answers:
 			switch {

@@ -1,4 +1,4 @@
-package guard
+package killer
 
 import (
 	"context"
@@ -14,11 +14,11 @@ import (
 // lockPace is the pause between tries for a lock that is taken.
 const lockPace = 100 * time.Millisecond
 
-// Lock keeps a command from running twice on one machine. It is held until the caller, the guard
+// Lock keeps a command from running twice on one machine. It is held until the caller, the killer
 // and all processes that inherited it have ended.
 type Lock struct {
 	file *os.File
-	// Unclean tells that the last holder died while its command ran, so Spec.Down may be due.
+	// Unclean tells that the lock's last user died while its command ran, so Spec.Down may be due.
 	Unclean bool
 }
 

@@ -1,4 +1,4 @@
-package guard
+package killer
 
 import (
 	"cmp"
@@ -22,7 +22,7 @@ const forkAfter = time.Second
 
 var killed = Outcome{Code: KilledCode, Killed: true}
 
-// Main is the guard process.
+// Main is the killer process.
 func Main() error {
 	runtime.LockOSThread() // Pdeathsig comes when the thread that forked ends
 	syscall.CloseOnExec(callerFD)
@@ -43,13 +43,13 @@ func Main() error {
 	w := &watch{until: time.Now().Add(d), orders: make(chan order), deaths: make(chan os.Signal, 1)}
 	signal.Notify(w.deaths, syscall.SIGCHLD)
 	go w.listen(from)
-	out := w.run(s, lock, func() { _ = to.Encode(guardMessage{}) }) // listen notices a caller that has died
+	out := w.run(s, lock, func() { _ = to.Encode(message{}) }) // listen notices a caller that has died
 	out.Stuck = !finish(s)
-	_ = to.Encode(guardMessage{Ended: true, Outcome: out}) // as above
+	_ = to.Encode(message{Ended: true, Outcome: out}) // as above
 	return nil
 }
 
-// watch is the state of the guard.
+// watch is the state of the killer.
 type watch struct {
 	until  time.Time
 	orders chan order
@@ -86,7 +86,7 @@ func (w *watch) listen(from *gob.Decoder) {
 	}
 }
 
-// next waits for an event, and reports whether the processes may go on. All of the guard's waits
+// next waits for an event, and reports whether the processes may go on. All of the killer's waits
 // are this one, so none outlasts the permission.
 func (w *watch) next(deadline <-chan time.Time) (e event, allowed bool) {
 	select {

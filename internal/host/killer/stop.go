@@ -1,4 +1,4 @@
-package guard
+package killer
 
 import (
 	"os"
@@ -7,7 +7,7 @@ import (
 )
 
 // stopPace is the longest pause between looks at processes that are to stop. No signal tells
-// the guard that it has adopted one.
+// the killer that it has adopted one.
 const stopPace = 250 * time.Millisecond
 
 // stop asks all descendants to end, one process group at a time.

@@ -1,9 +1,9 @@
-// Package guard runs a command so that neither it nor its descendants outlive their permission.
+// Package killer runs a command so that neither it nor its descendants outlive their permission.
 //
-// The caller starts a second process, the guard, which starts the command. The guard kills
+// The caller starts a second process, the killer, which starts the command. The killer kills
 // everything below it when its time runs out or the caller dies. The caller does the same when the
-// guard dies. Both adopt orphans, so a process cannot escape by forking twice or by setsid.
-package guard
+// killer dies. Both adopt orphans, so a process cannot escape by forking twice or by setsid.
+package killer
 
 import (
 	"encoding/gob"
@@ -22,7 +22,7 @@ import (
 // Argument is the argument with which this program must call Main.
 const Argument = "guard"
 
-// The guard's descriptors.
+// The killer's descriptors.
 const callerFD, lockFD = 3, 4
 
 // Spec says what to run.
@@ -52,7 +52,7 @@ type Outcome struct {
 // KilledCode is what a shell reports of a killed process.
 const KilledCode = 128 + int(syscall.SIGKILL)
 
-// order is a message to the guard. Messages are in gob, since arguments need not be UTF-8.
+// order is a message to the killer. Messages are in gob, since arguments need not be UTF-8.
 type order struct {
 	Extend time.Duration
 	Signal syscall.Signal
@@ -60,21 +60,21 @@ type order struct {
 	Kill   bool
 }
 
-// guardMessage comes from the guard: one for the start, and one for the end.
-type guardMessage struct {
+// message comes from the killer: one for the start, and one for the end.
+type message struct {
 	Ended   bool
 	Outcome Outcome
 }
 
-// Process is a guarded command. One goroutine at a time may give it orders.
+// Process is a command under a killer. One goroutine at a time may give it orders.
 type Process struct {
 	orders  *gob.Encoder
 	started chan struct{}
 	ended   chan Outcome
 }
 
-// Start runs the command for d, unless Extend is called. The guard and the command inherit lock.
-// The caller must have no other children: if the guard dies, all are killed.
+// Start runs the command for d, unless Extend is called. The killer and the command inherit lock.
+// The caller must have no other children: if the killer dies, all are killed.
 func Start(s Spec, lock *Lock, d time.Duration) (*Process, error) {
 	began := time.Now()
 	err := errors.Join(adoptOrphans(), lock.mark(true))
@@ -90,7 +90,7 @@ func Start(s Spec, lock *Lock, d time.Duration) (*Process, error) {
 	}
 	ours, theirs := os.NewFile(uintptr(pair[0]), "guard"), os.NewFile(uintptr(pair[1]), "caller")
 	defer theirs.Close()
-	// After an upgrade, the program on disk is another one. In a session of its own, the guard
+	// After an upgrade, the program on disk is another one. In a session of its own, the killer
 	// survives a signal to the caller's process group.
 	cmd := &exec.Cmd{Path: proc.Self.Program(), Args: []string{os.Args[0], Argument}, ExtraFiles: []*os.File{theirs, lock.file},
 		Stdin: os.Stdin, Stdout: os.Stdout, Stderr: os.Stderr, SysProcAttr: &syscall.SysProcAttr{Setsid: true}}
@@ -102,7 +102,7 @@ func Start(s Spec, lock *Lock, d time.Duration) (*Process, error) {
 	p.send(d - time.Since(began))
 	go func() {
 		defer ours.Close()
-		var n guardMessage
+		var n message
 		for from := gob.NewDecoder(ours); from.Decode(&n) == nil && !n.Ended; {
 			close(p.started)
 		}
@@ -115,7 +115,7 @@ func Start(s Spec, lock *Lock, d time.Duration) (*Process, error) {
 	return p, nil
 }
 
-// send ignores errors: a guard that has gone has an outcome.
+// send ignores errors: a killer that has gone has an outcome.
 func (p *Process) send(message any) { _ = p.orders.Encode(message) }
 
 // Extend lets the command run for d from now on.

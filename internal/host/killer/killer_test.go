@@ -1,4 +1,4 @@
-package guard
+package killer
 
 import (
 	"context"
@@ -17,7 +17,7 @@ import (
 // patience bounds waits that take milliseconds on an idle machine.
 const patience = time.Minute
 
-// TestMain makes this program the guard, or a caller that a test can kill.
+// TestMain makes this program the killer, or a caller that a test can kill.
 func TestMain(m *testing.M) {
 	var err error
 	switch os.Args[len(os.Args)-1] {
@@ -86,7 +86,7 @@ func until(t *testing.T, what string, ready func() bool) {
 	}
 }
 
-// pids returns the guard and the family.
+// pids returns the killer and the family.
 func pids(t *testing.T) (all []int) {
 	t.Helper()
 	until(t, "the command", func() bool { return read("pids") != "" })
@@ -134,7 +134,7 @@ func TestTheCommandRunsBetweenItsHooks(t *testing.T) {
 func TestSignalsPass(t *testing.T) {
 	p := start(t, shell(`trap 'echo hup >>log' HUP; trap 'exit 3' INT; `+family+`; wait`))
 	all := pids(t)
-	check(t, syscall.Kill(all[0], syscall.SIGTERM)) // the guard drops it
+	check(t, syscall.Kill(all[0], syscall.SIGTERM)) // the killer drops it
 	p.Signal(syscall.SIGHUP)
 	until(t, "SIGHUP", func() bool { return strings.Contains(read("log"), "hup") })
 	p.Signal(syscall.SIGINT)
@@ -173,7 +173,7 @@ func TestNothingOutlivesTheCaller(t *testing.T) {
 		t.Errorf("unclean: %v, after %q", lock.Unclean, read("log"))
 	}
 	allGone(t, all[1:])
-	killAll(patience) // reaps the guard, if this process has adopted it
+	killAll(patience) // reaps the killer, if this process has adopted it
 }
 
 // If both die at once, the kernel kills the command, and the lock keeps a second one from starting.
