@@ -22,8 +22,8 @@ const (
 var errACL = refuse(gofakes3.ErrNotImplemented, "The ACLs are private and public-read. To let somebody else in, make a key: honeyant gateway key NAME")
 
 // cannedACL reports whether the request's header asks that anybody may read.
-func (c *call) cannedACL() (public bool, err error) {
-	switch c.r.Header.Get(aclHeader) {
+func (q *request) cannedACL() (public bool, err error) {
+	switch q.r.Header.Get(aclHeader) {
 	case "", "private", "bucket-owner-read", "bucket-owner-full-control":
 		return false, nil
 	case "public-read":
@@ -42,9 +42,9 @@ var (
 )
 
 // wantsPrivate reports whether the request's header asks that no other user gets in.
-func (c *call) wantsPrivate() bool {
-	acl := c.r.Header.Get(aclHeader)
-	return !c.reads() && (acl == "private" || acl == "bucket-owner-read")
+func (q *request) wantsPrivate() bool {
+	acl := q.r.Header.Get(aclHeader)
+	return !q.reads() && (acl == "private" || acl == "bucket-owner-read")
 }
 
 // checkPrivate refuses to call something private that others reach. The bucket need not exist.
@@ -76,11 +76,11 @@ func (c *call) checkOnlyWriter() error {
 
 // publicAs returns a record's Public. It is bound to the key, so that a file which is moved or
 // copied on a mount is private.
-func (c *call) publicAs(public bool) string {
+func (s standing) publicAs(key string, public bool) string {
 	if !public {
 		return ""
 	}
-	sum := sha256.Sum256([]byte(c.bucket + "/" + c.key))
+	sum := sha256.Sum256([]byte(s.name + "/" + key))
 	return hex.EncodeToString(sum[:16])
 }
 
@@ -145,11 +145,11 @@ func (c *call) receiveACL() (public bool, err error) {
 }
 
 func (c *call) getObjectACL() error {
-	o, err := c.object()
+	o, err := c.object(c.key)
 	if err != nil {
 		return err
 	}
-	return c.replyACL(o.Public == c.publicAs(true))
+	return c.replyACL(o.Public == c.publicAs(c.key, true))
 }
 
 func (c *call) putObjectACL() error {
@@ -157,7 +157,7 @@ func (c *call) putObjectACL() error {
 	if err != nil {
 		return err
 	}
-	return c.amend(func(r *record) { r.Public = c.publicAs(public) }, http.StatusOK)
+	return c.amend(func(r *record) { r.Public = c.publicAs(c.key, public) }, http.StatusOK)
 }
 
 func (c *call) getBucketACL() error { return c.replyACL(c.publisher != "") }
@@ -168,7 +168,7 @@ func (c *call) putBucketACL() error {
 		err = c.checkOnlyWriter()
 	}
 	if err == nil {
-		err = c.saveACL(c.root, public)
+		err = c.saveACL(public)
 	}
 	if err != nil {
 		return err

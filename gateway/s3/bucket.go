@@ -19,21 +19,34 @@ import (
 
 func isBucket(name string) bool { return name != "" && name[0] != '.' && checkKey(name) == nil }
 
-func (c *call) openBucket(name string) (*access.View, error) {
-	if isBucket(name) {
-		root, err := fresh(func() (*access.View, error) { return c.top.Sub(name) })
-		if err == nil {
-			return root.Staging(), nil
-		}
-		if !served.Missing(err) {
-			return nil, err
-		}
-	}
-	return nil, refuse(gofakes3.ErrNoSuchBucket, "There is no bucket %q.", name)
+// bucketDir changes the files of one bucket. It knows no request.
+type bucketDir struct {
+	root    *access.View
+	commits *commitLocks
+	work    served.Work
 }
 
-func (c *call) owner() *gofakes3.UserInfo {
-	return &gofakes3.UserInfo{ID: c.login.User, DisplayName: c.login.User}
+// openBucket leaves it to the caller to close the root.
+func (c *call) openBucket(name string) (standing, error) {
+	root, err := (*access.View)(nil), fs.ErrNotExist
+	if isBucket(name) {
+		root, err = fresh(func() (*access.View, error) { return c.top.Sub(name) })
+	}
+	if served.Missing(err) {
+		err = refuse(gofakes3.ErrNoSuchBucket, "There is no bucket %q.", name)
+	}
+	if err != nil {
+		return standing{}, err
+	}
+	s := standing{bucketDir: bucketDir{root.Staging(), &c.Server.commits, c.Work}, name: name, user: c.login.User}
+	if err := aclSetting.load(s.root, &s.publisher); err != nil {
+		return standing{}, cmp.Or(err, root.Close())
+	}
+	return s, nil
+}
+
+func (q *request) owner() *gofakes3.UserInfo {
+	return &gofakes3.UserInfo{ID: q.login.User, DisplayName: q.login.User}
 }
 
 func (c *call) listBuckets() error {
@@ -92,24 +105,19 @@ func (c *call) createBucket() error {
 		return err
 	}
 	made := false
-	root, err := c.openBucket(c.bucket)
-	if err != nil {
-		if made, err = makeBucket(c, public); err == nil {
-			root, err = c.openBucket(c.bucket)
+	if c.standing, err = c.openBucket(c.bucket); err != nil {
+		if made, err = c.makeBucket(public); err == nil {
+			c.standing, err = c.openBucket(c.bucket)
 		}
 		if err != nil {
 			return err
 		}
 	}
-	defer root.Close()
-	c.root = root
-	if c.standing, err = standingIn(root, c.login.User); err != nil {
-		return err
-	}
+	defer c.root.Close()
 	if !made {
-		err = checkAsAsked(c, public, config.Tags)
-	} else if err = c.saveACL(root, public); err == nil && config.Tags != nil {
-		err = tagsSetting.save(root, config.Tags)
+		err = c.checkAsAsked(public, config.Tags)
+	} else if err = c.saveACL(public); err == nil && config.Tags != nil {
+		err = tagsSetting.save(c.root, config.Tags)
 	}
 	if err != nil {
 		return err
@@ -119,7 +127,7 @@ func (c *call) createBucket() error {
 }
 
 // makeBucket makes the directory. made is false if another request was first.
-func makeBucket(c *call, public bool) (made bool, err error) {
+func (c *call) makeBucket(public bool) (made bool, err error) {
 	switch {
 	case gofakes3.ValidateBucketName(c.bucket) != nil:
 		err = refuse(gofakes3.ErrInvalidBucketName, "A bucket's name has 3 to 63 lower-case letters, digits, dots and hyphens.")
@@ -139,7 +147,7 @@ func makeBucket(c *call, public bool) (made bool, err error) {
 
 // checkAsAsked accepts a bucket that exists if it is what the request asks for, as the region
 // us-east-1 does. Clients that only make sure of the bucket go on after either refusal.
-func checkAsAsked(c *call, public bool, tags []tag) error {
+func (c *call) checkAsAsked(public bool, tags []tag) error {
 	if c.guest() {
 		return &failure{http.StatusConflict, gofakes3.ErrBucketAlreadyExists, explain(c.notPublic()).message}
 	}
@@ -234,12 +242,12 @@ var unset = map[string]gofakes3.ErrorCode{
 }
 
 // unconfigured answers questions about features that are always off, and refuses the rest.
-func (c *call) unconfigured(op string) error {
+func (a *answer) unconfigured(op string) error {
 	switch op {
 	case "GET bucket versioning":
-		return c.reply("VersioningConfiguration", struct{}{})
+		return a.reply("VersioningConfiguration", struct{}{})
 	case "GET bucket requestPayment":
-		return c.reply("RequestPaymentConfiguration", struct{ Payer string }{"BucketOwner"})
+		return a.reply("RequestPaymentConfiguration", struct{ Payer string }{"BucketOwner"})
 	}
 	if code, ok := unset[strings.TrimPrefix(op, "GET bucket ")]; ok {
 		return refuse(code, "The bucket has no such configuration.")

@@ -18,7 +18,7 @@ var signedBody = "10000;chunk-signature=b474d8862b1487a5145d686f57f013e54db672ce
 	"x-amz-trailer-signature:d81f82fc3505edab99d459891051a732e8730629a2e4a59689829ca17fe2e435\r\n\r\n"
 
 func decodeSigned(body string) (string, error) {
-	c := &call{login: users.Key{Secret: "wJalrXUtnFEMI/K7MDENG/bPxRfiCYEXAMPLEKEY"}, r: &http.Request{Body: io.NopCloser(strings.NewReader(body)), Header: http.Header{
+	c := &request{login: users.Key{Secret: "wJalrXUtnFEMI/K7MDENG/bPxRfiCYEXAMPLEKEY"}, r: &http.Request{Body: io.NopCloser(strings.NewReader(body)), Header: http.Header{
 		"Authorization":        {"AWS4-HMAC-SHA256 Credential=ID/20130524/us-east-1/s3/aws4_request,Signature=106e2a8a18243abcf37539882f36619c00e2dfc72633413f02d3b74544bfeb8e"},
 		"X-Amz-Content-Sha256": {"STREAMING-AWS4-HMAC-SHA256-PAYLOAD-TRAILER"},
 		"X-Amz-Date":           {"20130524T000000Z"},

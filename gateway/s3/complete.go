@@ -54,58 +54,57 @@ type namedPart struct {
 	More       []element `xml:",any"`
 }
 
-func (c *call) completeUpload() error {
-	dir, m, missing := c.upload()
-	if err := m.Sum.take(c.r.Header); err != nil {
+func (u *upload) completeUpload() error {
+	if err := u.Sum.take(u.r.Header); err != nil {
 		return err
 	}
 	var request struct {
 		Parts []namedPart `xml:"Part"`
 	}
-	if err := c.decode(document{"CompleteMultipartUpload", maxList, maxParts}, &request); err != nil {
+	if err := u.decode(document{"CompleteMultipartUpload", maxList, maxParts}, &request); err != nil {
 		return err
 	}
-	r := record{Headers: m.Headers, Tags: m.Tags, Public: m.Public, Upload: c.query.Get("uploadId")}
-	if o, err := c.object(); err == nil && o.Upload == r.Upload && uploadID.MatchString(r.Upload) { // the first answer was lost
-		if err := c.syncNearest(path.Dir(c.key)); err != nil {
+	r := record{Headers: u.Headers, Tags: u.Tags, Public: u.Public, Upload: u.query.Get("uploadId")}
+	if o, err := u.object(u.key); err == nil && o.Upload == r.Upload && uploadID.MatchString(r.Upload) { // the first answer was lost
+		if err := u.syncNearest(path.Dir(u.key)); err != nil {
 			return err
 		}
-		return c.completed(dir, o.record)
+		return u.completed(o.record)
 	}
-	if missing != nil {
-		return missing
+	if u.missing != nil {
+		return u.missing
 	}
-	size, err := c.checkParts(dir, request.Parts, m.Sum, &r)
+	size, err := u.checkParts(request.Parts, &r)
 	if err != nil {
 		return err
 	}
 	for i := range request.Parts {
 		request.Parts[i].More = nil
 	}
-	c.release() // joining may take long
-	if want := c.r.Header.Get("X-Amz-Mp-Object-Size"); want != "" && want != strconv.FormatInt(size, 10) {
+	u.release() // joining may take long
+	if want := u.r.Header.Get("X-Amz-Mp-Object-Size"); want != "" && want != strconv.FormatInt(size, 10) {
 		return refuse(gofakes3.ErrInvalidRequest, "The parts have %d bytes, not %s.", size, want)
 	}
-	c.r.Header.Set("If-Match", cmp.Or(c.r.Header.Get("If-Match"), m.IfMatch))
-	c.r.Header.Set("If-None-Match", cmp.Or(c.r.Header.Get("If-None-Match"), m.IfNoneMatch))
-	if err := c.store(&r, func(f *os.File, replaced int64) error { return c.join(f, dir, request.Parts, min(replaced, size)) }); err != nil {
+	u.r.Header.Set("If-Match", cmp.Or(u.r.Header.Get("If-Match"), u.IfMatch))
+	u.r.Header.Set("If-None-Match", cmp.Or(u.r.Header.Get("If-None-Match"), u.IfNoneMatch))
+	if err := u.store(&r, func(f *os.File, replaced int64) error { return u.join(f, request.Parts, min(replaced, size)) }); err != nil {
 		return err
 	}
-	return c.completed(dir, r)
+	return u.completed(r)
 }
 
-func (c *call) completed(dir string, r record) error {
-	c.removeUpload(dir) // the object is safe, and what stays expires
-	return c.reply("CompleteMultipartUploadResult", struct {
+func (u *upload) completed(r record) error {
+	u.removeUpload(u.parts) // the object is safe, and what stays expires
+	return u.reply("CompleteMultipartUploadResult", struct {
 		Location, Bucket, Key, ETag string
 		Checksum                    []element
-	}{c.r.URL.EscapedPath(), c.bucket, c.key, r.ETag, r.checksumXML()})
+	}{u.r.URL.EscapedPath(), u.bucket, u.key, r.ETag, r.checksumXML()})
 }
 
 // eachPart opens the parts in turn.
-func (c *call) eachPart(dir string, named []namedPart, visit func(namedPart, *object) error) error {
+func (u *upload) eachPart(named []namedPart, visit func(namedPart, *object) error) error {
 	for _, n := range named {
-		o, err := openObject(c.root, partName(dir, n.PartNumber))
+		o, err := openObject(u.root, partName(u.parts, n.PartNumber))
 		if err == nil {
 			if err = errNoKey; strings.Trim(n.ETag, `"`) == strings.Trim(o.ETag, `"`) {
 				err = visit(n, o)
@@ -115,7 +114,7 @@ func (c *call) eachPart(dir string, named []namedPart, visit func(namedPart, *ob
 		if err == errNoKey {
 			return refuse(gofakes3.ErrInvalidPart, "Part %d is missing, or has another ETag or checksum.", n.PartNumber)
 		}
-		if err := cmp.Or(err, c.beat()); err != nil {
+		if err := cmp.Or(err, u.beat()); err != nil {
 			return err
 		}
 	}
@@ -123,7 +122,7 @@ func (c *call) eachPart(dir string, named []namedPart, visit func(namedPart, *ob
 }
 
 // checkParts compares the parts with what the client says of them, and gives r their sums.
-func (c *call) checkParts(dir string, named []namedPart, whole wholeSum, r *record) (size int64, err error) {
+func (u *upload) checkParts(named []namedPart, r *record) (size int64, err error) {
 	if len(named) == 0 {
 		return 0, refuse(gofakes3.ErrMalformedXML, "The request names no part.")
 	}
@@ -133,17 +132,17 @@ func (c *call) checkParts(dir string, named []namedPart, whole wholeSum, r *reco
 		}
 	}
 	etags := md5.New()
-	err = c.eachPart(dir, named, func(n namedPart, o *object) (err error) {
+	err = u.eachPart(named, func(n namedPart, o *object) (err error) {
 		for _, e := range slices.DeleteFunc(n.More, func(e element) bool { return e.Value == "" }) {
 			if algorithm, ok := strings.CutPrefix(e.XMLName.Local, "Checksum"); ok {
-				if sum, err := c.sumOf(o, headerOf(algorithm)); sum != e.Value {
+				if sum, err := u.sumOf(o, headerOf(algorithm)); sum != e.Value {
 					return cmp.Or[error](err, errNoKey)
 				}
 			}
 		}
 		p := part{Size: o.Size}
-		if whole.Header != "" {
-			p.Sum, err = c.sumOf(o, whole.Header)
+		if u.Sum.Header != "" {
+			p.Sum, err = u.sumOf(o, u.Sum.Header)
 		}
 		sum, _ := hex.DecodeString(strings.Trim(n.ETag, `"`)) // up to the hyphen of a copied part
 		etags.Write(sum)
@@ -154,28 +153,28 @@ func (c *call) checkParts(dir string, named []namedPart, whole wholeSum, r *reco
 		return 0, err
 	}
 	r.ETag = fmt.Sprintf(`"%x-%d"`, etags.Sum(nil), len(named))
-	r.Checksums, err = whole.verify(r.Parts)
+	r.Checksums, err = u.Sum.verify(r.Parts)
 	return size, err
 }
 
-func (c *call) join(f *os.File, dir string, named []namedPart, staged int64) error {
+func (u *upload) join(f *os.File, named []namedPart, staged int64) error {
 	if err := door.Stage(f, staged); err != nil {
 		return err
 	}
-	return c.eachPart(dir, named, func(_ namedPart, o *object) error { return c.copyFrom(f, o, o.Size) })
+	return u.eachPart(named, func(_ namedPart, o *object) error { return u.copyFrom(f, o, o.Size) })
 }
 
 // beat is Step for work that may outlast the client's patience. Clients expect spaces, and then a
 // result or an error.
-func (c *call) beat() error {
-	if c.spoke.IsZero() {
-		c.spoke = time.Now()
+func (a *answer) beat() error {
+	if a.spoke.IsZero() {
+		a.spoke = time.Now()
 	}
-	if time.Since(c.spoke) > heartbeat {
-		c.start(http.StatusOK)
-		io.WriteString(c.w, " ")
-		http.NewResponseController(c.w).Flush()
-		c.spoke = time.Now()
+	if time.Since(a.spoke) > heartbeat {
+		a.start(http.StatusOK)
+		io.WriteString(a.w, " ")
+		http.NewResponseController(a.w).Flush()
+		a.spoke = time.Now()
 	}
-	return c.Step()
+	return a.work.Step()
 }

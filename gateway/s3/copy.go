@@ -40,16 +40,12 @@ func (c *call) openSource() (*object, error) {
 	if err := c.mayUse(bucket); err != nil {
 		return nil, err
 	}
-	root, err := c.openBucket(bucket)
+	from, err := c.openBucket(bucket)
 	if err != nil {
 		return nil, err
 	}
-	defer root.Close()
-	from := &call{Server: c.Server, login: c.login, bucket: bucket, key: key, root: root}
-	if from.standing, err = standingIn(root, c.login.User); err != nil {
-		return nil, err
-	}
-	o, err := from.openToRead()
+	defer from.root.Close()
+	o, err := from.openToRead(key)
 	if err != nil {
 		return nil, err
 	}
@@ -71,8 +67,8 @@ func (c *call) openSource() (*object, error) {
 }
 
 // copyFrom appends size bytes of o to f.
-func (c *call) copyFrom(f *os.File, o *object, size int64) error {
-	n, err := c.Copy(f, o.File, size)
+func (b bucketDir) copyFrom(f *os.File, o *object, size int64) error {
+	n, err := b.work.Copy(f, o.File, size)
 	if err != nil {
 		return err
 	}
@@ -84,8 +80,8 @@ func (c *call) copyFrom(f *os.File, o *object, size int64) error {
 }
 
 // replaces reads a directive of a copy.
-func (c *call) replaces(what string) (bool, error) {
-	directive := c.r.Header.Get("X-Amz-" + what + "-Directive")
+func (q *request) replaces(what string) (bool, error) {
+	directive := q.r.Header.Get("X-Amz-" + what + "-Directive")
 	if directive != "" && directive != "COPY" && directive != "REPLACE" {
 		return false, refuse(gofakes3.ErrInvalidArgument, "A directive is COPY or REPLACE.")
 	}
@@ -135,8 +131,8 @@ func (c *call) copyObject() error {
 	return c.copied("CopyObjectResult", r)
 }
 
-func (c *call) copied(name string, r record) error {
-	return c.reply(name, struct {
+func (a *answer) copied(name string, r record) error {
+	return a.reply(name, struct {
 		ETag         string
 		LastModified gofakes3.ContentTime
 		Checksum     []element
@@ -144,14 +140,14 @@ func (c *call) copied(name string, r record) error {
 }
 
 // copyPart writes the range that the request names to f.
-func (c *call) copyPart(f *os.File) error {
-	o, err := c.openSource()
+func (u *upload) copyPart(f *os.File) error {
+	o, err := u.openSource()
 	if err != nil {
 		return err
 	}
 	defer o.Close()
 	first, last := int64(0), o.Size-1
-	if text := c.r.Header.Get(copySource + "-Range"); text != "" {
+	if text := u.r.Header.Get(copySource + "-Range"); text != "" {
 		_, err := fmt.Sscanf(text+"\n", "bytes=%d-%d\n", &first, &last)
 		if err != nil || first < 0 || first > last {
 			return refuse(gofakes3.ErrInvalidArgument, "Write the range as bytes=FIRST-LAST.")
@@ -166,5 +162,5 @@ func (c *call) copyPart(f *os.File) error {
 	if err := door.Stage(f, last-first+1); err != nil {
 		return err
 	}
-	return c.copyFrom(f, o, last-first+1)
+	return u.copyFrom(f, o, last-first+1)
 }

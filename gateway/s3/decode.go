@@ -33,8 +33,8 @@ const (
 )
 
 // text reads the request's verified body. A long one takes a place until release.
-func (c *call) text(limit int64) ([]byte, error) {
-	body, err := c.payload()
+func (q *request) text(limit int64) ([]byte, error) {
+	body, err := q.payload()
 	if err != nil {
 		return nil, err
 	}
@@ -46,26 +46,26 @@ func (c *call) text(limit int64) ([]byte, error) {
 		size = limit
 	}
 	if size > hugeBody {
-		err = c.takePlace(c.huge)
+		err = q.takePlace(q.huge)
 	}
 	if size > maxSetting && err == nil {
-		err = c.takePlace(c.bodies)
+		err = q.takePlace(q.bodies)
 	}
 	if err != nil {
 		return nil, err
 	}
 	buf := bytes.NewBuffer(make([]byte, 0, max(body.size, 0)))
-	if _, err := c.Receive(io.MultiWriter(buf, body), http.MaxBytesReader(nil, io.NopCloser(body), limit), body.size); err != nil {
+	if _, err := q.work.Receive(io.MultiWriter(buf, body), http.MaxBytesReader(nil, io.NopCloser(body), limit), body.size); err != nil {
 		return nil, err
 	}
 	return buf.Bytes(), body.verify()
 }
 
-func (c *call) takePlace(among chan struct{}) error {
-	c.Pause()
+func (q *request) takePlace(among chan struct{}) error {
+	q.work.Pause()
 	select {
 	case among <- struct{}{}:
-		c.places = append(c.places, among)
+		q.places = append(q.places, among)
 		return nil
 	case <-time.After(bodyWait):
 		return refuse(gofakes3.ErrSlowDown, "Other long lists are being read; try again.")
@@ -73,18 +73,18 @@ func (c *call) takePlace(among chan struct{}) error {
 }
 
 // release says that a long body and what was decoded from it are gone, or small.
-func (c *call) release() {
-	for _, among := range c.places {
+func (q *request) release() {
+	for _, among := range q.places {
 		<-among
 	}
-	c.places = nil
+	q.places = nil
 }
 
 var errNoBody = refuse(gofakes3.ErrMalformedXML, "The request needs a body.")
 
 // decode reads the request's XML into v.
-func (c *call) decode(d document, v any) error {
-	text, err := c.text(d.bytes)
+func (q *request) decode(d document, v any) error {
+	text, err := q.text(d.bytes)
 	if err != nil {
 		return err
 	}

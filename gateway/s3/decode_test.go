@@ -37,7 +37,7 @@ func TestLongListsAreRefusedBeforeTheyAreDecoded(t *testing.T) {
 	full := strings.Repeat("<Object><Key>"+strings.Repeat(strings.Repeat("&amp;", 199)+"/", 4)+"a</Key></Object>", maxPage)
 	s.same(s.signed("POST /pot?delete", "<Delete><Quiet>true</Quiet>"+full+"</Delete>")[:3], "200")
 
-	_, err := (&call{r: s.request("POST /", strings.Repeat(" ", maxList+1))}).text(maxList) // has no means to read
+	_, err := (&request{r: s.request("POST /", strings.Repeat(" ", maxList+1))}).text(maxList) // has no means to read
 	s.same(fmt.Sprint(explain(err).code), "MaxMessageLengthExceeded")
 }
 

@@ -61,8 +61,8 @@ func (c *call) deleteObjects() error {
 }
 
 // remove deletes a key if it exists. A directory is left to prune.
-func (c *call) remove(o gofakes3.ObjectID) error {
-	if err := errors.Join(checkKey(o.Key), c.Step()); err != nil {
+func (b bucketDir) remove(o gofakes3.ObjectID) error {
+	if err := errors.Join(checkKey(o.Key), b.work.Step()); err != nil {
 		return err
 	}
 	if o.VersionID != "" && o.VersionID != "null" {
@@ -72,18 +72,18 @@ func (c *call) remove(o gofakes3.ObjectID) error {
 	if err != nil {
 		return err
 	}
-	if err := c.root.MayRemove(o.Key); err != nil {
+	if err := b.root.MayRemove(o.Key); err != nil {
 		return unlessGone(err)
 	}
-	err = c.ifUnchanged(o.Key, meets, func() error {
+	err = b.ifUnchanged(o.Key, meets, func() error {
 		name, folder := strings.CutSuffix(o.Key, "/")
-		info, err := c.root.Lstat(name)
+		info, err := b.root.Lstat(name)
 		switch {
 		case err != nil, info.IsDir() != folder:
 		case folder:
-			err = c.mark(name, record{Implied: true})
+			err = b.mark(name, record{Implied: true})
 		default:
-			err = c.root.Remove(name)
+			err = b.root.Remove(name)
 		}
 		if served.Missing(err) || errors.Is(err, syscall.ESTALE) {
 			return nil

@@ -84,8 +84,8 @@ func (f *form) signer() (id string, signedWith func(secret string) bool, err err
 }
 
 // openForm turns a form into the request that would put its file.
-func (c *call) openForm() error {
-	f, err := readForm(c.r.Header.Get("Content-Type"), c.r.Body)
+func (q *request) openForm() error {
+	f, err := readForm(q.r.Header.Get("Content-Type"), q.r.Body)
 	if err != nil {
 		return err
 	}
@@ -93,7 +93,7 @@ func (c *call) openForm() error {
 	if err != nil {
 		return err
 	}
-	key, err := c.users.S3Key(id)
+	key, err := q.users.S3Key(id)
 	switch {
 	case err != nil:
 		return err
@@ -104,7 +104,7 @@ func (c *call) openForm() error {
 	case f.fields["key"] == "":
 		return refuse(gofakes3.ErrInvalidArgument, "The form needs a field named key before the file.")
 	}
-	c.login, c.form, c.key, f.fields["bucket"] = key, f, f.fields["key"], c.bucket
+	q.login, q.form, q.key, f.fields["bucket"] = key, f, f.fields["key"], q.bucket
 	text, err := base64.StdEncoding.DecodeString(f.fields["policy"])
 	if err != nil {
 		return errFormPolicy
@@ -114,8 +114,8 @@ func (c *call) openForm() error {
 		return err
 	}
 	size.Reader = f.file
-	c.r.Body, c.r.ContentLength = io.NopCloser(size), -1
-	c.r.Header, err = f.headers()
+	q.r.Body, q.r.ContentLength = io.NopCloser(size), -1
+	q.r.Header, err = f.headers()
 	return err
 }
 
@@ -152,8 +152,6 @@ func (c *call) postObject() error {
 	if err != nil {
 		return err
 	}
-	c.w.Header().Set("ETag", r.ETag)
-	r.setChecksums(c.w.Header())
 	target := c.form.fields["success_action_redirect"]
 	if target == "" {
 		target = c.form.fields["redirect"]

@@ -32,7 +32,7 @@ func FuzzSignature(f *testing.F) {
 		if date != "" {
 			r.Header.Set("X-Amz-Date", fill(date))
 		}
-		c := &call{Server: server, r: r, query: r.URL.Query(), bucket: "pot", key: "a"}
+		c := &request{Server: server, r: r, query: r.URL.Query(), bucket: "pot", key: "a"}
 		name := c.operation()
 		c.identify(name, operations[name])
 		newChunks(r, "")

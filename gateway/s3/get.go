@@ -106,7 +106,7 @@ func matches(list, etag string) bool {
 var laterRange = regexp.MustCompile(`^bytes=0*[1-9]`)
 
 func (c *call) getObject() error {
-	o, err := c.openToRead()
+	o, err := c.openToRead(c.key)
 	if err != nil {
 		return err
 	}

@@ -186,8 +186,8 @@ func (l *listing) add(key string, o *object) error {
 }
 
 // encode writes a key as the request wants it.
-func (c *call) encode(key string) string {
-	if c.query.Get("encoding-type") != "url" {
+func (q *request) encode(key string) string {
+	if q.query.Get("encoding-type") != "url" {
 		return key
 	}
 	return respell.Replace(url.QueryEscape(key))
@@ -201,11 +201,11 @@ func readsAlike(text string) bool {
 }
 
 // number returns a parameter of the query, cut down to limit.
-func (c *call) number(name string, otherwise, limit int) (int, error) {
-	if c.query.Get(name) == "" {
+func (q *request) number(name string, otherwise, limit int) (int, error) {
+	if q.query.Get(name) == "" {
 		return otherwise, nil
 	}
-	n, err := strconv.Atoi(c.query.Get(name))
+	n, err := strconv.Atoi(q.query.Get(name))
 	if err != nil || n < 0 {
 		return 0, refuse(gofakes3.ErrInvalidArgument, "%s must be a number, 0 or more.", name)
 	}

@@ -78,31 +78,31 @@ func (c *call) createUpload() error {
 }
 
 // writeWhole makes a file of an upload.
-func (c *call) writeWhole(name string, r *record, fill func(*os.File) error) error {
+func (b bucketDir) writeWhole(name string, r *record, fill func(*os.File) error) error {
 	temp := served.Beside(name, served.TempPrefix)
-	f, err := c.root.OpenFile(temp, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	f, err := b.root.OpenFile(temp, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
 		return err
 	}
 	defer f.Close()
 	if err = fill(f); err == nil {
-		err = c.seal(f, temp, r)
+		err = b.seal(f, temp, r)
 	}
 	if err == nil {
-		err = c.root.Rename(temp, name)
+		err = b.root.Rename(temp, name)
 	}
 	if err != nil {
-		c.root.Remove(temp) // or it goes with the upload
+		b.root.Remove(temp) // or it goes with the upload
 		return err
 	}
-	return c.root.SyncDir(path.Dir(name))
+	return b.root.SyncDir(path.Dir(name))
 }
 
-func (c *call) readManifest(id string) (m manifest, err error) {
+func (b bucketDir) readManifest(id string) (m manifest, err error) {
 	if !uploadID.MatchString(id) {
 		return m, errNoUpload
 	}
-	text, err := c.root.ReadFile(path.Join(uploadDir(id), manifestName))
+	text, err := b.root.ReadFile(path.Join(uploadDir(id), manifestName))
 	if pruned(err) {
 		return m, errNoUpload
 	}
@@ -112,66 +112,73 @@ func (c *call) readManifest(id string) (m manifest, err error) {
 	return m, err
 }
 
-// upload finds the upload that the request names.
-func (c *call) upload() (dir string, m manifest, err error) {
+// upload is a request about a multipart upload that has begun.
+type upload struct {
+	*call
+	manifest
+	parts   string // their directory
+	missing error  // why the request cannot use the upload
+}
+
+// findUpload finds the upload that the request names. The request may repeat its ACL and tags.
+func (c *call) findUpload() *upload {
 	id := c.query.Get("uploadId")
-	m, err = c.readManifest(id)
-	if err == nil && m.Key != c.key {
-		err = errNoUpload
+	m, missing := c.readManifest(id)
+	switch r, err := c.described(); {
+	case missing != nil:
+	case m.Key != c.key:
+		missing = errNoUpload
+	case err != nil, c.r.Header.Get(aclHeader) != "" && r.Public != m.Public, r.Tags != nil && !slices.Equal(r.Tags, m.Tags):
+		missing = refuse(gofakes3.ErrInvalidArgument, "The ACL and the tags are set when an upload is created.")
 	}
-	if err == nil && !c.repeats(m) {
-		err = refuse(gofakes3.ErrInvalidArgument, "The ACL and the tags are set when an upload is created.")
-	}
-	return uploadDir(id), m, err
+	return &upload{c, m, uploadDir(id), missing}
 }
 
-// repeats reports whether the request's ACL and tags, if it has any, are those of the upload.
-func (c *call) repeats(m manifest) bool {
-	r, err := c.described()
-	return err == nil && (c.r.Header.Get(aclHeader) == "" || r.Public == m.Public) && (r.Tags == nil || slices.Equal(r.Tags, m.Tags))
+// inUpload makes an operation of one that needs the upload.
+func inUpload(handle func(*upload) error) func(*call) error {
+	return func(c *call) error {
+		u := c.findUpload()
+		if u.missing != nil {
+			return u.missing
+		}
+		return handle(u)
+	}
 }
 
-func (c *call) putPart() error {
-	dir, _, err := c.upload()
-	if err != nil {
-		return err
-	}
-	number, err := c.number("partNumber", 0, maxParts+1)
+func (u *upload) putPart() error {
+	number, err := u.number("partNumber", 0, maxParts+1)
 	if err != nil || number < 1 || number > maxParts {
 		return refuse(gofakes3.ErrInvalidArgument, "Parts have the numbers 1 to %d.", maxParts)
 	}
 	var r record
-	fill := func(f *os.File) error { return c.receive(f, &r, c.r.ContentLength) } // a part counts once it is in an object
-	copied := c.r.Header.Get(copySource) != ""
+	fill := func(f *os.File) error { return u.receive(f, &r, u.r.ContentLength) } // a part counts once it is in an object
+	copied := u.r.Header.Get(copySource) != ""
 	if copied {
-		fill = c.copyPart
+		fill = u.copyPart
 	}
-	switch err := c.writeWhole(partName(dir, number), &r, fill); {
+	switch err := u.writeWhole(partName(u.parts, number), &r, fill); {
 	case pruned(err):
 		return errNoUpload
 	case err != nil:
 		return err
 	case copied:
-		return c.copied("CopyPartResult", r)
+		return u.copied("CopyPartResult", r)
 	}
-	return c.stored(r)
+	u.stored(r)
+	return u.done(http.StatusOK)
 }
 
-func (c *call) abortUpload() error {
-	dir, _, err := c.upload()
-	if err != nil {
+func (u *upload) abortUpload() error {
+	if err := errors.Join(u.removeUpload(u.parts), u.root.SyncDir(served.Uploads)); err != nil {
 		return err
 	}
-	if err := errors.Join(c.removeUpload(dir), c.root.SyncDir(served.Uploads)); err != nil {
-		return err
-	}
-	return c.done(http.StatusNoContent)
+	return u.done(http.StatusNoContent)
 }
 
 // removeUpload begins with the manifest, so that a crash leaves no upload with half of its parts.
-func (c *call) removeUpload(dir string) error {
-	if err := c.root.Remove(path.Join(dir, manifestName)); err != nil && !pruned(err) {
+func (b bucketDir) removeUpload(dir string) error {
+	if err := b.root.Remove(path.Join(dir, manifestName)); err != nil && !pruned(err) {
 		return err
 	}
-	return c.root.RemoveAll(dir, c.Step)
+	return b.root.RemoveAll(dir, b.work.Step)
 }

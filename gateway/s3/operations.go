@@ -61,10 +61,10 @@ var operations = map[string]operation{
 
 	"GET bucket uploads":             {handle: (*call).listUploads},
 	"POST object uploads":            {handle: (*call).createUpload, takes: conditions + description},
-	"PUT object partNumber uploadId": {handle: (*call).putPart, takes: description + origin + "body Copy-Source-Range"},
-	"GET object uploadId":            {handle: (*call).listParts},
-	"POST object uploadId":           {handle: (*call).completeUpload, takes: conditions + description + "body Mp-Object-Size"},
-	"DELETE object uploadId":         {handle: (*call).abortUpload},
+	"PUT object partNumber uploadId": {handle: inUpload((*upload).putPart), takes: description + origin + "body Copy-Source-Range"},
+	"GET object uploadId":            {handle: inUpload((*upload).listParts)},
+	"POST object uploadId":           {handle: func(c *call) error { return c.findUpload().completeUpload() }, takes: conditions + description + "body Mp-Object-Size"},
+	"DELETE object uploadId":         {handle: inUpload((*upload).abortUpload)},
 }
 
 // parameters do not select an operation. Any other name does, so that an unknown "PUT ?feature"
@@ -74,16 +74,16 @@ var parameters = strings.Fields(`bucket-region continuation-token delimiter enco
 	upload-id-marker version-id-marker`)
 
 // operation returns the request's name in operations.
-func (c *call) operation() string {
-	words := []string{c.r.Method, "object"}
-	if c.bucket == "" {
+func (q *request) operation() string {
+	words := []string{q.r.Method, "object"}
+	if q.bucket == "" {
 		words[1] = "/"
-	} else if c.key == "" {
+	} else if q.key == "" {
 		words[1] = "bucket"
 	}
-	for name := range c.query {
+	for name := range q.query {
 		switch {
-		case slices.Contains(parameters, name), name == "versionId" && c.query.Get(name) == "null":
+		case slices.Contains(parameters, name), name == "versionId" && q.query.Get(name) == "null":
 		case strings.HasPrefix(strings.ToLower(name), "x-"), strings.HasPrefix(name, "response-"):
 		default:
 			words = append(words, name)
@@ -102,36 +102,36 @@ var anywhere = strings.Fields(`Algorithm Api-Version Bypass-Governance-Retention
 var errStorageClass = &failure{http.StatusBadRequest, "InvalidStorageClass",
 	"The only storage class is STANDARD. A directory's policy chooses copies and stores; see: honeyant policy"}
 
-func (c *call) reads() bool { return c.r.Method == http.MethodGet || c.r.Method == http.MethodHead }
+func (q *request) reads() bool { return q.r.Method == http.MethodGet || q.r.Method == http.MethodHead }
 
 // understand refuses a request that asks for more than op does. A change with an unknown header of
 // S3's is refused, since the header may ask for protection.
-func (c *call) understand(op operation) error {
+func (q *request) understand(op operation) error {
 	// The newer SDKs name the operation, which shows that they mean another bucket and key.
-	if id := c.query.Get("x-id"); c.key == "" && (strings.HasSuffix(id, "Object") || strings.Contains(id, "Part")) {
+	if id := q.query.Get("x-id"); q.key == "" && (strings.HasSuffix(id, "Object") || strings.Contains(id, "Part")) {
 		return refuse(gofakes3.ErrInvalidRequest, "%s needs a key. %s", id, hostAdvice)
 	}
 	takes := strings.Fields(op.takes)
-	for header, values := range c.r.Header {
+	for header, values := range q.r.Header {
 		name, own := strings.CutPrefix(header, "X-Amz-")
 		switch {
 		case slices.Contains(takes, name), own && slices.Contains(anywhere, name):
 		case strings.HasPrefix(header, metaPrefix), strings.HasPrefix(header, checksumPrefix):
 		case own && strings.EqualFold(values[0], "false"):
-		case c.reads() && !strings.HasPrefix(name, "Server-Side-Encryption"):
+		case q.reads() && !strings.HasPrefix(name, "Server-Side-Encryption"):
 		case own, strings.HasPrefix(name, "If-"), name == "Content-Range":
 			return refuse(gofakes3.ErrNotImplemented, "%s is not supported in this request.", header)
 		}
 	}
 	for _, header := range []string{"X-Amz-Expected-Bucket-Owner", "X-Amz-Source-Expected-Bucket-Owner"} {
-		if owner := c.r.Header.Get(header); owner != "" && owner != c.login.User {
+		if owner := q.r.Header.Get(header); owner != "" && owner != q.login.User {
 			return denied("The bucket does not have the expected owner.")
 		}
 	}
-	if class := c.r.Header.Get("X-Amz-Storage-Class"); class != "" && class != string(gofakes3.StorageStandard) {
+	if class := q.r.Header.Get("X-Amz-Storage-Class"); class != "" && class != string(gofakes3.StorageStandard) {
 		return errStorageClass
 	}
-	if c.r.ContentLength > 0 && !c.reads() && !slices.Contains(takes, "body") {
+	if q.r.ContentLength > 0 && !q.reads() && !slices.Contains(takes, "body") {
 		return errBody
 	}
 	return nil

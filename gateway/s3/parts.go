@@ -54,15 +54,15 @@ func (r record) sumsOf(p part) map[string]string {
 }
 
 // selectPart turns a request's partNumber into a range, and returns the part's checksums.
-func (c *call) selectPart(o *object, h http.Header) (map[string]string, error) {
+func (q *request) selectPart(o *object, h http.Header) (map[string]string, error) {
 	parts := o.parts()
-	number, err := c.number("partNumber", 0, maxParts+1)
+	number, err := q.number("partNumber", 0, maxParts+1)
 	switch {
 	case err != nil || number < 1 || number > max(len(parts), 1):
 		return nil, &failure{http.StatusRequestedRangeNotSatisfiable, "InvalidPartNumber", fmt.Sprintf("The object has the parts 1 to %d.", max(len(parts), 1))}
 	case len(parts) == 0:
 		return nil, nil
-	case c.r.Header.Get("Range") != "":
+	case q.r.Header.Get("Range") != "":
 		return nil, refuse(gofakes3.ErrInvalidRequest, "Give either Range or partNumber.")
 	}
 	first := int64(0)
@@ -71,8 +71,8 @@ func (c *call) selectPart(o *object, h http.Header) (map[string]string, error) {
 	}
 	p := parts[number-1]
 	h.Set("X-Amz-Mp-Parts-Count", strconv.Itoa(len(parts)))
-	c.r.Header.Del("If-Range")
-	c.r.Header.Set("Range", fmt.Sprintf("bytes=%d-%d", first, first+p.Size-1))
+	q.r.Header.Del("If-Range")
+	q.r.Header.Set("Range", fmt.Sprintf("bytes=%d-%d", first, first+p.Size-1))
 	return o.sumsOf(p), nil
 }
 
@@ -92,9 +92,9 @@ type partsPage struct {
 }
 
 // newPartsPage reads the parameters of the page.
-func (c *call) newPartsPage() (page partsPage, err error) {
-	limit, limitErr := c.number("max-parts", maxPage, maxPage)
-	marker, markerErr := c.number("part-number-marker", 0, maxParts)
+func (q *request) newPartsPage() (page partsPage, err error) {
+	limit, limitErr := q.number("max-parts", maxPage, maxPage)
+	marker, markerErr := q.number("part-number-marker", 0, maxParts)
 	return partsPage{PartNumberMarker: marker, MaxParts: limit}, cmp.Or(limitErr, markerErr)
 }
 
@@ -113,7 +113,7 @@ func (c *call) getAttributes() error {
 	c.query.Set("max-parts", c.r.Header.Get("X-Amz-Max-Parts"))
 	c.query.Set("part-number-marker", c.r.Header.Get("X-Amz-Part-Number-Marker"))
 	page, pageErr := c.newPartsPage()
-	o, err := c.object()
+	o, err := c.object(c.key)
 	if err := cmp.Or(err, pageErr); err != nil {
 		return err
 	}

@@ -52,9 +52,9 @@ type payload struct {
 	verified map[string]string
 }
 
-func (c *call) payload() (p *payload, err error) {
-	h := c.r.Header
-	p = &payload{Reader: c.r.Body, size: c.r.ContentLength, header: h, md5: md5.New(), sums: map[string]hash.Hash{}, verified: map[string]string{}}
+func (q *request) payload() (p *payload, err error) {
+	h := q.r.Header
+	p = &payload{Reader: q.r.Body, size: q.r.ContentLength, header: h, md5: md5.New(), sums: map[string]hash.Hash{}, verified: map[string]string{}}
 	if given := h.Values("Content-Md5"); given != nil {
 		if sum, err := base64.StdEncoding.DecodeString(given[0]); err != nil || len(sum) != md5.Size {
 			return nil, refuse(gofakes3.ErrInvalidDigest, "Content-MD5 must be 16 bytes in base64.")
@@ -63,7 +63,7 @@ func (c *call) payload() (p *payload, err error) {
 	all := []io.Writer{p.md5}
 	switch form := h.Get("X-Amz-Content-Sha256"); {
 	case strings.HasPrefix(form, "STREAMING-"):
-		if p.Reader, err = newChunks(c.r, c.login.Secret); err != nil {
+		if p.Reader, err = newChunks(q.r, q.login.Secret); err != nil {
 			return nil, err
 		}
 		if p.size, err = strconv.ParseInt(cmp.Or(h.Get("X-Amz-Decoded-Content-Length"), "-1"), 10, 64); err != nil {

@@ -128,10 +128,10 @@ func wildcard(pattern, text string) bool {
 }
 
 // policy returns the bucket's. One that was written for another name allows nothing.
-func (c *call) policy() (policy, error) {
+func (s standing) policy() (policy, error) {
 	var text string
-	err := policySetting.load(c.root, &text)
-	p, _ := parsePolicy(text, c.bucket)
+	err := policySetting.load(s.root, &text)
+	p, _ := parsePolicy(text, s.name)
 	return p, err
 }
 

@@ -56,15 +56,15 @@ func isEmpty(dir *os.File) bool {
 }
 
 // tidy prunes a directory, and syncs the one that stays.
-func (c *call) tidy(name string) error {
-	stays, _ := prune(c.root, name)
-	return c.syncNearest(stays)
+func (b bucketDir) tidy(name string) error {
+	stays, _ := prune(b.root, name)
+	return b.syncNearest(stays)
 }
 
 // syncNearest syncs a directory, or its nearest parent if another request has pruned it.
-func (c *call) syncNearest(name string) error {
+func (b bucketDir) syncNearest(name string) error {
 	for {
-		err := c.root.SyncDir(name)
+		err := b.root.SyncDir(name)
 		if name == "." || !pruned(err) && !served.Missing(err) {
 			return err
 		}

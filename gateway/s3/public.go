@@ -2,6 +2,7 @@ package s3
 
 import (
 	"io/fs"
+	"net/url"
 	"os"
 	"path"
 	"strings"
@@ -13,18 +14,15 @@ import (
 
 var errAnonymous = denied("This is not public; sign the request.")
 
-func (c *call) anonymous() bool { return c.login.User == "" }
+func (q *request) anonymous() bool { return q.login.User == "" }
 
-// standing is how a request relates to its bucket.
+// standing is how a request relates to a bucket. It decides what guests may read.
 type standing struct {
+	bucketDir
+	name      string // of the bucket
+	listed    string // the prefix that the request names
 	user      string // "" without a signature
 	publisher string // who gave the bucket the ACL public-read, or ""
-}
-
-func standingIn(bucket *access.View, user string) (s standing, err error) {
-	s.user = user
-	err = aclSetting.load(bucket, &s.publisher)
-	return s, err
 }
 
 // guest reports whether the request gets only what is public.
@@ -38,49 +36,49 @@ func (s standing) notPublic() error {
 }
 
 // saveACL makes the user the bucket's publisher, or leaves it without one.
-func (s standing) saveACL(bucket *access.View, public bool) error {
+func (s standing) saveACL(public bool) error {
 	switch {
 	case public == (s.publisher != ""):
 		return nil
 	case public:
-		return aclSetting.save(bucket, s.user)
+		return aclSetting.save(s.root, s.user)
 	}
-	return aclSetting.save(bucket, nil)
+	return aclSetting.save(s.root, nil)
 }
 
 // admit judges a guest's request. openToRead judges the object.
-func (c *call) admit(op operation) error {
+func (s standing) admit(op operation, query url.Values) error {
 	if op.public == "" {
-		return c.notPublic()
+		return s.notPublic()
 	}
-	for name := range c.query {
-		if c.anonymous() && strings.HasPrefix(name, "response-") {
+	for name := range query {
+		if s.user == "" && strings.HasPrefix(name, "response-") {
 			return refuse(gofakes3.ErrInvalidRequest, "%s needs a signature.", name)
 		}
 	}
 	if op.public == getObject {
 		return nil
 	}
-	return c.anybodyMay(op.public, c.bucket)
+	return s.anybodyMay(op.public, s.name)
 }
 
 // anybodyMay asks the bucket's policy and ACL.
-func (c *call) anybodyMay(action, resource string) error {
-	p, err := c.policy()
-	allowed := p.allows(action, resource, c.query.Get("prefix")) || action != getObject && c.publisher != ""
+func (s standing) anybodyMay(action, resource string) error {
+	p, err := s.policy()
+	allowed := p.allows(action, resource, s.listed) || action != getObject && s.publisher != ""
 	if err == nil && !allowed {
-		return c.notPublic()
+		return s.notPublic()
 	}
 	return err
 }
 
-// openToRead opens the request's object, if the request may read it.
-func (c *call) openToRead() (*object, error) {
-	o, err := openObject(c.root, c.key)
-	if !c.guest() {
+// openToRead opens an object, if the request may read it.
+func (s standing) openToRead(key string) (*object, error) {
+	o, err := openObject(s.root, key)
+	if !s.guest() {
 		return o, err
 	}
-	refusal := c.admitTo(o, err)
+	refusal := s.admitTo(key, o, err)
 	if err == nil && refusal != nil {
 		o.Close()
 	}
@@ -89,16 +87,16 @@ func (c *call) openToRead() (*object, error) {
 
 // admitTo judges a guest's read of what openObject has returned. Only those who may list or read
 // learn that a key is missing.
-func (c *call) admitTo(o *object, openErr error) error {
-	if openErr != nil && c.anybodyMay(listBucket, c.bucket) == nil {
+func (s standing) admitTo(key string, o *object, openErr error) error {
+	if openErr != nil && s.anybodyMay(listBucket, s.name) == nil {
 		return openErr
 	}
-	if openErr != nil || o.Public != c.publicAs(true) {
-		if err := c.anybodyMay(getObject, c.bucket+"/"+c.key); err != nil {
+	if openErr != nil || o.Public != s.publicAs(key, true) {
+		if err := s.anybodyMay(getObject, s.name+"/"+key); err != nil {
 			return err
 		}
 	}
-	if openErr == nil && !c.worldReadable(o.File, o.info) {
+	if openErr == nil && !s.worldReadable(o.File, o.info) {
 		return denied("The modes of the file and its directories must let others read it.")
 	}
 	return openErr
@@ -106,9 +104,9 @@ func (c *call) admitTo(o *object, openErr error) error {
 
 // worldReadable reports whether any user of a mount could read f, from the bucket down. Whoever may
 // write a bucket's directory can set its policy, and must gain nothing by that.
-func (c *call) worldReadable(f *os.File, info fs.FileInfo) bool {
-	name, inside := strings.CutPrefix(f.Name()+"/", c.root.Name()+"/")
-	return inside && info.Mode()&0o004 != 0 && worldSearchable(c.root, path.Dir(path.Clean(name)))
+func (s standing) worldReadable(f *os.File, info fs.FileInfo) bool {
+	name, inside := strings.CutPrefix(f.Name()+"/", s.root.Name()+"/")
+	return inside && info.Mode()&0o004 != 0 && worldSearchable(s.root, path.Dir(path.Clean(name)))
 }
 
 func worldSearchable(in *access.View, name string) bool {

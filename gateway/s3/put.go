@@ -2,7 +2,6 @@ package s3
 
 import (
 	"errors"
-	"hash/crc32"
 	"io"
 	"io/fs"
 	"net/http"
@@ -22,24 +21,26 @@ func (c *call) putObject() error {
 	if c.r.Header.Get(copySource) != "" {
 		return c.copyObject()
 	}
-	r, err := c.putBody()
-	if err != nil {
+	if _, err := c.putBody(); err != nil {
 		return err
 	}
-	return c.stored(r)
+	return c.done(http.StatusOK)
 }
 
 func (c *call) putBody() (r record, err error) {
 	if r, err = c.described(); err == nil {
 		err = c.store(&r, func(f *os.File, replaced int64) error { return c.receive(f, &r, replaced) })
 	}
+	if err == nil {
+		c.stored(r)
+	}
 	return r, err
 }
 
-func (c *call) stored(r record) error {
-	c.w.Header().Set("ETag", r.ETag)
-	r.setChecksums(c.w.Header())
-	return c.done(http.StatusOK)
+// stored tells the sums of what a request has sent.
+func (a *answer) stored(r record) {
+	a.w.Header().Set("ETag", r.ETag)
+	r.setChecksums(a.w.Header())
 }
 
 // receive writes the verified body to f, and its sums to r. Up to staged bytes need no room in the
@@ -125,7 +126,7 @@ func (c *call) store(r *record, fill func(f *os.File, replaced int64) error) (er
 	case folder:
 		err = c.mark(name, record{Folder: true, Headers: r.Headers, Tags: r.Tags, Public: r.Public})
 	default:
-		err = c.ifWanted(func(absent bool) error { return c.publish(temp, absent) })
+		err = c.ifWanted(func(absent bool) error { return c.publish(temp, c.key, absent) })
 	}
 	if err != nil {
 		return err
@@ -137,17 +138,17 @@ func (c *call) store(r *record, fill func(f *os.File, replaced int64) error) (er
 const tries = 20
 
 // createTemp makes a file and its directories, again if a deletion prunes them in between.
-func (c *call) createTemp(temp string, old fs.FileInfo) (f *os.File, err error) {
+func (b bucketDir) createTemp(temp string, old fs.FileInfo) (f *os.File, err error) {
 	perm := fs.FileMode(0o666)
 	if old != nil {
 		perm = old.Mode().Perm()
 	}
 	for range tries {
-		f, err = c.root.OpenFile(temp, os.O_WRONLY|os.O_CREATE|os.O_EXCL, perm)
+		f, err = b.root.OpenFile(temp, os.O_WRONLY|os.O_CREATE|os.O_EXCL, perm)
 		if !pruned(err) {
 			return f, err
 		}
-		err = c.root.MkdirAll(path.Dir(temp), record{Implied: true}.write)
+		err = b.root.MkdirAll(path.Dir(temp), record{Implied: true}.write)
 		if err != nil && !pruned(err) {
 			return nil, err
 		}
@@ -159,22 +160,22 @@ func (c *call) createTemp(temp string, old fs.FileInfo) (f *os.File, err error) 
 func pruned(err error) bool { return errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ESTALE) }
 
 // mark gives a directory a record.
-func (c *call) mark(name string, r record) error {
-	dir, err := c.root.OpenDir(name)
+func (b bucketDir) mark(name string, r record) error {
+	dir, err := b.root.OpenDir(name)
 	if err != nil {
 		return err
 	}
 	defer dir.Close()
-	if err := c.root.MayChange(dir); err != nil {
+	if err := b.root.MayChange(dir); err != nil {
 		return err
 	}
 	return r.write(dir)
 }
 
 // seal gives a written file its record and syncs it.
-func (c *call) seal(f *os.File, name string, r *record) error {
+func (b bucketDir) seal(f *os.File, name string, r *record) error {
 	// A time that was set stays. That of the last write moves when a colony commits the bytes.
-	if err := c.root.Chtimes(name, time.Time{}, time.Now()); err != nil {
+	if err := b.root.Chtimes(name, time.Time{}, time.Now()); err != nil {
 		return err
 	}
 	info, err := f.Stat()
@@ -191,7 +192,7 @@ func (c *call) seal(f *os.File, name string, r *record) error {
 	if err := f.Sync(); err != nil {
 		return err
 	}
-	return c.Step() // a client that gave up may have written a newer object since
+	return b.work.Step() // a client that gave up may have written a newer object since
 }
 
 // ifWanted calls change if the key meets the request's conditions. absent: no object may be
@@ -213,22 +214,19 @@ func (c *call) ifWanted(change func(absent bool) error) error {
 }
 
 func (c *call) checkAbsent(absent bool) error {
-	if !absent {
-		return nil
+	if absent {
+		if _, err := c.object(c.key); err == nil {
+			return errCondition
+		}
 	}
-	o, err := openObject(c.root, c.key)
-	if err != nil {
-		return nil // publish decides
-	}
-	o.Close()
-	return errCondition
+	return nil // publish decides
 }
 
-func (c *call) publish(temp string, absent bool) error {
+func (b bucketDir) publish(temp, key string, absent bool) error {
 	if !absent {
-		return c.root.Rename(temp, c.key)
+		return b.root.Rename(temp, key)
 	}
-	err := c.root.RenameNew(temp, c.key)
+	err := b.root.RenameNew(temp, key)
 	if errors.Is(err, fs.ErrExist) {
 		return errCondition
 	}
@@ -237,14 +235,12 @@ func (c *call) publish(temp string, absent bool) error {
 
 // ifUnchanged calls change if the key's object meets a condition, or none is given. The mutex keeps
 // other writes of this gateway out, the file's lock conditional writes of other gateways.
-func (c *call) ifUnchanged(key string, meets func(*object) bool, change func() error) error {
-	mu := &c.commits[crc32.ChecksumIEEE([]byte(key))%uint32(len(c.commits))]
-	mu.Lock()
-	defer mu.Unlock()
+func (b bucketDir) ifUnchanged(key string, meets func(*object) bool, change func() error) error {
+	defer b.commits.lock(key)()
 	if meets == nil {
 		return change()
 	}
-	o, err := openObject(c.root, key)
+	o, err := openObject(b.root, key)
 	if err != nil {
 		return err
 	}
@@ -260,7 +256,7 @@ func (c *call) ifUnchanged(key string, meets func(*object) bool, change func() e
 		return err
 	}
 	defer unlock()
-	now, err := fresh(func() (fs.FileInfo, error) { return c.root.Stat(key) })
+	now, err := fresh(func() (fs.FileInfo, error) { return b.root.Stat(key) })
 	if err != nil {
 		return err
 	}

@@ -93,7 +93,7 @@ func (c *call) described() (r record, err error) {
 	public, aclErr := c.cannedACL()
 	headers, headersErr := storedHeaders(c.r.Header)
 	tags, tagsErr := parseTags(c.r.Header.Get(taggingHeader))
-	return record{Headers: headers, Tags: tags, Public: c.publicAs(public)}, cmp.Or(aclErr, headersErr, tagsErr)
+	return record{Headers: headers, Tags: tags, Public: c.publicAs(c.key, public)}, cmp.Or(aclErr, headersErr, tagsErr)
 }
 
 // storedHeaders picks the headers that are kept with an object.

@@ -142,7 +142,7 @@ func TestACopyIsOneVersion(t *testing.T) {
 	defer source.Close()
 	defer copied.Close()
 	s.write("a", "money")
-	c := &call{Work: s.server.Load().dir.Work(s.request("PUT /pot/b", ""))}
+	c := bucketDir{work: s.server.Load().dir.Work(s.request("PUT /pot/b", ""))}
 	s.same(string(explain(c.copyFrom(copied, source, source.Size)).code), "SlowDown")
 }
 

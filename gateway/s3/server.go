@@ -8,6 +8,7 @@ package s3
 
 import (
 	"crypto/rand"
+	"hash/crc32"
 	"io"
 	"net/http"
 	"net/url"
@@ -35,9 +36,18 @@ type Server struct {
 	dir     *served.Dir
 	users   *users.File
 	sorter  *sorter
-	bodies  chan struct{}  // places for long lists in requests
-	huge    chan struct{}  // and for the longest of them
-	commits [64]sync.Mutex // by a hash of the key: held from a condition's check to the change
+	bodies  chan struct{} // places for long lists in requests
+	huge    chan struct{} // and for the longest of them
+	commits commitLocks
+}
+
+// commitLocks are held from a condition's check to the change, by a hash of the key.
+type commitLocks [64]sync.Mutex
+
+func (l *commitLocks) lock(key string) (unlock func()) {
+	mu := &l[crc32.ChecksumIEEE([]byte(key))%uint32(len(l))]
+	mu.Lock()
+	return mu.Unlock
 }
 
 // New returns a server of dir for those who have a key in who.
@@ -53,22 +63,33 @@ func Signed(r *http.Request) bool {
 		r.Method == http.MethodOptions && strings.Contains(strings.ToLower(r.Header.Get(askedHeaders)), "x-amz-")
 }
 
-// call is one request.
+// call carries out one request. Its methods are the operations and their steps.
 type call struct {
-	*Server
 	served.Work
-	standing // known once the bucket is open
-	w        http.ResponseWriter
-	r        *http.Request
-	query    url.Values
-	login    users.Key // zero without a signature
-	form     *form     // nil unless it is one
+	request
+	answer
+	standing              // known once the bucket is open
+	top      *access.View // the served directory
+}
 
+// request is what a client asks for, and who that is. It knows no files.
+type request struct {
+	*Server
+	work        served.Work
+	r           *http.Request
+	query       url.Values
 	bucket, key string
-	top, root   *access.View    // the served directory, the bucket
-	started     bool            // the status was sent before the result was known
+	login       users.Key       // zero without a signature
+	form        *form           // nil unless it is one
 	places      []chan struct{} // taken for a long body
-	spoke       time.Time       // see beat
+}
+
+// answer is what the client is told.
+type answer struct {
+	work    served.Work
+	w       http.ResponseWriter
+	started bool      // the status was sent before the result was known
+	spoke   time.Time // see beat
 }
 
 // Serve answers a request, also if it fails. For the log it returns who signed it, and the error if
@@ -79,7 +100,8 @@ func (s *Server) Serve(w http.ResponseWriter, r *http.Request) (user string, err
 
 // ServeBucket is Serve for a request whose host names the bucket, unless that is "".
 func (s *Server) ServeBucket(w http.ResponseWriter, r *http.Request, bucket string) (user string, err error) {
-	c := &call{Server: s, Work: s.dir.Work(r), w: w, r: r.Clone(r.Context()), query: r.URL.Query()}
+	work := s.dir.Work(r)
+	c := &call{Work: work, request: request{Server: s, work: work, r: r.Clone(r.Context()), query: r.URL.Query()}, answer: answer{work: work, w: w}}
 	if c.bucket, c.key = bucket, strings.TrimPrefix(r.URL.Path, "/"); bucket == "" {
 		c.bucket, c.key, _ = strings.Cut(c.key, "/")
 	}
@@ -123,16 +145,14 @@ func (c *call) serve() (err error) {
 	case name == "GET /", name == "PUT bucket":
 		return c.top.QuotaError(c.bucket, op.handle(c))
 	}
-	if c.root, err = c.openBucket(c.bucket); err != nil {
+	if c.standing, err = c.openBucket(c.bucket); err != nil {
 		if c.anonymous() && explain(err).status == http.StatusNotFound {
 			return errAnonymous
 		}
 		return err
 	}
 	defer c.root.Close()
-	if c.standing, err = standingIn(c.root, c.login.User); err != nil {
-		return err
-	}
+	c.listed = c.query.Get("prefix")
 	if err := c.checkTarget(name, op); err != nil {
 		return err
 	}
@@ -148,20 +168,20 @@ func (c *call) serve() (err error) {
 }
 
 // identify finds who asks, and refuses what can be refused without a look at the files.
-func (c *call) identify(name string, op operation) (err error) {
+func (q *request) identify(name string, op operation) (err error) {
 	switch {
 	case name == "POST bucket":
-		err = c.openForm()
-	case Signed(c.r) || c.r.Header.Get("Authorization") != "":
-		err = c.authenticate()
+		err = q.openForm()
+	case Signed(q.r) || q.r.Header.Get("Authorization") != "":
+		err = q.authenticate()
 	case op.public == "":
 		err = errAnonymous
 	}
 	if err == nil {
-		err = c.authorize()
+		err = q.authorize()
 	}
 	if err == nil && op.handle != nil {
-		err = c.understand(op)
+		err = q.understand(op)
 	}
 	return err
 }
@@ -175,7 +195,7 @@ func (c *call) checkTarget(name string, op operation) error {
 	}
 	switch {
 	case c.guest():
-		return c.admit(op)
+		return c.admit(op, c.query)
 	case c.key == "", name == "DELETE object", c.reads() && !c.query.Has("uploadId"):
 		return nil
 	}
@@ -183,14 +203,14 @@ func (c *call) checkTarget(name string, op operation) error {
 	return err
 }
 
-func (c *call) authenticate() (err error) {
-	if c.query.Has("AWSAccessKeyId") || strings.HasPrefix(c.r.Header.Get("Authorization"), "AWS ") {
+func (q *request) authenticate() (err error) {
+	if q.query.Has("AWSAccessKeyId") || strings.HasPrefix(q.r.Header.Get("Authorization"), "AWS ") {
 		// Clients look for these words, and change to version 4.
 		return refuse(gofakes3.ErrInvalidRequest, "The authorization mechanism you have provided is not supported. Please use AWS4-HMAC-SHA256.")
 	}
 	var key users.Key
-	code := signature.V4SignVerifyWithLookup(c.r, func(id string) (string, bool) {
-		key, err = c.users.S3Key(id)
+	code := signature.V4SignVerifyWithLookup(q.r, func(id string) (string, bool) {
+		key, err = q.users.S3Key(id)
 		return key.Secret, key.Secret != ""
 	})
 	if err != nil {
@@ -200,64 +220,64 @@ func (c *call) authenticate() (err error) {
 		e := signature.GetAPIError(code)
 		return &failure{e.HTTPStatusCode, gofakes3.ErrorCode(e.Code), e.Description}
 	}
-	c.login = key
+	q.login = key
 	// Presigned URLs carry headers in the query. SDKs put the checksum of an empty body there if
 	// they were given none.
-	for name, values := range c.query {
+	for name, values := range q.query {
 		name = http.CanonicalHeaderKey(name)
 		if strings.HasPrefix(name, "X-Amz-") && (checksums[name] == nil || values[0] != encodeSum(checksums[name]())) {
-			c.r.Header[name] = values
+			q.r.Header[name] = values
 		}
 	}
 	return nil
 }
 
 // keepsKey reports whether the request's key, if it has one, is still as it was.
-func (c *call) keepsKey() bool {
-	if c.anonymous() {
+func (q *request) keepsKey() bool {
+	if q.anonymous() {
 		return true
 	}
-	now, err := c.users.S3Key(c.login.ID)
-	return err == nil && reflect.DeepEqual(now, c.login)
+	now, err := q.users.S3Key(q.login.ID)
+	return err == nil && reflect.DeepEqual(now, q.login)
 }
 
 // authorize applies the key's scope before anything shows whether a bucket exists.
-func (c *call) authorize() error {
-	if c.login.ReadOnly && !c.reads() {
+func (q *request) authorize() error {
+	if q.login.ReadOnly && !q.reads() {
 		return denied("This key is read-only.")
 	}
-	return c.mayUse(c.bucket)
+	return q.mayUse(q.bucket)
 }
 
-func (c *call) mayUse(bucket string) error {
-	if bucket != "" && !c.login.Reaches(bucket) {
+func (q *request) mayUse(bucket string) error {
+	if bucket != "" && !q.login.Reaches(bucket) {
 		return denied("This key is limited to other buckets.")
 	}
 	return nil
 }
 
-func (c *call) start(status int) {
-	if !c.started {
-		c.started = true
-		c.w.Header().Set("Content-Type", "application/xml")
-		c.w.WriteHeader(status)
-		io.WriteString(c.w, xml.Header)
+func (a *answer) start(status int) {
+	if !a.started {
+		a.started = true
+		a.w.Header().Set("Content-Type", "application/xml")
+		a.w.WriteHeader(status)
+		io.WriteString(a.w, xml.Header)
 	}
 }
 
-func (c *call) send(status int, element string, v any) {
-	c.Pause()
-	c.start(status)
-	xml.NewEncoder(c.w).EncodeElement(v, xml.StartElement{Name: xml.Name{Local: element}}) // fails if the client is gone
+func (a *answer) send(status int, element string, v any) {
+	a.work.Pause()
+	a.start(status)
+	xml.NewEncoder(a.w).EncodeElement(v, xml.StartElement{Name: xml.Name{Local: element}}) // fails if the client is gone
 }
 
-func (c *call) reply(element string, v any) error {
-	c.send(http.StatusOK, element, v)
+func (a *answer) reply(element string, v any) error {
+	a.send(http.StatusOK, element, v)
 	return nil
 }
 
-func (c *call) done(status int) error {
-	c.w.Header().Set("Content-Length", "0")
-	c.w.WriteHeader(status)
+func (a *answer) done(status int) error {
+	a.w.Header().Set("Content-Length", "0")
+	a.w.WriteHeader(status)
 	return nil
 }

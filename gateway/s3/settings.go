@@ -94,9 +94,9 @@ func (c *call) amend(change func(*record), status int) error {
 	return c.done(status)
 }
 
-// object returns what is known of the request's object.
-func (c *call) object() (*object, error) {
-	o, err := openObject(c.root, c.key)
+// object returns what is known of an object.
+func (b bucketDir) object(key string) (*object, error) {
+	o, err := openObject(b.root, key)
 	if err == nil {
 		o.Close()
 	}

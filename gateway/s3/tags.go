@@ -71,16 +71,16 @@ func parseTags(header string) (tags []tag, err error) {
 	return tags, checkTags(tags, maxObjectTags)
 }
 
-func (c *call) receiveTags(limit int) ([]tag, error) {
+func (q *request) receiveTags(limit int) ([]tag, error) {
 	var t tagging
-	if err := c.decode(taggingDocument, &t); err != nil {
+	if err := q.decode(taggingDocument, &t); err != nil {
 		return nil, err
 	}
 	return t.Set.Tags, checkTags(t.Set.Tags, limit)
 }
 
 func (c *call) getObjectTags() error {
-	o, err := c.object()
+	o, err := c.object(c.key)
 	if err != nil {
 		return err
 	}

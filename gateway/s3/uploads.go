@@ -14,16 +14,16 @@ import (
 )
 
 // liveUploads returns the IDs of the bucket's uploads, oldest first, and removes expired ones.
-func (c *call) liveUploads() ([]string, error) {
-	ids, err := c.root.Names(served.Uploads)
+func (b bucketDir) liveUploads() ([]string, error) {
+	ids, err := b.root.Names(served.Uploads)
 	oldest := time.Now().Add(-uploadLife)
 	young := fmt.Sprintf("%016x", oldest.UnixNano())
 	return slices.DeleteFunc(ids, func(id string) bool {
 		if id > young {
 			return false
 		}
-		info, err := c.root.Lstat(uploadDir(id))
-		return err == nil && info.ModTime().Before(oldest) && c.removeUpload(uploadDir(id)) == nil
+		info, err := b.root.Lstat(uploadDir(id))
+		return err == nil && info.ModTime().Before(oldest) && b.removeUpload(uploadDir(id)) == nil
 	}), unlessGone(err)
 }
 
@@ -77,13 +77,12 @@ func (c *call) listUploads() error {
 	return c.reply("ListMultipartUploadsResult", result)
 }
 
-func (c *call) listParts() error {
-	dir, m, err := c.upload()
-	page, pageErr := c.newPartsPage()
-	if err := cmp.Or(err, pageErr); err != nil {
+func (u *upload) listParts() error {
+	page, err := u.newPartsPage()
+	if err != nil {
 		return err
 	}
-	names, err := c.root.Names(dir)
+	names, err := u.root.Names(u.parts)
 	if err != nil {
 		return err
 	}
@@ -92,20 +91,19 @@ func (c *call) listParts() error {
 		if err != nil || !page.wants(number) {
 			continue
 		}
-		o, err := openObject(c.root, partName(dir, number))
+		o, err := u.object(partName(u.parts, number))
 		if err != nil {
 			return err
 		}
-		o.Close()
 		page.Part = append(page.Part, listedPart{number, modified(o.info), o.ETag, o.Size, checksumElements(o.Checksums)})
 	}
 	result := struct {
 		Bucket, Key, UploadId, StorageClass string
 		ChecksumAlgorithm, ChecksumType     string `xml:",omitempty"`
 		partsPage
-	}{Bucket: c.bucket, Key: c.key, UploadId: c.query.Get("uploadId"), StorageClass: string(gofakes3.StorageStandard), partsPage: page}
-	if m.Sum.Header != "" {
-		result.ChecksumAlgorithm, result.ChecksumType = algorithmOf(m.Sum.Header), m.Sum.kind()
+	}{Bucket: u.bucket, Key: u.key, UploadId: u.query.Get("uploadId"), StorageClass: string(gofakes3.StorageStandard), partsPage: page}
+	if u.Sum.Header != "" {
+		result.ChecksumAlgorithm, result.ChecksumType = algorithmOf(u.Sum.Header), u.Sum.kind()
 	}
-	return c.reply("ListPartsResult", result)
+	return u.reply("ListPartsResult", result)
 }

@@ -4,14 +4,13 @@ import (
 	"errors"
 	"io/fs"
 	"os"
-	"strings"
 	"syscall"
 
-	"golang.org/x/sys/unix"
+	"github.com/honeyant/honeyant/gateway/internal/access"
 )
 
 // S3Record is the extended attribute that describes one content of a file to S3 clients.
-const S3Record = "user.honeyant.s3"
+const S3Record = access.S3Record
 
 // Inherit prepares f, now called temp, to take the place of name. It gets the owner, mode and
 // attributes of the file that it replaces, or the owner of its directory if replaced is nil.
@@ -34,7 +33,7 @@ func Inherit(root *os.Root, f *os.File, temp, name string, replaced fs.FileInfo)
 		return err
 	}
 	defer old.Close()
-	return copyAttributes(f, old)
+	return access.CopyAttributes(f, old)
 }
 
 // Adopt gives a new file to the owner of its directory, who could not use it otherwise.
@@ -54,32 +53,6 @@ func give(root *os.Root, name string, uid, gid int) error {
 	}
 	if err := root.Lchown(name, uid, gid); err != nil && !errors.Is(err, fs.ErrPermission) {
 		return err
-	}
-	return nil
-}
-
-// copyAttributes copies extended attributes of users, and the ACL.
-func copyAttributes(to, from *os.File) error {
-	names := make([]byte, 64<<10)
-	n, err := unix.Flistxattr(int(from.Fd()), names)
-	if errors.Is(err, unix.ENOTSUP) {
-		return nil
-	}
-	if err != nil {
-		return &fs.PathError{Op: "listxattr", Path: from.Name(), Err: err}
-	}
-	value := make([]byte, 64<<10)
-	for name := range strings.SplitSeq(string(names[:n]), "\x00") {
-		if name == S3Record || !strings.HasPrefix(name, "user.") && name != "system.posix_acl_access" {
-			continue
-		}
-		n, err := unix.Fgetxattr(int(from.Fd()), name, value)
-		if err == nil {
-			err = unix.Fsetxattr(int(to.Fd()), name, value[:n], 0)
-		}
-		if err != nil && !errors.Is(err, unix.ENODATA) {
-			return &fs.PathError{Op: "setxattr", Path: to.Name(), Err: err}
-		}
 	}
 	return nil
 }

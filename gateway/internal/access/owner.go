@@ -51,7 +51,7 @@ func (v *View) Inherit(f *os.File, temp, name string, replaced fs.FileInfo) erro
 		return err
 	}
 	defer old.Close()
-	return copyAttributes(f, old)
+	return CopyAttributes(f, old)
 }
 
 // Adopt gives a new file to the owner of its directory, who could not use it otherwise.
@@ -77,8 +77,8 @@ func give(p place, uid, gid uint32) error {
 	return err
 }
 
-// copyAttributes copies extended attributes of users, and the ACL.
-func copyAttributes(to, from *os.File) error {
+// CopyAttributes copies extended attributes of users, and the ACL.
+func CopyAttributes(to, from *os.File) error {
 	names := make([]byte, 64<<10)
 	n, err := unix.Flistxattr(int(from.Fd()), names)
 	if errors.Is(err, unix.ENOTSUP) {
