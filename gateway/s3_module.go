@@ -48,6 +48,7 @@ func (m *s3Module) Provision(ctx caddy.Context) error {
 	access.ProtectUsers(who)
 	access.Announce(ctx, access.Door{Dir: m.Root, Visitor: access.Visitor{Users: who}})
 	m.server = s3.New(m.shared.checkedDir(ctx, m.Root).Files(), who)
+	go m.server.Expire(ctx, m.log)
 	return nil
 }
 

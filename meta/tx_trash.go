@@ -42,6 +42,15 @@ func (x trashLog) entryFor(dir *Inode, name string, i *Inode) *record.Deleted {
 	if !x.tx.load(record.TrashKey(x.v), s.Fields) {
 		return nil
 	}
+	if was, ok := record.Expiring(name); ok {
+		if name = was; was == "" {
+			return nil
+		}
+	} else if was, ok := record.Expiring(dir.Name); ok && was == "" {
+		if up := new(Inode); x.tx.peek(record.InoKey(record.TabInode, x.v, dir.Parent), up.Fields) {
+			dir = up
+		}
+	}
 	at, keep, depth, unfit := "/"+name, i.Retention, 0, false
 	var origin *record.Origin
 	if x.tx.Level >= feature.TrashOrigins {

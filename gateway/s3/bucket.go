@@ -234,7 +234,6 @@ func (c *call) eachEmptyDir(in *access.View, name string, visit func(in *access.
 // unset are the errors by which S3 says that a bucket does not use a feature.
 var unset = map[string]gofakes3.ErrorCode{
 	"encryption":        gofakes3.ErrServerSideEncryptionConfigurationNotFound,
-	"lifecycle":         gofakes3.ErrNoSuchLifecycleConfiguration,
 	"object-lock":       gofakes3.ErrObjectLockConfigurationNotFound,
 	"ownershipControls": gofakes3.ErrOwnershipControlsNotFound,
 	"publicAccessBlock": gofakes3.ErrNoSuchPublicAccessBlockConfiguration,

@@ -39,6 +39,7 @@ func TestOnTwoMounts(t *testing.T) {
 		"settings":   keepSettings,
 		"room":       needNoDoubleRoom,
 		"trash":      trashOnlyObjects,
+		"expiry":     expireIntoTheTrash,
 		"owner":      writeOnlyAtTheOwner,
 	} {
 		t.Run(name, func(t *testing.T) {

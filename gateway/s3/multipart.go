@@ -43,6 +43,8 @@ var uploadID = regexp.MustCompile(`^[0-9a-f]{16}[A-Z2-7]{26}$`)
 
 func uploadDir(id string) string { return served.Uploads + "/" + id }
 
+func keepPrivate(dir *os.File) error { return dir.Chmod(0o700) }
+
 func partName(dir string, number int) string { return fmt.Sprintf("%s/%05d", dir, number) }
 
 func (c *call) createUpload() error {
@@ -64,12 +66,13 @@ func (c *call) createUpload() error {
 	m := manifest{Key: c.key, Began: time.Now(), Headers: r.Headers, Tags: r.Tags, Public: r.Public, Sum: sum}
 	m.IfMatch, m.IfNoneMatch = c.r.Header.Get("If-Match"), c.r.Header.Get("If-None-Match")
 	id := fmt.Sprintf("%016x%s", m.Began.UnixNano(), rand.Text()[:26])
-	if err := c.root.MkdirAll(uploadDir(id), func(dir *os.File) error { return dir.Chmod(0o700) }); err != nil {
+	if err := c.root.MkdirAll(uploadDir(id), keepPrivate); err != nil {
 		return err
 	}
 	if err := c.writeWhole(path.Join(uploadDir(id), manifestName), &record{}, func(f *os.File) error { return json.NewEncoder(f).Encode(m) }); err != nil {
 		return err
 	}
+	c.tellAbort(m)
 	if sum.Header != "" {
 		c.w.Header().Set(algorithmHeader, algorithmOf(sum.Header))
 		c.w.Header().Set(typeHeader, sum.kind())

@@ -38,6 +38,9 @@ var operations = map[string]operation{
 	"GET bucket cors":         {handle: (*call).getCORS},
 	"PUT bucket cors":         {handle: (*call).putCORS, takes: "body"},
 	"DELETE bucket cors":      {handle: corsSetting.unset},
+	"GET bucket lifecycle":    {handle: (*call).getLifecycle},
+	"PUT bucket lifecycle":    {handle: (*call).putLifecycle, takes: "body " + transitionSize},
+	"DELETE bucket lifecycle": {handle: lifecycleSetting.unset},
 	"GET bucket policy":       {handle: (*call).getPolicy},
 	"PUT bucket policy":       {handle: (*call).putPolicy, takes: "body"},
 	"DELETE bucket policy":    {handle: policySetting.unset},
@@ -71,7 +74,7 @@ var operations = map[string]operation{
 // never overwrites an object.
 var parameters = strings.Fields(`bucket-region continuation-token delimiter encoding-type fetch-owner key-marker
 	list-type marker max-buckets max-keys max-parts max-uploads part-number-marker prefix start-after
-	upload-id-marker version-id-marker`)
+	upload-id-marker version-id-marker withUpdatedAt`)
 
 // operation returns the request's name in operations.
 func (q *request) operation() string {

@@ -131,6 +131,7 @@ func (c *call) store(r *record, fill func(f *os.File, replaced int64) error) (er
 	if err != nil {
 		return err
 	}
+	c.tellExpiry(c.w.Header(), time.Unix(0, r.Time))
 	return c.syncNearest(path.Dir(temp))
 }
 

@@ -39,6 +39,8 @@ type Server struct {
 	bodies  chan struct{} // places for long lists in requests
 	huge    chan struct{} // and for the longest of them
 	commits commitLocks
+
+	newRules chan struct{} // wakes Expire
 }
 
 // commitLocks are held from a condition's check to the change, by a hash of the key.
@@ -52,7 +54,8 @@ func (l *commitLocks) lock(key string) (unlock func()) {
 
 // New returns a server of dir for those who have a key in who.
 func New(dir *served.Dir, who *users.File) *Server {
-	return &Server{dir: dir, users: who, sorter: newSorter(), bodies: make(chan struct{}, largeBodies), huge: make(chan struct{}, hugeBodies)}
+	return &Server{dir: dir, users: who, sorter: newSorter(), bodies: make(chan struct{}, largeBodies), huge: make(chan struct{}, hugeBodies),
+		newRules: make(chan struct{}, 1)}
 }
 
 // Signed reports whether a request carries a signature of S3, valid or not, or is a browser's

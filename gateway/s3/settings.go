@@ -14,20 +14,26 @@ import (
 type setting string
 
 const (
-	aclSetting    setting = served.S3Record + ".publisher" // the user who asked for public-read
-	corsSetting   setting = served.S3Record + ".cors"
-	policySetting setting = served.S3Record + ".policy"
-	tagsSetting   setting = served.S3Record + ".tags"
+	aclSetting       setting = served.S3Record + ".publisher" // the user who asked for public-read
+	corsSetting      setting = served.S3Record + ".cors"
+	lifecycleSetting setting = served.S3Record + ".lifecycle"
+	policySetting    setting = served.S3Record + ".policy"
+	tagsSetting      setting = served.S3Record + ".tags"
 )
+
+// text is nil if the bucket has no such setting.
+func (s setting) text(bucket *access.View) ([]byte, error) {
+	dir, err := bucket.OpenDir(".")
+	if err != nil {
+		return nil, err
+	}
+	defer dir.Close()
+	return attribute(dir, "", string(s))
+}
 
 // load leaves v as it is if the bucket has no such setting.
 func (s setting) load(bucket *access.View, v any) error {
-	dir, err := bucket.OpenDir(".")
-	if err != nil {
-		return err
-	}
-	defer dir.Close()
-	text, err := attribute(dir, "", string(s))
+	text, err := s.text(bucket)
 	if err != nil || text == nil {
 		return err
 	}

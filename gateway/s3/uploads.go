@@ -13,18 +13,26 @@ import (
 	"github.com/honeyant/honeyant/gateway/served"
 )
 
-// liveUploads returns the IDs of the bucket's uploads, oldest first, and removes expired ones.
+// liveUploads returns the IDs of the bucket's uploads, oldest first, and removes idle ones.
 func (b bucketDir) liveUploads() ([]string, error) {
 	ids, err := b.root.Names(served.Uploads)
 	oldest := time.Now().Add(-uploadLife)
 	young := fmt.Sprintf("%016x", oldest.UnixNano())
 	return slices.DeleteFunc(ids, func(id string) bool {
 		if id > young {
-			return false
+			return uploadDir(id) == planName
 		}
 		info, err := b.root.Lstat(uploadDir(id))
-		return err == nil && info.ModTime().Before(oldest) && b.removeUpload(uploadDir(id)) == nil
+		return err == nil && info.ModTime().Before(oldest) && !b.hasRule(id) && b.removeUpload(uploadDir(id)) == nil
 	}), unlessGone(err)
+}
+
+// hasRule reports whether a lifecycle rule says how long an upload stays.
+func (b bucketDir) hasRule(id string) bool {
+	m, err := b.readManifest(id)
+	rules, _ := b.rules()
+	_, rule := rules.end(uploadDays, m.Key, m.Began)
+	return err == nil && rule != ""
 }
 
 func (c *call) listUploads() error {
@@ -105,5 +113,6 @@ func (u *upload) listParts() error {
 	if u.Sum.Header != "" {
 		result.ChecksumAlgorithm, result.ChecksumType = algorithmOf(u.Sum.Header), u.Sum.kind()
 	}
+	u.tellAbort(u.manifest)
 	return u.reply("ListPartsResult", result)
 }

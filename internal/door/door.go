@@ -3,6 +3,7 @@
 package door
 
 import (
+	"crypto/rand"
 	"errors"
 	"io/fs"
 	"os"
@@ -31,6 +32,13 @@ func Stage(f *os.File, size int64) error {
 	}
 	return err
 }
+
+// ExpiringPrefix returns a new beginning for the names under which objects wait while they expire.
+// A colony's trash takes it off again.
+func ExpiringPrefix() string { return record.ExpiringPrefix + rand.Text()[:record.ExpiringToken] + "-" }
+
+// Expiring takes such a prefix off a name.
+func Expiring(name string) (was string, ok bool) { return record.Expiring(name) }
 
 // Configured reports whether a directory has a quota, a policy or a trash time of its own.
 func Configured(dir *os.File) (bool, error) {

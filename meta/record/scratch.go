@@ -16,3 +16,21 @@ func Scratch(name string) bool {
 	rest, temporary := strings.CutPrefix(name, ".honeyant-dav-")
 	return temporary && !strings.HasPrefix(rest, "old-") || name == ".honeyant-uploads"
 }
+
+// An S3 object that expires is first renamed to ExpiringPrefix, a token of ExpiringToken bytes, "-"
+// and its name. If that is too long, it moves into a directory that has such a name without the
+// last part. The trash keeps the object under its own name.
+const (
+	ExpiringPrefix = ".honeyant-dav-old-expired"
+	ExpiringToken  = 8
+)
+
+// Expiring returns the name that an object had, or "" for such a directory.
+func Expiring(name string) (was string, ok bool) {
+	rest, ok := strings.CutPrefix(name, ExpiringPrefix)
+	if !ok || len(rest) <= ExpiringToken || rest[ExpiringToken] != '-' {
+		return "", false
+	}
+	was = rest[ExpiringToken+1:]
+	return was, was != "." && was != ".."
+}

@@ -1,0 +1,243 @@
+package s3
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"io/fs"
+	"path"
+	"syscall"
+	"time"
+
+	"github.com/rclone/gofakes3"
+	"golang.org/x/sys/unix"
+
+	"github.com/honeyant/honeyant/gateway/internal/access"
+	"github.com/honeyant/honeyant/gateway/served"
+	"github.com/honeyant/honeyant/internal/door"
+)
+
+// sweep is one walk through a bucket that removes what has expired.
+//
+// No system call removes a name only if it is still the same file. So a file is first moved aside,
+// where nobody can replace it, and judged again there. If it turns out to be new, it goes back.
+type sweep struct {
+	bucketDir
+	lifecycle
+	text       []byte // of the rules
+	now        time.Time
+	own        plan // see expirer.refused
+	everywhere bool // the last sweep broke off, and may have left a file aside anywhere
+	moving     func(key string)
+
+	aside            string          // the beginning of this sweep's names
+	bucket           *syscall.Stat_t // its directory
+	due              time.Time       // of the next sweep
+	objects, uploads int             // that it has removed
+	failed           error           // the first that it has gone past
+}
+
+func isAside(name string) bool {
+	_, ok := door.Expiring(name)
+	return ok
+}
+
+func (s *sweep) all() error {
+	info, err := s.root.Stat(".")
+	if err != nil {
+		return err
+	}
+	s.aside, s.bucket, s.due = door.ExpiringPrefix(), info.Sys().(*syscall.Stat_t), s.now.Add(longestRest)
+	aborts := false
+	for _, r := range s.lifecycle {
+		aborts = aborts || uploadDays(r) > 0
+		for _, days := range []int32{objectDays(r), uploadDays(r)} {
+			if days > 0 {
+				s.expect(after(s.now, days)) // for what is made from now on
+			}
+		}
+	}
+	if aborts {
+		err = s.abortUploads()
+	}
+	if err == nil && (s.everywhere || s.enters("")) {
+		_, err = s.walk(s.root, "")
+	}
+	return cmp.Or(err, s.failed)
+}
+
+func (s *sweep) expect(at time.Time) {
+	if at.Before(s.due) {
+		s.due = at
+	}
+}
+
+// over reports whether something has expired, and otherwise plans for it.
+func (s *sweep) over(days func(rule) int32, key string, made time.Time) bool {
+	at, id := s.end(days, key, made)
+	if id != "" && at.After(s.now) {
+		s.expect(at)
+		return false
+	}
+	return id != ""
+}
+
+// goOn is asked before each removal, so that a change of the rules counts at once.
+func (s *sweep) goOn() error {
+	text, err := lifecycleSetting.text(s.root)
+	if err == nil && !bytes.Equal(text, s.text) {
+		return errNewRules
+	}
+	return err
+}
+
+// note keeps the error of one name. It returns those that end the sweep.
+func (s *sweep) note(err error) error {
+	if errors.Is(err, errNewRules) {
+		return err
+	}
+	s.failed = cmp.Or(s.failed, unlessGone(err))
+	return s.work.Step()
+}
+
+func (s *sweep) abortUploads() error {
+	ids, err := s.root.Names(served.Uploads)
+	for _, id := range ids {
+		m, err := s.readManifest(id)
+		if err == errNoUpload {
+			continue
+		}
+		if err == nil && s.over(uploadDays, m.Key, m.Began) {
+			if err = s.goOn(); err == nil {
+				err = s.removeUpload(uploadDir(id))
+			}
+			if err == nil {
+				s.uploads++
+			}
+		}
+		if err := s.note(err); err != nil {
+			return err
+		}
+	}
+	return err
+}
+
+// walk sweeps the directory of a key that is "" or ends with a slash. It reports whether it has
+// removed something from there.
+func (s *sweep) walk(here *access.View, dir string) (removed bool, err error) {
+	err = eachEntry(here, func(entry fs.DirEntry) (err error) {
+		name, gone := entry.Name(), false
+		switch was, aside := door.Expiring(name); {
+		case aside && was == "":
+			err = s.settleAll(here, name, dir)
+		case aside:
+			gone, err = s.settle(here, name, dir+was)
+		case entry.IsDir() && (s.everywhere || s.enters(dir+name+"/")):
+			gone, err = s.descend(here, dir+name+"/")
+		case entry.Type().IsRegular():
+			gone, err = s.expire(here, dir+name)
+		}
+		removed = removed || gone
+		return s.note(err)
+	})
+	return removed, err
+}
+
+// descend sweeps a directory, and prunes it as a deletion would.
+func (s *sweep) descend(in *access.View, key string) (gone bool, err error) {
+	name := path.Base(key)
+	here, err := in.Sub(name)
+	if err != nil {
+		return false, err
+	}
+	defer here.Close()
+	dir, err := openDirectory(here, ".")
+	if err != nil {
+		return false, err
+	}
+	defer dir.Close()
+	// Whoever may write the bucket's directory can set its rules, and must not reach into other
+	// people's directories by that.
+	onlyRoot := s.bucket.Uid == 0 && s.bucket.Mode&0o022 == 0
+	if !onlyRoot && dir.info.Sys().(*syscall.Stat_t).Uid != s.bucket.Uid || here.Name() != path.Join(in.Name(), name) {
+		return false, nil
+	}
+	removed, err := s.walk(here, key)
+	if err == nil && dir.Folder && s.over(objectDays, key, dir.info.ModTime()) && isEmpty(dir.File) {
+		if err = s.goOn(); err == nil {
+			err = s.remove(gofakes3.ObjectID{Key: key, LastModifiedTime: dir.info.ModTime().Format(time.RFC3339)})
+		}
+		if err == errCondition || err == errConflict {
+			return false, nil
+		}
+		removed = true
+	}
+	if err == nil && removed {
+		_, gone = prune(in, name)
+	}
+	return gone, err
+}
+
+func (s *sweep) expired(here *access.View, name, key string) (bool, error) {
+	info, err := fresh(func() (fs.FileInfo, error) { return here.Lstat(name) })
+	return err == nil && info.Mode().IsRegular() && s.over(objectDays, key, info.ModTime()), err
+}
+
+// expire removes a file if its time is over.
+func (s *sweep) expire(here *access.View, key string) (gone bool, err error) {
+	if _, id := s.end(objectDays, key, s.now); id == "" {
+		return false, nil
+	}
+	defer s.commits.lock(key)() // this gateway's own writes need not see the detour
+	name := path.Base(key)
+	if over, err := s.expired(here, name, key); !over {
+		return false, err
+	}
+	if err := s.goOn(); err != nil {
+		return false, err
+	}
+	aside := s.aside + name
+	if len(aside) > unix.NAME_MAX { // the name stays whole in a directory
+		if err := here.Mkdir(s.aside, 0o700); err != nil && !errors.Is(err, fs.ErrExist) {
+			return false, err
+		}
+		defer here.Rmdir(s.aside)
+		aside = s.aside + "/" + name
+	}
+	if s.moving != nil {
+		s.moving(key)
+	}
+	if err := here.RenameNew(name, aside); err != nil {
+		return false, err
+	}
+	return s.settle(here, aside, key)
+}
+
+// settle removes a file that is aside if it has expired, or if its key has been written since.
+// Otherwise the file gets its name back.
+func (s *sweep) settle(here *access.View, aside, key string) (gone bool, err error) {
+	over, err := s.expired(here, aside, key)
+	if !over { // also in doubt
+		if err = here.RenameNew(aside, path.Base(key)); err == nil {
+			return false, here.SyncDir(".")
+		}
+		if !errors.Is(err, fs.ErrExist) {
+			return false, err
+		}
+	}
+	if err = here.Remove(aside); err == nil && over {
+		s.objects++
+	}
+	return err == nil, err
+}
+
+// settleAll empties the directory that an earlier sweep has made for a long name.
+func (s *sweep) settleAll(here *access.View, aside, dir string) error {
+	names, err := here.Names(aside)
+	for _, name := range names {
+		if _, err := s.settle(here, aside+"/"+name, dir+name); err != nil {
+			return err
+		}
+	}
+	return cmp.Or(err, here.Rmdir(aside))
+}
