@@ -66,7 +66,7 @@ type diskCache struct {
 }
 
 // openCache starts the disk cache. The node works without one if its directory is unusable.
-func (n *Node) openCache(context.Context) error {
+func (n builder) openCache(context.Context) error {
 	c := &diskCache{Client: n.chunks, self: n.identity.Self(), cluster: n.identity.Cluster(), auto: n.cfg.Cache == 0,
 		known: n.agent.Map, fresh: n.agent.Fresh, level: n.agent.Level, meter: &n.cached,
 		about: admin.CacheStatus{Path: cmp.Or(n.cfg.CacheDir, config.Default().CacheDir)}}

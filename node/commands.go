@@ -11,7 +11,7 @@ import (
 )
 
 // newCommands gives commands the parts of the node that they work on.
-func (n *Node) newCommands() *commands.Node {
+func (n builder) newCommands() *commands.Node {
 	return &commands.Node{
 		Dir: n.path, Log: n.log, Began: n.began, Config: n.cfg, Identity: n.identity,
 		Agent: n.agent, Control: n.calls.control, Buckets: n.buckets,

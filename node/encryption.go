@@ -51,7 +51,7 @@ func (p *Parts) unlock(dir *config.Dir) (*cluster.Identity, error) {
 
 // tellOfKey follows unlock. Without its key the node tells the others what it waits for. With the
 // key it prepares for that.
-func (n *Node) tellOfKey(ctx context.Context, unlocked error) {
+func (n *settings) tellOfKey(ctx context.Context, unlocked error) {
 	var err error
 	switch {
 	case unlocked == nil && n.parts.key != nil:

@@ -14,10 +14,11 @@ import (
 	"github.com/honeyant/honeyant/rpc/wire"
 )
 
-// What consensus, the agent and the client of chunks tell the node.
+// events takes what consensus, the agent and the client of chunks tell the node.
+type events struct{ *Node }
 
 // leaderChanged is consensus.Events.OnLeader.
-func (n *Node) leaderChanged(leading bool, term uint64) {
+func (n events) leaderChanged(leading bool, term uint64) {
 	select {
 	case <-n.colony.ready: // what leads needs all parts of the node
 	case <-n.ctx.Done():
@@ -32,7 +33,7 @@ func (n *Node) leaderChanged(leading bool, term uint64) {
 }
 
 // halted is called when this node's metadata role cannot go on (rule 9).
-func (n *Node) halted(err error) {
+func (n events) halted(err error) {
 	mark := ""
 	switch m := n.colony.Map(); {
 	case errors.Is(err, consensus.ErrWentBack) && n.colony.joined():
@@ -53,7 +54,7 @@ func (n *Node) halted(err error) {
 }
 
 // wentBack is consensus.Events.OnWentBack.
-func (n *Node) wentBack() {
+func (n events) wentBack() {
 	if n.colony.joined() {
 		n.log.Error("this machine cannot trust its metadata", "why", n.trust.troubleText())
 		n.trust.yield()
@@ -61,7 +62,7 @@ func (n *Node) wentBack() {
 }
 
 // superseded is called when the cluster has a newer incarnation than this node knows (rule 4).
-func (n *Node) superseded(incarnation uint32) {
+func (n events) superseded(incarnation uint32) {
 	if err := config.WriteFile(n.home.marker(supersededFile), []byte(fmt.Sprintln(incarnation)), 0o600); err != nil {
 		n.log.Error("cannot record that this node's metadata is superseded", "error", err)
 	}
@@ -69,7 +70,7 @@ func (n *Node) superseded(incarnation uint32) {
 }
 
 // mapChanged follows the map: removed nodes are cut off, stores follow incarnation and level.
-func (n *Node) mapChanged(_, now *honeyant.Map) {
+func (n events) mapChanged(_, now *honeyant.Map) {
 	n.net.Recheck()
 	n.hub.MapChanged()
 	if mine := n.quorum.Incarnation(); mine != 0 && uint64(now.Incarnation) > mine {
@@ -84,7 +85,7 @@ func (n *Node) mapChanged(_, now *honeyant.Map) {
 		n.stores.upgrading.Do(func() { n.start(n.stores.upgrade) })
 	}
 	if self, ok := now.Node(n.identity.Self()); ok && self.State == honeyant.NodeRemoved {
-		newRemoval(n).stop()
+		newRemoval(n.Node).stop()
 		return
 	}
 	n.trust.yield()
@@ -92,7 +93,7 @@ func (n *Node) mapChanged(_, now *honeyant.Map) {
 }
 
 // reportBad tells the leader about a replica that failed its checksum.
-func (n *Node) reportBad(id honeyant.ChunkID, r honeyant.Replica) {
+func (n events) reportBad(id honeyant.ChunkID, r honeyant.Replica) {
 	n.log.Warn("found a damaged or missing replica", "chunk", id, "store", r.Store)
 	n.start(func(ctx context.Context) {
 		ctx, cancel := context.WithTimeout(ctx, closeDeadline)
@@ -114,7 +115,7 @@ const (
 
 // mirrorChanged is consensus.Events.OnMirror: the fact is committed before the leader goes on
 // without its mirror.
-func (n *Node) mirrorChanged(inSync bool) {
+func (n events) mirrorChanged(inSync bool) {
 	value := mirrorSolo
 	if inSync {
 		value = mirrorInSync

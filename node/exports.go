@@ -14,7 +14,7 @@ import (
 	"github.com/honeyant/honeyant/volume"
 )
 
-func (n *Node) openExports(context.Context) error {
+func (n builder) openExports(context.Context) error {
 	n.exports = exports.Open(exports.Options{
 		Dir: n.path, Level: n.level, Log: n.log, Address: n.address.get, Locate: n.mounts.Locate, Volume: n.mounts.Use, Server: n.newNFSServer,
 	})

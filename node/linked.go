@@ -21,7 +21,7 @@ import (
 )
 
 // openLinked prepares the linked buckets. Nothing is read until a program looks into one.
-func (n *Node) openLinked(context.Context) error {
+func (n builder) openLinked(context.Context) error {
 	n.bucketLinks = &bucketlinks.Table{Meta: n.doer, Vault: n.agent.Vault, Transport: n.parts.Buckets}
 	n.linked = &linked.Tree{
 		Catalog: &linked.Catalog{FS: n.parts.FS, Dir: catalogDir(n.parts.FS, string(n.dir.Layout), n.log), Log: n.log},

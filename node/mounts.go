@@ -13,11 +13,12 @@ import (
 	"github.com/honeyant/honeyant/volume"
 )
 
-// newMounts needs only the node's directory to be open.
-func (n *Node) newMounts(o Options) *mounts.Table {
-	return mounts.New(n.ctx, mounts.Options{
-		Dir: n.path, Config: n.cfg, Pools: n.pools, Node: forMounts{n}, Hold: o.Hold, Echo: o.Echo, SeeBeneath: commands.SeeBeneath, Log: n.log,
+// openMounts needs only the node's directory to be open.
+func (n builder) openMounts(context.Context) error {
+	n.mounts = mounts.New(n.ctx, mounts.Options{
+		Dir: n.path, Config: n.cfg, Pools: n.pools, Node: forMounts{n.Node}, Hold: n.options.Hold, Echo: n.options.Echo, SeeBeneath: commands.SeeBeneath, Log: n.log,
 	})
+	return nil
 }
 
 // forMounts is the node as its mounts see it.

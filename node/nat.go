@@ -24,7 +24,7 @@ func (p *natPort) Dial(ctx context.Context, addr string, node honeyant.NodeID, p
 
 // newHub makes this node's end of the connections with machines behind NAT. A relay whose
 // connections are all stalled takes half of the memory cap; idle ones take a quarter of that.
-func (n *Node) newHub(port Network) *nat.Hub {
+func (n builder) newHub(port Network) *nat.Hub {
 	return nat.New(nat.Options{Self: n.identity.Self(), Port: port, Book: n.book, Map: n.colony.Map, Log: n.log,
 		NAT: n.cfg.Advertise == honeyant.NAT, Most: int(n.cfg.MemoryBytes() / 2 / nat.Bytes), Changed: n.colony.wake})
 }

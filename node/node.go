@@ -34,6 +34,7 @@ import (
 	"github.com/honeyant/honeyant/node/exports"
 	"github.com/honeyant/honeyant/replica"
 	"github.com/honeyant/honeyant/rpc"
+	"github.com/honeyant/honeyant/volume/fileapi"
 )
 
 // Options of Open.
@@ -56,6 +57,18 @@ type Options struct {
 
 // Node is one machine's part of a colony, open. Safe for concurrent use.
 type Node struct {
+	settings
+	lifetime
+	localDisks
+	others
+	metadata
+	fileData
+	measurements
+	services
+}
+
+// settings are what the node starts with.
+type settings struct {
 	path     string
 	parts    Parts
 	dir      *config.Dir
@@ -65,20 +78,27 @@ type Node struct {
 	identity *cluster.Identity
 	began    time.Time
 	cloud    atomic.Pointer[bench.Host] // as the cloud tells it; nil until it was asked
+}
 
+// lifetime runs the node's goroutines until it ends.
+type lifetime struct {
 	ctx   context.Context // ends when the node closes
 	stop  context.CancelCauseFunc
 	jobs  sync.WaitGroup // goroutines of the node itself
 	fault faultBox
+}
 
-	// This machine's disks.
+// localDisks are this machine's disks.
+type localDisks struct {
 	home   *home
 	disk   *diskWatch
 	probe  *probe // of the metadata's disk
 	stores *stores
 	exams  *exams
+}
 
-	// The other nodes.
+// others connects the node to the other nodes.
+type others struct {
 	address   *ownAddress
 	book      *cluster.AddressBook // where this node reaches the others
 	net       *finder
@@ -89,8 +109,10 @@ type Node struct {
 	peers     *peers
 	parting   *parting
 	distances distances
+}
 
-	// The metadata.
+// metadata is this node's copy of it, and the way to the leader.
+type metadata struct {
 	database   *database
 	damage     *damage
 	trust      *trust
@@ -102,24 +124,30 @@ type Node struct {
 	leadership *leadership
 	locator    *locator
 	doer       *remote.Admin
+}
 
-	// File data.
+// fileData reads and stores the bytes of files.
+type fileData struct {
 	chunks      *replica.Client
 	buckets     *buckets.Table
 	cache       *diskCache
 	cached      cacheMeter
 	linked      *linked.Tree
 	bucketLinks *bucketlinks.Table
+}
 
-	// Measurements.
+// measurements are taken by the node, and kept.
+type measurements struct {
 	links    links // measured from this node
 	archive  *archive
 	measurer *measurer
 	day      *dayLog
 	exported *exportList
 	metrics  *exporter
+}
 
-	// What programs and people use.
+// services are what programs and people use.
+type services struct {
 	commands   *commands.Node
 	losses     *lossbook.Book
 	mounts     *mounts.Table
@@ -159,13 +187,20 @@ func (n *Node) Fault() error {
 	return n.fault.err
 }
 
+// builder opens the parts of a node, and joins them. Only Open has one.
+type builder struct {
+	*Node
+	options Options
+}
+
 // Open starts the node in dir. On return it takes part in the colony, if that is reachable. Mounts
 // return in the background.
 func Open(ctx context.Context, path string, o Options) (n *Node, err error) {
 	if o.Log == nil {
 		o.Log = slog.New(slog.DiscardHandler)
 	}
-	n = &Node{path: path, roll: turn.New(1), parts: o.Parts.withDefaults(), log: o.Log, began: time.Now(), fault: faultBox{failed: make(chan struct{})}}
+	n = &Node{settings: settings{path: path, parts: o.Parts.withDefaults(), log: o.Log, began: time.Now()}}
+	n.roll, n.fault.failed = turn.New(1), make(chan struct{})
 	n.ctx, n.stop = context.WithCancelCause(context.Background())
 	n.colony, n.damage = newMembership(), newDamage()
 	opened := n // a return of nil sets n before the deferred call sees it
@@ -184,10 +219,6 @@ func Open(ctx context.Context, path string, o Options) (n *Node, err error) {
 		}
 		return nil
 	}
-	openMounts := func(context.Context) error {
-		n.mounts = n.newMounts(o)
-		return nil
-	}
 	findAddress := func(context.Context) error { return n.address.detect() }
 	guard := func(ctx context.Context) error {
 		if !o.Quiet {
@@ -198,12 +229,13 @@ func Open(ctx context.Context, path string, o Options) (n *Node, err error) {
 		}
 		return nil
 	}
-	for _, step := range []func(context.Context) error{n.openDir, openMounts, n.openExports, limit, guard, findAddress, n.openNetwork, n.openMetadata, n.openMembership, n.openCache, n.openLinked, n.raise, n.serveProtocols, n.found} {
+	b := builder{n, o}
+	for _, step := range []func(context.Context) error{b.openDir, b.openMounts, b.openExports, limit, guard, findAddress, b.openNetwork, b.openMetadata, b.openMembership, b.openCache, b.openLinked, b.raise, b.serveProtocols, b.found} {
 		if err := step(ctx); err != nil {
 			return nil, err
 		}
 	}
-	n.metrics = n.newExporter()
+	n.metrics = b.newExporter()
 	n.start(n.monitorStores)
 	n.start(n.monitorFault)
 	n.start(n.losses.Run)
@@ -216,7 +248,8 @@ func Open(ctx context.Context, path string, o Options) (n *Node, err error) {
 	if o.Quiet {
 		return n, nil
 	}
-	if n.socket, err = admin.Listen(path, n.keepSetup(n.methods(), o.Daemon), n.log, append(n.measurer.routes(), n.fileRoute(), admin.Route{Pattern: metricsRoute, Serve: n.metrics.serveMetrics})...); err != nil {
+	files := admin.Route{Pattern: fileapi.Prefix, Serve: n.mounts.Files().ServeHTTP} // mainly for the gateway
+	if n.socket, err = admin.Listen(path, b.keepSetup(n.methods(), o.Daemon), n.log, append(n.measurer.routes(), files, admin.Route{Pattern: metricsRoute, Serve: n.metrics.serveMetrics})...); err != nil {
 		return nil, err
 	}
 	if users, err := admin.ListenUsers(path, n.commands.ForUser, n.log); err != nil {
@@ -240,7 +273,7 @@ func Open(ctx context.Context, path string, o Options) (n *Node, err error) {
 }
 
 // start runs a goroutine of the node; Close waits for it.
-func (n *Node) start(f func(ctx context.Context)) {
+func (n *lifetime) start(f func(ctx context.Context)) {
 	n.jobs.Add(1)
 	go func() {
 		defer n.jobs.Done()
@@ -249,7 +282,7 @@ func (n *Node) start(f func(ctx context.Context)) {
 }
 
 // openDir locks the directory and reads its files.
-func (n *Node) openDir(ctx context.Context) (err error) {
+func (n builder) openDir(ctx context.Context) (err error) {
 	if n.dir, err = config.OpenDir(n.path); err != nil {
 		return err
 	}
@@ -280,7 +313,7 @@ func (n *Node) openDir(ctx context.Context) (err error) {
 }
 
 // openNetwork listens on the node's one port.
-func (n *Node) openNetwork(context.Context) (err error) {
+func (n builder) openNetwork(context.Context) (err error) {
 	n.book = cluster.OpenAddressBook(n.dir.PeersFile(), n.identity)
 	port, err := n.parts.Listen(n.cfg, n.identity, rpc.Options{Log: n.log})
 	if err != nil {
@@ -297,18 +330,18 @@ const renewPatience = 125 * time.Millisecond
 
 // openCopy opens the state, consensus and the leader's side of operations. After an error it can be
 // called again.
-func (n *Node) openCopy(last *honeyant.Map) (err error) {
+func (n builder) openCopy(last *honeyant.Map) (err error) {
 	if n.database, err = openDatabase(n.parts.FS, n.dir.Meta(), n.pools, n.log); err != nil {
 		return err
 	}
 	n.database.room = n.disk.room
-	n.leader = meta.NewLeader(n.database.State, lateProposer{n}, meta.LeaderOptions{
+	n.leader = meta.NewLeader(n.database.State, lateProposer{&n.metadata}, meta.LeaderOptions{
 		StoreUp: n.storeUp, Full: n.disk.isFull, RenewPatience: renewPatience, Log: n.log,
 		MaxLeases: int(n.pools.Names / 48), // 64 Ki with the least memory
 	})
 	reaches := func(ctx context.Context, id honeyant.NodeID, at string) error { return n.peers.reaches(ctx, id, at) }
 	n.tracker = cluster.NewTracker(cluster.TrackerOptions{
-		Self: n.identity.Self(), Doer: n.leader.Direct(), Calls: n.colony, Last: n.colony.Map, Superseded: n.superseded,
+		Self: n.identity.Self(), Doer: n.leader.Direct(), Calls: n.colony, Last: n.colony.Map, Superseded: events{n.Node}.superseded,
 		Progress: n.progress, Reaches: reaches, DownAfter: n.cfg.DownAfter, OutAfter: n.cfg.OutAfter, Log: n.log,
 	})
 	o := n.quorumOptions(last, n.database)
@@ -321,12 +354,12 @@ func (n *Node) openCopy(last *honeyant.Map) (err error) {
 }
 
 // quorumOptions describes this node to consensus; last is the map that it knew before its start.
-func (n *Node) quorumOptions(last *honeyant.Map, state consensus.StateMachine) consensus.Options {
+func (n builder) quorumOptions(last *honeyant.Map, state consensus.StateMachine) consensus.Options {
 	o := consensus.Options{
 		Dir: n.dir.Raft(), Self: n.identity.Self(), Network: n.net, Resolve: n.colony.resolve, FSM: state, FS: n.parts.FS, Log: n.log,
-		Events: consensus.Events{OnLeader: n.leaderChanged, OnHalt: n.halted, OnMirror: n.mirrorChanged,
-			OnSuperseded: func(incarnation uint64) { n.superseded(uint32(incarnation)) },
-			OnDamage:     n.damage.suspect, OnWentBack: n.wentBack},
+		Events: consensus.Events{OnLeader: events{n.Node}.leaderChanged, OnHalt: events{n.Node}.halted, OnMirror: events{n.Node}.mirrorChanged,
+			OnSuperseded: func(incarnation uint64) { events{n.Node}.superseded(uint32(incarnation)) },
+			OnDamage:     n.damage.suspect, OnWentBack: events{n.Node}.wentBack},
 		Limits: consensus.Limits{EntryCache: n.pools.Raft / 3, LogMemtable: n.pools.LogMemtable},
 	}
 	if last != nil {
@@ -341,8 +374,8 @@ func (n *Node) quorumOptions(last *honeyant.Map, state consensus.StateMachine) c
 }
 
 // lateProposer stands in for consensus, which is opened after the leader that needs it.
-type lateProposer struct{ n *Node }
+type lateProposer struct{ m *metadata }
 
-func (p lateProposer) Propose(cmd []byte) func() (any, error) { return p.n.quorum.Propose(cmd) }
+func (p lateProposer) Propose(cmd []byte) func() (any, error) { return p.m.quorum.Propose(cmd) }
 
-func (p lateProposer) Verify(ctx context.Context) error { return p.n.quorum.VerifyAlone(ctx) }
+func (p lateProposer) Verify(ctx context.Context) error { return p.m.quorum.VerifyAlone(ctx) }

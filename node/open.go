@@ -14,6 +14,7 @@ import (
 	"github.com/honeyant/honeyant/internal/util/version"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/remote"
+	"github.com/honeyant/honeyant/node/buckets"
 	"github.com/honeyant/honeyant/replica"
 	"github.com/honeyant/honeyant/rpc"
 	"github.com/honeyant/honeyant/rpc/wire"
@@ -32,7 +33,7 @@ const (
 )
 
 // openMembership joins network, metadata and chunks, now that all of them exist.
-func (n *Node) openMembership(context.Context) (err error) {
+func (n builder) openMembership(context.Context) (err error) {
 	n.wireColony()
 	self := n.identity.Self()
 	metaHandler := remote.NewServer(remote.ServerOptions{Leader: n.locator.localLeader, Hint: n.locator.leaderHint, Level: n.level})
@@ -51,11 +52,13 @@ func (n *Node) openMembership(context.Context) (err error) {
 		return err
 	}
 	n.calls.control = rpc.NewClient(n.net, n.colony.resolve, rpc.ProtoControl, rpc.Options{Self: self, Local: n.agent.Handle, Log: n.log})
-	n.openBuckets()
-	n.chunks = replica.New(replica.Options{Network: n.net, Map: n.agent.Map, Local: n.stores, Self: self, Log: n.log, OnBad: n.reportBad,
+	n.buckets = buckets.New(buckets.Options{Self: n.identity.Self(), Meta: n.doer, Map: n.agent.Map, Vault: n.agent.Vault,
+		Memory: n.pools.Write, Transport: n.parts.Buckets, Log: n.log})
+	n.agent.OnMap(func(_, m *honeyant.Map) { n.buckets.MapChanged(m) })
+	n.chunks = replica.New(replica.Options{Network: n.net, Map: n.agent.Map, Local: n.stores, Self: self, Log: n.log, OnBad: events{n.Node}.reportBad,
 		Fresh: n.agent.Fresh, Buckets: n.buckets, Streams: n.streams()})
 	n.commands = n.newCommands()
-	n.agent.OnMap(n.mapChanged)
+	n.agent.OnMap(events{n.Node}.mapChanged)
 	n.colony.join(n.agent, n.calls.control)
 	return nil
 }
@@ -64,7 +67,7 @@ func (n *Node) openMembership(context.Context) (err error) {
 const streamBytes = 256 << 10
 
 // streams returns how many streams the pool has room for, half of it at each end (rule 37).
-func (n *Node) streams() int { return max(4, int(n.pools.Streams/streamBytes/2)) }
+func (n *settings) streams() int { return max(4, int(n.pools.Streams/streamBytes/2)) }
 
 // sessionOptions are how this node reaches the metadata leader.
 func (n *Node) sessionOptions(name string) remote.Options {
@@ -73,7 +76,7 @@ func (n *Node) sessionOptions(name string) remote.Options {
 }
 
 // serveProtocols begins to answer the other nodes.
-func (n *Node) serveProtocols(context.Context) error {
+func (n builder) serveProtocols(context.Context) error {
 	serve := func(p rpc.Proto, h rpc.Handler) {
 		n.start(func(ctx context.Context) {
 			if err := rpc.Serve(ctx, n.net.Listen(p), h, rpc.Options{Log: n.log}); err != nil && ctx.Err() == nil {
@@ -95,7 +98,7 @@ func (n *Node) serveProtocols(context.Context) error {
 }
 
 // found initialises a new cluster on its first node. It can be repeated after a crash.
-func (n *Node) found(ctx context.Context) error {
+func (n builder) found(ctx context.Context) error {
 	if !n.identity.Founding() {
 		return nil
 	}
@@ -120,7 +123,7 @@ func (n *Node) found(ctx context.Context) error {
 }
 
 // waitLeading waits until this node leads.
-func (n *Node) waitLeading(ctx context.Context) error {
+func (n *metadata) waitLeading(ctx context.Context) error {
 	tick := time.NewTicker(20 * time.Millisecond)
 	defer tick.Stop()
 	for {
@@ -140,7 +143,7 @@ func (n *Node) member() cluster.Member {
 }
 
 // storeUp reports whether a store answers at present.
-func (n *Node) storeUp(id honeyant.StoreID) bool {
+func (n *metadata) storeUp(id honeyant.StoreID) bool {
 	m := n.tracker.Map()
 	return m == nil || m.StoreUp(id)
 }
@@ -153,7 +156,7 @@ func (n *Node) report() cluster.Report {
 }
 
 // level returns the format level that this node writes.
-func (n *Node) level() wire.Level { return n.agent.Level() }
+func (n *others) level() wire.Level { return n.agent.Level() }
 
 // monitorStores gets the stores their IDs, as soon as there is a leader.
 func (n *Node) monitorStores(ctx context.Context) {

@@ -211,7 +211,7 @@ func promotedTo(path string) (uint32, error) {
 
 // raise begins a new incarnation in the metadata if this node was promoted, before anybody is
 // served (rule 4). The log is of that incarnation since the promotion itself.
-func (n *Node) raise(ctx context.Context) error {
+func (n builder) raise(ctx context.Context) error {
 	to, err := promotedTo(n.path)
 	if err != nil || to == 0 {
 		return err

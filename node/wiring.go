@@ -26,7 +26,7 @@ import (
 // soon as they are open.
 
 // wireLocal makes the parts that need only the directory. plain is Parts.FS without encryption.
-func (n *Node) wireLocal(plain vfs.FS) {
+func (n builder) wireLocal(plain vfs.FS) {
 	n.home = &home{path: n.path, dir: n.dir.Layout, fs: n.parts.FS, log: n.log}
 	n.address = &ownAddress{self: n.identity.Self(), dir: n.dir.Layout, cfg: n.cfg, log: n.log}
 	n.disk = &diskWatch{dir: n.dir.Layout, cfg: n.cfg, fs: n.parts.FS, log: n.log,
@@ -35,14 +35,14 @@ func (n *Node) wireLocal(plain vfs.FS) {
 }
 
 // openMetadata opens this node's copy of the metadata, and repairs it if need be.
-func (n *Node) openMetadata(context.Context) error {
+func (n builder) openMetadata(context.Context) error {
 	r := &repairer{self: n.identity.Self(), path: n.path, dir: n.dir.Layout, pools: n.pools, fs: n.parts.FS,
 		log: n.log, damage: n.damage, openCopy: n.openCopy, quorumOptions: n.quorumOptions, home: n.home}
 	return r.open()
 }
 
 // wireColony makes the parts that need the port and the metadata.
-func (n *Node) wireColony() {
+func (n builder) wireColony() {
 	self := n.identity.Self()
 	n.trust = &trust{self: self, direct: n.leader.Direct(), known: n.colony.Map, damage: n.damage,
 		past: n.quorum.Past, compare: n.quorum.Compare, halt: n.quorum.Halt}
@@ -75,7 +75,7 @@ func (n *Node) wireColony() {
 }
 
 // controlMethods are the calls that this node answers besides those of package cluster.
-func (n *Node) controlMethods() cluster.Methods {
+func (n builder) controlMethods() cluster.Methods {
 	return cluster.Methods{ // the compiler refuses a number that is taken
 		methodParting: n.parting.serve, methodPeers: n.peers.serve, methodDay: n.day.serve, methodExports: n.exported.serve,
 		methodDistance: n.distances.serve, methodExam: n.exams.serve, methodVerify: n.verifier.serve,
@@ -93,7 +93,7 @@ func (n *Node) controlMethods() cluster.Methods {
 }
 
 // newExporter needs all parts to be open.
-func (n *Node) newExporter() *exporter {
+func (n builder) newExporter() *exporter {
 	return &exporter{log: n.log, leader: n.leader, tracked: n.tracker.Map, mounts: n.mounts.Metrics,
 		leads: n.Leads, database: n.database, quorum: n.quorum, usage: n.stores.usage, cache: n.cache,
 		jobs: n.leadership.Jobs, fault: n.Fault}
@@ -141,7 +141,7 @@ func (n *Node) hire(ctx context.Context) (staff, error) {
 }
 
 // progress is cluster.TrackerOptions.Progress.
-func (n *Node) progress() (applied uint64, led time.Time) {
+func (n *metadata) progress() (applied uint64, led time.Time) {
 	led = n.leader.Confirmed() // first: the state must not be older than the proof
 	return n.database.applied(), led
 }
