@@ -1,20 +1,20 @@
 package admin
 
 import (
-	"github.com/honeyant/honeyant/advice"
-	"github.com/honeyant/honeyant/bucket"
+	"github.com/honeyant/honeyant/internal/util/bucketinfo"
+	"github.com/honeyant/honeyant/internal/util/price"
 )
 
 // BucketRequest adds a bucket as a store, or changes one. Empty fields keep their values.
 type BucketRequest struct {
-	Location    bucket.Location    `json:"location"`
-	Credentials bucket.Credentials `json:"credentials"`
-	Name        string             `json:"name,omitempty"`
-	Plain       bool               `json:"plain,omitempty"` // do not encrypt file data
-	ReadBack    *bool              `json:"read_back,omitempty"`
-	Prices      *advice.Offer      `json:"prices,omitempty"`
+	Location    bucketinfo.Location    `json:"location"`
+	Credentials bucketinfo.Credentials `json:"credentials"`
+	Name        string                 `json:"name,omitempty"`
+	Plain       bool                   `json:"plain,omitempty"` // do not encrypt file data
+	ReadBack    *bool                  `json:"read_back,omitempty"`
+	Prices      *price.Offer           `json:"prices,omitempty"`
 	// UsualPrices apply if Prices were never given.
-	UsualPrices *advice.Offer `json:"usual_prices,omitempty"`
+	UsualPrices *price.Offer `json:"usual_prices,omitempty"`
 }
 
 // StoreRequest names a store by its ID, or a bucket by its name.
@@ -32,13 +32,13 @@ type BucketStatus struct {
 	StoredBytes  int64  `json:"stored_bytes"`
 	PendingBytes int64  `json:"pending_bytes"` // still to be uploaded
 	// BackupAge is that of the newest metadata backup there; nil if it has none.
-	BackupAge *float64           `json:"backup_age_seconds,omitempty"`
-	Usage     bucket.Usage       `json:"usage"` // of all machines, in this month (UTC)
-	Plan      string             `json:"plan,omitempty"`
-	Prices    *advice.Offer      `json:"prices,omitempty"`
-	Cost      *advice.BucketCost `json:"cost,omitempty"` // nil without prices
-	Problem   string             `json:"problem,omitempty"`
-	Trial     bool               `json:"trial,omitempty"` // the colony is a trial restore, and only reads
+	BackupAge *float64          `json:"backup_age_seconds,omitempty"`
+	Usage     bucketinfo.Usage  `json:"usage"` // of all machines, in this month (UTC)
+	Plan      string            `json:"plan,omitempty"`
+	Prices    *price.Offer      `json:"prices,omitempty"`
+	Cost      *price.BucketCost `json:"cost,omitempty"` // nil without prices
+	Problem   string            `json:"problem,omitempty"`
+	Trial     bool              `json:"trial,omitempty"` // the colony is a trial restore, and only reads
 	// KeepsVersions says that deletions free nothing, because the bucket keeps old versions.
 	KeepsVersions bool `json:"keeps_versions,omitempty"`
 	// MovingFrom is the former location, while that may have objects that this one lacks.

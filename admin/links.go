@@ -1,20 +1,20 @@
 package admin
 
 import (
-	"github.com/honeyant/honeyant/advice"
-	"github.com/honeyant/honeyant/bucket"
+	"github.com/honeyant/honeyant/internal/util/bucketinfo"
+	"github.com/honeyant/honeyant/internal/util/price"
 )
 
 // LinkRequest links a bucket at a path. For an unlink, only the path counts.
 type LinkRequest struct {
-	Path           string             `json:"path"`
-	InVolume       bool               `json:"in_volume,omitempty"` // Path is from the volume's root, not on a mount
-	Location       bucket.Location    `json:"location"`
-	Credentials    bucket.Credentials `json:"credentials"`
-	RefreshSeconds int64              `json:"refresh_seconds,omitempty"` // 0: as before, or the default
-	Prices         *advice.Offer      `json:"prices,omitempty"`
+	Path           string                 `json:"path"`
+	InVolume       bool                   `json:"in_volume,omitempty"` // Path is from the volume's root, not on a mount
+	Location       bucketinfo.Location    `json:"location"`
+	Credentials    bucketinfo.Credentials `json:"credentials"`
+	RefreshSeconds int64                  `json:"refresh_seconds,omitempty"` // 0: as before, or the default
+	Prices         *price.Offer           `json:"prices,omitempty"`
 	// UsualPrices apply if Prices were never given.
-	UsualPrices *advice.Offer `json:"usual_prices,omitempty"`
+	UsualPrices *price.Offer `json:"usual_prices,omitempty"`
 }
 
 // LinkStatus is a bucket that is shown as a directory.
@@ -29,9 +29,9 @@ type LinkStatus struct {
 
 // LinkUsage is what all machines have asked of a linked bucket in this month (UTC).
 type LinkUsage struct {
-	Name   string             `json:"name"`
-	Usage  bucket.Usage       `json:"usage"`
-	Public bool               `json:"public,omitempty"` // its owner pays
-	Prices *advice.Offer      `json:"prices,omitempty"`
-	Cost   *advice.BucketCost `json:"cost,omitempty"` // without storage; nil without prices
+	Name   string            `json:"name"`
+	Usage  bucketinfo.Usage  `json:"usage"`
+	Public bool              `json:"public,omitempty"` // its owner pays
+	Prices *price.Offer      `json:"prices,omitempty"`
+	Cost   *price.BucketCost `json:"cost,omitempty"` // without storage; nil without prices
 }

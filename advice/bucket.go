@@ -1,41 +1,10 @@
 package advice
 
 import (
-	"fmt"
 	"strings"
 
-	"github.com/honeyant/honeyant/bucket"
+	"github.com/honeyant/honeyant/internal/util/bucketinfo"
 )
-
-// BucketCost is what a bucket costs in a month.
-type BucketCost struct {
-	Storage  Money `json:"storage"`
-	Requests Money `json:"requests"`
-	Egress   Money `json:"egress"`
-	Total    Money `json:"total"`
-}
-
-func (c BucketCost) String() string {
-	return fmt.Sprintf("%s (storage %s, requests %s, egress %s)", c.Total.Rounded(), c.Storage.Rounded(), c.Requests.Rounded(), c.Egress.Rounded())
-}
-
-// BucketCost prices a month of storing gb, and the given usage.
-func (o Offer) BucketCost(gb float64, u bucket.Usage) BucketCost {
-	storage := o.Monthly.Amount
-	if o.ByTheGB() {
-		storage = max(storage*gb, o.Minimum)
-	}
-	requests := (float64(u.Writes)*o.MillionWrites + float64(u.Reads)*o.MillionReads) / 1e6
-	egress := max(0, float64(u.Downloaded)/1e9-1000*o.TrafficTB-gb*o.FreeEgress) * o.EgressGB
-	money := func(amount float64) Money { return Money{amount, o.Monthly.Currency} }
-	return BucketCost{money(storage), money(requests), money(egress), money(storage + requests + egress)}
-}
-
-// UsageCost prices the usage of a bucket whose size is unknown, and whose storage is paid anyway.
-func (o Offer) UsageCost(u bucket.Usage) BucketCost {
-	o.Monthly.Amount, o.Minimum = 0, 0
-	return o.BucketCost(0, u)
-}
 
 // bucketDomains maps the domains of endpoints to rows of the price table.
 var bucketDomains = map[string]string{
@@ -45,7 +14,7 @@ var bucketDomains = map[string]string{
 }
 
 // BucketAt returns the offer of the provider that serves a location, or nil.
-func (t *Table) BucketAt(l bucket.Location) *Offer {
+func (t *Table) BucketAt(l bucketinfo.Location) *Offer {
 	for domain, name := range bucketDomains {
 		if o, err := t.Find(name); err == nil && strings.HasSuffix(l.Host(), domain) {
 			return &o
@@ -78,9 +47,9 @@ const (
 )
 
 // monthlyUsage counts the requests for so many GB written and read.
-func monthlyUsage(written, read float64) bucket.Usage {
+func monthlyUsage(written, read float64) bucketinfo.Usage {
 	chunks := int64(written * 1000 / chunkMB)
-	return bucket.Usage{Writes: chunks, Reads: chunks + int64(read*1000/pieceMB), Downloaded: int64(read * 1e9)}
+	return bucketinfo.Usage{Writes: chunks, Reads: chunks + int64(read*1000/pieceMB), Downloaded: int64(read * 1e9)}
 }
 
 // bucketLayouts are the three ways to use a bucket with the machines of base.
@@ -109,7 +78,7 @@ func (o *Outcome) waitsForBucket() bool { return (&Colony{Way: o.Way}).writesToB
 func (c *Colony) usesBucket() bool { return c.writesToBucket() || c.Way == WayTier }
 
 // bucketUse returns what a layout stores in its bucket, and the usage of a month.
-func (c *Colony) bucketUse() (gb float64, usage bucket.Usage) {
+func (c *Colony) bucketUse() (gb float64, usage bucketinfo.Usage) {
 	if gb = c.StoredGB; c.Way == WayTier {
 		gb *= c.data.ColdShare()
 	}

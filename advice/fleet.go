@@ -250,7 +250,7 @@ func withDisk(m Machine, disk Offer, gb float64) Machine {
 	size := gb / (1 - reserveOfStore) * 1.0001
 	m.DiskGB = Figure{size, Offered, disk.Name()}
 	m.Offer += fmt.Sprintf(" + %.0f GB of %s", size, disk.Name())
-	m.Monthly = &Money{m.Monthly.Amount + size*disk.Monthly.Amount, m.Monthly.Currency}
+	m.Monthly = &Money{Amount: m.Monthly.Amount + size*disk.Monthly.Amount, Currency: m.Monthly.Currency}
 	return m
 }
 

@@ -88,7 +88,7 @@ func ReadMachines(in io.Reader, t *Table) ([]Machine, error) {
 			if currency == "" {
 				return fmt.Errorf("%s: the price has no currency", name)
 			}
-			m.Monthly = &Money{v, currency}
+			m.Monthly = &Money{Amount: v, Currency: currency}
 			if _, err := t.Rates.Convert(*m.Monthly, "USD"); err != nil {
 				return fmt.Errorf("%s: %w", name, err)
 			}

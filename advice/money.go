@@ -5,60 +5,21 @@ import (
 	"fmt"
 	"io"
 	"maps"
-	"math"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/ui/typed/sheet"
+	"github.com/honeyant/honeyant/internal/util/price"
 )
 
-// Money is an amount in a currency, by its three-letter code.
-type Money struct {
-	Amount   float64 `json:"amount"`
-	Currency string  `json:"currency"`
-}
-
-// String returns the amount as people write it: $5.00, ¥500, €5.49.
-func (m Money) String() string { return m.format(true) }
-
-// Rounded is String for bills: it shows no fraction of a cent.
-func (m Money) Rounded() string { return m.format(false) }
-
-func (m Money) format(fractions bool) string {
-	sign, digits := m.Currency+" ", 2
-	switch m.Currency {
-	case "USD":
-		sign = "$"
-	case "EUR":
-		sign = "€"
-	case "GBP":
-		sign = "£"
-	case "JPY":
-		sign, digits = "¥", 0
-	case vmMonths:
-		return strconv.FormatFloat(m.Amount, 'f', 2, 64) + " VM-months"
-	}
-	if a := math.Abs(m.Amount); fractions && a > 0 && a < 1 {
-		digits = 2 - int(math.Floor(math.Log10(a))) // three digits that count
-	}
-	text := strconv.FormatFloat(math.Abs(m.Amount), 'f', digits, 64)
-	whole, rest, _ := strings.Cut(text, ".")
-	for i := len(whole) - 3; i > 0; i -= 3 {
-		whole = whole[:i] + "," + whole[i:]
-	}
-	if rest != "" {
-		whole += "." + rest
-	}
-	if m.Amount < 0 {
-		sign = "-" + sign
-	}
-	return sign + whole
-}
-
-// vmMonths is the currency of the unit vm-month.
-const vmMonths = "VM-months"
+// These are shared with package admin.
+type (
+	Money      = price.Money      // an amount in a currency
+	Offer      = price.Offer      // a row of the price table
+	Kind       = price.Kind       // of an offer
+	BucketCost = price.BucketCost // for a month
+)
 
 // Rate is what one unit of a currency is worth in US dollars.
 type Rate struct {
@@ -122,7 +83,7 @@ func (r Rates) Convert(m Money, to string) (Money, error) {
 		known := slices.Sorted(maps.Keys(r))
 		return Money{}, honeyant.E("advice.Convert", honeyant.Invalid, missing, fmt.Errorf("no rate for this currency; there are %s", strings.Join(known, ", ")))
 	}
-	return Money{m.Amount * from.USD / into.USD, to}, nil
+	return Money{Amount: m.Amount * from.USD / into.USD, Currency: to}, nil
 }
 
 // Unit prints money in one currency, or in months of a reference machine: "that taxi was five
@@ -140,7 +101,7 @@ func (u Unit) Of(m Money) (Money, error) {
 		if err != nil {
 			return Money{}, err
 		}
-		return Money{same.Amount / u.Month.Amount, vmMonths}, nil
+		return Money{Amount: same.Amount / u.Month.Amount, Currency: price.VMMonths}, nil
 	}
 	if u.Currency == "" {
 		return m, nil

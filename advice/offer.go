@@ -10,60 +10,11 @@ import (
 	"strings"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/price"
 )
 
-// Kind of an offer.
-type Kind string
-
-// A VM by the month, block storage for one VM by the GB-month, a bucket by the GB-month (or
-// by the month, with a size).
-const (
-	KindVM     Kind = "vm"
-	KindBlock  Kind = "block"
-	KindBucket Kind = "bucket"
-)
-
-// Offer is a row of the price table: something that can be rented.
-type Offer struct {
-	Provider  string  `json:"provider"`
-	Plan      string  `json:"plan"`
-	Kind      Kind    `json:"kind"`
-	VCPU      float64 `json:"vcpu,omitempty"`
-	MemoryGB  float64 `json:"memory_gb,omitempty"`
-	DiskGB    float64 `json:"disk_gb,omitempty"` // 0 of a VM: none comes with it; 0 of storage: priced by the GB
-	TrafficTB float64 `json:"traffic_tb,omitempty"`
-	TrafficIn bool    `json:"traffic_counts_incoming,omitempty"` // what a machine receives counts, too
-	Monthly   Money   `json:"monthly"`                           // a month, or a GB-month where DiskGB is 0 and it is storage
-	Baseline  float64 `json:"cpu_baseline_percent,omitempty"`    // of each processor, forever; 0: not limited, or unknown
-	Orderable bool    `json:"orderable"`
-	AsOf      string  `json:"as_of"` // day or month of the price
-	Source    string  `json:"source"`
-	Note      string  `json:"note,omitempty"`
-
-	// Of buckets, in the currency of Monthly.
-	Minimum       float64 `json:"minimum,omitempty"` // for storage in a month
-	MillionWrites float64 `json:"million_writes,omitempty"`
-	MillionReads  float64 `json:"million_reads,omitempty"`
-	EgressGB      float64 `json:"egress_gb,omitempty"`   // beyond TrafficTB and FreeEgress
-	FreeEgress    float64 `json:"free_egress,omitempty"` // as a multiple of what is stored
-}
-
-// Name returns how the command line calls it: provider/plan.
-func (o Offer) Name() string { return o.Provider + "/" + o.Plan }
-
-// ByTheGB reports whether Monthly is the price of one GB.
-func (o Offer) ByTheGB() bool { return o.Kind != KindVM && o.DiskGB == 0 }
-
-// PerGB returns the price of one GB of disk a month; ok is false for a VM without a disk.
-func (o Offer) PerGB() (m Money, ok bool) {
-	if o.ByTheGB() {
-		return o.Monthly, true
-	}
-	if o.DiskGB <= 0 {
-		return Money{}, false
-	}
-	return Money{o.Monthly.Amount / o.DiskGB, o.Monthly.Currency}, true
-}
+// The kinds of offers.
+const KindVM, KindBlock, KindBucket = price.KindVM, price.KindBlock, price.KindBucket
 
 //go:embed prices.csv
 var builtinPrices []byte

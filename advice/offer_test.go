@@ -135,8 +135,8 @@ func TestOwnRowKeepsWhatItDoesNotSay(t *testing.T) {
 }
 
 func TestMoney(t *testing.T) {
-	for want, m := range map[string]advice.Money{"$5.00": {5, "USD"}, "¥10,000": {10000, "JPY"}, "€1,234,567.50": {1234567.5, "EUR"}, "-$3.50": {-3.5, "USD"},
-		"CHF 0.00": {0, "CHF"}, "$0.0230": {0.023, "USD"}, "¥0.670": {0.67, "JPY"}} {
+	for want, m := range map[string]advice.Money{"$5.00": {Amount: 5, Currency: "USD"}, "¥10,000": {Amount: 10000, Currency: "JPY"}, "€1,234,567.50": {Amount: 1234567.5, Currency: "EUR"}, "-$3.50": {Amount: -3.5, Currency: "USD"},
+		"CHF 0.00": {Amount: 0, Currency: "CHF"}, "$0.0230": {Amount: 0.023, Currency: "USD"}, "¥0.670": {Amount: 0.67, Currency: "JPY"}} {
 		if m.String() != want {
 			t.Errorf("%v: %q, want %q", m.Amount, m.String(), want)
 		}

@@ -3,14 +3,14 @@ package advice
 import (
 	"slices"
 
-	"github.com/honeyant/honeyant/bucket"
+	"github.com/honeyant/honeyant/internal/util/bucketinfo"
 )
 
 // Account is a bucket that a colony pays for, with this month's usage.
 type Account struct {
 	Offer  *Offer // nil: its prices are unknown
 	GB     float64
-	Usage  bucket.Usage
+	Usage  bucketinfo.Usage
 	Linked bool
 }
 
@@ -108,7 +108,7 @@ func markBest(all []Option) {
 		}
 	}
 	if best != now {
-		best.Saves = &Money{now.Monthly.Amount - best.Monthly.Amount, now.Monthly.Currency}
+		best.Saves = &Money{Amount: now.Monthly.Amount - best.Monthly.Amount, Currency: now.Monthly.Currency}
 	}
 }
 

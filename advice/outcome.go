@@ -1,8 +1,6 @@
 package advice
 
-import (
-	"fmt"
-)
+import "fmt"
 
 // Outcome is what a colony is expected to be: its capacity, speed, safety and price, with the
 // arithmetic.
@@ -272,12 +270,12 @@ func (o *Outcome) money(c *Colony, s Setting) error {
 		o.say("no price is known for %v, so costs are omitted; name plans with --plan or in your table", o.Unpriced)
 		return nil
 	}
-	total, err := s.Unit.Of(Money{sum, currency})
+	total, err := s.Unit.Of(Money{Amount: sum, Currency: currency})
 	if err != nil {
 		return err
 	}
 	o.Monthly = &total
-	if dollars, err := s.Rates.Convert(Money{sum, currency}, "USD"); err == nil {
+	if dollars, err := s.Rates.Convert(Money{Amount: sum, Currency: currency}, "USD"); err == nil {
 		o.monthlyUS = dollars.Amount
 	}
 	gb := o.UsableGB
@@ -285,7 +283,7 @@ func (o *Outcome) money(c *Colony, s Setting) error {
 		gb = c.StoredGB
 	}
 	if gb > 0 {
-		per := Money{total.Amount / gb, total.Currency}
+		per := Money{Amount: total.Amount / gb, Currency: total.Currency}
 		o.PerGB = &per
 		o.say("%s a month ÷ %.0f GB = %s a GB", total, gb, per)
 	}

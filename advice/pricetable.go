@@ -46,7 +46,7 @@ func (t *Table) readOver(in io.Reader) (own OwnRows, err error) {
 			return fmt.Errorf("%s stands here twice", o.Name())
 		}
 		read[key(o)] = true
-		if err := o.take(row, known); err != nil {
+		if err := readOffer(&o, row, known); err != nil {
 			return fmt.Errorf("%s: %w", o.Name(), err)
 		}
 		own.Rows++
@@ -62,8 +62,8 @@ func (t *Table) readOver(in io.Reader) (own OwnRows, err error) {
 	return own, err
 }
 
-// take changes what a row says; known tells that the offer is complete without it.
-func (o *Offer) take(row *sheet.Row, known bool) error {
+// readOffer changes what a row says; known tells that the offer is complete without it.
+func readOffer(o *Offer, row *sheet.Row, known bool) error {
 	if kind := Kind(strings.ToLower(row.Text("kind"))); kind != "" || !known {
 		if !slices.Contains([]Kind{KindVM, KindBlock, KindBucket}, kind) {
 			return fmt.Errorf("kind must be vm, block or bucket, not %q", kind)
@@ -86,7 +86,7 @@ func (o *Offer) take(row *sheet.Row, known bool) error {
 			*f.to = v
 		}
 	}
-	if err := o.takePrice(row, known); err != nil {
+	if err := readPrice(o, row, known); err != nil {
 		return err
 	}
 	if note := row.Text("note"); note != "" {
@@ -113,8 +113,8 @@ func (o *Offer) take(row *sheet.Row, known bool) error {
 	return nil
 }
 
-// takePrice takes the price with its currency, date and source, which belong together.
-func (o *Offer) takePrice(row *sheet.Row, known bool) error {
+// readPrice takes the price with its currency, date and source, which belong together.
+func readPrice(o *Offer, row *sheet.Row, known bool) error {
 	currency := strings.ToUpper(row.Text("currency"))
 	amount, sign, given, err := row.Money("monthly", currency)
 	switch {
@@ -140,6 +140,6 @@ func (o *Offer) takePrice(row *sheet.Row, known bool) error {
 	if asOf == "" || row.Text("source") == "" {
 		return errors.New("a price needs its date (2026-11-22 or 2026-11) and its source")
 	}
-	o.Monthly, o.AsOf, o.Source = Money{amount, currency}, asOf, row.Text("source")
+	o.Monthly, o.AsOf, o.Source = Money{Amount: amount, Currency: currency}, asOf, row.Text("source")
 	return nil
 }

@@ -136,7 +136,7 @@ func (p *Proposal) take(change Change, machine, plan string, then *Outcome, s Se
 	p.Change, p.Machine, p.Plan, p.Then, p.Saves = change, machine, plan, then, nil
 	if p.Now.Monthly != nil && then.Monthly != nil {
 		if after, err := s.Rates.Convert(*then.Monthly, p.Now.Monthly.Currency); err == nil {
-			p.Saves = &Money{p.Now.Monthly.Amount - after.Amount, after.Currency}
+			p.Saves = &Money{Amount: p.Now.Monthly.Amount - after.Amount, Currency: after.Currency}
 		}
 	}
 }

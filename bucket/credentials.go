@@ -5,30 +5,16 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
-	"log/slog"
 
 	"github.com/aws/aws-sdk-go-v2/config"
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/ui/typed/saved"
+	"github.com/honeyant/honeyant/internal/util/bucketinfo"
 )
 
-// Credentials sign requests. The zero value sends them unsigned, for public buckets. Printing or
-// logging them shows no key; JSON does.
-type Credentials struct {
-	AccessKey    string `json:"access_key,omitempty"`
-	SecretKey    string `json:"secret_key,omitempty"`
-	SessionToken string `json:"session_token,omitempty"`
-}
-
-const hidden = "(credentials)"
-
-// Format implements fmt.Formatter.
-func (Credentials) Format(f fmt.State, _ rune) { io.WriteString(f, hidden) }
-
-// LogValue implements slog.LogValuer.
-func (Credentials) LogValue() slog.Value { return slog.StringValue(hidden) }
+// Credentials sign requests. Printing or logging them shows no key; JSON does.
+type Credentials = bucketinfo.Credentials
 
 // Profile is what the user's environment says about S3. Any field may be empty.
 type Profile struct {

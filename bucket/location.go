@@ -12,15 +12,11 @@ import (
 	"unicode/utf8"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/bucketinfo"
 )
 
 // Location names a bucket, or the part of it under a prefix.
-type Location struct {
-	Bucket   string `json:"bucket"`
-	Prefix   string `json:"prefix,omitempty"`   // empty, or ends with a slash
-	Endpoint string `json:"endpoint,omitempty"` // empty for Amazon S3
-	Region   string `json:"region,omitempty"`
-}
+type Location = bucketinfo.Location
 
 // maxPrefix leaves room for names within the 1,024 bytes that S3 allows for a key.
 const maxPrefix = 800
@@ -103,17 +99,4 @@ func regionOf(host string) string {
 		return "auto"
 	}
 	return "us-east-1"
-}
-
-// Host returns the endpoint's host name, without a port.
-func (l Location) Host() string {
-	if u, err := url.Parse(l.Endpoint); err == nil && u.Host != "" {
-		return u.Hostname()
-	}
-	return "s3.amazonaws.com"
-}
-
-// String returns s3://BUCKET/PREFIX.
-func (l Location) String() string {
-	return strings.TrimSuffix("s3://"+l.Bucket+"/"+l.Prefix, "/")
 }

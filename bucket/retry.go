@@ -17,6 +17,7 @@ import (
 	smithyhttp "github.com/aws/smithy-go/transport/http"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/bucketinfo"
 	"github.com/honeyant/honeyant/internal/util/wait"
 )
 
@@ -131,7 +132,7 @@ func (c *Client) quote(status int, code, message string) string {
 	}
 	for _, secret := range []string{c.keys.SessionToken, c.keys.SecretKey, c.keys.AccessKey} {
 		if len(secret) >= shortestSecret {
-			code = strings.ReplaceAll(code, secret, hidden)
+			code = strings.ReplaceAll(code, secret, bucketinfo.Hidden)
 		}
 	}
 	words := strings.FieldsFunc(code, func(r rune) bool { return r == ' ' || !unicode.IsPrint(r) })

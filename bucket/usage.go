@@ -1,20 +1,13 @@
 package bucket
 
-import "sync"
+import (
+	"sync"
+
+	"github.com/honeyant/honeyant/internal/util/bucketinfo"
+)
 
 // Usage counts what providers charge for. Retries count too.
-type Usage struct {
-	Writes     int64 `json:"writes"` // PUT and LIST, the expensive class
-	Reads      int64 `json:"reads"`  // GET and HEAD
-	Deletes    int64 `json:"deletes"`
-	Uploaded   int64 `json:"uploaded_bytes"`
-	Downloaded int64 `json:"downloaded_bytes"`
-}
-
-// Plus returns the sum of u and v.
-func (u Usage) Plus(v Usage) Usage {
-	return Usage{u.Writes + v.Writes, u.Reads + v.Reads, u.Deletes + v.Deletes, u.Uploaded + v.Uploaded, u.Downloaded + v.Downloaded}
-}
+type Usage = bucketinfo.Usage
 
 // Meter adds up the usage of one or more clients. It is safe for concurrent use.
 type Meter struct {

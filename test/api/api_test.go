@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"flag"
 	"fmt"
 	"go/importer"
@@ -12,6 +13,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -31,7 +33,8 @@ func TestReleasedNames(t *testing.T) {
 	}
 	released := slices.Collect(strings.Lines(string(text)))
 	if *add != "" {
-		released = slices.AppendSeq(released, maps.Keys(exported(t, *add)))
+		names, _ := exported(t, *add)
+		released = slices.AppendSeq(released, maps.Keys(names))
 		slices.Sort(released)
 		released = slices.Compact(released)
 		if err := os.WriteFile(list, []byte(strings.Join(released, "")), 0o644); err != nil {
@@ -41,16 +44,31 @@ func TestReleasedNames(t *testing.T) {
 	if len(released) == 0 {
 		t.Fatal(list, " is empty")
 	}
-	present := exported(t, "../..")
+	names, moved := exported(t, "../..")
+	present := facts{}
+	for line := range names {
+		present[moved.resolve(line)] = true
+	}
 	for _, line := range released {
-		if !present[line] {
+		if !present[moved.resolve(line)] {
 			t.Errorf("released, but gone or changed: %s", line)
 		}
 	}
 }
 
+// aliases maps exported aliases to their types. A type that leaves an alias behind has not changed.
+type aliases map[string]string
+
+var qualified = regexp.MustCompile(`\w+\.\w+`)
+
+// resolve replaces the aliases in what a line says about a name.
+func (a aliases) resolve(line string) string {
+	name, fact, _ := strings.Cut(line, " ")
+	return name + " " + qualified.ReplaceAllStringFunc(fact, func(t string) string { return cmp.Or(a[t], t) })
+}
+
 // exported returns a line for each fact about a module that other programs may rely on.
-func exported(t *testing.T, dir string) facts {
+func exported(t *testing.T, dir string) (facts, aliases) {
 	// go test repeats a cached result unless a file that the test looked at has changed.
 	if err := filepath.Walk(dir, func(_ string, info fs.FileInfo, err error) error {
 		if err == nil && info.Name() == ".git" && info.IsDir() {
@@ -73,7 +91,7 @@ func exported(t *testing.T, dir string) facts {
 		}
 	}
 	load := importer.ForCompiler(token.NewFileSet(), "gc", func(path string) (io.ReadCloser, error) { return os.Open(compiled[path]) })
-	all := facts{}
+	all, moved := facts{}, aliases{}
 	for path := range compiled {
 		pkg, err := load.Import(path)
 		if err != nil {
@@ -81,11 +99,15 @@ func exported(t *testing.T, dir string) facts {
 		}
 		for _, name := range pkg.Scope().Names() {
 			if token.IsExported(name) {
-				all.object(short(pkg)+"."+name, pkg.Scope().Lookup(name))
+				o := pkg.Scope().Lookup(name)
+				all.object(short(pkg)+"."+name, o)
+				if o, ok := o.(*types.TypeName); ok && o.IsAlias() {
+					moved[describe(o.Type())] = describe(types.Unalias(o.Type()))
+				}
 			}
 		}
 	}
-	return all
+	return all, moved
 }
 
 type facts map[string]bool
