@@ -112,3 +112,24 @@ func Unreachable(err error) bool {
 	var remote *Remote
 	return !errors.As(err, &remote) && errors.Is(err, honeyant.Unavailable)
 }
+
+// UserSocket returns the path of the socket that every user may call. It lies beside the node's
+// directory, which they cannot enter.
+func UserSocket(dir string) string { return filepath.Clean(dir) + ".sock" }
+
+// dial connects to the daemon of dir: to its UserSocket if the other one is closed to this user.
+func dial(ctx context.Context, dir string) (net.Conn, error) {
+	var d net.Dialer
+	c, err := d.DialContext(ctx, "unix", filepath.Join(dir, SocketName))
+	if !errors.Is(err, os.ErrPermission) {
+		return c, err
+	}
+	dir, _ = filepath.Abs(dir) // if it fails, so does Stat
+	home, err1 := os.Stat(dir)
+	socket, err2 := os.Lstat(UserSocket(dir))
+	// In a directory such as /tmp, anybody could have put a socket there.
+	if err1 != nil || err2 != nil || home.Sys().(*syscall.Stat_t).Uid != socket.Sys().(*syscall.Stat_t).Uid {
+		return nil, err
+	}
+	return d.DialContext(ctx, "unix", UserSocket(dir))
+}

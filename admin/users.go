@@ -1,3 +1,5 @@
+//go:build linux && !desk
+
 package admin
 
 import (
@@ -29,10 +31,6 @@ const (
 	maxUserCalls = 2  // at a time: one may read the whole trash
 	maxUserBody  = 64 << 10
 )
-
-// UserSocket returns the path of the socket that every user may call. It lies beside the node's
-// directory, which they cannot enter.
-func UserSocket(dir string) string { return filepath.Clean(dir) + ".sock" }
 
 type connKey struct{}
 
@@ -146,21 +144,4 @@ func peer(c *net.UnixConn) (who acl.Caller, failed error) {
 		}
 	})
 	return who, errors.Join(err, failed)
-}
-
-// dial connects to the daemon of dir: to its UserSocket if the other one is closed to this user.
-func dial(ctx context.Context, dir string) (net.Conn, error) {
-	var d net.Dialer
-	c, err := d.DialContext(ctx, "unix", filepath.Join(dir, SocketName))
-	if !errors.Is(err, os.ErrPermission) {
-		return c, err
-	}
-	dir, _ = filepath.Abs(dir) // if it fails, so does Stat
-	home, err1 := os.Stat(dir)
-	socket, err2 := os.Lstat(UserSocket(dir))
-	// In a directory such as /tmp, anybody could have put a socket there.
-	if err1 != nil || err2 != nil || home.Sys().(*syscall.Stat_t).Uid != socket.Sys().(*syscall.Stat_t).Uid {
-		return nil, err
-	}
-	return d.DialContext(ctx, "unix", UserSocket(dir))
 }

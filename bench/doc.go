@@ -5,6 +5,7 @@
 // it came about: method, samples, median, spread, and what else the machine was doing.
 // Package bench/pair measures the way between two nodes; bench/history keeps runs and
 // compares them. What a figure is worth is the affair of package advice.
+// Other systems than Linux get only the results and their catalogue.
 //
 // Invariants:
 //

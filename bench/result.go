@@ -43,6 +43,14 @@ type Run struct {
 	Stopped string    `json:"stopped,omitempty"` // why the run ended early; Results are then incomplete
 }
 
+// Spent is what a run took of what a metered machine may be billed for, as the kernel
+// counted it.
+type Spent struct {
+	ReadBytes    int64 `json:"read_bytes"`     // from disks, by the run and its commands
+	WriteBytes   int64 `json:"write_bytes"`    // to disks, by the run and its commands
+	NetSentBytes int64 `json:"net_sent_bytes"` // out of the machine's interfaces but lo, by whomever
+}
+
 // Tool is the program that measured.
 type Tool struct {
 	Name    string `json:"name"`    // honeyant; another one for imported figures

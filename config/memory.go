@@ -8,8 +8,6 @@ import (
 	"strconv"
 	"strings"
 
-	"golang.org/x/sys/unix"
-
 	"github.com/honeyant/honeyant/internal/host/proc"
 )
 
@@ -25,15 +23,6 @@ func (c *Config) MemoryBytes() int64 {
 		return int64(c.Memory)
 	}
 	return max(MinMemory, machineMemory()/5)
-}
-
-// machineMemory returns the RAM available to this process, or 0 if unknown.
-func machineMemory() int64 {
-	var info unix.Sysinfo_t
-	if err := unix.Sysinfo(&info); err != nil {
-		return 0
-	}
-	return min(int64(uint64(info.Totalram)*uint64(info.Unit)), groupMemory(proc.Self, "/"))
 }
 
 // groupMemory returns the least memory limit of a process's cgroup and those above it, of version 1
