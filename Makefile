@@ -3,9 +3,12 @@ SHELL := /bin/bash
 GO ?= go
 export CGO_ENABLED ?= 0
 export GOFLAGS ?= -buildvcs=false -trimpath
+# Before version 4.3, as on macOS, make takes this sign for a comment even inside a function.
+hash := \#
+SYSTEM ?= $(shell uname -s)
 # The tag of a release, such as v0.2.0, without its letter; else the last release and what came since.
 VERSION ?= $(or $(patsubst v%,%,$(shell git describe --tags --exact-match --match 'v[0-9]*' --dirty=.dirty 2>/dev/null)),$\
-  $(shell sed -n 's/^## \([0-9.]*\) .*/\1/p' CHANGELOG.md | head -n 1)+$(shell git rev-list --count HEAD 2>/dev/null || echo 0).$(shell git describe --always --exclude '*' --dirty=.dirty 2>/dev/null || echo unknown))
+  $(shell sed -n 's/^$(hash)$(hash) \([0-9.]*\) .*/\1/p' CHANGELOG.md | head -n 1)+$(shell git rev-list --count HEAD 2>/dev/null || echo 0).$(shell git describe --always --exclude '*' --dirty=.dirty 2>/dev/null || echo unknown))
 COMMIT ?= $(shell git rev-parse HEAD 2>/dev/null || echo unknown)
 LDFLAGS := -s -w -X github.com/honeyant/honeyant/internal/util/version.linked=$(VERSION) -X github.com/honeyant/honeyant/internal/util/version.commit=$(COMMIT)
 PREFIX ?= /usr/local
@@ -60,13 +63,19 @@ help: ## seconds | list the targets
 	@echo 'make help-TARGET prints what a target needs, and its variables.'
 	@echo 'make needs-TARGET says what this machine lacks for it.'
 
-build: bin/honeyant bin/honeyant-gateway ## minutes | both programs in bin/, static
+build: bin/honeyant $(if $(filter Linux,$(SYSTEM)),bin/honeyant-gateway,linux-programs) ## minutes | both programs in bin/, static
 
 # The compiler knows what has changed: always ask it.
 .PHONY: bin/honeyant bin/honeyant-gateway
 bin/honeyant bin/honeyant-gateway:
 	@echo "Building $@ (the first time downloads modules and takes some minutes)" >&2
 	@$(GO) build -ldflags '$(LDFLAGS)' -o $@ ./cmd/$(@F)
+
+# make build calls it on a Mac.
+linux-programs: ## minutes | both programs for Linux on ARCHS in bin/, where honeyant up finds them
+	@rm -f bin/honeyant-linux-* bin/honeyant-gateway-linux-*
+	@for arch in $(ARCHS); do for name in honeyant honeyant-gateway; do echo "Building bin/$$name-linux-$$arch" >&2; \
+	  GOOS=linux GOARCH=$$arch $(GO) build -ldflags '$(LDFLAGS)' -o bin/$$name-linux-$$arch ./cmd/$$name || exit; done; done
 
 # Quick to compile rather than to run: no inlining, no debug information, fewer dependencies.
 .PHONY: bin/honeyant-demo
@@ -106,7 +115,7 @@ ci: ## 40 min | what a change must pass: lint, test, race-core and test-root
 	.ci/run
 
 # It first checks that this machine has all that the tests need.
-all-tests = lint lint-scripts xterm-check test race-core race test-root test-long crash cluster fuzz \
+all-tests = lint desk lint-scripts xterm-check test race-core race test-root test-long crash cluster fuzz \
   fuse promises mix entries kills kernels nfs programs pjdfstest model safeguards years bench-scale \
   torture-kernel failover refill systemd mixed recipes compose databases buckets \
   gateway gateway-tools gateway-soak webdav doors doors-limits browser release-check \
@@ -127,6 +136,14 @@ lint: ## 30 s | gofmt, vet, staticcheck
 	$(GO) vet ./...
 	$(GO) build -tags demo -o /dev/null ./cmd/honeyant
 	$(GO) tool staticcheck ./...
+
+# The build tag desk selects on Linux the files that a Mac gets. Nobody runs what is compiled for
+# macOS here, so it is not optimised.
+FOR_MAC = GOOS=darwin GOARCH=arm64 GOGC=400 $(GO) $1 -gcflags 'all=-N -l -dwarf=false -c=1'
+desk: ## minutes | compile and vet the program for macOS, and test its files on Linux
+	$(call FOR_MAC,build) -o /dev/null ./cmd/honeyant
+	$(call FOR_MAC,vet) ./cmd/honeyant ./internal/desk/...
+	$(TEST) -tags desk ./cmd/honeyant
 
 # The scripts of 0.2.0 are older than this check.
 new-files = git diff -z --name-only --diff-filter=A 0854be5dac1f -- $(1)

@@ -47,9 +47,9 @@ func (h *host) findGateway(ctx context.Context) (gatewayFacts, error) {
 }
 
 // gatewayFor returns the gateway that lies beside the honeyant for a machine, or beside this one.
-func (f *fleet) gatewayFor(h *host) (*program, error) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
+func (f *fleet) gatewayFor(ctx context.Context, h *host) (*program, error) {
+	f.reading.Lock()
+	defer f.reading.Unlock()
 	if p := f.gateways[h.arch]; p != nil {
 		return p, nil
 	}
@@ -64,6 +64,11 @@ func (f *fleet) gatewayFor(h *host) (*program, error) {
 				return f.gateways[arch], err
 			}
 		}
+	}
+	if f.o.Build != nil {
+		p, err := f.build(ctx, gatewayName, h.arch)
+		f.gateways[h.arch] = p
+		return p, err
 	}
 	return nil, fmt.Errorf("there is no gateway for %s in %s: run `make build`, or put %s-linux-%[1]s from the release there", h.arch, filepath.Dir(f.o.Program), gatewayName)
 }
@@ -95,7 +100,7 @@ func (f *fleet) checkGateway(ctx context.Context, h *host, plan Plan) error {
 	if err != nil || g.program != "" {
 		return err
 	}
-	if _, err = f.gatewayFor(h); err == nil && plan.DryRun {
+	if _, err = f.gatewayFor(ctx, h); err == nil && plan.DryRun {
 		f.say(h, "would get the gateway")
 	}
 	return err
@@ -111,7 +116,7 @@ func (f *fleet) installGateway(ctx context.Context, h *host, plan Plan) error {
 	if err != nil {
 		return err
 	}
-	p, err := f.gatewayFor(h)
+	p, err := f.gatewayFor(ctx, h)
 	if g.program != "" {
 		if err == nil && p.sum != g.sum {
 			f.say(h, "keeps its gateway; honeyant upgrade replaces it")
@@ -169,7 +174,7 @@ func (f *fleet) replaceGateways(ctx context.Context, back bool) error {
 }
 
 func (f *fleet) upgradeGateway(ctx context.Context, h *host, g gatewayFacts) error {
-	p, err := f.gatewayFor(h)
+	p, err := f.gatewayFor(ctx, h)
 	if err == nil && p.sum == g.sum {
 		return nil
 	}

@@ -26,6 +26,9 @@ type Options struct {
 	Here      bool              // this machine may be in a colony itself
 	Advertise map[string]string // for Up: where the others reach a machine; the rest is found by trying
 	Remember  string            // the file in which Up notes the machines for Run; "": none
+	// Build, if set, says that Program is not for Linux. It returns the file of honeyant or
+	// honeyant-gateway for an architecture that has none beside Program or in Programs.
+	Build func(ctx context.Context, name, arch string) (string, error)
 	// Say receives progress messages; host "" means the whole fleet. The text may come from a
 	// remote machine and is untrusted.
 	Say func(host, text string)
@@ -74,8 +77,9 @@ type fleet struct {
 	hosts    []*host
 	ssh      *ssh
 	programs map[string]*program
-	gateways map[string]*program // those read so far, under mu
-	mu       sync.Mutex          // one line after the other
+	gateways map[string]*program // those read so far, under reading
+	reading  sync.Mutex
+	mu       sync.Mutex // one line after the other
 }
 
 func newFleet(o Options) (*fleet, error) {
@@ -95,7 +99,7 @@ func newFleet(o Options) (*fleet, error) {
 		seen[name] = true
 	}
 	var err error
-	if f.programs, err = readPrograms(o.Program, o.Programs); err != nil {
+	if f.programs, err = readPrograms(o); err != nil {
 		return nil, err
 	}
 	if f.ssh, err = newSSH(o.SSH); err != nil {

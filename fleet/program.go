@@ -2,6 +2,7 @@ package fleet
 
 import (
 	"bytes"
+	"context"
 	"crypto/sha256"
 	"debug/elf"
 	"encoding/hex"
@@ -10,6 +11,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync"
 
 	"github.com/klauspost/compress/gzip"
@@ -27,12 +29,14 @@ type program struct {
 	err        error
 }
 
-// processors lists the supported architectures with their ELF and uname names.
-var processors = []struct {
+// processor is a supported architecture with its ELF and uname names.
+type processor struct {
 	arch    string
 	machine elf.Machine
 	uname   string
-}{{"amd64", elf.EM_X86_64, "x86_64"}, {"arm64", elf.EM_AARCH64, "aarch64"}}
+}
+
+var processors = []processor{{"amd64", elf.EM_X86_64, "x86_64"}, {"arm64", elf.EM_AARCH64, "aarch64"}}
 
 // archOf converts the output of uname -m to an architecture. Unknown names are returned unchanged.
 func archOf(uname string) string {
@@ -46,9 +50,13 @@ func archOf(uname string) string {
 
 // readPrograms finds a program for each kind of processor: this one, those that are named, and
 // honeyant-linux-ARCH beside this one.
-func readPrograms(own string, named []string) (map[string]*program, error) {
+func readPrograms(o Options) (map[string]*program, error) {
+	own, named := o.Program, o.Programs
+	if o.Build == nil {
+		named = append([]string{own}, named...)
+	}
 	all := map[string]*program{}
-	for _, path := range append([]string{own}, named...) {
+	for _, path := range named {
 		arch, err := archOfFile(path)
 		if err != nil {
 			return nil, honeyant.E("fleet.program", honeyant.Invalid, path, err)
@@ -70,6 +78,29 @@ func readPrograms(own string, named []string) (map[string]*program, error) {
 		}
 	}
 	return all, nil
+}
+
+// provide builds the programs that are missing for the machines that need one.
+func (f *fleet) provide(ctx context.Context, needs func(*host) bool) (err error) {
+	for _, h := range f.hosts {
+		if f.o.Build != nil && h.err == nil && f.programs[h.arch] == nil && needs(h) {
+			if f.programs[h.arch], err = f.build(ctx, "honeyant", h.arch); err != nil {
+				return honeyant.E("fleet", honeyant.NotPermitted, "", fmt.Errorf("nothing was changed, because %w", err))
+			}
+		}
+	}
+	return nil
+}
+
+func (f *fleet) build(ctx context.Context, name, arch string) (*program, error) {
+	if !slices.ContainsFunc(processors, func(p processor) bool { return p.arch == arch }) {
+		return nil, fmt.Errorf("%s does not support %s", name, arch)
+	}
+	path, err := f.o.Build(ctx, name, arch)
+	if err != nil {
+		return nil, err
+	}
+	return newProgram(path)
 }
 
 func archOfFile(path string) (string, error) {

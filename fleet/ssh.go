@@ -66,7 +66,7 @@ func newSSH(command []string) (*ssh, error) {
 	if filepath.Base(command[0]) != "ssh" {
 		return s, nil
 	}
-	dir, err := os.MkdirTemp("", "hny") // the name of a socket may have 108 bytes
+	dir, err := os.MkdirTemp(socketsParent(), "hny")
 	if err != nil {
 		return nil, honeyant.E("fleet.ssh", honeyant.Other, "", err)
 	}
@@ -74,6 +74,15 @@ func newSSH(command []string) (*ssh, error) {
 	s.command = append(append([]string{}, command...), "-T", "-x", "-o", "ConnectTimeout=20", "-o", "ServerAliveInterval=15", "-o", "ServerAliveCountMax=4",
 		"-o", "ControlMaster=auto", "-o", "ControlPersist=60", "-o", "ControlPath="+filepath.Join(dir, "%C"))
 	return s, nil
+}
+
+// socketsParent avoids a long $TMPDIR, such as that of macOS. There a socket's path may have 103
+// bytes, of which the directory takes 14, ssh's name 41 and its temporary suffix 17.
+func socketsParent() string {
+	if dir := os.TempDir(); len(dir) <= 103-14-41-17 {
+		return dir
+	}
+	return "/tmp"
 }
 
 // close ends the connections.

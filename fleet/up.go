@@ -68,6 +68,9 @@ func Up(ctx context.Context, o Options, plan Plan) (s admin.Status, err error) {
 	if err != nil {
 		return s, err
 	}
+	if err := f.provide(ctx, func(h *host) bool { return !h.member && h.owner == "" }); err != nil {
+		return s, err
+	}
 	f.each(func(h *host) error {
 		if err := f.checkEncryption(ctx, h, first, plan); err != nil {
 			return err

@@ -55,6 +55,9 @@ func Upgrade(ctx context.Context, o Options, change Change) (string, error) {
 			h.err = errNoMember
 		}
 	}
+	if err := f.provide(ctx, func(*host) bool { return !change.Back }); err != nil {
+		return "", err
+	}
 	left := slices.DeleteFunc(slices.Clone(f.hosts), func(h *host) bool { return !change.Back && f.isNew(h) })
 	f.each(func(h *host) error { return f.prepare(ctx, h, change) })
 	if err := f.refused(); err != nil {

@@ -1,3 +1,5 @@
+//go:build linux && !desk
+
 package main
 
 import (
@@ -212,21 +214,6 @@ func asRefusal(err error) error {
 
 // historyDir returns where results are kept.
 func (b *benchOptions) historyDir() string { return historyDir(b.options, b.history) }
-
-// historyDir returns the directory named, else the node's, else one of the user's own.
-func historyDir(o *options, named string) string {
-	if named != "" {
-		return named
-	}
-	if info, err := os.Stat(o.dir); err == nil && info.IsDir() && syscall.Access(o.dir, 2) == nil {
-		return filepath.Join(o.dir, "bench")
-	}
-	state := os.Getenv("XDG_STATE_HOME")
-	if home, err := os.UserHomeDir(); state == "" && err == nil {
-		state = filepath.Join(home, ".local", "state")
-	}
-	return filepath.Join(state, "honeyant", "bench")
-}
 
 // finish keeps the runs and prints them.
 func (b *benchOptions) finish(ctx context.Context, runs []*bench.Run) error {

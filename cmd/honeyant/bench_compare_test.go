@@ -1,3 +1,5 @@
+//go:build linux && !desk
+
 package main
 
 import (
@@ -15,7 +17,6 @@ import (
 
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/advice"
-	"github.com/honeyant/honeyant/alerts"
 	"github.com/honeyant/honeyant/bench"
 	"github.com/honeyant/honeyant/bench/history"
 	"github.com/honeyant/honeyant/cmd/command"
@@ -241,7 +242,7 @@ func TestRunsGetTheColonysNamesAndPrices(t *testing.T) {
 		t.Fatal(err)
 	}
 	runs := withColonyNames([]*bench.Run{zstdRun(1, "n1", 9), zstdRun(1, "n2", 9)}, []admin.NodeStatus{{ID: "n1", Name: "ada"}, {ID: "n2", Name: "bob"}},
-		map[string]alerts.Plan{"n1": {Name: "lightsail/nano"}, "n2": {Monthly: advice.Money{Amount: 3.2, Currency: "EUR"}}}, table)
+		map[string]machinePrice{"n1": {Name: "lightsail/nano"}, "n2": {Monthly: advice.Money{Amount: 3.2, Currency: "EUR"}}}, table)
 	var got string
 	for _, m := range advice.FromRuns(table, runs) {
 		got += fmt.Sprint(m.Name, m.Monthly, " ")

@@ -1,3 +1,5 @@
+//go:build linux && !desk
+
 package main
 
 import (

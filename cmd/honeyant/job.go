@@ -5,13 +5,17 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
+	"math"
 	"os"
 	"strings"
+	"time"
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/cmd/command"
 	"github.com/honeyant/honeyant/internal/ui/human"
+	"github.com/honeyant/honeyant/internal/util/wait"
 )
 
 // runJob is Call for a long method. Daemons that are too old for jobs get the plain call.
@@ -70,4 +74,67 @@ func jobLine(j *admin.Job, width int) string {
 		return string(runes[:width-1])
 	}
 	return line
+}
+
+// patience is how long a command goes on asking while the colony has no leader.
+const patience = time.Minute
+
+// follow asks again and again how something goes until ask says that it is done, and shows what it
+// says.
+func follow(ctx context.Context, o *options, ask func() (line string, done bool, err error)) error {
+	show := command.IsTerminal(os.Stderr) && !o.json
+	heard := time.Now()
+	for pause := 20 * time.Millisecond; ; pause = wait.Next(pause, 0, 200*time.Millisecond) {
+		line, done, err := ask()
+		if errors.Is(err, honeyant.Unavailable) && time.Since(heard) < patience {
+			err, line = nil, "the colony has no leader now; waiting for the next one"
+		} else {
+			heard = time.Now()
+		}
+		if show {
+			fmt.Fprint(os.Stderr, "\r\x1b[K")
+			if !done && err == nil {
+				fmt.Fprint(os.Stderr, line)
+			}
+		}
+		if done || err != nil {
+			return err
+		}
+		select {
+		case <-ctx.Done():
+			return errors.New("stopped waiting; the job continues in the background (honeyant worker ls)")
+		case <-time.After(pause):
+		}
+	}
+}
+
+// drained waits until a node is proven to hold nothing any more, and says how far it is. It gives
+// up when nothing could be moved for as long as patience; 0: never.
+func drained(ctx context.Context, o *options, target string, say io.Writer, patience time.Duration) (admin.DrainProgress, error) {
+	last, left, moved := "", uint64(math.MaxUint64), time.Now()
+	for {
+		var p admin.DrainProgress
+		if err := o.runJob(ctx, "node.drained", admin.Target{Node: target}, &p); err != nil && ctx.Err() == nil { // its proof reads all chunks
+			return p, err
+		}
+		if line := p.String(); line != last && ctx.Err() == nil {
+			fmt.Fprintln(say, line)
+			last = line
+		}
+		if p.Done {
+			return p, nil
+		}
+		if p.Stuck == "" || p.Left < left {
+			left, moved = p.Left, time.Now()
+		}
+		if patience > 0 && time.Since(moved) > patience {
+			return p, fmt.Errorf("%s holds data that cannot be moved. Add a machine, free space, or keep fewer copies "+
+				"(honeyant policy set PATH copies=1), then retry. To cancel: honeyant node drain %s --undo", target, target)
+		}
+		select {
+		case <-ctx.Done():
+			return p, fmt.Errorf("stopped waiting; the drain continues (honeyant node drain %s --undo cancels it)", target)
+		case <-time.After(time.Second):
+		}
+	}
 }

@@ -66,21 +66,9 @@ func newRoot() *cobra.Command {
 	}
 	root.PersistentFlags().StringVar(&o.dir, "dir", dir, "directory of this node ($HONEYANT_DIR)")
 	root.PersistentFlags().BoolVar(&o.json, "json", false, "print JSON")
-	bench := newBench(o)
-	bench.AddCommand(newBenchReport(o), newBenchCompare(o), newBenchHistory(o))
-	command.AddGroups(root,
-		command.Group{Title: "Begin", Commands: []*cobra.Command{newDemo(o), newUp(o), newDoctor(o), newInit(o), newJoin(o), newServe(o), newMount(o), newUmount(o)}},
-		command.Group{Title: "Monitor", Commands: []*cobra.Command{newStatus(o), newDashboard(o), newAlerts(o), newWhy(o), newFsck(o), newLosses(o), newScrub(o)}},
-		command.Group{Title: "Files", Commands: []*cobra.Command{newCp(o), newSnapshot(o), newRestore(o), newTrash(o), newQuota(o), newOwner(o), newPolicy(o), newExport(o), newGateway(o)}},
-		command.Group{Title: "Services", Commands: []*cobra.Command{newRun(o), newService(o)}},
-		command.Group{Title: "Machines", Commands: []*cobra.Command{newNode(o), newUpgrade(o), newDown(o), newToken(o), newKey(o), newStore(o), newCache(o), newVolume(o), newWorker(o), newBackup(o)}},
-		command.Group{Title: "Measure and pay", Commands: []*cobra.Command{bench, newPrice(o), newPlan(o), newVM(o)}},
-		command.Group{Title: "More", Commands: []*cobra.Command{command.NewVersion("honeyant", "honeyant", &o.json)}},
-	)
-	root.AddCommand(newHold(o), newStandIn(), newEcho(), newGuard(), newSeal(o), newProbe(), newRefresh())
+	addCommands(root, o)
 	root.SetHelpCommand(newHelp(o))
 	root.SetHelpCommandGroupID("More")
-	complete(root, o)
 	root.SetCompletionCommandGroupID("More")
 	return root
 }

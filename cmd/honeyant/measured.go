@@ -5,13 +5,14 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"path/filepath"
 	"slices"
+	"syscall"
 
 	"github.com/spf13/cobra"
 
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/advice"
-	"github.com/honeyant/honeyant/alerts"
 	"github.com/honeyant/honeyant/bench"
 	"github.com/honeyant/honeyant/bench/history"
 	"github.com/honeyant/honeyant/cmd/command"
@@ -59,7 +60,7 @@ func asInColony(ctx context.Context, o *options, runs []*bench.Run, table *advic
 	if o.client().Call(ctx, "status", nil, &s) != nil {
 		return runs
 	}
-	var set alerts.Report
+	var set setPrices
 	if table != nil {
 		_ = o.client().Call(ctx, "alerts.ls", nil, &set) // without it, the runs name their plans
 	}
@@ -68,7 +69,7 @@ func asInColony(ctx context.Context, o *options, runs []*bench.Run, table *advic
 
 // withColonyNames returns runs under the names and plans that the colony has for their machines. A
 // price that was set without a plan is added to table.
-func withColonyNames(runs []*bench.Run, nodes []admin.NodeStatus, plans map[string]alerts.Plan, table *advice.Table) []*bench.Run {
+func withColonyNames(runs []*bench.Run, nodes []admin.NodeStatus, plans map[string]machinePrice, table *advice.Table) []*bench.Run {
 	runs = slices.Clone(runs)
 	for _, n := range nodes {
 		plan, priced := plans[n.ID]
@@ -85,4 +86,29 @@ func withColonyNames(runs []*bench.Run, nodes []admin.NodeStatus, plans map[stri
 		}
 	}
 	return history.Apart(runs)
+}
+
+// historyDir returns the directory named, else the node's, else one of the user's own.
+func historyDir(o *options, named string) string {
+	if named != "" {
+		return named
+	}
+	if info, err := os.Stat(o.dir); err == nil && info.IsDir() && syscall.Access(o.dir, 2) == nil {
+		return filepath.Join(o.dir, "bench")
+	}
+	state := os.Getenv("XDG_STATE_HOME")
+	if home, err := os.UserHomeDir(); state == "" && err == nil {
+		state = filepath.Join(home, ".local", "state")
+	}
+	return filepath.Join(state, "honeyant", "bench")
+}
+
+// setPrices is the part of alerts.Report that `honeyant price set` fills.
+type setPrices struct {
+	Plans map[string]machinePrice `json:"machine_plans"`
+}
+
+type machinePrice struct {
+	Name    string       `json:"plan"`
+	Monthly advice.Money `json:"monthly"`
 }

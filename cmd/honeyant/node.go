@@ -1,3 +1,5 @@
+//go:build linux && !desk
+
 package main
 
 import (
@@ -5,10 +7,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"math"
 	"os"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -105,37 +105,6 @@ func watchDrain(ctx context.Context, o *options, target string) error {
 		err = command.PrintJSON(os.Stdout, p)
 	}
 	return err
-}
-
-// drained waits until a node is proven to hold nothing any more, and says how far it is. It gives
-// up when nothing could be moved for as long as patience; 0: never.
-func drained(ctx context.Context, o *options, target string, say io.Writer, patience time.Duration) (node.DrainProgress, error) {
-	last, left, moved := "", uint64(math.MaxUint64), time.Now()
-	for {
-		var p node.DrainProgress
-		if err := o.runJob(ctx, "node.drained", node.Target{Node: target}, &p); err != nil && ctx.Err() == nil { // its proof reads all chunks
-			return p, err
-		}
-		if line := p.String(); line != last && ctx.Err() == nil {
-			fmt.Fprintln(say, line)
-			last = line
-		}
-		if p.Done {
-			return p, nil
-		}
-		if p.Stuck == "" || p.Left < left {
-			left, moved = p.Left, time.Now()
-		}
-		if patience > 0 && time.Since(moved) > patience {
-			return p, fmt.Errorf("%s holds data that cannot be moved. Add a machine, free space, or keep fewer copies "+
-				"(honeyant policy set PATH copies=1), then retry. To cancel: honeyant node drain %s --undo", target, target)
-		}
-		select {
-		case <-ctx.Done():
-			return p, fmt.Errorf("stopped waiting; the drain continues (honeyant node drain %s --undo cancels it)", target)
-		case <-time.After(time.Second):
-		}
-	}
 }
 
 func nodeRemove(o *options) *cobra.Command {

@@ -310,3 +310,11 @@ func (p *planOptions) whatIf(a *planAnswer) error {
 	a.WhatAdvice = &r
 	return nil
 }
+
+func bucketOffer(table *advice.Table, name string) (*advice.Offer, error) {
+	offer, err := table.Find(name)
+	if err == nil && offer.Kind != advice.KindBucket {
+		err = command.Usagef("%s is not a bucket; honeyant price --kind bucket lists some", offer.Name())
+	}
+	return &offer, err
+}

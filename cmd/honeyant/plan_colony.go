@@ -11,7 +11,6 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/advice"
-	"github.com/honeyant/honeyant/alerts"
 	"github.com/honeyant/honeyant/bench/history"
 	"github.com/honeyant/honeyant/cmd/command"
 )
@@ -34,7 +33,7 @@ func (p *planOptions) colony(ctx context.Context) (fleet []advice.Machine, usedG
 		return nil, 0, false
 	}
 	p.status = s
-	var told alerts.Report
+	var told setPrices
 	_ = p.client().Call(ctx, "alerts.ls", nil, &told) // without it prices are those of the measurements
 	runs, _, err := loadHistory(p.options, "")
 	if err != nil {
@@ -56,7 +55,7 @@ func bytesOnMachines(s *admin.Status) (used int64) {
 }
 
 // colonyFleet joins what is known of each machine.
-func colonyFleet(table *advice.Table, s *admin.Status, plans map[string]alerts.Plan, measured []advice.Machine) (fleet []advice.Machine) {
+func colonyFleet(table *advice.Table, s *admin.Status, plans map[string]machinePrice, measured []advice.Machine) (fleet []advice.Machine) {
 	for _, n := range s.Nodes {
 		plan, priced := plans[n.ID]
 		m := advice.Usual()

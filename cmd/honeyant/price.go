@@ -152,7 +152,6 @@ func newPrice(o *options) *cobra.Command {
 	c.Flags().StringVar(&history, "history", "", "history of measurements (default: bench in the node's directory)")
 	c.Flags().BoolVar(&old, "old", false, "list only prices older than half a year")
 	c.Flags().BoolVar(&export, "export", false, "print the built-in table as a file to edit")
-	c.AddCommand(priceSet(o))
 	return c
 }
 

@@ -59,7 +59,7 @@ func colonyFile() string {
 // keeps the command from running here too.
 func runOnColony(cmd *cobra.Command, args []string) error {
 	_, err := os.Stat(serviceDir)
-	if !errors.Is(err, fs.ErrNotExist) || cmd.Root().PersistentFlags().Changed("dir") || os.Getenv("HONEYANT_DIR") != "" {
+	if !onDesk && (!errors.Is(err, fs.ErrNotExist) || cmd.Root().PersistentFlags().Changed("dir") || os.Getenv("HONEYANT_DIR") != "") {
 		return nil
 	}
 	opts := fleet.Options{Remember: colonyFile(), Say: sayOnStderr(0)}
@@ -91,7 +91,7 @@ func pointToColony(cmd *cobra.Command, opts fleet.Options, typed []string) error
 		return nil // it knows of no colony
 	}
 	elsewhere := honeyant.E("", honeyant.Unavailable, "", fmt.Errorf("this machine is not in the colony. Run the command on one that is, such as:\n  %s", line))
-	if pathOf(cmd) == "node promote" { // it asks no daemon, and would make a node's directory here
+	if pathOf(cmd) == "node promote" && !onDesk { // it asks no daemon, and would make a node's directory here
 		return elsewhere
 	}
 	run := cmd.RunE
@@ -104,3 +104,6 @@ func pointToColony(cmd *cobra.Command, opts fleet.Options, typed []string) error
 	}
 	return nil
 }
+
+// serviceDir is the directory of the node that the units start.
+const serviceDir = "/var/lib/honeyant"

@@ -1,3 +1,5 @@
+//go:build linux && !desk
+
 package main
 
 import (
@@ -15,7 +17,6 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/cmd/command"
 	"github.com/honeyant/honeyant/internal/ui/human"
-	"github.com/honeyant/honeyant/internal/util/wait"
 	"github.com/honeyant/honeyant/node"
 	"github.com/honeyant/honeyant/snapshot"
 )
@@ -28,38 +29,6 @@ func newSnapshot(o *options) *cobra.Command {
 		Example: "  honeyant snapshot schedule /srv/colony daily keep=7\n  honeyant snapshot create /srv/colony/photos\n  honeyant snapshot ls\n  honeyant snapshot ls /srv/colony/photos/cat.jpg\n  honeyant restore /srv/colony/photos@yesterday"}
 	c.AddCommand(snapshotCreate(o), snapshotList(o), snapshotRemove(o), snapshotSchedule(o))
 	return c
-}
-
-// patience is how long a command goes on asking while the colony has no leader.
-const patience = time.Minute
-
-// follow asks again and again how something goes until ask says that it is done, and shows what it
-// says.
-func follow(ctx context.Context, o *options, ask func() (line string, done bool, err error)) error {
-	show := command.IsTerminal(os.Stderr) && !o.json
-	heard := time.Now()
-	for pause := 20 * time.Millisecond; ; pause = wait.Next(pause, 0, 200*time.Millisecond) {
-		line, done, err := ask()
-		if errors.Is(err, honeyant.Unavailable) && time.Since(heard) < patience {
-			err, line = nil, "the colony has no leader now; waiting for the next one"
-		} else {
-			heard = time.Now()
-		}
-		if show {
-			fmt.Fprint(os.Stderr, "\r\x1b[K")
-			if !done && err == nil {
-				fmt.Fprint(os.Stderr, line)
-			}
-		}
-		if done || err != nil {
-			return err
-		}
-		select {
-		case <-ctx.Done():
-			return errors.New("stopped waiting; the job continues in the background (honeyant worker ls)")
-		case <-time.After(pause):
-		}
-	}
 }
 
 func snapshotCreate(o *options) *cobra.Command {

@@ -1,7 +1,8 @@
+//go:build linux && !desk
+
 package main
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -111,55 +112,6 @@ func showEncryption(w io.Writer, nodes []admin.NodeStatus) {
 	}
 }
 
-// line prints a fact after its name.
-func line(w io.Writer, name, format string, args ...any) {
-	command.PrintText(w, fmt.Sprintf("%-8s", name), fmt.Sprintf(format, args...))
-}
-
-// showHealth says whether the files are safe and people can work, and what to do.
-func showHealth(w io.Writer, s *admin.Status) {
-	colour, coloured := command.Bad, command.Colours(w)
-	switch {
-	case s.Health == "ok" && s.Losses == 0:
-		colour = command.Good
-	case s.Health == "ok", s.Health == "degraded":
-		colour = command.Warn
-	}
-	if coloured {
-		fmt.Fprint(w, colour)
-	}
-	command.PrintText(w, "", s.Headline)
-	if coloured {
-		fmt.Fprint(w, command.Plain)
-	}
-	showFindings(w, s)
-}
-
-// showFindings lists what is the matter, the worst first.
-func showFindings(w io.Writer, s *admin.Status) {
-	for _, f := range s.Findings {
-		sign, colour := "! ", command.Warn
-		switch f.Level {
-		case "notice":
-			sign, colour = "- ", command.Good
-		case "critical":
-			colour = command.Bad
-		}
-		fmt.Fprintln(w)
-		title := f.Title
-		if !f.Since.IsZero() && f.Away != "" {
-			title = strings.TrimSuffix(title, ".") + " since " + f.Since.Local().Format("2 January 15:04") + "."
-		}
-		command.PrintText(w, command.Paint(w, colour, sign), title)
-		if f.Cause != "" {
-			command.PrintText(w, "  ", f.Cause)
-		}
-		if f.Do != "" {
-			command.PrintText(w, "  ", "What to do: "+f.Do)
-		}
-	}
-}
-
 // showColony prints the leader's figures.
 func showColony(w io.Writer, s *admin.Status) {
 	used := human.Size(s.Bytes.Used) + " used"
@@ -224,66 +176,6 @@ func showLeases(w io.Writer, m *admin.MountStatus) {
 	if m.LostChanges > 0 {
 		line(w, "", "%d local changes were lost to conflicts during a disconnection or could not be committed; see the log", m.LostChanges)
 	}
-}
-
-// lateBeat is from how many seconds of silence on a node that counts as up is said to be silent: it
-// should be heard of each second.
-const lateBeat = 3
-
-func showNodes(w io.Writer, nodes []admin.NodeStatus) {
-	rows := make([][]string, 0, len(nodes))
-	head := []string{"node", "name", "address", "state", "metadata", "used", "available", "capacity"}
-	versions := differentVersions(nodes)
-	if versions {
-		head = append(head, "version")
-	}
-	for _, n := range nodes {
-		role := n.Role
-		if n.Leader {
-			role = "leader"
-		} else if n.Far && role == "none" {
-			role = "far"
-		}
-		state := n.State
-		if n.Laptop {
-			role = "none (laptop)"
-			if state != "up" {
-				state = "off"
-			}
-		}
-		if state != "up" && n.SilentSeconds > 0 {
-			state = fmt.Sprintf("%s for %s", state, human.Duration(seconds(n.SilentSeconds)))
-		} else if n.SilentSeconds > lateBeat {
-			state = fmt.Sprintf("%s, silent for %.0fs", state, n.SilentSeconds)
-		}
-		if n.Fault != "" && n.Fault != "silent" {
-			state = n.State + ", " + strings.ReplaceAll(n.Fault, "-", " ")
-		}
-		if n.Locked {
-			state = n.State + ", waits for its key"
-		}
-		if n.Outdated {
-			state += ", its honeyant is too old"
-		}
-		row := []string{n.ID, n.Name, n.Address, state, role, human.Size(n.UsedBytes), human.Size(n.AvailableBytes), human.Size(n.CapacityBytes)}
-		if versions {
-			row = append(row, cmp.Or(n.Version, "not known"))
-		}
-		rows = append(rows, row)
-	}
-	command.PrintWideTable(w, head, rows, "capacity", "address", "metadata", "used", "node")
-}
-
-// differentVersions reports whether the machines are being upgraded.
-func differentVersions(nodes []admin.NodeStatus) bool {
-	seen := ""
-	for _, n := range nodes {
-		if n.Version != "" && seen != "" && n.Version != seen {
-			return true
-		}
-		seen = cmp.Or(n.Version, seen)
-	}
-	return false
 }
 
 func watchStatus(ctx context.Context, o *options) error {

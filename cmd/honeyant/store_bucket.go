@@ -1,3 +1,5 @@
+//go:build linux && !desk
+
 package main
 
 import (
@@ -16,7 +18,6 @@ import (
 	"github.com/honeyant/honeyant/advice"
 	"github.com/honeyant/honeyant/bucket"
 	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/ui/human"
 )
 
 // s3Flags say how to reach a bucket.
@@ -122,7 +123,6 @@ func storeAdd(o *options) *cobra.Command {
 
 const (
 	bucketPlanHelp = "prices, from honeyant price --kind bucket (default: by the endpoint)"
-	keepsVersions  = "keeps old versions of deleted objects, which cost money: let the key delete versions, or add a lifecycle rule that expires them"
 	unknownPrices  = "\nThis provider's prices are unknown. To see costs, run this again with --plan.\n"
 )
 
@@ -136,14 +136,6 @@ func bucketPrices(o *options, plan string, l bucket.Location) (named, usual *adv
 		named, err = bucketOffer(table, plan)
 	}
 	return named, table.BucketAt(l), err
-}
-
-func bucketOffer(table *advice.Table, name string) (*advice.Offer, error) {
-	offer, err := table.Find(name)
-	if err == nil && offer.Kind != advice.KindBucket {
-		err = command.Usagef("%s is not a bucket; honeyant price --kind bucket lists some", offer.Name())
-	}
-	return &offer, err
 }
 
 func showAddedBucket(w io.Writer, b *admin.BucketStatus) {
@@ -203,39 +195,6 @@ func storeRemove(o *options) *cobra.Command {
 			}
 			return o.done(fmt.Sprintf("Removed. The objects in %s cost money until you delete them at the provider.", url))
 		},
-	}
-}
-
-func showBuckets(w io.Writer, buckets []admin.BucketStatus) {
-	for _, b := range buckets {
-		text := fmt.Sprintf("%s (%s): %s stored", b.Name, b.URL, human.Size(b.StoredBytes))
-		if b.PendingBytes > 0 {
-			text += fmt.Sprintf(", %s to upload", human.Size(b.PendingBytes))
-		}
-		if b.BackupAge == nil {
-			text += ", no backup yet"
-		} else {
-			text += fmt.Sprintf(", backup %s old", human.Duration(seconds(*b.BackupAge)))
-		}
-		line(w, "bucket", "%s", text)
-		line(w, "", "this month %d writes, %d reads, %s downloaded", b.Usage.Writes, b.Usage.Reads, human.Size(b.Usage.Downloaded))
-		if b.Cost != nil {
-			line(w, "", "about %s", b.Cost.String())
-		}
-		if b.KeepsVersions {
-			line(w, "", "it %s", keepsVersions)
-		}
-	}
-}
-
-func showLinks(w io.Writer, links []admin.LinkUsage) {
-	for _, l := range links {
-		line(w, "link", "%s", l.Name)
-		text := fmt.Sprintf("this month %d listings, %d reads, %s downloaded", l.Usage.Writes, l.Usage.Reads, human.Size(l.Usage.Downloaded))
-		if l.Cost != nil {
-			text += ": about " + l.Cost.Total.Rounded()
-		}
-		line(w, "", "%s", text)
 	}
 }
 

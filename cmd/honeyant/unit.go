@@ -1,3 +1,5 @@
+//go:build linux && !desk
+
 package main
 
 import (
@@ -14,9 +16,6 @@ import (
 
 	"github.com/honeyant/honeyant/dist"
 )
-
-// serviceDir is the directory of the node that the units start.
-const serviceDir = "/var/lib/honeyant"
 
 // serviceUnit is the unit that starts it.
 const serviceUnit = "honeyant.service"

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"fmt"
 	"os"
 	"strings"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/honeyant/honeyant/cmd/command"
 	"github.com/honeyant/honeyant/fleet"
+	"github.com/honeyant/honeyant/internal/desk/crossbuild"
 )
 
 // fleetFlags are what all commands ask that work on machines over ssh.
@@ -33,7 +35,14 @@ func (f *fleetFlags) options(hosts []string) (fleet.Options, error) {
 	for _, h := range hosts {
 		wide = max(wide, len(h))
 	}
-	return fleet.Options{Hosts: hosts, SSH: strings.Fields(f.ssh), Program: own, Programs: f.programs, Remember: colonyFile(), Say: sayOnStderr(wide)}, nil
+	opts := fleet.Options{Hosts: hosts, SSH: strings.Fields(f.ssh), Program: own, Programs: f.programs, Remember: colonyFile(), Say: sayOnStderr(wide)}
+	if onDesk {
+		opts.Build = func(ctx context.Context, name, arch string) (string, error) {
+			fmt.Fprintf(os.Stderr, "Building %s for Linux on %s; the first time takes some minutes.\n", name, arch)
+			return crossbuild.Build(ctx, name, arch)
+		}
+	}
+	return opts, nil
 }
 
 // sayOnStderr prints a fleet's messages, with the machines in a column of that width.
@@ -89,7 +98,7 @@ func newUp(o *options) *cobra.Command {
 				}
 			}
 			_, none := os.Stat(serviceDir)
-			opts.Here, opts.Advertise = none == nil, advertise
+			opts.Here, opts.Advertise = none == nil && !onDesk, advertise
 			s, err := fleet.Up(cmd.Context(), opts, plan)
 			if err != nil || plan.DryRun {
 				return err

@@ -3,19 +3,16 @@ package main
 import (
 	"context"
 	"fmt"
-	"os"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/honeyant/honeyant/cmd/command"
 	"github.com/honeyant/honeyant/fleet"
-	"github.com/honeyant/honeyant/node"
-	"github.com/honeyant/honeyant/node/commands"
 )
 
 func newUpgrade(o *options) *cobra.Command {
-	var req commands.UpgradeRequest
+	var hold, finish bool
 	var flags fleetFlags
 	back := false
 	c := &cobra.Command{
@@ -29,28 +26,20 @@ func newUpgrade(o *options) *cobra.Command {
 			"are enabled a minute after the last machine is upgraded, unless you run --hold first.",
 		Example: "  honeyant upgrade root@10.0.0.1 root@10.0.0.2 root@10.0.0.3\n  honeyant upgrade --back root@10.0.0.1 root@10.0.0.2 root@10.0.0.3\n  honeyant upgrade --finish root@10.0.0.1\n  honeyant upgrade --hold\n  honeyant upgrade",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if req.Hold && req.Finish || back && req.Finish {
+			if hold && finish || back && finish {
 				return command.Usagef("use only one of --hold, --finish and --back")
 			}
 			if len(args) > 0 {
-				return upgradeFleet(cmd.Context(), &flags, args, fleet.Change{Back: back, Finish: req.Finish})
+				return upgradeFleet(cmd.Context(), &flags, args, fleet.Change{Back: back, Finish: finish})
 			}
 			if back {
 				return command.Usagef("name the machines to roll back: honeyant upgrade --back USER@HOST...")
 			}
-			var r commands.UpgradeReply
-			if err := o.client().Call(cmd.Context(), "upgrade", req, &r); err != nil {
-				return err
-			}
-			if o.json {
-				return command.PrintJSON(os.Stdout, r)
-			}
-			fmt.Println(r.Text())
-			return nil
+			return showUpgrade(cmd, o, hold, finish)
 		},
 	}
-	c.Flags().BoolVar(&req.Hold, "hold", false, "keep new formats disabled, so that machines can be rolled back")
-	c.Flags().BoolVar(&req.Finish, "finish", false, "enable new formats once all machines support them")
+	c.Flags().BoolVar(&hold, "hold", false, "keep new formats disabled, so that machines can be rolled back")
+	c.Flags().BoolVar(&finish, "finish", false, "enable new formats once all machines support them")
 	c.Flags().BoolVar(&back, "back", false, "roll the machines back to their previous version")
 	flags.add(c.Flags())
 	return c
@@ -66,26 +55,4 @@ func upgradeFleet(ctx context.Context, flags *fleetFlags, hosts []string, change
 		fmt.Println(command.Clean(strings.TrimSpace(line)))
 	}
 	return err
-}
-
-// newSeal bridges an upgrade from, or a rollback to, version 0.1.0, whose mounts end with it.
-func newSeal(o *options) *cobra.Command {
-	release := false
-	c := &cobra.Command{
-		Use: "seal [PATH...]", Short: "Make programs wait for the next daemon; honeyant upgrade runs this", Hidden: true,
-		Example: "  honeyant seal /srv/colony",
-		RunE: func(cmd *cobra.Command, args []string) error {
-			if release {
-				return node.ReleaseMounts(o.dir)
-			}
-			for _, path := range args {
-				if err := node.CoverMount(cmd.Context(), o.dir, path, startHolder); err != nil {
-					return err
-				}
-			}
-			return nil
-		},
-	}
-	c.Flags().BoolVar(&release, "release", false, "end the mounts that wait for a daemon")
-	return c
 }

@@ -19,7 +19,6 @@ import (
 	"github.com/honeyant/honeyant/cmd/command"
 	"github.com/honeyant/honeyant/config"
 	"github.com/honeyant/honeyant/internal/ui/human"
-	"github.com/honeyant/honeyant/node"
 	"github.com/honeyant/honeyant/rpc"
 	"github.com/honeyant/honeyant/vm"
 )
@@ -248,13 +247,13 @@ func (e deletion) leave(ctx context.Context, o *options) error {
 		}
 		e.node = n.ID // it has joined since it was looked for
 	}
-	var show node.ShowReply
-	if err := o.client().Call(ctx, "node.show", node.Target{Node: e.node}, &show); err != nil {
+	var show admin.ShowReply
+	if err := o.client().Call(ctx, "node.show", admin.Target{Node: e.node}, &show); err != nil {
 		return err
 	}
 	up := show.Node.State == honeyant.NodeUp.String()
 	if up && len(show.Stores) > 0 {
-		if err := o.client().Call(ctx, "node.drain", node.DrainRequest{Node: e.node}, nil); err != nil {
+		if err := o.client().Call(ctx, "node.drain", admin.DrainRequest{Node: e.node}, nil); err != nil {
 			return err
 		}
 		if _, err := drained(ctx, o, e.node, os.Stderr, e.wait); err != nil {
@@ -267,7 +266,7 @@ func (e deletion) leave(ctx context.Context, o *options) error {
 		}
 	}
 	err := e.until(ctx, func() (again bool, err error) {
-		err = o.client().Call(ctx, "node.remove", node.RemoveRequest{Node: e.node}, nil)
+		err = o.client().Call(ctx, "node.remove", admin.RemoveRequest{Node: e.node}, nil)
 		return errors.Is(err, honeyant.Unavailable), err // a leader hands over first, and is removed by the next
 	})
 	if err != nil {

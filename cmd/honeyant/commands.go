@@ -1,0 +1,70 @@
+//go:build linux && !desk
+
+package main
+
+import (
+	"fmt"
+	"os"
+
+	"github.com/spf13/cobra"
+
+	"github.com/honeyant/honeyant/cmd/command"
+	"github.com/honeyant/honeyant/node"
+	"github.com/honeyant/honeyant/node/commands"
+)
+
+// newSeal bridges an upgrade from, or a rollback to, version 0.1.0, whose mounts end with it.
+func newSeal(o *options) *cobra.Command {
+	release := false
+	c := &cobra.Command{
+		Use: "seal [PATH...]", Short: "Make programs wait for the next daemon; honeyant upgrade runs this", Hidden: true,
+		Example: "  honeyant seal /srv/colony",
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if release {
+				return node.ReleaseMounts(o.dir)
+			}
+			for _, path := range args {
+				if err := node.CoverMount(cmd.Context(), o.dir, path, startHolder); err != nil {
+					return err
+				}
+			}
+			return nil
+		},
+	}
+	c.Flags().BoolVar(&release, "release", false, "end the mounts that wait for a daemon")
+	return c
+}
+
+// onDesk says that this program cannot run a node.
+const onDesk = false
+
+func addCommands(root *cobra.Command, o *options) {
+	bench := newBench(o)
+	bench.AddCommand(newBenchReport(o), newBenchCompare(o), newBenchHistory(o))
+	command.AddGroups(root,
+		command.Group{Title: "Begin", Commands: []*cobra.Command{newDemo(o), newUp(o), newDoctor(o), newInit(o), newJoin(o), newServe(o), newMount(o), newUmount(o)}},
+		command.Group{Title: "Monitor", Commands: []*cobra.Command{newStatus(o), newDashboard(o), newAlerts(o), newWhy(o), newFsck(o), newLosses(o), newScrub(o)}},
+		command.Group{Title: "Files", Commands: []*cobra.Command{newCp(o), newSnapshot(o), newRestore(o), newTrash(o), newQuota(o), newOwner(o), newPolicy(o), newExport(o), newGateway(o)}},
+		command.Group{Title: "Services", Commands: []*cobra.Command{newRun(o), newService(o)}},
+		command.Group{Title: "Machines", Commands: []*cobra.Command{newNode(o), newUpgrade(o), newDown(o), newToken(o), newKey(o), newStore(o), newCache(o), newVolume(o), newWorker(o), newBackup(o)}},
+		command.Group{Title: "Measure and pay", Commands: []*cobra.Command{bench, newPrice(o), newPlan(o), newVM(o)}},
+		command.Group{Title: "More", Commands: []*cobra.Command{command.NewVersion("honeyant", "honeyant", &o.json)}},
+	)
+	root.AddCommand(newHold(o), newStandIn(), newEcho(), newGuard(), newSeal(o), newProbe(), newRefresh())
+	price, _, _ := root.Find([]string{"price"})
+	price.AddCommand(priceSet(o))
+	complete(root, o)
+}
+
+func showUpgrade(cmd *cobra.Command, o *options, hold, finish bool) error {
+	req := commands.UpgradeRequest{Hold: hold, Finish: finish}
+	var r commands.UpgradeReply
+	if err := o.client().Call(cmd.Context(), "upgrade", req, &r); err != nil {
+		return err
+	}
+	if o.json {
+		return command.PrintJSON(os.Stdout, r)
+	}
+	fmt.Println(r.Text())
+	return nil
+}

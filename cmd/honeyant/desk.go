@@ -1,0 +1,86 @@
+//go:build !linux || desk
+
+package main
+
+import (
+	_ "embed"
+	"encoding/json"
+	"errors"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/cmd/command"
+	"github.com/honeyant/honeyant/fleet"
+	"github.com/honeyant/honeyant/internal/host/socket"
+)
+
+// onDesk says that this program cannot run a node.
+const onDesk = true
+
+// linuxCommands has the help and the flags of the program for Linux. `make docs` writes it.
+//
+//go:embed commands.json
+var linuxCommands []byte
+
+// addCommands adds the commands that work from afar, and stand-ins for the others.
+func addCommands(root *cobra.Command, o *options) {
+	var linux command.Tree
+	if err := json.Unmarshal(linuxCommands, &linux); err != nil {
+		panic(err)
+	}
+	key := &cobra.Command{Use: "key", Short: "Create a key that encrypts the machines' disks"}
+	key.AddCommand(keyCreate(o))
+	here := []*cobra.Command{newUp(o), newUpgrade(o), newDown(o), key, newPrice(o), newPlan(o), newVM(o)}
+	more := []*cobra.Command{command.NewVersion("honeyant", "honeyant", &o.json)}
+	var remote, others []*cobra.Command
+	for _, t := range linux.Commands {
+		c := t.Command(elsewhere)
+		switch own := named(slices.Concat(here, more), c.Name()); {
+		case c.Name() == "help" || c.Name() == "completion":
+		case own != nil:
+			for _, sub := range c.Commands() {
+				if named(own.Commands(), sub.Name()) == nil {
+					own.AddCommand(sub)
+				}
+			}
+		case slices.ContainsFunc(colonyWide, func(path string) bool { return strings.Fields(path)[0] == c.Name() }):
+			remote = append(remote, c)
+		default:
+			c.FParseErrWhitelist.UnknownFlags = true // such as those of the gateway
+			others = append(others, c)
+		}
+	}
+	command.AddGroups(root,
+		command.Group{Title: "On this machine", Commands: here},
+		command.Group{Title: "On the colony, over ssh", Commands: remote},
+		command.Group{Title: "Only on Linux", Commands: others},
+		command.Group{Title: "More", Commands: more},
+	)
+}
+
+func named(all []*cobra.Command, name string) *cobra.Command {
+	if i := slices.IndexFunc(all, func(c *cobra.Command) bool { return c.Name() == name }); i >= 0 {
+		return all[i]
+	}
+	return nil
+}
+
+// elsewhere is reached by the commands that runOnColony has not run over ssh.
+func elsewhere(cmd *cobra.Command, _ []string) error {
+	line, err := fleet.CommandLine(fleet.Options{Remember: colonyFile()}, []string{"-t"}, os.Args[1:])
+	switch {
+	case err == nil && pathOf(cmd) == "dashboard": // pointToColony adds the tunnel
+		return errors.New(socket.NoDaemon)
+	case err == nil:
+		return command.Usagef("%s needs Linux. Run it on a machine of the colony, such as:\n  %s", pathOf(cmd), line)
+	case isColonyWide(cmd):
+		return honeyant.E("", honeyant.Unavailable, "", errors.New("this machine knows no colony; name its machines with: honeyant up USER@HOST"))
+	}
+	return command.Usagef("%s needs Linux. To set up Linux machines from here: honeyant up USER@HOST", pathOf(cmd))
+}
+
+func showUpgrade(cmd *cobra.Command, _ *options, _, _ bool) error { return elsewhere(cmd, nil) }
