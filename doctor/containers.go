@@ -148,12 +148,7 @@ func (h *host) checkPropagation() []Finding {
 		above = filepath.Dir(mounts[0].Path)
 	}
 	table, _ := proc.Process(filepath.Join(h.root, string(proc.Self))).Mounts() // then nothing is known
-	var top proc.Mount
-	for _, m := range table {
-		if strings.HasPrefix(above+"/", strings.TrimSuffix(m.Point, "/")+"/") && len(m.Point) >= len(top.Point) {
-			top = m
-		}
-	}
+	top := mountAt(table, above)
 	if kubelet.Machine(h.root).Home() == "" || top.Point == "" || top.Shared {
 		return nil
 	}

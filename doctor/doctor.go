@@ -57,7 +57,7 @@ func Look(ctx context.Context, dir string) []Finding {
 	}
 	now := askDaemon(ctx, dir)
 	containers := &host{root: "/", dir: dir, cfg: cfg, now: now, daemon: admin.NewClient(dir)}
-	return append([]Finding{
+	all := append([]Finding{
 		checkSystem(distro, fuse.OldKernel()),
 		checkFUSE(distro),
 		checkTransport(uring.Look(), os.Geteuid() == 0, fuse.Transport(cfg.FUSETransport), now.status.Mounts),
@@ -70,6 +70,10 @@ func Look(ctx context.Context, dir string) []Finding {
 		checkTools(distro),
 		checkDaemon(dir, now),
 	}, slices.Concat(checkProc(proc.Check()), checkSettings(cfg), checkMachines(&now.status), checkMounts(&now.status), containers.check(ctx))...)
+	if inImage() {
+		return forImage(all, dir)
+	}
+	return all
 }
 
 // checkSystem describes the system. old is a warning about its kernel, if any.

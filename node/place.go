@@ -33,6 +33,9 @@ type Place struct {
 // it. A machine behind NAT does not know that address.
 const SeenAddress = "seen"
 
+// Config returns the configuration that Init and Join would write, and stores nothing.
+func (p Place) Config() (*config.Config, error) { return p.configure() }
+
 // configure makes the configuration of a new node, or adds to the one that is there already.
 func (p *Place) configure() (*config.Config, error) {
 	c, err := config.Load(p.Dir)

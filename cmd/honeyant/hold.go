@@ -28,14 +28,17 @@ func newHold(o *options) *cobra.Command {
 		Use: "hold", Short: "keep the mounts open while the daemon restarts; the daemon starts this", Args: cobra.NoArgs, Hidden: true,
 		Long:    fmt.Sprintf("Holds the connections of the mounts, so that programs wait instead of getting errors while the daemon restarts. If none\nserves for %v they get errors, as without this process.", holder.Patience),
 		Example: "  honeyant hold --dir /var/lib/honeyant",
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			quit := make(chan os.Signal, 1)
-			signal.Notify(quit, syscall.SIGTERM, syscall.SIGINT, syscall.SIGHUP)
-			memcap.ReleaseText()
-			return holder.Serve(context.WithoutCancel(cmd.Context()), o.dir,
-				holder.Options{Abort: fuse.Abort, Plug: fuse.Plug, Quit: quit, Log: slog.New(slog.NewTextHandler(os.Stderr, nil))})
-		},
+		RunE:    func(cmd *cobra.Command, _ []string) error { return hold(cmd.Context(), o.dir) },
 	}
+}
+
+func hold(ctx context.Context, dir string) error {
+	quit := make(chan os.Signal, 1)
+	signal.Notify(quit, syscall.SIGTERM, syscall.SIGINT, syscall.SIGHUP)
+	defer signal.Stop(quit)
+	memcap.ReleaseText()
+	return holder.Serve(context.WithoutCancel(ctx), dir,
+		holder.Options{Abort: fuse.Abort, Plug: fuse.Plug, Quit: quit, Log: slog.New(slog.NewTextHandler(os.Stderr, nil))})
 }
 
 // holderUnits begins the names of the holders' units. dist/honeyant-holder.conf applies to them.

@@ -43,12 +43,7 @@ func newServe(o *options) *cobra.Command {
 			if err := l.UnmarshalText([]byte(level)); err != nil {
 				return command.Usagef("--log: %v (debug, info, warn or error)", err)
 			}
-			if os.Getenv("GOMAXPROCS") == "" {
-				// A thread that waits for /dev/fuse or a disk keeps its processor too.
-				runtime.GOMAXPROCS(uring.Processors())
-			}
-			_ = worker.RelaxTimers() // only saves time
-			err := serve(cmd.Context(), o.dir, slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: l})))
+			err := serve(cmd.Context(), o.dir, slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: l})), false)
 			if node.Lasting(err) && node.Notify("STATUS="+honeyant.Plain(err)) {
 				fmt.Fprintln(os.Stderr, "honeyant:", honeyant.Plain(err))
 				return command.Silent(resting)
@@ -71,10 +66,20 @@ func stopOpenRC() error {
 	return c.Start()
 }
 
-// serve runs the daemon until ctx ends or it cannot go on.
-func serve(ctx context.Context, dir string, log *slog.Logger) error {
+// serve runs the daemon until ctx ends or it cannot go on. held means that another container runs
+// the holder: then every stop is taken for a restart.
+func serve(ctx context.Context, dir string, log *slog.Logger, held bool) error {
+	if os.Getenv("GOMAXPROCS") == "" {
+		// A thread that waits for /dev/fuse or a disk keeps its processor too.
+		runtime.GOMAXPROCS(uring.Processors())
+	}
+	_ = worker.RelaxTimers() // only saves time
 	checkService(ctx, log)
-	n, err := node.Open(ctx, dir, node.Options{Log: log, Daemon: true, Hold: startHolder, Echo: echoCommand, StandIn: startStandIn})
+	begin := startHolder
+	if held {
+		begin = func(context.Context, string) error { return nil }
+	}
+	n, err := node.Open(ctx, dir, node.Options{Log: log, Daemon: true, Hold: begin, Echo: echoCommand, StandIn: startStandIn})
 	if err != nil {
 		return err
 	}
@@ -93,7 +98,7 @@ func serve(ctx context.Context, dir string, log *slog.Logger) error {
 	case <-next:
 		end = n.Leave
 	case <-ctx.Done():
-		if ctx := context.WithoutCancel(ctx); restarts(ctx) {
+		if ctx := context.WithoutCancel(ctx); held || restarts(ctx) {
 			end = n.Leave
 		} else {
 			outlastOthers(ctx, log)

@@ -20,6 +20,10 @@ if sh "$work/bad/install.sh"; then echo "a changed program is installed" && exit
 (cd "$work/bad" && sha256sum "honeyant-linux-$arch" >SHA256SUMS)
 if sh "$work/bad/install.sh"; then echo "changed checksums are believed" && exit 1; fi
 
+echo "=== the image"
+tar -xOf "bin/release/honeyant-image-$arch.tar" manifest.json | grep -qF "$(sed -n 's/^ *image: //p' bin/release/compose.yaml):latest"
+grep -q " honeyant-image-$arch.tar\$" bin/release/SHA256SUMS
+
 echo "=== the CSI driver"
 image=$(sed -n 's/^ *image: "\(.*\)"/\1/p' bin/release/honeyant-csi.yaml | sort -u)
 tar -xOf bin/release/honeyant-csi.tar index.json | grep -qF "\"$image\""

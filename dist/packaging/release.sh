@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Makes the files of a release in bin/release: static programs, packages, the CSI driver, install.sh, checksums and their signature.
+# Makes the files of a release in bin/release: static programs, packages, images, the CSI driver, install.sh, checksums and their signature.
 # `make release` says VERSION (such as 0.2.0 or 0.1.0+12.gabcdef), LDFLAGS, ARCHS and KEY, a private key of ssh.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
@@ -73,6 +73,10 @@ done
 pack honeyant "One POSIX file system on a handful of machines" "systemctl restart honeyant, when honeyant status finds nothing wrong" \
   honeyant.service honeyant-mount@.service
 pack honeyant-gateway "Serves sites and applications over HTTPS" "honeyant-gateway upgrade" honeyant-gateway.service honeyant-gateway.socket
+for arch in $ARCHS; do
+  echo "Packing the image for $arch"
+  LICENCES=$work/tools/packaging dist/container/build.sh "$out" "$arch" "$out"/honeyant{,-gateway}-linux-"$arch"
+done
 dist/kubernetes/build.sh "$out" "$work/tools/packaging"
 
 sed -e "s|^key=.*|key='$public'|" -e "s|^version=.*|version='$VERSION'|" "$here/install.sh" >"$out/install.sh"

@@ -68,6 +68,16 @@ func AddS3Key(path, name string, scope Scope) (Key, error) {
 	return addKey(path, name, S3, "HA"+rand.Text()[:18]+":"+strings.ToLower(rand.Text() + rand.Text())[:40]+":"+scope.encode())
 }
 
+// SetS3Key gives name the key id in the file at path, or a new secret for it. Neither may have a
+// colon or a space.
+func SetS3Key(path, name, id, secret string) error {
+	if id == "" || secret == "" || strings.ContainsAny(id+secret, ": \t\r\n") {
+		return errors.New("an S3 key needs an ID and a secret without colons and spaces")
+	}
+	_, err := addKey(path, name, S3, id+":"+secret)
+	return err
+}
+
 // AddSSHKey lets name log in with a public key, given as OpenSSH or PuTTY saves it.
 func AddSSHKey(path, name string, text []byte) (Key, error) {
 	lines, err := sshkey.Lines(text)

@@ -24,6 +24,9 @@ import (
 // Patience is how long a mount is held without a daemon that serves it.
 const Patience = time.Minute
 
+// ErrNoDaemon ends a new holder that no daemon connects to.
+var ErrNoDaemon = errors.New("no daemon has come")
+
 // Socket returns where the holder of a node's directory listens.
 func Socket(dir string) string { return filepath.Join(dir, "holder") }
 
@@ -141,7 +144,7 @@ func (c *custody) run(ctx context.Context, l *net.UnixListener) error {
 			c.o.Log.Info("asked to end, but a daemon serves the mounts: staying until it stops")
 		case <-idle.C:
 			if c.daemon == nil && len(c.held) == 0 {
-				return errors.New("no daemon has come")
+				return ErrNoDaemon
 			}
 		case <-late:
 			c.o.Log.Warn("no daemon has come to serve the mounts: they are let go", "after", c.o.Patience)

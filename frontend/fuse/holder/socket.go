@@ -21,6 +21,15 @@ func dial(dir string) (*net.UnixConn, error) {
 	return net.DialUnix("unixpacket", nil, &net.UnixAddr{Name: Socket(dir), Net: "unixpacket"})
 }
 
+// Listens reports whether dir has a holder.
+func Listens(dir string) bool {
+	conn, err := dial(dir)
+	if err == nil {
+		_ = conn.Close() // nothing was sent
+	}
+	return err == nil
+}
+
 // claim listens on the socket of dir. It fails if another holder does, because the next daemon
 // would not find that holder's mounts.
 func claim(ctx context.Context, dir string) (l *net.UnixListener, release func(), err error) {
@@ -56,11 +65,9 @@ func awaitAlone(ctx context.Context, dir string, lock *os.File) error {
 	for {
 		switch err := unix.Flock(int(lock.Fd()), unix.LOCK_EX|unix.LOCK_NB); err {
 		case nil:
-			conn, err := dial(dir)
-			if err != nil {
+			if !Listens(dir) {
 				return nil
 			}
-			_ = conn.Close() // nothing was sent
 		case unix.EWOULDBLOCK:
 		default:
 			return os.NewSyscallError("flock", err)

@@ -1,7 +1,8 @@
 // Command ociimage writes a container image as an OCI archive, without a container engine. Each
 // directory becomes the only layer for one processor. The same files give the same bytes.
+// An archive for one processor also suits versions of Docker that know only their own format.
 //
-//	ociimage FILE NAME:TAG ENTRYPOINT ARCH=DIRECTORY...
+//	ociimage [-cmd WORDS] [-env WORDS] FILE NAME:TAG[,NAME:TAG...] ENTRYPOINT ARCH=DIRECTORY...
 package main
 
 import (
@@ -11,6 +12,7 @@ import (
 	"crypto/sha256"
 	"encoding/json"
 	"errors"
+	"flag"
 	"fmt"
 	"io/fs"
 	"maps"
@@ -29,27 +31,40 @@ func main() {
 }
 
 func run(args []string) error {
-	if len(args) < 4 || !strings.Contains(args[1], ":") {
+	flags := flag.NewFlagSet("ociimage", flag.ContinueOnError)
+	cmd, env := flags.String("cmd", "", "default arguments"), flags.String("env", "", "variables, as NAME=VALUE")
+	if err := flags.Parse(args); err != nil {
+		return err
+	}
+	if args = flags.Args(); len(args) < 4 || !strings.Contains(args[1], ":") {
 		return errors.New("want: FILE NAME:TAG ENTRYPOINT ARCH=DIRECTORY")
 	}
-	name, files := args[1], layout{"oci-layout": []byte(`{"imageLayoutVersion":"1.0.0"}`)}
-	var manifests []object
+	names, files := strings.Split(args[1], ","), layout{"oci-layout": []byte(`{"imageLayoutVersion":"1.0.0"}`)}
+	process := object{"Entrypoint": strings.Fields(args[2]), "Cmd": strings.Fields(*cmd), "Env": strings.Fields(*env)}
+	var manifests, images []object
 	for _, arg := range args[3:] {
 		arch, dir, _ := strings.Cut(arg, "=")
 		plain, err := pack(os.DirFS(dir))
 		if err != nil {
 			return fmt.Errorf("%s: %w", arg, err)
 		}
-		config := object{"os": "linux", "architecture": arch, "config": object{"Entrypoint": strings.Fields(args[2])},
-			"rootfs": object{"type": "layers", "diff_ids": []string{digest(plain)}}}
+		config := files.add("config.v1+json", encode(object{"os": "linux", "architecture": arch, "config": process,
+			"rootfs": object{"type": "layers", "diff_ids": []string{digest(plain)}}}))
+		layer := files.add("layer.v1.tar+gzip", compress(plain))
 		manifest := files.add("manifest.v1+json", encode(object{"schemaVersion": 2, "mediaType": mediaType + "manifest.v1+json",
-			"config": files.add("config.v1+json", encode(config)), "layers": []object{files.add("layer.v1.tar+gzip", compress(plain))}}))
+			"config": config, "layers": []object{layer}}))
 		manifest["platform"] = object{"os": "linux", "architecture": arch}
 		manifests = append(manifests, manifest)
+		if len(args[3:]) == 1 {
+			files["manifest.json"] = encode([]object{{"Config": fileOf(config), "RepoTags": names, "Layers": []string{fileOf(layer)}}})
+		}
 	}
-	image := files.add("index.v1+json", index(manifests...))
-	image["annotations"] = object{"io.containerd.image.name": name, "org.opencontainers.image.ref.name": name}
-	files["index.json"] = index(image)
+	for _, name := range names {
+		image := files.add("index.v1+json", index(manifests...))
+		image["annotations"] = object{"io.containerd.image.name": name, "org.opencontainers.image.ref.name": name}
+		images = append(images, image)
+	}
+	files["index.json"] = index(images...)
 	return files.write(args[0])
 }
 
@@ -60,9 +75,13 @@ type layout map[string][]byte
 
 // add stores a blob, and returns its descriptor.
 func (l layout) add(kind string, blob []byte) object {
-	sum := digest(blob)
-	l["blobs/"+strings.Replace(sum, ":", "/", 1)] = blob
-	return object{"mediaType": mediaType + kind, "digest": sum, "size": len(blob)}
+	descriptor := object{"mediaType": mediaType + kind, "digest": digest(blob), "size": len(blob)}
+	l[fileOf(descriptor)] = blob
+	return descriptor
+}
+
+func fileOf(descriptor object) string {
+	return "blobs/" + strings.Replace(descriptor["digest"].(string), ":", "/", 1)
 }
 
 func (l layout) write(file string) error {
@@ -82,7 +101,7 @@ func index(manifests ...object) []byte {
 
 func digest(blob []byte) string { return fmt.Sprintf("sha256:%x", sha256.Sum256(blob)) }
 
-func encode(o object) []byte {
+func encode(o any) []byte {
 	raw, _ := json.Marshal(o) // texts and numbers cannot fail
 	return raw
 }

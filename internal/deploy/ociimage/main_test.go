@@ -86,6 +86,28 @@ func TestEachProcessorFindsItsFiles(t *testing.T) {
 	}
 }
 
+func TestDockerFindsOneProcessorUnderEachName(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "image.tar")
+	must(t, run([]string{"-cmd", "serve", "-env", "A=1 B=2", file, "localhost/p:1,localhost/p:latest", "/p", "arm64=" + t.TempDir()}))
+	raw, err := os.ReadFile(file)
+	must(t, err)
+	files := untar(t, raw)
+	var images []struct {
+		Config           string
+		RepoTags, Layers []string
+	}
+	must(t, json.Unmarshal(files["manifest.json"], &images))
+	if len(images) != 1 || len(images[0].RepoTags) != 2 || files[images[0].Layers[0]] == nil {
+		t.Fatalf("%+v", images)
+	}
+	if config := string(files[images[0].Config]); !strings.Contains(config, `{"Cmd":["serve"],"Entrypoint":["/p"],"Env":["A=1","B=2"]}`) {
+		t.Errorf("configuration %s", config)
+	}
+	if index := string(files["index.json"]); !strings.Contains(index, `"localhost/p:1"`) || !strings.Contains(index, `"localhost/p:latest"`) {
+		t.Errorf("index %s", index)
+	}
+}
+
 func TestTimeAndUmaskChangeNothing(t *testing.T) {
 	if !bytes.Equal(build(t, 0o755, time.Now()), build(t, 0o700, time.Unix(1e9, 0))) {
 		t.Error("two builds differ")

@@ -1,0 +1,74 @@
+//go:build linux && !desk
+
+//go:build linux && !desk
+
+package main
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"os"
+
+	"github.com/spf13/cobra"
+
+	"github.com/honeyant/honeyant/frontend/fuse/holder"
+	"github.com/honeyant/honeyant/internal/deploy/container"
+)
+
+// newContainer returns the commands that the image runs.
+func newContainer(o *options) *cobra.Command {
+	c := &cobra.Command{
+		Use: "container", Short: "set this machine up from the environment, and serve; the image runs this", Args: cobra.NoArgs, Hidden: true,
+		Long:    "Creates or joins a colony, then runs the daemon and the gateway. doc/guides/containers.md lists the variables.",
+		Example: "  HONEYANT_MOUNT=/srv/colony honeyant container",
+		RunE:    func(cmd *cobra.Command, _ []string) error { return runContainer(cmd.Context(), o.dir, container.Enter) },
+	}
+	c.AddCommand(&cobra.Command{
+		Use: "holder", Short: "keep the mounts open while the daemon's container is replaced", Args: cobra.NoArgs,
+		Long:    "Runs in a container of its own, with the daemon's volumes and privileges. Give the daemon HONEYANT_HOLDER=yes.",
+		Example: "  honeyant container holder",
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			for cmd.Context().Err() == nil {
+				if err := hold(cmd.Context(), o.dir); err != nil && !errors.Is(err, holder.ErrNoDaemon) {
+					return err
+				}
+			}
+			return nil
+		},
+	})
+	return c
+}
+
+// runContainer serves as the environment says. enter is called if dir is in no colony yet.
+func runContainer(ctx context.Context, dir string, enter func(context.Context, *container.Settings, *slog.Logger) error) error {
+	s, err := container.Read(dir, os.Environ())
+	for _, name := range container.Secrets {
+		err = errors.Join(err, os.Unsetenv(name))
+	}
+	log := slog.New(slog.NewTextHandler(os.Stderr, nil))
+	if err == nil {
+		err = s.Check(ctx)
+	}
+	if err == nil && !s.Member() {
+		err = enter(ctx, s, log)
+	}
+	if err == nil {
+		err = s.Apply()
+	}
+	if err == nil {
+		err = s.AwaitHolder(ctx, log)
+	}
+	if err != nil {
+		return err
+	}
+	// The daemon outlasts the gateway, whose last requests need the mount.
+	daemon, stop := context.WithCancel(context.WithoutCancel(ctx))
+	defer stop()
+	go func() {
+		s.RunGateway(ctx, log)
+		<-ctx.Done()
+		stop()
+	}()
+	return serve(daemon, dir, log, s.Held)
+}
