@@ -117,7 +117,7 @@ ci: ## 40 min | what a change must pass: lint, test, race-core and test-root
 # It first checks that this machine has all that the tests need.
 all-tests = lint desk lint-scripts xterm-check test race-core race test-root test-long crash cluster fuzz \
   fuse promises mix entries kills kernels nfs programs pjdfstest model safeguards years bench-scale \
-  torture-kernel failover refill systemd mixed recipes compose databases buckets \
+  torture-kernel failover refill systemd mixed recipes compose container databases buckets \
   gateway gateway-tools gateway-soak webdav doors doors-limits browser release-check \
   inotify-kernel csi-sanity kubernetes
 test-all.needs = $(call needs-of,$(all-tests) torture)
@@ -410,6 +410,12 @@ compose: bin/honeyant ## minutes | from three bare machines to a Compose applica
 	HONEYANT_SYSTEMD=compose HONEYANT_TEST_DOCKER=$(DOCKER) $(TEST) -count=1 -v -timeout 30m -run TestCompose ./test/systemd
 	HONEYANT_DOCKER_TOUR=yes $(MAKE) docker
 
+container.needs = $(mounting)
+container.packages = $(docker.packages) curl
+container: image ## 3 min | the image and the manual's Compose file on three real engines
+	test/docker/unpack.sh $(DOCKER)
+	HONEYANT_TEST_IMAGE=$(abspath bin/image) HONEYANT_TEST_DOCKER=$(DOCKER) HONEYANT_BIN=$(abspath bin/honeyant) $(TEST) -count=1 -v -timeout 30m -run TestImage ./test/docker
+
 # The Kubernetes project's own programs judge the CSI driver. They are built apart from this module.
 bin/csi-sanity:
 	GOBIN=$(CURDIR)/bin $(GO) install github.com/kubernetes-csi/csi-test/v5/cmd/csi-sanity@v5.6.0
@@ -562,8 +568,11 @@ stored: ## minutes | a directory stored by a released program, for the tests of 
 # KEY is the file of a private key from ssh-keygen, which signs the checksums.
 ARCHS ?= amd64 arm64
 KEY ?=
-release: ## minutes | programs, packages, CSI driver, install.sh and checksums in bin/release
+release: ## minutes | programs, packages, images, install.sh and checksums in bin/release
 	VERSION='$(VERSION)' LDFLAGS='$(LDFLAGS)' ARCHS='$(ARCHS)' KEY='$(KEY)' dist/packaging/release.sh
+
+image: build ## minutes | the image for this processor, and its Compose file, in bin/image
+	VERSION='$(VERSION)' dist/container/build.sh bin/image $$($(GO) env GOARCH) bin/honeyant bin/honeyant-gateway
 
 UNITS = honeyant.service honeyant-mount@.service honeyant-gateway.service honeyant-gateway.socket
 
