@@ -437,11 +437,12 @@ csi-sanity: bin/honeyant bin/csi-sanity ## minutes | the conformance tests of CS
 # TESTFLAGS go to the test program, such as -test.run=Pods/Install.
 kubernetes.needs = $(mounting) micromamba
 kubernetes.packages = busybox-static containerd iproute2 runc
-kubernetes: bin/honeyant bin/kubernetes bin/snapshot-controller ## 10 min | the CSI driver's image and manifests, with pods on two kubelets
+kubernetes: bin/honeyant bin/kubernetes bin/snapshot-controller ## 20 min | the images and manifests, with pods on real kubelets
 	VERSION='$(VERSION)' LDFLAGS='$(LDFLAGS)' ARCHS=$$($(GO) env GOHOSTARCH) dist/kubernetes/build.sh bin/csi
+	VERSION='$(VERSION)' dist/container/build.sh bin/csi $$($(GO) env GOHOSTARCH) bin/honeyant
 	$(GO) build -o bin/ ./internal/deploy/ociimage
 	$(GO) test -c -o bin/ ./test/kubernetes
-	PATH=$(CURDIR)/bin:$$PATH:$(CURDIR)/bin/kubernetes/bin HONEYANT_BIN=$(abspath bin/honeyant) test/kubernetes/box.sh bin/kubernetes.test -test.v -test.timeout 30m $(TESTFLAGS)
+	PATH=$(CURDIR)/bin:$$PATH:$(CURDIR)/bin/kubernetes/bin HONEYANT_BIN=$(abspath bin/honeyant) test/kubernetes/box.sh bin/kubernetes.test -test.v -test.timeout 60m $(TESTFLAGS)
 
 release-check.needs = $(mounting)
 release-check.packages = debootstrap iproute2 openssh-client rpm

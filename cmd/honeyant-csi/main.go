@@ -15,6 +15,7 @@ import (
 	"github.com/honeyant/honeyant/cmd/command"
 	"github.com/honeyant/honeyant/internal/deploy/csi"
 	"github.com/honeyant/honeyant/internal/deploy/csi/kube"
+	"github.com/honeyant/honeyant/internal/deploy/kubeapi"
 )
 
 func main() { program().Main() }
@@ -56,7 +57,7 @@ func newRoot() *cobra.Command {
 	root.AddCommand(node, &cobra.Command{
 		Use: "controller", Short: "Create, expand and delete the volumes and snapshots of a cluster", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			api, err := kube.InCluster()
+			api, err := kubeapi.InCluster()
 			if err != nil {
 				return command.Usage(err)
 			}

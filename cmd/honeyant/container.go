@@ -24,7 +24,7 @@ func newContainer(o *options) *cobra.Command {
 		Example: "  HONEYANT_MOUNT=/srv/colony honeyant container",
 		RunE:    func(cmd *cobra.Command, _ []string) error { return runContainer(cmd.Context(), o.dir, container.Enter) },
 	}
-	c.AddCommand(&cobra.Command{
+	c.AddCommand(containerPod(o), &cobra.Command{
 		Use: "holder", Short: "keep the mounts open while the daemon's container is replaced", Args: cobra.NoArgs,
 		Long:    "Runs in a container of its own, with the daemon's volumes and privileges. Give the daemon HONEYANT_HOLDER=yes.",
 		Example: "  honeyant container holder",

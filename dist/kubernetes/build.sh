@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# build.sh DIRECTORY [LICENCES]: writes the CSI driver's image and manifests there. make says VERSION, LDFLAGS and ARCHS.
+# build.sh DIRECTORY [LICENCES]: writes the CSI driver's image and both manifests there. make says VERSION, LDFLAGS and ARCHS.
 # LICENCES is the program of dist/packaging: a release has the licences of all modules in its image.
 set -euo pipefail
 mkdir -p "$1"
@@ -18,3 +18,9 @@ for arch in $ARCHS; do
 done
 go run ./internal/deploy/ociimage "$out/honeyant-csi.tar" "$image" /honeyant-csi "${layers[@]}"
 sed "s|@IMAGE@|$image|" dist/kubernetes/honeyant-csi.yaml >"$out/honeyant-csi.yaml"
+# The other manifest is the daemons' opening comment, the driver with its namespace, and the daemons.
+{
+  sed '/^---/,$d' dist/kubernetes/daemons.yaml
+  sed '/^#/d' "$out/honeyant-csi.yaml"
+  sed -n '/^---/,$p' dist/kubernetes/daemons.yaml
+} | sed "s|@DAEMON@|${image/-csi:/:}|" >"$out/honeyant.yaml"

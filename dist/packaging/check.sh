@@ -28,6 +28,8 @@ echo "=== the CSI driver"
 image=$(sed -n 's/^ *image: "\(.*\)"/\1/p' bin/release/honeyant-csi.yaml | sort -u)
 tar -xOf bin/release/honeyant-csi.tar index.json | grep -qF "\"$image\""
 grep -q ' honeyant-csi.tar$' bin/release/SHA256SUMS
+image=$(sed -n 's/^ *image: "\(.*\)"/\1/p' bin/release/honeyant.yaml | grep -vF "$image" | sort -u)
+tar -xOf "bin/release/honeyant-image-$arch.tar" index.json | grep -qF "\"$image\""
 
 echo "=== packages in a clean Debian $suite"
 wait $! || { tail -n 20 "$work/log" && exit 1; }

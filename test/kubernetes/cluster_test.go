@@ -30,7 +30,7 @@ const (
 	pause    = "localhost/pause:1"
 )
 
-// cluster has its control plane on n1, and kubelets on n2 and n3.
+// cluster has its control plane on n1.
 type cluster struct {
 	*testcolony.Colony
 	n1, n2, n3 *testcolony.Machine
@@ -39,41 +39,59 @@ type cluster struct {
 	repository string
 }
 
-func start(t *testing.T) *cluster {
+// newCluster makes three machines that run nothing.
+func newCluster(t *testing.T, needs ...string) *cluster {
 	if os.Getenv("HONEYANT_BOX") == "" {
 		t.Skip("make kubernetes runs this: outside box.sh, a kubelet would change this machine's settings")
 	}
-	for _, program := range []string{"containerd", "ctr", "runc", "busybox", "etcd", "kubelet", "ociimage", "snapshot-controller"} {
+	for _, program := range append(needs, "containerd", "ctr", "runc", "busybox", "etcd", "kubelet", "ociimage") {
 		if _, err := exec.LookPath(program); err != nil {
 			t.Fatalf("%v; make help-kubernetes says what it needs", err)
 		}
 	}
 	k := &cluster{holders: map[*testcolony.Machine]int{}, kubelets: map[*testcolony.Machine]*testcolony.Process{}}
 	k.repository, _ = os.Getwd()
-	k.Colony = testcolony.New(t, testcolony.Options{Namespaces: true, NoMounts: true, DiskMiB: diskMiB, Prepare: k.separate})
+	k.Colony = testcolony.New(t, testcolony.Options{Namespaces: true, NoMounts: true, DiskMiB: diskMiB, Prepare: func(m *testcolony.Machine) {
+		m.Configure(func(c *config.Config) { c.MetadataReserve = diskMiB << 20 / 20 }) // as on a large disk
+		k.separate(m)
+	}})
 	k.n1, k.n2, k.n3 = k.Machines[0], k.Machines[1], k.Machines[2]
+	return k
+}
+
+// start makes a colony on the machines themselves, with kubelets on n2 and n3.
+func start(t *testing.T) *cluster {
+	k := newCluster(t, "snapshot-controller")
 	k.Found()
 	for _, m := range k.Machines {
 		k.run(m, "", m.Program, "mount", "/srv/colony")
 	}
+	k.startKubernetes(k.n2, k.n3)
+	return k
+}
+
+func (k *cluster) startKubernetes(nodes ...*testcolony.Machine) {
 	k.startControlPlane()
 	k.makeImages()
-	for _, m := range k.Machines[1:] {
+	for _, m := range nodes {
 		k.startContainerd(m)
 		k.startKubelet(m)
 	}
-	k.await("two ready nodes", "True True", "get", "nodes", "-o", `jsonpath={..conditions[?(@.type=="Ready")].status}`)
-	return k
+	k.await("ready nodes", k.onEachNode("True"), "get", "nodes", "-o", `jsonpath={..conditions[?(@.type=="Ready")].status}`)
+}
+
+// onEachNode returns what kubectl prints if a field has that value for each node.
+func (k *cluster) onEachNode(value string) string {
+	return strings.TrimSpace(strings.Repeat(value+" ", len(k.kubelets)))
 }
 
 // separate gives a machine its own name, /run, /srv and /var, so that all has its usual path.
 func (k *cluster) separate(m *testcolony.Machine) {
 	const script = `hostname "$1"
-		mkdir -p "$2.var/lib/honeyant" "$2.var/log" && ln -s /run "$2.var/run"
+		mkdir -p "$2" "$2.var/lib/honeyant" "$2.var/log" && ln -s /run "$2.var/run"
 		mount --bind "$2.var" /var && mount --bind "$2" /var/lib/honeyant
 		mount -t tmpfs tmpfs /run && mount -t tmpfs tmpfs /srv
 		mount --make-rshared / && touch "$2.ready" && exec sleep infinity`
-	m.Configure(func(c *config.Config) { c.MetadataReserve = diskMiB << 20 / 20 }) // as on a large disk
 	p := m.Spawn(m.Command(context.Background(), "unshare", "--mount", "--uts", "sh", "-ec", script, "sh", m.Name, m.Dir), m.Log)
 	k.Until(patience, "the namespaces of "+m.Name, func() bool { _, err := os.Stat(m.Dir + ".ready"); return err == nil })
 	k.holders[m], m.Enter = p.Pid(), []string{"nsenter", "--target", strconv.Itoa(p.Pid()), "--mount", "--uts", "--"}

@@ -1,3 +1,3 @@
-// Package kubernetes tests the CSI driver's image and manifests in a real cluster: a control plane
-// and two kubelets on the three machines of a colony. make kubernetes runs it, inside box.sh.
+// Package kubernetes tests the images and manifests in a real cluster of three machines: with the
+// daemons on the machines, and in a DaemonSet. make kubernetes runs it, inside box.sh.
 package kubernetes

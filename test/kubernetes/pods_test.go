@@ -61,7 +61,7 @@ func (k *cluster) volumeOf(claim string) string {
 	return k.kubectl("get", "pvc", claim, "-o", "jsonpath={.spec.volumeName}")
 }
 
-// lines reads a file of a volume on the machine that has no pods.
+// lines reads a file of a volume on n1, where no pod writes.
 func (k *cluster) lines(volume, file string) []string {
 	return strings.Split(k.run(k.n1, "", "cat", "/srv/colony/volumes/"+volume+"/"+file), "\n")
 }
@@ -70,7 +70,7 @@ func (k *cluster) awaitDriver() {
 	k.T.Helper()
 	k.kubectl("rollout", "status", "-n", "honeyant", "daemonset/node")
 	k.kubectl("rollout", "status", "-n", "honeyant", "deployment/controller")
-	k.await("both kubelets to know the driver", "honeyant honeyant", "get", "csinodes", "-o", "jsonpath={..drivers[*].name}")
+	k.await("the kubelets to know the driver", k.onEachNode("honeyant"), "get", "csinodes", "-o", "jsonpath={..drivers[*].name}")
 }
 
 // examples returns the YAML of the manual's page.
@@ -237,16 +237,24 @@ func (k *cluster) readWriteMany(t *testing.T) {
 	if restarts := k.kubectl("get", "pods", "left", "right", "-o", "jsonpath={..restartCount}"); restarts != "0 0" {
 		t.Errorf("restarts: %s", restarts)
 	}
+	k.endWriters(t, "shared", "left", "right", "late")
+	if mounts, _ := os.ReadFile(fmt.Sprintf("/proc/%d/mountinfo", k.holders[k.n2])); strings.Contains(string(mounts), k.volumeOf("shared")) {
+		t.Errorf("the new driver has left mounts:\n%s", mounts)
+	}
+}
+
+// endWriters deletes the writers of a claim. None was refused, and its files have each line once.
+func (k *cluster) endWriters(t *testing.T, claim string, pods ...string) {
 	confirmed := map[string]int{}
-	for _, pod := range []string{"left", "right", "late"} {
+	for _, pod := range pods {
 		if confirmed[pod] = len(k.printed(pod, pod)); len(k.printed(pod, "refused")) > 0 {
 			t.Errorf("%s: %v", pod, k.printed(pod, "refused"))
 		}
 	}
-	k.kubectl("delete", "pods", "left", "right", "late")
+	k.kubectl(append([]string{"delete", "pods"}, pods...)...)
 	for _, file := range []string{"log", "kept"} {
 		last := map[string]int{}
-		for _, line := range k.lines(k.volumeOf("shared"), file) {
+		for _, line := range k.lines(k.volumeOf(claim), file) {
 			pod, n, _ := strings.Cut(line, " ")
 			if last[pod]++; n != strconv.Itoa(last[pod]) {
 				t.Fatalf("%s has %q in place of number %d", file, line, last[pod])
@@ -257,9 +265,6 @@ func (k *cluster) readWriteMany(t *testing.T) {
 				t.Errorf("%s has %d of the %d lines of %s", file, last[pod], n, pod)
 			}
 		}
-	}
-	if mounts, _ := os.ReadFile(fmt.Sprintf("/proc/%d/mountinfo", k.holders[k.n2])); strings.Contains(string(mounts), k.volumeOf("shared")) {
-		t.Errorf("the new driver has left mounts:\n%s", mounts)
 	}
 }
 

@@ -8,6 +8,8 @@ import (
 	"slices"
 
 	spec "github.com/container-storage-interface/spec/lib/go/csi"
+
+	"github.com/honeyant/honeyant/internal/deploy/kubeapi"
 )
 
 // Names that Kubernetes has given for this purpose.
@@ -40,7 +42,7 @@ func (c *Controller) awaits(cl *claim) bool {
 // provision makes the volume of a claim. Kubernetes then binds the two.
 func (c *Controller) provision(ctx context.Context, cl *claim) error {
 	var sc class
-	if err := c.API.get(ctx, classesPath+"/"+cl.Spec.StorageClassName, &sc); err != nil || sc.Provisioner != c.Name {
+	if err := c.API.Get(ctx, classesPath+"/"+cl.Spec.StorageClassName, &sc); err != nil || sc.Provisioner != c.Name {
 		return err
 	}
 	size, err := cl.Spec.Resources.Requests.Storage.bytes()
@@ -77,7 +79,7 @@ func (c *Controller) provision(ctx context.Context, cl *claim) error {
 		return err
 	}
 	c.Log.Info("created a volume", "volume", req.Name, "namespace", cl.Metadata.Namespace, "claim", cl.Metadata.Name)
-	return unless(http.StatusConflict, c.API.call(ctx, http.MethodPost, volumesPath, fields{
+	return kubeapi.Unless(http.StatusConflict, c.API.Call(ctx, http.MethodPost, volumesPath, fields{
 		"metadata": fields{"name": req.Name, "annotations": fields{provisionedBy: c.Name}, "finalizers": []string{volumeFinalizer}},
 		"spec": fields{
 			"accessModes": modes, "capacity": fields{"storage": cl.Spec.Resources.Requests.Storage}, "claimRef": cl.reference(),
@@ -104,14 +106,14 @@ func (c *Controller) expand(ctx context.Context, cl *claim, v *volume) error {
 		_, err := c.Driver.ControllerExpandVolume(ctx, &spec.ControllerExpandVolumeRequest{
 			VolumeId: v.Spec.CSI.VolumeHandle, CapacityRange: &spec.CapacityRange{RequiredBytes: wanted}})
 		if err == nil {
-			err = c.API.patch(ctx, volumesPath+"/"+v.Metadata.Name, fields{
+			err = c.API.Patch(ctx, volumesPath+"/"+v.Metadata.Name, fields{
 				"metadata": fields{"resourceVersion": v.Metadata.ResourceVersion}, "spec": fields{"capacity": fields{"storage": size}}})
 		}
 		if err != nil {
 			return err
 		}
 	}
-	return c.API.patch(ctx, fmt.Sprintf("/api/v1/namespaces/%s/persistentvolumeclaims/%s/status", cl.Metadata.Namespace, cl.Metadata.Name),
+	return c.API.Patch(ctx, fmt.Sprintf("/api/v1/namespaces/%s/persistentvolumeclaims/%s/status", cl.Metadata.Namespace, cl.Metadata.Name),
 		fields{"metadata": fields{"resourceVersion": cl.Metadata.ResourceVersion}, "status": fields{"capacity": fields{"storage": size}}})
 }
 
@@ -122,8 +124,8 @@ func (c *Controller) reclaim(ctx context.Context, v *volume) error {
 	if unwanted {
 		// A person may have saved it since it was listed.
 		var now volume
-		if err := c.API.get(ctx, path, &now); err != nil || now.Metadata.ResourceVersion != m.ResourceVersion {
-			return unless(http.StatusNotFound, err)
+		if err := c.API.Get(ctx, path, &now); err != nil || now.Metadata.ResourceVersion != m.ResourceVersion {
+			return kubeapi.Unless(http.StatusNotFound, err)
 		}
 		if _, err := c.Driver.DeleteVolume(ctx, &spec.DeleteVolumeRequest{VolumeId: v.Spec.CSI.VolumeHandle}); err != nil {
 			return err
@@ -134,9 +136,9 @@ func (c *Controller) reclaim(ctx context.Context, v *volume) error {
 	switch {
 	case unwanted && !m.deleted(): // the next pass removes the finalizer
 		c.Log.Info("deleted a volume", "volume", v.Spec.CSI.VolumeHandle)
-		err = c.API.call(ctx, http.MethodDelete, path, fields{"preconditions": fields{"uid": m.UID}}, nil)
+		err = c.API.Call(ctx, http.MethodDelete, path, fields{"preconditions": fields{"uid": m.UID}}, nil)
 	case m.deleted() && !inUse && slices.Contains(m.Finalizers, volumeFinalizer):
-		err = c.API.patch(ctx, path, m.without(volumeFinalizer))
+		err = c.API.Patch(ctx, path, m.without(volumeFinalizer))
 	}
-	return unless(http.StatusNotFound, err)
+	return kubeapi.Unless(http.StatusNotFound, err)
 }

@@ -1,5 +1,5 @@
 // Package kube does for the CSI driver what Kubernetes leaves to sidecars: it creates, expands and
-// deletes the volumes of claims, and makes their snapshots. It speaks plain HTTP to the API server.
+// deletes the volumes of claims, and makes their snapshots.
 //
 // It keeps no state. Each pass compares what is asked for with what exists, and each step can be
 // repeated. So it may be killed at any moment, and two of it may run at once.
@@ -20,6 +20,7 @@ import (
 	"golang.org/x/sync/errgroup"
 	"google.golang.org/grpc/status"
 
+	"github.com/honeyant/honeyant/internal/deploy/kubeapi"
 	"github.com/honeyant/honeyant/internal/util/wait"
 )
 
@@ -34,7 +35,7 @@ const (
 
 // Controller serves the claims and snapshots of one driver.
 type Controller struct {
-	API    *API
+	API    *kubeapi.API
 	Name   string // of the driver
 	Driver spec.ControllerServer
 	Log    *slog.Logger
@@ -55,7 +56,7 @@ func (c *Controller) Run(ctx context.Context) {
 		var watches sync.WaitGroup
 		for path, version := range versions {
 			watches.Go(func() {
-				c.API.awaitChange(idle, path, version)
+				c.API.AwaitChange(idle, path, version)
 				wake()
 			})
 		}
@@ -73,14 +74,14 @@ func (c *Controller) pass(ctx context.Context) (versions map[string]string, done
 		contents list[content]
 	)
 	// Claims come first: then the volumes include every one that was made for them.
-	if err := errors.Join(c.API.get(ctx, claimsPath, &claims), c.API.get(ctx, volumesPath, &volumes)); err != nil {
+	if err := errors.Join(c.API.Get(ctx, claimsPath, &claims), c.API.Get(ctx, volumesPath, &volumes)); err != nil {
 		c.Log.Warn("cannot list claims and volumes", "error", err)
 		return nil, false
 	}
 	versions = map[string]string{claimsPath: claims.Metadata.ResourceVersion, volumesPath: volumes.Metadata.ResourceVersion}
-	if err := c.API.get(ctx, contentsPath, &contents); err == nil {
+	if err := c.API.Get(ctx, contentsPath, &contents); err == nil {
 		versions[contentsPath] = contents.Metadata.ResourceVersion
-	} else if unless(http.StatusNotFound, err) != nil { // snapshots are an optional part of Kubernetes
+	} else if kubeapi.Unless(http.StatusNotFound, err) != nil { // snapshots are an optional part of Kubernetes
 		c.Log.Warn("cannot list snapshots", "error", err)
 	}
 
@@ -124,7 +125,7 @@ func (c *Controller) pass(ctx context.Context) (versions map[string]string, done
 // report shows an error in kubectl describe. The event is named after its text, so that a
 // repeated error makes no further one.
 func (c *Controller) report(ctx context.Context, about reference, reason string, cause error) {
-	if unless(http.StatusConflict, cause) == nil || ctx.Err() != nil {
+	if kubeapi.Unless(http.StatusConflict, cause) == nil || ctx.Err() != nil {
 		return // the object has changed, and the next pass sees how
 	}
 	text, now := status.Convert(cause).Message(), time.Now().UTC().Format(time.RFC3339)
@@ -132,12 +133,12 @@ func (c *Controller) report(ctx context.Context, about reference, reason string,
 	if namespace == "" {
 		namespace = "default"
 	}
-	err := c.API.call(ctx, http.MethodPost, "/api/v1/namespaces/"+namespace+"/events", fields{
+	err := c.API.Call(ctx, http.MethodPost, "/api/v1/namespaces/"+namespace+"/events", fields{
 		"metadata":       fields{"name": fmt.Sprintf("%s.%.12x", c.Name, sha256.Sum256([]byte(about.UID+text)))},
 		"involvedObject": about, "type": "Warning", "reason": reason, "message": text, "count": 1,
 		"source": fields{"component": c.Name}, "firstTimestamp": now, "lastTimestamp": now,
 	}, nil)
-	if err == nil || unless(http.StatusConflict, err) != nil {
+	if err == nil || kubeapi.Unless(http.StatusConflict, err) != nil {
 		c.Log.Warn(reason, "kind", about.Kind, "namespace", about.Namespace, "name", about.Name, "error", text)
 	}
 }

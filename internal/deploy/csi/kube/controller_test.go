@@ -13,6 +13,8 @@ import (
 	"testing"
 
 	spec "github.com/container-storage-interface/spec/lib/go/csi"
+
+	"github.com/honeyant/honeyant/internal/deploy/kubeapi"
 )
 
 // recorder is an API server with fixed objects, and a driver. It notes all that would change
@@ -137,7 +139,7 @@ func TestOnePass(t *testing.T) {
 			}
 			server := httptest.NewServer(r)
 			defer server.Close()
-			api := &API{URL: server.URL, HTTP: server.Client(), TokenFile: os.DevNull}
+			api := &kubeapi.API{URL: server.URL, HTTP: server.Client(), TokenFile: os.DevNull}
 			if versions, _ := (&Controller{API: api, Name: "honeyant", Driver: r, Log: slog.New(slog.NewTextHandler(t.Output(), nil))}).pass(t.Context()); versions == nil {
 				t.Fatal("the objects were not read")
 			}

@@ -9,6 +9,8 @@ import (
 	"slices"
 
 	spec "github.com/container-storage-interface/spec/lib/go/csi"
+
+	"github.com/honeyant/honeyant/internal/deploy/kubeapi"
 )
 
 // The cluster's snapshot controller makes a VolumeSnapshotContent for each VolumeSnapshot, and
@@ -34,7 +36,7 @@ func (c *Controller) snapshot(ctx context.Context, s *content) error {
 				return err
 			}
 		}
-		return unless(http.StatusNotFound, c.API.patch(ctx, path, m.without(contentFinalizer)))
+		return kubeapi.Unless(http.StatusNotFound, c.API.Patch(ctx, path, m.without(contentFinalizer)))
 	case s.Status.ReadyToUse:
 		return nil
 	case source.VolumeHandle != "":
@@ -53,7 +55,7 @@ func (c *Controller) snapshot(ctx context.Context, s *content) error {
 		}
 		made = r.Entries[0].Snapshot
 	}
-	return c.API.patch(ctx, path+"/status", fields{"status": fields{"snapshotHandle": made.SnapshotId, "readyToUse": made.ReadyToUse,
+	return c.API.Patch(ctx, path+"/status", fields{"status": fields{"snapshotHandle": made.SnapshotId, "readyToUse": made.ReadyToUse,
 		"creationTime": made.CreationTime.AsTime().UnixNano(), "restoreSize": made.SizeBytes}})
 }
 
@@ -67,10 +69,10 @@ func (c *Controller) sourceOf(ctx context.Context, cl *claim) (*spec.VolumeConte
 		Metadata metadata
 		Status   struct{ BoundVolumeSnapshotContentName string }
 	}
-	err := c.API.get(ctx, fmt.Sprintf("/apis/%s/v1/namespaces/%s/volumesnapshots/%s", snapshotAPI, namespace, url.PathEscape(source.Name)), &named)
+	err := c.API.Get(ctx, fmt.Sprintf("/apis/%s/v1/namespaces/%s/volumesnapshots/%s", snapshotAPI, namespace, url.PathEscape(source.Name)), &named)
 	var s content
 	if name := named.Status.BoundVolumeSnapshotContentName; err == nil && name != "" {
-		err = c.API.get(ctx, contentsPath+"/"+url.PathEscape(name), &s)
+		err = c.API.Get(ctx, contentsPath+"/"+url.PathEscape(name), &s)
 	}
 	switch {
 	case err != nil:

@@ -1,7 +1,9 @@
-package kube
+// Package kubeapi calls the API server of Kubernetes from a pod, over plain HTTP.
+package kubeapi
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -27,6 +29,7 @@ const (
 // API calls a Kubernetes API server.
 type API struct {
 	URL       string
+	Namespace string // of this pod
 	HTTP      *http.Client
 	TokenFile string // read for each call, because the kubelet renews it
 }
@@ -35,17 +38,18 @@ type API struct {
 func InCluster() (*API, error) {
 	host, port := os.Getenv("KUBERNETES_SERVICE_HOST"), os.Getenv("KUBERNETES_SERVICE_PORT")
 	if host == "" {
-		return nil, errors.New("the controller runs as a pod; start it with: kubectl apply -f honeyant-csi.yaml")
+		return nil, errors.New("this runs as a pod; start it with: kubectl apply -f honeyant.yaml, or honeyant-csi.yaml")
 	}
 	pem, err := os.ReadFile(filepath.Join(accountDir, "ca.crt"))
-	if err != nil {
+	namespace, unread := os.ReadFile(filepath.Join(accountDir, "namespace"))
+	if err = cmp.Or(err, unread); err != nil {
 		return nil, fmt.Errorf("the pod needs a service account: %w", err)
 	}
 	roots := x509.NewCertPool()
 	if !roots.AppendCertsFromPEM(pem) {
 		return nil, fmt.Errorf("%s/ca.crt holds no certificate", accountDir)
 	}
-	return &API{URL: "https://" + net.JoinHostPort(host, port), TokenFile: filepath.Join(accountDir, "token"),
+	return &API{URL: "https://" + net.JoinHostPort(host, port), Namespace: string(namespace), TokenFile: filepath.Join(accountDir, "token"),
 		HTTP: &http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots}}}}, nil
 }
 
@@ -57,8 +61,8 @@ type refusal struct {
 
 func (r *refusal) Error() string { return "the API server answers: " + r.Message }
 
-// unless returns err, or nil if it is a refusal with that status.
-func unless(code int, err error) error {
+// Unless returns err, or nil if it is a refusal with that status.
+func Unless(code int, err error) error {
 	if r, ok := errors.AsType[*refusal](err); ok && r.Code == code {
 		return nil
 	}
@@ -97,7 +101,8 @@ func (a *API) send(ctx context.Context, method, path string, body any) (io.ReadC
 	return nil, r
 }
 
-func (a *API) call(ctx context.Context, method, path string, body, result any) error {
+// Call sends body as JSON, and decodes the answer into result. Both may be nil.
+func (a *API) Call(ctx context.Context, method, path string, body, result any) error {
 	ctx, cancel := context.WithTimeout(ctx, callDeadline)
 	defer cancel()
 	answer, err := a.send(ctx, method, path, body)
@@ -111,16 +116,19 @@ func (a *API) call(ctx context.Context, method, path string, body, result any) e
 	return json.NewDecoder(answer).Decode(result)
 }
 
-func (a *API) get(ctx context.Context, path string, result any) error {
-	return a.call(ctx, http.MethodGet, path, nil, result)
+// Get reads an object or a list.
+func (a *API) Get(ctx context.Context, path string, result any) error {
+	return a.Call(ctx, http.MethodGet, path, nil, result)
 }
 
-func (a *API) patch(ctx context.Context, path string, change fields) error {
-	return a.call(ctx, http.MethodPatch, path, change, nil)
+// Patch changes an object. If the change names a resourceVersion that is not the object's, it is
+// refused with http.StatusConflict.
+func (a *API) Patch(ctx context.Context, path string, change map[string]any) error {
+	return a.Call(ctx, http.MethodPatch, path, change, nil)
 }
 
-// awaitChange returns when a collection has changed since version, or cannot be watched any more.
-func (a *API) awaitChange(ctx context.Context, path, version string) {
+// AwaitChange returns when a collection has changed since version, or cannot be watched any more.
+func (a *API) AwaitChange(ctx context.Context, path, version string) {
 	if events, err := a.send(ctx, http.MethodGet, path+"?watch=1&resourceVersion="+version, nil); err == nil {
 		_, _ = events.Read(make([]byte, 1))
 		events.Close()

@@ -1,0 +1,34 @@
+//go:build linux && !desk
+
+package main
+
+import (
+	"log/slog"
+	"os"
+
+	"github.com/spf13/cobra"
+
+	"github.com/honeyant/honeyant/cmd/command"
+	"github.com/honeyant/honeyant/internal/deploy/container"
+	"github.com/honeyant/honeyant/internal/deploy/kubeapi"
+	"github.com/honeyant/honeyant/internal/deploy/muster"
+)
+
+func containerPod(o *options) *cobra.Command {
+	return &cobra.Command{
+		Use: "pod NAME", Short: "form a colony with the other pods of the DaemonSet, and serve", Args: cobra.ExactArgs(1),
+		Long:    "The manifest honeyant.yaml runs this. NAME is this pod's. See: honeyant help kubernetes",
+		Example: "  honeyant container pod daemon-x7k2p",
+		RunE: func(cmd *cobra.Command, args []string) error {
+			api, err := kubeapi.InCluster()
+			if err != nil {
+				return command.Usage(err)
+			}
+			p := container.Pod{Daemon: muster.Daemon{API: api, Pod: args[0], Dir: o.dir, Log: slog.New(slog.NewTextHandler(os.Stderr, nil))}}
+			if err := p.Attend(cmd.Context()); err != nil {
+				return err
+			}
+			return runContainer(cmd.Context(), o.dir, p.Enter)
+		},
+	}
+}

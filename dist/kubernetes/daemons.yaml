@@ -1,0 +1,134 @@
+# Honeyant: a daemon on each node, and the CSI driver. Each node needs two images:
+#   ctr -n k8s.io images import honeyant-image-amd64.tar
+#   ctr -n k8s.io images import honeyant-csi.tar
+# For other paths, replace /srv or /var/lib/kubelet throughout this file. To store on another disk,
+# change /var/lib/honeyant after each "hostPath".
+---
+# The daemons agree here on who founds the colony, and keep a join token here.
+apiVersion: v1
+kind: Secret
+metadata:
+  name: colony
+  namespace: honeyant
+---
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: daemon
+  namespace: honeyant
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata:
+  name: daemon
+  namespace: honeyant
+rules:
+  - {apiGroups: [""], resources: [secrets], resourceNames: [colony], verbs: [get, patch]}
+  - {apiGroups: [""], resources: [pods], verbs: [list]}
+  - {apiGroups: [apps], resources: [daemonsets], resourceNames: [daemon], verbs: [get]}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata:
+  name: daemon
+  namespace: honeyant
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: daemon}
+subjects:
+  - {kind: ServiceAccount, name: daemon, namespace: honeyant}
+---
+# A holder keeps its node's mount open while the daemon is replaced, so an update must leave it alone.
+apiVersion: apps/v1
+kind: DaemonSet
+metadata:
+  name: holder
+  namespace: honeyant
+spec:
+  updateStrategy: {type: OnDelete}
+  selector:
+    matchLabels: {app: honeyant-holder}
+  template:
+    metadata:
+      labels: {app: honeyant-holder}
+    spec:
+      automountServiceAccountToken: false
+      hostNetwork: true # it listens on no port, and need not wait for the pod network
+      hostPID: true
+      priorityClassName: system-node-critical
+      terminationGracePeriodSeconds: 5 # it ignores SIGTERM while a daemon runs
+      nodeSelector: {kubernetes.io/os: linux}
+      tolerations:
+        - operator: Exists
+      containers:
+        - name: holder
+          image: "@DAEMON@"
+          imagePullPolicy: IfNotPresent
+          args: [container, holder]
+          env:
+            - {name: GOMAXPROCS, value: "1"}
+          securityContext: {privileged: true}
+          resources:
+            requests: {cpu: 1m, memory: 40Mi}
+          volumeMounts:
+            - {name: colony, mountPath: /srv, mountPropagation: HostToContainer}
+            - {name: daemon, mountPath: /var/lib/honeyant}
+      volumes:
+        - {name: colony, hostPath: {path: /srv, type: DirectoryOrCreate}}
+        - {name: daemon, hostPath: {path: /var/lib/honeyant, type: DirectoryOrCreate}}
+---
+apiVersion: apps/v1
+kind: DaemonSet
+metadata:
+  name: daemon
+  namespace: honeyant
+spec:
+  minReadySeconds: 10 # for a daemon to catch up before the next one is replaced
+  selector:
+    matchLabels: {app: honeyant-daemon}
+  template:
+    metadata:
+      labels: {app: honeyant-daemon}
+    spec:
+      serviceAccountName: daemon
+      hostNetwork: true
+      hostPID: true # it must see the processes that use the mount
+      priorityClassName: system-node-critical
+      terminationGracePeriodSeconds: 90 # to flush
+      nodeSelector: {kubernetes.io/os: linux}
+      tolerations:
+        - operator: Exists
+      containers:
+        - name: daemon
+          image: "@DAEMON@"
+          imagePullPolicy: IfNotPresent
+          args: [container, pod, $(POD)]
+          env:
+            - {name: HONEYANT_MEMORY, value: 96MiB} # raise the request below with it
+            - {name: HONEYANT_CAPACITY, value: auto} # how much of each disk to share, such as 20GiB
+            - {name: HONEYANT_MOUNT, value: /srv/colony}
+            - {name: HONEYANT_HOLDER, value: "yes"}
+            - name: HONEYANT_NAME
+              valueFrom: {fieldRef: {fieldPath: spec.nodeName}}
+            - name: HONEYANT_ADVERTISE
+              valueFrom: {fieldRef: {fieldPath: status.hostIP}}
+            - name: POD
+              valueFrom: {fieldRef: {fieldPath: metadata.name}}
+          securityContext: {privileged: true}
+          resources:
+            requests: {cpu: 50m, memory: 96Mi}
+          # A readiness probe would fail on all nodes together when the colony has no leader,
+          # and an update replaces all pods that are not ready at once.
+          startupProbe:
+            exec: {command: [honeyant, mount, --wait, /srv/colony]}
+            periodSeconds: 2
+            timeoutSeconds: 10
+            failureThreshold: 1000000
+          terminationMessagePolicy: FallbackToLogsOnError
+          volumeMounts:
+            - {name: colony, mountPath: /srv, mountPropagation: Bidirectional}
+            - {name: daemon, mountPath: /var/lib/honeyant}
+            - {name: kubelet, mountPath: /var/lib/kubelet, readOnly: true}
+      volumes:
+        - {name: colony, hostPath: {path: /srv, type: DirectoryOrCreate}}
+        - {name: daemon, hostPath: {path: /var/lib/honeyant, type: DirectoryOrCreate}}
+        # It shows which disk the kubelet watches. The directory above would bring the pods' mounts along.
+        - {name: kubelet, hostPath: {path: /var/lib/kubelet/plugins_registry, type: Directory}}

@@ -1,0 +1,93 @@
+package muster
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"net/http"
+	"strings"
+	"time"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/admin"
+	"github.com/honeyant/honeyant/internal/deploy/kubeapi"
+	"github.com/honeyant/honeyant/internal/util/wait"
+)
+
+const (
+	// tokenLife has no practical end: a node may be added at any time.
+	tokenLife = 100 * 365 * 24 * time.Hour
+	// lookEvery is how often a member looks whether the Secret has lost its token.
+	lookEvery = time.Minute
+	// checkDeadline bounds Check, for which the programs on the mount wait.
+	checkDeadline = 3 * time.Second
+)
+
+// Member is a daemon that is in a colony.
+type Member struct {
+	*Daemon
+	Pin  [sha256.Size]byte // of the colony's authority
+	Call func(ctx context.Context, method string, params, result any) error
+}
+
+// Check returns an error if the Secret names another colony: pods on this node would get other
+// files than those on the others. A member can start without the Secret.
+func (m Member) Check(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, checkDeadline)
+	defer cancel()
+	s, _ := m.read(ctx) // Keep logs that
+	return m.foreign(s)
+}
+
+func (m Member) foreign(s secret) error {
+	if t, err := s.token(); err != nil || t.Pin == m.Pin {
+		return nil
+	}
+	return &honeyant.Error{Kind: honeyant.Conflict, Err: fmt.Errorf("%s on this node belongs to another colony than the Secret colony. "+
+		"Move that directory's content away, and the node joins the Secret's", m.Dir)}
+}
+
+// Keep puts a token into the Secret whenever that has none, until ctx ends.
+func (m Member) Keep(ctx context.Context) {
+	var made admin.Join // it may be in the Secret although the answer was an error
+	step := func() error {
+		s, err := m.read(ctx)
+		switch {
+		case err != nil:
+			return err
+		case len(s.Data.Token) == 0:
+			return m.publish(ctx, s, &made)
+		case made.Token != "" && made.Token != string(s.Data.Token): // another member was faster
+			if err := m.Call(ctx, "token.revoke", map[string]string{"token": made.Token}, nil); err != nil && !errors.Is(err, honeyant.NotExist) {
+				return err
+			}
+		}
+		made = admin.Join{}
+		if _, err := s.token(); err != nil {
+			return err
+		}
+		return m.foreign(s)
+	}
+	for m.repeat(ctx, "the Secret has no token of this colony", step) == nil && wait.For(ctx, lookEvery) == nil {
+	}
+}
+
+func (m Member) publish(ctx context.Context, s secret, made *admin.Join) error {
+	if made.Token == "" {
+		if err := m.Call(ctx, "token.create", admin.TokenRequest{TTLSeconds: tokenLife.Seconds()}, made); err != nil {
+			return err
+		}
+	}
+	token := []byte(made.Token)
+	err := m.swap(ctx, s, secretData{Token: token})
+	if err == nil {
+		*made = admin.Join{}
+	}
+	if kubeapi.Unless(http.StatusConflict, err) == nil {
+		return err
+	}
+	// A refusal may quote the request.
+	return errors.New(strings.NewReplacer(string(token), "TOKEN", base64.StdEncoding.EncodeToString(token), "TOKEN").Replace(err.Error()))
+}
