@@ -1,15 +1,22 @@
 package fuse
 
 import (
+	"context"
+	"syscall"
+	"time"
+
 	gofuse "github.com/hanwen/go-fuse/v2/fuse"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/host/fileprobe"
+	"github.com/honeyant/honeyant/internal/mount/kernelcache"
+	"github.com/honeyant/honeyant/internal/util/lazy"
 	"github.com/honeyant/honeyant/meta"
 )
 
 // GetAttr is stat(2).
 func (fs *FS) GetAttr(cancel <-chan struct{}, in *gofuse.GetAttrIn, out *gofuse.AttrOut) gofuse.Status {
-	since := fs.cache.begin()
+	since := fs.cache.Generation()
 	c := fs.begin(cancel, &in.InHeader)
 	defer c.done()
 	c.looks()
@@ -20,17 +27,18 @@ func (fs *FS) GetAttr(cancel <-chan struct{}, in *gofuse.GetAttrIn, out *gofuse.
 	if err := fs.fencedRead(in); err != nil {
 		return status(err)
 	}
-	fs.beforeAttrs(c, a.Ino)
+	c.beforeAttrs(a.Ino)
 	shown, timeout := a, true
 	if in.Flags()&gofuse.FUSE_GETATTR_FH != 0 {
 		if h, ok := fs.files.get(in.Fh()); ok {
-			fs.noteReader(h, in.Pid)
-			timeout = fs.inodes.keepMtime(fs, &shown)
+			var plan kernelcache.Plan
+			timeout, plan = fs.cache.Revalidated(&h.pages, in.Pid, &shown)
+			fs.cache.carry(plan)
 		}
 	}
 	out.SetTimeout(0)
 	if timeout {
-		out.SetTimeout(fs.keepAttr(&a, requester{since: since, thread: in.Pid}))
+		out.SetTimeout(fs.keepAttr(&a, kernelcache.Request{Since: since, Thread: in.Pid}))
 	}
 	fs.fill(&shown, &out.Attr)
 	return gofuse.OK
@@ -56,12 +64,13 @@ var attrMasks = [...]struct {
 func (fs *FS) SetAttr(cancel <-chan struct{}, in *gofuse.SetAttrIn, out *gofuse.AttrOut) gofuse.Status {
 	c := fs.begin(cancel, &in.InHeader)
 	defer c.done()
-	if isMtimeProbe(in) {
-		return fs.inodes.answerProbe(fs, c, honeyant.Ino(in.NodeId), out)
+	if isMtimeNudge(in) {
+		return c.answerNudge(honeyant.Ino(in.NodeId), out)
 	}
 	if ino := honeyant.Ino(in.NodeId); in.Valid&gofuse.FATTR_SIZE != 0 {
-		fs.cache.beginWrite(ino)
-		defer fs.cache.endWrite(ino)
+		plan, done := fs.cache.BeforeResize(ino)
+		defer done()
+		fs.cache.carry(plan)
 	}
 	ctx := c.ctx
 	if in.Valid&gofuse.FATTR_FH != 0 {
@@ -71,20 +80,39 @@ func (fs *FS) SetAttr(cancel <-chan struct{}, in *gofuse.SetAttrIn, out *gofuse.
 	if err := c.addSetID(op); err != nil {
 		return status(err)
 	}
-	changed := fs.changing(honeyant.Ino(in.NodeId))
+	changed := fs.cache.Change(honeyant.Ino(in.NodeId))
 	a, err := fs.volume.SetAttr(ctx, op)
 	changed()
 	if err != nil {
 		return status(err)
 	}
-	if in.Valid&gofuse.FATTR_SIZE == 0 { // during a truncation the kernel writes no page back
-		fs.beforeAttrs(c, a.Ino)
-	} else {
-		fs.inodes.cut(a.Ino, a.Size)
-	}
-	fs.inodes.with(a.Ino, func(in *openInode) { in.written.set(&a) })
+	_ = fs.cache.run(c, fs.cache.AttrsSet(&a, in.Valid&gofuse.FATTR_SIZE != 0, c.thread)) // the change is made
 	fs.fill(&a, &out.Attr)
 	out.SetTimeout(0) // F8
+	return gofuse.OK
+}
+
+// beforeAttrs is due before a reply with attributes. If it fails, the kernel discards the reply.
+func (c *call) beforeAttrs(ino honeyant.Ino) {
+	_ = c.fs.cache.run(c, c.fs.cache.BeforeAttrs(ino, c.thread))
+}
+
+func isMtimeNudge(in *gofuse.SetAttrIn) bool {
+	return in.Valid == gofuse.FATTR_ATIME && int64(in.Atime) == fileprobe.MarkSec && in.Atimensec == fileprobe.MarkNsec
+}
+
+// nudgeDeadline bounds the answer to a nudge, during which the file's writers wait.
+const nudgeDeadline = time.Second
+
+// answerNudge answers the SETATTR of a nudge, which changes nothing.
+func (c *call) answerNudge(ino honeyant.Ino, out *gofuse.AttrOut) gofuse.Status {
+	ctx := lazy.WithTimeoutCause(c.ctx, nudgeDeadline, context.DeadlineExceeded)
+	defer ctx.End()
+	a, err := c.fs.volume.GetAttr(ctx, ino)
+	if err != nil || !c.fs.cache.MtimeNudged(&a) {
+		return gofuse.Status(syscall.ECANCELED) // the kernel then takes nothing
+	}
+	out.Attr = kernelAttr(&a)
 	return gofuse.OK
 }
 

@@ -11,6 +11,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/host/proc"
+	"github.com/honeyant/honeyant/internal/util/instant"
 )
 
 // mountTables follows what all mount namespaces make of the file system with one minor device
@@ -21,7 +22,7 @@ type mountTables struct {
 	mu      sync.Mutex // guards what follows; held while the tables are read
 	watcher *proc.Watcher
 	last    *mountUse
-	read    instant // 0 if last is in doubt
+	read    instant.Time // 0 if last is in doubt
 }
 
 // tablesLast is how long a reading counts if the watcher sees no change. It misses some moves.
@@ -41,8 +42,8 @@ func (t *mountTables) close() {
 func (t *mountTables) current() *mountUse {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if changed, all := t.watcher.Changed(); changed || !all || t.read == 0 || t.read.age() > tablesLast {
-		t.last, t.read = readMountUse(t.minor), currentInstant()
+	if changed, all := t.watcher.Changed(); changed || !all || t.read == 0 || t.read.Age() > tablesLast {
+		t.last, t.read = readMountUse(t.minor), instant.Now()
 	}
 	return t.last
 }
@@ -53,7 +54,7 @@ func (t *mountTables) quickly() (use *mountUse, read bool) {
 	defer t.mu.Unlock()
 	changed, _ := t.watcher.Changed()
 	if read = changed || t.last == nil; read {
-		t.last, t.read = readMountUse(t.minor), currentInstant()
+		t.last, t.read = readMountUse(t.minor), instant.Now()
 	}
 	return t.last, read
 }
@@ -109,15 +110,13 @@ func (u *mountUse) addBind(m proc.Mount) {
 	}
 }
 
-// below reports whether expiring the names could harm a mount. In doubt it is true.
+// below reports whether expiring the names could harm a mount inside. In doubt it is true.
 //
 //   - The next lookup of an expired name detaches all that is mounted under it.
-//   - Paths through a bind mount never look up its root, so that would stay expired while more is
-//     mounted under it.
 //   - An overlayfs keeps its layers' names for as long as it is mounted, and returns ESTALE once
 //     one has expired. layered means that an overlayfs has been seen using the file system.
 func (u *mountUse) below(layered bool) bool {
-	return u.partial || u.confined || u.covered || u.bound || u.overlaysInside || u.overlays && layered
+	return u.partial || u.confined || u.covered || u.overlaysInside || u.overlays && layered
 }
 
 // layersOf lists the directories of an overlayfs, as given in its mount options.

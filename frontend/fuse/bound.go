@@ -12,7 +12,9 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/mount/kernelcache"
 	"github.com/honeyant/honeyant/internal/util/feature"
+	"github.com/honeyant/honeyant/internal/util/instant"
 	"github.com/honeyant/honeyant/internal/util/wait"
 	periodic "github.com/honeyant/honeyant/internal/util/worker"
 	"github.com/honeyant/honeyant/volume"
@@ -25,7 +27,7 @@ const (
 	// reviewEvery is shorter than the time for which the leader keeps a replaced file.
 	reviewEvery = 500 * time.Millisecond
 	// reviewFor is how long after a lookup a mount may follow without another one.
-	reviewFor = maxTimeout + time.Second
+	reviewFor = kernelcache.MaxTimeout + time.Second
 	// reviewIdle is added to reviewEvery while only the end of a mount is expected.
 	reviewIdle = 2 * time.Second
 
@@ -94,15 +96,15 @@ func (b *boundFiles) stir() {
 }
 
 func (b *boundFiles) run(ctx context.Context, tables *mountTables) {
-	for stirred := currentInstant(); ; {
+	for stirred := instant.Now(); ; {
 		var idle <-chan time.Time
 		if b.review(ctx, tables) {
 			idle = periodic.After(reviewIdle)
 		}
-		if stirred.age() > reviewFor {
+		if stirred.Age() > reviewFor {
 			select {
 			case <-b.stirred:
-				stirred = currentInstant()
+				stirred = instant.Now()
 			case <-idle:
 			case <-ctx.Done():
 			}
@@ -112,7 +114,7 @@ func (b *boundFiles) run(ctx context.Context, tables *mountTables) {
 		}
 		select {
 		case <-b.stirred:
-			stirred = currentInstant()
+			stirred = instant.Now()
 		default:
 		}
 	}
@@ -121,7 +123,7 @@ func (b *boundFiles) run(ctx context.Context, tables *mountTables) {
 // check pins the files of new mounts, without a request. It returns nil if it has no ration.
 func (b *boundFiles) check() *mountUse {
 	tables := b.tables.Load()
-	if tables == nil || instant(b.rations.Load()).age() < 0 {
+	if tables == nil || instant.Time(b.rations.Load()).Age() < 0 {
 		return nil
 	}
 	use, read := tables.quickly()
@@ -129,8 +131,8 @@ func (b *boundFiles) check() *mountUse {
 	if read {
 		charge *= readCharge
 	}
-	used := max(instant(b.rations.Load()), currentInstant().add(-checkBurst))
-	b.rations.Store(int64(used.add(max(charge, checkCharge))))
+	used := max(instant.Time(b.rations.Load()), instant.Now().Add(-checkBurst))
+	b.rations.Store(int64(used.Add(max(charge, checkCharge))))
 	b.pinFiles(use)
 	return use
 }
@@ -215,7 +217,7 @@ func (b *boundFiles) review(ctx context.Context, tables *mountTables) (any bool)
 	use := tables.current()
 	b.pinFiles(use)
 	if use.bound || use.covered {
-		b.fs.cache.namesOn.Store(false) // now, or a later recall would wait for their timeouts
+		b.fs.cache.SuspendNames() // now, or a later recall would wait for their timeouts
 	}
 	kept, unbound := b.sort(use, b.pinHidden(ctx, use) || use.nameless || use.partial, tables)
 	b.release(ctx, unbound)

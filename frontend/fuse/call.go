@@ -29,7 +29,9 @@ type call struct {
 // for a program that is being killed.
 func (fs *FS) begin(cancel <-chan struct{}, h *gofuse.InHeader) *call {
 	fs.count(h.Opcode)
-	fs.cache.threads.note(h.Pid, h.Opcode)
+	if waitedFor(h.Opcode) {
+		fs.cache.Asked(h.Pid)
+	}
 	fs.names.asked(h)
 	fs.under.Add(1)
 	c := &call{fs: fs, cancel: cancel, thread: h.Pid, unique: h.Unique}

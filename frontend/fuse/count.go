@@ -1,5 +1,7 @@
 package fuse
 
+import "slices"
+
 // opCount is above every opcode of the protocol that this package answers.
 const opCount = 64
 
@@ -10,6 +12,11 @@ var opNames = [opCount]string{
 	20: "FSYNC", 21: "SETXATTR", 22: "GETXATTR", 23: "LISTXATTR", 24: "REMOVEXATTR", 25: "FLUSH", 27: "OPENDIR",
 	28: "READDIR", 29: "RELEASEDIR", 30: "FSYNCDIR", 31: "GETLK", 32: "SETLK", 33: "SETLKW", 34: "ACCESS",
 	35: "CREATE", 43: "FALLOCATE", 44: "READDIRPLUS", 45: "RENAME2", 46: "LSEEK", 47: "COPY_FILE_RANGE",
+}
+
+// waitedFor is false for the requests that the kernel may send in the background.
+func waitedFor(opcode uint32) bool {
+	return opcode < opCount && !slices.Contains([]string{"", "READ", "WRITE", "RELEASE", "RELEASEDIR"}, opNames[opcode])
 }
 
 func (fs *FS) count(opcode uint32) {

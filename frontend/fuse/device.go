@@ -1,7 +1,6 @@
 package fuse
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -16,7 +15,7 @@ import (
 
 	"github.com/honeyant/honeyant/frontend/fuse/holder"
 	"github.com/honeyant/honeyant/internal/host/fileprobe"
-	"github.com/honeyant/honeyant/volume"
+	"github.com/honeyant/honeyant/internal/util/instant"
 )
 
 // device sends notifications over a mount's open /dev/fuse. It exists because go-fuse cannot send
@@ -118,11 +117,11 @@ func (d *device) relay(notice []byte) (answered bool, err error) {
 	select {
 	case n = <-d.idle:
 	default:
-		if instant(d.refused.Load()).age() < askHolderAgain {
+		if instant.Time(d.refused.Load()).Age() < askHolderAgain {
 			return false, nil
 		}
 		if n, err = d.notifier(); err != nil {
-			d.refused.Store(int64(currentInstant()))
+			d.refused.Store(int64(instant.Now()))
 			return false, err
 		}
 		d.holder.Store(int64(n.Pid))
@@ -149,8 +148,8 @@ func (d *device) raiseSize(ino, size uint64, busy bool) error {
 	return raised(d.notify(unsafe.Slice((*byte)(unsafe.Pointer(&m)), unsafe.Sizeof(m)), busy))
 }
 
-// runProbe has the holder run the probe where possible, for the same reason as notify.
-func (d *device) runProbe(p fileprobe.Probe) error {
+// runNudge has the holder run the nudge where possible, for the same reason as notify.
+func (d *device) runNudge(p fileprobe.Probe) error {
 	if d.notifier != nil {
 		if answered, err := d.relay(p.Encode()); answered {
 			return err
@@ -161,7 +160,7 @@ func (d *device) runProbe(p fileprobe.Probe) error {
 	return p.Run(d.path)
 }
 
-func (d *device) probes(thread uint32) bool {
+func (d *device) nudges(thread uint32) bool {
 	return threadOfProcess(thread, int(d.holder.Load())) || ownThread(thread)
 }
 
@@ -254,34 +253,36 @@ func (fs *FS) keep(fd int, path string, held *Outlive, forget func(), log *slog.
 	}
 	k := fs.cache
 	k.kernel = d
-	k.canNotify.Store(true)
+	k.Connect()
 	tables := newMountTables(minor)
 	leave := fs.bound.start(tables)
 	end := func() {
 		forget()
 		leave()
-		k.off()
+		k.Disable()
 		tables.close()
 		d.close()
 	}
 	if !fs.options.KernelCache {
 		return end, nil
 	}
-	k.below = func() bool { return tables.current().below(fs.layered.Load()) }
+	submounts := func() (inside, bound bool) {
+		use := tables.current()
+		return use.below(fs.layered.Load()), use.bound
+	}
 	// A resumed connection may have mounts below, which expiring names would detach.
-	if k.epochs = fs.relisted.on && k.below() && atLeast(linux(), nameEpochs); !k.epochs {
+	if inside, bound := submounts(); !fs.resumed || !inside && !bound || !atLeast(linux(), expiresNames) {
 		if err := d.expireNames(); err != nil { // EINVAL before Linux 6.16
 			log.Info("fuse: the kernel keeps attributes, but no names: it cannot be told to forget them (Linux 6.16)", "error", err)
-		} else {
-			k.epochs = true
+			submounts = nil
 		}
 	}
-	// Older kernels take a late reply as newer than a notification (F8).
-	k.attrsOn.Store(OldKernel() == "")
-	k.checkSubmounts()
+	if OldKernel() == "" { // older kernels take a late reply as newer than a notification (F8)
+		k.Enable(submounts)
+	}
 	return func() {
 		// Programs may still use the mount.
-		k.invalidate(context.Background(), nil, volume.ChangedRemotely)
+		k.carry(k.Recalled(nil, true))
 		end()
 	}, nil
 }

@@ -6,6 +6,7 @@ import (
 	gofuse "github.com/hanwen/go-fuse/v2/fuse"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/mount/kernelcache"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/volume"
 )
@@ -25,13 +26,12 @@ func (fs *FS) OpenDir(cancel <-chan struct{}, in *gofuse.OpenIn, out *gofuse.Ope
 	if err != nil {
 		return status(err)
 	}
-	kept := fs.cache.list(d.Ino(), func() time.Duration { return fs.volume.InodeLease(d.Ino()) })
+	kept, keep := fs.cache.OpenDir(d.Ino(), func() time.Duration { return fs.volume.InodeLease(d.Ino()) })
 	if kept {
 		out.OpenFlags = gofuse.FOPEN_CACHE_DIR
-		// Without FOPEN_KEEP_CACHE, the kernel drops its cached listing.
-		if !fs.relisted.first(d.Ino()) && !fs.cache.stale(d.Ino()) {
-			out.OpenFlags |= gofuse.FOPEN_KEEP_CACHE
-		}
+	}
+	if keep {
+		out.OpenFlags |= gofuse.FOPEN_KEEP_CACHE
 	}
 	out.Fh = fs.dirs.add(&dir{open: d, kept: kept})
 	fs.noteDir(out.Fh, d.Ino())
@@ -42,7 +42,7 @@ func (fs *FS) OpenDir(cancel <-chan struct{}, in *gofuse.OpenIn, out *gofuse.Ope
 func (fs *FS) ReleaseDir(in *gofuse.ReleaseIn) {
 	fs.count(in.Opcode)
 	if d, ok := fs.dirs.take(in.Fh); ok {
-		fs.cache.arrived(listing{d.open.Ino(), in.Fh})
+		fs.cache.Arrived(kernelcache.Listing{Dir: d.open.Ino(), Handle: in.Fh})
 		d.open.Close()
 		fs.forgetDir(in.Fh)
 	}
@@ -69,7 +69,7 @@ func (fs *FS) ReadDir(cancel <-chan struct{}, in *gofuse.ReadIn, out *gofuse.Dir
 // them up.
 func (fs *FS) ReadDirPlus(cancel <-chan struct{}, in *gofuse.ReadIn, out *gofuse.DirEntryList) gofuse.Status {
 	var all []listed
-	rich := fs.cache.namesOn.Load()
+	rich := fs.cache.CachesNames()
 	d, status := fs.list(cancel, in, func(e gofuse.DirEntry) bool {
 		entry := out.AddDirLookupEntry(e) // node ID 0: "look it up yourself"
 		if entry != nil && e.Off > afterDotDot && rich {
@@ -92,18 +92,14 @@ type listed struct {
 
 // enrich adds attributes and timeouts to the entries that are cached under a lease.
 func (fs *FS) enrich(dir honeyant.Ino, in *gofuse.ReadIn, all []listed) {
-	since := fs.cache.begin()
-	names := fs.cache.entries(listing{dir, in.Fh}, since, func() time.Duration { return fs.volume.InodeLease(dir) })
+	since := fs.cache.Generation()
+	names := fs.cache.ListedNames(kernelcache.Listing{Dir: dir, Handle: in.Fh}, since, func() time.Duration { return fs.volume.InodeLease(dir) })
 	if names == 0 {
 		return
 	}
-	fs.cache.brought(dir, names)
 	for _, e := range all {
 		a, left := fs.volume.EntryLease(dir, e.name, e.ino)
-		if !fs.mayCache(e.ino) {
-			continue
-		}
-		left = fs.cache.attr(e.ino, requester{since: since, thread: in.Pid, finds: true}, func() time.Duration { return left })
+		left = fs.cache.AttrTimeout(e.ino, kernelcache.Request{Since: since, Thread: in.Pid, Finds: true}, func() time.Duration { return left })
 		if left > 0 {
 			fs.names.tell(e.ino, dir, e.name)
 			fs.entry(&a, e.out)
@@ -121,7 +117,7 @@ func (fs *FS) list(cancel <-chan struct{}, in *gofuse.ReadIn, add func(gofuse.Di
 	if !ok {
 		return nil, fs.noHandle()
 	}
-	fs.cache.arrived(listing{d.open.Ino(), in.Fh})
+	fs.cache.Arrived(kernelcache.Listing{Dir: d.open.Ino(), Handle: in.Fh})
 	if in.Offset < afterDot && !add(gofuse.DirEntry{Name: ".", Mode: honeyant.ModeDir, Ino: uint64(d.open.Ino()), Off: afterDot}) {
 		return d, gofuse.OK
 	}
@@ -151,7 +147,7 @@ func (fs *FS) list(cancel <-chan struct{}, in *gofuse.ReadIn, add func(gofuse.Di
 	})
 	d.places.told(at)
 	if d.kept {
-		fs.cache.relist(d.open.Ino(), func() time.Duration { return fs.volume.InodeLease(d.open.Ino()) })
+		fs.cache.carry(fs.cache.Listed(d.open.Ino(), func() time.Duration { return fs.volume.InodeLease(d.open.Ino()) }))
 	}
 	return d, status(err)
 }

@@ -3,33 +3,23 @@ package fuse
 import (
 	"sync"
 	"syscall"
-	"time"
 
 	gofuse "github.com/hanwen/go-fuse/v2/fuse"
 
 	"github.com/honeyant/honeyant/frontend/fuse/holder"
 	"github.com/honeyant/honeyant/internal/host/fileprobe"
 	"github.com/honeyant/honeyant/internal/mount/fence"
+	"github.com/honeyant/honeyant/internal/mount/kernelcache"
 	"github.com/honeyant/honeyant/volume"
 )
-
-// Write-only and append descriptors bypass the page cache (FOPEN_DIRECT_IO). The cache would cost
-// another copy, into pages that the next open drops anyway, and a request for security.capability
-// before the first write. Before such a write, the kernel writes back and drops the affected pages.
-// A concurrent reader may bring the old pages back, so the daemon drops them again before it
-// replies (F11).
-//
-// Only kernels that offer FUSE_DIRECT_IO_ALLOW_MMAP (Linux 6.6) drop the pages themselves. An older
-// one keeps a page that was changed through a mapping, and later writes all of it back over the
-// direct write. On those kernels only appends are direct, because their offsets must come from the
-// leader (F4). The daemon then also has the pages written back and dropped before the write.
 
 // handle is a file that the kernel has open.
 type handle struct {
 	*volume.File
 	number  uint64 // the kernel's file handle, Fh
-	direct  bool   // it bypasses the page cache
-	noFlush bool   // the kernel sends no FLUSH
+	fs      *FS
+	pages   kernelcache.Handle
+	noFlush bool // the kernel sends no FLUSH
 
 	request   uint64 // the request that opened it
 	inherited bool   // an earlier daemon opened it
@@ -41,9 +31,16 @@ type handle struct {
 	released bool // its ledger note is deleted and must not be rewritten
 }
 
+func (fs *FS) newHandle(f *volume.File) *handle {
+	o := f.Flags()
+	return &handle{File: f, fs: fs, pages: kernelcache.Handle{
+		File: cachedFile{f, fs}, Ino: f.Ino(), Read: o.Read, Write: o.Write, Append: o.Append, Truncate: o.Truncate, Made: f.Made(),
+	}}
+}
+
 // offered records the kernel's capabilities, before the first request.
 func (fs *FS) offered(capabilities uint64) {
-	fs.dropsPages = capabilities&gofuse.CAP_DIRECT_IO_ALLOW_MMAP != 0
+	fs.cache.DropsPages = capabilities&gofuse.CAP_DIRECT_IO_ALLOW_MMAP != 0
 	fs.asksKillPriv = capabilities&gofuse.CAP_HANDLE_KILLPRIV_V2 != 0
 }
 
@@ -82,49 +79,6 @@ func (n pageNotices) raiseSize(ino, size uint64, _ bool) error {
 	return nil
 }
 
-func (pageNotices) runProbe(p fileprobe.Probe) error { return p.Run("") }
+func (pageNotices) runNudge(p fileprobe.Probe) error { return p.Run("") }
 
-func (pageNotices) probes(thread uint32) bool { return ownThread(thread) }
-
-// direct reports whether a file with these flags should bypass the page cache.
-func (fs *FS) direct(f volume.OpenFlags) bool {
-	// Without attrsOn, pages cannot be invalidated.
-	return f.Append || f.Write && !f.Read && fs.dropsPages && fs.cache.attrsOn.Load()
-}
-
-// beforeDirectWrite makes the kernel write back and drop the pages in the range of a direct write,
-// if it does not do so itself.
-func (fs *FS) beforeDirectWrite(h *handle, in *gofuse.WriteIn, end bool) {
-	if !fs.dropsPages {
-		fs.dropPages(h, in, end, false)
-	}
-}
-
-// afterDirectWrite drops the kernel's pages in the range of a direct write.
-func (fs *FS) afterDirectWrite(h *handle, in *gofuse.WriteIn, n int, end bool) {
-	size, rise := in.Offset+uint64(n), false
-	fs.inodes.with(h.Ino(), func(in *openInode) { rise = size > in.cached.Size })
-	fs.dropPages(h, in, end, rise)
-	fs.inodes.grown(h.Ino(), size)
-}
-
-func (fs *FS) dropPages(h *handle, in *gofuse.WriteIn, end, rise bool) {
-	if !fs.cache.canNotify.Load() || !fs.inodes.paged(h.Ino()) {
-		return
-	}
-	off, length, caller := int64(in.Offset), int64(in.Size), in.Pid
-	if end {
-		length = 0 // everything from the kernel's end of the file, which may be out of date
-	}
-	done := make(chan struct{})
-	go func() { // never on the request's thread; see FS.read
-		_ = fs.dropBefore(rise, h.Ino(), off, length, caller)
-		close(done)
-	}()
-	late := time.NewTimer(notifyDeadline)
-	defer late.Stop()
-	select {
-	case <-done:
-	case <-late.C: // a read of such a page hangs; the pages are dropped when it ends
-	}
-}
+func (pageNotices) nudges(thread uint32) bool { return ownThread(thread) }

@@ -22,7 +22,9 @@ func newDirectOn(t *testing.T, c *volumetest.Cluster) (*FS, *fakeKernel) {
 	v, _ := c.OpenLeased(t, nil)
 	fs, k := New(v, Options{}), &fakeKernel{}
 	t.Cleanup(fs.OnUnmount)
-	fs.cache = newFake(k)
+	fs.cache.kernel = k
+	fs.cache.Connect()
+	fs.cache.Enable(func() (inside, bound bool) { return })
 	fs.offered(gofuse.CAP_DIRECT_IO_ALLOW_MMAP)
 	return fs, k
 }
@@ -108,7 +110,7 @@ func TestPagesGoWithWritesPastThem(t *testing.T) {
 	if !slices.Contains(k.attrs, file.NodeId) {
 		t.Error("the kernel is not told that setuid is gone")
 	}
-	fs.cache.off() // nothing is given any more, but what is open stays as it is
+	fs.cache.Disable() // nothing is given any more, but what is open stays as it is
 	write(file.Fh, 0, 0, 0, [2]int64{0, 5000})
 	fs.Release(nil, &gofuse.ReleaseIn{Fh: reader.Fh})
 	fs.Release(nil, &gofuse.ReleaseIn{Fh: both.Fh})

@@ -10,16 +10,16 @@
 // Invariants (with the rules of doc/internals/invariants.md in brackets):
 //
 //	F1  There is no state per inode that is neither open nor bound, and FORGET does nothing. [28]
-//	F2  The kernel caches names and attributes only as F7 and F8 allow (cache.go), and listings
-//	    under the directory's lease (cache_list.go). An open keeps a file's pages only if the
-//	    file has not changed (pages.go). [15, 28]
+//	F2  The kernel caches names and attributes only as F7 and F8 allow (kernelcache), and listings
+//	    under the directory's lease. An open keeps a file's pages only if the
+//	    file has not changed. [15, 28]
 //	F3  A panic, a lost leader or a hung store results in an errno within the volume's deadline.
 //	    Only waits for locks (F_SETLKW, flock) last as long as the program wants.
 //	F4  The writeback cache is never requested, and O_APPEND files bypass the page cache, so
 //	    that offsets come from the leader and not from the kernel's cached size. [16]
 //	F5  This package never accesses files on its own mounts. It inspects mounts through
 //	    /proc/self/mountinfo, and probes them only with a deadline. The one exception is the
-//	    probe of F13, if no holder can run it.
+//	    nudge of F13, if no holder can run it.
 //	F6  Each Kind has one errno (errors.go).
 //	F7  A reply gets a timeout only if a lease covers it and nothing in it was invalidated since
 //	    the request began. The timeout never outlasts the lease. An invalidation returns when the
@@ -27,21 +27,21 @@
 //	F8  The kernel does not cache a reply that arrives after an invalidation
 //	    (doc/internals/fuse.md). It detects that by the epoch (names) or attr_version (attributes).
 //	    The invalidation is repeated for an inode that the kernel does not know yet, and after
-//	    READDIRPLUS (cache_entries.go). Attributes from SETATTR, or from a CREATE of an existing
+//	    READDIRPLUS. Attributes from SETATTR, or from a CREATE of an existing
 //	    file, get no timeout. These notifications take no lock that a request holds. [14]
 //	F9  After a local change under an exclusive lease only attributes are invalidated; the kernel
 //	    updates its names itself (doc/decisions/0006). Names are not invalidated while anything
 //	    is mounted below, or a part is bound elsewhere (below.go).
 //	F10 Pages are pushed to the kernel only if nothing can have changed them since they were
-//	    read. Writers wait for a push in progress (cache_store.go, doc/decisions/0020).
+//	    read. Writers wait for a push in progress (doc/decisions/0020).
 //	F11 A write that bypasses the page cache runs after the dirty pages of mappings are written
-//	    back, and returns after the stale pages are dropped (direct.go). A write through the
-//	    cache drops the pages that a READ may have loaded ahead of it (pages_overtaken.go).
+//	    back, and returns after the stale pages are dropped. A write through the
+//	    cache drops the pages that a READ may have loaded ahead of it.
 //	F12 Capabilities come from the kernel's INIT, never from build-time headers.
 //	F13 Pages and size do not depend on a reply that the kernel may discard. Before an open, a
 //	    lock or attributes show a change from elsewhere, the daemon drops the pages, waits for
-//	    readers of the last one, and raises the size (fresh.go), or has a probe lower it
-//	    (fresh_shrunk.go). READ, WRITE and truncation never wait for that.
+//	    readers of the last one, and raises the size, or has a nudge lower it.
+//	    READ, WRITE and truncation never wait for that.
 //	F14 No request of an inotify helper changes the volume, whichever daemon started it. What it is
 //	    told about a name expires at once (echo_front.go, doc/internals/inotify.md).
 //	F15 A file that is the root of a bind mount counts as open (bound.go). [22]

@@ -351,12 +351,5 @@ func (v watchedVolume) Follow(stale func([]honeyant.Ino)) (stop func()) {
 
 // Writing implements inotify.Source.
 func (v watchedVolume) Writing(ino honeyant.Ino) (foreign uint64, open bool) {
-	k := v.fs.cache
-	k.mu.Lock()
-	writers := k.writers[ino]
-	k.mu.Unlock()
-	if writers > 0 {
-		v.fs.inodes.with(ino, func(in *openInode) { foreign, open = in.file.Content(v.fs).Changes, true })
-	}
-	return foreign, open
+	return v.fs.cache.Writing(ino)
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/host/inotify"
+	"github.com/honeyant/honeyant/internal/mount/kernelcache"
 )
 
 const helperThread = 1<<30 + 7
@@ -105,7 +106,7 @@ func TestNoNewerSizeOvertakesAnEcho(t *testing.T) {
 		began := time.Now()
 		select {
 		case <-replied:
-			if time.Since(began) < notifyDeadline {
+			if time.Since(began) < kernelcache.NotifyDeadline {
 				t.Errorf("first open %v: a reply came before the echo had ended", firstOpen)
 			}
 		case <-time.After(50 * time.Millisecond):

@@ -116,8 +116,7 @@ func (e *echoer) lookup(s *script, cancel <-chan struct{}, h *gofuse.InHeader, n
 // lookupDead finds a deleted inode. It keeps its true attributes as long as it is open.
 func (e *echoer) lookupDead(s *script, cancel <-chan struct{}, h gofuse.InHeader, out *gofuse.EntryOut) gofuse.Status {
 	h.NodeId = uint64(s.Ino)
-	st, open := e.fs.Lookup(cancel, &h, ".", out), false
-	e.fs.inodes.with(s.Ino, func(*openInode) { open = true })
+	st, open := e.fs.Lookup(cancel, &h, ".", out), e.fs.cache.IsOpen(s.Ino)
 	if !open && (st == gofuse.ENOENT || st == gofuse.Status(syscall.ESTALE)) {
 		e.fs.entry(&honeyant.Attr{Ino: s.Ino, Mode: s.dead}, out)
 	} else if st != gofuse.OK || out.Nlink != 0 {
@@ -163,28 +162,12 @@ func (e *echoer) modify(s *script, cancel <-chan struct{}, in *gofuse.SetAttrIn,
 	defer time.AfterFunc(echoDeadline, c.end).Stop()
 	s.sizing.Store(true) // for a first open
 	a, err := fs.volume.GetAttr(c.ctx, s.Ino)
-	if err != nil || fs.refresh(c, s.Ino, (*openInode).behindForAttrs, echoDeadline) != nil {
+	if err != nil || fs.cache.run(c, fs.cache.BeforeForcedAttrs(&a, c.thread, echoDeadline, s.over)) != nil {
 		return tryAgain
 	}
-	st := gofuse.OK
-	fs.inodes.with(s.Ino, func(open *openInode) {
-		if open.running != nil || open.file.Content(fs).Size != a.Size || open.paged > 0 && a.Size > open.cached.Size {
-			st = tryAgain
-			return
-		}
-		r := &refresh{done: make(chan struct{})}
-		open.running = r
-		go func() {
-			<-s.over
-			fs.inodes.mu.Lock()
-			defer fs.inodes.mu.Unlock()
-			open.running = nil
-			close(r.done)
-		}()
-	})
 	fs.fill(&a, &out.Attr)
 	out.SetTimeout(0)
-	return st
+	return gofuse.OK
 }
 
 // awaitSize holds an open back while the helper's SETATTR may still set the file's size. The file

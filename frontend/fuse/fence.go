@@ -17,14 +17,14 @@ import (
 // device returns the mount's st_dev.
 func (fs *FS) device() uint64 { return unix.Mkdev(0, fs.minor.Load()) }
 
-// guard subjects a new handle to fencing.
-func (fs *FS) guard(c *call, h *handle) {
+// watchFence subjects a new handle to fencing.
+func (h *handle) watchFence(c *call) {
 	h.users.Opener = c.thread
-	h.Guard(fs.device(), h.users, func() { fs.fenced(h) })
+	h.Guard(h.fs.device(), h.users, func() { h.fenced() })
 }
 
-// guardAgain is guard for a handle of an earlier daemon.
-func (fs *FS) guardAgain(h *handle, n *handover.File) {
+// resumeFence is watchFence for a handle of an earlier daemon.
+func (h *handle) resumeFence(n *handover.File) {
 	state := fence.Clear
 	switch {
 	case n.Has(handover.FileLostLock):
@@ -33,7 +33,7 @@ func (fs *FS) guardAgain(h *handle, n *handover.File) {
 		state = fence.Fenced
 	}
 	h.users = fence.Users{Opener: n.Opener, Locker: n.Locker}
-	h.GuardAgain(fs.device(), h.users, state, func() { fs.fenced(h) })
+	h.GuardAgain(h.fs.device(), h.users, state, func() { h.fenced() })
 	for _, owner := range h.owners {
 		h.Locking(meta.FileLock{Kind: meta.LockPosix, Owner: owner})
 	}
@@ -43,21 +43,17 @@ func (fs *FS) guardAgain(h *handle, n *handover.File) {
 }
 
 // fenced records a handle's fence in the ledger, and unmaps its file.
-func (fs *FS) fenced(h *handle) {
+func (h *handle) fenced() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	fs.noteFile(h)
-	fs.unmap(h)
+	h.noteFile()
+	h.unmap()
 }
 
 // unmap drops the kernel's pages of a file, so that the next access to a mapping needs a request.
 // It works in the background, because the kernel first waits for requests on these pages.
-func (fs *FS) unmap(h *handle) {
-	fs.inodes.unguard(h.Ino())
-	if fs.cache.canNotify.Load() {
-		// Fails only if the connection has ended.
-		go func() { _ = fs.cache.expirePages(uint64(h.Ino()), 0, 0) }()
-	}
+func (h *handle) unmap() {
+	h.fs.cache.carry(h.fs.cache.Fenced(&h.pages))
 }
 
 // unmapFenced is unmap for all fenced handles, once a resumed mount can notify the kernel.
@@ -66,19 +62,19 @@ func (fs *FS) unmapFenced() {
 	defer fs.files.mu.RUnlock()
 	for _, h := range fs.files.open {
 		if h.FenceState() != fence.Clear {
-			fs.unmap(h)
+			h.unmap()
 		}
 	}
 }
 
 // locking records who requests a lock through a handle.
-func (fs *FS) locking(h *handle, lock meta.FileLock) {
+func (h *handle) locking(lock meta.FileLock) {
 	users := h.Locking(lock)
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.users != users {
 		h.users = users
-		fs.noteFile(h)
+		h.noteFile()
 	}
 }
 

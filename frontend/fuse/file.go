@@ -1,7 +1,9 @@
 package fuse
 
 import (
+	"context"
 	"math"
+	"slices"
 	"syscall"
 	"time"
 
@@ -10,6 +12,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/mount/fence"
+	"github.com/honeyant/honeyant/internal/mount/kernelcache"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/volume"
 )
@@ -28,64 +31,33 @@ func openFlags(flags uint32) volume.OpenFlags {
 }
 
 // openOut registers an open file and fills in the reply. eager means that no FLUSH is needed.
-//
-// An append file bypasses the page cache, because the kernel's size may be stale (F4). So do
-// read-only opens of a file that keeps changing (F13). The kernel keeps its pages if the file is
-// unchanged since the last open.
 func (fs *FS) openOut(c *call, f *volume.File, eager bool, out *gofuse.OpenOut) {
-	h := &handle{File: f, direct: fs.direct(f.Flags()), noFlush: eager, request: c.number()}
-	if f.Flags().Truncate {
-		fs.inodes.cut(f.Ino(), 0)
+	h := fs.newHandle(f)
+	plan := fs.cache.Open(&h.pages, c.thread)
+	if h.noFlush, h.request = eager || h.pages.Nudge, c.number(); !h.pages.Nudge {
+		fs.echo.awaitSize(c, f.Ino())
 	}
-	first, keep := fs.admit(h, f.Content(fs)), false
-	if fs.inodes.lowering(f.Ino()) && fs.cache.probes(c.thread) {
-		// The probe must find no last page, and load it into the cache.
-		h.noFlush = true
-	} else {
-		fs.inodes.with(f.Ino(), func(in *openInode) { in.opener = c.thread })
-		keep = fs.beforeOpen(c, h, first)
-		// Before Linux 6.6 a direct descriptor cannot be mapped shared.
-		h.direct = h.direct || !f.Flags().Write && fs.dropsPages && fs.inodes.restless(f.Ino())
-		fs.noteReader(h, c.thread)
-	}
+	_ = fs.cache.run(c, plan) // after a failure the kernel drops the pages itself
 	h.number = fs.files.add(h)
 	h.mu.Lock()
-	fs.guard(c, h)
-	fs.noteFile(h)
+	h.watchFence(c)
+	h.noteFile()
 	h.mu.Unlock()
-	fs.answerOpen(h, out)
-	if keep {
+	h.answerOpen(out)
+	if h.pages.Keep {
 		out.OpenFlags |= gofuse.FOPEN_KEEP_CACHE
 	}
 }
 
 // answerOpen sets the handle and the open flags in a reply.
-func (fs *FS) answerOpen(h *handle, out *gofuse.OpenOut) {
+func (h *handle) answerOpen(out *gofuse.OpenOut) {
 	out.Fh = h.number
-	if h.direct {
+	if h.pages.Direct {
 		out.OpenFlags |= gofuse.FOPEN_DIRECT_IO
 	}
 	if h.noFlush {
 		out.OpenFlags |= gofuse.FOPEN_NOFLUSH
 	}
-}
-
-// admit updates the state of the page cache for a newly opened file; see openInodes.begin.
-func (fs *FS) admit(h *handle, cached volume.Content) (first bool) {
-	if h.Flags().Write {
-		fs.cache.beginWrite(h.Ino())
-	} else {
-		fs.cache.blockStores(h.Ino())
-	}
-	return fs.inodes.begin(h, cached)
-}
-
-// file returns the open file that a request names.
-func (fs *FS) file(fh uint64) (h *handle, ok bool) {
-	if h, ok = fs.files.get(fh); ok {
-		fs.pages.used(h.File)
-	}
-	return h, ok
 }
 
 // Open opens a regular file.
@@ -110,8 +82,15 @@ func (fs *FS) open(c *call, in *gofuse.OpenIn) (f *volume.File, err error) {
 	if !flags.Truncate {
 		return fs.volume.Open(c.ctx, ino, flags)
 	}
-	done := fs.inodes.truncating(ino)
-	defer func() { done(f) }()
+	plan, done := fs.cache.BeforeTruncatingOpen(ino)
+	fs.cache.carry(plan)
+	defer func() {
+		if f == nil {
+			done(nil)
+		} else {
+			done(cachedFile{f, fs})
+		}
+	}()
 	if f, err = fs.volume.Open(c.ctx, ino, flags); err != nil {
 		return nil, err
 	}
@@ -146,7 +125,7 @@ func (fs *FS) Create(cancel <-chan struct{}, in *gofuse.CreateIn, name string, o
 		Mode:  in.Mode&^honeyant.ModeType | honeyant.ModeFile,
 		Umask: in.Umask, UID: in.Uid, GID: in.Gid,
 	}
-	since := fs.cache.begin()
+	since := fs.cache.Generation()
 	exclusive := in.Flags&syscall.O_EXCL != 0
 	a, f, err := fs.volume.Create(c.ctx, n, openFlags(in.Flags), exclusive)
 	if err != nil {
@@ -159,7 +138,9 @@ func (fs *FS) Create(cancel <-chan struct{}, in *gofuse.CreateIn, name string, o
 	} else {
 		out.SetEntryTimeout(fs.keepName(n.Parent, name, a.Ino, since))
 		if f.Flags().Truncate {
-			fs.inodes.truncating(a.Ino)(f)
+			plan, done := fs.cache.BeforeTruncatingOpen(a.Ino)
+			fs.cache.carry(plan)
+			done(cachedFile{f, fs})
 		}
 	}
 	fs.openOut(c, f, exclusive && !f.Flags().Read && f.WithoutFlush(), &out.OpenOut)
@@ -200,46 +181,48 @@ func (fs *FS) Read(cancel <-chan struct{}, in *gofuse.ReadIn, buf []byte) (gofus
 		return nil, s
 	}
 	buf = buf[:min(len(buf), int(in.Size))]
-	paged := in.ReadFlags&gofuse.READ_LOCKOWNER == 0 // only direct reads name an owner
-	if paged {
-		fs.inodes.reading(f.Ino(), in)
-	}
+	// Only direct reads name an owner.
+	t := kernelcache.Transfer{Off: in.Offset, Size: uint64(len(buf)), Thread: in.Pid, Uncached: in.ReadFlags&gofuse.READ_LOCKOWNER != 0}
+	fs.cache.BeforeRead(&f.pages, t)
 	n, err := fs.read(c, f.File, buf, int64(in.Offset))
 	if err != nil {
 		return nil, status(err)
 	}
-	fs.inodes.loaded(f.Ino(), in.Offset, n)
-	if paged {
-		fs.inodes.read(fs, f.Ino(), n)
-	}
-	if n < len(buf) && paged {
-		fs.inodes.ended(f.Ino(), in.Offset+uint64(n))
-	}
+	fs.cache.carry(fs.cache.AfterRead(&f.pages, t, uint64(n)))
 	return gofuse.ReadResultData(buf[:n]), gofuse.OK
 }
 
+const (
+	mostPushes = 8        // at a time
+	pushedRead = 16 << 10 // the largest read that pushes the rest of its frame
+)
+
 // read reads from f. After a small read, it pushes the rest of the frame into the kernel's pages.
 func (fs *FS) read(c *call, f *volume.File, p []byte, off int64) (n int, err error) {
-	if len(p) > storedReads || f.Flags().Append || f.Flags().Direct {
+	if len(p) > pushedRead || f.Flags().Append || f.Flags().Direct {
 		return f.ReadAt(c.ctx, p, off)
 	}
-	since, ino := fs.cache.begin(), f.Ino()
-	if !fs.cache.mayStore(ino, func() time.Duration { return fs.volume.InodeLease(ino) }) || !fs.mayCache(ino) {
-		return f.ReadAt(c.ctx, p, off)
+	since, ino := fs.cache.Generation(), f.Ino()
+	var wide []byte
+	if fs.cache.MayPush(ino, func() time.Duration { return fs.volume.InodeLease(ino) }) {
+		select {
+		case wide = <-fs.frames:
+			wide = slices.Grow(wide, honeyant.FrameSize-len(wide))[:honeyant.FrameSize]
+		default:
+		}
 	}
-	wide := fs.cache.buffer()
 	if wide == nil {
 		return f.ReadAt(c.ctx, p, off)
 	}
 	n, at, more, err := f.ReadAround(c.ctx, p, off, wide)
 	if err != nil || more == 0 {
-		fs.cache.free <- wide
+		fs.frames <- wide
 		return n, err
 	}
 	// Never push on this thread: the kernel waits for replies that it may have to send.
 	go func() {
-		fs.cache.store(ino, since, at, wide[:more], off, off+int64(len(p)))
-		fs.cache.free <- wide
+		fs.cache.carry(fs.cache.Push(ino, since, uint64(at), wide[:more], uint64(off), uint64(off)+uint64(len(p))))
+		fs.frames <- wide
 	}()
 	return n, nil
 }
@@ -267,42 +250,14 @@ func (fs *FS) Write(cancel <-chan struct{}, in *gofuse.WriteIn, data []byte) (ui
 			return 0, status(err)
 		}
 	}
-	switch {
-	case cached:
-		old, ended := fs.inodes.writingBack(f.Ino(), in.Offset)
-		defer ended()
-		if old {
-			return uint32(len(data)), gofuse.OK
-		}
-	case f.direct:
-		fs.beforeDirectWrite(f, in, end)
-	default:
-		fs.inodes.grown(f.Ino(), in.Offset+uint64(len(data)))
-		fs.inodes.loaded(f.Ino(), in.Offset, len(data))
+	t := kernelcache.Transfer{Off: in.Offset, Size: uint64(len(data)), Thread: in.Pid, Uncached: in.Flags&syscall.O_DIRECT != 0, Append: end, Mapped: cached}
+	if fs.cache.run(context.Background(), fs.cache.BeforeWrite(&f.pages, t)) == kernelcache.ErrTruncated {
+		return uint32(len(data)), gofuse.OK
 	}
-	flags := volume.WriteFlags{Append: end, At: !end, KillPriv: kill, Cached: cached, By: fs}
-	if !f.direct && !end && in.Flags&syscall.O_DIRECT == 0 && f.Flags().Read {
-		fs.inodes.wrote(fs, f.Ino(), len(data))
-	} else {
-		fs.inodes.unguard(f.Ino())
-	}
-	n, err := f.WriteAt(c.ctx, data[done:], int64(in.Offset), flags)
-	if done+n < len(data) { // the kernel's pages have bytes that the file lacks
-		fs.inodes.with(f.Ino(), func(in *openInode) { in.cached.Changes-- })
-		fs.inodes.ended(f.Ino(), f.Content(fs).Size)
-	}
-	if !cached && done+n > 0 {
-		fs.inodes.shown(f.Ino(), in.Offset+uint64(done+n))
-	}
-	switch {
-	case cached:
-	case f.direct:
-		fs.afterDirectWrite(f, in, done+n, end)
-	default:
-		fs.inodes.afterPagedWrite(fs.cache, f.Ino(), in)
-	}
-	if n > 0 || err == nil {
-		return uint32(done + n), gofuse.OK
+	defer func() { fs.cache.carry(fs.cache.AfterWrite(&f.pages, t, uint64(done))) }()
+	n, err := f.WriteAt(c.ctx, data[done:], int64(in.Offset), volume.WriteFlags{Append: end, At: !end, KillPriv: kill, Cached: cached, By: fs})
+	if done += n; n > 0 || err == nil {
+		return uint32(done), gofuse.OK
 	}
 	return 0, status(err)
 }
@@ -311,14 +266,12 @@ func (fs *FS) Write(cancel <-chan struct{}, in *gofuse.WriteIn, data []byte) (ui
 func (fs *FS) Flush(cancel <-chan struct{}, in *gofuse.FlushIn) gofuse.Status {
 	c := fs.begin(cancel, &in.InHeader)
 	defer c.done()
-	f, ok := fs.file(in.Fh)
+	f, ok := fs.files.get(in.Fh)
 	if !ok {
 		return fs.noHandle()
 	}
-	fs.inodes.flushed(f.File)
-	fs.closedBy(f, in.LockOwner)
-	fs.showMtime(f)
-	fs.inodes.awaitProbe(c, f.Ino())
+	f.closedBy(in.LockOwner)
+	_ = fs.cache.run(c, fs.cache.Flush(&f.pages)) // the close goes on in any case
 	return status(f.Flush(c.ctx, in.LockOwner))
 }
 
@@ -344,22 +297,15 @@ func (fs *FS) Release(cancel <-chan struct{}, in *gofuse.ReleaseIn) {
 	if !ok {
 		return
 	}
-	defer fs.forgetFile(f)
+	defer f.forgetFile()
 	if f.FenceState() != fence.Clear { // its mappings may have left bytes that the file lacks
-		defer fs.unmap(f)
-	} else {
-		fs.closed.note(fs, f.File)
+		defer f.unmap()
 	}
-	fs.pages.used(f.File)
 	if f.Made() {
 		fs.unnamed.Delete(f.Ino())
 	}
-	fs.inodes.flushed(f.File)
-	fs.inodes.end(f)
-	if f.Flags().Write {
-		defer fs.cache.endWrite(f.Ino())
-	}
-	fs.giveBackLocks(c.ctx, f)
+	fs.cache.Close(&f.pages)
+	f.giveBackLocks(c.ctx)
 	var owner uint64
 	if in.ReleaseFlags&releaseFlock != 0 {
 		owner = in.LockOwner
@@ -381,7 +327,7 @@ func (fs *FS) Fallocate(cancel <-chan struct{}, in *gofuse.FallocateIn) gofuse.S
 	if in.Offset > math.MaxInt64 || in.Length > math.MaxInt64-in.Offset {
 		return gofuse.Status(syscall.EFBIG)
 	}
-	defer fs.changing(f.Ino())()
+	defer fs.cache.Change(f.Ino())()
 	ctx, err := c.beforeRange(f.File, in.Uid)
 	if err != nil {
 		return status(err)
@@ -393,7 +339,7 @@ func (fs *FS) Fallocate(cancel <-chan struct{}, in *gofuse.FallocateIn) gofuse.S
 func (fs *FS) Lseek(cancel <-chan struct{}, in *gofuse.LseekIn, out *gofuse.LseekOut) gofuse.Status {
 	c := fs.begin(cancel, &in.InHeader)
 	defer c.done()
-	f, ok := fs.file(in.Fh)
+	f, ok := fs.files.get(in.Fh)
 	if !ok {
 		return fs.noHandle()
 	}
@@ -428,7 +374,7 @@ func (fs *FS) CopyFileRange(cancel <-chan struct{}, in *gofuse.CopyFileRangeIn) 
 		return 0, gofuse.EINVAL
 	}
 	length := min(in.Len, 1<<30) // the reply's count has 32 bits
-	defer fs.changing(dst.Ino())()
+	defer fs.cache.Change(dst.Ino())()
 	ctx, err := c.beforeRange(dst.File, in.Uid)
 	if err != nil {
 		return 0, status(err)

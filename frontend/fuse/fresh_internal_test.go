@@ -79,7 +79,7 @@ func TestSizeRisesAfterTheLastReader(t *testing.T) {
 	f := newSharedFile(t)
 	var preempted atomic.Bool
 	looked := make(chan struct{}, 1)
-	f.fs.lookAtThread = func(thread uint32) (string, bool) {
+	f.fs.cache.Runtime = func(thread uint32) (string, bool) {
 		if thread != reader || !preempted.Load() {
 			return "", false
 		}
@@ -170,7 +170,7 @@ func TestLookAtThread(t *testing.T) {
 	if after, _ := proc.Runtime(self); !runnable || after == before {
 		t.Errorf("runnable: %v; has run for %q, then for %q", runnable, before, after)
 	}
-	if _, listed := withSiblings(map[uint32]struct{}{uint32(syscall.Getpid()): {}})[self]; !listed {
+	if !slices.Contains(proc.Of(syscall.Getpid()).Threads(), int(self)) {
 		t.Error("a thread is missing from its process")
 	}
 }
@@ -210,7 +210,7 @@ func TestSizeFallsBeforeAReply(t *testing.T) {
 
 func TestFailedProbesWarnOnce(t *testing.T) {
 	f, log := newSharedFile(t), new(strings.Builder)
-	f.fs.options.Log = slog.New(slog.NewTextHandler(log, nil))
+	f.fs.cache.Log = slog.New(slog.NewTextHandler(log, nil))
 	f.writeElsewhere(90)
 	f.revalidate(1)
 	for _, size := range []uint64{30, 20} {

@@ -10,7 +10,6 @@ import (
 	gofuse "github.com/hanwen/go-fuse/v2/fuse"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/host/proc"
 	"github.com/honeyant/honeyant/volume"
 )
 
@@ -56,19 +55,13 @@ type FS struct {
 
 	counts [opCount]atomic.Uint64
 	outage outage
-	cache  *kernelCache
-	pages  pages
-	closed closedPages
+	cache  *cache
+	frames chan []byte // buffers for pushes; nil until first used
 	names  *names
-	inodes openInodes
 	bound  *boundFiles
 	echo   *echoer // may be nil
 
-	lookAtThread func(thread uint32) (runtime string, runnable bool) // tests replace it
-
 	asksKillPriv bool // the kernel says when O_TRUNC clears setuid and setgid (Linux 5.11)
-	// The kernel drops its pages for direct writes (direct.go); set before the first request.
-	dropsPages bool
 
 	unnamed sync.Map    // set of honeyant.Ino: files from Tmpfile that have no name yet
 	layered atomic.Bool // an overlayfs has been seen to use it (below.go)
@@ -80,7 +73,7 @@ type FS struct {
 
 	notes    *notes   // set before the first request
 	openedBy sync.Map // open files of an earlier daemon by the request that opened them
-	relisted relisted
+	resumed  bool     // an earlier daemon made the mount
 }
 
 // New returns a file system that serves v. It never closes the volume.
@@ -99,10 +92,13 @@ func New(v *volume.Volume, o Options) *FS {
 		volume:        v,
 		options:       o,
 		calls:         make(map[*call]struct{}),
-		cache:         newKernelCache(o.Calm),
+		frames:        make(chan []byte, mostPushes),
 		names:         newNames(),
-		lookAtThread:  proc.Runtime,
 	}
+	for range mostPushes {
+		fs.frames <- nil
+	}
+	fs.cache = newCache(&fs.options, &fs.minor)
 	fs.root, fs.stopAll = context.WithCancel(context.Background())
 	fs.bound = newBoundFiles(fs)
 	fs.echo = newEchoer(fs)
@@ -120,7 +116,7 @@ func (fs *FS) String() string { return "honeyant" }
 func (fs *FS) Init(server *gofuse.Server) {
 	fs.offered(server.KernelSettings().Flags64())
 	fs.cache.kernel = pageNotices{server: server} // for root, keep replaces it
-	fs.cache.canNotify.Store(true)
+	fs.cache.Connect()
 }
 
 // OnUnmount is called by the transport after the last request. It closes the files that the kernel
@@ -145,7 +141,7 @@ func (fs *FS) releaseAll(unlock bool) {
 		ctx, cancel := context.WithTimeout(context.Background(), unlockDeadline)
 		defer cancel()
 		for _, f := range files {
-			fs.abandonLocks(ctx, f)
+			f.abandonLocks(ctx)
 		}
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), fs.options.Deadline)
@@ -171,10 +167,7 @@ func (fs *FS) InUse() (files, dirs, requests int) {
 
 // fill puts attributes into a reply.
 func (fs *FS) fill(a *honeyant.Attr, out *gofuse.Attr) {
-	if a.Mode&honeyant.ModeType == honeyant.ModeFile && a.Size > 0 {
-		fs.inodes.shown(a.Ino, a.Size)
-		fs.inodes.hideMtime(fs, a)
-	}
+	fs.cache.carry(fs.cache.Shown(a))
 	*out = kernelAttr(a)
 }
 

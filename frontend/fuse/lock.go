@@ -68,14 +68,14 @@ func (fs *FS) setLock(c *call, in *gofuse.LkIn, wait bool) gofuse.Status {
 	}
 	if lock.Kind == meta.LockFlock {
 		if h, ok := fs.files.get(in.Fh); ok {
-			fs.flockedBy(h, in.Owner)
-			fs.locking(h, lock)
+			h.flockedBy(in.Owner)
+			h.locking(lock)
 		}
 		return status(fs.volume.SetLock(ctx, ino, lock, wait))
 	}
 	if h, ok := fs.files.get(in.Fh); ok {
-		fs.lockedBy(h, in.Owner)
-		fs.locking(h, lock)
+		h.lockedBy(in.Owner)
+		h.locking(lock)
 		if h.noFlush {
 			fs.lockable.add(ino)
 		}
@@ -98,62 +98,62 @@ func (fs *FS) setLock(c *call, in *gofuse.LkIn, wait bool) gofuse.Status {
 // FLUSH. The owners left at RELEASE still need their locks released.
 
 // lockedBy records an owner that requests a POSIX lock through the handle.
-func (fs *FS) lockedBy(h *handle, owner uint64) {
+func (h *handle) lockedBy(owner uint64) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if !slices.Contains(h.owners, owner) {
 		h.owners = append(h.owners, owner)
-		fs.noteFile(h)
+		h.noteFile()
 	}
 }
 
 // flockedBy notes the owner of the file's flock, in case no RELEASE comes to name it.
-func (fs *FS) flockedBy(h *handle, owner uint64) {
+func (h *handle) flockedBy(owner uint64) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.flock != owner {
 		h.flock = owner
-		fs.noteFile(h)
+		h.noteFile()
 	}
 }
 
 // closedBy records that a process has released its locks.
-func (fs *FS) closedBy(h *handle, owner uint64) {
+func (h *handle) closedBy(owner uint64) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if i := slices.Index(h.owners, owner); i >= 0 {
 		h.owners = slices.Delete(h.owners, i, i+1)
-		fs.lockCalls.leave(lockKey{lockOwner{h.Ino(), owner}, meta.LockPosix}, h)
-		fs.noteFile(h)
+		h.fs.lockCalls.leave(lockKey{lockOwner{h.Ino(), owner}, meta.LockPosix}, h)
+		h.noteFile()
 	}
 }
 
 // giveBackLocks releases the locks of the owners that are left at RELEASE.
-func (fs *FS) giveBackLocks(ctx context.Context, h *handle) {
+func (h *handle) giveBackLocks(ctx context.Context) {
 	h.mu.Lock()
 	owners := h.owners
 	h.mu.Unlock()
 	for _, owner := range owners {
-		err := fs.lockCalls.releasing(h, meta.LockPosix, owner, func(unlock uint64) error {
+		err := h.fs.lockCalls.releasing(h, meta.LockPosix, owner, func(unlock uint64) error {
 			if unlock != owner {
 				return nil
 			}
-			return fs.volume.Unlock(ctx, h.Ino(), meta.FileLock{Kind: meta.LockPosix, Owner: owner, End: toEnd})
+			return h.fs.volume.Unlock(ctx, h.Ino(), meta.FileLock{Kind: meta.LockPosix, Owner: owner, End: toEnd})
 		})
 		if err != nil {
-			fs.options.Log.Warn("fuse: release of a lock", "inode", uint64(h.Ino()), "error", err)
+			h.fs.options.Log.Warn("fuse: release of a lock", "inode", uint64(h.Ino()), "error", err)
 		}
 	}
 }
 
 // abandonLocks releases the locks of a file whose connection has ended without a RELEASE.
-func (fs *FS) abandonLocks(ctx context.Context, h *handle) {
-	fs.giveBackLocks(ctx, h)
+func (h *handle) abandonLocks(ctx context.Context) {
+	h.giveBackLocks(ctx)
 	if h.flock == 0 {
 		return
 	}
-	if err := fs.volume.Unlock(ctx, h.Ino(), meta.FileLock{Kind: meta.LockFlock, Owner: h.flock, End: toEnd}); err != nil {
-		fs.options.Log.Warn("fuse: release of a lock", "inode", uint64(h.Ino()), "error", err)
+	if err := h.fs.volume.Unlock(ctx, h.Ino(), meta.FileLock{Kind: meta.LockFlock, Owner: h.flock, End: toEnd}); err != nil {
+		h.fs.options.Log.Warn("fuse: release of a lock", "inode", uint64(h.Ino()), "error", err)
 	}
 }
 

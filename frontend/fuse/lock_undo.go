@@ -11,7 +11,7 @@ import (
 	"github.com/honeyant/honeyant/meta"
 )
 
-// A lock request fails if the refresh after its grant fails (fresh.go). The program then believes
+// A lock request fails if the refresh after its grant fails (F13). The program then believes
 // that it has only its earlier locks, so the grant is undone. That is safe only if its other
 // threads made no lock request meanwhile. Otherwise the lock stays until it is released or closed.
 
@@ -89,6 +89,20 @@ func (fs *FS) lockFresh(c *call, in *gofuse.LkIn, wait bool) gofuse.Status {
 		fs.undoLock(steady, ino, lock, before)
 	}
 	return s
+}
+
+// granted refreshes the inode after a lock was granted.
+func (fs *FS) granted(c *call, in *gofuse.LkIn) gofuse.Status {
+	// A signal must not interrupt this: the program already has the lock.
+	steady := fs.begin(nil, &gofuse.InHeader{Unique: c.unique, Caller: in.Caller})
+	defer steady.done()
+	ino := honeyant.Ino(in.NodeId)
+	if h, ok := fs.files.get(in.Fh); !ok || !h.Current() {
+		if _, err := fs.volume.GetAttr(steady.ctx, ino); err != nil {
+			return status(err)
+		}
+	}
+	return status(fs.cache.run(steady, fs.cache.Locked(ino, c.thread, fs.options.Deadline)))
 }
 
 // undoLock leaves the owner with no more than it had before in the range of lock.

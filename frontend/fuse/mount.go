@@ -47,7 +47,7 @@ type MountOptions struct {
 	Log   *slog.Logger
 
 	cover *Held // the connection, if it is already mounted
-	plus  bool  // use READDIRPLUS (cache_entries.go); useless unless the kernel caches names
+	plus  bool  // use READDIRPLUS (F8); useless unless the kernel caches names
 }
 
 func (o *MountOptions) setDefaults() {
@@ -197,7 +197,7 @@ func noDirectory(path string) error {
 // connect mounts fs, and enables the kernel's caching if it is configured.
 func connect(fs *FS, path string, o MountOptions) (c *Connection, stop func(), err error) {
 	forget := hearRecalls(fs) // before the first request, which may be served before Connect returns
-	o.plus = fs.options.KernelCache && atLeast(linux(), nameEpochs)
+	o.plus = fs.options.KernelCache && atLeast(linux(), expiresNames)
 	with := ConnectOptions{Transport: o.Transport, Allow: o.Allow, Notices: true, Offered: fs.offered, Gone: fs.interruptAll, Outlive: o.Outlive, Log: o.Log, cover: o.cover}
 	if os.Geteuid() == 0 && (o.Outlive != nil || !o.Transport.URing()) {
 		c, err = connectRoot(fs, path, *ServerOptions(o), with)
@@ -222,10 +222,12 @@ func connect(fs *FS, path string, o MountOptions) (c *Connection, stop func(), e
 // hearRecalls makes the volume tell fs before it gives up a lease, until forget is called.
 func hearRecalls(fs *FS) (forget func()) {
 	through, forget := fs.volume.Keep(func(ctx context.Context, inos []honeyant.Ino, why volume.Cause) {
-		if why != volume.ChangedLocally {
-			fs.bound.check()
+		if why == volume.ChangedLocally {
+			fs.cache.carry(fs.cache.ChangedHere(inos, threadOf(ctx)))
+			return
 		}
-		fs.cache.invalidate(ctx, inos, why)
+		fs.bound.check()
+		fs.cache.carry(fs.cache.Recalled(inos, why == volume.ChangedRemotely))
 	})
 	fs.root = through(fs.root)
 	return forget
@@ -247,10 +249,10 @@ func (m *Mount) serve() {
 			select {
 			case <-periodic.After(time.Second):
 				m.fs.Sweep()
-				m.fs.cache.prune()
+				m.fs.cache.carry(m.fs.cache.Tick())
 				if kept := m.fs.Kept(); n%lookEvery == 0 && (kept.Given != checked || !kept.Names) {
 					checked = kept.Given
-					m.fs.cache.checkSubmounts()
+					m.fs.cache.CheckSubmounts()
 				}
 			case <-stop:
 				return

@@ -9,6 +9,8 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/host/proc"
+	"github.com/honeyant/honeyant/internal/mount/kernelcache"
+	"github.com/honeyant/honeyant/internal/util/instant"
 	"github.com/honeyant/honeyant/internal/util/spin"
 )
 
@@ -44,18 +46,18 @@ type names struct {
 
 type knownName struct {
 	ino  honeyant.Ino
-	told instant
+	told instant.Time
 	name uint32 // hash of directory and name
 }
 
 // retry records when a thread last got ESTALE from a stand-in.
 type retry struct {
 	thread uint32
-	began  instant
+	began  instant.Time
 }
 
 const (
-	namesKnown = cacheSlots
+	namesKnown = kernelcache.Slots
 	// nameFor exceeds the time from a rename's first lookup to its last, including waits for the
 	// leader.
 	nameFor = time.Minute
@@ -63,13 +65,13 @@ const (
 
 func newNames() *names { return &names{seed: maphash.MakeSeed()} }
 
-func (n *names) at(ino honeyant.Ino) *knownName { return &n.known[cacheSlot(ino)] }
+func (n *names) at(ino honeyant.Ino) *knownName { return &n.known[kernelcache.Slot(ino)] }
 
 func (n *names) retryOf(thread uint32) *retry { return &n.retries[thread%uint32(len(n.retries))] }
 
 func (n *names) entry(ino, dir honeyant.Ino, name string) knownName {
 	hash := maphash.String(n.seed, name) ^ uint64(dir)*0x9e3779b97f4a7c15
-	return knownName{ino: ino, name: uint32(hash >> 32), told: currentInstant()}
+	return knownName{ino: ino, name: uint32(hash >> 32), told: instant.Now()}
 }
 
 // tell records that the kernel knows an inode under a name.
@@ -95,7 +97,7 @@ func (n *names) needsStandIn(a *honeyant.Attr, dir honeyant.Ino, name string, th
 	e := n.entry(a.Ino, dir, name)
 	n.mu.Lock()
 	k, r := *n.at(a.Ino), *n.retryOf(thread)
-	moved := k.ino == a.Ino && k.name != e.name && (a.IsDir() || a.Nlink == 1 && k.told.age() < nameFor)
+	moved := k.ino == a.Ino && k.name != e.name && (a.IsDir() || a.Nlink == 1 && k.told.Age() < nameFor)
 	if !moved {
 		*n.at(a.Ino) = e
 	}
@@ -106,7 +108,7 @@ func (n *names) needsStandIn(a *honeyant.Attr, dir honeyant.Ino, name string, th
 	if a.IsDir() {
 		n.movedDirs.Add(1)
 	}
-	retrying := r.thread == thread && r.began > k.told && r.began.age() < nameFor
+	retrying := r.thread == thread && r.began > k.told && r.began.Age() < nameFor
 	if !retrying && proc.MayRename(thread, name) {
 		return true
 	}
@@ -123,8 +125,8 @@ func (fs *FS) changed(ino, dir honeyant.Ino, name string) (elsewhere bool) {
 	k := *fs.names.at(ino)
 	fs.names.mu.Unlock()
 	elsewhere = k.ino == ino && k.name != e.name
-	if elsewhere && fs.cache.canNotify.Load() {
-		_, _ = fs.cache.expireAttrs(uint64(ino)) // fails only if the connection has ended
+	if elsewhere {
+		fs.cache.carry(fs.cache.Outdated(ino))
 	}
 	return elsewhere
 }
@@ -142,7 +144,7 @@ func (n *names) asked(h *gofuse.InHeader) {
 	n.forget(honeyant.Ino(h.NodeId &^ standIn))
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	*n.retryOf(h.Pid) = retry{h.Pid, currentInstant()}
+	*n.retryOf(h.Pid) = retry{h.Pid, instant.Now()}
 }
 
 // standInFor fills in a reply with a stand-in, without timeouts.

@@ -8,6 +8,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/mount/kernelcache"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/volume"
 )
@@ -31,7 +32,7 @@ func (fs *FS) Lookup(cancel <-chan struct{}, h *gofuse.InHeader, name string, ou
 	if name == "." || name == ".." {
 		return fs.byNumber(c, parent, name, out)
 	}
-	since := fs.cache.begin()
+	since := fs.cache.Generation()
 	a, err := fs.volume.Lookup(c.ctx, parent, name)
 	if err != nil {
 		if d := keptNothing(err, func() time.Duration { return fs.keepName(parent, name, 0, since) }); d > 0 {
@@ -41,14 +42,14 @@ func (fs *FS) Lookup(cancel <-chan struct{}, h *gofuse.InHeader, name string, ou
 		}
 		return status(c.told(err))
 	}
-	fs.cache.searched(parent)
+	fs.cache.Searched(parent)
 	if fs.names.needsStandIn(&a, parent, name, h.Pid) {
 		fs.standInFor(&a, out)
 		return gofuse.OK
 	}
-	fs.beforeAttrs(c, a.Ino)
+	c.beforeAttrs(a.Ino)
 	fs.entry(&a, out)
-	fs.keepEntry(out, &a, parent, name, since, requester{since: since, thread: h.Pid})
+	fs.keepEntry(out, &a, parent, name, since, kernelcache.Request{Since: since, Thread: h.Pid})
 	return gofuse.OK
 }
 
@@ -63,31 +64,28 @@ func (fs *FS) byNumber(c *call, ino honeyant.Ino, name string, out *gofuse.Entry
 	if err != nil {
 		return status(c.told(err))
 	}
-	fs.beforeAttrs(c, a.Ino)
+	c.beforeAttrs(a.Ino)
 	fs.entry(&a, out)
 	return gofuse.OK
 }
 
 // keepName returns the timeout for a reply that name refers to ino, or does not exist if ino is 0.
 func (fs *FS) keepName(parent honeyant.Ino, name string, ino honeyant.Ino, since uint64) time.Duration {
-	return fs.cache.name(parent, since, func() time.Duration { return fs.volume.NameLease(parent, name, ino) })
+	return fs.cache.NameTimeout(parent, since, func() time.Duration { return fs.volume.NameLease(parent, name, ino) })
 }
 
 // keepAttr is keepName for attributes.
-func (fs *FS) keepAttr(a *honeyant.Attr, from requester) time.Duration {
-	if !fs.mayCache(a.Ino) {
-		return 0
-	}
-	return fs.cache.attr(a.Ino, from, func() time.Duration { return fs.volume.AttrLease(a) })
+func (fs *FS) keepAttr(a *honeyant.Attr, from kernelcache.Request) time.Duration {
+	return fs.cache.AttrTimeout(a.Ino, from, func() time.Duration { return fs.volume.AttrLease(a) })
 }
 
 // keepEntry sets the timeouts for a name and its attributes, for a request that began at generation
 // since. If the kernel caches names but may not cache this one, it forgets the inode at its last
 // close. A timeout on the attributes would then only cost an invalidation.
-func (fs *FS) keepEntry(out *gofuse.EntryOut, a *honeyant.Attr, dir honeyant.Ino, name string, since uint64, from requester) {
+func (fs *FS) keepEntry(out *gofuse.EntryOut, a *honeyant.Attr, dir honeyant.Ino, name string, since uint64, from kernelcache.Request) {
 	left := fs.keepName(dir, name, a.Ino, since)
 	out.SetEntryTimeout(left)
-	if from.finds = true; left > 0 || !fs.cache.namesOn.Load() {
+	if from.Finds = true; left > 0 || !fs.cache.CachesNames() {
 		out.SetAttrTimeout(fs.keepAttr(a, from))
 	}
 }
@@ -95,8 +93,8 @@ func (fs *FS) keepEntry(out *gofuse.EntryOut, a *honeyant.Attr, dir honeyant.Ino
 // maker returns the requester for a thread that has just created an inode. It uses a new
 // generation, because the creation itself counts as an invalidation. That is safe: a later change
 // either shows in the lease's attributes, or invalidates after this generation.
-func (fs *FS) maker(thread uint32) requester {
-	return requester{since: fs.cache.begin(), thread: thread}
+func (fs *FS) maker(thread uint32) kernelcache.Request {
+	return kernelcache.Request{Since: fs.cache.Generation(), Thread: thread}
 }
 
 // keptNothing returns the timeout for a negative lookup, or 0 if err is not NotExist.
@@ -136,7 +134,7 @@ func (fs *FS) make(cancel <-chan struct{}, h *gofuse.InHeader, n volume.NewNode,
 		return fs.madeBefore(c, ino, out)
 	}
 	n.Parent, n.UID, n.GID = honeyant.Ino(h.NodeId), h.Uid, h.Gid
-	since := fs.cache.begin()
+	since := fs.cache.Generation()
 	a, err := fs.volume.Make(c.ctx, n)
 	if err != nil {
 		return status(err)
@@ -167,7 +165,7 @@ func (fs *FS) Link(cancel <-chan struct{}, in *gofuse.LinkIn, name string, out *
 	}
 	fs.unnamed.Delete(ino)
 	fs.names.tell(a.Ino, honeyant.Ino(in.NodeId), name)
-	fs.beforeAttrs(c, a.Ino)
+	c.beforeAttrs(a.Ino)
 	fs.entry(&a, out)
 	return gofuse.OK
 }

@@ -2,8 +2,6 @@ package fuse
 
 import (
 	"context"
-	"math"
-	"sync"
 	"syscall"
 
 	gofuse "github.com/hanwen/go-fuse/v2/fuse"
@@ -29,20 +27,20 @@ type notes struct {
 }
 
 // noteFile writes an open file's current state to the ledger. h.mu is held, or h is not shared yet.
-func (fs *FS) noteFile(h *handle) {
-	if fs.notes == nil || h.released {
+func (h *handle) noteFile() {
+	if h.fs.notes == nil || h.released {
 		return
 	}
 	f := h.Flags()
 	n := handover.File{Ino: h.Ino(), Owners: h.owners, Request: h.request, Flock: h.flock, Opener: h.users.Opener, Locker: h.users.Locker}
-	_, unnamed := fs.unnamed.Load(h.Ino())
+	_, unnamed := h.fs.unnamed.Load(h.Ino())
 	for _, b := range []struct {
 		set bool
 		bit uint32
 	}{
 		{f.Read, handover.FileRead}, {f.Write, handover.FileWrite}, {f.Append, handover.FileAppend},
 		{f.Sync, handover.FileSync}, {f.Direct, handover.FileDirect},
-		{h.direct, handover.FilePastCache}, {h.noFlush, handover.FileNoFlush}, {unnamed, handover.FileUnnamed},
+		{h.pages.Direct, handover.FilePastCache}, {h.noFlush, handover.FileNoFlush}, {unnamed, handover.FileUnnamed},
 		{h.flock != 0, handover.FileFlocked}, {true, handover.FileUsers},
 		{h.FenceState() == fence.Fenced, handover.FileFenced}, {h.FenceState() == fence.LostLock, handover.FileLostLock},
 	} {
@@ -50,16 +48,16 @@ func (fs *FS) noteFile(h *handle) {
 			n.Flags |= b.bit
 		}
 	}
-	fs.notes.File(h.number, &n)
+	h.fs.notes.File(h.number, &n)
 }
 
 // forgetFile deletes the note of a released file.
-func (fs *FS) forgetFile(h *handle) {
+func (h *handle) forgetFile() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.released = true
-	if fs.notes != nil {
-		fs.notes.DropFile(h.number)
+	if h.fs.notes != nil {
+		h.fs.notes.DropFile(h.number)
 	}
 }
 
@@ -81,7 +79,7 @@ func (fs *FS) takeOver(ctx context.Context, l *ledger.Ledger, connection uint32,
 	if left.Err != nil {
 		return left.Err
 	}
-	fs.options.Incarnation, fs.relisted.on = left.Mount.Generation, true
+	fs.options.Incarnation, fs.resumed = left.Mount.Generation, true
 	fs.notes = &notes{MountWriter: handover.ToMount(l, connection), of: connection, salt: left.Mount.Salt, inherited: map[uint64]bool{}}
 	fs.minor.Store(connection)
 	// The kernel may still name handles that the ledger has forgotten, as in an inherited RELEASE.
@@ -129,22 +127,23 @@ func (fs *FS) inherit(number uint64, n *handover.File, f *volume.File) {
 	if n.Has(handover.FileUnnamed) {
 		fs.unnamed.Store(n.Ino, nil)
 	}
-	h := &handle{File: f, direct: n.Has(handover.FilePastCache), noFlush: n.Has(handover.FileNoFlush), owners: n.Owners, request: n.Request, flock: n.Flock, inherited: true}
-	fs.admit(h, volume.Content{})
-	fs.inodes.shown(n.Ino, math.MaxUint64) // the kernel's size is unknown
+	h := fs.newHandle(f)
+	h.pages.Direct, h.noFlush = n.Has(handover.FilePastCache), n.Has(handover.FileNoFlush)
+	h.owners, h.request, h.flock, h.inherited = n.Owners, n.Request, n.Flock, true
+	fs.cache.Inherit(&h.pages)
 	h.number = number
 	h.mu.Lock()
-	if fs.guardAgain(h, n); h.FenceState() != fence.Clear { // its tree may have been taken meanwhile
-		fs.noteFile(h)
+	if h.resumeFence(n); h.FenceState() != fence.Clear { // its tree may have been taken meanwhile
+		h.noteFile()
 	}
 	h.mu.Unlock()
 	fs.files.put(number, h)
 	fs.openedBy.Store(n.Request, number)
 }
 
-// loaded is file for a request that needs the file's contents or attributes.
+// loaded returns the handle for a request that needs the file's contents or attributes.
 func (fs *FS) loaded(c *call, fh uint64) (*handle, gofuse.Status) {
-	h, ok := fs.file(fh)
+	h, ok := fs.files.get(fh)
 	switch {
 	case !ok:
 		return nil, fs.noHandle()
@@ -157,34 +156,8 @@ func (fs *FS) loaded(c *call, fh uint64) (*handle, gofuse.Status) {
 // noHandle returns the status for an unknown handle. On a resumed mount that is ESTALE, since the
 // file may have been deleted between the daemons.
 func (fs *FS) noHandle() gofuse.Status {
-	if fs.relisted.on {
+	if fs.resumed {
 		return gofuse.Status(syscall.ESTALE)
 	}
 	return gofuse.EBADF
-}
-
-// relisted tracks the directories opened since this process resumed the mount. For all others, the
-// kernel may have cached listings from an earlier process.
-type relisted struct {
-	on bool // the mount was resumed
-
-	mu   sync.Mutex // guards what follows
-	dirs map[honeyant.Ino]struct{}
-}
-
-// first records an open, and reports whether the kernel may have a listing that no lease covers.
-func (r *relisted) first(ino honeyant.Ino) bool {
-	if !r.on {
-		return false
-	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if _, known := r.dirs[ino]; known {
-		return false
-	}
-	if r.dirs == nil || len(r.dirs) >= maxCached {
-		r.dirs = map[honeyant.Ino]struct{}{}
-	}
-	r.dirs[ino] = struct{}{}
-	return true
 }

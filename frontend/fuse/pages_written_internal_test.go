@@ -17,22 +17,6 @@ import (
 	"github.com/honeyant/honeyant/volume/volumetest"
 )
 
-// The kernel may have discarded the reply with the new mtime, and would take the old one again.
-func TestLateReplyBringsNoOldMtimeBack(t *testing.T) {
-	at := func(sec int64) *honeyant.Attr {
-		return &honeyant.Attr{Ino: 2, Size: 1 << 20, Mtime: honeyant.Time{Sec: sec}}
-	}
-	var w writtenPages
-	w.keep(at(1), false)
-	w.keep(at(2), false) // another machine has written
-	w.hides(at(1), nil)
-	w.cached = 1 << 20
-	a := at(3)
-	if !w.keep(a, true) || a.Mtime.Sec != 2 {
-		t.Errorf("a read gets the mtime %d, want 2", a.Mtime.Sec)
-	}
-}
-
 // guardedFile is a file whose pages are guarded. Use it in a synctest bubble.
 type guardedFile struct {
 	*sharedFile
@@ -42,7 +26,7 @@ type guardedFile struct {
 	taken   chan struct{} // if not nil, a probe ends only when this is closed
 }
 
-const guardedSize = 2 * leastGuarded
+const guardedSize = 2 * leastProtected
 
 func newGuardedFile(t *testing.T) *guardedFile {
 	c := volumetest.NewCluster(t, 1, 1<<30)
@@ -224,7 +208,7 @@ func TestRequestsWaitForTheProbe(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newGuardedFile(t)
 		f.taken = make(chan struct{})
-		for range probeAfter {
+		for range nudgeAfter {
 			f.revalidate(1)
 		}
 		synctest.Wait()
@@ -250,7 +234,7 @@ func TestProbeChangesNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newGuardedFile(t)
 		before := f.attr()
-		for range probeAfter {
+		for range nudgeAfter {
 			f.revalidate(1)
 		}
 		synctest.Wait()
@@ -267,7 +251,7 @@ func TestProbeChangesNothing(t *testing.T) {
 			return syscall.ECANCELED
 		}
 		f.write(10)
-		for range probeAfter {
+		for range nudgeAfter {
 			f.revalidate(1)
 		}
 		synctest.Wait()
@@ -279,7 +263,7 @@ func TestLazyMtimeAfterAStat(t *testing.T) {
 	for _, probes := range []bool{true, false} {
 		synctest.Test(t, func(t *testing.T) {
 			f := newGuardedFile(t)
-			if f.fs.options.LazyMtime = true; !probes {
+			if f.fs.cache.LazyMtime = true; !probes {
 				f.k.probe = nil
 			}
 			shown := f.attr().Mtime

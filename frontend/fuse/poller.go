@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/honeyant/honeyant/internal/util/instant"
 )
 
 // poller keeps the reader of /dev/fuse awake between the requests of a database's commit. They
@@ -27,14 +29,14 @@ const (
 
 // await returns when fd has a request, or when it is better to sleep.
 func (p *poller) await(fd int) {
-	if p.on && p.due(currentInstant()) {
+	if p.on && p.due(instant.Now()) {
 		p.note(pollFor(fd, pollTime))
 	}
 }
 
 // due counts a reply, and reports whether to poll after it.
-func (p *poller) due(now instant) bool {
-	if now > instant(p.synced.Load()).add(pollAfterSync) {
+func (p *poller) due(now instant.Time) bool {
+	if now > instant.Time(p.synced.Load()).Add(pollAfterSync) {
 		return false
 	}
 	if p.skip > 0 {
@@ -56,9 +58,9 @@ func (p *poller) note(ready bool) {
 // pollFor reports whether fd becomes ready within limit. It does not sleep.
 func pollFor(fd int, limit time.Duration) bool {
 	fds := []unix.PollFd{{Fd: int32(fd), Events: unix.POLLIN}}
-	for began := currentInstant(); ; {
+	for began := instant.Now(); ; {
 		n, _ := unix.Poll(fds, 0) // the read reports errors
-		if n > 0 || began.age() >= limit {
+		if n > 0 || began.Age() >= limit {
 			return n > 0
 		}
 	}

@@ -3,6 +3,8 @@ package fuse
 import (
 	"sync/atomic"
 	"time"
+
+	"github.com/honeyant/honeyant/internal/util/instant"
 )
 
 // readerRole is the right to read /dev/fuse. One goroutine has it, and keeps it while it answers
@@ -38,7 +40,7 @@ func newReaderRole(replace func()) *readerRole {
 
 // begin is called by the reader before it answers a request.
 func (r *readerRole) begin(request uint64) {
-	r.began.Store(int64(currentInstant()))
+	r.began.Store(int64(instant.Now()))
 	r.serving.Store(request)
 	r.watch()
 }
@@ -54,7 +56,7 @@ func (r *readerRole) end(request uint64) bool {
 	return true
 }
 
-func (r *readerRole) stalled() bool { return instant(r.began.Load()).age() >= stallTime }
+func (r *readerRole) stalled() bool { return instant.Time(r.began.Load()).Age() >= stallTime }
 
 // pass hands the role on, if the reader is answering this request.
 func (r *readerRole) pass(request uint64) {

@@ -53,6 +53,6 @@ func (fs *FS) openedBefore(c *call, out *gofuse.OpenOut) (h *handle, ok bool) {
 	if h, ok = fs.files.get(number.(uint64)); !ok {
 		return nil, false
 	}
-	fs.answerOpen(h, out)
+	h.answerOpen(out)
 	return h, true
 }

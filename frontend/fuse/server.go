@@ -15,6 +15,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/honeyant/honeyant/internal/mount/handover/inbox"
+	"github.com/honeyant/honeyant/internal/util/instant"
 	"github.com/honeyant/honeyant/internal/util/turn"
 )
 
@@ -214,7 +215,7 @@ func (s *server) loop() {
 			s.putLarge(large)
 		}
 		if h.Opcode == opFsync {
-			s.poller.synced.Store(int64(currentInstant()))
+			s.poller.synced.Store(int64(instant.Now()))
 		}
 		if s.role.end(h.Unique) {
 			s.poller.await(s.fd)

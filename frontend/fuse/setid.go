@@ -66,9 +66,7 @@ func (c *call) clearSetID(f *volume.File, marked bool) error {
 	if _, err := c.fs.volume.SetAttr(context.WithValue(f.Through(c.ctx), volume.RequestKey{}, uint64(0)), op); err != nil {
 		return err
 	}
-	if c.fs.cache.canNotify.Load() {
-		_, _ = c.fs.cache.expireAttrs(uint64(a.Ino)) // fails only if the connection has ended
-	}
+	c.fs.cache.carry(c.fs.cache.Outdated(a.Ino))
 	return nil
 }
 

@@ -27,7 +27,7 @@ func (fs *FS) GetXAttr(cancel <-chan struct{}, h *gofuse.InHeader, name string, 
 	c := fs.begin(cancel, h)
 	defer c.done()
 	if strings.HasPrefix(name, aclXattrs) {
-		fs.cache.noteACL(honeyant.Ino(h.NodeId))
+		fs.cache.ACL(honeyant.Ino(h.NodeId))
 	}
 	fs.seeLayer(name)
 	value, err := fs.volume.GetXattr(c.ctx, honeyant.Ino(h.NodeId), name)

@@ -14,7 +14,7 @@ import (
 
 // A notification that drops pages waits for the READs that have them locked, and no signal ends
 // that wait. A daemon that is killed meanwhile could never exit, so the next one could not start
-// and answer those READs. The holder therefore writes these notifications. It also runs the probes
+// and answer those READs. The holder therefore writes these notifications. It also runs the nudges
 // of package fileprobe, which wait likewise.
 
 // mostNotice is the maximum size of a notification.

@@ -1,4 +1,4 @@
-package fuse
+package kernelcache
 
 import (
 	"testing"
@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/volume"
 )
 
 // TestListingsOnTheirWay checks that a drop of a directory expires names once more when answers to
@@ -29,16 +28,16 @@ func TestListingsOnTheirWay(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				f := &fakeKernel{}
 				k := newFake(f)
-				k.name(other, k.begin(), good)
-				l := listing{dir, 7}
-				if d := k.entries(l, k.begin(), good); d != maxTimeout {
-					t.Errorf("timeout %v, want %v", d, maxTimeout)
+				k.NameTimeout(other, k.Generation(), good)
+				l := Listing{dir, 7}
+				if d := k.ListedNames(l, k.Generation(), good); d != MaxTimeout {
+					t.Errorf("timeout %v, want %v", d, MaxTimeout)
 				}
 				if test.arrives > 0 {
-					time.AfterFunc(test.arrives, func() { k.arrived(l) })
+					time.AfterFunc(test.arrives, func() { k.Arrived(l) })
 				}
 				start := time.Now()
-				k.invalidate(t.Context(), test.drop, volume.ChangedRemotely)
+				k.recall(test.drop, true)
 				if took := time.Since(start); took < test.takes || took > test.takes+2*replyRetry {
 					t.Errorf("dropped after %v, want %v", took, test.takes)
 				}
@@ -48,8 +47,8 @@ func TestListingsOnTheirWay(t *testing.T) {
 				if test.drop == nil || test.drop[0] == dir {
 					return
 				}
-				k.arrived(l)
-				k.invalidate(t.Context(), []honeyant.Ino{dir}, volume.ChangedRemotely)
+				k.Arrived(l)
+				k.recall([]honeyant.Ino{dir}, true)
 				if names, _ := f.told(); names != test.expires+1 {
 					t.Error("what was on its way when others were expired is not expired")
 				}
@@ -64,25 +63,25 @@ func TestListingsAfterADrop(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := &fakeKernel{}
 		k := newFake(f)
-		since := k.begin()
-		k.invalidate(t.Context(), []honeyant.Ino{1}, volume.ChangedRemotely)
-		if d := k.entries(listing{1, 7}, since, good); d != 0 || len(k.arriving) != 0 {
+		since := k.Generation()
+		k.recall([]honeyant.Ino{1}, true)
+		if d := k.ListedNames(Listing{1, 7}, since, good); d != 0 || len(k.arriving) != 0 {
 			t.Errorf("timeout %v, %d on their way, want none", d, len(k.arriving))
 		}
-		for fh := range uint64(listingsMost) {
-			if d := k.entries(listing{2, fh}, k.begin(), good); d == 0 {
+		for fh := range uint64(mostArriving) {
+			if d := k.ListedNames(Listing{2, fh}, k.Generation(), good); d == 0 {
 				t.Fatal("not given")
 			}
 		}
-		if d := k.entries(listing{3, 0}, k.begin(), good); d != 0 {
+		if d := k.ListedNames(Listing{3, 0}, k.Generation(), good); d != 0 {
 			t.Error("given beyond what is kept in mind")
 		}
 		time.Sleep(replyDelay + time.Millisecond)
-		if d := k.entries(listing{3, 0}, k.begin(), good); d == 0 {
+		if d := k.ListedNames(Listing{3, 0}, k.Generation(), good); d == 0 {
 			t.Error("not given though all of them have been taken in")
 		}
 		start := time.Now()
-		k.invalidate(t.Context(), []honeyant.Ino{2}, volume.ChangedRemotely)
+		k.recall([]honeyant.Ino{2}, true)
 		if took := time.Since(start); took != 0 {
 			t.Errorf("dropping what was answered long ago took %v", took)
 		}
@@ -94,30 +93,31 @@ func TestListingsAfterADrop(t *testing.T) {
 func TestListingsAskedAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		k := newFake(&fakeKernel{})
-		k.searched(1)
-		if !k.list(1, good) || k.stale(1) {
+		stale := func() bool { _, keep := k.OpenDir(1, good); return !keep }
+		k.Searched(1)
+		if cache, _ := k.OpenDir(1, good); !cache || stale() {
 			t.Error("a listing that is not kept yet is not stale")
 		}
-		k.brought(1, time.Second)
+		k.ListedNames(Listing{1, 7}, k.Generation(), func() time.Duration { return time.Second })
 		time.Sleep(2 * time.Second)
-		if k.stale(1) {
+		if stale() {
 			t.Error("stale though nobody looks names up")
 		}
-		k.searched(1)
-		if !k.stale(1) {
+		k.Searched(1)
+		if !stale() {
 			t.Error("not stale though names are looked up")
 		}
-		k.brought(1, time.Second)
-		if k.stale(1) {
+		k.ListedNames(Listing{1, 7}, k.Generation(), func() time.Duration { return time.Second })
+		if stale() {
 			t.Error("stale though its names are kept")
 		}
 		time.Sleep(2 * time.Second)
-		if !k.list(1, good) || !k.stale(1) {
+		if !stale() {
 			t.Error("not stale though its names have run out")
 		}
-		k.invalidate(t.Context(), []honeyant.Ino{1}, volume.ChangedRemotely)
-		if k.stale(1) {
-			t.Error("stale after it was dropped: it is asked for in any case")
+		k.recall([]honeyant.Ino{1}, true)
+		if !stale() || stale() {
+			t.Error("a dropped listing is not fetched exactly once")
 		}
 	})
 }

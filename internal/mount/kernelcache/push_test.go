@@ -1,4 +1,4 @@
-package fuse
+package kernelcache
 
 import (
 	"slices"
@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/volume"
 )
 
 func TestStoresAreOfWholePagesThatNobodyWaitsFor(t *testing.T) {
@@ -33,27 +32,27 @@ func TestStoresAreOfWholePagesThatNobodyWaitsFor(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				f := &fakeKernel{}
 				k := newFake(f)
-				since := k.begin()
+				since := k.Generation()
 				if c.drop {
-					k.invalidate(t.Context(), []honeyant.Ino{7}, volume.ChangedRemotely)
+					k.recall([]honeyant.Ino{7}, true)
 				}
 				if c.open {
-					k.blockStores(7)
+					k.carry(k.blockPushes(7, 0))
 				}
 				if c.write {
-					k.beginWrite(7)
+					k.carry(k.blockPushes(7, 1))
 				}
 				if c.was {
-					k.endWrite(7)
+					k.endWriter(7)
 				}
-				k.store(7, since, c.off, make([]byte, c.size), c.skip, c.upto)
+				k.carry(k.Push(7, since, uint64(c.off), make([]byte, c.size), uint64(c.skip), uint64(c.upto)))
 				if !slices.Equal(f.stored, c.want) {
 					t.Errorf("stored %v, want %v", f.stored, c.want)
 				}
-				if may := k.mayStore(7, good); may != (!c.write || c.was) {
+				if may := k.MayPush(7, good); may != (!c.write || c.was) {
 					t.Errorf("may store: %v", may)
 				}
-				if k.mayStore(7, func() time.Duration { return 0 }) {
+				if k.MayPush(7, func() time.Duration { return 0 }) {
 					t.Error("may store without a lease")
 				}
 			})
@@ -64,37 +63,37 @@ func TestStoresAreOfWholePagesThatNobodyWaitsFor(t *testing.T) {
 // Who opens a file, writes it, or takes the lease away waits for pages that are on their way to the
 // kernel. If that takes too long they are taken back when they are there.
 func TestStoresAreWaitedFor(t *testing.T) {
-	for name, wait := range map[string]func(*kernelCache){
-		"open":  func(k *kernelCache) { k.blockStores(7) },
-		"write": func(k *kernelCache) { k.beginWrite(7) },
-		"drop":  func(k *kernelCache) { k.invalidate(t.Context(), []honeyant.Ino{7}, volume.ChangedRemotely) },
-		"all":   func(k *kernelCache) { k.invalidate(t.Context(), nil, volume.ChangedRemotely) },
+	for name, wait := range map[string]func(fakeCache){
+		"open":  func(k fakeCache) { k.carry(k.blockPushes(7, 0)) },
+		"write": func(k fakeCache) { k.carry(k.blockPushes(7, 1)) },
+		"drop":  func(k fakeCache) { k.recall([]honeyant.Ino{7}, true) },
+		"all":   func(k fakeCache) { k.recall(nil, true) },
 	} {
 		for _, took := range []time.Duration{time.Second, time.Minute} {
 			t.Run(name+" "+took.String(), func(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) {
 					f := &fakeKernel{hang: make(chan struct{})}
 					k := newFake(f)
-					since := k.begin()
-					go k.store(7, since, 0, make([]byte, 8192), 0, 4096)
+					since := k.Generation()
+					go k.carry(k.Push(7, since, 0, make([]byte, 8192), 0, 4096))
 					synctest.Wait()
-					k.awaitStores([]honeyant.Ino{8}) // others need not wait
+					k.awaitPushes(f.do, []honeyant.Ino{8}) // others need not wait
 					if !k.storing() {
 						t.Error("the kernel's device may be closed while it is written to")
 					}
 					start := time.Now()
 					time.AfterFunc(took, func() { close(f.hang) })
 					wait(k)
-					if waited, want := time.Since(start), min(took, notifyDeadline); waited != want {
+					if waited, want := time.Since(start), min(took, NotifyDeadline); waited != want {
 						t.Errorf("waited %v, want %v", waited, want)
 					}
 					time.Sleep(2 * time.Minute)
 					synctest.Wait()
-					if late := took > notifyDeadline; late != slices.Equal(f.unstored, [][2]int64{{0, 8192}}) || !late && f.unstored != nil {
+					if late := took > NotifyDeadline; late != slices.Equal(f.unstored, [][2]int64{{0, 8192}}) || !late && f.unstored != nil {
 						t.Errorf("taken back: %v", f.unstored)
 					}
 					if k.storing() {
-						t.Errorf("still under way: %v", k.inFlight)
+						t.Errorf("still under way: %v", k.pushes.all.n)
 					}
 				})
 			})
@@ -103,8 +102,8 @@ func TestStoresAreWaitedFor(t *testing.T) {
 }
 
 // storing reports whether anything is on its way.
-func (k *kernelCache) storing() bool {
+func (k fakeCache) storing() bool {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	return len(k.inFlight) > 0
+	return k.pushes.all.n > 0
 }

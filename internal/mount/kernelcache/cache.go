@@ -1,0 +1,265 @@
+// Package kernelcache owns what the kernel caches of one mount: names, attributes, listings, and
+// the pages and size of files. doc/internals/fuse.md describes the kernel's side.
+//
+// A method of Cache is an event, such as an open, a write or a recall. It updates the inode's
+// record, and returns the actions to take before the reply (Plan). The package itself never
+// sleeps, starts a goroutine or makes a system call. So its tests can run it in any order against a
+// model of the kernel, and leave out each safeguard in turn.
+package kernelcache
+
+import (
+	"log/slog"
+	"os"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/instant"
+	"github.com/honeyant/honeyant/internal/util/spin"
+)
+
+// Config is what a Cache knows of its mount and its machine.
+type Config struct {
+	Calm      time.Duration // the longest pause in caching after a change elsewhere
+	LazyMtime bool          // an earlier mtime may get a timeout
+	Log       *slog.Logger
+
+	// Nudges reports whether a thread may be carrying out a nudge.
+	Nudges func(thread uint32) bool
+	// Idle reports whether a thread has ended, or sleeps in a call that looks up no path.
+	Idle func(thread uint32) bool
+	// Runtime returns the processor time of a thread that is runnable.
+	Runtime func(thread uint32) (runtime string, runnable bool)
+	// Siblings returns all threads of a thread's process.
+	Siblings func(thread uint32) []int
+}
+
+// Cache is safe for concurrent use. Set its fields before the first request.
+type Cache struct {
+	Config
+	// DropsPages means that the kernel writes back and drops pages before a direct write.
+	DropsPages bool
+
+	without     safeguard // for tests
+	protectFrom uint64    // how many cached bytes are worth keeping through stat and open
+
+	connected, namesOn, attrsOn atomic.Bool
+	submounts                   func() (inside, bound bool) // nil if names cannot be expired
+	threads                     threadProgress
+
+	expiries, invalidations, given atomic.Uint64
+
+	// files guards all pages and what follows. It is taken before the volume's locks, and mu after.
+	files  sync.Mutex
+	closed [len(mostClosed)]map[honeyant.Ino]*pages
+	warned instant.Time // of a failed nudge
+
+	mu           spin.Mutex // guards the records, and what follows
+	of           map[honeyant.Ino]*inode
+	count        [kinds]int
+	gen          uint64 // rises with each invalidation
+	invalidated  [ofAttrs + 1]invalidated
+	namesExpired uint64        // gen when all names were last expired
+	namesGiven   bool          // a name has got a timeout since
+	notifying    chan struct{} // closed when the latest recall has notified the kernel
+	arriving     map[Listing]instant.Time
+	pushes       pushes
+}
+
+// inode is the record of all that the kernel may have of an inode.
+type inode struct {
+	has      [kinds]bool
+	namesGen uint64       // Cache.gen when a name in this directory last got a timeout
+	namesEnd instant.Time // when those timeouts end
+	attrs    timeout
+	listing  *listing
+
+	pushing busy
+	writers int    // opens for writing and truncations, which forbid pushes
+	pages   *pages // written under both locks
+}
+
+// kind is a kind of metadata. The kernel caches the last two without a timeout.
+type kind uint8
+
+const (
+	ofNames kind = iota
+	ofAttrs
+	ofACL
+	ofListing
+	kinds
+)
+
+const (
+	// Slots is the size of the tables that Slot indexes.
+	Slots = 4096
+	// maxCached bounds the inodes with each kind of metadata.
+	maxCached = 32 << 10
+	// MaxTimeout is the longest timeout.
+	MaxTimeout = 2 * time.Second
+	// NotifyDeadline is how long a notification may take.
+	NotifyDeadline = MaxTimeout + time.Second
+)
+
+// Slot spreads inodes over a table of Slots entries.
+func Slot(ino honeyant.Ino) uint64 { return uint64(ino) * 0x9e3779b97f4a7c15 >> 52 }
+
+var pageSize = uint64(os.Getpagesize())
+
+// safeguard is a step that keeps a byte or a name right. The tests demand that the model fails
+// without it.
+type safeguard uint8
+
+const (
+	_ safeguard = iota
+	refuseLateTimeouts
+	expireNames
+	expireAttrs
+	expireListings
+	queueRecalls
+	awaitNewInodes
+	awaitListedNames
+	expireOwnChanges
+	spareInnerMounts
+	spareBoundParts
+	countChanges
+	compareVersions
+	spoilByWrites
+	awaitFirstDrop
+	refreshForAttrs
+	refreshForLocks
+	refreshForOpens
+	raiseAtFirstOpen
+	raiseAfterDrop
+	awaitEarlierRefresh
+	awaitReaders
+	awaitSiblings
+	askWhileChanging
+	lowerByNudge
+	discardForNudge
+	rememberSizes
+	noteShortReads
+	noteFailedWrites
+	dropBeforeDirect
+	dropAfterDirect
+	dropOvertaken
+	filterWriteback
+	refuseLatePushes
+	refusePushesToWriters
+	awaitPushes
+	showNewAccess
+	askAgainForMtime
+	holdForMtimeNudge
+	safeguards
+)
+
+func (c *Cache) does(s safeguard) bool { return c.without != s }
+
+// New returns the cache of a mount that cannot notify its kernel yet.
+func New(config Config) *Cache {
+	c := &Cache{Config: config, protectFrom: 1 << 20, of: map[honeyant.Ino]*inode{}, arriving: map[Listing]instant.Time{}}
+	for i := range c.closed {
+		c.closed[i] = map[honeyant.Ino]*pages{}
+	}
+	return c
+}
+
+// Connect reports that the kernel can be notified from now on.
+func (c *Cache) Connect() { c.connected.Store(true) }
+
+// Enable lets the kernel cache attributes and listings. With submounts it may cache names too: that
+// tells whether something is mounted inside the mount, and whether a part is bound elsewhere.
+func (c *Cache) Enable(submounts func() (inside, bound bool)) {
+	c.submounts = submounts
+	c.attrsOn.Store(true)
+	c.CheckSubmounts()
+}
+
+// Disable stops giving timeouts.
+func (c *Cache) Disable() {
+	c.namesOn.Store(false)
+	c.attrsOn.Store(false)
+}
+
+// Stats are statistics of the kernel's caching.
+type Stats struct {
+	Names, Attrs                   bool
+	Given, Expiries, Invalidations uint64
+}
+
+// Stats returns the present statistics.
+func (c *Cache) Stats() Stats {
+	return Stats{c.namesOn.Load(), c.attrsOn.Load(), c.given.Load(), c.expiries.Load(), c.invalidations.Load()}
+}
+
+// record returns an inode's record, which it makes if need be. c.mu is held.
+func (c *Cache) record(ino honeyant.Ino) *inode {
+	in := c.of[ino]
+	if in == nil {
+		in = new(inode)
+		c.of[ino] = in
+	}
+	return in
+}
+
+// add notes that the kernel has a kind of metadata. It returns nil if too many inodes have that.
+// c.mu is held.
+func (c *Cache) add(ino honeyant.Ino, k kind) *inode {
+	if in := c.of[ino]; in != nil && in.has[k] {
+		return in
+	}
+	if c.count[k] >= maxCached && k != ofACL { // which the kernel caches in any case; see Tick
+		return nil
+	}
+	in := c.record(ino)
+	in.has[k] = true
+	c.count[k]++
+	return in
+}
+
+// remove undoes add, and deletes a record that is then empty. c.mu is held.
+func (c *Cache) remove(ino honeyant.Ino, in *inode, ks ...kind) {
+	for _, k := range ks {
+		if in.has[k] {
+			in.has[k] = false
+			c.count[k]--
+		}
+	}
+	if !in.has[ofAttrs] {
+		in.attrs = timeout{}
+	}
+	if !in.has[ofListing] {
+		in.listing = nil
+	}
+	if in.has == [kinds]bool{} && in.pushing.n == 0 && in.writers == 0 && in.pages == nil {
+		delete(c.of, ino)
+	}
+}
+
+// Tick is due about once a second. It forgets what has run out, and makes room.
+func (c *Cache) Tick() Plan {
+	c.files.Lock()
+	for _, p := range c.closed[closedProtected] {
+		p.seal()
+	}
+	c.files.Unlock()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	past := instant.Now().Add(-timeoutSlack)
+	for ino, in := range c.of {
+		if c.count[ofNames]+c.count[ofAttrs] == 0 {
+			break
+		}
+		if in.namesEnd < past {
+			c.remove(ino, in, ofNames)
+		}
+		if in.attrs.ends < past {
+			c.remove(ino, in, ofAttrs)
+		}
+	}
+	if max(c.count[ofACL], c.count[ofListing]) < maxCached {
+		return nil
+	}
+	return one(Action{Op: Start, Plan: c.Recalled(nil, false)})
+}

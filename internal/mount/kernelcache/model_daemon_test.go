@@ -1,0 +1,374 @@
+package kernelcache
+
+import (
+	"errors"
+	"time"
+
+	"github.com/honeyant/honeyant"
+)
+
+// The model has a directory with one name, which leads to one of two files. A file has up to three
+// pages of four cells. A cell stands for its bytes, and each write has a value of its own.
+const (
+	perPage   = 4
+	mostCells = 3 * perPage
+	rootIno   = honeyant.Ino(1)
+	firstFile = honeyant.Ino(2)
+)
+
+var cell = pageSize / perPage
+
+func bytesOf(cells int) uint64 { return uint64(cells) * cell }
+func cellsOf(bytes uint64) int { return int(bytes / cell) }
+
+type content struct {
+	cells                      [mostCells]int
+	size, mtime, mode, version int
+}
+
+func (c *content) resize(size int) {
+	clear(c.cells[size:])
+	c.size = size
+}
+
+func (c *content) write(off int, data []int) {
+	copy(c.cells[off:], data)
+	c.size = max(c.size, off+len(data))
+}
+
+// world is one state of the colony.
+type world struct {
+	name  honeyant.Ino
+	other bool // the directory has a second name
+	of    [firstFile + 2]content
+}
+
+// memory is a file that the volume has in memory. It implements File.
+type memory struct {
+	m              *model
+	ino            honeyant.Ino
+	known          content // no longer follows once the volume has forgotten the file
+	committed      content
+	changes, opens int
+}
+
+func (f *memory) dirty() bool { return f.known != f.committed }
+
+func (f *memory) State() State {
+	a := attrOf(f.ino, f.known)
+	return State{Changes: uint64(f.changes), Size: a.Size, Mtime: a.Mtime}
+}
+
+func (f *memory) Settled() (honeyant.Attr, bool) { return attrOf(f.ino, f.committed), !f.dirty() }
+func (f *memory) Private() bool                  { return f.m.private }
+
+// opening gives each open a File of its own.
+type opening struct{ *memory }
+
+func attrOf(ino honeyant.Ino, c content) honeyant.Attr {
+	mode := uint32(honeyant.ModeFile)
+	if ino == rootIno {
+		mode = honeyant.ModeDir
+	}
+	return honeyant.Attr{
+		Ino: ino, Size: bytesOf(c.size), Mode: mode | uint32(c.mode), Nlink: 1,
+		Mtime: honeyant.Time{Sec: int64(c.mtime)}, Version: uint64(c.version),
+	}
+}
+
+func (m *model) world() *world { return &m.history[len(m.history)-1] }
+
+func (m *model) attr(ino honeyant.Ino) honeyant.Attr {
+	defer m.yield()
+	return attrOf(ino, m.world().of[ino])
+}
+
+// change makes a new state, and returns its number. Only a write through this kernel is neither
+// counted nor committed at once.
+func (m *model) change(ino honeyant.Ino, ownWrite bool, fn func(*world, *content)) int {
+	m.history = append(m.history, *m.world())
+	w := m.world()
+	c := &w.of[ino]
+	m.clock++
+	c.mtime = m.clock
+	if !ownWrite {
+		c.version = m.clock
+	}
+	fn(w, c)
+	m.log("state %d: inode %d is %v", len(m.history)-1, ino, *c)
+	if f := m.memory[ino]; f != nil {
+		if f.known = *c; !ownWrite {
+			f.changes, f.committed = f.changes+1, *c
+			m.forget(f)
+		}
+	}
+	return len(m.history) - 1
+}
+
+func (m *model) commit(ino honeyant.Ino) {
+	if f := m.memory[ino]; f != nil && f.dirty() {
+		m.clock++
+		m.world().of[ino].version = m.clock
+		f.known, f.committed = m.world().of[ino], m.world().of[ino]
+		m.forget(f)
+	}
+}
+
+func (m *model) forget(f *memory) {
+	if f.opens == 0 && !f.dirty() {
+		m.memory[f.ino] = nil
+	}
+}
+
+// elsewhere is a change by another machine, which first recalls the lease.
+func (m *model) elsewhere(ino honeyant.Ino, fn func(*world, *content)) {
+	m.recalls[ino]++
+	m.carry(m.c.Recalled([]honeyant.Ino{ino}, m.rng.IntN(2) == 0))
+	m.yield()
+	m.acknowledge(m.change(ino, false, fn))
+	m.recalls[ino]--
+}
+
+// lease lasts while nobody recalls it and same holds.
+func (m *model) lease(ino honeyant.Ino, same func() bool) Lease {
+	return func() time.Duration {
+		defer m.linger()
+		if m.recalls[ino] > 0 || same != nil && !same() {
+			return 0
+		}
+		return time.Minute
+	}
+}
+
+func (m *model) carry(p Plan) error {
+	defer m.yield()
+	return p.Run(m.do)
+}
+
+// do carries out an action, as package fuse does.
+func (m *model) do(a Action) error {
+	switch a.Op {
+	case Start:
+		m.spawn(func() {
+			if a.Time > 0 {
+				m.pause(a.Time)
+			}
+			_ = a.Plan(m.do)
+		})
+		return nil
+	case Wait:
+		return m.await(a)
+	case ExpireNames:
+		m.epoch++ // at once: a mount that is made after the check for mounts is a known gap
+		return nil
+	}
+	m.yield()
+	defer m.yield()
+	m.log("action %d on inode %d, from cell %d, size %d", a.Op, a.Ino, cellsOf(a.Off), cellsOf(a.Size))
+	return m.notify(a)
+}
+
+func (m *model) await(a Action) error {
+	if m.sleep(func() bool {
+		select {
+		case <-a.Done:
+			return true
+		default:
+			return false
+		}
+	}, a.Time) {
+		return nil
+	}
+	if a.Done != nil {
+		m.fail("a wait has reached its deadline")
+	}
+	return ErrLate
+}
+
+// request is a request and its reply. The functions below it are those of package fuse, without
+// the volume's and the protocol's details.
+func (m *model) request(name string, serve func()) {
+	t := m.now
+	t.asking = true
+	m.yield()
+	if m.log("%s", name); name != "READ" && name != "WRITE" && name != "RELEASE" {
+		m.c.Asked(t.id)
+	}
+	serve()
+	m.log("reply to %s", name)
+	t.asking = false
+	m.yield()
+}
+
+type attrReply struct {
+	honeyant.Attr
+	timeout, name time.Duration
+}
+
+func (m *model) attrTimeout(a honeyant.Attr, from Request) time.Duration {
+	return m.c.AttrTimeout(a.Ino, from, m.lease(a.Ino, func() bool { return a == attrOf(a.Ino, m.world().of[a.Ino]) }))
+}
+
+func (m *model) serveGetAttr(ino honeyant.Ino, h *Handle) (r attrReply) {
+	m.request("GETATTR", func() {
+		from := Request{Since: m.c.Generation(), Thread: m.now.id}
+		a, timeout := m.attr(ino), true
+		m.carry(m.c.BeforeAttrs(ino, from.Thread))
+		if r.Attr = a; h != nil {
+			var plan Plan
+			timeout, plan = m.c.Revalidated(h, from.Thread, &r.Attr)
+			m.carry(plan)
+		}
+		if timeout {
+			r.timeout = m.attrTimeout(a, from)
+		}
+		m.carry(m.c.Shown(&r.Attr))
+	})
+	return r
+}
+
+func (m *model) serveLookup() (r attrReply) {
+	m.request("LOOKUP", func() {
+		from := Request{Since: m.c.Generation(), Thread: m.now.id, Finds: true}
+		r.Attr = m.attr(m.world().name)
+		m.c.Searched(rootIno)
+		m.carry(m.c.BeforeAttrs(r.Ino, from.Thread))
+		m.carry(m.c.Shown(&r.Attr))
+		r.name = m.c.NameTimeout(rootIno, from.Since, m.lease(rootIno, func() bool { return m.world().name == r.Ino }))
+		if r.name > 0 || !m.c.CachesNames() {
+			r.timeout = m.attrTimeout(r.Attr, from)
+		}
+	})
+	return r
+}
+
+func (m *model) serveReadDirPlus(l Listing, cached bool) (other bool, r attrReply) {
+	m.request("READDIRPLUS", func() {
+		w := *m.world()
+		if other = w.other; cached {
+			m.carry(m.c.Listed(rootIno, m.lease(rootIno, nil)))
+		}
+		from := Request{Since: m.c.Generation(), Thread: m.now.id, Finds: true}
+		if names := m.c.ListedNames(l, from.Since, m.lease(rootIno, nil)); names > 0 && m.recalls[rootIno] == 0 && m.world().name == w.name {
+			r.Attr = m.attr(w.name)
+			if r.timeout = m.attrTimeout(r.Attr, from); r.timeout > 0 {
+				r.name = names
+				m.carry(m.c.Shown(&r.Attr))
+			}
+		}
+	})
+	return other, r
+}
+
+func (m *model) serveOpen(h *Handle) (state int) {
+	m.request("OPEN", func() {
+		done := func(File) {}
+		if h.Truncate {
+			var plan Plan
+			plan, done = m.c.BeforeTruncatingOpen(h.Ino)
+			m.carry(plan)
+		}
+		f := m.memory[h.Ino]
+		if f == nil {
+			f = &memory{m: m, ino: h.Ino, known: m.world().of[h.Ino], committed: m.world().of[h.Ino]}
+			m.memory[h.Ino] = f
+		}
+		f.opens++
+		if h.File = (&opening{f}); h.Truncate {
+			state = m.change(h.Ino, false, func(_ *world, c *content) { c.resize(0) })
+		}
+		m.yield()
+		done(h.File)
+		plan := m.c.Open(h, m.now.id)
+		m.yield()
+		m.carry(plan)
+		m.log("direct: %v, keep: %v", h.Direct, h.Keep)
+	})
+	return state
+}
+
+func (m *model) serveRelease(h *Handle) {
+	m.request("RELEASE", func() {
+		m.c.Close(h)
+		m.yield()
+		f := h.File.(*opening).memory
+		if f.opens--; !m.private || m.rng.IntN(2) == 0 {
+			m.commit(h.Ino)
+		}
+		m.forget(f)
+	})
+}
+
+func (m *model) serveRead(h *Handle, off, n int, uncached bool) (data []int) {
+	m.request("READ", func() {
+		t := Transfer{Off: bytesOf(off), Size: bytesOf(n), Thread: m.now.id, Uncached: uncached}
+		m.c.BeforeRead(h, t)
+		since := m.c.Generation()
+		push := m.pushes && m.c.MayPush(h.Ino, m.lease(h.Ino, nil))
+		m.yield()
+		c := m.world().of[h.Ino]
+		data = c.cells[min(off, c.size):min(off+n, c.size)]
+		if m.yield(); push {
+			plan := m.c.Push(h.Ino, since, 0, frame[:bytesOf(c.size)], t.Off, t.Off+t.Size)
+			m.spawn(func() {
+				m.pushed[m.now] = c.cells[:]
+				m.linger()
+				m.carry(plan)
+			})
+		}
+		m.carry(m.c.AfterRead(h, t, bytesOf(len(data))))
+	})
+	return data
+}
+
+var (
+	frame      = make([]byte, bytesOf(mostCells))
+	errRefused = errors.New("the volume refuses the bytes")
+)
+
+// serveWrite takes the bytes from data only when the daemon reads the request.
+func (m *model) serveWrite(h *Handle, t Transfer, data []int) (state int, err error) {
+	m.request("WRITE", func() {
+		data := append([]int(nil), data...)
+		if t.Thread = m.now.id; m.carry(m.c.BeforeWrite(h, t)) != nil {
+			return
+		}
+		off, n := cellsOf(t.Off), t.Size
+		if t.Append {
+			off = m.world().of[h.Ino].size
+		}
+		if m.refuses || off+len(data) > mostCells {
+			n, err = 0, errRefused
+		} else {
+			state = m.change(h.Ino, true, func(_ *world, c *content) { c.write(off, data) })
+		}
+		m.yield()
+		m.carry(m.c.AfterWrite(h, t, n))
+	})
+	return state, err
+}
+
+// serveSetAttr truncates the file, or changes its mode if size is negative.
+func (m *model) serveSetAttr(ino honeyant.Ino, size int) (r attrReply, state int) {
+	m.request("SETATTR", func() {
+		if size >= 0 {
+			plan, done := m.c.BeforeResize(ino)
+			defer done()
+			m.carry(plan)
+		}
+		changed := m.c.Change(ino)
+		m.yield()
+		state = m.change(ino, false, func(_ *world, c *content) {
+			if size >= 0 {
+				c.resize(size)
+			} else {
+				c.mode = m.clock % 0o777
+			}
+		})
+		r.Attr = m.attr(ino)
+		changed()
+		m.carry(m.c.AttrsSet(&r.Attr, size >= 0, m.now.id))
+		m.carry(m.c.Shown(&r.Attr))
+	})
+	return r, state
+}

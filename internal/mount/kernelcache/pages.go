@@ -1,0 +1,365 @@
+package kernelcache
+
+import (
+	"time"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/instant"
+)
+
+// File is an open file of the volume. Its methods also work after its close.
+type File interface {
+	State() State
+	// Settled returns the attributes. ok is false if they are unknown or bytes are uncommitted.
+	Settled() (a honeyant.Attr, ok bool)
+	// Private reports whether no other machine uses the file.
+	Private() bool
+}
+
+// State is the newest state of a file that the volume knows. Later reads return that state or a
+// newer one.
+type State struct {
+	// Changes rises with each change, except for writes through this kernel, and with each lost
+	// write. Values are comparable only while the file is open or has uncommitted bytes.
+	Changes uint64
+	Size    uint64
+	Mtime   honeyant.Time
+	// Tentative means that Changes may yet rise for a change that has already happened.
+	Tentative bool
+}
+
+// pages is the part of an inode's record that is about its pages and size.
+type pages struct {
+	// cached is the oldest state that the kernel's pages can have. They are valid up to its Size;
+	// zeros may follow.
+	cached  State
+	largest uint64 // the largest size that the kernel may have
+	file    File   // counts the changes; nil once the volume may forget the closed file
+	sealed  version
+
+	// An open keeps the pages only if one has dropped them since they were last spoiled.
+	spoiled, cleaned uint64
+	written          written
+
+	opened  instant.Time
+	changed instant.Time // when an open last found it changed since a recent open
+	open    *openFile    // nil if it is closed
+}
+
+// version stands in for State.Changes while the volume does not count. It includes the times,
+// because a Version that was assigned under a lost lease may be reused.
+type version struct {
+	version, size uint64
+	mtime, ctime  honeyant.Time
+}
+
+func versionOf(a *honeyant.Attr) version { return version{a.Version, a.Size, a.Mtime, a.Ctime} }
+
+// unchanged reports whether the file has changed only through this kernel since it was cached. The
+// mtime does not tell, since programs set it back. a are the attributes of a closed file, or nil.
+func (c *Cache) unchanged(p *pages, a *honeyant.Attr) bool {
+	if p.seal(); p.file == nil {
+		return a != nil && p.sealed != version{} && (p.sealed == versionOf(a) || !c.does(compareVersions))
+	}
+	now := p.file.State()
+	if !c.does(countChanges) {
+		return now.Mtime == p.cached.Mtime && now.Size <= p.cached.Size
+	}
+	return now.Changes == p.cached.Changes && now.Size <= p.cached.Size
+}
+
+// seal lets go of a closed file once it has a version. That stays zero if the file has changed.
+func (p *pages) seal() {
+	if p.open != nil || p.file == nil {
+		return
+	}
+	a, settled := p.file.Settled() // before the changes, so that these cover it
+	if now := p.file.State(); now.Changes != p.cached.Changes || now.Size > p.cached.Size {
+		p.file = nil
+	} else if settled {
+		p.file, p.sealed = nil, versionOf(&a)
+	}
+}
+
+// spoil makes the next open drop the pages.
+func (p *pages) spoil() { p.spoiled, p.written.wrote = p.spoiled+1, 0 }
+
+// The classes of closed files, by what is remembered of them. Each has a bound of its own, so that
+// a scan of many files does not cost a database its pages.
+const (
+	closedSize = iota
+	closedPages
+	closedProtected
+)
+
+var mostClosed = [...]int{closedSize: 4 << 10, closedPages: 8 << 10, closedProtected: 1 << 10}
+
+// pagesOf returns the pages of an inode, or nil. c.files is held, as for the next two.
+func (c *Cache) pagesOf(ino honeyant.Ino) *pages {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if in := c.of[ino]; in != nil {
+		return in.pages
+	}
+	return nil
+}
+
+func (c *Cache) setPages(ino honeyant.Ino, p *pages) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	in := c.record(ino)
+	in.pages = p
+	c.remove(ino, in)
+}
+
+// remember enters a closed file into a class, in place of an arbitrary one if that is full.
+func (c *Cache) remember(ino honeyant.Ino, p *pages, class int) {
+	for other := range c.closed[class] {
+		if len(c.closed[class]) < mostClosed[class] {
+			break
+		}
+		delete(c.closed[class], other)
+		c.setPages(other, nil)
+	}
+	c.closed[class][ino] = p
+}
+
+// openFile is the state of an inode's pages from its first open to its last close.
+type openFile struct {
+	*pages
+	file      File // any of its open files
+	ino       honeyant.Ino
+	opens     int
+	paged     int    // opens through which the kernel may read or lock pages
+	opener    uint32 // the thread of the latest open
+	inherited bool
+
+	running    *refresh
+	restless   instant.Time // until then it is expected to change again
+	readers    tailReaders
+	reads      pageReads
+	nudge      mtimeNudge
+	truncation truncation
+}
+
+// restlessFor is how long after a change from elsewhere a file is expected to change again.
+const restlessFor = 5 * time.Second
+
+func (f *openFile) stir() { f.restless = instant.Now().Add(restlessFor) }
+
+// with calls fn under the lock if the inode is open.
+func (c *Cache) with(ino honeyant.Ino, fn func(*openFile)) {
+	c.files.Lock()
+	defer c.files.Unlock()
+	if p := c.pagesOf(ino); p != nil && p.open != nil {
+		fn(p.open)
+	}
+}
+
+// locked calls fn under the lock.
+func (c *Cache) locked(fn func()) {
+	c.files.Lock()
+	defer c.files.Unlock()
+	fn()
+}
+
+// IsOpen reports whether the kernel has a file open.
+func (c *Cache) IsOpen(ino honeyant.Ino) (open bool) {
+	c.with(ino, func(*openFile) { open = true })
+	return open
+}
+
+// Handle is one open of a file.
+type Handle struct {
+	File                                File
+	Ino                                 honeyant.Ino
+	Read, Write, Append, Truncate, Made bool
+
+	// These are set by Open and its plan.
+	Direct bool // it bypasses the pages
+	Keep   bool // the kernel may keep its pages
+	Nudge  bool // it is a nudge's
+
+	of     *openFile
+	cleans uint64 // pages.spoiled at an open that drops the pages
+}
+
+// paged counts a readable direct handle, because it can be mapped.
+func (h *Handle) paged() bool { return h.Read || !h.Direct }
+
+// used is for each request on a handle. The kernel drops the pages in the thread that opens, when
+// that processes the reply. Only a later request proves that it has. c.files is held.
+func (h *Handle) used() *openFile {
+	h.of.cleaned = max(h.of.cleaned, h.cleans)
+	return h.of
+}
+
+// admit counts a handle, and reports whether the file is unchanged. c.files is held.
+func (c *Cache) admit(h *Handle) (pushes Plan, unchanged bool) {
+	writers := 0
+	if h.Write {
+		writers = 1
+	}
+	pushes = c.blockPushes(h.Ino, writers)
+	p := c.pagesOf(h.Ino)
+	if p == nil {
+		p = new(pages)
+		c.setPages(h.Ino, p)
+	}
+	if p.open != nil {
+		unchanged = c.unchanged(p, nil)
+	} else {
+		now, settled := h.File.State(), (*honeyant.Attr)(nil)
+		if a, ok := h.File.Settled(); ok { // after the state, so that it covers that
+			settled = &a
+		}
+		if unchanged = c.unchanged(p, settled); !unchanged {
+			p.spoil()
+		}
+		if !unchanged || !c.protected(p) {
+			p.written = written{mtime: now.Mtime}
+		}
+		for _, class := range c.closed {
+			delete(class, h.Ino)
+		}
+		p.cached, p.largest, p.file, p.sealed = now, max(p.largest, now.Size), h.File, version{}
+		p.open = &openFile{pages: p, file: h.File, ino: h.Ino, readers: tailReaders{tails: 1, timeouts: 1}}
+	}
+	if h.of = p.open; h.paged() {
+		h.of.paged++
+	}
+	h.of.opens++
+	return pushes, unchanged
+}
+
+// Inherit is Open for a handle of an earlier daemon, with Direct as that had set it. Nothing is
+// known about the pages and the size.
+func (c *Cache) Inherit(h *Handle) {
+	c.files.Lock()
+	defer c.files.Unlock()
+	c.admit(h)
+	h.of.cached, h.of.largest, h.of.written, h.of.inherited = State{}, 1<<64-1, written{}, true
+}
+
+// Open is due when the volume has opened a file. It counts as open at once. After the plan, the
+// kernel has nothing older than the volume, or drops it itself.
+//
+// Write-only handles bypass the pages, which would cost a copy. So do appends, whose offsets must
+// come from the leader, and readers of a file that keeps changing. Before Linux 6.6 only appends
+// do: such a kernel cannot map a direct handle, and keeps dirty pages through a direct write.
+func (c *Cache) Open(h *Handle, thread uint32) Plan {
+	h.Direct = h.Append || h.Write && !h.Read && c.DropsPages && c.attrsOn.Load()
+	c.files.Lock()
+	defer c.files.Unlock()
+	if h.Truncate {
+		c.cut(h.Ino, 0)
+	}
+	plan, unchanged := c.admit(h)
+	f := h.of
+	if h.Nudge = f.running != nil && f.running.lowers && c.Nudges(thread); h.Nudge {
+		return plan // it must find no last page, and load it
+	}
+	f.opener = thread
+	h.Keep = unchanged && !h.Append && !h.Made && !f.file.State().Tentative && (f.cleaned == f.spoiled || c.protectedAndGood(f))
+	if !h.Keep {
+		if h.cleans, f.written.cached = f.spoiled, 0; !c.does(awaitFirstDrop) {
+			h.used()
+		}
+	}
+	if !h.Append && !h.Made {
+		f.noteOpen(unchanged)
+	}
+	if f.opens > 1 && c.does(refreshForOpens) {
+		return plan.then(func(do Do) error {
+			err := c.refresh(h.Ino, thread, c.behind, NotifyDeadline).Run(do)
+			h.Keep = h.Keep && err == nil
+			c.locked(func() { c.admitReader(h, thread) })
+			return nil
+		})
+	}
+	c.admitReader(h, thread)
+	if f.opens > 1 || !c.connected.Load() {
+		return plan
+	}
+	if h.Keep && !f.oversized(f.cached.Size) || h.Made || !c.does(raiseAtFirstOpen) {
+		return plan
+	}
+	// No page is in use, and the kernel drops them itself. Other opens wait for the size. This
+	// also makes the kernel discard an earlier reply that would lower the size under a write.
+	r, size := f.begin(refresh{partial: true}), f.cached.Size
+	return plan.then(func(do Do) error {
+		defer c.locked(func() { f.end(r) })
+		return do(Action{Op: RaiseSize, Ino: h.Ino, Size: size})
+	})
+}
+
+// noteOpen finds out whether a file keeps changing between opens.
+func (f *openFile) noteOpen(unchanged bool) {
+	if !unchanged && f.opened.Age() < restlessFor {
+		f.changed = instant.Now()
+	}
+	if f.opened = instant.Now(); f.changed.Age() < restlessFor && !f.file.Private() {
+		f.stir()
+	}
+}
+
+func (c *Cache) admitReader(h *Handle, thread uint32) {
+	h.Direct = h.Direct || !h.Write && c.DropsPages && h.of.restless.Age() < 0
+	h.noteReader(thread)
+}
+
+// Flush is close(2) of one descriptor.
+func (c *Cache) Flush(h *Handle) (plan Plan) {
+	c.files.Lock()
+	defer c.files.Unlock()
+	f := h.used()
+	f.truncation.closed(h)
+	if c.LazyMtime && h.Write && !h.Direct { // stat must show the true mtime from now on
+		f.written.seen, plan = true, c.Outdated(h.Ino)
+	}
+	if done := f.nudge.running.ended(); done != nil { // it would make an umount fail with EBUSY
+		plan = plan.then(one(Action{Op: Wait, Done: done, Time: NotifyDeadline}))
+	}
+	return plan
+}
+
+// Close ends a handle.
+func (c *Cache) Close(h *Handle) {
+	c.files.Lock()
+	defer c.files.Unlock()
+	f := h.used()
+	f.truncation.closed(h)
+	protected := c.protectedAndGood(f)
+	if h.Write {
+		c.endWriter(h.Ino)
+	}
+	if h.paged() {
+		f.paged--
+	}
+	if f.opens--; f.opens > 0 {
+		return
+	}
+	if f.open = nil; !c.does(rememberSizes) {
+		f.largest = 0
+	}
+	if protected {
+		c.remember(h.Ino, f.pages, closedProtected)
+		return
+	}
+	if f.written = (written{}); f.running != nil || f.reads.drops.n > 0 {
+		f.spoil()
+	}
+	if f.seal(); f.pages.file != nil { // it is not worth holding until its commit
+		f.pages.file, f.opened = nil, 0
+	}
+	c.remember(h.Ino, f.pages, closedPages)
+}
+
+// Fenced reports that a handle's program has lost its lock. Its mappings may have bytes that the
+// file lacks, and their next access must send a request.
+func (c *Cache) Fenced(h *Handle) Plan {
+	if c.locked(h.of.spoil); !c.connected.Load() {
+		return nil
+	}
+	return one(Action{Op: Start, Plan: one(Action{Op: DropPages, Ino: h.Ino})})
+}

@@ -1,0 +1,255 @@
+package kernelcache
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/instant"
+)
+
+// Recalled is due before the volume gives up the leases of inos. nil means all inodes. The plan
+// ends when the kernel has stopped using what it cached of them. If the kernel fails or hangs, it
+// turns caching off and waits for all timeouts. wanted means that another machine will change them.
+func (c *Cache) Recalled(inos []honeyant.Ino, wanted bool) Plan {
+	return func(do Do) error {
+		if c.attrsOn.Load() {
+			any := c.mark(inos, wanted)
+			c.awaitPushes(do, inos)
+			if do.wait(c.notify(do, inos, any), NotifyDeadline) != nil {
+				c.Disable()
+			}
+		}
+		if !c.attrsOn.Load() { // another recall may have taken the entries and failed
+			c.awaitTimeouts(do, ofNames)
+			c.awaitTimeouts(do, ofAttrs)
+		}
+		return nil
+	}
+}
+
+// mark denies timeouts to the requests in progress for inos. With calm, it also denies them to new
+// requests for a short time. It reports whether the kernel may have any of inos cached.
+func (c *Cache) mark(inos []honeyant.Ino, calm bool) (any bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.gen++
+	if inos == nil {
+		for i := range Slots {
+			c.invalidated[ofNames].gen[i], c.invalidated[ofAttrs].gen[i] = c.gen, c.gen
+		}
+		return c.count != [kinds]int{}
+	}
+	now := instant.Now()
+	for _, ino := range inos {
+		slot := Slot(ino)
+		c.invalidated[ofNames].gen[slot], c.invalidated[ofAttrs].gen[slot] = c.gen, c.gen
+		if calm {
+			c.invalidated[ofNames].backOff(slot, now, c.Calm/firstBackoff, c.Calm)
+			c.invalidated[ofAttrs].backOff(slot, now, c.Calm/firstBackoff, c.Calm/firstBackoff)
+		}
+		in := c.of[ino]
+		any = any || in != nil && (c.hasNames(in) || slices.Contains(in.has[ofAttrs:], true))
+	}
+	return any
+}
+
+func (c *Cache) hasNames(in *inode) bool { return in.has[ofNames] && in.namesGen >= c.namesExpired }
+
+// notify expires inos after the recalls before it, which may have taken their entries. It returns
+// a channel that is closed at the end, or nil. It works in the background, in case the kernel hangs.
+func (c *Cache) notify(do Do, inos []honeyant.Ino, any bool) <-chan struct{} {
+	c.mu.Lock()
+	before := c.notifying
+	if !c.does(queueRecalls) {
+		before = nil
+	}
+	if !any {
+		c.mu.Unlock()
+		return before
+	}
+	done := make(chan struct{})
+	c.notifying = done
+	c.mu.Unlock()
+	do.start(func(do Do) {
+		if do.wait(before, NotifyDeadline) != nil || !c.expire(do, inos) {
+			c.Disable()
+		}
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		if close(done); c.notifying == done {
+			c.notifying = nil
+		}
+	})
+	return done
+}
+
+// taken is what a recall must expire.
+type taken struct {
+	names    bool
+	attrs    []givenAttr
+	listings []honeyant.Ino
+	late     map[honeyant.Ino]bool // directories with READDIRPLUS replies in flight
+}
+
+type givenAttr struct {
+	ino   honeyant.Ino
+	found entryReplies
+}
+
+// take removes the metadata of inos from the records. Timeouts given from now on stay there.
+func (c *Cache) take(inos []honeyant.Ino) (t taken) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	t.late = c.underway()
+	all := inos == nil
+	if all {
+		inos, t.names = slices.Sorted(maps.Keys(c.of)), c.namesGiven
+	}
+	for _, ino := range inos {
+		in := c.of[ino]
+		if in == nil {
+			continue
+		}
+		t.names = t.names || c.hasNames(in)
+		if in.has[ofAttrs] || in.has[ofACL] {
+			t.attrs = append(t.attrs, givenAttr{ino, in.attrs.found})
+		}
+		if in.has[ofListing] {
+			t.listings = append(t.listings, ino)
+		}
+		c.remove(ino, in, ofAttrs, ofACL, ofListing)
+	}
+	if t.names {
+		c.gen++
+		c.namesExpired, c.namesGiven = c.gen, len(t.late) > 0
+		for dir := range t.late { // their names survive this expiry
+			if in := c.of[dir]; in != nil {
+				in.namesGen = c.gen
+			}
+		}
+	}
+	maps.DeleteFunc(t.late, func(dir honeyant.Ino, _ bool) bool { return !all && !slices.Contains(inos, dir) })
+	return t
+}
+
+// expire notifies the kernel, and reports whether that succeeded.
+func (c *Cache) expire(do Do, inos []honeyant.Ino) bool {
+	t, ok := c.take(inos), true
+	for _, dir := range t.listings {
+		c.invalidations.Add(1)
+		ok = (!c.does(expireListings) || c.expireListing(dir, 0).then(c.expireListing(dir, replyDelay))(do) == nil) && ok
+	}
+	if t.names && c.does(expireNames) {
+		ok = c.expireNames(do) && ok
+	}
+	if len(t.late) > 0 && c.does(awaitListedNames) {
+		c.awaitListings(do, t.late)
+		ok = c.expireNames(do) && ok
+	}
+	// The kernel may yet create an inode that it does not know from a reply in flight.
+	for look := false; len(t.attrs) > 0 && c.does(expireAttrs); look = true {
+		t.attrs = slices.DeleteFunc(t.attrs, func(a givenAttr) bool {
+			if !look {
+				c.invalidations.Add(1)
+			}
+			coming := c.inFlight(a.found, look) && c.does(awaitNewInodes)
+			err := do(Action{Op: ExpireAttrs, Ino: a.ino})
+			ok = ok && (err == nil || err == ErrUnknown)
+			return err != ErrUnknown || !coming
+		})
+		if look && len(t.attrs) > 0 {
+			do.pause(replyRetry)
+		}
+	}
+	return ok
+}
+
+// expireNames makes the kernel look up all names again. If that could harm a mount, it waits for
+// their timeouts instead, and gives no new ones until that mount is gone.
+func (c *Cache) expireNames(do Do) bool {
+	if c.mounted() {
+		c.SuspendNames()
+		c.awaitTimeouts(do, ofNames)
+		return true
+	}
+	c.expiries.Add(1)
+	return do(Action{Op: ExpireNames}) == nil
+}
+
+// mounted reports whether expiring the names could harm a mount. The next lookup of an expired name
+// detaches all that is mounted under it. Paths through a bind mount never look up its root, so that
+// would stay expired while more is mounted under it.
+func (c *Cache) mounted() bool {
+	inside, bound := c.submounts()
+	return inside && c.does(spareInnerMounts) || bound && c.does(spareBoundParts)
+}
+
+// SuspendNames gives names no timeouts until CheckSubmounts finds no mount.
+func (c *Cache) SuspendNames() { c.namesOn.Store(false) }
+
+// CheckSubmounts lets the kernel cache names unless that could harm a mount.
+func (c *Cache) CheckSubmounts() {
+	if c.attrsOn.Load() && c.submounts != nil {
+		c.namesOn.Store(!c.mounted())
+	}
+}
+
+// awaitTimeouts waits for at most MaxTimeout. No new ones may be given meanwhile.
+func (c *Cache) awaitTimeouts(do Do, k kind) {
+	c.mu.Lock()
+	left := -c.invalidated[k].last.Age()
+	c.mu.Unlock()
+	do.pause(left)
+}
+
+// ChangedHere is Recalled for a change that a thread of this kernel requested under an exclusive
+// lease. The kernel updates its names, ACLs and attributes itself. But it would take a reply in
+// flight to another thread as newer than a change to a directory, because fuse_dir_changed does not
+// raise attr_version.
+func (c *Cache) ChangedHere(inos []honeyant.Ino, thread uint32) (plan Plan) {
+	if !c.attrsOn.Load() {
+		return nil
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.gen++
+	for _, ino := range inos {
+		c.invalidated[ofAttrs].gen[Slot(ino)] = c.gen
+		in := c.of[ino]
+		if in != nil && (thread == 0 || in.attrs.by != thread) && in.attrs.made.Age() < replyDelay && c.does(expireOwnChanges) {
+			plan = plan.then(c.outdate(ino, in))
+		}
+	}
+	return plan
+}
+
+// outdate makes the kernel ignore the replies in flight about an inode, and records that it does.
+// Otherwise each invalidation would cause a GETATTR, and that another invalidation.
+func (c *Cache) outdate(ino honeyant.Ino, in *inode) Plan {
+	return func(do Do) error {
+		c.invalidations.Add(1)
+		before := instant.Now()
+		switch do(Action{Op: ExpireAttrs, Ino: ino}) { // takes no lock that the request holds
+		case ErrUnknown:
+		case nil:
+			c.mu.Lock()
+			defer c.mu.Unlock()
+			if in.attrs.made < before {
+				in.attrs.made = in.attrs.made.Add(-replyDelay)
+			}
+		default:
+			c.Disable()
+			return c.Recalled(nil, false)(do)
+		}
+		return nil
+	}
+}
+
+// Outdated reports that the kernel may have attributes of an inode that are wrong.
+func (c *Cache) Outdated(ino honeyant.Ino) Plan {
+	if !c.connected.Load() {
+		return nil
+	}
+	return one(Action{Op: ExpireAttrs, Ino: ino})
+}
