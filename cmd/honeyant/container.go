@@ -1,7 +1,5 @@
 //go:build linux && !desk
 
-//go:build linux && !desk
-
 package main
 
 import (
