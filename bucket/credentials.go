@@ -53,12 +53,12 @@ func LoadProfile(ctx context.Context, name string) (Profile, error) {
 		return fail(err)
 	}
 	p := Profile{
-		Credentials: Credentials{env("AWS_ACCESS_KEY_ID"), env("AWS_SECRET_ACCESS_KEY"), env("AWS_SESSION_TOKEN")},
+		Credentials: Credentials{AccessKey: env("AWS_ACCESS_KEY_ID"), SecretKey: env("AWS_SECRET_ACCESS_KEY"), SessionToken: env("AWS_SESSION_TOKEN")},
 		Endpoint:    cmp.Or(env("AWS_ENDPOINT_URL_S3"), env("AWS_ENDPOINT_URL"), file.BaseEndpoint),
 		Region:      cmp.Or(env("AWS_REGION"), env("AWS_DEFAULT_REGION"), file.Region),
 	}
 	if name != "" || p.Credentials == (Credentials{}) {
-		p.Credentials = Credentials{file.Credentials.AccessKeyID, file.Credentials.SecretAccessKey, file.Credentials.SessionToken}
+		p.Credentials = Credentials{AccessKey: file.Credentials.AccessKeyID, SecretKey: file.Credentials.SecretAccessKey, SessionToken: file.Credentials.SessionToken}
 		switch {
 		case file.RoleARN != "": // any keys are those that assume the role
 			p.Credentials, p.Login = Credentials{}, "role_arn"
