@@ -2,7 +2,7 @@ package admin
 
 import "time"
 
-// LossList is what `honeyant losses --json` prints.
+// LossList is a page of what `honeyant losses --json` prints.
 type LossList struct {
 	Losses []Loss `json:"losses"` // the oldest first
 	// Elsewhere are the machines that hold losses which the colony's record lacks.
@@ -16,6 +16,9 @@ type LossList struct {
 type LossMark struct {
 	Record uint64 `json:"record"`
 	Held   uint64 `json:"held"`
+	// After and Next are the cursors around the page. The mark also asks for the next page.
+	After []byte `json:"after,omitempty"`
+	Next  []byte `json:"next,omitempty"`
 }
 
 // Loss is something that the colony has given up, and that nobody has acknowledged yet.

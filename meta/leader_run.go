@@ -171,7 +171,7 @@ func (t *leadership) env(call *Call, s *session) Env {
 	switch call.Op.(type) {
 	case *Reap:
 		env.Fresh = t.fresh.has
-	case *Unlink, *Rmdir:
+	case *Unlink, *Rmdir, *NoteLosses, *PurgeTrash:
 		env.Full = t.l.o.Full()
 	case *Take, *Flush:
 		env.Full = t.l.o.Full()

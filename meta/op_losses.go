@@ -14,8 +14,8 @@ import (
 	"github.com/honeyant/honeyant/rpc/wire"
 )
 
-// The record of losses lists what the colony has given up, until a person acknowledges it. It is
-// small and bounded, so a full disk does not stop it. All of this needs level 4.
+// The record of losses lists what the colony has given up, until a person acknowledges it. A full
+// disk does not stop it, but bounds it. All of this needs level 4.
 
 // Loss is an entry of the record of losses.
 type Loss = record.Loss
@@ -36,6 +36,8 @@ const (
 
 // MaxLossBatch bounds the losses in one call or reply.
 const MaxLossBatch = 128
+
+const maxLossCursor = 64
 
 func lossList(c *wire.Codec, list *[]Loss) {
 	wire.Slice(c, list, MaxLossBatch, func(c *wire.Codec, l *Loss) { l.Listed(c) })
@@ -71,6 +73,11 @@ func (o *NoteLosses) eval(tx *Tx) (Reply, error) {
 			old.Path, old.Sought = cmp.Or(l.Path, old.Path), true
 			old.Complete(tx.Now)
 			tx.store(l.Key(), old.Fields)
+			var sum Loss
+			if key := record.LossSumKey(l.Kind); tx.load(key, sum.Fields) && sum.Number == old.Number {
+				sum.Path = old.Path
+				tx.store(key, sum.Fields)
+			}
 		case !o.Sought && (!there || old.At != l.At):
 			tx.noteLoss(l)
 		}
@@ -90,7 +97,7 @@ func (t *Tx) noteLoss(l Loss) {
 	var old Loss
 	there := t.load(l.Key(), old.Fields)
 	if !there && !l.Rest {
-		if listed := record.CounterListed(l.Kind); t.count(listed) < limit.MaxLosses {
+		if listed := record.CounterListed(l.Kind); !t.Full || t.count(listed) < limit.MaxLosses {
 			t.next(listed)
 		} else {
 			l.Fold()
@@ -102,6 +109,15 @@ func (t *Tx) noteLoss(l Loss) {
 	}
 	l.Number = t.next(record.CounterLoss)
 	t.store(l.Key(), l.Fields)
+	if l.Unsought() {
+		t.next(record.CounterUnsought)
+	}
+	var sum Loss
+	t.load(record.LossSumKey(l.Kind), sum.Fields)
+	if l.Count += sum.Count - old.Count; l.At.Before(sum.At) {
+		l.At = sum.At
+	}
+	t.store(record.LossSumKey(l.Kind), l.Fields)
 }
 
 // locateLoss finds the path of a loss as far as that needs no search. It recalls no lease: the
@@ -135,9 +151,23 @@ func pathOfDir(tx *Tx, ino honeyant.Ino) string {
 	return ""
 }
 
-// eachLoss calls fn for the entries whose keys follow after, until it returns false.
-func eachLoss(tx *Tx, after []byte, fn func(key []byte, l *Loss) bool) {
-	tx.scan(slices.Concat([]byte{record.TabLoss}, after, []byte{0}), []byte{record.TabLoss + 1}, func(k, raw []byte) bool {
+// eachLoss calls fn for the entries between two cursors, until it returns false. An empty cursor
+// stands for that end of the record.
+func eachLoss(tx *Tx, after, until []byte, fn func(key []byte, l *Loss) bool) {
+	from, to := []byte{record.TabLoss, 1}, []byte{record.TabLoss + 1}
+	if len(after) > 0 && after[0] > 0 {
+		from = slices.Concat([]byte{record.TabLoss}, after, []byte{0})
+	}
+	if len(until) > 0 {
+		to = slices.Concat([]byte{record.TabLoss}, until, []byte{0})
+	}
+	if bytes.Compare(from, to) < 0 {
+		scanLosses(tx, from, to, fn)
+	}
+}
+
+func scanLosses(tx *Tx, from, to []byte, fn func(key []byte, l *Loss) bool) {
+	tx.scan(from, to, func(k, raw []byte) bool {
 		var l Loss
 		if err := wire.Unmarshal(raw, l.Fields); err != nil {
 			tx.fail(honeyant.E("meta.Losses", honeyant.Corrupt, record.KeyString(k), err))
@@ -150,6 +180,7 @@ func eachLoss(tx *Tx, after []byte, fn func(key []byte, l *Loss) bool) {
 // ListLosses returns a page of the record of losses. Below level 4 it is empty.
 type ListLosses struct {
 	After []byte // LossesReply.Next; empty at first
+	Sums  bool   // return one sum for each kind instead
 }
 
 // Code implements Op.
@@ -158,16 +189,24 @@ func (*ListLosses) Code() Code { return CodeListLosses }
 func (*ListLosses) newReply() *LossesReply { return new(LossesReply) }
 
 // Fields implements Op.
-func (o *ListLosses) Fields(c *wire.Codec) { c.Bytes(&o.After, 64) }
+func (o *ListLosses) Fields(c *wire.Codec) {
+	c.Bytes(&o.After, maxLossCursor)
+	c.Bool(&o.Sums)
+}
 
 func (o *ListLosses) eval(tx *Tx) (Reply, error) {
-	r := &LossesReply{Number: tx.count(record.CounterLoss)}
-	eachLoss(tx, o.After, func(key []byte, l *Loss) bool {
+	r := &LossesReply{Number: tx.count(record.CounterLoss), Unsought: tx.count(record.CounterUnsought)}
+	add := func(key []byte, l *Loss) bool {
 		if r.Losses = append(r.Losses, *l); len(r.Losses) == MaxLossBatch {
 			r.Next = bytes.Clone(key[1:])
 		}
 		return r.Next == nil
-	})
+	}
+	if o.Sums {
+		scanLosses(tx, record.LossSumKey(0), []byte{record.TabLoss, 1}, add)
+	} else {
+		eachLoss(tx, o.After, nil, add)
+	}
 	return r, nil
 }
 
@@ -176,19 +215,23 @@ type LossesReply struct {
 	Losses []Loss
 	Next   []byte // empty at the end
 	Number uint64 // of the record's last change
+	// Unsought changes whenever a loss comes without its path.
+	Unsought uint64
 }
 
 // Fields implements Reply.
 func (r *LossesReply) Fields(c *wire.Codec) {
 	lossList(c, &r.Losses)
-	c.Bytes(&r.Next, 64)
+	c.Bytes(&r.Next, maxLossCursor)
 	wire.Uint(c, &r.Number)
+	wire.Uint(c, &r.Unsought)
 }
 
 // AckLosses removes the entries that a person has seen, in steps. An entry that has changed since
 // then stays.
 type AckLosses struct {
-	Seen uint64 // LossesReply.Number of the first page
+	Seen         uint64 // LossesReply.Number of the first page
+	After, Until []byte // the cursors around those pages
 }
 
 // Code implements Op.
@@ -197,12 +240,16 @@ func (*AckLosses) Code() Code { return CodeAckLosses }
 func (*AckLosses) newReply() *MoreReply { return new(MoreReply) }
 
 // Fields implements Op.
-func (o *AckLosses) Fields(c *wire.Codec) { wire.Uint(c, &o.Seen) }
+func (o *AckLosses) Fields(c *wire.Codec) {
+	wire.Uint(c, &o.Seen)
+	c.Bytes(&o.After, maxLossCursor)
+	c.Bytes(&o.Until, maxLossCursor)
+}
 
 func (o *AckLosses) eval(tx *Tx) (Reply, error) {
 	const most = MaxTouched / 4
 	var seen []Loss
-	eachLoss(tx, nil, func(_ []byte, l *Loss) bool {
+	eachLoss(tx, o.After, o.Until, func(_ []byte, l *Loss) bool {
 		if l.Number <= o.Seen {
 			seen = append(seen, *l)
 		}
@@ -212,6 +259,13 @@ func (o *AckLosses) eval(tx *Tx) (Reply, error) {
 		tx.del(l.Key())
 		if listed := record.CounterListed(l.Kind); !l.Rest {
 			tx.setCount(listed, max(1, tx.count(listed))-1)
+		}
+		var sum Loss
+		if key := record.LossSumKey(l.Kind); tx.load(key, sum.Fields) && sum.Count > l.Count {
+			sum.Count -= l.Count
+			tx.store(key, sum.Fields)
+		} else {
+			tx.del(key)
 		}
 	}
 	return &MoreReply{More: len(seen) == most}, nil

@@ -27,6 +27,9 @@ func converse(t *testing.T, answers map[string]any, typed, args string) (called 
 			mu.Lock()
 			defer mu.Unlock()
 			called = append(called, name)
+			if next, ok := answer.(func() any); ok {
+				return next(), nil
+			}
 			return answer, nil
 		}
 	}

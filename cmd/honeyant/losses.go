@@ -5,6 +5,7 @@ package main
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"fmt"
 	"io"
 	"os"
@@ -21,7 +22,7 @@ import (
 func newLosses(o *options) *cobra.Command {
 	c := &cobra.Command{
 		Use: "losses", Short: "List what the colony has given up", Args: cobra.NoArgs,
-		Long: "Lists the losses that nobody has acknowledged, the oldest first. Paths begin at the root of the volume.\n\n" +
+		Long: "Lists the losses that nobody has acknowledged, the oldest first (in each page of 8,192). Paths begin at the root of the volume.\n\n" +
 			"  write     a machine accepted changes and could not store them\n" +
 			"  sync-log  the last second of a file that was synced often may be missing\n" +
 			"  trash     deleted files of this directory left the trash early\n" +
@@ -45,49 +46,87 @@ func newLosses(o *options) *cobra.Command {
 	return c
 }
 
+// listLosses goes page by page, and acknowledges only what it could print.
 func listLosses(ctx context.Context, o *options, ack bool) error {
-	var list admin.LossList
-	if err := o.client().Call(ctx, "losses.ls", nil, &list); err != nil {
-		return err
-	}
-	var text strings.Builder
-	if !o.json {
-		showLosses(&text, &list)
-	} else if err := command.PrintJSON(&text, list); err != nil {
-		return err
-	}
-	if _, err := io.WriteString(os.Stdout, text.String()); err != nil { // what nobody got stays on record
-		return err
-	}
-	last := "When you have dealt with them: honeyant losses ack"
-	if ack && len(list.Losses) > 0 {
-		if err := o.client().Call(ctx, "losses.ack", list.Seen, nil); err != nil {
+	var page admin.LossList
+	printed := 0
+	for more := true; more; more = len(page.Seen.Next) > 0 {
+		last := page.Seen
+		page = admin.LossList{}
+		if err := o.client().Call(ctx, "losses.ls", last, &page); err != nil {
 			return err
 		}
-		last = "The losses above are acknowledged."
+		var text strings.Builder
+		if !o.json {
+			showLosses(&text, &page, printed)
+		} else if err := encodeLosses(&text, page, printed); err != nil {
+			return err
+		}
+		if _, err := io.WriteString(os.Stdout, text.String()); err != nil {
+			return err
+		}
+		if printed += len(page.Losses); ack && len(page.Losses) > 0 {
+			if err := o.client().Call(ctx, "losses.ack", page.Seen, nil); err != nil {
+				return err
+			}
+		}
 	}
-	if !o.json && len(list.Losses) > 0 {
-		fmt.Println(last)
+	switch {
+	case o.json || printed == 0:
+	case ack:
+		fmt.Println("The losses above are acknowledged.")
+	default:
+		fmt.Println("When you have dealt with them: honeyant losses ack")
 	}
-	if list.Unreached != "" {
+	if page.Unreached != "" {
 		return command.Silent(command.Unreachable)
 	}
 	return nil
 }
 
-func showLosses(w io.Writer, list *admin.LossList) {
-	for i := range list.Losses {
-		l := &list.Losses[i]
+// encodeLosses writes a page's part of one JSON document, which may not fit into memory.
+func encodeLosses(w *strings.Builder, page admin.LossList, printed int) error {
+	var frame strings.Builder
+	all := page.Losses
+	page.Losses = []admin.Loss{}
+	if err := command.PrintJSON(&frame, page); err != nil {
+		return err
+	}
+	head, tail, _ := strings.Cut(frame.String(), `"losses": [`)
+	if printed == 0 {
+		w.WriteString(head + `"losses": [`)
+	}
+	for i, l := range all {
+		text, err := json.Marshal(l)
+		if err != nil {
+			return err
+		}
+		if printed+i > 0 {
+			w.WriteByte(',')
+		}
+		fmt.Fprintf(w, "\n    %s", text)
+	}
+	if len(page.Seen.Next) == 0 {
+		w.WriteString(tail)
+	}
+	return nil
+}
+
+func showLosses(w io.Writer, page *admin.LossList, printed int) {
+	for i := range page.Losses {
+		l := &page.Losses[i]
 		fmt.Fprintf(w, "%s  %-8s  %s\n", l.Last.Local().Format(time.DateTime), l.Kind, command.Clean(lossText(l)))
 	}
 	switch {
-	case list.Unreached != "":
-		fmt.Fprintf(w, "The colony's record cannot be read now: %s\n", command.Clean(list.Unreached))
-	case len(list.Losses)+len(list.Elsewhere) == 0:
+	case len(page.Seen.Next) > 0:
+		return
+	case page.Unreached != "":
+		fmt.Fprintf(w, "The colony's record cannot be read now: %s\n", command.Clean(page.Unreached))
+	case printed+len(page.Losses)+len(page.Elsewhere) == 0:
 		fmt.Fprintln(w, "No loss is on record.")
 	}
-	if len(list.Elsewhere) > 0 {
-		fmt.Fprintf(w, "Further losses are held by %s. Run this command there.\n", strings.Join(list.Elsewhere, ", "))
+	if len(page.Elsewhere) > 0 {
+		fmt.Fprintf(w, "Further losses are held by %s. Run this command there.\n", strings.Join(page.Elsewhere, ", "))
 	}
 }
 

@@ -3,6 +3,8 @@
 package main
 
 import (
+	"encoding/json"
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -32,6 +34,28 @@ func TestLossesAreShownBeforeTheyAreAcknowledged(t *testing.T) {
 		called, text, code := converse(t, answers, "", c.args)
 		if code != c.code || slices.Contains(called, "losses.ack") != c.acks || !strings.Contains(text, c.says) || strings.Contains(text, "\x1b") || strings.Contains(text, "All is well") {
 			t.Errorf("%s: exit code %d after %q:\n%s", c.args, code, called, text)
+		}
+	}
+}
+
+func TestPagesOfLossesMakeOneList(t *testing.T) {
+	for _, args := range []string{"losses ack", "losses ack --json"} {
+		pages := []admin.LossList{
+			{Losses: []admin.Loss{{Path: "/a"}, {Path: "/b"}}, Seen: admin.LossMark{Next: []byte{1}}},
+			{Losses: []admin.Loss{{Path: "/c"}}, Seen: admin.LossMark{Next: []byte{2}}},
+			{},
+		}
+		next := func() (page any) {
+			page, pages = pages[0], pages[1:]
+			return page
+		}
+		called, text, code := converse(t, map[string]any{"losses.ls": next, "losses.ack": admin.None{}}, "", args)
+		if code != 0 || fmt.Sprint(called) != "[losses.ls losses.ack losses.ls losses.ack losses.ls]" || !strings.Contains(text, "/c") || strings.Contains(text, "No loss") {
+			t.Errorf("%s: exit code %d after %q:\n%s", args, code, called, text)
+		}
+		var whole admin.LossList
+		if err := json.Unmarshal([]byte(text), &whole); strings.HasSuffix(args, "json") && (err != nil || len(whole.Losses) != 3) {
+			t.Errorf("%v:\n%s", err, text)
 		}
 	}
 }

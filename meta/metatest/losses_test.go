@@ -60,8 +60,45 @@ func TestLossesMergeAndStayUntilTheyAreSeen(t *testing.T) {
 	}
 }
 
+func (w *tree) sums() (text string) {
+	for _, l := range own(w, &meta.ListLosses{Sums: true}).Losses {
+		text += fmt.Sprintln(l.Kind, l.Count, l.Path, l.At.Sec)
+	}
+	return text
+}
+
+func TestEachLossOfAFloodHasItsPath(t *testing.T) {
+	w := newTree(t, 1)
+	const n = limit.MaxLosses + 100
+	for i := range n {
+		w.note(meta.Loss{Kind: meta.LossStore, Path: fmt.Sprint("/", i), At: honeyant.Time{Sec: 100}})
+	}
+	w.note(meta.Loss{Kind: meta.LossStore, Path: "/7", At: honeyant.Time{Sec: 90}}, meta.Loss{Kind: meta.LossLog, Path: "/db", At: honeyant.Time{Sec: 80}})
+	if all, _ := w.losses(); len(all) != n+1 || all[fmt.Sprint("store /", n-1)].At.Sec != 100 || w.sums() != "sync-log 1 /db 80\nstore 1101 /7 100\n" {
+		t.Fatalf("%d entries, and the sums:\n%s", len(all), w.sums())
+	}
+
+	first := own(w, &meta.ListLosses{})
+	second := own(w, &meta.ListLosses{After: first.Next})
+	own(w, &meta.AckLosses{Seen: second.Number, After: first.Next, Until: second.Next})
+	all, seen := w.losses()
+	left := uint64(0)
+	for _, l := range all {
+		left += l.Count
+	}
+	for _, l := range second.Losses {
+		if _, there := all["store "+l.Path]; there || len(all) != n+1-meta.MaxLossBatch || !strings.Contains(w.sums(), fmt.Sprint("store ", left-1, " ")) {
+			t.Fatalf("after the second page was acknowledged: %d entries, %s is there: %v, and the sums:\n%s", len(all), l.Path, there, w.sums())
+		}
+	}
+	if w.acknowledge(seen); w.sums() != "" {
+		t.Error(w.sums())
+	}
+}
+
 func TestAFloodOfLossesIsCountedAndHidesNoOtherKind(t *testing.T) {
 	w := newTree(t, 1)
+	w.Env.Full = true
 	for round := range 2 { // an acknowledgement makes room again
 		for i := range limit.MaxLosses + 100 {
 			w.note(meta.Loss{Kind: meta.LossTrash, Path: fmt.Sprint("/", round, "/", i), Count: 10_000, Bytes: 1})
@@ -113,6 +150,10 @@ func TestLossesGetTheirPaths(t *testing.T) {
 		if l := all["write "+path]; l.Count != 1 || l.Unsought() || len(all) != 6 || now != seen {
 			t.Errorf("%s: %+v", path, all)
 		}
+	}
+	w.note(meta.Loss{Kind: meta.LossLog, Ino: opened})
+	if own(w, &meta.NoteLosses{Sought: true, Losses: []meta.Loss{{Kind: meta.LossLog, Ino: opened, Path: "/d/opened"}}}); !strings.Contains(w.sums(), "sync-log 1 /d/opened") {
+		t.Error(w.sums())
 	}
 }
 

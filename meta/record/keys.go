@@ -47,7 +47,7 @@ const (
 	TabNode    = 'n' // node -> nodeRecord
 	TabStore   = 'r' // store -> storeRecord
 	TabToken   = 'k' // hash -> Token
-	TabLoss    = 'X' // kind, hash -> Loss
+	TabLoss    = 'X' // kind, hash -> Loss; 0, kind -> the sum
 	TabSetting = 'z' // name -> value
 	TabCounter = 'a' // name -> last number used
 	TabApplied = 'A' // -> appliedRecord: index, epoch, seq (M1, M3)

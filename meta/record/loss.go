@@ -118,6 +118,10 @@ func (l *Loss) Key() []byte {
 	return append(key, sum[:16]...)
 }
 
+// LossSumKey returns the key of a kind's sum. That is a copy of the entry that changed last, with
+// the count of all entries and the latest time.
+func LossSumKey(k LossKind) []byte { return append(NewKey(TabLoss, 2), 0, byte(k)) }
+
 // Fold turns the loss into a part of its kind's rest.
 func (l *Loss) Fold() {
 	if !path.IsAbs(l.Path) {
@@ -167,6 +171,9 @@ func (e Early) Cause() string {
 
 // CounterLoss numbers the changes of the record of losses.
 const CounterLoss = "loss"
+
+// CounterUnsought counts the losses that came without their paths.
+const CounterUnsought = "loss.unsought"
 
 // CounterListed names the counter of the entries of a kind, without its Rest.
 func CounterListed(k LossKind) string { return CounterLoss + "." + k.String() }

@@ -28,6 +28,8 @@ const (
 	lossAge = 24 * time.Hour
 	// shownLosses is how many of them it lists.
 	shownLosses = 3
+	// lossPage is how many entries of the record are in memory at a time.
+	lossPage = 64 * meta.MaxLossBatch
 	// recordDeadline bounds the wait for the record of losses.
 	recordDeadline = 10 * time.Second
 	// searchPatience is how long a list waits for paths that the leader is looking for.
@@ -45,18 +47,19 @@ type losses struct {
 	holders func(context.Context) map[honeyant.NodeID]int
 }
 
-// recorded reads the colony's record, as lossbook.Read does.
-func (lo *losses) recorded(ctx context.Context, upTo meta.LossKind) ([]meta.Loss, uint64, error) {
+// recorded reads a page of the colony's record.
+func (lo *losses) recorded(ctx context.Context, after []byte) (meta.LossesReply, error) {
 	if lo.level() < feature.Losses {
-		return nil, 0, nil
+		return meta.LossesReply{}, nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, recordDeadline)
 	defer cancel()
-	return lossbook.Read(ctx, lo.meta, upTo)
+	return lossbook.Read(ctx, lo.meta, after, lossPage, nil)
 }
 
-func (lo *losses) list(ctx context.Context, _ admin.None) (admin.LossList, error) {
-	list := admin.LossList{Losses: []admin.Loss{}}
+// list returns the page that follows a mark. The first page also has what this machine holds.
+func (lo *losses) list(ctx context.Context, last admin.LossMark) (admin.LossList, error) {
+	list := admin.LossList{Losses: []admin.Loss{}, Seen: admin.LossMark{After: last.Next}}
 	// What is delivered meanwhile must show, so the holders come before the record.
 	for _, id := range slices.Sorted(maps.Keys(lo.holders(ctx))) {
 		if id != lo.self {
@@ -65,9 +68,11 @@ func (lo *losses) list(ctx context.Context, _ admin.None) (admin.LossList, error
 	}
 	var held, all []meta.Loss
 	for began := time.Now(); ; {
-		var err error
-		held, list.Seen.Held = lo.book.Held()
-		if all, list.Seen.Record, err = lo.recorded(ctx, 0); err != nil {
+		if len(last.Next) == 0 {
+			held, list.Seen.Held = lo.book.Held()
+		}
+		page, err := lo.recorded(ctx, last.Next)
+		if all, list.Seen.Record, list.Seen.Next = page.Losses, page.Number, page.Next; err != nil {
 			if list.Unreached = honeyant.Plain(err); errors.Is(err, context.DeadlineExceeded) {
 				list.Unreached = "no leader answers"
 			}
@@ -97,14 +102,19 @@ func (lo *losses) count(ctx context.Context) (n uint64, err error) {
 	for _, held := range lo.holders(ctx) {
 		n += uint64(held)
 	}
-	all, _, err := lo.recorded(ctx, 0)
-	return n + countLosses(all), err
+	if lo.level() < feature.Losses {
+		return n, nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, recordDeadline)
+	defer cancel()
+	_, recorded, err := sumLosses(ctx, lo.meta)
+	return n + recorded, err
 }
 
 // acknowledge removes the losses of a list. Those that came or changed since then stay.
 func (lo *losses) acknowledge(ctx context.Context, seen admin.LossMark) (admin.None, error) {
 	for more := seen.Record > 0; more; {
-		r, err := meta.Do(ctx, lo.meta, &meta.AckLosses{Seen: seen.Record})
+		r, err := meta.Do(ctx, lo.meta, &meta.AckLosses{Seen: seen.Record, After: seen.After, Until: seen.Next})
 		if err != nil {
 			return admin.None{}, err
 		}
@@ -139,8 +149,8 @@ func (lo *losses) lostWrites(ctx context.Context, s *admin.Status) (list []admin
 	defer cancel()
 	all, _ := lo.book.Held()
 	if slices.ContainsFunc(s.Findings, func(f admin.Finding) bool { return f.Key == "loss/"+meta.LossWrite.String() }) {
-		recorded, _, _ := lo.recorded(ctx, meta.LossWrite) // the finding says enough without them
-		all = append(all, recorded...)
+		page, _ := lo.recorded(ctx, nil) // writes come first; the finding says enough without them
+		all = append(all, page.Losses...)
 	}
 	slices.SortStableFunc(all, func(a, b meta.Loss) int { return b.At.Std().Compare(a.At.Std()) })
 	for _, l := range all {
@@ -204,16 +214,12 @@ func newestLoss(all []meta.Loss) meta.Loss {
 
 // sumLosses sums up the colony's record by kind.
 func sumLosses(ctx context.Context, d meta.Doer) (sums []alerts.Recorded, total uint64, err error) {
-	all, _, err := lossbook.Read(ctx, d, 0)
-	total = countLosses(all)
-	for len(all) > 0 {
-		n := slices.IndexFunc(all, func(l meta.Loss) bool { return l.Kind != all[0].Kind })
-		if n < 0 {
-			n = len(all)
-		}
-		l := newestLoss(all[:n])
-		sums = append(sums, alerts.Recorded{Kind: l.Kind, Count: countLosses(all[:n]), Last: l.At.Std(), Newest: knownPath(&l), Detail: l.Detail})
-		all = all[n:]
+	r, err := meta.Do(ctx, d, &meta.ListLosses{Sums: true})
+	if err != nil {
+		return nil, 0, err
 	}
-	return sums, total, err
+	for _, l := range r.Losses {
+		sums = append(sums, alerts.Recorded{Kind: l.Kind, Count: l.Count, Last: l.At.Std(), Newest: knownPath(&l), Detail: l.Detail})
+	}
+	return sums, countLosses(r.Losses), nil
 }

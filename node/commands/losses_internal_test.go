@@ -1,14 +1,22 @@
 package commands
 
 import (
+	"context"
+	"fmt"
+	"log/slog"
 	"strings"
 	"testing"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/alerts"
 	"github.com/honeyant/honeyant/internal/records/lossbook"
+	"github.com/honeyant/honeyant/internal/util/feature"
+	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/metatest"
+	"github.com/honeyant/honeyant/rpc/wire"
 )
 
 func noLosses() *losses { return &losses{book: lossbook.Open(lossbook.Options{FS: vfs.NewMem()})} }
@@ -45,5 +53,46 @@ func TestSentencesOfAnOlderLeaderStay(t *testing.T) {
 	judgeHere(&s, &alerts.Facts{})
 	if s.Health != "degraded" || len(s.Summary) != 2 || !strings.HasPrefix(s.Headline, "n2 (bob) is down. ") {
 		t.Errorf("%s, %q, %q", s.Health, s.Headline, s.Summary)
+	}
+}
+
+type bareMeta struct{ *metatest.Bare }
+
+func (b bareMeta) Do(_ context.Context, op meta.Op) (meta.Reply, error) { return b.Bare.Do(op) }
+
+// A machine loses more files at once than a page has. Each keeps its path on the way to the person.
+func TestThousandsOfLossesAreListedAndAcknowledgedByPages(t *testing.T) {
+	const n = lossPage + 500
+	colony := bareMeta{metatest.NewBare(t, nil)}
+	colony.Env.Level = feature.Losses
+	lo := noLosses()
+	lo.meta, lo.log, lo.level = colony, slog.New(slog.DiscardHandler), func() wire.Level { return feature.Losses }
+	lo.holders = func(context.Context) map[honeyant.NodeID]int { return nil }
+	machine := noLosses().book
+	for i := range n {
+		machine.Note(meta.Loss{Kind: meta.LossWrite, Path: fmt.Sprint("/mail/", i)})
+	}
+	held, _ := machine.Held()
+	for _, l := range held {
+		metatest.OK(t, colony, &meta.NoteLosses{Losses: []meta.Loss{l}})
+	}
+	paths := map[string]bool{}
+	for last := (admin.LossMark{}); len(paths) == 0 || len(last.Next) > 0; {
+		page, err := lo.list(t.Context(), last)
+		if last = page.Seen; err != nil || len(page.Losses) == 0 || len(page.Losses) > lossPage {
+			t.Fatalf("a page of %d: %v", len(page.Losses), err)
+		}
+		for _, l := range page.Losses {
+			paths[l.Path] = true
+		}
+		if _, err := lo.acknowledge(t.Context(), page.Seen); err != nil {
+			t.Fatal(err)
+		}
+		if left, err := lo.count(t.Context()); err != nil || left != uint64(n-len(paths)) {
+			t.Fatalf("%d paths were listed, and %d losses are left: %v", len(paths), left, err)
+		}
+	}
+	if len(paths) != n {
+		t.Errorf("%d paths of %d", len(paths), n)
 	}
 }

@@ -22,7 +22,7 @@ type lossSearch struct {
 	tracker tracker
 	fsck    *fsckCommands
 
-	done    uint64 // the record's number when nothing was left to look for
+	done    uint64 // LossesReply.Unsought when nothing was left to look for
 	entries []meta.Loss
 	paths   map[honeyant.Ino]string
 	cursor  []byte
@@ -63,13 +63,14 @@ func (s *lossSearch) step(ctx context.Context, _ *worker.Pace) (more bool, err e
 
 // begin chooses what to look for: the paths of all inodes, or else the files of a removed machine.
 func (s *lossSearch) begin(ctx context.Context) error {
-	head, err := meta.Do(ctx, applied{s.state}, &meta.ListLosses{After: []byte{0xff}})
-	if err != nil || head.Number == s.done {
+	head, err := meta.Do(ctx, applied{s.state}, &meta.ListLosses{Sums: true})
+	if err != nil || head.Unsought == s.done {
 		return err
 	}
-	all, number, err := lossbook.Read(ctx, applied{s.state}, 0)
-	if all = slices.DeleteFunc(all, func(l meta.Loss) bool { return !l.Unsought() }); len(all) == 0 {
-		s.done = number
+	part, err := lossbook.Read(ctx, applied{s.state}, nil, lossPage, (*meta.Loss).Unsought)
+	all := part.Losses
+	if len(all) == 0 {
+		s.done = part.Unsought
 		return err
 	}
 	s.paths = map[honeyant.Ino]string{}

@@ -72,7 +72,7 @@ func (b *Book) Note(losses ...meta.Loss) {
 	defer b.mu.Unlock()
 	for _, l := range losses {
 		l.Complete(honeyant.TimeOf(time.Now()))
-		if _, there := b.held[string(l.Key())]; !there && b.listed[l.Kind] >= limit.MaxLosses {
+		if _, there := b.held[string(l.Key())]; !there && b.listed[l.Kind] >= limit.MaxHeldLosses {
 			l.Fold()
 		}
 		key := string(l.Key())
@@ -234,25 +234,23 @@ func (b *Book) delivered(batch []meta.Loss) {
 	}
 }
 
-// Read returns the colony's record up to and including a kind, or all of it if that is 0. number is
-// for meta.AckLosses.
-func Read(ctx context.Context, d meta.Doer, upTo meta.LossKind) (all []meta.Loss, number uint64, err error) {
-	for after := []byte(nil); ; {
+// Read returns a part of the colony's record: the entries after a cursor that keep accepts, until
+// it has at least most. The numbers are those from before the first entry was read.
+func Read(ctx context.Context, d meta.Doer, after []byte, most int, keep func(*meta.Loss) bool) (part meta.LossesReply, err error) {
+	for first := true; first || len(part.Next) > 0 && len(part.Losses) < most; first = false {
 		page, err := meta.Do(ctx, d, &meta.ListLosses{After: after})
 		if err != nil {
-			return nil, 0, err
+			return meta.LossesReply{}, err
 		}
-		if after == nil {
-			number = page.Number
+		if first {
+			part.Number, part.Unsought = page.Number, page.Unsought
 		}
 		for _, l := range page.Losses {
-			if upTo != 0 && l.Kind > upTo {
-				return all, number, nil
+			if keep == nil || keep(&l) {
+				part.Losses = append(part.Losses, l)
 			}
-			all = append(all, l)
 		}
-		if after = page.Next; len(after) == 0 {
-			return all, number, nil
-		}
+		after, part.Next = page.Next, page.Next
 	}
+	return part, nil
 }

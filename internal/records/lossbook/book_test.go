@@ -78,7 +78,7 @@ func TestALossIsKeptUntilItIsDeliveredOnce(t *testing.T) {
 			b.Note(meta.Loss{Kind: meta.LossWrite, Path: "/a", Bytes: 1})
 		}
 		time.Sleep(time.Minute)
-		if all, _, err := Read(t.Context(), c, 0); err != nil || len(all) != 1 || all[0].Bytes != 21 || all[0].Count != 21 {
+		if all, err := Read(t.Context(), c, nil, 2, nil); err != nil || len(all.Losses) != 1 || all.Losses[0].Bytes != 21 || all.Losses[0].Count != 21 {
 			t.Errorf("%+v, %v", all, err)
 		}
 		if left := paths(b) + paths(afterPowerCut(fs)); left != "" {
@@ -112,11 +112,11 @@ func TestAFullDiskStopsNothing(t *testing.T) {
 func TestTheBookIsBoundedAndForgetsOnlyWhatWasSeen(t *testing.T) {
 	fs := vfs.NewCrashableMem()
 	b := Open(Options{FS: fs, Dir: "/"})
-	for i := range 3 * limit.MaxLosses {
+	for i := range 3 * limit.MaxHeldLosses {
 		b.Note(meta.Loss{Kind: meta.LossTrash, Path: fmt.Sprint("/mail/", i/100, "/", i)})
 	}
 	all, seen := b.Held()
-	if rest := all[len(all)-1]; len(all) != limit.MaxLosses+1 || !rest.Rest || rest.Path != "/mail" || rest.Count != 2*limit.MaxLosses {
+	if rest := all[len(all)-1]; len(all) != limit.MaxHeldLosses+1 || !rest.Rest || rest.Path != "/mail" || rest.Count != 2*limit.MaxHeldLosses {
 		t.Errorf("%d entries, the last is %+v", len(all), rest)
 	}
 	b.Note(meta.Loss{Kind: meta.LossWrite, Path: "/late"})

@@ -24,7 +24,7 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 func fileFields(all *[]meta.Loss) func(*wire.Codec) {
 	return func(c *wire.Codec) {
 		record.Version(c, "losses")
-		wire.Slice(c, all, 256*(limit.MaxLosses+1), func(c *wire.Codec, l *meta.Loss) { l.Listed(c) })
+		wire.Slice(c, all, 256*(limit.MaxHeldLosses+1), func(c *wire.Codec, l *meta.Loss) { l.Listed(c) })
 	}
 }
 

@@ -28,8 +28,11 @@ const (
 // million files that each had a directory of their own.
 const MaxTrash = 30_000_000
 
-// MaxLosses bounds the entries of each kind that the record of losses lists. It counts the rest.
-const MaxLosses = 1000
+// Losses of a kind beyond these share one entry.
+const (
+	MaxLosses     = 1000   // in the colony's record, while the metadata's disk is full
+	MaxHeldLosses = 20_000 // that a machine has not delivered: more files than its journal covers
+)
 
 const newColony = "copy the files to a new colony with `honeyant cp -r`"
 
