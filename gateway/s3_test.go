@@ -4,6 +4,7 @@ import (
 	"io"
 	"net/http"
 	"os"
+	"strings"
 	"testing"
 	"time"
 
@@ -33,4 +34,21 @@ func TestAnS3DownloadEndsWithItsKey(t *testing.T) {
 	if !late.Stop() || resp.StatusCode != http.StatusOK {
 		t.Errorf("the download went on: %s", resp.Status)
 	}
+}
+
+func TestARunningGatewayExpiresObjects(t *testing.T) {
+	h := newHouse(t, "", "")
+	old := time.Now().AddDate(0, 0, -10)
+	check(t, os.Chtimes(h.top+"/team/plan", old, old))
+	const rules = "<LifecycleConfiguration><Rule><Prefix>pl</Prefix><Status>Enabled</Status><Expiration><Days>1</Days></Expiration></Rule></LifecycleConfiguration>"
+	r, err := http.NewRequest("PUT", "http://"+h.drive+"/team?lifecycle", strings.NewReader(rules))
+	check(t, err)
+	r.Header.Set("X-Amz-Content-Sha256", "UNSIGNED-PAYLOAD")
+	check(t, v4.NewSigner().SignHTTP(t.Context(), aws.Credentials{AccessKeyID: anna, SecretAccessKey: "secret"}, r, "UNSIGNED-PAYLOAD", "s3", "us-east-1", time.Now()))
+	resp, err := http.DefaultClient.Do(r)
+	check(t, err)
+	if resp.Body.Close(); resp.StatusCode != http.StatusOK {
+		t.Fatal(resp.Status)
+	}
+	until(t, "the object expires", time.Minute, func() bool { _, err := os.Stat(h.top + "/team/plan"); return os.IsNotExist(err) })
 }

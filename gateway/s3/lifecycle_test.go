@@ -165,6 +165,33 @@ func TestUnfinishedUploadsEndByTheirRule(t *testing.T) {
 	s.same(code(parts(ruled))+code(parts(free)), "NoSuchUploadOK")
 }
 
+func TestASweepWritesThroughNoLink(t *testing.T) {
+	for _, link := range []func(string, string) error{os.Link, func(_, name string) error { return os.Symlink("../precious", name) }} {
+		s := serve(t)
+		s.put("precious", "bytes")
+		s.putRules(expiring("logs/", 3))
+		must(0, os.Remove(s.path(planName)))
+		must(0, link(s.path("precious"), s.path(planName)))
+		s.sweepAt(third, nil)
+		s.same(s.read("precious"), "bytes")
+	}
+}
+
+func TestRulesReachOtherOwnersOnlyIfRootHasSetThem(t *testing.T) {
+	if os.Geteuid() != 0 {
+		t.Skip("needs root")
+	}
+	for mode, want := range map[os.FileMode]string{0o755: "NoSuchKey", 0o775: "old", 0o775 | os.ModeSticky: "NoSuchKey"} {
+		s := serve(t)
+		s.putOld("own/a", "other/a")
+		must(0, os.Chown(s.path("other"), 1234, 1234))
+		must(0, os.Chmod(s.path("."), mode))
+		s.putRules(expiring("", 3))
+		s.sweepAt(third, nil)
+		s.same(s.read("own/a")+" "+s.read("other/a"), "NoSuchKey "+want)
+	}
+}
+
 func expireIntoTheTrash(t *testing.T, p pair) {
 	long := "dir/" + strings.Repeat("x", 255)
 	p.a.putOld("dir/film", long, "kept")

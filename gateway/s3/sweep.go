@@ -157,8 +157,8 @@ func (s *sweep) descend(in *access.View, key string) (gone bool, err error) {
 	}
 	defer dir.Close()
 	// Whoever may write the bucket's directory can set its rules, and must not reach into other
-	// people's directories by that.
-	onlyRoot := s.bucket.Uid == 0 && s.bucket.Mode&0o022 == 0
+	// people's directories by that. With the sticky bit, only its owner can (xattr(7)).
+	onlyRoot := s.bucket.Uid == 0 && (s.bucket.Mode&0o022 == 0 || s.bucket.Mode&syscall.S_ISVTX != 0)
 	if !onlyRoot && dir.info.Sys().(*syscall.Stat_t).Uid != s.bucket.Uid || here.Name() != path.Join(in.Name(), name) {
 		return false, nil
 	}
