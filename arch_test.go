@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
 	"unicode/utf8"
 )
@@ -64,8 +65,15 @@ type file struct {
 
 func goFiles(t *testing.T) []file {
 	t.Helper()
-	var all []file
-	err := filepath.WalkDir(".", func(path string, d fs.DirEntry, err error) error {
+	all, err := parseOnce()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return all
+}
+
+var parseOnce = sync.OnceValues(func() (all []file, err error) {
+	err = filepath.WalkDir(".", func(path string, d fs.DirEntry, err error) error {
 		if err != nil {
 			return err
 		}
@@ -83,7 +91,7 @@ func goFiles(t *testing.T) []file {
 			return err
 		}
 		fset := token.NewFileSet()
-		parsed, err := parser.ParseFile(fset, path, src, parser.ParseComments)
+		parsed, err := parser.ParseFile(fset, path, src, parser.ParseComments|parser.SkipObjectResolution)
 		if err != nil {
 			return err
 		}
@@ -94,11 +102,8 @@ func goFiles(t *testing.T) []file {
 		all = append(all, file{filepath.ToSlash(path), dir, strings.Split(string(src), "\n"), strings.Count(string(src), "\n"), parsed, fset})
 		return nil
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	return all
-}
+	return all, err
+})
 
 func isTest(f file) bool { return strings.HasSuffix(f.path, "_test.go") }
 
