@@ -58,7 +58,7 @@ func newRoot() *cobra.Command {
 			"system, and files survive the loss of a machine.\n\n" +
 			"To get started:\n" +
 			"  honeyant demo   try it on this machine\n" +
-			"  honeyant init   create a real colony",
+			"  honeyant up     create a real colony over ssh",
 	}
 	dir := os.Getenv("HONEYANT_DIR")
 	if dir == "" {
