@@ -23,18 +23,17 @@ const module = "github.com/honeyant/honeyant"
 // a second call quick.
 func Build(ctx context.Context, name, arch string) (string, error) {
 	file := name + "-linux-" + arch
-	path, err := build(ctx, name, arch, file)
+	path, err := source(ctx)
+	if err == nil {
+		path, err = build(ctx, path, name, arch, file)
+	}
 	if err != nil {
 		return "", fmt.Errorf("%s is not beside this program, and cannot be built: %w\nCopy it there from a release, or from bin/ after `make build`", file, err)
 	}
 	return path, nil
 }
 
-func build(ctx context.Context, name, arch, file string) (string, error) {
-	dir, err := source(ctx)
-	if err != nil {
-		return "", err
-	}
+func build(ctx context.Context, dir, name, arch, file string) (string, error) {
 	cache, err := os.UserCacheDir()
 	if err != nil {
 		return "", err
@@ -64,18 +63,23 @@ func source(ctx context.Context) (string, error) {
 		return "", errors.New("this program does not know where its source is")
 	}
 	dir := filepath.Join(file, "../../../..")
-	if version.Commit() == "unknown" {
-		return dir, nil
+	return dir, unchanged(ctx, dir, version.Commit(), slices.Contains(version.Build(), "vcs.modified=true"))
+}
+
+// unchanged checks that a checkout is at a commit, and has edits only if it had some then.
+func unchanged(ctx context.Context, dir, commit string, edited bool) error {
+	if commit == "unknown" {
+		return nil
 	}
 	head, err := output(exec.CommandContext(ctx, "git", "-C", dir, "rev-parse", "HEAD"))
 	if err != nil {
-		return "", err
+		return err
 	}
 	edits, err := output(exec.CommandContext(ctx, "git", "-C", dir, "status", "--porcelain"))
-	if err == nil && (head != version.Commit() || edits != "" && !slices.Contains(version.Build(), "vcs.modified=true")) {
+	if err == nil && (head != commit || edits != "" && !edited) {
 		err = fmt.Errorf("%s has changed since this program was built; run go install ./cmd/honeyant there again", dir)
 	}
-	return dir, err
+	return err
 }
 
 func output(cmd *exec.Cmd) (string, error) {
