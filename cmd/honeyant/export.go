@@ -14,10 +14,9 @@ import (
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/cmd/command"
 	"github.com/honeyant/honeyant/frontend/samba"
+	"github.com/honeyant/honeyant/internal/daemon/setup"
 	"github.com/honeyant/honeyant/node/exports"
 )
-
-const reloadSamba = "systemctl restart smbd"
 
 func newExport(o *options) *cobra.Command {
 	var e admin.Export
@@ -141,7 +140,7 @@ func exportRemove(o *options) *cobra.Command {
 			}
 			text := "Removed the export of " + command.Clean(e.Path) + "."
 			if slices.ContainsFunc(removed, func(e admin.Export) bool { return e.Protocol == exports.SMB }) {
-				text += " To disconnect its SMB clients: " + reloadSamba
+				text += " To disconnect its SMB clients: " + setup.ReloadSamba
 			}
 			return o.done(text)
 		},
@@ -190,7 +189,7 @@ func showNextSteps(w io.Writer, s *admin.ExportStatus) {
   smbpasswd -a USER     # for each user of this machine who may log in
 After each change:
   %s
-`, command.Clean(s.SMBConfig), command.Clean(exports.Quote("include = "+s.SMBConfig)), reloadSamba)
+`, command.Clean(s.SMBConfig), command.Clean(exports.Quote("include = "+s.SMBConfig)), setup.ReloadSamba)
 		return
 	}
 	text := "NFS has no passwords: root on these machines can act as any user of these files."

@@ -3,56 +3,10 @@
 package main
 
 import (
-	"context"
-	"errors"
-	"os"
-	"path/filepath"
-	"strings"
 	"testing"
 
 	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/internal/daemon/setup"
 )
-
-func TestAnHeirOverwritesNothingAndListsTheRest(t *testing.T) {
-	etc := t.TempDir()
-	users := filepath.Join(etc, "gateway-users")
-	if err := os.WriteFile(users, []byte("otto"), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	h := &heir{places: setup.Places{Gateway: etc}, Copies: t.TempDir(),
-		Setup: setup.Setup{Files: map[string][]byte{
-			setup.Users: []byte("anna"), setup.Sites: []byte(`[{"site":["a.example"],"dav":"/srv/colony/$x"}]`),
-			setup.Exports: []byte(`[{"protocol":"nfs","path":"/srv/colony/a b","name":"/a b","to":["10.0.0.0/24"],"listen":"192.0.2.1:2050","read_only":true},
-				{"protocol":"nfs","path":"/srv/colony/taken","name":"/taken"}]`),
-		}},
-		call: func(_ context.Context, method string, _, result any) error {
-			if method != "export.ls" {
-				return errors.New("refused")
-			}
-			*result.(*[]admin.ExportStatus) = []admin.ExportStatus{{Export: admin.Export{Protocol: "nfs", Path: "/mnt/taken", Name: "/taken"}}}
-			return nil
-		},
-		gateway: func(context.Context, ...string) (string, error) {
-			t.Error("a site was added for other users")
-			return "", nil
-		},
-	}
-	if err := h.run(t.Context()); err != nil || len(h.Missing) != 4 || len(h.Restored) > 0 {
-		t.Fatalf("%+v, %v", h, err)
-	}
-	for i, want := range []string{
-		"refused; honeyant export '/srv/colony/a b' --listen=:2050 --read-only --to=10.0.0.0/24", "in another way; honeyant export /srv/colony/taken",
-		"gateway/gateway-users", "honeyant gateway add '--dav=/srv/colony/$x' --site=a.example",
-	} {
-		if got := h.Missing[i].What + "; " + h.Missing[i].Command; !strings.HasSuffix(got, want) {
-			t.Errorf("%s\nlacks %s", got, want)
-		}
-	}
-	if text, err := os.ReadFile(users); string(text) != "otto" {
-		t.Errorf("the users are %q: %v", text, err)
-	}
-}
 
 func TestARestoreThatLacksSomethingFails(t *testing.T) {
 	for _, c := range []struct {

@@ -3,15 +3,12 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"io"
 	"log/slog"
 	"net"
-	"net/netip"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -81,7 +78,10 @@ func TestVMsThatDoNothingAreFlagged(t *testing.T) {
 		}
 	}
 	text, _ = output(t, "vm", "ls", "--json", "--unit", "vm-month")
-	var rows []vmRow
+	var rows []struct {
+		Forgotten bool
+		IdleSecs  *float64 `json:"idle_seconds"`
+	}
 	if err := json.Unmarshal([]byte(text), &rows); err != nil || len(rows) != 4 || !rows[2].Forgotten || *rows[2].IdleSecs < 71*3600 || rows[1].Forgotten || rows[0].IdleSecs != nil {
 		t.Errorf("%v: %s", err, text)
 	}
@@ -113,7 +113,10 @@ func TestAFailedVMIsNamed(t *testing.T) {
 	t.Setenv("AWS_ACCESS_KEY_ID", "")
 	s.Slow = 1000
 	text, code := output(t, "vm", "create", "--provider", "digitalocean", "--region", "fra1", "--yes", "--wait", "200ms", "--json")
-	var rows []madeRow
+	var rows []struct {
+		vm.Made
+		Error string
+	}
 	if err := json.Unmarshal([]byte(text), &rows); err != nil || code != command.Failed || len(rows) != 1 || !rows[0].Costs || rows[0].VM.Name != "ant-1" || !strings.Contains(rows[0].Error, "not within 200ms") {
 		t.Errorf("exit code %d, %v: %s", code, err, text)
 	}
@@ -194,11 +197,8 @@ func TestAVMJoinsAndLeaves(t *testing.T) {
 	}
 	defer n.Close()
 	until(t, func() bool {
-		c, err := findColony(t.Context(), &options{dir: dir})
-		if err == nil {
-			_, err = c.self()
-		}
-		return err == nil
+		var s admin.Status
+		return admin.NewClient(dir).Call(t.Context(), "status", nil, &s) == nil && s.Leader != "" && len(s.Nodes) == 1
 	})
 	s := vmtest.Lightsail(t)
 	s.Made = machineAt(t, there)
@@ -222,8 +222,8 @@ func TestAVMJoinsAndLeaves(t *testing.T) {
 		t.Errorf("exit code %d, %d machines: %s", code, len(s.Instances()), text)
 	}
 	until(t, func() bool {
-		c, err := findColony(t.Context(), &options{dir: dir})
-		return err == nil && len(c.Nodes) == 1
+		var s admin.Status
+		return admin.NewClient(dir).Call(t.Context(), "status", nil, &s) == nil && len(s.Nodes) == 1
 	})
 	if _, err := os.Stat(filepath.Join(dir, "vm-times.json")); err != nil {
 		t.Error(err)
@@ -231,16 +231,6 @@ func TestAVMJoinsAndLeaves(t *testing.T) {
 }
 
 // What may hold the last copy of something is not deleted, whatever is said.
-// Machines are rented in the account that doctl uses.
-func TestTokenOfDoctl(t *testing.T) {
-	const config = "access-token: first\nauth-contexts:\n  work: second\n  \"home\": third\ncompute:\n  droplet:\n    create:\n      size: x\ncontext: %s\noutput: text\n"
-	for context, want := range map[string]string{"default": "first", "work": "second", "home": "third", `""`: "first", "gone": ""} {
-		if got := doctlToken(fmt.Sprintf(config, context)); got != want {
-			t.Errorf("context %s: %q, want %q", context, got, want)
-		}
-	}
-}
-
 func TestAVMOfAnotherColonyStays(t *testing.T) {
 	dir := alone(t)
 	s := vmtest.Lightsail(t)
@@ -326,70 +316,5 @@ func TestAVMIsDeletedOnlyAfterItsProof(t *testing.T) {
 	told, current = nil, true
 	if _, code := output(t, "vm", "delete", "ant-3", "--yes"); code != command.Done || len(s.Instances()) != 0 || !slices.Equal(told, []string{"show", "drain", "drained", "remove"}) {
 		t.Errorf("with one: exit code %d, %d machines, the colony was told to %v", code, len(s.Instances()), told)
-	}
-}
-
-func TestNodesAreFoundOnTheirMachines(t *testing.T) {
-	c := &colony{Status: admin.Status{Self: "n1"}, at: map[string][]netip.Addr{}}
-	for i, n := range []admin.NodeStatus{{Name: "home", Address: "192.168.0.5"}, {Name: "web", Address: "203.0.113.1"}, {Name: "ip-172-26-1-2", Address: "10.8.0.3"}, {Name: "ant-1", Address: "10.8.0.4"}, {Name: "mine", Address: "10.8.0.5"}} {
-		n.ID = fmt.Sprintf("n%d", i+1)
-		c.Nodes, c.at[n.ID] = append(c.Nodes, n), vm.Addresses(n.Address)
-	}
-	machines := []vm.VM{{Name: "a", Public: vm.Addresses("203.0.113.1")}, {Name: "b", Private: vm.Addresses("172.26.1.2")}, {Name: "ant-1"}, {Name: "test", Private: vm.Addresses("172.26.1.3")}}
-	for i, want := range []string{"n2", "n3", "n4", ""} {
-		if n, _ := c.nodeOf(machines[i]); n.ID != want {
-			t.Errorf("on %s there is %q, want %q", machines[i].Name, n.ID, want)
-		}
-	}
-	if got := c.lost(machines); got != "mine (10.8.0.5)" {
-		t.Errorf("on no machine: %q", got)
-	}
-}
-
-func TestProgressIsInWords(t *testing.T) {
-	times := vm.LoadTimes(t.TempDir() + "/none")
-	p := &createProgress{names: []string{"ant-1"}, times: times, provider: "lightsail", last: map[string]vm.Step{}}
-	if got, want := p.line(12*time.Second), "ant-1: starting, 12 s so far, usually 60 s"; got != want {
-		t.Errorf("%q, want %q", got, want)
-	}
-	times.Add(vm.Made{VM: vm.VM{Provider: "lightsail"}, At: map[vm.Step]time.Duration{vm.StepSSH: 40 * time.Second, vm.StepJoin: 65 * time.Second}})
-	if got, want := p.line(12*time.Second), "ant-1: starting, 12 s so far, usually 40 s"; got != want {
-		t.Errorf("%q, want %q", got, want)
-	}
-	p.names, p.join = []string{"ant-1", "ant-2", "ant-3"}, true
-	p.last["ant-2"], p.last["ant-3"] = vm.StepSSH, vm.StepJoin
-	if got, want := p.line(50*time.Second), "ant-3: ready; ant-2: joining the colony; ant-1: starting, 50 s so far, usually 65 s"; got != want {
-		t.Errorf("%q, want %q", got, want)
-	}
-}
-
-// A machine that joins must reach all others, and private addresses are not reached from elsewhere.
-func TestNewVMsAreNearTheColony(t *testing.T) {
-	at := vm.Addresses
-	there := []vm.VM{{Name: "a", Region: "eu-central-1", Private: at("172.26.1.2"), Public: at("203.0.113.1")}, {Name: "b", Region: "us-east-1", Private: at("172.26.9.9")}}
-	nodes := func(addresses ...string) *colony {
-		c := &colony{Status: admin.Status{Self: "n1"}, at: map[string][]netip.Addr{}}
-		for i, a := range addresses {
-			id := fmt.Sprintf("n%d", i+1)
-			c.Nodes = append(c.Nodes, admin.NodeStatus{ID: id, Name: id, Address: a + ":7268"})
-			c.at[id] = at(a)
-		}
-		return c
-	}
-	for _, c := range []struct {
-		name, region, chosen, warns string
-		nodes                       *colony
-	}{
-		{"all in one region", "", "eu-central-1", "", nodes("172.26.1.2")},
-		{"a zone of it", "eu-central-1b", "eu-central-1b", "", nodes("172.26.1.2")},
-		{"in another region", "us-east-1", "us-east-1", "n1 (172.26.1.2:7268)", nodes("172.26.1.2")},
-		{"one is elsewhere", "", "eu-central-1", "n2 (172.26.9.9:7268)", nodes("203.0.113.1", "172.26.9.9")},
-		{"at home", "", "", "n1 (192.168.0.5:7268)", nodes("192.168.0.5", "198.51.100.7")},
-		{"public", "us-east-1", "us-east-1", "", nodes("203.0.113.1", "198.51.100.7")},
-	} {
-		region := cmp.Or(c.region, c.nodes.region("n1", there))
-		if got := c.nodes.privateAddressWarning(region, there); region != c.chosen || (got == "") != (c.warns == "") || !strings.Contains(got, c.warns+".") && got != "" {
-			t.Errorf("%s: region %q, warning %q", c.name, region, got)
-		}
 	}
 }

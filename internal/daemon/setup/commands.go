@@ -11,6 +11,9 @@ import (
 	"github.com/honeyant/honeyant/internal/ui/typed"
 )
 
+// ReloadSamba is the command that makes Samba read its shares again.
+const ReloadSamba = "systemctl restart smbd"
+
 var plainWord = regexp.MustCompile(`^[\pL\pN_./:,=@+-]+$`)
 
 // Line joins words to a line that a shell splits into the same words, and that steers no terminal.

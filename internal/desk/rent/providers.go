@@ -1,6 +1,6 @@
 //go:build !demo
 
-package main
+package rent
 
 import (
 	"github.com/honeyant/honeyant/vm/digitalocean"

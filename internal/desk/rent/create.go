@@ -1,4 +1,4 @@
-package main
+package rent
 
 import (
 	"cmp"
@@ -14,8 +14,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/spf13/cobra"
-
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/advice"
@@ -25,74 +23,33 @@ import (
 	"github.com/honeyant/honeyant/vm"
 )
 
-// createFlags are what is asked about new machines.
-type createFlags struct {
-	provider, plan, region, image, name string
-	count                               int
-	join                                bool
-	address, program, sum               string
-	zone, capacity, key                 string
-	sshPort                             uint16
-	wait                                time.Duration
-	yes                                 bool
-	money                               priceOptions
+// Request has the flags of `honeyant vm create`.
+type Request struct {
+	Provider, Plan, Region, Image, Name string
+	Count                               int
+	Join                                bool
+	Address, Program, Sum               string
+	Zone, Capacity, Key                 string
+	SSHPort                             uint16
+	Wait                                time.Duration
 }
 
-func vmCreate(o *options) *cobra.Command {
-	var f createFlags
-	c := &cobra.Command{
-		Use: "create", Short: "Rent machines, and optionally join them to the colony", Args: cobra.NoArgs,
-		Long: "Shows the price, asks for confirmation, and waits until ssh is ready. With --join, waits " +
-			"until the machine is in the colony.\n\n" +
-			"A new machine downloads honeyant from this daemon, verifies it and joins with a single-use " +
-			"token. It must be able to reach the addresses in `honeyant node ls`.\n\n" +
-			"On failure, lists any machines left running and exits with 1.",
-		Example: "  honeyant vm create --join\n  honeyant vm create --provider lightsail --plan nano --region eu-central-1 --count 3 --join\n  honeyant vm create --name test --yes",
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			_, unit, err := f.money.load(o)
-			if err != nil {
-				return err
-			}
-			return createVMs(cmd.Context(), o, &f, unit)
-		},
+func (f *Request) check() error {
+	if f.Count < 1 || f.Count > 20 {
+		return command.Usagef("--count must be 1 to 20, not %d", f.Count)
 	}
-	s := c.Flags()
-	s.StringVar(&f.provider, "provider", "", "lightsail or digitalocean (default: the one with credentials here)")
-	s.StringVar(&f.plan, "plan", "", "plan, as honeyant vm plans lists them (default: the cheapest with a public IPv4 address)")
-	s.StringVar(&f.region, "region", "", "region, such as eu-central-1 or fra1 (default: the account's usual one)")
-	s.StringVar(&f.image, "image", "", "image, as the provider calls it (default: Ubuntu 24.04)")
-	s.StringVar(&f.name, "name", "", "machine name, or a prefix for several (default: ant-1, ant-2 ...)")
-	s.IntVar(&f.count, "count", 1, "how many machines")
-	s.BoolVar(&f.join, "join", false, "make them members of this colony")
-	s.StringVar(&f.address, "address", "", "HOST:PORT at which new machines find the colony (default: this machine)")
-	s.StringVar(&f.program, "program", "", "URL to download honeyant from; must match this program's checksum or --sha256")
-	s.StringVar(&f.sum, "sha256", "", "checksum of the file at --program")
-	s.StringVar(&f.zone, "zone", "", "zone of the machines: copies go to different zones first")
-	s.StringVar(&f.capacity, "capacity", "", "how much of their disks to share, such as 15GiB (default: all but a reserve)")
-	s.StringVar(&f.key, "ssh-key", "", "ssh public key file (default: the first of ~/.ssh/id_*.pub)")
-	s.Uint16Var(&f.sshPort, "ssh-port", 22, "port of ssh in the image")
-	command.DurationVar(s, &f.wait, "wait", 10*time.Minute, "how long to wait for them")
-	s.BoolVar(&f.yes, "yes", false, "do not ask")
-	f.money.flags(c)
-	return c
-}
-
-func (f *createFlags) check() error {
-	if f.count < 1 || f.count > 20 {
-		return command.Usagef("--count must be 1 to 20, not %d", f.count)
-	}
-	if f.wait <= 0 {
+	if f.Wait <= 0 {
 		return command.Usagef("--wait must be more than 0")
 	}
-	if f.program == "" && f.sum != "" {
+	if f.Program == "" && f.Sum != "" {
 		return command.Usagef("--sha256 belongs to --program")
 	}
-	if f.capacity != "" {
-		if _, err := command.ParseSize(f.capacity); err != nil {
+	if f.Capacity != "" {
+		if _, err := command.ParseSize(f.Capacity); err != nil {
 			return command.Usagef("--capacity: %v", err)
 		}
 	}
-	for flag, label := range map[string]string{"--name": f.name, "--zone": f.zone} {
+	for flag, label := range map[string]string{"--name": f.Name, "--zone": f.Zone} {
 		if fault := config.LabelFault(label); label != "" && fault != "" {
 			return command.Usagef("%s: %s", flag, fault)
 		}
@@ -100,76 +57,77 @@ func (f *createFlags) check() error {
 	return nil
 }
 
-func createVMs(ctx context.Context, o *options, f *createFlags, unit advice.Unit) error {
+// Create rents machines, and waits until they are ready.
+func (d Desk) Create(ctx context.Context, f *Request, unit advice.Unit) error {
 	if err := f.check(); err != nil {
 		return err
 	}
-	members, err := findColony(ctx, o)
-	if f.join && err != nil {
+	members, err := findColony(ctx, d)
+	if f.Join && err != nil {
 		return err
 	}
 	port := uint16(0)
-	if f.join {
+	if f.Join {
 		if port, err = f.meet(members); err != nil {
 			return err
 		}
 	}
-	provider, err := account(ctx, f.provider)
+	provider, err := account(ctx, f.Provider)
 	if err != nil {
 		return err
 	}
 	there, err := provider.List(ctx)
-	if err = vm.Seen(err, f.region); err != nil { // a name that is taken could not be told
+	if err = vm.Seen(err, f.Region); err != nil { // a name that is taken could not be told
 		return err
 	}
-	if f.join && f.region == "" {
-		f.region = members.region(members.Self, there)
+	if f.Join && f.Region == "" {
+		f.Region = members.region(members.Self, there)
 	}
-	plans, err := provider.Plans(ctx, f.region)
+	plans, err := provider.Plans(ctx, f.Region)
 	if err != nil {
 		return err
 	}
-	plan, err := vm.PickPlan(plans, f.plan)
+	plan, err := vm.PickPlan(plans, f.Plan)
 	if err != nil {
 		return err
 	}
-	if f.region = cmp.Or(f.region, plan.Region); f.region == "" {
+	if f.Region = cmp.Or(f.Region, plan.Region); f.Region == "" {
 		return command.Usagef("--region is required, such as fra1 or nyc3")
 	}
 	warning := ""
-	if f.join {
-		warning = members.privateAddressWarning(f.region, there)
+	if f.Join {
+		warning = members.privateAddressWarning(f.Region, there)
 	}
 	names, err := f.names(there, members)
 	if err != nil {
 		return err
 	}
-	key, err := publicKey(f.key)
+	key, err := publicKey(f.Key)
 	if err != nil {
 		return err
 	}
-	price, err := unit.Of(advice.Money{Amount: plan.Monthly.Amount * float64(f.count), Currency: plan.Monthly.Currency})
+	price, err := unit.Of(advice.Money{Amount: plan.Monthly.Amount * float64(f.Count), Currency: plan.Monthly.Currency})
 	if err != nil {
 		return err
 	}
-	if err := confirm(f.describe(provider.Name(), plan, names, price, warning), f.yes); err != nil {
+	if err := d.Confirm(f.describe(provider.Name(), plan, names, price, warning)); err != nil {
 		return err
 	}
-	like := vm.Order{Plan: plan.ID, Region: f.region, Image: f.image, Key: key}
-	if f.join {
+	like := vm.Order{Plan: plan.ID, Region: f.Region, Image: f.Image, Key: key}
+	if f.Join {
 		like.Colony = members.Cluster
 	}
-	orders, err := f.orders(ctx, o, names, like)
+	orders, err := f.orders(ctx, d, names, like)
 	if err != nil {
 		return err
 	}
-	times := vm.LoadTimes(timesFile(o))
-	show := &createProgress{out: os.Stderr, live: command.IsTerminal(os.Stderr), names: names, times: times, provider: provider.Name(), join: f.join, began: time.Now(), last: map[string]vm.Step{}}
-	maker := &vm.Maker{Provider: provider, Dial: new(net.Dialer).DialContext, SSHPort: f.sshPort, OpenPort: port, Step: show.step}
-	if f.join {
-		maker.Joined = joinedSince(o, members)
+	times := vm.LoadTimes(timesFile(d))
+	show := &createProgress{out: os.Stderr, live: command.IsTerminal(os.Stderr), names: names, times: times, provider: provider.Name(), join: f.Join, began: time.Now(), last: map[string]vm.Step{}}
+	maker := &vm.Maker{Provider: provider, Dial: new(net.Dialer).DialContext, SSHPort: f.SSHPort, OpenPort: port, Step: show.step}
+	if f.Join {
+		maker.Joined = joinedSince(d, members)
 	}
-	ctx, cancel := context.WithTimeoutCause(ctx, f.wait, fmt.Errorf("not within %s", f.wait))
+	ctx, cancel := context.WithTimeoutCause(ctx, f.Wait, fmt.Errorf("not within %s", f.Wait))
 	defer cancel()
 	stop := show.start()
 	made := maker.Make(ctx, orders)
@@ -181,31 +139,31 @@ func createVMs(ctx context.Context, o *options, f *createFlags, unit advice.Unit
 	if err := times.Save(); err != nil {
 		fmt.Fprintln(os.Stderr, "honeyant: cannot save timings for the next estimate:", err)
 	}
-	return showMade(o, made, unit, plan)
+	return showMade(d, made, unit, plan)
 }
 
 // meet fills in at which address new machines find this one, and answers the port that nodes listen
 // on.
-func (f *createFlags) meet(members *colony) (uint16, error) {
+func (f *Request) meet(members *colony) (uint16, error) {
 	self, err := members.self()
 	if err != nil {
 		return 0, err
 	}
-	if f.address == "" && self.Address == honeyant.NAT {
+	if f.Address == "" && self.Address == honeyant.NAT {
 		return 0, command.Usagef("this machine is behind NAT, so new machines cannot download the program from it; run the command on one that they can reach")
 	}
-	if f.address == "" {
-		f.address = self.Address
+	if f.Address == "" {
+		f.Address = self.Address
 	}
-	if _, _, err := net.SplitHostPort(f.address); err != nil {
-		f.address = net.JoinHostPort(f.address, config.DefaultPort)
+	if _, _, err := net.SplitHostPort(f.Address); err != nil {
+		f.Address = net.JoinHostPort(f.Address, config.DefaultPort)
 	}
-	host, _, err := net.SplitHostPort(f.address)
+	host, _, err := net.SplitHostPort(f.Address)
 	if err != nil {
-		return 0, command.Usagef("--address must be HOST:PORT, not %q", f.address)
+		return 0, command.Usagef("--address must be HOST:PORT, not %q", f.Address)
 	}
 	if ip, err := netip.ParseAddr(host); err == nil && (ip.IsLoopback() || ip.IsUnspecified()) {
-		return 0, command.Usagef("this colony is at %s, which no other machine can reach; set advertise in honeyant.toml to a reachable address and restart", f.address)
+		return 0, command.Usagef("this colony is at %s, which no other machine can reach; set advertise in honeyant.toml to a reachable address and restart", f.Address)
 	}
 	port, err := strconv.ParseUint(config.DefaultPort, 10, 16)
 	return uint16(port), err
@@ -243,22 +201,22 @@ func private(ip netip.Addr) bool {
 }
 
 // names chooses names that no machine has yet.
-func (f *createFlags) names(there []vm.VM, members *colony) (names []string, err error) {
+func (f *Request) names(there []vm.VM, members *colony) (names []string, err error) {
 	taken := func(name string) bool {
 		return slices.ContainsFunc(there, func(m vm.VM) bool { return m.Name == name }) ||
 			members != nil && slices.ContainsFunc(members.Nodes, func(n admin.NodeStatus) bool { return n.Name == name })
 	}
-	if f.name != "" && f.count == 1 {
-		if taken(f.name) {
-			return nil, command.Usagef("a machine named %s already exists; choose another --name", f.name)
+	if f.Name != "" && f.Count == 1 {
+		if taken(f.Name) {
+			return nil, command.Usagef("a machine named %s already exists; choose another --name", f.Name)
 		}
-		return []string{f.name}, nil
+		return []string{f.Name}, nil
 	}
-	first := f.name
+	first := f.Name
 	if first == "" {
 		first = "ant"
 	}
-	for i := 1; len(names) < f.count; i++ {
+	for i := 1; len(names) < f.Count; i++ {
 		if name := fmt.Sprintf("%s-%d", first, i); !taken(name) {
 			names = append(names, name)
 		}
@@ -266,45 +224,45 @@ func (f *createFlags) names(there []vm.VM, members *colony) (names []string, err
 	return names, nil
 }
 
-func (f *createFlags) describe(provider string, plan vm.Plan, names []string, price advice.Money, warning string) string {
+func (f *Request) describe(provider string, plan vm.Plan, names []string, price advice.Money, warning string) string {
 	what := "A machine"
 	if len(names) > 1 {
 		what = fmt.Sprintf("%d machines", len(names))
 	}
 	text := fmt.Sprintf("%s at %s %s: %s, plan %s (%g vCPU, %g GB of memory, %g GB of disk).\nThat costs %s a month, before tax, from now until you delete it.",
-		what, provider, f.region, strings.Join(names, ", "), plan.Name, plan.VCPU, plan.MemoryGB, plan.DiskGB, price)
-	if f.join {
-		text += fmt.Sprintf("\nIt joins the colony at %s. Its port %s will be public, but accepts members only.%s", f.address, config.DefaultPort, warning)
+		what, provider, f.Region, strings.Join(names, ", "), plan.Name, plan.VCPU, plan.MemoryGB, plan.DiskGB, price)
+	if f.Join {
+		text += fmt.Sprintf("\nIt joins the colony at %s. Its port %s will be public, but accepts members only.%s", f.Address, config.DefaultPort, warning)
 	}
 	return text
 }
 
 // orders makes orders like one, each with a token for one machine if it shall join.
-func (f *createFlags) orders(ctx context.Context, o *options, names []string, like vm.Order) ([]vm.Order, error) {
+func (f *Request) orders(ctx context.Context, d Desk, names []string, like vm.Order) ([]vm.Order, error) {
 	var offer admin.ProgramOffer
-	life := (f.wait + 5*time.Minute).Seconds()
-	if f.join {
-		if err := o.client().Call(ctx, "program", admin.ProgramRequest{Seconds: life}, &offer); err != nil {
+	life := (f.Wait + 5*time.Minute).Seconds()
+	if f.Join {
+		if err := d.Client.Call(ctx, "program", admin.ProgramRequest{Seconds: life}, &offer); err != nil {
 			return nil, err
 		}
-		if offer.Arch != "amd64" && f.sum == "" {
+		if offer.Arch != "amd64" && f.Sum == "" {
 			return nil, command.Usagef("this binary is for %s, which the new machine cannot run; pass an amd64 binary with --program and --sha256", offer.Arch)
 		}
 	}
 	var orders []vm.Order
 	for _, name := range names {
 		var joining *vm.Joining
-		if f.join {
+		if f.Join {
 			var join admin.Join
-			if err := o.client().Call(ctx, "token.create", admin.TokenRequest{TTLSeconds: life, Uses: 1}, &join); err != nil {
+			if err := d.Client.Call(ctx, "token.create", admin.TokenRequest{TTLSeconds: life, Uses: 1}, &join); err != nil {
 				return nil, err
 			}
-			joining = &vm.Joining{Program: "https://" + f.address + offer.Path, SHA256: offer.SHA256, Address: f.address, Token: join.Token, Name: name, Zone: f.zone, Capacity: f.capacity}
-			if f.program != "" {
-				joining.Program = f.program
+			joining = &vm.Joining{Program: "https://" + f.Address + offer.Path, SHA256: offer.SHA256, Address: f.Address, Token: join.Token, Name: name, Zone: f.Zone, Capacity: f.Capacity}
+			if f.Program != "" {
+				joining.Program = f.Program
 			}
-			if f.sum != "" {
-				joining.SHA256 = f.sum
+			if f.Sum != "" {
+				joining.SHA256 = f.Sum
 			}
 		}
 		like.Name, like.Script = name, vm.Script(like.Key, joining)
@@ -342,9 +300,9 @@ func publicKey(file string) (string, error) {
 }
 
 // joinedSince returns which node, that the colony did not have before, is a machine.
-func joinedSince(o *options, before *colony) func(context.Context, vm.VM) (string, bool) {
+func joinedSince(d Desk, before *colony) func(context.Context, vm.VM) (string, bool) {
 	return func(ctx context.Context, m vm.VM) (string, bool) {
-		now, err := findColony(ctx, o)
+		now, err := findColony(ctx, d)
 		if err != nil || now == nil {
 			return "", false // it may answer the next time
 		}
@@ -362,10 +320,10 @@ func joinedSince(o *options, before *colony) func(context.Context, vm.VM) (strin
 
 // timesFile returns where it is remembered how long machines take: in the node's directory, or for
 // a person without one in his cache.
-func timesFile(o *options) string {
+func timesFile(d Desk) string {
 	const name = "vm-times.json"
-	if existing(o.dir) != "" {
-		return filepath.Join(o.dir, name)
+	if exists(d.Dir) {
+		return filepath.Join(d.Dir, name)
 	}
 	dir, err := os.UserCacheDir()
 	if err != nil {
@@ -384,7 +342,7 @@ type madeRow struct {
 }
 
 // showMade prints what there is now, and what went wrong with what that costs.
-func showMade(o *options, made []vm.Made, unit advice.Unit, plan vm.Plan) error {
+func showMade(d Desk, made []vm.Made, unit advice.Unit, plan vm.Plan) error {
 	price, err := unit.Of(plan.Monthly)
 	if err != nil {
 		return err
@@ -404,12 +362,12 @@ func showMade(o *options, made []vm.Made, unit advice.Unit, plan vm.Plan) error 
 			if m.Costs {
 				left = append(left, m.VM.Name)
 			}
-		} else if !o.json {
+		} else if !d.JSON {
 			fmt.Println(madeText(m))
 		}
 		rows = append(rows, row)
 	}
-	if o.json {
+	if d.JSON {
 		if err := command.PrintJSON(os.Stdout, rows); err != nil {
 			return err
 		}

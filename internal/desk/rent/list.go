@@ -1,4 +1,4 @@
-package main
+package rent
 
 import (
 	"cmp"
@@ -11,7 +11,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/spf13/cobra"
 	"golang.org/x/sync/errgroup"
 
 	"github.com/honeyant/honeyant"
@@ -21,49 +20,29 @@ import (
 	"github.com/honeyant/honeyant/vm"
 )
 
-func vmList(o *options) *cobra.Command {
-	var provider string
-	var idle time.Duration
-	var money priceOptions
-	c := &cobra.Command{
-		Use: "ls", Short: "List rented machines with cost and idle time", Args: cobra.NoArgs,
-		Long: "Lists your machines in all regions, their estimated cost so far, and whether they are in " +
-			"this colony. Stopped machines are still billed.\n\n" +
-			"A machine counts as idle if its CPU usage stays below 10 % every hour. A quiet storage " +
-			"machine looks the same, so check before deleting it.",
-		Example: "  honeyant vm ls\n  honeyant vm ls --currency JPY\n  honeyant vm ls --unit vm-month --idle 72h",
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			_, unit, err := money.load(o)
-			if err != nil {
-				return err
-			}
-			providers, err := accounts(cmd.Context(), provider)
-			if err != nil {
-				return err
-			}
-			machines, err := rented(cmd.Context(), providers)
-			if err != nil {
-				return err
-			}
-			members, err := findColony(cmd.Context(), o)
-			if err != nil {
-				fmt.Fprintln(os.Stderr, "honeyant: cannot check colony membership:", honeyant.Plain(err))
-			}
-			v := vmView{unit: unit, colony: members, lost: err != nil, idle: idle, now: time.Now()}
-			rows, err := v.rows(cmd.Context(), providers, machines)
-			if err != nil {
-				return err
-			}
-			if o.json {
-				return command.PrintJSON(os.Stdout, rows)
-			}
-			return v.show(os.Stdout, rows)
-		},
+// List prints the rented machines, and flags those that have been idle for so long.
+func (d Desk) List(ctx context.Context, provider string, idle time.Duration, unit advice.Unit) error {
+	providers, err := accounts(ctx, provider)
+	if err != nil {
+		return err
 	}
-	c.Flags().StringVar(&provider, "provider", "", "only lightsail or digitalocean")
-	command.DurationVar(c.Flags(), &idle, "idle", 24*time.Hour, "flag machines that have been idle this long")
-	money.flags(c)
-	return c
+	machines, err := rented(ctx, providers)
+	if err != nil {
+		return err
+	}
+	members, err := findColony(ctx, d)
+	if err != nil {
+		fmt.Fprintln(os.Stderr, "honeyant: cannot check colony membership:", honeyant.Plain(err))
+	}
+	v := vmView{unit: unit, colony: members, lost: err != nil, idle: idle, now: time.Now()}
+	rows, err := v.rows(ctx, providers, machines)
+	if err != nil {
+		return err
+	}
+	if d.JSON {
+		return command.PrintJSON(os.Stdout, rows)
+	}
+	return v.show(os.Stdout, rows)
 }
 
 // vmView is what a list of machines is seen with.
@@ -196,7 +175,7 @@ func (v *vmView) show(w io.Writer, rows []vmRow) error {
 		if a := r.Address(); a.IsValid() {
 			address = a.String()
 		}
-		lines = append(lines, []string{r.Name, r.Provider + " " + r.Region, r.Plan, address, string(r.State), node, human.About(seconds(r.AgeSecs)), moneyText(r.Price), moneyText(r.SoFar), strings.Join(r.Notes, "; ")})
+		lines = append(lines, []string{r.Name, r.Provider + " " + r.Region, r.Plan, address, string(r.State), node, human.About(v.now.Sub(r.Created)), moneyText(r.Price), moneyText(r.SoFar), strings.Join(r.Notes, "; ")})
 		total = sum(total, r.Price)
 		if r.Forgotten {
 			forgotten = append(forgotten, r.Name)

@@ -1,4 +1,4 @@
-package main
+package rent
 
 import (
 	"context"
@@ -10,8 +10,6 @@ import (
 	"strings"
 	"sync"
 	"time"
-
-	"github.com/spf13/cobra"
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
@@ -28,57 +26,41 @@ const (
 	goneTime = 3 * time.Minute // for the provider to delete
 )
 
-func vmDelete(o *options) *cobra.Command {
-	var provider string
-	var yes bool
-	var wait time.Duration
-	c := &cobra.Command{
-		Use: "delete NAME...", Short: "Drain machines and return them to the provider", Args: cobra.MinimumNArgs(1),
-		Long: "Drains each member and verifies the new copies. Once the colony is healthy, removes the " +
-			"machine and deletes it and its disk at the provider. Otherwise nothing is deleted, and no " +
-			"flag overrides this. Members of other colonies are refused.",
-		Example: "  honeyant vm delete ant-3\n  honeyant vm delete test-1 test-2 --yes",
-		RunE: func(cmd *cobra.Command, args []string) error {
-			ctx := cmd.Context()
-			providers, err := accounts(ctx, provider)
-			if err != nil {
-				return err
-			}
-			machines, err := rented(ctx, providers)
-			if err != nil {
-				return err
-			}
-			members, err := findColony(ctx, o)
-			if err != nil {
-				return fmt.Errorf("cannot tell whether the machine holds colony data, so nothing is deleted: %w", err)
-			}
-			var ends []deletion
-			plan := ""
-			for _, name := range args {
-				e, err := newEnding(ctx, name, machines, members)
-				if err != nil {
-					return err
-				}
-				e.wait = wait
-				e.provider = providers[slices.IndexFunc(providers, func(p vm.Provider) bool { return p.Name() == e.vm.Provider })]
-				ends = append(ends, e)
-				plan += e.String() + "\n"
-			}
-			if err := confirm(plan+"Their disks cannot be recovered.", yes); err != nil {
-				return err
-			}
-			for _, e := range ends {
-				if err := e.run(ctx, o); err != nil {
-					return err
-				}
-			}
-			return nil
-		},
+// Delete drains machines and gives them back. It waits so long for a colony that is stalled.
+func (d Desk) Delete(ctx context.Context, provider string, names []string, wait time.Duration) error {
+	providers, err := accounts(ctx, provider)
+	if err != nil {
+		return err
 	}
-	c.Flags().StringVar(&provider, "provider", "", "only lightsail or digitalocean")
-	command.DurationVar(c.Flags(), &wait, "wait", time.Minute, "how long to wait for a stalled or degraded colony")
-	c.Flags().BoolVar(&yes, "yes", false, "do not ask")
-	return c
+	machines, err := rented(ctx, providers)
+	if err != nil {
+		return err
+	}
+	members, err := findColony(ctx, d)
+	if err != nil {
+		return fmt.Errorf("cannot tell whether the machine holds colony data, so nothing is deleted: %w", err)
+	}
+	var ends []deletion
+	plan := ""
+	for _, name := range names {
+		e, err := newEnding(ctx, name, machines, members)
+		if err != nil {
+			return err
+		}
+		e.wait = wait
+		e.provider = providers[slices.IndexFunc(providers, func(p vm.Provider) bool { return p.Name() == e.vm.Provider })]
+		ends = append(ends, e)
+		plan += e.String() + "\n"
+	}
+	if err := d.Confirm(plan + "Their disks cannot be recovered."); err != nil {
+		return err
+	}
+	for _, e := range ends {
+		if err := e.run(ctx, d); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // deletion is a machine that is to be given back.
@@ -201,8 +183,8 @@ func (e deletion) String() string {
 }
 
 // run drains, removes and deletes, and stops at the first of these that is not done.
-func (e deletion) run(ctx context.Context, o *options) error {
-	if err := e.leave(ctx, o); err != nil {
+func (e deletion) run(ctx context.Context, d Desk) error {
+	if err := e.leave(ctx, d); err != nil {
 		return fmt.Errorf("%s is not deleted and is still billed: %w", e.vm.Name, err)
 	}
 	if err := e.provider.Delete(ctx, e.vm); err != nil && !errors.Is(err, honeyant.NotExist) {
@@ -221,7 +203,7 @@ func (e deletion) run(ctx context.Context, o *options) error {
 		case <-time.After(time.Second):
 		}
 	}
-	if o.json {
+	if d.JSON {
 		return command.PrintJSON(os.Stdout, map[string]any{"deleted": e.vm.Name, "node": e.node, "cost": e.soFar()})
 	}
 	fmt.Printf("%s is deleted. It cost about %s.\n", e.vm.Name, e.soFar())
@@ -232,12 +214,12 @@ func (e deletion) run(ctx context.Context, o *options) error {
 // before, or it may need the machine yet, and after, when its metadata have their copies elsewhere,
 // too. A machine that is down cannot be emptied, and without it no colony is whole: it is removed
 // at once, which is refused if it has the last copy of something.
-func (e deletion) leave(ctx context.Context, o *options) error {
+func (e deletion) leave(ctx context.Context, d Desk) error {
 	if e.left {
-		return e.whole(ctx, o, "")
+		return e.whole(ctx, d, "")
 	}
 	if e.node == "" {
-		members, err := findColony(ctx, o)
+		members, err := findColony(ctx, d)
 		if err != nil {
 			return err
 		}
@@ -248,38 +230,38 @@ func (e deletion) leave(ctx context.Context, o *options) error {
 		e.node = n.ID // it has joined since it was looked for
 	}
 	var show admin.ShowReply
-	if err := o.client().Call(ctx, "node.show", admin.Target{Node: e.node}, &show); err != nil {
+	if err := d.Client.Call(ctx, "node.show", admin.Target{Node: e.node}, &show); err != nil {
 		return err
 	}
 	up := show.Node.State == honeyant.NodeUp.String()
 	if up && len(show.Stores) > 0 {
-		if err := o.client().Call(ctx, "node.drain", admin.DrainRequest{Node: e.node}, nil); err != nil {
+		if err := d.Client.Call(ctx, "node.drain", admin.DrainRequest{Node: e.node}, nil); err != nil {
 			return err
 		}
-		if _, err := drained(ctx, o, e.node, os.Stderr, e.wait); err != nil {
+		if err := d.Drained(ctx, e.node, e.wait); err != nil {
 			return err
 		}
 	}
 	if up {
-		if err := e.whole(ctx, o, ""); err != nil {
+		if err := e.whole(ctx, d, ""); err != nil {
 			return err
 		}
 	}
 	err := e.until(ctx, func() (again bool, err error) {
-		err = o.client().Call(ctx, "node.remove", admin.RemoveRequest{Node: e.node}, nil)
+		err = d.Client.Call(ctx, "node.remove", admin.RemoveRequest{Node: e.node}, nil)
 		return errors.Is(err, honeyant.Unavailable), err // a leader hands over first, and is removed by the next
 	})
 	if err != nil {
 		return err
 	}
-	return e.whole(ctx, o, e.node)
+	return e.whole(ctx, d, e.node)
 }
 
 // whole waits until the colony has all that it should, without a node if one is named.
-func (e deletion) whole(ctx context.Context, o *options, without string) error {
+func (e deletion) whole(ctx context.Context, d Desk, without string) error {
 	return e.until(ctx, func() (again bool, err error) {
 		var s admin.Status
-		if err := o.client().Call(ctx, "status", nil, &s); err != nil {
+		if err := d.Client.Call(ctx, "status", nil, &s); err != nil {
 			return true, err
 		}
 		if !s.Heal.Current {
