@@ -59,7 +59,7 @@ func TestChainsRestoreTheState(t *testing.T) {
 			case 4:
 				c.set(func() { c.tight = true })
 			case 5:
-				c.must(c.journal.Replace(func() error { return nil }))
+				c.must(c.watcher.Replace(func() error { return nil }))
 			case 6:
 				c.grow(40)
 			}
@@ -128,10 +128,10 @@ func TestChainSurvivesAFailureAtEachStep(t *testing.T) {
 	})
 }
 
-// More changes than a journal tells apart lose nothing.
+// More changes than a watcher tells apart lose nothing.
 func TestManyChanges(t *testing.T) {
-	j, c := &backup.Journal{}, &colony{rand: rand.New(rand.NewPCG(1, 1)), files: 1_000_000}
-	m := backup.NewMaker(backup.Options{Journal: j})
+	j, c := &backup.Watcher{}, &colony{rand: rand.New(rand.NewPCG(1, 1)), files: 1_000_000}
+	m := backup.NewMaker(backup.Options{Watcher: j})
 	defer m.Close()
 	w, changes := m.Watch(), c.someChanges(80_000)
 	err := j.Wrap(slowDB{before: func() {}}).Apply(changes)
@@ -156,8 +156,8 @@ func (d slowDB) Apply(*kv.Batch) error { d.before(); return nil }
 
 // A checkpoint that is made just after a watch begins lacks the batch that is on its way.
 func TestWatchHasTheBatchOnItsWay(t *testing.T) {
-	j := &backup.Journal{}
-	m := backup.NewMaker(backup.Options{Journal: j})
+	j := &backup.Watcher{}
+	m := backup.NewMaker(backup.Options{Watcher: j})
 	defer m.Close()
 	var w *backup.Watch
 	err := j.Wrap(slowDB{before: func() { w = m.Watch() }}).Apply(kv.BatchOf([]kv.Change{{Key: []byte("k")}}))

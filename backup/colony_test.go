@@ -38,7 +38,7 @@ type colony struct {
 	fs      vfs.FS
 	dir     string
 	db      kv.DB
-	journal backup.Journal
+	watcher backup.Watcher
 	o       backup.Options
 	maker   *backup.Maker
 	jobs    *worker.Group
@@ -69,13 +69,13 @@ func inColony(t *testing.T, level wire.Level, near int, test func(*colony)) {
 		}
 		db, err := pebblekv.Open(c.dir+"live", c.options())
 		c.must(err)
-		c.db = c.journal.Wrap(db)
+		c.db = c.watcher.Wrap(db)
 		metatest.Found(t, c, "c0ffee", near+1, 1<<40)
 		metatest.OK(t, c, meta.RaiseLevel(level))
 		for range near + 1 {
 			c.stores = append(c.stores, memStore{})
 		}
-		c.o = backup.Options{Meta: c, Chunks: c, Map: c.colonyMap, Copy: c.copy, Journal: &c.journal, PartSize: 4096,
+		c.o = backup.Options{Meta: c, Chunks: c, Map: c.colonyMap, Copy: c.copy, Watcher: &c.watcher, PartSize: 4096,
 			Tight: func() bool { return locked(c, &c.tight) }}
 		defer func() {
 			if c.resign(); len(c.checkpoints()) > 0 {

@@ -17,7 +17,7 @@
 // consensus.Restore.
 //
 // Memory is bounded by a part (4 MiB), a compression window for each link of a chain, the
-// references of one backup, and the Journal. No lock that a call of anybody else waits for is held
+// references of one backup, and the Watcher. No lock that a call of anybody else waits for is held
 // during any of it: the state is read from a copy aside.
 //
 // Invariants (numbers of doc/internals/invariants.md in brackets):

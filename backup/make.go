@@ -41,9 +41,9 @@ type Options struct {
 	// Copy calls use with a private copy of the state of one moment, on which others do not wait.
 	// For recovery points it must be a kv.DB.
 	Copy func(use func(kv.Reader) error) error
-	// Journal notes the changes of that state. With it, and copies that are Keepers, a backup reads
+	// Watcher notes the changes of that state. With it, and copies that are Keepers, a backup reads
 	// only what has changed. It may be nil.
-	Journal *Journal
+	Watcher *Watcher
 	// Tight reports whether the disk of the state has no room for kept copies. Default: never.
 	Tight func() bool
 	// Before is called before each backup, to put into the state what belongs into it. Default:
@@ -98,7 +98,7 @@ type Maker struct {
 	ask     asking
 }
 
-// NewMaker makes a Maker for one leadership. Close it if it has a Journal.
+// NewMaker makes a Maker for one leadership. Close it if it has a Watcher.
 func NewMaker(o Options) *Maker {
 	m := &Maker{o: o.withDefaults(), writing: turn.New(1), tracks: map[honeyant.FarPlace]*track{}}
 	m.life, m.stop = context.WithCancel(context.Background())

@@ -100,8 +100,8 @@ func (m *Maker) MakePoint(life context.Context, plan PointPlan) error {
 			if !ok {
 				return honeyant.E("backup.MakePoint", honeyant.Internal, "", errors.New("the copy of the state is read-only"))
 			}
-			if m.o.Journal != nil {
-				db = edited{db, m.o.Journal}
+			if m.o.Watcher != nil {
+				db = edited{db, m.o.Watcher}
 			}
 			if err := w.point(life, db, list, &plan, far); err != nil {
 				return err

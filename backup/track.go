@@ -85,7 +85,7 @@ func (w *writer) follow(place honeyant.FarPlace, earlier []Kept) {
 // copyState calls use with a copy of the state. If that makes the backup the newest of its chain,
 // call remember. In any case drop w.next afterwards.
 func (w *writer) copyState(use func(kv.Reader) error) error {
-	if w.m.o.Journal != nil && w.level >= feature.BackupChains && !w.m.o.Tight() {
+	if w.m.o.Watcher != nil && w.level >= feature.BackupChains && !w.m.o.Tight() {
 		w.next = &mark{changes: w.m.Watch()} // first, so that it misses nothing that the copy lacks
 	}
 	return w.m.o.Copy(func(db kv.Reader) error {
@@ -157,12 +157,12 @@ func (m *Maker) forget() {
 	}
 }
 
-// Watch is that of Options.Journal, or nil without one. It ends with the Maker at the latest.
+// Watch is that of Options.Watcher, or nil without one. It ends with the Maker at the latest.
 func (m *Maker) Watch(tables ...byte) *Watch {
-	if m.o.Journal == nil {
+	if m.o.Watcher == nil {
 		return nil
 	}
-	return m.o.Journal.watch(m.life, tables)
+	return m.o.Watcher.watch(m.life, tables)
 }
 
 // Close ends a backup that is being made, waits for it, and deletes the saved states.

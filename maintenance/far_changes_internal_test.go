@@ -38,8 +38,8 @@ func (c *madeUpChunks) Do(_ context.Context, op meta.Op) (meta.Reply, error) {
 func TestScaleFarRound(t *testing.T) {
 	sizes := scaletest.Sizes{Unit: "chunks", Short: 100_000, Full: 1_000_000, Synthesised: "the list of chunks"}
 	scaletest.Flat(t, sizes, func(t *testing.T, chunks int) scaletest.Costs {
-		journal, place, m := &backup.Journal{}, honeyant.FarPlace{Zone: "osaka"}, &honeyant.Map{}
-		db, maker := journal.Wrap(kvtest.NewMem()), backup.NewMaker(backup.Options{Journal: journal})
+		watcher, place, m := &backup.Watcher{}, honeyant.FarPlace{Zone: "osaka"}, &honeyant.Map{}
+		db, maker := watcher.Wrap(kvtest.NewMem()), backup.NewMaker(backup.Options{Watcher: watcher})
 		defer maker.Close()
 		f := &farCopier{s: &Service{o: Options{Points: maker, Volume: 1}}, lags: map[honeyant.FarPlace]*farLag{}}
 		if !f.scope(m, place).all {

@@ -188,7 +188,7 @@ func (c *checkpoint) Drop() {
 
 // Restore implements consensus.StateMachine.
 func (d *database) Restore(dir string) error {
-	return d.journal.Replace(func() error { return d.State.Restore(dir) })
+	return d.watcher.Replace(func() error { return d.State.Restore(dir) })
 }
 
 // appliedState answers reads from this replica's applied state, which is committed but may be old.

@@ -33,7 +33,7 @@ type database struct {
 	db     atomic.Pointer[pebblekv.DB] // the one in force
 	failed atomic.Pointer[func(error)] // told when it fails
 
-	journal backup.Journal
+	watcher backup.Watcher
 
 	policies atomic.Uint64 // changes of them that were applied
 	files    atomic.Uint64 // likewise of files
@@ -65,9 +65,9 @@ func openDatabase(fs vfs.FS, dir string, pools config.Pools, log *slog.Logger) (
 			return nil, err
 		}
 		d.db.Store(db)
-		return d.journal.Wrap(db), nil
+		return d.watcher.Wrap(db), nil
 	}
-	if d.State, err = meta.OpenState(d.journal.Wrap(db), meta.StateOptions{Reopen: adopt, Applied: d.watch}); err != nil {
+	if d.State, err = meta.OpenState(d.watcher.Wrap(db), meta.StateOptions{Reopen: adopt, Applied: d.watch}); err != nil {
 		return nil, errors.Join(err, db.Close())
 	}
 	if err := d.understood(); err != nil {

@@ -106,7 +106,7 @@ func (n *Node) hire(ctx context.Context) (staff, error) {
 	maker := backup.NewMaker(backup.Options{
 		Meta: n.leader.Direct(), Chunks: n.chunks, Map: n.tracker.Map, Before: before.prepare, Every: n.cfg.BackupEvery, Log: n.log,
 		Copy:    func(use func(kv.Reader) error) error { return before.copyState(ctx, use) },
-		Journal: &n.database.journal, Tight: n.disk.isFull,
+		Watcher: &n.database.watcher, Tight: n.disk.isFull,
 	})
 	watcher := n.commands.NewWatcher()
 	incarnation, err := promotedTo(n.path)

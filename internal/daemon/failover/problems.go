@@ -46,9 +46,9 @@ type End struct {
 	Ran   time.Duration   `json:"ran_nanoseconds"`
 }
 
-// account tells the log and the board what was wrong with a turn's end. last is the report that
+// account tells the log and the board what was wrong with a tenure's end. last is the report that
 // followed the end, if there was one.
-func (t *turn) account(ctx context.Context, out killer.Outcome, ran time.Duration, last answer) {
+func (t *tenure) account(ctx context.Context, out killer.Outcome, ran time.Duration, last answer) {
 	e := End{Epoch: t.epoch, Kind: Killed, Cause: t.whyKilled(out), At: time.Now(), Ran: ran}
 	if e.Cause != "" {
 		t.say("the command was killed: %s", e.Cause)
@@ -71,7 +71,7 @@ func (t *turn) account(ctx context.Context, out killer.Outcome, ran time.Duratio
 }
 
 // whyKilled returns "" if nothing was.
-func (t *turn) whyKilled(out killer.Outcome) string {
+func (t *tenure) whyKilled(out killer.Outcome) string {
 	switch {
 	case out.Overdue:
 		return fmt.Sprintf("some of its processes did not stop within %s (--stop-timeout)", t.StopTimeout)

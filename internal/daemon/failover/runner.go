@@ -115,14 +115,14 @@ func (o Order) owns(epoch uint64) bool {
 }
 
 // standBy returns when it is this machine's turn, or nil after a signal that stops.
-func (r *Runner) standBy(ctx context.Context) (t *turn, err error) {
+func (r *Runner) standBy(ctx context.Context) (t *tenure, err error) {
 	waiting, cancel := context.WithCancel(ctx)
 	defer cancel()
 	done := make(chan struct{})
 	var epoch uint64
 	go func() {
 		defer close(done)
-		t, err = r.awaitTurn(waiting, &epoch)
+		t, err = r.awaitTenure(waiting, &epoch)
 	}()
 	for {
 		select {
@@ -141,8 +141,8 @@ func (r *Runner) standBy(ctx context.Context) (t *turn, err error) {
 	}
 }
 
-// awaitTurn notes in epoch what it has taken. A report must confirm that before the command starts.
-func (r *Runner) awaitTurn(ctx context.Context, epoch *uint64) (*turn, error) {
+// awaitTenure notes in epoch what it has taken. A report must confirm that before the command starts.
+func (r *Runner) awaitTenure(ctx context.Context, epoch *uint64) (*tenure, error) {
 	for {
 		a := r.report(ctx, false)
 		r.tellKill(ctx, a)
@@ -150,7 +150,7 @@ func (r *Runner) awaitTurn(ctx context.Context, epoch *uint64) (*turn, error) {
 		switch {
 		case err != nil:
 		case *epoch != 0 && a.owns(*epoch):
-			return &turn{Runner: r, epoch: *epoch, until: a.until}, nil
+			return &tenure{Runner: r, epoch: *epoch, until: a.until}, nil
 		case a.Verb == Wait && a.Owner != "":
 			r.say("standing by; the owner is %s", a.Owner)
 		case a.Verb != Wait:
@@ -206,8 +206,8 @@ func (r *Runner) release(ctx context.Context, epoch uint64) {
 	r.report(ctx, false) // if no other runner does, the board would go on naming this owner
 }
 
-// turn is one run of the command.
-type turn struct {
+// tenure is one run of the command.
+type tenure struct {
 	*Runner
 	epoch   uint64
 	until   time.Time
@@ -219,7 +219,7 @@ type turn struct {
 }
 
 // serve runs the command, and releases the directory unless it had to kill it.
-func (t *turn) serve(ctx context.Context) (out killer.Outcome, err error) {
+func (t *tenure) serve(ctx context.Context) (out killer.Outcome, err error) {
 	t.say("starting the command, epoch %d", t.epoch)
 	p, err := t.Start(t.epoch, time.Until(t.until))
 	if err != nil {
@@ -254,12 +254,12 @@ func (t *turn) serve(ctx context.Context) (out killer.Outcome, err error) {
 }
 
 // exited reports whether the command has ended although nobody asked for that.
-func (t *turn) exited(out killer.Outcome) bool {
+func (t *tenure) exited(out killer.Outcome) bool {
 	return !out.Killed && !t.stopping && !t.leaving && !t.lost
 }
 
 // follow passes signals and orders to the command until it has ended.
-func (t *turn) follow(ctx context.Context, p Process) killer.Outcome {
+func (t *tenure) follow(ctx context.Context, p Process) killer.Outcome {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	answers := make(chan answer)

@@ -17,9 +17,9 @@ const (
 	spanKey = 40
 )
 
-// Journal tells which keys of a database have changed. It lives in memory, and notes nothing while
+// Watcher tells which keys of a database have changed. It lives in memory, and notes nothing while
 // nobody watches. The zero value is ready, and safe for concurrent use.
-type Journal struct {
+type Watcher struct {
 	mu       sync.Mutex // guards the rest, and the watches
 	watches  []*Watch
 	applying *kv.Batch // noted, but perhaps not visible yet
@@ -34,7 +34,7 @@ var everything = Span{"\x00", "\xff"}
 
 // Watch collects the changes from one moment on.
 type Watch struct {
-	j       *Journal
+	wr      *Watcher
 	tables  string
 	release func() bool
 	spans   []Span
@@ -42,63 +42,63 @@ type Watch struct {
 }
 
 // Wrap returns db with its changes noted. It must get one batch at a time.
-func (j *Journal) Wrap(db kv.DB) kv.DB { return journaled{db, j} }
+func (wr *Watcher) Wrap(db kv.DB) kv.DB { return watched{db, wr} }
 
-type journaled struct {
+type watched struct {
 	kv.DB
-	j *Journal
+	wr *Watcher
 }
 
 // Apply notes a batch before anybody can see it. A watch that begins meanwhile gets it too.
-func (d journaled) Apply(b *kv.Batch) error {
-	d.j.locked(func() { d.j.note(b); d.j.applying = b })
-	defer d.j.locked(func() { d.j.applying = nil })
+func (d watched) Apply(b *kv.Batch) error {
+	d.wr.locked(func() { d.wr.note(b); d.wr.applying = b })
+	defer d.wr.locked(func() { d.wr.applying = nil })
 	return d.DB.Apply(b)
 }
 
 // edited is a private copy whose changes are noted too.
-type edited journaled
+type edited watched
 
 func (d edited) Apply(b *kv.Batch) error {
-	d.j.locked(func() { d.j.note(b) })
+	d.wr.locked(func() { d.wr.note(b) })
 	return d.DB.Apply(b)
 }
 
-func (j *Journal) locked(f func()) {
-	j.mu.Lock()
-	defer j.mu.Unlock()
+func (wr *Watcher) locked(f func()) {
+	wr.mu.Lock()
+	defer wr.mu.Unlock()
 	f()
 }
 
-func (j *Journal) note(b *kv.Batch) {
-	for _, w := range j.watches {
+func (wr *Watcher) note(b *kv.Batch) {
+	for _, w := range wr.watches {
 		w.noteAll(b)
 	}
 }
 
 // Replace runs a function that puts another database in place. All keys count as changed then.
-func (j *Journal) Replace(replace func() error) error {
-	j.locked(func() {
-		j.replaced++
-		for _, w := range j.watches {
+func (wr *Watcher) Replace(replace func() error) error {
+	wr.locked(func() {
+		wr.replaced++
+		for _, w := range wr.watches {
 			w.lose()
 		}
 	})
-	defer j.locked(func() { j.replaced-- })
+	defer wr.locked(func() { wr.replaced-- })
 	return replace()
 }
 
 // watch begins to collect the changes of some tables, or without any of all, until it is closed or
 // ctx ends.
-func (j *Journal) watch(ctx context.Context, tables []byte) *Watch {
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	w := &Watch{j: j, tables: string(tables)}
-	j.watches, w.release = append(j.watches, w), context.AfterFunc(ctx, w.Close)
-	if j.replaced > 0 {
+func (wr *Watcher) watch(ctx context.Context, tables []byte) *Watch {
+	wr.mu.Lock()
+	defer wr.mu.Unlock()
+	w := &Watch{wr: wr, tables: string(tables)}
+	wr.watches, w.release = append(wr.watches, w), context.AfterFunc(ctx, w.Close)
+	if wr.replaced > 0 {
 		w.lose()
-	} else if j.applying != nil {
-		w.noteAll(j.applying)
+	} else if wr.applying != nil {
+		w.noteAll(wr.applying)
 	}
 	return w
 }
@@ -108,10 +108,10 @@ func (w *Watch) Close() {
 	if w == nil {
 		return
 	}
-	w.j.mu.Lock()
-	defer w.j.mu.Unlock()
+	w.wr.mu.Lock()
+	defer w.wr.mu.Unlock()
 	w.release()
-	w.j.watches = slices.DeleteFunc(w.j.watches, func(o *Watch) bool { return o == w })
+	w.wr.watches = slices.DeleteFunc(w.wr.watches, func(o *Watch) bool { return o == w })
 	w.lose() // it would miss what comes now
 }
 
@@ -120,8 +120,8 @@ func (w *Watch) lose() { w.spans, w.sorted = []Span{everything}, 1 }
 // Spans covers, in order, each key that a reader could have seen change since the watch began.
 // After very many changes it also covers keys between them.
 func (w *Watch) Spans() []Span {
-	w.j.mu.Lock()
-	defer w.j.mu.Unlock()
+	w.wr.mu.Lock()
+	defer w.wr.mu.Unlock()
 	w.unite()
 	return slices.Clone(w.spans)
 }
