@@ -8,7 +8,7 @@ import (
 	gofuse "github.com/hanwen/go-fuse/v2/fuse"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/host/fileprobe"
+	"github.com/honeyant/honeyant/internal/host/nudge"
 	"github.com/honeyant/honeyant/internal/mount/kernelcache"
 	"github.com/honeyant/honeyant/internal/util/lazy"
 	"github.com/honeyant/honeyant/meta"
@@ -98,7 +98,7 @@ func (c *call) beforeAttrs(ino honeyant.Ino) {
 }
 
 func isMtimeNudge(in *gofuse.SetAttrIn) bool {
-	return in.Valid == gofuse.FATTR_ATIME && int64(in.Atime) == fileprobe.MarkSec && in.Atimensec == fileprobe.MarkNsec
+	return in.Valid == gofuse.FATTR_ATIME && int64(in.Atime) == nudge.MarkSec && in.Atimensec == nudge.MarkNsec
 }
 
 // nudgeDeadline bounds the answer to a nudge, during which the file's writers wait.

@@ -9,7 +9,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/host/fileprobe"
+	"github.com/honeyant/honeyant/internal/host/nudge"
 	"github.com/honeyant/honeyant/internal/host/proc"
 	"github.com/honeyant/honeyant/internal/mount/kernelcache"
 	"github.com/honeyant/honeyant/volume"
@@ -33,7 +33,7 @@ type kernel interface {
 	expirePages(ino uint64, off, length int64) error
 	raiseSize(ino, size uint64, busy bool) error
 	// runNudge runs a nudge, and nudges reports whether a thread may be running one.
-	runNudge(p fileprobe.Probe) error
+	runNudge(p nudge.Call) error
 	nudges(thread uint32) bool
 }
 
@@ -80,8 +80,8 @@ func (k *cache) do(ctx context.Context, a kernelcache.Action) error {
 	case kernelcache.RaiseSize:
 		return k.raiseSize(ino, a.Size, a.Busy)
 	case kernelcache.NudgeSize, kernelcache.NudgeMtime:
-		p := fileprobe.Probe{Ino: ino, Size: a.Size, Minor: k.minor.Load(), Generation: *k.generation, Threads: a.Threads, Mtime: a.Op == kernelcache.NudgeMtime}
-		if err := k.runNudge(p); err != fileprobe.ErrLarger {
+		p := nudge.Call{Ino: ino, Size: a.Size, Minor: k.minor.Load(), Generation: *k.generation, Threads: a.Threads, Mtime: a.Op == kernelcache.NudgeMtime}
+		if err := k.runNudge(p); err != nudge.ErrLarger {
 			return err
 		}
 		return kernelcache.ErrLarger

@@ -14,7 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/honeyant/honeyant/frontend/fuse/holder"
-	"github.com/honeyant/honeyant/internal/host/fileprobe"
+	"github.com/honeyant/honeyant/internal/host/nudge"
 	"github.com/honeyant/honeyant/internal/util/instant"
 )
 
@@ -28,7 +28,7 @@ type device struct {
 
 	notifier func() (*holder.Notifier, error) // nil if no holder has the connection
 	idle     chan *holder.Notifier
-	holder   atomic.Int64 // the process ID of the latest notifier
+	nudger   atomic.Int64 // the process ID of the latest notifier, which also runs the nudges
 	refused  atomic.Int64 // the instant when the holder last refused a notifier
 }
 
@@ -124,7 +124,7 @@ func (d *device) relay(notice []byte) (answered bool, err error) {
 			d.refused.Store(int64(instant.Now()))
 			return false, err
 		}
-		d.holder.Store(int64(n.Pid))
+		d.nudger.Store(int64(n.Pid))
 	}
 	if answered, err = n.Write(notice); answered {
 		select {
@@ -149,7 +149,7 @@ func (d *device) raiseSize(ino, size uint64, busy bool) error {
 }
 
 // runNudge has the holder run the nudge where possible, for the same reason as notify.
-func (d *device) runNudge(p fileprobe.Probe) error {
+func (d *device) runNudge(p nudge.Call) error {
 	if d.notifier != nil {
 		if answered, err := d.relay(p.Encode()); answered {
 			return err
@@ -161,7 +161,7 @@ func (d *device) runNudge(p fileprobe.Probe) error {
 }
 
 func (d *device) nudges(thread uint32) bool {
-	return threadOfProcess(thread, int(d.holder.Load())) || ownThread(thread)
+	return threadOfProcess(thread, int(d.nudger.Load())) || ownThread(thread)
 }
 
 // raised filters out the expected errors of raiseSize: the failed copy, and an unknown inode.

@@ -7,7 +7,7 @@ import (
 	gofuse "github.com/hanwen/go-fuse/v2/fuse"
 
 	"github.com/honeyant/honeyant/frontend/fuse/holder"
-	"github.com/honeyant/honeyant/internal/host/fileprobe"
+	"github.com/honeyant/honeyant/internal/host/nudge"
 	"github.com/honeyant/honeyant/internal/mount/fence"
 	"github.com/honeyant/honeyant/internal/mount/kernelcache"
 	"github.com/honeyant/honeyant/volume"
@@ -79,6 +79,6 @@ func (n pageNotices) raiseSize(ino, size uint64, _ bool) error {
 	return nil
 }
 
-func (pageNotices) runNudge(p fileprobe.Probe) error { return p.Run("") }
+func (pageNotices) runNudge(p nudge.Call) error { return p.Run("") }
 
 func (pageNotices) nudges(thread uint32) bool { return ownThread(thread) }

@@ -18,7 +18,7 @@
 //	F4  The writeback cache is never requested, and O_APPEND files bypass the page cache, so
 //	    that offsets come from the leader and not from the kernel's cached size. [16]
 //	F5  This package never accesses files on its own mounts. It inspects mounts through
-//	    /proc/self/mountinfo, and probes them only with a deadline. The one exception is the
+//	    /proc/self/mountinfo, and asks them only with a deadline. The one exception is the
 //	    nudge of F13, if no holder can run it.
 //	F6  Each Kind has one errno (errors.go).
 //	F7  A reply gets a timeout only if a lease covers it and nothing in it was invalidated since

@@ -13,7 +13,7 @@ import (
 	gofuse "github.com/hanwen/go-fuse/v2/fuse"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/host/fileprobe"
+	"github.com/honeyant/honeyant/internal/host/nudge"
 	"github.com/honeyant/honeyant/internal/host/proc"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/volume"
@@ -138,8 +138,8 @@ func TestLockWaitsForThePages(t *testing.T) {
 // A file that only this kernel changes needs no notification, except for its size at a first open.
 func TestOwnChangesNeedNoRefresh(t *testing.T) {
 	f := newSharedFile(t)
-	f.k.probe = func(fileprobe.Probe) error {
-		t.Error("a probe after this kernel's own truncation")
+	f.k.nudge = func(nudge.Call) error {
+		t.Error("a nudge after this kernel's own truncation")
 		return nil
 	}
 	for n := range uint64(5) {
@@ -175,26 +175,26 @@ func TestLookAtThread(t *testing.T) {
 	}
 }
 
-// A reply shows a smaller size only after a probe has lowered the kernel's. The probe's own
+// A reply shows a smaller size only after a nudge has lowered the kernel's. The nudge's own
 // requests do not wait for it.
 func TestSizeFallsBeforeAReply(t *testing.T) {
 	f := newSharedFile(t)
 	f.writeElsewhere(90)
 	f.revalidate(1)
-	var probed []uint64
-	f.k.probe = func(p fileprobe.Probe) error {
-		in, out := gofuse.OpenIn{InHeader: f.header(prober)}, gofuse.OpenOut{}
+	var nudged []uint64
+	f.k.nudge = func(p nudge.Call) error {
+		in, out := gofuse.OpenIn{InHeader: f.header(nudger)}, gofuse.OpenOut{}
 		if s := f.fs.Open(nil, &in, &out); s != gofuse.OK || out.OpenFlags != gofuse.FOPEN_NOFLUSH {
-			t.Errorf("the probe's open: %v, flags %#x", s, out.OpenFlags)
+			t.Errorf("the nudge's open: %v, flags %#x", s, out.OpenFlags)
 		}
 		_, before := f.k.told()
-		attrs := f.revalidate(prober)
+		attrs := f.revalidate(nudger)
 		if _, after := f.k.told(); after == before || attrs.Timeout() != 0 {
-			t.Error("the kernel may take the size from the probe's GETATTR")
+			t.Error("the kernel may take the size from the nudge's GETATTR")
 		}
 		f.fs.Release(nil, &gofuse.ReleaseIn{InHeader: f.header(0), Fh: out.Fh})
-		if probed = append(probed, p.Size); len(probed) < 3 {
-			return fileprobe.ErrLarger
+		if nudged = append(nudged, p.Size); len(nudged) < 3 {
+			return nudge.ErrLarger
 		}
 		return nil
 	}
@@ -202,13 +202,13 @@ func TestSizeFallsBeforeAReply(t *testing.T) {
 		t.Fatal(err)
 	}
 	for range 2 {
-		if out := f.revalidate(1); out.Size != 30 || !slices.Equal(probed, []uint64{30, 30, 30}) {
-			t.Errorf("size %d after the probes %v, want 30 after three", out.Size, probed)
+		if out := f.revalidate(1); out.Size != 30 || !slices.Equal(nudged, []uint64{30, 30, 30}) {
+			t.Errorf("size %d after the nudges %v, want 30 after three", out.Size, nudged)
 		}
 	}
 }
 
-func TestFailedProbesWarnOnce(t *testing.T) {
+func TestFailedNudgesWarnOnce(t *testing.T) {
 	f, log := newSharedFile(t), new(strings.Builder)
 	f.fs.cache.Log = slog.New(slog.NewTextHandler(log, nil))
 	f.writeElsewhere(90)

@@ -169,7 +169,7 @@ func TestWriteSurvivesALook(t *testing.T) {
 	}
 }
 
-// A daemon that may not open files by handle, as in most containers, probes through the program's
+// A daemon that may not open files by handle, as in most containers, nudges through the program's
 // own descriptor.
 func TestWriteSurvivesALookWithoutHandles(t *testing.T) {
 	needFuse(t)
@@ -188,7 +188,7 @@ func TestWriteSurvivesALookWithoutHandles(t *testing.T) {
 	expectContent(t, openFor(t, there.Name(), os.O_RDONLY), want)
 }
 
-// The kernel ignores a probe that a write overtakes. A thread that never stops writing must keep
+// The kernel ignores a nudge that a write overtakes. A thread that never stops writing must keep
 // neither the old size nor a lock waiting.
 func TestSizeFallsBesideABusyWriter(t *testing.T) {
 	d := serve(t, 2, notCalm)
@@ -210,9 +210,9 @@ func TestSizeFallsBesideABusyWriter(t *testing.T) {
 	})
 }
 
-// No signal ends a probe's wait for a reply. If the process that runs it is the last to have the
+// No signal ends a nudge's wait for a reply. If the process that runs it is the last to have the
 // device, its death must end the connection all the same.
-func TestKillDuringAProbe(t *testing.T) {
+func TestKillDuringANudge(t *testing.T) {
 	for n := range 20 {
 		t.Run(fmt.Sprint(n), func(t *testing.T) {
 			d := serve(t, 2)

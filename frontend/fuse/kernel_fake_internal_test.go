@@ -6,7 +6,7 @@ import (
 	"sync"
 	"syscall"
 
-	"github.com/honeyant/honeyant/internal/host/fileprobe"
+	"github.com/honeyant/honeyant/internal/host/nudge"
 )
 
 var pageSize = uint64(os.Getpagesize())
@@ -26,8 +26,8 @@ type fakeKernel struct {
 	attrs []uint64
 	lists []uint64
 	sizes []uint64
-	// probe answers the probes, which come from the thread prober. nil: none is possible.
-	probe func(fileprobe.Probe) error
+	// nudge answers the nudges, which come from the thread nudger. nil: none is possible.
+	nudge func(nudge.Call) error
 
 	stored, unstored [][2]int64
 	hang             chan struct{}
@@ -85,16 +85,16 @@ func (f *fakeKernel) raiseSize(_, size uint64, _ bool) error {
 	return f.err
 }
 
-const prober = 1<<30 + 100
+const nudger = 1<<30 + 100
 
-func (f *fakeKernel) runNudge(p fileprobe.Probe) error {
-	if f.probe == nil {
+func (f *fakeKernel) runNudge(p nudge.Call) error {
+	if f.nudge == nil {
 		return syscall.ENOENT
 	}
-	return f.probe(p)
+	return f.nudge(p)
 }
 
-func (f *fakeKernel) nudges(thread uint32) bool { return thread == prober }
+func (f *fakeKernel) nudges(thread uint32) bool { return thread == nudger }
 
 func (f *fakeKernel) told() (names, attrs int) {
 	f.mu.Lock()

@@ -411,12 +411,12 @@ func clearDead(ctx context.Context, path string, guarded bool, log *slog.Logger)
 // without any other request, and the daemon answers it locally.
 const aliveXattr = "security.honeyant.alive"
 
-// answers probes the mount at path. It returns nil after any reply, ENOTCONN if the daemon is dead,
+// answers asks the mount at path. It returns nil after any reply, ENOTCONN if the daemon is dead,
 // and DeadlineExceeded if it hangs.
 func answers(ctx context.Context, path string) error {
 	ctx, cancel := context.WithTimeout(ctx, answerDeadline)
 	defer cancel()
-	result := make(chan error, 1) // buffered: the probe may outlive this call
+	result := make(chan error, 1) // buffered: the goroutine may outlive this call
 	go func() {
 		_, err := unix.Lgetxattr(path, aliveXattr, nil)
 		result <- err

@@ -359,7 +359,7 @@ func TestReadsRestAfterWrites(t *testing.T) {
 			}
 		})["GETATTR"])
 	}
-	rest := func() { // starts a probe, and waits for it
+	rest := func() { // starts a nudge, and waits for it
 		for range 50 {
 			read()
 		}

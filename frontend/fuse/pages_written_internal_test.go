@@ -11,30 +11,30 @@ import (
 	gofuse "github.com/hanwen/go-fuse/v2/fuse"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/host/fileprobe"
+	"github.com/honeyant/honeyant/internal/host/nudge"
 	"github.com/honeyant/honeyant/internal/util/turn"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/volume/volumetest"
 )
 
-// guardedFile is a file whose pages are guarded. Use it in a synctest bubble.
-type guardedFile struct {
+// protectedFile is a file whose pages are protected. Use it in a synctest bubble.
+type protectedFile struct {
 	*sharedFile
 	cluster *volumetest.Cluster
 	inode   turn.Turn // the kernel's lock
-	probes  atomic.Int32
-	taken   chan struct{} // if not nil, a probe ends only when this is closed
+	nudges  atomic.Int32
+	taken   chan struct{} // if not nil, a nudge ends only when this is closed
 }
 
-const guardedSize = 2 * leastProtected
+const protectedSize = 2 * leastProtected
 
-func newGuardedFile(t *testing.T) *guardedFile {
+func newProtectedFile(t *testing.T) *protectedFile {
 	c := volumetest.NewCluster(t, 1, 1<<30)
 	fs, k := newDirectOn(t, c)
 	out := create(t, fs, "f", syscall.O_RDWR)
-	f := &guardedFile{sharedFile: &sharedFile{t, fs, k, out.NodeId, out.Fh}, cluster: c, inode: turn.New(1)}
-	k.probe = func(fileprobe.Probe) error {
-		f.probes.Add(1)
+	f := &protectedFile{sharedFile: &sharedFile{t, fs, k, out.NodeId, out.Fh}, cluster: c, inode: turn.New(1)}
+	k.nudge = func(nudge.Call) error {
+		f.nudges.Add(1)
 		if s := f.setMark(); s != gofuse.OK {
 			return syscall.Errno(s)
 		}
@@ -43,22 +43,22 @@ func newGuardedFile(t *testing.T) *guardedFile {
 		}
 		return nil
 	}
-	f.write(guardedSize)
+	f.write(protectedSize)
 	f.sync()
 	f.write(10)
 	return f
 }
 
-func (f *guardedFile) setMark() gofuse.Status {
-	in := gofuse.SetAttrInCommon{InHeader: f.header(prober), Valid: gofuse.FATTR_ATIME, Atimensec: fileprobe.MarkNsec}
+func (f *protectedFile) setMark() gofuse.Status {
+	in := gofuse.SetAttrInCommon{InHeader: f.header(nudger), Valid: gofuse.FATTR_ATIME, Atimensec: nudge.MarkNsec}
 	f.inode <- struct{}{}
 	defer f.inode.Give()
-	sec := int64(fileprobe.MarkSec)
+	sec := int64(nudge.MarkSec)
 	in.Atime = uint64(sec)
 	return f.fs.SetAttr(nil, &gofuse.SetAttrIn{SetAttrInCommon: in}, new(gofuse.AttrOut))
 }
 
-func (f *guardedFile) write(n int) {
+func (f *protectedFile) write(n int) {
 	f.t.Helper()
 	time.Sleep(time.Millisecond) // for a new mtime
 	f.inode <- struct{}{}
@@ -69,24 +69,24 @@ func (f *guardedFile) write(n int) {
 	synctest.Wait()
 }
 
-func (f *guardedFile) sync() gofuse.Status {
+func (f *protectedFile) sync() gofuse.Status {
 	return f.fs.Fsync(nil, &gofuse.FsyncIn{InHeader: f.header(1), Fh: f.fh})
 }
 
-func (f *guardedFile) close() {
+func (f *protectedFile) close() {
 	f.fs.Flush(nil, &gofuse.FlushIn{InHeader: f.header(1), Fh: f.fh})
 	f.fs.Release(nil, &gofuse.ReleaseIn{InHeader: f.header(1), Fh: f.fh})
 }
 
 // reopen reports whether the kernel may keep its pages.
-func (f *guardedFile) reopen() bool {
+func (f *protectedFile) reopen() bool {
 	out := open(f.t, f.fs, f.node, syscall.O_RDWR)
 	f.fh = out.Fh
 	return out.OpenFlags&gofuse.FOPEN_KEEP_CACHE != 0
 }
 
 // hidden reports whether the kernel is made to discard the reply to a stat.
-func (f *guardedFile) hidden() bool {
+func (f *protectedFile) hidden() bool {
 	f.t.Helper()
 	_, before := f.k.told()
 	if s := f.fs.GetAttr(nil, &gofuse.GetAttrIn{InHeader: f.header(1)}, new(gofuse.AttrOut)); s != gofuse.OK {
@@ -96,7 +96,7 @@ func (f *guardedFile) hidden() bool {
 	return after > before
 }
 
-func (f *guardedFile) attr() honeyant.Attr {
+func (f *protectedFile) attr() honeyant.Attr {
 	f.t.Helper()
 	a, err := f.fs.volume.GetAttr(f.t.Context(), honeyant.Ino(f.node))
 	if err != nil {
@@ -106,16 +106,16 @@ func (f *guardedFile) attr() honeyant.Attr {
 }
 
 // The kernel keeps the pages only while nothing but writes through them has changed the file.
-func TestGuardedPagesOfAClosedFile(t *testing.T) {
-	for name, change := range map[string]func(*guardedFile){
+func TestProtectedPagesOfAClosedFile(t *testing.T) {
+	for name, change := range map[string]func(*protectedFile){
 		"nothing": nil,
-		"a write": func(f *guardedFile) { f.writeElsewhere(0) },
-		"a direct write": func(f *guardedFile) {
+		"a write": func(f *protectedFile) { f.writeElsewhere(0) },
+		"a direct write": func(f *protectedFile) {
 			f.fh = open(f.t, f.fs, f.node, syscall.O_WRONLY|syscall.O_APPEND).Fh
 			f.write(10)
 			f.close()
 		},
-		"a write that keeps the mtime": func(f *guardedFile) {
+		"a write that keeps the mtime": func(f *protectedFile) {
 			a := f.attr()
 			f.writeElsewhere(0)
 			if _, err := f.fs.volume.SetAttr(f.t.Context(), &meta.SetAttr{Ino: a.Ino, Valid: meta.SetMtime, Mtime: a.Mtime}); err != nil {
@@ -126,7 +126,7 @@ func TestGuardedPagesOfAClosedFile(t *testing.T) {
 		for _, pause := range []time.Duration{0, time.Minute} { // before and after the commit
 			t.Run(name+" after "+pause.String(), func(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) {
-					f := newGuardedFile(t)
+					f := newProtectedFile(t)
 					f.close()
 					if time.Sleep(pause); change != nil {
 						change(f)
@@ -141,10 +141,10 @@ func TestGuardedPagesOfAClosedFile(t *testing.T) {
 }
 
 // A lost write brings back the mtime that the kernel has, but its bytes are still in the pages.
-func TestLostWriteDropsGuardedPages(t *testing.T) {
+func TestLostWriteDropsProtectedPages(t *testing.T) {
 	for _, closed := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
-			f := newGuardedFile(t)
+			f := newProtectedFile(t)
 			f.sync()
 			f.close()
 			time.Sleep(time.Minute)
@@ -159,7 +159,7 @@ func TestLostWriteDropsGuardedPages(t *testing.T) {
 			}
 			if !closed {
 				f.revalidate(1)
-				f.expect(1, guardedSize)
+				f.expect(1, protectedSize)
 			} else if f.reopen() {
 				t.Error("an open keeps the pages")
 			}
@@ -170,43 +170,43 @@ func TestLostWriteDropsGuardedPages(t *testing.T) {
 // The kernel checks permissions with the last reply that it took.
 func TestNewModeIsNeverHidden(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := newGuardedFile(t)
+		f := newProtectedFile(t)
 		if !f.hidden() {
 			t.Fatal("a stat costs the pages")
 		}
-		f.k.probe = nil
+		f.k.nudge = nil
 		if _, err := f.fs.volume.SetAttr(t.Context(), &meta.SetAttr{Ino: honeyant.Ino(f.node), Valid: meta.SetMode, Mode: 0o600}); err != nil {
 			t.Fatal(err)
 		}
 		for range 3 { // the kernel may discard any of these by itself
-			if f.write(guardedSize); f.hidden() {
+			if f.write(protectedSize); f.hidden() {
 				t.Fatal("the kernel may keep the old mode")
 			}
 		}
 	})
 }
 
-// Where probes fail, reads keep the pages until their checks have cost as much as fetching them.
-func TestChecksWithoutProbes(t *testing.T) {
+// Where nudges fail, reads keep the pages until their checks have cost as much as fetching them.
+func TestChecksWithoutNudges(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := newGuardedFile(t)
-		f.probes.Store(0)
-		f.k.probe = func(fileprobe.Probe) error { f.probes.Add(1); return syscall.EPERM }
+		f := newProtectedFile(t)
+		f.nudges.Store(0)
+		f.k.nudge = func(nudge.Call) error { f.nudges.Add(1); return syscall.EPERM }
 		checks := 0
 		for want := f.attr().Mtime; f.revalidate(1).Mtimensec != want.Nsec; checks++ {
 			synctest.Wait()
 		}
-		if checks != guardedSize/checkCost || f.probes.Load() != 1 {
-			t.Errorf("the pages were dropped after %d checks and %d probes", checks, f.probes.Load())
+		if checks != protectedSize/checkCost || f.nudges.Load() != 1 {
+			t.Errorf("the pages were dropped after %d checks and %d nudges", checks, f.nudges.Load())
 		}
 	})
 }
 
-// The kernel takes the size from the probe's reply at any time. So nothing may show a newer one
+// The kernel takes the size from the nudge's reply at any time. So nothing may show a newer one
 // before that. A close waits too.
-func TestRequestsWaitForTheProbe(t *testing.T) {
+func TestRequestsWaitForTheNudge(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := newGuardedFile(t)
+		f := newProtectedFile(t)
 		f.taken = make(chan struct{})
 		for range nudgeAfter {
 			f.revalidate(1)
@@ -214,7 +214,7 @@ func TestRequestsWaitForTheProbe(t *testing.T) {
 		synctest.Wait()
 		var replies atomic.Int32
 		go func() { f.fs.Flush(nil, &gofuse.FlushIn{InHeader: f.header(1), Fh: f.fh}); replies.Add(1) }()
-		f.writeElsewhere(guardedSize)
+		f.writeElsewhere(protectedSize)
 		go func() { f.revalidate(1); replies.Add(1) }()
 		time.Sleep(time.Second)
 		if f.expect(0); replies.Load() != 0 {
@@ -222,29 +222,29 @@ func TestRequestsWaitForTheProbe(t *testing.T) {
 		}
 		close(f.taken)
 		time.Sleep(time.Second)
-		if f.expect(1, guardedSize+10); replies.Load() != 2 {
+		if f.expect(1, protectedSize+10); replies.Load() != 2 {
 			t.Error("a request still waits")
 		}
 	})
 }
 
-// A probe of an earlier daemon, or one that a change has overtaken, is refused. No probe changes
+// A nudge of an earlier daemon, or one that a change has overtaken, is refused. No nudge changes
 // the file.
-func TestProbeChangesNothing(t *testing.T) {
+func TestNudgeChangesNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := newGuardedFile(t)
+		f := newProtectedFile(t)
 		before := f.attr()
 		for range nudgeAfter {
 			f.revalidate(1)
 		}
 		synctest.Wait()
 		if out := f.revalidate(1); out.Mtimensec != before.Mtime.Nsec || out.Timeout() == 0 {
-			t.Errorf("after the probe, a read gets %v", out)
+			t.Errorf("after the nudge, a read gets %v", out)
 		}
 		if s := f.setMark(); s == gofuse.OK || f.attr() != before {
-			t.Errorf("an unknown probe: %v, %+v, want %+v", s, f.attr(), before)
+			t.Errorf("an unknown nudge: %v, %+v, want %+v", s, f.attr(), before)
 		}
-		f.k.probe = func(fileprobe.Probe) error {
+		f.k.nudge = func(nudge.Call) error {
 			if f.writeElsewhere(0); f.setMark() == gofuse.OK {
 				t.Error("the kernel takes the mtime of another's write")
 			}
@@ -258,13 +258,13 @@ func TestProbeChangesNothing(t *testing.T) {
 	})
 }
 
-// After a stat, a lazy mtime must not go back. Reads get timeouts again, even without probes.
+// After a stat, a lazy mtime must not go back. Reads get timeouts again, even without nudges.
 func TestLazyMtimeAfterAStat(t *testing.T) {
-	for _, probes := range []bool{true, false} {
+	for _, nudges := range []bool{true, false} {
 		synctest.Test(t, func(t *testing.T) {
-			f := newGuardedFile(t)
-			if f.fs.cache.LazyMtime = true; !probes {
-				f.k.probe = nil
+			f := newProtectedFile(t)
+			if f.fs.cache.LazyMtime = true; !nudges {
+				f.k.nudge = nil
 			}
 			shown := f.attr().Mtime
 			f.hidden()
@@ -276,16 +276,16 @@ func TestLazyMtimeAfterAStat(t *testing.T) {
 				}
 			}
 			if out.Timeout() == 0 {
-				t.Errorf("probes %v: reads get no timeout", probes)
+				t.Errorf("nudges %v: reads get no timeout", nudges)
 			}
 		})
 	}
 }
 
-// A file that the kernel has evicted has no pages to guard.
-func TestEvictedFileIsNotGuarded(t *testing.T) {
+// A file that the kernel has evicted has no pages to protect.
+func TestEvictedFileIsNotProtected(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := newGuardedFile(t)
+		f := newProtectedFile(t)
 		f.close()
 		f.k.unknown = []uint64{f.node}
 		if f.hidden(); f.hidden() {

@@ -69,7 +69,7 @@ func TestPagesOutlastStatAndOpen(t *testing.T) {
 
 // A large file is mostly written through its pages, and at times in every other way. Meanwhile
 // others read it and stat it. Each open sees all that was closed before.
-func TestGuardedPagesAreNeverOld(t *testing.T) {
+func TestProtectedPagesAreNeverOld(t *testing.T) {
 	for name, env := range map[string][]string{"two nodes": nil, "one node": {one}, "no leases": {noLeases}, "lazy": {lazyMtimeEnv + "=1"}} {
 		t.Run(name, func(t *testing.T) {
 			const size = 3 << 19

@@ -9,13 +9,13 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/honeyant/honeyant/internal/host/fileprobe"
+	"github.com/honeyant/honeyant/internal/host/nudge"
 )
 
 // A notification that drops pages waits for the READs that have them locked, and no signal ends
 // that wait. A daemon that is killed meanwhile could never exit, so the next one could not start
-// and answer those READs. The holder therefore writes these notifications. It also runs the nudges
-// of package fileprobe, which wait likewise.
+// and answer those READs. The holder therefore writes these notifications. It also runs the
+// nudges, which wait likewise.
 
 // mostNotice is the maximum size of a notification.
 const mostNotice = 64
@@ -66,8 +66,8 @@ func (c *custody) notify(e event) error {
 				return
 			}
 			var errno unix.Errno
-			if probe, ok := fileprobe.Decode(notice[:n]); ok {
-				errors.As(probe.Run(e.Name), &errno)
+			if call, ok := nudge.Decode(notice[:n]); ok {
+				errors.As(call.Run(e.Name), &errno)
 			} else if device.Control(func(fd uintptr) { errors.As(WriteNotice(int(fd), notice[:n]), &errno) }) != nil {
 				return // it is no longer held
 			}

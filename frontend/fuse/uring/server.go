@@ -145,7 +145,7 @@ func (s *Server) open(o *Options) (err error) {
 		return err
 	}
 	s.threads.Add(1)
-	go s.guard()
+	go s.watchLanes()
 	return nil
 }
 

@@ -24,7 +24,7 @@ func (w *watch) stir() {
 	}
 }
 
-func (s *Server) guard() {
+func (s *Server) watchLanes() {
 	defer s.threads.Done()
 	tick := time.NewTicker(lookEvery)
 	defer tick.Stop()

@@ -12,7 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/host/fileprobe"
+	"github.com/honeyant/honeyant/internal/host/nudge"
 	"github.com/honeyant/honeyant/internal/host/proc"
 )
 
@@ -211,7 +211,7 @@ func (m *clone) byHandle(ino honeyant.Ino) (int, error) {
 		return -1, err
 	}
 	defer unix.Chdir("/")
-	return unix.OpenByHandleAt(unix.AT_FDCWD, fileprobe.FuseHandle(uint64(ino), m.Generation), unix.O_PATH|unix.O_CLOEXEC)
+	return unix.OpenByHandleAt(unix.AT_FDCWD, nudge.FuseHandle(uint64(ino), m.Generation), unix.O_PATH|unix.O_CLOEXEC)
 }
 
 // verify passes on the result of an open if it is the given inode of this file system. The daemon
@@ -220,7 +220,7 @@ func (m *clone) verify(fd int, err error, ino honeyant.Ino) (int, error) {
 	if err != nil {
 		return -1, err
 	}
-	if !fileprobe.IsInode(fd, m.Minor, uint64(ino)) {
+	if !nudge.IsInode(fd, m.Minor, uint64(ino)) {
 		_ = unix.Close(fd) // nothing is buffered
 		return -1, unix.ESTALE
 	}

@@ -1,10 +1,10 @@
-// Package fileprobe corrects the kernel's attributes of a file on a FUSE mount by system calls. A
+// Package nudge corrects the kernel's attributes of a file on a FUSE mount by system calls. A
 // read at the file's true end lowers the size. A utimensat brings the mtime, and keeps the pages.
 // doc/internals/fuse.md says why no notification can do either.
 //
-// A probe waits for the mount's daemon, and no signal ends that wait. So the holder runs it where
+// A nudge waits for the mount's daemon, and no signal ends that wait. So the holder runs it where
 // there is one.
-package fileprobe
+package nudge
 
 import (
 	"encoding/binary"
@@ -14,8 +14,8 @@ import (
 	"github.com/honeyant/honeyant/internal/host/proc"
 )
 
-// Probe is one system call on a file.
-type Probe struct {
+// Call is one nudge: a system call on a file.
+type Call struct {
 	Ino, Size         uint64
 	Minor, Generation uint32 // of the mount's device, and of its inodes
 	// Threads may have the file open. Their descriptors serve a process that may not open by
@@ -25,7 +25,7 @@ type Probe struct {
 	Mtime bool
 }
 
-// The mark is an atime that no program sets. So even the next daemon recognizes a probe.
+// The mark is an atime that no program sets. So even the next daemon recognizes a nudge.
 const (
 	MarkSec  = -1_887_436_801
 	MarkNsec = 104_111_110
@@ -36,35 +36,35 @@ const (
 const ErrLarger = unix.EFBIG
 
 // A message begins with a length of 0, which no FUSE notification has. A holder that knows no
-// probes passes it on, and the kernel refuses it.
+// nudges passes it on, and the kernel refuses it.
 type message struct {
 	Length uint32
-	Probe
+	Call
 }
 
-// Encode returns p as a message for a holder's notifier.
-func (p Probe) Encode() []byte {
-	raw, _ := binary.Append(nil, binary.NativeEndian, message{Probe: p}) // its size is fixed
+// Encode returns c as a message for a holder's notifier.
+func (c Call) Encode() []byte {
+	raw, _ := binary.Append(nil, binary.NativeEndian, message{Call: c}) // its size is fixed
 	return raw
 }
 
-// Decode reports whether raw is a probe.
-func Decode(raw []byte) (p Probe, ok bool) {
+// Decode reports whether raw is a nudge.
+func Decode(raw []byte) (c Call, ok bool) {
 	var m message
 	if len(raw) < 4 || binary.NativeEndian.Uint32(raw) != 0 {
-		return p, false
+		return c, false
 	}
 	_, err := binary.Decode(raw, binary.NativeEndian, &m)
-	return m.Probe, err == nil
+	return m.Call, err == nil
 }
 
-// Run returns nil if the kernel has the mtime, or a size of at most p.Size, afterwards. mount is
+// Run returns nil if the kernel has the mtime, or a size of at most c.Size, afterwards. mount is
 // the mount point, or "". Errors are errnos.
-func (p Probe) Run(mount string) error {
+func (c Call) Run(mount string) error {
 	result := make(chan error, 1)
 	goWithoutOpenFiles(func() {
-		file, err := p.find(mount)
-		if err == nil && p.Mtime {
+		file, err := c.find(mount)
+		if err == nil && c.Mtime {
 			result <- setMark(file)
 			return
 		}
@@ -77,7 +77,7 @@ func (p Probe) Run(mount string) error {
 		}
 		// Before Linux 5.16 a close takes the inode's lock, whose holder may wait for the result.
 		defer unix.Close(file)
-		n, err := unix.Pread(file, make([]byte, 1), int64(p.Size))
+		n, err := unix.Pread(file, make([]byte, 1), int64(c.Size))
 		if n > 0 {
 			err = ErrLarger
 		}
@@ -94,11 +94,11 @@ func setMark(fd int) error {
 }
 
 // find returns an O_PATH descriptor of the file.
-func (p Probe) find(mount string) (int, error) {
-	at, err := p.byHandle(mount)
-	for _, thread := range p.Threads {
+func (c Call) find(mount string) (int, error) {
+	at, err := c.byHandle(mount)
+	for _, thread := range c.Threads {
 		if err != nil && thread != 0 {
-			at, err = p.byDescriptor(thread)
+			at, err = c.byDescriptor(thread)
 		}
 	}
 	return at, err
@@ -110,24 +110,24 @@ const (
 )
 
 // byHandle finds the file without a lookup, which would wait for its directory's lock.
-func (p Probe) byHandle(mount string) (int, error) {
+func (c Call) byHandle(mount string) (int, error) {
 	root, err := unix.Open(mount, onlyPath, 0)
-	if root, err = p.verify(root, err, rootIno); err == nil {
+	if root, err = c.verify(root, err, rootIno); err == nil {
 		root, err = reopen(root, unix.O_DIRECTORY)
 	}
 	if err != nil {
 		return -1, err
 	}
 	defer unix.Close(root)
-	file, err := unix.OpenByHandleAt(root, FuseHandle(p.Ino, p.Generation), onlyPath)
-	return p.verify(file, err, p.Ino)
+	file, err := unix.OpenByHandleAt(root, FuseHandle(c.Ino, c.Generation), onlyPath)
+	return c.verify(file, err, c.Ino)
 }
 
 // byDescriptor finds the file among those that a thread has open.
-func (p Probe) byDescriptor(thread uint32) (int, error) {
+func (c Call) byDescriptor(thread uint32) (int, error) {
 	for fd := range proc.Of(thread).Files() {
 		file, err := unix.Open(proc.Of(thread).FD(fd), onlyPath, 0)
-		if file, err = p.verify(file, err, p.Ino); err == nil {
+		if file, err = c.verify(file, err, c.Ino); err == nil {
 			return file, nil
 		}
 	}
@@ -135,11 +135,11 @@ func (p Probe) byDescriptor(thread uint32) (int, error) {
 }
 
 // verify passes on the result of an open if it is the given inode of the mount.
-func (p Probe) verify(fd int, err error, ino uint64) (int, error) {
+func (c Call) verify(fd int, err error, ino uint64) (int, error) {
 	if err != nil {
 		return -1, err
 	}
-	if !IsInode(fd, p.Minor, ino) {
+	if !IsInode(fd, c.Minor, ino) {
 		_ = unix.Close(fd) // nothing is buffered
 		return -1, unix.ESTALE
 	}

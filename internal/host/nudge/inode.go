@@ -1,4 +1,4 @@
-package fileprobe
+package nudge
 
 import (
 	"encoding/binary"
