@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	gofuse "github.com/hanwen/go-fuse/v2/fuse"
@@ -114,6 +115,28 @@ func TestNoNewerSizeOvertakesAnEcho(t *testing.T) {
 		close(s.over)
 		<-replied
 	}
+}
+
+// A first open waits for the helper's SETATTR, which must not wait for that open in turn.
+func TestEchoDoesNotWaitForTheOpenThatItHoldsBack(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newSharedFile(t)
+		served, _ := withHelper(t, f.fs)
+		f.fs.Release(nil, &gofuse.ReleaseIn{InHeader: f.header(0), Fh: f.fh})
+		f.writeElsewhere(0)
+		s := &script{Step: inotify.Step{Op: inotify.Modify, Ino: honeyant.Ino(f.node)}, thread: helperThread, over: make(chan struct{})}
+		s.sizing.Store(true) // as while the SETATTR fetches the attributes
+		served.e.script.Store(s)
+		go f.fs.Open(nil, &gofuse.OpenIn{InHeader: f.header(0)}, new(gofuse.OpenOut))
+		synctest.Wait()
+		began := time.Now()
+		in := &gofuse.SetAttrIn{SetAttrInCommon: gofuse.SetAttrInCommon{InHeader: f.header(helperThread), Valid: gofuse.FATTR_MTIME}}
+		if status := served.SetAttr(nil, in, new(gofuse.AttrOut)); status != tryAgain || time.Since(began) >= echoDeadline {
+			t.Errorf("the helper gets %v after %v", status, time.Since(began))
+		}
+		close(s.over)
+		synctest.Wait()
+	})
 }
 
 // The kernel would fail the lookup with ESTALE while the helper has the mutex for renames.

@@ -286,7 +286,7 @@ func (c *Cache) Open(h *Handle, thread uint32) Plan {
 	}
 	// No page is in use, and the kernel drops them itself. Other opens wait for the size. This
 	// also makes the kernel discard an earlier reply that would lower the size under a write.
-	r, size := f.begin(refresh{partial: true}), f.cached.Size
+	r, size := f.begin(refresh{partial: true, first: true}), f.cached.Size
 	return plan.then(func(do Do) error {
 		defer c.locked(func() { f.end(r) })
 		return do(Action{Op: RaiseSize, Ino: h.Ino, Size: size})

@@ -21,6 +21,7 @@ type refresh struct {
 	partial bool // a whole refresh may have to follow
 	lowers  bool // it only lowers the size
 	keeps   bool // it only brings the mtime
+	first   bool // it is a first open's
 	done    chan struct{}
 	err     error
 }
@@ -82,11 +83,15 @@ func (c *Cache) Locked(ino honeyant.Ino, thread uint32, patience time.Duration) 
 var ErrBusy = errors.New("the size of the file is changing")
 
 // BeforeForcedAttrs is BeforeAttrs for a reply whose size the kernel takes however old it is. No
-// other reply may show a newer size until taken is closed.
+// other reply may show a newer size until taken is closed. The caller holds back opens meanwhile.
 func (c *Cache) BeforeForcedAttrs(a *honeyant.Attr, thread uint32, patience time.Duration, taken <-chan struct{}) Plan {
 	return func(do Do) error {
-		err := c.refresh(a.Ino, thread, c.behindForAttrs, patience).Run(do)
+		var err error
 		var hold func(Do)
+		ready := false // a first open's refresh may be among those held back
+		if c.with(a.Ino, func(f *openFile) { ready = f.running == nil || !f.running.first }); ready {
+			err = c.refresh(a.Ino, thread, c.behindForAttrs, patience).Run(do)
+		}
 		c.with(a.Ino, func(f *openFile) {
 			if err != nil || f.running != nil || f.file.State().Size != a.Size || f.paged > 0 && a.Size > f.cached.Size {
 				err = ErrBusy
