@@ -1,7 +1,5 @@
 package fuse
 
-import "slices"
-
 // opCount is above every opcode of the protocol that this package answers.
 const opCount = 64
 
@@ -16,7 +14,7 @@ var opNames = [opCount]string{
 
 // waitedFor is false for the requests that the kernel may send in the background.
 func waitedFor(opcode uint32) bool {
-	return opcode < opCount && !slices.Contains([]string{"", "READ", "WRITE", "RELEASE", "RELEASEDIR"}, opNames[opcode])
+	return opcode < opCount && opNames[opcode] != "" && opcode != opRead && opcode != opWrite && opcode != opRelease && opcode != opReleaseDir
 }
 
 func (fs *FS) count(opcode uint32) {

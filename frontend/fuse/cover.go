@@ -48,5 +48,8 @@ func (o *ConnectOptions) device(path string, with *gofuse.MountOptions) (fd int,
 	if o.cover != nil {
 		return o.cover.fd, nil
 	}
+	if !with.DirectMountStrict {
+		return mountAsUser(path, with)
+	}
 	return mountDevice(path, with, o.Allow)
 }

@@ -171,6 +171,8 @@ func TestServe(t *testing.T) {
 			fmt.Println(snapshotOf(t, cluster))
 		case "open": // on the first volume
 			fmt.Println(volumes[0].Stats().OpenFiles)
+		case "loop":
+			fmt.Println(ownLoopRuns())
 		case "inuse":
 			files, dirs, requests := file[0].InUse()
 			fmt.Println(files, dirs, requests)
@@ -185,6 +187,7 @@ type daemon struct {
 	in    io.WriteCloser
 	out   *bufio.Reader
 	paths []string
+	user  *syscall.Credential // nil: root
 }
 
 // needFuse skips where mounting is impossible.
@@ -237,6 +240,9 @@ func (d *daemon) start(env ...string) {
 	d.cmd = exec.Command(os.Args[0], "-test.run=^TestServe$", "-test.timeout=20m")
 	d.cmd.Env = append(append(os.Environ(), env...), serveEnv+"="+strings.Join(d.paths, ":"))
 	d.cmd.Stderr = os.Stderr
+	if d.user != nil { // who may not enter the directory of the test's program
+		d.cmd.Path, d.cmd.Dir, d.cmd.SysProcAttr = "/proc/self/exe", "/", &syscall.SysProcAttr{Credential: d.user}
+	}
 	in, err := d.cmd.StdinPipe()
 	if err != nil {
 		d.t.Fatal(err)

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 	"os"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -44,17 +45,20 @@ func mountDevice(path string, o *gofuse.MountOptions, allow Allow) (fd int, err 
 	if err != nil {
 		return -1, err
 	}
-	data := fmt.Sprintf("fd=%d,rootmode=%o,user_id=%d,group_id=%d,max_read=%d", fd, unix.S_IFDIR, os.Geteuid(), os.Getegid(), o.MaxWrite)
-	for _, option := range o.Options {
-		data += "," + option
-	}
-	if o.AllowOther {
-		data += ",allow_other"
-	}
+	data := fmt.Sprintf("fd=%d,rootmode=%o,user_id=%d,group_id=%d,%s", fd, unix.S_IFDIR, os.Geteuid(), os.Getegid(), mountData(o))
 	if err := unix.Mount(o.FsName, path, "fuse."+o.Name, allow.mountFlags(), data); err != nil {
 		return -1, errors.Join(err, unix.Close(fd))
 	}
 	return fd, nil
+}
+
+// mountData returns the options that the kernel and fusermount have in common.
+func mountData(o *gofuse.MountOptions) string {
+	data := append([]string{fmt.Sprintf("max_read=%d", o.MaxWrite)}, o.Options...)
+	if o.AllowOther {
+		data = append(data, "allow_other")
+	}
+	return strings.Join(data, ",")
 }
 
 // notifyHeader is struct fuse_out_header for a notification.
@@ -254,6 +258,9 @@ func (fs *FS) keep(fd int, path string, held *Outlive, forget func(), log *slog.
 	k := fs.cache
 	k.kernel = d
 	k.Connect()
+	if os.Geteuid() != 0 { // which cannot see the mounts of other users
+		return func() { forget(); d.close() }, nil
+	}
 	tables := newMountTables(minor)
 	leave := fs.bound.start(tables)
 	end := func() {

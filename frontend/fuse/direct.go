@@ -44,7 +44,7 @@ func (fs *FS) offered(capabilities uint64) {
 	fs.asksKillPriv = capabilities&gofuse.CAP_HANDLE_KILLPRIV_V2 != 0
 }
 
-// pageNotices sends notifications through go-fuse, which owns the device of a mount without root.
+// pageNotices sends notifications for an FS that its caller serves with go-fuse's loop (Connect).
 type pageNotices struct {
 	kernel // nil: the other methods are needed only when the kernel caches metadata
 	server *gofuse.Server

@@ -115,7 +115,7 @@ func (fs *FS) String() string { return "honeyant" }
 // Init is called by go-fuse's server before the first request.
 func (fs *FS) Init(server *gofuse.Server) {
 	fs.offered(server.KernelSettings().Flags64())
-	fs.cache.kernel = pageNotices{server: server} // for root, keep replaces it
+	fs.cache.kernel = pageNotices{server: server}
 	fs.cache.Connect()
 }
 

@@ -63,7 +63,9 @@ func (o *MountOptions) setDefaults() {
 	if o.Log == nil {
 		o.Log = slog.New(slog.DiscardHandler)
 	}
-	o.Guard = o.Guard && os.Geteuid() == 0
+	if os.Geteuid() != 0 {
+		o.Guard, o.Outlive = false, nil
+	}
 }
 
 // capabilities are requested in addition to go-fuse's own. The kernel grants those it knows.
@@ -198,15 +200,15 @@ func noDirectory(path string) error {
 func connect(fs *FS, path string, o MountOptions) (c *Connection, stop func(), err error) {
 	forget := hearRecalls(fs) // before the first request, which may be served before Connect returns
 	o.plus = fs.options.KernelCache && atLeast(linux(), expiresNames)
-	with := ConnectOptions{Transport: o.Transport, Allow: o.Allow, Notices: true, Offered: fs.offered, Gone: fs.interruptAll, Outlive: o.Outlive, Log: o.Log, cover: o.cover}
-	if os.Geteuid() == 0 && (o.Outlive != nil || !o.Transport.URing()) {
-		c, err = connectRoot(fs, path, *ServerOptions(o), with)
+	with := ConnectOptions{Transport: o.Transport, Allow: o.Allow, Offered: fs.offered, Gone: fs.interruptAll, Outlive: o.Outlive, Log: o.Log, cover: o.cover}
+	if o.Outlive != nil || !o.Transport.URing() {
+		c, err = connectFS(fs, path, *ServerOptions(o), with)
 	} else {
 		c, err = Connect(served(fs), path, ServerOptions(o), with)
 	}
-	if err != nil || c.device < 0 {
+	if err != nil {
 		forget()
-		return c, func() {}, err
+		return nil, nil, err
 	}
 	if c.leave == nil {
 		o.Outlive = nil
@@ -214,7 +216,7 @@ func connect(fs *FS, path string, o MountOptions) (c *Connection, stop func(), e
 	stop, err = fs.keep(c.device, path, o.Outlive, forget, o.Log)
 	if err != nil {
 		forget()
-		return nil, nil, errors.Join(err, unix.Unmount(path, unix.MNT_DETACH))
+		return nil, nil, takeBack(path, err)
 	}
 	return c, stop, nil
 }

@@ -32,8 +32,8 @@ type Outlive struct {
 	Holder func() *holder.Client
 }
 
-// connectRoot mounts at path, and gives the connection to the holder if o.Outlive is set.
-func connectRoot(fs *FS, path string, with gofuse.MountOptions, o ConnectOptions) (*Connection, error) {
+// connectFS mounts at path, and gives the connection to the holder if o.Outlive is set.
+func connectFS(fs *FS, path string, with gofuse.MountOptions, o ConnectOptions) (*Connection, error) {
 	note := handover.Mount{Path: path, Generation: fs.options.Incarnation, Salt: rand.Uint64() | 1}
 	if o.Transport == TransportURingDirect {
 		layout, err := rings(&with, o.Log)
@@ -49,7 +49,7 @@ func connectRoot(fs *FS, path string, with gofuse.MountOptions, o ConnectOptions
 	}
 	minor, err := deviceOf(path)
 	if err != nil {
-		return nil, errors.Join(err, unix.Unmount(path, unix.MNT_DETACH), unix.Close(fd))
+		return nil, errors.Join(takeBack(path, err), unix.Close(fd))
 	}
 	if o.Outlive != nil {
 		fs.notes = &notes{MountWriter: handover.ToMount(o.Outlive.Ledger, minor), of: minor, salt: note.Salt}
@@ -61,7 +61,7 @@ func connectRoot(fs *FS, path string, with gofuse.MountOptions, o ConnectOptions
 	}
 	c, requests, err := open(fs, fd, &with, &note, o)
 	if err != nil {
-		return nil, errors.Join(err, unix.Unmount(path, unix.MNT_DETACH))
+		return nil, takeBack(path, err)
 	}
 	if o.Outlive == nil {
 		c.leave = nil

@@ -19,7 +19,7 @@ import (
 	"github.com/honeyant/honeyant/internal/util/turn"
 )
 
-// server answers the requests of root's /dev/fuse connections. It reads them into an inbox, where
+// server answers the requests of a mount's /dev/fuse connection. It reads them into an inbox, where
 // the next server finds the unanswered ones if the connection outlives the process. go-fuse's
 // server cannot do that: it reads INIT itself, and stops only when the connection ends.
 //
@@ -70,11 +70,14 @@ const (
 	opForget      = 2
 	opGetAttr     = 3
 	opRead        = 15
+	opWrite       = 16
+	opRelease     = 18
 	opFsync       = 20
 	opGetXattr    = 22
 	opListXattr   = 23
 	opInit        = 26
 	opReadDir     = 28
+	opReleaseDir  = 29
 	opSetLkW      = 33
 	opBatchForget = 42
 	opReadDirPlus = 44

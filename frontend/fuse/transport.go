@@ -80,7 +80,7 @@ func (a Allow) mountFlags() (flags uintptr) {
 type ConnectOptions struct {
 	Transport Transport // default auto
 	Allow     Allow
-	// Notices exposes the descriptor of a mount made by root, for sending notifications.
+	// Notices has no effect.
 	Notices bool
 	// Offered receives the kernel's capabilities before the first request, over io_uring. go-fuse's
 	// server calls Init instead.
@@ -98,7 +98,7 @@ type ConnectOptions struct {
 // Connection is a mounted file system. The caller must call Serve.
 type Connection struct {
 	Transport Transport // the transport in use; never auto
-	device    int       // for notifications, or -1; valid while Serve runs
+	device    int       // for the notifications of a Mount; valid while Serve runs
 	serve     func()
 	leave     func(context.Context) error // see Mount.Leave; nil if no holder has the connection
 }
@@ -109,7 +109,7 @@ func (c *Connection) Serve() { c.serve() }
 
 // Connect mounts fs at path over the requested transport. with.MaxInflightRequestBytes limits the
 // memory for requests in progress. It returns the kernel's errors unwrapped. Over /dev/fuse it uses
-// go-fuse's request loop, which serves any file system, and mounts without root too.
+// go-fuse's request loop, which serves any file system. NewMount has its own.
 func Connect(fs gofuse.RawFileSystem, path string, with *gofuse.MountOptions, o ConnectOptions) (*Connection, error) {
 	if !o.Transport.URing() {
 		return connectDevice(fs, path, *with, o)
@@ -122,7 +122,6 @@ func Connect(fs gofuse.RawFileSystem, path string, with *gofuse.MountOptions, o 
 }
 
 func connectDevice(fs gofuse.RawFileSystem, path string, with gofuse.MountOptions, o ConnectOptions) (*Connection, error) {
-	device := -1
 	from := path
 	if with.DirectMountStrict {
 		fd, err := mountDevice(path, &with, o.Allow)
@@ -131,9 +130,6 @@ func connectDevice(fs gofuse.RawFileSystem, path string, with gofuse.MountOption
 		}
 		from = fmt.Sprintf("/dev/fd/%d", fd)
 		with.DirectMountStrict = false // it is mounted
-		if o.Notices {
-			device = fd
-		}
 	}
 	server, err := gofuse.NewServer(fs, from, &with)
 	if err != nil {
@@ -142,7 +138,7 @@ func connectDevice(fs gofuse.RawFileSystem, path string, with gofuse.MountOption
 		}
 		return nil, err
 	}
-	return &Connection{Transport: TransportDev, device: device, serve: server.Serve}, nil
+	return &Connection{Transport: TransportDev, serve: server.Serve}, nil
 }
 
 func connectRings(fs gofuse.RawFileSystem, path string, with gofuse.MountOptions, layout uring.Layout, o ConnectOptions) (*Connection, error) {

@@ -5,10 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strconv"
-	"strings"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -76,6 +74,11 @@ func takeOff(ctx context.Context, path string, connection uint32) error {
 	return nil
 }
 
+// takeBack removes a mount whose making has failed with err.
+func takeBack(path string, err error) error {
+	return errors.Join(err, umount(context.Background(), path, unix.MNT_DETACH))
+}
+
 // ours reports whether a mount has this package's file system type.
 func ours(m proc.Mount) bool { return m.Type == fsType }
 
@@ -85,11 +88,14 @@ func umount(ctx context.Context, path string, flags int) error {
 	defer cancel()
 	done := make(chan error, 1) // buffered: the goroutine may outlive this call
 	go func() {
-		if os.Geteuid() == 0 {
+		switch {
+		case os.Geteuid() == 0:
 			done <- unix.Unmount(path, flags|unix.UMOUNT_NOFOLLOW)
-			return
+		case flags&unix.MNT_DETACH != 0:
+			done <- fusermount(ctx, nil, "-uz", path)
+		default:
+			done <- fusermount(ctx, nil, "-u", path)
 		}
-		done <- fusermountUnmount(ctx, path, flags)
 	}()
 	select {
 	case err := <-done:
@@ -97,34 +103,6 @@ func umount(ctx context.Context, path string, flags int) error {
 	case <-ctx.Done():
 		return context.DeadlineExceeded
 	}
-}
-
-func fusermountUnmount(ctx context.Context, path string, flags int) error {
-	bin, err := fusermount()
-	if err != nil {
-		return err
-	}
-	option := "-u"
-	if flags&unix.MNT_DETACH != 0 {
-		option = "-uz"
-	}
-	out, err := exec.CommandContext(ctx, bin, option, path).CombinedOutput()
-	if err != nil && strings.Contains(string(out), "busy") {
-		return unix.EBUSY
-	}
-	if err != nil {
-		return fmt.Errorf("%s %s: %w: %s", bin, option, err, strings.TrimSpace(string(out)))
-	}
-	return nil
-}
-
-func fusermount() (string, error) {
-	for _, name := range []string{"fusermount3", "fusermount"} {
-		if bin, err := exec.LookPath(name); err == nil {
-			return bin, nil
-		}
-	}
-	return "", fmt.Errorf("neither fusermount3 nor fusermount is in PATH: install the package fuse3, or run as root")
 }
 
 // Abort ends a FUSE connection. All calls that wait for its daemon get ECONNABORTED or ENOTCONN at
