@@ -29,7 +29,8 @@ import (
 )
 
 const (
-	serveEnv = "HONEYANT_FUSE_SERVE"
+	serveEnv  = "HONEYANT_FUSE_SERVE"
+	insideEnv = "HONEYANT_FUSE_INSIDE" // see TestMain
 	// Mounts are as users have them, with leases, a journal, and a kernel that keeps names and
 	// attributes. These are for tests that want something else, given to serve or to a whole run:
 	// every request reaches the daemon (uncached), and every operation the leader (noLeases); one
@@ -54,7 +55,6 @@ const (
 // TestMain runs the tests in a mount namespace of their own. Otherwise any other test that makes
 // one would copy their mounts, and keep them alive.
 func TestMain(m *testing.M) {
-	const insideEnv = "HONEYANT_FUSE_INSIDE"
 	if os.Geteuid() != 0 || os.Getenv(insideEnv) != "" {
 		os.Exit(m.Run())
 	}

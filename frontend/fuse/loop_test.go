@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"os"
 	"path/filepath"
-	"runtime"
 	"runtime/pprof"
 	"strings"
 	"syscall"
@@ -45,9 +44,9 @@ func ownLoopRuns() bool {
 func TestMountWithoutRootHasTheSameLoop(t *testing.T) {
 	needFuse(t)
 	const nobody = 65534
-	runtime.LockOSThread() // for good: the thread gets a mount namespace, and its children with it
-	succeed(t, unix.Unshare(unix.CLONE_NEWNS))
-	succeed(t, unix.Mount("", "/", "", unix.MS_REC|unix.MS_PRIVATE, ""))
+	if os.Getenv(insideEnv) == "" {
+		t.Fatal("the tests have no mount namespace of their own")
+	}
 	top, err := os.MkdirTemp("/tmp", "honeyant-fuse-")
 	succeed(t, err)
 	t.Cleanup(func() { succeed(t, unix.Unmount(top, unix.MNT_DETACH), os.Remove(top)) })
@@ -55,7 +54,10 @@ func TestMountWithoutRootHasTheSameLoop(t *testing.T) {
 	// The namespace gets the device and the settings of a machine whose users may mount.
 	device, settings := filepath.Join(top, "fuse"), filepath.Join(top, "fuse.conf")
 	succeed(t, unix.Mknod(device, unix.S_IFCHR, int(unix.Mkdev(10, 229))), os.Chmod(device, 0o666), os.WriteFile(settings, []byte("user_allow_other\n"), 0o644))
-	succeed(t, unix.Mount(device, "/dev/fuse", "", unix.MS_BIND, ""), unix.Mount(settings, "/etc/fuse.conf", "", unix.MS_BIND, ""))
+	for from, to := range map[string]string{device: "/dev/fuse", settings: "/etc/fuse.conf"} {
+		succeed(t, unix.Mount(from, to, "", unix.MS_BIND, ""))
+		t.Cleanup(func() { succeed(t, unix.Unmount(to, unix.MNT_DETACH)) })
+	}
 	d := &daemon{t: t, paths: []string{filepath.Join(top, "m1"), filepath.Join(top, "m2")}, user: &syscall.Credential{Uid: nobody, Gid: nobody}}
 	for _, path := range d.paths {
 		succeed(t, os.Mkdir(path, 0o755), os.Chown(path, nobody, nobody))
