@@ -82,7 +82,7 @@ func (fs *FS) SetAttr(cancel <-chan struct{}, in *gofuse.SetAttrIn, out *gofuse.
 	}
 	changed := fs.cache.Change(honeyant.Ino(in.NodeId))
 	a, err := fs.volume.SetAttr(ctx, op)
-	changed()
+	changed(err)
 	if err != nil {
 		return status(err)
 	}

@@ -118,6 +118,13 @@ func (fs *FS) list(cancel <-chan struct{}, in *gofuse.ReadIn, add func(gofuse.Di
 		return nil, fs.noHandle()
 	}
 	fs.cache.Arrived(kernelcache.Listing{Dir: d.open.Ino(), Handle: in.Fh})
+	if ino := d.open.Ino(); d.kept {
+		listed := func() {
+			fs.cache.carry(fs.cache.Listed(ino, func() time.Duration { return fs.volume.InodeLease(ino) }))
+		}
+		listed()
+		defer listed()
+	}
 	if in.Offset < afterDot && !add(gofuse.DirEntry{Name: ".", Mode: honeyant.ModeDir, Ino: uint64(d.open.Ino()), Off: afterDot}) {
 		return d, gofuse.OK
 	}
@@ -146,8 +153,5 @@ func (fs *FS) list(cancel <-chan struct{}, in *gofuse.ReadIn, add func(gofuse.Di
 		return true
 	})
 	d.places.told(at)
-	if d.kept {
-		fs.cache.carry(fs.cache.Listed(d.open.Ino(), func() time.Duration { return fs.volume.InodeLease(d.open.Ino()) }))
-	}
 	return d, status(err)
 }

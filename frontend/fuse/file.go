@@ -327,12 +327,13 @@ func (fs *FS) Fallocate(cancel <-chan struct{}, in *gofuse.FallocateIn) gofuse.S
 	if in.Offset > math.MaxInt64 || in.Length > math.MaxInt64-in.Offset {
 		return gofuse.Status(syscall.EFBIG)
 	}
-	defer fs.cache.Change(f.Ino())()
+	changed := fs.cache.Change(f.Ino())
 	ctx, err := c.beforeRange(f.File, in.Uid)
-	if err != nil {
-		return status(err)
+	if err == nil {
+		err = f.Allocate(ctx, in.Mode, int64(in.Offset), int64(in.Length))
 	}
-	return status(f.Allocate(ctx, in.Mode, int64(in.Offset), int64(in.Length)))
+	changed(err)
+	return status(err)
 }
 
 // Lseek is lseek(2) with SEEK_DATA and SEEK_HOLE.
@@ -374,13 +375,13 @@ func (fs *FS) CopyFileRange(cancel <-chan struct{}, in *gofuse.CopyFileRangeIn) 
 		return 0, gofuse.EINVAL
 	}
 	length := min(in.Len, 1<<30) // the reply's count has 32 bits
-	defer fs.cache.Change(dst.Ino())()
+	changed := fs.cache.Change(dst.Ino())
 	ctx, err := c.beforeRange(dst.File, in.Uid)
 	if err != nil {
 		return 0, status(err)
 	}
 	n, err := src.CopyRange(ctx, int64(in.OffIn), dst.File, int64(in.OffOut), int64(length))
-	if n > 0 {
+	if changed(err); n > 0 {
 		return uint32(n), gofuse.OK
 	}
 	return 0, status(err)

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	gofuse "github.com/hanwen/go-fuse/v2/fuse"
@@ -159,6 +160,30 @@ func TestOwnChangesNeedNoRefresh(t *testing.T) {
 		t.Error("a reader bypasses the kernel's pages")
 	}
 	f.expect(0, 600)
+}
+
+// A refresh does not bring back the size from before a truncation. In case it just has, a nudge
+// follows.
+func TestTruncationDuringARefresh(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newSharedFile(t)
+		var nudged []uint64
+		f.k.nudge = func(c nudge.Call) error { nudged = append(nudged, c.Size); return nil }
+		f.writeElsewhere(90)
+		f.k.hang = make(chan struct{})
+		go f.lock()
+		synctest.Wait()
+		truncate := gofuse.SetAttrIn{SetAttrInCommon: gofuse.SetAttrInCommon{InHeader: f.header(0), Valid: gofuse.FATTR_SIZE, Size: 30}}
+		if s := f.fs.SetAttr(nil, &truncate, new(gofuse.AttrOut)); s != gofuse.OK {
+			t.Fatal(s)
+		}
+		close(f.k.hang)
+		synctest.Wait()
+		f.expect(1, 30)
+		if f.revalidate(1); !slices.Equal(nudged, []uint64{30}) {
+			t.Errorf("nudges at %v, want one at 30", nudged)
+		}
+	})
 }
 
 func TestLookAtThread(t *testing.T) {

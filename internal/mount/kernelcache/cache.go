@@ -116,40 +116,72 @@ const (
 	refuseLateTimeouts
 	expireNames
 	expireAttrs
-	expireListings
+	trackACLs
 	queueRecalls
 	awaitNewInodes
 	awaitListedNames
+	keepLateNames
 	expireOwnChanges
 	spareInnerMounts
 	spareBoundParts
+	outwaitTimeouts
+	expireListings
+	expireListingsAgain
+	expireUnleasedListings
+	dropInheritedListings
 	countChanges
 	compareVersions
+	sealOnlyUnchanged
+	doubtTentative
+	doubtOwnChanges
+	doubtFailedChanges
+	spoilChanged
 	spoilByWrites
+	spoilUnfinished
 	awaitFirstDrop
+	forgetInheritedPages
+	dropFenced
 	refreshForAttrs
 	refreshForLocks
 	refreshForOpens
 	raiseAtFirstOpen
 	raiseAfterDrop
 	awaitEarlierRefresh
+	repeatFailedRefresh
+	dropAfterFailure
 	awaitReaders
 	awaitSiblings
-	askWhileChanging
+	awaitReadersOfRefresh
+	askWhileRefreshing
+	askWhileBehind
+	noteShortReads
+	holdForForcedAttrs
+	refuseOldForcedAttrs
 	lowerByNudge
 	discardForNudge
+	discardAtFirstOpen
+	askWhileOversized
+	leaveShrunkToReply
 	rememberSizes
-	noteShortReads
+	noteWrittenSizes
+	forgetInheritedSize
 	noteFailedWrites
 	dropBeforeDirect
 	dropAfterDirect
 	dropOvertaken
+	awaitOvertakenPage
+	awaitOvertakenDrops
 	filterWriteback
+	awaitWritebacks
 	refuseLatePushes
 	refusePushesToWriters
+	blockPushesToRefresh
+	blockPushesToResize
 	awaitPushes
+	dropLatePushes
 	showNewAccess
 	askAgainForMtime
+	refuseMtimeNudges
 	holdForMtimeNudge
 	safeguards
 )
@@ -241,7 +273,7 @@ func (c *Cache) remove(ino honeyant.Ino, in *inode, ks ...kind) {
 func (c *Cache) Tick() Plan {
 	c.files.Lock()
 	for _, p := range c.closed[closedProtected] {
-		p.seal()
+		c.seal(p)
 	}
 	c.files.Unlock()
 	c.mu.Lock()

@@ -24,7 +24,7 @@ type listing struct {
 func (c *Cache) OpenDir(dir honeyant.Ino, lease Lease) (cache, keep bool) {
 	if cache = c.mayList(dir, lease); cache {
 		c.withListing(dir, func(l *listing) {
-			keep = l.opened && !(c.namesOn.Load() && l.searched && l.names.Age() > 0)
+			keep = (l.opened || !c.does(dropInheritedListings)) && !(c.namesOn.Load() && l.searched && l.names.Age() > 0)
 			l.opened = true
 		})
 	}
@@ -59,9 +59,10 @@ func (c *Cache) Searched(dir honeyant.Ino) {
 	}
 }
 
-// Listed is due for each reply to a listing that the kernel caches.
+// Listed is due before and after the entries are read for a listing that the kernel caches. A lease
+// that is found only afterwards may be a newer one.
 func (c *Cache) Listed(dir honeyant.Ino, lease Lease) Plan {
-	if c.mayList(dir, lease) {
+	if c.mayList(dir, lease) || !c.does(expireUnleasedListings) {
 		return nil
 	}
 	return c.expireListing(dir, replyDelay)

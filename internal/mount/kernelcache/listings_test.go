@@ -121,3 +121,15 @@ func TestListingsAskedAgain(t *testing.T) {
 		}
 	})
 }
+
+// A recall that comes between the look at the lease and the entry finds nothing to expire.
+func TestListingIsNotCachedAcrossARecall(t *testing.T) {
+	k, left := newFake(&fakeKernel{}), time.Minute
+	cache, _ := k.OpenDir(1, func() time.Duration {
+		defer func() { left = 0 }()
+		return left
+	})
+	if cache {
+		t.Error("the kernel may cache a listing without a lease")
+	}
+}

@@ -50,17 +50,18 @@ type memory struct {
 	known          content // no longer follows once the volume has forgotten the file
 	committed      content
 	changes, opens int
+	tentative      bool
 }
 
 func (f *memory) dirty() bool { return f.known != f.committed }
 
 func (f *memory) State() State {
 	a := attrOf(f.ino, f.known)
-	return State{Changes: uint64(f.changes), Size: a.Size, Mtime: a.Mtime}
+	return State{Changes: uint64(f.changes), Size: a.Size, Mtime: a.Mtime, Tentative: f.tentative}
 }
 
 func (f *memory) Settled() (honeyant.Attr, bool) { return attrOf(f.ino, f.committed), !f.dirty() }
-func (f *memory) Private() bool                  { return f.m.private }
+func (f *memory) Private() bool                  { return f.m.trouble == private }
 
 // opening gives each open a File of its own.
 type opening struct{ *memory }
@@ -158,11 +159,18 @@ func (m *model) do(a Action) error {
 		return nil
 	case Wait:
 		return m.await(a)
-	case ExpireNames:
+	case Load:
+		return nil
+	}
+	if m.trouble == failingNotices && m.rng.IntN(2) == 0 && a.Op != RaiseSize || m.trouble == noNudges && a.Op == NudgeSize {
+		m.linger()
+		return errRefused
+	}
+	if a.Op == ExpireNames {
 		m.epoch++ // at once: a mount that is made after the check for mounts is a known gap
 		return nil
 	}
-	m.yield()
+	m.linger()
 	defer m.yield()
 	m.log("action %d on inode %d, from cell %d, size %d", a.Op, a.Ino, cellsOf(a.Off), cellsOf(a.Size))
 	return m.notify(a)
@@ -179,7 +187,7 @@ func (m *model) await(a Action) error {
 	}, a.Time) {
 		return nil
 	}
-	if a.Done != nil {
+	if a.Done != nil && m.trouble != slowPushes {
 		m.fail("a wait has reached its deadline")
 	}
 	return ErrLate
@@ -244,10 +252,16 @@ func (m *model) serveLookup() (r attrReply) {
 
 func (m *model) serveReadDirPlus(l Listing, cached bool) (other bool, r attrReply) {
 	m.request("READDIRPLUS", func() {
-		w := *m.world()
-		if other = w.other; cached {
-			m.carry(m.c.Listed(rootIno, m.lease(rootIno, nil)))
+		listed := func() {
+			if cached {
+				m.carry(m.c.Listed(rootIno, m.lease(rootIno, nil)))
+			}
 		}
+		listed()
+		w := *m.world()
+		other = w.other
+		m.linger()
+		listed()
 		from := Request{Since: m.c.Generation(), Thread: m.now.id, Finds: true}
 		if names := m.c.ListedNames(l, from.Since, m.lease(rootIno, nil)); names > 0 && m.recalls[rootIno] == 0 && m.world().name == w.name {
 			r.Attr = m.attr(w.name)
@@ -280,7 +294,9 @@ func (m *model) serveOpen(h *Handle) (state int) {
 		m.yield()
 		done(h.File)
 		plan := m.c.Open(h, m.now.id)
-		m.yield()
+		if m.yield(); m.sizing != nil && !h.Nudge {
+			_ = m.await(Action{Done: m.sizing})
+		}
 		m.carry(plan)
 		m.log("direct: %v, keep: %v", h.Direct, h.Keep)
 	})
@@ -292,7 +308,7 @@ func (m *model) serveRelease(h *Handle) {
 		m.c.Close(h)
 		m.yield()
 		f := h.File.(*opening).memory
-		if f.opens--; !m.private || m.rng.IntN(2) == 0 {
+		if f.opens--; m.trouble != private || m.rng.IntN(2) == 0 {
 			m.commit(h.Ino)
 		}
 		m.forget(f)
@@ -323,7 +339,7 @@ func (m *model) serveRead(h *Handle, off, n int, uncached bool) (data []int) {
 
 var (
 	frame      = make([]byte, bytesOf(mostCells))
-	errRefused = errors.New("the volume refuses the bytes")
+	errRefused = errors.New("refused")
 )
 
 // serveWrite takes the bytes from data only when the daemon reads the request.
@@ -332,6 +348,9 @@ func (m *model) serveWrite(h *Handle, t Transfer, data []int) (state int, err er
 		data := append([]int(nil), data...)
 		if t.Thread = m.now.id; m.carry(m.c.BeforeWrite(h, t)) != nil {
 			return
+		}
+		if t.Mapped {
+			m.linger()
 		}
 		off, n := cellsOf(t.Off), t.Size
 		if t.Append {
@@ -366,9 +385,22 @@ func (m *model) serveSetAttr(ino honeyant.Ino, size int) (r attrReply, state int
 			}
 		})
 		r.Attr = m.attr(ino)
-		changed()
+		changed(nil)
 		m.carry(m.c.AttrsSet(&r.Attr, size >= 0, m.now.id))
 		m.carry(m.c.Shown(&r.Attr))
 	})
 	return r, state
+}
+
+// serveEcho answers the SETATTR by which the daemon raises an inotify event. The caller must close
+// m.sizing when the kernel has taken the reply.
+func (m *model) serveEcho(ino honeyant.Ino) (r attrReply, ok bool) {
+	m.request("SETATTR of an echo", func() {
+		m.sizing = make(chan struct{})
+		r.Attr = m.attr(ino)
+		if ok = m.carry(m.c.BeforeForcedAttrs(&r.Attr, m.now.id, time.Second, m.sizing)) == nil; ok {
+			m.carry(m.c.Shown(&r.Attr))
+		}
+	})
+	return r, ok
 }

@@ -1,8 +1,8 @@
 package kernelcache
 
 import (
-	"errors"
 	"slices"
+	"time"
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/util/instant"
@@ -35,10 +35,12 @@ type kernelInode struct {
 	until             instant.Time
 	locked, unstable  bool // i_rwsem and FUSE_I_SIZE_UNSTABLE
 	users, opens      int
-	extended          int // counts the writes through the pages that have raised the size
+	resized           [mostCells]int // counts the times that a call has moved the end over a cell
+	cutting           bool           // a truncation is in progress
 	pages             [mostCells / perPage]*page
 	writing           [mostCells / perPage]bool // under writeback
 	mapper            *Handle
+	acl               *int // the cached ACL, for which the mtime stands
 }
 
 type page struct {
@@ -230,8 +232,8 @@ func (m *model) write(in *kernelInode, h *Handle, off int, data []int) (state in
 	}
 	state, err := m.serveWrite(h, t, data)
 	if err == nil {
-		if in.unstable {
-			in.extended++
+		for i := in.size; in.unstable && i < off+len(data); i++ {
+			in.resized[i]++
 		}
 		m.grow(in, off+len(data))
 	}
@@ -241,18 +243,21 @@ func (m *model) write(in *kernelInode, h *Handle, off int, data []int) (state in
 // setAttr is fuse_do_setattr. It takes the reply in any case, and keeps the pages of a new mtime.
 func (m *model) setAttr(in *kernelInode, truncates bool, serve func() (attrReply, bool)) {
 	m.lock(&in.locked)
-	in.unstable = truncates
+	in.unstable, in.cutting = truncates, truncates
 	if r, ok := serve(); ok {
 		m.linger()
 		size := in.size
 		m.take(in, r)
+		for i := in.size; truncates && i < size; i++ {
+			in.resized[i]++
+		}
 		m.log("the kernel takes the size %d for %d", in.size, size)
 		if m.yield(); size != cellsOf(r.Size) {
 			m.truncatePages(in, cellsOf(r.Size))
 			m.invalidatePages(in, 0, len(in.pages))
 		}
 	}
-	in.locked, in.unstable = false, false
+	in.locked, in.unstable, in.cutting = false, false, false
 }
 
 // open is fuse_open.
@@ -392,7 +397,10 @@ func (m *model) notify(a Action) error {
 	switch a.Op {
 	case ExpireAttrs, ExpireListing, DropPages: // fuse_reverse_inval_inode
 		m.touch(in)
-		if in.until = 0; a.Op == ExpireListing {
+		if in.until, in.acl = 0, nil; a.Op == DropPages {
+			m.linger()
+		}
+		if a.Op == ExpireListing {
 			m.listing = nil
 		} else if a.Op == DropPages && a.Size == 0 {
 			m.invalidatePages(in, first, len(in.pages))
@@ -408,7 +416,9 @@ func (m *model) notify(a Action) error {
 		end := cellsOf(a.Off + uint64(len(a.Data)))
 		m.grow(in, end)
 		for n := first; n < end/perPage; n++ {
-			m.linger()
+			if m.linger(); m.trouble == slowPushes && m.rng.IntN(2) == 0 {
+				m.pause(time.Duration(1+m.rng.IntN(10)) * time.Second)
+			}
 			p := m.lockPage(in, n)
 			copy(p.cells[:], m.pushed[m.now][n*perPage:])
 			p.uptodate, p.locked = true, false
@@ -428,7 +438,7 @@ func (m *model) notify(a Action) error {
 			return r, ok
 		})
 		if !ok {
-			return errors.New("refused")
+			return errRefused
 		}
 	}
 	return nil

@@ -73,7 +73,10 @@ func (c *Cache) Revalidated(h *Handle, thread uint32, a *honeyant.Attr) (timeout
 	defer c.files.Unlock()
 	f := h.used()
 	w := &f.written
-	if h.noteReader(thread); a.Mtime == w.mtime {
+	if !h.Direct {
+		f.noteReader(thread)
+	}
+	if a.Mtime == w.mtime {
 		return true, nil
 	}
 	stuck := c.LazyMtime && w.seen && f.nudge.paused() // only the true mtime brings timeouts back
@@ -179,7 +182,8 @@ func (c *Cache) considerNudge(f *openFile) Plan {
 func (c *Cache) MtimeNudged(a *honeyant.Attr) (ok bool) {
 	c.with(a.Ino, func(f *openFile) {
 		n := &f.nudge
-		if ok = n.running.n > 0 && f.running == nil && c.good(f) && a.Size == f.cached.Size; ok && c.does(holdForMtimeNudge) {
+		current := c.good(f) && a.Size == f.cached.Size || !c.does(refuseMtimeNudges)
+		if ok = n.running.n > 0 && f.running == nil && current; ok && c.does(holdForMtimeNudge) {
 			n.answer, n.attr, f.written.seen = f.begin(refresh{partial: true, keeps: true}), *a, false
 		}
 	})

@@ -58,7 +58,7 @@ func versionOf(a *honeyant.Attr) version { return version{a.Version, a.Size, a.M
 // unchanged reports whether the file has changed only through this kernel since it was cached. The
 // mtime does not tell, since programs set it back. a are the attributes of a closed file, or nil.
 func (c *Cache) unchanged(p *pages, a *honeyant.Attr) bool {
-	if p.seal(); p.file == nil {
+	if c.seal(p); p.file == nil {
 		return a != nil && p.sealed != version{} && (p.sealed == versionOf(a) || !c.does(compareVersions))
 	}
 	now := p.file.State()
@@ -69,12 +69,12 @@ func (c *Cache) unchanged(p *pages, a *honeyant.Attr) bool {
 }
 
 // seal lets go of a closed file once it has a version. That stays zero if the file has changed.
-func (p *pages) seal() {
+func (c *Cache) seal(p *pages) {
 	if p.open != nil || p.file == nil {
 		return
 	}
 	a, settled := p.file.Settled() // before the changes, so that these cover it
-	if now := p.file.State(); now.Changes != p.cached.Changes || now.Size > p.cached.Size {
+	if now := p.file.State(); (now.Changes != p.cached.Changes || now.Size > p.cached.Size) && c.does(sealOnlyUnchanged) {
 		p.file = nil
 	} else if settled {
 		p.file, p.sealed = nil, versionOf(&a)
@@ -213,7 +213,7 @@ func (c *Cache) admit(h *Handle) (pushes Plan, unchanged bool) {
 		if a, ok := h.File.Settled(); ok { // after the state, so that it covers that
 			settled = &a
 		}
-		if unchanged = c.unchanged(p, settled); !unchanged {
+		if unchanged = c.unchanged(p, settled); !unchanged && c.does(spoilChanged) {
 			p.spoil()
 		}
 		if !unchanged || !c.protected(p) {
@@ -238,7 +238,13 @@ func (c *Cache) Inherit(h *Handle) {
 	c.files.Lock()
 	defer c.files.Unlock()
 	c.admit(h)
-	h.of.cached, h.of.largest, h.of.written, h.of.inherited = State{}, 1<<64-1, written{}, true
+	f := h.of
+	if f.inherited, f.written = true, (written{}); c.does(forgetInheritedPages) {
+		f.cached = State{}
+	}
+	if c.does(forgetInheritedSize) {
+		f.largest = 1<<64 - 1
+	}
 }
 
 // Open is due when the volume has opened a file. It counts as open at once. After the plan, the
@@ -260,7 +266,8 @@ func (c *Cache) Open(h *Handle, thread uint32) Plan {
 		return plan // it must find no last page, and load it
 	}
 	f.opener = thread
-	h.Keep = unchanged && !h.Append && !h.Made && !f.file.State().Tentative && (f.cleaned == f.spoiled || c.protectedAndGood(f))
+	doubtful := f.file.State().Tentative && c.does(doubtTentative)
+	h.Keep = unchanged && !doubtful && !h.Append && !h.Made && (f.cleaned == f.spoiled || c.protectedAndGood(f))
 	if !h.Keep {
 		if h.cleans, f.written.cached = f.spoiled, 0; !c.does(awaitFirstDrop) {
 			h.used()
@@ -272,7 +279,7 @@ func (c *Cache) Open(h *Handle, thread uint32) Plan {
 	if f.opens > 1 && c.does(refreshForOpens) {
 		return plan.then(func(do Do) error {
 			err := c.refresh(h.Ino, thread, c.behind, NotifyDeadline).Run(do)
-			h.Keep = h.Keep && err == nil
+			h.Keep = h.Keep && (err == nil || !c.does(dropAfterFailure))
 			c.locked(func() { c.admitReader(h, thread) })
 			return nil
 		})
@@ -281,7 +288,7 @@ func (c *Cache) Open(h *Handle, thread uint32) Plan {
 	if f.opens > 1 || !c.connected.Load() {
 		return plan
 	}
-	if h.Keep && !f.oversized(f.cached.Size) || h.Made || !c.does(raiseAtFirstOpen) {
+	if h.Keep && !(f.oversized(f.cached.Size) && c.does(discardAtFirstOpen)) || h.Made || !c.does(raiseAtFirstOpen) {
 		return plan
 	}
 	// No page is in use, and the kernel drops them itself. Other opens wait for the size. This
@@ -305,7 +312,9 @@ func (f *openFile) noteOpen(unchanged bool) {
 
 func (c *Cache) admitReader(h *Handle, thread uint32) {
 	h.Direct = h.Direct || !h.Write && c.DropsPages && h.of.restless.Age() < 0
-	h.noteReader(thread)
+	if h.Read && !h.Append {
+		h.of.noteReader(thread)
+	}
 }
 
 // Flush is close(2) of one descriptor.
@@ -346,10 +355,10 @@ func (c *Cache) Close(h *Handle) {
 		c.remember(h.Ino, f.pages, closedProtected)
 		return
 	}
-	if f.written = (written{}); f.running != nil || f.reads.drops.n > 0 {
+	if f.written = (written{}); (f.running != nil || f.reads.drops.n > 0) && c.does(spoilUnfinished) {
 		f.spoil()
 	}
-	if f.seal(); f.pages.file != nil { // it is not worth holding until its commit
+	if c.seal(f.pages); f.pages.file != nil { // it is not worth holding until its commit
 		f.pages.file, f.opened = nil, 0
 	}
 	c.remember(h.Ino, f.pages, closedPages)
@@ -358,7 +367,7 @@ func (c *Cache) Close(h *Handle) {
 // Fenced reports that a handle's program has lost its lock. Its mappings may have bytes that the
 // file lacks, and their next access must send a request.
 func (c *Cache) Fenced(h *Handle) Plan {
-	if c.locked(h.of.spoil); !c.connected.Load() {
+	if c.locked(h.of.spoil); !c.connected.Load() || !c.does(dropFenced) {
 		return nil
 	}
 	return one(Action{Op: Start, Plan: one(Action{Op: DropPages, Ino: h.Ino})})

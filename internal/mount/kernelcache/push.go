@@ -51,7 +51,7 @@ func (c *Cache) Push(ino honeyant.Ino, since, off uint64, data []byte, skip, upt
 		}
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		if late != c.pushes.late {
+		if late != c.pushes.late && c.does(dropLatePushes) {
 			c.mu.Unlock()
 			_ = do(Action{Op: DropPages, Ino: ino, Off: off, Size: uint64(len(data))})
 			c.mu.Lock()

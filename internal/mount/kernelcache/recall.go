@@ -20,7 +20,7 @@ func (c *Cache) Recalled(inos []honeyant.Ino, wanted bool) Plan {
 				c.Disable()
 			}
 		}
-		if !c.attrsOn.Load() { // another recall may have taken the entries and failed
+		if !c.attrsOn.Load() && c.does(outwaitTimeouts) { // another recall may have taken the entries and failed
 			c.awaitTimeouts(do, ofNames)
 			c.awaitTimeouts(do, ofAttrs)
 		}
@@ -124,7 +124,7 @@ func (c *Cache) take(inos []honeyant.Ino) (t taken) {
 		c.gen++
 		c.namesExpired, c.namesGiven = c.gen, len(t.late) > 0
 		for dir := range t.late { // their names survive this expiry
-			if in := c.of[dir]; in != nil {
+			if in := c.of[dir]; in != nil && c.does(keepLateNames) {
 				in.namesGen = c.gen
 			}
 		}
@@ -138,7 +138,12 @@ func (c *Cache) expire(do Do, inos []honeyant.Ino) bool {
 	t, ok := c.take(inos), true
 	for _, dir := range t.listings {
 		c.invalidations.Add(1)
-		ok = (!c.does(expireListings) || c.expireListing(dir, 0).then(c.expireListing(dir, replyDelay))(do) == nil) && ok
+		if c.does(expireListings) {
+			_ = c.expireListing(dir, 0)(do)
+		}
+		if c.does(expireListingsAgain) {
+			_ = c.expireListing(dir, replyDelay)(do)
+		}
 	}
 	if t.names && c.does(expireNames) {
 		ok = c.expireNames(do) && ok

@@ -47,7 +47,7 @@ func (c *Cache) behindForAttrs(f *openFile) bool {
 		return false
 	}
 	size := f.file.State().Size
-	if size >= f.cached.Size {
+	if size >= f.cached.Size || !c.does(leaveShrunkToReply) {
 		return true
 	}
 	if f.cached.Size = size; !f.file.Private() {
@@ -73,7 +73,7 @@ func (c *Cache) BeforeAttrs(ino honeyant.Ino, thread uint32) Plan {
 
 // Locked is due when a lock was granted. The program must not get it if the plan fails.
 func (c *Cache) Locked(ino honeyant.Ino, thread uint32, patience time.Duration) Plan {
-	if !c.does(refreshForLocks) {
+	if c.with(ino, func(f *openFile) { f.noteReader(thread) }); !c.does(refreshForLocks) {
 		return nil
 	}
 	return c.refresh(ino, thread, c.behind, patience)
@@ -93,13 +93,16 @@ func (c *Cache) BeforeForcedAttrs(a *honeyant.Attr, thread uint32, patience time
 			err = c.refresh(a.Ino, thread, c.behindForAttrs, patience).Run(do)
 		}
 		c.with(a.Ino, func(f *openFile) {
-			if err != nil || f.running != nil || f.file.State().Size != a.Size || f.paged > 0 && a.Size > f.cached.Size {
+			old := f.file.State().Size != a.Size || f.paged > 0 && a.Size > f.cached.Size
+			if err != nil || f.running != nil || old && c.does(refuseOldForcedAttrs) {
 				err = ErrBusy
 				return
 			}
 			r := f.begin(refresh{partial: true})
 			hold = func(do Do) {
-				_ = do.wait(taken, 0)
+				if c.does(holdForForcedAttrs) {
+					_ = do.wait(taken, 0)
+				}
 				c.locked(func() { f.end(r) })
 			}
 		})
@@ -135,7 +138,10 @@ func (c *Cache) refresh(ino honeyant.Ino, thread uint32, needed func(*openFile) 
 			var done <-chan struct{}
 			var work func(Do)
 			c.with(ino, func(f *openFile) {
-				switch done = f.reads.drops.ended(); {
+				if c.does(awaitOvertakenDrops) {
+					done = f.reads.drops.ended()
+				}
+				switch {
 				case f.running != nil || done != nil:
 				case f.oversized(f.file.State().Size) && c.does(lowerByNudge):
 					work = c.lower(f, thread)
@@ -175,12 +181,14 @@ func (c *Cache) renew(f *openFile, caller uint32) func(Do) {
 	f.cached, f.largest = now, max(f.largest, now.Size)
 	f.written.wrote, f.written.cached = 0, 0
 	return func(do Do) {
-		_ = c.blockPushes(f.ino, 0).Run(do)
+		if c.does(blockPushesToRefresh) {
+			_ = c.blockPushes(f.ino, 0).Run(do)
+		}
 		if r.err = c.drop(do, f, 0, 0, grew, caller); r.err == nil && c.does(raiseAfterDrop) {
 			r.err = do(Action{Op: RaiseSize, Ino: f.ino, Size: min(now.Size, f.file.State().Size), Busy: true})
 		}
 		c.locked(func() {
-			if f.end(r); r.err != nil {
+			if f.end(r); r.err != nil && c.does(repeatFailedRefresh) {
 				f.cached = State{}
 			}
 		})
@@ -193,10 +201,13 @@ func (c *Cache) renew(f *openFile, caller uint32) func(Do) {
 func (c *Cache) mayCache(ino honeyant.Ino) bool {
 	may := true
 	c.with(ino, func(f *openFile) {
-		if may = f.running == nil && f.reads.drops.n == 0 && f.restless.Age() >= 0; may && f.paged > 0 {
-			may = !c.behind(f) && !f.oversized(f.file.State().Size) // no refresh precedes a listing
-		}
-		if may = may || !c.does(askWhileChanging); may {
+		switch {
+		case f.restless.Age() < 0,
+			(f.running != nil || f.reads.drops.n > 0) && c.does(askWhileRefreshing),
+			f.paged > 0 && c.behind(f) && c.does(askWhileBehind), // no refresh precedes a listing
+			f.oversized(f.file.State().Size) && c.does(askWhileOversized):
+			may = false
+		default:
 			f.readers.timeouts++
 		}
 	})
@@ -210,7 +221,7 @@ func (c *Cache) mayCache(ino honeyant.Ino) bool {
 
 // tailReaders are the threads that may hold the last page of a file.
 type tailReaders struct {
-	threads map[uint32]struct{} // opened the file, or sent a GETATTR before a read
+	threads map[uint32]struct{} // opened or locked the file, or sent a GETATTR before a read
 
 	// tails counts the times that the kernel got a last page, and timeouts those from which other
 	// threads may read without a request. The other two say how many were waited for.
@@ -223,10 +234,11 @@ const (
 	threadPoll      = 50 * time.Microsecond
 )
 
-// noteReader notes a thread that may go on to read from the kernel's pages. c.files is held.
-func (h *Handle) noteReader(thread uint32) {
-	r := &h.of.readers
-	if thread == 0 || h.Direct || !h.Read {
+// noteReader notes a thread that may go on to read from the kernel's pages. sendfile does so
+// without a request, even for a direct handle. c.files is held.
+func (f *openFile) noteReader(thread uint32) {
+	r := &f.readers
+	if thread == 0 || f.paged == 0 {
 		return
 	}
 	if r.threads == nil || len(r.threads) >= mostTailReaders {
@@ -310,7 +322,7 @@ func (f *openFile) oversized(size uint64) bool { return f.paged > 0 && size < f.
 // refresh may raise it again. c.files is held.
 func (c *Cache) cut(ino honeyant.Ino, size uint64) {
 	if p := c.pagesOf(ino); p != nil && (p.open == nil || p.open.running == nil) {
-		p.largest = size
+		p.largest, p.cached.Size = size, min(p.cached.Size, size)
 	}
 }
 

@@ -131,7 +131,7 @@ func (c *Cache) grant(k kind, ino honeyant.Ino, since uint64, lease Lease, note 
 // ACL is due before an ACL is read for the kernel. The kernel caches it until the next lookup of
 // the name or an invalidation.
 func (c *Cache) ACL(ino honeyant.Ino) {
-	if c.attrsOn.Load() {
+	if c.attrsOn.Load() && c.does(trackACLs) {
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		c.add(ino, ofACL)

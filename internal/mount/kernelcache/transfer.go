@@ -121,12 +121,12 @@ func (c *Cache) AfterWrite(h *Handle, t Transfer, n uint64) Plan {
 		f.truncation.writebacks.end()
 		return nil
 	}
-	if n > 0 {
+	if n > 0 && c.does(noteWrittenSizes) {
 		f.largest = max(f.largest, t.Off+n)
 	}
 	if h.Direct { // a reader may have brought the old pages back meanwhile
 		// A running refresh may count the new size already, and still wait for readers.
-		return c.dropWritten(f, t, t.Off+n > f.cached.Size || f.running != nil, t.Off+n)
+		return c.dropWritten(f, t, t.Off+n > f.cached.Size || f.running != nil && c.does(awaitReadersOfRefresh), t.Off+n)
 	}
 	return c.dropOvertaken(f, t)
 }
@@ -176,7 +176,7 @@ func (c *Cache) dropOvertaken(f *openFile, t Transfer) Plan {
 		})
 		// A last page that is written in part may stay locked until the reply. Then the GETATTR of
 		// the next read waits in place of the write.
-		if end%pageSize == 0 && t.Size >= pageSize {
+		if end%pageSize == 0 && t.Size >= pageSize && c.does(awaitOvertakenPage) {
 			_ = do.wait(done, NotifyDeadline)
 		}
 		return nil
@@ -184,16 +184,20 @@ func (c *Cache) dropOvertaken(f *openFile, t Transfer) Plan {
 }
 
 // Change brackets a change that this kernel requested, and for which it corrects its pages and size
-// itself. On a private file, such a change needs no refresh.
-func (c *Cache) Change(ino honeyant.Ino) (done func()) {
+// itself. On a private file, such a change needs no refresh. Call done with the result: after an
+// error the kernel corrects nothing, though the change may have been made.
+func (c *Cache) Change(ino honeyant.Ino) (done func(error)) {
 	var before State
 	current := false
 	c.with(ino, func(f *openFile) { before, current = f.cached, f.file.Private() && !c.behind(f) })
-	return func() {
+	return func(err error) {
 		c.with(ino, func(f *openFile) {
 			now := f.file.State()
-			f.largest, f.spoiled = max(f.largest, now.Size), f.spoiled+1
-			if current && f.running == nil && f.cached.Changes == before.Changes && now.Changes == before.Changes+1 && f.file.Private() {
+			if f.largest = max(f.largest, now.Size); err != nil && c.does(doubtFailedChanges) {
+				return
+			}
+			only := current && f.running == nil && f.cached.Changes == before.Changes && now.Changes == before.Changes+1 && f.file.Private()
+			if only || !c.does(doubtOwnChanges) {
 				f.cached = now
 			}
 		})
@@ -202,6 +206,9 @@ func (c *Cache) Change(ino honeyant.Ino) (done func()) {
 
 // BeforeResize is due before a SETATTR with a size. Call done at the end of the request.
 func (c *Cache) BeforeResize(ino honeyant.Ino) (plan Plan, done func()) {
+	if !c.does(blockPushesToResize) {
+		return nil, func() {}
+	}
 	return c.blockPushes(ino, 1), func() { c.endWriter(ino) }
 }
 
@@ -241,8 +248,9 @@ func (c *Cache) BeforeTruncatingOpen(ino honeyant.Ino) (plan Plan, done func(Fil
 		}
 		t := &f.truncation
 		t.opens.begin()
-		ended := t.writebacks.ended()
-		plan = func(do Do) error { return do.wait(ended, 0) }
+		if ended := t.writebacks.ended(); ended != nil && c.does(awaitWritebacks) {
+			plan = one(Action{Op: Wait, Done: ended})
+		}
 		done = func(by File) {
 			c.files.Lock()
 			defer c.files.Unlock()
