@@ -3,6 +3,8 @@
 package main
 
 import (
+	"context"
+	"errors"
 	"log/slog"
 	"os"
 
@@ -24,11 +26,17 @@ func containerPod(o *options) *cobra.Command {
 			if err != nil {
 				return command.Usage(err)
 			}
-			p := container.Pod{Daemon: muster.Daemon{API: api, Pod: args[0], Dir: o.dir, Log: slog.New(slog.NewTextHandler(os.Stderr, nil))}}
-			if err := p.Attend(cmd.Context()); err != nil {
+			ctx, stop := context.WithCancelCause(cmd.Context())
+			defer stop(nil)
+			p := container.Pod{Stop: stop, Daemon: muster.Daemon{API: api, Pod: args[0], Dir: o.dir, Log: slog.New(slog.NewTextHandler(os.Stderr, nil))}}
+			if err := p.Attend(ctx); err != nil {
 				return err
 			}
-			return runContainer(cmd.Context(), o.dir, p.Enter)
+			err = runContainer(ctx, o.dir, p.Enter)
+			if cmd.Context().Err() == nil {
+				err = errors.Join(context.Cause(ctx), err)
+			}
+			return err
 		},
 	}
 }

@@ -14,7 +14,11 @@ import (
 )
 
 // Pod is a container of the DaemonSet, whose Secret says which colony it belongs to.
-type Pod struct{ muster.Daemon }
+type Pod struct {
+	muster.Daemon
+	// Stop ends a daemon that turns out to be in another colony.
+	Stop func(why error)
+}
 
 // Enter founds or joins the Secret's colony.
 func (p *Pod) Enter(ctx context.Context, s *Settings, log *slog.Logger) error {
@@ -49,6 +53,10 @@ func (p *Pod) Attend(ctx context.Context) error {
 	if err := m.Check(ctx); err != nil {
 		return err
 	}
-	go m.Keep(ctx)
+	go func() {
+		if err := m.Keep(ctx); err != nil {
+			p.Stop(err)
+		}
+	}()
 	return nil
 }

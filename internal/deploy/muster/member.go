@@ -49,9 +49,11 @@ func (m Member) foreign(s secret) error {
 		"Move that directory's content away, and the node joins the Secret's", m.Dir)}
 }
 
-// Keep puts a token into the Secret whenever that has none, until ctx ends.
-func (m Member) Keep(ctx context.Context) {
+// Keep puts a token into the Secret whenever that has none, until ctx ends. It makes up for a Check
+// that saw no token: if the first that it sees is another colony's, it returns that error.
+func (m Member) Keep(ctx context.Context) (refusal error) {
 	var made admin.Join // it may be in the Secret although the answer was an error
+	first := true
 	step := func() error {
 		s, err := m.read(ctx)
 		switch {
@@ -68,10 +70,15 @@ func (m Member) Keep(ctx context.Context) {
 		if _, err := s.token(); err != nil {
 			return err
 		}
+		if first {
+			first, refusal = false, m.foreign(s)
+			return nil
+		}
 		return m.foreign(s)
 	}
-	for m.repeat(ctx, "the Secret has no token of this colony", step) == nil && wait.For(ctx, lookEvery) == nil {
+	for m.repeat(ctx, "the Secret has no token of this colony", step) == nil && refusal == nil && wait.For(ctx, lookEvery) == nil {
 	}
+	return refusal
 }
 
 func (m Member) publish(ctx context.Context, s secret, made *admin.Join) error {

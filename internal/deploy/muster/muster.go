@@ -69,6 +69,7 @@ type secretData struct {
 
 type pod struct {
 	Metadata struct{ Name string }
+	Spec     struct{ NodeName string }
 	Status   struct {
 		HostIP     string
 		Conditions []condition
@@ -187,9 +188,10 @@ func (d *Daemon) elect(ctx context.Context, s secret, pods []pod) error {
 	}
 	told := strings.Fields(string(s.Data.Empty))
 	var empty, silent []string
+	emptyNodes := map[string]bool{} // a pod that has failed may be listed beside its successor
 	for _, p := range pods {
 		if name := p.Metadata.Name; name == d.Pod || slices.Contains(told, name) {
-			empty = append(empty, name)
+			empty, emptyNodes[p.Spec.NodeName] = append(empty, name), true
 		} else {
 			silent = append(silent, name)
 		}
@@ -200,7 +202,7 @@ func (d *Daemon) elect(ctx context.Context, s secret, pods []pod) error {
 		return fmt.Errorf("the DaemonSet daemon has no pod %q", d.Pod)
 	case len(silent) > 0:
 		missing = fmt.Errorf("the nodes of these pods may have a colony: %s. Start them, or take them out of the DaemonSet", strings.Join(silent, ", "))
-	case nodes == 0 || len(empty) < nodes:
+	case nodes == 0 || len(emptyNodes) < nodes:
 		missing = errors.New("the DaemonSet does not have all its pods yet")
 	default:
 		if len(mine) == 0 { // an earlier claim stays: its change of the Secret may still arrive

@@ -41,6 +41,7 @@ type world struct {
 	version int
 	data    secretData
 	refuse  bool // changes of the Secret, with a quote of the request
+	down    bool // the API server
 	pods    int  // made so far
 	founded int
 	tokens  map[string]bool // all that were made: whether they are valid
@@ -49,6 +50,7 @@ type world struct {
 
 type machine struct {
 	dir, pod    string // no pod: the DaemonSet has not made it yet
+	failed      string // an earlier pod that is still listed
 	colony      pin    // zero: none
 	ready, dies bool   // dies: while it founds
 	stop        func()
@@ -112,6 +114,9 @@ func (w *world) RoundTrip(req *http.Request) (*http.Response, error) {
 type object = map[string]any
 
 func (w *world) serve(req *http.Request) (int, any) {
+	if w.down {
+		return http.StatusServiceUnavailable, object{}
+	}
 	switch req.Method + " " + req.URL.RequestURI() {
 	case "GET " + fmt.Sprintf(secretPath, "ns"):
 		return http.StatusOK, object{"metadata": object{"resourceVersion": fmt.Sprint(w.version)}, "data": w.data}
@@ -120,8 +125,8 @@ func (w *world) serve(req *http.Request) (int, any) {
 	case "GET " + fmt.Sprintf(podsPath, "ns"):
 		var items []object
 		for i, m := range w.nodes {
-			if m.pod != "" {
-				items = append(items, object{"metadata": object{"name": m.pod}, "status": object{"hostIP": fmt.Sprint("2001:db8::", i),
+			for _, name := range strings.Fields(m.failed + " " + m.pod) {
+				items = append(items, object{"metadata": object{"name": name}, "spec": object{"nodeName": fmt.Sprint(i)}, "status": object{"hostIP": fmt.Sprint("2001:db8::", i),
 					"conditions": []object{{"type": "Ready", "status": map[bool]string{true: "True", false: "False"}[m.ready]}}}})
 			}
 		}
@@ -206,8 +211,7 @@ func (w *world) run(ctx context.Context, m *machine, d *Daemon) error {
 		return err
 	}
 	w.do(func() { m.ready = true })
-	member.Keep(ctx)
-	return nil
+	return member.Keep(ctx)
 }
 
 func (w *world) wipe(machines ...*machine) {
@@ -258,6 +262,19 @@ func TestTheFoundingWaitsForEveryNode(t *testing.T) {
 	})
 }
 
+func TestTwoPodsOfOneNodeCountOnce(t *testing.T) {
+	simulate(t, 1, 2, func(w *world) {
+		empty, member := w.nodes[0], w.nodes[1]
+		member.colony = pin{9}
+		w.start(empty)
+		w.expect(0, 0, "does not have all its pods")
+		empty.stop()
+		w.do(func() { empty.failed = empty.pod })
+		w.start(empty)
+		w.expect(0, 0, "")
+	})
+}
+
 func TestADaemonThatComesBackEmptyJoins(t *testing.T) {
 	for _, secretLost := range []bool{false, true} {
 		for empty := range 3 { // one of them has founded the colony
@@ -294,6 +311,21 @@ func TestOnlyTheOperatorBeginsAnew(t *testing.T) {
 		w.do(func() { w.nodes[0].colony = pin{1} }) // its old disk is back
 		w.start(w.nodes[0])
 		w.expect(2, 2, "belongs to another colony")
+
+		// Members start without the API server. The stranger stops when it can read the Secret.
+		w.do(func() { w.down = true })
+		w.start(w.nodes...)
+		_ = wait.For(w.t.Context(), time.Minute)
+		w.do(func() {
+			if w.down = false; slices.ContainsFunc(w.nodes, func(m *machine) bool { return !m.ready }) {
+				w.t.Error("a member waits for the API server")
+			}
+		})
+		w.expect(2, 2, "")
+
+		// A wrong token in the Secret stops no daemon that has seen the right one.
+		w.do(func() { w.set(secretData{Token: []byte(cluster.NewToken(pin{9}).String())}) })
+		w.expect(2, 2, "")
 	})
 }
 
