@@ -61,7 +61,8 @@ func TestImage(t *testing.T) {
 		name string
 		run  func()
 	}{
-		{"refusals", b.refusals}, {"one machine", b.alone}, {"three machines", b.join}, {"upgrade", b.upgrade}, {"down and up", b.downAndUp},
+		{"refusals", b.refusals}, {"one machine", b.alone}, {"upgrade alone", func() { b.upgrade(b.one) }},
+		{"three machines", b.join}, {"upgrade", func() { b.upgrade(b.two) }}, {"down and up", b.downAndUp},
 		{"secrets", b.secrets}, {"failure", b.failure}, {"few privileges", b.fewPrivileges},
 	} {
 		if !t.Run(part.name, func(t *testing.T) { b.T, c.T = t, t; part.run() }) {
@@ -100,11 +101,10 @@ func (b *boxes) fails(m *machine, script string, wants ...string) {
 	}
 }
 
-// up starts a machine with these settings. The machines have no default route to find their
-// address by.
+// up starts a machine with these settings.
 func (b *boxes) up(m *machine, settings string) {
 	b.Helper()
-	b.sh(m, "printf 'HONEYANT_%s\\n' PASSWORD="+password+" MEMORY=96MiB CAPACITY=1GiB ADVERTISE="+m.Address+" LISTEN="+m.Address+" "+settings+" >.env; docker-compose up -d")
+	b.sh(m, "printf 'HONEYANT_%s\\n' PASSWORD="+password+" MEMORY=96MiB CAPACITY=1GiB "+settings+" >.env; docker-compose up -d")
 }
 
 func (b *boxes) refusals() {
@@ -157,7 +157,8 @@ func (b *boxes) awaitHealth() {
 const counter = `exec 3>/srv/colony/numbers; flock 3; n=0
 until [ -e /run/enough ]; do n=$((n+1)); echo $n >&3; sleep 0.05; done; echo $n >/run/counted`
 
-func (b *boxes) upgrade() {
+// upgrade replaces the first machine's container under a writer. The witness tries its lock.
+func (b *boxes) upgrade(witness *machine) {
 	m := b.one
 	writer := m.Spawn(m.command(context.Background(), "sh", "-ec", counter), m.Log)
 	b.await(m, "cat /srv/colony/numbers", "3")
@@ -168,16 +169,19 @@ func (b *boxes) upgrade() {
 	}
 	b.await(m, s3+"localhost:8080/photos/a", "by S3")
 	b.want("the added site", b.sh(m, "curl -fsS localhost:8081/a"), "by S3")
-	b.want("the lock", b.sh(b.two, "flock -n /srv/colony/numbers echo free || echo held"), "held")
+	b.want("the lock", b.sh(witness, "flock -n /srv/colony/numbers echo free || echo held"), "held")
 	b.sh(m, "touch /run/enough")
 	if !writer.Exited(limit) || !m.has("/run/counted") {
 		b.Fatal("the writer got an error")
 	}
-	b.sh(m, "seq $(cat /run/counted) | cmp - /srv/colony/numbers")
+	b.sh(m, "seq $(cat /run/counted) | cmp - /srv/colony/numbers; rm /srv/colony/numbers /run/enough /run/counted")
 }
 
 func (b *boxes) downAndUp() {
-	b.sh(b.one, "echo unsynced >/srv/colony/last; docker-compose down")
+	// The file stays open, so nothing but the daemon's end flushes it.
+	b.one.Spawn(b.one.command(context.Background(), "sh", "-ec", "exec >/srv/colony/last; echo unsynced; exec sleep infinity"), b.one.Log)
+	b.await(b.one, "test -s /srv/colony/last", "")
+	b.sh(b.one, "docker-compose down")
 	b.fails(b.one, "ls /srv/colony", "not connected")
 	b.want("the last write", b.sh(b.two, "cat /srv/colony/last"), "unsynced")
 	b.sh(b.one, "docker-compose up -d")
