@@ -196,7 +196,7 @@ func (k *daemonSet) wipe(m *testcolony.Machine) {
 // forget follows the manual for a node that has joined anew, and reads old files there.
 func (k *daemonSet) forget(m *testcolony.Machine, id string) {
 	k.kubectl("rollout", "status", "-n", "honeyant", "daemonset/daemon")
-	k.kubectl("exec", "-n", "honeyant", "daemonset/daemon", "--", "honeyant", "node", "remove", "--yes", id)
+	k.kubectl("exec", "-n", "honeyant", "daemonset/daemon", "--", "honeyant", "node", "remove", "--yes", strings.TrimPrefix(id, "n"))
 	k.awaitColony()
 	k.pod("reader", m, "shared", "grep -m 1 left /data/log; sleep 1000")
 	k.await("the old files", "left 1", "logs", "reader")
