@@ -3,6 +3,7 @@ package doctor
 import (
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -15,9 +16,13 @@ import (
 // inImage reports whether this program runs in the project's image, which sets the variable.
 func inImage() bool { return os.Getenv("HONEYANT_IMAGE") != "" }
 
+// containerID is the host name that an engine gives a container outside the host's network.
+var containerID = regexp.MustCompile(`^[0-9a-f]{12}$`)
+
 // rights are what a container was given.
 type rights struct {
 	volume       bool // the node's directory outlives the container
+	hidden       bool // it has a network to itself, and was told no address
 	device       bool // /dev/fuse
 	capabilities uint32
 	apparmor     bool // a profile confines it
@@ -36,8 +41,10 @@ func Container(dir, mount string, held bool) []Finding {
 	_ = unix.Capget(&unix.CapUserHeader{Version: unix.LINUX_CAPABILITY_VERSION_3}, &sets[0]) // likewise
 	profile, _ := os.ReadFile(string(proc.Self) + "/attr/current")                           // missing without a security module
 	device, err := os.OpenFile("/dev/fuse", os.O_RDWR, 0)
-	_ = device.Close() // it may be nil
+	_ = device.Close()       // it may be nil
+	name, _ := os.Hostname() // then nothing is noted
 	return rights{
+		hidden: containerID.MatchString(name) && os.Getenv("HONEYANT_ADVERTISE") == "",
 		volume: len(state.Point) > len("/"), device: err == nil, capabilities: sets[0].Effective,
 		apparmor: strings.Contains(string(profile), "(enforce)"), shared: above.Shared,
 		alone: proc.Of(1).Name() == "honeyant", processes: proc.SeesAllProcesses(), sys: unix.Access("/sys/class", unix.W_OK) == nil,
@@ -61,6 +68,7 @@ func (r rights) check(dir, mount string, held bool) (all []Finding) {
 		}
 	}
 	need(r.volume, Bad, dir+" is no volume, so the data would go with the container", "add the volume honeyant:"+dir)
+	need(!r.hidden, Note, "other machines cannot reach the container's own network", "use the host's network, or publish the ports and set HONEYANT_ADVERTISE")
 	if mount == "" {
 		return all
 	}

@@ -111,6 +111,7 @@ func (b *boxes) refusals() {
 	const run = "docker run --rm --network host -e HONEYANT_MOUNT=/srv/colony "
 	b.fails(b.one, run+"localhost/honeyant", "is no volume", "/dev/fuse", "SYS_ADMIN")
 	b.fails(b.one, run+"localhost/honeyant doctor", "is no volume", "/dev/fuse", "/srv:/srv:rshared", "PID namespace", "LINUX_IMMUTABLE", "/sys is read-only", "lose their open files")
+	b.fails(b.one, "docker run --rm --network none localhost/honeyant doctor", "the container's own network")
 	b.fails(b.one, run+"-v honeyant:/var/lib/honeyant -e HONEYANT_HOLDER=yes localhost/honeyant", "must share the mount")
 	b.fails(b.one, "echo HONEYANT_JION=n2 >.env; docker-compose run --rm honeyant || { echo exit $?; false; }", "did you mean HONEYANT_JOIN", "HONEYANT_PASSWORD: ", "exit 2")
 	b.fails(b.one, "echo HONEYANT_PASSWORD="+password+" >.env; HONEYANT_SITE=:80808 docker-compose run --rm honeyant", "HONEYANT_SITE: ")
@@ -197,6 +198,8 @@ func (b *boxes) secrets() {
 			b.Errorf("%s logs a secret, or nothing:\n%s", m.Name, out)
 		}
 	}
+	// An export has the image's files and all that the container wrote outside its volumes.
+	b.want("what the container's files have", b.sh(b.two, "docker export app_honeyant_1 | grep -aoF -e "+password+" -e "+b.token+" -e 'BEGIN CERTIFICATE' | sort -u"), "BEGIN CERTIFICATE")
 }
 
 func (b *boxes) failure() {
