@@ -436,7 +436,7 @@ csi-sanity: bin/honeyant bin/csi-sanity ## minutes | the conformance tests of CS
 
 # TESTFLAGS go to the test program, such as -test.run=Pods/Install.
 kubernetes.needs = $(mounting) micromamba
-kubernetes.packages = busybox-static containerd iproute2 runc
+kubernetes.packages = busybox-static containerd e2fsprogs iproute2 runc
 kubernetes: bin/honeyant bin/kubernetes bin/snapshot-controller ## 20 min | the images and manifests, with pods on real kubelets
 	VERSION='$(VERSION)' LDFLAGS='$(LDFLAGS)' ARCHS=$$($(GO) env GOHOSTARCH) dist/kubernetes/build.sh bin/csi
 	VERSION='$(VERSION)' dist/container/build.sh bin/csi $$($(GO) env GOHOSTARCH) bin/honeyant

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/honeyant/honeyant/internal/testing/testcolony"
 )
@@ -40,7 +41,8 @@ func TestDaemonSet(t *testing.T) {
 		k.step(t, "Memory", k.memory) &&
 		k.step(t, "PodsWriteThroughUpdates", k.updates) &&
 		k.step(t, "TheFounderComesBackEmpty", k.theFounderComesBackEmpty) &&
-		k.step(t, "AnEmptyNodeWaitsWhenTheSecretIsLost", k.theSecretIsLost)
+		k.step(t, "AnEmptyNodeWaitsWhenTheSecretIsLost", k.theSecretIsLost) &&
+		k.step(t, "Remove", k.remove)
 }
 
 func (k *daemonSet) uninstall() {
@@ -162,14 +164,22 @@ func (k *daemonSet) updates(t *testing.T) {
 		k.run(m, "", "ctr", "-n", "k8s.io", "images", "tag", k.image, next)
 		daemons[m] = process(m, "container", "pod")
 	}
+	began := time.Now()
 	k.apply(strings.ReplaceAll(k.manifest, k.image, next))
 	k.awaitColony()
+	took := time.Since(began)
 	for m, old := range daemons {
 		if process(m, "container", "pod") == old {
 			t.Errorf("the daemon of %s was not replaced", m.Name)
 		}
 	}
 	k.awaitWrites(writers...)
+	for _, pod := range writers {
+		pause := k.longestPause(pod, began)
+		if t.Logf("%s paused for at most %.0f s of the update's %.0f s", pod, pause.Seconds(), took.Seconds()); pause > took/2 {
+			t.Errorf("%s did not keep writing", pod)
+		}
+	}
 
 	// The daemon hands its mount to a new holder, which keeps it through a crash.
 	k.kubectl("delete", "-n", "honeyant", k.podOf("holder", k.n2))
@@ -186,6 +196,17 @@ func (k *daemonSet) updates(t *testing.T) {
 	}
 	k.endWriters(t, "shared", "left", "right")
 	k.endWriters(t, "single", "alone")
+}
+
+// longestPause returns the longest time for which a pod has printed nothing since a moment.
+func (k *daemonSet) longestPause(pod string, since time.Time) (longest time.Duration) {
+	for line := range strings.Lines(k.kubectl("logs", "--timestamps", pod)) {
+		at, err := time.Parse(time.RFC3339Nano, strings.Fields(line)[0])
+		if k.Must(err); at.After(since) {
+			longest, since = max(longest, at.Sub(since)), at
+		}
+	}
+	return longest
 }
 
 // wipe deletes all that a machine has of the colony. Its daemon does not run.
@@ -245,4 +266,17 @@ func (k *daemonSet) theSecretIsLost(*testing.T) {
 		k.kubelets[m].Signal(syscall.SIGCONT)
 	}
 	k.forget(k.n3, old)
+}
+
+// remove follows the manual's last commands.
+func (k *daemonSet) remove(t *testing.T) {
+	page, err := os.ReadFile("doc/access/kubernetes.md")
+	k.Must(err)
+	line := regexp.MustCompile(`(?m)^umount .*`).Find(page)
+	k.uninstall()
+	for _, m := range k.Machines {
+		if left := k.run(m, "", "sh", "-ec", string(line)+"\nls -A /srv"); left != "" {
+			t.Errorf("%s still has %s in /srv", m.Name, left)
+		}
+	}
 }
