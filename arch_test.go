@@ -244,7 +244,7 @@ const maxMethods = 60
 
 // largeTypes are the exceptions, with limits of their own. Add none, and raise none.
 var largeTypes = map[string]int{
-	"meta.Tx": 120, "frontend/nfs.compound": 140, "frontend/fuse.FS": 115,
+	"meta.Tx": 120, "frontend/nfs.compound": 140, "frontend/fuse.FS": 90,
 	"meta/lease.Table": 80, "chunk.Store": 80, "snapshot.Keeper": 70, "consensus.Node": 65,
 }
 
