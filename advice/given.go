@@ -1,6 +1,7 @@
 package advice
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -82,9 +83,7 @@ func ReadMachines(in io.Reader, t *Table) ([]Machine, error) {
 			return fmt.Errorf("%s: %w", name, err)
 		}
 		if given {
-			if currency == "" {
-				currency = usual
-			}
+			currency = cmp.Or(currency, usual)
 			if currency == "" {
 				return fmt.Errorf("%s: the price has no currency", name)
 			}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"os"
 	"strings"
 
@@ -91,9 +92,7 @@ func LoadTable(pricesFile, ratesFile string, mayBeMissing bool) (*Table, error) 
 			if err != nil {
 				return nil, honeyant.E("", honeyant.Invalid, ratesFile, err)
 			}
-			for code, r := range own {
-				t.Rates[code] = r
-			}
+			maps.Copy(t.Rates, own)
 		}
 	}
 	return t, nil

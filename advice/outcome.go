@@ -1,6 +1,9 @@
 package advice
 
-import "fmt"
+import (
+	"cmp"
+	"fmt"
+)
 
 // Outcome is what a colony is expected to be: its capacity, speed, safety and price, with the
 // arithmetic.
@@ -130,9 +133,7 @@ func made(machines []Machine) []string {
 	count := map[string]int{}
 	for _, m := range machines {
 		name := m.Offer
-		if name == "" {
-			name = m.Name
-		}
+		name = cmp.Or(name, m.Name)
 		if count[name]++; count[name] == 1 {
 			order = append(order, name)
 		}

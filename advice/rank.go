@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"math"
 	"slices"
+	"strings"
 
 	"github.com/honeyant/honeyant/bench"
 )
@@ -173,12 +174,8 @@ func figureOf(m Machine, name string, runs []*bench.Run) (float64, bench.Better)
 
 // onProcessor tells measurements that fall with the processor's credits.
 func onProcessor(name string) bool {
-	for _, group := range []string{"cpu.", "tls.", "codec.", "compile.", "spawn.", "random."} {
-		if len(name) > len(group) && name[:len(group)] == group {
-			return true
-		}
-	}
-	return false
+	group, rest, _ := strings.Cut(name, ".")
+	return rest != "" && slices.Contains([]string{"cpu", "tls", "codec", "compile", "spawn", "random"}, group)
 }
 
 // onFront reports whether no other machine is at least as good for at most the money, and better in

@@ -1,6 +1,7 @@
 package alerts
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net/url"
@@ -191,17 +192,11 @@ func ParseMoney(text string) (advice.Money, error) {
 }
 
 func (s *Settings) disk() float64 {
-	if s.Disk == 0 {
-		return DefaultDisk
-	}
-	return s.Disk
+	return cmp.Or(s.Disk, DefaultDisk)
 }
 
 func (s *Settings) idle() time.Duration {
-	if s.Idle == 0 {
-		return DefaultIdle
-	}
-	return s.Idle
+	return cmp.Or(s.Idle, DefaultIdle)
 }
 
 // Limits tells in words from when on something is told.

@@ -233,13 +233,11 @@ func (m *smallFiles) together(ctx context.Context) (float64, error) {
 	var wg sync.WaitGroup
 	began := time.Now()
 	for i, dir := range dirs {
-		wg.Add(1)
-		go func() {
-			defer wg.Done()
+		wg.Go(func() {
 			for n := 0; n < per && ctx.Err() == nil && faults[i] == nil; n++ {
 				faults[i] = m.create(filepath.Join(dir, "f"+strconv.Itoa(n)))
 			}
-		}()
+		})
 	}
 	wg.Wait()
 	return float64(many*per) / time.Since(began).Seconds(), errors.Join(faults...)

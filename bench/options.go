@@ -3,6 +3,7 @@
 package bench
 
 import (
+	"cmp"
 	"fmt"
 	"log/slog"
 	"runtime"
@@ -65,18 +66,10 @@ func (o Options) withDefaults() Options {
 	if len(o.Groups) == 0 {
 		o.Groups = DefaultGroups()
 	}
-	if o.Profile == "" {
-		o.Profile = Quick
-	}
-	if o.Dir == "" {
-		o.Dir = "."
-	}
-	if o.BurstFor == 0 {
-		o.BurstFor = 15 * time.Minute
-	}
-	if o.Log == nil {
-		o.Log = slog.New(slog.DiscardHandler)
-	}
+	o.Profile = cmp.Or(o.Profile, Quick)
+	o.Dir = cmp.Or(o.Dir, ".")
+	o.BurstFor = cmp.Or(o.BurstFor, 15*time.Minute)
+	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
 	if o.Progress == nil {
 		o.Progress = func(Event) {}
 	}

@@ -15,9 +15,7 @@ func rate(ctx context.Context, d time.Duration, n int, op func(thread int) (unit
 	rates := make([]float64, n)
 	var wg sync.WaitGroup
 	for i := range n {
-		wg.Add(1)
-		go func() {
-			defer wg.Done()
+		wg.Go(func() {
 			units, began := 0.0, time.Now()
 			for {
 				units += op(i)
@@ -26,7 +24,7 @@ func rate(ctx context.Context, d time.Duration, n int, op func(thread int) (unit
 					return
 				}
 			}
-		}()
+		})
 	}
 	wg.Wait()
 	sum := 0.0

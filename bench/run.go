@@ -3,6 +3,7 @@
 package bench
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -202,12 +203,8 @@ func (s *session) measure(ctx context.Context, name string, p probe) (*Result, e
 
 func (s *session) sample(ctx context.Context, r *Result, p probe) error {
 	length, warm := p.length, p.warm
-	if length == 0 {
-		length = s.pace.sample
-	}
-	if warm == 0 {
-		warm = min(s.pace.warm, length)
-	}
+	length = cmp.Or(length, s.pace.sample)
+	warm = cmp.Or(warm, min(s.pace.warm, length))
 	began := time.Now()
 	if warm > 0 {
 		if _, err := p.sample(ctx, warm); err != nil {
@@ -310,12 +307,10 @@ func (s *session) tell(e Event) {
 
 // Pause waits for d or the end of ctx, whose error it returns.
 func Pause(ctx context.Context, d time.Duration) error {
-	t := time.NewTimer(d)
-	defer t.Stop()
 	select {
 	case <-ctx.Done():
 		return ctx.Err()
-	case <-t.C:
+	case <-time.After(d):
 		return nil
 	}
 }

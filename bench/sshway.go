@@ -3,6 +3,7 @@
 package bench
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -53,9 +54,7 @@ func ServeSSH(ctx context.Context, dir, host string) (*SSHServer, error) {
 	if err != nil {
 		return nil, err
 	}
-	if host == "" {
-		host = "0.0.0.0"
-	}
+	host = cmp.Or(host, "0.0.0.0")
 	d, err := startSSHD(ctx, w, host)
 	if err != nil {
 		return nil, errors.Join(honeyant.E(op, honeyant.Unavailable, "", err), w.Close())

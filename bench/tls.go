@@ -86,9 +86,7 @@ func (s *session) handshakes(ctx context.Context, name string, server, client *t
 		return err
 	}
 	var wg sync.WaitGroup
-	wg.Add(1)
-	go func() {
-		defer wg.Done()
+	wg.Go(func() {
 		for {
 			conn, err := ln.Accept()
 			if err != nil {
@@ -101,7 +99,7 @@ func (s *session) handshakes(ctx context.Context, name string, server, client *t
 			}
 			conn.Close()
 		}
-	}()
+	})
 	defer wg.Wait()
 	defer ln.Close()
 	var fault error

@@ -4,6 +4,7 @@ import (
 	"sync"
 
 	"github.com/honeyant/honeyant/internal/util/bucketinfo"
+	"github.com/honeyant/honeyant/internal/util/wait"
 )
 
 // Usage counts what providers charge for. Retries count too.
@@ -23,10 +24,7 @@ func (m *Meter) Add(u Usage) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.total = m.total.Plus(u)
-	select {
-	case m.Added <- struct{}{}:
-	default:
-	}
+	wait.Wake(m.Added)
 }
 
 // Usage returns the total.

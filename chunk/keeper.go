@@ -7,6 +7,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/util/turn"
+	"github.com/honeyant/honeyant/internal/util/wait"
 )
 
 const (
@@ -88,12 +89,7 @@ func (k *keeper) note(n int64) {
 	}
 }
 
-func (k *keeper) nudge() {
-	select {
-	case k.wake <- struct{}{}:
-	default:
-	}
-}
+func (k *keeper) nudge() { wait.Wake(k.wake) }
 
 // due reports whether a checkpoint cannot wait; Store.mu.
 func (k *keeper) due() bool {
@@ -129,14 +125,7 @@ func (k *keeper) run() {
 	}
 }
 
-func (k *keeper) stopped() bool {
-	select {
-	case <-k.stop:
-		return true
-	default:
-		return false
-	}
-}
+func (k *keeper) stopped() bool { return wait.Over(k.stop) }
 
 func (k *keeper) report(err error) {
 	if err != nil && !k.stopped() && k.s.sound() == nil && time.Since(k.reported) >= reportEvery {

@@ -237,12 +237,7 @@ func (s *Store) giveUp(err error) {
 
 // diskDied tells errors of a disk from those of a full one or of a process with too many files.
 func diskDied(err error) bool {
-	for _, errno := range []syscall.Errno{syscall.EIO, syscall.EROFS, syscall.ENXIO, syscall.ENODEV} {
-		if errors.Is(err, errno) {
-			return true
-		}
-	}
-	return false
+	return errors.Is(err, syscall.EIO) || errors.Is(err, syscall.EROFS) || errors.Is(err, syscall.ENXIO) || errors.Is(err, syscall.ENODEV)
 }
 
 // readFull reads len(p) bytes at off, fewer only at the end of the file, which is no error.

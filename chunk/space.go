@@ -136,12 +136,10 @@ func (seg *segment) full() bool { return seg.packed && seg.places >= packedMost 
 // grow reserves room for at least n more bytes of a class. What is reserved for others is given
 // back before there is none.
 func (s *Store) grow(class int, n int64, must bool) error {
-	timeout := time.NewTimer(waitForPlace)
-	defer timeout.Stop()
 	select {
 	case s.growToken <- struct{}{}:
 		defer func() { <-s.growToken }()
-	case <-timeout.C:
+	case <-time.After(waitForPlace):
 		return honeyant.E("chunk.Store", honeyant.Unavailable, "", fmt.Errorf("no space reserved within %v", waitForPlace))
 	}
 	g := s.plan(class, n)

@@ -69,19 +69,11 @@ func (o Options) withDefaults() Options {
 		}
 		return clamp(o.Capacity/parts, low, high)
 	}
-	if o.SegmentSize == 0 {
-		o.SegmentSize = share(16, 32<<20, DefaultSegmentSize)
-	}
-	if o.ReserveStep == 0 {
-		o.ReserveStep = share(64, 1<<20, DefaultReserveStep)
-	}
+	o.SegmentSize = cmp.Or(o.SegmentSize, share(16, 32<<20, DefaultSegmentSize))
+	o.ReserveStep = cmp.Or(o.ReserveStep, share(64, 1<<20, DefaultReserveStep))
 	o.ReserveStep = min(o.ReserveStep, o.SegmentSize)
-	if o.Streams == 0 {
-		o.Streams = DefaultStreams
-	}
-	if o.Log == nil {
-		o.Log = slog.New(slog.DiscardHandler)
-	}
+	o.Streams = cmp.Or(o.Streams, DefaultStreams)
+	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
 	return o
 }
 

@@ -51,12 +51,10 @@ func (a *Agent) ServeJoin(ctx context.Context, l rpc.Listener) error {
 		if err != nil {
 			return honeyant.E("cluster.ServeJoin", honeyant.Other, "", err)
 		}
-		wg.Add(1)
-		go func() {
-			defer wg.Done()
+		wg.Go(func() {
 			defer func() { <-slots }()
 			a.serveJoinConn(ctx, conn)
-		}()
+		})
 	}
 }
 

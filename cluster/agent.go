@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -78,9 +79,7 @@ func NewAgent(o AgentOptions) (*Agent, error) {
 	const op = "cluster.NewAgent"
 	setDefault(&o.Every, DefaultEvery)
 	setDefault(&o.TTL, DefaultTTL)
-	if o.Log == nil {
-		o.Log = slog.New(slog.DiscardHandler)
-	}
+	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
 	a := &Agent{o: o, wake: make(chan struct{}, 1), changed: make(chan struct{}, 1), dirty: make(chan struct{}, 1)}
 	a.ctx, a.cancel = context.WithCancel(context.Background())
 	a.address.Store(&o.Self.Address)
@@ -162,7 +161,7 @@ func (a *Agent) Move(address string) {
 }
 
 // Wake sends a heartbeat now.
-func (a *Agent) Wake() { notify(a.wake) }
+func (a *Agent) Wake() { wait.Wake(a.wake) }
 
 // Fresh reports whether the map is young enough to serve peers by (C3), as that of a node that
 // leads is: others wait for it at once, while its own heartbeat may still be waiting for the leader
@@ -243,8 +242,8 @@ func (a *Agent) adopt(m *honeyant.Map) {
 	}
 	a.current.Store(m)
 	a.o.Identity.members.Store(m)
-	notify(a.changed)
-	notify(a.dirty)
+	wait.Wake(a.changed)
+	wait.Wake(a.dirty)
 }
 
 // tellLoop calls the callbacks.
@@ -282,7 +281,7 @@ func (a *Agent) keepLoop() {
 		if err := SaveMap(a.o.MapFile, a.Map()); err != nil {
 			a.o.Log.Error("cannot save the cluster map; retrying", "file", a.o.MapFile, "error", err)
 			if wait.For(a.ctx, 10*a.o.Every) == nil {
-				notify(a.dirty)
+				wait.Wake(a.dirty)
 			}
 		}
 	}

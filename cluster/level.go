@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/wait"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
@@ -86,7 +87,7 @@ func (t *Tracker) SkipCalm() {
 	t.mu.Lock()
 	t.hurry = true
 	t.mu.Unlock()
-	notify(t.wake)
+	wait.Wake(t.wake)
 }
 
 func (t *Tracker) held(ctx context.Context) (bool, error) {
@@ -116,7 +117,7 @@ func (t *Tracker) raise() {
 		return
 	}
 	t.o.Log.Info("all machines know newer formats: they are used from now on, and older programs cannot come back", "level", s.Next)
-	notify(t.wake)
+	wait.Wake(t.wake)
 }
 
 // errOutdated is what an older program is told. It prints what it gets, so this says what to do.

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/wait"
 )
 
 const (
@@ -40,7 +41,7 @@ func (t *Tracker) proven(id honeyant.NodeID, h *heard, address string, now time.
 		defer t.mu.Unlock()
 		p.asking, p.good = false, err == nil
 		if err == nil {
-			notify(t.wake)
+			wait.Wake(t.wake)
 		} else if first {
 			t.o.Log.Warn("a node announces an address at which it does not answer; the colony keeps the one that it has", "node", id, "address", address, "error", err)
 		}

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/rand"
 	"crypto/sha256"
@@ -96,9 +97,7 @@ func CreateToken(ctx context.Context, d meta.Doer, pin [sha256.Size]byte, o Toke
 	if o.Life <= 0 {
 		o.Life = DefaultTokenLife
 	}
-	if o.Uses == 0 {
-		o.Uses = Unlimited
-	}
+	o.Uses = cmp.Or(o.Uses, Unlimited)
 	now := time.Now()
 	kept := meta.Token{
 		Hash: t.Hash(), Name: t.Name(), Left: o.Uses,

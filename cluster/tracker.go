@@ -1,12 +1,14 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"sync"
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/wait"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/rpc"
 	"github.com/honeyant/honeyant/rpc/wire"
@@ -101,9 +103,7 @@ func NewTracker(o TrackerOptions) *Tracker {
 	setDefault(&o.OutAfter, DefaultOutAfter)
 	setDefault(&o.TTL, DefaultTTL)
 	setDefault(&o.Calm, DefaultCalm)
-	if o.Log == nil {
-		o.Log = slog.New(slog.DiscardHandler)
-	}
+	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
 	t := &Tracker{o: o, resized: map[honeyant.StoreID]sizeChange{}, wake: make(chan struct{}, 1), push: make(chan struct{}, 1)}
 	t.ctx, t.cancel = context.WithCancel(context.Background())
 	t.wg.Go(t.watch)
@@ -152,7 +152,7 @@ func (t *Tracker) Lead(epoch uint64) {
 			}
 		}
 	}
-	notify(t.wake)
+	wait.Wake(t.wake)
 }
 
 // Resign ends the leadership: heartbeats get no answer any more.
@@ -164,7 +164,7 @@ func (t *Tracker) Resign() {
 
 // Refresh reads the member list now instead of at the next tick. Call it after each
 // committed change of nodes or stores.
-func (t *Tracker) Refresh() { notify(t.wake) }
+func (t *Tracker) Refresh() { wait.Wake(t.wake) }
 
 // SetUseless tells for how long nodes have served nobody, though their heartbeats come. Until the
 // next call that time counts like silence, but half of DownAfter is enough: writers wait longer
@@ -173,7 +173,7 @@ func (t *Tracker) SetUseless(nodes map[honeyant.NodeID]time.Duration) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if len(nodes)+len(t.useless) > 0 {
-		notify(t.wake)
+		wait.Wake(t.wake)
 	}
 	t.useless = nodes
 }
@@ -277,13 +277,6 @@ func (t *Tracker) note(node honeyant.NodeID, b *beat, now time.Time) {
 		t.usage[u.ID] = u
 	}
 	if fresh {
-		notify(t.wake)
-	}
-}
-
-func notify(ch chan struct{}) {
-	select {
-	case ch <- struct{}{}:
-	default:
+		wait.Wake(t.wake)
 	}
 }

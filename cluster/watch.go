@@ -8,6 +8,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/wait"
 	"github.com/honeyant/honeyant/internal/util/worker"
 	"github.com/honeyant/honeyant/meta"
 )
@@ -87,7 +88,7 @@ func (t *Tracker) look(epoch uint64) {
 	}
 	for _, op := range t.publish(epoch, members, began, led) {
 		if time.Since(began) > t.o.TTL/4 { // slow commits must not keep the proof of leadership from being renewed
-			notify(t.wake)
+			wait.Wake(t.wake)
 			return
 		}
 		ctx, cancel := context.WithTimeout(t.ctx, commitWait)
@@ -97,7 +98,7 @@ func (t *Tracker) look(epoch uint64) {
 			t.o.Log.Warn("member change not committed", "op", op.Code(), "error", err)
 			return
 		}
-		notify(t.wake)
+		wait.Wake(t.wake)
 	}
 	t.raise()
 }
@@ -134,7 +135,7 @@ func (t *Tracker) publish(epoch uint64, members *honeyant.Map, began, led time.T
 		if old == nil || !slices.Equal(old.Nodes, m.Nodes) {
 			t.unrest = began
 		}
-		notify(t.push)
+		wait.Wake(t.push)
 		t.logChanges(old, &m)
 	case !slices.Equal(old.Stores, m.Stores): // only sizes
 		m.Version = old.Version

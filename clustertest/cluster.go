@@ -1,6 +1,7 @@
 package clustertest
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -70,12 +71,8 @@ func Run(t *testing.T, o Options, test func(c *Cluster)) {
 func newCluster(tb testing.TB, o Options, seed uint64) *Cluster {
 	c := &Cluster{TB: tb, World: memnet.New(), Rand: rand.New(rand.NewPCG(seed, 7)), Seed: seed, o: o,
 		log: logger(), root: tb.TempDir(), hosts: map[honeyant.NodeID]*Host{}}
-	if c.o.Nodes == 0 {
-		c.o.Nodes = 3
-	}
-	if c.o.Capacity == 0 {
-		c.o.Capacity = 2 << 30
-	}
+	c.o.Nodes = cmp.Or(c.o.Nodes, 3)
+	c.o.Capacity = cmp.Or(c.o.Capacity, 2<<30)
 	tb.Cleanup(c.end)
 	c.found()
 	return c

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"os"
 	"path/filepath"
 	"strings"
@@ -113,8 +114,5 @@ func hostName() string {
 		return '-'
 	}, name)
 	name = strings.Trim(name[:min(len(name), maxLabel)], "-._")
-	if name == "" {
-		return "node"
-	}
-	return name
+	return cmp.Or(name, "node")
 }

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/dirsync"
 )
 
 // WriteFile replaces the file at path by data in one step: a temporary file beside it is
@@ -40,13 +41,7 @@ func WriteFile(path string, data []byte, perm fs.FileMode) (err error) {
 }
 
 // SyncDir makes the names in a directory durable.
-func SyncDir(dir string) error {
-	d, err := os.Open(dir)
-	if err != nil {
-		return err
-	}
-	return errors.Join(d.Sync(), d.Close())
-}
+func SyncDir(dir string) error { return dirsync.Sync(os.Open(dir)) }
 
 // kindOf is Internal where the operating system says nothing better.
 func kindOf(err error) honeyant.Kind { return cmp.Or(honeyant.KindOfSystem(err), honeyant.Internal) }

@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/wait"
 )
 
 // A leader whose disk hangs cannot step down: raft's main loop waits for the disk, while other
@@ -26,10 +27,7 @@ func (n *Node) HandOver(ctx context.Context, to honeyant.NodeID) error {
 // in another term.
 func (n *Node) StepAside(term uint64) {
 	n.transport.aside.Store(term)
-	select {
-	case n.steppedAside <- struct{}{}:
-	default:
-	}
+	wait.Wake(n.steppedAside)
 }
 
 // isAside reports whether this node has stepped aside in the present term.

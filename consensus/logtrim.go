@@ -5,6 +5,8 @@ import (
 	"time"
 
 	hraft "github.com/hashicorp/raft"
+
+	"github.com/honeyant/honeyant/internal/util/wait"
 )
 
 // trimRetry is the pause after a failed snapshot.
@@ -14,10 +16,7 @@ const trimRetry = 10 * time.Second
 func (n *Node) entriesStored() {
 	n.progress.stored()
 	if _, grown, _ := n.log.size(); grown >= n.o.Limits.LogGrowth {
-		select {
-		case n.trim <- struct{}{}:
-		default:
-		}
+		wait.Wake(n.trim)
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 	hraft "github.com/hashicorp/raft"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/dirsync"
 )
 
 // Node is this machine's part in the replication of one log. Safe for concurrent use.
@@ -145,7 +146,7 @@ func (n *Node) openStores() error {
 		}
 	}
 	if err == nil {
-		err = syncDir(n.o.FS, n.o.Dir)
+		err = dirsync.Sync(n.o.FS.OpenDir(n.o.Dir))
 	}
 	if err != nil {
 		return errors.Join(err, n.log.close())
@@ -266,8 +267,6 @@ func (n *Node) Propose(cmd []byte) (wait func() (result any, err error)) {
 	return func() (any, error) {
 		done := make(chan error, 1)
 		go func() { done <- future.Error() }()
-		deadline := time.NewTimer(n.o.Timings.Propose)
-		defer deadline.Stop()
 		select {
 		case err := <-done:
 			if err != nil {
@@ -278,7 +277,7 @@ func (n *Node) Propose(cmd []byte) (wait func() (result any, err error)) {
 				return nil, honeyant.E(op, honeyant.Internal, "no outcome", nil)
 			}
 			return out.result, out.err
-		case <-deadline.C:
+		case <-time.After(n.o.Timings.Propose):
 			return nil, honeyant.E(op, honeyant.Unavailable, "", errors.New("not committed within "+n.o.Timings.Propose.String()))
 		case <-n.ctx.Done():
 			return nil, honeyant.E(op, honeyant.Unavailable, "", context.Cause(n.ctx))
@@ -369,12 +368,10 @@ func (n *Node) shut() error {
 	n.cancel(honeyant.E("consensus.Close", honeyant.Unavailable, n.o.Dir, errors.New("closed")))
 	stopped := make(chan error, 1)
 	go func() { stopped <- errors.Join(n.raft.Shutdown().Error(), n.transport.Close(), n.overlap.settle()) }()
-	deadline := time.NewTimer(n.o.Timings.CloseWait)
-	defer deadline.Stop()
 	select {
 	case err := <-stopped:
 		return errors.Join(err, n.release(!halted))
-	case <-deadline.C: // raft hangs on a failed disk or a dead connection
+	case <-time.After(n.o.Timings.CloseWait): // raft hangs on a failed disk or a dead connection
 		go func() {
 			<-stopped
 			_ = n.release(false) // the caller already has an error, and may have closed the FSM

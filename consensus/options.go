@@ -1,6 +1,7 @@
 package consensus
 
 import (
+	"cmp"
 	"errors"
 	"log/slog"
 	"time"
@@ -75,18 +76,10 @@ type Limits struct {
 }
 
 func (l Limits) withDefaults() Limits {
-	if l.LogGrowth == 0 {
-		l.LogGrowth = 64 << 20
-	}
-	if l.LogTrailing == 0 {
-		l.LogTrailing = 16 << 20
-	}
-	if l.EntryCache == 0 {
-		l.EntryCache = 2 << 20
-	}
-	if l.MaxCommand == 0 {
-		l.MaxCommand = 2 << 20
-	}
+	l.LogGrowth = cmp.Or(l.LogGrowth, 64<<20)
+	l.LogTrailing = cmp.Or(l.LogTrailing, 16<<20)
+	l.EntryCache = cmp.Or(l.EntryCache, 2<<20)
+	l.MaxCommand = cmp.Or(l.MaxCommand, 2<<20)
 	return l
 }
 
@@ -146,9 +139,7 @@ func (o *Options) check() error {
 	if o.FS == nil {
 		o.FS = vfs.Default
 	}
-	if o.Log == nil {
-		o.Log = slog.Default()
-	}
+	o.Log = cmp.Or(o.Log, slog.Default())
 	o.Timings, o.Limits = o.Timings.withDefaults(), o.Limits.withDefaults()
 	if err := errors.Join(errs...); err != nil {
 		return honeyant.E("consensus.Open", honeyant.Invalid, "options", err)

@@ -267,10 +267,8 @@ func (p *past) diverged(index uint64) error {
 
 // wait sleeps, and reports whether the node still runs.
 func (n *Node) wait(d time.Duration) bool {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
 	select {
-	case <-timer.C:
+	case <-time.After(d):
 		return true
 	case <-n.ctx.Done():
 		return false

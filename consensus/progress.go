@@ -12,6 +12,7 @@ import (
 	hraft "github.com/hashicorp/raft"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/wait"
 	"github.com/honeyant/honeyant/rpc"
 )
 
@@ -139,10 +140,7 @@ func (p *progress) stored() {
 	defer p.mu.Unlock()
 	for r := range p.served {
 		if r.eager.Load() {
-			select {
-			case r.advanced <- struct{}{}:
-			default:
-			}
+			wait.Wake(r.advanced)
 		}
 	}
 }
@@ -253,12 +251,7 @@ func (p *progress) leading(is bool, term uint64) {
 	p.membersChanged()
 }
 
-func (p *progress) membersChanged() {
-	select {
-	case p.kick <- struct{}{}:
-	default:
-	}
-}
+func (p *progress) membersChanged() { wait.Wake(p.kick) }
 
 // watchMembers keeps a connection to each member while this node leads.
 func (p *progress) watchMembers() {
@@ -400,12 +393,7 @@ func (q *peer) request(c rpc.Conn, ended <-chan struct{}) {
 	}
 }
 
-func (q *peer) poke() {
-	select {
-	case q.ask <- struct{}{}:
-	default:
-	}
-}
+func (q *peer) poke() { wait.Wake(q.ask) }
 
 func (q *peer) heard(r report) {
 	p := q.p

@@ -8,6 +8,7 @@ import (
 	hraft "github.com/hashicorp/raft"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/dirsync"
 )
 
 // Restore creates a new log in Options.Dir that continues from the state in Options.FSM. This node
@@ -43,7 +44,7 @@ func Restore(o Options, incarnation uint64) error {
 	if err != nil {
 		return err
 	}
-	if err := errors.Join(o.FS.Rename(beside.Dir, o.Dir), syncDir(o.FS, o.FS.PathDir(o.Dir))); err != nil {
+	if err := errors.Join(o.FS.Rename(beside.Dir, o.Dir), dirsync.Sync(o.FS.OpenDir(o.FS.PathDir(o.Dir)))); err != nil {
 		return honeyant.E(op, honeyant.Internal, o.Dir, fmt.Errorf("take the new log: %w", err))
 	}
 	return nil

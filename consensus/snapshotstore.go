@@ -14,6 +14,7 @@ import (
 	hraft "github.com/hashicorp/raft"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/dirsync"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
 
@@ -164,15 +165,7 @@ func makeDir(fs vfs.FS, dir string) error {
 	if err := fs.MkdirAll(dir, 0o700); err != nil {
 		return err
 	}
-	return syncDir(fs, fs.PathDir(dir))
-}
-
-func syncDir(fs vfs.FS, dir string) error {
-	d, err := fs.OpenDir(dir)
-	if err != nil {
-		return err
-	}
-	return errors.Join(d.Sync(), d.Close())
+	return dirsync.Sync(fs.OpenDir(fs.PathDir(dir)))
 }
 
 // remove deletes a snapshot. It first gives it a temporary name, so that a partly deleted one never
@@ -182,7 +175,7 @@ func (s *snapshotStore) remove(dir string) error {
 	if err := s.fs.Rename(dir, temp); err != nil {
 		return err
 	}
-	if err := syncDir(s.fs, s.dir); err != nil {
+	if err := dirsync.Sync(s.fs.OpenDir(s.dir)); err != nil {
 		return err
 	}
 	return s.fs.RemoveAll(temp)
@@ -337,7 +330,7 @@ func (s *snapshotStore) restoreCopy(snap *snapshot) (string, error) {
 			return "", err
 		}
 	}
-	return to, errors.Join(syncDir(s.fs, to), syncDir(s.fs, temp))
+	return to, errors.Join(dirsync.Sync(s.fs.OpenDir(to)), dirsync.Sync(s.fs.OpenDir(temp)))
 }
 
 // Create implements raft.SnapshotStore.
@@ -444,14 +437,14 @@ func (s *snapshotStore) publish(k *snapshotSink) error {
 	}
 	k.size = archiveSize(files)
 	snap := &snapshot{manifest: k.manifest, id: k.id, dir: s.fs.PathJoin(s.dir, k.id)}
-	err = errors.Join(syncDir(s.fs, state), writeFile(s.fs, s.fs.PathJoin(k.dir, manifestName), k.manifest.encode()))
-	if err = errors.Join(err, syncDir(s.fs, k.dir)); err != nil {
+	err = errors.Join(dirsync.Sync(s.fs.OpenDir(state)), writeFile(s.fs, s.fs.PathJoin(k.dir, manifestName), k.manifest.encode()))
+	if err = errors.Join(err, dirsync.Sync(s.fs.OpenDir(k.dir))); err != nil {
 		return err
 	}
 	if err := s.fs.Rename(k.dir, snap.dir); err != nil {
 		return err
 	}
-	if err := syncDir(s.fs, s.dir); err != nil {
+	if err := dirsync.Sync(s.fs.OpenDir(s.dir)); err != nil {
 		return err
 	}
 	s.mu.Lock()

@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/dirsync"
 )
 
 // Dir is a directory of a real file system.
@@ -49,7 +50,7 @@ func makeDirs(path string) error {
 	if err := os.Mkdir(path, 0o700); err != nil && !errors.Is(err, fs.ErrExist) {
 		return err
 	}
-	return syncDir(parent)
+	return dirsync.Sync(os.Open(parent))
 }
 
 // Path returns the absolute path of the directory.
@@ -117,15 +118,7 @@ func (d *Dir) Sub(name string) (FS, error) {
 }
 
 // SyncDir implements FS.
-func (d *Dir) SyncDir() error { return wrap("disk.SyncDir", d.path, syncDir(d.path)) }
-
-func syncDir(path string) error {
-	f, err := os.Open(path)
-	if err != nil {
-		return err
-	}
-	return errors.Join(f.Sync(), f.Close())
-}
+func (d *Dir) SyncDir() error { return wrap("disk.SyncDir", d.path, dirsync.Sync(os.Open(d.path))) }
 
 // Space implements FS. Free is what an unprivileged process may still take.
 func (d *Dir) Space() (Space, error) {

@@ -1,11 +1,13 @@
 package disk
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"math/rand/v2"
-	"sort"
+	"slices"
 	"sync"
 	"syscall"
 
@@ -39,9 +41,7 @@ type nameChange struct {
 
 // NewMemory makes an empty one that holds at most capacity bytes (0: as good as unlimited).
 func NewMemory(capacity int64) *Memory {
-	if capacity == 0 {
-		capacity = 1 << 40
-	}
+	capacity = cmp.Or(capacity, 1<<40)
 	return &Memory{capacity: capacity, names: map[string]*inode{}, durable: map[string]*inode{},
 		locks: map[string]bool{}, subs: map[string]*Memory{}}
 }
@@ -109,9 +109,7 @@ func (m *Memory) Crash(rng *rand.Rand) *Memory {
 	c := NewMemory(m.capacity)
 	c.noHoles = m.noHoles
 	after := make(map[string]*inode, len(m.durable))
-	for name, ino := range m.durable {
-		after[name] = ino
-	}
+	maps.Copy(after, m.durable)
 	for _, ch := range m.pending {
 		if rng.IntN(2) == 0 {
 			continue
@@ -123,12 +121,7 @@ func (m *Memory) Crash(rng *rand.Rand) *Memory {
 			after[ch.to] = ch.ino
 		}
 	}
-	sorted := make([]string, 0, len(after))
-	for name := range after {
-		sorted = append(sorted, name)
-	}
-	sort.Strings(sorted) // the same rng gives the same disk
-	for _, name := range sorted {
+	for _, name := range slices.Sorted(maps.Keys(after)) { // the same rng gives the same disk
 		ino := after[name].crash(rng)
 		c.names[name], c.durable[name] = ino, ino
 		c.used += int64(len(ino.sectors)) * SectorSize
@@ -277,14 +270,9 @@ func (m *Memory) List() ([]string, error) {
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	names := make([]string, 0, len(m.names)+len(m.subs))
-	for name := range m.names {
-		names = append(names, name)
-	}
-	for name := range m.subs {
-		names = append(names, name)
-	}
-	sort.Strings(names)
+	names := slices.AppendSeq(make([]string, 0, len(m.names)+len(m.subs)), maps.Keys(m.names))
+	names = slices.AppendSeq(names, maps.Keys(m.subs))
+	slices.Sort(names)
 	return names, nil
 }
 
@@ -315,9 +303,7 @@ func (m *Memory) SyncDir() error {
 		return wrap("disk.SyncDir", "", err)
 	}
 	m.durable = make(map[string]*inode, len(m.names))
-	for name, ino := range m.names {
-		m.durable[name] = ino
-	}
+	maps.Copy(m.durable, m.names)
 	m.pending = nil
 	return nil
 }

@@ -6,6 +6,7 @@
 package diskcache
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"errors"
@@ -19,6 +20,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/disk"
 	"github.com/honeyant/honeyant/internal/util/diskkey"
+	"github.com/honeyant/honeyant/internal/util/wait"
 )
 
 const (
@@ -76,9 +78,7 @@ type entry struct {
 
 // New returns a cache in fs. It takes frames once Run has counted what is there.
 func New(fs disk.FS, o Options) *Cache {
-	if o.Log == nil {
-		o.Log = slog.New(slog.DiscardHandler)
-	}
+	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
 	return &Cache{fs: fs, o: o, filled: make(chan struct{}, 1), entries: map[Name]entry{}, busy: map[Name]int{}}
 }
 
@@ -249,10 +249,7 @@ func (c *Cache) reserve(name Name, n int64) (at int64, ok bool) {
 	c.entries[name] = entry{uint32(at + n), c.clock}
 	c.used += at + n - size
 	c.busy[name]++
-	select {
-	case c.filled <- struct{}{}:
-	default:
-	}
+	wait.Wake(c.filled)
 	return at, true
 }
 

@@ -2,6 +2,7 @@ package doctor
 
 import (
 	"bufio"
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -128,9 +129,7 @@ func (i installer) packageLine(things []string) string {
 	var packages []string
 	for _, thing := range things {
 		name := packageNames()[thing][i.name]
-		if name == "" {
-			name = thing
-		}
+		name = cmp.Or(name, thing)
 		packages = append(packages, name)
 	}
 	return fmt.Sprintf(i.line, strings.Join(packages, " "))

@@ -1,6 +1,7 @@
 package maintenance
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -94,15 +95,11 @@ func (o Options) withDefaults() Options {
 	def(&o.ScrubPeriod, 30*24*time.Hour)
 	def(&o.FarEvery, time.Minute)
 	def(&o.StepTimeout, 2*time.Minute)
-	if o.Volume == 0 {
-		o.Volume = honeyant.MainVolume
-	}
+	o.Volume = cmp.Or(o.Volume, honeyant.MainVolume)
 	if o.Policies == nil {
 		o.Policies = func() uint64 { return 0 }
 	}
-	if o.Log == nil {
-		o.Log = slog.New(slog.DiscardHandler)
-	}
+	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
 	return o
 }
 

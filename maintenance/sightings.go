@@ -1,6 +1,7 @@
 package maintenance
 
 import (
+	"maps"
 	"time"
 
 	"github.com/honeyant/honeyant"
@@ -45,9 +46,5 @@ func (s *sightings[T]) see(id honeyant.ChunkID, now time.Time) *sighting[T] {
 
 // end forgets what the round has not seen.
 func (s *sightings[T]) end() {
-	for id, one := range s.of {
-		if one.round != s.round {
-			delete(s.of, id)
-		}
-	}
+	maps.DeleteFunc(s.of, func(_ honeyant.ChunkID, one *sighting[T]) bool { return one.round != s.round })
 }

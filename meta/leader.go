@@ -1,6 +1,7 @@
 package meta
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -81,9 +82,7 @@ func (o LeaderOptions) withDefaults() LeaderOptions {
 	if o.MaxLeases <= 0 {
 		o.MaxLeases = 64 << 10
 	}
-	if o.Log == nil {
-		o.Log = slog.New(slog.DiscardHandler)
-	}
+	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
 	return o
 }
 
@@ -296,10 +295,7 @@ func (l *Leader) leadOnce(ctx context.Context, term uint64) (served bool, err er
 	l.mu.Lock()
 	l.cur = t
 	l.mu.Unlock()
-	select {
-	case l.opened <- struct{}{}:
-	default:
-	}
+	wait.Wake(l.opened)
 	err = t.serve()
 	l.mu.Lock()
 	l.cur = nil

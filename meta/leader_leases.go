@@ -81,15 +81,13 @@ func (l *Leader) Recalls(ctx context.Context, s honeyant.SessionID, term, ack ui
 	if more == nil {
 		return r, nil
 	}
-	timer := time.NewTimer(hold)
-	defer timer.Stop()
 	select {
 	case any := <-more:
 		if any {
 			r, _ = t.leases.Poll(s, term, ack)
 		}
 		return r, nil
-	case <-timer.C:
+	case <-time.After(hold):
 		return r, nil
 	case <-ctx.Done():
 		return Recall{}, honeyant.E("meta.Recalls", honeyant.Unavailable, "", context.Cause(ctx))

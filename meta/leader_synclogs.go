@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/wait"
 	"github.com/honeyant/honeyant/kv"
 	"github.com/honeyant/honeyant/meta/lease"
 	"github.com/honeyant/honeyant/meta/record"
@@ -40,12 +41,7 @@ func (o *openLogs) load(tx *Tx, changed chan<- struct{}) {
 	}
 }
 
-func (o *openLogs) wake() {
-	select {
-	case o.changed <- struct{}{}:
-	default:
-	}
-}
+func (o *openLogs) wake() { wait.Wake(o.changed) }
 
 func (o *openLogs) add(l *SyncLog) (news bool) {
 	o.mu.Lock()

@@ -61,10 +61,7 @@ func (l *leaseTTLs) grant(takes time.Duration) time.Duration {
 	defer l.mu.Unlock()
 	l.needed[need] = time.Now()
 	if need > l.limit {
-		select {
-		case l.wake <- struct{}{}:
-		default:
-		}
+		wait.Wake(l.wake)
 	}
 	return min(need, l.limit)
 }

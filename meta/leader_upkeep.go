@@ -7,6 +7,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/util/feature"
+	"github.com/honeyant/honeyant/internal/util/wait"
 	"github.com/honeyant/honeyant/internal/util/worker"
 	"github.com/honeyant/honeyant/kv"
 	"github.com/honeyant/honeyant/meta/record"
@@ -56,12 +57,7 @@ func (t *leadership) closeSession(id honeyant.SessionID) {
 	}
 }
 
-func (t *leadership) wakeReaper() {
-	select {
-	case t.reaper <- struct{}{}:
-	default:
-	}
-}
+func (t *leadership) wakeReaper() { wait.Wake(t.reaper) }
 
 // reapSlice is the number of steps per Reap. They fill about one batch.
 const reapSlice = 500

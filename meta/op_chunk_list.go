@@ -1,6 +1,7 @@
 package meta
 
 import (
+	"cmp"
 	"errors"
 
 	"github.com/honeyant/honeyant"
@@ -47,9 +48,7 @@ func (o *ListChunks) eval(tx *Tx) (Reply, error) {
 		table = record.TabSparse
 	}
 	limit := min(uint64(o.Limit), maxListed)
-	if limit == 0 {
-		limit = 1024
-	}
+	limit = cmp.Or(limit, 1024)
 	r := &ChunksReply{EOF: true, Nodes: uint32(max(1, tx.count(record.CounterNodes)))}
 	policies := map[honeyant.Ino]honeyant.Policy{}
 	tx.chunks(o.Volume).each(table, o.After, func(id honeyant.ChunkID) bool {

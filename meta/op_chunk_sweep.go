@@ -1,6 +1,7 @@
 package meta
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/honeyant/honeyant"
@@ -36,9 +37,7 @@ const maxSwept = MaxTouched / 4
 
 func (o *SweepChunks) eval(tx *Tx) (Reply, error) {
 	limit := min(int(o.Limit), maxSwept)
-	if limit == 0 {
-		limit = maxSwept
-	}
+	limit = cmp.Or(limit, maxSwept)
 	r := &SweepReply{EOF: true}
 	var ids []honeyant.ChunkID
 	tx.chunks(o.Volume).each(record.TabChunk, o.After, func(id honeyant.ChunkID) bool {

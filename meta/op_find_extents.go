@@ -46,9 +46,7 @@ func (o *FindExtents) eval(tx *Tx) (Reply, error) {
 		wanted[id] = true
 	}
 	left := min(o.Limit, maxFindSeen)
-	if left == 0 {
-		left = maxFindSeen
-	}
+	left = cmp.Or(left, maxFindSeen)
 	r := &FoundReply{EOF: true}
 	var c record.Chunk
 	if len(o.Chunks) == 1 && indexed(tx) && (!tx.load(record.ChunkKey(record.TabChunk, o.Volume, o.Chunks[0]), c.Fields) || c.Use != record.UseUnlisted) {

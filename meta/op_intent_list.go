@@ -1,6 +1,8 @@
 package meta
 
 import (
+	"cmp"
+
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/kv"
 	"github.com/honeyant/honeyant/meta/record"
@@ -29,9 +31,7 @@ func (o *ListIntents) Fields(c *wire.Codec) {
 
 func (o *ListIntents) eval(tx *Tx) (Reply, error) {
 	limit := min(int(o.Limit), maxListed)
-	if limit == 0 {
-		limit = 1024
-	}
+	limit = cmp.Or(limit, 1024)
 	lower := record.VolumeKey(record.TabIntent, o.Volume, 0)
 	if !o.After.IsZero() {
 		lower = kv.PrefixEnd(record.ChunkKey(record.TabIntent, o.Volume, o.After))

@@ -1,6 +1,8 @@
 package meta
 
 import (
+	"cmp"
+
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
@@ -31,9 +33,7 @@ func (o *Open) eval(tx *Tx) (Reply, error) {
 		return nil, err
 	}
 	limit := int(o.Limit)
-	if limit == 0 {
-		limit = 64
-	}
+	limit = cmp.Or(limit, 64)
 	reply := &ExtentsReply{Attr: i.Attr}
 	if i.Attr.IsFile() {
 		reply = tx.extents(o.Volume, i, 0, ^uint64(0), min(limit, maxExtents))

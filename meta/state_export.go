@@ -2,6 +2,7 @@ package meta
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 
 	"github.com/honeyant/honeyant"
@@ -95,10 +96,7 @@ func Secrets(db kv.Reader, each func(key, value []byte) error) error {
 		failed = each(key, value)
 		return failed == nil
 	})
-	if failed != nil {
-		return failed
-	}
-	return err
+	return cmp.Or(failed, err)
 }
 
 // MemberKeys returns the public keys of the nodes that are not removed, as given to AddNode.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/cluster"
@@ -90,10 +91,5 @@ func KeyBesideData(c *config.Config) bool {
 
 // hasStoreOn reports whether a store shares its file system with path.
 func hasStoreOn(c *config.Config, path string) bool {
-	for _, s := range c.Stores {
-		if sameDisk(s.Path, path) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(c.Stores, func(s config.Store) bool { return sameDisk(s.Path, path) })
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/honeyant/honeyant/cluster"
 	"github.com/honeyant/honeyant/consensus"
 	"github.com/honeyant/honeyant/internal/util/fitness"
+	"github.com/honeyant/honeyant/internal/util/wait"
 	"github.com/honeyant/honeyant/internal/util/worker"
 	"github.com/honeyant/honeyant/rpc"
 )
@@ -307,12 +308,7 @@ func (e *examiner) start(id honeyant.NodeID, connect []honeyant.NodeID, index ui
 	return r.running
 }
 
-func (e *examiner) wakeUp() {
-	select {
-	case e.wake <- struct{}{}:
-	default:
-	}
-}
+func (e *examiner) wakeUp() { wait.Wake(e.wake) }
 
 // take books the answer to an exam.
 func (r *record) take(answer *examCall, older bool, connect []honeyant.NodeID, began time.Time) {

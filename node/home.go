@@ -11,6 +11,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/config"
+	"github.com/honeyant/honeyant/internal/util/dirsync"
 )
 
 // Marker files in the node's directory.
@@ -37,7 +38,7 @@ func (h *home) unmark(name string) error {
 	} else if err != nil {
 		return honeyant.E("node.Open", honeyant.Internal, name, err)
 	}
-	return syncDir(vfs.Default, h.path)
+	return dirsync.Sync(vfs.Default.OpenDir(h.path))
 }
 
 // moveAside durably renames directories of the metadata. Give the log first: it must never be there
@@ -52,7 +53,7 @@ func (h *home) moveAside(why string, dirs ...string) error {
 		}
 		h.log.Warn("moved metadata aside; delete it once honeyant fsck finds all well", "to", dir+suffix)
 	}
-	if err := syncDir(h.fs, h.path); err != nil {
+	if err := dirsync.Sync(h.fs.OpenDir(h.path)); err != nil {
 		return honeyant.E("node.Open", honeyant.Internal, h.path, err)
 	}
 	return nil

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/wait"
 	"github.com/honeyant/honeyant/rpc"
 )
 
@@ -34,14 +35,7 @@ func (m *membership) join(a agent, control rpc.Caller) {
 	close(m.ready)
 }
 
-func (m *membership) joined() bool {
-	select {
-	case <-m.ready:
-		return true
-	default:
-		return false
-	}
-}
+func (m *membership) joined() bool { return wait.Over(m.ready) }
 
 // Map returns the newest map, or nil.
 func (m *membership) Map() *honeyant.Map {

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -196,9 +197,7 @@ type builder struct {
 // Open starts the node in dir. On return it takes part in the colony, if that is reachable. Mounts
 // return in the background.
 func Open(ctx context.Context, path string, o Options) (n *Node, err error) {
-	if o.Log == nil {
-		o.Log = slog.New(slog.DiscardHandler)
-	}
+	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
 	n = &Node{settings: settings{path: path, parts: o.Parts.withDefaults(), log: o.Log, began: time.Now()}}
 	n.roll, n.fault.failed = turn.New(1), make(chan struct{})
 	n.ctx, n.stop = context.WithCancelCause(context.Background())
@@ -274,11 +273,7 @@ func Open(ctx context.Context, path string, o Options) (n *Node, err error) {
 
 // start runs a goroutine of the node; Close waits for it.
 func (n *lifetime) start(f func(ctx context.Context)) {
-	n.jobs.Add(1)
-	go func() {
-		defer n.jobs.Done()
-		f(n.ctx)
-	}()
+	n.jobs.Go(func() { f(n.ctx) })
 }
 
 // openDir locks the directory and reads its files.

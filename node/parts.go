@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/sha256"
 	"crypto/x509"
-	"errors"
 	"fmt"
 	"net"
 	"net/http"
@@ -89,13 +88,4 @@ func listenTLS(c *config.Config, id *cluster.Identity, o rpc.Options) (Network, 
 		return nil, honeyant.E("node.Open", honeyant.Conflict, c.Listen, fmt.Errorf("%w; run `honeyant doctor` for details", err))
 	}
 	return rpc.NewTLS(ln, id, o), nil
-}
-
-// syncDir makes the names in a directory durable.
-func syncDir(fs vfs.FS, path string) error {
-	d, err := fs.OpenDir(path)
-	if err != nil {
-		return err
-	}
-	return errors.Join(d.Sync(), d.Close())
 }

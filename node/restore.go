@@ -17,6 +17,7 @@ import (
 	"github.com/honeyant/honeyant/cluster"
 	"github.com/honeyant/honeyant/config"
 	"github.com/honeyant/honeyant/consensus"
+	"github.com/honeyant/honeyant/internal/util/dirsync"
 	"github.com/honeyant/honeyant/kv"
 	"github.com/honeyant/honeyant/kv/pebblekv"
 	"github.com/honeyant/honeyant/meta"
@@ -323,7 +324,7 @@ func (r *restoring) install(path string, self honeyant.NodeID, to uint32, made t
 func (r *restoring) rename(from, to string) error {
 	err := r.parts.FS.Rename(from, to)
 	if err == nil {
-		err = syncDir(r.parts.FS, r.parts.FS.PathDir(to))
+		err = dirsync.Sync(r.parts.FS.OpenDir(r.parts.FS.PathDir(to)))
 	}
 	if err != nil {
 		return honeyant.E("node.Restore", honeyant.Internal, from, err)

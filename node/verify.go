@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/wait"
 	"github.com/honeyant/honeyant/internal/util/worker"
 	"github.com/honeyant/honeyant/kv/pebblekv"
 	"github.com/honeyant/honeyant/rpc"
@@ -40,12 +41,7 @@ func (d *damage) fail(err error) {
 	}
 }
 
-func (d *damage) suspect() {
-	select {
-	case d.suspected <- struct{}{}:
-	default:
-	}
-}
+func (d *damage) suspect() { wait.Wake(d.suspected) }
 
 func unpaced(int64) error { return nil }
 

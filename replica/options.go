@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"cmp"
 	"log/slog"
 	"time"
 
@@ -55,9 +56,7 @@ func (o Options) withDefaults() Options {
 	if o.Local == nil {
 		o.Local = nowhere{}
 	}
-	if o.Log == nil {
-		o.Log = slog.New(slog.DiscardHandler)
-	}
+	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
 	if o.OnBad == nil {
 		o.OnBad = func(honeyant.ChunkID, honeyant.Replica) {}
 	}

@@ -245,12 +245,10 @@ func acquire(ctx context.Context, slots chan struct{}, limit time.Duration) erro
 		return nil
 	default:
 	}
-	timer := time.NewTimer(limit)
-	defer timer.Stop()
 	select {
 	case slots <- struct{}{}:
 		return nil
-	case <-timer.C:
+	case <-time.After(limit):
 	case <-ctx.Done():
 	}
 	return honeyant.E("replica.Serve", honeyant.Unavailable, "", errors.New("too many streams"))

@@ -1,6 +1,7 @@
 package rpc
 
 import (
+	"cmp"
 	"log/slog"
 	"time"
 
@@ -39,9 +40,7 @@ const (
 
 // withDefaults fills what was left zero.
 func (o Options) withDefaults() Options {
-	if o.Log == nil {
-		o.Log = slog.New(slog.DiscardHandler)
-	}
+	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
 	setDefault(&o.Handshake, defaultHandshake)
 	setDefault(&o.Keepalive, defaultKeepalive)
 	setDefault(&o.Dial, defaultDial)

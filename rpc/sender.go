@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/wait"
 )
 
 // sender writes the frames of one connection. A small frame that finds nothing queued is
@@ -112,12 +113,7 @@ func (s *sender) direct(head, payload []byte) error {
 	return err
 }
 
-func (s *sender) poke() {
-	select {
-	case s.wake <- struct{}{}:
-	default:
-	}
-}
+func (s *sender) poke() { wait.Wake(s.wake) }
 
 // fail ends the sender: queued frames are dropped, later ones get err.
 func (s *sender) fail(err error) {

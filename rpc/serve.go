@@ -33,12 +33,10 @@ func Serve(ctx context.Context, l Listener, h Handler, o Options) error {
 			}
 			return honeyant.E("rpc.Serve", honeyant.Other, "", err)
 		}
-		wg.Add(1)
-		go func() {
-			defer wg.Done()
+		wg.Go(func() {
 			err := ServeConn(ctx, conn, h, o)
 			o.Log.Debug("connection ended", "peer", conn.Peer(), "error", err)
-		}()
+		})
 	}
 }
 
@@ -53,11 +51,7 @@ func ServeConn(ctx context.Context, conn Conn, h Handler, o Options) error {
 		s.send.fail(context.Cause(ctx))
 	})
 	var wg sync.WaitGroup
-	wg.Add(1)
-	go func() {
-		defer wg.Done()
-		cancel(s.send.run())
-	}()
+	wg.Go(func() { cancel(s.send.run()) })
 	err := s.receive(ctx, &wg)
 	if cause := context.Cause(ctx); cause != nil {
 		err = cause
@@ -149,16 +143,14 @@ func (s *serverConn) request(ctx context.Context, f frame, r io.Reader, wg *sync
 		busy := honeyant.E("rpc.Serve", honeyant.Unavailable, "", fmt.Errorf("too many calls at once"))
 		return s.send.post(frame{kind: frameFault, call: f.call}, EncodeError(busy))
 	}
-	wg.Add(1)
-	go func() {
-		defer wg.Done()
+	wg.Go(func() {
 		defer cancel()
 		worker.GrowStack()
 		s.answer(ctx, callCtx, f, *req)
 		if cap(*req) <= keepQueue {
 			requestPool.Put(req)
 		}
-	}()
+	})
 	return nil
 }
 

@@ -292,14 +292,12 @@ func (t *TLS) accept() {
 			raw.Close()
 			continue
 		}
-		t.wg.Add(1)
-		go func() {
-			defer t.wg.Done()
+		t.wg.Go(func() {
 			defer leave()
 			if err := t.incoming(raw); err != nil {
 				t.o.Log.Debug("connection refused", "from", raw.RemoteAddr(), "error", err)
 			}
-		}()
+		})
 	}
 }
 

@@ -66,9 +66,7 @@ func New(o Options) *Keeper {
 	if o.Now == nil {
 		o.Now = time.Now
 	}
-	if o.MaxInodes == 0 {
-		o.MaxInodes = math.MaxUint64
-	}
+	o.MaxInodes = cmp.Or(o.MaxInodes, math.MaxUint64)
 	return &Keeper{o: o, turn: turn.New(1), wake: func() {}, begun: map[string]bool{}, making: map[string]*progress{}, failed: map[string]string{}, resting: map[scheduled]rest{}}
 }
 

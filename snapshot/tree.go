@@ -29,10 +29,8 @@ func (p paced) Do(ctx context.Context, op meta.Op) (meta.Reply, error) {
 	if err != nil {
 		return r, err
 	}
-	rest := time.NewTimer(time.Since(began))
-	defer rest.Stop()
 	select {
-	case <-rest.C:
+	case <-time.After(time.Since(began)):
 	case <-ctx.Done(): // the operation has still succeeded
 	}
 	return r, nil

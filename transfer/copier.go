@@ -1,6 +1,7 @@
 package transfer
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -33,27 +34,15 @@ type Options struct {
 }
 
 func (o Options) withDefaults() (Options, error) {
-	if o.Jobs == 0 {
-		o.Jobs = min(max(4*runtime.GOMAXPROCS(0), 4), 32)
-	}
-	if o.Connections == 0 {
-		o.Connections = 1
-	}
-	if o.Compress == "" {
-		o.Compress = CompressAuto
-	}
+	o.Jobs = cmp.Or(o.Jobs, min(max(4*runtime.GOMAXPROCS(0), 4), 32))
+	o.Connections = cmp.Or(o.Connections, 1)
+	o.Compress = cmp.Or(o.Compress, CompressAuto)
 	if len(o.SSH) == 0 {
 		o.SSH = []string{"ssh"}
 	}
-	if o.Remote == "" {
-		o.Remote = "honeyant"
-	}
-	if o.Silence == 0 {
-		o.Silence = time.Minute
-	}
-	if o.Log == nil {
-		o.Log = slog.New(slog.DiscardHandler)
-	}
+	o.Remote = cmp.Or(o.Remote, "honeyant")
+	o.Silence = cmp.Or(o.Silence, time.Minute)
+	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
 	var wrong []error
 	if len(o.Sources) == 0 {
 		wrong = append(wrong, errors.New("nothing to copy"))

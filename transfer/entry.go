@@ -2,6 +2,7 @@ package transfer
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/honeyant/honeyant/rpc/wire"
@@ -104,12 +105,7 @@ func validPath(path string) bool {
 	if path == "" {
 		return true
 	}
-	for _, element := range strings.Split(path, "/") {
-		if element == "" || !validName(element) {
-			return false
-		}
-	}
-	return true
+	return !slices.ContainsFunc(strings.Split(path, "/"), func(name string) bool { return name == "" || !validName(name) })
 }
 
 // join returns the path of a name in a directory, both below a root; "" is the root.

@@ -79,11 +79,9 @@ func startSSH(host string, o *Options, subsystem bool, words string) (*process, 
 func (p *process) stop() {
 	p.in.Close()
 	p.out.Close()
-	late := time.NewTimer(farewell)
-	defer late.Stop()
 	select {
 	case <-p.exited:
-	case <-late.C:
+	case <-time.After(farewell):
 		_ = p.cmd.Process.Kill() // this very process, which nobody has waited for
 		<-p.exited
 	}

@@ -1,6 +1,7 @@
 package transfer
 
 import (
+	"cmp"
 	"errors"
 	"os"
 	"path/filepath"
@@ -47,9 +48,7 @@ func (t *tree) full(path string) string {
 // O_CLOEXEC are added.
 func (t *tree) open(path string, flags int, mode uint32) (*os.File, error) {
 	flags |= unix.O_CLOEXEC | unix.O_NOFOLLOW
-	if path == "" {
-		path = "."
-	}
+	path = cmp.Or(path, ".")
 	how := unix.OpenHow{Flags: uint64(flags), Resolve: unix.RESOLVE_BENEATH | unix.RESOLVE_NO_SYMLINKS | unix.RESOLVE_NO_MAGICLINKS}
 	if flags&unix.O_CREAT != 0 {
 		how.Mode = uint64(mode)

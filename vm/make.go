@@ -129,12 +129,8 @@ func (k *Maker) one(ctx context.Context, o Order) (m Made) {
 
 // refused tells errors after which there is no machine for certain.
 func refused(err error) bool {
-	for _, k := range []honeyant.Kind{honeyant.Invalid, honeyant.Permission, honeyant.NotExist, honeyant.Exist, honeyant.Quota} {
-		if errors.Is(err, k) {
-			return true
-		}
-	}
-	return false
+	kinds := []honeyant.Kind{honeyant.Invalid, honeyant.Permission, honeyant.NotExist, honeyant.Exist, honeyant.Quota}
+	return slices.ContainsFunc(kinds, func(k honeyant.Kind) bool { return errors.Is(err, k) })
 }
 
 // settle finds out whether an order without an answer was taken [V2]. costs is true as well if

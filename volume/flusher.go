@@ -4,6 +4,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/honeyant/honeyant/internal/util/wait"
 	"github.com/honeyant/honeyant/volume/backlog"
 )
 
@@ -38,9 +39,6 @@ func (fl *flusher) noteBatch(n int64) {
 // noticeDirty is called when an inode becomes dirty.
 func (fl *flusher) noticeDirty() {
 	if fl.idle.CompareAndSwap(true, false) {
-		select {
-		case fl.wake <- struct{}{}:
-		default:
-		}
+		wait.Wake(fl.wake)
 	}
 }

@@ -1,6 +1,7 @@
 package volume
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -107,9 +108,7 @@ func (o *Options) setDefaults() {
 	setDefault(&o.Deadline, 30*time.Second)
 	setDefault(&o.MapAge, 3*time.Second)
 	setDefault(&o.SpaceWait, 5*time.Second)
-	if o.Log == nil {
-		o.Log = slog.New(slog.DiscardHandler)
-	}
+	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
 }
 
 func setDefault[T comparable](field *T, value T) {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/wait"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/volume/backlog"
 	"github.com/honeyant/honeyant/volume/dirty"
@@ -59,14 +60,7 @@ func (w *writeback) lost() bool {
 }
 
 // ended reports whether the writeback is committed or lost.
-func (w *writeback) ended() bool {
-	select {
-	case <-w.done:
-		return true
-	default:
-		return false
-	}
-}
+func (w *writeback) ended() bool { return wait.Over(w.done) }
 
 // uploadDone records the result of the upload, and commits the writebacks that are ready. It then
 // drops the writeback's reference to the inode.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/util/turn"
+	"github.com/honeyant/honeyant/internal/util/wait"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/volume/dirty"
 	"github.com/honeyant/honeyant/volume/localstate"
@@ -85,14 +86,7 @@ func newSyncLog(s *session.Session, stores []honeyant.StoreID, policy honeyant.P
 // overflows reports whether the writes since the last record are too much for the next.
 func (l *syncLog) overflows() bool { return l.writtenBytes > maxLogRecord }
 
-func (l *storedLog) ended() bool {
-	select {
-	case <-l.stop:
-		return true
-	default:
-		return false
-	}
-}
+func (l *storedLog) ended() bool { return wait.Over(l.stop) }
 
 // noteWrite records that n bytes at off have changed. l may be nil. in.mu is held.
 func (l *syncLog) noteWrite(off int64, n int) {

@@ -57,7 +57,7 @@ func moneyName(unit advice.Unit) string {
 	if unit.Month.Amount > 0 {
 		return "VM-months"
 	}
-	return first(unit.Currency, "USD")
+	return cmp.Or(unit.Currency, "USD")
 }
 
 // asMoney is an amount in one currency for all, so that columns can be compared.
@@ -151,7 +151,7 @@ func systemByPlan(hosts []string, byHost map[string][]*bench.Run, machines map[s
 			if r == nil {
 				continue
 			}
-			plan, system := first(machines[h].Offer, "unknown plan"), first(run.Host.OSID, run.Host.OS, "unknown system")
+			plan, system := cmp.Or(machines[h].Offer, "unknown plan"), cmp.Or(run.Host.OSID, run.Host.OS, "unknown system")
 			if !slices.Contains(plans, plan) {
 				plans = append(plans, plan)
 			}

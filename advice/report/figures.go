@@ -1,6 +1,7 @@
 package report
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"slices"
@@ -290,7 +291,7 @@ func tablePicture(l Look, t Table) ([]byte, error) {
 	for i := 1; i < len(t.Header); i++ {
 		row := []string{t.Header[i]}
 		for _, r := range t.Rows {
-			row = append(row, first(r[i], "–"))
+			row = append(row, cmp.Or(r[i], "–"))
 		}
 		data = append(data, row)
 	}

@@ -226,12 +226,7 @@ func (p *page) table(t Table) {
 }
 
 func hasPrefix(id string, prefixes []string) bool {
-	for _, p := range prefixes {
-		if strings.HasPrefix(id, p) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(prefixes, func(p string) bool { return strings.HasPrefix(id, p) })
 }
 
 // AllTables are the tables of all charts and all figures, for a terminal.

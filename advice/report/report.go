@@ -185,14 +185,14 @@ const unsteady = 0.03
 func card(runs []*bench.Run, m advice.Machine, o Options) (Card, error) {
 	last := runs[len(runs)-1]
 	h := last.Host
-	c := Card{Name: h.Name, Plan: first(m.Offer, strings.TrimSpace(h.Cloud+" "+h.Plan)), System: join(", ", h.OS, h.Kernel), When: last.Began.UTC().Format("2006-01-02 15:04 UTC")}
+	c := Card{Name: h.Name, Plan: cmp.Or(m.Offer, strings.TrimSpace(h.Cloud+" "+h.Plan)), System: join(", ", h.OS, h.Kernel), When: last.Began.UTC().Format("2006-01-02 15:04 UTC")}
 	if h.Cores > 0 {
 		c.Made = plural(h.Cores, "processor")
 	}
 	if h.MemoryBytes > 0 {
 		c.Made = join(", ", c.Made, fmt.Sprintf("%.1f GiB", float64(h.MemoryBytes)/(1<<30)))
 	}
-	disk := first(h.Disk.Type, h.Disk.FileSystem)
+	disk := cmp.Or(h.Disk.Type, h.Disk.FileSystem)
 	if disk != "" {
 		disk += " disk"
 	}
@@ -244,15 +244,6 @@ func card(runs []*bench.Run, m advice.Machine, o Options) (Card, error) {
 		c.Notes = append(c.Notes, "No price: the plan is not known")
 	}
 	return c, nil
-}
-
-func first(values ...string) string {
-	for _, v := range values {
-		if v != "" {
-			return v
-		}
-	}
-	return ""
 }
 
 func join(sep string, values ...string) string {

@@ -1,6 +1,7 @@
 package history
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -44,8 +45,5 @@ func Apart(runs []*bench.Run) []*bench.Run {
 
 // identity tells a machine from others: cloned ones share their machine-id, but not their node.
 func identity(h *bench.Host) string {
-	if h.Node != "" {
-		return h.Node
-	}
-	return h.Machine
+	return cmp.Or(h.Node, h.Machine)
 }

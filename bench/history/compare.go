@@ -1,6 +1,7 @@
 package history
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -210,7 +211,7 @@ func unlikeParams(a, b map[string]string) string {
 	var words []string
 	for _, k := range keys {
 		if a[k] != b[k] {
-			words = append(words, fmt.Sprintf("%s %s / %s", k, first(a[k], "?"), first(b[k], "?")))
+			words = append(words, fmt.Sprintf("%s %s / %s", k, cmp.Or(a[k], "?"), cmp.Or(b[k], "?")))
 		}
 	}
 	return strings.Join(words, ", ")

@@ -1,6 +1,7 @@
 package history
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -92,7 +93,7 @@ func factsOf(r *bench.Run) []circumstance {
 		{aspectHard, "limits", limit},
 		{aspectHard, "virtualisation", h.Virtualisation},
 		{aspectHard, "disk", strings.TrimSpace(h.Disk.Type + " " + h.Disk.Model)},
-		{aspectOS, "distribution", first(h.OSID, h.OS)},
+		{aspectOS, "distribution", cmp.Or(h.OSID, h.OS)},
 		{aspectOS, "kernel", series(h.Kernel)},
 		{aspectOS, "libc", h.Libc},
 		{aspectOS, "file system", h.Disk.FileSystem},
@@ -100,15 +101,6 @@ func factsOf(r *bench.Run) []circumstance {
 		{aspectTool, "built with", r.Tool.Go},
 		{aspectWay, "pace", gentle},
 	}
-}
-
-func first(values ...string) string {
-	for _, v := range values {
-		if v != "" {
-			return v
-		}
-	}
-	return ""
 }
 
 // series returns the first two numbers of a kernel release: within a series figures are alike.
@@ -190,7 +182,7 @@ func axisOf(facts []Fact, asked Axis, force bool) (Axis, error) {
 func orUnknown(values []string) []string {
 	all := make([]string, len(values))
 	for i, v := range values {
-		all[i] = first(v, "?")
+		all[i] = cmp.Or(v, "?")
 	}
 	return all
 }

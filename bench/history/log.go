@@ -14,6 +14,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/bench"
 	"github.com/honeyant/honeyant/internal/host/lockfile"
+	"github.com/honeyant/honeyant/internal/util/dirsync"
 )
 
 // suffix of the files of a history.
@@ -30,9 +31,7 @@ func FileOf(dir string, h bench.Host) string {
 		return '-'
 	}, h.Name)
 	name = name[:min(len(name), 60)]
-	if name == "" {
-		name = "machine"
-	}
+	name = cmp.Or(name, "machine")
 	if m := h.Machine; len(m) >= 8 && strings.Trim(m[:8], "0123456789abcdef") == "" {
 		name += "-" + m[:8]
 	}
@@ -73,7 +72,7 @@ func Append(ctx context.Context, dir string, run *bench.Run) error {
 		return honeyant.E(op, kindOf(err), path, errors.Join(err, f.Truncate(end)))
 	}
 	if end == 0 {
-		if err := syncDir(dir); err != nil {
+		if err := dirsync.Sync(os.Open(dir)); err != nil {
 			return honeyant.E(op, kindOf(err), dir, err)
 		}
 	}
@@ -122,15 +121,6 @@ func trimTail(f *os.File) (int64, error) {
 		return end, nil
 	}
 	return end, f.Truncate(end)
-}
-
-func syncDir(dir string) error {
-	d, err := os.Open(dir)
-	if err != nil {
-		return err
-	}
-	defer d.Close()
-	return d.Sync()
 }
 
 // kindOf is Internal where the operating system says nothing better.

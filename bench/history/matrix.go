@@ -1,6 +1,7 @@
 package history
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 
@@ -41,7 +42,7 @@ func matrixOf(key string, runs []*bench.Run) (m Matrix, ok bool) {
 		if r == nil || run.Gentle {
 			continue
 		}
-		k := kind{first(run.Host.OSID, run.Host.OS, "unknown system"), first(run.Host.Plan, "unknown plan")}
+		k := kind{cmp.Or(run.Host.OSID, run.Host.OS, "unknown system"), cmp.Or(run.Host.Plan, "unknown plan")}
 		if newest[k] == nil {
 			newest[k] = map[string]*bench.Result{}
 			m.Systems, m.Plans = append(m.Systems, k.system), append(m.Plans, k.plan)

@@ -2,6 +2,7 @@ package history
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -122,7 +123,7 @@ func pickFile(path string) (Side, error) {
 		}
 	}
 	SortByTime(runs)
-	return Side{Label: first(runs[0].Host.Name, path), Runs: runs}, nil
+	return Side{Label: cmp.Or(runs[0].Host.Name, path), Runs: runs}, nil
 }
 
 // decodeRuns reads what honeyant bench --json printed: a run, or a list of them.

@@ -305,9 +305,7 @@ func (m *measuring) sendFor(ctx context.Context, conns []net.Conn, d time.Durati
 	rates, faults := make([]float64, len(conns)), make([]error, len(conns))
 	var wg sync.WaitGroup
 	for i, conn := range conns {
-		wg.Add(1)
-		go func() {
-			defer wg.Done()
+		wg.Go(func() {
 			if faults[i] = writeMessage(conn, request{Op: opReceive}); faults[i] != nil {
 				return
 			}
@@ -318,7 +316,7 @@ func (m *measuring) sendFor(ctx context.Context, conns []net.Conn, d time.Durati
 			if faults[i] = readAnswer(conn, answerWait, &a); faults[i] == nil && a.Nanos > 0 {
 				rates[i] = float64(a.Bytes) / 1e6 / time.Duration(a.Nanos).Seconds()
 			}
-		}()
+		})
 	}
 	wg.Wait()
 	sum := 0.0

@@ -1,6 +1,7 @@
 package pair
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"crypto/subtle"
@@ -49,9 +50,7 @@ type Server struct {
 
 // NewServer makes a Server; Serve runs it.
 func NewServer(o ServerOptions) *Server {
-	if o.Log == nil {
-		o.Log = slog.New(slog.DiscardHandler)
-	}
+	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
 	if o.Listen == nil {
 		o.Listen = func() (net.Listener, error) { return net.Listen("tcp", ":0") }
 	}
@@ -81,12 +80,10 @@ func (s *Server) Serve(ctx context.Context, l rpc.Listener) error {
 			}
 			return honeyant.E("pair.Serve", honeyant.Other, "", err)
 		}
-		wg.Add(1)
-		go func() {
-			defer wg.Done()
+		wg.Go(func() {
 			err := s.converse(ctx, conn, conn.Peer())
 			s.o.Log.Debug("measuring connection ended", "peer", conn.Peer(), "error", err)
-		}()
+		})
 	}
 }
 
@@ -177,11 +174,7 @@ func (s *Server) raw(ctx context.Context, conn net.Conn, q request) error {
 	defer wg.Wait()
 	defer ln.Close()
 	defer cancel()
-	wg.Add(1)
-	go func() {
-		defer wg.Done()
-		s.acceptRaw(ctx, ln, token, q.Streams, &wg)
-	}()
+	wg.Go(func() { s.acceptRaw(ctx, ln, token, q.Streams, &wg) })
 	if err := writeMessage(conn, answer{Address: ln.Addr().String(), Token: token}); err != nil {
 		return err
 	}
@@ -204,9 +197,7 @@ func (s *Server) acceptRaw(ctx context.Context, ln net.Listener, token []byte, s
 			conn.Close()
 			continue
 		}
-		wg.Add(1)
-		go func() {
-			defer wg.Done()
+		wg.Go(func() {
 			defer func() { <-slots }()
 			got := make([]byte, tokenSize)
 			conn.SetReadDeadline(time.Now().Add(5 * time.Second))
@@ -216,7 +207,7 @@ func (s *Server) acceptRaw(ctx context.Context, ln net.Listener, token []byte, s
 			}
 			err := s.converse(ctx, conn, 0)
 			s.o.Log.Debug("measuring stream ended", "from", conn.RemoteAddr(), "error", err)
-		}()
+		})
 	}
 }
 

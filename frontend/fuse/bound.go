@@ -88,12 +88,7 @@ func (b *boundFiles) start(tables *mountTables) (leave func()) {
 }
 
 // stir says that a mount may follow.
-func (b *boundFiles) stir() {
-	select {
-	case b.stirred <- struct{}{}:
-	default:
-	}
-}
+func (b *boundFiles) stir() { wait.Wake(b.stirred) }
 
 func (b *boundFiles) run(ctx context.Context, tables *mountTables) {
 	for stirred := instant.Now(); ; {

@@ -1,8 +1,11 @@
 package fuse
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
+	"maps"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -78,15 +81,9 @@ type FS struct {
 
 // New returns a file system that serves v. It never closes the volume.
 func New(v *volume.Volume, o Options) *FS {
-	if o.Deadline == 0 {
-		o.Deadline = 30 * time.Second
-	}
-	if o.Calm == 0 {
-		o.Calm = calmFor
-	}
-	if o.Log == nil {
-		o.Log = slog.New(slog.DiscardHandler)
-	}
+	o.Deadline = cmp.Or(o.Deadline, 30*time.Second)
+	o.Calm = cmp.Or(o.Calm, calmFor)
+	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
 	fs := &FS{
 		RawFileSystem: gofuse.NewDefaultRawFileSystem(),
 		volume:        v,
@@ -258,10 +255,7 @@ func (t *table[T]) take(fh uint64) (T, bool) {
 func (t *table[T]) drain() []T {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	all := make([]T, 0, len(t.open))
-	for _, v := range t.open {
-		all = append(all, v)
-	}
+	all := slices.Collect(maps.Values(t.open))
 	t.open = nil
 	return all
 }

@@ -1,6 +1,7 @@
 package fuse
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -51,18 +52,10 @@ type MountOptions struct {
 }
 
 func (o *MountOptions) setDefaults() {
-	if o.ReadAheadKB == 0 {
-		o.ReadAheadKB = 1024
-	}
-	if o.MaxInflight == 0 {
-		o.MaxInflight = 8 << 20
-	}
-	if o.Transport == "" {
-		o.Transport = TransportAuto
-	}
-	if o.Log == nil {
-		o.Log = slog.New(slog.DiscardHandler)
-	}
+	o.ReadAheadKB = cmp.Or(o.ReadAheadKB, 1024)
+	o.MaxInflight = cmp.Or(o.MaxInflight, 8<<20)
+	o.Transport = cmp.Or(o.Transport, TransportAuto)
+	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
 	if os.Geteuid() != 0 {
 		o.Guard, o.Outlive = false, nil
 	}

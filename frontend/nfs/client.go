@@ -2,6 +2,7 @@ package nfs
 
 import (
 	"context"
+	"maps"
 	"sync/atomic"
 	"time"
 
@@ -178,11 +179,7 @@ func (s *Server) dropClient(cl *client) bool {
 	s.mu.Lock()
 	cl.dropped = true
 	delete(s.clients, cl.id)
-	for id, se := range s.sessions {
-		if se.client == cl {
-			delete(s.sessions, id)
-		}
-	}
+	maps.DeleteFunc(s.sessions, func(_ sessionID, se *session) bool { return se.client == cl })
 	for _, st := range cl.states {
 		gone = append(gone, s.detach(st)...)
 	}

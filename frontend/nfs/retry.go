@@ -3,6 +3,8 @@ package nfs
 import (
 	"bytes"
 	"encoding/binary"
+	"maps"
+	"net/netip"
 	"slices"
 	"time"
 )
@@ -99,9 +101,5 @@ func (c *compound) keepReply(result []byte) {
 func (s *Server) expireReplies() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for from, kept := range s.kept {
-		if time.Since(kept.used) > expiry {
-			delete(s.kept, from)
-		}
-	}
+	maps.DeleteFunc(s.kept, func(_ netip.Addr, kept *keptReplies) bool { return time.Since(kept.used) > expiry })
 }

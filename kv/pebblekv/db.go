@@ -119,14 +119,12 @@ func Open(dir string, o Options) (*DB, error) {
 
 // abandon closes a database that failed while it was opened, so that its lock is free again.
 func (d *DB) abandon(opened <-chan error) {
-	timeout := time.NewTimer(closeDeadline)
-	defer timeout.Stop()
 	select {
 	case err := <-opened:
 		if err == nil {
 			_ = d.Close() // it repeats the failure
 		}
-	case <-timeout.C:
+	case <-time.After(closeDeadline):
 	}
 }
 
@@ -336,11 +334,9 @@ func (d *DB) Close() error {
 		}
 		return nil
 	}
-	timeout := time.NewTimer(closeDeadline)
-	defer timeout.Stop()
 	select {
 	case <-done:
-	case <-timeout.C: // a stalled writer holds Pebble's locks; the process has to end
+	case <-time.After(closeDeadline): // a stalled writer holds Pebble's locks; the process has to end
 	}
 	return flushErr
 }

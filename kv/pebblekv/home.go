@@ -14,6 +14,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/dirsync"
 )
 
 // Names inside a Home, and the words its pointer begins with. See doc/format/raft.md.
@@ -44,7 +45,7 @@ func OpenHome(dir string, o Options) (*Home, *DB, error) {
 	}
 	h := &Home{dir: dir, o: o, fs: o.FS}
 	fail := func(err error) (*Home, *DB, error) { return nil, nil, honeyant.E(op, kindOf(err), dir, err) }
-	if err := errors.Join(h.fs.MkdirAll(dir, 0o700), h.syncDir(h.fs.PathDir(dir))); err != nil {
+	if err := errors.Join(h.fs.MkdirAll(dir, 0o700), dirsync.Sync(h.fs.OpenDir(h.fs.PathDir(dir)))); err != nil {
 		return fail(err)
 	}
 	found, err := h.readPointer()
@@ -99,10 +100,10 @@ func (h *Home) adopt(from string) (*DB, error) {
 	if err := h.fs.RemoveAll(h.path(next)); err != nil { // of an Adopt that failed
 		return nil, err
 	}
-	if err := errors.Join(h.syncDir(from), h.fs.Rename(from, h.path(next))); err != nil {
+	if err := errors.Join(dirsync.Sync(h.fs.OpenDir(from)), h.fs.Rename(from, h.path(next))); err != nil {
 		return nil, err
 	}
-	if err := h.syncDir(h.dir); err != nil {
+	if err := dirsync.Sync(h.fs.OpenDir(h.dir)); err != nil {
 		return nil, err
 	}
 	if err := h.writePointer(next); err != nil {
@@ -169,7 +170,7 @@ func (h *Home) writePointer(number int) error {
 	if err := h.fs.Rename(temp, h.fs.PathJoin(h.dir, currentName)); err != nil {
 		return err
 	}
-	return h.syncDir(h.dir)
+	return dirsync.Sync(h.fs.OpenDir(h.dir))
 }
 
 // removeOthers deletes databases that are not in force.
@@ -186,12 +187,4 @@ func (h *Home) removeOthers() error {
 		}
 	}
 	return nil
-}
-
-func (h *Home) syncDir(dir string) error {
-	d, err := h.fs.OpenDir(dir)
-	if err != nil {
-		return err
-	}
-	return errors.Join(d.Sync(), d.Close())
 }

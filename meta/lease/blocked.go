@@ -3,6 +3,8 @@ package lease
 import (
 	"maps"
 	"time"
+
+	"github.com/honeyant/honeyant/internal/util/wait"
 )
 
 // blockedCalls are the calls that wait for exclusive leases, with the inodes that they have
@@ -38,12 +40,7 @@ func (b blockedCalls) add(call *Call, f OpenFile) {
 
 func (b blockedCalls) prune() {
 	maps.DeleteFunc(b, func(w *waitingCall, _ map[OpenFile]struct{}) bool {
-		select {
-		case <-w.passed:
-			return true
-		default:
-			return false
-		}
+		return wait.Over(w.passed)
 	})
 }
 

@@ -1,6 +1,7 @@
 package lease
 
 import (
+	"maps"
 	"slices"
 
 	"github.com/honeyant/honeyant"
@@ -98,11 +99,7 @@ func (t *Table) keepOpens(s *session) {
 	if len(s.files) == 0 {
 		return
 	}
-	files := make([]OpenFile, 0, len(s.files))
-	for f := range s.files {
-		files = append(files, f)
-	}
-	t.lapse(s.id, s.term, files)
+	t.lapse(s.id, s.term, slices.Collect(maps.Keys(s.files)))
 }
 
 // lapse counts files as possibly open in a session whose leases on them expired or were revoked.

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/wait"
 )
 
 // session holds a session's leases for one term. A term lasts from a first renewal until the
@@ -175,12 +176,7 @@ func (t *Table) Restore(id honeyant.SessionID) {
 }
 
 // wakeExpiry makes Run recompute its next deadline.
-func (t *Table) wakeExpiry() {
-	select {
-	case t.wake <- struct{}{}:
-	default:
-	}
-}
+func (t *Table) wakeExpiry() { wait.Wake(t.wake) }
 
 // EndSession ends a closed session's exclusive leases, as soon as it can no longer use them: at
 // once if it has no term, or else when the term ends.

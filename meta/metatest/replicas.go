@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/honeyant/honeyant/internal/util/wait"
 	"github.com/honeyant/honeyant/kv"
 	"github.com/honeyant/honeyant/kv/kvtest"
 	"github.com/honeyant/honeyant/meta"
@@ -75,12 +76,7 @@ func (r *Replicas) Stop() {
 	}
 }
 
-func (r *Replicas) kick() {
-	select {
-	case r.wake <- struct{}{}:
-	default:
-	}
-}
+func (r *Replicas) kick() { wait.Wake(r.wake) }
 
 var errProposal = errors.New("proposal failed")
 

@@ -1,6 +1,7 @@
 package metatest
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -41,12 +42,8 @@ type Options struct {
 // Run runs a random history and compares target with the model at each step.
 func Run(t testing.TB, seed uint64, target Target, opts Options) {
 	t.Helper()
-	if opts.Ops == 0 {
-		opts.Ops = 400
-	}
-	if opts.Every == 0 {
-		opts.Every = 100
-	}
+	opts.Ops = cmp.Or(opts.Ops, 400)
+	opts.Every = cmp.Or(opts.Every, 100)
 	h := &history{Target: target, rng: rand.New(rand.NewPCG(seed, 7))}
 	if err := h.run(opts); err != nil {
 		t.Fatalf("seed %d, operation %d: %v", seed, h.done, err)

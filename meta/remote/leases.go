@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/honeyant/honeyant/internal/util/wait"
 	"github.com/honeyant/honeyant/internal/util/worker"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/rpc"
@@ -182,12 +183,7 @@ type callOptions struct {
 	open  bool // the outcome is unknown; want.Settled is called once it is known
 }
 
-func (s *Session) kick() {
-	select {
-	case s.wake <- struct{}{}:
-	default:
-	}
-}
+func (s *Session) kick() { wait.Wake(s.wake) }
 
 // pollRecalls long-polls the leader for recalls, and carries them out.
 func (s *Session) pollRecalls() {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"sync"
 
+	"github.com/honeyant/honeyant/internal/util/wait"
 	"github.com/honeyant/honeyant/meta"
 )
 
@@ -67,7 +68,7 @@ func (t *slotTable) take(ctx context.Context, over <-chan struct{}, again bool) 
 		case <-over:
 		}
 		t.mu.Lock()
-		if len(t.left) > 0 && (ctx.Err() != nil || isOver(over)) {
+		if len(t.left) > 0 && (ctx.Err() != nil || wait.Over(over)) {
 			t.free <- struct{}{}
 			return 0, 0, false
 		}
@@ -90,15 +91,6 @@ func (t *slotTable) hold(slot uint32) {
 
 // next lets another Busy change take a slot.
 func (t *slotTable) next() { <-t.again }
-
-func isOver(over <-chan struct{}) bool {
-	select {
-	case <-over:
-		return true
-	default:
-		return false
-	}
-}
 
 // leave marks a slot as abandoned: its caller has gone, and the outcome is unknown.
 func (t *slotTable) leave(slot uint32) {

@@ -169,11 +169,9 @@ func (v *Verifier) VerifyAmong(ctx context.Context, patience time.Duration, call
 		v.begin(r)
 	}
 	v.mu.Unlock()
-	late := time.NewTimer(patience)
-	defer late.Stop()
 	select {
 	case <-r.done:
-	case <-late.C:
+	case <-time.After(patience):
 		v.mu.Lock()
 		v.begin(r)
 		v.mu.Unlock()

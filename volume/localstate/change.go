@@ -2,6 +2,7 @@ package localstate
 
 import (
 	"context"
+	"maps"
 	"slices"
 
 	"github.com/honeyant/honeyant"
@@ -100,10 +101,8 @@ func (n *cache) markBusy(s *session.Session, op meta.Op, more []honeyant.Ino) (i
 		return nil, n.gen, false
 	}
 	add := func(ino honeyant.Ino) {
-		for _, had := range inos {
-			if had == ino {
-				return
-			}
+		if slices.Contains(inos, ino) {
+			return
 		}
 		if ino != 0 {
 			inos = append(inos, ino)
@@ -213,11 +212,7 @@ func (e *changeEffect) xattrs(ino honeyant.Ino, all bool) {
 		return
 	}
 	k.names, k.allNames, k.noXattrs = nil, false, k.noXattrs && !all
-	for name, value := range k.xattrs {
-		if all || value != nil {
-			delete(k.xattrs, name)
-		}
-	}
+	maps.DeleteFunc(k.xattrs, func(_ string, value []byte) bool { return all || value != nil })
 }
 
 // removed updates the cache for an inode that has lost a name.

@@ -2,6 +2,7 @@ package localstate
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/honeyant/honeyant"
@@ -213,12 +214,7 @@ func (h *holdings) drop(s *session.Session, inos []honeyant.Ino) bool {
 func (h *holdings) MadeHere(ino honeyant.Ino) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	for _, r := range h.inodes.ranges {
-		if ino >= r.from && ino < r.to {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(h.inodes.ranges, func(r inodeRange) bool { return ino >= r.from && ino < r.to })
 }
 
 // openable returns the attributes of a held inode. ok is false if the inode must be opened at the

@@ -8,6 +8,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/util/spin"
+	"github.com/honeyant/honeyant/internal/util/wait"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/volume/backlog"
 	"github.com/honeyant/honeyant/volume/session"
@@ -207,12 +208,7 @@ func (j *journal) late() bool {
 	return len(j.records) > 0 && (j.bytes > maxRecordBytes || time.Since(j.records[0].at) > MostLate*j.interval)
 }
 
-func (j *journal) wakeFlusher() {
-	select {
-	case j.wake <- struct{}{}:
-	default:
-	}
-}
+func (j *journal) wakeFlusher() { wait.Wake(j.wake) }
 
 // takeOff removes the first n records, and those that are lost.
 func (j *journal) takeOff(n int) {

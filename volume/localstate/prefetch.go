@@ -47,11 +47,9 @@ func (pf *prefetcher) prefetch(ctx context.Context, s *session.Session, op meta.
 		pf.fetchPage(ctx, s, p)
 		return true
 	}
-	patience := time.NewTimer(pageTimeout)
-	defer patience.Stop()
 	select {
 	case <-p.done:
-	case <-patience.C:
+	case <-time.After(pageTimeout):
 	case <-ctx.Done():
 	}
 	return true

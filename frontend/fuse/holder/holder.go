@@ -8,6 +8,7 @@
 package holder
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -96,9 +97,7 @@ type custody struct {
 // Serve holds the descriptors that the daemon of dir hands over. It returns when it has neither
 // descriptors nor a daemon, or when ctx ends. It fails if dir has another holder.
 func Serve(ctx context.Context, dir string, o Options) error {
-	if o.Patience == 0 {
-		o.Patience = Patience
-	}
+	o.Patience = cmp.Or(o.Patience, Patience)
 	l, release, err := claim(ctx, dir)
 	if err != nil {
 		return err

@@ -1,6 +1,7 @@
 package uring
 
 import (
+	"cmp"
 	"errors"
 	"log/slog"
 	"sync"
@@ -76,9 +77,7 @@ type Server struct {
 // New answers INIT and registers the queues; from then on requests are served. Whatever it returns,
 // FD is the server's. Errors: ErrNotOffered, or what the kernel said.
 func New(o Options) (*Server, error) {
-	if o.Log == nil {
-		o.Log = slog.New(slog.DiscardHandler)
-	}
+	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
 	if o.Gone == nil {
 		o.Gone = func() {}
 	}

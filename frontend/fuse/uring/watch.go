@@ -1,6 +1,7 @@
 package uring
 
 import (
+	"slices"
 	"sync/atomic"
 	"time"
 )
@@ -64,10 +65,5 @@ func (s *Server) watchLanes() {
 
 // busy reports whether any thread that leads is in the file system.
 func (s *Server) busy() bool {
-	for _, l := range s.lanes {
-		if l.state.Load()&1 != 0 {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(s.lanes, func(l *lane) bool { return l.state.Load()&1 != 0 })
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"sync/atomic"
 	"syscall"
 	"time"
@@ -188,12 +189,8 @@ func (r *Runner) take(ctx context.Context, force bool) (uint64, error) {
 
 // lasting reports whether trying again cannot help.
 func lasting(err error) bool {
-	for _, kind := range []honeyant.Kind{honeyant.NotExist, honeyant.NotDir, honeyant.Invalid, honeyant.ReadOnly, honeyant.Permission, honeyant.NotPermitted, honeyant.Unsupported} {
-		if errors.Is(err, kind) {
-			return true
-		}
-	}
-	return false
+	kinds := []honeyant.Kind{honeyant.NotExist, honeyant.NotDir, honeyant.Invalid, honeyant.ReadOnly, honeyant.Permission, honeyant.NotPermitted, honeyant.Unsupported}
+	return slices.ContainsFunc(kinds, func(k honeyant.Kind) bool { return errors.Is(err, k) })
 }
 
 func (r *Runner) release(ctx context.Context, epoch uint64) {

@@ -179,10 +179,7 @@ func (m *Table) miss(path string, one *mounted, taken bool) {
 		return
 	}
 	m.o.Log.Warn("the kernel has ended a mount; mounting it again", "path", path)
-	select {
-	case m.missed <- struct{}{}:
-	default:
-	}
+	wait.Wake(m.missed)
 }
 
 // remember saves the present and wanted mounts for the next start.

@@ -105,12 +105,7 @@ func (h *Hub) lose(lines map[honeyant.NodeID]*line, peer honeyant.NodeID, l *lin
 }
 
 // MapChanged makes the hub look which lines it needs.
-func (h *Hub) MapChanged() {
-	select {
-	case h.wake <- struct{}{}:
-	default:
-	}
-}
+func (h *Hub) MapChanged() { wait.Wake(h.wake) }
 
 // hidden reports whether this node needs lines. One that has left its NAT does until the map has
 // its address, since the leader may not hear of that otherwise.

@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/honeyant/honeyant/internal/host/proc"
+	"github.com/honeyant/honeyant/internal/util/wait"
 )
 
 const (
@@ -150,14 +151,7 @@ func (h *Helper) Do(ctx context.Context, s Step) error {
 }
 
 // Ended reports whether the process has exited, as it does when it is idle.
-func (h *Helper) Ended() bool {
-	select {
-	case <-h.finished:
-		return true
-	default:
-		return false
-	}
-}
+func (h *Helper) Ended() bool { return wait.Over(h.finished) }
 
 // Stop kills the helper. If it is still in a call after exitDeadline, it stays marked.
 func (h *Helper) Stop() {

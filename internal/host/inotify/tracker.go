@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/wait"
 )
 
 const (
@@ -106,12 +107,7 @@ func (t *Tracker) Used() {
 	}
 }
 
-func (t *Tracker) rouse() {
-	select {
-	case t.wake <- struct{}{}:
-	default:
-	}
-}
+func (t *Tracker) rouse() { wait.Wake(t.wake) }
 
 // stale is called in recalls, so it only takes a note.
 func (t *Tracker) stale(inos []honeyant.Ino) {

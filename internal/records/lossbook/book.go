@@ -83,22 +83,15 @@ func (b *Book) Note(losses ...meta.Loss) {
 		}
 		l.Number = b.changed()
 		b.held[key] = l
-		signal(b.unsent)
+		wait.Wake(b.unsent)
 	}
 }
 
 // changed numbers a change, and has it saved. mu is held.
 func (b *Book) changed() uint64 {
 	b.number++
-	signal(b.unsaved)
+	wait.Wake(b.unsaved)
 	return b.number
-}
-
-func signal(c chan struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
-	}
 }
 
 // Record takes losses that are about to happen. After an error they may not be on record, so the
@@ -195,7 +188,7 @@ func repeat(ctx context.Context, due chan struct{}, step func(context.Context) e
 		case <-ctx.Done():
 		case <-due:
 			if step(ctx) != nil {
-				signal(due)
+				wait.Wake(due)
 			}
 			_ = wait.For(ctx, pause)
 		}

@@ -10,6 +10,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/dirsync"
 	"github.com/honeyant/honeyant/internal/util/limit"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/record"
@@ -58,7 +59,7 @@ func writeFile(fs vfs.FS, dir string, all []meta.Loss) error {
 		if err := fs.Remove(name); err != nil && !errors.Is(err, os.ErrNotExist) {
 			return err
 		}
-		return syncDir(fs, dir)
+		return dirsync.Sync(fs.OpenDir(dir))
 	}
 	raw := wire.Marshal(fileFields(&all))
 	f, err := fs.Create(name+".new", vfs.WriteCategoryUnspecified)
@@ -72,13 +73,5 @@ func writeFile(fs vfs.FS, dir string, all []meta.Loss) error {
 	if err := fs.Rename(name+".new", name); err != nil {
 		return err
 	}
-	return syncDir(fs, dir)
-}
-
-func syncDir(fs vfs.FS, dir string) error {
-	d, err := fs.OpenDir(dir)
-	if err != nil {
-		return err
-	}
-	return errors.Join(d.Sync(), d.Close())
+	return dirsync.Sync(fs.OpenDir(dir))
 }

@@ -1,6 +1,7 @@
 package typed
 
 import (
+	"cmp"
 	"errors"
 	"slices"
 	"strings"
@@ -35,9 +36,7 @@ func Money(text, usual string, mark Mark) (amount float64, currency string, err 
 	var two *Ambiguous
 	if errors.As(err, &two) {
 		in := currency
-		if in == "" {
-			in = strings.ToUpper(usual)
-		}
+		in = cmp.Or(in, strings.ToUpper(usual))
 		// Nobody writes three decimals of a price behind a comma; a point is asked about.
 		if two.Mark == Comma || slices.Contains(wholeOnly, in) {
 			return two.Thousand, currency, nil

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/wait"
 )
 
 // Group owns jobs. Safe for concurrent use. The zero value is ready.
@@ -112,7 +113,7 @@ func (g *Group) steer(j *job) {
 func (g *Group) Wake(name string) error {
 	j, err := g.find("worker.Wake", name)
 	if err == nil {
-		notify(j.wake)
+		wait.Wake(j.wake)
 	}
 	return err
 }
@@ -160,15 +161,8 @@ func (g *Group) with(op, name string, f func(*job)) error {
 		return err
 	}
 	j.set(func() { f(j) })
-	notify(j.change)
+	wait.Wake(j.change)
 	return nil
 }
 
-func (j *job) over() bool {
-	select {
-	case <-j.ended:
-		return true
-	default:
-		return false
-	}
-}
+func (j *job) over() bool { return wait.Over(j.ended) }

@@ -215,10 +215,3 @@ func (j *job) set(f func()) {
 	defer j.mu.Unlock()
 	f()
 }
-
-func notify(ch chan struct{}) {
-	select {
-	case ch <- struct{}{}:
-	default:
-	}
-}
