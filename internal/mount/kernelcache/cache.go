@@ -37,23 +37,28 @@ type Config struct {
 
 // Cache is safe for concurrent use. Set its fields before the first request.
 type Cache struct {
-	Config
+	catalog
 	// DropsPages means that the kernel writes back and drops pages before a direct write.
-	DropsPages bool
+	DropsPages  bool
+	protectFrom uint64 // how many cached bytes are worth keeping through stat and open
 
-	without     safeguard // for tests
-	protectFrom uint64    // how many cached bytes are worth keeping through stat and open
+	// files guards all pages and what follows. It is taken before the volume's locks, and mu after.
+	files  sync.Mutex
+	closed [len(mostClosed)]map[honeyant.Ino]*pages
+	warned instant.Time // of a failed nudge
+}
+
+// catalog is the part of a Cache that needs no open file: the records, timeouts, listings, recalls
+// and pushes. It never takes Cache.files, so the volume may recall while it has its own locks.
+type catalog struct {
+	Config
+	without safeguard // for tests
 
 	connected, namesOn, attrsOn atomic.Bool
 	submounts                   func() (inside, bound bool) // nil if names cannot be expired
 	threads                     threadProgress
 
 	expiries, invalidations, given atomic.Uint64
-
-	// files guards all pages and what follows. It is taken before the volume's locks, and mu after.
-	files  sync.Mutex
-	closed [len(mostClosed)]map[honeyant.Ino]*pages
-	warned instant.Time // of a failed nudge
 
 	mu           spin.Mutex // guards the records, and what follows
 	of           map[honeyant.Ino]*inode
@@ -70,7 +75,7 @@ type Cache struct {
 // inode is the record of all that the kernel may have of an inode.
 type inode struct {
 	has      [kinds]bool
-	namesGen uint64       // Cache.gen when a name in this directory last got a timeout
+	namesGen uint64       // catalog.gen when a name in this directory last got a timeout
 	namesEnd instant.Time // when those timeouts end
 	attrs    timeout
 	listing  *listing
@@ -186,11 +191,12 @@ const (
 	safeguards
 )
 
-func (c *Cache) does(s safeguard) bool { return c.without != s }
+func (c *catalog) does(s safeguard) bool { return c.without != s }
 
 // New returns the cache of a mount that cannot notify its kernel yet.
 func New(config Config) *Cache {
-	c := &Cache{Config: config, protectFrom: 1 << 20, of: map[honeyant.Ino]*inode{}, arriving: map[Listing]instant.Time{}}
+	c := &Cache{protectFrom: 1 << 20}
+	c.Config, c.of, c.arriving = config, map[honeyant.Ino]*inode{}, map[Listing]instant.Time{}
 	for i := range c.closed {
 		c.closed[i] = map[honeyant.Ino]*pages{}
 	}
@@ -198,18 +204,18 @@ func New(config Config) *Cache {
 }
 
 // Connect reports that the kernel can be notified from now on.
-func (c *Cache) Connect() { c.connected.Store(true) }
+func (c *catalog) Connect() { c.connected.Store(true) }
 
 // Enable lets the kernel cache attributes and listings. With submounts it may cache names too: that
 // tells whether something is mounted inside the mount, and whether a part is bound elsewhere.
-func (c *Cache) Enable(submounts func() (inside, bound bool)) {
+func (c *catalog) Enable(submounts func() (inside, bound bool)) {
 	c.submounts = submounts
 	c.attrsOn.Store(true)
 	c.CheckSubmounts()
 }
 
 // Disable stops giving timeouts.
-func (c *Cache) Disable() {
+func (c *catalog) Disable() {
 	c.namesOn.Store(false)
 	c.attrsOn.Store(false)
 }
@@ -221,12 +227,12 @@ type Stats struct {
 }
 
 // Stats returns the present statistics.
-func (c *Cache) Stats() Stats {
+func (c *catalog) Stats() Stats {
 	return Stats{c.namesOn.Load(), c.attrsOn.Load(), c.given.Load(), c.expiries.Load(), c.invalidations.Load()}
 }
 
 // record returns an inode's record, which it makes if need be. c.mu is held.
-func (c *Cache) record(ino honeyant.Ino) *inode {
+func (c *catalog) record(ino honeyant.Ino) *inode {
 	in := c.of[ino]
 	if in == nil {
 		in = new(inode)
@@ -237,7 +243,7 @@ func (c *Cache) record(ino honeyant.Ino) *inode {
 
 // add notes that the kernel has a kind of metadata. It returns nil if too many inodes have that.
 // c.mu is held.
-func (c *Cache) add(ino honeyant.Ino, k kind) *inode {
+func (c *catalog) add(ino honeyant.Ino, k kind) *inode {
 	if in := c.of[ino]; in != nil && in.has[k] {
 		return in
 	}
@@ -251,7 +257,7 @@ func (c *Cache) add(ino honeyant.Ino, k kind) *inode {
 }
 
 // remove undoes add, and deletes a record that is then empty. c.mu is held.
-func (c *Cache) remove(ino honeyant.Ino, in *inode, ks ...kind) {
+func (c *catalog) remove(ino honeyant.Ino, in *inode, ks ...kind) {
 	for _, k := range ks {
 		if in.has[k] {
 			in.has[k] = false

@@ -21,7 +21,7 @@ type listing struct {
 
 // OpenDir reports whether the kernel may cache a directory's listing, and keep the one that it has.
 // It fetches the listing again if that renews names which it would otherwise look up one by one.
-func (c *Cache) OpenDir(dir honeyant.Ino, lease Lease) (cache, keep bool) {
+func (c *catalog) OpenDir(dir honeyant.Ino, lease Lease) (cache, keep bool) {
 	if cache = c.mayList(dir, lease); cache {
 		c.withListing(dir, func(l *listing) {
 			keep = (l.opened || !c.does(dropInheritedListings)) && !(c.namesOn.Load() && l.searched && l.names.Age() > 0)
@@ -31,7 +31,7 @@ func (c *Cache) OpenDir(dir honeyant.Ino, lease Lease) (cache, keep bool) {
 	return cache, keep
 }
 
-func (c *Cache) mayList(dir honeyant.Ino, lease Lease) bool {
+func (c *catalog) mayList(dir honeyant.Ino, lease Lease) bool {
 	if !c.attrsOn.Load() || lease() < minTimeout {
 		return false
 	}
@@ -44,7 +44,7 @@ func (c *Cache) mayList(dir honeyant.Ino, lease Lease) bool {
 	return in != nil && lease() >= minTimeout // again: a recall may have preceded the entry
 }
 
-func (c *Cache) withListing(dir honeyant.Ino, fn func(*listing)) {
+func (c *catalog) withListing(dir honeyant.Ino, fn func(*listing)) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if in := c.of[dir]; in != nil && in.listing != nil {
@@ -53,7 +53,7 @@ func (c *Cache) withListing(dir honeyant.Ino, fn func(*listing)) {
 }
 
 // Searched reports a successful lookup in dir.
-func (c *Cache) Searched(dir honeyant.Ino) {
+func (c *catalog) Searched(dir honeyant.Ino) {
 	if c.namesOn.Load() {
 		c.withListing(dir, func(l *listing) { l.searched = true })
 	}
@@ -61,7 +61,7 @@ func (c *Cache) Searched(dir honeyant.Ino) {
 
 // Listed is due before and after the entries are read for a listing that the kernel caches. A lease
 // that is found only afterwards may be a newer one.
-func (c *Cache) Listed(dir honeyant.Ino, lease Lease) Plan {
+func (c *catalog) Listed(dir honeyant.Ino, lease Lease) Plan {
 	if c.mayList(dir, lease) || !c.does(expireUnleasedListings) {
 		return nil
 	}
@@ -70,7 +70,7 @@ func (c *Cache) Listed(dir honeyant.Ino, lease Lease) Plan {
 
 // expireListing invalidates a listing now, or in the background when the replies in flight have
 // been processed.
-func (c *Cache) expireListing(dir honeyant.Ino, after time.Duration) Plan {
+func (c *catalog) expireListing(dir honeyant.Ino, after time.Duration) Plan {
 	if after > 0 {
 		return one(Action{Op: Start, Time: after, Plan: c.expireListing(dir, 0)})
 	}
@@ -98,7 +98,7 @@ const mostArriving = 1024
 
 // ListedNames is NameTimeout for all names in a READDIRPLUS reply. The caller must then send the
 // reply without blocking.
-func (c *Cache) ListedNames(l Listing, since uint64, lease Lease) time.Duration {
+func (c *catalog) ListedNames(l Listing, since uint64, lease Lease) time.Duration {
 	c.mu.Lock()
 	if len(c.arriving) >= mostArriving {
 		c.underway() // removes old entries
@@ -119,7 +119,7 @@ func (c *Cache) ListedNames(l Listing, since uint64, lease Lease) time.Duration 
 }
 
 // Arrived reports that the kernel has processed all replies for an open directory.
-func (c *Cache) Arrived(l Listing) {
+func (c *catalog) Arrived(l Listing) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	delete(c.arriving, l)
@@ -127,7 +127,7 @@ func (c *Cache) Arrived(l Listing) {
 
 // underway lists the directories that may have replies in flight. It removes the entries older than
 // replyDelay. c.mu is held.
-func (c *Cache) underway() (dirs map[honeyant.Ino]bool) {
+func (c *catalog) underway() (dirs map[honeyant.Ino]bool) {
 	maps.DeleteFunc(c.arriving, func(_ Listing, sent instant.Time) bool { return sent.Age() > replyDelay })
 	dirs = make(map[honeyant.Ino]bool, len(c.arriving))
 	for l := range c.arriving {
@@ -138,7 +138,7 @@ func (c *Cache) underway() (dirs map[honeyant.Ino]bool) {
 
 // awaitListings waits until the kernel has processed the replies for dirs that are in flight now,
 // but at most replyDelay.
-func (c *Cache) awaitListings(do Do, dirs map[honeyant.Ino]bool) {
+func (c *catalog) awaitListings(do Do, dirs map[honeyant.Ino]bool) {
 	for start := instant.Now(); start.Age() < replyDelay; do.pause(replyRetry) {
 		c.mu.Lock()
 		waiting := false

@@ -16,7 +16,7 @@ import (
 
 type pushes struct {
 	all     busy
-	blocked [Slots]uint64 // Cache.gen; reads that began before it must not push
+	blocked [Slots]uint64 // catalog.gen; reads that began before it must not push
 	late    uint64        // counts the waits for a push that timed out
 }
 
@@ -31,7 +31,7 @@ func (c *Cache) MayPush(ino honeyant.Ino, lease Lease) bool {
 
 // Push offers the kernel data that starts at off. It omits the range from skip to upto, which a
 // program is waiting for. since is the Generation before MayPush. Run the plan in the background.
-func (c *Cache) Push(ino honeyant.Ino, since, off uint64, data []byte, skip, upto uint64) Plan {
+func (c *catalog) Push(ino honeyant.Ino, since, off uint64, data []byte, skip, upto uint64) Plan {
 	return func(do Do) error {
 		c.mu.Lock()
 		in, late := c.of[ino], c.pushes.late
@@ -65,7 +65,7 @@ func (c *Cache) Push(ino honeyant.Ino, since, off uint64, data []byte, skip, upt
 
 // awaitPushes waits until no push is in progress for inos. nil means all inodes. After
 // NotifyDeadline it gives up, and the late pushes drop their own pages when they finish.
-func (c *Cache) awaitPushes(do Do, inos []honeyant.Ino) {
+func (c *catalog) awaitPushes(do Do, inos []honeyant.Ino) {
 	var waits []<-chan struct{}
 	c.mu.Lock()
 	if inos == nil {
@@ -90,7 +90,7 @@ func (c *Cache) awaitPushes(do Do, inos []honeyant.Ino) {
 
 // blockPushes stops earlier reads from pushing, and waits for the pushes in progress. It adds to
 // the writers, who forbid later ones too.
-func (c *Cache) blockPushes(ino honeyant.Ino, writers int) Plan {
+func (c *catalog) blockPushes(ino honeyant.Ino, writers int) Plan {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.gen++
@@ -106,7 +106,7 @@ func (c *Cache) blockPushes(ino honeyant.Ino, writers int) Plan {
 	}
 }
 
-func (c *Cache) endWriter(ino honeyant.Ino) {
+func (c *catalog) endWriter(ino honeyant.Ino) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	in := c.of[ino]

@@ -11,7 +11,7 @@ import (
 // Recalled is due before the volume gives up the leases of inos. nil means all inodes. The plan
 // ends when the kernel has stopped using what it cached of them. If the kernel fails or hangs, it
 // turns caching off and waits for all timeouts. wanted means that another machine will change them.
-func (c *Cache) Recalled(inos []honeyant.Ino, wanted bool) Plan {
+func (c *catalog) Recalled(inos []honeyant.Ino, wanted bool) Plan {
 	return func(do Do) error {
 		if c.attrsOn.Load() {
 			any := c.mark(inos, wanted)
@@ -30,7 +30,7 @@ func (c *Cache) Recalled(inos []honeyant.Ino, wanted bool) Plan {
 
 // mark denies timeouts to the requests in progress for inos. With calm, it also denies them to new
 // requests for a short time. It reports whether the kernel may have any of inos cached.
-func (c *Cache) mark(inos []honeyant.Ino, calm bool) (any bool) {
+func (c *catalog) mark(inos []honeyant.Ino, calm bool) (any bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.gen++
@@ -54,11 +54,11 @@ func (c *Cache) mark(inos []honeyant.Ino, calm bool) (any bool) {
 	return any
 }
 
-func (c *Cache) hasNames(in *inode) bool { return in.has[ofNames] && in.namesGen >= c.namesExpired }
+func (c *catalog) hasNames(in *inode) bool { return in.has[ofNames] && in.namesGen >= c.namesExpired }
 
 // notify expires inos after the recalls before it, which may have taken their entries. It returns
-// a channel that is closed at the end, or nil. It works in the background, in case the kernel hangs.
-func (c *Cache) notify(do Do, inos []honeyant.Ino, any bool) <-chan struct{} {
+// a channel that is closed at the end, or nil. It works in the background, as the kernel may hang.
+func (c *catalog) notify(do Do, inos []honeyant.Ino, any bool) <-chan struct{} {
 	c.mu.Lock()
 	before := c.notifying
 	if !c.does(queueRecalls) {
@@ -98,7 +98,7 @@ type givenAttr struct {
 }
 
 // take removes the metadata of inos from the records. Timeouts given from now on stay there.
-func (c *Cache) take(inos []honeyant.Ino) (t taken) {
+func (c *catalog) take(inos []honeyant.Ino) (t taken) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	t.late = c.underway()
@@ -134,7 +134,7 @@ func (c *Cache) take(inos []honeyant.Ino) (t taken) {
 }
 
 // expire notifies the kernel, and reports whether that succeeded.
-func (c *Cache) expire(do Do, inos []honeyant.Ino) bool {
+func (c *catalog) expire(do Do, inos []honeyant.Ino) bool {
 	t, ok := c.take(inos), true
 	for _, dir := range t.listings {
 		c.invalidations.Add(1)
@@ -172,7 +172,7 @@ func (c *Cache) expire(do Do, inos []honeyant.Ino) bool {
 
 // expireNames makes the kernel look up all names again. If that could harm a mount, it waits for
 // their timeouts instead, and gives no new ones until that mount is gone.
-func (c *Cache) expireNames(do Do) bool {
+func (c *catalog) expireNames(do Do) bool {
 	if c.mounted() {
 		c.SuspendNames()
 		c.awaitTimeouts(do, ofNames)
@@ -185,23 +185,23 @@ func (c *Cache) expireNames(do Do) bool {
 // mounted reports whether expiring the names could harm a mount. The next lookup of an expired name
 // detaches all that is mounted under it. Paths through a bind mount never look up its root, so that
 // would stay expired while more is mounted under it.
-func (c *Cache) mounted() bool {
+func (c *catalog) mounted() bool {
 	inside, bound := c.submounts()
 	return inside && c.does(spareInnerMounts) || bound && c.does(spareBoundParts)
 }
 
 // SuspendNames gives names no timeouts until CheckSubmounts finds no mount.
-func (c *Cache) SuspendNames() { c.namesOn.Store(false) }
+func (c *catalog) SuspendNames() { c.namesOn.Store(false) }
 
 // CheckSubmounts lets the kernel cache names unless that could harm a mount.
-func (c *Cache) CheckSubmounts() {
+func (c *catalog) CheckSubmounts() {
 	if c.attrsOn.Load() && c.submounts != nil {
 		c.namesOn.Store(!c.mounted())
 	}
 }
 
 // awaitTimeouts waits for at most MaxTimeout. No new ones may be given meanwhile.
-func (c *Cache) awaitTimeouts(do Do, k kind) {
+func (c *catalog) awaitTimeouts(do Do, k kind) {
 	c.mu.Lock()
 	left := -c.invalidated[k].last.Age()
 	c.mu.Unlock()
@@ -212,7 +212,7 @@ func (c *Cache) awaitTimeouts(do Do, k kind) {
 // lease. The kernel updates its names, ACLs and attributes itself. But it would take a reply in
 // flight to another thread as newer than a change to a directory, because fuse_dir_changed does not
 // raise attr_version.
-func (c *Cache) ChangedHere(inos []honeyant.Ino, thread uint32) (plan Plan) {
+func (c *catalog) ChangedHere(inos []honeyant.Ino, thread uint32) (plan Plan) {
 	if !c.attrsOn.Load() {
 		return nil
 	}
@@ -231,7 +231,7 @@ func (c *Cache) ChangedHere(inos []honeyant.Ino, thread uint32) (plan Plan) {
 
 // outdate makes the kernel ignore the replies in flight about an inode, and records that it does.
 // Otherwise each invalidation would cause a GETATTR, and that another invalidation.
-func (c *Cache) outdate(ino honeyant.Ino, in *inode) Plan {
+func (c *catalog) outdate(ino honeyant.Ino, in *inode) Plan {
 	return func(do Do) error {
 		c.invalidations.Add(1)
 		before := instant.Now()
@@ -252,7 +252,7 @@ func (c *Cache) outdate(ino honeyant.Ino, in *inode) Plan {
 }
 
 // Outdated reports that the kernel may have attributes of an inode that are wrong.
-func (c *Cache) Outdated(ino honeyant.Ino) Plan {
+func (c *catalog) Outdated(ino honeyant.Ino) Plan {
 	if !c.connected.Load() {
 		return nil
 	}

@@ -69,7 +69,7 @@ func (p *invalidated) backOff(slot uint64, now instant.Time, least, most time.Du
 }
 
 // Generation returns Request.Since for a request that begins.
-func (c *Cache) Generation() uint64 {
+func (c *catalog) Generation() uint64 {
 	if !c.attrsOn.Load() {
 		return 0
 	}
@@ -79,10 +79,10 @@ func (c *Cache) Generation() uint64 {
 }
 
 // CachesNames reports whether names can get timeouts.
-func (c *Cache) CachesNames() bool { return c.namesOn.Load() }
+func (c *catalog) CachesNames() bool { return c.namesOn.Load() }
 
 // NameTimeout returns the timeout for a reply about a name in dir, or 0 for none.
-func (c *Cache) NameTimeout(dir honeyant.Ino, since uint64, lease Lease) time.Duration {
+func (c *catalog) NameTimeout(dir honeyant.Ino, since uint64, lease Lease) time.Duration {
 	return c.grant(ofNames, dir, since, lease, func(in *inode, _, ends instant.Time) {
 		in.namesGen, in.namesEnd, c.namesGiven = c.gen, max(in.namesEnd, ends), true
 	})
@@ -106,7 +106,7 @@ func (c *Cache) AttrTimeout(ino honeyant.Ino, from Request, lease Lease) time.Du
 }
 
 // grant decides a timeout, and calls note under the lock if it gives one.
-func (c *Cache) grant(k kind, ino honeyant.Ino, since uint64, lease Lease, note func(in *inode, now, ends instant.Time)) time.Duration {
+func (c *catalog) grant(k kind, ino honeyant.Ino, since uint64, lease Lease, note func(in *inode, now, ends instant.Time)) time.Duration {
 	on := func() bool { return c.attrsOn.Load() && (k != ofNames || c.namesOn.Load()) }
 	if !on() {
 		return 0
@@ -130,7 +130,7 @@ func (c *Cache) grant(k kind, ino honeyant.Ino, since uint64, lease Lease, note 
 
 // ACL is due before an ACL is read for the kernel. The kernel caches it until the next lookup of
 // the name or an invalidation.
-func (c *Cache) ACL(ino honeyant.Ino) {
+func (c *catalog) ACL(ino honeyant.Ino) {
 	if c.attrsOn.Load() && c.does(trackACLs) {
 		c.mu.Lock()
 		defer c.mu.Unlock()
@@ -147,7 +147,7 @@ type threadProgress [256]struct {
 
 // Asked is due when a request begins that its thread waits for. A thread makes one such request at
 // a time, so the kernel has processed all earlier replies to it.
-func (c *Cache) Asked(thread uint32) {
+func (c *catalog) Asked(thread uint32) {
 	slot := &c.threads[thread%uint32(len(c.threads))]
 	slot.mu.Lock()
 	defer slot.mu.Unlock()
@@ -193,7 +193,7 @@ func (p *threadProgress) add(earlier entryReplies, next entryReply) entryReplies
 
 // inFlight reports whether any of the replies may be unprocessed. With look, it asks the machine
 // about their threads.
-func (c *Cache) inFlight(found entryReplies, look bool) bool {
+func (c *catalog) inFlight(found entryReplies, look bool) bool {
 	return slices.ContainsFunc(found[:], func(r entryReply) bool {
 		return !c.threads.processed(r) && !(look && c.Idle(r.thread))
 	})
