@@ -142,7 +142,8 @@ func (r *Runner) standBy(ctx context.Context) (t *tenure, err error) {
 	}
 }
 
-// awaitTenure notes in epoch what it has taken. A report must confirm that before the command starts.
+// awaitTenure notes in epoch what it has taken. A report must confirm that before the command
+// starts.
 func (r *Runner) awaitTenure(ctx context.Context, epoch *uint64) (*tenure, error) {
 	for {
 		a := r.report(ctx, false)
