@@ -2,7 +2,8 @@
 SHELL := /bin/bash
 GO ?= go
 export CGO_ENABLED ?= 0
-export GOFLAGS ?= -buildvcs=false -trimpath
+# No program keeps debug information, and packages compile side by side anyway: a fifth less work.
+export GOFLAGS ?= -buildvcs=false -trimpath '-gcflags=all=-dwarf=false -c=1'
 # Before version 4.3, as on macOS, make takes this sign for a comment even inside a function.
 hash := \#
 SYSTEM ?= $(shell uname -s)
@@ -88,12 +89,24 @@ demo: bin/honeyant-demo ## minutes | a colony of three here: copy files in, kill
 
 ##@ Tests: what to run when
 
-# TESTFLAGS go to go test. PATIENCE limits one package: the slowest takes a minute of processor
+# These are slow to compile or to run.
+more-packages = ./advice/... ./bench/... ./clustertest ./clustertest/promises ./cmd/... ./fleet ./frontend/fuse/... \
+  ./gateway/... ./internal/deploy/... ./internal/desk/... ./maintenance ./test/... ./vm/...
+
+# TESTFLAGS go to go test. PATIENCE limits one package: the slowest takes minutes of processor
 # time, which may be half an hour on a machine that has other work.
 PACKAGES ?= ./...
 PATIENCE ?= 45m
-test: ## minutes | after every change: unit tests and simulated colonies
+test: PACKAGES = $$($(GO) list ./... | grep -vxFf <($(GO) list $(more-packages)))
+test: ## 5 min | after every change: the file system, its stores and its daemon
 	$(TEST) -short -timeout $(PATIENCE) $(TESTFLAGS) $(PACKAGES)
+
+# It takes PATIENCE and TESTFLAGS.
+test-more: ## minutes | before a merge: gateway, commands, tools, FUSE and simulated colonies
+	$(TEST) -short -timeout $(PATIENCE) $(TESTFLAGS) $(more-packages)
+
+# make lint vets. A compiler that collects less garbage needs a quarter less time.
+test test-more: GOFLAGS += -vet=off '-toolexec=env GOGC=400'
 
 # With the packages in .ci/run, it runs the same tests as in CI.
 root-tests = mounts posix upgrade nat docker kills kernels tour
@@ -111,18 +124,18 @@ test-root: ## minutes | before a merge: mounts, kills, upgrades, Docker, Linux 6
 
 # It installs the Debian packages that it needs.
 ci.needs = $(mounting) git-history
-ci: ## 40 min | what a change must pass: lint, test, race-core and test-root
+ci: ## 40 min | what a change must pass: lint, desk, race-core and the three above
 	.ci/run
 
 # It first checks that this machine has all that the tests need.
-all-tests = lint desk lint-scripts xterm-check test race-core race test-root test-long crash cluster fuzz \
+all-tests = lint desk lint-scripts xterm-check test test-more race-core race test-root test-long crash cluster fuzz \
   fuse promises mix entries kills kernels nfs programs pjdfstest model safeguards years bench-scale \
   torture-kernel failover refill systemd mixed recipes compose container databases buckets \
   gateway gateway-tools gateway-soak webdav doors doors-limits browser release-check \
   inotify-kernel csi-sanity kubernetes
 test-all.needs = $(call needs-of,$(all-tests) torture)
 test-all.packages = $(call packages-of,$(all-tests) torture)
-test-all: needs-test-all ## hours | before a release: test, test-root and all the tests below
+test-all: needs-test-all ## hours | before a release: all the tests above and below
 	$(MAKE) -j1 $(all-tests)
 	HONEYANT_ENTRIES=$(ENTRIES) $(MAKE) test-long PACKAGES=./gateway/s3 TESTFLAGS='-run ManyEntries'
 	$(MAKE) torture DURATION=20m NAT=2
@@ -173,15 +186,15 @@ model: ## minutes | the protocol of owners in all states, and without each safeg
 test-long.needs = $(mounting) /dev/loop-control git-history
 test-long.packages = btrfs-progs chromium curl e2fsprogs fuse3 haproxy inotify-tools iproute2 nftables \
   nginx openssh-client openssh-server python3-watchdog samba-common-bin systemd
-test-long: build ## hours | the tests that make test leaves out or shortens
+test-long: build ## hours | the tests that make test and test-more leave out or shorten
 	$(TEST) -count=1 -p 1 -timeout 2h $(TESTFLAGS) $(PACKAGES)
 
 # It takes PACKAGES, PATIENCE and TESTFLAGS.
 race.packages = gcc libc6-dev
-race: ## minutes | make test under the race detector
+race: ## minutes | make test and test-more under the race detector
 	CGO_ENABLED=1 $(TEST) -race -short -timeout $(PATIENCE) $(TESTFLAGS) $(PACKAGES)
 
-# These take minutes under the race detector. `make test` and `make race` run them.
+# These take minutes under the race detector. `make test`, `test-more` and `race` run them.
 BULK_TESTS := ^Test(Suite|LargeDirectory|ManyFiles|SmallFiles|Walk|SlowLinks|ClosedBytes|LeasesAreHeld|$\
   LocksHoldNo|WhatIsSynced|AttrsAreKept|RenameReplaces|AcceptedWrites|LetGoOf|NumbersDoNot|ChangesSurvive|$\
   UnknownReplicas|RepairUsesTheWhole|DefragCrash|RepackCrash)
@@ -223,7 +236,7 @@ bench-scale: ## hours | costs at full size: up to ten million files, 4 TB and 30
 
 mounts.needs = $(mounting)
 mounts.packages = fuse3 inotify-tools python3-watchdog sqlite3
-mounts: build ## 6 min | the tests on real mounts that make test leaves out
+mounts: build ## 6 min | the tests on real mounts that are too long for make test-more
 	HONEYANT_BIN=$(abspath bin/honeyant) $(TEST) -count=1 -timeout 15m ./frontend/fuse/uring ./test/fuseceiling ./test/locks ./test/restore ./test/failover ./internal/testing/testcolony
 	HONEYANT_BIN=$(abspath bin/honeyant) $(TEST) -count=1 -timeout 15m ./internal/deploy/csi
 	HONEYANT_BIN=$(abspath bin/honeyant) $(TEST) -count=1 -timeout 15m -run Mount -skip MountsOutliveKills ./node
