@@ -90,8 +90,8 @@ demo: bin/honeyant-demo ## minutes | a colony of three here: copy files in, kill
 ##@ Tests: what to run when
 
 # These are slow to compile or to run.
-more-packages = ./advice/... ./bench/... ./clustertest ./clustertest/promises ./cmd/... ./fleet ./frontend/fuse/... \
-  ./gateway/... ./internal/deploy/... ./internal/desk/... ./maintenance ./test/... ./vm/...
+more-packages = ./advice/... ./backup ./bench/... ./clustertest ./clustertest/promises ./cmd/... ./fleet ./frontend/... \
+  ./gateway/... ./internal/deploy/... ./internal/desk/... ./maintenance ./snapshot ./test/... ./transfer ./vm/...
 
 # TESTFLAGS go to go test. PATIENCE limits one package: the slowest takes minutes of processor
 # time, which may be half an hour on a machine that has other work.
@@ -102,7 +102,7 @@ test: ## 5 min | after every change: the file system, its stores and its daemon
 	$(TEST) -short -timeout $(PATIENCE) $(TESTFLAGS) $(PACKAGES)
 
 # It takes PATIENCE and TESTFLAGS.
-test-more: ## minutes | before a merge: gateway, commands, tools, FUSE and simulated colonies
+test-more: ## minutes | before a merge: front ends, gateway, commands, backups, simulations
 	$(TEST) -short -timeout $(PATIENCE) $(TESTFLAGS) $(more-packages)
 
 # make lint vets. A compiler that collects less garbage needs a quarter less time.
