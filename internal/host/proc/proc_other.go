@@ -5,3 +5,5 @@ package proc
 import "errors"
 
 func readInside(Process) ([]byte, error) { return nil, errors.ErrUnsupported }
+
+func parseMounts(string) []Mount { return nil } // there is no such file
