@@ -40,10 +40,16 @@ func (k *cluster) deletedFiles(t *testing.T) {
 done
 while sleep 0.2; do echo "$0 lives"; done`)
 	least := 100.0
-	k.until("the pod to delete its files", func() bool {
-		least = min(least, k.free(k.n2), k.free(k.n3))
-		return least < 15 || len(k.printed("churn", "churn")) > 75 // a kubelet looks every 10 s
-	})
+	await := func(what, word string, lines int) {
+		k.until(what, func() bool {
+			least = min(least, k.free(k.n2), k.free(k.n3))
+			return least < 15 || len(k.printed("churn", word)) >= lines
+		})
+	}
+	for n := 1; n <= 16; n++ { // the stores fill several times, and purged files take a while to leave them
+		await(fmt.Sprint("the pod to delete file ", n), "deleted", n)
+	}
+	await("the pod to live on", "churn", 76) // a kubelet looks every 10 s
 	if t.Logf("at least %.1f %% was free", least); least < 15 {
 		t.Error("deleted files have taken a node past the kubelet's limit")
 	}
