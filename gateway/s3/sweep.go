@@ -216,8 +216,8 @@ func (s *sweep) expire(here *access.View, key string) (gone bool, err error) {
 // settle removes a file that is aside if it has expired, or if its key has been written since.
 // Otherwise the file gets its name back.
 func (s *sweep) settle(here *access.View, aside, key string) (gone bool, err error) {
-	over, err := s.expired(here, aside, key)
-	if !over { // also in doubt
+	over, _ := s.expired(here, aside, key) // in doubt it goes back
+	if !over {
 		if err = here.RenameNew(aside, path.Base(key)); err == nil {
 			return false, here.SyncDir(".")
 		}
