@@ -132,8 +132,7 @@ func made(machines []Machine) []string {
 	var order []string
 	count := map[string]int{}
 	for _, m := range machines {
-		name := m.Offer
-		name = cmp.Or(name, m.Name)
+		name := cmp.Or(m.Offer, m.Name)
 		if count[name]++; count[name] == 1 {
 			order = append(order, name)
 		}

@@ -128,9 +128,7 @@ func (d distribution) packageLine(things ...string) string {
 func (i installer) packageLine(things []string) string {
 	var packages []string
 	for _, thing := range things {
-		name := packageNames()[thing][i.name]
-		name = cmp.Or(name, thing)
-		packages = append(packages, name)
+		packages = append(packages, cmp.Or(packageNames()[thing][i.name], thing))
 	}
 	return fmt.Sprintf(i.line, strings.Join(packages, " "))
 }

@@ -205,9 +205,7 @@ func (h *host) look(ctx context.Context) error {
 		member: found["member"] != "", removed: found["removed"] != "", drained: found["drained"] != "", aside: found["aside"] != "",
 		pinned: found["pinned"] != "", nat: found["nat"] != "", port: found["port"], before: found["before"]}
 	h.removed, h.drained = h.member && (h.removed || h.drained), h.member && h.drained
-	if h.distribution == "" {
-		h.distribution = "Linux"
-	}
+	h.distribution = cmp.Or(h.distribution, "Linux")
 	if _, err := strconv.ParseUint(h.port, 10, 16); err != nil {
 		h.port = config.DefaultPort
 	}

@@ -188,9 +188,7 @@ func (e *exitError) Error() string { return e.said }
 // do runs a call on a machine and returns its output. Errors: Unavailable if the login fails;
 // exitError.
 func (h *host) do(ctx context.Context, c call) (string, error) {
-	if c.limit == 0 {
-		c.limit = stepTime
-	}
+	c.limit = cmp.Or(c.limit, stepTime)
 	line := asRootLine(cmp.Or(c.script, script), c.words)
 	limited, cancel := context.WithTimeout(ctx, c.limit)
 	defer cancel()

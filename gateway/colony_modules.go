@@ -1,6 +1,7 @@
 package gateway
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -30,12 +31,8 @@ type place struct {
 }
 
 func (p *place) client() *fileapi.Client {
-	if p.Socket == "" {
-		p.Socket = DefaultSocket
-	}
-	if p.Limit == 0 {
-		p.Limit = caddy.Duration(ledger.Defaults().FileRead)
-	}
+	p.Socket = cmp.Or(p.Socket, DefaultSocket)
+	p.Limit = cmp.Or(p.Limit, caddy.Duration(ledger.Defaults().FileRead))
 	return fileapi.New(p.Socket, time.Duration(p.Limit))
 }
 
@@ -136,9 +133,7 @@ func (m *storageModule) CaddyModule() caddy.ModuleInfo {
 
 // Provision connects nothing yet.
 func (m *storageModule) Provision(ctx caddy.Context) error {
-	if m.Path == "" {
-		m.Path = DefaultStorage
-	}
+	m.Path = cmp.Or(m.Path, DefaultStorage)
 	access.ProtectInVolume(keysIn(m.Path)...)
 	m.storage = colony.NewStorage(m.client(), m.Path, ctx.Slogger())
 	return nil

@@ -1,6 +1,7 @@
 package gateway
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -73,24 +74,14 @@ func (m *transportModule) Provision(ctx caddy.Context) error {
 		return err
 	}
 	limits := ledger.Defaults()
-	if m.DialTimeout == 0 {
-		m.DialTimeout = caddy.Duration(time.Minute)
-	}
-	if m.MaxResponseHeaderSize == 0 {
-		m.MaxResponseHeaderSize = maxResponseHeader
-	}
-	if m.ExpectContinueTimeout == 0 {
-		m.ExpectContinueTimeout = caddy.Duration(continueWait)
-	}
+	m.DialTimeout = cmp.Or(m.DialTimeout, caddy.Duration(time.Minute))
+	m.MaxResponseHeaderSize = cmp.Or(m.MaxResponseHeaderSize, maxResponseHeader)
+	m.ExpectContinueTimeout = cmp.Or(m.ExpectContinueTimeout, caddy.Duration(continueWait))
 	if m.KeepAlive == nil {
 		m.KeepAlive = new(reverseproxy.KeepAlive)
 	}
-	if m.KeepAlive.IdleConnTimeout == 0 {
-		m.KeepAlive.IdleConnTimeout = caddy.Duration(limits.OriginIdle)
-	}
-	if m.KeepAlive.MaxIdleConnsPerHost == 0 {
-		m.KeepAlive.MaxIdleConnsPerHost = maxIdle
-	}
+	m.KeepAlive.IdleConnTimeout = cmp.Or(m.KeepAlive.IdleConnTimeout, caddy.Duration(limits.OriginIdle))
+	m.KeepAlive.MaxIdleConnsPerHost = cmp.Or(m.KeepAlive.MaxIdleConnsPerHost, maxIdle)
 	if err := m.HTTPTransport.Provision(ctx); err != nil {
 		return err
 	}

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -116,10 +117,7 @@ func originOf(ctx context.Context, c *control.Client, u *url.URL, given string) 
 	if err != nil {
 		return nil, err
 	}
-	path := u.Path
-	if path == "" {
-		path = "/"
-	}
+	path := cmp.Or(u.Path, "/")
 	newest := control.Row{}
 	for _, r := range append(recent, running...) {
 		if r.Kind == ledger.Request && r.Path == path && r.Origin != "" && r.Started.After(newest.Started) {

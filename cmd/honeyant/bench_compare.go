@@ -3,6 +3,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -214,9 +215,7 @@ func showComparison(w io.Writer, a compareAnswer, all bool) {
 		}
 		row := []string{name}
 		for _, v := range f.Values {
-			if v == "" {
-				v = "?"
-			}
+			v = cmp.Or(v, "?")
 			row = append(row, v)
 		}
 		rows = append(rows, row)

@@ -5,6 +5,7 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"os"
 
@@ -60,10 +61,7 @@ func newRoot() *cobra.Command {
 			"  honeyant demo   try it on this machine\n" +
 			"  honeyant up     create a real colony over ssh",
 	}
-	dir := os.Getenv("HONEYANT_DIR")
-	if dir == "" {
-		dir = "/var/lib/honeyant"
-	}
+	dir := cmp.Or(os.Getenv("HONEYANT_DIR"), "/var/lib/honeyant")
 	root.PersistentFlags().StringVar(&o.dir, "dir", dir, "directory of this node ($HONEYANT_DIR)")
 	root.PersistentFlags().BoolVar(&o.json, "json", false, "print JSON")
 	addCommands(root, o)

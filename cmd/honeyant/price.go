@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"os"
@@ -34,13 +35,7 @@ func (p *priceOptions) flags(c *cobra.Command) {
 // load reads the table: the files named, or prices.csv and rates.csv in the node's directory if
 // they exist.
 func (p *priceOptions) load(o *options) (*advice.Table, advice.Unit, error) {
-	prices, rates := p.prices, p.rates
-	if prices == "" {
-		prices = existing(o.dir + "/prices.csv")
-	}
-	if rates == "" {
-		rates = existing(o.dir + "/rates.csv")
-	}
+	prices, rates := cmp.Or(p.prices, existing(o.dir+"/prices.csv")), cmp.Or(p.rates, existing(o.dir+"/rates.csv"))
 	table, err := advice.LoadTable(prices, rates, false)
 	if err != nil {
 		return nil, advice.Unit{}, asRefused(err)

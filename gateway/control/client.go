@@ -1,6 +1,7 @@
 package control
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -68,10 +69,7 @@ func trimGone(text string) string {
 
 // ask calls with the ordinary limit.
 func (c *Client) ask(ctx context.Context, at Instance, method, path string, query url.Values, v any) error {
-	limit := c.Limit
-	if limit == 0 {
-		limit = defaultLimit
-	}
+	limit := cmp.Or(c.Limit, defaultLimit)
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	return c.call(ctx, at, method, path, query, v)

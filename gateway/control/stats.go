@@ -95,9 +95,7 @@ func valueOf(e ledger.Entry, key string) string {
 	switch key {
 	case "type":
 		text, _, _ = strings.Cut(e.Type, ";")
-		if text == "" {
-			text = path.Ext(e.Path)
-		}
+		text = cmp.Or(text, path.Ext(e.Path))
 	case "size":
 		text = sizeClass(max(e.SizeBytes, e.OutBytes))
 	case "origin":

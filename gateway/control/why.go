@@ -1,6 +1,7 @@
 package control
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 
@@ -13,10 +14,7 @@ import (
 // origin body, idle 42 s, limit 60 s".
 func Why(e ledger.Entry) string {
 	if e.Done != nil {
-		text := e.Done.Text
-		if text == "" {
-			text = "complete"
-		}
+		text := cmp.Or(e.Done.Text, "complete")
 		line := fmt.Sprintf("ended: %s (status %d)", text, e.Done.Status)
 		if e.Done.Code != "" {
 			line += ", " + e.Done.Code

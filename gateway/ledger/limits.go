@@ -1,6 +1,7 @@
 package ledger
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 	"time"
@@ -201,12 +202,8 @@ func (l Limits) Or(under Limits) Limits {
 			*f = *under.field(i.Name)
 		}
 	}
-	if l.MinRate == 0 {
-		l.MinRate = under.MinRate
-	}
-	if l.RateAfter == 0 {
-		l.RateAfter = under.RateAfter
-	}
+	l.MinRate = cmp.Or(l.MinRate, under.MinRate)
+	l.RateAfter = cmp.Or(l.RateAfter, under.RateAfter)
 	return l
 }
 

@@ -1,6 +1,7 @@
 package s3
 
 import (
+	"cmp"
 	"net/http"
 	"slices"
 	"strconv"
@@ -58,9 +59,7 @@ func (r corsRule) allows(origin, method, headers string) bool {
 // was one. A browser asks before it logs in, so the rules are read whoever asks.
 func (c *call) allowOrigin(h http.Header) bool {
 	origin, method, asked := h.Get("Origin"), h.Get(requestMethod), h.Get(askedHeaders)
-	if method == "" {
-		method = c.r.Method
-	}
+	method = cmp.Or(method, c.r.Method)
 	if origin == "" || !isBucket(c.bucket) {
 		return false
 	}

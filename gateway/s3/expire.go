@@ -20,6 +20,7 @@ import (
 
 	"github.com/honeyant/honeyant/gateway/internal/access"
 	"github.com/honeyant/honeyant/gateway/served"
+	"github.com/honeyant/honeyant/internal/util/wait"
 )
 
 const (
@@ -48,23 +49,18 @@ var errNewRules = errors.New("the rules have changed")
 // that for one directory.
 func (s *Server) Expire(ctx context.Context, log *slog.Logger) {
 	e := &expirer{Server: s, log: log}
-	for wait := firstLook; ; wait = lookEvery {
+	for pause := firstLook; ; pause = lookEvery {
 		select {
 		case <-ctx.Done():
 			return
 		case <-s.newRules:
-		case <-time.After(wait):
+		case <-time.After(pause):
 		}
 		e.look(ctx, time.Now())
 	}
 }
 
-func (s *Server) wakeExpiry() {
-	select {
-	case s.newRules <- struct{}{}:
-	default:
-	}
-}
+func (s *Server) wakeExpiry() { wait.Wake(s.newRules) }
 
 // expirer finds the buckets that are due.
 type expirer struct {

@@ -1,6 +1,7 @@
 package s3
 
 import (
+	"cmp"
 	"crypto/hmac"
 	"crypto/sha1"
 	"encoding/base64"
@@ -152,10 +153,7 @@ func (c *call) postObject() error {
 	if err != nil {
 		return err
 	}
-	target := c.form.fields["success_action_redirect"]
-	if target == "" {
-		target = c.form.fields["redirect"]
-	}
+	target := cmp.Or(c.form.fields["success_action_redirect"], c.form.fields["redirect"])
 	if to, err := url.Parse(target); err == nil && (to.Scheme == "https" || to.Scheme == "http") {
 		said := "bucket=" + url.QueryEscape(c.bucket) + "&key=" + url.QueryEscape(c.key) + "&etag=" + url.QueryEscape(r.ETag)
 		to.RawQuery = strings.TrimPrefix(to.RawQuery+"&"+said, "&")

@@ -1,6 +1,7 @@
 package selftest
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -144,9 +145,7 @@ func (t *trial) dial(ctx context.Context) (net.Conn, error) {
 
 // wrong says that it was over in time, but not as it should be.
 func (t *trial) wrong(format string, args ...any) {
-	if t.row.Verdict == "" {
-		t.row.Verdict = Wrong
-	}
+	t.row.Verdict = cmp.Or(t.row.Verdict, Wrong)
 	t.row.Note = strings.TrimPrefix(t.row.Note+"; "+fmt.Sprintf(format, args...), "; ")
 }
 
@@ -199,9 +198,7 @@ func (t *trial) run(ctx context.Context) Row {
 	if t.row.Verdict == "" && took > t.bound {
 		t.row.Verdict = Hung
 	}
-	if t.row.Verdict == "" {
-		t.row.Verdict = Survived
-	}
+	t.row.Verdict = cmp.Or(t.row.Verdict, Survived)
 	return t.row
 }
 

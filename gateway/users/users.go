@@ -3,6 +3,7 @@
 package users
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"crypto/sha256"
@@ -29,10 +30,7 @@ func DefaultFile(uid int, getenv func(string) string) string {
 	if uid == 0 {
 		return "/etc/honeyant/gateway-users"
 	}
-	dir := getenv("XDG_CONFIG_HOME")
-	if dir == "" {
-		dir = filepath.Join(getenv("HOME"), ".config")
-	}
+	dir := cmp.Or(getenv("XDG_CONFIG_HOME"), filepath.Join(getenv("HOME"), ".config"))
 	return filepath.Join(dir, "honeyant", "gateway-users")
 }
 

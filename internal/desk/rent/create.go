@@ -152,9 +152,7 @@ func (f *Request) meet(members *colony) (uint16, error) {
 	if f.Address == "" && self.Address == honeyant.NAT {
 		return 0, command.Usagef("this machine is behind NAT, so new machines cannot download the program from it; run the command on one that they can reach")
 	}
-	if f.Address == "" {
-		f.Address = self.Address
-	}
+	f.Address = cmp.Or(f.Address, self.Address)
 	if _, _, err := net.SplitHostPort(f.Address); err != nil {
 		f.Address = net.JoinHostPort(f.Address, config.DefaultPort)
 	}
@@ -212,10 +210,7 @@ func (f *Request) names(there []vm.VM, members *colony) (names []string, err err
 		}
 		return []string{f.Name}, nil
 	}
-	first := f.Name
-	if first == "" {
-		first = "ant"
-	}
+	first := cmp.Or(f.Name, "ant")
 	for i := 1; len(names) < f.Count; i++ {
 		if name := fmt.Sprintf("%s-%d", first, i); !taken(name) {
 			names = append(names, name)

@@ -6,6 +6,7 @@
 package kube
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"errors"
@@ -129,10 +130,7 @@ func (c *Controller) report(ctx context.Context, about reference, reason string,
 		return // the object has changed, and the next pass sees how
 	}
 	text, now := status.Convert(cause).Message(), time.Now().UTC().Format(time.RFC3339)
-	namespace := about.Namespace
-	if namespace == "" {
-		namespace = "default"
-	}
+	namespace := cmp.Or(about.Namespace, "default")
 	err := c.API.Call(ctx, http.MethodPost, "/api/v1/namespaces/"+namespace+"/events", fields{
 		"metadata":       fields{"name": fmt.Sprintf("%s.%.12x", c.Name, sha256.Sum256([]byte(about.UID+text)))},
 		"involvedObject": about, "type": "Warning", "reason": reason, "message": text, "count": 1,
