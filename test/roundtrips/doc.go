@@ -1,0 +1,8 @@
+// Package roundtrips counts the round trips of everyday work in a simulated colony: three machines
+// that store, and two, A and B, that only mount. All are 20 ms apart. Time is virtual and local
+// work takes none, so the time of a row, divided by 20 ms, is its count.
+//
+// To list the messages of a row:
+//
+//	go test ./test/roundtrips -v -run /web -trace 'replace a cache'
+package roundtrips
