@@ -5,13 +5,17 @@ import (
 	"errors"
 	"io"
 	"slices"
+	"time"
 
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/internal/testing/testcolony"
 )
 
-// order asks for one step on one machine.
-type order struct{ Verb, Machine string }
+// order asks for one step on one machine, or for a delay between all.
+type order struct {
+	Verb, Machine string
+	RoundTrip     time.Duration
+}
 
 // place tells a script where a machine is.
 type place struct{ Name, Address, Namespace, Disk, Dir, Mount string }
@@ -56,6 +60,10 @@ type driver struct {
 
 // obey returns the process ID of the machine's latest daemon, or 0.
 func (d *driver) obey(o order) int {
+	if o.Verb == "delay" {
+		d.Delay(o.RoundTrip)
+		return 0
+	}
 	i := slices.IndexFunc(d.Machines, func(m *testcolony.Machine) bool { return m.Name == o.Machine })
 	if i < 0 {
 		d.T.Fatalf("there is no machine %q", o.Machine)
@@ -76,7 +84,7 @@ func (d *driver) obey(o order) int {
 	case "cut":
 		m.Cut(true)
 	default:
-		d.T.Fatalf("unknown verb %q: use join, restart, kill or cut", o.Verb)
+		d.T.Fatalf("unknown verb %q: use join, restart, kill, cut or delay", o.Verb)
 	}
 	if m.Daemon() == nil {
 		return 0

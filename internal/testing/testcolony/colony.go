@@ -16,6 +16,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"time"
 )
@@ -80,6 +81,8 @@ type Colony struct {
 	Machines []*Machine
 
 	options Options
+	line    *os.File     // the tap of Delay
+	oneWay  atomic.Int64 // a time.Duration
 }
 
 // Start makes a colony, and returns when it has its voters, stores and mounts.
@@ -110,6 +113,7 @@ func New(t T, o Options) *Colony {
 	t.Cleanup(func() {
 		c.T = t
 		c.end()
+		c.line.Close() // if any; the daemons needed it to say goodbye
 		if err := sweep(); err != nil {
 			t.Errorf("removing the colony in %s: %v", c.Dir, err)
 		}

@@ -75,6 +75,24 @@ func TestLoseUnsynced(t *testing.T) {
 	}
 }
 
+// A refused connection takes one round trip.
+func TestDelay(t *testing.T) {
+	if testing.Short() {
+		t.Skip("not with -short")
+	}
+	const roundTrip = 300 * time.Millisecond
+	c := testcolony.New(t, testcolony.Options{Machines: 2, Namespaces: true, NoMounts: true, Program: "unused"})
+	knock := "exec 3<>/dev/tcp/" + strings.Replace(c.Machines[1].Address, ":", "/", 1)
+	for _, least := range []time.Duration{0, roundTrip} {
+		c.Delay(least)
+		began := time.Now()
+		out, _ := c.Machines[0].Command(t.Context(), "env", "LC_ALL=C", "bash", "-c", knock).CombinedOutput()
+		if took := time.Since(began); took < least || !strings.Contains(string(out), "refused") {
+			t.Errorf("with a round trip of %s, the answer after %s is %q", least, took, out)
+		}
+	}
+}
+
 func (r remains) left() string {
 	paths, _ := filepath.Glob("/run/netns/" + filepath.Base(r.Dir) + "-*")
 	if _, err := os.Stat(r.Dir); err == nil {

@@ -93,17 +93,17 @@ func (c *Colony) Serve(h http.Handler) string {
 	host := c.host(254)
 	c.Machines[0].needNamespace()
 	c.Must(ip(fmt.Sprintf("-n %s addr add %s/24 dev br0", c.Bridge(), host)))
-	l, err := listenIn(c.Bridge(), host+":0")
-	c.Must(err)
+	var l net.Listener
+	c.Must(inNamespace(c.Bridge(), func() (err error) { l, err = net.Listen("tcp4", host+":0"); return }))
 	server := &http.Server{Handler: h}
 	go server.Serve(l)
 	c.T.Cleanup(func() { server.Close() })
 	return "http://" + l.Addr().String()
 }
 
-// listenIn opens a port in a namespace. Its thread must come back: it may be the main one, and the
+// inNamespace calls open in a namespace. Its thread must come back: it may be the main one, and the
 // sweep kills every process whose main thread is there.
-func listenIn(namespace, address string) (net.Listener, error) {
+func inNamespace(namespace string, open func() error) error {
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
 	home, err1 := os.Open("/proc/thread-self/ns/net")
@@ -111,13 +111,12 @@ func listenIn(namespace, address string) (net.Listener, error) {
 	defer home.Close()
 	defer there.Close()
 	if err := errors.Join(err1, err2); err != nil {
-		return nil, err
+		return err
 	}
 	if err := unix.Setns(int(there.Fd()), unix.CLONE_NEWNET); err != nil {
-		return nil, err
+		return err
 	}
-	l, err := net.Listen("tcp4", address)
-	return l, errors.Join(err, unix.Setns(int(home.Fd()), unix.CLONE_NEWNET))
+	return errors.Join(open(), unix.Setns(int(home.Fd()), unix.CLONE_NEWNET))
 }
 
 func (m *Machine) neighbour(to *Machine, hardware string) string {
