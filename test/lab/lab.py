@@ -12,6 +12,7 @@ import time
 from pathlib import Path
 
 import commits
+import distance
 import systems
 from machines import BIN, NODES, STORAGE, Failed, Machines, Stuck, drop_caches, isolate, sh, until
 
@@ -27,13 +28,13 @@ SMALL = [
 LARGE = [
     ('write', False, 'sequential write and fsync, MB/s'),
     ('scan', True, 'cold sequential read, MB/s'),
-    ('randread', True, 'random 4 KiB reads in 256 MiB, starting cold, /s'),
-    ('randwrite', False, 'random 4 KiB writes, fsync every 32, /s'),
+    ('randwrite', True, 'random 4 KiB writes, fsync every 32, /s'),
     ('mkdir', False, 'take a lock with mkdir, median ms'),
     ('visible', False, 'new file visible on another mount, median ms'),
     ('stale', False, 'old content read after a rewrite, %'),
     ('beside', False, 'new file of 8 KiB and fsync beside `tar x`, 90th percentile ms'),
 ]
+RANDOM = 'cold random reads of 4 KiB, /s'
 # multiples of the time limit; tar must reach its end, because its files differ in size
 LONGER = {'write': 2, 'untar': 60, 'beside': 2}
 # rows of ../sharing
@@ -53,7 +54,8 @@ FAULTS = {
     'machine with the metadata killed': (Machines.kill, True),
 }
 FLOOR = 'floor'
-TITLES = {'speed': 'on n4', 'commits': 'on n4, a second', 'sharing': 'n4 and n1 in one tree, operations/s', 'faults': 'longest wait of a writer'}
+TITLES = {'speed': 'on n4', 'random': 'on n4, each in another MiB', 'commits': 'on n4, a second', 'sharing': 'n4 and n1 in one tree, operations/s',
+          'faults': 'longest wait of a writer', 'distance': 'ms at {rtt} (round trips)'}
 
 
 def figure(text):
@@ -65,7 +67,7 @@ def report(table, row, measure):
     """Sends one cell to the parent process."""
     try:
         cell = {'text': measure()}
-    except Failed as error:
+    except (Failed, OSError) as error:
         cell = {'text': 'failed', 'note': ' '.join(re.sub(r'\S+/honeyant-colony-\d+/m\d/', '', str(error)).split())}
     print(json.dumps(cell | {'table': table, 'row': row}), flush=True)
 
@@ -87,24 +89,34 @@ def start(kind, m, args):
     return system
 
 
+def rested(system, args, workload, cold):
+    m = system.m
+    m.rest()  # or this row would pay for the background work of the last one
+    if cold:
+        system.restart_client('n4')
+        if not args.warm:
+            sh(['sync', '-f', *map(m.disk, NODES)])
+            drop_caches()
+        sh(['stat', '-f', m.mount_point('n4')])
+    return figure(load(m, args, workload, args.seconds * LONGER.get(workload, 1)))
+
+
 def speed(system, m, args):
     memory = []
 
     def measure(workload, cold):
-        m.rest()  # or this row would pay for the background work of the last one
-        if cold:
-            system.restart_client('n4')
-            if not args.warm:
-                sh(['sync', '-f', *map(m.disk, NODES)])
-                drop_caches()
-            sh(['stat', '-f', m.mount_point('n4')])
-        result = load(m, args, workload, args.seconds * LONGER.get(workload, 1))
+        result = rested(system, args, workload, cold)
         memory.append(sum(m.usage(node)[1] for node in NODES))
-        return figure(result)
+        return result
     for workload, cold, row in SMALL + (LARGE if system.shared else []):
         report('speed', row, lambda: measure(workload, cold))
     if system.shared and memory:
         report('speed', 'memory of all processes, highest after any row, MiB', lambda: figure(max(memory) / 2**20))
+
+
+def cold_reads(system, args):
+    load(system.m, args, 'write', 60)  # to its end, so that all systems have the same file
+    return rested(system, args, 'randread', True)
 
 
 def databases(m: Machines, args: argparse.Namespace, with_floor: bool) -> None:
@@ -129,8 +141,24 @@ def sharing(m, args):
         report('sharing', row, lambda: figure(json.loads(sh(command, timeout=3 * args.patience))[name]))
 
 
+def far(kind, args):
+    def cell(times):
+        if isinstance(times, Exception):
+            raise times
+        # The slope leaves out the local work.
+        (near, least), (most, longest) = [(0, 0), *sorted(zip(args.rtt, times))][-2:]
+        return f'{" / ".join(map(figure, times))} ({figure(max(0, longest - least) / (most - near))})'
+    with kind.machines(Clients=2) as m:
+        distance.connect(m)
+        system = start(kind, m, args)
+        for node in 'n5', 'n1':
+            system.mount(node)
+        for row, times in distance.measure(system, args):
+            report('distance', row, lambda: cell(times))
+
+
 def fault(kind, args, action, metadata):
-    with Machines(memory=kind.memory) as m:
+    with kind.machines() as m:
         leader = start(kind, m, args).metadata_node()
         victim = leader if metadata else next(node for node in reversed(STORAGE) if node != leader)
         timer = threading.Timer(1, action, (m, victim))
@@ -151,12 +179,16 @@ def child(args):
         for row, how in FAULTS.items():
             report('faults', row, lambda: fault(kind, args, *how))
         return
-    with Machines(memory=kind.memory) as m:
+    if args.tables == ['distance']:
+        return far(kind, args)
+    with kind.machines() as m:
         system = start(kind, m, args)
         if kind.shared:
             system.mount('n1')
         if 'speed' in args.tables:
             speed(system, m, args)
+        if 'random' in args.tables and kind.shared:
+            report('random', RANDOM, lambda: cold_reads(system, args))
         if 'commits' in args.tables:
             databases(m, args, kind is systems.Honeyant)
         if 'sharing' in args.tables and kind.shared and kind.sharing:
@@ -184,8 +216,10 @@ def collect(args):
                 passes.setdefault((cell['table'], cell['row'], name), []).append(cell)
                 print(f'{time.monotonic() - began:4.0f} s  {name}: {cell["row"]}: {cell["text"]}', cell.get('note', ''), file=sys.stderr)
         return process.returncode == 0
-    alone = [table for table in args.tables if table != 'faults']
+    alone = [table for table in args.tables if table not in ('faults', 'distance')]
     ran = [finish(*launch(name, alone)) for _ in range(args.passes) for name in args.systems if alone]
+    if 'distance' in args.tables:
+        ran += [finish(*launch(name, ['distance'])) for name in args.systems if systems.ALL[name].shared and systems.ALL[name].sharing]
     if 'faults' in args.tables:  # mostly waiting for timeouts, so all systems run at once
         running = [launch(name, ['faults']) for name in args.systems if systems.ALL[name].shared]
         ran += [finish(*one) for one in running]
@@ -212,7 +246,8 @@ def print_tables(cells, args):
     print(f'Each row stops after {args.files:,} files, {args.mib:,} MiB or {args.seconds:g} s.' + ' Caches were NOT dropped.' * args.warm)
     for table, rows in cells.items():
         names = [name for name in args.systems if any(name in row for row in rows.values())]
-        print(f'\n| {TITLES[table]} |', ' | '.join(systems.ALL[name].name for name in names), '|\n' + '|---' * (len(names) + 1) + '|')
+        head = TITLES[table].format(rtt=' / '.join(f'{ms:g}' for ms in args.rtt) + ' ms')
+        print(f'\n| {head} |', ' | '.join(systems.ALL[name].name for name in names), '|\n' + '|---' * (len(names) + 1) + '|')
         for title, row in rows.items():
             print(f'| {title} |', ' | '.join(row[name]['text'] if name in row else '' for name in names), '|')
         notes = [f'* {systems.ALL[name].name}, {title}: {cell["note"]}' for title, row in rows.items() for name, cell in row.items() if 'note' in cell]
@@ -232,19 +267,23 @@ def main():
     p = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.ArgumentDefaultsHelpFormatter)
     p.add_argument('--systems', type=some_of(systems.ALL), default='honeyant,moosefs,glusterfs,seaweedfs,ext4,ceiling', help=', '.join(systems.ALL))
     p.add_argument('--tables', type=some_of(TITLES), default=','.join(TITLES), help='the tables to measure')
-    p.add_argument('--passes', type=int, default=1, help='print the medians of so many passes; faults have one')
-    p.add_argument('--files', type=int, default=5000, help='small files per row; a fifth of it for sharing')
+    p.add_argument('--passes', type=int, default=1, help='print the medians of so many passes; faults and distance have one')
+    p.add_argument('--files', type=int, default=5000, help='small files per row; a fifth of it for sharing, and up to two fifths for distance')
     p.add_argument('--mib', type=int, default=1024, help='size of the large file')
     p.add_argument('--seconds', type=float, default=3, help='time per row; twice this for the large write, 60 times for tar, a third for sharing')
     p.add_argument('--patience', type=float, default=15, help='seconds beyond that until a row counts as stuck')
+    p.add_argument('--groups', type=some_of(distance.GROUPS), default=','.join(distance.GROUPS), help='the rows of distance')
+    p.add_argument('--rtt', type=lambda text: sorted(set(map(float, text.split(',')))), default='2,20', help='its round trips, in ms')
+    p.add_argument('--idle', type=float, default=70, help='the least seconds between the listing and the changes in its group listed')
     p.add_argument('--warm', action='store_true', help="leave this machine's page cache alone, to try the driver")
     p.add_argument('--child', help=argparse.SUPPRESS)
     args = p.parse_args()
-    if args.files < 50 or not 1 <= args.mib <= 4096 or min(args.seconds, args.patience, args.passes) <= 0:
+    if args.files < 50 or not 1 <= args.mib <= 4096 or min(args.seconds, args.patience, args.passes, args.rtt[-1]) <= 0 or args.rtt[0] < 0:
         p.error('use at least 50 files, 1 to 4096 MiB, and times and passes above 0')
     if os.geteuid():
         p.error('namespaces and mounts need root; run it with sudo')
     needs = [(['ip', 'ss', 'mkfs.ext4'], 'apt-get install iproute2 e2fsprogs'), (['go', BIN / 'labload', BIN / 'labfloor', BIN / 'sharing'], 'make bench-peers')]
+    needs += [distance.NEEDS[group] for group in args.groups if group in distance.NEEDS and 'distance' in args.tables]
     for programs, install in needs + [(systems.ALL[name].programs, systems.ALL[name].install) for name in args.systems]:
         for program in programs:
             if not shutil.which(program):

@@ -1,4 +1,4 @@
-"""Four simulated machines: a network namespace and an ext4 image each, joined by a bridge."""
+"""Simulated machines: a network namespace and an ext4 image each, joined by a bridge."""
 import contextlib
 import functools
 import json
@@ -106,14 +106,15 @@ class Colony(contextlib.ExitStack):
 
 
 class Machines(Colony):
-    """The four machines. Call isolate first: their namespaces get short names, the bridge's is switch."""
+    """The machines. Call isolate first: their namespaces get short names, the bridge's is switch."""
 
-    def __init__(self, capacity: str = '7GiB', memory: str = '384MiB') -> None:
-        super().__init__(Machines=len(STORAGE), Clients=1, Namespaces=True, Subnet=SUBNET, DiskMiB=8192, Memory=memory, Capacity=capacity)
+    def __init__(self, capacity: str = '7GiB', memory: str = '384MiB', **options: object) -> None:
+        usual = {'Machines': len(STORAGE), 'Clients': 1, 'Namespaces': True, 'Subnet': SUBNET, 'DiskMiB': 8192}
+        super().__init__(Memory=memory, Capacity=capacity, **usual | options)
 
     def __enter__(self) -> 'Machines':
         super().__enter__()
-        for short, name in [('switch', self.bridge), *((node, self.places[node]['Namespace']) for node in NODES)]:
+        for short, name in [('switch', self.bridge), *((node, self.places[node]['Namespace']) for node in self.places)]:
             os.symlink(name, f'/run/netns/{short}')
             self.callback(os.unlink, f'/run/netns/{short}')
         return self
@@ -135,6 +136,16 @@ class Machines(Colony):
     def await_port(self, node, port):
         until(f'port {port} on {node}', lambda: self.run(node, 'ss', '-Hltn', f'sport = {port}'))
 
+    @contextlib.contextmanager
+    def serving(self, node, port, *args):
+        """Runs a server for the length of a with statement."""
+        with self.daemon(node, *args) as server:
+            try:
+                self.await_port(node, port)
+                yield
+            finally:
+                server.terminate()
+
     def pids(self, node):
         return [int(pid) for pid in sh(['ip', 'netns', 'pids', node]).split()]
 
@@ -151,7 +162,7 @@ class Machines(Colony):
         """Waits until all processes together have used under 5 % of a processor for 1.5 s."""
         used: list[float] = []
         for _ in range(int(2 * most)):
-            used.append(sum(self.usage(node)[0] for node in NODES))
+            used.append(sum(self.usage(node)[0] for node in self.places))
             if len(used) > 3 and used[-1] - used[-4] < 0.075:
                 return
             time.sleep(0.5)
@@ -162,3 +173,7 @@ class Machines(Colony):
     def cut(self, node):
         """Drops a machine's packets without telling anyone."""
         self.order('cut', node)
+
+    def delay(self, ms: float) -> None:
+        """Sets the round trip between any two machines."""
+        self._ask({'Verb': 'delay', 'RoundTrip': int(ms * 1e6)})

@@ -1,11 +1,11 @@
-"""How to start and mount each file system. n1 to n3 store two copies; n4 only mounts."""
+"""How to start and mount each file system. n1 to n3 store two copies; the others only mount."""
 import json
 import re
 import shutil
 from pathlib import Path
 
 import commits
-from machines import BIN, IP, NODES, STORAGE, sh, until
+from machines import BIN, IP, STORAGE, Machines, sh, until
 
 
 class System:
@@ -15,11 +15,16 @@ class System:
     install = ''      # how to get them
     shared = True     # it runs on several machines
     memory = '384MiB'  # Honeyant's cap on each machine
-    sharing = True    # it can run the rows of test/sharing
+    sharing = True    # it can run the rows of test/sharing and distance.py
+    fewer = 25        # distance.py divides its trees by this, or a row would take many minutes
 
     def __init__(self, machines):
         self.m = machines
         self.clients = {}
+
+    @classmethod
+    def machines(cls, **options):
+        return Machines(memory=cls.memory, Program=str(cls.programs[0]), **options)
 
     def version(self):
         return re.search(r'\d+\.\d[\w.+]*', sh(f'{self.programs[0]} {self.version_flag} 2>&1; true'))[0]
@@ -48,10 +53,10 @@ class System:
 
 class Honeyant(System):
     name, programs, install = 'Honeyant', [BIN / 'honeyant'], 'make bin/honeyant'
-    transport = 'auto'
+    transport, fewer = 'auto', 1
 
     def version(self):
-        return sh(['git', '-C', BIN.parent, 'rev-parse', '--short', 'HEAD']).strip()
+        return sh([self.programs[0], '--version']).split()[1]
 
     def command(self, node, *args):
         return [self.programs[0], '--dir', self.m.places[node]['Dir'], *args]
@@ -64,7 +69,7 @@ class Honeyant(System):
         return answer['nodes']
 
     def start(self):
-        for node in NODES:
+        for node in self.m.places:
             self.m.join(node)
         until('three voters', lambda: sum(n['voter'] for n in self.nodes()) == 3)
 
@@ -88,6 +93,11 @@ class HoneyantSmall(Honeyant):
 
 class HoneyantURing(Honeyant):
     name, transport = 'Honeyant-uring', 'uring-direct'
+
+
+class HoneyantOther(Honeyant):
+    """Another build, to see what a change has done."""
+    name, programs, install = 'Honeyant-other', [BIN / 'honeyant-other'], 'copy the build to compare with there'
 
 
 class MooseFS(System):
@@ -214,4 +224,4 @@ class CeilingSync(Ceiling):
         return [self.programs[1], '-transport', self.transport, '-floor', ','.join(self.servers), path]
 
 
-ALL = {s.name.lower(): s for s in (Honeyant, HoneyantSmall, HoneyantURing, MooseFS, MooseFSSync, GlusterFS, SeaweedFS, Local, Ceiling, CeilingURing, CeilingSync)}
+ALL = {s.name.lower(): s for s in (Honeyant, HoneyantSmall, HoneyantURing, HoneyantOther, MooseFS, MooseFSSync, GlusterFS, SeaweedFS, Local, Ceiling, CeilingURing, CeilingSync)}

@@ -53,8 +53,8 @@ var workloads = map[string]func() float64{
 	"beside":    beside,
 	"write":     write,
 	"scan":      scan,
-	"randread":  func() float64 { return random(os.O_RDONLY) },
-	"randwrite": func() float64 { return random(os.O_RDWR) },
+	"randread":  randomReads,
+	"randwrite": randomWrites,
 	"append":    appends,
 	"mixed":     mixed,
 	"mkdir":     lockDir,
@@ -242,18 +242,24 @@ func scan() float64 {
 	return rate(n*block, began) / 1e6
 }
 
-func random(access int) float64 {
-	f, p, r := open("large", access), make([]byte, page), rand.New(rand.NewPCG(1, 2))
+// randomReads reads one page of each block, so that none is in a cache from an earlier read.
+func randomReads() float64 {
+	f, p, r := open("large", os.O_RDONLY), make([]byte, page), rand.New(rand.NewPCG(1, 2))
+	defer f.Close()
+	blocks, began := r.Perm(int(must(f.Stat()).Size()/block)), time.Now()
+	return rate(repeat(len(blocks), func(i int) {
+		at := r.IntN(block/page) * page
+		must(f.ReadAt(p, int64(blocks[i]*block+at)))
+		same(p, numbered(blocks[i])[at:][:page])
+	}), began)
+}
+
+func randomWrites() float64 {
+	f, r := open("large", os.O_RDWR), rand.New(rand.NewPCG(1, 2))
 	pages, began := max(1, int(min(must(f.Stat()).Size(), 256*block)/page)), time.Now()
 	n := repeat(math.MaxInt, func(i int) {
 		at := r.IntN(pages) * page
-		want := numbered(at / block)[at%block:][:page]
-		if access == os.O_RDONLY {
-			must(f.ReadAt(p, int64(at)))
-			same(p, want)
-			return
-		}
-		must(f.WriteAt(want, int64(at)))
+		must(f.WriteAt(numbered(at / block)[at%block:][:page], int64(at)))
 		if i%32 == 31 {
 			check(f.Sync())
 		}
