@@ -1,7 +1,10 @@
 package meta
 
 import (
+	"bytes"
+
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
@@ -11,6 +14,8 @@ type Lookup struct {
 	Volume honeyant.VolumeID
 	Parent honeyant.Ino
 	Name   string
+	// Details asks for EntryReply.Details. From level 4 on.
+	Details bool
 }
 
 // Code implements Op.
@@ -23,6 +28,9 @@ func (o *Lookup) Fields(c *wire.Codec) {
 	wire.Uint(c, &o.Volume)
 	wire.Uint(c, &o.Parent)
 	c.String(&o.Name, honeyant.MaxName+1)
+	if c.Since(feature.Details) {
+		c.Bool(&o.Details)
+	}
 }
 
 func (o *Lookup) eval(tx *Tx) (Reply, error) {
@@ -47,5 +55,65 @@ func (o *Lookup) eval(tx *Tx) (Reply, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &EntryReply{Attr: i.Attr, Bare: i.Marks&record.MarkXattr == 0}, nil
+	reply := &EntryReply{Attr: i.Attr, Bare: i.Marks&record.MarkXattr == 0}
+	if o.Details && tx.err == nil {
+		reply.Details = detailsOf(tx, o.Volume, i)
+	}
+	return reply, nil
+}
+
+// Details is what the calls after a Lookup would ask for, as far as it is small. The lease on the
+// inode covers it.
+type Details struct {
+	Target  string  // of a symlink
+	Xattrs  []Xattr // all extended attributes, or none
+	Told    bool    // Extents and Chunks describe the whole file
+	Extents []honeyant.Extent
+	Chunks  []honeyant.ChunkRef
+}
+
+// Xattr is an extended attribute.
+type Xattr struct {
+	Name  string
+	Value []byte
+}
+
+// Bounds of the extended attributes in Details.
+const (
+	maxDetailXattrs = 16
+	maxDetailBytes  = 4 << 10 // of their values
+)
+
+func (d *Details) fields(c *wire.Codec) {
+	c.String(&d.Target, honeyant.MaxSymlink)
+	wire.Slice(c, &d.Xattrs, maxDetailXattrs, func(c *wire.Codec, x *Xattr) {
+		c.String(&x.Name, honeyant.MaxName)
+		c.Bytes(&x.Value, maxDetailBytes)
+	})
+	toldFields(c, &d.Told, &d.Extents, &d.Chunks)
+}
+
+// detailsOf returns nil if they cannot be read. Nobody has asked for them yet, and a damaged file
+// must keep a name by which it can be removed.
+func detailsOf(t *Tx, v honeyant.VolumeID, i *Inode) *Details {
+	d := &Details{Target: i.Target}
+	if i.Marks&record.MarkXattr != 0 {
+		left := maxDetailBytes
+		t.xattrs(v).each(i.Attr.Ino, func(name string, value []byte) bool {
+			if left -= len(value); left < 0 || len(d.Xattrs) == maxDetailXattrs {
+				d.Xattrs = nil
+				return false
+			}
+			d.Xattrs = append(d.Xattrs, Xattr{name, bytes.Clone(value)})
+			return true
+		})
+	}
+	if r := t.wholeFile(v, i, map[honeyant.ChunkID]honeyant.ChunkRef{}); r != nil {
+		d.Told, d.Extents, d.Chunks = true, r.Extents, r.Chunks
+	}
+	if t.err != nil {
+		t.err = nil
+		return nil
+	}
+	return d
 }

@@ -201,6 +201,7 @@ type EntryReply struct {
 	Existed bool          // Make: the name already existed
 	Dir     honeyant.Attr // the directory after the change; Ino 0: unchanged
 	Bare    bool          // Lookup: no extended attributes or ACLs; false: unknown
+	Details *Details      // of a Lookup that asked for them; may be nil
 }
 
 // Fields implements Reply.
@@ -208,6 +209,15 @@ func (r *EntryReply) Fields(c *wire.Codec) {
 	attrBare(c, &r.Attr, &r.Bare)
 	c.Bool(&r.Existed)
 	optionalAttr(c, &r.Dir)
+	if c.Since(feature.Details) {
+		there := r.Details != nil
+		if c.Bool(&there); there {
+			if c.Decoding() {
+				r.Details = new(Details)
+			}
+			r.Details.fields(c)
+		}
+	}
 }
 
 // bareMode is an extra mode bit on the wire that marks an inode without extended attributes. Older

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
@@ -17,7 +18,7 @@ type ReadDir struct {
 	After  string // its name, to break ties; empty: start at the next cookie
 	Plus   bool   // with attributes
 	Limit  uint32 // entries; 0: 1024
-	Data   bool   // with the contents of small files, while they fit; needs Plus
+	Data   bool   // with the extents of files that have few, while they fit; needs Plus
 }
 
 // Code implements Op.
@@ -80,24 +81,32 @@ func (o *ReadDir) eval(tx *Tx) (Reply, error) {
 			}
 			e.Attr, e.Bare = i.Attr, i.Marks&record.MarkXattr == 0
 			if reply.Data && left > 0 {
-				left -= tx.smallFile(o.Volume, &i, e, chunks)
+				left -= e.tell(tx.wholeFile(o.Volume, &i, chunks))
 			}
 		}
 	}
 	return reply, nil
 }
 
-// smallFile adds a small file's extents to its entry, and returns the approximate size that this
-// adds to the reply. chunks caches chunk lookups, since files written together share chunks.
-func (t *Tx) smallFile(v honeyant.VolumeID, i *Inode, e *DirEntry, chunks map[honeyant.ChunkID]honeyant.ChunkRef) (size int) {
-	if !i.Attr.IsFile() || i.Attr.Size > SmallFile {
-		return 0
+// wholeFile returns all extents of a regular file, or nil if they are too many. chunks caches chunk
+// lookups, since files written together share chunks.
+func (t *Tx) wholeFile(v honeyant.VolumeID, i *Inode, chunks map[honeyant.ChunkID]honeyant.ChunkRef) *ExtentsReply {
+	if !i.Attr.IsFile() || i.Attr.Size > maxSmallExtents*honeyant.ChunkSize || i.Attr.Size > SmallFile && t.Level < feature.Details {
+		return nil
 	}
 	r := t.onlyExtent(v, i, chunks)
 	if r == nil {
 		r = t.extents(v, i, 0, ^uint64(0), maxSmallExtents)
 	}
 	if r == nil || r.Until < i.Attr.Size {
+		return nil
+	}
+	return r
+}
+
+// tell adds a file's extents, if r is not nil. It returns by about how much the reply grows.
+func (e *DirEntry) tell(r *ExtentsReply) (size int) {
+	if r == nil {
 		return 0
 	}
 	e.Told, e.Extents, e.Chunks = true, r.Extents, r.Chunks
@@ -133,9 +142,10 @@ func (t *Tx) onlyExtent(v honeyant.VolumeID, i *Inode, chunks map[honeyant.Chunk
 }
 
 const (
-	// SmallFile is the size in bytes up to which a listing includes a file's contents.
+	// SmallFile is the size in bytes up to which a file is prefetched whole. Before level 4,
+	// listings include the extents of no larger file.
 	SmallFile = 64 << 10
-	// maxSmallExtents is the most extents that such a file may have.
+	// maxSmallExtents is the most extents of a file that a listing or a Lookup includes.
 	maxSmallExtents = 16
 	// maxDirData is the size in bytes after which a listing includes no more contents.
 	maxDirData = 512 << 10
@@ -179,12 +189,15 @@ func (r *ReadDirReply) Fields(c *wire.Codec) {
 		if r.Plus {
 			attrBare(c, &e.Attr, &e.Bare)
 		}
-		if !r.Data {
-			return
-		}
-		if c.Bool(&e.Told); e.Told {
-			wire.Slice(c, &e.Extents, maxSmallExtents, wire.Extent)
-			wire.Slice(c, &e.Chunks, maxSmallExtents, wire.ChunkRef)
+		if r.Data {
+			toldFields(c, &e.Told, &e.Extents, &e.Chunks)
 		}
 	})
+}
+
+func toldFields(c *wire.Codec, told *bool, extents *[]honeyant.Extent, chunks *[]honeyant.ChunkRef) {
+	if c.Bool(told); *told {
+		wire.Slice(c, extents, maxSmallExtents, wire.Extent)
+		wire.Slice(c, chunks, maxSmallExtents, wire.ChunkRef)
+	}
 }

@@ -128,9 +128,12 @@ func (h *history) compareDir(ino honeyant.Ino, n *node) error {
 			if h.rng.IntN(2) == 0 {
 				ask1.After = "" // with so few names, all cookies differ
 			}
-			got, err := ask(h, &meta.Lookup{Volume: h.Volume, Parent: ino, Name: e.Name})
+			got, err := ask(h, &meta.Lookup{Volume: h.Volume, Parent: ino, Name: e.Name, Details: true})
 			if err != nil || got.Attr.Ino != e.Ino {
 				return fmt.Errorf("lookup of %q: %v, %w", e.Name, got, err)
+			}
+			if err := h.compareDetails(e.Name, got, child); err != nil {
+				return err
 			}
 		}
 		if got.EOF {
@@ -150,9 +153,25 @@ func (h *history) compareDir(ino honeyant.Ino, n *node) error {
 	return err
 }
 
+// compareDetails compares what a Lookup tells with the model. It may tell less.
+func (h *history) compareDetails(name string, r *meta.EntryReply, n *node) error {
+	d := r.Details
+	if d == nil {
+		return nil
+	}
+	xattrs := map[string][]byte{}
+	for _, x := range d.Xattrs {
+		xattrs[x.Name] = x.Value
+	}
+	if d.Target != n.target || len(xattrs) > 0 && !maps.EqualFunc(xattrs, n.xattrs, bytes.Equal) {
+		return fmt.Errorf("lookup of %q tells %+v", name, d)
+	}
+	return h.compareTold(&meta.DirEntry{Name: name, Ino: r.Attr.Ino, Attr: r.Attr, Told: d.Told, Extents: d.Extents, Chunks: d.Chunks}, true)
+}
+
 // compareTold compares the file contents in a listing with the result of Extents.
 func (h *history) compareTold(e *meta.DirEntry, asked bool) error {
-	want := asked && e.Attr.IsFile() && e.Attr.Size <= meta.SmallFile
+	want := asked && e.Attr.IsFile() && e.Attr.Size <= 16*honeyant.ChunkSize
 	if !e.Told {
 		if want && e.Attr.Size == 0 {
 			return fmt.Errorf("listing does not tell that %q is empty", e.Name)
@@ -162,7 +181,7 @@ func (h *history) compareTold(e *meta.DirEntry, asked bool) error {
 	if !want {
 		return fmt.Errorf("listing tells what %q holds", e.Name)
 	}
-	r, err := ask(h, &meta.Extents{Volume: h.Volume, Ino: e.Ino, Length: meta.SmallFile})
+	r, err := ask(h, &meta.Extents{Volume: h.Volume, Ino: e.Ino, Length: e.Attr.Size})
 	if err != nil {
 		return err
 	}

@@ -8,7 +8,13 @@ const (
 	XattrStage      = "user.honeyant.stage"      // set, with XATTR_REPLACE: a number of bytes
 	XattrSocket     = "user.honeyant.socket"     // get: the path of the daemon's socket
 	XattrConfigured = "user.honeyant.configured" // get: exists on a directory with settings of its own
+	XattrUpload     = "user.honeyant.upload"     // get: stores a file's bytes; see PutPrefix
 )
+
+// PutPrefix begins the scratch names of files whose writer calls fsync after their rename. Such a
+// name is no lock, so neither its creation nor that rename waits for the leader. The rename is
+// durable only together with the file's bytes.
+const PutPrefix = ".honeyant-dav-put-"
 
 // Scratch reports whether a name is one under which the gateway builds a file: a temporary file, or
 // the directory of the parts of uploads. Users never see what lies there.

@@ -19,6 +19,9 @@ func Stretches(r *meta.ReadDirReply, most int64) (all []Stretch) {
 	at := map[honeyant.ChunkID][]int{}
 	for i := range r.Entries {
 		e := &r.Entries[i]
+		if e.Attr.Size > meta.SmallFile {
+			continue
+		}
 		for j := range e.Extents {
 			x := &e.Extents[j]
 			k := slices.IndexFunc(e.Chunks, func(c honeyant.ChunkRef) bool { return c.ID == x.Chunk })

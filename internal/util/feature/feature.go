@@ -59,5 +59,6 @@ const (
 	AgreedLocks      = 4 // the ledger notes that the leader has the same locks
 	BoundFiles       = 4 // the ledger lists the roots of bind mounts
 	SetID            = 4 // operations say when setuid and setgid stay
+	Details          = 4 // a Lookup tells what else its inode holds, and listings tell large files
 	Setups           = 4 // settings hold exports, sites, users and alerts
 )
