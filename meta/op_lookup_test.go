@@ -23,7 +23,7 @@ func TestDetailsOfALookupAreBounded(t *testing.T) {
 		if d := b.details("file"); !d.Told || len(d.Extents) != int(i) || len(d.Xattrs) != 1 {
 			t.Fatalf("with %d extents: %+v", i, d)
 		}
-		b.ok(&meta.Commit{Volume: 1, Ino: file, Extents: []honeyant.Extent{{Offset: 3000 * i, Length: 1, Inline: []byte("x")}}})
+		b.ok(&meta.Commit{Volume: 1, Ino: file, Extents: []honeyant.Extent{{Offset: 200 * i, Length: 1, Inline: []byte("x")}}})
 	}
 	b.ok(&meta.SetXattr{Volume: 1, Ino: file, Name: "user.b", Value: []byte("x")})
 	if d := b.details("file"); d.Told || len(d.Extents)+len(d.Xattrs) > 0 {
