@@ -44,6 +44,11 @@ func (v *Volume) answerDoor(ctx context.Context, ino honeyant.Ino, name string) 
 	switch {
 	case name == record.XattrSocket && v.o.Socket != "":
 		return []byte(v.o.Socket), true, nil
+	case name == record.XattrUpload:
+		if err := v.writer.commitData(ctx, ino); err != nil {
+			return nil, true, fault(ctx, "volume.GetXattr", name, err)
+		}
+		return []byte("1"), true, nil
 	case name != record.XattrConfigured:
 		return nil, false, nil
 	}

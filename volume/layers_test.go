@@ -24,7 +24,7 @@ var layers = map[string][][]string{
 		{"names", "lock"},
 	},
 	"localstate": {
-		{"options ops inodes"},
+		{"options ops inodes put"},
 		{"invalidate", "hitrate cached"},
 		{"runs", "usage", "removals", "record journal pass ledger request"},
 		{"held opening"},

@@ -130,7 +130,13 @@ func (nc *nameCalls) Rename(ctx context.Context, op *meta.Rename) error {
 func (nc *nameCalls) Move(ctx context.Context, op *meta.Rename) (*meta.RenameReply, error) {
 	with := *op
 	with.Volume = nc.o.Volume
-	if err := nc.commitRenamed(ctx, &with); err != nil {
+	var err error
+	if localstate.IsPut(op.OldName) {
+		ctx, err = nc.commitPut(ctx, op)
+	} else {
+		err = nc.commitRenamed(ctx, &with)
+	}
+	if err != nil {
 		return nil, fault(ctx, "volume.Rename", op.OldName, err)
 	}
 	r, err := ask(ctx, nc.client, "volume.Rename", &with)
@@ -221,4 +227,18 @@ func (nc *nameCalls) commitRenamed(ctx context.Context, op *meta.Rename) error {
 		return err
 	}
 	return nc.inodes.losses.Untold(source) // if the source lost data, keep the old file
+}
+
+// commitPut commits the bytes of a file with record.PutPrefix, and returns the context for its
+// rename. Usually record.XattrUpload has done so, while Linux held no lock on the directory.
+func (nc *nameCalls) commitPut(ctx context.Context, op *meta.Rename) (context.Context, error) {
+	a, err := nc.Lookup(ctx, op.OldParent, op.OldName)
+	if err == nil {
+		err = nc.writer.commitData(ctx, a.Ino)
+	}
+	lost := func() error { return nc.inodes.losses.Untold(a.Ino) }
+	if err == nil {
+		err = lost() // a volume without a journal asks no more
+	}
+	return localstate.Putting(ctx, lost), err
 }

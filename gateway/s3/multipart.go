@@ -89,7 +89,7 @@ func (b bucketDir) writeWhole(name string, r *record, fill func(*os.File) error)
 	}
 	defer f.Close()
 	if err = fill(f); err == nil {
-		err = b.seal(f, temp, r)
+		err = b.seal(f, temp, r, f.Sync)
 	}
 	if err == nil {
 		err = b.root.Rename(temp, name)

@@ -99,7 +99,12 @@ func (c *call) store(r *record, fill func(f *os.File, replaced int64) error) (er
 	default:
 		replaced = old.Size()
 	}
-	temp := served.Beside(c.key, served.TempPrefix)
+	// A condition must hold until the rename is durable, so such a rename has to wait.
+	plain, prefix := !folder && c.r.Header.Get("If-Match") == "" && c.r.Header.Get("If-None-Match") == "", served.TempPrefix
+	if plain {
+		prefix = door.PutPrefix
+	}
+	temp := served.Beside(c.key, prefix)
 	defer func() {
 		if err != nil || folder {
 			c.root.Remove(temp) // if it stays, a list removes it tomorrow
@@ -117,10 +122,22 @@ func (c *call) store(r *record, fill func(f *os.File, replaced int64) error) (er
 	if _, err := fresh(func() (any, error) { return nil, c.root.Inherit(f, temp, name, old) }); err != nil {
 		return err
 	}
-	if err := c.seal(f, temp, r); err != nil {
-		return err
+	if plain {
+		err = c.finishPlain(f, temp, c.key, r)
+	} else {
+		err = finish(c, f, temp, r)
 	}
-	switch {
+	if err == nil {
+		c.tellExpiry(c.w.Header(), time.Unix(0, r.Time))
+	}
+	return err
+}
+
+// finish makes a written file the object, if the request's conditions hold, or marks a folder.
+func finish(c *call, f *os.File, temp string, r *record) error {
+	err := c.seal(f, temp, r, f.Sync)
+	switch name, folder := strings.CutSuffix(c.key, "/"); {
+	case err != nil:
 	case folder && r.Size > 0:
 		err = refuse(gofakes3.ErrInvalidArgument, "A key that ends with a slash is a directory, and cannot have content.")
 	case folder:
@@ -131,8 +148,29 @@ func (c *call) store(r *record, fill func(f *os.File, replaced int64) error) (er
 	if err != nil {
 		return err
 	}
-	c.tellExpiry(c.w.Header(), time.Unix(0, r.Time))
 	return c.syncNearest(path.Dir(temp))
+}
+
+// finishPlain makes a written file with door.PutPrefix the object. On a colony that takes one
+// commit.
+func (b bucketDir) finishPlain(f *os.File, temp, key string, r *record) error {
+	ordered := false
+	err := b.seal(f, temp, r, func() (err error) {
+		if ordered, err = door.Upload(f); ordered || err != nil {
+			return err
+		}
+		return f.Sync()
+	})
+	if err == nil {
+		err = b.ifUnchanged(key, nil, func() error { return b.root.Rename(temp, key) })
+	}
+	if err == nil {
+		err = f.Sync() // fails if the colony has refused the rename
+	}
+	if err != nil || ordered {
+		return err
+	}
+	return b.syncNearest(path.Dir(temp))
 }
 
 // tries is how often a step is repeated that other requests have undone.
@@ -173,8 +211,8 @@ func (b bucketDir) mark(name string, r record) error {
 	return r.write(dir)
 }
 
-// seal gives a written file its record and syncs it.
-func (b bucketDir) seal(f *os.File, name string, r *record) error {
+// seal gives a written file its record, and then calls sync.
+func (b bucketDir) seal(f *os.File, name string, r *record, sync func() error) error {
 	// A time that was set stays. That of the last write moves when a colony commits the bytes.
 	if err := b.root.Chtimes(name, time.Time{}, time.Now()); err != nil {
 		return err
@@ -190,7 +228,7 @@ func (b bucketDir) seal(f *os.File, name string, r *record) error {
 	if err := r.write(f); err != nil {
 		return err
 	}
-	if err := f.Sync(); err != nil {
+	if err := sync(); err != nil {
 		return err
 	}
 	return b.work.Step() // a client that gave up may have written a newer object since

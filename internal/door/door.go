@@ -33,6 +33,20 @@ func Stage(f *os.File, size int64) error {
 	return err
 }
 
+// PutPrefix begins the name of a new file that is synced after its rename. On a colony, neither its
+// creation nor that rename waits for the leader.
+const PutPrefix = record.PutPrefix
+
+// Upload stores the bytes of such a file. If ordered is set, the file needs no sync before its
+// rename, and its directory none after it.
+func Upload(f *os.File) (ordered bool, err error) {
+	value, err := get(f, record.XattrUpload)
+	if errors.Is(err, unix.EACCES) { // its mode forbids reading
+		return false, nil
+	}
+	return value != "", err
+}
+
 // ExpiringPrefix returns a new beginning for the names under which objects wait while they expire.
 // A colony's trash takes it off again.
 func ExpiringPrefix() string { return record.ExpiringPrefix + rand.Text()[:record.ExpiringToken] + "-" }

@@ -31,7 +31,7 @@ var limits = map[string]float64{
 	"maildir delivery":               7.7,
 	"maildir delivery while B reads": 19,
 
-	"S3 put of 16 KiB":                   7.7,
-	"S3 puts, eight at a time, each":     5.4,
-	"the same after B listed the bucket": 5.6,
+	"S3 put of 16 KiB":                   3.6,
+	"S3 puts, eight at a time, each":     0.85,
+	"the same after B listed the bucket": 1.8,
 }

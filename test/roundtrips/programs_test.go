@@ -9,6 +9,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/record"
 )
 
 // The system calls of real programs, as far as they matter for the counts.
@@ -202,14 +203,14 @@ func (p thread) readMail() {
 // put is the gateway's PutObject. Its goroutines have no thread of their own.
 func (p thread) put(key string) {
 	p = p.fork()
-	temp := key + ".part"
+	temp := record.PutPrefix + key
 	p.stat(key)
 	f := p.open(temp, newFile)
 	f.pwrite(16 << 10)
 	p.touch(temp)
 	p.check(p.v.SetXattr(p.ctx, &meta.SetXattr{Ino: f.Ino(), Name: "user.record", Value: noise()[:100]}))
-	f.sync()
+	p.getXattr(f.Ino(), record.XattrUpload)
 	p.rename(temp, key)
-	p.syncDir(".")
+	f.sync()
 	f.close()
 }

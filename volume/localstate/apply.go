@@ -33,12 +33,11 @@ type applier struct {
 // If the leases do not cover the operation, it does nothing and done is false. It requests no
 // leases, but a change waits if the journal has a backlog.
 func (ap *applier) Apply(ctx context.Context, s *session.Session, op meta.Op) (r meta.Reply, done bool, err error) {
-	return ap.apply(ctx, s, op, false)
+	return ap.apply(ctx, s, op, ifShared)
 }
 
-// apply implements Apply. It waits for the leader to confirm the change if isolated is set, or if
-// the change may act as a lock (mayLock) in a directory that other machines use.
-func (ap *applier) apply(ctx context.Context, s *session.Session, op meta.Op, isolated bool) (r meta.Reply, done bool, err error) {
+// apply implements Apply.
+func (ap *applier) apply(ctx context.Context, s *session.Session, op meta.Op, w waiting) (r meta.Reply, done bool, err error) {
 	if s == nil || !s.Exclusive || !canEvaluate(op) {
 		return nil, false, nil
 	}
@@ -48,8 +47,8 @@ func (ap *applier) apply(ctx context.Context, s *session.Session, op meta.Op, is
 		}
 	}
 	lost, request := ap.flusher.Lost(), ap.requests.requestOf(ctx)
-	e := ap.evaluate(ctx, s, op, request, isolated)
-	for ; e.early; e = ap.evaluate(ctx, s, op, request, isolated) {
+	e := ap.evaluate(ctx, s, op, request, w)
+	for ; e.early; e = ap.evaluate(ctx, s, op, request, w) {
 		if err := ap.journal.Flush(ctx); err != nil {
 			return nil, true, err
 		}
@@ -67,6 +66,22 @@ func (ap *applier) apply(ctx context.Context, s *session.Session, op meta.Op, is
 		}
 	}
 	return e.reply, true, e.err
+}
+
+// finishPut makes the rename of a put in the journal, where it is refused together with the file's
+// bytes. If it lacks a lease for that, done is false and the bytes are durable. It does nothing for
+// other calls.
+func (ap *applier) finishPut(ctx context.Context, s *session.Session, op meta.Op) (r meta.Reply, done bool, err error) {
+	if ctx.Value(putKey{}) == nil {
+		return nil, false, nil
+	}
+	if r, done, err = ap.apply(ctx, s, op, hidden); done {
+		return r, true, err
+	}
+	if err = ap.journal.Flush(ctx); err == nil {
+		err = putLost(ctx)
+	}
+	return nil, err != nil, err
 }
 
 // maxTakes limits the lease requests for one operation.
@@ -110,7 +125,7 @@ type evaluation struct {
 	awaited *record        // the record that the leader must confirm, or nil
 }
 
-func (ap *applier) evaluate(ctx context.Context, s *session.Session, op meta.Op, request uint64, isolated bool) evaluation {
+func (ap *applier) evaluate(ctx context.Context, s *session.Session, op meta.Op, request uint64, w waiting) evaluation {
 	ap.mu.Lock()
 	defer ap.mu.Unlock()
 	if ap.journal.seesUnconfirmed(op) {
@@ -118,6 +133,11 @@ func (ap *applier) evaluate(ctx context.Context, s *session.Session, op meta.Op,
 	}
 	if !ap.held.leasesValid(s) || !meta.ReadOnly(op) && ap.held.inodes.left() < 2 || ap.flusher.metadataFullFor(op) {
 		return evaluation{}
+	}
+	if w == hidden {
+		if err := putLost(ctx); err != nil {
+			return evaluation{done: true, err: err}
+		}
 	}
 	l := meta.Local{Op: op, Now: honeyant.TimeOf(time.Now())}
 	switch o := op.(type) {
@@ -149,7 +169,11 @@ func (ap *applier) evaluate(ctx context.Context, s *session.Session, op meta.Op,
 	result := evaluation{done: true, reply: r, err: err}
 	if err == nil && !meta.ReadOnly(op) {
 		rec := ap.append(s, l, touched, request)
-		if rec != nil && (isolated || mayLock(op) && ap.usage.shared(op)) {
+		switch {
+		case rec == nil:
+		case w == hidden:
+			ap.journal.awaited = append(ap.journal.awaited, rec)
+		case w == always || w == ifShared && mayLock(op) && ap.usage.shared(op):
 			ap.journal.await(rec, request)
 			result.awaited = rec
 		}

@@ -32,7 +32,7 @@ type journal struct {
 	passes  int                  // number of first records that a sync log may carry
 	// Number of records that an earlier process had in flight; sent first.
 	resend  int
-	awaited []*record // the records whose callers wait for the leader
+	awaited []*record // the records that no call may see before the leader has confirmed them
 	notes   notes
 
 	inherited bool            // the records come from an earlier process; none was sent yet

@@ -76,7 +76,8 @@ func (lv *leaseView) leased(known func() bool) time.Duration {
 
 // leasedName reports whether a lease guarantees that name refers to ino. mu is held.
 func (lv *leaseView) leasedName(parent honeyant.Ino, name string, ino honeyant.Ino) bool {
-	if name == "." || name == ".." {
+	// The kernel would keep a put's name through its rename, and show the file too early.
+	if name == "." || name == ".." || IsPut(name) {
 		return false
 	}
 	if child, held := lv.held.child(parent, name); held {

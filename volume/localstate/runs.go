@@ -70,3 +70,25 @@ func (rs *runs) note(thread uint32, op meta.Op) {
 		r.made[r.next], r.next = n, (r.next+1)%runStart
 	}
 }
+
+// waiting says whether a local change waits until the leader has confirmed it.
+type waiting uint8
+
+const (
+	ifShared waiting = iota // if it may act as a lock in a directory that other machines use
+	always
+	never
+	// hidden: it does not wait, but the calls that could see it do.
+	hidden
+)
+
+// waitingOf decides that for a change that may act as a lock.
+func (rs *runs) waitingOf(thread uint32, op meta.Op) waiting {
+	if mk, ok := op.(*meta.Make); ok && IsPut(mk.Name) {
+		return never
+	}
+	if rs.bulk(thread, op) {
+		return ifShared
+	}
+	return always
+}

@@ -286,11 +286,14 @@ func (st *State) Yield() { st.mu.Yield() }
 
 // changeName is Do for an operation that may act as a lock (mayLock).
 func (st *State) changeName(ctx context.Context, s *session.Session, op meta.Op) (r meta.Reply, err error) {
+	if r, done, err := st.applier.finishPut(ctx, s, op); done {
+		return r, err
+	}
 	thread := ThreadOf(ctx)
-	isolated := !st.runs.bulk(thread, op)
-	r, done, err := st.applier.apply(ctx, s, op, isolated)
+	w := st.runs.waitingOf(thread, op)
+	r, done, err := st.applier.apply(ctx, s, op, w)
 	for n := 0; n < maxTakes && !done && !st.taker.crowded(op) && st.taker.takeFor(ctx, s, op); n++ {
-		r, done, err = st.applier.apply(ctx, s, op, isolated)
+		r, done, err = st.applier.apply(ctx, s, op, w)
 	}
 	if !done {
 		r, err = st.change(ctx, s, op)

@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/honeyant/honeyant/internal/door"
+	"github.com/honeyant/honeyant/meta/record"
 )
 
 // S3Record is the extended attribute that describes one content of a file to S3 clients.
@@ -89,7 +90,7 @@ func CopyAttributes(to, from *os.File) error {
 	}
 	value := make([]byte, 64<<10)
 	for name := range strings.SplitSeq(string(names[:n]), "\x00") {
-		if name == S3Record || !strings.HasPrefix(name, "user.") && name != "system.posix_acl_access" {
+		if name == S3Record || record.OwnXattr(name) || !strings.HasPrefix(name, "user.") && name != "system.posix_acl_access" {
 			continue
 		}
 		n, err := unix.Fgetxattr(int(from.Fd()), name, value)
