@@ -93,9 +93,10 @@ func (o *SweepViews) eval(tx *Tx) (Reply, error) {
 		}
 		return left > 0
 	})
+	var readers history.Finder
 	for _, k := range keys {
 		if table == record.TabSaved {
-			o.sweepSaved(tx, k)
+			o.sweepSaved(tx, &readers, k)
 		} else if !tx.has(record.ViewKey(o.Volume, history.PageBase(k))) {
 			tx.del(k)
 		}
@@ -118,10 +119,10 @@ func (o *SweepViews) eval(tx *Tx) (Reply, error) {
 // sweepSaved deletes a saved value unless a view still reads it. A view reads the first value saved
 // at or after its own base. So only the newest view that is not later than the value needs
 // checking.
-func (o *SweepViews) sweepSaved(tx *Tx, saved []byte) {
+func (o *SweepViews) sweepSaved(tx *Tx, readers *history.Finder, saved []byte) {
 	key, base := history.Split(saved)
 	_, id, _ := history.Owner(key)
-	reader, err := history.Newest(tx.base, o.Volume, id, base)
+	reader, err := readers.Newest(tx.base, o.Volume, id, base)
 	tx.fail(err)
 	needed := reader != 0
 	if needed && reader < base {

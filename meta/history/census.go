@@ -125,13 +125,16 @@ func (c *Tally) update(ctx context.Context, old *View) error {
 	if err != nil {
 		return err
 	}
-	wasMember := func(dir uint64) (bool, error) { return isMember(old.db, old.v, dir, old.Base) }
-	err = c.renamed(ctx, old, wasMember, func(was, _ honeyant.Ino) error { return c.remove(ctx, old, was) })
+	added := false
+	err = c.renamed(ctx, old, old.member, func(was, is honeyant.Ino) error {
+		added = added || is != 0
+		return c.remove(ctx, old, was)
+	})
 	if err != nil {
 		return err
 	}
 	stays := func(id uint64) (bool, error) { return c.members.has(id) && !c.walked.has(id), nil }
-	err = old.changed(ctx, record.TabInode, stays, func(key []byte) error {
+	err = old.changed(ctx, record.TabInode, stays, func(key, _ []byte) error {
 		_, ino, _ := Owner(key)
 		was, err1 := old.inode(honeyant.Ino(ino))
 		is, err2 := c.next.inode(honeyant.Ino(ino))
@@ -142,7 +145,7 @@ func (c *Tally) update(ctx context.Context, old *View) error {
 		c.count(is, true)
 		return nil
 	})
-	if err == nil {
+	if err == nil && added {
 		err = c.renamed(ctx, old, stays, func(_, is honeyant.Ino) error { return c.add(ctx, c.next, is) })
 	}
 	if old.Outside == 0 {
@@ -157,13 +160,17 @@ func (c *Tally) update(ctx context.Context, old *View) error {
 
 // renamed visits the names in some directories that lead to another inode now, or to none.
 func (c *Tally) renamed(ctx context.Context, old *View, in func(dir uint64) (bool, error), fn func(was, is honeyant.Ino) error) error {
-	return old.changed(ctx, record.TabDentry, in, func(key []byte) error {
-		was, err1 := old.entry(key)
+	return old.changed(ctx, record.TabDentry, in, func(key, saved []byte) error {
+		var d record.Dentry
+		var err1 error
+		if len(saved) > 0 {
+			err1 = wire.Unmarshal(saved[1:], d.Fields)
+		}
 		is, err2 := c.next.entry(key)
-		if err := cmp.Or(err1, err2); err != nil || was == is {
+		if err := cmp.Or(err1, err2); err != nil || d.Ino == is {
 			return err
 		}
-		return fn(was, is)
+		return fn(d.Ino, is)
 	})
 }
 
@@ -171,29 +178,30 @@ func (c *Tally) renamed(ctx context.Context, old *View, in func(dir uint64) (boo
 const changesAtOnce = 1024
 
 // changed visits the keys of a table that have changed since the view, if their owner is wanted.
-func (w *View) changed(ctx context.Context, table byte, wanted func(id uint64) (bool, error), fn func(key []byte) error) error {
+// saved is the Value that the view reads.
+func (w *View) changed(ctx context.Context, table byte, wanted func(id uint64) (bool, error), fn func(key, saved []byte) error) error {
 	all := prefix(record.VolumeKey(table, w.v, 0))
 	for from := all; ; {
-		var keys [][]byte
-		err := w.db.Scan(from, kv.PrefixEnd(all), func(k, _ []byte) bool {
+		var rows []row
+		err := w.db.Scan(from, kv.PrefixEnd(all), func(k, value []byte) bool {
 			if PageBase(k) >= w.Base {
-				key, _ := Split(k)
-				keys = append(keys, key)
+				key, base := Split(k)
+				rows = append(rows, row{key, bytes.Clone(value), base})
 			}
-			return len(keys) < changesAtOnce
+			return len(rows) < changesAtOnce
 		})
-		more := len(keys) == changesAtOnce
+		more := len(rows) == changesAtOnce
 		if more {
-			from = append(prefix(keys[len(keys)-1]), 1)
+			from = append(prefix(rows[len(rows)-1].key), 1)
 		}
-		for _, key := range slices.CompactFunc(keys, bytes.Equal) {
-			_, id, _ := Owner(key)
+		for _, r := range firstOfEach(rows) {
+			_, id, _ := Owner(r.key)
 			ok := err == nil && w.step(honeyant.Ino(id)).Name == ""
 			if ok {
 				ok, err = wanted(id)
 			}
 			if ok && err == nil {
-				err = fn(key)
+				err = fn(r.key, r.value)
 			}
 		}
 		if err = cmp.Or(err, ctx.Err()); err != nil || !more {
@@ -308,7 +316,7 @@ func (w *View) entry(key []byte) (honeyant.Ino, error) {
 // named reports whether a member of an earlier view had any name when this one was opened.
 func (w *View) named(ino honeyant.Ino) (bool, error) {
 	var i record.Inode
-	value, ok, err := w.past().Get(record.InoKey(record.TabInode, w.v, ino))
+	value, ok, err := w.walked(ino)
 	if ok {
 		err = wire.Unmarshal(value, i.Fields)
 	}
@@ -317,7 +325,7 @@ func (w *View) named(ino honeyant.Ino) (bool, error) {
 
 // inode reads an inode by its original number.
 func (w *View) inode(ino honeyant.Ino) (*record.Inode, error) {
-	value, ok, err := w.past().Get(record.InoKey(record.TabInode, w.v, ino))
+	value, ok, err := w.walked(ino)
 	if err != nil {
 		return nil, err
 	}

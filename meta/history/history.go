@@ -119,16 +119,20 @@ func (p Past) Get(key []byte) ([]byte, bool, error) {
 
 // Scan implements kv.Reader. The range must lie within one table. fn may read from p.
 func (p Past) Scan(lower, upper []byte, fn func(key, value []byte) bool) error {
-	return p.scan(lower, upper, 1, fn)
+	return p.scan(lower, upper, 1, firstPage, fn)
 }
 
 // ScanReverse implements kv.Reader.
 func (p Past) ScanReverse(lower, upper []byte, fn func(key, value []byte) bool) error {
-	return p.scan(lower, upper, -1, fn)
+	return p.scan(lower, upper, -1, firstPage, fn)
 }
 
-func (p Past) scan(lower, upper []byte, direction int, fn func(key, value []byte) bool) error {
-	for size := 4; bytes.Compare(lower, upper) < 0; size = min(4*size, 256) {
+// firstPage is small because most scans stop early.
+const firstPage = 4
+
+// scan reads pages that grow from size. fn may keep its arguments.
+func (p Past) scan(lower, upper []byte, direction, size int, fn func(key, value []byte) bool) error {
+	for ; bytes.Compare(lower, upper) < 0; size = min(4*size, 256) {
 		rows, last, err := p.page(lower, upper, direction, size)
 		if err != nil {
 			return err
@@ -185,5 +189,10 @@ func (p Past) page(lower, upper []byte, direction, size int) (rows []row, last [
 	})
 	rows = append(rows, slices.DeleteFunc(live, func(r row) bool { return beyond(r.key) })...)
 	slices.SortStableFunc(rows, func(a, b row) int { return direction * bytes.Compare(a.key, b.key) })
-	return slices.CompactFunc(rows, func(a, b row) bool { return bytes.Equal(a.key, b.key) }), last, err
+	return firstOfEach(rows), last, err
+}
+
+// firstOfEach keeps one row for each key.
+func firstOfEach(sorted []row) []row {
+	return slices.CompactFunc(sorted, func(a, b row) bool { return bytes.Equal(a.key, b.key) })
 }

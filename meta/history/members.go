@@ -1,6 +1,7 @@
 package history
 
 import (
+	"bytes"
 	"encoding/binary"
 	"maps"
 	"slices"
@@ -80,21 +81,41 @@ func pageHas(words []byte, id uint64) bool {
 	return false
 }
 
-func isMember(db kv.Reader, v honeyant.VolumeID, id, base uint64) (bool, error) {
-	words, _, err := db.Get(PageKey(v, id, base))
-	return pageHas(words, id), err
-}
-
 // Newest returns the base of the newest view up to limit that contains id, or 0.
 func Newest(db kv.Reader, v honeyant.VolumeID, id, limit uint64) (base uint64, err error) {
-	if member, err := isMember(db, v, id, limit); member || err != nil { // the usual case needs no scan
-		return limit, err
+	return new(Finder).Newest(db, v, id, limit)
+}
+
+// Finder is Newest for many adjacent IDs. The database must not change between its calls.
+type Finder struct {
+	key   []byte // of the newest page that may count
+	pages []row  // from there backwards
+	all   bool   // there is no earlier page
+}
+
+// Newest is the function of that name.
+func (f *Finder) Newest(db kv.Reader, v honeyant.VolumeID, id, limit uint64) (base uint64, err error) {
+	if key := PageKey(v, id, limit); !bytes.Equal(key, f.key) {
+		words, _, err := db.Get(key) // the usual case needs no scan
+		if err != nil {
+			return 0, err
+		}
+		*f = Finder{key: key, pages: []row{{value: words, base: limit}}}
 	}
-	err = db.ScanReverse(PageKey(v, id, 0), PageKey(v, id, limit), func(k, words []byte) bool {
-		if pageHas(words, id) {
+	for _, p := range f.pages {
+		if pageHas(p.value, id) {
+			return p.base, nil
+		}
+	}
+	if f.all {
+		return 0, nil
+	}
+	err = db.ScanReverse(PageKey(v, id, 0), PageKey(v, id, f.pages[len(f.pages)-1].base), func(k, words []byte) bool {
+		if f.pages = append(f.pages, row{value: bytes.Clone(words), base: PageBase(k)}); pageHas(words, id) {
 			base = PageBase(k)
 		}
 		return base == 0
 	})
+	f.all = base == 0 && err == nil
 	return base, err
 }

@@ -12,11 +12,13 @@ import (
 )
 
 // View reads a snapshot as if it were a stored tree, with inode numbers and data IDs offset by its
-// base.
+// base. Not safe for concurrent use.
 type View struct {
 	record.View
 	db kv.Reader
 	v  honeyant.VolumeID
+
+	recent recent
 }
 
 // Find returns the view that a number belongs to. If there is none, the result is empty.
@@ -61,7 +63,7 @@ func (w *View) step(dir honeyant.Ino) record.Step {
 func (w *View) offset(key []byte) (offset uint64, member bool, err error) {
 	_, id, _ := Owner(key)
 	for _, offset := range []uint64{w.Base, w.Base - record.LinkRoot} {
-		if member, err := isMember(w.db, w.v, id-offset, w.Base); member || err != nil {
+		if member, err := w.member(id - offset); member || err != nil {
 			return offset, member, err
 		}
 	}
@@ -83,7 +85,7 @@ func (w *View) Get(key []byte) ([]byte, bool, error) {
 		return nil, false, err
 	}
 	key = shift(key, -offset)
-	value, ok, err := w.past().Get(key)
+	value, ok, err := w.original(key)
 	if !ok || err != nil {
 		return nil, false, err
 	}
@@ -102,7 +104,8 @@ func (w *View) ScanReverse(lower, upper []byte, fn func(key, value []byte) bool)
 
 func (w *View) scan(lower, upper []byte, direction int, fn func(key, value []byte) bool) error {
 	offset, _, damaged := w.offset(lower)
-	err := w.past().scan(shift(lower, -offset), shift(upper, -offset), direction, func(key, value []byte) bool {
+	err := w.past().scan(shift(lower, -offset), shift(upper, -offset), direction, firstPage, func(key, value []byte) bool {
+		w.recent.listed(key, value)
 		value, ok, err := w.translate(key, value)
 		damaged = cmp.Or(damaged, err)
 		return damaged == nil && (!ok || fn(shift(key, offset), value))
