@@ -51,6 +51,9 @@ func (f forDocker) Keep(name string, c syscall.Conn) error {
 	return f.Table.Keep(name, c)
 }
 
+// Away implements docker.Holder.
+func (f forDocker) Away() { mounts.Away(f.Table) }
+
 // tellingDocker makes the driver follow a command that changes the mounts.
 func tellingDocker(driver *docker.Plugin, m admin.Method) admin.Method {
 	return func(ctx context.Context, params json.RawMessage) (any, error) {

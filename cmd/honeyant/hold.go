@@ -4,6 +4,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"os"
@@ -18,6 +19,7 @@ import (
 	"github.com/honeyant/honeyant/dist"
 	"github.com/honeyant/honeyant/frontend/fuse"
 	"github.com/honeyant/honeyant/frontend/fuse/holder"
+	"github.com/honeyant/honeyant/internal/daemon/docker"
 	"github.com/honeyant/honeyant/internal/host/memcap"
 )
 
@@ -37,8 +39,17 @@ func hold(ctx context.Context, dir string) error {
 	signal.Notify(quit, syscall.SIGTERM, syscall.SIGINT, syscall.SIGHUP)
 	defer signal.Stop(quit)
 	memcap.ReleaseText()
-	return holder.Serve(context.WithoutCancel(ctx), dir,
-		holder.Options{Abort: fuse.Abort, Plug: fuse.Plug, Quit: quit, Log: slog.New(slog.NewTextHandler(os.Stderr, nil))})
+	ctx = context.WithoutCancel(ctx)
+	orphaned := false // the engine is left without its driver
+	meanwhile := func(ctx context.Context, kept map[string]*os.File) {
+		orphaned = docker.Meanwhile(ctx, dir, "/run", kept) && context.Cause(ctx) == holder.ErrLetGo
+	}
+	err := holder.Serve(ctx, dir,
+		holder.Options{Abort: fuse.Abort, Plug: fuse.Plug, Meanwhile: meanwhile, Quit: quit, Log: slog.New(slog.NewTextHandler(os.Stderr, nil))})
+	if orphaned {
+		err = errors.Join(err, startStandIn(ctx))
+	}
+	return err
 }
 
 // holderUnits begins the names of the holders' units. dist/honeyant-holder.conf applies to them.

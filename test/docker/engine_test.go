@@ -16,6 +16,7 @@ import (
 func (s *site) unused() {
 	m := s.three
 	m.docker("volume ls") // it has the driver from now on
+	s.unusedInARestart(m)
 	m.Stop()
 	s.colony.Until(limit, "the stand-in", func() bool { return m.has(pluginSocket) })
 	m.docker("volume create hidden")
@@ -35,6 +36,40 @@ func (s *site) unused() {
 	m.docker("volume rm hidden")
 	s.want("without the local volume", m.docker("volume inspect -f {{.Driver}} hidden"), "honeyant")
 	m.docker("volume rm hidden")
+}
+
+// unusedInARestart starts no daemon until the engine has had its answers.
+func (s *site) unusedInARestart(m *machine) {
+	elsewhere := volumes.New("", admin.NewClient(s.one.Dir))
+	_, err := elsewhere.Create(s.Context(), "theirs", volumes.Options{})
+	s.colony.Must(err)
+	s.colony.Until(limit, "the new name", func() bool {
+		names, _ := m.try("cat", "/run/docker/plugins/honeyant.names")
+		return strings.Contains(names, "theirs")
+	})
+	leave := func() {
+		if m.Signal(syscall.SIGHUP); !m.Exited(limit) {
+			s.Fatal("the daemon does not end")
+		}
+	}
+	for _, end := range []func(){m.Crash, leave} {
+		end()
+		m.docker("run --rm -v own:/d", "true")
+		m.docker("volume ls")
+		m.docker("volume rm own")
+		m.Start()
+		s.want("the mount has outlived the daemon", m.do("ls", m.volume("")), "theirs")
+	}
+	leave()
+	driver := make(chan string)
+	go func() {
+		out, _ := m.try("docker", "volume", "inspect", "-f", "{{.Driver}}", "theirs")
+		driver <- out
+	}()
+	s.colony.Until(limit, "a call that waits", func() bool { return len(m.calls()) == 1 })
+	m.Start()
+	s.want("a volume of the colony", <-driver, "honeyant")
+	m.docker("volume rm theirs")
 }
 
 // calls returns the connections to the driver's socket, by inode.

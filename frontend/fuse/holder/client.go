@@ -149,6 +149,12 @@ func (c *Client) Wait(ctx context.Context) error {
 	})
 }
 
+// Away starts Options.Meanwhile before this daemon has exited.
+func (c *Client) Away() error {
+	_, err := c.ask(message{Do: doAway}, nil, nil)
+	return err
+}
+
 // Leave tells the holder that this daemon is exiting and that another will follow.
 func (c *Client) Leave() error {
 	_, err := c.ask(message{Do: doLeave}, nil, nil)

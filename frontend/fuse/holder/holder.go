@@ -52,6 +52,7 @@ const (
 	doServe  = "serve"  // a daemon serves the mounts
 	doPlug   = "plug"   // fill the ring entries of a mount
 	doNotify = "notify" // write the notifications that arrive on the attached socket
+	doAway   = "away"   // the daemon has stopped serving the kept descriptors
 	doLeave  = "leave"  // another daemon will follow
 	doEnd    = "end"    // release everything
 	isHeld   = "held"
@@ -70,6 +71,9 @@ type Options struct {
 	Abort func(connection uint32) error
 	// Plug sends depth requests to a mount from each CPU, without waiting for the answers.
 	Plug func(path string, cpus []int, depth int)
+	// Meanwhile may serve the descriptors under KeptPrefix, and add to them, while no daemon does.
+	// It returns when ctx ends. May be nil.
+	Meanwhile func(ctx context.Context, kept map[string]*os.File)
 	// Quit delivers signals to exit, such as SIGTERM. They are ignored while a daemon is connected:
 	// that daemon ends the holder once it has flushed and unmounted.
 	Quit <-chan os.Signal
@@ -92,6 +96,8 @@ type custody struct {
 	expected bool      // the daemon sent doLeave
 	outlive  bool      // another daemon can resume even without doLeave
 	since    time.Time // since when no daemon serves; zero while one does
+
+	giveBack func(why error) // ends Options.Meanwhile; nil unless that runs
 }
 
 // Serve holds the descriptors that the daemon of dir hands over. It returns when it has neither
@@ -130,7 +136,7 @@ func (c *custody) run(ctx context.Context, l *net.UnixListener) error {
 	idle := time.NewTimer(dieAfter)
 	for {
 		var late <-chan time.Time
-		if !c.since.IsZero() && len(c.held) > 0 {
+		if !c.since.IsZero() && !c.empty() {
 			late = time.After(time.Until(c.since.Add(c.o.Patience)))
 		}
 		select {
@@ -142,7 +148,7 @@ func (c *custody) run(ctx context.Context, l *net.UnixListener) error {
 			}
 			c.o.Log.Info("asked to end, but a daemon serves the mounts: staying until it stops")
 		case <-idle.C:
-			if c.daemon == nil && len(c.held) == 0 {
+			if c.daemon == nil && c.empty() {
 				return ErrNoDaemon
 			}
 		case <-late:
@@ -151,7 +157,7 @@ func (c *custody) run(ctx context.Context, l *net.UnixListener) error {
 		case e := <-events:
 			c.take(e)
 		}
-		if c.daemon == nil && len(c.held) == 0 && !c.since.IsZero() {
+		if c.daemon == nil && c.empty() && !c.since.IsZero() {
 			return nil
 		}
 	}
@@ -190,6 +196,7 @@ func (c *custody) take(e event) {
 	answer := message{Do: isDone}
 	switch e.Do {
 	case doTake:
+		c.reclaim(nil)
 		c.daemon, answer.Left, c.expected = e.from, c.expected, false
 		for name, h := range c.held {
 			if err := send(e.from, message{Do: isHeld, Name: name, Connection: h.connection}, h.file); err != nil {
@@ -216,6 +223,8 @@ func (c *custody) take(e event) {
 		if err := c.notify(e); err != nil {
 			answer.Error = err.Error()
 		}
+	case doAway:
+		c.lend()
 	case doLeave:
 		c.expected = true
 	case doEnd:
@@ -234,6 +243,8 @@ func (c *custody) gone() {
 	}
 	if !c.expected && !c.outlive {
 		c.letGo()
+	} else {
+		c.lend()
 	}
 }
 
@@ -255,6 +266,7 @@ func (c *custody) drop(name string) {
 
 // letGo aborts all connections. Closing is not enough: a hung daemon may still have them open.
 func (c *custody) letGo() {
+	c.reclaim(ErrLetGo)
 	for name, h := range c.held {
 		c.abort(name, h)
 		c.drop(name)

@@ -20,13 +20,21 @@ type running struct {
 	quit    chan os.Signal
 	done    chan error
 	aborted atomic.Int32
+	lent    chan map[string]*os.File // to Meanwhile
+	ends    chan error               // why that ended
 }
 
 func serve(t *testing.T, dir string) *running {
-	r := &running{quit: make(chan os.Signal), done: make(chan error, 1)}
+	r := &running{quit: make(chan os.Signal), done: make(chan error, 1), lent: make(chan map[string]*os.File, 9), ends: make(chan error, 9)}
+	meanwhile := func(ctx context.Context, kept map[string]*os.File) {
+		r.lent <- kept
+		<-ctx.Done()
+		kept["call"], _ = os.Open(os.DevNull)
+		r.ends <- context.Cause(ctx)
+	}
 	abort := func(uint32) error { r.aborted.Add(1); return nil }
 	go func() {
-		r.done <- Serve(t.Context(), dir, Options{Abort: abort, Quit: r.quit, Log: slog.New(slog.DiscardHandler)})
+		r.done <- Serve(t.Context(), dir, Options{Abort: abort, Meanwhile: meanwhile, Quit: r.quit, Log: slog.New(slog.DiscardHandler)})
 	}()
 	return r
 }
@@ -172,4 +180,28 @@ func TestDeadHolderIsReplaced(t *testing.T) {
 	}
 	must(t, c.Close()) // a crash; it waits for the replacement
 	takeOver(t, dir)
+}
+
+func TestWhatIsKeptIsServedBetweenDaemons(t *testing.T) {
+	dir := t.TempDir()
+	r := serve(t, dir)
+	c := holdPipe(t, dir)
+	must(t, c.Hold(KeptPrefix+"socket", 0, os.Stdin))
+	must(t, c.Away())
+	if kept := <-r.lent; len(kept) != 1 || kept["socket"] == nil {
+		t.Errorf("lent: %v", kept)
+	}
+	first := c
+	c, left, err := Connect(dir)
+	must(t, err)
+	must(t, first.Close())
+	if why := <-r.ends; why == ErrLetGo || len(left.Held) != 3 {
+		t.Errorf("%v; the next daemon gets %v", why, left.Held)
+	}
+	must(t, c.Close()) // a crash
+	<-r.lent
+	r.quit <- syscall.SIGTERM
+	if must(t, r.ended(t)); <-r.ends != ErrLetGo {
+		t.Error("it is not told that no daemon follows")
+	}
 }

@@ -22,6 +22,7 @@ import (
 type Holder interface {
 	Keep(name string, c syscall.Conn) error
 	Drop(name string)
+	Away() // this daemon has stopped answering; see Meanwhile
 }
 
 // Names at the holder (doc/format/ledger.md).

@@ -16,59 +16,14 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"golang.org/x/sys/unix"
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/host/socket"
 	"github.com/honeyant/honeyant/internal/records/volumes"
 )
-
-// shelf is a holder in this process.
-type shelf struct {
-	mu    sync.Mutex
-	files map[string]*os.File
-}
-
-func duplicate(c syscall.Conn) (file *os.File) {
-	raw, _ := c.SyscallConn()
-	_ = raw.Control(func(fd uintptr) {
-		copied, _ := unix.FcntlInt(fd, unix.F_DUPFD_CLOEXEC, 0)
-		file = os.NewFile(uintptr(copied), "kept")
-	})
-	return file
-}
-
-func (s *shelf) Keep(name string, c syscall.Conn) error {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.files == nil {
-		s.files = map[string]*os.File{}
-	}
-	s.files[name] = duplicate(c)
-	return nil
-}
-
-func (s *shelf) Drop(name string) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.files[name].Close()
-	delete(s.files, name)
-}
-
-func (s *shelf) copies() map[string]*os.File {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	all := map[string]*os.File{}
-	for name, file := range s.files {
-		all[name] = duplicate(file)
-	}
-	return all
-}
 
 func (s *shelf) names() []string {
 	s.mu.Lock()
@@ -83,6 +38,8 @@ type site struct {
 	Daemon
 	dir, run string
 	holder   shelf
+	stamp    string
+	listed   []volumes.Volume
 	away     atomic.Bool
 	waiting  atomic.Int32 // calls to the colony while it is away
 	standIns chan error   // their ends
@@ -90,7 +47,7 @@ type site struct {
 
 func newSite(t *testing.T) *site {
 	t.Chdir(t.TempDir()) // a socket's path must be short
-	s := &site{T: t, dir: t.TempDir(), run: ".", standIns: make(chan error, 9)}
+	s := &site{T: t, dir: t.TempDir(), run: ".", holder: shelf{files: map[string]*os.File{}}, standIns: make(chan error, 9)}
 	if err := os.WriteFile(enginePID, fmt.Append(nil, os.Getpid()), 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -104,8 +61,13 @@ func (s *site) Call(ctx context.Context, _ string, params, result any) error {
 		<-ctx.Done()
 		return honeyant.Unavailable
 	}
-	if v, ok := result.(*volumes.Volume); ok {
-		v.Name = params.(volumes.Request).Name
+	switch result := result.(type) {
+	case *volumes.Volume:
+		result.Name = params.(volumes.Request).Name
+	case *string:
+		*result = s.stamp
+	case *[]volumes.Volume:
+		*result = slices.Clone(s.listed)
 	}
 	return nil
 }
@@ -255,7 +217,7 @@ func TestAnEngineWithoutVolumesDoesNotWaitForTheColony(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		mounted, unheard := true, time.Duration(0)
 		o := Options{Dir: s.dir, Daemon: s, Log: slog.New(slog.DiscardHandler), Mount: func(string) (string, bool) { return "/srv", mounted }}
-		p := &Plugin{driver: newDriver(o, ""), host: Host{Unheard: func() time.Duration { return unheard }}}
+		p := &Plugin{run: s.run, driver: newDriver(o, ""), host: Host{Unheard: func() time.Duration { return unheard }}}
 		takes := func(when, call, name string, want time.Duration) {
 			t.Helper()
 			began := time.Now()

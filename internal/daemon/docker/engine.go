@@ -23,6 +23,7 @@ import (
 const (
 	pluginSocket = "docker/plugins/honeyant.sock"
 	pluginLock   = "docker/plugins/honeyant.lock"
+	pluginNames  = "docker/plugins/honeyant.names"
 	engineSocket = "docker.sock"
 	enginePID    = "docker.pid"
 )

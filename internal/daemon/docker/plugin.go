@@ -48,6 +48,7 @@ type Plugin struct {
 	cancel    context.CancelCauseFunc // the calls
 	held      bool                    // the holder has the socket
 	greeted   time.Time               // when the engine that knows the driver wrote its PID
+	names     names
 	complaint string
 }
 
@@ -114,6 +115,7 @@ func (p *Plugin) keep(ctx context.Context) {
 		case <-worker.After(lookEvery):
 			if p.server != nil {
 				p.missing.Add(1)
+				p.followNames(ctx)
 				p.greet(ctx)
 				if looks++; looks%sweepEvery == 1 {
 					p.driver.sweep(ctx)
@@ -124,19 +126,25 @@ func (p *Plugin) keep(ctx context.Context) {
 	p.retire(context.Cause(ctx))
 }
 
-// ServeHTTP spares an engine without volumes of the colony the wait for a colony that is away. The
-// engine asks every driver before it lists volumes or makes one of its own.
+// ServeHTTP spares an engine without volumes of the colony the wait for a colony that is away.
 func (p *Plugin) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	ctx, cancel := r.Context(), context.CancelFunc(func() {})
 	if (r.URL.Path == getCall || r.URL.Path == listCall) && p.driver.unused() {
-		away := p.host.Unheard()
-		if _, mounted := p.driver.Mount(""); !mounted {
-			away = max(away, time.Duration(p.missing.Load())*lookEvery)
+		switch name, ours, known := subject(p.run, r); {
+		case ours: // the engine must not make a local one
+			p.driver.warn(name, p.driver.notes.change(name, func(*note) {}))
+		case known:
+			ctx, cancel = p.whileHere(ctx)
+		default:
+			away := p.host.Unheard()
+			if _, mounted := p.driver.Mount(""); !mounted {
+				away = max(away, time.Duration(p.missing.Load())*lookEvery)
+			}
+			ctx, cancel = context.WithTimeout(ctx, namePatience-away)
 		}
-		ctx, cancel := context.WithTimeout(r.Context(), namePatience-away)
-		defer cancel()
-		r = r.WithContext(ctx)
 	}
-	p.driver.ServeHTTP(w, r)
+	defer cancel()
+	p.driver.ServeHTTP(w, r.WithContext(ctx))
 }
 
 // offer listens, also again if somebody has cleaned the engine's directory.
@@ -178,6 +186,7 @@ func (p *Plugin) listen(path string) (err error) {
 			p.held = true
 		}
 	} else {
+		p.forgetNames()                      // nobody knows their age
 		ln, _, err = listenAt(path, ".1", 0) // in place of a killed daemon's socket, or a stand-in's
 	}
 	if err != nil {
@@ -219,6 +228,14 @@ func newServer(h http.Handler) *http.Server {
 	return s
 }
 
+func shutDown(s *http.Server) {
+	ctx, cancel := context.WithTimeout(context.Background(), endCalls)
+	defer cancel()
+	if s.Shutdown(ctx) != nil {
+		_ = s.Close() // nothing is buffered
+	}
+}
+
 // retire withdraws the driver. If no daemon follows, an engine without volumes gets a stand-in.
 func (p *Plugin) retire(why error) {
 	wanted := p.server != nil && why != errLeaving && p.host.StandIn != nil
@@ -238,12 +255,11 @@ func (p *Plugin) withdraw(why error) {
 		if why != errLeaving || !p.held {
 			_ = os.Remove(filepath.Join(p.run, pluginSocket)) // it may be gone
 			p.host.Holder.Drop(socketName)
+			p.forgetNames()
 		}
 		p.cancel(why)
-		ctx, cancel := context.WithTimeout(context.Background(), endCalls)
-		defer cancel()
-		if p.server.Shutdown(ctx) != nil {
-			_ = p.server.Close() // nothing is buffered
+		if shutDown(p.server); why == errLeaving && p.held {
+			p.host.Holder.Away()
 		}
 	}
 	if p.lock != nil {

@@ -19,7 +19,7 @@ func TestTheSocketFollowsTheMount(t *testing.T) {
 	var mounted atomic.Bool
 	begin := func() *Plugin {
 		mount := func(string) (string, bool) { return map[bool]string{true: "/srv/colony"}[mounted.Load()], true }
-		p := start(newDriver(Options{Dir: t.TempDir(), Mount: mount, Log: slog.New(slog.DiscardHandler)}, ""), Host{Holder: &shelf{}}, run)
+		p := start(newDriver(Options{Dir: t.TempDir(), Mount: mount, Log: slog.New(slog.DiscardHandler)}, ""), Host{Holder: &shelf{files: map[string]*os.File{}}, Unheard: func() time.Duration { return 0 }}, run)
 		t.Cleanup(p.Close)
 		return p
 	}

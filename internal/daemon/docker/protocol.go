@@ -46,6 +46,12 @@ const (
 	listCall = "/VolumeDriver.List"
 )
 
+// introductions are the answers with which an engine loads the driver.
+var introductions = map[string]reply{
+	"/Plugin.Activate":           {Implements: []string{"VolumeDriver"}},
+	"/VolumeDriver.Capabilities": {Capabilities: map[string]string{"Scope": "global"}},
+}
+
 // anonymous matches the random names of volumes that nobody has named.
 var anonymous = regexp.MustCompile(`^[0-9a-f]{64}$`)
 
@@ -91,11 +97,10 @@ func respond(w http.ResponseWriter, answer reply, err error) {
 }
 
 func (d *driver) answer(ctx context.Context, call string, req request) (r reply, err error) {
+	if r, ok := introductions[call]; ok {
+		return r, nil
+	}
 	switch call {
-	case "/Plugin.Activate":
-		r.Implements = []string{"VolumeDriver"}
-	case "/VolumeDriver.Capabilities":
-		r.Capabilities = map[string]string{"Scope": "global"}
 	case "/VolumeDriver.Create":
 		err = d.create(ctx, req.Name, req.Opts)
 	case "/VolumeDriver.Remove":

@@ -3,6 +3,7 @@ package docker
 import (
 	"context"
 	"errors"
+	"net"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -24,6 +25,7 @@ func StandIn(ctx context.Context, run string) error {
 	if engine == 0 {
 		return nil
 	}
+	removeDead(path)
 	ln, own, err := listenAt(path, ".2", unix.RENAME_NOREPLACE)
 	if errors.Is(err, os.ErrExist) {
 		return nil
@@ -48,4 +50,23 @@ func StandIn(ctx context.Context, run string) error {
 			return os.Remove(path)
 		}
 	}
+}
+
+// removeDead removes the socket that a holder has let go. It leaves one that a daemon has just put
+// in its place.
+func removeDead(path string) {
+	if aside := path + ".3"; refuses(path) && os.Rename(path, aside) == nil {
+		if !refuses(aside) {
+			_ = os.Link(aside, path) // if it fails, the daemon listens again
+		}
+		_ = os.Remove(aside) // the next rename replaces it
+	}
+}
+
+func refuses(socket string) bool {
+	conn, err := net.Dial("unix", socket)
+	if err == nil {
+		_ = conn.Close() // nothing is written
+	}
+	return errors.Is(err, unix.ECONNREFUSED)
 }

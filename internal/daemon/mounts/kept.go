@@ -6,10 +6,9 @@ import (
 	"syscall"
 
 	"golang.org/x/sys/unix"
-)
 
-// keptPrefix begins the names of what the holder keeps for other parts of the daemon.
-const keptPrefix = "kept:"
+	"github.com/honeyant/honeyant/frontend/fuse/holder"
+)
 
 // Keep gives the holder a copy of a socket, which then lasts as long as the mounts.
 func (m *Table) Keep(name string, c syscall.Conn) error {
@@ -27,13 +26,20 @@ func (m *Table) Keep(name string, c syscall.Conn) error {
 	}
 	file := os.NewFile(uintptr(copied), name)
 	defer file.Close()
-	return client.Hold(keptPrefix+name, 0, file)
+	return client.Hold(holder.KeptPrefix+name, 0, file)
 }
 
 // Drop undoes Keep.
 func (m *Table) Drop(name string) {
 	if client := m.outliving.client(); client != nil {
-		_ = client.Drop(keptPrefix + name) // a holder that does not answer is replaced
+		_ = client.Drop(holder.KeptPrefix + name) // a holder that does not answer is replaced
+	}
+}
+
+// Away tells the holder that this daemon has stopped serving what it gave to Keep.
+func Away(m *Table) {
+	if client := m.outliving.client(); client != nil {
+		_ = client.Away() // an older holder only keeps
 	}
 }
 

@@ -80,7 +80,7 @@ func (m *Table) findLeft() {
 	requests := map[string]*os.File{}
 	for _, h := range found.Held {
 		requests[h.Name] = h.File
-		if name, ok := strings.CutPrefix(h.Name, keptPrefix); ok {
+		if name, ok := strings.CutPrefix(h.Name, holder.KeptPrefix); ok {
 			o.kept[name] = h.File
 		}
 		switch h.Name {

@@ -63,6 +63,12 @@ func (c *Client) List(ctx context.Context) (all []Volume, err error) {
 	return all, nil
 }
 
+// Stamp returns a text that changes when a command makes a volume. It is cheaper than List.
+func (c *Client) Stamp(ctx context.Context) (stamp string, err error) {
+	err = c.daemon.Call(ctx, "volumes.stamp", nil, &stamp)
+	return stamp, err
+}
+
 func (c *Client) one(ctx context.Context, method string, req Request) (v Volume, err error) {
 	if err := c.daemon.Call(ctx, method, req, &v); err != nil {
 		return Volume{}, err

@@ -1,0 +1,107 @@
+package docker
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"io"
+	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/honeyant/honeyant/config"
+	"github.com/honeyant/honeyant/internal/records/volumes"
+	"github.com/honeyant/honeyant/internal/util/wait"
+)
+
+// The engine asks every driver before it lists volumes or makes one of its own. While it has no
+// volume of the colony, the file pluginNames has the colony's. Calls about other names then need
+// not wait for a colony or a daemon that is away.
+
+const (
+	silence   = 2 * time.Second  // without a leader's answer; heartbeats go out each second
+	listEvery = 10 * time.Minute // for the volumes that appear without a new stamp
+)
+
+// names keeps the file up to date.
+type names struct {
+	stamp  string
+	listed time.Time // zero: the file is not this daemon's
+}
+
+// followNames leaves the file as it is while the colony is away.
+func (p *Plugin) followNames(ctx context.Context) {
+	path := filepath.Join(p.run, pluginNames)
+	if p.away() {
+		return
+	}
+	if !p.driver.unused() || runningEngine(p.run) == 0 {
+		p.forgetNames()
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, askPatience)
+	defer cancel()
+	err := p.driver.once(func(_ string, c *volumes.Client) error {
+		stamp, err := c.Stamp(ctx)
+		if err != nil || stamp == p.names.stamp && time.Since(p.names.listed) < listEvery {
+			return err
+		}
+		all, err := c.List(ctx)
+		if err != nil {
+			return err
+		}
+		var text []byte
+		for _, v := range all {
+			text = append(append(text, v.Name...), '\n')
+		}
+		if err = config.WriteFile(path, text, 0o600); err != nil {
+			p.forgetNames()
+			return err
+		}
+		p.names = names{stamp, time.Now()}
+		return nil
+	})
+	if err != nil {
+		p.driver.Log.Debug("docker: cannot note the names of the volumes", "error", err)
+	}
+}
+
+func (p *Plugin) forgetNames() {
+	_ = os.Remove(filepath.Join(p.run, pluginNames)) // it may be gone
+	p.names = names{}
+}
+
+func (p *Plugin) away() bool {
+	_, mounted := p.driver.Mount("")
+	return !mounted || p.host.Unheard() >= silence
+}
+
+// subject returns the name that a Get asks for, and whether the colony had it. known is false if
+// there is no telling. A List is about no volume of the colony.
+func subject(run string, r *http.Request) (name string, ours, known bool) {
+	text, err := os.ReadFile(filepath.Join(run, pluginNames))
+	if err != nil || r.URL.Path == listCall {
+		return "", false, err == nil
+	}
+	body, err := io.ReadAll(io.LimitReader(r.Body, maxRequest))
+	r.Body = io.NopCloser(bytes.NewReader(body))
+	var req request
+	if err != nil || json.Unmarshal(body, &req) != nil {
+		return "", false, false
+	}
+	return req.Name, slices.Contains(strings.Fields(string(text)), req.Name), true
+}
+
+// whileHere returns a context that ends as soon as the colony is away.
+func (p *Plugin) whileHere(ctx context.Context) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancel(ctx)
+	go func() {
+		defer cancel()
+		for !p.away() && wait.For(ctx, pollEvery) == nil {
+		}
+	}()
+	return ctx, cancel
+}

@@ -1,0 +1,37 @@
+package commands
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/json"
+
+	"github.com/honeyant/honeyant/admin"
+	"github.com/honeyant/honeyant/internal/util/feature"
+	"github.com/honeyant/honeyant/meta"
+)
+
+// settingStamp changes with each new volume. Reading it recalls no lease, unlike a list.
+const settingStamp = "volumes_stamp"
+
+func (vc *volumeCommands) stamp(ctx context.Context, _ admin.None) (string, error) {
+	if err := meta.NeedLevel(vc.owners.level(), feature.VolumeUsers); err != nil {
+		return "", err
+	}
+	r, err := meta.Do(ctx, vc.meta, &meta.GetSetting{Name: settingStamp})
+	if err != nil {
+		return "", err
+	}
+	return string(r.Value), nil
+}
+
+// stamping changes the stamp after a command that makes a volume.
+func (vc *volumeCommands) stamping(m admin.Method) admin.Method {
+	return func(ctx context.Context, params json.RawMessage) (any, error) {
+		result, err := m(ctx, params)
+		if err == nil && vc.owners.level() >= feature.VolumeUsers {
+			// The volume exists anyway, and readers also list now and then.
+			_, _ = vc.meta.Do(ctx, &meta.PutSetting{Name: settingStamp, Value: []byte(rand.Text())})
+		}
+		return result, err
+	}
+}
