@@ -89,21 +89,33 @@ demo: bin/honeyant-demo ## minutes | a colony of three here: copy files in, kill
 
 ##@ Tests: what to run when
 
-# These are slow to compile or to run.
-more-packages = ./advice/... ./backup ./bench/... ./clustertest ./clustertest/promises ./cmd/... ./fleet ./frontend/... \
-  ./gateway/... ./internal/deploy/... ./internal/desk/... ./maintenance ./snapshot ./test/... ./transfer ./vm/...
+# make test runs these. With an empty build cache it may take 9 minutes of processor time, and
+# compiling what the simulations need takes 5 of them. make test-more runs all other packages.
+core-packages = . ./chunk ./consensus ./kv ./meta ./meta/acl ./meta/filelock ./meta/history ./meta/lease ./meta/metatest \
+  ./meta/shadow ./replica ./rpc/... ./volume ./volume/dirty ./volume/extents ./volume/locks ./volume/readcache \
+  ./clustertest/internal/years ./test/roundtrips
+
+# It also runs these slow tests of the core.
+slow-tests = FuzzEval $(addprefix Test,AppendsInTurns AttrsAreKeptOverCommits ChainsInACircle ClosedBytesAreWaitedFor \
+  CountingUnderLocks CrashAmidConcurrentWork CrashAmidUpkeep CrashWhileInstalling CrashWhileRestoring EvictionLosesNoChange \
+  LargeDirectoryIsTakenInParts LeasesAreHeldWhereTheyAreCounted LocksHoldNoFlushUp ManyFilesOverASlowLink ManyTinyChunks \
+  NodeLostInTheMiddle OldExtentsAreIndexed RelayBetweenEncodings SlowLinksAreKeptBusy SuiteOneVolume SuiteOnLocalDisk \
+  SyncPassesAnEviction WalkOverWhatWasLetGo)
+slow = ($(subst $() ,|,$(slow-tests)))
+SHORT = $(TEST) -short -timeout $(PATIENCE)
 
 # TESTFLAGS go to go test. PATIENCE limits one package: the slowest takes minutes of processor
 # time, which may be half an hour on a machine that has other work.
 PACKAGES ?= ./...
 PATIENCE ?= 45m
-test: PACKAGES = $$($(GO) list ./... | grep -vxFf <($(GO) list $(more-packages)))
-test: ## 5 min | after every change: the file system, its stores and its daemon
-	$(TEST) -short -timeout $(PATIENCE) $(TESTFLAGS) $(PACKAGES)
+test: PACKAGES = $(core-packages)
+test: ## 3 min | after every change: the file system, its stores and a few simulated years
+	@$(SHORT) -skip '^$(slow)$$' $(TESTFLAGS) $(PACKAGES)
 
 # It takes PATIENCE and TESTFLAGS.
-test-more: ## minutes | before a merge: front ends, gateway, commands, backups, simulations
-	$(TEST) -short -timeout $(PATIENCE) $(TESTFLAGS) $(more-packages)
+test-more: ## minutes | before a merge: daemon, front ends, gateway, commands, slow tests
+	@$(SHORT) -skip '^$(slow)$$' $(TESTFLAGS) $$($(GO) list ./... | grep -vxFf <($(GO) list $(core-packages)))
+	@$(SHORT) -run '^$(slow)$$' $(TESTFLAGS) $$(grep -rlE --include '*_test.go' '^func $(slow)\(' . | sed 's|/[^/]*$$||' | sort -u)
 
 # make lint vets. A compiler that collects less garbage needs a quarter less time.
 test test-more: GOFLAGS += -vet=off '-toolexec=env GOGC=400'
