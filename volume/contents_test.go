@@ -2,9 +2,11 @@ package volume_test
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -372,4 +374,84 @@ func openAndUnlink(t *testing.T, v *volume.Volume, dir honeyant.Ino, rng *rand.R
 			ended(f.Release(bg, 0))
 		}
 	}
+}
+
+// One reply has all that a program asks about a name, and none of it outlives a change.
+func TestLookupBringsTheDetails(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := synclogtest.NewCluster(t, 1, 1<<30)
+		w := c.Open(t, nil)
+		dir := mkdir(t, w, honeyant.RootIno, "d")
+		if _, err := w.Make(bg, volume.NewNode{Parent: honeyant.RootIno, Name: "link", Mode: honeyant.ModeSymlink, Target: "d/f"}); err != nil {
+			t.Fatal(err)
+		}
+		ino := makeFile(t, w, dir, "f", nil)
+		v, s := c.OpenLeased(t, nil)
+		if target, err := v.ReadLink(bg, lookup(t, v, honeyant.RootIno, "link").Ino); target != "d/f" || s.Calls[meta.CodeReadLink].Load() > 0 {
+			t.Errorf("target %q, %v; %d requests for it", target, err, s.Calls[meta.CodeReadLink].Load())
+		}
+		for i, size := range []int{100, 20_000, 1 << 20} {
+			time.Sleep(2 * time.Second) // single misses fetch no page
+			want, value := pattern(size, i), pattern(i, i)
+			f, err := w.Open(bg, ino, readWrite)
+			if err != nil {
+				t.Fatal(err)
+			}
+			write(t, f, want, 0)
+			closeFile(t, f)
+			if err := w.SetXattr(bg, &meta.SetXattr{Ino: ino, Name: "user.a", Value: value}); err != nil {
+				t.Fatal(err)
+			}
+			before := s.All() - s.Calls[meta.CodeRelease].Load()
+			got := readFile(t, v, dir, "f")
+			gotValue, err := v.GetXattr(bg, ino, "user.a")
+			if !bytes.Equal(got, want) || err != nil || !bytes.Equal(gotValue, value) {
+				t.Fatalf("%d of %d bytes, attribute %x, %v", len(got), size, gotValue, err)
+			}
+			_, err = v.GetXattr(bg, ino, "user.b")
+			kindIs(t, err, honeyant.NoAttr)
+			if n := s.All() - s.Calls[meta.CodeRelease].Load() - before; n != 1 {
+				t.Errorf("%d bytes: %d requests", size, n)
+			}
+		}
+	})
+}
+
+// The starts of large files are loaded ahead only for a program that takes them in order.
+func TestStartsOfLargeFilesAreLoaded(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const files, size, start = 48, 300 << 10, 128 << 10
+		c := synclogtest.NewCluster(t, 1, 1<<30)
+		w := c.Open(t, nil)
+		dir := mkdir(t, w, honeyant.RootIno, "d")
+		var byName []int
+		for i := range files {
+			makeFile(t, w, dir, fmt.Sprintf("%02d", i), pattern(size, i))
+			byName = append(byName, i)
+		}
+		listed := slices.SortedFunc(slices.Values(byName), func(a, b int) int {
+			return cmp.Compare(meta.NameCookie(fmt.Sprintf("%02d", a)), meta.NameCookie(fmt.Sprintf("%02d", b)))
+		})
+		c.Chunks.BeforeRead.Store(new(func(context.Context, honeyant.ChunkRef, int, uint32) error { time.Sleep(time.Millisecond); return nil }))
+		for name, order := range map[string][]int{"by name": byName, "as listed": listed, "scattered": {3, 30, 17, 9}} {
+			v, _ := c.OpenLeased(t, nil)
+			list(t, v, dir)
+			began, before := time.Now(), c.Chunks.Reads.Load()
+			for _, i := range order {
+				f, err := v.Open(bg, lookup(t, v, dir, fmt.Sprintf("%02d", i)).Ino, volume.OpenFlags{Read: true})
+				if err != nil {
+					t.Fatal(err)
+				}
+				got := make([]byte, start)
+				if _, err := f.ReadAt(bg, got, 0); err != nil || !bytes.Equal(got, pattern(size, i)[:start]) {
+					t.Fatalf("%s: file %d: %v", name, i, err)
+				}
+				closeFile(t, f)
+			}
+			waits, reads := time.Since(began)/time.Millisecond, c.Chunks.Reads.Load()-before
+			if waits > 6 || reads > int64(len(order)) {
+				t.Errorf("%s: %d waits for %d reads of %d files", name, waits, reads, len(order))
+			}
+		}
+	})
 }

@@ -29,7 +29,7 @@ var layers = map[string][][]string{
 		{"runs", "usage", "removals", "record journal pass ledger request"},
 		{"held opening"},
 		{"cache contents answer learn change"},
-		{"leases", "prefetch tree", "return return_deleted recall"},
+		{"leases", "prefetch tree", "gallery", "return return_deleted recall"},
 		{"evict", "take ahead await"},
 		{"flusher lost retake full flush"},
 		{"apply"},

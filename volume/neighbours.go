@@ -3,6 +3,7 @@ package volume
 import (
 	"sync"
 
+	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/util/turn"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/volume/extents"
@@ -40,6 +41,24 @@ func (ld *loader) loadSmallFiles(r *meta.ReadDirReply) {
 		}
 		loads.Wait()
 	})
+}
+
+// startsAhead returns of how many files the first n bytes may be loaded ahead.
+func (ld *loader) startsAhead(n int) int {
+	return int(min(neighboursMost, ld.o.ReadMemory/4) / int64(max(n, 2*honeyant.FrameSize)))
+}
+
+// loadStarts starts loading the first n bytes of files. It does not wait.
+func (ld *loader) loadStarts(files []*meta.ExtentsReply, n int) {
+	for _, f := range files {
+		for _, s := range extents.Start(f, n) {
+			ld.entries(s, func(e *readcache.Entry) {
+				if !ld.bg.start(func() { ld.fetchEntry(s.Ref, e) }) {
+					ld.cache.Loaded(e, errClosed)
+				}
+			})
+		}
+	}
 }
 
 // loadPackNeighbours starts loading the part of a pack around a small file, if another file was

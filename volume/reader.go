@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/volume/dirty"
 	"github.com/honeyant/honeyant/volume/extents"
 	"github.com/honeyant/honeyant/volume/localstate"
@@ -50,6 +51,9 @@ func (rd *reader) read(ctx context.Context, in *inode, ahead *readahead.Window, 
 		if refetched == 0 {
 			rd.readAhead(in, ahead, off, n)
 			rd.loader.loadPackNeighbours(size, pieces)
+			if off == 0 && n > 0 && ahead != nil && size > meta.SmallFile {
+				rd.loader.loadStarts(rd.state.FilesAfter(in.ino, rd.loader.startsAhead(n)), n)
+			}
 		}
 		err := rd.loader.fillAll(ctx, pieces)
 		if err == nil {

@@ -4,13 +4,13 @@ package roundtrips
 var limits = map[string]float64{
 	"git clone, per file":                     0.08,
 	"git status, warm":                        4.5,
-	"git status, cold":                        295,
-	"git status after another machine ran it": 275,
+	"git status, cold":                        105,
+	"git status after another machine ran it": 95,
 
 	"cold ls -lR, per directory":         0.65,
 	"cold grep -r, per directory":        0.85,
-	"cold open and read by path":         5.8,
-	"cold ls -lR at 2 ms, per directory": 2.8,
+	"cold open and read by path":         3.7,
+	"cold ls -lR at 2 ms, per directory": 0.65,
 
 	"warm code":                           0.01,
 	"session on one machine":              0.01,
@@ -25,7 +25,7 @@ var limits = map[string]float64{
 	"rm -r a minute after B listed it, per file": 2.7,
 	"mv a minute after B listed it, per file":    3.5,
 
-	"a photo's stat and first 64 KB, cold": 3.5,
+	"a photo's stat and first 64 KB, cold": 0.75,
 	"random read of 4 KiB, cold":           1.1,
 
 	"maildir delivery":               7.7,

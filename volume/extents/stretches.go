@@ -7,7 +7,7 @@ import (
 	"github.com/honeyant/honeyant/meta"
 )
 
-// Stretch is a part of a chunk that holds files from one page of a listing.
+// Stretch is a part of a chunk that is loaded ahead.
 type Stretch struct {
 	Ref      honeyant.ChunkRef
 	From, To int // offsets in the chunk
@@ -42,6 +42,18 @@ func Stretches(r *meta.ReadDirReply, most int64) (all []Stretch) {
 			if most -= int64(e.Attr.Size); most < 0 {
 				break
 			}
+		}
+	}
+	return all
+}
+
+// Start lists the parts of chunks that hold the first n bytes of a file.
+func Start(f *meta.ExtentsReply, n int) (all []Stretch) {
+	for i := range f.Extents {
+		x := &f.Extents[i]
+		k := slices.IndexFunc(f.Chunks, func(c honeyant.ChunkRef) bool { return c.ID == x.Chunk })
+		if x.Inline == nil && k >= 0 && x.Offset < uint64(n) {
+			all = append(all, Stretch{Ref: f.Chunks[k], From: int(x.ChunkOffset), To: int(x.ChunkOffset) + min(int(x.Length), n-int(x.Offset))})
 		}
 	}
 	return all

@@ -33,9 +33,11 @@ type cachedInode struct {
 	lastName string
 	shrunk   int // how often entries was dropped for lack of memory
 
-	// Of a small file.
-	contents   *contents
-	contentsAt *list.Element // in cache.contentsLRU
+	// Of a file with few extents.
+	contents     *contents
+	contentsAt   *list.Element // in cache.contentsLRU
+	extentsAsked bool          // a large file is worth no further page
+	readsAlone   bool          // they came with a Lookup, so their first use counts as a miss for pages
 
 	// Where it was found, and which prefetches loaded it, until its first use.
 	dir          honeyant.Ino // 0 if unknown
@@ -51,7 +53,7 @@ type cachedEntry struct {
 	at   uint64 // the directory's Version after this volume's change; 0 if it came from a read
 }
 
-// contents is a small file's data at one Version: all its extents, including inline bytes. Like
+// contents is a file's data at one Version: all its extents, including inline bytes. Like
 // attributes it is cached under the inode's lease, but it has its own memory budget.
 type contents struct {
 	version uint64

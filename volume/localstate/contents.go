@@ -11,10 +11,10 @@ const (
 	refCost      = 96
 )
 
-// setContents caches a small file's extents, if its attributes are cached at the same Version.
+// setContents caches all extents of a file, if its attributes are cached at the same Version.
 func (n *cache) setContents(a *honeyant.Attr, extents []honeyant.Extent, chunks []honeyant.ChunkRef) {
 	k := n.inodes[a.Ino]
-	if k == nil || !k.known || k.attr.Version != a.Version || a.Size > meta.SmallFile {
+	if k == nil || !k.known || k.attr.Version != a.Version {
 		return
 	}
 	n.dropContents(k)
@@ -68,6 +68,27 @@ func (n *cache) learnExtents(from uint64, r *meta.ExtentsReply) {
 	}
 }
 
+// learnDetails caches what came with the reply to a Lookup. d may be nil.
+func (n *cache) learnDetails(a *honeyant.Attr, d *meta.Details) {
+	k := n.inodes[a.Ino]
+	if d == nil || k == nil || k.attr.Version != a.Version {
+		return
+	}
+	cost := len(d.Target) - len(k.target)
+	k.target = d.Target
+	if len(d.Xattrs) > 0 && !k.allNames {
+		k.xattrs, k.names, k.allNames = map[string][]byte{}, nil, true
+		for _, x := range d.Xattrs {
+			k.xattrs[x.Name], k.names = append([]byte{}, x.Value...), append(k.names, x.Name)
+			cost += xattrCost + len(x.Name) + len(x.Value)
+		}
+	}
+	if k.extentsAsked, k.readsAlone = true, d.Told; d.Told {
+		n.setContents(a, d.Extents, d.Chunks)
+	}
+	n.charge(k, int64(cost))
+}
+
 // ForgetContents drops a file's cached extents. Call it when their chunks are gone: newer extents
 // may list others.
 func (n *cache) ForgetContents(ino honeyant.Ino) {
@@ -88,6 +109,10 @@ func (n *cache) file(ino honeyant.Ino) (r *meta.ExtentsReply, ok bool) {
 	k.noteNameHit()
 	if c := n.usableContents(k); c != nil {
 		k.noteDataHit()
+		if k.readsAlone {
+			k.readsAlone = false
+			n.prefetches.of(prefetchKey{k.dir, true}).noteMiss()
+		}
 		return c.reply(&k.attr), true
 	}
 	return &meta.ExtentsReply{Attr: k.attr}, true

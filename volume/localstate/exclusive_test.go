@@ -79,7 +79,7 @@ func TestApplier(t *testing.T) {
 		m.create("a")
 		returned := make(chan error, 1)
 		go func() {
-			_, _, err := m.applier.apply(t.Context(), m.s, mkfile("lock"), true)
+			_, _, err := m.applier.apply(t.Context(), m.s, mkfile("lock"), always)
 			returned <- err
 		}()
 		if synctest.Wait(); len(returned) > 0 {

@@ -9,7 +9,7 @@ import (
 
 // dirPrefetch tracks cache misses in one directory, either for lookups or for file reads. After a
 // few misses it fetches a page of the listing with attributes, so that the next calls hit the
-// cache. For file reads, the page includes the contents of small files.
+// cache. For file reads, the page includes their extents, and so the bytes of the smallest.
 //
 // The more prefetched entries stay unused, the more misses the next page needs. So random lookups
 // in a huge directory cost little more than without prefetching. It is guarded by State.mu.
@@ -26,6 +26,17 @@ type dirPrefetch struct {
 	upTo     uint64 // with lastName: where the consecutive pages so far ended
 	lastName string
 }
+
+// noteMiss counts a call that no page has answered.
+func (w *dirPrefetch) noteMiss() {
+	if time.Since(w.last) > prefetchPause {
+		w.misses, w.upTo, w.lastName = 0, 0, ""
+	}
+	w.last = time.Now()
+	w.misses++
+}
+
+const prefetchPause = time.Second // a longer pause between misses restarts the count
 
 type prefetchKey struct {
 	dir  honeyant.Ino

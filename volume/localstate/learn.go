@@ -89,6 +89,7 @@ func (n *cache) learnLookup(op *meta.Lookup, r meta.Reply, err error, may func(h
 		if plain {
 			n.setPlace(e.Attr.Ino, op.Parent, meta.NameCookie(op.Name))
 		}
+		n.learnDetails(&e.Attr, e.Details)
 	}
 }
 

@@ -16,14 +16,14 @@ type prefetcher struct {
 	mu         *spin.Mutex // the State's lock
 	held       *holdings
 	cache      *cache
+	tree       *treePrefetcher
 	pageCached func(*meta.ReadDirReply) // Files.PageCached
 }
 
 const (
-	prefetchPause      = time.Second // a longer pause between misses restarts the count
-	minMisses          = 2           // misses before a page is fetched
-	unusedNamesPerMiss = 32          // unused entries that require one more miss
-	unusedFilesPerMiss = 4           // the same, for entries with contents
+	minMisses          = 2  // misses before a page is fetched
+	unusedNamesPerMiss = 32 // unused entries that require one more miss
+	unusedFilesPerMiss = 4  // the same, for entries with contents
 	// Limit for a fully listed directory that fits the cache, and so has few pages.
 	maxMisses   = 32
 	smallDir    = 128         // a directory this small is fetched at its first miss
@@ -32,6 +32,9 @@ const (
 	minPage     = 8           // smaller pages are not worth fetching
 	pageTimeout = time.Second // limit for fetching or awaiting a page
 )
+
+// maxTold is the size of the largest file whose extents a page may have.
+const maxTold = 16 * honeyant.ChunkSize
 
 // entryCost is the approximate memory use of a name with attributes, in bytes.
 const entryCost = inodeCost + nameCost + 20
@@ -44,7 +47,10 @@ func (pf *prefetcher) prefetch(ctx context.Context, s *session.Session, op meta.
 		return false
 	}
 	if mine {
-		pf.fetchPage(ctx, s, p)
+		began := time.Now()
+		if pf.fetchPage(ctx, s, p); p.names {
+			pf.tree.noteNamePage(s, p.op, began)
+		}
 		return true
 	}
 	select {
@@ -91,6 +97,9 @@ func (pf *prefetcher) notePage(op *meta.ReadDir, r *meta.ReadDirReply, names boo
 		if e.Told {
 			data.noteEntry(k, func(k *cachedInode) **dirPrefetch { return &k.dataPrefetch })
 		}
+		if op.Data && k != nil {
+			k.extentsAsked = true
+		}
 	}
 	if count := len(r.Entries); op.Cookie == w.upTo && op.After == w.lastName {
 		w.upTo, w.lastName = math.MaxUint64, ""
@@ -105,9 +114,14 @@ func (pf *prefetcher) notePage(op *meta.ReadDir, r *meta.ReadDirReply, names boo
 	}
 }
 
-// withAttributes extends a plain listing to include attributes, and the contents of small files, if
-// prefetching those has been useful recently.
+// withAttributes extends a Lookup to include the inode's details. It extends a plain listing to
+// include attributes, and the contents of files, if prefetching those has been useful recently.
 func (pf *prefetcher) withAttributes(op meta.Op) meta.Op {
+	if o, ok := op.(*meta.Lookup); ok {
+		with := *o
+		with.Details = true
+		return &with
+	}
 	o, ok := op.(*meta.ReadDir)
 	if !ok || o.Plus {
 		return op
@@ -150,9 +164,12 @@ func (pf *prefetcher) pageFor(op meta.Op) (key prefetchKey, cookie uint64, ok bo
 		}
 	case *meta.Extents:
 		k := pf.cache.usable(op.Ino)
-		if k != nil && k.dir != 0 && k.known && k.attr.IsFile() && k.attr.Size <= meta.SmallFile {
-			return prefetchKey{k.dir, true}, k.cookieIn, true
+		if k == nil || k.dir == 0 || !k.known || !k.attr.IsFile() {
+			break
 		}
+		ok = k.attr.Size <= meta.SmallFile || k.attr.Size <= maxTold && !k.extentsAsked
+		k.extentsAsked = true
+		return prefetchKey{k.dir, true}, k.cookieIn, ok
 	}
 	return key, 0, false
 }
@@ -176,15 +193,10 @@ func (pf *prefetcher) page(s *session.Session, op meta.Op) (p *dirPage, mine boo
 		}
 		return w.page, false
 	}
-	now := time.Now()
-	if now.Sub(w.last) > prefetchPause {
-		w.misses, w.upTo, w.lastName = 0, 0, ""
-	}
-	w.last = now
-	w.misses++
+	w.noteMiss()
 	ask := &meta.ReadDir{Volume: volumeAsked(op), Dir: key.dir, Plus: true, Data: key.data}
 	if key.data {
-		ok = pf.dataPage(w, ask, cookie)
+		ok = pf.dataPage(w, ask, cookie, pf.cache.inodes[InodeOf(op)].attr.Size > meta.SmallFile)
 	} else {
 		ok = pf.namePage(w, ask, cookie)
 	}
@@ -212,7 +224,9 @@ func (pf *prefetcher) namePage(w *dirPrefetch, ask *meta.ReadDir, cookie uint64)
 	if whole || fits {
 		ask.Limit = min(maxPage, pagesFit(pf.cache.max))
 	}
-	if most := pf.cache.dataLimit(); pf.cache.prefetches.dataHits.good() && most >= minPage {
+	data := pf.cache.prefetches.byKey[prefetchKey{w.key.dir, true}]
+	reading := data != nil && time.Since(data.last) <= prefetchPause && data.misses+1 >= dataMisses(data)
+	if most := pf.cache.dataLimit(); (reading || pf.cache.prefetches.dataHits.good()) && most >= minPage {
 		ask.Data, ask.Limit = true, min(ask.Limit, most)
 	}
 	switch {
@@ -229,18 +243,23 @@ func (pf *prefetcher) namePage(w *dirPrefetch, ask *meta.ReadDir, cookie uint64)
 }
 
 // dataPage sets the range of files to fetch in ask. It returns false if no page is due yet. Its
-// limits are stricter, since contents can be many times larger than names.
-func (pf *prefetcher) dataPage(w *dirPrefetch, ask *meta.ReadDir, cookie uint64) bool {
-	if w.misses < minMisses+w.unusedEntries/unusedFilesPerMiss {
+// limits are stricter, since contents can be many times larger than names. The extents of large
+// files are not.
+func (pf *prefetcher) dataPage(w *dirPrefetch, ask *meta.ReadDir, cookie uint64, large bool) bool {
+	dir := pf.cache.inodes[w.key.dir]
+	small := dir != nil && dir.complete && len(dir.entries) <= smallDir
+	if w.misses < dataMisses(w) && !(large && small && w.unusedEntries == 0) {
 		return false
 	}
-	dir := pf.cache.inodes[w.key.dir]
 	ask.Limit = pf.cache.dataLimit()
 	if dir == nil || !dir.complete || len(dir.entries) > int(ask.Limit) {
 		ask.Cookie = cookie - 1
 	}
 	return true
 }
+
+// dataMisses returns after how many misses a page with contents is due.
+func dataMisses(w *dirPrefetch) int { return minMisses + w.unusedEntries/unusedFilesPerMiss }
 
 func volumeAsked(op meta.Op) honeyant.VolumeID {
 	switch op := op.(type) {

@@ -22,6 +22,8 @@ type treeWalk struct {
 	top             honeyant.Ino // the first directory listed in this walk; 0: none
 	names, contents bool         // whether their prefetch has started
 	running         int
+	// paged counts, for a directory, the pages that lookups have fetched in its subdirectories.
+	paged map[honeyant.Ino]int
 }
 
 // treePrefetcher fills the cache with the tree that a program walks.
@@ -35,12 +37,13 @@ type treePrefetcher struct {
 }
 
 const (
-	// slowReply is longer than a round trip within a region. On such fast links prefetching gains
+	// slowReply is longer than a round trip within a rack. On such fast links prefetching gains
 	// little, and would recall other machines' leases needlessly.
-	slowReply       = 15 * time.Millisecond
+	slowReply       = 1500 * time.Microsecond
 	slowReplies     = 3
-	treePagesAtOnce = 16 // of up to 512 KiB each
-	maxTreePages    = 64 // requests of one prefetch
+	treePagesAtOnce = 16  // of up to 512 KiB each
+	maxTreePages    = 256 // requests of one prefetch
+	siblingPages    = 3   // that many pages of sibling directories stand for a walk through their parent
 )
 
 // noteMiss is called when the leader has answered a read. It starts a prefetch of names at the
@@ -66,27 +69,53 @@ func (tp *treePrefetcher) noteMiss(s *session.Session, op meta.Op, began time.Ti
 	case w.top == 0 || w.slow < slowReplies || w.running > 1:
 	case reading && !w.contents, listing && list.Dir != w.top && !w.names:
 		w.names, w.contents = true, reading
-		top := w.top
-		if tp.o.Start(func() { tp.prefetchTree(s, top, reading) }) {
-			w.running++
+		tp.start(s, w.top, reading)
+	}
+}
+
+// noteNamePage is called when lookups have fetched a page. That is how a program walks a tree if it
+// knows the names, as git does. The prefetch of a directory counts as a page in its parent.
+func (tp *treePrefetcher) noteNamePage(s *session.Session, op *meta.ReadDir, began time.Time) {
+	tp.mu.Lock()
+	defer tp.mu.Unlock()
+	w := &tp.walk
+	if w.paged == nil || time.Since(began) < slowReply || began.Sub(w.last) > prefetchPause || len(w.paged) > maxPrefetches {
+		w.paged = map[honeyant.Ino]int{}
+	}
+	if w.last = time.Now(); !tp.cache.prefetches.nameHits.good() {
+		return
+	}
+	var top honeyant.Ino
+	for k := tp.cache.inodes[op.Dir]; k != nil && k.dir != 0; k = tp.cache.inodes[top] {
+		if w.paged[k.dir]++; w.paged[k.dir] != siblingPages {
+			break
 		}
+		top = k.dir
+	}
+	if top != 0 {
+		tp.start(s, top, op.Data)
+	}
+}
+
+// start begins the prefetch of a tree. mu is held.
+func (tp *treePrefetcher) start(s *session.Session, top honeyant.Ino, contents bool) {
+	if tp.o.Start(func() { tp.prefetchTree(s, top, contents) }) {
+		tp.walk.running++
 	}
 }
 
 // prefetchTree fetches as much of a tree as fits into half of the cache.
 func (tp *treePrefetcher) prefetchTree(s *session.Session, top honeyant.Ino, contents bool) {
 	var group sync.WaitGroup
-	var pages, entries atomic.Int64
+	var budget treeBudget
+	budget.pages.Store(maxTreePages)
+	budget.bytes.Store(tp.cache.max / 2)
 	var fetch func(op meta.ReadDir)
 	fetch = func(op meta.ReadDir) {
-		if pages.Add(1) > maxTreePages || entries.Load()*entryCost > tp.cache.max/2 {
-			return
-		}
-		page := tp.fetchTreePage(s, &op)
+		page := tp.fetchTreePage(s, &op, &budget)
 		if page == nil {
 			return
 		}
-		entries.Add(int64(len(page.Entries)))
 		for n, e := range page.Entries {
 			if e.Type == honeyant.ModeDir && e.Ino.InSnapshot() == top.InSnapshot() {
 				below := op
@@ -107,21 +136,47 @@ func (tp *treePrefetcher) prefetchTree(s *session.Session, top honeyant.Ino, con
 	tp.walk.running--
 }
 
-// fetchTreePage fetches and caches one page. After an error it returns nil, and the program's own
-// calls fetch what they need.
-func (tp *treePrefetcher) fetchTreePage(s *session.Session, op *meta.ReadDir) *meta.ReadDirReply {
+// treeBudget is what a prefetch may still fetch.
+type treeBudget struct{ pages, bytes atomic.Int64 }
+
+func (b *treeBudget) spend(page *meta.ReadDirReply) {
+	cost := len(page.Entries) * entryCost
+	for i := range page.Entries {
+		for _, x := range page.Entries[i].Extents {
+			cost += extentCost + len(x.Inline)
+		}
+	}
+	b.bytes.Add(-int64(cost))
+}
+
+// fetchTreePage fetches and caches one page, unless the cache has it. After an error or beyond the
+// budget it returns nil, and the program's own calls fetch what they need.
+func (tp *treePrefetcher) fetchTreePage(s *session.Session, op *meta.ReadDir, budget *treeBudget) *meta.ReadDirReply {
 	ctx, cancel := context.WithTimeout(tp.o.Context, pageTimeout)
 	defer cancel()
 	if tp.treePages.Take(ctx) != nil {
 		return nil
 	}
 	defer tp.treePages.Give()
+	if budget.bytes.Load() <= 0 {
+		return nil
+	}
+	if !op.Data {
+		if r, _, ok := tp.cache.answer(s, op); ok {
+			budget.spend(r.(*meta.ReadDirReply))
+			return r.(*meta.ReadDirReply)
+		}
+	}
+	if budget.pages.Add(-1) < 0 {
+		return nil
+	}
 	since := tp.cache.Generation()
 	r, held, err := s.Leases.DoLeased(ctx, op, meta.Want{})
 	page, ok := r.(*meta.ReadDirReply)
 	if err != nil || !ok {
 		return nil
 	}
+	budget.spend(page)
 	tp.cache.learn(s, op, page, nil, held, since)
 	tp.o.Files.PageCached(page)
 	return page
