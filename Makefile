@@ -151,6 +151,7 @@ test-all: needs-test-all ## hours | before a release: all the tests above and be
 	$(MAKE) -j1 $(all-tests)
 	HONEYANT_ENTRIES=$(ENTRIES) $(MAKE) test-long PACKAGES=./gateway/s3 TESTFLAGS='-run ManyEntries'
 	$(MAKE) torture DURATION=20m NAT=2
+	$(MAKE) torture DURATION=20m DELAY=20ms
 	$(MAKE) torture DURATION=20m FAR=true WORKLOADS=mixed
 	$(MAKE) torture DURATION=2h
 
@@ -339,11 +340,12 @@ kills.packages = postgresql
 kills: bin/honeyant ## minutes | kill the daemon KILLS times under PostgreSQL, an editor and a long copy
 	HONEYANT_BIN=$(abspath bin/honeyant) HONEYANT_KILLS=$(KILLS) HONEYANT_POSTGRES=yes $(TEST) -count=1 -v -timeout 1h -run MountsOutliveKills ./node
 
-# doc/internals/testing.md explains SEED, FAULTS, WORKLOADS, MACHINES, VICTIMS, LENGTHS, NAT, FAR
-# and PROGRAM.
+# doc/internals/testing.md explains SEED, FAULTS, WORKLOADS, MACHINES, VICTIMS, LENGTHS, NAT, FAR,
+# DELAY and PROGRAM.
 DURATION ?= 3m
 TORTURE = -duration=$(DURATION) $(SEED:%=-seed=%) $(FAULTS:%=-faults=%) $(WORKLOADS:%=-workloads=%) $\
-  $(MACHINES:%=-machines=%) $(VICTIMS:%=-victims=%) $(LENGTHS:%=-lengths=%) $(NAT:%=-nat=%) $(FAR:%=-far=%)
+  $(MACHINES:%=-machines=%) $(VICTIMS:%=-victims=%) $(LENGTHS:%=-lengths=%) $(NAT:%=-nat=%) $\
+  $(FAR:%=-far=%) $(DELAY:%=-delay=%)
 torture.needs = $(cluster.needs)
 torture.packages = $(cluster.packages) postgresql sqlite3
 torture: $(PROGRAM) ## minutes | checked programs on machines that fail at random, for DURATION

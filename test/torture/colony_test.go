@@ -72,6 +72,9 @@ func newColony(t *testing.T, r *run, size int) *colony {
 	t.Cleanup(c.end)
 	c.note("a colony of %d in %s", size, c.Dir)
 	c.Found()
+	if *delay > 0 {
+		c.Delay(*delay)
+	}
 	for _, m := range c.Machines {
 		c.daemons = append(c.daemons, m.Daemon())
 	}

@@ -29,6 +29,7 @@ var (
 	onlyVictims  = flag.String("victims", "leader,follower", "roles to draw from")
 	onlyLengths  = flag.String("lengths", "short,short,short,long,forever", "lengths of faults to draw from")
 	behindNAT    = flag.Int("nat", 0, "put so many machines behind NAT, as far as two relays remain (one of two machines)")
+	delay        = flag.Duration("delay", 0, "the round trip between any two machines")
 	far          = flag.Bool("far", false, "let the workload mixed keep far copies in its bucket")
 )
 
@@ -131,7 +132,7 @@ func newRun(t *testing.T, faults []fault, work []workload) *run {
 	if *far {
 		os.Setenv(farEnv, "1")
 	}
-	r := &run{dir: dir, program: os.Getenv(testcolony.ProgramEnv), clock: &fairClock{}, grace: slack}
+	r := &run{dir: dir, program: os.Getenv(testcolony.ProgramEnv), clock: &fairClock{}, grace: slack + 50**delay} // promise 4
 	r.again = fmt.Sprint("make torture SEED=", *seed)
 	flag.Visit(func(f *flag.Flag) {
 		if f.Name != "seed" && !strings.HasPrefix(f.Name, "test.") {
