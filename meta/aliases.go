@@ -22,6 +22,9 @@ type (
 	OpenFile      = lease.OpenFile
 	Grant         = lease.Grant
 	Recall        = lease.Recall
+	Ack           = lease.Ack
+	Patch         = lease.Patch
+	PatchedName   = lease.PatchedName
 	Claim         = lease.Claim
 	ReclaimedFile = lease.ReclaimedFile
 	Holder        = lease.Holder

@@ -18,6 +18,8 @@ type Want struct {
 	// Recalled accepts the lease on the inode that a Take requests even if its recall arrived
 	// first. The caller must still return the lease, and may use it until then.
 	Recalled bool
+	// Hold requests the exclusive lease on the file that a Make creates; see Call.Hold.
+	Hold bool
 }
 
 // ExclusiveHandler holds the callbacks of the code that uses a session's exclusive leases. None of
@@ -32,6 +34,9 @@ type ExclusiveHandler struct {
 	Held func() []ReclaimedFile
 	// Lost reports leases that the session has lost without returning them.
 	Lost func([]OpenFile)
+	// Read is called before Recall with the inodes that others only read; see Recall.Read. May be
+	// nil.
+	Read func([]OpenFile)
 }
 
 // Held describes what a session may cache of a reply: everything but the inodes in Except, for as
@@ -40,4 +45,5 @@ type Held struct {
 	Era    uint64
 	Except []OpenFile
 	Open   bool // unknown outcome: the change may have run, or may still run
+	Shared bool // see Grant.Shared
 }

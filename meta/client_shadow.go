@@ -68,6 +68,12 @@ func (s *Shadow) Do(l Local) (Reply, []Touched, error) {
 	return reply, s.Apply(changes, tx.inodes, read), nil
 }
 
+// Read evaluates a read, even of an inode that is being returned. It returns nil if that fails.
+func (s *Shadow) Read(op Op) Reply {
+	reply, _, _ := evaluate(s.tx.begin(s.Reader(), Env{Level: wire.Newest, Shadow: true, Inodes: s.Inode}), op)
+	return reply
+}
+
 // shadowOpens is the OpenTable of a Shadow. Opens under a lease need no registration.
 type shadowOpens struct{ *shadow.State }
 

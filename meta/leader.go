@@ -127,7 +127,14 @@ type Call struct {
 	// of this change. The leader need not recall the session's leases on them. It does recall those
 	// on any other inode that the change touches.
 	Cover []OpenFile
-	Op    Op
+	// Unchecked lets a read that gets a Grant go without the leadership check. The session must
+	// accept the reply only if its leases of that Grant are still valid when it arrives: no later
+	// leader has then changed an inode. From level 4 on.
+	Unchecked bool
+	// Hold requests the exclusive lease on the file that a Make creates, if that needs no wait. The
+	// reply's Taken has it. From level 4 on.
+	Hold bool
+	Op   Op
 
 	leases  lease.Call
 	actsFor honeyant.SessionID // Tx.actsFor of the last evaluation
@@ -180,6 +187,10 @@ func (l *Leader) serve(ctx context.Context, call *Call) (Reply, error) {
 	case *DropView:
 		if err := t.vacate(ctx, op); err != nil {
 			return nil, err
+		}
+	case *Make:
+		if call.Hold {
+			return t.makeAndTake(ctx, call, op)
 		}
 	case *TakeOwner:
 		return t.takeOwner(ctx, call, op)

@@ -6,6 +6,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/meta/lease"
 	"github.com/honeyant/honeyant/meta/record"
+	"github.com/honeyant/honeyant/rpc/wire"
 )
 
 // leaseCall returns the call as the lease table sees it.
@@ -46,7 +47,37 @@ func (ev *evaluated) access(op Op) lease.Access {
 		}
 	}
 	a.Changed, a.Opened = changed.files, ev.tx.opens
+	switch op.(type) {
+	case *Make, *Link, *Unlink, *Rmdir, *Rename:
+		a.Patch = ev.patch
+	}
 	return a
+}
+
+// patch describes how the evaluation changed a directory. It returns nil if that is more than a few
+// names and the attributes.
+func (ev *evaluated) patch(dir OpenFile) *Patch {
+	p := &Patch{Dir: dir}
+	for _, ch := range ev.changes.Changes() {
+		if f, ok := new(fileList).note(ch.Key); !ok || f != dir {
+			continue
+		}
+		var i Inode
+		var d record.Dentry
+		switch {
+		case ch.Key[0] == record.TabInode && !ch.Delete && wire.Unmarshal(ch.Value, i.Fields) == nil:
+			p.Attr = i.Attr
+		case ch.Key[0] == record.TabDentry && (ch.Delete || wire.Unmarshal(ch.Value, d.Fields) == nil):
+			_, name := record.SplitDentry(ch.Key)
+			p.Names = append(p.Names, PatchedName{Name: name, Ino: d.Ino, Type: d.Type})
+		default:
+			return nil
+		}
+	}
+	if p.Attr.Nlink == 0 || len(p.Names) == 0 || len(p.Names) > lease.MaxPatchedNames {
+		return nil
+	}
+	return p
 }
 
 // fileList is the set of inodes that a series of keys belongs to.

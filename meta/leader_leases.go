@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/meta/lease"
 )
 
@@ -42,6 +43,11 @@ func (l *Leader) RenewSlowly(ctx context.Context, s honeyant.SessionID, epoch ui
 		_, err := t.fenced(ctx, s)
 		return Renewal{}, err
 	}
+	if !want && t.leases.HoldsAny(s) { // as for a Return without a lease
+		if err := t.verifier.Verify(ctx); err != nil {
+			return Renewal{}, err
+		}
+	}
 	ttl := t.ttls.grant(takes)
 	term, claimed := t.leases.RenewFor(s, epoch, want, ttl)
 	if claimed {
@@ -69,6 +75,11 @@ func (l *Leader) Confirmed() time.Time {
 // new recalls, for at most hold. A session has one such call at a time: a second one ends the
 // first. It returns Fenced if the session is dead, and NotLeader if this node does not lead.
 func (l *Leader) Recalls(ctx context.Context, s honeyant.SessionID, term, ack uint64, hold time.Duration) (Recall, error) {
+	return l.AnswerRecalls(ctx, s, term, Ack{Seq: ack}, hold)
+}
+
+// AnswerRecalls is Recalls for a session that tells which leases it uses, and accepts patches.
+func (l *Leader) AnswerRecalls(ctx context.Context, s honeyant.SessionID, term uint64, ack Ack, hold time.Duration) (Recall, error) {
 	t, err := l.leadership()
 	if err != nil {
 		return Recall{}, err
@@ -77,14 +88,15 @@ func (l *Leader) Recalls(ctx context.Context, s honeyant.SessionID, term, ack ui
 		_, err := t.fenced(ctx, s)
 		return Recall{}, err
 	}
-	r, more := t.leases.Poll(s, term, ack)
+	ack.Tells = ack.Tells && l.state.Level() >= feature.Patches
+	r, more := t.leases.Answer(s, term, ack)
 	if more == nil {
 		return r, nil
 	}
 	select {
 	case any := <-more:
 		if any {
-			r, _ = t.leases.Poll(s, term, ack)
+			r, _ = t.leases.Answer(s, term, ack)
 		}
 		return r, nil
 	case <-time.After(hold):

@@ -22,7 +22,7 @@ import (
 //     and one of those voters also confirmed this node after the call began.
 //
 // So the confirmation round only has to start after the call does, and the reply has to wait for
-// it.
+// it. An Unchecked call relies on its session's lease for the last point.
 func (t *leadership) read(ctx context.Context, call *Call) (Reply, error) {
 	switch op := call.Op.(type) {
 	case *Release:
@@ -32,7 +32,7 @@ func (t *leadership) read(ctx context.Context, call *Call) (Reply, error) {
 	case *Take:
 		return t.take(ctx, call, op)
 	}
-	round := t.verifier.Join()
+	round := t.beginCheck(call)
 	for {
 		ev, b, wait := t.evaluateApplied(call)
 		if lock, ok := ev.reply.(*LockReply); ok && len(wait) == 0 && IsDelegation(lock.Conflict) {
@@ -47,11 +47,24 @@ func (t *leadership) read(ctx context.Context, call *Call) (Reply, error) {
 	}
 }
 
+// beginCheck starts the leadership check of a read, or returns nil if it will probably need none.
+func (t *leadership) beginCheck(call *Call) *rounds.Round {
+	if call.Unchecked && t.l.state.Level() >= feature.LeaseReads {
+		return nil
+	}
+	return t.verifier.Join()
+}
+
 // answerRead returns a read's reply once the leadership is confirmed and no session caches data
 // that the reply shows to be stale.
 func (t *leadership) answerRead(ctx context.Context, call *Call, round *rounds.Round, ev *evaluated, b *lease.Barrier) (Reply, error) {
-	if e := t.verifier.Await(ctx, round); e != nil {
-		return nil, e
+	if round == nil && call.leases.Granted.Term == 0 {
+		round = t.verifier.Join()
+	}
+	if round != nil {
+		if e := t.verifier.Await(ctx, round); e != nil {
+			return nil, e
+		}
 	}
 	if e := t.await(ctx, call, b); e != nil {
 		return nil, e
@@ -82,7 +95,7 @@ func (t *leadership) evaluateApplied(call *Call) (ev *evaluated, b *lease.Barrie
 // the inode. Reap does the reverse, and t.reaping keeps the two apart. If the inode is gone, the
 // call goes to the evaluation goroutine, so that its error waits until that Reap is applied.
 func (t *leadership) open(ctx context.Context, call *Call, op *Open) (Reply, error) {
-	round := t.verifier.Join()
+	round := t.beginCheck(call)
 	reply, b, gone, err := t.openApplied(ctx, call, op)
 	if t.sessionEnded(call.Session) {
 		return t.fenced(ctx, call.Session)
@@ -90,13 +103,7 @@ func (t *leadership) open(ctx context.Context, call *Call, op *Open) (Reply, err
 	if gone && err == nil {
 		return t.do(ctx, call)
 	}
-	if e := t.verifier.Await(ctx, round); e != nil {
-		return nil, e
-	}
-	if e := t.await(ctx, call, b); e != nil {
-		return nil, e
-	}
-	return reply, err
+	return t.answerRead(ctx, call, round, &evaluated{reply: reply, err: err}, b)
 }
 
 // openApplied evaluates an Open against the applied state. gone reports that a Reap has deleted the
@@ -150,7 +157,7 @@ func (t *leadership) releasedOrphan(f OpenFile) {
 
 // take runs a Take, after waiting for its turn in the queue for the lease.
 func (t *leadership) take(ctx context.Context, call *Call, op *Take) (Reply, error) {
-	round := t.verifier.Join()
+	round := t.beginCheck(call)
 	t.leases.Enqueue(call.leaseCall(), lease.Request{
 		File:   OpenFile{Volume: op.Volume, Ino: op.Ino},
 		Open:   op.Open && t.l.state.Level() >= feature.OpenOnTake,
@@ -171,6 +178,25 @@ func (t *leadership) take(ctx context.Context, call *Call, op *Take) (Reply, err
 			return nil, err
 		}
 	}
+}
+
+// makeAndTake runs a Make, and then a Take of the new file that waits for nobody.
+func (t *leadership) makeAndTake(ctx context.Context, call *Call, op *Make) (Reply, error) {
+	reply, err := t.do(ctx, call)
+	made, ok := reply.(*EntryReply)
+	if err != nil || !ok || made.Existed || call.leases.Granted.Term == 0 || t.l.state.Level() < feature.Patches {
+		return reply, err
+	}
+	take := &Call{Session: call.Session, Stamp: call.Stamp, Lease: true, Op: &Take{Volume: op.Volume, Ino: made.Attr.Ino}}
+	t.leases.Enqueue(take.leaseCall(), lease.Request{File: OpenFile{Volume: op.Volume, Ino: made.Attr.Ino}})
+	defer t.leases.Dequeue(take.leaseCall())
+	ev, b, wait := t.evaluateApplied(take)
+	if taken, ok := ev.reply.(*TakeReply); ok && len(wait) == 0 && taken.Granted && t.await(ctx, take, b) == nil {
+		with := *made // the slot keeps the other
+		with.Taken = taken
+		return &with, nil
+	}
+	return reply, nil
 }
 
 // grant asks the lease table whether an evaluated read may be answered, and with which leases. For

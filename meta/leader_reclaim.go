@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/kv"
 	"github.com/honeyant/honeyant/meta/record"
 )
@@ -13,19 +14,55 @@ import (
 // Return ends a session's exclusive leases on files. It ignores leases that the session does not
 // hold, or that it took after stamp.
 func (l *Leader) Return(ctx context.Context, s honeyant.SessionID, stamp uint64, files []OpenFile) error {
+	_, err := l.Downgrade(ctx, s, Returned{Stamp: stamp, Files: files})
+	return err
+}
+
+// Returned lists exclusive leases that a session gives back.
+type Returned struct {
+	Epoch uint64 // in which the session's leases are valid now; 0: none
+	Stamp uint64
+	Files []OpenFile
+	// Keep has the attributes of those that it wants to cache from now on. All are in the volume of
+	// the first file.
+	Keep []honeyant.Attr
+}
+
+// Downgrade is Return, but grants shared leases on the inodes in r.Keep that have those attributes.
+func (l *Leader) Downgrade(ctx context.Context, s honeyant.SessionID, r Returned) (grant Grant, err error) {
 	t, err := l.leadership()
 	if err != nil {
-		return err
+		return grant, err
 	}
 	if t.sessions.hear(s) == nil {
 		_, err := t.fenced(ctx, s)
-		return err
+		return grant, err
 	}
-	t.leases.Return(s, stamp, files)
-	for _, f := range files {
+	// The session may have flushed to a later leader. Unchecked reads here would miss that.
+	if r.Epoch != t.epoch && l.state.Level() >= feature.LeaseReads {
+		if err := t.verifier.Verify(ctx); err != nil {
+			return grant, err
+		}
+	}
+	if len(r.Keep) == 0 || len(r.Files) == 0 {
+		t.leases.Return(s, r.Stamp, r.Files)
+	} else {
+		err = l.state.consistent(func(db kv.Reader) {
+			keep, tx := map[OpenFile]bool{}, newTx(db, Env{})
+			for _, a := range r.Keep {
+				f, i := OpenFile{Volume: r.Files[0].Volume, Ino: a.Ino}, Inode{}
+				keep[f] = tx.load(record.InoKey(record.TabInode, f.Volume, f.Ino), i.Fields) && i.Attr == a
+			}
+			for _, f := range t.logs.hiding(0, r.Files) {
+				keep[f] = false
+			}
+			grant = t.leases.Downgrade(s, r.Stamp, r.Files, func(f OpenFile) bool { return keep[f] })
+		})
+	}
+	for _, f := range r.Files {
 		t.releasedOrphan(f)
 	}
-	return nil
+	return grant, err
 }
 
 // Reclaim re-establishes a session's exclusive leases after a change of epoch or lease term, and

@@ -202,6 +202,7 @@ type EntryReply struct {
 	Dir     honeyant.Attr // the directory after the change; Ino 0: unchanged
 	Bare    bool          // Lookup: no extended attributes or ACLs; false: unknown
 	Details *Details      // of a Lookup that asked for them; may be nil
+	Taken   *TakeReply    // of a Make with Call.Hold; may be nil
 }
 
 // Fields implements Reply.
@@ -210,13 +211,19 @@ func (r *EntryReply) Fields(c *wire.Codec) {
 	c.Bool(&r.Existed)
 	optionalAttr(c, &r.Dir)
 	if c.Since(feature.Details) {
-		there := r.Details != nil
-		if c.Bool(&there); there {
-			if c.Decoding() {
-				r.Details = new(Details)
-			}
-			r.Details.fields(c)
+		optional(c, &r.Details, (*Details).fields)
+		optional(c, &r.Taken, (*TakeReply).nested)
+	}
+}
+
+// optional encodes or decodes a value that may be nil.
+func optional[T any](c *wire.Codec, p **T, fields func(*T, *wire.Codec)) {
+	there := *p != nil
+	if c.Bool(&there); there {
+		if c.Decoding() {
+			*p = new(T)
 		}
+		fields(*p, c)
 	}
 }
 

@@ -266,6 +266,19 @@ func (r *TakeReply) Fields(c *wire.Codec) {
 	}
 }
 
+// nested is Fields within another reply. It has a length there, so that it can grow.
+func (r *TakeReply) nested(c *wire.Codec) {
+	var b []byte
+	if !c.Decoding() {
+		b = c.Level().Marshal(r.Fields)
+	}
+	if c.View(&b, 2*maxTakeBytes); c.Decoding() && c.Err() == nil {
+		if err := wire.Receive(b, r.Fields); err != nil {
+			c.Failf("lease: %v", err)
+		}
+	}
+}
+
 // Deny removes inodes from the reply. Denying the requested inode empties the reply.
 func (r *TakeReply) Deny(denied []honeyant.Ino) {
 	if len(denied) == 0 || !r.Granted {

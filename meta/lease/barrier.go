@@ -17,6 +17,7 @@ type Barrier struct {
 	session    honeyant.SessionID // gets leases on touched; 0: none
 	flush      honeyant.SessionID // for a Flush: its session
 	grant      Grant              // valid when done
+	notices    []notice           // the patches to send on completion
 }
 
 // Done is closed when the reply may be sent.
@@ -34,8 +35,8 @@ func (b *Barrier) after(dep *Barrier) {
 
 // register queues b behind the incomplete changes to the inodes that it read or touched, and
 // recalls the shared leases on those that it touched.
-func (t *Table) register(b *Barrier, call *Call, read []OpenFile) {
-	for _, f := range read {
+func (t *Table) register(b *Barrier, call *Call, a *Access) {
+	for _, f := range a.Read {
 		if e := t.inodes[f]; e != nil && len(e.barriers) > 0 {
 			b.after(e.barriers[len(e.barriers)-1])
 		}
@@ -53,7 +54,9 @@ func (t *Table) register(b *Barrier, call *Call, read []OpenFile) {
 	for _, f := range b.touched {
 		e := t.inodes[f]
 		for i := range e.holders {
-			if h := &e.holders[i]; h.recall != 0 || h.s.id != call.Session || !slices.Contains(call.Cover, f) {
+			h := &e.holders[i]
+			covered := h.recall == 0 && h.s.id == call.Session && slices.Contains(call.Cover, f)
+			if !covered && !t.notify(f, h, b, a) {
 				t.recall(f, h, b)
 			}
 		}
@@ -119,8 +122,10 @@ func (t *Table) release(barriers []*Barrier) {
 			e.barriers[0] = nil
 			e.barriers = e.barriers[1:]
 		}
+		shared := t.sendPatches(b)
 		if b.session != 0 {
-			b.grant = t.grantAll(b.session, b.touched)
+			b.grant = t.grantAll(b.session, b.touched, false)
+			b.grant.Shared = shared
 		}
 		t.forget(b.gone)
 		for _, f := range b.touched {

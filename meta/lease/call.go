@@ -41,6 +41,8 @@ type Access struct {
 	Deleted []OpenFile // a subset of Changed
 	Created []OpenFile // by a Flush; its session holds them from now on
 	Opened  []OpenFile
+	// Patch describes the change of one of Changed, or returns nil if it cannot. May be nil.
+	Patch func(OpenFile) *Patch
 }
 
 // Decision is the table's verdict on an evaluation. If Wait or Retry is set, the evaluation must be
@@ -74,7 +76,7 @@ func (t *Table) Change(seq uint64, call *Call, a Access) Decision {
 	if call.Kind == Flush {
 		b.flush = call.Session
 	}
-	t.register(b, call, a.Read)
+	t.register(b, call, &a)
 	for _, f := range a.Created {
 		if !slices.Contains(a.Deleted, f) {
 			t.grantExclusive(call.Session, f, call.Stamp)
@@ -109,7 +111,7 @@ func (t *Table) Read(call *Call, applied uint64, a Access) Decision {
 	t.open(call, a.Opened)
 	b := t.afterApplied(applied, a.Read)
 	if call.Lease {
-		call.Granted = t.grantAll(call.Session, a.Read)
+		call.Granted = t.grantAll(call.Session, a.Read, true)
 	}
 	return Decision{Barrier: b}
 }
@@ -120,8 +122,8 @@ func (t *Table) Take(v *View, applied uint64, a Access, wanted []honeyant.Ino) (
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	call := v.call
-	if t.grace {
-		return Decision{Wait: []<-chan struct{}{t.x.graceOver}}, nil
+	if over := t.pause(); over != nil {
+		return Decision{Wait: []<-chan struct{}{over}}, nil
 	}
 	if !call.turn.shared && len(v.shared) > 0 {
 		call.turn.shared = true
@@ -192,6 +194,9 @@ func (t *Table) conflicts(call *Call, lists ...[]OpenFile) (wait []<-chan struct
 					wait = append(wait, x.ended)
 				}
 			}
+		}
+		if over := t.pause(); over != nil && len(list) > 0 { // this call may have revoked a lease
+			wait = append(wait, over)
 		}
 	}
 	return wait

@@ -79,10 +79,7 @@ func (t *Table) recallExclusive(x *exclusive, wanted bool) (lasts bool) {
 	if !x.recalled {
 		x.recalled = true
 		t.x.recalled++
-		s.seq++
-		x.seq = s.seq
-		s.queue = append(s.queue, recallItem{seq: s.seq, file: x.file, exclusive: true})
-		s.notify(true)
+		x.seq = s.push(recallItem{file: x.file, exclusive: true})
 	}
 	return true
 }
@@ -114,8 +111,8 @@ func (t *Table) grantExclusive(id honeyant.SessionID, f OpenFile, stamp uint64) 
 	t.x.held++
 	t.held++
 	if s := t.sessions[id]; s != nil { // the exclusive lease replaces its shared one
-		if i := slices.IndexFunc(e.holders, func(h sharedLease) bool { return h.s == s && h.recall == 0 }); i >= 0 {
-			t.remove(s, f)
+		if h := t.holder(s, f); h != nil && h.recall == 0 {
+			t.remove(s, f, false)
 		}
 	}
 }
@@ -135,6 +132,7 @@ func (t *Table) endExclusive(x *exclusive, taken bool) {
 	if taken {
 		t.lapse(x.id, t.terms, []OpenFile{x.file})
 		t.x.revoked++
+		t.noteRevoked(x.id)
 		t.logHolder("revoked an exclusive lease that was not returned", x)
 	}
 	delete(t.x.wanted, x)
@@ -242,11 +240,44 @@ func (t *Table) owned(f OpenFile) bool {
 func (t *Table) Return(id honeyant.SessionID, stamp uint64, files []OpenFile) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	t.giveBack(id, stamp, files)
+}
+
+func (t *Table) giveBack(id honeyant.SessionID, stamp uint64, files []OpenFile) (ended map[OpenFile]bool) {
+	ended = make(map[OpenFile]bool, len(files))
 	for _, f := range files {
 		if x := t.x.sessions[id][f]; x != nil && x.stamp <= stamp {
 			t.endExclusive(x, false)
+			ended[f] = true
 		}
 	}
+	return ended
+}
+
+// Downgrade is Return, but leaves the session a shared lease on those of the files for which keep
+// is true. It leaves none if another session queues for one of them: that would cost it a second
+// recall. The leases are idle, since nobody has read under them.
+func (t *Table) Downgrade(id honeyant.SessionID, stamp uint64, files []OpenFile, keep func(OpenFile) bool) Grant {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	ended := t.giveBack(id, stamp, files)
+	if t.pause() != nil || slices.ContainsFunc(files, func(f OpenFile) bool { return len(t.x.queues[f]) > 0 }) {
+		return Grant{}
+	}
+	grant := t.grantAll(id, nil, true)
+	for _, f := range files {
+		if grant.Term != 0 && !(ended[f] && keep(f) && t.grantOne(t.sessions[id], f, -IdleAfter)) {
+			grant.Except = append(grant.Except, f)
+		}
+	}
+	return grant
+}
+
+// HoldsAny reports whether a session has exclusive leases.
+func (t *Table) HoldsAny(id honeyant.SessionID) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return len(t.x.sessions[id]) > 0
 }
 
 // disown ends the session's exclusive leases for which fit is true.

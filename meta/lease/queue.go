@@ -23,10 +23,11 @@ type Request struct {
 // turn is a call's place in the queue for an inode.
 type turn struct {
 	Request
+	session honeyant.SessionID
 	first   chan struct{} // closed when it reaches the front
 	yielded bool          // it has let the calls go first that the last holder blocked
 	shared  bool          // shared leases on the directory's files were recalled for it
-	wanted  bool          // on arrival, others had leases on the inode or were queued
+	wanted  bool          // others were queued, or had leases on the inode that were not idle
 }
 
 // Enqueue puts a call in the queue for the exclusive lease on an inode, until Dequeue.
@@ -34,19 +35,15 @@ func (t *Table) Enqueue(call *Call, r Request) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	f := r.File
-	next := &turn{Request: r, first: make(chan struct{})}
-	next.wanted = len(t.x.queues[f]) > 0 || t.leasedByOthers(call.Session, f)
+	next := &turn{Request: r, session: call.Session, first: make(chan struct{})}
+	e := t.inodes[f]
+	next.wanted = len(t.x.queues[f]) > 0 || e != nil && e.owner != nil && e.owner.id != call.Session
 	line := append(t.x.queues[f], next)
 	t.x.queues[f] = line
 	if len(line) == 1 {
 		close(next.first)
 	}
 	call.turn = next
-}
-
-func (t *Table) leasedByOthers(id honeyant.SessionID, f OpenFile) bool {
-	e := t.inodes[f]
-	return e != nil && (e.owner != nil && e.owner.id != id || slices.ContainsFunc(e.holders, func(h sharedLease) bool { return h.s.id != id }))
 }
 
 // Wanted reports whether the call queued for a directory that other sessions use.

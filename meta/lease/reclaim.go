@@ -89,6 +89,9 @@ func (t *Table) Reclaim(id honeyant.SessionID, c *Claim, attr func(OpenFile) (*h
 			lost = append(lost, f.OpenFile)
 		} // otherwise the flush that creates it grants the lease
 	}
+	if len(lost) > 0 { // it may not get this reply
+		t.noteRevoked(id)
+	}
 	if c.Last {
 		t.claimed(id)
 		t.revived(id)
@@ -97,11 +100,14 @@ func (t *Table) Reclaim(id honeyant.SessionID, c *Claim, attr func(OpenFile) (*h
 	return lost
 }
 
-// Unclaimed returns a channel that is closed when the session has reclaimed its leases, or nil if
-// it already has.
+// Unclaimed returns a channel that is closed when the session has reclaimed its leases and may use
+// them, or nil if that is so already.
 func (t *Table) Unclaimed(id honeyant.SessionID) <-chan struct{} {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	if t.barred(id) {
+		return t.x.graceOver
+	}
 	for _, m := range []map[honeyant.SessionID]chan struct{}{t.x.claims, t.x.lapsed} {
 		if c := m[id]; c != nil {
 			return c

@@ -22,6 +22,7 @@ type session struct {
 	ended  chan struct{} // closed when the term is over
 	// dismissed is set if the session ignored a recall for too long. Its term is not renewed.
 	dismissed bool
+	patches   bool // its last poll had Ack.Tells
 }
 
 // Renew records that a session is alive, and returns its lease term. epoch is the newest epoch that
@@ -64,6 +65,9 @@ func (t *Table) RenewFor(id honeyant.SessionID, epoch uint64, want bool, ttl tim
 	if until := time.Now().Add(life(ttl)); until.After(s.until) {
 		s.until = until
 	}
+	if t.barred(id) {
+		return 0, claimed // the term keeps its claims from being revoked when the grace period ends
+	}
 	return s.term, claimed
 }
 
@@ -87,7 +91,7 @@ func (t *Table) drop(s *session) {
 	delete(t.sessions, s.id)
 	t.keepOpens(s)
 	for f := range s.files {
-		t.remove(s, f)
+		t.remove(s, f, false)
 	}
 	queue := s.queue
 	s.queue = nil
@@ -102,6 +106,10 @@ func (t *Table) drop(s *session) {
 func (t *Table) endGrace() {
 	if t.grace {
 		t.grace = false
+		for id := range t.unheard {
+			t.noteRevoked(id)
+		}
+		t.listRevoked()
 		barriers := t.inGrace
 		t.inGrace = nil
 		t.release(barriers)

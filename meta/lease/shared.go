@@ -3,6 +3,7 @@ package lease
 import (
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/util/faultpoint"
@@ -14,43 +15,59 @@ type Grant struct {
 	Epoch  uint64
 	Term   uint64 // the session's lease term (see meta.Renewal); 0: nothing granted
 	Except []OpenFile
+	// Shared is set for a change of a directory on which another session keeps its lease.
+	Shared bool
 }
 
 type sharedLease struct {
-	s      *session
-	recall uint64 // seq of the recall in progress, 0: none
+	s       *session
+	recall  uint64        // seq of the recall in progress, 0: none
+	granted time.Duration // when a reply last granted it, since Table.born
+}
+
+// IdleAfter is how long a shared lease must be unused before it stops counting as use of a
+// directory.
+const IdleAfter = time.Minute
+
+// holder returns a session's shared lease on an inode, or nil.
+func (t *Table) holder(s *session, f OpenFile) *sharedLease {
+	if e := t.inodes[f]; e != nil {
+		if i := slices.IndexFunc(e.holders, func(h sharedLease) bool { return h.s == s }); i >= 0 {
+			return &e.holders[i]
+		}
+	}
+	return nil
 }
 
 // maxRecallQueue is the most unacknowledged recalls that a session may have and still get leases.
 const maxRecallQueue = 8192
 
-// grantAll gives a session shared leases on as many of the files as it can.
-func (t *Table) grantAll(id honeyant.SessionID, files []OpenFile) Grant {
+// grantAll gives a session shared leases on as many of the files as it can. A read gets none
+// on a directory with an incomplete Patch: it may have missed that change.
+func (t *Table) grantAll(id honeyant.SessionID, files []OpenFile, read bool) Grant {
 	s := t.sessions[id]
 	if s == nil || s.dismissed || t.retired[id] || len(s.queue) > maxRecallQueue || t.lapsed(s) {
 		return Grant{}
 	}
-	grant := Grant{Epoch: t.epoch, Term: s.term}
+	grant, now := Grant{Epoch: t.epoch, Term: s.term}, time.Since(t.born)
 	for _, f := range files {
-		if !t.grantOne(s, f) {
+		if read && t.patching(f) || !t.grantOne(s, f, now) {
 			grant.Except = append(grant.Except, f)
 		}
 	}
 	return grant
 }
 
-func (t *Table) grantOne(s *session, f OpenFile) bool {
+func (t *Table) grantOne(s *session, f OpenFile, now time.Duration) bool {
 	e := t.inodes[f]
 	if e != nil {
 		if e.owner != nil {
 			return e.owner.id == s.id && !e.owner.recalled
 		}
-		for i := range e.holders {
-			if e.holders[i].s == s {
-				s.grants++
-				s.files[f] = s.grants
-				return e.holders[i].recall == 0
-			}
+		if h := t.holder(s, f); h != nil {
+			s.grants++
+			s.files[f], h.granted = s.grants, now
+			return h.recall == 0
 		}
 		if len(e.barriers) > 0 {
 			return false
@@ -69,7 +86,7 @@ func (t *Table) grantOne(s *session, f OpenFile) bool {
 		e = &leasedInode{}
 		t.inodes[f] = e
 	}
-	e.holders = append(e.holders, sharedLease{s: s})
+	e.holders = append(e.holders, sharedLease{s: s, granted: now})
 	s.grants++
 	s.files[f] = s.grants
 	t.held++
@@ -86,20 +103,17 @@ func (t *Table) evict(s *session) {
 	ages := slices.Sorted(maps.Values(s.files))
 	newest := ages[min(len(s.queue)+min(len(ages)/8, maxRecalls-1), len(ages)-1)]
 	for f, age := range s.files {
-		if age > newest {
-			continue
-		}
-		e := t.inodes[f]
-		for i := range e.holders {
-			if h := &e.holders[i]; h.s == s {
-				t.recall(f, h, nil)
-			}
+		if age <= newest {
+			t.recall(f, t.holder(s, f), nil)
 		}
 	}
 }
 
-// remove ends one shared lease.
-func (t *Table) remove(s *session, f OpenFile) {
+// remove ends one shared lease. Unless it was idle, those who queue for the inode learn of its use.
+func (t *Table) remove(s *session, f OpenFile, idle bool) {
+	for _, next := range t.x.queues[f] {
+		next.wanted = next.wanted || !idle && next.session != s.id
+	}
 	e := t.inodes[f]
 	if i := slices.IndexFunc(e.holders, func(h sharedLease) bool { return h.s == s }); i >= 0 {
 		e.holders = slices.Delete(e.holders, i, i+1)

@@ -46,7 +46,7 @@ func (t *Table) Wanted() (list []Wanted) {
 	for _, s := range t.sessions {
 		for i := range s.queue {
 			if item := &s.queue[i]; len(item.waiting) > 0 {
-				list = append(list, Wanted{Holder: (&sharedLease{s, item.seq}).holder(), File: item.file})
+				list = append(list, Wanted{Holder: (&sharedLease{s: s, recall: item.seq}).holder(), File: item.file})
 			}
 		}
 	}

@@ -41,6 +41,7 @@ type Table struct {
 	retired  map[honeyant.SessionID]bool // sessions that may not get or renew leases
 	x        exclusives
 	implicit implicitOpens
+	revoked  revocations
 }
 
 // Options configure a Table. The functions are called with the table's lock held.
@@ -57,6 +58,11 @@ type Options struct {
 	Ended       func(honeyant.SessionID) bool            // reports whether a session has ended
 	Silent      func(honeyant.SessionID) bool            // reports whether it is suspect
 	Reap        func()                                   // an orphan has lost its last lease
+	// Revoked is the list of Table.Revoked that an earlier leader committed last.
+	Revoked []honeyant.SessionID
+	// Revoking asks for that list to be committed, and then for a call of Table.Listed. If it is
+	// nil, no list is kept.
+	Revoking func()
 }
 
 // leasedInode is an inode that has leases or incomplete changes.
@@ -87,7 +93,7 @@ func New(epoch uint64, o Options, old []honeyant.SessionID) *Table {
 func (t *Table) forget(gone []OpenFile) {
 	for _, f := range gone {
 		for e := t.inodes[f]; e != nil && len(e.holders) > 0 && e.holders[0].recall == 0; {
-			t.remove(e.holders[0].s, f)
+			t.remove(e.holders[0].s, f, false)
 		}
 		if e := t.inodes[f]; e != nil && e.owner != nil {
 			t.endExclusive(e.owner, false)

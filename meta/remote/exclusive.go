@@ -54,35 +54,56 @@ func (s *Session) ExclusiveEra() (n uint64, ok bool) {
 // Return returns exclusive leases to the leader. All changes made under them must be flushed and
 // acknowledged first.
 func (s *Session) Return(ctx context.Context, files []meta.OpenFile) error {
+	_, err := s.Downgrade(ctx, files, nil)
+	return err
+}
+
+// Downgrade is Return, but asks for shared leases on the inodes whose attributes are in keep. It
+// reports which were granted.
+func (s *Session) Downgrade(ctx context.Context, files []meta.OpenFile, keep []honeyant.Attr) (meta.Held, error) {
 	if err := s.dead(); err != nil {
-		return err
+		return meta.Held{}, err
 	}
 	ctx, cancel := s.c.withDeadline(ctx)
 	defer cancel()
 	if err := s.reportOpens(ctx, files); err != nil { // the leases implied these opens
-		return err
+		return meta.Held{}, err
 	}
 	s.exclusives.noteGone(files, true)
-	stamp := s.opens.next()
-	return inParts(files, func(part []meta.OpenFile) error {
-		r := returnRequest{session: s.id, stamp: stamp, files: part}
+	stamp, epoch := s.opens.next(), s.leases.validEpoch(s.o.now())
+	era, _ := s.Era()
+	var held meta.Held
+	err := inParts(files, func(part []meta.OpenFile) error {
+		r := returnRequest{s.id, meta.Returned{Epoch: epoch, Stamp: stamp, Files: part}}
+		var grant meta.Grant
+		if len(part) == len(files) {
+			r.Keep = keep
+			defer func() { held = s.leases.held(era, &grant) }()
+		}
 		return s.noteFenced(s.control.ask(ctx, &rpcCall{
-			method: methodReturn,
-			direct: func(ctx context.Context, l *meta.Leader) error { return l.Return(ctx, r.session, r.stamp, r.files) },
+			method: methodReturn, grant: &grant,
+			direct: func(ctx context.Context, l *meta.Leader) (err error) {
+				grant, err = l.Downgrade(ctx, r.session, r.Returned)
+				return err
+			},
 			encode: func() []byte { return s.o.marshal(r.fields) },
 		}))
 	})
+	return held, err
 }
 
 // recalledNow passes a recall of exclusive leases to the handler.
-func (s *Session) recalledNow(files []meta.OpenFile) {
+func (s *Session) recalledNow(r *meta.Recall) {
 	x := &s.exclusives
-	x.noteGone(files, false)
+	x.noteGone(r.Exclusive, false)
 	x.mu.Lock()
 	h := x.handler
 	x.mu.Unlock()
+	if h != nil && h.Read != nil && len(r.Read) > 0 {
+		h.Read(r.Read)
+	}
 	if h != nil {
-		h.Recall(files)
+		h.Recall(r.Exclusive)
 	}
 }
 
@@ -106,41 +127,50 @@ func (s *Session) take(ctx context.Context, op *meta.Take, t *callOptions) (repl
 	if s.opens.isReleased(meta.OpenFile{Volume: op.Volume, Ino: op.Ino}) {
 		s.reportReleases(ctx, s.o.Attempt) // or two sessions' stale opens block each other
 	}
+	may, end := s.beginTake(op.Volume, t)
+	call := &meta.Call{Session: s.id, Stamp: s.opens.next(), Lease: may, Unchecked: may, Op: op}
+	reply, t.grant, err = s.c.doWatched(ctx, call, s.doubt)
+	r, _ := reply.(*meta.TakeReply)
+	end(r)
+	return reply, err
+}
+
+// beginTake starts a call that may grant exclusive leases, and reports whether it may ask for them.
+// end removes those that are no longer valid from the reply, which may be nil.
+func (s *Session) beginTake(volume honeyant.VolumeID, t *callOptions) (may bool, end func(*meta.TakeReply)) {
 	x := &s.exclusives
 	h, began := x.begin()
 	era, ok := s.ExclusiveEra()
-	call := &meta.Call{Session: s.id, Stamp: s.opens.next(), Lease: t.lease && h != nil && ok, Op: op}
-	reply, t.grant, err = s.c.doWatched(ctx, call, s.doubt)
-	// With this lock, a reclaim either lists the leases granted here, or has begun a new era that
-	// the check below sees.
-	x.mu.Lock()
-	defer x.mu.Unlock()
-	if r, ok := reply.(*meta.TakeReply); ok && r.Granted && err == nil {
-		if now, still := s.ExclusiveEra(); s.leases.holds(&t.grant) && still && now == era {
-			var denied []honeyant.Ino
-			for _, ino := range r.Held {
-				gone := x.gone
-				if ino == op.Ino && t.want.Recalled {
-					gone = x.returned
-				}
-				if gone[meta.OpenFile{Volume: op.Volume, Ino: ino}] > began {
-					denied = append(denied, ino)
-				}
-			}
-			if len(denied) > 0 {
-				s.doubt()
-			}
-			r.Deny(denied)
-		} else {
+	return t.lease && h != nil && ok, func(r *meta.TakeReply) {
+		// With this lock, a reclaim either lists the leases granted here, or has begun a new era
+		// that the check below sees.
+		x.mu.Lock()
+		defer x.mu.Unlock()
+		if x.asking--; r == nil || !r.Granted {
+			return
+		}
+		if now, still := s.ExclusiveEra(); !s.leases.holds(&t.grant, s.o.now()) || !still || now != era {
 			s.doubt()
 			*r = meta.TakeReply{}
+			return
 		}
-		if r.Granted && t.want.Took != nil {
+		var denied []honeyant.Ino
+		for n, ino := range r.Held {
+			gone := x.gone
+			if n == 0 && t.want.Recalled {
+				gone = x.returned
+			}
+			if gone[meta.OpenFile{Volume: volume, Ino: ino}] > began {
+				denied = append(denied, ino)
+			}
+		}
+		if len(denied) > 0 {
+			s.doubt()
+		}
+		if r.Deny(denied); r.Granted && t.want.Took != nil {
 			t.want.Took(r)
 		}
 	}
-	x.asking--
-	return reply, err
 }
 
 // doubt records that the leader may have granted a lease that this session does not hold: the reply
@@ -165,13 +195,6 @@ func (x *exclusives) begin() (h *meta.ExclusiveHandler, moment uint64) {
 		x.gone, x.returned = map[meta.OpenFile]uint64{}, map[meta.OpenFile]uint64{}
 	}
 	return x.handler, x.moment
-}
-
-// holds reports whether a grant belongs to the current epoch and term.
-func (l *leases) holds(g *meta.Grant) bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return g.Term != 0 && l.epoch == g.Epoch && l.term == g.Term
 }
 
 // claims reports whether the session uses exclusive leases.

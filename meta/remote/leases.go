@@ -18,6 +18,7 @@ import (
 type leases struct {
 	mu     sync.Mutex // guards all below
 	forget func([]meta.OpenFile)
+	patch  PatchFunc // may be nil
 	era    uint64
 	epoch  uint64 // only grants from this epoch are valid
 	// declared is the epoch that renewals acknowledge to the leader. It means that older leases are
@@ -71,6 +72,33 @@ func (l *leases) newest() uint64 {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.term
+}
+
+// holds reports whether a grant belongs to the leases that are valid now.
+func (l *leases) holds(g *meta.Grant, now instant) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.inForce(now) && l.epoch == g.Epoch && l.term == g.Term
+}
+
+// held returns what may be cached under a grant, for a call that began in the given era.
+func (l *leases) held(era uint64, g *meta.Grant) meta.Held {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if g.Term == 0 || l.era != era || l.epoch != g.Epoch || l.term != g.Term {
+		return meta.Held{}
+	}
+	return meta.Held{Era: era, Except: g.Except, Shared: g.Shared}
+}
+
+// validEpoch returns the epoch of the leases that are valid now, or 0.
+func (l *leases) validEpoch(now instant) uint64 {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if !l.inForce(now) {
+		return 0
+	}
+	return l.epoch
 }
 
 // wanted returns the epoch to declare in a renewal, and whether the session wants leases.
@@ -128,6 +156,17 @@ func (s *Session) Watch(forget func([]meta.OpenFile)) {
 	}
 }
 
+// A PatchFunc takes the patches of a recall, before forget is called. It returns those of r.Files
+// that must be forgotten, and what meta.Ack.InUse lists. It has the limits of forget.
+type PatchFunc func(r *meta.Recall) (forget, inUse []meta.OpenFile)
+
+// WatchPatches lets the session keep directories whose names others change. Call it before Watch.
+func (s *Session) WatchPatches(patch PatchFunc) {
+	s.leases.mu.Lock()
+	defer s.leases.mu.Unlock()
+	s.leases.patch = patch
+}
+
 // Era returns the number of the current period of valid leases; ok is false if none are valid now.
 // Anything cached in another era must be dropped.
 func (s *Session) Era() (era uint64, ok bool) {
@@ -166,13 +205,24 @@ func (s *Session) DoLeased(ctx context.Context, op meta.Op, w meta.Want) (meta.R
 	era, ok := s.Era()
 	t := &callOptions{lease: ok, want: w}
 	reply, err := s.call(ctx, op, t)
-	held := meta.Held{Open: t.open}
-	s.leases.mu.Lock()
-	defer s.leases.mu.Unlock()
-	if g := t.grant; g.Term != 0 && s.leases.era == era && s.leases.epoch == g.Epoch && s.leases.term == g.Term {
-		held.Era, held.Except = era, g.Except
-	}
+	held := s.leases.held(era, &t.grant)
+	held.Open = t.open
 	return reply, held, err
+}
+
+// read runs a read. If it concerns only inodes, the session's lease stands in for the leadership
+// check: no later leader changes an inode while that lease is valid (rule 17).
+func (s *Session) read(ctx context.Context, call *meta.Call, t *callOptions) (reply meta.Reply, err error) {
+	switch call.Op.(type) {
+	case *meta.Lookup, *meta.GetAttr, *meta.ReadDir, *meta.ReadLink, *meta.GetXattr, *meta.ListXattr, *meta.Open, *meta.Extents:
+		call.Unchecked = call.Lease
+	}
+	reply, t.grant, err = s.c.doLeased(ctx, call)
+	if call.Unchecked && t.grant.Term != 0 && !s.leases.holds(&t.grant, s.o.now()) {
+		call.Unchecked = false
+		reply, t.grant, err = s.c.doLeased(ctx, call)
+	}
+	return reply, err
 }
 
 // callOptions holds a call's options, and its results other than the reply.
@@ -187,30 +237,41 @@ func (s *Session) kick() { wait.Wake(s.wake) }
 
 // pollRecalls long-polls the leader for recalls, and carries them out.
 func (s *Session) pollRecalls() {
-	var term, ack uint64
+	var term uint64
+	var ack meta.Ack
+	var inUse []meta.OpenFile // of all deliveries of the recalls after ack
 	for s.ctx.Err() == nil {
 		s.leases.mu.Lock()
-		now, forget := s.leases.term, s.leases.forget
+		now, forget, patch := s.leases.term, s.leases.forget, s.leases.patch
 		if s.leases.news == nil {
 			s.leases.news = make(chan struct{})
 		}
 		news := s.leases.news
 		s.leases.mu.Unlock()
 		if now != term {
-			term, ack = now, 0
+			term, ack, inUse = now, meta.Ack{Tells: patch != nil}, nil
 		}
 		if term != 0 {
 			r, err := s.recalls(term, ack, news)
 			if err == nil && r.Term == term {
-				if len(r.Files) > 0 && forget != nil {
-					forget(r.Files)
-					err = s.reportOpens(s.ctx, r.Files)
+				files := r.Files
+				if patch != nil && len(r.Files)+len(r.Patches) > 0 {
+					var used []meta.OpenFile
+					files, used = patch(&r)
+					inUse = append(inUse, used...)
+					if s.leases.newest() != term { // the changes of these notices may never complete
+						files = r.Files
+					}
+				}
+				if len(files) > 0 && forget != nil {
+					forget(files)
+					err = s.reportOpens(s.ctx, files)
 				}
 				if len(r.Exclusive) > 0 {
-					s.recalledNow(r.Exclusive)
+					s.recalledNow(&r)
 				}
 				if err == nil {
-					ack = r.Seq
+					ack.Seq, ack.InUse, inUse = r.Seq, inUse[max(0, len(inUse)-maxOpens):], nil
 					continue
 				}
 			}
@@ -231,7 +292,7 @@ const recallPause = 50 * time.Millisecond
 const idleHold = maxHold - time.Second
 
 // recalls polls once. news is closed when the term or the epoch changes.
-func (s *Session) recalls(term, ack uint64, news <-chan struct{}) (r meta.Recall, err error) {
+func (s *Session) recalls(term uint64, ack meta.Ack, news <-chan struct{}) (r meta.Recall, err error) {
 	ctx, cancel := context.WithCancel(s.ctx)
 	defer cancel()
 	hold := min(s.o.Attempt/2, maxHold)
@@ -248,7 +309,7 @@ func (s *Session) recalls(term, ack uint64, news <-chan struct{}) (r meta.Recall
 	err = s.control.attemptWithin(ctx, hold+s.o.Attempt/2, &rpcCall{
 		method: methodRecalls, patient: true,
 		direct: func(ctx context.Context, l *meta.Leader) (err error) {
-			r, err = l.Recalls(ctx, s.id, term, ack, hold)
+			r, err = l.AnswerRecalls(ctx, s.id, term, ack, hold)
 			return err
 		},
 		encode: func() []byte {

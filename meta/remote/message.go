@@ -8,6 +8,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/lease"
 	"github.com/honeyant/honeyant/rpc"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
@@ -44,6 +45,10 @@ func (r *doRequest) fields(c *wire.Codec) {
 	c.Bool(&r.call.Lease)
 	wire.Slice(c, &r.call.Cover, maxCover, openFile)
 	c.View(&r.op, maxOp)
+	if c.Since(feature.LeaseReads) {
+		c.Bool(&r.call.Unchecked)
+		c.Bool(&r.call.Hold)
+	}
 }
 
 // reassertRequest is one part of a session's list of open files.
@@ -120,7 +125,7 @@ func renewalFields(c *wire.Codec, r *meta.Renewal) {
 type recallsRequest struct {
 	session honeyant.SessionID
 	term    uint64
-	ack     uint64
+	ack     meta.Ack
 	hold    time.Duration // the longest time to wait for more
 }
 
@@ -130,10 +135,14 @@ const maxHold = 10 * time.Second
 func (r *recallsRequest) fields(c *wire.Codec) {
 	wire.Uint(c, &r.session)
 	wire.Uint(c, &r.term)
-	wire.Uint(c, &r.ack)
+	wire.Uint(c, &r.ack.Seq)
 	wire.Int(c, &r.hold)
 	if c.Decoding() && (r.hold < 0 || r.hold > maxHold) {
 		c.Failf("hold %v", r.hold)
+	}
+	if c.Since(feature.Patches) {
+		c.Bool(&r.ack.Tells)
+		wire.Slice(c, &r.ack.InUse, maxOpens, openFile)
 	}
 }
 
@@ -143,19 +152,37 @@ func recallFields(c *wire.Codec, r *meta.Recall) {
 	wire.Uint(c, &r.Seq)
 	wire.Slice(c, &r.Files, maxOpens, openFile)
 	wire.Slice(c, &r.Exclusive, maxOpens, openFile)
+	if c.Since(feature.Patches) {
+		wire.Slice(c, &r.Read, maxOpens, openFile)
+		wire.Slice(c, &r.Patches, maxOpens, patchFields)
+	}
+}
+
+func patchFields(c *wire.Codec, p *meta.Patch) {
+	openFile(c, &p.Dir)
+	wire.Attr(c, &p.Attr)
+	wire.Slice(c, &p.Names, lease.MaxPatchedNames, func(c *wire.Codec, n *meta.PatchedName) {
+		c.String(&n.Name, honeyant.MaxName)
+		wire.Uint(c, &n.Ino)
+		wire.Uint(c, &n.Type)
+	})
+	c.Bool(&p.Complete)
 }
 
 // returnRequest returns exclusive leases.
 type returnRequest struct {
 	session honeyant.SessionID
-	stamp   uint64
-	files   []meta.OpenFile
+	meta.Returned
 }
 
 func (r *returnRequest) fields(c *wire.Codec) {
 	wire.Uint(c, &r.session)
-	wire.Uint(c, &r.stamp)
-	wire.Slice(c, &r.files, maxOpens, openFile)
+	wire.Uint(c, &r.Stamp)
+	wire.Slice(c, &r.Files, maxOpens, openFile)
+	if c.Since(feature.Patches) {
+		wire.Uint(c, &r.Epoch)
+		wire.Slice(c, &r.Keep, maxOpens, wire.Attr)
+	}
 }
 
 // reclaimRequest is one part of a session's list of exclusive leases.
@@ -227,6 +254,9 @@ func (a *answer) fields(c *wire.Codec) {
 	grantFields(c, &a.grant)
 	if !a.failed {
 		c.View(&a.body, maxOp)
+		if c.Since(feature.Patches) {
+			c.Bool(&a.grant.Shared)
+		}
 		return
 	}
 	wire.Uint(c, &a.kind)

@@ -80,7 +80,7 @@ func (s *server) serve(ctx context.Context, peer honeyant.NodeID, grant *meta.Gr
 		if err := wire.Receive(req, q.fields); err != nil {
 			return nil, err
 		}
-		r, err := l.Recalls(ctx, q.session, q.term, q.ack, q.hold)
+		r, err := l.AnswerRecalls(ctx, q.session, q.term, q.ack, q.hold)
 		if err != nil {
 			return nil, err
 		}
@@ -102,7 +102,9 @@ func (s *server) serve(ctx context.Context, peer honeyant.NodeID, grant *meta.Gr
 		if err := wire.Receive(req, r.fields); err != nil {
 			return nil, err
 		}
-		return nil, l.Return(ctx, r.session, r.stamp, r.files)
+		var err error
+		*grant, err = l.Downgrade(ctx, r.session, r.Returned)
+		return nil, err
 	case methodReclaim:
 		var r reclaimRequest
 		if err := wire.Receive(req, r.fields); err != nil {

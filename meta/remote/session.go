@@ -148,14 +148,14 @@ func (s *Session) call(ctx context.Context, op meta.Op, t *callOptions) (meta.Re
 		f := meta.OpenFile{Volume: o.Volume, Ino: o.Ino}
 		stamp, end := s.opens.begin(&f)
 		defer end()
-		if reply, t.grant, err = s.c.doLeased(ctx, &meta.Call{Session: s.id, Stamp: stamp, Lease: t.lease, Op: op}); err == nil {
+		if reply, err = s.read(ctx, &meta.Call{Session: s.id, Stamp: stamp, Lease: t.lease, Op: op}, t); err == nil {
 			s.opens.opened(f)
 		}
 	case *meta.Take:
 		reply, err = s.take(ctx, o, t)
 	default:
 		if meta.ReadOnly(op) {
-			reply, t.grant, err = s.c.doLeased(ctx, &meta.Call{Session: s.id, Lease: t.lease, Op: op})
+			reply, err = s.read(ctx, &meta.Call{Session: s.id, Lease: t.lease, Op: op}, t)
 		} else {
 			reply, err = s.change(ctx, op, t)
 		}
@@ -241,13 +241,12 @@ func (s *Session) inSlot(ctx context.Context, op meta.Op, t *callOptions, busy e
 		defer end()
 		call.Stamp = stamp
 	}
-	reply, grant, err := s.c.doLeased(ctx, call)
+	reply, err := s.send(ctx, call, t)
 	if unknown(err) {
 		t.open = true
 		s.resolve(call, t.want.Settled, err)
 		return nil, err
 	}
-	t.grant = grant
 	s.slots.give(slot)
 	if e, ok := reply.(*meta.EntryReply); ok && err == nil && opens {
 		f := meta.OpenFile{Volume: mk.Volume, Ino: e.Attr.Ino}
@@ -257,6 +256,24 @@ func (s *Session) inSlot(ctx context.Context, op meta.Op, t *callOptions, busy e
 			s.opens.opened(f)
 		}
 	}
+	return reply, err
+}
+
+// send sends a change, and asks for the lease on the file that it creates and opens if t wants that.
+func (s *Session) send(ctx context.Context, call *meta.Call, t *callOptions) (reply meta.Reply, err error) {
+	mk, ok := call.Op.(*meta.Make)
+	if !ok || !mk.Open || !t.want.Hold {
+		reply, t.grant, err = s.c.doLeased(ctx, call)
+		return reply, err
+	}
+	may, end := s.beginTake(mk.Volume, t)
+	call.Hold = may
+	reply, t.grant, err = s.c.doWatched(ctx, call, s.doubt)
+	var taken *meta.TakeReply
+	if e, ok := reply.(*meta.EntryReply); ok {
+		taken = e.Taken
+	}
+	end(taken)
 	return reply, err
 }
 
@@ -282,7 +299,7 @@ func (s *Session) resolve(call *meta.Call, settled func(), cause error) {
 		panic("remote: an operation does not decode: " + err.Error())
 	}
 	again := *call
-	again.Op, again.Retry = op, true
+	again.Op, again.Retry, again.Hold = op, true, false
 	s.slots.leave(again.Slot)
 	s.mu.Lock()
 	defer s.mu.Unlock()

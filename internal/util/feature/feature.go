@@ -60,5 +60,7 @@ const (
 	BoundFiles       = 4 // the ledger lists the roots of bind mounts
 	SetID            = 4 // operations say when setuid and setgid stay
 	Details          = 4 // a Lookup tells what else its inode holds, and listings tell large files
+	LeaseReads       = 4 // a read under a valid lease needs no leadership check
+	Patches          = 4 // recalls carry changes, and exclusive leases can become shared
 	Setups           = 4 // settings hold exports, sites, users and alerts
 )
