@@ -298,6 +298,14 @@ func TestOwnSymlinksAreReadWhileTheyAreFlushed(t *testing.T) {
 	})
 }
 
+// takeFromOthers changes a directory's mode, so that the other machines forget its names.
+func takeFromOthers(t *testing.T, v *volume.Volume, dir honeyant.Ino) {
+	t.Helper()
+	if _, err := v.SetAttr(bg, &meta.SetAttr{Ino: dir, Valid: meta.SetMode, Mode: 0o775}); err != nil {
+		t.Fatal(err)
+	}
+}
+
 // changedHere changes the mode of a file f to 0640 on a, which holds it and has not told the leader
 // yet, while b remembers the directory d.
 func changedHere(t *testing.T) (a *volume.Volume, asked *volumetest.Leased, b *volume.Volume, d, f honeyant.Ino) {
@@ -313,6 +321,7 @@ func changedHere(t *testing.T) (a *volume.Volume, asked *volumetest.Leased, b *v
 			t.Fatal(err)
 		}
 	}
+	takeFromOthers(t, b, d)
 	for range 20 { // until a holds the file, and b has a lease on the directory
 		if _, err := b.Lookup(bg, d, "none"); honeyant.KindOf(err) != honeyant.NotExist {
 			t.Fatal(err)

@@ -51,9 +51,10 @@ func (wr *writer) writeBehind(in *inode) {
 // atClose commits what needs no upload, and returns what a close needs beyond that.
 func (wr *writer) atClose(in *inode) durability {
 	in.mu.Lock()
-	parent, written := in.parent, len(in.dirty) > 0
+	parent, written, early := in.parent, len(in.dirty) > 0, in.flushEarly
+	in.flushEarly = early && !written
 	in.mu.Unlock()
-	if written && wr.state.ExpectRecall(parent) { // the commit then overlaps the recall
+	if written && (early || wr.state.ExpectRecall(parent)) { // the commit then overlaps the recall
 		wr.commitInline(in, honeyant.InlineLimit)
 		wr.state.StartFlush()
 	}

@@ -51,7 +51,9 @@ type inode struct {
 	policy    policyAt
 	parent    honeyant.Ino // where this volume created it, for its policy; 0 if unknown
 	name      string       // the name it was created with
-	orphaned  bool         // unlinked and not open here: its bytes do not matter
+	// The leader made it, and will probably make the next change too, which waits for the journal.
+	flushEarly bool
+	orphaned   bool // unlinked and not open here: its bytes do not matter
 
 	// What the leader knows of its use.
 	registered *session.Session // the session under which it is registered as open

@@ -26,9 +26,9 @@ var layers = map[string][][]string{
 	"localstate": {
 		{"options ops inodes put"},
 		{"invalidate", "hitrate cached"},
-		{"runs", "usage", "removals", "record journal pass ledger request"},
+		{"runs", "usage pace", "removals", "record journal pass ledger request"},
 		{"held opening"},
-		{"cache contents answer learn change"},
+		{"cache contents answer learn change patch downgrade"},
 		{"leases", "prefetch tree", "gallery", "return return_deleted recall"},
 		{"evict", "take ahead await"},
 		{"flusher lost retake full flush"},

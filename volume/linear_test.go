@@ -18,6 +18,7 @@ import (
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/rpc/rpctest"
 	"github.com/honeyant/honeyant/volume"
+	"github.com/honeyant/honeyant/volume/volumetest"
 )
 
 // linearOp is an operation on a name, or on the size of the file "reg".
@@ -74,21 +75,29 @@ var linearModel = porcupine.Model{
 // Names and attributes are linearizable over three nodes that remember them, over slow and broken
 // ways to the leader, and changes of the epoch.
 func TestNamesAreLinearizable(t *testing.T) {
+	var patches, downgrades int64
 	for range 3 {
 		seed := rand.Uint64()
-		synctest.Test(t, func(t *testing.T) { linearRun(t, seed) })
+		synctest.Test(t, func(t *testing.T) {
+			for _, s := range linearRun(t, seed) {
+				patches, downgrades = patches+s.Patches.Load(), downgrades+s.Downgrades.Load()
+			}
+		})
+	}
+	if t.Logf("%d patches, %d downgrades", patches, downgrades); patches == 0 || downgrades == 0 {
+		t.Error("the check misses one of these steps")
 	}
 }
 
-func linearRun(t *testing.T, seed uint64) {
+func linearRun(t *testing.T, seed uint64) (sessions []*volumetest.Leased) {
 	t.Logf("seed %d", seed)
 	c := synclogtest.NewCluster(t, 1, 1<<30)
 	faulttest.On(t, seed, faulttest.Random(seed)...)
 	var volumes []*volume.Volume
 	var roads []*rpctest.Road
 	for i := range 3 {
-		v, _, r := openOverBoundedRoad(t, c, [2]uint64{seed, uint64(i)}, 20*time.Millisecond, 20, func(o *volume.Options) { o.TakeNames = i }) // 0: as many as fit
-		volumes, roads = append(volumes, v), append(roads, r)
+		v, s, r := openOverBoundedRoad(t, c, [2]uint64{seed, uint64(i)}, 20*time.Millisecond, 20, func(o *volume.Options) { o.TakeNames = i }) // 0: as many as fit
+		volumes, sessions, roads = append(volumes, v), append(sessions, s), append(roads, r)
 	}
 	reg, err := volumes[0].Make(bg, volume.NewNode{Parent: honeyant.RootIno, Name: "reg", Mode: honeyant.ModeFile | 0o644})
 	if err != nil {
@@ -159,6 +168,7 @@ func linearRun(t *testing.T, seed uint64) {
 			}
 		}
 	}
+	return sessions
 }
 
 func linearDo(v *volume.Volume, reg honeyant.Ino, in linearOp) (any, error) {

@@ -130,8 +130,10 @@ func TestNameUsedAsALockHasOneHolder(t *testing.T) {
 			return "x"
 		},
 		"where the other has a lease": func(r *rivals) string {
-			names(r.T, r.b, r.dir)
-			time.Sleep(othersForgotten)
+			for range 2 { // its cache answers the second, so nobody hears of that
+				names(r.T, r.b, r.dir)
+				time.Sleep(othersForgotten - 2*time.Second)
+			}
 			beginRun(r, r.a, r.dir)
 			return "x"
 		},

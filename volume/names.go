@@ -2,6 +2,7 @@ package volume
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"github.com/honeyant/honeyant"
@@ -219,9 +220,13 @@ func (nc *nameCalls) commitRenamed(ctx context.Context, op *meta.Rename) error {
 		return nil
 	case source != 0:
 		err = nc.writer.commitData(ctx, source)
-	default:
-		err = nc.writer.commitDeferred(ctx)
-		source = nc.state.CachedChild(op.OldParent, op.OldName)
+	default: // the file may be held without its directory
+		a, missing := nc.Lookup(ctx, op.OldParent, op.OldName)
+		if missing != nil {
+			return missing
+		}
+		source = a.Ino
+		err = errors.Join(nc.writer.commitData(ctx, source), nc.writer.commitDeferred(ctx))
 	}
 	if err != nil {
 		return err

@@ -74,6 +74,7 @@ func (v *Volume) Create(ctx context.Context, n NewNode, f OpenFlags, exclusive b
 	in.parent, in.name = n.Parent, n.Name
 	if !local {
 		in.registeredBy(s)
+		in.flushEarly = true
 	}
 	in.mu.Unlock()
 	if local && !in.openLeased() || !local && !v.link.IsCurrent(s) {

@@ -386,7 +386,8 @@ func TestTreesWithoutAnOwnerCostNothing(t *testing.T) {
 			t.Errorf("%d questions for owners in a colony without any", n)
 		}
 		a.ok(a.Mkdir("up"), a.Mkdir("up/db"), b.take("up/db", false))
-		work("warm again")
+		work("warm again") // at the leader, where it ends the other machine's lease on the root
+		work("warm once more")
 		if with := work("after"); with != without {
 			t.Errorf("%d calls beside a tree with an owner, %d without", with, without)
 		}

@@ -149,7 +149,7 @@ func TestLookupBesideAReplacement(t *testing.T) {
 		_, err := b.Lookup(bg, d, "none")
 		kindIs(t, err, honeyant.NotExist)
 		time.Sleep(time.Second)
-		mkdir(t, a, d, "x") // at the leader, since a has not changed it for long; b forgets it
+		takeFromOthers(t, b, d)
 		time.Sleep(time.Second)
 		f, err := a.Open(bg, old, volume.OpenFlags{Write: true})
 		if err != nil {

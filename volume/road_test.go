@@ -9,6 +9,7 @@ import (
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/remote"
 	"github.com/honeyant/honeyant/rpc/rpctest"
+	format "github.com/honeyant/honeyant/rpc/wire"
 	"github.com/honeyant/honeyant/volume"
 	"github.com/honeyant/honeyant/volume/volumetest"
 )
@@ -25,7 +26,11 @@ func openOverRoad(t *testing.T, c *volumetest.Cluster, seed [2]uint64, change fu
 // the volume is opened.
 func openOverBoundedRoad(t *testing.T, c *volumetest.Cluster, seed [2]uint64, most time.Duration, slow int, change func(*volume.Options)) (*volume.Volume, *volumetest.Leased, *rpctest.Road) {
 	t.Helper()
-	h := remote.NewServer(remote.ServerOptions{Leader: func() (*meta.Leader, bool) { return c.Leader, true }})
+	level := format.Newest
+	if seed[1] == 2 { // the third machine gets no patches, as if it had not heard of the level yet
+		level = format.First
+	}
+	h := remote.NewServer(remote.ServerOptions{Leader: func() (*meta.Leader, bool) { return c.Leader, true }, Level: func() format.Level { return level }})
 	r := rpctest.NewRoad(rpctest.Within(1, h), 3*time.Millisecond, slow, seed[0], seed[1])
 	r.Most = most
 	s := c.NewLeased(t, func(o *remote.Options) {

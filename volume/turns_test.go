@@ -261,7 +261,7 @@ func TestANewFileIsVisibleAfterOneCommit(t *testing.T) {
 // If another machine looks after each new file, the commit starts at the close.
 func TestAnAwaitedFileIsCommittedAtItsClose(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		const commit = 10 * time.Millisecond
+		const commit = 5 * time.Millisecond // so that the files follow each other within a turn
 		c, writer, reader, d := settled(t)
 		c.SlowCommits(commit)
 		put := func(n int) {

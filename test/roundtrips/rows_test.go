@@ -87,6 +87,7 @@ func web(c *colony) {
 			on(i).replaceCache(i)
 		}
 	})
+	clustertest.Sleep(time.Second) // the journals of the last row are flushed
 	c.each("new session file", 16, pause, nil, newSession)
 	c.each("session in turn", 22, pause, nil, func(i int) { on(i).session((i + 1) % 11) })
 	c.each("replace a cache file", 12, pause, func(i int) { on(i + 1).readCache() }, func(i int) { on(i).replaceCache(i) })

@@ -93,9 +93,12 @@ func (ap *applier) takeAndApply(ctx context.Context, s *session.Session, op meta
 	if !s.Exclusive || !canEvaluate(op) {
 		return nil, false, nil
 	}
-	take := ap.taker.takeFor
-	if meta.ReadOnly(op) {
-		take = ap.taker.takeForLookup
+	take := ap.taker.takeForLookup
+	if !meta.ReadOnly(op) {
+		hurried := ap.taker.hurried(ctx)
+		take = func(ctx context.Context, s *session.Session, op meta.Op) bool {
+			return ap.taker.takeFor(ctx, s, op, hurried)
+		}
 	}
 	for n := 0; n < maxTakes && !done && take(ctx, s, op); n++ {
 		r, done, err = ap.Apply(ctx, s, op)

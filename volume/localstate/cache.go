@@ -3,6 +3,7 @@ package localstate
 import (
 	"container/list"
 	"sync/atomic"
+	"time"
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/util/spin"
@@ -25,6 +26,7 @@ type cache struct {
 	held     *holdings // answers for the inodes that are held exclusively
 	watchers *watchers
 	requests *requests
+	usage    *usage
 
 	mu         *spin.Mutex      // the State's lock; guards the fields below
 	owner      *session.Session // the session that holds the leases
@@ -35,6 +37,7 @@ type cache struct {
 	gen        uint64
 	recalled   [genSlots]uint64
 	changed    [genSlots]uint64
+	noticed    [genSlots]uint64 // gen of the last notice of another machine's change
 	released   [genSlots]uint64 // gen at which the inode's exclusive lease was last given up
 	busy       map[honeyant.Ino]int
 	prefetches prefetchTable
@@ -54,9 +57,9 @@ const (
 	xattrCost = 64
 )
 
-func newCache(o *Options, held *holdings, ws *watchers, q *requests) *cache {
+func newCache(o *Options, held *holdings, ws *watchers, q *requests, us *usage) *cache {
 	return &cache{
-		max: o.CacheMemory, volume: o.Volume, held: held, watchers: ws, requests: q, mu: held.mu,
+		max: o.CacheMemory, volume: o.Volume, held: held, watchers: ws, requests: q, usage: us, mu: held.mu,
 		inodes: map[honeyant.Ino]*cachedInode{}, busy: map[honeyant.Ino]int{},
 		prefetches: prefetchTable{byKey: map[prefetchKey]*dirPrefetch{}},
 	}
@@ -92,12 +95,16 @@ func (n *cache) forget(files []meta.OpenFile) {
 func (n *cache) leasesReturned(inos []honeyant.Ino) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
+	n.noteReturned(inos)
+	n.dropAll(inos)
+}
+
+func (n *cache) noteReturned(inos []honeyant.Ino) {
 	n.held.clearUnreturned(inos)
 	n.gen++
 	for _, ino := range inos {
 		n.recalled[genSlot(ino)] = n.gen
 	}
-	n.dropAll(inos)
 }
 
 // adopt empties the cache and makes s its owner.
@@ -146,6 +153,9 @@ func (n *cache) usable(ino honeyant.Ino) *cachedInode {
 	if k == nil || n.busy[ino] > 0 {
 		return nil
 	}
+	if k.noteUse(); k.last != 0 {
+		return nil
+	}
 	n.lru.MoveToFront(k.at)
 	return k
 }
@@ -154,7 +164,7 @@ func (n *cache) usable(ino honeyant.Ino) *cachedInode {
 func (n *cache) entry(ino honeyant.Ino) *cachedInode {
 	k := n.inodes[ino]
 	if k == nil {
-		k = &cachedInode{ino: ino}
+		k = &cachedInode{ino: ino, dirUse: dirUse{used: time.Now()}}
 		k.at = n.lru.PushFront(k)
 		n.inodes[ino] = k
 		n.charge(k, inodeCost)

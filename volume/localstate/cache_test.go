@@ -36,7 +36,7 @@ type testCache struct {
 
 func newTestCache(t *testing.T) testCache {
 	o := testOptions(t)
-	c := testCache{newCache(o, newHoldings(o, testJournal(t)), new(watchers), new(requests)), &sharedLeases{era: 1}}
+	c := testCache{newCache(o, newHoldings(o, testJournal(t)), new(watchers), new(requests), new(usage)), &sharedLeases{era: 1}}
 	c.adopt(&session.Session{Leases: c.leases})
 	return c
 }

@@ -4,9 +4,11 @@ import (
 	"cmp"
 	"container/list"
 	"slices"
+	"time"
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/lease"
 )
 
 // cachedInode is the cached state of one inode.
@@ -32,6 +34,7 @@ type cachedInode struct {
 	cookie   uint64
 	lastName string
 	shrunk   int // how often entries was dropped for lack of memory
+	dirUse
 
 	// Of a file with few extents.
 	contents     *contents
@@ -46,11 +49,31 @@ type cachedInode struct {
 	dataPrefetch *dirPrefetch // of contents
 }
 
+// dirUse is how a cached directory follows other machines' changes; see lease.Patch.
+type dirUse struct {
+	used   time.Time // by a program here; zero: not since it was held
+	unused uint8     // notices since then
+	// The versions whose notices have come, but not their patches. Until then the directory is
+	// neither served nor filled by replies.
+	first, last uint64
+}
+
+func (u *dirUse) inUse() bool { return time.Since(u.used) < lease.IdleAfter }
+
+func (k *cachedInode) isDir() bool { return k.attr.IsDir() || k.entries != nil }
+
+// noteUse records that a program has used the inode, if it is a directory.
+func (k *cachedInode) noteUse() {
+	if k.isDir() {
+		k.used, k.unused = time.Now(), 0
+	}
+}
+
 // cachedEntry is a name in a directory.
 type cachedEntry struct {
 	ino  honeyant.Ino // 0: there is no such name
 	kind uint32
-	at   uint64 // the directory's Version after this volume's change; 0 if it came from a read
+	at   uint64 // the directory's Version after the name's change; 0 if it came from a read
 }
 
 // contents is a file's data at one Version: all its extents, including inline bytes. Like

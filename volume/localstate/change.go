@@ -50,7 +50,7 @@ func (n *cache) change(ctx context.Context, s *session.Session, op meta.Op, more
 	if len(inos) > 0 || !mine {
 		n.watchers.Invalidate(inos, ChangedRemotely)
 	}
-	w := meta.Want{Settled: func() { n.settled(s, inos) }}
+	w := meta.Want{Settled: func() { n.settled(s, inos) }, Hold: s.Exclusive}
 	for _, ino := range inos {
 		w.Cover = append(w.Cover, meta.OpenFile{Volume: n.volume, Ino: ino})
 	}
@@ -64,6 +64,9 @@ func (n *cache) change(ctx context.Context, s *session.Session, op meta.Op, more
 	defer n.mu.Unlock()
 	good := n.inForce(s) && held.Era != 0 && held.Era == n.era
 	n.unmarkBusy(s, inos)
+	if good {
+		n.usage.noteLeased(op, held.Shared)
+	}
 	e := changeEffect{n: n, held: held, since: since}
 	switch {
 	case err != nil && changedNothing(err):
@@ -168,9 +171,9 @@ func (e *changeEffect) allowed(ino honeyant.Ino) bool {
 	return ino != 0 && e.n.recalled[genSlot(ino)] <= e.since && !isExcepted(e.held, ino) && !e.n.held.isUnreturned(ino)
 }
 
-// undisturbed reports whether no other change by this volume touched the inode meanwhile.
+// undisturbed reports whether no other change touched the inode meanwhile.
 func (e *changeEffect) undisturbed(ino honeyant.Ino) bool {
-	return e.n.changed[genSlot(ino)] <= e.since
+	return max(e.n.changed[genSlot(ino)], e.n.noticed[genSlot(ino)]) <= e.since
 }
 
 // attr caches an inode's attributes after the change.
@@ -197,10 +200,10 @@ func (e *changeEffect) name(dir *honeyant.Attr, name string, to *honeyant.Attr) 
 	old, had := k.entries[name]
 	switch {
 	case had && old.at > next.at:
-	case had || e.undisturbed(dir.Ino):
+	case had || k.complete || e.undisturbed(dir.Ino):
 		e.n.setName(dir.Ino, name, next)
 	default: // the entry from a later change may have been evicted
-		k.complete, k.listed = false, false
+		k.listed = false
 	}
 }
 
@@ -273,7 +276,7 @@ func (e *changeEffect) entry(op meta.Op, r *meta.EntryReply) bool {
 		e.name(&r.Dir, op.Name, &r.Attr)
 		e.attr(r.Attr)
 		if k := e.n.inodes[r.Attr.Ino]; k != nil && e.allowed(r.Attr.Ino) {
-			k.complete = r.Attr.IsDir()
+			k.complete = r.Attr.IsDir() && e.undisturbed(r.Attr.Ino)
 			k.target = op.Target
 		}
 		return true

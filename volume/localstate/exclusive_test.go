@@ -35,7 +35,7 @@ func TestTaker(t *testing.T) {
 	inFakeTime(t, "takes inode numbers, then the lease, then nothing", func(t *testing.T) {
 		m := newMachine(t)
 		for n, want := range []struct{ got, held bool }{{true, false}, {true, true}, {false, true}} {
-			if got := m.taker.takeFor(t.Context(), m.s, mkfile("a")); got != want.got || m.Holds(root) != want.held {
+			if got := m.taker.takeFor(t.Context(), m.s, mkfile("a"), false); got != want.got || m.Holds(root) != want.held {
 				t.Errorf("request %d: got something %v, held %v", n, got, m.Holds(root))
 			}
 		}
@@ -46,14 +46,14 @@ func TestTaker(t *testing.T) {
 		if m.taker.take(t.Context(), m.s, missingLease{ino: root}) {
 			t.Fatal("granted")
 		}
-		if _, ok := m.taker.missingForOp(m.s, mkfile("a")); ok {
+		if _, ok := m.taker.missingForOp(m.s, mkfile("a"), false); ok {
 			t.Error("asks again at once")
 		}
 	})
 	inFakeTime(t, "takes nothing while a flush is unsettled", func(t *testing.T) {
 		m := newMachine(t)
 		m.s.Unsettled.Add(1)
-		if _, ok := m.taker.missingForOp(m.s, mkfile("a")); ok {
+		if _, ok := m.taker.missingForOp(m.s, mkfile("a"), false); ok {
 			t.Error("asks for a lease")
 		}
 	})

@@ -27,6 +27,7 @@ type holdings struct {
 
 	taking    map[honeyant.Ino]chan struct{} // lease requests in flight; closed when they end
 	recalled  map[honeyant.Ino]time.Time     // leases that others wait for, and since when
+	read      map[honeyant.Ino]bool          // those of recalled that others only read
 	returning map[honeyant.Ino]int           // leases being returned, which must not be taken meanwhile
 	// unreturned are the leases that this volume has stopped using but the leader may still list. A
 	// reply that the leader marks as covered by one loses that cover when it is returned.
@@ -45,7 +46,7 @@ func (h *holdings) clear() {
 	h.shadow = meta.NewShadow(h.volume, h.files.IsOpen, h.inodes.take)
 	h.shadow.Credit = h.credit
 	h.returning, h.unreturned = map[honeyant.Ino]int{}, map[honeyant.Ino]int{}
-	h.base, h.recalled = map[honeyant.Ino]uint64{}, map[honeyant.Ino]time.Time{}
+	h.base, h.recalled, h.read = map[honeyant.Ino]uint64{}, map[honeyant.Ino]time.Time{}, map[honeyant.Ino]bool{}
 }
 
 // leasesValid reports whether s is the owner and its exclusive leases may be used. mu is held.

@@ -17,7 +17,8 @@ func (n *cache) learn(s *session.Session, op meta.Op, r meta.Reply, err error, h
 	}
 	may := func(ino honeyant.Ino) bool {
 		slot := genSlot(ino)
-		return n.recalled[slot] <= since && n.changed[slot] <= since && n.busy[ino] == 0 && !isExcepted(held, ino) && !n.held.has(ino) && !n.held.isUnreturned(ino)
+		return n.recalled[slot] <= since && n.changed[slot] <= since && n.noticed[slot] <= since &&
+			n.busy[ino] == 0 && !n.awaitsPatch(ino) && !isExcepted(held, ino) && !n.held.has(ino) && !n.held.isUnreturned(ino)
 	}
 	attr := func(a honeyant.Attr) {
 		if may(a.Ino) {

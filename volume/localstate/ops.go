@@ -85,6 +85,9 @@ func nameMadeBy(op meta.Op) (n named, ok bool) {
 	return named{}, false
 }
 
+// changesName reports whether an operation makes, moves or removes a name.
+func changesName(op meta.Op) bool { return op.Code() == meta.CodeMake || mayLock(op) }
+
 // mayLock reports whether programs can take or release a lock with an operation.
 func mayLock(op meta.Op) bool {
 	switch op.(type) {

@@ -43,7 +43,7 @@ func (rt *returner) startReturn(s *session.Session, files []meta.OpenFile) {
 		}
 	}
 	rt.mu.Lock()
-	changed := false
+	changed, keep := false, rt.held.onlyRead(inos)
 	for _, ino := range inos {
 		rt.leave(ino)
 		changed = changed || rt.journal.pending[ino] > 0
@@ -51,7 +51,7 @@ func (rt *returner) startReturn(s *session.Session, files []meta.OpenFile) {
 	rt.mu.Unlock()
 	rt.o.Start(func() {
 		began := time.Now()
-		left := rt.flushAndReturn(s, inos)
+		left := rt.flushAndReturn(s, inos, keep)
 		rt.mu.Lock()
 		defer rt.mu.Unlock()
 		if changed {
@@ -80,8 +80,8 @@ func (rt *returner) ReturnTrees(s *session.Session, match func(honeyant.TreeID) 
 // flushAndReturn returns leases in an order that never shows others half of a change (V12). The
 // caller has stopped local changes (Leave). It then commits written bytes to the journal, flushes
 // the journal, registers open files at the leader, and only then returns the leases. Its result is
-// the inodes that are marked as returning.
-func (rt *returner) flushAndReturn(s *session.Session, inos []honeyant.Ino) []honeyant.Ino {
+// the inodes that are marked as returning. With keep, it asks for shared leases in exchange.
+func (rt *returner) flushAndReturn(s *session.Session, inos []honeyant.Ino, keep bool) []honeyant.Ino {
 	ctx, cancel := context.WithTimeoutCause(rt.o.Context, rt.o.Deadline, session.ErrDeadline)
 	defer cancel()
 	rt.o.Files.StartWritebacks(inos)
@@ -94,7 +94,8 @@ func (rt *returner) flushAndReturn(s *session.Session, inos []honeyant.Ino) []ho
 	// Invalidate during the flush, so that the final invalidation has little to do.
 	rt.watchers.Invalidate(inos, Evicted)
 	rt.unlistLogs(ctx, inos)
-	for {
+	var staged []honeyant.Attr
+	for dropped := false; !dropped; {
 		if err := rt.journal.Flush(ctx); err != nil {
 			return inos // the leader will revoke the leases eventually
 		}
@@ -103,24 +104,31 @@ func (rt *returner) flushAndReturn(s *session.Session, inos []honeyant.Ino) []ho
 				rt.o.Log.Warn("cannot register an open file", "inode", uint64(ino), "error", err)
 			}
 		}
-		dropped := false
-		rt.cache.handOver(func() []honeyant.Ino {
-			if dropped = rt.held.drop(s, inos); !dropped {
-				return nil
-			}
-			for _, ino := range inos {
-				rt.held.unreturned[ino]++
-			}
-			return inos
-		})
-		if dropped {
-			break
-		}
+		staged, dropped = rt.drop(s, inos, keep)
 	}
 	rt.watchers.Invalidate(inos, ChangedRemotely)
-	rt.returnLeases(s, inos)
-	rt.cache.leasesReturned(inos)
+	rt.cache.unstage(s, inos, staged, rt.exchangeLeases(s, inos, staged))
 	return inos
+}
+
+// drop is holdings.drop for leases that are returned next. With keep, it stages their state in the
+// cache. See cache.handOver for the replies in flight.
+func (rt *returner) drop(s *session.Session, inos []honeyant.Ino, keep bool) (staged []honeyant.Attr, dropped bool) {
+	rt.mu.Lock()
+	defer rt.mu.Unlock()
+	var kept []keptInode
+	if keep && rt.held.owner == s {
+		kept = rt.held.copyState(inos)
+	}
+	if !rt.held.drop(s, inos) {
+		return nil, false
+	}
+	for _, ino := range inos {
+		rt.held.unreturned[ino]++
+	}
+	rt.cache.dropAll(inos)
+	rt.cache.noteReleased(inos)
+	return rt.cache.stage(s, kept), true
 }
 
 // unlistLogs spares other machines the wait for a replay. This volume could take the lease again
@@ -203,8 +211,14 @@ func (rt *returner) returnLeasesAsync(s *session.Session, inos []honeyant.Ino, a
 
 // returnLeases gives leases back to the leader.
 func (rt *returner) returnLeases(s *session.Session, inos []honeyant.Ino) {
+	rt.exchangeLeases(s, inos, nil)
+}
+
+// exchangeLeases is returnLeases, but asks for shared leases on the inodes in keep. It reports
+// which were granted.
+func (rt *returner) exchangeLeases(s *session.Session, inos []honeyant.Ino, keep []honeyant.Attr) (held meta.Held) {
 	if len(inos) == 0 || !s.Exclusive {
-		return
+		return held
 	}
 	rt.o.Files.ReturnLocks(rt.o.Context, inos)
 	files := make([]meta.OpenFile, len(inos))
@@ -214,15 +228,20 @@ func (rt *returner) returnLeases(s *session.Session, inos []honeyant.Ino) {
 	ctx, cancel := context.WithTimeoutCause(rt.o.Context, rt.o.Deadline, session.ErrDeadline)
 	defer cancel()
 	for backoff := wait.Backoff(20 * time.Millisecond); ; {
-		err := s.Leases.Return(ctx, files)
+		var err error
+		if d, ok := s.Leases.(downgrader); ok && len(keep) > 0 {
+			held, err = d.Downgrade(ctx, files, keep)
+		} else {
+			err = s.Leases.Return(ctx, files)
+		}
 		if err == nil || s.Over() {
-			return
+			return held
 		}
 		if backoff.Wait(ctx) != nil {
 			rt.mu.Lock()
 			defer rt.mu.Unlock()
 			rt.noteUnused(s, inos) // retry later; the leader revokes them if others want them first
-			return
+			return meta.Held{}
 		}
 	}
 }

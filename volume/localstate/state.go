@@ -69,7 +69,7 @@ func New(options Options) *State {
 	ws, q, us := new(watchers), new(requests), new(usage)
 	j := newJournal(o, mu)
 	h := newHoldings(o, j)
-	n := newCache(o, h, ws, q)
+	n := newCache(o, h, ws, q, us)
 	rt := &returner{o: o, mu: mu, journal: j, held: h, cache: n, watchers: ws, usage: us, deleted: map[*session.Session][]honeyant.Ino{}}
 	ev := &evictor{o: o, mu: mu, journal: j, held: h, cache: n, watchers: ws, returner: rt, running: turn.New(1)}
 	tk := &taker{o: o, mu: mu, journal: j, held: h, cache: n, usage: us, returner: rt, reserving: turn.New(1)}
@@ -130,9 +130,13 @@ func (st *State) Adopt(s *session.Session) {
 				st.returner.recalls.Add(uint64(len(files)))
 				st.returner.recalled(s, files)
 			},
+			Read: st.holdings.noteRead,
 			Held: func() []meta.ReclaimedFile { return st.returner.leasesToReassert(s) },
 			Lost: func(files []meta.OpenFile) { st.returner.lostLeases(s, files) },
 		})
+	}
+	if p, ok := leased.(interface{ WatchPatches(remote.PatchFunc) }); ok {
+		p.WatchPatches(st.cache.patch)
 	}
 	leased.Watch(st.cache.forget)
 }
@@ -181,6 +185,7 @@ func (st *State) resume(s *session.Session, l *handover.Journal, records []*reco
 
 // Do runs an operation under a session. It runs locally if the held leases cover it.
 func (st *State) Do(ctx context.Context, s *session.Session, op meta.Op) (meta.Reply, error) {
+	defer st.notePace(ctx, op, time.Now())
 	if s.Exclusive && mayLock(op) {
 		return st.changeName(ctx, s, op)
 	}
@@ -188,6 +193,15 @@ func (st *State) Do(ctx context.Context, s *session.Session, op meta.Op) (meta.R
 		return r, err
 	}
 	return st.Request(ctx, s, op)
+}
+
+// notePace tells paces of an operation, unless it is another kind that was answered at once.
+func (st *State) notePace(ctx context.Context, op meta.Op, began time.Time) {
+	if changesName(op) || time.Since(began) >= time.Millisecond {
+		st.mu.Lock()
+		defer st.mu.Unlock()
+		st.usage.paces.note(ThreadOf(ctx), op, began)
+	}
 }
 
 // Request runs an operation that the held leases do not cover. It takes more leases if that is
@@ -224,7 +238,12 @@ func (st *State) change(ctx context.Context, s *session.Session, op meta.Op) (me
 	if err != nil {
 		return nil, err
 	}
-	return st.cache.change(ctx, s, op, inos)
+	since := st.cache.Generation()
+	r, err := st.cache.change(ctx, s, op, inos)
+	if made, ok := r.(*meta.EntryReply); ok && made.Taken != nil && made.Taken.Granted {
+		st.taker.accept(s, made.Taken, since, func() bool { return st.taker.install(s, made.Taken) })
+	}
+	return r, err
 }
 
 // cached serves a read from the cache, possibly after prefetching a page. ok is false on a miss.
@@ -296,7 +315,8 @@ func (st *State) changeName(ctx context.Context, s *session.Session, op meta.Op)
 	thread := ThreadOf(ctx)
 	w := st.runs.waitingOf(thread, op)
 	r, done, err := st.applier.apply(ctx, s, op, w)
-	for n := 0; n < maxTakes && !done && !st.taker.crowded(op) && st.taker.takeFor(ctx, s, op); n++ {
+	hurried := !done && (w == never || st.taker.hurried(ctx))
+	for n := 0; n < maxTakes && !done && !st.taker.crowded(op) && st.taker.takeFor(ctx, s, op, hurried); n++ {
 		r, done, err = st.applier.apply(ctx, s, op, w)
 	}
 	if !done {

@@ -84,13 +84,21 @@ type missingLease struct {
 }
 
 // takeFor requests the inode numbers or exclusive leases that an operation lacks. It returns false
-// if it got none and there is nothing else to try.
-func (tk *taker) takeFor(ctx context.Context, s *session.Session, op meta.Op) bool {
-	l, ok := tk.missingForOp(s, op)
+// if it got none and there is nothing else to try. Unless the caller is hurried, it leaves
+// other machines their leases on directories.
+func (tk *taker) takeFor(ctx context.Context, s *session.Session, op meta.Op, hurried bool) bool {
+	l, ok := tk.missingForOp(s, op, hurried)
 	if tk.needsInodes(s) {
 		return tk.reserveOnce(ctx, s)
 	}
 	return ok && tk.takeMissing(ctx, s, l)
+}
+
+// hurried reports whether the caller's next change is worth a turn.
+func (tk *taker) hurried(ctx context.Context) bool {
+	tk.mu.Lock()
+	defer tk.mu.Unlock()
+	return tk.usage.paces.hurried(ThreadOf(ctx))
 }
 
 // TakeFile requests a file's lease if it is missing, and reports whether the file is then Private.
@@ -194,23 +202,36 @@ func (tk *taker) take(ctx context.Context, s *session.Session, l missingLease) b
 		tk.usage.noteShared(l.ino) // before the lease is used
 		tk.mu.Unlock()
 	}
-	granted := slices.Clone(take.Held)
-	got := take.Granted && tk.cache.ifUnchanged(s, take.Held, since, func(but []honeyant.Ino) bool {
-		take.Deny(but) // these are requested again, one by one
-		return (!held || tk.held.shadow.Holds(l.ino)) && tk.install(s, take)
+	got := take.Granted && tk.accept(s, take, since, func() bool {
+		if held && !tk.held.shadow.Holds(l.ino) {
+			return false
+		}
+		tk.usage.noteGrant(l.ino, len(take.Records))
+		return tk.install(s, take)
 	})
-	tk.mu.Lock()
-	tk.returner.noteUnused(s, granted)
-	if got && !take.Complete {
-		tk.fragmented.GiveUp(l.ino)
-	}
-	tk.mu.Unlock()
 	if held && !tk.held.Holds(l.ino) {
 		return true // its turn ended, which is not a refusal: try again
 	}
 	tk.noteAnswer(l.ino, got)
+	return got
+}
+
+// accept handles a grant that was requested at generation since, and reports whether it gained
+// anything. It calls install with mu held, unless the grant is out of date.
+func (tk *taker) accept(s *session.Session, take *meta.TakeReply, since uint64, install func() bool) bool {
+	granted := slices.Clone(take.Held)
+	got := tk.cache.ifUnchanged(s, take.Held, since, func(but []honeyant.Ino) bool {
+		take.Deny(but) // these are requested again, one by one
+		return install()
+	})
+	tk.mu.Lock()
+	defer tk.mu.Unlock()
+	tk.returner.noteUnused(s, granted)
 	if got {
 		tk.taken.Add(uint64(len(take.Held)))
+	}
+	if got && !take.Complete {
+		tk.fragmented.GiveUp(granted[0])
 	}
 	return got
 }
@@ -220,7 +241,7 @@ func (tk *taker) take(ctx context.Context, s *session.Session, l missingLease) b
 // could answer. Also, a program that walks the directory usually changes each file next, as rm -r
 // does.
 func (tk *taker) takeForLookup(ctx context.Context, s *session.Session, op meta.Op) bool {
-	if l, ok := tk.missingInTurn(s, op); ok {
+	if l, ok := tk.missingInTurn(ctx, s, op); ok {
 		return tk.takeMissing(ctx, s, l)
 	}
 	lookup, ok := op.(*meta.Lookup)
@@ -278,7 +299,7 @@ func (tk *taker) needsInodes(s *session.Session) bool {
 
 // missingForOp returns the first lease that an operation lacks. ok is true if it may be requested
 // now.
-func (tk *taker) missingForOp(s *session.Session, op meta.Op) (l missingLease, ok bool) {
+func (tk *taker) missingForOp(s *session.Session, op meta.Op, hurried bool) (l missingLease, ok bool) {
 	tk.mu.Lock()
 	defer tk.mu.Unlock()
 	if !tk.held.leasesValid(s) || s.Unsettled.Load() != 0 {
@@ -288,6 +309,9 @@ func (tk *taker) missingForOp(s *session.Session, op meta.Op) (l missingLease, o
 	// A single commit is not worth a request, and returning a lease waits for commits.
 	if commit, ok := op.(*meta.Commit); ok && !tk.held.shadow.Has(commit.Ino) &&
 		(tk.held.returning[commit.Ino] > 0 || tk.held.taking[commit.Ino] != nil || !tk.fragmented.Over(commit.Ino) || !tk.refused.Again(commit.Ino)) {
+		return missingLease{}, false
+	}
+	if !hurried && tk.usage.leaveNamesToLeader(op, tk.held.shadow.Holds) {
 		return missingLease{}, false
 	}
 	for i, n := range namedBy(op) {
@@ -350,7 +374,6 @@ func (tk *taker) install(s *session.Session, r *meta.TakeReply) bool {
 		tk.o.Log.Error("cannot use a lease that was granted", "error", err)
 		return false
 	}
-	tk.usage.noteGrant(r.Held[0], len(r.Records))
 	further := tk.held.shadow.Until(r.Held[0]) > known
 	for _, ino := range fresh {
 		tk.held.base[ino] = tk.held.shadow.Version(ino)
@@ -361,21 +384,22 @@ func (tk *taker) install(s *session.Session, r *meta.TakeReply) bool {
 // missingInTurn returns the lease to take for a read of a contested inode that this volume is busy
 // changing. Another change will follow, and asking the leader would cost as much as taking the
 // lease.
-func (tk *taker) missingInTurn(s *session.Session, op meta.Op) (l missingLease, ok bool) {
+func (tk *taker) missingInTurn(ctx context.Context, s *session.Session, op meta.Op) (l missingLease, ok bool) {
 	tk.mu.Lock()
 	defer tk.mu.Unlock()
 	if !tk.usage.contested || !tk.held.leasesValid(s) || s.Unsettled.Load() != 0 {
 		return missingLease{}, false
 	}
+	worthTurn := func(ino honeyant.Ino) bool { return !tk.usage.of(ino).leased || tk.usage.paces.hurried(ThreadOf(ctx)) }
 	for _, n := range namedBy(op) {
 		child, _, _ := tk.held.shadow.Child(n.ino, n.name)
 		if dir := tk.cache.inodes[n.ino]; child == 0 && dir != nil {
 			child = dir.entries[n.name].ino
 		}
 		switch c := tk.usage.of(child); {
-		case tk.usage.of(n.ino).changing() && !tk.held.shadow.Holds(n.ino) && tk.mayTake(n.ino):
+		case tk.usage.of(n.ino).changing() && !tk.held.shadow.Holds(n.ino) && tk.mayTake(n.ino) && worthTurn(n.ino):
 			return missingLease{ino: n.ino, withFiles: tk.usage.of(n.ino).withFiles}, true
-		case (c.changing() || c.locking() || c.appending()) && !tk.held.shadow.Holds(child) && tk.mayTake(child):
+		case (c.changing() && worthTurn(child) || c.locking() || c.appending()) && !tk.held.shadow.Holds(child) && tk.mayTake(child):
 			return missingLease{ino: child, withFiles: c.withFiles}, true
 		}
 	}

@@ -18,6 +18,7 @@ type usage struct {
 	sweepAt   int       // size of by
 	overflown time.Time // all directories count as used by others at that time
 	contested bool      // an inode has been
+	paces     paces
 
 	granted  time.Time     // when the last lease was granted
 	expected bool          // ExpectRecall has returned true since then
@@ -30,7 +31,7 @@ type inodeUse struct {
 	guess
 	// When others last wanted the directory or the locked file. Guarantees depend on these.
 	wanted time.Time
-	shared time.Time // of a directory: that, or our later change that recalled their leases unnoticed
+	shared time.Time // of a directory: that, or our later change at the leader while they used it
 }
 
 // guess is what only decides when a lease is taken or returned.
@@ -39,6 +40,7 @@ type guess struct {
 	changed   time.Time // the last local change since then
 	inTurn    bool      // the last turn changed it
 	withFiles bool      // and needed its files
+	leased    bool      // a directory on which others have leases, as far as is known
 	brief     int       // turns in a row that made no change after their recall
 
 	locks   streak
@@ -77,7 +79,7 @@ const (
 	turnIdle = 4 * time.Millisecond
 	// briefTurns in a row show that changes come singly. Further turns do not wait for a pause.
 	briefTurns = 3
-	// rareChange is the pause after which a change to a contested inode goes to the leader. Taking
+	// rareChange is the pause after which a change to a contested file goes to the leader. Taking
 	// the lease from others would cost more.
 	rareChange = 250 * time.Millisecond
 	// recordFetch is the time to read, send and install one record.
@@ -214,21 +216,45 @@ func (u *inodeUse) noteKeptOpen() {
 // noteShared records that another machine wants a directory.
 func (us *usage) noteShared(dir honeyant.Ino) {
 	u := us.edit(dir)
-	u.wanted, u.shared = time.Now(), time.Now()
+	u.wanted, u.shared, u.leased = time.Now(), time.Now(), true
 }
 
-// leaveToLeader counts a change of an inode that is not held, and reports whether it is too rare to
-// be worth the lease. If no other machine has wanted a directory for usedFor, the caller takes the
-// lease all the same: the grant reveals whether others use it.
+// noteLeased records whether others have kept their leases through a change of names at the leader.
+func (us *usage) noteLeased(op meta.Op, leased bool) {
+	for _, n := range namedBy(op) {
+		switch u := us.of(n.ino); {
+		case n.name == "":
+		case leased:
+			u = us.edit(n.ino)
+			u.leased, u.shared = true, time.Now()
+		case u.leased:
+			u.leased = false
+		}
+	}
+}
+
+// leaveNamesToLeader reports whether others have leases on a directory that op names and that is
+// not held.
+func (us *usage) leaveNamesToLeader(op meta.Op, held func(honeyant.Ino) bool) (leave bool) {
+	for _, n := range namedBy(op) {
+		if u := us.of(n.ino); n.name != "" && u.leased && !held(n.ino) {
+			if leave = true; time.Since(u.wanted) < usedFor {
+				u.shared = time.Now() // the change may end their leases, so that no grant tells of them
+			}
+		}
+	}
+	return leave
+}
+
+// leaveToLeader counts a change of an inode that is not held, and reports whether it is a file's
+// and too rare to be worth the lease.
 func (us *usage) leaveToLeader(n named) bool {
 	u := us.of(n.ino)
 	if !u.contested {
 		return false
 	}
-	rare := time.Since(u.changed) > rareChange && (n.name == "" || time.Since(u.wanted) < usedFor)
-	if u.changed = time.Now(); rare && n.name != "" {
-		u.shared = u.changed
-	}
+	rare := n.name == "" && time.Since(u.changed) > rareChange
+	u.changed = time.Now()
 	return rare
 }
 

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/remote"
 	"github.com/honeyant/honeyant/rpc/wire"
@@ -19,6 +20,8 @@ type Leased struct {
 	Calls [256]atomic.Int64
 	// Around, if set, wraps each operation. It must call do.
 	Around atomic.Pointer[func(op meta.Op, do func())]
+	// Patches counts the complete patches that arrived, and Downgrades the returns that kept leases.
+	Patches, Downgrades atomic.Int64
 	// Returning is called before exclusive leases are given back, if set.
 	Returning atomic.Pointer[func(files []meta.OpenFile)]
 }
@@ -64,6 +67,30 @@ func (l *Leased) Return(ctx context.Context, files []meta.OpenFile) error {
 		(*returning)(files)
 	}
 	return l.Session.Return(ctx, files)
+}
+
+// Downgrade is Return for leases that become shared ones.
+func (l *Leased) Downgrade(ctx context.Context, files []meta.OpenFile, keep []honeyant.Attr) (meta.Held, error) {
+	if returning := l.Returning.Load(); returning != nil {
+		(*returning)(files)
+	}
+	held, err := l.Session.Downgrade(ctx, files, keep)
+	if held.Era != 0 && len(held.Except) < len(files) {
+		l.Downgrades.Add(1)
+	}
+	return held, err
+}
+
+// WatchPatches lets the session keep directories that others change.
+func (l *Leased) WatchPatches(patch remote.PatchFunc) {
+	l.Session.WatchPatches(func(r *meta.Recall) (forget, inUse []meta.OpenFile) {
+		for _, p := range r.Patches {
+			if p.Complete {
+				l.Patches.Add(1)
+			}
+		}
+		return patch(r)
+	})
 }
 
 func (l *Leased) around(op meta.Op, do func()) {
