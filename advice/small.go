@@ -177,18 +177,12 @@ func (c *Colony) chunkMS(w int, kb float64) (ms float64, what string) {
 }
 
 // open is open, read, close of small files that nobody has in memory, in an order that defeats
-// read-ahead. It takes two calls, for the name and for the content. For each, the leader makes sure
-// with a majority that it still leads.
+// read-ahead. It takes one call to the leader, which tells the name's inode and its content.
 func (c *Colony) open(threads int, sustained bool) SmallFiles {
-	w := len(c.Machines) - 1
-	ms := c.Machines[leader].RTT.Value
+	w, ms := len(c.Machines)-1, 0.0
 	if w != leader {
-		ms += c.Machines[w].RTT.Value
+		ms = c.Machines[w].RTT.Value
 	}
-	if c.voters() == 1 {
-		ms -= c.Machines[leader].RTT.Value
-	}
-	ms *= 2
 	cpuClient, cpuLeader := cpuOpenClient/c.speed(w, sustained), cpuOpenLeader/c.speed(leader, sustained)
 	rate := float64(threads) * 1000 / (ms + cpuClient + cpuLeader)
 	step := fmt.Sprintf("%d ÷ (round trips %.1f ms + processors %.1f ms) = %.0f/s", threads, ms, cpuClient+cpuLeader, rate)

@@ -240,8 +240,8 @@ func copiesAtFsync(c *clustertest.Cluster, h *clustertest.Host, path string) int
 	return len(why.Chunks[0].Replicas)
 }
 
-// The model of honeyant plan counts on this: one call finds the name, and one fetches the content.
-func TestColdOpenCostsTwoCalls(t *testing.T) {
+// The model of honeyant plan counts on this: one call finds the name and fetches the content.
+func TestColdOpenCostsOneCall(t *testing.T) {
 	const trip, files = 50 * time.Millisecond, 1500 // too many for one listing
 	clustertest.Run(t, clustertest.Options{}, func(c *clustertest.Cluster) {
 		ctx, leader := context.Background(), c.Leader()
@@ -263,8 +263,7 @@ func TestColdOpenCostsTwoCalls(t *testing.T) {
 			took = append(took, time.Since(began))
 		}
 		slices.Sort(took)
-		// Each call goes to the leader, which asks a voter whether it still leads.
-		if median := took[len(took)/2]; median < 2*trip || median > 4*trip+trip/2 {
+		if median := took[len(took)/2]; median < trip || median > trip+trip/2 {
 			t.Errorf("an open takes %v at a round trip of %v", median, trip)
 		}
 	})

@@ -4,13 +4,13 @@ package roundtrips
 var limits = map[string]float64{
 	"git clone, per file":                     0.08,
 	"git status, warm":                        4.5,
-	"git status, cold":                        105,
+	"git status, cold":                        65,
 	"git status after another machine ran it": 12,
 
-	"cold ls -lR, per directory":         0.65,
-	"cold grep -r, per directory":        0.85,
-	"cold open and read by path":         3,
-	"cold ls -lR at 2 ms, per directory": 0.65,
+	"cold ls -lR, per directory":         0.3,
+	"cold grep -r, per directory":        0.5,
+	"cold open and read by path":         2.2,
+	"cold ls -lR at 2 ms, per directory": 0.3,
 
 	"warm code":                           0.01,
 	"session on one machine":              0.01,
@@ -25,13 +25,13 @@ var limits = map[string]float64{
 	"rm -r a minute after B listed it, per file": 0.7,
 	"mv a minute after B listed it, per file":    0.75,
 
-	"a photo's stat and first 64 KB, cold": 0.75,
+	"a photo's stat and first 64 KB, cold": 0.5,
 	"random read of 4 KiB, cold":           1.1,
 
 	"maildir delivery":               7.3,
 	"maildir delivery while B reads": 8,
 
-	"S3 put of 16 KiB":                   3.6,
+	"S3 put of 16 KiB":                   3.3,
 	"S3 puts, eight at a time, each":     0.85,
 	"the same after B listed the bucket": 1.8,
 }
