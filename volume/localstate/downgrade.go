@@ -100,6 +100,13 @@ func (n *cache) stage(s *session.Session, kept []keptInode) (attrs []honeyant.At
 			n.learnList(page.op, page.reply, func(honeyant.Ino) bool { return true })
 		}
 	}
+	for _, k := range kept { // so that the extents of the other files come by the page
+		for _, page := range k.pages {
+			for _, e := range page.reply.Entries {
+				n.setPlace(e.Ino, page.op.Dir, e.Cookie)
+			}
+		}
+	}
 	return attrs
 }
 
