@@ -17,29 +17,32 @@ from machines import BIN, SUBNET, Failed, Machines, sh
 from systems import System
 
 NOISE, MIB = random.Random(1).randbytes(2 << 20), 1 << 20
+TURN = os.open(__file__, os.O_RDONLY)
 Step = Callable[[int], object]
 
 
 class Site:
     """One group at one round trip. a, b and origin are its directory on A, B and n1."""
 
-    def __init__(self, system: System, args: argparse.Namespace, name: str) -> None:
+    def __init__(self, system: System, args: argparse.Namespace, name: str, rtt: float) -> None:
         self.m, self.seconds, self.rows = system.m, args.seconds, {}
-        self.share = args.files / 5000 / system.fewer
+        self.share, self.fewer = args.files / 5000, system.fewer
+        name += f'-{rtt:g}'
         self.local = Path(self.m.disk('n4'), name)
         self.a, self.b, self.origin = (Path(self.m.mount_point(node), name) for node in ('n4', 'n5', 'n1'))
         self.local.mkdir()
         self.origin.mkdir()
 
     def files(self, count: int) -> int:
-        return max(20, round(count * self.share))
+        return max(20, round(count * self.share / self.fewer))
 
     def once(self, row: str, per: float, *command: object) -> None:
         self.each(row, 1, lambda _: sh(command, timeout=300), pause=0.3, per=per)
 
-    def each(self, row: str, most: int, step: Step, before: Step | None = None, pause: float = 0.03, per: float = 1, least: int = 4) -> None:
+    def each(self, row: str, most: int, step: Step, before: Step | None = None, *,
+             pause: float = 0.03, per: float = 1, least: int = 4, longer: float = 1) -> None:
         """Notes the mean ms of a step. A step that returns a float has timed itself, in seconds."""
-        times, end = [], time.monotonic() + self.seconds
+        times, end = [], time.monotonic() + self.seconds * longer
         for i in range(most):
             if i >= least and time.monotonic() > end:
                 break
@@ -136,21 +139,20 @@ def git(s: Site) -> Iterator[None]:
         sh([*run, s.local, *step])
     yield
     s.once('`git clone`, a file', count, *run, s.a, 'clone', '-q', '--template=', f'file://{s.local}', 'work')
-    for _ in range(2):  # git reads a file again until the index is a second younger
-        time.sleep(1)
-        sh([*run, s.a / 'work', 'status', '-s'], timeout=300)
+    time.sleep(2)  # git reads each file that is as young as its index
+    sh([*run, s.a / 'work', 'status', '-s'], timeout=300)
     for row, where in ('warm', s.a), ('first on another machine', s.b), ('after another machine ran it', s.a):
         s.once(f'`git status`, 2,000 files: {row}', count / 2000, *run, where / 'work', 'status', '-s')
 
 
 def trees(s: Site) -> Iterator[None]:
-    count, cold = len(plant(s.local, s.files(400))), plant(s.origin / 'cold', s.files(1000))
+    count, cold = len(plant(s.local, s.files(400))), plant(s.origin / 'cold', max(40, round(1000 * s.share)))
     plant(s.a / 'own', count)
     random.Random(1).shuffle(cold)
     yield
     s.once('`rsync -a` of a new tree, a file', count, 'rsync', '-a', f'{s.local}/', s.a / 'new')
     s.once('`rm -r` of a tree that no other machine saw, a file', count, 'rm', '-r', s.a / 'own')
-    s.each('cold open and read by path', min(40, len(cold)), lambda i: get(s.a / 'cold' / cold[i]), pause=0)
+    s.each('cold open and read by path', 40, lambda i: get(s.a / 'cold' / cold[i]), pause=0)
 
 
 def media(s: Site) -> Iterator[None]:
@@ -190,6 +192,9 @@ def s3(s: Site) -> Iterator[None]:
     def send(name: str, *flags: str) -> float:
         return s.curl('n4', *flags, '--aws-sigv4', 'aws:amz:us-east-1:s3', '-u', key, '-H', 'x-amz-content-sha256: UNSIGNED-PAYLOAD',
                       '-T', s.local / 'object', f'http://127.0.0.1:7100/bucket/{name}')
+
+    def together(_: int) -> None:
+        send(f'many[1-{count}]', '--parallel', '--parallel-immediate', '--parallel-max', '8')
     gateway, users, count = BIN / 'honeyant-gateway', s.local / 'users', 8 * (s.files(40) // 8)
     key = ':'.join(re.findall(r'AWS_\w*KEY\w*=\W?([\w+/]+)', sh([gateway, 'key', 'lab', '--users', users])))
     put(s.local / 'object', 16 << 10)
@@ -198,7 +203,7 @@ def s3(s: Site) -> Iterator[None]:
         send('first')
         yield
         s.each('S3 put of 16 KiB', 8, lambda i: send(f'one{i}'), pause=0.3)
-        s.each('S3 puts, eight at a time, each', 1, lambda _: [send(f'many[1-{count}]', '-Z', '--parallel-immediate', '--parallel-max', '8')], per=count)
+        s.each('S3 puts, eight at a time, each', 1, together, per=count)
 
 
 def listed(s: Site) -> Iterator[None]:
@@ -207,7 +212,7 @@ def listed(s: Site) -> Iterator[None]:
     plant(s.local, len(names))
     sh(f'find {s.local} -type f -exec truncate -s 999 {{}} + && mkdir {s.a}/mv/to && ls -lR {s.b}')
     yield
-    after = 'of a tree that another machine listed a minute ago, a file'
+    after = 'of a tree that another machine listed over a minute ago, a file'
     s.once(f'`rm -r` {after}', len(names), 'rm', '-r', s.a / 'rm')
     s.once(f'`mv` {after}', len(names), 'mv', *(s.a / 'mv' / name for name in names), s.a / 'mv/to')
     s.once(f'`rsync -a` {after}', len(names), 'rsync', '-a', f'{s.local}/', s.a / 'rsync')
@@ -215,7 +220,8 @@ def listed(s: Site) -> Iterator[None]:
 
 GROUPS = {'wordpress': wordpress.group} | {group.__name__: group for group in (web, git, trees, media, mail, s3, listed)}
 NEEDS = {
-    'wordpress': wordpress.NEEDS, 'git': (['git'], 'apt-get install git'), 's3': ([BIN / 'honeyant-gateway', 'curl'], 'make build; apt-get install curl'),
+    'wordpress': wordpress.NEEDS, 'git': (['git'], 'apt-get install git'),
+    's3': ([BIN / 'honeyant-gateway', 'curl'], 'make build; apt-get install curl'),
 } | dict.fromkeys(('trees', 'listed'), (['rsync'], 'apt-get install rsync'))
 
 
@@ -225,11 +231,17 @@ def connect(m: Machines) -> None:
         m.run(node, 'ip', 'route', 'replace', f'{SUBNET}.0/24', 'dev', 'eth0', 'congctl', 'cubic')
 
 
+def turn(busy: bool) -> None:
+    """Lets the slow systems run together: they take turns for all but waiting on a long round trip."""
+    fcntl.flock(TURN, fcntl.LOCK_EX if busy else fcntl.LOCK_UN)
+
+
 def measure(system: System, args: argparse.Namespace) -> Iterator[tuple[str, list[float] | Exception]]:
     """Yields each row with its ms at each round trip, or a group with its failure."""
     def prepare(name: str, rtt: float) -> tuple[Site, Iterator[None]]:
+        turn(True)
         system.m.delay(0)
-        site = Site(system, args, f'{name}-{rtt:g}')
+        site = Site(system, args, name, rtt)
         next(steps := GROUPS[name](site))
         return site, steps
     early = {rtt: prepare('listed', rtt) for rtt in args.rtt if 'listed' in args.groups}  # ages beside the others
@@ -241,11 +253,13 @@ def measure(system: System, args: argparse.Namespace) -> Iterator[tuple[str, lis
                 site, steps = early[rtt] if name == 'listed' else prepare(name, rtt)
                 site.a.stat(), site.b.stat()
                 system.m.delay(rtt)
+                turn(rtt < 10)
                 time.sleep(max(1.5, aged - time.monotonic() if name == 'listed' else 0))
                 next(steps, None)
                 for row, ms in site.rows.items():
                     rows.setdefault(row, []).append(ms)
         except (Failed, OSError) as error:
             rows = {name: error}
+        turn(False)
         yield from rows.items()
     system.m.delay(0)

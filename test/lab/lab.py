@@ -34,7 +34,6 @@ LARGE = [
     ('stale', False, 'old content read after a rewrite, %'),
     ('beside', False, 'new file of 8 KiB and fsync beside `tar x`, 90th percentile ms'),
 ]
-RANDOM = 'cold random reads of 4 KiB, /s'
 # multiples of the time limit; tar must reach its end, because its files differ in size
 LONGER = {'write': 2, 'untar': 60, 'beside': 2}
 # rows of ../sharing
@@ -115,8 +114,9 @@ def speed(system, m, args):
 
 
 def cold_reads(system, args):
-    load(system.m, args, 'write', 60)  # to its end, so that all systems have the same file
-    return rested(system, args, 'randread', True)
+    load(system.m, args, 'write', 120)  # to its end, so that all systems have the same file
+    for _ in range(3):
+        report('random', 'cold random reads of 4 KiB, /s', lambda: rested(system, args, 'randread', True))
 
 
 def databases(m: Machines, args: argparse.Namespace, with_floor: bool) -> None:
@@ -188,7 +188,7 @@ def child(args):
         if 'speed' in args.tables:
             speed(system, m, args)
         if 'random' in args.tables and kind.shared:
-            report('random', RANDOM, lambda: cold_reads(system, args))
+            cold_reads(system, args)
         if 'commits' in args.tables:
             databases(m, args, kind is systems.Honeyant)
         if 'sharing' in args.tables and kind.shared and kind.sharing:
@@ -219,7 +219,10 @@ def collect(args):
     alone = [table for table in args.tables if table not in ('faults', 'distance')]
     ran = [finish(*launch(name, alone)) for _ in range(args.passes) for name in args.systems if alone]
     if 'distance' in args.tables:
-        ran += [finish(*launch(name, ['distance'])) for name in args.systems if systems.ALL[name].shared and systems.ALL[name].sharing]
+        able = [name for name in args.systems if systems.ALL[name].shared and systems.ALL[name].sharing]
+        ran += [finish(*launch(name, ['distance'])) for name in able if systems.ALL[name].fewer == 1]
+        running = [launch(name, ['distance']) for name in able if systems.ALL[name].fewer > 1]  # see distance.turn
+        ran += [finish(*one) for one in running]
     if 'faults' in args.tables:  # mostly waiting for timeouts, so all systems run at once
         running = [launch(name, ['faults']) for name in args.systems if systems.ALL[name].shared]
         ran += [finish(*one) for one in running]
@@ -266,7 +269,7 @@ def some_of(known):
 def main():
     p = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.ArgumentDefaultsHelpFormatter)
     p.add_argument('--systems', type=some_of(systems.ALL), default='honeyant,moosefs,glusterfs,seaweedfs,ext4,ceiling', help=', '.join(systems.ALL))
-    p.add_argument('--tables', type=some_of(TITLES), default=','.join(TITLES), help='the tables to measure')
+    p.add_argument('--tables', type=some_of(TITLES), default='speed,random,commits,sharing,faults', help=', '.join(TITLES))
     p.add_argument('--passes', type=int, default=1, help='print the medians of so many passes; faults and distance have one')
     p.add_argument('--files', type=int, default=5000, help='small files per row; a fifth of it for sharing, and up to two fifths for distance')
     p.add_argument('--mib', type=int, default=1024, help='size of the large file')

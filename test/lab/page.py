@@ -21,6 +21,7 @@ PEERS = {
     'PostgreSQL': 'pgbench --version', 'Caddy': 'go version -m bin/caddy | grep -w caddy/v2.v2', 'nginx': 'nginx -v', 'HAProxy': 'haproxy -v',
     'versitygw': 'go version -m "$(command -v versitygw)" | grep -w mod', 'rclone': 'rclone version',
     'OpenSSH': 'ssh -V', 'nfs-ganesha': 'ganesha.nfsd -v', 'Samba': 'smbd --version',
+    'WordPress': 'dpkg-query -W wordpress', 'PHP': 'php -v', 'MariaDB': 'mariadbd --version',
 }
 Tables = dict[str, list[str]]  # the rows under each header; notes are under ''
 
@@ -38,6 +39,10 @@ SHARED = '--systems honeyant,moosefs,glusterfs'
 COSTS = 'test/on-colony.sh python3 -B test/lab/costs.py --tables'
 STORAGE = 'unshare --net --pid --kill-child --mount-proc python3 -B test/lab/storage.py'
 PARTS = {
+    'distance': Part(840, 'MooseFS GlusterFS WordPress PHP MariaDB',
+                     f'{LAB} --tables distance --seconds 2 --systems honeyant,honeyant-no-names,moosefs,glusterfs', f'{SMALL} --rtt 0.5,1 --idle 0'),
+    'paths': Part(60, '', 'python3 -B test/lab/paths.py'),
+    'random': Part(120, 'MooseFS GlusterFS', f'{LAB} --tables random --mib 512 {SHARED}', SMALL),
     'peers': Part(1900, 'MooseFS GlusterFS SeaweedFS',
                   f'{LAB} --tables speed --passes 3 --seconds 2 --systems honeyant,honeyant-96mib,moosefs,glusterfs,seaweedfs,ext4,ceiling', SMALL),
     'commits': Part(1000, 'MooseFS GlusterFS PostgreSQL',
@@ -59,6 +64,10 @@ PARTS = {
     'balance': Part(120, '', 'python3 -B test/lab/balance.py', '--mib 400 --rounds 1'),
     'trees': Part(500, '', f'{COSTS} trees --files 10000,100000,1000000', '--files 400'),
 }
+# The README's second table has rows of these parts, with these beginnings.
+HEADLINE = {'peers': '', 'random': '', 'sharing': 'two machines, /s: ', 'faults': 'longest wait: '}
+DETAILS = r'opcache|code alone|in turn|: warm|: first|no other machine|random|delivery$|rsync -a` of a tree'
+COMMIT = r'[Cc]ommit ([\w.]*\w)'
 
 
 class Failed(Exception):
@@ -172,12 +181,29 @@ def loses(row: list[str], lower_wins: bool) -> bool:
     return not ours or max(figures) > figures[0]
 
 
+def distant(text: str) -> Tables:
+    """Returns the rows of distance for the README: all but the details, and each that Honeyant loses."""
+    (header, table), rows = next(iter(parse(text).items())), []
+    for line in table:
+        title, *row = cells(line)
+        times = [re.sub(r' \(.*', '', cell).split(' / ') for cell in row]
+        for ours in times[:2]:
+            for i, figure in enumerate(ours):
+                if loses([figure, *(peer[i] for peer in times[2:] if i < len(peer))], lower_wins=True):
+                    ours[i] = f'**{figure}**'
+        line = f'| {title} | {" | ".join(map(" / ".join, times))} |'
+        if '**' in line or not re.search(DETAILS, title):
+            rows.append(line)
+    return {header.replace(' (round trips)', '').replace('Honeyant-no-names', 'as before Linux 6.16'): rows}
+
+
 def headline(page: str) -> str:
-    """Returns the README's table: three rows, and each that Honeyant loses."""
-    systems, rows, commits = ['Honeyant', 'MooseFS', 'GlusterFS', 'SeaweedFS'], [], set()
-    for name, prefix in ('peers', ''), ('sharing', 'two machines, /s: '), ('faults', 'longest wait: '):
+    """Returns the README's tables. The second has three rows, and each that Honeyant loses."""
+    far = region(page, 'distance')[1]
+    systems, rows, commits = ['Honeyant', 'MooseFS', 'GlusterFS', 'SeaweedFS'], [], {re.search(COMMIT, far)[1]}
+    for name, prefix in HEADLINE.items():
         text = region(page, name)[1]
-        commits.add(re.search(r'[Cc]ommit ([\w.]*\w)', text)[1])
+        commits.add(re.search(COMMIT, text)[1])
         header, table = next(iter(parse(text).items()))
         for line in table:
             title, by_system = cells(line)[0], dict(zip(cells(header), cells(line)))
@@ -187,14 +213,14 @@ def headline(page: str) -> str:
             elif not re.search('1 thread|sequential', title):
                 continue
             rows.append(f'| {prefix}{title} | {" | ".join(row)} |')
-    return render({f'| | {" | ".join(systems)} |': rows}) + f'\n\nMeasured at commit {" and ".join(sorted(commits))}.'
+    return render(distant(far) | {f'| without delay | {" | ".join(systems)} |': rows}) + f'\n\nMeasured at commit {", ".join(sorted(commits))}.'
 
 
 def renew(name: str, top: Path, trial: bool) -> None:
     region((top / PAGE).read_text(), name)
     facts = stamp(PARTS[name])
     replace(top / PAGE, name, f'{render(parse(run(name, trial)))}\n\n{facts}')
-    if name in ('peers', 'sharing', 'faults'):
+    if name == 'distance' or name in HEADLINE:
         replace(top / README, 'headline', headline((top / PAGE).read_text()))
     print(facts)
 

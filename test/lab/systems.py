@@ -16,7 +16,7 @@ class System:
     shared = True     # it runs on several machines
     memory = '384MiB'  # Honeyant's cap on each machine
     sharing = True    # it can run the rows of test/sharing and distance.py
-    fewer = 25        # distance.py divides its trees by this, or a row would take many minutes
+    fewer = 20        # distance.py divides its trees by this, or a row would take many minutes
 
     def __init__(self, machines):
         self.m = machines
@@ -93,6 +93,16 @@ class HoneyantSmall(Honeyant):
 
 class HoneyantURing(Honeyant):
     name, transport = 'Honeyant-uring', 'uring-direct'
+
+
+class HoneyantNoNames(Honeyant):
+    """For distance: the kernel caches no names, as before Linux 6.16, because of a mount inside."""
+    name = 'Honeyant-no-names'
+
+    def mount(self, node):
+        super().mount(node)
+        sh(['mount', '--mkdir', '-t', 'tmpfs', 'lab', inside := f'{self.m.mount_point(node)}/inside-{node}'])
+        self.m.callback(sh, ['umount', inside])
 
 
 class HoneyantOther(Honeyant):
@@ -224,4 +234,5 @@ class CeilingSync(Ceiling):
         return [self.programs[1], '-transport', self.transport, '-floor', ','.join(self.servers), path]
 
 
-ALL = {s.name.lower(): s for s in (Honeyant, HoneyantSmall, HoneyantURing, HoneyantOther, MooseFS, MooseFSSync, GlusterFS, SeaweedFS, Local, Ceiling, CeilingURing, CeilingSync)}
+ALL = {s.name.lower(): s for s in (Honeyant, HoneyantSmall, HoneyantURing, HoneyantNoNames, HoneyantOther,
+                                   MooseFS, MooseFSSync, GlusterFS, SeaweedFS, Local, Ceiling, CeilingURing, CeilingSync)}

@@ -2,13 +2,14 @@
 
 MariaDB has a local disk and is reached without delay, so the rows differ by the file system alone.
 """
+import itertools
 import json
 import secrets
 from collections.abc import Iterator
-from contextlib import ExitStack
+from pathlib import Path
 from typing import TYPE_CHECKING
 
-from machines import Failed, sh
+from machines import Failed, Machines, sh
 
 if TYPE_CHECKING:
     from distance import Site
@@ -38,6 +39,21 @@ imagejpeg(imagescale(imagecreatefrompng(get_template_directory() . '/screenshot.
 """
 
 
+def install(m: Machines, home: Path) -> None:
+    """Puts the site into the tree. home gets the database, a photo and the password for uploads."""
+    tree, socket = Path(m.mount_point('n1'), 'blog'), home / 'socket'
+    database = ['--no-defaults', '--user=root', f'--datadir={home}/data', '--innodb-flush-log-at-trx-commit=0']
+    home.mkdir()
+    # No row asks for the browser's scripts and pictures.
+    wanted = (f'--include={pattern}' for pattern in ('*/', 'themes/**', '*.php', '*.json', '*.min.css'))
+    sh(['rsync', '-rLtm', '--inplace', *wanted, '--exclude=*', f'{SOURCE}/', tree], timeout=600)
+    (tree / 'wp-config.php').write_text(CONFIG % socket)
+    sh(['mariadb-install-db', *database])
+    m.enter_context(m.serving('n4', 3306, 'mariadbd', *database, '--bind-address=127.0.0.1', f'--socket={socket}'))
+    sh(['mariadb', '--no-defaults', '-S', socket, '-e', 'create database blog'])
+    (home / 'password').write_text(sh(['php', '-r', INSTALL, tree, secrets.token_hex(), home / 'photo.jpg']).split()[-1])
+
+
 def group(s: 'Site') -> Iterator[None]:
     def view(i: int, port: int) -> float:
         seconds = s.curl(nodes[i % 2], '-o', answer, f'http://127.0.0.1:{port}/?p=1')
@@ -46,32 +62,23 @@ def group(s: 'Site') -> Iterator[None]:
         return seconds
 
     def upload(i: int) -> float:
-        seconds = s.curl(nodes[i % 2], '-o', answer, '-u', f'lab:{password}', '-F', f'file=@{photo};filename={secrets.token_hex(4)}.jpg',
-                         f'http://127.0.0.1:{TUNED}/?rest_route=/wp/v2/media')
+        seconds = s.curl(nodes[i % 2], '-o', answer, '-u', 'lab:' + (home / 'password').read_text(),
+                         '-F', f'file=@{photo};filename={secrets.token_hex(4)}.jpg', f'http://127.0.0.1:{TUNED}/?rest_route=/wp/v2/media')
         seconds += s.curl(nodes[1 - i % 2], '-o', answer, json.loads(answer.read_text())['source_url'])
         if answer.read_bytes() != photo.read_bytes():
             raise Failed('the other machine serves another photo')
         return seconds
-    nodes, answer, photo, socket = ('n4', 'n5'), s.local / 'answer', s.local / 'photo.jpg', s.local / 'socket'
-    tree, database = s.origin.with_name('blog'), ['--no-defaults', '--user=root', f'--datadir={s.m.disk("n4")}/mariadb', '--innodb-flush-log-at-trx-commit=0']
-    if not tree.exists():  # all round trips share it, since the copy is slow
-        # Without the browser's scripts, styles and pictures, which no row asks for.
-        sh(['rsync', '-rL', '--inplace', '--include=*/', '--include=themes/*/**', '--include=*.php', '--include=*.json', '--include=*.min.css', '--exclude=*',
-            '--prune-empty-dirs', f'{SOURCE}/', tree], timeout=600)
-        sh(['mariadb-install-db', *database])
-    with ExitStack() as servers:
-        servers.enter_context(s.m.serving('n4', 3306, 'mariadbd', *database, '--bind-address=127.0.0.1', f'--socket={socket}'))
-        sh(['mariadb', '--no-defaults', '-S', socket, '-e', 'create or replace database blog'])
-        (tree / 'wp-config.php').write_text(CONFIG % socket)
-        password = sh(['php', '-r', INSTALL, tree, secrets.token_hex(), photo]).split()[-1]
-        for i, node in enumerate(nodes):
-            for port in USUAL, TUNED:
-                servers.enter_context(s.m.serving(node, port, 'php', '-d', f'opcache.validate_timestamps={int(port == USUAL)}', '-d', 'opcache.file_update_protection=0',
-                                                  '-S', f'127.0.0.1:{port}', '-t', f'{s.m.mount_point(node)}/blog'))
-                view(i, port)
+    nodes, home = ('n4', 'n5'), Path(s.m.disk('n4'), 'wordpress')
+    answer, photo = home / 'answer', home / 'photo.jpg'
+    if not home.exists():  # the start is slow, so all round trips share it
+        install(s.m, home)
+        for (i, node), port in itertools.product(enumerate(nodes), (USUAL, TUNED)):
+            s.m.enter_context(s.m.serving(node, port, 'php', '-d', f'opcache.validate_timestamps={int(port == USUAL)}',
+                                          '-S', f'127.0.0.1:{port}', '-t', f'{s.m.mount_point(node)}/blog'))
+            view(i, port)
         upload(0), upload(1)
-        yield
-        # OPcache looks at the times of its files if 2 s have passed, in whole seconds.
-        s.each('WordPress: a page, 3 s after the last', 2, lambda i: view(i, USUAL), pause=3, least=2)
-        s.each('WordPress: a page, with `opcache.validate_timestamps=0`', 20, lambda i: view(i, TUNED), least=2)
-        s.each('WordPress: with that, upload a photo and get it from the other machine', 8, upload, least=2)
+    yield
+    # OPcache looks at the times of its files again when more than 2 s have passed.
+    s.each('WordPress: a page, 3 s after the last', 4, lambda i: view(i, USUAL), pause=3, least=1, longer=3)
+    s.each('WordPress: a page, with `opcache.validate_timestamps=0`', 20, lambda i: view(i, TUNED), least=1)
+    s.each('WordPress: upload a photo, and get it from the other machine', 8, upload, least=1, longer=2)
