@@ -91,16 +91,16 @@ demo: bin/honeyant-demo ## minutes | a colony of three here: copy files in, kill
 
 # make test runs these. With an empty build cache it may take 9 minutes of processor time, and
 # compiling what the simulations need takes 5 of them. make test-more runs all other packages.
-core-packages = . ./chunk ./consensus ./kv ./meta ./meta/acl ./meta/filelock ./meta/history ./meta/lease ./meta/metatest \
-  ./meta/shadow ./replica ./rpc/... ./volume ./volume/dirty ./volume/extents ./volume/locks ./volume/readcache \
-  ./clustertest/internal/years ./test/roundtrips
+core-packages = . ./chunk ./meta ./meta/acl ./meta/filelock ./meta/lease ./meta/shadow ./replica ./volume \
+  ./volume/dirty ./volume/extents ./volume/locks ./clustertest/internal/years ./test/roundtrips
 
-# It also runs these slow tests of the core.
-slow-tests = FuzzEval $(addprefix Test,AppendsInTurns AttrsAreKeptOverCommits ChainsInACircle ClosedBytesAreWaitedFor \
-  CountingUnderLocks CrashAmidConcurrentWork CrashAmidUpkeep CrashWhileInstalling CrashWhileRestoring EvictionLosesNoChange \
-  LargeDirectoryIsTakenInParts LeasesAreHeldWhereTheyAreCounted LocksHoldNoFlushUp ManyFilesOverASlowLink ManyTinyChunks \
-  NodeLostInTheMiddle OldExtentsAreIndexed RelayBetweenEncodings SlowLinksAreKeptBusy SuiteOneVolume SuiteOnLocalDisk \
-  SyncPassesAnEviction WalkOverWhatWasLetGo)
+# make test-more also runs these slow tests of the core.
+slow-tests = $(addprefix Test,AMillionEntries AppendsInTurns AttrsAreKeptOverCommits ChainsInACircle \
+  ClosedBytesAreWaitedFor CountingUnderLocks CrashAmidConcurrentWork CrashAmidUpkeep \
+  CurrentFilesShowTheLastHoldersWrites EvictionLosesNoChange LargeDirectoryIsTakenInParts \
+  LeasesAreHeldWhereTheyAreCounted LocksHoldNoFlushUp ManyFilesLeaveNoLeases ManyFilesOverASlowLink ManyTinyChunks \
+  NodeLostInTheMiddle OneOfEach RelayBetweenEncodings RenameReplacesWholeFiles SlowLinksAreKeptBusy SuiteOnLocalDisk \
+  SuiteOneVolume SyncPassesAnEviction UnfinishedNeighbourHidesNothing WalkOverWhatWasLetGo)
 slow = ($(subst $() ,|,$(slow-tests)))
 SHORT = $(TEST) -short -timeout $(PATIENCE)
 
@@ -109,7 +109,7 @@ SHORT = $(TEST) -short -timeout $(PATIENCE)
 PACKAGES ?= ./...
 PATIENCE ?= 45m
 test: PACKAGES = $(core-packages)
-test: ## 3 min | after every change: the file system, its stores and a few simulated years
+test: ## 2 min | after every change: the file system, its stores and a few simulated years
 	@$(SHORT) -skip '^$(slow)$$' $(TESTFLAGS) $(PACKAGES)
 
 # It takes PATIENCE and TESTFLAGS.
