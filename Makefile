@@ -190,7 +190,7 @@ xterm-check: ## seconds | compare the terminal's copy of xterm.js with npm's
 	gateway/terminal/xterm/build.sh --check
 
 model.packages = spin gcc
-model: ## minutes | the protocols of owners and leases in all states, and without each safeguard
+model: ## minutes | owners and leases in all states, and without each safeguard
 	test/model/check.sh
 
 ##@ Tests of packages and simulated colonies

@@ -259,7 +259,7 @@ func (s *Session) inSlot(ctx context.Context, op meta.Op, t *callOptions, busy e
 	return reply, err
 }
 
-// send sends a change, and asks for the lease on the file that it creates and opens if t wants that.
+// send sends a change. With Want.Hold, it asks for the lease on a file that it creates and opens.
 func (s *Session) send(ctx context.Context, call *meta.Call, t *callOptions) (reply meta.Reply, err error) {
 	mk, ok := call.Op.(*meta.Make)
 	if !ok || !mk.Open || !t.want.Hold {

@@ -20,7 +20,7 @@ type Leased struct {
 	Calls [256]atomic.Int64
 	// Around, if set, wraps each operation. It must call do.
 	Around atomic.Pointer[func(op meta.Op, do func())]
-	// Patches counts the complete patches that arrived, and Downgrades the returns that kept leases.
+	// Patches counts the complete patches, and Downgrades the returns that kept leases.
 	Patches, Downgrades atomic.Int64
 	// Returning is called before exclusive leases are given back, if set.
 	Returning atomic.Pointer[func(files []meta.OpenFile)]
