@@ -9,9 +9,9 @@ import (
 	"github.com/honeyant/honeyant/internal/util/instant"
 )
 
-// poller keeps the reader of /dev/fuse awake between the requests of a database's commit. They
-// follow each other within microseconds, and waking the reader costs as much as answering one.
-// It polls only after an fsync, because copying files gains nothing from it.
+// poller keeps the reader of /dev/fuse awake between the requests of a database's commit, and those
+// of a path whose names the kernel does not cache. They follow each other within microseconds, and
+// waking the reader costs as much as answering one. Copying files gains nothing from it.
 type poller struct {
 	on     bool         // there is a second processor, for the program
 	synced atomic.Int64 // the instant of the last reply to an fsync
@@ -27,16 +27,17 @@ const (
 	mostMisses    = 8
 )
 
-// await returns when fd has a request, or when it is better to sleep.
-func (p *poller) await(fd int) {
-	if p.on && p.due(instant.Now()) {
+// await returns when fd has a request, or when it is better to sleep. walking means that the last
+// reply was to a LOOKUP, and that the kernel caches no names.
+func (p *poller) await(fd int, walking bool) {
+	if p.on && p.due(instant.Now(), walking) {
 		p.note(pollFor(fd, pollTime))
 	}
 }
 
 // due counts a reply, and reports whether to poll after it.
-func (p *poller) due(now instant.Time) bool {
-	if now > instant.Time(p.synced.Load()).Add(pollAfterSync) {
+func (p *poller) due(now instant.Time, walking bool) bool {
+	if !walking && now > instant.Time(p.synced.Load()).Add(pollAfterSync) {
 		return false
 	}
 	if p.skip > 0 {

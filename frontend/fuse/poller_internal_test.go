@@ -18,7 +18,7 @@ import (
 // polls counts the polls after so many replies, a moment after an fsync.
 func polls(p *poller, replies int, after time.Duration, ready func(poll int) bool) (n int) {
 	for range replies {
-		if p.due(instant.Time(p.synced.Load()).Add(after)) {
+		if p.due(instant.Time(p.synced.Load()).Add(after), false) {
 			p.note(ready(n))
 			n++
 		}
@@ -28,7 +28,7 @@ func polls(p *poller, replies int, after time.Duration, ready func(poll int) boo
 
 func TestPollsFollowAnFsyncAndBackOff(t *testing.T) {
 	var p poller
-	if p.due(instant.Now()) {
+	if p.due(instant.Now(), false) {
 		t.Error("a poll before any fsync")
 	}
 	p.synced.Store(int64(instant.Now()))
@@ -63,8 +63,22 @@ func TestPollEndsWithoutARequest(t *testing.T) {
 	}
 }
 
-// All requests wait in a socket, so each poll is a hit. The clock stands still.
 func TestServerPollsFromAnFsyncOn(t *testing.T) {
+	if n := serverPolls(t, true, opGetAttr, opGetAttr, opFsync, opGetAttr); n != 2 {
+		t.Errorf("%d polls, want one after the fsync and one after the next reply", n)
+	}
+}
+
+func TestServerPollsAfterLookupsOfUncachedNames(t *testing.T) {
+	for cached, want := range map[bool]int{false: 2, true: 0} {
+		if n := serverPolls(t, cached, opLookup, opLookup, opGetAttr, opGetAttr); n != want {
+			t.Errorf("names cached: %v; %d polls, want %d", cached, n, want)
+		}
+	}
+}
+
+// serverPolls has all requests wait in a socket, so each poll is a hit. The clock stands still.
+func serverPolls(t *testing.T, cachesNames bool, ops ...uint32) (hits int) {
 	synctest.Test(t, func(t *testing.T) {
 		check := func(err error) {
 			t.Helper()
@@ -77,7 +91,7 @@ func TestServerPollsFromAnFsyncOn(t *testing.T) {
 		defer unix.Close(fds[0])
 		defer unix.Close(fds[1])
 		const size = uint32(unsafe.Sizeof(gofuse.FsyncIn{})) // as long as a GETATTR
-		for i, op := range []uint32{opGetAttr, opGetAttr, opFsync, opGetAttr} {
+		for i, op := range ops {
 			in := gofuse.FsyncIn{InHeader: gofuse.InHeader{Length: size, Opcode: op, Unique: uint64(1 + i), NodeId: 1}}
 			_, err := unix.Write(fds[1], unsafe.Slice((*byte)(unsafe.Pointer(&in)), size))
 			check(err)
@@ -91,9 +105,9 @@ func TestServerPollsFromAnFsyncOn(t *testing.T) {
 		s := newServer(fds[0], new(FS), with, box, slog.New(slog.DiscardHandler))
 		s.protocol = gofuse.NewProtocolServer(gofuse.NewDefaultRawFileSystem(), with)
 		s.poller.on, s.poller.misses = true, mostMisses
+		s.cachesNames = func() bool { return cachesNames }
 		s.loop()
-		if hits := mostMisses - s.poller.misses; hits != 2 {
-			t.Errorf("%d polls, want one after the fsync and one after the next reply", hits)
-		}
+		hits = mostMisses - s.poller.misses
 	})
+	return hits
 }

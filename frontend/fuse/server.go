@@ -26,12 +26,13 @@ import (
 // Each goroutine answers the request it has read, which saves waking another thread. See
 // readerRole.
 type server struct {
-	fd       int
-	settled  uint64 // negotiated capabilities
-	protocol *gofuse.ProtocolServer
-	fs       gofuse.RawFileSystem
-	gone     func()
-	log      *slog.Logger
+	fd          int
+	settled     uint64 // negotiated capabilities
+	protocol    *gofuse.ProtocolServer
+	fs          gofuse.RawFileSystem
+	gone        func()
+	cachesNames func() bool
+	log         *slog.Logger
 
 	inbox     *inbox.Inbox
 	inherited []inbox.Request
@@ -67,6 +68,7 @@ const (
 
 // Opcodes that the server has to know.
 const (
+	opLookup      = 1
 	opForget      = 2
 	opGetAttr     = 3
 	opRead        = 15
@@ -88,6 +90,7 @@ func newServer(fd int, fs *FS, with *gofuse.MountOptions, box *inbox.Inbox, log 
 	s := &server{fd: fd, protocol: gofuse.NewProtocolServer(served(fs), with), fs: fs, gone: fs.interruptAll, log: log, needed: make(chan struct{}), over: make(chan struct{}), inbox: box, room: turn.New(room)}
 	s.role = newReaderRole(s.addReader)
 	s.poller.on = runtime.NumCPU() > 1
+	s.cachesNames = func() bool { return fs.cache.CachesNames() }
 	fs.blocked = s.role.pass
 	for i := range s.answers {
 		size := smallAnswer<<i + answerHead
@@ -221,7 +224,7 @@ func (s *server) loop() {
 			s.poller.synced.Store(int64(instant.Now()))
 		}
 		if s.role.end(h.Unique) {
-			s.poller.await(s.fd)
+			s.poller.await(s.fd, h.Opcode == opLookup && !s.cachesNames())
 		} else if !s.standBy() {
 			break
 		}
