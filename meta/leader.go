@@ -190,7 +190,7 @@ func (l *Leader) serve(ctx context.Context, call *Call) (Reply, error) {
 		}
 	case *Make:
 		if call.Hold {
-			return t.makeAndTake(ctx, call, op)
+			return makeAndTake(ctx, t, call, op)
 		}
 	case *TakeOwner:
 		return t.takeOwner(ctx, call, op)

@@ -9,7 +9,6 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/util/faultpoint"
-	"github.com/honeyant/honeyant/internal/util/wait"
 	"github.com/honeyant/honeyant/kv"
 	"github.com/honeyant/honeyant/meta/lease"
 	"github.com/honeyant/honeyant/meta/record"
@@ -40,12 +39,11 @@ type leadership struct {
 	// while an open is registered and checked. So whichever comes second sees the other.
 	reaping sync.RWMutex
 
-	requests chan *pending           // when full, callers wait in Do until their deadline
-	proposed chan *proposal          // to awaitApplied; capacity MaxInFlight
-	applied  chan struct{}           // one per applied proposal; capacity MaxInFlight
-	reaper   chan struct{}           // wakes the reaper; capacity 1
-	revoking chan struct{}           // wakes keepRevoked; capacity 1
-	revoked  []honeyant.SessionID    // as earlier leaders listed them
+	requests chan *pending  // when full, callers wait in Do until their deadline
+	proposed chan *proposal // to awaitApplied; capacity MaxInFlight
+	applied  chan struct{}  // one per applied proposal; capacity MaxInFlight
+	reaper   chan struct{}  // wakes the reaper; capacity 1
+	revoked  *revokedList
 	dead     chan honeyant.SessionID // to clean up; beyond 64, left to the next leadership
 
 	incarnation atomic.Uint32 // of the cluster
@@ -113,7 +111,6 @@ func newLeadership(ctx context.Context, l *Leader, epoch uint64) (*leadership, e
 		proposed: make(chan *proposal, l.o.MaxInFlight),
 		applied:  make(chan struct{}, l.o.MaxInFlight),
 		reaper:   make(chan struct{}, 1),
-		revoking: make(chan struct{}, 1),
 		dead:     make(chan honeyant.SessionID, 64),
 	}
 	sessions, dead, err := loadSessions(l.state.View(), l.o.SessionTTL)
@@ -142,7 +139,7 @@ func newLeadership(ctx context.Context, l *Leader, epoch uint64) (*leadership, e
 	t.leases = lease.New(epoch, lease.Options{
 		TTL: l.o.LeaseTTL, EarlierTTL: t.ttls.longest(), Max: l.o.MaxLeases, RecallLimit: l.o.RecallLimit, Log: l.o.Log,
 		Node: sessions.nodeOf, Ended: func(id honeyant.SessionID) bool { return sessions.get(id) == nil }, Reap: t.wakeReaper,
-		Revoked: t.revoked, Revoking: func() { wait.Wake(t.revoking) },
+		Revocations: t.revoked.Revocations,
 		Silent: func(id honeyant.SessionID) bool {
 			s := sessions.get(id)
 			return s != nil && sessions.silence(s) > l.o.SessionTTL
@@ -166,7 +163,7 @@ func (t *leadership) newProposal(seq uint64) *proposal {
 // serve runs the leadership until it ends, and returns the cause.
 func (t *leadership) serve() error {
 	var all sync.WaitGroup
-	for _, run := range []func(){t.evaluate, t.awaitApplied, t.watchSessions, t.reap, t.keepLeaseLimit, t.keepRevoked} {
+	for _, run := range []func(){t.evaluate, t.awaitApplied, t.watchSessions, t.reap, t.keepLeaseLimit, func() { t.revoked.keep(t) }} {
 		all.Go(run)
 	}
 	t.leases.Run(t.ctx)

@@ -43,7 +43,7 @@ func (l *Leader) RenewSlowly(ctx context.Context, s honeyant.SessionID, epoch ui
 		_, err := t.fenced(ctx, s)
 		return Renewal{}, err
 	}
-	if !want && t.leases.HoldsAny(s) { // as for a Return without a lease
+	if !want && t.leases.View(&lease.Call{Session: s}).HoldsAny() { // as for a Return without a lease
 		if err := t.verifier.Verify(ctx); err != nil {
 			return Renewal{}, err
 		}

@@ -32,7 +32,7 @@ func (t *leadership) read(ctx context.Context, call *Call) (Reply, error) {
 	case *Take:
 		return t.take(ctx, call, op)
 	}
-	round := t.beginCheck(call)
+	round := call.beginCheck(t)
 	for {
 		ev, b, wait := t.evaluateApplied(call)
 		if lock, ok := ev.reply.(*LockReply); ok && len(wait) == 0 && IsDelegation(lock.Conflict) {
@@ -48,8 +48,8 @@ func (t *leadership) read(ctx context.Context, call *Call) (Reply, error) {
 }
 
 // beginCheck starts the leadership check of a read, or returns nil if it will probably need none.
-func (t *leadership) beginCheck(call *Call) *rounds.Round {
-	if call.Unchecked && t.l.state.Level() >= feature.LeaseReads {
+func (c *Call) beginCheck(t *leadership) *rounds.Round {
+	if c.Unchecked && t.l.state.Level() >= feature.LeaseReads {
 		return nil
 	}
 	return t.verifier.Join()
@@ -95,7 +95,7 @@ func (t *leadership) evaluateApplied(call *Call) (ev *evaluated, b *lease.Barrie
 // the inode. Reap does the reverse, and t.reaping keeps the two apart. If the inode is gone, the
 // call goes to the evaluation goroutine, so that its error waits until that Reap is applied.
 func (t *leadership) open(ctx context.Context, call *Call, op *Open) (Reply, error) {
-	round := t.beginCheck(call)
+	round := call.beginCheck(t)
 	reply, b, gone, err := t.openApplied(ctx, call, op)
 	if t.sessionEnded(call.Session) {
 		return t.fenced(ctx, call.Session)
@@ -157,7 +157,7 @@ func (t *leadership) releasedOrphan(f OpenFile) {
 
 // take runs a Take, after waiting for its turn in the queue for the lease.
 func (t *leadership) take(ctx context.Context, call *Call, op *Take) (Reply, error) {
-	round := t.beginCheck(call)
+	round := call.beginCheck(t)
 	t.leases.Enqueue(call.leaseCall(), lease.Request{
 		File:   OpenFile{Volume: op.Volume, Ino: op.Ino},
 		Open:   op.Open && t.l.state.Level() >= feature.OpenOnTake,
@@ -181,7 +181,7 @@ func (t *leadership) take(ctx context.Context, call *Call, op *Take) (Reply, err
 }
 
 // makeAndTake runs a Make, and then a Take of the new file that waits for nobody.
-func (t *leadership) makeAndTake(ctx context.Context, call *Call, op *Make) (Reply, error) {
+func makeAndTake(ctx context.Context, t *leadership, call *Call, op *Make) (Reply, error) {
 	reply, err := t.do(ctx, call)
 	made, ok := reply.(*EntryReply)
 	if err != nil || !ok || made.Existed || call.leases.Granted.Term == 0 || t.l.state.Level() < feature.Patches {

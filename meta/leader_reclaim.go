@@ -56,7 +56,7 @@ func (l *Leader) Downgrade(ctx context.Context, s honeyant.SessionID, r Returned
 			for _, f := range t.logs.hiding(0, r.Files) {
 				keep[f] = false
 			}
-			grant = t.leases.Downgrade(s, r.Stamp, r.Files, func(f OpenFile) bool { return keep[f] })
+			grant = t.leases.Downgrade(s, r.Stamp, r.Files, keep)
 		})
 	}
 	for _, f := range r.Files {

@@ -56,7 +56,7 @@ func (t *Table) register(b *Barrier, call *Call, a *Access) {
 		for i := range e.holders {
 			h := &e.holders[i]
 			covered := h.recall == 0 && h.s.id == call.Session && slices.Contains(call.Cover, f)
-			if !covered && !t.notify(f, h, b, a) {
+			if !covered && !h.notify(f, b, a) {
 				t.recall(f, h, b)
 			}
 		}
@@ -122,7 +122,7 @@ func (t *Table) release(barriers []*Barrier) {
 			e.barriers[0] = nil
 			e.barriers = e.barriers[1:]
 		}
-		shared := t.sendPatches(b)
+		shared := b.sendPatches(t.inodes)
 		if b.session != 0 {
 			b.grant = t.grantAll(b.session, b.touched, false)
 			b.grant.Shared = shared

@@ -111,7 +111,7 @@ func (t *Table) grantExclusive(id honeyant.SessionID, f OpenFile, stamp uint64) 
 	t.x.held++
 	t.held++
 	if s := t.sessions[id]; s != nil { // the exclusive lease replaces its shared one
-		if h := t.holder(s, f); h != nil && h.recall == 0 {
+		if h := t.inodes[f].holder(s); h != nil && h.recall == 0 {
 			t.remove(s, f, false)
 		}
 	}
@@ -132,7 +132,7 @@ func (t *Table) endExclusive(x *exclusive, taken bool) {
 	if taken {
 		t.lapse(x.id, t.terms, []OpenFile{x.file})
 		t.x.revoked++
-		t.noteRevoked(x.id)
+		t.o.Revocations.note(x.id)
 		t.logHolder("revoked an exclusive lease that was not returned", x)
 	}
 	delete(t.x.wanted, x)
@@ -206,6 +206,13 @@ func (v *View) Holds(f OpenFile) bool {
 	return v.t.x.sessions[v.call.Session][f] != nil
 }
 
+// HoldsAny reports whether the session has any exclusive lease.
+func (v *View) HoldsAny() bool {
+	v.t.mu.Lock()
+	defer v.t.mu.Unlock()
+	return len(v.t.x.sessions[v.call.Session]) > 0
+}
+
 // MayTake implements meta.LeaseView.
 func (v *View) MayTake(f OpenFile, dir, child bool) bool {
 	if !child {
@@ -238,46 +245,33 @@ func (t *Table) owned(f OpenFile) bool {
 
 // Return ends a session's exclusive leases on files, except those granted after stamp.
 func (t *Table) Return(id honeyant.SessionID, stamp uint64, files []OpenFile) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.giveBack(id, stamp, files)
+	t.Downgrade(id, stamp, files, nil)
 }
 
-func (t *Table) giveBack(id honeyant.SessionID, stamp uint64, files []OpenFile) (ended map[OpenFile]bool) {
-	ended = make(map[OpenFile]bool, len(files))
+// Downgrade is Return, but leaves the session a shared lease on those of the files that keep
+// lists. It leaves none if another session queues for one of them: that would cost it a second
+// recall. The leases are idle, since nobody has read under them.
+func (t *Table) Downgrade(id honeyant.SessionID, stamp uint64, files []OpenFile, keep map[OpenFile]bool) Grant {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	kept := map[OpenFile]bool{}
 	for _, f := range files {
 		if x := t.x.sessions[id][f]; x != nil && x.stamp <= stamp {
-			t.endExclusive(x, false)
-			ended[f] = true
+			if t.endExclusive(x, false); keep[f] {
+				kept[f] = true
+			}
 		}
 	}
-	return ended
-}
-
-// Downgrade is Return, but leaves the session a shared lease on those of the files for which keep
-// is true. It leaves none if another session queues for one of them: that would cost it a second
-// recall. The leases are idle, since nobody has read under them.
-func (t *Table) Downgrade(id honeyant.SessionID, stamp uint64, files []OpenFile, keep func(OpenFile) bool) Grant {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	ended := t.giveBack(id, stamp, files)
-	if t.pause() != nil || slices.ContainsFunc(files, func(f OpenFile) bool { return len(t.x.queues[f]) > 0 }) {
+	if len(kept) == 0 || t.pause() != nil || slices.ContainsFunc(files, func(f OpenFile) bool { return len(t.x.queues[f]) > 0 }) {
 		return Grant{}
 	}
 	grant := t.grantAll(id, nil, true)
 	for _, f := range files {
-		if grant.Term != 0 && !(ended[f] && keep(f) && t.grantOne(t.sessions[id], f, -IdleAfter)) {
+		if grant.Term != 0 && !(kept[f] && t.grantOne(t.sessions[id], f, -IdleAfter)) {
 			grant.Except = append(grant.Except, f)
 		}
 	}
 	return grant
-}
-
-// HoldsAny reports whether a session has exclusive leases.
-func (t *Table) HoldsAny(id honeyant.SessionID) bool {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	return len(t.x.sessions[id]) > 0
 }
 
 // disown ends the session's exclusive leases for which fit is true.

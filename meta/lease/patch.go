@@ -38,7 +38,7 @@ type notice struct {
 
 // notify sends the holder of a lease the notice of a change, and makes b wait for its
 // acknowledgement. It reports false if the lease must be recalled instead.
-func (t *Table) notify(f OpenFile, h *sharedLease, b *Barrier, a *Access) bool {
+func (h *sharedLease) notify(f OpenFile, b *Barrier, a *Access) bool {
 	if a.Patch == nil || h.recall != 0 || !h.s.patches || len(h.s.queue) > maxPatchQueue {
 		return false
 	}
@@ -51,22 +51,21 @@ func (t *Table) notify(f OpenFile, h *sharedLease, b *Barrier, a *Access) bool {
 }
 
 // keeps reports whether a session has a shared lease that is not being recalled.
-func (t *Table) keeps(s *session, f OpenFile) bool {
-	h := t.holder(s, f)
+func (e *leasedInode) keeps(s *session) bool {
+	h := e.holder(s)
 	return h != nil && h.recall == 0
 }
 
-// patching reports whether sessions have the notice of an incomplete change of an inode.
-func (t *Table) patching(f OpenFile) bool {
-	e := t.inodes[f]
+// patching reports whether sessions have the notice of an incomplete change of the inode.
+func (e *leasedInode) patching() bool {
 	return e != nil && slices.ContainsFunc(e.barriers, func(b *Barrier) bool { return len(b.notices) > 0 })
 }
 
 // sendPatches sends a complete change to those who kept their leases, and reports whether a session
 // other than the change's own did.
-func (t *Table) sendPatches(b *Barrier) (shared bool) {
+func (b *Barrier) sendPatches(inodes map[OpenFile]*leasedInode) (shared bool) {
 	for _, n := range b.notices {
-		if p := *n.patch; t.keeps(n.to, p.Dir) {
+		if p := *n.patch; inodes[p.Dir].keeps(n.to) {
 			p.Complete = true
 			n.to.push(recallItem{file: p.Dir, patch: &p})
 			shared = shared || n.to.id != b.session

@@ -121,7 +121,7 @@ func (t *Table) Answer(id honeyant.SessionID, term uint64, ack Ack) (Recall, <-c
 			if x := t.x.sessions[id][item.file]; x != nil && !x.since.IsZero() && len(t.x.queues[item.file]) == 0 {
 				r.Read = append(r.Read, item.file)
 			}
-		case item.patch != nil && t.keeps(s, item.file):
+		case item.patch != nil && t.inodes[item.file].keeps(s):
 			if r.Patches = append(r.Patches, *item.patch); !item.patch.Complete {
 				r.Files = append(r.Files, item.file)
 			}
@@ -151,8 +151,8 @@ func (t *Table) acknowledge(s *session, ack Ack) {
 			if x := t.x.sessions[s.id][f]; x != nil && x.seq == item.seq {
 				x.seq = 0
 			}
-		case item.patch == nil || !item.patch.Complete && !inUse[f] && t.keeps(s, f):
-			t.remove(s, f, ack.Tells && !inUse[f] && now-t.holder(s, f).granted >= IdleAfter)
+		case item.patch == nil || !item.patch.Complete && !inUse[f] && t.inodes[f].keeps(s):
+			t.remove(s, f, ack.Tells && !inUse[f] && now-t.inodes[f].holder(s).granted >= IdleAfter)
 		}
 	}
 	for _, item := range done {

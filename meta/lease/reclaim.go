@@ -90,7 +90,7 @@ func (t *Table) Reclaim(id honeyant.SessionID, c *Claim, attr func(OpenFile) (*h
 		} // otherwise the flush that creates it grants the lease
 	}
 	if len(lost) > 0 { // it may not get this reply
-		t.noteRevoked(id)
+		t.o.Revocations.note(id)
 	}
 	if c.Last {
 		t.claimed(id)
@@ -105,7 +105,7 @@ func (t *Table) Reclaim(id honeyant.SessionID, c *Claim, attr func(OpenFile) (*h
 func (t *Table) Unclaimed(id honeyant.SessionID) <-chan struct{} {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.barred(id) {
+	if t.grace && t.o.Revocations.bars(id) {
 		return t.x.graceOver
 	}
 	for _, m := range []map[honeyant.SessionID]chan struct{}{t.x.claims, t.x.lapsed} {

@@ -65,7 +65,7 @@ func (t *Table) RenewFor(id honeyant.SessionID, epoch uint64, want bool, ttl tim
 	if until := time.Now().Add(life(ttl)); until.After(s.until) {
 		s.until = until
 	}
-	if t.barred(id) {
+	if t.grace && t.o.Revocations.bars(id) {
 		return 0, claimed // the term keeps its claims from being revoked when the grace period ends
 	}
 	return s.term, claimed
@@ -106,10 +106,7 @@ func (t *Table) drop(s *session) {
 func (t *Table) endGrace() {
 	if t.grace {
 		t.grace = false
-		for id := range t.unheard {
-			t.noteRevoked(id)
-		}
-		t.listRevoked()
+		t.o.Revocations.endGrace(t.unheard)
 		barriers := t.inGrace
 		t.inGrace = nil
 		t.release(barriers)

@@ -29,9 +29,9 @@ type sharedLease struct {
 // directory.
 const IdleAfter = time.Minute
 
-// holder returns a session's shared lease on an inode, or nil.
-func (t *Table) holder(s *session, f OpenFile) *sharedLease {
-	if e := t.inodes[f]; e != nil {
+// holder returns a session's shared lease on the inode, or nil. e may be nil.
+func (e *leasedInode) holder(s *session) *sharedLease {
+	if e != nil {
 		if i := slices.IndexFunc(e.holders, func(h sharedLease) bool { return h.s == s }); i >= 0 {
 			return &e.holders[i]
 		}
@@ -51,7 +51,7 @@ func (t *Table) grantAll(id honeyant.SessionID, files []OpenFile, read bool) Gra
 	}
 	grant, now := Grant{Epoch: t.epoch, Term: s.term}, time.Since(t.born)
 	for _, f := range files {
-		if read && t.patching(f) || !t.grantOne(s, f, now) {
+		if read && t.inodes[f].patching() || !t.grantOne(s, f, now) {
 			grant.Except = append(grant.Except, f)
 		}
 	}
@@ -64,7 +64,7 @@ func (t *Table) grantOne(s *session, f OpenFile, now time.Duration) bool {
 		if e.owner != nil {
 			return e.owner.id == s.id && !e.owner.recalled
 		}
-		if h := t.holder(s, f); h != nil {
+		if h := t.inodes[f].holder(s); h != nil {
 			s.grants++
 			s.files[f], h.granted = s.grants, now
 			return h.recall == 0
@@ -104,7 +104,7 @@ func (t *Table) evict(s *session) {
 	newest := ages[min(len(s.queue)+min(len(ages)/8, maxRecalls-1), len(ages)-1)]
 	for f, age := range s.files {
 		if age <= newest {
-			t.recall(f, t.holder(s, f), nil)
+			t.recall(f, t.inodes[f].holder(s), nil)
 		}
 	}
 }

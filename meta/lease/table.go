@@ -41,7 +41,6 @@ type Table struct {
 	retired  map[honeyant.SessionID]bool // sessions that may not get or renew leases
 	x        exclusives
 	implicit implicitOpens
-	revoked  revocations
 }
 
 // Options configure a Table. The functions are called with the table's lock held.
@@ -58,11 +57,7 @@ type Options struct {
 	Ended       func(honeyant.SessionID) bool            // reports whether a session has ended
 	Silent      func(honeyant.SessionID) bool            // reports whether it is suspect
 	Reap        func()                                   // an orphan has lost its last lease
-	// Revoked is the list of Table.Revoked that an earlier leader committed last.
-	Revoked []honeyant.SessionID
-	// Revoking asks for that list to be committed, and then for a call of Table.Listed. If it is
-	// nil, no list is kept.
-	Revoking func()
+	Revocations *Revocations                             // may be nil
 }
 
 // leasedInode is an inode that has leases or incomplete changes.

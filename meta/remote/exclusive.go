@@ -92,9 +92,8 @@ func (s *Session) Downgrade(ctx context.Context, files []meta.OpenFile, keep []h
 	return held, err
 }
 
-// recalledNow passes a recall of exclusive leases to the handler.
-func (s *Session) recalledNow(r *meta.Recall) {
-	x := &s.exclusives
+// recalled passes a recall of exclusive leases to the handler.
+func (x *exclusives) recalled(r *meta.Recall) {
 	x.noteGone(r.Exclusive, false)
 	x.mu.Lock()
 	h := x.handler
@@ -127,7 +126,7 @@ func (s *Session) take(ctx context.Context, op *meta.Take, t *callOptions) (repl
 	if s.opens.isReleased(meta.OpenFile{Volume: op.Volume, Ino: op.Ino}) {
 		s.reportReleases(ctx, s.o.Attempt) // or two sessions' stale opens block each other
 	}
-	may, end := s.beginTake(op.Volume, t)
+	may, end := t.beginTake(s, op.Volume)
 	call := &meta.Call{Session: s.id, Stamp: s.opens.next(), Lease: may, Unchecked: may, Op: op}
 	reply, t.grant, err = s.c.doWatched(ctx, call, s.doubt)
 	r, _ := reply.(*meta.TakeReply)
@@ -137,7 +136,7 @@ func (s *Session) take(ctx context.Context, op *meta.Take, t *callOptions) (repl
 
 // beginTake starts a call that may grant exclusive leases, and reports whether it may ask for them.
 // end removes those that are no longer valid from the reply, which may be nil.
-func (s *Session) beginTake(volume honeyant.VolumeID, t *callOptions) (may bool, end func(*meta.TakeReply)) {
+func (t *callOptions) beginTake(s *Session, volume honeyant.VolumeID) (may bool, end func(*meta.TakeReply)) {
 	x := &s.exclusives
 	h, began := x.begin()
 	era, ok := s.ExclusiveEra()
@@ -197,11 +196,11 @@ func (x *exclusives) begin() (h *meta.ExclusiveHandler, moment uint64) {
 	return x.handler, x.moment
 }
 
-// claims reports whether the session uses exclusive leases.
-func (s *Session) claims() bool {
-	s.exclusives.mu.Lock()
-	defer s.exclusives.mu.Unlock()
-	return s.exclusives.handler != nil
+// used reports whether the session uses exclusive leases.
+func (x *exclusives) used() bool {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	return x.handler != nil
 }
 
 // unclaimed reports whether the exclusive leases must be reclaimed: in a new era, or when a doubt
@@ -211,7 +210,7 @@ func (s *Session) unclaimed() bool {
 	era := s.leases.era
 	s.leases.mu.Unlock()
 	since := s.exclusives.doubtful.Load()
-	return s.claims() && (since != 0 && s.ripe(since) || s.exclusives.claimed.Load() != era)
+	return s.exclusives.used() && (since != 0 && s.ripe(since) || s.exclusives.claimed.Load() != era)
 }
 
 // claim reclaims all exclusive leases from this era's leader. After a failure, the next renewal

@@ -210,19 +210,19 @@ func (s *Session) DoLeased(ctx context.Context, op meta.Op, w meta.Want) (meta.R
 	return reply, held, err
 }
 
-// read runs a read. If it concerns only inodes, the session's lease stands in for the leadership
-// check: no later leader changes an inode while that lease is valid (rule 17).
-func (s *Session) read(ctx context.Context, call *meta.Call, t *callOptions) (reply meta.Reply, err error) {
+// read runs a read. If it concerns only inodes, the leases stand in for the leadership check: no
+// later leader changes an inode while they are valid (rule 17).
+func (l *leases) read(ctx context.Context, c *client, call *meta.Call) (reply meta.Reply, grant meta.Grant, err error) {
 	switch call.Op.(type) {
 	case *meta.Lookup, *meta.GetAttr, *meta.ReadDir, *meta.ReadLink, *meta.GetXattr, *meta.ListXattr, *meta.Open, *meta.Extents:
 		call.Unchecked = call.Lease
 	}
-	reply, t.grant, err = s.c.doLeased(ctx, call)
-	if call.Unchecked && t.grant.Term != 0 && !s.leases.holds(&t.grant, s.o.now()) {
+	reply, grant, err = c.doLeased(ctx, call)
+	if call.Unchecked && grant.Term != 0 && !l.holds(&grant, c.o.now()) {
 		call.Unchecked = false
-		reply, t.grant, err = s.c.doLeased(ctx, call)
+		return c.doLeased(ctx, call)
 	}
-	return reply, err
+	return reply, grant, err
 }
 
 // callOptions holds a call's options, and its results other than the reply.
@@ -268,7 +268,7 @@ func (s *Session) pollRecalls() {
 					err = s.reportOpens(s.ctx, files)
 				}
 				if len(r.Exclusive) > 0 {
-					s.recalledNow(&r)
+					s.exclusives.recalled(&r)
 				}
 				if err == nil {
 					ack.Seq, ack.InUse, inUse = r.Seq, inUse[max(0, len(inUse)-maxOpens):], nil

@@ -148,14 +148,14 @@ func (s *Session) call(ctx context.Context, op meta.Op, t *callOptions) (meta.Re
 		f := meta.OpenFile{Volume: o.Volume, Ino: o.Ino}
 		stamp, end := s.opens.begin(&f)
 		defer end()
-		if reply, err = s.read(ctx, &meta.Call{Session: s.id, Stamp: stamp, Lease: t.lease, Op: op}, t); err == nil {
+		if reply, t.grant, err = s.leases.read(ctx, s.c, &meta.Call{Session: s.id, Stamp: stamp, Lease: t.lease, Op: op}); err == nil {
 			s.opens.opened(f)
 		}
 	case *meta.Take:
 		reply, err = s.take(ctx, o, t)
 	default:
 		if meta.ReadOnly(op) {
-			reply, err = s.read(ctx, &meta.Call{Session: s.id, Lease: t.lease, Op: op}, t)
+			reply, t.grant, err = s.leases.read(ctx, s.c, &meta.Call{Session: s.id, Lease: t.lease, Op: op})
 		} else {
 			reply, err = s.change(ctx, op, t)
 		}
@@ -241,7 +241,7 @@ func (s *Session) inSlot(ctx context.Context, op meta.Op, t *callOptions, busy e
 		defer end()
 		call.Stamp = stamp
 	}
-	reply, err := s.send(ctx, call, t)
+	reply, err := t.send(ctx, s, call)
 	if unknown(err) {
 		t.open = true
 		s.resolve(call, t.want.Settled, err)
@@ -260,13 +260,13 @@ func (s *Session) inSlot(ctx context.Context, op meta.Op, t *callOptions, busy e
 }
 
 // send sends a change. With Want.Hold, it asks for the lease on a file that it creates and opens.
-func (s *Session) send(ctx context.Context, call *meta.Call, t *callOptions) (reply meta.Reply, err error) {
+func (t *callOptions) send(ctx context.Context, s *Session, call *meta.Call) (reply meta.Reply, err error) {
 	mk, ok := call.Op.(*meta.Make)
 	if !ok || !mk.Open || !t.want.Hold {
 		reply, t.grant, err = s.c.doLeased(ctx, call)
 		return reply, err
 	}
-	may, end := s.beginTake(mk.Volume, t)
+	may, end := t.beginTake(s, mk.Volume)
 	call.Hold = may
 	reply, t.grant, err = s.c.doWatched(ctx, call, s.doubt)
 	var taken *meta.TakeReply
@@ -410,7 +410,7 @@ func (s *Session) renew(ttl time.Duration) (again bool) {
 	s.ttl.Store(int64(max(r.TTL, 100*time.Millisecond)))
 	s.leaseTTL.Store(int64(r.LeaseTTL))
 	s.epoch.Store(r.Epoch) // never decreases: only a confirmed leader replies
-	return s.leases.renewed(&r, at, s.o.now(), s.claims())
+	return s.leases.renewed(&r, at, s.o.now(), s.exclusives.used())
 }
 
 // reportReleases tells the leader which files were closed.
