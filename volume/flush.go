@@ -49,6 +49,9 @@ func (wr *writer) flush(ctx context.Context, in *inode, want durability) error {
 // file.
 func (wr *writer) atLock(ctx context.Context, in *inode) durability {
 	if !wr.state.Private(in.ino) {
+		if !wr.state.Holds(in.ino) && wr.state.TakesCommits(in.ino) {
+			return atLeader // its lease is going back, and a commit would stay in the journal
+		}
 		return committed
 	}
 	if !wr.state.LockedInTurns(in.ino) {
