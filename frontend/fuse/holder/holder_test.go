@@ -4,6 +4,7 @@ import (
 	"context"
 	"io"
 	"log/slog"
+	"maps"
 	"net"
 	"os"
 	"strings"
@@ -27,7 +28,7 @@ type running struct {
 func serve(t *testing.T, dir string) *running {
 	r := &running{quit: make(chan os.Signal), done: make(chan error, 1), lent: make(chan map[string]*os.File, 9), ends: make(chan error, 9)}
 	meanwhile := func(ctx context.Context, kept map[string]*os.File) {
-		r.lent <- kept
+		r.lent <- maps.Clone(kept)
 		<-ctx.Done()
 		kept["call"], _ = os.Open(os.DevNull)
 		r.ends <- context.Cause(ctx)
