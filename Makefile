@@ -89,8 +89,8 @@ demo: bin/honeyant-demo ## minutes | a colony of three here: copy files in, kill
 
 ##@ Tests: what to run when
 
-# make test runs these. With an empty build cache it may take 9 minutes of processor time, and
-# compiling what the simulations need takes 5 of them. make test-more runs all other packages.
+# make test runs these. With an empty build cache it must stay within 9 minutes of processor time,
+# most of which is compiling. make test-more runs all other packages.
 core-packages = . ./chunk ./meta ./meta/acl ./meta/filelock ./meta/lease ./meta/shadow ./replica ./volume \
   ./volume/dirty ./volume/extents ./volume/locks ./clustertest/internal/years ./test/roundtrips
 
