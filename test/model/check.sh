@@ -13,12 +13,12 @@ trap 'rm -rf "$work"' EXIT
 cp "$@" "$work"
 cd "$work"
 
-# search [OPTION] searches breadth first, so that a fault comes with its shortest trace.
+# search [OPTION] searches depth first, which needs less memory than breadth first.
 search() {
   rm -f "$model.trail"
   spin "$@" -a "$model"
-  gcc -w -DSAFETY -DBFS -DNOREDUCE -DMEMLIM=1024 -o pan pan.c
-  ./pan -w22 >result
+  gcc -w -O1 -DSAFETY -DNOREDUCE -DMEMLIM=1024 -o pan pan.c
+  ./pan -w22 -m1000000 >result
 }
 
 fail() {

@@ -17,7 +17,7 @@ mtype = { None, Held, Recalled, Exclusive, /* H's lease at the leader */
 byte evaluated, applied, completed;
 byte name[VERSIONS + 1];  /* the version that last changed the name */
 bool waits[VERSIONS + 1]; /* for H's acknowledgement */
-bool told[VERSIONS + 1];  /* H was sent a notice */
+bool told[VERSIONS + 1];  /* H was sent a notice, and the change is not complete */
 mtype lease = Exclusive;
 chan queue = [2 * VERSIONS + 1] of { mtype, byte };
 
@@ -36,7 +36,7 @@ mtype kind;
 byte v;
 
 #define busy (change != None || giving != None)
-#define noticed (completed < 1 && told[1] || completed < 2 && told[2] || completed < 3 && told[3])
+#define noticed (told[1] || told[2] || told[3])
 #define mayGrant (lease == Held || lease == None && completed == evaluated)
 
 #ifdef NO_WITHHOLDING
@@ -105,6 +105,7 @@ active proctype colony() {
 	:: d_step { completed < applied && !waits[completed + 1] ->
 		completed++;
 		if :: told[completed] && lease == Held -> queue!Patch, completed :: else fi;
+		told[completed] = false;
 		if
 		:: change == Running && changeAt == completed && mayGrant -> change = Granted; lease = Held
 		:: change == Running && changeAt == completed && !mayGrant -> change = Refused
