@@ -4,7 +4,7 @@ package roundtrips
 var limits = map[string]float64{
 	"git clone, per file":                     0.08,
 	"git status, warm":                        4.5,
-	"git status, cold":                        65,
+	"git status, cold":                        160,
 	"git status after another machine ran it": 12,
 
 	"cold ls -lR, per directory":         0.3,

@@ -16,7 +16,6 @@ type prefetcher struct {
 	mu         *spin.Mutex // the State's lock
 	held       *holdings
 	cache      *cache
-	tree       *treePrefetcher
 	pageCached func(*meta.ReadDirReply) // Files.PageCached
 }
 
@@ -47,10 +46,7 @@ func (pf *prefetcher) prefetch(ctx context.Context, s *session.Session, op meta.
 		return false
 	}
 	if mine {
-		began := time.Now()
-		if pf.fetchPage(ctx, s, p); p.names {
-			pf.tree.noteNamePage(s, p.op, began)
-		}
+		pf.fetchPage(ctx, s, p)
 		return true
 	}
 	select {

@@ -22,8 +22,6 @@ type treeWalk struct {
 	top             honeyant.Ino // the first directory listed in this walk; 0: none
 	names, contents bool         // whether their prefetch has started
 	running         int
-	// paged counts, for a directory, the pages that lookups have fetched in its subdirectories.
-	paged map[honeyant.Ino]int
 }
 
 // treePrefetcher fills the cache with the tree that a program walks.
@@ -43,7 +41,6 @@ const (
 	slowReplies     = 3
 	treePagesAtOnce = 16  // of up to 512 KiB each
 	maxTreePages    = 256 // requests of one prefetch
-	siblingPages    = 3   // that many pages of sibling directories stand for a walk through their parent
 )
 
 // noteMiss is called when the leader has answered a read. It starts a prefetch of names at the
@@ -69,38 +66,10 @@ func (tp *treePrefetcher) noteMiss(s *session.Session, op meta.Op, began time.Ti
 	case w.top == 0 || w.slow < slowReplies || w.running > 1:
 	case reading && !w.contents, listing && list.Dir != w.top && !w.names:
 		w.names, w.contents = true, reading
-		tp.start(s, w.top, reading)
-	}
-}
-
-// noteNamePage is called when lookups have fetched a page. That is how a program walks a tree if it
-// knows the names, as git does. The prefetch of a directory counts as a page in its parent.
-func (tp *treePrefetcher) noteNamePage(s *session.Session, op *meta.ReadDir, began time.Time) {
-	tp.mu.Lock()
-	defer tp.mu.Unlock()
-	w := &tp.walk
-	if w.paged == nil || time.Since(began) < slowReply || began.Sub(w.last) > prefetchPause || len(w.paged) > maxPrefetches {
-		w.paged = map[honeyant.Ino]int{}
-	}
-	if w.last = time.Now(); !tp.cache.prefetches.nameHits.good() {
-		return
-	}
-	var top honeyant.Ino
-	for k := tp.cache.inodes[op.Dir]; k != nil && k.dir != 0; k = tp.cache.inodes[top] {
-		if w.paged[k.dir]++; w.paged[k.dir] != siblingPages {
-			break
+		top := w.top
+		if tp.o.Start(func() { tp.prefetchTree(s, top, reading) }) {
+			w.running++
 		}
-		top = k.dir
-	}
-	if top != 0 {
-		tp.start(s, top, op.Data)
-	}
-}
-
-// start begins the prefetch of a tree. mu is held.
-func (tp *treePrefetcher) start(s *session.Session, top honeyant.Ino, contents bool) {
-	if tp.o.Start(func() { tp.prefetchTree(s, top, contents) }) {
-		tp.walk.running++
 	}
 }
 
