@@ -254,9 +254,10 @@ func (r *bare) snapshotAfterARemovedHardLink() scaletest.Costs {
 		}
 	})
 	// The members are copied: a page for 4,096 files.
-	pages, _ := r.size(record.TabMembers)
+	both, _ := r.size(record.TabMembers)
+	pages := both / 2
 	c[what+": records read"] -= float64(pages)
-	c[what+": changes"] -= float64(pages / 2 / meta.MaxPages)
+	c[what+": changes"] -= float64(pages / meta.MaxPages)
 	delete(c, scaletest.Seconds)
 
 	r.unlink(0, "link")
