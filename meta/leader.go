@@ -13,6 +13,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/util/wait"
 	"github.com/honeyant/honeyant/meta/lease"
+	"github.com/honeyant/honeyant/rpc/wire"
 )
 
 // LeaderOptions configure a Leader. Zero values mean the defaults.
@@ -256,6 +257,9 @@ func (l *Leader) Epoch() (epoch uint64, ok bool) {
 	}
 	return t.epoch, true
 }
+
+// Level returns the format level of the applied state.
+func (l *Leader) Level() wire.Level { return l.state.Level() }
 
 // EpochOpened wakes one receiver after a new epoch has opened.
 func (l *Leader) EpochOpened() <-chan struct{} { return l.opened }

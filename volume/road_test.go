@@ -26,15 +26,14 @@ func openOverRoad(t *testing.T, c *volumetest.Cluster, seed [2]uint64, change fu
 // the volume is opened.
 func openOverBoundedRoad(t *testing.T, c *volumetest.Cluster, seed [2]uint64, most time.Duration, slow int, change func(*volume.Options)) (*volume.Volume, *volumetest.Leased, *rpctest.Road) {
 	t.Helper()
-	level := format.Newest
-	if seed[1] == 2 { // the third machine gets no patches, as if it had not heard of the level yet
-		level = format.First
-	}
-	h := remote.NewServer(remote.ServerOptions{Leader: func() (*meta.Leader, bool) { return c.Leader, true }, Level: func() format.Level { return level }})
+	h := remote.NewServer(remote.ServerOptions{Leader: func() (*meta.Leader, bool) { return c.Leader, true }})
 	r := rpctest.NewRoad(rpctest.Within(1, h), 3*time.Millisecond, slow, seed[0], seed[1])
 	r.Most = most
 	s := c.NewLeased(t, func(o *remote.Options) {
 		o.Local, o.Caller, o.Candidates = nil, r, func() []honeyant.NodeID { return []honeyant.NodeID{1} }
+		if seed[1] == 2 { // the third machine gets no patches: it has not heard of level 4 yet
+			o.Level = func() format.Level { return format.Third }
+		}
 	})
 	v := c.Open(t, func(o *volume.Options) {
 		o.Meta, o.Deadline = s, 30*time.Second

@@ -21,15 +21,21 @@ type ServerOptions struct {
 	Hint func() (node honeyant.NodeID, ok bool)
 	// Deadline ("meta-serve") bounds the time to serve a call. Default 30 s.
 	Deadline time.Duration
-	// Level returns the colony's format level as this node knows it. If nil, it is wire.First.
+	// Level returns the colony's format level as this node knows it. May be nil.
 	Level func() wire.Level
 }
 
-func (o *ServerOptions) marshal(fields func(*wire.Codec)) []byte {
-	if o.Level == nil {
-		return wire.First.Marshal(fields)
+// marshal encodes a reply; l may be nil. A new leader's state can be at a level that its node has
+// not heard of yet. The calls were evaluated at that level, so their replies need its fields.
+func (o *ServerOptions) marshal(l *meta.Leader, fields func(*wire.Codec)) []byte {
+	level := wire.First
+	if o.Level != nil {
+		level = o.Level()
 	}
-	return o.Level().Marshal(fields)
+	if l != nil {
+		level = max(level, l.Level())
+	}
+	return level.Marshal(fields)
 }
 
 // NewServer returns the handler for ProtoMeta. A node that does not lead replies NotLeader, and
@@ -48,18 +54,21 @@ func (s *server) handle(ctx context.Context, peer honeyant.NodeID, m rpc.Method,
 	ctx, cancel := context.WithTimeoutCause(ctx, s.o.Deadline, fmt.Errorf("meta-serve: no outcome within %v", s.o.Deadline))
 	defer cancel()
 	var grant meta.Grant
-	body, err := s.serve(ctx, peer, &grant, m, req)
+	l, leads := s.o.Leader()
+	if !leads {
+		l = nil
+	}
+	body, err := s.serve(ctx, l, peer, &grant, m, req)
 	a := answer{body: body}
 	if err != nil {
 		a = failure(err, s.o.Hint)
 	}
 	a.grant = grant
-	return s.o.marshal(a.fields), nil
+	return s.o.marshal(l, a.fields), nil
 }
 
-func (s *server) serve(ctx context.Context, peer honeyant.NodeID, grant *meta.Grant, m rpc.Method, req []byte) ([]byte, error) {
-	l, ok := s.o.Leader()
-	if !ok || l == nil {
+func (s *server) serve(ctx context.Context, l *meta.Leader, peer honeyant.NodeID, grant *meta.Grant, m rpc.Method, req []byte) ([]byte, error) {
+	if l == nil {
 		return nil, honeyant.E("remote.Serve", honeyant.NotLeader, "", nil)
 	}
 	switch m {
@@ -74,7 +83,7 @@ func (s *server) serve(ctx context.Context, peer honeyant.NodeID, grant *meta.Gr
 		if err != nil {
 			return nil, err
 		}
-		return s.o.marshal(func(c *wire.Codec) { renewalFields(c, &r) }), nil
+		return s.o.marshal(l, func(c *wire.Codec) { renewalFields(c, &r) }), nil
 	case methodRecalls:
 		var q recallsRequest
 		if err := wire.Receive(req, q.fields); err != nil {
@@ -84,7 +93,7 @@ func (s *server) serve(ctx context.Context, peer honeyant.NodeID, grant *meta.Gr
 		if err != nil {
 			return nil, err
 		}
-		return s.o.marshal(func(c *wire.Codec) { recallFields(c, &r) }), nil
+		return s.o.marshal(l, func(c *wire.Codec) { recallFields(c, &r) }), nil
 	case methodReassert:
 		var r reassertRequest
 		if err := wire.Receive(req, r.fields); err != nil {
@@ -114,7 +123,7 @@ func (s *server) serve(ctx context.Context, peer honeyant.NodeID, grant *meta.Gr
 		if err != nil {
 			return nil, err
 		}
-		return s.o.marshal(func(c *wire.Codec) { wire.Slice(c, &lost, maxOpens, openFile) }), nil
+		return s.o.marshal(l, func(c *wire.Codec) { wire.Slice(c, &lost, maxOpens, openFile) }), nil
 	}
 	return nil, honeyant.E("remote.Serve", honeyant.Unsupported, fmt.Sprintf("method %d", m), nil)
 }
@@ -154,5 +163,5 @@ func (s *server) do(ctx context.Context, l *meta.Leader, peer honeyant.NodeID, g
 	if err != nil {
 		return nil, err
 	}
-	return s.o.marshal(reply.Fields), nil
+	return s.o.marshal(l, reply.Fields), nil
 }
