@@ -83,6 +83,7 @@ type record struct {
 	quickest time.Duration // of its exams, which take five round trips
 	older    bool
 	report   fitness.Report
+	full     time.Time                  // the first of its reports in a row with a full disk
 	misses   misses                     // of this node's connections to it
 	reach    map[honeyant.NodeID]misses // of its connections to the voters
 
@@ -164,7 +165,9 @@ func (e *examiner) facts() []fitness.Facts {
 		if f.Node.Role == honeyant.RoleNone {
 			r.level = time.Now()
 		}
-		f.Behind = time.Since(r.level)
+		if f.Behind = time.Since(r.level); !r.full.IsZero() {
+			f.FullFor = time.Since(r.full)
+		}
 		for _, beat := range beats {
 			if beat.Node == one.ID {
 				f.Heard, f.Silent, f.Pending = beat.Heard, beat.Silent, beat.Pending
@@ -319,6 +322,11 @@ func (r *record) take(answer *examCall, older bool, connect []honeyant.NodeID, b
 		reach[id] = m
 	}
 	r.answered, r.older, r.report, r.reach = time.Now(), older, answer.Report, reach
+	if !slices.ContainsFunc(r.report.Disks, func(d fitness.Disk) bool { return d.Full }) {
+		r.full = time.Time{}
+	} else if r.full.IsZero() {
+		r.full = r.answered
+	}
 }
 
 // fresh returns the facts after examining the machines whose reports are not recent or not final.

@@ -75,6 +75,7 @@ type Facts struct {
 	Examined bool          // it has answered under this leader
 	Age      time.Duration // of that answer
 	Older    bool          // its program cannot report
+	FullFor  time.Duration // since its answers first told of a full disk; 0 if the last does not
 	Report   Report
 }
 

@@ -115,6 +115,8 @@ func TestHeir(t *testing.T) {
 		{"closed, so no heartbeats come", closed, [][]change{{silent}, {silent}}, 2},
 		{"closed like the others", closed, [][]change{{closed}, {closed}}, 0},
 		{"full, and votes for the only heir", full, [][]change{{stale}, {}}, 3},
+		{"full, and the others answered before", full, [][]change{{earlier}, {earlier}}, 0},
+		{"full, and the others answered since", func(f *fitness.Facts) { full(f); f.FullFor = time.Minute }, [][]change{{earlier}, {earlier}}, 2},
 		{"all are full", full, [][]change{{full}, {full}}, 0},
 		{"the others are nearly full", full, [][]change{{tight}, {tight}}, 0},
 		{"a program that reports comes first", full, [][]change{{older}, {}}, 3},

@@ -43,7 +43,8 @@ func Heir(leader Facts, others []Facts) honeyant.NodeID {
 	able = slices.DeleteFunc(able, func(f Facts) bool {
 		_, worse := f.disk(func(d Disk) bool {
 			quick := d.Age+f.Age < own.Useless && quickerBy*d.Slowest < own.Useless && d.Waiting < HungAfter/8
-			return own.Fault == DiskFull && d.Tight || own.Fault == DiskHung && !quick
+			roomy := !d.Tight && (!d.Metadata || d.Age+f.Age <= leader.FullFor) // equal disks fill together
+			return own.Fault == DiskFull && !roomy || own.Fault == DiskHung && !quick
 		})
 		return worse
 	})
