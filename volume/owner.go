@@ -113,6 +113,9 @@ func (ow *Owners) tryTake(ctx context.Context, t *taking) error {
 		if err := ow.vacate(ctx, tree.ID, verdict(&tree, all.Self)); err != nil {
 			return err
 		}
+		if tree.KeepsOut(all.Self) {
+			ow.dismissLosses(ctx, tree.ID)
+		}
 	}
 	r, err := change(ctx, ow.v, &op)
 	switch {

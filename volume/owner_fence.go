@@ -173,6 +173,19 @@ func (ow *Owners) vacate(ctx context.Context, id honeyant.TreeID, to fence.State
 	return ow.dropLocks(ctx, files)
 }
 
+// dismissLosses keeps the losses in a tree that was taken away from failing the next owner's fsync,
+// on which a database stops. They were the old owner's, as if its machine had crashed. Descriptors
+// that were open then still report them.
+func (ow *Owners) dismissLosses(ctx context.Context, id honeyant.TreeID) {
+	v := ow.v
+	_ = visit(ctx, v.losses.Unreported(), visitsAtOnce, func(ctx context.Context, ino honeyant.Ino) error {
+		if a, err := v.inodes.getAttr(ctx, ino); err == nil && a.Tree == id { // in doubt, it is reported
+			_ = v.losses.Untold(ino) // only to mark it
+		}
+		return nil
+	})
+}
+
 // shut ends the writing of all Files in the given trees, and the leases. It returns the files there
 // that have writers, locks or uncommitted bytes, each with the state of its tree.
 func (ow *Owners) shut(ctx context.Context, trees map[honeyant.TreeID]fence.State) (map[honeyant.Ino]fence.State, error) {

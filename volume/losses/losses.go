@@ -167,6 +167,18 @@ func (t *Table) TellAny(m *Mark) error {
 	return nil
 }
 
+// Unreported lists the inodes with a loss that no program has seen.
+func (t *Table) Unreported() (inos []honeyant.Ino) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for ino, at := range t.of {
+		if !at.Value.(*entry).told {
+			inos = append(inos, ino)
+		}
+	}
+	return inos
+}
+
 // List returns the losses of bytes and changes, newest first.
 func (t *Table) List() []Loss {
 	t.mu.Lock()
