@@ -63,6 +63,12 @@ byte v;
 #define patchFits (at <= v)
 #endif
 
+#ifdef NO_NAME_CHECK
+#define patchable true
+#else
+#define patchable named
+#endif
+
 #ifdef NO_NOTICE_CHECK
 #define awaited cached
 #else
@@ -139,7 +145,7 @@ active proctype colony() {
 			last = v
 		:: kind == Patch && awaited ->
 			raise(v);
-			if :: name[v] == v && patchFits -> set(v, v) :: else fi;
+			if :: name[v] == v && patchable && patchFits -> set(v, v) :: else fi;
 			if :: last == v -> first = 0; last = 0 :: else fi
 		:: kind == Patch && !awaited
 		fi;
@@ -162,7 +168,7 @@ active proctype colony() {
 		:: change == Refused || changeRecalled -> clear()
 		:: change == Granted && !changeRecalled && (cached || !changeLate) ->
 			cached = true; raise(changeAt);
-			if :: name[changeAt] == changeAt && ownFits -> set(changeAt, changeAt) :: else fi
+			if :: name[changeAt] == changeAt && (named || !changeLate) && ownFits -> set(changeAt, changeAt) :: else fi
 		:: else
 		fi;
 		change = None; changeAt = 0; changeRecalled = false; changeLate = false; readLate = read != None }

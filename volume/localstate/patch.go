@@ -85,6 +85,8 @@ func (n *cache) applyPatch(p *meta.Patch) {
 	for _, name := range p.Names {
 		switch old, had := k.entries[name.Name]; {
 		case old.at > version:
+		case !had && !k.complete: // we may have changed it later, without caching that
+			k.listed = false
 		case name.Ino != 0 || !k.complete || n.busy[k.ino] > 0:
 			n.setName(k.ino, name.Name, cachedEntry{ino: name.Ino, kind: name.Type, at: version})
 		case had: // or the names of temporary files would fill the cache

@@ -86,6 +86,44 @@ func TestALatePatchLeavesOurLaterChange(t *testing.T) {
 	}
 }
 
+// The reply to our change adds no name after a notice, so there is no version to compare with.
+func TestALatePatchAddsNoNameThatWeChangedLater(t *testing.T) {
+	for _, tc := range []struct {
+		theirs honeyant.Ino
+		ours   meta.Op
+		reply  meta.Reply
+	}{
+		{0, &meta.Make{Parent: root, Name: "b"}, &meta.EntryReply{Dir: dirAttr(root, 3), Attr: fileAttr(8, 1)}},
+		{8, &meta.Unlink{Parent: root, Name: "b"}, &meta.RemovedReply{Dir: dirAttr(root, 3), Attr: honeyant.Attr{Ino: 8}}},
+	} {
+		c := cacheWithRoot(t)
+		c.leases.do = func(meta.Op) meta.Reply {
+			c.hears(asNotice, root, 2, "b", tc.theirs)
+			return tc.reply
+		}
+		if _, err := c.change(t.Context(), c.owner, tc.ours, nil); err != nil {
+			t.Fatal(err)
+		}
+		c.hears(asComplete, root, 2, "b", tc.theirs)
+		c.wantChild(t, "a", 7, true)
+		c.wantChild(t, "b", 0, false)
+	}
+}
+
+func TestAListingThatMissesAPatchedNameIsNotComplete(t *testing.T) {
+	c := cacheWithRoot(t)
+	list := func(op *meta.ReadDir, r *meta.ReadDirReply) {
+		c.learn(c.owner, op, r, nil, meta.Held{Era: 1}, c.Generation())
+	}
+	list(&meta.ReadDir{Dir: root}, &meta.ReadDirReply{Entries: []meta.DirEntry{{Name: "a", Ino: 7, Cookie: 5}}})
+	c.hears(asNotice, root, 2, "b", 8)
+	c.hears(asComplete, root, 2, "b", 8)
+	list(&meta.ReadDir{Dir: root, Cookie: 5, After: "a"}, &meta.ReadDirReply{EOF: true})
+	if ino, known := c.child(c.owner, root, "b"); known && ino != 8 {
+		t.Errorf("the new name is inode %d", ino)
+	}
+}
+
 // Another machine finds our new directory, and fills it before our own reply arrives.
 func TestOurNewDirectoryIsNotEmptyAfterAPatch(t *testing.T) {
 	c := cacheWithRoot(t)
