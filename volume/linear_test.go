@@ -24,7 +24,7 @@ import (
 // linearOp is an operation on a name, or on the size of the file "reg".
 type linearOp struct {
 	name  string
-	op    string // create, unlink, lookup; set, get
+	op    string // create, unlink, replace, lookup, list; set, get
 	value uint64
 }
 
@@ -59,7 +59,9 @@ var linearModel = porcupine.Model{
 				return at == 0 && kind == honeyant.NotExist, at
 			}
 			return at != 0, uint64(0)
-		case "lookup":
+		case "replace":
+			return !failed, value
+		case "lookup", "list":
 			if failed {
 				return at == 0 && kind == honeyant.NotExist, at
 			}
@@ -76,7 +78,7 @@ var linearModel = porcupine.Model{
 // ways to the leader, and changes of the epoch.
 func TestNamesAreLinearizable(t *testing.T) {
 	var patches, downgrades int64
-	for range 3 {
+	for range 40 {
 		seed := rand.Uint64()
 		synctest.Test(t, func(t *testing.T) {
 			for _, s := range linearRun(t, seed) {
@@ -106,6 +108,8 @@ func linearRun(t *testing.T, seed uint64) (sessions []*volumetest.Leased) {
 	if err := volumes[0].Sync(bg); err != nil { // the others get its number from nobody that the leader knows of
 		t.Fatal(err)
 	}
+	mix := []string{"create", "unlink", "lookup", "lookup", "lookup", "lookup", "set", "get", "get", "get", "replace", "list"}
+	mix = mix[:10+seed%3] // a listing fills the cache, which hides the faults of a partly filled one
 	var mu sync.Mutex
 	var ops []porcupine.Operation
 	var clients sync.WaitGroup
@@ -113,9 +117,9 @@ func linearRun(t *testing.T, seed uint64) (sessions []*volumetest.Leased) {
 		v, rng := volumes[id%3], rand.New(rand.NewPCG(seed, uint64(id)+100))
 		clients.Go(func() {
 			for n := range 80 {
-				in := linearOp{name: string(rune('a' + rng.IntN(3))), op: []string{"create", "unlink", "lookup", "lookup", "lookup", "lookup", "set", "get", "get", "get"}[rng.IntN(10)]}
+				in := linearOp{name: string(rune('a' + rng.IntN(3))), op: mix[rng.IntN(len(mix))], value: uint64(id*1000 + n + 1)}
 				if in.op == "set" || in.op == "get" {
-					in.name, in.value = "reg", uint64(id*1000+n+1)
+					in.name = "reg"
 				}
 				call := time.Now().UnixNano()
 				out, err := linearDo(v, reg.Ino, in)
@@ -181,6 +185,22 @@ func linearDo(v *volume.Volume, reg honeyant.Ino, in linearOp) (any, error) {
 	case "lookup":
 		a, err := v.Lookup(bg, honeyant.RootIno, in.name)
 		return uint64(a.Ino), err
+	case "replace":
+		temporary := fmt.Sprint(in.value)
+		a, err := v.Make(bg, volume.NewNode{Parent: honeyant.RootIno, Name: temporary, Mode: honeyant.ModeFile | 0o644})
+		if err == nil {
+			err = v.Rename(bg, &meta.Rename{OldParent: honeyant.RootIno, OldName: temporary, NewParent: honeyant.RootIno, NewName: in.name})
+		}
+		return uint64(a.Ino), err
+	case "list":
+		var out any = honeyant.NotExist
+		err := volume.Observer{Volume: v}.List(bg, honeyant.RootIno, func(name string, ino honeyant.Ino, _ uint32) bool {
+			if name == in.name {
+				out = uint64(ino)
+			}
+			return true
+		})
+		return out, err
 	case "set":
 		_, err := v.SetAttr(bg, &meta.SetAttr{Ino: reg, Valid: meta.SetUID, UID: uint32(in.value)})
 		return in.value, err
