@@ -175,3 +175,25 @@ func TestTreePrefetcherNeedsASlowLink(t *testing.T) {
 		})
 	}
 }
+
+func TestDetailsOfAnOlderVersionAreNotCached(t *testing.T) {
+	c := newTestCache(t)
+	found := func(version uint64, value string) {
+		details := &meta.Details{Xattrs: []meta.Xattr{{Name: "user.a", Value: []byte(value)}}}
+		r := &meta.EntryReply{Attr: fileAttr(7, version), Details: details}
+		c.learn(c.owner, lookup(root, "a"), r, nil, meta.Held{Era: 1}, c.Generation())
+	}
+	cached := func() string {
+		if r, _, ok := c.answer(c.owner, &meta.GetXattr{Ino: 7, Name: "user.a"}); ok {
+			return string(r.(*meta.XattrReply).Value)
+		}
+		return ""
+	}
+	c.learn(c.owner, &meta.GetAttr{Ino: 7}, &meta.AttrReply{Attr: fileAttr(7, 2)}, nil, meta.Held{Era: 1}, c.Generation())
+	if found(1, "old"); cached() != "" {
+		t.Errorf("version 2 has the value %q of version 1", cached())
+	}
+	if found(2, "new"); cached() != "new" {
+		t.Errorf("version 2 has the value %q", cached())
+	}
+}
