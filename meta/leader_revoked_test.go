@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/honeyant/honeyant"
@@ -12,9 +13,11 @@ import (
 	"github.com/honeyant/honeyant/rpc/wire"
 )
 
+// raiseLevel also waits for the upgrade's walk over all files, which would recall leases.
 func raiseLevel(t *testing.T, l *meta.Leader, level wire.Level) {
 	t.Helper()
 	mustDo(t, l.Direct(), &meta.PutSetting{Name: meta.SettingFeatureLevel, Value: []byte{'0' + byte(level)}})
+	synctest.Wait()
 }
 
 // losesQuorum makes all leadership checks fail, as at a leader that has been replaced.
