@@ -101,7 +101,7 @@ func (fs *FS) enrich(dir honeyant.Ino, in *gofuse.ReadIn, all []listed) {
 		a, left := fs.volume.EntryLease(dir, e.name, e.ino)
 		left = fs.cache.AttrTimeout(e.ino, kernelcache.Request{Since: since, Thread: in.Pid, Finds: true}, func() time.Duration { return left })
 		if left > 0 {
-			fs.names.tell(e.ino, dir, e.name)
+			fs.names.found(e.ino, dir, e.name)
 			fs.entry(&a, e.out)
 			e.out.SetEntryTimeout(min(left, names))
 			e.out.SetAttrTimeout(left)

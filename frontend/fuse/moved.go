@@ -2,6 +2,7 @@ package fuse
 
 import (
 	"hash/maphash"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -24,13 +25,20 @@ import (
 // RENAME, which is refused. A directory needs a stand-in for a second reason: during a rename the
 // kernel cannot move it from its old parent, and fails with ESTALE (__d_unalias in fs/dcache.c).
 //
+// Another program may look up the new name between the rename's two lookups. So a rename that
+// involves the inode's previous name gets a stand-in too. And an inode that has moved twice may get
+// one under both names, so there are two stand-ins, which alternate.
+//
 // A thread whose system call is unknown gets a stand-in too. If it is not renaming, its next
 // request names the stand-in, which no volume knows, and fails with ESTALE. The kernel then looks
 // up the path again, but only once. In that retry the thread gets a stand-in only for an inode that
 // has moved since.
 
-// standIn is the bit that marks a node ID as a stand-in. No inode number has it.
-const standIn = 1 << 62
+// Bits of a node ID that no inode number has.
+const (
+	standIn       = 1 << 62
+	secondStandIn = 1 << 61 // only together with standIn
+)
 
 // names remembers the name under which the kernel last learned of each inode. The table has a fixed
 // size, so newer entries replace older ones. A rename that outlasts its entry is still exposed to
@@ -38,6 +46,7 @@ const standIn = 1 << 62
 type names struct {
 	seed      maphash.Seed
 	movedDirs atomic.Uint64 // lookups that found a directory under a new name
+	renaming  func(thread uint32) (names []string, known bool)
 
 	mu      spin.Mutex // guards what follows
 	known   [namesKnown]knownName
@@ -48,6 +57,13 @@ type knownName struct {
 	ino  honeyant.Ino
 	told instant.Time
 	name uint32 // hash of directory and name
+	base uint32 // hash of the name alone
+
+	moved  instant.Time // when a lookup found it under a new name
+	before uint32       // base until then
+
+	lent  uint32 // the last name that got a stand-in since then
+	lends uint8  // counts such names
 }
 
 // retry records when a thread last got ESTALE from a stand-in.
@@ -63,23 +79,46 @@ const (
 	nameFor = time.Minute
 )
 
-func newNames() *names { return &names{seed: maphash.MakeSeed()} }
+func newNames() *names { return &names{seed: maphash.MakeSeed(), renaming: proc.RenameNames} }
 
 func (n *names) at(ino honeyant.Ino) *knownName { return &n.known[kernelcache.Slot(ino)] }
 
 func (n *names) retryOf(thread uint32) *retry { return &n.retries[thread%uint32(len(n.retries))] }
 
+func (n *names) hash(name string) uint32 { return uint32(maphash.String(n.seed, name)) }
+
 func (n *names) entry(ino, dir honeyant.Ino, name string) knownName {
-	hash := maphash.String(n.seed, name) ^ uint64(dir)*0x9e3779b97f4a7c15
-	return knownName{ino: ino, name: uint32(hash >> 32), told: instant.Now()}
+	base := n.hash(name)
+	return knownName{ino: ino, name: base ^ uint32(uint64(dir)*0x9e3779b97f4a7c15>>32), base: base, told: instant.Now()}
 }
 
-// tell records that the kernel knows an inode under a name.
+// tell records that the kernel has given an inode a name.
 func (n *names) tell(ino, dir honeyant.Ino, name string) {
 	e := n.entry(ino, dir, name)
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	*n.at(ino) = e
+}
+
+// found records that the kernel has found an inode under a name.
+func (n *names) found(ino, dir honeyant.Ino, name string) {
+	e := n.entry(ino, dir, name)
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.at(ino).follow(e)
+}
+
+// follow updates k to e, and remembers the inode's last move.
+func (k *knownName) follow(e knownName) {
+	switch {
+	case k.ino != e.ino:
+		*k = e
+	case k.name == e.name:
+		k.told = e.told
+	default:
+		e.moved, e.before, e.lends = e.told, k.base, k.lends
+		*k = e
+	}
 }
 
 // forget removes an inode whose name in the kernel is no longer known.
@@ -91,29 +130,58 @@ func (n *names) forget(ino honeyant.Ino) {
 	}
 }
 
-// needsStandIn reports whether a thread's lookup must return a stand-in. If not, it records that
-// the kernel knows the inode under this name.
-func (n *names) needsStandIn(a *honeyant.Attr, dir honeyant.Ino, name string, thread uint32) bool {
+// standIn returns the bits of the stand-in that a thread's lookup must return. If it needs none,
+// standIn returns 0 and records that the kernel knows the inode under this name.
+func (n *names) standIn(a *honeyant.Attr, dir honeyant.Ino, name string, thread uint32) uint64 {
 	e := n.entry(a.Ino, dir, name)
 	n.mu.Lock()
 	k, r := *n.at(a.Ino), *n.retryOf(thread)
-	moved := k.ino == a.Ino && k.name != e.name && (a.IsDir() || a.Nlink == 1 && k.told.Age() < nameFor)
+	single := k.ino == a.Ino && (a.IsDir() || a.Nlink == 1 && k.told.Age() < nameFor)
+	moved := single && k.name != e.name
 	if !moved {
-		*n.at(a.Ino) = e
+		n.at(a.Ino).follow(e)
 	}
 	n.mu.Unlock()
-	if !moved {
-		return false
+	switch {
+	case moved:
+		if a.IsDir() {
+			n.movedDirs.Add(1)
+		}
+		retrying := r.thread == thread && r.began > k.told && r.began.Age() < nameFor
+		if !retrying && n.mayRename(thread, name) {
+			return n.lend(e)
+		}
+		n.found(a.Ino, dir, name)
+	case single && k.moved.Age() < nameFor:
+		both, _ := n.renaming(thread)
+		if i := slices.Index(both, name); i >= 0 && n.hash(both[1-i]) == k.before {
+			return n.lend(e)
+		}
 	}
-	if a.IsDir() {
-		n.movedDirs.Add(1)
+	return 0
+}
+
+func (n *names) mayRename(thread uint32, name string) bool {
+	both, known := n.renaming(thread)
+	return !known || slices.Contains(both, name)
+}
+
+// lend returns the bits of a stand-in that differs from the last one of another name.
+func (n *names) lend(e knownName) uint64 {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	k := n.at(e.ino)
+	if k.ino != e.ino {
+		return standIn
 	}
-	retrying := r.thread == thread && r.began > k.told && r.began.Age() < nameFor
-	if !retrying && proc.MayRename(thread, name) {
-		return true
+	if k.lent != e.name {
+		k.lent = e.name
+		k.lends++
 	}
-	n.tell(a.Ino, dir, name)
-	return false
+	if k.lends%2 == 0 {
+		return standIn | secondStandIn
+	}
+	return standIn
 }
 
 // changed is called after a program has changed an inode through a name. It reports whether the
@@ -124,7 +192,7 @@ func (fs *FS) changed(ino, dir honeyant.Ino, name string) (elsewhere bool) {
 	fs.names.mu.Lock()
 	k := *fs.names.at(ino)
 	fs.names.mu.Unlock()
-	elsewhere = k.ino == ino && k.name != e.name
+	elsewhere = k.ino == ino && (k.name != e.name || k.lent == e.name)
 	if elsewhere {
 		fs.cache.carry(fs.cache.Outdated(ino))
 	}
@@ -137,18 +205,13 @@ func (n *names) asked(h *gofuse.InHeader) {
 	if h.NodeId&standIn == 0 {
 		return
 	}
+	ino := h.NodeId &^ (standIn | secondStandIn)
 	if (h.Opcode == opGetAttr || h.Opcode == opGetXattr) && proc.Renaming(h.Pid) {
-		h.NodeId &^= standIn
+		h.NodeId = ino
 		return
 	}
-	n.forget(honeyant.Ino(h.NodeId &^ standIn))
+	n.forget(honeyant.Ino(ino))
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	*n.retryOf(h.Pid) = retry{h.Pid, instant.Now()}
-}
-
-// standInFor fills in a reply with a stand-in, without timeouts.
-func (fs *FS) standInFor(a *honeyant.Attr, out *gofuse.EntryOut) {
-	fs.entry(a, out)
-	out.NodeId |= standIn
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/volume"
 )
 
 // An inode that the kernel knows under another name is answered with a stand-in until the kernel
@@ -119,4 +120,61 @@ func TestOneStandInPerPath(t *testing.T) {
 	expect("B", b)
 	move("B", "later")
 	expect("later", b|standIn)
+}
+
+// The kernel ends a rename by itself if its two lookups return one node.
+func TestARenameNeverFindsOneNodeUnderBothNames(t *testing.T) {
+	const worker, watcher = 1, 2
+	for what, tc := range map[string]struct {
+		known   string // the directory in which the kernel knows the job
+		watched bool   // another program finds the new name first
+	}{
+		"watched":                 {"todo", true},
+		"moved twice":             {"draft", false},
+		"moved twice and watched": {"draft", true},
+	} {
+		fs, _ := newDirect(t)
+		renames := map[uint32][]string{worker: {"job", "job"}}
+		fs.names.renaming = func(thread uint32) ([]string, bool) { return renames[thread], true }
+		made := func(parent honeyant.Ino, name string, mode uint32) honeyant.Ino {
+			a, err := fs.volume.Make(t.Context(), volume.NewNode{Parent: parent, Name: name, Mode: mode})
+			if err != nil {
+				t.Fatal(err)
+			}
+			return a.Ino
+		}
+		dirs := map[string]honeyant.Ino{}
+		for _, dir := range []string{"draft", "todo", "doing"} {
+			dirs[dir] = made(honeyant.RootIno, dir, honeyant.ModeDir)
+		}
+		lookup := func(dir string, thread uint32) uint64 {
+			h := gofuse.InHeader{NodeId: uint64(dirs[dir]), Caller: gofuse.Caller{Pid: thread}}
+			var out gofuse.EntryOut
+			if s := fs.Lookup(nil, &h, "job", &out); s != gofuse.OK {
+				t.Fatalf("%s: %v", dir, s)
+			}
+			return out.NodeId
+		}
+		move := func(from, to string) {
+			op := &meta.Rename{OldParent: dirs[from], OldName: "job", NewParent: dirs[to], NewName: "job"}
+			if err := fs.volume.Rename(t.Context(), op); err != nil {
+				t.Fatal(err)
+			}
+		}
+		made(dirs[tc.known], "job", honeyant.ModeFile)
+		node := lookup(tc.known, watcher)
+		move(tc.known, "todo")
+		source := lookup("todo", worker)
+		if move("todo", "doing"); tc.watched && lookup("doing", watcher) != node {
+			t.Errorf("%s: the watcher got a stand-in", what)
+		}
+		for range 2 { // the first may only check a name that the kernel knows
+			if lookup("doing", worker) == source {
+				t.Errorf("%s: both names are node %#x", what, source)
+			}
+		}
+		if renames[worker] = []string{"job", "other"}; tc.watched && lookup("doing", worker) != node {
+			t.Errorf("%s: an unrelated rename got a stand-in", what)
+		}
+	}
 }

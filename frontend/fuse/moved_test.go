@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 	"testing"
 
 	"golang.org/x/sys/unix"
@@ -63,6 +64,35 @@ func TestOneWorkerTakesAJob(t *testing.T) {
 		}
 		if both+none > 0 {
 			t.Errorf("round %d: of %d jobs %d were taken by both workers, %d by none", round, jobs, both, none)
+		}
+	}
+}
+
+// While a worker renames a job, another program on its machine looks at the job's new name.
+func TestOneWorkerTakesAWatchedJob(t *testing.T) {
+	d := serve(t, 2)
+	todo, doing := "/todo/job", "/doing/job"
+	succeed(t, os.Mkdir(d.paths[0]+"/todo", 0o755), os.Mkdir(d.paths[0]+"/doing", 0o755), os.WriteFile(d.paths[0]+doing, nil, 0o644))
+	var over atomic.Bool
+	var watchers sync.WaitGroup
+	defer watchers.Wait()
+	defer over.Store(true)
+	for _, path := range d.paths {
+		watchers.Go(func() {
+			for !over.Load() {
+				_ = unix.Stat(path+doing, new(unix.Stat_t)) // only its lookup matters
+			}
+		})
+	}
+	for n := range 300 {
+		succeed(t, os.WriteFile(d.paths[n%2]+todo, nil, 0o644))
+		var got [2]error
+		var workers sync.WaitGroup
+		for w, path := range d.paths {
+			workers.Go(func() { got[w] = unix.Rename(path+todo, path+doing) })
+		}
+		if workers.Wait(); got != [2]error{nil, unix.ENOENT} && got != [2]error{unix.ENOENT, nil} {
+			t.Errorf("job %d: the workers got %v", n, got)
 		}
 	}
 }

@@ -43,8 +43,9 @@ func (fs *FS) Lookup(cancel <-chan struct{}, h *gofuse.InHeader, name string, ou
 		return status(c.told(err))
 	}
 	fs.cache.Searched(parent)
-	if fs.names.needsStandIn(&a, parent, name, h.Pid) {
-		fs.standInFor(&a, out)
+	if bits := fs.names.standIn(&a, parent, name, h.Pid); bits != 0 {
+		fs.entry(&a, out) // without timeouts
+		out.NodeId |= bits
 		return gofuse.OK
 	}
 	c.beforeAttrs(a.Ino)

@@ -38,24 +38,27 @@ func renamePaths(call []string) []int {
 // Renaming reports whether a thread that waits for a reply is known to be in a rename.
 func Renaming(thread uint32) bool { return renamePaths(systemCall(thread)) != nil }
 
-// MayRename reports whether a thread may be looking up name as the last component of a rename's
-// path. It is true if the thread cannot be inspected, for lack of permission or in another PID
-// namespace.
-func MayRename(thread uint32, name string) bool {
+// RenameNames returns the last components of the paths that a thread renames, or none in another
+// system call. known is false if the thread cannot be inspected, for lack of permission or in
+// another PID namespace.
+func RenameNames(thread uint32) (names []string, known bool) {
 	call := systemCall(thread)
 	if len(call) < 7 || call[0] == strconv.Itoa(unix.SYS_IO_URING_ENTER) {
-		return true
+		return nil, false
 	}
 	paths := renamePaths(call)
 	if paths == nil {
-		return false
+		return nil, true
 	}
 	memory, err := os.Open(Of(thread).path("mem"))
 	if err != nil {
-		return true
+		return nil, false
 	}
 	defer memory.Close()
-	return slices.ContainsFunc(paths, func(n int) bool { return path.Base(stringAt(memory, call[1+n])) == name })
+	for _, n := range paths {
+		names = append(names, path.Base(stringAt(memory, call[1+n])))
+	}
+	return names, true
 }
 
 // systemCall waits until a thread sleeps, and returns the number and arguments of its system call.
