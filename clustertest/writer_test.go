@@ -354,11 +354,17 @@ func verify(c *clustertest.Cluster, writers []*writer, expected ...string) {
 func fsck(c *clustertest.Cluster, expected ...string) {
 	c.TB.Helper()
 	var r admin.FsckReport
-	if err := c.Leader().Command("fsck", nil, &r); err != nil {
-		c.TB.Fatalf("fsck: %v", err)
-	}
-	r.Faults = slices.DeleteFunc(r.Faults, func(fault string) bool {
-		return slices.ContainsFunc(expected, func(e string) bool { return strings.Contains(fault, e) })
+	// A restarted node is up a moment before the leader has told it the IDs of its stores.
+	unregistered := func(why string) bool { return strings.Contains(why, "no such store here") }
+	c.Eventually("all stores are registered", 10*time.Second, func() bool {
+		r = admin.FsckReport{}
+		if err := c.Leader().Command("fsck", nil, &r); err != nil {
+			c.TB.Fatalf("fsck: %v", err)
+		}
+		r.Faults = slices.DeleteFunc(r.Faults, func(fault string) bool {
+			return slices.ContainsFunc(expected, func(e string) bool { return strings.Contains(fault, e) })
+		})
+		return len(r.Faults) > 0 || r.Missing > 0 || !slices.ContainsFunc(r.StoresSkipped, unregistered)
 	})
 	if len(r.Faults) > 0 || r.Missing > 0 || !r.OK && len(expected) == 0 {
 		c.TB.Errorf("fsck: %+v", r)
