@@ -20,7 +20,7 @@ import (
 const dockerEnv = "HONEYANT_DOCKER"
 
 // startDocker offers the volume driver. It needs only the node's directory and its saved mounts.
-func startDocker(n *Node, standIn func(context.Context) error) {
+func startDocker(n *Node, standIn func(ctx context.Context, dir string) error) {
 	o := docker.Options{Dir: n.path, Daemon: admin.NewClient(n.path), Mount: n.mounts.Preferred, Devices: n.mounts.Devices, Log: n.log}
 	h := docker.Host{Holder: forDocker{n.mounts, n.colony}, Left: n.mounts.Kept(), StandIn: standIn, Unheard: func() time.Duration {
 		if n.colony.joined() && !n.colony.heard().IsZero() {
@@ -29,7 +29,7 @@ func startDocker(n *Node, standIn func(context.Context) error) {
 		return time.Since(n.began)
 	}}
 	if !n.cfg.Docker || os.Geteuid() != 0 || os.Getenv(dockerEnv) == "off" {
-		if len(h.Left) == 0 {
+		if docker.ForgetNames(n.path); len(h.Left) == 0 {
 			return
 		}
 		o.Mount = func(string) (string, bool) { return "", false } // it ends what the last daemon offered

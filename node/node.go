@@ -53,7 +53,7 @@ type Options struct {
 	// Echo returns the process that raises inotify events for changes made elsewhere; may be nil.
 	Echo func() *exec.Cmd
 	// StandIn starts the process that answers Docker once the volume driver has gone; may be nil.
-	StandIn func(context.Context) error
+	StandIn func(ctx context.Context, dir string) error
 }
 
 // Node is one machine's part of a colony, open. Safe for concurrent use.

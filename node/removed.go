@@ -124,7 +124,8 @@ func SetAsideRemoved(path string) (made []string, err error) {
 	h := &home{path: string(dir.Layout)}
 	// The marker goes last: until then, a second call finishes the work.
 	for _, step := range [][]string{
-		{dir.Raft(), dir.Meta(), h.marker(promotedFile), h.marker(supersededFile), h.marker(damagedFile), h.marker("linked"), h.marker("docker.json")},
+		{dir.Raft(), dir.Meta(), h.marker(promotedFile), h.marker(supersededFile), h.marker(damagedFile), h.marker("linked")},
+		{h.marker("docker.json"), h.marker("docker.names")},
 		{dir.Identity()}, {dir.MapFile(), dir.PeersFile()}, {dir.RemovedFile()},
 	} {
 		if err := move(h.path, step...); err != nil {

@@ -42,12 +42,12 @@ func hold(ctx context.Context, dir string) error {
 	ctx = context.WithoutCancel(ctx)
 	orphaned := false // the engine is left without its driver
 	meanwhile := func(ctx context.Context, kept map[string]*os.File) {
-		orphaned = docker.Meanwhile(ctx, dir, "/run", kept) && context.Cause(ctx) == holder.ErrLetGo
+		orphaned = docker.Meanwhile(ctx, dir, kept) && context.Cause(ctx) == holder.ErrLetGo
 	}
 	err := holder.Serve(ctx, dir,
 		holder.Options{Abort: fuse.Abort, Plug: fuse.Plug, Meanwhile: meanwhile, Quit: quit, Log: slog.New(slog.NewTextHandler(os.Stderr, nil))})
 	if orphaned {
-		err = errors.Join(err, startStandIn(ctx))
+		err = errors.Join(err, startStandIn(ctx, dir))
 	}
 	return err
 }

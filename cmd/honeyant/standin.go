@@ -14,18 +14,18 @@ import (
 const standInCommand = "docker-stand-in"
 
 // newStandIn returns the process that spares Docker the wait for a driver that has gone.
-func newStandIn() *cobra.Command {
+func newStandIn(o *options) *cobra.Command {
 	return &cobra.Command{
 		Use: standInCommand, Short: "answer Docker while the daemon is stopped; the daemon starts this", Args: cobra.NoArgs, Hidden: true,
-		Long:    "Tells a Docker engine that uses no volume of the colony that there are none, so that it does not wait for the volume driver.\nIt ends with the engine, or when the daemon is back.",
+		Long:    "Answers a Docker engine that uses no volume of the colony, so that it does not wait for the volume driver.\nIt ends with the engine, or when the daemon is back.",
 		Example: "  honeyant " + standInCommand,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			memcap.ReleaseText()
-			return docker.StandIn(cmd.Context(), "/run")
+			return docker.StandIn(cmd.Context(), o.dir, "/run")
 		},
 	}
 }
 
-func startStandIn(ctx context.Context) error {
-	return startApart(ctx, "honeyant-docker-", "answers Docker while the daemon is stopped", standInCommand)
+func startStandIn(ctx context.Context, dir string) error {
+	return startApart(ctx, "honeyant-docker-", "answers Docker while the daemon is stopped", "--dir", dir, standInCommand)
 }

@@ -112,7 +112,7 @@ func (f *families) localMethods() admin.Methods {
 		"volumes.mark":   f.volumes.stamping(admin.Typed(f.volumes.mark)),
 		"volumes.fill":   admin.Typed(f.volumes.fill),
 		"volumes.filled": admin.Typed(f.volumes.filled),
-		"volumes.remove": admin.Typed(f.volumes.remove),
+		"volumes.remove": f.volumes.stamping(admin.Typed(f.volumes.remove)),
 
 		"snapshot.create":   admin.Typed(f.snapshots.createSnapshot),
 		"snapshot.restore":  admin.Typed(f.snapshots.restoreSnapshot),

@@ -10,7 +10,7 @@ import (
 	"github.com/honeyant/honeyant/meta"
 )
 
-// settingStamp changes with each new volume. Reading it recalls no lease, unlike a list.
+// settingStamp changes with the set of volumes. Reading it recalls no lease, unlike a list.
 const settingStamp = "volumes_stamp"
 
 func (vc *volumeCommands) stamp(ctx context.Context, _ admin.None) (string, error) {
@@ -24,12 +24,12 @@ func (vc *volumeCommands) stamp(ctx context.Context, _ admin.None) (string, erro
 	return string(r.Value), nil
 }
 
-// stamping changes the stamp after a command that makes a volume.
+// stamping changes the stamp after a command that makes or removes a volume.
 func (vc *volumeCommands) stamping(m admin.Method) admin.Method {
 	return func(ctx context.Context, params json.RawMessage) (any, error) {
 		result, err := m(ctx, params)
 		if err == nil && vc.owners.level() >= feature.VolumeUsers {
-			// The volume exists anyway, and readers also list now and then.
+			// The command has had its effect, and readers also list now and then.
 			_, _ = vc.meta.Do(ctx, &meta.PutSetting{Name: settingStamp, Value: []byte(rand.Text())})
 		}
 		return result, err

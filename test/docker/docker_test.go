@@ -282,6 +282,9 @@ func (s *site) off() {
 	if offers() {
 		s.Error("the daemon of an ordinary test offers the driver")
 	}
+	if _, err := os.Stat(m.namesFile()); err == nil {
+		s.Error("a driver that is off keeps the colony's names from the engine")
+	}
 	m.Enter = m.enter
 	if m.Configure(func(c *config.Config) { c.Docker = false }); offers() {
 		s.Error("docker = false offers the driver")

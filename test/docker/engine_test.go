@@ -3,6 +3,7 @@ package docker_test
 import (
 	"fmt"
 	"os"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -17,10 +18,16 @@ func (s *site) unused() {
 	m := s.three
 	m.docker("volume ls") // it has the driver from now on
 	s.unusedInARestart(m)
+	s.awaitNames(m, "")
+	_, err := volumes.New("", admin.NewClient(s.one.Dir)).Create(s.Context(), "learnt", volumes.Options{})
+	s.colony.Must(err)
+	s.one.do("sh", "-c", "echo from the colony >"+s.one.volume("learnt/file"))
+	s.awaitNames(m, "learnt\n")
 	m.Stop()
 	s.colony.Until(limit, "the stand-in", func() bool { return m.has(pluginSocket) })
 	m.docker("volume create hidden")
 	s.want("without the daemon", m.docker("volume ls -q"), "hidden")
+	m.refuses("is stopped", "run --rm -v learnt:/d", "cat /d/file")
 	if log, _ := os.ReadFile(m.engineLog()); strings.Contains(string(log), "Unable to connect to plugin") {
 		s.Error("the engine has waited for the driver")
 	}
@@ -28,7 +35,10 @@ func (s *site) unused() {
 	m.Start()
 	s.colony.Until(limit, "the mount", func() bool { _, err := m.try("mountpoint", "-q", m.Mount); return err == nil })
 
-	_, err := volumes.New("", admin.NewClient(m.Dir)).Create(s.Context(), "hidden", volumes.Options{})
+	s.want("a volume that was named without the daemon", m.docker("run --rm -v learnt:/d", "cat /d/file"), "from the colony")
+	m.docker("volume rm learnt")
+
+	_, err = volumes.New("", admin.NewClient(m.Dir)).Create(s.Context(), "hidden", volumes.Options{})
 	s.colony.Must(err)
 	if out, _ := m.try(m.Program, "doctor", "--dir", m.Dir); !strings.Contains(out, "have no copies: hidden\n") {
 		s.Errorf("doctor does not name the local volume:\n%s", out)
@@ -43,10 +53,7 @@ func (s *site) unusedInARestart(m *machine) {
 	elsewhere := volumes.New("", admin.NewClient(s.one.Dir))
 	_, err := elsewhere.Create(s.Context(), "theirs", volumes.Options{})
 	s.colony.Must(err)
-	s.colony.Until(limit, "the new name", func() bool {
-		names, _ := m.try("cat", "/run/docker/plugins/honeyant.names")
-		return strings.Contains(names, "theirs")
-	})
+	s.awaitNames(m, "theirs\n")
 	leave := func() {
 		if m.Signal(syscall.SIGHUP); !m.Exited(limit) {
 			s.Fatal("the daemon does not end")
@@ -71,6 +78,16 @@ func (s *site) unusedInARestart(m *machine) {
 	s.want("a volume of the colony", <-driver, "honeyant")
 	m.docker("volume rm theirs")
 }
+
+// awaitNames waits until the daemon of m has noted exactly these volumes.
+func (s *site) awaitNames(m *machine, want string) {
+	s.colony.Until(limit, fmt.Sprintf("the names %q", want), func() bool {
+		names, err := os.ReadFile(m.namesFile())
+		return err == nil && string(names) == want
+	})
+}
+
+func (m *machine) namesFile() string { return filepath.Join(m.Dir, "docker.names") }
 
 // calls returns the connections to the driver's socket, by inode.
 func (m *machine) calls() []string {

@@ -75,8 +75,8 @@ func (s *site) Call(ctx context.Context, _ string, params, result any) error {
 func (s *site) daemon(mount string) *Plugin {
 	o := Options{Dir: s.dir, Daemon: s, Log: slog.New(slog.DiscardHandler), Mount: func(string) (string, bool) { return mount, true }}
 	p := start(newDriver(o, ""), Host{Holder: &s.holder, Left: s.holder.copies(), Unheard: func() time.Duration { return 0 },
-		StandIn: func(context.Context) error {
-			go func() { s.standIns <- StandIn(s.Context(), s.run) }()
+		StandIn: func(context.Context, string) error {
+			go func() { s.standIns <- StandIn(s.Context(), s.dir, s.run) }()
 			return nil
 		}}, s.run)
 	s.Cleanup(p.Leave)
@@ -199,7 +199,7 @@ func TestAStandInAnswersAnEngineWithoutVolumes(t *testing.T) {
 		t.Errorf("List: %s, Activate: %s", list, hello)
 	}
 	p := s.daemon("/srv")
-	if err := errors.Join(<-s.standIns, StandIn(t.Context(), s.run)); err != nil || !strings.Contains(s.ask("/Plugin.Activate", ""), "VolumeDriver") {
+	if err := errors.Join(<-s.standIns, StandIn(t.Context(), s.dir, s.run)); err != nil || !strings.Contains(s.ask("/Plugin.Activate", ""), "VolumeDriver") {
 		t.Fatalf("stand-ins do not give way to the daemon: %v", err)
 	}
 	p.Leave()
@@ -230,6 +230,8 @@ func TestAnEngineWithoutVolumesDoesNotWaitForTheColony(t *testing.T) {
 		unheard = time.Second
 		takes("during an election", getCall, "local", namePatience-time.Second)
 		takes("during an election", getCall, strings.Repeat("0f", 32), 0)
+		unheard = silence
+		takes("during an election", listCall, "", 0)
 		unheard = time.Minute
 		takes("in an outage", getCall, "local", 0)
 		takes("in an outage", listCall, "", 0)

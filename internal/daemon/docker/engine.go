@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"net/url"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -23,7 +24,6 @@ import (
 const (
 	pluginSocket = "docker/plugins/honeyant.sock"
 	pluginLock   = "docker/plugins/honeyant.lock"
-	pluginNames  = "docker/plugins/honeyant.names"
 	engineSocket = "docker.sock"
 	enginePID    = "docker.pid"
 )
@@ -35,6 +35,12 @@ func runningEngine(run string) int {
 		return pid
 	}
 	return 0
+}
+
+// hasEngine reports whether an engine runs, or can start at any moment.
+func hasEngine(run string) bool {
+	_, err := exec.LookPath("dockerd")
+	return err == nil || runningEngine(run) != 0
 }
 
 // LocalVolumes returns the names that the engine below run has given to volumes on its own disk. It

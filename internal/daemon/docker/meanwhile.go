@@ -15,7 +15,7 @@ import (
 // Meanwhile runs in the holder between two daemons of the node in dir, until ctx ends. For an
 // engine without volumes of the colony, it answers the calls that are about none. It adds the other
 // calls to kept, which has what the daemon gave to Holder. It reports whether it has served.
-func Meanwhile(ctx context.Context, dir, run string, kept map[string]*os.File) bool {
+func Meanwhile(ctx context.Context, dir string, kept map[string]*os.File) bool {
 	if kept[socketName] == nil || len(UsedVolumes(dir)) > 0 {
 		return false
 	}
@@ -31,16 +31,13 @@ func Meanwhile(ctx context.Context, dir, run string, kept map[string]*os.File) b
 		_ = file.Close() // kept has a copy
 	}
 	server := newServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.URL.Path == getCall || r.URL.Path == listCall {
-			if name, ours, known := subject(run, r); known && !ours || anonymous.MatchString(name) {
-				respond(w, reply{}, errLeaving)
-				return
-			}
-		} else if answer, ok := introductions[r.URL.Path]; ok {
+		if answer, ok := introductions[r.URL.Path]; ok {
 			respond(w, answer, nil)
-			return
+		} else if name, ours, known := subject(dir, r); !ours && (known || anonymous.MatchString(name)) {
+			respond(w, reply{}, errLeaving)
+		} else {
+			panic(http.ErrAbortHandler) // the next daemon answers
 		}
-		panic(http.ErrAbortHandler) // the next daemon answers
 	}))
 	go server.Serve(calls)
 	<-ctx.Done()

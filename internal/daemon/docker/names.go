@@ -17,9 +17,12 @@ import (
 	"github.com/honeyant/honeyant/internal/util/wait"
 )
 
-// The engine asks every driver before it lists volumes or makes one of its own. While it has no
-// volume of the colony, the file pluginNames has the colony's. Calls about other names then need
-// not wait for a colony or a daemon that is away.
+// The engine asks every driver before it lists volumes or makes one of its own. namesFile has the
+// colony's, and outlives the daemon and the boot. While the colony or the daemon is away, none of
+// them becomes a local volume, and calls about other names need not wait.
+
+// namesFile is in the node's directory (doc/format/identity.md).
+const namesFile = "docker.names"
 
 const (
 	silence   = 2 * time.Second  // without a leader's answer; heartbeats go out each second
@@ -29,16 +32,15 @@ const (
 // names keeps the file up to date.
 type names struct {
 	stamp  string
-	listed time.Time // zero: the file is not this daemon's
+	listed time.Time // zero: this daemon has not listed yet
 }
 
 // followNames leaves the file as it is while the colony is away.
 func (p *Plugin) followNames(ctx context.Context) {
-	path := filepath.Join(p.run, pluginNames)
 	if p.away() {
 		return
 	}
-	if !p.driver.unused() || runningEngine(p.run) == 0 {
+	if !hasEngine(p.run) {
 		p.forgetNames()
 		return
 	}
@@ -57,9 +59,12 @@ func (p *Plugin) followNames(ctx context.Context) {
 		for _, v := range all {
 			text = append(append(text, v.Name...), '\n')
 		}
-		if err = config.WriteFile(path, text, 0o600); err != nil {
-			p.forgetNames()
-			return err
+		path := filepath.Join(p.driver.Dir, namesFile)
+		if old, err := os.ReadFile(path); err != nil || !bytes.Equal(old, text) {
+			if err := config.WriteFile(path, text, 0o600); err != nil {
+				p.forgetNames()
+				return err
+			}
 		}
 		p.names = names{stamp, time.Now()}
 		return nil
@@ -70,8 +75,13 @@ func (p *Plugin) followNames(ctx context.Context) {
 }
 
 func (p *Plugin) forgetNames() {
-	_ = os.Remove(filepath.Join(p.run, pluginNames)) // it may be gone
+	ForgetNames(p.driver.Dir)
 	p.names = names{}
+}
+
+// ForgetNames leaves all names to the engine beside the node in dir.
+func ForgetNames(dir string) {
+	_ = os.Remove(filepath.Join(dir, namesFile)) // it may be gone
 }
 
 func (p *Plugin) away() bool {
@@ -80,11 +90,10 @@ func (p *Plugin) away() bool {
 }
 
 // subject returns the name that a Get asks for, and whether the colony had it. known is false if
-// there is no telling. A List is about no volume of the colony.
-func subject(run string, r *http.Request) (name string, ours, known bool) {
-	text, err := os.ReadFile(filepath.Join(run, pluginNames))
-	if err != nil || r.URL.Path == listCall {
-		return "", false, err == nil
+// there is no telling, and for other calls. A List is about no volume of the colony.
+func subject(dir string, r *http.Request) (name string, ours, known bool) {
+	if r.URL.Path != getCall {
+		return "", false, r.URL.Path == listCall
 	}
 	body, err := io.ReadAll(io.LimitReader(r.Body, maxRequest))
 	r.Body = io.NopCloser(bytes.NewReader(body))
@@ -92,7 +101,8 @@ func subject(run string, r *http.Request) (name string, ours, known bool) {
 	if err != nil || json.Unmarshal(body, &req) != nil {
 		return "", false, false
 	}
-	return req.Name, slices.Contains(strings.Fields(string(text)), req.Name), true
+	text, err := os.ReadFile(filepath.Join(dir, namesFile))
+	return req.Name, slices.Contains(strings.Fields(string(text)), req.Name), err == nil
 }
 
 // whileHere returns a context that ends as soon as the colony is away.

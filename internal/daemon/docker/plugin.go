@@ -26,9 +26,10 @@ const (
 // Host is what a Plugin needs beside its driver's Options.
 type Host struct {
 	Holder  Holder
-	Left    map[string]*os.File         // what the last daemon gave to Holder
-	Unheard func() time.Duration        // for how long no leader has answered
-	StandIn func(context.Context) error // starts a process that runs StandIn; may be nil
+	Left    map[string]*os.File  // what the last daemon gave to Holder
+	Unheard func() time.Duration // for how long no leader has answered
+	// StandIn starts a process that runs StandIn. It may be nil.
+	StandIn func(ctx context.Context, dir string) error
 }
 
 // Plugin offers the driver on the engine's plugin socket while the node has a mount.
@@ -129,19 +130,18 @@ func (p *Plugin) keep(ctx context.Context) {
 // ServeHTTP spares an engine without volumes of the colony the wait for a colony that is away.
 func (p *Plugin) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	ctx, cancel := r.Context(), context.CancelFunc(func() {})
-	if (r.URL.Path == getCall || r.URL.Path == listCall) && p.driver.unused() {
-		switch name, ours, known := subject(p.run, r); {
-		case ours: // the engine must not make a local one
-			p.driver.warn(name, p.driver.notes.change(name, func(*note) {}))
-		case known:
-			ctx, cancel = p.whileHere(ctx)
-		default:
-			away := p.host.Unheard()
-			if _, mounted := p.driver.Mount(""); !mounted {
-				away = max(away, time.Duration(p.missing.Load())*lookEvery)
-			}
-			ctx, cancel = context.WithTimeout(ctx, namePatience-away)
+	switch name, ours, known := subject(p.driver.Dir, r); {
+	case ours: // the engine must not make a local one
+		p.driver.warn(name, p.driver.notes.change(name, func(*note) {}))
+	case !p.driver.unused():
+	case known:
+		ctx, cancel = p.whileHere(ctx)
+	case r.URL.Path == getCall:
+		away := p.host.Unheard()
+		if _, mounted := p.driver.Mount(""); !mounted {
+			away = max(away, time.Duration(p.missing.Load())*lookEvery)
 		}
+		ctx, cancel = context.WithTimeout(ctx, namePatience-away)
 	}
 	defer cancel()
 	p.driver.ServeHTTP(w, r.WithContext(ctx))
@@ -186,7 +186,6 @@ func (p *Plugin) listen(path string) (err error) {
 			p.held = true
 		}
 	} else {
-		p.forgetNames()                      // nobody knows their age
 		ln, _, err = listenAt(path, ".1", 0) // in place of a killed daemon's socket, or a stand-in's
 	}
 	if err != nil {
@@ -244,7 +243,7 @@ func (p *Plugin) retire(why error) {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), askPatience)
 	defer cancel()
-	if err := p.host.StandIn(ctx); err != nil {
+	if err := p.host.StandIn(ctx, p.driver.Dir); err != nil {
 		p.driver.Log.Warn("docker: the engine will wait for the volume driver until it is restarted", "error", err)
 	}
 }
@@ -255,7 +254,6 @@ func (p *Plugin) withdraw(why error) {
 		if why != errLeaving || !p.held {
 			_ = os.Remove(filepath.Join(p.run, pluginSocket)) // it may be gone
 			p.host.Holder.Drop(socketName)
-			p.forgetNames()
 		}
 		p.cancel(why)
 		if shutDown(p.server); why == errLeaving && p.held {

@@ -11,16 +11,17 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/honeyant/honeyant/internal/records/volumes"
 	"github.com/honeyant/honeyant/internal/util/wait"
 )
 
 // standInLooks is how often a stand-in checks whether it is still needed.
 const standInLooks = 500 * time.Millisecond
 
-// StandIn answers for the driver that there are no volumes. An engine never forgets a driver,
-// and waits 15 s whenever one does not answer. It returns when the engine below run ends, when a
-// daemon offers the driver again, or when ctx ends.
-func StandIn(ctx context.Context, run string) error {
+// StandIn answers for the driver of the node in dir, from its names. An engine never forgets a
+// driver, and waits 15 s whenever one does not answer. It returns when the engine below run ends,
+// when a daemon offers the driver again, or when ctx ends.
+func StandIn(ctx context.Context, dir, run string) error {
 	engine, path := runningEngine(run), filepath.Join(run, pluginSocket)
 	if engine == 0 {
 		return nil
@@ -33,9 +34,12 @@ func StandIn(ctx context.Context, run string) error {
 		return err
 	}
 	server := newServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.URL.Path == listCall {
+		switch name, ours, _ := subject(dir, r); {
+		case ours: // the engine must not make a local one
+			respond(w, reply{Volume: describe(volumes.Volume{Name: name})}, nil)
+		case r.URL.Path == listCall:
 			respond(w, reply{}, nil)
-		} else { // also to Activate, so that no other engine loads the driver
+		default: // also to Activate, so that no other engine loads the driver
 			respond(w, reply{}, errStopped)
 		}
 	}))

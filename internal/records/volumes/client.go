@@ -63,7 +63,8 @@ func (c *Client) List(ctx context.Context) (all []Volume, err error) {
 	return all, nil
 }
 
-// Stamp returns a text that changes when a command makes a volume. It is cheaper than List.
+// Stamp returns a text that changes when a command makes or removes a volume. It is cheaper than
+// List.
 func (c *Client) Stamp(ctx context.Context) (stamp string, err error) {
 	err = c.daemon.Call(ctx, "volumes.stamp", nil, &stamp)
 	return stamp, err
