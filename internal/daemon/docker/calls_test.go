@@ -36,13 +36,14 @@ func (s *shelf) names() []string {
 type site struct {
 	*testing.T
 	Daemon
-	dir, run string
-	holder   shelf
-	stamp    string
-	listed   []volumes.Volume
-	away     atomic.Bool
-	waiting  atomic.Int32 // calls to the colony while it is away
-	standIns chan error   // their ends
+	dir, run  string
+	holder    shelf
+	stamp     string
+	listed    []volumes.Volume
+	away      atomic.Bool
+	unmounted atomic.Bool
+	waiting   atomic.Int32 // calls to the colony while it is away
+	standIns  chan error   // their ends
 }
 
 func newSite(t *testing.T) *site {
@@ -73,7 +74,7 @@ func (s *site) Call(ctx context.Context, _ string, params, result any) error {
 }
 
 func (s *site) daemon(mount string) *Plugin {
-	o := Options{Dir: s.dir, Daemon: s, Log: slog.New(slog.DiscardHandler), Mount: func(string) (string, bool) { return mount, true }}
+	o := Options{Dir: s.dir, Daemon: s, Log: slog.New(slog.DiscardHandler), Mount: func(string) (string, bool) { return mount, !s.unmounted.Load() }}
 	p := start(newDriver(o, ""), Host{Holder: &s.holder, Left: s.holder.copies(), Unheard: func() time.Duration { return 0 },
 		StandIn: func(context.Context, string) error {
 			go func() { s.standIns <- StandIn(s.Context(), s.dir, s.run) }()
@@ -148,6 +149,20 @@ func TestTheNextDaemonAnswersTheCalls(t *testing.T) {
 	if used := UsedVolumes(s.dir); !slices.Equal(used, []string{"between", "one", "two"}) {
 		t.Errorf("the driver was asked for %v", used)
 	}
+}
+
+// A holder lets go of everything if a daemon takes over a minute to mount.
+func TestTheHolderGetsTheSocketAgainAfterALateMount(t *testing.T) {
+	s := newSite(t)
+	s.daemon("/srv").Leave()
+	s.unmounted.Store(true)
+	p := s.daemon("/srv")
+	s.holder.Drop(socketName)
+	s.unmounted.Store(false)
+	s.until("the holder to have the socket", func() bool {
+		p.Refresh()
+		return slices.Equal(s.holder.names(), []string{socketName})
+	})
 }
 
 func TestCallsEndIfNoDriverFollows(t *testing.T) {

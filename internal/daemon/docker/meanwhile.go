@@ -72,6 +72,7 @@ func (s *shelf) Keep(name string, c syscall.Conn) error {
 	if err == nil {
 		s.mu.Lock()
 		defer s.mu.Unlock()
+		_ = s.files[name].Close() // it may be nil
 		s.files[name] = file
 	}
 	return err

@@ -90,12 +90,13 @@ func (p *Plugin) end(why error) {
 
 func (p *Plugin) keep(ctx context.Context) {
 	defer close(p.done)
-	for looks := 0; ctx.Err() == nil; {
+	for looks, wasMounted := 0, false; ctx.Err() == nil; {
 		path, mounted := p.driver.Mount("")
 		var err error
 		if path != "" || len(p.host.Left) > 0 {
-			err = p.offer()
+			err = p.offer(!wasMounted) // a holder lets go of the socket if the mount takes long
 		}
+		wasMounted = mounted
 		if errors.Is(err, unix.EWOULDBLOCK) {
 			// Taking over later would give containers the volumes of another colony.
 			p.driver.Log.Warn("docker: another daemon on this machine offers the volume driver; set docker = false for one of them")
@@ -147,8 +148,9 @@ func (p *Plugin) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	p.driver.ServeHTTP(w, r.WithContext(ctx))
 }
 
-// offer listens, also again if somebody has cleaned the engine's directory.
-func (p *Plugin) offer() error {
+// offer listens, also again if somebody has cleaned the engine's directory. It gives the socket to
+// the holder once, and again if renew is set.
+func (p *Plugin) offer(renew bool) error {
 	path := filepath.Join(p.run, pluginSocket)
 	if _, err := os.Lstat(path); err != nil || p.server == nil {
 		p.withdraw(errStopped)
@@ -157,7 +159,9 @@ func (p *Plugin) offer() error {
 			return err
 		}
 	}
-	p.held = p.held || p.host.Holder.Keep(socketName, p.listener) == nil // the holder comes with a mount
+	if (renew || !p.held) && p.host.Holder.Keep(socketName, p.listener) == nil { // the holder comes with a mount
+		p.held = true
+	}
 	return nil
 }
 
