@@ -429,19 +429,25 @@ docker: bin/honeyant ## 40 s | the volume driver with three real engines, Compos
 	test/docker/unpack.sh $(DOCKER)
 	HONEYANT_TEST_DOCKER=$(DOCKER) HONEYANT_BIN=$(abspath bin/honeyant) $(TEST) -count=1 -v -timeout 15m ./test/docker
 
-# Then it takes a database through every command of Docker.
-compose.needs = $(systemd.needs)
+# The program behind `docker compose`. Debian has only the older docker-compose.
+COMPOSE = $(abspath bin/compose/bin/docker-compose)
+bin/compose:
+	micromamba create -qy -p $(CURDIR)/$@ --override-channels -c conda-forge docker-compose=5
+
+# Then it takes a database through every command of Docker, and of both kinds of Compose.
+compose.needs = $(systemd.needs) micromamba
 compose.packages = $(systemd.packages) $(docker.packages)
-compose: bin/honeyant ## minutes | from three bare machines to a Compose application, and a power cut
+compose: bin/honeyant bin/compose ## minutes | from three bare machines to a Compose application, and a power cut
 	test/docker/unpack.sh $(DOCKER)
 	HONEYANT_SYSTEMD=compose HONEYANT_TEST_DOCKER=$(DOCKER) $(TEST) -count=1 -v -timeout 30m -run TestCompose ./test/systemd
-	HONEYANT_DOCKER_TOUR=yes $(MAKE) docker
+	HONEYANT_DOCKER_TOUR=yes HONEYANT_TEST_COMPOSE=$(COMPOSE) $(MAKE) docker
 
-container.needs = $(mounting)
+container.needs = $(mounting) micromamba
 container.packages = $(docker.packages) curl
-container: image ## 3 min | the image and the manual's Compose file on three real engines
+container: image bin/compose ## 5 min | the image and the manual's Compose file on three real engines
 	test/docker/unpack.sh $(DOCKER)
-	HONEYANT_TEST_IMAGE=$(abspath bin/image) HONEYANT_TEST_DOCKER=$(DOCKER) HONEYANT_BIN=$(abspath bin/honeyant) $(TEST) -count=1 -v -timeout 30m -run TestImage ./test/docker
+	for plugin in '' $(COMPOSE); do HONEYANT_TEST_COMPOSE=$$plugin HONEYANT_TEST_IMAGE=$(abspath bin/image) HONEYANT_TEST_DOCKER=$(DOCKER) \
+	  HONEYANT_BIN=$(abspath bin/honeyant) $(TEST) -count=1 -v -timeout 30m -run TestImage ./test/docker || exit; done
 
 # The Kubernetes project's own programs judge the CSI driver. They are built apart from this module.
 bin/csi-sanity:

@@ -127,8 +127,9 @@ func (s *site) database() {
 	t.end()
 }
 
-func (s *site) databaseInCompose() {
-	t, here, there := tour{s, "tour_db", s.TempDir()}, s.one, s.two
+// composeTour starts the database, and takes it through the commands that every Compose has.
+func (s *site) composeTour(project, program string) (t tour, c string) {
+	t, c = tour{s, project + "_db", s.TempDir()}, program+" -p "+project+" "
 	s.colony.Must(os.WriteFile(filepath.Join(t.dir, "docker-compose.yaml"), []byte(`version: "3.8"
 volumes:
   db: {driver: honeyant}
@@ -139,21 +140,46 @@ services:
     network_mode: host
     volumes: ["db:/d", ".:/out"]
   tool: {image: box, profiles: [tools], network_mode: host, volumes: ["db:/d"]}
+  backup: {image: box, profiles: [tools], network_mode: host, volumes: ["db:/d:ro"]}
 `), 0o644))
-	const c = "docker-compose -p tour "
-	for _, commands := range []string{"up -d", "ps", "top", "logs", "images", "exec -T db ls /d/db", "run --rm -T tool ls /d/db",
-		"pause; unpause", "rm -fv", "restart", "stop; start", "kill; up -d", "up -d --force-recreate --renew-anon-volumes", "down; up -d"} {
-		t.walk([]step{{on: here, line: c + strings.ReplaceAll(commands, "; ", "; "+c)}})
+	t.compose(c, "up -d", "ps", "top", "logs", "images", "exec -T db ls /d/db", "run --rm -T tool ls /d/db",
+		"pause; unpause", "rm -fv", "restart", "stop; start", "kill; up -d", "up -d --force-recreate --renew-anon-volumes", "down; up -d")
+	t.walk([]step{{on: s.two, line: c + "run --rm -T backup ls /d/db"}})
+	return t, c
+}
+
+// compose walks through lines of commands on the database's machine. c comes before each command.
+func (t tour) compose(c string, lines ...string) {
+	t.Helper()
+	for _, commands := range lines {
+		t.walk([]step{{on: t.one, line: c + strings.ReplaceAll(commands, "; ", "; "+c)}})
 	}
-	t.walk([]step{
-		{on: here, line: "docker cp tour_db_1:/commit copied"}, // as `compose cp` does
-		{on: there, line: c + "up -d", refusal: "in use on n1"},
-		{on: there, line: c + "down -v", refusal: "in use on n1"},
-	})
-	here.do("sh", "-ec", "cd "+t.dir+"; "+c+"down")
+}
+
+// endCompose tries to remove the volume on another machine, before and after the database stops.
+func (t tour) endCompose(c string) {
+	t.walk([]step{{on: t.two, line: c + "up -d", refusal: "in use on n1"}, {on: t.two, line: c + "down -v", refusal: "in use on n1"}})
+	t.one.do("sh", "-ec", "cd "+t.dir+"; "+c+"down")
 	t.end()
-	there.do("sh", "-ec", "cd "+t.dir+"; "+c+"down -v")
-	here.refuses("No such volume", "volume inspect tour_db")
+	t.two.do("sh", "-ec", "cd "+t.dir+"; "+c+"down -v")
+	t.one.refuses("No such volume", "volume inspect "+t.volume)
+}
+
+func (s *site) databaseInCompose() {
+	t, c := s.composeTour("tour", "docker-compose")
+	t.walk([]step{{on: s.one, line: "docker cp tour_db_1:/commit copied"}}) // as `compose cp` does
+	t.endCompose(c)
+}
+
+// databaseInComposePlugin uses `docker compose`, which replaces Debian's docker-compose.
+func (s *site) databaseInComposePlugin() {
+	for _, m := range []*machine{s.one, s.two} {
+		m.addComposePlugin()
+	}
+	t, c := s.composeTour("plugin", "docker compose -f docker-compose.yaml") // with -p alone, down ignores the file
+	t.compose(c, "cp db:/commit copied; cp copied db:/d/inside; cp db:/d/inside back", "export -o files.tar db", "commit db copy",
+		"create; scale db=1; up -d --wait", "ls; volumes; stats --no-stream", "--dry-run down -v", "stop; create --force-recreate; start")
+	t.endCompose(c)
 }
 
 // A container whose only process has changed its root shows one of its two volumes. Once its

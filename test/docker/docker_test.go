@@ -65,7 +65,8 @@ func TestDocker(t *testing.T) {
 		{"restart", s.restart}, {"engine first", s.engineFirst}, {"off", s.off}, {"released", s.released},
 	}
 	if everyCommand {
-		parts = []part{{"database", s.database}, {"database in Compose", s.databaseInCompose}, {"confined", s.confined}, {"seeding", s.seeding}}
+		parts = []part{{"database", s.database}, {"database in Compose", s.databaseInCompose},
+			{"database in docker compose", s.databaseInComposePlugin}, {"confined", s.confined}, {"seeding", s.seeding}}
 	}
 	for _, part := range parts {
 		if !t.Run(part.name, func(t *testing.T) { s.T, c.T = t, t; part.run() }) {

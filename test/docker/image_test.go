@@ -40,6 +40,10 @@ func TestImage(t *testing.T) {
 	for _, base := range c.Machines {
 		m := newMachine(base, root, group)
 		m.do("sh", "-ec", "mount -t tmpfs srv /srv; mount --make-shared /srv; mkdir /run/app; cp $0/compose.yaml /run/app", built)
+		if composePlugin != "" { // --compatibility keeps the names of the containers
+			m.addComposePlugin()
+			m.do("sh", "-ec", `mkdir /run/bin; cd /run/bin; echo 'exec docker compose --compatibility "$@"' >docker-compose; chmod +x *`)
+		}
 		m.launchEngine()
 		all = append(all, m)
 	}

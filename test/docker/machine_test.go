@@ -47,7 +47,7 @@ func newMachine(base *testcolony.Machine, root, group string) *machine {
 	m := &machine{Machine: base, group: group + "-" + base.Name}
 	m.keeper = m.Spawn(m.Command(context.Background(), "unshare", "--mount", "--uts", "--propagation=private", "sh", "-ec", box, m.Name), m.Log).Pid()
 	m.Colony.Until(limit, "the namespaces of "+m.Name, func() bool { return m.has("/run/boxed") })
-	path := fmt.Sprintf("PATH=%s/usr/sbin:%[1]s/usr/bin:/usr/sbin:/usr/bin:/sbin:/bin", root)
+	path := fmt.Sprintf("PATH=/run/bin:%s/usr/sbin:%[1]s/usr/bin:/usr/sbin:/usr/bin:/sbin:/bin", root)
 	// An empty environment names no other engine, and lets the daemon offer its driver. "container"
 	// keeps the engine from loading an AppArmor profile.
 	m.enter = []string{"nsenter", "--target", fmt.Sprint(m.keeper), "--mount", "--uts", "env", "-i", path, "HOME=/run", "container=test"}
@@ -100,6 +100,13 @@ func dockerLine(words string, script []string) []string {
 		words = "run --network host " + rest + " box sh -c"
 	}
 	return slices.Concat([]string{"docker"}, strings.Fields(words), script)
+}
+
+// composePlugin is the program behind `docker compose`, which Debian lacks.
+var composePlugin = os.Getenv("HONEYANT_TEST_COMPOSE")
+
+func (m *machine) addComposePlugin() {
+	m.do("sh", "-ec", `test -x "$0"; mkdir -p ~/.docker/cli-plugins; ln -s "$0" ~/.docker/cli-plugins/docker-compose`, composePlugin)
 }
 
 func (m *machine) engineLog() string { return filepath.Join(m.Colony.Dir, m.Name+"-docker.log") }
