@@ -94,7 +94,7 @@ func (p *Plugin) keep(ctx context.Context) {
 		path, mounted := p.driver.Mount("")
 		var err error
 		if path != "" || len(p.host.Left) > 0 {
-			err = p.offer(!wasMounted) // a holder lets go of the socket if the mount takes long
+			err = p.offer(mounted && !wasMounted) // a holder lets go if the mount takes long
 		}
 		wasMounted = mounted
 		if errors.Is(err, unix.EWOULDBLOCK) {
