@@ -424,7 +424,7 @@ databases: bin/honeyant ## 7 min | the commands of doc/guides/databases.md, then
 # It unpacks Debian's Docker into bin/docker, and starts no engine on the host.
 DOCKER = $(abspath bin/docker)
 docker.needs = $(mounting)
-docker.packages = attr docker-compose iproute2 libdevmapper1.02.1 libseccomp2 rsync sqlite3
+docker.packages = attr curl docker-compose iproute2 libdevmapper1.02.1 libseccomp2 rsync sqlite3
 docker: bin/honeyant ## 40 s | the volume driver with three real engines, Compose and Swarm
 	test/docker/unpack.sh $(DOCKER)
 	HONEYANT_TEST_DOCKER=$(DOCKER) HONEYANT_BIN=$(abspath bin/honeyant) $(TEST) -count=1 -v -timeout 15m ./test/docker
@@ -443,7 +443,7 @@ compose: bin/honeyant bin/compose ## minutes | from three bare machines to a Com
 	HONEYANT_DOCKER_TOUR=yes HONEYANT_TEST_COMPOSE=$(COMPOSE) $(MAKE) docker
 
 container.needs = $(mounting) micromamba
-container.packages = $(docker.packages) curl
+container.packages = $(docker.packages)
 container: image bin/compose ## 5 min | the image and the manual's Compose file on three real engines
 	test/docker/unpack.sh $(DOCKER)
 	for plugin in '' $(COMPOSE); do HONEYANT_TEST_COMPOSE=$$plugin HONEYANT_TEST_IMAGE=$(abspath bin/image) HONEYANT_TEST_DOCKER=$(DOCKER) \

@@ -42,7 +42,10 @@ func hold(ctx context.Context, dir string) error {
 	ctx = context.WithoutCancel(ctx)
 	orphaned := false // the engine is left without its driver
 	meanwhile := func(ctx context.Context, kept map[string]*os.File) {
-		orphaned = docker.Meanwhile(ctx, dir, kept) && context.Cause(ctx) == holder.ErrLetGo
+		if !docker.Meanwhile(ctx, dir, kept) {
+			<-ctx.Done()
+		}
+		orphaned = context.Cause(ctx) == holder.ErrLetGo
 	}
 	err := holder.Serve(ctx, dir,
 		holder.Options{Abort: fuse.Abort, Plug: fuse.Plug, Meanwhile: meanwhile, Quit: quit, Log: slog.New(slog.NewTextHandler(os.Stderr, nil))})

@@ -17,7 +17,7 @@ const standInCommand = "docker-stand-in"
 func newStandIn(o *options) *cobra.Command {
 	return &cobra.Command{
 		Use: standInCommand, Short: "answer Docker while the daemon is stopped; the daemon starts this", Args: cobra.NoArgs, Hidden: true,
-		Long:    "Answers a Docker engine that uses no volume of the colony, so that it does not wait for the volume driver.\nIt ends with the engine, or when the daemon is back.",
+		Long:    "Answers a Docker engine, so that it neither waits for the volume driver nor makes local volumes in place of the colony's.\nIt ends with the engine, or when the daemon is back.",
 		Example: "  honeyant " + standInCommand,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			memcap.ReleaseText()

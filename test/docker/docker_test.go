@@ -62,7 +62,7 @@ func TestDocker(t *testing.T) {
 		{"options", s.options}, {"mapping", s.mapping}, {"trash", s.trash}, {"compose", s.compose}, {"shared", s.shared},
 		{"tools", s.tools}, {"restore beside", s.restoreBeside}, {"backup", s.backup},
 		{"database", s.database}, {"one machine", s.oneMachine}, {"crash", s.crash}, {"cut", s.cut}, {"engine dies", s.engineDies},
-		{"restart", s.restart}, {"engine first", s.engineFirst}, {"off", s.off}, {"released", s.released},
+		{"restart", s.restart}, {"stopped", s.stopped}, {"engine first", s.engineFirst}, {"off", s.off}, {"released", s.released},
 	}
 	if everyCommand {
 		parts = []part{{"database", s.database}, {"database in Compose", s.databaseInCompose},
@@ -277,7 +277,11 @@ func (s *site) off() {
 	offers := func() bool {
 		m.Stop()
 		m.Start()
-		return m.has(pluginSocket) // it comes before the daemon's own
+		answer, _ := m.askDriver("Plugin.Activate") // its socket comes before the daemon's own
+		return strings.Contains(answer, "VolumeDriver")
+	}
+	if !offers() {
+		s.Error("the daemon does not offer the driver")
 	}
 	m.Enter = m.enter[:slices.Index(m.enter, "env")]
 	if offers() {

@@ -79,6 +79,43 @@ func (s *site) unusedInARestart(m *machine) {
 	m.docker("volume rm theirs")
 }
 
+// stopped has an engine that uses volumes, but has never asked for "fresh".
+func (s *site) stopped() {
+	m := s.two
+	s.three.docker("volume create -d honeyant fresh")
+	s.one.do("sh", "-c", "echo from the colony >"+s.one.volume("fresh/file"))
+	s.colony.Until(limit, "the new name", func() bool {
+		names, _ := os.ReadFile(m.namesFile())
+		return strings.Contains(string(names), "fresh\n")
+	})
+	m.docker("run -d --name running -v data:/d", "exec sleep 9999")
+	m.Stop()
+	s.colony.Until(limit, "the stand-in", func() bool { return m.has(pluginSocket) })
+	m.refuses("is stopped", "run --rm -v fresh:/d", "true")
+	m.refuses("is stopped", "run --rm -v data:/d", "true")
+	m.refuses("is stopped", "volume rm fresh")
+	m.docker("volume ls")
+	m.docker("rm -f running")
+	m.docker("run --rm -v /anonymous", "true")
+	m.Start()
+	s.want("the new volume", m.docker("run --rm -v fresh:/d", "cat /d/file"), "from the colony")
+	s.want("the old one", m.docker("run --rm -v data:/d", "cat /d/file"), "from the image")
+
+	m.Crash() // and the holder lets go, as after a minute
+	s.colony.Until(limit, "the holder to end", func() bool {
+		return !slices.ContainsFunc(m.Pids(), func(pid int) bool {
+			line, _ := os.ReadFile(fmt.Sprint("/proc/", pid, "/cmdline"))
+			return strings.HasSuffix(string(line), "\x00hold\x00") && syscall.Kill(pid, syscall.SIGTERM) == nil
+		})
+	})
+	s.colony.Until(limit, "a stand-in after the holder", func() bool {
+		_, err := m.askDriver("VolumeDriver.List")
+		return err == nil
+	})
+	m.refuses("is stopped", "run --rm -v fresh:/d", "true")
+	m.Start()
+}
+
 // awaitNames waits until the daemon of m has noted exactly these volumes.
 func (s *site) awaitNames(m *machine, want string) {
 	s.colony.Until(limit, fmt.Sprintf("the names %q", want), func() bool {
@@ -88,6 +125,11 @@ func (s *site) awaitNames(m *machine, want string) {
 }
 
 func (m *machine) namesFile() string { return filepath.Join(m.Dir, "docker.names") }
+
+// askDriver makes a call as the engine would.
+func (m *machine) askDriver(call string) (string, error) {
+	return m.try("curl", "-sm20", "-d{}", "--unix-socket", pluginSocket, "http://plugin/"+call)
+}
 
 // calls returns the connections to the driver's socket, by inode.
 func (m *machine) calls() []string {

@@ -36,14 +36,15 @@ func (s *shelf) names() []string {
 type site struct {
 	*testing.T
 	Daemon
-	dir, run  string
-	holder    shelf
-	stamp     string
-	listed    []volumes.Volume
-	away      atomic.Bool
-	unmounted atomic.Bool
-	waiting   atomic.Int32 // calls to the colony while it is away
-	standIns  chan error   // their ends
+	dir, run   string
+	holder     shelf
+	stamp      string
+	listed     []volumes.Volume
+	away       atomic.Bool
+	unmounted  atomic.Bool
+	levelThree atomic.Bool  // there is no stamp
+	waiting    atomic.Int32 // calls to the colony while it is away
+	standIns   chan error   // their ends
 }
 
 func newSite(t *testing.T) *site {
@@ -66,6 +67,9 @@ func (s *site) Call(ctx context.Context, _ string, params, result any) error {
 	case *volumes.Volume:
 		result.Name = params.(volumes.Request).Name
 	case *string:
+		if s.levelThree.Load() {
+			return honeyant.Invalid
+		}
 		*result = s.stamp
 	case *[]volumes.Volume:
 		*result = slices.Clone(s.listed)
@@ -172,6 +176,7 @@ func TestCallsEndIfNoDriverFollows(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newSite(t)
+			s.levelThree.Store(true) // no names, so no stand-in
 			p := s.daemon("/srv")
 			s.ask(getCall, `{"Name":"used"}`)
 			s.away.Store(true)
@@ -224,6 +229,28 @@ func TestAStandInAnswersAnEngineWithoutVolumes(t *testing.T) {
 	}
 	if left, _ := filepath.Glob(pluginSocket + "*"); len(left) > 0 {
 		t.Errorf("left after the engine's end: %v", left)
+	}
+}
+
+func TestAStandInKeepsAnEngineToTheColonysVolumes(t *testing.T) {
+	s := newSite(t)
+	s.listed = []volumes.Volume{{Name: "learnt"}}
+	p := s.daemon("/srv")
+	s.ask(getCall, `{"Name":"new"}`)
+	p.Leave()
+	p.followNames(t.Context())
+	s.daemon("/srv").Close()
+	s.until("the stand-in", func() bool { return strings.Contains(s.ask(getCall, `{"Name":"local"}`), "is stopped") })
+	for _, c := range []struct{ call, body, want string }{
+		{getCall, `{"Name":"learnt"}`, `"Name":"learnt"`},
+		{getCall, `{"Name":"new"}`, `"Name":"new"`},
+		{getCall, "", "broken"},
+		{listCall, "{}", "is stopped"},
+		{"/VolumeDriver.Mount", `{"Name":"new"}`, "is stopped"},
+	} {
+		if got := s.ask(c.call, c.body); !strings.Contains(got, c.want) {
+			t.Errorf("%s %s: %s, want %s", c.call, c.body, got, c.want)
+		}
 	}
 }
 

@@ -18,9 +18,10 @@ import (
 )
 
 const (
-	lookEvery  = 3 * time.Second // for a new engine, and at the socket
-	sweepEvery = 3               // looks
-	endCalls   = 2 * time.Second // for cancelled calls to return
+	lookEvery  = 3 * time.Second        // for a new engine, and at the socket
+	mountEvery = 100 * time.Millisecond // for a mount that is coming
+	sweepEvery = 3                      // looks
+	endCalls   = 2 * time.Second        // for cancelled calls to return
 )
 
 // Host is what a Plugin needs beside its driver's Options.
@@ -90,6 +91,7 @@ func (p *Plugin) end(why error) {
 
 func (p *Plugin) keep(ctx context.Context) {
 	defer close(p.done)
+	look := worker.After(lookEvery)
 	for looks, wasMounted := 0, false; ctx.Err() == nil; {
 		path, mounted := p.driver.Mount("")
 		var err error
@@ -108,13 +110,17 @@ func (p *Plugin) keep(ctx context.Context) {
 		if path == "" {
 			p.retire(errStopped)
 		}
+		var soon <-chan time.Time
 		if mounted {
 			p.missing.Store(0)
+		} else if path != "" { // the socket should reach the holder with the mount
+			soon = time.After(mountEvery)
 		}
 		select {
 		case <-ctx.Done():
 		case <-p.nudge:
-		case <-worker.After(lookEvery):
+		case <-soon:
+		case <-look:
 			if p.server != nil {
 				p.missing.Add(1)
 				p.followNames(ctx)
@@ -123,6 +129,7 @@ func (p *Plugin) keep(ctx context.Context) {
 					p.driver.sweep(ctx)
 				}
 			}
+			look = worker.After(lookEvery)
 		}
 	}
 	p.retire(context.Cause(ctx))
@@ -239,10 +246,10 @@ func shutDown(s *http.Server) {
 	}
 }
 
-// retire withdraws the driver. If no daemon follows, an engine without volumes gets a stand-in.
+// retire withdraws the driver. If no daemon follows, the engine gets a stand-in.
 func (p *Plugin) retire(why error) {
 	wanted := p.server != nil && why != errLeaving && p.host.StandIn != nil
-	if p.withdraw(why); !wanted || !p.driver.unused() || runningEngine(p.run) == 0 {
+	if p.withdraw(why); !wanted || !canStandIn(p.driver.Dir) || runningEngine(p.run) == 0 {
 		return
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), askPatience)

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -23,7 +24,7 @@ const standInLooks = 500 * time.Millisecond
 // when a daemon offers the driver again, or when ctx ends.
 func StandIn(ctx context.Context, dir, run string) error {
 	engine, path := runningEngine(run), filepath.Join(run, pluginSocket)
-	if engine == 0 {
+	if engine == 0 || !canStandIn(dir) {
 		return nil
 	}
 	removeDead(path)
@@ -33,16 +34,7 @@ func StandIn(ctx context.Context, dir, run string) error {
 	} else if err != nil {
 		return err
 	}
-	server := newServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		switch name, ours, _ := subject(dir, r); {
-		case ours: // the engine must not make a local one
-			respond(w, reply{Volume: describe(volumes.Volume{Name: name})}, nil)
-		case r.URL.Path == listCall:
-			respond(w, reply{}, nil)
-		default: // also to Activate, so that no other engine loads the driver
-			respond(w, reply{}, errStopped)
-		}
-	}))
+	server := newServer(standIn{dir, UsedVolumes(dir)})
 	go server.Serve(ln)
 	defer server.Close()
 	for {
@@ -53,6 +45,33 @@ func StandIn(ctx context.Context, dir, run string) error {
 		if !needed {
 			return os.Remove(path)
 		}
+	}
+}
+
+// canStandIn reports whether the node in dir knows enough. Otherwise an engine with volumes had
+// better wait: the daemon may come back.
+func canStandIn(dir string) bool {
+	_, err := os.Stat(filepath.Join(dir, namesFile))
+	return err == nil || len(UsedVolumes(dir)) == 0
+}
+
+// standIn refuses every call, except where the engine would take that for "no such volume".
+type standIn struct {
+	dir  string
+	used []string
+}
+
+// ServeHTTP implements http.Handler.
+func (s standIn) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	switch name, ours, _ := subject(s.dir, r); {
+	case ours || slices.Contains(s.used, name):
+		respond(w, reply{Volume: describe(volumes.Volume{Name: name})}, nil)
+	case r.URL.Path == getCall && name == "" && len(s.used) > 0: // a repeated call has no body
+		panic(http.ErrAbortHandler)
+	case r.URL.Path == listCall && len(s.used) == 0:
+		respond(w, reply{}, nil)
+	default: // also to Activate, so that no other engine loads the driver
+		respond(w, reply{}, errStopped)
 	}
 }
 
