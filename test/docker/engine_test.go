@@ -18,7 +18,6 @@ func (s *site) unused() {
 	m := s.three
 	m.docker("volume ls") // it has the driver from now on
 	s.unusedInARestart(m)
-	s.awaitNames(m, "")
 	_, err := volumes.New("", admin.NewClient(s.one.Dir)).Create(s.Context(), "learnt", volumes.Options{})
 	s.colony.Must(err)
 	s.one.do("sh", "-c", "echo from the colony >"+s.one.volume("learnt/file"))
@@ -51,8 +50,12 @@ func (s *site) unused() {
 // unusedInARestart starts no daemon until the engine has had its answers.
 func (s *site) unusedInARestart(m *machine) {
 	elsewhere := volumes.New("", admin.NewClient(s.one.Dir))
-	_, err := elsewhere.Create(s.Context(), "theirs", volumes.Options{})
-	s.colony.Must(err)
+	for _, name := range []string{"gone", "theirs"} {
+		_, err := elsewhere.Create(s.Context(), name, volumes.Options{})
+		s.colony.Must(err)
+	}
+	s.awaitNames(m, "gone\ntheirs\n")
+	s.colony.Must(elsewhere.Remove(s.Context(), "gone"))
 	s.awaitNames(m, "theirs\n")
 	leave := func() {
 		if m.Signal(syscall.SIGHUP); !m.Exited(limit) {
