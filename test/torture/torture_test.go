@@ -160,6 +160,9 @@ func newRun(t *testing.T, faults []fault, work []workload) *run {
 func draw(chance *rand.Rand, number int, faults *deck[fault], work *deck[workload]) plan {
 	p := plan{number: number, fault: faults.deal(chance), chance: rand.New(rand.NewPCG(chance.Uint64(), 0)),
 		role: pick(chance, strings.Split(*onlyVictims, ",")), length: pick(chance, strings.Split(*onlyLengths, ","))}
+	if p.fault.machines == 1 {
+		p.role = "leader"
+	}
 	if p.fault.suits != "" {
 		work = &deck[workload]{all: named(p.fault.suits)}
 		p.workloads = work.all[:1:1]
@@ -177,6 +180,16 @@ func draw(chance *rand.Rand, number int, faults *deck[fault], work *deck[workloa
 		p.length = "long"
 	}
 	return p
+}
+
+func TestAColonyOfOneHasNoFollowerToStrike(t *testing.T) {
+	alone := deck[fault]{all: slices.DeleteFunc(slices.Clone(disasters), func(f fault) bool { return f.machines != 1 })}
+	chance := rand.New(rand.NewPCG(1, 0))
+	for number := range 50 {
+		if p := draw(chance, number, &alone, &deck[workload]{all: workloads}); p.role != "leader" {
+			t.Fatalf("%s strikes a %s", p.fault.name, p.role)
+		}
+	}
 }
 
 // named returns the workloads in a list with commas.
