@@ -156,7 +156,7 @@ func (s *site) boot(t *testing.T) {
 			"userdel redis || true; useradd --system --uid 600 --user-group redis; systemctl start postgresql@15-main",
 		}[i]
 	})
-	if s.servers[1].localServers() == nil {
+	if len(s.servers[1].localServers()) == 0 {
 		t.Fatal("Debian's PostgreSQL does not run on box2")
 	}
 	s.shell("honeyant up --capacity 1GiB " + strings.Join(s.hosts[:3], " "))
@@ -286,15 +286,17 @@ func (s *site) isClosed() {
 	}
 }
 
-// localServers returns what runs as a user of Debian's packages.
+// localServers returns what runs as a user of Debian's packages, except systemd's session manager.
+// That stays for some seconds after a package's script has run su.
 func (c *container) localServers() []string {
-	return regexp.MustCompile(`(?m)^(postgres|mysql|redis) .*`).FindAllString(c.do("ps", "-eo", "user:20,args"), -1)
+	all := regexp.MustCompile(`(?m)^(postgres|mysql|redis) .*`).FindAllString(c.do("ps", "-eo", "user:20,args"), -1)
+	return slices.DeleteFunc(all, regexp.MustCompile(` (/lib/systemd/systemd --user|\(sd-pam\))$`).MatchString)
 }
 
 func (s *site) noLocalServer() {
 	s.t.Helper()
 	for i, c := range s.servers {
-		if found := c.localServers(); found != nil {
+		if found := c.localServers(); len(found) > 0 {
 			s.t.Errorf("box%d runs %q", i+1, found)
 		}
 	}
