@@ -234,12 +234,10 @@ func TestAStandInAnswersAnEngineWithoutVolumes(t *testing.T) {
 
 func TestAStandInKeepsAnEngineToTheColonysVolumes(t *testing.T) {
 	s := newSite(t)
-	s.listed = []volumes.Volume{{Name: "learnt"}}
+	s.learn("learnt")
 	p := s.daemon("/srv")
 	s.ask(getCall, `{"Name":"new"}`)
-	p.Leave()
-	p.followNames(t.Context())
-	s.daemon("/srv").Close()
+	p.Close()
 	s.until("the stand-in", func() bool { return strings.Contains(s.ask(getCall, `{"Name":"local"}`), "is stopped") })
 	for _, c := range []struct{ call, body, want string }{
 		{getCall, `{"Name":"learnt"}`, `"Name":"learnt"`},

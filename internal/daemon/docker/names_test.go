@@ -73,12 +73,18 @@ func TestTheNamesAnswerForAColonyThatIsAway(t *testing.T) {
 	})
 }
 
+// learn returns a daemon that has left for a restart, and has noted the colony's only volume.
+func (s *site) learn(name string) *Plugin {
+	s.listed = []volumes.Volume{{Name: name}}
+	p := s.daemon("/srv")
+	p.Leave()
+	p.followNames(s.Context())
+	return p
+}
+
 func TestTheNamesOutliveTheDaemon(t *testing.T) {
 	s := newSite(t)
-	s.listed = []volumes.Volume{{Name: "data"}}
-	p := s.daemon("/srv")
-	p.Close()
-	p.followNames(t.Context())
+	s.learn("data")
 	s.daemon("/srv").Close()
 	s.until("the stand-in", func() bool { return strings.Contains(s.ask(getCall, `{"Name":"local"}`), "is stopped") })
 	if got := s.ask(getCall, `{"Name":"data"}`); !strings.Contains(got, `"Name":"data"`) {
@@ -96,9 +102,8 @@ func TestTheNamesOutliveTheDaemon(t *testing.T) {
 
 func TestTheNamesAreThereBeforeTheEngine(t *testing.T) {
 	s := newSite(t)
-	s.listed = []volumes.Volume{{Name: "data"}}
-	p := s.daemon("/srv")
-	p.Leave()
+	p := s.learn("old")
+	s.stamp, s.listed = "new", []volumes.Volume{{Name: "data"}}
 	t.Setenv("PATH", s.dir)
 	program := filepath.Join(s.dir, "dockerd")
 	if err := errors.Join(os.Remove(enginePID), os.WriteFile(program, nil, 0o700)); err != nil {
@@ -119,10 +124,7 @@ func TestTheNamesAreThereBeforeTheEngine(t *testing.T) {
 
 func TestTheHolderAnswersAnEngineWithoutVolumes(t *testing.T) {
 	s := newSite(t)
-	s.listed = []volumes.Volume{{Name: "data"}}
-	p := s.daemon("/srv")
-	p.Leave()
-	p.followNames(t.Context())
+	s.learn("data")
 	ctx, cancel := context.WithCancel(t.Context())
 	served := make(chan bool)
 	go func() { served <- Meanwhile(ctx, s.dir, s.holder.files) }()
@@ -136,7 +138,7 @@ func TestTheHolderAnswersAnEngineWithoutVolumes(t *testing.T) {
 	if cancel(); !<-served {
 		t.Error("it has not served")
 	}
-	p = s.daemon("/srv")
+	p := s.daemon("/srv")
 	calls.Wait()
 	s.until("the holder to have only the socket", func() bool { return slices.Equal(s.holder.names(), []string{socketName}) })
 	if p.Leave(); Meanwhile(ctx, s.dir, s.holder.files) {
