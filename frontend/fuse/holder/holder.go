@@ -22,7 +22,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Patience is how long a mount is held without a daemon that serves it.
+// Patience is how long a mount is held without a daemon that serves it, and a descriptor under
+// KeptPrefix without any daemon.
 const Patience = time.Minute
 
 // ErrNoDaemon ends a new holder that no daemon connects to.
@@ -96,6 +97,7 @@ type custody struct {
 	expected bool      // the daemon sent doLeave
 	outlive  bool      // another daemon can resume even without doLeave
 	since    time.Time // since when no daemon serves; zero while one does
+	went     time.Time // when the last daemon went; zero while there is one
 
 	giveBack func(why error) // ends Options.Meanwhile; nil unless that runs
 }
@@ -135,9 +137,12 @@ func (c *custody) run(ctx context.Context, l *net.UnixListener) error {
 	}()
 	idle := time.NewTimer(dieAfter)
 	for {
-		var late <-chan time.Time
-		if !c.since.IsZero() && !c.empty() {
-			late = time.After(time.Until(c.since.Add(c.o.Patience)))
+		var unserved, alone <-chan time.Time
+		if !c.since.IsZero() && len(c.ofMounts()) > 0 {
+			unserved = time.After(time.Until(c.since.Add(c.o.Patience)))
+		}
+		if !c.went.IsZero() {
+			alone = time.After(time.Until(c.went.Add(c.o.Patience)))
 		}
 		select {
 		case <-ctx.Done():
@@ -151,9 +156,12 @@ func (c *custody) run(ctx context.Context, l *net.UnixListener) error {
 			if c.daemon == nil && c.empty() {
 				return ErrNoDaemon
 			}
-		case <-late:
+		case <-unserved:
 			c.o.Log.Warn("no daemon has come to serve the mounts: they are let go", "after", c.o.Patience)
-			c.letGo()
+			c.end(c.ofMounts())
+		case <-alone:
+			c.o.Log.Warn("no daemon has come: everything is let go", "after", c.o.Patience)
+			return nil
 		case e := <-events:
 			c.take(e)
 		}
@@ -197,7 +205,7 @@ func (c *custody) take(e event) {
 	switch e.Do {
 	case doTake:
 		c.reclaim(nil)
-		c.daemon, answer.Left, c.expected = e.from, c.expected, false
+		c.daemon, c.went, answer.Left, c.expected = e.from, time.Time{}, c.expected, false
 		for name, h := range c.held {
 			if err := send(e.from, message{Do: isHeld, Name: name, Connection: h.connection}, h.file); err != nil {
 				answer.Error = err.Error()
@@ -237,9 +245,9 @@ func (c *custody) take(e event) {
 
 // gone is called when the daemon has ended.
 func (c *custody) gone() {
-	c.daemon = nil
+	c.daemon, c.went = nil, time.Now()
 	if c.since.IsZero() {
-		c.since = time.Now()
+		c.since = c.went
 	}
 	if !c.expected && !c.outlive {
 		c.letGo()
@@ -264,10 +272,14 @@ func (c *custody) drop(name string) {
 	}
 }
 
-// letGo aborts all connections. Closing is not enough: a hung daemon may still have them open.
 func (c *custody) letGo() {
 	c.reclaim(ErrLetGo)
-	for name, h := range c.held {
+	c.end(c.held)
+}
+
+// end aborts the connections. Closing is not enough: a hung daemon may still have them open.
+func (c *custody) end(these map[string]held) {
+	for name, h := range these {
 		c.abort(name, h)
 		c.drop(name)
 	}

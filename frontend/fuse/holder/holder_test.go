@@ -7,6 +7,7 @@ import (
 	"maps"
 	"net"
 	"os"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"syscall"
@@ -25,7 +26,9 @@ type running struct {
 	ends    chan error               // why that ended
 }
 
-func serve(t *testing.T, dir string) *running {
+func serve(t *testing.T, dir string) *running { return serveFor(t, dir, Patience) }
+
+func serveFor(t *testing.T, dir string, patience time.Duration) *running {
 	r := &running{quit: make(chan os.Signal), done: make(chan error, 1), lent: make(chan map[string]*os.File, 9), ends: make(chan error, 9)}
 	meanwhile := func(ctx context.Context, kept map[string]*os.File) {
 		r.lent <- maps.Clone(kept)
@@ -35,7 +38,7 @@ func serve(t *testing.T, dir string) *running {
 	}
 	abort := func(uint32) error { r.aborted.Add(1); return nil }
 	go func() {
-		r.done <- Serve(t.Context(), dir, Options{Abort: abort, Meanwhile: meanwhile, Quit: r.quit, Log: slog.New(slog.DiscardHandler)})
+		r.done <- Serve(t.Context(), dir, Options{Abort: abort, Meanwhile: meanwhile, Quit: r.quit, Patience: patience, Log: slog.New(slog.DiscardHandler)})
 	}()
 	return r
 }
@@ -204,5 +207,35 @@ func TestWhatIsKeptIsServedBetweenDaemons(t *testing.T) {
 	r.quit <- syscall.SIGTERM
 	if must(t, r.ended(t)); <-r.ends != ErrLetGo {
 		t.Error("it is not told that no daemon follows")
+	}
+}
+
+// A daemon may wait for its colony for much longer than its mounts are held.
+func TestWhatIsKeptOutlastsTheMounts(t *testing.T) {
+	const patience = time.Second
+	dir := t.TempDir()
+	r := serveFor(t, dir, patience)
+	crashed := holdPipe(t, dir)
+	must(t, crashed.Hold(KeptPrefix+"socket", 0, os.Stdin))
+	must(t, crashed.Close())
+	<-r.lent
+	c, _, err := Connect(dir)
+	must(t, err)
+	<-r.ends
+	var held []string
+	for pace, began := time.Tick(patience/20), time.Now(); held == nil || slices.Contains(held, "/mount"); <-pace {
+		held = nil
+		_, err := c.ask(message{Do: doTake}, nil, func(m message, f *os.File) { held = append(held, m.Name); f.Close() })
+		if must(t, err); len(held) == 0 || time.Since(began) > testDeadline {
+			t.Fatalf("%d mounts were aborted, and the holder has %q", r.aborted.Load(), held)
+		}
+	}
+	went := time.Now()
+	must(t, c.Close()) // another crash
+	if kept := <-r.lent; kept["socket"] == nil {
+		t.Errorf("lent: %v", kept)
+	}
+	if must(t, r.ended(t)); <-r.ends != ErrLetGo || time.Since(went) < patience {
+		t.Errorf("the holder has ended %v after the daemon, or has not said that none follows", time.Since(went))
 	}
 }

@@ -3,6 +3,7 @@ package holder
 import (
 	"context"
 	"errors"
+	"maps"
 	"os"
 	"strings"
 )
@@ -12,6 +13,13 @@ const KeptPrefix = "kept:"
 
 // ErrLetGo is why Options.Meanwhile ends if no daemon takes over.
 var ErrLetGo = errors.New("the holder lets go")
+
+// ofMounts returns all that is not under KeptPrefix.
+func (c *custody) ofMounts() map[string]held {
+	all := maps.Clone(c.held)
+	maps.DeleteFunc(all, func(name string, _ held) bool { return strings.HasPrefix(name, KeptPrefix) })
+	return all
+}
 
 // lend starts Options.Meanwhile, unless it runs.
 func (c *custody) lend() {
