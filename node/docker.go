@@ -1,13 +1,16 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"os"
 	"syscall"
 	"time"
 
+	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
+	"github.com/honeyant/honeyant/cluster"
 	"github.com/honeyant/honeyant/internal/daemon/docker"
 	"github.com/honeyant/honeyant/internal/daemon/mounts"
 	"github.com/honeyant/honeyant/internal/util/feature"
@@ -22,7 +25,8 @@ const dockerEnv = "HONEYANT_DOCKER"
 // startDocker offers the volume driver. It needs only the node's directory and its saved mounts.
 func startDocker(n *Node, standIn func(ctx context.Context, dir string) error) {
 	o := docker.Options{Dir: n.path, Daemon: admin.NewClient(n.path), Mount: n.mounts.Preferred, Devices: n.mounts.Devices, Log: n.log}
-	h := docker.Host{Holder: forDocker{n.mounts, n.colony}, Left: n.mounts.Kept(), StandIn: standIn, Unheard: func() time.Duration {
+	saved, _ := cluster.LoadMap(n.dir.MapFile()) // without it, the level is known a little later
+	h := docker.Host{Holder: forDocker{n.mounts, n.colony, saved}, Left: n.mounts.Kept(), StandIn: standIn, Unheard: func() time.Duration {
 		if n.colony.joined() && !n.colony.heard().IsZero() {
 			return time.Since(n.colony.heard())
 		}
@@ -41,11 +45,12 @@ func startDocker(n *Node, standIn func(ctx context.Context, dir string) error) {
 type forDocker struct {
 	*mounts.Table
 	colony *membership
+	saved  *honeyant.Map // counts until the node has opened
 }
 
 // Keep waits for level 4: until then the next daemon may be one that never answers what is kept.
 func (f forDocker) Keep(name string, c syscall.Conn) error {
-	if err := meta.NeedLevel(wire.LevelOf(f.colony.Map()), feature.HeldDockerSocket); err != nil {
+	if err := meta.NeedLevel(wire.LevelOf(cmp.Or(f.colony.Map(), f.saved)), feature.HeldDockerSocket); err != nil {
 		return err
 	}
 	return f.Table.Keep(name, c)

@@ -10,6 +10,7 @@ import (
 	"syscall"
 
 	"github.com/honeyant/honeyant/admin"
+	"github.com/honeyant/honeyant/frontend/fuse/holder"
 	"github.com/honeyant/honeyant/internal/records/volumes"
 )
 
@@ -27,12 +28,9 @@ func (s *site) unused() {
 	m.docker("volume create hidden")
 	s.want("without the daemon", m.docker("volume ls -q"), "hidden")
 	m.refuses("is stopped", "run --rm -v learnt:/d", "cat /d/file")
-	if log, _ := os.ReadFile(m.engineLog()); strings.Contains(string(log), "Unable to connect to plugin") {
-		s.Error("the engine has waited for the driver")
-	}
+	s.neverRetried(m)
 	m.refuses("is stopped", "volume create -d honeyant new")
-	m.Start()
-	s.colony.Until(limit, "the mount", func() bool { _, err := m.try("mountpoint", "-q", m.Mount); return err == nil })
+	s.unusedBeforeAMount(m)
 
 	s.want("a volume that was named without the daemon", m.docker("run --rm -v learnt:/d", "cat /d/file"), "from the colony")
 	m.docker("volume rm learnt")
@@ -47,6 +45,43 @@ func (s *site) unused() {
 	m.docker("volume rm hidden")
 }
 
+func (s *site) neverRetried(m *machine) {
+	s.Helper()
+	if log, _ := os.ReadFile(m.engineLog()); strings.Contains(string(log), "Unable to connect to plugin") {
+		s.Error("the engine has waited for the driver")
+	}
+}
+
+// unusedBeforeAMount starts the stopped daemon in an outage, and kills it before it can mount. The
+// holder that it has started for the engine then has to keep the mount and its unsynced writes.
+func (s *site) unusedBeforeAMount(m *machine) {
+	m.Cut(true)
+	for range 2 { // the second daemon finds the holder
+		m.Launch()
+		s.colony.Until(limit, "the daemon and the holder", func() bool {
+			return admin.NewClient(m.Dir).Call(s.Context(), "mounts", nil, nil) == nil && holder.Listens(m.Dir)
+		})
+		m.docker("volume ls")
+		m.Crash()
+		m.docker("run --rm -v own:/d", "true")
+		m.docker("volume rm own")
+		s.neverRetried(m)
+	}
+	m.Cut(false)
+	m.Start()
+	s.colony.Until(limit, "the mount", func() bool { _, err := m.try("mountpoint", "-q", m.Mount); return err == nil })
+	go m.try("sh", "-ec", `exec 3>"$0"; echo before >&3; kill -KILL $1; echo after >&3`, m.volume("learnt/unsynced"), fmt.Sprint(m.Daemon().Pid()))
+	s.colony.Until(limit, "the crash", func() bool { return !m.Running() })
+	m.Start()
+	s.one.await("learnt/unsynced", "before\nafter")
+}
+
+func (s *site) end(m *machine, how syscall.Signal) {
+	if m.Signal(how); !m.Exited(limit) {
+		s.Fatal("the daemon does not end")
+	}
+}
+
 // unusedInARestart starts no daemon until the engine has had its answers.
 func (s *site) unusedInARestart(m *machine) {
 	elsewhere := volumes.New("", admin.NewClient(s.one.Dir))
@@ -57,20 +92,15 @@ func (s *site) unusedInARestart(m *machine) {
 	s.awaitNames(m, "gone\ntheirs\n")
 	s.colony.Must(elsewhere.Remove(s.Context(), "gone"))
 	s.awaitNames(m, "theirs\n")
-	leave := func() {
-		if m.Signal(syscall.SIGHUP); !m.Exited(limit) {
-			s.Fatal("the daemon does not end")
-		}
-	}
-	for _, end := range []func(){m.Crash, leave} {
-		end()
+	for _, how := range []syscall.Signal{syscall.SIGKILL, syscall.SIGHUP} {
+		s.end(m, how)
 		m.docker("run --rm -v own:/d", "true")
 		m.docker("volume ls")
 		m.docker("volume rm own")
 		m.Start()
 		s.want("the mount has outlived the daemon", m.do("ls", m.volume("")), "theirs")
 	}
-	leave()
+	s.end(m, syscall.SIGHUP)
 	driver := make(chan string)
 	go func() {
 		out, _ := m.try("docker", "volume", "inspect", "-f", "{{.Driver}}", "theirs")
@@ -165,9 +195,7 @@ func (s *site) restart() {
 		}
 		return same > 5
 	})
-	if m.Signal(syscall.SIGHUP); !m.Exited(limit) {
-		s.Fatal("the daemon does not end")
-	}
+	s.end(m, syscall.SIGHUP)
 	m.Start()
 	m.Crash()
 	for _, name := range names {

@@ -96,7 +96,7 @@ func (p *Plugin) keep(ctx context.Context) {
 		path, mounted := p.driver.Mount("")
 		var err error
 		if path != "" || len(p.host.Left) > 0 {
-			err = p.offer(mounted && !wasMounted) // a holder lets go if the mount takes long
+			err = p.offer(mounted && !wasMounted) // an older holder lets go if the mount takes long
 		}
 		wasMounted = mounted
 		if errors.Is(err, unix.EWOULDBLOCK) {
@@ -113,7 +113,7 @@ func (p *Plugin) keep(ctx context.Context) {
 		var soon <-chan time.Time
 		if mounted {
 			p.missing.Store(0)
-		} else if path != "" { // the socket should reach the holder with the mount
+		} else if path != "" { // the socket should reach the holder at once
 			soon = time.After(mountEvery)
 		}
 		select {
@@ -166,7 +166,7 @@ func (p *Plugin) offer(renew bool) error {
 			return err
 		}
 	}
-	if (renew || !p.held) && p.host.Holder.Keep(socketName, p.listener) == nil { // the holder comes with a mount
+	if (renew || !p.held) && p.host.Holder.Keep(socketName, p.listener) == nil {
 		p.held = true
 	}
 	return nil

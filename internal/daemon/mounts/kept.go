@@ -10,8 +10,9 @@ import (
 	"github.com/honeyant/honeyant/frontend/fuse/holder"
 )
 
-// Keep gives the holder a copy of a socket, which then lasts as long as the mounts.
+// Keep gives the holder a copy of a socket. It starts the holder if no mount has done so yet.
 func (m *Table) Keep(name string, c syscall.Conn) error {
+	m.outliving.early.Do(func() { m.outliving.startEarly(m.life) }) // if that fails, the first mount tries again
 	client := m.outliving.client()
 	if client == nil {
 		return errors.New("there is no holder")

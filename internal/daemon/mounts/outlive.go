@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"os"
 	"strings"
 	"sync"
@@ -25,17 +26,11 @@ import (
 	"github.com/honeyant/honeyant/volume/buffers"
 )
 
-// Names of descriptors at the holder. A mount's connection is named by its path.
-const (
-	ledgerName = "ledger"
-	bytesName  = "bytes"
-	requestsOf = "requests:" // followed by the path of a mount
-	coverOf    = "cover:"    // likewise; see Cover
-)
-
 // outliving lets this daemon's mounts continue under the next one. It manages the holder process,
 // the ledger and the shared write buffers.
 type outliving struct {
+	dir    string // the node's
+	log    *slog.Logger
 	begin  func(context.Context, string) error // starts a holder; nil: nothing outlives this daemon
 	ledger atomic.Pointer[ledger.Ledger]
 	// expected is set when another daemon will follow. That one must not start before this process
@@ -44,6 +39,7 @@ type outliving struct {
 	takeover takeover
 	holder   atomic.Pointer[holder.Client] // changed under mu, which a takeover holds for long
 	kept     map[string]*os.File           // see Kept
+	early    sync.Once                     // see Keep
 
 	mu    sync.Mutex            // guards what follows
 	arena *buffers.Arena        // what programs have written and nobody has stored yet
@@ -72,7 +68,7 @@ func (m *Table) findLeft() {
 	defer o.mu.Unlock()
 	o.holder.Store(client)
 	o.left, o.kept = map[string]*fuse.Held{}, map[string]*os.File{}
-	client.KeepAlive(m.beginHolder, m.o.Log)
+	client.KeepAlive(o.beginHolder, m.o.Log)
 	if o.served = time.Now().Add(-found.Away); !found.Orderly {
 		o.leasesEnd = time.Now().Add(LeasesLast - found.Away)
 	}
@@ -106,6 +102,9 @@ func (m *Table) findLeft() {
 		}
 	}
 }
+
+// inherits reports whether findLeft has found a holder.
+func (o *outliving) inherits() bool { return !o.served.IsZero() }
 
 // dropBut ends the inherited mounts that are no longer configured.
 func (o *outliving) dropBut(wanted func(path string) bool) error {
@@ -143,11 +142,6 @@ func (o *outliving) find(h holder.Held, requests *os.File) error {
 	return errors.Join(err, unix.Close(fd), o.release(h.Name))
 }
 
-// release makes the holder close a mount's descriptors. o.mu is held.
-func (o *outliving) release(path string) error {
-	return errors.Join(o.client().Drop(path), o.client().Drop(requestsOf+path), o.client().Drop(coverOf+path))
-}
-
 // isLeft reports whether an earlier daemon has left a mount at path that is not resumed yet.
 func (o *outliving) isLeft(path string) bool {
 	o.mu.Lock()
@@ -178,18 +172,16 @@ func (m *Table) outlive(ctx context.Context) *fuse.Outlive {
 		return nil
 	}
 	return &fuse.Outlive{Ledger: l, Holder: o.client, Hold: func(path string, connection uint32, fd int, requests *os.File) error {
-		return m.hold(ctx, path, connection, fd, requests)
+		return o.hold(ctx, path, connection, fd, requests)
 	}}
 }
 
-func (o *outliving) client() *holder.Client { return o.holder.Load() }
-
 // keep creates the ledger and shared write buffers if mounts can outlive the daemon. opening is
 // held.
-func (m *Table) keep() {
+func (m *Table) keep() error {
 	o := &m.outliving
 	if o.begin == nil || os.Geteuid() != 0 {
-		return
+		return nil
 	}
 	l, err := o.ledger.Load(), error(nil)
 	if l == nil {
@@ -200,53 +192,20 @@ func (m *Table) keep() {
 	if err == nil && o.arena == nil {
 		o.arena, err = buffers.NewArena(m.o.Pools.Write)
 	}
-	if err != nil {
+	switch {
+	case err == nil:
+		o.ledger.Store(l)
+	case o.ledger.Load() != nil: // the next daemon would resume it without the written bytes
+		return honeyant.E("node.volume", honeyant.Unavailable, "", err)
+	default:
 		m.o.Log.Info("the mounts will end with the daemon", "error", err)
-		return
 	}
-	o.ledger.Store(l)
+	return nil
 }
 
 // OpenFiles estimates the open files from the room that their notes take in the ledger.
 func (m *Table) OpenFiles() int {
 	return int(m.outliving.ledger.Load().Taken() * float64(limit.OpenFiles.Max))
-}
-
-func (m *Table) beginHolder(ctx context.Context) error { return m.outliving.begin(ctx, m.o.Dir) }
-
-// hold gives a connection to the holder, and starts one if none answers.
-func (m *Table) hold(ctx context.Context, path string, connection uint32, fd int, requests *os.File) error {
-	o := &m.outliving
-	fd, err := unix.FcntlInt(uintptr(fd), unix.F_DUPFD_CLOEXEC, 0)
-	if err != nil {
-		return err
-	}
-	f := os.NewFile(uintptr(fd), path)
-	defer f.Close()
-	handOver := func(c *holder.Client) error {
-		return errors.Join(c.Hold(ledgerName, 0, o.ledger.Load().File()), c.Hold(bytesName, 0, o.arena.File()),
-			c.Drop(coverOf+path), c.Hold(requestsOf+path, 0, requests), c.Hold(path, connection, f))
-	}
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	if o.client() != nil {
-		if err = handOver(o.client()); err == nil {
-			return nil
-		}
-		_ = o.client().Close() // it does not answer
-		o.holder.Store(nil)
-	}
-	client, err := holder.Start(ctx, m.o.Dir, m.beginHolder)
-	if err != nil {
-		return err
-	}
-	err = errors.Join(handOver(client), client.Serve(true))
-	if err != nil {
-		return errors.Join(err, client.Close())
-	}
-	o.holder.Store(client)
-	client.KeepAlive(m.beginHolder, m.o.Log)
-	return nil
 }
 
 // record returns the writer of the ledger, if there is one.
@@ -332,7 +291,8 @@ func (m *Table) resumeVolume(ctx context.Context, v *volume.Volume, left *handov
 	if o.client() == nil {
 		return nil
 	}
-	if err := o.client().Hold(bytesName, 0, o.arena.File()); err != nil { // in place of the former, which is stored
+	// This replaces the former buffers, which are stored. A first daemon can do without a holder.
+	if err := o.share(o.client()); err != nil && o.inherits() {
 		return err
 	}
 	if o.bytes != nil {
@@ -475,25 +435,6 @@ func (m *Table) Leave(ctx context.Context) error {
 		return errors.Join(fmt.Errorf("the mounts end with the daemon: %w", err), client.End())
 	}
 	return nil
-}
-
-// expectNext tells the holder that another daemon will follow.
-func (o *outliving) expectNext(client *holder.Client) error {
-	err := client.Leave()
-	o.expected.Store(err == nil)
-	return err
-}
-
-// end stops the holder after everything is unmounted.
-func (o *outliving) end() error {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	if o.client() == nil {
-		return nil
-	}
-	client := o.client()
-	o.holder.Store(nil)
-	return client.End()
 }
 
 // leaveDeadline bounds finishing the requests in progress.

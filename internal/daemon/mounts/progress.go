@@ -80,7 +80,7 @@ func (t *takeover) watch(ctx, life context.Context, progress func() uint64, exte
 func (m *Table) patiently(ctx context.Context) (_ context.Context, stop func()) {
 	o := &m.outliving
 	client := o.client()
-	if client == nil {
+	if client == nil || !o.inherits() {
 		return ctx, func() {}
 	}
 	return o.takeover.watch(ctx, m.life, o.takeover.progress, func() {

@@ -67,7 +67,7 @@ type Table struct {
 // New returns a table without mounts. life ends when the node closes.
 func New(life context.Context, o Options) *Table {
 	return &Table{o: o, life: life, opening: turn.New(1), list: map[string]*mounted{}, apart: map[*mounted]struct{}{},
-		missed: make(chan struct{}, 1), gone: make(chan struct{}), outliving: outliving{begin: o.Hold}}
+		missed: make(chan struct{}, 1), gone: make(chan struct{}), outliving: outliving{dir: o.Dir, log: o.Log, begin: o.Hold}}
 }
 
 // Current returns the volume, or nil if it is not open.
@@ -162,7 +162,9 @@ func (m *Table) useLocked(ctx context.Context) (*volume.Volume, error) {
 
 // open opens the volume, with all that an earlier daemon has left. opening is held.
 func (m *Table) open(ctx context.Context) (*volume.Volume, error) {
-	m.keep()
+	if err := m.keep(); err != nil {
+		return nil, err
+	}
 	left := m.outliving.load()
 	session, err := m.resumeSession(ctx, left)
 	giveUp := (*remote.Session).Leave // the next attempt needs its locks

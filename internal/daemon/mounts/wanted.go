@@ -68,6 +68,7 @@ func (m *Table) Expect(ctx context.Context) {
 	if err := m.outliving.dropBut(func(path string) bool { return wanted[path] != nil }); err != nil {
 		m.o.Log.Warn("cannot end a mount of the last daemon", "error", err)
 	}
+	m.resumed() // a holder whose minute is over would end the next new mount
 	for path, w := range wanted {
 		if w.first || m.outliving.isLeft(path) {
 			continue
