@@ -66,7 +66,11 @@ func TestAHolderThatHasGivenUpKeepsANewMount(t *testing.T) {
 	must(t, err)
 	defer w.Close()
 	must(t, last.Hold("/gone", 1, r), last.Hold(holder.KeptPrefix+"socket", 0, r), r.Close(), last.Extend())
-	<-aborted
+	select {
+	case <-aborted:
+	case <-time.After(endDeadline):
+		t.Fatal("the holder does not give up")
+	}
 
 	p.n, err = Open(t.Context(), p.dir, Options{Hold: func(context.Context, string) error { return nil }})
 	must(t, err)

@@ -70,9 +70,14 @@ func (s *site) unusedBeforeAMount(m *machine) {
 	m.Cut(false)
 	m.Start()
 	s.colony.Until(limit, "the mount", func() bool { _, err := m.try("mountpoint", "-q", m.Mount); return err == nil })
-	go m.try("sh", "-ec", `exec 3>"$0"; echo before >&3; kill -KILL $1; echo after >&3`, m.volume("learnt/unsynced"), fmt.Sprint(m.Daemon().Pid()))
+	written, daemon := make(chan error, 1), fmt.Sprint(m.Daemon().Pid())
+	go func() {
+		_, err := m.try("sh", "-ec", `exec 3>"$0"; echo before >&3; kill -KILL $1; echo after >&3`, m.volume("learnt/unsynced"), daemon)
+		written <- err
+	}()
 	s.colony.Until(limit, "the crash", func() bool { return !m.Running() })
 	m.Start()
+	s.colony.Must(<-written)
 	s.one.await("learnt/unsynced", "before\nafter")
 }
 
