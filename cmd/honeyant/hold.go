@@ -20,6 +20,7 @@ import (
 	"github.com/honeyant/honeyant/frontend/fuse"
 	"github.com/honeyant/honeyant/frontend/fuse/holder"
 	"github.com/honeyant/honeyant/internal/daemon/docker"
+	"github.com/honeyant/honeyant/internal/daemon/mounts"
 	"github.com/honeyant/honeyant/internal/host/memcap"
 )
 
@@ -42,7 +43,7 @@ func hold(ctx context.Context, dir string) error {
 	ctx = context.WithoutCancel(ctx)
 	orphaned := false // the engine is left without its driver
 	meanwhile := func(ctx context.Context, kept map[string]*os.File) {
-		if !docker.Meanwhile(ctx, dir, kept) {
+		if !docker.Meanwhile(ctx, mounts.NodeDir(dir), kept) {
 			<-ctx.Done()
 		}
 		orphaned = context.Cause(ctx) == holder.ErrLetGo
@@ -50,7 +51,7 @@ func hold(ctx context.Context, dir string) error {
 	err := holder.Serve(ctx, dir,
 		holder.Options{Abort: fuse.Abort, Plug: fuse.Plug, Meanwhile: meanwhile, Quit: quit, Log: slog.New(slog.NewTextHandler(os.Stderr, nil))})
 	if orphaned {
-		err = errors.Join(err, startStandIn(ctx, dir))
+		err = errors.Join(err, startStandIn(ctx, mounts.NodeDir(dir)))
 	}
 	return err
 }

@@ -39,6 +39,7 @@ type Left struct {
 	Held    []Held
 	Away    time.Duration // time since a daemon last served it
 	Orderly bool          // the last daemon has called Leave
+	Answers bool          // the holder serves what is under KeptPrefix between daemons
 }
 
 // Connect connects to the holder of dir, and receives copies of its descriptors.
@@ -62,7 +63,7 @@ func Connect(dir string) (c *Client, left Left, err error) {
 			c.spare.add(m, file)
 		}
 	})
-	left.Away, left.Orderly = time.Duration(last.AwayMS)*time.Millisecond, last.Left
+	left.Away, left.Orderly, left.Answers = time.Duration(last.AwayMS)*time.Millisecond, last.Left, last.Answers
 	return c, left, err
 }
 

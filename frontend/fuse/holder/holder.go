@@ -39,6 +39,7 @@ type message struct {
 	Connection uint32 `json:"connection,omitempty"` // the mount's number in the kernel
 	AwayMS     int64  `json:"away_ms,omitempty"`    // time since a daemon last served
 	Left       bool   `json:"left,omitempty"`       // the last daemon sent doLeave
+	Answers    bool   `json:"answers,omitempty"`    // the holder has Options.Meanwhile
 	Outlive    bool   `json:"outlive,omitempty"`    // the mounts survive a crash
 	CPUs       []int  `json:"cpus,omitempty"`       // of plug
 	Depth      int    `json:"depth,omitempty"`
@@ -206,6 +207,7 @@ func (c *custody) take(e event) {
 	case doTake:
 		c.reclaim(nil)
 		c.daemon, c.went, answer.Left, c.expected = e.from, time.Time{}, c.expected, false
+		answer.Answers = c.o.Meanwhile != nil
 		for name, h := range c.held {
 			if err := send(e.from, message{Do: isHeld, Name: name, Connection: h.connection}, h.file); err != nil {
 				answer.Error = err.Error()

@@ -39,6 +39,7 @@ type outliving struct {
 	takeover takeover
 	holder   atomic.Pointer[holder.Client] // changed under mu, which a takeover holds for long
 	kept     map[string]*os.File           // see Kept
+	mute     bool                          // the holder that was found cannot answer what it keeps
 	early    sync.Once                     // see Keep
 
 	mu    sync.Mutex            // guards what follows
@@ -67,7 +68,7 @@ func (m *Table) findLeft() {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.holder.Store(client)
-	o.left, o.kept = map[string]*fuse.Held{}, map[string]*os.File{}
+	o.left, o.kept, o.mute = map[string]*fuse.Held{}, map[string]*os.File{}, !found.Answers
 	client.KeepAlive(o.beginHolder, m.o.Log)
 	if o.served = time.Now().Add(-found.Away); !found.Orderly {
 		o.leasesEnd = time.Now().Add(LeasesLast - found.Away)

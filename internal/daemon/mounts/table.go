@@ -62,6 +62,7 @@ type Table struct {
 	files *server.Server // for other processes of this machine; nil if there is no socket
 
 	outliving outliving
+	second    *outliving // see findSecond; usually nil
 }
 
 // New returns a table without mounts. life ends when the node closes.
@@ -515,6 +516,8 @@ func (m *Table) Close(ctx context.Context) error {
 			m.o.Log.Info("cannot close this node's session at the leader", "error", err)
 		}
 	}
-	faults = append(faults, m.outliving.end())
+	for _, o := range m.holders() {
+		faults = append(faults, o.end())
+	}
 	return errors.Join(faults...)
 }

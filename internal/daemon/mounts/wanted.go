@@ -56,6 +56,7 @@ func (w *wantedMount) reason() string {
 // Expect loads the configured mounts and guards their directories until they are mounted.
 func (m *Table) Expect(ctx context.Context) {
 	m.findLeft()
+	m.second = findSecond(m)
 	m.recallWanted()
 	m.mu.Lock()
 	for _, c := range m.o.Config.Mounts {
