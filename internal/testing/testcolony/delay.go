@@ -35,12 +35,14 @@ func (c *Colony) makeLine() error {
 	}
 	go carry(c.line, &c.oneWay)
 	link := "-n " + c.Bridge() + " link set "
-	err := errors.Join(ip(fmt.Sprint(link, lineDevice, " master br0 txqueuelen ", lineFrames, " up")),
-		ip(link+lineDevice+" type bridge_slave learning off"))
+	// An address that the bridge learns on the tap cuts its machine off for five minutes. So the
+	// tap stays down until it cannot learn.
+	err := errors.Join(ip(fmt.Sprint(link, lineDevice, " master br0 txqueuelen ", lineFrames)),
+		ip(link+lineDevice+" type bridge_slave learning off"), ip(link+lineDevice+" up"))
 	for _, m := range c.Machines {
-		err = errors.Join(err, ip(link+m.Name+" type bridge_slave isolated on learning off fdb_flush"))
+		err = errors.Join(err, ip(link+m.Name+" type bridge_slave isolated on learning off"))
 	}
-	return err
+	return errors.Join(err, ip(link+"br0 type bridge fdb_flush"))
 }
 
 // openTap makes a device that leaves checksums and TCP segments undone, which keeps the line cheap.
