@@ -155,6 +155,11 @@ func TestHolderRemovesOnlyItsOwnSocket(t *testing.T) {
 }
 
 func TestDeadHolderIsReplaced(t *testing.T) {
+	t.Run("while the daemon serves", func(t *testing.T) { replaceDeadHolder(t, true) })
+	t.Run("during a takeover", func(t *testing.T) { replaceDeadHolder(t, false) })
+}
+
+func replaceDeadHolder(t *testing.T, served bool) {
 	dir := t.TempDir()
 	// The first holder says yes to everything, and dies with its connection.
 	l, err := net.ListenUnix("unixpacket", &net.UnixAddr{Name: Socket(dir), Net: "unixpacket"})
@@ -172,6 +177,9 @@ func TestDeadHolderIsReplaced(t *testing.T) {
 		}
 	}()
 	c, begun := holdPipe(t, dir), make(chan struct{})
+	if !served {
+		c.spare.serve = nil // as after Connect
+	}
 	must(t, c.Hold("dropped", 0, os.Stdin))
 	must(t, c.Drop("dropped"))
 	c.KeepAlive(func(context.Context) error { serve(t, dir); close(begun); return nil }, slog.New(slog.DiscardHandler))
@@ -182,7 +190,13 @@ func TestDeadHolderIsReplaced(t *testing.T) {
 	case <-time.After(testDeadline):
 		t.Fatal("no other holder is started")
 	}
-	must(t, c.Close()) // a crash; it waits for the replacement
+	c.mu.Lock() // waits for the replacement
+	crash := c.conn.CloseWrite()
+	_, seen := c.conn.Read(make([]byte, 1)) // the holder hangs up once it has seen that
+	c.mu.Unlock()
+	if must(t, c.Close()); crash != nil || seen != io.EOF {
+		t.Fatal(crash, seen)
+	}
 	takeOver(t, dir)
 }
 

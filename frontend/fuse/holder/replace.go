@@ -1,6 +1,7 @@
 package holder
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -82,10 +83,8 @@ func (s *spare) handTo(conn *net.UnixConn) error {
 			return err
 		}
 	}
-	if s.serve == nil {
-		return nil
-	}
-	_, err := exchange(conn, *s.serve, nil, nil)
+	// During a takeover, the dead holder had this from the earlier daemon.
+	_, err := exchange(conn, *cmp.Or(s.serve, &message{Do: doServe, Outlive: true}), nil, nil)
 	return err
 }
 
