@@ -40,6 +40,7 @@ type outliving struct {
 	holder   atomic.Pointer[holder.Client] // changed under mu, which a takeover holds for long
 	kept     map[string]*os.File           // see Kept
 	mute     bool                          // the holder that was found cannot answer what it keeps
+	crashed  bool                          // the earlier daemon did not say that another follows
 	early    sync.Once                     // see Keep
 
 	mu    sync.Mutex            // guards what follows
@@ -70,7 +71,7 @@ func (m *Table) findLeft() {
 	o.holder.Store(client)
 	o.left, o.kept, o.mute = map[string]*fuse.Held{}, map[string]*os.File{}, !found.Answers
 	client.KeepAlive(o.beginHolder, m.o.Log)
-	if o.served = time.Now().Add(-found.Away); !found.Orderly {
+	if o.served, o.crashed = time.Now().Add(-found.Away), !found.Orderly; o.crashed {
 		o.leasesEnd = time.Now().Add(LeasesLast - found.Away)
 	}
 	o.takeover.extended = o.served
@@ -82,7 +83,7 @@ func (m *Table) findLeft() {
 		}
 		switch h.Name {
 		case bytesName:
-			if o.bytes, err = handover.LoadBytes(h.File); err != nil && !found.Orderly {
+			if o.bytes, err = handover.LoadBytes(h.File); err != nil && o.crashed {
 				o.unreadable = true
 				m.o.Log.Warn("cannot read the last daemon's write buffers; unsynced writes are lost", "error", err)
 			}
@@ -406,8 +407,12 @@ func (m *Table) Leave(ctx context.Context) error {
 		return nil
 	}
 	defer close(m.gone)
-	if v == nil {
-		return o.expectNext(client) // none was resumed yet
+	switch {
+	case v == nil && o.crashed: // the next daemon must learn of the crash, so the holder is not told
+		o.expected.Store(true)
+		return nil
+	case v == nil: // none was resumed yet
+		return o.expectNext(client)
 	}
 	faults := []error{volume.HandoverOf(v).Prepare(ctx)} // most of it while programs go on
 	var stay []*mounted

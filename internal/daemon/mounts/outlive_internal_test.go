@@ -5,10 +5,13 @@ import (
 	"errors"
 	"log/slog"
 	"os"
+	"sync"
 	"testing"
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/config"
+	"github.com/honeyant/honeyant/frontend/fuse/holder"
+	"github.com/honeyant/honeyant/internal/mount/handover"
 	"github.com/honeyant/honeyant/internal/mount/handover/ledger"
 )
 
@@ -29,5 +32,45 @@ func TestALedgerIsNotResumedWithoutWriteBuffers(t *testing.T) {
 	m.outliving.ledger.Store(left)
 	if err := m.keep(); !errors.Is(err, honeyant.Unavailable) {
 		t.Errorf("with the last daemon's ledger: %v", err)
+	}
+}
+
+// A daemon that is restarted before it has resumed anything must not turn a crash into an orderly
+// end, or the next one neither waits for the leases nor reports writes that it cannot read.
+func TestARestartDoesNotHideAnEarlierCrash(t *testing.T) {
+	for name, crash := range map[string]bool{"crash": true, "restart": false} {
+		t.Run(name, func(t *testing.T) {
+			o := Options{Dir: t.TempDir(), Log: slog.New(slog.DiscardHandler), Hold: func(context.Context, string) error { return nil }}
+			var running sync.WaitGroup
+			t.Cleanup(running.Wait)
+			running.Go(func() { _ = holder.Serve(t.Context(), o.Dir, holder.Options{Log: o.Log}) })
+			must := func(errs ...error) {
+				t.Helper()
+				if err := errors.Join(errs...); err != nil {
+					t.Fatal(err)
+				}
+			}
+			first, err := holder.Start(t.Context(), o.Dir, func(context.Context) error { return nil })
+			must(err)
+			unreadable, err := os.Open(os.DevNull)
+			must(err)
+			must(first.Hold(bytesName, 0, unreadable), unreadable.Close(), first.Serve(true))
+			if !crash {
+				must(first.Leave())
+			}
+			must(first.Close())
+
+			second := New(t.Context(), o)
+			second.findLeft()
+			must(second.Leave(t.Context()), second.outliving.client().Close())
+
+			third := New(t.Context(), o)
+			third.findLeft()
+			defer third.outliving.client().Close()
+			waits, loss := !third.outliving.leasesEnd.IsZero(), third.outliving.unread(&handover.State{})
+			if !second.HandedOver() || waits != crash || (loss != nil) != crash {
+				t.Errorf("handed over: %v; waits for leases: %v; reports: %v", second.HandedOver(), waits, loss)
+			}
+		})
 	}
 }
