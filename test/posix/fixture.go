@@ -169,7 +169,12 @@ func (c *check) withUmask(mask int, fn func()) {
 // use package unix only.
 func (c *check) elsewhere(fn func()) {
 	c.Helper()
-	c.thread(func() {
+	c.await(c.startElsewhere(fn))
+}
+
+// startElsewhere is elsewhere without the wait. The case must wait for fn's last use of c.
+func (c *check) startElsewhere(fn func()) <-chan struct{} {
+	return startThread(func() {
 		c.ok(unix.Unshare(unix.CLONE_FILES), "unshare")
 		fn()
 	})
@@ -178,6 +183,11 @@ func (c *check) elsewhere(fn func()) {
 // thread runs fn on a thread that ends with it, so that nothing else inherits what it changes.
 func (c *check) thread(fn func()) {
 	c.Helper()
+	c.await(startThread(fn))
+}
+
+// startThread is thread without the wait. It closes the channel when fn has ended.
+func startThread(fn func()) <-chan struct{} {
 	done := make(chan struct{})
 	var run func()
 	run = func() {
@@ -194,6 +204,11 @@ func (c *check) thread(fn func()) {
 		fn()
 	}
 	go run()
+	return done
+}
+
+// await waits for a thread, and ends the case if that has failed or skipped it.
+func (c *check) await(done <-chan struct{}) {
 	<-done
 	if c.Failed() {
 		c.T.FailNow()

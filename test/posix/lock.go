@@ -61,7 +61,7 @@ func lockCases() []testCase {
 			fd := c.open(c.write("f", "x", 0o644), unix.O_RDWR, 0)
 			c.ok(fcntlLock(fd, unix.F_SETLK, unix.F_WRLCK, 0, 0), "lock")
 			started, got := make(chan struct{}), make(chan time.Time, 1)
-			go c.elsewhere(func() {
+			c.startElsewhere(func() {
 				close(started)
 				c.want(0, fcntlLock(fd, unix.F_SETLKW, unix.F_WRLCK, 0, 0), "wait")
 				got <- time.Now()
@@ -189,7 +189,7 @@ func lockCycle(c *check) {
 	fd := c.open(c.write("f", "xy", 0o644), unix.O_RDWR, 0)
 	c.ok(fcntlLock(fd, unix.F_SETLK, unix.F_WRLCK, 0, 1), "lock 0")
 	holds, done := make(chan struct{}), make(chan error, 1)
-	go c.elsewhere(func() {
+	c.startElsewhere(func() {
 		c.want(0, fcntlLock(fd, unix.F_SETLK, unix.F_WRLCK, 1, 1), "lock 1 elsewhere")
 		close(holds)
 		err := fcntlLock(fd, unix.F_SETLKW, unix.F_WRLCK, 0, 1)
