@@ -39,6 +39,9 @@ func record(events io.Reader, out, log io.Writer) error {
 			delete(running, name)
 			ran = true
 		case e.Action == "pass" || e.Action == "skip":
+			if strings.Contains(running[name], "WARNING: DATA RACE") { // a race at its end fails its parent
+				fmt.Fprint(out, running[name])
+			}
 			if _, err := fmt.Fprintln(log, e.Action, name, skipReason(e, running[name])); err != nil {
 				return err
 			}

@@ -36,6 +36,18 @@ func TestOnlyFailuresArePrinted(t *testing.T) {
 	}
 }
 
+func TestARaceIsPrintedAlthoughItsTestPassed(t *testing.T) {
+	var out strings.Builder
+	err := record(stream(t,
+		event{Action: "output", Test: "TestAll/one", Output: "WARNING: DATA RACE\n"},
+		event{Action: "output", Test: "TestAll/one", Output: "Read at\n"}, event{Action: "pass", Test: "TestAll/one"},
+		event{Action: "output", Test: "TestAll", Output: "race detected\n"}, event{Action: "fail", Test: "TestAll"},
+	), &out, io.Discard)
+	if err != nil || out.String() != "WARNING: DATA RACE\nRead at\nrace detected\n" {
+		t.Errorf("printed %q, %v", out.String(), err)
+	}
+}
+
 func TestARunWithoutTestsFails(t *testing.T) {
 	if record(stream(t, event{Action: "pass"}), io.Discard, io.Discard) == nil {
 		t.Error("it passed")
