@@ -84,6 +84,8 @@ func bootIn(t *testing.T, lower string, what []string, prepare func(root string)
 	for _, file := range dist.Files("systemd", dist.Program) { // this machine may have them
 		check(t, os.RemoveAll(at("root"+file.Path)))
 	}
+	// sshd runs this before every command. A lock of pyenv in it can cost each one a minute.
+	check(t, os.RemoveAll(at("root/root/.bashrc")))
 	prepare(at("root"))
 	// What else this machine starts would be in the way, with its ports for example.
 	for _, wants := range []string{"multi-user", "sockets", "timers", "remote-fs"} {
