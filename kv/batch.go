@@ -1,6 +1,8 @@
 package kv
 
 import (
+	"fmt"
+
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
@@ -64,11 +66,21 @@ func (b *Batch) Size() int { return b.size }
 // Reset empties the batch.
 func (b *Batch) Reset() { b.changes, b.size = nil, 0 }
 
+// Check returns an error if a change is beyond the limits. Some replicas could not read it.
+func (b *Batch) Check() error {
+	for _, ch := range b.changes {
+		if len(ch.Key) == 0 || len(ch.Key) > MaxKey || len(ch.Value) > MaxValue {
+			return fmt.Errorf("key %.16q has %d bytes and its value %d; the limits are 1 to %d, and %d", ch.Key, len(ch.Key), len(ch.Value), MaxKey, MaxValue)
+		}
+	}
+	return nil
+}
+
 // Fields encodes or decodes the batch; a decoded one aliases the input.
 func (b *Batch) Fields(c *wire.Codec) {
 	wire.Slice(c, &b.changes, 1<<20, func(c *wire.Codec, ch *Change) {
 		c.Bool(&ch.Delete)
-		c.View(&ch.Key, MaxKey)
+		c.View(&ch.Key, MaxValue) // not MaxKey: release 0.4.0 has put longer ones into logs
 		if !ch.Delete {
 			c.View(&ch.Value, MaxValue)
 		}

@@ -55,6 +55,21 @@ func (o *IndexTrash) eval(tx *Tx) (Reply, error) {
 // trashIndex changes the index of a volume's trash.
 type trashIndex inVolume
 
+// change takes a key of any length, as do put, store and del.
+func (x trashIndex) change(ch kv.Change) {
+	for _, piece := range record.TrashPieces(ch) {
+		x.tx.change(piece)
+	}
+}
+
+func (x trashIndex) put(key, value []byte) { x.change(kv.Change{Key: key, Value: value}) }
+
+func (x trashIndex) store(key []byte, fields func(*wire.Codec)) {
+	x.put(key, x.tx.Level.Marshal(fields))
+}
+
+func (x trashIndex) del(key []byte) { x.change(kv.Change{Key: key, Delete: true}) }
+
 func (x trashIndex) keysOf(id uint64, d *record.Deleted) (byPath, byExpiry []byte) {
 	return record.TrashIndexKey(x.v, record.TrashByPath, record.Numbered(d.Path, id)),
 		record.TrashIndexKey(x.v, record.TrashByExpiry, record.Number(d.Expires)+record.Number(id))
@@ -63,8 +78,8 @@ func (x trashIndex) keysOf(id uint64, d *record.Deleted) (byPath, byExpiry []byt
 func (x trashIndex) add(id uint64, d *record.Deleted) {
 	byPath, byExpiry := x.keysOf(id, d)
 	owners := d.Owners()
-	x.tx.store(byPath, owners.Fields)
-	x.tx.put(byExpiry, nil)
+	x.store(byPath, owners.Fields)
+	x.put(byExpiry, nil)
 	if d.Link {
 		x.note(record.NoteLink, record.Number(d.Ino), d.Expires, func(*record.TrashNote) {})
 	}
@@ -82,8 +97,8 @@ func (x trashIndex) add(id uint64, d *record.Deleted) {
 func (x trashIndex) remove(s *record.Trash, id uint64, d *record.Deleted) {
 	if id <= s.Index.Last {
 		byPath, byExpiry := x.keysOf(id, d)
-		x.tx.del(byPath)
-		x.tx.del(byExpiry)
+		x.del(byPath)
+		x.del(byExpiry)
 		s.Index.Add(d, -1)
 	}
 }
@@ -92,13 +107,13 @@ func (x trashIndex) remove(s *record.Trash, id uint64, d *record.Deleted) {
 func (x trashIndex) note(kind byte, rest string, expires int64, change func(*record.TrashNote)) {
 	var n record.TrashNote
 	key := record.TrashIndexKey(x.v, kind, rest)
-	if !x.tx.load(key, n.Fields) {
+	if !x.tx.load(record.StoredTrashKey(key), n.Fields) {
 		n.Due = expires
-		x.tx.put(x.dueKey(n.Due, kind, rest), nil)
+		x.put(x.dueKey(n.Due, kind, rest), nil)
 	}
 	n.Expires = max(n.Expires, expires)
 	change(&n)
-	x.tx.store(key, n.Fields)
+	x.store(key, n.Fields)
 }
 
 func (x trashIndex) dueKey(due int64, kind byte, rest string) []byte {
@@ -108,9 +123,9 @@ func (x trashIndex) dueKey(due int64, kind byte, rest string) []byte {
 // forget removes a note, and returns what it said.
 func (x trashIndex) forget(kind byte, rest string) (n record.TrashNote, found bool) {
 	key := record.TrashIndexKey(x.v, kind, rest)
-	if found = x.tx.load(key, n.Fields); found {
-		x.tx.del(key)
-		x.tx.del(x.dueKey(n.Due, kind, rest))
+	if found = x.tx.load(record.StoredTrashKey(key), n.Fields); found {
+		x.del(key)
+		x.del(x.dueKey(n.Due, kind, rest))
 	}
 	return n, found
 }
@@ -177,7 +192,7 @@ func (o *SweepTrash) eval(tx *Tx) (Reply, error) {
 		if len(due) < 9 {
 			continue
 		}
-		tx.del(record.TrashIndexKey(o.Volume, record.TrashDue, due))
+		x.del(record.TrashIndexKey(o.Volume, record.TrashDue, due))
 		if old, found := x.forget(due[8], due[9:]); found && old.Expires > o.Now {
 			x.note(due[8], due[9:], old.Expires, func(n *record.TrashNote) { *n, n.Due = old, old.Expires })
 		}

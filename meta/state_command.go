@@ -2,9 +2,11 @@ package meta
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/kv"
+	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
 
@@ -59,5 +61,19 @@ func decodeCommand(raw []byte) (*command, error) {
 	if err := wire.Unmarshal(raw, m.fields); err != nil {
 		return nil, honeyant.E("meta.decodeCommand", honeyant.Corrupt, fmt.Sprintf("%d bytes", len(raw)), err)
 	}
+	splitLongKeys(&m.Batch)
 	return m, nil
+}
+
+// splitLongKeys turns the long keys that a leader of release 0.4.0 writes into their pieces. That
+// release cannot apply them, so all replicas that get past such an entry have the same state.
+func splitLongKeys(b *kv.Batch) {
+	if !slices.ContainsFunc(b.Changes(), func(ch kv.Change) bool { return record.LongTrashKey(ch.Key) }) {
+		return
+	}
+	var stored []kv.Change
+	for _, ch := range b.Changes() {
+		stored = append(stored, record.TrashPieces(ch)...)
+	}
+	*b = *kv.BatchOf(stored)
 }

@@ -27,6 +27,9 @@ func evaluate(tx *Tx, op Op) (Reply, *kv.Batch, error) {
 	case n-tx.views.keys > most || changes.Size()-tx.views.bytes > MaxOpSize:
 		return nil, nil, honeyant.E("meta.evaluate", honeyant.TooLarge, op.Code().String(), fmt.Errorf("%d keys, %d bytes", n, changes.Size()))
 	}
+	if err := changes.Check(); err != nil {
+		return nil, nil, honeyant.E("meta.evaluate", honeyant.Internal, op.Code().String(), err)
+	}
 	return reply, changes, nil
 }
 

@@ -56,7 +56,7 @@ func (b Bin) shows(d *record.Deleted) bool {
 
 // load reads a record of the applied state. It keeps the first error in failed.
 func (b Bin) load(key []byte, fields func(*wire.Codec), failed *error) bool {
-	raw, ok, err := b.State.Get(key)
+	raw, ok, err := b.State.Get(record.StoredTrashKey(key))
 	if ok && err == nil {
 		err = wire.Unmarshal(raw, fields)
 	}

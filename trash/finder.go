@@ -133,7 +133,7 @@ func (f *finder) page(lo, hi string) (page []string, next string) {
 		if from >= to {
 			return
 		}
-		f.fail(f.State.Scan(f.key(record.TrashByPath, m.back(from)), f.key(record.TrashByPath, m.back(to)), func(k, value []byte) bool {
+		f.fail(record.ScanTrashIndex(f.State, f.key(record.TrashByPath, m.back(from)), f.key(record.TrashByPath, m.back(to)), func(k, value []byte) bool {
 			var owners record.TrashOwners
 			if f.As != nil && wire.Unmarshal(value, owners.Fields) == nil && !owners.Has(f.As.UID) {
 				return true
@@ -169,7 +169,7 @@ func (b Bin) notes(kind byte, prefix string, fn func(rest string, n *record.Tras
 	var n record.TrashNote
 	var damaged error
 	first := b.key(kind, prefix)
-	err := b.State.Scan(first, kv.PrefixEnd(first), func(k, value []byte) bool {
+	err := record.ScanTrashIndex(b.State, first, kv.PrefixEnd(first), func(k, value []byte) bool {
 		if damaged = wire.Unmarshal(value, n.Fields); damaged == nil {
 			fn(string(k[record.TrashIndexHead:]), &n)
 		}

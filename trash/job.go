@@ -192,7 +192,7 @@ func (j *tender) expire(ctx context.Context, p *worker.Pace, s *record.Trash) (m
 // dueKeys returns the rests of the next keys of a kind that begin with a time up to now. It does
 // not start anew each time, because deleted keys are slow to step over.
 func (j *tender) dueKeys(kind byte, now time.Time) (rests []string, err error) {
-	err = j.State.Scan(j.key(kind, j.due[kind]), j.key(kind, record.Number(now.Unix()+1)), func(k, _ []byte) bool {
+	err = record.ScanTrashIndex(j.State, j.key(kind, j.due[kind]), j.key(kind, record.Number(now.Unix()+1)), func(k, _ []byte) bool {
 		rests = append(rests, string(k[record.TrashIndexHead:]))
 		j.due[kind] = rests[len(rests)-1] + "\x00"
 		return len(rests) < stepEntries

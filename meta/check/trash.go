@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"hash/maphash"
 
+	"github.com/honeyant/honeyant/kv"
 	"github.com/honeyant/honeyant/meta/record"
 )
 
@@ -63,11 +64,13 @@ func (s *indexSum) expect(id uint64, d *record.Deleted) {
 
 func (c *checker) compareIndex(said record.TrashIndex, want *indexSum) {
 	found := uint64(0)
-	c.table(record.TabTrashIndex, 1, func(rest, _ []byte) {
-		if rest[0] == record.TrashByPath || rest[0] == record.TrashByExpiry {
-			found += maphash.Bytes(indexSeed, rest)
-		}
-	})
+	for _, kind := range []byte{record.TrashByPath, record.TrashByExpiry} {
+		first := record.TrashIndexKey(c.v, kind, "")
+		c.db.fail(record.ScanTrashIndex(c.db.Reader, first, kv.PrefixEnd(first), func(k, _ []byte) bool {
+			found += maphash.Bytes(indexSeed, k[record.TrashIndexHead-1:])
+			return !c.stopped()
+		}))
+	}
 	if found != want.keys || said.Size != want.Size || said.Carried != want.Carried {
 		c.fault("trash", "its index differs from its entries")
 	}
