@@ -16,10 +16,11 @@ const (
 	First  Level = 1 // what the first release reads and writes
 	Longer Level = 2 // messages and records may be longer than their reader knows
 	Third  Level = 3 // what the third release reads and writes
-	Fourth Level = 4 // open: no release has it yet
+	Fourth Level = 4 // what the fourth release reads and writes
+	Fifth  Level = 5 // open: no release has it yet
 
 	// Newest is the highest level that this program knows.
-	Newest = Fourth
+	Newest = Fifth
 )
 
 // LevelOf returns the level of a colony by its map; First without one.

@@ -41,7 +41,7 @@ const (
 	CompressedHops = 3 // a put may carry compressed frames from one store to the next
 )
 
-// Level 4, open.
+// Level 4, closed.
 const (
 	BackupChains     = 4 // a differential backup may build on another, and the list has pages
 	Drills           = 4
@@ -64,3 +64,6 @@ const (
 	Patches          = 4 // recalls carry changes, and exclusive leases can become shared
 	Setups           = 4 // settings hold exports, sites, users and alerts
 )
+
+// Level 5, open.
+const ()
