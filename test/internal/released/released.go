@@ -17,7 +17,13 @@ const (
 	Level1 = "a2577472e8c0f7ff00940c89e5c0aa5a1134e6e1" // 0.1.0
 	Level2 = "0854be5dac1fb818599767a715096ee3449f1a00" // 0.2.0
 	Level3 = "4541d7a5492b8ed61cdd52a6c0df71db3e24abe8" // 0.3.0
+	Level4 = "4231448e202840f7a36ba0aa4418f1738c70e402" // 0.4.0
 )
+
+// ldflags name the version "released". Its package has moved in 0.4.0.
+const ldflags = "-ldflags=-s -w" +
+	" -X github.com/honeyant/honeyant/internal/version.linked=released" +
+	" -X github.com/honeyant/honeyant/internal/util/version.linked=released"
 
 // Program builds honeyant as of a commit, once for all later runs on this machine.
 func Program(t *testing.T, commit string) string {
@@ -38,8 +44,7 @@ func Program(t *testing.T, commit string) string {
 	top := strings.TrimSpace(run(t, "", "git", "rev-parse", "--show-toplevel"))
 	run(t, top, "sh", "-c", `git archive "$1" | tar -x -C "$2"`, "sh", commit, source)
 	fresh := fmt.Sprintf("%s.%d", program, os.Getpid())
-	run(t, source, "go", "build", "-trimpath", "-buildvcs=false", "-o", fresh,
-		"-ldflags=-s -w -X github.com/honeyant/honeyant/internal/version.linked=released", "./cmd/honeyant") // its path in the releases
+	run(t, source, "go", "build", "-trimpath", "-buildvcs=false", "-o", fresh, ldflags, "./cmd/honeyant")
 	if err := os.Rename(fresh, program); err != nil { // whole or not at all, also with another run beside this one
 		t.Fatal(err)
 	}
