@@ -4,8 +4,8 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"net"
 	"os"
-	"sync/atomic"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -15,6 +15,9 @@ const (
 	lineDevice = "delay"
 	lineFrames = 4096      // under way at once
 	frameBytes = 128 << 10 // more than a frame with offloaded TCP segments
+
+	// The sender's address follows the virtio header and the receiver's.
+	sourceFrom, sourceTo = 16, 22
 )
 
 // Delay sets the round trip between any two machines, from now on. It needs /dev/net/tun, but not
@@ -33,7 +36,7 @@ func (c *Colony) makeLine() error {
 	if err := inNamespace(c.Bridge(), func() (err error) { c.line, err = openTap(); return }); err != nil {
 		return fmt.Errorf("making the delay line: %w", err)
 	}
-	go carry(c.line, &c.oneWay)
+	go c.carry()
 	link := "-n " + c.Bridge() + " link set "
 	// An address that the bridge learns on the tap cuts its machine off for five minutes. So the
 	// tap stays down until it cannot learn.
@@ -63,27 +66,46 @@ func openTap() (*os.File, error) {
 	return os.NewFile(uintptr(fd), lineDevice), nil
 }
 
-// carry writes each frame back when it is due, until the tap is closed.
-func carry(tap *os.File, oneWay *atomic.Int64) {
-	type frame struct {
-		data []byte
-		due  time.Time
+// frame is under way on the line.
+type frame struct {
+	data []byte
+	due  time.Time
+}
+
+// carry writes each frame back when it is due, until the tap is closed. Each machine has a lane,
+// so that its queue holds up nobody else.
+func (c *Colony) carry() {
+	senders := map[string]*Machine{}
+	lanes := map[*Machine]chan frame{nil: make(chan frame, lineFrames)} // nil: any other sender
+	for _, m := range c.Machines {
+		senders[m.hardware()] = m
+		lanes[m] = make(chan frame, lineFrames)
 	}
-	line := make(chan frame, lineFrames)
-	defer close(line)
-	go func() {
-		for f := range line {
-			for left := time.Until(f.due); left > 0; left = time.Until(f.due) {
-				_ = unix.Nanosleep(new(unix.NsecToTimespec(int64(left))), nil) // time.Sleep may be 1 ms late
-			}
-			_, _ = tap.Write(f.data) // a network may lose a frame
-		}
-	}()
+	for _, lane := range lanes {
+		go deliver(c.line, lane)
+		defer close(lane)
+	}
 	for buffer := make([]byte, frameBytes); ; {
-		n, err := tap.Read(buffer)
+		n, err := c.line.Read(buffer)
 		if err != nil {
 			return
 		}
-		line <- frame{bytes.Clone(buffer[:n]), time.Now().Add(time.Duration(oneWay.Load()))}
+		sender := senders[net.HardwareAddr(buffer[sourceFrom:sourceTo]).String()]
+		leaves, fits := time.Now(), true
+		if sender != nil {
+			leaves, fits = sender.uplink.admit(leaves, n)
+		}
+		if fits {
+			lanes[sender] <- frame{bytes.Clone(buffer[:n]), leaves.Add(time.Duration(c.oneWay.Load()))}
+		}
+	}
+}
+
+func deliver(tap *os.File, lane <-chan frame) {
+	for f := range lane {
+		for left := time.Until(f.due); left > 0; left = time.Until(f.due) {
+			_ = unix.Nanosleep(new(unix.NsecToTimespec(int64(left))), nil) // time.Sleep may be 1 ms late
+		}
+		_, _ = tap.Write(f.data) // a network may lose a frame
 	}
 }

@@ -45,6 +45,7 @@ type Machine struct {
 	daemon *Process
 	groups []*Process // all that Spawn started
 	hung   bool
+	uplink uplink
 }
 
 func (c *Colony) newMachine(i int, program string) *Machine {

@@ -165,6 +165,14 @@ func (m *Machine) ClosePort(closed bool) {
 	}
 }
 
+// ForceCubic gives all new connections CUBIC, whatever the host prefers or a program asks for.
+func (c *Colony) ForceCubic() {
+	for _, m := range c.Machines {
+		m.needNamespace()
+		c.Must(ip(fmt.Sprintf("-n %s route replace %s/24 dev eth0 congctl lock cubic", m.Namespace(), c.host(0))))
+	}
+}
+
 // Throttle limits the machine's link in each direction. It needs tc.
 func (m *Machine) Throttle(mbit int) {
 	m.needNamespace()

@@ -25,6 +25,6 @@ for type in '^ext4' .; do
   for at in $(mounts "$type"); do timeout 10 umount -c "$at" 2>/dev/null || umount -c -l "$at"; done
 done
 for ns in $(namespaces); do ip netns del "$ns"; done
-rmdir /sys/fs/cgroup/*/"$prefix"-* /sys/fs/cgroup/"$prefix"-* 2>/dev/null
+find /sys/fs/cgroup -depth -type d -name "$prefix-*" -delete 2>/dev/null
 chattr -i "$dir"/* 2>/dev/null # mount points stay guarded until honeyant umount
 [ -n "$keep" ] || rm -rf --one-file-system "$dir"
