@@ -142,7 +142,7 @@ ci: ## 40 min | what a change must pass: lint, desk, race-core and the three abo
 # It first checks that this machine has all that the tests need.
 all-tests = lint desk lint-scripts xterm-check test test-more race-core race test-root test-long crash cluster fuzz \
   fuse promises mix entries kills kernels nfs programs pjdfstest model safeguards years bench-scale \
-  torture-kernel failover refill systemd mixed recipes compose container databases buckets \
+  torture-kernel hiccups failover refill systemd mixed recipes compose container databases buckets \
   gateway gateway-tools gateway-soak webdav doors doors-limits browser release-check \
   inotify-kernel csi-sanity kubernetes
 test-all.needs = $(call needs-of,$(all-tests) torture)
@@ -362,6 +362,16 @@ torture-kernel: LENGTHS = short
 torture-kernel: $(PROGRAM) ## minutes | a part of it on Linux 6.1
 	$(GO) test -c -o bin/ ./test/torture
 	test/kernels/boot.sh 6.1 'HONEYANT_BIN=$(abspath $(PROGRAM)) test/kernels/torture.sh $(TORTURE)'
+
+# doc/internals/testing.md explains DURATION, SEED, FAULTS, VICTIMS, LASTS and PROGRAM.
+# TREE=DIR moves a copy of that tree into a colony instead, and compares every byte.
+hiccups.needs = $(cluster.needs) /dev/net/tun
+hiccups.packages = e2fsprogs iproute2 rsync
+hiccups: DURATION = 10m
+hiccups: $(PROGRAM) ## minutes | cp, mv, tar and rsync lose nothing on cheap machines that pause and stall
+	HONEYANT_BIN=$(abspath $(PROGRAM)) unshare --mount $(TEST) -count=1 -v -timeout 0 -run 'TestHiccups$$' ./test/torture \
+	  -duration=$(DURATION) $(SEED:%=-seed=%) $(FAULTS:%=-faults=%) $(VICTIMS:%=-victims=%) $(LASTS:%=-lasts=%) \
+	  $(if $(TREE),-tree="$$(realpath -m -- '$(TREE)')")
 
 # STOPS=cut,kill-all runs some. It takes PROGRAM too.
 STOPS ?= all

@@ -19,6 +19,7 @@ import (
 	"github.com/honeyant/honeyant/bucket/buckettest"
 	"github.com/honeyant/honeyant/config"
 	"github.com/honeyant/honeyant/internal/testing/testcolony"
+	"github.com/honeyant/honeyant/internal/testing/testcolony/cheap"
 )
 
 const (
@@ -49,6 +50,8 @@ type colony struct {
 	timeline []string
 	maimed   bool   // it has lost more machines than its files have copies
 	endpoint string // of its bucket
+
+	hardware map[*machine]*cheap.Hardware // if the run has cheap machines
 }
 
 func newColony(t *testing.T, r *run, size int) *colony {
@@ -65,7 +68,12 @@ func newColony(t *testing.T, r *run, size int) *colony {
 			cfg.FarEvery = 5 * time.Second
 		})
 	}
-	c.Colony = testcolony.New(t, o)
+	if r.cheap {
+		o.DiskMiB = 8192 // for many copies of a tree
+		c.Colony, c.hardware = cheap.New(t, o)
+	} else {
+		c.Colony = testcolony.New(t, o)
+	}
 	c.living, c.history.path = c.Machines, filepath.Join(c.work, "history")
 	c.Must(os.Mkdir(c.work, 0o755))
 	c.Must(os.WriteFile(c.history.path, nil, 0o644))

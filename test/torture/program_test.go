@@ -13,6 +13,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"github.com/honeyant/honeyant/internal/testing/testcolony/cheap"
 )
 
 // programEnv makes the test binary a checked program. The test itself never touches a mount, so it
@@ -87,7 +89,8 @@ type program struct {
 	Living               int  // machines
 	Unbroken             bool // all machines still run their first daemon
 	Seed                 uint64
-	Unreadable           []string // files that fsck has called lost
+	Unreadable           []string     // files that fsck has called lost
+	Memory               cheap.Memory // of a cheap machine
 
 	chance  *rand.Rand
 	history *os.File
@@ -103,7 +106,7 @@ func (p *program) main() (err error) {
 	if p.Task == "serve" {
 		stopAtSIGTERM()
 	}
-	all := append(slices.Concat(workloads, databases), steady, ballast)
+	all := append(slices.Concat(workloads, databases), steady, ballast, copies)
 	w := all[slices.IndexFunc(all, func(w workload) bool { return w.name == p.Workload })]
 	p.chance = rand.New(rand.NewPCG(p.Seed, 0))
 	if p.history, err = os.OpenFile(filepath.Join(p.Work, "history"), os.O_WRONLY|os.O_APPEND, 0); err != nil {

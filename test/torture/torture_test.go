@@ -60,6 +60,7 @@ type run struct {
 	grace        time.Duration // is added to each promise about time before it counts as broken
 	thrifty      bool          // programs slow down while the test only waits
 	quiet        bool          // timelines are printed only with a finding
+	cheap        bool          // machines have little memory, half a processor and a slow disk
 }
 
 func TestTorture(t *testing.T) {
