@@ -41,6 +41,8 @@ type Status struct {
 
 	Waiting []WaitingFile `json:"waiting_files,omitempty"`
 
+	Patience *PatienceStatus `json:"patience,omitempty"` // from format level 5 on
+
 	Services []ServiceStatus `json:"services,omitempty"` // with paths from the root of the volume
 }
 

@@ -34,6 +34,8 @@ type Facts struct {
 
 	Encryption string `json:"encryption,omitempty"` // on or off; an older program does not tell
 
+	CallDeadline time.Duration `json:"call_deadline_ns,omitempty"` // as configured there
+
 	Stored int64           `json:"stored_bytes,omitempty"` // in its stores, after compression
 	Cache  advice.CacheUse `json:"cache,omitzero"`         // since the daemon was started, for a month at most
 

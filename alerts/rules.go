@@ -90,6 +90,8 @@ func Judge(s *Snapshot, set *Settings, standing []string) []Finding {
 	v.disks()
 	v.waitingFiles()
 	v.services()
+	v.impatience()
+	v.shortDeadlines()
 	v.chunks()
 	v.copies()
 	v.relays()

@@ -16,6 +16,7 @@ type Snapshot struct {
 	Chunks    Chunks
 	Waiting   []WaitingFile
 	Services  []ServiceProblem
+	Patience  Patience
 	Voters    Voters
 	Weakest   Path
 	Backup    Backup

@@ -26,7 +26,8 @@ type LeaderOptions struct {
 	// never counts as full.
 	Full func() bool
 	// SessionTTL is how long a session may be silent before it is suspect. A suspect session loses
-	// what it holds as soon as another session needs it (rules 17, 18). Default 4 s.
+	// what it holds as soon as another session needs it (rules 17, 18). Default 4 s. The
+	// colony's patience may stretch it.
 	SessionTTL time.Duration
 	// DeadAfter is how long a session may be silent before it is closed, even without a conflict.
 	// Default 10 min.
@@ -430,7 +431,7 @@ func (l *Leader) Sessions() []SessionStatus {
 	var list []SessionStatus
 	for _, s := range t.sessions.list() {
 		silence := t.sessions.silence(s)
-		list = append(list, SessionStatus{ID: s.id, Node: s.node, Name: s.name, Silence: silence, Suspect: silence > l.o.SessionTTL})
+		list = append(list, SessionStatus{ID: s.id, Node: s.node, Name: s.name, Silence: silence, Suspect: silence > t.patience.sessionTTL()})
 	}
 	return list
 }

@@ -32,6 +32,7 @@ type leadership struct {
 	logs          openLogs
 	surveys       surveys
 	ttls          *leaseTTLs
+	patience      *leaderPatience
 	policyChanges atomic.Uint32 // applied batches for which changesPolicies holds
 	owners        atomic.Uint64 // the applied record.CounterOwners
 	verifier      *rounds.Verifier
@@ -122,6 +123,7 @@ func newLeadership(ctx context.Context, l *Leader, epoch uint64) (*leadership, e
 	t.incarnation.Store(uint32(start.count(record.CounterIncarnation)))
 	t.owners.Store(start.count(record.CounterOwners))
 	t.ttls = loadLeaseTTLs(start, &l.o)
+	t.patience = loadPatience(start, t)
 	t.revoked = loadRevoked(start)
 	t.logs.load(start, l.logsChanged)
 	if start.err != nil {
@@ -139,7 +141,7 @@ func newLeadership(ctx context.Context, l *Leader, epoch uint64) (*leadership, e
 	t.leases = lease.New(epoch, lease.Options{
 		TTL: l.o.LeaseTTL, EarlierTTL: t.ttls.longest(), Max: l.o.MaxLeases, RecallLimit: l.o.RecallLimit, Log: l.o.Log,
 		Node: sessions.nodeOf, Ended: func(id honeyant.SessionID) bool { return sessions.get(id) == nil }, Reap: t.wakeReaper,
-		Revocations: t.revoked.Revocations,
+		Revocations: t.revoked.Revocations, Patience: t.patience,
 		Silent: func(id honeyant.SessionID) bool {
 			s := sessions.get(id)
 			return s != nil && sessions.silence(s) > l.o.SessionTTL
@@ -163,7 +165,7 @@ func (t *leadership) newProposal(seq uint64) *proposal {
 // serve runs the leadership until it ends, and returns the cause.
 func (t *leadership) serve() error {
 	var all sync.WaitGroup
-	for _, run := range []func(){t.evaluate, t.awaitApplied, t.watchSessions, t.reap, t.keepLeaseLimit, func() { t.revoked.keep(t) }} {
+	for _, run := range []func(){t.evaluate, t.awaitApplied, t.watchSessions, t.reap, t.keepLeaseLimit, t.patience.keep, func() { t.revoked.keep(t) }} {
 		all.Go(run)
 	}
 	t.leases.Run(t.ctx)

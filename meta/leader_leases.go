@@ -38,8 +38,8 @@ func (l *Leader) RenewSlowly(ctx context.Context, s honeyant.SessionID, epoch ui
 	if err != nil {
 		return Renewal{}, err
 	}
-	known := t.sessions.hear(s) != nil
-	if !known {
+	live := t.sessions.hear(s)
+	if live == nil {
 		_, err := t.fenced(ctx, s)
 		return Renewal{}, err
 	}
@@ -48,11 +48,15 @@ func (l *Leader) RenewSlowly(ctx context.Context, s honeyant.SessionID, epoch ui
 			return Renewal{}, err
 		}
 	}
+	if epoch == 0 { // a new process resumes the session
+		live.restart.Store(live.gap.Load())
+	}
 	ttl := t.ttls.grant(takes)
 	term, claimed := t.leases.RenewFor(s, epoch, want, ttl)
 	if claimed {
 		t.wakeReaper()
 	}
+	t.patience.renewed(ctx, live, want)
 	// The reply promises that the whole cluster still counts the session as alive, so verify that
 	// this node leads.
 	if err := t.verifier.VerifyAmong(ctx, l.o.RenewPatience, t.leases.Renewing()); err != nil {

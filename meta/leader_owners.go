@@ -53,6 +53,6 @@ func (t *leadership) recallTree(ctx context.Context, own honeyant.SessionID, v h
 // session, it counts from the end of its last one, so that it keeps its trees through a restart.
 func (t *leadership) silent(node honeyant.NodeID) bool {
 	return !t.stalled() && !slices.ContainsFunc(t.sessions.list(), func(s *session) bool {
-		return s.node == node && (t.sessions.silence(s) <= t.l.o.SessionTTL || t.sessions.unreached(s))
-	}) && t.sessions.sinceLeft(node) > t.l.o.SessionTTL
+		return s.node == node && (t.sessions.silence(s) <= t.patience.sessionTTL() || t.sessions.unreached(s))
+	}) && t.sessions.sinceLeft(node) > t.patience.sessionTTL()
 }

@@ -29,13 +29,25 @@ type revokedList struct {
 func loadRevoked(tx *Tx) *revokedList {
 	r := &revokedList{wake: make(chan struct{}, 1)}
 	value, _ := tx.get(record.NameKey(record.TabSetting, settingRevoked))
-	for word := range strings.FieldsSeq(string(value)) {
-		if id, err := strconv.ParseUint(word, 10, 64); err == nil {
-			r.stored = append(r.stored, honeyant.SessionID(id))
-		}
-	}
+	r.stored = parseSessions(value)
 	r.Revocations = lease.NewRevocations(r.stored, func() { wait.Wake(r.wake) })
 	return r
+}
+
+func parseSessions(value []byte) (list []honeyant.SessionID) {
+	for word := range strings.FieldsSeq(string(value)) {
+		if id, err := strconv.ParseUint(word, 10, 64); err == nil {
+			list = append(list, honeyant.SessionID(id))
+		}
+	}
+	return list
+}
+
+func formatSessions(list []honeyant.SessionID) (value []byte) {
+	for _, id := range list {
+		value = append(strconv.AppendUint(value, uint64(id), 10), ' ')
+	}
+	return value
 }
 
 // keep commits the list whenever it changes, until the leadership ends. Below level 4 it waits for
@@ -51,10 +63,7 @@ func (r *revokedList) keep(t *leadership) {
 		}
 		list, kept := r.List(), t.l.state.Level() >= feature.LeaseReads
 		if kept && !slices.Equal(list, r.stored) {
-			put := &PutSetting{Name: settingRevoked}
-			for _, id := range list {
-				put.Value = append(strconv.AppendUint(put.Value, uint64(id), 10), ' ')
-			}
+			put := &PutSetting{Name: settingRevoked, Value: formatSessions(list)}
 			if _, err := t.do(t.ctx, &Call{Op: put}); err == nil {
 				r.stored = list
 			}

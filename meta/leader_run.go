@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/patience"
 	"github.com/honeyant/honeyant/kv"
 	"github.com/honeyant/honeyant/meta/lease"
 	"github.com/honeyant/honeyant/meta/record"
@@ -189,7 +190,7 @@ func (t *leadership) env(call *Call, s *session) Env {
 // locks. It reports whether it did.
 func (t *leadership) endSuspect(id honeyant.SessionID) bool {
 	s := t.sessions.get(id)
-	if s != nil && !s.closing && (t.sessions.silence(s) <= t.l.o.SessionTTL || t.stalled() || t.sessions.unreached(s)) {
+	if s != nil && !s.closing && (t.sessions.silence(s) <= t.patience.sessionTTL() || t.stalled() || t.sessions.unreached(s)) {
 		return false
 	}
 	end := &Call{Op: &CloseSession{Session: id}}
@@ -250,7 +251,7 @@ func (t *leadership) join(call *Call, ev *evaluated, b *lease.Barrier) {
 	t.learn(call.Op, ev.reply, f)
 }
 
-// learn updates the leadership's sessions and incarnation after an operation that changes them.
+// learn updates the leadership's sessions, incarnation and patience after a change of them.
 func (t *leadership) learn(op Op, reply Reply, f *proposal) {
 	switch op := op.(type) {
 	case *OpenSession:
@@ -274,6 +275,11 @@ func (t *leadership) learn(op Op, reply Reply, f *proposal) {
 					t.close(s.id, f)
 				}
 			}
+		}
+	case *PutSetting:
+		if op.Name == patience.SettingName && reply != nil {
+			setting := patience.Parse(op.Value)
+			f.effects = append(f.effects, func() { t.patience.apply(setting) })
 		}
 	case *Bootstrap:
 		t.incarnation.Store(1)

@@ -30,7 +30,9 @@ type session struct {
 	fresh atomic.Bool  // opened in this epoch, and not heard from since
 	gap   atomic.Pointer[gap]
 
-	changes atomic.Uint32 // sent since TakeWriters
+	changes atomic.Uint32       // sent since TakeWriters
+	restart atomic.Pointer[gap] // the last gap in which its daemon restarted
+	absent  atomic.Bool         // it has no leases that a new leader should wait for
 
 	// Used only by the evaluation goroutine:
 	closing  bool // its close is evaluated, but perhaps not applied yet

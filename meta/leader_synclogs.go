@@ -226,7 +226,7 @@ func (l *Leader) SyncLogs() ([]SyncLog, error) {
 	for i := range all {
 		if open := t.logs.of[all[i].File]; open != nil && open.id == all[i].ID && all[i].Open() {
 			s := t.sessions.get(open.id.Session())
-			all[i].Due = open.wanted || open.abandoned || s == nil || t.sessions.silence(s) > l.o.SessionTTL
+			all[i].Due = open.wanted || open.abandoned || s == nil || t.sessions.silence(s) > t.patience.sessionTTL()
 			all[i].Writer = t.sessions.nodeOf(open.id.Session())
 		}
 	}

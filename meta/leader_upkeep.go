@@ -31,6 +31,7 @@ func (t *leadership) watchSessions() {
 				t.sessions.resetTimeouts()
 			}
 			t.ticked.Store(int64(time.Since(t.sessions.born)))
+			wait.Wake(t.patience.wake)
 			for _, s := range t.sessions.list() {
 				if t.sessions.dead(s, t.l.o.DeadAfter) {
 					t.l.o.Log.Warn("session closed after long silence", "session", s.id, "node", s.node, "name", s.name, "silence", t.sessions.silence(s))

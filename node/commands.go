@@ -60,6 +60,7 @@ func (n *Node) facts() alerts.Facts {
 		f.Stored += u.Used
 	}
 	f.OpenFiles, f.Chunks = n.mounts.OpenFiles(), n.stores.mostChunks()
+	f.CallDeadline = n.cfg.CallDeadline
 	f.Cache = n.cached.total().Monthly(time.Since(n.began))
 	return f
 }

@@ -30,6 +30,7 @@ func (f forMounts) Meta() meta.Doer    { return f.n.doer }
 func (f forMounts) SessionOptions(name string) remote.Options {
 	o := f.n.sessionOptions(name)
 	o.OnSilent = f.n.chunks.Suspect // a read must not wait for a dead leader twice (promise 4)
+	o.OnComeback = f.n.commands.NoteComeback
 	return o
 }
 

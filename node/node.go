@@ -238,6 +238,7 @@ func Open(ctx context.Context, path string, o Options) (n *Node, err error) {
 	n.start(n.monitorStores)
 	n.start(n.monitorFault)
 	n.start(n.losses.Run)
+	n.start(n.commands.ReportSilences)
 	n.start(n.verifier.monitorDatabase)
 	n.start(n.verifier.verifyAlways)
 	n.start(n.peers.seek)

@@ -76,8 +76,8 @@ func jobLine(j *admin.Job, width int) string {
 	return line
 }
 
-// patience is how long a command goes on asking while the colony has no leader.
-const patience = time.Minute
+// leaderlessWait is how long a command goes on asking while the colony has no leader.
+const leaderlessWait = time.Minute
 
 // follow asks again and again how something goes until ask says that it is done, and shows what it
 // says.
@@ -86,7 +86,7 @@ func follow(ctx context.Context, o *options, ask func() (line string, done bool,
 	heard := time.Now()
 	for pause := 20 * time.Millisecond; ; pause = wait.Next(pause, 0, 200*time.Millisecond) {
 		line, done, err := ask()
-		if errors.Is(err, honeyant.Unavailable) && time.Since(heard) < patience {
+		if errors.Is(err, honeyant.Unavailable) && time.Since(heard) < leaderlessWait {
 			err, line = nil, "the colony has no leader now; waiting for the next one"
 		} else {
 			heard = time.Now()

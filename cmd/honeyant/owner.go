@@ -31,7 +31,7 @@ func ownerTake(o *options) *cobra.Command {
 	var force bool
 	c := &cobra.Command{
 		Use: "take DIR", Short: "Make this machine the owner of a directory", Args: cobra.ExactArgs(1),
-		Long: "Succeeds if the directory has no owner, or its owner has been silent for 4 s. Otherwise it names " +
+		Long: "Succeeds if the directory has no owner, or its owner has been silent for 4 s, or for the colony's patience. Otherwise it names " +
 			"the owner and exits with code 2. The machine stays the owner through restarts.",
 		Example: "  honeyant owner take /srv/colony/db --holder postgres\n  honeyant owner take /srv/colony/db --force",
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -21,7 +21,7 @@ import (
 // exceptions.
 var colonyWide = []string{
 	"alerts", "backup ls", "backup now", "backup verify", "fsck", "losses", "node drain", "node label", "node ls", "node remove", "node show", "owner ls", "owner rm",
-	"policy", "price set", "quota", "restore", "scrub", "service", "snapshot", "status", "store", "token", "trash", "upgrade", "volume", "why", "worker",
+	"patience", "policy", "price set", "quota", "restore", "scrub", "service", "snapshot", "status", "store", "token", "trash", "upgrade", "volume", "why", "worker",
 }
 
 // pathOf returns a command's words after the program's name.

@@ -65,7 +65,7 @@ func newRun(o *options) *cobra.Command {
 	c.Flags().StringVar(&f.down, "down", "", "shell command to run after it has ended or was killed")
 	c.Flags().StringVar(&f.stopSignal, "stop-signal", "TERM", "signal for a hand-over, and for processes that the command leaves behind")
 	command.DurationVar(c.Flags(), &f.stopTimeout, "stop-timeout", failover.DefaultStopTimeout, "time that a process gets to stop before it is killed")
-	c.Flags().DurationVar(&f.timeout, "timeout", failover.DefaultTimeout, "silence after which another machine takes over; the same on all machines")
+	c.Flags().DurationVar(&f.timeout, "timeout", failover.DefaultTimeout, "silence after which another machine takes over; the same on all machines; honeyant patience may raise it")
 	return c
 }
 

@@ -155,6 +155,7 @@ func showColony(w io.Writer, s *admin.Status) {
 	if s.Drill != nil {
 		line(w, "drill", "%s", drillText(s.Drill))
 	}
+	showSilence(w, s.Patience)
 	if n := &s.Snapshots; n.Count > 0 {
 		line(w, "kept", "%d snapshots of %s, the newest %s old (honeyant snapshot ls)", n.Count, countText(n.Inodes), human.Duration(time.Since(n.Newest)))
 	}

@@ -57,7 +57,7 @@ func newExclusives(old []honeyant.SessionID) exclusives {
 
 // recallExclusive recalls an exclusive lease, and reports whether it still exists. wanted means
 // that a call from outside the holding session waits for it. If the holder's term has ended, the
-// lease ends at once.
+// lease ends at once, unless the table spares it.
 func (t *Table) recallExclusive(x *exclusive, wanted bool) (lasts bool) {
 	s := t.sessions[x.id]
 	if s != nil && t.lapsed(s) {
@@ -67,7 +67,7 @@ func (t *Table) recallExclusive(x *exclusive, wanted bool) (lasts bool) {
 	if !t.owns(x) {
 		return false
 	}
-	if s == nil {
+	if s == nil && !(wanted && t.reprieves.spares(x)) {
 		t.endExclusive(x, wanted)
 		return false
 	}
@@ -79,7 +79,9 @@ func (t *Table) recallExclusive(x *exclusive, wanted bool) (lasts bool) {
 	if !x.recalled {
 		x.recalled = true
 		t.x.recalled++
-		x.seq = s.push(recallItem{file: x.file, exclusive: true})
+		if s != nil { // or else in its next term
+			x.seq = s.push(recallItem{file: x.file, exclusive: true})
+		}
 	}
 	return true
 }

@@ -23,6 +23,7 @@ type session struct {
 	// dismissed is set if the session ignored a recall for too long. Its term is not renewed.
 	dismissed bool
 	patches   bool // its last poll had Ack.Tells
+	renewed   time.Time
 }
 
 // Renew records that a session is alive, and returns its lease term. epoch is the newest epoch that
@@ -60,8 +61,10 @@ func (t *Table) RenewFor(id honeyant.SessionID, epoch uint64, want bool, ttl tim
 		t.terms++ // starts at epoch<<24, so terms do not repeat across epochs
 		s = &session{id: id, term: t.terms, files: map[OpenFile]uint64{}, ended: make(chan struct{})}
 		t.sessions[id] = s
+		t.reprieves.recallSpared(s)
 		t.wakeExpiry()
 	}
+	s.renewed = time.Now()
 	if until := time.Now().Add(life(ttl)); until.After(s.until) {
 		s.until = until
 	}
@@ -99,6 +102,9 @@ func (t *Table) drop(s *session) {
 		t.release(item.waiting)
 	}
 	s.notify(false)
+	if !s.dismissed && !t.x.closed[s.id] {
+		t.reprieves.silent[s.id] = s.renewed
+	}
 	t.suspect(s.id)
 	close(s.ended)
 }
@@ -144,6 +150,8 @@ func (t *Table) expire() (again time.Duration) {
 	if t.grace {
 		if left := life(max(t.o.TTL, t.o.EarlierTTL)) - time.Since(t.born); left > 0 {
 			next(left)
+		} else if t.reprieves.prolongsGrace() {
+			next(patiencePoll)
 		} else {
 			t.endGrace()
 		}
@@ -157,6 +165,9 @@ func (t *Table) expire() (again time.Duration) {
 		} else {
 			t.drop(s)
 		}
+	}
+	if t.reprieves.revokeOverdue() {
+		next(patiencePoll)
 	}
 	return again
 }
@@ -189,6 +200,7 @@ func (t *Table) EndSession(id honeyant.SessionID) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.x.closed[id] = true
+	delete(t.reprieves.silent, id)
 	t.claimed(id)
 	t.revived(id)
 	if t.sessions[id] == nil {
@@ -196,8 +208,8 @@ func (t *Table) EndSession(id honeyant.SessionID) {
 	}
 }
 
-// suspect handles a session's exclusive leases when its term ends. Recalled ones are revoked. The
-// others stay until another session wants them or the session is closed.
+// suspect handles a session's exclusive leases when its term ends. Recalled ones are revoked,
+// unless they are spared. The others stay until another session wants them or this one is closed.
 func (t *Table) suspect(id honeyant.SessionID) {
 	if len(t.x.sessions[id]) > 0 && t.x.lapsed[id] == nil && !t.x.closed[id] {
 		t.x.lapsed[id] = make(chan struct{})
@@ -208,7 +220,7 @@ func (t *Table) suspect(id honeyant.SessionID) {
 		case !t.owns(x):
 		case t.x.closed[id]:
 			t.endExclusive(x, false)
-		case x.recalled:
+		case x.recalled && !t.reprieves.spares(x):
 			t.endExclusive(x, true)
 		}
 	}

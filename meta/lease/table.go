@@ -41,6 +41,8 @@ type Table struct {
 	retired  map[honeyant.SessionID]bool // sessions that may not get or renew leases
 	x        exclusives
 	implicit implicitOpens
+
+	reprieves reprieves
 }
 
 // Options configure a Table. The functions are called with the table's lock held.
@@ -58,6 +60,7 @@ type Options struct {
 	Silent      func(honeyant.SessionID) bool            // reports whether it is suspect
 	Reap        func()                                   // an orphan has lost its last lease
 	Revocations *Revocations                             // may be nil
+	Patience    Patience                                 // may be nil
 }
 
 // leasedInode is an inode that has leases or incomplete changes.
@@ -76,6 +79,7 @@ func New(epoch uint64, o Options, old []honeyant.SessionID) *Table {
 		grace: len(old) > 0, unheard: map[honeyant.SessionID]struct{}{}, retired: map[honeyant.SessionID]bool{},
 		implicit: implicitOpens{wanted: map[OpenFile]struct{}{}},
 	}
+	t.reprieves = reprieves{table: t, silent: map[honeyant.SessionID]time.Time{}}
 	for _, id := range old {
 		t.unheard[id] = struct{}{}
 		t.opens.expect(id)

@@ -42,6 +42,9 @@ type Options struct {
 	Level func() wire.Level
 	// OnSilent is called for a node that left a call unanswered. It must not block, and may be nil.
 	OnSilent func(honeyant.NodeID)
+	// OnComeback is called when the leader answers a session that may have been out of touch, with
+	// its Silence until then. It must not block, and may be nil.
+	OnComeback func(s honeyant.SessionID, after time.Duration)
 }
 
 func (o *Options) level() wire.Level {

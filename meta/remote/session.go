@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/patience"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
@@ -191,6 +192,7 @@ func (s *Session) fence() {
 	if s.fenced.Swap(true) || closing {
 		return
 	}
+	s.o.cameBack(s)
 	s.o.Log.Error("metadata session is dead", "session", s.id)
 	s.end(honeyant.E("remote.Session", honeyant.Fenced, "", nil))
 	s.leases.end()
@@ -401,6 +403,9 @@ func (s *Session) renew(ttl time.Duration) (again bool) {
 	if s.noteFenced(err) != nil {
 		return false
 	}
+	if term := s.leases.newest(); s.Silence() >= patience.Noticeable || term != 0 && term != r.LeaseTerm {
+		s.o.cameBack(s)
+	}
 	s.policies.Store(r.Policies) // before heard: see Policies
 	s.heard.Store(int64(sent))
 	if f := s.onOwners.Load(); f != nil {
@@ -411,6 +416,13 @@ func (s *Session) renew(ttl time.Duration) (again bool) {
 	s.leaseTTL.Store(int64(r.LeaseTTL))
 	s.epoch.Store(r.Epoch) // never decreases: only a confirmed leader replies
 	return s.leases.renewed(&r, at, s.o.now(), s.exclusives.used())
+}
+
+// cameBack calls Options.OnComeback. A silence before this process's first renewal was a restart.
+func (o *Options) cameBack(s *Session) {
+	if o.OnComeback != nil && s.heard.Load() != 0 {
+		o.OnComeback(s.id, s.Silence())
+	}
 }
 
 // reportReleases tells the leader which files were closed.

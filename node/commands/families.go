@@ -6,6 +6,7 @@ import (
 	"context"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/patience"
 )
 
 // families holds one value of each family of commands, and of the helpers that they share. Each
@@ -30,6 +31,8 @@ type families struct {
 	leaderTrash     *leaderTrash
 	leaderUpgrade   *leaderUpgrade
 	leaderServices  *leaderServices
+	pauses          patience.Pauses
+	leaderSilences  *leaderSilences
 	health          *health
 	leaderStatus    *leaderStatus
 	data            *dataCommands
@@ -48,6 +51,8 @@ type families struct {
 	snapshots *snapshotCommands
 	trash     *trashCommands
 	upgrade   *upgradeCommands
+	patience  *patienceCommands
+	silences  *silenceReporter
 	outage    *outageReport
 	status    *statusCommands
 	why       *whyCommands
@@ -83,7 +88,8 @@ func (f *families) wireLeader(n *Node) {
 	f.leaderSnapshots = &leaderSnapshots{leading: n.Leading}
 	f.leaderTrash = &leaderTrash{direct: direct, state: n.State, tracker: n.Tracker, listing: n.TrashListing}
 	f.leaderUpgrade = &leaderUpgrade{tracker: n.Tracker}
-	f.leaderServices = &leaderServices{direct: direct, epoch: n.Leader.Epoch, roster: f.roster}
+	f.leaderServices = &leaderServices{direct: direct, state: n.State, epoch: n.Leader.Epoch, roster: f.roster}
+	f.leaderSilences = &leaderSilences{self: self, direct: direct, known: n.Agent.Map, missed: n.Leader.Missed, paused: f.pauses.Explain}
 	f.health = &health{dir: n.Dir, log: n.Log, outAfter: n.Config.OutAfter, direct: direct, tracker: n.Tracker,
 		leading: n.Leading, fitness: n.Fitness, locked: n.Agent.Locked, voters: f.voters, trees: f.trees, bucketReport: f.bucketReport,
 		facts: f.facts, backups: f.backups, leaderTrash: f.leaderTrash, services: f.leaderServices,
@@ -116,6 +122,9 @@ func (f *families) wireLocal(n *Node) {
 	f.trash = &trashCommands{ask: f.relay.ask, level: n.Level, paths: f.paths, access: f.access}
 	f.upgrade = &upgradeCommands{meta: n.Meta, ask: f.relay.ask, known: n.Agent.Map, level: n.Level,
 		leaderNow: n.LeaderNow, roster: f.roster}
+	f.patience = &patienceCommands{meta: n.Meta, known: n.Agent.Map, level: n.Level, facts: f.facts}
+	f.silences = &silenceReporter{self: self, log: n.Log, ask: f.relay.ask, level: n.Level, pauses: &f.pauses,
+		queue: make(chan comeback, maxComebacks)}
 	f.outage = &outageReport{self: self, cluster: n.Identity.Cluster(), known: n.Agent.Map, heard: n.Agent.Heard,
 		examine: n.Examine, locked: n.Agent.Locked, roster: f.roster}
 	f.status = &statusCommands{self: self, began: n.Began, mounts: n.Mounts, ask: f.relay.ask, exports: n.Exports,

@@ -39,6 +39,7 @@ type picture struct {
 	drill   *admin.DrillStatus
 
 	services      []admin.ServiceStatus
+	patience      *admin.PatienceStatus
 	paths         []admin.PathStatus
 	besidesRelays int // machines that may fail, if the relays allow fewer
 }
@@ -139,6 +140,9 @@ func (h *health) look(ctx context.Context, fresh bool) (*picture, error) {
 	}
 	p.now = s
 	h.services.addTo(p)
+	if err := p.addPatience(ctx, applied{h.trees.state}); err != nil {
+		return nil, err
+	}
 	if err := h.farReport.addTo(ctx, p); err != nil {
 		return nil, err
 	}

@@ -16,8 +16,8 @@ import (
 )
 
 const (
-	// patience is the shortest wait for a lease that `status` reports.
-	patience = time.Second
+	// longWait is the shortest wait for a lease that `status` reports.
+	longWait = time.Second
 	// maxWaits is how many of them `status` lists.
 	maxWaits = 3
 	// maxPages is how much of a directory is searched for the name of one.
@@ -69,7 +69,7 @@ func (in *inspector) leaseWaits(ctx context.Context) (list []admin.LeaseWait) {
 	wanted := in.leases.Wanted()
 	slices.SortFunc(wanted, func(a, b meta.Wanted) int { return cmp.Compare(b.Waited, a.Waited) })
 	for _, w := range wanted {
-		if w.Waited < patience || len(list) == maxWaits {
+		if w.Waited < longWait || len(list) == maxWaits {
 			break
 		}
 		list = append(list, admin.LeaseWait{LeaseHolder: name(w.Holder), Ino: uint64(w.File.Ino), Path: in.wantedPath(ctx, w)})

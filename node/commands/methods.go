@@ -42,6 +42,7 @@ func (f *families) leaderMethods() admin.Methods {
 		"backup.make":   admin.Typed(f.backups.makeBackup),
 		"backup.ls":     admin.Typed(f.backups.listBackups),
 		"upgrade.state": admin.Typed(f.leaderUpgrade.upgradeState),
+		"silence.note":  admin.Typed(f.leaderSilences.note),
 		"alerts.ls":     admin.Typed(f.alerts.listAlerts),
 		"alerts.set":    admin.Typed(f.alerts.changeAlerts),
 		"alerts.test":   admin.Typed(f.alerts.testAlerts),
@@ -97,6 +98,9 @@ func (f *families) localMethods() admin.Methods {
 		"file.sum":   admin.Typed(f.files.sumFile),
 		"file.why":   admin.Typed(f.why.whyFile),
 		"upgrade":    admin.Typed(f.upgrade.upgrade),
+
+		"patience.get": admin.Typed(f.patience.get),
+		"patience.set": admin.Typed(f.patience.set),
 
 		"losses.ls":  admin.Typed(f.losses.list),
 		"losses.ack": admin.Typed(f.losses.acknowledge),

@@ -38,6 +38,7 @@ type HandOverRequest struct {
 // leaderServices keeps the board of `honeyant run`.
 type leaderServices struct {
 	direct meta.Doer
+	state  State
 	epoch  func() (uint64, bool) // of the leadership
 	roster *roster
 
@@ -90,12 +91,17 @@ func (ls *leaderServices) attend(ctx context.Context, r failover.Report) (failov
 	if err != nil {
 		return failover.Order{}, err
 	}
+	patience, err := loadPatience(ctx, applied{ls.state}) // at least as new as the owner
+	if err != nil {
+		return failover.Order{}, err
+	}
+	r.Timeout = max(r.Timeout, patience.ServiceWait())
 	var owner failover.Owner
 	if o := found.Owner; o.Node != 0 && o.Dir == r.Dir {
 		owner = failover.Owner{Node: o.Node, Holder: o.Holder, Epoch: o.Epoch}
 	}
 	verb, owner := board.Report(r, owner, asked)
-	return failover.Order{Verb: verb, Epoch: owner.Epoch, Owner: ls.name(owner.Node), Board: board.Epoch}, nil
+	return failover.Order{Verb: verb, Epoch: owner.Epoch, Owner: ls.name(owner.Node), Board: board.Epoch, Timeout: patience.ServiceGrant()}, nil
 }
 
 // filled is current for people, who must not hear from a new leader that nothing runs.

@@ -105,6 +105,7 @@ func (ls *leaderStatus) colonyStatus(ctx context.Context, _ admin.None) (admin.S
 	if s.OffSite, err = ls.health.offSite(ctx, p); err != nil {
 		return admin.Status{}, err
 	}
+	s.Patience = p.patience
 	s.Paths, s.BesidesRelays = p.paths, p.besidesRelays
 	s.Backup, s.Drill = ls.backups.newestBackup(), p.drill
 	if keeper, ok := ls.leading.Snapshots(); ok {

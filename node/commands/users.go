@@ -95,7 +95,8 @@ func (uc *userCommands) userStatus(ctx context.Context, who acl.Caller) (admin.S
 		return err != nil || !reachesMount(who, root) || uc.access.pass(context.WithValue(ctx, callerKey{}, &who), rel, acl.Read|acl.Search) != nil
 	})
 	s := admin.Status{ // a new part stays hidden until it is listed here
-		Health: all.Health, Headline: all.Headline, Findings: slices.Clone(all.Findings), Summary: slices.Clone(all.Summary),
+		Patience: all.Patience,
+		Health:   all.Health, Headline: all.Headline, Findings: slices.Clone(all.Findings), Summary: slices.Clone(all.Summary),
 		Cluster: all.Cluster, Self: all.Self, Leader: all.Leader, CanLose: all.CanLose, Doubt: slices.Clone(all.Doubt),
 		Nodes: slices.Clone(all.Nodes), Chunks: all.Chunks, Backup: all.Backup, Snapshots: all.Snapshots, Bytes: all.Bytes, Heal: all.Heal,
 		Balance: all.Balance, Mounts: all.Mounts, Memory: all.Memory, UptimeSec: all.UptimeSec,

@@ -71,6 +71,9 @@ type Order struct {
 	Owner string `json:"owner,omitempty"` // its name, for messages
 	// Board is the Epoch of the board. It is 0 if the leader is too old to take an End.
 	Board uint64 `json:"board,omitempty"`
+	// Timeout follows from the colony's patience. For this report it replaces a shorter one of the
+	// runner. This board and all later ones wait at least that long.
+	Timeout time.Duration `json:"timeout_nanoseconds,omitempty"`
 }
 
 // Board knows the runners of one leadership. The zero value is ready. Safe for concurrent use.

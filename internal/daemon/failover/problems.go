@@ -77,6 +77,8 @@ func (t *tenure) whyKilled(out killer.Outcome) string {
 		return fmt.Sprintf("some of its processes did not stop within %s (--stop-timeout)", t.StopTimeout)
 	case out.Killed && t.lost:
 		return "the machine has lost the directory"
+	case out.Killed && t.granted > t.Timeout:
+		return fmt.Sprintf("the colony has not confirmed the ownership for %s (honeyant patience)", t.granted-margin)
 	case out.Killed:
 		return fmt.Sprintf("the colony has not confirmed the ownership for %s (--timeout)", t.Timeout-margin)
 	case out.Code == killer.KilledCode && t.StopSignal != syscall.SIGKILL:

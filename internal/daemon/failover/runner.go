@@ -103,10 +103,12 @@ type answer struct {
 }
 
 func (r *Runner) report(ctx context.Context, running bool) (a answer) {
-	a.until = time.Now().Add(r.Timeout - margin)
+	sent := time.Now()
 	ctx, cancel := context.WithTimeout(ctx, r.Timeout/2)
 	defer cancel()
 	a.Order, a.err = r.Colony.Report(ctx, running)
+	a.Timeout = max(a.Timeout, r.Timeout)
+	a.until = sent.Add(a.Timeout - margin)
 	return a
 }
 
@@ -152,7 +154,7 @@ func (r *Runner) awaitTenure(ctx context.Context, epoch *uint64) (*tenure, error
 		switch {
 		case err != nil:
 		case *epoch != 0 && a.owns(*epoch):
-			return &tenure{Runner: r, epoch: *epoch, until: a.until}, nil
+			return &tenure{Runner: r, epoch: *epoch, until: a.until, granted: a.Timeout}, nil
 		case a.Verb == Wait && a.Owner != "":
 			r.say("standing by; the owner is %s", a.Owner)
 		case a.Verb != Wait:
@@ -198,7 +200,7 @@ func (r *Runner) release(ctx context.Context, epoch uint64) {
 	ctx, cancel := context.WithTimeout(ctx, releaseDeadline)
 	defer cancel()
 	if err := r.Colony.Release(ctx, epoch); err != nil {
-		r.say("cannot release the directory, so the next machine waits %s: %s", r.Timeout, honeyant.Plain(err))
+		r.say("cannot release the directory, so the next machine waits at least %s: %s", r.Timeout, honeyant.Plain(err))
 		return
 	}
 	r.report(ctx, false) // if no other runner does, the board would go on naming this owner
@@ -209,6 +211,7 @@ type tenure struct {
 	*Runner
 	epoch   uint64
 	until   time.Time
+	granted time.Duration // the timeout of the last order
 	running atomic.Bool
 
 	stopping bool // a signal has asked for it
@@ -286,6 +289,7 @@ func (t *tenure) follow(ctx context.Context, p Process) killer.Outcome {
 				t.lost = true
 				p.Kill()
 			default:
+				t.granted = a.Timeout
 				p.Extend(time.Until(a.until))
 				if a.Verb == Leave && !t.leaving {
 					t.say("stopping the command for a hand-over")

@@ -66,4 +66,6 @@ const (
 )
 
 // Level 5, open.
-const ()
+const (
+	Patience = 5 // a setting makes the colony wait longer for a silent machine
+)
