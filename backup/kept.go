@@ -200,7 +200,10 @@ func (l *List) save(ctx context.Context, d meta.Doer, level wire.Level) error {
 			return honeyant.E(op, honeyant.Other, setting, err)
 		}
 	}
-	raw := wire.Marshal(l.fields)
+	raw, err := wire.Encode(l.fields)
+	if err != nil {
+		return honeyant.E(op, honeyant.Other, setting, err)
+	}
 	if len(raw) > meta.MaxSetting {
 		return honeyant.E(op, honeyant.TooLarge, setting, fmt.Errorf("the list of %d backups is too long with %d bytes; %s", len(l.entries()), len(raw), advice))
 	}

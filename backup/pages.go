@@ -56,7 +56,11 @@ func (l *List) spill(ctx context.Context, d meta.Doer) error {
 			continue
 		}
 		for i, refs := range slices.Collect(slices.Chunk(k.Refs, pageRefs)) {
-			if _, err := meta.Do(ctx, d, &meta.PutSetting{Name: pageName(k.Number, i), Value: wire.Marshal(pageFields(&refs))}); err != nil {
+			page, err := wire.Encode(pageFields(&refs))
+			if err != nil {
+				return err
+			}
+			if _, err := meta.Do(ctx, d, &meta.PutSetting{Name: pageName(k.Number, i), Value: page}); err != nil {
 				return err
 			}
 		}

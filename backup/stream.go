@@ -21,7 +21,7 @@ const (
 	partSize = honeyant.ChunkSize
 	// window bounds the memory of both sides.
 	window = 1 << 20
-	// maxPair bounds a key or a value that a reader believes in.
+	// maxPair bounds a key or a value for the writer and the reader.
 	maxPair = 16 << 20
 )
 
@@ -50,6 +50,9 @@ func newPacker(most int, emit func([]byte) error) (*packer, error) {
 
 // add takes a pair.
 func (p *packer) add(key, value []byte) error {
+	if len(key) == 0 || max(len(key), len(value)) > maxPair {
+		return honeyant.E("backup.pack", honeyant.Invalid, "", fmt.Errorf("a key of %d bytes with a value of %d could not be restored", len(key), len(value)))
+	}
 	p.head = binary.AppendUvarint(p.head[:0], uint64(len(key)))
 	p.head = append(p.head, key...)
 	p.head = binary.AppendUvarint(p.head, uint64(len(value)))

@@ -190,7 +190,7 @@ func (t *Tracker) admit(ctx context.Context, raw []byte) ([]byte, error) {
 	reply := &joinReply{Certificate: der, Map: list.Map}
 	reply.Map.Leader, reply.Map.Version = t.o.Self, 0 // whatever is published replaces it
 	t.o.Log.Info("node joined", "node", added.Node.ID, "name", m.Name, "address", m.Address)
-	return wire.LevelOf(&list.Map).Marshal(reply.fields), nil
+	return wire.LevelOf(&list.Map).Encode(reply.fields)
 }
 
 // check refuses a member that others could not tell from one that is there, or not show. Who has no

@@ -116,7 +116,11 @@ func (o *JoinOptions) keep(reply *joinReply, ca *x509.Certificate, keyPEM []byte
 func askToJoin(ctx context.Context, conn rpc.Conn, req *joinRequest) (*joinReply, error) {
 	stop := context.AfterFunc(ctx, func() { conn.Close() })
 	defer stop()
-	if err := writeJoin(conn, wire.First.Marshal(req.fields)); err != nil {
+	request, err := wire.First.Encode(req.fields)
+	if err != nil {
+		return nil, err
+	}
+	if err := writeJoin(conn, request); err != nil {
 		return nil, honeyant.E("cluster.Join", honeyant.Unavailable, "", err)
 	}
 	raw, err := readJoin(conn, joinAnswer)

@@ -79,7 +79,9 @@ func (tx *tx) get(key []byte, r fielder) bool {
 func (tx *tx) put(key []byte, r fielder) {
 	var value []byte
 	if r != nil {
-		value = wire.Marshal(r.fields)
+		var err error
+		value, err = wire.Encode(r.fields)
+		tx.err = cmp.Or(tx.err, err)
 	}
 	tx.changes[string(key)] = value
 }

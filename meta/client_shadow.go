@@ -59,6 +59,9 @@ func (s *Shadow) Do(l Local) (Reply, []Touched, error) {
 			return nil, nil, ErrNotHeld
 		}
 	}
+	if err == nil && changes.Len() > 0 && !fitsJournal(l.Op) {
+		err = ErrNotHeld
+	}
 	if err == nil {
 		err = s.pay(tx)
 	}
@@ -66,6 +69,12 @@ func (s *Shadow) Do(l Local) (Reply, []Touched, error) {
 		return nil, nil, err
 	}
 	return reply, s.Apply(changes, tx.inodes, read), nil
+}
+
+// fitsJournal reports whether the leader, and the next daemon, could read op as a JournalRecord.
+func fitsJournal(op Op) bool {
+	size, err := wire.Newest.Size(opFields(op))
+	return err == nil && size <= MaxJournalBytes
 }
 
 // Read evaluates a read, even of an inode that is being returned. It returns nil if that fails.

@@ -57,12 +57,17 @@ func Do[R Reply](ctx context.Context, d Doer, op Request[R]) (R, error) {
 func EncodeOp(op Op) []byte { return EncodeOpAt(wire.First, op) }
 
 // EncodeOpAt encodes op's code and fields in the given format level.
-func EncodeOpAt(l wire.Level, op Op) []byte {
-	return l.Marshal(func(c *wire.Codec) {
+func EncodeOpAt(l wire.Level, op Op) []byte { return l.Marshal(opFields(op)) }
+
+// EncodeCheckedOp is EncodeOpAt, but returns Invalid for what DecodeOp would refuse.
+func EncodeCheckedOp(l wire.Level, op Op) ([]byte, error) { return l.Encode(opFields(op)) }
+
+func opFields(op Op) func(*wire.Codec) {
+	return func(c *wire.Codec) {
 		code := op.Code()
 		wire.Uint(c, &code)
 		op.Fields(c)
-	})
+	}
 }
 
 // DecodeOp decodes the output of EncodeOpAt. It skips unknown fields, and returns Unsupported for

@@ -71,7 +71,7 @@ func journalRecord(c *wire.Codec, r *JournalRecord) {
 	c.Bool(&r.Closed)
 	var raw []byte
 	if !c.Decoding() && r.Op != nil {
-		raw = EncodeOpAt(c.Level(), r.Op)
+		raw = c.Nested(opFields(r.Op))
 	}
 	if c.View(&raw, MaxJournalBytes); !c.Decoding() || c.Err() != nil || len(raw) == 0 {
 		return

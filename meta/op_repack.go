@@ -135,7 +135,7 @@ func (o *Repack) swap(tx *Tx, m *Move, from, to *chunkUse) bool {
 	e.Chunk, e.ChunkOffset = o.Chunk.ID, m.To
 	listExtent(tx, o.Volume, m.Data, &record.PlacedExtent{Offset: m.Offset, Extent: e})
 	// Bypass put: the bytes are the same, so snapshots need no copy of the old extent.
-	tx.change(kv.Change{Key: k, Value: tx.Level.Marshal(e.Fields)})
+	tx.change(kv.Change{Key: k, Value: tx.encode(e.Fields)})
 	return true
 }
 

@@ -62,7 +62,7 @@ func (o *Retag) eval(tx *Tx) (Reply, error) {
 	}
 	reply := &RetagReply{Changed: w.changed}
 	if len(w.stack) > 0 {
-		reply.Next = wire.Marshal(w.fields)
+		reply.Next = tx.encode(w.fields)
 		if len(reply.Next) > maxRetagCursor {
 			return nil, honeyant.E(op, honeyant.Loop, record.InoString(o.Ino), fmt.Errorf("directories nested too deep"))
 		}

@@ -270,7 +270,7 @@ func (r *TakeReply) Fields(c *wire.Codec) {
 func (r *TakeReply) nested(c *wire.Codec) {
 	var b []byte
 	if !c.Decoding() {
-		b = c.Level().Marshal(r.Fields)
+		b = c.Nested(r.Fields)
 	}
 	if c.View(&b, 2*maxTakeBytes); c.Decoding() && c.Err() == nil {
 		if err := wire.Receive(b, r.Fields); err != nil {

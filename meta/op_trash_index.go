@@ -65,7 +65,7 @@ func (x trashIndex) change(ch kv.Change) {
 func (x trashIndex) put(key, value []byte) { x.change(kv.Change{Key: key, Value: value}) }
 
 func (x trashIndex) store(key []byte, fields func(*wire.Codec)) {
-	x.put(key, x.tx.Level.Marshal(fields))
+	x.put(key, x.tx.encode(fields))
 }
 
 func (x trashIndex) del(key []byte) { x.change(kv.Change{Key: key, Delete: true}) }

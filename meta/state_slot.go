@@ -27,7 +27,9 @@ func newSlotRecord(l wire.Level, call *Call, reply Reply, err error) (*slotRecor
 		rec.Failed, rec.Kind, rec.Text = true, honeyant.KindOf(err), text[:min(len(text), 200)]
 		return rec, nil
 	}
-	rec.Reply = l.Marshal(reply.Fields)
+	if rec.Reply, err = l.Encode(reply.Fields); err != nil {
+		return nil, err
+	}
 	if len(rec.Reply) > MaxStoredReply {
 		return nil, honeyant.E("meta.Do", honeyant.Internal, call.Op.Code().String(), fmt.Errorf("reply of %d bytes is too large to keep", len(rec.Reply)))
 	}

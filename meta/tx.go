@@ -250,7 +250,14 @@ func (t *Tx) put(key, value []byte) {
 }
 
 // store encodes a record under key.
-func (t *Tx) store(key []byte, fields func(*wire.Codec)) { t.put(key, t.Level.Marshal(fields)) }
+func (t *Tx) store(key []byte, fields func(*wire.Codec)) { t.put(key, t.encode(fields)) }
+
+// encode returns a record as it is stored. One that could not be read again fails the operation.
+func (t *Tx) encode(fields func(*wire.Codec)) []byte {
+	value, err := t.Level.Encode(fields)
+	t.fail(err)
+	return value
+}
 
 // del removes key. It retains the slice.
 func (t *Tx) del(key []byte) {

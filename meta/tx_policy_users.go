@@ -113,7 +113,7 @@ func (x policyTable) retagExtents(i *Inode, from uint64, limit int) (next uint64
 			change.tag(p.Tags, 1)
 			change.retag(&r)
 			// Only the tags change, so snapshots need not save this record.
-			x.tx.change(kv.Change{Key: record.ExtentKey(x.v, i.Data, p.Offset), Value: x.tx.Level.Marshal(p.Fields)})
+			x.tx.change(kv.Change{Key: record.ExtentKey(x.v, i.Data, p.Offset), Value: x.tx.encode(p.Fields)})
 		} else if slices.Equal(was, r.Policies()) {
 			continue
 		}

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/honeyant/honeyant/rpc/wire"
 )
 
 // Compressing pays only where it makes the copy faster.
@@ -135,7 +137,7 @@ func TestParseLocation(t *testing.T) {
 // A peer that sends names that lead elsewhere, or asks for paths that do, is refused.
 func TestNamesDoNotLeadElsewhere(t *testing.T) {
 	for _, name := range []string{"..", ".", "a/b", "/etc/passwd", "a\x00b"} {
-		b := encode(&message{Entries: []Entry{{Name: name, Kind: File}}})
+		b := wire.Marshal((&message{Entries: []Entry{{Name: name, Kind: File}}}).fields)
 		if _, err := decode(b); err == nil {
 			t.Errorf("the name %q was taken", name)
 		}
@@ -169,13 +171,13 @@ func TestListOfPartsIsAsWrittenDown(t *testing.T) {
 }
 
 func FuzzMessage(f *testing.F) {
-	f.Add(encode(&message{Number: 1, Path: "a/b", Entry: Entry{Name: "x", Kind: File, Size: 5}, Spans: []span{{1, 2}}, Data: []byte("data")}))
+	f.Add(wire.Marshal((&message{Number: 1, Path: "a/b", Entry: Entry{Name: "x", Kind: File, Size: 5}, Spans: []span{{1, 2}}, Data: []byte("data")}).fields))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		m, err := decode(b)
 		if err != nil {
 			return
 		}
-		again, err := decode(encode(m))
+		again, err := decode(wire.Marshal(m.fields))
 		if err != nil || again.Path != m.Path || len(again.Entries) != len(m.Entries) {
 			t.Errorf("it does not come back: %v", err)
 		}

@@ -88,10 +88,10 @@ func (m *message) fields(c *wire.Codec) {
 	}
 }
 
-func encode(m *message) []byte {
+func encode(m *message) ([]byte, error) {
 	c := wire.NewEncoder(make([]byte, 0, len(m.Data)+256))
 	m.fields(c)
-	return c.Encoded()
+	return c.Encoded(), c.Err()
 }
 
 func decode(b []byte) (*message, error) {

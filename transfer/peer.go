@@ -66,7 +66,7 @@ func serve(ctx context.Context, in, out *os.File, silence time.Duration, end loc
 		if err != nil {
 			return nil, err
 		}
-		return encode(a), nil
+		return encode(a)
 	}, rpcOptions(silence, end.log))
 	if conn.ended() {
 		return nil

@@ -62,7 +62,11 @@ func (e *remoteEnd) close() error {
 func (l *remoteLink) call(ctx context.Context, m rpc.Method, q *message) (*message, error) {
 	ctx, cancel := context.WithTimeout(ctx, callTime)
 	defer cancel()
-	b, err := l.e.client.Call(ctx, l.node, m, encode(q))
+	request, err := encode(q)
+	if err != nil {
+		return nil, err
+	}
+	b, err := l.e.client.Call(ctx, l.node, m, request)
 	if err != nil {
 		return nil, l.readable(ctx, err)
 	}

@@ -92,6 +92,8 @@ type rpcCall struct {
 	encode func() []byte
 	decode func(body []byte) error
 	grant  *meta.Grant // receives the reply's leases; may be nil
+	// prepare, if set, is called before encode. Its error ends the call.
+	prepare func() error
 	// failed, if set, is called after each attempt whose outcome is unknown.
 	failed func()
 	// patient marks a call whose reply may take long, so a timeout does not count against the node.
@@ -166,6 +168,11 @@ func (c *client) attemptWithin(ctx context.Context, limit time.Duration, q *rpcC
 			if err := q.direct(ctx, l); !errors.Is(err, honeyant.NotLeader) {
 				return err
 			}
+		}
+	}
+	if q.prepare != nil {
+		if err := q.prepare(); err != nil {
+			return err
 		}
 	}
 	node, ok := c.pick(q.urgent)
@@ -360,10 +367,13 @@ func (c *client) doWatched(ctx context.Context, call *meta.Call, failed func()) 
 			reply, grant, err = l.DoLeased(ctx, *call)
 			return err
 		},
-		encode: func() []byte {
+		prepare: func() (err error) {
 			if op == nil {
-				op = meta.EncodeOpAt(c.o.level(), call.Op)
+				op, err = meta.EncodeCheckedOp(c.o.level(), call.Op)
 			}
+			return err
+		},
+		encode: func() []byte {
 			r := doRequest{call: *call, op: op}
 			return c.o.marshal(r.fields)
 		},

@@ -27,7 +27,7 @@ type ServerOptions struct {
 
 // marshal encodes a reply; l may be nil. A new leader's state can be at a level that its node has
 // not heard of yet. The calls were evaluated at that level, so their replies need its fields.
-func (o *ServerOptions) marshal(l *meta.Leader, fields func(*wire.Codec)) []byte {
+func (o *ServerOptions) marshal(l *meta.Leader, fields func(*wire.Codec)) ([]byte, error) {
 	level := wire.First
 	if o.Level != nil {
 		level = o.Level()
@@ -35,7 +35,7 @@ func (o *ServerOptions) marshal(l *meta.Leader, fields func(*wire.Codec)) []byte
 	if l != nil {
 		level = max(level, l.Level())
 	}
-	return level.Marshal(fields)
+	return level.Encode(fields)
 }
 
 // NewServer returns the handler for ProtoMeta. A node that does not lead replies NotLeader, and
@@ -64,7 +64,7 @@ func (s *server) handle(ctx context.Context, peer honeyant.NodeID, m rpc.Method,
 		a = failure(err, s.o.Hint)
 	}
 	a.grant = grant
-	return s.o.marshal(l, a.fields), nil
+	return s.o.marshal(l, a.fields)
 }
 
 func (s *server) serve(ctx context.Context, l *meta.Leader, peer honeyant.NodeID, grant *meta.Grant, m rpc.Method, req []byte) ([]byte, error) {
@@ -83,7 +83,7 @@ func (s *server) serve(ctx context.Context, l *meta.Leader, peer honeyant.NodeID
 		if err != nil {
 			return nil, err
 		}
-		return s.o.marshal(l, func(c *wire.Codec) { renewalFields(c, &r) }), nil
+		return s.o.marshal(l, func(c *wire.Codec) { renewalFields(c, &r) })
 	case methodRecalls:
 		var q recallsRequest
 		if err := wire.Receive(req, q.fields); err != nil {
@@ -93,7 +93,7 @@ func (s *server) serve(ctx context.Context, l *meta.Leader, peer honeyant.NodeID
 		if err != nil {
 			return nil, err
 		}
-		return s.o.marshal(l, func(c *wire.Codec) { recallFields(c, &r) }), nil
+		return s.o.marshal(l, func(c *wire.Codec) { recallFields(c, &r) })
 	case methodReassert:
 		var r reassertRequest
 		if err := wire.Receive(req, r.fields); err != nil {
@@ -123,7 +123,7 @@ func (s *server) serve(ctx context.Context, l *meta.Leader, peer honeyant.NodeID
 		if err != nil {
 			return nil, err
 		}
-		return s.o.marshal(l, func(c *wire.Codec) { wire.Slice(c, &lost, maxOpens, openFile) }), nil
+		return s.o.marshal(l, func(c *wire.Codec) { wire.Slice(c, &lost, maxOpens, openFile) })
 	}
 	return nil, honeyant.E("remote.Serve", honeyant.Unsupported, fmt.Sprintf("method %d", m), nil)
 }
@@ -163,5 +163,5 @@ func (s *server) do(ctx context.Context, l *meta.Leader, peer honeyant.NodeID, g
 	if err != nil {
 		return nil, err
 	}
-	return s.o.marshal(l, reply.Fields), nil
+	return s.o.marshal(l, reply.Fields)
 }

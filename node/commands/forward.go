@@ -52,7 +52,10 @@ func (r *relay) toLeader(name string) admin.Method {
 		if leader == 0 || leader == r.self {
 			return nil, honeyant.E("node.Command", honeyant.Unavailable, "", errors.New("the colony has no metadata leader now; a quorum of its voters must be up"))
 		}
-		req := r.level().Marshal((&forwarded{name: name, params: params}).fields)
+		req, err := r.level().Encode((&forwarded{name: name, params: params}).fields)
+		if err != nil {
+			return nil, err
+		}
 		answer, err := r.control.Call(ctx, leader, MethodAdmin, req)
 		if err != nil {
 			return nil, err

@@ -161,5 +161,5 @@ func (in *inspector) readApplied(ctx context.Context, req ReadRequest) ([]byte, 
 	if err != nil {
 		return nil, err
 	}
-	return in.level().Marshal(reply.Fields), nil
+	return in.level().Encode(reply.Fields)
 }

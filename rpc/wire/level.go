@@ -33,7 +33,35 @@ func LevelOf(m *honeyant.Map) Level {
 
 // Marshal encodes what fields names as the level has it. What Marshal without a level writes can
 // never grow.
-func (l Level) Marshal(fields func(*Codec)) []byte { return marshal(max(l, First), fields) }
+func (l Level) Marshal(fields func(*Codec)) []byte {
+	b, _ := l.Encode(fields)
+	return b
+}
+
+// Encode is Marshal, but returns an error of Kind Invalid for what a decoder would refuse.
+func (l Level) Encode(fields func(*Codec)) ([]byte, error) { return encode(max(l, First), fields) }
+
+// Size returns the length and the error of Encode, and keeps no bytes.
+func (l Level) Size(fields func(*Codec)) (int, error) {
+	c := codecs.Get().(*Codec)
+	c.level = max(l, First)
+	fields(c)
+	size, err := len(c.buf), c.err
+	if cap(c.buf) <= keptBuffer {
+		*c = Codec{buf: c.buf[:0]}
+		codecs.Put(c)
+	}
+	return size, err
+}
+
+// Nested encodes what an encoder carries as bytes. A fault in it becomes the encoder's.
+func (c *Codec) Nested(fields func(*Codec)) []byte {
+	b, err := c.level.Encode(fields)
+	if c.err == nil {
+		c.err = err
+	}
+	return b
+}
 
 // Append is Marshal, but appends to buf.
 func (l Level) Append(buf []byte, fields func(*Codec)) []byte {
@@ -118,7 +146,7 @@ func Extend[T any](c *Codec, s []T, each func(*Codec, *T)) {
 	}
 	for i := range s {
 		if !c.decoding {
-			b := c.level.Marshal(func(c *Codec) { each(c, &s[i]) })
+			b := c.Nested(func(c *Codec) { each(c, &s[i]) })
 			c.View(&b, len(b))
 			continue
 		}

@@ -10,6 +10,9 @@
 // Decoding never panics and never allocates more than the input could hold; the first
 // fault sticks and Err tells it. A structure is only ever extended at its end, by fields
 // behind Since: doc/format/README.md says how.
+//
+// The limits of lengths and counts hold in both directions. Encode reports a value beyond one.
+// Marshal does not, so it is only for values that are known to be within them.
 package wire
 
 import (
@@ -54,14 +57,20 @@ const keptBuffer = 4 << 10
 
 // Marshal encodes what fields names, for what never grows: messages and records of the colony have
 // a Level.
-func Marshal(fields func(*Codec)) []byte { return marshal(0, fields) }
+func Marshal(fields func(*Codec)) []byte {
+	b, _ := encode(0, fields)
+	return b
+}
 
-func marshal(l Level, fields func(*Codec)) []byte {
+// Encode is Marshal, but returns an error of Kind Invalid for what a decoder would refuse.
+func Encode(fields func(*Codec)) ([]byte, error) { return encode(0, fields) }
+
+func encode(l Level, fields func(*Codec)) ([]byte, error) {
 	c := codecs.Get().(*Codec)
 	c.level = l
 	fields(c)
 	c.ended()
-	b := c.buf
+	b, err := c.buf, c.err
 	if cap(b) > keptBuffer {
 		*c = Codec{}
 	} else {
@@ -69,7 +78,7 @@ func marshal(l Level, fields func(*Codec)) []byte {
 		*c = Codec{buf: c.buf[:0]}
 	}
 	codecs.Put(c)
-	return b
+	return b, err
 }
 
 // Unmarshal decodes b, all of it. Errors have Kind Corrupt.
@@ -117,10 +126,14 @@ func (c *Codec) Rest() []byte {
 	return b
 }
 
-// Failf records a fault of Kind Corrupt, if it is the first.
+// Failf records a fault, if it is the first. A decoder's has Kind Corrupt, an encoder's Invalid.
 func (c *Codec) Failf(format string, args ...any) {
-	if c.err == nil {
+	switch {
+	case c.err != nil:
+	case c.decoding:
 		c.err = honeyant.E("wire.Decode", honeyant.Corrupt, "", fmt.Errorf(format, args...))
+	default:
+		c.err = honeyant.E("wire.Encode", honeyant.Invalid, "", fmt.Errorf(format, args...))
 	}
 }
 
@@ -209,6 +222,9 @@ func (c *Codec) View(b *[]byte, limit int) {
 	n := uint64(len(*b))
 	Uint(c, &n)
 	if !c.decoding {
+		if len(*b) > limit {
+			c.Failf("a value has %d bytes; the limit is %d", n, limit)
+		}
 		if len(c.buf)+len(*b) > cap(c.buf) { // append grows large buffers by a quarter only
 			c.buf = slices.Grow(c.buf, max(len(*b), len(c.buf)))
 		}
@@ -242,6 +258,9 @@ func (c *Codec) String(s *string, limit int) {
 	if !c.decoding {
 		n := uint64(len(*s))
 		Uint(c, &n)
+		if len(*s) > limit {
+			c.Failf("a name or text has %d bytes; the limit is %d", n, limit)
+		}
 		c.buf = append(c.buf, *s...)
 		return
 	}
@@ -255,6 +274,9 @@ func Slice[T any](c *Codec, s *[]T, limit int, each func(*Codec, *T)) {
 	n := uint64(len(*s))
 	Uint(c, &n)
 	if !c.decoding {
+		if len(*s) > limit {
+			c.Failf("a list has %d entries; the limit is %d", n, limit)
+		}
 		c.lists++
 		for i := range *s {
 			each(c, &(*s)[i])

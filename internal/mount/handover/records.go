@@ -1,6 +1,8 @@
 package handover
 
 import (
+	"math"
+
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/remote"
@@ -26,8 +28,9 @@ const (
 	kindLoss    = 24 // inode: empty; it has a loss that no program has been told of
 )
 
-// maxList bounds the lists in a record.
-const maxList = 1 << 16
+// unbounded is the limit of a record's lists and texts. A record notes what has happened already,
+// so its writer cannot refuse it. The reader must take all that the ledger has room for.
+const unbounded = math.MaxInt32
 
 // Mount is what was negotiated with the kernel at mount time.
 type Mount struct {
@@ -49,8 +52,8 @@ type Rings struct {
 }
 
 func (m *Mount) fields(c *wire.Codec) {
-	c.String(&m.Path, 4096)
-	c.Bytes(&m.Init, 4096)
+	c.String(&m.Path, unbounded)
+	c.Bytes(&m.Init, unbounded)
 	wire.Uint(c, &m.Capabilities)
 	wire.Uint(c, &m.MaxWrite)
 	wire.Uint(c, &m.Generation)
@@ -58,7 +61,7 @@ func (m *Mount) fields(c *wire.Codec) {
 	wire.Int(c, &m.Rings.Payload)
 	wire.Int(c, &m.Rings.Depth)
 	wire.Int(c, &m.Rings.Possible)
-	wire.Slice(c, &m.Rings.Online, maxList, wire.Int[int])
+	wire.Slice(c, &m.Rings.Online, unbounded, wire.Int[int])
 	wire.Uint(c, &m.Address)
 }
 
@@ -94,7 +97,7 @@ func (f *File) Has(bit uint32) bool { return f.Flags&bit != 0 }
 func (f *File) fields(c *wire.Codec) {
 	wire.Uint(c, &f.Ino)
 	wire.Uint(c, &f.Flags)
-	wire.Slice(c, &f.Owners, maxList, func(c *wire.Codec, o *uint64) { wire.Uint(c, o) })
+	wire.Slice(c, &f.Owners, unbounded, func(c *wire.Codec, o *uint64) { wire.Uint(c, o) })
 	wire.Uint(c, &f.Request)
 	if f.Has(FileFlocked) {
 		wire.Uint(c, &f.Flock)
@@ -116,7 +119,7 @@ func sessionFields(s *remote.Saved) func(*wire.Codec) {
 // lockFields is the record of a file's locks. It ends with agreed only if that is set.
 func lockFields(list *meta.Locks, agreed *bool) func(*wire.Codec) {
 	return func(c *wire.Codec) {
-		wire.Slice(c, (*[]meta.FileLock)(list), maxList, func(c *wire.Codec, l *meta.FileLock) { l.Fields(c) })
+		wire.Slice(c, (*[]meta.FileLock)(list), unbounded, func(c *wire.Codec, l *meta.FileLock) { l.Fields(c) })
 		if *agreed || c.Decoding() && c.More() {
 			c.Bool(agreed)
 		}
@@ -141,7 +144,7 @@ const Repeated = ^uint64(0)
 
 func (ch *Change) fields(c *wire.Codec) {
 	ch.JournalRecord.Fields(c)
-	wire.Slice(c, &ch.Touched, maxList, func(c *wire.Codec, t *meta.Touched) { t.Fields(c) })
+	wire.Slice(c, &ch.Touched, unbounded, func(c *wire.Codec, t *meta.Touched) { t.Fields(c) })
 	wire.Uint(c, &ch.Request)
 }
 

@@ -16,3 +16,11 @@ func TestFileNoteWithoutUsersLoads(t *testing.T) {
 		t.Errorf("%+v, %v", got, err)
 	}
 }
+
+func TestAFileWithManyLockOwnersLoads(t *testing.T) {
+	want := File{Ino: 7, Owners: make([]uint64, 100_000)}
+	var got File
+	if err := wire.Receive(wire.Newest.Append(nil, want.fields), got.fields); err != nil || !reflect.DeepEqual(got, want) {
+		t.Errorf("%d owners, %v", len(got.Owners), err)
+	}
+}

@@ -61,7 +61,10 @@ func writeFile(fs vfs.FS, dir string, all []meta.Loss) error {
 		}
 		return dirsync.Sync(fs.OpenDir(dir))
 	}
-	raw := wire.Marshal(fileFields(&all))
+	raw, err := wire.Encode(fileFields(&all))
+	if err != nil {
+		return err
+	}
 	f, err := fs.Create(name+".new", vfs.WriteCategoryUnspecified)
 	if err != nil {
 		return err
