@@ -98,6 +98,7 @@ func Judge(s *Snapshot, set *Settings, standing []string) []Finding {
 	v.buckets()
 	v.far()
 	v.pausedJobs()
+	v.defects()
 	v.losses()
 	v.heldFormats()
 	v.limits()

@@ -26,6 +26,7 @@ type Snapshot struct {
 	Buckets   []Bucket
 	Far       []Far
 	Paused    []string // background jobs
+	Defects   []Defect
 	Trees     []Tree
 	Limits    []limit.Use
 	Kept      string  // why a scheduled snapshot cannot be made; empty: all are

@@ -14,7 +14,7 @@ type Effect string
 // From nothing to the worst.
 const (
 	None       Effect = ""           // it costs money or time, or may hurt later
-	Failing    Effect = "failing"    // the command of a service does not keep running
+	Failing    Effect = "failing"    // a service's command, or some work of the leader, fails
 	Weaker     Effect = "weaker"     // fewer machines or copies than wanted; files can be read and written
 	Full       Effect = "full"       // nothing new can be written
 	Unmounted  Effect = "unmounted"  // the programs of a machine do not reach the files

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"math/rand/v2"
 	"net/http"
@@ -70,7 +71,7 @@ func Run(t *testing.T, o Options, test func(c *Cluster)) {
 // newCluster founds a colony, which ends with the test.
 func newCluster(tb testing.TB, o Options, seed uint64) *Cluster {
 	c := &Cluster{TB: tb, World: memnet.New(), Rand: rand.New(rand.NewPCG(seed, 7)), Seed: seed, o: o,
-		log: logger(), root: tb.TempDir(), hosts: map[honeyant.NodeID]*Host{}}
+		log: logger(tb), root: tb.TempDir(), hosts: map[honeyant.NodeID]*Host{}}
 	c.o.Nodes = cmp.Or(c.o.Nodes, 3)
 	c.o.Capacity = cmp.Or(c.o.Capacity, 2<<30)
 	tb.Cleanup(c.end)
@@ -101,12 +102,19 @@ func anySeed(t *testing.T) uint64 {
 	return seed
 }
 
-func logger() *slog.Logger {
+// logger returns the nodes' log. It fails the test for a panic that a leader has caught.
+func logger(tb testing.TB) *slog.Logger {
 	var level slog.Level
+	var to io.Writer = os.Stderr
 	if level.UnmarshalText([]byte(os.Getenv("HONEYANT_TEST_LOG"))) != nil {
-		return slog.New(slog.DiscardHandler)
+		level, to = slog.LevelError, io.Discard
 	}
-	return slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: level}))
+	return slog.New(slog.NewTextHandler(to, &slog.HandlerOptions{Level: level, ReplaceAttr: func(_ []string, a slog.Attr) slog.Attr {
+		if a.Key == "stack" {
+			tb.Errorf("a leader has caught a panic:\n%s", a.Value)
+		}
+		return a
+	}}))
 }
 
 // found makes the colony: node 1 founds it, the others join one after another.

@@ -8,6 +8,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/defect"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/replica/objects"
 )
@@ -43,13 +44,13 @@ func (v *inventory) adoptStrays(ctx context.Context, m *honeyant.Map, st *compar
 		if verdict := judge(m, c); s.id.Incarnation() == m.Incarnation && !verdict.lost() {
 			continue // a repair has left it, and the healer has a source
 		}
-		all.Go(func() error {
+		all.Go(defect.Guard(ctx, func() error {
 			err := v.s.adopt(ctx, s, func(ctx context.Context) (honeyant.ChunkSum, error) {
 				return v.s.o.Chunks.Verify(ctx, s.store, s.id, s.gen)
 			})
 			needed[i] = !errors.Is(err, honeyant.Corrupt) && !errors.Is(err, honeyant.NotExist) && !errors.Is(err, honeyant.Conflict)
 			return ctx.Err()
-		})
+		}))
 	}
 	err := all.Wait()
 	var left []suspect

@@ -12,6 +12,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/backup"
 	"github.com/honeyant/honeyant/bucket"
+	"github.com/honeyant/honeyant/internal/util/defect"
 	"github.com/honeyant/honeyant/internal/util/worker"
 	"github.com/honeyant/honeyant/replica"
 	"github.com/honeyant/honeyant/replica/objects"
@@ -138,13 +139,13 @@ func (c *collector) visit(ctx context.Context, p *worker.Pace, a *audit) error {
 		if ctx.Err() != nil || p.Wait(ctx) != nil {
 			break
 		}
-		deletes.Go(func() error {
+		deletes.Go(defect.Guard(ctx, func() error {
 			err := a.delete(ctx, n)
 			if err == nil {
 				c.with(a.store, func(g *garbage) { delete(g.since, n) })
 			}
 			return err
-		})
+		}))
 	}
 	return deletes.Wait()
 }

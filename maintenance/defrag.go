@@ -8,6 +8,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/defect"
 	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/internal/util/worker"
 	"github.com/honeyant/honeyant/meta"
@@ -193,9 +194,9 @@ func (d *defragmenter) rewrite(ctx context.Context, m *honeyant.Map, r *meta.Fra
 		for _, r := range ref.Replicas {
 			pack.follow(r.Store)
 		}
-		reads.Go(func() error {
+		reads.Go(defect.Guard(ctx, func() error {
 			return d.s.o.Data.Read(reading, ref, pack.data[move.To:][:move.Length], move.ChunkOffset)
-		})
+		}))
 	}
 	if err := reads.Wait(); err != nil {
 		return err

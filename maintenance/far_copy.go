@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/defect"
 	"github.com/honeyant/honeyant/kv"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/placement"
@@ -80,10 +81,10 @@ func (fc *farCopies) start(c *meta.ChunkInfo, run func(context.Context) error) e
 		return err
 	}
 	fc.round.unsaved = true
-	fc.group.Go(func() error {
+	fc.group.Go(defect.Guard(fc.ctx, func() error {
 		defer fc.window.Release(size)
 		return run(fc.ctx)
-	})
+	}))
 	return nil
 }
 

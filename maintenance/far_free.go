@@ -9,6 +9,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/defect"
 	"github.com/honeyant/honeyant/meta"
 )
 
@@ -34,9 +35,9 @@ func (f *farCopier) free(ctx context.Context, m *honeyant.Map, place honeyant.Fa
 			switch {
 			case m.FarPlaceOf(r.Store) != place || !m.StoreUp(r.Store):
 			case c.Count == 0:
-				deletes.Go(func() error { return f.s.heal.finishDrop(ctx, m, c.ID, r.Replica) })
+				deletes.Go(defect.Guard(ctx, func() error { return f.s.heal.finishDrop(ctx, m, c.ID, r.Replica) }))
 			case r.Replica != needed || !wantsFar(&c, place):
-				deletes.Go(func() error { return f.dropSpare(ctx, c.ID, r.Replica) })
+				deletes.Go(defect.Guard(ctx, func() error { return f.dropSpare(ctx, c.ID, r.Replica) }))
 			}
 		}
 		return ctx.Err()

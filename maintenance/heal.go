@@ -9,6 +9,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/defect"
 	"github.com/honeyant/honeyant/internal/util/worker"
 	"github.com/honeyant/honeyant/meta"
 )
@@ -96,10 +97,10 @@ func (h *healer) giveUpIntents(ctx context.Context) (err error) {
 		var ends errgroup.Group // they share commits
 		ends.SetLimit(healAtOnce)
 		for _, i := range r.Intents {
-			ends.Go(func() error {
+			ends.Go(defect.Guard(ctx, func() error {
 				_, err := meta.Do(ctx, h.s.o.Meta, &meta.HealEnd{Volume: h.s.o.Volume, Chunk: i.Chunk, Store: i.Store, Intent: i.Intent})
 				return err
-			})
+			}))
 			list.After = i.Chunk
 		}
 		if err := ends.Wait(); err != nil {

@@ -15,6 +15,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/backup"
 	"github.com/honeyant/honeyant/chunk"
+	"github.com/honeyant/honeyant/internal/util/defect"
 	"github.com/honeyant/honeyant/internal/util/worker"
 	"github.com/honeyant/honeyant/meta"
 )
@@ -172,13 +173,13 @@ func (v *inventory) confirmAll(ctx context.Context, missing []suspect) (uint64, 
 	var g errgroup.Group
 	g.SetLimit(confirmAtOnce)
 	for _, s := range missing {
-		g.Go(func() error {
+		g.Go(defect.Guard(ctx, func() error {
 			gone, err := v.confirmMissing(ctx, s)
 			if gone {
 				reported.Add(1)
 			}
 			return err
-		})
+		}))
 	}
 	err := g.Wait()
 	return reported.Load(), err

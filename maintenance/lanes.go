@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/defect"
 	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/replica"
 	"github.com/honeyant/honeyant/rpc/wire"
@@ -317,7 +318,13 @@ func (l *lanes) leave(s *seat) {
 	l.dispatchSoon()
 }
 
-func (l *lanes) run(c *call) []replica.Result {
+func (l *lanes) run(c *call) (results []replica.Result) {
+	defer func() { // the other seats wait for their results
+		if value := recover(); value != nil {
+			err := defect.ListOf(l.s.ctx).Panicked("a call to store "+c.to.store.String(), value)
+			results = slices.Repeat([]replica.Result{{Err: err}}, len(c.refs))
+		}
+	}()
 	ctx, cancel := l.s.step(l.s.ctx)
 	defer cancel()
 	chunks := l.s.o.Chunks.(batcher)

@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/defect"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/placement"
 	"github.com/honeyant/honeyant/replica"
@@ -223,7 +224,12 @@ func (h *healer) addReplica(ctx context.Context, c *meta.ChunkInfo, target honey
 		return err
 	}
 	end := &meta.HealEnd{Volume: h.s.o.Volume, Chunk: c.ID, Store: target, Intent: intent.Intent}
-	gen, sum, copyErr := store(ctx)
+	var gen honeyant.Generation
+	var sum honeyant.ChunkSum
+	copyErr := defect.Guard(ctx, func() (err error) { // the intent must end after a panic too
+		gen, sum, err = store(ctx)
+		return err
+	})()
 	if copyErr == nil {
 		end.Generation, end.Sum = gen, sum
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/backup"
+	"github.com/honeyant/honeyant/internal/util/defect"
 	"github.com/honeyant/honeyant/internal/util/worker"
 	"github.com/honeyant/honeyant/meta"
 )
@@ -126,12 +127,18 @@ func (r *reclaimer) page(ctx context.Context, p *worker.Pace, m *honeyant.Map, d
 		var all sync.WaitGroup
 		for i := range batch {
 			body := &r.seen.of[batch[i].ID].notes
-			all.Go(func() { deleted[i], errs[i] = r.delete(ctx, m, &batch[i], body) })
+			all.Go(func() {
+				defer defect.Catch(ctx, &errs[i])
+				deleted[i], errs[i] = r.delete(ctx, m, &batch[i], body)
+			})
 		}
 		all.Wait()
 		for i := range batch {
 			if errs[i] == nil {
-				all.Go(func() { errs[i] = r.forget(ctx, &batch[i], deleted[i]) })
+				all.Go(func() {
+					defer defect.Catch(ctx, &errs[i])
+					errs[i] = r.forget(ctx, &batch[i], deleted[i])
+				})
 			}
 		}
 		all.Wait()

@@ -15,6 +15,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/records/setting"
+	"github.com/honeyant/honeyant/internal/util/defect"
 	"github.com/honeyant/honeyant/internal/util/wait"
 	"github.com/honeyant/honeyant/internal/util/worker"
 	"github.com/honeyant/honeyant/meta"
@@ -158,6 +159,7 @@ func (w *scrubber) verifySome(ctx context.Context, m *honeyant.Map, due []dueRep
 			rest += throttledRest * time.Duration(r.chunk.Sum.Length) / honeyant.ChunkSize
 		}
 		group.Go(func() error {
+			defer defect.Catch(ctx, new(error)) // status tells it; the round must get past this replica
 			read, damaged, err := w.verify(ctx, r.chunk, r.Replica)
 			if read {
 				checked.Add(1)

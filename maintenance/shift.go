@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/defect"
 	"github.com/honeyant/honeyant/internal/util/worker"
 )
 
@@ -150,10 +151,12 @@ func (s *shift) start(ctx context.Context, t *task) {
 	s.of[e.rank]++
 	s.started[e.rank] = time.Now()
 	go func() { // run waits for it
+		defer func() { s.done <- e }()
+		ctx := defect.In(ctx, "the repair of chunk "+t.id.String())
+		defer defect.Catch(ctx, &e.err)
 		if _, e.claimed = s.h.claimed.Load(t.id); !e.claimed {
 			e.mended = s.h.mend(onTrip(ctx, e.rank, recall), t.id)
 		}
-		s.done <- e
 	}()
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/chunk"
+	"github.com/honeyant/honeyant/internal/util/defect"
 	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/internal/util/turn"
 	"github.com/honeyant/honeyant/internal/util/wait"
@@ -108,10 +109,11 @@ func (r *replayer) start(ctx context.Context, id honeyant.ChunkID, file meta.Ope
 	}
 	run := &replaying{turn: turn.New(1), WaitingFile: WaitingFile{Log: id, Ino: file.Ino, Since: time.Now()}}
 	r.running[id] = run
+	ctx = defect.In(ctx, "the replay of sync log "+id.String())
 	r.wg.Go(func() {
 		for pause, first := 5*time.Millisecond, true; ; pause, first = wait.Next(pause, pause, time.Second), false {
 			l := &attempt{first: first}
-			err := r.replay(ctx, run, l)
+			err := defect.Guard(ctx, func() error { return r.replay(ctx, run, l) })()
 			if err == nil {
 				break
 			}

@@ -9,6 +9,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/defect"
 	"github.com/honeyant/honeyant/internal/util/worker"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/placement"
@@ -116,7 +117,7 @@ func (r *tierRound) work(ctx context.Context) error {
 	for ids := range slices.Chunk(moving, tierAtOnce) {
 		var moves errgroup.Group
 		for _, id := range ids {
-			moves.Go(func() error { return r.t.move(ctx, id) })
+			moves.Go(defect.Guard(ctx, func() error { return r.t.move(ctx, id) }))
 		}
 		if err := moves.Wait(); err != nil && !changed(err) {
 			r.failure = err

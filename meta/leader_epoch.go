@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/defect"
 	"github.com/honeyant/honeyant/internal/util/faultpoint"
 	"github.com/honeyant/honeyant/kv"
 	"github.com/honeyant/honeyant/meta/lease"
@@ -36,6 +37,7 @@ type leadership struct {
 	policyChanges atomic.Uint32 // applied batches for which changesPolicies holds
 	owners        atomic.Uint64 // the applied record.CounterOwners
 	verifier      *rounds.Verifier
+	defects       *defect.List
 	// reaping is write-locked while a Reap is evaluated and added to the overlay. It is read-locked
 	// while an open is registered and checked. So whichever comes second sees the other.
 	reaping sync.RWMutex
@@ -55,6 +57,7 @@ type leadership struct {
 	cur      *proposal // the batch being filled
 	last     *proposal // the last batch proposed; nil once it is applied
 	inFlight int
+	aside    asideItems
 }
 
 // pending is a call that was handed to the evaluation goroutine.
@@ -150,6 +153,7 @@ func newLeadership(ctx context.Context, l *Leader, epoch uint64) (*leadership, e
 	t.opens = t.leases.Opens()
 	t.ctx, t.fail = context.WithCancelCause(ctx)
 	t.verifier = rounds.New(t.ctx, l.proposer.Verify)
+	t.defects = defect.ListOf(ctx)
 	t.cur = t.newProposal(1)
 	t.view = newRecent(t.overlay)
 	for _, id := range dead[:min(len(dead), cap(t.dead))] {

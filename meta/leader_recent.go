@@ -12,6 +12,7 @@ import (
 type recent struct {
 	kv.Reader
 	values map[string]recentValue
+	failed bool // a read has failed: that is the fault of this disk, not of a record
 }
 
 type recentValue struct {
@@ -38,7 +39,22 @@ func (r *recent) Get(key []byte) ([]byte, bool, error) {
 	if err == nil && len(value) <= maxRecentValue {
 		r.keep(key, recentValue{bytes.Clone(value), there})
 	}
-	return value, there, err
+	return value, there, r.note(err)
+}
+
+// Scan implements kv.Reader.
+func (r *recent) Scan(lower, upper []byte, fn func(key, value []byte) bool) error {
+	return r.note(r.Reader.Scan(lower, upper, fn))
+}
+
+// ScanReverse implements kv.Reader.
+func (r *recent) ScanReverse(lower, upper []byte, fn func(key, value []byte) bool) error {
+	return r.note(r.Reader.ScanReverse(lower, upper, fn))
+}
+
+func (r *recent) note(err error) error {
+	r.failed = r.failed || err != nil
+	return err
 }
 
 // learn updates the cache with a batch's changes. It retains the values.

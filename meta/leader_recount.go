@@ -2,14 +2,15 @@ package meta
 
 import "github.com/honeyant/honeyant/meta/record"
 
-// recountAll runs Recount until the queue is empty.
+// recountAll runs Recount until the queue has nothing left that it can do.
 func (t *leadership) recountAll() error {
 	for {
 		tx := newTx(t.l.state.View(), Env{})
 		if key, _ := tx.first([]byte{record.TabRecount}); key == nil {
 			return tx.err
 		}
-		if _, err := t.do(t.ctx, &Call{Op: &Recount{}}); err != nil {
+		reply, err := t.do(t.ctx, &Call{Op: &Recount{}})
+		if r, ok := reply.(*MoreReply); err != nil || !ok || !r.More {
 			return err
 		}
 	}

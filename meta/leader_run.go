@@ -17,6 +17,7 @@ func (t *leadership) run(p *pending) {
 	if p.gone || p.ctx.Err() != nil {
 		return // the caller gave up, and nothing has run
 	}
+	defer catchCall(t, p)
 	call := p.call
 	t.leases.BeginChange(call.leaseCall())
 	defer t.leases.EndChange()
@@ -151,7 +152,11 @@ func (t *leadership) repeated(p *pending, s *session) bool {
 func (t *leadership) evaluateCall(call *Call, s *session) *evaluated {
 	for closed := 0; ; closed++ {
 		ev := &evaluated{tx: newTx(t.view, t.env(call, s))}
+		ev.tx.aside, t.view.failed = &t.aside, false
 		ev.reply, ev.changes, ev.err = evaluate(ev.tx, call.Op)
+		if !t.view.failed && t.aside.blame(ev) {
+			continue
+		}
 		lock, ok := ev.reply.(*LockReply)
 		if ev.err != nil || !ok || lock.Granted || lock.Conflict.IsOrphan() || closed == maxCloses || !t.endSuspect(lock.Conflict.Session) {
 			return ev
@@ -167,7 +172,7 @@ func (t *leadership) env(call *Call, s *session) Env {
 	env := Env{
 		Now: honeyant.TimeOf(t.l.o.Now()), Session: call.Session, Epoch: t.epoch, Level: t.l.state.Level(),
 		StoreUp: t.l.o.StoreUp, Opens: leaderOpens{t.leases, call.Stamp},
-		Incarnation: t.incarnation.Load(), NoLogs: t.logs.pauses.Load() > 0, survey: call.survey,
+		Incarnation: t.incarnation.Load(), NoLogs: t.logs.pauses.Load() > 0, survey: call.survey, defects: t.defects,
 	}
 	switch call.Op.(type) {
 	case *Reap:

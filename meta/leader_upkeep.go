@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/defect"
 	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/internal/util/wait"
 	"github.com/honeyant/honeyant/internal/util/worker"
@@ -119,7 +120,8 @@ func (t *leadership) reapAll() error {
 
 // retagAll runs Retag until all changed policies are applied. It gives up on a tree that it cannot
 // walk. That tree's chunks keep their old policy until the policy is set again.
-func (t *leadership) retagAll() error {
+func (t *leadership) retagAll() (err error) {
+	defer defect.Catch(t.ctx, &err)
 	for t.ctx.Err() == nil {
 		job, ok, err := nextRetag(newTx(t.l.state.View(), Env{}))
 		if err != nil || !ok || job.Ino == allInodes && t.l.state.Level() < feature.Tags {

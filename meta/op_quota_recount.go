@@ -1,6 +1,7 @@
 package meta
 
 import (
+	"bytes"
 	"encoding/binary"
 
 	"github.com/honeyant/honeyant"
@@ -27,7 +28,7 @@ const recountAtOnce = 200
 func (*Recount) eval(tx *Tx) (Reply, error) {
 	tx.prepaid = true // existing files are counted even beyond the limit
 	for left := recountAtOnce; left > 0 && tx.err == nil; {
-		key, cursor := tx.first([]byte{record.TabRecount})
+		key, cursor := nextRecount(tx)
 		if key == nil {
 			return &MoreReply{}, nil
 		}
@@ -59,6 +60,18 @@ func (*Recount) eval(tx *Tx) (Reply, error) {
 		}
 	}
 	return &MoreReply{More: true}, nil
+}
+
+// nextRecount begins the first queued directory that is not set aside. Without one, key is nil.
+func nextRecount(tx *Tx) (key, cursor []byte) {
+	queue := []byte{record.TabRecount}
+	tx.scan(queue, kv.PrefixEnd(queue), func(k, value []byte) bool {
+		if beginItem(tx, itemInode, binary.BigEndian.Uint64(k[5:])) {
+			key, cursor = bytes.Clone(k), bytes.Clone(value)
+		}
+		return key == nil
+	})
+	return key, cursor
 }
 
 // recounting reports whether some inodes still wait for their quota.

@@ -69,10 +69,13 @@ func (r *reaper) list(table byte, limit int, want func(id uint64) bool) (ids []u
 // orphans deletes or trashes the orphans that are neither open nor fresh.
 func (r *reaper) orphans() {
 	inos, _ := r.list(record.TabOrphan, r.left/(4+swapAbove)+1, func(ino uint64) bool {
+		if isAside(r.tx, itemInode, ino) {
+			return false
+		}
 		return !(r.tx.Fresh != nil && r.tx.Fresh(r.v, honeyant.Ino(ino))) && !r.tx.isOpen(r.v, honeyant.Ino(ino))
 	})
 	for _, ino := range inos {
-		if r.left <= 0 || r.tx.err != nil {
+		if r.left <= 0 || !beginItem(r.tx, itemInode, ino) {
 			return
 		}
 		r.orphan(honeyant.Ino(ino))
@@ -131,9 +134,9 @@ func (r *reaper) queue() error {
 	if r.left <= 0 {
 		return nil
 	}
-	datas, values := r.list(record.TabQueue, r.left, func(uint64) bool { return true })
+	datas, values := r.list(record.TabQueue, r.left, func(data uint64) bool { return !isAside(r.tx, itemData, data) })
 	for n, data := range datas {
-		if r.left <= 0 {
+		if r.left <= 0 || !beginItem(r.tx, itemData, data) {
 			return nil
 		}
 		var q record.Queued

@@ -40,13 +40,19 @@ func (o *IndexTrash) eval(tx *Tx) (Reply, error) {
 	})
 	s.Index.On, s.Index.Last = true, s.Last
 	for n, id := range ids {
-		var d record.Deleted
-		if n == MaxTrashBatch || tx.large() || !tx.load(record.DeletedKey(o.Volume, id), d.Fields) {
+		if n == MaxTrashBatch || tx.large() {
 			s.Index.Last = id - 1
 			break
 		}
+		var d record.Deleted
+		if !beginItem(tx, itemTrashEntry, id) || !tx.load(record.DeletedKey(o.Volume, id), d.Fields) {
+			continue
+		}
 		x.add(id, &d)
 		s.Index.Add(&d, 1)
+		if beginItem(tx, itemTrashNotes, id) { // a damaged note must not hide the entry
+			x.addNotes(id, &d)
+		}
 	}
 	tx.store(record.TrashKey(o.Volume), s.Fields)
 	return &MoreReply{More: s.Index.Last < s.Last}, nil
@@ -80,6 +86,9 @@ func (x trashIndex) add(id uint64, d *record.Deleted) {
 	owners := d.Owners()
 	x.store(byPath, owners.Fields)
 	x.put(byExpiry, nil)
+}
+
+func (x trashIndex) addNotes(id uint64, d *record.Deleted) {
 	if d.Link {
 		x.note(record.NoteLink, record.Number(d.Ino), d.Expires, func(*record.TrashNote) {})
 	}
@@ -189,7 +198,7 @@ func (o *SweepTrash) eval(tx *Tx) (Reply, error) {
 	x, r := trashIndex{tx, o.Volume}, &PurgedReply{}
 	for ; int(r.Done) < len(o.Due) && !tx.large(); r.Done++ {
 		due := o.Due[r.Done]
-		if len(due) < 9 {
+		if len(due) < 9 || !beginItem(tx, itemTrashDue, binary.BigEndian.Uint64([]byte(due[:8]))) {
 			continue
 		}
 		x.del(record.TrashIndexKey(o.Volume, record.TrashDue, due))

@@ -44,7 +44,7 @@ func (o *PurgeTrash) eval(tx *Tx) (Reply, error) {
 	r := &PurgedReply{}
 	for ; int(r.Done) < len(o.IDs) && !tx.large(); r.Done++ {
 		var d record.Deleted
-		if !tx.load(record.DeletedKey(o.Volume, o.IDs[r.Done]), d.Fields) {
+		if !beginItem(tx, itemTrashEntry, o.IDs[r.Done]) || !tx.load(record.DeletedKey(o.Volume, o.IDs[r.Done]), d.Fields) {
 			continue
 		}
 		i, err := tx.trash(o.Volume).take("meta.PurgeTrash", &s, o.IDs[r.Done], &d)

@@ -38,6 +38,9 @@ func (o *ShowTrash) eval(tx *Tx) (Reply, error) {
 	}
 	for n := 0; w.s.Shown < w.s.Last && n < MaxTrashBatch && !tx.large(); n++ {
 		w.s.Shown++
+		if !beginItem(tx, itemTrashEntry, w.s.Shown) {
+			continue
+		}
 		var d record.Deleted
 		if key := record.DeletedKey(o.Volume, w.s.Shown); tx.load(key, d.Fields) && !d.Link && !d.IsDir() {
 			// The gateway recognises these names, and hides them.

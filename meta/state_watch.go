@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/defect"
 	"github.com/honeyant/honeyant/kv"
 	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/rpc/wire"
@@ -33,6 +34,8 @@ type ChunkWatch struct {
 	tell   func(before, after *ChunkInfo)
 	closed atomic.Bool
 
+	defects *defect.List
+
 	mu       sync.Mutex       // guards what follows; taken after State.apply
 	upTo     honeyant.ChunkID // Load has told the chunks up to this one,
 	whole    bool             // or all
@@ -44,6 +47,9 @@ type ChunkWatch struct {
 func (d direct) WatchChunks(v honeyant.VolumeID, tell func(before, after *ChunkInfo)) *ChunkWatch {
 	s := d.l.state
 	w := &ChunkWatch{s: s, prefix: record.VolumeKey(record.TabChunk, v, 0), volume: v, tell: tell, policies: map[honeyant.Ino]honeyant.Policy{}}
+	if t, err := d.l.leadership(); err == nil {
+		w.defects = t.defects
+	}
 	s.apply.Lock()
 	defer s.apply.Unlock()
 	s.watches = append(s.watches, w)
@@ -93,12 +99,13 @@ func (w *ChunkWatch) read(use func(*Tx)) (err error) {
 	closed := w.s.consistent(func(r kv.Reader) {
 		w.mu.Lock()
 		defer w.mu.Unlock()
+		defer func() { err = w.err }()
+		defer w.catch()
 		if w.err == nil {
 			tx := newTx(r, Env{})
 			use(tx)
 			w.err = tx.err
 		}
-		err = w.err
 	})
 	return cmp.Or(closed, err)
 }
@@ -184,6 +191,7 @@ func (s *State) applyWatched(db kv.DB, batch *kv.Batch) error {
 func (w *ChunkWatch) before(db kv.Reader, batch *kv.Batch) (changes []watchedChange) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	defer w.catch()
 	var tx *Tx
 	var seen map[honeyant.ChunkID]int
 	all := batch.Changes()
@@ -214,6 +222,7 @@ func (w *ChunkWatch) after(db kv.Reader, changes []watchedChange) {
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	defer w.catch()
 	tx := newTx(db, Env{})
 	for _, ch := range changes {
 		var now *ChunkInfo
@@ -223,5 +232,12 @@ func (w *ChunkWatch) after(db kv.Reader, changes []watchedChange) {
 		if w.err = cmp.Or(w.err, tx.err); w.err == nil && (ch.before != nil || now != nil) {
 			w.tell(ch.before, now)
 		}
+	}
+}
+
+// catch lets a panic fail the watch, and not the state machine. It is deferred while mu is held.
+func (w *ChunkWatch) catch() {
+	if value := recover(); value != nil {
+		w.err = w.defects.Panicked("the count of chunks", value)
 	}
 }

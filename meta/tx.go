@@ -4,6 +4,7 @@ import (
 	"bytes"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/defect"
 	"github.com/honeyant/honeyant/kv"
 	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/rpc/wire"
@@ -47,7 +48,9 @@ type Env struct {
 	// Silent reports whether a machine may lose the trees that it owns. If nil, none may.
 	Silent func(honeyant.NodeID) bool
 
-	survey *survey // see lastReplica; may be nil
+	survey  *survey      // see lastReplica; may be nil
+	defects *defect.List // nil: a panic is not caught
+	aside   *asideItems  // may be nil
 }
 
 // LeaseView describes the exclusive leases as the calling session sees them.
@@ -71,7 +74,8 @@ type OpenTable interface {
 // methods need not check each read. A missing key is not an error.
 type Tx struct {
 	Env
-	op      Op // set by evaluate
+	op      Op   // set by evaluate
+	item    item // see beginItem
 	base    kv.Reader
 	changes []kv.Change    // this operation's changes, one per key
 	at      map[string]int // key -> index in changes; built once there are many
@@ -321,6 +325,7 @@ func (t *Tx) result(reply Reply, err error) (Reply, *kv.Batch, error) {
 		return nil, nil, err
 	}
 	if t.finish(); t.err != nil {
+		t.item = item{} // the sums belong to none
 		return nil, nil, t.err
 	}
 	writeIndex(t)

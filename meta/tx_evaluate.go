@@ -11,8 +11,9 @@ import (
 const MaxOpSize = 1 << 20
 
 // evaluate runs op on tx. It returns the reply and the changes; on an error there are none.
-func evaluate(tx *Tx, op Op) (Reply, *kv.Batch, error) {
+func evaluate(tx *Tx, op Op) (_ Reply, _ *kv.Batch, err error) {
 	tx.op = op
+	defer catchEvaluation(tx, &err)
 	reply, changes, err := tx.result(op.eval(tx))
 	if err != nil {
 		return nil, nil, err

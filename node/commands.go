@@ -5,6 +5,7 @@ import (
 
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/alerts"
+	"github.com/honeyant/honeyant/internal/util/defect"
 	"github.com/honeyant/honeyant/internal/util/turn"
 	"github.com/honeyant/honeyant/node/commands"
 	"github.com/honeyant/honeyant/node/internal/drill"
@@ -14,7 +15,7 @@ import (
 func (n builder) newCommands() *commands.Node {
 	return &commands.Node{
 		Dir: n.path, Log: n.log, Began: n.began, Config: n.cfg, Identity: n.identity,
-		Agent: n.agent, Control: n.calls.control, Buckets: n.buckets,
+		Agent: n.agent, Control: n.calls.control, Buckets: n.buckets, Defects: defect.ListOf(n.leadership.ctx),
 		Tracker: n.tracker, Quorum: n.quorum, Roll: n.roll, Verify: n.verifier.verifyCopies, Leader: n.leader, State: n.database, Meta: n.doer,
 		Losses: n.losses, Leading: n.leadership, Long: n.leadership.longCommands, Fitness: n.leadership.Fitness, HandOver: n.leadership.HandOver,
 		Mounts: n.mounts, Resumed: n.mounts.Resumed, Exports: n.exported.own, TrashListing: turn.New(1),

@@ -13,6 +13,7 @@ import (
 	"github.com/honeyant/honeyant/alerts"
 	"github.com/honeyant/honeyant/backup"
 	"github.com/honeyant/honeyant/cluster"
+	"github.com/honeyant/honeyant/internal/util/defect"
 	"github.com/honeyant/honeyant/internal/util/worker"
 	"github.com/honeyant/honeyant/kv"
 	"github.com/honeyant/honeyant/maintenance"
@@ -68,7 +69,7 @@ func (n builder) wireColony() {
 		known: n.colony.Map, links: &n.links}
 	n.measurer = &measurer{self: self, name: n.cfg.Name, path: n.path, log: n.log, nodeCtx: n.ctx, net: n.net,
 		known: n.colony.Map, archive: n.archive}
-	n.leadership = &leadership{ctx: n.ctx, log: n.log, leader: n.leader, tracker: n.tracker, quorum: n.quorum,
+	n.leadership = &leadership{ctx: defect.With(n.ctx, defect.NewList(n.log)), log: n.log, leader: n.leader, tracker: n.tracker, quorum: n.quorum,
 		prepare: n.trust.skipNumbers, hire: n.hire,
 		exams: examinerNeeds{self: self, nodeCtx: n.ctx, logger: n.log, downAfter: n.cfg.DownAfter, tracker: n.tracker,
 			quorum: n.quorum, known: n.colony.Map, control: n.colony, examine: n.exams.examine}}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/defect"
 	"github.com/honeyant/honeyant/internal/util/worker"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/record"
@@ -112,7 +113,8 @@ func (k *Keeper) settle(f *found, trouble string) {
 }
 
 // make builds a snapshot under its hidden name, and then renames it.
-func (k *Keeper) make(ctx context.Context, p *worker.Pace, home honeyant.Ino, f *found) error {
+func (k *Keeper) make(ctx context.Context, p *worker.Pace, home honeyant.Ino, f *found) (err error) {
+	defer defect.Catch(ctx, &err) // so that it is given up, and the next one is made
 	top, s := f.ino, f.Snapshot
 	begun := false
 	if err := k.entries(ctx, top, func(meta.DirEntry) error { begun = true; return nil }); err != nil {
@@ -141,7 +143,6 @@ func (k *Keeper) make(ctx context.Context, p *worker.Pace, home honeyant.Ino, f 
 		at.files, at.bytes = at.files+files, at.bytes+bytes
 		at.tell(p, s.Name)
 	}
-	var err error
 	if s.Mixed, err = k.fill(ctx, top, &s, told); err != nil {
 		return err
 	}

@@ -8,6 +8,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/defect"
 	"github.com/honeyant/honeyant/meta"
 )
 
@@ -23,7 +24,7 @@ func (k *Keeper) purge(ctx context.Context, parent honeyant.Ino, name string) er
 	p := &purger{k: k}
 	p.group, ctx = errgroup.WithContext(ctx)
 	p.group.SetLimit(deletions)
-	p.group.Go(func() error { return p.entry(ctx, parent, name, a.Ino, a.Mode&honeyant.ModeType) })
+	p.group.Go(defect.Guard(ctx, func() error { return p.entry(ctx, parent, name, a.Ino, a.Mode&honeyant.ModeType) }))
 	return p.group.Wait()
 }
 
@@ -52,7 +53,7 @@ func (p *purger) entry(ctx context.Context, parent honeyant.Ino, name string, in
 			return p.entry(ctx, ino, e.Name, e.Ino, e.Type)
 		}
 		below.Add(1)
-		if p.group.TryGo(work) {
+		if p.group.TryGo(defect.Guard(ctx, work)) {
 			return nil
 		}
 		return work()

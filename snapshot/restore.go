@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/defect"
 	"github.com/honeyant/honeyant/internal/util/worker"
 	"github.com/honeyant/honeyant/meta"
 )
@@ -221,6 +222,7 @@ type bringing struct {
 // bring clones the entry under a temporary name next to the destination, and moves it into place
 // once it is complete.
 func (k *Keeper) bring(ctx context.Context, p *worker.Pace, b *bringing) (before string, mixed []string, err error) {
+	defer defect.Catch(ctx, &err) // so that the command learns of it
 	b.told = func(files, bytes uint64) {
 		k.mu.Lock()
 		defer k.mu.Unlock()

@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/defect"
 	"github.com/honeyant/honeyant/meta"
 )
 
@@ -61,7 +62,7 @@ func (k *Keeper) clone(ctx context.Context, src, dst honeyant.Ino, told func(mad
 	if err != nil {
 		return nil, err
 	}
-	c.group.Go(func() error { return c.directory(ctx, "", src, dst) })
+	c.group.Go(defect.Guard(ctx, func() error { return c.directory(ctx, "", src, dst) }))
 	err = c.group.Wait()
 	return c.mixed, err
 }
@@ -74,7 +75,7 @@ func (k *Keeper) cloneOne(ctx context.Context, from meta.CloneEntries, told func
 	}
 	var top honeyant.Ino
 	c.beyondQuota = from.BeyondQuota
-	c.group.Go(func() error {
+	c.group.Go(defect.Guard(ctx, func() error {
 		from.Volume = k.o.Volume
 		r, err := meta.Do(ctx, c.slow, &from)
 		if err != nil {
@@ -85,7 +86,7 @@ func (k *Keeper) cloneOne(ctx context.Context, from meta.CloneEntries, told func
 		}
 		top = r.Left[0].Dst
 		return c.rest(ctx, "", from.Src, from.Dst, r)
-	})
+	}))
 	err = c.group.Wait()
 	return top, c.mixed, err
 }
@@ -141,7 +142,7 @@ func (c *cloner) rest(ctx context.Context, at string, src, dst honeyant.Ino, r *
 			}
 			return nil
 		}
-		if !c.group.TryGo(work) {
+		if !c.group.TryGo(defect.Guard(ctx, work)) {
 			if err := work(); err != nil {
 				return err
 			}

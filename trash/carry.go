@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/defect"
 	"github.com/honeyant/honeyant/internal/util/pagetrash"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/acl"
@@ -280,7 +281,7 @@ func (c *carrying) move(ctx context.Context, top honeyant.Ino, slot meta.DirEntr
 	files.SetLimit(restoreAtOnce)
 	for _, m := range c.moves {
 		if _, isDir := c.dirs[m]; !isDir && !c.late() {
-			files.Go(func() error { return c.do(ctx, m) })
+			files.Go(defect.Guard(ctx, func() error { return c.do(ctx, m) }))
 		}
 	}
 	if err := files.Wait(); err != nil {

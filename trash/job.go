@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/rand"
 	"encoding/binary"
+	"errors"
 	"log/slog"
 	"math"
 	"os"
@@ -13,6 +14,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/defect"
 	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/internal/util/limit"
 	"github.com/honeyant/honeyant/internal/util/worker"
@@ -98,6 +100,7 @@ func (b Bin) Job(o JobOptions) worker.Job {
 }
 
 func (j *tender) step(ctx context.Context, p *worker.Pace) (more bool, err error) {
+	j.defects = defect.ListOf(ctx)
 	s, err := j.Status()
 	if err != nil || j.o.Level() < feature.Trash {
 		return false, err
@@ -114,16 +117,16 @@ func (j *tender) step(ctx context.Context, p *worker.Pace) (more bool, err error
 		_, err := j.Meta.Do(ctx, &meta.IndexTrash{Volume: j.Volume})
 		return true, err
 	}
+	var failed error // one task must not hold up the others
 	for _, task := range []func(context.Context, *worker.Pace, *record.Trash) (bool, error){j.expire, j.trim, j.yield, j.show} {
 		again, err := task(ctx, p, &s)
-		if err == nil {
-			s, err = j.Status()
-		}
-		if more = more || again; err != nil {
+		more = more || again
+		failed = errors.Join(failed, err)
+		if s, err = j.Status(); err != nil {
 			return false, err
 		}
 	}
-	return more, nil
+	return more, failed
 }
 
 // show adds new entries to the index and to .trash. That costs as much as deleting, so it waits for

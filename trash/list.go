@@ -4,10 +4,12 @@ import (
 	"cmp"
 	"context"
 	"encoding/binary"
+	"fmt"
 	"math"
 	"slices"
 	"time"
 
+	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/util/job"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/record"
@@ -130,6 +132,7 @@ func (b Bin) Empty(ctx context.Context, at string) (Listing, error) {
 		total = f.state.Used.Files
 	}
 	var ids []uint64
+	var left error
 	for it := range f.tree(ctx, at, "") {
 		if it.id > f.state.Last { // it was deleted after the command began
 			continue
@@ -139,9 +142,24 @@ func (b Bin) Empty(ctx context.Context, at string) (Listing, error) {
 			if err := b.purge(ctx, ids, 0); err != nil {
 				return l, err
 			}
+			left = cmp.Or(left, b.checkPurged(ids))
 			ids = nil
 			job.Tell(ctx, "purging", l.Files, total)
 		}
 	}
-	return l, cmp.Or(f.err, b.purge(ctx, ids, 0))
+	return l, cmp.Or(f.err, b.purge(ctx, ids, 0), left, b.checkPurged(ids))
+}
+
+// checkPurged returns an error if the leader has passed over an entry that it could not purge.
+func (b Bin) checkPurged(ids []uint64) error {
+	for _, id := range ids {
+		_, there, err := b.State.Get(record.DeletedKey(b.Volume, id))
+		if err != nil {
+			return err
+		}
+		if there {
+			return honeyant.E("trash.Empty", honeyant.Internal, "", fmt.Errorf("entry %d is still in the trash; honeyant status says why", id))
+		}
+	}
+	return nil
 }

@@ -8,12 +8,14 @@ import (
 	"context"
 	"encoding/binary"
 	"errors"
+	"fmt"
 	"path"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/defect"
 	"github.com/honeyant/honeyant/internal/util/turn"
 	"github.com/honeyant/honeyant/internal/util/wait"
 	"github.com/honeyant/honeyant/kv"
@@ -33,6 +35,8 @@ type Bin struct {
 	Listing turn.Turn
 	// Chunks tells a restore which are lost. It may be nil. A func would make Bin incomparable.
 	Chunks interface{ Gone(*meta.ChunkInfo) bool }
+
+	defects *defect.List // the job notes damaged entries here, and passes over them
 }
 
 // purge deletes entries for good. early is why they cannot stay until they expire, or 0.
@@ -70,7 +74,13 @@ func (b Bin) scanAfter(table byte, after uint64, fn func(id uint64, d *record.De
 			return true
 		}
 		damaged = wire.Unmarshal(value, d.Fields)
-		return damaged == nil && fn(binary.BigEndian.Uint64(k[len(prefix):]), &d)
+		id := binary.BigEndian.Uint64(k[len(prefix):])
+		if damaged != nil && b.defects != nil {
+			b.defects.Note(fmt.Sprint("the job trash, at entry ", id), damaged)
+			damaged = nil
+			return true
+		}
+		return damaged == nil && fn(id, &d)
 	})
 	return cmp.Or(err, damaged)
 }

@@ -39,7 +39,7 @@ func (d *DB) ScanReverse(lower, upper []byte, fn func(key, value []byte) bool) e
 	return d.scan(lower, upper, fn, (*pebble.Iterator).Last, (*pebble.Iterator).Prev)
 }
 
-func (d *DB) scan(lower, upper []byte, fn func(key, value []byte) bool, first, next func(*pebble.Iterator) bool) error {
+func (d *DB) scan(lower, upper []byte, fn func(key, value []byte) bool, first, next func(*pebble.Iterator) bool) (err error) {
 	if upper != nil && bytes.Compare(lower, upper) >= 0 {
 		return nil
 	}
@@ -51,17 +51,16 @@ func (d *DB) scan(lower, upper []byte, fn func(key, value []byte) bool, first, n
 	if err != nil {
 		return honeyant.E("pebblekv.Scan", kindOf(err), d.dir, err)
 	}
+	defer func() { // also if fn panics: an open iterator keeps its files for ever
+		if failed := errors.Join(err, it.Error(), it.Close()); failed != nil {
+			err = honeyant.E("pebblekv.Scan", kindOf(failed), d.dir, failed)
+		}
+	}()
 	for ok := first(it); ok; ok = next(it) {
 		value, err := it.ValueAndErr()
-		if err != nil {
-			return honeyant.E("pebblekv.Scan", kindOf(err), d.dir, errors.Join(err, it.Close()))
+		if err != nil || !fn(it.Key(), value) {
+			return err
 		}
-		if !fn(it.Key(), value) {
-			break
-		}
-	}
-	if err := errors.Join(it.Error(), it.Close()); err != nil {
-		return honeyant.E("pebblekv.Scan", kindOf(err), d.dir, err)
 	}
 	return nil
 }

@@ -90,7 +90,7 @@ func (f *families) wireLeader(n *Node) {
 	f.leaderUpgrade = &leaderUpgrade{tracker: n.Tracker}
 	f.leaderServices = &leaderServices{direct: direct, state: n.State, epoch: n.Leader.Epoch, roster: f.roster}
 	f.leaderSilences = &leaderSilences{self: self, direct: direct, known: n.Agent.Map, missed: n.Leader.Missed, paused: f.pauses.Explain}
-	f.health = &health{dir: n.Dir, log: n.Log, outAfter: n.Config.OutAfter, direct: direct, tracker: n.Tracker,
+	f.health = &health{dir: n.Dir, log: n.Log, defects: n.Defects, outAfter: n.Config.OutAfter, direct: direct, tracker: n.Tracker,
 		leading: n.Leading, fitness: n.Fitness, locked: n.Agent.Locked, voters: f.voters, trees: f.trees, bucketReport: f.bucketReport,
 		facts: f.facts, backups: f.backups, leaderTrash: f.leaderTrash, services: f.leaderServices,
 		farReport: &farReport{every: n.Config.FarEvery, state: n.State, leading: n.Leading}}
@@ -106,7 +106,7 @@ func (f *families) wireLeader(n *Node) {
 func (f *families) wireLocal(n *Node) {
 	self := n.Identity.Self()
 	f.relay = &relay{self: self, control: n.Control, methods: f.leaderMethods(), level: n.Level, leads: n.leads,
-		leaderNow: n.LeaderNow}
+		leaderNow: n.LeaderNow, defects: n.Defects}
 	f.paths = &paths{mounts: n.Mounts}
 	f.access = &access{meta: n.Meta, paths: f.paths}
 	f.files = &fileCommands{mounts: n.Mounts}

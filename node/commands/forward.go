@@ -9,6 +9,8 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/cluster"
+	"github.com/honeyant/honeyant/internal/util/defect"
+	"github.com/honeyant/honeyant/internal/util/job"
 	"github.com/honeyant/honeyant/rpc"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
@@ -37,13 +39,19 @@ type relay struct {
 	level     func() wire.Level
 	leads     func() bool
 	leaderNow func() honeyant.NodeID
+	defects   *defect.List
+}
+
+// run runs a command on this node, which leads.
+func (r *relay) run(ctx context.Context, name string, params json.RawMessage) (any, error) {
+	return job.Run(defect.With(ctx, r.defects), name, func(ctx context.Context) (any, error) { return r.methods[name](ctx, params) })
 }
 
 // toLeader wraps a leader's method so that any node can serve it.
 func (r *relay) toLeader(name string) admin.Method {
 	return func(ctx context.Context, params json.RawMessage) (any, error) {
 		if r.leads() {
-			result, err := r.methods[name](ctx, params)
+			result, err := r.run(ctx, name, params)
 			if !errors.Is(err, honeyant.NotLeader) {
 				return result, err
 			}
@@ -70,14 +78,13 @@ func (r *relay) serve(ctx context.Context, _ honeyant.NodeID, _ rpc.Method, req 
 	if err := wire.Receive(req, f.fields); err != nil {
 		return nil, err
 	}
-	method, ok := r.methods[f.name]
-	if !ok {
+	if r.methods[f.name] == nil {
 		return nil, honeyant.E("node.Command", honeyant.Unsupported, f.name, errors.New("the leader does not know the command; is it older?"))
 	}
 	if !r.leads() {
 		return nil, errNewLeader(f.name)
 	}
-	result, err := method(ctx, f.params)
+	result, err := r.run(ctx, f.name, f.params)
 	if err != nil {
 		return nil, err
 	}

@@ -12,7 +12,9 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/alerts"
+	"github.com/honeyant/honeyant/internal/util/defect"
 	"github.com/honeyant/honeyant/internal/util/limit"
+	"github.com/honeyant/honeyant/internal/util/worker"
 	"github.com/honeyant/honeyant/maintenance"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/placement"
@@ -48,6 +50,7 @@ type picture struct {
 type health struct {
 	dir          string
 	log          *slog.Logger
+	defects      *defect.List
 	outAfter     time.Duration
 	direct       meta.Doer // this node's own leader
 	tracker      tracker
@@ -76,10 +79,10 @@ func (h *health) look(ctx context.Context, fresh bool) (*picture, error) {
 	if p.counts, err = meta.Do(ctx, h.direct, &meta.Counts{Volume: honeyant.MainVolume}); err != nil {
 		return nil, err
 	}
-	var paused []string
+	var jobs []worker.Status
 	var waiting []alerts.WaitingFile
 	if service, ok := h.leading.Jobs(); ok {
-		p.jobs, paused = service.State(), pausedJobs(service)
+		p.jobs, jobs = service.State(), service.Workers().List()
 		p.waiting, waiting = waitingFiles(service)
 	}
 	seen, silent := heard(p.m, h.tracker.Reports(), p.found)
@@ -102,7 +105,7 @@ func (h *health) look(ctx context.Context, fresh bool) (*picture, error) {
 		trashed.Used = int(bin.Used.Files + bin.Dirs)
 		p.room.Trash = int64(bin.Used.Bytes)
 	}
-	s := &alerts.Snapshot{Now: time.Now(), Room: p.roomFor(&trees[0]), Backup: h.backups.backupFacts(), Paused: paused, Waiting: waiting}
+	s := &alerts.Snapshot{Now: time.Now(), Room: p.roomFor(&trees[0]), Backup: h.backups.backupFacts(), Paused: pausedJobs(jobs), Defects: defectsOf(h.defects, jobs), Waiting: waiting}
 	if s.Losses, p.losses, err = sumLosses(ctx, applied{h.trees.state}); err != nil {
 		return nil, err
 	}

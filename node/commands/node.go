@@ -22,6 +22,7 @@ import (
 	"github.com/honeyant/honeyant/consensus"
 	"github.com/honeyant/honeyant/internal/records/lossbook"
 	"github.com/honeyant/honeyant/internal/records/volumes"
+	"github.com/honeyant/honeyant/internal/util/defect"
 	"github.com/honeyant/honeyant/internal/util/fitness"
 	"github.com/honeyant/honeyant/internal/util/job"
 	"github.com/honeyant/honeyant/internal/util/turn"
@@ -55,6 +56,7 @@ type Node struct {
 	Meta    *remote.Admin // operations, wherever the leader is
 
 	Leading Leading
+	Defects *defect.List
 	Losses  *lossbook.Book
 	Mounts  Mounts
 	Buckets *buckets.Table

@@ -10,7 +10,6 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/internal/util/worker"
-	"github.com/honeyant/honeyant/maintenance"
 	"github.com/honeyant/honeyant/meta"
 )
 
@@ -43,8 +42,8 @@ func (wc *workerCommands) jobSetting(name string) string {
 
 func (wc *workerCommands) paused(name string) bool { return wc.jobSetting(pausedSetting+name) != "" }
 
-func pausedJobs(s *maintenance.Service) (names []string) {
-	for _, w := range s.Workers().List() {
+func pausedJobs(jobs []worker.Status) (names []string) {
+	for _, w := range jobs {
 		if w.State == worker.Paused {
 			names = append(names, w.Name)
 		}

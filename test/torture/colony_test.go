@@ -314,7 +314,7 @@ func (c *colony) next(m *machine) *machine {
 	return c.living[(slices.Index(c.living, m)+1)%len(c.living)]
 }
 
-var goPanic = regexp.MustCompile(`(?m)^(panic|fatal error): .*`)
+var goPanic = regexp.MustCompile(`(?m)(^panic|^fatal error|internal error: panic): .*`)
 
 // checkHistory holds all that programs have recorded against the promises.
 func (c *colony) checkHistory() {

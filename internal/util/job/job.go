@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/defect"
 )
 
 const (
@@ -107,7 +108,7 @@ func (t *Table) Start(name, key string, run func(context.Context) (any, error)) 
 	j := &job{key: key, status: Status{ID: rand.Text(), Name: name, Began: time.Now()}}
 	t.jobs = append(t.jobs, j)
 	t.running.Go(func() {
-		result, err := run(context.WithValue(t.ctx, contextKey{}, j))
+		result, err := Run(context.WithValue(t.ctx, contextKey{}, j), name, run)
 		t.mu.Lock()
 		defer t.mu.Unlock()
 		t.jobs = slices.DeleteFunc(t.jobs, func(other *job) bool { return other == j })
@@ -121,6 +122,13 @@ func (t *Table) Start(name, key string, run func(context.Context) (any, error)) 
 		t.forget()
 	})
 	return j.now(), false, nil
+}
+
+// Run runs a command of the leader, long or short. A panic fails only that command.
+func Run(ctx context.Context, name string, run func(context.Context) (any, error)) (_ any, err error) {
+	ctx = defect.In(ctx, "the command "+name)
+	defer defect.Catch(ctx, &err)
+	return run(ctx)
 }
 
 // forget drops the oldest outcomes.

@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/honeyant/honeyant/internal/util/defect"
 	"github.com/honeyant/honeyant/internal/util/wait"
 )
 
@@ -87,6 +88,7 @@ func (j *job) loop(ctx context.Context) {
 	if j.Delay > 0 && !j.rest(ctx, Idle, j.Delay, true) {
 		return
 	}
+	ctx = defect.In(ctx, WorkOf(j.Name))
 	p := &Pace{job: j}
 	for j.unpaused(ctx) {
 		j.set(func() { j.status.State, j.status.Next = Busy, time.Time{} })
@@ -95,7 +97,7 @@ func (j *job) loop(ctx context.Context) {
 		default:
 		}
 		p.begin = time.Now()
-		more, err := j.Run(ctx, p)
+		more, err := j.step(ctx, p)
 		if ctx.Err() != nil {
 			return
 		}
@@ -117,6 +119,14 @@ func (j *job) loop(ctx context.Context) {
 			}
 		}
 	}
+}
+
+// WorkOf returns what the defects of a job call it.
+func WorkOf(name string) string { return "the job " + name }
+
+func (j *job) step(ctx context.Context, p *Pace) (more bool, err error) {
+	defer defect.Catch(ctx, &err)
+	return j.Run(ctx, p)
 }
 
 // pause returns Every, aligned. Long ones only grow: their jobs check what is due by the clock.

@@ -9,6 +9,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/defect"
 	"github.com/honeyant/honeyant/internal/util/turn"
 	"github.com/honeyant/honeyant/kv"
 	"github.com/honeyant/honeyant/meta"
@@ -151,7 +152,7 @@ func (c *check) findPage(ctx context.Context, all []sought, lists listings) erro
 				s.listed = append(s.listed, c.whole(ctx, lists, r.Store, s.then.ID)...)
 			}
 		}
-		group.Go(func() (err error) {
+		group.Go(defect.Guard(ctx, func() (err error) {
 			if s.read {
 				if err := reading.Take(ctx); err != nil {
 					return err
@@ -160,7 +161,7 @@ func (c *check) findPage(ctx context.Context, all []sought, lists listings) erro
 			}
 			s.fate, err = c.find(ctx, s)
 			return err
-		})
+		}))
 	}
 	if err := group.Wait(); err != nil {
 		return err
