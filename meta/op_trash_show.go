@@ -44,7 +44,7 @@ func (o *ShowTrash) eval(tx *Tx) (Reply, error) {
 		var d record.Deleted
 		if key := record.DeletedKey(o.Volume, w.s.Shown); tx.load(key, d.Fields) && !d.Link && !d.IsDir() {
 			// The gateway recognises these names, and hides them.
-			dir := w.dir(path.Dir(d.At.Std().UTC().Format("2006-01-02T15Z") + ".honeyant-" + w.s.Suffix + d.Path))
+			dir := w.dir(shownDir(d.At.Std().UTC().Format("2006-01-02T15Z") + ".honeyant-" + w.s.Suffix + d.Path))
 			d.Dir, d.Name = dir.Attr.Ino, w.freeName(dir, path.Base(d.Path))
 			w.add(dir, d.Name, &honeyant.Attr{Ino: d.Ino.ForSnapshot(), Mode: d.Mode})
 			tx.store(key, d.Fields)
@@ -52,6 +52,15 @@ func (o *ShowTrash) eval(tx *Tx) (Reply, error) {
 	}
 	tx.store(record.TrashKey(o.Volume), w.s.Fields)
 	return &MoreReply{More: w.s.Shown < w.s.Last}, nil
+}
+
+// maxShownDepth bounds the directories that one operation makes or deletes for one file.
+const maxShownDepth = 256
+
+// shownDir returns the directory in which a path is shown. A very deep file is shown further up.
+func shownDir(at string) string {
+	names := strings.SplitN(at, "/", maxShownDepth+1)
+	return path.Join(names[:len(names)-1]...)
 }
 
 // trashTree builds the directories of the trash.

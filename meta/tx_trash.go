@@ -3,6 +3,7 @@ package meta
 import (
 	"cmp"
 	"encoding/binary"
+	"slices"
 	"strings"
 	"time"
 
@@ -21,7 +22,6 @@ const DefaultRetention = 7 * 24 * time.Hour
 
 // Limits on what the trash keeps, so that each operation on it stays small (M5).
 const (
-	maxTrashDepth      = 256
 	maxLossDepth       = 4096 // how far the place of a deeper deletion is looked for
 	maxTrashXattrs     = 128
 	maxTrashXattrBytes = 128 << 10
@@ -51,26 +51,26 @@ func (x trashLog) entryFor(dir *Inode, name string, i *Inode) *record.Deleted {
 			dir = up
 		}
 	}
-	at, keep, depth, unfit := "/"+name, i.Retention, 0, false
+	maxSize, maxDepth := record.TrashLimits(x.tx.Level)
+	names := append(make([]string, 0, 16), name) // upwards
+	size, keep, depth, unfit := 1+len(name), i.Retention, 0, false
 	var origin *record.Origin
 	if x.tx.Level >= feature.TrashOrigins {
 		origin = x.origin(dir, i)
 	}
 	for up := range x.tx.ancestors(x.v, dir) {
 		if up.Attr.Ino != honeyant.RootIno {
-			at = "/" + up.Name + at
+			names = append(names, up.Name)
+			size += 1 + len(up.Name)
 		}
 		keep = cmp.Or(keep, up.Retention)
-		if depth++; depth > maxTrashDepth || len(at) > record.MaxTrashPath {
-			for unfit = true; len(at) > record.MaxTrashPath; { // the loss is noted further up
-				at = at[:strings.LastIndexByte(at, '/')]
-			}
-		}
+		depth++
+		unfit = depth > maxDepth || size > maxSize
 		if keep < 0 || unfit && x.tx.Level < feature.TrashIndex {
 			return nil
 		}
 		if depth > maxLossDepth {
-			at = "/" + name
+			names = names[:1]
 			break
 		}
 		if origin == nil {
@@ -84,7 +84,7 @@ func (x trashLog) entryFor(dir *Inode, name string, i *Inode) *record.Deleted {
 	if origin != nil {
 		origin.LimitGates()
 	}
-	d := &record.Deleted{Path: at, At: x.tx.Now, Expires: x.tx.Now.Sec + cmp.Or(keep, int64(DefaultRetention/time.Second)), Origin: origin}
+	d := &record.Deleted{Path: pathDown(names, min(size, maxSize)), At: x.tx.Now, Expires: x.tx.Now.Sec + cmp.Or(keep, int64(DefaultRetention/time.Second)), Origin: origin}
 	why := record.EarlyCount
 	switch {
 	case unfit:
@@ -96,6 +96,21 @@ func (x trashLog) entryFor(dir *Inode, name string, i *Inode) *record.Deleted {
 	}
 	trashIndex(x).bypass(i, d, why)
 	return nil
+}
+
+// pathDown joins names from the last one on, as far as they fit in size bytes. So the loss of a
+// longer path is noted further up.
+func pathDown(names []string, size int) string {
+	var at strings.Builder
+	at.Grow(size)
+	for _, name := range slices.Backward(names) {
+		if at.Len()+1+len(name) > size {
+			break
+		}
+		at.WriteByte('/')
+		at.WriteString(name)
+	}
+	return at.String()
 }
 
 // bypass notes, from level 4 on, that the trash should have kept a deletion.

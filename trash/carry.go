@@ -237,7 +237,8 @@ func (c *carrying) add(ctx context.Context, m meta.Carry, a honeyant.Attr) error
 		c.need.Inline += a.Size
 	}
 	c.need.Inline += uint64(len(m.As.Path) + m.As.Origin.Size())
-	if c.need.Files > c.room.Files || c.need.Inline > c.room.Inline || len(m.As.Path) > record.MaxTrashPath {
+	longest, _ := record.TrashLimits(wire.First) // it fits at any level
+	if c.need.Files > c.room.Files || c.need.Inline > c.room.Inline || len(m.As.Path) > longest {
 		return errStays
 	}
 	if _, _, err := meta.Eval(c.State, meta.Env{Level: wire.Newest}, &m); errors.Is(err, honeyant.Invalid) {

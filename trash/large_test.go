@@ -500,7 +500,7 @@ func TestWhatIsTooLargeForTheTrashIsTold(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			r := newBare(t, wire.Newest, nil)
+			r := newBare(t, wire.Fourth, nil) // later ones have higher limits: see long_test.go
 			r.fill("/d", 3)
 			spoil(r)
 			r.remove("/d", 0)

@@ -4,8 +4,11 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/metatest"
 	"github.com/honeyant/honeyant/meta/record"
+	"github.com/honeyant/honeyant/rpc/wire"
 	"github.com/honeyant/honeyant/trash"
 )
 
@@ -24,7 +27,8 @@ func (r *bare) makeLong(size, step int) string {
 
 func TestLongPathsComeBack(t *testing.T) {
 	levels(t, func(t *testing.T, r *bare) {
-		for _, size := range []int{1009, 1010, 1782, 1783, record.MaxTrashPath} {
+		most, _ := record.TrashLimits(r.b.Env.Level)
+		for _, size := range []int{1009, 1010, 1782, 1783, most} {
 			file := r.makeLong(size, 200)
 			names := r.count(r.ino("/top"))
 			for _, at := range []string{file, file[:strings.LastIndex(file, "/")], "/top"} {
@@ -43,4 +47,37 @@ func TestLongPathsComeBack(t *testing.T) {
 			r.endsEmpty()
 		}
 	})
+}
+
+func TestTheDeepestPathComesBack(t *testing.T) {
+	r := newBare(t, wire.Newest, nil)
+	_, depth := record.TrashLimits(wire.Newest)
+	dir := honeyant.RootIno
+	for range depth - 1 {
+		dir = program(r, &meta.Make{Volume: r.Volume, Parent: dir, Name: "d", Mode: honeyant.ModeDir | 0o755}).Attr.Ino
+	}
+	file := strings.Repeat("/d", depth-1) + "/f"
+	r.make(file, file+"-dir/", file+"-dir/too-deep")
+	gone := strings.Repeat("/d", depth-3)
+	if !testing.Short() {
+		gone = "/d"
+	}
+	r.remove(gone, 0)
+	r.pass(0)
+	if done := r.restoreAll(trash.Wanted{Path: gone}); done.Purged != 1 || r.ino(file) == 0 {
+		t.Errorf("%d restored, %d purged", done.Files, done.Purged)
+	}
+	r.endsEmpty()
+}
+
+func TestALongerPathIsALoss(t *testing.T) {
+	for level, size := range map[wire.Level]int{wire.Fourth: 4097, wire.Newest: record.MaxTrashPath + 1} {
+		r := newBare(t, level, nil)
+		r.makeLong(size, 200)
+		r.remove("/top", 0)
+		if done := r.restoreAll(trash.Wanted{Path: "/top"}); done.Purged != 1 {
+			t.Errorf("level %d: %d restored, %d purged", level, done.Files, done.Purged)
+		}
+		r.endsEmpty()
+	}
 }

@@ -70,7 +70,24 @@ func (t *Trash) Fields(c *wire.Codec) {
 }
 
 // MaxTrashPath is the longest path that the trash keeps, in bytes.
-const MaxTrashPath = 4096
+const MaxTrashPath = 16 << 10
+
+// TrashLimits returns the bytes and the directories that a path in the trash may have at a level.
+func TrashLimits(l wire.Level) (size, depth int) {
+	if l < feature.LongTrashPaths {
+		return 4096, 256
+	}
+	return MaxTrashPath, 2048
+}
+
+// trashPathLimit keeps an encoder within what all programs of its level can read.
+func trashPathLimit(c *wire.Codec) int {
+	if c.Decoding() {
+		return MaxTrashPath
+	}
+	size, _ := TrashLimits(c.Level())
+	return size
+}
 
 // Deleted is an entry of the trash. An orphan that will enter the trash has one as its record.
 type Deleted struct {
@@ -101,7 +118,7 @@ func (d *Deleted) Usage() TrashUsage { return TrashUsage{1, d.Bytes, d.Inline} }
 
 // Fields encodes or decodes.
 func (d *Deleted) Fields(c *wire.Codec) {
-	c.String(&d.Path, MaxTrashPath)
+	c.String(&d.Path, trashPathLimit(c))
 	wire.Time(c, &d.At)
 	wire.Int(c, &d.Expires)
 	wire.Uint(c, &d.Ino)

@@ -125,10 +125,13 @@ func (n *TrashNote) Fields(c *wire.Codec) {
 	wire.Int(c, &n.Last)
 	wire.Uint(c, &n.Files)
 	wire.Uint(c, &n.ParentUID)
-	c.String(&n.Asked, MaxTrashKey)
-	c.String(&n.To, MaxTrashKey)
+	c.String(&n.Asked, trashPathLimit(c)+trashKeyRoom)
+	c.String(&n.To, trashPathLimit(c)+trashKeyRoom)
 	c.Keep(new(string))
 }
 
 // MaxTrashKey bounds the keys of the index.
-const MaxTrashKey = MaxTrashPath + 64
+const MaxTrashKey = MaxTrashPath + trashKeyRoom
+
+// trashKeyRoom is what a key may have besides a path.
+const trashKeyRoom = 64

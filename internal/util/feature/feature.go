@@ -67,5 +67,6 @@ const (
 
 // Level 5, open.
 const (
-	Patience = 5 // a setting makes the colony wait longer for a silent machine
+	Patience       = 5 // a setting makes the colony wait longer for a silent machine
+	LongTrashPaths = 5 // the trash keeps longer and deeper paths
 )
