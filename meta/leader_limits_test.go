@@ -23,7 +23,7 @@ func TestWhatCouldNotBeReadAgainIsRefused(t *testing.T) {
 				t.Errorf("%v has reached the log: %v", op.Code(), err)
 			}
 			_, err := meta.EncodeCheckedOp(wire.Newest, &meta.Flush{Records: []meta.JournalRecord{record(op)}})
-			wantKind(t, err, honeyant.Invalid)
+			wantKind(t, err, honeyant.NameTooLong)
 		}
 		stop()
 		next, _ := r.Lead(t, 1, meta.LeaderOptions{})

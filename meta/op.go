@@ -59,7 +59,7 @@ func EncodeOp(op Op) []byte { return EncodeOpAt(wire.First, op) }
 // EncodeOpAt encodes op's code and fields in the given format level.
 func EncodeOpAt(l wire.Level, op Op) []byte { return l.Marshal(opFields(op)) }
 
-// EncodeCheckedOp is EncodeOpAt, but returns Invalid for what DecodeOp would refuse.
+// EncodeCheckedOp is EncodeOpAt, but refuses what DecodeOp would.
 func EncodeCheckedOp(l wire.Level, op Op) ([]byte, error) { return l.Encode(opFields(op)) }
 
 func opFields(op Op) func(*wire.Codec) {

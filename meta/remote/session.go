@@ -219,6 +219,13 @@ func (s *Session) change(ctx context.Context, op meta.Op, t *callOptions) (meta.
 
 // inSlot sends a change once, in a free slot. busy is the previous attempt's error, or nil.
 func (s *Session) inSlot(ctx context.Context, op meta.Op, t *callOptions, busy error) (meta.Reply, error) {
+	// A leader in this process would take it unencoded, but resolve could not copy it. The records
+	// of a Flush were checked when they were made.
+	if op.Code() != meta.CodeFlush {
+		if _, err := wire.Newest.Size(op.Fields); err != nil {
+			return nil, err
+		}
+	}
 	slot, seq, ok := s.repeated(op)
 	again := ok
 	if !again {

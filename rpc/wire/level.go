@@ -38,7 +38,7 @@ func (l Level) Marshal(fields func(*Codec)) []byte {
 	return b
 }
 
-// Encode is Marshal, but returns an error of Kind Invalid for what a decoder would refuse.
+// Encode is Marshal, but refuses what a decoder would, as the function Encode does.
 func (l Level) Encode(fields func(*Codec)) ([]byte, error) { return encode(max(l, First), fields) }
 
 // Size returns the length and the error of Encode, and keeps no bytes.

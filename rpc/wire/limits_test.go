@@ -25,8 +25,11 @@ func TestTheEncoderRefusesWhatTheDecoderWould(t *testing.T) {
 			_, encoding := wire.Newest.Encode(fields)
 			unchecked := wire.Newest.Marshal(fields)
 			decoding := wire.Unmarshal(unchecked, fields)
-			over := size > limit
-			if errors.Is(sizing, honeyant.Invalid) != over || errors.Is(encoding, honeyant.Invalid) != over || (decoding != nil) != over || length != len(unchecked) {
+			over, kind := size > limit, honeyant.Invalid
+			if name == "string" || name == "extension" {
+				kind = honeyant.NameTooLong
+			}
+			if errors.Is(sizing, kind) != over || errors.Is(encoding, kind) != over || (decoding != nil) != over || length != len(unchecked) {
 				t.Errorf("%s of %d: size %d, %v; encoding: %v; decoding: %v", name, size, length, sizing, encoding, decoding)
 			}
 		}

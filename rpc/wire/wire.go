@@ -62,7 +62,8 @@ func Marshal(fields func(*Codec)) []byte {
 	return b
 }
 
-// Encode is Marshal, but returns an error of Kind Invalid for what a decoder would refuse.
+// Encode is Marshal, but refuses what a decoder would. Errors: NameTooLong for a string, else
+// Invalid.
 func Encode(fields func(*Codec)) ([]byte, error) { return encode(0, fields) }
 
 func encode(l Level, fields func(*Codec)) ([]byte, error) {
@@ -258,8 +259,8 @@ func (c *Codec) String(s *string, limit int) {
 	if !c.decoding {
 		n := uint64(len(*s))
 		Uint(c, &n)
-		if len(*s) > limit {
-			c.Failf("a name or text has %d bytes; the limit is %d", n, limit)
+		if len(*s) > limit && c.err == nil {
+			c.err = honeyant.E("wire.Encode", honeyant.NameTooLong, "", fmt.Errorf("a name or text has %d bytes; the limit is %d", n, limit))
 		}
 		c.buf = append(c.buf, *s...)
 		return
