@@ -23,7 +23,7 @@ type LossMark struct {
 
 // Loss is something that the colony has given up, and that nobody has acknowledged yet.
 type Loss struct {
-	Kind    string    `json:"kind"`           // write, sync-log, trash, file, store, rollback, restore
+	Kind    string    `json:"kind"`           // write, sync-log, trash, file, store, rollback, restore, conflict
 	Path    string    `json:"path,omitempty"` // from the root of the volume, as far as it is known
 	Inode   uint64    `json:"inode,omitempty"`
 	Node    string    `json:"node,omitempty"`

@@ -34,6 +34,7 @@ var lossTitles = map[meta.LossKind]string{
 	meta.LossStore:    "A machine was removed with the last copy of some data.",
 	meta.LossRollback: "The colony may have lost changes when it went back to older metadata.",
 	meta.LossRestore:  "A restore could not bring everything back.",
+	meta.LossConflict: "Two machines changed the same file. One version is kept in /.conflicts.",
 }
 
 const listLosses = "List them: honeyant losses. When you have dealt with them: honeyant losses ack"

@@ -162,7 +162,10 @@ func (l *Leader) serve(ctx context.Context, call *Call) (Reply, error) {
 		return nil, err
 	}
 	if call.Session != 0 && t.sessions.hear(call.Session) == nil {
-		return t.fenced(ctx, call.Session)
+		if _, err := t.fenced(ctx, call.Session); !errors.Is(err, ErrExpired) {
+			return nil, err
+		}
+		return answerEnded(l.state.View(), call)
 	}
 	if ReadOnly(call.Op) {
 		return t.read(ctx, call)
@@ -372,7 +375,7 @@ func (t *leadership) reassert(s honeyant.SessionID, as Reasserted, open []OpenFi
 		t.opens.Add(s, f, as.Stamp)
 	}
 	if t.sessionEnded(s) {
-		return errFenced(s)
+		return errFenced(t.l.state.View(), s)
 	}
 	if !last {
 		return nil

@@ -16,6 +16,9 @@ func (c *Call) leaseCall() *lease.Call {
 	switch op := c.Op.(type) {
 	case *Flush:
 		l.Kind = lease.Flush
+		if op.late() {
+			l.Kind = lease.Proxy
+		}
 	case *Reap:
 		l.Kind = lease.Reap
 	case *OpenSession, *CloseSession:
@@ -31,7 +34,7 @@ func (c *Call) leaseCall() *lease.Call {
 // access lists the inodes that the evaluation of op read, changed and opened.
 func (ev *evaluated) access(op Op) lease.Access {
 	a := lease.Access{Read: ev.tx.read.files, Created: ev.tx.born}
-	if op.Code() == CodeFlush {
+	if underLeases(op) {
 		a.Read = ev.tx.needs
 	}
 	if ev.err != nil {

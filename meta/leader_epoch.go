@@ -29,6 +29,7 @@ type leadership struct {
 	sessions      *sessionTable
 	opens         *lease.Opens
 	fresh         freshOrphans
+	spared        sparedOrphans
 	leases        *lease.Table
 	logs          openLogs
 	surveys       surveys
@@ -277,11 +278,7 @@ func (t *leadership) fenced(ctx context.Context, s honeyant.SessionID) (Reply, e
 	if t.sessions.get(s) != nil {
 		return nil, honeyant.E("meta.Do", honeyant.NotLeader, "", errors.New("the session has just begun"))
 	}
-	return nil, errFenced(s)
-}
-
-func errFenced(s honeyant.SessionID) error {
-	return honeyant.E("meta.Do", honeyant.Fenced, fmt.Sprintf("session %d", s), nil)
+	return nil, errFenced(t.l.state.View(), s)
 }
 
 // evaluate is the evaluation goroutine. It proposes a batch when fewer than MaxInFlight are in

@@ -25,7 +25,8 @@ func (t *leadership) run(p *pending) {
 	if call.Session != 0 && !ReadOnly(call.Op) {
 		s = t.sessions.get(call.Session)
 		if s == nil || s.closing {
-			t.answer(p, nil, errFenced(call.Session), nil)
+			reply, err := answerEnded(t.view, call)
+			t.answer(p, reply, err, nil)
 			return
 		}
 		if err := s.loadSlots(t.view); err != nil {
@@ -136,7 +137,7 @@ func (t *leadership) repeated(p *pending, s *session) bool {
 	}
 	b := sl.barrier
 	// The change ran in an earlier epoch, whose leases may still be in use.
-	if _, flush := call.Op.(*Flush); b == nil && !flush {
+	if b == nil && !underLeases(call.Op) {
 		b = t.leases.AfterGrace()
 	}
 	if sl.proposal == t.cur {
@@ -176,7 +177,7 @@ func (t *leadership) env(call *Call, s *session) Env {
 	}
 	switch call.Op.(type) {
 	case *Reap:
-		env.Fresh = t.fresh.has
+		env.Fresh = func(v honeyant.VolumeID, ino honeyant.Ino) bool { return t.fresh.has(v, ino) || t.spared.has(v, ino) }
 	case *Unlink, *Rmdir, *NoteLosses, *PurgeTrash:
 		env.Full = t.l.o.Full()
 	case *Take, *Flush:
@@ -198,7 +199,7 @@ func (t *leadership) endSuspect(id honeyant.SessionID) bool {
 	if s != nil && !s.closing && (t.sessions.silence(s) <= t.patience.sessionTTL() || t.stalled() || t.sessions.unreached(s)) {
 		return false
 	}
-	end := &Call{Op: &CloseSession{Session: id}}
+	end := &Call{Op: &CloseSession{Session: id, expire: true}}
 	ev := &evaluated{tx: newTx(t.view, t.env(end, nil))}
 	ev.reply, ev.changes, ev.err = evaluate(ev.tx, end.Op)
 	if ev.err != nil || ev.changes.Len() == 0 {
@@ -317,6 +318,7 @@ func (t *leadership) close(id honeyant.SessionID, f *proposal) {
 		s.closing = true
 	}
 	f.effects = append(f.effects, func() {
+		t.spared.noteEnd(t, id)
 		t.sessions.remove(id)
 		t.opens.Forget(id)
 		t.leases.EndSession(id)

@@ -153,11 +153,11 @@ var over = func() <-chan struct{} {
 // awaitLogs returns what a call must wait for because it used a file with another's sync log (rule
 // 45). The lease is recalled first: a holder that answers commits the bytes itself.
 func (t *leadership) awaitLogs(call *Call, ev *evaluated) (wait []<-chan struct{}) {
-	if !t.logs.any.Load() {
+	if !t.logs.any.Load() || underLeases(call.Op) {
 		return nil
 	}
 	switch call.Op.(type) {
-	case *Flush, *EndLog, *ReplayLog, *OpenSession, *CloseSession:
+	case *EndLog, *ReplayLog, *OpenSession, *CloseSession:
 		return nil
 	case *OpenView: // a log may have been listed just as the pause began
 		return t.logs.want(t.logs.files(t.logs.ids()))

@@ -54,7 +54,9 @@ func (t *leadership) stalled() bool {
 // closeSession closes a session. That fails only if the leadership ends, and the next leader then
 // finds the session again.
 func (t *leadership) closeSession(id honeyant.SessionID) {
-	if _, err := t.do(t.ctx, &Call{Op: &CloseSession{Session: id}}); err != nil && t.ctx.Err() == nil {
+	s := t.sessions.get(id)
+	unused := s != nil && s.fresh.Load() // no machine knows of it
+	if _, err := t.do(t.ctx, &Call{Op: &CloseSession{Session: id, expire: !unused}}); err != nil && t.ctx.Err() == nil {
 		t.l.o.Log.Error("session cannot be closed", "session", id, "error", err)
 	}
 }

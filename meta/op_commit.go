@@ -42,6 +42,20 @@ type Commit struct {
 	// returns Exist and changes nothing.
 	Expect Content
 	Log    LogMark // from level 3 on
+	// From Due on, Fallback stands in for a missing Expect. They are not encoded: see AsOf.
+	Due      time.Time
+	Fallback Content
+}
+
+// AsOf returns the commit as it must be sent at a time. A retry may differ so from the first
+// attempt: their slot runs only one of them.
+func (o *Commit) AsOf(now time.Time) *Commit {
+	if o.Expect.Known || !o.Fallback.Known || now.Before(o.Due) {
+		return o
+	}
+	overdue := *o
+	overdue.Expect = o.Fallback
+	return &overdue
 }
 
 // Content identifies a file's content by size and mtime, since each write changes the mtime.

@@ -28,6 +28,12 @@ type Flush struct {
 	Volume   honeyant.VolumeID
 	Records  []JournalRecord // at most MaxJournalRecords, of at most MaxJournalBytes
 	LowWater uint64          // as in Commit; the records' own LowWater is ignored
+
+	// Whole makes the Flush fail with Stale, and change nothing, if a lease is lost. The session
+	// then sends it again with Premises. From level 5 on.
+	Whole bool
+	// Premises, one for each record, stand in for the leases: see Premise. From level 5 on.
+	Premises []Premise
 }
 
 // JournalRecord is one change: Make without Open, Link, Unlink, Rmdir, Rename, SetAttr, SetXattr,
@@ -60,6 +66,10 @@ func (o *Flush) Fields(c *wire.Codec) {
 	wire.Uint(c, &o.Volume)
 	wire.Slice(c, &o.Records, MaxJournalRecords, journalRecord)
 	wire.Uint(c, &o.LowWater)
+	if c.Since(feature.LateChanges) {
+		c.Bool(&o.Whole)
+		wire.Slice(c, &o.Premises, MaxJournalRecords, func(c *wire.Codec, p *Premise) { p.fields(c) })
+	}
 }
 
 // Fields encodes or decodes a single record, for a session's own storage.
@@ -93,16 +103,30 @@ func (o *Flush) eval(tx *Tx) (Reply, error) {
 	if tx.Session == 0 || tx.Leases == nil {
 		return nil, honeyant.E(op, honeyant.Invalid, "", errors.New("only a session has a journal"))
 	}
-	f := flushing{tx: tx, v: o.Volume, base: &inner{t: tx}, poisoned: map[honeyant.Ino]honeyant.Kind{}, born: map[honeyant.Ino]bool{}}
+	if o.late() && len(o.Premises) != len(o.Records) {
+		return nil, honeyant.E(op, honeyant.Invalid, "", errors.New("each record needs a premise"))
+	}
+	f := flushing{tx: tx, v: o.Volume, late: o.late(), base: &inner{t: tx}, poisoned: map[honeyant.Ino]honeyant.Kind{}, born: map[honeyant.Ino]bool{}}
 	f.unused = f.numbersUnused(o.Records)
 	tx.changes = slices.Grow(tx.changes, 2*len(o.Records))
 	reply := &FlushReply{Full: tx.Full}
-	for n := f.skipReplayed(o.Records); n < len(o.Records); n++ {
+	for n := f.skipReplayed(o.Records); n < len(o.Records) && !reply.Rest; n++ {
 		if len(reply.Refused) == maxRefused {
 			reply.Rest = true
 			break
 		}
-		if kind, ok := f.record(&o.Records[n]); !ok {
+		var kind honeyant.Kind
+		var ok bool
+		if f.late {
+			kind, ok, reply.Conflict = f.lateRecord(&o.Records[n], &o.Premises[n])
+			reply.Rest = reply.Conflict != nil
+		} else {
+			kind, ok = f.record(&o.Records[n])
+		}
+		if !ok && o.Whole && kind == honeyant.Stale {
+			return nil, honeyant.E(op, honeyant.Stale, "", errors.New("a lease is lost"))
+		}
+		if !ok {
 			reply.Refused = append(reply.Refused, Refusal{Index: uint32(n), Kind: kind})
 		}
 		if f.base.fault != nil {
@@ -124,6 +148,7 @@ type flushing struct {
 	base     *inner
 	poisoned map[honeyant.Ino]honeyant.Kind // later records on these fail with this kind
 	born     map[honeyant.Ino]bool
+	late     bool // it has premises, and needs no lease
 	unused   bool // before the Flush, no inode had a number that it assigns
 	bytes    int  // changed so far
 	noLogs   bool // a commit's reply has said so
@@ -136,15 +161,7 @@ func (f *flushing) record(r *JournalRecord) (why honeyant.Kind, ok bool) {
 	if !f.allowed(r.Op) || isMake && !f.fresh(r.Ino) {
 		return f.refuse(r, isMake, nil, honeyant.Invalid)
 	}
-	env := f.tx.Env
-	env.Now, env.NewIno, env.Journal, env.Opens = r.Now, 0, true, bornOpen{env.Opens, f.born}
-	if isMake {
-		env.NewIno = r.Ino
-	}
-	if r.Closed {
-		env.Opens = nil // safe: the record is refused unless the leases are still held
-	}
-	sub := f.sub.begin(f.base, env)
+	sub := f.begin(r)
 	reply, changes, err := evaluate(sub, r.Op)
 	if f.base.fault != nil {
 		return honeyant.Other, false
@@ -174,6 +191,26 @@ func (f *flushing) record(r *JournalRecord) (why honeyant.Kind, ok bool) {
 	if err != nil {
 		return f.refuse(r, isMake, looked.files, honeyant.KindOf(err))
 	}
+	f.accept(reply, changes)
+	f.note(looked.files, r.Ino, made)
+	return 0, true
+}
+
+// begin starts the evaluation of a record.
+func (f *flushing) begin(r *JournalRecord) *Tx {
+	env := f.tx.Env
+	env.Now, env.NewIno, env.Journal, env.Opens = r.Now, 0, true, bornOpen{env.Opens, f.born}
+	if r.Op.Code() == CodeMake {
+		env.NewIno = r.Ino
+	}
+	if r.Closed && !f.late {
+		env.Opens = nil // safe: the record is refused unless the leases are still held
+	}
+	return f.sub.begin(f.base, env)
+}
+
+// accept adds the result of that evaluation to the Flush.
+func (f *flushing) accept(reply Reply, changes *kv.Batch) {
 	if commit, ok := reply.(*CommitReply); ok && commit.NoLogs {
 		f.noLogs = true
 	}
@@ -181,9 +218,7 @@ func (f *flushing) record(r *JournalRecord) (why honeyant.Kind, ok bool) {
 	for _, ch := range changes.Changes() {
 		f.tx.change(ch)
 	}
-	f.tx.fresh = append(f.tx.fresh, sub.fresh...)
-	f.note(looked.files, r.Ino, made)
-	return 0, true
+	f.tx.fresh = append(f.tx.fresh, f.sub.fresh...)
 }
 
 // note records the leases that an accepted record depends on, and the inode that it created.
@@ -331,9 +366,11 @@ func (o bornOpen) IsOpen(v honeyant.VolumeID, ino honeyant.Ino) bool {
 // FlushReply lists the records that were not applied.
 type FlushReply struct {
 	Refused []Refusal // ascending
-	Rest    bool      // Refused is full; the records after its last one must be sent again
+	Rest    bool      // the records after the last of Refused must be sent again
 	Full    bool      // metadata disk full: the session must journal nothing that Grows
 	NoLogs  bool      // a sync log was not listed: the session must end its logs. From level 3 on
+
+	Conflict *Conflict // of the last of Refused; may be nil. From level 5 on
 }
 
 // Refusal identifies a refused record and gives the reason.
@@ -354,5 +391,8 @@ func (r *FlushReply) Fields(c *wire.Codec) {
 	}
 	if c.Since(feature.SyncLogs) {
 		c.Bool(&r.NoLogs)
+	}
+	if c.Since(feature.LateChanges) {
+		optional(c, &r.Conflict, (*Conflict).fields)
 	}
 }

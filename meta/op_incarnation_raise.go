@@ -66,8 +66,8 @@ func (o *RaiseIncarnation) eval(tx *Tx) (Reply, error) {
 // locks and slots, in steps.
 func (t *Tx) endSession(id honeyant.SessionID) {
 	var s sessionRecord
-	if t.load(record.SessionKey(id), s.fields) && !s.Dead {
-		s.Dead = true
+	if t.load(record.SessionKey(id), s.fields) && (!s.Dead || s.Expired) {
+		s.Dead, s.Expired = true, false
 		t.store(record.SessionKey(id), s.fields)
 	}
 }

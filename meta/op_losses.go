@@ -32,6 +32,7 @@ const (
 	LossStore    = record.LossStore
 	LossRollback = record.LossRollback
 	LossRestore  = record.LossRestore
+	LossConflict = record.LossConflict
 )
 
 // MaxLossBatch bounds the losses in one call or reply.

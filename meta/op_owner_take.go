@@ -81,7 +81,7 @@ func (o *TakeOwner) eval(tx *Tx) (Reply, error) {
 			}
 		})
 		for _, id := range over {
-			tx.endSession(id)
+			expireSession(tx, id)
 		}
 		t.Out = append(t.Out, t.Node)
 	}

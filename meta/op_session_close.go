@@ -13,6 +13,8 @@ import (
 // fail with Fenced.
 type CloseSession struct {
 	Session honeyant.SessionID
+
+	expire bool // set by the leader for a silent session; see expireSession
 }
 
 // Code implements Op.
@@ -27,32 +29,33 @@ func (o *CloseSession) Fields(c *wire.Codec) {
 
 func (o *CloseSession) eval(tx *Tx) (Reply, error) {
 	id := o.Session
+	if o.expire {
+		expireSession(tx, id)
+	} else {
+		tx.endSession(id)
+	}
 	var rec sessionRecord
 	if !tx.load(record.SessionKey(id), rec.fields) {
 		return &Done{}, nil // already closed
 	}
 	var slots []uint32
-	eachSlot(tx, id, func(n uint32, _ *slotRecord) { slots = append(slots, n) })
+	if !rec.Expired {
+		eachSlot(tx, id, func(n uint32, _ *slotRecord) { slots = append(slots, n) })
+	}
 	for _, n := range slots {
 		tx.del(record.SlotKey(id, n))
 	}
 	files, more := tx.heldBy(id, maxCloseLocks)
-	for n, f := range files {
+	for _, f := range files {
 		if tx.size() > MaxOpSize/2 { // rewriting other sessions' locks can be large
 			more = true
-			files = files[:n]
 			break
 		}
 		tx.locks(f.Volume).drop(id, f.Ino)
 	}
-	if more {
-		if !rec.Dead || len(files) > 0 {
-			rec.Dead = true
-			tx.store(record.SessionKey(id), rec.fields)
-		}
-		return &Done{}, nil
+	if !more && !rec.Expired {
+		tx.del(record.SessionKey(id))
 	}
-	tx.del(record.SessionKey(id))
 	return &Done{}, nil
 }
 

@@ -6,7 +6,7 @@ import (
 	"github.com/honeyant/honeyant/rpc/wire"
 )
 
-// ListSessions lists the live sessions.
+// ListSessions lists the sessions. An expired one is not Dead: its chunks may still be committed.
 type ListSessions struct {
 }
 
@@ -22,7 +22,7 @@ func (o *ListSessions) Fields(c *wire.Codec) {
 func (o *ListSessions) eval(tx *Tx) (Reply, error) {
 	r := &SessionsReply{Next: honeyant.SessionID(tx.count(record.CounterSession) + 1)}
 	eachSession(tx, func(id honeyant.SessionID, rec *sessionRecord) {
-		r.Sessions = append(r.Sessions, SessionInfo{ID: id, Node: rec.Node, Name: rec.Name, Dead: rec.Dead})
+		r.Sessions = append(r.Sessions, SessionInfo{ID: id, Node: rec.Node, Name: rec.Name, Dead: rec.Dead && !rec.Expired})
 	})
 	for i := range r.Sessions {
 		s := &r.Sessions[i]

@@ -85,7 +85,7 @@ func (m *LogMark) take(t *Tx, v honeyant.VolumeID) (abandoned, ok bool) {
 // it expects.
 func (t *Tx) replayedFrom(v honeyant.VolumeID, a *honeyant.Attr, expect Content) bool {
 	var l record.SyncLog
-	return t.load(record.InoKey(record.TabSyncLog, v, a.Ino), l.Fields) && l.ID.Session() == t.Session && l.After == record.StampOf(a) &&
+	return t.load(record.InoKey(record.TabSyncLog, v, a.Ino), l.Fields) && continues(t, l.ID.Session()) && l.After == record.StampOf(a) &&
 		expect.matches(&honeyant.Attr{Size: l.Before.Size, Mtime: l.Before.Mtime})
 }
 
@@ -173,7 +173,7 @@ func (o *ReplayLog) Fields(c *wire.Codec) {
 	o.Commit.Fields(c)
 }
 
-// keepReplayed is how long the metadata remembers a replay. It outlasts a silent session.
+// keepReplayed is how long the metadata remembers a replay. An expired session extends that.
 const keepReplayed = 15 * time.Minute
 
 func (o *ReplayLog) eval(tx *Tx) (Reply, error) {
@@ -187,7 +187,7 @@ func (o *ReplayLog) eval(tx *Tx) (Reply, error) {
 		}
 		return &Done{}, tx.err
 	case !l.Open():
-		if l.Forgettable(tx.Now) {
+		if l.Forgettable(tx.Now) && !errors.Is(errFenced(tx.base, l.ID.Session()), ErrExpired) {
 			tx.del(l.key())
 		}
 		return &Done{}, tx.err

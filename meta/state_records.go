@@ -2,6 +2,7 @@ package meta
 
 import (
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
@@ -26,6 +27,8 @@ type sessionRecord struct {
 	Node honeyant.NodeID
 	Name string
 	Dead bool // it has ended, but had too many locks to drop in one step
+	// Expired: it is dead because it was silent, and its machine may come back. From level 5 on.
+	Expired bool
 
 	rest string // see wire.Codec.Keep
 }
@@ -35,6 +38,9 @@ func (r *sessionRecord) fields(c *wire.Codec) {
 	wire.Uint(c, &r.Node)
 	c.String(&r.Name, 300)
 	c.Bool(&r.Dead)
+	if c.Since(feature.LateChanges) {
+		c.Bool(&r.Expired)
+	}
 	c.Keep(&r.rest)
 }
 

@@ -193,7 +193,7 @@ func (x chunkTable) add(ref honeyant.ChunkRef, policyAt honeyant.Ino) error {
 	}
 	// An unknown chunk of a dead session, or below the low-water mark, may already be reclaimed
 	// (rule 10). One of another incarnation does not belong to this state (rule 6).
-	if x.tx.Session != 0 && (ref.ID.Session() != x.tx.Session || ref.ID.Incarnation() != x.tx.Incarnation || ref.ID.Counter() < x.tx.LowWater) {
+	if x.tx.Session != 0 && !mayCommit(x.tx, ref.ID) {
 		return honeyant.E(op, honeyant.Stale, ref.ID.String(), fmt.Errorf("not a chunk that session %d may still commit", x.tx.Session))
 	}
 	rec := record.Chunk{Sum: ref.Sum, PolicyAt: policyAt, Unused: int64(ref.Sum.Length)}

@@ -75,7 +75,7 @@ func (x quotaTable) put(q *quota) { x.tx.store(record.QuotaKey(x.v, q.id), q.Fie
 // dropDeadCredits removes the credits that no session can use any more.
 func (x quotaTable) dropDeadCredits(q *quota) {
 	q.Credits = slices.DeleteFunc(q.Credits, func(c record.Credit) bool {
-		alive, exists := x.tx.has(record.SessionKey(c.Session)), x.tx.has(record.QuotaKey(x.v, c.Quota))
+		alive, exists := sessionLasts(x.tx, c.Session), x.tx.has(record.QuotaKey(x.v, c.Quota))
 		return !exists || c.Expires < x.tx.Now.Sec || !alive && c.Session != x.tx.Session
 	})
 }

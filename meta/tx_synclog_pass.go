@@ -68,15 +68,15 @@ func (l *SyncLog) replayPass(t *Tx, pass []JournalRecord) error {
 		next.Passed = record.Pass{Dir: last.Parent, DirVersion: dir.Attr.Version, Version: file.Attr.Version}
 		t.store(next.key(), next.Fields)
 	}
-	if _, alive := t.get(record.SessionKey(l.ID.Session())); alive && !l.Abandoned {
+	if sessionLasts(t, l.ID.Session()) && !l.Abandoned {
 		t.actsFor, t.born = l.ID.Session(), []OpenFile{next.File}
 	}
 	return t.err
 }
 
 // skipReplayed returns how many of a Flush's first records a replay has stood in for, and gives the
-// directory the version that they would have left. If others have used the journal since, it has
-// the passes refused instead.
+// directory the version that they would have left. If others have changed the journal since, it
+// has the passes refused instead.
 func (f *flushing) skipReplayed(records []JournalRecord) int {
 	n := PassLen(records)
 	if n == 0 {
@@ -89,7 +89,11 @@ func (f *flushing) skipReplayed(records []JournalRecord) int {
 		return 0
 	}
 	needs := []OpenFile{l.File, {Volume: f.v, Ino: first.Parent}}
-	held := l.Passed.Dir != 0 && t.Leases.Holds(needs[0]) && t.Leases.Holds(needs[1]) && f.load(first.Parent, dir)
+	held := t.Leases.Holds(needs[0]) && t.Leases.Holds(needs[1])
+	if file := new(Inode); f.late {
+		held = t.loadInode(f.v, named.Ino, file) && file.Attr.Version == l.Passed.Version
+	}
+	held = held && l.Passed.Dir != 0 && f.load(first.Parent, dir)
 	for done := 0; n > 0 && records[done+n-1].Op.(*Commit).Log.ID == mark.ID; done, n = done+n, PassLen(records[done+n:]) {
 		if held && records[done+1].Ino == named.Ino {
 			l.Passed, t.needs = record.Pass{}, append(t.needs, needs...)

@@ -40,6 +40,10 @@ func (ad *admission) admitWrite(ctx context.Context, in *inode, off, n int64) (d
 		switch {
 		case ok:
 			return func() { ad.credit.unreserve(n) }, nil
+		case !full.IsZero() && ad.credit.coversOnceUp(policy, n): // slow is not full
+			if time.Now().After(deadline) {
+				return nothing, honeyant.E("volume.Write", honeyant.Unavailable, in.object(), errStoresDown)
+			}
 		case !full.IsZero() && time.Since(full) >= ad.o.SpaceWait && ad.trashRoom(ctx, time.Since(full)) == 0, time.Now().After(deadline):
 			return nothing, honeyant.E("volume.Write", honeyant.NoSpace, in.object(), nil)
 		}

@@ -3,7 +3,6 @@ package volume
 import (
 	"bytes"
 	"context"
-	"time"
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/meta"
@@ -28,11 +27,11 @@ func (wr *writer) append(ctx context.Context, in *inode, p []byte, killPriv bool
 	if err != nil {
 		return fault(ctx, name, in.object(), err)
 	}
-	c := &commit{by: &wr.committer, in: in, name: name, parent: ctx, began: time.Now(), s: s}
+	c := &commit{by: &wr.committer, in: in, name: name, parent: ctx, s: s}
 	var chunks []honeyant.ChunkRef // of the last attempt
 	settle := func() {
 		for _, ref := range chunks {
-			s.Settle(ref.ID)
+			c.s.Settle(ref.ID)
 		}
 		chunks = nil
 	}
@@ -40,7 +39,7 @@ func (wr *writer) append(ctx context.Context, in *inode, p []byte, killPriv bool
 		settle()
 		op := &meta.Commit{Volume: wr.o.Volume, Ino: in.ino, Append: true, KillPriv: killPriv}
 		var err error
-		chunks, op.Extents, err = wr.storeChunks(ctx, in, s, p)
+		chunks, op.Extents, err = wr.storeChunks(ctx, in, c.s, p)
 		op.Chunks = chunks
 		return op, err
 	}

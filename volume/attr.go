@@ -72,5 +72,8 @@ func (v *Volume) SetAttr(ctx context.Context, op *meta.SetAttr) (honeyant.Attr, 
 		return honeyant.Attr{}, err
 	}
 	in.learn(r.Attr, sent)
+	if with.Valid&(meta.SetMtime|meta.SetMtimeNow) != 0 {
+		in.expected.Mtime = r.Attr.Mtime // keepDirty has left it open
+	}
 	return in.merged(in.newest(r.Attr)), nil
 }

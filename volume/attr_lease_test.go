@@ -161,7 +161,7 @@ func TestLostBytesAreToldOf(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		c.Chunks.Fail(1, true)
+		failWrites(c, honeyant.NoSpace)
 		if _, err := f.WriteAt(ctx, pattern(9000, 1), 0, volume.WriteFlags{}); err != nil {
 			t.Fatal(err)
 		}

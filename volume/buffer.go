@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/mount/fence"
 	"github.com/honeyant/honeyant/internal/mount/handover"
 	"github.com/honeyant/honeyant/volume/buffers"
 	"github.com/honeyant/honeyant/volume/dirty"
@@ -16,6 +17,11 @@ import (
 // since they wait for each write anyway. It also exempts kernel writeback: a lease recall may be
 // waiting for it.
 func (wr *writer) waitForBacklog(ctx context.Context, in *inode, n int64) error {
+	if w := in.stuckWriteback(); w != nil {
+		if err := w.await(ctx); err != nil {
+			return fault(ctx, "volume.Write", in.object(), err)
+		}
+	}
 	bytes, records := wr.flusher.uploading, wr.state.Backlog()
 	if !bytes.Late() && !records.Late() {
 		return nil
@@ -36,6 +42,7 @@ func (wr *writer) waitForBacklog(ctx context.Context, in *inode, n int64) error 
 // each time it has taken in.mu, and stops at an error. in.write is held.
 func (wr *writer) buffer(ctx context.Context, in *inode, p []byte, off int64, w WriteFlags, recheck func() error) (int, error) {
 	pool, killPriv := wr.pool, w.KillPriv
+	by := wr.client.fences.AuthorOf(localstate.ThreadOf(ctx))
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	in.changes.noteWrite(w)
@@ -67,6 +74,7 @@ func (wr *writer) buffer(ctx context.Context, in *inode, p []byte, off int64, w 
 		in.log.noteOverwrite(in.dirty, p[n:], at)
 		took, grown := in.dirty.Write(p[n:], at)
 		if took > 0 {
+			in.noteAuthors(by)
 			wr.grow(in, grown, killPriv)
 			in.log.noteWrite(at, grown)
 			n += took
@@ -160,4 +168,23 @@ func (wr *writer) writeBackFull(in *inode, off int64) {
 		wr.startWriteback(in)
 		in.streamEnd = off
 	}
+}
+
+// noteAuthors records who has written the next bytes. in.mu is held.
+func (in *inode) noteAuthors(by fence.Authors) {
+	if in.dirtyBytes == 0 && len(in.queue.list) == 0 {
+		in.authors = by
+	} else {
+		in.authors = in.authors.With(by)
+	}
+}
+
+// stuckWriteback returns the oldest writeback if its stores do not answer.
+func (in *inode) stuckWriteback() *writeback {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	if len(in.queue.list) > 0 && in.queue.list[0].stuck {
+		return in.queue.list[0]
+	}
+	return nil
 }

@@ -50,8 +50,8 @@ func fault(ctx context.Context, name, object string, err error) error {
 }
 
 // do runs op under the live session. If the leader or the session changes, reads are retried until
-// the deadline. Changes are not: the session has already retried them, and an outcome that it could
-// not determine stays unknown.
+// the deadline. A change is retried only if its session expired before it ran: an outcome that the
+// session could not determine stays unknown.
 func (cl *client) do(ctx context.Context, op meta.Op) (meta.Reply, error) {
 	for backoff := wait.Backoff(5 * time.Millisecond); ; {
 		s, err := cl.link.Live(ctx)
@@ -73,7 +73,8 @@ func (cl *client) do(ctx context.Context, op meta.Op) (meta.Reply, error) {
 		switch honeyant.KindOf(err) {
 		case honeyant.Fenced:
 			cl.fence(s)
-			if !meta.ReadOnly(op) {
+			notRun := errors.Is(err, meta.ErrExpired) && localstate.InodeOf(op) != 0
+			if !meta.ReadOnly(op) && !notRun {
 				return nil, err
 			}
 			continue

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/mount/fence"
 	"github.com/honeyant/honeyant/internal/mount/handover"
-	"github.com/honeyant/honeyant/internal/util/lazy"
 	"github.com/honeyant/honeyant/internal/util/wait"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/volume/extents"
@@ -31,22 +31,28 @@ type commit struct {
 	in     *inode
 	name   string // of the call, for errors
 	parent context.Context
-	began  time.Time        // start of the upload; the deadline counts from here
 	s      *session.Session // the session that created the chunks
 	op     *meta.Commit
 	todo   []*meta.Commit                              // the remaining parts of op
 	upload func(context.Context) (*meta.Commit, error) // rebuilds op with new chunks
 
-	log    meta.LogMark
-	sent   time.Time // when op was first tried
-	space  wait.Backoff
-	expect meta.Content // expected content of the file before the next part
-	second bool         // dead chunks were already replaced once
-	reply  *meta.CommitReply
-	err    error
-	doubt  bool // it failed, but the leader may still apply it
+	log      meta.LogMark
+	sent     time.Time // when op was first tried
+	space    wait.Backoff
+	expect   meta.Content // expected content of the file before the next part
+	fallback meta.Content // the same once it is overdue, if it expects nothing before
+	second   bool         // dead chunks were already replaced once
+	reply    *meta.CommitReply
+	err      error
+	doubt    bool // it failed, but the leader may still apply it
 
 	repeated bool // all its bytes come from calls that are handover.Repeated
+	authors  fence.Authors
+
+	batch    []*writeback  // nil if its caller waits, and can fail instead
+	conflict func()        // gives the file's uncommitted writebacks a copy to go to
+	aside    bool          // it went to that copy
+	pause    time.Duration // before the last upload
 }
 
 // commitOp returns the operation that commits writebacks.
@@ -73,19 +79,24 @@ func (c *commit) set(op *meta.Commit) {
 func (c *commit) next() *meta.Commit {
 	part := c.todo[0]
 	part.Expect, part.Log = c.expect, c.log
-	if len(c.todo) > 1 {
+	if c.log.ID.Session() != c.s.Meta.ID() { // the leader replays the logs of an expired session
+		part.Log = meta.LogMark{}
+	} else if len(c.todo) > 1 {
 		part.Log = meta.LogMark{ID: c.log.ID, Below: part.Extents[len(part.Extents)-1].End()}
 	}
-	return part
+	if c.batch != nil {
+		c.in.mu.Lock()
+		part.Due, part.Fallback = c.batch[0].due, c.fallback
+		c.in.mu.Unlock()
+	}
+	return part.AsOf(time.Now())
 }
 
-// within returns the context for one attempt. A commit that has used up its deadline in the queue
-// still gets a quarter of one.
-func (c *commit) within() (context.Context, func()) {
-	deadline := c.by.o.Deadline
-	ctx := lazy.WithTimeoutCause(c.parent, max(deadline-time.Since(c.began), deadline/4), session.ErrDeadline)
-	return ctx, ctx.End
-}
+// within returns the context for one attempt. The parent has the deadline, if there is one.
+func (c *commit) within() (context.Context, func()) { return session.Patient(c.parent) }
+
+// firstUploadPause doubles each time that the leader refuses a commit's chunks.
+const firstUploadPause = 100 * time.Millisecond
 
 var errWouldWait = errors.New("the commit would have to wait")
 
@@ -100,6 +111,9 @@ var impatient = func() context.Context {
 // not, it does nothing. It sends no request. If the journal has a backlog, it waits if patient is
 // set, and otherwise fails with errWouldWait.
 func (c *commit) apply(patient bool) (held bool) {
+	if c.copy() != nil {
+		return false
+	}
 	ctx := impatient
 	if patient {
 		var cancel func()
@@ -109,7 +123,7 @@ func (c *commit) apply(patient bool) (held bool) {
 	if c.repeated {
 		ctx = context.WithValue(ctx, localstate.RequestKey{}, handover.Repeated)
 	}
-	r, held, err := c.by.state.Apply(ctx, c.s, c.next())
+	r, held, err := c.by.state.Apply(c.signed(ctx), c.s, c.next())
 	if held {
 		c.note(r, err)
 	}
@@ -137,16 +151,34 @@ func (c *commit) try(held bool) (done bool) {
 // request sends the next part to the leader.
 func (c *commit) request(ctx context.Context) {
 	if c.s.Over() {
-		c.err = honeyant.Fenced
+		c.err = honeyant.E(c.name, honeyant.Fenced, "", meta.ErrExpired) // it has not run
+		return
+	}
+	if c.copy() != nil {
+		c.setAside()
 		return
 	}
 	op := c.next()
 	op.LowWater = c.s.Chunks.LowWater()
-	c.note(c.by.state.Request(ctx, c.s, op))
+	r, err := c.by.state.Request(c.signed(ctx), c.s, op)
+	reply, _ := r.(*meta.CommitReply)
+	if err == nil && reply != nil && reply.Attr.Nlink == 0 && c.expect.Known && c.deletedElsewhere(ctx) && c.turnAside() {
+		c.setAside() // whoever deleted the file had not seen these bytes
+		return
+	}
+	c.note(r, err)
 	c.doubt = session.OutcomeUnknown(c.err)
 	if honeyant.KindOf(c.err) == honeyant.Fenced {
 		c.by.client.fence(c.s)
 	}
+}
+
+// signed returns the context that tells the journal who wrote the bytes.
+func (c *commit) signed(ctx context.Context) context.Context {
+	if c.authors == nil {
+		return ctx
+	}
+	return context.WithValue(ctx, localstate.AuthorsKey{}, c.authors)
 }
 
 // note records the result of the next part, and advances on success.
@@ -158,6 +190,7 @@ func (c *commit) note(r meta.Reply, err error) {
 	if c.err = err; err == nil {
 		c.reply, c.todo = reply, c.todo[1:]
 		c.expect = c.expect.After(&reply.Attr)
+		c.fallback = c.fallback.After(&reply.Attr)
 	}
 }
 
@@ -169,6 +202,8 @@ func (c *commit) note(r meta.Reply, err error) {
 //	                       now ends beyond the inline limit: upload it as a chunk
 //	Conflict               policy or members changed since the chunks were placed: upload again
 //	Stale                  a chunk is already dead, or the file is gone: upload again, once
+//	Exist, Stale again     another machine changed or deleted the file: commit to a copy
+//	Fenced                 the session has expired: upload again under the next one
 func (c *commit) remedy(ctx context.Context) bool {
 	switch honeyant.KindOf(c.err) {
 	case honeyant.NoSpace:
@@ -178,23 +213,46 @@ func (c *commit) remedy(ctx context.Context) bool {
 			return len(c.op.Chunks) == 0 && c.renew(ctx)
 		}
 		return c.halve()
+	case honeyant.Fenced:
+		return errors.Is(c.err, meta.ErrExpired) && c.changeSession(ctx) && c.renew(ctx)
+	case honeyant.Exist:
+		return c.turnAside()
 	case honeyant.Stale:
 		if c.second {
-			return false
+			return c.deletedElsewhere(ctx) && c.turnAside()
 		}
 		c.second = true
 	case honeyant.Conflict:
-		if time.Since(c.began) >= c.by.o.Deadline {
+		if c.batch != nil && !c.batch[0].wanted() {
 			return false
 		}
 	default:
 		return false
 	}
-	if wait.For(ctx, 100*time.Millisecond) != nil {
+	c.pause = wait.Next(c.pause, firstUploadPause, c.by.o.Deadline)
+	if wait.For(ctx, c.pause) != nil {
 		return false
 	}
 	c.by.policies.forgetPolicies(c.in)
 	return c.renew(ctx)
+}
+
+// changeSession waits for the next session, and reports whether the commit may go on under it.
+func (c *commit) changeSession(ctx context.Context) bool {
+	client := c.by.client
+	client.fence(c.s) // returns once the fenced bytes are marked
+	if c.batch != nil && !c.batch[0].wanted() {
+		return false
+	}
+	s, err := client.link.Live(ctx)
+	if err != nil {
+		return false
+	}
+	c.s, c.doubt = s, false
+	if c.batch == nil {
+		return client.checkCaller(ctx) == nil
+	}
+	return c.batch[0].wanted()
 }
 
 // renew uploads the bytes again, and reports whether that succeeded.

@@ -1,6 +1,7 @@
 package volume
 
 import (
+	"errors"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -167,4 +168,29 @@ func members(m *honeyant.Map) int {
 		}
 	}
 	return n
+}
+
+var errStoresDown = errors.New("the machines that could store it are down")
+
+// coversOnceUp reports whether a policy has no room at all only because machines are down, and
+// would cover n bytes with them.
+func (r *spaceCredit) coversOnceUp(policy honeyant.Policy, n int64) bool {
+	m := r.o.Map()
+	if _, free := placement.Room(m, policy); m == nil || free > 0 {
+		return false
+	}
+	total, free := placement.Room(allUp(m), policy)
+	return (free-placement.Margin(m, total))/int64(max(1, members(m))) >= n
+}
+
+// allUp returns the map as it would be without silent machines.
+func allUp(m *honeyant.Map) *honeyant.Map {
+	up := *m
+	up.Nodes = slices.Clone(m.Nodes)
+	for i, n := range up.Nodes {
+		if n.State == honeyant.NodeDown || n.State == honeyant.NodeOut {
+			up.Nodes[i].State = honeyant.NodeUp
+		}
+	}
+	return &up
 }

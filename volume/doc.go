@@ -46,7 +46,7 @@
 //	    be committed. The counters of a commit with an unknown outcome stay pending for ever. [10]
 //	V8  O_APPEND writes are committed one by one, at the offset the leader assigns, unless the
 //	    file is held exclusively. [16]
-//	V9  Bytes that cannot be committed are dropped only after Options.Deadline. Each open
+//	V9  Accepted bytes outwait any outage. Only a refusal or a lost lock drops them. Each open
 //	    descriptor then gets the error once; if none does, the next fsync gets it. A loss is
 //	    recorded before any waiter wakes, and later writes never hide it.
 //	V10 An open inode is registered at the leader or covered by a lease, from before the first
@@ -57,7 +57,7 @@
 //	    journal, register open files, call Return. [14, 21]
 //	V13 While the leader runs a change for this volume, the inodes that it may touch are neither
 //	    changed locally nor leased again. [19]
-//	V14 A rejected or timed-out change is reported once: on each affected descriptor, by the next
+//	V14 A rejected or conflicting change is reported once: on each affected descriptor, by the next
 //	    Sync, and by the next fsync of its directory. [18, 20]
 //	V15 While any write is older than two FlushIntervals and not durable, new writes are admitted
 //	    no faster than old ones are stored. [20]

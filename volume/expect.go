@@ -2,6 +2,7 @@ package volume
 
 import (
 	"slices"
+	"time"
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/mount/handover"
@@ -11,10 +12,10 @@ import (
 // Writes under an exclusive lease are acknowledged on the assumption that nobody else writes before
 // they are committed: close returns early, and an append gets a fixed offset. If the lease is
 // revoked during a network cut, a late commit would overwrite what others have synced since. So the
-// commit names the content that it expects, and fails if that has changed.
+// commit names the content that it expects, and fails if that has changed. So does the commit of
+// other writes once it is overdue, since their calls may have failed long ago.
 
-// noteLeasedWrite records the expected content when bytes are buffered under an exclusive lease.
-// in.mu is held.
+// noteLeasedWrite records the expected content when bytes are buffered. in.mu is held.
 func (in *inode) noteLeasedWrite() {
 	if in.dirtyLeased {
 		return
@@ -22,6 +23,9 @@ func (in *inode) noteLeasedWrite() {
 	a, private := in.t.state.PrivateAttr(in.ino)
 	if private && !slices.ContainsFunc(in.queue.list, func(w *writeback) bool { return w.leased }) {
 		in.expected = meta.Content{Known: true, Size: a.Size, Mtime: a.Mtime}
+	}
+	if !private && in.dirtyBytes == 0 && len(in.queue.list) == 0 {
+		in.expected = meta.Content{Known: in.known, Size: in.attr.Size, Mtime: in.attr.Mtime}
 	}
 	in.dirtyLeased = private
 }
@@ -39,10 +43,15 @@ func (in *inode) expectedBy(batch []*writeback) meta.Content {
 
 // noteContent updates the ledger note with which Resume detects another machine's writes. Only a
 // held file needs it: for other files, close and append commit at once, and the later commit wins.
-// The note is removed while this machine itself changes the content. in.mu is held.
+// The note is removed while this machine itself changes the content, unless that is overdue. in.mu
+// is held.
 func (in *inode) noteContent() {
 	l := in.t.o.Ledger
 	if l == nil {
+		return
+	}
+	if len(in.queue.list) > 0 && in.expected.Known && !time.Now().Before(in.queue.list[0].due) {
+		handover.To(l).Content(in.ino, handover.Content{Size: in.expected.Size, Mtime: in.expected.Mtime})
 		return
 	}
 	var a honeyant.Attr
@@ -58,6 +67,13 @@ func (in *inode) noteContent() {
 	} else {
 		handover.To(l).DropContent(in.ino)
 	}
+}
+
+// noteOverdue updates that note when a writeback has become overdue.
+func (in *inode) noteOverdue() {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	in.noteContent()
 }
 
 // markSettingAttr marks the start and the end of a SetAttr, for noteContent.

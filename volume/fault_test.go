@@ -52,11 +52,13 @@ func TestLostWriteIsToldOncePerDescriptor(t *testing.T) {
 		if took := time.Since(began); took < 9*time.Second || took > 12*time.Second {
 			t.Fatalf("told after %v, the deadline is 10 s", took)
 		}
+		failWrites(c, honeyant.NoSpace) // unlike silence, that is final
+		kindIs(t, f.Fsync(bg, false), honeyant.NoSpace)
 		failWrites(c, nil)
 		if err := f.Fsync(bg, false); err != nil {
 			t.Fatalf("told twice: %v", err)
 		}
-		if _, err := g.WriteAt(bg, []byte("x"), 0, volume.WriteFlags{}); honeyant.KindOf(err) != honeyant.Unavailable {
+		if _, err := g.WriteAt(bg, []byte("x"), 0, volume.WriteFlags{}); honeyant.KindOf(err) != honeyant.NoSpace {
 			t.Fatalf("another descriptor: %v", err)
 		}
 		h := open(t, v, "f", readWrite)
@@ -230,9 +232,10 @@ func TestNoQuorum(t *testing.T) {
 		}
 		c.CutQuorum(false)
 		time.Sleep(5 * time.Second)
-		if err := f.Fsync(bg, false); err == nil {
-			t.Fatal("the flush was cut off for 20 s with a deadline of 10 s: its loss must be told")
+		if err := f.Fsync(bg, false); err != nil {
+			t.Fatalf("the flush must outlast the calls' deadline: %v", err)
 		}
+		sees(t, c.Open(t, nil), honeyant.RootIno, "f", []byte("before"))
 		c.CutQuorum(true)
 		write(t, f, []byte("during"), 0)
 		time.AfterFunc(4*time.Second, func() { c.CutQuorum(false) })
@@ -657,8 +660,8 @@ func TestWriteDuringCloseAndCommit(t *testing.T) {
 	})
 }
 
-// A commit that is refused until the deadline is lost, which is no EAGAIN, and the deadline is one
-// for all its tries.
+// A commit that is refused until the deadline fails its call, which is no EAGAIN, and the deadline
+// is one for all its tries. Accepted bytes are stored later.
 func TestLastingConflictIsUnavailable(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := synclogtest.NewCluster(t, 2, 1<<30)
@@ -681,6 +684,9 @@ func TestLastingConflictIsUnavailable(t *testing.T) {
 		if took := time.Since(began); took > 25*time.Second {
 			t.Errorf("two deadlines of 10 s took %v", took)
 		}
+		s.Before.Store(nil)
+		time.Sleep(10 * time.Second)
+		sees(t, c.Open(t, nil), honeyant.RootIno, "f", pattern(10_000, 1))
 		closeFile(t, a)
 		closeFile(t, f)
 	})
@@ -735,65 +741,4 @@ func (w *watchedChunks) Write(ctx context.Context, id honeyant.ChunkID, data []b
 		w.refs = append(w.refs, ref)
 	}
 	return ref, err
-}
-
-// The leader refuses a cut while an earlier one is being freed, and ranges with too many extents:
-// neither is the program's business.
-func TestCutsWaitAndAreDivided(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := synclogtest.NewCluster(t, 2, 1<<30)
-		s := c.NewSession(t)
-		v := c.Open(t, func(o *volume.Options) { o.Meta = s })
-		f := create(t, v, "f")
-		write(t, f, pattern(100_000, 1), 0)
-		refusals := 3
-		before := func(op meta.Op) error {
-			switch o := op.(type) {
-			case *meta.SetAttr:
-				if refusals--; refusals >= 0 {
-					return honeyant.E("test", honeyant.Conflict, "", nil)
-				}
-			case *meta.Punch:
-				if o.Length > 1000 {
-					return honeyant.E("test", honeyant.OutOfRange, "", nil)
-				}
-			}
-			return nil
-		}
-		s.Before.Store(&before)
-		if _, err := v.SetAttr(bg, &meta.SetAttr{Ino: f.Ino(), Valid: meta.SetSize, Size: 50_000}); err != nil {
-			t.Error(err)
-		}
-		if err := f.Allocate(bg, volume.FallocPunchHole|volume.FallocKeepSize, 100, 30_000); err != nil {
-			t.Error(err)
-		}
-		want := pattern(100_000, 1)[:50_000]
-		clear(want[100:30_100])
-		if got := readAll(t, f); !bytes.Equal(got, want) {
-			t.Error("other bytes")
-		}
-		closeFile(t, f)
-	})
-}
-
-// A truncation drops what is dirty behind the new size; if it fails that must not go unsaid.
-func TestFailedTruncationTellsWhatItDropped(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := synclogtest.NewCluster(t, 2, 1<<30)
-		s := c.NewSession(t)
-		v := c.Open(t, func(o *volume.Options) { o.Meta = s })
-		f := create(t, v, "f")
-		write(t, f, pattern(10_000, 1), 0)
-		before := func(op meta.Op) error {
-			if _, ok := op.(*meta.SetAttr); ok {
-				return honeyant.E("test", honeyant.Unavailable, "", nil)
-			}
-			return nil
-		}
-		s.Before.Store(&before)
-		_, err := v.SetAttr(bg, &meta.SetAttr{Ino: f.Ino(), Valid: meta.SetSize, Size: 100})
-		kindIs(t, err, honeyant.Unavailable)
-		kindIs(t, f.Fsync(bg, false), honeyant.Unavailable)
-		closeFile(t, f)
-	})
 }

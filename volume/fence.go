@@ -3,8 +3,6 @@ package volume
 import (
 	"cmp"
 	"context"
-	"fmt"
-	"slices"
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/mount/fence"
@@ -115,37 +113,36 @@ func (v *Volume) watchSession(s *session.Session) {
 	}
 }
 
-// fence cleans up after a dead session: it records the uncommitted data as lost, fences the users
-// of its locks, and calls Options.OnFenced.
+// fence cleans up after a dead session: it fences the users of its locks, records as lost what the
+// next session cannot store, and calls Options.OnFenced.
 func (v *Volume) fence(s *session.Session) {
 	v.fencing.Lock()
 	defer v.fencing.Unlock()
 	if !s.End() {
 		return
 	}
-	v.o.Log.Error("metadata session is dead; what it had not committed is lost", "session", uint64(s.Meta.ID()))
-	lost := honeyant.E("volume.Flush", honeyant.Unavailable, fmt.Sprintf("session %d", s.Meta.ID()), honeyant.Fenced)
-	changed := v.state.LoseAll(s)
-	locks := v.locks.Of(lockSession{v.client, s})
+	end, owner := expiry{v, s}, lockSession{v.client, s}
+	locks, lockFiles := v.locks.Of(owner), v.locks.Files(owner)
 	unclaimed := v.loseLocks(locks, 0) // before the ledger forgets the locks and bytes are dropped
-	v.locks.Abandon(lockSession{v.client, s})
+	v.locks.Abandon(owner)
 	for _, ino := range unclaimed { // their descriptors may be in a handover between two daemons
 		v.locks.Forfeit(ino, locks[ino])
 	}
-	slices.Sort(unclaimed)
-	for _, in := range v.inodes.all() {
-		l := changed[in.ino]
-		delete(changed, in.ino)
-		l.Err = lost
-		_, unfenced := slices.BinarySearch(unclaimed, in.ino)
-		v.writer.loseSession(in, l, locks[in.ino] != nil, unfenced)
+	for ino := range locks {
+		v.inodes.forgetLocks(ino)
 	}
-	for _, l := range changed {
-		l.Err = lost
-		v.writer.loseInode(l)
+	for _, ino := range unclaimed { // no fenced File tells their owners
+		v.writer.tellLostLock(ino, end.cause())
 	}
-	v.state.Reset(s)
-	if v.o.OnFenced != nil {
-		v.hooks.Go(func() { v.o.OnFenced(s.Meta) })
+	if s.Expired() && v.o.late() {
+		end.loseLocked(lockFiles)
+	} else {
+		end.loseAll()
 	}
+	v.hooks.Go(func() {
+		// Once a new session is in the ledger, a later process would flush all that is there.
+		if v.state.DropFenced(v.bg.ctx, s, end.cause()) == nil && v.o.OnFenced != nil {
+			v.o.OnFenced(s.Meta)
+		}
+	})
 }

@@ -33,10 +33,9 @@ func (wr *writer) flush(ctx context.Context, in *inode, want durability) error {
 	in.mu.Unlock()
 	if w != nil {
 		wr.packer.hurry(in)
-		select {
-		case <-w.done:
-		case <-ctx.Done():
-			return context.Cause(ctx)
+		if err := w.await(ctx); err != nil {
+			wr.overdue.add(w)
+			return err
 		}
 	}
 	if want == committed {
@@ -110,13 +109,11 @@ func (wr *writer) drain(ctx context.Context) (first, err error) {
 		in.mu.Unlock()
 	}
 	for _, f := range last {
-		select {
-		case <-f.done:
-			if first == nil && f.lost() {
-				first = f.err
-			}
-		case <-ctx.Done():
-			return nil, fault(ctx, "volume.Sync", "", context.Cause(ctx))
+		if err := f.await(ctx); err != nil {
+			return nil, fault(ctx, "volume.Sync", "", err)
+		}
+		if first == nil && f.lost() {
+			first = f.err
 		}
 	}
 	if err := wr.state.Flush(ctx); err != nil {

@@ -54,6 +54,7 @@ type inode struct {
 	// The leader made it, and will probably make the next change too, which waits for the journal.
 	flushEarly bool
 	orphaned   bool // unlinked and not open here: its bytes do not matter
+	temporary  bool // this volume made it without a name, or removed its last
 
 	// What the leader knows of its use.
 	registered *session.Session // the session under which it is registered as open
@@ -63,8 +64,9 @@ type inode struct {
 	// Written bytes whose writeback has not started.
 	dirty       dirty.Runs
 	dirtyBytes  int64
-	dirtyLeased bool         // written under an exclusive lease
-	expected    meta.Content // see expect.go
+	dirtyLeased bool          // written under an exclusive lease
+	expected    meta.Content  // see expect.go
+	authors     fence.Authors // of all uncommitted bytes
 	dirtySince  time.Time
 	lastWrite   honeyant.Time
 	killPriv    bool

@@ -96,7 +96,13 @@ func (in *inode) unlearn() {
 	in.t.state.ForgetContents(in.ino)
 	in.mu.Lock()
 	defer in.mu.Unlock()
+	in.forgetContent()
+}
+
+// forgetContent drops the cached attributes and extents. in.mu is held.
+func (in *inode) forgetContent() {
 	in.known = false
+	in.changes.number++
 	in.ext.Reset()
 }
 

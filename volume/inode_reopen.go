@@ -67,12 +67,6 @@ func registerAll(ctx context.Context, s *session.Session, inodes []*inode) error
 	return nil
 }
 
-// gone reports whether an error says that the inode no longer exists.
-func gone(err error) bool {
-	kind := honeyant.KindOf(err)
-	return kind == honeyant.NotExist || kind == honeyant.Stale
-}
-
 // revisit asks for the attributes of inodes that were registered under a new session. That recalls
 // the lease of a machine that believes it is alone with a file, and would delete it although it is
 // open here. After revisitWait it goes on in the background.

@@ -12,6 +12,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/testing/synclogtest"
+	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/volume"
 	"github.com/honeyant/honeyant/volume/volumetest"
@@ -22,6 +23,7 @@ import (
 func TestSyncNeverAnswersBeforeItsResult(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := synclogtest.NewCluster(t, 2, 1<<30)
+		c.Level = withoutLateChanges
 		a, cut := wire(t, c)
 		b, _ := c.OpenLeased(t, nil)
 		told, kept := 0, 0
@@ -77,6 +79,7 @@ func TestSyncNeverAnswersBeforeItsResult(t *testing.T) {
 func TestRefusalsConcernTheirFilesOnly(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := synclogtest.NewCluster(t, 2, 1<<30)
+		c.Level = withoutLateChanges
 		a, cut := wire(t, c)
 		b, _ := c.OpenLeased(t, nil)
 		lost, kept := mkdir(t, a, honeyant.RootIno, "lost"), mkdir(t, a, honeyant.RootIno, "kept")
@@ -148,6 +151,7 @@ func TestRefusalsConcernTheirFilesOnly(t *testing.T) {
 func TestNothingIsBuiltOnWhatWasRefused(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := synclogtest.NewCluster(t, 2, 1<<30)
+		c.Level = withoutLateChanges
 		a, cut := wire(t, c)
 		b, _ := c.OpenLeased(t, nil)
 		d, lost, kept := mkdir(t, a, honeyant.RootIno, "d"), mkdir(t, a, honeyant.RootIno, "lost"), mkdir(t, a, honeyant.RootIno, "kept")
@@ -369,3 +373,6 @@ func TestOneBadRecordIsLostAlone(t *testing.T) {
 		}
 	})
 }
+
+// Until a colony's upgrade is finished, the leader refuses all changes whose leases are lost.
+const withoutLateChanges = feature.LateChanges - 1

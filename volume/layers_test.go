@@ -20,7 +20,7 @@ var layers = map[string][][]string{
 		{"call"},
 		{"inode inode_attr inode_open changes expect queue synclog_file"},
 		{"policies credit admission quota"},
-		{"loader neighbours reader", "place upload flusher closed_files packer commit writeback flush buffer append close synclog synclog_keeper synclog_rollback"},
+		{"loader neighbours reader", "place upload flusher closed_files packer commit conflict overdue writeback flush buffer append close synclog synclog_keeper synclog_rollback"},
 		{"names", "lock"},
 	},
 	"localstate": {
@@ -31,7 +31,7 @@ var layers = map[string][][]string{
 		{"cache contents answer learn change patch downgrade"},
 		{"leases", "prefetch tree", "gallery", "return return_deleted recall"},
 		{"evict", "take ahead await"},
-		{"flusher lost retake full flush"},
+		{"flusher lost retake full flush late carry"},
 		{"apply"},
 	},
 }

@@ -29,6 +29,7 @@ func New(o Options) (*Volume, error) {
 		Volume: o.Volume, Files: files{v}, Context: v.bg.ctx, Start: v.bg.start, Credit: v.quota,
 		CacheMemory: o.NameMemory, Memory: o.JournalMemory, TakeNames: o.TakeNames, NoLeases: o.NoLeases, NoExclusive: o.NoJournal,
 		FlushInterval: o.FlushInterval, Deadline: o.Deadline, SpaceWait: o.SpaceWait, Ledger: o.Ledger, Left: left, Log: o.Log,
+		Late: o.late, AuthorOf: v.fences.AuthorOf, Conflict: func(l Loss, kept *localstate.Copy) { v.writer.conflict(l, kept) },
 		NeedNoUpload: files{v}.needNoUpload, EndLogs: func() { v.writer.logs.endAll() },
 		UnlistLogs: func(ctx context.Context, inos []honeyant.Ino) { v.writer.logs.unlistFiles(ctx, inos) },
 	})
@@ -117,20 +118,28 @@ func (v *Volume) deregisterAll(ctx context.Context) {
 }
 
 // Reset switches to a new session after the old one died. It registers the open files again before
-// any other call proceeds. Locks are lost, and each descriptor with uncommitted data gets EIO.
+// any other call proceeds. Locks are lost. Uncommitted data is stored if the old session has only
+// expired, and otherwise each of its descriptors gets EIO.
 // Files that were deleted meanwhile return Stale from now on, but do not fail Reset. After an
 // error, call Reset again.
 func (v *Volume) Reset(ctx context.Context, m Meta) error {
 	ctx, cancel := v.o.within(ctx)
 	defer cancel()
-	v.fence(v.link.Current())
-	s, inodes := session.New(m), v.inodes.all()
+	old, s := v.link.Current(), session.New(m)
+	v.fence(old)
+	if err := (expiry{v, old}).prepare(ctx, s); err != nil {
+		return fault(ctx, "volume.Reset", "", err)
+	}
+	inodes := v.inodes.all()
 	if err := registerAll(ctx, s, inodes); err != nil {
 		return fault(ctx, "volume.Reset", "", err)
 	}
 	v.state.Adopt(s)
 	v.link.Replace(s)
 	v.watchSession(s)
+	if old.Expired() {
+		v.bg.start(expiry{v, old}.close)
+	}
 	v.inodes.revisit(ctx, v.bg, s, inodes)
 	return nil
 }

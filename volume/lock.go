@@ -196,6 +196,15 @@ func (lc *lockCalls) ResumeLocks(ctx context.Context, ino honeyant.Ino, list met
 	return granted, in.release, err
 }
 
+// forgetLocks notes that a file's locks have ended with their session.
+func (t *inodeTable) forgetLocks(ino honeyant.Ino) {
+	in, done := t.peekLocked(ino)
+	defer done()
+	if in != nil {
+		in.locks = 0
+	}
+}
+
 // holdLocked is hold for an inode whose locks are taken over from an earlier process.
 func (t *inodeTable) holdLocked(ino honeyant.Ino, list meta.Locks) *inode {
 	in := t.hold(ino)
@@ -219,7 +228,8 @@ func (lc *lockCalls) newLocks() *locks.Table {
 			defer in.release()
 			return lc.writer.flush(ctx, in, committed)
 		},
-		Changed: lc.o.OnLocks,
+		BeforeUnlock: lc.writer.beforeUnlock,
+		Changed:      lc.o.OnLocks,
 		Agreed: func(ino honeyant.Ino, list meta.Locks) {
 			if lc.o.OnLocks != nil && lc.o.Ledger != nil && wire.LevelOf(lc.o.Map()) >= feature.AgreedLocks {
 				handover.To(lc.o.Ledger).AgreedLocks(ino, list)

@@ -77,6 +77,8 @@ func (nc *nameCalls) Unlink(ctx context.Context, parent honeyant.Ino, name strin
 // Remove is Unlink, but also returns the attributes of the unlinked inode.
 func (nc *nameCalls) Remove(ctx context.Context, parent honeyant.Ino, name string) (honeyant.Attr, error) {
 	op := nc.unlinkOp(ctx, parent, name)
+	nc.client.removed.underway.Add(1)
+	defer nc.client.removed.underway.Add(-1)
 	r, err := ask(ctx, nc.client, "volume.Unlink", op)
 	if err != nil {
 		return honeyant.Attr{}, err
@@ -103,6 +105,7 @@ func (nc *nameCalls) unlinked(a *honeyant.Attr, replaced bool) {
 		defer in.release()
 		in.mu.Lock()
 		defer in.mu.Unlock()
+		in.temporary = true
 		in.orphaned = !nc.inodes.isOpen(a.Ino)
 		switch {
 		case !in.orphaned:
@@ -140,6 +143,8 @@ func (nc *nameCalls) Move(ctx context.Context, op *meta.Rename) (*meta.RenameRep
 	if err != nil {
 		return nil, fault(ctx, "volume.Rename", op.OldName, err)
 	}
+	nc.client.removed.underway.Add(1)
+	defer nc.client.removed.underway.Add(-1)
 	r, err := ask(ctx, nc.client, "volume.Rename", &with)
 	if err != nil {
 		return nil, err

@@ -71,7 +71,7 @@ func (v *Volume) Create(ctx context.Context, n NewNode, f OpenFlags, exclusive b
 	local := v.state.MadeHere(r.Attr.Ino)
 	in.mu.Lock()
 	in.learn(r.Attr, sent)
-	in.parent, in.name = n.Parent, n.Name
+	in.parent, in.name, in.temporary = n.Parent, n.Name, n.Unnamed
 	if !local {
 		in.registeredBy(s)
 		in.flushEarly = true
@@ -170,6 +170,9 @@ func (f *File) Release(ctx context.Context, flockOwner uint64) error {
 	f.v.fences.Remove(f.guard)
 	ctx = context.WithoutCancel(ctx)
 	err := f.v.writer.flush(ctx, f.in, f.v.writer.atClose(f.in))
+	if err != nil {
+		err = fault(ctx, "volume.Release", f.object(), err)
+	}
 	if flockOwner != 0 && f.in.locked() {
 		if e := f.v.unlock(ctx, "volume.Release", f.in, wholeFile(meta.LockFlock, flockOwner)); err == nil {
 			err = e

@@ -10,8 +10,10 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/mount/handover"
 	"github.com/honeyant/honeyant/internal/mount/handover/ledger"
+	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/placement"
+	"github.com/honeyant/honeyant/rpc/wire"
 	"github.com/honeyant/honeyant/volume/buffers"
 	"github.com/honeyant/honeyant/volume/losses"
 	"github.com/honeyant/honeyant/volume/session"
@@ -141,6 +143,9 @@ func (o *Options) Validate() error {
 	}
 	return honeyant.E("volume.Validate", honeyant.Invalid, "options", errors.Join(faults...))
 }
+
+// late reports whether the leader takes changes whose leases or session are lost.
+func (o *Options) late() bool { return wire.LevelOf(o.Map()) >= feature.LateChanges }
 
 // within limits ctx to Options.Deadline.
 func (o *Options) within(ctx context.Context) (context.Context, context.CancelFunc) {

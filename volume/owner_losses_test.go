@@ -17,6 +17,8 @@ func TestANewOwnerIsNotToldOfTheOldOnesLosses(t *testing.T) {
 		dir := a.ino("db")
 		killed := []*volume.File{a.dirty("db/wal", "new"), a.dirty("outside", "new")}
 		open := a.dirty("db/open", "new")
+		a.ok(a.v.SetLock(t.Context(), killed[1].Ino(), posixLock(1, true), false)) // or it loses nothing
+		write(t, killed[1], []byte("new"), 0)
 		taken := make(chan struct{})
 		silent := func(_ meta.Op, do func()) { <-taken; do() }
 		a.s.Around.Store(&silent)

@@ -169,7 +169,7 @@ func (p *packer) process(batch []*writeback, alone bool) {
 	s, err := p.link.Live(ctx)
 	if err != nil {
 		for _, w := range batch {
-			w.uploadDone(ctx, err)
+			p.done(ctx, w, err)
 		}
 		return
 	}
@@ -177,9 +177,7 @@ func (p *packer) process(batch []*writeback, alone bool) {
 	for _, w := range batch {
 		w.session = s
 		switch {
-		case time.Since(w.began) > p.o.Deadline: // it timed out in the queue
-			w.uploadDone(ctx, session.ErrDeadline)
-		case !p.state.TakesCommits(w.in.ino):
+		case time.Since(w.began) > p.o.Deadline, !p.state.TakesCommits(w.in.ino):
 			p.runAlone(w)
 		case w.inline() && (w.bytes < minPacked || alone && p.flusher.quiet() || p.admission.shortOfRoom(ctx, w.in)):
 			w.putInline()
@@ -187,7 +185,7 @@ func (p *packer) process(batch []*writeback, alone bool) {
 		default:
 			policy, err := p.policies.policyOf(ctx, w.in)
 			if err != nil {
-				w.uploadDone(ctx, err)
+				p.done(ctx, w, err)
 				break
 			}
 			i := slices.IndexFunc(packs, func(k pack) bool { return k.policy.Equal(policy) })
@@ -217,10 +215,20 @@ func (p *packer) process(batch []*writeback, alone bool) {
 				w.uploadDone(ctx, nil)
 				continue
 			}
-			w.uploadDone(ctx, err)
+			p.done(ctx, w, err)
 			p.state.Yield()
 		}
 	}
+}
+
+// done ends a writeback's part in a pack. In an outage it goes on alone, which frees the worker.
+func (p *packer) done(ctx context.Context, w *writeback, err error) {
+	if passing(err) && w.wanted() {
+		p.uploader.noteStuck(w, err)
+		p.runAlone(w)
+		return
+	}
+	w.uploadDone(ctx, err)
 }
 
 // store concatenates the bytes of writebacks into one chunk, stores it, and sets their extents.

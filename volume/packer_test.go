@@ -159,7 +159,7 @@ func TestClosedWithoutFlush(t *testing.T) {
 			t.Errorf("%d bytes are not committed, though no Flush will come", dirty)
 		}
 		sees(t, b, d, "f", want)
-		fail := func(context.Context, honeyant.ChunkID, int) error { return errors.New("no") }
+		fail := func(context.Context, honeyant.ChunkID, int) error { return honeyant.NoSpace }
 		c.Chunks.BeforeWrite.Store(&fail)
 		if _, err := f.WriteAt(bg, pattern(9000, 2), 9000, volume.WriteFlags{}); err == nil {
 			t.Error("the write did not tell that its bytes were lost")
@@ -181,9 +181,9 @@ func TestClosedWithoutFlush(t *testing.T) {
 	})
 }
 
-// Small files whose chunk finds no store are lost when time is up, those behind them as well, and
-// each of their writers is told.
-func TestSmallFilesGiveUp(t *testing.T) {
+// Small files whose chunk finds no store wait for one, those behind them as well. A writer who
+// syncs meanwhile is told.
+func TestSmallFilesOutwaitTheirStores(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := synclogtest.NewCluster(t, 3, 1<<30)
 		const deadline = 20 * time.Second
@@ -208,16 +208,17 @@ func TestSmallFilesGiveUp(t *testing.T) {
 			all = append(all, f)
 		}
 		time.Sleep(3 * deadline)
-		if s := a.Stats(); s.FlyingBytes != 0 || s.DirtyBytes != 0 {
-			t.Errorf("%d bytes are on their way still, %d to go", s.FlyingBytes, s.DirtyBytes)
+		if s := a.Stats(); s.FlyingBytes != files*64<<10 || s.DirtyBytes != 0 {
+			t.Errorf("%d bytes are on their way, %d to go", s.FlyingBytes, s.DirtyBytes)
 		}
+		kindIs(t, all[files-1].Fsync(bg, false), honeyant.Unavailable)
 		c.Chunks.BeforeWrite.Store(nil)
+		time.Sleep(2 * deadline)
+		b, _ := c.OpenLeased(t, nil)
 		for n, f := range all {
-			if err := f.Fsync(bg, false); err == nil {
-				t.Errorf("the writer of f%d is not told", n)
-			}
+			sees(t, b, d, fmt.Sprint("f", n), pattern(64<<10, n))
 			if err := f.Fsync(bg, false); err != nil {
-				t.Errorf("f%d is told twice: %v", n, err)
+				t.Errorf("f%d: %v", n, err)
 			}
 		}
 		save(t, a, d, "after", pattern(4096, 5))

@@ -80,6 +80,9 @@ func (pl *placer) storeOnce(ctx context.Context, policy honeyant.Policy, id hone
 	if few {
 		least = policy.Floor(len(keep.Holders))
 	}
+	if len(targets) < least && fitsOnceUp(m, policy, least, o) {
+		return honeyant.ChunkRef{}, honeyant.E("volume.Flush", honeyant.Unavailable, "chunk "+id.String(), errStoresDown)
+	}
 	if len(targets) < least {
 		if err == nil {
 			err = fmt.Errorf("only %d stores have space, and the policy requires at least %d copies", len(targets), least)
@@ -120,6 +123,12 @@ func (pl *placer) storeOnce(ctx context.Context, policy honeyant.Policy, id hone
 		err = pl.acceptShort(ctx, ref, began)
 	}
 	return ref, err
+}
+
+// fitsOnceUp reports whether a chunk would find enough stores if all machines were up.
+func fitsOnceUp(m *honeyant.Map, policy honeyant.Policy, copies int, o placement.Options) bool {
+	targets, _ := placement.Choose(allUp(m), policy, copies, o)
+	return len(targets) >= copies
 }
 
 // silentFor is how long the map may take to show that a silent node is down.

@@ -64,9 +64,12 @@ func (ps *policies) policyOf(ctx context.Context, in *inode) (honeyant.Policy, e
 	if err != nil || at == in.ino {
 		stamp = 0 // it covers only directories
 	}
-	if err != nil && at != in.ino && (honeyant.KindOf(err) == honeyant.NotExist || honeyant.KindOf(err) == honeyant.Stale) {
+	if err != nil && at != in.ino && gone(err) {
 		// The directory is gone, so ask for the inode's own policy.
 		r, err = meta.Do(ctx, ps.leader, &meta.GetPolicy{Volume: ps.o.Volume, Ino: in.ino})
+	}
+	if gone(err) { // another machine may have deleted it, and its bytes then go to a copy
+		r, err = meta.Do(ctx, ps.leader, &meta.GetPolicy{Volume: ps.o.Volume, Ino: honeyant.RootIno})
 	}
 	if err != nil {
 		return honeyant.Policy{}, err

@@ -51,6 +51,7 @@ func TestRefusedPutIsNeverSeen(t *testing.T) {
 			synctest.Wait()
 			r.cutOff()
 			save(r.T, r.b, r.dir, "other", nil)
+			r.ok(r.b.Rename(bg, &meta.Rename{OldParent: r.dir, OldName: "other", NewParent: r.dir, NewName: key}))
 			r.cut.Store(false)
 			kindIs(r.T, f.Fsync(bg, false), honeyant.Unavailable)
 			if there, _ := r.b.Lookup(bg, r.dir, key); (<-seen).Ino == f.Ino() || there.Ino == f.Ino() {
@@ -72,7 +73,7 @@ func TestPutThatLostItsBytesIsNotRenamed(t *testing.T) {
 			_, err = r.a.GetXattr(bg, f.Ino(), record.XattrUpload)
 			r.ok(err)
 			r.cutOff()
-			_, err = r.b.SetAttr(bg, &meta.SetAttr{Ino: f.Ino(), Valid: meta.SetMode, Mode: 0o600})
+			_, err = r.b.SetAttr(bg, &meta.SetAttr{Ino: f.Ino(), Valid: meta.SetSize, Size: 1})
 			r.ok(err)
 			time.AfterFunc(time.Millisecond, func() { r.cut.Store(false) })
 			time.Sleep(pause)

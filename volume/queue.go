@@ -12,6 +12,7 @@ import (
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/volume/backlog"
 	"github.com/honeyant/honeyant/volume/dirty"
+	"github.com/honeyant/honeyant/volume/localstate"
 	"github.com/honeyant/honeyant/volume/session"
 )
 
@@ -41,6 +42,11 @@ type writeback struct {
 	told  bool          // its loss is recorded in the lossLog
 	err   error         // why it was lost
 	done  chan struct{} // closed when it is committed or lost
+
+	due       time.Time        // from then on it overwrites nothing; see expect.go
+	abandoned bool             // it is not tried again: its session's locks or earlier bytes are lost
+	stuck     bool             // an attempt to upload it has failed
+	copy      *localstate.Copy // if set, it goes there instead of its file
 }
 
 // writebackState is the stage that a writeback has reached.
@@ -57,6 +63,26 @@ func (w *writeback) lost() bool {
 	w.in.mu.Lock()
 	defer w.in.mu.Unlock()
 	return w.err != nil && !w.in.orphaned
+}
+
+// wanted reports whether the writeback is worth another attempt.
+func (w *writeback) wanted() bool {
+	w.in.mu.Lock()
+	defer w.in.mu.Unlock()
+	return !w.abandoned && !w.in.orphaned
+}
+
+// await waits until the writeback is committed or lost. If ctx has no deadline, it waits for
+// Options.Deadline.
+func (w *writeback) await(ctx context.Context) error {
+	ctx, cancel := session.Bounded(ctx, w.in.t.o.Deadline)
+	defer cancel()
+	select {
+	case <-w.done:
+		return nil
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
 }
 
 // ended reports whether the writeback is committed or lost.
@@ -190,7 +216,7 @@ func (q *writebackQueue) together() int {
 		if w.state != uploaded || w.err != nil {
 			break
 		}
-		if n > 0 && (w.keepTimes != first.keepTimes || w.session != first.session || w.runs[0].Off < q.list[n-1].runs.End()) {
+		if n > 0 && (w.keepTimes != first.keepTimes || w.session != first.session || w.copy != first.copy || w.runs[0].Off < q.list[n-1].runs.End()) {
 			break
 		}
 		extents, chunks = extents+len(w.extents), chunks+len(w.chunks)
@@ -215,6 +241,7 @@ func (q *writebackQueue) complete(n int) {
 // stays in the queue until the upload ends, because the upload reads its buffers. q.mu is held.
 func (q *writebackQueue) fail(err error) {
 	for _, w := range q.list {
+		w.abandoned = true
 		if w.state != committing {
 			w.err, w.told = cmp.Or(w.err, err), true
 		}

@@ -68,6 +68,7 @@ func TestGivenUpChunksAreReleased(t *testing.T) {
 		if left != 0 {
 			t.Errorf("%d replicas that no commit lists were left", left)
 		}
+		c.Chunks.Fail(2, false)
 		closeFile(t, f)
 	})
 }

@@ -1,9 +1,12 @@
 package volume
 
 import (
+	"context"
 	"sync/atomic"
+	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/wait"
 )
 
 // recentlyRemoved remembers the latest files that lost their last name through this volume. A
@@ -12,6 +15,8 @@ import (
 type recentlyRemoved struct {
 	next atomic.Uint32
 	inos [1024]atomic.Uint64 // a ring; inode numbers are never reused
+
+	underway atomic.Int32 // calls that may have deleted a file, and do not know yet
 }
 
 func (r *recentlyRemoved) note(ino honeyant.Ino) {
@@ -25,4 +30,24 @@ func (r *recentlyRemoved) has(ino honeyant.Ino) bool {
 		}
 	}
 	return false
+}
+
+const (
+	// removalWait outlasts the retry of a call whose reply was lost.
+	removalWait = 5 * time.Second
+	removalPoll = 20 * time.Millisecond
+)
+
+// await waits up to removalWait until the volume knows all files that it has deleted.
+func (r *recentlyRemoved) await(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, removalWait)
+	defer cancel()
+	for r.underway.Load() > 0 && wait.For(ctx, removalPoll) == nil {
+	}
+}
+
+// gone reports whether an error says that the inode no longer exists.
+func gone(err error) bool {
+	kind := honeyant.KindOf(err)
+	return kind == honeyant.NotExist || kind == honeyant.Stale
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/placement"
 	"github.com/honeyant/honeyant/rpc/wire"
+	"github.com/honeyant/honeyant/volume/session"
 )
 
 // keeper is the goroutine that creates a log and closes it.
@@ -162,7 +163,9 @@ func (ls *syncLogs) close(k *keeper, users []logUser) (records int) {
 
 // unlist commits a file's bytes, and reports whether the leader may still list the log for it.
 func (ls *syncLogs) unlist(in *inode, l *syncLog) (listed bool) {
-	err := ls.flush(ls.bg.ctx, in, atLeader)
+	ctx, cancel := session.Patient(ls.bg.ctx)
+	defer cancel()
+	err := ls.flush(ctx, in, atLeader)
 	in.mu.Lock()
 	listed, lost := l.state != logUnlisted, in.log != l
 	in.mu.Unlock()

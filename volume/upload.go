@@ -4,9 +4,12 @@ import (
 	"bytes"
 	"context"
 	"sync"
+	"time"
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/util/turn"
+	"github.com/honeyant/honeyant/internal/util/wait"
+	"github.com/honeyant/honeyant/volume/backlog"
 	"github.com/honeyant/honeyant/volume/buffers"
 	"github.com/honeyant/honeyant/volume/session"
 )
@@ -18,6 +21,7 @@ type uploader struct {
 	link    *session.Link
 	placer  *placer
 	uploads turn.Turn
+	backlog *backlog.Backlog // of writebacks; may be nil
 	// Buffers for packing small runs into one chunk. They are separate from the pool of written
 	// bytes, so that a writeback never waits for a writer.
 	packs   *buffers.Spare
@@ -40,14 +44,19 @@ func newUploader(o *Options, bg *background, link *session.Link, pl *placer) *up
 
 // run uploads the writeback's chunks, several at a time, then commits it when its turn comes.
 func (up *uploader) run(w *writeback) {
-	ctx, cancel := context.WithTimeoutCause(up.bg.ctx, up.o.Deadline, session.ErrDeadline)
-	defer cancel()
-	s, err := up.link.Live(ctx) // waits for a new session if the last one died
+	s, err := up.link.Live(up.bg.ctx) // waits for a new session if the last one died
 	if err == nil {
-		w.session = s
-		err = up.upload(ctx, w)
+		err = up.store(w, s)
 	}
-	w.uploadDone(ctx, err)
+	w.uploadDone(up.bg.ctx, err)
+}
+
+// uploadPause is the time between two attempts to upload a writeback.
+const uploadPause = time.Second
+
+// passing reports whether an upload failed only because other machines did not answer.
+func passing(err error) bool {
+	return err != nil && honeyant.KindOf(fault(context.Background(), "", "", err)) == honeyant.Unavailable
 }
 
 // plannedChunk is the content of one chunk: a single run, or several packed together.
@@ -137,15 +146,42 @@ func (up *uploader) putChunk(ctx context.Context, w *writeback, l plannedChunk) 
 	ref, err := up.placer.store(ctx, w.in, id, data)
 	if err != nil {
 		w.session.Settle(id)
+		return honeyant.ChunkRef{}, nil, err
 	}
-	return ref, extents, err
+	return ref, extents, nil
 }
 
-// uploadAgain stores the writeback in new chunks, after its commit was refused.
-func (up *uploader) uploadAgain(ctx context.Context, w *writeback) error {
-	for _, c := range w.chunks {
-		w.session.Settle(c.ID)
+// store puts the writeback into new chunks of a session. It waits out any outage, in attempts of
+// Options.Deadline.
+func (up *uploader) store(w *writeback, s *session.Session) error {
+	for {
+		for _, c := range w.chunks {
+			w.session.Settle(c.ID)
+		}
+		w.session, w.chunks, w.extents = s, nil, nil
+		ctx, cancel := context.WithTimeoutCause(up.bg.ctx, up.o.Deadline, session.ErrDeadline)
+		err := up.upload(ctx, w)
+		cancel()
+		if !passing(err) || !w.wanted() {
+			return err
+		}
+		up.noteStuck(w, err)
+		if wait.For(up.bg.ctx, uploadPause) != nil {
+			return err
+		}
 	}
-	w.chunks, w.extents = nil, nil
-	return up.upload(ctx, w)
+}
+
+// noteStuck lets a writeback hold up only its own file. Others may have stores that answer.
+func (up *uploader) noteStuck(w *writeback, cause error) {
+	w.in.mu.Lock()
+	defer w.in.mu.Unlock()
+	if !w.stuck {
+		up.o.Log.Warn("cannot store written bytes yet; retrying", "inode", uint64(w.in.ino), "bytes", w.bytes, "error", cause)
+	}
+	w.stuck = true
+	w.in.noteContent()
+	if up.backlog != nil {
+		up.backlog.Done(&w.item)
+	}
 }

@@ -38,6 +38,7 @@ type writer struct {
 	packer    *packer
 	committer committer
 	logs      *syncLogs
+	overdue   overdue
 
 	written, chunksWritten atomic.Uint64 // committed bytes and chunks
 }
@@ -55,6 +56,7 @@ func newWriter(bg *background, t *inodeTable, ad *admission, cache *readcache.Ca
 	wr.pool.Pace(o.Deadline / 4)
 	wr.placer = &placer{o: o, policies: ad.policies, pool: wr.pool}
 	wr.uploader = newUploader(o, bg, t.link, wr.placer)
+	wr.uploader.backlog = wr.flusher.uploading
 	wr.closed = &closedFiles{packMax: int64(wr.uploader.packMax)}
 	wr.logs = &syncLogs{o: o, bg: bg, link: t.link, state: t.state, placer: wr.placer, flush: wr.flush, kept: map[*inode]*keeper{}}
 	wr.packer = &packer{
@@ -77,6 +79,7 @@ func (wr *writer) queueWriteback(in *inode, inline *session.Session) *writeback 
 			in: in, parent: in.parent, runs: in.dirty, bytes: in.dirtyBytes, killPriv: in.killPriv,
 			since: in.dirtySince, began: time.Now(), memory: wr.pool.InUse(), done: make(chan struct{}), log: in.log.mark(),
 		}
+		w.due = w.since.Add(wr.o.Deadline)
 		wr.unstored.dirty.Add(-w.bytes)
 		wr.unstored.inWriteback.Add(w.bytes)
 		wr.flusher.uploading.Set(&w.item, w.since, w.bytes)
@@ -105,16 +108,17 @@ func (wr *writer) commitBatch(batch []*writeback, patient bool) (rest func()) {
 	in := batch[0].in
 	in.mu.Lock()
 	in.noteContent()
-	repeated := !in.entrusted
+	repeated, authors, content, due := !in.entrusted, in.authors, in.expected, batch[0].due
 	in.mu.Unlock()
 	c := wr.commitOf(in, batch)
-	c.repeated = repeated
+	c.repeated, c.authors, c.fallback = repeated, authors, content
 	held := c.apply(patient)
 	if held && c.err == nil {
 		wr.committed(in, batch, c)
 		return nil
 	}
 	return func() {
+		defer time.AfterFunc(time.Until(due), in.noteOverdue).Stop()
 		if errors.Is(c.err, errWouldWait) {
 			c.err = nil
 			held = c.apply(true)
@@ -133,6 +137,14 @@ func (wr *writer) committed(in *inode, batch []*writeback, c *commit) {
 		}
 		wr.loseUncommitted(in, losses.Loss{Err: c.failure()})
 		in.mu.Unlock()
+		return
+	}
+	if c.aside {
+		in.forgetContent()
+		in.queue.complete(len(batch))
+		in.noteContent()
+		in.mu.Unlock()
+		wr.state.Invalidate([]honeyant.Ino{in.ino}, localstate.ChangedRemotely)
 		return
 	}
 	if c.reply.NoLogs && in.log != nil {
@@ -224,25 +236,28 @@ func (wr *writer) dropDirty(in *inode) {
 	in.killPriv = false
 }
 
-// loseSession drops what a dead session had not committed, and adds it to the loss l. locked means
-// that the session had locks on the file. unclaimed means that no fenced File reports the loss of
-// those locks to their owners.
-func (wr *writer) loseSession(in *inode, l losses.Loss, locked, unclaimed bool) {
+// loseSession drops a file's bytes that a dead session had not committed, and adds them to the loss
+// l.
+func (wr *writer) loseSession(in *inode, l losses.Loss) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
-	if locked {
-		in.locks = 0
-	}
 	doomed := len(in.dirty) > 0 || l.Bytes > 0 || l.Changes > 0
 	for _, w := range in.queue.list {
 		doomed = doomed || w.state != committing && !w.told
+		w.abandoned = true
 		w.runs.Disown() // or the next daemon would write them under a new session
 	}
-	switch {
-	case doomed:
+	if doomed {
 		wr.loseUncommitted(in, l)
-	case unclaimed:
-		in.recordLoss(l)
+	}
+}
+
+// tellLostLock makes each File of a file report that its locks are gone.
+func (wr *writer) tellLostLock(ino honeyant.Ino, cause error) {
+	in, done := wr.inodes.peekLocked(ino)
+	defer done()
+	if in != nil {
+		in.recordLoss(losses.Loss{Err: cause})
 	}
 }
 
@@ -250,16 +265,18 @@ func (wr *writer) loseSession(in *inode, l losses.Loss, locked, unclaimed bool) 
 func (wr *writer) commitOf(in *inode, batch []*writeback) *commit {
 	first := batch[0]
 	c := &commit{
-		by: &wr.committer, in: in, name: "volume.Flush", parent: wr.bg.ctx, began: first.began, s: first.session, expect: in.expectedBy(batch),
-		upload: func(ctx context.Context) (*meta.Commit, error) {
-			for _, w := range batch {
-				if err := wr.uploader.uploadAgain(ctx, w); err != nil {
-					return nil, err
-				}
-			}
-			return commitOp(wr.o.Volume, batch), nil
-		},
+		by: &wr.committer, in: in, name: "volume.Flush", parent: wr.bg.ctx, s: first.session, expect: in.expectedBy(batch),
+		batch: batch,
 	}
+	c.upload = func(context.Context) (*meta.Commit, error) {
+		for _, w := range batch {
+			if err := wr.uploader.store(w, c.s); err != nil {
+				return nil, err
+			}
+		}
+		return commitOp(wr.o.Volume, batch), nil
+	}
+	c.conflict = func() { wr.conflict(losses.Loss{Ino: in.ino}, new(localstate.Copy)) }
 	for _, w := range batch {
 		if !w.log.ID.IsZero() { // at most one: the log takes no record until it is committed
 			c.log = w.log

@@ -24,6 +24,7 @@ func newLosses(o *options) *cobra.Command {
 		Use: "losses", Short: "List what the colony has given up", Args: cobra.NoArgs,
 		Long: "Lists the losses that nobody has acknowledged, the oldest first (in each page of 8,192). Paths begin at the root of the volume.\n\n" +
 			"  write     a machine accepted changes and could not store them\n" +
+			"  conflict  two machines changed a file; the entry says where the other version is\n" +
 			"  sync-log  the last second of a file that was synced often may be missing\n" +
 			"  trash     deleted files of this directory left the trash early\n" +
 			"  file      fsck --give-up gave the file up\n" +

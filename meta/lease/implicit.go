@@ -166,3 +166,8 @@ func (t *Opens) Revived(id honeyant.SessionID, term uint64) bool {
 func (t *Table) IsOpen(f OpenFile) bool {
 	return t.opens.isOpen(f) || t.owned(f) || t.mayBeOpen(f) || t.opens.isOpen(f)
 }
+
+// MayHaveOpen reports whether the session, whose term has ended, may have an inode open.
+func (v *View) MayHaveOpen(f OpenFile) bool {
+	return slices.Contains(v.t.opens.others(0, f), v.call.Session) || v.Holds(f)
+}

@@ -23,9 +23,10 @@ const (
 	LossStore                        // a store with last copies was removed by force
 	LossRollback                     // the metadata went back to an earlier state
 	LossRestore                      // a restore could not bring something back
+	LossConflict                     // two machines changed a file, and one version is kept elsewhere
 )
 
-var lossNames = [...]string{"", "write", "sync-log", "trash", "file", "store", "rollback", "restore"}
+var lossNames = [...]string{"", "write", "sync-log", "trash", "file", "store", "rollback", "restore", "conflict"}
 
 // Known reports whether this program knows the kind.
 func (k LossKind) Known() bool { return k != 0 && int(k) < len(lossNames) }

@@ -361,13 +361,20 @@ func (c *client) doLeased(ctx context.Context, call *meta.Call) (reply meta.Repl
 func (c *client) doWatched(ctx context.Context, call *meta.Call, failed func()) (reply meta.Reply, grant meta.Grant, err error) {
 	var op []byte
 	change := !meta.ReadOnly(call.Op)
+	update := func() {
+		if commit, ok := call.Op.(*meta.Commit); ok {
+			call.Op, op = commit.AsOf(time.Now()), nil
+		}
+	}
 	q := rpcCall{
 		method: methodDo,
 		direct: func(ctx context.Context, l *meta.Leader) (err error) {
+			update()
 			reply, grant, err = l.DoLeased(ctx, *call)
 			return err
 		},
 		prepare: func() (err error) {
+			update()
 			if op == nil {
 				op, err = meta.EncodeCheckedOp(c.o.level(), call.Op)
 			}

@@ -313,11 +313,11 @@ func (s *Session) reclaim(r *reclaimRequest) (lost []meta.OpenFile, err error) {
 }
 
 // loseAll tells the handler that a dead session has lost all its leases.
-func (s *Session) loseAll() {
-	s.exclusives.mu.Lock()
-	h := s.exclusives.handler
-	s.exclusives.mu.Unlock()
-	s.exclusives.lost.Add(1)
+func (x *exclusives) loseAll() {
+	x.mu.Lock()
+	h := x.handler
+	x.mu.Unlock()
+	x.lost.Add(1)
 	if h == nil {
 		return
 	}

@@ -247,6 +247,8 @@ type answer struct {
 	leader honeyant.NodeID // a hint, with NotLeader; 0: none
 	body   []byte
 	grant  meta.Grant // granted leases, even if failed
+
+	expired bool // with Fenced: meta.ErrExpired
 }
 
 func (a *answer) fields(c *wire.Codec) {
@@ -263,11 +265,14 @@ func (a *answer) fields(c *wire.Codec) {
 	c.String(&a.object, 1<<12)
 	c.String(&a.text, 1<<12)
 	wire.Uint(c, &a.leader)
+	if c.Since(feature.LateChanges) {
+		c.Bool(&a.expired)
+	}
 }
 
 // failure makes the answer to a call that failed.
 func failure(err error, hint func() (honeyant.NodeID, bool)) answer {
-	a := answer{failed: true, kind: honeyant.KindOf(err), text: cut(err.Error())}
+	a := answer{failed: true, kind: honeyant.KindOf(err), text: cut(err.Error()), expired: errors.Is(err, meta.ErrExpired)}
 	var e *honeyant.Error
 	if errors.As(err, &e) {
 		a.object = cut(e.Object)
@@ -292,6 +297,9 @@ func (a *answer) err(op string, node honeyant.NodeID) error {
 	e := &honeyant.Error{Op: op, Kind: a.kind, Object: a.object, Node: node}
 	if a.text != "" {
 		e.Err = errors.New(a.text)
+	}
+	if a.expired {
+		e.Err = meta.ErrExpired
 	}
 	if e.Kind == honeyant.Other {
 		e.Err = fmt.Errorf("%s", a.text)

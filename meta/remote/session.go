@@ -37,12 +37,13 @@ type Session struct {
 	onOwners     atomic.Pointer[func(stamp uint64)]
 	born         time.Time
 
-	ctx    context.Context // cancelled, with a cause, when the session ends
-	end    context.CancelCauseFunc
-	fenced atomic.Bool
-	wake   chan struct{} // triggers a renewal; capacity 1
-	leases leases
-	unused atomic.Int32 // renewals since the leases were last used
+	ctx     context.Context // cancelled, with a cause, when the session ends
+	end     context.CancelCauseFunc
+	fenced  atomic.Bool
+	expired atomic.Bool   // set before fenced
+	wake    chan struct{} // triggers a renewal; capacity 1
+	leases  leases
+	unused  atomic.Int32 // renewals since the leases were last used
 
 	exclusives exclusives
 
@@ -95,6 +96,9 @@ func (s *Session) Epoch() uint64 { return s.epoch.Load() }
 
 // Fenced reports whether the leader has declared the session dead.
 func (s *Session) Fenced() bool { return s.fenced.Load() }
+
+// Expired reports whether the session is dead, but the next one can store its changes.
+func (s *Session) Expired() bool { return s.expired.Load() }
 
 // AfterFenced calls f, in a goroutine of its own, when the leader has declared the session dead.
 func (s *Session) AfterFenced(f func()) {
@@ -166,7 +170,11 @@ func (s *Session) call(ctx context.Context, op meta.Op, t *callOptions) (meta.Re
 
 // dead returns an error if the session has ended.
 func (s *Session) dead() error {
-	if s.fenced.Load() {
+	fenced := s.fenced.Load()
+	if s.Expired() {
+		return honeyant.E("remote.Do", honeyant.Fenced, "", meta.ErrExpired)
+	}
+	if fenced {
 		return honeyant.E("remote.Do", honeyant.Fenced, "", nil)
 	}
 	if s.ctx.Err() != nil {
@@ -177,6 +185,9 @@ func (s *Session) dead() error {
 
 // noteFenced fences the session if err is Fenced. It returns err.
 func (s *Session) noteFenced(err error) error {
+	if errors.Is(err, meta.ErrExpired) {
+		s.expired.Store(true)
+	}
 	if errors.Is(err, honeyant.Fenced) {
 		s.fence()
 	}
@@ -196,7 +207,7 @@ func (s *Session) fence() {
 	s.o.Log.Error("metadata session is dead", "session", s.id)
 	s.end(honeyant.E("remote.Session", honeyant.Fenced, "", nil))
 	s.leases.end()
-	go s.loseAll() // in the background: the caller may hold locks that it needs
+	go s.exclusives.loseAll() // in the background: the caller may hold locks that it needs
 	if s.o.OnFenced != nil {
 		go s.o.OnFenced() // not in s.work: it may call Close, which waits for that
 	}

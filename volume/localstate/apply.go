@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/mount/fence"
 	"github.com/honeyant/honeyant/internal/mount/handover"
 	"github.com/honeyant/honeyant/internal/util/spin"
 	"github.com/honeyant/honeyant/meta"
@@ -17,6 +18,7 @@ import (
 
 // applier runs operations on the held state, and records the changes in the journal.
 type applier struct {
+	o        *Options
 	mu       *spin.Mutex // the State's lock
 	journal  *journal
 	requests *requests
@@ -41,14 +43,16 @@ func (ap *applier) apply(ctx context.Context, s *session.Session, op meta.Op, w 
 	if s == nil || !s.Exclusive || !canEvaluate(op) {
 		return nil, false, nil
 	}
+	var by fence.Authors
 	if !meta.ReadOnly(op) {
+		by = ap.authorsOf(ctx, op)
 		if err := ap.held.waitForFlush(ctx, s); err != nil {
 			return nil, true, err
 		}
 	}
 	lost, request := ap.flusher.Lost(), ap.requests.requestOf(ctx)
-	e := ap.evaluate(ctx, s, op, request, w)
-	for ; e.early; e = ap.evaluate(ctx, s, op, request, w) {
+	e := ap.evaluate(ctx, s, op, request, w, by)
+	for ; e.early; e = ap.evaluate(ctx, s, op, request, w, by) {
 		if err := ap.journal.Flush(ctx); err != nil {
 			return nil, true, err
 		}
@@ -128,7 +132,7 @@ type evaluation struct {
 	awaited *record        // the record that the leader must confirm, or nil
 }
 
-func (ap *applier) evaluate(ctx context.Context, s *session.Session, op meta.Op, request uint64, w waiting) evaluation {
+func (ap *applier) evaluate(ctx context.Context, s *session.Session, op meta.Op, request uint64, w waiting, by fence.Authors) evaluation {
 	ap.mu.Lock()
 	defer ap.mu.Unlock()
 	if ap.journal.seesUnconfirmed(op) {
@@ -149,6 +153,9 @@ func (ap *applier) evaluate(ctx context.Context, s *session.Session, op meta.Op,
 		with.Open = false
 		l.Op, l.Ino = &with, ap.held.inodes.next
 	case *meta.Commit:
+		if ap.held.diverged[o.Ino] {
+			return evaluation{}
+		}
 		with := *o
 		with.LowWater = 0 // the Flush carries the mark
 		l.Op = &with
@@ -157,6 +164,7 @@ func (ap *applier) evaluate(ctx context.Context, s *session.Session, op meta.Op,
 		with.Value = bytes.Clone(o.Value) // the record outlives the caller's buffer
 		l.Op = &with
 	}
+	premise, tree := ap.basisOf(op)
 	r, touched, err := ap.held.shadow.Do(l)
 	if errors.Is(err, meta.ErrNotHeld) {
 		if ino := ap.held.deletedInode(op); ino != 0 {
@@ -169,9 +177,15 @@ func (ap *applier) evaluate(ctx context.Context, s *session.Session, op meta.Op,
 		}
 		return evaluation{}
 	}
+	if op.Code() == meta.CodeCommit && errors.Is(err, honeyant.Exist) {
+		return evaluation{} // only the leader knows whether this machine's sync log has changed it
+	}
 	result := evaluation{done: true, reply: r, err: err}
 	if err == nil && !meta.ReadOnly(op) {
 		rec := ap.append(s, l, touched, request)
+		if rec != nil {
+			rec.premise, rec.origin = premise, Origin{by, tree}
+		}
 		switch {
 		case rec == nil:
 		case w == hidden:
@@ -194,6 +208,25 @@ func (ap *applier) evaluate(ctx context.Context, s *session.Session, op meta.Op,
 	}
 	ap.local.Add(1)
 	return result
+}
+
+// authorsOf returns who makes a change. It may read /proc.
+func (ap *applier) authorsOf(ctx context.Context, op meta.Op) fence.Authors {
+	if op.Code() == meta.CodeCommit || ap.o.AuthorOf == nil {
+		by, _ := ctx.Value(AuthorsKey{}).(fence.Authors)
+		return by
+	}
+	return ap.o.AuthorOf(ThreadOf(ctx))
+}
+
+// basisOf returns the premise and the tree of a change that is about to be made. mu is held.
+func (ap *applier) basisOf(op meta.Op) (*meta.Premise, honeyant.TreeID) {
+	if meta.ReadOnly(op) {
+		return nil, 0
+	}
+	premise := ap.held.shadow.PremiseOf(ap.o.Volume, op)
+	i, _ := ap.held.shadow.Inode(ap.o.Volume, InodeOf(op))
+	return &premise, i.Attr.Tree
 }
 
 // append records a change, and returns nil if it changed nothing. mu is held.
@@ -224,9 +257,9 @@ func (ap *applier) confirm(ctx context.Context, r *record, lost uint64) (done bo
 	ap.mu.Lock()
 	defer ap.mu.Unlock()
 	switch {
-	case !r.lost:
+	case !r.lost && !r.skipped:
 		return true, nil
-	case r.refused && (!namesFile(r.rec.Op) || ap.flusher.Lost() == lost):
+	case (r.refused || r.skipped) && (!namesFile(r.rec.Op) || ap.flusher.Lost() == lost):
 		// A link or rename is retried only if nothing was lost: the file might lack its bytes.
 		return false, nil
 	}

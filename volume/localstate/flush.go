@@ -1,7 +1,7 @@
 package localstate
 
 import (
-	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -17,13 +17,14 @@ func (fl *flusher) Run() {
 	timer := time.NewTimer(time.Hour)
 	defer timer.Stop()
 	for {
+		fl.sending <- struct{}{} // DropFenced holds it only for a moment
 		s, batch, wait := fl.due()
-		switch {
-		case len(batch) > 0:
+		if len(batch) > 0 {
 			fl.retake(s)
 			fl.send(s, batch)
-			continue
-		case s != nil && fl.taker.refill(s):
+		}
+		fl.sending.Give()
+		if len(batch) > 0 || s != nil && fl.taker.refill(s) {
 			continue
 		}
 		timer.Reset(wait)
@@ -44,6 +45,9 @@ func (fl *flusher) Run() {
 func (fl *flusher) due() (s *session.Session, batch []*record, wait time.Duration) {
 	fl.mu.Lock()
 	defer fl.mu.Unlock()
+	if fl.held.owner != nil && fl.held.owner.Over() {
+		return nil, nil, time.Hour // Adopt wakes the flusher
+	}
 	if fl.held.owner == nil || len(fl.journal.records) == 0 {
 		if fl.held.shadow.Bytes() > restingOverBudget*fl.o.Memory {
 			return fl.held.owner, nil, restTime
@@ -54,12 +58,13 @@ func (fl *flusher) due() (s *session.Session, batch []*record, wait time.Duratio
 	return fl.held.owner, batch, wait
 }
 
-// send flushes one batch and handles the result. It retries NoSpace for up to Options.SpaceWait. If
-// that fails or the outcome is unknown, it gives up the whole journal.
+// send flushes one batch and handles the result. It waits out any outage, and NoSpace for up to
+// Options.SpaceWait. If that fails or the outcome cannot be learnt, it gives up the whole journal.
 func (fl *flusher) send(s *session.Session, batch []*record) {
 	began := time.Now()
 	reply, err := fl.ask(s, batch)
-	for backoff := wait.Backoff(20 * time.Millisecond); honeyant.KindOf(err) == honeyant.NoSpace && time.Since(began) < fl.o.SpaceWait; {
+	answered := time.Now()
+	for backoff := wait.Backoff(20 * time.Millisecond); honeyant.KindOf(err) == honeyant.NoSpace && time.Since(answered) < fl.o.SpaceWait; {
 		if backoff.Wait(fl.o.Context) != nil {
 			break
 		}
@@ -77,6 +82,9 @@ func (fl *flusher) send(s *session.Session, batch []*record) {
 		fl.acknowledge(s, batch, reply)
 	case kind == honeyant.Fenced:
 		fl.o.Files.Fence(s)
+		if !errors.Is(err, meta.ErrExpired) {
+			fl.giveUp(s, err)
+		}
 	case session.OutcomeUnknown(err) || kind == honeyant.NoSpace:
 		fl.giveUp(s, err)
 	case len(batch) > least: // the batch is too large, or one record is bad
@@ -86,18 +94,33 @@ func (fl *flusher) send(s *session.Session, batch []*record) {
 	}
 }
 
+// ask sends a batch under its leases. If those are lost, it sends it with its premises.
 func (fl *flusher) ask(s *session.Session, batch []*record) (*meta.FlushReply, error) {
 	// The low-water mark is also below the chunks of these records.
 	op := &meta.Flush{Volume: fl.o.Volume, LowWater: s.Chunks.LowWater(), Records: make([]meta.JournalRecord, 0, len(batch))}
 	for _, r := range batch {
 		op.Records = append(op.Records, r.rec)
 	}
+	op.Whole = fl.o.late() && !slices.ContainsFunc(batch, func(r *record) bool { return r.premise == nil })
+	unleased := fl.unleased(batch)
+	if !op.Whole || len(unleased) == 0 {
+		reply, err := fl.call(s, batch, op)
+		if !op.Whole || honeyant.KindOf(err) != honeyant.Stale {
+			return reply, err
+		}
+		unleased = batch
+	}
+	fl.distrust(s, unleased)
+	return fl.call(s, batch, fl.lateFlush(s, batch))
+}
+
+func (fl *flusher) call(s *session.Session, batch []*record, op *meta.Flush) (*meta.FlushReply, error) {
 	fl.mu.Lock()
 	if fl.held.owner == s && len(fl.journal.records) >= len(batch) && fl.journal.records[0] == batch[0] {
 		fl.journal.sent = len(batch)
 	}
 	fl.mu.Unlock()
-	ctx, cancel := context.WithTimeoutCause(fl.o.Context, fl.o.Deadline, session.ErrDeadline)
+	ctx, cancel := session.Patient(fl.o.Context)
 	defer cancel()
 	r, held, err := s.Leases.DoLeased(ctx, op, meta.Want{Settled: func() { s.Unsettled.Add(-1) }, Sending: fl.journal.notes.flush(batch)})
 	if held.Open {
@@ -116,6 +139,10 @@ func (fl *flusher) acknowledge(s *session.Session, batch []*record, reply *meta.
 		fl.o.EndLogs() // while the records are pending, no log that they name is used
 	}
 	batch, refused := decidedBy(batch, reply)
+	if last := batch[len(batch)-1]; reply.Conflict != nil && last.premise != nil {
+		delete(refused, last)
+		fl.resolve(s, last, reply.Conflict)
+	}
 	err := honeyant.E("volume.Flush", honeyant.Unavailable, "", errRefused)
 	for r, why := range refused {
 		fl.o.Log.Error("the leader rejected a change that was made under a lease", "op", r.rec.Op.Code().String(), "error", why)
@@ -168,7 +195,7 @@ func (fl *flusher) takeOffDecided(s *session.Session, batch []*record, refused m
 			continue
 		}
 		fl.journal.settle(s, r)
-		if r.lost {
+		if !r.applied() {
 			continue
 		}
 		for _, t := range r.touched {

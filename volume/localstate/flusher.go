@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant/internal/util/spin"
+	"github.com/honeyant/honeyant/internal/util/turn"
 )
 
 // flusher sends the journal to the leader, and reports what is lost.
@@ -18,6 +19,8 @@ type flusher struct {
 	returner *returner
 	evictor  *evictor
 	taker    *taker
+
+	sending turn.Turn // held from the choice of a batch until its outcome is handled
 
 	mu        *spin.Mutex // the State's lock; guards fullUntil
 	fullUntil time.Time   // until then, changes that need metadata space go to the leader

@@ -33,6 +33,10 @@ type holdings struct {
 	// reply that the leader marks as covered by one loses that cover when it is returned.
 	unreturned map[honeyant.Ino]int
 	opening    map[honeyant.Ino]bool // see Opening
+
+	// unleased are the inodes whose leases may be lost. Their records are flushed with premises.
+	unleased map[honeyant.Ino]bool
+	diverged map[honeyant.Ino]bool // those with a conflict; they take no more commits
 }
 
 func newHoldings(o *Options, j *journal) *holdings {
@@ -45,13 +49,14 @@ func newHoldings(o *Options, j *journal) *holdings {
 func (h *holdings) clear() {
 	h.shadow = meta.NewShadow(h.volume, h.files.IsOpen, h.inodes.take)
 	h.shadow.Credit = h.credit
+	h.unleased, h.diverged = map[honeyant.Ino]bool{}, map[honeyant.Ino]bool{}
 	h.returning, h.unreturned = map[honeyant.Ino]int{}, map[honeyant.Ino]int{}
 	h.base, h.recalled, h.read = map[honeyant.Ino]uint64{}, map[honeyant.Ino]time.Time{}, map[honeyant.Ino]bool{}
 }
 
 // leasesValid reports whether s is the owner and its exclusive leases may be used. mu is held.
 func (h *holdings) leasesValid(s *session.Session) bool {
-	if h.owner != s || !s.Exclusive || s.Over() {
+	if h.owner != s || !s.Exclusive || s.Over() || h.journal.carrying() {
 		return false
 	}
 	_, ok := s.Leases.ExclusiveEra()
@@ -207,6 +212,8 @@ func (h *holdings) drop(s *session.Session, inos []honeyant.Ino) bool {
 	for _, ino := range inos {
 		h.shadow.Drop(ino)
 		delete(h.base, ino)
+		delete(h.unleased, ino)
+		delete(h.diverged, ino)
 	}
 	return true
 }
@@ -373,7 +380,7 @@ func (h *holdings) overlay(r meta.Reply) (behind bool) {
 func (h *holdings) prepareRead(ctx context.Context, op meta.Op) error {
 	inos := h.inodesNamedBy(op)
 	h.mu.Lock()
-	behind := false
+	behind := h.journal.carrying()
 	for _, ino := range inos {
 		behind = behind || h.journal.pending[ino] > 0
 	}

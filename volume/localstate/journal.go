@@ -19,6 +19,7 @@ import (
 type journal struct {
 	ctx       context.Context // ends the waits for a flush
 	interval  time.Duration   // Options.FlushInterval
+	deadline  time.Duration   // of a wait whose context has none
 	flushFrom int64           // the size in bytes that triggers a flush
 	wake      chan struct{}   // wakes the flusher; capacity 1
 
@@ -42,6 +43,7 @@ type journal struct {
 	named      uint64        // seq of the newest record that is no Commit
 	done       uint64        // all records up to this seq are acknowledged or lost
 	logged     uint64        // the later ones up to this seq are in a sync log
+	carried    uint64        // the records up to this seq come from an expired session
 	wanted     uint64        // a caller waits for the records up to this seq
 	shortUntil time.Time     // until then, shortJournal records are due
 	progress   chan struct{} // closed when done grows; nil if nobody waits
@@ -53,7 +55,7 @@ type journal struct {
 
 func newJournal(o *Options, mu *spin.Mutex) *journal {
 	j := &journal{
-		ctx: o.Context, interval: o.FlushInterval, flushFrom: min(max(minFlushBytes, o.Memory/8), maxRecordBytes/2),
+		ctx: o.Context, interval: o.FlushInterval, deadline: o.Deadline, flushFrom: min(max(minFlushBytes, o.Memory/8), maxRecordBytes/2),
 		wake: make(chan struct{}, 1), mu: mu, backlog: backlog.New(MostLate * o.FlushInterval),
 	}
 	j.clear()
@@ -116,6 +118,10 @@ func (j *journal) begin(s *session.Session, l meta.Local, touched []meta.Touched
 	if !slices.ContainsFunc(touched, func(t meta.Touched) bool { return t.Changed }) {
 		return nil
 	}
+	return j.newRecord(s, l, touched)
+}
+
+func (j *journal) newRecord(s *session.Session, l meta.Local, touched []meta.Touched) *record {
 	j.count(touched, 1)
 	j.made++
 	r := &record{
@@ -203,6 +209,10 @@ func (j *journal) nextBatch() (batch []*record, wait time.Duration) {
 	return batch, 0
 }
 
+// carrying reports whether records of an expired session are left. Their held state is gone, so
+// every call must wait for them.
+func (j *journal) carrying() bool { return j.done < j.carried }
+
 // late reports whether the journal is so large or so old that changes must wait.
 func (j *journal) late() bool {
 	return len(j.records) > 0 && (j.bytes > maxRecordBytes || time.Since(j.records[0].at) > MostLate*j.interval)
@@ -236,6 +246,8 @@ func (j *journal) Flush(ctx context.Context) error { return j.flushUpTo(ctx, mat
 
 // flushUpTo is Flush, but waits only for the records up to seq.
 func (j *journal) flushUpTo(ctx context.Context, seq uint64) error {
+	ctx, cancel := session.Bounded(ctx, j.deadline)
+	defer cancel()
 	j.mu.Lock()
 	want := min(j.wantAll(), seq)
 	if len(j.records) > shortJournal/8 {

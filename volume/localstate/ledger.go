@@ -63,7 +63,7 @@ func (n *notes) acknowledge(batch []*record) {
 	newest := map[honeyant.Ino]uint64{}
 	for _, r := range batch {
 		for _, t := range r.touched {
-			if !r.lost && t.Changed {
+			if r.applied() && t.Changed {
 				newest[t.Ino] = t.Version
 			}
 		}

@@ -73,9 +73,13 @@ func lossesOf(lost []*record) map[honeyant.Ino]losses.Loss {
 		}
 		commit, _ := r.rec.Op.(*meta.Commit)
 		mk, _ := r.rec.Op.(*meta.Make)
-		for i := range r.touched {
-			ino := r.touched[i].Ino
-			if !r.touched[i].Changed {
+		touched := r.touched
+		if r.copy != nil {
+			touched = []meta.Touched{{Ino: r.premise.Subject.Ino, Changed: true}}
+		}
+		for i := range touched {
+			ino := touched[i].Ino
+			if !touched[i].Changed {
 				continue
 			}
 			l := all[ino]
@@ -181,12 +185,17 @@ func (fl *flusher) Reset(s *session.Session) {
 
 // discard drops the journal and all state under exclusive leases. mu is held.
 func (fl *flusher) discard() {
+	fl.dropHeld()
+	fl.journal.clear()
+}
+
+// dropHeld drops all state under exclusive leases. mu is held.
+func (fl *flusher) dropHeld() {
 	fl.held.clear()
 	fl.taker.refused = refusals.Table{}
 	fl.usage.forgetGuesses()
 	fl.returner.writebacks = map[honeyant.Ino]func() bool{}
 	fl.returner.unused = unusedLeases{inos: map[honeyant.Ino]struct{}{}}
-	fl.journal.clear()
 }
 
 // Lost counts the changes that were lost.

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/mount/fence"
 	"github.com/honeyant/honeyant/internal/mount/handover"
 	"github.com/honeyant/honeyant/internal/mount/handover/ledger"
 	"github.com/honeyant/honeyant/meta"
@@ -63,6 +64,14 @@ type Options struct {
 	Ledger        *ledger.Ledger    // lets the next process resume the journal; may be nil
 	Left          *handover.State   // what an earlier process left in Ledger; if nil, New loads it
 	Log           *slog.Logger
+	// Late reports whether the leader takes changes whose leases are lost. Nil means no.
+	Late func() bool
+	// AuthorOf is fence.Table.AuthorOf. It is called without the lock, and may be nil.
+	AuthorOf func(thread uint32) fence.Authors
+	// Conflict reports that a change did not take effect. If kept is not nil, the file's
+	// uncommitted bytes belong there. It is called like Files.Lose, and is needed with Late.
+	Conflict func(l losses.Loss, kept *Copy)
+
 	// EndLogs lets the volume's sync logs take no more records. It is called without the lock, and
 	// may be nil.
 	EndLogs func()
@@ -72,4 +81,12 @@ type Options struct {
 	// NeedNoUpload returns those of the files that are closed, and whose bytes would be committed
 	// inline. It is called without the lock, and may be nil.
 	NeedNoUpload func(inos []honeyant.Ino) []honeyant.Ino
+}
+
+func (o *Options) late() bool { return o.Late != nil && o.Late() }
+
+// Copy is the file that takes this machine's changes of a file which another machine has changed
+// too. The zero value is a copy that the leader has yet to make.
+type Copy struct {
+	ino honeyant.Ino // guarded by the State's lock
 }

@@ -152,19 +152,32 @@ func (rt *returner) sharedLongAgo(ino honeyant.Ino) bool {
 	return rt.held.shadow.UsedElsewhere(ino) && rt.held.shadow.Holds(ino) && time.Since(granted) > rt.o.FlushInterval
 }
 
-// lostLeases handles the leases that the session lost while it could not reach the leader. The
-// leader will refuse the changes made under them.
+// lostLeases handles the leases that the session lost while it could not reach the leader.
 func (rt *returner) lostLeases(s *session.Session, files []meta.OpenFile) {
 	if len(files) > 0 {
 		rt.o.Log.Warn("exclusive leases were lost while the leader was out of reach", "inodes", len(files))
 		rt.mu.Lock()
 		rt.noteWanted(files)
+		rt.markUnleased(s, files)
 		if rt.journal.inherited {
 			rt.journal.revoked = append(rt.journal.revoked, files...)
 		}
 		rt.mu.Unlock()
 		rt.startReturn(s, files)
 	}
+}
+
+// markUnleased stops local changes of inodes whose leases may be lost. It lists those that were not
+// marked yet, which the caller must return. mu is held.
+func (rt *returner) markUnleased(s *session.Session, files []meta.OpenFile) (fresh []meta.OpenFile) {
+	for _, f := range files {
+		if rt.held.owner == s && !rt.held.unleased[f.Ino] {
+			rt.held.unleased[f.Ino] = true
+			rt.held.shadow.Leave(f.Ino)
+			fresh = append(fresh, f)
+		}
+	}
+	return fresh
 }
 
 // leasesToReassert lists the leases to claim from a new leader: those that the session holds, and

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/mount/fence"
 	"github.com/honeyant/honeyant/meta"
 )
 
@@ -21,4 +22,19 @@ type record struct {
 	request uint64 // the program's call that may still await a reply, or 0
 
 	repeated bool // an earlier process made it, for a call that is handover.Repeated
+
+	premise *meta.Premise // nil if an earlier process made it
+	origin  Origin
+	fenced  bool  // it relied on a lock or a tree that is lost
+	copy    *Copy // if set, it changes that file instead
+	skipped bool  // it had a conflict, and did not leave the versions in touched
 }
+
+// Origin is what a change may have relied on.
+type Origin struct {
+	Authors fence.Authors
+	Tree    honeyant.TreeID
+}
+
+// applied reports whether an acknowledged record has changed the inodes that it touched.
+func (r *record) applied() bool { return !r.lost && !r.skipped && r.copy == nil }

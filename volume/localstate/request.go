@@ -16,6 +16,9 @@ type RequestKey struct{}
 // ThreadKey is the context key for the thread (uint32) that makes a call.
 type ThreadKey struct{}
 
+// AuthorsKey is the context key for the fence.Authors of a commit's bytes.
+type AuthorsKey struct{}
+
 // ThreadOf returns the thread that makes a call, 0 if it is unknown.
 func ThreadOf(ctx context.Context) uint32 {
 	thread, _ := ctx.Value(ThreadKey{}).(uint32)

@@ -94,10 +94,12 @@ func (rt *returner) flushAndReturn(s *session.Session, inos []honeyant.Ino, keep
 	// Invalidate during the flush, so that the final invalidation has little to do.
 	rt.watchers.Invalidate(inos, Evicted)
 	rt.unlistLogs(ctx, inos)
+	ctx, end := session.Patient(rt.o.Context)
+	defer end()
 	var staged []honeyant.Attr
 	for dropped := false; !dropped; {
 		if err := rt.journal.Flush(ctx); err != nil {
-			return inos // the leader will revoke the leases eventually
+			return inos // the volume is closed
 		}
 		for _, ino := range inos { // their leases will no longer stand for the opens
 			if err := rt.o.Files.Register(ctx, ino); err != nil {

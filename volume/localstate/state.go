@@ -73,14 +73,14 @@ func New(options Options) *State {
 	rt := &returner{o: o, mu: mu, journal: j, held: h, cache: n, watchers: ws, usage: us, deleted: map[*session.Session][]honeyant.Ino{}}
 	ev := &evictor{o: o, mu: mu, journal: j, held: h, cache: n, watchers: ws, returner: rt, running: turn.New(1)}
 	tk := &taker{o: o, mu: mu, journal: j, held: h, cache: n, usage: us, returner: rt, reserving: turn.New(1)}
-	fl := &flusher{o: o, mu: mu, journal: j, requests: q, held: h, cache: n, usage: us, returner: rt, evictor: ev, taker: tk}
+	fl := &flusher{o: o, mu: mu, journal: j, requests: q, held: h, cache: n, usage: us, returner: rt, evictor: ev, taker: tk, sending: turn.New(1)}
 	st := &State{
 		o: o, mu: mu, usage: us, watchers: ws, requests: q, journal: j, holdings: h, cache: n, returner: rt, taker: tk, flusher: fl,
 		gallery:    &gallery{mu: mu, cache: n},
 		leaseView:  &leaseView{mu: mu, held: h, cache: n},
 		prefetcher: &prefetcher{mu: mu, held: h, cache: n, pageCached: o.Files.PageCached},
 		tree:       &treePrefetcher{o: o, mu: mu, cache: n, treePages: turn.New(treePagesAtOnce)},
-		applier:    &applier{mu: mu, journal: j, requests: q, held: h, watchers: ws, usage: us, taker: tk, flusher: fl},
+		applier:    &applier{o: o, mu: mu, journal: j, requests: q, held: h, watchers: ws, usage: us, taker: tk, flusher: fl},
 	}
 	left := handover.Take(&o.Left, o.Ledger)
 	st.inherited = left.Journal
@@ -90,7 +90,8 @@ func New(options Options) *State {
 	return st
 }
 
-// Adopt switches to the leases of session s, if it supports leases.
+// Adopt switches to the leases of session s, if it supports leases. What is left of an expired
+// session's journal is flushed under s.
 func (st *State) Adopt(s *session.Session) {
 	leased, ok := s.Meta.(session.Leased)
 	if !ok || st.o.NoLeases {
@@ -105,9 +106,14 @@ func (st *State) Adopt(s *session.Session) {
 	if left.Err != nil {
 		st.o.Log.Error("changes of the last daemon cannot be read: they are lost", "error", left.Err)
 	}
-	st.journal.notes.ledger = nil
-	st.flusher.discard()
-	st.journal.notes.ledger = st.o.Ledger
+	carried := s.Exclusive && len(st.journal.records) > 0
+	if carried {
+		st.flusher.carry()
+	} else {
+		st.journal.notes.ledger = nil
+		st.flusher.discard()
+		st.journal.notes.ledger = st.o.Ledger
+	}
 	st.holdings.inodes = reservedInodes{}
 	st.holdings.owner = nil
 	if s.Exclusive {
@@ -116,7 +122,7 @@ func (st *State) Adopt(s *session.Session) {
 	if s.Exclusive && s.Resumed() && left.Err == nil {
 		st.resume(s, &left, records)
 		records = nil
-	} else {
+	} else if !carried {
 		st.journal.notes.clear()
 	}
 	st.mu.Unlock()
@@ -155,7 +161,9 @@ func (st *State) resume(s *session.Session, l *handover.Journal, records []*reco
 		if op, ok := r.rec.Op.(*meta.Commit); ok {
 			for i := range op.Chunks {
 				r.chunks = append(r.chunks, op.Chunks[i].ID)
-				s.Chunks.Keep(op.Chunks[i].ID.Counter())
+				if op.Chunks[i].ID.Session() == s.Meta.ID() { // else it is an expired session's
+					s.Chunks.Keep(op.Chunks[i].ID.Counter())
+				}
 			}
 		}
 		j.records = append(j.records, r)

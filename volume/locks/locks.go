@@ -40,6 +40,8 @@ type Options struct {
 	Held func(ino honeyant.Ino) bool
 	// Commit commits what was written to a file.
 	Commit func(ctx context.Context, ino honeyant.Ino) error
+	// BeforeUnlock waits for writes that must reach the leader before it frees a lock. May be nil.
+	BeforeUnlock func(ctx context.Context) error
 	// Changed receives an inode's locks after each change. It may be nil, and may be called with a
 	// lock held. A list that is empty but not nil means that the leader may have a delegation: a
 	// later process must call Resume for it.
@@ -156,10 +158,20 @@ func (t *Table) Unlock(ctx context.Context, ino honeyant.Ino, give meta.FileLock
 	case f.unsure:
 		return t.swap(ctx, f, false)
 	}
-	if _, err = meta.Do(ctx, f.session, &meta.Unlock{Volume: t.o.Volume, Ino: ino, Lock: give}); err != nil {
+	if err = t.beforeUnlock(ctx); err == nil {
+		_, err = meta.Do(ctx, f.session, &meta.Unlock{Volume: t.o.Volume, Ino: ino, Lock: give})
+	}
+	if err != nil {
 		t.change(f, func() { t.markUnsure(f) })
 	}
 	return err
+}
+
+func (t *Table) beforeUnlock(ctx context.Context) error {
+	if t.o.BeforeUnlock == nil {
+		return nil
+	}
+	return t.o.BeforeUnlock(ctx)
 }
 
 // Get reports whether a lock would be granted and, if not, returns a conflicting lock. If known is
@@ -275,6 +287,20 @@ func (t *Table) Of(s Session) map[honeyant.Ino]meta.Locks {
 	for ino, f := range t.files {
 		if f.session == s && len(f.list) > 0 {
 			all[ino] = slices.Clone(f.list)
+		}
+	}
+	return all
+}
+
+// Files returns the files on which the leader may have locks of a session. That includes locks
+// that programs have released without its knowledge.
+func (t *Table) Files(s Session) map[honeyant.Ino]bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	all := map[honeyant.Ino]bool{}
+	for ino, f := range t.files {
+		if f.session == s && f.resumable() != nil {
+			all[ino] = true
 		}
 	}
 	return all
@@ -453,6 +479,8 @@ func (t *Table) swap(ctx context.Context, f *file, lend bool) error {
 	list, was := f.list, f.unsure
 	if lend {
 		list = meta.Delegation()
+	} else if err := t.beforeUnlock(ctx); err != nil {
+		return err
 	}
 	t.change(f, func() { t.markUnsure(f) })
 	r, err := meta.Do(ctx, f.session, &meta.SwapLocks{Volume: t.o.Volume, Ino: f.ino, Locks: list})

@@ -96,6 +96,12 @@ func (s *Session) Resumed() bool {
 // Over reports whether the session is known to have ended.
 func (s *Session) Over() bool { return s.over.Load() }
 
+// Expired reports whether the session has ended so that the next one can store its changes.
+func (s *Session) Expired() bool {
+	m, ok := s.Meta.(interface{ Expired() bool })
+	return ok && m.Expired()
+}
+
 // End marks the session as ended. It returns false if it was already marked.
 func (s *Session) End() bool { return !s.over.Swap(true) }
 
@@ -104,8 +110,12 @@ func (s *Session) NewChunk() honeyant.ChunkID {
 	return honeyant.NewChunkID(s.Meta.Incarnation(), s.Meta.ID(), s.Chunks.Next())
 }
 
-// Settle records that a commit of the chunk has ended.
-func (s *Session) Settle(id honeyant.ChunkID) { s.Chunks.Settle(id.Counter()) }
+// Settle records that a commit of the chunk has ended. It ignores chunks of earlier sessions.
+func (s *Session) Settle(id honeyant.ChunkID) {
+	if id.Session() == s.Meta.ID() {
+		s.Chunks.Settle(id.Counter())
+	}
+}
 
 // Link holds the current session, and lets callers wait for the next. It is safe for concurrent
 // use.

@@ -22,6 +22,23 @@ func Within(ctx context.Context, deadline time.Duration) (context.Context, conte
 	return bounded, bounded.End
 }
 
+// Bounded is Within, but leaves any deadline that ctx has.
+func Bounded(ctx context.Context, deadline time.Duration) (context.Context, context.CancelFunc) {
+	if _, ok := ctx.Deadline(); ok {
+		return ctx, func() {}
+	}
+	return Within(ctx, deadline)
+}
+
+// anyOutage is the deadline for storing what programs were told is done.
+const anyOutage = 10 * 365 * 24 * time.Hour
+
+// Patient returns the context for such work. It runs in the background, and programs that wait for
+// it have their own deadlines. Without a deadline, the layers below would apply their defaults.
+func Patient(ctx context.Context) (context.Context, context.CancelFunc) {
+	return Within(ctx, anyOutage)
+}
+
 // OutcomeUnknown reports whether an operation that returned err may still have taken effect.
 func OutcomeUnknown(err error) bool {
 	if err == nil {

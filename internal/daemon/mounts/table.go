@@ -176,7 +176,11 @@ func (m *Table) open(ctx context.Context) (*volume.Volume, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err = m.endEarlier(ctx, session.ID()); err == nil {
+	resumed := session.FirstChunk() > 0
+	if !resumed {
+		err = m.endEarlier(ctx, session.ID())
+	}
+	if err == nil {
 		err = m.outliving.awaitLeases(ctx)
 	}
 	if err != nil {
@@ -204,6 +208,11 @@ func (m *Table) open(ctx context.Context) (*volume.Volume, error) {
 	if err := m.resumeVolume(ctx, v, left); err != nil {
 		again.Store(true)
 		return nil, errors.Join(err, v.Leave(ctx), session.Leave(ctx), m.outliving.dropArena())
+	}
+	if resumed { // only now: its journal may have named chunks of an expired session
+		if err := m.endEarlier(ctx, session.ID()); err != nil {
+			m.o.Log.Warn("cannot close this node's earlier sessions", "error", err)
+		}
 	}
 	if err := m.outliving.unread(left); err != nil {
 		onLoss(volume.Loss{Err: err})
@@ -243,7 +252,7 @@ func (m *Table) endEarlier(ctx context.Context, own honeyant.SessionID) error {
 
 // renew replaces a session that died: this node was silent for too long.
 func (m *Table) renew(volume.Meta) {
-	m.o.Log.Warn("this node's session expired; unsynced writes are lost, and their programs get EIO")
+	m.o.Log.Warn("this node's session expired; its locks are lost")
 	for {
 		ctx, cancel := context.WithTimeout(m.life, mountDeadline)
 		session, err := m.newSession(ctx)

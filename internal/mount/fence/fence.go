@@ -38,8 +38,9 @@ type Descriptor struct {
 	// OnFence is called, without a lock, when the descriptor's state has changed.
 	OnFence func()
 
-	state  atomic.Uint32
-	owners []owner // of locks asked for through it; guarded by Table.mu
+	state   atomic.Uint32
+	owners  []owner  // of locks asked for through it; guarded by Table.mu
+	lockers []uint32 // the processes of Users, once a lock was asked for; guarded by Table.mu
 }
 
 type owner struct {
@@ -52,15 +53,18 @@ func (d *Descriptor) State() State { return State(d.state.Load()) }
 
 // Table has the descriptors of a volume. The zero Table is empty. Safe for concurrent use.
 type Table struct {
-	era    atomic.Uint64
-	fenced atomic.Int64 // descriptors that are not Clear
+	era      atomic.Uint64
+	fenced   atomic.Int64 // descriptors that are not Clear
+	locking  atomic.Int64 // descriptors with lockers
+	families families
 
 	judging sync.RWMutex // held by Lose, so that it misses no descriptor; taken before mu
 
 	mu      sync.Mutex // guards what follows; never held while /proc is read
 	open    map[*Descriptor]struct{}
-	byFile  map[honeyant.Ino][]*Descriptor // the fenced ones
-	cleared map[uint32]time.Time           // threads found not to be barred in this era, and when
+	byFile  map[honeyant.Ino][]*Descriptor  // the fenced ones
+	cleared map[uint32]time.Time            // threads found not to be barred in this era, and when
+	lockers map[uint32]map[honeyant.Ino]int // by process: its descriptors of files that it locks
 }
 
 const (
@@ -92,6 +96,7 @@ func (t *Table) Resume(d *Descriptor, state State) {
 	defer t.mu.Unlock()
 	if t.open == nil {
 		t.open, t.byFile = map[*Descriptor]struct{}{}, map[honeyant.Ino][]*Descriptor{}
+		t.lockers = map[uint32]map[honeyant.Ino]int{}
 	}
 	t.open[d] = struct{}{}
 	t.raise(d, state)
@@ -108,6 +113,7 @@ func (t *Table) Remove(d *Descriptor) {
 			delete(t.byFile, d.Ino)
 		}
 	}
+	t.forgetLockers(d)
 	delete(t.open, d)
 }
 
@@ -126,14 +132,19 @@ func (t *Table) raise(d *Descriptor, to State) bool {
 // Locking notes that a lock is asked for through a descriptor. It returns the descriptor's users.
 func (t *Table) Locking(d *Descriptor, l meta.FileLock) Users {
 	t.mu.Lock()
-	defer t.mu.Unlock()
+	known := d.lockers != nil && (l.PID == 0 || l.PID == d.Users.Locker)
 	if o := (owner{l.Kind, l.Owner}); !slices.Contains(d.owners, o) {
 		d.owners = append(d.owners, o)
 	}
 	if l.PID != 0 {
 		d.Users.Locker = l.PID
 	}
-	return d.Users
+	users := d.Users
+	t.mu.Unlock()
+	if !known {
+		t.noteLockers(d, users)
+	}
+	return users
 }
 
 // Closing notes that a process has closed its copy of a descriptor, which ends its POSIX locks.

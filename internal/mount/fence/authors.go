@@ -1,0 +1,132 @@
+package fence
+
+import (
+	"slices"
+
+	"github.com/honeyant/honeyant"
+)
+
+// Authors are the programs that made a change, as far as they may have relied on a lock. That is
+// decided when they make it: by the time the lock is lost, they may have ended. Nil means none.
+// A list is never modified.
+type Authors []author
+
+type author struct {
+	process *ancestry    // nil: unknown
+	lock    honeyant.Ino // the file that it or an ancestor had locked; 0: none
+}
+
+// anyLock stands for several files, or an unknown one.
+const anyLock = ^honeyant.Ino(0)
+
+// maxAuthors bounds a list. A longer one counts as Unknown.
+const maxAuthors = 64
+
+// Unknown may have relied on any lock.
+var Unknown = Authors{{lock: anyLock}}
+
+// With returns the union of two lists.
+func (a Authors) With(more Authors) Authors {
+	for _, one := range more {
+		same := func(other author) bool { return other.lock == one.lock && other.process.pid() == one.process.pid() }
+		if !slices.ContainsFunc(a, same) {
+			a = append(slices.Clip(a), one)
+		}
+	}
+	if len(a) > maxAuthors {
+		return Unknown
+	}
+	return a
+}
+
+// Locking reports whether any of the authors may have held a lock.
+func (a Authors) Locking() bool {
+	return slices.ContainsFunc(a, func(by author) bool { return by.lock != 0 })
+}
+
+// AuthorOf returns the author of a change that a thread makes now. It reads /proc only while locks
+// are in use, and once a second for each thread. Hold no lock.
+func (t *Table) AuthorOf(thread uint32) Authors {
+	if thread == 0 {
+		return Unknown
+	}
+	if t.locking.Load() == 0 {
+		return nil
+	}
+	by := author{process: t.families.of(thread, maxAncestors)}
+	if by.process == nil {
+		return Unknown
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for p := by.process; p != nil; p = p.parent {
+		for ino := range t.lockers[p.id] {
+			if by.lock != 0 && by.lock != ino {
+				return Unknown
+			}
+			by.lock = ino
+		}
+	}
+	return Authors{by}
+}
+
+// Relied returns a function that reports whether authors relied on a lock on one of the files.
+// Call it after Lose. The function may read /proc, and is not safe for concurrent use.
+func (t *Table) Relied(lost map[honeyant.Ino]bool) func(Authors) bool {
+	t.mu.Lock()
+	j := t.newJudge(nil)
+	t.mu.Unlock()
+	relied := func(by author) bool {
+		if lost[by.lock] || by.lock == anyLock && len(lost) > 0 {
+			return true
+		}
+		for p := by.process; p != nil; p = p.parent {
+			if j.bars(p.id) { // it may have inherited the lock from a process that has ended
+				return true
+			}
+		}
+		return false
+	}
+	return func(all Authors) bool { return slices.ContainsFunc(all, relied) }
+}
+
+// noteLockers notes the processes of a descriptor through which a lock is asked for.
+func (t *Table) noteLockers(d *Descriptor, u Users) {
+	now := []uint32{t.families.of(u.Opener, maxAncestors).pid(), t.families.of(u.Locker, maxAncestors).pid()}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if _, open := t.open[d]; !open {
+		return
+	}
+	if d.lockers != nil {
+		now[0] = d.lockers[0] // the thread that opened it may have ended since
+	}
+	t.locking.Add(1)
+	t.forgetLockers(d)
+	d.lockers = now
+	for _, id := range now {
+		if t.lockers[id] == nil {
+			t.lockers[id] = map[honeyant.Ino]int{}
+		}
+		t.lockers[id][d.Ino]++
+	}
+}
+
+// forgetLockers undoes noteLockers. t.mu is held.
+func (t *Table) forgetLockers(d *Descriptor) {
+	if d.lockers == nil {
+		return
+	}
+	for _, id := range d.lockers {
+		files := t.lockers[id]
+		files[d.Ino]--
+		if files[d.Ino] == 0 {
+			delete(files, d.Ino)
+		}
+		if len(files) == 0 {
+			delete(t.lockers, id)
+		}
+	}
+	d.lockers = nil
+	t.locking.Add(-1)
+}

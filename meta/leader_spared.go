@@ -1,0 +1,60 @@
+package meta
+
+import (
+	"errors"
+	"maps"
+	"sync"
+	"time"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/meta/lease"
+)
+
+// sparedOrphans are the deleted files that sessions had open when another machine took one of their
+// locks. They stay for as long as they would have without that. Safe for concurrent use.
+type sparedOrphans struct {
+	mu sync.Mutex
+	of map[honeyant.SessionID]spared
+}
+
+type spared struct {
+	files map[OpenFile]bool
+	until time.Time
+}
+
+// noteEnd is called when the end of a session is applied, before its opens are forgotten.
+func (so *sparedOrphans) noteEnd(t *leadership, id honeyant.SessionID) {
+	state, s := t.l.state.View(), t.sessions.get(id)
+	expired := errors.Is(errFenced(state, id), ErrExpired)
+	if expired && s == nil {
+		return
+	}
+	var keep spared
+	if expired {
+		keep = spared{map[OpenFile]bool{}, time.Now().Add(t.l.o.DeadAfter - t.sessions.silence(s))}
+		all, _ := orphans(state) // the reaper meets the same error, and deletes none
+		for _, f := range all {
+			if t.leases.View(&lease.Call{Session: id}).MayHaveOpen(f) {
+				keep.files[f] = true
+			}
+		}
+	}
+	so.mu.Lock()
+	defer so.mu.Unlock()
+	if so.of == nil {
+		so.of = map[honeyant.SessionID]spared{}
+	}
+	so.of[id] = keep
+	maps.DeleteFunc(so.of, func(_ honeyant.SessionID, s spared) bool { return time.Now().After(s.until) })
+}
+
+func (so *sparedOrphans) has(v honeyant.VolumeID, ino honeyant.Ino) bool {
+	so.mu.Lock()
+	defer so.mu.Unlock()
+	for _, s := range so.of {
+		if s.files[OpenFile{Volume: v, Ino: ino}] && time.Now().Before(s.until) {
+			return true
+		}
+	}
+	return false
+}

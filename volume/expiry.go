@@ -1,0 +1,102 @@
+package volume
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/wait"
+	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/volume/localstate"
+	"github.com/honeyant/honeyant/volume/session"
+)
+
+// expiry decides which changes of an ended session the next one may store.
+type expiry struct {
+	v *Volume
+	s *session.Session
+}
+
+func (e expiry) cause() error {
+	return honeyant.E("volume.Flush", honeyant.Unavailable, fmt.Sprintf("session %d", e.s.Meta.ID()), honeyant.Fenced)
+}
+
+// loseAll is for a session of which the leader has kept nothing.
+func (e expiry) loseAll() {
+	v := e.v
+	v.o.Log.Error("metadata session is dead; what it had not committed is lost", "session", uint64(e.s.Meta.ID()))
+	changed := v.state.LoseAll(e.s)
+	for _, in := range v.inodes.all() {
+		l := changed[in.ino]
+		delete(changed, in.ino)
+		l.Err = e.cause()
+		v.writer.loseSession(in, l)
+	}
+	for _, l := range changed {
+		l.Err = e.cause()
+		v.writer.loseInode(l)
+	}
+	v.state.Reset(e.s)
+}
+
+// loseLocked loses the changes of the files that had locks, and those made under these locks.
+func (e expiry) loseLocked(files map[honeyant.Ino]bool) {
+	relied := e.v.fences.Relied(files)
+	e.lose(func(ino honeyant.Ino, o localstate.Origin) bool {
+		_, fencedWriter := e.v.fences.OnFile(ino)
+		return files[ino] || fencedWriter || relied(o.Authors)
+	})
+	e.v.writer.logs.endAll()
+	e.v.writer.makeOverdue()
+}
+
+// lose drops the bytes for which fenced is true, and marks such records for DropFenced.
+func (e expiry) lose(fenced func(honeyant.Ino, localstate.Origin) bool) {
+	e.v.state.MarkFenced(fenced)
+	for _, in := range e.v.inodes.written() {
+		in.mu.Lock()
+		origin := localstate.Origin{Authors: in.authors, Tree: in.attr.Tree}
+		in.mu.Unlock()
+		if fenced(in.ino, origin) {
+			e.v.writer.loseSession(in, Loss{Err: e.cause()})
+		}
+	}
+}
+
+// prepare drops what the next session must not store: all if the metadata were replaced meanwhile,
+// and else the changes in trees that this machine has lost.
+func (e expiry) prepare(ctx context.Context, next *session.Session) error {
+	switch {
+	case !e.s.Expired():
+	case next.Meta.Incarnation() != e.s.Meta.Incarnation():
+		e.loseAll()
+	default:
+		now, err := meta.Do(ctx, next.Meta, &meta.ListOwners{Volume: e.v.o.Volume})
+		if err != nil {
+			return err
+		}
+		before := e.v.owners.settled.Load()
+		e.lose(func(_ honeyant.Ino, o localstate.Origin) bool {
+			return o.Tree != 0 && before.ByID(o.Tree).Node == now.Self && now.ByID(o.Tree).Node != now.Self
+		})
+	}
+	return e.v.state.DropFenced(ctx, e.s, e.cause())
+}
+
+// close lets the leader forget an expired session, once its changes are stored and its calls have
+// ended. If that fails, the daemon's next start does it.
+func (e expiry) close() {
+	v := e.v
+	ctx, cancel := session.Patient(v.bg.ctx)
+	defer cancel()
+	err := wait.For(ctx, v.o.Deadline)
+	if err == nil {
+		err = v.Drain(ctx)
+	}
+	if err == nil {
+		_, err = v.link.Current().Meta.Do(ctx, &meta.CloseSession{Session: e.s.Meta.ID()})
+	}
+	if err != nil && ctx.Err() == nil {
+		v.o.Log.Warn("cannot close an expired session", "session", uint64(e.s.Meta.ID()), "error", err)
+	}
+}

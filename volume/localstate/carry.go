@@ -1,0 +1,71 @@
+package localstate
+
+import (
+	"context"
+	"slices"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/mount/handover"
+	"github.com/honeyant/honeyant/volume/session"
+)
+
+// The journal of an expired session is carried over to the next one, without the records that
+// relied on what was lost with it.
+
+// MarkFenced marks the records of an ended session for which fenced is true. It calls fenced
+// without the lock, with the inode that a record changes, or 0 for a new one.
+func (fl *flusher) MarkFenced(fenced func(honeyant.Ino, Origin) bool) {
+	fl.mu.Lock()
+	records, passes := slices.Clone(fl.journal.records), fl.journal.passes
+	fl.mu.Unlock()
+	for n, r := range records {
+		// Passes belong to a database's sync log, which the leader replays.
+		if n < passes || r.premise == nil || fenced(r.premise.Subject.Ino, r.origin) {
+			fl.mu.Lock()
+			r.fenced = true
+			fl.mu.Unlock()
+		}
+	}
+}
+
+// DropFenced waits for the outcome of the ended session's last Flush. It then drops the marked
+// records and those that build on them, and reports their loss.
+func (fl *flusher) DropFenced(ctx context.Context, s *session.Session, cause error) error {
+	if err := fl.sending.Take(ctx); err != nil {
+		return err
+	}
+	defer fl.sending.Give()
+	j := fl.journal
+	fl.mu.Lock()
+	fenced := map[*record]honeyant.Kind{}
+	for _, r := range j.records {
+		if r.fenced {
+			fenced[r] = honeyant.Fenced
+		}
+	}
+	lost := j.markLost(fl.held.shadow, 0, fenced)
+	fl.mu.Unlock()
+	fl.tellLost(lost, cause)
+	fl.mu.Lock()
+	defer fl.mu.Unlock()
+	if fl.held.owner != s {
+		return nil
+	}
+	j.notes.write().Flush(handover.Flush{}) // its slot means nothing in the next session
+	for _, r := range lost {
+		j.settle(s, r)
+	}
+	j.sent, j.resend = 0, 0
+	j.takeOff(0)
+	return nil
+}
+
+// carry keeps the journal for a new session, which holds nothing yet. mu is held.
+func (fl *flusher) carry() {
+	returning := fl.held.returning // callers that wait for the journal still count on it
+	fl.dropHeld()
+	fl.held.returning = returning
+	fl.journal.carried = fl.journal.made
+	fl.journal.wantAll()
+	fl.journal.wakeFlusher()
+}
