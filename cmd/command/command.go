@@ -14,8 +14,6 @@ import (
 
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
-
-	"github.com/honeyant/honeyant/internal/util/version"
 )
 
 // The exit codes are a contract with scripts.
@@ -86,14 +84,13 @@ func (p Program) execute(ctx context.Context, args []string) error {
 	root := p.Root()
 	root.SilenceErrors, root.SilenceUsage = true, true
 	root.TraverseChildren = true // flags of the root before a command that parses its own
-	root.Version = version.Text()
-	root.SetVersionTemplate(line(p.Name))
 	root.SetFlagErrorFunc(flagError)
 	root.SetHelpFunc(printHelp)
 	root.AddCommand(newTree(root))
 	addSynonyms(root)
 	named(root)
 	asUsage(root)
+	addVersionFlag(root, p.Name)
 	root.SetArgs(args)
 	return root.ExecuteContext(ctx)
 }

@@ -32,3 +32,20 @@ func NewVersion(program, called string, asJSON *bool) *cobra.Command {
 	c.Flags().BoolVarP(&verbose, "verbose", "v", false, "also print the commit, build settings and modules")
 	return c
 }
+
+// addVersionFlag does without cobra's flag, whose text only a template can change. A template can
+// call any method, so the linker would keep them all: 14 MiB more that the daemon locks in memory.
+func addVersionFlag(root *cobra.Command, program string) {
+	asked := root.Flags().BoolP("version", "v", false, "version for "+root.DisplayName())
+	before := root.PersistentPreRunE
+	root.PersistentPreRunE = func(cmd *cobra.Command, args []string) error {
+		if *asked {
+			fmt.Fprint(cmd.OutOrStdout(), line(program))
+			return Silent(Done)
+		}
+		if before == nil {
+			return nil
+		}
+		return before(cmd, args)
+	}
+}
