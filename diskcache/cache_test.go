@@ -196,3 +196,28 @@ func TestCheapScansAreKeptOnlyWhenRepeated(t *testing.T) {
 		}
 	})
 }
+
+func TestHangingDiskDelaysOnlyOneRead(t *testing.T) {
+	for _, op := range []disk.Op{disk.OpOpen, disk.OpRead, disk.OpCreate, disk.OpWrite} {
+		synctest.Test(t, func(t *testing.T) {
+			fs := disk.NewMemory(0)
+			r := start(t, fs, diskcache.Options{Limit: 8 << 20})
+			r.misses(0)
+			thaw := make(chan struct{})
+			fs.Inject(disk.Fault{Op: op, Until: thaw})
+			began := time.Now()
+			for i := range 10 {
+				r.misses(i)
+			}
+			if took := time.Since(began); took != time.Second {
+				t.Errorf("%s hangs: the reads took %v", op, took)
+			}
+			close(thaw)
+			synctest.Wait()
+			r.misses(1) // completes what was left behind
+			if r.misses(0) || r.misses(1) || r.Stats().Damaged > 0 {
+				t.Errorf("%s has hung: the cache does not recover: %+v", op, r.Stats())
+			}
+		})
+	}
+}

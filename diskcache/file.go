@@ -3,13 +3,13 @@ package diskcache
 import (
 	"encoding/binary"
 	"errors"
-	"slices"
 	"sync"
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/chunk"
 	"github.com/honeyant/honeyant/disk"
 	"github.com/honeyant/honeyant/internal/util/diskkey"
+	"github.com/honeyant/honeyant/internal/util/stall"
 )
 
 // A file is a table with a slot for each frame, followed by frames in the order of their arrival.
@@ -63,42 +63,46 @@ func (c *Cache) frames(name Name) (have uint64) {
 	return have
 }
 
-// get reads whole frames from first on into p, up to the first that is missing or damaged, and
-// returns the number of bytes.
-func (c *Cache) get(name Name, first int, p []byte) (done int) {
-	f, slots := c.open(name, first, chunk.Frames(uint32(len(p))))
+// read passes length bytes to take, frame by frame from first on. It stops at an error of take, and
+// at a frame that is missing or damaged.
+func (c *Cache) read(name Name, first, length int, take func(frame []byte) error) {
+	frames := chunk.Frames(uint32(length))
+	f, slots := c.open(name, first, frames)
 	if f == nil {
-		return 0
+		return
 	}
 	defer f.Close()
-	for frame := range slices.Chunk(p, frameSize) {
-		i := done / frameSize
+	buf := framePool.Get().(*[frameSize]byte)
+	defer framePool.Put(buf)
+	for i := range frames {
 		s := slot(slots[i*slotSize:])
 		if s.offset() == 0 {
-			break
+			return
 		}
+		frame := buf[:min(frameSize, length-i*frameSize)]
 		n, _ := f.ReadAt(frame, s.offset())
 		if c.o.Key != nil {
-			c.crypt(s, frame, frame)
+			c.crypt(s, frame)
 		}
 		if n < len(frame) || chunk.FrameCRC(name, uint32(first+i), frame) != binary.BigEndian.Uint32(s.crc()) {
 			c.damaged.Add(1)
 			_ = c.remove(name) // else the next read tries again
-			break
+			return
 		}
-		done += n
+		if take(frame) != nil {
+			return
+		}
 	}
-	return done
 }
 
 // crypt encrypts or decrypts a frame and the CRC in its slot.
-func (c *Cache) crypt(s slot, dst, src []byte) {
-	c.o.Key.XOR(dst, src, s.iv(), 0)
+func (c *Cache) crypt(s slot, frame []byte) {
+	c.o.Key.XOR(frame, frame, s.iv(), 0)
 	c.o.Key.XOR(s.crc(), s.crc(), s.iv(), frameSize)
 }
 
-// put stores those of the whole frames in p that are missing, as far as there is room.
-func (c *Cache) put(name Name, first int, p []byte) {
+// store is the work of put. p belongs to the caller.
+func (c *Cache) store(caller *stall.Caller, name Name, first int, p []byte) {
 	have := c.frames(name)
 	for len(p) > 0 {
 		run, had := 1, have>>first&1
@@ -111,13 +115,13 @@ func (c *Cache) put(name Name, first int, p []byte) {
 			if !ok {
 				return
 			}
-			c.release(name, c.write(name, first, p[:n], at))
+			c.release(name, c.write(caller, name, first, p[:n], at))
 		}
 		first, p = first+run, p[n:]
 	}
 }
 
-func (c *Cache) write(name Name, first int, p []byte, at int64) error {
+func (c *Cache) write(caller *stall.Caller, name Name, first int, p []byte, at int64) error {
 	f, err := c.fs.Create(fileName(name))
 	if errors.Is(err, honeyant.Exist) {
 		f, err = c.fs.Open(fileName(name))
@@ -130,14 +134,16 @@ func (c *Cache) write(name Name, first int, p []byte, at int64) error {
 	defer framePool.Put(buf)
 	slots := make([]byte, chunk.Frames(uint32(len(p)))*slotSize)
 	for i := 0; len(p) > 0; i++ {
-		s, frame := slot(slots[i*slotSize:]), p[:min(len(p), frameSize)]
+		s, frame := slot(slots[i*slotSize:]), buf[:min(len(p), frameSize)]
+		if caller.With(func() { copy(frame, p) }) != nil {
+			break // the other slots stay empty
+		}
 		binary.BigEndian.PutUint32(s, uint32(at))
 		binary.BigEndian.PutUint32(s.crc(), chunk.FrameCRC(name, uint32(first+i), frame))
 		if c.o.Key != nil {
 			iv := diskkey.NewIV()
 			copy(s[8:], iv[:])
-			c.crypt(s, buf[:], frame)
-			frame = buf[:len(frame)]
+			c.crypt(s, frame)
 		}
 		if _, err := f.WriteAt(frame, at); err != nil {
 			return err

@@ -25,19 +25,23 @@ type Client struct {
 
 	mu     sync.Mutex // guards what follows
 	peers  map[honeyant.NodeID]*peer
+	stores map[honeyant.StoreID]*ownStore
 	closed bool
 }
 
 // New returns a client that connects on first use.
 func New(o Options) *Client {
-	return &Client{o: o.withDefaults(), peers: map[honeyant.NodeID]*peer{}, fetching: turn.New(stagePlaces), storing: turn.New(stagePlaces)}
+	return &Client{o: o.withDefaults(), peers: map[honeyant.NodeID]*peer{}, stores: map[honeyant.StoreID]*ownStore{},
+		fetching: turn.New(stagePlaces), storing: turn.New(stagePlaces)}
 }
 
-// Close closes idle connections and waits for writes to local stores. It does not interrupt calls
+// Close closes idle connections and waits for the work in local stores. It does not interrupt calls
 // in progress. It may be called more than once.
 func (c *Client) Close() error {
 	c.mu.Lock()
 	c.closed = true
+	stores := c.stores
+	c.stores = map[honeyant.StoreID]*ownStore{}
 	peers := make([]*peer, 0, len(c.peers))
 	for _, p := range c.peers {
 		peers = append(peers, p)
@@ -45,6 +49,9 @@ func (c *Client) Close() error {
 	c.mu.Unlock()
 	for _, p := range peers {
 		p.close()
+	}
+	for _, s := range stores {
+		s.reads.Wait()
 	}
 	c.wg.Wait()
 	return nil

@@ -14,7 +14,8 @@
 //	    the replacement is sent again.
 //	P4  Every wait has a deadline: Silence for a node that sends nothing, and Patience for a store
 //	    that is working but does not finish. A silent node is avoided for a while. A write gives
-//	    up on a node that goes down in the map meanwhile.
+//	    up on a node that goes down in the map meanwhile. Reads and writes get past a local store
+//	    that hangs in the same way.
 //	P5  A node buffers only a few frames per stream, and accepts a bounded number of streams. Puts
 //	    have separate slots for each number of remaining hops, and wait only for slots with fewer
 //	    hops. So chains that cross between nodes cannot deadlock.

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"slices"
 	"time"
 
@@ -24,7 +23,7 @@ type reading struct {
 
 // Read fills p with the chunk's bytes from offset off, and verifies them [P2]. It tries a local
 // store first, and then the nodes with the lowest latency. While other replicas remain, it waits
-// only Options.First for a silent node.
+// only Options.First for a silent node or a hanging disk.
 //
 // It fails with:
 //   - Stale if a listed replica is gone. The caller should fetch the extents again.
@@ -106,7 +105,7 @@ func (c *Client) nearest(replicas []honeyant.Replica) []honeyant.Replica {
 	self, _ := m.Node(c.o.Self)
 	rank := func(r honeyant.Replica) time.Duration {
 		if _, ok := c.o.Local.Store(r.Store); ok {
-			if c.peer(c.o.Self).avoided() {
+			if c.own(r.Store).readsHang(c.o.Avoid) {
 				return time.Hour
 			}
 			return -1
@@ -143,7 +142,7 @@ func (c *Client) nearest(replicas []honeyant.Replica) []honeyant.Replica {
 func (rd *reading) from(ctx context.Context, rep honeyant.Replica, limit time.Duration) error {
 	c := rd.c
 	if s, ok := c.o.Local.Store(rep.Store); ok {
-		return rd.local(s, rep)
+		return rd.local(ctx, s, rep, limit)
 	}
 	if c.isBucket(rep.Store) {
 		return rd.bucket(ctx, rep)
@@ -157,9 +156,8 @@ func (rd *reading) from(ctx context.Context, rep honeyant.Replica, limit time.Du
 		return honeyant.E("replica.Read", kind, rep.Store.String(), err)
 	}
 	r := &rd.r
-	first := rd.off / honeyant.FrameSize
-	last := (rd.off + uint32(len(rd.p)) - 1) / honeyant.FrameSize
-	r.store, r.generation, r.first, r.length = rep.Store, rep.Generation, first, last-first+1
+	r.store, r.generation = rep.Store, rep.Generation
+	r.first, r.length = rd.frames()
 	peer := c.peer(to.node)
 	dial := min(limit, c.o.Silence) // only slow disks get more time, not connecting
 	if !c.o.Map().StoreUp(rep.Store) {
@@ -194,24 +192,11 @@ func (rd *reading) from(ctx context.Context, rep honeyant.Replica, limit time.Du
 	}
 }
 
-// local reads from a local store. It cannot time out, because an abandoned read would still write
-// into the caller's buffer. Instead, a slow disk is avoided for a while afterwards.
-func (rd *reading) local(s ChunkStore, rep honeyant.Replica) error {
-	if err := admit(s, rd.r.incarnation); err != nil {
-		return err
-	}
-	start := time.Now()
-	n, err := s.ReadAt(rd.ref.ID, rep.Generation, rd.p, rd.off)
-	if time.Since(start) > rd.c.o.First {
-		rd.c.peer(rd.c.o.Self).silent(rd.c.o.Avoid)
-	}
-	if n == len(rd.p) && (err == nil || err == io.EOF) {
-		return nil
-	}
-	if err == nil || err == io.EOF {
-		err = honeyant.E("replica.Read", honeyant.Corrupt, rd.ref.ID.String(), fmt.Errorf("%s ends at %d", rep.Store, int(rd.off)+n))
-	}
-	return err
+// frames returns the range of frames that the read touches.
+func (rd *reading) frames() (first, n uint32) {
+	first = rd.off / honeyant.FrameSize
+	last := (rd.off + uint32(len(rd.p)) - 1) / honeyant.FrameSize
+	return first, last - first + 1
 }
 
 // stream requests the frames and receives them. heard reports whether the server sent anything.

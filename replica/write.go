@@ -11,6 +11,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/chunk"
 	"github.com/honeyant/honeyant/internal/util/faultpoint"
+	"github.com/honeyant/honeyant/internal/util/stall"
 )
 
 // maxRounds bounds how often failed stores are replaced for one chunk.
@@ -28,7 +29,7 @@ type writing struct {
 
 	ref     honeyant.ChunkRef
 	bad     []honeyant.StoreID
-	skipped []honeyant.StoreID // not tried, because their node was recently silent
+	skipped []honeyant.StoreID // not tried, because their node was recently silent, or their disk hung
 	again   []honeyant.StoreID // retried once, because the chain broke before them
 	errs    []error
 }
@@ -148,6 +149,11 @@ func (w *writing) send(ctx context.Context, to []honeyant.StoreID) []outcome {
 	forced := len(w.ref.Replicas) == 0 && len(w.errs) > 0 && len(w.skipped) == 0
 	for _, id := range to {
 		if s, ok := w.c.o.Local.Store(id); ok {
+			if !forced && w.c.own(id).writesHang(w.c.o.Avoid) {
+				w.skipped = append(w.skipped, id)
+				add(outcome{store: id, err: unavailable("replica.Write", w.c.o.Self, stall.ErrHangs)})
+				continue
+			}
 			wg.Go(func() { add(w.local(ctx, id, s)) })
 			continue
 		}
@@ -179,15 +185,27 @@ func (w *writing) send(ctx context.Context, to []honeyant.StoreID) []outcome {
 }
 
 // local writes to a local store, but does not wait for a disk that hangs. After the timeout the
-// writing goroutine stops at the next frame, and does not commit.
+// writing goroutine stops at the next frame, and does not commit. Later writes avoid the store.
 func (w *writing) local(ctx context.Context, id honeyant.StoreID, s ChunkStore) outcome {
 	ctx, stop := w.untilDown(ctx, id)
 	defer stop()
-	ctx, cancel := context.WithTimeout(ctx, w.c.o.Patience)
+	ctx, cancel := context.WithTimeoutCause(ctx, w.c.o.Patience, stall.ErrHangs)
 	defer cancel()
 	done := make(chan outcome, 1)
 	var stage atomic.Int32 // 0: writing frames, 1: committing, 2: abandoned
-	w.c.wg.Go(func() { done <- w.localSteps(ctx, id, s, &stage) })
+	own := w.c.own(id)
+	defer func() {
+		if context.Cause(ctx) == stall.ErrHangs {
+			own.slowWrite.note()
+		}
+	}()
+	w.c.wg.Go(func() {
+		overdue := time.AfterFunc(w.c.o.Patience, func() { own.stuckWrites.Add(1) })
+		done <- w.localSteps(ctx, id, s, &stage)
+		if !overdue.Stop() {
+			own.stuckWrites.Add(-1)
+		}
+	})
 	select {
 	case o := <-done:
 		return o
