@@ -2,20 +2,32 @@ package bucket
 
 import (
 	"context"
+	"net"
 	"net/http"
 
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	endpoints "github.com/aws/smithy-go/endpoints"
 	"github.com/aws/smithy-go/middleware"
+
+	"github.com/honeyant/honeyant/internal/host/uplink"
 )
 
 // newTransport speaks only HTTP/1.1, which closes the connection of a request that has timed out.
 // HTTP/2 would send every retry over the same dead one.
 func newTransport() *http.Transport {
 	t := &http.Transport{Proxy: http.ProxyFromEnvironment, DisableCompression: true, TLSHandshakeTimeout: attemptTimeout,
-		MaxIdleConnsPerHost: idleConnections, IdleConnTimeout: idleTimeout, Protocols: new(http.Protocols)}
+		MaxIdleConnsPerHost: idleConnections, IdleConnTimeout: idleTimeout, Protocols: new(http.Protocols), DialContext: dial}
 	t.Protocols.SetHTTP1(true)
 	return t
+}
+
+// dial keeps uploads to a bucket from delaying this machine's renewals.
+func dial(ctx context.Context, network, address string) (net.Conn, error) {
+	conn, err := new(net.Dialer).DialContext(ctx, network, address)
+	if err != nil {
+		return nil, err
+	}
+	return uplink.Share(conn), nil
 }
 
 // Context keys for one attempt. Their values are bools.

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/host/uplink"
 )
 
 // TLS is the real Network: one port, TLS 1.3, certificates on both sides, the ALPN
@@ -251,6 +252,7 @@ func (t *TLS) forget(c *tlsConn) {
 
 // shake runs the handshake over raw, which it closes if that fails.
 func (t *TLS) shake(ctx context.Context, raw net.Conn, wrap func(*batchConn) *tls.Conn) (*tlsConn, error) {
+	raw = uplink.Share(raw)
 	t.mu.Lock()
 	if t.closed {
 		t.mu.Unlock()
@@ -326,7 +328,7 @@ func (t *TLS) incoming(raw net.Conn) error {
 		return err
 	}
 	if err := tuneSocket(raw, t.silence(p)); err != nil {
-		raw.Close()
+		c.Close()
 		return err
 	}
 	c.peer = peer
