@@ -27,9 +27,11 @@ func (a *Agent) beatLoop() {
 		leader, ok := a.beatOnce()
 		if ok && !time.Now().Before(renewAt) {
 			renewAt = time.Now().Add(renewEvery)
-			if err := a.Renew(a.ctx, leader); err != nil {
-				a.o.Log.Warn("certificate not renewed", "ends", a.o.Identity.NotAfter(), "error", err)
-			}
+			a.wg.Go(func() { // heartbeats must not wait for the disk
+				if err := a.Renew(a.ctx, leader); err != nil {
+					a.o.Log.Warn("certificate not renewed", "ends", a.o.Identity.NotAfter(), "error", err)
+				}
+			})
 		}
 		var again <-chan time.Time
 		if !ok { // a leader may just be coming

@@ -159,7 +159,7 @@ type services struct {
 }
 
 // calls are the clients of the protocols that consist of small calls.
-type calls struct{ control, meta *rpc.Client }
+type calls struct{ control, meta, leases *rpc.Client }
 
 // faultBox keeps the first fault that ends the node.
 type faultBox struct {

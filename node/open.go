@@ -38,6 +38,7 @@ func (n builder) openMembership(context.Context) (err error) {
 	self := n.identity.Self()
 	metaHandler := remote.NewServer(remote.ServerOptions{Leader: n.locator.localLeader, Hint: n.locator.leaderHint, Level: n.level})
 	n.calls.meta = rpc.NewClient(n.net, n.colony.resolve, rpc.ProtoMeta, rpc.Options{Self: self, Local: metaHandler, Log: n.log})
+	n.calls.leases = rpc.NewClient(n.net, n.colony.resolve, rpc.ProtoMeta, rpc.Options{Self: self, Local: metaHandler, Log: n.log})
 	n.doer = remote.NewAdmin(n.sessionOptions("daemon"))
 	n.losses = lossbook.Open(lossbook.Options{FS: n.parts.FS, Dir: n.path, Meta: n.doer, Level: n.level, Log: n.log})
 	n.agent, err = cluster.NewAgent(cluster.AgentOptions{
@@ -71,7 +72,7 @@ func (n *settings) streams() int { return max(4, int(n.pools.Streams/streamBytes
 
 // sessionOptions are how this node reaches the metadata leader.
 func (n *Node) sessionOptions(name string) remote.Options {
-	return remote.Options{Caller: n.calls.meta, Local: n.locator.localLeader, Leader: n.locator.leaderHint, Candidates: n.locator.voters,
+	return remote.Options{Caller: n.calls.meta, Control: n.calls.leases, Local: n.locator.localLeader, Leader: n.locator.leaderHint, Candidates: n.locator.voters,
 		Node: n.identity.Self(), Name: name, Deadline: n.cfg.CallDeadline, Log: n.log, Level: n.level, Clock: n.parts.Clock}
 }
 
@@ -152,7 +153,7 @@ func (n *metadata) storeUp(id honeyant.StoreID) bool {
 func (n *Node) report() cluster.Report {
 	applied, _ := n.database.AppliedIndex()
 	return cluster.Report{Version: version.Text(), Feature: featureLevel, Level: n.level(), Applied: applied, MemTotal: memoryTotal(), MemUsed: residentBytes(),
-		UptimeSecs: uint64(time.Since(n.began).Seconds()), Stores: n.stores.usage(), Lines: n.hub.Lines()}
+		UptimeSecs: uint64(time.Since(n.began).Seconds()), Stores: n.stores.recentUsage(), Lines: n.hub.Lines()}
 }
 
 // level returns the format level that this node writes.
@@ -255,7 +256,7 @@ func (n *Node) end(unmount func(context.Context) error) error {
 	if n.chunks != nil {
 		keep("chunks", n.chunks.Close())
 	}
-	for _, c := range []*rpc.Client{n.calls.control, n.calls.meta} {
+	for _, c := range []*rpc.Client{n.calls.control, n.calls.meta, n.calls.leases} {
 		if c != nil {
 			keep("calls", c.Close())
 		}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/honeyant/honeyant"
@@ -14,6 +15,7 @@ import (
 	"github.com/honeyant/honeyant/config"
 	"github.com/honeyant/honeyant/disk"
 	"github.com/honeyant/honeyant/internal/host/kubelet"
+	"github.com/honeyant/honeyant/internal/util/stall"
 	"github.com/honeyant/honeyant/internal/util/wait"
 	"github.com/honeyant/honeyant/replica"
 )
@@ -28,6 +30,9 @@ type stores struct {
 
 	upgrading sync.Once
 
+	measuring *stall.Guard
+	measured  atomic.Value // the last result of usage for a heartbeat
+
 	mu   sync.Mutex // guards ids and byID
 	ids  map[*chunk.Store]honeyant.StoreID
 	byID map[honeyant.StoreID]replica.ChunkStore
@@ -36,7 +41,7 @@ type stores struct {
 // openStores opens all configured stores; none stays open if one fails.
 func openStores(cfg *config.Config, open func(path string) (disk.FS, error), all chunk.Options) (*stores, error) {
 	log := all.Log
-	s := &stores{log: log, path: map[*chunk.Store]string{}, test: map[*chunk.Store]*probe{},
+	s := &stores{log: log, measuring: stall.New(1), path: map[*chunk.Store]string{}, test: map[*chunk.Store]*probe{},
 		byID: map[honeyant.StoreID]replica.ChunkStore{}, ids: map[*chunk.Store]honeyant.StoreID{}}
 	for _, c := range cfg.Stores {
 		fs, err := open(c.Path)
@@ -147,7 +152,20 @@ func (s *stores) upgrade(ctx context.Context) {
 	}
 }
 
-// usage returns the stores' figures for the heartbeat. It leaves out those that are gone.
+// usageDeadline is how long a heartbeat waits for the stores' figures.
+const usageDeadline = 250 * time.Millisecond
+
+// recentUsage is usage for the heartbeat. It repeats the last figures while a disk hangs.
+func (s *stores) recentUsage() []cluster.StoreUsage {
+	_ = s.measuring.Do(usageDeadline, func(*stall.Caller) error { // exams report such a disk
+		s.measured.Store(s.usage())
+		return nil
+	})
+	list, _ := s.measured.Load().([]cluster.StoreUsage)
+	return list
+}
+
+// usage returns the stores' figures. It leaves out those that are gone.
 func (s *stores) usage() []cluster.StoreUsage {
 	var list []cluster.StoreUsage
 	for store, id := range s.registered() {

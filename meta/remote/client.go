@@ -20,6 +20,9 @@ import (
 type Options struct {
 	// Caller sends ProtoMeta calls to other nodes.
 	Caller rpc.Caller
+	// Control sends a session's renewals and other calls about leases. It needs connections of
+	// its own, so that those do not wait behind large operations. The default is Caller.
+	Control rpc.Caller
 	// Local returns this node's own Leader, which is called directly if ok is true. May be nil.
 	Local func() (l *meta.Leader, ok bool)
 	// Leader returns the node that this one believes to lead. May be nil.
@@ -76,6 +79,15 @@ type client struct {
 	mute map[honeyant.NodeID]time.Time // nodes that timed out, and when
 	// also, if set, is another client that is told which node leads and which are silent.
 	also *client
+}
+
+// forControl returns the client for all calls of a session that are not operations.
+func (c *client) forControl() *client {
+	control := &client{o: c.o, also: c}
+	if c.o.Control != nil {
+		control.o.Caller = c.o.Control
+	}
+	return control
 }
 
 const (

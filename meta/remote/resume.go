@@ -64,7 +64,7 @@ func Resume(ctx context.Context, o Options, from Saved, open []meta.OpenFile, fl
 	o = o.withDefaults()
 	c := &client{o: o}
 	s := &Session{
-		c: c, control: &client{o: o, also: c}, o: o, id: from.ID, incarnation: from.Incarnation, slots: newSlotTable(), opens: newOpenFiles(),
+		c: c, control: c.forControl(), o: o, id: from.ID, incarnation: from.Incarnation, slots: newSlotTable(), opens: newOpenFiles(),
 		born: time.Now(), wake: make(chan struct{}, 1), generation: from.Generation, inherited: open,
 	}
 	s.repeat.Store(flush)

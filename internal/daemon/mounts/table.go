@@ -414,6 +414,17 @@ func (m *Table) Remove(ctx context.Context, path string) error {
 
 // Status describes the mounts for `honeyant status`.
 func (m *Table) Status() []admin.MountStatus {
+	list := m.status()
+	for i, one := range list {
+		// Somebody may have taken them away. Not under mu, which reports of services need.
+		if one.Hidden > 0 {
+			list[i].Hidden = len(fuse.Beneath(one.Path, mostBeneath))
+		}
+	}
+	return list
+}
+
+func (m *Table) status() []admin.MountStatus {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	list := []admin.MountStatus{}
@@ -424,9 +435,6 @@ func (m *Table) Status() []admin.MountStatus {
 	for _, path := range slices.Sorted(maps.Keys(m.list)) {
 		one := m.list[path]
 		files, _, _ := one.fs.InUse()
-		if one.beneath > 0 { // somebody may have taken them away
-			one.beneath = len(fuse.Beneath(path, mostBeneath))
-		}
 		list = append(list, admin.MountStatus{Volume: one.volume, Path: path, Transport: string(one.fuse.Transport()), Session: uint64(st.Session), OpenFiles: files,
 			Inodes: st.Inodes, DirtyBytes: st.DirtyBytes + st.FlyingBytes, ReadCacheBytes: st.ReadCacheBytes,
 			HeldInodes: st.Journal.Held, SharedInodes: st.Names.Inodes, RecalledInodes: st.Journal.Recalls + st.Names.Recalls, JournalRecords: st.Journal.Records, JournalBytes: st.Journal.Bytes,
