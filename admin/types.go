@@ -217,6 +217,8 @@ type MemoryStatus struct {
 	RSSBytes  int64            `json:"rss_bytes"`
 	HeapBytes int64            `json:"heap_bytes"`
 	Pools     map[string]int64 `json:"pools_bytes"`
+
+	LockedBytes int64 `json:"locked_bytes"` // the program, a part of RSSBytes; 0 if it cannot be locked
 }
 
 // StoreStatus is a store in lists.

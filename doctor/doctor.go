@@ -69,7 +69,7 @@ func Look(ctx context.Context, dir string) []Finding {
 		checkClock(),
 		checkTools(distro),
 		checkDaemon(dir, now),
-	}, slices.Concat(checkProc(proc.Check()), checkSettings(cfg), checkMachines(&now.status), checkMounts(&now.status), containers.check(ctx))...)
+	}, slices.Concat(checkLock(now, inImage()), checkProc(proc.Check()), checkSettings(cfg), checkMachines(&now.status), checkMounts(&now.status), containers.check(ctx))...)
 	if inImage() {
 		return forImage(all, dir)
 	}

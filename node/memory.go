@@ -14,7 +14,8 @@ func (n *Node) memoryStatus() admin.MemoryStatus {
 	runtime.ReadMemStats(&ms)
 	pools := n.pools.Named()
 	pools["store_index"] = n.stores.memory()
-	return admin.MemoryStatus{CapBytes: n.cfg.MemoryBytes(), RSSBytes: residentBytes(), HeapBytes: int64(ms.HeapAlloc), Pools: pools}
+	return admin.MemoryStatus{CapBytes: n.cfg.MemoryBytes(), RSSBytes: residentBytes(), HeapBytes: int64(ms.HeapAlloc), Pools: pools,
+		LockedBytes: proc.Self.Locked()}
 }
 
 // memoryTotal returns the machine's RAM in bytes, 0 if unknown.

@@ -12,6 +12,7 @@ import (
 
 	"github.com/honeyant/honeyant/frontend/fuse/holder"
 	"github.com/honeyant/honeyant/internal/deploy/container"
+	"github.com/honeyant/honeyant/internal/util/logqueue"
 )
 
 // newContainer returns the commands that the image runs.
@@ -44,7 +45,9 @@ func runContainer(ctx context.Context, dir string, enter func(context.Context, *
 	for _, name := range container.Secrets {
 		err = errors.Join(err, os.Unsetenv(name))
 	}
-	log := slog.New(slog.NewTextHandler(os.Stderr, nil))
+	stderr := logqueue.New(os.Stderr)
+	defer stderr.Flush()
+	log := slog.New(slog.NewTextHandler(stderr, nil))
 	if err == nil {
 		err = s.Check(ctx)
 	}

@@ -20,6 +20,8 @@ import (
 	"github.com/honeyant/honeyant/cmd/command"
 	"github.com/honeyant/honeyant/internal/daemon/failover"
 	"github.com/honeyant/honeyant/internal/host/killer"
+	"github.com/honeyant/honeyant/internal/host/memcap"
+	"github.com/honeyant/honeyant/internal/util/logqueue"
 )
 
 // runFlags are those of honeyant run.
@@ -108,7 +110,10 @@ func (f *runFlags) run(ctx context.Context, o *options, spec killer.Spec) (code 
 	if err != nil {
 		return 0, err
 	}
-	say := func(text string) { fmt.Fprintln(os.Stderr, command.Clean("honeyant: "+dir+": "+text)) }
+	go stayInMemory()
+	stderr := logqueue.New(os.Stderr)
+	defer stderr.Flush()
+	say := func(text string) { fmt.Fprintln(stderr, command.Clean("honeyant: "+dir+": "+text)) }
 	if place.Warning != "" {
 		say(place.Warning)
 		place.Warning = "" // the place is part of each report
@@ -136,6 +141,10 @@ func (f *runFlags) run(ctx context.Context, o *options, spec killer.Spec) (code 
 	return r.Run(context.WithoutCancel(ctx))
 }
 
+// stayInMemory keeps reports and kills independent of the disk. Where it is not allowed, the
+// daemon's lock still holds the code, until an upgrade gives the daemon another file.
+func stayInMemory() { _ = memcap.LockProgram() }
+
 // serviceDirectory resolves symlinks, which the daemon does not follow. It leaves other faults of
 // the path to the daemon, which knows what is mounted.
 func serviceDirectory(path string) (string, error) {
@@ -150,6 +159,9 @@ func newGuard() *cobra.Command {
 	return &cobra.Command{
 		Use: killer.Argument, Short: "kill a command when its runner dies; honeyant run starts this", Args: cobra.NoArgs, Hidden: true,
 		Example: "  honeyant " + killer.Argument,
-		RunE:    func(*cobra.Command, []string) error { return killer.Main() },
+		RunE: func(*cobra.Command, []string) error {
+			go stayInMemory()
+			return killer.Main()
+		},
 	}
 }

@@ -20,6 +20,7 @@ import (
 	"github.com/honeyant/honeyant/cmd/command"
 	"github.com/honeyant/honeyant/frontend/fuse/uring"
 	"github.com/honeyant/honeyant/internal/host/memcap"
+	"github.com/honeyant/honeyant/internal/util/logqueue"
 	"github.com/honeyant/honeyant/internal/util/worker"
 	"github.com/honeyant/honeyant/node"
 )
@@ -43,7 +44,9 @@ func newServe(o *options) *cobra.Command {
 			if err := l.UnmarshalText([]byte(level)); err != nil {
 				return command.Usagef("--log: %v (debug, info, warn or error)", err)
 			}
-			err := serve(cmd.Context(), o.dir, slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: l})), false)
+			stderr := logqueue.New(os.Stderr)
+			err := serve(cmd.Context(), o.dir, slog.New(slog.NewTextHandler(stderr, &slog.HandlerOptions{Level: l})), false)
+			stderr.Flush()
 			if node.Lasting(err) && node.Notify("STATUS="+honeyant.Plain(err)) {
 				fmt.Fprintln(os.Stderr, "honeyant:", honeyant.Plain(err))
 				return command.Silent(resting)
@@ -74,6 +77,11 @@ func serve(ctx context.Context, dir string, log *slog.Logger, held bool) error {
 		runtime.GOMAXPROCS(uring.Processors())
 	}
 	_ = worker.RelaxTimers() // only saves time
+	go func() {              // the start need not wait until a slow disk has read it all
+		if err := memcap.LockProgram(); err != nil {
+			log.Warn("cannot lock the program in memory, so a hanging disk can stop the daemon; see: honeyant doctor", "error", err)
+		}
+	}()
 	checkService(ctx, log)
 	begin := startHolder
 	if held {
@@ -91,7 +99,6 @@ func serve(ctx context.Context, dir string, log *slog.Logger, held bool) error {
 	signal.Notify(next, syscall.SIGHUP) // whoever hears that it is ready may send that at once
 	defer signal.Stop(next)
 	node.NotifyReady()
-	memcap.ReleaseText()
 	go worker.Doze(ctx)
 	end := n.Close
 	select {

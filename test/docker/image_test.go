@@ -130,6 +130,7 @@ func (b *boxes) alone() {
 	b.want("S3", b.sh(b.one, s3+"localhost:8080/photos/b"), "by the mount")
 	b.want("the drive", b.sh(b.one, drive+"localhost:8080/photos/a"), "by S3")
 	b.fails(b.one, "curl -fsS localhost:8080/photos/a", "401")
+	b.want("whether the program is unlocked", b.sh(b.one, inside+"doctor | grep -c IPC_LOCK || true"), "0")
 	b.want("what doctor misses", b.sh(b.one, inside+"doctor | grep container:"), "note  container: /sys is read-only, so the kernel reads ahead only 128 KiB")
 	b.sh(b.one, inside+"gateway add --site :8081 --root /srv/colony/photos")
 }
@@ -221,6 +222,7 @@ func (b *boxes) fewPrivileges() {
 	run := "docker run -d --name few --network host -v few:/var/lib/honeyant -e HONEYANT_ADVERTISE=" + m.Address + " -e HONEYANT_MEMORY=96MiB "
 	b.sh(m, run+"--cap-drop ALL localhost/honeyant")
 	b.await(m, "docker exec few honeyant status --json || true", `"role": "voter"`)
+	b.await(m, "docker exec few honeyant doctor || true", "IPC_LOCK")
 	run += "--device /dev/fuse --cap-add SYS_ADMIN --cap-add DAC_READ_SEARCH --security-opt apparmor=unconfined -v /srv:/srv:rshared " +
 		"-e HONEYANT_MOUNT=/srv/colony -e HONEYANT_SITE=:8080 -e HONEYANT_USER=admin -e HONEYANT_PASSWORD=" + password + " localhost/honeyant"
 	const replace = "docker stop -t 90 few; docker rm few; "

@@ -10,7 +10,6 @@ import (
 	"runtime/debug"
 	"runtime/metrics"
 	"sync"
-	"time"
 
 	"github.com/honeyant/honeyant/internal/host/proc"
 )
@@ -46,14 +45,9 @@ func Expect(bytes int64) (done func()) {
 }
 
 type keeper struct {
-	ctx      context.Context
-	limit    int64
-	released time.Time // when the text was last released
-	mapped   int64     // just before that
+	ctx   context.Context
+	limit int64
 }
-
-// releaseEvery bounds the page faults that releasing the text causes.
-const releaseEvery = time.Second
 
 func (k *keeper) adjust() {
 	if k.ctx.Err() != nil {
@@ -66,18 +60,11 @@ func (k *keeper) adjust() {
 		return
 	}
 	_, mapped := proc.Self.Resident()
-	if time.Since(k.released) < releaseEvery {
-		mapped = max(mapped, k.mapped) // the text in use is still coming back
-	}
 	used := readUsage()
 	limit := goLimit(k.limit, mapped, used)
 	debug.SetMemoryLimit(limit)
 	if os.Getenv("GOGC") == "" {
 		debug.SetGCPercent(gcPercent(used))
-	}
-	if limit+mapped+margin > k.limit && time.Since(k.released) >= releaseEvery {
-		ReleaseText() // the code of earlier work makes room for the heap
-		k.released, k.mapped = time.Now(), mapped
 	}
 }
 

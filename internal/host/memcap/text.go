@@ -10,7 +10,8 @@ import (
 )
 
 // ReleaseText unmaps the program's read-only pages. Starting up touches most of them once; those
-// that are needed again come back from the page cache.
+// that are needed again come back from the page cache. It is for small processes that may wait
+// for the disk: the others use LockProgram.
 func ReleaseText() {
 	if proc.Self.Status().Text("TracerPid") != "0" {
 		return // a debugger would lose its breakpoints

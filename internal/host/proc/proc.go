@@ -176,6 +176,33 @@ func (p Process) Resident() (all, mapped int64) {
 	return all * page, mapped * page
 }
 
+// Locked returns how many bytes p has locked in memory.
+func (p Process) Locked() int64 {
+	return number(strings.TrimSuffix(p.Status().Text("VmLck"), " kB")) << 10
+}
+
+// FileMappings lists all readable mappings of the file that p has mapped at an address. The file
+// may have been deleted.
+func (p Process) FileMappings(address uintptr) [][2]uintptr {
+	type file struct{ device, inode string }
+	var wanted file
+	spans := map[file][][2]uintptr{}
+	for line := range strings.Lines(read(p.path("maps"))) {
+		var from, to uintptr
+		var mode, offset string
+		var f file
+		_, err := fmt.Sscanf(line, "%x-%x %s %s %s %s", &from, &to, &mode, &offset, &f.device, &f.inode)
+		if err != nil || mode[0] != 'r' || f.inode == "0" {
+			continue
+		}
+		spans[f] = append(spans[f], [2]uintptr{from, to})
+		if from <= address && address < to {
+			wanted = f
+		}
+	}
+	return spans[wanted]
+}
+
 // CleanMappings lists the addresses at which p has a file mapped read-only and unchanged.
 func (p Process) CleanMappings(file string) (all [][2]uintptr) {
 	var span [2]uintptr
