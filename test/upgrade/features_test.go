@@ -138,7 +138,8 @@ func (m featured) describe() string {
 // TestStoredFeatures serves what released programs have stored, at their level and then at the
 // newest: an encrypted disk, compression, the trash, a quota, a copy-on-write snapshot, encrypted
 // and plain buckets, a linked one, the disk cache and a differential backup. Level 3 adds an owner,
-// durable names, a file with two policies, a database and a far copy.
+// durable names, a file with two policies, a database and a far copy. Level 4 adds the index of the
+// trash, a loss, an inherited far place and a drill.
 func TestStoredFeatures(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it builds the program: make upgrade")
@@ -152,8 +153,11 @@ func TestStoredFeatures(t *testing.T) {
 			m := newFeatured(t, present(t))
 			unpack(t, archive, m.Dir)
 			checkFeatures(t, m)
-			if archive != "testdata/features-2.tar.gz" {
+			if archive >= "testdata/features-3" {
 				checkThirdLevel(t, m)
+			}
+			if archive >= "testdata/features-4" {
+				checkFourthLevel(t, m)
 			}
 		})
 	}
@@ -241,14 +245,17 @@ func TestMakeStoredFeatures(t *testing.T) {
 	m.OK("init", "--name", m.Name, "--listen", m.Address, "--advertise", m.Address, "--capacity", "1GiB", "--memory", "96MiB", "--key-file", key)
 	m.set("backup_every", "1m")
 	m.set("cache", "64MiB")
-	if name != "2" {
+	if name >= "3" {
 		m.set("far_every", "10s")
 	}
 	m.Start()
 	m.OK("mount", m.Mount)
 	useFeatures(m)
-	if name != "2" {
+	if name >= "3" {
 		useThirdLevel(m)
+	}
+	if name >= "4" {
+		useFourthLevel(m)
 	}
 
 	var full, backups []admin.BackupStatus

@@ -35,6 +35,7 @@ func TestRollingUpgrade(t *testing.T) {
 	}
 	t.Run("0.2.0", withMounts(released.Level2, 2))
 	t.Run("0.3.0", withMounts(released.Level3, 3))
+	t.Run("0.4.0", withMounts(released.Level4, 4))
 }
 
 // upgradeAll ends the daemons with stop, but those of the release the second time with again. It
@@ -49,7 +50,10 @@ func upgradeAll(t *testing.T, c *testcolony.Colony, from wire.Level, stop, again
 	roll(c, now, stop, func(m *machine) {
 		check()
 		if !held {
-			version := map[wire.Level]string{1: "an older version", 2: "runs released", 3: "runs released"}[from]
+			version := "runs released"
+			if from == wire.First {
+				version = "an older version"
+			}
 			if out := m.OK("upgrade", "--hold").Out; !strings.Contains(out, version) {
 				t.Errorf("with an old leader: %s", out)
 			}
@@ -94,7 +98,7 @@ func TestOldProgramIsRefused(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it builds the released programs: make upgrade")
 	}
-	c := testcolony.Start(t, testcolony.Options{Program: present(t), Machines: 6, Later: 3, NoMounts: true})
+	c := testcolony.Start(t, testcolony.Options{Program: present(t), Machines: 7, Later: 4, NoMounts: true})
 	one, m := c.Machines[0], c.Machines[1]
 	whole(one)
 	finish(one)
@@ -107,7 +111,7 @@ func TestOldProgramIsRefused(t *testing.T) {
 			t.Errorf("%s %s: %+v, %v", m.Program, args[0], r, err)
 		}
 	}
-	for i, commit := range []string{released.Level1, released.Level2, released.Level3} {
+	for i, commit := range []string{released.Level1, released.Level2, released.Level3, released.Level4} {
 		newcomer := c.Machines[3+i]
 		m.Program = released.Program(t, commit)
 		newcomer.Program = m.Program
