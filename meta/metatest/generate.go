@@ -1,9 +1,11 @@
 package metatest
 
 import (
+	"math/rand/v2"
 	"strings"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/odd"
 	"github.com/honeyant/honeyant/meta"
 )
 
@@ -67,6 +69,16 @@ func (h *history) file() honeyant.Ino {
 	return h.pick(h.m.inodes(func(n *node) bool { return n.isFile() && h.usable(n) }))
 }
 
+// usualNames are few, so that they collide. Half of them are long, so that paths are too.
+var usualNames = func() []string {
+	names := []string{"a", "b", "c", "\xfc"}
+	chance := rand.New(rand.NewPCG(1, 1))
+	for below := range 4 {
+		names = append(names, odd.Bytes.Name(chance, honeyant.MaxName-below))
+	}
+	return names
+}()
+
 func (h *history) name() string {
 	switch h.rng.IntN(60) {
 	case 0:
@@ -76,7 +88,7 @@ func (h *history) name() string {
 	case 2:
 		return []string{"", ".", "..", "a/b", "a\x00"}[h.rng.IntN(5)]
 	}
-	return string(rune('a' + h.rng.IntN(8)))
+	return usualNames[h.rng.IntN(len(usualNames))]
 }
 
 // entry returns a directory and a name that usually exists in it.
@@ -84,9 +96,9 @@ func (h *history) entry() (honeyant.Ino, string) {
 	dir := h.dir()
 	if n := h.m.nodes[dir]; n != nil && len(n.entries) > 0 && h.rng.IntN(8) > 0 {
 		var names []string
-		for c := 'a'; c < 'i'; c++ {
-			if _, there := n.entries[string(c)]; there {
-				names = append(names, string(c))
+		for _, name := range usualNames {
+			if _, there := n.entries[name]; there {
+				names = append(names, name)
 			}
 		}
 		if len(names) > 0 {
@@ -104,7 +116,7 @@ func (h *history) nextMake() meta.Op {
 		Umask: uint32(h.rng.IntN(0o1000)), UID: uint32(h.rng.IntN(3)), GID: uint32(h.rng.IntN(3)), Rdev: uint32(h.rng.IntN(9)),
 		Exclusive: h.chance(2), Open: h.chance(4)}
 	if o.Mode&honeyant.ModeType == honeyant.ModeSymlink {
-		o.Target = strings.Repeat("t", []int{1, 20, 4095, 4096, 0}[h.rng.IntN(5)])
+		o.Target = strings.Repeat("\xfc", []int{1, 20, 4095, 4096, 0}[h.rng.IntN(5)])
 	}
 	return o
 }
@@ -246,7 +258,7 @@ func (h *history) acl() []byte {
 }
 
 func (h *history) nextXattr() meta.Op {
-	names := []string{"user.a", "user.b", "trusted.t", "security.capability", "user.", "system.x", "nothing", accessACL, accessACL, defaultACL, defaultACL,
+	names := []string{"user.a", "user." + usualNames[len(usualNames)-1][:250], "trusted.t", "security.capability", "user.", "system.x", "nothing", accessACL, accessACL, defaultACL, defaultACL,
 		"user." + strings.Repeat("x", 251)}
 	name := names[h.rng.IntN(len(names))]
 	ino := h.any()
@@ -264,8 +276,8 @@ func (h *history) nextXattr() meta.Op {
 		o.Value = nil
 	case name == accessACL || name == defaultACL:
 		o.Value = h.acl()
-	case h.chance(30):
-		o.Value = make([]byte, honeyant.MaxXattr+1)
+	case h.chance(15):
+		o.Value = make([]byte, honeyant.MaxXattr-1+h.rng.IntN(3))
 	default:
 		o.Value = make([]byte, h.rng.IntN(100))
 	}

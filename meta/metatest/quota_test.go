@@ -22,6 +22,8 @@ type tree struct {
 	*metatest.Bare
 	t   *testing.T
 	rng *rand.Rand
+	// suffix ends each new name.
+	suffix string
 	// replaced is the file that the last change renamed another over. It counts until it is reaped.
 	replaced meta.Amount
 }
@@ -80,7 +82,7 @@ func (w *tree) pick() (e named, dir honeyant.Ino) {
 
 func (w *tree) change(links bool) error {
 	e, dir := w.pick()
-	name := fmt.Sprint("n", w.rng.IntN(6))
+	name := fmt.Sprint("n", w.rng.IntN(6), w.suffix)
 	ops := []meta.Op{
 		&meta.Make{Volume: vol, Parent: dir, Name: name, Mode: honeyant.ModeDir | 0o755},
 		&meta.Make{Volume: vol, Parent: dir, Name: name, Mode: honeyant.ModeFile | 0o644},

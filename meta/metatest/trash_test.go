@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/odd"
 	"github.com/honeyant/honeyant/kv"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/metatest"
@@ -48,7 +49,10 @@ func TestHistoriesWithTrash(t *testing.T) {
 // Every state between two operations is sound, so a crash may come at any time. In the end nothing
 // is left of the trash.
 func TestTrashStaysSound(t *testing.T) {
-	seeds(t, func(w *tree, _ uint64) {
+	seeds(t, func(w *tree, seed uint64) {
+		if seed%2 == 0 { // four such names are about as long as a key can be
+			w.suffix = odd.Bytes.Name(w.rng, 248+w.rng.IntN(6))
+		}
 		own(w, &meta.EnableTrash{Volume: vol, MaxFiles: 1000})
 		own(w, &meta.SetQuota{Volume: vol, Ino: honeyant.RootIno, Limit: meta.Amount{Files: 1000}})
 		own(w, &meta.ShowTrash{Volume: vol})

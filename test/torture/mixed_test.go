@@ -20,6 +20,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/bucket/buckettest"
+	"github.com/honeyant/honeyant/internal/util/odd"
 	"github.com/honeyant/honeyant/meta/acl"
 	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/node/commands"
@@ -103,9 +104,19 @@ func oneOf[T any](x *mixer, m map[string]T, suits func(string) bool) string {
 // fresh returns a name for a new file, or "" if the tree has that many files.
 func (x *mixer) fresh(most int) string {
 	if dir := oneOf(x, x.Dirs, nil); dir != "" && len(x.Files) < most {
-		return fmt.Sprint(dir, "/", unique())
+		return dir + "/" + x.nearLimit(fmt.Sprint(unique()))
 	}
 	return ""
+}
+
+// nearLimit sometimes fills a name with odd characters. They are UTF-8, since the model is JSON,
+// and none is the @ of a restore.
+func (x *mixer) nearLimit(name string) string {
+	if x.chance.IntN(4) > 0 {
+		return name
+	}
+	rest := odd.Text.Name(x.chance, honeyant.MaxName-len(name)-x.chance.IntN(2))
+	return name + strings.ReplaceAll(rest, "@", "a")
 }
 
 // freshDir returns a new name for a directory of the same kind as another.

@@ -13,6 +13,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/clustertest"
+	"github.com/honeyant/honeyant/internal/util/odd"
 	"github.com/honeyant/honeyant/node"
 	"github.com/honeyant/honeyant/snapshot"
 	"github.com/honeyant/honeyant/volume"
@@ -64,6 +65,8 @@ type business struct {
 	today int
 	files map[string]file
 	past  []piece // that only snapshots hold
+
+	downloaded string
 }
 
 func (b *business) must(errs ...error) {
@@ -126,6 +129,11 @@ func newBusiness(c *clustertest.Cluster) *business {
 	for _, dir := range []string{"log", "db", "mail", "photos", "office"} {
 		b.must(b.on(1).Mkdir(b.ctx, dir))
 	}
+	for range 3 {
+		b.downloaded += odd.Bytes.Name(c.Rand, honeyant.MaxName)
+		b.must(b.on(3).Mkdir(b.ctx, b.downloaded))
+		b.downloaded += "/"
+	}
 	var pages file
 	for range databasePages {
 		pages = append(pages, b.piece(pageSize))
@@ -159,7 +167,16 @@ func (b *business) work(logLines int) {
 		b.create(3, "office/.saving", file{b.piece(20_000 + b.c.Rand.IntN(20_000))})
 		b.rename(3, "office/.saving", fmt.Sprint("office/", b.today%4))
 	}
+	b.download()
 	b.snapshot()
+}
+
+// download replaces yesterday's file of odd bytes, whose path is about as long as a key can be.
+func (b *business) download() {
+	b.remove(3, b.downloaded)
+	name := odd.Bytes.Name(b.c.Rand, honeyant.MaxName-b.c.Rand.IntN(32))
+	b.downloaded = path.Join(path.Dir(b.downloaded), name)
+	b.create(3, b.downloaded, file{b.piece(inline - 1 + b.c.Rand.IntN(3))})
 }
 
 // commit overwrites pages of the database, with an fsync for each.
