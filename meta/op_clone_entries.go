@@ -125,7 +125,7 @@ func (o *CloneEntries) clone(op string, tx *Tx, dst *Inode, name string, r *Clon
 		return err
 	}
 	ino := honeyant.Ino(tx.next(record.CounterInode))
-	i := &Inode{Attr: src.Attr, Data: DataID(ino), Target: src.Target, Marks: src.Marks, PolicyAt: dst.PolicyAt, Retention: src.Retention, XattrBytes: src.XattrBytes}
+	i := &Inode{Attr: src.Attr, Data: DataID(ino), Target: src.Target, Marks: src.Marks, PolicyAt: dst.PolicyAt, Retention: src.Retention}
 	if o.Dst.InSnapshot() {
 		ino, i.PolicyAt = ino.ForSnapshot(), src.PolicyAt
 	}
@@ -147,7 +147,9 @@ func (o *CloneEntries) clone(op string, tx *Tx, dst *Inode, name string, r *Clon
 	default:
 		i.Data = 0
 	}
-	tx.xattrs(o.Volume).clone(src, ino)
+	if tx.xattrs(o.Volume).clone(src, i) {
+		done.More = true
+	}
 	tx.putInode(o.Volume, i)
 	tx.putEntry(o.Volume, o.Dst, name, &i.Attr)
 	tx.usage(o.Volume, func(u *StatFSReply) { u.Inodes++ })
@@ -165,8 +167,8 @@ type ClonedReply struct {
 	Made  uint32 // inodes
 	Bytes uint64 // sizes of files
 	// Left lists the entries that need further work: directories, which were created empty; files
-	// with several links, which were not created; and files with so many extents that they need
-	// Follow. It also lists an entry that was requested by Name.
+	// with several links, which were not created; and entries with more extents or extended
+	// attributes than fit. It also lists an entry that was requested by Name.
 	Left []Cloned
 }
 
@@ -176,7 +178,7 @@ type Cloned struct {
 	Type uint32 // type bits of the mode
 	Src  honeyant.Ino
 	Dst  honeyant.Ino // 0: not created
-	More bool         // the file is incomplete and needs Follow
+	More bool         // it lacks extended attributes, or it is a file that needs Follow
 }
 
 // Fields implements Reply.

@@ -118,15 +118,31 @@ func (x xattrTable) remove(i *Inode, name string) bool {
 	return true
 }
 
-func (x xattrTable) clone(src *Inode, to honeyant.Ino) {
-	var names []string
-	if src.Marks&record.MarkXattr != 0 {
-		x.each(src.Attr.Ino, func(name string, _ []byte) bool { names = append(names, name); return true })
+// clone copies as many of src's attributes as fit in one operation, and always those that have a
+// mark, such as ACLs. It reports whether some are left.
+func (x xattrTable) clone(src, dst *Inode) (more bool) {
+	if src.Marks&record.MarkXattr == 0 {
+		return false
 	}
+	var names []string
+	size := 0
+	x.each(src.Attr.Ino, func(name string, value []byte) bool {
+		if len(names) < MaxTouched/4 && size < MaxOpSize/4 || record.XattrMark(name) != 0 {
+			names = append(names, name)
+			size += len(name) + len(value)
+		} else {
+			more = true
+		}
+		return true
+	})
 	for _, name := range names {
 		value, _ := x.tx.get(record.XattrKey(x.v, src.Attr.Ino, name))
-		x.tx.put(record.XattrKey(x.v, to, name), value)
+		x.tx.put(record.XattrKey(x.v, dst.Attr.Ino, name), value)
 	}
+	if src.XattrBytes > 0 { // else they are not counted yet
+		dst.XattrBytes = uint64(size)
+	}
+	return more
 }
 
 // movable lists an inode's extended attributes. ok is false if there are too many to move in

@@ -14,6 +14,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/internal/host/proc"
+	"github.com/honeyant/honeyant/internal/ui/typed"
 	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/linked"
 	"github.com/honeyant/honeyant/node/bucketlinks"
@@ -62,7 +63,7 @@ func (lc *linkCommands) linkPath(req admin.LinkRequest) (rel string, err error) 
 	if rel = req.Path; !req.InVolume {
 		rel, err = lc.locate(path.Clean(req.Path))
 	}
-	return path.Join("/", rel), err
+	return path.Join("/", typed.UnescapePath(rel)), err
 }
 
 func (lc *linkCommands) link(ctx context.Context, req admin.LinkRequest) (s admin.LinkStatus, err error) {

@@ -182,6 +182,9 @@ func (k *Keeper) fill(ctx context.Context, top honeyant.Ino, s *Snapshot, told f
 		if len(r.Left) != 1 || r.Left[0].Type != honeyant.ModeDir {
 			return nil, honeyant.E("", honeyant.NotExist, s.Path, nil)
 		}
+		if err := completeXattrs(ctx, &k.o, r.Left[0]); err != nil {
+			return nil, err
+		}
 		src, dst = r.Left[0].Src, r.Left[0].Dst
 	}
 	one := meta.CloneEntries{Src: src, Dst: dst, Name: names[len(names)-1]}
@@ -209,21 +212,8 @@ func (k *Keeper) dress(ctx context.Context, like, ino honeyant.Ino) error {
 	if err != nil {
 		return err
 	}
-	names, err := meta.Do(ctx, k.o.Meta, &meta.ListXattr{Volume: k.o.Volume, Ino: like})
-	if err != nil {
+	if err := copyXattrs(ctx, &k.o, like, ino, []string{recordAttr}); err != nil {
 		return err
-	}
-	for _, name := range names.Names {
-		if name == recordAttr {
-			continue
-		}
-		x, err := meta.Do(ctx, k.o.Meta, &meta.GetXattr{Volume: k.o.Volume, Ino: like, Name: name})
-		if err == nil {
-			_, err = meta.Do(ctx, k.o.Meta, &meta.SetXattr{Volume: k.o.Volume, Ino: ino, Name: name, Value: x.Value})
-		}
-		if err != nil && !errors.Is(err, honeyant.NoAttr) {
-			return err
-		}
 	}
 	_, err = meta.Do(ctx, k.o.Meta, &meta.SetAttr{Volume: k.o.Volume, Ino: ino, Valid: meta.SetMode | meta.SetUID | meta.SetGID | meta.SetMtime,
 		Mode: r.Attr.Mode & 0o7777, UID: r.Attr.UID, GID: r.Attr.GID, Mtime: r.Attr.Mtime})

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/ui/typed"
 	"github.com/honeyant/honeyant/internal/util/turn"
 	"github.com/honeyant/honeyant/internal/util/worker"
 	"github.com/honeyant/honeyant/kv"
@@ -105,6 +106,7 @@ type Snapshot struct {
 }
 
 const (
+	maxName   = 200
 	maxMixed  = 20
 	maxFailed = 100
 
@@ -117,14 +119,18 @@ const (
 
 // CheckName returns an error if name is not valid for a snapshot.
 func CheckName(name string) error {
-	if name == "" || len(name) > 200 || name[0] == '.' || strings.ContainsAny(name, "/@\x00\n") {
+	if len(name) > maxName {
+		return honeyant.E("", honeyant.Invalid, "", fmt.Errorf("the name of a snapshot may have %d bytes; choose a shorter one", maxName))
+	}
+	if name == "" || name[0] == '.' || strings.ContainsAny(name, "/@\x00\n") {
 		return honeyant.E("", honeyant.Invalid, name, errors.New("the name of a snapshot has no / and no @, and does not begin with a dot"))
 	}
 	return nil
 }
 
-// clean returns a path in its stored form: one leading slash and no empty components.
-func clean(path string) string { return "/" + strings.Join(split(path), "/") }
+// clean returns a path in its stored form: one leading slash and no empty components. It undoes
+// the escapes of a request.
+func clean(path string) string { return "/" + strings.Join(split(typed.UnescapePath(path)), "/") }
 
 // inSnapshots reports whether a clean path lies in the snapshot directory.
 func inSnapshots(path string) bool {
@@ -137,7 +143,7 @@ func split(path string) []string {
 
 // defaultName builds a snapshot name from the components of path, followed by rest.
 func defaultName(path, rest string) string {
-	name := strings.TrimLeft(strings.Join(append(split(path), rest), "-"), ".")
+	name := strings.Join(append(split(path), rest), "-")
 	name = strings.Map(func(r rune) rune {
 		if r == '@' || r < ' ' {
 			return '_'
@@ -148,7 +154,7 @@ func defaultName(path, rest string) string {
 		name = name[len(name)-150:]
 		name = strings.ToValidUTF8(name, "")
 	}
-	return name
+	return strings.TrimLeft(name, ".") // such names are the job's own
 }
 
 // Create requests a snapshot of a tree or a file, which the job then builds. It returns Exist if
@@ -156,7 +162,7 @@ func defaultName(path, rest string) string {
 func (k *Keeper) Create(ctx context.Context, path, name string) (Snapshot, error) {
 	s := Snapshot{Name: name, Path: clean(path)}
 	if name == "" {
-		s.Name = defaultName(path, k.o.Now().Format("2006-01-02-150405"))
+		s.Name = defaultName(s.Path, k.o.Now().Format("2006-01-02-150405"))
 	}
 	err := CheckName(s.Name)
 	if err == nil {
@@ -177,6 +183,9 @@ func (k *Keeper) Create(ctx context.Context, path, name string) (Snapshot, error
 // begin durably records the request for a snapshot.
 func (k *Keeper) begin(ctx context.Context, s Snapshot) (Snapshot, error) {
 	s.Began, s.State = k.o.Now(), Making
+	if err := checkRecordable(ctx, k.o.Meta, s.Path, 1); err != nil {
+		return s, err
+	}
 	home, err := k.home(ctx, true)
 	if err != nil {
 		return s, err
@@ -229,7 +238,7 @@ func (k *Keeper) beginning(name string) bool {
 }
 
 func (k *Keeper) record(ctx context.Context, top honeyant.Ino, s *Snapshot) error {
-	raw, err := json.Marshal(s)
+	raw, err := json.Marshal(s.escaped())
 	if err == nil {
 		_, err = meta.Do(ctx, k.o.Meta, &meta.SetXattr{Volume: k.o.Volume, Ino: top, Name: recordAttr, Value: raw})
 	}
@@ -372,6 +381,7 @@ func (k *Keeper) all(ctx context.Context) (home honeyant.Ino, list []found, err 
 			if err := json.Unmarshal(r.Value, &f.Snapshot); err != nil {
 				return honeyant.E("snapshot.List", honeyant.Corrupt, e.Name, err)
 			}
+			f.unescape()
 		}
 		list = append(list, f)
 		return nil

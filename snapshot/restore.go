@@ -12,6 +12,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/util/defect"
+	"github.com/honeyant/honeyant/internal/util/filename"
 	"github.com/honeyant/honeyant/internal/util/worker"
 	"github.com/honeyant/honeyant/meta"
 )
@@ -189,12 +190,12 @@ func (k *Keeper) target(ctx context.Context, w *Wanted, f *found) (string, error
 		return "", err
 	case to == "/" && w.Replace:
 		return "", honeyant.E("", honeyant.Invalid, "/", errors.New("the whole volume cannot be replaced: restore what is in it one by one, or all of it with --to into a new directory"))
-	case w.Replace:
-		return to, nil
+	case w.Replace: // the snapshot of what is replaced has the path in Path and in From
+		return to, checkRecordable(ctx, k.o.Meta, to, 2)
 	case w.To != "":
 		return "", honeyant.E("", honeyant.Exist, to, errors.New("it is there already; say another place, or --yes to replace it"))
 	}
-	beside := to + "@" + f.Name
+	beside := filename.WithSuffix(to, "@"+f.Name)
 	if to == "/" {
 		beside = "/restored-" + f.Name
 	}
@@ -309,7 +310,7 @@ func (k *Keeper) place(ctx context.Context, p *worker.Pace, dir honeyant.Ino, pa
 	// Leave the temporary name before the exchange. If the restore is interrupted, the old tree
 	// must have a descriptive name, not one that may be deleted unseen.
 	stamp := k.o.Now().Format("2006-01-02-150405")
-	old := fmt.Sprintf("%.200s.before-restore-%s", strings.ToValidUTF8(name, ""), stamp)
+	old := filename.WithSuffix(name, ".before-restore-"+stamp)
 	move.NewName = old
 	if _, err := meta.Do(ctx, k.o.Meta, move); err != nil {
 		return "", err

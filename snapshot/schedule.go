@@ -93,10 +93,7 @@ func ParseAge(text string) (time.Duration, error) {
 // Schedules lists the schedules.
 func (k *Keeper) Schedules(ctx context.Context) ([]Schedule, error) {
 	list, err := setting.LoadJSON[[]Schedule](ctx, k.o.Meta, SettingSchedules)
-	if list == nil {
-		list = []Schedule{} // [] in JSON
-	}
-	return list, err
+	return withPaths(list, typed.UnescapePath), err
 }
 
 // change edits the schedules. edit runs again after a concurrent change.
@@ -106,11 +103,26 @@ func (k *Keeper) change(ctx context.Context, edit func([]Schedule) ([]Schedule, 
 		if err != nil {
 			return nil, err
 		}
-		if list, err = edit(list); err != nil || len(list) == 0 {
+		if list, err = edit(withPaths(list, typed.UnescapePath)); err != nil || len(list) == 0 {
 			return nil, err
 		}
-		return json.Marshal(list)
+		return json.Marshal(withPaths(list, typed.EscapePath))
 	})
+}
+
+// checkRoom refuses schedules that would outgrow their setting when they note their snapshots. One
+// that cannot note its snapshot would be due for ever.
+func checkRoom(list []Schedule) error {
+	longest := time.Unix(0, 1).In(time.FixedZone("", 3600))
+	list = withPaths(list, typed.EscapePath)
+	for n := range list {
+		list[n].Last = longest
+	}
+	text, err := json.Marshal(list)
+	if len(text) > limit.Schedules.Max {
+		return limit.Schedules.Refusal("snapshot.Schedule")
+	}
+	return err
 }
 
 // SetSchedule adds a schedule, or changes how many snapshots it keeps. A new schedule's first
@@ -123,17 +135,18 @@ func (k *Keeper) SetSchedule(ctx context.Context, s Schedule) error {
 	if _, err := k.walk(ctx, s.Path); err != nil {
 		return err
 	}
+	if err := checkRecordable(ctx, k.o.Meta, s.Path, 1); err != nil {
+		return err
+	}
 	err := k.change(ctx, func(list []Schedule) ([]Schedule, error) {
 		n := slices.IndexFunc(list, func(o Schedule) bool { return o.Path == s.Path && o.Every == s.Every })
 		if n < 0 {
-			return append(list, s), nil
+			list = append(list, s)
+		} else {
+			list[n].Keep = s.Keep
 		}
-		list[n].Keep = s.Keep
-		return list, nil
+		return list, checkRoom(list)
 	})
-	if errors.Is(err, setting.ErrFull) {
-		return limit.Schedules.Refusal("snapshot.Schedule")
-	}
 	k.wake()
 	return err
 }

@@ -95,7 +95,7 @@ func (k *Keeper) noteOf(ctx context.Context, s Snapshot) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	n, size := note{Snapshot: s}, 0
+	n, size := note{Snapshot: s.escaped()}, 0
 	for _, one := range settings {
 		text, _ := json.Marshal(one) // numbers and bytes cannot fail
 		if size += len(text); size > maxSettingBytes {

@@ -132,12 +132,15 @@ func (c *cloner) rest(ctx context.Context, at string, src, dst honeyant.Ino, r *
 	for _, e := range r.Left {
 		below := path.Join(at, e.Name)
 		work := func() error {
+			if err := completeXattrs(ctx, &c.k.o, e); err != nil {
+				return err
+			}
 			switch {
 			case e.Dst == 0:
 				return c.link(ctx, at, src, dst, e)
 			case e.Type == honeyant.ModeDir:
 				return c.directory(ctx, below, e.Src, e.Dst)
-			case e.More:
+			case e.More && e.Type == honeyant.ModeFile:
 				return c.follow(ctx, below, dst, e)
 			}
 			return nil

@@ -37,12 +37,20 @@ func (k *Keeper) Versions(ctx context.Context, path string) ([]Version, error) {
 	}
 	list := make([]Version, len(there))
 	for n, v := range there {
-		list[n] = Version{Snapshot: v.Name, Began: v.Began, Modified: v.what.Mtime.Std(), Dir: v.what.IsDir()}
+		list[n] = Version{Snapshot: v.Name, Began: v.Began, Modified: forJSON(v.what.Mtime), Dir: v.what.IsDir()}
 		if !v.what.IsDir() {
 			list[n].Size = v.what.Size
 		}
 	}
 	return list, nil
+}
+
+// forJSON moves a time into the years 1 to 9999, in any zone. A file may have any other.
+func forJSON(t honeyant.Time) time.Time {
+	first := time.Time{}.Unix()
+	last := time.Date(9999, 12, 31, 0, 0, 0, 0, time.UTC).Unix()
+	t.Sec = min(max(t.Sec, first), last)
+	return t.Std()
 }
 
 // having returns the snapshots in all that contain the clean path at.

@@ -12,6 +12,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/util/companion"
+	"github.com/honeyant/honeyant/internal/util/filename"
 )
 
 // Why a restore leaves an entry in the trash.
@@ -240,7 +241,7 @@ func (r *restoring) chooseTarget(ctx context.Context, first *item) error {
 		to = path.Join(to, path.Base(r.w.Path)) // as cp does
 		a, taken, err = r.walk(ctx, to)
 	case !r.moved && !(tree && a.IsDir()):
-		to += "@trash"
+		to = filename.WithSuffix(to, "@trash")
 		a, taken, err = r.walk(ctx, to)
 	}
 	if r.w.To = to; taken && !(tree && a.IsDir()) {

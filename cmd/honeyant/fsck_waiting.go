@@ -9,6 +9,7 @@ import (
 
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/cmd/command"
+	"github.com/honeyant/honeyant/internal/ui/typed"
 )
 
 // releaseWaiting ends the wait of a file for its sync log.
@@ -19,7 +20,7 @@ func releaseWaiting(ctx context.Context, o *options, path string, yes bool) erro
 		return err
 	}
 	var r admin.Released
-	if err := o.client().Call(ctx, "fsck.release", admin.ReleaseRequest{Path: path}, &r); err != nil {
+	if err := o.client().Call(ctx, "fsck.release", admin.ReleaseRequest{Path: typed.EscapePath(path)}, &r); err != nil {
 		return err
 	}
 	switch {

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"slices"
 	"time"
+	"unicode/utf8"
 
 	"github.com/spf13/cobra"
 
@@ -74,7 +75,11 @@ func pointArg(word string) (string, error) {
 	if word == "" {
 		return "", command.Usagef("the directory name is empty")
 	}
-	return filepath.Abs(word)
+	abs, err := filepath.Abs(word)
+	if !utf8.ValidString(abs) { // the daemon would get and store another path
+		return "", command.Usagef("%q is not UTF-8; rename it, or choose another path", abs)
+	}
+	return abs, err
 }
 
 // askAgain is how often a wait looks.

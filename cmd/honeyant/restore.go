@@ -17,6 +17,7 @@ import (
 	"github.com/honeyant/honeyant/cmd/command"
 	"github.com/honeyant/honeyant/internal/ui/human"
 	"github.com/honeyant/honeyant/internal/ui/typed"
+	"github.com/honeyant/honeyant/internal/util/filename"
 	"github.com/honeyant/honeyant/node"
 	"github.com/honeyant/honeyant/snapshot"
 	"github.com/honeyant/honeyant/trash"
@@ -58,8 +59,10 @@ func newRestore(o *options) *cobra.Command {
 					return err
 				}
 			}
+			sent := w
+			sent.Path, sent.To = typed.EscapePath(w.Path), typed.EscapePath(w.To)
 			var r node.RestoreReply
-			if err := o.client().Call(cmd.Context(), "snapshot.restore", w, &r); err != nil {
+			if err := o.client().Call(cmd.Context(), "snapshot.restore", sent, &r); err != nil {
 				return fallBackToTrash(cmd.Context(), o, w, err)
 			}
 			err = follow(cmd.Context(), o, func() (string, bool, error) {
@@ -128,10 +131,13 @@ func fallBackToTrash(ctx context.Context, o *options, w snapshot.Wanted, failed 
 	return failed
 }
 
+// afterJSON returns a path as answers have it: with U+FFFD for each byte that is not UTF-8.
+func afterJSON(path string) string { return string([]rune(path)) }
+
 func printRestored(r *node.RestoreReply, wanted string) {
 	at, when := filepath.Join(r.Root, r.Path), r.Began.Local().Format("2006-01-02 15:04")
 	what := fmt.Sprintf("%s, %s", countText(r.Files), human.Size(int64(r.Bytes)))
-	if at == wanted {
+	if at == afterJSON(wanted) {
 		command.Printf(os.Stdout, "%s is as it was %s (snapshot %s): %s.\n", at, when, r.Snapshot, what)
 	} else {
 		command.Printf(os.Stdout, "%s as it was %s (snapshot %s) is in %s: %s.\n", wanted, when, r.Snapshot, at, what)
@@ -148,7 +154,7 @@ func printRestored(r *node.RestoreReply, wanted string) {
 	switch {
 	case r.Before != "":
 		command.Printf(os.Stdout, "The replaced version is in snapshot %s.\n", r.Before)
-	case at == wanted+"@"+r.Snapshot:
+	case at == afterJSON(filename.WithSuffix(wanted, "@"+r.Snapshot)):
 		command.Printf(os.Stdout, "The current version is unchanged. To replace it:\n  honeyant restore %s@%s --yes\n", wanted, r.Snapshot)
 	}
 }

@@ -11,12 +11,14 @@ import (
 	"slices"
 	"strings"
 	"time"
+	"unicode/utf8"
 
 	"github.com/spf13/cobra"
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/cmd/command"
 	"github.com/honeyant/honeyant/internal/ui/human"
+	"github.com/honeyant/honeyant/internal/ui/typed"
 	"github.com/honeyant/honeyant/node"
 	"github.com/honeyant/honeyant/snapshot"
 )
@@ -40,9 +42,12 @@ func snapshotCreate(o *options) *cobra.Command {
 			"Exits with 2 if the name is taken.",
 		Example: "  honeyant snapshot create /srv/colony/photos\n  honeyant snapshot create /srv/colony --name before-upgrade",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			path, err := filepath.Abs(args[0])
+			path, err := daemonPath(args[0])
 			if err != nil {
 				return err
+			}
+			if !utf8.ValidString(name) {
+				return command.Usagef("--name %q is not UTF-8; choose another name", name)
 			}
 			var s node.SnapshotReply
 			if err := o.client().Call(cmd.Context(), "snapshot.create", node.SnapshotRequest{Path: path, Name: name}, &s); err != nil {
@@ -138,7 +143,7 @@ func listVersions(ctx context.Context, o *options, at string) error {
 		return err
 	}
 	var all []snapshot.Version
-	if err := o.client().Call(ctx, "snapshot.versions", node.SnapshotRequest{Path: at}, &all); err != nil {
+	if err := o.client().Call(ctx, "snapshot.versions", node.SnapshotRequest{Path: typed.EscapePath(at)}, &all); err != nil {
 		return err
 	}
 	if o.json {
@@ -202,7 +207,7 @@ func snapshotSchedule(o *options) *cobra.Command {
 			if len(args) == 0 {
 				return listSchedules(cmd.Context(), o)
 			}
-			path, err := filepath.Abs(args[0])
+			path, err := daemonPath(args[0])
 			if err != nil {
 				return err
 			}

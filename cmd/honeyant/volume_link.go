@@ -15,6 +15,7 @@ import (
 	"github.com/honeyant/honeyant/bucket"
 	"github.com/honeyant/honeyant/cmd/command"
 	"github.com/honeyant/honeyant/config"
+	"github.com/honeyant/honeyant/internal/ui/typed"
 )
 
 func volumeLink(o *options) *cobra.Command {
@@ -28,7 +29,7 @@ func volumeLink(o *options) *cobra.Command {
 		Example: "  honeyant volume link s3://photos/2025 /srv/colony/old-photos --region eu-central-1",
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			var req admin.LinkRequest
-			if req.Path, err = filepath.Abs(args[1]); err != nil {
+			if req.Path, err = daemonPath(args[1]); err != nil {
 				return err
 			}
 			if cmd.Flags().Changed("refresh") {
@@ -57,7 +58,7 @@ func volumeLink(o *options) *cobra.Command {
 				return command.PrintJSON(os.Stdout, s)
 			}
 			command.Printf(os.Stdout, "%s shows %s on every machine, read-only. Changes in the bucket appear within %s.\n"+
-				"Use chmod and chown on that directory to limit who can read it.\n", req.Path, s.URL, refreshText(s))
+				"Use chmod and chown on that directory to limit who can read it.\n", typed.UnescapePath(req.Path), s.URL, refreshText(s))
 			if s.Plan == "" && !public {
 				command.Printf(os.Stdout, unknownPrices)
 			}
@@ -93,7 +94,7 @@ func volumeUnlink(o *options) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			if err := o.client().Call(cmd.Context(), "volume.unlink", admin.LinkRequest{Path: path}, nil); err != nil {
+			if err := o.client().Call(cmd.Context(), "volume.unlink", admin.LinkRequest{Path: typed.EscapePath(path)}, nil); err != nil {
 				return err
 			}
 			if o.json {

@@ -10,6 +10,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/alerts"
+	"github.com/honeyant/honeyant/internal/ui/typed"
 	"github.com/honeyant/honeyant/maintenance"
 )
 
@@ -39,6 +40,7 @@ func (fc *fsckCommands) release(ctx context.Context, req admin.ReleaseRequest) (
 	if err != nil {
 		return admin.Released{}, err
 	}
+	req.Path = typed.UnescapePath(req.Path)
 	for _, f := range s.WaitingFiles() {
 		if req.Path == inodeName(f.Ino) || path.Join("/", req.Path) == f.Path {
 			lost, err := s.GiveUpLog(ctx, f.Log)

@@ -70,4 +70,5 @@ const (
 	Patience       = 5 // a setting makes the colony wait longer for a silent machine
 	LongTrashPaths = 5 // the trash keeps longer and deeper paths
 	LateChanges    = 5 // a journal outlives its leases and its session
+	SnapshotPaths  = 5 // snapshots and schedules may name paths that are not UTF-8
 )
