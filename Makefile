@@ -121,12 +121,12 @@ test-more: ## minutes | before a merge: daemon, front ends, gateway, commands, s
 test test-more: GOFLAGS += -vet=off '-toolexec=env GOGC=400'
 
 # With the packages in .ci/run, it runs the same tests as in CI.
-root-tests = mounts posix upgrade nat docker kills kernels tour
+root-tests = mounts posix upgrade edges nat docker kills kernels tour
 test-root.needs = $(call needs-of,$(root-tests))
 test-root.packages = $(call packages-of,$(root-tests)) libnfs-utils
 test-root: ## minutes | before a merge: mounts, kills, upgrades, Docker, Linux 6.1, NFS, faults
 	$(MAKE) test PACKAGES=./frontend/fuse
-	$(MAKE) mounts posix upgrade
+	$(MAKE) mounts posix upgrade edges
 	$(MAKE) nat
 	$(MAKE) docker
 	$(MAKE) kills KILLS=3
@@ -150,6 +150,7 @@ test-all.packages = $(call packages-of,$(all-tests) torture)
 test-all: needs-test-all ## hours | before a release: all the tests above and below
 	$(MAKE) -j1 $(all-tests)
 	HONEYANT_ENTRIES=$(ENTRIES) $(MAKE) test-long PACKAGES=./gateway/s3 TESTFLAGS='-run ManyEntries'
+	$(MAKE) edges LONG=true
 	$(MAKE) torture DURATION=20m NAT=2
 	$(MAKE) torture DURATION=20m DELAY=20ms
 	$(MAKE) torture DURATION=20m FAR=true WORKLOADS=mixed
@@ -398,8 +399,16 @@ failover: $(PROGRAM) ## minutes | SQLite and PostgreSQL under honeyant run, thro
 
 upgrade.needs = $(cluster.needs) git-history
 upgrade.packages = e2fsprogs iproute2
-upgrade: ## 4 min | colonies of each release upgrade under load, go back, and upgrade again
+upgrade: ## minutes | colonies of each release upgrade under load, go back, and upgrade again
 	$(TEST) -count=1 -v -timeout 15m -run 'RollingUpgrade|OldProgram|^TestStoredFeatures' ./test/upgrade
+
+# LONG=true adds the slow limits and more values. LIMITS is a regular expression that selects some.
+# It takes SEED too.
+LONG ?= false
+LIMITS ?=
+edges.needs = $(mounting) git-history
+edges: build ## minutes | values at each limit through the trash, snapshots, doors and an upgrade
+	HONEYANT_BIN=$(abspath bin/honeyant) $(TEST) -count=1 -v -timeout 3h ./test/edges -long=$(LONG) -limits='$(LIMITS)' $(SEED:%=-seed=%)
 
 refill.needs = git-history
 refill: ## minutes | a machine loses its store or metadata in the middle of an upgrade
