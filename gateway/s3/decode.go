@@ -131,7 +131,9 @@ func (d document) check(text []byte) error {
 			switch elements++; {
 			case depth == 1 && (token.Name.Local != d.root || elements > 1):
 				return refuse(gofakes3.ErrMalformedXML, "The body must be one element %s.", d.root)
-			case children > d.children, elements > maxElements*d.children, depth > maxXMLDepth:
+			case children > d.children:
+				return refuse(gofakes3.ErrMalformedXML, "%s has too many elements; it may have %d.", d.root, d.children)
+			case elements > maxElements*d.children, depth > maxXMLDepth:
 				return refuse(gofakes3.ErrMalformedXML, "%s has too many elements.", d.root)
 			}
 		}

@@ -110,7 +110,7 @@ func (v *View) Resolve(name string) (resolved string, err error) {
 func (v *View) Respell(name string, spellings ...func(string) string) string {
 	parts, done := strings.Split(name, "/"), 0
 	w := &walk{View: v, need: pass, spell: func(p place) string {
-		for i := 0; notLink(p) == unix.ENOENT; i++ {
+		for i := 0; len(p.name) > unix.NAME_MAX || notLink(p) == unix.ENOENT; i++ { // spellings differ in length
 			if i == len(spellings) {
 				p.name = parts[done]
 				break
