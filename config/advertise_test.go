@@ -7,6 +7,18 @@ import (
 	"github.com/honeyant/honeyant/config"
 )
 
+func TestAnAddressMustFitInAHeartbeat(t *testing.T) {
+	longest := strings.Repeat("h", 295) + ":7000"
+	for _, key := range []string{"listen", "advertise"} {
+		if _, err := config.Parse(t.TempDir(), key+" = '"+longest+"'"); err != nil {
+			t.Error(err)
+		}
+		if _, err := config.Parse(t.TempDir(), key+" = 'h"+longest+"'"); err == nil || !strings.Contains(err.Error(), "at most 300") {
+			t.Errorf("%s: %v", key, err)
+		}
+	}
+}
+
 func TestTheFileTakesWhatTheFlagTakes(t *testing.T) {
 	for text, want := range map[string]string{
 		"198.51.100.7": "198.51.100.7:7000", "ant.example": "ant.example:7000", "2001:db8::1": "[2001:db8::1]:7000",

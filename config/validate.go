@@ -172,6 +172,9 @@ func nameRune(r rune) bool {
 	return r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || r == '-' || r == '.' || r == '_'
 }
 
+// maxAddress is the longest address that a heartbeat can carry, in bytes.
+const maxAddress = 300
+
 // hostPort returns the host of an address, and what is wrong with it, if anything.
 func hostPort(s string) (host, fault string) {
 	host, port, err := net.SplitHostPort(s)
@@ -180,6 +183,9 @@ func hostPort(s string) (host, fault string) {
 	}
 	if n, err := strconv.ParseUint(port, 10, 16); err != nil || n == 0 {
 		return "", fmt.Sprintf("%q has no port from 1 to 65535: use HOST:PORT, such as 10.0.0.1:%s", s, DefaultPort)
+	}
+	if len(s) > maxAddress {
+		return "", fmt.Sprintf("the address has %d bytes: use one of at most %d", len(s), maxAddress)
 	}
 	if strings.ContainsAny(host, " /") {
 		return "", fmt.Sprintf("%q is not a host: use HOST:PORT, such as 10.0.0.1:%s", host, DefaultPort)
