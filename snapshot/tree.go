@@ -167,8 +167,21 @@ func (c *cloner) count(r *meta.ClonedReply) error {
 // link clones one name of a file with several. The first name clones the file, and later ones link
 // to that clone.
 func (c *cloner) link(ctx context.Context, at string, src, dst honeyant.Ino, e meta.Cloned) error {
+	r, err := c.cloneName(ctx, src, dst, e)
+	if errors.Is(err, honeyant.NotExist) || errors.Is(err, honeyant.Stale) {
+		return nil // the name was deleted meanwhile
+	}
+	if err != nil {
+		return err
+	}
+	return c.rest(ctx, at, src, dst, r)
+}
+
+// cloneName is the step of link that the names of one file take in turn.
+func (c *cloner) cloneName(ctx context.Context, src, dst honeyant.Ino, e meta.Cloned) (*meta.ClonedReply, error) {
 	one := &c.linking[e.Src%honeyant.Ino(len(c.linking))]
 	one.Lock()
+	defer one.Unlock()
 	c.mu.Lock()
 	op := &meta.CloneEntries{Volume: c.k.o.Volume, Src: src, Dst: dst, Name: e.Name, Link: c.links[e.Src], BeyondQuota: c.beyondQuota}
 	c.mu.Unlock()
@@ -178,14 +191,7 @@ func (c *cloner) link(ctx context.Context, at string, src, dst honeyant.Ino, e m
 		c.links[r.Left[0].Src] = r.Left[0].Dst
 		c.mu.Unlock()
 	}
-	one.Unlock()
-	if errors.Is(err, honeyant.NotExist) || errors.Is(err, honeyant.Stale) {
-		return nil // the name was deleted meanwhile
-	}
-	if err != nil {
-		return err
-	}
-	return c.rest(ctx, at, src, dst, r)
+	return r, err
 }
 
 // followRounds bounds the passes over a file that keeps changing.

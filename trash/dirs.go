@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/defect"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/acl"
 	"github.com/honeyant/honeyant/meta/record"
@@ -34,21 +35,27 @@ func (r *restoring) dir(ctx context.Context, at string) *target {
 	}
 	r.mu.Unlock()
 	if !begun {
-		parent := &target{ino: honeyant.RootIno}
-		if d.ino = parent.ino; at != "/" {
-			parent = r.dir(ctx, path.Dir(at))
-			d.ino, d.made, d.err = r.findDir(ctx, parent, at)
-		}
-		if d.err == nil {
-			d.gate, d.err = meta.GateOf(ctx, r.Meta, r.Volume, d.ino)
-		}
-		if d.gates = parent.gates.With(d.gate); d.err == nil && r.As != nil && !d.gate.Allows(*r.As, acl.Search) {
-			d.err = errDenied
-		}
-		close(d.ready)
+		r.fillTarget(ctx, d, at)
 	}
 	<-d.ready
 	return d
+}
+
+// fillTarget fills in a new target. Others wait for it, so it gets ready after a panic too.
+func (r *restoring) fillTarget(ctx context.Context, d *target, at string) {
+	defer close(d.ready)
+	defer defect.Catch(ctx, &d.err)
+	parent := &target{ino: honeyant.RootIno}
+	if d.ino = parent.ino; at != "/" {
+		parent = r.dir(ctx, path.Dir(at))
+		d.ino, d.made, d.err = r.findDir(ctx, parent, at)
+	}
+	if d.err == nil {
+		d.gate, d.err = meta.GateOf(ctx, r.Meta, r.Volume, d.ino)
+	}
+	if d.gates = parent.gates.With(d.gate); d.err == nil && r.As != nil && !d.gate.Allows(*r.As, acl.Search) {
+		d.err = errDenied
+	}
 }
 
 // mayWrite refuses a directory in which the caller could not create a file.
@@ -81,10 +88,8 @@ func (r *restoring) findDir(ctx context.Context, parent *target, at string) (ino
 	if within(at, r.w.To) {
 		was = path.Join(r.w.Path, strings.TrimPrefix(at, r.w.To))
 	}
-	r.reading.Lock()
-	old, known := r.oldDir(ctx, was)
-	err = r.err
-	if r.reading.Unlock(); err != nil {
+	old, known, err := r.readOldDir(ctx, was)
+	if err != nil {
 		return 0, false, err
 	}
 	e, err := meta.Do(ctx, r.Meta, &meta.Lookup{Volume: r.Volume, Parent: parent.ino, Name: path.Base(at)})
@@ -119,6 +124,14 @@ func (r *restoring) findDir(ctx context.Context, parent *target, at string) (ino
 		}
 	}
 	return ino, true, err
+}
+
+// readOldDir is oldDir for concurrent use.
+func (r *restoring) readOldDir(ctx context.Context, was string) (old item, known bool, err error) {
+	r.reading.Lock()
+	defer r.reading.Unlock()
+	old, known = r.oldDir(ctx, was)
+	return old, known, r.err
 }
 
 // undeleteDir takes a directory from the trash, and returns the gates that were above it.
