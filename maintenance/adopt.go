@@ -8,7 +8,6 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/util/defect"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/replica/objects"
 )
@@ -31,6 +30,7 @@ func (s *Service) adopt(ctx context.Context, one suspect, verify func(context.Co
 // if that has failed for now, so that no quarantine ends in their deletion.
 func (v *inventory) adoptStrays(ctx context.Context, m *honeyant.Map, st *compared, state *InventoryState) error {
 	needed := make([]bool, len(st.strays))
+	var bad badItems
 	var all errgroup.Group
 	all.SetLimit(adoptAtOnce)
 	for i, s := range st.strays {
@@ -44,13 +44,15 @@ func (v *inventory) adoptStrays(ctx context.Context, m *honeyant.Map, st *compar
 		if verdict := judge(m, c); s.id.Incarnation() == m.Incarnation && !verdict.lost() {
 			continue // a repair has left it, and the healer has a source
 		}
-		all.Go(defect.Guard(ctx, func() error {
+		needed[i] = true // until its check has said otherwise
+		check := func() error {
 			err := v.s.adopt(ctx, s, func(ctx context.Context) (honeyant.ChunkSum, error) {
 				return v.s.o.Chunks.Verify(ctx, s.store, s.id, s.gen)
 			})
 			needed[i] = !errors.Is(err, honeyant.Corrupt) && !errors.Is(err, honeyant.NotExist) && !errors.Is(err, honeyant.Conflict)
 			return ctx.Err()
-		}))
+		}
+		all.Go(func() error { return bad.pass(ctx, "the inventory", s.id, check) })
 	}
 	err := all.Wait()
 	var left []suspect

@@ -26,6 +26,7 @@ type audit struct {
 	lowWater    map[honeyant.SessionID]uint64 // of the live sessions
 	nextSession honeyant.SessionID
 
+	bad     badItems
 	missing uint64
 	again   bool // a far copy in progress or a lost object kept another one from being adopted
 }
@@ -45,17 +46,9 @@ func (s *Service) newAudit(ctx context.Context, m *honeyant.Map, store honeyant.
 // run reports missing objects, and adopts or discards unknown ones.
 func (a *audit) run(ctx context.Context, p *worker.Pace) error {
 	err := a.compare(ctx, func(n objects.Name, c *meta.ChunkInfo) error {
-		if adopted, err := a.adopt(ctx, n, c); adopted || err != nil {
-			return errors.Join(err, p.Wait(ctx))
-		}
-		lowWater, alive := a.lowWater[n.ID.Session()]
-		uncommitted := alive && n.ID.Counter() >= lowWater || n.ID.Session() >= a.nextSession || a.s.writing(n.ID)
-		if uncommitted || a.held(n) || a.s.o.Unsure() {
-			return nil
-		}
-		listed, err := a.listed(ctx, n) // the page of chunks may be old
-		if !listed {
-			a.s.collect.discard(a.store, n)
+		bad, err := a.bad.try(ctx, "the audit", n.ID, func() error { return a.judgeUnknown(ctx, p, n, c) })
+		if bad { // its chunk may need it by now
+			a.s.collect.with(a.store, func(g *garbage) { delete(g.since, n) })
 		}
 		return err
 	})
@@ -75,6 +68,23 @@ func (a *audit) run(ctx context.Context, p *worker.Pace) error {
 		}
 	}
 	return nil
+}
+
+// judgeUnknown adopts or discards an object that the metadata does not list.
+func (a *audit) judgeUnknown(ctx context.Context, p *worker.Pace, n objects.Name, c *meta.ChunkInfo) error {
+	if adopted, err := a.adopt(ctx, n, c); adopted || err != nil {
+		return errors.Join(err, p.Wait(ctx))
+	}
+	lowWater, alive := a.lowWater[n.ID.Session()]
+	uncommitted := alive && n.ID.Counter() >= lowWater || n.ID.Session() >= a.nextSession || a.s.writing(n.ID)
+	if uncommitted || a.held(n) || a.s.o.Unsure() {
+		return nil
+	}
+	listed, err := a.listed(ctx, n) // the page of chunks may be old
+	if !listed {
+		a.s.collect.discard(a.store, n)
+	}
+	return err
 }
 
 // compare reports missing objects, and passes unknown ones on with their chunk, if that is alive.
@@ -106,12 +116,14 @@ func (a *audit) compare(ctx context.Context, unknown func(objects.Name, *meta.Ch
 			a.missing++
 			return nil
 		}
-		err := a.objects.Check(ctx, want) // it may be newer than the page of objects
-		if objects.Damaged(err) {
-			a.missing, a.again = a.missing+1, a.again || other
-			_, err = a.s.report(ctx, c.ID, r.Replica, err)
-		}
-		return err
+		return a.bad.pass(ctx, "the audit", c.ID, func() error {
+			err := a.objects.Check(ctx, want) // it may be newer than the page of objects
+			if objects.Damaged(err) {
+				a.missing, a.again = a.missing+1, a.again || other
+				_, err = a.s.report(ctx, c.ID, r.Replica, err)
+			}
+			return err
+		})
 	})
 	for ; err == nil && more; o, listErr, more = next() {
 		if err = listErr; err == nil {
@@ -152,6 +164,9 @@ func (s *Service) countMissing(ctx context.Context, m *honeyant.Map, store honey
 		return 0, err
 	}
 	err = a.compare(ctx, func(objects.Name, *meta.ChunkInfo) error { return nil })
+	if err == nil && a.bad.count.Load() > 0 {
+		err = errUnchecked
+	}
 	return a.missing, err
 }
 

@@ -12,7 +12,6 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/backup"
 	"github.com/honeyant/honeyant/bucket"
-	"github.com/honeyant/honeyant/internal/util/defect"
 	"github.com/honeyant/honeyant/internal/util/worker"
 	"github.com/honeyant/honeyant/replica"
 	"github.com/honeyant/honeyant/replica/objects"
@@ -139,13 +138,13 @@ func (c *collector) visit(ctx context.Context, p *worker.Pace, a *audit) error {
 		if ctx.Err() != nil || p.Wait(ctx) != nil {
 			break
 		}
-		deletes.Go(defect.Guard(ctx, func() error {
-			err := a.delete(ctx, n)
-			if err == nil {
+		deletes.Go(func() error {
+			bad, err := a.bad.try(ctx, "the deletion of an object", n.ID, func() error { return a.delete(ctx, n) })
+			if err == nil && !bad {
 				c.with(a.store, func(g *garbage) { delete(g.since, n) })
 			}
 			return err
-		}))
+		})
 	}
 	return deletes.Wait()
 }

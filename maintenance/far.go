@@ -166,6 +166,7 @@ func (f *farCopier) needed(ctx context.Context, m *honeyant.Map, place honeyant.
 // catchUp copies live chunks for one slice of time.
 func (f *farCopier) catchUp(ctx context.Context, p *worker.Pace, m *honeyant.Map, place honeyant.FarPlace, r *farRound) error {
 	began, copies := time.Now(), f.newCopies(ctx, m, place, r)
+	var bad badItems
 	err := f.chunks(ctx, f.s.o.Meta, f.scope(m, place), r.after, func(c meta.ChunkInfo) error {
 		if !copies.lacks(&c) {
 			return nil
@@ -176,7 +177,11 @@ func (f *farCopier) catchUp(ctx context.Context, p *worker.Pace, m *honeyant.Map
 		r.after = c.ID
 		p.Count("copied", 1)
 		return errors.Join(p.Wait(ctx), copies.start(&c, func(ctx context.Context) error {
-			if _, err := copies.send(ctx, c.ID, false); !changed(err) && !errors.Is(err, errNoSource) {
+			err := bad.pass(ctx, "the far copy", c.ID, func() error {
+				_, err := copies.send(ctx, c.ID, false)
+				return err
+			})
+			if !changed(err) && !errors.Is(err, errNoSource) {
 				return err
 			}
 			return nil // the recovery point tells whether that matters
@@ -243,7 +248,7 @@ func (f *farCopier) point(ctx context.Context, place honeyant.FarPlace, r *farRo
 }
 
 // complete copies all that a past state needs, be it dead by now, and records it there too. A
-// restore then finds the copies without a search.
+// restore then finds the copies without a search. It passes over no chunk.
 func (f *farCopier) complete(ctx context.Context, copies *farCopies, look farScope, then *past) error {
 	return copies.wait(f.chunks(ctx, then, look, honeyant.ChunkID{}, func(c meta.ChunkInfo) error {
 		if !copies.lacks(&c) {

@@ -9,7 +9,6 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/util/defect"
 	"github.com/honeyant/honeyant/meta"
 )
 
@@ -29,15 +28,19 @@ func (f *farCopier) free(ctx context.Context, m *honeyant.Map, place honeyant.Fa
 	stores := m.FarStores(place)
 	deletes, ctx := errgroup.WithContext(ctx)
 	deletes.SetLimit(farAtOnce)
+	var bad badItems
+	start := func(id honeyant.ChunkID, drop func() error) {
+		deletes.Go(func() error { return bad.pass(ctx, "the deletion of a far copy", id, drop) })
+	}
 	each := func(c meta.ChunkInfo) error {
 		needed, _ := farCopy(&c, stores)
 		for _, r := range c.Replicas {
 			switch {
 			case m.FarPlaceOf(r.Store) != place || !m.StoreUp(r.Store):
 			case c.Count == 0:
-				deletes.Go(defect.Guard(ctx, func() error { return f.s.heal.finishDrop(ctx, m, c.ID, r.Replica) }))
+				start(c.ID, func() error { return f.s.heal.finishDrop(ctx, m, c.ID, r.Replica) })
 			case r.Replica != needed || !wantsFar(&c, place):
-				deletes.Go(defect.Guard(ctx, func() error { return f.dropSpare(ctx, c.ID, r.Replica) }))
+				start(c.ID, func() error { return f.dropSpare(ctx, c.ID, r.Replica) })
 			}
 		}
 		return ctx.Err()

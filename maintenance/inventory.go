@@ -15,7 +15,6 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/backup"
 	"github.com/honeyant/honeyant/chunk"
-	"github.com/honeyant/honeyant/internal/util/defect"
 	"github.com/honeyant/honeyant/internal/util/worker"
 	"github.com/honeyant/honeyant/meta"
 )
@@ -98,7 +97,8 @@ type InventoryState struct {
 	Skipped     []string // stores that did not answer
 	Refused     string   // why nothing is deleted, if it is too much
 
-	compared []honeyant.StoreID
+	compared  []honeyant.StoreID
+	unchecked []suspect // listed and not found, but a bug has kept them from being reported
 }
 
 // More unknown replicas in a store than one in unknownShare, and than unknownFloor, are for a
@@ -167,22 +167,30 @@ func (s *Service) Inventory(ctx context.Context) (InventoryState, error) {
 // confirmAtOnce is how many missing replicas are confirmed at the same time, to share commits.
 const confirmAtOnce = 8
 
-// confirmAll returns how many of the replicas it has reported.
-func (v *inventory) confirmAll(ctx context.Context, missing []suspect) (uint64, error) {
-	var reported atomic.Uint64
+// confirmAll reports the replicas that are really missing, and counts them.
+func (t *stocktaking) confirmAll(ctx context.Context, missing []suspect) error {
+	gone, bad := make([]bool, len(missing)), make([]bool, len(missing))
 	var g errgroup.Group
 	g.SetLimit(confirmAtOnce)
-	for _, s := range missing {
-		g.Go(defect.Guard(ctx, func() error {
-			gone, err := v.confirmMissing(ctx, s)
-			if gone {
-				reported.Add(1)
-			}
+	for i, s := range missing {
+		g.Go(func() (err error) {
+			bad[i], err = t.bad.try(ctx, "the inventory", s.id, func() (err error) {
+				gone[i], err = t.v.confirmMissing(ctx, s)
+				return err
+			})
 			return err
-		}))
+		})
 	}
 	err := g.Wait()
-	return reported.Load(), err
+	for i, s := range missing {
+		if gone[i] {
+			t.state.Missing++
+		}
+		if bad[i] {
+			t.state.unchecked = append(t.state.unchecked, s)
+		}
+	}
+	return err
 }
 
 // confirmMissing asks again: the chunk may have been dropped or made in between.
@@ -372,25 +380,30 @@ func (v *inventory) liveSessions(ctx context.Context) (map[honeyant.SessionID]ui
 
 // expire deletes what has been in quarantine long enough, after asking once more.
 func (v *inventory) expire(ctx context.Context, m *honeyant.Map, state *InventoryState) error {
+	var bad badItems
 	for s, since := range v.quarantine {
-		if time.Since(since) < v.s.o.Quarantine || state.Refused != "" || v.oldPointNeeds(m, s) {
+		mayBeLast := slices.ContainsFunc(state.unchecked, func(u suspect) bool { return u.id == s.id })
+		if time.Since(since) < v.s.o.Quarantine || state.Refused != "" || mayBeLast || v.oldPointNeeds(m, s) {
 			state.Quarantined++
 			continue
 		}
-		known, err := v.listed(ctx, s)
-		if err != nil {
+		if err := bad.pass(ctx, "the inventory", s.id, func() error { return v.endQuarantine(ctx, s) }); err != nil {
 			return err
 		}
-		if !known {
-			if err := v.s.o.Chunks.Delete(ctx, s.store, s.id, s.gen); err != nil {
-				if ctx.Err() != nil {
-					return err
-				}
-				continue // its store does not answer: later
-			}
-		}
-		delete(v.quarantine, s)
 	}
+	return nil
+}
+
+// endQuarantine deletes a replica unless the metadata lists it by now.
+func (v *inventory) endQuarantine(ctx context.Context, s suspect) error {
+	known, err := v.listed(ctx, s)
+	if err != nil {
+		return err
+	}
+	if !known && v.s.o.Chunks.Delete(ctx, s.store, s.id, s.gen) != nil {
+		return ctx.Err() // its store does not answer: later
+	}
+	delete(v.quarantine, s)
 	return nil
 }
 

@@ -35,6 +35,7 @@ type stocktaking struct {
 	k     *stock
 	m     *honeyant.Map
 	state InventoryState
+	bad   badItems
 
 	stores  []*compared
 	backups map[suspect]bool   // the replicas of metadata backups
@@ -269,8 +270,8 @@ func (t *stocktaking) findMissing(ctx context.Context) error {
 			}
 		}
 	}, func() error {
-		gone, err := t.v.confirmAll(ctx, missing)
-		t.state.Missing, missing = t.state.Missing+gone, missing[:0]
+		err := t.confirmAll(ctx, missing)
+		missing = missing[:0]
 		return err
 	})
 }
@@ -278,10 +279,14 @@ func (t *stocktaking) findMissing(ctx context.Context) error {
 // end judges the strays, now that all missing replicas are reported.
 func (t *stocktaking) end(ctx context.Context) error {
 	for _, st := range t.stores {
-		if st.err == nil {
+		err := st.err
+		if slices.ContainsFunc(t.state.unchecked, func(s suspect) bool { return s.store == st.ID }) {
+			err = errUnchecked
+		}
+		if err == nil {
 			t.state.compared = append(t.state.compared, st.ID)
 		} else {
-			t.state.Skipped = append(t.state.Skipped, fmt.Sprintf("%s on %s: %v", st.ID, st.Node, st.err))
+			t.state.Skipped = append(t.state.Skipped, fmt.Sprintf("%s on %s: %v", st.ID, st.Node, err))
 		}
 	}
 	for _, st := range t.stores {
