@@ -15,6 +15,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/bucket"
+	"github.com/honeyant/honeyant/internal/records/dirpath"
 	"github.com/honeyant/honeyant/meta"
 )
 
@@ -159,7 +160,7 @@ func (t *Table) List(ctx context.Context, _ admin.None) ([]admin.LinkStatus, err
 	var tries sync.WaitGroup
 	defer tries.Wait()
 	for root, r := range all {
-		at, err := meta.Do(ctx, t.Meta, &meta.Path{Volume: volume, Ino: root})
+		at, err := dirpath.Find(ctx, t.Meta, root)
 		if errors.Is(err, honeyant.Stale) || errors.Is(err, honeyant.NotExist) {
 			if err = t.store(ctx, root, nil); err == nil {
 				continue

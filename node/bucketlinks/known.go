@@ -8,6 +8,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
+	"github.com/honeyant/honeyant/internal/records/dirpath"
 	"github.com/honeyant/honeyant/internal/records/setting"
 	"github.com/honeyant/honeyant/meta"
 )
@@ -20,7 +21,7 @@ func Known(ctx context.Context, d meta.Doer) ([]admin.LinkStatus, error) {
 	}
 	list := []admin.LinkStatus{}
 	for root, r := range all {
-		at, err := meta.Do(ctx, d, &meta.Path{Volume: volume, Ino: root})
+		at, err := dirpath.Find(ctx, d, root)
 		if errors.Is(err, honeyant.Stale) || errors.Is(err, honeyant.NotExist) || err == nil && at.Orphan {
 			continue
 		} else if err != nil {

@@ -12,6 +12,7 @@ import (
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/bucket"
 	"github.com/honeyant/honeyant/cluster"
+	"github.com/honeyant/honeyant/internal/records/dirpath"
 	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/node/buckets"
@@ -112,7 +113,7 @@ func (sc *storeCommands) releasePolicies(ctx context.Context, id honeyant.StoreI
 		return p.Policy.Bucket != id && p.Policy.Tier != id && p.Policy.Far.Bucket != id && !slices.Contains(p.Policy.Pinned, id)
 	})
 	for _, p := range policies {
-		at, err := meta.Do(ctx, applied{sc.state}, &meta.Path{Volume: honeyant.MainVolume, Ino: cmp.Or(p.At, honeyant.RootIno)})
+		at, err := dirpath.Find(ctx, applied{sc.state}, cmp.Or(p.At, honeyant.RootIno))
 		if err == nil && !at.Orphan {
 			return honeyant.E("node.RemoveBucket", honeyant.Conflict, "", fmt.Errorf("the policy of %s in the volume uses the bucket; change it first with honeyant policy set or policy rm", at.Path))
 		}

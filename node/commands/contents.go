@@ -9,6 +9,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
+	"github.com/honeyant/honeyant/internal/records/dirpath"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/node/bucketlinks"
 	"github.com/honeyant/honeyant/rpc/wire"
@@ -77,7 +78,7 @@ func fullestQuotas(ctx context.Context, d meta.Doer) (list []QuotaStatus, more i
 		if len(list) == shownQuotas {
 			return list, len(all) - i, nil
 		}
-		p, err := meta.Do(ctx, d, &meta.Path{Volume: honeyant.MainVolume, Ino: q.Dir})
+		p, err := dirpath.Find(ctx, d, q.Dir)
 		if errors.Is(err, honeyant.Stale) || err == nil && p.Orphan {
 			continue // the directory was deleted
 		} else if err != nil {

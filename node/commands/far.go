@@ -14,6 +14,7 @@ import (
 	"github.com/honeyant/honeyant/alerts"
 	"github.com/honeyant/honeyant/backup"
 	"github.com/honeyant/honeyant/config"
+	"github.com/honeyant/honeyant/internal/records/dirpath"
 	"github.com/honeyant/honeyant/maintenance"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/node/buckets"
@@ -106,7 +107,7 @@ func (fr *farReport) paths(ctx context.Context, policies []meta.PolicyReply, pla
 		if p.Policy.Far != place || len(paths) == maxFarPaths {
 			continue
 		}
-		at, err := meta.Do(ctx, applied{fr.state}, &meta.Path{Volume: honeyant.MainVolume, Ino: cmp.Or(p.At, honeyant.RootIno)})
+		at, err := dirpath.Find(ctx, applied{fr.state}, cmp.Or(p.At, honeyant.RootIno))
 		if err == nil && !at.Orphan {
 			paths = append(paths, at.Path)
 		}

@@ -58,3 +58,19 @@ func TestStatusSeesEveryPolicy(t *testing.T) {
 		}
 	})
 }
+
+func TestStatusSeesThePolicyOfATooDeepDirectory(t *testing.T) {
+	withRig(t, func(r *rig) {
+		at := honeyant.RootIno
+		for range 257 {
+			made, err := meta.Do(r.ctx, r.direct, &meta.Make{Volume: honeyant.MainVolume, Parent: at, Name: fmt.Sprintf("%255d", 0), Mode: honeyant.ModeDir | 0o755})
+			r.ok(made, err)
+			at = made.Attr.Ino
+		}
+		r.ok(meta.Do(r.ctx, r.direct, &meta.SetPolicy{Volume: honeyant.MainVolume, Ino: at, Policy: honeyant.Policy{Copies: 1}}))
+		trees, err := (&treeReport{state: r}).list(r.ctx, r.tracker.m)
+		if r.ok(trees, err); len(trees) != 2 || trees[1].spare() != 0 {
+			t.Errorf("%+v", trees)
+		}
+	})
+}

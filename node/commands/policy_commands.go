@@ -12,6 +12,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/config"
+	"github.com/honeyant/honeyant/internal/records/dirpath"
 	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/node/buckets"
@@ -46,7 +47,7 @@ func (pc *policyCommands) getPolicy(ctx context.Context, req PathRequest) (admin
 		return s, err
 	}
 	if r.At != 0 {
-		if p, err := meta.Do(ctx, pc.meta, &meta.Path{Volume: honeyant.MainVolume, Ino: r.At}); err == nil {
+		if p, err := dirpath.Find(ctx, pc.meta, r.At); err == nil {
 			s.From = p.Path + " of the volume"
 		}
 	}

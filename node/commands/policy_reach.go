@@ -11,6 +11,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/config"
+	"github.com/honeyant/honeyant/internal/records/dirpath"
 	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/node/buckets"
@@ -135,12 +136,12 @@ func (tr *treeReport) policyReach(ctx context.Context, c policyChange) (r policy
 
 // pathOf returns the path of a policy's directory in the volume.
 func (tr *treeReport) pathOf(ctx context.Context, dir honeyant.Ino) (string, error) {
-	at, err := meta.Do(ctx, applied{tr.state}, &meta.Path{Volume: honeyant.MainVolume, Ino: cmp.Or(dir, honeyant.RootIno)})
+	at, err := dirpath.Find(ctx, applied{tr.state}, cmp.Or(dir, honeyant.RootIno))
 	switch kind := honeyant.KindOf(err); {
 	case err == nil && !at.Orphan:
 		return at.Path, nil
-	case err == nil, kind == honeyant.Stale, kind == honeyant.NotExist, kind == honeyant.NameTooLong:
-		return fmt.Sprintf("/(directory %d)", dir), nil // deleted just now, or too deep
+	case err == nil, kind == honeyant.Stale, kind == honeyant.NotExist:
+		return dirpath.StandIn(dir), nil // deleted just now
 	}
 	return "", err
 }

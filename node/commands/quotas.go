@@ -9,6 +9,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
+	"github.com/honeyant/honeyant/internal/records/dirpath"
 	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/rpc/wire"
@@ -80,11 +81,14 @@ func (qc *quotaCommands) listQuotas(ctx context.Context, req PathRequest) ([]Quo
 		}
 		for _, q := range r.Quotas {
 			op.After = q.ID
-			p, err := meta.Do(ctx, qc.meta, &meta.Path{Volume: honeyant.MainVolume, Ino: q.Dir})
+			p, err := dirpath.Find(ctx, qc.meta, q.Dir)
 			if errors.Is(err, honeyant.Stale) || err == nil && p.Orphan {
 				continue // the directory was deleted
 			} else if err != nil {
 				return nil, err
+			}
+			if caller(ctx) != nil && p.Path == dirpath.StandIn(q.Dir) {
+				continue // without its path, nobody can tell whether this user reaches it
 			}
 			list = append(list, QuotaStatus{path.Join(root, p.Path), q.Used.Bytes, q.Limit.Bytes, q.Used.Files, q.Limit.Files, r.Counting})
 		}

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/records/dirpath"
 	"github.com/honeyant/honeyant/maintenance"
 	"github.com/honeyant/honeyant/meta"
 )
@@ -41,7 +42,7 @@ func (tr *treeReport) list(ctx context.Context, m *honeyant.Map) ([]tree, error)
 		}
 		t := tree{path: "/", policy: p.Policy, Keeping: p.Policy.On(m), roomy: roomy(m, p.Policy)}
 		if p.At != 0 && p.At != honeyant.RootIno {
-			at, err := meta.Do(ctx, applied{tr.state}, &meta.Path{Volume: honeyant.MainVolume, Ino: p.At})
+			at, err := dirpath.Find(ctx, applied{tr.state}, p.At)
 			if err != nil || at.Orphan {
 				continue // it has just been deleted
 			}

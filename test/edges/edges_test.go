@@ -57,6 +57,7 @@ func TestEdges(t *testing.T) {
 	c.stage("samples", func() {
 		samples = c.makeSamples(c.values)
 		c.each(samples, "settings", c.setPolicyAndQuota)
+		c.check("quota ls", c.do("quota", "ls"))
 		c.saveAndDelete(samples, "new")
 		c.checkLists()
 	})

@@ -97,7 +97,7 @@ var edges = map[string][]edge{
 		{what: "path in `losses`", max: record.MaxLossPath, sample: (*sample).path},
 		{what: "levels below", max: 256, sample: (*sample).depth, slow: true},
 		{what: "path in `owner ls`", max: 700, sample: (*sample).path, slow: true},
-		{what: "path of a directory in other lists", max: 64 << 10, sample: (*sample).path, slow: true},
+		{what: "path of a directory in other lists", max: 64 << 10, sample: (*sample).dirPath, slow: true},
 		{what: "entries or extents", max: 1024, sample: (*sample).entries, slow: true},
 		{what: "entries or extents", max: 1024, sample: (*sample).extents},
 		{what: "one operation", max: meta.MaxOpSize, sample: (*sample).xattrBytes},

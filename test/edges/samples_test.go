@@ -82,6 +82,8 @@ func (s *sample) name(n int) error { return s.place(s.draw(n) + "/" + s.draw(n))
 
 func (s *sample) path(n int) error { return s.place(s.alphabet.Path(s.chance, n-len(s.top)-1)) }
 
+func (s *sample) dirPath(n int) error { return s.path(n + len("/") + honeyant.MaxName) }
+
 func (s *sample) depth(n int) error {
 	above := n - strings.Count(s.top, "/") - 1
 	return s.place(strings.Repeat(s.draw(1)+"/", above) + "f")
