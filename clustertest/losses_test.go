@@ -10,6 +10,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/clustertest"
+	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/node/commands"
 	"github.com/honeyant/honeyant/volume"
 )
@@ -44,7 +45,7 @@ func shownUntilAcknowledged(c *clustertest.Cluster, h *clustertest.Host, want ..
 }
 
 // writeCutOff has n4 accept a write to a file that another machine made, and cuts it off.
-func writeCutOff(c *clustertest.Cluster) {
+func writeCutOff(c *clustertest.Cluster) (drop func()) {
 	ctx, files := c.TB.Context(), clustertest.Files{Host: c.Host(1)}
 	mustAll(c, files.Mkdir(ctx, "d"), files.Create(ctx, "d/f", []byte("old")), files.Sync(ctx))
 	attr, err := files.Stat(ctx, "d/f")
@@ -54,18 +55,23 @@ func writeCutOff(c *clustertest.Cluster) {
 	_, err = f.WriteAt(ctx, make([]byte, 50_000), 0, volume.WriteFlags{})
 	mustAll(c, err)
 	c.World.Isolate(4)
+	return func() { // a truncation drops the bytes, and then fails
+		_, err := c.Host(4).Volume().SetAttr(ctx, &meta.SetAttr{Ino: attr.Ino, Valid: meta.SetSize})
+		wantKind(c, "the truncation", err, honeyant.Unavailable)
+	}
 }
 
 func TestALostWriteReachesTheRecordAndStays(t *testing.T) {
-	for name, end := range map[string]func(*clustertest.Cluster){
-		"it is dropped": func(c *clustertest.Cluster) {
+	for name, end := range map[string]func(c *clustertest.Cluster, drop func()){
+		"it is dropped": func(c *clustertest.Cluster, drop func()) {
+			drop()
 			clustertest.Sleep(time.Minute)
 			if list, _ := onRecord(c, c.Host(4)); len(list.Losses) != 1 || !list.Losses[0].Held || list.Unreached == "" || len(statusOn(c, c.Host(4)).Lost) != 1 {
 				c.TB.Errorf("while it is cut off: %+v", list)
 			}
 			c.PowerOff(4)
 		},
-		"the daemon stops": func(c *clustertest.Cluster) {
+		"the daemon stops": func(c *clustertest.Cluster, _ func()) {
 			if c.TryStop(4) == nil {
 				c.TB.Error("it stopped without an error")
 			}
@@ -73,8 +79,7 @@ func TestALostWriteReachesTheRecordAndStays(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			clustertest.Run(t, clustertest.Options{Nodes: 4, Seed: 1, Tune: onlyMounts("n1", "n2", "n3")}, func(c *clustertest.Cluster) {
-				writeCutOff(c)
-				end(c)
+				end(c, writeCutOff(c))
 				c.Heal()
 				c.Start(4)
 				c.Eventually("the delivery", time.Minute, func() bool { return status(c).Losses == 1 })
@@ -98,7 +103,8 @@ func TestALostWriteReachesTheRecordAndStays(t *testing.T) {
 func TestLossesWaitForLevel4OnTheirMachine(t *testing.T) {
 	clustertest.Run(t, clustertest.Options{Nodes: 4, Seed: 1, Level: 3, Tune: onlyMounts("n1", "n2", "n3")}, func(c *clustertest.Cluster) {
 		mustAll(c, c.Leader().Command("upgrade", commands.UpgradeRequest{Hold: true}, nil))
-		writeCutOff(c)
+		drop := writeCutOff(c)
+		drop()
 		clustertest.Sleep(time.Minute)
 		c.Heal()
 		c.Eventually("the leader hears of it", 2*time.Minute, func() bool { return says(status(c), "written on n4") })

@@ -12,6 +12,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/clustertest"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/rpc/wire"
 	"github.com/honeyant/honeyant/volume"
 )
 
@@ -130,7 +131,11 @@ func (j *journaled) run() (stop func() error) {
 
 // withJournal runs a database on n4, which only mounts. The leader stores none of it.
 func withJournal(t *testing.T, test func(c *clustertest.Cluster, j *journaled)) {
-	clustertest.Run(t, clustertest.Options{Nodes: 4, Tune: onlyMounts("n1", "n2", "n3")}, func(c *clustertest.Cluster) {
+	withJournalAt(t, wire.Newest, test)
+}
+
+func withJournalAt(t *testing.T, level wire.Level, test func(c *clustertest.Cluster, j *journaled)) {
+	clustertest.Run(t, clustertest.Options{Nodes: 4, Level: level, Tune: onlyMounts("n1", "n2", "n3")}, func(c *clustertest.Cluster) {
 		a := another(c, c.Leader().ID)
 		setPolicy(c, "/", fmt.Sprintf("placement=pinned:s%d,s%d", a, another(c, c.Leader().ID, a)))
 		spreadOut(c, 500*time.Microsecond)

@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 	"time"
 
@@ -275,9 +276,8 @@ func TestLogOutlivesTheLeader(t *testing.T) {
 	})
 }
 
-// After 30 s without the colony a machine drops its dirty bytes, also those that fsync has
-// acknowledged. It must not serve the file without them.
-func TestDroppedCommitsComeBack(t *testing.T) {
+// A machine keeps its dirty bytes through an outage, in which the leader replays its log.
+func TestLoggedCommitsOutlastAnOutage(t *testing.T) {
 	for name, away := range map[string]time.Duration{"the deadline": 50 * time.Second, "the session": 11 * time.Minute} {
 		t.Run(name, func(t *testing.T) {
 			clustertest.Run(t, clustertest.Options{Nodes: 4, Tune: onlyMounts("n1", "n2", "n3")}, func(c *clustertest.Cluster) {
@@ -287,7 +287,7 @@ func TestDroppedCommitsComeBack(t *testing.T) {
 				clustertest.Sleep(away)
 				c.Heal()
 				d.check(4, databasePath)
-				_ = d.f.Fsync(context.Background(), true) // it reports the drop once
+				mustAll(c, d.f.Fsync(context.Background(), true))
 				d.fillLog()
 				c.PowerOff(4)
 				d.check(1, databasePath)
@@ -296,15 +296,21 @@ func TestDroppedCommitsComeBack(t *testing.T) {
 	}
 }
 
-// The same when the stores fail, and the writer never loses its lease.
+// Without space a machine drops its dirty bytes, also those that fsync has acknowledged. It must
+// not serve the file without them, although it never loses its lease.
 func TestDroppedCommitsComeBackUnderALease(t *testing.T) {
 	clustertest.Run(t, clustertest.Options{Nodes: 4, Tune: onlyMounts("n1", "n2", "n3")}, func(c *clustertest.Cluster) {
 		d := newDatabase(c, 4)
 		d.fillLog()
+		var mend []func()
 		for _, h := range c.Hosts() {
-			defer h.Disk.Chunks().Inject(disk.Fault{Op: disk.OpWrite, Pattern: "*.seg", Until: healed(45 * time.Second)})()
+			mend = append(mend, h.Disk.Chunks().Inject(disk.Fault{Op: disk.OpWrite, Pattern: "*.seg", Err: syscall.ENOSPC}))
 		}
 		c.Eventually("the drop", 44*time.Second, func() bool { return len(d.h.Volume().LostWrites()) > 0 })
+		for _, f := range mend {
+			f()
+		}
+		wantKind(c, "fsync", d.f.Fsync(context.Background(), true), honeyant.NoSpace)
 		clustertest.Sleep(5 * time.Second)
 		d.check(4, databasePath)
 	})

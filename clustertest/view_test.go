@@ -48,6 +48,7 @@ func TestSnapshotSurvivesPowerCutAndRepack(t *testing.T) {
 			c.Start(h.ID)
 		}
 		c.Settle()
+		c.Host(2).Volume() // as at a boot: until then, its last packs may still get more commits
 		c.Eventually("both snapshots", time.Minute, func() bool { return len(snapshots(c)) == 2 })
 		emptyTrash(c)
 		c.Eventually("new packs", 20*time.Minute, func() bool {

@@ -42,19 +42,22 @@ type Commit struct {
 	// returns Exist and changes nothing.
 	Expect Content
 	Log    LogMark // from level 3 on
-	// From Due on, Fallback stands in for a missing Expect. They are not encoded: see AsOf.
-	Due      time.Time
-	Fallback Content
+
+	due      time.Time // see ExpectFrom; not encoded
+	fallback Content
 }
+
+// ExpectFrom makes an unconditional commit expect a content from a time on: see AsOf.
+func (o *Commit) ExpectFrom(due time.Time, c Content) { o.due, o.fallback = due, c }
 
 // AsOf returns the commit as it must be sent at a time. A retry may differ so from the first
 // attempt: their slot runs only one of them.
 func (o *Commit) AsOf(now time.Time) *Commit {
-	if o.Expect.Known || !o.Fallback.Known || now.Before(o.Due) {
+	if o.Expect.Known || !o.fallback.Known || now.Before(o.due) {
 		return o
 	}
 	overdue := *o
-	overdue.Expect = o.Fallback
+	overdue.Expect = o.fallback
 	return &overdue
 }
 

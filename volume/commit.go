@@ -86,7 +86,7 @@ func (c *commit) next() *meta.Commit {
 	}
 	if c.batch != nil {
 		c.in.mu.Lock()
-		part.Due, part.Fallback = c.batch[0].due, c.fallback
+		part.ExpectFrom(c.batch[0].due, c.fallback)
 		c.in.mu.Unlock()
 	}
 	return part.AsOf(time.Now())

@@ -71,16 +71,44 @@ func (e expiry) prepare(ctx context.Context, next *session.Session) error {
 	case next.Meta.Incarnation() != e.s.Meta.Incarnation():
 		e.loseAll()
 	default:
-		now, err := meta.Do(ctx, next.Meta, &meta.ListOwners{Volume: e.v.o.Volume})
-		if err != nil {
+		if err := e.loseTrees(ctx, next); err != nil {
 			return err
 		}
-		before := e.v.owners.settled.Load()
-		e.lose(func(_ honeyant.Ino, o localstate.Origin) bool {
-			return o.Tree != 0 && before.ByID(o.Tree).Node == now.Self && now.ByID(o.Tree).Node != now.Self
-		})
 	}
 	return e.v.state.DropFenced(ctx, e.s, e.cause())
+}
+
+// loseTrees loses the changes in the trees that were taken from this machine.
+func (e expiry) loseTrees(ctx context.Context, next *session.Session) error {
+	v := e.v
+	now, err := meta.Do(ctx, next.Meta, &meta.ListOwners{Volume: v.o.Volume})
+	if err != nil {
+		return err
+	}
+	lost := map[honeyant.TreeID]bool{}
+	for _, tree := range v.owners.settled.Load().Owners {
+		if tree.Node == now.Self && now.ByID(tree.ID).Node != now.Self {
+			lost[tree.ID] = true
+		}
+	}
+	if len(lost) == 0 {
+		return nil
+	}
+	e.lose(func(_ honeyant.Ino, o localstate.Origin) bool { return lost[o.Tree] })
+	// A file may have entered a tree since its attributes were cached.
+	return visit(ctx, v.inodes.written(), visitsAtOnce, func(ctx context.Context, in *inode) error {
+		if lost[in.tree()] {
+			return nil
+		}
+		r, err := meta.Do(ctx, next.Meta, &meta.GetAttr{Volume: v.o.Volume, Ino: in.ino})
+		if gone(err) {
+			return nil
+		}
+		if err == nil && lost[r.Attr.Tree] {
+			v.writer.loseSession(in, Loss{Err: e.cause()})
+		}
+		return err
+	})
 }
 
 // close lets the leader forget an expired session, once its changes are stored and its calls have

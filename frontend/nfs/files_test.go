@@ -56,13 +56,13 @@ func TestLostWritesChangeTheVerifier(t *testing.T) {
 	run(t, func(r *rig, c *testClient) {
 		data := volumetest.Bytes(100_000, 1)
 		id := last[stateID](c.at("", 0, createOp("f", 1)))
-		fail := func(context.Context, honeyant.ChunkID, int) error { return honeyant.Unavailable }
+		fail := func(context.Context, honeyant.ChunkID, int) error { return honeyant.NoSpace }
 		r.colony.Chunks.BeforeWrite.Store(&fail)
 		w := last[v4.Write4resok](c.at("f", 0, writeOp(id, v4.UNSTABLE4, data)))
 		time.Sleep(time.Minute)
-		c.at("f", errDelay, writeOp(id, v4.UNSTABLE4, data)) // the volume reports the loss only to this call
+		c.at("f", status(v4.NFS4ERR_NOSPC), writeOp(id, v4.UNSTABLE4, data)) // the volume reports the loss only to this call
 		is(r, "same verifier", last[v4.Commit4resok](c.at("f", 0, commitOp)).Writeverf == w.Writeverf, false)
-		c.at("f", errDelay, writeOp(id, v4.FILE_SYNC4, data))
+		c.at("f", status(v4.NFS4ERR_NOSPC), writeOp(id, v4.FILE_SYNC4, data))
 		time.Sleep(time.Minute)
 		r.colony.Chunks.BeforeWrite.Store(nil)
 	})
