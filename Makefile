@@ -376,15 +376,15 @@ hiccups: $(PROGRAM) ## minutes | cp, mv, tar and rsync lose nothing on cheap mac
 
 # STOPS=cut,kill-all runs some. It takes PROGRAM too.
 STOPS ?= all
-tour.needs = $(torture.needs)
-tour.packages = $(torture.packages)
+tour.needs = $(torture.needs) $(hiccups.needs)
+tour.packages = $(torture.packages) $(hiccups.packages)
 tour: $(PROGRAM) ## 5 min | each fault once, with the workloads that would show it
 	HONEYANT_BIN=$(abspath $(PROGRAM)) unshare --mount $(TEST) -count=1 -v -timeout 30m -run 'TestTour$$' ./test/torture -stops=$(STOPS)
 
 # SAFEGUARDS=fence,checksum runs some.
 SAFEGUARDS ?= all
 safeguards.needs = $(torture.needs)
-safeguards.packages = $(torture.packages)
+safeguards.packages = $(tour.packages)
 safeguards: ## minutes | the tour must fail with each safeguard taken out of the program
 	unshare --mount $(TEST) -count=1 -v -timeout 1h -run WithoutSafeguards ./test/torture -safeguards=$(SAFEGUARDS)
 

@@ -88,15 +88,19 @@ func TestTour(t *testing.T) {
 	if *onlyStops == "" {
 		t.Skip("run by make tour")
 	}
-	stops := tour
+	stops := append([]stop{hiccupStop}, tour...)
 	if *onlyStops != "all" {
-		stops = choose(t, *onlyStops, tour, stop.name)
+		stops = choose(t, *onlyStops, stops, stop.name)
 	}
-	shared := newRun(t, faults, workloads)
+	shared := newRun(t, faults, append([]workload{copies}, workloads...))
 	shared.grace, shared.thrifty, shared.quiet = tourGrace, true, len(stops) > 1
 	sideBySide(t, stops, stop.name, func(t *testing.T, s stop) {
 		r := *shared
 		r.again = "make tour STOPS=" + s.name()
+		if s == hiccupStop {
+			tourHiccups(t, &r)
+			return
+		}
 		newColony(t, &r, s.machines).play(s.plan(t))
 	})
 }
