@@ -1,6 +1,7 @@
 package meta
 
 import (
+	"cmp"
 	"fmt"
 	"path"
 	"strings"
@@ -25,7 +26,7 @@ func (l *lateChange) nameAside(tx *Tx) (Reply, error) {
 		ino, owner = l.ino, o.UID
 	}
 	_, name := l.name()
-	if err := l.chooseName(tx, owner, fmt.Sprintf("%d-%s", ino, name), "this machine's version is"); err != nil {
+	if err := l.chooseName(tx, owner, fmt.Sprintf("%d-%s", ino, name), "the late version is"); err != nil {
 		return nil, err
 	}
 	dir, name := l.kept.Dir, l.kept.Name
@@ -52,7 +53,7 @@ func (l *lateChange) nameAside(tx *Tx) (Reply, error) {
 // copyWhole makes the change in a copy of the file, which has the size that the session saw.
 func (l *lateChange) copyWhole(tx *Tx) (Reply, error) {
 	was := &l.premise.Subject
-	if err := l.makeCopy(tx, "this machine's version is"); err != nil {
+	if err := l.makeCopy(tx, "the late version is"); err != nil {
 		return nil, err
 	}
 	size := was.Size
@@ -74,7 +75,7 @@ func (l *lateChange) copyWhole(tx *Tx) (Reply, error) {
 
 // copyWritten makes the change in an empty file.
 func (l *lateChange) copyWritten(tx *Tx) (Reply, error) {
-	if err := l.makeCopy(tx, "this machine's last writes, without the rest of the file, are"); err != nil {
+	if err := l.makeCopy(tx, "the late writes, without the rest of the file, are"); err != nil {
 		return nil, err
 	}
 	return Redirect(l.op, l.kept.Copy).eval(tx)
@@ -86,7 +87,7 @@ func (l *lateChange) makeCopy(tx *Tx, what string) error {
 		return honeyant.Conflict
 	}
 	l.kept.Copy = honeyant.Ino(tx.next(record.CounterInode))
-	if err := l.chooseName(tx, was.UID, fmt.Sprintf("%d-%d", was.Ino, l.kept.Copy), what); err != nil {
+	if err := l.chooseName(tx, was.UID, fmt.Sprintf("%d-%s", l.kept.Copy, cmp.Or(l.premise.Name, "file")), what); err != nil {
 		return err
 	}
 	tx.NewIno = l.kept.Copy
@@ -127,7 +128,7 @@ func (l *lateChange) leaveOut(tx *Tx) (Reply, error) {
 		what = "link"
 	}
 	if l.premise.Subject.Ino != 0 { // a copy's conflict is on record
-		l.noteLoss(tx, Loss{Kind: LossWrite, Changes: 1, Detail: "another machine changed it too; this machine's " + what + " was left out"})
+		l.noteLoss(tx, Loss{Kind: LossWrite, Changes: 1, Detail: "another machine changed it too; the late " + what + " was left out"})
 	}
 	return &Done{}, nil
 }
@@ -175,7 +176,7 @@ func (l *lateChange) noteLoss(tx *Tx, loss Loss) {
 	if dir, name := l.name(); dir != 0 {
 		loss.Path = path.Join(pathOfDir(newTx(tx.base, Env{}), dir), name)
 	} else {
-		loss.Ino = l.premise.Subject.Ino
+		loss.Ino, loss.Dir, loss.Path = l.premise.Subject.Ino, l.premise.Dir, l.premise.Name
 	}
 	tx.noteLoss(loss)
 }

@@ -17,6 +17,10 @@ type Premise struct {
 	Xattr   uint32 // xattrSum of the extended attribute that it changes
 	Broken  bool   // the session already knows of a conflict
 	Awaited bool   // no program has seen it succeed, so a conflict only refuses it
+
+	// Where the session last saw the subject, if it knows. That only helps to name a copy.
+	Dir  honeyant.Ino
+	Name string
 }
 
 // Seen is an inode as a session saw it. The zero value is none.
@@ -40,6 +44,8 @@ func (p *Premise) fields(c *wire.Codec) {
 	wire.Uint(c, &p.Xattr)
 	c.Bool(&p.Broken)
 	c.Bool(&p.Awaited)
+	wire.Uint(c, &p.Dir)
+	c.String(&p.Name, honeyant.MaxName)
 }
 
 func (s *Seen) fields(c *wire.Codec) {

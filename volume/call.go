@@ -21,6 +21,7 @@ type client struct {
 	state    *localstate.State
 	fences   *fence.Table
 	removed  recentlyRemoved
+	names    recentNames
 	lostLogs lostLogs
 
 	// fence cleans up after a dead session.

@@ -2,6 +2,7 @@ package volume
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/honeyant/honeyant"
@@ -17,7 +18,16 @@ type expiry struct {
 	s *session.Session
 }
 
+var errLostInSilence = errors.New("it was written under a lock or in an owned directory, which the machine lost while it was silent")
+
 func (e expiry) cause() error {
+	if e.s.Expired() {
+		return honeyant.E("volume.Flush", honeyant.Unavailable, "", errLostInSilence)
+	}
+	return e.death()
+}
+
+func (e expiry) death() error {
 	return honeyant.E("volume.Flush", honeyant.Unavailable, fmt.Sprintf("session %d", e.s.Meta.ID()), honeyant.Fenced)
 }
 
@@ -29,11 +39,11 @@ func (e expiry) loseAll() {
 	for _, in := range v.inodes.all() {
 		l := changed[in.ino]
 		delete(changed, in.ino)
-		l.Err = e.cause()
+		l.Err = e.death()
 		v.writer.loseSession(in, l)
 	}
 	for _, l := range changed {
-		l.Err = e.cause()
+		l.Err = e.death()
 		v.writer.loseInode(l)
 	}
 	v.state.Reset(e.s)

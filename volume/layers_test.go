@@ -16,7 +16,7 @@ import (
 // listed form the top layer.
 var layers = map[string][][]string{
 	".": {
-		{"options flags background counters removed synclog_lost"},
+		{"options flags background counters removed recent_names synclog_lost"},
 		{"call"},
 		{"inode inode_attr inode_open changes expect queue synclog_file"},
 		{"policies credit admission quota"},

@@ -28,6 +28,7 @@ func (nc *nameCalls) Lookup(ctx context.Context, parent honeyant.Ino, name strin
 		if err != nil {
 			return honeyant.Attr{}, err
 		}
+		nc.client.names.note(&r.Attr, parent, name)
 		return nc.inodes.seen(r.Attr), nil
 	})
 }
@@ -150,6 +151,7 @@ func (nc *nameCalls) Move(ctx context.Context, op *meta.Rename) (*meta.RenameRep
 		return nil, err
 	}
 	nc.inodes.seen(r.Moved)
+	nc.client.names.note(&r.Moved, op.NewParent, op.NewName)
 	nc.unstage(r.Moved.Ino)
 	if r.Other.Ino != 0 {
 		nc.inodes.seen(r.Other)

@@ -62,6 +62,7 @@ func (v *Volume) Create(ctx context.Context, n NewNode, f OpenFlags, exclusive b
 	if err != nil {
 		return honeyant.Attr{}, nil, err
 	}
+	v.client.names.note(&r.Attr, n.Parent, n.Name)
 	in := v.inodes.hold(r.Attr.Ino)
 	file := v.newFile(in, f)
 	if r.Existed {

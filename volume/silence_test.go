@@ -255,15 +255,15 @@ func TestConflictsKeepBothVersions(t *testing.T) {
 			says string
 		}{
 			"create create":   {creates, creates, files{"d/old": "original.", "d/new": "theirs", aside + "new": ours}, "version is in /.conflicts/0/"},
-			"rewrite rewrite": {rewrites, rewrites, files{"d/old": "theirs", aside + "N": ours}, "version is in"},
-			"append append":   {appends, appends, files{"d/old": "original.theirs", aside + "N": "original." + ours}, "version is in"},
-			"late append":     {appendsLate, appends, files{"d/old": "original.theirs", aside + "N": "original." + ours}, "version is in"},
-			"append rewrite":  {appends, rewrites, files{"d/old": "theirs", aside + "N": strings.Repeat("\x00", 9) + ours}, "without the rest"},
+			"rewrite rewrite": {rewrites, rewrites, files{"d/old": "theirs", aside + "old": ours}, "version is in"},
+			"append append":   {appends, appends, files{"d/old": "original.theirs", aside + "old": "original." + ours}, "version is in"},
+			"late append":     {appendsLate, appends, files{"d/old": "original.theirs", aside + "old": "original." + ours}, "version is in"},
+			"append rewrite":  {appends, rewrites, files{"d/old": "theirs", aside + "old": strings.Repeat("\x00", 9) + ours}, "without the rest"},
 			"replace replace": {replaces, replaces, files{"d/old": "theirs", aside + "old": ours}, "version is in"},
 			"replace append":  {replaces, appends, files{"d/old": "original.theirs", aside + "old": ours}, "version is in"},
 			"replace create":  {replaces, creates, files{"d/old": ours, "d/new": "theirs"}, "version is in"},
-			"rewrite remove":  {rewrites, removes, files{aside + "N": ours}, "version is in"},
-			"append replace":  {appends, replacesOpen, files{"d/old": "theirs", aside + "N": "original." + ours}, "version is in"},
+			"rewrite remove":  {rewrites, removes, files{aside + "old": ours}, "version is in"},
+			"append replace":  {appends, replacesOpen, files{"d/old": "theirs", aside + "old": "original." + ours}, "version is in"},
 			"move both":       {moves, writesBoth, files{"d/old": "theirs", "d/moved": "theirs"}, "rename was left out"},
 			"create rmdir":    {creates, removesAll, files{aside + "new": ours}, "version is in"},
 			"remove append":   {removes, appends, files{"d/old": "original.theirs"}, "removal was left out"},
@@ -286,7 +286,7 @@ func TestConflictsKeepBothVersions(t *testing.T) {
 					s.has(c.want)
 					if c.says == "" {
 						s.lostNothing()
-					} else if all := s.recorded(); len(all) != 1 || !strings.Contains(all[0].Detail, c.says) || s.a.Sync(bg) == nil {
+					} else if all := s.recorded(); len(all) != 1 || all[0].Path == "" || !strings.Contains(all[0].Detail, c.says) || s.a.Sync(bg) == nil {
 						s.Errorf("the sync must fail, and the record say %q: %v", c.says, all)
 					}
 				})
@@ -443,7 +443,7 @@ func TestOverdueWriteOverwritesNothing(t *testing.T) {
 		write(s, f, []byte("AAAA"), 0)
 		s.away(time.Minute, func() { write(s, g, []byte("BBBB"), 0) })
 		kindIs(s.T, f.Fsync(bg, false), honeyant.Unavailable)
-		s.has(map[string]string{"d/old": "BBBBinal.", ".conflicts/0/N-N": "AAAAinal."})
+		s.has(map[string]string{"d/old": "BBBBinal.", ".conflicts/0/N-old": "AAAAinal."})
 	})
 	withSilence(t, "with its mtime set", func(s *silence) {
 		ours := strings.Repeat("A", 9000)
@@ -451,7 +451,7 @@ func TestOverdueWriteOverwritesNothing(t *testing.T) {
 		_, err := s.a.SetAttr(bg, &meta.SetAttr{Ino: s.old, Valid: meta.SetMtime, Mtime: honeyant.Time{Sec: 1}})
 		s.ok(err)
 		s.away(5*time.Second, func() { s.put(bg, s.b, s.dir, "old", "BBBB", volume.OpenFlags{}) })
-		s.has(map[string]string{"d/old": "BBBBinal.", ".conflicts/0/N-N": ours})
+		s.has(map[string]string{"d/old": "BBBBinal.", ".conflicts/0/N-old": ours})
 	})
 }
 

@@ -48,6 +48,7 @@ func (fl *flusher) lateFlush(s *session.Session, batch []*record) *meta.Flush {
 	for _, r := range batch {
 		rec, premise := r.rec, *r.premise
 		premise.Awaited = r.awaited
+		premise.Dir, premise.Name = fl.o.NameOf(premise.Subject.Ino)
 		commit, _ := rec.Op.(*meta.Commit)
 		switch {
 		case r.copy != nil && r.copy.ino != 0:

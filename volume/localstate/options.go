@@ -66,6 +66,8 @@ type Options struct {
 	Log           *slog.Logger
 	// Late reports whether the leader takes changes whose leases are lost. Nil means no.
 	Late func() bool
+	// NameOf returns a file's last known name. It must not block, and is needed with Late.
+	NameOf func(honeyant.Ino) (dir honeyant.Ino, name string)
 	// AuthorOf is fence.Table.AuthorOf. It is called without the lock, and may be nil.
 	AuthorOf func(thread uint32) fence.Authors
 	// Conflict reports that a change did not take effect. If kept is not nil, the file's
