@@ -8,6 +8,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/mount/fence"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/volume/session"
 )
 
 // Open opens a regular file. Reads see everything that was closed or fsynced before, on any
@@ -169,8 +170,15 @@ func (f *File) Release(ctx context.Context, flockOwner uint64) error {
 		return honeyant.E("volume.Release", honeyant.BadHandle, f.object(), nil)
 	}
 	f.v.fences.Remove(f.guard)
+	deadline, bounded := ctx.Deadline()
 	ctx = context.WithoutCancel(ctx)
-	err := f.v.writer.flush(ctx, f.in, f.v.writer.atClose(f.in))
+	storing := ctx
+	if bounded { // an unmount in an outage must not wait anew for each of its files
+		var cancel context.CancelFunc
+		storing, cancel = session.Within(ctx, min(time.Until(deadline), f.v.o.Deadline))
+		defer cancel()
+	}
+	err := f.v.writer.flush(storing, f.in, f.v.writer.atClose(f.in))
 	if err != nil {
 		err = fault(ctx, "volume.Release", f.object(), err)
 	}

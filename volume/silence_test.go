@@ -520,3 +520,29 @@ func TestLinkThatIsLeftOutCostsNoFile(t *testing.T) {
 		s.has(map[string]string{"d/old": "original.", "d/final": "theirs", "d/tmp": "ours"})
 	})
 }
+
+// An unmount releases all files within one deadline.
+func TestReleasesShareTheirDeadline(t *testing.T) {
+	withSilence(t, "", func(s *silence) {
+		want := map[string]string{"d/old": "original."}
+		var files []*volume.File
+		for n := range 5 {
+			name := fmt.Sprint("f", n)
+			want[name] = string(pattern(9000, n))
+			files = append(files, create(s, s.a, name))
+			write(s, files[n], []byte(want[name]), 0)
+		}
+		s.away(2*time.Second, func() {
+			ctx, cancel := context.WithTimeout(bg, 30*time.Second)
+			defer cancel()
+			began := time.Now()
+			for _, f := range files {
+				kindIs(s.T, f.Release(ctx, 0), honeyant.Unavailable)
+			}
+			if took := time.Since(began); took > 31*time.Second {
+				s.Errorf("they took %v", took)
+			}
+		})
+		s.has(want)
+	})
+}
