@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/buildbarn/go-xdr/pkg/protocols/nfsv4"
 
@@ -84,9 +85,11 @@ func (f *openFile) retain() *openFile {
 	return f
 }
 
-func (f *openFile) put() {
+func (f *openFile) put() { f.putWithin(context.Background()) }
+
+func (f *openFile) putWithin(ctx context.Context) {
 	if f.refs.Add(-1) == 0 {
-		_ = f.Release(context.Background(), 0) // a loss changes the write verifier
+		_ = f.Release(ctx, 0) // a loss changes the write verifier
 	}
 }
 
@@ -151,15 +154,21 @@ func (s *Server) detach(st *state) (gone []*state) {
 	return gone
 }
 
+// releaseDeadline bounds the wait for the bytes of all files that are released together. The volume
+// stores them later too.
+const releaseDeadline = 30 * time.Second
+
 // release gives the locks and files of detached states back to the volume.
 func (s *Server) release(gone []*state) {
+	ctx, cancel := context.WithTimeout(context.Background(), releaseDeadline)
+	defer cancel()
 	for _, st := range gone {
 		if st.kind == lockState {
 			s.releaseLocks(st)
 		} else if st.published {
 			s.trimShares(st.ino, st.owner, st.client.moved.Load())
 		}
-		st.file.put()
+		st.file.putWithin(ctx)
 	}
 }
 
