@@ -149,9 +149,15 @@ func (a *audit) listed(ctx context.Context, n objects.Name) (bool, error) {
 	return a.s.inventory.listed(ctx, suspect{a.store, n.ID, n.Generation})
 }
 
-// delete removes an object after a last check that nothing needs it.
+// needed is the last check before a deletion. It reports true if it fails.
+func (a *audit) needed(ctx context.Context, n objects.Name) (bool, error) {
+	listed, err := a.listed(ctx, n)
+	return listed || err != nil || a.held(n), err
+}
+
+// delete removes an object unless something needs it.
 func (a *audit) delete(ctx context.Context, n objects.Name) error {
-	if listed, err := a.listed(ctx, n); listed || a.held(n) {
+	if needed, err := a.needed(ctx, n); needed {
 		return err
 	}
 	return a.objects.Delete(ctx, n)

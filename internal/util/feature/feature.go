@@ -71,4 +71,10 @@ const (
 	LongTrashPaths = 5 // the trash keeps longer and deeper paths
 	LateChanges    = 5 // a journal outlives its leases and its session
 	SnapshotPaths  = 5 // snapshots and schedules may name paths that are not UTF-8
+	ClientRole     = 5 // a member may be a client, which only uses files
+	TokenMakers    = 5 // a token names the machine that made it
+	BucketPacks    = 5 // small chunks share an object in a bucket
+	BucketPoints   = 5 // a bucket that holds copies gets the metadata promptly
+	KeptPoints     = 5 // a far place keeps older recovery points and their data
+	ObjectLock     = 5 // objects stay locked while they are needed
 )

@@ -1,0 +1,40 @@
+// Package retention holds for how many days a far copy keeps its past.
+package retention
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/records/setting"
+	"github.com/honeyant/honeyant/meta"
+)
+
+// The number of days.
+const (
+	Default = 7
+	Max     = 365
+)
+
+const name = "retention"
+
+type record struct {
+	Days *int `json:"days,omitempty"`
+}
+
+// Days returns the number of days. 0 keeps only the newest recovery point.
+func Days(ctx context.Context, d meta.Doer) (int, error) {
+	r, err := setting.LoadJSON[record](ctx, d, name)
+	if err != nil || r.Days == nil {
+		return Default, err
+	}
+	return *r.Days, nil
+}
+
+// Set changes the number of days. Errors: Invalid.
+func Set(ctx context.Context, d meta.Doer, days int) error {
+	if days < 0 || days > Max {
+		return honeyant.E("retention.Set", honeyant.Invalid, "", fmt.Errorf("give a number of days from 0 to %d", Max))
+	}
+	return setting.UpdateJSON(ctx, d, name, func(r *record) { r.Days = &days })
+}
