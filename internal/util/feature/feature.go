@@ -76,5 +76,6 @@ const (
 	BucketPacks    = 5 // small chunks share an object in a bucket
 	BucketPoints   = 5 // a bucket that holds copies gets the metadata promptly
 	KeptPoints     = 5 // a far place keeps older recovery points and their data
+	BucketEvidence = 5 // the colony records what it has put into buckets and let go there
 	ObjectLock     = 5 // objects stay locked while they are needed
 )
