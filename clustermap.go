@@ -79,6 +79,7 @@ type Node struct {
 	State   NodeState
 	Role    Role
 	Far     bool // a policy names its zone as far, so it keeps no metadata
+	Client  bool // it only uses files: the others refuse it everything else
 }
 
 // NAT is the address of a machine that nobody can connect to. It opens all its connections itself.

@@ -86,8 +86,10 @@ func ParseToken(s string) (Token, error) {
 
 // TokenOptions limit a token. Zero values: DefaultTokenLife and Unlimited.
 type TokenOptions struct {
-	Life time.Duration
-	Uses uint32
+	Life   time.Duration
+	Uses   uint32
+	Client bool            // it admits clients
+	Maker  honeyant.NodeID // the machine that asks for it
 }
 
 // CreateToken makes a token and stores its hash; the token itself is nowhere but in the
@@ -100,7 +102,7 @@ func CreateToken(ctx context.Context, d meta.Doer, pin [sha256.Size]byte, o Toke
 	o.Uses = cmp.Or(o.Uses, Unlimited)
 	now := time.Now()
 	kept := meta.Token{
-		Hash: t.Hash(), Name: t.Name(), Left: o.Uses,
+		Hash: t.Hash(), Name: t.Name(), Left: o.Uses, Client: o.Client, Maker: o.Maker,
 		Made: honeyant.TimeOf(now), Expires: honeyant.TimeOf(now.Add(o.Life)),
 	}
 	if _, err := meta.Do(ctx, d, &meta.AddToken{Token: kept}); err != nil {

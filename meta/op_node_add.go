@@ -53,13 +53,17 @@ func (o *AddNode) eval(tx *Tx) (Reply, error) {
 	if joined >= limit.MaxMachines {
 		return nil, limit.Machines.Refusal(op)
 	}
+	client := false
 	if joined > 0 || len(o.TokenHash) > 0 {
-		if err := tx.useToken(o.TokenHash); err != nil {
+		token, err := tx.useToken(o.TokenHash)
+		if err != nil {
 			return nil, err
 		}
+		client = token.Client
 	}
 	rec := nodeRecord{PublicKey: o.PublicKey, Node: honeyant.Node{
 		ID: honeyant.NodeID(tx.next(record.CounterNode)), Name: o.Name, Address: o.Address, Zone: o.Zone, State: honeyant.NodeUp,
+		Client: client,
 	}}
 	tx.store(record.NodeKey(rec.Node.ID), rec.fields)
 	tx.setCount(record.CounterNodes, tx.count(record.CounterNodes)+1)

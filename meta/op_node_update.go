@@ -1,6 +1,7 @@
 package meta
 
 import (
+	"errors"
 	"fmt"
 
 	"github.com/honeyant/honeyant"
@@ -50,6 +51,9 @@ func (o *UpdateNode) eval(tx *Tx) (Reply, error) {
 	if o.Set&SetNodeRole != 0 {
 		if o.Node.Role > honeyant.RoleVoter {
 			return nil, honeyant.E(op, honeyant.Invalid, o.Node.ID.String(), fmt.Errorf("role %d", o.Node.Role))
+		}
+		if rec.Node.Client && o.Node.Role != honeyant.RoleNone {
+			return nil, honeyant.E(op, honeyant.NotPermitted, o.Node.ID.String(), errors.New("a client keeps no metadata"))
 		}
 		rec.Node.Role = o.Node.Role
 	}

@@ -31,8 +31,12 @@ func (o *AddStore) Fields(c *wire.Codec) {
 
 func (o *AddStore) eval(tx *Tx) (Reply, error) {
 	const op = "meta.AddStore"
-	if n, ok := tx.node(o.Node); !ok || n.Node.State == honeyant.NodeRemoved {
+	n, ok := tx.node(o.Node)
+	if !ok || n.Node.State == honeyant.NodeRemoved {
 		return nil, honeyant.E(op, honeyant.NotPermitted, o.Node.String(), errors.New("not a member"))
+	}
+	if n.Node.Client {
+		return nil, honeyant.E(op, honeyant.NotPermitted, o.Node.String(), errors.New("a client has no stores"))
 	}
 	if o.Key == "" || o.Capacity < 0 {
 		return nil, honeyant.E(op, honeyant.Invalid, o.Key, fmt.Errorf("capacity %d", o.Capacity))

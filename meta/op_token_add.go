@@ -4,6 +4,7 @@ import (
 	"errors"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
@@ -21,12 +22,16 @@ func (*AddToken) newReply() *Done { return new(Done) }
 // Fields implements Op.
 func (o *AddToken) Fields(c *wire.Codec) {
 	o.Token.Fields(c)
+	o.Token.laterFields(c)
 }
 
 func (o *AddToken) eval(tx *Tx) (Reply, error) {
 	t := o.Token
 	if len(t.Hash) != 32 || t.Left == 0 {
 		return nil, honeyant.E("meta.AddToken", honeyant.Invalid, t.Name, errors.New("want a SHA-256 and a number of uses"))
+	}
+	if t.Client && tx.Level < feature.ClientRole {
+		return nil, honeyant.E("meta.AddToken", honeyant.Unsupported, "", errNoClients)
 	}
 	var expired [][]byte
 	tx.eachToken(func(old *Token) {
@@ -44,30 +49,32 @@ func (o *AddToken) eval(tx *Tx) (Reply, error) {
 	return &Done{}, nil
 }
 
+var errNoClients = errors.New("a client needs format level 5; upgrade all machines, and run honeyant upgrade --finish")
+
 // expired reports whether the token has expired. A zero Expires means never.
 func (t *Token) expired(now honeyant.Time) bool {
 	return t.Expires != (honeyant.Time{}) && !now.Before(t.Expires)
 }
 
-// useToken consumes one use of a token.
-func (t *Tx) useToken(hash []byte) error {
+// useToken consumes one use of a token, and returns the token.
+func (t *Tx) useToken(hash []byte) (Token, error) {
 	const op = "meta.useToken"
 	var k Token
 	if len(hash) != 32 || !t.load(record.NameKey(record.TabToken, string(hash)), k.record) {
-		return honeyant.E(op, honeyant.NotPermitted, "", errors.New("unknown, used up or revoked token"))
+		return Token{}, honeyant.E(op, honeyant.NotPermitted, "", errors.New("unknown, used up or revoked token"))
 	}
 	if k.expired(t.Now) {
-		return honeyant.E(op, honeyant.NotPermitted, k.Name, errors.New("the token has expired"))
+		return Token{}, honeyant.E(op, honeyant.NotPermitted, k.Name, errors.New("the token has expired"))
 	}
 	if k.Left == UnlimitedUses {
-		return nil
+		return k, nil
 	}
 	if k.Left--; k.Left == 0 {
 		t.del(record.NameKey(record.TabToken, string(hash)))
 	} else {
 		t.store(record.NameKey(record.TabToken, string(hash)), k.record)
 	}
-	return nil
+	return k, nil
 }
 
 // UnlimitedUses is the value of Token.Left for a token without a limit.
@@ -80,6 +87,8 @@ type Token struct {
 	Expires honeyant.Time
 	Left    uint32 // how many machines may still join with it, or UnlimitedUses
 	Made    honeyant.Time
+	Client  bool            // it admits clients; of level 5
+	Maker   honeyant.NodeID // the machine that asked for it, or 0 if unknown; of level 5
 
 	rest string // see wire.Codec.Keep
 }
@@ -93,7 +102,18 @@ func (t *Token) Fields(c *wire.Codec) {
 	wire.Time(c, &t.Made)
 }
 
+// laterFields stand apart, since a list of tokens has them behind its end.
+func (t *Token) laterFields(c *wire.Codec) {
+	if c.Since(feature.ClientRole) {
+		c.Bool(&t.Client)
+	}
+	if c.Since(feature.TokenMakers) {
+		wire.Uint(c, &t.Maker)
+	}
+}
+
 func (t *Token) record(c *wire.Codec) {
 	t.Fields(c)
+	t.laterFields(c)
 	c.Keep(&t.rest)
 }

@@ -1,6 +1,7 @@
 package meta
 
 import (
+	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
 
@@ -33,4 +34,7 @@ type TokensReply struct{ Tokens []Token }
 // Fields implements Reply.
 func (r *TokensReply) Fields(c *wire.Codec) {
 	wire.Slice(c, &r.Tokens, 1<<16, func(c *wire.Codec, t *Token) { t.Fields(c) })
+	if c.Since(feature.ClientRole) {
+		wire.Extend(c, r.Tokens, func(c *wire.Codec, t *Token) { t.laterFields(c) })
+	}
 }

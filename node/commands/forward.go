@@ -42,8 +42,22 @@ type relay struct {
 	defects   *defect.List
 }
 
+type callingNodeKey struct{}
+
+func withCaller(ctx context.Context, caller honeyant.NodeID) context.Context {
+	return context.WithValue(ctx, callingNodeKey{}, caller)
+}
+
+// callerOf returns the machine on which a leader's command was given, as its certificate says.
+// It is 0 outside such a command.
+func callerOf(ctx context.Context) honeyant.NodeID {
+	caller, _ := ctx.Value(callingNodeKey{}).(honeyant.NodeID)
+	return caller
+}
+
 // run runs a command on this node, which leads.
-func (r *relay) run(ctx context.Context, name string, params json.RawMessage) (any, error) {
+func (r *relay) run(ctx context.Context, caller honeyant.NodeID, name string, params json.RawMessage) (any, error) {
+	ctx = withCaller(ctx, caller)
 	return job.Run(defect.With(ctx, r.defects), name, func(ctx context.Context) (any, error) { return r.methods[name](ctx, params) })
 }
 
@@ -51,7 +65,7 @@ func (r *relay) run(ctx context.Context, name string, params json.RawMessage) (a
 func (r *relay) toLeader(name string) admin.Method {
 	return func(ctx context.Context, params json.RawMessage) (any, error) {
 		if r.leads() {
-			result, err := r.run(ctx, name, params)
+			result, err := r.run(ctx, r.self, name, params)
 			if !errors.Is(err, honeyant.NotLeader) {
 				return result, err
 			}
@@ -73,7 +87,7 @@ func (r *relay) toLeader(name string) admin.Method {
 }
 
 // serve answers MethodAdmin.
-func (r *relay) serve(ctx context.Context, _ honeyant.NodeID, _ rpc.Method, req []byte) ([]byte, error) {
+func (r *relay) serve(ctx context.Context, peer honeyant.NodeID, _ rpc.Method, req []byte) ([]byte, error) {
 	var f forwarded
 	if err := wire.Receive(req, f.fields); err != nil {
 		return nil, err
@@ -84,7 +98,7 @@ func (r *relay) serve(ctx context.Context, _ honeyant.NodeID, _ rpc.Method, req 
 	if !r.leads() {
 		return nil, errNewLeader(f.name)
 	}
-	result, err := r.run(ctx, f.name, f.params)
+	result, err := r.run(ctx, peer, f.name, f.params)
 	if err != nil {
 		return nil, err
 	}

@@ -43,9 +43,10 @@ func (jc *jobCommands) start(name, key string, run func(context.Context) (any, e
 
 // starter returns the method that runs m as a job. Calls with equal parameters share one.
 func (jc *jobCommands) starter(name string, m admin.Method) admin.Method {
-	return func(_ context.Context, params json.RawMessage) (any, error) {
+	return func(ctx context.Context, params json.RawMessage) (any, error) {
+		caller := callerOf(ctx)
 		own := string(params) // the caller's buffer may be used again
-		return jc.start(name, own, func(ctx context.Context) (any, error) { return m(ctx, json.RawMessage(own)) })
+		return jc.start(name, own, func(ctx context.Context) (any, error) { return m(withCaller(ctx, caller), json.RawMessage(own)) })
 	}
 }
 

@@ -22,7 +22,7 @@ type tokenCommands struct {
 
 func (tc *tokenCommands) createToken(ctx context.Context, req admin.TokenRequest) (admin.Join, error) {
 	life := time.Duration(req.TTLSeconds * float64(time.Second))
-	token, _, err := cluster.CreateToken(ctx, tc.direct, tc.pin, cluster.TokenOptions{Life: life, Uses: req.Uses})
+	token, _, err := cluster.CreateToken(ctx, tc.direct, tc.pin, cluster.TokenOptions{Life: life, Uses: req.Uses, Maker: callerOf(ctx)})
 	if err != nil {
 		return admin.Join{}, err
 	}

@@ -377,8 +377,18 @@ func Node(c *Codec, n *honeyant.Node) {
 	c.String(&n.Address, 300)
 	c.String(&n.Zone, 255)
 	Uint(c, &n.State)
-	farFlagged(c, &n.Role, &n.Far)
+	role := n.Role
+	if n.Client {
+		role |= clientFlag
+	}
+	farFlagged(c, &role, &n.Far)
+	if c.Decoding() {
+		n.Role, n.Client = role&^clientFlag, role&clientFlag != 0
+	}
 }
+
+// clientFlag marks a client in its role. Only level 5 has such.
+const clientFlag = 1 << 5
 
 // farFlag marks a far node in its role, and a far store in its state. Only level 3 has such.
 const farFlag = 1 << 6
