@@ -10,7 +10,8 @@ import (
 
 // RemoveNode removes a node for good. Its sessions end, and its stores are removed with all their
 // replicas, so healing starts. Unless Force is set, it returns Conflict while the node has the last
-// good replica of a chunk. With Force, that goes into the record of losses.
+// good replica of a chunk. With Force, that goes into the record of losses. The tokens that
+// it made end too.
 type RemoveNode struct {
 	ID    honeyant.NodeID
 	Force bool
@@ -60,10 +61,24 @@ func (o *RemoveNode) eval(tx *Tx) (Reply, error) {
 	for _, id := range over {
 		tx.endSession(id)
 	}
+	revokeTokensOf(tx, o.ID)
 	rec.Node.State, rec.Node.Role = honeyant.NodeRemoved, honeyant.RoleNone
 	tx.store(record.NodeKey(o.ID), rec.fields)
 	tx.setCount(record.CounterNodes, max(1, tx.count(record.CounterNodes))-1)
 	tx.next(record.CounterMap)
 	tx.far().interrupt("")
 	return &Done{}, nil
+}
+
+// revokeTokensOf needs no level: below level 5 no token names its maker.
+func revokeTokensOf(tx *Tx, maker honeyant.NodeID) {
+	var hashes [][]byte
+	tx.eachToken(func(t *Token) {
+		if t.Maker == maker {
+			hashes = append(hashes, t.Hash)
+		}
+	})
+	for _, hash := range hashes {
+		tx.del(record.NameKey(record.TabToken, string(hash)))
+	}
 }

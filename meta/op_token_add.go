@@ -33,6 +33,9 @@ func (o *AddToken) eval(tx *Tx) (Reply, error) {
 	if t.Client && tx.Level < feature.ClientRole {
 		return nil, honeyant.E("meta.AddToken", honeyant.Unsupported, "", errNoClients)
 	}
+	if maker, ok := tx.node(t.Maker); ok && maker.Node.State == honeyant.NodeRemoved {
+		return nil, honeyant.E("meta.AddToken", honeyant.NotPermitted, t.Maker.String(), errors.New("not a member"))
+	}
 	var expired [][]byte
 	tx.eachToken(func(old *Token) {
 		if old.expired(tx.Now) && len(expired) < 100 {

@@ -25,6 +25,8 @@ type Options struct {
 	Control rpc.Caller
 	// Local returns this node's own Leader, which is called directly if ok is true. May be nil.
 	Local func() (l *meta.Leader, ok bool)
+	// Watch sees the operations that go to Local. May be nil.
+	Watch Watch
 	// Leader returns the node that this one believes to lead. May be nil.
 	Leader func() (node honeyant.NodeID, ok bool)
 	// Candidates lists the nodes that may lead, usually the voters. They are tried in turn when the
@@ -382,7 +384,7 @@ func (c *client) doWatched(ctx context.Context, call *meta.Call, failed func()) 
 		method: methodDo,
 		direct: func(ctx context.Context, l *meta.Leader) (err error) {
 			update()
-			reply, grant, err = l.DoLeased(ctx, *call)
+			reply, grant, err = c.o.Watch.run(ctx, l, c.o.Node, *call)
 			return err
 		},
 		prepare: func() (err error) {

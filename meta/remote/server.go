@@ -19,6 +19,8 @@ type ServerOptions struct {
 	Leader func() (l *meta.Leader, ok bool)
 	// Hint returns the node that this one believes to lead. May be nil.
 	Hint func() (node honeyant.NodeID, ok bool)
+	// Watch sees each operation. May be nil.
+	Watch Watch
 	// Deadline ("meta-serve") bounds the time to serve a call. Default 30 s.
 	Deadline time.Duration
 	// Level returns the colony's format level as this node knows it. May be nil.
@@ -142,6 +144,8 @@ func (s *server) do(ctx context.Context, l *meta.Leader, peer honeyant.NodeID, g
 		if peer != 0 {
 			op.Node = peer
 		}
+	case *meta.AddToken:
+		op.Token.Maker = peer
 	case *meta.GetSetting:
 		if strings.HasPrefix(op.Name, meta.SettingSecret) {
 			return nil, honeyant.E("remote.Serve", honeyant.NotPermitted, op.Name, fmt.Errorf("secret settings never leave the leader"))
@@ -158,7 +162,7 @@ func (s *server) do(ctx context.Context, l *meta.Leader, peer honeyant.NodeID, g
 		return nil, honeyant.E("remote.Serve", honeyant.NotPermitted, op.Code().String(), fmt.Errorf("the leader does it by itself"))
 	}
 	r.call.Op = op
-	reply, g, err := l.DoLeased(ctx, r.call)
+	reply, g, err := s.o.Watch.run(ctx, l, peer, r.call)
 	*grant = g
 	if err != nil {
 		return nil, err

@@ -73,6 +73,8 @@ const (
 	SnapshotPaths  = 5 // snapshots and schedules may name paths that are not UTF-8
 	ClientRole     = 5 // a member may be a client, which only uses files
 	TokenMakers    = 5 // a token names the machine that made it
+	Safeguards     = 5 // a setting queues the alerts about removed safeguards
+	SealedSetups   = 5 // only the leader opens the stored sites and users of a machine
 	BucketPacks    = 5 // small chunks share an object in a bucket
 	BucketPoints   = 5 // a bucket that holds copies gets the metadata promptly
 	KeptPoints     = 5 // a far place keeps older recovery points and their data
