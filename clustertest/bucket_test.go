@@ -261,7 +261,15 @@ func TestBucketKeepsWhatItsBackupNeeds(t *testing.T) {
 				t.Errorf("deleted before a backup: %q", b.objects())
 			}
 			b.must(b.Leader().Command("backup.make", node.BackupRequest{}, nil))
-			b.await("garbage is deleted", func() bool { return len(b.objects()) == 2 })
+			if !restart {
+				b.await("garbage is deleted", func() bool { return len(b.objects()) == 2 })
+			}
+		}
+		clustertest.Sleep(70 * time.Second)
+		var r admin.FsckReport
+		b.must(b.Leader().Command("fsck", nil, &r))
+		if !r.OK || r.Quarantined == 0 || len(b.objects()) != 2+int(r.Quarantined) {
+			t.Errorf("forgotten garbage is not in quarantine: %q, %+v", b.objects(), r)
 		}
 		b.readAll(b.Join())
 	})

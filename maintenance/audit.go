@@ -27,6 +27,7 @@ type audit struct {
 	nextSession honeyant.SessionID
 
 	bad     badItems
+	strays  strays
 	missing uint64
 	again   bool // a far copy in progress or a lost object kept another one from being adopted
 }
@@ -43,9 +44,11 @@ func (s *Service) newAudit(ctx context.Context, m *honeyant.Map, store honeyant.
 	return a, err
 }
 
-// run reports missing objects, and adopts or discards unknown ones.
+// run reports missing objects, and adopts or quarantines unknown ones.
 func (a *audit) run(ctx context.Context, p *worker.Pace) error {
+	a.beginStrays()
 	err := a.compare(ctx, func(n objects.Name, c *meta.ChunkInfo) error {
+		a.strays.unlisted++
 		bad, err := a.bad.try(ctx, "the audit", n.ID, func() error { return a.judgeUnknown(ctx, p, n, c) })
 		if bad { // its chunk may need it by now
 			a.s.collect.with(a.store, func(g *garbage) { delete(g.since, n) })
@@ -64,13 +67,13 @@ func (a *audit) run(ctx context.Context, p *worker.Pace) error {
 			return err
 		}
 		if !list.Names(o.ID) && list.Garbage(o.ID, a.confirmed) && !a.held(o.Name) && !a.s.o.Unsure() {
-			a.s.collect.discard(a.store, o.Name)
+			a.stray(o.Name, nil)
 		}
 	}
-	return nil
+	return a.endStrays(ctx)
 }
 
-// judgeUnknown adopts or discards an object that the metadata does not list.
+// judgeUnknown adopts or quarantines an object that the metadata does not list.
 func (a *audit) judgeUnknown(ctx context.Context, p *worker.Pace, n objects.Name, c *meta.ChunkInfo) error {
 	if adopted, err := a.adopt(ctx, n, c); adopted || err != nil {
 		return errors.Join(err, p.Wait(ctx))
@@ -82,7 +85,7 @@ func (a *audit) judgeUnknown(ctx context.Context, p *worker.Pace, n objects.Name
 	}
 	listed, err := a.listed(ctx, n) // the page of chunks may be old
 	if !listed {
-		a.s.collect.discard(a.store, n)
+		a.stray(n, c)
 	}
 	return err
 }
@@ -94,6 +97,9 @@ func (a *audit) compare(ctx context.Context, unknown func(objects.Name, *meta.Ch
 	o, listErr, more := next()
 	err := a.s.chunks(ctx, meta.ListChunks{}, func(c meta.ChunkInfo) error {
 		r, listed := replicaIn(&c, a.store)
+		if listed {
+			a.strays.listed++
+		}
 		want, found, other := objects.Name{ID: c.ID, Generation: r.Generation}, false, false
 		for ; more && listErr == nil && bytes.Compare(o.ID[:], c.ID[:]) <= 0; o, listErr, more = next() {
 			var err error
@@ -160,7 +166,11 @@ func (a *audit) delete(ctx context.Context, n objects.Name) error {
 	if needed, err := a.needed(ctx, n); needed {
 		return err
 	}
-	return a.objects.Delete(ctx, n)
+	err := a.objects.Delete(ctx, n)
+	if err == nil && !n.ID.IsBackup() {
+		a.s.collect.released.add(ctx, a.s, a.m, a.store, -1)
+	}
+	return err
 }
 
 // countMissing returns the part of an audit that fsck needs.

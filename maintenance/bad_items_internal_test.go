@@ -103,6 +103,10 @@ func TestAnAuditGetsPastABadChunkAndKeepsIt(t *testing.T) {
 		s.collect.discard(1, put(badChunk))
 		other := put(honeyant.NewChunkID(1, 1, 2))
 		a := &audit{s: s, m: &honeyant.Map{Incarnation: 1}, store: 1, objects: store, nextSession: 2}
+		if err := a.run(catching(t), nil); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(s.o.Quarantine)
 		err := a.run(catching(t), nil)
 		discarded := s.collect.buckets[1].since
 		if _, found := discarded[other]; err != nil || !found || len(discarded) != 1 {

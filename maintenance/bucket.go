@@ -43,6 +43,8 @@ type collector struct {
 	s       *Service
 	mu      sync.Mutex // guards buckets and their fields
 	buckets map[honeyant.StoreID]*garbage
+
+	released releasedObjects
 }
 
 // garbage lists the unreferenced objects of one bucket.
@@ -51,6 +53,8 @@ type garbage struct {
 	overflow bool
 	audited  time.Time
 	owned    time.Time // since when the bucket is known to be this colony's; zero: it is not
+
+	quarantine quarantine
 }
 
 // with calls use with a bucket's garbage, under the lock.
@@ -84,6 +88,7 @@ func (c *collector) auditSoon() {
 // remove deletes a replica that the metadata has listed.
 func (s *Service) remove(ctx context.Context, m *honeyant.Map, id honeyant.ChunkID, r honeyant.Replica) error {
 	if m.IsBucket(r.Store) {
+		s.collect.released.add(ctx, s, m, r.Store, 1)
 		s.collect.discard(r.Store, objects.Name{ID: id, Generation: r.Generation})
 		return nil
 	}
@@ -114,7 +119,7 @@ func (c *collector) visit(ctx context.Context, p *worker.Pace, a *audit) error {
 		if g.overflow && len(g.since) < maxGarbage/2 {
 			g.audited, g.overflow = time.Time{}, false
 		}
-		due = time.Since(g.audited) > auditEvery
+		due = time.Since(g.audited) > auditEvery || c.quarantineDue(g)
 	})
 	if due {
 		_ = c.prove(ctx, a) // a colony that only reads is audited too

@@ -18,7 +18,8 @@
 //	J4  A replica that metadata do not list goes only if its session is dead or its counter
 //	    lies below the session's low-water mark, and after Quarantine of leader uptime; if
 //	    they exceed 1 % of a store and 64, nothing goes and a person is asked. Spare copies
-//	    of chunks whose listed copies were all found do not count for that. [10]
+//	    of chunks whose listed copies were all found do not count for that, nor in a bucket
+//	    as many objects as the metadata has let go there. [10]
 //	J5  A node that is merely down keeps its replicas; only out, removed, failing or
 //	    draining ones are replaced.
 //	J6  A chunk that is partly unused is rewritten by storing what is used as a new chunk, on as many

@@ -156,6 +156,7 @@ func (s *Service) Inventory(ctx context.Context) (InventoryState, error) {
 	}
 	state.Quarantined = s.State().Inventory.Quarantined
 	for _, store := range m.Buckets() {
+		s.collect.addStrays(store, &state)
 		missing, err := s.countMissing(ctx, m, store)
 		if state.Missing += missing; err != nil {
 			state.Skipped = append(state.Skipped, fmt.Sprintf("%s: %s", store, honeyant.Plain(err)))
