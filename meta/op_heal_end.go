@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
@@ -21,6 +22,8 @@ type HealEnd struct {
 	Intent     uint64
 	Generation honeyant.Generation
 	Sum        honeyant.ChunkSum // read back at the target; must equal the committed one
+	// Replaces, with the intent Found, is a sound copy in the store that gives way to this one.
+	Replaces honeyant.Generation
 }
 
 // Found stands for the intent of a copy that was made after the state which a restore brought back.
@@ -41,6 +44,9 @@ func (o *HealEnd) Fields(c *wire.Codec) {
 	wire.Uint(c, &o.Intent)
 	wire.Uint(c, &o.Generation)
 	wire.Sum(c, &o.Sum)
+	if c.Since(feature.BucketPacks) {
+		wire.Uint(c, &o.Replaces)
+	}
 }
 
 func (o *HealEnd) eval(tx *Tx) (Reply, error) {
@@ -52,7 +58,9 @@ func (o *HealEnd) eval(tx *Tx) (Reply, error) {
 	var i intentRecord
 	intended := tx.load(ik, i.fields)
 	if o.Intent == Found && o.Generation != 0 {
-		r.Replicas = slices.DeleteFunc(r.Replicas, func(i ReplicaInfo) bool { return i.Store == o.Store && i.Replica != made && !sound(i) })
+		r.Replicas = slices.DeleteFunc(r.Replicas, func(i ReplicaInfo) bool {
+			return i.Store == o.Store && i.Replica != made && (!sound(i) || i.Generation == o.Replaces)
+		})
 		if intended || r.Find(func(i ReplicaInfo) bool { return i.Store == o.Store }) >= 0 {
 			return nil, honeyant.E(op, honeyant.Conflict, o.Chunk.String(), errors.New("the store has a copy, or is getting one"))
 		}

@@ -20,16 +20,17 @@ import (
 const (
 	Chunks  = "chunks/"
 	Backups = "backups/"
+	Packs   = "packs/"
 )
 
-// Name identifies an object. Each upload has its own generation, so no object is overwritten and a
-// late delete cannot hit a newer copy.
+// Name identifies an object, or a member of a pack. Each upload has its own generation, so no
+// object is overwritten and a late delete cannot hit a newer copy.
 type Name struct {
 	ID         honeyant.ChunkID
 	Generation honeyant.Generation
 }
 
-// A generation is a random number followed by the chunk's length. It fits a JSON number.
+// Outside packs, a generation is a random number followed by the chunk's length.
 const (
 	randomBits = 30
 	lengthBits = 23
@@ -39,10 +40,19 @@ func newName(id honeyant.ChunkID, length int) Name {
 	return Name{id, rand.N[honeyant.Generation](1<<randomBits)<<lengthBits | honeyant.Generation(length)}
 }
 
-// Length returns the chunk's length.
-func (n Name) Length() int { return int(n.Generation & (1<<lengthBits - 1)) }
+// Length returns the chunk's length, or 0 if it is packed: only the pack's index tells it then.
+func (n Name) Length() int {
+	if n.Packed() {
+		return 0
+	}
+	return int(n.Generation & (1<<lengthBits - 1))
+}
 
-func (n Name) key() string {
+// Key returns the key of the object that holds n. All members of a pack have the same.
+func (n Name) Key() string {
+	if n.Packed() {
+		return fmt.Sprintf("%s%08x-%016x", Packs, n.ID.Incarnation(), uint64(n.Generation))
+	}
 	prefix := Chunks
 	if n.ID.IsBackup() {
 		prefix = Backups
@@ -52,10 +62,15 @@ func (n Name) key() string {
 
 func parseKey(key string) (n Name, ok bool) {
 	id, generation, _ := strings.Cut(path.Base(key), "-")
-	n.ID, _ = honeyant.ParseChunkID(id)
+	if strings.HasPrefix(key, Packs) {
+		incarnation, _ := strconv.ParseUint(id, 16, 32)
+		n.ID = honeyant.NewChunkID(uint32(incarnation), 0, 0)
+	} else {
+		n.ID, _ = honeyant.ParseChunkID(id)
+	}
 	number, _ := strconv.ParseUint(generation, 16, 64)
 	n.Generation = honeyant.Generation(number)
-	return n, n.key() == key
+	return n, n.Key() == key
 }
 
 // The bytes that encoding adds to each frame.
@@ -73,12 +88,22 @@ func (s *Store) overhead(n Name) int {
 	return sealedOverhead
 }
 
-// size returns the length of an object.
-func (s *Store) size(n Name) int {
-	return n.Length() + chunk.Frames(uint32(n.Length()))*s.overhead(n)
+// size returns the length of an object that is no pack.
+func (s *Store) size(n Name) int { return s.encodedSize(n, n.Length()) }
+
+func (s *Store) encodedSize(n Name, length int) int {
+	return length + chunk.Frames(uint32(length))*s.overhead(n)
 }
 
-// codec encodes the frames of one object.
+// whole reports whether the size of an object agrees with its name.
+func (s *Store) whole(n Name, size int64) bool {
+	if n.Packed() {
+		return size > int64(indexSize(1)) && size <= int64(largestPack) && padded(n, int(size)) == int(size)
+	}
+	return size == int64(s.size(n))
+}
+
+// codec encodes the frames of one chunk.
 type codec struct {
 	id   honeyant.ChunkID
 	aead cipher.AEAD // nil: not encrypted
@@ -88,7 +113,15 @@ func (s *Store) codec(n Name) (c codec, err error) {
 	if c.id = n.ID; s.overhead(n) == plainOverhead {
 		return c, nil
 	}
-	key, err := hkdf.Expand(sha256.New, s.o.Key, n.key(), 32)
+	if n.Packed() {
+		return s.sealer(n.Key() + "/" + n.ID.String())
+	}
+	return s.sealer(n.Key())
+}
+
+// sealer returns a codec that encrypts with a key of its own for each info.
+func (s *Store) sealer(info string) (c codec, err error) {
+	key, err := hkdf.Expand(sha256.New, s.o.Key, info, 32)
 	if err != nil {
 		return c, err
 	}

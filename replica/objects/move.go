@@ -53,10 +53,10 @@ func (s *Store) FinishMove(ctx context.Context, pause func(context.Context) erro
 	if err != nil || s.o.Former == nil || s.o.ReadOnly != nil {
 		return err
 	}
-	for _, prefix := range []string{Backups, Chunks} {
-		for n, err := range s.leftBehind(ctx, prefix) {
+	for _, prefix := range []string{Backups, Chunks, Packs} {
+		for o, err := range s.leftBehind(ctx, prefix) {
 			if err == nil {
-				err = errors.Join(s.fetch(ctx, n), pause(ctx))
+				err = errors.Join(s.fetch(ctx, o), pause(ctx))
 			}
 			if err != nil {
 				return err
@@ -67,20 +67,20 @@ func (s *Store) FinishMove(ctx context.Context, pause func(context.Context) erro
 }
 
 // leftBehind yields the objects that are whole only at the former location.
-func (s *Store) leftBehind(ctx context.Context, prefix string) iter.Seq2[Name, error] {
-	return func(yield func(Name, error) bool) {
+func (s *Store) leftBehind(ctx context.Context, prefix string) iter.Seq2[Listed, error] {
+	return func(yield func(Listed, error) bool) {
 		next, stop := iter.Pull2(s.List(ctx, prefix))
 		defer stop()
 		here, hereErr, more := next()
 		for there, err := range s.o.Former.List(ctx, prefix) {
-			for more && hereErr == nil && here.key() < there.key() {
+			for more && hereErr == nil && here.Key() < there.Key() {
 				here, hereErr, more = next()
 			}
 			if err = errors.Join(err, hereErr); err != nil {
-				yield(Name{}, err)
+				yield(Listed{}, err)
 				return
 			}
-			if there.Whole && here != there && !yield(there.Name, nil) {
+			if there.Whole && here != there && !yield(there, nil) {
 				return
 			}
 		}
@@ -88,7 +88,11 @@ func (s *Store) leftBehind(ctx context.Context, prefix string) iter.Seq2[Name, e
 }
 
 // fetch copies an object from the former location and reads it back. It skips a damaged one.
-func (s *Store) fetch(ctx context.Context, n Name) error {
+func (s *Store) fetch(ctx context.Context, o Listed) error {
+	n := o.Name
+	if n.Packed() {
+		return s.fetchPack(ctx, o)
+	}
 	if n.Length() == 0 || n.Length() > honeyant.ChunkSize {
 		return nil // no upload has made it
 	}

@@ -45,8 +45,9 @@ const settingsValid = time.Second
 
 // Store holds the chunks in one bucket. It is safe for concurrent use.
 type Store struct {
-	client *bucket.Client
-	o      Options
+	client  *bucket.Client
+	o       Options
+	indexes *indexCache
 }
 
 // New returns a store.
@@ -54,7 +55,7 @@ func New(client *bucket.Client, o Options) *Store {
 	if o.Memory == nil {
 		o.Memory = semaphore.NewWeighted(honeyant.ChunkSize)
 	}
-	return &Store{client, o}
+	return &Store{client, o, &indexCache{of: map[Name]*index{}}}
 }
 
 type (
@@ -118,16 +119,22 @@ func (s *Store) Put(ctx context.Context, id honeyant.ChunkID, sum honeyant.Chunk
 	if sum.Length == 0 || sum.Length > honeyant.ChunkSize {
 		return 0, honeyant.E("objects.Put", honeyant.Invalid, id.String(), fmt.Errorf("%d bytes", sum.Length))
 	}
-	for n := newName(id, int(sum.Length)); ; {
+	n := newName(id, int(sum.Length))
+	return n.Generation, s.wherever(ctx, func(to *Store) error { return to.put(ctx, n, sum, fill, readBack) })
+}
+
+// wherever calls put with the current store, and again if the bucket has moved meanwhile.
+func (s *Store) wherever(ctx context.Context, put func(to *Store) error) error {
+	for {
 		to, err := s.writable(ctx)
 		if err == nil {
-			err = to.put(ctx, n, sum, fill, readBack)
+			err = put(to)
 		}
 		if err == nil {
 			s, err = to.current(ctx, 0)
 		}
 		if err != nil || s.o.ReadOnly == nil && s.client.Location() == to.client.Location() {
-			return n.Generation, err
+			return err
 		}
 	}
 }
@@ -137,16 +144,21 @@ func (s *Store) put(ctx context.Context, n Name, sum honeyant.ChunkSum, fill fun
 	if err != nil {
 		return err
 	}
-	var same bool
-	if readBack && !s.o.NoReadBack {
-		var stored honeyant.ChunkSum
-		stored, err = s.verify(ctx, n)
-		same = stored == sum
-	} else {
-		var stored bucket.Object
-		stored, err = s.client.Head(ctx, n.key())
-		same, err = stored.Size == sent.Size && stored.ETag == sent.ETag, s.failure(err)
+	if !readBack || s.o.NoReadBack {
+		return s.confirmed(s.described(ctx, sent))
 	}
+	stored, err := s.verify(ctx, n)
+	return s.confirmed(stored == sum, err)
+}
+
+// described reports whether the bucket describes an object as it was sent.
+func (s *Store) described(ctx context.Context, sent bucket.Object) (same bool, err error) {
+	stored, err := s.client.Head(ctx, sent.Key)
+	return stored.Size == sent.Size && stored.ETag == sent.ETag, s.failure(err)
+}
+
+// confirmed turns the outcome of the check after an upload into that of the upload.
+func (s *Store) confirmed(same bool, err error) error {
 	if Damaged(err) || err == nil && !same {
 		err = s.unavailable(bucket.ErrNotStored)
 	}
@@ -155,10 +167,6 @@ func (s *Store) put(ctx context.Context, n Name, sum honeyant.ChunkSum, fill fun
 
 // upload encodes and stores the bytes of fill, which must match sum if there is one.
 func (s *Store) upload(ctx context.Context, n Name, sum *honeyant.ChunkSum, fill func([]byte) error) (sent bucket.Object, err error) {
-	c, err := s.codec(n)
-	if err != nil {
-		return sent, err
-	}
 	if err := s.o.Memory.Acquire(ctx, int64(n.Length())); err != nil {
 		return sent, honeyant.E("objects.Put", honeyant.Unavailable, n.ID.String(), err)
 	}
@@ -171,35 +179,56 @@ func (s *Store) upload(ctx context.Context, n Name, sum *honeyant.ChunkSum, fill
 	} else {
 		object = make([]byte, s.size(n))
 	}
-	// Encode in place. The data sits at the end of the buffer, so the encoded frames never
-	// overwrite unread bytes.
-	data := object[len(object)-n.Length():]
-	if err := fill(data); err != nil {
+	if err := s.encode(object, n, n.Length(), sum, fill); err != nil {
 		return sent, err
 	}
-	if sum != nil && chunk.SumOf(n.ID, data) != *sum {
-		return sent, honeyant.E("objects.Put", honeyant.Corrupt, n.ID.String(), errors.New("the source has other bytes"))
-	}
-	scratch := framePool.Get().(*frameBuffer)
-	defer framePool.Put(scratch)
-	object = object[:0]
-	for frame := range chunk.Frames(uint32(n.Length())) {
-		length := copy(scratch[:honeyant.FrameSize], data[frame*honeyant.FrameSize:])
-		object = c.encode(object, frame, scratch[:length])
-	}
-	if sent, err = s.client.Put(ctx, n.key(), object); err != nil {
+	return s.send(ctx, n, object)
+}
+
+func (s *Store) send(ctx context.Context, n Name, object []byte) (sent bucket.Object, err error) {
+	if sent, err = s.client.Put(ctx, n.Key(), object); err != nil {
 		return sent, s.unavailable(err)
 	}
 	return sent, nil
 }
 
-// ReadAt fills p with verified bytes of a chunk, in one request.
-func (s *Store) ReadAt(ctx context.Context, n Name, p []byte, offset int) error {
-	if offset+len(p) > n.Length() {
-		return honeyant.E("objects.ReadAt", honeyant.Invalid, n.key(), fmt.Errorf("%d bytes at %d", len(p), offset))
+// encode fills room, which has the chunk's encoded size, with its frames.
+func (s *Store) encode(room []byte, n Name, length int, sum *honeyant.ChunkSum, fill func([]byte) error) error {
+	c, err := s.codec(n)
+	if err != nil {
+		return err
 	}
+	// Encode in place. The data sits at the end of the buffer, so the encoded frames never
+	// overwrite unread bytes.
+	data := room[len(room)-length:]
+	if err := fill(data); err != nil {
+		return err
+	}
+	if sum != nil && chunk.SumOf(n.ID, data) != *sum {
+		return honeyant.E("objects.Put", honeyant.Corrupt, n.ID.String(), errors.New("the source has other bytes"))
+	}
+	scratch := framePool.Get().(*frameBuffer)
+	defer framePool.Put(scratch)
+	room = room[:0]
+	for frame := range chunk.Frames(uint32(length)) {
+		got := copy(scratch[:honeyant.FrameSize], data[frame*honeyant.FrameSize:])
+		room = c.encode(room, frame, scratch[:got])
+	}
+	return nil
+}
+
+// ReadAt fills p with verified bytes of a chunk, in one request. The first read in a pack also
+// fetches its index.
+func (s *Store) ReadAt(ctx context.Context, n Name, p []byte, offset int) error {
 	return s.anywhere(ctx, func(s *Store) error {
-		return s.frames(ctx, n, offset/honeyant.FrameSize, chunk.Frames(uint32(offset+len(p))), func(frame int, data []byte) {
+		e, _, err := s.locate(ctx, n)
+		if err != nil {
+			return err
+		}
+		if offset+len(p) > int(e.length) {
+			return honeyant.E("objects.ReadAt", honeyant.Invalid, n.Key(), fmt.Errorf("%d bytes at %d", len(p), offset))
+		}
+		return s.frames(ctx, n, e, offset/honeyant.FrameSize, chunk.Frames(uint32(offset+len(p))), func(frame int, data []byte) {
 			at := frame*honeyant.FrameSize - offset
 			copy(p[max(at, 0):], data[max(-at, 0):])
 		})
@@ -216,22 +245,31 @@ func (s *Store) Verify(ctx context.Context, n Name) (sum honeyant.ChunkSum, err 
 }
 
 func (s *Store) verify(ctx context.Context, n Name) (honeyant.ChunkSum, error) {
-	crcs := make([]uint32, chunk.Frames(uint32(n.Length())))
-	err := s.frames(ctx, n, 0, len(crcs), func(frame int, data []byte) { crcs[frame] = chunk.FrameCRC(n.ID, uint32(frame), data) })
-	return chunk.SumOfCRCs(uint32(n.Length()), crcs), err
+	if n.Packed() { // a restore has no cached index
+		if _, err := s.readIndex(ctx, n.Object()); err != nil {
+			return honeyant.ChunkSum{}, err
+		}
+	}
+	e, _, err := s.locate(ctx, n)
+	if err != nil {
+		return honeyant.ChunkSum{}, err
+	}
+	crcs := make([]uint32, chunk.Frames(e.length))
+	err = s.frames(ctx, n, e, 0, len(crcs), func(frame int, data []byte) { crcs[frame] = chunk.FrameCRC(n.ID, uint32(frame), data) })
+	return chunk.SumOfCRCs(e.length, crcs), err
 }
 
 // frames downloads the frames in [next, end) and passes each to use. It buffers one at a time.
-func (s *Store) frames(ctx context.Context, n Name, next, end int, use func(frame int, data []byte)) error {
+func (s *Store) frames(ctx context.Context, n Name, e entry, next, end int, use func(frame int, data []byte)) error {
 	c, err := s.codec(n)
 	if err != nil {
 		return err
 	}
 	scratch := framePool.Get().(*frameBuffer)
 	defer framePool.Put(scratch)
-	stride, size := honeyant.FrameSize+s.overhead(n), s.size(n)
+	stride, size := honeyant.FrameSize+s.overhead(n), s.encodedSize(n, int(e.length))
 	corrupt := func() error {
-		return honeyant.E("objects.Read", honeyant.Corrupt, n.key(), fmt.Errorf("frame %d is damaged or cut off", next))
+		return honeyant.E("objects.Read", honeyant.Corrupt, n.Key(), fmt.Errorf("frame %d is damaged or cut off", next))
 	}
 	suspect := -1
 	consume := func(body io.Reader, length int) (done int, err error) {
@@ -255,33 +293,40 @@ func (s *Store) frames(ctx context.Context, n Name, next, end int, use func(fram
 		}
 		return done, nil
 	}
-	_, err = s.client.Stream(ctx, n.key(), "", int64(next*stride), min(end*stride, size)-next*stride, consume)
+	_, err = s.client.Stream(ctx, n.Key(), "", int64(e.offset)+int64(next*stride), min(end*stride, size)-next*stride, consume)
 	if err == nil && next < end {
 		return corrupt()
 	}
 	return s.failure(err)
 }
 
-// Check confirms that an object exists and has the right size, without downloading it.
+// Check confirms that a chunk's object exists and has the right size, without downloading it.
 func (s *Store) Check(ctx context.Context, n Name) error {
 	return s.anywhere(ctx, func(s *Store) error { return s.check(ctx, n) })
 }
 
 func (s *Store) check(ctx context.Context, n Name) error {
-	o, err := s.client.Head(ctx, n.key())
+	_, size, err := s.locate(ctx, n)
+	if err != nil {
+		return err
+	}
+	o, err := s.client.Head(ctx, n.Key())
 	if errors.Is(err, honeyant.NotExist) { // only GET tells a missing object from a missing bucket
-		if _, err = s.client.ReadAt(ctx, n.key(), "", make([]byte, 1), 0); err == nil {
-			o, err = s.client.Head(ctx, n.key())
+		if _, err = s.client.ReadAt(ctx, n.Key(), "", make([]byte, 1), 0); err == nil {
+			o, err = s.client.Head(ctx, n.Key())
 		}
 	}
-	if err == nil && o.Size != int64(s.size(n)) {
-		return honeyant.E("objects.Check", honeyant.Corrupt, n.key(), fmt.Errorf("%d bytes instead of %d", o.Size, s.size(n)))
+	if err == nil && o.Size != int64(size) {
+		return honeyant.E("objects.Check", honeyant.Corrupt, n.Key(), fmt.Errorf("%d bytes instead of %d", o.Size, size))
 	}
 	return s.failure(err)
 }
 
-// Delete removes an object. A missing one is not an error.
+// Delete removes an object. A missing one is not an error. It refuses a member of a pack.
 func (s *Store) Delete(ctx context.Context, n Name) error {
+	if n != n.Object() {
+		return honeyant.E("objects.Delete", honeyant.Invalid, n.ID.String(), errors.New("it shares its object with other chunks"))
+	}
 	s, err := s.writable(ctx)
 	if err != nil {
 		return err
@@ -291,17 +336,18 @@ func (s *Store) Delete(ctx context.Context, n Name) error {
 			return s.refusal(err)
 		}
 	}
-	return s.failure(s.client.Delete(ctx, n.key()))
+	return s.failure(s.client.Delete(ctx, n.Key()))
 }
 
 // Listed is an object in a listing.
 type Listed struct {
 	Name
 	Whole bool // it has the right size
+	Size  int64
 }
 
-// List yields the objects under Chunks or Backups in order of their IDs, and skips foreign keys.
-// An error ends the sequence.
+// List yields the objects under Chunks, Backups or Packs in order of their IDs, and skips foreign
+// keys. It does not yield the members of packs. An error ends the sequence.
 func (s *Store) List(ctx context.Context, prefix string) iter.Seq2[Listed, error] {
 	return func(yield func(Listed, error) bool) {
 		for q := (bucket.Query{Prefix: prefix}); ; {
@@ -311,7 +357,7 @@ func (s *Store) List(ctx context.Context, prefix string) iter.Seq2[Listed, error
 				return
 			}
 			for _, o := range page.Objects {
-				if n, ok := parseKey(o.Key); ok && !yield(Listed{n, o.Size == int64(s.size(n))}, nil) {
+				if n, ok := parseKey(o.Key); ok && !yield(Listed{n, s.whole(n, o.Size), o.Size}, nil) {
 					return
 				}
 			}
@@ -324,8 +370,16 @@ func (s *Store) List(ctx context.Context, prefix string) iter.Seq2[Listed, error
 
 // Incarnation returns the highest incarnation among the chunks, or known if that is higher.
 func (s *Store) Incarnation(ctx context.Context, known uint32) (uint32, error) {
+	known, err := s.incarnationUnder(ctx, Chunks, known)
+	if err != nil {
+		return known, err
+	}
+	return s.incarnationUnder(ctx, Packs, known)
+}
+
+func (s *Store) incarnationUnder(ctx context.Context, prefix string, known uint32) (uint32, error) {
 	for {
-		page, err := s.client.List(ctx, bucket.Query{Prefix: Chunks, After: fmt.Sprintf("%s%08x", Chunks, known+1)})
+		page, err := s.client.List(ctx, bucket.Query{Prefix: prefix, After: fmt.Sprintf("%s%08x", prefix, known+1)})
 		was := known
 		for _, o := range page.Objects {
 			if n, ok := parseKey(o.Key); ok {
