@@ -38,6 +38,10 @@ type Options struct {
 	Meter     *Meter            // nil: one of its own
 	// Hides, if set, is told after each deletion whether the bucket has kept the old version.
 	Hides *atomic.Bool
+	// Refusal, if set, is told after each deletion why the bucket has refused it, or nil.
+	Refusal *atomic.Pointer[error]
+
+	Retention Retention // of uploads; zero: the bucket's default
 }
 
 // Client accesses one location. It is safe for concurrent use.
@@ -46,7 +50,9 @@ type Client struct {
 	meter    *Meter
 	http     *http.Client
 	keys     Credentials
-	hides    *atomic.Bool
+	options  Options
+	gaps     Gaps
+	covered  covered
 
 	unversioned atomic.Bool // the bucket is known to have no versions
 	dualStack   atomic.Bool // see resolver
@@ -71,6 +77,9 @@ func New(l Location, c Credentials, o Options) *Client {
 	if o.Transport == nil {
 		o.Transport = newTransport()
 	}
+	o.Meter = cmp.Or(o.Meter, new(Meter))
+	o.Hides = cmp.Or(o.Hides, new(atomic.Bool))
+	o.Refusal = cmp.Or(o.Refusal, new(atomic.Pointer[error]))
 	web := &http.Client{Transport: o.Transport, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
 	options := s3.Options{
 		Region: cmp.Or(l.Region, regionOf(l.Host())), BaseEndpoint: optional(l.Endpoint), UsePathStyle: l.Endpoint != "",
@@ -84,7 +93,7 @@ func New(l Location, c Credentials, o Options) *Client {
 		options.Credentials = credentials.NewStaticCredentialsProvider(c.AccessKey, c.SecretKey, c.SessionToken)
 	}
 	api := s3.New(options)
-	return &Client{location: l, meter: cmp.Or(o.Meter, new(Meter)), http: web, keys: c, hides: cmp.Or(o.Hides, new(atomic.Bool)),
+	return &Client{location: l, meter: o.Meter, http: web, keys: c, options: o,
 		put: api.PutObject, get: api.GetObject, head: api.HeadObject, list: api.ListObjectsV2, delete: api.DeleteObject}
 }
 
@@ -121,17 +130,25 @@ func unquote(etag *string) string {
 // weak reports whether an ETag says that the bytes may not be the stored ones.
 func weak(etag *string) bool { return strings.HasPrefix(aws.ToString(etag), "W/") }
 
+func contentMD5(data []byte) *string {
+	sum := md5.Sum(data)
+	return aws.String(base64.StdEncoding.EncodeToString(sum[:]))
+}
+
 // Put stores an object, with a checksum for the server to verify.
 func (c *Client) Put(ctx context.Context, key string, data []byte) (Object, error) {
-	sum := md5.Sum(data)
+	sum := contentMD5(data)
 	o := Object{Key: key, Size: int64(len(data))}
 	err := c.retry(ctx, request{"bucket.Put", key, len(data), Usage{Writes: 1, Uploaded: o.Size}}, func(ctx context.Context) error {
 		content := &body{data: bytes.NewReader(data)}
 		defer content.detach()
+		in := &s3.PutObjectInput{Bucket: &c.location.Bucket, Key: c.key(key), Body: content, ContentMD5: sum}
+		if r := c.options.Retention; r.Mode != "" {
+			in.ObjectLockMode = types.ObjectLockMode(r.Mode)
+			in.ObjectLockRetainUntilDate = new(time.Now().Add(r.Period()).Truncate(time.Second))
+		}
 		// The signature covers Content-MD5, so a second hash of the body would add nothing.
-		out, err := c.put(ctx, &s3.PutObjectInput{Bucket: &c.location.Bucket, Key: c.key(key), Body: content,
-			ContentMD5: aws.String(base64.StdEncoding.EncodeToString(sum[:]))},
-			s3.WithAPIOptions(v4.SwapComputePayloadSHA256ForUnsignedPayloadMiddleware))
+		out, err := c.put(ctx, in, s3.WithAPIOptions(v4.SwapComputePayloadSHA256ForUnsignedPayloadMiddleware))
 		if err == nil {
 			o.ETag = unquote(out.ETag)
 		}
@@ -156,9 +173,13 @@ func (c *Client) Stream(ctx context.Context, key, etag string, offset int64, len
 	if length == 0 {
 		return 0, nil
 	}
+	version, err := c.version(ctx, key)
+	if err != nil {
+		return 0, err
+	}
 	err = c.retry(ctx, request{"bucket.ReadAt", key, length, Usage{Reads: 1}}, func(ctx context.Context) error {
 		from, to := offset+int64(n), offset+int64(length)
-		in := &s3.GetObjectInput{Bucket: &c.location.Bucket, Key: c.key(key), Range: aws.String(fmt.Sprintf("bytes=%d-%d", from, to-1))}
+		in := &s3.GetObjectInput{Bucket: &c.location.Bucket, Key: c.key(key), VersionId: version, Range: aws.String(fmt.Sprintf("bytes=%d-%d", from, to-1))}
 		if etag != "" {
 			in.IfMatch = aws.String(`"` + etag + `"`)
 		}
@@ -237,11 +258,19 @@ func (c *Client) Head(ctx context.Context, key string) (Object, error) {
 	}
 }
 
-// stat sends HEAD. Its refusals have no text, so a GET asks for the reason, unless an S3 server has
-// signed a 404 with its request ID.
-func (c *Client) stat(ctx context.Context, key string) (out *s3.HeadObjectOutput, err error) {
+func (c *Client) stat(ctx context.Context, key string) (*s3.HeadObjectOutput, error) {
+	version, err := c.version(ctx, key)
+	if err != nil {
+		return nil, err
+	}
+	return c.statVersion(ctx, key, version)
+}
+
+// statVersion sends HEAD. Its refusals have no text, so a GET asks for the reason, unless an S3
+// server has signed a 404 with its request ID.
+func (c *Client) statVersion(ctx context.Context, key string, version *string) (out *s3.HeadObjectOutput, err error) {
 	err = c.retry(ctx, request{"bucket.Head", key, 0, Usage{Reads: 1}}, func(ctx context.Context) (err error) {
-		out, err = c.head(ctx, &s3.HeadObjectInput{Bucket: &c.location.Bucket, Key: c.key(key)})
+		out, err = c.head(ctx, &s3.HeadObjectInput{Bucket: &c.location.Bucket, Key: c.key(key), VersionId: version})
 		refusal, ok := errors.AsType[*smithyhttp.ResponseError](err)
 		if !ok || refusal.HTTPStatusCode() != http.StatusNotFound && refusal.HTTPStatusCode() != http.StatusForbidden {
 			return err
@@ -250,7 +279,7 @@ func (c *Client) stat(ctx context.Context, key string) (out *s3.HeadObjectOutput
 			return honeyant.E("", honeyant.NotExist, "", errMissing)
 		}
 		c.meter.Add(Usage{Reads: 1})
-		got, reason := c.get(ctx, &s3.GetObjectInput{Bucket: &c.location.Bucket, Key: c.key(key), Range: aws.String("bytes=0-0")})
+		got, reason := c.get(ctx, &s3.GetObjectInput{Bucket: &c.location.Bucket, Key: c.key(key), VersionId: version, Range: aws.String("bytes=0-0")})
 		if reason == nil {
 			got.Body.Close()
 		} else if kind, _ := c.classify(reason, false); kind != honeyant.OutOfRange {
@@ -282,6 +311,9 @@ type Page struct {
 
 // List returns one page of keys.
 func (c *Client) List(ctx context.Context, q Query) (page Page, err error) {
+	if len(c.Gaps()) > 0 {
+		return c.listAroundGaps(ctx, q)
+	}
 	in := s3.ListObjectsV2Input{Bucket: &c.location.Bucket, Prefix: c.key(q.Prefix), Delimiter: optional(q.Delimiter),
 		ContinuationToken: optional(q.Token), MaxKeys: aws.Int32(int32(min(cmp.Or(q.Limit, MaxPage), MaxPage))),
 		EncodingType: types.EncodingTypeUrl} // XML cannot carry every key

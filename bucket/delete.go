@@ -3,6 +3,7 @@ package bucket
 import (
 	"context"
 	"errors"
+	"fmt"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
@@ -12,8 +13,26 @@ import (
 
 // Delete removes an object. A missing object is not an error. In a bucket with versions, such as
 // all of Backblaze's, it removes the object's version. If that is refused, it only hides it.
+// A client that locks its uploads always hides. If the object has to stay, the error is ErrKept.
 func (c *Client) Delete(ctx context.Context, key string) error {
-	if !c.unversioned.Load() {
+	err := c.removeOrHide(ctx, key)
+	if errors.Is(err, honeyant.Permission) {
+		c.options.Refusal.Store(new(Reason(err)))
+		return honeyant.E("bucket.Delete", honeyant.Permission, c.location.String()+"/"+key, fmt.Errorf("%w: %w", ErrKept, Reason(err)))
+	}
+	if err == nil {
+		c.options.Refusal.Store(nil)
+	}
+	return err
+}
+
+// DeleteVersion removes a version or a delete marker for good. A missing one is not an error.
+func (c *Client) DeleteVersion(ctx context.Context, v Version) error {
+	return c.remove(ctx, v.Key, &v.ID)
+}
+
+func (c *Client) removeOrHide(ctx context.Context, key string) error {
+	if c.options.Retention.Mode == "" && !c.unversioned.Load() {
 		out, err := c.stat(ctx, key)
 		switch {
 		case errors.Is(err, honeyant.NotExist):
@@ -37,7 +56,7 @@ func (c *Client) remove(ctx context.Context, key string, version *string) error 
 		out, err := c.delete(ctx, &s3.DeleteObjectInput{Bucket: &c.location.Bucket, Key: c.key(key), VersionId: version})
 		if err == nil {
 			hidden := version == nil && aws.ToBool(out.DeleteMarker)
-			if c.hides.Store(hidden); hidden {
+			if c.options.Hides.Store(hidden); hidden {
 				c.unversioned.Store(false)
 			}
 		}

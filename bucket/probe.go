@@ -20,10 +20,16 @@ func Reason(err error) error {
 	return err
 }
 
-// Probe writes, reads, lists and deletes an object, to check that all four work.
+// Probe writes, reads, lists and deletes an object, to check that all four work. A bucket
+// may keep the object: that only costs space.
 func (c *Client) Probe(ctx context.Context, key string) error {
 	want := rand.Text()
-	if _, err := c.Put(ctx, key, []byte(want)); err != nil {
+	_, err := c.Put(ctx, key, []byte(want))
+	if errors.Is(err, ErrLocked) { // an earlier probe is still there
+		key += "-" + want
+		_, err = c.Put(ctx, key, []byte(want))
+	}
+	if err != nil {
 		return err
 	}
 	got := make([]byte, len(want)-1)
@@ -37,5 +43,8 @@ func (c *Client) Probe(ctx context.Context, key string) error {
 	if string(got) != want[1:] || !slices.ContainsFunc(page.Objects, func(o Object) bool { return o.Key == key }) {
 		return honeyant.E("bucket.Probe", honeyant.Unavailable, c.location.String(), ErrNotStored)
 	}
-	return c.Delete(ctx, key)
+	if err := c.Delete(ctx, key); !errors.Is(err, ErrKept) {
+		return err
+	}
+	return nil
 }

@@ -102,6 +102,8 @@ func (c *Client) classify(err error, upload bool) (honeyant.Kind, error) {
 		return honeyant.Permission, errors.New("the session token has expired; get a new one")
 	case code == "InvalidObjectState":
 		return honeyant.Permission, ErrArchived
+	case status < 500 && objectLocked.MatchString(code+" "+message):
+		return honeyant.Permission, fmt.Errorf("%w (%s)", ErrLocked, answer)
 	case regionName.MatchString(region) && (status < 400 || code == "AuthorizationHeaderMalformed"):
 		return honeyant.Invalid, fmt.Errorf("the bucket is in another region; use --region %s", region)
 	case code == "NoSuchKey", code == "NoSuchVersion":
@@ -125,6 +127,14 @@ func (c *Client) classify(err error, upload bool) (honeyant.Kind, error) {
 	return honeyant.Invalid, fmt.Errorf("the server answers %s; check --endpoint and --region", answer)
 }
 
+// statusOf returns the HTTP status in an error of the SDK, or 0.
+func statusOf(err error) int {
+	if response, ok := errors.AsType[*smithyhttp.ResponseError](err); ok {
+		return response.HTTPStatusCode()
+	}
+	return 0
+}
+
 // quote returns a server's answer as one short line, without any key that it repeats.
 func (c *Client) quote(status int, code, message string) string {
 	if message != "" && message != code && message != http.StatusText(status) {
@@ -145,9 +155,14 @@ const shortestSecret = 6
 // limitReached matches what MinIO, Ceph, Garage and Backblaze say. S3 has no code for it.
 var limitReached = regexp.MustCompile(`(?i)quota ?(exceeded|is reached)|cap[ _]exceeded`)
 
+// objectLocked matches what Cloudflare, MinIO, Amazon and Google say.
+var objectLocked = regexp.MustCompile(`ObjectLocked|WORM protected|protected by object lock|RetentionPolicyNotMet`)
+
 // Causes of errors.
 var (
 	ErrFull     = errors.New("the bucket is full")
+	ErrLocked   = errors.New("the bucket's lock forbids deleting and overwriting")
+	ErrKept     = errors.New("the bucket keeps the object")
 	ErrArchived = errors.New("the object is archived; restore it at the provider")
 
 	errChanged = errors.New("the object has changed")

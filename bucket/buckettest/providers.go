@@ -16,6 +16,7 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
+	"time"
 )
 
 // Provider is how a server differs from plain S3. The zero value is not at all.
@@ -29,6 +30,9 @@ type Provider struct {
 	Archived         bool   // objects cannot be downloaded
 	Full             Answer // to each upload, if it is set
 	Capped           Answer // to each download, if it is set
+
+	BucketLock  time.Duration // younger objects cannot be deleted or overwritten, as at Cloudflare
+	NoRetention bool          // the key may not set locks
 }
 
 // Answer is a refusal.
@@ -79,6 +83,10 @@ func (s *Server) play(w http.ResponseWriter, r *http.Request) {
 	switch version := r.URL.Query().Get("versionId"); {
 	case p.RewritesEncoding && strings.Contains(r.Header.Get("Authorization"), "accept-encoding"):
 		refuse(w, http.StatusForbidden, "SignatureDoesNotMatch")
+	case p.BucketLock > 0 && exists && !reads && time.Since(o.modified) < p.BucketLock:
+		refuse(w, http.StatusConflict, "ObjectLockedByBucketPolicy")
+	case p.NoRetention && (r.URL.Query().Has("retention") || r.Header.Get("X-Amz-Object-Lock-Mode") != ""):
+		refuse(w, http.StatusForbidden, "AccessDenied")
 	case p.Full.Status != 0 && r.Method == http.MethodPut:
 		p.Full.write(w)
 	case p.Capped.Status != 0 && reads:
@@ -89,7 +97,7 @@ func (s *Server) play(w http.ResponseWriter, r *http.Request) {
 		s.serveEncoded(w, r, o)
 	case deletes && version != "" && p.KeepsVersions:
 		refuse(w, http.StatusForbidden, "AccessDenied")
-	case deletes && version != "" && version != strings.Trim(o.etag, `"`):
+	case deletes && p.Versions && version != "" && version != strings.Trim(o.etag, `"`):
 		refuse(w, http.StatusNotFound, "NoSuchVersion")
 	case deletes && version == "" && p.Versions:
 		s.hidden.Add(1)

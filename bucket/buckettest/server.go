@@ -34,11 +34,23 @@ const (
 // Credentials are what the server accepts. It checks the access key, not the signature.
 var Credentials = bucket.Credentials{AccessKey: "test-access-key", SecretKey: "test-secret-key"}
 
+// Reader is a key that may only read and list.
+var Reader = bucket.Credentials{AccessKey: "test-reader-key", SecretKey: "test-reader-secret"}
+
+func signedBy(r *http.Request, c bucket.Credentials) bool {
+	return strings.Contains(r.Header.Get("Authorization"), "Credential="+c.AccessKey+"/")
+}
+
 // Server holds one bucket. Its keys include any prefix.
 type Server struct {
 	*Faults
 	mu      sync.Mutex
 	objects map[string]object
+
+	versions    map[string][]*version // newest first; nil without Object Lock
+	retention   bucket.Retention
+	lastVersion int
+	renewals    int
 
 	provider atomic.Pointer[Provider]
 	hidden   atomic.Int64
@@ -125,10 +137,13 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request) {
 	name, key := split(r)
 	o, exists := s.object(key)
 	switch {
-	case !strings.Contains(r.Header.Get("Authorization"), "Credential="+Credentials.AccessKey+"/"):
+	case signedBy(r, Reader) && r.Method != http.MethodGet && r.Method != http.MethodHead:
+		refuse(w, http.StatusForbidden, "AccessDenied")
+	case !signedBy(r, Credentials) && !signedBy(r, Reader):
 		refuse(w, http.StatusForbidden, "InvalidAccessKeyId")
 	case name != Name:
 		refuse(w, http.StatusNotFound, "NoSuchBucket")
+	case s.serveVersions(w, r):
 	case key == "":
 		s.list(w, r.URL.Query())
 	case r.Method == http.MethodPut:
