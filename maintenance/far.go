@@ -21,12 +21,11 @@ import (
 )
 
 const (
-	farTick    = 2 * time.Second // between two looks at what is to be done
-	farSlice   = time.Minute     // of copying to one place, before the others get their turn
-	farRetry   = 2 * time.Second // after a failure, twice as long each time, up to FarEvery
-	farShare   = 5               // writing the metadata takes at most one part of so many
-	farRest    = 5 * time.Minute // at most for that share, once long points are the exception
-	farIntents = 3 * time.Second // for the healer to give up what failed copies have left
+	farTick  = 2 * time.Second // between two looks at what is to be done
+	farSlice = time.Minute     // of copying to one place, before the others get their turn
+	farRetry = 2 * time.Second // after a failure, twice as long each time, up to FarEvery
+	farShare = 5               // writing the metadata takes at most one part of so many
+	farRest  = 5 * time.Minute // at most for that share, once long points are the exception
 )
 
 // farCopier keeps the far places up to date (J10). A round copies the live chunks that a place
@@ -109,10 +108,8 @@ func (f *farCopier) advance(ctx context.Context, p *worker.Pace, place honeyant.
 		}
 		r.pass, r.after, r.lastPass = time.Now(), honeyant.ChunkID{}, 0
 	}
-	for end := time.Now().Add(farIntents); f.s.heal.intents.Load() && time.Now().Before(end); {
-		if err := wait.For(ctx, farIntents/10); err != nil {
-			return err
-		}
+	if err := f.s.heal.intents.sweep(ctx); err != nil {
+		return err
 	}
 	if err := f.catchUp(ctx, p, m, place, r); errors.Is(err, errSliceOver) {
 		return nil

@@ -94,8 +94,6 @@ func (fc *farCopies) wait(pass error) error { return cmp.Or(fc.group.Wait(), pas
 // send makes sure that the place has a copy of a chunk, and returns it (J1).
 func (fc *farCopies) send(ctx context.Context, id honeyant.ChunkID, evenDead bool) (none honeyant.Replica, _ error) {
 	h := fc.s.heal
-	h.moving.RLock()
-	defer h.moving.RUnlock()
 	r, err := meta.Do(ctx, fc.s.o.Meta, &meta.GetChunk{Volume: fc.s.o.Volume, Chunk: id})
 	if err != nil {
 		return none, err

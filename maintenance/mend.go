@@ -213,12 +213,15 @@ func (h *healer) copyBy(ctx context.Context, c *meta.ChunkInfo, v *verdict, targ
 	return nil
 }
 
-// addReplica is one heal: intent, copy, end. A crash in between leaves an intent, which the
-// next leader gives up, or a copy that nobody lists, which the inventory finds.
+// addReplica is one heal: intent, copy, end. A failure in between leaves an intent, which the
+// next sweep gives up, or a copy that nobody lists, which the inventory finds.
 func (h *healer) addReplica(ctx context.Context, c *meta.ChunkInfo, target honeyant.StoreID, store func(context.Context) (honeyant.Generation, honeyant.ChunkSum, error)) error {
 	ctx, cancel := h.s.step(ctx)
 	defer cancel()
 	m := h.s.o.Map()
+	done := h.intents.use(c.ID, target)
+	ended := false
+	defer func() { done(ended) }()
 	intent, err := meta.Do(ctx, h.s.o.Meta, &meta.HealBegin{Volume: h.s.o.Volume, Chunk: c.ID, Store: target})
 	if err != nil {
 		return err
@@ -237,14 +240,10 @@ func (h *healer) addReplica(ctx context.Context, c *meta.ChunkInfo, target honey
 	endCtx, cancelEnd := context.WithTimeout(context.WithoutCancel(ctx), giveUpTimeout)
 	defer cancelEnd()
 	_, err = meta.Do(endCtx, h.s.o.Meta, end)
-	switch {
-	case err == nil:
-	case copyErr == nil && (errors.Is(err, honeyant.Stale) || errors.Is(err, honeyant.Corrupt)):
+	ended = err == nil
+	if copyErr == nil && (errors.Is(err, honeyant.Stale) || errors.Is(err, honeyant.Corrupt)) {
 		// Refused for certain: this copy is nobody's, and never will be anybody's.
-		h.intents.Store(true)
 		err = errors.Join(err, h.s.remove(endCtx, m, c.ID, honeyant.Replica{Store: target, Generation: gen}))
-	default:
-		h.intents.Store(true)
 	}
 	return errors.Join(copyErr, err)
 }

@@ -219,7 +219,7 @@ func (s *shift) review() {
 		h.noteJudged(shape, began)
 		h.recheck = s.recall == nil
 	}
-	if !same || h.rescan.Load() || age >= pacedSlice && s.p.Rests() || age > intentsAfter && h.intents.Load() {
+	if !same || h.rescan.Load() || age >= pacedSlice && s.p.Rests() || age > intentsAfter && h.intents.left.Load() {
 		s.end()
 	}
 	if s.pace = h.s.paceOf("balance"); s.pace > 0 && time.Since(h.moves.began) >= pacedSlice {
