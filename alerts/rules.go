@@ -276,12 +276,16 @@ func (v *view) voters() {
 // backup is about the copies of the metadata in the stores.
 func (v *view) backup() {
 	if v.Backup.Alarm != "" {
-		do := "If you deleted that much yourself: honeyant backup now --accept-smaller"
+		f := Finding{Key: "backup/shrunk", Level: Warning, Repeat: day, Over: "The warning about the smaller backup has ended.",
+			Title: "More than half of the files are gone.", Cause: v.Backup.Alarm,
+			Do: "If that was a mistake, see honeyant help trash. If not, end this warning: honeyant backup now --accept-smaller"}
 		if strings.Contains(v.Backup.Alarm, "no room") {
-			do = "Delete files or add a store, and then run: honeyant backup now"
+			f.Effect = Weaker
+			f.Title = "The metadata was not backed up."
+			f.Over = "The metadata is backed up again."
+			f.Do = "Delete files or add a store, and then run: honeyant backup now"
 		}
-		v.add(Finding{Key: "backup/shrunk", Level: Warning, Effect: Weaker, Repeat: day, Over: "The metadata is backed up again.",
-			Title: "The metadata was not backed up.", Cause: v.Backup.Alarm, Do: do})
+		v.add(f)
 	}
 	if v.Backup.Late != "" {
 		f := Finding{Key: "backup/late", Level: Warning, Effect: Weaker, Repeat: day, Over: "The metadata is backed up again.",

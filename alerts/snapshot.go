@@ -125,7 +125,7 @@ type Voters struct {
 
 // Backup reports how the backups of the metadata stand.
 type Backup struct {
-	Alarm string    // why the newest state was not backed up; a sentence
+	Alarm string    // that most files are gone, or that no backup fits; in sentences
 	Made  time.Time // the newest; zero: none
 	Late  string    // why none was made for too long
 }

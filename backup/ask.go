@@ -31,9 +31,8 @@ type asking struct {
 
 	ended   time.Time // the last attempt
 	took    time.Duration
-	failed  int  // attempts in a row
-	cramped int  // the last so many of them had no room
-	refused bool // by B3: only a person or the next hourly backup ends that
+	failed  int // attempts in a row
+	cramped int // the last so many of them had no room
 	gaveWay bool
 }
 
@@ -42,7 +41,7 @@ func (a *asking) due() bool {
 	if a.urgent && a.failed < crampedTries {
 		rest /= hurry
 	}
-	return a.after != 0 && !a.refused && time.Since(a.ended) >= rest
+	return a.after != 0 && time.Since(a.ended) >= rest
 }
 
 // Ask wants a backup with a number above after, sooner than the next hourly one. It reports whether
@@ -78,7 +77,7 @@ func (w *writer) answer(life context.Context, made *Kept, err error) {
 	m.mu.Lock()
 	a := &m.ask
 	was := *a
-	*a = asking{after: a.after, urgent: a.urgent, refused: made == nil && err == nil}
+	*a = asking{after: a.after, urgent: a.urgent}
 	if w.asked {
 		a.ended, a.took = time.Now(), time.Since(w.began)
 	}

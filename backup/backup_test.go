@@ -516,31 +516,45 @@ func TestBackupEveryHour(t *testing.T) {
 	})
 }
 
-// Rule 6 and B3: metadata that shrank replace nothing until a person accepts it.
+// Rule 6 and B3: backups of metadata that shrank go on, and the larger one stays while the alarm
+// stands.
 func TestShrunkStateRaisesAnAlarm(t *testing.T) {
-	run(t, func(r *rig) {
-		maker := backup.NewMaker(r.o)
-		r.files("a", 1100)
-		if _, err := maker.Make(context.Background(), false); err != nil {
-			t.Fatal(err)
-		}
-		for i := range 700 {
-			r.ok(&meta.Unlink{Volume: 1, Parent: honeyant.RootIno, Name: fmt.Sprintf("a%d", i)})
-		}
-		if _, err := maker.Make(context.Background(), false); !errors.Is(err, honeyant.Conflict) {
-			t.Errorf("shrunk: %v", err)
-		}
-		if l := r.list(); l.Alarm == "" || len(l.Kept) != 1 || l.Kept[0].Number != 1 {
-			t.Errorf("%+v", l)
-		}
-		if got := r.backups(); !slices.Equal(got, []uint32{1}) {
-			t.Errorf("a scan finds %v", got)
-		}
-		made, err := maker.Make(context.Background(), true)
-		if l := r.list(); err != nil || l.Alarm != "" || l.Kept[0].Number != made.Number || len(l.Kept) != 2 {
-			t.Errorf("%+v, %v", l, err)
-		}
-	})
+	for _, end := range []string{"accepted", "grown", "aged"} {
+		run(t, func(r *rig) {
+			maker := backup.NewMaker(r.o)
+			backUp := func(accept, alarm bool) {
+				made, err := maker.Make(context.Background(), accept)
+				l := r.list()
+				if err != nil || l.Newest().Number != made.Number || (l.Alarm != "") != alarm {
+					t.Errorf("%s: %+v, %v", end, l, err)
+				}
+			}
+			r.files("a", 1100)
+			backUp(false, false)
+			for i := range 700 {
+				r.ok(&meta.Unlink{Volume: 1, Parent: honeyant.RootIno, Name: fmt.Sprintf("a%d", i)})
+			}
+			for range 4 {
+				backUp(false, true)
+				maker = backup.NewMaker(r.o) // the next leader
+			}
+			if got := r.backups(); !slices.Equal(got, []uint32{5, 4, 1}) {
+				t.Errorf("%s: a scan finds %v", end, got)
+			}
+			switch end {
+			case "grown":
+				r.files("b", 200)
+			case "aged":
+				<-time.After(73 * time.Hour)
+			}
+			backUp(end == "accepted", false)
+			backUp(false, false)
+			backUp(false, false)
+			if got := r.backups(); slices.Contains(got, 1) {
+				t.Errorf("%s: in the end a scan finds %v", end, got)
+			}
+		})
+	}
 }
 
 // Snapshots come and go, and with them most of all that there is: that is no alarm.

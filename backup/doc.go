@@ -26,8 +26,8 @@
 //	    Find takes no backup of which a chunk is not there. [6]
 //	B2  A backup counts, and an older one may go, only when each of its replicas has been read back from its disk and
 //	    the whole has been read, decoded and counted again. Of a chain that this leader knows, that is the new link.
-//	B3  A backup that holds less than half of the files or names of the newest one, snapshots left out, replaces nothing
-//	    and is not even written: an alarm stands until a person accepts it or the next backup is as large again.
+//	B3  A backup that holds less than half of the files or names of the newest one, snapshots left out, does not replace it:
+//	    that one stays, with an alarm, until a person accepts it, the files are back, or it is three days old.
 //	B4  The newest backup is never deleted. Numbers, and so chunk IDs, are never used twice. [6]
 //	B5  No secret is in a backup. [33]
 //	B6  A far place gets only recovery points: backups that are written after all their file data has arrived there.

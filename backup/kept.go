@@ -60,7 +60,7 @@ func (k *Kept) Copies() int { return len(k.holders()) }
 // List is what the metadata know of their backups.
 type List struct {
 	Last  uint32 // the highest number given to a backup so far
-	Alarm string // why the newest attempt was refused, as a sentence; empty: it was not
+	Alarm string // that most files are gone, or that no backup fits, in sentences; or empty
 	Kept  []Kept // newest first
 
 	Points []Point // of each far place the newest one, followed by those below it
@@ -221,12 +221,11 @@ const (
 )
 
 // thin parts backups, newest first, into those that stay and those that may go. The newest in each
-// bucket stays, however old it is.
-func thin(all []Kept, buckets ...honeyant.StoreID) (stay, gone []Kept) {
-	var newest []uint32
+// bucket stays, however old it is, and so do those with the numbers in keep.
+func thin(all []Kept, keep []uint32, buckets ...honeyant.StoreID) (stay, gone []Kept) {
 	for _, b := range buckets {
 		if k := (&List{Kept: all}).NewestIn(b); k != nil {
-			newest = append(newest, k.Number)
+			keep = append(keep, k.Number)
 		}
 	}
 	var days []string
@@ -242,34 +241,11 @@ func thin(all []Kept, buckets ...honeyant.StoreID) (stay, gone []Kept) {
 		case first:
 			days = append(days, day)
 			stay = append(stay, k)
-		case slices.ContainsFunc(stay, k.isBaseOf), slices.Contains(newest, k.Number):
+		case slices.ContainsFunc(stay, k.isBaseOf), slices.Contains(keep, k.Number):
 			stay = append(stay, k)
 		default:
 			gone = append(gone, k)
 		}
 	}
 	return stay, gone
-}
-
-// shrinkFloor is how many files or names a backup holds more than for a smaller one to be
-// suspicious.
-const shrinkFloor = 1000
-
-// shrunk says what is wrong with metadata that hold so much less than their newest backup (B3);
-// empty: nothing. Chunks and bytes are no sign of it: they go with a snapshot, which a person or a
-// schedule deletes.
-func shrunk(was *Kept, now *meta.Holdings) string {
-	if was == nil {
-		return ""
-	}
-	for _, c := range []struct {
-		what     string
-		was, now uint64
-	}{{"files and directories", was.Holds.Inodes, now.Inodes}, {"names", was.Holds.Names, now.Names}} {
-		if c.was > shrinkFloor && c.now < c.was/2 {
-			return fmt.Sprintf("The metadata hold %d %s, and their backup of %s held %d: that backup was kept and no new one made. If so much was deleted on purpose, say honeyant backup now --accept-smaller.",
-				c.now, c.what, was.Made.Format("2006-01-02 15:04 MST"), c.was)
-		}
-	}
-	return ""
 }

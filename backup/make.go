@@ -132,10 +132,8 @@ func (m *Maker) step(ctx context.Context, p *worker.Pace) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	if made != nil {
-		p.Count("made", 1)
-		p.Progress(fmt.Sprintf("%d files and directories kept %d times", made.Holds.Inodes, made.Copies()), 0, 0)
-	}
+	p.Count("made", 1)
+	p.Progress(fmt.Sprintf("%d files and directories kept %d times", made.Holds.Inodes, made.Copies()), 0, 0)
 	return false, nil
 }
 
@@ -167,21 +165,12 @@ func (m *Maker) later(next time.Time) {
 	m.next = next
 }
 
-// Make makes a backup now. smaller accepts one that holds much less than the one before. Kinds:
-// Conflict (one is being made; or refused since the metadata have shrunk), NoSpace, Unavailable
-// (too few stores answer).
+// Make makes a backup now. smaller accepts that most files are gone, and so ends that alarm. Kinds:
+// Conflict (one is being made), NoSpace, Unavailable (too few stores answer).
 func (m *Maker) Make(ctx context.Context, smaller bool) (*Kept, error) {
-	k, err := m.make(ctx, nil, smaller)
-	if err == nil && k == nil {
-		var list *List
-		if list, err = Summary(ctx, m.o.Meta); err == nil {
-			err = honeyant.E("backup.Make", honeyant.Conflict, "", errors.New(list.Alarm))
-		}
-	}
-	return k, err
+	return m.make(ctx, nil, smaller)
 }
 
-// make answers nil without an error if the backup was refused: an alarm tells why.
 func (m *Maker) make(ctx context.Context, p *worker.Pace, smaller bool) (made *Kept, _ error) {
 	const op = "backup.Make"
 	if asked, _ := m.asked(); p == nil || !asked { // one that a job has asked for turns no person away
@@ -259,15 +248,11 @@ func (w *writer) backUp(life context.Context, list *List, smaller bool) (*Kept, 
 	if err != nil {
 		return nil, honeyant.E(op, honeyant.Other, "", err)
 	}
-	alarm := ""
 	err = w.copyState(func(db kv.Reader) error {
 		if err := w.count(db); err != nil {
 			return err
 		}
-		if alarm = shrunk(list.Newest(), &w.kept.Holds); alarm != "" && !smaller {
-			return nil
-		}
-		if alarm = ""; w.links == 0 {
+		if w.links == 0 {
 			if err := list.sweep(w.ctx, m.o.Meta, db); err != nil {
 				return err
 			}
@@ -277,20 +262,14 @@ func (w *writer) backUp(life context.Context, list *List, smaller bool) (*Kept, 
 		}
 		return w.write(db)
 	})
-	switch {
-	case err == nil && alarm != "":
-		m.later(time.Now().Add(m.o.Every))
-		m.o.Log.Error("no backup of the metadata was made", "why", alarm)
-		list.Alarm = alarm
-		return nil, list.save(w.ctx, m.o.Meta, w.level)
-	case err == nil:
+	if err == nil {
 		err = w.verify()
 	}
 	if err != nil {
 		m.discard(life, w.kept) // nothing names it
 		return nil, honeyant.E(op, honeyant.Other, fmt.Sprintf("backup %d", w.kept.Number), err)
 	}
-	gone, err := w.take(list)
+	gone, err := w.take(list, smaller)
 	if err != nil {
 		m.discard(life, gone...)
 		return nil, err
@@ -312,7 +291,7 @@ func (w *writer) backUp(life context.Context, list *List, smaller bool) (*Kept, 
 
 // take makes the backup the newest one, and answers the backups that nothing names any more: older
 // ones, or with an error itself.
-func (w *writer) take(list *List) (unnamed []Kept, err error) {
+func (w *writer) take(list *List, smaller bool) (unnamed []Kept, err error) {
 	m, now := w.m, w.m.o.Map()
 	if now != nil { // a bucket keeps its point until it has a backup again
 		unnamed = list.dropPoints(func(p *Point) bool {
@@ -320,8 +299,16 @@ func (w *writer) take(list *List) (unnamed []Kept, err error) {
 		})
 	}
 	buckets := slices.DeleteFunc(now.Buckets(), func(id honeyant.StoreID) bool { return list.PointAt(honeyant.FarPlace{Bucket: id}) != nil })
-	stay, gone := thin(append([]Kept{w.kept}, list.Kept...), buckets...)
-	list.Kept, list.Alarm = stay, ""
+	all := append([]Kept{w.kept}, list.Kept...)
+	keep, alarm := larger(all, list.Alarm != "")
+	if smaller {
+		keep, alarm = nil, ""
+	}
+	if alarm != "" && list.Alarm == "" {
+		m.o.Log.Warn("most files are gone since the last backup", "detail", alarm)
+	}
+	stay, gone := thin(all, keep, buckets...)
+	list.Kept, list.Alarm = stay, alarm
 	problem := ""
 	err = list.save(w.ctx, m.o.Meta, w.level)
 	for errors.Is(err, honeyant.TooLarge) { // rather fewer backups than none

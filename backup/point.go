@@ -123,7 +123,7 @@ func (w *writer) point(life context.Context, db kv.DB, list *List, plan *PointPl
 	if err != nil {
 		return err
 	}
-	if err := w.writePoint(db, list, far); err != nil {
+	if err := w.writePoint(db, far); err != nil {
 		w.m.discard(life, w.kept)
 		return err
 	}
@@ -162,13 +162,10 @@ func (w *writer) beginPoint(list *List, plan *PointPlan) (far []honeyant.StoreID
 }
 
 // writePoint writes and verifies the backup. Each of the far stores must hold all of it.
-func (w *writer) writePoint(db kv.Reader, list *List, far []honeyant.StoreID) error {
+func (w *writer) writePoint(db kv.Reader, far []honeyant.StoreID) error {
 	const op = "backup.MakePoint"
 	if err := w.count(db); err != nil {
 		return err
-	}
-	if alarm := shrunk(list.Newest(), &w.kept.Holds); alarm != "" {
-		return honeyant.E(op, honeyant.Conflict, "", errors.New(alarm))
 	}
 	if err := w.write(db); err != nil {
 		return err

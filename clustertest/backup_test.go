@@ -85,8 +85,8 @@ func TestRestoreFromStores(t *testing.T) {
 	})
 }
 
-// A backup that holds much less than the newest one replaces nothing, until a person says that it
-// may.
+// A backup that holds much less than the newest one does not replace it, until a person says that
+// it may.
 func TestBackupOfAShrunkColony(t *testing.T) {
 	clustertest.Run(t, clustertest.Options{Nodes: 1}, func(c *clustertest.Cluster) {
 		ctx, files := context.Background(), clustertest.Files{Host: c.Host(1)}
@@ -112,22 +112,23 @@ func TestBackupOfAShrunkColony(t *testing.T) {
 		}
 		c.Eventually("an alarm", 2*time.Hour, func() bool {
 			clustertest.Sleep(time.Minute)
-			return status(c).Health == "degraded"
+			return says(status(c), "--accept-smaller")
 		})
-		if s := status(c); s.Backup.Number != first.Number {
+		if s := status(c); s.Backup.Number == first.Number {
 			t.Errorf("%+v", s.Backup)
 		}
 		var second admin.BackupStatus
-		if err := c.Leader().Command("backup.make", nil, &second); !errors.Is(err, honeyant.Conflict) {
-			t.Errorf("%v", err)
+		var all []admin.BackupStatus
+		mustAll(c, c.Leader().Command("backup.make", nil, &second), c.Leader().Command("backup.ls", nil, &all))
+		if len(all) != 3 || all[2].Number != first.Number {
+			t.Errorf("%+v", all)
 		}
 		if err := c.Leader().Command("backup.make", map[string]bool{"accept_smaller": true}, &second); err != nil || second.Number <= first.Number {
 			t.Errorf("%+v, %v", second, err)
 		}
-		if s := status(c); s.Health != "ok" || s.Backup.Number != second.Number {
+		if s := status(c); s.Health != "ok" || s.Backup.Number != second.Number || says(s, "--accept-smaller") {
 			t.Errorf("%+v, %v", s.Backup, s.Summary)
 		}
-		var all []admin.BackupStatus
 		if err := c.Leader().Command("backup.ls", nil, &all); err != nil || len(all) != 2 {
 			t.Errorf("%+v, %v", all, err)
 		}

@@ -177,31 +177,24 @@ func TestRestoreAfterRewritesWithoutBackups(t *testing.T) {
 	}
 }
 
-// While backups fail, rewrites stop and say why. They go on with the next backup.
+// While no backup comes, rewrites stop and say why. They go on with the next backup.
 func TestRewritesWaitForFailingBackups(t *testing.T) {
 	withFiles(t, clustertest.Options{Nodes: 1}, func(b *bucketColony) {
 		b.must(b.policy("d", "trash=off"))
 		b.appendPieces("d/mailbox")
 		b.thinPack("d")
 		b.must(b.write("d/later"))
-		at := clustertest.Files{Host: b.Leader(), Unsynced: true}
-		for i := range 1100 {
-			b.must(at.Create(b.TB.Context(), fmt.Sprint("d/", i), nil))
-		}
-		b.must(at.Sync(b.TB.Context()))
 		b.backUpNow()
-		for i := range 1100 { // so many that the next backup is refused
-			b.must(at.Remove(b.TB.Context(), fmt.Sprint("d/", i)))
-		}
+		b.job("pause", "backup")
 		b.awaitRewrites("d/mailbox")
 		clustertest.Sleep(8 * time.Minute)
 		before := status(b.Cluster).Chunks
 		b.cut("d/later", 30)
 		b.await("the reason", func() bool { return strings.Contains(status(b.Cluster).Chunks.Stuck, "wait for a backup") })
-		if s := status(b.Cluster); s.Chunks.Rewritten != before.Rewritten || before.Dead == 0 || !says(s, "--accept-smaller") {
+		if s := status(b.Cluster); s.Chunks.Rewritten != before.Rewritten || before.Dead == 0 {
 			t.Errorf("%+v, before %+v: %q", s.Chunks, before, s.Summary)
 		}
-		b.must(b.Leader().Command("backup.make", node.BackupRequest{AcceptSmaller: true}, nil))
+		b.job("resume", "backup")
 		b.await("all is rewritten", func() bool { s := status(b.Cluster).Chunks; return s.Sparse == 0 && s.Dead == 0 && s.Stuck == "" })
 		b.restoreAndRead()
 	})

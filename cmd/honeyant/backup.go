@@ -54,7 +54,7 @@ func backupNow(o *options) *cobra.Command {
 			return nil
 		},
 	}
-	c.Flags().BoolVar(&req.AcceptSmaller, "accept-smaller", false, "back up even if the metadata is much smaller than the newest backup")
+	c.Flags().BoolVar(&req.AcceptSmaller, "accept-smaller", false, "end the warning that most files are gone, and release the larger backup")
 	return c
 }
 

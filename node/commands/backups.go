@@ -14,7 +14,7 @@ import (
 
 // BackupRequest asks for a backup of the metadata now.
 type BackupRequest struct {
-	AcceptSmaller bool `json:"accept_smaller"` // although it holds much less than the one before
+	AcceptSmaller bool `json:"accept_smaller"` // ends the warning that most files are gone
 }
 
 // backupCommands make and list backups of the metadata. They run on the leader.
@@ -117,7 +117,7 @@ func (bc *backupCommands) backupFacts() (b alerts.Backup) {
 	case time.Since(since) <= late:
 	case fault != nil:
 		b.Late = fmt.Sprintf("Every attempt since then has failed: %s.", honeyant.Plain(fault))
-	case b.Alarm == "" && time.Since(bc.began) > late && list.Unfinished() > backupLate:
+	case time.Since(bc.began) > late && list.Unfinished() > backupLate:
 		b.Late = "Several attempts since then have not finished. A change of leader makes a backup begin anew."
 	}
 	return b

@@ -1,0 +1,46 @@
+package backup
+
+import (
+	"fmt"
+	"time"
+)
+
+const (
+	// shrinkFloor is how many files or names a backup holds more than for a smaller one to be
+	// suspicious.
+	shrinkFloor = 1000
+	// keepLarger is up to what age the backup from before a large loss of files stays. It lasts
+	// through a weekend.
+	keepLarger = 3 * 24 * time.Hour
+)
+
+// larger returns the backups after which most files went and have not come back, and the alarm
+// about them (B3). all is newest first. Unless an alarm stands, only a new loss counts.
+func larger(all []Kept, stands bool) (numbers []uint32, alarm string) {
+	for i := 1; i < len(all); i++ {
+		k := &all[i]
+		if i > 1 && (!stands || all[0].Made.Sub(k.Made) > keepLarger) {
+			break
+		}
+		if text := shrunk(k, &all[0]); text != "" && shrunk(k, &all[i-1]) != "" {
+			numbers = append(numbers, k.Number)
+			alarm = text
+		}
+	}
+	return numbers, alarm
+}
+
+// shrunk says that a backup holds much less than an older one, or nothing. Chunks and bytes are no
+// sign of it: they go with a snapshot, which a person or a schedule deletes.
+func shrunk(was, now *Kept) string {
+	for _, c := range []struct {
+		what     string
+		was, now uint64
+	}{{"files and directories", was.Holds.Inodes, now.Holds.Inodes}, {"names", was.Holds.Names, now.Holds.Names}} {
+		if c.was > shrinkFloor && c.now < c.was/2 {
+			return fmt.Sprintf("The newest backup holds %d %s, and backup %d of %s held %d. That one is kept until it is three days old. New backups go on.",
+				c.now, c.what, was.Number, was.Made.Format("2006-01-02 15:04:05 MST"), c.was)
+		}
+	}
+	return ""
+}
