@@ -1,6 +1,8 @@
 package admin
 
 import (
+	"time"
+
 	"github.com/honeyant/honeyant/internal/util/bucketinfo"
 	"github.com/honeyant/honeyant/internal/util/price"
 )
@@ -39,6 +41,11 @@ type BucketStatus struct {
 	Cost      *price.BucketCost `json:"cost,omitempty"` // nil without prices
 	Problem   string            `json:"problem,omitempty"`
 	Trial     bool              `json:"trial,omitempty"` // the colony is a trial restore, and only reads
+	// Overtaken says that the bucket has a backup from a later state or a second copy of the
+	// colony, which only reads there.
+	Overtaken bool `json:"overtaken,omitempty"`
+	// SparedUntil is set while nothing is deleted that the bucket's former owner may need.
+	SparedUntil time.Time `json:"spared_until,omitzero"`
 	// KeepsVersions says that deletions free nothing, because the bucket keeps old versions.
 	KeepsVersions bool `json:"keeps_versions,omitempty"`
 	// MovingFrom is the former location, while that may have objects that this one lacks.

@@ -15,6 +15,8 @@ type Bucket struct {
 	Problem             string
 	MovingFrom          string             // the former location, while it is still needed
 	Trial               bool               // the colony is a trial restore
+	Overtaken           bool               // it has a backup from another copy of the colony
+	SparedUntil         time.Time          // it was taken back, and keeps that copy's data so long
 	Unreadable          bool               // the problem affects data that is nowhere else
 	Behind              bool               // it lacks the newest backup
 	Unconfirmed         bool               // old objects are kept after a restore or promotion
@@ -23,6 +25,10 @@ type Bucket struct {
 
 func (v *view) buckets() {
 	for _, b := range v.Buckets {
+		v.otherCopy(&b)
+		if b.Overtaken && !b.Unreadable {
+			continue // the rest follows from it, and its advice would mislead
+		}
 		if b.Trial {
 			v.add(Finding{Key: "trial/" + b.Store.String(), Level: Notice, Shown: true,
 				Title: fmt.Sprintf("This colony is a trial restore, and only reads bucket %s.", b.Name),

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"maps"
+	"slices"
 	"sync"
 	"time"
 
@@ -131,6 +132,7 @@ func (c *collector) visit(ctx context.Context, p *worker.Pace, a *audit) error {
 		}
 	}
 	expired, err := c.expired(ctx, a.store)
+	expired = slices.DeleteFunc(expired, a.objects.Spares)
 	if err != nil || len(expired) == 0 {
 		return err
 	}

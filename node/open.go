@@ -54,7 +54,7 @@ func (n builder) openMembership(context.Context) (err error) {
 	}
 	n.calls.control = rpc.NewClient(n.net, n.colony.resolve, rpc.ProtoControl, rpc.Options{Self: self, Local: n.agent.Handle, Log: n.log})
 	n.buckets = buckets.New(buckets.Options{Self: n.identity.Self(), Meta: n.doer, Map: n.agent.Map, Vault: n.agent.Vault,
-		Memory: n.pools.Write, Transport: n.parts.Buckets, Log: n.log})
+		Memory: n.pools.Write, Transport: n.parts.Buckets, Log: n.log, Restoring: n.restoring})
 	n.agent.OnMap(func(_, m *honeyant.Map) { n.buckets.MapChanged(m) })
 	n.chunks = replica.New(replica.Options{Network: n.net, Map: n.agent.Map, Local: n.stores, Self: self, Log: n.log, OnBad: events{n.Node}.reportBad,
 		Fresh: n.agent.Fresh, Buckets: n.buckets, Streams: n.streams()})

@@ -209,6 +209,12 @@ func promotedTo(path string) (uint32, error) {
 	return uint32(to), nil
 }
 
+// restoring reports whether raise has yet to begin a new incarnation.
+func (n builder) restoring() bool {
+	to, err := promotedTo(n.path)
+	return err != nil || to != 0
+}
+
 // raise begins a new incarnation in the metadata if this node was promoted, before anybody is
 // served (rule 4). The log is of that incarnation since the promotion itself.
 func (n builder) raise(ctx context.Context) error {

@@ -139,6 +139,11 @@ func bucketPrices(o *options, plan string, l bucket.Location) (named, usual *adv
 }
 
 func showAddedBucket(w io.Writer, b *admin.BucketStatus) {
+	if b.Overtaken {
+		command.Printf(w, "%s answers, but has a backup that this colony has not made, so the colony only reads there. "+
+			"honeyant status shows how to get those files. To go on without them, run this command again.\n", b.URL)
+		return
+	}
 	if b.MovedFrom != "" {
 		rest := "The old one does not answer, so run honeyant fsck to see whether the copy is complete."
 		if b.MovingFrom != "" {

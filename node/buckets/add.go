@@ -57,6 +57,9 @@ func (t *Table) Add(ctx context.Context, leader meta.Doer, req admin.BucketReque
 		return 0, err
 	}
 	c.Store = added.Store.ID
+	if err := t.takeBack(ctx, leader, client, all, &c); err != nil {
+		return 0, describe(req.Location, err)
+	}
 	err = setting.UpdateJSON(ctx, leader, configSetting, func(all *Configs) {
 		if old := all.find(func(old Config) bool { return old.ID == c.ID }); old != nil {
 			*old = c
@@ -88,6 +91,9 @@ func (t *Table) prepare(ctx context.Context, leader meta.Doer, client *bucket.Cl
 	}
 	if c, err = identify(ctx, client, ca.Cluster(), mine, all); err != nil {
 		return c, err
+	}
+	if c.Overtaken { // the new mark stops the other copy, if that still runs
+		c.Overtaken, c.Owner = false, rand.Text()
 	}
 	s := secrets{Key: make([]byte, 32), Plain: req.Plain}
 	rand.Read(s.Key)

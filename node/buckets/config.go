@@ -34,11 +34,14 @@ type Config struct {
 	Taken  bool             `json:"taken,omitempty"`  // the marker names another owner
 	Trial  bool             `json:"trial,omitempty"`  // the colony is a trial restore
 	Former *bucket.Location `json:"former,omitempty"` // where an unfinished move began
+
+	Overtaken bool      `json:"overtaken,omitempty"` // it has a backup from another history; see guard
+	TakenBack TakenBack `json:"taken_back,omitzero"`
 }
 
 // same reports whether two versions of the settings are equal. Add seals the secrets anew.
 func (c *Config) same(o *Config) bool {
-	return bytes.Equal(c.Secrets, o.Secrets) && c.Taken == o.Taken && (c.Former == nil) == (o.Former == nil)
+	return bytes.Equal(c.Secrets, o.Secrets) && c.Taken == o.Taken && c.Overtaken == o.Overtaken && (c.Former == nil) == (o.Former == nil)
 }
 
 // secrets is the content of Config.Secrets, and without credentials that of a marker's.

@@ -26,6 +26,9 @@ var (
 
 // AffectsReads reports whether a problem from the ledger may keep objects from being read.
 func AffectsReads(problem string) bool {
+	if strings.HasSuffix(problem, errOvertaken.Error()) {
+		return false
+	}
 	return !strings.HasSuffix(problem, errNoMarker.Error()) && !strings.HasSuffix(problem, twoOwners) && !strings.Contains(problem, bucket.ErrFull.Error())
 }
 
@@ -34,6 +37,8 @@ func (c *Config) readOnly() error {
 	switch {
 	case c.Trial:
 		return errTrial
+	case c.Overtaken:
+		return errOvertaken
 	case c.Taken:
 		return errRestored
 	}
@@ -55,7 +60,7 @@ func incarnation(ctx context.Context, d meta.Doer) (uint32, error) {
 }
 
 // Owned reads the bucket's marker, and fails unless it is intact and names this colony. If it names
-// another, all nodes stop writing there.
+// another, or the bucket has a foreign backup, all nodes stop writing there.
 func (t *Table) Owned(ctx context.Context, id honeyant.StoreID) error {
 	e := t.entry(id)
 	conn, err := t.connect(ctx, e)
@@ -70,6 +75,10 @@ func (t *Table) Owned(ctx context.Context, id honeyant.StoreID) error {
 	case err == nil:
 		e.disowned.Store(nil)
 		conn.proven.Store(&began)
+	case errors.Is(err, errOvertaken):
+		e.disowned.Store(&err)
+		conn.proven.Store(nil)
+		return err
 	case errors.Is(err, errNoMarker), errors.Is(err, errRestored):
 		e.disowned.Store(&err)
 		conn.proven.Store(nil)
@@ -84,6 +93,11 @@ func (t *Table) Owned(ctx context.Context, id honeyant.StoreID) error {
 
 // prove checks the marker. After a promotion or restore it locks the older incarnations out.
 func (t *Table) prove(ctx context.Context, conn *connection) error {
+	if !conn.config.Taken {
+		if err := conn.guard.look(ctx); err != nil {
+			return err
+		}
+	}
 	mine, err := incarnation(ctx, t.o.Meta)
 	if err != nil {
 		return err

@@ -126,6 +126,7 @@ func (r *Recovery) Claim(ctx context.Context, restored meta.Doer, incarnation ui
 		if err := r.vault.Open(purpose(c.ID), c.Secrets, &s); err != nil {
 			return err
 		}
+		c.Overtaken = false
 		c.Location, c.Owner, c.Taken, s.Credentials = r.client.Location(), r.marker.Owner, false, r.secrets.Credentials
 		if c.Secrets, err = r.vault.Seal(purpose(c.ID), s); err != nil {
 			return err

@@ -28,6 +28,8 @@ type Options struct {
 	Memory    int64             // for uploads, in bytes
 	Transport http.RoundTripper // nil: the network
 	Log       *slog.Logger
+	// Restoring reports whether a new incarnation is about to begin. It may be nil.
+	Restoring func() bool
 }
 
 // Table holds one node's connections to the buckets, and implements maintenance.BucketStores. It
@@ -48,6 +50,7 @@ type entry struct {
 	failure  atomic.Pointer[error] // stands until a probe succeeds
 	disowned atomic.Pointer[error] // the last finding of Owned
 	hides    atomic.Bool           // the last deletion has left the old version
+	uploads  uploads
 
 	// Only Run uses these.
 	reported  *string // the problem in the ledger; nil: not known
@@ -61,6 +64,7 @@ type connection struct {
 	client *bucket.Client
 	former *bucket.Client // nil unless the bucket is moving
 	store  *objects.Store
+	guard  *guard
 
 	loaded  atomic.Pointer[time.Time] // when the settings were last seen to be these
 	proven  atomic.Pointer[time.Time] // when the marker was last seen to name this colony
@@ -155,6 +159,8 @@ func (t *Table) newConnection(ctx context.Context, e *entry, c *Config) (*connec
 		conn.former = bucket.New(*c.Former, s.Former, via)
 		o.Former = objects.New(conn.former, objects.Options{Key: s.Key, Plain: s.Plain})
 	}
+	conn.guard = newGuard(t, e, conn)
+	o.Guard = conn.guard
 	conn.store = objects.New(conn.client, o)
 	return conn, nil
 }

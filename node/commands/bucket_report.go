@@ -53,6 +53,10 @@ func (br *bucketReport) status(ctx context.Context, m *honeyant.Map) (list []adm
 		account := ledger.Current(m, c.Store)
 		b := admin.BucketStatus{Store: c.Store.String(), Name: c.Name, URL: c.Location.String(), Endpoint: c.Location.Endpoint,
 			Encrypted: !c.Plain, StoredBytes: store.Used, Usage: account.Usage, Prices: c.Prices, Trial: c.Trial, KeepsVersions: br.buckets.KeepsVersions(c.Store)}
+		b.Overtaken = c.Overtaken
+		if time.Now().Before(c.TakenBack.Until) {
+			b.SparedUntil = c.TakenBack.Until
+		}
 		if c.Former != nil {
 			b.MovingFrom = locationText(*c.Former)
 		}
@@ -129,6 +133,7 @@ func (br *bucketReport) addTo(ctx context.Context, p *picture) (err error) {
 		id, _ := honeyant.ParseStoreID(b.Store)
 		one := alerts.Bucket{Store: id, Name: b.Name, URL: b.URL, Endpoint: b.Endpoint, Problem: b.Problem, Cost: b.Cost, Trial: b.Trial, MovingFrom: b.MovingFrom,
 			Unreadable: p.jobs.Buckets[id].OnlyCopies && buckets.AffectsReads(b.Problem)}
+		one.Overtaken, one.SparedUntil = b.Overtaken, b.SparedUntil
 		one.Behind = p.m.FarPlaceOf(id).IsZero() && (b.BackupAge == nil || *b.BackupAge > time.Since(p.now.Backup.Made).Seconds())
 		if jobs, ok := br.leading.Jobs(); ok {
 			if one.Unconfirmed, err = jobs.Unconfirmed(ctx, p.m); err != nil {

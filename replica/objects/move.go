@@ -53,6 +53,9 @@ func (s *Store) FinishMove(ctx context.Context, pause func(context.Context) erro
 	if err != nil || s.o.Former == nil || s.o.ReadOnly != nil {
 		return err
 	}
+	if err := s.mayChange(ctx); err != nil {
+		return err
+	}
 	for _, prefix := range []string{Backups, Chunks, Packs} {
 		for o, err := range s.leftBehind(ctx, prefix) {
 			if err == nil {

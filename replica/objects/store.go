@@ -33,6 +33,7 @@ type Options struct {
 	// The rest may be nil.
 	ReadOnly  error                       // why Put and Delete refuse
 	MayDelete func(context.Context) error // is asked before each deletion
+	Guard     Guard
 	// Current returns the store for the bucket's settings, loaded at most maxAge ago. That is the
 	// same one while they stay the same.
 	Current func(ctx context.Context, maxAge time.Duration) (*Store, error)
@@ -109,6 +110,9 @@ func (s *Store) writable(ctx context.Context) (*Store, error) {
 	if err == nil && s.o.ReadOnly != nil {
 		err = s.refusal(s.o.ReadOnly)
 	}
+	if err == nil {
+		err = s.mayChange(ctx)
+	}
 	return s, err
 }
 
@@ -140,6 +144,9 @@ func (s *Store) wherever(ctx context.Context, put func(to *Store) error) error {
 }
 
 func (s *Store) put(ctx context.Context, n Name, sum honeyant.ChunkSum, fill func([]byte) error, readBack bool) error {
+	if err := s.announce(ctx, n); err != nil {
+		return err
+	}
 	sent, err := s.upload(ctx, n, &sum, fill)
 	if err != nil {
 		return err
@@ -331,6 +338,9 @@ func (s *Store) Delete(ctx context.Context, n Name) error {
 	if err != nil {
 		return err
 	}
+	if s.Spares(n) {
+		return s.refusal(errors.New("another copy of the colony may still need the object"))
+	}
 	if s.o.MayDelete != nil {
 		if err := s.o.MayDelete(ctx); err != nil {
 			return s.refusal(err)
@@ -349,8 +359,12 @@ type Listed struct {
 // List yields the objects under Chunks, Backups or Packs in order of their IDs, and skips foreign
 // keys. It does not yield the members of packs. An error ends the sequence.
 func (s *Store) List(ctx context.Context, prefix string) iter.Seq2[Listed, error] {
+	return s.list(ctx, bucket.Query{Prefix: prefix})
+}
+
+func (s *Store) list(ctx context.Context, first bucket.Query) iter.Seq2[Listed, error] {
 	return func(yield func(Listed, error) bool) {
-		for q := (bucket.Query{Prefix: prefix}); ; {
+		for q := first; ; {
 			page, err := s.client.List(ctx, q)
 			if err != nil {
 				yield(Listed{}, s.unavailable(err))
