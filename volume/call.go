@@ -99,7 +99,7 @@ func ask[R meta.Reply](ctx context.Context, cl *client, name string, op meta.Req
 	r, err := meta.Do(ctx, cl, op)
 	if err != nil {
 		var none R
-		if cl.justRemoved(op, err) {
+		if cl.justRemoved(ctx, op, err) {
 			return none, honeyant.E(name, honeyant.NotExist, "", err)
 		}
 		return none, fault(ctx, name, "", err)
@@ -140,13 +140,13 @@ func askFreed[R meta.Reply](ctx context.Context, cl *client, name string, op met
 }
 
 // justRemoved reports whether op failed because this volume has just removed its inode's last name.
-func (cl *client) justRemoved(op meta.Op, err error) bool {
+func (cl *client) justRemoved(ctx context.Context, op meta.Op, err error) bool {
 	if honeyant.KindOf(err) != honeyant.Stale {
 		return false
 	}
 	switch op.(type) {
 	case *meta.Open, *meta.GetAttr, *meta.SetAttr, *meta.ReadLink, *meta.GetXattr, *meta.ListXattr, *meta.SetXattr, *meta.RemoveXattr:
-		return cl.removed.has(localstate.InodeOf(op))
+		return cl.removed.includes(ctx, localstate.InodeOf(op))
 	}
 	return false
 }

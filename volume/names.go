@@ -78,8 +78,8 @@ func (nc *nameCalls) Unlink(ctx context.Context, parent honeyant.Ino, name strin
 // Remove is Unlink, but also returns the attributes of the unlinked inode.
 func (nc *nameCalls) Remove(ctx context.Context, parent honeyant.Ino, name string) (honeyant.Attr, error) {
 	op := nc.unlinkOp(ctx, parent, name)
-	nc.client.removed.underway.Add(1)
-	defer nc.client.removed.underway.Add(-1)
+	end := nc.client.removed.begin()
+	defer end()
 	r, err := ask(ctx, nc.client, "volume.Unlink", op)
 	if err != nil {
 		return honeyant.Attr{}, err
@@ -144,8 +144,8 @@ func (nc *nameCalls) Move(ctx context.Context, op *meta.Rename) (*meta.RenameRep
 	if err != nil {
 		return nil, fault(ctx, "volume.Rename", op.OldName, err)
 	}
-	nc.client.removed.underway.Add(1)
-	defer nc.client.removed.underway.Add(-1)
+	end := nc.client.removed.begin()
+	defer end()
 	r, err := ask(ctx, nc.client, "volume.Rename", &with)
 	if err != nil {
 		return nil, err
