@@ -121,6 +121,7 @@ type BackupFound struct {
 	Missing     int       `json:"parts_missing"` // in none of the stores that were searched
 	Verified    bool      `json:"verified"`      // read whole, and as it was made
 	Fault       string    `json:"fault,omitempty"`
+	Kept        bool      `json:"kept,omitempty"` // a recovery point whose file data is kept too
 
 	Report *RestoreReport `json:"report,omitempty"` // of a restore
 }

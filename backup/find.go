@@ -12,7 +12,8 @@ import (
 
 // Store is a store of chunks that is being searched; *chunk.Store is one.
 type Store interface {
-	// Bucket lists the chunks of one of chunk.Buckets buckets.
+	// Bucket lists the chunks of one of chunk.Buckets buckets. Where sums cost a download, it may
+	// give only their lengths.
 	Bucket(n int) []chunk.Info
 	// ReadAt reads, checked, from a record.
 	ReadAt(id honeyant.ChunkID, gen honeyant.Generation, p []byte, off uint32) (int, error)
@@ -24,7 +25,8 @@ type Progress func(stage string, done, total uint64)
 // Found is a backup in stores, without any metadata that would name it.
 type Found struct {
 	Manifest
-	Missing int // parts that are in none of the stores
+	Missing int  // parts that are in none of the stores
+	Kept    bool // a recovery point whose file data the far place keeps
 
 	parts map[int][]place
 	base  *Found // of a differential backup, if it is in the stores
@@ -36,6 +38,11 @@ type Found struct {
 type place struct {
 	store Store
 	info  chunk.Info
+}
+
+// has reports whether the chunk can be a part with that sum. Reading checks the digest of all.
+func (p place) has(sum honeyant.ChunkSum) bool {
+	return p.info.Sum == sum || p.info.Sum == honeyant.ChunkSum{Length: sum.Length}
 }
 
 // Find searches stores for backups; the newest one comes first: that of the highest incarnation, of
@@ -67,7 +74,7 @@ func Find(stores []Store) []*Found {
 		}
 		f.Manifest = *m
 		for i, sum := range m.Parts {
-			if !slices.ContainsFunc(parts[i+1], func(p place) bool { return p.info.Sum == sum }) {
+			if !slices.ContainsFunc(parts[i+1], func(p place) bool { return p.has(sum) }) {
 				f.Missing++
 			}
 		}
@@ -81,6 +88,7 @@ func Find(stores []Store) []*Found {
 			f.findBase(found[i+1:])
 		}
 	}
+	markKept(found)
 	return found
 }
 
@@ -163,7 +171,7 @@ func (f *Found) load(part int, p []byte, off uint32) error {
 	const op = "backup.Read"
 	var faults []error
 	for _, at := range f.parts[part] {
-		if at.info.Sum != f.Parts[part-1] {
+		if !at.has(f.Parts[part-1]) {
 			continue
 		}
 		_, err := at.store.ReadAt(at.info.ID, at.info.Generation, p, off)

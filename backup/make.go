@@ -47,6 +47,8 @@ type Options struct {
 	Watcher *Watcher
 	// Tight reports whether the disk of the state has no room for kept copies. Default: never.
 	Tight func() bool
+	// Spared reports whether a replica of a replaced backup must stay. Default: never.
+	Spared func(honeyant.ChunkID, honeyant.Replica) bool
 	// Before is called before each backup, to put into the state what belongs into it. Default:
 	// nothing.
 	Before func(ctx context.Context)
@@ -72,6 +74,9 @@ func (o Options) withDefaults() Options {
 	}
 	if o.Tight == nil {
 		o.Tight = func() bool { return false }
+	}
+	if o.Spared == nil {
+		o.Spared = func(honeyant.ChunkID, honeyant.Replica) bool { return false }
 	}
 	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
 	return o
@@ -351,7 +356,7 @@ func (m *Maker) discard(life context.Context, all ...Kept) {
 			ctx, cancel := context.WithTimeout(life, discardDeadline)
 			ref, _ := refs.get(ctx, part) // an error leaves it without replicas
 			for _, r := range ref.Replicas {
-				if failed[r.Store] || ctx.Err() != nil {
+				if failed[r.Store] || ctx.Err() != nil || m.o.Spared(ref.ID, r) {
 					continue
 				}
 				if err := m.o.Chunks.Delete(ctx, r.Store, ref.ID, r.Generation); err != nil {

@@ -33,7 +33,7 @@ func (f *farColony) restore(source buckets.Source) *clustertest.Host {
 	h := f.Host(f.far[0])
 	f.Stop(h.ID)
 	h.LoseMetadata() // it may have voted once, and so have the authority's key
-	_, err := h.Restore()
+	_, err := h.RestoreAt(source.At)
 	f.must(err)
 	f.Start(h.ID)
 	f.awaitFinding("Only far machines are up")

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"path/filepath"
 	"slices"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
@@ -34,6 +35,13 @@ func (h *Host) FindBackups() ([]admin.BackupFound, error) { return node.FindBack
 // Restore gives a node that does not run the metadata of the newest backup in its stores, as the
 // command does.
 func (h *Host) Restore() (admin.BackupFound, error) { return node.Restore(h.search()) }
+
+// RestoreAt is Restore with the recovery point of a time.
+func (h *Host) RestoreAt(at time.Time) (admin.BackupFound, error) {
+	s := h.search()
+	s.At = at
+	return node.Restore(s)
+}
 
 // ReadBackup hands out what the newest backup in the store of a node that does not run holds.
 func (h *Host) ReadBackup(each func(key, value []byte) error) error {

@@ -48,7 +48,9 @@ func (s *Service) newAudit(ctx context.Context, m *honeyant.Map, store honeyant.
 func (a *audit) run(ctx context.Context, p *worker.Pace) error {
 	a.beginStrays()
 	err := a.compare(ctx, func(n objects.Name, c *meta.ChunkInfo) error {
-		a.strays.unlisted++
+		if !a.kept(n) {
+			a.strays.unlisted++
+		}
 		bad, err := a.bad.try(ctx, "the audit", n.ID, func() error { return a.judgeUnknown(ctx, p, n, c) })
 		if bad { // its chunk may need it by now
 			a.s.collect.with(a.store, func(g *garbage) { delete(g.since, n) })
@@ -66,7 +68,7 @@ func (a *audit) run(ctx context.Context, p *worker.Pace) error {
 		if err != nil {
 			return err
 		}
-		if !list.Names(o.ID) && list.Garbage(o.ID, a.confirmed) && !a.held(o.Name) && !a.s.o.Unsure() {
+		if !list.Names(o.ID) && !a.kept(o.Name) && list.Garbage(o.ID, a.confirmed) && !a.held(o.Name) && !a.s.o.Unsure() {
 			a.stray(o.Name, nil)
 		}
 	}
@@ -144,6 +146,11 @@ func replicaIn(c *meta.ChunkInfo, store honeyant.StoreID) (meta.ReplicaInfo, boo
 		return c.Replicas[i], true
 	}
 	return meta.ReplicaInfo{}, false
+}
+
+// kept reports whether an older recovery point needs an object (J13).
+func (a *audit) kept(n objects.Name) bool {
+	return a.s.o.Past.Needs(n.ID, honeyant.Replica{Store: a.store, Generation: n.Generation})
 }
 
 // held reports whether an object is from another incarnation, which may still need it (J4).

@@ -86,8 +86,11 @@ func (c *collector) auditSoon() {
 	}
 }
 
-// remove deletes a replica that the metadata has listed.
+// remove deletes a replica that the metadata has listed, unless the past needs it.
 func (s *Service) remove(ctx context.Context, m *honeyant.Map, id honeyant.ChunkID, r honeyant.Replica) error {
+	if s.o.Past.Needs(id, r) {
+		return nil
+	}
 	if m.IsBucket(r.Store) {
 		s.collect.released.add(ctx, s, m, r.Store, 1)
 		s.collect.discard(r.Store, objects.Name{ID: id, Generation: r.Generation})

@@ -65,6 +65,9 @@ func (f *farCopier) step(ctx context.Context, p *worker.Pace) (more bool, err er
 		return false, nil
 	}
 	f.forgetOthers(m.FarPlaces())
+	if err := f.s.past.step(ctx, m); err != nil {
+		f.s.o.Log.Debug("older recovery points stay for now", "error", err)
+	}
 	for _, place := range m.FarPlaces() {
 		if f.rounds[place] == nil {
 			f.rounds[place] = &farRound{}
@@ -80,6 +83,7 @@ func (f *farCopier) step(ctx context.Context, p *worker.Pace) (more bool, err er
 			more = more || !r.pass.IsZero()
 			f.with(place, func(l *farLag) { l.Problem = "" })
 		default:
+			f.s.past.doubt(place)
 			retry := wait.Next(r.retry, farRetry, f.s.o.FarEvery)
 			*r = farRound{next: later(r.next, time.Now().Add(retry)), retry: retry, unsaved: r.unsaved}
 			f.s.o.Log.Debug("the far copy is not up to date", "place", place, "error", err)
@@ -149,7 +153,7 @@ func (f *farCopier) reach(place honeyant.FarPlace) (*honeyant.Map, error) {
 // needed reports whether the place's recovery point is out of date. That includes one that is older
 // than the last backup, which brings the settings.
 func (f *farCopier) needed(ctx context.Context, m *honeyant.Map, place honeyant.FarPlace, r *farRound) (bool, error) {
-	if lag := f.s.FarLag(place); r.unsaved || !lag.Current || lag.Bytes > 0 {
+	if lag := f.s.FarLag(place); r.unsaved || !lag.Current || lag.Bytes > 0 || f.s.past.due(m, place) {
 		return true, nil
 	}
 	list, err := backup.Summary(ctx, f.s.o.Meta)
@@ -194,6 +198,7 @@ func (f *farCopier) point(ctx context.Context, place honeyant.FarPlace, r *farRo
 		return err
 	}
 	began, changes := time.Now(), f.s.o.Changes() // both before the state is copied
+	keep := f.s.past.plan(m, place)
 	f.holding.Store(&began)
 	defer f.holding.Store(nil)
 	next := farWatch{keys: f.watch(), shape: shapeOf(m)}
@@ -234,13 +239,14 @@ func (f *farCopier) point(ctx context.Context, place honeyant.FarPlace, r *farRo
 		},
 		Made: func(ctx context.Context, db kv.DB) error {
 			rest()
+			notKept := keep(ctx, newPast(db, m))
 			f.with(place, func(l *farLag) { l.made, l.changes, l.AsOf = true, changes, began })
 			err := f.free(ctx, m, place, look, newPast(db, m))
 			if r.unsaved = err != nil; err == nil {
 				r.retry = 0
 				f.with(place, func(l *farLag) { l.watch, next = next, l.watch })
 			}
-			return err
+			return cmp.Or(err, notKept)
 		}})
 }
 

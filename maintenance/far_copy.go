@@ -26,7 +26,7 @@ const (
 
 var (
 	errNoSource = errors.New("some files have no copy that can be read now; honeyant fsck lists those that are lost")
-	errFarFull  = errors.New("it has no room")
+	errFarFull  = errors.New("it has no room; add a store there, or shorten its past with honeyant backup keep")
 )
 
 // wantsFar reports whether any policy of a chunk names the place.

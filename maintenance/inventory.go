@@ -242,7 +242,7 @@ func (v *inventory) judgeUnknown(ctx context.Context, st *compared, state *Inven
 			continue
 		}
 		if s.id.IsBackup() {
-			if v.backups.Garbage(s.id, confirmed) {
+			if v.backups.Garbage(s.id, confirmed) && !v.s.o.Past.Needs(s.id, s.replica()) {
 				unknown = append(unknown, s)
 			}
 			continue
@@ -341,8 +341,11 @@ func (s *Service) ConfirmIncarnation(ctx context.Context) (uint32, error) {
 }
 
 // listed reports whether metadata list exactly this replica, or are about to (an intent has no
-// generation yet, so a chunk with a copy in progress to the store counts).
+// generation yet, so a chunk with a copy in progress to the store counts). So does the past.
 func (v *inventory) listed(ctx context.Context, s suspect) (bool, error) {
+	if v.s.o.Past.Needs(s.id, s.replica()) {
+		return true, nil
+	}
 	r, err := meta.Do(ctx, v.s.o.Meta, &meta.GetChunk{Volume: v.s.o.Volume, Chunk: s.id})
 	if errors.Is(err, honeyant.NotExist) {
 		return false, nil

@@ -14,6 +14,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/backup"
 	"github.com/honeyant/honeyant/chunk"
+	"github.com/honeyant/honeyant/internal/records/retention"
 	"github.com/honeyant/honeyant/internal/util/worker"
 	"github.com/honeyant/honeyant/meta"
 )
@@ -62,6 +63,8 @@ type Options struct {
 	// Points makes recovery points and backups; its Job belongs among the Workers. nil: no far
 	// copies are made, and no deletion waits for a backup.
 	Points *backup.Maker
+	// Past tells what older recovery points need. nil: none are kept.
+	Past *retention.Catalog
 	// Changes is a number that changes whenever a file does. It must be set with Points.
 	// nil: no file is defragmented.
 	Changes func() uint64
@@ -121,6 +124,7 @@ type Service struct {
 	tier      *tierer
 	collect   *collector
 	far       *farCopier
+	past      *archivist
 	replay    *replayer
 
 	cramped  atomic.Int64            // when a rewrite last waited for room, in Unix nanoseconds
@@ -183,6 +187,7 @@ func Start(ctx context.Context, o Options) (*Service, error) {
 	s.tier = &tierer{s: s}
 	s.collect = &collector{s: s, buckets: map[honeyant.StoreID]*garbage{}}
 	s.far = &farCopier{s: s, began: time.Now(), rounds: map[honeyant.FarPlace]*farRound{}, lags: map[honeyant.FarPlace]*farLag{}}
+	s.past = &archivist{s: s, places: map[honeyant.FarPlace]*archive{}, sweep: sweep{wanted: true}}
 	s.replay = newReplayer(s)
 	if o.Logs != nil {
 		s.replay.wg.Go(func() { s.replay.run(s.ctx) })

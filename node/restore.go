@@ -32,6 +32,7 @@ type Search struct {
 
 	Progress backup.Progress    // may be nil
 	Backup   *admin.BackupFound // the one to restore; nil: the newest complete one
+	At       time.Time          // find only what restores that time or an earlier one; zero: all
 }
 
 // opened is a search with its stores open.
@@ -74,6 +75,9 @@ func (s *Search) open(own []config.Store) (*opened, error) {
 	o.found = backup.Find(from)
 	for _, f := range o.found {
 		o.highest = max(o.highest, f.Holds.Incarnation)
+	}
+	if o.found, err = backup.AsOf(o.found, s.At); err != nil {
+		return nil, errors.Join(err, o.close())
 	}
 	return o, nil
 }
@@ -185,7 +189,7 @@ const stageRestoring = "restoring the metadata"
 
 func backupFound(f *backup.Found) admin.BackupFound {
 	return admin.BackupFound{Cluster: f.Holds.Cluster, Incarnation: f.Holds.Incarnation, Number: f.Number, Made: f.Made,
-		Inodes: f.Holds.Inodes, Chunks: f.Holds.Chunks, Bytes: int64(f.Length), Parts: len(f.Parts), Missing: f.Missing}
+		Inodes: f.Holds.Inodes, Chunks: f.Holds.Chunks, Bytes: int64(f.Length), Parts: len(f.Parts), Missing: f.Missing, Kept: f.Kept}
 }
 
 // Restore loads the newest complete backup from the node's own stores and s.Stores, and makes the

@@ -13,6 +13,7 @@ import (
 	"github.com/honeyant/honeyant/alerts"
 	"github.com/honeyant/honeyant/backup"
 	"github.com/honeyant/honeyant/cluster"
+	"github.com/honeyant/honeyant/internal/records/retention"
 	"github.com/honeyant/honeyant/internal/util/defect"
 	"github.com/honeyant/honeyant/internal/util/worker"
 	"github.com/honeyant/honeyant/kv"
@@ -104,10 +105,11 @@ func (n builder) newExporter() *exporter {
 func (n *Node) hire(ctx context.Context) (staff, error) {
 	before := &backupPrep{log: n.log, direct: n.leader.Direct(), tracked: n.tracker.Map, view: n.database.View,
 		owned: n.buckets.Owned, pause: n.leader.PauseSyncLogs, aside: n.database.aside}
+	past := retention.NewCatalog(n.leader.Direct(), n.commands.State.View())
 	maker := backup.NewMaker(backup.Options{
 		Meta: n.leader.Direct(), Chunks: n.chunks, Map: n.tracker.Map, Before: before.prepare, Every: n.cfg.BackupEvery, Log: n.log,
 		Copy:    func(use func(kv.Reader) error) error { return before.copyState(ctx, use) },
-		Watcher: &n.database.watcher, Tight: n.disk.isFull,
+		Watcher: &n.database.watcher, Tight: n.disk.isFull, Spared: past.Needs,
 	})
 	watcher := n.commands.NewWatcher()
 	incarnation, err := promotedTo(n.path)
@@ -118,7 +120,7 @@ func (n *Node) hire(ctx context.Context) (staff, error) {
 		Meta: n.leader.Direct(), Chunks: n.chunks, Data: n.chunks, Map: n.tracker.Map, Policies: n.commands.PolicyChanges, Volume: honeyant.MainVolume, Log: n.log,
 		Applied: n.database.applied, Unsure: n.trust.unsure, Buckets: n.buckets, OnStored: n.tracker.SetStored, Throttled: watcher.Throttled, Steer: n.commands.Steer,
 		Logs: n.leader, SyncLogs: n.chunks.SyncLogs(), Lost: n.losses.Record,
-		Points: maker, Changes: n.database.files.Load, FarEvery: n.cfg.FarEvery, Incarnation: incarnation,
+		Points: maker, Past: past, Changes: n.database.files.Load, FarEvery: n.cfg.FarEvery, Incarnation: incarnation,
 	})
 	if err != nil {
 		return staff{}, err

@@ -26,7 +26,7 @@ func newBackup(o *options) *cobra.Command {
 		Long: "Every hour (backup_every in honeyant.toml) the leader writes a copy of the metadata to up " +
 			"to five machines and to every bucket, and verifies it. `honeyant status` shows the newest backup.\n\n" +
 			"A backup holds names, attributes and data locations. It does not hold file data."}
-	c.AddCommand(backupNow(o), backupList(o), backupVerify(o), backupFind(o), backupRestore(o))
+	c.AddCommand(backupNow(o), backupList(o), backupKeep(o), backupVerify(o), backupFind(o), backupRestore(o))
 	return c
 }
 
@@ -34,7 +34,7 @@ func backupNow(o *options) *cobra.Command {
 	var req node.BackupRequest
 	c := &cobra.Command{
 		Use: "now", Short: "Back up the metadata now and verify the copy", Args: cobra.NoArgs,
-		Long:    "Makes a full backup. It goes on if you interrupt the command; run that again to follow it.",
+		Long:    "Makes a full backup, and has each far copy keep its next recovery point. It goes on if you interrupt the command; run that again to follow it.",
 		Example: "  honeyant backup now",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if err := o.client().Call(cmd.Context(), "setup.save", nil, nil); err != nil && !errors.Is(err, honeyant.Unsupported) && !admin.Unreachable(err) {
@@ -184,6 +184,8 @@ func showFound(found []admin.BackupFound) {
 			state = fmt.Sprintf("%d of %d parts missing", f.Missing, f.Parts)
 		case !f.Verified:
 			state = f.Fault
+		case f.Kept:
+			state += ", kept"
 		}
 		rows = append(rows, []string{backupName(f.Incarnation, f.Number), f.Made.Format(time.RFC3339), strconv.FormatUint(f.Inodes, 10),
 			strconv.FormatUint(f.Chunks, 10), human.Size(f.Bytes), f.Cluster, state})
@@ -205,6 +207,8 @@ func backupRestore(o *options) *cobra.Command {
 			"kept under names containing .lost-.\n\n" +
 			"The newest backup restores all unchanged files. An older one may lack those that the colony has " +
 			"defragmented, repacked or moved since, so choose a machine that ran until the end.\n\n" +
+			"With --at, it restores the last recovery point that a far copy has kept up to that time, with all its " +
+			"file data. Use --from, or run it in the far zone. `honeyant backup find` marks these points as kept.\n\n" +
 			"It should have been a voter or learner at the time of the backup. Only those can " +
 			"decrypt the colony's CA key, which is needed to add machines and to use buckets.\n\n" +
 			"It looks for the data of every file in the stores or the bucket, and lists what is left to do. " +
@@ -220,7 +224,7 @@ func backupRestore(o *options) *cobra.Command {
 			if place != (placeFlags{}) || from.trial {
 				return command.Usagef("--trial and the flags that set up a new machine need --from")
 			}
-			s := node.Search{Dir: o.dir, Stores: args}
+			s := node.Search{Dir: o.dir, Stores: args, At: from.at.time}
 			found, err := findBackups(cmd.Context(), o, s, node.FindNewestBackup)
 			if err != nil {
 				return err
@@ -247,6 +251,7 @@ func backupRestore(o *options) *cobra.Command {
 	}
 	from.add(c)
 	place.add(c)
+	from.at.add(c)
 	c.Flags().BoolVar(&from.trial, "trial", false, "practise on a new machine: only read the buckets, and leave them to the running colony")
 	c.Flags().BoolVar(&yes, "yes", false, "do not ask")
 	return c

@@ -4,14 +4,12 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 
 	"github.com/spf13/cobra"
 
 	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/backup"
 	"github.com/honeyant/honeyant/cluster"
 	"github.com/honeyant/honeyant/cmd/command"
 	"github.com/honeyant/honeyant/node"
@@ -23,6 +21,7 @@ type fromFlags struct {
 	s3Flags
 	url, key string
 	trial    bool
+	at       timeFlag
 }
 
 func (f *fromFlags) add(c *cobra.Command) {
@@ -43,7 +42,7 @@ func (f *fromFlags) add(c *cobra.Command) {
 }
 
 func (f *fromFlags) open(ctx context.Context, o *options) (_ *buckets.Recovery, err error) {
-	s := buckets.Source{Trial: f.trial}
+	s := buckets.Source{Trial: f.trial, At: f.at.time}
 	if s.Location, s.Credentials, err = f.resolve(ctx, f.url); err != nil {
 		return nil, err
 	}
@@ -89,11 +88,11 @@ func (f *fromFlags) restore(ctx context.Context, o *options, flags *placeFlags, 
 		return err
 	}
 	defer source.Close()
-	i := slices.IndexFunc(source.Backups, func(b *backup.Found) bool { return b.Missing == 0 })
-	if i < 0 {
-		return errors.New("the bucket holds no complete backup; `honeyant backup find --from` lists what is there")
+	newest, err := source.Choose()
+	if err != nil {
+		return err
 	}
-	newest := source.Backups[i]
+	i := slices.Index(source.Backups, newest)
 	warnPassedOver(node.VerifyBackups(source.Backups[:i])) // it reads none of them
 	members := "This machine becomes the only voter. Keep all other daemons stopped until it runs again."
 	if !node.IsMember(o.dir) {

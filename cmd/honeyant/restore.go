@@ -173,32 +173,6 @@ func parseWanted(text string, now time.Time) (w snapshot.Wanted, err error) {
 		return w, err
 	}
 	w.Name = text[at+1:]
-	today := time.Date(now.Year(), now.Month(), now.Day(), 0, 0, 0, 0, now.Location())
-	switch w.Name {
-	case "yesterday":
-		w.Before = today.Add(dayEnds)
-		return w, nil
-	case "latest", "today", "now":
-		w.Before = now.Add(time.Hour) // clocks differ
-		return w, nil
-	}
-	if ago, err := snapshot.ParseAge(w.Name); err == nil && ago >= 0 {
-		w.Before = now.Add(-ago)
-		return w, nil
-	}
-	written, err := typed.Date(w.Name, 0)
-	if errors.As(err, new(*typed.AmbiguousDate)) {
-		return w, command.Usage(err)
-	}
-	if day, err := time.ParseInLocation(time.DateOnly, written, now.Location()); err == nil {
-		w.Before = day.AddDate(0, 0, 1).Add(dayEnds)
-		return w, nil
-	}
-	for _, form := range []string{"2006-01-02T15:04", "2006-01-02 15:04", "2006-01-02T15:04:05", "2006-01-02 15:04:05", time.RFC3339} {
-		if t, err := time.ParseInLocation(form, w.Name, now.Location()); err == nil {
-			w.Before = t
-			return w, nil
-		}
-	}
-	return w, nil // the name of a snapshot
+	w.Before, err = parseTime(w.Name, now, dayEnds) // zero for the name of a snapshot
+	return w, err
 }

@@ -1,21 +1,19 @@
 package buckets
 
 import (
-	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
 	"iter"
 	"net/http"
 	"slices"
+	"time"
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/backup"
 	"github.com/honeyant/honeyant/bucket"
-	"github.com/honeyant/honeyant/chunk"
 	"github.com/honeyant/honeyant/cluster"
 	"github.com/honeyant/honeyant/internal/records/setting"
-	"github.com/honeyant/honeyant/internal/util/job"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/replica/objects"
 )
@@ -27,6 +25,7 @@ type Source struct {
 	Key         cluster.RecoveryKey
 	Transport   http.RoundTripper // nil: the network
 	Trial       bool              // the restored colony will only read its buckets
+	At          time.Time         // find only what restores that time or an earlier one; zero: all
 }
 
 // Recovery is a bucket opened without its colony.
@@ -71,25 +70,11 @@ func (r *Recovery) open(ctx context.Context, s Source) (err error) {
 		return err
 	}
 	r.secrets.Credentials, r.Incarnation = s.Credentials, r.marker.Incarnation
-	b := &backupStore{ctx: ctx, store: objects.New(r.client, objects.Options{Key: r.secrets.Key, Plain: r.secrets.Plain})}
-	for o, err := range b.store.List(ctx, objects.Backups) {
-		if err != nil {
-			return err
-		}
-		job.Tell(ctx, "reading the backups in the bucket, chunk", uint64(len(b.chunks)+1), 0)
-		sum, err := b.store.Verify(ctx, o.Name)
-		if err != nil && !objects.Damaged(err) {
-			return err
-		}
-		b.chunks = append(b.chunks, chunk.Info{ID: o.ID, Generation: o.Generation, Sum: sum, Suspect: err != nil})
-		r.Incarnation = max(r.Incarnation, o.ID.Incarnation())
+	store := objects.New(r.client, objects.Options{Key: r.secrets.Key, Plain: r.secrets.Plain})
+	if err := r.findBackups(ctx, store, s.At); err != nil {
+		return err
 	}
-	if r.Backups = backup.Find([]backup.Store{b}); b.failure != nil {
-		return b.failure // or an older backup would pass for the newest
-	}
-	// By time: a copy that has owned the bucket leaves backups of a higher incarnation behind.
-	slices.SortStableFunc(r.Backups, func(a, b *backup.Found) int { return b.Made.Compare(a.Made) })
-	r.Incarnation, err = b.store.Incarnation(ctx, r.Incarnation)
+	r.Incarnation, err = store.Incarnation(ctx, r.Incarnation)
 	return err
 }
 
@@ -136,27 +121,4 @@ func (r *Recovery) Claim(ctx context.Context, restored meta.Doer, incarnation ui
 		return err
 	}
 	return describe(r.client.Location(), r.marker.write(ctx, r.client))
-}
-
-// backupStore presents a bucket's backups as a backup.Store.
-type backupStore struct {
-	ctx     context.Context
-	store   *objects.Store
-	chunks  []chunk.Info
-	failure error // of the first read that failed
-}
-
-func (b *backupStore) Bucket(n int) []chunk.Info {
-	if n > 0 {
-		return nil
-	}
-	return b.chunks
-}
-
-func (b *backupStore) ReadAt(id honeyant.ChunkID, gen honeyant.Generation, p []byte, off uint32) (int, error) {
-	if err := b.store.ReadAt(b.ctx, objects.Name{ID: id, Generation: gen}, p, int(off)); err != nil {
-		b.failure = cmp.Or(b.failure, err)
-		return 0, err
-	}
-	return len(p), nil
 }

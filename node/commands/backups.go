@@ -10,6 +10,7 @@ import (
 	"github.com/honeyant/honeyant/alerts"
 	"github.com/honeyant/honeyant/backup"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/rpc/wire"
 )
 
 // BackupRequest asks for a backup of the metadata now.
@@ -24,6 +25,7 @@ type backupCommands struct {
 	direct       meta.Doer // this node's own leader
 	state        State
 	leading      Leading
+	level        func() wire.Level
 	bucketReport *bucketReport
 }
 
@@ -37,6 +39,7 @@ func (bc *backupCommands) makeBackup(ctx context.Context, req BackupRequest) (ad
 	if err != nil {
 		return admin.BackupStatus{}, err
 	}
+	bc.keepPoint()
 	made := backupStatus(k)
 	return made, bc.bucketReport.discount(ctx, &made, k)
 }

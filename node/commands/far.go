@@ -15,6 +15,7 @@ import (
 	"github.com/honeyant/honeyant/backup"
 	"github.com/honeyant/honeyant/config"
 	"github.com/honeyant/honeyant/internal/records/dirpath"
+	"github.com/honeyant/honeyant/internal/records/retention"
 	"github.com/honeyant/honeyant/maintenance"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/node/buckets"
@@ -60,6 +61,14 @@ func (fr *farReport) status(ctx context.Context, m *honeyant.Map, place honeyant
 		return s, err
 	}
 	s.Kind, s.Name = farName(place, names)
+	kept, err := retention.Load(ctx, applied{fr.state})
+	if err != nil {
+		return s, err
+	}
+	kept = slices.DeleteFunc(kept.In(place), func(p retention.Point) bool { return !p.Stands(m) })
+	if s.PastPoints = len(kept); len(kept) > 0 {
+		s.PastFrom = kept[0].Made
+	}
 	now := time.Now()
 	lag := maintenance.FarLag{AsOf: now, Inherited: true}
 	if jobs, ok := fr.leading.Jobs(); ok {

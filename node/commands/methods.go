@@ -40,6 +40,8 @@ func (f *families) leaderMethods() admin.Methods {
 		"lease.holders": admin.Typed(f.inspector.leaseHolders),
 		"file.read":     admin.Typed(f.inspector.readApplied),
 		"backup.make":   admin.Typed(f.backups.makeBackup),
+		"backup.past":   admin.Typed(f.backups.past),
+		"backup.keep":   admin.Typed(f.backups.keep),
 		"backup.ls":     admin.Typed(f.backups.listBackups),
 		"upgrade.state": admin.Typed(f.leaderUpgrade.upgradeState),
 		"silence.note":  admin.Typed(f.leaderSilences.note),

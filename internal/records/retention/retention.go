@@ -1,9 +1,11 @@
-// Package retention holds for how many days a far copy keeps its past.
+// Package retention records the past of the far copies: for how many days it is kept, its recovery
+// points, and the replicas that they need. The format is in doc/format/backup.md.
 package retention
 
 import (
 	"context"
 	"fmt"
+	"time"
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/records/setting"
@@ -37,4 +39,23 @@ func Set(ctx context.Context, d meta.Doer, days int) error {
 		return honeyant.E("retention.Set", honeyant.Invalid, "", fmt.Errorf("give a number of days from 0 to %d", Max))
 	}
 	return setting.UpdateJSON(ctx, d, name, func(r *record) { r.Days = &days })
+}
+
+// Request changes the number of days.
+type Request struct {
+	Days int `json:"days"`
+}
+
+// Status is the answer of `backup keep`.
+type Status struct {
+	Days   int           `json:"days"`
+	Points []PointStatus `json:"points"` // newest first
+}
+
+// PointStatus describes a kept point.
+type PointStatus struct {
+	Kind   string    `json:"kind"` // zone, bucket
+	Name   string    `json:"name"`
+	Made   time.Time `json:"made"`
+	Inodes uint64    `json:"inodes"`
 }

@@ -1,0 +1,179 @@
+package clustertest_test
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/clustertest"
+	"github.com/honeyant/honeyant/config"
+	"github.com/honeyant/honeyant/internal/records/retention"
+	"github.com/honeyant/honeyant/node"
+	"github.com/honeyant/honeyant/node/buckets"
+)
+
+func (b *bucketColony) keepDays(days int) {
+	b.TB.Helper()
+	b.must(b.Leader().Command("backup.keep", retention.Request{Days: days}, nil))
+}
+
+// awaitKept waits for a kept point of the present state, and returns its time.
+func (f *farColony) awaitKept(cause func()) time.Time {
+	f.TB.Helper()
+	began := time.Now()
+	clustertest.Sleep(time.Second)
+	cause()
+	var s retention.Status
+	f.await("a point is kept", func() bool {
+		f.must(f.Leader().Command("backup.past", nil, &s))
+		return len(s.Points) > 0 && s.Points[0].Made.After(began)
+	})
+	return s.Points[0].Made
+}
+
+func (f *farColony) backUpNow() { f.must(f.Leader().Command("backup.make", node.BackupRequest{}, nil)) }
+
+// overwrite gives three files new contents, and returns them.
+func (f *farColony) overwrite() map[string][]byte {
+	for i := range 3 {
+		f.must(f.write(fmt.Sprint("d/", i)))
+	}
+	f.awaitCurrent()
+	return maps.Clone(f.files)
+}
+
+// awaitVersions makes recovery points until the far place has so many versions of those files.
+func (f *farColony) awaitVersions(n int) {
+	f.TB.Helper()
+	f.await(fmt.Sprint(n, " versions are far"), func() bool {
+		f.must(f.at().Put(f.TB.Context(), "d/tick", nil))
+		clustertest.Sleep(2 * farEvery)
+		return f.farChunks() == 3*n && status(f.Cluster).Chunks.Dead == 0
+	})
+}
+
+func TestFarCopyRestoresAnEarlierTime(t *testing.T) {
+	inBothPlaces(t, ids(1), func(f *farColony) {
+		f.start("d", "trash=off")
+		first := f.lag().PastFrom
+		good := f.overwrite()
+		f.awaitKept(func() { clustertest.Sleep(9 * time.Minute) })
+		f.overwrite() // no point keeps this version
+		source := f.source()
+		source.At = time.Now()
+		f.overwrite()
+		f.awaitVersions(2)
+		f.awaitKept(func() {
+			f.PowerOff(1)
+			f.Start(1)
+		})
+		f.awaitVersions(2)
+		fsck(f.Cluster)
+		if s := f.lag(); first.IsZero() || !s.PastFrom.Equal(first) || s.PastPoints != 3 {
+			f.TB.Errorf("%+v, want three points from %v on", s, first)
+		}
+
+		f.PowerOff(1)
+		f.files = good
+		f.readAll(f.restore(source))
+	})
+}
+
+// Who restores the newest point first, and finds it damaged, can still go further back.
+func TestThePastOutlivesARestore(t *testing.T) {
+	inBothPlaces(t, ids(1), func(f *farColony) {
+		f.start("d", "trash=off")
+		good, source := f.overwrite(), f.source()
+		source.At = f.awaitKept(f.backUpNow)
+		f.overwrite()
+		h := f.destroyNear()
+		f.readAll(h)
+		f.backUpNow()
+		f.awaitVersions(2)
+
+		early := source
+		early.At = source.At.Add(-time.Hour)
+		f.Stop(2)
+		_, err := buckets.Recover(f.TB.Context(), early)
+		if f.place != "cold" {
+			_, err = h.RestoreAt(early.At)
+			f.Start(2)
+		}
+		if err == nil || !strings.Contains(err.Error(), "the oldest is of 2") {
+			f.TB.Errorf("a time before the first point: %v", err)
+		}
+		f.files = good
+		f.readAll(f.restore(source))
+	})
+}
+
+func TestAShorterPastFreesTheFarPlace(t *testing.T) {
+	inBothPlaces(t, ids(1), func(f *farColony) {
+		f.start("d", "trash=off")
+		f.overwrite()
+		f.awaitKept(f.backUpNow)
+		f.overwrite()
+		f.awaitVersions(2)
+		if err := f.Leader().Command("backup.keep", retention.Request{Days: retention.Max + 1}, nil); !errors.Is(err, honeyant.Invalid) {
+			f.TB.Error(err)
+		}
+		f.keepDays(0)
+		f.awaitVersions(1)
+		if s, left := f.lag(), f.s3.Keys("c/backups/"); s.PastPoints != 0 || len(left) > 4 {
+			f.TB.Errorf("%+v, %v", s, left)
+		}
+		f.awaitCurrent()
+		fsck(f.Cluster)
+		f.readAll(f.destroyNear())
+	})
+}
+
+func TestThePastEndsWithAge(t *testing.T) {
+	if testing.Short() {
+		t.Skip("simulates two days")
+	}
+	withFar(t, ids(1), nil, func(f *farColony) {
+		f.start("d", "trash=off")
+		f.keepDays(1)
+		f.overwrite()
+		f.awaitKept(f.backUpNow)
+		good, source := f.overwrite(), f.source()
+		f.awaitKept(f.backUpNow)
+		clustertest.Sleep(50 * time.Hour)
+		f.awaitVersions(1)
+		f.overwrite()
+		f.awaitVersions(2)
+		f.PowerOff(1)
+		f.files, source.At = good, time.Now().Add(-retention.Day)
+		f.readAll(f.restore(source))
+	})
+}
+
+// The past fills a far zone. The copy goes on, and the oldest point stays.
+func TestAFullZoneGivesUpPoints(t *testing.T) {
+	tune := func(c *config.Config) {
+		if c.FarEvery = farEvery; c.Name == "n2" {
+			c.Zone = "Osaka"
+		}
+	}
+	clustertest.Run(t, clustertest.Options{Nodes: 2, Capacity: 96 << 20, Tune: tune}, func(c *clustertest.Cluster) {
+		f := &farColony{&bucketColony{c, nil, map[string][]byte{}}, "osaka", ids(1), ids(2)}
+		f.start("d", "trash=off")
+		first := f.lag().PastFrom
+		for range 9 {
+			f.files["d/f"] = randomBytes(12 << 20)
+			f.must(f.at().Put(f.TB.Context(), "d/f", f.files["d/f"]))
+			f.awaitKept(f.backUpNow)
+			clustertest.Sleep(time.Minute)
+		}
+		if s := f.lag(); !s.PastFrom.Equal(first) || s.PastPoints < 3 {
+			t.Errorf("%+v", s)
+		}
+		f.PowerOff(1)
+		f.readAll(f.restore(buckets.Source{}))
+	})
+}

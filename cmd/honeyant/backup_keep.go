@@ -1,0 +1,81 @@
+//go:build linux && !desk
+
+package main
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/honeyant/honeyant/cmd/command"
+	"github.com/honeyant/honeyant/internal/records/retention"
+)
+
+func backupKeep(o *options) *cobra.Command {
+	var yes bool
+	c := &cobra.Command{
+		Use: "keep [DAYS]", Short: "Show or set how long far copies keep their past", Args: cobra.MaximumNArgs(1),
+		Long: "A far copy keeps older recovery points and their file data for DAYS: 7 by default, 365 at most. " +
+			"With 0 it keeps only the newest. Fewer days delete the older points at once.\n\n" +
+			"Without an argument, lists the times that --at can go back to.",
+		Example: "  honeyant backup keep\n  honeyant backup keep 30",
+		RunE: func(cmd *cobra.Command, args []string) error {
+			var s retention.Status
+			err := o.client().Call(cmd.Context(), "backup.past", nil, &s)
+			if err == nil && len(args) > 0 {
+				err = setRetention(cmd.Context(), o, &s, args[0], yes)
+			}
+			if err != nil {
+				return err
+			}
+			if o.json {
+				return command.PrintJSON(os.Stdout, s)
+			}
+			showPast(s)
+			return nil
+		},
+	}
+	c.Flags().BoolVar(&yes, "yes", false, "do not ask")
+	return c
+}
+
+// setRetention changes the days, and brings s up to date.
+func setRetention(ctx context.Context, o *options, s *retention.Status, text string, yes bool) error {
+	days, err := strconv.Atoi(strings.TrimSuffix(text, "d"))
+	if err != nil || days < 0 || days > retention.Max {
+		return command.Usagef("%q: give a number of days from 0 to %d", text, retention.Max)
+	}
+	if days < s.Days && len(s.Points) > 0 {
+		plan := fmt.Sprintf("This shortens the past from %d days to %d. Older recovery points ARE DELETED.", s.Days, days)
+		if err := confirm(plan, yes); err != nil {
+			return err
+		}
+	}
+	return o.client().Call(ctx, "backup.keep", retention.Request{Days: days}, s)
+}
+
+func showPast(s retention.Status) {
+	switch s.Days {
+	case 0:
+		fmt.Println("Far copies keep only their newest recovery point.")
+		return
+	case 1:
+		fmt.Println("Far copies keep their past for 1 day.")
+	default:
+		fmt.Printf("Far copies keep their past for %d days.\n", s.Days)
+	}
+	if len(s.Points) == 0 {
+		fmt.Println("No far copy has a recovery point yet; see `honeyant help far`.")
+		return
+	}
+	var rows [][]string
+	for _, p := range s.Points {
+		rows = append(rows, []string{p.Made.Local().Format(time.RFC3339), p.Kind + " " + p.Name, strconv.FormatUint(p.Inodes, 10)})
+	}
+	command.PrintWideTable(os.Stdout, []string{"made", "place", "inodes"}, rows, "inodes")
+}

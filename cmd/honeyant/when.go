@@ -1,0 +1,71 @@
+//go:build linux && !desk
+
+package main
+
+import (
+	"errors"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/honeyant/honeyant/cmd/command"
+	"github.com/honeyant/honeyant/internal/ui/typed"
+	"github.com/honeyant/honeyant/snapshot"
+)
+
+// parseTime reads a time in the past. A day means grace after its end. Other text gives zero.
+func parseTime(text string, now time.Time, grace time.Duration) (none time.Time, _ error) {
+	switch text {
+	case "yesterday":
+		today := time.Date(now.Year(), now.Month(), now.Day(), 0, 0, 0, 0, now.Location())
+		return today.Add(grace), nil
+	case "latest", "today", "now":
+		return now.Add(time.Hour), nil // clocks differ
+	}
+	if ago, err := snapshot.ParseAge(text); err == nil && ago >= 0 {
+		return now.Add(-ago), nil
+	}
+	written, clock, hasClock := strings.Cut(text, " ")
+	if hasClock = hasClock && strings.Contains(clock, ":"); !hasClock {
+		written = text
+	}
+	day, err := typed.Date(written, 0)
+	if errors.As(err, new(*typed.AmbiguousDate)) {
+		return none, command.Usage(err)
+	}
+	if hasClock {
+		text = day + "T" + strings.Replace(clock, " UTC", "Z", 1)
+	} else if begins, err := time.ParseInLocation(time.DateOnly, day, now.Location()); err == nil {
+		return begins.AddDate(0, 0, 1).Add(grace), nil
+	}
+	for _, form := range []string{"2006-01-02T15:04", "2006-01-02T15:04:05", "2006-01-02T15:04Z07:00", time.RFC3339} {
+		if t, err := time.ParseInLocation(form, text, now.Location()); err == nil {
+			return t, nil
+		}
+	}
+	return none, nil
+}
+
+// timeFlag is --at. It implements pflag.Value.
+type timeFlag struct {
+	text string
+	time time.Time // zero: not given
+}
+
+const timeForms = `3h, 2d, yesterday, 2026-12-17 or "2026-12-17 14:30"`
+
+func (f *timeFlag) add(c *cobra.Command) {
+	c.Flags().Var(f, "at", "go back to this time: "+timeForms)
+}
+
+func (f *timeFlag) String() string { return f.text }
+func (f *timeFlag) Type() string   { return "time" }
+
+func (f *timeFlag) Set(text string) (err error) {
+	f.text = text
+	if f.time, err = parseTime(text, time.Now(), 0); err == nil && f.time.IsZero() {
+		return errors.New("write a time such as " + timeForms)
+	}
+	return err
+}
