@@ -3,11 +3,11 @@ package maintenance
 import (
 	"context"
 	"maps"
-	"sync"
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/records/setting"
 	"github.com/honeyant/honeyant/internal/util/feature"
+	"github.com/honeyant/honeyant/internal/util/turn"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
 
@@ -21,7 +21,7 @@ type objectCounts map[honeyant.StoreID]uint64
 // take that much garbage for a sign of lost metadata. The zero value is ready, and safe for
 // concurrent use.
 type releasedObjects struct {
-	mu     sync.Mutex   // guards the rest; held while the setting is read or written
+	mu     turn.Mutex   // guards the rest; held while the setting is read or written
 	now    objectCounts // nil until loaded. A bucket is counted from its first audit at level 5 on
 	stored objectCounts // in the setting
 	marked objectCounts // released since the bucket's audit began
