@@ -4,14 +4,8 @@ import (
 	"context"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/node/internal/drill"
-)
-
-import (
-	"context"
-
-	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/util/patience"
+	"github.com/honeyant/honeyant/node/internal/drill"
 )
 
 // families holds one value of each family of commands, and of the helpers that they share. Each
