@@ -231,7 +231,7 @@ func (r *replayer) sweep(ctx context.Context) {
 			}
 		}
 	}
-	_, _, led := r.s.inventory.liveSessions(ctx) // a deposed leader does not know the newest logs
+	confirmed, led := r.s.confirmed(ctx) // a deposed leader does not know the newest logs
 	all, err := r.s.o.Logs.SyncLogs()
 	if led != nil || err != nil {
 		return
@@ -247,7 +247,9 @@ func (r *replayer) sweep(ctx context.Context) {
 		}
 	}
 	for stray := range strays {
-		if r.strays[stray] {
+		// A restore or promotion may have lost the entry of a log that holds acknowledged bytes.
+		born := stray.id.Incarnation()
+		if r.strays[stray] && (born == m.Incarnation || born < confirmed) {
 			_ = r.s.o.SyncLogs.Remove(ctx, stray.id, []honeyant.StoreID{stray.store}) // likewise
 		}
 	}
