@@ -39,4 +39,5 @@
 //	    is from before a restore and lacks some. [46]
 //	J13 No replica that a kept recovery point needs is deleted. The catalog names it before the
 //	    point is listed, and the point is unlisted before it goes. [43]
+//	J14 A large repair stops before it fills a store so far that the trash yields.
 package maintenance

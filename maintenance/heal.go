@@ -25,6 +25,7 @@ type healer struct {
 	claimed   sync.Map // IDs of the chunks that other jobs are moving
 	downloads downloads
 	lanes     lanes
+	room      trashRoom
 
 	members  string        // who was removed and who not, when metadata were last swept
 	policies uint64        // Options.Policies when the kinds were last found to be right

@@ -197,8 +197,13 @@ func (h *healer) copyBy(ctx context.Context, c *meta.ChunkInfo, v *verdict, targ
 			return err
 		}
 	}
+	done, err := h.admit(ctx, c, v, target)
+	if err != nil {
+		return err
+	}
+	defer done()
 	made := honeyant.Replica{Store: target}
-	err := h.addReplica(ctx, c, target, func(ctx context.Context) (honeyant.Generation, honeyant.ChunkSum, error) {
+	err = h.addReplica(ctx, c, target, func(ctx context.Context) (honeyant.Generation, honeyant.ChunkSum, error) {
 		r := move(ctx)
 		made.Generation = r.Generation
 		return r.Generation, r.Sum, r.Err

@@ -129,7 +129,8 @@ func (n *Node) hire(ctx context.Context) (staff, error) {
 	if err := errors.Join(service.Workers().Start(ctx, maker.Job()), service.Workers().Start(ctx, watcher.Job()), keeper.Start(ctx, service.Workers())); err != nil {
 		return staff{}, errors.Join(err, service.Close())
 	}
-	bin := n.commands.Trash().Job(trash.JobOptions{Level: n.commands.Level, Map: n.tracker.Map, Full: n.disk.isFull, Lacks: n.commands.MetadataLacks, Lost: n.losses.Note, Log: n.log})
+	bin := n.commands.Trash().Job(trash.JobOptions{Level: n.commands.Level, Map: n.tracker.Map, Full: n.disk.isFull, Lacks: n.commands.MetadataLacks, Lost: n.losses.Note, Log: n.log,
+		RoomWanted: service.RoomWanted})
 	if err := errors.Join(service.Workers().Start(ctx, bin), service.Workers().Start(ctx, n.commands.Drill.Job())); err != nil {
 		return staff{}, errors.Join(err, service.Close())
 	}

@@ -30,6 +30,8 @@ type JobOptions struct {
 	Full  func() bool // reports whether the disk of the metadata is full
 	// Lacks returns how many bytes the fullest disk with metadata is short of. It may be nil.
 	Lacks func(context.Context) int64
+	// RoomWanted lists, in order, the stores on which a repair waits for the trash. It may be nil.
+	RoomWanted func() []honeyant.StoreID
 	// Lost takes early purges below level 4, where the metadata does not note them. It may be nil.
 	Lost func(...meta.Loss)
 	// MaxFiles bounds the inodes in the trash. Default limit.MaxTrash, and 200,000 below level 4.
@@ -72,11 +74,14 @@ type tender struct {
 
 	expired time.Time       // when that was last checked to the end
 	due     map[byte]string // how far the present check has come, for each kind of key
-	oldest  uint64          // the entries up to this one are gone or carried
+	sifted  sieve           // by trim: the entries up to there are gone, carried or worth more
 
-	evicted   int64     // bytes that the map may not show as free yet
-	evictedAt time.Time // when the first of them were
-	spared    spared
+	evicted         int64     // bytes that the map may not show as free yet
+	evictedAt       time.Time // when the first of them were
+	evictedVersions int64     // of these
+	spared          spared
+	shortSince      time.Time // zero unless a shortage may cost deletions
+	urgent          urgency
 
 	looked    time.Time // at the disks with metadata
 	owed      int64     // bytes that they lacked then, less those that were purged since
@@ -203,7 +208,7 @@ func (j *tender) dueKeys(kind byte, now time.Time) (rests []string, err error) {
 	return rests, err
 }
 
-// trim purges the oldest entries while the trash is too large for its limit or for the metadata.
+// trim purges entries while the trash is too large for its limit or for the metadata.
 func (j *tender) trim(ctx context.Context, p *worker.Pace, s *record.Trash) (more bool, err error) {
 	over := func(inodes uint64) int64 { // in entries: directories go with their last one
 		if all := s.Used.Files + s.Dirs; all > inodes {
@@ -228,24 +233,29 @@ func (j *tender) trim(ctx context.Context, p *worker.Pace, s *record.Trash) (mor
 	if !wanted() {
 		return false, nil
 	}
-	var ids []uint64
-	oldest, freed := j.oldest, int64(0)
-	err = j.scanAfter(record.TabDeleted, j.oldest, func(id uint64, d *record.Deleted) bool {
-		if oldest = id; !carried(d) {
-			ids, freed = append(ids, id), freed+int64(d.Inline)+entryBytes
-			files, spareFiles, spareInline, bytes = files-1, spareFiles-1, spareInline-int64(d.Inline), bytes-int64(d.Inline)-entryBytes
-			j.evicted += int64(d.Bytes)
+	first := olderVersion
+	if j.o.Full() { // all must go
+		first = deletion
+	}
+	for most := first; most < worths && wanted() && !more; most++ {
+		var ids []uint64
+		sifted, freed := j.sifted, int64(0)
+		more, err = j.sift(&sifted, most, false, func(c *candidate) (bool, error) {
+			size := int64(c.used.Inline) + entryBytes
+			ids, freed = append(ids, c.id), freed+size
+			files, spareFiles, spareInline, bytes = files-1, spareFiles-1, spareInline-int64(c.used.Inline), bytes-size
+			j.evicted += int64(c.used.Bytes)
+			return !wanted(), nil
+		})
+		if err == nil {
+			err = j.drop(ctx, p, ids, why)
 		}
-		return wanted() && len(ids) < stepEntries
-	})
-	if err == nil {
-		err = j.drop(ctx, p, ids, why)
+		if err != nil {
+			return false, err
+		}
+		j.sifted, j.owed, j.trimmed = sifted, j.owed-freed, j.trimmed+freed
 	}
-	if err != nil {
-		return false, err
-	}
-	j.oldest, j.owed, j.trimmed = oldest, j.owed-freed, j.trimmed+freed
-	return len(ids) == stepEntries, nil
+	return more, nil
 }
 
 // lacks returns how many bytes the trash should still free on the disks with metadata.
@@ -259,28 +269,11 @@ func (j *tender) lacks(ctx context.Context) int64 {
 	return j.owed
 }
 
-// yield purges what frees the stores that are short of space.
-func (j *tender) yield(ctx context.Context, p *worker.Pace, s *record.Trash) (more bool, err error) {
-	bytes, stores, err := j.shortage(int64(s.Used.Bytes))
-	if err != nil || bytes == 0 {
-		return false, err
-	}
-	ids, freed, more, err := j.evict(s, bytes, stores)
-	if err == nil {
-		j.evicted += freed
-		err = j.drop(ctx, p, ids, record.EarlyStores, "stores", stores, "bytes", freed)
-	}
-	if err != nil {
-		j.spared = spared{}
-	}
-	return more, err
-}
-
 // earlyText has what the log says of an early purge.
 var earlyText = map[record.Early]string{
-	record.EarlyStores:   "stores are short of space; purging their oldest files from the trash",
-	record.EarlyMetadata: "a disk with metadata is short of space; purging the oldest files from the trash",
-	record.EarlyCount:    "the trash is at its limit; purging its oldest files",
+	record.EarlyStores:   "stores are short of space; purging their files from the trash",
+	record.EarlyMetadata: "a disk with metadata is short of space; purging files from the trash",
+	record.EarlyCount:    "the trash is at its limit; purging files",
 }
 
 // noteEarly does for Lost what PurgeTrash does from level 4 on.

@@ -1,26 +1,36 @@
 package trash
 
 import (
+	"context"
 	"math"
 	"slices"
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/worker"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/placement"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
 
-// shortage returns how many of the held bytes must go, and the stores that are short. It keeps a
-// tenth of the space free under every policy, and asks for all once less than a twentieth is free.
-func (j *tender) shortage(held int64) (bytes int64, stores []honeyant.StoreID, err error) {
+// shortage is what the trash must give up.
+type shortage struct {
+	bytes  int64
+	stores []honeyant.StoreID // that are short
+	most   worth              // of the entries that may go
+	urgent int64              // bytes up to a tenth, if less than a twentieth is free
+}
+
+// shortage keeps a tenth of the space free under every policy, and asks for all the held bytes once
+// less than a twentieth is free.
+func (j *tender) shortage(held int64) (short shortage, err error) {
 	m := j.o.Map()
 	if held == 0 || m == nil {
-		return 0, nil, nil
+		return short, nil
 	}
 	if j.evicted == 0 || time.Since(j.evictedAt) > reclaimLag {
-		j.evicted, j.evictedAt = 0, time.Now()
+		j.evicted, j.evictedVersions, j.evictedAt = 0, 0, time.Now()
 	}
 	// A machine that is down, or has not reported to this leader, is no reason to delete anything.
 	known := *m
@@ -39,19 +49,42 @@ func (j *tender) shortage(held int64) (bytes int64, stores []honeyant.StoreID, e
 		lacks := total/10 - free - j.evicted
 		if free < total/20 {
 			lacks = held
+			short.urgent = max(short.urgent, total/10-free)
 		}
 		if lacks <= 0 {
 			continue
 		}
-		bytes = max(bytes, lacks)
+		short.bytes = max(short.bytes, lacks)
 		for _, s := range known.Stores { // with a tenth free on each store, the policy would have its tenth
-			if p.Policy.Allows(&s) && s.Available <= s.Capacity/10 && !slices.Contains(stores, s.ID) {
-				stores = append(stores, s.ID)
+			if p.Policy.Allows(&s) && s.Available <= s.Capacity/10 && !slices.Contains(short.stores, s.ID) {
+				short.stores = append(short.stores, s.ID)
 			}
 		}
 	}
-	slices.Sort(stores)
-	return min(bytes, held), stores, err
+	if short.bytes == 0 {
+		return j.repairShortage(&known), err
+	}
+	slices.Sort(short.stores)
+	short.bytes, short.most = min(short.bytes, held), deletion
+	return short, err
+}
+
+// repairRoom is the part of a store that is freed for a repair that waits.
+const repairRoom = 4
+
+// repairShortage makes room for a further copy of files. Only versions go for that.
+func (j *tender) repairShortage(m *honeyant.Map) shortage {
+	short := shortage{most: lastVersion}
+	if j.o.RoomWanted == nil {
+		return short
+	}
+	for _, id := range j.o.RoomWanted() {
+		if s, known := m.Store(id); known && s.Available < s.Capacity/repairRoom {
+			short.bytes = max(short.bytes, s.Capacity/repairRoom-s.Available-j.evicted)
+			short.stores = append(short.stores, id)
+		}
+	}
+	return short
 }
 
 // bytesOn returns how many bytes of a file in the trash have a copy on one of the stores.
@@ -82,41 +115,104 @@ func (j *tender) bytesOn(ino honeyant.Ino, stores []honeyant.StoreID) (bytes int
 // shortage does not read all extents every second.
 type spared struct {
 	stores []honeyant.StoreID
-	until  uint64    // an ID
+	until  sieve
 	since  time.Time // copies move, so it is forgotten after a while
 }
 
 // rereadEntries is how many entries a lasting shortage may read again in each reclaimLag.
 const rereadEntries = 50_000
 
-// evict chooses the oldest entries that free so many bytes on the short stores. more is set if it
-// has stopped short of that, and of the end of the trash.
-func (j *tender) evict(s *record.Trash, bytes int64, stores []honeyant.StoreID) (ids []uint64, freed int64, more bool, err error) {
-	if !slices.Equal(j.spared.stores, stores) || time.Since(j.spared.since) > reclaimLag*time.Duration(1+s.Used.Files/rereadEntries) {
-		j.spared = spared{stores: stores, until: j.oldest, since: time.Now()}
+// urgency is a time in which less than a twentieth is free.
+type urgency struct {
+	since    time.Time
+	versions int64 // bytes of the versions that were purged since
+}
+
+// Writers may be waiting, so deletions are spared only for so long:
+const (
+	searchPatience  = 4 * time.Second  // while versions are looked for, or on their way to the trash
+	earlierPatience = 8 * time.Second  // while enough had gone before, whose space may be used up
+	freePatience    = 24 * time.Second // while enough of them have gone
+)
+
+// yield purges what frees the stores that are short of space.
+func (j *tender) yield(ctx context.Context, p *worker.Pace, s *record.Trash) (more bool, err error) {
+	short, err := j.shortage(int64(s.Used.Bytes))
+	j.noteShortage(short)
+	if err != nil || short.bytes <= 0 {
+		return false, err
 	}
-	var files []item
-	last, read := j.spared.until, 0
-	err = j.scanAfter(record.TabDeleted, last, func(id uint64, d *record.Deleted) bool {
-		if last, read = id, read+1; d.Bytes > 0 && !carried(d) {
-			files = append(files, item{id: id, ino: d.Ino})
-		}
-		more = len(files) == stepEntries || read == 64*stepEntries
-		return !more
-	})
-	for _, it := range files {
-		var n int64
-		if err == nil {
-			n, err = j.bytesOn(it.ino, stores)
-		}
-		if n > 0 {
-			ids, freed = append(ids, it.id), freed+n
-		}
-		if freed >= bytes {
-			last, more = it.id, false
+	if !slices.Equal(j.spared.stores, short.stores) || time.Since(j.spared.since) > reclaimLag*time.Duration(1+s.Used.Files/rereadEntries) {
+		oldest := j.sifted[deletion]
+		j.spared = spared{stores: short.stores, until: sieve{oldest, oldest, oldest}, since: time.Now()}
+	}
+	for most := olderVersion; most <= short.most && short.bytes > 0; most++ {
+		if more && (short.urgent == 0 || time.Since(j.urgent.since) < searchPatience) {
 			break
 		}
+		if most == deletion && j.versionsMayDo(short) {
+			break
+		}
+		freed, again, err := j.evict(ctx, p, most, short)
+		if err != nil {
+			j.spared = spared{}
+			return false, err
+		}
+		more = more || again
+		short.bytes -= freed
+		if most < deletion {
+			j.urgent.versions += freed
+			j.evictedVersions += freed
+		}
 	}
-	j.spared.until = last
-	return ids, freed, more, err
+	return more, nil
+}
+
+func (j *tender) noteShortage(short shortage) {
+	if short.most != deletion {
+		j.shortSince = time.Time{}
+	} else if j.shortSince.IsZero() {
+		j.shortSince = time.Now()
+	}
+	if short.urgent == 0 {
+		j.urgent = urgency{}
+	} else if j.urgent.since.IsZero() {
+		j.urgent = urgency{since: time.Now()}
+		j.spared.until[lastVersion] = j.spared.until[deletion] // names may exist again by now
+	}
+}
+
+// versionsMayDo reports whether a shortage may end soon without the loss of a deletion.
+func (j *tender) versionsMayDo(short shortage) (may bool) {
+	switch waited := time.Since(j.urgent.since); {
+	case waited < freePatience && j.urgent.versions >= short.urgent:
+		return true
+	case waited < earlierPatience && j.evictedVersions >= short.urgent:
+		return true
+	case time.Since(j.shortSince) >= searchPatience:
+		return false
+	}
+	// What a rename replaces is an orphan for some seconds.
+	err := j.scan(record.TabOrphan, func(_ uint64, d *record.Deleted) bool {
+		may = time.Since(d.At.Std()) < 2*searchPatience
+		return !may
+	})
+	return may || err != nil
+}
+
+// evict purges the oldest entries of at most a worth that relieve a shortage. more is that of sift.
+func (j *tender) evict(ctx context.Context, p *worker.Pace, most worth, short shortage) (freed int64, more bool, err error) {
+	var ids []uint64
+	more, err = j.sift(&j.spared.until, most, true, func(c *candidate) (bool, error) {
+		n, err := j.bytesOn(c.ino, short.stores)
+		if n > 0 {
+			ids, freed = append(ids, c.id), freed+n
+		}
+		return freed >= short.bytes, err
+	})
+	if err != nil {
+		return 0, false, err
+	}
+	j.evicted += freed
+	return freed, more, j.drop(ctx, p, ids, record.EarlyStores, "stores", short.stores, "bytes", freed)
 }
