@@ -37,6 +37,11 @@ func Load(dir string) (*Config, error) {
 func Parse(dir, source string) (*Config, error) {
 	c := Default()
 	c.Dir = dir
+	if offset, found := tooDeep(source); found {
+		line := 1 + strings.Count(source[:offset], "\n")
+		text := fmt.Sprintf("this is nested more than %d levels deep; no setting needs more than two", maxDepth)
+		return nil, Faults{{File: FileName, Line: line, Text: text}}.err("config.Load", dir)
+	}
 	var tree map[string]any
 	if _, err := toml.Decode(source, &tree); err != nil {
 		f := Fault{File: FileName, Text: err.Error()}
