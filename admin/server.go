@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/ui/errtext"
 )
 
 // maxBody bounds requests and answers, in bytes.
@@ -116,7 +117,7 @@ func Handler(methods Methods, routes ...Route) http.Handler {
 }
 
 func fail(w http.ResponseWriter, err error) {
-	f := failure{Kind: honeyant.KindOf(err), Error: honeyant.Plain(err)}
+	f := failure{Kind: honeyant.KindOf(err), Error: errtext.Of(err)}
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(http.StatusUnprocessableEntity)
 	json.NewEncoder(w).Encode(f)

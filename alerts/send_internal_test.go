@@ -322,3 +322,19 @@ func TestBackoff(t *testing.T) {
 		t.Errorf("%+v", p)
 	}
 }
+
+func TestNamesAreNoMarkdown(t *testing.T) {
+	list := []Message{{Title: "[a](b) @everyone", Cause: strings.Repeat("_", 1500)}}
+	body, err := bodyFor("https://discord.com/api/webhooks/1/x", list)
+	var got Body
+	if err != nil || json.Unmarshal(body, &got) != nil || !strings.Contains(string(body), `"allowed_mentions":{"parse":[]}`) {
+		t.Fatalf("%s, %v", body, err)
+	}
+	if !strings.Contains(got.Content, `\[a\](b)`) || len(got.Content) > mostContent {
+		t.Errorf("Discord gets %d bytes: %s", len(got.Content), got.Content)
+	}
+	body, err = bodyFor("https://a.logic.azure.com/workflows", list)
+	if err != nil || !strings.Contains(string(body), `{"text":"Honeyant: [a](b) @everyone","type":"TextRun"}`) {
+		t.Errorf("Teams gets %s, %v", body, err)
+	}
+}

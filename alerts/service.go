@@ -41,9 +41,9 @@ func fits(way, address, text string) bool {
 	case way == "ntfy":
 		return len(text) <= mostNtfy
 	case way == "webhook" && service(address) == "discord":
-		return utf8.RuneCountInString(text) <= mostContent
+		return utf8.RuneCountInString(escapeMarkdown(text)) <= mostContent
 	case way == "webhook" && service(address) == "teams":
-		return len(text) <= mostCard
+		return len(text)+blockBytes*strings.Count(text, "\n") <= mostCard
 	case way == "webhook":
 		return len(text) <= mostText
 	}
@@ -81,8 +81,11 @@ func bodyFor(address string, list []Message) ([]byte, error) {
 	switch service(address) {
 	case "teams": // its workflows show cards only
 		card := map[string]any{"$schema": "http://adaptivecards.io/schemas/adaptive-card.json", "type": "AdaptiveCard", "version": "1.4",
-			"body": []any{map[string]any{"type": "TextBlock", "text": strings.ReplaceAll(text, "\n", "\n\n"), "wrap": true}}}
+			"body": plainBlocks(text)}
 		return json.Marshal(map[string]any{"type": "message", "attachments": []any{map[string]any{"contentType": "application/vnd.microsoft.card.adaptive", "contentUrl": nil, "content": card}}})
+	case "discord":
+		nobody := map[string][]string{"parse": {}}
+		return json.Marshal(map[string]any{"content": escapeMarkdown(text), "allowed_mentions": nobody})
 	case "slack": // < and > would begin links and mentions
 		return json.Marshal(map[string]string{"text": strings.NewReplacer("&", "&amp;", "<", "&lt;", ">", "&gt;").Replace(text)})
 	}
@@ -91,4 +94,30 @@ func bodyFor(address string, list []Message) ([]byte, error) {
 		b.Content = string(r[:mostContent-4]) + " ..."
 	}
 	return json.Marshal(b)
+}
+
+// escapeMarkdown keeps a file's name from becoming a link, or from hiding the text around it.
+func escapeMarkdown(text string) string {
+	var b strings.Builder
+	for _, r := range text {
+		if strings.ContainsRune("\\`*_~|[]<>#", r) {
+			b.WriteByte('\\')
+		}
+		b.WriteRune(r)
+	}
+	return b.String()
+}
+
+// blockBytes is the JSON around one line of a card.
+const blockBytes = 70
+
+// plainBlocks returns a text for a card. Unlike a TextBlock, a RichTextBlock takes no Markdown.
+func plainBlocks(text string) (blocks []any) {
+	for line := range strings.SplitSeq(text, "\n") {
+		if line != "" {
+			run := map[string]string{"type": "TextRun", "text": line}
+			blocks = append(blocks, map[string]any{"type": "RichTextBlock", "inlines": []any{run}})
+		}
+	}
+	return blocks
 }

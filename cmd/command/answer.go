@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/ui/errtext"
 )
 
 // schema names the shape of what the running command prints as JSON: "honeyant-status/1". Keys are
@@ -94,10 +95,8 @@ func (p Program) printError(args []string, err error) {
 		args = args[:end]
 	}
 	if !slices.Contains(args, "--json") && !slices.Contains(args, "--json=true") {
-		text := honeyant.Plain(err)
-		for _, arg := range args { // a newline in a name is not one of the message
-			text = strings.ReplaceAll(text, arg, Clean(arg))
-		}
+		here, _ := os.Getwd() // without it, no message names it
+		text := errtext.Of(err, append([]string{here}, args...)...)
 		fmt.Fprintln(os.Stderr, p.Name+":", cleanLines(text))
 		return
 	}

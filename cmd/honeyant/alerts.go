@@ -93,7 +93,7 @@ func alertsSet(o *options) *cobra.Command {
 			"  disk=90%        disk usage (default 90%)\n" +
 			"  idle=3d         idle time of a machine (default 3d)\n" +
 			"  traffic=1TB     monthly traffic per machine (default: the plan's allowance)\n\n" +
-			"Channel URLs are secrets: they are never shown or backed up. In place of a URL, " + command.SecretHelp + ".",
+			"Channel URLs are secrets: they are never shown, and backups have them encrypted. In place of a URL, " + command.SecretHelp + ".",
 		Example: "  honeyant alerts set ntfy=new budget=3000JPY disk=85%\n  honeyant alerts set webhook=off\n  honeyant alerts set mail=@/root/mail-address",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			topic := ""

@@ -9,6 +9,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
+	"github.com/honeyant/honeyant/internal/ui/errtext"
 	"github.com/honeyant/honeyant/internal/util/job"
 )
 
@@ -68,7 +69,7 @@ func jobStatus(s job.Status) (j admin.Job, err error) {
 		LeftSeconds: s.Left.Seconds(), Ended: !s.Ended.IsZero()}
 	switch {
 	case s.Err != nil:
-		j.Kind, j.Error = honeyant.KindOf(s.Err), cmp.Or(honeyant.Plain(s.Err), "it failed")
+		j.Kind, j.Error = honeyant.KindOf(s.Err), cmp.Or(errtext.Of(s.Err), "it failed")
 	case j.Ended:
 		j.Result, err = json.Marshal(s.Result)
 	}
