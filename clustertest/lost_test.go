@@ -70,6 +70,14 @@ func TestFsckNamesLostFilesUntilTheyAreGivenUp(t *testing.T) {
 		if err := c.Host(2).Command("fsck.giveup", admin.LostRequest{Chunks: r.LostChunks - 1}, &page); !errors.Is(err, honeyant.Conflict) {
 			t.Errorf("more is given up than was shown: %v", err)
 		}
+		owner, tree := c.Host(c.Leader().ID%3+1), admin.OwnerRequest{Path: "/d", InVolume: true}
+		mustAll(c, owner.Command("owner.take", tree, nil))
+		err := c.Host(2).Command("fsck.giveup", admin.LostRequest{Chunks: r.LostChunks}, &page)
+		if _, lines := onRecord(c, c.Host(2)); !errors.Is(err, honeyant.Conflict) || slices.Contains(lines, "file /d/f0") {
+			t.Errorf("in a directory with an owner: %v; on record: %q", err, lines)
+		}
+		mustAll(c, owner.Command("owner.release", tree, nil))
+		clustertest.Sleep(5 * time.Second) // the others hear of it with their next renewal
 		mustAll(c, c.Host(2).Command("fsck.giveup", admin.LostRequest{Chunks: r.LostChunks}, &page))
 		if left, err := files.List(ctx, "d"); len(page.Files) != 2 || len(left) > 0 || err != nil {
 			t.Errorf("deleted %+v, left %q, %v", page.Files, left, err)

@@ -42,6 +42,7 @@ func walkPage(w *meta.Walk, db kv.Reader, after []byte, full func() bool) (next 
 type lostName struct {
 	ino, parent honeyant.Ino
 	name        string
+	tree        honeyant.TreeID
 }
 
 // findLost returns a page of lost files. Those in snapshots and the trash count only with past, and
@@ -62,7 +63,7 @@ func (fc *fsckCommands) findLost(after []byte, past bool) (page admin.LostPage, 
 		})
 		if lost > 0 {
 			one := admin.LostFile{Path: f.Path(), SizeBytes: f.Attr.Size, LostBytes: lost}
-			page.Files, names = append(page.Files, one), append(names, lostName{f.Attr.Ino, f.Parent, f.Name})
+			page.Files, names = append(page.Files, one), append(names, lostName{f.Attr.Ino, f.Parent, f.Name, f.Attr.Tree})
 			size += len(one.Path) + 64
 		}
 		return size < lostPageBytes
@@ -121,6 +122,9 @@ func (fc *fsckCommands) giveUpLost(ctx context.Context, req admin.LostRequest) (
 	case l.Gone > req.Chunks:
 		return page, honeyant.E("node.giveUp", honeyant.Conflict, "", errors.New("more data was lost since the check; run honeyant fsck again"))
 	}
+	if err := fc.mayDelete(ctx, names); err != nil {
+		return page, err
+	}
 	var given []meta.Loss
 	for _, f := range page.Files {
 		given = append(given, meta.Loss{Kind: meta.LossFile, Path: f.Path, Bytes: f.LostBytes, Detail: "it had data without a sound copy, and was given up"})
@@ -132,6 +136,28 @@ func (fc *fsckCommands) giveUpLost(ctx context.Context, req admin.LostRequest) (
 		return page, err
 	}
 	return page, s.GiveUp(ctx, m)
+}
+
+// mayDelete fails if an owner keeps this machine from deleting one of the files. They must not go
+// on record as given up then.
+func (fc *fsckCommands) mayDelete(ctx context.Context, names []lostName) error {
+	owners, err := meta.Do(ctx, fc.direct, &meta.ListOwners{Volume: honeyant.MainVolume, Paths: true})
+	if err != nil {
+		return err
+	}
+	for _, one := range names {
+		o := owners.ByID(one.tree)
+		if one.ino.InSnapshot() || o.Admits(fc.losses.self) {
+			continue
+		}
+		why := errors.New("this directory has lost files, and was taken from the leader's machine; run `honeyant owner rm` on it first")
+		if o.Node != 0 {
+			why = fmt.Errorf("this directory has lost files, and %s owns it; first delete them there, or run `honeyant owner release` there. "+
+				"If that machine is gone, run `honeyant owner take` on another", o.Who())
+		}
+		return honeyant.E("node.giveUp", honeyant.Conflict, o.Path, why)
+	}
+	return nil
 }
 
 // lossCount remembers the last count of losses. A count reads all chunks, so one for each page of
