@@ -178,8 +178,8 @@ func (h *Heir) gatewayFiles() (refusal error) {
 			err = fs.ErrNotExist // Run has listed it
 		case errors.Is(err, fs.ErrNotExist):
 			err = writePrivate(file, text)
-		case err == nil && !bytes.Equal(there, text):
-			err = errors.New("this machine has another one; merge the two")
+		case err == nil && !hasLines(there, text):
+			err = errors.New("this machine has another one; add every line of the copy to it")
 		}
 		if err != nil && name != setup.Caddyfile {
 			refusal = errors.New("its users are not in place")
@@ -191,6 +191,21 @@ func (h *Heir) gatewayFiles() (refusal error) {
 		}
 	}
 	return refusal
+}
+
+// hasLines reports whether a file has each line of another, as it does after a merge.
+func hasLines(file, other []byte) bool {
+	bare := func(line []byte) string { return strings.Trim(string(line), " \t\r\n\ufeff") }
+	has := map[string]bool{"": true}
+	for line := range bytes.Lines(file) {
+		has[bare(line)] = true
+	}
+	for line := range bytes.Lines(other) {
+		if !has[bare(line)] {
+			return false
+		}
+	}
+	return true
 }
 
 func (h *Heir) sites(ctx context.Context) error {

@@ -51,3 +51,27 @@ func TestAnHeirOverwritesNothingAndListsTheRest(t *testing.T) {
 		t.Errorf("the users are %q: %v", text, err)
 	}
 }
+
+func TestAMergedUsersFileBringsTheSitesBack(t *testing.T) {
+	for there, merged := range map[string]bool{
+		"otto:x\r\nanna reads:/a\r\nanna:y": true,
+		"otto:x\nanna:y\n":                  false, // anna would reach everything
+		"anna:z\nanna reads:/a\n":           false, // another anna
+	} {
+		etc, added := t.TempDir(), false
+		if err := os.WriteFile(filepath.Join(etc, "gateway-users"), []byte(there), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		files := map[string][]byte{setup.Users: []byte("anna:y\n\nanna reads:/a\n"), setup.Sites: []byte(`[{"site":["a.example"]}]`)}
+		h := &Heir{Places: setup.Places{Gateway: etc}, Copies: t.TempDir(), Setup: setup.Setup{Files: files},
+			Call: func(context.Context, string, any, any) error { return nil },
+			Gateway: func(context.Context, ...string) (string, error) {
+				added = true
+				return "", nil
+			},
+		}
+		if err := h.Run(t.Context()); err != nil || added != merged || merged && len(h.Missing) > 0 {
+			t.Errorf("%q: added %v, missing %v, %v", there, added, h.Missing, err)
+		}
+	}
+}
