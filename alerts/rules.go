@@ -148,7 +148,7 @@ func (v *view) away(m *Machine) {
 		f.Stage, f.Title, f.Do = f.Stage+2, waitForKey([]string{m.displayName()}), SendKey
 		f.Cause = strings.TrimSpace(lockedCause + " " + strings.TrimSpace(strings.TrimPrefix(f.Cause, gone)))
 	}
-	if servers := len(v.Servers()); v.Voters.MayLose == 0 && servers > 1 && !m.Far {
+	if servers := len(v.Servers()); v.Voters.MayLose == 0 && servers > 1 && !m.Far && !m.NoVote {
 		f.Cause += " " + lastVoter(servers)
 	}
 	v.add(f)

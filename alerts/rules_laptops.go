@@ -8,7 +8,7 @@ import (
 
 // Servers lists the machines that may keep the metadata.
 func (s *Snapshot) Servers() []Machine {
-	return slices.DeleteFunc(slices.Clone(s.Machines), func(m Machine) bool { return m.Laptop || m.Far })
+	return slices.DeleteFunc(slices.Clone(s.Machines), func(m Machine) bool { return m.Laptop || m.Far || m.NoVote })
 }
 
 // laptop is about a machine that may be off. Its load and its disk are its owner's business. What

@@ -52,6 +52,7 @@ type Machine struct {
 	Leads   bool
 	Far     bool // it holds only far copies
 	Laptop  bool // it only mounts, and may be off
+	NoVote  bool // it may not keep the metadata
 	Locked  bool // it is not up, because it waits for its disk key
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/honeyant/honeyant/internal/ui/human"
 	"github.com/honeyant/honeyant/internal/util/fitness"
 	"github.com/honeyant/honeyant/internal/util/turn"
+	"github.com/honeyant/honeyant/internal/util/voting"
 	"github.com/honeyant/honeyant/internal/util/worker"
 	"github.com/honeyant/honeyant/meta"
 )
@@ -105,27 +106,24 @@ func (a *voterController) step(ctx context.Context, p *worker.Pace) (bool, error
 }
 
 // candidates are the nodes that may keep metadata: those with a store, unless these are too
-// few for three voters. Then a machine that only mounts is a witness, but never a laptop.
+// few for three voters. Then the eligible machines that only mount are witnesses.
 func candidates(m *honeyant.Map) []honeyant.Node {
-	hasStore := map[honeyant.NodeID]bool{}
-	for _, s := range m.Stores {
-		if s.State != honeyant.StoreRemoved {
-			hasStore[s.Node] = true
-		}
-	}
-	var list []honeyant.Node
-	all, live := withoutLaptops(m), 0
-	for _, one := range all {
-		gone := one.State == honeyant.NodeOut || one.State == honeyant.NodeRemoved || one.Far
-		if hasStore[one.ID] || gone || one.Role != honeyant.RoleNone {
+	eligible := voting.Eligible(m)
+	var list, witnesses []honeyant.Node
+	live := 0
+	for _, one := range withoutLaptops(m) {
+		switch {
+		case one.State == honeyant.NodeOut, one.State == honeyant.NodeRemoved, one.Far:
 			list = append(list, one)
-			if !gone {
-				live++
-			}
+		case voting.Stores(m, one.ID), one.Role != honeyant.RoleNone:
+			list = append(list, one)
+			live++
+		case slices.Contains(eligible, one.ID):
+			witnesses = append(witnesses, one)
 		}
 	}
-	if live < 3 {
-		return all
+	if live < enoughVoters {
+		return append(list, witnesses...)
 	}
 	return list
 }

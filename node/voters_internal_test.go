@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -75,5 +76,37 @@ func TestOnlyMachinesWithRoomForTheMetadataGetThem(t *testing.T) {
 	}
 	if strings.Join(got, " ") != "up up down up up" {
 		t.Errorf("two voters, one machine too small, one large enough and an older program: %v", got)
+	}
+}
+
+func TestWhenAMachineThatOnlyMountsIsACandidate(t *testing.T) {
+	out := func(n *honeyant.Node) { n.State = honeyant.NodeOut }
+	far := func(n *honeyant.Node) { n.Far = true }
+	removed := func(n *honeyant.Node) { n.State = honeyant.NodeRemoved }
+	for _, c := range []struct {
+		name, three string // the first three machines
+		first       func(*honeyant.Node)
+		zone        string // of the fourth
+		want        bool
+	}{
+		{"one of three stores is out", "vs vs vs", out, "", false},
+		{"and has lost its vote", "s vs ls", out, "", false},
+		{"one is far", "s vs ls", far, "", false},
+		{"one is far, and it was chosen", "s vs ls", far, "Witness", true},
+		{"one is out, and it was chosen", "vs vs vs", out, "witness", true},
+		{"one is removed", "s vs ls", removed, "", true},
+		{"a store beside a witness is out", "vs vs v", out, "", false},
+		{"the witness is out", "v vs vs", out, "", true},
+	} {
+		m := colonyOf(append(strings.Fields(c.three), "")...)
+		c.first(&m.Nodes[0])
+		m.Nodes[3].Zone = c.zone
+		if got := slices.Contains(candidates(m), m.Nodes[3]); got != c.want {
+			t.Errorf("%s: %v", c.name, got)
+		}
+		m.Nodes[3].Client = true
+		if slices.Contains(candidates(m), m.Nodes[3]) {
+			t.Errorf("%s: a client is a candidate", c.name)
+		}
 	}
 }

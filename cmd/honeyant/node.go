@@ -146,7 +146,8 @@ func nodeLabel(o *options) *cobra.Command {
 		Use: "label NODE", Short: "Set a machine's name or zone", Args: cobra.ExactArgs(1),
 		Long: "A zone is a group of machines that may fail together, such as those in one building or at " +
 			"one provider. Copies of a file go to different zones first.\n\n" +
-			"A machine without a store in the zone \"laptop\" may be off: see `honeyant help laptop`.",
+			"A machine without a store in the zone \"laptop\" may be off: see `honeyant help laptop`. " +
+			"One in the zone \"witness\" votes when too few others can, and then has the colony's keys.",
 		Example: "  honeyant node label n2 --name attic --zone home\n  honeyant node label n4 --zone laptop",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if name == "" && zone == "" {

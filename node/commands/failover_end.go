@@ -1,6 +1,7 @@
 package commands
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -8,6 +9,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
+	"github.com/honeyant/honeyant/internal/util/voting"
 	"github.com/honeyant/honeyant/meta"
 )
 
@@ -16,8 +18,8 @@ const failoverVoters = 3
 
 // mayVote lists the machines that can keep the metadata, with or without those that are out.
 func mayVote(m *honeyant.Map, withOut bool) (names []string) {
-	for _, one := range m.Nodes {
-		if one.State != honeyant.NodeRemoved && !one.Far && !m.Roams(one) && (withOut || one.State != honeyant.NodeOut) {
+	for _, id := range voting.Eligible(m) {
+		if one, _ := m.Node(id); withOut || one.State != honeyant.NodeOut {
 			names = append(names, one.ID.String())
 		}
 	}
@@ -33,7 +35,7 @@ func failoverEnd(before, after *honeyant.Map) string {
 		if left := mayVote(after, withOut); len(mayVote(before, withOut)) >= failoverVoters && len(left) < failoverVoters {
 			return fmt.Sprintf("This ends automatic fail-over: it takes three near machines, and only %s can still vote. "+
 				"If one fails, the colony and its services may stop until you run `honeyant node promote` on a survivor. "+
-				"Add a near machine; a small witness will do.", strings.Join(left, " and "))
+				"Add a near machine; a small one in the zone \"witness\" will do.", strings.Join(left, " and "))
 		}
 	}
 	holders := func(m *honeyant.Map) []honeyant.NodeID { return honeyant.Policy{}.On(m).Holders }
@@ -41,6 +43,21 @@ func failoverEnd(before, after *honeyant.Map) string {
 		return fmt.Sprintf("This ends automatic fail-over: only %s is left to hold the near copies of files. Add a near machine with a store.", left[0])
 	}
 	return ""
+}
+
+// newWitnesses returns a warning if a change lets machines that only mount keep the metadata.
+func newWitnesses(before, after *honeyant.Map) string {
+	var names []string
+	were := voting.Eligible(before)
+	for _, id := range voting.Eligible(after) {
+		if !slices.Contains(were, id) && !voting.Stores(after, id) {
+			names = append(names, id.String())
+		}
+	}
+	if len(names) == 0 {
+		return ""
+	}
+	return "This lets " + strings.Join(names, " or ") + " become a witness, which has the colony's keys and the contents of small files."
 }
 
 func cloneMap(m *honeyant.Map) *honeyant.Map {
@@ -78,5 +95,5 @@ func (tr *treeReport) tryNode(_ context.Context, req admin.NodeChange) (w admin.
 		}
 	}
 	after.MarkFar(places)
-	return admin.Warning{Warning: failoverEnd(before, after)}, err
+	return admin.Warning{Warning: cmp.Or(failoverEnd(before, after), newWitnesses(before, after))}, err
 }

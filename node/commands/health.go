@@ -14,6 +14,7 @@ import (
 	"github.com/honeyant/honeyant/alerts"
 	"github.com/honeyant/honeyant/internal/util/defect"
 	"github.com/honeyant/honeyant/internal/util/limit"
+	"github.com/honeyant/honeyant/internal/util/voting"
 	"github.com/honeyant/honeyant/internal/util/worker"
 	"github.com/honeyant/honeyant/maintenance"
 	"github.com/honeyant/honeyant/meta"
@@ -166,6 +167,7 @@ func (h *health) heldLevel(ctx context.Context, m *honeyant.Map) int {
 // machineFacts returns what the leader itself knows of a machine.
 func (h *health) machineFacts(m *honeyant.Map, one honeyant.Node, silent time.Duration) alerts.Machine {
 	a := alerts.Machine{ID: one.ID, Name: one.Name, State: one.State, Silent: silent, Laptop: m.IsLaptop(one), Far: one.Far}
+	a.NoVote = one.Role == honeyant.RoleNone && !voting.Stores(m, one.ID) && !slices.Contains(voting.Eligible(m), one.ID)
 	a.Locked = one.State != honeyant.NodeUp && h.locked(one.ID)
 	for _, st := range m.Stores {
 		if st.Node == one.ID && st.State != honeyant.StoreRemoved {

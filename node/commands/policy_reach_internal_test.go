@@ -153,7 +153,14 @@ func TestCommandsSayWhenTheyEndFailover(t *testing.T) {
 			t.Errorf("a far zone among three: %+v", s)
 		}
 
-		m.Nodes = append(m.Nodes, honeyant.Node{ID: 4, State: honeyant.NodeUp}) // a witness
+		m.Nodes = append(m.Nodes, honeyant.Node{ID: 4, State: honeyant.NodeUp})
+		if s := r.setWords("", "far=osaka"); !noted(s, ends) {
+			t.Errorf("a far zone among three, and a server that only mounts: %+v", s)
+		}
+		if w, err := trees.tryNode(r.ctx, admin.NodeChange{Node: "n3", Remove: true}); !strings.Contains(w.Warning, "n4 become a witness") {
+			t.Errorf("the third store leaves: %q, %v", w.Warning, err)
+		}
+		m.Nodes[3].Zone = "witness"
 		if s := r.setWords("", "far=osaka"); noted(s, ends) {
 			t.Errorf("a far zone among four: %+v", s)
 		}
