@@ -97,6 +97,9 @@ func Upgrade(ctx context.Context, o Options, change Change) (string, error) {
 		one.formats(ctx, "--finish")
 	}
 	text, err := one.do(ctx, call{words: []string{"present", "upgrade"}})
+	if !strings.Contains(text, now.Note) { // the level has risen meanwhile
+		text = strings.TrimSpace(text) + "\n" + now.Note
+	}
 	return nameMachine(text, o), err
 }
 
@@ -126,6 +129,7 @@ func (f *fleet) isNew(h *host) bool { p := f.programs[h.arch]; return p != nil &
 type formats struct {
 	Level, Next int
 	Held        bool
+	Note        string
 	Waits       []struct{ Node string }
 }
 

@@ -10,6 +10,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/cluster"
+	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/internal/util/wait"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/rpc/wire"
@@ -29,6 +30,7 @@ type UpgradeReply struct {
 	InSeconds float64          `json:"in_seconds"` // until next comes into force
 	Waits     []UpgradeWaiting `json:"waits"`
 	Off       []string         `json:"laptops_off,omitempty"` // nothing waits for these
+	Note      string           `json:"note,omitempty"`        // what the new formats change by themselves
 }
 
 // UpgradeWaiting is a machine that does not support the next level yet.
@@ -47,10 +49,11 @@ func (w *UpgradeWaiting) String() string {
 
 // Text describes the state and the possible next steps.
 func (r *UpgradeReply) Text() string {
+	text := strings.TrimSpace(r.state() + "\n" + r.Note)
 	if len(r.Off) == 0 {
-		return r.state()
+		return text
 	}
-	return r.state() + "\nNew formats do not wait for laptops that are off: " + strings.Join(r.Off, ", ") +
+	return text + "\nNew formats do not wait for laptops that are off: " + strings.Join(r.Off, ", ") +
 		". One that comes back too old for them is refused until you install this version there."
 }
 
@@ -84,6 +87,7 @@ type upgradeCommands struct {
 
 // upgrade is a command of every node: an old leader keeps the setting, but does not know of levels.
 func (uc *upgradeCommands) upgrade(ctx context.Context, req UpgradeRequest) (r UpgradeReply, err error) {
+	note := inheritanceNote(uc.known()) // first, since the level may rise at once
 	if req.Hold || req.Finish {
 		hold := &meta.PutSetting{Name: cluster.SettingHold}
 		if req.Hold {
@@ -98,7 +102,18 @@ func (uc *upgradeCommands) upgrade(ctx context.Context, req UpgradeRequest) (r U
 		one, _ := uc.known().Node(leader)
 		return UpgradeReply{Level: uint32(uc.level()), Next: uint32(uc.level()), Held: req.Hold, Waits: []UpgradeWaiting{{Node: leader.String(), Name: one.Name, Version: "an older version"}}}, nil
 	}
+	r.Note = note
 	return r, err
+}
+
+// inheritanceNote warns that level 4 may send more files to a bucket or a far zone.
+func inheritanceNote(m *honeyant.Map) string {
+	offSite := func(s honeyant.Store) bool { return s.State != honeyant.StoreRemoved && (s.Far || s.IsBucket()) }
+	if m == nil || wire.LevelOf(m) >= feature.Heirs || !slices.ContainsFunc(m.Stores, offSite) {
+		return ""
+	}
+	return "With the new formats, a directory with far=off or bucket=off inherits the value above it, and its files are copied there. " +
+		"If you have one, set it to off again as soon as they are in use: honeyant policy set DIR far=off bucket=off"
 }
 
 // leaderUpgrade is the leader's side of upgradeCommands.

@@ -2,6 +2,7 @@ package commands
 
 import (
 	"context"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -71,5 +72,19 @@ func TestUpgradeAwaitsTheFirstHeartbeats(t *testing.T) {
 				t.Errorf("%+v: after %v: %s, %v", c, took, r.Text(), err)
 			}
 		})
+	}
+}
+
+func TestUpgradeSaysThatOffWillBeForgotten(t *testing.T) {
+	for _, c := range []struct {
+		level     uint32
+		far, says bool
+	}{{3, true, true}, {3, false, false}, {4, true, false}} {
+		tr := &fakeTracker{m: &honeyant.Map{FeatureLevel: c.level, Stores: []honeyant.Store{{ID: 1, Node: 1, Far: c.far}}}}
+		uc := &upgradeCommands{known: tr.Map, leaderNow: func() honeyant.NodeID { return 1 },
+			ask: askOf(admin.Methods{"upgrade.state": admin.Typed((&leaderUpgrade{tracker: tr}).upgradeState)})}
+		if r, err := uc.upgrade(t.Context(), UpgradeRequest{}); err != nil || strings.Contains(r.Text(), "far=off") != c.says {
+			t.Errorf("%+v: %s, %v", c, r.Text(), err)
+		}
 	}
 }
