@@ -17,6 +17,6 @@
 //	    leader forgets nothing, and repeats at most what the old one delivered in its last moment.
 //	L3  What is not known (a machine that does not answer, counts of a leader that has not counted yet) neither begins
 //	    nor ends an alert.
-//	L4  Nothing waits for the outside longer than sendDeadline, and nobody but the Watcher's job and a test that a person wants.
+//	L4  Nothing waits for the outside longer than sendDeadline, and nobody but the Watcher's job, a Farewell and a test that a person wants.
 //	L5  Addresses with their passwords are in a secret setting: they are in no log and no answer, and backups have them encrypted.
 package alerts

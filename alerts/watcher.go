@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/records/safeguard"
 	"github.com/honeyant/honeyant/internal/util/turn"
 	"github.com/honeyant/honeyant/internal/util/worker"
 	"github.com/honeyant/honeyant/meta"
@@ -91,6 +92,10 @@ func (w *Watcher) step(ctx context.Context) error {
 	st.observe(snap, set)
 	told := st.step(snap.Now, Judge(snap, set, before))
 	told = append(told, st.pastOutage(snap.Now)...)
+	removals := w.dueRemovals(ctx, snap.Now)
+	if len(removals) > 0 {
+		told = append(told, safeguardMessage(snap.Now, removals))
+	}
 	st.post(told, ways.names())
 	if len(told) > 0 || !slices.Equal(before, st.standing()) || snap.Now.Sub(st.Saved) >= saveEvery {
 		st.Saved = snap.Now
@@ -100,6 +105,9 @@ func (w *Watcher) step(ctx context.Context) error {
 	}
 	for i := range told {
 		w.log(&told[i])
+	}
+	if err := safeguard.Done(ctx, w.o.Meta, removals); err != nil {
+		return err
 	}
 	w.publish(snap, set, ways)
 	if w.deliver(ctx, ways) {

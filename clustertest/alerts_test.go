@@ -24,6 +24,7 @@ type inbox struct {
 
 	mu     sync.Mutex // guards all below
 	told   []string   // event and key
+	text   string     // of all messages
 	pings  int
 	refuse bool
 }
@@ -47,6 +48,7 @@ func newInbox(t *testing.T) *inbox {
 			w.WriteHeader(http.StatusServiceUnavailable)
 			return
 		}
+		b.text += got.Text + "\n"
 		for _, m := range got.Alerts {
 			b.told = append(b.told, string(m.Event)+" "+m.Key)
 		}

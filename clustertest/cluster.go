@@ -37,6 +37,7 @@ type Options struct {
 	Seed     uint64               // 0: HONEYANT_SEED, or any
 	Level    wire.Level           // of the formats at the start; 0: the newest
 	NAT      []honeyant.NodeID    // these machines are behind NAT, and know it
+	Log      slog.Handler         // also gets what the nodes log, with the node in the attribute "at"
 }
 
 // Cluster is a colony in one bubble. Its methods are for the test's own goroutine unless
@@ -72,6 +73,9 @@ func Run(t *testing.T, o Options, test func(c *Cluster)) {
 func newCluster(tb testing.TB, o Options, seed uint64) *Cluster {
 	c := &Cluster{TB: tb, World: memnet.New(), Rand: rand.New(rand.NewPCG(seed, 7)), Seed: seed, o: o,
 		log: logger(tb), root: tb.TempDir(), hosts: map[honeyant.NodeID]*Host{}}
+	if o.Log != nil {
+		c.log = slog.New(slog.NewMultiHandler(c.log.Handler(), o.Log))
+	}
 	c.o.Nodes = cmp.Or(c.o.Nodes, 3)
 	c.o.Capacity = cmp.Or(c.o.Capacity, 2<<30)
 	tb.Cleanup(c.end)

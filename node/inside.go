@@ -38,7 +38,7 @@ func (n *Node) SetPolicy(ctx context.Context, req PolicyRequest) error {
 // Command runs a command of the socket; params and result are Go values of what it takes and
 // answers, result may be nil. Kind Unsupported if there is no such command.
 func (n *Node) Command(ctx context.Context, name string, params, result any) error {
-	method, ok := n.methods()[name]
+	method, ok := n.commands.Audited(n.methods())[name]
 	if !ok {
 		return honeyant.E("node.Command", honeyant.Unsupported, name, nil)
 	}

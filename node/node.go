@@ -249,7 +249,7 @@ func Open(ctx context.Context, path string, o Options) (n *Node, err error) {
 		return n, nil
 	}
 	files := admin.Route{Pattern: fileapi.Prefix, Serve: n.mounts.Files().ServeHTTP} // mainly for the gateway
-	if n.socket, err = admin.Listen(path, b.keepSetup(n.methods(), o.Daemon), n.log, append(n.measurer.routes(), files, admin.Route{Pattern: metricsRoute, Serve: n.metrics.serveMetrics})...); err != nil {
+	if n.socket, err = admin.Listen(path, n.commands.Audited(b.keepSetup(n.methods(), o.Daemon)), n.log, append(n.measurer.routes(), files, admin.Route{Pattern: metricsRoute, Serve: n.metrics.serveMetrics})...); err != nil {
 		return nil, err
 	}
 	if users, err := admin.ListenUsers(path, n.commands.ForUser, n.log); err != nil {
@@ -337,7 +337,7 @@ func (n builder) openCopy(last *honeyant.Map) (err error) {
 	})
 	reaches := func(ctx context.Context, id honeyant.NodeID, at string) error { return n.peers.reaches(ctx, id, at) }
 	n.tracker = cluster.NewTracker(cluster.TrackerOptions{
-		Self: n.identity.Self(), Doer: n.leader.Direct(), Calls: n.colony, Last: n.colony.Map, Superseded: events{n.Node}.superseded,
+		Self: n.identity.Self(), Doer: audit{n.Node}, Calls: n.colony, Last: n.colony.Map, Superseded: events{n.Node}.superseded,
 		Progress: n.progress, Reaches: reaches, DownAfter: n.cfg.DownAfter, OutAfter: n.cfg.OutAfter, Log: n.log,
 	})
 	o := n.quorumOptions(last, n.database)

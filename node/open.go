@@ -36,7 +36,7 @@ const (
 func (n builder) openMembership(context.Context) (err error) {
 	n.wireColony()
 	self := n.identity.Self()
-	metaHandler := remote.NewServer(remote.ServerOptions{Leader: n.locator.localLeader, Hint: n.locator.leaderHint, Level: n.level})
+	metaHandler := remote.NewServer(remote.ServerOptions{Watch: audit{n.Node}.watch, Leader: n.locator.localLeader, Hint: n.locator.leaderHint, Level: n.level})
 	n.calls.meta = rpc.NewClient(n.net, n.colony.resolve, rpc.ProtoMeta, rpc.Options{Self: self, Local: metaHandler, Log: n.log})
 	n.calls.leases = rpc.NewClient(n.net, n.colony.resolve, rpc.ProtoMeta, rpc.Options{Self: self, Local: metaHandler, Log: n.log})
 	n.doer = remote.NewAdmin(n.sessionOptions("daemon"))
@@ -73,7 +73,7 @@ func (n *settings) streams() int { return max(4, int(n.pools.Streams/streamBytes
 // sessionOptions are how this node reaches the metadata leader.
 func (n *Node) sessionOptions(name string) remote.Options {
 	return remote.Options{Caller: n.calls.meta, Control: n.calls.leases, Local: n.locator.localLeader, Leader: n.locator.leaderHint, Candidates: n.locator.voters,
-		Node: n.identity.Self(), Name: name, Deadline: n.cfg.CallDeadline, Log: n.log, Level: n.level, Clock: n.parts.Clock}
+		Node: n.identity.Self(), Name: name, Deadline: n.cfg.CallDeadline, Log: n.log, Level: n.level, Clock: n.parts.Clock, Watch: audit{n}.watch}
 }
 
 // serveProtocols begins to answer the other nodes.
@@ -85,7 +85,7 @@ func (n builder) serveProtocols(context.Context) error {
 			}
 		})
 	}
-	serve(rpc.ProtoMeta, n.agent.Guard(n.trust.compared(remote.NewServer(remote.ServerOptions{Leader: n.locator.localLeader, Hint: n.locator.leaderHint, Level: n.level}))))
+	serve(rpc.ProtoMeta, n.agent.Guard(n.trust.compared(remote.NewServer(remote.ServerOptions{Watch: audit{n.Node}.watch, Leader: n.locator.localLeader, Hint: n.locator.leaderHint, Level: n.level}))))
 	serve(rpc.ProtoControl, n.agent.Handle)
 	n.start(func(ctx context.Context) { n.agent.ServeJoin(ctx, n.net.Listen(rpc.ProtoJoin)) })
 	n.start(func(ctx context.Context) {

@@ -82,6 +82,7 @@ func (n builder) controlMethods() cluster.Methods {
 		methodParting: n.parting.serve, methodPeers: n.peers.serve, methodDay: n.day.serve, methodExports: n.exported.serve,
 		methodDistance: n.distances.serve, methodExam: n.exams.serve, methodVerify: n.verifier.serve,
 		// The commands are made after the agent, which takes this table.
+		commands.MethodAudit: audit{n.Node}.serve,
 		commands.MethodAdmin: func(ctx context.Context, peer honeyant.NodeID, m rpc.Method, req []byte) ([]byte, error) {
 			return n.commands.ServeForwarded()(ctx, peer, m, req)
 		},

@@ -16,6 +16,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/cmd/command"
 	"github.com/honeyant/honeyant/internal/daemon/setup"
@@ -68,7 +69,11 @@ func listSetups(ctx context.Context, o *options, all []setup.Machine) error {
 	list, rows := []row{}, [][]string{}
 	for _, m := range all {
 		var s setup.Setup
-		if err := o.client().Call(ctx, "setup.get", m, &s); err != nil {
+		err := o.client().Call(ctx, "setup.names", m, &s)
+		if errors.Is(err, honeyant.Unsupported) { // an older leader
+			err = o.client().Call(ctx, "setup.get", m, &s)
+		}
+		if err != nil {
 			return err
 		}
 		names := slices.Sorted(maps.Keys(s.Files))

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/daemon/setup"
 	"github.com/honeyant/honeyant/internal/util/patience"
 	"github.com/honeyant/honeyant/node/internal/drill"
 )
@@ -12,6 +13,8 @@ import (
 // depends only on those above it.
 type families struct {
 	jobs            *jobCommands
+	audit           *auditor
+	setups          *setup.Safe
 	roster          *roster
 	voters          *voters
 	trees           *treeReport
@@ -62,6 +65,8 @@ type families struct {
 func (f *families) wireLeader(n *Node) {
 	self, direct := n.Identity.Self(), n.Leader.Direct()
 	f.jobs = &jobCommands{table: n.Long}
+	f.audit = &auditor{self: self, log: n.Log, direct: direct, control: n.Control, state: n.State, known: n.Agent.Map, level: n.Level}
+	f.setups = &setup.Safe{Leader: direct, Map: n.Tracker.Map, Caller: callerOf}
 	f.roster = &roster{tracker: n.Tracker, known: n.Agent.Map}
 	f.voters = &voters{self: self, quorum: n.Quorum, fitness: n.Fitness}
 	f.trees = &treeReport{state: n.State, tracker: n.Tracker, retags: n.Leader.Retags}
@@ -104,7 +109,7 @@ func (f *families) wireLeader(n *Node) {
 // wireLocal makes the families that run on the node that is asked.
 func (f *families) wireLocal(n *Node) {
 	self := n.Identity.Self()
-	f.relay = &relay{self: self, control: n.Control, methods: f.leaderMethods(), level: n.Level, leads: n.leads,
+	f.relay = &relay{self: self, control: n.Control, methods: f.audit.watch(f.leaderMethods(), nil), level: n.Level, leads: n.leads,
 		leaderNow: n.LeaderNow, defects: n.Defects}
 	f.paths = &paths{mounts: n.Mounts}
 	f.access = &access{meta: n.Meta, paths: f.paths}

@@ -61,6 +61,10 @@ func (f *families) leaderMethods() admin.Methods {
 		"colony.contents": admin.Typed(f.contents.contents),
 		"colony.volumes":  admin.Typed(f.contents.volumes),
 
+		"setup.seal":  admin.Typed(f.setups.Seal),
+		"setup.open":  admin.Typed(f.setups.Open),
+		"setup.names": admin.Typed(f.setups.Names),
+
 		"service.attend":   admin.Typed(f.leaderServices.attend),
 		"service.note":     admin.Typed(f.leaderServices.note),
 		"service.list":     admin.Typed(f.leaderServices.list),

@@ -24,7 +24,7 @@ import (
 	"github.com/honeyant/honeyant/rpc/wire"
 )
 
-// Setting names the setting with a machine's Setup, which the colony's vault encrypts.
+// Setting names the setting with a machine's encrypted Setup.
 func Setting(node honeyant.NodeID) string { return "setup." + node.String() }
 
 // Options are the parts of the node that a Keeper needs.
@@ -34,14 +34,16 @@ type Options struct {
 	Meta   meta.Doer // wherever the leader is
 	Map    func() *honeyant.Map
 	Vault  func(context.Context) (*cluster.Vault, error)
+	Ask    func(ctx context.Context, method string, params, result any) error // runs a leader's command
 	Log    *slog.Logger
 }
 
 // Keeper stores this machine's Setup, and reads those of all. Safe for concurrent use.
 type Keeper struct {
 	o      Options
-	saving turn.Turn // guards saved
+	saving turn.Turn // guards the fields below
 	saved  *Setup
+	sealed bool // by the leader
 }
 
 // NewKeeper returns a Keeper. Run makes it follow the files.
@@ -74,32 +76,49 @@ func (k *Keeper) Save(ctx context.Context) error {
 		return err
 	}
 	defer k.saving.Give()
-	s, name := Gather(k.o.Places), Setting(k.o.Self)
-	if reflect.DeepEqual(&s, k.saved) {
+	s := Gather(k.o.Places)
+	sealed := k.leaderSeals()
+	if reflect.DeepEqual(&s, k.saved) && sealed == k.sealed {
 		return nil
 	}
-	err := setting.Update(ctx, k.o.Meta, name, func(old []byte) ([]byte, error) {
-		if s.empty() {
-			return nil, nil
-		}
-		vault, err := k.o.Vault(ctx)
-		if err != nil {
-			return nil, err
-		}
-		packed, omitted := pack(s)
-		if len(omitted) > 0 {
-			k.o.Log.Warn("backups lack files of this machine that are too large or unreadable; keep a copy elsewhere", "files", omitted)
-		}
+	err := k.put(ctx, s, sealed)
+	if err == nil {
+		k.saved, k.sealed = &s, sealed
+	}
+	return err
+}
+
+// leaderSeals reports whether Setups go through the leader's Safe.
+func (k *Keeper) leaderSeals() bool { return wire.LevelOf(k.o.Map()) >= feature.SealedSetups }
+
+func (k *Keeper) put(ctx context.Context, s Setup, sealed bool) error {
+	if s.empty() {
+		return setting.Update(ctx, k.o.Meta, Setting(k.o.Self), func([]byte) ([]byte, error) { return nil, nil })
+	}
+	packed, omitted := pack(s)
+	if len(omitted) > 0 {
+		k.o.Log.Warn("backups lack files of this machine that are too large or unreadable; keep a copy elsewhere", "files", omitted)
+	}
+	if sealed {
+		return k.o.Ask(ctx, "setup.seal", packed, nil)
+	}
+	vault, err := k.o.Vault(ctx)
+	if err != nil {
+		return err
+	}
+	return store(ctx, k.o.Meta, vault, k.o.Self, packed)
+}
+
+// store writes a machine's packed Setup, unless it is there already.
+func store(ctx context.Context, d meta.Doer, vault *cluster.Vault, id honeyant.NodeID, packed []byte) error {
+	name := Setting(id)
+	return setting.Update(ctx, d, name, func(old []byte) ([]byte, error) {
 		var was []byte
 		if vault.Open(name, old, &was) == nil && bytes.Equal(was, packed) {
 			return old, nil
 		}
 		return vault.Seal(name, packed)
 	})
-	if err == nil {
-		k.saved = &s
-	}
-	return err
 }
 
 // maxPacked leaves room in a setting for base64 and the vault's tag.
@@ -149,15 +168,23 @@ func (k *Keeper) List(ctx context.Context, _ struct{}) ([]Machine, error) {
 
 // Get returns the stored Setup of a machine.
 func (k *Keeper) Get(ctx context.Context, m Machine) (s Setup, _ error) {
+	if k.leaderSeals() {
+		err := k.o.Ask(ctx, "setup.open", m, &s)
+		return s, err
+	}
+	vault, err := k.o.Vault(ctx)
+	if err != nil {
+		return s, err
+	}
+	return load(ctx, k.o.Meta, vault, m)
+}
+
+func load(ctx context.Context, d meta.Doer, vault *cluster.Vault, m Machine) (s Setup, _ error) {
 	id, err := honeyant.ParseNodeID(m.ID)
 	if err != nil {
 		return s, err
 	}
-	stored, err := meta.Do(ctx, k.o.Meta, &meta.GetSetting{Name: Setting(id)})
-	if err != nil {
-		return s, err
-	}
-	vault, err := k.o.Vault(ctx)
+	stored, err := meta.Do(ctx, d, &meta.GetSetting{Name: Setting(id)})
 	if err != nil {
 		return s, err
 	}
