@@ -273,6 +273,7 @@ type TokenRequest struct {
 // TokenStatus is a token in lists.
 type TokenStatus struct {
 	Name      string    `json:"name"`
+	Maker     string    `json:"maker,omitempty"` // the ID of the machine that made it, if known
 	Expires   time.Time `json:"expires"`
 	Expired   bool      `json:"expired"`
 	UsesLeft  uint32    `json:"uses_left"` // 0 in the list means used up

@@ -2,14 +2,18 @@ package clustertest_test
 
 import (
 	"errors"
+	"fmt"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/cluster"
 	"github.com/honeyant/honeyant/clustertest"
 	"github.com/honeyant/honeyant/config"
 	"github.com/honeyant/honeyant/node"
+	"github.com/honeyant/honeyant/node/commands"
 )
 
 // While one of three voters is down, the removal of another is refused: it is locked out at once,
@@ -98,5 +102,31 @@ func TestTheLeaderOfTwoIsRemoved(t *testing.T) {
 		clustertest.Sleep(15 * time.Second)
 		same(c, 2, made)
 		fill(c, 2, "g", 1, 100_000)
+	})
+}
+
+func TestARemovedMachinesTokensEnd(t *testing.T) {
+	clustertest.Run(t, clustertest.Options{Nodes: 4, Tune: onlyMounts("n1", "n2", "n3")}, func(c *clustertest.Cluster) {
+		makers := func() map[string]int {
+			var list []admin.TokenStatus
+			succeed(c, c.Host(2).Command("token.ls", nil, &list))
+			count := map[string]int{}
+			for _, token := range list {
+				count[token.Maker]++
+			}
+			return count
+		}
+		succeed(c, keeperOn(c, 3).Save(c.TB.Context()))
+		succeed(c, c.Host(4).Command("token.create", admin.TokenRequest{}, nil))
+		before := makers()
+		c.PowerOff(4)
+		var r commands.RemoveReply
+		succeed(c, c.Host(2).Command("node.remove", node.RemoveRequest{Node: "n4"}, &r))
+		if after := makers(); before["n4"] != 1 || before[""] != 0 || after["n4"] != 0 || after["n1"] != before["n1"] || len(r.Revoked) != 1 {
+			t.Errorf("tokens by maker: %v, then %v; revoked %q", before, after, r.Revoked)
+		}
+		if advice := fmt.Sprint(r.Replace); !strings.Contains(advice, "users on n3.") || strings.Contains(advice, "bucket") {
+			t.Error(advice)
+		}
 	})
 }

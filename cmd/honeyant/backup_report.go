@@ -45,6 +45,6 @@ func showRestored(ctx context.Context, o *options, done admin.BackupFound) (err 
 		command.Printf(os.Stdout, "The data of every file was found. `honeyant fsck` also checks snapshots and the trash.\n")
 	}
 	fmt.Println(startHint(ctx, o))
-	printSteps("Then:", r.Again)
+	printSteps(os.Stdout, "Then:", r.Again)
 	return err
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/cmd/command"
 	"github.com/honeyant/honeyant/node"
+	"github.com/honeyant/honeyant/node/commands"
 )
 
 func newNode(o *options) *cobra.Command {
@@ -112,7 +113,8 @@ func nodeRemove(o *options) *cobra.Command {
 	c := &cobra.Command{
 		Use: "remove NODE", Short: "Remove a machine from the colony permanently", Args: cobra.ExactArgs(1),
 		Long: "Locks the machine out and recreates its copies elsewhere. Drain it first. Removing a " +
-			"machine that holds the last copy of any data requires --force and loses that data.",
+			"machine that holds the last copy of any data requires --force and loses that data.\n\n" +
+			"The join tokens that it made are revoked. The command lists the secrets to replace if the machine is in other hands.",
 		Example: "  honeyant node drain n3 && honeyant node remove n3",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			plan := fmt.Sprintf("Removing %s locks it out permanently: its certificate is never accepted again.", args[0])
@@ -125,14 +127,19 @@ func nodeRemove(o *options) *cobra.Command {
 					return err
 				}
 			}
-			err := o.client().Call(cmd.Context(), "node.remove", node.RemoveRequest{Node: args[0], Force: force}, nil)
-			if err == nil {
-				fmt.Fprintf(os.Stderr, "%s is locked out permanently.\n", args[0])
+			var r commands.RemoveReply
+			if err := o.client().Call(cmd.Context(), "node.remove", node.RemoveRequest{Node: args[0], Force: force}, &r); err != nil {
+				return err
 			}
-			if err == nil && yes {
+			fmt.Fprintf(os.Stderr, "%s is locked out permanently.\n", args[0])
+			if yes {
 				warn(warning)
 			}
-			return err
+			if len(r.Revoked) > 0 {
+				warn("The join tokens that it made are revoked: " + strings.Join(r.Revoked, ", "))
+			}
+			printSteps(os.Stderr, "If it was stolen or broken into:", r.Replace)
+			return nil
 		},
 	}
 	c.Flags().BoolVar(&yes, "yes", false, "do not ask")

@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"maps"
 	"os"
 	"os/exec"
@@ -132,19 +133,19 @@ func restoreSetup(ctx context.Context, o *options, m setup.Machine) error {
 		command.Printf(os.Stdout, "Restored %s.\n", what)
 	}
 	command.Printf(os.Stdout, "Copies of the files of %s, with its honeyant.toml, are in %s.\n", m.Name, h.Copies)
-	printSteps("Left to do:", h.Again)
-	printSteps("Missing:", h.Missing)
+	printSteps(os.Stdout, "Left to do:", h.Again)
+	printSteps(os.Stdout, "Missing:", h.Missing)
 	return err
 }
 
 // printSteps does not wrap the commands: people copy them.
-func printSteps(title string, steps []admin.Step) {
+func printSteps(w io.Writer, title string, steps []admin.Step) {
 	if len(steps) > 0 {
-		fmt.Printf("\n%s\n", title)
+		fmt.Fprintf(w, "\n%s\n", title)
 	}
 	for _, s := range steps {
-		if command.PrintText(os.Stdout, "* ", command.Clean(s.What)); s.Command != "" {
-			fmt.Printf("    %s\n", s.Command)
+		if command.PrintText(w, "* ", command.Clean(s.What)); s.Command != "" {
+			fmt.Fprintf(w, "    %s\n", s.Command)
 		}
 	}
 }

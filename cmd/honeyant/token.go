@@ -3,6 +3,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"time"
@@ -71,9 +72,9 @@ func tokenList(o *options) *cobra.Command {
 				if t.Expired {
 					expires = "expired"
 				}
-				rows = append(rows, []string{t.Name, expires, left})
+				rows = append(rows, []string{t.Name, expires, left, cmp.Or(t.Maker, "unknown")})
 			}
-			command.PrintTable(os.Stdout, []string{"token", "expires", "uses left"}, rows)
+			command.PrintTable(os.Stdout, []string{"token", "expires", "uses left", "made by"}, rows)
 			return nil
 		},
 	}

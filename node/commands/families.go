@@ -23,6 +23,7 @@ type families struct {
 	losses          *losses
 	facts           *factSource
 	nodes           *nodeCommands
+	removal         *removal
 	tokens          *tokenCommands
 	stores          *storeCommands
 	backups         *backupCommands
@@ -79,6 +80,7 @@ func (f *families) wireLeader(n *Node) {
 		losses: f.losses, encryption: n.encryption()}
 	f.nodes = &nodeCommands{self: self, direct: direct, tracker: n.Tracker, leading: n.Leading, roll: n.Roll,
 		fitness: n.Fitness, locked: n.Agent.Locked, handOver: n.HandOver, promote: n.Quorum.Promote, flush: n.Leader.FlushSessions, roster: f.roster, voters: f.voters}
+	f.removal = &removal{direct: direct, nodes: f.nodes, setups: f.setups}
 	f.tokens = &tokenCommands{pin: n.Identity.Pin(), direct: direct, address: doorOf(n.Address, n.Agent.Map)}
 	f.stores = &storeCommands{log: n.Log, direct: direct, meta: n.Meta, state: n.State, tracker: n.Tracker,
 		leading: n.Leading, buckets: n.Buckets, roll: n.Roll, known: n.Agent.Map, level: n.Level, roster: f.roster,

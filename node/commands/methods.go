@@ -14,7 +14,7 @@ func (f *families) leaderMethods() admin.Methods {
 		"node.show":     admin.Typed(f.nodes.showNode),
 		"node.drain":    admin.Typed(f.nodes.drainNode),
 		"node.drained":  admin.Typed(f.nodes.drainProgress),
-		"node.remove":   admin.Typed(f.nodes.removeNode),
+		"node.remove":   admin.Typed(f.removal.remove),
 		"node.label":    admin.Typed(f.nodes.labelNode),
 		"store.ls":      admin.Typed(f.stores.listStores),
 		"store.add":     admin.Typed(f.stores.addBucket),

@@ -162,7 +162,7 @@ func (n *Node) Members(ctx context.Context) ([]consensus.Member, error) {
 
 // CreateToken makes a token with which machines join, on the leader.
 func (n *Node) CreateToken(ctx context.Context, req admin.TokenRequest) (admin.Join, error) {
-	return n.families().tokens.createToken(ctx, req)
+	return n.families().tokens.createToken(withCaller(ctx, n.Identity.Self()), req)
 }
 
 // SetPolicy changes the given keys of the policy at a path, and returns the result.

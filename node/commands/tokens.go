@@ -37,7 +37,11 @@ func (tc *tokenCommands) listTokens(ctx context.Context, _ admin.None) ([]admin.
 	}
 	list := []admin.TokenStatus{}
 	for _, t := range r.Tokens {
-		list = append(list, admin.TokenStatus{Name: t.Name, Expires: t.Expires.Std(), Expired: t.Expires.Std().Before(time.Now()), UsesLeft: t.Left, Unlimited: t.Left == cluster.Unlimited})
+		one := admin.TokenStatus{Name: t.Name, Expires: t.Expires.Std(), Expired: t.Expires.Std().Before(time.Now()), UsesLeft: t.Left, Unlimited: t.Left == cluster.Unlimited}
+		if t.Maker != 0 {
+			one.Maker = t.Maker.String()
+		}
+		list = append(list, one)
 	}
 	return list, nil
 }

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
@@ -49,8 +50,8 @@ func (m Member) foreign(s secret) error {
 		"Move that directory's content away, and the node joins the Secret's", m.Dir)}
 }
 
-// Keep puts a token into the Secret whenever that has none, until ctx ends. It makes up for a Check
-// that saw no token: if the first that it sees is another colony's, it returns that error.
+// Keep puts a token into the Secret whenever that has no valid one, until ctx ends. It makes up for
+// a Check that saw no token: if the first that it sees is another colony's, it returns that error.
 func (m Member) Keep(ctx context.Context) (refusal error) {
 	var made admin.Join // it may be in the Secret although the answer was an error
 	first := true
@@ -70,15 +71,31 @@ func (m Member) Keep(ctx context.Context) (refusal error) {
 		if _, err := s.token(); err != nil {
 			return err
 		}
-		if first {
-			first, refusal = false, m.foreign(s)
+		err = m.foreign(s)
+		if first && err != nil {
+			refusal = err
 			return nil
 		}
-		return m.foreign(s)
+		first = false
+		if err == nil && m.revoked(ctx, s) {
+			return m.publish(ctx, s, &made)
+		}
+		return err
 	}
 	for m.repeat(ctx, "the Secret has no token of this colony", step) == nil && refusal == nil && wait.For(ctx, lookEvery) == nil {
 	}
 	return refusal
+}
+
+// revoked reports whether the colony says that it lacks the Secret's token. That also happens when
+// the node that made it is removed.
+func (m Member) revoked(ctx context.Context, s secret) bool {
+	var valid []admin.TokenStatus
+	token, err := s.token()
+	if err != nil || m.Call(ctx, "token.ls", nil, &valid) != nil {
+		return false
+	}
+	return !slices.ContainsFunc(valid, func(t admin.TokenStatus) bool { return t.Name == token.Name() })
 }
 
 func (m Member) publish(ctx context.Context, s secret, made *admin.Join) error {

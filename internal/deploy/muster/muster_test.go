@@ -198,6 +198,14 @@ func (w *world) run(ctx context.Context, m *machine, d *Daemon) error {
 	}
 	member := Member{Daemon: d, Pin: m.colony, Call: func(_ context.Context, method string, params, result any) error {
 		w.do(func() {
+			if list, ok := result.(*[]admin.TokenStatus); ok {
+				for text, valid := range w.tokens {
+					if token, _ := cluster.ParseToken(text); valid {
+						*list = append(*list, admin.TokenStatus{Name: token.Name()})
+					}
+				}
+				return
+			}
 			if method == "token.revoke" {
 				w.tokens[params.(map[string]string)["token"]] = false
 				return
@@ -384,5 +392,16 @@ func TestABadTokenStoresNothing(t *testing.T) {
 		if left, err := os.ReadDir(w.nodes[0].dir); len(left) > 0 || err != nil {
 			w.t.Errorf("stored %v; %v", left, err)
 		}
+	})
+}
+
+func TestARevokedTokenIsReplaced(t *testing.T) {
+	simulate(t, 1, 3, func(w *world) {
+		w.start(w.nodes...)
+		w.expect(1, 3, "")
+		w.do(func() { w.tokens[string(w.data.Token)] = false })
+		w.wipe(w.nodes[2])
+		w.start(w.nodes[2])
+		w.expect(1, 3, "")
 	})
 }
