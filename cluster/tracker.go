@@ -28,6 +28,9 @@ type TrackerOptions struct {
 	// Superseded is told, on a goroutine of the caller, when a node shows a higher
 	// incarnation of the cluster than this one: this node must not lead any more (rule 4).
 	Superseded func(incarnation uint32)
+	// Beginning is the incarnation that a restore on this node is about to begin, or 0. The ones
+	// between that and the restored metadata supersede nothing.
+	Beginning uint32
 	// Reaches fails if the node does not answer the others at that address: only one that it
 	// answers at gets into the map. nil: every address does.
 	Reaches func(ctx context.Context, node honeyant.NodeID, address string) error
@@ -219,6 +222,17 @@ func (t *Tracker) Reports() []NodeReport {
 	return all
 }
 
+// yieldTo gives way to an incarnation above that of the metadata.
+func (t *Tracker) yieldTo(incarnation uint32) {
+	if incarnation < t.o.Beginning {
+		return
+	}
+	t.Resign()
+	if t.o.Superseded != nil {
+		t.o.Superseded(incarnation)
+	}
+}
+
 // hear takes a heartbeat in and answers it. Errors: NotLeader.
 func (t *Tracker) hear(node honeyant.NodeID, b *beat) (*beatReply, error) {
 	now := time.Now()
@@ -227,10 +241,7 @@ func (t *Tracker) hear(node honeyant.NodeID, b *beat) (*beatReply, error) {
 		return nil, honeyant.E("cluster.Beat", honeyant.NotLeader, t.o.Self.String(), nil)
 	}
 	if b.Known.Incarnation > m.Incarnation {
-		t.Resign()
-		if t.o.Superseded != nil {
-			t.o.Superseded(b.Known.Incarnation)
-		}
+		t.yieldTo(b.Known.Incarnation)
 		return nil, honeyant.E("cluster.Beat", honeyant.NotLeader, t.o.Self.String(), nil)
 	}
 	switch err := t.turnAway(node, b); {

@@ -336,9 +336,13 @@ func (n builder) openCopy(last *honeyant.Map) (err error) {
 		MaxLeases: int(n.pools.Names / 48), // 64 Ki with the least memory
 	})
 	reaches := func(ctx context.Context, id honeyant.NodeID, at string) error { return n.peers.reaches(ctx, id, at) }
+	beginning, err := promotedTo(n.path)
+	if err != nil {
+		return err
+	}
 	n.tracker = cluster.NewTracker(cluster.TrackerOptions{
 		Self: n.identity.Self(), Doer: audit{n.Node}, Calls: n.colony, Last: n.colony.Map, Superseded: events{n.Node}.superseded,
-		Progress: n.progress, Reaches: reaches, DownAfter: n.cfg.DownAfter, OutAfter: n.cfg.OutAfter, Log: n.log,
+		Beginning: beginning, Progress: n.progress, Reaches: reaches, DownAfter: n.cfg.DownAfter, OutAfter: n.cfg.OutAfter, Log: n.log,
 	})
 	o := n.quorumOptions(last, n.database)
 	o.Level, o.MayRest = n.database.Level(), func() bool { return n.database.Level() >= feature.RestingQuorum }
