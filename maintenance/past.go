@@ -142,6 +142,9 @@ func (a *archivist) keep(ctx context.Context, place honeyant.FarPlace, then meta
 		return err
 	}
 	stay[len(stay)-1].Label = label
+	if len(stay) == 1 {
+		a.of(place).checked = time.Now()
+	}
 	return a.save(ctx, place, stay)
 }
 
