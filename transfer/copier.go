@@ -107,13 +107,18 @@ type look struct {
 	mark   string // of a tree whose copying is in progress
 }
 
+// ErrLeftOut is in the error of a copy that came to its end without some names.
+var ErrLeftOut = errors.New("names were not copied")
+
 // Run copies. The report is complete even if there is an error. Errors: Invalid (refused,
 // nothing was changed), Unavailable (a machine cannot be reached, or was lost), NoSpace;
 // Other if paths failed, each of which is in the report.
-func (c *Copier) Run(ctx context.Context) (*Report, error) {
+func (c *Copier) Run(ctx context.Context) (*Report, error) { return c.reporting(ctx, c.run) }
+
+func (c *Copier) reporting(ctx context.Context, run func(context.Context) error) (*Report, error) {
 	start := time.Now()
 	r := &Report{Sources: c.o.Sources, Target: c.o.Target, DryRun: c.o.DryRun, Verified: !c.o.Unchecked && !c.o.DryRun}
-	err := c.run(ctx)
+	err := run(ctx)
 	c.tally.report(r)
 	r.Seconds = time.Since(start).Seconds()
 	if began := c.tally.copying.Load(); began != 0 {
@@ -128,7 +133,7 @@ func (c *Copier) Run(ctx context.Context) (*Report, error) {
 	}
 	r.Compression = c.tally.compression(r.Way, c.o.Compress)
 	if err == nil && r.Failed > 0 {
-		err = honeyant.E("copy", honeyant.Other, "", fmt.Errorf("%d of %d names were not copied", r.Failed, c.tally.total.Load()))
+		err = honeyant.E("copy", honeyant.Other, "", fmt.Errorf("%d of %d %w", r.Failed, c.tally.total.Load(), ErrLeftOut))
 	}
 	r.Verified = r.Verified && err == nil
 	return r, err
@@ -209,7 +214,7 @@ func (c *Copier) plan(ctx context.Context, text string, target Location, there l
 	if err != nil {
 		return nil, err
 	}
-	j := &job{c: c, from: location, src: src, root: root}
+	j := c.newJob(location, src, root)
 	if root.Kind == Dir && !c.o.Recursive {
 		return j, refusal("%s is a directory: add -r", location)
 	}

@@ -6,6 +6,7 @@
 // that a second honeyant at the other end of an ssh connection works on (peer.go,
 // remote.go), or, where no honeyant is installed, one reached by SFTP (sftp.go). The
 // wire and the file that remembers a copy in progress are described in doc/format/cp.md.
+// A source may also be an Archive, such as a backup (archive.go).
 //
 // Invariants:
 //

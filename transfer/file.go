@@ -1,6 +1,7 @@
 package transfer
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -34,6 +35,9 @@ func (j *job) copyName(ctx context.Context, n *name) error {
 		defer j.done(ctx, n.dir)
 	}
 	if err := j.copyContent(ctx, n); err != nil {
+		if j.final && !fatal(err) {
+			err = errors.Join(err, j.discard(ctx, n.path))
+		}
 		return j.failed(n.path, err)
 	}
 	if first != nil {
@@ -41,6 +45,13 @@ func (j *job) copyName(ctx context.Context, n *name) error {
 	}
 	j.c.tally.done.Add(1)
 	return nil
+}
+
+// discard removes the parts of a file that have arrived.
+func (j *job) discard(ctx context.Context, path string) error {
+	dir, name := split(j.dstPath(path))
+	beside := join(dir, besideOf(name))
+	return errors.Join(j.dst.unmark(ctx, beside), j.dst.unmark(ctx, listOf(beside)))
 }
 
 func (j *job) copyContent(ctx context.Context, n *name) error {
@@ -238,7 +249,7 @@ func (f *fileCopy) move(ctx context.Context, todo []int64, count bool) error {
 		select {
 		case f.j.parts <- struct{}{}:
 		case <-ctx.Done():
-			return errors.Join(g.Wait(), context.Cause(ctx))
+			return cmp.Or(g.Wait(), context.Cause(ctx))
 		}
 		g.Go(func() error {
 			defer func() { <-f.j.parts }()

@@ -23,12 +23,18 @@ type job struct {
 	dstRoot string // the path of the root in dst
 	existed bool   // there was something at the target
 	marked  bool   // which an earlier run had begun
+	final   bool   // no later run goes on with a file that has failed
 
 	parts chan struct{} // one per part in memory
 
 	mu     sync.Mutex // guards what follows
 	firsts map[inode]*firstName
 	links  []linkName
+}
+
+func (c *Copier) newJob(from Location, src source, root Entry) *job {
+	parts := make(chan struct{}, max(c.o.Jobs, 8))
+	return &job{c: c, from: from, src: src, root: root, parts: parts, firsts: map[inode]*firstName{}}
 }
 
 // inode is a file with several names in the source.
@@ -242,8 +248,6 @@ func walk[T any](ctx context.Context, workers int, root T, visit func(ctx contex
 
 // copy does it.
 func (j *job) copy(ctx context.Context) error {
-	j.parts = make(chan struct{}, max(j.c.o.Jobs, 8))
-	j.firsts = map[inode]*firstName{}
 	if j.root.Kind != Dir {
 		return j.copyRoot(ctx)
 	}
@@ -254,7 +258,7 @@ func (j *job) copy(ctx context.Context) error {
 		j.marked = true
 	}
 	failures := j.c.tally.failures.Load()
-	if err := j.copyTree(ctx); err != nil {
+	if err := j.copyTree(ctx, &dirNode{path: j.root.Name, entry: j.root, pending: 1}); err != nil {
 		return err
 	}
 	if j.marked && !j.c.o.DryRun {
@@ -300,8 +304,7 @@ func (j *job) copyRoot(ctx context.Context) error {
 }
 
 // copyTree runs walkers that find names, and workers that copy them.
-func (j *job) copyTree(ctx context.Context) error {
-	root := &dirNode{path: j.root.Name, entry: j.root, pending: 1}
+func (j *job) copyTree(ctx context.Context, root *dirNode) error {
 	names := make(chan name, 4*j.c.o.Jobs) // so that walkers are ahead, but not far
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error {

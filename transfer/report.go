@@ -74,6 +74,7 @@ type tally struct {
 	mu     sync.Mutex // guards notes and faults
 	notes  map[string]*Note
 	faults []Fault
+	failed func(Fault) // hears of all faults, one at a time; may be nil
 }
 
 func (t *tally) note(path string, texts []string) {
@@ -99,6 +100,9 @@ func (t *tally) fail(path string, err error) {
 	t.failures.Add(1)
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	if t.failed != nil {
+		t.failed(Fault{path, err.Error()})
+	}
 	if len(t.faults) < maxFaults {
 		t.faults = append(t.faults, Fault{path, err.Error()})
 	}

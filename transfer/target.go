@@ -79,6 +79,7 @@ func listOf(beside string) string { return beside + ".parts" }
 type localTarget struct {
 	tree   *tree
 	verify bool
+	spare  bool // no name is replaced
 	log    *slog.Logger
 	// did hears of each change after it was made; tests kill the process in it.
 	did func(change, path string)
@@ -209,7 +210,7 @@ func (t *localTarget) put(ctx context.Context, path string, e *Entry, p part) ([
 	notes, err := t.fill(f, full, e, p)
 	if err == nil {
 		t.did("synced", path)
-		err = fault0("rename", full, unix.Renameat(int(dir.Fd()), beside, int(dir.Fd()), name))
+		err = fault0("rename", full, t.rename(dir, beside, name))
 	}
 	if err != nil {
 		_ = unix.Unlinkat(int(dir.Fd()), beside, 0) // nothing half-written remains
@@ -217,6 +218,23 @@ func (t *localTarget) put(ctx context.Context, path string, e *Entry, p part) ([
 	}
 	t.did("rename", path)
 	return notes, nil
+}
+
+// rename gives finished content its name.
+func (t *localTarget) rename(dir *os.File, beside, name string) error {
+	fd := int(dir.Fd())
+	if !t.spare {
+		return unix.Renameat(fd, beside, fd, name)
+	}
+	err := unix.Renameat2(fd, beside, fd, name, unix.RENAME_NOREPLACE)
+	if !errors.Is(err, unix.EINVAL) {
+		return err
+	}
+	// NFS lacks the flag.
+	if err := unix.Linkat(fd, beside, fd, name, 0); err != nil {
+		return err
+	}
+	return unix.Unlinkat(fd, beside, 0)
 }
 
 func fault0(what, path string, err error) error {
@@ -315,7 +333,7 @@ func (t *localTarget) special(ctx context.Context, path string, e *Entry) ([]str
 	}
 	notes, err := byName(dir, beside).apply(e)
 	if err == nil {
-		err = unix.Renameat(int(dir.Fd()), beside, int(dir.Fd()), name)
+		err = t.rename(dir, beside, name)
 	}
 	if err != nil {
 		_ = unix.Unlinkat(int(dir.Fd()), beside, 0)
@@ -353,7 +371,7 @@ func (t *localTarget) link(ctx context.Context, path, first string) error {
 	}
 	err = unix.Linkat(int(from.Fd()), fromName, int(dir.Fd()), beside, 0)
 	if err == nil {
-		err = unix.Renameat(int(dir.Fd()), beside, int(dir.Fd()), name)
+		err = t.rename(dir, beside, name)
 	}
 	if err != nil {
 		_ = unix.Unlinkat(int(dir.Fd()), beside, 0)

@@ -172,7 +172,7 @@ func (w *localWriter) finish(ctx context.Context, e *Entry) (notes []string, err
 		return notes, fault("sync", w.full, err)
 	}
 	w.t.did("synced", w.path)
-	if err := unix.Renameat(int(w.dir.Fd()), w.beside, int(w.dir.Fd()), w.name); err != nil {
+	if err := w.t.rename(w.dir, w.beside, w.name); err != nil {
 		return notes, fault("rename", w.full, err)
 	}
 	w.t.did("rename", w.path)
