@@ -249,7 +249,9 @@ func Open(ctx context.Context, path string, o Options) (n *Node, err error) {
 		return n, nil
 	}
 	files := admin.Route{Pattern: fileapi.Prefix, Serve: n.mounts.Files().ServeHTTP} // mainly for the gateway
-	if n.socket, err = admin.Listen(path, n.commands.Audited(b.keepSetup(n.methods(), o.Daemon)), n.log, append(n.measurer.routes(), files, admin.Route{Pattern: metricsRoute, Serve: n.metrics.serveMetrics})...); err != nil {
+	routes := append(n.measurer.routes(), files, admin.Route{Pattern: metricsRoute, Serve: n.metrics.serveMetrics})
+	routes = append(routes, b.newPointServer().Routes()...)
+	if n.socket, err = admin.Listen(path, n.commands.Audited(b.keepSetup(n.methods(), o.Daemon)), n.log, routes...); err != nil {
 		return nil, err
 	}
 	if users, err := admin.ListenUsers(path, n.commands.ForUser, n.log); err != nil {

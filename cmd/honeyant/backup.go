@@ -25,8 +25,8 @@ func newBackup(o *options) *cobra.Command {
 	c := &cobra.Command{Use: "backup", Short: "Manage backups of the metadata",
 		Long: "Every hour (backup_every in honeyant.toml) the leader writes a copy of the metadata to up " +
 			"to five machines and to every bucket, and verifies it. `honeyant status` shows the newest backup.\n\n" +
-			"A backup holds names, attributes and data locations. It does not hold file data."}
-	c.AddCommand(backupNow(o), backupList(o), backupKeep(o), backupVerify(o), backupFind(o), backupRestore(o))
+			"A backup holds names, attributes and the contents of files of up to 4 KiB. Of larger files it holds the locations of the data, and at most the first 4 KiB."}
+	c.AddCommand(backupNow(o), backupList(o), backupKeep(o), backupVerify(o), backupFind(o), backupExtract(o), backupRestore(o))
 	return c
 }
 

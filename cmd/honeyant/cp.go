@@ -120,13 +120,7 @@ func (f *cpFlags) show(r *transfer.Report) {
 	if f.quiet {
 		return
 	}
-	for _, n := range r.Notes {
-		fmt.Fprintf(os.Stderr, "note: %s: %s", n.First, n.Text)
-		if n.Count > 1 {
-			fmt.Fprintf(os.Stderr, " (and %d more)", n.Count-1)
-		}
-		fmt.Fprintln(os.Stderr)
-	}
+	showNotes(r.Notes)
 	if r.Files+r.Directories+r.Specials+r.Links+r.Unchanged == 0 {
 		return
 	}
@@ -154,6 +148,16 @@ func (f *cpFlags) show(r *transfer.Report) {
 		return
 	}
 	fmt.Println(r.Compression)
+}
+
+func showNotes(notes []transfer.Note) {
+	for _, n := range notes {
+		fmt.Fprintf(os.Stderr, "note: %s: %s", command.Clean(n.First), command.Clean(n.Text))
+		if n.Count > 1 {
+			fmt.Fprintf(os.Stderr, " (and %d more)", n.Count-1)
+		}
+		fmt.Fprintln(os.Stderr)
+	}
 }
 
 func faultText(e transfer.Fault) string {

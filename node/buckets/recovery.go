@@ -70,7 +70,7 @@ func (r *Recovery) open(ctx context.Context, s Source) (err error) {
 		return err
 	}
 	r.secrets.Credentials, r.Incarnation = s.Credentials, r.marker.Incarnation
-	store := objects.New(r.client, objects.Options{Key: r.secrets.Key, Plain: r.secrets.Plain})
+	store := r.Objects()
 	if err := r.findBackups(ctx, store, s.At); err != nil {
 		return err
 	}
@@ -78,15 +78,26 @@ func (r *Recovery) open(ctx context.Context, s Source) (err error) {
 	return err
 }
 
+// Objects returns the bucket as a store of chunks.
+func (r *Recovery) Objects() *objects.Store {
+	return objects.New(r.client, objects.Options{Key: r.secrets.Key, Plain: r.secrets.Plain})
+}
+
+// StoreIn returns which of the restored stores the bucket is, or 0.
+func (r *Recovery) StoreIn(ctx context.Context, restored meta.Doer) (honeyant.StoreID, error) {
+	all, err := Load(ctx, restored)
+	if i := slices.IndexFunc(all, func(c Config) bool { return c.ID == r.marker.ID }); i >= 0 {
+		return all[i].Store, err
+	}
+	return 0, err
+}
+
 // Chunks returns which of the restored stores the bucket is, and lists the chunks that it
 // has, in order.
 func (r *Recovery) Chunks(ctx context.Context, restored meta.Doer) (store honeyant.StoreID, _ iter.Seq2[honeyant.ChunkID, error], _ error) {
-	all, err := Load(ctx, restored)
-	if i := slices.IndexFunc(all, func(c Config) bool { return c.ID == r.marker.ID }); i >= 0 {
-		store = all[i].Store
-	}
+	store, err := r.StoreIn(ctx, restored)
 	return store, func(yield func(honeyant.ChunkID, error) bool) {
-		for o, err := range objects.New(r.client, objects.Options{Key: r.secrets.Key, Plain: r.secrets.Plain}).List(ctx, objects.Chunks) {
+		for o, err := range r.Objects().List(ctx, objects.Chunks) {
 			if (err != nil || o.Whole) && !yield(o.ID, err) {
 				return
 			}

@@ -82,11 +82,18 @@ func (p *page) find(id honeyant.ChunkID, r honeyant.Replica) int {
 
 // load returns the page of a chunk. An absent one is empty.
 func (c *Catalog) load(id honeyant.ChunkID) (*page, error) {
-	id[lastByte] = 0
 	raw, _, err := c.state.Get(meta.SettingKey(pageName(id)))
+	if err != nil {
+		return nil, err
+	}
+	return decodePage(id, raw)
+}
+
+func decodePage(id honeyant.ChunkID, raw []byte) (*page, error) {
+	id[lastByte] = 0
 	p := &page{first: id, raw: raw}
-	if err != nil || len(raw) == 0 {
-		return p, err
+	if len(raw) == 0 {
+		return p, nil
 	}
 	if err := wire.Unmarshal(raw, p.fields); err != nil {
 		return nil, honeyant.E("retention.Catalog", honeyant.Corrupt, pageName(id), err)
@@ -161,9 +168,13 @@ func (c *Catalog) Needs(id honeyant.ChunkID, r honeyant.Replica) bool {
 	return err != nil || p.entries[i].neededBy(points)
 }
 
-// Replicas returns those of a chunk that a point needs.
-func (c *Catalog) Replicas(of Point, id honeyant.ChunkID) (replicas []honeyant.Replica, _ error) {
-	p, err := c.load(id)
+// Replicas returns those of a chunk that a point needs. It works on any machine.
+func Replicas(ctx context.Context, d meta.Doer, of Point, id honeyant.ChunkID) (replicas []honeyant.Replica, _ error) {
+	r, err := meta.Do(ctx, d, &meta.GetSetting{Name: pageName(id)})
+	if err != nil {
+		return nil, err
+	}
+	p, err := decodePage(id, r.Value)
 	if err != nil {
 		return nil, err
 	}
