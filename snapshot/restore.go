@@ -189,7 +189,7 @@ func (k *Keeper) target(ctx context.Context, w *Wanted, f *found) (string, error
 	case err != nil:
 		return "", err
 	case to == "/" && w.Replace:
-		return "", honeyant.E("", honeyant.Invalid, "/", errors.New("the whole volume cannot be replaced: restore what is in it one by one, or all of it with --to into a new directory"))
+		return "", errWholeVolume(at, f.Name)
 	case w.Replace: // the snapshot of what is replaced has the path in Path and in From
 		return to, checkRecordable(ctx, k.o.Meta, to, 2)
 	case w.To != "":
