@@ -142,7 +142,7 @@ ci: ## 40 min | what a change must pass: lint, desk, race-core and the three abo
 # It first checks that this machine has all that the tests need.
 all-tests = lint desk lint-scripts xterm-check test test-more race-core race test-root test-long crash cluster fuzz \
   fuse promises mix entries kills kernels nfs programs pjdfstest model safeguards years bench-scale \
-  torture-kernel hiccups failover refill systemd mixed recipes compose container databases buckets \
+  torture-kernel hiccups failover refill systemd mixed recipes compose container databases buckets object-lock \
   gateway gateway-tools gateway-soak webdav doors doors-limits browser release-check \
   inotify-kernel csi-sanity kubernetes
 test-all.needs = $(call needs-of,$(all-tests) torture)
@@ -321,6 +321,11 @@ nfs: build ## minutes | exports with the NFS client of Linux 6.1, libnfs and smb
 buckets.needs = $(mounting) versitygw weed
 buckets: bin/honeyant ## minutes | a colony on real S3 servers, with faults and a restore
 	HONEYANT_PROGRAM=$(CURDIR)/bin/honeyant $(GO) test -count=1 -v -run Faults ./test/buckets
+
+# conda-forge has MinIO's two programs, as minio-server and minio-client.
+object-lock.needs = $(mounting) minio mc
+object-lock: bin/honeyant ## minutes | restore from a wiped bucket with Object Lock, on MinIO
+	HONEYANT_PROGRAM=$(CURDIR)/bin/honeyant $(GO) test -count=1 -v -run ObjectLock ./test/buckets
 
 ##@ Tests of faults and upgrades (root)
 

@@ -52,4 +52,18 @@ type BucketStatus struct {
 	MovingFrom string `json:"moving_from,omitempty"`
 	// MovedFrom is set in the answer to a request that has changed the location.
 	MovedFrom string `json:"moved_from,omitempty"`
+	// ReadOnly says that the colony was restored from it without being able to write there.
+	ReadOnly bool `json:"read_only,omitempty"`
+	// DeletionRefused is why the last deletion was refused.
+	DeletionRefused string      `json:"deletion_refused,omitempty"`
+	Lock            *BucketLock `json:"lock,omitempty"` // nil unless the bucket asks for locks
+}
+
+// BucketLock is how a bucket's Object Lock stands. The times are zero unless all is locked.
+type BucketLock struct {
+	Mode    string    `json:"mode,omitempty"` // compliance or governance
+	Since   time.Time `json:"since,omitzero"`
+	Until   time.Time `json:"until,omitzero"` // for the present contents
+	Late    bool      `json:"late,omitempty"` // the renewal
+	Problem string    `json:"problem,omitempty"`
 }

@@ -17,6 +17,8 @@ type Bucket struct {
 	Trial               bool               // the colony is a trial restore
 	Overtaken           bool               // it has a backup from another copy of the colony
 	SparedUntil         time.Time          // it was taken back, and keeps that copy's data so long
+	ReadOnly            bool               // the restore could not write there
+	Lock                BucketLock         // its Object Lock
 	Unreadable          bool               // the problem affects data that is nowhere else
 	Behind              bool               // it lacks the newest backup
 	Unconfirmed         bool               // old objects are kept after a restore or promotion
@@ -25,6 +27,7 @@ type Bucket struct {
 
 func (v *view) buckets() {
 	for _, b := range v.Buckets {
+		v.bucketLock(&b)
 		v.otherCopy(&b)
 		if b.Overtaken && !b.Unreadable {
 			continue // the rest follows from it, and its advice would mislead
@@ -39,12 +42,12 @@ func (v *view) buckets() {
 				Title: fmt.Sprintf("Bucket %s is fetching what its copy lacks from %s.", b.Name, b.MovingFrom),
 				Do:    "Keep the old bucket and its key until this notice ends. If it is gone, run honeyant store add again."})
 		}
-		if b.Unconfirmed && !b.Trial {
+		if b.Unconfirmed && !b.onlyRead() {
 			v.add(Finding{Key: "unconfirmed/" + b.Store.String(), Level: Notice, Shown: true,
 				Title: fmt.Sprintf("Bucket %s keeps all objects from before the last restore or promotion.", b.Name),
 				Do:    "If your files are all there, let it delete unused ones: honeyant fsck --confirm-incarnation"})
 		}
-		if b.Behind && !b.Trial {
+		if b.Behind && !b.onlyRead() {
 			v.add(Finding{Key: "behind/" + b.Store.String(), Level: Warning, Hold: 3 * time.Hour, Repeat: day,
 				Title: fmt.Sprintf("Bucket %s lacks the newest metadata backup.", b.Name), Over: fmt.Sprintf("Bucket %s has the newest backup again.", b.Name),
 				Cause: "A restore from it would lose more than usual, and deleted data stays there.", Do: "Run honeyant backup now, and check the leader's log."})

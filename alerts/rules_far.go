@@ -36,6 +36,8 @@ func (v *view) far() {
 		f := Finding{Key: one.key(), Level: Warning, Effect: Weaker, Stage: 1, Repeat: day,
 			Over: fmt.Sprintf("The far copy in %s is up to date.", place)}
 		switch {
+		case v.onlyReads(&one):
+			continue
 		case !one.Restorable:
 			f.Title, f.Hold = fmt.Sprintf("The far copy in %s cannot restore the colony yet.", place), limit
 		case one.Lag > limit:

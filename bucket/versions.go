@@ -156,3 +156,9 @@ func (p *versionPage) versions(root, prefix string) (versions []Version, err err
 	slices.SortStableFunc(versions, func(a, b Version) int { return strings.Compare(a.Key, b.Key) })
 	return versions, nil
 }
+
+// Versioned reports whether the server gives an object's version an ID.
+func (c *Client) Versioned(ctx context.Context, key string) (bool, error) {
+	out, err := c.stat(ctx, key)
+	return err == nil && out.VersionId != nil && *out.VersionId != "null", err
+}

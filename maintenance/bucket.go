@@ -149,7 +149,7 @@ func (c *collector) visit(ctx context.Context, p *worker.Pace, a *audit) error {
 			break
 		}
 		deletes.Go(func() error {
-			bad, err := a.bad.try(ctx, "the deletion of an object", n.ID, func() error { return a.delete(ctx, n) })
+			bad, err := a.bad.try(ctx, "the deletion of an object", n.ID, func() error { return c.leaveKept(a.store, a.delete(ctx, n)) })
 			if err == nil && !bad {
 				c.with(a.store, func(g *garbage) { delete(g.since, n) })
 			}

@@ -110,6 +110,9 @@ func (f *farCopier) advance(ctx context.Context, p *worker.Pace, place honeyant.
 		if needed, err := f.needed(ctx, m, place, r); !needed {
 			return err
 		}
+		if err := f.writable(ctx, place); err != nil {
+			return err
+		}
 		r.pass, r.after, r.lastPass = time.Now(), honeyant.ChunkID{}, 0
 	}
 	if err := f.s.heal.intents.sweep(ctx); err != nil {

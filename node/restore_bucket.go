@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 
 	"github.com/honeyant/honeyant"
@@ -80,6 +81,10 @@ func RestoreFromBucket(ctx context.Context, p Place, source *buckets.Recovery, f
 	}
 	if err == nil && !member {
 		err = source.Authority.Certify(r.dir.Identity(), r.parts.key, self)
+	}
+	if err == nil && source.ReadOnly != nil {
+		const what = "This colony only reads the bucket, because the restore could not write there: %s. Give it another bucket, or a key that writes."
+		r.report.Again = append(r.report.Again, admin.Step{What: fmt.Sprintf(what, source.ReadOnly), Command: "honeyant store add s3://BUCKET/PREFIX"})
 	}
 	done = backupFound(from)
 	done.Verified, done.Report = err == nil, r.report

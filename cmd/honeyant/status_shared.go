@@ -136,6 +136,7 @@ func showBuckets(w io.Writer, buckets []admin.BucketStatus) {
 		if b.Cost != nil {
 			line(w, "", "about %s", b.Cost.String())
 		}
+		showLock(w, &b)
 		if b.KeepsVersions {
 			line(w, "", "it %s", keepsVersions)
 		}

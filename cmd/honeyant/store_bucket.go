@@ -157,11 +157,23 @@ func showAddedBucket(w io.Writer, b *admin.BucketStatus) {
 		fmt.Fprintf(w, "  honeyant policy set DIR %-*s # %s\n", len(b.Name)+18, fmt.Sprintf(use[0], b.Name), use[1])
 	}
 	command.Printf(w, "\nIf all machines are lost, only the recovery key can open the bucket. Print it now and keep it outside the colony:\n\n  honeyant store key\n")
+	showAddedLock(w, b)
 	if b.KeepsVersions {
 		command.Printf(w, "\nThe bucket %s.\n", keepsVersions)
 	}
 	if b.Cost == nil {
 		command.Printf(w, unknownPrices)
+	}
+}
+
+func showAddedLock(w io.Writer, b *admin.BucketStatus) {
+	if l := b.Lock; l != nil && l.Mode == "" {
+		command.Printf(w, "\nThe colony cannot lock its objects there: %s.\n", l.Problem)
+	} else if l != nil {
+		command.Printf(w, "\nThe bucket has a default retention, so the colony keeps its objects locked in %s mode.\n", l.Mode)
+	}
+	if b.DeletionRefused != "" {
+		command.Printf(w, "\nDeleted data will stay in the bucket: %s.\n", b.DeletionRefused)
 	}
 }
 

@@ -46,7 +46,8 @@ func (t *Table) Add(ctx context.Context, leader meta.Doer, req admin.BucketReque
 		return 0, describe(req.Location, errTrial)
 	}
 	var hides atomic.Bool
-	client := bucket.New(req.Location, req.Credentials, bucket.Options{Transport: t.o.Transport, Hides: &hides})
+	var refusal atomic.Pointer[error]
+	client := bucket.New(req.Location, req.Credentials, bucket.Options{Transport: t.o.Transport, Hides: &hides, Refusal: &refusal})
 	defer client.Close()
 	c, err := t.prepare(ctx, leader, client, ca, all, req)
 	if err != nil {
@@ -57,7 +58,7 @@ func (t *Table) Add(ctx context.Context, leader meta.Doer, req admin.BucketReque
 		return 0, err
 	}
 	c.Store = added.Store.ID
-	if err := t.takeBack(ctx, leader, client, all, &c); err != nil {
+	if err := t.takeBack(ctx, leader, client.WithGaps(c.Gaps), all, &c); err != nil {
 		return 0, describe(req.Location, err)
 	}
 	err = setting.UpdateJSON(ctx, leader, configSetting, func(all *Configs) {
@@ -73,6 +74,8 @@ func (t *Table) Add(ctx context.Context, leader meta.Doer, req admin.BucketReque
 	e := t.entry(c.Store)
 	e.meter.Add(client.Usage())
 	e.hides.Store(hides.Load())
+	e.refusal.Store(refusal.Load())
+	e.reviewed.Store(new(time.Now()))
 	e.failure.Store(nil)
 	e.disowned.Store(nil)
 	_, err = t.connect(ctx, e)
@@ -87,6 +90,9 @@ func (t *Table) prepare(ctx context.Context, leader meta.Doer, client *bucket.Cl
 	}
 	mine, err := incarnation(ctx, leader)
 	if err != nil {
+		return c, err
+	}
+	if client, err = all.resume(ctx, client); err != nil {
 		return c, err
 	}
 	if c, err = identify(ctx, client, ca.Cluster(), mine, all); err != nil {
@@ -109,6 +115,10 @@ func (t *Table) prepare(ctx context.Context, leader meta.Doer, client *bucket.Cl
 	if err := t.noteMove(ctx, &c, &s, req.Location); err != nil {
 		return c, err
 	}
+	if c.Location != req.Location {
+		c.Lock = Lock{}
+	}
+	c.ReadOnly, c.Gaps = false, client.Gaps()
 	c.Name, c.Location, c.Plain = cmp.Or(req.Name, c.Name, req.Location.Bucket), req.Location, s.Plain
 	c.Prices, s.Credentials = cmp.Or(req.Prices, c.Prices, req.UsualPrices), req.Credentials
 	if req.ReadBack != nil {
@@ -127,7 +137,11 @@ func (t *Table) prepare(ctx context.Context, leader meta.Doer, client *bucket.Cl
 	if err != nil {
 		return c, err
 	}
-	return c, m.write(ctx, client)
+	if err := m.refresh(ctx, client); err != nil {
+		return c, err
+	}
+	err = t.reviewAdded(ctx, leader, client, &c)
+	return c, err
 }
 
 // noteMove records where a bucket was before it moved to a copy at another location. A former
@@ -152,6 +166,7 @@ func (t *Table) noteMove(ctx context.Context, c *Config, s *secrets, to bucket.L
 		return fmt.Errorf("older versions would go on writing to %s; upgrade all machines before you move it (honeyant upgrade)", c.Location)
 	default:
 		c.Former, s.Former = new(c.Location), s.Credentials
+		c.FormerGaps = c.Gaps
 	}
 	return nil
 }

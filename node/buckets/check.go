@@ -43,7 +43,7 @@ func (t *Table) Rehearse(ctx context.Context, leader meta.Doer, id honeyant.Stor
 	if err != nil {
 		return err
 	}
-	if err := t.Owned(ctx, id); err != nil && !conn.config.Trial {
+	if err := t.Owned(ctx, id); err != nil && !conn.config.Guest() {
 		return conn.config.explain(err)
 	}
 	ca, err := cluster.LoadCA(ctx, leader)
@@ -64,7 +64,11 @@ func sameBackups(a, b *backup.List) bool {
 // tryRestore reads the newest complete backup, which must not be older than want.
 func (c *connection) tryRestore(ctx context.Context, key cluster.RecoveryKey, want *backup.Kept, read func(*backup.Found) error) error {
 	r := &Recovery{client: c.client}
-	if err := r.open(ctx, Source{Key: key}); err != nil {
+	var at time.Time
+	if gaps := c.config.Gaps; len(gaps) > 0 && gaps[len(gaps)-1].Until.IsZero() {
+		at = gaps[len(gaps)-1].After // the present marker is not this colony's
+	}
+	if err := r.open(ctx, Source{Key: key, At: at}); err != nil {
 		return c.config.explain(err)
 	}
 	const again = "run honeyant backup now, and check that no lifecycle rule expires objects"

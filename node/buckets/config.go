@@ -37,12 +37,21 @@ type Config struct {
 
 	Overtaken bool      `json:"overtaken,omitempty"` // it has a backup from another history; see guard
 	TakenBack TakenBack `json:"taken_back,omitzero"`
+
+	ReadOnly   bool        `json:"read_only,omitempty"`   // the restore could not write the marker
+	Gaps       bucket.Gaps `json:"gaps,omitempty"`        // what restores to an earlier time have left out
+	FormerGaps bucket.Gaps `json:"former_gaps,omitempty"` // the same at Former
+	Lock       Lock        `json:"lock,omitzero"`
 }
 
 // same reports whether two versions of the settings are equal. Add seals the secrets anew.
 func (c *Config) same(o *Config) bool {
-	return bytes.Equal(c.Secrets, o.Secrets) && c.Taken == o.Taken && c.Overtaken == o.Overtaken && (c.Former == nil) == (o.Former == nil)
+	return bytes.Equal(c.Secrets, o.Secrets) && c.Taken == o.Taken && c.Overtaken == o.Overtaken && (c.Former == nil) == (o.Former == nil) &&
+		c.Lock.Uploads == o.Lock.Uploads && len(c.Gaps) == len(o.Gaps)
 }
+
+// Guest reports whether the colony was restored without taking the bucket over.
+func (c *Config) Guest() bool { return c.Trial || c.ReadOnly }
 
 // secrets is the content of Config.Secrets, and without credentials that of a marker's.
 type secrets struct {

@@ -27,10 +27,12 @@ type marker struct {
 	Owner       string `json:"owner,omitempty"` // random; new whenever the bucket changes hands
 	Authority   []byte `json:"authority"`       // sealed by the recovery key
 	Secrets     []byte `json:"secrets"`         // sealed by the vault
+
+	Gaps bucket.Gaps `json:"gaps,omitempty"` // see Config
 }
 
 func newMarker(ca *cluster.CA, c *Config, incarnation uint32, s secrets) (m marker, err error) {
-	m = marker{Format: markerFormat, Cluster: ca.Cluster(), ID: c.ID, Owner: c.Owner, Incarnation: incarnation}
+	m = marker{Format: markerFormat, Cluster: ca.Cluster(), ID: c.ID, Owner: c.Owner, Incarnation: incarnation, Gaps: c.Gaps}
 	vault, err := ca.Vault()
 	if err != nil {
 		return m, err
@@ -69,6 +71,17 @@ func (m marker) write(ctx context.Context, c *bucket.Client) error {
 	stored, err := readMarker(ctx, c)
 	if err == nil && !reflect.DeepEqual(stored, m) {
 		return bucket.ErrNotStored
+	}
+	return err
+}
+
+// refresh is write, but accepts a locked marker that has the same owner.
+func (m marker) refresh(ctx context.Context, c *bucket.Client) error {
+	err := m.write(ctx, c)
+	if errors.Is(err, bucket.ErrLocked) {
+		if old, unread := readMarker(ctx, c); unread == nil && old.ID == m.ID && old.Owner == m.Owner {
+			return nil
+		}
 	}
 	return err
 }

@@ -37,6 +37,8 @@ func (c *Config) readOnly() error {
 	switch {
 	case c.Trial:
 		return errTrial
+	case c.ReadOnly:
+		return errReadOnly
 	case c.Overtaken:
 		return errOvertaken
 	case c.Taken:
@@ -67,8 +69,8 @@ func (t *Table) Owned(ctx context.Context, id honeyant.StoreID) error {
 	if err != nil {
 		return err
 	}
-	if conn.config.Trial {
-		return errTrial
+	if conn.config.Guest() {
+		return conn.config.readOnly()
 	}
 	began := time.Now()
 	switch err = t.prove(ctx, conn); {
@@ -112,7 +114,7 @@ func (t *Table) prove(ctx context.Context, conn *connection) error {
 		return errRestored
 	case m.Incarnation < mine:
 		m.Incarnation = mine
-		return m.write(ctx, conn.client)
+		return m.refresh(ctx, conn.client)
 	}
 	return nil
 }

@@ -34,6 +34,7 @@ type Recovery struct {
 	Backups     []*backup.Found // newest first; readable while the context of Recover lasts
 	Incarnation uint32          // the highest that has used the bucket
 	Trial       bool            // see Source
+	ReadOnly    error           // after Claim: why the restored colony only reads the bucket
 
 	client  *bucket.Client
 	marker  marker
@@ -44,7 +45,11 @@ type Recovery struct {
 // Recover opens a bucket and finds its backups. It changes nothing there.
 func Recover(ctx context.Context, s Source) (*Recovery, error) {
 	r := &Recovery{Trial: s.Trial, client: bucket.New(s.Location, s.Credentials, bucket.Options{Transport: s.Transport})}
-	if err := r.open(ctx, s); err != nil {
+	err := r.open(ctx, s)
+	if s.At.IsZero() {
+		err = r.adviseRewind(ctx, err)
+	}
+	if err != nil {
 		r.Close()
 		return nil, describe(s.Location, err)
 	}
@@ -55,7 +60,7 @@ func Recover(ctx context.Context, s Source) (*Recovery, error) {
 func (r *Recovery) Close() { r.client.Close() }
 
 func (r *Recovery) open(ctx context.Context, s Source) (err error) {
-	if r.marker, err = readMarker(ctx, r.client); errors.Is(err, honeyant.NotExist) {
+	if err := r.rewind(ctx, s.At); errors.Is(err, honeyant.NotExist) {
 		return errors.New("it holds no colony; name the prefix that contains " + markerKey)
 	} else if err != nil {
 		return err
@@ -113,10 +118,23 @@ func (r *Recovery) Claim(ctx context.Context, restored meta.Doer, incarnation ui
 		return err
 	}
 	r.marker.Incarnation, r.marker.Owner = incarnation, rand.Text()
+	gaps, err := r.takeOver(ctx)
+	if err != nil {
+		return err
+	}
 	for i := range all {
 		c := &all[i]
-		if c.Trial = r.Trial; c.ID != r.marker.ID {
+		c.Trial = r.Trial
+		if c.Trial {
+			c.Lock = Lock{}
+		}
+		if c.ID != r.marker.ID {
 			continue
+		}
+		c.Gaps, c.ReadOnly = gaps, r.ReadOnly != nil
+		c.Lock = Lock{Uploads: c.Lock.Uploads, Keep: c.Lock.Keep} // a pass must find out the rest
+		if c.ReadOnly || c.Location != r.client.Location() {
+			c.Lock = Lock{}
 		}
 		var s secrets
 		if err := r.vault.Open(purpose(c.ID), c.Secrets, &s); err != nil {
@@ -128,8 +146,5 @@ func (r *Recovery) Claim(ctx context.Context, restored meta.Doer, incarnation ui
 			return err
 		}
 	}
-	if err := setting.UpdateJSON(ctx, restored, configSetting, func(stored *Configs) { *stored = all }); err != nil || r.Trial {
-		return err
-	}
-	return describe(r.client.Location(), r.marker.write(ctx, r.client))
+	return setting.UpdateJSON(ctx, restored, configSetting, func(stored *Configs) { *stored = all })
 }

@@ -51,6 +51,8 @@ type entry struct {
 	disowned atomic.Pointer[error] // the last finding of Owned
 	hides    atomic.Bool           // the last deletion has left the old version
 	uploads  uploads
+	refusal  atomic.Pointer[error]     // why the last deletion was refused
+	reviewed atomic.Pointer[time.Time] // when this node last asked for the default retention
 
 	// Only Run uses these.
 	reported  *string // the problem in the ledger; nil: not known
@@ -142,21 +144,23 @@ func (t *Table) newConnection(ctx context.Context, e *entry, c *Config) (*connec
 	if err := vault.Open(purpose(c.ID), c.Secrets, &s); err != nil {
 		return nil, err
 	}
-	via := bucket.Options{Transport: t.o.Transport, Meter: &e.meter, Hides: &e.hides}
-	conn := &connection{config: *c, client: bucket.New(c.Location, s.Credentials, via), proving: semaphore.NewWeighted(1)}
+	via := bucket.Options{Transport: t.o.Transport, Meter: &e.meter, Hides: &e.hides, Refusal: &e.refusal, Retention: c.Lock.Uploads}
+	conn := &connection{config: *c, client: bucket.New(c.Location, s.Credentials, via).WithGaps(c.Gaps), proving: semaphore.NewWeighted(1)}
 	o := objects.Options{Key: s.Key, Plain: s.Plain, NoReadBack: c.NoReadBack, Memory: t.memory, ReadOnly: c.readOnly(),
 		MayDelete: func(ctx context.Context) error { return t.mayDelete(ctx, conn) },
 		Current: func(ctx context.Context, maxAge time.Duration) (*objects.Store, error) {
 			return t.current(ctx, e, maxAge)
 		},
-		Moved: func(ctx context.Context) error { return t.amend(ctx, conn, func(c *Config) { c.Former = nil }) },
+		Moved: func(ctx context.Context) error {
+			return t.amend(ctx, conn, func(c *Config) { c.Former, c.FormerGaps = nil, nil })
+		},
 		OnFailure: func(err error) {
 			if e.failure.Swap(&err) == nil {
 				t.o.Log.Warn("a bucket fails", "bucket", c.Name, "error", err)
 			}
 		}}
 	if c.Former != nil {
-		conn.former = bucket.New(*c.Former, s.Former, via)
+		conn.former = bucket.New(*c.Former, s.Former, via).WithGaps(c.FormerGaps)
 		o.Former = objects.New(conn.former, objects.Options{Key: s.Key, Plain: s.Plain})
 	}
 	conn.guard = newGuard(t, e, conn)
@@ -193,6 +197,14 @@ func (t *Table) amend(ctx context.Context, conn *connection, change func(*Config
 
 // KeepsVersions reports whether this node's last deletion in a bucket has freed nothing.
 func (t *Table) KeepsVersions(id honeyant.StoreID) bool { return t.entry(id).hides.Load() }
+
+// DeletionRefused returns why a bucket has refused this node's last deletion, or nothing.
+func (t *Table) DeletionRefused(id honeyant.StoreID) string {
+	if err := t.entry(id).refusal.Load(); err != nil {
+		return problemText(*err)
+	}
+	return ""
+}
 
 // Failure returns why a bucket does not work from this node at present, or nil.
 func (t *Table) Failure(id honeyant.StoreID) error {

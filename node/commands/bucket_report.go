@@ -57,6 +57,7 @@ func (br *bucketReport) status(ctx context.Context, m *honeyant.Map) (list []adm
 		if time.Now().Before(c.TakenBack.Until) {
 			b.SparedUntil = c.TakenBack.Until
 		}
+		br.addLock(&b, &c)
 		if c.Former != nil {
 			b.MovingFrom = locationText(*c.Former)
 		}
@@ -108,7 +109,7 @@ func (br *bucketReport) discount(ctx context.Context, made *admin.BackupStatus, 
 		} else if why != "" {
 			made.Copies--
 		}
-		if why != "" && !c.Trial {
+		if why != "" && !c.Guest() {
 			warnings = append(warnings, fmt.Sprintf("Bucket %s cannot restore this backup: %s.", c.Name, why))
 		}
 	}
@@ -134,6 +135,7 @@ func (br *bucketReport) addTo(ctx context.Context, p *picture) (err error) {
 		one := alerts.Bucket{Store: id, Name: b.Name, URL: b.URL, Endpoint: b.Endpoint, Problem: b.Problem, Cost: b.Cost, Trial: b.Trial, MovingFrom: b.MovingFrom,
 			Unreadable: p.jobs.Buckets[id].OnlyCopies && buckets.AffectsReads(b.Problem)}
 		one.Overtaken, one.SparedUntil = b.Overtaken, b.SparedUntil
+		one.ReadOnly, one.Lock = b.ReadOnly, lockFacts(b.Lock)
 		one.Behind = p.m.FarPlaceOf(id).IsZero() && (b.BackupAge == nil || *b.BackupAge > time.Since(p.now.Backup.Made).Seconds())
 		if jobs, ok := br.leading.Jobs(); ok {
 			if one.Unconfirmed, err = jobs.Unconfirmed(ctx, p.m); err != nil {

@@ -85,6 +85,9 @@ func (fr *farReport) status(ctx context.Context, m *honeyant.Map, place honeyant
 		return s, nil
 	}
 	s.LagBytes, s.Counted, s.Problem = lag.Bytes, lag.Counted, lag.Problem
+	if c := names.Of(place.Bucket); c != nil && c.Guest() {
+		s.Problem = "" // it is not meant to get copies, as the bucket's status says
+	}
 	list, err := backup.Summary(ctx, applied{fr.state})
 	if err != nil {
 		return s, nil // backupFacts reports it

@@ -60,7 +60,8 @@ func (n Name) Key() string {
 	return fmt.Sprintf("%s%s-%014x", prefix, n.ID, uint64(n.Generation))
 }
 
-func parseKey(key string) (n Name, ok bool) {
+// ParseKey is the reverse of Name.Key. ok is false for a foreign key.
+func ParseKey(key string) (n Name, ok bool) {
 	id, generation, _ := strings.Cut(path.Base(key), "-")
 	if strings.HasPrefix(key, Packs) {
 		incarnation, _ := strconv.ParseUint(id, 16, 32)

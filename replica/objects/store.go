@@ -104,6 +104,12 @@ func (s *Store) refusal(cause error) error {
 	return honeyant.E("objects.Store", honeyant.Unavailable, s.client.Location().String(), errors.New(honeyant.Plain(cause)))
 }
 
+// Writable returns why the colony may not change the bucket, or nil.
+func (s *Store) Writable(ctx context.Context) error {
+	_, err := s.writable(ctx)
+	return err
+}
+
 // writable returns the current store, if that may be changed.
 func (s *Store) writable(ctx context.Context) (*Store, error) {
 	s, err := s.current(ctx, settingsValid)
@@ -346,7 +352,11 @@ func (s *Store) Delete(ctx context.Context, n Name) error {
 			return s.refusal(err)
 		}
 	}
-	return s.failure(s.client.Delete(ctx, n.Key()))
+	err = s.client.Delete(ctx, n.Key())
+	if errors.Is(err, bucket.ErrKept) { // no failure of the bucket: it still takes uploads
+		return honeyant.E("objects.Delete", honeyant.Unavailable, s.client.Location().String(), bucket.Reason(err))
+	}
+	return s.failure(err)
 }
 
 // Listed is an object in a listing.
@@ -371,7 +381,7 @@ func (s *Store) list(ctx context.Context, first bucket.Query) iter.Seq2[Listed, 
 				return
 			}
 			for _, o := range page.Objects {
-				if n, ok := parseKey(o.Key); ok && !yield(Listed{n, s.whole(n, o.Size), o.Size}, nil) {
+				if n, ok := ParseKey(o.Key); ok && !yield(Listed{n, s.whole(n, o.Size), o.Size}, nil) {
 					return
 				}
 			}
@@ -396,7 +406,7 @@ func (s *Store) incarnationUnder(ctx context.Context, prefix string, known uint3
 		page, err := s.client.List(ctx, bucket.Query{Prefix: prefix, After: fmt.Sprintf("%s%08x", prefix, known+1)})
 		was := known
 		for _, o := range page.Objects {
-			if n, ok := parseKey(o.Key); ok {
+			if n, ok := ParseKey(o.Key); ok {
 				known = max(known, n.ID.Incarnation())
 			}
 		}

@@ -40,7 +40,7 @@ func (d *Drill) sources(ctx context.Context) ([]source, error) {
 	}
 	configs, err := buckets.Load(ctx, d.o.Leader)
 	for _, b := range configs {
-		if !b.Trial { // that holds the backups of another colony
+		if !b.Guest() { // that holds the backups of another colony
 			all = append(all, source{honeyant.FarPlace{Bucket: b.Store}, admin.VerifySource{Kind: "bucket", Name: b.Name}})
 		}
 	}

@@ -1,0 +1,25 @@
+package main
+
+import (
+	"io"
+	"time"
+
+	"github.com/honeyant/honeyant/admin"
+)
+
+// showLock says whether a bucket withstands somebody who has the colony's keys.
+func showLock(w io.Writer, b *admin.BucketStatus) {
+	switch l := b.Lock; {
+	case b.Trial, b.ReadOnly:
+		line(w, "", "this colony only reads it")
+	case l == nil, l.Mode == "":
+		line(w, "", "the colony locks nothing there")
+	case l.Until.IsZero():
+		line(w, "", "uploads are locked in %s mode; older objects may not be yet", l.Mode)
+	default:
+		line(w, "", "locked in %s mode since %s; its present contents until %s", l.Mode, l.Since.Format(time.DateOnly), l.Until.Format(time.DateOnly))
+	}
+	if b.DeletionRefused != "" {
+		line(w, "", "it takes uploads, but keeps deleted data: %s", b.DeletionRefused)
+	}
+}

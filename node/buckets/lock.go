@@ -1,0 +1,171 @@
+package buckets
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/bucket"
+	"github.com/honeyant/honeyant/internal/records/retention"
+	"github.com/honeyant/honeyant/internal/util/feature"
+	"github.com/honeyant/honeyant/meta"
+)
+
+const day = 24 * time.Hour
+
+// All that the colony keeps in a bucket stays locked for the reach: a day more than it keeps its
+// past. These are the days beyond that.
+const (
+	lateDays    = 1  // left when the alert comes
+	dueDays     = 2  // left when a pass begins
+	passDays    = 8  // left after a pass, at least
+	uploadDays  = 14 // of an upload, so that most garbage dies before its first renewal
+	renewalDays = 28 // of a renewed lock
+)
+
+var errNoDefault = errors.New("it has no default retention any more")
+
+// Lock is the state of a bucket's Object Lock.
+type Lock struct {
+	Uploads bucket.Retention `json:"uploads,omitzero"` // zero: the colony locks nothing
+	Changed time.Time        `json:"changed,omitzero"` // when Uploads did
+	Keep    int              `json:"keep,omitempty"`   // retention.Days
+
+	Mode  string    `json:"mode,omitempty"` // the weakest that the last whole pass has seen
+	Since time.Time `json:"since,omitzero"` // all has been locked from then on
+	Until time.Time `json:"until,omitzero"` // no lock of a present object ends earlier
+
+	Pass Pass `json:"pass,omitzero"` // under way
+	Last Pass `json:"last,omitzero"`
+
+	Refused string `json:"refused,omitempty"` // why Uploads is zero against the owner's wish
+	Failure string `json:"failure,omitempty"` // of the job's last step
+}
+
+// ahead returns the reach plus some days.
+func (l *Lock) ahead(days int) time.Duration { return time.Duration(l.Keep+1+days) * day }
+
+// Holds reports whether all that the colony keeps in the bucket is locked now.
+func (l *Lock) Holds() bool { return time.Now().Before(l.Until) }
+
+// Late reports whether a pass should have ended by now.
+func (l *Lock) Late() bool {
+	return l.Uploads.Mode != "" && time.Until(l.Until) < l.ahead(lateDays)
+}
+
+// Problem returns why locks are not renewed, or nothing.
+func (l *Lock) Problem() string {
+	return cmp.Or(l.Refused, l.Failure, l.Pass.Problem, l.Last.Problem)
+}
+
+// problemText keeps the settings small.
+func problemText(err error) string { return fmt.Sprintf("%.250s", honeyant.Plain(bucket.Reason(err))) }
+
+// setUploads changes how uploads are locked, and takes back what no longer holds for new ones.
+func (l *Lock) setUploads(r bucket.Retention) {
+	if r == l.Uploads {
+		return
+	}
+	l.Changed = time.Now().UTC()
+	if r.Mode != l.Uploads.Mode {
+		l.Until = time.Time{}
+	} else if end := l.Changed.Add(r.Period()); end.Before(l.Until) {
+		l.Until = end
+	}
+	l.Uploads = r
+	l.Pass, l.Last = Pass{}, Pass{}
+}
+
+// review follows the bucket's default retention, which is how the owner asks for locks.
+func (l *Lock) review(ctx context.Context, client *bucket.Client, keep int) error {
+	_, asked, err := client.ObjectLock(ctx)
+	if err != nil && l.Uploads.Mode != "" {
+		return err
+	}
+	if asked.Mode == "" { // many keys may not ask, and many servers cannot answer
+		if l.Uploads.Mode != "" {
+			l.giveUp(errNoDefault)
+		}
+		return nil
+	}
+	asked.Days = max(asked.Days, keep+1+uploadDays)
+	err = lockMarker(ctx, client, asked)
+	if err == nil {
+		l.Keep, l.Refused = keep, ""
+		l.setUploads(asked)
+	} else if errors.Is(err, honeyant.Permission) || errors.Is(err, honeyant.Invalid) {
+		l.giveUp(err) // or the bucket would refuse all uploads too
+		return nil
+	}
+	return err
+}
+
+func (l *Lock) giveUp(why error) {
+	l.Refused = problemText(why)
+	l.setUploads(bucket.Retention{})
+}
+
+// lockMarker extends the marker's lock, which tries each right that a renewal needs.
+func lockMarker(ctx context.Context, client *bucket.Client, r bucket.Retention) error {
+	h, err := client.History(ctx, markerKey)
+	if err != nil {
+		return err
+	}
+	v, ok := h.Current(client.Gaps())
+	if !ok {
+		return errNoMarker
+	}
+	old, err := client.LockOf(ctx, v)
+	if err != nil {
+		return err
+	}
+	want := extended(old, r.Mode, r.Period())
+	if err := client.Retain(ctx, v, want); err != nil {
+		return err
+	}
+	got, err := client.LockOf(ctx, v)
+	if err == nil && got.Until.Before(want.Until) {
+		return honeyant.E("buckets.Lock", honeyant.Permission, "", errors.New("the server does not show the locks; the key needs s3:GetObjectRetention"))
+	}
+	return err
+}
+
+// extended returns a lock for a period from now. Servers let none in force shrink or change mode.
+func extended(old bucket.Lock, mode string, period time.Duration) bucket.Lock {
+	left := time.Until(old.Until)
+	if left > 0 {
+		mode = old.Mode
+	}
+	return bucket.Lock{Mode: mode, Until: time.Now().Add(max(period, left+time.Second)).Truncate(time.Second)}
+}
+
+// reviewAdded is review for Add, by which the owner also accepts that locking has ended.
+func (t *Table) reviewAdded(ctx context.Context, leader meta.Doer, client *bucket.Client, c *Config) error {
+	if t.o.Map().FeatureLevel < feature.ObjectLock {
+		return nil
+	}
+	keep, err := retention.Days(ctx, leader)
+	if err != nil {
+		return err
+	}
+	l := &c.Lock
+	l.Refused, l.Failure = "", ""
+	if l.Last.Problem != "" {
+		l.Last = Pass{} // try again at once
+	}
+	if err := l.review(ctx, client, keep); errors.Is(err, honeyant.Permission) {
+		l.giveUp(err)
+	} else if err != nil {
+		return err
+	}
+	if l.Refused == errNoDefault.Error() {
+		l.Refused = ""
+	}
+	if c.Store == 0 {
+		l.Changed = time.Time{} // no upload is under way
+	}
+	return nil
+}

@@ -1,0 +1,177 @@
+package buckets
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/bucket"
+	"github.com/honeyant/honeyant/internal/records/retention"
+	"github.com/honeyant/honeyant/internal/util/feature"
+	"github.com/honeyant/honeyant/internal/util/worker"
+)
+
+const (
+	reviewEvery   = 6 * time.Hour
+	reviewRefused = time.Hour
+	reviewFailing = 2 * time.Minute // uploads may fail because they ask for a lock
+	uploadsSettle = 5 * time.Minute // outlasts an upload with its retries
+	passRetry     = 6 * time.Hour   // after a pass in which some objects failed
+)
+
+// Auditor gives the evidence for removing versions. maintenance.Service implements it.
+type Auditor interface {
+	// Complete reports whether a bucket shows all the objects that the metadata lists there.
+	Complete(ctx context.Context, m *honeyant.Map, id honeyant.StoreID) (bool, error)
+	// Unconfirmed reports whether objects from before a restore or promotion must stay.
+	Unconfirmed(ctx context.Context, m *honeyant.Map) (bool, error)
+}
+
+// lockKeeper is the leader's job. Its progress is in the buckets' settings.
+type lockKeeper struct {
+	t       *Table
+	auditor Auditor
+}
+
+// LockJob returns the job that renews locks, and removes hidden versions once their locks end.
+func (t *Table) LockJob(a Auditor) worker.Job {
+	k := &lockKeeper{t, a}
+	return worker.Job{Name: "lock", Every: time.Minute, Delay: 10 * time.Second, Pace: 1, Backoff: time.Minute, MaxBackoff: 10 * time.Minute, Run: k.step}
+}
+
+func (k *lockKeeper) step(ctx context.Context, _ *worker.Pace) (more bool, last error) {
+	m := k.t.o.Map()
+	if m == nil || m.FeatureLevel < feature.ObjectLock {
+		return false, nil
+	}
+	for _, id := range m.Buckets() {
+		unfinished, err := k.visit(ctx, k.t.entry(id))
+		more = more || unfinished
+		last = errors.Join(last, err)
+	}
+	if more {
+		return true, nil // a failing bucket must not slow the pass of another
+	}
+	return false, last
+}
+
+// visit does a slice of the work for one bucket, and records the outcome.
+func (k *lockKeeper) visit(ctx context.Context, e *entry) (more bool, err error) {
+	conn, err := k.t.connect(ctx, e)
+	if err != nil || conn.config.readOnly() != nil {
+		return false, err
+	}
+	all, err := Load(ctx, k.t.o.Meta) // a connection outlasts changes of the progress
+	c := all.Of(e.id)
+	if err != nil || c == nil || !c.same(&conn.config) {
+		return false, err
+	}
+	before := c.Lock
+	c.Lock.Failure = ""
+	err = k.review(ctx, e, conn, &c.Lock)
+	if err == nil && c.passDue() {
+		err = k.advance(ctx, conn, c)
+	}
+	if err != nil && before != (Lock{}) {
+		c.Lock.Failure = problemText(err)
+	}
+	if c.Lock != before {
+		err = errors.Join(err, k.t.amend(ctx, conn, func(stored *Config) { stored.Lock, stored.Gaps = c.Lock, c.Gaps }))
+	}
+	if err != nil {
+		e.reviewed.Store(nil) // its outcome may not be recorded
+	}
+	return err == nil && c.passDue(), err
+}
+
+// review asks the bucket for its default retention, if that is due.
+func (k *lockKeeper) review(ctx context.Context, e *entry, conn *connection, l *Lock) error {
+	keep, err := retention.Days(ctx, k.t.o.Meta)
+	if err != nil {
+		return err
+	}
+	every := reviewEvery
+	switch locks := l.Uploads.Mode != ""; {
+	case locks && keep != l.Keep:
+		every = 0
+	case locks && e.failure.Load() != nil:
+		every = reviewFailing
+	case l.Refused != "":
+		every = reviewRefused
+	}
+	if at := e.reviewed.Load(); at != nil && time.Since(*at) < every {
+		return nil
+	}
+	e.reviewed.Store(new(time.Now()))
+	return l.review(ctx, conn.client, keep)
+}
+
+// passDue reports whether a pass should begin or go on.
+func (c *Config) passDue() bool {
+	l := &c.Lock
+	switch {
+	case c.Former != nil, time.Since(l.Changed) < uploadsSettle:
+		return false
+	case !l.Pass.Began.IsZero():
+		return true
+	case l.Uploads.Mode != "":
+		return time.Until(l.Until) <= l.ahead(dueDays) && time.Since(l.Last.Began) >= passRetry
+	}
+	hasHidden := !l.Changed.IsZero() || len(c.Gaps) > 0
+	return hasHidden && time.Since(l.Last.Began) >= (passDays-dueDays)*day
+}
+
+// advance begins, continues or ends a pass.
+func (k *lockKeeper) advance(ctx context.Context, conn *connection, c *Config) error {
+	if err := k.t.Owned(ctx, c.Store); err != nil {
+		return err
+	}
+	m := k.t.o.Map()
+	unconfirmed, err := k.auditor.Unconfirmed(ctx, m)
+	if err != nil {
+		return err
+	}
+	l := &c.Lock
+	if l.Pass.Began.IsZero() {
+		l.Pass.Began = time.Now().UTC()
+		l.Pass.Target = l.Pass.Began.Add(l.ahead(passDays))
+		complete, _ := k.auditor.Complete(ctx, m, c.Store) // renewals do not depend on it
+		l.Pass.Complete = complete && l.Pass.Began.After(c.TakenBack.Until)
+	}
+	w := &versionWalk{client: conn.client, lock: *l, pass: l.Pass, unconfirmed: unconfirmed, incarnation: m.Incarnation,
+		mayDelete: func(ctx context.Context) error { return k.t.mayDelete(ctx, conn) }}
+	done, err := w.slice(ctx)
+	if err == nil && w.failures.Load() > 0 {
+		err = k.t.Owned(ctx, c.Store) // if the whole bucket fails, the slice is repeated
+	}
+	if err != nil {
+		return err
+	}
+	l.Pass = w.pass
+	if done {
+		c.endPass()
+	}
+	return nil
+}
+
+// endPass records what a pass has established.
+func (c *Config) endPass() {
+	l := &c.Lock
+	l.Last, l.Pass = l.Pass, Pass{}
+	l.Last.After = ""
+	if !l.Last.InGaps {
+		c.Gaps = nil
+	}
+	if l.Uploads.Mode == "" || l.Last.Problem != "" {
+		return
+	}
+	if !l.Holds() {
+		l.Since = time.Now().UTC()
+	}
+	l.Until = l.Last.Target
+	l.Mode = l.Uploads.Mode
+	if l.Last.Governed {
+		l.Mode = bucket.Governance
+	}
+}
