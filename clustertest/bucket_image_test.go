@@ -24,6 +24,7 @@ func withOldImage(t *testing.T, test func(*bucketColony, *clustertest.Host, buck
 		b.must(b.write("d/new"))
 		b.backUp(h)
 		b.PowerOff(h.ID)
+		clustertest.Sleep(2 * time.Second) // backups have their time to the second
 		h.PutBack(image, true)
 		test(b, h, source)
 	})
@@ -108,6 +109,10 @@ func TestOldImageTakesTheBucketBack(t *testing.T) {
 				t.Errorf("%s is gone", key)
 			}
 		}
+		delete(b.files, "d/after")
+		b.PowerOff(h.ID)
+		source.At = theirs.Made
+		b.readAll(b.Rebuild(source))
 	})
 }
 

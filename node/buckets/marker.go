@@ -28,7 +28,8 @@ type marker struct {
 	Authority   []byte `json:"authority"`       // sealed by the recovery key
 	Secrets     []byte `json:"secrets"`         // sealed by the vault
 
-	Gaps bucket.Gaps `json:"gaps,omitempty"` // see Config
+	Gaps      bucket.Gaps `json:"gaps,omitempty"` // see Config
+	TakenBack TakenBack   `json:"taken_back,omitzero"`
 }
 
 func newMarker(ca *cluster.CA, c *Config, incarnation uint32, s secrets) (m marker, err error) {
@@ -40,6 +41,7 @@ func newMarker(ca *cluster.CA, c *Config, incarnation uint32, s secrets) (m mark
 	if m.Secrets, err = vault.Seal(purpose(c.ID), secrets{Key: s.Key, Plain: s.Plain}); err != nil {
 		return m, err
 	}
+	m.TakenBack = c.TakenBack
 	m.Authority, err = ca.Escrow()
 	return m, err
 }

@@ -32,6 +32,7 @@ func (r *Recovery) findBackups(ctx context.Context, store *objects.Store, at tim
 	}
 	// By time: a copy that has owned the bucket leaves backups of a higher incarnation behind.
 	slices.SortStableFunc(found, func(a, b *backup.Found) int { return b.Made.Compare(a.Made) })
+	r.marker.TakenBack.markSpared(found)
 	if r.Backups, err = backup.AsOf(found, at); err != nil {
 		return err
 	}

@@ -33,7 +33,21 @@ func (b TakenBack) spares(n objects.Name) bool {
 	return !own && time.Now().Before(b.Until)
 }
 
-// takeBack prepares the metadata and the new settings c for a bucket that changes hands.
+// markSpared lets a restore choose the other copy's last backup while its data is spared. found is
+// newest first.
+func (b TakenBack) markSpared(found []*backup.Found) {
+	if !time.Now().Before(b.Until) {
+		return
+	}
+	for _, f := range found {
+		if f.Number <= b.Number && f.Missing == 0 && !f.Made.After(b.Until.Add(-spareFor)) {
+			f.Kept = true
+			return
+		}
+	}
+}
+
+// takeBack prepares the metadata, the marker and the settings c for a bucket that changes hands.
 func (t *Table) takeBack(ctx context.Context, leader meta.Doer, client *bucket.Client, before Configs, c *Config) error {
 	if old := before.Of(c.Store); c.Owner == "" || old != nil && old.Owner == c.Owner || !t.keepsEvidence() {
 		return nil
@@ -51,5 +65,13 @@ func (t *Table) takeBack(ctx context.Context, leader meta.Doer, client *bucket.C
 	if err := backup.SkipNumbers(ctx, leader, wire.LevelOf(t.o.Map()), c.TakenBack.Number); err != nil {
 		return err
 	}
-	return t.announce(ctx, leader, c.Store, c.TakenBack.Number)
+	if err := t.announce(ctx, leader, c.Store, c.TakenBack.Number); err != nil {
+		return err
+	}
+	m, err := readMarker(ctx, client)
+	if err != nil {
+		return err
+	}
+	m.TakenBack = c.TakenBack
+	return m.write(ctx, client)
 }
