@@ -208,6 +208,9 @@ race.packages = gcc libc6-dev
 race: ## minutes | make test and test-more under the race detector
 	CGO_ENABLED=1 $(TEST) -race -short -timeout $(PATIENCE) $(TESTFLAGS) $(PACKAGES)
 
+# A process under the race detector sleeps a second at its exit, and the tests start hundreds.
+race race-core: export GORACE ?= atexit_sleep_ms=50
+
 # These take minutes under the race detector. `make test`, `test-more` and `race` run them.
 BULK_TESTS := ^Test(Suite|LargeDirectory|ManyFiles|SmallFiles|Walk|SlowLinks|ClosedBytes|LeasesAreHeld|$\
   LocksHoldNo|WhatIsSynced|AttrsAreKept|RenameReplaces|AcceptedWrites|LetGoOf|NumbersDoNot|ChangesSurvive|$\
