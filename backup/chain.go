@@ -39,8 +39,15 @@ func chainOf(all []Kept) (chain []Kept) {
 	return nil
 }
 
-// small reports whether independent backups are worth more than a chain on this full one.
-func (m *Maker) small(full *Kept) bool { return full.Length < uint64(m.o.PartSize)/16 }
+// small reports whether independent backups are worth more than a chain on this full one. A point
+// in a bucket is sent and downloaded every minute, and those bytes are paid for.
+func (w *writer) small(full *Kept) bool {
+	point := w.track != w.m.tracks[honeyant.FarPlace{}]
+	if point && w.level >= feature.BucketPacks && slices.ContainsFunc(w.stores, w.colony.IsBucket) {
+		return full.Length < uint64(w.m.o.PartSize)/256
+	}
+	return full.Length < uint64(w.m.o.PartSize)/16
+}
 
 // needs is what a backup asks of the stores that hold its chain.
 type needs struct {
@@ -62,7 +69,7 @@ func (w *writer) findChain(earlier []Kept, n needs) error {
 	if w.level < feature.BackupChains {
 		chain, maxAge, most = chain[:1], fullEveryEarly, full.Length/linkRatio
 	}
-	if w.m.small(full) || !w.tight && (w.kept.Made.Sub(full.Made).Abs() > maxAge || above > most) {
+	if w.small(full) || !w.tight && (w.kept.Made.Sub(full.Made).Abs() > maxAge || above > most) {
 		return nil
 	}
 	holders, up, err := w.soundStores(chain, n.fit)

@@ -105,7 +105,7 @@ func (w *writer) remember() {
 			t.renew = time.Now().Add((renewShare - 1) * time.Since(w.began))
 		}
 	}
-	if w.next != nil && w.next.state != nil && (w.kept.Base != 0 || !w.m.small(&w.kept)) {
+	if w.next != nil && w.next.state != nil && (w.kept.Base != 0 || !w.small(&w.kept)) {
 		w.next.number, w.next.holds = w.kept.Number, w.kept.Holds
 		t.last, w.next = w.next, nil
 	}

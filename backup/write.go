@@ -204,6 +204,11 @@ func (w *writer) put(part int, data []byte) (honeyant.ChunkRef, error) {
 	return ref, nil
 }
 
+// backReader is a Chunks whose Write has read some chunks back from buckets already.
+type backReader interface {
+	ReadsBack(honeyant.ChunkRef) bool
+}
+
 // verify reads each replica back from its disk, and then the whole (B2).
 func (w *writer) verify() error {
 	const op = "backup.verify"
@@ -212,6 +217,10 @@ func (w *writer) verify() error {
 		var good []honeyant.Replica
 		var faults []error
 		for _, r := range ref.Replicas {
+			if c, ok := w.m.o.Chunks.(backReader); ok && w.colony.IsBucket(r.Store) && c.ReadsBack(*ref) {
+				good = append(good, r)
+				continue
+			}
 			sum, err := w.m.o.Chunks.Verify(w.ctx, r.Store, ref.ID, r.Generation)
 			if err == nil && sum != ref.Sum {
 				err = honeyant.E(op, honeyant.Corrupt, r.Store.String(), fmt.Errorf("it keeps %+v instead of %+v", sum, ref.Sum))

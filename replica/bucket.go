@@ -41,10 +41,17 @@ func (w *writing) bucket(ctx context.Context, id honeyant.StoreID) outcome {
 		defer cancel()
 	}
 	o.err = w.c.inBucket(ctx, id, func(s *objects.Store) (err error) {
-		o.generation, err = s.Put(ctx, w.ref.ID, w.sum, func(p []byte) error { copy(p, w.data); return nil }, w.single)
+		o.generation, err = s.Put(ctx, w.ref.ID, w.sum, func(p []byte) error { copy(p, w.data); return nil }, w.single || w.c.ReadsBack(w.ref))
 		return err
 	})
 	return o
+}
+
+// ReadsBack reports whether Write downloads a chunk again from each bucket, unless the bucket's
+// settings forbid that. A backup must be read back anyway, and a small chunk does not hold the
+// other targets up.
+func (c *Client) ReadsBack(ref honeyant.ChunkRef) bool {
+	return ref.ID.IsBackup() && ref.Sum.Length <= honeyant.FrameSize
 }
 
 // bucket reads from an object, and reports a missing one to OnBad.
