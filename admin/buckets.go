@@ -46,6 +46,8 @@ type BucketStatus struct {
 	Overtaken bool `json:"overtaken,omitempty"`
 	// SparedUntil is set while nothing is deleted that the bucket's former owner may need.
 	SparedUntil time.Time `json:"spared_until,omitzero"`
+	// Projected is a month at the usual pace of the last hour; nil without prices, and at first.
+	Projected *price.BucketCost `json:"projected_cost,omitempty"`
 	// KeepsVersions says that deletions free nothing, because the bucket keeps old versions.
 	KeepsVersions bool `json:"keeps_versions,omitempty"`
 	// MovingFrom is the former location, while that may have objects that this one lacks.

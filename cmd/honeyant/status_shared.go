@@ -136,6 +136,9 @@ func showBuckets(w io.Writer, buckets []admin.BucketStatus) {
 		if b.Cost != nil {
 			line(w, "", "about %s", b.Cost.String())
 		}
+		if b.Projected != nil {
+			line(w, "", "a month at this pace: %s", b.Projected.String())
+		}
 		showLock(w, &b)
 		if b.KeepsVersions {
 			line(w, "", "it %s", keepsVersions)

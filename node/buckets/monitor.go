@@ -10,8 +10,10 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/bucket"
 	"github.com/honeyant/honeyant/internal/records/setting"
+	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/internal/util/wait"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/rpc/wire"
 )
 
 const (
@@ -33,6 +35,7 @@ type Account struct {
 	Month    string                     `json:"month"`
 	Usage    bucket.Usage               `json:"usage"`
 	Problems map[honeyant.NodeID]string `json:"problems,omitempty"`
+	Pace     pace                       `json:"pace,omitzero"`
 }
 
 // LoadLedger reads the ledger.
@@ -124,6 +127,9 @@ func (t *Table) report(ctx context.Context, e *entry) error {
 	err := setting.UpdateJSON(ctx, t.o.Meta, ledgerSetting, func(l *Ledger) {
 		a := l.Current(t.o.Map(), e.id)
 		a.Usage = a.Usage.Plus(usage)
+		if wire.LevelOf(t.o.Map()) >= feature.BucketPacks {
+			a.Pace = a.Pace.plus(usage)
+		}
 		if delete(a.Problems, t.o.Self); problem != "" && len(a.Problems) < maxProblems {
 			a.Problems[t.o.Self] = problem
 		}

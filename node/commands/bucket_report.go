@@ -69,6 +69,9 @@ func (br *bucketReport) status(ctx context.Context, m *honeyant.Map) (list []adm
 		}
 		if c.Prices != nil {
 			b.Plan, b.Cost = c.Prices.Name(), new(c.Prices.BucketCost(float64(store.Used)/1e9, account.Usage))
+			if month, ok := account.Projected(); ok {
+				b.Projected = new(c.Prices.BucketCost(float64(store.Used)/1e9, month))
+			}
 		}
 		if nodes := slices.Sorted(maps.Keys(account.Problems)); len(nodes) > 0 {
 			b.Problem = fmt.Sprintf("%s reports: %s", nodes[0], account.Problems[nodes[0]])

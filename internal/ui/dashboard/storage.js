@@ -12,7 +12,8 @@ const space = (s) => {
 };
 
 const billed = (b, writes) => `This month ${count(b.usage.writes, writes)}, ${count(b.usage.reads, "read")}, ${bytes(b.usage.downloaded_bytes)} downloaded` +
-  (b.cost ? `: about ${money(b.cost.total)}` : "");
+  (b.cost ? `: about ${money(b.cost.total)}` : "") +
+  (b.projected_cost ? `; a month at this pace: ${money(b.projected_cost.total)}` : "");
 
 const buckets = (s) => list("buckets", "Buckets", (s.buckets ?? []).map((b) => el("div", "row",
   heading(b.name, `${bytes(b.stored_bytes)} stored${b.pending_bytes > 0 ? `, ${bytes(b.pending_bytes)} to upload` : ""}`),
