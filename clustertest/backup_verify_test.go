@@ -133,7 +133,9 @@ func TestVerifyNamesWhatARestoreLoses(t *testing.T) {
 		t := f.TB
 		f.start("d", "")
 		f.pause("scrub")
-		mustAll(f.Cluster, f.write("d/good"), f.write("d/bad"), f.write("near"))
+		f.must(f.write("d/good"))
+		f.awaitCurrent() // or both would be in one pack
+		mustAll(f.Cluster, f.write("d/bad"), f.write("near"))
 		f.backUpNow()
 		clustertest.Sleep(2 * farEvery)
 		f.awaitCurrent()
@@ -273,7 +275,7 @@ func TestVerifyOfABusyColony(t *testing.T) {
 		m.churnFor(farEvery)
 		f.backUpNow()
 		f.s3.Inject(func(method, key string) buckettest.Fault {
-			if method == http.MethodGet && !strings.Contains(key, "chunks/") {
+			if method == http.MethodGet && !strings.Contains(key, "chunks/") && !strings.Contains(key, "packs/") {
 				return buckettest.Fault{Delay: time.Second}
 			}
 			return buckettest.Fault{}
@@ -322,9 +324,9 @@ func TestVerifyCostsFewRequests(t *testing.T) {
 		if s := r.Sources[1]; r.State != "ok" || s.ChunksFound != files || s.ChunksRead != 100 {
 			t.Errorf("%+v", r)
 		}
-		backups := len(b.s3.Keys("c/backups/")) + 2 + 1 // and again two manifests, and the one part of the newest
+		backups := 2 + 2 // two manifests; and the one part of the newest, to check and to unpack it
 		// The files are only in the bucket, so both sources list and sample it.
-		want := fmt.Sprint(map[string]int{"GET ": 2 + 2, "GET honeyant.json": 2, "GET backups": backups, "GET chunks": 2 * 100})
+		want := fmt.Sprint(map[string]int{"GET ": 3 + 2, "GET honeyant.json": 2, "GET backups": backups, "GET chunks": 2 * 100})
 		if fmt.Sprint(requests) != want {
 			t.Errorf("requests: %v, want %v", requests, want)
 		}

@@ -137,7 +137,9 @@ func (f *farColony) used(machines []honeyant.NodeID) (sum int64) {
 }
 
 // farChunks returns how many chunks of the size that write makes are in the far place.
-func (f *farColony) farChunks() int { return len(f.objects()) + int(f.used(f.far)/150_000) }
+func (f *farColony) farChunks() int {
+	return len(f.objects()) + f.packedChunks() + int(f.used(f.far)/150_000)
+}
 
 func randomBytes(n int) []byte {
 	data := make([]byte, n)

@@ -29,6 +29,7 @@ type audit struct {
 	bad     badItems
 	strays  strays
 	missing uint64
+	packed  bool // compare has met a member of a pack
 	again   bool // a far copy in progress or a lost object kept another one from being adopted
 }
 
@@ -51,13 +52,16 @@ func (a *audit) run(ctx context.Context, p *worker.Pace) error {
 		if !a.kept(n) {
 			a.strays.unlisted++
 		}
-		bad, err := a.bad.try(ctx, "the audit", n.ID, func() error { return a.judgeUnknown(ctx, p, n, c) })
+		bad, err := a.bad.try(ctx, "the audit", n.ID, func() error { return a.judgeUnknown(ctx, p, n, c, a.stray) })
 		if bad { // its chunk may need it by now
 			a.s.collect.with(a.store, func(g *garbage) { delete(g.since, n) })
 		}
 		return err
 	})
 	if err != nil {
+		return err
+	}
+	if err := a.auditPacks(ctx, p); err != nil {
 		return err
 	}
 	list, err := backup.Summary(ctx, a.s.o.Meta)
@@ -75,8 +79,8 @@ func (a *audit) run(ctx context.Context, p *worker.Pace) error {
 	return a.endStrays(ctx)
 }
 
-// judgeUnknown adopts or quarantines an object that the metadata does not list.
-func (a *audit) judgeUnknown(ctx context.Context, p *worker.Pace, n objects.Name, c *meta.ChunkInfo) error {
+// judgeUnknown adopts a copy that the metadata does not list, spares it, or passes it to stray.
+func (a *audit) judgeUnknown(ctx context.Context, p *worker.Pace, n objects.Name, c *meta.ChunkInfo, stray func(objects.Name, *meta.ChunkInfo)) error {
 	if adopted, err := a.adopt(ctx, n, c); adopted || err != nil {
 		return errors.Join(err, p.Wait(ctx))
 	}
@@ -87,7 +91,7 @@ func (a *audit) judgeUnknown(ctx context.Context, p *worker.Pace, n objects.Name
 	}
 	listed, err := a.listed(ctx, n) // the page of chunks may be old
 	if !listed {
-		a.stray(n, c)
+		stray(n, c)
 	}
 	return err
 }
@@ -99,6 +103,9 @@ func (a *audit) compare(ctx context.Context, unknown func(objects.Name, *meta.Ch
 	o, listErr, more := next()
 	err := a.s.chunks(ctx, meta.ListChunks{}, func(c meta.ChunkInfo) error {
 		r, listed := replicaIn(&c, a.store)
+		if (objects.Name{Generation: r.Generation}).Packed() { // comparePacks looks for it
+			listed, a.packed = false, true
+		}
 		if listed {
 			a.strays.listed++
 		}
@@ -120,18 +127,7 @@ func (a *audit) compare(ctx context.Context, unknown func(objects.Name, *meta.Ch
 		if listErr != nil || !listed || found || r.Dropping {
 			return listErr
 		}
-		if r.Bad {
-			a.missing++
-			return nil
-		}
-		return a.bad.pass(ctx, "the audit", c.ID, func() error {
-			err := a.objects.Check(ctx, want) // it may be newer than the page of objects
-			if objects.Damaged(err) {
-				a.missing, a.again = a.missing+1, a.again || other
-				_, err = a.s.report(ctx, c.ID, r.Replica, err)
-			}
-			return err
-		})
+		return a.checkAbsent(ctx, &c, r, other)
 	})
 	for ; err == nil && more; o, listErr, more = next() {
 		if err = listErr; err == nil {
@@ -139,6 +135,23 @@ func (a *audit) compare(ctx context.Context, unknown func(objects.Name, *meta.Ch
 		}
 	}
 	return err
+}
+
+// checkAbsent reports a replica that the listing lacks, unless it is newer. other says that the
+// bucket may have another copy to adopt.
+func (a *audit) checkAbsent(ctx context.Context, c *meta.ChunkInfo, r meta.ReplicaInfo, other bool) error {
+	if r.Bad {
+		a.missing++
+		return nil
+	}
+	return a.bad.pass(ctx, "the audit", c.ID, func() error {
+		err := a.objects.Check(ctx, objects.Name{ID: c.ID, Generation: r.Generation})
+		if objects.Damaged(err) {
+			a.missing, a.again = a.missing+1, a.again || other
+			_, err = a.s.report(ctx, c.ID, r.Replica, err)
+		}
+		return err
+	})
 }
 
 func replicaIn(c *meta.ChunkInfo, store honeyant.StoreID) (meta.ReplicaInfo, bool) {
@@ -164,6 +177,9 @@ func (a *audit) listed(ctx context.Context, n objects.Name) (bool, error) {
 
 // needed is the last check before a deletion. It reports true if it fails.
 func (a *audit) needed(ctx context.Context, n objects.Name) (bool, error) {
+	if n.IsPack() {
+		return a.packNeeded(ctx, n)
+	}
 	listed, err := a.listed(ctx, n)
 	return listed || err != nil || a.held(n), err
 }
@@ -187,6 +203,9 @@ func (s *Service) countMissing(ctx context.Context, m *honeyant.Map, store honey
 		return 0, err
 	}
 	err = a.compare(ctx, func(objects.Name, *meta.ChunkInfo) error { return nil })
+	if err == nil {
+		err = a.comparePacks(ctx, packsAtOnce, func(*packWindow) error { return nil })
+	}
 	if err == nil && a.bad.count.Load() > 0 {
 		err = errUnchecked
 	}

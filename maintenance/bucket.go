@@ -46,6 +46,7 @@ type collector struct {
 	buckets map[honeyant.StoreID]*garbage
 
 	released releasedObjects
+	listing  sync.Map // generations of the packs whose members are being listed
 }
 
 // garbage lists the unreferenced objects of one bucket.
@@ -56,6 +57,9 @@ type garbage struct {
 	owned    time.Time // since when the bucket is known to be this colony's; zero: it is not
 
 	quarantine quarantine
+
+	touched   map[objects.Name]bool // packs that have lost a member since expired last ran
+	witnesses witnesses             // of the last audit; never changed in place
 }
 
 // with calls use with a bucket's garbage, under the lock.
@@ -63,7 +67,7 @@ func (c *collector) with(store honeyant.StoreID, use func(*garbage)) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.buckets[store] == nil {
-		c.buckets[store] = &garbage{since: map[objects.Name]uint32{}}
+		c.buckets[store] = &garbage{since: map[objects.Name]uint32{}, touched: map[objects.Name]bool{}}
 	}
 	use(c.buckets[store])
 }
@@ -88,6 +92,10 @@ func (c *collector) auditSoon() {
 
 // remove deletes a replica that the metadata has listed, unless the past needs it.
 func (s *Service) remove(ctx context.Context, m *honeyant.Map, id honeyant.ChunkID, r honeyant.Replica) error {
+	if n := (objects.Name{ID: id, Generation: r.Generation}); m.IsBucket(r.Store) && n.Packed() {
+		s.collect.releaseMember(ctx, m, r.Store, n)
+		return nil
+	}
 	if s.o.Past.Needs(id, r) {
 		return nil
 	}
@@ -177,6 +185,7 @@ func (c *collector) prove(ctx context.Context, a *audit) error {
 func (c *collector) expired(ctx context.Context, store honeyant.StoreID) (names []objects.Name, err error) {
 	var fresh []objects.Name // taken before the list is read, so that later backups are newer
 	c.with(store, func(g *garbage) {
+		g.waitAgain()
 		for n, since := range g.since {
 			if since == 0 {
 				fresh = append(fresh, n)

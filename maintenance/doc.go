@@ -40,4 +40,6 @@
 //	J13 No replica that a kept recovery point needs is deleted. The catalog names it before the
 //	    point is listed, and the point is unlisted before it goes. [43]
 //	J14 A large repair stops before it fills a store so far that the trash yields.
+//	J15 A pack in a bucket is read back before its members are listed. It leaves only when J8 and J13
+//	    allow that for each member.
 package maintenance

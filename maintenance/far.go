@@ -191,6 +191,9 @@ func (f *farCopier) catchUp(ctx context.Context, p *worker.Pace, m *honeyant.Map
 			return nil // the recovery point tells whether that matters
 		}))
 	})
+	if err == nil {
+		copies.leaveBatch()
+	}
 	return copies.wait(err)
 }
 

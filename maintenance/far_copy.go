@@ -56,6 +56,7 @@ type farCopies struct {
 	place  honeyant.FarPlace
 	stores []honeyant.StoreID
 	round  *farRound
+	batch  farBatch
 
 	ctx    context.Context
 	group  *errgroup.Group
@@ -74,9 +75,8 @@ func (f *farCopier) newCopies(ctx context.Context, m *honeyant.Map, place honeya
 
 func (fc *farCopies) lacks(c *meta.ChunkInfo) bool { return lacksFar(c, fc.place, fc.stores) }
 
-// start runs the copy of a chunk as soon as the window has room.
-func (fc *farCopies) start(c *meta.ChunkInfo, run func(context.Context) error) error {
-	size := int64(c.Sum.Length)
+// launch runs a copy of so many bytes as soon as the window has room.
+func (fc *farCopies) launch(size int64, run func(context.Context) error) error {
 	if err := fc.window.Acquire(fc.ctx, size); err != nil {
 		return err
 	}
@@ -88,8 +88,11 @@ func (fc *farCopies) start(c *meta.ChunkInfo, run func(context.Context) error) e
 	return nil
 }
 
-// wait returns the first error of a copy, or else that of the pass.
-func (fc *farCopies) wait(pass error) error { return cmp.Or(fc.group.Wait(), pass) }
+// wait sends what is left, and returns the first error of a copy, or else that of the pass.
+func (fc *farCopies) wait(pass error) error {
+	unsent := fc.flush()
+	return cmp.Or(fc.group.Wait(), pass, unsent)
+}
 
 // send makes sure that the place has a copy of a chunk, and returns it (J1).
 func (fc *farCopies) send(ctx context.Context, id honeyant.ChunkID, evenDead bool) (none honeyant.Replica, _ error) {

@@ -57,6 +57,19 @@ func TestFoundCopyIsRecorded(t *testing.T) {
 	b.fails(honeyant.Stale, found(rep(2, 5), sum))
 }
 
+func TestFoundCopyReplacesOnlyTheOneThatItNames(t *testing.T) {
+	b, ino := newBare(t, 3)
+	id, commit := b.write(ino, 1, rep(1, 1), rep(2, 1))
+	b.ok(commit)
+	end := &meta.HealEnd{Volume: 1, Chunk: id, Store: 1, Intent: meta.Found, Generation: 5, Sum: sum, Replaces: 2}
+	b.fails(honeyant.Conflict, end)
+	end.Replaces = 1
+	b.ok(end)
+	if got := b.chunk(id).Chunk.Replicas; !slices.Equal(got, []meta.ReplicaInfo{{Replica: rep(2, 1)}, {Replica: rep(1, 5)}}) {
+		t.Errorf("%+v", got)
+	}
+}
+
 // Each of two bad copies stands where the other one's replacement could go.
 func TestTwoBadCopiesInTheWay(t *testing.T) {
 	b, ino := newBare(t, 3)

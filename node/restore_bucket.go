@@ -69,6 +69,7 @@ func RestoreFromBucket(ctx context.Context, p Place, source *buckets.Recovery, f
 		check := &restoreCheck{offline: db, self: self, tell: tell}
 		if err == nil {
 			check.bucket, check.objects, err = source.Chunks(ctx, db)
+			check.packed = source.Packed(ctx, check.bucket)
 		}
 		if err != nil {
 			return err

@@ -31,6 +31,7 @@ type restoreCheck struct {
 	stores  []*chunk.Store
 	objects iter.Seq2[honeyant.ChunkID, error] // of a bucket, in order
 	bucket  honeyant.StoreID
+	packed  func(*meta.ChunkInfo) (bool, error) // whether a pack of that bucket has a chunk
 
 	m      *honeyant.Map
 	far    bool               // this machine is, so the near ones count as lost
@@ -84,7 +85,11 @@ func (c *restoreCheck) compareBucket(ctx context.Context) error {
 			for more && err == nil && byID(id, op.After) < 0 {
 				id, err, more = next()
 			}
-			if (more && id == op.After) != c.inBucket(&page.Chunks[i]) {
+			packed, failed := c.packed(&page.Chunks[i])
+			if failed != nil {
+				return failed
+			}
+			if (packed || more && id == op.After) != c.inBucket(&page.Chunks[i]) {
 				c.unlike = append(c.unlike, op.After)
 			}
 		}

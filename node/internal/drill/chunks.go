@@ -150,6 +150,9 @@ func (c *check) findPage(ctx context.Context, all []sought, lists listings) erro
 		for _, r := range c.candidates(m, s) {
 			if m.IsBucket(r.Store) {
 				s.listed = append(s.listed, c.whole(ctx, lists, r.Store, s.then.ID)...)
+				if c.inWholePack(ctx, lists, s.then.ID, r) {
+					s.listed = append(s.listed, r)
+				}
 			}
 		}
 		group.Go(defect.Guard(ctx, func() (err error) {

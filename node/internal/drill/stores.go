@@ -68,6 +68,8 @@ type listing struct {
 	stop func()
 	at   objects.Listed
 	more bool
+
+	packs *objects.PackSet // nil until a member is sought
 }
 
 // listings are those of one check, each begun when it is first needed.
@@ -104,6 +106,26 @@ func (c *check) whole(ctx context.Context, all listings, store honeyant.StoreID,
 		}
 	}
 	return found
+}
+
+// inWholePack reports whether a replica is a member of a pack that has the right size. Call whole
+// first.
+func (c *check) inWholePack(ctx context.Context, all listings, id honeyant.ChunkID, r honeyant.Replica) bool {
+	l, n := all[r.Store], objects.Name{ID: id, Generation: r.Generation}
+	if !n.Packed() || c.silent.has(r.Store) {
+		return false
+	}
+	if l.packs == nil {
+		s, err := c.Buckets.Open(ctx, r.Store)
+		if err == nil {
+			l.packs, err = s.WholePacks(ctx)
+		}
+		if err != nil {
+			c.silent.add(r.Store)
+			return false
+		}
+	}
+	return l.packs.Has(n)
 }
 
 // probe confirms that a replica is in its store, and reads it if that is wanted.
