@@ -13,6 +13,7 @@ var pauseRisks = map[string]string{
 	"backup":  "The metadata is not backed up.",
 	"drill":   "Nothing checks that the backups would restore.",
 	"far":     "Far copies fall behind.",
+	"lock":    "Locks in buckets are not renewed.",
 	"scrub":   "Damaged copies are found only when they are read.",
 	"reclaim": "Deleted data keeps its space.",
 	"trash":   "The trash neither expires nor makes room.",

@@ -15,6 +15,16 @@ import (
 	"github.com/honeyant/honeyant/node/buckets"
 )
 
+// noVersions is a server at which the key may ask neither for versions nor for the lock.
+type noVersions struct{ http.RoundTripper }
+
+func (s noVersions) RoundTrip(r *http.Request) (*http.Response, error) {
+	if q := r.URL.Query(); q.Has("versions") || q.Has("object-lock") {
+		r.Header.Del("Authorization")
+	}
+	return s.RoundTripper.RoundTrip(r)
+}
+
 // spoiled runs a test after a colony has ended and its locked bucket has been spoiled. The source
 // has the time of f.files.
 func spoiled(t *testing.T, hide bool, test func(*farColony, buckets.Source)) {
@@ -47,6 +57,11 @@ func spoiled(t *testing.T, hide bool, test func(*farColony, buckets.Source)) {
 			t.Errorf("too early: %v", err)
 		}
 		source.At = sent.Load().Add(2 * time.Second)
+		narrow := source
+		narrow.Transport = noVersions{f.s3}
+		if _, err := buckets.Recover(f.TB.Context(), narrow); !strings.Contains(fmt.Sprint(err), "s3:ListBucketVersions") {
+			t.Errorf("with too few rights: %v", err)
+		}
 		test(f, source)
 	})
 }

@@ -3,7 +3,11 @@ package buckets_test
 import (
 	"bytes"
 	"context"
+	"crypto/aes"
+	"crypto/cipher"
+	"crypto/hkdf"
 	"crypto/rand"
+	"crypto/sha256"
 	"log/slog"
 	"net/http"
 	"strings"
@@ -313,6 +317,24 @@ func TestPassKeepsWhatMayBeTheLastCopy(t *testing.T) {
 	})
 }
 
+// forge overwrites an object with other bytes that the colony accepts.
+func (r *lockRig) forge(n objects.Name) {
+	vault, err := r.ca.Vault()
+	r.must(err)
+	var secrets struct{ Key []byte }
+	r.must(vault.Open("bucket "+r.config().ID, r.config().Secrets, &secrets))
+	key, err := hkdf.Expand(sha256.New, secrets.Key, n.Key(), 32)
+	r.must(err)
+	block, err := aes.NewCipher(key)
+	r.must(err)
+	aead, err := cipher.NewGCMWithRandomNonce(block)
+	r.must(err)
+	_, err = r.direct.Put(r.Context(), n.Key(), aead.Seal(nil, nil, make([]byte, n.Length()), []byte{0}))
+	r.must(err)
+	_, err = r.store().Verify(r.Context(), n)
+	r.must(err)
+}
+
 func TestGapEndsWithItsVersions(t *testing.T) {
 	withLock(t, func(r *lockRig) {
 		r.add()
@@ -321,6 +343,7 @@ func TestGapEndsWithItsVersions(t *testing.T) {
 		gaps := bucket.Gaps{{After: time.Now()}}
 		<-time.After(retention.Default * day)
 		buckettest.Spoil(r, r.direct, true)
+		r.forge(n)
 		r.must(setting.UpdateJSON(r.Context(), r, "buckets", func(all *buckets.Configs) {
 			(*all)[0].Gaps, (*all)[0].ReadOnly = gaps, true
 		}))
@@ -330,7 +353,7 @@ func TestGapEndsWithItsVersions(t *testing.T) {
 		r.unconfirmed = true
 		r.age(30)
 		r.wantLocked(8)
-		if r.versions(n.Key()) != 3 {
+		if r.versions(n.Key()) != 4 {
 			t.Error("the gap has lost versions before the restore was confirmed")
 		}
 		r.unconfirmed = false

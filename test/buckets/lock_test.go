@@ -143,6 +143,7 @@ func TestObjectLockOutlivesTheColonysKey(t *testing.T) {
 		if user == reader {
 			r.awaitOutput("only reads", "honeyant status --dir "+m.Dir)
 		} else {
+			m.OK("backup", "now") // the drill wants one on the new machine too
 			r.awaitLocked(m)
 			r.Log(r.run("honeyant backup verify --dir %s", m.Dir))
 		}
