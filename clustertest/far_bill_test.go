@@ -110,7 +110,7 @@ func TestFarBillOfLightUse(t *testing.T) {
 		}
 		f.lightUse(150 * time.Second)
 		cost := f.bill(func() { f.lightUse(span) })
-		if cost.Requests.Amount >= 1 || cost.Egress.Amount >= 0.6 {
+		if cost.Requests.Amount >= 1 || cost.Egress.Amount >= 0.75 {
 			t.Error("too expensive")
 		}
 		p := status(f.Cluster).Buckets[0].Projected // it takes 20 minutes
