@@ -81,6 +81,7 @@ type NodeStatus struct {
 	Fitness         string  `json:"fitness,omitempty"`       // fit, doubt, unfit
 	Fault           string  `json:"fault,omitempty"`         // silent, unreachable, disk-hung, past, disk-failed, behind, disk-full, cut, store-missing
 	Reason          string  `json:"reason,omitempty"`        // the fault and what to do, or the doubt
+	Client          bool    `json:"client,omitempty"`        // it only uses files
 	Laptop          bool    `json:"laptop,omitempty"`        // it only mounts, and may be off
 	Locked          bool    `json:"waits_for_key,omitempty"` // it is on, but lacks the key to its disks
 	Encryption      string  `json:"encryption,omitempty"`    // of its disks: on or off; empty: not known
@@ -268,6 +269,7 @@ type ProgramOffer struct {
 type TokenRequest struct {
 	TTLSeconds float64 `json:"ttl_seconds,omitempty"`
 	Uses       uint32  `json:"uses,omitempty"`
+	Client     bool    `json:"client,omitempty"` // an older leader refuses the unknown key
 }
 
 // TokenStatus is a token in lists.
@@ -278,6 +280,7 @@ type TokenStatus struct {
 	Expired   bool      `json:"expired"`
 	UsesLeft  uint32    `json:"uses_left"` // 0 in the list means used up
 	Unlimited bool      `json:"unlimited"`
+	Client    bool      `json:"client,omitempty"` // it admits clients
 }
 
 // PolicyStatus is the policy that holds at a path.

@@ -14,6 +14,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/config"
 	"github.com/honeyant/honeyant/internal/util/feature"
+	"github.com/honeyant/honeyant/internal/util/rights"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/rpc"
 	"github.com/honeyant/honeyant/rpc/wire"
@@ -128,6 +129,9 @@ const opJoin = "cluster.Join"
 
 // forwardJoin takes a request to the leader, which may be here, until ctx ends.
 func (a *Agent) forwardJoin(ctx context.Context, raw []byte) ([]byte, error) {
+	if rights.IsClient(a.Map(), a.o.Identity.Self()) {
+		return nil, honeyant.E(opJoin, honeyant.NotPermitted, "", errors.New("that machine is a client, and admits nobody; use the address that honeyant token create prints"))
+	}
 	return a.askLeader(ctx, MethodJoin, raw)
 }
 

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/rights"
 	"github.com/honeyant/honeyant/internal/util/wait"
 	"github.com/honeyant/honeyant/internal/util/worker"
 	"github.com/honeyant/honeyant/rpc"
@@ -159,7 +160,8 @@ func withSizes(m *honeyant.Map, sizes []honeyant.Store) *honeyant.Map {
 	return out
 }
 
-// candidates are the nodes that may lead, the likeliest first, each once.
+// candidates are the nodes that may lead, the likeliest first, each once. No client is asked: it
+// could answer with a forged map, or learn the token of a machine that joins.
 func (a *Agent) candidates() []honeyant.NodeID {
 	m := a.Map()
 	list := []honeyant.NodeID{a.Leader()}
@@ -178,7 +180,7 @@ func (a *Agent) candidates() []honeyant.NodeID {
 	return slices.DeleteFunc(list, func(id honeyant.NodeID) bool {
 		twice := seen[id]
 		seen[id] = true
-		return twice
+		return twice || rights.IsClient(m, id)
 	})
 }
 
@@ -279,6 +281,9 @@ func (a *Agent) onBeat(_ context.Context, peer honeyant.NodeID, _ rpc.Method, re
 			a.o.Log.Error("a machine's heartbeats cannot be read, so it will count as down; do both run the same version?", "node", peer, "version", b.Report.Version, "error", err)
 		}
 		return nil, err
+	}
+	if m := a.Map(); rights.IsClient(m, peer) {
+		b.confine(m)
 	}
 	if a.o.Announced != nil {
 		a.o.Announced(peer, b.Address)

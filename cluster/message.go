@@ -124,6 +124,16 @@ func (b *beat) fields(c *wire.Codec) {
 	b.Report.fields(c)
 }
 
+// confine drops what a client's heartbeat must not claim. A newer map would depose the leader, a
+// store could be marked as failing, and a change of zone interrupts a far copy.
+func (b *beat) confine(m *honeyant.Map) {
+	if b.Known != markOf(m) {
+		b.Known = mapMark{}
+	}
+	b.Report.Stores = nil
+	b.Zone = ""
+}
+
 // beatReply answers a heartbeat: by the leader with what the node lacks of the map, by
 // others with who leads, as far as they know.
 type beatReply struct {

@@ -159,9 +159,24 @@ func (c *Cluster) Join() *Host {
 // TryJoin is Join for a machine that may be refused.
 func (c *Cluster) TryJoin() (*Host, error) {
 	c.TB.Helper()
+	return c.joinWith(admin.TokenRequest{})
+}
+
+// JoinClient is Join for a machine that only uses files.
+func (c *Cluster) JoinClient() *Host {
+	c.TB.Helper()
+	h, err := c.joinWith(admin.TokenRequest{Client: true})
+	c.check(err)
+	h.stores = 0
+	c.Eventually("the client to hear the leader", time.Minute, func() bool { return h.Command("store.ls", nil, nil) == nil })
+	return h
+}
+
+func (c *Cluster) joinWith(token admin.TokenRequest) (*Host, error) {
+	c.TB.Helper()
 	id := honeyant.NodeID(len(c.hosts) + 1)
 	var join admin.Join
-	c.check(c.Leader().Command("token.create", admin.TokenRequest{}, &join))
+	c.check(c.Leader().Command("token.create", token, &join))
 	h := c.newHost(id)
 	if err := h.join(join); err != nil {
 		return nil, err

@@ -88,7 +88,7 @@ func (d *departure) skipDrain(ctx context.Context, unmoved error) error {
 		return errors.Join(unmoved, err)
 	}
 	for _, n := range members(&s) {
-		if n.ID != s.Self && !isLaptop(n) && (isDown(n) || n.Fault != "") {
+		if n.ID != s.Self && !neverServes(n) && (isDown(n) || n.Fault != "") {
 			return fmt.Errorf("%w\n%s (%s) may have the only other copy of some files, and is down or unfit. Start it, or if it is gone for good: honeyant node remove %[2]s", unmoved, n.ID, n.Name)
 		}
 	}

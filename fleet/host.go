@@ -46,6 +46,7 @@ type host struct {
 	facts
 	staged    bool         // a new program waits there beside the present one
 	joined    bool         // in this run
+	client    bool         // it has joined as one in this run
 	advertise string       // the address that the user or findNAT has chosen for it, or ""
 	node      string       // which it is in the colony
 	batch     bool         // ssh must not ask for a password

@@ -47,7 +47,7 @@ func (f *fleet) unlock(ctx context.Context, plan Plan) error {
 func (f *fleet) checkEncryption(ctx context.Context, h, first *host, plan Plan) error {
 	for _, other := range append([]*host{first}, f.hosts...) {
 		switch {
-		case h.member || other == nil || !other.encrypted():
+		case h.member || plan.Client || other == nil || !other.encrypted():
 		case plan.Key == "":
 			return fmt.Errorf("it would store files unencrypted, unlike %s; pass the colony's key with --key-file", other.name)
 		case other.ssh == nil: // unlock has checked the named machines

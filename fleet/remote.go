@@ -52,7 +52,7 @@ func (r remembered) save(path string) error {
 func (f *fleet) remember() {
 	r := remembered{SSH: f.o.SSH}
 	for _, h := range f.hosts {
-		if h.member {
+		if h.member && !h.isClient() { // a client would be refused most commands
 			r.Hosts = append(r.Hosts, h.login)
 		}
 	}

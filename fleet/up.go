@@ -22,11 +22,15 @@ type Plan struct {
 	Key      string // the text of the disk key; "": no encryption
 	DryRun   bool   // only look
 	Gateway  bool   // also install honeyant-gateway
+	Client   bool   // new machines only use files
 	Replace  string // a dead node, which is removed once all machines are ready
 }
 
 // stores reports whether new machines share their disks.
 func (p *Plan) stores() bool {
+	if p.Client {
+		return false
+	}
 	size, err := config.ParseSize(p.Capacity)
 	return p.Capacity == "" || err != nil || size > 0
 }
@@ -61,8 +65,8 @@ func Up(ctx context.Context, o Options, plan Plan) (s admin.Status, err error) {
 	if err != nil {
 		return s, err
 	}
-	if first == nil && f.founder() == nil {
-		return s, honeyant.E("fleet", honeyant.NotPermitted, "", errAllHidden)
+	if err := f.checkEntry(first, plan); err != nil {
+		return s, honeyant.E("fleet", honeyant.NotPermitted, "", err)
 	}
 	dead, err := f.findDead(ctx, first, plan.Replace)
 	if err != nil {
@@ -136,6 +140,9 @@ func (f *fleet) colony(ctx context.Context) (first *host, err error) {
 	f.findRemoved()
 	// New machines enter through first, so it should reach the leader, and be reachable.
 	better := func(h *host) bool {
+		if h.isClient() != first.isClient() {
+			return first.isClient()
+		}
 		led, firstLed := h.view.Leader != "", first.view.Leader != ""
 		return led && !firstLed || led == firstLed && first.nat
 	}
@@ -171,7 +178,7 @@ func (f *fleet) here(ctx context.Context) (*host, error) {
 		return nil, nil
 	}
 	if err == nil {
-		_, err = h.status(ctx)
+		h.view, err = h.status(ctx)
 	}
 	if err != nil {
 		return nil, honeyant.E("fleet", honeyant.NotPermitted, "", fmt.Errorf("this machine may be in a colony, but its daemon cannot be asked: %w\nNothing was changed. Also name a machine of that colony, or create a new one from a machine that is in none", err))
@@ -233,6 +240,8 @@ func (f *fleet) tell(first *host, dead string, plan Plan) {
 		case begin && !h.hidden():
 			f.say(h, "would begin a colony")
 			begin = false
+		case plan.Client:
+			f.say(h, "would join as a client")
 		default:
 			f.say(h, "would join")
 		}
@@ -315,9 +324,17 @@ func (f *fleet) join(ctx context.Context, first *host, plan Plan) {
 	if len(missing) == 0 {
 		return
 	}
+	create := []string{"present", "token", "create", "--json", "--ttl", tokenLife, "--uses", fmt.Sprint(len(missing))}
+	if plan.Client {
+		create = append(create, "--client")
+	}
 	var made struct{ Join admin.Join }
 	err := first.until(ctx, joinTime, func() error { // it leads soon after its start
-		return first.ask(ctx, &made, call{words: []string{"present", "token", "create", "--json", "--ttl", tokenLife, "--uses", fmt.Sprint(len(missing))}})
+		err := first.ask(ctx, &made, call{words: create})
+		if plan.Client && isRefusal(err) { // the colony is too old
+			return final{err}
+		}
+		return err
 	})
 	doors := append([]string{made.Join.Address}, first.addresses(ctx, made.Join.Address)...)
 	if first.advertise != "" && !slices.Contains(doors, first.advertise) {
@@ -331,6 +348,7 @@ func (f *fleet) join(ctx context.Context, first *host, plan Plan) {
 		f.say(h, "joins")
 		if h.err = f.enter(ctx, h, first, doors, made.Join.Token, plan); h.err == nil {
 			h.member, h.joined = true, true
+			h.client = plan.Client
 			_, h.err = h.start(ctx, "start")
 		}
 		switch {
@@ -444,7 +462,7 @@ func (f *fleet) awaitVoters(ctx context.Context, first *host) (s admin.Status, e
 		s, err = first.status(ctx)
 		servers, voters := 0, 0
 		for _, n := range s.Nodes {
-			if !isDown(n) && !isLaptop(n) && !n.Far && n.Fault == "" {
+			if !isDown(n) && !neverServes(n) && !n.Far && n.Fault == "" {
 				servers++
 			}
 			if n.Voter {

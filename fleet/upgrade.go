@@ -69,7 +69,7 @@ func Upgrade(ctx context.Context, o Options, change Change) (string, error) {
 			return "", err
 		}
 	}
-	one := f.hosts[0]
+	one := administrator(ctx, f.hosts, f.hosts[0])
 	before, known := one.formats(ctx, "--hold")
 	for len(left) > 0 {
 		one = f.next(ctx, left)
@@ -92,6 +92,7 @@ func Upgrade(ctx context.Context, o Options, change Change) (string, error) {
 	if !known || change.Back || err != nil {
 		return "", err
 	}
+	one = administrator(ctx, f.hosts, one)
 	now, _ := one.formats(ctx, "")
 	if change.Finish || !before.Held && len(now.Waits) == 0 && now.Next == now.Level { // there is nothing to hold back
 		one.formats(ctx, "--finish")
@@ -336,7 +337,7 @@ func onlyRelay(s *admin.Status) bool {
 
 // lacks returns the reason why the colony cannot spare a machine now.
 func lacks(s *admin.Status) error {
-	needed := slices.DeleteFunc(slices.Clone(s.Nodes), isLaptop)
+	needed := slices.DeleteFunc(slices.Clone(s.Nodes), neverServes)
 	for _, n := range needed {
 		if n.State != "up" || !n.LastHeartbeatOK {
 			return fmt.Errorf("%s (%s) is %s", n.ID, n.Name, cmp.Or(map[bool]string{true: "silent"}[n.State == "up"], n.State))

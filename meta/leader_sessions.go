@@ -8,6 +8,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/kv"
 	"github.com/honeyant/honeyant/meta/lease"
+	"github.com/honeyant/honeyant/meta/record"
 )
 
 // sessionTable holds the live sessions and the time of each one's last message, by this machine's
@@ -86,6 +87,21 @@ func (t *sessionTable) nodeOf(id honeyant.SessionID) honeyant.NodeID {
 		return s.node
 	}
 	return 0
+}
+
+// NodeOf returns the node of a live or expired session, or 0.
+func (l *Leader) NodeOf(id honeyant.SessionID) (honeyant.NodeID, error) {
+	t, err := l.leadership()
+	if err != nil {
+		return 0, err
+	}
+	if s := t.sessions.get(id); s != nil {
+		return s.node, nil
+	}
+	var stored sessionRecord
+	tx := newTx(l.state.View(), Env{})
+	tx.load(record.SessionKey(id), stored.fields)
+	return stored.Node, tx.err
 }
 
 func (t *sessionTable) remove(id honeyant.SessionID) {

@@ -107,6 +107,7 @@ func (o *Flush) eval(tx *Tx) (Reply, error) {
 		return nil, honeyant.E(op, honeyant.Invalid, "", errors.New("each record needs a premise"))
 	}
 	f := flushing{tx: tx, v: o.Volume, late: o.late(), base: &inner{t: tx}, poisoned: map[honeyant.Ino]honeyant.Kind{}, born: map[honeyant.Ino]bool{}}
+	f.client = fromClient(tx)
 	f.unused = f.numbersUnused(o.Records)
 	tx.changes = slices.Grow(tx.changes, 2*len(o.Records))
 	reply := &FlushReply{Full: tx.Full}
@@ -149,6 +150,7 @@ type flushing struct {
 	poisoned map[honeyant.Ino]honeyant.Kind // later records on these fail with this kind
 	born     map[honeyant.Ino]bool
 	late     bool // it has premises, and needs no lease
+	client   bool // a client sends it, so its numbers are not trusted
 	unused   bool // before the Flush, no inode had a number that it assigns
 	bytes    int  // changed so far
 	noLogs   bool // a commit's reply has said so
@@ -237,6 +239,9 @@ func (f *flushing) note(looked []OpenFile, ino honeyant.Ino, made bool) {
 // fresh reports whether ino has been handed out and no inode has that number.
 func (f *flushing) fresh(ino honeyant.Ino) bool {
 	if ino == 0 || uint64(ino) > f.tx.count(record.CounterInode) {
+		return false
+	}
+	if f.client && numberLingers(f.tx, f.v, ino) {
 		return false
 	}
 	return f.unused && !f.born[ino] || !f.load(ino, new(Inode))

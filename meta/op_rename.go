@@ -188,6 +188,8 @@ func (o *Rename) replaceable(op string, tx *Tx, m *renaming) error {
 		return honeyant.E(op, honeyant.IsDir, o.NewName, nil)
 	case isDir && !tx.empty(o.Volume, m.target.Attr.Ino):
 		return honeyant.E(op, honeyant.NotEmpty, o.NewName, nil)
+	case isDir:
+		return mayRemoveDir(op, tx, m.target)
 	}
 	return nil
 }

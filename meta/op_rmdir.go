@@ -40,6 +40,9 @@ func (o *Rmdir) eval(tx *Tx) (Reply, error) {
 	if !tx.empty(o.Volume, i.Attr.Ino) {
 		return nil, honeyant.E(op, honeyant.NotEmpty, o.Name, nil)
 	}
+	if err := mayRemoveDir(op, tx, i); err != nil {
+		return nil, err
+	}
 	tx.del(record.DentryKey(o.Volume, o.Parent, o.Name))
 	tx.unlinked(o.Volume, i, tx.trash(o.Volume).entryFor(dir, o.Name, i))
 	dir.Attr.Nlink--

@@ -51,7 +51,7 @@ func (l *SyncLog) replayPass(t *Tx, pass []JournalRecord) error {
 	last, next := pass[0].Op.(*Unlink), SyncLog{File: OpenFile{Volume: l.File.Volume, Ino: pass[1].Ino}}
 	v, ino := next.File.Volume, next.File.Ino
 	if named, _ := t.entry(v, last.Parent, last.Name); named.Ino != l.File.Ino || l.Passed.Dir != 0 ||
-		uint64(ino) > t.count(record.CounterInode) || t.loadInode(v, ino, new(Inode)) {
+		uint64(ino) > t.count(record.CounterInode) || t.loadInode(v, ino, new(Inode)) || numberLingers(t, v, ino) {
 		return honeyant.E(op, honeyant.Stale, last.Name, errors.New("the log does not continue this state"))
 	}
 	listing := *pass[len(pass)-1].Op.(*Commit)

@@ -17,6 +17,7 @@ import (
 	"github.com/honeyant/honeyant/bench"
 	"github.com/honeyant/honeyant/bench/history"
 	"github.com/honeyant/honeyant/bench/pair"
+	"github.com/honeyant/honeyant/internal/util/rights"
 	"github.com/honeyant/honeyant/rpc"
 )
 
@@ -107,14 +108,15 @@ func (a *archive) spread(ctx context.Context, kept *Kept) {
 	}
 }
 
-// otherNodes are the members of the colony without this one and those removed.
+// otherNodes are the members of the colony without this one and those removed. Clients share no
+// history.
 func (a *archive) otherNodes() []honeyant.Node {
 	m := a.known()
-	if m == nil {
+	if m == nil || rights.IsClient(m, a.self) {
 		return nil
 	}
 	return slices.DeleteFunc(slices.Clone(m.Nodes), func(one honeyant.Node) bool {
-		return one.ID == a.self || one.State == honeyant.NodeRemoved
+		return one.ID == a.self || one.State == honeyant.NodeRemoved || one.Client
 	})
 }
 

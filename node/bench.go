@@ -23,6 +23,7 @@ import (
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/bench"
 	"github.com/honeyant/honeyant/bench/pair"
+	"github.com/honeyant/honeyant/internal/util/rights"
 	"github.com/honeyant/honeyant/internal/util/version"
 	"github.com/honeyant/honeyant/node/commands"
 	"github.com/honeyant/honeyant/rpc"
@@ -220,9 +221,12 @@ func (ms *measurer) benchColony(ctx context.Context, req BenchRequest, tell func
 	if m == nil {
 		return honeyant.E("node.Bench", honeyant.Unavailable, "", errors.New("this node does not know the colony yet; try again"))
 	}
+	if rights.IsClient(m, ms.self) {
+		return rights.Refusal("measuring other machines")
+	}
 	var members []honeyant.Node
 	for _, one := range m.Nodes {
-		if one.State != honeyant.NodeRemoved {
+		if one.State != honeyant.NodeRemoved && (!one.Client || len(req.To) > 0) { // naming one gives the reason
 			members = append(members, one)
 		}
 	}

@@ -217,6 +217,7 @@ func (c *diskCache) neighbours() []honeyant.NodeID {
 	for _, other := range m.Nodes {
 		switch {
 		case other.State != honeyant.NodeUp || !other.SameZone(self):
+		case other.Client || self.Client: // a client could answer with forged data
 		case other.ID < self.ID:
 			before = append(before, other.ID)
 		case other.ID > self.ID:

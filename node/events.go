@@ -98,7 +98,12 @@ func (n events) reportBad(id honeyant.ChunkID, r honeyant.Replica) {
 	n.start(func(ctx context.Context) {
 		ctx, cancel := context.WithTimeout(ctx, closeDeadline)
 		defer cancel()
-		_, err := meta.Do(ctx, n.doer, &meta.ReportBad{Volume: honeyant.MainVolume, Chunk: id, Replica: r})
+		var err error
+		if n.isClient() {
+			err = n.chunks.Recheck(ctx, id, r)
+		} else {
+			_, err = meta.Do(ctx, n.doer, &meta.ReportBad{Volume: honeyant.MainVolume, Chunk: id, Replica: r})
+		}
 		if err != nil && !errors.Is(err, honeyant.NotExist) && !errors.Is(err, honeyant.Stale) {
 			n.log.Warn("cannot report a damaged replica; the next scrub will find it", "chunk", id, "error", err)
 		}

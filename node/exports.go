@@ -9,6 +9,7 @@ import (
 	"github.com/honeyant/honeyant/cluster"
 	"github.com/honeyant/honeyant/frontend/nfs"
 	"github.com/honeyant/honeyant/internal/util/feature"
+	"github.com/honeyant/honeyant/internal/util/rights"
 	"github.com/honeyant/honeyant/node/exports"
 	"github.com/honeyant/honeyant/rpc"
 	"github.com/honeyant/honeyant/volume"
@@ -23,6 +24,9 @@ func (n builder) openExports(context.Context) error {
 
 // newNFSServer serves the volume of the mounts, so that both share buffers, leases and locks.
 func (n *Node) newNFSServer(ctx context.Context, v *volume.Volume) (*nfs.Server, error) {
+	if n.isClient() { // all exports share the key that signs their file handles
+		return nil, rights.Refusal("an NFS export")
+	}
 	inherited, err := n.mounts.Locks()
 	if err != nil {
 		return nil, err

@@ -1,20 +1,24 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"net"
+	"slices"
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/cluster"
+	"github.com/honeyant/honeyant/internal/util/rights"
 	"github.com/honeyant/honeyant/rpc"
 )
 
 // finder wraps the node's port. It also dials addresses that the map lacks, and records where
-// connections come from.
+// connections come from. It keeps clients to their protocols.
 type finder struct {
 	Network
 	book    *cluster.AddressBook
 	known   func() *honeyant.Map
+	stored  *honeyant.Map                                // from the disk, or nil: consensus listens before known has a map
 	compare func(context.Context, honeyant.NodeID) error // consensus.Node.Compare
 }
 
@@ -22,6 +26,9 @@ type finder struct {
 func (f *finder) Dial(ctx context.Context, addr string, node honeyant.NodeID, p rpc.Proto) (rpc.Conn, error) {
 	if node == 0 {
 		return f.Network.Dial(ctx, addr, node, p)
+	}
+	if !slices.Contains(clientProtocols, p) && rights.IsClient(f.known(), node) {
+		return nil, rights.Refusal(node.String())
 	}
 	if p == rpc.ProtoChunk { // its store may hold what only its metadata knows of
 		if err := f.compare(ctx, node); err != nil {
@@ -32,17 +39,22 @@ func (f *finder) Dial(ctx context.Context, addr string, node honeyant.NodeID, p 
 }
 
 // Listen implements rpc.Network.
-func (f *finder) Listen(p rpc.Proto) rpc.Listener { return &seen{f.Network.Listen(p), f} }
+func (f *finder) Listen(p rpc.Proto) rpc.Listener { return &seen{f.Network.Listen(p), f, p} }
 
 // seen notes where the connections of members come from.
 type seen struct {
 	rpc.Listener
-	by *finder
+	by    *finder
+	proto rpc.Proto
 }
 
 // Accept implements rpc.Listener.
 func (s *seen) Accept() (rpc.Conn, error) {
 	conn, err := s.Listener.Accept()
+	for err == nil && !speaks(cmp.Or(s.by.known(), s.by.stored), conn.Peer(), s.proto) {
+		conn.Close()
+		conn, err = s.Listener.Accept()
+	}
 	if err == nil && conn.Peer() != 0 {
 		s.by.see(conn.Peer(), conn.RemoteAddr())
 	}

@@ -313,12 +313,16 @@ func (n builder) openDir(ctx context.Context) (err error) {
 // openNetwork listens on the node's one port.
 func (n builder) openNetwork(context.Context) (err error) {
 	n.book = cluster.OpenAddressBook(n.dir.PeersFile(), n.identity)
+	stored, err := cluster.LoadMap(n.dir.MapFile())
+	if err != nil {
+		return err
+	}
 	port, err := n.parts.Listen(n.cfg, n.identity, rpc.Options{Log: n.log})
 	if err != nil {
 		return err
 	}
 	n.hub = n.newHub(port)
-	n.net = &finder{Network: &natPort{port, n.hub}, book: n.book, known: n.colony.Map,
+	n.net = &finder{Network: &natPort{port, n.hub}, book: n.book, known: n.colony.Map, stored: stored,
 		compare: func(ctx context.Context, id honeyant.NodeID) error { return n.quorum.Compare(ctx, id) }}
 	return nil
 }
@@ -367,7 +371,7 @@ func (n builder) quorumOptions(last *honeyant.Map, state consensus.StateMachine)
 	if last != nil {
 		o.Member = holdersOf(last, o.Self).self != honeyant.RoleNone
 		for _, one := range last.Nodes {
-			if one.State != honeyant.NodeRemoved {
+			if one.State != honeyant.NodeRemoved && !one.Client {
 				o.Others = append(o.Others, one.ID)
 			}
 		}

@@ -57,7 +57,7 @@ func (n builder) openMembership(context.Context) (err error) {
 		Memory: n.pools.Write, Transport: n.parts.Buckets, Log: n.log, Restoring: n.restoring})
 	n.agent.OnMap(func(_, m *honeyant.Map) { n.buckets.MapChanged(m) })
 	n.chunks = replica.New(replica.Options{Network: n.net, Map: n.agent.Map, Local: n.stores, Self: self, Log: n.log, OnBad: events{n.Node}.reportBad,
-		Fresh: n.agent.Fresh, Buckets: n.buckets, Streams: n.streams()})
+		Fresh: n.agent.Fresh, Session: (&sessionList{meta: n.doer}).find, Buckets: n.buckets, Streams: n.streams()})
 	n.commands = n.newCommands()
 	n.agent.OnMap(events{n.Node}.mapChanged)
 	n.colony.join(n.agent, n.calls.control)
@@ -85,8 +85,8 @@ func (n builder) serveProtocols(context.Context) error {
 			}
 		})
 	}
-	serve(rpc.ProtoMeta, n.agent.Guard(n.trust.compared(remote.NewServer(remote.ServerOptions{Watch: audit{n.Node}.watch, Leader: n.locator.localLeader, Hint: n.locator.leaderHint, Level: n.level}))))
-	serve(rpc.ProtoControl, n.agent.Handle)
+	serve(rpc.ProtoMeta, n.agent.Guard(n.trust.compared(remote.NewServer(remote.ServerOptions{Map: n.agent.Map, Watch: audit{n.Node}.watch, Leader: n.locator.localLeader, Hint: n.locator.leaderHint, Level: n.level}))))
+	serve(rpc.ProtoControl, confineControls(n.agent.Map, n.agent.Handle))
 	n.start(func(ctx context.Context) { n.agent.ServeJoin(ctx, n.net.Listen(rpc.ProtoJoin)) })
 	n.start(func(ctx context.Context) {
 		replica.NewServer(n.chunks).Serve(ctx, n.net.Listen(rpc.ProtoChunk))
@@ -161,6 +161,10 @@ func (n *others) level() wire.Level { return n.agent.Level() }
 
 // monitorStores gets the stores their IDs, as soon as there is a leader.
 func (n *Node) monitorStores(ctx context.Context) {
+	if n.isClient() && len(n.cfg.Stores) > 0 {
+		n.log.Warn("this machine is a client, so the stores in its configuration stay unused")
+		return
+	}
 	for ctx.Err() == nil {
 		err := n.stores.register(ctx, n.agent)
 		if err == nil {
@@ -226,7 +230,7 @@ func (n *Node) end(unmount func(context.Context) error) error {
 	if n.bucketLinks != nil {
 		n.bucketLinks.Report(ctx)
 	}
-	if n.colony.joined() && n.Fault() == nil {
+	if n.colony.joined() && n.Fault() == nil && !n.isClient() {
 		n.parting.part(ctx)
 	}
 	if n.leadership != nil && n.quorum.IsLeader() {

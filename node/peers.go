@@ -13,6 +13,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/cluster"
 	"github.com/honeyant/honeyant/config"
+	"github.com/honeyant/honeyant/internal/util/rights"
 	"github.com/honeyant/honeyant/internal/util/worker"
 	"github.com/honeyant/honeyant/rpc"
 )
@@ -102,7 +103,7 @@ func (p *peers) tellPeer(ctx context.Context, id honeyant.NodeID) error {
 	if err != nil {
 		return err
 	}
-	p.hearPeers(answer.Peers)
+	p.hearPeers(id, answer.Peers)
 	return nil
 }
 
@@ -129,7 +130,7 @@ func (p *peers) serve(ctx context.Context, peer honeyant.NodeID, _ rpc.Method, r
 		return json.Marshal(peersCall{Reached: p.dialExactly(ctx, peer, req.Reach) == nil})
 	}
 	p.book.Hear(peer, req.Address)
-	p.hearPeers(req.Peers)
+	p.hearPeers(peer, req.Peers)
 	return json.Marshal(peersCall{Address: p.address(), Peers: p.knownPeers()})
 }
 
@@ -141,8 +142,11 @@ func (p *peers) knownPeers() map[string]string {
 	return list
 }
 
-func (p *peers) hearPeers(list map[string]string) {
+func (p *peers) hearPeers(from honeyant.NodeID, list map[string]string) {
 	m := p.known()
+	if rights.IsClient(m, from) {
+		return // it speaks only for itself
+	}
 	for name, address := range list {
 		id, err := honeyant.ParseNodeID(name)
 		if _, member := m.Node(id); err == nil && member && id != p.self {

@@ -180,8 +180,14 @@ func Join(ctx context.Context, p Place, join admin.Join) (JoinReply, error) {
 	if err != nil {
 		return JoinReply{}, err
 	}
-	if self, ok := first.Node(id.Self()); seen && ok {
+	self, _ := first.Node(id.Self())
+	if seen {
 		c.Advertise = self.Address
+	}
+	if self.Client {
+		c.Stores = []config.Store{}
+	}
+	if seen || self.Client {
 		if err := config.Write(p.Dir, c); err != nil {
 			return JoinReply{}, err
 		}
@@ -192,7 +198,7 @@ func Join(ctx context.Context, p Place, join admin.Join) (JoinReply, error) {
 	if err := cluster.SaveDoor(layout.PeersFile(), peer); err != nil {
 		return JoinReply{}, err
 	}
-	return JoinReply{Node: id.Self().String(), Cluster: id.Cluster(), Earlier: sameAddress(first, id.Self())}, nil
+	return JoinReply{Node: id.Self().String(), Cluster: id.Cluster(), Client: self.Client, Earlier: sameAddress(first, id.Self())}, nil
 }
 
 // sameAddress returns the newest other member that has a node's address.

@@ -48,7 +48,7 @@ func (r *removal) monitor(ctx context.Context) {
 			continue
 		}
 		others := slices.DeleteFunc(slices.Clone(m.Nodes), func(one honeyant.Node) bool {
-			return one.ID == r.identity.Self() || one.State == honeyant.NodeRemoved || one.BehindNAT() || m.IsLaptop(one)
+			return one.ID == r.identity.Self() || one.State == honeyant.NodeRemoved || one.BehindNAT() || m.IsLaptop(one) || one.Client
 		})
 		for range min(askedAtOnce, len(others)) {
 			one := others[next%len(others)]

@@ -16,6 +16,7 @@ type MountRequest struct {
 type JoinReply struct {
 	Node    string `json:"node"`
 	Cluster string `json:"cluster"`
+	Client  bool   `json:"client,omitempty"` // it only uses files
 	// Earlier is another member with the same address: probably this machine, before it lost its
 	// directory. It is not removed automatically, since its disk may only be unmounted.
 	Earlier string `json:"earlier,omitempty"`

@@ -87,7 +87,7 @@ func (a *voterController) step(ctx context.Context, p *worker.Pace) (bool, error
 		if err != nil {
 			return false, err
 		}
-		if one, ok := committed.Map.Node(next.Node); !ok || one.State == honeyant.NodeRemoved {
+		if one, ok := committed.Map.Node(next.Node); !ok || one.State == honeyant.NodeRemoved || one.Client {
 			return false, nil
 		}
 	}

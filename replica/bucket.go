@@ -8,7 +8,8 @@ import (
 	"github.com/honeyant/honeyant/replica/objects"
 )
 
-// BucketStores gives access to the stores that are buckets. Every node uses them directly.
+// BucketStores gives access to the stores that are buckets. Every node but a client uses them
+// directly.
 type BucketStores interface {
 	Open(ctx context.Context, id honeyant.StoreID) (*objects.Store, error)
 	// Failure returns the reason why the bucket is currently unusable, or nil.
@@ -40,6 +41,9 @@ func (w *writing) bucket(ctx context.Context, id honeyant.StoreID) outcome {
 		ctx, cancel = context.WithTimeout(ctx, w.c.o.Patience)
 		defer cancel()
 	}
+	if w.c.needsProxy() {
+		return w.byProxy(ctx, id)
+	}
 	o.err = w.c.inBucket(ctx, id, func(s *objects.Store) (err error) {
 		o.generation, err = s.Put(ctx, w.ref.ID, w.sum, func(p []byte) error { copy(p, w.data); return nil }, w.single || w.c.ReadsBack(w.ref))
 		return err
@@ -60,6 +64,9 @@ func (rd *reading) bucket(ctx context.Context, rep honeyant.Replica) error {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, rd.c.o.Patience)
 		defer cancel()
+	}
+	if rd.c.needsProxy() {
+		return rd.byProxy(ctx, rep)
 	}
 	err := rd.c.inBucket(ctx, rep.Store, func(s *objects.Store) error {
 		return s.ReadAt(ctx, objects.Name{ID: rd.ref.ID, Generation: rep.Generation}, rd.p, int(rd.off))

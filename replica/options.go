@@ -2,6 +2,7 @@ package replica
 
 import (
 	"cmp"
+	"context"
 	"log/slog"
 	"time"
 
@@ -27,6 +28,10 @@ type Options struct {
 	// Fresh returns an error while this node must not serve peers because its member list is too
 	// old (rule 33). By default it always serves.
 	Fresh func() error
+
+	// Session returns a session's node, or 0, and its low-water mark. It is asked about the writes
+	// of clients. If nil, no caller counts as a client.
+	Session func(context.Context, honeyant.SessionID) (node honeyant.NodeID, lowWater uint64, err error)
 
 	Silence  time.Duration // give up on a node that sends nothing for this long (2 s)
 	First    time.Duration // the same for a read that has other replicas to try (1 s)

@@ -105,7 +105,7 @@ func merge(all, got []outcome) {
 // connection: the server has replied, or frames that cannot be replayed were sent.
 func (c *Client) putStream(s *stream, node honeyant.NodeID, r *request, src source) (all []outcome, begun bool, err error) {
 	// A chain takes longer, because each hop adds its own timeouts for the next.
-	p := newPatience(c.o.Patience + time.Duration(len(r.hops))*2*c.o.Silence)
+	p := newPatience(c.patienceWith(r.store) + time.Duration(len(r.hops))*2*c.o.Silence)
 	p.from, _ = src.(*forwarding)
 	if err := s.request(c.o.level(), r, c.o.Silence); err != nil {
 		return nil, false, err

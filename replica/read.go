@@ -155,7 +155,12 @@ func (rd *reading) from(ctx context.Context, rep honeyant.Replica, limit time.Du
 		}
 		return honeyant.E("replica.Read", kind, rep.Store.String(), err)
 	}
-	r := &rd.r
+	return rd.remote(ctx, to, rep, limit)
+}
+
+// remote reads a replica from another node.
+func (rd *reading) remote(ctx context.Context, to hop, rep honeyant.Replica, limit time.Duration) error {
+	c, r := rd.c, &rd.r
 	r.store, r.generation = rep.Store, rep.Generation
 	r.first, r.length = rd.frames()
 	peer := c.peer(to.node)
@@ -205,6 +210,13 @@ func (rd *reading) stream(s *stream, peer *peer, limit time.Duration) (heard boo
 	r := &rd.r
 	if err := s.request(rd.c.o.level(), r, limit); err != nil {
 		return false, err
+	}
+	if rd.c.isBucket(r.store) {
+		if _, _, err := rd.c.await(s, peer.node, newPatience(rd.c.patienceWith(r.store))); err != nil {
+			return false, err
+		}
+		heard = true
+		peer.answered(0) // the time was the bucket's
 	}
 	for n := r.first; n < r.first+r.length; n++ {
 		if err := s.wait(limit); err != nil {

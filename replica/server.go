@@ -8,8 +8,11 @@ import (
 	"sync"
 	"time"
 
+	"golang.org/x/sync/semaphore"
+
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/chunk"
+	"github.com/honeyant/honeyant/internal/util/rights"
 	"github.com/honeyant/honeyant/rpc"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
@@ -21,11 +24,14 @@ type Server struct {
 	reads chan struct{}
 	pulls chan struct{}
 	puts  [maxHops + 1]chan struct{} // slots, by the number of hops that follow [P5]
+
+	proxied *semaphore.Weighted // the bytes on their way between clients and buckets
 }
 
 // NewServer returns a server for c's local stores.
 func NewServer(c *Client) *Server {
 	s := &Server{c: c, o: c.o, reads: make(chan struct{}, c.o.Streams), pulls: make(chan struct{}, max(c.o.Streams/4, CopiesAtOnce))}
+	s.proxied = semaphore.NewWeighted(proxyMemory)
 	for i := range s.puts {
 		n := c.o.Streams
 		if i > 0 {
@@ -84,7 +90,11 @@ func (s *Server) serveStream(ctx context.Context, st *stream) error {
 		if err != nil {
 			return err
 		}
-		if err := s.answer(ctx, st, r); err != nil {
+		answer := s.answer
+		if s.o.Session != nil && rights.Limited(s.o.Map(), st.conn.Peer()) {
+			answer = s.answerClient
+		}
+		if err := answer(ctx, st, r); err != nil {
 			return err
 		}
 	}

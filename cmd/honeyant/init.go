@@ -144,6 +144,9 @@ func newJoin(o *options) *cobra.Command {
 			if o.json {
 				return command.PrintJSON(os.Stdout, joined)
 			}
+			if joined.Client {
+				fmt.Println("The token makes this machine a client: it uses files, and shares no disk.")
+			}
 			fmt.Printf("This machine is %s of the colony now.\n%s\n", joined.Node, startHint(cmd.Context(), o))
 			return nil
 		},

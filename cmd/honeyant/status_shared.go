@@ -85,6 +85,9 @@ func showNodes(w io.Writer, nodes []admin.NodeStatus) {
 				state = "off"
 			}
 		}
+		if n.Client {
+			role = "none (client)"
+		}
 		if state != "up" && n.SilentSeconds > 0 {
 			state = fmt.Sprintf("%s for %s", state, human.Duration(seconds(n.SilentSeconds)))
 		} else if n.SilentSeconds > lateBeat {

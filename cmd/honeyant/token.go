@@ -4,12 +4,14 @@ package main
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"os"
 	"time"
 
 	"github.com/spf13/cobra"
 
+	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/cmd/command"
 )
@@ -23,15 +25,20 @@ func newToken(o *options) *cobra.Command {
 func tokenCreate(o *options) *cobra.Command {
 	var ttl time.Duration
 	var uses uint32
+	var client bool
 	c := &cobra.Command{
 		Use: "create", Short: "Create a token and print the join command", Args: cobra.NoArgs,
-		Example: "  honeyant token create\n  honeyant token create --ttl 1h --uses 1",
+		Example: "  honeyant token create\n  honeyant token create --ttl 1h --uses 1\n  honeyant token create --client",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if ttl <= 0 {
 				return command.Usagef("--ttl must be more than 0")
 			}
 			var join admin.Join
-			if err := o.client().Call(cmd.Context(), "token.create", admin.TokenRequest{TTLSeconds: ttl.Seconds(), Uses: uses}, &join); err != nil {
+			err := o.client().Call(cmd.Context(), "token.create", admin.TokenRequest{TTLSeconds: ttl.Seconds(), Uses: uses, Client: client}, &join)
+			if client && errors.Is(err, honeyant.Invalid) {
+				return fmt.Errorf("%w\nThe leader is too old for clients; upgrade all machines, and run honeyant upgrade --finish", err)
+			}
+			if err != nil {
 				return err
 			}
 			return printJoin(o, join)
@@ -39,6 +46,7 @@ func tokenCreate(o *options) *cobra.Command {
 	}
 	command.DurationVar(c.Flags(), &ttl, "ttl", 24*time.Hour, "how long the token is valid")
 	c.Flags().Uint32Var(&uses, "uses", 0, "how many machines may join with it (0: any number)")
+	c.Flags().BoolVar(&client, "client", false, "admit clients: machines that use files, but never store, vote or administer")
 	return c
 }
 
@@ -72,9 +80,13 @@ func tokenList(o *options) *cobra.Command {
 				if t.Expired {
 					expires = "expired"
 				}
-				rows = append(rows, []string{t.Name, expires, left, cmp.Or(t.Maker, "unknown")})
+				admits := "members"
+				if t.Client {
+					admits = "clients"
+				}
+				rows = append(rows, []string{t.Name, expires, left, admits, cmp.Or(t.Maker, "unknown")})
 			}
-			command.PrintTable(os.Stdout, []string{"token", "expires", "uses left", "made by"}, rows)
+			command.PrintTable(os.Stdout, []string{"token", "expires", "uses left", "admits", "made by"}, rows)
 			return nil
 		},
 	}

@@ -78,7 +78,7 @@ func newUp(o *options) *cobra.Command {
 			"It uses your ssh configuration, keys and jump hosts. The remote user must be root or have " +
 			"passwordless sudo.",
 		Example: "  honeyant up root@10.0.0.1 root@10.0.0.2 root@10.0.0.3\n  honeyant up --dry-run anna@one anna@two\n  honeyant up --capacity 20GiB --mount /mnt/all one two three\n" +
-			"  honeyant up --advertise one=10.8.0.1 one two three\n  honeyant up --replace n3 one two four",
+			"  honeyant up --advertise one=10.8.0.1 one two three\n  honeyant up --replace n3 one two four\n  honeyant up --client one web1 web2",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			for flag, size := range map[string]string{"--capacity": plan.Capacity, "--memory": plan.Memory} {
 				if _, err := command.ParseSize(size); size != "" && size != "auto" && err != nil {
@@ -87,6 +87,9 @@ func newUp(o *options) *cobra.Command {
 			}
 			if plan.Mount != "" && !strings.HasPrefix(plan.Mount, "/") {
 				return command.Usagef("--mount: %q does not begin with /", plan.Mount)
+			}
+			if plan.Client && (plan.Capacity != "" || plan.Replace != "" || keyFile != "") {
+				return command.Usagef("a client stores nothing and gets no key of the colony; leave out --capacity, --replace and --key-file")
 			}
 			opts, err := flags.options(args)
 			if err != nil {
@@ -123,6 +126,7 @@ func newUp(o *options) *cobra.Command {
 	c.Flags().StringVar(&keyFile, "key-file", "", "encrypt new machines with the key in this local file; run it again after a machine reboots")
 	c.Flags().StringToStringVar(&advertise, "advertise", nil, "HOST=ADDRESS at which the others reach that machine, or HOST=nat (default: found by trying)")
 	c.Flags().StringVar(&plan.Replace, "replace", "", "dead node to remove for good once the new machines have joined")
+	c.Flags().BoolVar(&plan.Client, "client", false, "new machines join as clients, which use files but never store, vote or administer")
 	c.Flags().BoolVar(&plan.Gateway, "gateway", false, "also install honeyant-gateway, from beside this program; it stays off until you add a site")
 	c.Flags().BoolVarP(&plan.DryRun, "dry-run", "n", false, "check the machines and show what would be done")
 	flags.add(c.Flags())

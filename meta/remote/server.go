@@ -25,6 +25,8 @@ type ServerOptions struct {
 	Deadline time.Duration
 	// Level returns the colony's format level as this node knows it. May be nil.
 	Level func() wire.Level
+	// Map tells which callers are clients. If nil, none is.
+	Map func() *honeyant.Map
 }
 
 // marshal encodes a reply; l may be nil. A new leader's state can be at a level that its node has
@@ -72,6 +74,12 @@ func (s *server) handle(ctx context.Context, peer honeyant.NodeID, m rpc.Method,
 func (s *server) serve(ctx context.Context, l *meta.Leader, peer honeyant.NodeID, grant *meta.Grant, m rpc.Method, req []byte) ([]byte, error) {
 	if l == nil {
 		return nil, honeyant.E("remote.Serve", honeyant.NotLeader, "", nil)
+	}
+	if s.limited(peer) {
+		var err error
+		if req, err = confineRequest(l, peer, m, req); err != nil {
+			return nil, err
+		}
 	}
 	switch m {
 	case methodDo:
@@ -136,6 +144,9 @@ func (s *server) do(ctx context.Context, l *meta.Leader, peer honeyant.NodeID, g
 		return nil, err
 	}
 	op, err := meta.DecodeOp(r.op)
+	if err == nil && s.limited(peer) {
+		err = confineOp(l, peer, r.call.Session, op)
+	}
 	if err != nil {
 		return nil, err
 	}

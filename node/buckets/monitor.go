@@ -11,6 +11,7 @@ import (
 	"github.com/honeyant/honeyant/bucket"
 	"github.com/honeyant/honeyant/internal/records/setting"
 	"github.com/honeyant/honeyant/internal/util/feature"
+	"github.com/honeyant/honeyant/internal/util/rights"
 	"github.com/honeyant/honeyant/internal/util/wait"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/rpc/wire"
@@ -62,6 +63,9 @@ func (l Ledger) Current(m *honeyant.Map, id honeyant.StoreID) Account {
 func (t *Table) Run(ctx context.Context) {
 	for wait.For(ctx, reportEvery) == nil {
 		err := t.reportReads(ctx)
+		if rights.IsClient(t.o.Map(), t.o.Self) {
+			continue // other nodes reach the buckets for it
+		}
 		for _, id := range t.o.Map().Buckets() {
 			t.probe(ctx, t.entry(id))
 			err = errors.Join(err, t.report(ctx, t.entry(id)))

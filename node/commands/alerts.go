@@ -8,6 +8,7 @@ import (
 
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/alerts"
+	"github.com/honeyant/honeyant/internal/util/rights"
 )
 
 // AlertChange changes the alert settings.
@@ -31,7 +32,17 @@ func (ac *alertCommands) listAlerts(ctx context.Context, _ admin.None) (alerts.R
 	if err != nil {
 		return alerts.Report{}, err
 	}
-	return w.Report(ctx)
+	r, err := w.Report(ctx)
+	if rights.IsClient(ac.roster.known(), callerOf(ctx)) {
+		for i := range r.Ways { // even a host's name may be all that it takes to post there
+			way := &r.Ways[i]
+			way.To = "(hidden)"
+			if way.Fault != "" {
+				way.Fault = "(hidden)"
+			}
+		}
+	}
+	return r, err
 }
 
 func (ac *alertCommands) changeAlerts(ctx context.Context, req AlertChange) (alerts.Report, error) {

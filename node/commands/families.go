@@ -112,11 +112,11 @@ func (f *families) wireLeader(n *Node) {
 func (f *families) wireLocal(n *Node) {
 	self := n.Identity.Self()
 	f.relay = &relay{self: self, control: n.Control, methods: f.audit.watch(f.leaderMethods(), nil), level: n.Level, leads: n.leads,
-		leaderNow: n.LeaderNow, defects: n.Defects}
+		known: n.Agent.Map, leaderNow: n.LeaderNow, defects: n.Defects}
 	f.paths = &paths{mounts: n.Mounts}
 	f.access = &access{meta: n.Meta, paths: f.paths}
 	f.files = &fileCommands{mounts: n.Mounts}
-	f.policies = &policyCommands{meta: n.Meta, ask: f.relay.ask, known: n.Agent.Map, level: n.Level, paths: f.paths}
+	f.policies = &policyCommands{self: self, meta: n.Meta, ask: f.relay.ask, known: n.Agent.Map, level: n.Level, paths: f.paths}
 	f.quotas = &quotaCommands{meta: n.Meta, level: n.Level, paths: f.paths}
 	f.owners = &ownerCommands{self: self, meta: n.Meta, resumed: n.Resumed, level: n.Level, paths: f.paths}
 	f.volumes = &volumeCommands{meta: n.Meta, paths: f.paths, quotas: f.quotas, policies: f.policies, owners: f.owners}

@@ -11,6 +11,7 @@ import (
 	"github.com/honeyant/honeyant/cluster"
 	"github.com/honeyant/honeyant/internal/util/defect"
 	"github.com/honeyant/honeyant/internal/util/job"
+	"github.com/honeyant/honeyant/internal/util/rights"
 	"github.com/honeyant/honeyant/rpc"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
@@ -37,6 +38,7 @@ type relay struct {
 	control   rpc.Caller
 	methods   admin.Methods
 	level     func() wire.Level
+	known     func() *honeyant.Map
 	leads     func() bool
 	leaderNow func() honeyant.NodeID
 	defects   *defect.List
@@ -94,6 +96,9 @@ func (r *relay) serve(ctx context.Context, peer honeyant.NodeID, _ rpc.Method, r
 	}
 	if r.methods[f.name] == nil {
 		return nil, honeyant.E("node.Command", honeyant.Unsupported, f.name, errors.New("the leader does not know the command; is it older?"))
+	}
+	if rights.Limited(r.known(), peer) && !clientMay(peer, f.name, f.params) {
+		return nil, rights.Refusal("")
 	}
 	if !r.leads() {
 		return nil, errNewLeader(f.name)

@@ -14,7 +14,8 @@ import (
 
 // relayOf makes a node whose one command answers with the node's number.
 func relayOf(self, leader honeyant.NodeID, other *relay) *relay {
-	return &relay{self: self, level: func() wire.Level { return wire.Newest },
+	return &relay{known: func() *honeyant.Map { return nil },
+		self: self, level: func() wire.Level { return wire.Newest },
 		leads: func() bool { return self == leader }, leaderNow: func() honeyant.NodeID { return leader },
 		methods: admin.Methods{"who": admin.Typed(func(context.Context, admin.None) (honeyant.NodeID, error) { return self, nil })},
 		control: callerFunc(func(ctx context.Context, _ honeyant.NodeID, m rpc.Method, req []byte) ([]byte, error) {

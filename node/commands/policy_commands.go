@@ -21,6 +21,7 @@ import (
 
 // policyCommands show, try and set the policy of a directory.
 type policyCommands struct {
+	self  honeyant.NodeID
 	meta  meta.Doer // wherever the leader is
 	ask   askFunc
 	known func() *honeyant.Map // this node's newest map
@@ -37,7 +38,7 @@ func (pc *policyCommands) getPolicy(ctx context.Context, req PathRequest) (admin
 	if err != nil {
 		return admin.PolicyStatus{}, err
 	}
-	names, err := bucketConfigs(ctx, pc.meta, pc.level())
+	names, err := pc.bucketNames(ctx)
 	if err != nil {
 		return admin.PolicyStatus{}, err
 	}
@@ -130,7 +131,7 @@ func (pc *policyCommands) applyWords(ctx context.Context, c *policyChange, words
 	if err != nil {
 		return was, err
 	}
-	names, err := bucketConfigs(ctx, pc.meta, pc.level())
+	names, err := pc.bucketNames(ctx)
 	if err != nil {
 		return was, err
 	}

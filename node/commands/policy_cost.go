@@ -46,7 +46,7 @@ func (pc *policyCommands) tryPolicy(ctx context.Context, req PolicyRequest) (cos
 		}
 	}
 	cost.Removes = cost.DroppedBytes > 0 || cost.Partial && (elsewhere || p.Asked() < was.Asked())
-	names, err := bucketConfigs(ctx, pc.meta, pc.level())
+	names, err := pc.bucketNames(ctx)
 	s := &cost.Policy
 	*s = pc.policyStatus(req.Path, p, names)
 	if s.From = from; req.Remove {

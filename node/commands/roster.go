@@ -68,7 +68,7 @@ func (ro *roster) storesOf(m *honeyant.Map, id honeyant.NodeID) []admin.StoreSta
 // nodeStatus is one node of a map; with the last heartbeat's facts on the leader.
 func (ro *roster) nodeStatus(m *honeyant.Map, one honeyant.Node, found verdicts) admin.NodeStatus {
 	s := admin.NodeStatus{ID: one.ID.String(), Name: one.Name, Address: one.Address, Zone: one.Zone, Far: one.Far, State: one.State.String(),
-		Voter: one.Role == honeyant.RoleVoter, Role: one.Role.String(), Leader: m.Leader == one.ID, Laptop: m.IsLaptop(one)}
+		Voter: one.Role == honeyant.RoleVoter, Role: one.Role.String(), Leader: m.Leader == one.ID, Laptop: m.IsLaptop(one), Client: one.Client}
 	for _, st := range m.Stores {
 		if st.Node == one.ID && st.State != honeyant.StoreRemoved {
 			s.CapacityBytes += st.Capacity

@@ -15,6 +15,7 @@ import (
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/internal/daemon/failover"
 	"github.com/honeyant/honeyant/internal/ui/typed"
+	"github.com/honeyant/honeyant/internal/util/rights"
 	"github.com/honeyant/honeyant/internal/util/wait"
 	"github.com/honeyant/honeyant/meta"
 )
@@ -165,6 +166,9 @@ type serviceCommands struct {
 
 // find returns what a runner says of its directory in each report.
 func (sc *serviceCommands) find(ctx context.Context, req admin.OwnerRequest) (failover.Place, error) {
+	if rights.IsClient(sc.known(), sc.self) { // fail-over ousts other machines
+		return failover.Place{}, rights.Refusal("a service with fail-over")
+	}
 	f, err := sc.owners.findTop(ctx, req)
 	if err != nil {
 		return failover.Place{}, err

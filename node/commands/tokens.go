@@ -22,7 +22,7 @@ type tokenCommands struct {
 
 func (tc *tokenCommands) createToken(ctx context.Context, req admin.TokenRequest) (admin.Join, error) {
 	life := time.Duration(req.TTLSeconds * float64(time.Second))
-	token, _, err := cluster.CreateToken(ctx, tc.direct, tc.pin, cluster.TokenOptions{Life: life, Uses: req.Uses, Maker: callerOf(ctx)})
+	token, _, err := cluster.CreateToken(ctx, tc.direct, tc.pin, cluster.TokenOptions{Life: life, Uses: req.Uses, Client: req.Client, Maker: callerOf(ctx)})
 	if err != nil {
 		return admin.Join{}, err
 	}
@@ -37,7 +37,7 @@ func (tc *tokenCommands) listTokens(ctx context.Context, _ admin.None) ([]admin.
 	}
 	list := []admin.TokenStatus{}
 	for _, t := range r.Tokens {
-		one := admin.TokenStatus{Name: t.Name, Expires: t.Expires.Std(), Expired: t.Expires.Std().Before(time.Now()), UsesLeft: t.Left, Unlimited: t.Left == cluster.Unlimited}
+		one := admin.TokenStatus{Name: t.Name, Client: t.Client, Expires: t.Expires.Std(), Expired: t.Expires.Std().Before(time.Now()), UsesLeft: t.Left, Unlimited: t.Left == cluster.Unlimited}
 		if t.Maker != 0 {
 			one.Maker = t.Maker.String()
 		}

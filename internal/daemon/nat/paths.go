@@ -88,7 +88,7 @@ func Door(m *honeyant.Map, except honeyant.NodeID) (address string) {
 		return ""
 	}
 	for _, n := range m.Nodes {
-		if n.ID == except || n.State != honeyant.NodeUp || n.BehindNAT() {
+		if n.ID == except || n.State != honeyant.NodeUp || n.BehindNAT() || n.Client {
 			continue
 		}
 		if address = n.Address; serves(m, n) {

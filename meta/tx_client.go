@@ -1,0 +1,45 @@
+package meta
+
+import (
+	"errors"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/feature"
+	"github.com/honeyant/honeyant/meta/record"
+)
+
+// Package remote decides which operations a client may send. The rules here depend on the state,
+// and also hold for the records of a journal.
+
+// fromClient reports whether the calling session is a client's.
+func fromClient(tx *Tx) bool {
+	if tx.Level < feature.ClientRole || tx.Session == 0 {
+		return false
+	}
+	caller, _ := tx.node(trees{tx: tx}.caller())
+	return caller.Node.Client
+}
+
+// mayRemoveDir keeps a client from ending a policy by removing its directory. The last policy that
+// names a far place would take the far copy with it.
+func mayRemoveDir(op string, tx *Tx, dir *Inode) error {
+	switch {
+	case dir.PolicyAt != dir.Attr.Ino:
+		return nil
+	case tx.Shadow:
+		return ErrNotHeld
+	case fromClient(tx):
+		return honeyant.E(op, honeyant.NotPermitted, dir.Name, errors.New("a client cannot remove a directory that has its own policy"))
+	}
+	return nil
+}
+
+// numberLingers reports whether a number that no live inode has is still in use: by the trash, or
+// as the data ID of another file. A new file with that number could delete their extents.
+func numberLingers(tx *Tx, v honeyant.VolumeID, ino honeyant.Ino) bool {
+	quiet := &Tx{base: &inner{t: tx}} // involves no lease
+	inTrash := quiet.has(record.InoKey(record.TabInode, v, ino.ForSnapshot()))
+	extent, _ := quiet.first(record.DataKey(record.TabExtent, v, DataID(ino)))
+	tx.fail(quiet.err)
+	return inTrash || extent != nil
+}

@@ -1,0 +1,25 @@
+package commands
+
+import (
+	"slices"
+	"strings"
+	"testing"
+)
+
+var notForClients = strings.Fields(`
+	node.drain node.drained node.drained.start node.label node.try store.add store.rm
+	token.create token.ls token.revoke worker.pace worker.pause worker.resume scrub stock
+	fsck fsck.start fsck.confirm fsck.release fsck.lost fsck.giveup fsck.giveup.start
+	backup.make backup.make.start backup.verify backup.verify.start backup.keep alerts.set alerts.test
+	service.attend service.note service.handover setup.names setup.open setup.seal
+	snapshot.rm snapshot.begin snapshot.bring snapshot.restored snapshot.plan
+	trash.purge trash.undelete trash.undo trash.forget trash.carry`)
+
+func TestEachCommandIsClassifiedForClients(t *testing.T) {
+	for name := range new(families).leaderMethods() {
+		allowed := slices.Contains(clientReads, name) || clientRules[name] != nil
+		if allowed == slices.Contains(notForClients, name) {
+			t.Errorf("may a client run %s? List it either in clients.go or in notForClients", name)
+		}
+	}
+}
