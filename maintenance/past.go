@@ -42,9 +42,10 @@ type archive struct {
 	changes uint64    // Options.Changes before that point
 	asked   uint64    // archivist.asked before that point
 
-	checked time.Time // when the labels were last looked for
-	full    time.Time // since when the place has had no room; zero: it has
-	near    time.Time // since when it has not been far; zero: it is
+	checked    time.Time // when the labels were last looked for
+	unlabelled []uint32  // the points that had none then
+	full       time.Time // since when the place has had no room; zero: it has
+	near       time.Time // since when it has not been far; zero: it is
 }
 
 // KeepPoint makes each far place keep a recovery point of the present state soon, by the newest

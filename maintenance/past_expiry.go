@@ -60,9 +60,12 @@ func (a *archivist) step(ctx context.Context, m *honeyant.Map) (err error) {
 func (a *archivist) judge(ctx context.Context, m *honeyant.Map, place honeyant.FarPlace, points retention.Points) error {
 	known := a.of(place)
 	stay := slices.DeleteFunc(points.Thin(a.days), func(p retention.Point) bool { return !p.Stands(m) })
-	if time.Since(known.checked) >= checkLabelEvery {
-		known.checked = time.Now()
-		stay = a.labelled(ctx, m, stay)
+	if len(known.unlabelled) > 0 || time.Since(known.checked) >= checkLabelEvery {
+		before, now := known.unlabelled, a.unlabelled(ctx, m, stay)
+		known.checked, known.unlabelled = time.Now(), now
+		stay = slices.DeleteFunc(stay, func(p retention.Point) bool { // one answer may be wrong
+			return slices.Contains(before, p.Number) && slices.Contains(now, p.Number)
+		})
 	}
 	if lasted(&known.near, !slices.Contains(m.FarPlaces(), place)) > retention.Day && len(stay) > 0 {
 		if time.Since(stay[len(stay)-1].Made) > time.Duration(a.days)*retention.Day {
@@ -105,21 +108,21 @@ func noRoom(m *honeyant.Map, stores []honeyant.StoreID) bool {
 	})
 }
 
-// labelled leaves out the points that no restore would find. Restored metadata lists some that
-// have ended since, and a bucket may have been emptied. To save requests, it trusts this
-// incarnation's points once it has found one of them.
-func (a *archivist) labelled(ctx context.Context, m *honeyant.Map, points retention.Points) (stay retention.Points) {
-	for i, p := range points {
+// unlabelled returns the points that no restore would find. Restored metadata lists some that have
+// ended since, and a bucket may have been emptied. To save requests, it trusts this incarnation's
+// points once it has found one of them.
+func (a *archivist) unlabelled(ctx context.Context, m *honeyant.Map, points retention.Points) (numbers []uint32) {
+	for _, p := range points {
 		err := a.findLabel(ctx, p)
 		switch {
 		case errors.Is(err, honeyant.NotExist):
+			numbers = append(numbers, p.Number)
 		case err == nil && p.Incarnation != m.Incarnation, objects.Damaged(err):
-			stay = append(stay, p)
 		default:
-			return append(stay, points[i:]...)
+			return numbers
 		}
 	}
-	return stay
+	return numbers
 }
 
 // findLabel returns NotExist only if every store has answered so.

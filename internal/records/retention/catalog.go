@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/records/setting"
 	"github.com/honeyant/honeyant/kv"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/rpc/wire"
@@ -128,8 +129,12 @@ func (c *Catalog) save(ctx context.Context, p *page) (err error) {
 	if err != nil || bytes.Equal(raw, p.raw) {
 		return err
 	}
-	_, err = meta.Do(ctx, c.leader, &meta.PutSetting{Name: pageName(p.first), Value: raw, Compare: true, Expect: p.raw})
-	return err
+	return setting.Update(ctx, c.leader, pageName(p.first), func(old []byte) ([]byte, error) {
+		if !bytes.Equal(old, p.raw) { // by a write whose outcome was unknown
+			return nil, honeyant.E("retention.Catalog", honeyant.Conflict, pageName(p.first), nil)
+		}
+		return raw, nil
+	})
 }
 
 // Points returns the points of all places, without a call. Do not change them.
