@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/honeyant/honeyant"
@@ -47,7 +48,7 @@ func (p place) has(sum honeyant.ChunkSum) bool {
 
 // Find searches stores for backups; the newest one comes first: that of the highest incarnation, of
 // these the one with the highest number. A backup without a readable manifest was never finished,
-// or is being deleted, and is none (B1).
+// or is being deleted, and is none (B1). Of a great many, it returns the newest and the kept ones.
 func Find(stores []Store) []*Found {
 	type name struct{ incarnation, number uint32 }
 	all := map[name]map[int][]place{}
@@ -65,31 +66,62 @@ func Find(stores []Store) []*Found {
 			}
 		}
 	}
-	var found []*Found
-	for at, parts := range all {
-		f := &Found{parts: parts}
-		m := f.manifest()
-		if m == nil || m.Number != at.number || m.Holds.Incarnation != at.incarnation {
-			continue
-		}
-		f.Manifest = *m
-		for i, sum := range m.Parts {
-			if !slices.ContainsFunc(parts[i+1], func(p place) bool { return p.has(sum) }) {
-				f.Missing++
-			}
-		}
-		found = append(found, f)
-	}
-	slices.SortFunc(found, func(a, b *Found) int {
-		return cmp.Or(cmp.Compare(b.Holds.Incarnation, a.Holds.Incarnation), cmp.Compare(b.Number, a.Number))
+	names := slices.SortedFunc(maps.Keys(all), func(a, b name) int {
+		return cmp.Or(cmp.Compare(b.incarnation, a.incarnation), cmp.Compare(b.number, a.number))
 	})
+	var found []*Found
+	var seen lineage
+	for _, at := range names {
+		if seen.incarnation != at.incarnation {
+			seen = lineage{incarnation: at.incarnation}
+		}
+		if f := seen.open(at.number, all[at]); f != nil {
+			found = append(found, f)
+		}
+	}
 	for i, f := range slices.Backward(found) {
 		if f.Base != 0 {
 			f.findBase(found[i+1:])
 		}
 	}
-	markKept(found)
 	return found
+}
+
+// mostFound bounds the manifests that are read of one incarnation, besides those of kept points and
+// of bases. A bucket that refuses deletions gains one each minute.
+const mostFound = 200
+
+// lineage is what a search knows of one incarnation, from its newest backup down.
+type lineage struct {
+	incarnation uint32
+	found       int
+	kept        []uint32 // by the newest label
+	bases       []uint32
+}
+
+// open returns the next older backup, or nil.
+func (l *lineage) open(number uint32, parts map[int][]place) *Found {
+	f := &Found{parts: parts}
+	if l.kept == nil {
+		l.kept = f.label()
+	}
+	f.Kept = len(parts[labelPart]) > 0 && slices.Contains(l.kept, number)
+	if l.found >= mostFound && !f.Kept && !slices.Contains(l.bases, number) {
+		return nil
+	}
+	m := f.manifest()
+	if m == nil || m.Number != number || m.Holds.Incarnation != l.incarnation {
+		return nil
+	}
+	f.Manifest = *m
+	for i, sum := range m.Parts {
+		if !slices.ContainsFunc(parts[i+1], func(p place) bool { return p.has(sum) }) {
+			f.Missing++
+		}
+	}
+	l.found++
+	l.bases = append(l.bases, m.Base)
+	return f
 }
 
 // findBase counts what is missing of the base, and of those below it, as missing of f.

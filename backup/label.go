@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/honeyant/honeyant"
@@ -43,18 +42,6 @@ func (f *Found) label() []uint32 {
 		}
 	}
 	return nil
-}
-
-// markKept sets Kept, by the newest label of each incarnation. found is newest first.
-func markKept(found []*Found) {
-	newest := map[uint32][]uint32{}
-	for _, f := range found {
-		incarnation := f.Holds.Incarnation
-		if newest[incarnation] == nil {
-			newest[incarnation] = f.label()
-		}
-		f.Kept = len(f.parts[labelPart]) > 0 && slices.Contains(newest[incarnation], f.Number)
-	}
 }
 
 // AsOf returns the backups that restore the files of a time or an earlier one, the best first:

@@ -111,6 +111,35 @@ func TestThePastOutlivesARestore(t *testing.T) {
 	})
 }
 
+// The catalog in a point does not know that point, nor the later ones that share its data.
+func TestALaterPointOutlivesTheRestoreOfAnEarlierOne(t *testing.T) {
+	inBothPlaces(t, ids(1), func(f *farColony) {
+		f.start("d", "trash=off")
+		f.overwrite()
+		early, late := f.source(), f.source()
+		early.At = f.awaitKept(f.backUpNow)
+		f.must(f.write("d/late"))
+		late.At = f.awaitKept(f.backUpNow)
+		backups := f.s3.Keys("c/backups/")
+		f.PowerOff(1)
+		f.restore(early)
+		f.must(f.at().Remove(f.TB.Context(), "d/0"))
+		for range 2 {
+			f.backUpNow()
+			clustertest.Sleep(80 * time.Second)
+		}
+		for _, key := range backups {
+			if len(f.s3.Keys(key)) == 0 {
+				f.TB.Errorf("%s is gone", key)
+			}
+		}
+		if f.place == "cold" {
+			f.Stop(2)
+		}
+		f.readAll(f.restore(late))
+	})
+}
+
 func TestAShorterPastFreesTheFarPlace(t *testing.T) {
 	inBothPlaces(t, ids(1), func(f *farColony) {
 		f.start("d", "trash=off")

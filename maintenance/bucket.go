@@ -96,7 +96,7 @@ func (s *Service) remove(ctx context.Context, m *honeyant.Map, id honeyant.Chunk
 		s.collect.releaseMember(ctx, m, r.Store, n)
 		return nil
 	}
-	if s.o.Past.Needs(id, r) {
+	if s.o.Past.Spares(id, r) {
 		return nil
 	}
 	if m.IsBucket(r.Store) {

@@ -43,7 +43,7 @@ func (a *audit) mergePacks(ctx context.Context, p *worker.Pace, w *packWindow) e
 	}
 	moves := func(c *meta.ChunkInfo) bool {
 		u := w.find(a.memberOf(c))
-		return u != nil && c.Count > 0 && !a.held(u.name) && (u.sparse() || u.small())
+		return u != nil && c.Count > 0 && !a.held(u.name) && (u.sparse() || u.small()) && !a.s.o.Past.Crowded(c.ID, a.store)
 	}
 	var plan packPlan
 	var failed error // one bad chunk must not hold up the other packs

@@ -238,6 +238,9 @@ func (f *farCopier) point(ctx context.Context, place honeyant.FarPlace, r *farRo
 			if err == nil {
 				err = f.complete(ctx, f.newCopies(ctx, m, place, r), look, newPast(db, m))
 			}
+			if err == nil {
+				err = keep.prepare(ctx, newPast(db, m))
+			}
 			if f.holding.Store(nil); err == nil {
 				writing = time.Now()
 			}
@@ -245,7 +248,7 @@ func (f *farCopier) point(ctx context.Context, place honeyant.FarPlace, r *farRo
 		},
 		Made: func(ctx context.Context, db kv.DB) error {
 			rest()
-			notKept := keep(ctx, newPast(db, m))
+			notKept := keep.finish(ctx, newPast(db, m))
 			f.with(place, func(l *farLag) { l.made, l.changes, l.AsOf = true, changes, began })
 			err := f.free(ctx, m, place, look, newPast(db, m))
 			if r.unsaved = err != nil; err == nil {

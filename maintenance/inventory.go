@@ -15,6 +15,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/backup"
 	"github.com/honeyant/honeyant/chunk"
+	"github.com/honeyant/honeyant/internal/records/retention"
 	"github.com/honeyant/honeyant/internal/util/worker"
 	"github.com/honeyant/honeyant/meta"
 )
@@ -331,6 +332,9 @@ func (s *Service) ConfirmIncarnation(ctx context.Context) (uint32, error) {
 	}
 	live, next, err := s.inventory.liveSessions(ctx)
 	if err != nil {
+		return 0, err
+	}
+	if err := retention.ForgetOrigin(ctx, s.o.Meta); err != nil {
 		return 0, err
 	}
 	s.released.Store(&writers{m.Incarnation, live, next})

@@ -328,7 +328,7 @@ func (h *healer) verify(ctx context.Context, c *meta.ChunkInfo, v *verdict, r ho
 
 // finishDrop runs a drop that is committed; safe to repeat.
 func (h *healer) finishDrop(ctx context.Context, m *honeyant.Map, id honeyant.ChunkID, r honeyant.Replica) error {
-	if s, known := m.Store(r.Store); known && s.State != honeyant.StoreRemoved && !h.s.o.Past.Needs(id, r) {
+	if s, known := m.Store(r.Store); known && s.State != honeyant.StoreRemoved && !h.s.o.Past.Spares(id, r) {
 		got := h.lanes.visit(ctx, h.lanes.newSeat(m, deleting, 0, r.Store), id, r, func(ctx context.Context) replica.Result {
 			return replica.Result{Err: h.s.remove(ctx, m, id, r)}
 		})

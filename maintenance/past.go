@@ -43,6 +43,8 @@ type archive struct {
 	asked   uint64    // archivist.asked before that point
 
 	checked    time.Time // when the labels were last looked for
+	trusted    bool      // all labels were found since the place last failed
+	failed     bool      // the last round did
 	unlabelled []uint32  // the points that had none then
 	full       time.Time // since when the place has had no room; zero: it has
 	near       time.Time // since when it has not been far; zero: it is
@@ -59,8 +61,12 @@ func (a *archivist) of(place honeyant.FarPlace) *archive {
 	return a.places[place]
 }
 
-// doubt has the labels of a place looked for soon. A bucket that fails may come back empty.
-func (a *archivist) doubt(place honeyant.FarPlace) { a.of(place).checked = time.Time{} }
+// doubt has the labels of a place looked for soon, and all of them once it works again. A bucket
+// that fails may come back empty, or thinned by another copy of the colony.
+func (a *archivist) doubt(place honeyant.FarPlace) {
+	known := a.of(place)
+	known.checked, known.failed = time.Time{}, true
+}
 
 // on reports whether points can be kept. An older leader would delete their data.
 func (a *archivist) on(m *honeyant.Map) bool {
@@ -77,24 +83,46 @@ func (a *archivist) due(m *honeyant.Map, place honeyant.FarPlace) bool {
 	return changed || last.asked != a.asked.Load() || time.Since(last.kept) >= retention.Day
 }
 
-// plan is called before a recovery point copies the state. It returns what to call with that copy
-// once the point counts, and before anything is freed.
-func (a *archivist) plan(m *honeyant.Map, place honeyant.FarPlace) func(context.Context, meta.Doer) error {
-	due, changes, asked := a.due(m, place), a.s.o.Changes(), a.asked.Load()
-	return func(ctx context.Context, then meta.Doer) error {
-		if !due {
-			return nil
-		}
-		began := time.Now()
-		if err := a.keep(ctx, place, then); err != nil {
-			return fmt.Errorf("its past is not kept: %w", err)
-		}
-		rest := min(keepShare*time.Since(began), keepRest)
-		last := a.of(place)
-		last.kept, last.changes, last.asked = began, changes, asked
-		last.next = began.Add(max(keepEvery, rest))
+// keeping is the archivist's part in one recovery point.
+type keeping struct {
+	a     *archivist
+	m     *honeyant.Map
+	place honeyant.FarPlace
+	due   bool
+
+	changes, asked uint64
+}
+
+// plan is called before a recovery point copies the state.
+func (a *archivist) plan(m *honeyant.Map, place honeyant.FarPlace) keeping {
+	return keeping{a: a, m: m, place: place, due: a.due(m, place), changes: a.s.o.Changes(), asked: a.asked.Load()}
+}
+
+// prepare is called with that copy before it is written.
+func (k keeping) prepare(ctx context.Context, then meta.Doer) error {
+	if !k.due {
 		return nil
 	}
+	return retention.SetOrigin(ctx, then, k.m.Incarnation, k.m.FarStores(k.place))
+}
+
+// finish is called with that copy once the point counts, and before anything is freed.
+func (k keeping) finish(ctx context.Context, then meta.Doer) error {
+	last := k.a.of(k.place)
+	if last.failed {
+		last.failed, last.trusted, last.checked = false, false, time.Time{}
+	}
+	if !k.due {
+		return nil
+	}
+	began := time.Now()
+	if err := k.a.keep(ctx, k.place, then); err != nil {
+		return fmt.Errorf("its past is not kept: %w", err)
+	}
+	rest := min(keepShare*time.Since(began), keepRest)
+	last.kept, last.changes, last.asked = began, k.changes, k.asked
+	last.next = began.Add(max(keepEvery, rest))
+	return nil
 }
 
 // keep adds the newest point of a place to its past.

@@ -61,7 +61,7 @@ func (a *archivist) judge(ctx context.Context, m *honeyant.Map, place honeyant.F
 	known := a.of(place)
 	stay := slices.DeleteFunc(points.Thin(a.days), func(p retention.Point) bool { return !p.Stands(m) })
 	if len(known.unlabelled) > 0 || time.Since(known.checked) >= checkLabelEvery {
-		before, now := known.unlabelled, a.unlabelled(ctx, m, stay)
+		before, now := known.unlabelled, a.unlabelled(ctx, known, stay)
 		known.checked, known.unlabelled = time.Now(), now
 		stay = slices.DeleteFunc(stay, func(p retention.Point) bool { // one answer may be wrong
 			return slices.Contains(before, p.Number) && slices.Contains(now, p.Number)
@@ -109,19 +109,20 @@ func noRoom(m *honeyant.Map, stores []honeyant.StoreID) bool {
 }
 
 // unlabelled returns the points that no restore would find. Restored metadata lists some that have
-// ended since, and a bucket may have been emptied. To save requests, it trusts this incarnation's
-// points once it has found one of them.
-func (a *archivist) unlabelled(ctx context.Context, m *honeyant.Map, points retention.Points) (numbers []uint32) {
+// ended since, and a bucket may have been emptied. To save requests, the oldest label stands for
+// all once all were found.
+func (a *archivist) unlabelled(ctx context.Context, known *archive, points retention.Points) (numbers []uint32) {
 	for _, p := range points {
 		err := a.findLabel(ctx, p)
 		switch {
 		case errors.Is(err, honeyant.NotExist):
 			numbers = append(numbers, p.Number)
-		case err == nil && p.Incarnation != m.Incarnation, objects.Damaged(err):
-		default:
+			known.trusted = false
+		case known.trusted, err != nil && !objects.Damaged(err):
 			return numbers
 		}
 	}
+	known.trusted = len(numbers) == 0
 	return numbers
 }
 

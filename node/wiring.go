@@ -110,7 +110,7 @@ func (n *Node) hire(ctx context.Context) (staff, error) {
 	maker := backup.NewMaker(backup.Options{
 		Meta: n.leader.Direct(), Chunks: n.chunks, Map: n.tracker.Map, Before: before.prepare, Every: n.cfg.BackupEvery, Log: n.log,
 		Copy:    func(use func(kv.Reader) error) error { return before.copyState(ctx, use) },
-		Watcher: &n.database.watcher, Tight: n.disk.isFull, Spared: past.Needs,
+		Watcher: &n.database.watcher, Tight: n.disk.isFull, Spared: past.Spares,
 	})
 	watcher := n.commands.NewWatcher()
 	incarnation, err := promotedTo(n.path)

@@ -24,13 +24,13 @@ func showFar(w io.Writer, places []admin.FarStatus) {
 			bytes = human.Size(f.LagBytes) + " to copy"
 		}
 		line(w, "far", "%s %s: %s, %s", f.Kind, command.Clean(f.Name), lag, bytes)
+		if f.Partial {
+			line(w, "", "a policy has changed since then; the files that it adds cannot be restored yet")
+		}
 		if f.PastPoints > 0 {
 			line(w, "", "reaches back to %s; honeyant backup keep lists the times", f.PastFrom.Local().Format("2 January 15:04:05"))
 		} else if f.LagSeconds != nil {
 			line(w, "", "has no past, so it follows every deletion; see honeyant backup keep")
-		}
-		if f.Partial {
-			line(w, "", "a policy has changed since then; the files that it adds cannot be restored yet")
 		}
 		if f.Problem != "" {
 			line(w, "", "stuck: %s", command.Clean(f.Problem))

@@ -5,6 +5,7 @@ package main
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/honeyant/honeyant/admin"
 )
@@ -13,11 +14,11 @@ func TestStatusShowsTheLagOfFarCopies(t *testing.T) {
 	var out strings.Builder
 	showColony(&out, &admin.Status{Far: []admin.FarStatus{
 		{Kind: "zone", Name: "osaka", LagSeconds: new(41.1), LagBytes: 2048, Counted: true, Partial: true},
-		{Kind: "bucket", Name: "cold", Problem: "it has no room"},
+		{Kind: "bucket", Name: "cold", Problem: "it has no room", PastPoints: 2, PastFrom: time.Date(2026, 3, 4, 5, 6, 7, 0, time.Local)},
 	}})
 	text := strings.Join(strings.Fields(out.String()), " ")
 	for _, want := range []string{"far zone osaka: 42 s behind", "2.0 KiB to copy a policy has changed",
-		"far bucket cold: cannot restore yet, counting", "stuck: it has no room"} {
+		"far bucket cold: cannot restore yet, counting", "stuck: it has no room", "has no past", "reaches back to 4 March 05:06:07"} {
 		if !strings.Contains(text, want) {
 			t.Errorf("lacks %q:\n%s", want, &out)
 		}

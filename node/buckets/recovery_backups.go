@@ -14,7 +14,7 @@ import (
 	"github.com/honeyant/honeyant/replica/objects"
 )
 
-// findBackups sets Backups. It reads all manifests, and then the backups up to the first sound one.
+// findBackups sets Backups. It reads the manifests, and then the backups up to the first sound one.
 func (r *Recovery) findBackups(ctx context.Context, store *objects.Store, at time.Time) (err error) {
 	job.Tell(ctx, "looking for the backups in the bucket", 0, 0)
 	b := &backupStore{ctx: ctx, store: store}
@@ -27,14 +27,16 @@ func (r *Recovery) findBackups(ctx context.Context, store *objects.Store, at tim
 		r.Incarnation = max(r.Incarnation, o.ID.Incarnation())
 	}
 	found := backup.Find([]backup.Store{b})
+	found = r.marker.TakenBack.withSpared(found, b)
 	if b.failure != nil {
 		return b.failure // or an older backup would pass for the newest
 	}
-	// By time: a copy that has owned the bucket leaves backups of a higher incarnation behind.
-	slices.SortStableFunc(found, func(a, b *backup.Found) int { return b.Made.Compare(a.Made) })
-	r.marker.TakenBack.markSpared(found)
+	sortByTime(found)
 	if r.Backups, err = backup.AsOf(found, at); err != nil {
 		return err
+	}
+	if !at.IsZero() && len(r.Backups) > 1 && !r.Backups[0].Kept && r.viewHasHoles(ctx) {
+		r.Backups = append(r.Backups[1:], r.Backups[0])
 	}
 	tell := func(stage string, done, total uint64) { job.Tell(ctx, stage, done, total) }
 	for _, f := range r.Backups {
@@ -47,6 +49,23 @@ func (r *Recovery) findBackups(ctx context.Context, store *objects.Store, at tim
 		f.Missing++ // a part is damaged
 	}
 	return b.failure
+}
+
+// sortByTime puts the newest first. Numbers do not tell that: a copy that has owned the bucket
+// leaves backups of a higher incarnation behind.
+func sortByTime(found []*backup.Found) {
+	slices.SortStableFunc(found, func(a, b *backup.Found) int { return b.Made.Compare(a.Made) })
+}
+
+// viewHasHoles reports whether the client sees an earlier time of a bucket without a lock. Versions
+// are deleted there, so what seems the newest backup may be left only as the base of later ones.
+func (r *Recovery) viewHasHoles(ctx context.Context) bool {
+	gaps := r.client.Gaps()
+	if len(gaps) == 0 || !gaps[len(gaps)-1].Until.IsZero() {
+		return false
+	}
+	locked, _, _ := r.client.ObjectLock(ctx)
+	return !locked
 }
 
 // Choose returns the backup to restore: the first of Backups that is complete.

@@ -75,7 +75,7 @@ func gapAfter(ctx context.Context, client *bucket.Client, at time.Time) (bucket.
 	later := bucket.Gaps{{After: at.UTC()}}
 	_, existed := h.Current(later)
 	if locked && !existed {
-		return nil, fmt.Errorf("it had no %s at that time, or that version is gone; the oldest is of %s. Choose another time with --at",
+		return nil, fmt.Errorf("it had no %s at that time, or that version is gone; the oldest is of %s. Choose another time with --at, or the bucket that the colony used then",
 			markerKey, h[len(h)-1].Modified.Format(timeLayout))
 	}
 	if locked || existed && later.Contain(h[0].Modified) {

@@ -3,10 +3,12 @@ package buckets
 import (
 	"context"
 	"math"
+	"slices"
 	"time"
 
 	"github.com/honeyant/honeyant/backup"
 	"github.com/honeyant/honeyant/bucket"
+	"github.com/honeyant/honeyant/chunk"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/replica/objects"
 	"github.com/honeyant/honeyant/rpc/wire"
@@ -33,18 +35,26 @@ func (b TakenBack) spares(n objects.Name) bool {
 	return !own && time.Now().Before(b.Until)
 }
 
-// markSpared lets a restore choose the other copy's last backup while its data is spared. found is
-// newest first.
-func (b TakenBack) markSpared(found []*backup.Found) {
+// withSpared adds what a restore could choose of the other copy, while its data is spared: its kept
+// points and its last backup.
+func (b TakenBack) withSpared(found []*backup.Found, s *backupStore) []*backup.Found {
 	if !time.Now().Before(b.Until) {
-		return
+		return found
 	}
-	for _, f := range found {
-		if f.Number <= b.Number && f.Missing == 0 && !f.Made.After(b.Until.Add(-spareFor)) {
-			f.Kept = true
-			return
+	s.chunks = slices.DeleteFunc(s.chunks, func(c chunk.Info) bool { return backup.Number(c.ID) > b.Number })
+	others := slices.DeleteFunc(backup.Find([]backup.Store{s}), func(f *backup.Found) bool {
+		return f.Missing > 0 || f.Made.After(b.Until.Add(-spareFor))
+	})
+	sortByTime(others)
+	for i, other := range others {
+		if i > 0 && !other.Kept {
+			continue
 		}
+		other.Kept = true
+		found = slices.DeleteFunc(found, func(f *backup.Found) bool { return f.Number == other.Number && f.Digest == other.Digest })
+		found = append(found, other)
 	}
+	return found
 }
 
 // takeBack prepares the metadata, the marker and the settings c for a bucket that changes hands.

@@ -190,3 +190,20 @@ func Replicas(ctx context.Context, d meta.Doer, of Point, id honeyant.ChunkID) (
 	}
 	return replicas, nil
 }
+
+// mostCopies of each chunk in a store leave a page far below the size of a setting.
+const mostCopies = 3
+
+// Crowded reports whether the past has so many copies of a chunk in a store that it should not be
+// moved there again. Each move leaves one more behind.
+func (c *Catalog) Crowded(id honeyant.ChunkID, store honeyant.StoreID) bool {
+	if c == nil {
+		return false
+	}
+	p, err := c.load(id)
+	if err != nil {
+		return true
+	}
+	copies := slices.DeleteFunc(p.entries, func(e entry) bool { return e.last != id[lastByte] || e.replica.Store != store })
+	return len(copies) >= mostCopies
+}

@@ -3,6 +3,7 @@ package retention
 import (
 	"bytes"
 	"context"
+	"errors"
 	"math/rand/v2"
 	"slices"
 	"sync"
@@ -128,6 +129,18 @@ func TestAPointWritesOnlyThePagesThatChange(t *testing.T) {
 	for i, want := range []int{20, 21, 22} {
 		if err := enter(t.Context(), c, pointIn(1, uint32(i+1)), live[i:]); err != nil || leader.commits != want {
 			t.Errorf("%d commits, want %d: %v", leader.commits, want, err)
+		}
+	}
+}
+
+func TestAChunkThatKeepsMovingGetsCrowded(t *testing.T) {
+	leader := &crashing{db: kvtest.NewMem()}
+	c, id := NewCatalog(leader, leader.db), honeyant.NewChunkID(1, 1, 1)
+	for n := uint32(1); n <= mostCopies; n++ {
+		m := c.Mark(new(pointIn(1, n)))
+		err := errors.Join(m.Add(t.Context(), id, honeyant.Replica{Store: 1, Generation: honeyant.Generation(n)}), m.Finish(t.Context()))
+		if err != nil || c.Crowded(id, 1) != (n == mostCopies) || c.Crowded(id, 2) {
+			t.Errorf("with %d copies: %v", n, err)
 		}
 	}
 }

@@ -1,0 +1,43 @@
+package retention
+
+import (
+	"context"
+	"slices"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/records/setting"
+	"github.com/honeyant/honeyant/meta"
+)
+
+const originName = "restored_point"
+
+// origin is the kept point from which the metadata was restored. Its catalog knows neither that
+// point nor the later ones, and a person may still want one of them.
+type origin struct {
+	Incarnation uint32             `json:"incarnation"`
+	Stores      []honeyant.StoreID `json:"stores"`
+}
+
+// SetOrigin prepares the private copy of the state that becomes a kept point.
+func SetOrigin(ctx context.Context, private meta.Doer, incarnation uint32, stores []honeyant.StoreID) error {
+	return setting.UpdateJSON(ctx, private, originName, func(o *origin) { *o = origin{incarnation, stores} })
+}
+
+// ForgetOrigin notes that a person has accepted the restore.
+func ForgetOrigin(ctx context.Context, d meta.Doer) error {
+	return setting.Update(ctx, d, originName, func([]byte) ([]byte, error) { return nil, nil })
+}
+
+// Spares reports whether a replica must stay when the metadata lets it go. Besides what Needs
+// names, that is all that the far place held at a restore. It then waits as an unknown replica.
+func (c *Catalog) Spares(id honeyant.ChunkID, r honeyant.Replica) bool {
+	if c == nil {
+		return false
+	}
+	raw, _, err := c.state.Get(meta.SettingKey(originName))
+	if err != nil {
+		return true
+	}
+	o, err := setting.Decode[origin](originName, raw)
+	return err != nil || id.Incarnation() <= o.Incarnation && slices.Contains(o.Stores, r.Store) || c.Needs(id, r)
+}
