@@ -22,6 +22,7 @@ func TestHelpFindsWords(t *testing.T) {
 		"GW1203": "log code GW1203", "search 固まる": "deadlines ", "固まる": "deadlines ", "keep": "keepalive ", "content-type": "content-type that", "search content-type": "content-type that",
 		"no space left on device": "full ", "ディスクフル": "full ", "Input/output error": "errors ", "transport endpoint": "errors ", "machine died": "dead ", "遅い": "slow ",
 		"ENOSPC": "full ", "Disk quota exceeded": "quotas ", "Read-only file system": "errors ", "Bus error": "errors ",
+		"ransomware": "After a break-in", "hacked": "ransomware ",
 		"fencing": "owners ", "split brain": "owners ", "one writer": "owners ",
 		"rsync": "copying ", "honeypot": "copies ", "蜜壺": "copies ", "benchmark": "measuring ", "token expired": "joining ", "ntfy": "notices ", "full": "No space left",
 		"node drain": "Copies the machine's data", "bench": "Measures in groups", "スマホ": "notices ", "lightsail": "renting ", "課金": "renting ",

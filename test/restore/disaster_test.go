@@ -87,16 +87,8 @@ func withoutChunks(s3 *buckettest.Server) (restore func()) {
 	}
 }
 
-// The commands of the page lose a colony and bring it back, on one machine.
-func TestThePageOnDisasters(t *testing.T) {
-	if os.Getenv(programsEnv) == "" {
-		runInNamespaces(t)
-		return
-	}
-	page, err := os.ReadFile("../../doc/guides/disaster.md")
-	if err != nil {
-		t.Fatal(err)
-	}
+// pageShell sets up the stand-ins, and returns what runs a script and fails the test with it.
+func pageShell(t *testing.T) func(script string, args ...string) string {
 	home := os.Getenv("HOME")
 	sh := func(script string, args ...string) string {
 		t.Helper()
@@ -116,13 +108,27 @@ func TestThePageOnDisasters(t *testing.T) {
 	for name, script := range standIns {
 		sh(`printf '#!/bin/sh -e\n%s\n' "$2" >"path/$1"; chmod +x "path/$1"`, name, script)
 	}
+	return sh
+}
+
+// The commands of the page lose a colony and bring it back, on one machine.
+func TestThePageOnDisasters(t *testing.T) {
+	if os.Getenv(programsEnv) == "" {
+		runInNamespaces(t)
+		return
+	}
+	page, err := os.ReadFile("../../doc/guides/disaster.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	sh := pageShell(t)
 	anna := regexp.MustCompile(`password of anna is +(\S+)`).FindStringSubmatch(sh(bare+`cp programs/honeyant programs/honeyant-gateway /usr/local/bin
 honeyant init --name old; systemctl enable --now honeyant; honeyant mount /srv/colony`+served, "10.0.0.9"))
 	want := sh(shown)
 
 	s3 := buckettest.New()
 	here := strings.NewReplacer("s3://archive", "s3://"+buckettest.Name, "far=archive", "far="+buckettest.Name, "s3.example.com", s3.Listen(t),
-		" root@10.0.0.2 root@10.0.0.3", "", "@key.txt", "@key.txt --yes", "--confirm-incarnation", "--confirm-incarnation --yes")
+		"https://chat.example.com", "http://127.0.0.1:9", " root@10.0.0.2 root@10.0.0.3", "", "@key.txt", "@key.txt --yes", "--confirm-incarnation", "--confirm-incarnation --yes")
 	said := ""
 	for i, block := range strings.Split(string(page), "```\n") {
 		if i == 3 { // the first block has prepared for this
@@ -179,6 +185,7 @@ func awaitFarCopy(t *testing.T) {
 // its processes and mounts end with it.
 func runInNamespaces(t *testing.T) {
 	notShort(t)
+	t.Parallel()
 	if err := (testcolony.Options{Namespaces: true}).Check(); err != nil {
 		t.Skip(err)
 	}
