@@ -48,8 +48,9 @@ type colony struct {
 	daemons  []*testcolony.Process // the first of each machine
 	prepared []workload
 	timeline []string
-	maimed   bool   // it has lost more machines than its files have copies
-	endpoint string // of its bucket
+	maimed   bool      // it has lost more machines than its files have copies
+	endpoint string    // of its bucket
+	past     *keepsake // with the flag far
 
 	hardware map[*machine]*cheap.Hardware // if the run has cheap machines
 }

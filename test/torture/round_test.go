@@ -82,6 +82,7 @@ func (c *colony) play(p plan) bool {
 	r.checkHistory()
 	r.checkHealthy()
 	r.checkMounts()
+	r.checkPast()
 	return r.audit() && !c.oneRelay()
 }
 
@@ -152,6 +153,9 @@ func (r *round) prepare(w workload) {
 	}
 	if w.bucket {
 		r.addBucket()
+	}
+	if w.bucket && *far {
+		r.makePast()
 	}
 	r.task(pick(r.chance, r.living), "prepare", w)
 	r.prepared = append(r.prepared, w)
