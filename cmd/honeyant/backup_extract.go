@@ -150,6 +150,9 @@ func (e *extraction) copy(ctx context.Context, tree *extract.Tree, made time.Tim
 	r, err := c.Unpack(ctx, tree, showLeftOut)
 	stop()
 	r.Notes = append(r.Notes, tree.Notes()...)
+	if err != nil && ctx.Err() != nil {
+		err = errors.New("interrupted")
+	}
 	switch {
 	case err == nil, errors.Is(err, honeyant.Invalid):
 	case errors.Is(err, transfer.ErrLeftOut):
@@ -165,7 +168,10 @@ func (e *extraction) copy(ctx context.Context, tree *extract.Tree, made time.Tim
 	}
 	showNotes(r.Notes)
 	command.Printf(os.Stdout, "Copied to %s: %d files (%s), %d directories, %d links and special files.\n",
-		command.Clean(e.to), r.Files+r.Unchanged, human.Size(r.Bytes+r.Present), r.Directories, r.Links+r.Specials)
+		command.Clean(e.to), r.Files, human.Size(r.Bytes), r.Directories, r.Links+r.Specials)
+	if r.Unchanged > 0 {
+		fmt.Printf("An earlier run had copied %d more (%s).\n", r.Unchanged, human.Size(r.Present))
+	}
 	return err
 }
 

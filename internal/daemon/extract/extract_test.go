@@ -3,6 +3,7 @@ package extract
 import (
 	"bytes"
 	"context"
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -21,6 +22,7 @@ import (
 	"github.com/honeyant/honeyant/internal/util/odd"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/metatest"
+	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/transfer"
 )
 
@@ -304,11 +306,21 @@ func TestWhatWasPrivateStaysSo(t *testing.T) {
 	p := newPast(t)
 	home := p.make(honeyant.RootIno, "home", honeyant.ModeDir|0o700)
 	letters := p.make(home, "letters", honeyant.ModeDir|0o755)
-	p.file(letters, "one", "dear")
+	one := p.file(letters, "one", "dear")
+	// user::rwx, user:5:r-x, group::r-x, mask::r-x, other::r-x
+	list, err := hex.DecodeString("02000000" + "01000700ffffffff" + "0200050005000000" + "04000500ffffffff" + "10000500ffffffff" + "20000500ffffffff")
+	p.must(err)
+	for _, ino := range []honeyant.Ino{letters, one} {
+		p.do(&meta.SetXattr{Volume: volume, Ino: ino, Name: record.XattrAccess, Value: list})
+	}
 	p.file(letters, "two", "sir")
 	for path, names := range map[string][]string{"/home/letters": {"one", "two"}, "/home/letters/one": {"one"}} {
 		to := p.extracted(path)
 		p.wantNames(to, names...)
+		got := make([]byte, len(list))
+		if _, err := unix.Getxattr(to+"/one", record.XattrAccess, got); !bytes.Equal(got, list) {
+			t.Errorf("the file's ACL is %x, %v", got, err)
+		}
 		if st := p.stat(to); st.Mode&0o777 != 0o700 || st.Uid != owner() {
 			t.Errorf("the copy of %s has mode %o and owner %d", path, st.Mode, st.Uid)
 		}
