@@ -26,7 +26,7 @@ type OffSiteStatus struct {
 	Counted        bool  `json:"counted"`            // else the sizes are not known yet, and 0
 	Applying       bool  `json:"applying,omitempty"` // a policy has not reached all its files yet
 	Bytes          int64 `json:"bytes"`
-	CoveredBytes   int64 `json:"covered_bytes"`   // the copy is there, and so is metadata to restore from
+	CoveredBytes   int64 `json:"covered_bytes"`   // the copy is there, and the newest metadata there name it
 	PendingBytes   int64 `json:"pending_bytes"`   // a policy asks for it
 	UncoveredBytes int64 `json:"uncovered_bytes"` // none does
 

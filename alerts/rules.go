@@ -278,7 +278,7 @@ func (v *view) backup() {
 	if v.Backup.Alarm != "" {
 		f := Finding{Key: "backup/shrunk", Level: Warning, Repeat: day, Over: "The warning about the smaller backup has ended.",
 			Title: "More than half of the files are gone.", Cause: v.Backup.Alarm,
-			Do: "If that was a mistake, see honeyant help trash. If not, end this warning: honeyant backup now --accept-smaller"}
+			Do: "If that was a mistake, see honeyant trash ls. If not, end this warning: honeyant backup now --accept-smaller"}
 		if strings.Contains(v.Backup.Alarm, "no room") {
 			f.Effect = Weaker
 			f.Title = "The metadata was not backed up."

@@ -49,6 +49,20 @@ func (l *List) NewestIn(store honeyant.StoreID) *Kept {
 	return nil
 }
 
+// NewestAt returns the backup that a restore from a far zone or any bucket should find, or nil. The
+// zero place is the colony's own stores.
+func (l *List) NewestAt(place honeyant.FarPlace) *Kept {
+	switch p := l.PointAt(place); {
+	case place.Bucket != 0:
+		return l.NewestIn(place.Bucket)
+	case place.IsZero():
+		return l.Newest()
+	case p != nil:
+		return &p.Kept
+	}
+	return nil
+}
+
 // Names reports whether a chunk belongs to a listed backup.
 func (l *List) Names(id honeyant.ChunkID) bool {
 	return slices.ContainsFunc(l.entries(), func(k *Kept) bool {

@@ -45,6 +45,8 @@ type Options struct {
 	// Watcher notes the changes of that state. With it, and copies that are Keepers, a backup reads
 	// only what has changed. It may be nil.
 	Watcher *Watcher
+	// Changes is a number that rises after each change of a file. It may be nil.
+	Changes func() uint64
 	// Tight reports whether the disk of the state has no room for kept copies. Default: never.
 	Tight func() bool
 	// Spared reports whether a replica of a replaced backup must stay. Default: never.
@@ -100,11 +102,13 @@ type Maker struct {
 	problem string
 	newest  uint32 // the number of the last backup that this Maker has listed
 	ask     asking
+	prompt  prompting
 }
 
 // NewMaker makes a Maker for one leadership. Close it if it has a Watcher.
 func NewMaker(o Options) *Maker {
 	m := &Maker{o: o.withDefaults(), writing: turn.New(1), tracks: map[honeyant.FarPlace]*track{}}
+	m.prompt.changes = map[uint32]uint64{}
 	m.life, m.stop = context.WithCancel(context.Background())
 	return m
 }
@@ -158,8 +162,10 @@ func (m *Maker) due(ctx context.Context) (bool, error) {
 		if k := list.Newest(); k != nil {
 			rest = max(m.o.First, min(m.o.Every, m.o.Every-now.Sub(k.Made)))
 		}
-		next = now.Add(rest)
-		m.later(next)
+		m.mu.Lock()
+		m.next = cmp.Or(m.next, now.Add(rest)) // unless it was hurried meanwhile
+		next = m.next
+		m.mu.Unlock()
 	}
 	return !now.Before(next), nil
 }
@@ -178,7 +184,8 @@ func (m *Maker) Make(ctx context.Context, smaller bool) (*Kept, error) {
 
 func (m *Maker) make(ctx context.Context, p *worker.Pace, smaller bool) (made *Kept, _ error) {
 	const op = "backup.Make"
-	if asked, _ := m.asked(); p == nil || !asked { // one that a job has asked for turns no person away
+	// One that a job has asked for turns no person away.
+	if asked, _ := m.asked(); p == nil || !asked && !m.hurried() {
 		if !m.turn.TryLock() {
 			return nil, honeyant.E(op, honeyant.Conflict, "", errors.New("a backup is running; wait until it ends"))
 		}
@@ -189,6 +196,7 @@ func (m *Maker) make(ctx context.Context, p *worker.Pace, smaller bool) (made *K
 		return nil, honeyant.E(op, honeyant.Unavailable, "", fmt.Errorf("a far copy is being brought up to date: %w", err))
 	}
 	defer m.writing.Give()
+	defer m.running()()
 	err := m.attempt(ctx, func(life context.Context, w *writer, list *List) (err error) {
 		w.pace = p
 		w.asked, _ = m.asked()
@@ -312,7 +320,7 @@ func (w *writer) take(list *List, smaller bool) (unnamed []Kept, err error) {
 	if alarm != "" && list.Alarm == "" {
 		m.o.Log.Warn("most files are gone since the last backup", "detail", alarm)
 	}
-	stay, gone := thin(all, keep, buckets...)
+	stay, gone := thin(all, append(keep, m.hourly(all)...), buckets...)
 	list.Kept, list.Alarm = stay, alarm
 	problem := ""
 	err = list.save(w.ctx, m.o.Meta, w.level)
@@ -337,7 +345,11 @@ func (w *writer) take(list *List, smaller bool) (unnamed []Kept, err error) {
 	}
 	m.later(time.Now().Add(m.o.Every))
 	m.report(problem)
-	m.o.Log.Info("the metadata were backed up", "number", w.kept.Number, "inodes", w.kept.Holds.Inodes, "bytes", w.kept.Length, "copies", w.kept.Copies())
+	level := slog.LevelInfo
+	if w.pace != nil && m.hurried() && m.hourly(all)[0] != w.kept.Number { // not a line each minute
+		level = slog.LevelDebug
+	}
+	m.o.Log.Log(w.ctx, level, "the metadata were backed up", "number", w.kept.Number, "inodes", w.kept.Holds.Inodes, "bytes", w.kept.Length, "copies", w.kept.Copies())
 	return append(unnamed, gone...), nil
 }
 
@@ -402,6 +414,7 @@ func (w *writer) chooseStores(list *List) error {
 // acknowledged before the backup's time.
 func (w *writer) begin(list *List) error {
 	list.Last++
+	w.m.noteChanges(list)
 	w.kept = Kept{Number: list.Last, Made: time.Now().UTC().Truncate(time.Second)}
 	return list.save(w.ctx, w.m.o.Meta, w.level)
 }

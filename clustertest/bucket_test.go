@@ -283,6 +283,7 @@ func TestBucketRestoresColony(t *testing.T) {
 		b.must(b.write("tier/f"))
 		b.must(b.Leader().Command("backup.make", node.BackupRequest{}, nil))
 		// The backup knows neither that one file is overwritten nor that the other one moves.
+		b.pause("offsite")
 		b.must(b.at().Overwrite(b.TB.Context(), "both/f", make([]byte, 150_000)))
 		b.awaitCopies("tier/f", 0, 1)
 		clustertest.Sleep(time.Minute)

@@ -95,6 +95,7 @@ func (m *farModel) drill(atMost time.Duration) {
 		m.TB.Fatalf("the far copy does not keep up: %+v", s)
 	}
 	promised := time.Now().Add(-time.Duration(*s.LagSeconds * float64(time.Second)))
+	said := status(m.Cluster).OffSite
 	h := m.destroyNear()
 	h.Volume()
 	at, got := clustertest.Files{Host: h}, map[string][]byte{}
@@ -103,6 +104,9 @@ func (m *farModel) drill(atMost time.Duration) {
 	for _, name := range slices.DeleteFunc(names, func(name string) bool { return name == "." || name == ".." }) {
 		got[name], err = at.Get(ctx, "d/"+name)
 		m.must(err)
+	}
+	if back := sameBytes(m.states[len(m.states)-1], got); back < said.CoveredBytes {
+		m.TB.Errorf("%d bytes came back, and status said %+v", back, said)
 	}
 	delete(got, "tmp")
 	i := len(m.states) - 1
@@ -119,6 +123,17 @@ func (m *farModel) drill(atMost time.Duration) {
 	m.await("the restored colony takes files", func() bool { return m.write("d/after") == nil })
 	m.readAll(h)
 	m.must(m.Admits(max(h.ID, honeyant.NodeID(len(m.near)+len(m.far)+100)) + 1)) // it has the authority's key
+}
+
+// sameBytes adds up the files that have come back, under any name.
+func sameBytes(want, got map[string][]byte) (sum int64) {
+	back := slices.Collect(maps.Values(got))
+	for _, data := range want {
+		if slices.ContainsFunc(back, func(other []byte) bool { return bytes.Equal(data, other) }) {
+			sum += int64(len(data))
+		}
+	}
+	return sum
 }
 
 func (f *farColony) model() *farModel {

@@ -35,7 +35,7 @@ func fields() []field[Config] {
 		duration("down_after", "A machine that is silent for this long is down: reads and writes avoid it.\nThe leader's value applies, so keep it the same on all machines.", func(c *Config) *time.Duration { return &c.DownAfter }),
 		duration("out_after", "After this much silence, a machine's data is re-created elsewhere.\nKeep it the same on all machines.", func(c *Config) *time.Duration { return &c.OutAfter }),
 		duration("backup_every", "How often the leader backs up the metadata into the stores.\nKeep it the same on all machines.", func(c *Config) *time.Duration { return &c.BackupEvery }),
-		duration("far_every", "How often far copies are brought up to date while files change.\nKeep it the same on all machines.", func(c *Config) *time.Duration { return &c.FarEvery }),
+		duration("far_every", "How often far copies, and the backups in buckets that hold copies, follow changes.\nKeep it the same on all machines.", func(c *Config) *time.Duration { return &c.FarEvery }),
 		duration("flush_interval", "Writes without fsync become durable within this time.", func(c *Config) *time.Duration { return &c.FlushInterval }),
 		duration("call_deadline", "A file call fails with EIO if the colony does not answer within this time.", func(c *Config) *time.Duration { return &c.CallDeadline }),
 		flag("kernel_cache", "Let the kernel cache attributes, and names from Linux 6.16 on, so that a repeated stat\nneeds no request. Needs root. See doc/reference/posix.md.", func(c *Config) *bool { return &c.KernelCache }),

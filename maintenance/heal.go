@@ -22,6 +22,7 @@ type healer struct {
 	kinds     atomic.Pointer[kinds] // nil until all chunks were read
 	rescan    atomic.Bool
 	intents   *intents
+	births    *births
 	claimed   sync.Map // IDs of the chunks that other jobs are moving
 	downloads downloads
 	lanes     lanes
@@ -43,6 +44,7 @@ func newHealer(s *Service) *healer {
 	h := &healer{s: s, lanes: lanes{s: s, busy: map[lane]int{}, closed: map[lane]int{}}}
 	h.downloads.at = map[suspect]time.Time{}
 	h.intents = newIntents(s)
+	h.births = newBirths()
 	return h
 }
 

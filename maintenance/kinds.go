@@ -54,8 +54,8 @@ func newKinds(m *honeyant.Map) *kinds {
 	return &kinds{at: time.Now(), m: m, of: map[string]*kind{}, backlog: newBacklog(), tiering: map[honeyant.ChunkID]bool{}}
 }
 
-// tell books the change of a chunk.
-func (ks *kinds) tell(before, after *meta.ChunkInfo) {
+// tell books the change of a chunk, and returns its new kind.
+func (ks *kinds) tell(before, after *meta.ChunkInfo) *kind {
 	ks.mu.Lock()
 	defer ks.mu.Unlock()
 	id := cmp.Or(before, after).ID
@@ -70,7 +70,7 @@ func (ks *kinds) tell(before, after *meta.ChunkInfo) {
 		ks.noteIdle(after)
 	}
 	if was == is {
-		return
+		return is
 	}
 	ks.changed = true
 	if was != nil {
@@ -90,6 +90,7 @@ func (ks *kinds) tell(before, after *meta.ChunkInfo) {
 		ks.tiering[id] = true
 	}
 	ks.backlog.changed(id, is)
+	return is
 }
 
 // find returns the kind of a chunk, or nil. It leaves the key in ks.key.

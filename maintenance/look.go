@@ -3,6 +3,7 @@ package maintenance
 import (
 	"context"
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	"github.com/honeyant/honeyant"
@@ -71,13 +72,30 @@ func (h *healer) noteJudged(shape string, began time.Time) {
 // load counts all chunks anew.
 func (h *healer) load(ctx context.Context, m *honeyant.Map) (err error) {
 	ks := newKinds(m)
-	if ks.feed, err = h.s.follow(ctx, ks.tell); err != nil {
+	var loaded atomic.Bool // until then, the older kinds tell the births
+	ks.feed, err = h.s.follow(ctx, func(before, after *meta.ChunkInfo) {
+		h.births.tell(ks, before, after, before == nil && loaded.Load(), h.s.changes())
+	})
+	if err != nil {
 		return err
+	}
+	loaded.Store(true)
+	if h.s.watches() && !h.kinds.Load().follows() {
+		h.births.restart(h.s.changes())
 	}
 	ks.took = time.Since(ks.at)
 	ks.with(func(*backlog) { ks.changed = true })
 	h.adopt(ks)
 	return nil
+}
+
+// follows reports whether there are kinds, and their feed has not failed.
+func (ks *kinds) follows() bool {
+	if ks == nil {
+		return false
+	}
+	_, err := ks.feed.Get(honeyant.ChunkID{})
+	return err == nil
 }
 
 // adopt replaces the kinds, and closes the old ones.

@@ -16,6 +16,7 @@ import (
 	"github.com/honeyant/honeyant/chunk"
 	"github.com/honeyant/honeyant/internal/records/retention"
 	"github.com/honeyant/honeyant/internal/util/worker"
+	"github.com/honeyant/honeyant/kv"
 	"github.com/honeyant/honeyant/meta"
 )
 
@@ -55,6 +56,8 @@ type Options struct {
 	Policies func() uint64
 	// Applied is a number that changes whenever the metadata does. It saves reads; may be nil.
 	Applied func() uint64
+	// State is the leader's applied state. nil: buckets get only the hourly backups.
+	State kv.Reader
 	// Unsure reports whether a node that is away may have changes that the metadata has lost.
 	// Unknown chunks of this incarnation stay meanwhile. Default: never.
 	Unsure func() bool
@@ -126,6 +129,7 @@ type Service struct {
 	far       *farCopier
 	past      *archivist
 	replay    *replayer
+	offSite   *offSiter
 
 	cramped  atomic.Int64            // when a rewrite last waited for room, in Unix nanoseconds
 	released atomic.Pointer[writers] // as they were when a person confirmed; nil if nobody has
@@ -189,6 +193,7 @@ func Start(ctx context.Context, o Options) (*Service, error) {
 	s.far = &farCopier{s: s, began: time.Now(), rounds: map[honeyant.FarPlace]*farRound{}, lags: map[honeyant.FarPlace]*farLag{}}
 	s.past = &archivist{s: s, places: map[honeyant.FarPlace]*archive{}, sweep: sweep{wanted: true}}
 	s.replay = newReplayer(s)
+	s.offSite = newOffSiter(s)
 	if o.Logs != nil {
 		s.replay.wg.Go(func() { s.replay.run(s.ctx) })
 	}
@@ -203,6 +208,7 @@ func Start(ctx context.Context, o Options) (*Service, error) {
 		{Name: "bucket", Every: time.Minute, Delay: 5 * time.Second, Pace: 1, Backoff: time.Minute, MaxBackoff: time.Hour, Run: s.collect.step},
 		{Name: "far", Every: farTick, Run: s.far.step},
 		{Name: "lag", Every: farTick, Run: s.far.count},
+		{Name: "offsite", Every: farTick, Run: s.offSite.step},
 		{Name: "scrub", Every: time.Minute, Delay: time.Minute, Pace: 9, Run: s.scrub.step},
 	} {
 		if err := s.group.Start(s.ctx, job); err != nil {
@@ -326,4 +332,12 @@ func (s *Service) applied() uint64 {
 		return 0
 	}
 	return s.o.Applied()
+}
+
+// changes returns Options.Changes, or 0 if it is unknown.
+func (s *Service) changes() uint64 {
+	if s.o.Changes == nil {
+		return 0
+	}
+	return s.o.Changes()
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/backup"
 	"github.com/honeyant/honeyant/meta"
 )
 
@@ -33,7 +34,7 @@ func (s *Service) OffSite(m *honeyant.Map) (o OffSite, ok bool) {
 	if ks == nil {
 		return o, false
 	}
-	o.Far, o.Buckets = map[honeyant.FarPlace]int64{}, map[honeyant.StoreID]int64{}
+	o = newOffSite()
 	for _, k := range ks.all() {
 		if k.like.Count > 0 && !k.like.GivenUp() {
 			o.add(m, &k.like, k.bytes)
@@ -41,6 +42,57 @@ func (s *Service) OffSite(m *honeyant.Map) (o OffSite, ok bool) {
 	}
 	return o, true
 }
+
+// Restorable is OffSite, but takes for pending what the newest backup of its place does not name,
+// and all in the places that do not stand. ok is also false while one that stands has only an
+// earlier leader's backup.
+func (s *Service) Restorable(m *honeyant.Map, list *backup.List, stands []honeyant.FarPlace) (o OffSite, ok bool) {
+	b := s.heal.births
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if o, ok = s.OffSite(m); !ok {
+		return o, false
+	}
+	for _, place := range offSitePlaces(m) {
+		unnamed := o.at(place)
+		if unnamed > 0 && s.o.Points != nil && slices.Contains(stands, place) {
+			changes, known := s.o.Points.ChangesIn(list.NewestAt(place))
+			if !known || changes < b.since {
+				return o, false
+			}
+			young := newOffSite()
+			bytes, spilled := b.after(changes)
+			for k, n := range bytes {
+				young.add(m, &k.like, n)
+			}
+			unnamed = min(unnamed, young.at(place)+spilled)
+		}
+		far := min(unnamed, o.Far[place])
+		o.Far[place] -= far
+		if unnamed > far {
+			o.Buckets[place.Bucket] -= unnamed - far
+		}
+		o.Pending += unnamed
+	}
+	return o, true
+}
+
+// offSitePlaces returns the far places and the near buckets.
+func offSitePlaces(m *honeyant.Map) []honeyant.FarPlace {
+	places := m.FarPlaces()
+	for _, id := range m.Buckets() {
+		if m.FarPlaceOf(id).IsZero() {
+			places = append(places, honeyant.FarPlace{Bucket: id})
+		}
+	}
+	return places
+}
+
+func newOffSite() OffSite {
+	return OffSite{Far: map[honeyant.FarPlace]int64{}, Buckets: map[honeyant.StoreID]int64{}}
+}
+
+func (o *OffSite) at(place honeyant.FarPlace) int64 { return o.Far[place] + o.Buckets[place.Bucket] }
 
 func (o *OffSite) add(m *honeyant.Map, c *meta.ChunkInfo, bytes int64) {
 	sum := &o.Uncovered

@@ -46,8 +46,12 @@ func (a *archivist) step(ctx context.Context, m *honeyant.Map) (err error) {
 		if err != nil {
 			return err
 		}
+		fresh := asked != a.heard
 		a.days, a.looked, a.heard = days, time.Now(), asked
 		for _, place := range all.Places() {
+			if fresh {
+				a.doubt(place)
+			}
 			if err := a.judge(ctx, m, place, all.In(place)); err != nil {
 				return err
 			}

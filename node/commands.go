@@ -22,7 +22,7 @@ func (n builder) newCommands() *commands.Node {
 		Devices: n.mounts.Devices, Counted: n.docker.Counted,
 		LeaderNow: n.locator.leaderNow, Level: n.level, Address: n.address.get, Facts: n.facts, Memory: n.memoryStatus, Examine: n.exams.reportOf,
 		Drill: drill.New(drill.Options{Leader: n.leader.Direct(), Applied: appliedState{n.database}, View: n.database.View, Map: n.tracker.Map,
-			Backups: n.leadership.Backups, Chunks: n.chunks, Buckets: n.buckets, Unpack: n.database.unpack, Log: n.log}),
+			Backups: n.leadership.Backups, Jobs: n.leadership.Jobs, Chunks: n.chunks, Buckets: n.buckets, Unpack: n.database.unpack, Log: n.log}),
 	}
 }
 

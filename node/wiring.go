@@ -110,7 +110,7 @@ func (n *Node) hire(ctx context.Context) (staff, error) {
 	maker := backup.NewMaker(backup.Options{
 		Meta: n.leader.Direct(), Chunks: n.chunks, Map: n.tracker.Map, Before: before.prepare, Every: n.cfg.BackupEvery, Log: n.log,
 		Copy:    func(use func(kv.Reader) error) error { return before.copyState(ctx, use) },
-		Watcher: &n.database.watcher, Tight: n.disk.isFull, Spared: past.Spares,
+		Watcher: &n.database.watcher, Tight: n.disk.isFull, Changes: n.database.files.Load, Spared: past.Spares,
 	})
 	watcher := n.commands.NewWatcher()
 	incarnation, err := promotedTo(n.path)
@@ -120,7 +120,7 @@ func (n *Node) hire(ctx context.Context) (staff, error) {
 	service, err := maintenance.Start(ctx, maintenance.Options{
 		Meta: n.leader.Direct(), Chunks: n.chunks, Data: n.chunks, Map: n.tracker.Map, Policies: n.commands.PolicyChanges, Volume: honeyant.MainVolume, Log: n.log,
 		Applied: n.database.applied, Unsure: n.trust.unsure, Buckets: n.buckets, OnStored: n.tracker.SetStored, Throttled: watcher.Throttled, Steer: n.commands.Steer,
-		Logs: n.leader, SyncLogs: n.chunks.SyncLogs(), Lost: n.losses.Record,
+		Logs: n.leader, SyncLogs: n.chunks.SyncLogs(), Lost: n.losses.Record, State: n.database.View(),
 		Points: maker, Past: past, Changes: n.database.files.Load, FarEvery: n.cfg.FarEvery, Incarnation: incarnation,
 	})
 	if err != nil {

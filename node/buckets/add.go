@@ -133,6 +133,9 @@ func (t *Table) prepare(ctx context.Context, leader meta.Doer, client *bucket.Cl
 	if err := client.Probe(ctx, "probe-add"); err != nil {
 		return c, err
 	}
+	if err := t.noteLostMarker(ctx, leader, client, &c); err != nil {
+		return c, err
+	}
 	m, err := newMarker(ca, &c, mine, s)
 	if err != nil {
 		return c, err

@@ -62,9 +62,11 @@ func (br *bucketReport) status(ctx context.Context, m *honeyant.Map) (list []adm
 			b.MovingFrom = locationText(*c.Former)
 		}
 		if jobs, ok := br.leading.Jobs(); ok {
-			b.PendingBytes = jobs.State().Buckets[c.Store].Pending
+			if held, counted := jobs.State().Buckets[c.Store]; counted { // the map learns it later
+				b.StoredBytes, b.PendingBytes = held.Stored, held.Pending
+			}
 		}
-		if k := backups.NewestIn(c.Store); k != nil {
+		if k := backups.NewestIn(c.Store); k != nil && br.buckets.Doubt(ctx, applied{br.state}, c.Store) == nil {
 			b.BackupAge = new(time.Since(k.Made).Seconds())
 		}
 		if c.Prices != nil {

@@ -26,6 +26,7 @@ type farReport struct {
 	every   time.Duration
 	state   State
 	leading Leading
+	buckets *buckets.Table
 }
 
 // addTo adds the far places to a picture.
@@ -87,6 +88,11 @@ func (fr *farReport) status(ctx context.Context, m *honeyant.Map, place honeyant
 	s.LagBytes, s.Counted, s.Problem = lag.Bytes, lag.Counted, lag.Problem
 	if c := names.Of(place.Bucket); c != nil && c.Guest() {
 		s.Problem = "" // it is not meant to get copies, as the bucket's status says
+	} else if c != nil {
+		if doubt := fr.buckets.Doubt(ctx, applied{fr.state}, c.Store); doubt != nil {
+			s.Problem = cmp.Or(s.Problem, honeyant.Plain(doubt))
+			return s, nil
+		}
 	}
 	list, err := backup.Summary(ctx, applied{fr.state})
 	if err != nil {

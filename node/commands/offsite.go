@@ -6,6 +6,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
+	"github.com/honeyant/honeyant/backup"
 	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/maintenance"
 	"github.com/honeyant/honeyant/meta"
@@ -20,28 +21,45 @@ func (h *health) offSite(ctx context.Context, p *picture) (*admin.OffSiteStatus,
 	if err != nil || !ok {
 		return s, err
 	}
-	sums, counted := jobs.OffSite(p.m)
+	stands, err := h.standing(ctx, p)
+	if err != nil {
+		return s, err
+	}
+	list, err := backup.Summary(ctx, applied{h.trees.state})
+	if err != nil {
+		return s, nil // backupFacts reports it
+	}
+	sums, counted := jobs.Restorable(p.m, list, stands)
 	if s.Counted = counted && p.spare.Counted; !s.Counted {
 		return s, nil
 	}
-	names, err := buckets.Load(ctx, applied{h.trees.state})
 	s.PendingBytes, s.UncoveredBytes = sums.Pending, sums.Uncovered
-	add := func(bytes int64, restores bool) { // data is of no use where there is no metadata for it
-		if restores {
-			s.CoveredBytes += bytes
-		} else {
-			s.PendingBytes += bytes
-		}
+	for _, bytes := range sums.Far {
+		s.CoveredBytes += bytes
 	}
-	for place, bytes := range sums.Far {
-		kind, name := farName(place, names)
-		add(bytes, slices.ContainsFunc(p.far, func(f admin.FarStatus) bool { return f.Kind == kind && f.Name == name && f.LagSeconds != nil }))
-	}
-	for id, bytes := range sums.Buckets {
-		add(bytes, slices.ContainsFunc(p.buckets, func(b admin.BucketStatus) bool { return b.Name == names.Name(id) && b.BackupAge != nil }))
+	for _, bytes := range sums.Buckets {
+		s.CoveredBytes += bytes
 	}
 	s.Bytes = s.CoveredBytes + s.PendingBytes + s.UncoveredBytes
-	return s, err
+	return s, nil
+}
+
+// standing returns the far places and near buckets that have metadata to restore from.
+func (h *health) standing(ctx context.Context, p *picture) (places []honeyant.FarPlace, _ error) {
+	names, err := buckets.Load(ctx, applied{h.trees.state})
+	for _, place := range p.m.FarPlaces() {
+		kind, name := farName(place, names)
+		if slices.ContainsFunc(p.far, func(f admin.FarStatus) bool { return f.Kind == kind && f.Name == name && f.LagSeconds != nil }) {
+			places = append(places, place)
+		}
+	}
+	for _, c := range names {
+		restores := slices.ContainsFunc(p.buckets, func(b admin.BucketStatus) bool { return b.Name == c.Name && b.BackupAge != nil })
+		if restores && !c.Guest() && p.m.FarPlaceOf(c.Store).IsZero() {
+			places = append(places, honeyant.FarPlace{Bucket: c.Store})
+		}
+	}
+	return places, err
 }
 
 // offSiteDirs names the directories where the cover begins, and those where it ends.

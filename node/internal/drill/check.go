@@ -43,11 +43,14 @@ func (c *check) run(ctx context.Context) error {
 		err = errors.Join(err, c.then.Close())
 	}
 	m := c.Map()
+	jobs, leads := c.Jobs()
 	switch {
 	case ctx.Err() != nil:
 		return context.Cause(ctx)
-	case m == nil:
+	case m == nil, !leads:
 		return errNotLeader
+	case err == nil: // a sound backup says nothing of the changes since
+		err = jobs.Stuck(ctx, m, c.place)
 	}
 	c.report.SilentStores = c.silent.names(m)
 	c.report.State, c.report.Problem = c.verdict(err)

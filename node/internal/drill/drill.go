@@ -25,6 +25,7 @@ import (
 	"github.com/honeyant/honeyant/internal/util/turn"
 	"github.com/honeyant/honeyant/internal/util/worker"
 	"github.com/honeyant/honeyant/kv"
+	"github.com/honeyant/honeyant/maintenance"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/replica/objects"
 )
@@ -50,6 +51,7 @@ type Options struct {
 	View    func() kv.Reader
 	Map     func() *honeyant.Map // nil unless this node leads
 	Backups func() (*backup.Maker, bool)
+	Jobs    func() (*maintenance.Service, bool)
 	Chunks  Chunks
 	Buckets Buckets
 	// Unpack makes a database of some records. Closing it deletes it.

@@ -47,7 +47,7 @@ func (c *check) walk(ctx context.Context, stage string, total uint64, skip func(
 		if err != nil {
 			return err
 		}
-		newest := c.newest(list)
+		newest := list.NewestAt(c.place)
 		c.replaced = newest != nil && newest.Number > c.report.Backup
 		if after, err = w.Run(c.then, after, walkStep); err != nil || failed != nil || len(after) == 0 {
 			return cmp.Or(failed, err)

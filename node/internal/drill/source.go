@@ -47,19 +47,6 @@ func (d *Drill) sources(ctx context.Context) ([]source, error) {
 	return all, err
 }
 
-// newest returns the backup that a restore from the source should find, or nil.
-func (s *source) newest(l *backup.List) *backup.Kept {
-	switch p := l.PointAt(s.place); {
-	case s.place.Bucket != 0:
-		return l.NewestIn(s.place.Bucket)
-	case s.place.IsZero():
-		return l.Newest()
-	case p != nil:
-		return &p.Kept
-	}
-	return nil
-}
-
 // has reports whether a restore from the source can count on a store.
 func (s *source) has(m *honeyant.Map, id honeyant.StoreID) bool {
 	st, known := m.Store(id)
@@ -100,7 +87,7 @@ func (c *check) unpack(ctx context.Context) error {
 		return err
 	}
 	return maker.Hold(ctx, func(list *backup.List) (err error) {
-		want := c.newest(list)
+		want := list.NewestAt(c.place)
 		// The list in restored metadata names backups that have been deleted since.
 		if want == nil || want.Holds.Incarnation != m.Incarnation {
 			return c.noBackup(m)

@@ -1,0 +1,125 @@
+package clustertest_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/honeyant/honeyant/admin"
+	"github.com/honeyant/honeyant/bucket/buckettest"
+	"github.com/honeyant/honeyant/clustertest"
+)
+
+// withCover runs a test on one machine, for each way to keep all files in a bucket.
+func withCover(t *testing.T, test func(f *farColony, words string)) {
+	sameSeedIfShort(t)
+	for _, words := range []string{"far=cold", "bucket=cold", "placement=pinned:cold"} {
+		t.Run(words, func(t *testing.T) {
+			withFar(t, ids(1), nil, func(f *farColony) {
+				f.pause("scrub") // it downloads an object now and then
+				f.setWords("/", words+" trash=off")
+				for i := range 3 {
+					f.must(f.write(fmt.Sprint("old", i)))
+				}
+				began := time.Now()
+				f.awaitCover(3, 0, 0, "[/] []")
+				if took, s := time.Since(began), status(f.Cluster); took > 4*farEvery || s.Buckets[0].StoredBytes != 450_000 {
+					f.TB.Errorf("covered after %v: %+v", took, s.Buckets)
+				}
+				test(f, words)
+			})
+		})
+	}
+}
+
+// disaster loses the machine. Exactly what status has called covered must come back.
+func (f *farColony) disaster() {
+	f.TB.Helper()
+	said, source := status(f.Cluster).OffSite, f.source()
+	f.PowerOff(f.near...)
+	f.connect()
+	h := f.restore(source)
+	h.Volume()
+	got := map[string][]byte{}
+	for name := range f.files {
+		got[name], _ = clustertest.Files{Host: h}.Get(f.TB.Context(), name)
+	}
+	if back := sameBytes(f.files, got); !said.Counted || back != said.CoveredBytes {
+		f.TB.Errorf("%d bytes came back, and status said %+v", back, said)
+	}
+}
+
+// File data arrives, and no metadata does.
+func TestCoveredIsWhatComesBack(t *testing.T) {
+	withCover(t, func(f *farColony, words string) {
+		clustertest.Sleep(30 * time.Second)
+		requests, number := f.s3.Requests(), status(f.Cluster).Backup.Number
+		clustertest.Sleep(time.Minute)
+		if f.s3.Requests() != requests || status(f.Cluster).Backup.Number != number {
+			f.TB.Errorf("%d requests at rest", f.s3.Requests()-requests)
+		}
+		f.pause("backup")
+		f.s3.Inject(func(method, key string) buckettest.Fault {
+			return buckettest.Fault{Deny: method == "PUT" && strings.Contains(key, "backups/")}
+		})
+		mustAll(f.Cluster, f.write("new"), f.write("old0"), f.write("brief"), f.at().Remove(f.TB.Context(), "brief"))
+		f.await("the data", func() bool { return status(f.Cluster).Buckets[0].StoredBytes == 600_000 })
+		f.awaitCover(2, 2, 0, "[/] []")
+		f.setWords("/", "trash=1d") // all chunks are counted anew
+		clustertest.Sleep(20 * time.Second)
+		f.awaitCover(2, 2, 0, "[/] []")
+		f.disaster()
+	})
+}
+
+func TestDrillDoesNotPassAStuckCopy(t *testing.T) {
+	withCover(t, func(f *farColony, _ string) {
+		f.pause("far", "backup")
+		f.must(f.write("new"))
+		f.verify("ok", "ok")
+		f.Stop(1)
+		clustertest.Sleep(11 * time.Minute)
+		f.Start(1)
+		clustertest.Sleep(5 * time.Second)
+		if r := f.verify("ok", "unchecked"); r.State == admin.VerifyOK || !strings.Contains(r.Sources[1].Problem, "stuck") {
+			f.TB.Errorf("%+v", r)
+		}
+		if o := status(f.Cluster).OffSite; o.CoveredBytes > 450_000 {
+			f.TB.Errorf("a new leader says %+v", o)
+		}
+		f.steer("resume", "far")
+		f.steer("resume", "backup")
+		f.awaitCover(4, 0, 0, "[/] []")
+		f.verify("ok", "ok")
+	})
+}
+
+func TestBucketThatWasMadeAgainIsNotCovered(t *testing.T) {
+	withCover(t, func(f *farColony, words string) {
+		clustertest.Sleep(10 * time.Second) // the day's audit is over
+		for _, key := range f.s3.Keys("") {
+			f.s3.Delete(key)
+		}
+		lost := time.Now()
+		f.pause("offsite")
+		f.must(f.Leader().Command("store.add", coldBucket, nil))
+		for range 10 {
+			if o := status(f.Cluster).OffSite; o.CoveredBytes > 0 || f.lag().LagSeconds != nil {
+				f.TB.Fatalf("before the audit: %+v, %+v", o, f.lag())
+			}
+			clustertest.Sleep(2 * time.Second)
+		}
+		f.steer("resume", "offsite")
+		f.must(f.write("new"))
+		if strings.Contains(words, "pinned") { // the old files were nowhere else
+			f.awaitCover(1, 3, 0, "[/] []")
+		} else {
+			f.awaitCover(4, 0, 0, "[/] []")
+		}
+		if s := f.lag(); s.PastPoints > 0 && s.PastFrom.Before(lost) {
+			f.TB.Errorf("the past is still said to be there: %+v", s)
+		}
+		f.disaster()
+	})
+}
