@@ -141,7 +141,7 @@ ci: ## 40 min | what a change must pass: lint, desk, race-core and the three abo
 
 # It first checks that this machine has all that the tests need.
 all-tests = lint desk lint-scripts xterm-check test test-more race-core race test-root test-long crash cluster fuzz \
-  fuse promises mix entries kills kernels nfs programs pjdfstest model safeguards years bench-scale \
+  fuse promises jobs mix entries kills kernels nfs programs pjdfstest model safeguards years bench-scale \
   torture-kernel hiccups failover refill systemd mixed recipes compose container databases buckets object-lock \
   gateway gateway-tools gateway-soak webdav doors doors-limits browser release-check \
   inotify-kernel csi-sanity kubernetes
@@ -234,6 +234,9 @@ fuzz: ## minutes | every fuzzer, each for FUZZTIME
 COLONIES ?= 100
 promises: ## minutes | random colonies that lose as many machines as status says they may
 	$(TEST) -count=1 -v -timeout 2h -run Promises ./clustertest/promises -rapid.checks=$(COLONIES)
+
+jobs: ## minutes | each call of each background job fails once, and the job must catch up
+	$(TEST) -count=1 -timeout 2h -run JobsCatchUp ./clustertest -every-call
 
 # Ten colonies take STEPS steps each.
 STEPS ?= 1000

@@ -23,6 +23,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/config"
+	"github.com/honeyant/honeyant/internal/daemon/jobcalls"
 	"github.com/honeyant/honeyant/node"
 	"github.com/honeyant/honeyant/rpc/memnet"
 	"github.com/honeyant/honeyant/rpc/wire"
@@ -34,6 +35,7 @@ type Options struct {
 	Capacity int64                // bytes of each node's store; 2 GiB
 	Tune     func(*config.Config) // changes the configuration of each node before it is founded or joins
 	Buckets  http.RoundTripper    // the S3 server, if the test has one
+	JobCalls jobcalls.Wrapper     // stands between the background jobs and what they call
 	Seed     uint64               // 0: HONEYANT_SEED, or any
 	Level    wire.Level           // of the formats at the start; 0: the newest
 	NAT      []honeyant.NodeID    // these machines are behind NAT, and know it

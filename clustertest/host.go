@@ -105,13 +105,14 @@ func (h *Host) parts() node.Parts {
 		DialJoin: func(ctx context.Context, addr string, pin [sha256.Size]byte) (rpc.Conn, *x509.Certificate, error) {
 			return h.dialJoin(ctx, stranger(), addr, pin)
 		},
-		Disk:    func(string) (disk.FS, error) { return h.Disk.Chunks(), nil },
-		Cache:   func(string) (disk.FS, error) { return disk.NewMemory(0), nil },
-		FS:      h.Disk.Files(),
-		Buckets: h.c.o.Buckets,
-		Clock:   func() time.Duration { return 0 }, // only fake time ends leases, however slow the machine
-		Facts:   h.facts,
-		Cloud:   func(context.Context) bench.Host { return bench.Host{} },
+		Disk:     func(string) (disk.FS, error) { return h.Disk.Chunks(), nil },
+		Cache:    func(string) (disk.FS, error) { return disk.NewMemory(0), nil },
+		FS:       h.Disk.Files(),
+		Buckets:  h.c.o.Buckets,
+		JobCalls: h.c.o.JobCalls,
+		Clock:    func() time.Duration { return 0 }, // only fake time ends leases, however slow the machine
+		Facts:    h.facts,
+		Cloud:    func(context.Context) bench.Host { return bench.Host{} },
 	}
 }
 

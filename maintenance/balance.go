@@ -19,17 +19,19 @@ const (
 	balanceEnd   = 0.025           // and no chunk moves for less than this
 	balanceSlice = 5 * time.Second // of work between two looks at what the stores hold, unless it is paced
 	balanceRest  = time.Hour       // until all are looked at again when none could move
+	balanceRetry = time.Minute     // instead, if a move has failed
 )
 
 // balancer moves chunks from full stores to empty ones until all are filled in proportion to their
 // room. A new machine fills by it. All fields belong to the goroutine of its job.
 type balancer struct {
-	s     *Service
-	after honeyant.ChunkID // how far the chunks were gone through
-	moved uint64           // in this pass
-	until time.Time        // nothing could be moved: rest, unless
-	shape string           // the conditions change
-	speed speed
+	s      *Service
+	after  honeyant.ChunkID // how far the chunks were gone through
+	moved  uint64           // in this pass
+	missed bool             // a move of this pass has failed, or found its chunk changed
+	until  time.Time        // nothing could be moved: rest, unless
+	shape  string           // the conditions change
+	speed  speed
 
 	fills map[honeyant.StoreID]*fill
 }
@@ -57,7 +59,7 @@ func (b *balancer) step(ctx context.Context, p *worker.Pace) (more bool, err err
 	}
 	fresh, end := b.after.IsZero(), true
 	if fresh {
-		b.moved = 0
+		b.moved, b.missed = 0, false
 	}
 	if !fresh || b.hopeful(m) {
 		if end, err = b.slice(ctx, m, p); err != nil {
@@ -66,7 +68,11 @@ func (b *balancer) step(ctx context.Context, p *worker.Pace) (more bool, err err
 	}
 	if end {
 		if b.after = (honeyant.ChunkID{}); b.moved == 0 {
-			b.until, b.shape = time.Now().Add(balanceRest), b.conditions(m)
+			rest := balanceRest
+			if b.missed {
+				rest = balanceRetry
+			}
+			b.until, b.shape = time.Now().Add(rest), b.conditions(m)
 			b.tell(0)
 			return false, nil
 		}
@@ -114,9 +120,12 @@ func (b *balancer) slice(ctx context.Context, m *honeyant.Map, p *worker.Pace) (
 		case errors.Is(mv.err, errRecalled):
 			recalled = append(recalled, mv.after)
 		case mv.err != nil:
+			b.missed = true
 			err = cmp.Or(err, mv.err)
 			stop()
-		case mv.now != nil:
+		case mv.now == nil:
+			b.missed = true
+		default:
 			b.shift(mv.chunk.Replicas, -size)
 			b.shift(mv.now, size)
 			b.moved, bytes = b.moved+1, bytes+size

@@ -33,6 +33,9 @@ const scrubAtOnce = 16
 // One in scrubSample objects of a bucket is downloaded in a round. The audit checks all sizes.
 const scrubSample = 100
 
+// scrubRetry is after how long a failed read is repeated, once. The next round is a month away.
+const scrubRetry = time.Second
+
 // scrubber reads every replica back within ScrubPeriod and reports damaged ones.
 type scrubber struct{ s *Service }
 
@@ -185,6 +188,9 @@ func (w *scrubber) verify(ctx context.Context, c *meta.ChunkInfo, r honeyant.Rep
 	read, cancel := w.s.step(ctx)
 	defer cancel()
 	sum, err := w.s.o.Chunks.Verify(read, r.Store, c.ID, r.Generation)
+	if errors.Is(err, honeyant.Unavailable) && wait.For(read, scrubRetry) == nil {
+		sum, err = w.s.o.Chunks.Verify(read, r.Store, c.ID, r.Generation)
+	}
 	switch {
 	case err == nil && sum == c.Sum:
 		return true, false, nil

@@ -13,6 +13,7 @@ import (
 
 // newCommands gives commands the parts of the node that they work on.
 func (n builder) newCommands() *commands.Node {
+	calls := n.parts.jobCalls(n.leader, n.chunks)
 	return &commands.Node{
 		Dir: n.path, Log: n.log, Began: n.began, Config: n.cfg, Identity: n.identity,
 		Agent: n.agent, Control: n.calls.control, Buckets: n.buckets, Defects: defect.ListOf(n.leadership.ctx),
@@ -21,8 +22,8 @@ func (n builder) newCommands() *commands.Node {
 		Mounts: n.mounts, Resumed: n.mounts.Resumed, Exports: n.exported.own, TrashListing: turn.New(1),
 		Devices: n.mounts.Devices, Counted: n.docker.Counted,
 		LeaderNow: n.locator.leaderNow, Level: n.level, Address: n.address.get, Facts: n.facts, Memory: n.memoryStatus, Examine: n.exams.reportOf,
-		Drill: drill.New(drill.Options{Leader: n.leader.Direct(), Applied: appliedState{n.database}, View: n.database.View, Map: n.tracker.Map,
-			Backups: n.leadership.Backups, Jobs: n.leadership.Jobs, Chunks: n.chunks, Buckets: n.buckets, Unpack: n.database.unpack, Log: n.log}),
+		Drill: drill.New(drill.Options{Leader: calls.Meta, Applied: appliedState{n.database}, View: n.database.View, Map: n.tracker.Map,
+			Backups: n.leadership.Backups, Jobs: n.leadership.Jobs, Chunks: calls.Chunks, Buckets: n.buckets, Unpack: n.database.unpack, Log: n.log}),
 	}
 }
 

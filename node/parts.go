@@ -17,7 +17,10 @@ import (
 	"github.com/honeyant/honeyant/cluster"
 	"github.com/honeyant/honeyant/config"
 	"github.com/honeyant/honeyant/disk"
+	"github.com/honeyant/honeyant/internal/daemon/jobcalls"
 	"github.com/honeyant/honeyant/internal/util/diskkey"
+	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/replica"
 	"github.com/honeyant/honeyant/rpc"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
@@ -43,6 +46,8 @@ type Parts struct {
 	Cloud func(ctx context.Context) bench.Host
 	// Buckets carries the requests to buckets.
 	Buckets http.RoundTripper
+	// JobCalls lets a test fail the calls of the background jobs.
+	JobCalls jobcalls.Wrapper
 	// Clock keeps running during suspend; leases expire by it too. See remote.Options.Clock.
 	Clock func() time.Duration
 
@@ -88,4 +93,13 @@ func listenTLS(c *config.Config, id *cluster.Identity, o rpc.Options) (Network, 
 		return nil, honeyant.E("node.Open", honeyant.Conflict, c.Listen, fmt.Errorf("%w; run `honeyant doctor` for details", err))
 	}
 	return rpc.NewTLS(ln, id, o), nil
+}
+
+// jobCalls returns what the background jobs call.
+func (p Parts) jobCalls(leader *meta.Leader, chunks *replica.Client) jobcalls.Calls {
+	calls := jobcalls.Calls{Meta: leader.Direct(), Chunks: chunks, SyncLogs: chunks.SyncLogs()}
+	if p.JobCalls != nil {
+		return p.JobCalls.Wrap(calls)
+	}
+	return calls
 }

@@ -104,11 +104,12 @@ func (n builder) newExporter() *exporter {
 
 // hire starts the jobs of one epoch.
 func (n *Node) hire(ctx context.Context) (staff, error) {
-	before := &backupPrep{log: n.log, direct: n.leader.Direct(), tracked: n.tracker.Map, view: n.database.View,
+	calls := n.parts.jobCalls(n.leader, n.chunks)
+	before := &backupPrep{log: n.log, direct: calls.Meta, tracked: n.tracker.Map, view: n.database.View,
 		owned: n.buckets.Owned, pause: n.leader.PauseSyncLogs, aside: n.database.aside}
-	past := retention.NewCatalog(n.leader.Direct(), n.commands.State.View())
+	past := retention.NewCatalog(calls.Meta, n.commands.State.View())
 	maker := backup.NewMaker(backup.Options{
-		Meta: n.leader.Direct(), Chunks: n.chunks, Map: n.tracker.Map, Before: before.prepare, Every: n.cfg.BackupEvery, Log: n.log,
+		Meta: calls.Meta, Chunks: calls.Chunks, Map: n.tracker.Map, Before: before.prepare, Every: n.cfg.BackupEvery, Log: n.log,
 		Copy:    func(use func(kv.Reader) error) error { return before.copyState(ctx, use) },
 		Watcher: &n.database.watcher, Tight: n.disk.isFull, Changes: n.database.files.Load, Spared: past.Spares,
 	})
@@ -118,19 +119,21 @@ func (n *Node) hire(ctx context.Context) (staff, error) {
 		return staff{}, err
 	}
 	service, err := maintenance.Start(ctx, maintenance.Options{
-		Meta: n.leader.Direct(), Chunks: n.chunks, Data: n.chunks, Map: n.tracker.Map, Policies: n.commands.PolicyChanges, Volume: honeyant.MainVolume, Log: n.log,
+		Meta: calls.Meta, Chunks: calls.Chunks, Data: calls.Chunks, Map: n.tracker.Map, Policies: n.commands.PolicyChanges, Volume: honeyant.MainVolume, Log: n.log,
 		Applied: n.database.applied, Unsure: n.trust.unsure, Buckets: n.buckets, OnStored: n.tracker.SetStored, Throttled: watcher.Throttled, Steer: n.commands.Steer,
-		Logs: n.leader, SyncLogs: n.chunks.SyncLogs(), Lost: n.losses.Record, State: n.database.View(),
+		Logs: n.leader, SyncLogs: calls.SyncLogs, Lost: n.losses.Record, State: n.database.View(),
 		Points: maker, Past: past, Changes: n.database.files.Load, FarEvery: n.cfg.FarEvery, Incarnation: incarnation,
 	})
 	if err != nil {
 		return staff{}, err
 	}
-	keeper := snapshot.New(snapshot.Options{Meta: n.leader.Direct(), State: n.commands.State.View(), Volume: honeyant.MainVolume, Gone: n.commands.Trash().Chunks.Gone})
+	keeper := snapshot.New(snapshot.Options{Meta: calls.Meta, State: n.commands.State.View(), Volume: honeyant.MainVolume, Gone: n.commands.Trash().Chunks.Gone})
 	if err := errors.Join(service.Workers().Start(ctx, maker.Job()), service.Workers().Start(ctx, watcher.Job()), keeper.Start(ctx, service.Workers())); err != nil {
 		return staff{}, errors.Join(err, service.Close())
 	}
-	bin := n.commands.Trash().Job(trash.JobOptions{Level: n.commands.Level, Map: n.tracker.Map, Full: n.disk.isFull, Lacks: n.commands.MetadataLacks, Lost: n.losses.Note, Log: n.log,
+	deleted := n.commands.Trash()
+	deleted.Meta = calls.Meta
+	bin := deleted.Job(trash.JobOptions{Level: n.commands.Level, Map: n.tracker.Map, Full: n.disk.isFull, Lacks: n.commands.MetadataLacks, Lost: n.losses.Note, Log: n.log,
 		RoomWanted: service.RoomWanted})
 	if err := errors.Join(service.Workers().Start(ctx, bin), service.Workers().Start(ctx, n.commands.Drill.Job())); err != nil {
 		return staff{}, errors.Join(err, service.Close())

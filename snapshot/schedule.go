@@ -222,6 +222,12 @@ func (k *Keeper) schedule(ctx context.Context, all []found) (begun bool, err err
 		if rests || !s.Last.Before(from) {
 			continue
 		}
+		made := func(f found) bool {
+			return f.ready() && f.Path == s.Path && f.Schedule == s.Every && !f.Began.Before(from) && !f.Began.After(now)
+		}
+		if slices.ContainsFunc(all, made) { // but not recorded; a second one would push an older one out
+			return true, k.began(ctx, s.Path, s.Every, now)
+		}
 		name := defaultName(s.Path, s.Every+"-"+from.Format(periods[s.Every].name))
 		for n := 2; slices.ContainsFunc(all, func(f found) bool { return f.name == name }); n++ {
 			name = fmt.Sprintf("%s-%d", strings.TrimSuffix(name, fmt.Sprintf("-%d", n-1)), n)
