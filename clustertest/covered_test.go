@@ -17,6 +17,8 @@ func withCover(t *testing.T, test func(f *farColony, words string)) {
 	for _, words := range []string{"far=cold", "bucket=cold", "placement=pinned:cold"} {
 		t.Run(words, func(t *testing.T) {
 			withFar(t, ids(1), nil, func(f *farColony) {
+				clustertest.Sleep(time.Second) // a store that has just started refuses chunks
+				f.backUpNow()
 				f.pause("scrub") // it downloads an object now and then
 				f.setWords("/", words+" trash=off")
 				for i := range 3 {

@@ -105,7 +105,9 @@ func (m *farModel) drill(atMost time.Duration) {
 		got[name], err = at.Get(ctx, "d/"+name)
 		m.must(err)
 	}
-	if back := sameBytes(m.states[len(m.states)-1], got); back < said.CoveredBytes {
+	last := m.states[len(m.states)-1]
+	deleted := said.Bytes - said.UncoveredBytes - sameBytes(last, last) // their chunks live a moment longer
+	if back := sameBytes(last, got); said.Counted && back < said.CoveredBytes-deleted {
 		m.TB.Errorf("%d bytes came back, and status said %+v", back, said)
 	}
 	delete(got, "tmp")

@@ -103,6 +103,7 @@ func (s jobStory) run(t *testing.T, choose func(seed uint64, site callSite) mish
 		j := &jobColony{bucketColony: &bucketColony{c, s3, map[string][]byte{}}, faults: faults, patience: 15 * time.Minute}
 		j.choose = func(site callSite) mishap { return choose(c.Seed, site) }
 		defer j.disarm()
+		clustertest.Sleep(time.Second) // a store that has just started refuses chunks
 		j.must(j.policy("d", "trash=off"))
 		s.tell(j)
 		j.disarm()

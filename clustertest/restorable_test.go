@@ -411,6 +411,7 @@ func TestRestoreAfterMovesToABucket(t *testing.T) {
 		b.must(b.write("pinned/f"))
 		b.must(b.write("tier/f"))
 		b.job("pause", "inventory") // in a large colony it ends long after the audit
+		b.pause("offsite")          // or a newer backup would know the move
 		first := b.backUpNow()
 		b.must(b.policy("pinned", "placement=pinned:cold"))
 		b.awaitCopies("pinned/f", 0, 1)
