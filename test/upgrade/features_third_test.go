@@ -1,12 +1,15 @@
 package upgrade_test
 
 import (
+	"bytes"
 	"errors"
 	"os"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/honeyant/honeyant/admin"
+	"github.com/honeyant/honeyant/internal/records/retention"
 )
 
 // useThirdLevel stores what format level 3 brought.
@@ -49,4 +52,19 @@ func checkThirdLevel(t *testing.T, m featured) {
 	m.OK("backup", "now")
 	awaitFarCopy(m)
 	m.OK("fsck")
+	checkPast(t, m)
+}
+
+// checkPast gets a file back that an older release has copied far, after it was overwritten.
+func checkPast(t *testing.T, m featured) {
+	var past retention.Status
+	m.JSON(&past, "backup", "keep")
+	if past.Days != retention.Default || len(past.Points) == 0 {
+		t.Fatalf("the past after an upgrade: %+v", past)
+	}
+	m.write("distant/file", contentOf("overwritten", 30_000))
+	m.OK("backup", "extract", m.at("distant"), "--at", past.Points[0].Made.Format(time.RFC3339), "--to", m.at("earlier"))
+	if got, err := os.ReadFile(m.at("earlier/file")); err != nil || !bytes.Equal(got, contentOf("distant", 30_000)) {
+		t.Errorf("a file from the past: %d bytes, %v", len(got), err)
+	}
 }
