@@ -124,7 +124,10 @@ func (c *Copier) claim(ctx context.Context, label string) (*localTarget, error) 
 	}
 	dst := newLocalTarget(t, !c.o.Unchecked, c.o.Log)
 	dst.spare = true
-	err = fault0("set the mode of", path, t.dir.Chmod(0o700))
+	err = fault0("take over", path, t.dir.Chown(os.Geteuid(), -1))
+	if err == nil {
+		err = fault0("set the mode of", path, t.dir.Chmod(0o700))
+	}
 	if err == nil {
 		err = dst.mark(ctx, unpackMark, label)
 	}
