@@ -83,6 +83,9 @@ func TestTheOthersRefuseAClient(t *testing.T) {
 		b.refusesOperations()
 		b.keepsThePast(trashDay, gone.Ino)
 		b.keepsChunks()
+		foreign := honeyant.NewChunkID(1, c.Host(1).Volume().Session(), 1000)
+		b.fails(b.session, honeyant.NotPermitted, &meta.EndLog{Volume: 1, Ino: b.ino("f"), Log: foreign},
+			&meta.Commit{Volume: 1, Ino: b.ino("f"), Log: meta.LogMark{ID: foreign, Stores: []honeyant.StoreID{1}}})
 		b.refusesProtocols()
 		b.doubtsHeartbeats()
 

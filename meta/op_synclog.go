@@ -44,6 +44,9 @@ func (t *Tx) markLog(v honeyant.VolumeID, ino honeyant.Ino, m *LogMark) (noLogs 
 	if m.ID.IsZero() || t.Shadow {
 		return false, nil
 	}
+	if err := mayUseLog("meta.Commit", t, m.ID); err != nil {
+		return false, err
+	}
 	k := record.InoKey(record.TabSyncLog, v, ino)
 	var l record.SyncLog
 	there := t.load(k, l.Fields)
@@ -116,6 +119,9 @@ func (o *EndLog) Fields(c *wire.Codec) {
 }
 
 func (o *EndLog) eval(tx *Tx) (Reply, error) {
+	if err := mayUseLog("meta.EndLog", tx, o.Log); err != nil {
+		return nil, err
+	}
 	if o.Ino != 0 && !o.Lost {
 		if l := (SyncLog{File: OpenFile{Volume: o.Volume, Ino: o.Ino}}); tx.load(l.key(), l.Fields) && l.ID == o.Log && !l.Abandoned {
 			tx.del(l.key())

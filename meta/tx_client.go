@@ -43,3 +43,15 @@ func numberLingers(tx *Tx, v honeyant.VolumeID, ino honeyant.Ino) bool {
 	tx.fail(quiet.err)
 	return inTrash || extent != nil
 }
+
+// mayUseLog keeps a client from listing, advancing or ending another machine's sync log.
+func mayUseLog(op string, tx *Tx, log honeyant.ChunkID) error {
+	if log.Session() == tx.Session || !fromClient(tx) {
+		return nil
+	}
+	var s sessionRecord
+	if tx.load(record.SessionKey(log.Session()), s.fields) && s.Node != (trees{tx: tx}).caller() {
+		return honeyant.E(op, honeyant.NotPermitted, log.String(), errors.New("the sync log is another machine's"))
+	}
+	return nil
+}

@@ -55,6 +55,8 @@ func (l *SyncLog) replayPass(t *Tx, pass []JournalRecord) error {
 		return honeyant.E(op, honeyant.Stale, last.Name, errors.New("the log does not continue this state"))
 	}
 	listing := *pass[len(pass)-1].Op.(*Commit)
+	// A client may have written the pass, and it runs here with the leader's rights.
+	listing.Chunks, listing.Log.ID = nil, l.ID
 	listing.Log.From, pass = l.File.Ino, slices.Clone(pass)
 	pass[len(pass)-1].Op = &listing
 	for _, r := range pass {

@@ -113,3 +113,14 @@ func TestReplayedPassReplacesOnlyTheLogsFile(t *testing.T) {
 	}
 	p.sound()
 }
+
+// A chunk that a commit lists and does not use is dead, and its replicas are deleted.
+func TestReplayedPassListsNoChunks(t *testing.T) {
+	p := newPassing(t)
+	backup := honeyant.NewChunkID(1, honeyant.BackupSession, 1<<16)
+	listing := p.records[5].Op.(*meta.Commit)
+	listing.MinSize = 1
+	listing.Chunks = []honeyant.ChunkRef{{ID: backup, Sum: honeyant.ChunkSum{Length: 1}, Replicas: []honeyant.Replica{rep(1, 0)}}}
+	p.ok(p.replay())
+	p.fails(honeyant.NotExist, &meta.GetChunk{Volume: 1, Chunk: backup})
+}

@@ -165,12 +165,16 @@ func (c *Catalog) Needs(id honeyant.ChunkID, r honeyant.Replica) bool {
 	if err != nil {
 		return true
 	}
-	i := p.find(id, r)
-	if i < 0 {
-		return false
+	for _, e := range p.entries {
+		hit := e.replica == r || r == honeyant.Replica{Store: e.replica.Store} // generation 0 deletes any
+		if e.last != id[lastByte] || !hit {
+			continue
+		}
+		if points, err := c.Points(); err != nil || e.neededBy(points) {
+			return true
+		}
 	}
-	points, err := c.Points()
-	return err != nil || p.entries[i].neededBy(points)
+	return false
 }
 
 // Replicas returns those of a chunk that a point needs. It works on any machine.

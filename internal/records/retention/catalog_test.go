@@ -101,7 +101,7 @@ func TestCatalogSurvivesCrashes(t *testing.T) {
 			_ = Save(ctx, leader, p.Place, stay.Add(p))
 		}
 		for s := range held {
-			if got := c.Needs(s.id, honeyant.Replica{Store: s.store, Generation: 1}); got != needed(s) {
+			if got := c.Needs(s.id, honeyant.Replica{Store: s.store, Generation: honeyant.Generation(number % 2)}); got != needed(s) {
 				t.Fatalf("after point %d, %v is needed: %v", number, s, got)
 			}
 		}
