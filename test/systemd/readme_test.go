@@ -64,7 +64,7 @@ func TestTheTasksAfterAFailureQuoteTheirPages(t *testing.T) {
 	_, section, _ := strings.Cut(readme(t), "\n### After a failure\n")
 	section, _, _ = strings.Cut(section, "\n## ")
 	commands := regexp.MustCompile("`([^`]+)`").FindAllStringSubmatch(section, -1)
-	pages := []string{"cmd/honeyant/pages/dead.md", "doc/guides/disaster.md"}
+	pages := []string{"cmd/honeyant/pages/dead.md", "doc/guides/break-in.md", "doc/guides/disaster.md"}
 	if len(commands) != len(pages) {
 		t.Fatalf("the README has %q after a failure, for the pages %q", commands, pages)
 	}
