@@ -107,7 +107,7 @@ func TestBucketThatWasMadeAgainIsNotCovered(t *testing.T) {
 		f.pause("offsite")
 		f.must(f.Leader().Command("store.add", coldBucket, nil))
 		for range 10 {
-			if o := status(f.Cluster).OffSite; o.CoveredBytes > 0 || f.lag().LagSeconds != nil {
+			if o := status(f.Cluster).OffSite; o.CoveredBytes > 0 || f.lag().LagSeconds != nil || f.lag().PastPoints > 0 {
 				f.TB.Fatalf("before the audit: %+v, %+v", o, f.lag())
 			}
 			clustertest.Sleep(2 * time.Second)
@@ -119,6 +119,7 @@ func TestBucketThatWasMadeAgainIsNotCovered(t *testing.T) {
 		} else {
 			f.awaitCover(4, 0, 0, "[/] []")
 		}
+		clustertest.Sleep(time.Minute) // a missing label is asked for twice
 		if s := f.lag(); s.PastPoints > 0 && s.PastFrom.Before(lost) {
 			f.TB.Errorf("the past is still said to be there: %+v", s)
 		}

@@ -91,6 +91,7 @@ func (fr *farReport) status(ctx context.Context, m *honeyant.Map, place honeyant
 	} else if c != nil {
 		if doubt := fr.buckets.Doubt(ctx, applied{fr.state}, c.Store); doubt != nil {
 			s.Problem = cmp.Or(s.Problem, honeyant.Plain(doubt))
+			s.PastPoints, s.PastFrom = 0, time.Time{}
 			return s, nil
 		}
 	}
