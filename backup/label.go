@@ -45,17 +45,20 @@ func (f *Found) label() []uint32 {
 }
 
 // AsOf returns the backups that restore the files of a time or an earlier one, the best first:
-// the kept points, and the newest backup. For the zero time it returns all. found is newest first.
-// Errors: NotExist.
+// the kept points, and the newest backup of each incarnation. For the zero time it returns all.
+// found is newest first. Errors: NotExist.
 func AsOf(found []*Found, at time.Time) ([]*Found, error) {
 	if at.IsZero() || len(found) == 0 {
 		return found, nil
 	}
 	var fit []*Found
 	oldest := found[0]
-	for i, f := range found {
+	seen := map[uint32]bool{}
+	for _, f := range found {
+		newest := !seen[f.Holds.Incarnation]
+		seen[f.Holds.Incarnation] = true
 		switch {
-		case i > 0 && !f.Kept:
+		case !newest && !f.Kept:
 		case !f.Made.After(at):
 			fit = append(fit, f)
 		case f.Missing == 0:
@@ -65,7 +68,7 @@ func AsOf(found []*Found, at time.Time) ([]*Found, error) {
 	if len(fit) > 0 {
 		return fit, nil
 	}
-	const layout = time.DateTime + " MST"
+	const layout = time.DateTime
 	text := fmt.Sprintf("no recovery point is as old as %s; the oldest is of %s", at.Local().Format(layout), oldest.Made.Local().Format(layout))
 	if !oldest.Kept {
 		text += ", since only a far copy keeps older ones"

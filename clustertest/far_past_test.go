@@ -119,7 +119,8 @@ func TestALaterPointOutlivesTheRestoreOfAnEarlierOne(t *testing.T) {
 		early, late := f.source(), f.source()
 		early.At = f.awaitKept(f.backUpNow)
 		f.must(f.write("d/late"))
-		late.At = f.awaitKept(f.backUpNow)
+		f.awaitCurrent() // the newest point, which is not kept
+		late.At = time.Now()
 		backups := f.s3.Keys("c/backups/")
 		f.PowerOff(1)
 		f.restore(early)
@@ -204,5 +205,22 @@ func TestAFullZoneGivesUpPoints(t *testing.T) {
 		}
 		f.PowerOff(1)
 		f.readAll(f.restore(buckets.Source{}))
+	})
+}
+
+func TestAFailedDrillEndsTheCover(t *testing.T) {
+	withFar(t, ids(1), nil, func(f *farColony) {
+		f.start("d", "")
+		f.must(f.write("d/f"))
+		f.awaitCurrent()
+		clustertest.Sleep(10 * time.Second) // the first audit is over
+		f.steer("pause", "far")
+		f.steer("pause", "scrub")
+		for _, key := range append(f.objects(), f.s3.Keys("c/packs/")...) {
+			f.s3.Delete(key)
+		}
+		f.awaitCover(1, 0, 0, "[/d] [{/ it has no far= or bucket=}]")
+		f.verify("ok", "failed /d/f")
+		f.awaitCover(0, 1, 0, "[/d] [{/ it has no far= or bucket=}]")
 	})
 }

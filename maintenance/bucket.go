@@ -83,6 +83,12 @@ func (c *collector) discard(store honeyant.StoreID, n objects.Name) {
 	})
 }
 
+// Audit has a bucket compared with the metadata now.
+func (s *Service) Audit(store honeyant.StoreID) {
+	s.collect.with(store, func(g *garbage) { g.audited = time.Time{} })
+	_ = s.group.Wake("bucket") // it fails only when the service is closed
+}
+
 // auditSoon makes the next step audit all buckets, and begins their quarantine anew.
 func (c *collector) auditSoon() {
 	for _, store := range c.s.o.Map().Buckets() {

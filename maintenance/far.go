@@ -73,7 +73,7 @@ func (f *farCopier) step(ctx context.Context, p *worker.Pace) (more bool, err er
 			f.rounds[place] = &farRound{}
 		}
 		r := f.rounds[place]
-		if time.Now().Before(r.next) {
+		if time.Now().Before(r.next) && !f.s.past.awaited(place) {
 			continue
 		}
 		switch err := f.advance(ctx, p, place, r); {

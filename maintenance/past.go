@@ -83,6 +83,11 @@ func (a *archivist) due(m *honeyant.Map, place honeyant.FarPlace) bool {
 	return changed || last.asked != a.asked.Load() || time.Since(last.kept) >= retention.Day
 }
 
+// awaited reports whether a person waits for the next point of a place.
+func (a *archivist) awaited(place honeyant.FarPlace) bool {
+	return a.days > 0 && a.of(place).asked != a.asked.Load() && !a.of(place).failed
+}
+
 // keeping is the archivist's part in one recovery point.
 type keeping struct {
 	a     *archivist
@@ -100,7 +105,7 @@ func (a *archivist) plan(m *honeyant.Map, place honeyant.FarPlace) keeping {
 
 // prepare is called with that copy before it is written.
 func (k keeping) prepare(ctx context.Context, then meta.Doer) error {
-	if !k.due {
+	if k.a.days == 0 {
 		return nil
 	}
 	return retention.SetOrigin(ctx, then, k.m.Incarnation, k.m.FarStores(k.place))

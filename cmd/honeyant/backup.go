@@ -34,7 +34,7 @@ func backupNow(o *options) *cobra.Command {
 	var req node.BackupRequest
 	c := &cobra.Command{
 		Use: "now", Short: "Back up the metadata now and verify the copy", Args: cobra.NoArgs,
-		Long:    "Makes a full backup, and has each far copy keep its next recovery point. It goes on if you interrupt the command; run that again to follow it.",
+		Long:    "Makes a full backup, and waits up to a minute until each far copy keeps a recovery point of the present. It goes on if you interrupt the command; run that again to follow it.",
 		Example: "  honeyant backup now",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if err := o.client().Call(cmd.Context(), "setup.save", nil, nil); err != nil && !errors.Is(err, honeyant.Unsupported) && !admin.Unreachable(err) {
@@ -44,10 +44,17 @@ func backupNow(o *options) *cobra.Command {
 			if err := o.runJob(cmd.Context(), "backup.make", req, &made); err != nil {
 				return err
 			}
+			at, err := awaitKept(cmd.Context(), o, made.Number)
+			if err != nil {
+				command.PrintText(os.Stderr, "Warning: ", "the far copy does not keep this state yet: "+honeyant.Plain(err))
+			}
 			if o.json {
 				return command.PrintJSON(os.Stdout, made)
 			}
 			fmt.Printf("Backup %d holds %d files and directories in %s, verified on %d stores.\n", made.Number, made.Inodes, human.Size(made.Bytes), made.Copies)
+			if !at.IsZero() {
+				fmt.Printf("The far copy keeps this state. To come back to it: --at %s\n", at.Format(time.RFC3339))
+			}
 			if made.Warning != "" {
 				command.PrintText(os.Stderr, "Warning: ", made.Warning)
 			}
@@ -96,7 +103,7 @@ func backupFind(o *options) *cobra.Command {
 		Long:    "Searches the stores for metadata backups and verifies their checksums.\n" + storesHelp + "\nExits with 1 if no complete backup is found.",
 		Example: "  systemctl stop honeyant\n  honeyant backup find\n  honeyant backup find --only /mnt/rescued/store",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			s := node.Search{Dir: o.dir, Stores: args, KeyFile: keyFile}
+			s := node.Search{Dir: o.dir, Stores: args, KeyFile: keyFile, At: from.at.time}
 			if only {
 				s.Dir = ""
 			}
@@ -117,6 +124,7 @@ func backupFind(o *options) *cobra.Command {
 	}
 	c.Flags().StringVar(&keyFile, "key-file", "", "key of encrypted stores (default: that of the node in --dir)")
 	from.add(c)
+	from.at.add(c)
 	c.Flags().BoolVar(&only, "only", false, "search only the named stores, not those of --dir")
 	return c
 }
@@ -165,7 +173,7 @@ func shown(ctx context.Context, s node.Search) node.Search {
 func warnPassedOver(newer []admin.BackupFound) {
 	if len(newer) > 0 {
 		command.PrintText(os.Stderr, "Warning: ", fmt.Sprintf("the newer backup of %s is incomplete or damaged here, so an older one is used. "+
-			"That may also lack files that nobody has changed. Other machines or buckets may hold the newer one whole; see `honeyant backup find`.", newer[0].Made.Format("2006-01-02 15:04 MST")))
+			"That may also lack files that nobody has changed. Other machines or buckets may hold the newer one whole; see `honeyant backup find`.", newer[0].Made.Format("2006-01-02 15:04:05 MST")))
 	}
 }
 
@@ -237,7 +245,7 @@ func backupRestore(o *options) *cobra.Command {
 			plan := fmt.Sprintf("This restores the metadata of %s: %d files and directories.\n"+
 				"Everything changed since then IS LOST. This machine becomes the only voter.\n"+
 				"Keep all other daemons stopped until this one runs again.",
-				found[newest].Made.Format("2006-01-02 15:04 MST"), found[newest].Inodes)
+				found[newest].Made.Format("2006-01-02 15:04:05 MST"), found[newest].Inodes)
 			if err := confirm(plan, yes); err != nil {
 				return err
 			}

@@ -103,7 +103,7 @@ func (f *fromFlags) restore(ctx context.Context, o *options, flags *placeFlags, 
 		effect = "This machine becomes a colony of its own, which only reads the bucket."
 	}
 	if err := confirm(fmt.Sprintf("This restores the metadata of %s: %d files and directories.\n%s",
-		newest.Made.Format("2006-01-02 15:04 MST"), newest.Holds.Inodes, effect), yes); err != nil {
+		newest.Made.Format("2006-01-02 15:04:05 MST"), newest.Holds.Inodes, effect), yes); err != nil {
 		return err
 	}
 	done, err := locally(ctx, o, func(ctx context.Context) (admin.BackupFound, error) {

@@ -51,7 +51,7 @@ func setRetention(ctx context.Context, o *options, s *retention.Status, text str
 		return command.Usagef("%q: give a number of days from 0 to %d", text, retention.Max)
 	}
 	if days < s.Days && len(s.Points) > 0 {
-		plan := fmt.Sprintf("This shortens the past from %d days to %d. Older recovery points ARE DELETED.", s.Days, days)
+		plan := fmt.Sprintf("This shortens the past from %d days to %d. Older recovery points will be DELETED.", s.Days, days)
 		if err := confirm(plan, yes); err != nil {
 			return err
 		}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"math"
+	"time"
 
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/cmd/command"
@@ -28,7 +29,7 @@ func showFar(w io.Writer, places []admin.FarStatus) {
 			line(w, "", "a policy has changed since then; the files that it adds cannot be restored yet")
 		}
 		if f.PastPoints > 0 {
-			line(w, "", "reaches back to %s; honeyant backup keep lists the times", f.PastFrom.Local().Format("2 January 15:04:05"))
+			line(w, "", "reaches back to %s; honeyant backup keep lists the times", f.PastFrom.Local().Format(time.DateTime))
 		} else if f.LagSeconds != nil {
 			line(w, "", "has no past, so it follows every deletion; see honeyant backup keep")
 		}

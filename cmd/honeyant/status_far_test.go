@@ -18,7 +18,7 @@ func TestStatusShowsTheLagOfFarCopies(t *testing.T) {
 	}})
 	text := strings.Join(strings.Fields(out.String()), " ")
 	for _, want := range []string{"far zone osaka: 42 s behind", "2.0 KiB to copy a policy has changed",
-		"far bucket cold: cannot restore yet, counting", "stuck: it has no room", "has no past", "reaches back to 4 March 05:06:07"} {
+		"far bucket cold: cannot restore yet, counting", "stuck: it has no room", "has no past", "reaches back to 2026-03-04 05:06:07"} {
 		if !strings.Contains(text, want) {
 			t.Errorf("lacks %q:\n%s", want, &out)
 		}

@@ -28,7 +28,7 @@ func (bc *backupCommands) past(ctx context.Context, _ admin.None) (s retention.S
 	for _, place := range all.Places() {
 		kind, name := farName(place, names)
 		for _, p := range all.In(place).Thin(s.Days) {
-			s.Points = append(s.Points, retention.PointStatus{Kind: kind, Name: name, Made: p.Made, Inodes: p.Inodes})
+			s.Points = append(s.Points, retention.PointStatus{Kind: kind, Name: name, Number: p.Number, Made: p.Made, Inodes: p.Inodes})
 		}
 	}
 	slices.SortFunc(s.Points, func(a, b retention.PointStatus) int { return b.Made.Compare(a.Made) })

@@ -6,7 +6,6 @@ import (
 	"os"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/internal/records/retention"
@@ -62,8 +61,14 @@ func checkPast(t *testing.T, m featured) {
 	if past.Days != retention.Default || len(past.Points) == 0 {
 		t.Fatalf("the past after an upgrade: %+v", past)
 	}
+	m.write("distant/last", []byte("good"))
+	_, at, _ := strings.Cut(m.OK("backup", "now").Out, "--at ")
+	m.write("distant/last", []byte("bad"))
 	m.write("distant/file", contentOf("overwritten", 30_000))
-	m.OK("backup", "extract", m.at("distant"), "--at", past.Points[0].Made.Format(time.RFC3339), "--to", m.at("earlier"))
+	m.OK("backup", "extract", m.at("distant"), "--at", strings.TrimSpace(at), "--to", m.at("earlier"))
+	if got, err := os.ReadFile(m.at("earlier/last")); string(got) != "good" {
+		t.Errorf("the last write before backup now: %q, %v", got, err)
+	}
 	if got, err := os.ReadFile(m.at("earlier/file")); err != nil || !bytes.Equal(got, contentOf("distant", 30_000)) {
 		t.Errorf("a file from the past: %d bytes, %v", len(got), err)
 	}

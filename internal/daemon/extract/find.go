@@ -40,7 +40,7 @@ func (s *Server) find(ctx context.Context, m *honeyant.Map, place honeyant.FarPl
 	if oldest.IsZero() {
 		return nil, errors.New("the place has no recovery point yet; `honeyant status` shows how far its copy is")
 	}
-	return nil, errors.New("no recovery point is that old; the oldest is of " + Head{Made: oldest}.when())
+	return nil, errors.New("no recovery point is that old; the oldest is of " + Head{Made: oldest}.when() + ". After a restore or a wiped bucket, --from may find more")
 }
 
 func newestIn(list *backup.List, place honeyant.FarPlace) *backup.Kept {

@@ -11,14 +11,14 @@ import (
 
 const originName = "restored_point"
 
-// origin is the kept point from which the metadata was restored. Its catalog knows neither that
+// origin is the recovery point from which the metadata was restored. Its catalog knows neither that
 // point nor the later ones, and a person may still want one of them.
 type origin struct {
 	Incarnation uint32             `json:"incarnation"`
 	Stores      []honeyant.StoreID `json:"stores"`
 }
 
-// SetOrigin prepares the private copy of the state that becomes a kept point.
+// SetOrigin prepares the private copy of the state that becomes a recovery point.
 func SetOrigin(ctx context.Context, private meta.Doer, incarnation uint32, stores []honeyant.StoreID) error {
 	return setting.UpdateJSON(ctx, private, originName, func(o *origin) { *o = origin{incarnation, stores} })
 }

@@ -56,6 +56,7 @@ type Status struct {
 type PointStatus struct {
 	Kind   string    `json:"kind"` // zone, bucket
 	Name   string    `json:"name"`
+	Number uint32    `json:"number"` // from the counter of the backups
 	Made   time.Time `json:"made"`
 	Inodes uint64    `json:"inodes"`
 }

@@ -104,6 +104,9 @@ func (d *Drill) run(ctx context.Context, req admin.VerifyRequest, pace *worker.P
 		if err := c.run(ctx); err != nil {
 			return report, err
 		}
+		if jobs, ok := d.o.Jobs(); ok && s.place.Bucket != 0 && c.report.State == admin.VerifyFailed {
+			defer jobs.Audit(s.place.Bucket) // or status would go on counting what is missing
+		}
 		report.Sources, report.State = append(report.Sources, c.report), worse(report.State, c.report.State)
 	}
 	report.At = time.Now().UTC().Truncate(time.Second)

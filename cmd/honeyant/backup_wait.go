@@ -1,0 +1,55 @@
+//go:build linux && !desk
+
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/honeyant/honeyant/admin"
+	"github.com/honeyant/honeyant/internal/records/retention"
+	"github.com/honeyant/honeyant/internal/util/wait"
+)
+
+const (
+	keptDeadline = time.Minute // for the far copies to keep a point
+	keptPoll     = 500 * time.Millisecond
+)
+
+// awaitKept waits until each far copy keeps a point that is newer than a backup. It returns a time
+// that selects these points, or zero if the colony keeps no past.
+func awaitKept(ctx context.Context, o *options, backup uint32) (none time.Time, _ error) {
+	var past retention.Status
+	for began := time.Now(); ; {
+		// An older leader or level refuses the first call, and has no past.
+		if err := o.client().Call(ctx, "backup.past", nil, &past); past.Days == 0 {
+			return none, nil
+		} else if err != nil {
+			return none, err
+		}
+		var s admin.Status
+		if err := o.client().Call(ctx, "status", nil, &s); err != nil || len(s.Far) == 0 {
+			return none, err
+		}
+		i := slices.IndexFunc(s.Far, func(f admin.FarStatus) bool { return !keepsAfter(past, f, backup) })
+		if i < 0 { // a locked bucket counts a point from the end of its upload
+			at := time.Now().Truncate(time.Second).Add(time.Second)
+			return at, wait.For(ctx, time.Until(at)+time.Second) // later changes must get a later time
+		}
+		if f := s.Far[i]; f.Problem != "" {
+			return none, fmt.Errorf("%s %s is stuck: %s", f.Kind, f.Name, f.Problem)
+		}
+		if time.Since(began) > keptDeadline || wait.For(ctx, keptPoll) != nil {
+			return none, errors.New("`honeyant backup keep` lists it once it has arrived")
+		}
+	}
+}
+
+func keepsAfter(past retention.Status, f admin.FarStatus, backup uint32) bool {
+	return slices.ContainsFunc(past.Points, func(p retention.PointStatus) bool {
+		return p.Kind == f.Kind && p.Name == f.Name && p.Number > backup
+	})
+}
