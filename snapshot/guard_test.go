@@ -149,3 +149,22 @@ func TestAListingMissesNoSnapshotThatJustEnds(t *testing.T) {
 		}
 	})
 }
+
+func TestRestoresInOneSecond(t *testing.T) {
+	run(t, func(t *testing.T, r *rig) {
+		plant(t, r.a, "d")
+		r.create("d", "old")
+		second := r.now().Truncate(time.Second).Add(time.Second)
+		var got snapshot.Restored
+		for range 3 {
+			r.ahead.Store(int64(time.Until(second)))
+			var err error
+			if got, err = r.restore(snapshot.Wanted{Path: "d", Name: "old", Replace: true}); err != nil || got.Error != "" {
+				t.Fatalf("%+v, %v", got, err)
+			}
+		}
+		if !strings.HasSuffix(got.Before, "-3") {
+			t.Error(got.Before)
+		}
+	})
+}

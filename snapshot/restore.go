@@ -309,7 +309,10 @@ func (k *Keeper) place(ctx context.Context, p *worker.Pace, dir honeyant.Ino, pa
 	}
 	// Leave the temporary name before the exchange. If the restore is interrupted, the old tree
 	// must have a descriptive name, not one that may be deleted unseen.
-	stamp := k.o.Now().Format("2006-01-02-150405")
+	stamp, err := k.freeStamp(ctx, to)
+	if err != nil {
+		return "", err
+	}
 	old := filename.WithSuffix(name, ".before-restore-"+stamp)
 	move.NewName = old
 	if _, err := meta.Do(ctx, k.o.Meta, move); err != nil {
@@ -329,6 +332,19 @@ func (k *Keeper) place(ctx context.Context, p *worker.Pace, dir honeyant.Ino, pa
 		return before, err
 	}
 	return before, k.purge(ctx, dir, part)
+}
+
+// freeStamp returns the time for the snapshot of a replaced path. It adds a number if a restore in
+// the same second has taken that name.
+func (k *Keeper) freeStamp(ctx context.Context, to string) (string, error) {
+	_, all, err := k.all(ctx)
+	now := k.o.Now().Format("2006-01-02-150405")
+	stamp := now
+	taken := func(f found) bool { return f.Name == defaultName(to, "before-restore-"+stamp) }
+	for n := 2; slices.ContainsFunc(all, taken); n++ {
+		stamp = fmt.Sprint(now, "-", n)
+	}
+	return stamp, err
 }
 
 // keep creates a snapshot and waits for it. It fails if any file changed too fast to be captured.
