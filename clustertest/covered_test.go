@@ -26,7 +26,9 @@ func withCover(t *testing.T, test func(f *farColony, words string)) {
 				}
 				began := time.Now()
 				f.awaitCover(3, 0, 0, "[/] []")
-				if took, s := time.Since(began), status(f.Cluster); took > 4*farEvery || s.Buckets[0].StoredBytes != 450_000 {
+				took := time.Since(began)
+				clustertest.Sleep(2 * time.Second) // the bytes are counted once a second
+				if s := status(f.Cluster); took > 4*farEvery || s.Buckets[0].StoredBytes != 450_000 {
 					f.TB.Errorf("covered after %v: %+v", took, s.Buckets)
 				}
 				test(f, words)

@@ -212,7 +212,7 @@ func TestAFailedDrillEndsTheCover(t *testing.T) {
 	withFar(t, ids(1), nil, func(f *farColony) {
 		f.start("d", "")
 		f.must(f.write("d/f"))
-		f.awaitCurrent()
+		f.awaitKept(f.backUpNow)
 		clustertest.Sleep(10 * time.Second) // the first audit is over
 		f.steer("pause", "far")
 		f.steer("pause", "scrub")
