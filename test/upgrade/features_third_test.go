@@ -65,7 +65,7 @@ func checkPast(t *testing.T, m featured) {
 	_, at, _ := strings.Cut(m.OK("backup", "now").Out, "--at ")
 	m.write("distant/last", []byte("bad"))
 	m.write("distant/file", contentOf("overwritten", 30_000))
-	m.OK("backup", "extract", m.at("distant"), "--at", strings.TrimSpace(at), "--to", m.at("earlier"))
+	m.OK("backup", "extract", m.at("distant"), "--place", "far", "--at", strings.TrimSpace(at), "--to", m.at("earlier"))
 	if got, err := os.ReadFile(m.at("earlier/last")); string(got) != "good" {
 		t.Errorf("the last write before backup now: %q, %v", got, err)
 	}
