@@ -19,6 +19,6 @@ func (v *view) otherCopy(b *Bucket) {
 	case !b.SparedUntil.IsZero() && !b.Trial:
 		v.add(Finding{Key: "spared/" + b.Store.String(), Level: Notice, Shown: true,
 			Title: fmt.Sprintf("Bucket %s was taken back, and keeps all file data until %s.", b.Name, b.SparedUntil.UTC().Format("2006-01-02 15:04 MST")),
-			Do:    "If you miss files, restore the other copy's last backup with --at before then. To see its time: honeyant backup find --from " + where})
+			Do:    "If you miss files, restore the other copy's last backup with --at before then. To see its time, run on any machine of the colony: honeyant backup find --from " + where})
 	}
 }
