@@ -18,8 +18,9 @@ import (
 
 const (
 	keepEvery = 10 * time.Minute // between kept points, while files change
-	keepShare = 100              // keeping reads all chunk records, for one part of so many of the time
-	keepRest  = time.Hour        // at most for that share
+	// Keeping reads all chunk records. So it rests for each, up to keepRest.
+	keepRestPerChunk = keepEvery / 1_000_000
+	keepRest         = time.Hour
 )
 
 // archivist keeps some recovery points of each far place, with their data (J13). It is a part of
@@ -124,7 +125,7 @@ func (k keeping) finish(ctx context.Context, then meta.Doer) error {
 	if err := k.a.keep(ctx, k.place, then); err != nil {
 		return fmt.Errorf("its past is not kept: %w", err)
 	}
-	rest := min(keepShare*time.Since(began), keepRest)
+	rest := min(time.Duration(k.a.s.State().Total)*keepRestPerChunk, keepRest)
 	last.kept, last.changes, last.asked = began, k.changes, k.asked
 	last.next = began.Add(max(keepEvery, rest))
 	return nil
