@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -27,7 +28,8 @@ func TestNothingOutlivesAKilledTest(t *testing.T) {
 	if os.Getenv(childEnv) != "" {
 		m := testcolony.Start(t, sick).Machines[0]
 		m.HangDisk(true)
-		m.Spawn(m.Command(t.Context(), "touch", m.Disk+"/stuck"), os.DevNull)
+		stuck := m.Spawn(m.Command(t.Context(), "touch", m.Disk+"/stuck"), os.DevNull)
+		m.Colony.Until(limit, "the program to enter the machine", func() bool { return slices.Contains(m.Pids(), stuck.Pid()) })
 		m.Pause(true)
 		json.NewEncoder(os.Stdout).Encode(remains{m.Colony.Dir, m.Pids()})
 		time.Sleep(limit)
