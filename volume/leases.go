@@ -20,6 +20,7 @@ const (
 	ChangedRemotely = localstate.ChangedRemotely
 	ChangedLocally  = localstate.ChangedLocally
 	Evicted         = localstate.Evicted
+	Expired         = localstate.Expired
 )
 
 // Keep registers keeper to be called when cached metadata becomes invalid. Each mount of the volume

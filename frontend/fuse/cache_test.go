@@ -390,3 +390,36 @@ func TestKeptUnderWay(t *testing.T) {
 	walkers.Wait()
 	t.Logf("%d rounds, %d stale, %s", rounds, stale, d.ask("kept"))
 }
+
+// A listing has no timeout. It must end with a lease that ran out, since no recall will come.
+func TestKeptListingEndsWithTheLease(t *testing.T) {
+	d := serve(t, 2, notCalm)
+	there, here := d.paths[0]+"/release", d.paths[1]+"/release"
+	setTimes := func() error { return os.Chtimes(there, time.Time{}, time.Unix(1e9, 0)) }
+	list := func() string {
+		entries, err := os.ReadDir(here)
+		return fmt.Sprint(entries, err)
+	}
+	succeed(t, os.Mkdir(there, 0o755), os.WriteFile(there+"/old", nil, 0o644), setTimes())
+	openFor(t, here, os.O_RDONLY) // so that the kernel keeps the inode
+	awaitLease := func(path string) {
+		for end := time.Now().Add(20 * time.Second); ; {
+			if n, _ := settled(d.requests(func() { facts(path) })); n == 0 {
+				return
+			} else if time.Now().After(end) {
+				t.Fatal("the kernel keeps nothing")
+			}
+		}
+	}
+	awaitLease(here)
+	list()
+	d.ask("away")
+	<-time.After(2 * time.Second) // the leases run out
+	d.ask("back")
+	awaitLease(d.paths[1])
+	succeed(t, os.Rename(there+"/old", there+"/new"), setTimes())
+	awaitLease(here)
+	if got := list(); !strings.Contains(got, "new") || strings.Contains(got, "old") {
+		t.Errorf("the listing is %s", got)
+	}
+}

@@ -339,10 +339,11 @@ type watchedVolume struct {
 	fs *FS
 }
 
-// Follow leaves out the changes that this mount makes under an exclusive lease.
+// Follow leaves out the changes that this mount makes under an exclusive lease, and what EraEnds
+// reports.
 func (v watchedVolume) Follow(stale func([]honeyant.Ino)) (stop func()) {
-	_, stop = v.Keep(func(ctx context.Context, inos []honeyant.Ino, _ volume.Cause) {
-		if ctx.Value(mountKey{}) != v.fs {
+	_, stop = v.Keep(func(ctx context.Context, inos []honeyant.Ino, why volume.Cause) {
+		if ctx.Value(mountKey{}) != v.fs && why != volume.Expired {
 			stale(inos)
 		}
 	})

@@ -221,7 +221,9 @@ func hearRecalls(fs *FS) (forget func()) {
 			fs.cache.carry(fs.cache.ChangedHere(inos, threadOf(ctx)))
 			return
 		}
-		fs.bound.check()
+		if why != volume.Expired { // without a lease, a pin would ask the leader
+			fs.bound.check()
+		}
 		fs.cache.carry(fs.cache.Recalled(inos, why == volume.ChangedRemotely))
 	})
 	fs.root = through(fs.root)

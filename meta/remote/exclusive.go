@@ -182,7 +182,7 @@ func (s *Session) doubt() {
 
 // ripe reports whether a doubt is older than Options.Attempt. By then the doubtful call has reached
 // the leader, or never will.
-func (s *Session) ripe(doubt int64) bool {
+func ripe(s *Session, doubt int64) bool {
 	return time.Since(s.born)-time.Duration(doubt) > s.o.Attempt
 }
 
@@ -210,7 +210,7 @@ func (s *Session) unclaimed() bool {
 	era := s.leases.era
 	s.leases.mu.Unlock()
 	since := s.exclusives.doubtful.Load()
-	return s.exclusives.used() && (since != 0 && s.ripe(since) || s.exclusives.claimed.Load() != era)
+	return s.exclusives.used() && (since != 0 && ripe(s, since) || s.exclusives.claimed.Load() != era)
 }
 
 // claim reclaims all exclusive leases from this era's leader. After a failure, the next renewal
@@ -221,7 +221,7 @@ func (s *Session) claim() {
 	s.leases.mu.Unlock()
 	x := &s.exclusives
 	doubtful := x.doubtful.Swap(0)
-	if last := x.lastDoubt.Load(); !s.ripe(last) { // this reclaim may come before the doubtful call
+	if last := x.lastDoubt.Load(); !ripe(s, last) { // this reclaim may come before the doubtful call
 		x.doubtful.CompareAndSwap(0, last)
 	}
 	h, began := x.begin()

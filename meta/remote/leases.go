@@ -29,6 +29,8 @@ type leases struct {
 	sent     instant       // when the last acknowledged renewal was sent
 	ttl      time.Duration // counted from sent
 	news     chan struct{} // closed when the epoch or the term changes
+
+	expiry expiry
 }
 
 // instant is a reading of two clocks: Go's, which tests can fake, and one that keeps running during
@@ -55,6 +57,14 @@ func (l *leases) changed() {
 	if l.news != nil {
 		close(l.news)
 		l.news = nil
+	}
+}
+
+// nextEra starts the next era of a session that goes on. l.mu is held.
+func (l *leases) nextEra() {
+	l.era++
+	if l.term != 0 {
+		l.expiry.ended++
 	}
 }
 
@@ -105,7 +115,10 @@ func (l *leases) validEpoch(now instant) uint64 {
 func (l *leases) wanted() (epoch uint64, want bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.declared, l.forget != nil
+	if !l.expiry.due() {
+		l.expiry.acknowledged = l.declared
+	}
+	return l.expiry.acknowledged, l.forget != nil
 }
 
 // renewed processes the reply to a renewal, and reports whether another should follow at once. If
@@ -120,7 +133,7 @@ func (l *leases) renewed(r *meta.Renewal, sent, now instant, claims bool) (again
 		l.declared = r.Epoch // a resumed session has not declared it yet
 	}
 	if r.Epoch > l.epoch {
-		l.era++
+		l.nextEra()
 		l.epoch, l.term = r.Epoch, 0
 		if !claims {
 			l.declared = r.Epoch
@@ -129,7 +142,7 @@ func (l *leases) renewed(r *meta.Renewal, sent, now instant, claims bool) (again
 		return l.forget != nil && !claims
 	}
 	if r.LeaseTerm != l.term || l.term != 0 && !l.inForce(now) {
-		l.era++ // the leader has dropped the leases, or may have
+		l.nextEra() // the leader has dropped the leases, or may have
 		l.term = r.LeaseTerm
 		l.changed()
 	}
@@ -187,13 +200,14 @@ func (s *Session) EraEnds() <-chan struct{} {
 	return s.leases.news
 }
 
-// LeaseLeft returns the current era and how much longer its leases are valid, which may be 0.
+// LeaseLeft returns the current era and how much longer its leases are valid, which may be 0. It is
+// 0 until the caches of earlier eras are dropped (see WatchExpiry).
 func (s *Session) LeaseLeft() (era uint64, left time.Duration) {
 	s.noteUse()
 	now := s.o.now()
 	s.leases.mu.Lock()
 	defer s.leases.mu.Unlock()
-	if !s.leases.inForce(now) {
+	if !s.leases.inForce(now) || s.leases.expiry.due() {
 		return s.leases.era, 0
 	}
 	return s.leases.era, s.leases.ttl - s.leases.sent.since(now)

@@ -349,6 +349,7 @@ func (s *Session) resolve(call *meta.Call, settled func(), cause error) {
 func (s *Session) keepAlive() {
 	// Only one job of each kind runs at a time.
 	asserting, releasing, claiming := make(chan struct{}, 1), make(chan struct{}, 1), make(chan struct{}, 1)
+	expiring := make(chan struct{}, 1)
 	for {
 		ttl := time.Duration(s.ttl.Load())
 		began := time.Since(s.born)
@@ -361,6 +362,7 @@ func (s *Session) keepAlive() {
 			})
 		default:
 		}
+		startDrop(s, expiring)
 		if s.unclaimed() {
 			select {
 			case claiming <- struct{}{}:

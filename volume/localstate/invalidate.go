@@ -28,6 +28,9 @@ const (
 	ChangedLocally
 	// Evicted means that the volume dropped an inode that was not used recently.
 	Evicted
+	// Expired means that all leases have ended without a recall. The leader may be waiting for the
+	// invalidation, so that must not ask it anything.
+	Expired
 )
 
 // callerKey is the context key for the calling front end, identified by its InvalidateFunc.
@@ -78,6 +81,19 @@ func (ws *watchers) Invalidate(inos []honeyant.Ino, why Cause) {
 			(*k)(context.Background(), inos, why)
 		}
 	}
+}
+
+// expire empties the caches of all front ends side by side: a new leader does not wait long.
+func (ws *watchers) expire() {
+	all := ws.all.Load()
+	if all == nil {
+		return
+	}
+	var drops sync.WaitGroup
+	for _, k := range *all {
+		drops.Go(func() { (*k)(context.Background(), nil, Expired) })
+	}
+	drops.Wait()
 }
 
 // invalidateChange is Invalidate for the inodes that the call of ctx has changed. The front end

@@ -143,6 +143,9 @@ func (st *State) Adopt(s *session.Session) {
 	if p, ok := leased.(interface{ WatchPatches(remote.PatchFunc) }); ok {
 		p.WatchPatches(st.cache.patch)
 	}
+	if e, ok := leased.(interface{ WatchExpiry(func()) }); ok {
+		e.WatchExpiry(st.watchers.expire)
+	}
 	leased.Watch(st.cache.forget)
 }
 

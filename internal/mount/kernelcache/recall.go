@@ -104,7 +104,8 @@ func (c *catalog) take(inos []honeyant.Ino) (t taken) {
 	t.late = c.underway()
 	all := inos == nil
 	if all {
-		inos, t.names = slices.Sorted(maps.Keys(c.of)), c.namesGiven
+		inos = slices.Sorted(maps.Keys(c.of))
+		t.names = c.namesGiven && c.invalidated[ofNames].last.Age() < timeoutSlack
 	}
 	for _, ino := range inos {
 		in := c.of[ino]
