@@ -27,9 +27,13 @@ func (fs *FS) GetAttr(cancel <-chan struct{}, in *gofuse.GetAttrIn, out *gofuse.
 	if err := fs.fencedRead(in); err != nil {
 		return status(err)
 	}
+	beforeRead := in.Flags()&gofuse.FUSE_GETATTR_FH != 0
+	if !beforeRead {
+		c.beforeCheck(&a)
+	}
 	c.beforeAttrs(a.Ino)
 	shown, timeout := a, true
-	if in.Flags()&gofuse.FUSE_GETATTR_FH != 0 {
+	if beforeRead {
 		if h, ok := fs.files.get(in.Fh()); ok {
 			var plan kernelcache.Plan
 			timeout, plan = fs.cache.Revalidated(&h.pages, in.Pid, &shown)
@@ -97,6 +101,11 @@ func (c *call) beforeAttrs(ino honeyant.Ino) {
 	_ = c.fs.cache.run(c, c.fs.cache.BeforeAttrs(ino, c.thread))
 }
 
+// beforeCheck is due before beforeAttrs, if the kernel may check permissions by the reply.
+func (c *call) beforeCheck(a *honeyant.Attr) {
+	_ = c.fs.cache.run(c, c.fs.cache.BeforeCheck(a, c.thread)) // after a failure the reply may still do
+}
+
 func isMtimeNudge(in *gofuse.SetAttrIn) bool {
 	return in.Valid == gofuse.FATTR_ATIME && int64(in.Atime) == nudge.MarkSec && in.Atimensec == nudge.MarkNsec
 }
@@ -104,13 +113,26 @@ func isMtimeNudge(in *gofuse.SetAttrIn) bool {
 // nudgeDeadline bounds the answer to a nudge, during which the file's writers wait.
 const nudgeDeadline = time.Second
 
+// nudgeRefused is the reply from which the kernel takes nothing.
+const nudgeRefused = gofuse.Status(syscall.ECANCELED)
+
 // answerNudge answers the SETATTR of a nudge, which changes nothing.
 func (c *call) answerNudge(ino honeyant.Ino, out *gofuse.AttrOut) gofuse.Status {
 	ctx := lazy.WithTimeoutCause(c.ctx, nudgeDeadline, context.DeadlineExceeded)
 	defer ctx.End()
 	a, err := c.fs.volume.GetAttr(ctx, ino)
-	if err != nil || !c.fs.cache.MtimeNudged(&a) {
-		return gofuse.Status(syscall.ECANCELED) // the kernel then takes nothing
+	if err != nil {
+		return nudgeRefused
+	}
+	if plan := c.fs.cache.PermissionsNudged(&a, c.thread); plan != nil {
+		if c.fs.cache.run(ctx, plan) != nil {
+			return nudgeRefused
+		}
+		c.fs.fill(&a, &out.Attr)
+		return gofuse.OK
+	}
+	if !c.fs.cache.MtimeNudged(&a) {
+		return nudgeRefused
 	}
 	out.Attr = kernelAttr(&a)
 	return gofuse.OK

@@ -48,6 +48,7 @@ func (fs *FS) Lookup(cancel <-chan struct{}, h *gofuse.InHeader, name string, ou
 		out.NodeId |= bits
 		return gofuse.OK
 	}
+	c.beforeCheck(&a)
 	c.beforeAttrs(a.Ino)
 	fs.entry(&a, out)
 	fs.keepEntry(out, &a, parent, name, since, kernelcache.Request{Since: since, Thread: h.Pid})

@@ -93,12 +93,16 @@ func (fs *FS) SetXAttr(cancel <-chan struct{}, in *gofuse.SetXAttrIn, name strin
 			return status(err)
 		}
 	}
-	return status(fs.volume.SetXattr(c.ctx, &meta.SetXattr{
+	err := fs.volume.SetXattr(c.ctx, &meta.SetXattr{
 		Ino: honeyant.Ino(in.NodeId), Name: name, Value: append([]byte(nil), value...),
 		Create:   in.Flags&unix.XATTR_CREATE != 0,
 		Replace:  in.Flags&unix.XATTR_REPLACE != 0,
 		KillSgid: in.SetXAttrFlags&gofuse.SETXATTR_ACL_KILL_SGID != 0,
-	}))
+	})
+	if err == nil && strings.HasPrefix(name, aclXattrs) {
+		fs.cache.ACLSet(honeyant.Ino(in.NodeId))
+	}
+	return status(err)
 }
 
 // RemoveXAttr removes an extended attribute.

@@ -188,6 +188,7 @@ const (
 	askAgainForMtime
 	refuseMtimeNudges
 	holdForMtimeNudge
+	forcePermissions
 	safeguards
 )
 

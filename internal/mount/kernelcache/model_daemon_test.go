@@ -61,7 +61,7 @@ func (f *memory) State() State {
 }
 
 func (f *memory) Settled() (honeyant.Attr, bool) { return attrOf(f.ino, f.committed), !f.dirty() }
-func (f *memory) Private() bool                  { return f.m.trouble == private }
+func (f *memory) Private() bool                  { return f.m.trouble == private || f.m.trouble == privateWithoutNudges }
 
 // opening gives each open a File of its own.
 type opening struct{ *memory }
@@ -166,6 +166,9 @@ func (m *model) do(a Action) error {
 		m.linger()
 		return errRefused
 	}
+	if m.trouble == privateWithoutNudges && a.Op == NudgeMtime {
+		return errRefused
+	}
 	if a.Op == ExpireNames {
 		m.epoch++ // at once: a mount that is made after the check for mounts is a known gap
 		return nil
@@ -217,10 +220,19 @@ func (m *model) attrTimeout(a honeyant.Attr, from Request) time.Duration {
 	return m.c.AttrTimeout(a.Ino, from, m.lease(a.Ino, func() bool { return a == attrOf(a.Ino, m.world().of[a.Ino]) }))
 }
 
+func (m *model) beforeCheck(a *honeyant.Attr) {
+	if plan := m.c.BeforeCheck(a, m.now.id); plan != nil {
+		m.carry(plan)
+	}
+}
+
 func (m *model) serveGetAttr(ino honeyant.Ino, h *Handle) (r attrReply) {
 	m.request("GETATTR", func() {
 		from := Request{Since: m.c.Generation(), Thread: m.now.id}
 		a, timeout := m.attr(ino), true
+		if h == nil {
+			m.beforeCheck(&a)
+		}
 		m.carry(m.c.BeforeAttrs(ino, from.Thread))
 		if r.Attr = a; h != nil {
 			var plan Plan
@@ -240,6 +252,7 @@ func (m *model) serveLookup() (r attrReply) {
 		from := Request{Since: m.c.Generation(), Thread: m.now.id, Finds: true}
 		r.Attr = m.attr(m.world().name)
 		m.c.Searched(rootIno)
+		m.beforeCheck(&r.Attr)
 		m.carry(m.c.BeforeAttrs(r.Ino, from.Thread))
 		m.carry(m.c.Shown(&r.Attr))
 		r.name = m.c.NameTimeout(rootIno, from.Since, m.lease(rootIno, func() bool { return m.world().name == r.Ino }))
@@ -399,6 +412,22 @@ func (m *model) serveEcho(ino honeyant.Ino) (r attrReply, ok bool) {
 		m.sizing = make(chan struct{})
 		r.Attr = m.attr(ino)
 		if ok = m.carry(m.c.BeforeForcedAttrs(&r.Attr, m.now.id, time.Second, m.sizing)) == nil; ok {
+			m.carry(m.c.Shown(&r.Attr))
+		}
+	})
+	return r, ok
+}
+
+func (m *model) serveNudge(ino honeyant.Ino) (r attrReply, ok bool) {
+	m.request("SETATTR of a nudge", func() {
+		r.Attr = m.attr(ino)
+		plan := m.c.PermissionsNudged(&r.Attr, m.now.id)
+		if plan == nil {
+			ok = m.c.MtimeNudged(&r.Attr)
+			return
+		}
+		ok = m.carry(plan) == nil
+		if ok {
 			m.carry(m.c.Shown(&r.Attr))
 		}
 	})

@@ -434,7 +434,7 @@ func (m *model) notify(a Action) error {
 	case NudgeMtime:
 		ok := false
 		m.setAttr(in, false, func() (r attrReply, _ bool) {
-			m.request("SETATTR of a nudge", func() { r.Attr = m.attr(in.ino); ok = m.c.MtimeNudged(&r.Attr) })
+			r, ok = m.serveNudge(in.ino)
 			return r, ok
 		})
 		if !ok {

@@ -144,8 +144,17 @@ func stat(p *program) {
 
 func statDir(p *program) { p.stat(p.inodes[rootIno], p.acknowledged) }
 
-// permission looks at the mode that the kernel goes by. It may discard one reply for a refresh.
+// permission is fuse_permission. It goes by the kernel's mode, not by the reply.
 func permission(p *program) {
+	floor := p.acknowledged
+	p.named(func(in *kernelInode) {
+		p.getAttr(in, nil)
+		p.expect(floor, "the kernel's mode", in.mode, func(w *world) bool { return w.of[in.ino].mode == in.mode })
+	})
+}
+
+// laterPermission is permission where only replies can bring the mode. A refresh may cost one.
+func laterPermission(p *program) {
 	p.named(func(in *kernelInode) {
 		p.getAttr(in, nil)
 		p.getAttr(in, nil)

@@ -92,6 +92,7 @@ const (
 	restarted              // the file has changed while the daemon was away, and a program has kept it open
 	failingNotices         // at random
 	noNudges
+	privateWithoutNudges
 	slowPushes // they may miss their deadline
 )
 
@@ -139,6 +140,10 @@ var scenarios = []scenario{
 	{"cut after a write", 0, []role{holder(writeAndCut, truncate), anyone(stat)}},
 	{"seen while closed", 0, []role{anyone(cutAndUpdate), anyone(stat)}},
 	{"mapped reads", 0, []role{anyone(openAndPeek, openAndMap), anyone(stat, glance), anyone(forgeThere)}},
+	{"permissions", 0, []role{holder(permission, read), holder(permission, write), anyone(chmodThere, forgeThere)}},
+	{"own permissions", 0, []role{holder(read), holder(permission, write, chmod), anyone(chmodThere, forgeThere)}},
+	{"permissions without nudges", privateWithoutNudges, []role{holder(read, write, write, laterPermission, chmodThere, lockAndMap, chmod)}},
+	{"permissions of a log", 0, []role{holder(read, lockAndMap), holder(permission), anyone(cat, glance), anyone(chmodThere, appendThere)}},
 }
 
 func (m *model) startDaemon() {
@@ -329,10 +334,11 @@ var needed = [safeguards]struct {
 	blockPushesToResize:    {"blockPushesToResize", "cut by name", 1556},
 	awaitPushes:            {"awaitPushes", "random reads", 125},
 	dropLatePushes:         {"dropLatePushes", "slow pushes", 6524},
-	showNewAccess:          {"showNewAccess", "database", 345},
+	showNewAccess:          {"showNewAccess", "permissions without nudges", 23},
 	askAgainForMtime:       {"askAgainForMtime", "database", 7},
 	refuseMtimeNudges:      {"refuseMtimeNudges", "shared", 357},
 	holdForMtimeNudge:      {"holdForMtimeNudge", "shared", 34},
+	forcePermissions:       {"forcePermissions", "permissions", 0},
 }
 
 const mostSeeds = 20_000

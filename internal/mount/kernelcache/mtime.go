@@ -91,16 +91,22 @@ func (c *Cache) Revalidated(h *Handle, thread uint32, a *honeyant.Attr) (timeout
 // Shown is the last event before any reply with attributes. It notes the size, and makes the kernel
 // discard a reply that would cost it protected pages.
 func (c *Cache) Shown(a *honeyant.Attr) (plan Plan) {
-	if a.Mode&honeyant.ModeType != honeyant.ModeFile || a.Size == 0 {
+	if a.Mode&honeyant.ModeType != honeyant.ModeFile {
 		return nil
 	}
 	c.files.Lock()
 	defer c.files.Unlock()
 	ino, p := a.Ino, c.pagesOf(a.Ino)
-	if p == nil {
+	if p == nil && a.Size > 0 {
 		p = new(pages)
 		c.setPages(ino, p)
 		c.remember(ino, p, closedSize)
+	}
+	if p != nil {
+		p.showPermissions(a)
+	}
+	if a.Size == 0 {
+		return nil
 	}
 	if p.open != nil || c.does(rememberSizes) {
 		p.largest = max(p.largest, a.Size)
@@ -135,13 +141,17 @@ func (c *Cache) Shown(a *honeyant.Attr) (plan Plan) {
 // It needs the inode's lock, which a program may hold while it waits for a GETATTR. So no GETATTR
 // waits for the nudge until its SETATTR shows that it has the lock.
 
-// mtimeNudge is the state of a file's nudges for the mtime.
+// mtimeNudge is the state of a file's nudges by SETATTR. One runs at a time.
 type mtimeNudge struct {
 	running busy
 	failed  instant.Time
 
 	answer *refresh // from the SETATTR until the kernel has taken its reply
 	attr   honeyant.Attr
+
+	forced      chan struct{} // closed at its end; nil unless it is for the permissions
+	refused     bool          // that one must be tried again
+	forceFailed instant.Time
 }
 
 func (n *mtimeNudge) paused() bool { return n.failed.Age() < nudgePause }

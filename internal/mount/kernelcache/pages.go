@@ -41,6 +41,9 @@ type pages struct {
 	spoiled, cleaned uint64
 	written          written
 
+	permissions permissions  // that the kernel has
+	shown       instant.Time // the last reply with attributes; 0 if none is remembered
+
 	opened  instant.Time
 	changed instant.Time // when an open last found it changed since a recent open
 	open    *openFile    // nil if it is closed
@@ -210,8 +213,12 @@ func (c *Cache) admit(h *Handle) (pushes Plan, unchanged bool) {
 		unchanged = c.unchanged(p, nil)
 	} else {
 		now, settled := h.File.State(), (*honeyant.Attr)(nil)
-		if a, ok := h.File.Settled(); ok { // after the state, so that it covers that
+		a, ok := h.File.Settled() // after the state, so that it covers that
+		if ok {
 			settled = &a
+		}
+		if p.shown == 0 {
+			p.permissions = permissionsOf(&a)
 		}
 		if unchanged = c.unchanged(p, settled); !unchanged && c.does(spoilChanged) {
 			p.spoil()

@@ -222,6 +222,7 @@ func (c *Cache) AttrsSet(a *honeyant.Attr, resized bool, thread uint32) (plan Pl
 	}
 	return plan.then(func(Do) error {
 		c.with(a.Ino, func(f *openFile) { f.written.set(a) })
+		c.permissionsSet(a)
 		return nil
 	})
 }

@@ -1,0 +1,86 @@
+package fuse_test
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"runtime"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"golang.org/x/sys/unix"
+)
+
+// asUser makes calls with the file permissions of a user.
+func asUser(uid int, calls func() error) error {
+	runtime.LockOSThread()
+	defer runtime.UnlockOSThread()
+	_ = unix.Setfsuid(uid) // it never reports an error
+	defer unix.Setfsuid(0)
+	return calls()
+}
+
+// openAs opens and closes a file as a user.
+func openAs(uid int, path string, flags int) error {
+	return asUser(uid, func() error {
+		fd, err := unix.Open(path, flags|unix.O_CLOEXEC, 0o600)
+		if err != nil {
+			return err
+		}
+		return unix.Close(fd)
+	})
+}
+
+// The first open after a change elsewhere goes by the new permissions, also of a file in use.
+func TestPermissionsChangedElsewhere(t *testing.T) {
+	const user = 1001
+	changes := map[string]func(path string, allow bool) error{
+		"chmod": func(path string, allow bool) error {
+			return unix.Chmod(path, map[bool]uint32{true: 0o644, false: 0o600}[allow])
+		},
+		"chown": func(path string, allow bool) error {
+			return unix.Chown(path, map[bool]int{true: user}[allow], 0)
+		},
+	}
+	d := serve(t, 2, notCalm)
+	for name, change := range changes {
+		for _, growing := range []bool{false, true} {
+			file := fmt.Sprint(name, "-growing-", growing)
+			t.Run(file, func(t *testing.T) {
+				there, here := filepath.Join(d.paths[0], file), filepath.Join(d.paths[1], file)
+				succeed(t, os.WriteFile(there, []byte("text"), 0o600))
+				log, held := openFor(t, there, os.O_WRONLY|os.O_APPEND), openFor(t, here, os.O_RDONLY)
+				var over atomic.Bool
+				var writer sync.WaitGroup
+				defer writer.Wait()
+				defer over.Store(true)
+				writer.Go(func() {
+					for growing && !over.Load() {
+						if _, err := log.WriteString("a line\n"); err != nil {
+							t.Error(err)
+							return
+						}
+						time.Sleep(time.Millisecond)
+					}
+				})
+				for round := range 20 {
+					allow := round%2 == 0
+					_, err := held.ReadAt(make([]byte, 1), 0)
+					succeed(t, err, change(there, allow))
+					want := map[bool]error{false: unix.EACCES}[allow]
+					began := time.Now()
+					got := openAs(user, here, unix.O_RDONLY)
+					if time.Since(began) >= time.Second {
+						t.Logf("change %d: the open has outlasted the wait for its nudge", round)
+						time.Sleep(time.Second) // the pause after a failed one
+					} else if !errors.Is(got, want) {
+						t.Fatalf("after change %d, open returns %v, want %v", round, got, want)
+					}
+				}
+			})
+		}
+	}
+}
