@@ -189,6 +189,7 @@ const (
 	refuseMtimeNudges
 	holdForMtimeNudge
 	forcePermissions
+	refreshDuringWrites
 	safeguards
 )
 

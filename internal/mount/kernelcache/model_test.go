@@ -339,6 +339,7 @@ var needed = [safeguards]struct {
 	refuseMtimeNudges:      {"refuseMtimeNudges", "shared", 357},
 	holdForMtimeNudge:      {"holdForMtimeNudge", "shared", 34},
 	forcePermissions:       {"forcePermissions", "permissions", 0},
+	refreshDuringWrites:    {"refreshDuringWrites", "permissions", 726},
 }
 
 const mostSeeds = 20_000

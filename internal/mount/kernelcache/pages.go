@@ -136,6 +136,7 @@ type openFile struct {
 	paged     int    // opens through which the kernel may read or lock pages
 	opener    uint32 // the thread of the latest open
 	inherited bool
+	extending bool // cached.Size includes a write that the volume has not taken yet
 
 	running    *refresh
 	restless   instant.Time // until then it is expected to change again

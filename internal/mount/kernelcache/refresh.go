@@ -50,6 +50,9 @@ func (c *Cache) behindForAttrs(f *openFile) bool {
 	if size >= f.cached.Size || !c.does(leaveShrunkToReply) {
 		return true
 	}
+	if f.extending && c.does(refreshDuringWrites) { // the kernel takes no reply until that write ends
+		return true
+	}
 	if f.cached.Size = size; !f.file.Private() {
 		f.stir()
 	}

@@ -92,6 +92,7 @@ func (c *Cache) BeforeWrite(h *Handle, t Transfer) (plan Plan) {
 	case t.Mapped:
 		plan = c.writeBack(f, t.Off)
 	case !h.Direct: // the kernel raises the size itself
+		f.extending = t.Off+t.Size > f.cached.Size
 		f.cached.Size = max(f.cached.Size, t.Off+t.Size)
 		f.truncation.load(t.Off, t.Size)
 	case !c.DropsPages && c.does(dropBeforeDirect):
@@ -121,6 +122,7 @@ func (c *Cache) AfterWrite(h *Handle, t Transfer, n uint64) Plan {
 		f.truncation.writebacks.end()
 		return nil
 	}
+	f.extending = false
 	if n > 0 && c.does(noteWrittenSizes) {
 		f.largest = max(f.largest, t.Off+n)
 	}
