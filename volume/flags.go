@@ -19,6 +19,9 @@ type NewNode struct {
 	// Unnamed makes Create omit the name; LinkUnnamed may add one later. It requires format level 2
 	// on all members.
 	Unnamed bool
+	// Unchecked means that nobody checks the permissions of a file that Create finds. Unless UID
+	// owns that file and may open it, Create then returns Stale: the caller must look it up.
+	Unchecked bool
 }
 
 // OpenFlags are the flags that a File is opened with. The front end checks permissions. WriteAt

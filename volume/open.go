@@ -66,6 +66,10 @@ func (v *Volume) Create(ctx context.Context, n NewNode, f OpenFlags, exclusive b
 	v.client.names.note(&r.Attr, n.Parent, n.Name)
 	in := v.inodes.hold(r.Attr.Ino)
 	file := v.newFile(in, f)
+	if r.Existed && n.Unchecked && !ownerMayOpen(&r.Attr, n.UID, f) {
+		file.giveBack(ctx)
+		return honeyant.Attr{}, nil, honeyant.E("volume.Create", honeyant.Stale, n.Name, nil)
+	}
 	if r.Existed {
 		return file.created(ctx, r.Attr)
 	}
@@ -90,6 +94,18 @@ func (v *Volume) Create(ctx context.Context, n NewNode, f OpenFlags, exclusive b
 		return honeyant.Attr{}, nil, err
 	}
 	return r.Attr, file, nil
+}
+
+// ownerMayOpen reports whether uid owns a file and may open it. No ACL or group can change that.
+func ownerMayOpen(a *honeyant.Attr, uid uint32, f OpenFlags) bool {
+	var need uint32
+	if f.Read {
+		need |= 0o400
+	}
+	if f.Write || f.Truncate {
+		need |= 0o200
+	}
+	return a.UID == uid && a.Mode&need == need
 }
 
 // created completes a Create that found an existing file.

@@ -124,6 +124,8 @@ func (fs *FS) Create(cancel <-chan struct{}, in *gofuse.CreateIn, name string, o
 		Parent: honeyant.Ino(in.NodeId), Name: name,
 		Mode:  in.Mode&^honeyant.ModeType | honeyant.ModeFile,
 		Umask: in.Umask, UID: in.Uid, GID: in.Gid,
+		// The kernel believes that it makes the file. After ESTALE it looks the name up again.
+		Unchecked: true,
 	}
 	since := fs.cache.Generation()
 	exclusive := in.Flags&syscall.O_EXCL != 0

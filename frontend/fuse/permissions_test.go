@@ -84,3 +84,20 @@ func TestPermissionsChangedElsewhere(t *testing.T) {
 		}
 	}
 }
+
+// Two users on two machines create one name at once. The later one finds the other's file.
+func TestCreateChecksTheFileThatItFinds(t *testing.T) {
+	d := serve(t, 2)
+	succeed(t, os.Chmod(d.paths[0], 0o777))
+	for round := range 100 {
+		var got [2]error
+		var users sync.WaitGroup
+		for n, path := range d.paths {
+			users.Go(func() { got[n] = openAs(1001+n, fmt.Sprint(path, "/", round), unix.O_RDWR|unix.O_CREAT|unix.O_TRUNC) })
+		}
+		users.Wait()
+		if got != [2]error{nil, unix.EACCES} && got != [2]error{unix.EACCES, nil} {
+			t.Fatalf("round %d: the users got %v", round, got)
+		}
+	}
+}
