@@ -336,3 +336,37 @@ func changedHere(t *testing.T) (a *volume.Volume, asked *volumetest.Leased, b *v
 	}
 	return a, asked, b, d, f
 }
+
+// One write may fill a chunk and begin the next. Both commits must leave the mtime as it was shown.
+func TestMtimeStaysAfterALargeWrite(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := synclogtest.NewCluster(t, 1, 1<<30)
+		v, _ := c.OpenLeased(t, nil)
+		d := mkdir(t, v, honeyant.RootIno, "d")
+		made, f, err := v.Create(bg, volume.NewNode{Parent: d, Name: "f", Mode: 0o644}, readWrite, true)
+		if err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(time.Millisecond)
+		slow := func(context.Context, honeyant.ChunkID, int) error {
+			time.Sleep(10 * time.Millisecond)
+			return nil
+		}
+		c.Chunks.BeforeWrite.Store(&slow)
+		if _, err := f.WriteAt(bg, pattern(5<<20, 1), 0, volume.WriteFlags{}); err != nil {
+			t.Fatal(err)
+		}
+		shown, err := v.GetAttr(bg, made.Ino)
+		if err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(50 * time.Millisecond) // the first chunk gets a commit of its own
+		if err := f.Fsync(bg, false); err != nil {
+			t.Fatal(err)
+		}
+		closeFile(t, f)
+		if a, err := v.GetAttr(bg, made.Ino); err != nil || a.Mtime != shown.Mtime {
+			t.Fatalf("the mtime was %v and is %v (%v)", shown.Mtime, a.Mtime, err)
+		}
+	})
+}

@@ -46,11 +46,11 @@ func (wr *writer) buffer(ctx context.Context, in *inode, p []byte, off int64, w 
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	in.changes.noteWrite(w)
-	in.lastWrite = honeyant.TimeOf(time.Now())
 	if in.timesSet { // a program set the times after the dirty bytes were written
 		wr.startWriteback(in)
 		in.timesSet = false
 	}
+	in.stampWrite()
 	ready := func() (err error) {
 		for err = recheck(); err == nil && in.logLost; {
 			if err = in.awaitReplay(ctx); err == nil {
@@ -146,9 +146,21 @@ func (wr *writer) waitBuffer(ctx context.Context, in *inode, class int) (*buffer
 	return wr.pool.Get(ctx, class, wr.writeBackAll)
 }
 
+// stampWrite sets the time of the dirty bytes, later than that of any writeback. A commit whose
+// time is not later would add a nanosecond to the mtime that programs have seen. in.mu is held.
+func (in *inode) stampWrite() {
+	in.lastWrite = honeyant.TimeOf(time.Now())
+	for _, w := range in.queue.list {
+		if !w.at.Before(in.lastWrite) {
+			in.lastWrite = w.at.AfterBy1()
+		}
+	}
+}
+
 // grow counts new dirty bytes. in.mu is held.
 func (wr *writer) grow(in *inode, grown int, killPriv bool) {
 	if in.dirtyBytes == 0 {
+		in.stampWrite() // a writeback may have begun in the middle of this write
 		in.dirtyLeased = false
 		in.dirtySince = time.Now()
 		in.noteWritten()
