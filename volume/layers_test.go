@@ -21,7 +21,7 @@ var layers = map[string][][]string{
 		{"inode inode_attr inode_open changes expect queue synclog_file"},
 		{"policies credit admission quota"},
 		{"loader neighbours reader", "place upload flusher closed_files packer commit conflict overdue writeback flush buffer append close synclog synclog_keeper synclog_rollback"},
-		{"names", "lock"},
+		{"names", "lock wal_index"},
 	},
 	"localstate": {
 		{"options ops inodes put"},

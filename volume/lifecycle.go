@@ -47,7 +47,10 @@ func New(o Options) (*Volume, error) {
 	v.writer = newWriter(v.bg, v.inodes, v.admission, cache)
 	v.quota.flush = v.writer.flushCharged
 	v.nameCalls = &nameCalls{o: v.o, client: v.client, state: v.state, inodes: v.inodes, writer: v.writer}
-	v.lockCalls = &lockCalls{o: v.o, bg: v.bg, link: v.link, client: v.client, state: v.state, inodes: v.inodes, writer: v.writer, fences: &v.fences}
+	v.lockCalls = &lockCalls{
+		o: v.o, bg: v.bg, link: v.link, client: v.client, state: v.state, inodes: v.inodes, writer: v.writer, fences: &v.fences,
+		joining: turn.New(1),
+	}
 	v.locks = v.newLocks()
 	v.owners = newOwners(v)
 	v.inheritLosses(left.Losses)

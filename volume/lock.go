@@ -11,6 +11,7 @@ import (
 	"github.com/honeyant/honeyant/internal/mount/fence"
 	"github.com/honeyant/honeyant/internal/mount/handover"
 	"github.com/honeyant/honeyant/internal/util/feature"
+	"github.com/honeyant/honeyant/internal/util/turn"
 	"github.com/honeyant/honeyant/internal/util/wait"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/rpc/wire"
@@ -55,6 +56,8 @@ type lockCalls struct {
 	writer *writer
 	fences *fence.Table
 	locks  *locks.Table
+
+	joining turn.Turn // keeps JoinLock from joining an owner that it is about to refuse
 }
 
 // GetLock reports whether lock would be granted. If not, it returns a conflicting lock (F_GETLK).

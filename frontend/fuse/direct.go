@@ -2,6 +2,7 @@ package fuse
 
 import (
 	"sync"
+	"sync/atomic"
 	"syscall"
 
 	gofuse "github.com/hanwen/go-fuse/v2/fuse"
@@ -23,6 +24,8 @@ type handle struct {
 
 	request   uint64 // the request that opened it
 	inherited bool   // an earlier daemon opened it
+
+	joinsWAL atomic.Bool // its last F_GETLK found that SQLite's connections use this index
 
 	mu       sync.Mutex // guards what follows
 	owners   []uint64   // owners of requested POSIX locks, which Release frees (lock.go)

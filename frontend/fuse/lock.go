@@ -31,9 +31,13 @@ func fileLock(in *gofuse.LkIn) meta.FileLock {
 func (fs *FS) GetLk(cancel <-chan struct{}, in *gofuse.LkIn, out *gofuse.LkOut) gofuse.Status {
 	c := fs.begin(cancel, &in.InHeader)
 	defer c.done()
-	granted, other, err := fs.volume.GetLock(fs.through(c, in.Fh), honeyant.Ino(in.NodeId), fileLock(in))
+	ino, lock := honeyant.Ino(in.NodeId), fileLock(in)
+	granted, other, err := fs.volume.GetLock(fs.through(c, in.Fh), ino, lock)
 	if err != nil {
 		return status(err)
+	}
+	if h, ok := fs.files.get(in.Fh); ok {
+		h.joinsWAL.Store(!granted && !other.Write && fs.volume.IsWALIndexLock(ino, lock))
 	}
 	if granted {
 		out.Lk = gofuse.FileLock{Typ: syscall.F_UNLCK}
@@ -78,6 +82,11 @@ func (fs *FS) setLock(c *call, in *gofuse.LkIn, wait bool) gofuse.Status {
 		h.locking(lock)
 		if h.noFlush {
 			fs.lockable.add(ino)
+		}
+		if h.joinsWAL.Load() && !wait && !lock.Write && fs.volume.IsWALIndexLock(ino, lock) && len(fs.volume.OwnLocks(ino, lock)) == 0 {
+			err := fs.volume.JoinLock(ctx, ino, lock)
+			h.joinsWAL.Store(err != nil) // SQLite may try again without asking
+			return status(err)
 		}
 	}
 	err := fs.volume.SetLock(ctx, ino, lock, false)
