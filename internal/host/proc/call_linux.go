@@ -18,11 +18,18 @@ import (
 // A thread that has sent a request goes to sleep within sleepDeadline.
 const sleepDeadline, sleepPoll = 3 * time.Second, 50 * time.Microsecond
 
+// showsWork reports whether a thread's system call tells what it does. The workers of an io_uring
+// never run the program's code. They show the call that made them, and no program counter.
+func showsWork(call []string) bool {
+	const fields = 9 // number, six arguments, stack pointer, program counter
+	return len(call) == fields && call[0] != strconv.Itoa(unix.SYS_IO_URING_ENTER) && call[fields-1] != "0x0"
+}
+
 // renamePaths returns the indexes of the path arguments if a system call is a rename, and otherwise
 // nil. The literal numbers are those of rename on amd64 and of 32-bit programs. Where they denote
 // other calls, those calls look up no names.
 func renamePaths(call []string) []int {
-	if len(call) < 7 {
+	if !showsWork(call) {
 		return nil
 	}
 	number, _ := strconv.Atoi(call[0]) // the kernel's output is well-formed
@@ -39,11 +46,11 @@ func renamePaths(call []string) []int {
 func Renaming(thread uint32) bool { return renamePaths(systemCall(thread)) != nil }
 
 // RenameNames returns the last components of the paths that a thread renames, or none in another
-// system call. known is false if the thread cannot be inspected, for lack of permission or in
-// another PID namespace.
+// system call. known is false if the thread cannot be inspected: for lack of permission, in another
+// PID namespace, or because it works for an io_uring.
 func RenameNames(thread uint32) (names []string, known bool) {
 	call := systemCall(thread)
-	if len(call) < 7 || call[0] == strconv.Itoa(unix.SYS_IO_URING_ENTER) {
+	if !showsWork(call) {
 		return nil, false
 	}
 	paths := renamePaths(call)
