@@ -1,6 +1,7 @@
 package volume_test
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"sync/atomic"
@@ -249,4 +250,19 @@ func TestSlowRemovalLosesNothing(t *testing.T) {
 			})
 		})
 	}
+}
+
+// Callers outside the daemon's PID namespace cannot be told apart, so no call continues a run.
+func TestNameOfAnUnknownThreadHasOneHolder(t *testing.T) {
+	withRivals(t, "mkdir", func(r *rivals) {
+		unknown := context.WithValue(bg, volume.UnknownThreadKey{}, true)
+		for n := range 20 {
+			_, err := r.a.Make(unknown, volume.NewNode{Parent: r.dir, Name: fmt.Sprint(n), Mode: honeyant.ModeDir})
+			r.ok(err)
+		}
+		r.cutOff()
+		if err := nameLocks["mkdir"](r.b, r.dir, "19", ""); !errors.Is(err, honeyant.Exist) {
+			r.Errorf("the second machine gets %v for the lock", err)
+		}
+	})
 }

@@ -61,6 +61,8 @@ func (c *call) Value(key any) any {
 	switch key.(type) {
 	case volume.ThreadKey:
 		return c.thread
+	case volume.UnknownThreadKey:
+		return c.thread == 0
 	case volume.RequestKey:
 		return c.number()
 	}

@@ -324,6 +324,10 @@ func (st *State) changeName(ctx context.Context, s *session.Session, op meta.Op)
 	}
 	thread := ThreadOf(ctx)
 	w := st.runs.waitingOf(thread, op)
+	unknown, _ := ctx.Value(UnknownThreadKey{}).(bool)
+	if unknown && w == ifShared {
+		w = always
+	}
 	r, done, err := st.applier.apply(ctx, s, op, w)
 	hurried := !done && (w == never || st.taker.hurried(ctx))
 	for n := 0; n < maxTakes && !done && !st.taker.crowded(op) && st.taker.takeFor(ctx, s, op, hurried); n++ {
@@ -332,7 +336,7 @@ func (st *State) changeName(ctx context.Context, s *session.Session, op meta.Op)
 	if !done {
 		r, err = st.change(ctx, s, op)
 	}
-	if err == nil {
+	if err == nil && !unknown {
 		st.runs.note(thread, op)
 	}
 	return r, err
