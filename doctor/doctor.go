@@ -70,6 +70,8 @@ func Look(ctx context.Context, dir string) []Finding {
 		checkTools(distro),
 		checkDaemon(dir, now),
 	}, slices.Concat(checkLock(now, inImage()), checkProc(proc.Check()), checkSettings(cfg), checkMachines(&now.status), checkMounts(&now.status), containers.check(ctx))...)
+	mounts, _ := proc.Mounts() // checkProc reports a table that cannot be read
+	all = append(all, checkDirectoryLocks(proc.Flocks(), mounts)...)
 	if inImage() {
 		return forImage(all, dir)
 	}

@@ -2,8 +2,10 @@ package doctor
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/honeyant/honeyant/admin"
+	"github.com/honeyant/honeyant/internal/host/proc"
 )
 
 // checkMounts reports missing mounts, and files hidden under mounts.
@@ -21,6 +23,23 @@ func checkMounts(s *admin.Status) (all []Finding) {
 			all = append(all, Finding{Subject: "mount", Level: Note, Text: fmt.Sprintf("files lie hidden below %s (%d), written there while it was not mounted", m.Path, m.Hidden),
 				Mend: "honeyant help mounts   explains how to recover them"})
 		}
+	}
+	return all
+}
+
+// checkDirectoryLocks names the programs that have a flock on a directory of the colony. Linux asks
+// the daemon for locks on files, so it lists only those on directories.
+func checkDirectoryLocks(locks []proc.Flock, mounts []proc.Mount) (all []Finding) {
+	for _, l := range locks {
+		at := slices.IndexFunc(mounts, func(m proc.Mount) bool {
+			return m.Type == "fuse.honeyant" && m.Major == l.Major && m.Minor == l.Minor
+		})
+		if at < 0 {
+			continue
+		}
+		all = append(all, Finding{Subject: "mount", Level: Note,
+			Text: fmt.Sprintf("process %d has a flock on a directory in %s (inode %d), which does not exclude other machines", l.PID, mounts[at].Point, l.Ino),
+			Mend: "lock a file instead, as in: flock DIRECTORY/lock COMMAND"})
 	}
 	return all
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
+	"github.com/honeyant/honeyant/internal/host/proc"
 )
 
 func TestDoctorNamesMissingMounts(t *testing.T) {
@@ -24,6 +25,14 @@ func TestDoctorNamesMissingMounts(t *testing.T) {
 		if len(all) != 3 || all[i].Level != want.level || !strings.Contains(all[i].Text, want.says) || !strings.HasPrefix(all[i].Mend, want.mend) {
 			t.Fatalf("%d: %+v, want %+v", i, all, want)
 		}
+	}
+}
+
+func TestDoctorNamesLocksOnDirectories(t *testing.T) {
+	mounts := []proc.Mount{{Minor: 40, Type: "tmpfs", Point: "/run"}, {Minor: 41, Type: "fuse.honeyant", Point: "/srv/colony"}}
+	all := checkDirectoryLocks([]proc.Flock{{PID: 7, Minor: 40, Ino: 5}, {PID: 8, Minor: 41, Ino: 6}, {PID: 9, Major: 8, Minor: 41}}, mounts)
+	if len(all) != 1 || !strings.Contains(all[0].Text, "process 8 has a flock on a directory in /srv/colony") {
+		t.Errorf("%+v", all)
 	}
 }
 
