@@ -9,6 +9,7 @@ import (
 	"maps"
 	"net"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -46,7 +47,7 @@ func Read(dir string, environ []string) (*Settings, error) {
 	s := &Settings{place: node.Place{Dir: dir}}
 	var f faults
 	var capacity, memory, holder, sites string
-	f.fill(environ, map[string]*string{
+	unknown := f.fill(environ, map[string]*string{
 		"join": &s.join.Address, "token": &s.join.Token, "name": &s.place.Name, "listen": &s.place.Listen, "advertise": &s.place.Advertise,
 		"zone": &s.place.Zone, "capacity": &capacity, "memory": &memory, "mount": &s.mount, "holder": &holder,
 		"site": &sites, "user": &s.gateway.user, "password": &s.gateway.password,
@@ -69,6 +70,7 @@ func Read(dir string, environ []string) (*Settings, error) {
 	}
 	if !s.Member() {
 		s.checkJoin(&f)
+		f.refuseUnknown(unknown) // a member must still start after an upgrade
 	}
 	if _, err := s.config(); err != nil {
 		f.addConfig(err)
@@ -157,8 +159,9 @@ func (f faults) err() error {
 	return honeyant.E("container", honeyant.Invalid, "", errors.New("nothing was stored, because:\n"+strings.Join(f, "\n")))
 }
 
-// fill sets the known settings, and refuses misspelt ones: a lost JOIN would create a colony.
-func (f *faults) fill(environ []string, known map[string]*string) {
+// fill sets the known settings, and refuses misspelt ones: a lost JOIN would create a colony. It
+// returns the other names that nothing reads.
+func (f *faults) fill(environ []string, known map[string]*string) (unknown []string) {
 	for _, line := range environ {
 		name, value, _ := strings.Cut(line, "=")
 		name, ours := strings.CutPrefix(name, prefix)
@@ -170,6 +173,24 @@ func (f *faults) fill(environ []string, known map[string]*string) {
 			*to = strings.TrimSpace(value)
 		} else if near := typed.Nearest(key, slices.Sorted(maps.Keys(known))); near != "" {
 			f.add(key, "there is no such setting; did you mean %s?", prefix+strings.ToUpper(near))
+		} else if !notASetting.MatchString(name + "=" + value) {
+			unknown = append(unknown, key)
+		}
+	}
+	return unknown
+}
+
+// notASetting matches empty variables, those of the programs themselves, and those that Kubernetes
+// sets for a service whose name begins with "honeyant".
+var notASetting = regexp.MustCompile(`^\w*=$|^(DIR|IMAGE|VERSION|GATEWAY_\w+|(\w+_)?(SERVICE_(HOST|PORT)|PORT_\d+_)\w*)=|^(\w+_)?PORT=\w+://`)
+
+// refuseUnknown refuses settings that a new machine would otherwise begin without.
+func (f *faults) refuseUnknown(names []string) {
+	for _, name := range names {
+		if name == "key_file" {
+			f.add(name, "the image cannot encrypt its disks; remove this, or install with `honeyant up --key-file`")
+		} else {
+			f.add(name, "there is no such setting; remove it")
 		}
 	}
 }

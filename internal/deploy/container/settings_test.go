@@ -32,6 +32,10 @@ func TestBadSettingsAreNamedAndStoreNothing(t *testing.T) {
 	token := cluster.NewToken([32]byte{}).String()
 	for settings, want := range map[string]string{
 		"JION=10.0.0.1":                              "did you mean HONEYANT_JOIN?",
+		"KEY_FILE=/run/key":                          "HONEYANT_KEY_FILE: the image cannot encrypt",
+		"JOIN_ADDRESS=10.0.0.1":                      "HONEYANT_JOIN_ADDRESS: there is no such setting",
+		"JOIN_TOKEN=" + token + "=":                  "HONEYANT_JOIN_TOKEN: there is no such setting",
+		"METRICS_PORT=9100":                          "HONEYANT_METRICS_PORT: there is no such setting",
 		"TOKEN=" + token:                             "HONEYANT_JOIN: a token needs",
 		"JOIN=10.0.0.1":                              "HONEYANT_TOKEN: ",
 		"JOIN=10.0.0.1;TOKEN=" + token[:60]:          "HONEYANT_TOKEN: the join token is not whole",
@@ -75,6 +79,11 @@ func TestOtherVariablesOfTheProjectPass(t *testing.T) {
 	must(t, err)
 }
 
+func TestVariablesOfKubernetesServicesPass(t *testing.T) {
+	_, err := Read(t.TempDir(), environ("SERVICE_HOST=10.0.0.1;SERVICE_PORT_WEB=80;PORT=tcp://10.0.0.1:80;S3_PORT_80_TCP_ADDR=10.0.0.1"))
+	must(t, err)
+}
+
 func TestEachStartAppliesTheSettings(t *testing.T) {
 	dir := t.TempDir()
 	start := func(settings string) *config.Config {
@@ -95,7 +104,7 @@ func TestEachStartAppliesTheSettings(t *testing.T) {
 		t.Errorf("at first: %+v", c)
 	}
 	// The store stays, so that it can hand its data over.
-	c = start(site + "PASSWORD=second-password;MEMORY=auto;CAPACITY=0;JOIN=10.0.0.1;TOKEN=expired")
+	c = start(site + "PASSWORD=second-password;MEMORY=auto;CAPACITY=0;JOIN=10.0.0.1;TOKEN=expired;COPIES=3")
 	if c.Memory != 0 || len(c.Stores) != 1 || c.Stores[0].Capacity != config.NoCapacity || c.Zone != "home" {
 		t.Errorf("then: %+v", c)
 	}
