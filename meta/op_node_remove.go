@@ -70,11 +70,12 @@ func (o *RemoveNode) eval(tx *Tx) (Reply, error) {
 	return &Done{}, nil
 }
 
-// revokeTokensOf needs no level: below level 5 no token names its maker.
+// revokeTokensOf needs no level: below level 5 no token names its maker. It deletes only as many as
+// fit into the operation. The others are void too: see makerRemoved.
 func revokeTokensOf(tx *Tx, maker honeyant.NodeID) {
 	var hashes [][]byte
 	tx.eachToken(func(t *Token) {
-		if t.Maker == maker {
+		if t.Maker == maker && len(hashes) < MaxTouched/4 {
 			hashes = append(hashes, t.Hash)
 		}
 	})

@@ -27,8 +27,13 @@ func (o *OpenSession) Fields(c *wire.Codec) {
 
 func (o *OpenSession) eval(tx *Tx) (Reply, error) {
 	if o.Node != 0 {
-		if n, ok := tx.node(o.Node); !ok || n.Node.State == honeyant.NodeRemoved {
-			return nil, honeyant.E("meta.OpenSession", honeyant.NotPermitted, o.Node.String(), errors.New("not a member"))
+		const op = "meta.OpenSession"
+		n, ok := tx.node(o.Node)
+		if !ok || n.Node.State == honeyant.NodeRemoved {
+			return nil, honeyant.E(op, honeyant.NotPermitted, o.Node.String(), errors.New("not a member"))
+		}
+		if err := mayOpenSession(op, tx, n.Node); err != nil {
+			return nil, err
 		}
 	}
 	id := honeyant.SessionID(tx.next(record.CounterSession))

@@ -33,7 +33,7 @@ func (o *AddToken) eval(tx *Tx) (Reply, error) {
 	if t.Client && tx.Level < feature.ClientRole {
 		return nil, honeyant.E("meta.AddToken", honeyant.Unsupported, "", errNoClients)
 	}
-	if maker, ok := tx.node(t.Maker); ok && maker.Node.State == honeyant.NodeRemoved {
+	if makerRemoved(tx, &t) {
 		return nil, honeyant.E("meta.AddToken", honeyant.NotPermitted, t.Maker.String(), errors.New("not a member"))
 	}
 	var expired [][]byte
@@ -59,11 +59,17 @@ func (t *Token) expired(now honeyant.Time) bool {
 	return t.Expires != (honeyant.Time{}) && !now.Before(t.Expires)
 }
 
+// makerRemoved reports whether a token has ended with the machine that made it.
+func makerRemoved(tx *Tx, t *Token) bool {
+	maker, ok := tx.node(t.Maker)
+	return ok && maker.Node.State == honeyant.NodeRemoved
+}
+
 // useToken consumes one use of a token, and returns the token.
 func (t *Tx) useToken(hash []byte) (Token, error) {
 	const op = "meta.useToken"
 	var k Token
-	if len(hash) != 32 || !t.load(record.NameKey(record.TabToken, string(hash)), k.record) {
+	if len(hash) != 32 || !t.load(record.NameKey(record.TabToken, string(hash)), k.record) || makerRemoved(t, &k) {
 		return Token{}, honeyant.E(op, honeyant.NotPermitted, "", errors.New("unknown, used up or revoked token"))
 	}
 	if k.expired(t.Now) {

@@ -1,6 +1,8 @@
 package meta
 
 import (
+	"slices"
+
 	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
@@ -25,6 +27,7 @@ func (o *ListTokens) eval(tx *Tx) (Reply, error) {
 			r.Tokens = append(r.Tokens, *t)
 		}
 	})
+	r.Tokens = slices.DeleteFunc(r.Tokens, func(t Token) bool { return makerRemoved(tx, &t) })
 	return r, nil
 }
 

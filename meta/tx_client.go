@@ -20,6 +20,27 @@ func fromClient(tx *Tx) bool {
 	return caller.Node.Client
 }
 
+// maxClientSessions is far more than a daemon leaves behind. The removal of a machine and a restore
+// end all sessions in one operation, so with thousands a client could prevent both.
+const maxClientSessions = 256
+
+// mayOpenSession bounds the sessions of a client that are not closed.
+func mayOpenSession(op string, tx *Tx, node honeyant.Node) error {
+	if !node.Client {
+		return nil
+	}
+	open := 0
+	eachSession(tx, func(_ honeyant.SessionID, s *sessionRecord) {
+		if s.Node == node.ID && (!s.Dead || s.Expired) {
+			open++
+		}
+	})
+	if open >= maxClientSessions {
+		return honeyant.E(op, honeyant.NotPermitted, node.ID.String(), errors.New("the client has too many sessions; remove it, and let it join again"))
+	}
+	return nil
+}
+
 // mayRemoveDir keeps a client from ending a policy by removing its directory. The last policy that
 // names a far place would take the far copy with it.
 func mayRemoveDir(op string, tx *Tx, dir *Inode) error {
