@@ -82,6 +82,7 @@ func TestTheOthersRefuseAClient(t *testing.T) {
 		defer b.session.Close(ctx)
 		b.refusesOperations()
 		b.keepsThePast(trashDay, gone.Ino)
+		b.keepsListsReadable()
 		b.keepsChunks()
 		foreign := honeyant.NewChunkID(1, c.Host(1).Volume().Session(), 1000)
 		b.fails(b.session, honeyant.NotPermitted, &meta.EndLog{Volume: 1, Ino: b.ino("f"), Log: foreign},
@@ -155,6 +156,26 @@ func (b *bareClient) keepsThePast(trashDay string, deleted honeyant.Ino) {
 	r, err := meta.Do(ctx, b.session, &meta.Flush{Volume: v, Records: []meta.JournalRecord{twin}, Premises: make([]meta.Premise, 1)})
 	if err != nil || len(r.Refused) != 1 || r.Refused[0].Kind != honeyant.Invalid {
 		b.TB.Errorf("a journal that reuses a number: %+v, %v", r, err)
+	}
+}
+
+// JSON has no year after 9999. One such entry would fail a whole list.
+func (b *bareClient) keepsListsReadable() {
+	const v = honeyant.MainVolume
+	ctx, far := b.TB.Context(), honeyant.Time{Sec: 1 << 40}
+	mustAll(b.Cluster, clustertest.Files{Host: b.Host(1)}.Put(ctx, "dated", []byte("x")))
+	removal := meta.JournalRecord{Now: far, Op: &meta.Unlink{Volume: v, Parent: honeyant.RootIno, Name: "dated"}}
+	seen, err := meta.Do(ctx, b.admin, &meta.GetAttr{Volume: v, Ino: b.ino("dated")})
+	mustAll(b.Cluster, err)
+	b.fails(b.session, honeyant.NotPermitted,
+		&meta.Flush{Volume: v, Records: []meta.JournalRecord{removal}, Premises: []meta.Premise{{Subject: meta.SeenAs(&seen.Attr)}}},
+		&meta.NoteLosses{Losses: []meta.Loss{{Kind: meta.LossWrite, Node: 2, At: far}}},
+		&meta.NoteLosses{Losses: []meta.Loss{{Kind: meta.LossWrite, Node: 2, First: honeyant.Time{Sec: -far.Sec}}}})
+	clustertest.Sleep(10 * time.Second)
+	for name, params := range map[string]any{"losses.ls": nil, "trash.ls": commands.TrashRequest{Limit: 10}} {
+		if err := b.Host(1).Command(name, params, new(any)); err != nil {
+			b.TB.Errorf("%s: %v", name, err)
+		}
 	}
 }
 

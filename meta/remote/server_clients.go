@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/util/patience"
@@ -90,7 +91,7 @@ func clientMay(client honeyant.NodeID, session honeyant.SessionID, op meta.Op) b
 	switch op := op.(type) {
 	case *meta.Flush:
 		return !slices.ContainsFunc(op.Records, func(r meta.JournalRecord) bool {
-			return r.Op == nil || !clientMay(client, session, r.Op)
+			return r.Op == nil || !couldBeNow(r.Now) || !clientMay(client, session, r.Op)
 		})
 	case *meta.TakeOwner:
 		return !op.Force && !op.Ask // they would oust a live machine
@@ -114,5 +115,11 @@ func ofVolumes(setting string) bool {
 // ownLoss reports whether a loss is a write of the client. A huge count could wrap the sum to zero.
 func ownLoss(client honeyant.NodeID, l *meta.Loss) bool {
 	own := l.Node == client && !l.Rest || l.Rest && l.Ino == 0
-	return own && l.Kind == meta.LossWrite && l.Count <= math.MaxUint32
+	return own && l.Kind == meta.LossWrite && l.Count <= math.MaxUint32 && couldBeNow(l.First) && couldBeNow(l.At)
+}
+
+// couldBeNow reports whether a Linux clock can show a time: from 1970 to 2262. The lists of losses
+// and of the trash would fail at a year that JSON lacks.
+func couldBeNow(t honeyant.Time) bool {
+	return t.Sec >= 0 && t.Sec <= math.MaxInt64/int64(time.Second)
 }
