@@ -2,6 +2,7 @@ package alerts
 
 import (
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/honeyant/honeyant/internal/ui/typed"
@@ -178,8 +179,22 @@ func (st *State) relapses(key string, now time.Time) int {
 
 // take books what is known of an alert now. Its stage is the highest that was told.
 func (a *Alert) take(f *Finding) {
-	a.Level, a.Title, a.Cause, a.Do, a.Over, a.Quiet, a.Effect = f.Level, f.Title, f.Cause, f.Do, f.Over, f.Quiet, f.Effect
+	a.Level, a.Quiet, a.Effect = f.Level, f.Quiet, f.Effect
+	a.Title, a.Cause, a.Do, a.Over = abridge(f.Title), abridge(f.Cause), abridge(f.Do), abridge(f.Over)
 	a.Stage, a.Gone = max(a.Stage, f.Stage), time.Time{}
+}
+
+// maxText bounds each text of an alert, in bytes. It may quote a machine, and all alerts share one
+// setting.
+const maxText = 2048
+
+// abridge cuts the middle out of a text that is too long.
+func abridge(text string) string {
+	if len(text) <= maxText {
+		return text
+	}
+	const kept = maxText/2 - 2
+	return strings.ToValidUTF8(text[:kept]+"..."+text[len(text)-kept:], "")
 }
 
 func (a *Alert) tell(e Event, now time.Time) Message {

@@ -152,15 +152,17 @@ func (w *Watcher) load(ctx context.Context) error {
 	return nil
 }
 
-// save keeps the state if it is still this Watcher's; if not, it is read again.
+// save keeps the state if it is still this Watcher's; if not, it is read again. One that no setting
+// can hold stays in memory, so that the alerts still go out.
 func (w *Watcher) save(ctx context.Context) error {
 	for {
 		raw, err := json.Marshal(w.state)
-		if err != nil {
-			return honeyant.E("alerts.save", honeyant.Internal, settingState, err)
-		}
 		if len(raw) > meta.MaxSetting && w.state.shrink() {
 			continue
+		}
+		if err != nil || len(raw) > meta.MaxSetting {
+			w.o.Log.Error("cannot save the alert state; the next leader may repeat alerts", "bytes", len(raw), "error", err)
+			return nil
 		}
 		if bytes.Equal(raw, w.raw) {
 			return nil
