@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/bucket/buckettest"
 	"github.com/honeyant/honeyant/clustertest"
 	"github.com/honeyant/honeyant/config"
 	"github.com/honeyant/honeyant/internal/records/retention"
@@ -80,6 +81,23 @@ func TestFarCopyRestoresAnEarlierTime(t *testing.T) {
 		f.PowerOff(1)
 		f.files = good
 		f.readAll(f.restore(source))
+	})
+}
+
+// The command waits for a minute only, and the next round may be further off.
+func TestBackupNowDoesNotWaitForTheNextRound(t *testing.T) {
+	s3 := buckettest.New()
+	clustertest.Run(t, clustertest.Options{Nodes: 1, Buckets: s3}, func(c *clustertest.Cluster) {
+		f := &farColony{&bucketColony{c, s3, map[string][]byte{}}, "cold", ids(1), nil}
+		f.must(c.Leader().Command("store.add", coldBucket, nil))
+		f.start("d", "")
+		for range 2 { // the second comes just after a round
+			began := time.Now()
+			f.awaitKept(f.backUpNow)
+			if took := time.Since(began); took > 20*time.Second {
+				t.Errorf("the point was kept after %v", took)
+			}
+		}
 	})
 }
 

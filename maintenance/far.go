@@ -83,7 +83,7 @@ func (f *farCopier) step(ctx context.Context, p *worker.Pace) (more bool, err er
 			more = more || !r.pass.IsZero()
 			f.with(place, func(l *farLag) { l.Problem = "" })
 		default:
-			f.s.past.doubt(place)
+			f.s.past.fail(place)
 			retry := wait.Next(r.retry, farRetry, f.s.o.FarEvery)
 			*r = farRound{next: later(r.next, time.Now().Add(retry)), retry: retry, unsaved: r.unsaved}
 			f.s.o.Log.Debug("the far copy is not up to date", "place", place, "error", err)

@@ -44,9 +44,10 @@ type archive struct {
 	asked   uint64    // archivist.asked before that point
 
 	checked    time.Time // when the labels were last looked for
-	trusted    bool      // all labels were found since the place last failed
-	failed     bool      // the last round did
 	unlabelled []uint32  // the points that had none then
+	trusted    bool      // all labels were found since the last doubt
+	doubted    bool      // all labels are to be looked for after the next point
+	failed     bool      // a round has failed since the last point
 	full       time.Time // since when the place has had no room; zero: it has
 	near       time.Time // since when it has not been far; zero: it is
 }
@@ -66,7 +67,13 @@ func (a *archivist) of(place honeyant.FarPlace) *archive {
 // that fails may come back empty, or thinned by another copy of the colony.
 func (a *archivist) doubt(place honeyant.FarPlace) {
 	known := a.of(place)
-	known.checked, known.failed = time.Time{}, true
+	known.checked, known.doubted = time.Time{}, true
+}
+
+// fail notes that a round has failed. The place then rests, also while a person waits.
+func (a *archivist) fail(place honeyant.FarPlace) {
+	a.doubt(place)
+	a.of(place).failed = true
 }
 
 // on reports whether points can be kept. An older leader would delete their data.
@@ -115,8 +122,9 @@ func (k keeping) prepare(ctx context.Context, then meta.Doer) error {
 // finish is called with that copy once the point counts, and before anything is freed.
 func (k keeping) finish(ctx context.Context, then meta.Doer) error {
 	last := k.a.of(k.place)
-	if last.failed {
-		last.failed, last.trusted, last.checked = false, false, time.Time{}
+	last.failed = false
+	if last.doubted {
+		last.doubted, last.trusted, last.checked = false, false, time.Time{}
 	}
 	if !k.due {
 		return nil
