@@ -9,6 +9,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/bucket/buckettest"
 	"github.com/honeyant/honeyant/chunk"
+	"github.com/honeyant/honeyant/internal/records/retention"
 	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/kv/kvtest"
 	"github.com/honeyant/honeyant/meta"
@@ -133,4 +134,30 @@ func TestForgottenGarbageNeedsNoPerson(t *testing.T) {
 			b.expect(auditEvery, 200, false)
 		})
 	}
+}
+
+// The points after a restored one may have uploaded chunks of any older incarnation.
+func TestAnEarlierConfirmationDoesNotCoverARestore(t *testing.T) {
+	withStrayBucket(t, func(b *strayBucket) {
+		ctx := b.t.Context()
+		b.put(3, false)
+		_, err := meta.Do(ctx, b.state, &meta.PutSetting{Name: confirmedSetting, Value: []byte("2")})
+		b.must(err)
+		b.must(retention.SetOrigin(ctx, b.state, 2, []honeyant.StoreID{1}))
+		b.m.Incarnation = 3
+		b.s.o.Past = retention.NewCatalog(b.state, b.state.(*past).db)
+		expect := func(want int) {
+			b.t.Helper()
+			a := &audit{s: b.s, m: b.m, store: 1, objects: b.store, nextSession: 2, released: true}
+			a.confirmed, err = b.s.confirmed(ctx)
+			b.must(err)
+			b.must(a.run(ctx, nil))
+			if got := len(b.s.collect.buckets[1].since); got != want {
+				b.t.Fatalf("%d objects go, want %d", got, want)
+			}
+		}
+		expect(0)
+		b.must(retention.ForgetOrigin(ctx, b.state))
+		expect(3)
+	})
 }

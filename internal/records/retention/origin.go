@@ -28,6 +28,16 @@ func ForgetOrigin(ctx context.Context, d meta.Doer) error {
 	return setting.Update(ctx, d, originName, func([]byte) ([]byte, error) { return nil, nil })
 }
 
+// Restored reports whether the metadata come from a recovery point, and no person has accepted
+// that yet. It reports true if it cannot tell, and false for a nil catalog.
+func (c *Catalog) Restored() bool {
+	if c == nil {
+		return false
+	}
+	raw, _, err := c.state.Get(meta.SettingKey(originName))
+	return err != nil || len(raw) > 0
+}
+
 // Spares reports whether a replica must stay when the metadata lets it go. Besides what Needs
 // names, that is all that the far place held at a restore. It then waits as an unknown replica.
 func (c *Catalog) Spares(id honeyant.ChunkID, r honeyant.Replica) bool {
