@@ -1,6 +1,7 @@
 package clustertest_test
 
 import (
+	"encoding/json"
 	"fmt"
 	"strings"
 	"testing"
@@ -125,6 +126,33 @@ func TestBucketThatWasMadeAgainIsNotCovered(t *testing.T) {
 		if s := f.lag(); s.PastPoints > 0 && s.PastFrom.Before(lost) {
 			f.TB.Errorf("the past is still said to be there: %+v", s)
 		}
+		f.disaster()
+	})
+}
+
+// The other copy of the colony may have deleted what this one needs.
+func TestBucketThatWasTakenBackIsAudited(t *testing.T) {
+	withFar(t, ids(1), nil, func(f *farColony) {
+		f.pause("scrub") // it might find the loss by chance
+		f.start("d", "")
+		f.must(f.write("d/f"))
+		f.awaitCurrent()
+		clustertest.Sleep(70 * time.Second) // the day's audit is over
+
+		var marker map[string]any
+		raw, _ := f.s3.Get("c/honeyant.json")
+		f.must(json.Unmarshal(raw, &marker))
+		marker["owner"] = "another copy"
+		raw, err := json.Marshal(marker)
+		f.must(err)
+		f.s3.Put("c/honeyant.json", raw)
+		for _, key := range append(f.objects(), f.s3.Keys("c/packs/")...) {
+			f.s3.Delete(key)
+		}
+
+		f.must(f.Leader().Command("store.add", coldBucket, nil))
+		clustertest.Sleep(30 * time.Second)
+		f.awaitCover(1, 0, 0, "[/d] [{/ it has no far= or bucket=}]")
 		f.disaster()
 	})
 }

@@ -36,6 +36,7 @@ func (sc *storeCommands) addBucket(ctx context.Context, req admin.BucketRequest)
 		return admin.BucketStatus{}, err
 	}
 	sc.roster.await(ctx, func(m *honeyant.Map) bool { return m.IsBucket(id) })
+	sc.auditIfTakenBack(ctx, before.Of(id))
 	if maker, ok := sc.leading.Backups(); ok {
 		ctx, cancel := context.WithTimeout(ctx, firstBackupTimeout)
 		defer cancel()
@@ -51,6 +52,19 @@ func (sc *storeCommands) addBucket(ctx context.Context, req admin.BucketRequest)
 		return list[i], nil
 	}
 	return admin.BucketStatus{}, cmp.Or(err, errNewLeader(""))
+}
+
+// auditIfTakenBack finds what another copy of the colony has deleted in a bucket. Otherwise status
+// would call that covered until the daily audit. old is nil for a new bucket.
+func (sc *storeCommands) auditIfTakenBack(ctx context.Context, old *buckets.Config) {
+	jobs, leads := sc.leading.Jobs()
+	if old == nil || !leads { // a new leader audits anyway
+		return
+	}
+	all, _ := buckets.Load(ctx, sc.direct) // without it, the bucket counts as taken back
+	if now := all.Of(old.Store); now == nil || now.Owner != old.Owner {
+		jobs.Audit(old.Store)
+	}
 }
 
 func locationText(l bucket.Location) string { return l.String() + " at " + l.Host() }
