@@ -60,6 +60,8 @@ func Date(text string, order Order) (string, error) {
 		a, _ := strconv.Atoi(parts[0])
 		b, _ := strconv.Atoi(parts[1])
 		switch {
+		case a < 1 || b < 1:
+			return "", wrong
 		case strings.Contains(s, "."), a > 12:
 			order = DayFirst
 		case b > 12:

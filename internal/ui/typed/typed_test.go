@@ -66,7 +66,7 @@ func TestDate(t *testing.T) {
 			t.Errorf("%q: %q, %v, want %q", c.text, got, err, c.want)
 		}
 	}
-	for text, words := range map[string]string{"3/9/2026": "3 September or 9 March", "2026-02-30": "not a date", "soon": "not a date", "": "not a date", "2026-13": "not a date", "12": "not a date"} {
+	for text, words := range map[string]string{"3/9/2026": "3 September or 9 March", "2026-02-30": "not a date", "soon": "not a date", "2 days ago": "not a date", "0/0/2026": "not a date", "": "not a date", "2026-13": "not a date", "12": "not a date"} {
 		if got, err := typed.Date(text, 0); err == nil || !strings.Contains(err.Error(), words) {
 			t.Errorf("%q: %q, %v", text, got, err)
 		}
