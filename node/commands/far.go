@@ -76,6 +76,9 @@ func (fr *farReport) status(ctx context.Context, m *honeyant.Map, place honeyant
 		lag = jobs.FarLag(place)
 	}
 	if !slices.Contains(m.FarPlaces(), place) {
+		if m.IsBucket(place.Bucket) { // the map follows a new policy within a second
+			return s, nil
+		}
 		s.Problem = "no machine there has a store; let one join, or set far=off"
 		if slices.ContainsFunc(m.Stores, func(st honeyant.Store) bool {
 			n, _ := m.Node(st.Node)
