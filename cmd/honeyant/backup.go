@@ -115,6 +115,7 @@ func backupFind(o *options) *cobra.Command {
 				err = command.PrintJSON(os.Stdout, found)
 			} else {
 				showFound(found)
+				from.explainTimes()
 			}
 			if err == nil && !slices.ContainsFunc(found, verified) {
 				return command.Silent(command.Failed)

@@ -5,6 +5,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"os"
 	"slices"
 
 	"github.com/spf13/cobra"
@@ -54,6 +55,9 @@ func (f *fromFlags) open(ctx context.Context, o *options) (_ *buckets.Recovery, 
 		return nil, err
 	}
 	if s.Key, err = cluster.ParseRecoveryKey(key); err != nil {
+		if _, absent := os.Stat(f.key); absent == nil {
+			return nil, command.Usagef("to read the key from that file, write --recovery-key @%s", f.key)
+		}
 		return nil, err
 	}
 	return locally(ctx, o, func(ctx context.Context) (*buckets.Recovery, error) { return buckets.Recover(ctx, s) })
@@ -75,13 +79,22 @@ func (f *fromFlags) find(ctx context.Context, o *options, s node.Search) ([]admi
 	})
 }
 
+// explainTimes follows a list of backups. A locked bucket is read as it was at a time, so its list
+// depends on that time.
+func (f *fromFlags) explainTimes() {
+	if f.url != "" && f.at.time.IsZero() {
+		command.PrintText(os.Stderr, "Note: ", "add --at TIME to see, in the first row, what a restore to that time takes. With Object Lock, "+
+			"a point counts from the end of its upload, and those that an earlier restore left behind appear only with --at.")
+	}
+}
+
 func (f *fromFlags) restore(ctx context.Context, o *options, flags *placeFlags, yes bool) error {
 	place, err := flags.place(o.dir)
 	if err != nil {
 		return err
 	}
 	if node.IsMember(o.dir) && *flags != (placeFlags{}) {
-		return command.Usagef("this machine is set up already; change its settings in honeyant.toml")
+		return command.Usagef("this machine is set up already; leave out the flags for a new one, or restore on an empty machine")
 	}
 	source, err := f.open(ctx, o)
 	if err != nil {
