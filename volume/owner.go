@@ -157,7 +157,7 @@ func (ow *Owners) Release(ctx context.Context, dir honeyant.Ino, epoch uint64) e
 		case tree.Node == 0:
 			return nil
 		case tree.Node != all.Self:
-			why = tree.Who() + " owns the directory; release it there"
+			why = tree.Who() + " owns the directory; release it there, or run `honeyant owner take` here first if that machine is gone"
 		case epoch != 0 && epoch != tree.Epoch:
 			why = fmt.Sprintf("this machine owns the directory in epoch %d, not %d", tree.Epoch, epoch)
 		default:
