@@ -87,6 +87,9 @@ func serve(ctx context.Context, dir string, log *slog.Logger, held bool) error {
 	if held {
 		begin = func(context.Context, string) error { return nil }
 	}
+	next := make(chan os.Signal, 1)
+	signal.Notify(next, syscall.SIGHUP) // whoever gets an answer from the daemon may send that at once
+	defer signal.Stop(next)
 	n, err := node.Open(ctx, dir, node.Options{Log: log, Daemon: true, Hold: begin, Echo: echoCommand, StandIn: startStandIn})
 	if err != nil {
 		return err
@@ -95,9 +98,6 @@ func serve(ctx context.Context, dir string, log *slog.Logger, held bool) error {
 		log.Info(status)
 		node.Notify("STATUS=" + status)
 	})
-	next := make(chan os.Signal, 1)
-	signal.Notify(next, syscall.SIGHUP) // whoever hears that it is ready may send that at once
-	defer signal.Stop(next)
 	node.NotifyReady()
 	go worker.Doze(ctx)
 	end := n.Close
