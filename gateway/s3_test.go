@@ -11,6 +11,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	v4 "github.com/aws/aws-sdk-go-v2/aws/signer/v4"
 
+	"github.com/honeyant/honeyant/gateway/served"
 	"github.com/honeyant/honeyant/gateway/users"
 )
 
@@ -36,11 +37,14 @@ func TestAnS3DownloadEndsWithItsKey(t *testing.T) {
 	}
 }
 
-func TestARunningGatewayExpiresObjects(t *testing.T) {
+// An upload stands for the objects, since a test cannot set their ctime back.
+func TestARunningGatewayAppliesLifecycleRules(t *testing.T) {
 	h := newHouse(t, "", "")
-	old := time.Now().AddDate(0, 0, -10)
-	check(t, os.Chtimes(h.top+"/team/plan", old, old))
-	const rules = "<LifecycleConfiguration><Rule><Prefix>pl</Prefix><Status>Enabled</Status><Expiration><Days>1</Days></Expiration></Rule></LifecycleConfiguration>"
+	upload := h.top + "/team/" + served.Uploads + "/" + strings.Repeat("0", 16) + strings.Repeat("A", 26)
+	check(t, os.MkdirAll(upload, 0o700))
+	check(t, os.WriteFile(upload+"/upload.json", []byte(`{"key":"plan","began":"2014-01-15T10:30:00Z"}`), 0o600))
+	const rules = "<LifecycleConfiguration><Rule><Prefix>pl</Prefix><Status>Enabled</Status>" +
+		"<AbortIncompleteMultipartUpload><DaysAfterInitiation>1</DaysAfterInitiation></AbortIncompleteMultipartUpload></Rule></LifecycleConfiguration>"
 	r, err := http.NewRequest("PUT", "http://"+h.drive+"/team?lifecycle", strings.NewReader(rules))
 	check(t, err)
 	r.Header.Set("X-Amz-Content-Sha256", "UNSIGNED-PAYLOAD")
@@ -50,5 +54,5 @@ func TestARunningGatewayExpiresObjects(t *testing.T) {
 	if resp.Body.Close(); resp.StatusCode != http.StatusOK {
 		t.Fatal(resp.Status)
 	}
-	until(t, "the object expires", time.Minute, func() bool { _, err := os.Stat(h.top + "/team/plan"); return os.IsNotExist(err) })
+	until(t, "the upload ends", time.Minute, func() bool { _, err := os.Stat(upload); return os.IsNotExist(err) })
 }

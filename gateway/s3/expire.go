@@ -26,7 +26,7 @@ import (
 const (
 	firstLook   = 10 * time.Second // a configuration that is only checked has ended by then
 	lookEvery   = time.Hour
-	longestRest = 7 * day // between two sweeps: a file can arrive with an old mtime
+	longestRest = 7 * day // between two sweeps: a directory can arrive with old files
 
 	// planName holds a bucket's plan. The gateway that has its flock sweeps the bucket. It is
 	// empty during a sweep, and so after one that broke off.

@@ -150,7 +150,7 @@ func (c *call) objectHeaders(o *object) http.Header {
 			}
 		}
 	}
-	c.tellExpiry(h, o.info.ModTime())
+	c.tellExpiry(h, arrival(o.info))
 	if len(o.Tags) > 0 && !c.guest() {
 		h.Set("X-Amz-Tagging-Count", strconv.Itoa(len(o.Tags)))
 	}

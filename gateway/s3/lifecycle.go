@@ -3,10 +3,12 @@ package s3
 import (
 	"crypto/rand"
 	"fmt"
+	"io/fs"
 	"net/http"
 	"net/url"
 	"slices"
 	"strings"
+	"syscall"
 	"time"
 	"unicode/utf8"
 
@@ -142,6 +144,16 @@ func (r rule) check() error {
 	return nil
 }
 
+// arrival is the time from which an object's days count. cp -p and mv bring an old mtime along, but
+// never a ctime.
+func arrival(info fs.FileInfo) time.Time {
+	changed := time.Unix(info.Sys().(*syscall.Stat_t).Ctim.Unix())
+	if changed.After(info.ModTime()) {
+		return changed
+	}
+	return info.ModTime()
+}
+
 // after adds days to a time, and rounds up to the next midnight UTC.
 func after(t time.Time, days int32) time.Time {
 	return t.UTC().Truncate(day).AddDate(0, 0, int(days)+1)
@@ -185,9 +197,9 @@ func (b bucketDir) rules() (lifecycle, error) {
 }
 
 // tellExpiry announces when the request's object ends.
-func (c *call) tellExpiry(h http.Header, modified time.Time) {
+func (c *call) tellExpiry(h http.Header, arrived time.Time) {
 	rules, _ := c.rules() // the request does not depend on them
-	if at, id := rules.end(objectDays, c.key, modified); id != "" {
+	if at, id := rules.end(objectDays, c.key, arrived); id != "" {
 		h.Set("X-Amz-Expiration", fmt.Sprintf(`expiry-date="%s", rule-id="%s"`, at.Format(http.TimeFormat), url.PathEscape(id)))
 	}
 }

@@ -32,9 +32,10 @@ func (s *site) sweepAt(now time.Time, moving func(key string)) {
 	e.look(s.Context(), now)
 }
 
+// A test cannot set a ctime back. So these times lie ahead, where the mtime decides.
 var (
-	longAgo = time.Date(2014, 1, 15, 10, 30, 0, 0, time.UTC)
-	third   = time.Date(2014, 1, 19, 0, 0, 0, 0, time.UTC) // when its three days are over
+	longAgo = time.Date(2114, 1, 15, 10, 30, 0, 0, time.UTC)
+	third   = time.Date(2114, 1, 19, 0, 0, 0, 0, time.UTC) // when its three days are over
 	noPlan  = strings.NewReplacer(served.Uploads+" "+planName+" ", "", served.Uploads+" "+planName, "")
 )
 
@@ -43,6 +44,9 @@ func (s *site) age(keys ...string) {
 		must(0, os.Chtimes(s.path(key), longAgo, longAgo))
 	}
 }
+
+// renew makes a file one of the day third.
+func (s *site) renew(key string) { must(0, os.Chtimes(s.path(key), third, third)) }
 
 func (s *site) putOld(keys ...string) {
 	for _, key := range keys {
@@ -91,8 +95,9 @@ func TestObjectsExpireAtMidnight(t *testing.T) {
 	s.putOld("log", "logs/a/b/c", long, "off/a")
 	s.age("logs/folder")
 	s.same(s.putRules(expiring("logs", 9), expiring("logs/", 3), strings.Replace(expiring("off", 1), "Enabled", "Disabled", 1)), "200")
-	s.same(*s.head(long).Expiration, `expiry-date="Sun, 19 Jan 2014 00:00:00 GMT", rule-id="3%20days"`)
+	s.same(*s.head(long).Expiration, `expiry-date="Fri, 19 Jan 2114 00:00:00 GMT", rule-id="3%20days"`)
 	s.same(*must(s.PutObject(t.Context(), input("logs/new", ""))).Expiration, *s.head("logs/new").Expiration)
+	s.renew("logs/new")
 	s.same(fmt.Sprint(s.head("off/a").Expiration), "<nil>")
 	before := s.tree()
 	s.sweepAt(third.Add(-time.Second), nil)
@@ -115,6 +120,7 @@ func TestAnObjectThatIsReplacedAsItExpiresStays(t *testing.T) {
 	s.putRules(expiring("", 3))
 	s.sweepAt(third, func(key string) {
 		s.write("next", "new")
+		s.renew("next")
 		must(0, os.Rename(s.path("next"), s.path(key)))
 	})
 	s.same(s.read("a")+s.read(long), "newnew")
@@ -202,6 +208,7 @@ func expireIntoTheTrash(t *testing.T, p pair) {
 			pair[0].sweepAt(third, func(key string) {
 				if key == "kept" {
 					pair[1].put(key, "new")
+					pair[1].renew(key)
 				}
 			})
 		})

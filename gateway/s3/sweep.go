@@ -20,7 +20,7 @@ import (
 // sweep is one walk through a bucket that removes what has expired.
 //
 // No system call removes a name only if it is still the same file. So a file is first moved aside,
-// where nobody can replace it, and judged again there. If it turns out to be new, it goes back.
+// where nobody can replace it. If it is not the file that was judged, it goes back.
 type sweep struct {
 	bucketDir
 	lifecycle
@@ -131,7 +131,7 @@ func (s *sweep) walk(here *access.View, dir string) (removed bool, err error) {
 		case aside && was == "":
 			err = s.settleAll(here, name, dir)
 		case aside:
-			gone, err = s.settle(here, name, dir+was)
+			gone, err = s.settle(here, name, dir+was, nil)
 		case entry.IsDir() && (s.everywhere || s.enters(dir+name+"/")):
 			gone, err = s.descend(here, dir+name+"/")
 		case entry.Type().IsRegular():
@@ -163,7 +163,7 @@ func (s *sweep) descend(in *access.View, key string) (gone bool, err error) {
 		return false, nil
 	}
 	removed, err := s.walk(here, key)
-	if err == nil && dir.Folder && s.over(objectDays, key, dir.info.ModTime()) && isEmpty(dir.File) {
+	if err == nil && dir.Folder && s.over(objectDays, key, arrival(dir.info)) && isEmpty(dir.File) {
 		if err = s.goOn(); err == nil {
 			err = s.remove(gofakes3.ObjectID{Key: key, LastModifiedTime: dir.info.ModTime().Format(time.RFC3339)})
 		}
@@ -178,11 +178,6 @@ func (s *sweep) descend(in *access.View, key string) (gone bool, err error) {
 	return gone, err
 }
 
-func (s *sweep) expired(here *access.View, name, key string) (bool, error) {
-	info, err := fresh(func() (fs.FileInfo, error) { return here.Lstat(name) })
-	return err == nil && info.Mode().IsRegular() && s.over(objectDays, key, info.ModTime()), err
-}
-
 // expire removes a file if its time is over.
 func (s *sweep) expire(here *access.View, key string) (gone bool, err error) {
 	if _, id := s.end(objectDays, key, s.now); id == "" {
@@ -190,7 +185,8 @@ func (s *sweep) expire(here *access.View, key string) (gone bool, err error) {
 	}
 	defer s.commits.lock(key)() // this gateway's own writes need not see the detour
 	name := path.Base(key)
-	if over, err := s.expired(here, name, key); !over {
+	info, err := fresh(func() (fs.FileInfo, error) { return here.Lstat(name) })
+	if err != nil || !info.Mode().IsRegular() || !s.over(objectDays, key, arrival(info)) {
 		return false, err
 	}
 	if err := s.goOn(); err != nil {
@@ -210,13 +206,15 @@ func (s *sweep) expire(here *access.View, key string) (gone bool, err error) {
 	if err := here.RenameNew(name, aside); err != nil {
 		return false, err
 	}
-	return s.settle(here, aside, key)
+	return s.settle(here, aside, key, info)
 }
 
-// settle removes a file that is aside if it has expired, or if its key has been written since.
-// Otherwise the file gets its name back.
-func (s *sweep) settle(here *access.View, aside, key string) (gone bool, err error) {
-	over, _ := s.expired(here, aside, key) // in doubt it goes back
+// settle removes a file that is aside if it is the one that has expired, or if its key has been
+// written since. Otherwise the file gets its name back. expired is nil after a crash: the move has
+// changed the ctime, so the file cannot be judged again.
+func (s *sweep) settle(here *access.View, aside, key string, expired fs.FileInfo) (gone bool, err error) {
+	info, err := fresh(func() (fs.FileInfo, error) { return here.Lstat(aside) })
+	over := err == nil && expired != nil && opaqueETag(info) == opaqueETag(expired) // in doubt it goes back
 	if !over {
 		if err = here.RenameNew(aside, path.Base(key)); err == nil {
 			return false, here.SyncDir(".")
@@ -235,7 +233,7 @@ func (s *sweep) settle(here *access.View, aside, key string) (gone bool, err err
 func (s *sweep) settleAll(here *access.View, aside, dir string) error {
 	names, err := here.Names(aside)
 	for _, name := range names {
-		if _, err := s.settle(here, aside+"/"+name, dir+name); err != nil {
+		if _, err := s.settle(here, aside+"/"+name, dir+name, nil); err != nil {
 			return err
 		}
 	}
