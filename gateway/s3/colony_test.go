@@ -40,6 +40,7 @@ func TestOnTwoMounts(t *testing.T) {
 		"room":       needNoDoubleRoom,
 		"trash":      trashOnlyObjects,
 		"expiry":     expireIntoTheTrash,
+		"receipt":    trustTheOtherGateway,
 		"owner":      writeOnlyAtTheOwner,
 	} {
 		t.Run(name, func(t *testing.T) {

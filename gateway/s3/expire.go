@@ -92,6 +92,9 @@ func (e *expirer) look(ctx context.Context, now time.Time) {
 			if s.objects+s.uploads > 0 {
 				e.log.Info("S3 lifecycle rules were applied", "bucket", name, "expired_objects", s.objects, "aborted_uploads", s.uploads)
 			}
+			if s.spared {
+				e.log.Warn("S3 lifecycle rules left directories alone, since any user of a mount may have set them; check them, and put them again", "bucket", name)
+			}
 			if s.own != (plan{}) {
 				refused[name] = s.own
 			}
@@ -192,6 +195,10 @@ func (s *sweep) run(top *access.View, bucket string) (err error) {
 	s.everywhere = json.NewDecoder(io.NewSectionReader(f, 0, maxSetting)).Decode(&last) != nil
 	if !s.everywhere && (s.text == nil || last.holds(hash, s.now)) {
 		return nil
+	}
+	s.receipt, err = s.hasReceipt(f, s.text)
+	if err != nil {
+		return err
 	}
 	if err := errors.Join(f.Truncate(0), f.Sync()); err != nil {
 		return err

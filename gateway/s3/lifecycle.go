@@ -2,6 +2,7 @@ package s3
 
 import (
 	"crypto/rand"
+	"encoding/json"
 	"fmt"
 	"io/fs"
 	"net/http"
@@ -249,13 +250,37 @@ func (c *call) putLifecycle() error {
 			return refuse(gofakes3.ErrInvalidArgument, "Two rules have the ID %q.", r.ID)
 		}
 	}
-	// Made here, since the sweep might make it just as the client deletes the bucket.
-	if f, err := c.openPlan(true); err == nil { // else the sweep tries, and reports
-		f.Close()
+	text, err := json.Marshal(config.Rules)
+	if err != nil {
+		return err
 	}
-	if err := lifecycleSetting.save(c.root, config.Rules); err != nil {
+	// Made here, since the sweep might make it just as the client deletes the bucket.
+	f, planErr := c.openPlan(true) // if that fails, the sweep tries, and reports
+	if planErr == nil {
+		defer f.Close()
+	}
+	err = lifecycleSetting.save(c.root, json.RawMessage(text))
+	if err == nil && planErr == nil { // only now: save has checked the user's rights
+		err = c.writeReceipt(f, text)
+	}
+	if err != nil {
 		return err
 	}
 	c.wakeExpiry()
 	return c.done(http.StatusOK)
+}
+
+// deleteLifecycle removes the receipt too, so that nobody can set the same rules again on a mount.
+func (c *call) deleteLifecycle() error {
+	if err := lifecycleSetting.save(c.root, nil); err != nil {
+		return err
+	}
+	f, planErr := c.openPlan(false)
+	if planErr == nil {
+		defer f.Close()
+		if err := c.writeReceipt(f, nil); err != nil {
+			return err
+		}
+	}
+	return c.done(http.StatusNoContent)
 }

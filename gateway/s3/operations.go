@@ -40,7 +40,7 @@ var operations = map[string]operation{
 	"DELETE bucket cors":      {handle: corsSetting.unset},
 	"GET bucket lifecycle":    {handle: (*call).getLifecycle},
 	"PUT bucket lifecycle":    {handle: (*call).putLifecycle, takes: "body " + transitionSize},
-	"DELETE bucket lifecycle": {handle: lifecycleSetting.unset},
+	"DELETE bucket lifecycle": {handle: (*call).deleteLifecycle},
 	"GET bucket policy":       {handle: (*call).getPolicy},
 	"PUT bucket policy":       {handle: (*call).putPolicy, takes: "body"},
 	"DELETE bucket policy":    {handle: policySetting.unset},

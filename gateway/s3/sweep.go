@@ -6,7 +6,6 @@ import (
 	"errors"
 	"io/fs"
 	"path"
-	"syscall"
 	"time"
 
 	"github.com/rclone/gofakes3"
@@ -28,13 +27,15 @@ type sweep struct {
 	now        time.Time
 	own        plan // see expirer.refused
 	everywhere bool // the last sweep broke off, and may have left a file aside anywhere
+	receipt    bool // a gateway has stored the rules; see receiptName
 	moving     func(key string)
 
-	aside            string          // the beginning of this sweep's names
-	bucket           *syscall.Stat_t // its directory
-	due              time.Time       // of the next sweep
-	objects, uploads int             // that it has removed
-	failed           error           // the first that it has gone past
+	aside            string    // the beginning of this sweep's names
+	bucket           writers   // of its directory
+	due              time.Time // of the next sweep
+	objects, uploads int       // that it has removed
+	spared           bool      // it has left a directory alone for want of a receipt
+	failed           error     // the first that it has gone past
 }
 
 func isAside(name string) bool {
@@ -43,11 +44,16 @@ func isAside(name string) bool {
 }
 
 func (s *sweep) all() error {
-	info, err := s.root.Stat(".")
+	top, err := s.root.OpenDir(".")
 	if err != nil {
 		return err
 	}
-	s.aside, s.bucket, s.due = door.ExpiringPrefix(), info.Sys().(*syscall.Stat_t), s.now.Add(longestRest)
+	defer top.Close()
+	s.bucket, err = writersOf(top)
+	if err != nil {
+		return err
+	}
+	s.aside, s.due = door.ExpiringPrefix(), s.now.Add(longestRest)
 	aborts := false
 	for _, r := range s.lifecycle {
 		aborts = aborts || uploadDays(r) > 0
@@ -60,10 +66,19 @@ func (s *sweep) all() error {
 	if aborts {
 		err = s.abortUploads()
 	}
-	if err == nil && (s.everywhere || s.enters("")) {
-		_, err = s.walk(s.root, "")
+	applies := s.enters("") && s.mayEmpty(s.bucket)
+	if err == nil && (s.everywhere || applies) {
+		_, err = s.walk(s.root, "", applies)
 	}
 	return cmp.Or(err, s.failed)
+}
+
+// mayEmpty reports whether the author of the rules could delete a directory's files himself, and
+// notes it if not.
+func (s *sweep) mayEmpty(dir writers) bool {
+	may := s.receipt || s.bucket.mayEmpty(dir)
+	s.spared = s.spared || !may
+	return may
 }
 
 func (s *sweep) expect(at time.Time) {
@@ -123,18 +138,19 @@ func (s *sweep) abortUploads() error {
 }
 
 // walk sweeps the directory of a key that is "" or ends with a slash. It reports whether it has
-// removed something from there.
-func (s *sweep) walk(here *access.View, dir string) (removed bool, err error) {
+// removed something from there. Unless the rules apply, it only looks for files that are aside.
+func (s *sweep) walk(here *access.View, dir string, applies bool) (removed bool, err error) {
 	err = eachEntry(here, func(entry fs.DirEntry) (err error) {
 		name, gone := entry.Name(), false
+		enters := applies && entry.IsDir() && s.enters(dir+name+"/")
 		switch was, aside := door.Expiring(name); {
 		case aside && was == "":
 			err = s.settleAll(here, name, dir)
 		case aside:
 			gone, err = s.settle(here, name, dir+was, nil)
-		case entry.IsDir() && (s.everywhere || s.enters(dir+name+"/")):
-			gone, err = s.descend(here, dir+name+"/")
-		case entry.Type().IsRegular():
+		case entry.IsDir() && (s.everywhere || enters):
+			gone, err = s.descend(here, dir+name+"/", enters)
+		case entry.Type().IsRegular() && applies:
 			gone, err = s.expire(here, dir+name)
 		}
 		removed = removed || gone
@@ -144,7 +160,7 @@ func (s *sweep) walk(here *access.View, dir string) (removed bool, err error) {
 }
 
 // descend sweeps a directory, and prunes it as a deletion would.
-func (s *sweep) descend(in *access.View, key string) (gone bool, err error) {
+func (s *sweep) descend(in *access.View, key string, applies bool) (gone bool, err error) {
 	name := path.Base(key)
 	here, err := in.Sub(name)
 	if err != nil {
@@ -156,14 +172,21 @@ func (s *sweep) descend(in *access.View, key string) (gone bool, err error) {
 		return false, err
 	}
 	defer dir.Close()
-	// Whoever may write the bucket's directory can set its rules, and must not reach into other
-	// people's directories by that. With the sticky bit, only its owner can (xattr(7)).
-	onlyRoot := s.bucket.Uid == 0 && (s.bucket.Mode&0o022 == 0 || s.bucket.Mode&syscall.S_ISVTX != 0)
-	if !onlyRoot && dir.info.Sys().(*syscall.Stat_t).Uid != s.bucket.Uid || here.Name() != path.Join(in.Name(), name) {
+	own, err := writersOf(dir.File)
+	if err != nil {
+		return false, err
+	}
+	// The owner of a bucket must not reach into other people's directories, even with a key.
+	onlyRoot := s.bucket.Uid == 0 && (!s.bucket.shared() || s.bucket.sticky())
+	if !onlyRoot && own.Uid != s.bucket.Uid || here.Name() != path.Join(in.Name(), name) {
 		return false, nil
 	}
-	removed, err := s.walk(here, key)
-	if err == nil && dir.Folder && s.over(objectDays, key, arrival(dir.info)) && isEmpty(dir.File) {
+	applies = applies && s.mayEmpty(own)
+	if !applies && !s.everywhere {
+		return false, nil
+	}
+	removed, err := s.walk(here, key, applies)
+	if err == nil && applies && dir.Folder && s.over(objectDays, key, arrival(dir.info)) && isEmpty(dir.File) {
 		if err = s.goOn(); err == nil {
 			err = s.remove(gofakes3.ObjectID{Key: key, LastModifiedTime: dir.info.ModTime().Format(time.RFC3339)})
 		}
