@@ -206,13 +206,15 @@ func notThere(err error, path string) error {
 	return err
 }
 
-// dress copies the mode, owner, mtime and extended attributes of directory like to ino.
+// dress copies the mode, owner, mtime and extended attributes of directory like to ino. It leaves
+// out S3 settings.
 func (k *Keeper) dress(ctx context.Context, like, ino honeyant.Ino) error {
 	r, err := meta.Do(ctx, k.o.Meta, &meta.GetAttr{Volume: k.o.Volume, Ino: like})
 	if err != nil {
 		return err
 	}
-	if err := copyXattrs(ctx, &k.o, like, ino, []string{recordAttr}); err != nil {
+	wanted := func(name string) bool { return name != recordAttr && !isS3Setting(name) }
+	if err := copyXattrs(ctx, &k.o, like, ino, wanted); err != nil {
 		return err
 	}
 	_, err = meta.Do(ctx, k.o.Meta, &meta.SetAttr{Volume: k.o.Volume, Ino: ino, Valid: meta.SetMode | meta.SetUID | meta.SetGID | meta.SetMtime,

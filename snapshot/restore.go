@@ -282,11 +282,18 @@ func (k *Keeper) cloneTop(ctx context.Context, b *bringing, dir honeyant.Ino, na
 }
 
 // finishClone gives the clone its policies and quotas: the snapshot's, and over them those of
-// the tree that it replaces.
+// the tree that it replaces. Of S3 settings it gets only those that both have.
 func (k *Keeper) finishClone(ctx context.Context, b *bringing, dir honeyant.Ino, part string) error {
 	next, err := k.lookup(ctx, dir, part)
 	if err == nil {
 		err = k.apply(ctx, b.settings, b.from, next.Ino)
+	}
+	var replaced honeyant.Ino
+	if err == nil && b.replace {
+		replaced, err = subdirectory(ctx, k, dir, path.Base(b.to))
+	}
+	if err == nil && next.IsDir() {
+		err = keepS3Settings(ctx, k, b.to, replaced, next.Ino)
 	}
 	if err != nil || !b.replace {
 		return err

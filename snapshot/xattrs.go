@@ -18,17 +18,18 @@ func completeXattrs(ctx context.Context, o *Options, e meta.Cloned) error {
 	if err != nil {
 		return err
 	}
-	return ignoreGone(copyXattrs(ctx, o, e.Src, e.Dst, has.Names))
+	lacks := func(name string) bool { return !slices.Contains(has.Names, name) }
+	return ignoreGone(copyXattrs(ctx, o, e.Src, e.Dst, lacks))
 }
 
-// copyXattrs copies extended attributes one by one.
-func copyXattrs(ctx context.Context, o *Options, from, to honeyant.Ino, except []string) error {
+// copyXattrs copies the wanted extended attributes one by one.
+func copyXattrs(ctx context.Context, o *Options, from, to honeyant.Ino, wanted func(name string) bool) error {
 	all, err := meta.Do(ctx, o.Meta, &meta.ListXattr{Volume: o.Volume, Ino: from})
 	if err != nil {
 		return err
 	}
 	for _, name := range all.Names {
-		if slices.Contains(except, name) {
+		if !wanted(name) {
 			continue
 		}
 		x, err := meta.Do(ctx, o.Meta, &meta.GetXattr{Volume: o.Volume, Ino: from, Name: name})
