@@ -184,10 +184,6 @@ func completeDrives(app map[string]any) {
 // handler encode goes by the type.
 func completeFiles(app map[string]any, users []string) {
 	const guarded = "{" + requestFiles + "}"
-	vars := map[string][]string{}
-	for _, name := range []string{"root", "fs"} {
-		vars[name] = valuesOf(app, name, func(o map[string]any) bool { return o["handler"] == "vars" })
-	}
 	eachObject(app, func(route map[string]any) {
 		handlers, ok := route["handle"].([]any)
 		if !ok {
@@ -201,7 +197,7 @@ func completeFiles(app map[string]any, users []string) {
 				ofDrive := strings.HasPrefix(fmt.Sprint(server["fs"]), davName+":") // as version 0.2.0 wrote it
 				if server["fs"] != guarded && !ofDrive {
 					all = append(all, map[string]any{"handler": filesName, "fs": server["fs"], "root": server["root"],
-						"index_names": server["index_names"], "precompressed": server["precompressed"], "users": users, "vars": vars})
+						"index_names": server["index_names"], "precompressed": server["precompressed"], "users": users})
 				}
 				server["fs"] = guarded
 				if !typed {

@@ -7,7 +7,6 @@ import (
 	"maps"
 	"net/http"
 	"net/url"
-	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -30,7 +29,7 @@ type filesModule struct {
 	IndexNames    []string            `json:"index_names,omitempty"`
 	Precompressed map[string]any      `json:"precompressed,omitempty"`
 	Users         []string            `json:"users,omitempty"` // the files of the configuration's other doors
-	Vars          map[string][]string `json:"vars,omitempty"`  // what the configuration may set root and fs to
+	Vars          map[string][]string `json:"vars,omitempty"`  // ignored; version 0.4.0 wrote it
 
 	systems caddy.FileSystems
 	local   fs.FS // Caddy's own, of this machine
@@ -53,40 +52,10 @@ func (m *filesModule) Provision(ctx caddy.Context) error {
 	for _, file := range m.Users {
 		m.visitor.Others = append(m.visitor.Others, openUsers(file))
 	}
-	m.announce(ctx)
 	if m.IndexNames == nil {
 		m.IndexNames = []string{"index.html", "index.txt"}
 	}
 	return nil
-}
-
-// announce tells what the site serves. Any directory may stand for a placeholder of the request.
-func (m *filesModule) announce(ctx caddy.Context) {
-	values := func(setting, name string) []string {
-		if setting == "{http.vars."+name+"}" {
-			return m.Vars[name]
-		}
-		return []string{setting}
-	}
-	roots := values(m.Root, "root")
-	for _, root := range roots {
-		root, _, varies := strings.Cut(caddy.NewReplacer().ReplaceKnown(root, ""), "{")
-		if varies {
-			root = root[:strings.LastIndexByte(root, '/')+1]
-		}
-		if abs, err := filepath.Abs(root); root != "" && err == nil && (filepath.IsAbs(root) || len(values(m.FS, "fs")) == 0) {
-			access.Announce(ctx, access.Door{Dir: abs, Visitor: m.visitor, Public: true})
-		}
-	}
-	if len(roots) == 0 {
-		roots = []string{"."}
-	}
-	for _, name := range values(m.FS, "fs") {
-		files := func() (fs.FS, bool) { return m.systems.Get(name) } // it may be provisioned later
-		for _, root := range roots {
-			access.Announce(ctx, access.Door{Dir: root, Files: files, Visitor: m.visitor, Public: true})
-		}
-	}
 }
 
 // ServeHTTP corrects the path and the accepted encodings.

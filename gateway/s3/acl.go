@@ -4,15 +4,14 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"net/http"
-	"path"
 
 	"github.com/rclone/gofakes3"
 
 	"github.com/honeyant/honeyant/gateway/internal/access"
 )
 
-// Folders decide what users reach, in all doors. So an ACL that keeps users out is accepted only
-// where the folders do that, or where the others have no way in but this door.
+// Folders decide what users reach, in all doors. As in S3, the ACL private only grants nothing: it
+// takes no right from another key or a policy.
 
 const (
 	aclHeader = "X-Amz-Acl"
@@ -32,37 +31,8 @@ func (q *request) cannedACL() (public bool, err error) {
 	return false, errACL
 }
 
-const sharedAdvice = "or ask for the ACL bucket-owner-full-control (rclone: --s3-acl bucket-owner-full-control)."
-
-var (
-	errStillPublic = refuse(gofakes3.ErrNotImplemented, "The ACL private cannot hold: the bucket's policy lets anybody read this. Change the policy, "+sharedAdvice)
-	errShared      = refuse(gofakes3.ErrNotImplemented, "The ACL private cannot hold: other users or visitors reach this place. Use a private folder, "+sharedAdvice)
-	errOtherDoors  = refuse(gofakes3.ErrNotImplemented, "The ACL public-read cannot hold: others may change this bucket by WebDAV or SFTP. "+
-		"Publish it with a bucket policy, which only adds readers: mc anonymous set download")
-)
-
-// wantsPrivate reports whether the request's header asks that no other user gets in.
-func (q *request) wantsPrivate() bool {
-	acl := q.r.Header.Get(aclHeader)
-	return !q.reads() && (acl == "private" || acl == "bucket-owner-read")
-}
-
-// checkPrivate refuses to call something private that others reach. The bucket need not exist.
-func (c *call) checkPrivate() error {
-	switch private, err := c.top.Private(path.Join(c.bucket, c.key), c.bucket, access.Visitor{Name: c.login.User, Users: c.users}); {
-	case err != nil:
-		return err
-	case !private:
-		return errShared
-	case c.root == nil:
-		return nil
-	}
-	p, err := c.policy()
-	if c.key == "" && p.lists() || c.key != "" && p.allows(getObject, c.bucket+"/"+c.key, "") {
-		return errStillPublic
-	}
-	return err
-}
+var errOtherDoors = refuse(gofakes3.ErrNotImplemented, "The ACL public-read cannot hold: others may change this bucket by WebDAV or SFTP. "+
+	"Publish it with a bucket policy, which only adds readers: mc anonymous set download")
 
 // checkOnlyWriter refuses public-read for a bucket that others can change through another door.
 // The bucket need not exist.
@@ -138,10 +108,7 @@ func (c *call) receiveACL() (public bool, err error) {
 	if !owned {
 		return false, errACL
 	}
-	if !public {
-		return false, c.checkPrivate()
-	}
-	return true, nil
+	return public, nil
 }
 
 func (c *call) getObjectACL() error {

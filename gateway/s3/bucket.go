@@ -133,8 +133,6 @@ func (c *call) makeBucket(public bool) (made bool, err error) {
 		err = refuse(gofakes3.ErrInvalidBucketName, "A bucket's name has 3 to 63 lower-case letters, digits, dots and hyphens.")
 	case public:
 		err = c.checkOnlyWriter()
-	case c.wantsPrivate():
-		err = c.checkPrivate()
 	}
 	if err == nil {
 		err = c.top.MkdirAll(c.bucket, func(*os.File) error {
@@ -164,14 +162,7 @@ func (c *call) checkAsAsked(public bool, tags []tag) error {
 			return differs("The bucket exists with other tags, and stays as it is. To change them: aws s3api put-bucket-tagging")
 		}
 	}
-	if !c.wantsPrivate() {
-		return nil
-	}
-	err := c.checkPrivate()
-	if err == errStillPublic || err == errShared {
-		return differs(explain(err).message)
-	}
-	return err
+	return nil
 }
 
 func (c *call) getLocation() error {

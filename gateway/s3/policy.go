@@ -102,11 +102,6 @@ func (p policy) allows(action, resource, prefix string) bool {
 	})
 }
 
-// lists reports whether anybody may list some prefix.
-func (p policy) lists() bool {
-	return slices.ContainsFunc(p.Statement, func(s statement) bool { return slices.Contains(s.Action, listBucket) })
-}
-
 // wildcard matches text against a pattern with * and ?. It goes back to the last star only.
 func wildcard(pattern, text string) bool {
 	want, have := []rune(pattern), []rune(text)

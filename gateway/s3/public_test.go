@@ -101,20 +101,17 @@ func TestPublicReadHoldsForOneKeyAndContent(t *testing.T) {
 	s.same(s.seen(""), "AccessDenied")
 }
 
-func TestPrivateHoldsOrIsRefused(t *testing.T) {
+func TestPrivateLeavesAPolicyInForce(t *testing.T) {
 	s := serve(t)
 	s.put("www/a", "honey")
 	s.same(s.signed("PUT /pot?policy", download), "204")
-	for line, want := range map[string]string{
-		"PUT /pot/www/b": "NotImplemented", "POST /pot/www/b?uploads": "NotImplemented", "PUT /pot/www/a?acl": "NotImplemented",
-		"PUT /pot?acl": "NotImplemented", "PUT /pot": "BucketAlreadyOwnedByYou", "PUT /pot/b": "200", "PUT /new": "200",
-	} {
-		s.same(line+s.signed(line, "", aclHeader, "private"), line+want)
+	for _, line := range []string{"PUT /pot/www/b", "POST /pot/www/b?uploads", "PUT /pot/www/a?acl", "PUT /pot?acl", "PUT /pot", "PUT /pot/b", "PUT /new"} {
+		s.same(line+s.signed(line, "", aclHeader, "private")[:3], line+"200")
 	}
 	ownerAlone := strings.TrimPrefix(s.signed("GET /pot/b?acl", ""), "200 ")
 	s.same(s.signed("PUT /pot/b?acl", ownerAlone), "200")
-	s.same(s.signed("PUT /pot/www/a?acl", ownerAlone), "NotImplemented")
-	s.same(s.tree(), "b www www/a")
+	s.same(s.signed("PUT /pot/www/a?acl", ownerAlone), "200")
+	s.same(s.visit("GET /pot/www/a")+s.visit("GET /pot/b"), "200 honeyAccessDenied")
 }
 
 func TestCORS(t *testing.T) {
@@ -203,48 +200,18 @@ func FuzzWildcard(f *testing.F) {
 	})
 }
 
-func TestPrivateIsRefusedWhereOtherUsersReach(t *testing.T) {
+func TestPrivateLeavesOtherKeysTheirRights(t *testing.T) {
 	s := serve(t)
-	s.put("anna/a", "honey")
-	s.put("team/a", "honey")
-	must(0, os.Symlink("../team", s.path("anna/link")))
-	answers := func(want string, lines ...string) {
-		t.Helper()
-		for _, line := range lines {
-			for _, acl := range []string{"private", "bucket-owner-read"} {
-				s.same(line+s.signed(line, "", aclHeader, acl), line+want)
-			}
+	otto := must(users.AddS3Key(s.users, "otto", users.Scope{ReadOnly: true}))
+	for _, acl := range []string{"private", "bucket-owner-read", "bucket-owner-full-control"} {
+		for _, line := range []string{"PUT /new", "PUT /pot", "PUT /pot?acl", "PUT /pot/a", "POST /pot/a?uploads", "PUT /pot/a?acl"} {
+			s.same(line+s.signed(line, "", aclHeader, acl)[:3], line+"200")
 		}
+		s.same(s.signed("PUT /pot/b", "", aclHeader, acl, copySource, "pot/a")[:3], "200")
 	}
-	folder := func(user, dir string) { must(0, users.SetFolder(s.users, users.Folder{User: user, Path: dir})) }
-	must(users.AddS3Key(s.users, "anna", users.Scope{}))
-	must(users.AddS3Key(s.users, "otto", users.Scope{Buckets: []string{"other"}}))
-	answers("200", "PUT /pot", "PUT /pot/team/a", "PUT /pot/team/a?acl")
-	answers("NotImplemented", "PUT /other")
-
-	must(users.AddS3Key(s.users, "otto", users.Scope{ReadOnly: true}))
-	answers("NotImplemented", "PUT /new", "PUT /pot?acl", "PUT /pot/b", "POST /pot/b?uploads", "PUT /pot/anna/a?acl")
-	answers("BucketAlreadyOwnedByYou", "PUT /pot")
-	s.same(s.signed("PUT /pot/b", "", aclHeader, "private", copySource, "pot/anna/a"), "NotImplemented")
-	s.same(s.signed("PUT /pot/anna/a?acl", strings.TrimPrefix(s.signed("GET /pot/anna/a?acl", ""), "200 ")), "NotImplemented")
-	s.same(s.signed("PUT /pot/team/a", "", aclHeader, "bucket-owner-full-control"), "200")
-
-	folder(users.Everybody, s.path(users.EachUser))
-	folder(users.Everybody, s.path("team"))
-	must(users.AddS3Key(s.users, "boss", users.Scope{}))
-	folder("boss", s.dir)
-	answers("200", "PUT /pot/anna/a", "PUT /pot/anna/new/a")
-	answers("NotImplemented", "PUT /pot/team/b", "PUT /pot/anna/link/b", "PUT /pot/anna/link/new/b")
-	answers("BucketAlreadyOwnedByYou", "PUT /pot")
-	for _, name := range []string{"otto", users.Anonymous} {
-		folder(name, s.path("anna/new"))
-		answers("NotImplemented", "PUT /pot/anna/new/a")
-		answers("200", "PUT /pot/anna/a")
-		must(users.RemoveFolder(s.users, name, s.path("anna/new")))
-	}
-	folder(users.Everybody, s.path(""))
-	answers("NotImplemented", "PUT /pot/anna/a")
-	s.same(fmt.Sprint(must(os.ReadDir(s.dir)), s.tree()), "[d pot/]anna anna/a anna/link anna/new anna/new/a team team/a")
+	s.same(s.signed("PUT /pot/a?acl", strings.TrimPrefix(s.signed("GET /pot/a?acl", ""), "200 ")), "200")
+	s.key = otto
+	s.same(s.signed("GET /pot/a", "")+s.visit("GET /pot/a"), "200AccessDenied")
 }
 
 func TestPublicReadLeavesOtherUsersWhatIsPublic(t *testing.T) {
@@ -300,4 +267,12 @@ func TestPublicReadIsRefusedWhereOtherDoorsLetOthersWrite(t *testing.T) {
 	answers("200")
 	must(0, users.SetFolder(s.users, users.Folder{User: "otto", Path: s.path("part")}))
 	answers("NotImplemented")
+}
+
+func TestPublicReadIgnoresAnAdministrator(t *testing.T) {
+	s := serve(t)
+	must(0, users.Set(s.users, "boss", "a long password"))
+	must(0, users.SetFolder(s.users, users.Folder{User: "anna", Path: s.path("")}))
+	must(0, users.SetFolder(s.users, users.Folder{User: "boss", Path: s.dir}))
+	s.same(s.signed("PUT /pot?acl", "", aclHeader, "public-read"), "200")
 }

@@ -162,11 +162,6 @@ func (c *call) serve() (err error) {
 	if op.handle == nil {
 		return c.unconfigured(name)
 	}
-	if c.wantsPrivate() {
-		if err := c.checkPrivate(); err != nil {
-			return err
-		}
-	}
 	return c.root.QuotaError(c.key, op.handle(c))
 }
 

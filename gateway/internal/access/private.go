@@ -2,7 +2,6 @@ package access
 
 import (
 	"context"
-	"io/fs"
 	"path"
 	"slices"
 	"sync"
@@ -13,60 +12,32 @@ import (
 // Door is a served directory, and who may come to it.
 type Door struct {
 	Dir     string
-	Files   func() (fs.FS, bool) // in which Dir lies; nil for those of this machine
-	Visitor Visitor              // without a name
-	Public  bool                 // no login is needed
-	Writes  bool                 // not even for a change
-	Logins  []string             // of the site, beside those of the users file
-}
-
-// top returns the real path of the directory, if it is known.
-func (d *Door) top() (string, bool) {
-	if d.Files == nil {
-		return RealPath(d.Dir), true
-	}
-	files, ok := d.Files()
-	if !ok {
-		return "", false
-	}
-	info, err := fs.Stat(files, d.Dir)
-	if err != nil {
-		return "", false
-	}
-	top := realPath(info, "")
-	return top, top != ""
+	Visitor Visitor  // without a name
+	Public  bool     // no login is needed
+	Writes  bool     // not even for a change
+	Logins  []string // of the site, beside those of the users file
 }
 
 // doors has the context of each *Door of this process.
 var doors sync.Map
 
-// Announce makes a door known to Private until ctx ends.
+// Announce makes a door known to OnlyWriter until ctx ends.
 func Announce(ctx context.Context, d Door) {
 	doors.Store(&d, ctx)
 	context.AfterFunc(ctx, func() { doors.Delete(&d) })
 }
 
-// Private reports whether no door lets anybody but who reach a name, or anything below it. The name
-// need not exist. bucket is the one that it lies in, for keys that are limited to others.
+// OnlyWriter reports whether no door lets anybody but who change a name, or anything below it. The
+// name need not exist. It leaves out the keys of S3, which its door can refuse.
 //
 // Whoever was given a folder above who's own is an administrator, and does not count.
-func (v *View) Private(name, bucket string, who Visitor) (bool, error) {
-	return v.reserved(name, who, pass, func(k users.Key) bool { return k.Reaches(bucket) })
-}
-
-// OnlyWriter is Private for changes. It leaves out the keys of S3, which its door can refuse.
 func (v *View) OnlyWriter(name string, who Visitor) (bool, error) {
-	return v.reserved(name, who, change, func(k users.Key) bool { return k.Secret == "" })
-}
-
-// reserved reports whether nobody but who has a right at or below a name.
-func (v *View) reserved(name string, who Visitor, need right, counts func(users.Key) bool) (bool, error) {
 	w := &walk{View: v, need: pass, follow: true}
 	var p string
 	if w.run("stat", name, func(at place) error { p = at.path; return notLink(at) }) != nil {
 		p = path.Join(w.reached, path.Join(w.todo...))
 	}
-	q := privacy{secrets: v.secrets, path: v.secrets.unmount(path.Clean(p)), user: who.Name, need: need, counts: counts}
+	q := privacy{secrets: v.secrets, path: v.secrets.unmount(path.Clean(p)), user: who.Name}
 	for _, f := range v.folders {
 		if at := v.secrets.unmount(f.Path); (f.Private || f.User == who.Name) && within(q.path, at) && (q.own == "" || within(q.own, at)) {
 			q.own = at
@@ -91,37 +62,28 @@ func (v *View) reserved(name string, who Visitor, need right, counts func(users.
 	return true, nil
 }
 
-// privacy is one call of reserved. Its paths in a colony lie below volumePoint.
+// privacy is one call of OnlyWriter. Its paths in a colony lie below volumePoint.
 type privacy struct {
 	secrets   *secrets
 	path, own string // own: the user's outermost folder above path, or ""
 	user      string
-	need      right
-	counts    func(users.Key) bool
 }
 
-// through reports whether somebody else has the right through a door.
+// through reports whether somebody else may write through a door.
 func (q privacy) through(d *Door) (bool, error) {
-	top, ok := d.top()
-	if !ok {
-		return false, nil
-	}
+	top := RealPath(d.Dir)
 	rest, inside := below(q.path, q.secrets.unmount(top))
 	if !inside && !within(q.secrets.unmount(top), q.path) {
 		return false, nil
 	} else if !inside {
 		rest = ""
 	}
-	alias := top
-	if d.Files == nil {
-		alias = d.Dir
-	}
 	names := slices.Clone(d.Logins)
 	if d.Public {
 		names = append(names, "")
 	}
 	if d.Visitor.Users != nil {
-		known, err := d.Visitor.Users.Logins(q.counts)
+		known, err := d.Visitor.Users.Logins(func(k users.Key) bool { return k.Secret == "" })
 		if err != nil {
 			return false, err
 		}
@@ -130,7 +92,7 @@ func (q privacy) through(d *Door) (bool, error) {
 	for _, name := range slices.DeleteFunc(names, func(name string) bool { return name == q.user }) {
 		other := d.Visitor
 		other.Name, other.ReadOnly = name, name == "" && !d.Writes
-		r, err := newRules(context.Background(), top, alias, other, q.secrets)
+		r, err := newRules(context.Background(), top, d.Dir, other, q.secrets)
 		if err != nil {
 			return false, err
 		}
@@ -139,8 +101,8 @@ func (q privacy) through(d *Door) (bool, error) {
 			return f.User == name && q.own != "" && at != q.own && within(q.own, at)
 		})
 		at := join(top, rest)
-		below := func(f users.Folder) bool { return within(f.Path, at) && r.granted(f.Path) >= q.need }
-		if r.granted(at) >= q.need || slices.ContainsFunc(r.folders, below) {
+		below := func(f users.Folder) bool { return within(f.Path, at) && r.granted(f.Path) >= change }
+		if r.granted(at) >= change || slices.ContainsFunc(r.folders, below) {
 			return true, nil
 		}
 	}
