@@ -98,7 +98,7 @@ func (u *upload) completed(r record) error {
 	return u.reply("CompleteMultipartUploadResult", struct {
 		Location, Bucket, Key, ETag string
 		Checksum                    []element
-	}{u.r.URL.EscapedPath(), u.bucket, u.key, r.ETag, r.checksumXML()})
+	}{u.address(u.r.URL.Path), u.bucket, u.key, r.ETag, r.checksumXML()})
 }
 
 // eachPart opens the parts in turn.

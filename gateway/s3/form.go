@@ -160,14 +160,11 @@ func (c *call) postObject() error {
 		c.w.Header().Set("Location", to.String())
 		return c.done(http.StatusSeeOther)
 	}
-	location := &url.URL{Scheme: "https", Host: c.r.Host, Path: strings.TrimSuffix(c.r.URL.Path, "/") + "/" + c.key}
-	if c.r.TLS == nil {
-		location.Scheme = "http"
-	}
-	c.w.Header().Set("Location", location.String())
+	location := c.address(strings.TrimSuffix(c.r.URL.Path, "/") + "/" + c.key)
+	c.w.Header().Set("Location", location)
 	switch status, _ := strconv.Atoi(c.form.fields["success_action_status"]); status {
 	case http.StatusCreated:
-		c.send(status, "PostResponse", struct{ Location, Bucket, Key, ETag string }{location.String(), c.bucket, c.key, r.ETag})
+		c.send(status, "PostResponse", struct{ Location, Bucket, Key, ETag string }{location, c.bucket, c.key, r.ETag})
 		return nil
 	case http.StatusOK:
 		return c.done(status)

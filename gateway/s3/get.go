@@ -5,6 +5,7 @@ import (
 	"io"
 	"io/fs"
 	"maps"
+	"mime"
 	"net/http"
 	"os"
 	"regexp"
@@ -157,11 +158,21 @@ func (c *call) objectHeaders(o *object) http.Header {
 	if c.r.Header.Get("X-Amz-Checksum-Mode") == "ENABLED" {
 		o.setChecksums(h)
 	}
-	// An uploaded page must not run with the drive's login. Browsers show no PDF in a sandbox.
-	if h.Get("Content-Type") != "application/pdf" {
-		h.Set("Content-Security-Policy", "sandbox")
+	if !isPlayed(h.Get("Content-Type")) {
+		h.Set("Content-Security-Policy", "sandbox") // an uploaded page must not run with the drive's login
 	}
 	return h
+}
+
+// isPlayed reports whether browsers give a type to a viewer that runs no script of the site. Those
+// do not work in a sandbox. The uploader chooses the type, so anything doubtful does not count: of
+// a list browsers take the last, and they run any "+xml".
+func isPlayed(contentType string) bool {
+	kind, _, err := mime.ParseMediaType(contentType)
+	if err != nil || strings.Contains(contentType, ",") || strings.HasSuffix(kind, "xml") {
+		return false
+	}
+	return strings.HasPrefix(kind, "video/") || strings.HasPrefix(kind, "audio/") || kind == "application/ogg" || kind == "application/pdf"
 }
 
 func (r record) setChecksums(h http.Header) {

@@ -22,3 +22,12 @@ func BucketInHost(host string, domains []string) (bucket string) {
 	}
 	return bucket
 }
+
+// address returns the URL of a path on the host that the client has asked.
+func (q *request) address(path string) string {
+	u := url.URL{Scheme: "https", Host: q.r.Host, Path: path}
+	if q.r.TLS == nil {
+		u.Scheme = "http"
+	}
+	return u.String()
+}

@@ -70,8 +70,17 @@ var operations = map[string]operation{
 	"DELETE object uploadId":         {handle: inUpload((*upload).abortUpload)},
 }
 
-// parameters do not select an operation. Any other name does, so that an unknown "PUT ?feature"
-// never overwrites an object.
+// subresources select the operation of a read. It ignores other names, such as the "?v=17" that
+// applications add to links. The last is MinIO's.
+var subresources = strings.Fields(`abac accelerate acl analytics annotation attributes cors default-storage-class delete
+	encryption intelligent-tiering inventory legal-hold lifecycle location logging metadataAnnotationTable
+	metadataConfiguration metadataInventoryTable metadataJournalTable metadataTable metrics notification
+	object-lock ownershipControls partNumber policy policyStatus publicAccessBlock renameObject replication
+	requestPayment restore retention select session tagging torrent uploadId uploads versionId versioning
+	versions website events`)
+
+// parameters do not select the operation of a change. Any other name does, so that an unknown
+// "PUT ?feature" never overwrites an object.
 var parameters = strings.Fields(`bucket-region continuation-token delimiter encoding-type fetch-owner key-marker
 	list-type marker max-buckets max-keys max-parts max-uploads part-number-marker prefix start-after
 	upload-id-marker version-id-marker withUpdatedAt`)
@@ -88,6 +97,7 @@ func (q *request) operation() string {
 		switch {
 		case slices.Contains(parameters, name), name == "versionId" && q.query.Get(name) == "null":
 		case strings.HasPrefix(strings.ToLower(name), "x-"), strings.HasPrefix(name, "response-"):
+		case q.reads() && !slices.Contains(subresources, name):
 		default:
 			words = append(words, name)
 		}
