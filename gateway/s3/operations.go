@@ -112,6 +112,10 @@ var anywhere = strings.Fields(`Algorithm Api-Version Bypass-Governance-Retention
 	Decoded-Content-Length Expected-Bucket-Owner Expires Request-Payer Sdk-Checksum-Algorithm Security-Token
 	Signature Signedheaders Storage-Class Te Trailer User-Agent`)
 
+// storageClasses are all stored as STANDARD. The last only allows less safety, so it needs no
+// refusal.
+var storageClasses = []string{"", "STANDARD", "REDUCED_REDUNDANCY"}
+
 var errStorageClass = &failure{http.StatusBadRequest, "InvalidStorageClass",
 	"The only storage class is STANDARD. A directory's policy chooses copies and stores; see: honeyant policy"}
 
@@ -141,7 +145,7 @@ func (q *request) understand(op operation) error {
 			return denied("The bucket does not have the expected owner.")
 		}
 	}
-	if class := q.r.Header.Get("X-Amz-Storage-Class"); class != "" && class != string(gofakes3.StorageStandard) {
+	if !slices.Contains(storageClasses, q.r.Header.Get("X-Amz-Storage-Class")) {
 		return errStorageClass
 	}
 	if q.r.ContentLength > 0 && !q.reads() && !slices.Contains(takes, "body") {

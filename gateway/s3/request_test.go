@@ -106,6 +106,7 @@ func TestNoProtectionIsIgnored(t *testing.T) {
 	s.same(s.signed("PUT /pot/a?x-amz-checksum-crc32=AAAAAA%3D%3D", "new", "X-Amz-Acl", "private", "X-Amz-Storage-Class", "STANDARD"), "200")
 	for _, line := range []string{"PUT /pot/a", "POST /pot/a?uploads"} {
 		s.same(s.signed(line, "", "X-Amz-Storage-Class", "STANDARD_IA"), "InvalidStorageClass")
+		s.same(s.signed(line, "", "X-Amz-Storage-Class", "REDUCED_REDUNDANCY")[:3], "200")
 	}
 	s.put("empty", "")
 	s.same(s.signed("GET /pot/empty", "", "Range", "bytes=40-50"), "InvalidRange")
