@@ -371,6 +371,7 @@ func (g *Gate) Stream(limits Limits) {
 	g.idle, g.limit, g.rate = LimitTunnelIdle, limits.TunnelIdle, ""
 	if g.running {
 		g.plan()
+		g.w.arm(time.Now())
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptrace"
+	"strings"
 	"sync"
 	"time"
 
@@ -54,6 +55,7 @@ type attempt struct {
 	other  *httptrace.ClientTrace // whose interim responses are passed on, may be nil
 
 	uploads bool // the request has a body
+	grpc    bool
 
 	mu      sync.Mutex // guards the rest
 	step    int
@@ -83,6 +85,7 @@ func (t *Transport) RoundTrip(r *http.Request) (*http.Response, error) {
 	}
 	ctx, cancel := context.WithCancelCause(r.Context())
 	a := &attempt{t: t, req: req, limits: req.Limits(), cancel: cancel, begun: time.Now()}
+	a.grpc = r.Method == http.MethodPost && strings.HasPrefix(r.Header.Get("Content-Type"), "application/grpc")
 	a.gate = req.Gate(ledger.OriginConnect, a.end)
 	req.SetOrigin(r.URL.Host)
 	req.Note(func(f *ledger.Facts) { f.Attempts++; f.Problem = nil })
@@ -128,6 +131,9 @@ func (a *attempt) forward(step int, p ledger.Phase) {
 	}
 	a.step = step
 	a.gate.Turn(p, &a.limits)
+	if step == stepHeader && a.grpc { // gRPC sends its header with its first message
+		a.gate.Stream(a.limits)
+	}
 }
 
 // untraced is a context without a trace.
