@@ -59,8 +59,8 @@ func (s Source) Validate() error {
 	}
 	for _, to := range s.To {
 		u, err := url.Parse(to)
-		if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
-			return fmt.Errorf("--to %q is not an origin; write http://host:port or https://host", to)
+		if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" && u.Scheme != "h2c" {
+			return fmt.Errorf("--to %q is not an origin; write http://host:port, https://host, or h2c://host:port for gRPC", to)
 		}
 		if u.Path != "" && u.Path != "/" {
 			return fmt.Errorf("--to %q has a path; use --config with `mount` for maps of paths", to)
