@@ -20,7 +20,7 @@ import (
 	"github.com/honeyant/honeyant/internal/door"
 )
 
-const heartbeat = 5 * time.Second // of a long completion or copy
+const heartbeat = 5 * time.Second // of a long completion, copy or deletion
 
 // element is XML whose name varies, such as ChecksumCRC32.
 type element struct {

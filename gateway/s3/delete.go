@@ -40,24 +40,45 @@ func (c *call) deleteObjects() error {
 		return refuse(gofakes3.ErrMalformedXML, "A request may delete %d keys.", maxPage)
 	}
 	var result gofakes3.MultiDeleteResult
-	dirs := map[string]bool{}
-	for _, o := range request.Objects {
-		if err := c.remove(o); err != nil {
+	for i, err := range c.removeAll(request.Objects) {
+		o := request.Objects[i]
+		if err != nil {
 			f := explain(err)
 			result.Error = append(result.Error, gofakes3.ErrorResult{Key: o.Key, Code: f.code, Message: f.message})
-			continue
-		}
-		dirs[path.Dir(o.Key)] = true
-		if !request.Quiet {
+		} else if !request.Quiet {
 			result.Deleted = append(result.Deleted, gofakes3.ObjectID{Key: o.Key, VersionID: o.VersionID})
 		}
 	}
-	for dir := range dirs {
-		if err := errors.Join(c.tidy(dir), c.Step()); err != nil {
-			return err
+	return c.reply("DeleteResult", result)
+}
+
+// removeAll deletes keys and returns the error of each. It syncs last, and each directory once. If
+// the client leaves, it still prunes what it has emptied, which lists would show as prefixes.
+func (c *call) removeAll(objects []gofakes3.ObjectID) []error {
+	failed := make([]error, len(objects))
+	emptied := map[string][]int{} // the deleted keys, by their directory
+	for i, o := range objects {
+		c.beat() // remove notices that the client has left
+		failed[i] = c.remove(o)
+		if failed[i] == nil {
+			dir := path.Dir(o.Key)
+			emptied[dir] = append(emptied[dir], i)
 		}
 	}
-	return c.reply("DeleteResult", result)
+	changed := map[string][]int{} // and by the directory that has stayed
+	for dir, keys := range emptied {
+		c.beat()
+		stays, _ := prune(c.root, dir)
+		changed[stays] = append(changed[stays], keys...)
+	}
+	for dir, keys := range changed {
+		c.beat()
+		err := c.syncNearest(dir)
+		for _, i := range keys {
+			failed[i] = err
+		}
+	}
+	return failed
 }
 
 // remove deletes a key if it exists. A directory is left to prune.

@@ -1,0 +1,60 @@
+package s3
+
+import (
+	"context"
+	"net/http/httptest"
+	"os"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+// watching is the context of a request. It calls step whenever the work asks whether to go on.
+type watching struct {
+	context.Context
+	step func() error
+}
+
+func (w watching) Err() error { return w.step() }
+
+// deleteMany stores three keys in directories of their own, and deletes them with one request.
+func (s *site) deleteMany(step func() error) (answer *httptest.ResponseRecorder) {
+	body := "<Delete>"
+	for _, key := range []string{"a/1/f", "b/1/f", "c/1/f"} {
+		s.put(key, "")
+		body += "<Object><Key>" + key + "</Key></Object>"
+	}
+	synctest.Test(s.T, func(t *testing.T) {
+		answer = httptest.NewRecorder()
+		r := s.sign(s.request("POST /pot?delete", body+"</Delete>"))
+		r.Host = r.URL.Host
+		s.server.Load().Serve(answer, r.WithContext(watching{context.Background(), step}))
+	})
+	return answer
+}
+
+func TestASlowDeletionKeepsItsClient(t *testing.T) {
+	s := serve(t)
+	answer := s.deleteMany(func() error {
+		if _, err := os.Stat(s.path("a/1/f")); err != nil {
+			time.Sleep(heartbeat)
+		}
+		return nil
+	})
+	if !answer.Flushed || strings.Count(answer.Body.String(), "<Deleted>") != 3 {
+		t.Errorf("flushed: %t, %q", answer.Flushed, answer.Body)
+	}
+	s.same(s.tree(), "")
+}
+
+func TestAnAbandonedDeletionLeavesNoEmptyPrefix(t *testing.T) {
+	s := serve(t)
+	s.deleteMany(func() error {
+		if _, err := os.Stat(s.path("b/1/f")); err != nil {
+			return context.Canceled
+		}
+		return nil
+	})
+	s.same(s.tree(), "c c/1 c/1/f")
+}
