@@ -6,10 +6,12 @@ import (
 	"path"
 	"strconv"
 	"strings"
+	"sync"
 	"syscall"
 	"time"
 
 	"github.com/rclone/gofakes3"
+	"golang.org/x/sync/errgroup"
 
 	"github.com/honeyant/honeyant/gateway/served"
 )
@@ -65,13 +67,7 @@ func (c *call) removeAll(objects []gofakes3.ObjectID) []error {
 			emptied[dir] = append(emptied[dir], i)
 		}
 	}
-	changed := map[string][]int{} // and by the directory that has stayed
-	for dir, keys := range emptied {
-		c.beat()
-		stays, _ := prune(c.root, dir)
-		changed[stays] = append(changed[stays], keys...)
-	}
-	for dir, keys := range changed {
+	for dir, keys := range c.pruneAll(emptied) {
 		c.beat()
 		err := c.syncNearest(dir)
 		for _, i := range keys {
@@ -79,6 +75,29 @@ func (c *call) removeAll(objects []gofakes3.ObjectID) []error {
 		}
 	}
 	return failed
+}
+
+// pruneAll prunes directories, and regroups their keys by the directory that has stayed.
+func (c *call) pruneAll(emptied map[string][]int) map[string][]int {
+	const abreast = 8 // each mostly waits for a colony's leader
+	var (
+		group   errgroup.Group
+		mu      sync.Mutex // guards changed
+		changed = map[string][]int{}
+	)
+	group.SetLimit(abreast)
+	for dir, keys := range emptied {
+		c.beat()
+		group.Go(func() error {
+			stays, _ := prune(c.root, dir)
+			mu.Lock()
+			defer mu.Unlock()
+			changed[stays] = append(changed[stays], keys...)
+			return nil
+		})
+	}
+	group.Wait()
+	return changed
 }
 
 // remove deletes a key if it exists. A directory is left to prune.

@@ -2,6 +2,7 @@ package s3
 
 import (
 	"context"
+	"fmt"
 	"net/http/httptest"
 	"os"
 	"strings"
@@ -57,4 +58,17 @@ func TestAnAbandonedDeletionLeavesNoEmptyPrefix(t *testing.T) {
 		return nil
 	})
 	s.same(s.tree(), "c c/1 c/1/f")
+}
+
+// The directories are pruned side by side, and the last must take their parents along.
+func TestADeletionPrunesCommonParents(t *testing.T) {
+	s := serve(t)
+	body := "<Delete>"
+	for i := range 20 {
+		key := fmt.Sprintf("files/%d/%d/f", i%3, i)
+		s.put(key, "")
+		body += "<Object><Key>" + key + "</Key></Object>"
+	}
+	answer := s.signed("POST /pot?delete", body+"</Delete>")
+	s.same(fmt.Sprint(strings.Count(answer, "<Deleted>"), s.tree()), "20")
 }
