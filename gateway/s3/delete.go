@@ -46,6 +46,9 @@ func (c *call) deleteObjects() error {
 		o := request.Objects[i]
 		if err != nil {
 			f := explain(err)
+			if f.ours() {
+				c.partly = err
+			}
 			result.Error = append(result.Error, gofakes3.ErrorResult{Key: o.Key, Code: f.code, Message: f.message})
 		} else if !request.Quiet {
 			result.Deleted = append(result.Deleted, gofakes3.ObjectID{Key: o.Key, VersionID: o.VersionID})

@@ -73,6 +73,7 @@ type call struct {
 	answer
 	standing              // known once the bucket is open
 	top      *access.View // the served directory
+	partly   error        // for the log: why a part failed, though the call succeeded
 }
 
 // request is what a client asks for, and who that is. It knows no files.
@@ -113,14 +114,19 @@ func (s *Server) ServeBucket(w http.ResponseWriter, r *http.Request, bucket stri
 	w.Header().Set("X-Amz-Request-Id", id)
 	w.Header().Add("Vary", "Origin")
 	if err = c.serve(); err == nil {
-		return c.login.User, nil
+		return c.login.User, c.partly
 	}
 	f := explain(err)
 	c.send(f.status, "Error", gofakes3.ErrorResponse{Code: f.code, Message: f.message, RequestID: id})
-	if f.status < http.StatusInternalServerError || f.status == http.StatusNotImplemented {
+	if !f.ours() {
 		err = nil
 	}
 	return c.login.User, err
+}
+
+// ours reports whether a failure is not the client's fault.
+func (f *failure) ours() bool {
+	return f.status >= http.StatusInternalServerError && f.status != http.StatusNotImplemented
 }
 
 func (c *call) serve() (err error) {
