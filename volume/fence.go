@@ -18,9 +18,6 @@ import (
 // ThreadKey is the context key for the ID (uint32) of the calling thread. 0 means unknown.
 type ThreadKey = localstate.ThreadKey
 
-// UnknownThreadKey is the context key for whether (bool) a call may be that of any program.
-type UnknownThreadKey = localstate.UnknownThreadKey
-
 // Through returns the context for a call on the volume that a program makes through this File. The
 // call fails if the File is fenced.
 func (f *File) Through(ctx context.Context) context.Context {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/mount/fence"
 	"github.com/honeyant/honeyant/internal/testing/synclogtest"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/volume"
@@ -255,7 +256,7 @@ func TestSlowRemovalLosesNothing(t *testing.T) {
 // Callers outside the daemon's PID namespace cannot be told apart, so no call continues a run.
 func TestNameOfAnUnknownThreadHasOneHolder(t *testing.T) {
 	withRivals(t, "mkdir", func(r *rivals) {
-		unknown := context.WithValue(bg, volume.UnknownThreadKey{}, true)
+		unknown := context.WithValue(bg, fence.UnknownThreadKey{}, true)
 		for n := range 20 {
 			_, err := r.a.Make(unknown, volume.NewNode{Parent: r.dir, Name: fmt.Sprint(n), Mode: honeyant.ModeDir})
 			r.ok(err)

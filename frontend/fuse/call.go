@@ -7,6 +7,7 @@ import (
 	gofuse "github.com/hanwen/go-fuse/v2/fuse"
 
 	"github.com/honeyant/honeyant/internal/host/proc"
+	"github.com/honeyant/honeyant/internal/mount/fence"
 	"github.com/honeyant/honeyant/internal/util/lazy"
 	"github.com/honeyant/honeyant/volume"
 )
@@ -61,7 +62,7 @@ func (c *call) Value(key any) any {
 	switch key.(type) {
 	case volume.ThreadKey:
 		return c.thread
-	case volume.UnknownThreadKey:
+	case fence.UnknownThreadKey:
 		return c.thread == 0
 	case volume.RequestKey:
 		return c.number()

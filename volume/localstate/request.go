@@ -16,10 +16,6 @@ type RequestKey struct{}
 // ThreadKey is the context key for the thread (uint32) that makes a call.
 type ThreadKey struct{}
 
-// UnknownThreadKey is the context key for whether (bool) a call may be that of any program. Such
-// calls are no bulk work: one of them may take a lock while another program unpacks an archive.
-type UnknownThreadKey struct{}
-
 // AuthorsKey is the context key for the fence.Authors of a commit's bytes.
 type AuthorsKey struct{}
 

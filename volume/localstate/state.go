@@ -29,6 +29,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/mount/fence"
 	"github.com/honeyant/honeyant/internal/mount/handover"
 	"github.com/honeyant/honeyant/internal/util/spin"
 	"github.com/honeyant/honeyant/internal/util/turn"
@@ -324,7 +325,8 @@ func (st *State) changeName(ctx context.Context, s *session.Session, op meta.Op)
 	}
 	thread := ThreadOf(ctx)
 	w := st.runs.waitingOf(thread, op)
-	unknown, _ := ctx.Value(UnknownThreadKey{}).(bool)
+	// One such call may take a lock while another program unpacks an archive.
+	unknown, _ := ctx.Value(fence.UnknownThreadKey{}).(bool)
 	if unknown && w == ifShared {
 		w = always
 	}

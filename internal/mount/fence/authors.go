@@ -130,3 +130,6 @@ func (t *Table) forgetLockers(d *Descriptor) {
 	d.lockers = nil
 	t.locking.Add(-1)
 }
+
+// UnknownThreadKey is the context key for whether (bool) a call may be that of any program.
+type UnknownThreadKey struct{}
