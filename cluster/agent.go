@@ -67,6 +67,7 @@ type Agent struct {
 
 	mu      sync.Mutex // guards all below and the order of current
 	fresh   time.Time  // the map was the newest at this moment; zero: never
+	heard   time.Time  // a leader's answer arrived; fresh may be seconds older
 	leader  honeyant.NodeID
 	onMap   []func(old, new *honeyant.Map)
 	started bool
@@ -188,7 +189,7 @@ func (a *Agent) Fresh() error {
 func (a *Agent) Heard() time.Time {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return a.fresh
+	return a.heard
 }
 
 // Leader is who leads as far as this node knows, 0 if it does not.

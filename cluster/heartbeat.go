@@ -128,6 +128,7 @@ func (a *Agent) heardLeader(id honeyant.NodeID, r *beatReply, at time.Time) {
 	if m == nil || m.Leader != id {
 		return // of an older leadership than what was heard meanwhile
 	}
+	a.heard = time.Now()
 	if at.After(a.fresh) {
 		a.fresh = at
 	}

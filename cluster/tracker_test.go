@@ -14,6 +14,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/cluster"
+	"github.com/honeyant/honeyant/internal/util/worker"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/rpc"
 	"github.com/honeyant/honeyant/rpc/memnet"
@@ -149,6 +150,22 @@ func (c *colony) want(viewer, of honeyant.NodeID, s honeyant.NodeState) {
 func wait(d time.Duration) {
 	time.Sleep(d)
 	synctest.Wait()
+}
+
+// The Docker driver takes a long silence for an outage, and lets the engine make a local volume.
+func TestALeaderThatAnswersIsNotSilent(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newColony(t, 3)
+		wait(3 * time.Second)
+		var longest time.Duration
+		for range 6000 {
+			wait(10 * time.Millisecond)
+			longest = max(longest, time.Since(c.nodes[3].agent.Heard()))
+		}
+		if idlePause := cluster.DefaultEvery * 3 / 2; longest > idlePause+worker.Pulse/2 {
+			t.Errorf("an idle machine has not heard the leader for %v", longest)
+		}
+	})
 }
 
 func TestDownOutAndBack(t *testing.T) {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/honeyant/honeyant/config"
 	"github.com/honeyant/honeyant/internal/records/volumes"
+	"github.com/honeyant/honeyant/internal/util/fitness"
 	"github.com/honeyant/honeyant/internal/util/wait"
 )
 
@@ -25,8 +26,8 @@ import (
 const namesFile = "docker.names"
 
 const (
-	silence   = 2 * time.Second  // without a leader's answer; heartbeats go out each second
-	listEvery = 10 * time.Minute // for the volumes that appear without a new stamp
+	silence   = fitness.SilentAfter // without a leader's answer; an idle machine asks every 1.5 s
+	listEvery = 10 * time.Minute    // for the volumes that appear without a new stamp
 )
 
 // names keeps the file up to date.
