@@ -1,0 +1,152 @@
+package lifetime
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/honeyant/honeyant/admin"
+)
+
+const (
+	// deadline bounds each wait. It measures nothing.
+	deadline = 10 * time.Minute
+	// lookPace is slow, because each look starts programs.
+	lookPace = 2 * time.Second
+	// rowsPerCheck is how many new rows show that the database works.
+	rowsPerCheck = 3
+)
+
+// life is the state of the scenario.
+type life struct {
+	t        *testing.T
+	in       Installation
+	machines []int // the members, the oldest first
+	rows     *ledger
+}
+
+// until repeats look until it returns nil.
+func (l *life) until(what string, look func() error) {
+	l.t.Helper()
+	began := time.Now()
+	for {
+		err := look()
+		if err == nil {
+			l.t.Logf("%s: %.0f s", what, time.Since(began).Seconds())
+			return
+		}
+		if time.Since(began) > deadline {
+			l.t.Fatalf("waited %s in vain for %s: %v", deadline, what, err)
+		}
+		<-time.After(lookPace)
+	}
+}
+
+// honeyant runs a command that must succeed, for the oldest member.
+func (l *life) honeyant(stdin string, args ...string) string {
+	l.t.Helper()
+	out, err := l.in.Honeyant(l.machines[0], stdin, args...)
+	if err != nil {
+		l.t.Fatalf("honeyant %s: %v\n%s", strings.Join(args, " "), err, out)
+	}
+	return out
+}
+
+// ask decodes a command's answer, whatever its exit code: that of `status` tells the health.
+func (l *life) ask(machine int, answer any, args ...string) error {
+	out, err := l.in.Honeyant(machine, "", append(args, "--json")...)
+	if json.Unmarshal([]byte(out), answer) != nil {
+		return fmt.Errorf("honeyant %s has printed %q: %v", strings.Join(args, " "), out, err)
+	}
+	return nil
+}
+
+// awaitStatus returns the first status of a machine in which fault finds nothing.
+func (l *life) awaitStatus(machine int, what string, fault func(*admin.Status) error) (s admin.Status) {
+	l.t.Helper()
+	l.until(what, func() error {
+		s = admin.Status{}
+		err := l.ask(machine, &s, "status")
+		if err != nil {
+			return err
+		}
+		err = fault(&s)
+		if err != nil {
+			return fmt.Errorf("%w; status says: %s %q", err, s.Headline, s.Summary)
+		}
+		return nil
+	})
+	return s
+}
+
+func members(s *admin.Status) []admin.NodeStatus {
+	return slices.DeleteFunc(slices.Clone(s.Nodes), func(n admin.NodeStatus) bool { return n.State == "removed" })
+}
+
+// awaitSpare waits until the machines are one colony that can lose any of them.
+func (l *life) awaitSpare() admin.Status {
+	l.t.Helper()
+	return l.awaitStatus(l.machines[0], "a machine to spare", func(s *admin.Status) error {
+		all := members(s)
+		switch {
+		case len(all) != len(l.machines):
+			return fmt.Errorf("there are %d members, not %d", len(all), len(l.machines))
+		case slices.ContainsFunc(all, func(n admin.NodeStatus) bool { return n.State != "up" }):
+			return errors.New("a member is not up")
+		case s.CanLose < 1 || s.Chunks.UnderReplicated > 0:
+			return errors.New("none can be spared")
+		}
+		return nil
+	})
+}
+
+// query repeats a statement until it succeeds.
+func (l *life) query(statement string) (out string) {
+	l.t.Helper()
+	l.until(statement, func() (err error) {
+		out, err = l.in.SQL(statement)
+		return err
+	})
+	return out
+}
+
+// checkRows waits for new rows, and then looks for every row that was ever acknowledged.
+func (l *life) checkRows() {
+	l.t.Helper()
+	before, _ := l.rows.state()
+	var rows []int
+	l.until("new rows", func() error {
+		var failure error
+		rows, failure = l.rows.state()
+		if len(rows) < len(before)+rowsPerCheck {
+			return fmt.Errorf("the last failure was: %v", failure)
+		}
+		return nil
+	})
+	lost := missing(rows, l.query("select n from life"))
+	if len(lost) > 0 {
+		l.t.Fatalf("of %d committed rows, these are lost: %v", len(rows), lost)
+	}
+	l.t.Logf("all %d committed rows are there", len(rows))
+}
+
+// check ends a step.
+func (l *life) check() {
+	l.t.Helper()
+	l.awaitSpare()
+	l.checkRows()
+}
+
+// grow adds machines until there are so many.
+func (l *life) grow(count int) {
+	for m := 0; len(l.machines) < count; m++ {
+		if !slices.Contains(l.machines, m) {
+			l.in.Add(m)
+			l.machines = append(l.machines, m)
+		}
+	}
+}
