@@ -41,13 +41,17 @@ func newContainer(o *options) *cobra.Command {
 
 // runContainer serves as the environment says. enter is called if dir is in no colony yet.
 func runContainer(ctx context.Context, dir string, enter func(context.Context, *container.Settings, *slog.Logger) error) error {
+	stderr := logqueue.New(os.Stderr)
+	defer stderr.Flush()
+	log := slog.New(slog.NewTextHandler(stderr, nil))
+	err := container.AwaitKey(ctx, dir, log)
+	if err != nil {
+		return err
+	}
 	s, err := container.Read(dir, os.Environ())
 	for _, name := range container.Secrets {
 		err = errors.Join(err, os.Unsetenv(name))
 	}
-	stderr := logqueue.New(os.Stderr)
-	defer stderr.Flush()
-	log := slog.New(slog.NewTextHandler(stderr, nil))
 	if err == nil {
 		err = s.Check(ctx)
 	}

@@ -10,7 +10,6 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/cluster"
 	"github.com/honeyant/honeyant/config"
 	"github.com/honeyant/honeyant/frontend/fuse/holder"
 	"github.com/honeyant/honeyant/internal/util/wait"
@@ -25,7 +24,7 @@ const (
 
 // Member reports whether the directory belongs to a colony. In doubt it does.
 func (s *Settings) Member() bool {
-	id, err := cluster.LoadIdentity(config.Layout(s.place.Dir).Identity())
+	id, err := identity(s.place.Dir, s.place.KeyFile)
 	if err != nil {
 		return !errors.Is(err, honeyant.NotExist)
 	}

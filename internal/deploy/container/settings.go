@@ -50,7 +50,7 @@ func Read(dir string, environ []string) (*Settings, error) {
 	unknown := f.fill(environ, map[string]*string{
 		"join": &s.join.Address, "token": &s.join.Token, "name": &s.place.Name, "listen": &s.place.Listen, "advertise": &s.place.Advertise,
 		"zone": &s.place.Zone, "capacity": &capacity, "memory": &memory, "mount": &s.mount, "holder": &holder,
-		"site": &sites, "user": &s.gateway.user, "password": &s.gateway.password,
+		"site": &sites, "user": &s.gateway.user, "password": &s.gateway.password, "key_file": &s.place.KeyFile,
 	})
 	s.capacity, s.memory = f.size("capacity", capacity), f.size("memory", memory)
 	s.place.NoStore = s.capacity != nil && *s.capacity == config.NoCapacity
@@ -62,6 +62,7 @@ func Read(dir string, environ []string) (*Settings, error) {
 	}
 	s.gateway.sites, s.gateway.root = strings.Fields(strings.ReplaceAll(sites, ",", " ")), s.mount
 	s.gateway.check(&f)
+	s.checkKey(&f)
 	for setting, address := range map[string]*string{"listen": &s.place.Listen, "advertise": &s.place.Advertise} {
 		if _, err := config.ParseAddress(*address, config.DefaultPort); *address != "" && err != nil {
 			f.add(setting, "%s", honeyant.Plain(err))
@@ -187,11 +188,7 @@ var notASetting = regexp.MustCompile(`^\w*=$|^(DIR|IMAGE|VERSION|GATEWAY_\w+|(\w
 // refuseUnknown refuses settings that a new machine would otherwise begin without.
 func (f *faults) refuseUnknown(names []string) {
 	for _, name := range names {
-		if name == "key_file" {
-			f.add(name, "the image cannot encrypt its disks; remove this, or install with `honeyant up --key-file`")
-		} else {
-			f.add(name, "there is no such setting; remove it")
-		}
+		f.add(name, "there is no such setting; remove it")
 	}
 }
 

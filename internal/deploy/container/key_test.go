@@ -1,0 +1,51 @@
+package container
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/honeyant/honeyant/internal/host/freeport"
+	"github.com/honeyant/honeyant/internal/util/diskkey"
+)
+
+var quiet = slog.New(slog.DiscardHandler)
+
+func newKeyFile(t *testing.T) string {
+	_, text := diskkey.Generate()
+	path := filepath.Join(t.TempDir(), "key")
+	must(t, os.WriteFile(path, []byte(text), 0o600))
+	return path
+}
+
+func TestKeyFileEncryptsTheMachine(t *testing.T) {
+	dir, key := t.TempDir(), newKeyFile(t)
+	s, err := Read(dir, environ("KEY_FILE="+key+";LISTEN="+freeport.For(t, "127.0.0.1")))
+	must(t, err)
+	must(t, Enter(t.Context(), s, quiet))
+	id, err := identity(dir, "")
+	must(t, err)
+	if !id.Encrypted() || !s.Member() {
+		t.Fatalf("encrypted: %v, member: %v", id.Encrypted(), s.Member())
+	}
+
+	_, err = Read(dir, environ("KEY_FILE="+newKeyFile(t)))
+	if err == nil || !strings.Contains(err.Error(), "HONEYANT_KEY_FILE: ") {
+		t.Errorf("with another key: %v", err)
+	}
+
+	ended, cancel := context.WithCancel(t.Context())
+	cancel()
+	must(t, AwaitKey(ended, dir, quiet))
+	must(t, os.Rename(key, key+".moved"))
+	err = AwaitKey(ended, dir, quiet)
+	if !errors.Is(err, context.Canceled) {
+		t.Errorf("without the key it does not wait: %v", err)
+	}
+	t.Setenv(prefix+"KEY_FILE", key+".moved")
+	must(t, AwaitKey(ended, dir, quiet))
+}
