@@ -4,9 +4,11 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
+	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/caddyserver/caddy/v2/modules/caddyhttp"
@@ -52,6 +54,25 @@ func TestPasswordsAreTakenWhereNobodyReadsAlong(t *testing.T) {
 		}
 		if asked := w.Header().Get("WWW-Authenticate") != ""; asked != (c.want == http.StatusUnauthorized) {
 			t.Errorf("%s: asked for a password: %v", c.name, asked)
+		}
+	}
+}
+
+func TestAVisitWithoutHTTPSSaysWhatToDo(t *testing.T) {
+	for image, want := range map[string]string{"": "--site files.example.org", "yes": "HONEYANT_SITE=files.example.org"} {
+		t.Setenv("HONEYANT_IMAGE", image)
+		for accept, form := range map[string]string{"text/html": "<code>%s</code>", "*/*": "`%s`"} {
+			r, w := httptest.NewRequest("GET", "http://192.0.2.7:9000/", nil), httptest.NewRecorder()
+			r.Header.Set("Accept", accept)
+			r = r.WithContext(context.WithValue(r.Context(), caddyhttp.ErrorCtxKey, new(davModule).login(w, r)))
+			if err := (errorTextModule{}).ServeHTTP(w, r, nil); err != nil {
+				t.Fatal(err)
+			}
+			for _, text := range []string{"over HTTPS only", fmt.Sprintf(form, want), fmt.Sprintf(form, "ssh -L 8080:localhost:9000 192.0.2.7")} {
+				if w.Code != http.StatusForbidden || !strings.Contains(w.Body.String(), text) {
+					t.Errorf("%d without %q:\n%s", w.Code, text, w.Body)
+				}
+			}
 		}
 	}
 }

@@ -192,11 +192,9 @@ func (m *davModule) login(w http.ResponseWriter, r *http.Request) error {
 	case !said && !m.isDashboard(r) && (m.Anonymous == anonymousWrite || m.Anonymous == anonymousRead && looks(r.Method)):
 		return nil
 	case !private(r):
-		return caddyhttp.Error(http.StatusForbidden, errors.New("passwords are taken over HTTPS only: others can read them on the way"))
+		return caddyhttp.Error(http.StatusForbidden, access.NeedsHTTPS{Host: r.Host})
 	case said:
-		client, _ := caddyhttp.GetVar(r.Context(), caddyhttp.ClientIPVarKey).(string)
-		from, _ := netip.ParseAddr(client) // all that have none count as one
-		ok, err := m.users.Check(r.Context(), from, name, password)
+		ok, err := m.users.Check(r.Context(), clientOf(r), name, password)
 		if errors.Is(err, users.ErrGuessing) {
 			return caddyhttp.Error(http.StatusTooManyRequests, err)
 		}

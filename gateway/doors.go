@@ -3,9 +3,11 @@ package gateway
 import (
 	"cmp"
 	"net/http"
+	"net/netip"
 	"os"
 
 	"github.com/caddyserver/caddy/v2"
+	"github.com/caddyserver/caddy/v2/modules/caddyhttp"
 
 	"github.com/honeyant/honeyant/gateway/dav"
 	"github.com/honeyant/honeyant/gateway/users"
@@ -25,6 +27,14 @@ func setUser(r *http.Request, name string) {
 	if known, ok := r.Context().Value(caddy.ReplacerCtxKey).(*caddy.Replacer); ok {
 		known.Set(userVariable, name)
 	}
+}
+
+// clientOf returns the client's address, also behind a trusted proxy. All that have none count as
+// one.
+func clientOf(r *http.Request) netip.Addr {
+	client, _ := caddyhttp.GetVar(r.Context(), caddyhttp.ClientIPVarKey).(string)
+	from, _ := netip.ParseAddr(client)
+	return from
 }
 
 func usersFile(configured string) string {

@@ -3,6 +3,7 @@ package gateway
 import (
 	"errors"
 	"net/http"
+	"strings"
 	"time"
 
 	"github.com/caddyserver/caddy/v2"
@@ -38,7 +39,7 @@ func (errorTextModule) ServeHTTP(w http.ResponseWriter, r *http.Request, _ caddy
 	if errors.As(err, &h) && h.StatusCode >= http.StatusBadRequest {
 		e.Status = h.StatusCode
 	}
-	e.Cause = access.Cause(err)
+	e.Cause = strings.Join(append([]string{access.Cause(err)}, access.Advice(err)...), "\n")
 	e.Request, _ = caddyhttp.GetVar(r.Context(), varRequest).(string)
 	e.Code, _ = caddyhttp.GetVar(r.Context(), varCode).(string)
 	// The request has left the ledger: nothing else bounds who does not take its answer.

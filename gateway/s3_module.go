@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net/http"
+	"net/netip"
 	"path/filepath"
 	"strings"
 
@@ -58,7 +59,9 @@ func (m *s3Module) ServeHTTP(w http.ResponseWriter, r *http.Request, next caddyh
 	if m.PassUnsigned && bucket == "" && !s3.Signed(r) {
 		return next.ServeHTTP(w, r)
 	}
-	user, err := m.server.ServeBucket(w, r, bucket)
+	direct := r.WithContext(r.Context()) // wrong signatures count against the client, not its proxy
+	direct.RemoteAddr = netip.AddrPortFrom(clientOf(r), 0).String()
+	user, err := m.server.ServeBucket(w, direct, bucket)
 	setUser(r, user)
 	if err != nil && r.Context().Err() == nil {
 		m.log.Error("S3 request failed", "method", r.Method, "path", r.URL.Path, "user", user, "error", err.Error())

@@ -18,7 +18,7 @@ type Error struct {
 	Status  int
 	Code    string // of the log, "" without one
 	Request string // its number in the ledger, "" without one
-	Cause   string // in English, for the site's owner; "" without one
+	Cause   string // in English, for the site's owner; "" without one. Further lines are advice
 }
 
 //go:embed page.html
@@ -34,8 +34,9 @@ func Write(w http.ResponseWriter, r *http.Request, e Error) error {
 	lang, _ := language.MatchStrings(languages, r.Header.Get("Accept-Language"))
 	base, _ := lang.Base()
 	says := sentence(e.Status, base.String())
-	if e.Cause != "" {
-		says += " Cause: " + e.Cause + "."
+	cause, advice, _ := strings.Cut(e.Cause, "\n")
+	if cause != "" {
+		says += " Cause: " + cause + "."
 	}
 	about := strconv.Itoa(e.Status)
 	if e.Code != "" {
@@ -48,11 +49,14 @@ func Write(w http.ResponseWriter, r *http.Request, e Error) error {
 	kind := "text/plain; charset=utf-8"
 	if strings.Contains(r.Header.Get("Accept"), "text/html") {
 		kind = "text/html; charset=utf-8"
-		if err := page.Execute(&body, struct{ Lang, Says, About string }{base.String(), says, about}); err != nil {
+		if err := page.Execute(&body, map[string]any{"Lang": base.String(), "Says": says, "Advice": paragraphs(advice), "About": about}); err != nil {
 			return err
 		}
 	} else {
 		body.WriteString(says + " (" + about + ")\n")
+		if advice != "" {
+			body.WriteString(advice + "\n")
+		}
 	}
 	h := w.Header()
 	for _, name := range []string{"Content-Encoding", "Content-Range", "Accept-Ranges", "ETag", "Last-Modified", "Cache-Control", "Content-Disposition"} {
@@ -69,4 +73,21 @@ func Write(w http.ResponseWriter, r *http.Request, e Error) error {
 	}
 	_, err := w.Write(body.Bytes())
 	return err
+}
+
+// span is a part of a paragraph.
+type span struct {
+	Text string
+	Code bool // it stood in backquotes
+}
+
+func paragraphs(text string) (all [][]span) {
+	for line := range strings.Lines(text) {
+		var spans []span
+		for i, part := range strings.Split(line, "`") {
+			spans = append(spans, span{part, i%2 == 1})
+		}
+		all = append(all, spans)
+	}
+	return all
 }

@@ -100,8 +100,14 @@ func (q *request) openForm() error {
 		return err
 	case key.Secret == "":
 		return &failure{http.StatusForbidden, "InvalidAccessKeyId", "There is no such key."}
-	case !signedWith(key.Secret):
-		return &failure{http.StatusForbidden, "SignatureDoesNotMatch", "The policy is not the one that was signed."}
+	}
+	right := signedWith(key.Secret)
+	err = q.countGuess(key, f.fields["x-amz-signature"]+"\x00"+f.fields["signature"], right)
+	switch {
+	case err != nil:
+		return err
+	case !right:
+		return &failure{http.StatusForbidden, wrongSignature, "The policy is not the one that was signed."}
 	case f.fields["key"] == "":
 		return refuse(gofakes3.ErrInvalidArgument, "The form needs a field named key before the file.")
 	}

@@ -220,8 +220,14 @@ func (q *request) authenticate() (err error) {
 	if err != nil {
 		return err
 	}
+	e := signature.GetAPIError(code)
+	if code == signature.ErrNone || e.Code == wrongSignature {
+		said := q.r.Header.Get("Authorization") + "\x00" + q.query.Get("X-Amz-Signature")
+		if err := q.countGuess(key, said, code == signature.ErrNone); err != nil {
+			return err
+		}
+	}
 	if code != signature.ErrNone {
-		e := signature.GetAPIError(code)
 		return &failure{e.HTTPStatusCode, gofakes3.ErrorCode(e.Code), e.Description}
 	}
 	q.login = key

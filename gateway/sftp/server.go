@@ -19,6 +19,7 @@ import (
 	"golang.org/x/crypto/ssh"
 
 	"github.com/honeyant/honeyant/gateway/internal/access"
+	"github.com/honeyant/honeyant/gateway/internal/guesses"
 	"github.com/honeyant/honeyant/gateway/served"
 	"github.com/honeyant/honeyant/gateway/users"
 )
@@ -139,7 +140,7 @@ func (c idleConn) Read(p []byte) (int, error) {
 }
 
 func (s *Server) login(conn net.Conn) (*ssh.ServerConn, <-chan ssh.NewChannel, error) {
-	for kind, limit := range map[string]int{"in all": maxLogins, "from " + address(conn.RemoteAddr()).String(): maxPerPeer} {
+	for kind, limit := range map[string]int{"in all": maxLogins, "from " + guesses.Network(address(conn.RemoteAddr())): maxPerPeer} {
 		defer s.count(kind, -1)
 		if s.count(kind, 1) > limit {
 			return nil, nil, fmt.Errorf("%d logins %s are under way", limit, kind)

@@ -22,6 +22,8 @@ import (
 	"time"
 
 	"golang.org/x/crypto/bcrypt"
+
+	"github.com/honeyant/honeyant/gateway/internal/guesses"
 )
 
 // DefaultFile returns the file where nobody names another: the machine's for root, one's own
@@ -36,38 +38,25 @@ func DefaultFile(uid int, getenv func(string) string) string {
 
 // File checks passwords against the file at a path. Made by Open; safe for concurrent use.
 type File struct {
-	path string
-	turn chan struct{} // one hash is worked out at a time: guessing must not take the machine
+	path    string
+	guesses *guesses.Counter
+	turn    chan struct{} // one hash is worked out at a time: guessing must not take the machine
 
 	mu      sync.Mutex  // guards the rest
 	info    fs.FileInfo // of the file as it was read
 	folders []Folder
 	limited bool // to folders
 	hashes  map[string]string
-	keys    map[string][]Key  // by ID; users may share a key of SSH
-	good    map[string]sum    // by name: what was right last, since clients say it with each request
-	wrong   map[sum]time.Time // until when wrong passwords of a guesser count
-	tried   map[try]time.Time // until when a wrong password is remembered
-	took    time.Duration     // the last hash
+	keys    map[string][]Key // by ID; users may share a key of SSH
+	good    map[string]sum   // by name: what was right last, since clients say it with each request
+	took    time.Duration    // the last hash
 }
 
 type sum = [sha256.Size]byte
 
-// try is a wrong password that somebody with a name at an address has said.
-type try struct{ who, said sum }
-
-// remembered is how long a wrong password is known after it was said last. A phone that still has
-// the old one says it again and again: that is one guess, and does not shut out the laptop beside
-// it.
-const remembered = 10 * time.Minute
-
-// guesser is who says a password: somebody with a name at an address, and whoever is at the
-// address.
-type guesser [2]sum
-
 // Open is for the file at path, which need not be there yet: then nobody may log in.
 func Open(path string) *File {
-	return &File{path: path, turn: make(chan struct{}, 1), good: map[string]sum{}, wrong: map[sum]time.Time{}, tried: map[try]time.Time{}}
+	return &File{path: path, turn: make(chan struct{}, 1), good: map[string]sum{}, guesses: guesses.At(path)}
 }
 
 // Path returns where the file is.
@@ -75,16 +64,6 @@ func (f *File) Path() string { return f.path }
 
 // patience bounds how long a login waits for others.
 const patience = 10 * time.Second
-
-// Whoever was wrong maxWrong times in a row waits until each has been forgiven: ten guesses a
-// minute for a name. An address has atAll times as many, or it could keep the machine busy with
-// ever new names. Those who are in the file have their own ten even then: nobody shuts out the
-// others behind the same address.
-const (
-	maxWrong = 10
-	forgiven = 6 * time.Second
-	atAll    = 10
-)
 
 // ErrGuessing answers all passwords, also the right one, after too many wrong ones from the same
 // address.
@@ -99,45 +78,70 @@ func (f *File) Check(ctx context.Context, from netip.Addr, name, password string
 	if err != nil {
 		return false, err
 	}
-	net, said := network(from), sha256.Sum256([]byte(hash+"\x00"+password))
-	who := guesser{sha256.Sum256([]byte(net + "\x00" + name)), sha256.Sum256([]byte(net))}
-	r, err := f.recall(who, name, said)
-	if r.over || err != nil {
-		return r.right, err
+	// With the hash, a password that was wrong is judged anew after a change.
+	salted := hash + "\x00" + password
+	a := attempt{name: name, known: known, said: sha256.Sum256([]byte(salted)), guess: guesses.New(from, name, salted)}
+	r := f.recall(a)
+	if !r.over {
+		r = f.compare(ctx, a, r, hash, password)
 	}
 	if r.crowded && !known {
 		f.pretend(ctx)
-		return false, ErrGuessing
 	}
+	return r.right, r.err
+}
+
+// attempt is a password that is said for a name.
+type attempt struct {
+	name  string
+	known bool // the name is in the file
+	said  sum
+	guess guesses.Guess
+}
+
+// verdict is what is known of an attempt.
+type verdict struct {
+	over    bool // right and err say all
+	right   bool
+	err     error
+	counted bool // it is wrong, and was counted
+	crowded bool // the address has had its guesses
+}
+
+// compare works out the hash, once it is this attempt's turn.
+func (f *File) compare(ctx context.Context, a attempt, r verdict, hash, password string) verdict {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
 	select {
 	case f.turn <- struct{}{}:
 		defer func() { <-f.turn }()
 	case <-ctx.Done():
-		return false, fmt.Errorf("too many logins at once: %w", ctx.Err())
+		return verdict{err: fmt.Errorf("too many logins at once: %w", ctx.Err())}
 	}
 	if !r.counted { // a client's first requests come together, and so do guesses
-		if r, err = f.recall(who, name, said); r.over || err != nil {
-			return r.right, err
-		}
+		r = f.recall(a)
+	}
+	if r.over {
+		return r
 	}
 	began := time.Now()
-	right := bcrypt.CompareHashAndPassword([]byte(hash), []byte(password)) == nil && known
+	right := bcrypt.CompareHashAndPassword([]byte(hash), []byte(password)) == nil && a.known
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.took = time.Since(began)
-	switch {
-	case right:
-		f.good[name] = said
-		return true, nil
-	case !r.counted:
-		f.count(who, said)
+	if right {
+		f.good[a.name] = a.said
+		return verdict{right: true}
+	}
+	if !r.counted {
+		f.guesses.Lock()
+		f.guesses.Count(a.guess)
+		f.guesses.Unlock()
 	}
 	if r.crowded { // as for names that are not there
-		return false, ErrGuessing
+		return verdict{err: ErrGuessing}
 	}
-	return false, nil
+	return verdict{}
 }
 
 // pretend takes as long as a hash, so that nobody learns which names there are.
@@ -151,61 +155,31 @@ func (f *File) pretend(ctx context.Context) {
 	}
 }
 
-// network returns what one guesser has: an address of IPv4, 64 bits of IPv6.
-func network(from netip.Addr) string {
-	if from = from.Unmap(); from.Is6() {
-		if prefix, err := from.Prefix(64); err == nil {
-			return prefix.String()
-		}
-	}
-	return from.String()
-}
-
-// memory is what is known of a password without working out its hash.
-type memory struct {
-	over    bool // right says all
-	right   bool
-	counted bool // it is wrong, and was counted
-	crowded bool // the address has had its guesses
-}
-
 // recall judges a password by the one that was right last, and by those that were wrong. One that
-// is not right is counted at once: many that come together must not all be tried here.
-func (f *File) recall(who guesser, name string, said sum) (m memory, err error) {
+// is not right is counted at once: many that come together must not all be tried here. Names in the
+// file keep their own guesses at a crowded address, so that nobody shuts out the others behind it.
+func (f *File) recall(a attempt) verdict {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if until, ok := f.tried[try{who[0], said}]; ok && time.Now().Before(until) {
-		f.tried[try{who[0], said}] = time.Now().Add(remembered)
-		return memory{over: true}, nil
+	f.guesses.Lock()
+	defer f.guesses.Unlock()
+	crowded := f.guesses.Crowded(a.guess)
+	good, loggedIn := f.good[a.name]
+	switch {
+	case f.guesses.Repeated(a.guess):
+		f.guesses.Count(a.guess)
+		return verdict{over: true}
+	case f.guesses.Exhausted(a.guess):
+		return verdict{over: true, err: ErrGuessing}
+	case crowded && !a.known:
+		return verdict{over: true, err: ErrGuessing, crowded: true}
+	case !loggedIn:
+		return verdict{crowded: crowded}
+	case subtle.ConstantTimeCompare(good[:], a.said[:]) == 1:
+		return verdict{over: true, right: true}
 	}
-	full := func(who sum) bool { return time.Until(f.wrong[who]) > (maxWrong-1)*forgiven }
-	if full(who[0]) {
-		return m, ErrGuessing
-	}
-	m.crowded = full(who[1])
-	good, known := f.good[name]
-	if known && subtle.ConstantTimeCompare(good[:], said[:]) == 0 {
-		f.count(who, said)
-		m.counted = true
-		return m, nil
-	}
-	m.over, m.right = known, known
-	return m, nil
-}
-
-// count notes a wrong password; the caller holds mu. Since each costs a hash there are never many.
-func (f *File) count(who guesser, said sum) {
-	f.tried[try{who[0], said}] = time.Now().Add(remembered)
-	maps.DeleteFunc(f.tried, func(_ try, end time.Time) bool { return end.Before(time.Now()) })
-	now := time.Now()
-	maps.DeleteFunc(f.wrong, func(_ sum, end time.Time) bool { return end.Before(now) })
-	for i, wait := range [...]time.Duration{forgiven, forgiven / atAll} {
-		end, ok := f.wrong[who[i]]
-		if !ok {
-			end = now
-		}
-		f.wrong[who[i]] = end.Add(wait)
-	}
+	f.guesses.Count(a.guess)
+	return verdict{counted: true, crowded: crowded}
 }
 
 // hash answers a user's, from the file as it is now. A name that is not there gets somebody else's,

@@ -91,12 +91,12 @@ func TestAFileKeepsWhatPeopleWroteIntoIt(t *testing.T) {
 const cheap = "anna:$2y$04$XEdvXOIxaddjv1AI0OtMQezM4ur2xAppFB37NXaF9Sv3HGWgSltT6\n"
 
 func TestGuessingIsSlow(t *testing.T) {
-	path := filepath.Join(t.TempDir(), "users")
-	if err := os.WriteFile(path, []byte(cheap), 0o600); err != nil {
-		t.Fatal(err)
-	}
 	for name, before := range map[string]bool{"somebody is logged in": true, "nobody is": false} {
 		t.Run(name, func(t *testing.T) {
+			path := filepath.Join(t.TempDir(), "users")
+			if err := os.WriteFile(path, []byte(cheap), 0o600); err != nil {
+				t.Fatal(err)
+			}
 			synctest.Test(t, func(t *testing.T) {
 				f := users.Open(path)
 				check := func(from, name, password string, want bool, guessing error) {

@@ -1,11 +1,44 @@
 package access
 
-import "errors"
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"net/url"
+	"os"
+)
+
+// NeedsHTTPS is the refusal to take a password that others could read on the way.
+type NeedsHTTPS struct{ Host string } // of the request
+
+func (NeedsHTTPS) Error() string {
+	return "passwords are taken over HTTPS only, because others could read them on the way"
+}
+
+// Advice returns what a visitor can do about an error, in paragraphs. Commands stand in backquotes.
+func Advice(err error) []string {
+	e, ok := errors.AsType[NeedsHTTPS](err)
+	if !ok {
+		return nil
+	}
+	site := url.URL{Host: e.Host}
+	https := "name the site, as in `--site files.example.org`"
+	if os.Getenv("HONEYANT_IMAGE") != "" {
+		https = "start the container with a name for the site, as in `HONEYANT_SITE=files.example.org`"
+	}
+	return []string{
+		fmt.Sprintf("To log in now, run `ssh -L 8080:localhost:%s %s` on your computer, and open `http://localhost:8080`.", cmp.Or(site.Port(), "80"), site.Hostname()),
+		"For HTTPS, " + https + ", and open ports 80 and 443. A private IP address also works as the name, with a certificate that browsers warn about.",
+	}
+}
 
 // Cause returns what a visitor may be told of an error, or "". Other texts have local paths.
 func Cause(err error) string {
 	if errors.Is(err, ErrLeadsOut) {
 		return ErrLeadsOut.Error()
+	}
+	if e, ok := errors.AsType[NeedsHTTPS](err); ok {
+		return e.Error()
 	}
 	if e, ok := errors.AsType[Limit](err); ok {
 		return e.Error()

@@ -90,9 +90,11 @@ func (g *gateway) caddyfile() []byte {
 	s3 %q {
 		pass_unsigned
 	}
-	dav %[2]q
+	dav %[2]q {
+		admins %q
+	}
 }
-`, strings.Join(g.sites, ", "), g.root)
+`, strings.Join(g.sites, ", "), g.root, g.user)
 }
 
 // validate asks the gateway whether it would take the configuration.
@@ -106,7 +108,7 @@ func (g *gateway) validate(ctx context.Context) error {
 	}
 	defer os.RemoveAll(dir)
 	// The mount is not there yet, or it waits for this daemon.
-	trial, file := gateway{sites: g.sites, root: dir}, filepath.Join(dir, "Caddyfile")
+	trial, file := gateway{sites: g.sites, root: dir, user: g.user}, filepath.Join(dir, "Caddyfile")
 	if err := os.WriteFile(file, trial.caddyfile(), 0o600); err != nil {
 		return err
 	}
