@@ -10,6 +10,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/honeyant/honeyant/internal/host/ephemeral"
 	"github.com/honeyant/honeyant/internal/util/dirsync"
 )
 
@@ -79,6 +80,9 @@ func (c *Copier) unpack(ctx context.Context, a Archive) error {
 // CanUnpack refuses a target that Unpack would refuse for an archive with that label. It changes
 // nothing. Errors: Invalid.
 func CanUnpack(target, label string) error {
+	if err := ephemeral.Refuse(target); err != nil {
+		return &refused{err}
+	}
 	dir, err := os.Open(target + "/")
 	if errors.Is(err, fs.ErrNotExist) {
 		if _, err = os.Stat(filepath.Dir(filepath.Clean(target))); err == nil {

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/host/ephemeral"
 )
 
 // localEnd is this machine.
@@ -83,6 +84,10 @@ func (e *localEnd) target(_ context.Context, path string, verify bool) (target, 
 		if root == "." || root == ".." || root == "/" {
 			return nil, "", honeyant.E("open", honeyant.NotExist, path, nil)
 		}
+	}
+	// A symlink that is replaced leads nowhere: the copy lies in its directory.
+	if err := ephemeral.Refuse(dir); err != nil {
+		return nil, "", &refused{err}
 	}
 	t, err := openTree(dir, root, path)
 	if err != nil {

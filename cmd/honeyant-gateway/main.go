@@ -13,6 +13,7 @@ import (
 
 	"github.com/honeyant/honeyant/cmd/command"
 	"github.com/honeyant/honeyant/gateway/control"
+	"github.com/honeyant/honeyant/internal/host/ephemeral"
 )
 
 func main() { program().Main() }
@@ -45,6 +46,7 @@ func newRoot() *cobra.Command {
 			"  honeyant gateway add --site example.org --root /www\n" +
 			"  honeyant gateway add --site files.example.org --dav /srv/colony --user anna\n" +
 			"  honeyant gateway add --site app.example.org --to http://127.0.0.1:8080",
+		PersistentPreRunE: refuseEphemeral,
 	}
 	if os.Getenv("HONEYANT_GATEWAY_AS") != "" { // as the user called it
 		root.Annotations = map[string]string{cobra.CommandDisplayNameAnnotation: os.Getenv("HONEYANT_GATEWAY_AS")}
@@ -59,4 +61,17 @@ func newRoot() *cobra.Command {
 	root.AddCommand(command.NewVersion("honeyant-gateway", "honeyant gateway", &o.json))
 	root.SetHelpCommand(newHelp(o))
 	return root
+}
+
+// refuseEphemeral keeps logins and uploads out of places that vanish with the container.
+func refuseEphemeral(cmd *cobra.Command, _ []string) error {
+	for _, name := range []string{"users", "dav", "s3", "sftp"} {
+		if !cmd.Flags().Changed(name) {
+			continue
+		}
+		if err := ephemeral.Refuse(cmd.Flag(name).Value.String()); err != nil {
+			return command.Usagef("--%s: %v", name, err)
+		}
+	}
+	return nil
 }

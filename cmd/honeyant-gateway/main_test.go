@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"strings"
 	"testing"
 
 	"github.com/honeyant/honeyant/cmd/command"
@@ -29,5 +30,17 @@ func TestExitCodes(t *testing.T) {
 				t.Errorf("honeyant-gateway %v: exit code %d, want %d", c.args, code, c.code)
 			}
 		})
+	}
+}
+
+func TestNothingIsKeptInsideTheContainer(t *testing.T) {
+	t.Setenv("HONEYANT_IMAGE", "yes")
+	for _, line := range []string{"password --users", "add --site :8080 --dav", "add --site :8080 --s3", "add --sftp"} {
+		root := newRoot()
+		root.SetArgs(append(strings.Fields(line), "/no-volume", "--control", t.TempDir()))
+		root.SilenceErrors, root.SilenceUsage = true, true
+		if err := root.ExecuteContext(t.Context()); err == nil || !strings.Contains(err.Error(), "would vanish") {
+			t.Errorf("%s: %v", line, err)
+		}
 	}
 }

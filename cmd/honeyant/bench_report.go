@@ -19,6 +19,7 @@ import (
 	"github.com/honeyant/honeyant/advice/report"
 	"github.com/honeyant/honeyant/bench"
 	"github.com/honeyant/honeyant/cmd/command"
+	"github.com/honeyant/honeyant/internal/host/ephemeral"
 )
 
 // reportOptions are the flags of honeyant bench report.
@@ -69,6 +70,14 @@ type reportAnswer struct {
 func (r *reportOptions) run(ctx context.Context, w io.Writer) error {
 	if r.width < 200 || r.width > 4000 {
 		return command.Usagef("--width must be between 200 and 4000 pixels")
+	}
+	for _, path := range []string{r.out, r.charts} {
+		if path == "" || path == "-" {
+			continue
+		}
+		if err := ephemeral.Refuse(path); err != nil {
+			return command.Usage(err)
+		}
 	}
 	table, unit, err := r.price.load(r.options)
 	if err != nil {

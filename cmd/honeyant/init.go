@@ -16,6 +16,7 @@ import (
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/cmd/command"
 	"github.com/honeyant/honeyant/config"
+	"github.com/honeyant/honeyant/internal/host/ephemeral"
 	"github.com/honeyant/honeyant/internal/ui/typed/saved"
 	"github.com/honeyant/honeyant/internal/ui/typed/sheet"
 	"github.com/honeyant/honeyant/node"
@@ -40,6 +41,9 @@ func (p *placeFlags) add(c *cobra.Command) {
 
 func (p *placeFlags) place(dir string) (node.Place, error) {
 	place := node.Place{Dir: dir, Name: p.name, Listen: p.listen, Advertise: p.advertise, Zone: p.zone, KeyFile: p.keyFile}
+	if err := ephemeral.Refuse(dir); err != nil {
+		return place, command.Usage(err)
+	}
 	for _, s := range []struct {
 		flag, text string
 		to         *int64

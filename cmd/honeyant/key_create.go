@@ -11,6 +11,7 @@ import (
 
 	"github.com/honeyant/honeyant/cmd/command"
 	"github.com/honeyant/honeyant/config"
+	"github.com/honeyant/honeyant/internal/host/ephemeral"
 	"github.com/honeyant/honeyant/internal/ui/typed/sheet"
 	"github.com/honeyant/honeyant/internal/util/diskkey"
 )
@@ -36,6 +37,9 @@ func keyCreate(o *options) *cobra.Command {
 }
 
 func writeKey(path, text string) error {
+	if err := ephemeral.Refuse(path); err != nil {
+		return command.Usage(err)
+	}
 	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if errors.Is(err, os.ErrExist) {
 		return command.Usagef("%s exists and may hold a key that is in use; choose another name", path)
