@@ -91,11 +91,11 @@ func vmCreate(o *options) *cobra.Command {
 			"On failure, lists any machines left running and exits with 1.",
 		Example: "  honeyant vm create --join\n  honeyant vm create --provider lightsail --plan nano --region eu-central-1 --count 3 --join\n  honeyant vm create --name test --yes",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			_, unit, err := money.load(o)
+			table, unit, err := money.load(o)
 			if err != nil {
 				return err
 			}
-			return o.desk(yes).Create(cmd.Context(), &f, unit)
+			return o.desk(yes).Create(cmd.Context(), &f, table, unit)
 		},
 	}
 	s := c.Flags()

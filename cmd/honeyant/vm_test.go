@@ -214,6 +214,10 @@ func TestAVMJoinsAndLeaves(t *testing.T) {
 	if ports := s.Instances()[0].Ports; len(ports) != 1 || ports[0] != 7268 {
 		t.Errorf("ports open to the colony: %v", ports)
 	}
+	until(t, func() bool {
+		text, _ := output(t, "alerts", "--json")
+		return strings.Contains(text, "lightsail/nano")
+	})
 	if text, _ := output(t, "vm", "ls"); !strings.Contains(text, " n2 ") || strings.Contains(text, "not in the colony") {
 		t.Errorf("the list does not know the node:\n%s", text)
 	}

@@ -109,7 +109,7 @@ func shortName(bundle string) string {
 // Plans are the bundles for Linux of a region.
 func (p *Provider) Plans(ctx context.Context, region string) ([]vm.Plan, error) {
 	region, _ = p.place(region)
-	if _, err := p.find(ctx, region); err != nil {
+	if err := p.find(ctx, region); err != nil {
 		return nil, err
 	}
 	all, err := p.bundles(ctx, region, false)
@@ -295,13 +295,19 @@ func (p *Provider) Create(ctx context.Context, o vm.Order) (vm.VM, error) {
 }
 
 func (p *Provider) freeZone(ctx context.Context, region string) (string, error) {
-	r, err := p.find(ctx, region)
-	if err != nil {
+	if err := p.find(ctx, region); err != nil {
 		return "", err
 	}
-	for _, z := range r.AvailabilityZones {
-		if aws.ToString(z.State) == "available" {
-			return aws.ToString(z.ZoneName), nil
+	// A region may list only its own zones.
+	answer, err := p.api.GetRegions(ctx, &lightsail.GetRegionsInput{IncludeAvailabilityZones: aws.Bool(true)}, in(region))
+	if err != nil {
+		return "", fault("list the zones of", region, err)
+	}
+	for _, r := range answer.Regions {
+		for _, z := range r.AvailabilityZones {
+			if string(r.Name) == region && aws.ToString(z.State) == "available" {
+				return aws.ToString(z.ZoneName), nil
+			}
 		}
 	}
 	return "", honeyant.E("make a machine in", honeyant.Invalid, region, errors.New("no zone is available now: try another region"))
@@ -311,7 +317,7 @@ func (p *Provider) freeZone(ctx context.Context, region string) (string, error) 
 // not be among them.
 func (p *Provider) regions(ctx context.Context) ([]types.Region, error) {
 	ask := func(region string) (*lightsail.GetRegionsOutput, error) {
-		return p.api.GetRegions(ctx, &lightsail.GetRegionsInput{IncludeAvailabilityZones: aws.Bool(true)}, in(region))
+		return p.api.GetRegions(ctx, &lightsail.GetRegionsInput{}, in(region))
 	}
 	answer, err := ask(p.region) // an organisation may allow no other
 	if err != nil && p.region != firstRegion {
@@ -327,19 +333,19 @@ func (p *Provider) regions(ctx context.Context) ([]types.Region, error) {
 
 // find must come before a call to a region that a person has named: what is none has no address
 // either.
-func (p *Provider) find(ctx context.Context, region string) (types.Region, error) {
+func (p *Provider) find(ctx context.Context, region string) error {
 	all, err := p.regions(ctx)
 	if err != nil {
-		return types.Region{}, err
+		return err
 	}
 	var names []string
 	for _, r := range all {
 		if string(r.Name) == region {
-			return r, nil
+			return nil
 		}
 		names = append(names, string(r.Name))
 	}
-	return types.Region{}, honeyant.E("find the region", honeyant.Invalid, region, fmt.Errorf("unknown region; Lightsail has %s", strings.Join(names, ", ")))
+	return honeyant.E("find the region", honeyant.Invalid, region, fmt.Errorf("unknown region; Lightsail has %s", strings.Join(names, ", ")))
 }
 
 // Look asks for one instance.

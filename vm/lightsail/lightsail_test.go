@@ -209,3 +209,11 @@ func TestRefusalsAreClear(t *testing.T) {
 		t.Errorf("a region of AWS that Lightsail is not in: %v", err)
 	}
 }
+
+func TestCreateInAnotherRegion(t *testing.T) {
+	s := vmtest.Lightsail(t)
+	_, err := open(t).Create(t.Context(), vm.Order{Name: "far", Plan: "nano_3_0", Region: "us-east-1"})
+	if made := s.Instances(); err != nil || len(made) != 1 || made[0].Region != "us-east-1" {
+		t.Errorf("%v, %+v", err, made)
+	}
+}

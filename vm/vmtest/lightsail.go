@@ -139,7 +139,7 @@ func (s *Server) lightsail(w http.ResponseWriter, r *http.Request) {
 	var q struct {
 		InstanceName, AvailabilityZone, BlueprintID, BundleID, UserData, PageToken string
 		InstanceNames                                                              []string
-		IncludeInactive                                                            bool
+		IncludeInactive, IncludeAvailabilityZones                                  bool
 		PortInfo                                                                   struct {
 			FromPort, ToPort int
 			Protocol         string
@@ -160,11 +160,7 @@ func (s *Server) lightsail(w http.ResponseWriter, r *http.Request) {
 	}
 	switch call {
 	case "GetRegions":
-		var list []object
-		for _, name := range regions {
-			list = append(list, object{"name": name, "displayName": name, "availabilityZones": []object{{"zoneName": name + "a", "state": "unavailable"}, {"zoneName": name + "b", "state": "available"}}})
-		}
-		answer = object{"regions": list}
+		answer = regionList(region, q.IncludeAvailabilityZones)
 	case "GetBundles":
 		answer = bundles(q.PageToken, q.IncludeInactive)
 	case "GetInstances":
@@ -209,6 +205,19 @@ func (s *Server) lightsail(w http.ResponseWriter, r *http.Request) {
 		s.t.Errorf("unexpected call %s", call)
 	}
 	_ = json.NewEncoder(w).Encode(answer)
+}
+
+// regionList has the zones of the region that is asked, and of no other.
+func regionList(asked string, zones bool) object {
+	var list []object
+	for _, name := range regions {
+		r := object{"name": name, "displayName": name}
+		if zones && name == asked {
+			r["availabilityZones"] = []object{{"zoneName": name + "a", "state": "unavailable"}, {"zoneName": name + "b", "state": "available"}}
+		}
+		list = append(list, r)
+	}
+	return object{"regions": list}
 }
 
 func operation(kind, name string) object {

@@ -17,6 +17,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/advice"
+	"github.com/honeyant/honeyant/alerts"
 	"github.com/honeyant/honeyant/cmd/command"
 	"github.com/honeyant/honeyant/config"
 	"github.com/honeyant/honeyant/internal/ui/typed/sshkey"
@@ -58,7 +59,7 @@ func (f *Request) check() error {
 }
 
 // Create rents machines, and waits until they are ready.
-func (d Desk) Create(ctx context.Context, f *Request, unit advice.Unit) error {
+func (d Desk) Create(ctx context.Context, f *Request, table *advice.Table, unit advice.Unit) error {
 	if err := f.check(); err != nil {
 		return err
 	}
@@ -139,7 +140,36 @@ func (d Desk) Create(ctx context.Context, f *Request, unit advice.Unit) error {
 	if err := times.Save(); err != nil {
 		fmt.Fprintln(os.Stderr, "honeyant: cannot save timings for the next estimate:", err)
 	}
+	if err := recordPlans(ctx, d, made, table, provider.Name(), plan); err != nil {
+		fmt.Fprintf(os.Stderr, "honeyant: the colony has not learnt the plan (%v); set it with honeyant price set\n", err)
+	}
 	return showMade(d, made, unit, plan)
+}
+
+// recordDeadline bounds telling the colony the plans.
+const recordDeadline = 30 * time.Second
+
+// recordPlans tells the colony what its new members cost, for the alerts on traffic and budget. A
+// machine cannot find that out: Lightsail's look like EC2's.
+func recordPlans(ctx context.Context, d Desk, made []vm.Made, table *advice.Table, provider string, plan vm.Plan) error {
+	offer, err := table.Find(provider + "/" + plan.Name)
+	known := alerts.Plan{Monthly: plan.Monthly}
+	if err == nil {
+		offer.Monthly = plan.Monthly
+		known = alerts.PlanOf(offer)
+	}
+	plans := map[string]alerts.Plan{}
+	for _, m := range made {
+		if m.Node != "" {
+			plans[m.Node] = known
+		}
+	}
+	if len(plans) == 0 {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), recordDeadline) // another may have used up --wait
+	defer cancel()
+	return d.Client.Call(ctx, "alerts.set", map[string]any{"plans": plans}, new(alerts.Report))
 }
 
 // meet fills in at which address new machines find this one, and answers the port that nodes listen

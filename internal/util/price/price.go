@@ -115,10 +115,16 @@ type BucketCost struct {
 	Requests Money `json:"requests"`
 	Egress   Money `json:"egress"`
 	Total    Money `json:"total"`
+	// BeyondPlan says that a plan with a flat price is exceeded. What that costs is not in Total.
+	BeyondPlan bool `json:"beyond_plan,omitempty"`
 }
 
 func (c BucketCost) String() string {
-	return fmt.Sprintf("%s (storage %s, requests %s, egress %s)", c.Total.Rounded(), c.Storage.Rounded(), c.Requests.Rounded(), c.Egress.Rounded())
+	text := fmt.Sprintf("%s (storage %s, requests %s, egress %s)", c.Total.Rounded(), c.Storage.Rounded(), c.Requests.Rounded(), c.Egress.Rounded())
+	if c.BeyondPlan {
+		text += ", and more for exceeding the plan"
+	}
+	return text
 }
 
 // BucketCost prices a month of storing gb, and the given usage.
@@ -128,9 +134,11 @@ func (o Offer) BucketCost(gb float64, u bucketinfo.Usage) BucketCost {
 		storage = max(storage*gb, o.Minimum)
 	}
 	requests := (float64(u.Writes)*o.MillionWrites + float64(u.Reads)*o.MillionReads) / 1e6
-	egress := max(0, float64(u.Downloaded)/1e9-1000*o.TrafficTB-gb*o.FreeEgress) * o.EgressGB
+	overGB := max(0, float64(u.Downloaded)/1e9-1000*o.TrafficTB-gb*o.FreeEgress)
+	egress := overGB * o.EgressGB
+	beyond := !o.ByTheGB() && (gb > o.DiskGB || o.TrafficTB > 0 && overGB > 0 && o.EgressGB == 0)
 	money := func(amount float64) Money { return Money{amount, o.Monthly.Currency} }
-	return BucketCost{money(storage), money(requests), money(egress), money(storage + requests + egress)}
+	return BucketCost{money(storage), money(requests), money(egress), money(storage + requests + egress), beyond}
 }
 
 // UsageCost prices the usage of a bucket whose size is unknown, and whose storage is paid anyway.
