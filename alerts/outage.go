@@ -1,12 +1,14 @@
 package alerts
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/honeyant/honeyant/internal/ui/human"
+	"github.com/honeyant/honeyant/internal/util/howto"
 )
 
 // Outage is what a machine knows while nobody leads the colony.
@@ -23,6 +25,8 @@ type Outage struct {
 	Reason  string    // why nobody leads, as far as it is known
 }
 
+const anyStore = "a machine with a store"
+
 // outage says whom the colony misses, and what to do.
 func (v *view) outage() {
 	o := v.Outage
@@ -31,9 +35,9 @@ func (v *view) outage() {
 	if o.Blocked {
 		f.Title = "The colony cannot elect a leader."
 		f.Cause = "Too few voters can trust their metadata."
-		f.Do = "No machine that answers has the metadata. Only if there is no other, run on a machine with a store: honeyant backup restore"
+		f.Do = "No machine that answers has the metadata. Only if there is no other, run " + howto.Restore(anyStore)
 		if len(o.Heirs) > 0 {
-			f.Do = fmt.Sprintf("To go on with the metadata of %s, run there: systemctl stop honeyant && honeyant node promote && systemctl start honeyant", o.Heirs[0])
+			f.Do = fmt.Sprintf("To go on with the metadata of %s, run %s", o.Heirs[0], howto.Promote(o.Heirs[0]))
 		}
 		return
 	}
@@ -63,12 +67,11 @@ func (v *view) outage() {
 	if o.Missed > 1 {
 		start = "Start " + and(o.Keepers)
 	}
-	f.Do = start + ", using the provider's console if needed. If the machine is on, run there: systemctl start honeyant"
+	f.Do = start + ", using the provider's console if needed. If the machine is on, " + howto.Revive(cmp.Or(o.Keepers...))
 	if len(o.Heirs) > 0 {
-		f.Do += fmt.Sprintf(". Only if %s gone for good, run on %s: systemctl stop honeyant && honeyant node promote && systemctl start honeyant",
-			plural(uint64(len(o.Keepers)), "it is", "they are"), o.Heirs[0])
+		f.Do += fmt.Sprintf(". Only if %s gone for good, run %s", plural(uint64(len(o.Keepers)), "it is", "they are"), howto.Promote(o.Heirs[0]))
 	} else {
-		f.Do += ". No remaining machine has the metadata. Only if the others are gone for good, run on a machine with a store: honeyant backup restore"
+		f.Do += ". No remaining machine has the metadata. Only if the others are gone for good, run " + howto.Restore(anyStore)
 	}
 	o.withoutRelays(&f, since)
 	o.lockedOut(&f)

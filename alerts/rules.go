@@ -8,6 +8,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/ui/human"
+	"github.com/honeyant/honeyant/internal/util/howto"
 )
 
 // Level is how much an alert matters.
@@ -145,7 +146,7 @@ func (v *view) away(m *Machine) {
 		}
 	}
 	if m.Locked { // a higher stage: the message that it is down has gone out by now
-		f.Stage, f.Title, f.Do = f.Stage+2, waitForKey([]string{m.displayName()}), SendKey
+		f.Stage, f.Title, f.Do = f.Stage+2, waitForKey([]string{m.displayName()}), howto.SendKey()
 		f.Cause = strings.TrimSpace(lockedCause + " " + strings.TrimSpace(strings.TrimPrefix(f.Cause, gone)))
 	}
 	if servers := len(v.Servers()); v.Voters.MayLose == 0 && servers > 1 && !m.Far && !m.NoVote {
@@ -261,10 +262,10 @@ func (v *view) voters() {
 	switch {
 	case len(servers) == 2 && v.Voters.Alone != "":
 		f.Effect, f.Title, f.Cause = Weaker, "The metadata is on one machine only.", v.Voters.Alone
-		f.Do = "If this persists, check the log of the second machine: journalctl -u honeyant"
+		f.Do = "If this persists, check the log of the second machine: " + howto.Log(howto.Any)
 	case len(servers) > 2 && v.Voters.MayLose == 0:
 		f.Title, f.Cause = "The metadata has no spare machine.", lastVoter(len(servers))
-		f.Do = "Find the voters with honeyant node ls, and check their logs: journalctl -u honeyant"
+		f.Do = "Find the voters with honeyant node ls, and check their logs: " + howto.Log(howto.Any)
 	case v.Voters.Mirror != "":
 		f = Finding{Key: "metadata/mirror", Level: Notice, Shown: true, Title: v.Voters.Mirror}
 	default:

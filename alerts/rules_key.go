@@ -3,10 +3,12 @@ package alerts
 import (
 	"slices"
 	"strings"
+
+	"github.com/honeyant/honeyant/internal/util/howto"
 )
 
 // SendKey says what to do about machines that wait for their disk key.
-const SendKey = "Send the key from the machine that has it: honeyant up --key-file FILE USER@HOST..."
+const SendKey = howto.SendKeyToHost
 
 const lockedCause = "It is on, but its disks are encrypted, and the key is missing there or wrong, as after a reboot."
 
@@ -32,8 +34,8 @@ func (o *Outage) lockedOut(f *Finding) {
 		}
 	}
 	if helps >= o.Missed { // a promotion would lose changes for nothing
-		f.Do = SendKey
+		f.Do = howto.SendKey()
 		return
 	}
-	f.Do = SendKey + " " + f.Do
+	f.Do = howto.SendKey() + " " + f.Do
 }

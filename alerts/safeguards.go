@@ -11,6 +11,7 @@ import (
 
 	"github.com/honeyant/honeyant/internal/records/safeguard"
 	"github.com/honeyant/honeyant/internal/records/setting"
+	"github.com/honeyant/honeyant/internal/util/howto"
 	"github.com/honeyant/honeyant/meta"
 )
 
@@ -63,7 +64,7 @@ func safeguardMessage(now time.Time, removals []safeguard.Removal) Message {
 	}
 	m := Message{At: now, Since: now, Event: Begins, Key: safeguardKey, Level: Warning, Title: sentences[0],
 		Cause: "That weakens a safeguard of your files.",
-		Do:    "Nothing, if you meant it. Otherwise lock that machine out with honeyant node remove, and read the logs of the others: journalctl -u honeyant | grep audit:"}
+		Do:    "Nothing, if you meant it. Otherwise lock that machine out with honeyant node remove, and read the logs of the others: " + howto.Log(howto.Any) + " | grep audit:"}
 	if len(sentences) > 1 {
 		m.Cause += " Also: " + strings.Join(sentences[1:], " ")
 	}

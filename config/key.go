@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 
 	"github.com/honeyant/honeyant/internal/util/diskkey"
+	"github.com/honeyant/honeyant/internal/util/howto"
 )
 
 // AwaitedKey says that the member in dir cannot start for lack of its disk key, and what to do. It
@@ -33,6 +34,8 @@ func AwaitedKey(dir string) error {
 	switch {
 	case err == nil:
 		return nil
+	case errors.Is(err, os.ErrNotExist) && howto.InImage():
+		return fmt.Errorf("%s: %s is missing. Put your copy there", waits, c.KeyFile)
 	case errors.Is(err, os.ErrNotExist):
 		return fmt.Errorf("%s: %s is missing. Put your copy there, or send it with: honeyant up --key-file FILE USER@HOST", waits, c.KeyFile)
 	}

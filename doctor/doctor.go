@@ -23,6 +23,7 @@ import (
 	"github.com/honeyant/honeyant/internal/host/proc"
 	"github.com/honeyant/honeyant/internal/ui/human"
 	"github.com/honeyant/honeyant/internal/util/fitness"
+	"github.com/honeyant/honeyant/internal/util/howto"
 )
 
 // Level is how bad a finding is.
@@ -69,10 +70,10 @@ func Look(ctx context.Context, dir string) []Finding {
 		checkClock(),
 		checkTools(distro),
 		checkDaemon(dir, now),
-	}, slices.Concat(checkLock(now, inImage()), checkProc(proc.Check()), checkSettings(cfg), checkMachines(&now.status), checkMounts(&now.status), containers.check(ctx))...)
+	}, slices.Concat(checkLock(now, howto.InImage()), checkProc(proc.Check()), checkSettings(cfg), checkMachines(&now.status), checkMounts(&now.status), containers.check(ctx))...)
 	mounts, _ := proc.Mounts() // checkProc reports a table that cannot be read
 	all = append(all, checkDirectoryLocks(proc.Flocks(), mounts)...)
-	if inImage() {
+	if howto.InImage() {
 		return forImage(all, dir)
 	}
 	return all
@@ -288,7 +289,7 @@ func checkDaemon(dir string, now daemonNow) Finding {
 		return Finding{Subject: "colony", Level: Bad, Text: config.ErrRemoved.Error()}
 	}
 	if now.err != nil {
-		return Finding{Subject: "colony", Level: Bad, Text: now.err.Error(), Mend: "systemctl start honeyant   (journalctl -u honeyant says why it stopped)"}
+		return Finding{Subject: "colony", Level: Bad, Text: now.err.Error(), Mend: howto.Start() + "   (" + howto.Log(howto.Here) + " says why it stopped)"}
 	}
 	f := Finding{Subject: "colony", Level: Good, Text: s.Headline}
 	if s.Health != "ok" || s.Losses > 0 {

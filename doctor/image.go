@@ -11,10 +11,8 @@ import (
 
 	"github.com/honeyant/honeyant/frontend/fuse/holder"
 	"github.com/honeyant/honeyant/internal/host/proc"
+	"github.com/honeyant/honeyant/internal/util/howto"
 )
-
-// inImage reports whether this program runs in the project's image, which sets the variable.
-func inImage() bool { return os.Getenv("HONEYANT_IMAGE") != "" }
 
 // containerID is the host name that an engine gives a container outside the host's network.
 var containerID = regexp.MustCompile(`^[0-9a-f]{12}$`)
@@ -94,8 +92,8 @@ func forImage(all []Finding, dir string) []Finding {
 		return f.Subject == "tools" || f.Subject == "mounting" && f.Level == Bad // Container says that
 	})
 	for i, f := range all {
-		if strings.HasPrefix(f.Mend, "systemctl") || strings.HasPrefix(f.Mend, "honeyant init") {
-			all[i].Mend = "start the container; its log says why it stops"
+		if strings.HasPrefix(f.Mend, "honeyant init") {
+			all[i].Mend = "its log says why: " + howto.Log(howto.Here)
 		}
 	}
 	lacks := Container(dir, mount, held)

@@ -10,6 +10,7 @@ import (
 	"github.com/honeyant/honeyant/config"
 	"github.com/honeyant/honeyant/consensus"
 	"github.com/honeyant/honeyant/internal/util/feature"
+	"github.com/honeyant/honeyant/internal/util/howto"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
@@ -41,7 +42,7 @@ func (n events) halted(err error) {
 	case errors.Is(err, consensus.ErrDiverged) && holdersOf(m, n.identity.Self()).voters > 1:
 		mark, err = markDiverged, fmt.Errorf("%w; the next start moves this copy aside and fetches the leader's", err)
 	case errors.Is(err, consensus.ErrDiverged):
-		err = fmt.Errorf("%w (%w). Stop the other machine, run `honeyant node promote` here, and start both", errDiverged, err)
+		err = fmt.Errorf("%w (%w). Stop the other daemon, run `%s` here, and start the other again", errDiverged, err, howto.WhileStopped(howto.Here, "node promote"))
 	case errors.Is(err, consensus.ErrDamaged), errors.Is(err, errDamaged), errors.Is(n.database.failure(), honeyant.Corrupt):
 		mark, err = markDamaged, honeyant.E("node.Run", honeyant.Corrupt, n.path, errDamaged)
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/consensus"
+	"github.com/honeyant/honeyant/internal/util/howto"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/rpc"
 )
@@ -73,16 +74,15 @@ func (t *trust) yield() {
 
 // trouble says why this node's metadata cannot be relied on, and what to do; "" if it can.
 func (t *trust) trouble() (cause, do string) {
-	const promote = "on %s: systemctl stop honeyant && honeyant node promote && systemctl start honeyant"
 	m, self := t.known(), t.self
 	past, h := t.past(), holdersOf(m, self)
 	switch advice := t.damage.onlyCopy.Load(); {
 	case past.Forked:
 		return fmt.Sprintf("It went back in time and served on while %s was away, so each has changes that the other lacks.", nameOf(m, past.Ahead)),
-			fmt.Sprintf("Choose whose changes to keep, and run "+promote, "that machine")
+			"Choose whose changes to keep, and run " + howto.Promote("that machine")
 	case past.Ahead != 0:
 		return fmt.Sprintf("It went back in time, and has stopped serving. %s has the newer metadata.", nameOf(m, past.Ahead)),
-			fmt.Sprintf("Run "+promote, nameOf(m, past.Ahead))
+			"Run " + howto.Promote(nameOf(m, past.Ahead))
 	case advice != nil:
 		return "Its metadata is damaged, and no other machine has all of it.", *advice + "."
 	case !past.Refilling || h.self == honeyant.RoleNone:
@@ -90,9 +90,9 @@ func (t *trust) trouble() (cause, do string) {
 	case !h.soleVoter():
 		return "It has lost its metadata, and does not count until a leader has refilled it.", ""
 	case len(h.others) == 0:
-		return "It has lost its metadata.", "Stop the daemon and run: honeyant backup restore"
+		return "It has lost its metadata.", "Run " + howto.Restore(nameOf(m, self))
 	}
-	return "It has lost its metadata. The mirror has a copy.", fmt.Sprintf("Run "+promote, nameOf(m, h.others[0].ID))
+	return "It has lost its metadata. The mirror has a copy.", "Run " + howto.Promote(nameOf(m, h.others[0].ID))
 }
 
 // troubleText is trouble in one piece.

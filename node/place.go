@@ -13,6 +13,7 @@ import (
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/cluster"
 	"github.com/honeyant/honeyant/config"
+	"github.com/honeyant/honeyant/internal/util/howto"
 )
 
 // Place holds the options of init and join. Empty fields mean the default.
@@ -103,7 +104,7 @@ func (p *Place) prepare() (*config.Config, error) {
 		return nil, err
 	}
 	if err == nil && !id.Founding() {
-		return nil, honeyant.E("node.Init", honeyant.Exist, p.Dir, fmt.Errorf("this directory is node %s of a colony already; start it with honeyant serve, or choose another --dir", id.Self()))
+		return nil, honeyant.E("node.Init", honeyant.Exist, p.Dir, fmt.Errorf("this directory is node %s of a colony already; start it with %s, or choose another --dir", id.Self(), howto.StartFor(p.Dir)))
 	}
 	return c, config.Write(p.Dir, c)
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/honeyant/honeyant/cluster"
 	"github.com/honeyant/honeyant/config"
 	"github.com/honeyant/honeyant/consensus"
+	"github.com/honeyant/honeyant/internal/util/howto"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
@@ -142,9 +143,9 @@ func (rp *repairer) repair(last *honeyant.Map, rebuild bool) error {
 	if len(h.others) > 0 && promoted == 0 && !(h.soleVoter() && state.solo) {
 		return rp.home.moveAside(".damaged-", rp.dir.Raft(), rp.dir.Meta())
 	}
-	advice := "Nothing was deleted. Stop the daemon and run `honeyant backup restore`, which goes back to the last hourly backup"
+	advice := "Nothing was deleted. To go back to the last hourly backup, run `" + howto.WhileStopped(howto.Here, "backup restore") + "`"
 	if state.sound && (state.applied > 0 || torn) {
-		advice = "Nothing was deleted. Stop the daemon and run `honeyant node promote`, which goes on with what can still be read"
+		advice = "Nothing was deleted. To go on with what can still be read, run `" + howto.WhileStopped(howto.Here, "node promote") + "`"
 	}
 	rp.damage.onlyCopy.Store(&advice)
 	return nil

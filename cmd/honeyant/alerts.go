@@ -35,7 +35,7 @@ func newAlerts(o *options) *cobra.Command {
 			"  - files lack copies, or the metadata lacks a spare machine or a backup\n" +
 			"  - cost or traffic exceeds your limit\n\n" +
 			"You get a message when a problem starts, after a day, and when it ends. Without a channel, " +
-			"alerts go only to the leader's log (journalctl -u honeyant).",
+			"alerts go only to the log of the leader's daemon.",
 		Example: "  honeyant alerts\n  honeyant alerts set ntfy=new                                       # messages on your phone\n" +
 			"  honeyant alerts set webhook=https://hooks.slack.com/services/...   # Slack, Discord, Mattermost, your own\n" +
 			"  honeyant alerts test\n  honeyant alerts plan all=lightsail/nano && honeyant alerts set budget=3000JPY\n  honeyant alerts remind 2027-01-10 \"tax filing\"",

@@ -92,7 +92,7 @@ func backupList(o *options) *cobra.Command {
 func backupName(incarnation, number uint32) string { return fmt.Sprintf("%d.%d", incarnation, number) }
 
 const storesHelp = "\nSTORE is a store directory, such as /var/lib/honeyant/store, and may come from another " +
-	"machine. The stores of the node in --dir are searched too. Stop the daemon first.\n"
+	"machine. The stores of the node in --dir are searched too. Run `honeyant daemon stop` first.\n"
 
 func backupFind(o *options) *cobra.Command {
 	var only bool
@@ -101,7 +101,7 @@ func backupFind(o *options) *cobra.Command {
 	c := &cobra.Command{
 		Use: "find [STORE...]", Short: "Find and verify backups in stores, without a colony",
 		Long:    "Searches the stores for metadata backups and verifies their checksums.\n" + storesHelp + "\nExits with 1 if no complete backup is found.",
-		Example: "  systemctl stop honeyant\n  honeyant backup find\n  honeyant backup find --only /mnt/rescued/store",
+		Example: "  honeyant daemon stop\n  honeyant backup find\n  honeyant backup find --only /mnt/rescued/store",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			s := node.Search{Dir: o.dir, Stores: args, KeyFile: keyFile, At: from.at.time}
 			if only {
@@ -225,7 +225,7 @@ func backupRestore(o *options) *cobra.Command {
 			"Data that only other machines can have is left to `honeyant fsck`.\n\n" +
 			"With --from, the backup and the keys come from a bucket, and any machine will do. A new one " +
 			"takes the flags of `honeyant init` and replaces all others. It takes the buckets over, unless you pass --trial. " + credentialsHelp,
-		Example: "  systemctl stop honeyant\n  honeyant backup restore\n  systemctl start honeyant\n  honeyant backup restore --from s3://archive/colony --recovery-key @key.txt",
+		Example: "  honeyant daemon stop\n  honeyant backup restore\n  honeyant daemon start\n  honeyant backup restore --from s3://archive/colony --recovery-key @key.txt",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if from.url != "" {
 				return from.restore(cmd.Context(), o, &place, yes)

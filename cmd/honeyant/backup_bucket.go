@@ -13,6 +13,8 @@ import (
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/cluster"
 	"github.com/honeyant/honeyant/cmd/command"
+	"github.com/honeyant/honeyant/internal/deploy/container"
+	"github.com/honeyant/honeyant/internal/util/howto"
 	"github.com/honeyant/honeyant/node"
 	"github.com/honeyant/honeyant/node/buckets"
 )
@@ -95,6 +97,12 @@ func (f *fromFlags) restore(ctx context.Context, o *options, flags *placeFlags, 
 	}
 	if node.IsMember(o.dir) && *flags != (placeFlags{}) {
 		return command.Usagef("this machine is set up already; leave out the flags for a new one, or restore on an empty machine")
+	}
+	if howto.InImage() && !node.IsMember(o.dir) {
+		place, err = container.Complete(place)
+	}
+	if err != nil {
+		return err
 	}
 	source, err := f.open(ctx, o)
 	if err != nil {

@@ -22,21 +22,25 @@ func containerPod(o *options) *cobra.Command {
 		Long:    "The manifest honeyant.yaml runs this. NAME is this pod's. See: honeyant help kubernetes",
 		Example: "  honeyant container pod daemon-x7k2p",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			api, err := kubeapi.InCluster()
-			if err != nil {
-				return command.Usage(err)
-			}
-			ctx, stop := context.WithCancelCause(cmd.Context())
-			defer stop(nil)
-			p := container.Pod{Stop: stop, Daemon: muster.Daemon{API: api, Pod: args[0], Dir: o.dir, Log: slog.New(slog.NewTextHandler(os.Stderr, nil))}}
-			if err := p.Attend(ctx); err != nil {
-				return err
-			}
-			err = runContainer(ctx, o.dir, p.Enter)
-			if cmd.Context().Err() == nil {
-				err = errors.Join(context.Cause(ctx), err)
-			}
-			return err
+			return container.Supervise(cmd.Context(), o.dir, func(ctx context.Context) error { return runPod(ctx, o, args[0]) })
 		},
 	}
+}
+
+func runPod(asked context.Context, o *options, name string) error {
+	api, err := kubeapi.InCluster()
+	if err != nil {
+		return command.Usage(err)
+	}
+	ctx, stop := context.WithCancelCause(asked)
+	defer stop(nil)
+	p := container.Pod{Stop: stop, Daemon: muster.Daemon{API: api, Pod: name, Dir: o.dir, Log: slog.New(slog.NewTextHandler(os.Stderr, nil))}}
+	if err := p.Attend(ctx); err != nil {
+		return err
+	}
+	err = runContainer(ctx, o.dir, p.Enter)
+	if asked.Err() == nil {
+		err = errors.Join(context.Cause(ctx), err)
+	}
+	return err
 }

@@ -67,7 +67,7 @@ func newInit(o *options) *cobra.Command {
 		Use: "init", Short: "Create a colony on this machine", Args: cobra.NoArgs,
 		Long: "Creates a colony and prints the command that joins the next machine. That command is valid " +
 			"for a day; `honeyant token create` prints a new one.",
-		Example: "  honeyant init --capacity 20GiB\n  honeyant serve        # or, where systemd runs: systemctl enable --now honeyant",
+		Example: "  honeyant init --capacity 20GiB\n  honeyant daemon start    # or, without systemd or OpenRC: honeyant serve",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			place, err := flags.place(o.dir)
 			if err != nil {
@@ -98,7 +98,7 @@ func newJoin(o *options) *cobra.Command {
 		Use: "join HOST:PORT", Short: "Add this machine to a colony", Args: cobra.ExactArgs(1),
 		Long: "Joins the colony of the machine at HOST:PORT. Run `honeyant token create` on any member to " +
 			"get the full command. The token also authenticates the colony.",
-		Example: "  honeyant join 10.0.0.1:7268 --token hat1-...\n  honeyant serve        # or, where systemd runs: systemctl enable --now honeyant",
+		Example: "  honeyant join 10.0.0.1:7268 --token hat1-...\n  honeyant daemon start    # or, without systemd or OpenRC: honeyant serve",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if token == "" {
 				return command.Usagef("--token is required; run `honeyant token create` on a machine of the colony")
@@ -132,7 +132,7 @@ func newJoin(o *options) *cobra.Command {
 			}
 			joined, err := node.Join(cmd.Context(), place, admin.Join{Address: args[0], Token: saved.Trim(token)})
 			if errors.Is(err, honeyant.Unavailable) {
-				return fmt.Errorf("%w\nIs `honeyant serve` running there, and its port open to this machine?", err)
+				return fmt.Errorf("%w\nIs the daemon running there, and its port open to this machine?", err)
 			}
 			if err != nil {
 				return err

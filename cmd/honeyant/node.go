@@ -15,6 +15,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/cmd/command"
+	"github.com/honeyant/honeyant/internal/util/howto"
 	"github.com/honeyant/honeyant/node"
 	"github.com/honeyant/honeyant/node/commands"
 )
@@ -176,7 +177,7 @@ func nodeLabel(o *options) *cobra.Command {
 // stopFirst says what to do about a daemon that uses what a command needs.
 func stopFirst(err error) error {
 	if errors.Is(err, honeyant.Conflict) {
-		return fmt.Errorf("%w; stop the daemon of this machine first: systemctl stop honeyant", err)
+		return fmt.Errorf("%w; stop the daemon of this machine first: %s", err, howto.Stop())
 	}
 	return err
 }
@@ -189,7 +190,7 @@ func nodePromote(o *options) *cobra.Command {
 			"example one of two. Run it on a surviving machine with its daemon stopped.\n\n" +
 			"Changes known only to the lost machines are lost. Those machines are refused if they return " +
 			"with their old state.",
-		Example: "  systemctl stop honeyant\n  honeyant node promote\n  systemctl start honeyant",
+		Example: "  honeyant daemon stop\n  honeyant node promote\n  honeyant daemon start",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			facts, err := node.InspectPromotion(o.dir, node.Parts{})
 			if err != nil {

@@ -19,6 +19,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/cmd/command"
 	"github.com/honeyant/honeyant/frontend/fuse/uring"
+	"github.com/honeyant/honeyant/internal/deploy/container"
 	"github.com/honeyant/honeyant/internal/host/memcap"
 	"github.com/honeyant/honeyant/internal/util/logqueue"
 	"github.com/honeyant/honeyant/internal/util/worker"
@@ -70,7 +71,7 @@ func stopOpenRC() error {
 }
 
 // serve runs the daemon until ctx ends or it cannot go on. held means that another container runs
-// the holder: then every stop is taken for a restart.
+// the holder: then every stop but `daemon stop` is taken for a restart.
 func serve(ctx context.Context, dir string, log *slog.Logger, held bool) error {
 	if os.Getenv("GOMAXPROCS") == "" {
 		// A thread that waits for /dev/fuse or a disk keeps its processor too.
@@ -105,7 +106,7 @@ func serve(ctx context.Context, dir string, log *slog.Logger, held bool) error {
 	case <-next:
 		end = n.Leave
 	case <-ctx.Done():
-		if ctx := context.WithoutCancel(ctx); held || restarts(ctx) {
+		if ctx := context.WithoutCancel(ctx); held && !container.Stopped(dir) || restarts(ctx) {
 			end = n.Leave
 		} else {
 			outlastOthers(ctx, log)

@@ -26,7 +26,8 @@ type s3Flags struct {
 	transient                 bool // the colony will not keep the credentials, so they may expire
 }
 
-const credentialsHelp = "The credentials come from AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, from ~/.aws/credentials, or from a prompt."
+const credentialsHelp = "The credentials come from AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, from ~/.aws/credentials, or from a prompt. " +
+	"Without a terminal, each prompt takes a line of standard input."
 
 func (f *s3Flags) add(c *cobra.Command) {
 	c.Flags().StringVar(&f.endpoint, "endpoint", "", "URL of the S3 server (default: Amazon S3)")
@@ -63,23 +64,33 @@ func (f *s3Flags) resolve(ctx context.Context, url string) (l bucket.Location, k
 	return l, keys, err
 }
 
-// promptHidden asks for a secret on the terminal. Without one it fails with hint.
+// promptHidden asks for a secret on the terminal, or takes the next line of standard input:
+// `kubectl exec` passes no variables. Without an answer it fails with hint.
 func promptHidden(what, hint string) (string, error) {
 	missing := command.Usagef("the %s is missing; %s", strings.ToLower(what[:1])+what[1:], hint)
 	fd := int(os.Stdin.Fd())
 	state, err := term.GetState(fd)
-	if err != nil {
-		return "", missing
+	read := func() (string, error) { return command.ReadLine(bytewise{os.Stdin}) }
+	if err == nil {
+		defer term.Restore(fd, state) // Ctrl-C would leave the echo off
+		read = func() (string, error) {
+			typed, err := command.Input(func() ([]byte, error) { return term.ReadPassword(fd) })
+			return string(typed), err
+		}
 	}
-	defer term.Restore(fd, state) // Ctrl-C would leave the echo off
 	fmt.Fprintf(os.Stderr, "%s (not shown): ", what)
-	typed, err := command.Input(func() ([]byte, error) { return term.ReadPassword(fd) })
+	typed, err := read()
 	fmt.Fprintln(os.Stderr)
-	if text := strings.TrimSpace(string(typed)); text != "" || err != nil {
+	if text := strings.TrimSpace(typed); text != "" || err != nil {
 		return text, err
 	}
 	return "", missing
 }
+
+// bytewise keeps a buffer from taking the answers to later questions.
+type bytewise struct{ io.Reader }
+
+func (b bytewise) Read(p []byte) (int, error) { return b.Reader.Read(p[:min(1, len(p))]) }
 
 func storeAdd(o *options) *cobra.Command {
 	var flags s3Flags

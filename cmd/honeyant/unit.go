@@ -15,6 +15,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/honeyant/honeyant/dist"
+	"github.com/honeyant/honeyant/internal/util/howto"
 )
 
 // serviceUnit is the unit that starts it.
@@ -27,6 +28,9 @@ const reloadDeadline = 30 * time.Second
 func startHint(ctx context.Context, o *options) string {
 	if o.dir != serviceDir {
 		return "Start it: honeyant serve --dir " + o.dir
+	}
+	if howto.InImage() {
+		return "Start it: " + howto.Start()
 	}
 	manager := dist.Manager()
 	if manager == "" || os.Geteuid() != 0 {

@@ -114,7 +114,7 @@ func (vo *voters) mirrorText(members int, holds func(honeyant.NodeID) bool) (tex
 		return fmt.Sprintf("%s has all names, and not the data of all files: what only the other machine holds is gone if that one dies for good.", mirror), false
 	}
 	if inSync {
-		return "The second machine has everything that is acknowledged; if the first one dies for good, promote it: stop its daemon, and run honeyant node promote there.", false
+		return "The second machine has everything that is acknowledged; if the first one dies for good, promote it: run honeyant daemon stop, honeyant node promote and honeyant daemon start there.", false
 	}
 	return "Metadata have no mirror since " + since.Format(time.DateTime) + ": what is acknowledged now is on one machine only.", true
 }

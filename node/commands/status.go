@@ -7,6 +7,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/alerts"
+	"github.com/honeyant/honeyant/internal/util/howto"
 )
 
 // leaderDeadline bounds how long status waits for the leader's part of the answer.
@@ -121,7 +122,7 @@ func (ls *leaderStatus) colonyStatus(ctx context.Context, _ admin.None) (admin.S
 // markLocked says in a node's status that it waits for its disk key, if it does.
 func markLocked(st admin.NodeStatus, locked bool) admin.NodeStatus {
 	if locked {
-		st.Locked, st.Encryption, st.Reason = true, "on", "It waits for the key to its encrypted disks. "+alerts.SendKey
+		st.Locked, st.Encryption, st.Reason = true, "on", "It waits for the key to its encrypted disks. "+howto.SendKey()
 	}
 	return st
 }

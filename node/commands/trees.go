@@ -214,7 +214,7 @@ func (t *tree) remedy() string {
 	case t.policy.Placement == honeyant.PlacePinned && len(t.Holders) <= len(t.policy.Pinned) && t.Copies < t.Asked:
 		return "For more copies pin as many stores, each on another machine (placement=pinned:s1,s2), or use placement=spread."
 	case t.Copies < t.Asked:
-		return "More copies come by themselves once more machines share their disks (honeyant up adds them)."
+		return "More copies come by themselves once more machines share their disks."
 	}
 	return "For more copies: copies=2."
 }

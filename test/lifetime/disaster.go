@@ -12,8 +12,8 @@ import (
 	"github.com/honeyant/honeyant/bucket/buckettest"
 )
 
-// loseQuorum destroys all machines but one voter, and follows the advice of its `status`. A promotion
-// keeps only what the survivor has, so that gets a copy of everything, and the database rests.
+// loseQuorum destroys all machines but one voter, and follows the advice of its `status`. A
+// promotion keeps only what the survivor has, so that gets all data, and the database rests.
 func (l *life) loseQuorum() {
 	l.honeyant("", "policy", "set", "/srv/colony", "copies="+strconv.Itoa(len(l.machines)))
 	l.checkRows()

@@ -10,8 +10,8 @@ import (
 	"testing"
 )
 
-// Machines is how many machines exist at most. They are numbered from 0. A number that is used again
-// after Retire or Destroy stands for a new machine.
+// Machines is how many machines exist at most. They are numbered from 0. A number that is used
+// again after Retire or Destroy stands for a new machine.
 const Machines = 4
 
 // Release is a version of the programs. The two must report different versions in `status`.
@@ -56,11 +56,11 @@ type Installation interface {
 	// Serve returns a URL at which all machines reach the handler, until the whole test ends.
 	Serve(http.Handler) string
 
-	// StartDatabase starts SQLite or PostgreSQL with its files in the colony, and keeps those that it
-	// finds. It is called again after a promotion and a restore, which end the mounts.
+	// StartDatabase starts SQLite or PostgreSQL with its files in the colony, and keeps those that
+	// it finds. It is called again after a promotion and a restore, which end the mounts.
 	StartDatabase()
-	// SQL runs a statement in a transaction, and returns the values of its result with white space
-	// between them. It is called while other methods run, and must not fail the test.
+	// SQL runs a statement in a transaction, and returns the values of its result with white
+	// space between them. It is called while other methods run, and must not fail the test.
 	SQL(statement string) (string, error)
 }
 

@@ -46,6 +46,9 @@ func (s *Settings) Join(ctx context.Context, j admin.Join) error {
 // Enter joins the colony that the settings name, however long it does not answer. If they name
 // none, it creates one.
 func Enter(ctx context.Context, s *Settings, log *slog.Logger) error {
+	if s.join.Address == "" && s.restore {
+		return awaitRestore(ctx, log)
+	}
 	if s.join.Address == "" {
 		log.Info("creating a colony")
 		return s.Found(ctx)

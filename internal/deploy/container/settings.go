@@ -33,6 +33,7 @@ type Settings struct {
 	// Held says that another container keeps the mounts while this one is replaced.
 	Held bool
 
+	restore bool // never create a colony
 	place   node.Place
 	join    admin.Join
 	mount   string
@@ -46,17 +47,15 @@ type Settings struct {
 func Read(dir string, environ []string) (*Settings, error) {
 	s := &Settings{place: node.Place{Dir: dir}}
 	var f faults
-	var capacity, memory, holder, sites string
+	var capacity, memory, holder, restore, sites string
 	unknown := f.fill(environ, map[string]*string{
 		"join": &s.join.Address, "token": &s.join.Token, "name": &s.place.Name, "listen": &s.place.Listen, "advertise": &s.place.Advertise,
-		"zone": &s.place.Zone, "capacity": &capacity, "memory": &memory, "mount": &s.mount, "holder": &holder,
+		"zone": &s.place.Zone, "capacity": &capacity, "memory": &memory, "mount": &s.mount, "holder": &holder, "restore": &restore,
 		"site": &sites, "user": &s.gateway.user, "password": &s.gateway.password, "key_file": &s.place.KeyFile,
 	})
 	s.capacity, s.memory = f.size("capacity", capacity), f.size("memory", memory)
 	s.place.NoStore = s.capacity != nil && *s.capacity == config.NoCapacity
-	if s.Held = holder == "yes"; !s.Held && holder != "" && holder != "no" {
-		f.add("holder", "%q is neither yes nor no", holder)
-	}
+	s.Held, s.restore = f.yes("holder", holder), f.yes("restore", restore)
 	if s.mount != "" {
 		s.mount = filepath.Clean(s.mount)
 	}
@@ -190,6 +189,13 @@ func (f *faults) refuseUnknown(names []string) {
 	for _, name := range names {
 		f.add(name, "there is no such setting; remove it")
 	}
+}
+
+func (f *faults) yes(setting, text string) bool {
+	if text != "" && text != "yes" && text != "no" {
+		f.add(setting, "%q is neither yes nor no", text)
+	}
+	return text == "yes"
 }
 
 // size returns nil for no text.

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/howto"
 )
 
 // Options are a Client's. With none, it connects anew for each request and waits as long as the
@@ -71,7 +72,7 @@ func (c *Client) Unanswered(ctx context.Context, err error) error {
 	case errors.Is(err, os.ErrPermission):
 		return &honeyant.Error{Kind: honeyant.Permission, Err: fmt.Errorf("cannot use %s: permission denied; run it with sudo", c.path)}
 	case errors.As(err, &failed) && failed.Op == "dial":
-		err = fmt.Errorf("%s at %s; start it with: honeyant serve", NoDaemon, c.path)
+		err = fmt.Errorf("%s at %s; start it with: %s", NoDaemon, c.path, howto.StartFor(c.path))
 	default:
 		err = fmt.Errorf("the daemon at %s ended before it answered", c.path)
 	}

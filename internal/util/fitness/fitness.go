@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/howto"
 )
 
 // Limits of the judge. Each fault is found within 15 s, the time to collect the facts included.
@@ -185,7 +186,7 @@ func (f *Facts) fault() Verdict {
 	}
 	if f.Node.Role == honeyant.RoleVoter && f.Behind >= BehindAfter {
 		return Verdict{Fault: Behind, Cause: fmt.Sprintf("Its copy of the metadata has been behind for %s.", f.Behind.Round(time.Second)),
-			Do: "It catches up by itself. If this persists, check its log: journalctl -u honeyant"}
+			Do: "It catches up by itself. If this persists, check its log: " + howto.Log(f.Node.Name)}
 	}
 	if d, ok := f.disk(func(d Disk) bool { return d.Full }); ok {
 		return Verdict{Fault: DiskFull, Cause: fmt.Sprintf("The disk with its metadata, %s, is full.", d.Path),
