@@ -427,7 +427,7 @@ refill: ## minutes | a machine loses its store or metadata in the middle of an u
 
 ##@ Tests of installations and containers (root)
 
-# The units run under a real systemd in containers. The fleet follows the README's table.
+# The units run under a real systemd in containers. The fleet follows the manual's common tasks.
 systemd.needs = $(mounting)
 systemd.packages = curl dpkg-dev libnfs-utils needrestart nftables openssh-server postgresql samba \
   samba-vfs-modules smbclient sqlite3 sudo systemd-container

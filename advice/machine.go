@@ -91,7 +91,7 @@ func assumedMachine(name string) Machine {
 	const small = "a small VM"
 	return Machine{Name: name, DiskGB: Figure{assumedGB * (1 - systemShare), Assumed, small}, Net: Figure{assumedNet, Assumed, small},
 		DiskWrite: Figure{assumedDisk, Assumed, small}, DiskRead: Figure{assumedDisk, Assumed, small}, Fsync: Figure{assumedFsync, Assumed, small},
-		RTT: Figure{assumedRTT, Assumed, "within a region"}, Speed: Figure{1, Assumed, "as the machine of doc/reference/benchmarks.md"}, Cores: Figure{assumedCores, Assumed, small},
+		RTT: Figure{assumedRTT, Assumed, "within a region"}, Speed: Figure{1, Assumed, "as the machine of the benchmarks"}, Cores: Figure{assumedCores, Assumed, small},
 		MemoryGB: Figure{assumedMemory, Assumed, small}, Baseline: Figure{1, Assumed, "not limited"}}
 }
 

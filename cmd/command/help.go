@@ -1,6 +1,7 @@
 package command
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"strings"
@@ -35,7 +36,7 @@ func (h Help) Command() *cobra.Command {
 				return h.list(cmd.Root(), all)
 			}
 			if found, rest, err := cmd.Root().Find(args); err == nil && found != cmd.Root() && len(rest) == 0 {
-				return found.Help()
+				return h.command(found, all)
 			}
 			also, err := h.Also()
 			if err != nil {
@@ -49,33 +50,80 @@ func (h Help) Command() *cobra.Command {
 	}
 }
 
+// command prints a command's help, and names the page that shares its name.
+func (h Help) command(c *cobra.Command, all manual.Manual) error {
+	err := c.Help()
+	if err == nil && c.Parent() == c.Root() {
+		h.pointToGuide(all, c.Name())
+	}
+	return err
+}
+
+func (h Help) pointToGuide(all manual.Manual, subject string) {
+	if name, ok := all.Guide(subject); ok {
+		fmt.Printf("\nThe manual has more: %s help %s\n", h.Program, name)
+	}
+}
+
+// manualWidth returns the columns for pages. In a pipe, a pager is the likely reader.
+func manualWidth() int {
+	const usual = 80
+	return min(cmp.Or(Width(os.Stdout), usual), textWidth)
+}
+
 func (h Help) list(root *cobra.Command, all manual.Manual) error {
+	groups := all.Contents()
 	if *h.JSON {
-		return PrintJSON(os.Stdout, all)
+		var pages manual.Manual
+		for _, g := range groups {
+			for _, p := range g.Pages {
+				pages = append(pages, p.ForTerminal(manualWidth()))
+			}
+		}
+		return PrintJSON(os.Stdout, pages)
 	}
 	if err := root.Help(); err != nil {
 		return err
 	}
 	fmt.Printf("\nManual pages (%s help PAGE, or search by any words):\n", h.Program)
-	for _, p := range all {
-		fmt.Printf("  %-13s %s\n", p.Name, p.Title)
+	for _, g := range groups {
+		if g.Title != "" {
+			fmt.Printf("\n%s:\n", g.Title)
+		}
+		width := 0
+		for _, p := range g.Pages {
+			width = max(width, len(p.Name))
+		}
+		for _, p := range g.Pages {
+			fmt.Printf("  %-*s  %s\n", width, p.Name, p.Title)
+		}
 	}
 	return nil
 }
 
-// show prints the page of that name, or lists what is found for the words.
+// show prints the page of that name, or else searches for the words.
 func (h Help) show(all manual.Manual, words string) error {
-	if p, ok := all.Find(words); ok {
-		if *h.JSON {
-			return PrintJSON(os.Stdout, p)
-		}
-		fmt.Printf("%s\n%s\n\n%s\n", p.Title, strings.Repeat("=", len(p.Title)), p.Text)
-		return nil
+	p, ok := all.Find(words)
+	if !ok {
+		return h.search(all, words)
 	}
+	p = p.ForTerminal(manualWidth())
+	if *h.JSON {
+		return PrintJSON(os.Stdout, p)
+	}
+	fmt.Printf("%s\n%s\n\n%s\n", p.Title, strings.Repeat("=", len(p.Title)), p.Text)
+	h.pointToGuide(all, p.Name)
+	return nil
+}
+
+func (h Help) search(all manual.Manual, words string) error {
 	const most = 6
 	hits := all.Search(words)
 	hits = hits[:min(most, len(hits))]
 	if *h.JSON {
+		for i := range hits {
+			hits[i].Page = hits[i].Page.ForTerminal(manualWidth())
+		}
 		return PrintJSON(os.Stdout, hits)
 	}
 	if len(hits) == 0 {
@@ -84,7 +132,7 @@ func (h Help) show(all manual.Manual, words string) error {
 	}
 	for _, hit := range hits {
 		fmt.Printf("%-13s %s\n", hit.Page.Name, hit.Page.Title)
-		if hit.Line != "" {
+		if hit.Line != "" && hit.Line != hit.Page.Title {
 			PrintText(os.Stdout, "              ", hit.Line)
 		}
 	}

@@ -48,7 +48,7 @@ func newBench(o *options) *cobra.Command {
 		Short: "Measure machines and the links between them",
 		Long: `Measures in groups: ` + strings.Join(bench.Groups(), ", ") + ". By default it runs the groups that need no second machine. It installs nothing and cleans " +
 			"up after itself. It ends with a verdict, unless other load disturbed the figures. Results go into the history, which all machines of a colony share. " +
-			"doc/tools/measuring.md describes each method.\n\n" +
+			"`honeyant help measuring` explains the figures.\n\n" +
 			"ssh measures the link to HOST, or to a temporary local sshd. --all-pairs and --to measure " +
 			"net and ssh between nodes. --all-nodes runs the groups on every node.\n\n" +
 			"Exit codes:\n" +

@@ -19,7 +19,7 @@ import (
 func newContainer(o *options) *cobra.Command {
 	c := &cobra.Command{
 		Use: "container", Short: "set this machine up from the environment, and serve; the image runs this", Args: cobra.NoArgs, Hidden: true,
-		Long:    "Creates or joins a colony, then runs the daemon and the gateway. doc/guides/containers.md lists the variables.",
+		Long:    "Creates or joins a colony, then runs the daemon and the gateway. `honeyant help containers` lists the variables.",
 		Example: "  HONEYANT_MOUNT=/srv/colony honeyant container",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return container.Supervise(cmd.Context(), o.dir, func(ctx context.Context) error { return runContainer(ctx, o.dir, container.Enter) })

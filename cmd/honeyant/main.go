@@ -65,7 +65,7 @@ func newRoot() *cobra.Command {
 	root.PersistentFlags().StringVar(&o.dir, "dir", dir, "directory of this node ($HONEYANT_DIR)")
 	root.PersistentFlags().BoolVar(&o.json, "json", false, "print JSON")
 	addCommands(root, o)
-	root.SetHelpCommand(newHelp(o))
+	root.SetHelpCommand(newHelp(root, o))
 	root.SetHelpCommandGroupID("More")
 	root.SetCompletionCommandGroupID("More")
 	return root

@@ -37,7 +37,7 @@ func snapshotCreate(o *options) *cobra.Command {
 	var name string
 	c := &cobra.Command{
 		Use: "create PATH", Short: "Create a snapshot of a directory or file", Args: cobra.ExactArgs(1),
-		Long: "Captures each file at one moment during the snapshot. Data that was closed or synced " +
+		Long: "Captures the whole tree at one moment. Data that was closed or synced " +
 			"earlier is included.\n\n" +
 			"Exits with 2 if the name is taken.",
 		Example: "  honeyant snapshot create /srv/colony/photos\n  honeyant snapshot create /srv/colony --name before-upgrade",

@@ -16,7 +16,8 @@ import (
 func newVolume(o *options) *cobra.Command {
 	c := &cobra.Command{Use: "volume", Short: "Manage volumes and linked buckets"}
 	c.AddCommand(&cobra.Command{
-		Use: "ls", Short: "List volumes", Args: cobra.NoArgs,
+		Use: "ls", Short: "Show what the colony's file system holds", Args: cobra.NoArgs,
+		Long:    "Counts the inodes and bytes of the colony's file system, the volume main. The volumes of containers are directories in it: `ls /srv/colony/volumes` lists them.",
 		Example: "  honeyant volume ls",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			var volumes []admin.VolumeStatus

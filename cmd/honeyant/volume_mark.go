@@ -17,8 +17,8 @@ func volumeMark(o *options) *cobra.Command {
 	var req volumes.Request
 	c := &cobra.Command{
 		Use: "mark NAME|DIR", Short: "Make a directory in /srv/colony/volumes a volume for containers", Args: cobra.ExactArgs(1),
-		Long: "Use it for a directory that you have moved there, or for a volume that has lost its marker to " +
-			"rsync -X under Honeyant 0.3.0. The directory keeps its files, its quota and its policy.",
+		Long: "Use it for a directory that you have moved there, or for a volume that Docker no longer " +
+			"lists although its directory is there. The directory keeps its files, its quota and its policy.",
 		Example: "  honeyant volume mark data\n  honeyant volume mark /srv/colony/volumes/uploads --shared",
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			if req.Name = args[0]; strings.Contains(req.Name, "/") {

@@ -64,10 +64,15 @@ PARTS = {
     'balance': Part(120, '', 'python3 -B test/lab/balance.py', '--mib 400 --rounds 1'),
     'trees': Part(500, '', f'{COSTS} trees --files 10000,100000,1000000', '--files 400'),
 }
-# The README's second table has rows of these parts, with these beginnings.
-HEADLINE = {'peers': '', 'random': '', 'sharing': 'two machines, /s: ', 'faults': 'longest wait: '}
-DETAILS = r'opcache|code alone|in turn|: warm|: first|no other machine|random|delivery$|rsync -a` of a tree'
-COMMIT = r'[Cc]ommit ([\w.]*\w)'
+# The README's rows: its own words, and the part and the row that have the figures. Higher is better, except in ms.
+HEADLINE = [
+    ('create files of 4 KiB, a second', 'peers', 'create, write 4 KiB, close: 1 thread, /s'),
+    ('read uncached files of 4 KiB, a second', 'peers', 'cold open, read, close of 4 KiB files, /s'),
+    ('write a large file and fsync it, MB/s', 'peers', 'sequential write and fsync, MB/s'),
+    ('read a large uncached file, MB/s', 'peers', 'cold sequential read, MB/s'),
+    ('until another machine sees a new file, ms', 'peers', 'new file visible on another mount, median ms'),
+    ('remove files that another machine has listed, a second', 'sharing', 'remove files that the other has listed'),
+]
 
 
 class Failed(Exception):
@@ -173,54 +178,34 @@ def replace(path: Path, name: str, body: str) -> None:
     path.write_text(f'{text[:old.start(1)]}{body}\n\n{text[old.end(1):]}')
 
 
-def loses(row: list[str], lower_wins: bool) -> bool:
-    """Reports whether a peer's figure is better than the first, or that one has failed."""
-    ours, *others = (re.search(r'\d[\d,.]*', cell) for cell in row)
-    sign = -1 if lower_wins else 1
-    figures = [sign * float(found[0].replace(',', '')) for found in (ours, *others) if found]
-    return not ours or max(figures) > figures[0]
-
-
-def distant(text: str) -> Tables:
-    """Returns the rows of distance for the README: all but the details, and each that Honeyant loses."""
-    (header, table), rows = next(iter(parse(text).items())), []
-    for line in table:
-        title, *row = cells(line)
-        times = [re.sub(r' \(.*', '', cell).split(' / ') for cell in row]
-        for ours in times[:2]:
-            for i, figure in enumerate(ours):
-                if loses([figure, *(peer[i] for peer in times[2:] if i < len(peer))], lower_wins=True):
-                    ours[i] = f'**{figure}**'
-        line = f'| {title} | {" | ".join(map(" / ".join, times))} |'
-        if '**' in line or not re.search(DETAILS, title):
-            rows.append(line)
-    return {header.replace(' (round trips)', '').replace('Honeyant-no-names', 'as before Linux 6.16'): rows}
+def fastest(figures: dict[str, str], lower_wins: bool) -> str:
+    """Returns the system with the best figure. One that has failed or has not run has none."""
+    found = {system: re.match(r'\d[\d,.]*', cell) for system, cell in figures.items()}
+    numbers = {system: float(number[0].replace(',', '')) for system, number in found.items() if number}
+    return (min if lower_wins else max)(numbers, key=numbers.get)
 
 
 def headline(page: str) -> str:
-    """Returns the README's tables. The second has three rows, and each that Honeyant loses."""
-    far = region(page, 'distance')[1]
-    systems, rows, commits = ['Honeyant', 'MooseFS', 'GlusterFS', 'SeaweedFS'], [], {re.search(COMMIT, far)[1]}
-    for name, prefix in HEADLINE.items():
+    """Returns the README's table, and where its figures were measured."""
+    systems, rows, stamps = ['Honeyant', 'MooseFS', 'GlusterFS', 'SeaweedFS'], [], {}
+    for words, name, title in HEADLINE:
         text = region(page, name)[1]
-        commits.add(re.search(COMMIT, text)[1])
         header, table = next(iter(parse(text).items()))
-        for line in table:
-            title, by_system = cells(line)[0], dict(zip(cells(header), cells(line)))
-            row = [by_system.get(system, '') for system in systems]
-            if loses(row, name == 'faults' or title.endswith((' ms', '%', 'MiB'))):
-                row[0] = f'**{row[0]}**'
-            elif not re.search('1 thread|sequential', title):
-                continue
-            rows.append(f'| {prefix}{title} | {" | ".join(row)} |')
-    return render(distant(far) | {f'| without delay | {" | ".join(systems)} |': rows}) + f'\n\nMeasured at commit {", ".join(sorted(commits))}.'
+        row = next((cells(line) for line in table if cells(line)[0] == title), None)
+        if not row:
+            raise Failed(f'the table "{name}" lacks the row "{title}" that the README shows')
+        by_system = dict(zip(cells(header), row))
+        figures = {system: by_system.get(system, 'not run') for system in systems}
+        rows.append(f'| {words} | {" | ".join(figures.values())} | {fastest(figures, words.endswith(" ms"))} |')
+        stamps[re.search(r'^Commit .*?, Linux [\d.]*\d', text, re.MULTILINE)[0]] = True
+    return render({f'| | {" | ".join(systems)} | fastest |': rows}) + f'\n\n{". ".join(stamps)}.'
 
 
 def renew(name: str, top: Path, trial: bool) -> None:
     region((top / PAGE).read_text(), name)
     facts = stamp(PARTS[name])
     replace(top / PAGE, name, f'{render(parse(run(name, trial)))}\n\n{facts}')
-    if name == 'distance' or name in HEADLINE:
+    if any(name == part for _, part, _ in HEADLINE):
         replace(top / README, 'headline', headline((top / PAGE).read_text()))
     print(facts)
 

@@ -51,9 +51,9 @@ func TestCompose(t *testing.T) {
 		c.do("systemctl", "start", "ssh")
 	}
 	hosts := strings.Join(f.hosts, ",")
-	blocks := recipe(t, "docker", 3, "10.0.0.", subnet+".", "honeyant up", "honeyant up --capacity 1GiB", // their disks are memory
+	blocks := recipe(t, "swarm", "10.0.0.", subnet+".", "honeyant up", "honeyant up --capacity 1GiB", // their disks are memory
 		"image: ", "image: "+registry+"/", "PGHOST: db", "PGCONNECT_TIMEOUT: 2, PGHOST: '"+hosts+"'")
-	file, commands := blocks[1], blocks[2]
+	file, commands := blocks[0], blocks[1]
 	if count := strings.Count(commands, "\n") - strings.Count(commands, "\\\n"); count != 5 {
 		t.Fatalf("the page has %d commands", count)
 	}

@@ -15,21 +15,22 @@ import (
 	"github.com/honeyant/honeyant/vm/vmtest"
 )
 
-// row is one of the README's table "Common tasks".
+// row is one of the table "Common tasks" in the manual's index.
 type row struct {
 	task  string
 	spans []string // the code in its second column
 }
 
-func readme(t *testing.T) string {
+// document returns a file of the repository.
+func document(t *testing.T, path string) string {
 	t.Helper()
-	text, err := os.ReadFile("../../README.md")
+	text, err := os.ReadFile("../../" + path)
 	check(t, err)
 	return string(text)
 }
 
-func readmeRows(t *testing.T) (rows []row) {
-	_, section, _ := strings.Cut(readme(t), "\n## Common tasks\n")
+func taskRows(t *testing.T) (rows []row) {
+	_, section, _ := strings.Cut(document(t, "doc/README.md"), "\n## Common tasks\n")
 	section, _, _ = strings.Cut(section, "\n## ")
 	_, table, _ := strings.Cut(section, "---|\n")
 	for line := range strings.Lines(table) {
@@ -48,36 +49,34 @@ func readmeRows(t *testing.T) (rows []row) {
 
 // It needs no container, so a row cannot be added or reworded without its check.
 func TestEveryCommonTaskHasACheck(t *testing.T) {
-	rows := readmeRows(t)
+	rows := taskRows(t)
 	for _, r := range rows {
 		if taskChecks[r.task] == nil {
-			t.Errorf("the README's row %q has no check: add one to taskChecks", r.task)
+			t.Errorf("the index's row %q has no check: add one to taskChecks", r.task)
 		}
 	}
 	if len(rows) != len(taskChecks) {
-		t.Errorf("the README has %d rows, and there are %d checks", len(rows), len(taskChecks))
+		t.Errorf("the index has %d rows, and there are %d checks", len(rows), len(taskChecks))
 	}
 }
 
 // These rows would end the colony of the other rows, so they quote the pages that explain them.
 func TestTheTasksAfterAFailureQuoteTheirPages(t *testing.T) {
-	_, section, _ := strings.Cut(readme(t), "\n### After a failure\n")
+	_, section, _ := strings.Cut(document(t, "doc/README.md"), "\n### After a failure\n")
 	section, _, _ = strings.Cut(section, "\n## ")
 	commands := regexp.MustCompile("`([^`]+)`").FindAllStringSubmatch(section, -1)
-	pages := []string{"cmd/honeyant/pages/dead.md", "doc/guides/break-in.md", "doc/guides/disaster.md"}
+	pages := []string{"doc/guides/failures.md", "doc/guides/break-in.md", "doc/guides/disaster.md"}
 	if len(commands) != len(pages) {
-		t.Fatalf("the README has %q after a failure, for the pages %q", commands, pages)
+		t.Fatalf("the index has %q after a failure, for the pages %q", commands, pages)
 	}
-	for i, page := range pages {
-		text, err := os.ReadFile("../../" + page)
-		check(t, err)
-		if !strings.Contains(string(text), commands[i][1]) {
-			t.Errorf("%s does not have the README's %q", page, commands[i][1])
+	for i, path := range pages {
+		if !strings.Contains(document(t, path), commands[i][1]) {
+			t.Errorf("%s does not have the index's %q", path, commands[i][1])
 		}
 	}
 }
 
-// TestCommonTasks: after the README's one `up`, every row of its table works as written.
+// TestCommonTasks: after the README's one `up`, every row of the index's table works as written.
 func TestCommonTasks(t *testing.T) {
 	needContainers(t)
 	f := newFleet(t, 5)
@@ -106,7 +105,7 @@ func TestCommonTasksBehindNAT(t *testing.T) {
 	f.commonTasks()
 }
 
-// addresses puts the machines in the place of the README's.
+// addresses puts the machines in the place of the manual's.
 func (f *fleet) addresses(line string) string {
 	return regexp.MustCompile(`10\.0\.0\.\d`).ReplaceAllStringFunc(line, func(address string) string {
 		if n := int(address[len(address)-1] - '0'); n > 0 {
@@ -120,7 +119,7 @@ func (f *fleet) upAsInTheReadme() {
 	f.t.Helper()
 	program, err := filepath.Abs("../../bin/honeyant")
 	check(f.t, err)
-	line := regexp.MustCompile(`(?m)^bin/honeyant (up .*)`).FindStringSubmatch(readme(f.t))
+	line := regexp.MustCompile(`(?m)^bin/honeyant (up .*)`).FindStringSubmatch(document(f.t, "README.md"))
 	if line == nil {
 		f.t.Fatal("the README has no line with up")
 	}
@@ -161,7 +160,7 @@ func (f *fleet) commonTasks() {
 		}
 	}
 	defer become(whole)
-	for _, r := range readmeRows(whole) {
+	for _, r := range taskRows(whole) {
 		whole.Run(r.task, func(t *testing.T) {
 			become(t)
 			u.left, u.env = r.spans, nil

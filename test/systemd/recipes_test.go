@@ -14,20 +14,41 @@ import (
 	"github.com/honeyant/honeyant/admin"
 )
 
-var codeBlock = regexp.MustCompile(`(?m)(^    .*\n)+`)
+var codeBlock = regexp.MustCompile("(?ms)^```\\w*\n(.*?)^```")
 
-// recipe returns the code blocks of a built-in page, with pairs of words replaced.
-func recipe(t *testing.T, page string, count int, replace ...string) (blocks []string) {
+// recipes are the sections of the manual that the tests run.
+var recipes = map[string]struct {
+	page, heading string
+	blocks        int
+}{
+	"clouds":     {"doc/guides/recipes.md", "Machines in different clouds", 1},
+	"wireguard":  {"doc/guides/recipes.md", "A colony inside WireGuard or Tailscale", 2},
+	"cloud-init": {"doc/guides/recipes.md", "A machine that joins at its first boot, by cloud-init", 2},
+	"moving":     {"doc/guides/recipes.md", "Move in from NFS, GlusterFS or MinIO", 4},
+	"witness":    {"doc/guides/layouts.md", "Two stores and a witness", 1},
+	"swarm":      {"doc/access/docker.md", "A database that survives its machine", 2},
+}
+
+// recipe returns the code blocks of a section, with pairs of words replaced.
+func recipe(t *testing.T, name string, replace ...string) (blocks []string) {
 	t.Helper()
-	text, err := os.ReadFile("../../cmd/honeyant/pages/" + page + ".md")
-	check(t, err)
-	for _, block := range codeBlock.FindAllString(string(text), -1) {
-		blocks = append(blocks, strings.NewReplacer(replace...).Replace(strings.ReplaceAll("\n"+block, "\n    ", "\n")[1:]))
+	r := recipes[name]
+	_, section, _ := strings.Cut(document(t, r.page), "\n## "+r.heading+"\n")
+	section, _, _ = strings.Cut(section, "\n##")
+	for _, block := range codeBlock.FindAllStringSubmatch(section, -1) {
+		blocks = append(blocks, strings.NewReplacer(replace...).Replace(block[1]))
 	}
-	if len(blocks) != count {
-		t.Fatalf("%s has %d blocks, and the test runs %d", page, len(blocks), count)
+	if len(blocks) != r.blocks {
+		t.Fatalf("%q in %s has %d blocks, and the test runs %d", r.heading, r.page, len(blocks), r.blocks)
 	}
 	return blocks
+}
+
+// It needs no container, so a page cannot lose a recipe unnoticed.
+func TestTheManualHasEveryRecipe(t *testing.T) {
+	for name := range recipes {
+		recipe(t, name)
+	}
 }
 
 func needRecipes(t *testing.T, tools ...string) {
@@ -97,10 +118,10 @@ func TestRecipesForNetworks(t *testing.T) {
 			t.Errorf("the machines read %s differently", file)
 		}
 	}
-	f.shell(recipe(t, "clouds", 1, hosts...)[0])
+	f.shell(recipe(t, "clouds", hosts...)[0])
 	works(subnet, "/srv/colony/public")
 
-	for _, block := range recipe(t, "wireguard", 2, hosts...) {
+	for _, block := range recipe(t, "wireguard", hosts...) {
 		f.shell(block)
 	}
 	for _, m := range f.places {
@@ -117,7 +138,7 @@ func TestRecipesForLayouts(t *testing.T) {
 	for range 4 {
 		f.add(true)
 	}
-	said := f.shell(recipe(t, "laptop", 2, "big1", f.hosts[0], "big2", f.hosts[1], "tiny", f.hosts[2])[1])
+	said := f.shell(recipe(t, "witness", "big1", f.hosts[0], "big2", f.hosts[1], "tiny", f.hosts[2])[0])
 	if !strings.Contains(said, "Any one machine can fail") {
 		t.Error("up has not waited for the witness")
 	}
@@ -149,7 +170,7 @@ func TestRecipesForArriving(t *testing.T) {
 		c.sh("echo " + f.hosts[2] + " old >>/etc/hosts")
 	}
 	member.sh("chmod 600 /root/.ssh/id_ed25519; ssh-keyscan old >/root/.ssh/known_hosts")
-	moving := recipe(t, "moving", 4, "10.0.0.0/24", subnet+".0/24", "USER", "anna", "PASSWORD", "password-of-anna")
+	moving := recipe(t, "moving", "10.0.0.0/24", subnet+".0/24", "USER", "anna", "PASSWORD", "password-of-anna")
 	const (
 		// sample fills the working directory, and describe lists what a copy must keep.
 		sample = `mkdir d; head -c 300000 /dev/urandom >d/large; echo honey >small; echo 1 >gone; ln d/large link; ln -s small symlink
@@ -215,11 +236,11 @@ cloud_config_modules: [runcmd]
 cloud_final_modules: [scripts-user]
 system_info: {distro: debian}
 `)
-	said := strings.Fields(member.sh(recipe(t, "cloud-init", 2)[0]))
+	said := strings.Fields(member.sh(recipe(t, "cloud-init")[0]))
 	member.sh("systemd-run /usr/bin/python3 -m http.server -d /usr/local/bin 8000")
 	const seed = "/var/lib/cloud/seed/nocloud/"
 	bare.write(seed+"meta-data", "instance-id: box2\n")
-	bare.write(seed+"user-data", recipe(t, "cloud-init", 2, "SHA256", said[0], "TOKEN", said[len(said)-1], "URL", "http://"+address+":8000/honeyant", "10.0.0.1", address)[1])
+	bare.write(seed+"user-data", recipe(t, "cloud-init", "SHA256", said[0], "TOKEN", said[len(said)-1], "URL", "http://"+address+":8000/honeyant", "10.0.0.1", address)[1])
 	bare.sh("cloud-init schema --config-file " + seed + "user-data; cloud-init init --local; cloud-init init; cloud-init modules --mode config; cloud-init modules --mode final")
 	bare.sh("echo honey >/srv/colony/booted; sync /srv/colony/booted")
 	if got := member.do("cat", "/srv/colony/booted"); got != "honey\n" || bare.property(nodeUnit, "UnitFileState") != "enabled" {

@@ -16,7 +16,7 @@ import (
 	"github.com/honeyant/honeyant/vm/vmtest"
 )
 
-// taskChecks has a check for each row of the README's table, by its first column. A check runs all
+// taskChecks has a check for each row of the index's table, by its first column. A check runs all
 // code of the second column, and looks at the effect.
 var taskChecks = map[string]func(*tasks){
 	"see the colony in a browser":                                       (*tasks).dashboard,
