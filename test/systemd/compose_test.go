@@ -14,24 +14,6 @@ import (
 	"github.com/honeyant/honeyant/test/internal/engine"
 )
 
-// postgresImage makes the host's PostgreSQL behave like the usual image.
-const postgresImage = `bin=$(ls -d /usr/lib/postgresql/*/bin | tail -1)
-for program in initdb postgres psql; do ln -s $bin/$program bin/; set -- "$@" $bin/$program; done
-cp --parents -L "$@" $(ldd "$@" | grep -o '/[^ ]*\.so[^ ]*' | sort -u) ${bin%bin}lib/plpgsql.so ${bin%bin}lib/dict_snowball.so .
-cp --parents -rL /usr/share/postgresql/*/postgres.bki /usr/share/postgresql/*/*.sql /usr/share/postgresql/*/*.sample /usr/share/postgresql/*/*.txt \
-  /usr/share/postgresql/*/extension/plpgsql* /usr/share/postgresql/*/timezonesets /usr/share/zoneinfo/UTC .
-echo postgres:x:999:999::/tmp:/bin/sh >etc/passwd
-mkdir -p var/run/postgresql var/lib/postgresql/data
-chown 999:999 var/run/postgresql var/lib/postgresql/data
-cat >start <<'END'
-if [ ! -e "$PGDATA/PG_VERSION" ]; then
-  echo "$POSTGRES_PASSWORD" >/tmp/password
-  initdb --auth=scram-sha-256 --pwfile=/tmp/password || exit
-  echo 'host all all all scram-sha-256' >>"$PGDATA/pg_hba.conf"
-fi
-exec postgres -c 'listen_addresses=*'
-END`
-
 const composeLimit = 5 * time.Minute // for each step; it measures nothing
 
 // TestCompose runs the five commands of `honeyant help docker` on bare machines, and pulls the plug
@@ -41,7 +23,7 @@ func TestCompose(t *testing.T) {
 	root := engine.Root(t, "compose")
 	needContainers(t)
 	f := newFleet(t, 3)
-	registry := strings.TrimPrefix(f.person.Colony.Serve(engine.Registry(t, engine.Image(t, root, postgresImage), map[string]any{
+	registry := strings.TrimPrefix(f.person.Colony.Serve(engine.Registry(t, engine.Image(t, root, engine.Postgres), map[string]any{
 		"User": "999:999", "Cmd": []string{"sh", "/start"}, "Env": []string{"PATH=/bin", "TZ=UTC", "PGDATA=/var/lib/postgresql/data"},
 	})), "http://")
 	packages := repository(t, "docker.io")
