@@ -101,6 +101,11 @@ func forImage(all []Finding, dir string) []Finding {
 		lacks = append(lacks, Finding{Subject: "container", Level: Note, Text: "programs lose their open files when the container is replaced",
 			Mend: "run `honeyant container holder` in a second container with the same volumes and privileges, and set HONEYANT_HOLDER=yes"})
 	}
+	_, noEngine := os.Stat("/run/docker.sock")
+	if mount != "" && noEngine != nil && howto.Current() == howto.Compose {
+		lacks = append(lacks, Finding{Subject: "container", Level: Note, Text: "other containers that bind " + mount + " stay down after a reboot",
+			Mend: "add the volume /run/docker.sock:/run/docker.sock"})
+	}
 	if len(lacks) == 0 {
 		lacks = []Finding{{Subject: "container", Level: Good, Text: "it has all that its settings need"}}
 	}

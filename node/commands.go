@@ -20,7 +20,7 @@ func (n builder) newCommands() *commands.Node {
 		Tracker: n.tracker, Quorum: n.quorum, Roll: n.roll, Verify: n.verifier.verifyCopies, Leader: n.leader, State: n.database, Meta: n.doer,
 		Losses: n.losses, Leading: n.leadership, Long: n.leadership.longCommands, Fitness: n.leadership.Fitness, HandOver: n.leadership.HandOver,
 		Mounts: n.mounts, Resumed: n.mounts.Resumed, Exports: n.exported.own, TrashListing: turn.New(1),
-		Devices: n.mounts.Devices, Counted: n.docker.Counted,
+		Devices: n.mounts.Devices, Counted: n.docker.Counted, Findings: n.options.Findings,
 		LeaderNow: n.locator.leaderNow, Level: n.level, Address: n.address.get, Facts: n.facts, Memory: n.memoryStatus, Examine: n.exams.reportOf,
 		Drill: drill.New(drill.Options{Leader: calls.Meta, Applied: appliedState{n.database}, View: n.database.View, Map: n.tracker.Map,
 			Backups: n.leadership.Backups, Jobs: n.leadership.Jobs, Chunks: calls.Chunks, Buckets: n.buckets, Unpack: n.database.unpack, Log: n.log}),

@@ -14,6 +14,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
+	"github.com/honeyant/honeyant/alerts"
 	"github.com/honeyant/honeyant/bench"
 	"github.com/honeyant/honeyant/chunk"
 	"github.com/honeyant/honeyant/cluster"
@@ -54,6 +55,8 @@ type Options struct {
 	Echo func() *exec.Cmd
 	// StandIn starts the process that answers Docker once the volume driver has gone; may be nil.
 	StandIn func(ctx context.Context, dir string) error
+	// Findings returns what the program around the node adds to this machine's status; may be nil.
+	Findings func() []alerts.Finding
 }
 
 // Node is one machine's part of a colony, open. Safe for concurrent use.

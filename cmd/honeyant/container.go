@@ -30,6 +30,10 @@ func newContainer(o *options) *cobra.Command {
 		Long:    "Runs in a container of its own, with the daemon's volumes and privileges. Give the daemon HONEYANT_HOLDER=yes.",
 		Example: "  honeyant container holder",
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			err := container.Stay(cmd.Context(), o.dir)
+			if err != nil {
+				return err
+			}
 			for cmd.Context().Err() == nil {
 				if err := hold(cmd.Context(), o.dir); err != nil && !errors.Is(err, holder.ErrNoDaemon) {
 					return err
@@ -37,6 +41,11 @@ func newContainer(o *options) *cobra.Command {
 			}
 			return nil
 		},
+	}, &cobra.Command{
+		Use: "health", Short: "exit with 0 if the daemon answers and has its mounts", Args: cobra.NoArgs,
+		Long:    "The health check of the Compose file. For the health of the colony, use `honeyant status`.",
+		Example: "  honeyant container health",
+		RunE:    func(cmd *cobra.Command, _ []string) error { return container.Health(cmd.Context(), o.dir) },
 	})
 	return c
 }
@@ -69,13 +78,21 @@ func runContainer(ctx context.Context, dir string, enter func(context.Context, *
 	if err != nil {
 		return err
 	}
-	// The daemon outlasts the gateway, whose last requests need the mount.
+	s.LogWarnings(log)
+	go s.ReviveApplications(ctx, log)
+	// The gateway outlasts the applications, and the daemon outlasts both.
+	gateway, stopGateway := context.WithCancel(context.WithoutCancel(ctx))
+	defer stopGateway()
 	daemon, stop := context.WithCancel(context.WithoutCancel(ctx))
 	defer stop()
+	context.AfterFunc(ctx, func() {
+		s.OutlastApplications(log)
+		stopGateway()
+	})
 	go func() {
-		s.RunGateway(ctx, log)
-		<-ctx.Done()
+		s.RunGateway(gateway, log)
+		<-gateway.Done()
 		stop()
 	}()
-	return serve(daemon, dir, log, s.Held)
+	return serve(daemon, dir, log, s.Held, s.Findings)
 }

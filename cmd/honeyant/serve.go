@@ -17,6 +17,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/alerts"
 	"github.com/honeyant/honeyant/cmd/command"
 	"github.com/honeyant/honeyant/frontend/fuse/uring"
 	"github.com/honeyant/honeyant/internal/deploy/container"
@@ -46,7 +47,7 @@ func newServe(o *options) *cobra.Command {
 				return command.Usagef("--log: %v (debug, info, warn or error)", err)
 			}
 			stderr := logqueue.New(os.Stderr)
-			err := serve(cmd.Context(), o.dir, slog.New(slog.NewTextHandler(stderr, &slog.HandlerOptions{Level: l})), false)
+			err := serve(cmd.Context(), o.dir, slog.New(slog.NewTextHandler(stderr, &slog.HandlerOptions{Level: l})), false, nil)
 			stderr.Flush()
 			if node.Lasting(err) && node.Notify("STATUS="+honeyant.Plain(err)) {
 				fmt.Fprintln(os.Stderr, "honeyant:", honeyant.Plain(err))
@@ -71,8 +72,8 @@ func stopOpenRC() error {
 }
 
 // serve runs the daemon until ctx ends or it cannot go on. held means that another container runs
-// the holder: then every stop but `daemon stop` is taken for a restart.
-func serve(ctx context.Context, dir string, log *slog.Logger, held bool) error {
+// the holder: then every stop but `daemon stop` is taken for a restart. findings may be nil.
+func serve(ctx context.Context, dir string, log *slog.Logger, held bool, findings func() []alerts.Finding) error {
 	if os.Getenv("GOMAXPROCS") == "" {
 		// A thread that waits for /dev/fuse or a disk keeps its processor too.
 		runtime.GOMAXPROCS(uring.Processors())
@@ -91,7 +92,7 @@ func serve(ctx context.Context, dir string, log *slog.Logger, held bool) error {
 	next := make(chan os.Signal, 1)
 	signal.Notify(next, syscall.SIGHUP) // whoever gets an answer from the daemon may send that at once
 	defer signal.Stop(next)
-	n, err := node.Open(ctx, dir, node.Options{Log: log, Daemon: true, Hold: begin, Echo: echoCommand, StandIn: startStandIn})
+	n, err := node.Open(ctx, dir, node.Options{Log: log, Daemon: true, Hold: begin, Echo: echoCommand, StandIn: startStandIn, Findings: findings})
 	if err != nil {
 		return err
 	}

@@ -22,4 +22,5 @@ go run ./internal/deploy/roots >"$root/etc/ssl/certs/ca-certificates.crt"
 # The host's engine would not find a volume driver in here. A tag cannot have a plus.
 go run ./internal/deploy/ociimage -cmd container -env 'PATH=/usr/local/bin HONEYANT_IMAGE=yes HONEYANT_DOCKER=off' \
   "$out/honeyant-image-$arch.tar" "localhost/honeyant:${VERSION//+/_},localhost/honeyant:latest" /usr/local/bin/honeyant "$arch=$root"
-awk '/^```/ { inside = $0 == "```yaml"; next } inside' doc/guides/containers.md >"$out/compose.yaml"
+awk '/^```/ { if (inside) exit; inside = $0 == "```yaml"; next } inside' doc/guides/containers.md |
+  sed "s/honeyant:VERSION/honeyant:${VERSION//+/_}/" >"$out/compose.yaml"

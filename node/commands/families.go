@@ -134,7 +134,7 @@ func (f *families) wireLocal(n *Node) {
 	f.outage = &outageReport{self: self, cluster: n.Identity.Cluster(), known: n.Agent.Map, heard: n.Agent.Heard,
 		examine: n.Examine, locked: n.Agent.Locked, roster: f.roster}
 	f.status = &statusCommands{self: self, began: n.Began, mounts: n.Mounts, ask: f.relay.ask, exports: n.Exports,
-		memory: n.Memory, losses: f.losses, outage: f.outage, encryption: n.encryption()}
+		memory: n.Memory, losses: f.losses, outage: f.outage, more: n.Findings, encryption: n.encryption()}
 	f.why = &whyCommands{self: self, mounts: n.Mounts, ask: f.relay.ask, atLeader: atLeader{f.relay.ask, n.Level},
 		known: n.Agent.Map, owners: f.owners}
 	f.users = &userCommands{mounts: n.Mounts, paths: f.paths, access: f.access, quotas: f.quotas, trash: f.trash,

@@ -264,7 +264,7 @@ func told(s *admin.Status) (found []alerts.Finding) {
 }
 
 // judgeHere adds what only this machine knows, or knows better than the leader.
-func judgeHere(s *admin.Status, facts *alerts.Facts) {
+func judgeHere(s *admin.Status, facts *alerts.Facts, more ...alerts.Finding) {
 	here := alerts.Here{Machine: alerts.Machine{State: honeyant.NodeUp, Name: s.Self, Facts: facts}, Unwatched: unwatchedText(s.Unwatched)}
 	here.Machine.ID, _ = honeyant.ParseNodeID(s.Self)
 	if i := slices.IndexFunc(s.Nodes, func(one admin.NodeStatus) bool { return one.ID == s.Self }); i >= 0 {
@@ -293,7 +293,7 @@ func judgeHere(s *admin.Status, facts *alerts.Facts) {
 		s.Doubt = []string{s.Leader + ", the leader, runs an older honeyant, which cannot check the machines."}
 	}
 	spare := alerts.Spare{Machines: s.CanLose, Counted: s.Heal.Counted || s.Headline == "", Checked: s.Heal.Current, Doubt: cmp.Or(s.Doubt...)}
-	tell(s, alerts.Sum(here.Judge(told(s)), spare))
+	tell(s, alerts.Sum(append(here.Judge(told(s)), more...), spare))
 }
 
 // SeeBeneath is a command that shows what lies below a mount while it is there: a bind mount has

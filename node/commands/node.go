@@ -69,6 +69,8 @@ type Node struct {
 	Devices func(context.Context) ([]uint32, error)
 	// Counted returns the use of a named volume that the Docker engine has announced.
 	Counted func(name string) volumes.Use
+	// Findings returns more for this machine's status. It may be nil.
+	Findings func() []alerts.Finding
 
 	TrashListing turn.Turn // see trash.Bin; many browsers may ask at once
 

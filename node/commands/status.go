@@ -23,6 +23,7 @@ type statusCommands struct {
 	memory  func() admin.MemoryStatus
 	losses  *losses
 	outage  *outageReport
+	more    func() []alerts.Finding // may be nil
 
 	encryption string // of this node's disks
 }
@@ -58,7 +59,11 @@ func (sc *statusCommands) statusHiding(ctx context.Context, hidden func(path str
 	s.Lost = sc.losses.lostWrites(ctx, &s)
 	var facts alerts.Facts
 	sc.losses.addHeld(ctx, &facts)
-	judgeHere(&s, &facts)
+	var more []alerts.Finding
+	if sc.more != nil {
+		more = sc.more()
+	}
+	judgeHere(&s, &facts, more...)
 	s.Memory = sc.memory()
 	s.UptimeSec = time.Since(sc.began).Seconds()
 	return s, nil

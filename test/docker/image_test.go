@@ -38,13 +38,8 @@ func TestImage(t *testing.T) {
 	c := testcolony.New(t, testcolony.Options{Namespaces: true})
 	var all []*machine
 	for _, base := range c.Machines {
-		m := newMachine(base, root, group)
-		m.do("sh", "-ec", "mount -t tmpfs srv /srv; mount --make-shared /srv; mkdir /run/app; cp $0/compose.yaml /run/app", built)
-		if composePlugin != "" { // --compatibility keeps the names of the containers
-			m.addComposePlugin()
-			m.do("sh", "-ec", `mkdir /run/bin; cd /run/bin; echo 'exec docker compose --compatibility "$@"' >docker-compose; chmod +x *`)
-		}
-		m.launchEngine()
+		m := boot(base, root, group)
+		m.do("cp", filepath.Join(built, "compose.yaml"), "/run/app")
 		all = append(all, m)
 	}
 	t.Cleanup(func() {
@@ -66,7 +61,8 @@ func TestImage(t *testing.T) {
 		run  func()
 	}{
 		{"refusals", b.refusals}, {"one machine", b.alone}, {"upgrade alone", func() { b.upgrade(b.one) }},
-		{"three machines", b.join}, {"upgrade", func() { b.upgrade(b.two) }}, {"down and up", b.downAndUp},
+		{"applications", b.applications}, {"wrong settings", b.wrongSettings},
+		{"three machines", b.join}, {"key", b.key}, {"upgrade", func() { b.upgrade(b.two) }}, {"down and up", b.downAndUp},
 		{"secrets", b.secrets}, {"failure", b.failure}, {"few privileges", b.fewPrivileges},
 	} {
 		if !t.Run(part.name, func(t *testing.T) { b.T, c.T = t, t; part.run() }) {
@@ -74,6 +70,20 @@ func TestImage(t *testing.T) {
 		}
 	}
 	c.T = t
+}
+
+// boot starts a machine that has only an engine and Compose. Its /srv, and /run/app for the Compose
+// file, outlast it.
+func boot(base *testcolony.Machine, root, group string) *machine {
+	m := newMachine(base, root, group)
+	m.do("sh", "-ec", `mkdir -p "$0-srv" "$0-app" /run/app
+		mount --bind "$0-app" /run/app; mount --bind "$0-srv" /srv; mount --make-private /srv; mount --make-shared /srv`, m.Dir)
+	if composePlugin != "" { // --compatibility keeps the names of the containers
+		m.addComposePlugin()
+		m.do("sh", "-ec", `mkdir /run/bin; cd /run/bin; echo 'exec docker compose --compatibility "$@"' >docker-compose; chmod +x *`)
+	}
+	m.launchEngine()
+	return m
 }
 
 // shell runs a script beside the Compose file.
@@ -114,7 +124,7 @@ func (b *boxes) up(m *machine, settings string) {
 func (b *boxes) refusals() {
 	const run = "docker run --rm --network host -e HONEYANT_MOUNT=/srv/colony "
 	b.fails(b.one, run+"localhost/honeyant", "is no volume", "/dev/fuse", "SYS_ADMIN")
-	b.fails(b.one, run+"localhost/honeyant doctor", "is no volume", "/dev/fuse", "/srv:/srv:rshared", "PID namespace", "LINUX_IMMUTABLE", "/sys is read-only", "lose their open files")
+	b.fails(b.one, run+"localhost/honeyant doctor", "is no volume", "/dev/fuse", "/srv:/srv:rshared", "PID namespace", "LINUX_IMMUTABLE", "/sys is read-only", "lose their open files", "docker.sock")
 	b.fails(b.one, "docker run --rm --network none localhost/honeyant doctor", "the container's own network")
 	b.fails(b.one, run+"-v honeyant:/var/lib/honeyant -e HONEYANT_HOLDER=yes localhost/honeyant", "must share the mount")
 	b.fails(b.one, "echo HONEYANT_JION=n2 >.env; docker-compose run --rm honeyant || { echo exit $?; false; }", "did you mean HONEYANT_JOIN", "HONEYANT_PASSWORD: ", "exit 2")
@@ -124,6 +134,8 @@ func (b *boxes) refusals() {
 
 func (b *boxes) alone() {
 	b.up(b.one, "")
+	b.await(b.one, "docker inspect -f '<{{.State.Health.Status}}>' app_honeyant_1", "<healthy>")
+	b.sh(b.one, "mountpoint /srv/colony")
 	b.await(b.one, s3+"-X PUT localhost:8080/photos", "")
 	b.sh(b.one, s3+"-X PUT --data-binary 'by S3' localhost:8080/photos/a; echo by the mount >/srv/colony/photos/b; echo by the drive | "+drive+"-T - localhost:8080/photos/c")
 	b.want("the host", b.sh(b.one, "cat /srv/colony/photos/a /srv/colony/photos/c"), "by S3by the drive")
@@ -143,9 +155,20 @@ func (b *boxes) join() {
 	b.up(b.two, "JOIN="+reply.Join.Address+" TOKEN="+b.token)
 	b.await(b.two, "docker logs app_honeyant_1", "does not answer")
 	b.one.Cut(false)
-	b.up(b.three, "JOIN="+reply.Join.Address+" TOKEN="+b.token+" SITE=:8080,localhost:8443")
+	b.sh(b.three, "touch .env; docker-compose run --rm -T honeyant key create /run/honeyant/key")
+	b.up(b.three, "JOIN="+reply.Join.Address+" TOKEN="+b.token+" SITE=:8080,localhost:8443 KEY_FILE=/run/honeyant/key")
 	b.await(b.two, s3+"localhost:8080/photos/a", "by S3")
 	b.await(b.three, drive+"--cacert /srv/colony/.honeyant/gateway/pki/authorities/local/root.crt https://localhost:8443/photos/a", "by S3")
+	b.awaitHealth()
+}
+
+// key starts the encrypted machine without its key.
+func (b *boxes) key() {
+	b.await(b.three, inside+"status --json || true", `"encryption": "on"`)
+	b.sh(b.three, "mv /run/honeyant/key /run/aside; docker-compose restart -t 90 honeyant")
+	b.await(b.two, inside+"status || true", "n3 waits for its key")
+	b.sh(b.three, "mv /run/aside /run/honeyant/key")
+	b.await(b.three, s3+"localhost:8080/photos/a", "by S3")
 	b.awaitHealth()
 }
 
@@ -169,7 +192,7 @@ func (b *boxes) upgrade(witness *machine) {
 	writer := m.Spawn(m.command(context.Background(), "sh", "-ec", counter), m.Log)
 	b.await(m, "cat /srv/colony/numbers", "3")
 	before := m.docker("inspect -f {{.Image}} app_honeyant_1")
-	b.sh(m, "docker commit -c 'LABEL version=next' $(docker create localhost/honeyant) localhost/honeyant; docker-compose up -d honeyant")
+	b.sh(m, "docker commit -c 'LABEL version=next' $(docker create localhost/honeyant) localhost/honeyant; docker-compose up -d")
 	if m.docker("inspect -f {{.Image}} app_honeyant_1") == before {
 		b.Fatal("the container was not replaced")
 	}

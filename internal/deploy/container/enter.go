@@ -88,6 +88,9 @@ func (s *Settings) Apply() error {
 		return err
 	}
 	defer dir.Close()
+	if s.refused {
+		return nil
+	}
 	c, err := s.config()
 	if err == nil {
 		err = config.Write(s.place.Dir, c)

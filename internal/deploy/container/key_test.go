@@ -33,9 +33,11 @@ func TestKeyFileEncryptsTheMachine(t *testing.T) {
 		t.Fatalf("encrypted: %v, member: %v", id.Encrypted(), s.Member())
 	}
 
-	_, err = Read(dir, environ("KEY_FILE="+newKeyFile(t)))
-	if err == nil || !strings.Contains(err.Error(), "HONEYANT_KEY_FILE: ") {
-		t.Errorf("with another key: %v", err)
+	s, err = Read(dir, environ("KEY_FILE="+newKeyFile(t)))
+	must(t, err)
+	must(t, s.Apply()) // the right key must stay
+	if found := s.Findings(); len(found) != 1 || !strings.Contains(found[0].Cause, "HONEYANT_KEY_FILE: ") {
+		t.Errorf("with another key: %v", found)
 	}
 
 	ended, cancel := context.WithCancel(t.Context())

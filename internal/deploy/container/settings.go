@@ -12,9 +12,11 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync/atomic"
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
+	"github.com/honeyant/honeyant/alerts"
 	"github.com/honeyant/honeyant/cluster"
 	"github.com/honeyant/honeyant/config"
 	"github.com/honeyant/honeyant/doctor"
@@ -40,15 +42,19 @@ type Settings struct {
 	gateway gateway
 
 	capacity, memory *config.Size
+
+	refused  bool // the stored settings stay
+	warnings []alerts.Finding
+	stranded atomic.Pointer[[]alerts.Finding] // about other containers
 }
 
 // Read checks the variables in environ, for the node in dir. It stores nothing. Its error lists
-// every fault, and quotes no secret. Kind: Invalid.
+// every fault, and quotes no secret. A member gets Findings instead. Kind: Invalid.
 func Read(dir string, environ []string) (*Settings, error) {
 	s := &Settings{place: node.Place{Dir: dir}}
 	var f faults
 	var capacity, memory, holder, restore, sites string
-	unknown := f.fill(environ, map[string]*string{
+	unknown := fill(environ, map[string]*string{
 		"join": &s.join.Address, "token": &s.join.Token, "name": &s.place.Name, "listen": &s.place.Listen, "advertise": &s.place.Advertise,
 		"zone": &s.place.Zone, "capacity": &capacity, "memory": &memory, "mount": &s.mount, "holder": &holder, "restore": &restore,
 		"site": &sites, "user": &s.gateway.user, "password": &s.gateway.password, "key_file": &s.place.KeyFile,
@@ -68,14 +74,17 @@ func Read(dir string, environ []string) (*Settings, error) {
 			*address = ""
 		}
 	}
-	if !s.Member() {
+	if s.Member() {
+		s.warnOfUnknown(unknown)
+		s.warnOfToken()
+	} else {
+		f = append(unknown, f...) // a lost JOIN would create a colony
 		s.checkJoin(&f)
-		f.refuseUnknown(unknown) // a member must still start after an upgrade
 	}
 	if _, err := s.config(); err != nil {
 		f.addConfig(err)
 	}
-	return s, f.err()
+	return s, s.refuse(f)
 }
 
 func (s *Settings) checkJoin(f *faults) {
@@ -127,11 +136,9 @@ func (s *Settings) config() (*config.Config, error) {
 
 // Check finds what the container lacks for these settings. It stores nothing. Kind: Invalid.
 func (s *Settings) Check(ctx context.Context) error {
-	var f faults
-	for _, one := range doctor.Container(s.place.Dir, s.mount, s.Held) {
-		if one.Level == doctor.Bad {
-			f = append(f, one.Text+": "+one.Mend)
-		}
+	f := s.lacks()
+	if s.refused {
+		return f.err()
 	}
 	if err := s.gateway.validate(ctx); err != nil {
 		f.add("site", "%v", err)
@@ -142,7 +149,21 @@ func (s *Settings) Check(ctx context.Context) error {
 			f.port("site", address)
 		}
 	}
-	return f.err()
+	err := s.refuse(f)
+	if err != nil {
+		return err
+	}
+	return s.lacks().err() // the stored mount needs its privileges too
+}
+
+// lacks lists the missing privileges.
+func (s *Settings) lacks() (f faults) {
+	for _, one := range doctor.Container(s.place.Dir, s.mount, s.Held) {
+		if one.Level == doctor.Bad {
+			f = append(f, one.Text+": "+one.Mend)
+		}
+	}
+	return f
 }
 
 // faults are lines for the person who wrote the environment.
@@ -159,9 +180,8 @@ func (f faults) err() error {
 	return honeyant.E("container", honeyant.Invalid, "", errors.New("nothing was stored, because:\n"+strings.Join(f, "\n")))
 }
 
-// fill sets the known settings, and refuses misspelt ones: a lost JOIN would create a colony. It
-// returns the other names that nothing reads.
-func (f *faults) fill(environ []string, known map[string]*string) (unknown []string) {
+// fill sets the known settings. It returns a fault for each variable that nothing reads.
+func fill(environ []string, known map[string]*string) (unknown faults) {
 	for _, line := range environ {
 		name, value, _ := strings.Cut(line, "=")
 		name, ours := strings.CutPrefix(name, prefix)
@@ -172,9 +192,9 @@ func (f *faults) fill(environ []string, known map[string]*string) (unknown []str
 		if to := known[key]; to != nil {
 			*to = strings.TrimSpace(value)
 		} else if near := typed.Nearest(key, slices.Sorted(maps.Keys(known))); near != "" {
-			f.add(key, "there is no such setting; did you mean %s?", prefix+strings.ToUpper(near))
+			unknown.add(key, "there is no such setting; did you mean %s?", prefix+strings.ToUpper(near))
 		} else if !notASetting.MatchString(name + "=" + value) {
-			unknown = append(unknown, key)
+			unknown.add(key, "there is no such setting; remove it")
 		}
 	}
 	return unknown
@@ -183,13 +203,6 @@ func (f *faults) fill(environ []string, known map[string]*string) (unknown []str
 // notASetting matches empty variables, those of the programs themselves, and those that Kubernetes
 // sets for a service whose name begins with "honeyant".
 var notASetting = regexp.MustCompile(`^\w*=$|^(DIR|IMAGE|VERSION|GATEWAY_\w+|(\w+_)?(SERVICE_(HOST|PORT)|PORT_\d+_)\w*)=|^(\w+_)?PORT=\w+://`)
-
-// refuseUnknown refuses settings that a new machine would otherwise begin without.
-func (f *faults) refuseUnknown(names []string) {
-	for _, name := range names {
-		f.add(name, "there is no such setting; remove it")
-	}
-}
 
 func (f *faults) yes(setting, text string) bool {
 	if text != "" && text != "yes" && text != "no" {

@@ -26,5 +26,5 @@ for type in '^ext4' .; do
 done
 for ns in $(namespaces); do ip netns del "$ns"; done
 find /sys/fs/cgroup -depth -type d -name "$prefix-*" -delete 2>/dev/null
-chattr -i "$dir"/* 2>/dev/null # mount points stay guarded until honeyant umount
+chattr -i "$dir"/* "$dir"/*-srv/* 2>/dev/null # mount points stay guarded until honeyant umount
 [ -n "$keep" ] || rm -rf --one-file-system "$dir"

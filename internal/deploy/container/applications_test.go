@@ -1,0 +1,122 @@
+package container
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"net/http"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/alerts"
+	"github.com/honeyant/honeyant/internal/host/proc"
+	"github.com/honeyant/honeyant/internal/host/socket"
+)
+
+var (
+	liveColony = proc.Mount{Minor: 50, Type: colonyType, Point: "/srv/colony", Root: "/"}
+	deadColony = proc.Mount{Minor: 49, Type: colonyType, Point: "/d", Root: "/app"}
+	barePoint  = proc.Mount{Major: 8, Type: "ext4", Point: "/d", Root: "/srv/colony"}
+)
+
+const noSource = "error while creating mount source path '/srv/colony/app'"
+
+// A container's PID is its place in this list, if it has a mount.
+var neighbours = []struct {
+	name, source, policy, status, failure string
+	has                                   proc.Mount
+}{
+	{"failed", "/srv/colony/app", "unless-stopped", "exited", noSource, proc.Mount{}},
+	{"dead", "/srv/colony/app/", "always", "running", "", deadColony},
+	{"bare", "/srv/colony", "always", "running", "", barePoint},
+	{"once", "/srv/colony/app", "no", "running", "", deadColony},
+	{"paused", "/srv/colony/app", "always", "paused", "", deadColony},
+	{"above", "/srv", "always", "running", "", deadColony},
+	{"emptied", "/srv/colony/gone", "always", "exited", noSource, proc.Mount{}},
+	{"well", "/srv/colony/app", "always", "running", "", liveColony},
+	{"stopped", "/srv/colony/app", "unless-stopped", "exited", "", proc.Mount{}},
+	{"port", "/srv/colony/app", "always", "exited", "port is already allocated", proc.Mount{}},
+	{"beside", "/srv/colony2", "always", "running", "", deadColony},
+	{"linked", "/srv/colony/app", "always", "running", "", proc.Mount{Major: 8, Root: "/elsewhere"}},
+}
+
+// fakeEngine serves the neighbours, which never change. calls returns the new starts.
+func fakeEngine(t *testing.T) (_ engine, calls func() []string) {
+	mux := http.NewServeMux()
+	var list []string
+	for pid, n := range neighbours {
+		if n.has == (proc.Mount{}) {
+			pid = 0
+		}
+		list = append(list, fmt.Sprintf(`{"Id":%q,"Mounts":[{"Type":"bind","Source":%q}]}`, n.name, n.source))
+		mux.HandleFunc("GET /containers/"+n.name+"/json", func(w http.ResponseWriter, _ *http.Request) {
+			fmt.Fprintf(w, `{"Name":"/%s","State":{"Status":%q,"Pid":%d,"Error":%q},"HostConfig":{"RestartPolicy":{"Name":%q}}}`, n.name, n.status, pid, n.failure, n.policy)
+		})
+	}
+	mux.HandleFunc("GET /containers/json", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprintf(w, "[%s]", strings.Join(list, ",")) })
+	var mu sync.Mutex
+	var seen []string
+	mux.HandleFunc("POST /containers/{id}/{verb}", func(_ http.ResponseWriter, r *http.Request) {
+		mu.Lock()
+		defer mu.Unlock()
+		seen = append(seen, r.PathValue("verb")+" "+r.PathValue("id"))
+	})
+	path := filepath.Join(t.TempDir(), "s")
+	l, err := net.Listen("unix", path)
+	must(t, err)
+	server := &http.Server{Handler: mux}
+	go server.Serve(l)
+	t.Cleanup(func() { server.Close() })
+	return engine{socket.New(path, socket.Options{})}, func() []string {
+		mu.Lock()
+		defer mu.Unlock()
+		all := slices.Sorted(slices.Values(seen))
+		seen = nil
+		return all
+	}
+}
+
+func TestOnlyContainersThatLackTheMountAreStarted(t *testing.T) {
+	api, calls := fakeEngine(t)
+	var found []alerts.Finding
+	var outage error = honeyant.E("stat", honeyant.Unavailable, "", nil)
+	r := reviver{
+		engine: api, log: quiet, tried: map[string]bool{}, tell: func(f []alerts.Finding) { found = f },
+		mountsOf: func(pid int) ([]proc.Mount, error) { return []proc.Mount{neighbours[pid].has}, nil },
+		stat: func(_ context.Context, path string) error {
+			if path == "/gone" {
+				return honeyant.E("stat", honeyant.NotExist, path, nil)
+			}
+			return outage
+		},
+	}
+	round := func(want string) {
+		t.Helper()
+		r.revive(t.Context(), liveColony)
+		if got := strings.Join(calls(), ", "); got != want {
+			t.Errorf("calls: %q; want %q", got, want)
+		}
+	}
+	round("")
+	outage = nil
+	round("restart bare, restart dead, start failed")
+	round("start failed")
+
+	var named []string
+	for _, f := range found {
+		named = append(named, strings.TrimPrefix(f.Key, "container/"))
+	}
+	if got := strings.Join(named, " "); got != "failed dead bare once paused above emptied" {
+		t.Fatalf("status names %s", got)
+	}
+	if found[3].Do != "Run: docker restart once" || !strings.HasPrefix(found[6].Do, "/srv/colony/gone does not exist") {
+		t.Errorf("the advice: %q and %q", found[3].Do, found[6].Do)
+	}
+	if v := alerts.Sum(found, alerts.Spare{}); v.Health != "critical" {
+		t.Errorf("%s: %s", v.Health, v.Headline)
+	}
+}
