@@ -142,7 +142,7 @@ ci: ## 40 min | what a change must pass: lint, desk, race-core and the three abo
 # It first checks that this machine has all that the tests need.
 all-tests = lint desk lint-scripts xterm-check test test-more race-core race test-root test-long crash cluster fuzz \
   fuse promises jobs mix entries kills kernels nfs programs pjdfstest model safeguards years bench-scale \
-  torture-kernel hiccups failover refill systemd mixed recipes compose container databases buckets object-lock \
+  torture-kernel hiccups failover refill systemd mixed recipes compose container container-lifetime databases buckets object-lock \
   gateway gateway-tools gateway-soak webdav doors doors-limits browser release-check \
   inotify-kernel csi-sanity kubernetes
 test-all.needs = $(call needs-of,$(all-tests) torture)
@@ -478,6 +478,14 @@ container: image bin/compose ## 5 min | the image and the manual's Compose file 
 	test/docker/unpack.sh $(DOCKER)
 	for plugin in '' $(COMPOSE); do HONEYANT_TEST_COMPOSE=$$plugin HONEYANT_TEST_IMAGE=$(abspath bin/image) HONEYANT_TEST_DOCKER=$(DOCKER) \
 	  HONEYANT_BIN=$(abspath bin/honeyant) $(TEST) -count=1 -v -timeout 30m -run TestImage ./test/docker || exit; done
+
+# STEPS selects some, such as reboot-one,quorum.
+container-lifetime.needs = $(container.needs)
+container-lifetime.packages = $(docker.packages) postgresql
+container-lifetime: image bin/compose ## 15 min | PostgreSQL under Compose through reboots, upgrades and disasters
+	test/docker/unpack.sh $(DOCKER)
+	STEPS='$(STEPS)' HONEYANT_TEST_COMPOSE=$(COMPOSE) HONEYANT_TEST_IMAGE=$(abspath bin/image) HONEYANT_TEST_DOCKER=$(DOCKER) \
+	  HONEYANT_BIN=$(abspath bin/honeyant) $(TEST) -count=1 -v -timeout 60m -run TestLifetime ./test/docker
 
 # The Kubernetes project's own programs judge the CSI driver. They are built apart from this module.
 bin/csi-sanity:
