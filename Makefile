@@ -142,7 +142,7 @@ ci: ## 40 min | what a change must pass: lint, desk, race-core and the three abo
 # It first checks that this machine has all that the tests need.
 all-tests = lint desk lint-scripts xterm-check test test-more race-core race test-root test-long crash cluster fuzz \
   fuse promises jobs mix entries kills kernels nfs programs pjdfstest model safeguards years bench-scale \
-  torture-kernel hiccups failover refill systemd mixed recipes compose container container-lifetime databases buckets object-lock \
+  torture-kernel hiccups failover refill systemd mixed recipes compose container container-lifetime databases lifetime buckets object-lock \
   gateway gateway-tools gateway-soak webdav doors doors-limits browser release-check \
   inotify-kernel csi-sanity kubernetes
 test-all.needs = $(call needs-of,$(all-tests) torture)
@@ -450,6 +450,12 @@ databases.needs = $(systemd.needs)
 databases.packages = $(systemd.packages)
 databases: bin/honeyant ## 7 min | the commands of doc/guides/databases.md, then two power cuts
 	HONEYANT_SYSTEMD=databases $(TEST) -count=1 -v -timeout 40m -run TestDatabases ./test/systemd
+
+# STEPS selects among upgrade, reboot-one, reboot-all, add, replace, quorum, restore and uninstall.
+lifetime.needs = $(mounting) git-history
+lifetime.packages = curl needrestart openssh-server python3 systemd-container
+lifetime: bin/honeyant ## minutes | a colony under systemd, from its installation to its removal
+	HONEYANT_SYSTEMD=lifetime $(TEST) -count=1 -v -timeout 60m -run TestLifetime ./test/systemd
 
 # It unpacks Debian's Docker into bin/docker, and starts no engine on the host.
 DOCKER = $(abspath bin/docker)

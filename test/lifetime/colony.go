@@ -17,6 +17,8 @@ const (
 	deadline = 10 * time.Minute
 	// lookPace is slow, because each look starts programs.
 	lookPace = 2 * time.Second
+	// rowPace leaves the processors to the colony.
+	rowPace = 500 * time.Millisecond
 	// rowsPerCheck is how many new rows show that the database works.
 	rowsPerCheck = 3
 )
@@ -26,7 +28,7 @@ type life struct {
 	t        *testing.T
 	in       Installation
 	machines []int // the members, the oldest first
-	rows     *ledger
+	rows     *Ledger
 }
 
 // until repeats look until it returns nil.
@@ -104,6 +106,12 @@ func (l *life) awaitSpare() admin.Status {
 	})
 }
 
+// insert pads the row, so that the database soon outgrows what the metadata holds of a file.
+func (l *life) insert(row int) error {
+	_, err := l.in.SQL(fmt.Sprintf("insert into life values (%d, '%s')", row, strings.Repeat("x", 2000)))
+	return err
+}
+
 // query repeats a statement until it succeeds.
 func (l *life) query(statement string) (out string) {
 	l.t.Helper()
@@ -117,21 +125,16 @@ func (l *life) query(statement string) (out string) {
 // checkRows waits for new rows, and then looks for every row that was ever acknowledged.
 func (l *life) checkRows() {
 	l.t.Helper()
-	before, _ := l.rows.state()
+	before := l.rows.Rows()
 	var rows []int
 	l.until("new rows", func() error {
-		var failure error
-		rows, failure = l.rows.state()
+		rows = l.rows.Rows()
 		if len(rows) < len(before)+rowsPerCheck {
-			return fmt.Errorf("the last failure was: %v", failure)
+			return fmt.Errorf("the last failure was: %v", l.rows.lastFailure())
 		}
 		return nil
 	})
-	lost := missing(rows, l.query("select n from life"))
-	if len(lost) > 0 {
-		l.t.Fatalf("of %d committed rows, these are lost: %v", len(rows), lost)
-	}
-	l.t.Logf("all %d committed rows are there", len(rows))
+	Compare(l.t, "the database", rows, l.query("select n from life"))
 }
 
 // check ends a step.

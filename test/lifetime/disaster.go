@@ -17,7 +17,7 @@ import (
 func (l *life) loseQuorum() {
 	l.honeyant("", "policy", "set", "/srv/colony", "copies="+strconv.Itoa(len(l.machines)))
 	l.checkRows()
-	l.rows.pause()
+	l.rows.Pause()
 	l.honeyant("", "backup", "now") // the followers catch up meanwhile
 	l.awaitSpare()
 	survivor := l.follower()
@@ -106,7 +106,7 @@ func (l *life) loseEverything() {
 	l.checkRows()
 
 	l.in.Destroy(l.machines...)
-	l.rows.pause()
+	l.rows.Pause()
 	l.rows.rollBack(covered)
 	l.in.InstallForRestore()
 	l.machines = []int{0}
@@ -119,7 +119,7 @@ func (l *life) loseEverything() {
 // awaitRecoveryPoint returns how many rows the bucket has for certain. All machines have this
 // process's clock.
 func (l *life) awaitRecoveryPoint() (rows int) {
-	committed, _ := l.rows.state()
+	committed := l.rows.Rows()
 	now := time.Now()
 	l.honeyant("", "backup", "now")
 	l.awaitStatus(l.machines[0], "a recovery point", func(s *admin.Status) error {
@@ -136,7 +136,7 @@ func (l *life) rebuild() {
 	l.grow(3)
 	l.awaitSpare()
 	l.in.StartDatabase()
-	l.rows.resume()
+	l.rows.Resume()
 	l.checkRows()
 	l.honeyant("", "losses", "ack")
 	l.t.Log(l.honeyant("", "fsck", "--confirm-incarnation", "--yes"))

@@ -2,22 +2,21 @@ package lifetime
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"strconv"
 	"strings"
 	"sync"
+	"testing"
 	"time"
 
 	"github.com/honeyant/honeyant/internal/util/wait"
 )
 
-// rowPace leaves the processors to the colony.
-const rowPace = 500 * time.Millisecond
+// Ledger commits numbered rows, and remembers outside the machines which were acknowledged.
+type Ledger struct {
+	Commit func(row int) error
+	Pace   time.Duration // between two rows
 
-// ledger commits numbered rows, and remembers outside the machines which were acknowledged.
-type ledger struct {
-	sql  func(string) (string, error)
 	stop func() // nil while it pauses
 	next int    // only the writer uses it
 
@@ -26,22 +25,21 @@ type ledger struct {
 	failure   error // the last one
 }
 
-// resume commits rows until pause is called.
-func (l *ledger) resume() {
+// Resume commits rows until Pause is called.
+func (l *Ledger) Resume() {
 	ctx, cancel := context.WithCancel(context.Background())
 	var writer sync.WaitGroup
 	l.stop = func() { cancel(); writer.Wait() }
 	writer.Go(func() {
-		for wait.For(ctx, rowPace) == nil {
-			l.commit()
+		for ctx.Err() == nil && wait.For(ctx, l.Pace) == nil {
+			l.commitNext()
 		}
 	})
 }
 
-// commit pads the row, so that the database soon outgrows what the metadata holds of a file.
-func (l *ledger) commit() {
+func (l *Ledger) commitNext() {
 	l.next++
-	_, err := l.sql(fmt.Sprintf("insert into life values (%d, '%s')", l.next, strings.Repeat("x", 2000)))
+	err := l.Commit(l.next)
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if err != nil {
@@ -51,29 +49,44 @@ func (l *ledger) commit() {
 	l.committed = append(l.committed, l.next)
 }
 
-// pause returns when no commit is under way.
-func (l *ledger) pause() {
+// Pause returns when no commit is under way.
+func (l *Ledger) Pause() {
 	if l.stop != nil {
 		l.stop()
 		l.stop = nil
 	}
 }
 
-// state returns the acknowledged rows, and the last failure.
-func (l *ledger) state() ([]int, error) {
+// Rows returns the acknowledged rows.
+func (l *Ledger) Rows() []int {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return slices.Clone(l.committed), l.failure
+	return slices.Clone(l.committed)
+}
+
+func (l *Ledger) lastFailure() error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.failure
 }
 
 // rollBack forgets all but the first rows.
-func (l *ledger) rollBack(count int) {
+func (l *Ledger) rollBack(count int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.committed = l.committed[:count]
 }
 
-// missing returns the rows that the database's list lacks.
+// Compare fails the test if a database's list of its rows lacks one of these.
+func Compare(t *testing.T, name string, rows []int, list string) {
+	t.Helper()
+	lost := missing(rows, list)
+	if len(lost) > 0 {
+		t.Fatalf("%s: of %d acknowledged rows, these are lost: %v", name, len(rows), lost)
+	}
+	t.Logf("%s: all %d acknowledged rows are there", name, len(rows))
+}
+
 func missing(rows []int, list string) []int {
 	stored := map[string]bool{}
 	for row := range strings.FieldsSeq(list) {

@@ -109,9 +109,10 @@ func Run(t *testing.T, in Installation) {
 	if chosen[0].name == "upgrade" {
 		first = Previous
 	}
-	l := &life{in: in, rows: &ledger{sql: in.SQL}}
+	l := &life{in: in}
+	l.rows = &Ledger{Commit: l.insert, Pace: rowPace}
 	defer in.Begin(t)
-	defer l.rows.pause()
+	defer l.rows.Pause()
 	install := step{"install", func(l *life) { l.install(first) }}
 	for _, s := range append([]step{install}, chosen...) {
 		passed := t.Run(s.name, func(t *testing.T) {

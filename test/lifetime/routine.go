@@ -15,7 +15,7 @@ func (l *life) install(r Release) {
 	l.awaitSpare()
 	l.in.StartDatabase()
 	l.query("create table if not exists life (n integer primary key, pad text)")
-	l.rows.resume()
+	l.rows.Resume()
 	l.checkRows()
 }
 
@@ -73,6 +73,6 @@ func (l *life) replace() {
 }
 
 func (l *life) uninstall() {
-	l.rows.pause()
+	l.rows.Pause()
 	l.in.Uninstall()
 }

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant/test/internal/engine"
+	"github.com/honeyant/honeyant/test/lifetime"
 )
 
 const composeLimit = 5 * time.Minute // for each step; it measures nothing
@@ -62,11 +63,13 @@ func TestCompose(t *testing.T) {
 	if out, err := f.sql(hosts, "create table acknowledged (n int primary key)"); err != nil {
 		t.Fatal(out)
 	}
-	w := writeRows(t, func(row string) error {
-		_, err := f.sql(hosts, "insert into acknowledged values ("+row+")")
+	w := &lifetime.Ledger{Commit: func(row int) error {
+		_, err := f.sql(hosts, "insert into acknowledged values ("+strconv.Itoa(row)+")")
 		return err
-	})
-	until("100 rows", func() bool { return w.count.Load() >= 100 })
+	}}
+	w.Resume()
+	defer w.Pause()
+	until("100 rows", func() bool { return len(w.Rows()) >= 100 })
 
 	first := slices.IndexFunc(f.hosts, func(host string) bool { _, err := f.sql(host, "select 1"); return err == nil })
 	if first < 0 {
@@ -74,11 +77,11 @@ func TestCompose(t *testing.T) {
 	}
 	dead := f.machines[first]
 	f.cutPower(first)
-	before := w.count.Load()
-	took := until("rows on another machine", func() bool { return w.count.Load() >= before+2 })
+	before := len(w.Rows())
+	took := until("rows on another machine", func() bool { return len(w.Rows()) >= before+2 })
 	t.Logf("box%d lost power after %d rows; the database took new ones %.0f s later", first+1, before, took.Seconds())
 	visits := count("visits")
-	until("the application to go on", func() bool { return count("visits") > visits && w.count.Load() >= before+100 })
+	until("the application to go on", func() bool { return count("visits") > visits && len(w.Rows()) >= before+100 })
 
 	// The machine comes back, and disturbs nothing.
 	f.restorePower(first)
@@ -86,10 +89,10 @@ func TestCompose(t *testing.T) {
 		t.Errorf("the engine starts after %s", after)
 	}
 	until("the volume on the first machine", func() bool { _, err := dead.try("docker", "volume", "inspect", "app_db"); return err == nil })
-	w.stop()
+	w.Pause()
 	out, err := f.sql(hosts, "select n from acknowledged")
 	check(t, err)
-	w.compare(t, "PostgreSQL", out)
+	lifetime.Compare(t, "PostgreSQL", w.Rows(), out)
 }
 
 // offerDocker lets apt install docker.io. The settings keep that engine in the test's own control

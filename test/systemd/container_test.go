@@ -25,13 +25,14 @@ import (
 // container is a machine whose first process is systemd. It sees this one's files; what it changes
 // goes away with it.
 type container struct {
-	t     *testing.T
-	root  string
-	what  []string // arguments of systemd-nspawn
-	log   string
-	group string // how the names of its control groups begin
-	init  int    // systemd's number here
-	halt  func() // shuts it down in order
+	t      *testing.T
+	root   string
+	what   []string // arguments of systemd-nspawn
+	log    string
+	group  string // how the names of its control groups begin
+	nspawn int    // its process
+	init   int    // systemd's number here
+	halt   func() // shuts it down in order
 }
 
 // booted counts the containers of this process: each has a name of its own.
@@ -40,8 +41,11 @@ var booted atomic.Int32
 // needs are the programs without which nothing can be tested.
 var needs = []string{"systemd-nspawn", "nsenter", "systemctl", "curl", "mount", "umount", "needrestart"}
 
-// haltDeadline bounds a shutdown.
-const haltDeadline = 80 * time.Second
+// These bound a boot and a shutdown.
+const (
+	bootDeadline = 3 * time.Minute
+	haltDeadline = 80 * time.Second
+)
 
 // needContainers skips the test unless make systemd runs it, and then fails if it cannot run.
 func needContainers(t *testing.T) {
@@ -110,7 +114,20 @@ func (c *container) reboot() {
 	c.start()
 }
 
+// kill ends the machine without a shutdown.
+func (c *container) kill() {
+	c.t.Helper()
+	check(c.t, syscall.Kill(c.init, syscall.SIGKILL))
+	c.halt()
+}
+
 func (c *container) start() {
+	c.t.Helper()
+	c.launch()
+	c.awaitBoot()
+}
+
+func (c *container) launch() {
 	c.t.Helper()
 	log, err := os.OpenFile(c.log, os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o644)
 	check(c.t, err)
@@ -127,9 +144,14 @@ func (c *container) start() {
 			c.t.Errorf("the machine did not shut down within %s: %v", haltDeadline, err)
 		}
 	})
-	c.until(60*time.Second, "systemd to be up", func() bool {
+	c.nspawn = cmd.Process.Pid
+}
+
+func (c *container) awaitBoot() {
+	c.t.Helper()
+	c.until(bootDeadline, "systemd to be up", func() bool {
 		// The first child only prepares the second, which is systemd.
-		raw, _ := os.ReadFile(fmt.Sprintf("/proc/%d/task/%d/children", cmd.Process.Pid, cmd.Process.Pid))
+		raw, _ := os.ReadFile(fmt.Sprintf("/proc/%d/task/%d/children", c.nspawn, c.nspawn))
 		if c.init, _ = strconv.Atoi(string(bytes.TrimSpace(raw))); c.init == 0 {
 			return false
 		}
@@ -171,8 +193,12 @@ func (c *container) try(args ...string) (out string, err error) {
 func (c *container) tryFor(limit time.Duration, args ...string) (out string, err error) {
 	ctx, stop := context.WithTimeout(context.Background(), limit)
 	defer stop()
-	raw, err := exec.CommandContext(ctx, "nsenter", append([]string{"-t", strconv.Itoa(c.init), "-m", "-u", "-i", "-n", "-p", "--"}, args...)...).CombinedOutput()
+	raw, err := c.command(ctx, args...).CombinedOutput()
 	return string(raw), err
+}
+
+func (c *container) command(ctx context.Context, args ...string) *exec.Cmd {
+	return exec.CommandContext(ctx, "nsenter", append([]string{"-t", strconv.Itoa(c.init), "-m", "-u", "-i", "-n", "-p", "--"}, args...)...)
 }
 
 // do runs a command that must succeed.

@@ -6,6 +6,7 @@ import (
 	"os"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -13,6 +14,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant/admin"
+	"github.com/honeyant/honeyant/test/lifetime"
 )
 
 // database is a recipe of doc/guides/databases.md. The requests replace the example at the end of
@@ -25,7 +27,7 @@ type database struct {
 
 	each, once, start, client string // from the page
 	password                  string
-	writer                    *rowWriter
+	writer                    *lifetime.Ledger
 }
 
 const databaseLimit = 5 * time.Minute // for each step; it measures nothing
@@ -100,11 +102,13 @@ func TestDatabases(t *testing.T) {
 		if d.create != "" {
 			s.answer(d, d.create)
 		}
-		d.writer = writeRows(t, func(row string) error {
-			<-time.After(250 * time.Millisecond) // four clients without a pause would starve the servers
-			_, err := s.ask(d, d.password, fmt.Sprintf(d.add, row))
+		// Four clients without a pause would starve the servers.
+		d.writer = &lifetime.Ledger{Pace: 250 * time.Millisecond, Commit: func(row int) error {
+			_, err := s.ask(d, d.password, fmt.Sprintf(d.add, strconv.Itoa(row)))
 			return err
-		})
+		}}
+		d.writer.Resume()
+		defer d.writer.Pause()
 	}
 	s.rows(20)
 	s.onServers(func(int) string {
@@ -118,8 +122,8 @@ func TestDatabases(t *testing.T) {
 	s.moveTo(1)
 	s.rows(5)
 	for _, d := range s.databases {
-		d.writer.stop()
-		d.writer.compare(t, d.name, s.answer(d, d.list))
+		d.writer.Pause()
+		lifetime.Compare(t, d.name, d.writer.Rows(), s.answer(d, d.list))
 	}
 	for _, c := range s.servers {
 		for _, d := range s.databases {
@@ -226,15 +230,15 @@ func (s *site) until(what string, ready func() bool) time.Duration {
 }
 
 // rows waits until each database has acknowledged so many more.
-func (s *site) rows(more int64) {
+func (s *site) rows(more int) {
 	s.t.Helper()
 	began := time.Now()
-	var goals []int64
+	var goals []int
 	for _, d := range s.databases {
-		goals = append(goals, d.writer.count.Load()+more)
+		goals = append(goals, len(d.writer.Rows())+more)
 	}
 	for i, d := range s.databases {
-		s.until("rows of "+d.name, func() bool { return d.writer.count.Load() >= goals[i] })
+		s.until("rows of "+d.name, func() bool { return len(d.writer.Rows()) >= goals[i] })
 	}
 	s.t.Logf("all have %d more rows after %.0f s", more, time.Since(began).Seconds())
 }

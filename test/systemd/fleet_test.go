@@ -7,7 +7,6 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
@@ -72,8 +71,19 @@ func (f *fleet) add(systemd bool) {
 
 func (f *fleet) addSystem(lower string, start ...string) *container {
 	f.t.Helper()
-	i := len(f.machines) + 1
-	c := bootIn(f.t, lower, append([]string{"--network-namespace-path=/run/netns/" + f.places[i-1].Namespace()}, start...), func(root string) {
+	c := f.bootAt(f.t, len(f.machines), lower, start...)
+	f.hosts = append(f.hosts, host(len(f.machines)))
+	f.machines = append(f.machines, c)
+	return c
+}
+
+func host(machine int) string { return fmt.Sprint(subnet, ".", machine+1) }
+
+// bootAt boots a machine in the network of a place. It lasts as long as t.
+func (f *fleet) bootAt(t *testing.T, place int, lower string, start ...string) *container {
+	f.t.Helper()
+	i := place + 1
+	c := bootIn(t, lower, append([]string{"--network-namespace-path=/run/netns/" + f.places[place].Namespace()}, start...), func(root string) {
 		key, err := os.ReadFile(filepath.Join(filepath.Dir(f.config), "key.pub"))
 		check(f.t, err)
 		check(f.t, os.MkdirAll(filepath.Join(root, "root/.ssh"), 0o700))
@@ -81,8 +91,6 @@ func (f *fleet) addSystem(lower string, start ...string) *container {
 		check(f.t, os.WriteFile(filepath.Join(root, "etc/hostname"), fmt.Appendf(nil, "box%d\n", i), 0o644))
 	})
 	c.do("hostname", fmt.Sprintf("box%d", i))
-	f.machines = append(f.machines, c)
-	f.hosts = append(f.hosts, fmt.Sprint(subnet, ".", i))
 	return c
 }
 
@@ -90,8 +98,7 @@ func (f *fleet) addSystem(lower string, start ...string) *container {
 func (f *fleet) cutPower(i int) {
 	f.t.Helper()
 	f.places[i].Cut(true)
-	check(f.t, syscall.Kill(f.machines[i].init, syscall.SIGKILL))
-	f.machines[i].halt()
+	f.machines[i].kill()
 }
 
 func (f *fleet) restorePower(i int) {
