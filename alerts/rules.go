@@ -120,7 +120,7 @@ func (v *view) away(m *Machine) {
 	}
 	f := Finding{Key: "node/" + m.ID.String(), Level: Warning, Stage: 1, Repeat: day, Over: m.displayName() + " is up again.", Effect: Weaker, Away: m.displayName(),
 		Title: m.displayName() + " is down.",
-		Cause: "The machine, its honeyant daemon or the network has failed.",
+		Cause: "The machine, its daemon or the network has failed.",
 		Do: fmt.Sprintf("Start the machine, or check it in the provider's console. If it is on, run honeyant doctor "+
 			"there. If it is gone for good: honeyant node remove %s", m.ID)}
 	if len(m.Stores) == 0 {

@@ -34,13 +34,15 @@ type Losses struct {
 	Reason string `json:"reason"`
 }
 
+const mountKey = "mount/"
+
 // missedAfter is how long a mount may be away: a daemon that is started again takes some seconds.
 const missedAfter = 30 * time.Second
 
 // mounts is about a machine's programs that do not reach the colony, or have lost something on the
 // way there.
 func (v *view) mounts(m *Machine) {
-	missing, lost := "mount/"+m.ID.String(), "lost/"+m.ID.String()
+	missing, lost := mountKey+m.ID.String(), "lost/"+m.ID.String()
 	if m.State != honeyant.NodeUp || m.Facts == nil {
 		for _, key := range []string{missing, lost} {
 			if v.standing(key) {

@@ -49,6 +49,19 @@ type Alert struct {
 
 	Quiet  time.Duration `json:"quiet_ns,omitempty"` // Finding.Quiet
 	Effect Effect        `json:"effect,omitempty"`
+
+	recurred time.Time // it was found again after it had gone; in memory only
+}
+
+// unbroken returns since when the trouble has lasted without a break; zero if that is not known.
+func (a *Alert) unbroken() time.Time {
+	switch {
+	case !a.Gone.IsZero():
+		return time.Time{}
+	case !a.recurred.IsZero():
+		return a.recurred
+	}
+	return a.Since
 }
 
 // ended remembers an alert that was over, for the case that it comes back.
@@ -155,6 +168,9 @@ func (st *State) settle(now time.Time, a *Alert, f *Finding) (event Event, over 
 		return "", false
 	case f.Drop:
 		return "", true
+	}
+	if !a.Gone.IsZero() {
+		a.recurred = now
 	}
 	worse := f.Stage > a.Stage
 	a.take(f)

@@ -3,6 +3,7 @@ package alerts
 import (
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -237,5 +238,25 @@ func TestCostOfMachinesThatAreAway(t *testing.T) {
 	}
 	if b := look(25, one); b.Expected.Amount != 31 || len(b.Each) != 1 {
 		t.Errorf("in January: %+v", b)
+	}
+}
+
+func TestAMachineThatWasBackIsDownSinceItsSecondStop(t *testing.T) {
+	var st State
+	var w Watcher
+	began := time.Now()
+	snapshot := &Snapshot{Now: began, Machines: []Machine{{ID: 2, State: honeyant.NodeDown}}}
+	down := []Finding{{Key: "node/n2"}}
+	for i, look := range []struct {
+		found []Finding
+		since time.Time
+	}{{down, began}, {nil, time.Time{}}, {down, began.Add(2 * time.Second)}, {down, began.Add(2 * time.Second)}} {
+		st.step(began.Add(time.Duration(i)*time.Second), look.found)
+		w.seen.Store(&seen{snapshot: snapshot, settings: &Settings{}, alerts: st.Alerts})
+		found := w.Now(snapshot)
+		f := found[slices.IndexFunc(found, func(f Finding) bool { return f.Key == "node/n2" })]
+		if !f.Since.Equal(look.since) {
+			t.Errorf("look %d: down since %v, not %v", i, f.Since, look.since)
+		}
 	}
 }

@@ -192,9 +192,9 @@ func (w *Watcher) Now(s *Snapshot) []Finding {
 		switch {
 		case a == nil:
 		case f.Keep && a.Gone.IsZero():
-			*f = Finding{Key: a.Key, Level: a.Level, Effect: a.Effect, Title: a.Title, Cause: a.Cause, Do: a.Do, Since: a.Since}
+			*f = Finding{Key: a.Key, Level: a.Level, Effect: a.Effect, Title: a.Title, Cause: a.Cause, Do: a.Do, Since: a.unbroken()}
 		default:
-			f.Since = a.Since
+			f.Since = a.unbroken()
 		}
 	}
 	return slices.DeleteFunc(found, func(f Finding) bool { return f.Effect == None && f.Hold > 0 && standing[f.Key] == nil })

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"log/slog"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -14,6 +15,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/records/safeguard"
 	"github.com/honeyant/honeyant/internal/util/turn"
+	"github.com/honeyant/honeyant/internal/util/wait"
 	"github.com/honeyant/honeyant/internal/util/worker"
 	"github.com/honeyant/honeyant/meta"
 )
@@ -61,6 +63,7 @@ func NewWatcher(o Options) *Watcher {
 
 const (
 	lookEvery = 10 * time.Second
+	lookSoon  = time.Second
 	pingEvery = time.Minute
 	// saveEvery is how much of what was seen of the machines a new leader may lack; alerts and
 	// messages are kept at once.
@@ -70,8 +73,23 @@ const (
 // Job looks, tells and delivers.
 func (w *Watcher) Job() worker.Job {
 	return worker.Job{Name: JobName, Every: lookEvery, MaxBackoff: lookEvery, Run: func(ctx context.Context, _ *worker.Pace) (bool, error) {
-		return false, w.step(ctx)
+		err := w.step(ctx)
+		if err != nil || !w.awaitsMount() {
+			return false, err
+		}
+		return true, wait.For(ctx, lookSoon)
 	}}
+}
+
+// awaitsMount reports whether a mount has just been missed. It has probably waited for this leader,
+// and `status` repeats the last look.
+func (w *Watcher) awaitsMount() bool {
+	for key := range w.state.pending {
+		if strings.HasPrefix(key, mountKey) {
+			return true
+		}
+	}
+	return false
 }
 
 func (w *Watcher) step(ctx context.Context) error {

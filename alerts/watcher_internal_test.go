@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/honeyant/honeyant"
@@ -53,4 +54,22 @@ func TestOneMachinesFactsStopNoAlert(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestAMissingMountIsLookedAtAgainAtOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		facts := new(Facts)
+		facts.AddMissingMount(MissingMount{Path: "/srv/colony", Reason: "it is being mounted"})
+		look := func(context.Context) (*Snapshot, error) {
+			return &Snapshot{Now: time.Now(), Machines: []Machine{{ID: 1, State: honeyant.NodeUp, Facts: facts}}}, nil
+		}
+		job := NewWatcher(Options{Meta: bareLeader{metatest.NewBare(t, nil)}, Look: look, Log: slog.New(slog.DiscardHandler)}).Job()
+		for _, missing := range []bool{true, false} {
+			more, err := job.Run(t.Context(), nil)
+			if more != missing || err != nil {
+				t.Errorf("missing: %v; more: %v, %v", missing, more, err)
+			}
+			facts = new(Facts)
+		}
+	})
 }
